@@ -368,6 +368,18 @@ def test_the_torn_end_of_what_was_received_keeps_no_server_from_starting(user, n
     assert user.holds(n) == held - 1
 
 
+def receive_in_vain(user, p, n, c, nth, rows):
+    """n has received all rows and applied none; the nth cannot be applied, for one of an administrator's own is in its way. Position and rows of p."""
+    c.execute("SET sql_log_bin=0")
+    c.execute("INSERT INTO app.t (i, node) SELECT MAX(i) + %d, 'in the way' FROM app.t" % nth)
+    c.execute("FLUSH TABLES WITH READ LOCK")
+    for _ in range(rows):
+        user.write(p)
+    had, held = p.fresh().position, user.holds(p)
+    n.wait(lambda r: r.position == had)
+    return had, held
+
+
 @pytest.mark.parametrize("user", ["mariadb"], indirect=True)
 def test_what_cannot_be_applied_is_not_left_out(user, node):
     p = primary(node)
@@ -376,13 +388,7 @@ def test_what_cannot_be_applied_is_not_left_out(user, node):
     p.lease(50000)
     wait_holds(user, n, user.holds(p))
     with admin(n) as conn, conn.cursor() as c:
-        c.execute("SET sql_log_bin=0")
-        c.execute("INSERT INTO app.t (i, node) SELECT MAX(i) + 1, 'in the way' FROM app.t")
-        c.execute("FLUSH TABLES WITH READ LOCK")
-        for _ in range(3):
-            user.write(p)
-        had, held = p.fresh().position, user.holds(p)
-        n.wait(lambda r: r.position == had)
+        had, held = receive_in_vain(user, p, n, c, 1, 3)
         p.do(STOP, mode=IMMEDIATE)
         c.execute("UNLOCK TABLES")
         n.do(DETACH)
@@ -405,13 +411,7 @@ def test_an_applier_that_has_stopped_goes_on_without_an_order(user, node, is_pri
     p.lease(50000)
     wait_holds(user, n, user.holds(p))
     with admin(n) as conn, conn.cursor() as c:
-        c.execute("SET sql_log_bin=0")
-        c.execute("INSERT INTO app.t (i, node) SELECT MAX(i) + 3, 'in the way' FROM app.t")
-        c.execute("FLUSH TABLES WITH READ LOCK")
-        for _ in range(5):
-            user.write(p)
-        had, held = p.fresh().position, user.holds(p)
-        n.wait(lambda r: r.position == had)
+        had, held = receive_in_vain(user, p, n, c, 3, 5)
         c.execute("UNLOCK TABLES")
         n.wait(lambda r: not r.is_receiving)
         time.sleep(5)  # it is tried again in vain

@@ -40,13 +40,19 @@ static void run(struct bench *b, int64_t ms)
 	}
 }
 
+/* A primary that hears two other voters. */
+static void begin(struct bench *b)
+{
+	bench_promote(b);
+	run(b, 100);
+}
+
 static void the_primary_serves_until_it_is_handed_over(void **state)
 {
 	struct bench *b = *state;
 	struct order o;
 
-	bench_promote(b);
-	run(b, 100);
+	begin(b);
 	tell(b);
 	run(b, 1000);
 	assert_false(agent_is_stopping(b->agent));
@@ -67,8 +73,7 @@ static void without_a_successor_the_server_stops_cleanly(void **state)
 {
 	struct bench *b = *state;
 
-	bench_promote(b);
-	run(b, 100);
+	begin(b);
 	tell(b);
 	run(b, 2000);
 	assert_true(agent_is_stopping(b->agent));
@@ -90,8 +95,7 @@ static void told_twice_it_stops_at_once(void **state)
 {
 	struct bench *b = *state;
 
-	bench_promote(b);
-	run(b, 100);
+	begin(b);
 	tell(b);
 	assert_int_equal(b->dbd_verbs[DBD_STOP], 0);
 	tell(b);
@@ -104,8 +108,7 @@ static void without_a_majority_behind_it_nothing_is_handed_over(void **state)
 {
 	struct bench *b = *state;
 
-	bench_promote(b);
-	run(b, 100);
+	begin(b);
 	hear(b, N3, true, false);
 	tell(b);
 	assert_true(agent_is_stopping(b->agent));
@@ -118,8 +121,7 @@ static void a_switchover_that_is_abandoned_starts_no_server_again(void **state)
 	struct bench *b = *state;
 	struct order o;
 
-	bench_promote(b);
-	run(b, 100);
+	begin(b);
 	tell(b);
 	o = bench_order(b, ORDER_STOP, 2, 8);
 	o.is_fast = true;
