@@ -14,6 +14,7 @@ file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/mhad.service CONTENT "${UNIT}" @ONLY)
 set(MHA_UNIT_DIR lib/systemd/system CACHE STRING "folder of systemd units; below the prefix if relative")
 install(FILES ${CMAKE_BINARY_DIR}/mhad.service DESTINATION ${MHA_UNIT_DIR})
 install(FILES contrib/systemd/sysusers.conf DESTINATION lib/sysusers.d RENAME mha4rdb.conf)
+install(FILES contrib/systemd/tmpfiles.conf DESTINATION lib/tmpfiles.d RENAME mha4rdb.conf)
 
 install(FILES contrib/completion/mha-shell.bash DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions RENAME mha-shell)
 set(MHA_ZSH_DIR ${CMAKE_INSTALL_DATADIR}/zsh/vendor-completions CACHE STRING "folder of completions for zsh")

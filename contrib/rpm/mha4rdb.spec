@@ -2,6 +2,7 @@
 # macros: hence the questions after %%{?.
 %{!?_unitdir: %global _unitdir %{_prefix}/lib/systemd/system}
 %{!?_sysusersdir: %global _sysusersdir %{_prefix}/lib/sysusers.d}
+%{!?_tmpfilesdir: %global _tmpfilesdir %{_prefix}/lib/tmpfiles.d}
 
 Name:           mha4rdb
 Version:        0.1.0
@@ -78,6 +79,7 @@ if [ "$1" = 0 ]; then mha-vipd --unload || :; fi
 %{_bindir}/mha-*
 %{_unitdir}/mhad.service
 %{_sysusersdir}/mha4rdb.conf
+%{_tmpfilesdir}/mha4rdb.conf
 %{_mandir}/man1/mha-shell.1*
 %{_mandir}/man5/*.5*
 %{_mandir}/man8/mha*.8*

@@ -31,6 +31,7 @@ cd /usr/share/doc/libmha4rdb-dev/examples
 for source in *.c; do cc -Wall -Wextra -Werror -o "/tmp/${source%.c}" "$source" $(pkg-config --cflags --libs mha4rdb); done
 for source in *.cpp; do c++ -Wall -Wextra -Werror -o "/tmp/${source%.cpp}" "$source" $(pkg-config --cflags --libs mha4rdb); done
 """
+DIRECTORIES = ("stat", "-c", "%a %U %G", "/run/mha4rdb", "/var/lib/mha4rdb")
 # Where something may change that is not the package's, below the folders that packages use.
 ELSEWHERE = "/var/log /var/cache /var/lib/dpkg /var/lib/apt /var/lib/systemd /var/lib/PackageKit /var/tmp /etc/ld.so.cache"
 
@@ -108,6 +109,7 @@ def test_a_new_host_by_the_document(packages):
 
         assert host.run("systemctl", "is-enabled", "mhad") == "enabled"
         assert host.run("systemctl", "is-active", "mhad", check=False) == "inactive", "nothing is configured, and that is no failure"
+        assert host.run(*DIRECTORIES).splitlines() == ["755 root root"] * 2
         assert host.run("mha-shell", "complete", "mha-shell clu") == "cluster"
         assert "NAME" in host.run("man", "node.yaml")
         assert "/var/lib/mha4rdb/dbd/" in host.run("cat", "/etc/logrotate.d/mha4rdb")
@@ -120,7 +122,9 @@ def test_a_new_host_by_the_document(packages):
         wait_for("the address", lambda: "10.77.0.100" in host.run("ip", "address", "show", "dev", "eth0"), 30, 0.3)
 
         pid = host.run("systemctl", "show", "--value", "-p", "MainPID", "mhad")
+        owners = host.run(*DIRECTORIES)
         host.run("dpkg", "-i", node)
+        assert host.run(*DIRECTORIES) == owners and "postgres" in owners, "the node's programs still make their sockets"
         assert host.run("systemctl", "show", "--value", "-p", "MainPID", "mhad") == pid, "an upgrade restarts nothing by itself"
 
         host.run("apt-get", "purge", "mha4rdb")

@@ -38,7 +38,7 @@ def test_packages_are_built_and_complete(tmp_path):
     node, libs, devel = (query(packages[n], "-l").splitlines() for n in ("mha4rdb", "mha4rdb-libs", "mha4rdb-devel"))
     assert {"/usr/bin/" + p for p in ("mhad", "mha-stored", "mha-dbd", "mha-vipd", "mha-shell")} <= set(node)
     assert {"/etc/mha4rdb", "/etc/logrotate.d/mha4rdb", "/usr/lib/systemd/system/mhad.service", "/usr/lib/sysusers.d/mha4rdb.conf",
-            "/usr/share/zsh/site-functions/_mha-shell"} <= set(node)
+            "/usr/lib/tmpfiles.d/mha4rdb.conf", "/usr/share/zsh/site-functions/_mha-shell"} <= set(node)
     assert any(f.endswith("/libmha4rdb.so.0") for f in libs) and "/usr/include/mha4rdb.h" in devel
     assert "%" not in query(packages["mha4rdb"], "--scripts"), "a macro that nobody has replaced"
     subprocess.run(["rpm", "-K", *packages.values()], check=True, capture_output=True)
