@@ -31,8 +31,8 @@ SHORT = {"opengauss": ["test_create_then_start_is_fenced_and_not_writable", "tes
 def why_not(engine):
     if dbd.find_bin("mha-dbd") is None:
         return "mha-dbd is not built"
-    if engine in ("postgresql", "opengauss", "vastbase") and not os.access("/usr/lib/postgresql/15/bin/postgres", os.X_OK):
-        return "PostgreSQL 15 is not installed"
+    if engine in ("postgresql", "opengauss", "vastbase") and not os.access(dbd.ENGINES["postgresql"]["bin_dir"] + "/postgres", os.X_OK):
+        return "PostgreSQL is not installed"
     if engine == "mariadb" and not os.access("/usr/sbin/mariadbd", os.X_OK):
         return "MariaDB is not installed: contrib/setup --engines"
     if engine == "mysql" and not os.access(dbd.ENGINES["mysql"]["bin_dir"] + "/mysqld", os.X_OK):

@@ -9,6 +9,7 @@ import subprocess
 import time
 
 from ports import free_ports
+from servers import MYSQL_PREFIX, PG_BIN
 
 NAME, HOST, STANDBYS, PEERS_MAX, ADDRESS, VERSION = 40, 64, 8, 16, 48, 2
 (LEASE, REPORT_NOW, CREATE, START, STOP, PROMOTE, FOLLOW, DETACH, SYNC_SET, CHECKPOINT, REWIND, REBUILD, REPLY, REPORT,
@@ -79,13 +80,13 @@ def children_of(pid):
 
 # What an instance of each engine needs in node.yaml beyond what all have.
 ENGINES = {
-    "postgresql": {"bin_dir": "/usr/lib/postgresql/15/bin", "os_user": "postgres", "settings": ["shared_buffers=16MB", "max_connections=30"]},
+    "postgresql": {"bin_dir": PG_BIN, "os_user": "postgres", "settings": ["shared_buffers=16MB", "max_connections=30"]},
     "mariadb": {"bin_dir": "/usr/sbin", "os_user": "mysql", "settings": ["innodb_buffer_pool_size=16M", "innodb_log_file_size=16M"]},
-    "mysql": {"bin_dir": os.environ.get("MHA_MYSQL", "/opt/mha-mysql") + "/usr/sbin", "os_user": "mysql",
+    "mysql": {"bin_dir": MYSQL_PREFIX + "/sbin", "os_user": "mysql",
               "settings": ["innodb_buffer_pool_size=16M", "innodb_redo_log_capacity=8M", "performance_schema_max_table_instances=200"]},
     "opengauss": {"os_user": "postgres", "settings": ["shared_buffers=16MB"]},
     "vastbase": {"os_user": "postgres", "settings": ["shared_buffers=16MB"]},
-    "fake": {"bin_dir": "/usr/lib/postgresql/15/bin"},
+    "fake": {"bin_dir": PG_BIN},
 }
 
 LONG_LEASE_MS, RENEW_S = 50000, 20

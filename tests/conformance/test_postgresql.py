@@ -11,8 +11,9 @@ import pytest
 from conftest import PostgreSQL, why_not
 from dbd import (CONFIG, CONFIG_TRY, CREATE, DETACH, DISK_FINE, DISK_FULL, DISK_HANGS, FAST, FOLLOW, IMMEDIATE, OK, PRIMARY, PROMOTE, REBUILD,
                  REFUSED, REPLICA, RESTART, REWIND, START, STARTING, STOP, STOPPED, SYNC_SET, now_ns)
+from servers import PG_BIN
 
-BIN = "/usr/lib/postgresql/15/bin/"
+BIN = PG_BIN + "/"
 
 
 @pytest.fixture

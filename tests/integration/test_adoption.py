@@ -7,8 +7,8 @@ import time
 import pytest
 
 from lab import LAB, Lab, wait_for
+from servers import PG_BIN
 
-PG_BIN = "/usr/lib/postgresql/15/bin/"
 
 pytestmark = pytest.mark.lab
 
@@ -18,7 +18,7 @@ class Somebody:
 
     def __init__(self, lab):
         self.lab, self.data, self.etc = lab, lab.dir + "/n1/pg/data", lab.dir + "/n1/pg/etc"
-        for command in (PG_BIN + "initdb -D %s -A trust --no-sync" % self.data, "mkdir -p %s/conf.d" % self.etc,
+        for command in (PG_BIN + "/initdb -D %s -A trust --no-sync" % self.data, "mkdir -p %s/conf.d" % self.etc,
                         "mv %s/postgresql.conf %s/pg_hba.conf %s/pg_ident.conf %s" % (self.data, self.data, self.data, self.etc)):
             self.run(command)
         self.write("postgresql.conf", "data_directory = '%s'\nhba_file = '%s/pg_hba.conf'\nident_file = '%s/pg_ident.conf'\ninclude_dir = 'conf.d'\n"
@@ -26,7 +26,7 @@ class Somebody:
                        self.data, self.etc, self.etc, self.etc, lab.env["LAB_DB_PORT"]))
         self.write("conf.d/mine.conf", "work_mem = '7MB'\n")
         self.write("pg_hba.conf", "host all all 10.77.0.0/24 trust\n")
-        self.run(PG_BIN + "pg_ctl -s -w -D %s -l %s/log -o '-c config_file=%s/postgresql.conf' start" % (self.data, self.etc, self.etc))
+        self.run(PG_BIN + "/pg_ctl -s -w -D %s -l %s/log -o '-c config_file=%s/postgresql.conf' start" % (self.data, self.etc, self.etc))
 
     def run(self, command):
         self.lab.run("exec", "n1", "runuser", "-u", "postgres", "--", "sh", "-c", "cd / && " + command)

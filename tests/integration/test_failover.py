@@ -11,6 +11,7 @@ from arpwatch import Owners
 from faults import BY_NAME, FAULTS, trial
 from lab import Lab, wait_for
 from quickest import quickest
+from servers import PG_BIN
 
 pytestmark = pytest.mark.lab
 
@@ -62,7 +63,7 @@ def test_a_cluster_that_is_stopped_as_a_whole_stops_its_primary_cleanly(small_la
         small_lab.signal(pid, signal.SIGTERM)
     try:
         wait_for("every node to stop", lambda: not any(small_lab.pids(h, "mhad") for h in hosts), 60)
-        said = subprocess.run(["/usr/lib/postgresql/15/bin/pg_controldata", small_lab.dir + "/" + primary + "/pg/data"], capture_output=True, text=True, check=True)
+        said = subprocess.run([PG_BIN + "/pg_controldata", small_lab.dir + "/" + primary + "/pg/data"], capture_output=True, text=True, check=True)
         assert re.search(r"^Database cluster state: +shut down$", said.stdout, re.M), said.stdout
     finally:
         for host in hosts:

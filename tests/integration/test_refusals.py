@@ -15,8 +15,8 @@ import urllib.request
 import pytest
 
 from lab import Lab, REPO, wait_for
+from servers import PG_BIN
 
-PG_BIN = "/usr/lib/postgresql/15/bin"
 EX_CONFIG = 78
 
 

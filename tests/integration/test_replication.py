@@ -6,6 +6,7 @@ import signal
 import pytest
 
 from lab import Lab, wait_for
+from servers import PG_BIN
 
 pytestmark = pytest.mark.lab
 
@@ -54,7 +55,7 @@ def receive(lab, host, primary):
     end = ask(lab, primary, "SELECT pg_current_wal_flush_lsn()")
     folder = lab.run("exec", host, "mktemp", "-d", "/tmp/mha-wal-XXXXXX").stdout.strip()
     try:
-        lab.run("exec", host, "/usr/lib/postgresql/15/bin/pg_receivewal", "--slot=archive", "--no-loop", "--endpos=" + end, "-D", folder, "-d",
+        lab.run("exec", host, PG_BIN + "/pg_receivewal", "--slot=archive", "--no-loop", "--endpos=" + end, "-D", folder, "-d",
                 "host=%s port=%s user=replicator" % (lab.env["LAB_ADDRESS_" + primary], lab.env["LAB_DB_PORT"]))
         return sorted(lab.run("exec", host, "ls", folder).stdout.split())
     finally:

@@ -22,12 +22,12 @@ import pytest
 from ports import free_ports
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+from servers import PG_BIN
 from shell_standin import STATUS, Standin, event  # noqa: E402
 
 from lab import REPO, wait_for  # noqa: E402
 from terminal import Terminal  # noqa: E402
 
-PG_BIN = "/usr/lib/postgresql/15/bin"
 WAIT_SECONDS = 30
 
 

@@ -16,10 +16,10 @@ import psycopg
 import pytest
 from lab import Lab
 from library import EXAMPLES, LIBRARY, load
+from servers import PG_BIN
 from storenode import BIN, REPO, free_ports, wait_for
 from test_embedded import serve, shell_on
 
-PG_BIN = "/usr/lib/postgresql/15/bin"
 pytestmark = [pytest.mark.skipif(not LIBRARY.exists(), reason=f"{LIBRARY} is not built (MHA_BIN)"),
               pytest.mark.skipif(not os.access(f"{PG_BIN}/postgres", os.X_OK), reason="PostgreSQL 15 is not installed")]
 USER = "postgres" if os.geteuid() == 0 else None

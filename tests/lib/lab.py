@@ -14,11 +14,12 @@ import threading
 import time
 
 from prober import Report
+from servers import MYSQL_PREFIX
 
 REPO = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 LAB = os.path.join(REPO, "contrib", "lab")
 # Engines that speak MySQL's protocol, and their servers.
-MYSQL = {"mariadb": "/usr/sbin/mariadbd", "mysql": os.environ.get("MHA_MYSQL", "/opt/mha-mysql") + "/usr/sbin/mysqld"}
+MYSQL = {"mariadb": "/usr/sbin/mariadbd", "mysql": MYSQL_PREFIX + "/sbin/mysqld"}
 PROBER = os.path.join(REPO, "tests", "lib", "prober.py")
 
 
