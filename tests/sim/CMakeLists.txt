@@ -57,6 +57,10 @@ endif()
 
 # A node that must be off first had said that its server was stopped, and then started it by an earlier order.
 add_test(NAME sim_stop_before_a_start COMMAND sim_cluster --one --seed 20805000030)
+# Two forced failovers leave the same timeline. Under one number the replica of the lost branch seems to have what the other one has.
+add_test(NAME sim_two_branches COMMAND sim_cluster --one --seed 20812001188)
+add_test(NAME sim_broken_timeline_is_caught COMMAND sim_cluster --one --seed 20812001188 --broken timeline)
+set_tests_properties(sim_broken_timeline_is_caught PROPERTIES PASS_REGULAR_EXPRESSION "INVARIANT > .* without a write that was acknowledged")
 
 sim_program(sim_broken_exclusivity LEASE_BREAK_EXCLUSIVITY)
 add_test(NAME sim_broken_exclusivity_is_caught COMMAND sim_broken_exclusivity --seed 1 --hours 500)

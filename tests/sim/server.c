@@ -271,6 +271,14 @@ void server_end(struct world *w, int node, int group, bool is_clean)
 	guard_server_ended(w, node, group, is_ordered);
 }
 
+/* ADR 0022: the controller's, unless the server has been promoted under this order before. */
+static int next_number(const struct world *w, const struct server *s)
+{
+	int own = w->timelines[s->has.tl].number + 1, ordered = (int)s->order_timeline;
+
+	return ordered > own && (w->broken & BROKEN_TIMELINE) == 0 ? ordered : own;
+}
+
 void server_promoted(struct world *w, int node, int group, node_set sync, int need)
 {
 	struct server *s = &w->hosts[node].servers[group];
@@ -283,7 +291,7 @@ void server_promoted(struct world *w, int node, int group, node_set sync, int ne
 	w->timelines[w->timeline_count] = (struct timeline){.parent = s->has.tl,
 	                                                    .group = group,
 	                                                    .fork = s->has.pos,
-	                                                    .number = w->timelines[s->has.tl].number + 1,
+	                                                    .number = next_number(w, s),
 	                                                    .acked = 0};
 	s->has.tl = w->timeline_count++;
 	s->is_primary = s->is_writable = true;

@@ -130,6 +130,7 @@ static void promote_running(struct world *w, int node, int group)
 		return;
 	}
 	s->order_epoch = gu->order.epoch;
+	s->order_timeline = gu->order.report.timeline;
 	sim_post(&w->q, told_at,
 	         (struct sim_event){.fn = on_told,
 	                            .a = node,

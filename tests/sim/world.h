@@ -27,6 +27,7 @@ enum broken {
 	BROKEN_RESTART = 32,   /* a crashed primary comes back as a primary by itself */
 	BROKEN_TWO = 128,      /* two voters change at once */
 	BROKEN_SETTLE = 256,   /* the next change of the voters does not wait for the last one to settle */
+	BROKEN_TIMELINE = 512, /* a promotion takes the next number that its own server has not used */
 	BROKEN_STARTING = 64   /* a restarted voter's clock is told wrong: it grants at once */
 };
 
@@ -80,8 +81,9 @@ struct server {
 	int64_t frozen_until;
 	enum dbd_process phase;
 	bool is_primary;
-	bool is_writable;     /* its sessions can commit */
-	uint64_t order_epoch; /* of the order to be primary, 0: none since the start */
+	bool is_writable;        /* its sessions can commit */
+	uint64_t order_epoch;    /* of the order to be primary, 0: none since the start */
+	uint32_t order_timeline; /* the number that this order gave */
 	bool is_clean, is_detached, is_broken;
 	struct content has;
 	int upstream;     /* node, NODE_NONE */
