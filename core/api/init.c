@@ -5,6 +5,7 @@
  * and the CA's key beside them until the store has it. So an init that stops anywhere can be repeated: before the store was
  * made, everything is made anew; after that, the records are written with the CA that is there. */
 #include "core/api/audit.h"
+#include "core/api/postpone.h"
 #include "core/api/trust.h"
 #include "core/base/clock.h"
 #include "core/base/listen.h"
@@ -348,6 +349,9 @@ void api_init(struct control *c, struct http_request *r)
 		          "it goes on by itself: wait until `mha-shell cluster status` shows the cluster");
 		return;
 	}
+	/* Typed right behind the start of mhad, it may be here before the store is. */
+	if (!store_session_is_connected(c->store) && postpone(c->postponed, r))
+		return;
 	c->is_initialising = true;
 	j = mem_alloc(sizeof *j);
 	j->c = c;

@@ -1,4 +1,4 @@
-/* A change that comes while the cluster elects its controller waits for the next one instead of being refused. */
+/* A change that comes while the cluster elects its controller, or the store starts, waits instead of being refused. */
 #ifndef API_POSTPONE_H
 #define API_POSTPONE_H
 
@@ -7,7 +7,7 @@
 struct postponed *postponed_new(struct control *c);
 void postponed_free(struct postponed *p);
 
-/* True: r is taken, and comes back to api_request as soon as a controller is known. False: r is no change, or has waited for
+/* True: r is taken, and comes back to api_request in a moment. False: r is no change, or has waited for
  * POSTPONE_MS already: answer it. */
 bool postpone(struct postponed *p, struct http_request *r);
 void postponed_tick(struct postponed *p);

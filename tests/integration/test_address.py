@@ -3,7 +3,9 @@
 The host is a network of its own, whose addresses are those of its loopback interface."""
 
 import os
+import signal
 import subprocess
+import threading
 
 import pytest
 
@@ -73,4 +75,22 @@ def test_no_cluster_begins_at_a_wrong_address(folder, inside):
         set_addresses(inside, "add")
         assert host.shell("cluster", "init").returncode == 0
     finally:
+        host.stop()
+
+
+def test_cluster_init_waits_for_a_store_that_is_not_there_yet(folder, inside):
+    (folder / "late").mkdir()
+    set_addresses(inside, "add")
+    host = Host(folder / "late", "n1", before=inside)
+    try:
+        find = ["pgrep", "-x", "-P", str(host.process.pid), "mha-stored"]
+        store = int(wait_for("the store", lambda: subprocess.run(find, capture_output=True, check=False).stdout))
+        host.process.send_signal(signal.SIGSTOP)  # or it would start the next one at once
+        os.kill(store, signal.SIGKILL)
+        wait_for("its end", lambda: not os.listdir("/proc/%d/fd" % store) and len(os.listdir("/proc/%d/task" % store)) == 1)
+        threading.Timer(0.5, host.process.send_signal, [signal.SIGCONT]).start()
+        done = host.shell("cluster", "init")
+        assert done.returncode == 0, done.stderr
+    finally:
+        host.process.send_signal(signal.SIGCONT)
         host.stop()
