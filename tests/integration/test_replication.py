@@ -115,13 +115,14 @@ def receivers(lab, hosts):
 
 def make_lag(lab, first, replicas):
     """The primary is gone, and the replicas lack much of what it had written."""
+    # What waits in a receiver's socket is not lacking in the end, and that may be 32 MB.
+    much = int(lab.run("exec", replicas[0], "cat", "/proc/sys/net/ipv4/tcp_rmem").stdout.split()[2]) + (8 << 20)
     frozen = receivers(lab, replicas)
     assert len(frozen) == 2
     lab.signal(frozen, signal.SIGSTOP)
     try:
-        ask(lab, first, "CREATE TABLE much AS SELECT md5(i::text) FROM generate_series(1, 200000) i")
-        # nearly all of it: some megabytes wait in the receivers' sockets
-        wait_for("the lag", lambda: all((instance(lab, h).get("lag_bytes") or 0) > 10 << 20 for h in replicas), 10)
+        ask(lab, first, "SELECT pg_logical_emit_message(true, 'lag', repeat('x', %d))" % much)
+        wait_for("the lag", lambda: all((instance(lab, h).get("lag_bytes") or 0) > much for h in replicas))
         lab.crash(first)
     finally:
         lab.signal(frozen, signal.SIGCONT)

@@ -39,9 +39,12 @@ class Node:
         self.process, self.env = None, None
         self.start()
 
-    def start(self):
+    def spawn(self):
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen([BIN + "/mhad", "--config", str(self.config)], stdin=subprocess.DEVNULL, stderr=log, env=self.env)
+
+    def start(self):
+        self.spawn()
         wait_for("the API of " + self.name, (self.dir / "run" / "api.sock").exists)
 
     def stop(self):
@@ -74,11 +77,11 @@ class Node:
                               env=self.env)
 
     def with_clock(self, library, days=0):
-        """Starts again, with a wall clock that can be set."""
+        """Starts again, with a wall clock that can be set. Its API is not waited for: there is none while the certificate is out of date."""
         (self.dir / "clock").write_text("%-31d" % (days * 86400))
         self.env = dict(os.environ, LD_PRELOAD=str(library), WALLCLOCK=str(self.dir / "clock"))
         self.stop()
-        self.start()
+        self.spawn()
 
     def set_clock(self, days):
         with open(self.dir / "clock", "r+b") as f:
