@@ -5,6 +5,7 @@
 #include "store/frontend/notify_replay.h"
 #include "store/frontend/session.h"
 #include "store/frontend/token.h"
+#include "store/names.h"
 
 #include <inttypes.h>
 #include <jansson.h>
@@ -161,6 +162,7 @@ static void show_events(struct session *s)
 		st.sql = NOTIFY_NEXT_EVENTS " LIMIT 1000";
 		st.params = &s->subscriber.event;
 		st.param_count = 1;
+		st.is_catch_up = names_have(s->listening.channels.data, NOTIFY_EVENT);
 	}
 	s->op.work = work_read(&who, &st, events_cb, s);
 }

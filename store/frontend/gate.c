@@ -2,6 +2,7 @@
 
 #include "core/base/clock.h"
 #include "store/frontend/internal.h"
+#include "store/frontend/notify_source.h"
 
 #include <assert.h>
 
@@ -21,6 +22,8 @@ bool gate_is_open(const struct frontend *f, unsigned needs)
 	if ((needs & GATE_CONTROL) != 0)
 		return true;
 	if ((needs & GATE_LEASE) != 0 && !admin_lease_is_valid(f->admin))
+		return false;
+	if ((needs & GATE_EVENTS) != 0 && !admin_lease_is_valid(f->admin) && !notify_tells_events(f))
 		return false;
 	return (needs & GATE_LEASE_SEEN) == 0 || admin_lease_seen_since_leader(f->admin);
 }

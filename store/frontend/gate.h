@@ -17,7 +17,8 @@ enum gate_need {
 	GATE_LEADER = 2,     /* this node leads */
 	GATE_LEASE = 4,      /* the lease is valid now */
 	GATE_LEASE_SEEN = 8, /* the lease was valid at some time since this node leads */
-	GATE_CONTROL = 16 /* asked by the control process, which writes the generation before there is a lease: needs none, and
+	GATE_EVENTS = 16,    /* the lease is valid, or this node tells each new event without it */
+	GATE_CONTROL = 32 /* asked by the control process, which writes the generation before there is a lease: needs none, and
 	                     has better things to do than to wait */
 };
 

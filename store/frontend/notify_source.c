@@ -174,6 +174,11 @@ static bool may_tell_events(const struct notify_source *n)
 	return l->is_self && (n->event_change == l->change_count || admin_lease_seen_since_leader(n->f->admin));
 }
 
+bool notify_tells_events(const struct frontend *f)
+{
+	return may_tell_events(f->notify) && f->notify->knows_events;
+}
+
 static void read_events(struct notify_source *n)
 {
 	struct reader *reader = n->f->databases[1].reader;
@@ -333,7 +338,8 @@ static void catch_up(struct notify_source *n)
 {
 	note_revision(n, admin_lease_generation(n->f->admin) << 32);
 	n->watched_ms = clock_now_ms();
-	n->knows_events = n->knows_events && notify_has_listeners(n->f);
+	if (!notify_has_listeners(n->f) && n->event_change != n->settled_change) /* nobody has been told any yet */
+		n->knows_events = false;
 	read_events(n);
 	feed_begin_again(n->f);
 	n->is_replaying = true;

@@ -15,6 +15,9 @@ void notify_source_free(struct notify_source *n); /* after the writers have clos
 /* The leader or the lease has changed. */
 void notify_source_poll(struct notify_source *n);
 
+/* This node leads, and every event that it commits from now on is told. */
+bool notify_tells_events(const struct frontend *f);
+
 /* --- for other nodes (feed.h) --- */
 
 typedef void (*notify_tap)(void *arg, const struct change *c);

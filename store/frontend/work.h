@@ -25,6 +25,7 @@ struct work_stmt {
 	bool returns_rows; /* RETURNING, or a read */
 	bool is_alone;     /* may not share a transaction with others: DDL, PRAGMA, VACUUM */
 	bool is_ddl;       /* changes the schema, or could */
+	bool is_catch_up;  /* reads events for somebody who is told the later ones: those that it finds need no lease */
 };
 
 struct work_result {

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum flag { RETURNS_ROWS = 1, IS_ALONE = 2, IS_DDL = 4, IS_READONLY = 8 };
+enum flag { RETURNS_ROWS = 1, IS_ALONE = 2, IS_DDL = 4, IS_READONLY = 8, IS_CATCH_UP = 16 };
 enum answer_flag { IS_LAST = 1, IS_LOST = 2, CAN_REPEAT = 4, IS_ERROR = 8, MAY_SHOW = 16 };
 
 static void put_byte(struct buf *out, unsigned v)
@@ -97,7 +97,8 @@ void work_frame_put_ask(struct buf *out, const struct work_ask *q)
 	put_byte(out, q->database);
 	if (has_text) {
 		put_byte(out, (q->st.returns_rows ? RETURNS_ROWS : 0) | (q->st.is_alone ? IS_ALONE : 0) |
-		                      (q->st.is_ddl ? IS_DDL : 0) | (q->st.is_readonly ? IS_READONLY : 0));
+		                      (q->st.is_ddl ? IS_DDL : 0) | (q->st.is_readonly ? IS_READONLY : 0) |
+		                      (q->st.is_catch_up ? IS_CATCH_UP : 0));
 		msg_put_string(out, q->st.sql);
 		put_names(out, q->st.tables);
 		msg_put_i32(out, (int32_t)q->st.param_count);
@@ -126,6 +127,7 @@ bool work_frame_get_ask(struct msg_in *m, struct work_ask *q, struct dq_value **
 	q->st.is_alone = (flags & IS_ALONE) != 0;
 	q->st.is_ddl = (flags & IS_DDL) != 0;
 	q->st.is_readonly = (flags & IS_READONLY) != 0;
+	q->st.is_catch_up = (flags & IS_CATCH_UP) != 0;
 	q->st.sql = msg_get_string(m);
 	q->st.tables = get_names(m);
 	q->st.param_count = (uint32_t)msg_get_i32(m);

@@ -171,6 +171,14 @@ static bool accept_rows(struct work *w)
 	return w->is_accepted;
 }
 
+/* An event that was committed has happened, whoever leads by now. Only "there is none" may be old, and would make a subscriber
+ * believe that the cluster was restored. */
+static bool accept_events(struct work *w, const struct dq_result *r)
+{
+	w->is_accepted = w->is_accepted || (w->st.is_catch_up && r->row_count > 0);
+	return w->is_accepted;
+}
+
 static void read_cb(void *arg, const struct dq_result *r)
 {
 	struct work *w = arg;
@@ -179,7 +187,7 @@ static void read_cb(void *arg, const struct dq_result *r)
 		w->job = NULL;
 	if (r->code != 0) {
 		answer_failure(w, r);
-	} else if (accept_rows(w)) {
+	} else if (accept_events(w, r) || accept_rows(w)) {
 		answer_rows(w, r);
 	} else {
 		drop_job(w);
@@ -411,7 +419,7 @@ static void here_start(struct work *w)
 {
 	gate_leave(w->who.f, &w->waiter); /* rest_soon */
 	if (w->kind == WORK_READ)
-		admit(w, READ_NEEDS);
+		admit(w, w->st.is_catch_up ? GATE_LEADER | GATE_EVENTS : READ_NEEDS);
 	else if (w->kind == WORK_WRITE || w->kind == WORK_BEGIN)
 		admit(w, WRITE_NEEDS);
 	else if (has_lost_leadership(w))

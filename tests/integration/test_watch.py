@@ -2,13 +2,14 @@
 
 Run: /usr/bin/python3 -m pytest tests/integration/test_watch.py
 """
+import contextlib
 import json
 import threading
 
 import psycopg2
 import pytest
 from pgwire import Wire, query
-from sqlfixtures import node, trio  # noqa: F401 (fixtures)
+from sqlfixtures import code_of, node, trio  # noqa: F401 (fixtures)
 from storenode import STORED, leader_of, wait_for
 
 pytestmark = pytest.mark.skipif(not STORED.exists(), reason=f"{STORED} is not built (MHA_BIN)")
@@ -35,6 +36,13 @@ def news(c):
     """What has come so far, payloads decoded."""
     c.poll()
     return [json.loads(n.payload) for n in c.notifies]
+
+
+def record(n, text):
+    """An event, as the control process writes them; its id."""
+    with contextlib.closing(psycopg2.connect(host=str(n.run), port=n.port, dbname="mha", user="mha", application_name="mha-control")) as c:
+        c.autocommit = True
+        return int(run(c, "INSERT INTO event(at, generation, severity, text) VALUES (1, 2, 'info', %s) RETURNING id", text)[0][0])
 
 
 def log_of(c, since):
@@ -136,14 +144,11 @@ def test_the_log_is_read_only(node, sql):
 def test_events_are_told_as_they_are_committed(node):
     watcher = session(node)
     run(watcher, "LISTEN mha_event")
-    control = psycopg2.connect(host=str(node.run), port=node.port, dbname="mha", user="mha", application_name="mha-control")
-    control.autocommit = True
     for text in ("one", "two \"quoted\""):
-        run(control, "INSERT INTO event(at, generation, severity, text) VALUES (1, 2, 'info', %s)", text)
+        record(node, text)
     wait_for(lambda: len(news(watcher)) >= 2, "two events")
     assert [(n["text"], n["severity"], n["generation"]) for n in news(watcher)] == [("one", "info", 2), ('two "quoted"', "info", 2)]
     watcher.close()
-    control.close()
 
 
 def test_what_happened_while_nobody_was_connected_is_read_from_the_log_of_the_next_leader(trio):
@@ -223,15 +228,35 @@ def test_events_are_told_on_every_node(trio):
     watchers = [wait_for(lambda: session(n), "a session") for n in trio]
     for c in watchers:
         run(c, "LISTEN mha_event")
-    control = psycopg2.connect(host=str(leader.run), port=leader.port, dbname="mha", user="mha", application_name="mha-control")
-    control.autocommit = True
     for text in ("one", "two"):
-        run(control, "INSERT INTO event(at, generation, severity, text) VALUES (1, 2, 'info', %s)", text)
+        record(leader, text)
     for c in watchers:
         wait_for(lambda: len(news(c)) >= 2, "two events")
         assert [n["text"] for n in news(c)] == ["one", "two"]
         c.close()
-    control.close()
+
+
+def test_who_listens_catches_up_before_a_new_leader_has_its_lease(trio):
+    """A failover's first events are committed then. That there are no more is not known without the lease."""
+    old = leader_of(trio)
+    old.grant(deadline=0, generation=55)
+    leader = next(n for n in trio if n is not old)
+    leader.grant(deadline=0, generation=55)
+    old.do("CALL mha_transfer(%s)", leader.info()["id"])
+    wait_for(lambda: all(n.info()["leader_id"] == leader.info()["id"] for n in trio), "another leader")
+    for n in leader, old:
+        missed = wait_for(lambda: record(leader, "missed"), "a commit of the new leader")
+        c = session(n)
+        run(c, "LISTEN mha_event")
+        assert [json.loads(row[0])["text"] for row in run(c, "SHOW mha.events %s", missed - 1)] == ["missed"]
+        told = record(leader, "told")
+        wait_for(lambda: told in [e["id"] for e in news(c)], "the next event")
+        run(c, "SET statement_timeout = 300")
+        assert code_of(c.cursor(), "SHOW mha.events %d" % told) in ("57014", "57P03")
+        run(c, "UNLISTEN *")
+        assert code_of(c.cursor(), "SHOW mha.events %d" % missed) in ("57014", "57P03")
+        c.close()
+    leader.grant(generation=56)
 
 
 def test_changes_find_their_way_beside_large_results(trio):
