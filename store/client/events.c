@@ -228,7 +228,7 @@ static bool catch_up(struct mha_subscription *s)
 
 static bool notice(struct mha_subscription *s, const json_t *o)
 {
-	if (json_object_get(o, "lost") != NULL)
+	if (json_object_get(o, "lost") != NULL || number_of(o, "id") > s->last + 1)
 		return false;
 	if (number_of(o, "id") > s->last)
 		tell(s, o);

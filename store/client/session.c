@@ -10,9 +10,9 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#define LOOK_MS         100
-#define SILENT_MS       1200
-#define SILENT_CHEAP_MS 300
+#define LOOK_MS        100
+#define SILENT_MS      1200
+#define DELAYED_ACK_MS 60 /* Linux holds an acknowledgement back for 40 ms, in the hope of an answer to send with it */
 
 /* --- errors --- */
 
@@ -74,35 +74,33 @@ static int lose(struct session *s, int rc)
 
 /* --- sending and receiving --- */
 
-static unsigned silence_ms(const struct session *s)
-{
-	return s->is_cheap ? SILENT_CHEAP_MS : SILENT_MS;
-}
-
 /* A host that has lost its power closes no connection, and TCP takes minutes to notice. A living kernel acknowledges at once
- * what reaches it, however busy the server is. */
-static bool is_host_silent(const struct session *s)
+ * what reaches it, however busy the server is. One packet may get lost: only a cheap session does not wait for the second. */
+static bool is_host_silent(const struct session *s, int64_t waited_ms)
 {
 	struct tcp_info t;
 	socklen_t size = sizeof t;
-	int lost = s->is_cheap ? 1 : 2; /* packets in a row; one may get lost */
 
-	return getsockopt(PQsocket(s->pg), IPPROTO_TCP, TCP_INFO, &t, &size) == 0 && t.tcpi_last_ack_recv > silence_ms(s) &&
-	       (t.tcpi_retransmits >= lost || t.tcpi_probes >= lost);
+	if (getsockopt(PQsocket(s->pg), IPPROTO_TCP, TCP_INFO, &t, &size) != 0)
+		return false;
+	if (s->is_cheap)
+		return (t.tcpi_unacked > 0 || t.tcpi_probes > 1) && waited_ms > DELAYED_ACK_MS + 2 * t.tcpi_rtt / 1000;
+	return waited_ms > SILENT_MS && t.tcpi_last_ack_recv > SILENT_MS && (t.tcpi_retransmits >= 2 || t.tcpi_probes >= 2);
 }
 
 static int wait_host(struct session *s, short events, int64_t deadline_ms)
 {
-	int64_t begun_ms = clock_now_ms(), look_ms = begun_ms;
-	int rc;
+	int64_t begun_ms = clock_now_ms();
 
-	do {
-		if (look_ms - begun_ms > silence_ms(s) && is_host_silent(s))
+	for (;;) {
+		int64_t look_ms = clock_now_ms() + LOOK_MS;
+		int rc = wait_fd(s->mha, PQsocket(s->pg), events, look_ms < deadline_ms ? look_ms : deadline_ms);
+
+		if (rc != MHA_EUNREACHABLE || look_ms >= deadline_ms)
+			return rc;
+		if (is_host_silent(s, look_ms - begun_ms))
 			return fail(MHA_EUNREACHABLE, "the host is silent");
-		look_ms = clock_now_ms() + LOOK_MS;
-		rc = wait_fd(s->mha, PQsocket(s->pg), events, look_ms < deadline_ms ? look_ms : deadline_ms);
-	} while (rc == MHA_EUNREACHABLE && look_ms < deadline_ms);
-	return rc;
+	}
 }
 
 static int send_one(struct session *s, const mha_statement *statement, bool is_for_result)

@@ -9,7 +9,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#define PING_MS       250 /* of silence: a host that is gone says nothing */
+#define PING_MS       150 /* of silence. A host that is gone says nothing, and its successor may lead 300 ms later */
 #define PING_LIMIT_MS 1000
 #define LONE_MS       2000 /* a node that knows no leader for so long hears no news either */
 #define ATTACH_MS     6000 /* a node waits five seconds for a leader */
@@ -49,31 +49,36 @@ static bool is_over(struct mha_subscription *s)
 
 /* --- the session --- */
 
-static void drop_session(struct mha_subscription *s)
+/* fresh (may be NULL): taken. The one before is returned: session_free. */
+static struct session *replace_session(struct mha_subscription *s, struct session *fresh)
 {
 	struct session *old;
 
 	pthread_mutex_lock(&s->lock);
 	old = s->session;
-	s->session = NULL;
-	pthread_mutex_unlock(&s->lock);
-	session_free(old);
-}
-
-static int attach(struct mha_subscription *s, int64_t deadline_ms)
-{
-	struct session *fresh = NULL;
-	int rc;
-
-	drop_session(s);
-	rc = session_open(s->mha, TO_STORE, deadline_ms, &fresh);
-	if (rc != MHA_OK)
-		return rc;
-	fresh->is_cheap = true; /* the events of a failover come while the host that told them is gone */
-	pthread_mutex_lock(&s->lock);
 	s->session = fresh;
 	pthread_mutex_unlock(&s->lock);
-	return s->feed->attach(s, deadline_ms);
+	return old;
+}
+
+static void drop_session(struct mha_subscription *s)
+{
+	session_free(replace_session(s, NULL));
+}
+
+/* The old session ends last: if only a packet was lost, switchovers wait for this subscriber all the while. */
+static int attach(struct mha_subscription *s, int64_t deadline_ms)
+{
+	struct session *old = replace_session(s, NULL), *fresh = NULL;
+	int rc = session_open(s->mha, TO_STORE, deadline_ms, &fresh);
+
+	if (rc == MHA_OK) {
+		fresh->is_cheap = true; /* the events of a failover come while the host that told them is gone */
+		(void)replace_session(s, fresh);
+		rc = s->feed->attach(s, deadline_ms);
+	}
+	session_free(old);
+	return rc;
 }
 
 /* --- following --- */

@@ -127,6 +127,9 @@ def check_told(lab, watcher, what):
     late = sorted(e[4] for e in told)
     print("%s: %d events, told %d ms after their commit (median), %d ms at most, %d of them after more than 100 ms" % (
         what, len(late), late[len(late) // 2], late[-1], sum(x > 100 for x in late)))
+    for event in told:
+        if event[4] > SOON_MS:
+            print("  late:", *event)
     return late
 
 
