@@ -98,12 +98,11 @@ static void take_text(struct control *c, const char *peer, const char *json, siz
 
 	if (node == NODE_NONE)
 		return;
-	if (nodes_frame(c, peer, json, len) || trust_frame(c, node, json, len) || group_configs_frame(c, node, json, len) ||
-	    (!c->member.is_member && is_join_frame(c, json, len)))
+	if (nodes_frame(c, peer, json, len) || trust_frame(c, node, json, len) || group_configs_frame(c, node, json, len))
 		return;
 	if (codec_decode(c->config, peer, json, len, &f, &err) == ERR_OK)
 		take(c, node, &f);
-	else
+	else if (!is_join_frame(c, json, len)) /* which may cross the first heartbeat of the new member */
 		log_warn("peer", "%s sent a frame that cannot be read: %s", peer, err.text);
 }
 
