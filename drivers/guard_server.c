@@ -278,7 +278,8 @@ void server_stop(struct guard *g, int signal, int64_t immediate_at_ns, int64_t k
 void server_on_pidfd(struct guard *g)
 {
 	struct server *s = &g->server;
-	bool was_ordered = s->phase == DBD_PROC_STOPPING;
+	/* In a restart it is the worker that stops it. */
+	bool was_ordered = s->phase == DBD_PROC_STOPPING || (g->verb.type == DBD_RESTART && s->since_ns < g->verb.since_ns);
 
 	if (s->pid == 0)
 		return;
