@@ -270,17 +270,19 @@ void pg_logical_wait(struct driver_ctx *ctx)
 		snprintf(ctx->note, sizeof ctx->note, "logical slot \"%s\" is not ready for a failover yet", missing);
 }
 
-/* Whoever moves it on at this moment is ours. */
+/* Whoever moves it on at this moment is ours. PostgreSQL 13 cannot wait for the end of a session. */
 static void drop(struct driver_ctx *ctx, const char *name)
 {
+	const char *end = PQserverVersion(pg_of(ctx)->conn) >= 140000 ? "pg_terminate_backend(active_pid, 1000)"
+	                                                              : "pg_terminate_backend(active_pid), pg_sleep(0.2)";
 	struct err e = ERR_INIT;
 	char sql[512];
 
 	snprintf(sql, sizeof sql,
-	         "SELECT pg_terminate_backend(active_pid, 1000) FROM pg_replication_slots WHERE slot_name = '%s' AND active;"
+	         "SELECT %s FROM pg_replication_slots WHERE slot_name = '%s' AND active;"
 	         "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = '%s' AND slot_type = "
 	         "'logical'",
-	         name, name);
+	         end, name, name);
 	if (pg_query(ctx, sql, QUERY_LIMIT_MS, NULL, &e) == ERR_OK)
 		log_warn(ctx->obj, "logical slot \"%s\" was not ready for a change of the primary -> dropped", name);
 	else

@@ -390,22 +390,22 @@ int pg_settings_write(struct driver_ctx *ctx, struct err *e)
 }
 
 /* DETAIL:  max_connections = 30 is a lower setting than on the primary server, where its value was 100.
+ * PostgreSQL 13: ... because max_connections = 30 is a lower setting than on the master server (its value was 100)
  * Every start of ours is a standby's, so a setting that was lowered would keep the server from ever starting again. */
 bool pg_learn_needed(struct driver_ctx *ctx, const char *text)
 {
-	static const char mark[] = "is a lower setting than on the primary server, where its value was ";
+	const char *at = strstr(text, " is a lower setting than on the "),
+	           *was = at != NULL ? strstr(at, "its value was") : NULL;
 	char path[DRIVER_PATH_SIZE], name[64];
-	const char *at = strstr(text, mark), *line;
 	struct buf b = {0};
 	unsigned value;
 	int rc;
 
-	if (at == NULL || sscanf(at + strlen(mark), "%u", &value) != 1)
+	if (was == NULL || sscanf(was, "its value was %u", &value) != 1)
 		return false;
-	for (line = at; line > text && line[-1] != '\n';)
-		line--;
-	line = strstr(line, "DETAIL:");
-	if (line == NULL || sscanf(line, "DETAIL: %63[a-z_]", name) != 1)
+	for (int words = 0; at > text && words < 3;) /* back over "name = 30" */
+		words += *--at == ' ';
+	if (sscanf(at, " %63[a-z_]", name) != 1)
 		return false;
 	driver_path(ctx, PG_NEEDED, path);
 	rc = file_read_tail(path, ROLE_FILE_MAX, &b, NULL);

@@ -100,8 +100,11 @@ static void read_log(const struct driver_ctx *ctx, struct buf *text)
 
 static int explain_death(const struct driver_ctx *ctx, const struct buf *text, struct err *e)
 {
+	static const char too_early[] = "FATAL:  the database system is "; /* said to a session, ours most likely */
 	const char *at = text->data != NULL ? strstr(text->data, "FATAL:") : NULL;
 
+	while (at != NULL && strncmp(at, too_early, strlen(too_early)) == 0)
+		at = strstr(at + 1, "FATAL:");
 	if (at == NULL && text->data != NULL)
 		at = strstr(text->data, "PANIC:");
 	if (at == NULL)
@@ -166,8 +169,20 @@ int pg_stop_and_wait(struct driver_ctx *ctx, int limit_ms, struct err *e)
 int pg_run_single(struct driver_ctx *ctx, const char *statements, int limit_ms, struct err *e)
 {
 	char program[DRIVER_PATH_SIZE], conf[DRIVER_PATH_SIZE + 16], path[DRIVER_PATH_SIZE];
-	const char *argv[] = {program, "--single",         "-D", ctx->inst->data_dir,          "-c",       conf,
-	                      "-c",    "exit_on_error=on", "-c", "synchronous_standby_names=", "postgres", NULL};
+	/* With hot_standby a recovery to a point in time takes the place of the one session, and PostgreSQL 18 ends. Without
+	 * it, the default action at the target is to end. */
+	const char *argv[] = {program,
+	                      "--single",
+	                      "-D",
+	                      ctx->inst->data_dir,
+	                      "-c",
+	                      conf,
+	                      "--exit_on_error=on",
+	                      "--hot_standby=off",
+	                      "--recovery_target_action=promote",
+	                      "--synchronous_standby_names=",
+	                      "postgres",
+	                      NULL};
 	struct tool t = {.argv = argv, .input = statements, .limit_ms = limit_ms};
 	int rc;
 

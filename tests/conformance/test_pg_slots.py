@@ -4,6 +4,7 @@ import os
 import time
 
 from dbd import CONFIG_TRY, DETACH, FAST, IMMEDIATE, OK, RESTART, REWIND, STOP
+from servers import pg_major
 from test_postgresql import configure, primary, put_document, replica, user, value, wait_slots  # noqa: F401
 
 ARCHIVE = "all slot archive physical\n"
@@ -145,6 +146,7 @@ def test_a_consumer_of_a_logical_slot_goes_on_after_a_failover_and_a_switchover(
     c.read(p)
     m = n.do(RESTART)
     assert ready(n) == ["cdc"] and m.text == b"", "a planned restart ends when the slot is ready"
+    assert "the server ended by itself" not in n.log()
     n.wait(lambda r: not r.config_text)
 
     # The catalogue changes, and its old rows are vacuumed away where nobody needs them.
@@ -227,6 +229,9 @@ def test_a_copy_whose_catalogue_was_cleaned_up_meanwhile_is_not_trusted_until_it
             time.sleep(0.1)
         conn.execute("ALTER SYSTEM RESET recovery_min_apply_delay")
         conn.execute("SELECT pg_reload_conf()")
+    if pg_major() >= 16:  # the server itself gives such a copy up
+        n.wait(lambda r: r.is_restart_pending and b"logical slot cdc" in r.config_text)
+        n.do(RESTART)
     end = time.monotonic() + 30
     while ready(n) != ["cdc"]:
         assert time.monotonic() < end, n.log()

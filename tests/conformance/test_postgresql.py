@@ -11,7 +11,7 @@ import pytest
 from conftest import PostgreSQL, why_not
 from dbd import (CONFIG, CONFIG_TRY, CREATE, DETACH, DISK_FINE, DISK_FULL, DISK_HANGS, FAST, FOLLOW, IMMEDIATE, OK, PRIMARY, PROMOTE, REBUILD,
                  REFUSED, REPLICA, RESTART, REWIND, START, STARTING, STOP, STOPPED, SYNC_SET, now_ns)
-from servers import PG_BIN
+from servers import PG_BIN, pg_major
 
 BIN = PG_BIN + "/"
 
@@ -131,10 +131,11 @@ def test_only_named_peers_may_replicate_without_a_restart_and_after_one(user, no
 
 
 def test_the_replication_user_is_no_superuser(user, node):
+    may_checkpoint = ("pg_has_role(oid, 'pg_checkpoint', 'member')" if pg_major() >= 15 else
+                      "has_function_privilege(oid, 'pg_start_backup(text, boolean, boolean)', 'execute')")
     p = primary(node)
     with user.connect(p) as conn:
-        row = conn.execute("SELECT rolsuper, rolreplication, pg_has_role('replicator', 'pg_checkpoint', 'member') FROM pg_roles"
-                           " WHERE rolname = 'replicator'").fetchone()
+        row = conn.execute("SELECT rolsuper, rolreplication, %s FROM pg_roles WHERE rolname = 'replicator'" % may_checkpoint).fetchone()
     assert row == (False, True, True)
 
 
@@ -222,9 +223,9 @@ def test_a_directory_with_other_files_is_left_alone(user, node, verb):
 def test_another_major_version_is_refused_naming_both(user, node):
     n = node(1)
     as_postgres(BIN + "initdb", "-D", n.data, "-U", "postgres", "--no-sync")
-    as_postgres("sh", "-c", "echo 13 > '%s/PG_VERSION'" % n.data)
+    as_postgres("sh", "-c", "echo 12 > '%s/PG_VERSION'" % n.data)
     m = n.ask(CREATE)
-    assert m.rc == REFUSED and b"PostgreSQL 13" in m.text and b"15" in m.text
+    assert m.rc == REFUSED and b"PostgreSQL 12" in m.text and b"are %d" % pg_major() in m.text
 
 
 def test_a_tablespace_that_another_server_uses_is_left_alone(user, node):
@@ -254,7 +255,7 @@ def test_tablespaces_are_cloned_rewound_and_replaced(user, node):
         n.do(REBUILD, **p.peer())
         n.follow(p)
         n.wait(lambda r: r.is_receiving)
-    assert len(os.listdir(other)) == 1 and os.listdir(other)[0].startswith("PG_15")
+    assert len(os.listdir(other)) == 1 and os.listdir(other)[0].startswith("PG_%d" % pg_major())
     n.do(DETACH)
     with user.connect(p) as conn:
         conn.execute("DELETE FROM far")
@@ -275,10 +276,10 @@ def test_tablespaces_are_cloned_rewound_and_replaced(user, node):
 def test_a_clone_of_another_major_version_is_refused_naming_both(user, node):
     p = primary(node)
     programs = p.dir + "/run/main/bin"
-    as_postgres("sh", "-c", "mkdir '%s' && printf '#!/bin/sh\necho \"postgres (PostgreSQL) 14.1\"\n' > '%s/postgres' && chmod 755 '%s/postgres'"
+    as_postgres("sh", "-c", "mkdir '%s' && printf '#!/bin/sh\necho \"postgres (PostgreSQL) 99.1\"\n' > '%s/postgres' && chmod 755 '%s/postgres'"
                 % (programs, programs, programs))
     m = node(2, bin_dir=programs).ask(REBUILD, epoch=1, **p.peer())
-    assert m.rc == REFUSED and b"runs PostgreSQL 15" in m.text and b"are 14" in m.text
+    assert m.rc == REFUSED and b"runs PostgreSQL %d" % pg_major() in m.text and b"are 99" in m.text
 
 
 def test_an_interrupted_rewind_must_be_rebuilt(user, node):

@@ -157,8 +157,10 @@ static void a_setting_that_was_too_low_is_learnt_from_the_log(void **state)
 	(void)state;
 	assert_false(pg_learn_needed(&ctx, "FATAL:  something else\n"));
 	assert_true(pg_learn_needed(&ctx, log));
+	assert_true(pg_learn_needed(&ctx, "FATAL:  hot standby is not possible because max_wal_senders = 5 is a lower setting "
+	                                  "than on the master server (its value was 9)\n"));
 	assert_int_equal(file_read_tail(driver_path(&ctx, PG_NEEDED, path), 100, &b, NULL), ERR_OK);
-	assert_string_equal(b.data, "max_connections = 100\n");
+	assert_string_equal(b.data, "max_connections = 100\nmax_wal_senders = 9\n");
 	buf_done(&b);
 }
 
