@@ -9,7 +9,7 @@ import subprocess
 import time
 
 from ports import free_ports
-from servers import MYSQL_PREFIX, PG_BIN
+from serverdirs import MYSQL_PREFIX, PG_BIN
 
 NAME, HOST, STANDBYS, PEERS_MAX, ADDRESS, VERSION = 40, 64, 8, 16, 48, 2
 (LEASE, REPORT_NOW, CREATE, START, STOP, PROMOTE, FOLLOW, DETACH, SYNC_SET, CHECKPOINT, REWIND, REBUILD, REPLY, REPORT,

@@ -12,7 +12,7 @@ import pytest
 
 from conftest import USERS, why_not
 from dbd import CREATE, DETACH, FAST, FOLLOW, IMMEDIATE, OK, PROMOTE, REBUILD, REFUSED, REWIND, RUNNING, START, STARTING, STOP, STOPPED, SYNC_SET, now_ns
-from servers import MYSQL_PREFIX
+from serverdirs import MYSQL_PREFIX
 from test_contract import primary, replica_of, wait_holds
 
 pymysql = pytest.importorskip("pymysql", reason="`contrib/setup --engines` installs the engines and their clients")

@@ -4,7 +4,7 @@ import os
 import time
 
 from dbd import CONFIG_TRY, DETACH, FAST, IMMEDIATE, OK, RESTART, REWIND, STOP
-from servers import pg_major
+from serverdirs import pg_major
 from test_postgresql import configure, primary, put_document, replica, user, value, wait_slots  # noqa: F401
 
 ARCHIVE = "all slot archive physical\n"

@@ -11,7 +11,7 @@ import pytest
 from conftest import PostgreSQL, why_not
 from dbd import (CONFIG, CONFIG_TRY, CREATE, DETACH, DISK_FINE, DISK_FULL, DISK_HANGS, FAST, FOLLOW, IMMEDIATE, OK, PRIMARY, PROMOTE, REBUILD,
                  REFUSED, REPLICA, RESTART, REWIND, START, STARTING, STOP, STOPPED, SYNC_SET, now_ns)
-from servers import PG_BIN, pg_major
+from serverdirs import PG_BIN, pg_major
 
 BIN = PG_BIN + "/"
 

@@ -7,7 +7,7 @@ import time
 import pytest
 
 from lab import LAB, Lab, wait_for
-from servers import PG_BIN
+from serverdirs import PG_BIN
 
 
 pytestmark = pytest.mark.lab

@@ -11,7 +11,7 @@ from arpwatch import Owners
 from faults import BY_NAME, FAULTS, trial
 from lab import Lab, wait_for
 from quickest import quickest
-from servers import PG_BIN
+from serverdirs import PG_BIN
 
 pytestmark = pytest.mark.lab
 

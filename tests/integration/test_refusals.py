@@ -15,7 +15,7 @@ import urllib.request
 import pytest
 
 from lab import Lab, REPO, wait_for
-from servers import PG_BIN
+from serverdirs import PG_BIN
 
 EX_CONFIG = 78
 

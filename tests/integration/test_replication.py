@@ -6,7 +6,7 @@ import signal
 import pytest
 
 from lab import Lab, wait_for
-from servers import PG_BIN
+from serverdirs import PG_BIN
 
 pytestmark = pytest.mark.lab
 

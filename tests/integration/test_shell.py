@@ -22,7 +22,7 @@ import pytest
 from ports import free_ports
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from servers import PG_BIN
+from serverdirs import PG_BIN
 from shell_standin import STATUS, Standin, event  # noqa: E402
 
 from lab import REPO, wait_for  # noqa: E402

@@ -16,7 +16,7 @@ import psycopg
 import pytest
 from lab import Lab
 from library import EXAMPLES, LIBRARY, load
-from servers import PG_BIN
+from serverdirs import PG_BIN
 from storenode import BIN, REPO, free_ports, wait_for
 from test_embedded import serve, shell_on
 

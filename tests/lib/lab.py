@@ -14,7 +14,7 @@ import threading
 import time
 
 from prober import Report
-from servers import MYSQL_PREFIX
+from serverdirs import MYSQL_PREFIX
 
 REPO = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 LAB = os.path.join(REPO, "contrib", "lab")
