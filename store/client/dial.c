@@ -16,6 +16,7 @@
 #define AGAIN_MS      100 /* after a failure */
 #define CONNECT_MS    600 /* a fence that opens, or a queue that empties, does not answer the old attempt; then twice as long */
 #define LOGIN_MS      4000 /* of one who has taken the connection */
+#define OWN_FDS       3    /* polled beside the attempts: the handle's and a detour's */
 #define HEARD_MS      4000 /* by then every host has been heard, or will not be */
 
 struct attempt {
@@ -31,6 +32,7 @@ struct attempt {
 struct race {
 	struct mha *mha;
 	enum target target;
+	const struct detour *detour;        /* NULL: none */
 	unsigned count;                     /* of hosts; more may become known meanwhile */
 	struct attempt attempts[HOSTS_MAX]; /* by host */
 	bool has_answered;                  /* some server has, though not one that we can use */
@@ -248,8 +250,10 @@ static bool advance(struct race *r, unsigned host)
 static int step(struct race *r, int64_t until_ms, unsigned *ret)
 {
 	struct mha *m = r->mha;
-	struct pollfd fds[HOSTS_MAX + 1] = {{.fd = m->closing_fd, .events = POLLIN}};
-	unsigned hosts[HOSTS_MAX + 1], count = 1;
+	struct pollfd fds[HOSTS_MAX + OWN_FDS] = {{.fd = m->closing_fd, .events = POLLIN},
+	                                          {.fd = r->detour != NULL ? r->detour->fds[0] : -1, .events = POLLIN},
+	                                          {.fd = r->detour != NULL ? r->detour->fds[1] : -1, .events = POLLIN}};
+	unsigned hosts[HOSTS_MAX + OWN_FDS], count = OWN_FDS;
 	int64_t left = until_ms - clock_now_ms();
 
 	for (unsigned i = 0; i < r->count; i++) {
@@ -265,7 +269,9 @@ static int step(struct race *r, int64_t until_ms, unsigned *ret)
 		return fail(MHA_ESYSTEM, "poll failed: %s", strerror(errno));
 	if (fds[0].revents != 0)
 		return fail(MHA_ECLOSED, "the handle is being closed");
-	for (unsigned i = 1; i < count; i++) {
+	if (fds[1].revents != 0 || fds[2].revents != 0)
+		return MHA_EBUSY;
+	for (unsigned i = OWN_FDS; i < count; i++) {
 		if (fds[i].revents != 0 && advance(r, hosts[i])) {
 			*ret = hosts[i];
 			return MHA_OK;
@@ -292,14 +298,16 @@ static int64_t turn(struct race *r, int64_t until_ms)
 	return until_ms;
 }
 
-/* Waiting would not help, and everybody was asked. A replica is a convenience: whoever wants one has the primary to go to. */
+/* Waiting would not help, and everybody was asked. A replica is a convenience: whoever wants one has the primary to go to.
+ * So is a second session. */
 static bool is_hopeless(const struct race *r, int64_t begun_ms)
 {
 	bool are_heard = true;
 
 	for (unsigned i = 0; i < r->count; i++)
 		are_heard &= r->attempts[i].is_heard;
-	return (r->is_refused || r->target == TO_REPLICA) && (are_heard || clock_now_ms() - begun_ms > HEARD_MS);
+	return (r->is_refused || r->target == TO_REPLICA || r->detour != NULL) &&
+	       (are_heard || clock_now_ms() - begun_ms > HEARD_MS);
 }
 
 static int run_race(struct race *r, int64_t deadline_ms, unsigned *ret)
@@ -312,7 +320,7 @@ static int run_race(struct race *r, int64_t deadline_ms, unsigned *ret)
 		unsigned host = (m->last_good[r->target] + i) % r->count;
 
 		r->attempts[host] = (struct attempt){.at_ms = begun_ms + turns * HEAD_START_MS, .patience_ms = CONNECT_MS};
-		if (m->hosts[host].is_gone)
+		if (m->hosts[host].is_gone || (r->detour != NULL && host == r->detour->host))
 			r->attempts[host] = (struct attempt){.at_ms = INT64_MAX, .is_heard = true};
 		else
 			turns++;
@@ -336,6 +344,18 @@ static int give_up(const struct race *r)
 	            r->reason);
 }
 
+static struct session *session_of(const struct race *r, unsigned winner)
+{
+	struct session *s = mem_alloc(sizeof *s);
+
+	s->mha = r->mha;
+	s->pg = r->attempts[winner].pg;
+	s->target = r->target;
+	s->host = winner;
+	PQsetnonblocking(s->pg, 1);
+	return s;
+}
+
 int session_open(struct mha *m, enum target target, int64_t deadline_ms, struct session **ret)
 {
 	struct race r = {.mha = m, .target = target, .count = m->host_count};
@@ -349,19 +369,28 @@ int session_open(struct mha *m, enum target target, int64_t deadline_ms, struct 
 		m->is_refused = winner == HOSTS_MAX && r.is_refused;
 	if (winner == HOSTS_MAX)
 		return give_up(&r);
-	s = mem_alloc(sizeof *s);
-	s->mha = m;
-	s->pg = r.attempts[winner].pg;
-	s->target = target;
-	s->host = winner;
+	s = session_of(&r, winner);
 	m->last_good[target] = winner;
-	PQsetnonblocking(s->pg, 1);
 	rc = target == TO_COPY ? session_do(s, "SET mha.read_consistency = 'stale'", deadline_ms, NULL) : MHA_OK;
 	if (rc != MHA_OK) {
 		session_free(s);
 		return rc;
 	}
 	*ret = s;
+	return MHA_OK;
+}
+
+int session_open_second(struct mha *m, const struct detour *d, int64_t deadline_ms, struct session **ret)
+{
+	struct race r = {.mha = m, .target = TO_STORE, .detour = d, .count = m->host_count};
+	unsigned winner = HOSTS_MAX;
+	int rc = run_race(&r, deadline_ms, &winner);
+
+	if (rc != MHA_OK)
+		return rc;
+	if (winner == HOSTS_MAX)
+		return give_up(&r);
+	*ret = session_of(&r, winner);
 	return MHA_OK;
 }
 

@@ -246,7 +246,7 @@ static bool is_name(const char *name)
 
 int mha_subscribe(mha *m, const char *name, unsigned kinds, int64_t after, mha_event_cb cb, void *arg, mha_subscription **ret)
 {
-	static const struct feed events = {attach, catch_up, notice};
+	static const struct feed events = {attach, catch_up, notice, .has_spare = true};
 	struct mha_subscription *s;
 
 	if (!is_name(name))

@@ -198,6 +198,14 @@ struct session {
 int session_open(struct mha *m, enum target target, int64_t deadline_ms, struct session **ret) MUST_USE;
 void session_free(struct session *s);
 
+/* The same to the store, for somebody who has a session and goes on listening there. Each other host is asked once.
+ * MHA_EBUSY: given up, because one of fds has become readable. */
+struct detour {
+	unsigned host; /* of the first session */
+	int fds[2];
+};
+int session_open_second(struct mha *m, const struct detour *d, int64_t deadline_ms, struct session **ret) MUST_USE;
+
 /* What each connection begins with, as the first "dbname" of PQconnect...Params, to be expanded. Static. */
 const char *session_basis(const struct mha *m) MUST_USE;
 

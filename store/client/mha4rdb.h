@@ -277,6 +277,7 @@ typedef struct mha_subscription mha_subscription;
  * kinds: bits 1 << kind, 0 for all but MHA_EVENT_TABLE. after: the highest id that was seen, 0 for only new ones; what must be
  * acknowledged is told however old it is. Behind the id of an MHA_EVENT_LOST they go on: it counts as the highest, although it
  * is lower than those before when the cluster was restored.
+ * Beside the pool, mha_subscribe keeps a connection at each of two hosts, mha_watch_table one.
  * *ret: returned, free with mha_unsubscribe, which returns when cb does not run any more. */
 typedef void (*mha_event_cb)(void *arg, const mha_event *e);
 MHA_API int mha_subscribe(mha *m, const char *name, unsigned kinds, int64_t after, mha_event_cb cb, void *arg,

@@ -13,6 +13,8 @@
 #define PING_LIMIT_MS 1000
 #define LONE_MS       2000 /* a node that knows no leader for so long hears no news either */
 #define ATTACH_MS     6000 /* a node waits five seconds for a leader */
+#define SPARE_MS      1000 /* to find one; as long until the next try, */
+#define DOUBLINGS     5    /* and twice that, failure by failure */
 #define PAUSE_MS      100
 
 int subscription_do(struct mha_subscription *s, const char *sql, int64_t deadline_ms, PGresult **ret)
@@ -61,16 +63,43 @@ static struct session *replace_session(struct mha_subscription *s, struct sessio
 	return old;
 }
 
-static void drop_session(struct mha_subscription *s)
+/* NULL: there is none. Returned: session_free. */
+static struct session *take_spare(struct mha_subscription *s)
+{
+	struct session *spare = s->spare;
+
+	s->spare = NULL;
+	return spare;
+}
+
+static void drop_sessions(struct mha_subscription *s)
 {
 	session_free(replace_session(s, NULL));
+	session_free(take_spare(s));
+}
+
+/* In quiet times, and only until news come on fd. TCP's keepalive finds out when the spare's host is gone. */
+static void keep_spare(struct mha_subscription *s, int fd)
+{
+	const struct detour d = {.host = s->session->host, .fds = {fd, s->wake_fd}};
+	int rc;
+
+	if (s->spare != NULL && PQconsumeInput(s->spare->pg) != 1)
+		session_free(take_spare(s));
+	if (!s->feed->has_spare || s->spare != NULL || clock_now_ms() < s->spare_at_ms)
+		return;
+	rc = session_open_second(s->mha, &d, clock_now_ms() + SPARE_MS, &s->spare);
+	if (rc == MHA_EBUSY)
+		return;
+	s->spare_at_ms = rc == MHA_OK ? 0 : clock_now_ms() + (SPARE_MS << s->spare_failures);
+	s->spare_failures = rc == MHA_OK ? 0 : s->spare_failures + (s->spare_failures < DOUBLINGS);
 }
 
 /* The old session ends last: if only a packet was lost, switchovers wait for this subscriber all the while. */
 static int attach(struct mha_subscription *s, int64_t deadline_ms)
 {
-	struct session *old = replace_session(s, NULL), *fresh = NULL;
-	int rc = session_open(s->mha, TO_STORE, deadline_ms, &fresh);
+	struct session *old = replace_session(s, NULL), *fresh = take_spare(s);
+	int rc = fresh != NULL ? MHA_OK : session_open(s->mha, TO_STORE, deadline_ms, &fresh);
 
 	if (rc == MHA_OK) {
 		fresh->is_cheap = true; /* the events of a failover come while the host that told them is gone */
@@ -159,6 +188,9 @@ static void follow(struct mha_subscription *s)
 				is_alive = s->feed->catch_up(s);
 			json_decref(o);
 		} else if (is_alive && !wait_for_news(s, fd)) {
+			if (s->mha->host_count == 1) /* a program that only listens makes no call that would learn the others */
+				hosts_refresh(s->mha);
+			keep_spare(s, fd);
 			is_alive = ping(s, &lone_ms);
 		}
 	}
@@ -176,7 +208,7 @@ static void *run(void *arg)
 		while (!is_over(s) && attach(s, clock_now_ms() + ATTACH_MS) != MHA_OK)
 			(void)pause_for(m, PAUSE_MS);
 	}
-	drop_session(s);
+	drop_sessions(s);
 	call_end(m);
 	return NULL;
 }
@@ -187,7 +219,7 @@ static void free_subscription(struct mha_subscription *s)
 {
 	struct mha *m = s->mha;
 
-	drop_session(s);
+	drop_sessions(s);
 	if (s->wake_fd >= 0)
 		close(s->wake_fd);
 	pthread_mutex_destroy(&s->lock);

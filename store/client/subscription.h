@@ -16,6 +16,8 @@ struct feed {
 	bool (*catch_up)(struct mha_subscription *s);
 	/* A notification. False: something is missing, catch up. */
 	bool (*notice)(struct mha_subscription *s, const json_t *o);
+	/* Its news come before a new leader has its lease, while nobody can log in: a second session stands by. */
+	bool has_spare;
 };
 
 struct mha_subscription {
@@ -36,10 +38,13 @@ struct mha_subscription {
 	int64_t prepare; /* event that a switchover waits for; 0: none */
 
 	/* of the thread */
-	bool is_begun;      /* there is a last */
-	json_t *first;      /* events that somebody must acknowledge, as they were at the beginning; owned */
-	struct buf told;    /* tables of revision `last` that were told (store/names.h) */
-	bool is_whole_told; /* all of them */
+	struct session *spare;   /* logged in at another host, and idle; NULL: none */
+	int64_t spare_at_ms;     /* not looked for before */
+	unsigned spare_failures; /* in a row */
+	bool is_begun;           /* there is a last */
+	json_t *first;           /* events that somebody must acknowledge, as they were at the beginning; owned */
+	struct buf told;         /* tables of revision `last` that were told (store/names.h) */
+	bool is_whole_told;      /* all of them */
 };
 
 /* Starts it; the first session is made before this returns. s: taken, also on failure. *ret: returned, mha_unsubscribe. */

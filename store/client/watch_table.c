@@ -116,7 +116,7 @@ static bool notice(struct mha_subscription *s, const json_t *o)
 
 int mha_watch_table(mha *m, const char *table, mha_event_cb cb, void *arg, mha_subscription **ret)
 {
-	static const struct feed changes = {attach, catch_up, notice};
+	static const struct feed changes = {attach, catch_up, notice, .has_spare = false};
 	struct mha_subscription *s;
 
 	if (table == NULL || table[0] == '\0' || strlen(table) >= sizeof s->table || cb == NULL)

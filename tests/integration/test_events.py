@@ -72,8 +72,8 @@ class Program:
 
 
 class Watcher(Program):
-    def __init__(self, lab, program, name, prepare_ms=0, under=()):
-        super().__init__(lab, name, *under, program, options(lab), "main", name, prepare_ms)
+    def __init__(self, lab, program, name, prepare_ms=0, under=(), more=""):
+        super().__init__(lab, name, *under, program, options(lab, more), "main", name, prepare_ms)
         wait_for("the subscription of " + name, lambda: "subscribed" in self.lines(), 120)
 
     def events(self, kind=None):
@@ -163,6 +163,15 @@ def test_a_switchover_waits_for_who_prepares_and_not_for_ever(lab, watcher):
         wait_for("both switchovers", lambda: len(deaf.events("prepare")) == 2 and len(deaf.events("primary")) == 2, 20)
         assert sum("did not acknowledge" in e[5] for e in deaf.events()) == 1
         lab.shell(other, "group", "policy", "main", "prepare_limit=2s")
+
+
+def test_who_only_listens_learns_the_other_hosts(lab, watcher):
+    def hosts_in_use():
+        peers = lab.run("client", "ss", "-Htn", "state", "established", "dport", lab.env["LAB_SQL_PORT"]).stdout
+        return {line.split()[-1] for line in peers.splitlines()}
+    lab.wait_redundant()
+    with Watcher(lab, watcher, "learner", more="hosts=" + lab.env["LAB_ADDRESS_n1"]):
+        wait_for("a session at a second host", lambda: len(hosts_in_use()) > 1, 120, 0.2)
 
 
 def ride(lab, watcher, rounds, name):
@@ -257,7 +266,7 @@ def test_valgrind_finds_nothing_in_programs_that_lose_their_host(lab, watcher, t
     writer = build(tmp_path_factory.mktemp("writer"), "writer")
     lab.wait_redundant()
     old = lab.wait_primary()
-    with Watcher(lab, watcher, "checked", under=VALGRIND) as w:
+    with Watcher(lab, watcher, "checked", under=VALGRIND, more="timeout=100000") as w:
         write_jobs(lab, writer, "failover-writer", lambda: lab.crash(old))
         w.wait("failover")
         lab.start(old)

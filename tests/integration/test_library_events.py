@@ -12,6 +12,7 @@ from library import LIBRARY, load
 from losingproxy import LosingProxy
 from sqlfixtures import node  # noqa: F401 (fixtures)
 from storenode import wait_for
+from test_watch import record
 
 pytestmark = pytest.mark.skipif(not LIBRARY.exists(), reason=f"{LIBRARY} is not built (MHA_BIN)")
 
@@ -55,7 +56,13 @@ class Watch:
 class CutProxy(LosingProxy):
     """Also cuts all of its connections at once."""
 
-    clients, is_open = [], True
+    def __init__(self, address):
+        self.clients, self.is_open, self.requests = [], True, 0
+        super().__init__(address)
+
+    def must_lose(self, data):
+        self.requests += 1
+        return super().must_lose(data)
 
     def serve(self, client):
         self.clients.append(client)
@@ -107,6 +114,34 @@ def test_a_log_that_does_not_reach_back_is_said(node):
             wait_for(lambda: len(watch.told) > 1, "the loss")
             assert watch.told[1][0] == LOST
     proxy.close()
+
+
+def test_a_subscriber_needs_no_login_when_its_host_is_lost(node):
+    """Nobody can log in from the death of a leader until the next one has its lease, and a failover's events come before that."""
+    first, second = CutProxy(("127.0.0.1", node.port)), CutProxy(("127.0.0.1", node.port))
+    told, s = [], c.c_void_p()
+    callback = CALLBACK(lambda _, e: told.append(e[0].text.decode()))
+
+    def has_spare():
+        """A connection that outlasts two pings on the other is through its login."""
+        spares, pings = second.clients[-1:], first.requests
+        wait_for(lambda: first.requests >= pings + 2, "two pings")
+        return spares and spares[0].fileno() >= 0
+
+    second.is_open = False
+    with mha.connect(f"hosts=127.0.0.1:{first.port},127.0.0.1:{second.port} user=app") as db:
+        mha.check(mha.lib.mha_subscribe(db.m, b"two", c.c_uint(0), c.c_int64(0), callback, None, c.byref(s)))
+        second.is_open = True
+        wait_for(has_spare, "a session at the other host")
+        first.is_open = second.is_open = False
+        record(node, "before")
+        first.cut()
+        record(node, "after")
+        wait_for(lambda: len(told) >= 2, "both events")
+        mha.lib.mha_unsubscribe(s)
+    assert told == ["before", "after"]
+    first.close()
+    second.close()
 
 
 def test_an_application_hears_of_its_own_store(tmp_path):
