@@ -190,8 +190,7 @@ static bool rewrite_array(struct pass *p, const struct token *t, const char **re
 
 		pass_insert(p, at, "mha_element(");
 		pass_put(p, t->at, ", ", 2);
-		pass_push(p, ']', ")");
-		p->groups[p->depth - 1].operand_at = at;
+		pass_push(p, ']', ")")->operand_at = at;
 		*ret_next = t->at + 1;
 		return true;
 	}
@@ -214,9 +213,9 @@ static bool rewrite_array(struct pass *p, const struct token *t, const char **re
 
 /* --- groups --- */
 
-void pass_push(struct pass *p, char close, const char *text)
+struct group *pass_push(struct pass *p, char close, const char *text)
 {
-	struct group *g = &p->groups[p->depth < GROUPS_MAX ? p->depth : GROUPS_MAX - 1];
+	struct group *g = &p->groups[p->depth < GROUPS_MAX ? p->depth : GROUPS_MAX];
 
 	p->depth++;
 	g->close = close;
@@ -226,6 +225,7 @@ void pass_push(struct pass *p, char close, const char *text)
 	g->operand_at = p->operand != OPERAND_NONE ? p->operand_at : p->d->sql.len;
 	g->is_values = false;
 	p->operand = OPERAND_NONE;
+	return g;
 }
 
 /* (VALUES ...) AS v(a, b) -> (SELECT column1 AS a, column2 AS b FROM (VALUES ...)) AS v */
@@ -332,9 +332,7 @@ static void copy_token(struct pass *p, const struct token *t)
 	struct token next = pass_after(p, t);
 
 	if (token_is_symbol(t, '(')) {
-		pass_push(p, ')', NULL);
-		if (p->depth <= GROUPS_MAX)
-			p->groups[p->depth - 1].is_values = token_is_word(&next, "VALUES");
+		pass_push(p, ')', NULL)->is_values = token_is_word(&next, "VALUES");
 	} else if (t->kind == TOKEN_SYMBOL && t->at[0] == '?') {
 		start_operand(p, OPERAND_PARAM);
 	} else if (t->kind == TOKEN_NUMBER && p->operand == OPERAND_PARAM && token_is_symbol(&p->last, '?')) {

@@ -37,9 +37,9 @@ struct pass {
 	struct token last, name; /* the last solid token, the last word */
 	bool is_catalog, is_ddl, is_drop, is_query;
 	enum operand_kind operand;
-	size_t operand_at, comparison_at; /* in the new text */
-	bool in_list, is_item;            /* between SELECT and FROM; the operand begins a column */
-	struct group groups[GROUPS_MAX];
+	size_t operand_at, comparison_at;    /* in the new text */
+	bool in_list, is_item;               /* between SELECT and FROM; the operand begins a column */
+	struct group groups[GROUPS_MAX + 1]; /* the last stands for all deeper ones, and is never read */
 	unsigned depth;
 	enum column_place columns;
 	json_t *constraints; /* of CREATE TABLE, once they are needed */
@@ -49,7 +49,7 @@ struct pass {
 void pass_put(struct pass *p, const char *from, const char *text, size_t len);
 void pass_insert(struct pass *p, size_t at, const char *text); /* into what has been written */
 void pass_cut(struct pass *p, size_t at);                      /* what has been written from there on goes */
-void pass_push(struct pass *p, char close, const char *text);
+struct group *pass_push(struct pass *p, char close, const char *text);
 struct token pass_after(const struct pass *p, const struct token *t);
 int pass_fail(const struct pass *p, const struct token *t, const char *sqlstate, const char *text, struct sqlerr *e);
 

@@ -146,12 +146,33 @@ static void a_trigger_is_one_statement(void **state)
 	dialect_done(&d);
 }
 
+/* Deeper than what is remembered. SQLite refuses it afterwards. */
+static void subscripts_may_nest_without_end(void **state)
+{
+	struct buf sql = {0};
+	struct dialect d;
+	struct sqlerr e = SQLERR_INIT;
+
+	(void)state;
+	buf_puts(&sql, "SELECT 1 FROM pg_catalog.pg_class WHERE ");
+	for (int i = 0; i < 1000; i++)
+		buf_puts(&sql, "(a[1] + ");
+	assert_int_equal(dialect_read(sql.data, sql.len, &d, &e), ERR_OK);
+	assert_int_equal(d.size, sql.len);
+	dialect_done(&d);
+	buf_done(&sql);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	        cmocka_unit_test(what_sqlite_understands_stays_as_it_is),      cmocka_unit_test(casts_become_sqlites),
-	        cmocka_unit_test(operators_and_words_become_sqlites),          cmocka_unit_test(tables_of_orms_become_sqlites),
-	        cmocka_unit_test(a_place_leads_back_to_what_the_client_wrote), cmocka_unit_test(a_trigger_is_one_statement),
+	        cmocka_unit_test(what_sqlite_understands_stays_as_it_is),
+	        cmocka_unit_test(casts_become_sqlites),
+	        cmocka_unit_test(operators_and_words_become_sqlites),
+	        cmocka_unit_test(tables_of_orms_become_sqlites),
+	        cmocka_unit_test(a_place_leads_back_to_what_the_client_wrote),
+	        cmocka_unit_test(a_trigger_is_one_statement),
+	        cmocka_unit_test(subscripts_may_nest_without_end),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
