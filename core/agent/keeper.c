@@ -21,7 +21,7 @@ node_set keeper_needs(const struct agent *a, const struct instance *in)
 	node_set all = 0;
 	int i;
 
-	if (in->failsafe != FAILSAFE_ON || a->is_stopping || !is_without_store(a, in))
+	if (in->failsafe != FAILSAFE_ON || !is_without_store(a, in))
 		return 0;
 	for (i = 0; i < a->node_count; i++)
 		all |= a->nodes[i].is_outside ? 0 : node_bit(i);

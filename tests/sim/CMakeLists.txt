@@ -57,6 +57,8 @@ endif()
 
 # A node that must be off first had said that its server was stopped, and then started it by an earlier order.
 add_test(NAME sim_stop_before_a_start COMMAND sim_cluster --one --seed 20805000030)
+# A primary that was told to stop while the store had no quorum went on without the word of every member.
+add_test(NAME sim_failsafe_while_stopping COMMAND sim_cluster --one --seed 20813001183)
 # Two forced failovers leave the same timeline. Under one number the replica of the lost branch seems to have what the other one has.
 add_test(NAME sim_two_branches COMMAND sim_cluster --one --seed 20812001188)
 add_test(NAME sim_broken_timeline_is_caught COMMAND sim_cluster --one --seed 20812001188 --broken timeline)
