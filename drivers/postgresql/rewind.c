@@ -165,7 +165,7 @@ static int rewind_files(struct driver_ctx *ctx, const struct dbd_msg *order, str
 	driver_path(ctx, PG_REWINDING, marker);
 	if ((rc = file_write(marker, "", 0, e)) != ERR_OK)
 		return rc;
-	if ((rc = run_pg_rewind(ctx, order, false, NULL, e)) != ERR_OK)
+	if (run_pg_rewind(ctx, order, false, NULL, e) != ERR_OK)
 		return err_wrap(e, "failed half-way, rebuild it");
 	rc = pg_mark_standby(ctx->inst->data_dir, e);
 	return rc == ERR_OK ? file_remove(marker, e) : rc;

@@ -236,7 +236,7 @@ static int keep_slots(struct driver_ctx *ctx, struct err *e)
 	PGresult *theirs = NULL;
 	struct err why = ERR_INIT;
 	struct pg_role role;
-	bool is_standby;
+	bool is_standby = false;
 	int rc, asked = ERR_OK;
 
 	if ((rc = pg_role_read(ctx, &role, e)) != ERR_OK || (rc = pg_permanent_read(ctx, &pg_of(ctx)->permanent, e)) != ERR_OK)
