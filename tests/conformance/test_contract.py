@@ -650,11 +650,12 @@ def test_a_server_whose_promotion_nobody_saw_through_may_write_until_it_has_ende
     n = node(1)
     n.do(CREATE)
     n.do(START)
-    pid = n.server_pid()
+    pid, worker = n.server_pid(), n.worker_pid("verb")
     os.kill(pid, signal.SIGSTOP)  # so that the verb cannot end
     n.epoch = 1
     seq = n.send(PROMOTE, deadline_ns=now_ns() + 50 * 10**9)
-    os.kill(n.worker_pid("verb"), signal.SIGKILL)
+    n.wait(lambda r: r.verb == PROMOTE)
+    os.kill(worker, signal.SIGKILL)
     m = n.reply(seq, 10)
     assert m.rc in (TIMEOUT, UNREACHABLE) and m.report.role != PRIMARY and m.report.may_write
     os.kill(pid, signal.SIGCONT)

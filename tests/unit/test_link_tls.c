@@ -379,8 +379,7 @@ static void thousand_half_open_connections_do_not_keep_a_peer_out(void **state)
 		/* Without blocking: when the queue of those who wait is full, it is this very loop that has to empty it. */
 		fds[i] = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 		assert_true(connect(fds[i], (struct sockaddr *)&sa, sizeof sa) == 0 || errno == EINPROGRESS);
-		if (i % 64 == 63)
-			fixture_run_for(&loop, 20);
+		uv_run(&loop, UV_RUN_NOWAIT); /* one that finds the queue full is never accepted, so never closed */
 		if (i == HALF_OPEN / 2)
 			fixture_start(&nodes[0], &loop);
 	}
