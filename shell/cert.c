@@ -24,7 +24,7 @@ static const char *const keys[] = {"name", "kind", "serial", "not_after", "revok
 static void add_row(struct table *t, const json_t *cert)
 {
 	char text[32], until[40];
-	const char *revoked = api_text(cert, "revoked", text), *ends;
+	const char *revoked, *ends;
 
 	table_cell(t, api_text(cert, "name", text));
 	table_cell(t, api_text(cert, "kind", text));
