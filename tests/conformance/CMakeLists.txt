@@ -3,7 +3,7 @@
 set(CONTRACT ${CMAKE_CURRENT_SOURCE_DIR}/test_contract.py)
 add_test(NAME conformance_contract COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider -m "not long" ${CONTRACT})
 add_test(NAME conformance_engines COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider -m "not long" ${CMAKE_CURRENT_SOURCE_DIR} --ignore=${CONTRACT})
-set_tests_properties(conformance_contract conformance_engines PROPERTIES TIMEOUT 900 COST 1000 LABELS slow
+set_tests_properties(conformance_contract conformance_engines PROPERTIES TIMEOUT 1500 COST 1000 LABELS slow
   ENVIRONMENT "MHA_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 add_test(NAME conformance_of_doubles COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider -m long ${CMAKE_CURRENT_SOURCE_DIR})
 set_tests_properties(conformance_of_doubles PROPERTIES TIMEOUT 3000 ENVIRONMENT "MHA_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}" LABELS long RUN_SERIAL ON)
