@@ -1,6 +1,8 @@
 /* The kernel's watchdog of a host: it counts whatever processes do, and cuts everything when nobody feeds it in time. */
 #include "tests/sim/world.h"
 
+#include <string.h>
+
 static void on_count(void *world, const struct sim_event *e)
 {
 	struct world *w = world;
@@ -34,6 +36,9 @@ static void arm(struct world *w, int node, int timeout_s)
 	struct host *h = &w->hosts[node];
 	bool is_broken = timeout_s == 0 || (!w->is_calm && rng_one_in(&w->rng, 10)), was_counting = h->dog_until_us != 0;
 
+	/* Without a device nothing is promised: one that is found later answers for leases from then on. */
+	if (is_broken && !was_counting)
+		memset(h->leased, 0, sizeof h->leased);
 	if (!is_broken) {
 		h->dog_us = timeout_s * SECOND;
 		h->dog_until_us = local_us(w, node) + h->dog_us;
