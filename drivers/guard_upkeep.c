@@ -66,8 +66,10 @@ void upkeep_on_kept(struct guard *g, const struct work_msg *m)
 	if (m->seq != g->keeper.seq)
 		return;
 	g->keeper.seq = g->keeper.failures = 0;
-	if (m->rc != ERR_OK && strcmp(g->upkeep_error, m->order.text) != 0)
+	if (m->rc != ERR_OK && strcmp(g->upkeep_error, m->order.text) != 0) {
 		log_warn(g->obj, "upkeep: %s -> tried again", m->order.text);
+		g->config.is_due = g->driver->configure != NULL; /* a slot may be lost, which the status has to say */
+	}
 	str_copy(g->upkeep_error, sizeof g->upkeep_error, m->order.text);
 }
 

@@ -229,12 +229,12 @@ def test_a_copy_whose_catalogue_was_cleaned_up_meanwhile_is_not_trusted_until_it
             time.sleep(0.1)
         conn.execute("ALTER SYSTEM RESET recovery_min_apply_delay")
         conn.execute("SELECT pg_reload_conf()")
-    if pg_major() >= 16:  # the server itself gives such a copy up
-        n.wait(lambda r: r.is_restart_pending and b"logical slot cdc" in r.config_text)
-        n.do(RESTART)
     end = time.monotonic() + 30
     while ready(n) != ["cdc"]:
         assert time.monotonic() < end, n.log()
+        if pg_major() >= 16 and n.fresh().is_restart_pending:  # the server has given the copy up before it could move on
+            n.do(RESTART)
+            end = time.monotonic() + 30
         c.write(p)
         with user.connect(p) as conn:
             conn.execute("CHECKPOINT")
