@@ -107,6 +107,7 @@ static void add_value(struct batch *b, sqlite3_stmt *st, int column)
 		v->u.f = sqlite3_column_double(st, column);
 	} else {
 		/* On the wire a text ends with its first NUL. */
+		/* NOLINTNEXTLINE(clang-analyzer-core.NonNullParamChecker): what has a length has data */
 		bool is_whole = type == SQLITE_BLOB || len == 0 || memchr(data, 0, len) == NULL;
 
 		v->type = type == SQLITE_TEXT && is_whole ? DQ_TEXT : DQ_BLOB;

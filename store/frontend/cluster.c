@@ -125,6 +125,7 @@ void cluster_answer(struct frontend *f, const char *value)
 void cluster_stop(struct frontend *f)
 {
 	while (!TAILQ_EMPTY(&f->status_asks))
+		/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): each one takes itself out of the list */
 		end_ask(TAILQ_FIRST(&f->status_asks), NULL, "the store of this node is stopping");
 }
 

@@ -37,6 +37,7 @@ static void free_cursor(struct cursor *c)
 
 static void drop(struct session *s, struct cursor *c)
 {
+	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): it does not follow uthash's links */
 	HASH_DEL(s->command.cursors, c);
 	s->command.cursor_bytes -= c->data.len;
 	free_cursor(c);

@@ -13,6 +13,7 @@ static void note_place(struct dialect *d, size_t from)
 		return;
 	if ((d->place_count & (d->place_count - 1)) == 0) /* a power of two: full */
 		d->places = mem_resize(d->places, (d->place_count > 0 ? d->place_count * 2 : 1) * sizeof(*d->places));
+	/* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): 0 counts as full */
 	d->places[d->place_count++] = place;
 }
 

@@ -171,6 +171,7 @@ static void leave(struct guest_work *gw)
 static void guest_close(struct guest *g)
 {
 	while (g->works != NULL)
+		/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): each one takes itself out of the list */
 		leave(g->works);
 	feed_free(g->feed);
 	TAILQ_REMOVE(&g->f->guests, g, next);
@@ -245,6 +246,7 @@ void guest_accept(struct frontend *f, uv_stream_t *server)
 void guest_close_all(struct frontend *f)
 {
 	while (!TAILQ_EMPTY(&f->guests))
+		/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): each one takes itself out of the list */
 		guest_close(TAILQ_FIRST(&f->guests));
 }
 

@@ -310,5 +310,6 @@ void link_leader_changed(struct frontend *f)
 void link_close_all(struct frontend *f)
 {
 	while (!TAILQ_EMPTY(&f->links))
+		/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): each one takes itself out of the list */
 		cut(TAILQ_FIRST(&f->links));
 }

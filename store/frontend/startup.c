@@ -86,6 +86,7 @@ static int take_options(struct session *s, const char *options, struct sqlerr *e
 			return ERR_SQL;
 		}
 		*value++ = '\0';
+		/* NOLINTNEXTLINE(clang-analyzer-core.UndefinedBinaryOperatorResult): name ends where value began */
 		for (p = name; *p != '\0'; p++)
 			*p = *p == '-' ? '_' : *p;
 		if (settings_set(&s->settings, name, value, &is_reported, e) != ERR_OK)

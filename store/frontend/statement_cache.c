@@ -39,6 +39,7 @@ void statement_kept_unref(struct statement_kept *k)
 
 static void drop(struct statement_cache *c, struct statement_kept *k)
 {
+	/* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): a table with k is not empty */
 	HASH_DEL(c->table, k);
 	TAILQ_REMOVE(&c->used, k, link);
 	statement_kept_unref(k);
@@ -47,6 +48,7 @@ static void drop(struct statement_cache *c, struct statement_kept *k)
 static void drop_all(struct statement_cache *c)
 {
 	while (!TAILQ_EMPTY(&c->used))
+		/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): each one takes itself out of the list */
 		drop(c, TAILQ_FIRST(&c->used));
 }
 
