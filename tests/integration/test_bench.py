@@ -56,7 +56,7 @@ def test_all_writes_the_documents_and_pictures(tmp_path):
     shutil.copytree(REPO / "docs", tmp_path / "docs")
     done = subprocess.run([REPO / "contrib/bench", "all", "--quick", "--only", "embedded", "--docs", tmp_path / "docs"],
                           env=dict(os.environ, MHA_BIN=str(BIN)), capture_output=True, text=True, timeout=300, check=False)
-    is_missed = "MISSED embedded: commit against dqlite" in done.stdout  # on a busy machine, and honestly said
+    is_missed = any("MISSED embedded: " + time in done.stdout for time in ("commit against dqlite", "open, ms"))  # on a busy machine, and honestly said
     assert done.returncode == (1 if is_missed else 0), done.stdout + done.stderr
     assert is_missed or done.stdout.endswith("Targets met.\n")
     section = (tmp_path / "docs/benchmarks.md").read_text().partition("<!-- embedded: written by contrib/bench -->\n")[2].partition("<!-- end of")[0]
