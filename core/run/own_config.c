@@ -9,23 +9,25 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/queue.h>
 
 #define BUSY_MS 200 /* before an mha-dbd that was busy is asked again */
 
-/* The question that an mha-dbd is working on. */
-struct asked {
-	uint64_t id; /* 0: none */
+/* What a controller wants to know of an mha-dbd, or wants it to do. */
+struct question {
+	STAILQ_ENTRY(question) link;
+	uint64_t id;
 	int from;
 	enum dbd_msg_type type;
-	uint32_t seq; /* of the request; 0: it was busy and is asked again */
-	int64_t again_ms;
-	int64_t until_ms;
+	char *candidate;  /* DBD_CONFIG_TRY: the document; owned */
+	int64_t until_ms; /* the controller has given up by then */
 };
 
 struct own_config {
 	struct own_configs *all;
-	struct asked asked;
-	struct asked next; /* asked when its document has been written */
+	STAILQ_HEAD(, question) questions; /* one at a time: the first has its turn */
+	uint32_t seq;                      /* of its request to mha-dbd; 0: none is out */
+	int64_t again_ms;
 	bool is_saving, is_saving_candidate;
 };
 
@@ -41,13 +43,30 @@ struct own_configs *own_configs_new(struct control *c)
 	unsigned i;
 
 	o->c = c;
-	for (i = 0; i < AGENT_MAX_INSTANCES; i++)
+	for (i = 0; i < AGENT_MAX_INSTANCES; i++) {
 		o->list[i].all = o;
+		STAILQ_INIT(&o->list[i].questions);
+	}
 	return o;
+}
+
+static void drop_first(struct own_config *own)
+{
+	struct question *q = STAILQ_FIRST(&own->questions);
+
+	STAILQ_REMOVE_HEAD(&own->questions, link);
+	free(q->candidate);
+	free(q);
+	own->seq = 0;
 }
 
 void own_configs_free(struct own_configs *o)
 {
+	unsigned i;
+
+	for (i = 0; o != NULL && i < AGENT_MAX_INSTANCES; i++)
+		while (!STAILQ_EMPTY(&o->list[i].questions))
+			drop_first(&o->list[i]);
 	free(o);
 }
 
@@ -137,101 +156,117 @@ static void answer(struct control *c, int node, uint64_t id, int code, const cha
 	free(utf8);
 }
 
-/* False: its mha-dbd has another question of ours, or is away. */
-static bool ask_dbd(struct own_config *own, const struct asked *question)
-{
-	struct asked *a = &own->asked;
+/* --- questions --- */
 
-	if (a->id != 0)
-		return false;
-	*a = *question;
-	a->seq = tell_dbd(own, a->type);
-	if (a->seq == 0)
-		a->id = 0;
-	return a->id != 0;
+static void begin_turn(struct own_config *own);
+
+static void end_turn(struct own_config *own, int code, const char *text)
+{
+	const struct question *q = STAILQ_FIRST(&own->questions);
+
+	answer(own->all->c, q->from, q->id, code, text);
+	drop_first(own);
+	begin_turn(own);
 }
 
-/* Verbs of failover go first: while one runs, a question waits. An answer that never comes is forgotten; the controller has
- * given up too. */
+static void ask_dbd(struct own_config *own)
+{
+	own->seq = tell_dbd(own, STAILQ_FIRST(&own->questions)->type);
+	if (own->seq == 0)
+		end_turn(own, ERR_UNREACHABLE, "its mha-dbd is away");
+}
+
+static void candidate_saved(void *arg, const struct err *e)
+{
+	struct own_config *own = arg;
+
+	own->is_saving_candidate = false;
+	if (e->code != ERR_OK)
+		end_turn(own, (int)e->code, e->text);
+	else
+		ask_dbd(own);
+}
+
+static void begin_turn(struct own_config *own)
+{
+	const struct question *q;
+
+	while ((q = STAILQ_FIRST(&own->questions)) != NULL && clock_now_ms() > q->until_ms)
+		drop_first(own);
+	if (q == NULL)
+		return;
+	own->is_saving_candidate = q->candidate != NULL;
+	if (own->is_saving_candidate)
+		save(own, "candidate", q->candidate, candidate_saved);
+	else
+		ask_dbd(own);
+}
+
+/* Verbs of failover go first: while one runs, a question waits. An answer that never comes is forgotten. */
 void own_configs_tick(struct own_configs *o)
 {
 	int64_t now = clock_now_ms();
 	unsigned i;
 
 	for (i = 0; i < o->c->config->instances_count && i < AGENT_MAX_INSTANCES; i++) {
-		struct asked *a = &o->list[i].asked;
+		struct own_config *own = &o->list[i];
+		const struct question *q = STAILQ_FIRST(&own->questions);
 
-		if (a->id != 0 && now > a->until_ms)
-			a->id = 0;
-		else if (a->id != 0 && a->seq == 0 && now >= a->again_ms) {
-			a->again_ms = now + BUSY_MS;
-			a->seq = tell_dbd(&o->list[i], a->type);
-		}
+		if (q == NULL || own->is_saving_candidate)
+			continue;
+		if (now > q->until_ms)
+			begin_turn(own);
+		else if (own->seq == 0 && now >= own->again_ms)
+			ask_dbd(own);
 	}
 }
 
-static void candidate_saved(void *arg, const struct err *e)
-{
-	struct own_config *own = arg;
-	const struct asked *next = &own->next;
-
-	own->is_saving_candidate = false;
-	if (e->code != ERR_OK)
-		answer(own->all->c, next->from, next->id, (int)e->code, e->text);
-	else if (!ask_dbd(own, next))
-		answer(own->all->c, next->from, next->id, ERR_UNREACHABLE, "its mha-dbd is away or busy");
-}
-
-static void try_document(struct own_configs *o, int node, const json_t *frame)
+/* It waits for those before it, which may be another operator's, or the same one from the controller before. */
+static void take_question(struct own_configs *o, int node, const json_t *frame, enum dbd_msg_type type)
 {
 	struct own_config *own = find(o, frame);
 	const char *text = json_string_value(json_object_get(frame, "text"));
 	uint64_t id = (uint64_t)json_integer_value(json_object_get(frame, "id"));
+	bool is_try = type == DBD_CONFIG_TRY;
+	struct question *q;
 
-	if (own == NULL || text == NULL) {
+	if (own == NULL || (is_try && text == NULL)) {
 		answer(o->c, node, id, ERR_NOTFOUND, "this node has no instance of the group in its node.yaml");
-	} else if (own->asked.id != 0 || own->is_saving_candidate) {
-		answer(o->c, node, id, ERR_REFUSED, "another configuration is being tried");
-	} else {
-		own->is_saving_candidate = true;
-		own->next = (struct asked){id, node, DBD_CONFIG_TRY, 0, 0, clock_now_ms() + GROUP_TRY_MS};
-		save(own, "candidate", text, candidate_saved);
+		return;
 	}
-}
-
-/* A lone primary is only stopped: the controller notices and has it brought up again, with a lease. */
-static void restart_server(struct own_configs *o, int node, const json_t *frame)
-{
-	uint64_t id = (uint64_t)json_integer_value(json_object_get(frame, "id"));
-	struct own_config *own = find(o, frame);
-	enum dbd_msg_type type = json_is_true(json_object_get(frame, "stop")) ? DBD_STOP : DBD_RESTART;
-
-	if (own == NULL || !ask_dbd(own, &(struct asked){id, node, type, 0, 0, clock_now_ms() + GROUP_RESTART_MS}))
-		answer(o->c, node, id, ERR_REFUSED, "its mha-dbd is away or busy");
+	q = mem_alloc(sizeof *q);
+	*q = (struct question){.id = id,
+	                       .from = node,
+	                       .type = type,
+	                       .candidate = is_try ? mem_strdup(text) : NULL,
+	                       .until_ms = clock_now_ms() + (is_try ? GROUP_TRY_MS : GROUP_RESTART_MS)};
+	STAILQ_INSERT_TAIL(&own->questions, q, link);
+	if (q == STAILQ_FIRST(&own->questions))
+		begin_turn(own);
 }
 
 void own_config_frame(struct own_configs *o, int node, const char *type, const json_t *frame)
 {
+	/* A lone primary is only stopped: the controller notices and has it brought up again, with a lease. */
+	enum dbd_msg_type restart = json_is_true(json_object_get(frame, "stop")) ? DBD_STOP : DBD_RESTART;
+
 	if (strcmp(type, "config") == 0)
 		take_document(o, frame);
 	else if (strcmp(type, "config-try") == 0)
-		try_document(o, node, frame);
+		take_question(o, node, frame, DBD_CONFIG_TRY);
 	else if (strcmp(type, "config-restart") == 0)
-		restart_server(o, node, frame);
+		take_question(o, node, frame, restart);
 }
 
 void own_config_dbd(struct own_configs *o, int index, const struct dbd_msg *m)
 {
-	struct asked *a = &o->list[index].asked;
+	struct own_config *own = &o->list[index];
 	const char *colon = m->rc != ERR_OK ? strstr(m->text, ": ") : NULL; /* the verb's name stands before it */
-	const char *text = colon != NULL ? colon + 2 : m->text;
 
-	if (m->type != DBD_REPLY || a->id == 0 || a->seq == 0 || m->seq != a->seq)
+	if (m->type != DBD_REPLY || own->seq == 0 || m->seq != own->seq)
 		return;
-	a->seq = 0;
-	a->again_ms = clock_now_ms() + BUSY_MS;
-	if (dbd_msg_is_busy(m))
-		return;
-	answer(o->c, a->from, a->id, m->rc, text);
-	a->id = 0;
+	own->seq = 0;
+	own->again_ms = clock_now_ms() + BUSY_MS;
+	if (!dbd_msg_is_busy(m))
+		end_turn(own, m->rc, colon != NULL ? colon + 2 : m->text);
 }

@@ -6,6 +6,7 @@ import pathlib
 import re
 import signal
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -75,6 +76,18 @@ def test_a_document_made_from_an_old_version_is_refused(lab, tmp_path):
     body = json.dumps({"base": newest(lab) - 1, "config": {"settings": {"work_mem": "8MB"}}})
     answer = lab.run("exec", "n1", "curl", "-s", "--unix-socket", lab.dir + "/n1/run/api.sock", "-d", body, "http://x/v1/groups/main/config").stdout
     assert json.loads(answer)["error"] == "refused" and "somebody else was faster" in answer
+
+
+def test_documents_that_come_at_once_are_tried_in_turn(lab):
+    """So is one that is sent again because the controller has moved, while the server still tries it for the controller before."""
+    def verdict(value):
+        body = json.dumps({"set": ["work_mem=" + value], "check": True})
+        curl = ["exec", "n1", "curl", "-s", "--unix-socket", lab.dir + "/n1/run/api.sock", "-d", body, "http://x/v1/groups/main/config"]
+        return wait_for("a controller's answer", lambda: (lambda a: "no_quorum" not in a and a)(lab.run(*curl).stdout))
+    values = ["21MB", "plenty", "22MB", "little", "23MB"]
+    with ThreadPoolExecutor(len(values)) as pool:
+        for value, answer in zip(values, pool.map(verdict, values)):
+            assert value in answer and ("tried_on" if value.endswith("MB") else "invalid value") in answer
 
 
 def test_history_diff_and_rollback(lab):
