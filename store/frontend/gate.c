@@ -28,16 +28,16 @@ bool gate_is_open(const struct frontend *f, unsigned needs)
 	return (needs & GATE_LEASE_SEEN) == 0 || admin_lease_seen_since_leader(f->admin);
 }
 
-/* The answer cannot change soon: another node leads, or there is no store yet. */
+/* The answer cannot change soon: there is no store yet, or another node leads, and so the next lease is not ours either. */
 static bool is_hopeless(const struct frontend *f, unsigned needs)
 {
 	const struct node_leader *l = node_leader(f->node);
 
-	if ((needs & (GATE_LEADER | GATE_KNOWN)) == 0)
+	if (needs == GATE_NOTHING)
 		return false;
 	if ((needs & GATE_CONTROL) != 0 || node_cluster_uuid(f->node)[0] == '\0')
 		return true;
-	return (needs & GATE_LEADER) != 0 && l->id != 0 && !l->is_self;
+	return needs != GATE_KNOWN && l->id != 0 && !l->is_self;
 }
 
 static void finish(struct frontend *f, struct gate_waiter *w, bool is_open)

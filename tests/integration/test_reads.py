@@ -4,11 +4,13 @@ Run: /usr/bin/python3 -m pytest tests/integration/test_reads.py
 """
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import psycopg2
 import pytest
-from sqlfixtures import ENDLESS, cancelling, code_of, node, trio  # noqa: F401 (fixtures)
-from storenode import FAR, NEEDS_STORED, boottime_ns, leader_of, wait_for
+from quickest import quickest
+from sqlfixtures import ENDLESS, cancelling, code_of, is_at_rest, node, trio  # noqa: F401 (fixtures)
+from storenode import FAR, NEEDS_STORED, boottime_ns, leader_of, move, wait_for
 
 pytestmark = NEEDS_STORED
 one_kind = pytest.mark.parametrize("trio", ["plaintext"], indirect=True)
@@ -114,6 +116,26 @@ def test_a_transaction_that_has_written_keeps_its_place(node):  # noqa: F811
     assert run(writer, "SELECT * FROM kept") == [(1,)]
     holder.close()
     writer.close()
+
+
+@one_kind
+def test_who_waits_for_a_lease_is_told_when_another_node_leads(trio):  # noqa: F811
+    """Not after the five seconds that a lease is waited for: it can run its transaction again there."""
+    def seconds_until_told(_attempt):
+        leader = leader_of(trio)
+        leader.grant()
+        c = session(leader, autocommit=False)
+        run(c, "CREATE TABLE waited(a INTEGER)")
+        leader.grant(deadline=1)  # in the past
+        start = time.monotonic()
+        with ThreadPoolExecutor(1) as pool:
+            code = pool.submit(code_of, c.cursor(), "SELECT * FROM waited")
+            wait_for(lambda: is_at_rest(leader), "the read to wait")
+            move(trio, next(n for n in trio if n is not leader))
+            assert code.result() in ("40001", "57P03")
+        c.close()
+        return time.monotonic() - start
+    assert quickest(4.5, seconds_until_told) < 4.5
 
 
 # --- what a write has only read ---

@@ -20,7 +20,7 @@ import pytest
 
 from pgwire import Wire, query
 from sqlfixtures import ENDLESS, cancelling, code_of, is_at_rest, memory_mb, node, node_survives, trio  # noqa: F401 (fixtures)
-from storenode import FAR, LIMIT_S, NEEDS_STORED, Node, Pulse, boottime_ns, free_ports, init, leader_of, wait_for
+from storenode import FAR, LIMIT_S, NEEDS_STORED, Node, Pulse, boottime_ns, free_ports, init, leader_of, move, wait_for
 
 pytestmark = NEEDS_STORED
 
@@ -455,13 +455,6 @@ def test_listen_tells_the_leader_at_once(node):
 
 
 # --- three nodes ---
-
-
-def move(nodes, to):
-    """Make another node the leader and give it the lease."""
-    leader_of(nodes).do("CALL mha_transfer(%s)", to.info()["id"])
-    wait_for(lambda: to.info()["is_leader"] == "t", f"{to.name} to lead")
-    to.grant()
 
 
 def test_any_node_serves_any_client(trio):

@@ -10,7 +10,7 @@ import psycopg2
 import pytest
 from pgwire import Wire, query
 from sqlfixtures import code_of, node, trio  # noqa: F401 (fixtures)
-from storenode import STORED, leader_of, wait_for
+from storenode import STORED, leader_of, move, wait_for
 
 pytestmark = pytest.mark.skipif(not STORED.exists(), reason=f"{STORED} is not built (MHA_BIN)")
 
@@ -162,9 +162,7 @@ def test_what_happened_while_nobody_was_connected_is_read_from_the_log_of_the_ne
     last = news(c)[-1]["rev"]
     c.close()
     target = next(n for n in trio if n is not leader)
-    leader.do("CALL mha_transfer(%s)", target.info()["id"])
-    wait_for(lambda: target.info()["is_leader"] == "t", "another leader")
-    target.grant(generation=21)
+    move(trio, target, 21)
     again = wait_for(lambda: session(target), "a session")
     run(again, "INSERT INTO moved VALUES (2)")  # nobody watches, but somebody did
     assert int(run(again, IS_COMPLETE, last)[0][0]) == 1
@@ -176,12 +174,6 @@ def test_what_happened_while_nobody_was_connected_is_read_from_the_log_of_the_ne
 
 def revisions(c, table):
     return [n["rev"] for n in news(c) if n.get("table") == table]
-
-
-def lead(nodes, target, generation):
-    leader_of(nodes).do("CALL mha_transfer(%s)", target.info()["id"])
-    wait_for(lambda: target.info()["is_leader"] == "t", "another leader")
-    target.grant(generation=generation)
 
 
 def test_every_node_tells_of_every_change_also_across_leaders(trio):
@@ -209,7 +201,7 @@ def test_every_node_tells_of_every_change_also_across_leaders(trio):
             run(watchers[dead], 'LISTEN "table:told"')
         elif round_ < 2:
             generation += 1
-            lead(trio, next(n for n in trio if n is not leader_of(trio)), generation)
+            move(trio, next(n for n in trio if n is not leader_of(trio)), generation)
     whole = [c for i, c in enumerate(watchers) if i != dead]
     wait_for(lambda: all(len(revisions(c, "told")) >= written for c in whole), "all changes")
     logged = [r for r, t in log_of(writers[0], 0) if t == "told"]

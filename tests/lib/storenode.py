@@ -140,6 +140,13 @@ def leader_of(nodes):
     return wait_for(lambda: next((n for n in nodes if n.is_alive() and n.info()["is_leader"] == "t"), None), "a leader")
 
 
+def move(nodes, to, generation=1):
+    """Make another node the leader and give it the lease."""
+    leader_of(nodes).do("CALL mha_transfer(%s)", to.info()["id"])
+    wait_for(lambda: to.info()["is_leader"] == "t", f"{to.name} to lead")
+    to.grant(generation=generation)
+
+
 class Pulse(threading.Thread):
     """Stands in for the control processes: a store that hears nothing from its own gives the leadership away. The generation is too low to
     change any lease."""
