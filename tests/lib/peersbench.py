@@ -93,7 +93,9 @@ def cell(trials, ours):
     values = [seconds for seconds, _ in trials]
     median = statistics.median(values)
     text = "never" if math.isinf(median) else "%.2f" % median + (" (%.2f-%.2f)" % (min(values), max(values)) if len(values) > 1 else "")
-    return text if ours in (None, median) or math.isinf(median) else "%s, %.0f x" % (text, median / ours)
+    if ours in (None, median) or math.isinf(median):
+        return text
+    return "%s, %.*f x" % (text, int(median < 10 * ours), median / ours)
 
 
 def rows(results, contestants, faults):

@@ -40,6 +40,7 @@ def test_ratios_are_taken_to_the_first_contestant():
     assert head[1:] == [ours.title, theirs.title]
     assert row == ["host dies", "1.50 (1.00-2.00)", "31.50 (30.00-33.00), 21 x"]
     assert lost[1:] == [0, 3]
+    assert peersbench.cell([(0.8, 0)], 1.36) == "0.80, 0.6 x"
 
 
 NODE = {"pss": 20.0, "alone": 30.0, "cpu": 0.5}
