@@ -190,7 +190,7 @@ struct session {
 	unsigned host;
 	bool is_broken;    /* to be closed when it is given back */
 	bool is_cheap;     /* to lose: better another one than a late answer */
-	char last_key[40]; /* certain.c: to be tidied up by the next transaction */
+	char last_key[40]; /* commit.c: to be tidied up by the next transaction */
 };
 
 /* Log in to the first host that answers and is what the target asks for; tries until the deadline. A session of one's own (for

@@ -164,18 +164,14 @@ static void drop_job(struct work *w)
 }
 
 /* What dqlite gave may be shown when the lease is valid AFTER it was read: then nobody else can have acknowledged a write
- * before. The snapshot is taken with the first rows, so what follows needs no look of its own. */
-static bool accept_rows(struct work *w)
+ * before. The snapshot is taken with the first rows, so what follows needs no look of its own.
+ * Events need no lease: one that was committed has happened, whoever leads by now. Only "there is none" may be old, and would
+ * make a subscriber believe that the cluster was restored. */
+static bool accept_rows(struct work *w, const struct dq_result *r)
 {
-	w->is_accepted = w->is_accepted || gate_is_open(w->who.f, with_control(w, READ_NEEDS));
-	return w->is_accepted;
-}
+	bool has_events = w->st.is_catch_up && r->row_count > 0;
 
-/* An event that was committed has happened, whoever leads by now. Only "there is none" may be old, and would make a subscriber
- * believe that the cluster was restored. */
-static bool accept_events(struct work *w, const struct dq_result *r)
-{
-	w->is_accepted = w->is_accepted || (w->st.is_catch_up && r->row_count > 0);
+	w->is_accepted = w->is_accepted || has_events || gate_is_open(w->who.f, with_control(w, READ_NEEDS));
 	return w->is_accepted;
 }
 
@@ -187,7 +183,7 @@ static void read_cb(void *arg, const struct dq_result *r)
 		w->job = NULL;
 	if (r->code != 0) {
 		answer_failure(w, r);
-	} else if (accept_events(w, r) || accept_rows(w)) {
+	} else if (accept_rows(w, r)) {
 		answer_rows(w, r);
 	} else {
 		drop_job(w);
