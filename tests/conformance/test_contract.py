@@ -340,6 +340,11 @@ def test_a_replica_needs_no_lease(user, node):
         n.wait(lambda r: r.process != RUNNING, 2)
 
 
+def wait_for_another_prober(n, old):
+    """A young probe alone may be the old one's last."""
+    n.wait(lambda r: n.worker_pid("probe") not in (None, old) and r.is_accepting and 0 <= r.probe_age_ms < 300)
+
+
 def test_a_stopped_prober_is_replaced_and_the_server_is_unaffected(user, node, took):
     p = primary(node)
     server, worker = p.server_pid(), p.worker_pid("probe")
@@ -347,8 +352,8 @@ def test_a_stopped_prober_is_replaced_and_the_server_is_unaffected(user, node, t
     os.kill(worker, signal.SIGSTOP)
     wait_exit(worker)
     took("SIGSTOPped prober, until killed", ms_since(start))
-    p.wait(lambda r: r.is_accepting and 0 <= r.probe_age_ms < 300)
-    assert p.server_pid() == server and p.worker_pid("probe") not in (None, worker)
+    wait_for_another_prober(p, worker)
+    assert p.server_pid() == server
     user.write(p)
 
 
@@ -360,7 +365,7 @@ def test_a_guard_goes_on_with_its_own_workers_after_an_upgrade(user, node):
     old = p.worker_pid("probe")
     os.kill(old, signal.SIGKILL)
     wait_exit(old)
-    p.wait(lambda r: p.worker_pid("probe") not in (None, old) and 0 <= r.probe_age_ms < 300)
+    wait_for_another_prober(p, old)
 
 
 def test_a_killed_worker_answers_its_verb_with_timeout(user, node):
