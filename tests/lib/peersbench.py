@@ -110,7 +110,7 @@ def rows(results, contestants, faults):
 
 
 def chart(results, contestants, faults, about):
-    groups = [(FAULTS[f], [(c.title.replace("`", ""), statistics.median(s for s, _ in results[c.name][f])) for c in contestants if results[c.name].get(f)])
+    groups = [(FAULTS[f].replace("`", ""), [(c.title.replace("`", ""), statistics.median(s for s, _ in results[c.name][f])) for c in contestants if results[c.name].get(f)])
               for f in faults]
     return barchart.draw("How long a client cannot write", "seconds, median; a logarithmic scale", groups, about)
 
