@@ -60,7 +60,35 @@ static int ask_program(struct driver_ctx *ctx, const char *variable, struct buf 
 	int rc = pg_find_program(ctx, "postgres", program, e);
 
 	snprintf(conf, sizeof conf, "config_file=%s", driver_path(ctx, CANDIDATE, path));
+	buf_clear(said);
 	return rc == ERR_OK ? tool_run(&t, said, e) : rc;
+}
+
+/* The value is its last line; what it logs stands before. */
+static int ask_number(struct driver_ctx *ctx, const char *variable, struct buf *said, unsigned long *ret, struct err *e)
+{
+	int rc = ask_program(ctx, variable, said, e);
+	const char *end;
+
+	if (rc != ERR_OK)
+		return rc;
+	if (said->len == 0)
+		return err_set(e, ERR_PROTOCOL, "postgres -C %s has printed nothing", variable);
+	end = memrchr(said->data, '\n', said->len - 1);
+	*ret = strtoul(end != NULL ? end + 1 : said->data, NULL, 10);
+	return ERR_OK;
+}
+
+/* All that a start before PostgreSQL 15 checks of settings together, but for wal_level, which is ours. */
+static int try_reserved(struct driver_ctx *ctx, unsigned long connections, struct buf *said, struct err *e)
+{
+	unsigned long reserved = 0;
+	int rc = ask_number(ctx, "superuser_reserved_connections", said, &reserved, e);
+
+	if (rc == ERR_OK && reserved >= connections)
+		return err_set(e, ERR_INVAL, "superuser_reserved_connections (%lu) must be less than max_connections (%lu)",
+		               reserved, connections);
+	return rc;
 }
 
 /* Values first. Then as far into a start as it goes: to the lock of the running server, behind the check of what does not go
@@ -68,14 +96,15 @@ static int ask_program(struct driver_ctx *ctx, const char *variable, struct buf 
 static int try_values(struct driver_ctx *ctx, struct err *e)
 {
 	struct buf said = {0};
-	int rc = ask_program(ctx, "max_connections", &said, e);
+	unsigned long connections = 0;
+	int rc = ask_number(ctx, "max_connections", &said, &connections, e);
 
 	if (rc == ERR_OK) {
-		buf_clear(&said);
 		rc = ask_program(ctx, "shared_memory_size", &said, e);
-		if (rc == ERR_IO && said.data != NULL &&
-		    (strstr(said.data, "lock file") != NULL || strstr(said.data, "\"shared_memory_size\"") != NULL))
+		if (rc == ERR_IO && said.data != NULL && strstr(said.data, "lock file") != NULL)
 			rc = ERR_OK;
+		else if (rc == ERR_IO && said.data != NULL && strstr(said.data, "\"shared_memory_size\"") != NULL)
+			rc = try_reserved(ctx, connections, &said, e);
 	}
 	if (rc == ERR_IO)
 		rc = explain(&said, e);

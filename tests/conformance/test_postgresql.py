@@ -808,6 +808,12 @@ def test_the_server_judges_a_document_before_it_counts(user, node):
     p.do(CONFIG_TRY)
     assert open(p.dir + "/state/dbd/main/hba.conf", encoding="utf-8").read() == before
     assert value(user, p, "SHOW work_mem") == "4MB"
+
+
+def test_a_stopped_server_misses_a_library_too(user, node):
+    if pg_major() < 15:
+        pytest.skip("before PostgreSQL 15 only a running server can look for libraries (docs/drivers.md)")
+    p = primary(node)
     p.do(STOP, mode=FAST)
     put_document(p, "candidate", "version 3\nall set shared_preload_libraries = 'no_such_library'\n")
     m = p.ask(CONFIG_TRY)
