@@ -238,18 +238,18 @@ static bool says(pid_t pid, const char *text, char *ret, size_t size)
 	return at != NULL;
 }
 
-bool procs_child_says(pid_t parent, const char *text, char *ret, size_t size)
+pid_t procs_find_child(pid_t parent, const char *text, char *ret, size_t size)
 {
 	DIR *proc = opendir("/proc");
-	bool is_found = false;
-	pid_t pid;
+	pid_t pid, found = 0;
 
 	if (proc == NULL)
-		return false;
-	while (!is_found && (pid = next_pid(proc)) > 0)
-		is_found = parent_of(pid, NULL) == parent && says(pid, text, ret, size);
+		return 0;
+	while (found == 0 && (pid = next_pid(proc)) > 0)
+		if (parent_of(pid, NULL) == parent && says(pid, text, ret, size))
+			found = pid;
 	closedir(proc);
-	return is_found;
+	return found;
 }
 
 static size_t kill_others(pid_t self)

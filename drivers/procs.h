@@ -33,8 +33,8 @@ pid_t procs_find_locker(const char *real_dir, const char *program);
 /* SIGKILL for that one; false when there is none. */
 bool procs_kill_locker(const char *real_dir, const char *program);
 
-/* What follows text in the command line of a child of parent; false when none has it. */
-bool procs_child_says(pid_t parent, const char *text, char *ret, size_t size);
+/* A child of parent that has text in its command line, 0: none has. ret gets what follows the text. */
+pid_t procs_find_child(pid_t parent, const char *text, char *ret, size_t size);
 
 /* SIGKILL for all other processes of this one's group, which it has to lead, until there are none. */
 void procs_kill_group(void);

@@ -14,6 +14,7 @@
 #include "core/base/log.h"
 #include "drivers/file.h"
 #include "drivers/postgresql/pg.h"
+#include "drivers/procs.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -73,11 +74,17 @@ static int ask_archiver(struct driver_ctx *ctx, struct archiver *ret, struct err
 	return ERR_OK;
 }
 
-/* It would look by itself within a minute. */
-static void wake(const struct archiver *a)
+/* It would look by itself within a minute. A session of a user called archiver has the same title, and the signal does it no
+ * harm. */
+static void wake(const struct driver_ctx *ctx, const struct archiver *a)
 {
-	if (a->pid > 0)
-		kill(a->pid, SIGUSR1);
+	char activity[64];
+	pid_t pid = a->pid;
+
+	if (pid == 0 && ctx->server_pid != 0)
+		pid = procs_find_child(ctx->server_pid, ": archiver", activity, sizeof activity);
+	if (pid > 0)
+		kill(pid, SIGUSR1);
 }
 
 static void read_status(const struct driver_ctx *ctx, const char *name, struct status *ret)
@@ -107,7 +114,7 @@ static int set_aside(struct driver_ctx *ctx, const struct archiver *a, struct er
 	removed = file_remove(s.ready, rc == ERR_OK ? e : NULL);
 	if (removed == ERR_OK && s.refusals == 0)
 		log_info(ctx->obj, "the archive did not take %s -> set aside, so that WAL goes on", a->refused);
-	wake(a);
+	wake(ctx, a);
 	return rc == ERR_OK ? removed : rc;
 }
 
@@ -157,7 +164,7 @@ static int offer_next(struct driver_ctx *ctx, const struct archiver *a, struct e
 		return rc;
 	read_history_status(ctx, t, &s);
 	rc = file_write(s.ready, OFFERED, strlen(OFFERED), e);
-	wake(a);
+	wake(ctx, a);
 	return rc;
 }
 

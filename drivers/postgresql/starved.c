@@ -16,7 +16,7 @@ static void look(struct driver_ctx *ctx, int64_t now_ms)
 	char name[TIMELINE + PG_WAL_NAME];
 	const char *file = "";
 
-	if (procs_child_says(ctx->server_pid, "startup waiting for ", name, sizeof name) && strlen(name) > TIMELINE)
+	if (procs_find_child(ctx->server_pid, "startup waiting for ", name, sizeof name) != 0 && strlen(name) > TIMELINE)
 		file = name + TIMELINE;
 	if (pg->awaited.pid != ctx->server_pid || strcmp(pg->awaited.file, file) != 0) {
 		pg->awaited.pid = ctx->server_pid;
