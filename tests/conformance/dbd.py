@@ -114,7 +114,7 @@ class Dbd:
         self.name, self.engine, self.dir, self.port = name, engine, os.path.join(folder, name), free_ports("127.0.0.1", 1)[0]
         self.data = self.dir + "/data"
         self.proc = self.sock = None
-        self.seq, self.epoch, self.replies, self.report = 0, 0, {}, None
+        self.seq, self.epoch, self.replies, self.notes, self.report = 0, 0, {}, [], None
         os.makedirs(self.dir, mode=0o755)
         self.instance = dict(ENGINES[engine], **instance)
         self.write_config()
@@ -175,6 +175,8 @@ class Dbd:
         self.report = m.report
         if m.type == REPLY:
             self.replies[m.seq] = m
+        elif m.type == NOTE:
+            self.notes.append(m)
         return m
 
     def send(self, type_, **fields):

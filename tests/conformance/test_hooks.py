@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from dbd import CREATE, FAST, IMMEDIATE, NOTE, OK, PRIMARY, PROMOTE, START, STOP, STOPPED, TIMEOUT, ms_since, now_ns
+from dbd import CREATE, FAST, IMMEDIATE, OK, PRIMARY, PROMOTE, START, STOP, STOPPED, TIMEOUT, ms_since, now_ns
 
 pytestmark = pytest.mark.parametrize("user", ["fake"], indirect=True)
 
@@ -25,13 +25,12 @@ def promote(n, epoch):
 
 
 def note(n, text, seconds=20):
-    """The next event with `text` that the guard tells of."""
+    """The first event with `text` that the guard tells of. It may have come before the reply to the verb that caused it."""
     end = time.monotonic() + seconds
-    while True:
-        m = n.receive(end - time.monotonic())
-        if m is not None and m.type == NOTE and text in m.text.decode():
-            return m
+    while not (found := [m for m in n.notes if text in m.text.decode()]):
         assert time.monotonic() < end, "no event with %r\n%s" % (text, n.log())
+        n.receive(end - time.monotonic())
+    return found[0]
 
 
 def is_alive(pid):
