@@ -26,6 +26,11 @@ def group(lab, *args, check=True, **more):
     return lab.shell(lab.data_hosts[0], "group", *args, check=check, **more)
 
 
+def post_config(lab, body):
+    """What the API answers, as text."""
+    return lab.run("exec", "n1", "curl", "-s", "--unix-socket", lab.dir + "/n1/run/api.sock", "-d", json.dumps(body), "http://x/v1/groups/main/config").stdout
+
+
 def show(lab, host, sql):
     """Asked on the host itself: the port fence keeps clients away from replicas."""
     dsn = "host=%s port=%s user=%s dbname=%s connect_timeout=3" % (lab.env["LAB_ADDRESS_" + host], lab.env["LAB_DB_PORT"], lab.env["LAB_USER"],
@@ -73,17 +78,15 @@ def test_what_a_server_would_not_take_is_refused(lab, setting, reason):
 
 def test_a_document_made_from_an_old_version_is_refused(lab, tmp_path):
     group(lab, "edit-config", "main", "--set", "work_mem=7MB")
-    body = json.dumps({"base": newest(lab) - 1, "config": {"settings": {"work_mem": "8MB"}}})
-    answer = lab.run("exec", "n1", "curl", "-s", "--unix-socket", lab.dir + "/n1/run/api.sock", "-d", body, "http://x/v1/groups/main/config").stdout
+    answer = post_config(lab, {"base": newest(lab) - 1, "config": {"settings": {"work_mem": "8MB"}}})
     assert json.loads(answer)["error"] == "refused" and "somebody else was faster" in answer
 
 
 def test_documents_that_come_at_once_are_tried_in_turn(lab):
     """So is one that is sent again because the controller has moved, while the server still tries it for the controller before."""
     def verdict(value):
-        body = json.dumps({"set": ["work_mem=" + value], "check": True})
-        curl = ["exec", "n1", "curl", "-s", "--unix-socket", lab.dir + "/n1/run/api.sock", "-d", body, "http://x/v1/groups/main/config"]
-        return wait_for("a controller's answer", lambda: (lambda a: "no_quorum" not in a and a)(lab.run(*curl).stdout))
+        body = {"set": ["work_mem=" + value], "check": True}
+        return wait_for("a controller's answer", lambda: (lambda a: "no_quorum" not in a and a)(post_config(lab, body)))
     values = ["21MB", "plenty", "22MB", "little", "23MB"]
     with ThreadPoolExecutor(len(values)) as pool:
         for value, answer in zip(values, pool.map(verdict, values)):
