@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define DBD_MSG_VERSION  2
+#define DBD_MSG_VERSION  3
 #define DBD_NAME_SIZE    40
 #define DBD_HOST_SIZE    64
 #define DBD_MAX_STANDBYS 8
@@ -57,6 +57,28 @@ enum dbd_msg_type {
 	/* comes unasked, seq 0: something that operators want to find among the events, in text; rc says whether it went well
 	 */
 	DBD_NOTE
+};
+
+/* The mode of DBD_PROMOTE. In every mode the server ends up on the ordered timeline (0: the next free one) or, where it has
+ * begun that timeline already, continues on it: one order never begins two timelines. */
+enum dbd_promote_mode {
+	DBD_PROMOTE_PLAIN = 0,
+	/* A server that was shut down cleanly as a primary starts directly as a primary, on its own timeline and without
+	   recovery. Any other server is promoted as usual. */
+	DBD_PROMOTE_CONTINUE,
+	/* The operator accepted a rolled-back disk. Other instances may hold later transactions of this server, so its new
+	   transactions must not reuse their identifiers. */
+	DBD_PROMOTE_DIVERGE
+};
+
+/* Why an instance cannot be relied on. If several apply, the report names the first. */
+enum dbd_fault {
+	DBD_FAULT_NONE = 0,
+	DBD_FAULT_INCOMPLETE,  /* the copy lacks data that its position claims: never promoted */
+	DBD_FAULT_NO_POSITION, /* its position or log cannot be read: no candidate, and its answer does not count */
+	/* A primary can acknowledge commits that its synchronous replicas will not have, or a replica can confirm commits that
+	   it would lose in a crash. When this ends on a primary, sync_since moves to the current position. */
+	DBD_FAULT_NOT_DURABLE
 };
 
 enum dbd_stop_mode { DBD_STOP_FAST = 1, DBD_STOP_IMMEDIATE };
@@ -120,6 +142,14 @@ struct dbd_report {
 	uint32_t backlog;      /* replica: received and not replayed yet, in kB or transactions; 0: nothing, or not known */
 	uint64_t copied_bytes; /* REBUILD in progress: of the copy that is being made */
 	uint64_t copy_bytes;   /* same: that it will have, about; 0: not known */
+
+	/* A position that the server is certain to reach again from its own disk after a power loss: the end of a complete,
+	   flushed record. Never overstated; 0: unknown. Same unit as `position`. A detached replica reports all that it has. */
+	uint64_t durable_position;
+	uint32_t durable_timeline;
+	uint8_t is_log_end; /* a stopped server: its log ends exactly at durable_position */
+	uint8_t fault;      /* enum dbd_fault */
+	char fault_text[192];
 };
 
 struct dbd_msg {

@@ -11,10 +11,12 @@ import time
 from ports import free_ports
 from serverdirs import MYSQL_PREFIX, PG_BIN
 
-NAME, HOST, STANDBYS, PEERS_MAX, ADDRESS, VERSION = 40, 64, 8, 16, 48, 2
+NAME, HOST, STANDBYS, PEERS_MAX, ADDRESS, VERSION = 40, 64, 8, 16, 48, 3
 (LEASE, REPORT_NOW, CREATE, START, STOP, PROMOTE, FOLLOW, DETACH, SYNC_SET, CHECKPOINT, REWIND, REBUILD, REPLY, REPORT,
  PEERS, CONFIG, CONFIG_TRY, RESTART, NOTE) = range(1, 20)
 FAST, IMMEDIATE = 1, 2
+PROMOTE_PLAIN, PROMOTE_CONTINUE, PROMOTE_DIVERGE = range(3)
+FAULT_NONE, FAULT_INCOMPLETE, FAULT_NO_POSITION, FAULT_NOT_DURABLE = range(4)
 ABSENT, STOPPED, STARTING, RUNNING, STOPPING = range(5)
 UNKNOWN, PRIMARY, REPLICA = range(3)
 DISK_FINE, DISK_FULL, DISK_HANGS = range(3)
@@ -36,7 +38,9 @@ class Report(c.Structure):
         ("standbys", Standby * STANDBYS), ("position_text", c.c_char * 64), ("last_error", c.c_char * 192),
         ("config_version", c.c_uint64), ("is_restart_pending", c.c_uint8), ("disk", c.c_uint8), ("is_starved", c.c_uint8), ("may_write", c.c_uint8),
         ("pad", c.c_uint8 * 4), ("config_text", c.c_char * 192), ("sync_count", c.c_uint16),
-        ("open_files", c.c_uint16), ("backlog", c.c_uint32), ("copied_bytes", c.c_uint64), ("copy_bytes", c.c_uint64)]
+        ("open_files", c.c_uint16), ("backlog", c.c_uint32), ("copied_bytes", c.c_uint64), ("copy_bytes", c.c_uint64),
+        ("durable_position", c.c_uint64), ("durable_timeline", c.c_uint32), ("is_log_end", c.c_uint8), ("fault", c.c_uint8),
+        ("fault_text", c.c_char * 192)]
 
     def standby(self, name):
         return next((s for s in self.standbys[:self.standby_count] if s.name.decode() == name), None)
