@@ -1,5 +1,6 @@
 """contrib/lab for Python: one object per lab, and waiting for conditions instead of sleeping."""
 
+import contextlib
 import ctypes
 import json
 import os
@@ -190,6 +191,24 @@ class Lab:
 
     def start(self, host):
         self.run("start", host)
+
+    def snapshot(self, host, name="default"):
+        """Copies the host's data and state directories. A running host is paused meanwhile, which can outlast a short lease."""
+        self.run("snapshot", host, name)
+
+    def restore(self, host, name="default", disks="both"):
+        """Puts a snapshot back on a crashed host. disks: "data", "state" or "both"."""
+        self.run("restore", host, name, *([] if disks == "both" else ["--" + disks]))
+
+    @contextlib.contextmanager
+    def clone(self, host, name="default"):
+        """Runs a second machine from the host's snapshot, with the same node name and address. Yields the name to use in run() and pids()."""
+        self.run("clone", host, name)
+        try:
+            yield host + "-clone"
+        finally:
+            self.run("unclone", host)
+            self.away.discard(host + "-clone")
 
     def cut(self, host, *way):
         """way: "--in" or "--out" for one direction only."""
