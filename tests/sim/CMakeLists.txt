@@ -1,5 +1,6 @@
 # The simulator: virtual time, seeded, the real lease, agent and controller. Optimised in every preset, else a thousand hours take too long.
-# MHA_SIM_SEED=... chooses the seed of a run; the default is today's.
+# Tests name their seeds, so that their result depends on the code alone. Those called *_fresh are long and take MHA_SIM_SEED, which
+# `contrib/check --all` draws anew for each run.
 set(SIM_DIR ${CMAKE_BINARY_DIR}/tests)
 set(SIM_OPTION -O2)
 if(CMAKE_C_FLAGS MATCHES coverage)
@@ -15,21 +16,41 @@ function(sim_lease_program name)
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${SIM_DIR})
 endfunction()
 
-# sim_program(NAME [DEFINE]): the cluster's simulator; core is compiled anew, so that it is optimised and can be broken.
+# The cluster's simulator. Core is compiled again here, so that it is optimised and can be broken.
 file(GLOB SIM_CORE CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/core/control/*.c ${CMAKE_SOURCE_DIR}/core/agent/*.c)
 list(FILTER SIM_CORE EXCLUDE REGEX "document\\.c$")
+set(SIM_SOURCES world.c engine.c net.c raft.c node.c host.c guard.c verbs.c server.c vip.c faults.c members.c upkeep.c operator.c programs.c watchdog.c check.c fired.c ${SIM_CORE})
+add_library(sim_objects STATIC ${SIM_SOURCES})
+target_link_libraries(sim_objects PUBLIC base)
+target_compile_options(sim_objects PUBLIC ${SIM_OPTION})
+
+# sim_program(NAME [DEFINE]): only the sources that mention DEFINE are compiled with it, and the linker takes the rest from sim_objects.
+# If no source mentions it, it is in a header and all of them are compiled.
 function(sim_program name)
-  add_executable(${name} sim.c world.c engine.c net.c raft.c node.c host.c guard.c verbs.c server.c vip.c faults.c members.c upkeep.c operator.c programs.c watchdog.c check.c fired.c ${SIM_CORE})
-  target_link_libraries(${name} PRIVATE base)
+  set(own)
+  foreach(define ${ARGN})
+    foreach(source ${SIM_SOURCES})
+      file(STRINGS ${source} uses REGEX "^#.*${define}")
+      if(uses)
+        list(APPEND own ${source})
+      endif()
+    endforeach()
+    if(NOT own)
+      set(own ${SIM_SOURCES})
+    endif()
+  endforeach()
+  add_executable(${name} sim.c ${own})
+  target_link_libraries(${name} PRIVATE sim_objects)
   target_link_options(${name} PRIVATE -Wl,--wrap=rules_find)
-  target_compile_options(${name} PRIVATE ${SIM_OPTION})
   target_compile_definitions(${name} PRIVATE ${ARGN})
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${SIM_DIR})
 endfunction()
 
 sim_lease_program(sim_lease)
-add_test(NAME sim_lease COMMAND sim_lease -r 2000)
+add_test(NAME sim_lease COMMAND sim_lease -s 1 -r 2000)
 set_tests_properties(sim_lease PROPERTIES TIMEOUT 300)
+add_test(NAME sim_lease_fresh COMMAND sim_lease -r 20000)
+set_tests_properties(sim_lease_fresh PROPERTIES TIMEOUT 3600 LABELS long)
 
 # The simulators must notice when a rule is missing: these tests pass when the invariant's own words come out.
 # set_two: two voters change at once; set_wait: the next change does not wait; set_proof: it waits L and a poll since the commit, whoever
@@ -46,13 +67,13 @@ set_tests_properties(sim_lease_broken_every_is_caught PROPERTIES PASS_REGULAR_EX
 
 sim_program(sim_cluster)
 if(CMAKE_C_FLAGS MATCHES "fsanitize|coverage")
-  add_test(NAME sim_thirty_hours COMMAND sim_cluster --hours 30 --jobs 2)
+  add_test(NAME sim_thirty_hours COMMAND sim_cluster --seed 1 --hours 30 --jobs 2)
   set_tests_properties(sim_thirty_hours PROPERTIES TIMEOUT 900 PROCESSORS 2 LABELS decisions)
 else()
-  add_test(NAME sim_two_hundred_hours COMMAND sim_cluster --hours 200 --jobs 2 --every-rule)
+  add_test(NAME sim_two_hundred_hours COMMAND sim_cluster --seed 20812000000 --hours 200 --jobs 2 --every-rule)
   set_tests_properties(sim_two_hundred_hours PROPERTIES TIMEOUT 900 PROCESSORS 2)
-  add_test(NAME sim_thousand_hours COMMAND sim_cluster --seed 1001 --hours 1000 --jobs 2)
-  set_tests_properties(sim_thousand_hours PROPERTIES TIMEOUT 3600 PROCESSORS 2 LABELS long)
+  add_test(NAME sim_thousand_hours_fresh COMMAND sim_cluster --hours 1000 --jobs 2)
+  set_tests_properties(sim_thousand_hours_fresh PROPERTIES TIMEOUT 3600 PROCESSORS 2 LABELS long)
 endif()
 
 # A node that must be off first had said that its server was stopped, and then started it by an earlier order.
