@@ -1,5 +1,6 @@
 #include "core/base/spawn.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
@@ -93,6 +94,28 @@ static int become_user(const struct identity *id, uint64_t ambient_caps)
 	return 0;
 }
 
+/* For Linux 5.10, which lacks CLOSE_RANGE_CLOEXEC, and for sandboxes that deny close_range. It runs between fork and exec, so
+ * it avoids opendir, which allocates. */
+static int mark_each_cloexec(void)
+{
+	_Alignas(struct dirent64) char entries[4096];
+	const struct dirent64 *entry;
+	int dir = open("/proc/self/fd", O_RDONLY | O_DIRECTORY | O_CLOEXEC), fd;
+	ssize_t n, at;
+
+	if (dir < 0)
+		return -1;
+	while ((n = getdents64(dir, entries, sizeof entries)) > 0) {
+		for (at = 0; at < n; at += entry->d_reclen) {
+			entry = (const void *)(entries + at);
+			fd = atoi(entry->d_name);
+			if (fd >= FIRST_KEPT_FD && fcntl(fd, F_SETFD, FD_CLOEXEC) != 0)
+				return -1;
+		}
+	}
+	return n == 0 ? close(dir) : -1;
+}
+
 /* Puts the kept descriptors at 3, 4, ... and marks every other one close-on-exec; fail_fd moves out of their way first. */
 static int arrange_fds(const struct spawn_opts *o, int *fail_fd)
 {
@@ -113,7 +136,8 @@ static int arrange_fds(const struct spawn_opts *o, int *fail_fd)
 		if (high[i] < 0)
 			return -1;
 	}
-	if (syscall(SYS_close_range, (unsigned)FIRST_KEPT_FD, ~0U, 4U /* CLOSE_RANGE_CLOEXEC */) != 0)
+	if (syscall(SYS_close_range, (unsigned)FIRST_KEPT_FD, ~0U, 4U /* CLOSE_RANGE_CLOEXEC */) != 0 &&
+	    mark_each_cloexec() != 0)
 		return -1;
 	for (i = 0; i < o->keep_fd_count; i++)
 		if (dup2(high[i], FIRST_KEPT_FD + (int)i) < 0)
