@@ -1,4 +1,6 @@
+#include "core/base/bin_dir.h"
 #include "core/base/config.h"
+#include "core/base/kernel.h"
 #include "core/base/log.h"
 #include "core/base/roster.h"
 #include "drivers/doctor.h"
@@ -59,6 +61,22 @@ static int parse_options(int argc, char **argv, struct options *ret)
 	return -1;
 }
 
+/* The guard runs none of the server's programs, and cannot read the data directory until it has changed its user. */
+static int find_programs(const struct config *cfg, struct config_instance *inst, const struct options *o, struct err *e)
+{
+	int rc;
+
+	if (inst->bin_dir[0] != '\0' || (o->worker == NULL && !o->is_doctor))
+		return ERR_OK;
+	rc = bin_dir_resolve(cfg, inst, e);
+	if (rc != ERR_OK || o->is_doctor || strcmp(o->worker, "verb") != 0)
+		return rc;
+	log_info("config", "group %s: bin_dir is not set, using %s", inst->group, inst->bin_dir);
+	if (bin_dir_remember(cfg, inst, e) != ERR_OK)
+		log_warn("config", "%s", e->text);
+	return ERR_OK;
+}
+
 int main(int argc, char **argv)
 {
 	struct options o = {0};
@@ -70,7 +88,7 @@ int main(int argc, char **argv)
 	if (rc >= 0)
 		return rc;
 	log_init("mha-dbd", NULL);
-	if (config_load(o.config, &cfg, &e) != ERR_OK) {
+	if (kernel_check(&e) != ERR_OK || config_load(o.config, &cfg, &e) != ERR_OK) {
 		log_error("config", "%s", e.text);
 		return 2;
 	}
@@ -84,6 +102,9 @@ int main(int argc, char **argv)
 		rc = 2;
 	} else if (driver_find(inst->engine) == NULL) {
 		log_error("config", "%s: instances: engine: there is no driver \"%s\"", o.config, inst->engine);
+		rc = 2;
+	} else if (find_programs(cfg, &cfg->instances[inst - cfg->instances], &o, &e) != ERR_OK) {
+		log_error("config", "%s: %s", o.config, e.text);
 		rc = 2;
 	} else if (o.is_doctor) {
 		rc = doctor_run(cfg, o.group);

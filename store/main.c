@@ -10,6 +10,7 @@
 #include "store/node_disk.h"
 #include "store/recover.h"
 #include "store/renew.h"
+#include "store/sqlite_version.h"
 #include "store/stepdown.h"
 #include "store/watch.h"
 #ifdef STORE_HAS_FRONTEND
@@ -200,6 +201,10 @@ int main(int argc, char **argv)
 	int rc = 0;
 	const char *path;
 
+	if (sqlite_version_check(&e) != ERR_OK) {
+		fprintf(stderr, "mha-stored: %s\n", e.text);
+		return EXIT_CONFIG;
+	}
 	if (argc > 1 && strcmp(argv[1], "recover") == 0)
 		return recover_main(argc - 1, argv + 1);
 	if (argc > 1 && strcmp(argv[1], "renew") == 0)

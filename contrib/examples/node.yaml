@@ -11,7 +11,6 @@ vips:
 instances:
   - group: main
     engine: postgresql
-    bin_dir: /usr/lib/postgresql/15/bin
     data_dir: /var/lib/postgresql/mha/main
     port: 5432
     os_user: postgres

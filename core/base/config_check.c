@@ -60,7 +60,7 @@ void config_fill_defaults(struct config *c)
 		default_str(&c->instances[i].on_failure, "failover");
 		default_str(&c->instances[i].replication_user, "replicator");
 		default_str(&c->instances[i].replication_tls, "off");
-		default_str(&c->instances[i].bin_dir, "/usr/lib/postgresql/15/bin");
+		default_str(&c->instances[i].bin_dir, ""); /* see bin_dir_resolve */
 		default_port(&c->instances[i].port, 5432);
 		config_settle_instance(&c->instances[i]);
 	}

@@ -1,5 +1,6 @@
 #include "core/run/check.h"
 
+#include "core/base/bin_dir.h"
 #include "core/base/spawn.h"
 #include "core/base/str.h"
 #include "core/run/supervise.h"
@@ -13,16 +14,25 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-int check_servers(const struct config *c, struct err *e)
+int check_servers(struct config *c, struct err *e)
 {
 	struct stat st;
 	unsigned i;
+	int rc;
 
 	for (i = 0; i < c->instances_count; i++) {
-		const struct config_instance *inst = &c->instances[i];
+		struct config_instance *inst = &c->instances[i];
 
 		if (strcmp(inst->engine, "fake") == 0)
 			continue;
+		rc = bin_dir_resolve(c, inst, e);
+		/* mha-dbd decides again, as the server's user. */
+		if (rc == ERR_REFUSED && geteuid() != 0) {
+			fprintf(stderr, "mhad: not checked: %s\n", e->text);
+			continue;
+		}
+		if (rc != ERR_OK)
+			return rc;
 		if (stat(inst->bin_dir, &st) != 0 || !S_ISDIR(st.st_mode))
 			return err_set(e, ERR_NOTFOUND,
 			               "instances: bin_dir \"%s\" of group \"%s\" is no directory: install %s or say where its "
@@ -54,7 +64,7 @@ static int ask_vipd(const struct config *c, const char *bin_dir, const char *con
 	return status == 0 ? ERR_OK : err_set(e, ERR_INVAL, "mha-vipd would not start with this");
 }
 
-int check_host(const struct config *c, const char *bin_dir, const char *config_path, struct err *e)
+int check_host(struct config *c, const char *bin_dir, const char *config_path, struct err *e)
 {
 	int rc = check_servers(c, e);
 

@@ -1,5 +1,6 @@
 /* mhad: the parent process of a node, or with --control its control process. */
 #include "core/base/config.h"
+#include "core/base/kernel.h"
 #include "core/base/log.h"
 #include "core/base/log_level.h"
 #include "core/base/roster.h"
@@ -135,7 +136,7 @@ static const char *bin_dir_of(const struct options *o, char *buf, size_t size)
 	return NULL;
 }
 
-static int run_check(const struct config *c, const struct options *o)
+static int run_check(struct config *c, const struct options *o)
 {
 	char buf[PATH_MAX];
 	const char *bin_dir = bin_dir_of(o, buf, sizeof buf);
@@ -151,7 +152,7 @@ static int run_check(const struct config *c, const struct options *o)
 	return 0;
 }
 
-static int run_parent(const struct config *c, const struct options *o)
+static int run_parent(struct config *c, const struct options *o)
 {
 	static struct supervisor s;
 	char buf[PATH_MAX], config_path[PATH_MAX];
@@ -224,7 +225,7 @@ int main(int argc, char **argv)
 	code = parse(argc, argv, &o);
 	if (code >= 0)
 		return code;
-	if (config_load(o.config_path, &c, &e) != ERR_OK) {
+	if (kernel_check(&e) != ERR_OK || config_load(o.config_path, &c, &e) != ERR_OK) {
 		fprintf(stderr, "mhad: %s\n", e.text);
 		return SUPERVISE_EX_CONFIG;
 	}

@@ -8,6 +8,7 @@
 #include "store/client/supervise.h"
 #include "store/net.h"
 #include "store/node_identity.h"
+#include "store/sqlite_version.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -148,8 +149,9 @@ static int start_store(struct mha *m, const char *directory)
 int mha_open(const char *path, const char *options, mha **ret)
 {
 	char directory[PATH_MAX];
+	struct err e = ERR_INIT;
 	struct mha *m = NULL;
-	int rc = handle_new(&m);
+	int rc = sqlite_version_check(&e) == ERR_OK ? handle_new(&m) : fail_err(&e);
 
 	if (rc != MHA_OK)
 		return rc;

@@ -1,7 +1,9 @@
 #include "store/client/supervise.h"
 
+#include "core/base/bin_dir.h"
 #include "core/base/clock.h"
 #include "core/base/config.h"
+#include "core/base/kernel.h"
 #include "core/base/seqsock.h"
 #include "core/base/spawn.h"
 #include "core/base/str.h"
@@ -319,7 +321,7 @@ static int load_config(struct supervisor *s, const char *state_dir)
 
 	if (realpath(s->mha->options.supervise, s->file) == NULL)
 		return fail(MHA_ENOTFOUND, "supervise: %s cannot be read: %s", s->mha->options.supervise, strerror(errno));
-	if (config_load(s->file, &s->config, &e) != ERR_OK)
+	if (kernel_check(&e) != ERR_OK || config_load(s->file, &s->config, &e) != ERR_OK)
 		return fail_err(&e);
 	if (s->config->instances_count != 1)
 		return fail(MHA_EINVAL, "%s: instances: there are %u, it must be one", s->file, s->config->instances_count);
@@ -327,6 +329,8 @@ static int load_config(struct supervisor *s, const char *state_dir)
 	if (realpath(s->config->state_dir, path) == NULL || strcmp(path, state_dir) != 0)
 		return fail(MHA_EINVAL, "%s: state_dir: \"%s\" is not the directory that is opened, %s", s->file,
 		            s->config->state_dir, state_dir);
+	if (bin_dir_resolve(s->config, &s->config->instances[0], &e) != ERR_OK)
+		return fail_err(&e);
 	/* mha-dbd runs as another user and has a part of it; mhad opens it in the same way. The store's part stays closed. */
 	if (geteuid() == 0 && s->inst->os_user != NULL && chmod(path, 0755) != 0)
 		return fail(MHA_ESYSTEM, "%s cannot be opened to %s: %s", path, s->inst->os_user, strerror(errno));
