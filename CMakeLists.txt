@@ -18,7 +18,19 @@ include_directories(${CMAKE_SOURCE_DIR})
 
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
-pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv)
+
+# mha_require(PREFIX TITLE MODULE MINIMUM): like pkg_check_modules, with an error that names both versions.
+macro(mha_require prefix title module minimum)
+  pkg_check_modules(${prefix} REQUIRED IMPORTED_TARGET ${module})
+  if(${prefix}_VERSION VERSION_LESS ${minimum})
+    unset(${prefix}_FOUND CACHE) # look again after the library has been upgraded
+    message(FATAL_ERROR "mha4rdb needs ${title} ${minimum} or later, but found ${${prefix}_VERSION}")
+  endif()
+endmacro()
+
+mha_require(SQLITE SQLite sqlite3 3.38)
+mha_require(LIBSSL OpenSSL libssl 3.0)
+pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv>=1.34)
 pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET jansson)
 pkg_check_modules(CYAML REQUIRED IMPORTED_TARGET libcyaml)
 pkg_check_modules(PQ REQUIRED IMPORTED_TARGET libpq)
@@ -29,7 +41,6 @@ include(CheckCSourceCompiles)
 set(CMAKE_REQUIRED_INCLUDES ${MYSQL_CLIENT_INCLUDE_DIRS})
 check_c_source_compiles("#include <mysql.h>\nconst char *v = MARIADB_PACKAGE_VERSION;\nint main(void) { return v[0]; }" MYSQL_CLIENT_IS_MARIADB)
 unset(CMAKE_REQUIRED_INCLUDES)
-pkg_check_modules(SQLITE REQUIRED IMPORTED_TARGET sqlite3)
 if(MHA_TESTS)
   pkg_check_modules(CMOCKA REQUIRED IMPORTED_TARGET cmocka)
 endif()

@@ -1,8 +1,7 @@
 # mha-stored: the dqlite node, its network front, and the SQL front end. The library is everything but main.
-pkg_check_modules(DQLITE REQUIRED IMPORTED_TARGET dqlite>=1.18.7)
-pkg_check_modules(SQLITE REQUIRED IMPORTED_TARGET sqlite3)
 pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
 pkg_check_modules(CRYPTO REQUIRED IMPORTED_TARGET libcrypto libssl)
+add_subdirectory(dqlite)
 
 # The cluster's own schema travels inside the program: a C array made of schema/mha/NNN_name.sql, in order.
 file(GLOB MIGRATIONS CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/schema/mha/[0-9][0-9][0-9]_*.sql)
@@ -27,8 +26,11 @@ endforeach()
 
 file(GLOB SOURCES CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c ${CMAKE_CURRENT_SOURCE_DIR}/frontend/*.c)
 list(REMOVE_ITEM SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/main.c)
-add_library(store STATIC ${SOURCES} ${MIGRATIONS_C} ${CATALOG_C})
-target_link_libraries(store PUBLIC base tls PkgConfig::DQLITE PkgConfig::SQLITE PkgConfig::UV PkgConfig::JANSSON PkgConfig::CRYPTO PkgConfig::ZSTD
+add_library(store STATIC ${SOURCES} ${MIGRATIONS_C} ${CATALOG_C} ${DQLITE_PRIVATE})
+set_source_files_properties(${DQLITE_PRIVATE} PROPERTIES GENERATED ON EXTERNAL_OBJECT ON)
+add_dependencies(store dqlite_private)
+target_include_directories(store SYSTEM PUBLIC ${DQLITE_INCLUDE})
+target_link_libraries(store PUBLIC base tls PkgConfig::LZ4 PkgConfig::SQLITE PkgConfig::UV PkgConfig::JANSSON PkgConfig::CRYPTO PkgConfig::ZSTD
   Threads::Threads)
 
 target_compile_definitions(store PRIVATE MHA_VERSION="${PROJECT_VERSION}")

@@ -1,6 +1,7 @@
 #include "store/interrupt.h"
 
 #include "store/row_limit.h"
+#include "store/vfs_name.h"
 
 #include <inttypes.h>
 #include <pthread.h>
@@ -12,7 +13,6 @@
 
 #define MARK_PREFIX "/*mha:"
 #define MARK_DIGITS 16
-#define DQLITE_VFS  "dqlite-" /* and a number */
 
 struct running {
 	sqlite3 *db; /* of dqlite */
@@ -163,7 +163,7 @@ static int extension_init(sqlite3 *db, const char **message, const struct sqlite
 	(void)message;
 	(void)api;
 	(void)sqlite3_file_control(db, NULL, SQLITE_FCNTL_VFS_POINTER, &vfs);
-	if (vfs == NULL || strncmp(vfs->zName, DQLITE_VFS, strlen(DQLITE_VFS)) != 0)
+	if (vfs == NULL || !vfs_name_is_ours(vfs))
 		return SQLITE_OK; /* our own copies, and an application's databases beside an embedded store */
 	let_borrowers_hurry(vfs);
 	row_limit_set(db);

@@ -22,7 +22,7 @@ void kept_rows_begin(struct kept_rows *k, sqlite3_stmt *stmt)
 	k->column_count = (size_t)sqlite3_column_count(stmt);
 	k->columns = mem_alloc((k->column_count + 1) * sizeof(*k->columns));
 	for (i = 0; i < k->column_count; i++) {
-		const char *name = column_name(stmt, (int)i);
+		const char *name = sqlite3_column_name(stmt, (int)i);
 
 		k->columns[i] = keep(k, name, strlen(name));
 	}

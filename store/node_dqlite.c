@@ -2,7 +2,6 @@
 #include "core/base/log.h"
 #include "core/base/str.h"
 #include "store/front.h"
-#include "store/log_room.h"
 
 #include <dqlite.h>
 #include <inttypes.h>
@@ -130,7 +129,6 @@ static int configure(struct node_dqlite *d, const struct node_dqlite_params *p, 
 	unsigned trailing = p->is_small ? SNAPSHOT_SMALL : SNAPSHOT_TRAILING;
 	int rc = dqlite_node_set_bind_address(d->node, local);
 
-	log_room_prepare(threshold);
 	if (rc == 0)
 		rc = dqlite_node_set_connect_func(d->node, front_dial, d->front);
 	if (rc == 0)

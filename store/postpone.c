@@ -3,48 +3,17 @@
  * before has made it invalid: milliseconds in the thread that should tell the leader what is on disk. But the connection runs
  * no SQL: dqlite appends the pages by itself.
  *
- * So the statement waits until the connection is used for SQL. dqlite_calls.h says how we come between the two, docs/adr/0014
- * what it gained and why it is safe. Only with the dqlite that it was checked against: another one gets what it asks for, when
- * it asks. */
-#include "store/dqlite_calls.h"
+ * So the statement waits until the connection is used for SQL. docs/adr/0014 says what that gains and why it is safe. */
+#include "store/dqlite_hooks.h"
 
-#include <dqlite.h>
 #include <sqlite3.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <string.h>
 
-#define STATEMENT      "PRAGMA synchronous=OFF"
-#define CHECKED_DQLITE 11807 /* 1.18.7 */
+#define STATEMENT "PRAGMA synchronous=OFF"
 
-typedef int (*exec_fn)(sqlite3 *, const char *, int (*)(void *, int, char **, char **), void *, char **);
-typedef int (*prepare_fn)(sqlite3 *, const char *, int, sqlite3_stmt **, const char **);
-typedef int (*checkpoint_fn)(sqlite3 *, const char *, int, int *, int *);
 typedef int (*authorizer_fn)(void *, int, const char *, const char *, const char *, const char *);
-typedef int (*set_authorizer_fn)(sqlite3 *, authorizer_fn, void *);
-typedef int (*close_fn)(sqlite3 *);
-
-/* SQLite's own. */
-static struct {
-	exec_fn exec;
-	prepare_fn prepare;
-	checkpoint_fn checkpoint;
-	set_authorizer_fn set_authorizer;
-	close_fn close, close_v2;
-} next;
-
-static bool is_known_dqlite;
-
-__attribute__((constructor)) static void look_around(void)
-{
-	*(void **)&next.exec = dqlite_calls_next("sqlite3_exec");
-	*(void **)&next.prepare = dqlite_calls_next("sqlite3_prepare_v2");
-	*(void **)&next.checkpoint = dqlite_calls_next("sqlite3_wal_checkpoint_v2");
-	*(void **)&next.set_authorizer = dqlite_calls_next("sqlite3_set_authorizer");
-	*(void **)&next.close = dqlite_calls_next("sqlite3_close");
-	*(void **)&next.close_v2 = dqlite_calls_next("sqlite3_close_v2");
-	is_known_dqlite = dqlite_version_number() == CHECKED_DQLITE;
-}
 
 /* --- a connection's state --- */
 
@@ -70,10 +39,10 @@ static int catch_up(sqlite3 *db)
 
 	if (state == DONE)
 		return SQLITE_OK;
-	next.set_authorizer(db, NULL, NULL);
-	rc = next.exec(db, STATEMENT, NULL, NULL, NULL);
+	sqlite3_set_authorizer(db, NULL, NULL);
+	rc = sqlite3_exec(db, STATEMENT, NULL, NULL, NULL);
 	if (state == POSTPONED_AND_GUARDED)
-		next.set_authorizer(db, atomic_load(&dqlite_authorizer), NULL);
+		sqlite3_set_authorizer(db, atomic_load(&dqlite_authorizer), NULL);
 	if (rc == SQLITE_OK)
 		set_state(db, DONE);
 	return rc;
@@ -112,58 +81,56 @@ static void unmap_index(sqlite3 *db)
 
 /* --- between dqlite and SQLite --- */
 
-DQLITE_CALLS int sqlite3_exec(sqlite3 *db, const char *sql, int (*cb)(void *, int, char **, char **), void *arg, char **message)
+int hook_sqlite3_exec(sqlite3 *db, const char *sql, int (*cb)(void *, int, char **, char **), void *arg, char **message)
 {
-	int rc = SQLITE_OK;
+	int rc;
 
-	if (!dqlite_calls_from(__builtin_return_address(0)))
-		return next.exec(db, sql, cb, arg, message);
-	if (is_known_dqlite && strcmp(sql, STATEMENT) == 0) {
+	if (strcmp(sql, STATEMENT) == 0) {
 		map_index(db);
 		set_state(db, POSTPONED);
 		return SQLITE_OK;
 	}
 	rc = catch_up(db);
-	return rc != SQLITE_OK ? rc : next.exec(db, sql, cb, arg, message);
+	return rc != SQLITE_OK ? rc : sqlite3_exec(db, sql, cb, arg, message);
 }
 
-DQLITE_CALLS int sqlite3_prepare_v2(sqlite3 *db, const char *sql, int bytes, sqlite3_stmt **ret, const char **tail)
+int hook_sqlite3_prepare_v2(sqlite3 *db, const char *sql, int bytes, sqlite3_stmt **ret, const char **tail)
 {
-	int rc = dqlite_calls_from(__builtin_return_address(0)) ? catch_up(db) : SQLITE_OK;
+	int rc = catch_up(db);
 
-	return rc != SQLITE_OK ? rc : next.prepare(db, sql, bytes, ret, tail);
+	return rc != SQLITE_OK ? rc : sqlite3_prepare_v2(db, sql, bytes, ret, tail);
 }
 
-DQLITE_CALLS int sqlite3_wal_checkpoint_v2(sqlite3 *db, const char *name, int mode, int *log_frames, int *checkpointed)
+int hook_sqlite3_wal_checkpoint_v2(sqlite3 *db, const char *name, int mode, int *log_frames, int *checkpointed)
 {
-	int rc = dqlite_calls_from(__builtin_return_address(0)) ? catch_up(db) : SQLITE_OK;
+	int rc = catch_up(db);
 
-	return rc != SQLITE_OK ? rc : next.checkpoint(db, name, mode, log_frames, checkpointed);
+	return rc != SQLITE_OK ? rc : sqlite3_wal_checkpoint_v2(db, name, mode, log_frames, checkpointed);
 }
 
-DQLITE_CALLS int sqlite3_set_authorizer(sqlite3 *db, authorizer_fn authorizer, void *arg)
+int hook_sqlite3_set_authorizer(sqlite3 *db, authorizer_fn authorizer, void *arg)
 {
-	if (dqlite_calls_from(__builtin_return_address(0)) && state_of(db) == POSTPONED) {
+	if (state_of(db) == POSTPONED) {
 		atomic_store(&dqlite_authorizer, authorizer);
 		set_state(db, POSTPONED_AND_GUARDED);
 	}
-	return next.set_authorizer(db, authorizer, arg);
+	return sqlite3_set_authorizer(db, authorizer, arg);
 }
 
-static void before_close(sqlite3 *db, const void *caller)
+static void before_close(sqlite3 *db)
 {
-	if (db != NULL && dqlite_calls_from(caller) && state_of(db) != DONE)
+	if (db != NULL && state_of(db) != DONE)
 		unmap_index(db);
 }
 
-DQLITE_CALLS int sqlite3_close(sqlite3 *db)
+int hook_sqlite3_close(sqlite3 *db)
 {
-	before_close(db, __builtin_return_address(0));
-	return next.close(db);
+	before_close(db);
+	return sqlite3_close(db);
 }
 
-DQLITE_CALLS int sqlite3_close_v2(sqlite3 *db)
+int hook_sqlite3_close_v2(sqlite3 *db)
 {
-	before_close(db, __builtin_return_address(0));
-	return next.close_v2(db);
+	before_close(db);
+	return sqlite3_close_v2(db);
 }

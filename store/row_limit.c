@@ -1,6 +1,6 @@
 #include "store/row_limit.h"
 
-#include "store/dqlite_calls.h"
+#include "store/dqlite_hooks.h"
 #include "store/interrupt.h"
 
 #include <stddef.h>
@@ -29,13 +29,6 @@ bool row_limit_is_exceeded(sqlite3_stmt *stmt)
 
 /* --- what dqlite is told --- */
 
-static int (*next_step)(sqlite3_stmt *stmt);
-
-__attribute__((constructor)) static void look_around(void)
-{
-	*(void **)&next_step = dqlite_calls_next("sqlite3_step");
-}
-
 /* Interrupted, the statement undoes what it has written. dqlite asks the connection what went wrong last: that must be that
  * something was too long, and SQLite has to say it. */
 static int refuse(sqlite3_stmt *stmt)
@@ -43,16 +36,16 @@ static int refuse(sqlite3_stmt *stmt)
 	sqlite3 *db = sqlite3_db_handle(stmt);
 
 	sqlite3_interrupt(db);
-	(void)next_step(stmt);
+	(void)sqlite3_step(stmt);
 	(void)sqlite3_exec(db, TOO_LONG, NULL, NULL, NULL);
 	return SQLITE_TOOBIG;
 }
 
-DQLITE_CALLS int sqlite3_step(sqlite3_stmt *stmt)
+int hook_sqlite3_step(sqlite3_stmt *stmt)
 {
-	int rc = next_step(stmt);
+	int rc = sqlite3_step(stmt);
 
-	if (rc != SQLITE_ROW || !dqlite_calls_from(__builtin_return_address(0)) || !row_limit_is_exceeded(stmt))
+	if (rc != SQLITE_ROW || !row_limit_is_exceeded(stmt))
 		return rc;
 	return refuse(stmt);
 }

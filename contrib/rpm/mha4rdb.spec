@@ -1,5 +1,5 @@
-# For distributions with RPM; they need dqlite >= 1.18.7. tests/integration/test_rpm.py builds it with Debian's rpmbuild, which lacks systemd's
-# macros: hence the questions after %%{?.
+# For distributions with RPM. `contrib/fetch-dqlite SOURCES` provides Source1. tests/integration/test_rpm.py builds this with Debian's rpmbuild,
+# which lacks systemd's macros: hence the questions after %%{?.
 %{!?_unitdir: %global _unitdir %{_prefix}/lib/systemd/system}
 %{!?_sysusersdir: %global _sysusersdir %{_prefix}/lib/sysusers.d}
 %{!?_tmpfilesdir: %global _tmpfilesdir %{_prefix}/lib/tmpfiles.d}
@@ -8,11 +8,13 @@ Name:           mha4rdb
 Version:        0.1.0
 Release:        1%{?dist}
 Summary:        High availability for databases, with a replicated SQL store
-License:        Apache-2.0
+# dqlite is linked statically; its licence has an exception that permits this.
+License:        Apache-2.0 AND LGPL-3.0-only WITH LGPL-3.0-linking-exception
 Source0:        %{name}-%{version}.tar.gz
+Source1:        dqlite_1.18.7.orig.tar.gz
 
 BuildRequires:  cmake >= 3.21, ninja-build, gcc, systemd-rpm-macros
-BuildRequires:  pkgconfig(dqlite) >= 1.18.7, pkgconfig(sqlite3), pkgconfig(libuv), pkgconfig(libzstd), pkgconfig(openssl)
+BuildRequires:  pkgconfig(sqlite3) >= 3.38, pkgconfig(libuv), pkgconfig(liblz4), pkgconfig(libzstd), pkgconfig(openssl) >= 3.0
 BuildRequires:  pkgconfig(libwebsockets), pkgconfig(libcurl), pkgconfig(jansson), pkgconfig(libcyaml), pkgconfig(libcap)
 BuildRequires:  pkgconfig(libpq), pkgconfig(libmariadb), pkgconfig(libmnl), pkgconfig(libseccomp), pkgconfig(libedit), uthash-devel
 Requires:       nftables
@@ -44,11 +46,12 @@ Header, static library, pkg-config and CMake files of libmha4rdb.
 %build
 %{?set_build_flags}
 cmake -G Ninja -B build -DCMAKE_BUILD_TYPE=None -DCMAKE_INSTALL_PREFIX=%{_prefix} -DCMAKE_INSTALL_LIBDIR=%{_lib} \
-  -DMHA_TESTS=OFF -DMHA_UNIT_DIR=%{_unitdir} -DMHA_ZSH_DIR=share/zsh/site-functions
+  -DMHA_DQLITE_ARCHIVE=%{SOURCE1} -DMHA_TESTS=OFF -DMHA_UNIT_DIR=%{_unitdir} -DMHA_ZSH_DIR=share/zsh/site-functions
 cmake --build build %{?_smp_mflags}
 
 %install
 DESTDIR=%{buildroot} cmake --install build
+mv %{buildroot}%{_datadir}/licenses/mha4rdb/LICENSE.dqlite .
 install -d -m 755 %{buildroot}%{_sysconfdir}/mha4rdb
 install -D -m 644 debian/mha4rdb.logrotate %{buildroot}%{_sysconfdir}/logrotate.d/mha4rdb
 
@@ -71,7 +74,7 @@ if [ "$1" = 0 ]; then mha-vipd --unload || :; fi
 %postun libs -p /sbin/ldconfig
 
 %files
-%license LICENSE
+%license LICENSE LICENSE.dqlite
 %doc README.md CHANGELOG.md docs contrib/examples contrib/prometheus contrib/grafana
 %dir %{_sysconfdir}/mha4rdb
 %config(noreplace) %{_sysconfdir}/logrotate.d/mha4rdb
@@ -87,7 +90,7 @@ if [ "$1" = 0 ]; then mha-vipd --unload || :; fi
 %{_datadir}/zsh/site-functions/_mha-shell
 
 %files libs
-%license LICENSE
+%license LICENSE LICENSE.dqlite
 %{_libdir}/libmha4rdb.so.*
 
 %files devel

@@ -16,14 +16,14 @@ target_include_directories(mha4rdb INTERFACE $<INSTALL_INTERFACE:${CMAKE_INSTALL
 set_target_properties(mha4rdb PROPERTIES VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR} LINKER_LANGUAGE C
   LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib)
 
-# The static library is one object whose inner names are local: an application may have a log_init of its own.
+# The static library is one object whose inner names are local: an application may have a log_init, or a dqlite, of its own.
 set(STATIC ${CMAKE_BINARY_DIR}/lib/libmha4rdb.a)
 set(WHOLE ${CMAKE_CURRENT_BINARY_DIR}/mha4rdb.o)
 add_custom_command(
   OUTPUT ${STATIC}
   COMMAND ${CMAKE_LINKER} -r -o ${WHOLE} --whole-archive $<TARGET_FILE:client> --no-whole-archive $<TARGET_FILE:store> $<TARGET_FILE:tls>
           $<TARGET_FILE:base>
-  COMMAND ${CMAKE_OBJCOPY} --localize-hidden ${WHOLE}
+  COMMAND ${CMAKE_OBJCOPY} --localize-hidden --wildcard --localize-symbol=dqlite_* ${WHOLE}
   COMMAND ${CMAKE_COMMAND} -E rm -f ${STATIC}
   COMMAND ${CMAKE_AR} rcs ${STATIC} ${WHOLE}
   DEPENDS client store tls base
@@ -33,7 +33,10 @@ add_custom_target(mha4rdb_static ALL DEPENDS ${STATIC})
 # --- for others: cmake --install build/release --component library ---
 
 # What the store inside needs, for those who link statically.
-set(STATIC_LIBS -lpq -ldqlite -lsqlite3 -luv -ljansson -lcyaml -lzstd -lssl -lcrypto -lcap -lpthread)
+set(STATIC_LIBS -lpq -lsqlite3 -luv -ljansson -lcyaml -llz4 -lzstd -lssl -lcrypto -lcap -lpthread)
+add_library(mha4rdb_archive INTERFACE) # to link the static library in this tree
+target_link_libraries(mha4rdb_archive INTERFACE ${STATIC} ${STATIC_LIBS})
+add_dependencies(mha4rdb_archive mha4rdb_static)
 string(REPLACE ";" " " STATIC_LIBS_TEXT "${STATIC_LIBS}")
 configure_file(mha4rdb.pc.in mha4rdb.pc @ONLY)
 configure_file(mha4rdbConfig.cmake.in mha4rdbConfig.cmake @ONLY)

@@ -6,7 +6,6 @@
 #include "store/admin.h"
 #include "store/client/internal.h"
 #include "store/dq_sync.h"
-#include "store/dqlite_calls.h"
 #include "store/frontend/frontend.h"
 #include "store/node.h"
 
@@ -62,10 +61,8 @@ static int take_control(struct embedded *m, int64_t *ret_generation, struct err 
 static int start(struct embedded *m, struct err *e)
 {
 	int64_t generation = 0;
-	int rc = dqlite_calls_redirect(e);
+	int rc = node_start_alone(&m->loop, m->config, &m->node, e);
 
-	if (rc == 0)
-		rc = node_start_alone(&m->loop, m->config, &m->node, e);
 	if (rc == 0)
 		rc = take_control(m, &generation, e);
 	if (rc != 0)

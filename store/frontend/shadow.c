@@ -79,10 +79,10 @@ static void describe_columns(sqlite3_stmt *stmt, struct shadow_info *ret)
 	ret->column_count = (size_t)sqlite3_column_count(stmt);
 	ret->columns = mem_alloc(ret->column_count * sizeof(*ret->columns));
 	for (i = 0; i < ret->column_count; i++) {
-		const char *decltype = column_decltype(stmt, (int)i);
+		const char *decltype = sqlite3_column_decltype(stmt, (int)i);
 
-		ret->columns[i].name = told_name(column_name(stmt, (int)i));
-		column_short_name(column_name(stmt, (int)i), ret->columns[i].short_name);
+		ret->columns[i].name = told_name(sqlite3_column_name(stmt, (int)i));
+		column_short_name(sqlite3_column_name(stmt, (int)i), ret->columns[i].short_name);
 		ret->columns[i].oid = catalog_type(decltype);
 		ret->columns[i].is_expression = decltype == NULL;
 	}

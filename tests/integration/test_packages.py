@@ -101,7 +101,7 @@ def test_a_new_host_by_the_document(packages):
         host.run("tee", "/etc/apt/apt.conf.d/yes", text='APT::Get::Assume-Yes "true";\n')
         host.run("apt-get", "update", online=True)
         node = installed(host, "mha4rdb")
-        assert "libdqlite0" in host.run("apt-get", "install", "-s", node, check=False), "Debian's own is too old"
+        assert "dqlite" not in host.run("dpkg-deb", "--field", node, "Depends")
         follow(host, "Install")
         host.run("apt-get", "purge", "mha4rdb")
         before = files(host)
@@ -111,6 +111,7 @@ def test_a_new_host_by_the_document(packages):
         assert host.run("systemctl", "is-active", "mhad", check=False) == "inactive", "nothing is configured, and that is no failure"
         assert host.run(*DIRECTORIES).splitlines() == ["755 root root"] * 2
         assert host.run("mha-shell", "complete", "mha-shell clu") == "cluster"
+        assert "special exception" in host.run("cat", "/usr/share/doc/mha4rdb/LICENSE.dqlite")
         assert "NAME" in host.run("man", "node.yaml")
         assert "/var/lib/mha4rdb/dbd/" in host.run("cat", "/etc/logrotate.d/mha4rdb")
         assert "MhaLeaseLapsed" in host.run("cat", "/usr/share/doc/mha4rdb/runbooks/alerts.md", "/usr/share/doc/mha4rdb/examples/alerts.yaml")
@@ -141,8 +142,6 @@ def test_a_new_host_by_the_document(packages):
 @pytest.mark.skipif(machine.why_not() is not None, reason=str(machine.why_not()))
 def test_arbiter_package_serves_and_gives_way(packages):
     with machine.Machine(packages) as host:
-        if list(packages.glob("libdqlite0_*.deb")):
-            host.run("dpkg", "-i", installed(host, "libdqlite0"))
         host.run("apt-get", "install", "-y", installed(host, "mha4rdb-arbiter"))
         assert "mha-dbd" not in host.run("ls", "/usr/bin")
         host.run("bash", "-euc", "cp /usr/share/doc/mha4rdb-arbiter/examples/arbiter.yaml /etc/mha4rdb/node.yaml")
@@ -164,19 +163,17 @@ def test_library_packages_build_the_examples(packages):
     with open(os.path.join(REPO, "docs/library.md"), encoding="utf-8") as f:
         typed = re.search(r"^```sh\n(.*?)^```", f.read(), re.M | re.S)[1].splitlines()
     with machine.Machine(packages) as host:
-        host.run("dpkg", "--purge", "--force-depends", "libdqlite-dev", "libdqlite0")
         host.run("tee", "/etc/apt/apt.conf.d/yes", text='APT::Get::Assume-Yes "true";\n')
         before = files(host)
         type_lines(host, typed)
         assert "web on rack1-a" in host.run("/tmp/packages/embedded", "/tmp/again")
         host.run("bash", "-euc", EXAMPLES)
 
-        host.run("apt-get", "install", installed(host, "libdqlite-dev"))  # the static library takes what its package suggests
         host.run("mkdir", "/tmp/cmake")
         host.run("tee", "/tmp/cmake/CMakeLists.txt", text=CMAKE % {"source": "/usr/share/doc/libmha4rdb-dev/examples/embedded.c"})
         host.run("bash", "-euc", "cd /tmp/cmake; cmake . && cmake --build .")
         assert "libmha4rdb" in host.run("ldd", "/tmp/cmake/shared") and "libmha4rdb" not in host.run("ldd", "/tmp/cmake/static")
         assert host.run("/tmp/cmake/static", "/tmp/again") == host.run("/tmp/cmake/shared", "/tmp/again")
 
-        host.run("apt-get", "purge", "libmha4rdb0", "libdqlite0")
+        host.run("apt-get", "purge", "libmha4rdb0")
         assert files(host) - before == set()

@@ -31,6 +31,7 @@ def test_packages_are_built_and_complete(tmp_path):
     source.mkdir()
     subprocess.run("git -c safe.directory=%s ls-files -z -co --exclude-standard | tar -cz --null -T - --ignore-failed-read --transform 's,^,%s/,' -f %s/%s.tar.gz"
                    % (REPO, FOLDER, source, FOLDER), shell=True, check=True, cwd=REPO)
+    subprocess.run([REPO + "/contrib/fetch-dqlite", source], check=True)
     with open(tmp_path / "log", "w", encoding="utf-8") as log:
         done = subprocess.run(["rpmbuild", "-bb", "--nodeps", "--define", "_topdir %s" % tmp_path, SPEC], stdout=log, stderr=log, check=False)
     assert done.returncode == 0, (tmp_path / "log").read_text()[-3000:]
@@ -40,5 +41,6 @@ def test_packages_are_built_and_complete(tmp_path):
     assert {"/etc/mha4rdb", "/etc/logrotate.d/mha4rdb", "/usr/lib/systemd/system/mhad.service", "/usr/lib/sysusers.d/mha4rdb.conf",
             "/usr/lib/tmpfiles.d/mha4rdb.conf", "/usr/share/zsh/site-functions/_mha-shell"} <= set(node)
     assert any(f.endswith("/libmha4rdb.so.0") for f in libs) and "/usr/include/mha4rdb.h" in devel
+    assert all(any(f.endswith("/LICENSE.dqlite") for f in package) for package in (node, libs))
     assert "%" not in query(packages["mha4rdb"], "--scripts"), "a macro that nobody has replaced"
     subprocess.run(["rpm", "-K", *packages.values()], check=True, capture_output=True)

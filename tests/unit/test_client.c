@@ -1,5 +1,4 @@
 #include "core/base/clock.h"
-#include "extents.h"
 #include "store/client/subscription.h"
 
 #include <dlfcn.h>
@@ -62,15 +61,6 @@ static int close_store(void **state)
 {
 	mha_close(store);
 	return remove_dir(state);
-}
-
-static void the_log_is_written_ahead_of_need(void **state)
-{
-	char path[96];
-
-	(void)state;
-	snprintf(path, sizeof path, "%s/store/raft", dir);
-	assert_true(extents_wait_written(path));
 }
 
 static int64_t number(const char *sql)
@@ -675,7 +665,6 @@ int main(void)
 	        cmocka_unit_test(a_restored_store_begins_anew),
 	        cmocka_unit_test(a_watcher_hears_that_its_store_is_another),
 	        cmocka_unit_test(signals_do_not_end_the_repeating),
-	        cmocka_unit_test(the_log_is_written_ahead_of_need),
 	        cmocka_unit_test(threads_lose_no_update_and_each_is_told_once),
 	        cmocka_unit_test(close_waits_for_a_transaction_that_is_repeated),
 	        cmocka_unit_test(threads_that_go_on_until_a_shutdown_are_joined_before_the_close),

@@ -1,6 +1,5 @@
 /* How a node begins, what its start refuses, and who leads then. */
 #include "core/base/clock.h"
-#include "extents.h"
 #include "node_fixture.h"
 #include "store/migrate.h"
 #include "store/node_dqlite.h"
@@ -23,12 +22,6 @@ static const char *in_dir(const char *rest)
 
 	snprintf(path, sizeof path, "%s/" NODE_NAME "/store/%s", t.dir, rest);
 	return path;
-}
-
-static void the_log_is_written_ahead_of_need(void **state)
-{
-	(void)state;
-	assert_true(extents_wait_written(in_dir("raft")));
 }
 
 static void fresh_node_says_that_it_is_not_initialised(void **state)
@@ -323,7 +316,6 @@ int main(void)
 	        FRESH(interrupted_init_starts_fresh_again),
 	        FRESH(empty_directory_with_a_random_id_elects_nobody),
 	        FRESH(file_in_place_of_the_directory_is_named),
-	        MEMBER(the_log_is_written_ahead_of_need),
 	        MEMBER(directory_in_use_is_refused),
 	        MEMBER(wiped_member_is_refused),
 	        MEMBER(data_without_identity_is_refused),

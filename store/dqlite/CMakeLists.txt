@@ -1,0 +1,84 @@
+# The pinned dqlite, compiled from its source archive (docs/adr/0024-dqlite-is-pinned-and-private.md).
+#
+#   dqlite_plain    a static library of unmodified dqlite, for benchmarks and tests
+#   DQLITE_PRIVATE  the same code as one object file, with its calls renamed to the functions of store/dqlite_hooks.h
+include(GNUInstallDirs)
+pkg_check_modules(LZ4 REQUIRED IMPORTED_TARGET GLOBAL liblz4>=1.7.1)
+
+set(MHA_DQLITE_ARCHIVE "" CACHE FILEPATH "dqlite's source archive; empty: contrib/fetch-dqlite finds it")
+option(MHA_DQLITE_UNPINNED "for developers: accept any version of dqlite in MHA_DQLITE_ARCHIVE" OFF)
+
+# --- source ---
+
+set(ARCHIVE "${MHA_DQLITE_ARCHIVE}")
+if(NOT ARCHIVE)
+  set(ARCHIVE "$ENV{MHA_DQLITE_ARCHIVE}")
+endif()
+if(MHA_DQLITE_UNPINNED)
+  if(NOT EXISTS "${ARCHIVE}")
+    message(FATAL_ERROR "MHA_DQLITE_UNPINNED needs -DMHA_DQLITE_ARCHIVE=FILE")
+  endif()
+  message(WARNING "${ARCHIVE} is not verified against the pin. Use this build for development only.")
+else()
+  execute_process(COMMAND ${CMAKE_COMMAND} -E env "MHA_DQLITE_ARCHIVE=${ARCHIVE}" ${CMAKE_SOURCE_DIR}/contrib/fetch-dqlite
+    OUTPUT_VARIABLE ARCHIVE OUTPUT_STRIP_TRAILING_WHITESPACE RESULT_VARIABLE FAILED)
+  if(FAILED)
+    message(FATAL_ERROR "The source of the pinned dqlite is not available; the reason is above.")
+  endif()
+endif()
+
+# A directory per archive: extracted files keep their old times, so a build tool would not notice a change in place.
+file(SHA256 "${ARCHIVE}" SUM)
+string(SUBSTRING ${SUM} 0 12 SUM)
+set(SOURCE ${CMAKE_CURRENT_BINARY_DIR}/${SUM})
+if(NOT EXISTS ${SOURCE})
+  file(REMOVE_RECURSE ${SOURCE}.partial)
+  file(ARCHIVE_EXTRACT INPUT "${ARCHIVE}" DESTINATION ${SOURCE}.partial)
+  file(GLOB TOP ${SOURCE}.partial/*)
+  if(NOT EXISTS "${TOP}/include/dqlite.h")
+    message(FATAL_ERROR "${ARCHIVE} does not contain a source tree of dqlite")
+  endif()
+  file(RENAME ${TOP} ${SOURCE})
+  file(REMOVE_RECURSE ${SOURCE}.partial)
+endif()
+
+# --- dqlite_plain: the files and definitions of upstream's default configuration ---
+
+file(READ ${SOURCE}/Makefile.am MAKEFILE)
+string(REGEX MATCHALL "src/[a-z0-9_/]+\\.c" FILES "${MAKEFILE}")
+list(REMOVE_DUPLICATES FILES)
+list(REMOVE_ITEM FILES src/raft/fixture.c) # only for dqlite's own tests
+list(TRANSFORM FILES PREPEND ${SOURCE}/)
+
+set_directory_properties(PROPERTIES COMPILE_OPTIONS "" INCLUDE_DIRECTORIES "") # our warnings are for our code
+add_library(dqlite_plain STATIC ${FILES})
+target_include_directories(dqlite_plain SYSTEM INTERFACE ${SOURCE}/include)
+target_link_libraries(dqlite_plain PUBLIC PkgConfig::SQLITE PkgConfig::UV PkgConfig::LZ4 Threads::Threads)
+target_compile_definitions(dqlite_plain PRIVATE _FILE_OFFSET_BITS=64 RAFT_API= LZ4_AVAILABLE LZ4_ENABLED
+  DQLITE_ASSERT_WITH_BACKTRACE HAVE_EXECINFO_H HAVE_LINUX_AIO_ABI_H)
+# No LTO: objcopy cannot rename symbols in intermediate code, and the hooks would be bypassed.
+target_compile_options(dqlite_plain PRIVATE -O2 -UNDEBUG -fno-strict-aliasing -fno-lto -fno-sanitize=all)
+set_target_properties(dqlite_plain PROPERTIES POSITION_INDEPENDENT_CODE ON C_VISIBILITY_PRESET hidden
+  ARCHIVE_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR} EXPORT_COMPILE_COMMANDS OFF)
+
+# --- DQLITE_PRIVATE ---
+
+set(HOOKS_H ${CMAKE_SOURCE_DIR}/store/dqlite_hooks.h)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS pin ${HOOKS_H})
+file(READ ${HOOKS_H} HOOKS)
+string(REGEX MATCHALL "hook_sqlite3_[a-z0-9_]+" HOOKS "${HOOKS}")
+list(TRANSFORM HOOKS REPLACE "^hook_(.+)$" "--redefine-sym=\\1=hook_\\1")
+
+set(PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/dqlite_private.o)
+add_custom_command(
+  OUTPUT ${PRIVATE}
+  COMMAND ${CMAKE_LINKER} -r -o ${PRIVATE}.plain --whole-archive $<TARGET_FILE:dqlite_plain>
+  COMMAND ${CMAKE_OBJCOPY} --wildcard --keep-global-symbol=dqlite_* ${HOOKS} ${PRIVATE}.plain ${PRIVATE}
+  DEPENDS dqlite_plain
+  VERBATIM)
+add_custom_target(dqlite_private DEPENDS ${PRIVATE})
+set(DQLITE_PRIVATE ${PRIVATE} PARENT_SCOPE)
+set(DQLITE_INCLUDE ${SOURCE}/include PARENT_SCOPE)
+
+# Both mha-stored and the library contain dqlite.
+install(FILES ${SOURCE}/LICENSE DESTINATION ${CMAKE_INSTALL_DATADIR}/licenses/mha4rdb RENAME LICENSE.dqlite COMPONENT library)

@@ -1,0 +1,27 @@
+/* The functions of SQLite that the private dqlite calls through us. For each prototype here, the build renames dqlite's
+ * references to SQLite's function of that name (store/dqlite/CMakeLists.txt). All other code in the process, an application's
+ * own dqlite included, calls SQLite directly. docs/adr/0024 lists what each hook is for and which test covers it. */
+#ifndef STORE_DQLITE_HOOKS_H
+#define STORE_DQLITE_HOOKS_H
+
+#include <sqlite3.h>
+
+/* column.c */
+__typeof__(sqlite3_column_decltype) hook_sqlite3_column_decltype;
+__typeof__(sqlite3_column_name) hook_sqlite3_column_name;
+
+/* row_limit.c */
+__typeof__(sqlite3_step) hook_sqlite3_step;
+
+/* vfs_name.c */
+__typeof__(sqlite3_vfs_register) hook_sqlite3_vfs_register;
+
+/* postpone.c */
+__typeof__(sqlite3_exec) hook_sqlite3_exec;
+__typeof__(sqlite3_prepare_v2) hook_sqlite3_prepare_v2;
+__typeof__(sqlite3_wal_checkpoint_v2) hook_sqlite3_wal_checkpoint_v2;
+__typeof__(sqlite3_set_authorizer) hook_sqlite3_set_authorizer;
+__typeof__(sqlite3_close) hook_sqlite3_close;
+__typeof__(sqlite3_close_v2) hook_sqlite3_close_v2;
+
+#endif
