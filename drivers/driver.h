@@ -30,6 +30,7 @@ struct driver_ctx {
 	uint64_t sync_since;    /* promote, sync_set: position at which the members took effect */
 	struct peer_list peers; /* who may replicate from this server; kept up to date by the worker */
 	char note[192];         /* what a verb that succeeded wants to say; "" for nothing */
+	bool needs_repair;      /* set by a probe that finds a durability setting which `repair` can restore */
 	/* Ask the guard to start the server (argv, NULL-terminated); sets server_pid. Returns when it has been exec'ed. */
 	int (*run_server)(struct driver_ctx *ctx, const char *const *argv, struct err *e);
 	void *own; /* the driver's */
@@ -81,6 +82,11 @@ struct driver {
 	 * NULL: the engine knows no document. */
 	int (*configure)(struct driver_ctx *ctx, struct dbd_report *ret, struct err *e);
 
+	/* Restore the running server's durability settings, with a driver_note for each, and return when they apply to every
+	 * new commit; at most 15 s. Runs between verbs, at most once a second, after a probe has set ctx->needs_repair. The
+	 * guard keeps reporting DBD_FAULT_NOT_DURABLE until this has succeeded, and moves sync_since when that fault ends. */
+	int (*repair)(struct driver_ctx *ctx, struct err *e);
+
 	/* Make the first primary: initialise an empty or absent directory, or adopt one that holds a cluster. Left stopped and
 	 * fenced. */
 	struct driver_verb create;
@@ -126,6 +132,13 @@ const char *driver_verb_name(enum dbd_msg_type type);
 
 /* <state_dir>/<name> into buf of DRIVER_PATH_SIZE. Returns buf. */
 char *driver_path(const struct driver_ctx *ctx, const char *name, char *buf);
+
+/* Log a line and record it as an event, at once and from any worker. rc other than ERR_OK makes it a warning. Events keep the
+ * first 180 bytes. */
+void driver_note(const struct driver_ctx *ctx, int rc, const char *format, ...) __attribute__((format(printf, 3, 4)));
+
+/* Report a fault unless the report already names a graver one. */
+void driver_fault(struct dbd_report *r, enum dbd_fault fault, const char *format, ...) __attribute__((format(printf, 3, 4)));
 
 /* ERR_REFUSED when the server runs, or one that somebody else has started: its files may not change under it. Waits a moment
  * for one that is ending. */

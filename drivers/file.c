@@ -1,6 +1,7 @@
 #include "drivers/file.h"
 
 #include "core/base/save.h"
+#include "core/base/tool.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -12,8 +13,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define PATH_SIZE 1024
-#define OPEN_DIRS 16
+#define PATH_SIZE      1024
+#define OPEN_DIRS      16
+#define REMOVE_SOME_MS 1000
 
 int file_sync_parent(const char *path, struct err *e)
 {
@@ -126,4 +128,13 @@ int file_remove_tree(const char *path, bool with_itself, struct err *e)
 	if (with_itself && rmdir(path) != 0)
 		return err_sys(e, errno, "remove \"%s\"", path);
 	return ERR_OK;
+}
+
+int file_remove_some(const char *path, struct err *e)
+{
+	const char *argv[] = {"/bin/rm", "-rf", path, NULL};
+	struct tool t = {.argv = argv, .limit_ms = REMOVE_SOME_MS};
+	int rc = file_exists(path) ? tool_run(&t, NULL, e) : ERR_OK;
+
+	return rc == ERR_TIMEOUT ? ERR_OK : rc;
 }

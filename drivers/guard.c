@@ -22,6 +22,7 @@
 #include <unistd.h>
 
 #define MS                      CLOCK_NS_PER_MS
+#define FIRST_PROBE_MS          1500
 #define MAX_EVENTS              16
 #define EXIT_IMMEDIATE_AFTER_MS 1000
 #define EXIT_KILL_AFTER_MS      1500
@@ -128,8 +129,8 @@ static int open_state(struct guard *g, struct err *e)
 	server_adopt(g, is_first);
 	if (rc == ERR_OK)
 		rc = setup_listen(g->cfg, g->inst, g->control_uid, &g->listen_fd, e);
-	if (rc == ERR_OK)
-		rc = guard_watch(g, g->listen_fd, GUARD_LISTEN, e);
+	/* A stopped server's first report carries its position. A running one may need a lease, which must not wait. */
+	g->listen_at_ns = g->server.pid == 0 ? clock_now_ns() + FIRST_PROBE_MS * MS : 0;
 	if (rc == ERR_OK)
 		rc = setup_become(g->inst, e);
 	g->is_unused = is_first || file_exists(g->unused_path);

@@ -66,6 +66,13 @@ struct configured {
 	char text[192]; /* settings that wait for a restart, or why it is not in force */
 };
 
+/* The driver's repair of durability settings. */
+struct repair {
+	bool is_due;     /* a probe has asked for it, and it has not succeeded since */
+	int64_t at_ns;   /* not before */
+	char error[192]; /* as logged last */
+};
+
 /* The hook that runs, or ran last, and what on_role_change was told last. */
 struct hook_state {
 	uint8_t kind;      /* enum hook_kind */
@@ -116,7 +123,10 @@ struct guard {
 	int64_t peers_at_ns;    /* not before */
 	char peers_error[192];  /* why not, as logged last */
 	struct configured config;
-	struct work_msg run; /* a start that waits for leftovers to go; run.type 0: none */
+	struct repair repair;
+	bool is_probe_final;  /* no process of the server has run since the last probe began */
+	int64_t listen_at_ns; /* connections wait until then, or until the first probe is answered; GUARD_NEVER: accepting */
+	struct work_msg run;  /* a start that waits for leftovers to go; run.type 0: none */
 	int64_t run_until_ns;
 	bool is_exiting;
 	bool is_done;

@@ -379,6 +379,9 @@ void control_tick(struct guard *g, int64_t now_ns)
 {
 	uint32_t seq = g->report_now_seq;
 
+	if (now_ns >= g->listen_at_ns)
+		g->listen_at_ns = guard_watch(g, g->listen_fd, GUARD_LISTEN, NULL) == ERR_OK ? GUARD_NEVER
+		                                                                             : now_ns + REPORT_EVERY_MS * MS;
 	if (g->verb.type == DBD_STOP && g->verb.is_waiting_probe && g->verb.until_ns > now_ns + STOP_PROBE_LIMIT_MS * MS)
 		g->verb.until_ns = now_ns + STOP_PROBE_LIMIT_MS * MS;
 	if (g->verb.type == DBD_STOP && now_ns >= g->verb.until_ns) {
@@ -399,7 +402,7 @@ void control_tick(struct guard *g, int64_t now_ns)
 
 int64_t control_due_ns(const struct guard *g)
 {
-	int64_t due = g->next_report_ns;
+	int64_t due = g->next_report_ns < g->listen_at_ns ? g->next_report_ns : g->listen_at_ns;
 
 	if (g->verb.type == DBD_STOP && g->verb.until_ns < due)
 		due = g->verb.until_ns;

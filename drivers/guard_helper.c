@@ -26,6 +26,8 @@
 #define CONFIG_AGAIN_MS         1000
 #define CONFIG_LOOK_MS          5000 /* what was said last may have come right by itself */
 #define CONFIG_CALM_MS          1000 /* after a start or a change of role: failover has other things to do first */
+#define REPAIR_LIMIT_MS         20000
+#define REPAIR_AGAIN_MS         1000
 #define RESTART_AFTER_MS        50
 #define RESTART_MAX_DOUBLINGS   6
 
@@ -153,6 +155,22 @@ static bool has_changed(const struct dbd_report *old, const struct dbd_report *n
 	       old->standby_count != new->standby_count || strcmp(old->upstream, new->upstream) != 0;
 }
 
+/* Commits that were acknowledged during the fault may be on no replica, so only what follows it counts as synchronous. The
+ * setting looks right again a moment before every server process acts on it: the fault lasts until the repair has ended. */
+static void track_durability(struct guard *g, const struct dbd_report *old)
+{
+	struct dbd_report *r = &g->report;
+
+	if (old->fault != DBD_FAULT_NOT_DURABLE || r->fault != DBD_FAULT_NONE)
+		return;
+	if (g->repair.is_due) {
+		r->fault = old->fault;
+		memcpy(r->fault_text, old->fault_text, sizeof r->fault_text);
+	} else if (r->role == DBD_ROLE_PRIMARY && g->lease.map->sync_since != 0) {
+		g->lease.map->sync_since = r->position;
+	}
+}
+
 /* Facts about the server come from the worker; what only the guard knows stays. */
 static void take_facts(struct guard *g, const struct work_msg *m)
 {
@@ -173,9 +191,13 @@ static void take_facts(struct guard *g, const struct work_msg *m)
 	memcpy(r->last_error, kept.last_error, sizeof r->last_error);
 	if (g->server.pid == 0) {
 		r->role = DBD_ROLE_UNKNOWN;
+		r->is_log_end = r->is_log_end &&
+		                (m->type == WORK_PROBED ? g->is_probe_final : g->server.leftovers_at_ns == GUARD_NEVER);
 		g->server.phase = seen->process == DBD_PROC_ABSENT ? DBD_PROC_ABSENT : DBD_PROC_STOPPED;
 		return;
 	}
+	g->repair.is_due = g->repair.is_due || (m->needs_repair && g->driver->repair != NULL);
+	track_durability(g, &kept);
 	g->probed_at_ns = clock_now_ns();
 	g->received_age_ms = seen->received_age_ms;
 	g->received_at_ns = g->probed_at_ns;
@@ -186,7 +208,7 @@ static void take_facts(struct guard *g, const struct work_msg *m)
 		r->role = DBD_ROLE_PRIMARY;
 	/* When a replica heard its primary last is evidence while it is fresh. */
 	if (r->role == DBD_ROLE_REPLICA || r->role != kept.role || r->is_accepting != kept.is_accepting ||
-	    r->is_receiving != kept.is_receiving)
+	    r->is_receiving != kept.is_receiving || r->fault != kept.fault)
 		g->next_report_ns = 0;
 	/* The next guard may find a server that answers nobody, and has this to go by. Also for one that somebody else has made
 	 * a primary. */
@@ -196,6 +218,13 @@ static void take_facts(struct guard *g, const struct work_msg *m)
 		server_check_lease(g);
 }
 
+/* Nothing writes to the server's log. */
+static bool is_quiet(const struct guard *g)
+{
+	return g->server.pid == 0 && g->server.leftovers_at_ns == GUARD_NEVER &&
+	       (g->verb.type == 0 || g->verb.type == DBD_STOP);
+}
+
 static void on_probed(struct guard *g, const struct work_msg *m)
 {
 	if (m->seq != g->prober.seq)
@@ -203,6 +232,13 @@ static void on_probed(struct guard *g, const struct work_msg *m)
 	g->prober.seq = g->prober.failures = 0;
 	g->probe_us = (uint32_t)((clock_now_ns() - g->asked_at_ns) / 1000);
 	take_facts(g, m);
+	if (g->listen_at_ns != GUARD_NEVER)
+		g->listen_at_ns = 0;
+	/* The last processes of a server may have ended during this probe: the end of its log takes another one. */
+	if (!g->is_probe_final && is_quiet(g)) {
+		g->next_probe_ns = 0;
+		return;
+	}
 	if (g->report_now_seq != 0)
 		g->report_now_until_ns = 0;
 	if (g->verb.type == DBD_STOP && g->verb.is_waiting_probe && m->server_pid == 0 && g->server.pid == 0)
@@ -325,6 +361,30 @@ static void on_configured(struct guard *g, const struct work_msg *m)
 	control_report(g);
 }
 
+static void send_repair(struct guard *g, int64_t now_ns)
+{
+	struct work_msg m = {.type = WORK_REPAIR};
+
+	if (g->server.pid == 0)
+		g->repair.is_due = false;
+	if (!g->repair.is_due || now_ns < g->repair.at_ns || g->is_exiting || g->verb.type != 0 || !helper_is_up(&g->worker) ||
+	    g->worker.seq != 0 || !g->report.is_accepting)
+		return;
+	g->repair.at_ns = now_ns + REPAIR_AGAIN_MS * MS;
+	helper_ask(g, &g->worker, &m, REPAIR_LIMIT_MS);
+}
+
+static void on_repaired(struct guard *g, const struct work_msg *m)
+{
+	if (m->seq == g->worker.seq) /* else a verb came right after */
+		g->worker.seq = g->worker.failures = 0;
+	g->repair.is_due = m->rc != ERR_OK;
+	if (m->rc != ERR_OK && strncmp(g->repair.error, m->order.text, sizeof g->repair.error - 1) != 0)
+		log_warn(g->obj, "could not restore the durability settings: %s -> retrying", m->order.text);
+	str_copy(g->repair.error, sizeof g->repair.error, m->order.text);
+	g->next_probe_ns = 0;
+}
+
 static void on_hooked(struct guard *g, const struct work_msg *m)
 {
 	if (m->seq != g->hooker.seq)
@@ -382,6 +442,10 @@ void helper_on_readable(struct guard *g, struct helper *h)
 			upkeep_on_kept(g, &m);
 		else if (m.type == WORK_CONFIGURED && h == &g->worker)
 			on_configured(g, &m);
+		else if (m.type == WORK_REPAIRED && h == &g->worker)
+			on_repaired(g, &m);
+		else if (m.type == WORK_NOTE)
+			control_note(g, m.rc, m.order.text);
 		else if (m.type == WORK_HOOKED && h == &g->hooker)
 			on_hooked(g, &m);
 		else if (m.type == WORK_HALTED && h == &g->worker)
@@ -418,6 +482,7 @@ static void send_probe(struct guard *g, int64_t now_ns)
 
 	g->next_probe_ns = now_ns + every_ms * MS;
 	g->asked_at_ns = now_ns;
+	g->is_probe_final = is_quiet(g);
 	helper_ask(g, &g->prober, &m, PROBE_LIMIT_MS);
 }
 
@@ -439,6 +504,7 @@ void helper_tick(struct guard *g, int64_t now_ns)
 	hook_tick(g);
 	if (helper_is_up(&g->prober) && g->prober.seq == 0 && now_ns >= g->next_probe_ns)
 		send_probe(g, now_ns);
+	send_repair(g, now_ns);
 	send_config(g, now_ns);
 	send_peers(g, now_ns); /* no timers of their own: probes wake the loop often enough */
 	upkeep_tick(g, now_ns);

@@ -86,7 +86,10 @@ static int attach(struct guard *g, pid_t pid, int pidfd, struct err *e)
 	g->probed_at_ns = 0;
 	g->report.role = DBD_ROLE_UNKNOWN;
 	g->report.is_accepting = g->report.is_receiving = g->report.is_detached = g->report.is_clean = 0;
-	g->report.is_starved = 0;
+	g->report.is_starved = g->report.is_log_end = 0;
+	g->report.fault = DBD_FAULT_NONE;
+	g->report.fault_text[0] = '\0';
+	g->is_probe_final = false;
 	g->next_probe_ns = 0;
 	return guard_watch(g, pidfd, GUARD_SERVER, e);
 }
@@ -329,8 +332,11 @@ void server_tick(struct guard *g, int64_t now_ns)
 		procs_signal(g->real_dir, g->driver->program, SIGKILL, s->pid);
 	}
 	end_stranger(g, now_ns);
-	if (s->pid == 0 && now_ns >= s->leftovers_at_ns)
+	if (s->pid == 0 && now_ns >= s->leftovers_at_ns) {
 		s->leftovers_at_ns = has_leftovers(g) ? now_ns + LEFTOVERS_EVERY_MS * MS : GUARD_NEVER;
+		if (s->leftovers_at_ns == GUARD_NEVER)
+			g->next_probe_ns = 0; /* the end of its log is final now */
+	}
 	if (g->run.type == 0)
 		return;
 	if (s->leftovers_at_ns == GUARD_NEVER) {

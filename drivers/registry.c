@@ -1,6 +1,8 @@
 #include "drivers/driver.h"
 
 #include "core/base/clock.h"
+#include "core/base/log.h"
+#include "core/base/seqsock.h"
 #include "core/base/str.h"
 #include "drivers/fake/fake.h"
 #include "drivers/file.h"
@@ -8,8 +10,10 @@
 #include "drivers/opengauss/opengauss.h"
 #include "drivers/postgresql/postgresql.h"
 #include "drivers/procs.h"
+#include "drivers/work_msg.h"
 
 #include <limits.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -90,6 +94,36 @@ char *driver_path(const struct driver_ctx *ctx, const char *name, char *buf)
 	if (snprintf(buf, DRIVER_PATH_SIZE, "%s/%s", ctx->state_dir, name) >= DRIVER_PATH_SIZE)
 		buf[0] = '\0';
 	return buf;
+}
+
+void driver_note(const struct driver_ctx *ctx, int rc, const char *format, ...)
+{
+	struct work_msg m = {.type = WORK_NOTE, .rc = rc};
+	char text[1024];
+	va_list ap;
+
+	va_start(ap, format);
+	vsnprintf(text, sizeof text, format, ap);
+	va_end(ap);
+	if (rc == ERR_OK)
+		log_info(ctx->obj, "%s", text);
+	else
+		log_warn(ctx->obj, "%s", text);
+	str_copy(m.order.text, sizeof m.order.text, text);
+	if (seq_send(WORK_FD, &m, sizeof m, NULL) != ERR_OK)
+		log_warn(ctx->obj, "could not record the previous line as an event");
+}
+
+void driver_fault(struct dbd_report *r, enum dbd_fault fault, const char *format, ...)
+{
+	va_list ap;
+
+	if (r->fault != DBD_FAULT_NONE && r->fault <= fault)
+		return;
+	r->fault = (uint8_t)fault;
+	va_start(ap, format);
+	vsnprintf(r->fault_text, sizeof r->fault_text, format, ap);
+	va_end(ap);
 }
 
 int driver_require_stopped(const struct driver_ctx *ctx, struct err *e)

@@ -3,6 +3,7 @@
 #include "core/base/seqsock.h"
 #include "drivers/driver.h"
 #include "drivers/file.h"
+#include "drivers/set_aside.h"
 
 #include <errno.h>
 #include <grp.h>
@@ -108,6 +109,16 @@ int setup_listen(const struct config *cfg, const struct config_instance *inst, u
 	return ERR_OK;
 }
 
+/* The server's user often cannot create it. A failure is reported when the directory is needed. Only a directory created here
+ * changes its owner. */
+static void make_set_aside_dir(const struct config_instance *inst, const struct passwd *pw)
+{
+	char path[DRIVER_PATH_SIZE];
+
+	if (mkdir(set_aside_preferred_dir(inst, path), 0700) == 0 && lchown(path, pw->pw_uid, pw->pw_gid) != 0)
+		rmdir(path);
+}
+
 int setup_dirs(const struct config *cfg, const struct config_instance *inst, struct err *e)
 {
 	struct passwd *pw;
@@ -117,5 +128,7 @@ int setup_dirs(const struct config *cfg, const struct config_instance *inst, str
 		rc = make_all(cfg, inst, pw, e);
 	if (rc == ERR_OK && pw != NULL && !file_exists(inst->data_dir))
 		rc = make_dir_for(inst->data_dir, 0700, pw, e);
+	if (rc == ERR_OK && pw != NULL)
+		make_set_aside_dir(inst, pw);
 	return rc;
 }

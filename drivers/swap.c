@@ -1,6 +1,5 @@
 #include "drivers/swap.h"
 
-#include "core/base/tool.h"
 #include "drivers/file.h"
 
 #include <dirent.h>
@@ -8,9 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define SWAP_OLD       ".mha-old"
-#define PATH_SIZE      1200
-#define REMOVE_SOME_MS 1000
+#define PATH_SIZE 1200
 
 static bool stays(const char *name)
 {
@@ -94,11 +91,7 @@ int swap_remove_old(const char *data_dir, struct err *e)
 int swap_remove_some(const char *data_dir, struct err *e)
 {
 	char old[PATH_SIZE];
-	const char *argv[] = {"/bin/rm", "-rf", old, NULL};
-	struct tool t = {.argv = argv, .limit_ms = REMOVE_SOME_MS};
-	int rc;
 
 	snprintf(old, sizeof old, "%s/" SWAP_OLD, data_dir);
-	rc = file_exists(old) ? tool_run(&t, NULL, e) : ERR_OK;
-	return rc == ERR_TIMEOUT ? ERR_OK : rc;
+	return file_remove_some(old, e);
 }

@@ -33,6 +33,9 @@ enum work_type {
 	WORK_HOOKED,
 	WORK_HALT, /* guard: the driver's halt; answered by WORK_HALTED */
 	WORK_HALTED,
+	WORK_NOTE,   /* any worker, at any time: an event, in rc and order.text; no answer */
+	WORK_REPAIR, /* guard, never during a verb: the driver's repair; answered by WORK_REPAIRED */
+	WORK_REPAIRED,
 	WORK_COPIED /* worker, during a verb: the report's copied_bytes and copy_bytes; no answer */
 };
 
@@ -43,7 +46,8 @@ struct work_msg {
 	int32_t rc;
 	int32_t server_pid;   /* guard's messages: the running server, 0: none */
 	uint8_t is_committed; /* DONE of a promote: the server was told to become writable */
-	uint8_t pad[7];
+	uint8_t needs_repair; /* PROBED: the probe asks for the driver's repair */
+	uint8_t pad[6];
 	uint64_t seen_epoch;
 	uint64_t promoted_epoch;
 	uint64_t sync_since;       /* DONE: set by the verb, 0: unchanged */

@@ -7,6 +7,7 @@
 #include "drivers/driver.h"
 #include "drivers/epoch.h"
 #include "drivers/hook.h"
+#include "drivers/set_aside.h"
 #include "drivers/swap.h"
 #include "drivers/work_msg.h"
 
@@ -116,6 +117,7 @@ static int run_verb(struct worker *w, const struct work_msg *ask, struct work_ms
 static void probe(struct worker *w, struct dbd_report *ret)
 {
 	ret->received_age_ms = -1;
+	w->ctx.needs_repair = false;
 	w->driver->probe(&w->ctx, ret);
 }
 
@@ -201,6 +203,8 @@ static int keep(struct worker *w, struct work_msg *ret, struct err *e)
 	ret->rc = w->driver->upkeep != NULL ? w->driver->upkeep(&w->ctx, &why) : ERR_OK;
 	if (ret->rc == ERR_OK)
 		ret->rc = swap_remove_some(w->ctx.inst->data_dir, &why);
+	if (ret->rc == ERR_OK)
+		ret->rc = set_aside_expire(&w->ctx, &why);
 	str_copy(ret->order.text, sizeof ret->order.text, ret->rc != ERR_OK ? why.text : "");
 	return seq_send(WORK_FD, ret, sizeof *ret, e);
 }
@@ -222,6 +226,7 @@ static int answer(struct worker *w, const struct work_msg *ask, struct err *e)
 	case WORK_PROBE:
 		ret.type = WORK_PROBED;
 		probe(w, &ret.order.report);
+		ret.needs_repair = w->ctx.needs_repair;
 		break;
 	case WORK_VERB:
 		answer_verb(w, ask, &ret);
@@ -229,24 +234,24 @@ static int answer(struct worker *w, const struct work_msg *ask, struct err *e)
 	case WORK_PEERS:
 		ret.type = WORK_PEERED;
 		ret.rc = take_peers(w, ask, e);
-		str_copy(ret.order.text, sizeof ret.order.text, ret.rc != ERR_OK ? e->text : "");
 		break;
 	case WORK_UPKEEP:
 		return keep(w, &ret, e);
 	case WORK_CONFIG:
 		ret.type = WORK_CONFIGURED;
 		ret.rc = w->driver->configure(&w->ctx, &ret.order.report, e);
-		str_copy(ret.order.text, sizeof ret.order.text, ret.rc != ERR_OK ? e->text : "");
+		break;
+	case WORK_REPAIR:
+		ret.type = WORK_REPAIRED;
+		ret.rc = w->driver->repair(&w->ctx, e);
 		break;
 	case WORK_HOOK:
 		ret.type = WORK_HOOKED;
 		ret.rc = run_hook(w, ask, e);
-		str_copy(ret.order.text, sizeof ret.order.text, ret.rc != ERR_OK ? e->text : "");
 		break;
 	case WORK_HALT:
 		ret.type = WORK_HALTED;
 		ret.rc = w->driver->halt.run(&w->ctx, &ask->order, e);
-		str_copy(ret.order.text, sizeof ret.order.text, ret.rc != ERR_OK ? e->text : "");
 		break;
 	case WORK_EPOCH:
 		if (epoch_raise(w->epoch_path, seen, e) != ERR_OK)
@@ -255,6 +260,8 @@ static int answer(struct worker *w, const struct work_msg *ask, struct err *e)
 	default:
 		return ERR_OK; /* the answer to a start that is no longer waited for */
 	}
+	if (ret.rc != ERR_OK && ask->type != WORK_VERB)
+		str_copy(ret.order.text, sizeof ret.order.text, e->text);
 	ret.server_pid = w->ctx.server_pid;
 	return seq_send(WORK_FD, &ret, sizeof ret, e);
 }

@@ -110,6 +110,8 @@ static const cyaml_schema_field_t instance_fields[] = {
         CYAML_FIELD_MAPPING("clone", CYAML_FLAG_OPTIONAL, struct config_instance, clone, command_fields),
         CYAML_FIELD_UINT("stop_limit_s", CYAML_FLAG_OPTIONAL, struct config_instance, stop_limit_s),
         CYAML_FIELD_UINT("slot_ttl_s", CYAML_FLAG_OPTIONAL, struct config_instance, slot_ttl_s),
+        OPT_STR("set_aside_dir", struct config_instance, set_aside_dir),
+        CYAML_FIELD_UINT_PTR("set_aside_days", CYAML_FLAG_OPTIONAL, struct config_instance, set_aside_days),
         CYAML_FIELD_END,
 };
 static const cyaml_schema_value_t instance_schema = {

@@ -154,9 +154,13 @@ struct config_instance {
 	char **slots; /* permanent physical replication slots */
 	unsigned slots_count;
 	struct config_command bootstrap, clone;
-	uint32_t stop_limit_s; /* a clean stop that takes longer becomes an immediate one */
-	uint32_t slot_ttl_s;   /* a member that is away longer loses its slot */
+	uint32_t stop_limit_s;    /* a clean stop that takes longer becomes an immediate one */
+	uint32_t slot_ttl_s;      /* a member that is away longer loses its slot */
+	char *set_aside_dir;      /* for data that a rewind or rebuild would discard; NULL: beside data_dir */
+	uint32_t *set_aside_days; /* how long that data is kept; 0: no limit; NULL: CONFIG_SET_ASIDE_DAYS */
 };
+
+#define CONFIG_SET_ASIDE_DAYS 30
 
 #define CONFIG_NODES_MAX     16
 #define CONFIG_INSTANCES_MAX 320

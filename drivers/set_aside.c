@@ -1,0 +1,253 @@
+#include "drivers/set_aside.h"
+
+#include "core/base/str.h"
+#include "drivers/file.h"
+#include "drivers/tree.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <time.h>
+#include <unistd.h>
+
+#define DAY_S         86400
+#define RESERVE_BYTES (64 << 20)      /* left free for the server and the store */
+#define INFO_FILE     "SET-ASIDE.txt" /* in each entry; its modification time is the entry's age */
+#define EXPIRING_FILE "EXPIRING"      /* in an entry whose removal has been announced */
+#define KEEP_FILE     "KEEP"          /* created by an operator: the entry never expires */
+
+char *set_aside_preferred_dir(const struct config_instance *inst, char *buf)
+{
+	size_t len = strlen(inst->data_dir);
+
+	while (len > 1 && inst->data_dir[len - 1] == '/')
+		len--;
+	if (inst->set_aside_dir != NULL)
+		str_copy(buf, DRIVER_PATH_SIZE, inst->set_aside_dir);
+	else
+		snprintf(buf, DRIVER_PATH_SIZE, "%.*s.set-aside", (int)len, inst->data_dir);
+	return buf;
+}
+
+static int make_root(const struct driver_ctx *ctx, char *root, struct err *e)
+{
+	int rc = file_make_dirs(set_aside_preferred_dir(ctx->inst, root), 0700, e);
+
+	if (rc == ERR_OK && access(root, W_OK) != 0)
+		rc = err_sys(e, errno, "write to \"%s\"", root);
+	if (rc != ERR_OK && ctx->inst->set_aside_dir == NULL)
+		rc = file_make_dirs(driver_path(ctx, "set-aside", root), 0700, e);
+	return rc == ERR_OK ? rc : err_wrap(e, "set_aside_dir");
+}
+
+/* Several instances may share a directory, so names carry the group. Returns buf. */
+static char *work_path(const struct driver_ctx *ctx, const char *root, const char *state, char *buf, size_t size)
+{
+	snprintf(buf, size, "%s/.%s-%s", root, state, ctx->inst->group);
+	return buf;
+}
+
+static uint64_t megabytes(uint64_t bytes)
+{
+	return (bytes + (1 << 20) - 1) >> 20;
+}
+
+static int check_space(const char *root, uint64_t bytes, struct err *e)
+{
+	struct statvfs fs;
+	uint64_t available;
+
+	if (statvfs(root, &fs) != 0)
+		return err_sys(e, errno, "statvfs \"%s\"", root);
+	available = (uint64_t)fs.f_bavail * fs.f_frsize;
+	if (bytes == 0 || available >= bytes + RESERVE_BYTES)
+		return ERR_OK;
+	return err_set(e, ERR_UNREACHABLE,
+	               "waiting for space to set aside diverged data (%" PRIu64 " MB needed, %" PRIu64
+	               " MB free): change set_aside_dir or free up space in %s",
+	               megabytes(bytes + RESERVE_BYTES), available >> 20, root);
+}
+
+/* Creates the directory and removes what an interrupted attempt has left in it. */
+static int prepare_root(const struct driver_ctx *ctx, char *root, struct err *e)
+{
+	char partial[PATH_MAX];
+	int rc = make_root(ctx, root, e);
+
+	return rc == ERR_OK ? file_remove_tree(work_path(ctx, root, "partial", partial, sizeof partial), true, e) : rc;
+}
+
+int set_aside_begin(const struct driver_ctx *ctx, const struct dbd_msg *order, const char *kind, uint64_t bytes,
+                    struct set_aside *ret, struct err *e)
+{
+	char root[DRIVER_PATH_SIZE], stamp[20];
+	time_t now = time(NULL);
+	struct tm tm;
+	int rc;
+
+	if ((rc = prepare_root(ctx, root, e)) != ERR_OK || (rc = check_space(root, bytes, e)) != ERR_OK)
+		return rc;
+	strftime(stamp, sizeof stamp, "%Y%m%dT%H%M%SZ", gmtime_r(&now, &tm));
+	snprintf(ret->name, sizeof ret->name, "%s-%s-epoch%" PRIu64 "-%s", ctx->inst->group, stamp, order->epoch, kind);
+	return file_make_dirs(work_path(ctx, root, "partial", ret->dir, sizeof ret->dir), 0700, e);
+}
+
+int set_aside_copy(const struct set_aside *s, const char *path, struct err *e)
+{
+	const char *slash = strrchr(path, '/');
+	char to[PATH_MAX];
+
+	snprintf(to, sizeof to, "%s/%s", s->dir, slash != NULL ? slash + 1 : path);
+	return tree_copy_file(path, to, e);
+}
+
+static int write_info(const struct driver_ctx *ctx, const struct set_aside *s, const char *what, struct err *e)
+{
+	char path[PATH_MAX];
+	struct buf text = {0};
+	int rc;
+
+	snprintf(path, sizeof path, "%s/" INFO_FILE, s->dir);
+	buf_printf(&text,
+	           "Set aside by mha4rdb: %s\nGroup: %s\nNode: %s\nEngine: %s\nData directory: %s\n\n"
+	           "This may be the only copy of some transactions. See the runbook \"Recovering set-aside data\".\n"
+	           "It is removed after set_aside_days. To keep it, create a file named " KEEP_FILE " here.\n",
+	           what, ctx->inst->group, ctx->cfg->node, ctx->inst->engine, ctx->inst->data_dir);
+	rc = file_write(path, text.data, text.len, e);
+	buf_done(&text);
+	return rc;
+}
+
+int set_aside_commit(const struct driver_ctx *ctx, const struct set_aside *s, const char *what, struct err *e)
+{
+	const struct tree entry = {s->dir, NULL};
+	char path[PATH_MAX];
+	size_t len = (size_t)snprintf(path, sizeof path, "%.*s/%s", (int)(strrchr(s->dir, '/') - s->dir), s->dir, s->name);
+	uint64_t bytes;
+	int rc;
+
+	if ((rc = write_info(ctx, s, what, e)) != ERR_OK || (rc = tree_measure(&entry, NULL, &bytes, e)) != ERR_OK ||
+	    (rc = tree_sync(&entry, e)) != ERR_OK)
+		return rc;
+	for (unsigned i = 2; file_exists(path); i++)
+		snprintf(path + len, sizeof path - len, "-%u", i);
+	if (rename(s->dir, path) != 0)
+		return err_sys(e, errno, "rename \"%s\"", s->dir);
+	rc = file_sync_parent(path, e);
+	if (rc == ERR_OK)
+		driver_note(ctx, ERR_EXISTS, "set aside %" PRIu64 " MB in %s: %s", megabytes(bytes), path, what);
+	return rc;
+}
+
+void set_aside_abort(const struct set_aside *s)
+{
+	(void)!file_remove_tree(s->dir, true, NULL); /* set_aside_begin tries again and reports a failure */
+}
+
+int set_aside_check_space(const struct driver_ctx *ctx, const char *const *follow, struct err *e)
+{
+	const struct tree data = {ctx->inst->data_dir, follow};
+	char root[DRIVER_PATH_SIZE];
+	uint64_t bytes;
+	int rc;
+
+	if ((rc = prepare_root(ctx, root, e)) != ERR_OK || (rc = tree_measure(&data, root, &bytes, e)) != ERR_OK)
+		return rc;
+	return check_space(root, bytes, e);
+}
+
+int set_aside_data_dir(const struct driver_ctx *ctx, const struct dbd_msg *order, const char *const *follow, struct err *e)
+{
+	const struct tree data = {ctx->inst->data_dir, follow};
+	struct set_aside s;
+	int rc;
+
+	if ((rc = set_aside_check_space(ctx, follow, e)) != ERR_OK ||
+	    (rc = set_aside_begin(ctx, order, "data", 0, &s, e)) != ERR_OK)
+		return rc;
+	if ((rc = tree_link(&data, s.dir, e)) != ERR_OK ||
+	    (rc = set_aside_commit(ctx, &s, "the old data directory", e)) != ERR_OK)
+		set_aside_abort(&s);
+	return rc;
+}
+
+/* Seconds since the entry's file was written; -1 if it does not exist. */
+static int64_t age_of(const char *entry, const char *file)
+{
+	char path[PATH_MAX];
+	struct stat st;
+
+	snprintf(path, sizeof path, "%s/%s", entry, file);
+	if (stat(path, &st) != 0)
+		return -1;
+	return time(NULL) > st.st_mtime ? time(NULL) - st.st_mtime : 0;
+}
+
+/* The day between the warning and the removal also protects against a clock that jumps forward once. */
+static int expire_entry(const struct driver_ctx *ctx, const char *entry, const char *trash, struct err *e)
+{
+	int64_t days = ctx->inst->set_aside_days != NULL ? *ctx->inst->set_aside_days : CONFIG_SET_ASIDE_DAYS;
+	int64_t announced_s = age_of(entry, EXPIRING_FILE);
+	char mark[PATH_MAX];
+
+	snprintf(mark, sizeof mark, "%s/" EXPIRING_FILE, entry);
+	if (age_of(entry, INFO_FILE) < 0)
+		return ERR_OK;
+	if (days == 0 || age_of(entry, KEEP_FILE) >= 0 || age_of(entry, INFO_FILE) < (days - 1) * DAY_S)
+		return file_remove(mark, e);
+	if (announced_s < 0) {
+		int rc = file_write(mark, "", 0, e);
+
+		if (rc == ERR_OK)
+			driver_note(ctx, ERR_EXISTS, "set-aside data expires in 24 hours; to keep it, create %s/" KEEP_FILE,
+			            entry);
+		return rc;
+	}
+	if (announced_s < DAY_S || file_exists(trash))
+		return ERR_OK;
+	if (rename(entry, trash) != 0)
+		return err_sys(e, errno, "remove \"%s\"", entry);
+	driver_note(ctx, ERR_EXISTS, "set-aside data expired after %" PRId64 " days: removed %s", days, entry);
+	return ERR_OK;
+}
+
+/* "GROUP-20261225T...", which a group named "GROUP-2" does not match. */
+static bool is_own_entry(const struct driver_ctx *ctx, const char *name)
+{
+	size_t len = strlen(ctx->inst->group);
+
+	return strncmp(name, ctx->inst->group, len) == 0 && name[len] == '-' && strspn(name + len + 1, "0123456789") == 8 &&
+	       name[len + 9] == 'T';
+}
+
+static int expire_in(const struct driver_ctx *ctx, const char *root, struct err *e)
+{
+	char entry[DRIVER_PATH_SIZE + NAME_MAX + 2], trash[PATH_MAX];
+	DIR *dir = opendir(root);
+	const struct dirent *d;
+	int rc = ERR_OK;
+
+	if (dir == NULL)
+		return ERR_OK;
+	work_path(ctx, root, "expired", trash, sizeof trash);
+	while (rc == ERR_OK && (d = readdir(dir)) != NULL) {
+		snprintf(entry, sizeof entry, "%s/%s", root, d->d_name);
+		if (is_own_entry(ctx, d->d_name))
+			rc = expire_entry(ctx, entry, trash, e);
+	}
+	closedir(dir);
+	return rc == ERR_OK ? file_remove_some(trash, e) : rc;
+}
+
+int set_aside_expire(const struct driver_ctx *ctx, struct err *e)
+{
+	char root[DRIVER_PATH_SIZE];
+	int rc = expire_in(ctx, set_aside_preferred_dir(ctx->inst, root), e);
+
+	return rc == ERR_OK ? expire_in(ctx, driver_path(ctx, "set-aside", root), e) : rc;
+}

@@ -1,0 +1,50 @@
+/* Keeps data that a rewind or a rebuild would discard and that may exist nowhere else. Each use creates one entry, a directory
+ * named GROUP-TIME-epochN-KIND, and an event with its size and place. Entries lie outside the data directory, where the
+ * engines' tools neither copy nor delete them: in the instance's set_aside_dir, else in <data_dir>.set-aside, else, if that
+ * cannot be created, in <state_dir>/dbd/<group>/set-aside. */
+#ifndef DRIVERS_SET_ASIDE_H
+#define DRIVERS_SET_ASIDE_H
+
+#include "drivers/driver.h"
+
+#include <stdint.h>
+
+/* An entry that is being filled. */
+struct set_aside {
+	char dir[DRIVER_PATH_SIZE + 80]; /* callers may write files of their own here */
+	char name[128];
+};
+
+/* The configured or default directory of the entries; buf: DRIVER_PATH_SIZE. Returns buf. */
+char *set_aside_preferred_dir(const struct config_instance *inst, char *buf);
+
+/* Start an entry. kind: one word, such as "wal". bytes: the space it will need, 0 if unknown. ERR_UNREACHABLE says that there
+ * is not enough space and how to proceed; the agent repeats a rewind that ends so. The next call removes an entry that was
+ * never committed. */
+int set_aside_begin(const struct driver_ctx *ctx, const struct dbd_msg *order, const char *kind, uint64_t bytes,
+                    struct set_aside *ret, struct err *e) MUST_USE;
+
+/* Copy the file at path into the entry under its base name. */
+int set_aside_copy(const struct set_aside *s, const char *path, struct err *e) MUST_USE;
+
+/* Flush the entry, give it its final name and record the event. what: a short noun phrase, "WAL from 0/3000148". */
+int set_aside_commit(const struct driver_ctx *ctx, const struct set_aside *s, const char *what, struct err *e) MUST_USE;
+
+/* Remove an entry that turned out to be unnecessary or could not be filled. */
+void set_aside_abort(const struct set_aside *s);
+
+/* A complete entry with the stopped server's whole data directory, which stays as it is. Files on the same file system become
+ * hard links, so call this right before they are replaced, and never modify them in place afterwards. Symbolic links that match
+ * a pattern in `follow` (fnmatch, relative to the data directory, NULL-terminated; may be NULL) are stored as what they point
+ * to. */
+int set_aside_data_dir(const struct driver_ctx *ctx, const struct dbd_msg *order, const char *const *follow,
+                       struct err *e) MUST_USE;
+
+/* Check before a long copy that set_aside_data_dir will have the space it needs. Fails like set_aside_begin. */
+int set_aside_check_space(const struct driver_ctx *ctx, const char *const *follow, struct err *e) MUST_USE;
+
+/* Apply set_aside_days: announce an entry's removal with an event, remove it a day later at the earliest. Takes about a second
+ * at most; call it regularly. */
+int set_aside_expire(const struct driver_ctx *ctx, struct err *e) MUST_USE;
+
+#endif
