@@ -1,0 +1,48 @@
+"""A new user's first steps on a minimal Debian: clone, demo, packages, a node. It tests the commit that is checked out."""
+
+import os
+import re
+import shutil
+import subprocess
+
+import pytest
+
+from lab import REPO
+from minbase import Minbase
+
+pytestmark = [pytest.mark.long, pytest.mark.seconds(3600),
+              pytest.mark.skipif(os.geteuid() != 0 or not shutil.which("debootstrap"), reason="needs root and debootstrap")]
+
+CLONE = """
+apt-get -qq update
+apt-get -qq -y install --no-install-recommends git
+git clone -q file:///mha4rdb.git /root/mha4rdb
+"""
+INSTALL = """
+apt-get -qq update
+apt-get -qq -y install --no-install-recommends /packages/mha4rdb_*.deb postgresql-common iproute2
+echo 'create_main_cluster = false' >>/etc/postgresql-common/createcluster.conf
+apt-get -qq -y install --no-install-recommends postgresql
+"""
+
+
+@pytest.mark.parametrize("suite, postgresql", [("bookworm", 15), ("trixie", 17)], ids=["debian12", "debian13"])
+def test_demo_and_packages(suite, postgresql, tmp_path):
+    with Minbase(suite) as builder:
+        subprocess.run(["git", "clone", "-q", "--bare", "--depth=1", "file://" + REPO, builder.root / "mha4rdb.git"], check=True)
+        builder.run(CLONE)
+        demo = builder.run("/root/mha4rdb/contrib/demo")
+        print(demo)
+        assert "loses power" in demo
+        for database in "PostgreSQL", "the store":
+            rows, missing = re.search(database + r": (\d+) rows acknowledged, (\d+) of them missing", demo).groups()
+            assert int(rows) >= 200 and int(missing) == 0
+        builder.run("/root/mha4rdb/contrib/package /packages", online=False)
+        shutil.move(builder.root / "packages", tmp_path)
+
+    with Minbase(suite) as host:
+        shutil.move(tmp_path / "packages", host.root)
+        shutil.copy(REPO + "/tests/lib/serve-one-node", host.root)
+        host.run(INSTALL)
+        served = host.run("/serve-one-node /usr/share/doc/mha4rdb/examples", online=False)
+        assert f"PostgreSQL {postgresql} returns 42" in served and "the store returns 42" in served
