@@ -22,6 +22,7 @@ import psycopg2
 
 from nodecerts import Authority
 from ports import free_ports
+from serverdirs import PG_BIN as POSTGRESQL
 
 LIMIT_S = 60
 HEARTBEAT_S = 0.2
@@ -29,7 +30,6 @@ FAR = 9 * 10**18  # a lease that outlives the run: nobody but this cluster's own
 LATENCY_MS = {"fast": 20, "default": 40, "relaxed": 100}  # dqlite's network latency setting
 PR_SET_PDEATHSIG = 1
 LIBC = ctypes.CDLL(None, use_errno=True)
-POSTGRESQL = "/usr/lib/postgresql/15/bin"
 SOURCES = os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "bench")
 SETUP_HINT = "sudo contrib/setup --bench installs it"
 
@@ -346,7 +346,7 @@ class Postgresql(Contestant):
 
     def start(self):
         if not os.path.exists(POSTGRESQL):
-            raise Unavailable("PostgreSQL 15 is not installed: sudo contrib/setup installs it")
+            raise Unavailable("PostgreSQL is not installed: sudo contrib/setup installs it")
         data, address, options = os.path.join(self.dir, "data"), self.addresses[0], {}
         if os.geteuid() == 0:  # which it refuses to run as
             owner = pwd.getpwnam("postgres")

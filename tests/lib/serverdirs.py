@@ -1,10 +1,12 @@
 """Where the database servers' programs are. The environment names other versions than those that contrib/setup installs."""
 
+import glob
 import os
 import re
 import subprocess
 
-PG_BIN = os.environ.get("MHA_POSTGRESQL", "/usr/lib/postgresql/15") + "/bin"
+NEWEST = max((float(path.split("/")[4]) for path in glob.glob("/usr/lib/postgresql/[0-9]*/bin/postgres")), default=0)
+PG_BIN = os.environ.get("MHA_POSTGRESQL", "/usr/lib/postgresql/%g" % NEWEST) + "/bin"
 MYSQL_PREFIX = os.environ.get("MHA_MYSQL", "/opt/mha-mysql") + "/usr"
 
 
