@@ -3,8 +3,8 @@ info:
   title: mha4rdb
   version: "1"
   description: >-
-    Any node answers on port 7400 (HTTPS) and on its unix socket; what only the controller knows is passed on to it. docs/api.md tells
-    who may ask what, and how. x-role is the least role: nobody, node, read, operate or admin.
+    Every node serves this API on port 7400 (HTTPS) and on its Unix socket, and forwards requests to the leader when necessary. docs/api.md
+    describes authentication. x-role is the minimum role that a route requires: nobody, node, read, operate or admin.
 servers:
   - url: https://{node}:7400
     variables: {node: {default: 127.0.0.1}}
@@ -12,7 +12,7 @@ security: [{certificate: []}, {token: []}]
 paths:
   /health:
     get:
-      summary: the store answers here
+      summary: Check that this node's store responds
       x-role: node
       parameters:
         - {name: group, in: query, schema: {type: string}, description: only this group}
@@ -22,7 +22,7 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /liveness:
     get:
-      summary: the control process works
+      summary: Check that the control process is working
       x-role: node
       responses:
         "200": {$ref: "#/components/responses/Yes"}
@@ -30,7 +30,7 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /readiness:
     get:
-      summary: every instance here does what it is there for
+      summary: Check that every instance on this node is ready
       x-role: node
       parameters:
         - {name: group, in: query, schema: {type: string}, description: only this group}
@@ -40,7 +40,7 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /leader:
     get:
-      summary: this node is the controller and holds its lease; with a group, the holder of the group's
+      summary: Check that this node holds the leader's lease or, with group, that group's lease
       x-role: node
       parameters:
         - {name: group, in: query, schema: {type: string}, description: only this group}
@@ -50,7 +50,7 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /primary:
     get:
-      summary: clients reach a primary here
+      summary: Check that this node runs a primary and holds its lease
       x-role: node
       parameters:
         - {name: group, in: query, schema: {type: string}, description: only this group}
@@ -60,43 +60,43 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /replica:
     get:
-      summary: a replica works here
+      summary: Check that this node runs a replica
       x-role: node
       parameters:
         - {name: group, in: query, schema: {type: string}, description: only this group}
-        - {name: lag, in: query, schema: {type: string}, description: "at the most so far behind the primary: 16MB, or bytes"}
-        - {name: tag_KEY, in: query, schema: {type: string}, description: "the tag KEY of the instance has this value; what was never set is no"}
+        - {name: lag, in: query, schema: {type: string}, description: "maximum replication lag, in bytes or with a unit such as 16MB"}
+        - {name: tag_KEY, in: query, schema: {type: string}, description: "required value of the instance's tag KEY; an unset tag has the value no"}
       responses:
         "200": {$ref: "#/components/responses/Yes"}
         "503": {$ref: "#/components/responses/No"}
         default: {$ref: "#/components/responses/Error"}
   /read-only:
     get:
-      summary: a primary or a replica works here
+      summary: Check that this node runs a primary or a replica
       x-role: node
       parameters:
         - {name: group, in: query, schema: {type: string}, description: only this group}
-        - {name: lag, in: query, schema: {type: string}, description: "at the most so far behind the primary: 16MB, or bytes"}
-        - {name: tag_KEY, in: query, schema: {type: string}, description: "the tag KEY of the instance has this value; what was never set is no"}
+        - {name: lag, in: query, schema: {type: string}, description: "maximum replication lag, in bytes or with a unit such as 16MB"}
+        - {name: tag_KEY, in: query, schema: {type: string}, description: "required value of the instance's tag KEY; an unset tag has the value no"}
       responses:
         "200": {$ref: "#/components/responses/Yes"}
         "503": {$ref: "#/components/responses/No"}
         default: {$ref: "#/components/responses/Error"}
   /synchronous:
     get:
-      summary: commits wait for the replica here
+      summary: Check that this node runs a synchronous replica
       x-role: node
       parameters:
         - {name: group, in: query, schema: {type: string}, description: only this group}
-        - {name: lag, in: query, schema: {type: string}, description: "at the most so far behind the primary: 16MB, or bytes"}
-        - {name: tag_KEY, in: query, schema: {type: string}, description: "the tag KEY of the instance has this value; what was never set is no"}
+        - {name: lag, in: query, schema: {type: string}, description: "maximum replication lag, in bytes or with a unit such as 16MB"}
+        - {name: tag_KEY, in: query, schema: {type: string}, description: "required value of the instance's tag KEY; an unset tag has the value no"}
       responses:
         "200": {$ref: "#/components/responses/Yes"}
         "503": {$ref: "#/components/responses/No"}
         default: {$ref: "#/components/responses/Error"}
   /:
     get:
-      summary: the status page, for people (docs/status-page.md)
+      summary: Get the status page (docs/status-page.md)
       x-role: nobody
       responses:
         "200": {description: the page, content: {text/html: {schema: {type: string}}}}
@@ -104,43 +104,43 @@ paths:
   /ui/{file}:
     parameters: [{name: file, in: path, required: true, schema: {type: string}}]
     get:
-      summary: what the status page consists of
+      summary: Get a static file of the status page
       x-role: nobody
       responses:
         "200": {description: a style sheet, a script or a picture, content: {"*/*": {schema: {type: string}}}}
         default: {$ref: "#/components/responses/Error"}
   /metrics:
     get:
-      summary: metrics of this node; the controller adds those of the cluster
+      summary: Get this node's metrics; the leader adds those of the cluster
       x-role: node
       parameters:
-        - {name: format, in: query, schema: {type: string, enum: [prometheus, influx]}, description: prometheus when left out}
+        - {name: format, in: query, schema: {type: string, enum: [prometheus, influx]}, description: the default is prometheus}
       responses:
         "200": {description: the metrics, content: {text/plain: {schema: {type: string}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/status:
     get:
-      summary: everything at a glance
+      summary: Get the cluster status
       x-role: read
       responses:
-        "200": {description: done, content: {application/json: {schema: {$ref: "#/components/schemas/Status"}}}}
+        "200": {description: success, content: {application/json: {schema: {$ref: "#/components/schemas/Status"}}}}
         "503":
-          description: no controller is known, message says who is silent; the rest, if there is any, is what this node sees itself
+          description: there is no leader; message names the unreachable voters, and any other fields are this node's local view
           content: {application/json: {schema: {$ref: "#/components/schemas/OwnView"}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/nodes:
     get:
-      summary: the hosts
+      summary: List the nodes
       x-role: read
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, nodes], properties: {version: {type: integer}, nodes: {type: array, items: {$ref: "#/components/schemas/Node"}}}}
         default: {$ref: "#/components/responses/Error"}
     post:
-      summary: invite a host
+      summary: Create a join token
       x-role: admin
       requestBody:
         content:
@@ -148,76 +148,76 @@ paths:
             schema: {type: object, required: [name], properties: {name: {type: string}, role: {type: string}, ttl_s: {type: integer}}}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, node, role, token, expires_at], properties: {version: {type: integer}, node: {type: string}, role: {type: string}, token: {type: string}, expires_at: {type: string}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/groups:
     get:
-      summary: the managed databases
+      summary: List the groups
       x-role: read
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, groups], properties: {version: {type: integer}, groups: {type: array, items: {$ref: "#/components/schemas/Group"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/vips:
     get:
-      summary: the virtual addresses
+      summary: List the VIPs
       x-role: read
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, vips], properties: {version: {type: integer}, vips: {type: array, items: {$ref: "#/components/schemas/Vip"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/events:
     get:
-      summary: what was decided, and why
+      summary: List events
       x-role: read
       parameters:
-        - {name: after, in: query, schema: {type: integer}, description: only those with a higher number}
-        - {name: limit, in: query, schema: {type: integer}, description: at most so many}
-        - {name: wait, in: query, schema: {type: integer}, description: seconds to wait for the first one}
+        - {name: after, in: query, schema: {type: integer}, description: only entries with a higher ID}
+        - {name: limit, in: query, schema: {type: integer}, description: maximum number of entries}
+        - {name: wait, in: query, schema: {type: integer}, description: seconds to wait for the first event}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, events], properties: {version: {type: integer}, events: {type: array, items: {$ref: "#/components/schemas/Event"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/audit:
     get:
-      summary: who asked for which change, and what came of it
+      summary: List audit log entries
       x-role: operate
       parameters:
-        - {name: after, in: query, schema: {type: integer}, description: only those with a higher number}
-        - {name: limit, in: query, schema: {type: integer}, description: at most so many}
+        - {name: after, in: query, schema: {type: integer}, description: only entries with a higher ID}
+        - {name: limit, in: query, schema: {type: integer}, description: maximum number of entries}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, requests], properties: {version: {type: integer}, requests: {type: array, items: {$ref: "#/components/schemas/Request"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/store:
     get:
-      summary: schema, last backup, room on each node
+      summary: Get the store's schema version, last backup and free space
       x-role: read
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
-              schema: {type: object, required: [version, schema, bytes, leader, nodes], properties: {version: {type: integer}, schema: {type: integer}, bytes: {type: integer, description: that the store takes on the leader's disk}, leader: {type: string}, nodes: {type: array}, backup: {type: object, nullable: true, description: "the one that is being made", properties: {phase: {type: string, description: "reading, writing, command, or nothing yet"}, data_bytes: {type: integer}, running_ms: {type: integer}}}}}
+              schema: {type: object, required: [version, schema, bytes, leader, nodes], properties: {version: {type: integer}, schema: {type: integer}, bytes: {type: integer, description: size of the store on the leader's disk}, leader: {type: string}, nodes: {type: array}, backup: {type: object, nullable: true, description: "the backup in progress", properties: {phase: {type: string, description: "reading, writing, command, or nothing yet"}, data_bytes: {type: integer}, running_ms: {type: integer}}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/store/backup:
     post:
-      summary: write a backup on the leader
+      summary: Back up the store on the leader
       x-role: operate
       requestBody:
         content:
@@ -225,24 +225,24 @@ paths:
             schema: {type: object, properties: {to: {type: string}}}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, node, path, bytes], properties: {version: {type: integer}, node: {type: string}, path: {type: string}, bytes: {type: integer}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/policy:
     get:
-      summary: policies of the cluster
+      summary: List the cluster policies
       x-role: read
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, policies], properties: {version: {type: integer}, policies: {type: array}}}
         default: {$ref: "#/components/responses/Error"}
     post:
-      summary: change one
+      summary: Set a cluster policy
       x-role: admin
       requestBody:
         content:
@@ -250,36 +250,36 @@ paths:
             schema: {type: object, required: [name, value], properties: {name: {type: string}, value: {type: string}}}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, name, value], properties: {version: {type: integer}, name: {type: string}, value: {type: string}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/routes:
     get:
-      summary: every route of this API, and who asks
+      summary: List the API routes and the caller's identity
       x-role: read
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
-              schema: {type: object, required: [version, node, name, role, routes], properties: {version: {type: integer}, node: {type: string, description: that answers}, name: {type: string, description: who asks}, role: {type: string}, routes: {type: array}}}
+              schema: {type: object, required: [version, node, name, role, routes], properties: {version: {type: integer}, node: {type: string, description: the responding node}, name: {type: string, description: the caller}, role: {type: string}, routes: {type: array}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/alerts:
     get:
-      summary: what fires and did lately, rules, sinks
+      summary: List firing and recent alerts, rules and sinks
       x-role: read
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
-              schema: {type: object, required: [version, alerts, rules, sinks], properties: {version: {type: integer}, alerts: {type: array, items: {$ref: "#/components/schemas/Alert"}}, rules: {type: array}, sinks: {type: array, description: "below role admin only scheme and host of a URL"}}}
+              schema: {type: object, required: [version, alerts, rules, sinks], properties: {version: {type: integer}, alerts: {type: array, items: {$ref: "#/components/schemas/Alert"}}, rules: {type: array}, sinks: {type: array, description: "roles other than admin see only the scheme and host of a URL"}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/alerts/ack:
     post:
-      summary: somebody looks after an alert
+      summary: Acknowledge an alert
       x-role: operate
       requestBody:
         content:
@@ -287,14 +287,14 @@ paths:
             schema: {type: object, properties: {id: {type: integer}}}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, text], properties: {version: {type: integer}, text: {type: string}, secret: {type: string}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/alerts/rule:
     post:
-      summary: set a rule; without an expression it is removed
+      summary: Set an alert rule, or remove it if the expression is omitted
       x-role: admin
       requestBody:
         content:
@@ -302,14 +302,14 @@ paths:
             schema: {type: object, properties: {name: {type: string}, expression: {type: string}}}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, text], properties: {version: {type: integer}, text: {type: string}, secret: {type: string}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/alerts/sink:
     post:
-      summary: "tell a webhook (its URL), \"syslog\" or \"command\", which stands in node.yaml; without a target no longer"
+      summary: Set an alert sink (a webhook URL, syslog or command), or remove it if the target is omitted
       x-role: admin
       requestBody:
         content:
@@ -317,25 +317,25 @@ paths:
             schema: {type: object, properties: {name: {type: string}, target: {type: string}}}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, text], properties: {version: {type: integer}, text: {type: string}, secret: {type: string}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/certs:
     get:
-      summary: certificates that were issued
+      summary: List the issued certificates
       x-role: read
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, certificates], properties: {version: {type: integer}, certificates: {type: array}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/certs/issue:
     post:
-      summary: sign the request of an administrator
+      summary: Sign an administrator's certificate request
       x-role: admin
       requestBody:
         content:
@@ -343,14 +343,14 @@ paths:
             schema: {type: object, required: [name, request], properties: {name: {type: string}, request: {type: string}, days: {type: integer}}}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, cert, ca], properties: {version: {type: integer}, cert: {type: string}, ca: {type: string}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/certs/renew:
     post:
-      summary: sign a new certificate for the node that asks
+      summary: Renew the calling node's certificate
       x-role: node
       requestBody:
         content:
@@ -358,14 +358,14 @@ paths:
             schema: {type: object, required: [request], properties: {request: {type: string}}}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, cert, ca], properties: {version: {type: integer}, cert: {type: string}, ca: {type: string}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/certs/rotate:
     post:
-      summary: have nodes renew their certificates now
+      summary: Make nodes renew their certificates now
       x-role: admin
       requestBody:
         content:
@@ -373,14 +373,14 @@ paths:
             schema: {type: object, properties: {node: {type: string}}}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, asked, unreachable], properties: {version: {type: integer}, asked: {type: array}, unreachable: {type: array}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/certs/revoke:
     post:
-      summary: refuse a certificate
+      summary: Revoke a certificate
       x-role: admin
       requestBody:
         content:
@@ -388,25 +388,25 @@ paths:
             schema: {type: object, required: [serial], properties: {serial: {type: string}}}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, serial, name], properties: {version: {type: integer}, serial: {type: string}, name: {type: string}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/tokens:
     get:
-      summary: tokens for clients without a certificate
+      summary: List the API tokens
       x-role: admin
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, tokens], properties: {version: {type: integer}, tokens: {type: array, items: {$ref: "#/components/schemas/Token"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/tokens/add:
     post:
-      summary: make one; it is shown this once
+      summary: Create an API token, which is returned only once
       x-role: admin
       requestBody:
         content:
@@ -414,14 +414,14 @@ paths:
             schema: {type: object, required: [name, role], properties: {name: {type: string}, role: {type: string, enum: [read, operate, admin]}, ttl_s: {type: integer}}}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, name, role, token, expires_at], properties: {version: {type: integer}, name: {type: string}, role: {type: string}, token: {type: string}, expires_at: {type: string}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/tokens/drop:
     post:
-      summary: refuse one
+      summary: Delete an API token
       x-role: admin
       requestBody:
         content:
@@ -429,25 +429,25 @@ paths:
             schema: {type: object, required: [name], properties: {name: {type: string}}}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, name], properties: {version: {type: integer}, name: {type: string}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/users:
     get:
-      summary: users of the SQL port
+      summary: List the store's users
       x-role: admin
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, users], properties: {version: {type: integer}, users: {type: array}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/users/add:
     post:
-      summary: make a user
+      summary: Create a user
       x-role: admin
       requestBody:
         content:
@@ -455,14 +455,14 @@ paths:
             schema: {type: object, required: [name, verifier], properties: {name: {type: string}, verifier: {type: string}}}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, name], properties: {version: {type: integer}, name: {type: string}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/users/passwd:
     post:
-      summary: another password
+      summary: Change a user's password
       x-role: admin
       requestBody:
         content:
@@ -470,14 +470,14 @@ paths:
             schema: {type: object, required: [name, verifier], properties: {name: {type: string}, verifier: {type: string}}}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, name], properties: {version: {type: integer}, name: {type: string}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/users/grant:
     post:
-      summary: give a right
+      summary: Grant a privilege
       x-role: admin
       requestBody:
         content:
@@ -485,14 +485,14 @@ paths:
             schema: {type: object, required: [name, right], properties: {name: {type: string}, right: {type: string}, database: {type: string}}}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, name], properties: {version: {type: integer}, name: {type: string}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/users/revoke:
     post:
-      summary: take a right
+      summary: Revoke a privilege
       x-role: admin
       requestBody:
         content:
@@ -500,14 +500,14 @@ paths:
             schema: {type: object, required: [name, right], properties: {name: {type: string}, right: {type: string}, database: {type: string}}}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, name], properties: {version: {type: integer}, name: {type: string}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/users/drop:
     post:
-      summary: remove a user
+      summary: Drop a user
       x-role: admin
       requestBody:
         content:
@@ -515,14 +515,14 @@ paths:
             schema: {type: object, required: [name], properties: {name: {type: string}}}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, name], properties: {version: {type: integer}, name: {type: string}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/cluster/init:
     post:
-      summary: make a cluster of this node; once
+      summary: Create a new cluster on this node
       x-role: admin
       requestBody:
         content:
@@ -530,14 +530,14 @@ paths:
             schema: {type: object, properties: {restore: {type: string}}}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, cluster, uuid], properties: {version: {type: integer}, cluster: {type: string}, uuid: {type: string}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/join:
     post:
-      summary: a host joins; mhad join asks this. From one address five attempts a second are looked at, the others get 429
+      summary: Join the cluster (used by mhad join). More than five attempts per second from one address get 429
       x-role: nobody
       requestBody:
         content:
@@ -545,7 +545,7 @@ paths:
             schema: {type: object, required: [id, secret, address, role, peer_port, raft_port, sql_port], properties: {id: {type: string}, secret: {type: string}, request: {type: string}, address: {type: string}, role: {type: string}, failure_domain: {type: string}, peer_port: {type: integer}, raft_port: {type: integer}, sql_port: {type: integer}}}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, cert, ca, uuid, profile], properties: {version: {type: integer}, cert: {type: string}, ca: {type: string}, uuid: {type: string}, profile: {type: string}}}
@@ -553,7 +553,7 @@ paths:
   /v1/nodes/{node}/maintenance:
     parameters: [{$ref: "#/components/parameters/node"}]
     post:
-      summary: hand its primaries over and count on it no more, until it is off again
+      summary: Turn maintenance mode on or off; on switches over the node's primaries and excludes it from failover
       x-role: operate
       requestBody:
         content:
@@ -561,7 +561,7 @@ paths:
             schema: {type: object, properties: {on: {type: boolean}, force: {type: boolean}}}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, text], properties: {version: {type: integer}, text: {type: string}}}
@@ -569,7 +569,7 @@ paths:
   /v1/nodes/{node}/remove:
     parameters: [{$ref: "#/components/parameters/node"}]
     post:
-      summary: let it leave for good
+      summary: Remove a node permanently
       x-role: admin
       requestBody:
         content:
@@ -577,7 +577,7 @@ paths:
             schema: {type: object, properties: {}}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, text], properties: {version: {type: integer}, text: {type: string}}}
@@ -585,7 +585,7 @@ paths:
   /v1/nodes/{node}/keep:
     parameters: [{$ref: "#/components/parameters/node"}]
     post:
-      summary: take a removal back
+      summary: Cancel a pending removal
       x-role: admin
       requestBody:
         content:
@@ -593,7 +593,7 @@ paths:
             schema: {type: object, properties: {}}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, text], properties: {version: {type: integer}, text: {type: string}}}
@@ -601,7 +601,7 @@ paths:
   /v1/nodes/{node}/move:
     parameters: [{$ref: "#/components/parameters/node"}]
     post:
-      summary: a stopped node has another address
+      summary: Change the address of a stopped node
       x-role: admin
       requestBody:
         content:
@@ -609,7 +609,7 @@ paths:
             schema: {type: object, required: [address], properties: {address: {type: string}}}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, text], properties: {version: {type: integer}, text: {type: string}}}
@@ -617,7 +617,7 @@ paths:
   /v1/nodes/{node}/log-level:
     parameters: [{$ref: "#/components/parameters/node"}]
     post:
-      summary: level of the logs there, until mhad is started again
+      summary: Set a node's log level until mhad restarts
       x-role: operate
       requestBody:
         content:
@@ -625,7 +625,7 @@ paths:
             schema: {type: object, required: [level], properties: {level: {type: string, enum: [debug, info, warn, error]}}}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, text], properties: {version: {type: integer}, text: {type: string}}}
@@ -633,11 +633,11 @@ paths:
   /v1/nodes/{node}/support:
     parameters: [{$ref: "#/components/parameters/node"}]
     get:
-      summary: what somebody who helps needs to know of it
+      summary: Get a node's diagnostics for a support bundle
       x-role: operate
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, node, program, config, links, log], properties: {version: {type: integer}, node: {type: string}, program: {type: string}, config: {type: object}, links: {type: array}, log: {type: array, items: {type: string}}}}
@@ -645,7 +645,7 @@ paths:
   /v1/groups/{group}/create:
     parameters: [{$ref: "#/components/parameters/group"}]
     post:
-      summary: register a group that came into node.yaml later; node is its first primary
+      summary: Create a group that was added to node.yaml; node is its first primary
       x-role: admin
       requestBody:
         content:
@@ -653,7 +653,7 @@ paths:
             schema: {type: object, properties: {node: {type: string}}}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, text], properties: {version: {type: integer}, text: {type: string}}}
@@ -661,7 +661,7 @@ paths:
   /v1/groups/{group}/switchover:
     parameters: [{$ref: "#/components/parameters/group"}]
     post:
-      summary: hand the primary over; nothing is lost
+      summary: Switch the primary over without data loss
       x-role: operate
       requestBody:
         content:
@@ -669,7 +669,7 @@ paths:
             schema: {type: object, properties: {to: {type: string}}}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, operation, primary, seconds, text], properties: {version: {type: integer}, operation: {type: integer}, primary: {type: string}, seconds: {type: number}, text: {type: string}}}
@@ -677,7 +677,7 @@ paths:
   /v1/groups/{group}/failover:
     parameters: [{$ref: "#/components/parameters/group"}]
     post:
-      summary: replace the primary without its help; force accepts the loss of acknowledged commits
+      summary: Fail over; force accepts the loss of acknowledged commits
       x-role: operate
       requestBody:
         content:
@@ -685,7 +685,7 @@ paths:
             schema: {type: object, properties: {to: {type: string}, force: {type: boolean}}}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, operation, primary, seconds, text], properties: {version: {type: integer}, operation: {type: integer}, primary: {type: string}, seconds: {type: number}, text: {type: string}}}
@@ -693,7 +693,7 @@ paths:
   /v1/groups/{group}/pause:
     parameters: [{$ref: "#/components/parameters/group"}]
     post:
-      summary: decide nothing about it
+      summary: Pause automatic failover
       x-role: operate
       requestBody:
         content:
@@ -701,7 +701,7 @@ paths:
             schema: {type: object, properties: {}}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, operation, primary, seconds, text], properties: {version: {type: integer}, operation: {type: integer}, primary: {type: string}, seconds: {type: number}, text: {type: string}}}
@@ -709,7 +709,7 @@ paths:
   /v1/groups/{group}/resume:
     parameters: [{$ref: "#/components/parameters/group"}]
     post:
-      summary: decide again
+      summary: Resume automatic failover
       x-role: operate
       requestBody:
         content:
@@ -717,7 +717,7 @@ paths:
             schema: {type: object, properties: {}}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, operation, primary, seconds, text], properties: {version: {type: integer}, operation: {type: integer}, primary: {type: string}, seconds: {type: number}, text: {type: string}}}
@@ -725,7 +725,7 @@ paths:
   /v1/groups/{group}/plan:
     parameters: [{$ref: "#/components/parameters/group"}]
     post:
-      summary: a switchover at a time, ms since 1970
+      summary: Schedule a switchover; the time is in ms since 1970
       x-role: operate
       requestBody:
         content:
@@ -733,7 +733,7 @@ paths:
             schema: {type: object, required: [at], properties: {at: {type: integer}, to: {type: string}}}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, text], properties: {version: {type: integer}, text: {type: string}}}
@@ -741,7 +741,7 @@ paths:
   /v1/groups/{group}/cancel:
     parameters: [{$ref: "#/components/parameters/group"}]
     post:
-      summary: forget what is planned
+      summary: Cancel the scheduled switchover and restart
       x-role: operate
       requestBody:
         content:
@@ -749,7 +749,7 @@ paths:
             schema: {type: object, properties: {}}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, text], properties: {version: {type: integer}, text: {type: string}}}
@@ -757,7 +757,7 @@ paths:
   /v1/groups/{group}/unblock:
     parameters: [{$ref: "#/components/parameters/group"}]
     post:
-      summary: count failovers and restarts from now on
+      summary: Reset the failover and restart counts
       x-role: operate
       requestBody:
         content:
@@ -765,7 +765,7 @@ paths:
             schema: {type: object, properties: {}}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, text], properties: {version: {type: integer}, text: {type: string}}}
@@ -773,7 +773,7 @@ paths:
   /v1/groups/{group}/restart:
     parameters: [{$ref: "#/components/parameters/group"}]
     post:
-      summary: restart its servers one after the other
+      summary: Start a rolling restart
       x-role: operate
       requestBody:
         content:
@@ -781,7 +781,7 @@ paths:
             schema: {type: object, properties: {node: {type: string}, at: {type: integer}}}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, group, started_at, nodes], properties: {version: {type: integer}, group: {type: string}, started_at: {type: integer}, nodes: {type: string}}}
@@ -789,7 +789,7 @@ paths:
   /v1/groups/{group}/reinit:
     parameters: [{$ref: "#/components/parameters/group"}]
     post:
-      summary: replace the data of one instance by a fresh copy
+      summary: Reinitialize a replica from a new base backup
       x-role: operate
       requestBody:
         content:
@@ -797,7 +797,7 @@ paths:
             schema: {type: object, required: [node], properties: {node: {type: string}}}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, text], properties: {version: {type: integer}, text: {type: string}}}
@@ -805,7 +805,7 @@ paths:
   /v1/groups/{group}/tag:
     parameters: [{$ref: "#/components/parameters/group"}]
     post:
-      summary: say something of one instance
+      summary: Set an instance tag
       x-role: operate
       requestBody:
         content:
@@ -813,7 +813,7 @@ paths:
             schema: {type: object, required: [node, key, value], properties: {node: {type: string}, key: {type: string}, value: {type: string}}}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, text], properties: {version: {type: integer}, text: {type: string}}}
@@ -821,7 +821,7 @@ paths:
   /v1/groups/{group}/policy:
     parameters: [{$ref: "#/components/parameters/group"}]
     post:
-      summary: how the group is treated
+      summary: Set a group policy
       x-role: admin
       requestBody:
         content:
@@ -829,7 +829,7 @@ paths:
             schema: {type: object, required: [key, value], properties: {key: {type: string}, value: {type: string}}}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, text], properties: {version: {type: integer}, text: {type: string}}}
@@ -837,19 +837,19 @@ paths:
   /v1/groups/{group}/config:
     parameters: [{$ref: "#/components/parameters/group"}]
     get:
-      summary: settings and access rules of its servers
+      summary: Get the group configuration
       x-role: operate
       parameters:
         - {name: to, in: query, schema: {type: integer}, description: version}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, group, number, config], properties: {version: {type: integer}, group: {type: string}, number: {type: integer}, config: {type: object}}}
         default: {$ref: "#/components/responses/Error"}
     post:
-      summary: change them
+      summary: Change the group configuration
       x-role: admin
       requestBody:
         content:
@@ -857,7 +857,7 @@ paths:
             schema: {type: object, properties: {base: {type: integer}, config: {type: object}, set: {type: array, items: {type: string}}, check: {type: boolean}}}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, group, number, changes, text], properties: {version: {type: integer}, group: {type: string}, number: {type: integer}, changes: {type: array}, text: {type: string}}}
@@ -865,7 +865,7 @@ paths:
   /v1/groups/{group}/rollback:
     parameters: [{$ref: "#/components/parameters/group"}]
     post:
-      summary: make an old version the newest
+      summary: Roll the group configuration back to an earlier version
       x-role: admin
       requestBody:
         content:
@@ -873,7 +873,7 @@ paths:
             schema: {type: object, required: [to], properties: {to: {type: integer}}}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, group, number, changes, text], properties: {version: {type: integer}, group: {type: string}, number: {type: integer}, changes: {type: array}, text: {type: string}}}
@@ -881,11 +881,11 @@ paths:
   /v1/groups/{group}/history:
     parameters: [{$ref: "#/components/parameters/group"}]
     get:
-      summary: versions of the configuration
+      summary: List the versions of the group configuration
       x-role: read
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, group, versions], properties: {version: {type: integer}, group: {type: string}, versions: {type: array}}}
@@ -893,14 +893,14 @@ paths:
   /v1/groups/{group}/operations:
     parameters: [{$ref: "#/components/parameters/group"}]
     get:
-      summary: failovers, switchovers and restarts with their phases, oldest first
+      summary: List failovers, switchovers and restarts with their phases, oldest first
       x-role: read
       parameters:
-        - {name: id, in: query, schema: {type: integer}, description: only this one}
-        - {name: limit, in: query, schema: {type: integer}, description: the newest so many}
+        - {name: id, in: query, schema: {type: integer}, description: only this operation}
+        - {name: limit, in: query, schema: {type: integer}, description: maximum number of operations; the latest are returned}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, operations], properties: {version: {type: integer}, operations: {type: array, items: {$ref: "#/components/schemas/Operation"}}}}
@@ -908,14 +908,14 @@ paths:
   /v1/groups/{group}/diff:
     parameters: [{$ref: "#/components/parameters/group"}]
     get:
-      summary: what differs between two versions
+      summary: Compare two versions of the group configuration
       x-role: operate
       parameters:
         - {name: from, in: query, schema: {type: integer}, description: version}
         - {name: to, in: query, schema: {type: integer}, description: version}
       responses:
         "200":
-          description: done
+          description: success
           content:
             application/json:
               schema: {type: object, required: [version, group, changes], properties: {version: {type: integer}, group: {type: string}, changes: {type: array}}}
@@ -928,9 +928,9 @@ components:
     group: {name: group, in: path, required: true, schema: {type: string}}
     node: {name: node, in: path, required: true, schema: {type: string}}
   responses:
-    "Yes": {description: it is so, content: {application/json: {schema: {$ref: "#/components/schemas/Health"}}}}
-    "No": {description: it is not; message says why, content: {application/json: {schema: {$ref: "#/components/schemas/Health"}}}}
-    Error: {description: nothing was done, unless error is ambiguous or timeout, content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}}
+    "Yes": {description: the check passed, content: {application/json: {schema: {$ref: "#/components/schemas/Health"}}}}
+    "No": {description: the check failed; message gives the reason, content: {application/json: {schema: {$ref: "#/components/schemas/Health"}}}}
+    Error: {description: the request had no effect unless error is ambiguous or timeout, content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}}
   schemas:
     Health:
       type: object
@@ -943,9 +943,9 @@ components:
       type: object
       required: [error, message]
       properties:
-        error: {type: string, description: "a word for programs"}
+        error: {type: string, description: "a machine-readable code"}
         message: {type: string}
-        hint: {type: string, description: the way out}
+        hint: {type: string, description: a suggested fix}
         request: {type: string, description: "the X-Request-Id, also in the logs"}
         operation: {type: integer}
     Status:
@@ -962,14 +962,14 @@ components:
         groups: {type: array, items: {$ref: "#/components/schemas/Group"}}
     OwnView:
       type: object
-      description: an Error; with seen_by a Status too, without a quorum and a leader
+      description: an Error; if seen_by is present, also a Status without a quorum or a leader
       required: [error, message]
       properties:
         error: {type: string}
         message: {type: string}
         hint: {type: string}
         request: {type: string}
-        seen_by: {type: string, description: "the node that was asked; of those that it does not hear, and of groups, it tells what was known last"}
+        seen_by: {type: string, description: "the responding node; information on unreachable nodes and on groups may be stale"}
         quorum: {type: boolean}
         leader: {type: string}
         nodes: {type: array, items: {$ref: "#/components/schemas/Node"}}
@@ -1006,11 +1006,11 @@ components:
         reason: {type: string}
         epoch: {type: integer}
         primary: {type: string}
-        lease: {type: string, description: "the primary's node while it holds the group's lease: clients reach it"}
+        lease: {type: string, description: "the primary's node while it holds the group's lease"}
         durability: {type: string, enum: [sync, async]}
-        sync_count: {type: integer, description: "commits wait for so many standbys, as long as there are so many; 0: async"}
-        sync_majority: {type: boolean, description: "sync_count follows the number of instances, so that most of them have each commit"}
-        on_standby_loss: {type: string, enum: [degrade, block], description: what commits do while no standby is there}
+        sync_count: {type: integer, description: "number of replicas that must confirm a commit, if that many are available; 0 means asynchronous"}
+        sync_majority: {type: boolean, description: "sync_count is adjusted so that a majority of the instances has each commit"}
+        on_standby_loss: {type: string, enum: [degrade, block], description: what happens to commits while there is no synchronous replica}
         paused: {type: boolean}
         operation: {type: object, nullable: true}
         instances: {type: array, items: {$ref: "#/components/schemas/Instance"}}
@@ -1033,8 +1033,8 @@ components:
         copy:
           type: object
           nullable: true
-          description: the copy that is made to become this instance
-          properties: {bytes: {type: integer}, total_bytes: {type: integer, nullable: true, description: "about; null: not known"}}
+          description: progress of the base backup that initializes this instance
+          properties: {bytes: {type: integer}, total_bytes: {type: integer, nullable: true, description: "an estimate; null if unknown"}}
     Operation:
       type: object
       required: [id, group, kind, from, to, result, reason, started_ms, ended_ms, trace, phases]
@@ -1044,7 +1044,7 @@ components:
         kind: {type: string}
         from: {type: string}
         to: {type: string}
-        result: {type: string, description: "ok, failed, or nothing while it runs"}
+        result: {type: string, description: "ok or failed; empty while in progress"}
         reason: {type: string}
         started_ms: {type: integer}
         ended_ms: {type: integer}
@@ -1083,7 +1083,7 @@ components:
         request: {type: string}
         action: {type: string}
         detail: {type: object}
-        status: {type: integer, description: "0: not known, the controller changed meanwhile"}
+        status: {type: integer, description: "0 if the outcome is unknown because the leader changed"}
         result: {type: string}
         operation: {type: integer}
         took_ms: {type: integer}

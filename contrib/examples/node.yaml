@@ -1,10 +1,10 @@
-# /etc/mha4rdb/node.yaml of a host with data. node.yaml(5) explains every line; `mhad --config /etc/mha4rdb/node.yaml --check` reads it.
+# /etc/mha4rdb/node.yaml for a data node; see node.yaml(5). Check it with `mhad --config /etc/mha4rdb/node.yaml --check`.
 cluster: site-a
 node: n1
 address: 10.77.0.11
 user: mha
 
-# An address that is where the primary is. /etc/mha4rdb/vip.allow must allow it.
+# The VIP follows the primary. It must also be listed in /etc/mha4rdb/vip.allow.
 vips:
   - {address: 10.77.0.100, owner: "group:main"}
 

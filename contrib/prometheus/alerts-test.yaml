@@ -18,19 +18,19 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, node: n3}
             exp_annotations:
-              summary: "node n3 is not heard"
+              summary: "node n3 is unreachable"
               runbook: docs/runbooks/alerts.md#mhanodeoffline-node-offline
       - eval_time: 5m
         alertname: MhaNoController
         exp_alerts:
           - exp_labels: {severity: critical, cluster: lab}
             exp_annotations:
-              summary: "cluster lab has no controller: its store has no usable majority, and nothing fails over"
+              summary: "cluster lab has no leader: there is no quorum, and failover is impossible"
               runbook: docs/runbooks/alerts.md#mhanocontroller
       - eval_time: 5m
         alertname: MhaLeaseLapsed
         exp_alerts:
           - exp_labels: {severity: warning, lease: "group:main", instance: n1}
             exp_annotations:
-              summary: "n1 lost the lease group:main though it wanted it: network or host too slow"
+              summary: "n1 could not renew the lease group:main in time: check for packet loss or a stalled host"
               runbook: docs/runbooks/alerts.md#mhaleaselapsed

@@ -1,5 +1,5 @@
-# Alert rules for Prometheus. Scrape /metrics of every node; docs/metrics.md shows how. `runbook` says where among this project's documents to
-# read on; Debian's package has them in /usr/share/doc/mha4rdb.
+# Alert rules for Prometheus. Scrape /metrics of every node, as shown in docs/metrics.md. Each `runbook` annotation points into the
+# manual, which the Debian package installs in /usr/share/doc/mha4rdb.
 groups:
   - name: mha4rdb
     rules:
@@ -8,35 +8,35 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "cluster {{ $labels.cluster }} has no controller: its store has no usable majority, and nothing fails over"
+          summary: "cluster {{ $labels.cluster }} has no leader: there is no quorum, and failover is impossible"
           runbook: docs/runbooks/alerts.md#mhanocontroller
       - alert: MhaNodeOffline
         expr: mha_node_online == 0 unless mha_node_maintenance == 1
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "node {{ $labels.node }} is not heard"
+          summary: "node {{ $labels.node }} is unreachable"
           runbook: docs/runbooks/alerts.md#mhanodeoffline-node-offline
       - alert: MhaGroupWithoutPrimary
         expr: mha_group_steady == 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "group {{ $labels.group }} has no primary that serves: mha-shell group list says why"
+          summary: "group {{ $labels.group }} has not finished a failover, switchover or restart: see mha-shell cluster status"
           runbook: docs/runbooks/alerts.md#mhagroupwithoutprimary-no-primary
       - alert: MhaGroupPaused
         expr: mha_group_paused == 1
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "group {{ $labels.group }} has been paused for an hour: it does not fail over"
+          summary: "group {{ $labels.group }} has been paused for an hour: automatic failover is disabled"
           runbook: docs/runbooks/alerts.md#mhagrouppaused
       - alert: MhaNoSynchronousStandby
         expr: mha_group_sync_standbys == 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "no standby of group {{ $labels.group }} has every acknowledged commit"
+          summary: "group {{ $labels.group }} has no synchronous replica"
           runbook: docs/runbooks/alerts.md#mhanosynchronousstandby
       - alert: MhaReplicaBehind
         expr: mha_replica_lag_seconds > 60
@@ -50,31 +50,31 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "the replica of group {{ $labels.group }} on {{ $labels.node }} receives nothing"
+          summary: "the replica of group {{ $labels.group }} on {{ $labels.node }} is not streaming"
           runbook: docs/runbooks/alerts.md#mhareplicanotreceiving
       - alert: MhaLeaseLapsed
         expr: increase(mha_lease_lapses_total[10m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} lost the lease {{ $labels.lease }} though it wanted it: network or host too slow"
+          summary: "{{ $labels.instance }} could not renew the lease {{ $labels.lease }} in time: check for packet loss or a stalled host"
           runbook: docs/runbooks/alerts.md#mhaleaselapsed
       - alert: MhaFailovers
         expr: increase(mha_operations_total{kind="failover"}[1h]) > 2
         labels: {severity: warning}
         annotations:
-          summary: "group {{ $labels.group }} fails over again and again"
+          summary: "group {{ $labels.group }} has failed over three or more times within an hour"
           runbook: docs/runbooks/alerts.md#mhafailovers
       - alert: MhaStoreDiskFull
         expr: mha_store_disk_free_bytes < 500e6
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value | humanize1024 }}B are free where the store of {{ $labels.instance }} lies"
+          summary: "the store's disk on {{ $labels.instance }} has only {{ $value | humanize1024 }}B free"
           runbook: docs/runbooks/alerts.md#mhastorediskfull-disk
       - alert: MhaStoreSlow
         expr: histogram_quantile(0.99, rate(mha_store_commit_seconds_bucket[5m])) > 0.5
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "commits of the store take {{ $value | humanizeDuration }} on {{ $labels.instance }}: disk or network is slow"
+          summary: "store commits take {{ $value | humanizeDuration }} on {{ $labels.instance }}: check the disks and the network"
           runbook: docs/runbooks/alerts.md#mhastoreslow

@@ -1,5 +1,5 @@
-/* An appliance's configuration in a store inside the program: no server, no network. The directory can become the first node
- * of a cluster later, and this program a client of it: mha_connect instead of mha_open.
+/* Keeps an appliance's configuration in an embedded store, without a server or a network. The directory can later become the
+ * first node of a cluster; the program then calls mha_connect instead of mha_open.
  *	cc embedded.c $(pkg-config --cflags --libs mha4rdb) -o embedded && ./embedded /tmp/appliance */
 #include <inttypes.h>
 #include <mha4rdb.h>

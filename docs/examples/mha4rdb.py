@@ -1,4 +1,4 @@
-"""libmha4rdb in Python, without a compiler: what a program needs of it, through ctypes.
+"""A minimal Python binding for libmha4rdb, based on ctypes.
 
     with connect("hosts=n1,n2,n3 user=app password=...") as db:        # or open_store("/var/lib/appliance")
         db.execute("INSERT INTO vm (id, name) VALUES (?, ?)", 7, "web")
@@ -64,7 +64,7 @@ def values_of(args):
 
 
 class Rows(list):
-    """Tuples, and `changes`: the rows written; -1 when only that is known that they were."""
+    """A list of tuples. `changes` is the number of rows written, or -1 if the count is unknown."""
 
 
 def take(result):
@@ -89,7 +89,7 @@ def take(result):
 
 
 class Transaction:
-    """As a context: committed at its end, rolled back by an exception."""
+    """A context manager that commits on success and rolls back on an exception."""
 
     def __init__(self, handle):
         self.tx = c.c_void_p()
@@ -126,7 +126,7 @@ class Handle:
         return take(result)
 
     def batch(self, *statements):
-        """("INSERT ...", value, ...), ...: all or none."""
+        """("INSERT ...", value, ...), ...: runs the statements atomically."""
         values = [values_of(s[1:]) for s in statements]
         check(lib.mha_batch(self.m, (Statement * len(statements))(
             *(Statement(s[0].encode(), v, len(s) - 1) for s, v in zip(statements, values))), len(statements)))

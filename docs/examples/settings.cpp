@@ -1,4 +1,4 @@
-// The library in C++: handles that close themselves, errors as exceptions.
+// Using the library from C++, with RAII handles and exceptions.
 //	c++ -std=c++17 settings.cpp $(pkg-config --cflags --libs mha4rdb) -o settings && ./settings /tmp/appliance colour blue
 #include <iostream>
 #include <memory>

@@ -1,5 +1,5 @@
-/* A database server that is kept running beside the store, by the program that needs it. Says where it answers, then what
- * happens to it, until the input ends; the server ends with the program.
+/* Runs a database server next to an embedded store. Prints the server's address and then its events, until standard input is
+ * closed. The server stops when the program exits.
  *	cc supervised.c $(pkg-config --cflags --libs mha4rdb) -o supervised
  *	./supervised /var/lib/appliance /etc/appliance/node.yaml main [more options] */
 #include <mha4rdb.h>

@@ -1,5 +1,5 @@
-/* Follows a cluster: says who leads and who is the primary, then each event as it comes, through every failover. Before a
- * switchover stops writes it takes the time it needs.
+/* Prints the leader and the primary of a cluster, and then every event, across failovers. Delays each switchover briefly, as an
+ * application would to finish its work.
  *	cc watcher.c $(pkg-config --cflags --libs mha4rdb) -o watcher
  *	./watcher "hosts=n1,n2,n3 user=app password=..." main backup-job 500 */
 #include <inttypes.h>
@@ -31,7 +31,7 @@ static void finish_work(int ms)
 	nanosleep(&t, NULL);
 }
 
-/* On a thread of the library, one after the other. */
+/* Called on a library thread, for one event at a time. */
 static void event_came(void *arg, const mha_event *e)
 {
 	struct watcher *w = arg;

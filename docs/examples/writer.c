@@ -1,4 +1,4 @@
-/* A writer that goes on through failovers: each job is written exactly once, whatever is lost on the way.
+/* Keeps writing across failovers, and writes each job exactly once.
  *	cc writer.c $(pkg-config --cflags --libs mha4rdb) -o writer
  *	./writer "hosts=n1,n2,n3 user=app password=... commit=certain timeout=60000" 1000 */
 #include <mha4rdb.h>
@@ -9,7 +9,7 @@ struct job {
 	int64_t number;
 };
 
-/* Runs again when the transaction was rolled back, so it changes nothing outside of tx. */
+/* Called again after a rollback, so it must have no side effects outside tx. */
 static int write_job(mha_tx *tx, void *arg)
 {
 	const struct job *job = arg;

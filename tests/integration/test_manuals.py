@@ -16,6 +16,9 @@ PAGES = sorted(MAN.glob("*.[158]"))
 # mandoc knows only pages that are installed.
 NOT_FOUND = re.compile(r"referenced manual not found: Xr (\S+) (\d)|makewhatis")
 OURS = re.compile(r"mha|node\.yaml|vip\.allow")
+SOURCE_DIRS = ("contrib", "core", "debian", "docs", "drivers", "schema", "shell", "store", "tests", "vipd")
+# A page with an optional anchor, or a decision record by its number.
+REFERENCE = re.compile(r"\b(docs/[\w/-]+\.md|docs/adr/\d{4})(?:#([\w-]+))?")
 
 
 def complaints(path):
@@ -71,11 +74,29 @@ def anchors(document):
     return {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
 
 
+def sources():
+    """All text files of the project, also in a tree without git."""
+    top = pathlib.Path(REPO)
+    paths = [*top.glob("*.md"), *(path for name in SOURCE_DIRS for path in (top / name).rglob("*"))]
+    return [path for path in paths if path.is_file() and path.suffix not in (".png", ".pyc")]
+
+
+def test_references_to_documents_in_sources_exist():
+    found = 0
+    for source in sources():
+        for name, heading in REFERENCE.findall(source.read_text(encoding="utf-8", errors="replace")):
+            targets = list(pathlib.Path(REPO).glob(name + ("" if name.endswith(".md") else "-*.md")))
+            assert targets, "%s: %s" % (source, name)
+            assert not heading or heading in anchors(targets[0]), "%s: %s#%s" % (source, name, heading)
+            found += 1
+    assert found > 50
+
+
 def test_links_between_documents_lead_somewhere():
     docs = pathlib.Path(REPO, "docs")
     patterns = pathlib.Path(REPO, "debian/mha4rdb.docs").read_text().split()
     installed = [pathlib.Path(path) for pattern in patterns for path in glob.glob(os.path.join(REPO, pattern))]
-    documents = [*pathlib.Path(REPO).glob("README*.md"), *docs.rglob("*.md")]
+    documents = [path for path in sources() if path.suffix == ".md"]
     assert len(documents) > 30
     for document in documents:
         for target, heading in links(document):
