@@ -264,7 +264,7 @@ int front_open(const struct front_params *p, struct front **ret, struct err *e)
 	f->sql = mem_strdup(p->sql);
 	f->user_timeout_ms = p->user_timeout_ms;
 	f->dial_ms = p->dial_ms;
-	f->beat_ms = p->beat_ms;
+	f->turn_ms = p->turn_ms;
 	f->on_election = p->on_election;
 	f->arg = p->arg;
 	uv_timer_start(&f->tick, tick_cb, TICK_MS, TICK_MS);

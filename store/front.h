@@ -25,7 +25,7 @@ struct front_params {
 	 * front's thread, only with TLS; NULL is fine. */
 	void (*on_election)(void *arg);
 	void *arg;
-	unsigned beat_ms; /* heartbeats of a leader without news pass no more often (raft_out.h) */
+	unsigned turn_ms; /* between two candidates to succeed a leader (succession.h) */
 	unsigned dial_ms; /* must stay below the election timeout: dialling blocks a thread that raft's disk work shares */
 };
 

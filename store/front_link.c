@@ -187,7 +187,7 @@ static void lead_inside(struct link *l)
 	}
 	if (!is_sql) {
 		flow_hold(&l->in, l->greeting, GREETING_BYTES);
-		(void)raft_stream_read(&l->heard, l->greeting, GREETING_BYTES);
+		raft_stream_read(&l->heard, l->greeting, GREETING_BYTES);
 		l->in.heard = &l->heard;
 	}
 	open_link(l);
@@ -347,7 +347,6 @@ void link_dialled(struct front *f, const struct dial *d)
 		flow_hold(&l->out, d->preface, GREETING_BYTES);
 	is_ready = side_open(&l->inside, l, d->inside_fd);
 	if (is_dqlites) {
-		l->raft.every_ms = f->beat_ms;
 		l->out.raft = &l->raft;
 		is_ready = side_open(&l->outside, l, d->outside_fd) && is_ready;
 	}

@@ -15,7 +15,7 @@
 #include "store/front.h"
 #include "store/front_refusal.h"
 #include "store/net.h"
-#include "store/raft_out.h"
+#include "store/raft_stream.h"
 
 #include <openssl/ssl.h>
 #include <pthread.h>
@@ -49,7 +49,7 @@ struct flow {
 	struct side *from, *to;
 	char *held; /* [at, len) */
 	size_t at, len;
-	struct raft_out *raft;     /* what dqlite says to a peer; NULL: something else */
+	struct raft_stream *raft;  /* what dqlite says to a peer; NULL: something else */
 	struct raft_stream *heard; /* what a peer's says to it; same */
 	bool is_over;              /* nothing more comes */
 };
@@ -74,7 +74,7 @@ struct link {
 	size_t greeting_len;
 	struct side outside, inside; /* TCP, this process */
 	struct flow in, out;         /* towards the inside, towards the outside */
-	struct raft_out raft;        /* out.raft is this one, or NULL */
+	struct raft_stream raft;     /* out.raft is this one, or NULL */
 	struct raft_stream heard;    /* in.heard is this one, or NULL */
 	uv_timer_t *timer;           /* LINK_BEREFT: until the next step; else NULL */
 	unsigned turn, asks;         /* same (succession.c) */
@@ -98,7 +98,7 @@ STAILQ_HEAD(dial_list, dial);
 struct front {
 	struct tls *tls;
 	char *address, *raft, *sql;
-	unsigned user_timeout_ms, dial_ms, beat_ms;
+	unsigned user_timeout_ms, dial_ms, turn_ms;
 	void (*on_election)(void *arg);
 	void *arg;
 	uv_loop_t loop;

@@ -1,6 +1,5 @@
 /* Bytes between two descriptors, one of them perhaps encrypted. Everything is written straight away; only what a full socket
  * refuses is kept. */
-#include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/str.h"
 #include "store/front_link.h"
@@ -159,20 +158,18 @@ static ssize_t fill(struct side *s, char *buf)
 	return len > 0 ? (ssize_t)len : n;
 }
 
-/* Returns how much of it is to be sent. */
-static size_t read_raft(struct flow *w, char *data, size_t len)
+static void read_raft(struct flow *w, const char *data, size_t len)
 {
 	const struct link *l = w->from->link;
 	const struct front *f = l->front;
-	unsigned turns = w->raft->stream.turns;
-	bool was_lost = w->raft->stream.is_lost;
+	unsigned turns = w->raft->turns;
+	bool was_lost = w->raft->is_lost;
 
-	len = raft_out_thin(w->raft, data, len, clock_now_ms());
-	if (w->raft->stream.is_lost && !was_lost)
-		log_warn("store", "%s: dqlite says what this version does not know; it is sent, with all heartbeats", l->who);
-	if (w->raft->stream.turns != turns && f->on_election != NULL)
+	raft_stream_read(w->raft, data, len);
+	if (w->raft->is_lost && !was_lost)
+		log_warn("store", "%s: dqlite sent a message of an unknown type; elections may be slower", l->who);
+	if (w->raft->turns != turns && f->on_election != NULL)
 		f->on_election(f->arg);
-	return len;
 }
 
 static void hear(struct flow *w, const char *data, size_t len)
@@ -180,8 +177,7 @@ static void hear(struct flow *w, const char *data, size_t len)
 	struct raft_stream *s = w->heard;
 	uint64_t snapshot_index = s->snapshot_index;
 
-	for (size_t at = 0; at < len && !s->is_lost;)
-		at += raft_stream_read(s, data + at, len - at);
+	raft_stream_read(s, data, len);
 	if (s->snapshot_index != snapshot_index)
 		w->from->link->front->snapshot_index = s->snapshot_index;
 }
@@ -195,7 +191,7 @@ bool flow_drop(struct flow *w)
 	for (int i = 0; i < ROUNDS && n > 0; i++) {
 		n = fill(w->from, scratch);
 		if (n > 0)
-			(void)read_raft(w, scratch, (size_t)n);
+			read_raft(w, scratch, (size_t)n);
 	}
 	return n >= 0;
 }
@@ -205,8 +201,7 @@ bool flow_run(struct flow *w)
 	char *scratch = w->from->link->front->scratch;
 
 	for (int i = 0; i < ROUNDS || has_more(w->from); i++) {
-		ssize_t n, written = 0;
-		size_t len;
+		ssize_t n, written;
 
 		if (w->len > 0 && !write_held(w))
 			return false;
@@ -219,13 +214,13 @@ bool flow_run(struct flow *w)
 		}
 		if (w->heard != NULL)
 			hear(w, scratch, (size_t)n);
-		len = w->raft != NULL ? read_raft(w, scratch, (size_t)n) : (size_t)n;
-		if (len > 0)
-			written = side_write(w->to, scratch, len);
+		if (w->raft != NULL)
+			read_raft(w, scratch, (size_t)n);
+		written = side_write(w->to, scratch, (size_t)n);
 		if (written < 0)
 			return false;
-		if ((size_t)written < len)
-			flow_hold(w, scratch + written, len - (size_t)written);
+		if (written < n)
+			flow_hold(w, scratch + written, (size_t)(n - written));
 		else if ((size_t)n < FRONT_BUFFER && !has_more(w->from))
 			return true;
 	}

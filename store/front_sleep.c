@@ -16,9 +16,9 @@
 
 bool link_sleep(struct link *l)
 {
-	const struct raft_out *o = l->out.raft;
+	const struct raft_stream *o = l->out.raft;
 
-	if (o == NULL || l->out.is_over || !raft_stream_is_between(&o->stream) || o->greeting_len > sizeof o->greeting)
+	if (o == NULL || l->out.is_over || !raft_stream_is_between(o) || o->greeting_len > sizeof o->greeting)
 		return false;
 	flow_forget(&l->out); /* the rest of a message that nobody waits for, and whole ones */
 	side_close(&l->outside);
@@ -34,15 +34,15 @@ static bool is_leaders(const struct raft_stream *s)
 
 void link_unreachable(struct link *l)
 {
-	const struct raft_out *o = l->out.raft;
+	const struct raft_stream *o = l->out.raft;
 
-	if (o == NULL || !flow_drop(&l->out) || is_leaders(&o->stream) || !link_sleep(l))
+	if (o == NULL || !flow_drop(&l->out) || is_leaders(o) || !link_sleep(l))
 		link_close(l);
 }
 
 static void wake_up(struct link *l, int64_t now_ms)
 {
-	struct raft_out *o = l->out.raft;
+	struct raft_stream *o = l->out.raft;
 
 	if (!front_find_node(l->front, l->address, l->expected)) {
 		link_close(l);
@@ -52,7 +52,7 @@ static void wake_up(struct link *l, int64_t now_ms)
 	l->dialled_ms = now_ms;
 	l->deadline_ms = now_ms + STRANGER_MS;
 	l->in.is_over = false;
-	raft_out_restart(o);
+	o->said = 0; /* whoever is there now has heard nothing */
 	side_watch(&l->inside, 0);
 	flow_hold(&l->out, o->greeting, o->greeting_len);
 	if (link_connect(l) != 0)

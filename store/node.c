@@ -119,7 +119,6 @@ static int start_dqlite(struct node *n, struct err *e)
 	if (rc != 0)
 		return rc;
 	poll.latency_ms = p.latency_ms;
-	poll.has_news = n->tls != NULL;
 	n->poll = node_poll_new(n->loop, &poll);
 	p.tls = n->tls;
 	p.on_election = node_poll_news;

@@ -27,8 +27,7 @@
 /* raft allocates segments of 8 MiB ahead of need, two at a time, and a snapshot stands beside the old one for a while. */
 #define DISK_NEEDED_BYTES ((uint64_t)32 << 20)
 
-/* dqlite derives them from the latency: a heartbeat each 1.5, an election timeout of 15. Dialling must give up before that, and
- * some heartbeats must get through. */
+/* dqlite derives them from the latency: a heartbeat each 1.5, an election timeout of 15. Dialling must give up before that. */
 #define ELECTION_LATENCIES     15
 #define DIAL_LATENCIES         10
 #define DIAL_MIN_MS            200
@@ -171,7 +170,7 @@ int node_dqlite_start(const struct node_dqlite_params *p, struct node_dqlite **r
 	        .user_timeout_ms = at_least(p->latency_ms * USER_TIMEOUT_LATENCIES, USER_TIMEOUT_MIN_MS),
 	        .on_election = p->on_election,
 	        .arg = p->arg,
-	        .beat_ms = p->latency_ms * ELECTION_LATENCIES / 4,
+	        .turn_ms = p->latency_ms * ELECTION_LATENCIES / 4,
 	        .dial_ms = at_least(p->latency_ms * DIAL_LATENCIES, DIAL_MIN_MS),
 	};
 	int rc;

@@ -4,10 +4,9 @@
 
 #include <stdlib.h>
 
-#define LATENCIES      5  /* a new leader waits longer than so many for the old one's lease */
-#define CALM_LATENCIES 15 /* where news would come earlier */
-#define LEADERLESS_MS  10
-#define TIMEOUT_MS     1000
+#define LATENCIES     5 /* a new leader waits longer than so many for the old one's lease */
+#define LEADERLESS_MS 10
+#define TIMEOUT_MS    1000
 
 struct node_poll {
 	bool (*told)(void *arg, uint64_t id, const char *address);
@@ -15,7 +14,7 @@ struct node_poll {
 	uv_timer_t timer;
 	uv_async_t news;
 	struct dq *dq;
-	unsigned every_ms, calm_ms; /* calm: while dqlite names a leader, and news would come */
+	unsigned every_ms;
 	bool is_asking, is_closed;
 	bool is_outdated; /* news came while the node was being asked */
 	unsigned parts_open;
@@ -28,7 +27,7 @@ static void answer_cb(void *arg, const struct dq_result *r)
 	struct node_poll *p = arg;
 	bool is_answer = r->code == 0 && r->row_count == 1;
 	uint64_t id = is_answer ? (uint64_t)r->values[0].u.i : 0;
-	unsigned next_ms = id != 0 ? p->calm_ms : p->every_ms;
+	unsigned next_ms = p->every_ms;
 
 	p->is_asking = false;
 	if (p->is_closed)
@@ -64,7 +63,6 @@ struct node_poll *node_poll_new(uv_loop_t *loop, const struct node_poll_params *
 	p->told = params->told;
 	p->arg = params->arg;
 	p->every_ms = LATENCIES * params->latency_ms;
-	p->calm_ms = params->has_news ? CALM_LATENCIES * params->latency_ms : p->every_ms;
 	p->dq = dq_new(loop, params->local, NULL);
 	dq_set_timeout(p->dq, TIMEOUT_MS);
 	uv_timer_init(loop, &p->timer);

@@ -12,7 +12,6 @@ struct node_poll;
 struct node_poll_params {
 	const char *local;   /* dqlite's abstract socket; borrowed for the call */
 	unsigned latency_ms; /* dqlite's setting */
-	bool has_news;       /* somebody calls node_poll_news */
 	/* Each answer; id 0: dqlite names nobody, or does not answer. Returns whether a leader is known. */
 	bool (*told)(void *arg, uint64_t id, const char *address);
 	void *arg;

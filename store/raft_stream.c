@@ -6,7 +6,7 @@
 #define TYPES     6
 #define WORDS_MAX ((uint64_t)1 << 28)
 
-uint64_t raft_word(const char *data)
+static uint64_t raft_word(const char *data)
 {
 	uint64_t le;
 
@@ -23,6 +23,9 @@ static void end_header(struct raft_stream *s)
 /* dqlite's greeting: its protocol's version, then one request, whose first half word is its length in words. */
 static void take_greeting(struct raft_stream *s, uint64_t word)
 {
+	if (s->greeting_len < sizeof s->greeting)
+		memcpy(s->greeting + s->greeting_len, s->word, sizeof s->word);
+	s->greeting_len += sizeof s->word;
 	if (s->at == 1)
 		s->words = 2 + (word & UINT32_MAX);
 	s->at++;
@@ -30,7 +33,7 @@ static void take_greeting(struct raft_stream *s, uint64_t word)
 		end_header(s);
 }
 
-void raft_stream_note(struct raft_stream *s, uint64_t type, uint64_t term)
+static void note(struct raft_stream *s, uint64_t type, uint64_t term)
 {
 	s->turns += type != s->said || term != s->term ? 1 : 0;
 	s->said = type;
@@ -71,7 +74,7 @@ static void take_word(struct raft_stream *s, uint64_t word)
 		return;
 	}
 	if (i == 2)
-		raft_stream_note(s, s->type, word); /* every message begins with the sender's term */
+		note(s, s->type, word); /* every message begins with the sender's term */
 	if (s->type == RAFT_APPEND_ENTRIES)
 		take_append_entries(s, i, word);
 	else if (s->type == RAFT_INSTALL_SNAPSHOT && i == 3)
@@ -82,7 +85,8 @@ static void take_word(struct raft_stream *s, uint64_t word)
 		end_header(s);
 }
 
-size_t raft_stream_read(struct raft_stream *s, const char *data, size_t len)
+/* Returns how many bytes were taken: of a payload, or of one word of a header. */
+static size_t read_part(struct raft_stream *s, const char *data, size_t len)
 {
 	bool is_payload = s->at == 0 && s->payload > 0;
 	size_t n = is_payload ? s->payload : sizeof s->word - s->word_len;
@@ -102,6 +106,12 @@ size_t raft_stream_read(struct raft_stream *s, const char *data, size_t len)
 			take_greeting(s, raft_word(s->word));
 	}
 	return n;
+}
+
+void raft_stream_read(struct raft_stream *s, const char *data, size_t len)
+{
+	for (size_t at = 0; at < len && !s->is_lost;)
+		at += read_part(s, data + at, len - at);
 }
 
 bool raft_stream_is_between(const struct raft_stream *s)

@@ -16,13 +16,17 @@
  * AppendEntries this word counts the entries; two words for each follow, and one that is not used. */
 #define RAFT_ENTRY_COUNT 6
 
+#define RAFT_GREETING_MAX 256
+
 /* Begins as zeros. */
 struct raft_stream {
-	unsigned turns;                 /* how often the next two have changed: each role has its own messages */
-	uint64_t said, term;            /* of the last message: its type, its term */
-	uint64_t last_index, last_term; /* where the receiver's log ends once it has taken the last AppendEntries */
-	uint64_t snapshot_index;        /* where the last InstallSnapshot's ends */
-	bool is_lost;                   /* not understood: nothing above counts */
+	unsigned turns;                   /* how often the next two have changed: each role has its own messages */
+	uint64_t said, term;              /* of the last message: its type, its term */
+	uint64_t last_index, last_term;   /* where the receiver's log ends once it has taken the last AppendEntries */
+	uint64_t snapshot_index;          /* where the last InstallSnapshot's ends */
+	bool is_lost;                     /* not understood: nothing above counts */
+	char greeting[RAFT_GREETING_MAX]; /* dqlite's: the sender's id and address */
+	size_t greeting_len;              /* more than RAFT_GREETING_MAX: the greeting is not known */
 
 	/* The reader's own. */
 	bool is_greeted; /* dqlite's own greeting is over, Raft's messages have begun */
@@ -35,13 +39,8 @@ struct raft_stream {
 	uint64_t payload; /* bytes after the header, as far as they have not passed */
 };
 
-uint64_t raft_word(const char *data);
-
-/* Reads on. Returns how many bytes were taken: of a payload, or of one word of a header. */
-size_t raft_stream_read(struct raft_stream *s, const char *data, size_t len);
-
-/* A whole message was taken in another way. */
-void raft_stream_note(struct raft_stream *s, uint64_t type, uint64_t term);
+/* Reads the next bytes of the stream, which may be cut anywhere. */
+void raft_stream_read(struct raft_stream *s, const char *data, size_t len);
 
 /* The last message is complete, and the next has not begun. */
 bool raft_stream_is_between(const struct raft_stream *s);

@@ -68,7 +68,7 @@ static void propose_cb(uv_timer_t *timer)
 	}
 	if (words[2] > l->term) { /* somebody stands, and may win: another election would depose it at once */
 		l->term = words[2];
-		uv_timer_start(timer, propose_cb, l->front->beat_ms, 0);
+		uv_timer_start(timer, propose_cb, l->front->turn_ms, 0);
 		return;
 	}
 	for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
@@ -91,7 +91,7 @@ static void told(struct link *l, int error)
 	/* One candidate after the other, else their votes are split. A quarter of the election timeout for each: followers have
 	 * not spoken to each other before, and a new connection may take long where the processor is busy. */
 	if (error == ECONNREFUSED)
-		uv_timer_start(l->timer, propose_cb, SETTLE_MS + l->turn * l->front->beat_ms, 0);
+		uv_timer_start(l->timer, propose_cb, SETTLE_MS + l->turn * l->front->turn_ms, 0);
 	else if ((error == 0 || error == ECONNRESET /* its port was open, until now */) && ++l->asks < ASKS)
 		uv_timer_start(l->timer, ask_cb, ASK_MS, 0);
 	else

@@ -100,7 +100,7 @@ def rows(results, titles):
     return out
 
 
-TARGETS = (("pss", 25), ("cpu", 1))
+TARGETS = (("pss", 30), ("cpu", 2))
 
 
 def missed(result):

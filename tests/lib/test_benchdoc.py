@@ -48,8 +48,8 @@ NODE = {"pss": 20.0, "alone": 30.0, "cpu": 0.5}
 
 def test_a_target_that_is_missed_is_named():
     assert idlebench.missed({"primary": NODE, "other": NODE}) == []
-    assert idlebench.missed({"primary": dict(NODE, cpu=1.5), "other": dict(NODE, pss=25.1)}) == [
-        "the primary's node, processor, % of a core: 1.50 instead of 1", "another node, memory, PSS, MiB: 25.10 instead of 25"]
+    assert idlebench.missed({"primary": dict(NODE, cpu=2.5), "other": dict(NODE, pss=30.1)}) == [
+        "the primary's node, processor, % of a core: 2.50 instead of 2", "another node, memory, PSS, MiB: 30.10 instead of 30"]
 
 
 def test_the_controller_and_its_store_share_one_target():

@@ -110,7 +110,7 @@ struct front_bench t;
 void host_start(struct host *h, const char *name, unsigned number, bool is_plain)
 {
 	struct tls_leaf leaf = tls_leaf(&t.ca, PKI_NODE, name, TLS_UUID);
-	struct front_params p = {.user_timeout_ms = 5000, .dial_ms = 2000, .beat_ms = 500};
+	struct front_params p = {.user_timeout_ms = 5000, .dial_ms = 2000, .turn_ms = 500};
 	struct err e = ERR_INIT;
 
 	tls_host_init(&h->files, name);
