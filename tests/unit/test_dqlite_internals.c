@@ -2,6 +2,7 @@
 #include "core/base/str.h"
 #include "store/column.h"
 #include "store/interrupt.h"
+#include "store/node_disk.h"
 #include "store/row_limit.h"
 #include "store_fixture.h"
 
@@ -240,6 +241,19 @@ static void a_former_leader_lends_no_connection(void **state)
 	assert_false(can_borrow(&id));
 }
 
+/* Taken for data, dqlite's lock file would hide that a node has received nothing yet. */
+static void a_lock_file_alone_is_not_data(void **state)
+{
+	struct node_disk disk = {0};
+
+	(void)state;
+	start_server(&t.second, 2);
+	str_copy(disk.data_dir, sizeof disk.data_dir, t.second.dir);
+	assert_false(node_disk_has_data(&disk));
+	str_copy(disk.data_dir, sizeof disk.data_dir, t.first.dir);
+	assert_true(node_disk_has_data(&disk));
+}
+
 #define WITH_NODE(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
 
 int main(int argc, char **argv)
@@ -253,6 +267,7 @@ int main(int argc, char **argv)
 	        WITH_NODE(a_running_statement_can_be_interrupted),
 	        WITH_NODE(changed_rows_are_counted),
 	        WITH_NODE(a_former_leader_lends_no_connection),
+	        WITH_NODE(a_lock_file_alone_is_not_data),
 	};
 
 	signal(SIGPIPE, SIG_IGN);

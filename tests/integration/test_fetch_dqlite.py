@@ -1,0 +1,110 @@
+"""contrib/fetch-dqlite and the checks at configure time. A server on loopback stands in for Debian's mirror and for upstream."""
+
+import functools
+import http.server
+import os
+import pathlib
+import re
+import subprocess
+import tarfile
+import threading
+
+import pytest
+
+from lab import REPO
+
+FETCH = REPO + "/contrib/fetch-dqlite"
+VERSION = re.search(r"^DQLITE_VERSION=(.*)", pathlib.Path(REPO, "store/dqlite/pin").read_text(), re.M)[1]
+NAME = f"dqlite_{VERSION}.orig.tar.gz"
+DEBIAN, UPSTREAM = "debian/pool/main/d/dqlite/" + NAME, f"upstream/v{VERSION}.tar.gz"
+
+
+class Site:
+    """A directory served over HTTP, and an empty cache."""
+
+    def __init__(self, folder, url):
+        self.folder, self.cache = folder, folder / "cache"
+        self.env = {**os.environ, "MHA_DQLITE_ARCHIVE": "", "MHA_CACHE": str(self.cache), "MHA_DEBIAN_MIRROR": url + "/debian/",
+                    "MHA_DQLITE_UPSTREAM": url + "/upstream", "no_proxy": "127.0.0.1"}
+
+    def put(self, path, content):
+        target = self.folder / path
+        target.parent.mkdir(parents=True, exist_ok=True)
+        target.write_bytes(content)
+        return target
+
+    def run(self, *command, **env):
+        return subprocess.run(command, capture_output=True, text=True, check=False, env={**self.env, **env})
+
+    def configure(self, *options, **env):
+        done = self.run("cmake", "-G", "Ninja", "-S", REPO, "-B", self.folder / "build", "-DMHA_TESTS=OFF", *options, **env)
+        return done.returncode, " ".join(done.stderr.split())
+
+
+@pytest.fixture(name="site")
+def loopback_site(tmp_path):
+    handler = functools.partial(http.server.SimpleHTTPRequestHandler, directory=tmp_path)
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), handler) as server:
+        threading.Thread(target=server.serve_forever, args=(0.02,)).start()
+        yield Site(tmp_path, "http://127.0.0.1:%d" % server.server_port)
+        server.shutdown()
+
+
+@pytest.fixture(name="pinned", scope="module")
+def pinned_archive():
+    """The build has put it in the cache."""
+    return pathlib.Path(subprocess.run([FETCH], capture_output=True, text=True, check=True).stdout.strip()).read_bytes()
+
+
+@pytest.mark.parametrize("source", [DEBIAN, UPSTREAM])
+def test_it_is_downloaded_once(site, pinned, source):
+    served = site.put(source, pinned)
+    assert site.run(FETCH).stdout == f"{site.cache / NAME}\n"
+    served.unlink()
+    again = site.run(FETCH)
+    assert (again.returncode, again.stderr) == (0, "")
+    assert [(path.name, path.read_bytes()) for path in site.cache.iterdir()] == [(NAME, pinned)]
+
+
+def test_a_damaged_cache_and_a_wrong_mirror_are_passed_over(site, pinned):
+    site.put("cache/" + NAME, pinned[:-1])
+    site.put(DEBIAN, pinned + b"\0")
+    site.put(UPSTREAM, pinned)
+    done = site.run(FETCH)
+    assert done.returncode == 0 and done.stderr.count("its SHA-256 is") == 2
+    assert (site.cache / NAME).read_bytes() == pinned
+
+
+def test_nothing_unverified_is_kept(site, pinned):
+    site.put(UPSTREAM, pinned + b"\0")
+    done = site.run(FETCH)
+    assert (done.returncode, done.stdout) == (1, "") and "MHA_DQLITE_ARCHIVE" in done.stderr
+    assert list(site.cache.iterdir()) == []
+
+
+def test_setup_saves_it_for_an_offline_build(site, pinned):
+    served, saved = site.put(DEBIAN, pinned), site.folder / "a directory"
+    saved.mkdir()
+    assert site.run(REPO + "/contrib/setup", "--dqlite", saved).returncode == 0
+    served.unlink()
+    (site.cache / NAME).unlink()
+    assert site.configure(MHA_DQLITE_ARCHIVE=str(saved / NAME)) == (0, "")
+
+
+def test_another_version_is_refused_unless_a_developer_asks(site, pinned):
+    other = site.folder / "other.tar"
+    with tarfile.open(site.put(DEBIAN, pinned)) as source, tarfile.open(other, "w") as target:
+        for member in source:
+            if not member.name.endswith("README.md"):
+                target.addfile(member, source.extractfile(member) if member.isfile() else None)
+    code, said = site.configure(f"-DMHA_DQLITE_ARCHIVE={other}")
+    assert code != 0 and f"is not the source of dqlite {VERSION}" in said
+    code, said = site.configure("-DMHA_DQLITE_UNPINNED=ON")
+    assert code == 0 and "not verified" in said
+
+
+@pytest.mark.parametrize("module, version, needed", [("sqlite3", "3.37.2", "SQLite 3.38"), ("libssl", "1.1.1w", "OpenSSL 3.0")])
+def test_an_old_library_is_refused_with_the_version_needed(site, module, version, needed):
+    old = site.put(f"pkgconfig/{module}.pc", f"Name: {module}\nDescription: old\nVersion: {version}\n".encode())
+    code, said = site.configure(PKG_CONFIG_PATH=str(old.parent))
+    assert code != 0 and f"needs {needed} or later, but found {version}" in said
