@@ -1,0 +1,132 @@
+"""What the released version wrote opens with all of its contents."""
+
+import json
+import os
+import pathlib
+import shutil
+import sys
+import tempfile
+import time
+
+import psycopg2
+import pytest
+
+import contents
+import library
+import released
+from lab import REPO, Lab, wait_for
+from released import FIXTURES
+from storenode import BIN, NEEDS_STORED
+
+sys.path.append(REPO + "/tests/conformance")
+from dbd import Dbd  # noqa: E402
+
+pytestmark = NEEDS_STORED
+needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="the fixture's files belong to root, mha and postgres")
+EXPECTED = json.loads((FIXTURES / "expected.json").read_text())
+
+
+@pytest.fixture(name="folder")
+def folder_for_other_users():
+    with tempfile.TemporaryDirectory(prefix="mha") as path:
+        os.chmod(path, 0o755)
+        yield pathlib.Path(path)
+
+
+@pytest.fixture(name="lab", scope="module")
+def one_host():
+    with Lab(nodes=1, engine="none") as lab:
+        yield lab
+
+
+def replace_host(lab):
+    """An empty, stopped n1 with the released configuration files, at the time when the fixtures were written."""
+    host = pathlib.Path(lab.dir, "n1")
+    lab.crash("n1")
+    lab.wipe("n1")
+    (host / "pg").mkdir(mode=0o755)
+    shutil.chown(host / "pg", "postgres", "postgres")
+    for name in ("node.yaml", "vip.allow"):
+        released.install_config(name, host / name)
+    lab.set_clock("n1", EXPECTED["written_at"] + 60 - int(time.time()))
+    return host
+
+
+def read_store(lab, database, read):
+    """Retries while the store starts or elects its leader."""
+    def attempt():
+        try:
+            return [read(contents.executor(lab, database))]
+        except psycopg2.OperationalError:
+            return None
+    return wait_for("the store to answer", attempt, 60, 0.2)[0]
+
+
+def assert_rows_are_kept(lab, tables):
+    for table in tables:
+        found = read_store(lab, "mha", lambda execute: contents.rows(execute, table, EXPECTED["columns"][table]))
+        assert EXPECTED["rows"][table] and [row for row in EXPECTED["rows"][table] if row not in found] == [], table
+
+
+def assert_data_users_and_policies_are_kept(lab):
+    assert read_store(lab, "config", contents.user_data) == EXPECTED["data"]
+    dsn = f"host={lab.env['LAB_ADDRESS_n1']} port={lab.env['LAB_SQL_PORT']} dbname=config user=alice password='{contents.PASSWORD}'"
+    wait_for("alice to log in", lambda: lab.run("client", "psql", "-XAt", dsn, "-c", "SELECT count(*) FROM sample", check=False).stdout == "3\n")
+    policies = contents.shell_json(lab, "cluster", "policy")["policies"]
+    assert [p["value"] for p in policies if p["name"] == "replace_after_s"] == ["1234"]
+    read_store(lab, "config", lambda execute: execute("UPDATE counter SET n = n + 1"))
+
+
+@pytest.mark.lab
+def test_a_node_starts_from_its_state_directory(lab):
+    host = replace_host(lab)
+    released.unpack("state.tar.xz", host)
+    lab.start("n1")
+    newest = len(list(pathlib.Path(REPO, "schema/mha").glob("*.sql")))
+    wait_for("the newest schema", lambda: read_store(lab, "mha", lambda run: run("SELECT max(version) FROM schema_version")) == [(newest,)], 60)
+    assert_data_users_and_policies_are_kept(lab)
+    assert_rows_are_kept(lab, contents.LASTING_TABLES)
+    columns = read_store(lab, "mha", contents.columns)
+    assert [(table, name) for table, names in EXPECTED["columns"].items() for name in names if name not in columns.get(table, [])] == []
+    group, = contents.shell_json(lab, "cluster", "status")["groups"]
+    assert (group["name"], group["epoch"], group["on_failure"]) == ("main", EXPECTED["epoch"], "restart")
+    assert "reader" in contents.shell(lab, "token", "list").stdout
+    contents.shell(lab, "cert", "issue", "bob", "--out", host / "bob")  # the CA's key is in the store
+    released.run("openssl", "verify", "-no_check_time", "-CAfile", host / "state/tls/ca.pem", host / "bob/admin.pem")
+
+
+@pytest.mark.lab
+def test_a_backup_is_restored(lab):
+    backup = replace_host(lab) / "store.mhabackup"
+    shutil.copyfile(FIXTURES / backup.name, backup)
+    backup.chmod(0o644)
+    lab.start("n1")
+    contents.shell(lab, "store", "verify", backup)
+    wait_for("the restore", lambda: contents.shell(lab, "cluster", "init", "--restore", backup, check=False).returncode == 0, 60, 0.2)
+    assert_data_users_and_policies_are_kept(lab)
+
+
+@needs_root
+def test_mha_dbd_remembers_its_epochs(folder):
+    dbd = Dbd(str(folder), "n1", "postgresql")
+    released.unpack("state.tar.xz", dbd.dir, "state/dbd")
+    try:
+        report = dbd.start().report
+        assert (report.epoch, report.promoted_epoch) == (EXPECTED["epoch"], EXPECTED["epoch"])
+    finally:
+        dbd.end()
+
+
+def test_an_embedded_store_opens(folder):
+    released.unpack("embedded.tar.xz", folder, "--no-same-owner")
+    with library.load().open_store(str(folder / "embedded")) as store:
+        assert contents.user_data(store.execute) == EXPECTED["embedded"]
+        store.execute("DELETE FROM sample WHERE id = 1")
+    with library.load().open_store(str(folder / "embedded")) as store:
+        assert store.execute("SELECT n FROM counter") == [(EXPECTED["embedded"]["counter"] - 1,)]
+
+
+@needs_root
+@pytest.mark.parametrize("name", ["node.yaml", "every-key.yaml", "every-key-tls-files.yaml"])
+def test_the_configuration_is_accepted(folder, name):
+    released.check_config(BIN, name, folder)

@@ -1,0 +1,96 @@
+"""A running cluster of the released version is upgraded node by node while an application writes to PostgreSQL and to the store."""
+
+import os
+import pathlib
+import signal
+
+import pytest
+
+import released
+from lab import REPO, wait_for
+from storenode import BIN
+
+pytestmark = [pytest.mark.lab, pytest.mark.long]
+SECONDS = 180  # for one step
+
+
+class Cluster:
+    """Each step returns when the cluster is redundant again and the writer has gone on."""
+
+    def __init__(self, lab, probe, old):
+        self.lab, self.probe = lab, probe
+        self.programs = dict.fromkeys(lab.hosts, old)
+
+    def settle(self):
+        self.lab.wait_redundant(SECONDS)
+        self.probe.wait_writing(seconds=SECONDS)
+        for host, programs in self.programs.items():
+            running = {os.readlink(f"/proc/{pid}/exe") for name in ("mhad", "mha-stored") for pid in self.lab.pids(host, name)}
+            assert running == {str(programs / "mhad"), str(programs / "mha-stored")}
+
+    def boot(self, host):
+        conf = pathlib.Path(self.lab.dir, "lab.conf")
+        before = conf.read_text()
+        conf.write_text(f'{before}BIN="{self.programs[host]}"\n')
+        self.lab.start(host)
+        conf.write_text(before)
+        self.settle()
+
+    def restart_with(self, host, programs):
+        """As `systemctl restart mhad` does after the package was replaced."""
+        self.lab.signal(self.lab.pids(host, "mhad")[0], signal.SIGTERM)
+        wait_for(host + " to stop", lambda: not self.lab.run("pids", host).stdout.strip(), SECONDS)
+        self.programs[host] = programs
+        self.boot(host)
+
+    def switch_over(self, to):
+        if self.lab.primary() != to:
+            self.lab.shell(to, "-y", "group", "switchover", "main", "--to", to, timeout=SECONDS)
+        self.settle()
+        assert self.lab.primary() == to
+
+    def fail_over(self, primary):
+        self.switch_over(primary)
+        self.lab.crash(primary)
+        self.lab.wait_primary(not_this=primary, seconds=SECONDS)
+        self.probe.wait_writing(seconds=SECONDS)
+        self.boot(primary)
+
+    def schema(self):
+        sql = "SELECT max(version) FROM schema_version"
+        return int(self.lab.psql(self.lab.vip, sql, database="mha", port=self.lab.env["LAB_SQL_PORT"], check=False) or 0)
+
+
+@pytest.mark.seconds(3600)
+def test_no_acknowledged_row_is_lost():
+    new = BIN.resolve()
+    old = released.source_tree(new.parent) / "build/release/bin"
+    with released.lab_of(old, nodes=3, profile="default") as lab, lab.probe("upgrade") as probe:
+        cluster = Cluster(lab, probe, old)
+        cluster.settle()
+
+        cluster.restart_with("n2", new)
+        cluster.switch_over("n2")  # old to new
+        cluster.switch_over("n3")  # new to old
+        cluster.fail_over("n2")  # only old nodes remain
+        cluster.restart_with("n2", old)  # the upgrade can still be undone
+        cluster.restart_with("n2", new)
+
+        cluster.switch_over("n3")
+        cluster.restart_with("n3", new)  # an old primary hands over as it stops
+        cluster.fail_over("n1")  # only new nodes remain, and the old one rejoins
+        cluster.fail_over("n2")  # one of each remains
+        assert wait_for("the schema's version", cluster.schema) == 9
+
+        cluster.restart_with("n1", new)
+        newest = len(list(pathlib.Path(REPO, "schema/mha").glob("*.sql")))
+        wait_for("the newest schema", lambda: cluster.schema() == newest, SECONDS, 0.5)
+        cluster.fail_over("n3")
+
+        probe.stop()
+        assert probe.report().overlaps("postgresql") == []
+        assert probe.missing("store", lab.vip) == set()
+        assert probe.missing("postgresql", lab.vip) == set()
+        for host in lab.hosts:
+            wait_for(host + " to have every row", lambda: not probe.missing("postgresql", host), SECONDS, 0.5)
+        print({target: len(probe.report().acks(target)) for target in probe.targets}, "rows were acknowledged")
