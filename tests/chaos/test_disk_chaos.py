@@ -4,17 +4,11 @@ import os
 
 import pytest
 
-from faults import broken_promises
+from faults import CONNECTIONS, broken_promises
 from lab import Lab
 from volume import Volume
 
 pytestmark = [pytest.mark.lab, pytest.mark.long]
-
-
-def hand_over(lab, host):
-    lab.wait_redundant()
-    if lab.primary() != host:
-        lab.shell(host, "-y", "group", "switchover", "main", "--to", host)
 
 
 @pytest.fixture(name="disk")
@@ -24,7 +18,7 @@ def small_disk_under_postgresql():
         volume = Volume(os.path.join(lab.dir, "n1", "pg"), "640M")
         try:
             lab.start("n1")
-            hand_over(lab, "n1")
+            lab.hand_over("n1")
             yield lab, volume
         finally:
             lab.crash("n1")
@@ -33,13 +27,13 @@ def small_disk_under_postgresql():
 
 def test_a_full_disk_under_the_primary_is_a_failover_and_room_brings_it_back(disk):
     lab, volume = disk
-    with lab.probe("full", targets=("postgresql",)) as probe:
+    with lab.probe("full", targets=("postgresql",), connections=CONNECTIONS) as probe:
         probe.wait_writing()
         volume.eat()
-        lab.wait_primary(not_this="n1", seconds=60)
+        lab.wait_primary(not_this="n1")
         probe.wait_writing()
         volume.clear()
-        lab.wait_redundant(60)
+        lab.hand_over("n1")
         probe.wait_writing()
         probe.stop()
         assert broken_promises(lab, probe) == []

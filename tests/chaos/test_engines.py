@@ -4,7 +4,7 @@ import pytest
 
 from chaos import BLACKOUT, HEADLESS, STEPS, TWICE, one
 from lab import Lab, why_not
-from test_faults import assert_survived, each
+from test_faults import COPIES, assert_survived, each
 
 pytestmark = pytest.mark.lab
 
@@ -12,7 +12,7 @@ SHORT = ("primary/cut",)  # runs always, with MariaDB
 ACTIONS = ("cut", "cut-in", "cut-out", "power", "freeze", "postmaster-kill", "postmaster-freeze", "mha-dbd-kill", "mha-dbd-freeze", "mhad-kill",
            "mhad-freeze", "control-freeze", "mha-vipd-freeze")
 SELECTION = [one("primary", a, hold_s=4) for a in ACTIONS] + [one("replica", a, hold_s=4) for a in ("cut", "postmaster-kill", "postmaster-freeze")] + [
-    HEADLESS, BLACKOUT, *TWICE] + STEPS
+    HEADLESS, BLACKOUT, *TWICE] + STEPS + COPIES
 
 
 def lab_of(engine):

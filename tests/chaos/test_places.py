@@ -7,7 +7,7 @@ import time
 
 import pytest
 
-from faults import BY_NAME, broken_promises, trial
+from faults import BY_NAME, CONNECTIONS, broken_promises, trial
 from lab import LAB, Lab, wait_for
 
 pytestmark = [pytest.mark.lab, pytest.mark.long]
@@ -15,7 +15,7 @@ pytestmark = [pytest.mark.lab, pytest.mark.long]
 
 @pytest.fixture(name="clocks")
 def hosts_with_clocks_of_their_own():
-    with Lab(nodes=3, profile="default") as lab:
+    with Lab(nodes=3) as lab:
         for host in lab.hosts:
             lab.set_clock(host, 0)
             lab.crash(host)
@@ -29,21 +29,19 @@ def test_a_wall_clock_that_jumps_an_hour_disturbs_nobody(clocks):
     lab.wait_redundant()
     primary = lab.wait_primary()
     replica = next(h for h in lab.data_hosts if h != primary)
-    with lab.probe("clock") as probe:
+    with lab.probe("clock", connections=CONNECTIONS) as probe:
         probe.wait_writing()
         for host, seconds in ((primary, 3600), (replica, -3600), (primary, -3600), (replica, 0)):
-            struck_at = time.monotonic()
             lab.set_clock(host, seconds)
-            time.sleep(3)
+            time.sleep(6)  # longer than a lease
             probe.wait_writing()
-            assert max(probe.report().outage(t, since=struck_at)[0] for t in probe.targets) < 3.0, (host, seconds)
-            assert lab.primary() == primary
+            assert probe.report().errors("postgresql") == [] and lab.primary() == primary, (host, seconds)
         lab.wait_redundant()
         probe.stop()
         assert broken_promises(lab, probe) == []
     for fault in ("host-crash", "control-kill"):  # and with clocks two hours apart the rest works as ever
         lab.set_clock(replica, 3600)
-        assert trial(lab, BY_NAME[fault]).violations == []
+        assert trial(lab, BY_NAME[fault], CONNECTIONS, switch_back=True).violations == []
 
 
 def copy_text(source, target, changes):

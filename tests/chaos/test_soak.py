@@ -1,10 +1,9 @@
 """Random faults in a row. The seed is printed; `contrib/bench soak --seed N` repeats it."""
 
-import time
-
 import pytest
 
 from lab import Lab
+from seed import SEED
 from soak import soak
 
 FAULTS = 60
@@ -15,5 +14,5 @@ pytestmark = [pytest.mark.lab, pytest.mark.long, pytest.mark.seconds(60 * FAULTS
 @pytest.mark.parametrize("nodes, arbiter", [(3, False), (2, True)])
 def test_nothing_is_lost_under_random_faults(nodes, arbiter):
     with Lab(nodes=nodes, arbiter=arbiter, profile="default") as lab:
-        tally = soak(lab, FAULTS, time.time_ns() % 100000)
+        tally = soak(lab, FAULTS, SEED)
     assert tally.violations == [], str(tally)

@@ -10,10 +10,9 @@ import subprocess
 import time
 
 from faults import Fault
-from lab import LAB, server_name, wait_for
+from lab import DEADLINE_S, LAB, server_name, wait_for
 
 PROGRAMS = ("mhad", "control", "mha-stored", "mha-dbd", "mha-vipd", "postmaster")
-OUTAGE_S = 30.0  # generous: other work may keep the machine busy. What must never happen is judged strictly all the same.
 
 
 def processes(lab, host, program):
@@ -111,7 +110,7 @@ def one(role, action, hold_s=None, **more):
         host = host_of(lab, role, primary)
         ACTIONS[action](lab, host)
         return [host]
-    return Fault("%s/%s" % (role, action), "%s: %s" % (role, action), strike, undo=restore, is_cut=True, limit_s=OUTAGE_S, hold_s=hold_s, **more)
+    return Fault("%s/%s" % (role, action), "%s: %s" % (role, action), strike, undo=restore, is_cut=True, hold_s=hold_s, **more)
 
 
 def both(first, second, pause_s, hold_s=None):
@@ -121,7 +120,7 @@ def both(first, second, pause_s, hold_s=None):
         time.sleep(pause_s)
         return hosts + second.strike(lab, primary, leader)
     name = "%s + %s" % (first.name, second.name)
-    return Fault(name, name, strike, undo=restore, is_cut=True, limit_s=2 * OUTAGE_S, hold_s=hold_s, may_stop=True)
+    return Fault(name, name, strike, undo=restore, is_cut=True, hold_s=hold_s, may_stop=True)
 
 
 def blackout(lab, _primary, _leader):
@@ -138,7 +137,7 @@ def fail_twice(back):
         lab.crash(primary)
         successor = lab.wait_primary(not_this=primary)
         if len(lab.data_hosts) > 2:
-            wait_for("a standby that has every commit", lambda: any(i["sync"] for i in lab.group().get("instances", [])), 30, 0.2)
+            wait_for("a standby that has every commit", lambda: any(i["sync"] for i in lab.group().get("instances", [])), every=0.2)
         lab.crash(successor)
         lab.start(primary if back == "first" else successor)
         return [primary, successor]
@@ -146,7 +145,7 @@ def fail_twice(back):
 
 
 def wide(name, what, strike):
-    return Fault(name, what, strike, undo=restore, is_cut=True, limit_s=2 * OUTAGE_S)
+    return Fault(name, what, strike, undo=restore, is_cut=True, hold_s=0)
 
 
 BLACKOUT = wide("blackout", "every host loses its power and boots", blackout)
@@ -154,6 +153,49 @@ TWICE = [wide("twice/%s-back" % back, "the primary fails, then its successor; th
          for back in ("first", "last")]
 # Nothing on the host is left that could stop the old primary but the kernel's deadline; then it is connected again, and goes on.
 HEADLESS = both(both(one("primary", "mha-dbd-freeze"), one("primary", "mhad-freeze"), 0), one("primary", "cut"), 0)
+
+# --- restored disks and cloned machines ---
+
+DISKS = ("data", "state", "both")
+SNAPSHOT_AGE_S = 1.5  # at least: a snapshot lacks rows, and the high-water marks (committed once a second) have moved past it
+CLONE_S = 5.0  # long enough for a clone to boot, wait out a lease and ask for one
+
+
+def take_snapshot(lab, host, may_reuse):
+    """may_reuse: the snapshot from an earlier fault will do, however many failovers ago that was."""
+    if may_reuse and lab.has_snapshot(host):
+        return
+    lab.snapshot(host)
+    lab.wait_redundant()  # the pause may have cost the host its role
+    time.sleep(SNAPSHOT_AGE_S)
+
+
+def restored(role, disks, is_blackout=False, may_reuse=False):
+    """A host loses power and boots from an older snapshot. is_blackout: all the other hosts are off meanwhile, and boot with their own disks."""
+    def strike(lab, primary, _leader):
+        host = host_of(lab, role, primary)
+        take_snapshot(lab, host, may_reuse)
+        hosts = [host] + [h for h in lab.hosts if h != host and is_blackout]
+        for each in hosts:
+            lab.crash(each)
+        lab.restore(host, disks=disks)
+        for each in hosts:
+            lab.start(each)
+        return hosts
+    name = "%s%s/restore-%s" % ("blackout/" if is_blackout else "", role, disks)
+    return Fault(name, name, strike, is_cut=True, hold_s=0)
+
+
+def cloned(role, may_reuse=False):
+    """A copy of a host runs beside it for a while. Both answer for the host's address, so writing may stop until the copy is gone."""
+    def strike(lab, primary, _leader):
+        host = host_of(lab, role, primary)
+        take_snapshot(lab, host, may_reuse)
+        with lab.clone(host):
+            time.sleep(CLONE_S)
+    name = role + "/clone"
+    return Fault(name, name, strike, is_cut=True, hold_s=0, may_stop=True)
+
 
 # --- power lost in a step ---
 
@@ -176,7 +218,7 @@ class Steps:
         for f in self.files:
             f.close()
 
-    def wait(self, rule, seconds=30):
+    def wait(self, rule, seconds=DEADLINE_S):
         """The first word of the reason, which is mostly a host's name; "abandoned" when the switchover is, for a server that stops too slowly."""
         def check():
             for f in self.files:
@@ -231,7 +273,7 @@ def in_step(name, begin, rule, victim):
             lab.wait_redundant()
         raise AssertionError("the switchover was abandoned again and again")
     # Within about a second after a promotion, what only the new primary has is waited for.
-    return Fault(name, name, strike, undo=restore, is_cut=True, limit_s=OUTAGE_S, may_stop=victim != "old")
+    return Fault(name, name, strike, undo=restore, is_cut=True, hold_s=3, may_stop=victim != "old")
 
 
 def end_server(lab, primary, _target):

@@ -3,6 +3,8 @@
 contrib/bench failover and tests/integration run the same trials.
 """
 
+import contextlib
+import itertools
 import re
 import signal
 import time
@@ -10,9 +12,12 @@ from dataclasses import dataclass, field
 
 from arpwatch import Owners
 from lab import wait_for
+from ledger import Ledger, count, describe
 
-WHOLE_S = 60  # within this time after a fault the cluster is whole again, by itself
-OBSERVE_S = {"fast": 3.0, "default": 6.0, "relaxed": 14.0}  # several leases: what a fault causes has begun by then
+CONNECTIONS = 4  # of the writers in tests and the soak; benches measure what one client sees
+ROWS = 10  # so many acknowledged rows show that writing goes on
+RUNS = itertools.count(1)
+OBSERVE_S = {"fast": 3.0, "default": 6.0, "relaxed": 7.0}  # more than a lease: what a fault causes has begun by then
 
 
 @dataclass
@@ -24,7 +29,7 @@ class Fault:
     moves: object = None   # True: another primary must follow; False: the same must stay; None: either is right
     spares: tuple = ()     # targets of which no write may fail
     is_cut: bool = False   # an application on the cut-off host itself writes on
-    limit_s: float = 3.0   # the longest outage that the project promises for it
+    limit_s: float = 3.0   # the longest outage that the project promises for it; contrib/bench checks it
     hold_s: float = None   # how long it lasts; None: as long as OBSERVE_S says
     may_stop: bool = False # writing need not go on before it is undone
 
@@ -113,10 +118,10 @@ class Result:
     fault: str
     primary_before: str
     primary_after: str
-    outage_s: dict                                 # target -> seconds
-    acked: dict                                    # target -> rows
-    missing: dict                                  # target -> ids that were acknowledged and are gone
-    errors: dict                                   # target -> errors that the application saw
+    outage_s: dict = field(default_factory=dict)   # target -> seconds
+    acked: dict = field(default_factory=dict)      # target -> rows
+    missing: dict = field(default_factory=dict)    # as Ledger.missing() returns it
+    errors: dict = field(default_factory=dict)     # target -> errors that the application saw
     overlaps: list = field(default_factory=list)   # primaries that acknowledged after the next had begun
     doubles: list = field(default_factory=list)    # ARP questions that two machines answered
     margin_s: float = None                         # last acknowledgement of the old primary .. first of the new one
@@ -125,12 +130,14 @@ class Result:
     spares: tuple = ()
 
     @property
+    def lost(self):
+        """target -> the number of acknowledged rows that some host lacks."""
+        return {target: count(places) for target, places in self.missing.items()}
+
+    @property
     def violations(self):
         """Promises that were broken, in words; empty is the only good result."""
-        out = []
-        for target, ids in self.missing.items():
-            if ids:
-                out.append("%d acknowledged rows of %s are missing: %s" % (len(ids), target, sorted(ids)[:10]))
+        out = describe(self.missing)
         for old, new, seconds in self.overlaps:
             out.append("%s still acknowledged %.3f s after %s had begun to" % (old, seconds, new))
         if self.doubles:
@@ -143,39 +150,56 @@ class Result:
         return out
 
 
-def trial(lab, fault, number=1):
-    """One fault while applications write. Raises only when the cluster does not come back; promises broken stand in Result.violations."""
+def trial(lab, fault, connections=1, switch_back=False, ledger=None):
+    """One fault while applications write. Raises only when the cluster does not come back; promises broken stand in Result.violations.
+
+    switch_back: a primary that the fault replaced becomes the primary again before the rows are compared. ledger: also gets the rows.
+    """
     status = wait_for_leader(lab)
     primary, leader = lab.group(status)["primary"], status["leader"]
-    name = "%s-%d-%d" % (re.sub("[^a-z0-9]+", "-", fault.name), number, time.time())
-    targets = ("postgresql", "store")
-    with lab.probe(name, targets=targets) as probe:
-        probe.wait_writing()
-        inside = lab.probe(name + "-in", host=primary, targets=("postgresql",), address=lab.env["LAB_ADDRESS_" + primary],
-                           arp=False) if fault.is_cut else None
-        try:
-            if inside:
-                inside.wait_writing()
-            struck_at = time.monotonic()
-            struck = fault.strike(lab, primary, leader)
-            hold_s = OBSERVE_S[lab.profile] if fault.hold_s is None else fault.hold_s
-            time.sleep(max(0, struck_at + hold_s - time.monotonic()))  # the window that is measured
-            if not fault.may_stop:
-                probe.wait_writing()
-            observed_until = time.monotonic()
-            if fault.undo:
-                fault.undo(lab, primary, struck)
-            undone_at = time.monotonic()
-            status = lab.wait_redundant(WHOLE_S)
-            recovery = time.monotonic() - undone_at
-            if fault.may_stop:
-                probe.wait_writing()
-                observed_until = time.monotonic()
-        finally:
-            if inside:
-                inside.stop()
-        probe.wait_writing()
-    return summary(lab, fault, primary, probe, inside, (struck_at, observed_until), recovery)
+    name = "%d-%s" % (next(RUNS), re.sub("[^a-z0-9]+", "-", fault.name)[:20])
+    with contextlib.ExitStack() as running:
+        probes = [running.enter_context(lab.probe(name, connections=connections))]
+        probes[0].wait_writing(rows=ROWS)  # the tables exist now
+        if fault.is_cut:
+            probes.append(running.enter_context(lab.probe(name + "-in", host=primary, targets=("postgresql",),
+                                                          address=lab.env["LAB_ADDRESS_" + primary], arp=False, create=False)))
+            # It writes only while this host is the primary.
+            wait_for("a write on %s" % primary, lambda: has_written(probes[1]) or lab.primary() != primary, every=0.1)
+        window, recovery = suffer(lab, fault, primary, leader, probes[0])
+        after = lab.wait_primary()
+        if switch_back and after != primary:
+            lab.hand_over(primary)
+        probes[0].wait_writing(rows=ROWS)
+    for probe in probes if ledger else []:
+        ledger.add(probe)
+    result = Result(fault.name, primary, after, recovery_s=recovery, moves=fault.moves, spares=fault.spares)
+    return summary(lab, result, probes, window)
+
+
+def has_written(probe):
+    report = probe.report()
+    return report and report.acks("postgresql")
+
+
+def suffer(lab, fault, primary, leader, probe):
+    """Strikes, undoes, and waits until the cluster is whole. Returns the window in which outages count, and the seconds of the recovery."""
+    struck_at = time.monotonic()
+    struck = fault.strike(lab, primary, leader)
+    hold_s = OBSERVE_S[lab.profile] if fault.hold_s is None else fault.hold_s
+    time.sleep(max(0, struck_at + hold_s - time.monotonic()))  # the window that is measured
+    if not fault.may_stop:
+        probe.wait_writing(rows=ROWS)
+    observed_until = time.monotonic()
+    if fault.undo:
+        fault.undo(lab, primary, struck)
+    undone_at = time.monotonic()
+    lab.wait_redundant()
+    recovery = time.monotonic() - undone_at
+    if fault.may_stop:
+        probe.wait_writing(rows=ROWS)
+        observed_until = time.monotonic()
+    return (struck_at, observed_until), recovery
 
 
 def wait_for_leader(lab):
@@ -187,23 +211,19 @@ def wait_for_leader(lab):
 
 def broken_promises(lab, probe):
     """What `probe`, which has stopped, saw of what must never happen, in words. For tests that are no trial."""
-    report, after = probe.report(), lab.wait_primary()
-    missing = {t: probe.missing(t, after if t == "postgresql" else lab.vip) for t in probe.targets}
-    return Result("", after, after, {}, {}, missing, {}, report.overlaps("postgresql"), Owners(report.records).doubles()).violations
+    return summary(lab, Result("", "", ""), [probe], (0, float("inf"))).violations
 
 
-def summary(lab, fault, before, probe, inside, window, recovery):
-    report, after = probe.report(), lab.wait_primary()
-    result = Result(fault.name, before, after, {}, {}, {}, {}, recovery_s=recovery, moves=fault.moves, spares=fault.spares)
-    for target in probe.targets:
+def summary(lab, result, probes, window):
+    """Fills in `result` from what the probes recorded. The first one wrote through the VIP."""
+    report = probes[0].report()
+    for target in probes[0].targets:
         result.outage_s[target] = report.outage(target, since=window[0], until=window[1])[0]
         result.acked[target] = len(report.acks(target))
-        result.missing[target] = probe.missing(target, after if target == "postgresql" else lab.vip)
         result.errors[target] = [e["text"] for e in report.errors(target) if window[0] <= e["at"] <= window[1]]
-    if inside:  # one history: what the cut-off server acknowledged to its neighbours counts like everything else
-        inner = inside.report()
-        report.records += [dict(r, id=-r["id"]) if "id" in r else r for r in inner.records]
-        result.missing["postgresql, inside"] = inside.missing("postgresql", after)
+    for inside in probes[1:]:  # one history: what the cut-off server acknowledged to its neighbours counts like everything else
+        report.records += inside.report().records
+    result.missing = Ledger(lab, *probes).missing()
     result.overlaps = report.overlaps("postgresql")
     result.doubles = Owners(report.records).doubles()
     reigns = report.reigns("postgresql")

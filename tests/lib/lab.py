@@ -24,6 +24,9 @@ MYSQL = {"mariadb": "/usr/sbin/mariadbd", "mysql": MYSQL_PREFIX + "/sbin/mysqld"
 PROBER = os.path.join(REPO, "tests", "lib", "prober.py")
 
 
+# How long a test waits for something that must happen. Only a failing test waits this long, so it is sized for an overloaded machine.
+DEADLINE_S = 90
+
 CLONE_NEWNET = 0x40000000
 LIBC = ctypes.CDLL(None, use_errno=True)
 
@@ -54,7 +57,7 @@ def first_line(path):
         return f.readline()
 
 
-def wait_for(what, condition, seconds=30.0, every=0.05):
+def wait_for(what, condition, seconds=DEADLINE_S, every=0.05):
     """Call condition() until it returns something true, and return that. `what` completes the sentence 'waited for ...'."""
     end = time.monotonic() + seconds
     while True:
@@ -92,10 +95,12 @@ class Lab:
 
     keep_logs = False  # set once a test has failed
 
-    def __init__(self, directory=None, nodes=3, arbiter=False, engine="postgresql", profile="fast", durability="sync", tls=True, replication_tls="off"):
-        self.dir = directory or tempfile.mkdtemp(prefix="mha-lab-", dir="/tmp")
+    def __init__(self, directory=None, nodes=3, arbiter=False, engine="postgresql", profile="relaxed", durability="sync", tls=True, replication_tls="off",
+                 programs=None):
+        """programs: the directory of mhad and the other programs, instead of MHA_BIN."""
+        self.dir = directory or tempfile.mkdtemp(prefix="mha-lab-", dir=os.environ.get("MHA_LAB_ROOT", "/tmp"))
         self.nodes, self.arbiter, self.engine, self.profile, self.durability, self.tls = nodes, arbiter, engine, profile, durability, tls
-        self.replication_tls = replication_tls
+        self.replication_tls, self.programs = replication_tls, programs
         self.env = {}
         self.away = set()  # hosts that were crashed or cut off: whoever asks them waits
 
@@ -148,7 +153,8 @@ class Lab:
         options = ["--nodes", str(self.nodes), "--engine", self.engine, "--profile", self.profile, "--durability", self.durability,
                    "--tls", "on" if self.tls else "off", "--replication-tls", self.replication_tls]
         os.chmod(self.dir, 0o755)
-        self.run("up", *options, *(["--arbiter"] if self.arbiter else []), timeout=240)
+        self.run("up", *options, *(["--arbiter"] if self.arbiter else []), timeout=400,
+                 env=dict(os.environ, MHA_BIN=self.programs) if self.programs else None)
         self.load_env()
         return time.monotonic() - start
 
@@ -195,6 +201,9 @@ class Lab:
     def snapshot(self, host, name="default"):
         """Copies the host's data and state directories. A running host is paused meanwhile, which can outlast a short lease."""
         self.run("snapshot", host, name)
+
+    def has_snapshot(self, host, name="default"):
+        return os.path.isdir(os.path.join(self.dir, "snapshots", "%s-%s" % (host, name)))
 
     def restore(self, host, name="default", disks="both"):
         """Puts a snapshot back on a crashed host. disks: "data", "state" or "both"."""
@@ -249,7 +258,7 @@ class Lab:
         if self.engine in MYSQL:
             return self.pids(host, server_name(self.engine))[0]
         path = os.path.join(self.dir, host, "pg", "data", "postmaster.pid")
-        return int(wait_for("the server to write its pid", lambda: first_line(path), 10))
+        return int(wait_for("the server to write its pid", lambda: first_line(path)))
 
     @staticmethod
     def signal(pids, number=signal.SIGKILL):
@@ -257,8 +266,8 @@ class Lab:
             os.kill(pid, number)
 
     def run_again(self, refusal, *words, **more):
-        """run, and again for ten seconds while it fails with a text that means that nothing was done."""
-        end = time.monotonic() + 10
+        """run, and again while it fails with a text that means that nothing was done."""
+        end = time.monotonic() + 30
         while True:
             try:
                 return self.run(*words, **more)
@@ -295,7 +304,7 @@ class Lab:
         groups = (self.status() if status is None else status).get("groups") or [{}]
         return groups[0]
 
-    def wait_reason(self, text, seconds=30.0):
+    def wait_reason(self, text, seconds=DEADLINE_S):
         """Until the group says `text` as the reason of what it does; a Timeout says what it said last."""
         try:
             wait_for("the group to say \"%s\"" % text, lambda: text in (self.group().get("reason") or ""), seconds, 0.2)
@@ -306,14 +315,14 @@ class Lab:
         """What the controller says now."""
         return self.group().get("primary")
 
-    def wait_primary(self, not_this=None, seconds=30):
+    def wait_primary(self, not_this=None, seconds=DEADLINE_S):
         """The name of the group's primary once the group is steady (with another primary than not_this)."""
         def check():
             g = self.group()
             return g.get("primary") if g.get("state") == "steady" and g.get("primary") != not_this else None
         return wait_for("a steady group%s" % (" with another primary than %s" % not_this if not_this else ""), check, seconds, 0.2)
 
-    def wait_redundant(self, seconds=90):
+    def wait_redundant(self, seconds=2 * DEADLINE_S):
         """Everything online, every instance running, one replica of a synchronous group in sync: ready for the next fault. The status."""
         end = time.monotonic() + seconds
         while True:
@@ -324,6 +333,15 @@ class Lab:
             if time.monotonic() > end:
                 raise Timeout("the cluster is not complete after %.0f s: %s" % (seconds, why))
             time.sleep(0.2)
+
+    def hand_over(self, host):
+        """Makes `host` the primary. A switchover may be refused or abandoned, for example during an election; it is then requested again."""
+        def is_primary():
+            if self.group(self.wait_redundant())["primary"] == host:
+                return True
+            self.shell(host, "-y", "group", "switchover", "main", "--to", host, check=False, timeout=DEADLINE_S)
+            return False
+        wait_for("%s to be the primary" % host, is_primary)
 
     def connect(self, host, port, via="client", timeout=5.0):
         """A TCP connection from one host to another one (or to an address). A socket stays in the namespace that it was made in."""
@@ -370,26 +388,26 @@ class Lab:
     def store_sql(self, sql, host=None, check=True):
         return self.psql(host or self.vip, sql, database="config", port=self.env["LAB_SQL_PORT"], check=check)
 
-    def probe(self, name, host="client", targets=("postgresql", "store"), address=None, arp=True, create=True):
+    def probe(self, name, host="client", targets=("postgresql", "store"), address=None, arp=True, create=True, connections=1):
         """Start an application that writes to each target through `address` (the VIP); use as a context manager."""
-        return Probe(self, name, host, targets, address or self.vip, arp, create)
+        return Probe(self, name, host, targets, address or self.vip, arp, create, connections)
 
 
 class Probe:
     """A running prober; report() may be asked at any time."""
 
-    def __init__(self, lab, name, host, targets, address, arp, create):
+    def __init__(self, lab, name, host, targets, address, arp, create, connections):
         self.lab, self.run_name = lab, name
         self.out = os.path.join(lab.dir, "probe-%s.jsonl" % name)
         ports = {"postgresql": (lab.env["LAB_DB_PORT"], lab.env["LAB_DATABASE"]), "store": (lab.env["LAB_SQL_PORT"], "config")}
-        command = [LAB, "--dir", lab.dir, "exec", host, "/usr/bin/python3", PROBER, "--run", name, "--out", self.out]
+        command, env = lab.shortcut(["exec", host, "/usr/bin/python3", PROBER, "--run", name, "--out", self.out, "--connections", connections])
         for kind in targets:  # the database's target keeps its name whatever the engine
             engine = lab.engine if kind == "postgresql" and lab.engine in MYSQL else kind
             command += ["--target", ",".join([engine, kind, address, ports[kind][0], lab.env["LAB_USER"], ports[kind][1]])]
         command += ["--arp", address] if arp else []
         command += [] if create else ["--no-create"]
         self.targets = targets
-        self.process = subprocess.Popen(command, stdin=subprocess.PIPE)
+        self.process = subprocess.Popen(command, stdin=subprocess.PIPE, env=env)
 
     def __enter__(self):
         return self
@@ -400,16 +418,18 @@ class Probe:
     def report(self):
         return Report(self.out) if os.path.exists(self.out) else None
 
-    def wait_writing(self, since=None, rows=20, seconds=40):
+    def wait_writing(self, since=None, rows=20, seconds=DEADLINE_S):
         """Until each target has acknowledged so many rows that were sent after `since` (now, when left out)."""
         since = time.monotonic() if since is None else since
+        report = None
 
         def check():
+            nonlocal report
             if self.process.poll() is not None:
                 raise AssertionError("the prober ended by itself with exit code %d" % self.process.returncode)
-            report = self.report()
+            report = report.update() if report else self.report()
             return report if report and all(report.acked_since(t, since) >= rows for t in self.targets) else None
-        return wait_for("%d acknowledged rows on each of %s" % (rows, ", ".join(self.targets)), check, seconds, 0.1)
+        return wait_for("%d acknowledged rows on each of %s" % (rows, ", ".join(self.targets)), check, seconds, 0.05)
 
     def stop(self):
         if self.process.poll() is None:

@@ -37,8 +37,8 @@ class Ours:
     @staticmethod
     def trial(lab, fault, number):
         """(seconds without a write, acknowledged rows that are gone)"""
-        result = trial(lab, BY_NAME[fault], number)
-        return result.outage_s["postgresql"], len(result.missing["postgresql"])
+        result = trial(lab, BY_NAME[fault])
+        return result.outage_s["postgresql"], result.lost["postgresql"]
 
 
 class PeerProbe(Probe):

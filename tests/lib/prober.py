@@ -11,6 +11,7 @@ server. A reset connection is replaced at once.
 """
 
 import argparse
+import itertools
 import json
 import os
 import re
@@ -33,6 +34,7 @@ LOGIN_DEADLINE_S, MAX_SLOW = 1.5, 4  # a busy server has accepted so many and ma
 ANSWER_DEADLINE_S = 4.0
 PATIENT_AFTER, PATIENT_EVERY_S = 5, 0.150  # so many rows wait for an answer already: servers are there, more connections help little
 MAX_CONNECTING = 6
+EXTRA_INTERVALS = 4  # further connections (--connections) write, and try to reconnect, this many times less often than the first
 
 TABLE = {
     "postgresql": "CREATE TABLE IF NOT EXISTS probe (run text NOT NULL, id bigint NOT NULL, PRIMARY KEY (run, id))",
@@ -184,12 +186,13 @@ class MysqlLink:
 class Writer:
     """Writes rows to one server through one address; a client of Loop."""
 
-    def __init__(self, loop, kind, name, dsns, run, interval, emit):
-        self.loop, self.kind, self.name, self.dsns, self.run, self.interval, self.emit = loop, kind, name, dsns, run, interval, emit
+    def __init__(self, loop, kind, name, dsns, run, interval, emit, rows, slowdown):
+        """rows: the ids to use, shared by all writers."""
+        self.loop, self.kind, self.name, self.dsns, self.run, self.interval, self.emit = loop, kind, name, dsns, run, interval * slowdown, emit
+        self.rows, self.slowdown, self.stall_s = rows, slowdown, STALL_S * slowdown
         self.attempts = 0
         self.links = []
         self.current = None  # the link that got the latest acknowledgement
-        self.next_row = 1
         self.next_tick = 0.0
         self.next_attempt = 0.0
         self.last_error = None
@@ -207,18 +210,18 @@ class Writer:
                 self.next_tick = max(self.next_tick + self.interval, now)
                 self.write(link, now)
             return self.next_tick
-        stall_ends = link.sent + STALL_S if link else 0
+        stall_ends = link.sent + self.stall_s if link else 0
         if now >= max(stall_ends, self.next_attempt):
             self.attempt(now)
         return max(stall_ends, self.next_attempt)
 
     def is_stalled(self, now):
-        return self.current.row is not None and now >= self.current.sent + STALL_S
+        return self.current.row is not None and now >= self.current.sent + self.stall_s
 
     def attempt(self, now):
         connecting = sum(not x.is_ready and not x.is_slow for x in self.links)
         is_patient = sum(x.is_ready for x in self.links) >= PATIENT_AFTER
-        self.next_attempt = now + (PATIENT_EVERY_S if is_patient else ATTEMPT_EVERY_S * len(self.dsns))
+        self.next_attempt = now + self.slowdown * (PATIENT_EVERY_S if is_patient else ATTEMPT_EVERY_S * len(self.dsns))
         if connecting >= MAX_CONNECTING:
             return
         try:
@@ -231,7 +234,7 @@ class Writer:
         self.step(link)
 
     def write(self, link, now):
-        row, self.next_row = self.next_row, self.next_row + 1
+        row = next(self.rows)
         try:
             link.send(row, INSERT[self.kind].format(run=self.run, id=row), now)
             self.step(link)
@@ -326,8 +329,17 @@ class Report:
     """What happened, from a record file: acknowledgements, outages, which server acknowledged when."""
 
     def __init__(self, path):
-        with open(path, encoding="utf-8") as f:
-            self.records = [json.loads(line) for line in f if line.endswith("\n")]
+        self.path, self.offset, self.records = path, 0, []
+        self.update()
+
+    def update(self):
+        """Reads the complete lines that were added since the last call."""
+        with open(self.path, "rb") as f:
+            f.seek(self.offset)
+            lines = [line for line in f if line.endswith(b"\n")]
+        self.offset += sum(map(len, lines))
+        self.records += map(json.loads, lines)
+        return self
 
     def acks(self, to):
         return sorted((r for r in self.records if r["what"] == "ack" and r["to"] == to), key=lambda r: r["at"])
@@ -379,7 +391,7 @@ def parse_target(text):
     return kind, name, [dsn % (order, port, user, database) + (" target_session_attrs=read-write" if len(hosts) > 1 else "") for order in orders]
 
 
-def prepare_table(kind, dsn, deadline_s=30):
+def prepare_table(kind, dsn, deadline_s=90):
     """The table must exist before writing begins; a server that is not ready yet is asked again."""
     end = time.monotonic() + deadline_s
     while True:
@@ -408,6 +420,7 @@ def main():
     parser.add_argument("--arp", metavar="ADDRESS", help="also watch who answers for this address")
     parser.add_argument("--run", required=True, help="goes into every row, so that runs do not mix")
     parser.add_argument("--interval-ms", type=float, default=10)
+    parser.add_argument("--connections", type=int, default=1, help="that write to each target at the same time")
     parser.add_argument("--no-create", action="store_true", help="the table is there already")
     parser.add_argument("--out", required=True)
     args = parser.parse_args()
@@ -420,7 +433,9 @@ def main():
         def emit(record):
             out.write(json.dumps(record) + "\n")
 
-        writers = [Writer(loop, kind, name, dsns, args.run, args.interval_ms / 1000, emit) for kind, name, dsns in args.target]
+        rows = itertools.count(1)
+        writers = [Writer(loop, kind, name, dsns, args.run, args.interval_ms / 1000, emit, rows, EXTRA_INTERVALS if number else 1)
+                   for kind, name, dsns in args.target for number in range(args.connections)]
         watch = ArpWatch(args.arp, emit=emit) if args.arp else None
         if watch:
             loop.watch(watch, select.POLLIN, watch.receive)

@@ -8,8 +8,14 @@ import random
 import sys
 import time
 
-from chaos import ACTIONS, ARBITER_LACKS, BLACKOUT, HEADLESS, STEPS, TWICE, both, one
-from faults import trial
+from chaos import ACTIONS, ARBITER_LACKS, BLACKOUT, DISKS, HEADLESS, STEPS, TWICE, both, cloned, one, restored
+from faults import CONNECTIONS, trial
+from ledger import Ledger, describe
+
+# Kinds of fault and their shares in percent: one action on one host, two at once, power lost in a step of a failover or switchover,
+# several hosts, a restored disk, a cloned machine.
+KINDS = {"single": 50, "double": 15, "step": 12, "wide": 5, "restore": 13, "clone": 5}
+SWITCH_BACK = 0.2  # the share of faults after which a replaced primary gets its role back
 
 
 class NotWhole(AssertionError):
@@ -27,17 +33,21 @@ def draw_one(rng, roles, hold_s):
             return one(role, action, hold_s, may_stop=action == "loss-20")
 
 
-def draw(rng, has_arbiter):
-    """The next fault. Often it hits the primary, sometimes two things happen at once, sometimes power is lost in the middle of a step."""
+def draw(rng, has_arbiter, kinds):
+    """The next fault. Those that strike one host often choose the primary."""
     roles = ["primary", "primary", "replica"] + (["arbiter"] if has_arbiter else ["other"])
-    hold_s = round(rng.choice((0.2, 1.0, 3.0, 6.0)) * rng.uniform(0.5, 1.5), 2)
-    kind = rng.random()
-    if kind < 0.05:
+    hold_s = round(rng.choice((0.2, 0.7, 1.5, 3.0)) * rng.uniform(0.5, 1.5), 2)
+    kind, role, may_reuse = rng.choices(kinds, [KINDS[k] for k in kinds])[0], rng.choice(roles), rng.random() < 0.5
+    if kind == "wide":
         return rng.choice([BLACKOUT, HEADLESS, TWICE[1]] if has_arbiter else [BLACKOUT, HEADLESS, *TWICE])
-    if kind < 0.2:
+    if kind == "step":
         return rng.choice(STEPS)
-    if kind < 0.4:
-        return both(draw_one(rng, roles, None), draw_one(rng, roles, None), round(rng.uniform(0, 3), 2), hold_s)
+    if kind == "double":
+        return both(draw_one(rng, roles, None), draw_one(rng, roles, None), round(rng.uniform(0, 2), 2), hold_s)
+    if kind == "restore":
+        return restored(role, "state" if role == "arbiter" else rng.choice(DISKS), rng.random() < 0.4, may_reuse)
+    if kind == "clone":
+        return cloned(role, may_reuse)
     return draw_one(rng, roles, hold_s)
 
 
@@ -52,7 +62,7 @@ class Tally:
         self.faults += 1
         self.failovers += result.primary_before != result.primary_after
         self.acked += sum(result.acked.values())
-        self.missing += sum(len(ids) for ids in result.missing.values())
+        self.missing += sum(result.lost.values())
         for target, seconds in result.outage_s.items():
             self.longest[target] = max(self.longest.get(target, (0.0, "")), (seconds, result.fault))
         self.slowest = max(self.slowest, (result.recovery_s, result.fault))
@@ -70,15 +80,18 @@ def say(text):
     print(text, file=sys.stderr, flush=True)
 
 
-def soak(lab, count, seed, emit=None):
-    """`emit` gets what is known of each fault. NotWhole ends it."""
-    rng, tally = random.Random(seed), Tally()
+def soak(lab, count, seed, emit=None, kinds=tuple(KINDS)):
+    """`emit` gets what is known of each fault. NotWhole ends it.
+
+    Every host is compared with a fault's rows after that fault, and with all rows at the end: a later fault may lose earlier rows.
+    """
+    rng, tally, ledger = random.Random(seed), Tally(), Ledger(lab)
     say("seed %d" % seed)
     for number in range(1, count + 1):
-        fault, started = draw(rng, lab.arbiter), time.time()
+        fault, started = draw(rng, lab.arbiter, kinds), time.time()
         say("%s %d/%d %s" % (time.strftime("%H:%M:%S"), number, count, fault.name) + (", %.1f s" % fault.hold_s if fault.hold_s else ""))
         try:
-            result = trial(lab, fault, number)
+            result = trial(lab, fault, CONNECTIONS, rng.random() < SWITCH_BACK, ledger)
         except (AssertionError, RuntimeError) as error:
             raise NotWhole("fault %d, %s: %s" % (number, fault.name, error), tally) from error
         tally.add(number, result)
@@ -86,6 +99,7 @@ def soak(lab, count, seed, emit=None):
             emit(dict(vars(result), number=number, started=started, violations=result.violations))
         say("  %s; whole again after %.1f s%s" % (", ".join("%s %.2f s" % x for x in sorted(result.outage_s.items())), result.recovery_s,
                                                 "".join("; VIOLATION: " + v for v in result.violations)))
+    tally.violations += ["at the end: " + line for line in describe(ledger.missing())]
     return tally
 
 
