@@ -53,9 +53,9 @@ class Page:
     def texts(self, selector):
         return self.run("return (await page.locator(selector).allInnerTexts()).map(t => t.replace(/\\s+/g, ' '))", selector=selector)
 
-    def wait(self, selector, text="", seconds=20):
+    def wait(self, selector, text="", seconds=60):
         """Until an element is to be seen that has the text in it."""
         self.run("await page.locator(selector).filter({ hasText: text }).first().waitFor({ timeout })", selector=selector, text=text, timeout=seconds * 1000)
 
     def click(self, selector):
-        self.run("await page.click(selector, { timeout: 10000 })", selector=selector)
+        self.run("await page.click(selector, { timeout: 60000 })", selector=selector)

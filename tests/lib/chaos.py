@@ -36,13 +36,9 @@ def send_one(pid, number):
         pass  # it has ended or was replaced meanwhile
 
 
-def everything(lab, host):
-    return [int(pid) for pid in lab.run("pids", host).stdout.split()]
-
-
 def freeze_host(lab, host):
     """As a paused virtual machine: nothing runs, and nothing knows about it afterwards."""
-    for pid in everything(lab, host):
+    for pid in lab.all_pids(host):
         send_one(pid, signal.SIGSTOP)
 
 
@@ -92,7 +88,7 @@ def is_on(lab, host):
 def restore(lab, _primary=None, hosts=None):
     """Ends whatever the actions began."""
     for host in sorted(set(hosts or lab.hosts)):
-        for pid in everything(lab, host):
+        for pid in lab.all_pids(host):
             send_one(pid, signal.SIGCONT)
         if (lab.dir, host) in TOLD:
             TOLD.discard((lab.dir, host))
@@ -236,7 +232,7 @@ class PowerSwitch:
     def __init__(self, lab):
         self.lab = lab
         self.switch = subprocess.Popen(["ip", "-n", lab.env["LAB_NETNS_PREFIX"] + "sw", "-force", "-batch", "-"], stdin=subprocess.PIPE, text=True)
-        self.pids = {h: everything(lab, h) for h in lab.hosts}
+        self.pids = {h: lab.all_pids(h) for h in lab.hosts}
 
     def __enter__(self):
         return self

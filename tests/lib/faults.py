@@ -52,11 +52,7 @@ def freeze(program):
 
 
 def thaw(lab, primary, struck):
-    for pid in struck:
-        try:
-            lab.signal(pid, signal.SIGCONT)
-        except ProcessLookupError:
-            pass  # its parent has replaced it meanwhile
+    lab.signal(struck, signal.SIGCONT)
 
 
 def children(lab, host, program):

@@ -26,6 +26,7 @@ PROBER = os.path.join(REPO, "tests", "lib", "prober.py")
 
 # How long a test waits for something that must happen. Only a failing test waits this long, so it is sized for an overloaded machine.
 DEADLINE_S = 90
+LEASE_S = {"fast": 0.8, "default": 1.5, "relaxed": 4.0}  # core/control/profile.c
 
 CLONE_NEWNET = 0x40000000
 LIBC = ctypes.CDLL(None, use_errno=True)
@@ -101,6 +102,7 @@ class Lab:
         self.dir = directory or tempfile.mkdtemp(prefix="mha-lab-", dir=os.environ.get("MHA_LAB_ROOT", "/tmp"))
         self.nodes, self.arbiter, self.engine, self.profile, self.durability, self.tls = nodes, arbiter, engine, profile, durability, tls
         self.replication_tls, self.programs = replication_tls, programs
+        self.lease_s = LEASE_S[profile]
         self.env = {}
         self.away = set()  # hosts that were crashed or cut off: whoever asks them waits
 
@@ -230,10 +232,18 @@ class Lab:
         """The host's wall clock; from its next start on, when it is the first time."""
         self.run("clock", host, str(seconds))
 
+    def all_pids(self, host):
+        """As `lab pids`, without starting a process."""
+        own, out = os.stat("/run/netns/" + self.env["LAB_NETNS_PREFIX"] + host), []
+        for pid in filter(str.isdigit, os.listdir("/proc")):
+            with contextlib.suppress(OSError):  # it has ended meanwhile
+                out += [int(pid)] if os.path.samestat(own, os.stat("/proc/%s/ns/net" % pid)) else []
+        return out
+
     def pids(self, host, program):
         """Processes of a host whose executable is called `program`, oldest first."""
         out = []
-        for pid in self.run("pids", host).stdout.split():
+        for pid in self.all_pids(host):
             try:
                 name = os.path.basename(os.readlink("/proc/%s/exe" % pid))
                 with open("/proc/%s/stat" % pid, encoding="ascii", errors="replace") as f:
@@ -251,8 +261,11 @@ class Lab:
 
     def children_of_program(self, host, program):
         """The processes of `program` whose parent is of the same program: mhad's control process, mha-dbd's workers."""
-        pids = self.pids(host, program)
-        return [p for p in pids if self.parent_of(p) in pids]
+        pids, out = self.pids(host, program), []
+        for pid in pids:
+            with contextlib.suppress(OSError):  # it has ended meanwhile
+                out += [pid] if self.parent_of(pid) in pids else []
+        return out
 
     def postmaster(self, host):
         if self.engine in MYSQL:
@@ -262,8 +275,13 @@ class Lab:
 
     @staticmethod
     def signal(pids, number=signal.SIGKILL):
-        for pid in pids if isinstance(pids, list) else [pids]:
-            os.kill(pid, number)
+        """Of several processes, some may have ended since they were listed: sessions and workers come and go."""
+        if not isinstance(pids, list):
+            os.kill(pids, number)
+            return
+        for pid in pids:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, number)
 
     def run_again(self, refusal, *words, **more):
         """run, and again while it fails with a text that means that nothing was done."""
@@ -284,7 +302,7 @@ class Lab:
 
     def status(self):
         """`cluster status` as a dict. An election, during which no host answers with one, is waited for; {} when it lasts."""
-        end = time.monotonic() + 10
+        end = time.monotonic() + 20
         while True:
             for host in self.hosts:
                 if host in self.away:

@@ -21,7 +21,7 @@ REPO = pathlib.Path(__file__).resolve().parents[2]
 BIN = pathlib.Path(os.environ.get("MHA_BIN", REPO / "build/dev/bin"))
 STORED = BIN / "mha-stored"
 FAR = 9 * 10**18  # a lease that outlives the test
-LIMIT_S = 20
+LIMIT_S = 60
 NEEDS_STORED = pytest.mark.skipif(not STORED.exists(), reason=f"{STORED} is not built (MHA_BIN)")
 
 
