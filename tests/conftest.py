@@ -11,7 +11,9 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib
 
 from lab import Lab, REPO  # noqa: E402
 
-TEST_SECONDS = int(os.environ.get("MHA_TEST_SECONDS", "240"))
+TEST_SECONDS = int(os.environ.get("MHA_TEST_SECONDS", "600"))
+# Parallel workers take whole files in order. These go first, so that none of them is left to run alone at the end.
+SLOWEST = ("test_membership.py", "test_failover.py", "test_upkeep.py", "test_runbooks.py", "test_group_config.py", "test_fencing.py")
 
 
 def pytest_configure(config):
@@ -34,6 +36,7 @@ def why_no_lab():
 
 
 def pytest_collection_modifyitems(items):
+    items.sort(key=lambda item: item.path.name not in SLOWEST)
     marked = [i for i in items if i.get_closest_marker("lab")]
     reason = why_no_lab() if marked else None
     for item in marked if reason else []:

@@ -44,12 +44,12 @@ class Fake:
     """What a user of the simulated server can do."""
     engine = "fake"
 
-    def line(self, node, text, seconds=5):
+    def line(self, node, text, seconds=30):
         with socket.create_connection(("127.0.0.1", node.port), timeout=seconds) as s:
             s.sendall(text.encode() + b"\n")
             return s.makefile().readline().strip()
 
-    def write(self, node, seconds=5):
+    def write(self, node, seconds=30):
         """One acknowledged write; raises when it is refused or not acknowledged in time."""
         answer = self.line(node, "WRITE", seconds)
         if not answer.startswith("OK"):
@@ -64,7 +64,7 @@ class Fake:
 class PostgreSQL:
     engine = "postgresql"
 
-    def connect(self, node, seconds=5):
+    def connect(self, node, seconds=30):
         import psycopg
         return psycopg.connect(host="127.0.0.1", port=node.port, user="postgres", dbname="postgres", autocommit=True, connect_timeout=seconds,
                                options="-c statement_timeout=%d" % (seconds * 1000))
@@ -81,7 +81,7 @@ class PostgreSQL:
             timer.cancel()
         assert not any("canceling" in n for n in notices), notices
 
-    def write(self, node, seconds=5):
+    def write(self, node, seconds=30):
         with self.connect(node, seconds) as conn:
             self.acknowledged(conn, "CREATE TABLE IF NOT EXISTS t (i serial PRIMARY KEY, node text)", seconds)
             self.acknowledged(conn, "INSERT INTO t (node) VALUES ('%s')" % node.name, seconds)
@@ -95,7 +95,7 @@ class PostgreSQL:
 class MariaDB:
     engine = "mariadb"
 
-    def connect(self, node, seconds=5):
+    def connect(self, node, seconds=30):
         import pymysql
         admin = pymysql.connect(unix_socket=node.dir + "/run/main/mysql.sock", user="root", connect_timeout=seconds, autocommit=True)
         with admin, admin.cursor() as c:
@@ -110,7 +110,7 @@ class MariaDB:
         c.execute("GRANT SELECT ON mysql.* TO app@'%'")
         c.execute("GRANT ALL ON app.* TO app@'%'")
 
-    def write(self, node, seconds=5):
+    def write(self, node, seconds=30):
         with self.connect(node, seconds) as conn, conn.cursor() as c:
             c.execute("CREATE DATABASE IF NOT EXISTS app")
             c.execute("CREATE TABLE IF NOT EXISTS app.t (i int AUTO_INCREMENT PRIMARY KEY, node text)")
@@ -167,7 +167,7 @@ def user(request):
 @pytest.fixture
 def node(user, request):
     """Makes the mha-dbd of a node: node(1), node(2)..."""
-    folder = tempfile.mkdtemp(prefix="mha-conf-")
+    folder = tempfile.mkdtemp(prefix="mha-conf-", dir=os.environ.get("MHA_LAB_ROOT"))
     os.chmod(folder, 0o755)
     made = {}
 

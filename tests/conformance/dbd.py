@@ -151,7 +151,7 @@ class Dbd:
         return self.connect()
 
     def connect(self):
-        end = time.monotonic() + 20
+        end = time.monotonic() + 60
         while True:
             self.sock = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
             try:
@@ -210,7 +210,7 @@ class Dbd:
         assert m.rc == OK, "rc %d: %s\n%s" % (m.rc, m.text.decode(), self.log())
         return m
 
-    def wait(self, condition, seconds=20):
+    def wait(self, condition, seconds=60):
         """The first report for which condition holds."""
         end = time.monotonic() + seconds
         while True:
@@ -282,7 +282,7 @@ class Dbd:
             self.proc.send_signal(signal.SIGCONT)
             self.proc.terminate()
             try:
-                self.proc.wait(15)
+                self.proc.wait(30)
             except subprocess.TimeoutExpired:
                 self.proc.kill()
                 self.proc.wait()

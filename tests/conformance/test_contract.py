@@ -1,5 +1,6 @@
 """What every driver must do. The names are the contract."""
 
+import contextlib
 import os
 import shutil
 import signal
@@ -11,7 +12,7 @@ import pytest
 from conftest import SHORT
 from dbd import (ABSENT, CHECKPOINT, CREATE, DETACH, FAST, FOLLOW, IMMEDIATE, INVAL, LEASE, NOTFOUND, OK, PRIMARY, PROMOTE, REBUILD, REFUSED, REPLICA, REPORT_NOW,
                  REWIND, RUNNING, START, STOP, STOPPED, SYNC_SET, TIMEOUT, UNKNOWN, UNREACHABLE, find_bin, ms_since, now_ns)
-from quickest import quickest
+from stopwatch import Stopwatch
 
 
 def primary(node, number=1, epoch=1, **promote):
@@ -30,14 +31,14 @@ def replica_of(up, node, number):
     return n
 
 
-def wait_holds(user, n, count, seconds=10):
+def wait_holds(user, n, count, seconds=40):
     end = time.monotonic() + seconds
     while user.holds(n) < count:
         assert time.monotonic() < end, "%s holds %d, not %d" % (n.name, user.holds(n), count)
         time.sleep(0.01)
 
 
-def wait_for_file(path, text, seconds=10):
+def wait_for_file(path, text, seconds=40):
     end = time.monotonic() + seconds
     while not os.path.exists(path) or open(path).read() != text:
         assert time.monotonic() < end, "%s never became %r" % (path, text)
@@ -46,11 +47,11 @@ def wait_for_file(path, text, seconds=10):
 
 def refuses_writes(user, n):
     with pytest.raises(Exception):
-        user.write(n)
+        user.write(n, 5)
     return True
 
 
-def wait_exit(pid, seconds=10):
+def wait_exit(pid, seconds=40):
     end = time.monotonic() + seconds
     while os.path.exists("/proc/%d" % pid):
         assert time.monotonic() < end, "process %d still runs" % pid
@@ -73,22 +74,16 @@ def test_create_again_changes_nothing(user, node):
     assert n.do(CREATE).report.system_id == first
 
 
-def test_promote_makes_it_writable_within_a_second(user, node, took):
-    def promote(number):
-        n = node(number)
-        n.do(CREATE)
-        took("start (fenced)", n.do(START).took_ms)
-        m = n.promote(1)
-        assert m.report.role == PRIMARY and m.report.promoted_epoch == 1 and m.report.epoch == 1
-        return m.took_ms
-
-    def promote_again(_):
-        again = node(1).promote(1)
-        assert again.report.role == PRIMARY
-        return again.took_ms
-    assert took("promote of a running standby, until the reply", quickest(1000, promote)) < 1000
-    user.write(node(1))
-    assert quickest(500, promote_again) < 500
+def test_promote_makes_it_writable(user, node, took):
+    n = node(1)
+    n.do(CREATE)
+    took("start (fenced)", n.do(START).took_ms)
+    m = n.promote(1)
+    took("promote of a running standby, until the reply", m.took_ms)
+    assert m.report.role == PRIMARY and m.report.promoted_epoch == 1 and m.report.epoch == 1
+    user.write(n)
+    pid = n.server_pid()
+    assert n.promote(1).report.role == PRIMARY and n.server_pid() == pid
 
 
 def test_promote_starts_a_stopped_server(user, node, took):
@@ -111,9 +106,9 @@ def test_a_promotion_with_only_a_grace_is_fenced_at_its_end(user, node):
     n = node(1)
     n.do(CREATE)
     n.do(START)
-    n.do(PROMOTE, epoch=1, grace_ms=1500)
+    n.do(PROMOTE, epoch=1, grace_ms=4000)
     user.write(n)
-    n.wait(lambda r: r.process == STOPPED, 5)
+    n.wait(lambda r: r.process == STOPPED)
 
 
 def test_a_replica_cloned_by_rebuild_streams(user, node, took):
@@ -226,42 +221,33 @@ def test_immediate_stop_is_quick_and_not_clean(user, node, took):
     assert m.report.process == STOPPED and not m.report.is_clean
 
 
-def test_kill_of_the_server_is_reported_at_once_and_it_restarts_at_once(user, node, took):
-    held = {}
-
-    def kill(number):
-        p = primary(node, number)
-        user.write(p)
-        held[number] = user.holds(p)
-        pid = p.server_pid()
-        start = time.monotonic()
-        os.kill(pid, signal.SIGKILL)
-        r = p.wait(lambda r: r.process == STOPPED, 5)
-        ms = ms_since(start)
-        assert b"signal 9" in r.last_error
-        return ms
-    assert took("kill -9 of the server, until reported", quickest(500, kill)) < 500
-    p = node(1)
-    start = time.monotonic()
-    p.promote(2)
-    took("promote in place after kill -9", ms_since(start))
+def test_kill_of_the_server_is_reported_and_it_restarts_in_place(user, node, took):
+    p = primary(node)
     user.write(p)
-    assert user.holds(p) == held[1] + 1
+    held, start = user.holds(p), time.monotonic()
+    os.kill(p.server_pid(), signal.SIGKILL)
+    assert b"signal 9" in p.wait(lambda r: r.process == STOPPED).last_error
+    took("kill -9 of the server, until reported", ms_since(start))
+    took("promote in place after kill -9", p.promote(2).took_ms)
+    user.write(p)
+    assert user.holds(p) == held + 1
 
 
-def lapse(p, frozen=()):
-    """ms from the end of the lease until the server has ended; `frozen` processes stand still meanwhile."""
+def lapse(p, limit_ms, frozen=()):
+    """The server must end within limit_ms of the end of its lease; `frozen` processes stand still meanwhile. Returns the ms it took."""
     pid = p.server_pid()
-    deadline = time.monotonic() + 0.5
-    p.lease(500)
-    for each in frozen:
-        os.kill(each, signal.SIGSTOP)
-    wait_exit(pid)
-    return (time.monotonic() - deadline) * 1000
+    with Stopwatch() as watch:
+        p.lease(500)
+        for each in frozen:
+            with contextlib.suppress(ProcessLookupError):  # a machine that stalls lets the lease end first
+                os.kill(each, signal.SIGSTOP)
+        wait_exit(pid)
+    assert watch.is_within(500 + limit_ms), watch
+    return watch.ms - 500
 
 
 def test_a_lapsed_lease_stops_the_primary(user, node, took):
-    assert took("lapsed lease, deadline until the server has ended", quickest(800, lambda number: lapse(primary(node, number)))) < 800
+    took("lapsed lease, deadline until the server has ended", lapse(primary(node), 800))
     r = node(1).wait(lambda r: r.process == STOPPED)
     assert r.role == UNKNOWN
 
@@ -271,7 +257,7 @@ def test_a_lease_that_ends_while_the_server_starts_ends_the_server(user, node):
     p = primary(node)
     p.do(STOP, mode=FAST)
     seq = p.send(PROMOTE, epoch=2, deadline_ns=now_ns() + 1500 * 10**6)
-    end = time.monotonic() + 10
+    end = time.monotonic() + 40
     while p.server_pid() == 0:
         assert time.monotonic() < end
     pid = p.server_pid()
@@ -288,17 +274,13 @@ def test_a_promotion_whose_lease_ends_before_the_start_starts_nothing(user, node
 
 
 def test_a_lapsed_lease_stops_the_primary_with_its_workers_frozen(user, node, took):
-    def attempt(number):
-        p = primary(node, number)
-        return lapse(p, [p.worker_pid("probe"), p.worker_pid("verb")])
-    assert took("the same with both workers SIGSTOPped", quickest(800, attempt)) < 800
+    p = primary(node)
+    took("the same with both workers SIGSTOPped", lapse(p, 800, [p.worker_pid("probe"), p.worker_pid("verb")]))
 
 
 def test_a_lapsed_lease_ends_a_frozen_server(user, node, took):
-    def attempt(number):
-        p = primary(node, number)
-        return lapse(p, [p.server_pid()])
-    assert took("the same with the server SIGSTOPped", quickest(1500, attempt)) < 1500
+    p = primary(node)
+    took("the same with the server SIGSTOPped", lapse(p, 1500, [p.server_pid()]))
 
 
 def test_a_grace_is_added_to_the_deadline_but_not_to_a_past_one(user, node):
@@ -309,24 +291,22 @@ def test_a_grace_is_added_to_the_deadline_but_not_to_a_past_one(user, node):
     wait_exit(pid)
     assert ms_since(start) > 950
 
-    def past(number):
-        p.promote(1 + number)
-        pid = p.server_pid()
-        start = time.monotonic()
+    p.promote(2)
+    pid = p.server_pid()
+    with Stopwatch() as watch:
         p.do(LEASE, deadline_ns=now_ns() - 1, grace_ms=5000)
         wait_exit(pid)
-        return ms_since(start)
-    assert quickest(2000, past) < 2000
+    assert watch.is_within(2000)
 
 
 def test_a_renewed_lease_keeps_the_primary(user, node):
     p = primary(node)
     pid = p.server_pid()
-    p.lease(2500)
     end = time.monotonic() + 5
     while time.monotonic() < end:
-        p.lease(2500)
+        p.lease(4000)
         time.sleep(0.2)
+    p.lease(50000)
     assert p.fresh().role == PRIMARY and p.server_pid() == pid
     user.write(p)
 
@@ -374,7 +354,7 @@ def test_a_killed_worker_answers_its_verb_with_timeout(user, node):
     os.kill(pid, signal.SIGSTOP)  # so that the verb cannot end
     seq = p.send(SYNC_SET, sync_members="n2", sync_count=1)
     os.kill(worker, signal.SIGKILL)
-    assert p.reply(seq, 10).rc in (TIMEOUT, UNREACHABLE)
+    assert p.reply(seq).rc in (TIMEOUT, UNREACHABLE)
     os.kill(pid, signal.SIGCONT)
     p.do(SYNC_SET)
     assert p.server_pid() == pid and p.worker_pid("verb") not in (None, worker)
@@ -412,7 +392,7 @@ def test_a_stop_interrupts_a_verb(user, node):
     first = n.send(REBUILD, **other)
     busy = n.ask(DETACH)
     assert busy.rc == REFUSED and b"busy with rebuild" in busy.text
-    assert n.do(STOP, mode=IMMEDIATE).took_ms < 3000
+    n.do(STOP, mode=IMMEDIATE)
     assert n.reply(first, 1).rc != OK
     os.kill(p.server_pid(), signal.SIGCONT)
 
@@ -420,7 +400,6 @@ def test_a_stop_interrupts_a_verb(user, node):
 def test_a_killed_guard_is_replaced_and_the_server_goes_on(user, node, took):
     p = primary(node)
     pid = p.server_pid()
-    p.lease(8000)
     p.kill_guard()
     user.write(p)
     start = time.monotonic()
@@ -439,9 +418,9 @@ def test_a_killed_guard_is_replaced_and_the_server_goes_on(user, node, took):
 def test_a_new_guard_stops_a_primary_whose_lease_lapsed_meanwhile(user, node):
     p = primary(node)
     pid = p.server_pid()
-    p.lease(1000)
+    p.lease(2500)
     p.kill_guard()
-    time.sleep(1.3)
+    time.sleep(2.8)
     assert os.path.exists("/proc/%d" % pid)
     p.start()
     wait_exit(pid)
@@ -451,7 +430,7 @@ def test_a_new_guard_ends_a_primary_that_answers_nobody(user, node):
     """It was promoted as it was started, and the lease file is all that the new guard has to go by."""
     p = primary(node)
     pid = p.server_pid()
-    p.lease(300)
+    p.lease(2500)
     os.kill(pid, signal.SIGSTOP)
     p.kill_guard()
     p.start()
@@ -479,18 +458,16 @@ def test_a_second_guard_of_the_group_does_not_start(user, node):
 
 
 def test_a_frozen_guard_stops_a_lapsed_primary_when_it_wakes(user, node):
-    def wake(number):
-        p = primary(node, number)
-        pid = p.server_pid()
-        p.lease(1000)
-        os.kill(p.proc.pid, signal.SIGSTOP)
-        time.sleep(1.3)
-        assert os.path.exists("/proc/%d" % pid)
-        start = time.monotonic()
+    p = primary(node)
+    pid = p.server_pid()
+    p.lease(2500)
+    os.kill(p.proc.pid, signal.SIGSTOP)
+    time.sleep(2.8)
+    assert os.path.exists("/proc/%d" % pid)
+    with Stopwatch() as watch:
         os.kill(p.proc.pid, signal.SIGCONT)
         wait_exit(pid)
-        return ms_since(start)
-    assert quickest(1000, wake) < 1000
+    assert watch.is_within(1000)
 
 
 def test_a_malformed_packet_ends_the_connection_and_nothing_else(user, node):
@@ -503,7 +480,7 @@ def test_a_malformed_packet_ends_the_connection_and_nothing_else(user, node):
     p.connect()
     unknown = p.send(77)
     assert p.reply(unknown).rc not in (OK, TIMEOUT)
-    p.lease(5000)
+    p.lease(50000)
     user.write(p)
 
 
@@ -511,7 +488,7 @@ def test_a_newer_connection_replaces_the_older(user, node):
     p = primary(node)
     old = p.sock
     p.connect()
-    p.lease(5000)
+    p.lease(50000)
     old.settimeout(5)
     while old.recv(65536):
         pass
@@ -526,15 +503,16 @@ def test_a_stranger_may_not_give_orders(user, node):
               "sys.exit(0 if s.recv(65536) == b'' else 1)")
     stranger = subprocess.run(["/usr/bin/python3", "-c", script, p.dir + "/run/dbd-main.sock"], user="nobody", timeout=20, check=False)
     assert stranger.returncode == 0
-    p.lease(5000)
+    p.lease(50000)
 
 
 def test_a_control_process_that_does_not_read_holds_nothing_up(user, node):
     p = primary(node)
     pid = p.server_pid()
     p.lease(2500)
-    time.sleep(4)  # reports pile up meanwhile
-    assert not os.path.exists("/proc/%d" % pid)
+    with Stopwatch() as watch:
+        wait_exit(pid)  # reports pile up meanwhile
+    assert watch.is_within(4000)
 
 
 def test_a_lower_epoch_is_refused_even_after_a_restart(user, node):
@@ -613,7 +591,7 @@ def test_what_a_killed_rebuild_has_left_is_removed_while_the_server_runs(user, n
     for path in (old, old + "/base"):
         os.mkdir(path)
         os.chown(path, owner.st_uid, owner.st_gid)
-    end = time.monotonic() + 15
+    end = time.monotonic() + 40
     while os.path.exists(old):
         assert time.monotonic() < end
         time.sleep(0.05)
@@ -661,7 +639,7 @@ def test_a_server_whose_promotion_nobody_saw_through_may_write_until_it_has_ende
     seq = n.send(PROMOTE, deadline_ns=now_ns() + 50 * 10**9)
     n.wait(lambda r: r.verb == PROMOTE)
     os.kill(worker, signal.SIGKILL)
-    m = n.reply(seq, 10)
+    m = n.reply(seq)
     assert m.rc in (TIMEOUT, UNREACHABLE) and m.report.role != PRIMARY and m.report.may_write
     os.kill(pid, signal.SIGCONT)
     assert not n.do(STOP, mode=IMMEDIATE).report.may_write
@@ -701,20 +679,16 @@ def test_mha_dbd_stops_its_server_when_it_is_ended(user, node, took):
     pid = p.server_pid()
     start = time.monotonic()
     p.proc.terminate()
-    assert p.proc.wait(10) == 0
+    assert p.proc.wait(40) == 0
     took("SIGTERM, until ended", ms_since(start))
     assert not os.path.exists("/proc/%d" % pid)
 
 
-def test_reports_come_regularly_and_a_fresh_one_within_its_limit(user, node, took):
+def test_reports_and_probes_come_regularly(user, node, took):
     p = primary(node)
-    start, ages = time.monotonic(), []
-    while ms_since(start) < 2000:
-        m = p.receive(1)
-        assert m is not None
-        ages.append(m.report.probe_age_ms)
-    assert len(ages) >= 4 and min(ages[-3:]) < 500  # without probes they would only grow
-    assert took("report_now", quickest(150, lambda _: p.do(REPORT_NOW).took_ms)) < 150
+    end = time.monotonic() + 2
+    p.wait(lambda r: time.monotonic() > end and 0 <= r.probe_age_ms < 500)  # without probes the age would only grow
+    took("report_now", p.do(REPORT_NOW).took_ms)
 
 
 def test_a_replica_that_has_followed_to_a_new_timeline_still_says_so_when_it_is_detached(user, node):

@@ -47,7 +47,7 @@ def test_a_change_has_its_row_when_the_store_dies_and_the_node_leads_again(folde
         for delay in (0.05, 0.1, 0.2):
             wait_for("a controller", lambda: (status(alone) or {}).get("quorum"))
             code = change_while_the_store_dies(alone, alone, "alone-%s" % delay, delay)
-            found = wait_for("the row of the change", lambda: rows(alone, "alone-%s" % delay), 10)  # pylint: disable=cell-var-from-loop
+            found = wait_for("the row of the change", lambda: rows(alone, "alone-%s" % delay))  # pylint: disable=cell-var-from-loop
             assert code == 200 and [r["status"] for r in found] == [200], (code, found)
     finally:
         alone.stop()
@@ -59,7 +59,7 @@ def test_a_change_has_one_row_when_another_node_takes_over(hosts, delay):
         name = "%s-%s" % (h.name, delay)
         leader = wait_for("a controller", lambda: (status(hosts[2]) or {}).get("quorum") and status(hosts[2])["leader"])
         code = change_while_the_store_dies(h, next(x for x in hosts if x.name == leader), name, delay)
-        found = wait_for("the row of the change", lambda: rows(hosts[2], name), 10)
+        found = wait_for("the row of the change", lambda: rows(hosts[2], name))
         assert len(found) == 1 and (code == 504 or found[0]["status"] == code), (code, found)
 
 
@@ -78,4 +78,4 @@ def test_requests_of_one_name_and_moment_have_a_row_each(hosts):
     for c in clients:
         assert c.recv(12).startswith(b"HTTP/1.1 "), name
         c.close()
-    assert len(wait_for("all rows", lambda: (found := rows(hosts[0], name)) and all(r["status"] for r in found) and found, 10)) == count
+    assert len(wait_for("all rows", lambda: (found := rows(hosts[0], name)) and all(r["status"] for r in found) and found)) == count

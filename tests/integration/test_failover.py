@@ -3,14 +3,14 @@
 import re
 import signal
 import subprocess
-import time
+from dataclasses import replace
 
 import pytest
 
 from arpwatch import Owners
-from faults import BY_NAME, FAULTS, trial
+from faults import BY_NAME, CONNECTIONS, FAULTS, Fault, trial
 from lab import Lab, wait_for
-from quickest import quickest
+from ledger import Ledger, describe
 from serverdirs import PG_BIN
 
 pytestmark = pytest.mark.lab
@@ -18,7 +18,7 @@ pytestmark = pytest.mark.lab
 
 @pytest.fixture(scope="module", name="lab")
 def three_nodes():
-    with Lab(nodes=3, profile="fast") as lab:
+    with Lab(nodes=3, profile="default") as lab:
         yield lab
 
 
@@ -28,16 +28,18 @@ def two_nodes_and_an_arbiter():
         yield lab
 
 
+@pytest.fixture(scope="module", name="calm_lab")
+def long_leases():
+    """For faults that must cause no failover: with a short lease a busy machine could cause one."""
+    with Lab(nodes=2, arbiter=True) as lab:
+        yield lab
+
+
 def assert_promises(lab, fault):
-    def outage(_):
-        result = trial(lab, fault)
-        assert result.violations == []
-        return max(result.outage_s.values())
-    seconds = quickest(fault.limit_s, outage)
-    assert seconds < fault.limit_s, "no write was acknowledged for %.2f s when %s" % (seconds, fault.what)
+    assert trial(lab, replace(fault, hold_s=lab.lease_s + 1.5), CONNECTIONS).violations == []
 
 
-@pytest.mark.parametrize("name", [f.name for f in FAULTS])
+@pytest.mark.parametrize("name", [f.name for f in FAULTS if f.moves is not False])
 def test_no_acknowledged_row_is_lost_and_nothing_has_two_owners(lab, name):
     assert_promises(lab, BY_NAME[name])
 
@@ -62,7 +64,7 @@ def test_a_cluster_that_is_stopped_as_a_whole_stops_its_primary_cleanly(small_la
     for pid in [small_lab.pids(h, "mhad")[0] for h in hosts]:
         small_lab.signal(pid, signal.SIGTERM)
     try:
-        wait_for("every node to stop", lambda: not any(small_lab.pids(h, "mhad") for h in hosts), 60)
+        wait_for("every node to stop", lambda: not any(small_lab.pids(h, "mhad") for h in hosts))
         said = subprocess.run([PG_BIN + "/pg_controldata", small_lab.dir + "/" + primary + "/pg/data"], capture_output=True, text=True, check=True)
         assert re.search(r"^Database cluster state: +shut down$", said.stdout, re.M), said.stdout
     finally:
@@ -73,39 +75,48 @@ def test_a_cluster_that_is_stopped_as_a_whole_stops_its_primary_cleanly(small_la
         small_lab.wait_redundant()
 
 
-def outage_without_arbiter(small_lab, number):
-    small_lab.wait_redundant()
-    primary = small_lab.primary()
-    with small_lab.probe("arbiter%d" % number) as probe:
-        probe.wait_writing()
-        struck_at = time.monotonic()
-        small_lab.crash("arb")
-        try:
-            probe.wait_writing(rows=300)
-            report = probe.report()
-            assert report.errors("postgresql") == []
-            assert report.errors("store") == []
-            assert small_lab.primary() == primary
-            return report.outage("postgresql", since=struck_at)[0]
-        finally:
-            small_lab.start("arb")
-            small_lab.wait_redundant()
+@pytest.mark.parametrize("name", [f.name for f in FAULTS if f.moves is False])
+def test_the_database_does_not_notice_the_loss_of_the_controller(calm_lab, name):
+    assert_promises(calm_lab, BY_NAME[name])
 
 
-def test_the_loss_of_the_arbiter_disturbs_nobody(small_lab):
-    assert quickest(1.0, lambda number: outage_without_arbiter(small_lab, number)) < 1.0
+def test_the_loss_of_the_arbiter_disturbs_nobody(calm_lab):
+    assert_promises(calm_lab, Fault("arbiter-crash", "the arbiter's host crashes", lambda lab, *_: lab.crash("arb"), undo=lambda lab, *_: lab.start("arb"),
+                                    moves=False, spares=("postgresql", "store")))
+
+
+def test_the_ledger_sees_a_row_that_only_a_replica_lacks(calm_lab, monkeypatch):
+    """The judge of 'nothing is lost' must look beyond the primary."""
+    lab, primary = calm_lab, calm_lab.group(calm_lab.wait_redundant())["primary"]
+    replica = next(h for h in lab.data_hosts if h != primary)
+    with lab.probe("before") as before:
+        before.wait_writing()
+    assert describe(Ledger(lab, before).missing()) == []
+    monkeypatch.setattr("ledger.CATCH_UP_S", 1)
+
+    def on_replica(sql):
+        return lab.run("exec", replica, "psql", "-XqAt", "-h", lab.env["LAB_ADDRESS_" + replica], "-U", "postgres", "-c", sql).stdout.strip()
+    on_replica("SELECT pg_wal_replay_pause()")
+    try:
+        with lab.probe("paused", targets=("postgresql",)) as paused:
+            paused.wait_writing()
+        assert list(Ledger(lab, paused).missing()["postgresql"]) == [replica]
+    finally:
+        on_replica("SELECT pg_wal_replay_resume()")
 
 
 def test_the_arp_watch_sees_a_second_owner(lab):
     """The judge of 'never two owners' must be able to find one."""
-    other = next(h for h in lab.data_hosts if h != lab.wait_primary())
+    primary = lab.group(lab.wait_redundant())["primary"]
+    other = next(h for h in lab.data_hosts if h != primary)
     with lab.probe("second-owner") as probe:
         probe.wait_writing()
         lab.signal(lab.pids(other, "mha-vipd"), signal.SIGSTOP)  # it would take the address away again
         lab.run("exec", other, "nft", "flush", "ruleset")
         lab.run("exec", other, "ip", "address", "add", lab.vip + "/32", "dev", "eth0")
-        time.sleep(0.3)  # fifteen questions
-        lab.crash(other)
-        lab.start(other)
-        assert Owners(probe.report().records).doubles()
+        try:
+            wait_for("a question with two answers", lambda: Owners(probe.report().records).doubles(), every=0.2)
+        finally:
+            lab.crash(other)
+            lab.start(other)
     lab.wait_redundant()

@@ -6,8 +6,8 @@ before, take writes, and have the same content.
 Run: /usr/bin/python3 -m pytest tests/integration/test_guard.py
 """
 import itertools
+import select
 import threading
-import time
 
 import psycopg
 import pytest
@@ -214,13 +214,11 @@ def test_eight_endless_statements_at_once(trio, doors):  # noqa: F811
         c.pgconn.send_query(ENDLESS.encode())
     wait_for(lambda: ask(doors[1], "INSERT INTO mark(by) VALUES ('meanwhile')") is None, "a write among them")
     for c in sessions[:4]:
-        c.cancel()
+        wait_for(lambda c=c: c.cancel() or select.select([c], [], [], 0.3)[0], "an answer")  # a cancel that comes before its statement is lost
         assert c.pgconn.get_result().error_field(psycopg.pq.DiagnosticField.SQLSTATE) == b"57014"
     for c in sessions:
         c.pgconn.finish()
-    start = time.monotonic()
-    fetch(doors[1], "SELECT count(*) FROM mark")
-    assert time.monotonic() - start < 10
+    fetch(doors[1], "SELECT count(*) FROM mark")  # it would wait for ever behind the other four
 
 
 def test_statements_as_large_and_as_deep_as_can_be(doors):

@@ -11,7 +11,7 @@ pytestmark = pytest.mark.lab
 
 @pytest.fixture(scope="module", name="lab")
 def three_nodes():
-    with Lab(nodes=3, profile="fast") as lab:
+    with Lab(nodes=3) as lab:
         yield lab
 
 
@@ -19,13 +19,13 @@ def test_a_primary_whose_disk_hangs_is_replaced_and_comes_back(lab):
     lab.wait_redundant()
     old = lab.wait_primary()
     probe = os.path.join(lab.dir, old, "pg", "data", "mha.disk")
-    wait_for("the probe's file", lambda: os.path.exists(probe), 20, 0.2)
+    wait_for("the probe's file", lambda: os.path.exists(probe), every=0.2)
     with lab.probe("disk", targets=("postgresql",)) as writer:
         writer.wait_writing()
         os.remove(probe)
         os.mkfifo(probe)  # opening it for writing blocks, as a write to a frozen disk does
         os.chown(probe, os.stat(os.path.dirname(probe)).st_uid, -1)
-        lab.wait_primary(not_this=old, seconds=40)
+        lab.wait_primary(not_this=old)
         writer.wait_writing(rows=100)
         writer.stop()
         assert writer.missing("postgresql", lab.primary()) == set()

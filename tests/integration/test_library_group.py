@@ -52,7 +52,7 @@ def program(source):
 
 
 def test_a_writer_goes_on_through_a_failover_and_a_switchover():
-    with Lab(nodes=3) as lab:
+    with Lab(nodes=3, profile="default") as lab:
         hosts = ",".join(lab.env[f"LAB_ADDRESS_{h}"] for h in lab.hosts)
         options = f"hosts={hosts} group=main user=app commit=certain timeout=60000"
         seen = lab.run("exec", "n2", "env", f"MHA_LIB={LIBRARY}", sys.executable, "-c", program(READER), options).stdout.split()
@@ -64,16 +64,16 @@ def test_a_writer_goes_on_through_a_failover_and_a_switchover():
         assert client.stdout.readline() == "begun\n"
         crashed = time.monotonic()
         lab.crash(first)
-        second = lab.wait_primary(not_this=first, seconds=60)
+        second = lab.wait_primary(not_this=first)
         took = time.monotonic() - crashed
         before = int(lab.psql(lab.vip, "SELECT count(*) FROM job"))
-        wait_for("more rows", lambda: int(lab.psql(lab.vip, "SELECT count(*) FROM job", check=False) or 0) > before, 60)
+        wait_for("more rows", lambda: int(lab.psql(lab.vip, "SELECT count(*) FROM job", check=False) or 0) > before)
         lab.start(first)  # not before: it would tell the client that its connection is gone
         lab.wait_redundant()
         lab.shell(second, "-y", "group", "switchover", "main")
-        lab.wait_primary(not_this=second, seconds=60)
+        lab.wait_primary(not_this=second)
         before = int(lab.psql(lab.vip, "SELECT count(*) FROM job"))
-        wait_for("more rows", lambda: int(lab.psql(lab.vip, "SELECT count(*) FROM job", check=False) or 0) > before + 50, 60)
+        wait_for("more rows", lambda: int(lab.psql(lab.vip, "SELECT count(*) FROM job", check=False) or 0) > before + 50)
         out, err = client.communicate(timeout=90)
         assert client.returncode == 0, err
         number, slowest = int(out.split()[0]), float(out.split()[1])

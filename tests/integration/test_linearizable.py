@@ -26,7 +26,8 @@ from recorder import SCHEMA, History
 RECORDER = REPO + "/tests/lib/recorder.py"
 ROUNDS = 3          # of each fault
 STRUCK_S = 3.0      # longer than an election takes
-SLOW_ROUNDS = 4     # the store without the lease shows it in the first one, most of the time
+SLOW_ROUNDS = 4     # with two leaders
+HUNT_ROUNDS = 30    # at most: the store without the lease usually shows it in the first one
 
 pytestmark = pytest.mark.lab
 
@@ -66,11 +67,11 @@ class Recorders:
             new = self.history.read()[seen:]
             writers.update(o.client.partition("/")[0] for o in new if o.start > now and o.kind == "write" and o.outcome == OK)
             return len(writers) == len(self.processes)
-        wait_for("a write from every node", all_write, 60)
+        wait_for("a write from every node", all_write)
 
 
 def leader(lab):
-    return wait_for("a leader", lambda: lab.status().get("leader"), 60)
+    return wait_for("a leader", lambda: lab.status().get("leader"))
 
 
 def kill(lab, host):
@@ -100,14 +101,13 @@ def strike(lab, clients, fault):
     clients.wait_writing()
 
 
-@pytest.mark.seconds(240)
 def test_clients_see_one_order_while_leaders_fail():
-    with Lab(engine="none") as lab, Recorders(lab) as clients:
+    with Lab(engine="none", profile="fast") as lab, Recorders(lab) as clients:
         clients.wait_writing()
         for fault in (kill, frozen, cut_off) * ROUNDS:
             strike(lab, clients, fault)
+        wait_for("5000 operations", lambda: sum(o.outcome == OK for o in clients.history.settled()) > 5000, every=1)
         history = clients.history.settled()
-        assert sum(o.outcome == OK for o in history) > 5000
         assert any(o.outcome != OK for o in history), "no fault was felt: the test shows nothing"
         objection = explain(history)
         assert not objection, objection
@@ -138,13 +138,13 @@ def make_leader(lab, host, node_id):
             lab.run("exec", now, "psql", "-XqAt", "-h", os.path.join(lab.dir, now, "run"), "-p", lab.env["LAB_SQL_PORT"], "-U", "root",
                     "-d", "config", "-c", f"CALL mha_transfer('{node_id}')", check=False)
         return now == host
-    wait_for(f"{host} to lead", is_leader, 60, 0.5)
+    wait_for(f"{host} to lead", is_leader, every=0.5)
 
 
-def objection_with_two_leaders(lab, clients):
+def objection_with_two_leaders(lab, clients, rounds=SLOW_ROUNDS):
     """What is wrong with the history, after a few times of two leaders."""
     node_id = slow_down(lab, "n1")
-    for i in range(SLOW_ROUNDS):
+    for i in range(rounds):
         make_leader(lab, "n1", node_id)
         clients.wait_writing()
         with cut_off(lab, "n1"):
@@ -157,9 +157,8 @@ def objection_with_two_leaders(lab, clients):
 
 
 @pytest.mark.long
-@pytest.mark.seconds(240)
 def test_a_leader_that_gives_up_too_late_says_nothing_old():
-    with Lab(engine="none") as lab, Recorders(lab) as clients:
+    with Lab(engine="none", profile="fast") as lab, Recorders(lab) as clients:
         objection = objection_with_two_leaders(lab, clients)
         assert not objection, objection
 
@@ -180,9 +179,8 @@ def broken_programs(monkeypatch):
         yield
 
 
-@pytest.mark.seconds(240)
 def test_a_store_without_the_lease_is_found_out(broken_programs):
-    with Lab(engine="none") as lab, Recorders(lab) as clients:
-        objection = objection_with_two_leaders(lab, clients)
+    with Lab(engine="none", profile="fast") as lab, Recorders(lab) as clients:
+        objection = objection_with_two_leaders(lab, clients, HUNT_ROUNDS)
         print(objection)
         assert objection, "the history of a store that reads without a lease has an order"

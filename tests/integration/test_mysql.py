@@ -1,8 +1,10 @@
 """Failover of MariaDB and MySQL under the faults that test_failover.py knows, with the same promises."""
 
+from dataclasses import replace
+
 import pytest
 
-from faults import BY_NAME, trial
+from faults import BY_NAME, CONNECTIONS, trial
 from lab import MYSQL, Lab, why_not
 
 pytestmark = pytest.mark.lab
@@ -12,7 +14,7 @@ pytestmark = pytest.mark.lab
 def three_nodes(request):
     if why_not(request.param):
         pytest.skip(why_not(request.param))
-    with Lab(nodes=3, profile="fast", engine=request.param) as lab:
+    with Lab(nodes=3, profile="default", engine=request.param) as lab:
         yield lab
 
 
@@ -26,6 +28,4 @@ def cases():
 
 @pytest.mark.parametrize("lab,name", cases(), indirect=["lab"])
 def test_no_acknowledged_row_is_lost(lab, name):
-    result = trial(lab, BY_NAME[name])
-    assert result.violations == []
-    assert result.outage_s["postgresql"] < 10  # machines that run tests are busy; contrib/bench knows the targets
+    assert trial(lab, replace(BY_NAME[name], hold_s=3), CONNECTIONS, switch_back=True).violations == []

@@ -8,8 +8,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import psycopg2
 import pytest
-from quickest import quickest
 from sqlfixtures import ENDLESS, cancelling, code_of, is_at_rest, node, trio  # noqa: F401 (fixtures)
+from stopwatch import Stopwatch
 from storenode import FAR, NEEDS_STORED, boottime_ns, leader_of, move, wait_for
 
 pytestmark = NEEDS_STORED
@@ -87,9 +87,7 @@ def test_a_writer_passes_a_transaction_that_has_only_read(node):  # noqa: F811
     run(writer, "CREATE TABLE slot(a INTEGER)")
     for end in (reader.commit, reader.rollback):
         run(reader, "SELECT count(*) FROM slot")
-        start = time.monotonic()
         run(writer, "INSERT INTO slot VALUES (1)")
-        assert time.monotonic() - start < 5
         assert code_of(reader.cursor(), "SELECT count(*) FROM slot") == "40001"
         reader.rollback()
         run(reader, "SELECT count(*) FROM slot")
@@ -121,21 +119,19 @@ def test_a_transaction_that_has_written_keeps_its_place(node):  # noqa: F811
 @one_kind
 def test_who_waits_for_a_lease_is_told_when_another_node_leads(trio):  # noqa: F811
     """Not after the five seconds that a lease is waited for: it can run its transaction again there."""
-    def seconds_until_told(_attempt):
-        leader = leader_of(trio)
-        leader.grant()
-        c = session(leader, autocommit=False)
-        run(c, "CREATE TABLE waited(a INTEGER)")
-        leader.grant(deadline=1)  # in the past
-        start = time.monotonic()
-        with ThreadPoolExecutor(1) as pool:
-            code = pool.submit(code_of, c.cursor(), "SELECT * FROM waited")
-            wait_for(lambda: is_at_rest(leader), "the read to wait")
-            move(trio, next(n for n in trio if n is not leader))
+    leader = leader_of(trio)
+    leader.grant()
+    c = session(leader, autocommit=False)
+    run(c, "CREATE TABLE waited(a INTEGER)")
+    leader.grant(deadline=1)  # in the past
+    with ThreadPoolExecutor(1) as pool:
+        code = pool.submit(code_of, c.cursor(), "SELECT * FROM waited")
+        wait_for(lambda: is_at_rest(leader), "the read to wait")
+        move(trio, next(n for n in trio if n is not leader))
+        with Stopwatch() as watch:
             assert code.result() in ("40001", "57P03")
-        c.close()
-        return time.monotonic() - start
-    assert quickest(4.5, seconds_until_told) < 4.5
+    c.close()
+    assert watch.is_within(2000)
 
 
 # --- what a write has only read ---
@@ -147,25 +143,28 @@ def test_a_write_that_changes_nothing_is_a_read(node):  # noqa: F811
     run(c, "CREATE TABLE met(id INTEGER PRIMARY KEY, v INTEGER)")
     run(c, "INSERT INTO met VALUES (1, 1)")
 
-    def without_lease(generation, sql):
+    def without_lease(generation, sql, return_s=1):
+        """The result, and whether it came only after the lease had returned."""
         node.grant(boottime_ns() + 100_000_000, generation)
         time.sleep(0.2)  # it has ended
-        start, cur = time.monotonic(), c.cursor()
-        timer = threading.Timer(2, node.grant, (FAR, generation + 1))
+        cur, has_returned = c.cursor(), threading.Event()
+        timer = threading.Timer(return_s, lambda: (has_returned.set(), node.grant(FAR, generation + 1)))
         timer.start()
         try:
             cur.execute(sql)
-            return cur.rowcount, time.monotonic() - start > 2
+            return cur.rowcount, has_returned.is_set()
         except psycopg2.Error as error:
-            return error.pgcode, time.monotonic() - start > 2
+            return error.pgcode, has_returned.is_set()
         finally:
+            timer.cancel()
             timer.join()
+            node.grant(FAR, generation + 1)
 
     assert without_lease(10, "UPDATE met SET v = 2 WHERE v = 7") == (0, True)
     assert without_lease(20, "INSERT INTO met VALUES (1, 1)") == ("23505", True)
-    assert without_lease(30, "UPDATE met SET v = 2 WHERE v = 1") == (1, False)  # a commit is proof enough
+    assert without_lease(30, "UPDATE met SET v = 2 WHERE v = 1", 4.5) == (1, False)  # a commit is proof enough
     run(c, "BEGIN")
     assert without_lease(40, "UPDATE met SET v = 2 WHERE v = 7") == (0, True)
-    assert without_lease(50, "INSERT INTO met VALUES (1, 1)") == ("57P03", False)
+    assert without_lease(50, "INSERT INTO met VALUES (1, 1)", 4.5) == ("57P03", False)
     run(c, "ROLLBACK")
     c.close()

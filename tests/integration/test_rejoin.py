@@ -12,7 +12,7 @@ pytestmark = pytest.mark.lab
 
 @pytest.fixture(scope="module", name="lab")
 def three_nodes():
-    with Lab(nodes=3, profile="fast") as lab:
+    with Lab(nodes=3) as lab:
         yield lab
 
 
@@ -44,7 +44,7 @@ def test_a_fresh_copy_is_made_on_request_and_only_of_a_replica(lab):
     assert refused.returncode == 5 and "is the primary" in refused.stderr
     old = started(lab, host)
     lab.shell(host, "-y", "group", "reinit", "main", host)
-    wait_for("another server", lambda: started(lab, host) not in (None, old) or None, 60, 0.2)
+    wait_for("another server", lambda: started(lab, host) not in (None, old) or None, every=0.2)
     lab.wait_redundant()
     assert lab.primary() == primary
 
@@ -57,12 +57,12 @@ def test_a_host_that_was_away_for_too_long_comes_back_by_itself(lab):
     sql(lab, primary, "ALTER SYSTEM SET wal_keep_size = 0")
     sql(lab, primary, "SELECT pg_reload_conf()")
     wait_for("its slot to be free", lambda: sql(
-        lab, primary, "SELECT active FROM pg_replication_slots WHERE slot_name = 'mha_%s'" % host) == "f" or None, 20, 0.5)
+        lab, primary, "SELECT active FROM pg_replication_slots WHERE slot_name = 'mha_%s'" % host) == "f" or None, every=0.5)
     sql(lab, primary, "SELECT pg_drop_replication_slot('mha_%s')" % host)  # as slot_ttl_s does
     for _ in range(5):
         sql(lab, primary, "INSERT INTO away VALUES (1)")
         sql(lab, primary, "SELECT pg_switch_wal()")
         sql(lab, primary, "CHECKPOINT")
     lab.start(host)
-    wait_for("all rows", lambda: sql(lab, host, "SELECT count(*) FROM away", check=False) == "5" or None, 60, 0.5)
+    wait_for("all rows", lambda: sql(lab, host, "SELECT count(*) FROM away", check=False) == "5" or None, every=0.5)
     lab.wait_redundant()

@@ -93,7 +93,7 @@ class Operator:
         mhad = self.lab.pids(host, "mhad")
         if verb != "start" and mhad:
             Lab.signal(mhad[0], signal.SIGTERM)
-        wait_for("mhad to be stopped on %s" % host, lambda: not self.lab.run("pids", host).stdout.split(), 40)
+        wait_for("mhad to be stopped on %s" % host, lambda: not self.lab.run("pids", host).stdout.split())
         if verb != "stop":
             self.lab.start(host)
             self.booted(host)
@@ -103,7 +103,7 @@ class Operator:
     def booted(self, host):
         """systemd's start returns when mhad says that it is ready."""
         socket = os.path.join(self.lab.dir, host, "run", "api.sock")
-        wait_for("%s to be ready" % host, lambda: os.path.exists(socket), 40)
+        wait_for("%s to be ready" % host, lambda: os.path.exists(socket))
 
 
 def all_online(lab, hosts=None, seconds=90):
@@ -126,7 +126,7 @@ def new_admin(lab):
         return lab.run("exec", "n1", "mha-shell", "cert", "issue", "admin", "--out", os.path.join(lab.dir, "admin"), check=False).returncode == 0
     for file in pathlib.Path(lab.dir, "admin").glob("*"):
         file.unlink()
-    wait_for("a certificate", issue, 40)
+    wait_for("a certificate", issue)
 
 
 def writing(lab, targets):
@@ -209,7 +209,7 @@ def test_upgrade_loss_of_the_majority_and_of_everything():
 
         lab.crash("n5")
         lab.crash("n2")  # it misses row 2, which the three others have: n1 is the survivor to choose
-        wait_for("row 2", lambda: insert(lab, 2), 40)
+        wait_for("row 2", lambda: insert(lab, 2))
         lab.crash("n3")
         lab.crash("n4")
         lab.wipe("n3")  # a new machine takes its place

@@ -23,6 +23,7 @@ import psycopg2
 from psycopg2.extensions import POLL_OK, POLL_READ
 
 from linearize import FAILED, OK, UNKNOWN, Operation
+from seed import SEED
 
 LIST = "list"
 WRITES = ("write", "append")
@@ -124,12 +125,13 @@ def as_judged(record):
 def work(dsn, host, index, emit, ended):
     """Client `index` of a host's; the first ones write. Values are unique: each has its client's number in it."""
     is_sleepy, count, known = index >= WRITERS + BUSY, 0, {}
+    rng = random.Random(f"{SEED}/{host}/{index}")
     session = Session(dsn, SLEEPY_LIMIT_S if is_sleepy else LIMIT_S)
-    while not ended.wait(random.uniform(0, SLEEPY_PAUSE_S) if is_sleepy else PAUSE_S):
-        is_list = random.random() < 0.1
+    while not ended.wait(rng.uniform(0, SLEEPY_PAUSE_S) if is_sleepy else PAUSE_S):
+        is_list = rng.random() < 0.1
         kind = ("append" if is_list else "write") if index < WRITERS else ("scan" if is_list else "read")
         count += 1
-        key, value = LIST if is_list else f"r{random.randrange(REGISTERS)}", (host * 100 + index) * 1_000_000 + count
+        key, value = LIST if is_list else f"r{rng.randrange(REGISTERS)}", (host * 100 + index) * 1_000_000 + count
         if kind == "write" and key in known:
             kind, value = "swap", (known.pop(key), value)
         record = attempt(session, f"n{host}/{index}", kind, key, value)

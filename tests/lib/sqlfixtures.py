@@ -87,6 +87,7 @@ def node_survives(request):
 def trio(request):
     base = pathlib.Path(tempfile.mkdtemp(prefix="mha-sql3-"))
     nodes = []
+    pulse = Pulse(nodes)
     try:
         for i in (1, 2, 3):
             address = f"127.0.0.{10 + i}"
@@ -98,6 +99,7 @@ def trio(request):
             n.configure(nodes)
             n.start()
         first = nodes[0]
+        pulse.start()  # from the beginning: without it the first node hands the leadership to the first new voter
         init(first, "relaxed")  # a busy machine must not cause elections that no test asked for
         cluster = first.info()["cluster_uuid"]
         for n in nodes[1:]:
@@ -107,13 +109,12 @@ def trio(request):
             first.do("CALL mha_assign(%s, 'voter')", member["id"])
         wait_for(lambda: all(n.info()["leader_id"] == first.info()["id"] for n in nodes), "everybody to know the leader")
         first.grant()
-        pulse = Pulse(nodes)
-        pulse.start()
         yield nodes
         pulse.end()
         for n in nodes:
             n.stop()
     finally:
+        pulse.ended.set()
         for n in nodes:
             if n.is_alive():
                 n.process.kill()
