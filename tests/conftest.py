@@ -13,11 +13,13 @@ from lab import Lab, REPO  # noqa: E402
 
 TEST_SECONDS = int(os.environ.get("MHA_TEST_SECONDS", "600"))
 # Parallel workers take whole files in order. These go first, so that none of them is left to run alone at the end.
-SLOWEST = ("test_membership.py", "test_failover.py", "test_upkeep.py", "test_runbooks.py", "test_group_config.py", "test_fencing.py")
+SLOWEST = ("test_sqllogictest.py", "test_clients.py", "test_membership.py", "test_failover.py", "test_upkeep.py", "test_runbooks.py",
+           "test_group_config.py", "test_fencing.py")
 
 
 def pytest_configure(config):
     config.addinivalue_line("markers", "lab: needs root, network namespaces and the built programs")
+    config.addinivalue_line("markers", "parallel: needs no lab and no fixed address or port, so contrib/check runs it while labs wait")
     config.addinivalue_line("markers", "long: run by contrib/check --all only; its subject has a shorter test as well")
     config.addinivalue_line("markers", "seconds(n): the time limit of this test, instead of %d" % TEST_SECONDS)
 
