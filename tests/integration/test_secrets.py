@@ -151,7 +151,7 @@ def test_a_token_shows_nowhere_while_it_is_used_and_after(lab, name, by_stdin):
         process.stdin.flush()
     process.stdin.close()
     assert watch_join(lab, process, secrets) == []
-    wait_for(name + " to be a member", lambda: any(n["name"] == name and n["state"] == "online" for n in lab.status().get("nodes", [])), 60)
+    wait_for(name + " to be a member", lambda: any(n["name"] == name and n["state"] == "online" for n in lab.status().get("nodes", [])))
     found = keys(lab)
     assert "%s/%s/state/tls" % (lab.dir, name) in found
     assert leaks(lab, secrets.union(*found.values())) == []

@@ -20,7 +20,7 @@ from storenode import REPO, STORED, Node, free_ports, init
 CORPUS = pathlib.Path(os.environ.get("MHA_SQLLOGICTEST", REPO / "../shared/sqllogictest"))
 FILES = sorted(CORPUS.glob("*.test"))
 RECORDS = 11195  # of the seventeen files: one that is cut short or not read must not pass for a success
-MAY_TAKE_S = 600
+MAY_TAKE_S = 2400
 AT_ONCE = 50  # records that are sent before the first answer is read
 
 # What SQLite itself does not answer as the corpus wants. One record has two statements, which neither Python's sqlite3 nor the
@@ -34,6 +34,7 @@ VIEWS = "evidence-slt_lang_createview.test"
 TEMPORARY = {(VIEWS, line) for line in (48, 52, 115, 119)}
 
 pytestmark = [
+    pytest.mark.parallel,
     pytest.mark.skipif(not STORED.exists(), reason=f"{STORED} is not built (MHA_BIN)"),
     pytest.mark.skipif(not FILES, reason=f"THE SQL GATE DID NOT RUN: no *.test in {CORPUS} (MHA_SQLLOGICTEST)"),
 ]

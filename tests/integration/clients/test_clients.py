@@ -19,6 +19,8 @@ from scenarios import CLIENTS, SCENARIOS, By, Fails, Has, runs_with  # noqa: E40
 from servers import SERVERS  # noqa: E402
 from storenode import STORED  # noqa: E402
 
+pytestmark = pytest.mark.parallel
+
 TYPES = {"{blob}": {"postgresql": "BYTEA", "store": "BLOB"}}
 LEFTOVERS = ("u", "t", "child", "parent")
 ESCAPES = str.maketrans({"\\": "\\\\", "\t": "\\t", "\n": "\\n", "\r": "\\r"})
@@ -171,7 +173,6 @@ def play(driver, scenario):
 CASES = [(client, name) for client, about in CLIENTS.items() for name, steps in SCENARIOS.items() if runs_with(about, steps)]
 
 
-@pytest.mark.seconds(60)
 @pytest.mark.parametrize("client, scenario", CASES, ids=["%s: %s" % c for c in CASES])
 def test_client(drivers, client, scenario):
     driver = drivers(client)

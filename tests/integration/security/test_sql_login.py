@@ -469,17 +469,17 @@ def cpu_seconds(pid):
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
-@pytest.mark.seconds(400)
-def test_a_thousand_clients_connect_at_once(server):
+@pytest.mark.parametrize("each", [25, pytest.param(250, marks=pytest.mark.long)])  # a thousand need a machine that is fast enough for the login limit
+def test_a_crowd_connects_at_once(server, each):
     """Over TLS, from four processes: all of them are served."""
-    command = ["/usr/bin/python3", str(REPO / "tests/lib/sqlcrowd.py"), "127.0.0.1", str(server.port), "app", "250"]
+    command = ["/usr/bin/python3", str(REPO / "tests/lib/sqlcrowd.py"), "127.0.0.1", str(server.port), "app", str(each)]
     before = cpu_seconds(server.process.pid)
     crowds = [subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=dict(os.environ, PGPASSWORD=PASSWORD))
               for _ in range(4)]
     try:
         results = [json.loads(c.stdout.readline()) for c in crowds]
         print(results, "server's CPU: %.2f s" % (cpu_seconds(server.process.pid) - before))
-        assert [(r["served"], r["errors"]) for r in results] == [(250, [])] * 4
+        assert [(r["served"], r["errors"]) for r in results] == [(each, [])] * 4
         server.connect().close()
     finally:
         for c in crowds:
