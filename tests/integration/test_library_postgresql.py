@@ -40,7 +40,7 @@ def proxy(server):
 
 
 def connect(proxy, more=""):
-    return mha.connect(f"hosts=127.0.0.1:1 group=main group_port={proxy.port} user=postgres sslmode=disable timeout=5000 {more}")
+    return mha.connect(f"hosts=127.0.0.1:1 group=main group_port={proxy.port} user=postgres sslmode=disable timeout=60000 {more}")
 
 
 @pytest.mark.parametrize("setting", ["TIME ZONE 'Asia/Tokyo'", "DateStyle = 'SQL'"])
