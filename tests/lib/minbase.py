@@ -54,6 +54,7 @@ class Minbase:
         for name in "etc/hosts", "etc/resolv.conf":
             shutil.copyfile("/" + name, self.root / name)
         proxies = [line for line in output_of("apt-config dump").splitlines() if line.lower().startswith("acquire::http")]
+        (self.root / "etc/dpkg/dpkg.cfg.d/disposable").write_text("force-unsafe-io\n")
         (self.root / "etc/apt/apt.conf.d/host").write_text("".join(line + "\n" for line in proxies))
         return self
 
