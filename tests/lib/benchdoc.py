@@ -22,7 +22,7 @@ def machine():
     """Where and when, in one line."""
     with open("/proc/meminfo", encoding="ascii") as f:
         gib = int(f.readline().split()[1]) / 2**20
-    return "%d cores, %.0f GB, Linux %s, %s; load before it %.1f" % (
+    return "%d cores, %.0f GB, Linux %s, %s; initial load average %.1f" % (
         CORES, gib, os.uname().release.split("-")[0], datetime.date.today().strftime("%-d %B %Y"), os.getloadavg()[0])
 
 
@@ -76,8 +76,8 @@ def run(measure, args):
     if all(len(rows) == 1 for rows in result.tables):
         sys.exit("bench: %s: nobody has a result" % args.bench)
     text = "\n\n".join(["`%s`: %s.%s" % (args.command, args.machine, result.notes and " " + result.notes), *map(table, result.tables),
-                        *([] if result.missed is None else [verdict(result.missed)])])
-    print(text, flush=True)
+                        *([verdict(result.missed)] if result.missed else [])])
+    print(text + ("\n\n" + verdict([]) if result.missed == [] else ""), flush=True)
     if args.svg:
         picture = result.draw(args.machine)  # who has measured nothing fails here, and leaves what was there
         with open(args.svg, "w", encoding="utf-8") as f:

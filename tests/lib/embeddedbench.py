@@ -37,8 +37,8 @@ def measure(args):
     return results
 
 
-HEAD = ["", "commit, us", "slowest hundredth, us", "commit against dqlite", "open, ms", "memory, MB", "after the commits, MB"]
-CHART = (("p50_us", 1, "Commit, us"), ("p99_us", 1, "Slowest hundredth of the commits, us"), ("open_us", 1000, "Open, ms"), ("kb", 1024, "Memory after the commits, MB"))
+HEAD = ["", "commit, us", "p99, us", "commit against dqlite", "open, ms", "memory, MB", "after the commits, MB"]
+CHART = (("p50_us", 1, "Commit, us"), ("p99_us", 1, "Commit p99, us"), ("open_us", 1000, "Open, ms"), ("kb", 1024, "Memory after the commits, MB"))
 
 
 def medians(results):
@@ -69,7 +69,7 @@ def rows(results):
 def draw(results, about):
     found = medians(results)
     groups = [(what, [(title, found[name][key] / unit) for name, title in CONTESTANTS]) for key, unit, what in CHART]
-    return barchart.draw("A store in an application", "medians; a logarithmic scale", groups, about, ("plain", "dqlite", "postgresql"))
+    return barchart.draw("Embedded store", "medians; logarithmic scale", groups, about, ("plain", "dqlite", "postgresql"))
 
 
 def run(args):

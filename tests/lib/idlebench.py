@@ -85,7 +85,7 @@ def measure(clusters, seconds):
     return {name: {"primary": first, "other": {k: statistics.median(r[k] for r in rest) for k in first}} for name, (first, *rest) in results.items()}
 
 
-WHAT = (("pss", "memory, PSS, MiB"), ("alone", "memory on a host of its own, MiB"), ("cpu", "processor, % of a core"))
+WHAT = (("pss", "memory, PSS, MiB"), ("alone", "memory on a dedicated host, MiB"), ("cpu", "CPU, % of a core"))
 WHERE = (("primary", "the primary's node"), ("other", "another node"))
 
 
@@ -113,7 +113,7 @@ def missed(result):
 def draw(results, titles, about):
     groups = [("%s, %s" % (place, what), [(title.replace("`", ""), results[name][where][key]) for name, title in titles.items()])
               for where, place in WHERE for key, what in WHAT]
-    return barchart.draw("What a node costs while nothing happens", "memory and processor; a logarithmic scale", groups, about, ("plain", "etcd"))
+    return barchart.draw("Resource use of an idle node", "memory and CPU; logarithmic scale", groups, about, ("plain", "etcd"))
 
 
 def run(args):

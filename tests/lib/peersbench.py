@@ -112,7 +112,7 @@ def rows(results, contestants, faults):
 def chart(results, contestants, faults, about):
     groups = [(FAULTS[f].replace("`", ""), [(c.title.replace("`", ""), statistics.median(s for s, _ in results[c.name][f])) for c in contestants if results[c.name].get(f)])
               for f in faults]
-    return barchart.draw("How long a client cannot write", "seconds, median; a logarithmic scale", groups, about)
+    return barchart.draw("Write outage", "seconds, median; logarithmic scale", groups, about)
 
 
 def missed(results, contestants, faults):
@@ -133,5 +133,5 @@ def run(args):
     contestants, faults = rounds.chosen(args.only, CONTESTANTS), rounds.choice(args.faults, FAULTS, "fault")
     results = {c.name: {} for c in contestants}
     rounds.play(contestants, args.trials, lambda contestant, number: play(contestant, faults, number, results))
-    return Result("Median (least-most), and how many times the first column. `-`: not whole again within three minutes after the fault before.",
+    return Result("Median (minimum-maximum) and ratio to the first column. `-`: the cluster had not recovered from the previous fault within three minutes.",
                   [rows(results, contestants, faults)], missed(results, contestants, faults), lambda about: chart(results, contestants, faults, about))

@@ -180,10 +180,10 @@ def failover_time(cluster, args):
     return statistics.median(times)
 
 
-HEAD = ["groups", "step of the controller, us", "steps/s", "sent to the other nodes, kB/s", "control process, % of a core", "store, % of a core",
-        "failover of one group, s", "of all, when their host dies, s"]
-CHART = (("cpu", "Control process and store, % of a core"), ("step_us", "One step of the controller, us"), ("failover_s", "Failover of one group, s"),
-         ("host_s", "Failover of all when their host dies, s"))
+HEAD = ["groups", "controller step, us", "steps/s", "sent to the other nodes, kB/s", "control process, % of a core", "store, % of a core",
+        "failover of one group, s", "failover of all groups after a host failure, s"]
+CHART = (("cpu", "Control process and store, % of a core"), ("step_us", "One controller step, us"), ("failover_s", "Failover of one group, s"),
+         ("host_s", "Failover of all groups after a host failure, s"))
 
 
 def rows(results):
@@ -193,7 +193,7 @@ def rows(results):
 
 def draw(results, about):
     groups = [(what, [("%d group%s" % (n, "" if n == 1 else "s"), r[key]) for n, r in results.items()]) for key, what in CHART]
-    return barchart.draw("Many groups on one cluster", "the controller's node; a logarithmic scale", groups, about)
+    return barchart.draw("Many groups on one cluster", "measured on the leader; logarithmic scale", groups, about)
 
 
 def missed(results):

@@ -62,7 +62,7 @@ def node():
     n.configure([n])
     n.start()
     try:
-        with n.tcp() as c, pytest.raises(psycopg2.OperationalError, match="not initialised"):
+        with n.tcp() as c, pytest.raises(psycopg2.OperationalError, match="not initiali[sz]ed"):
             c.cursor().execute("SELECT 1")
         init(n)
         n.grant()

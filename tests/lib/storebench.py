@@ -181,6 +181,6 @@ def run(args):
     if judged:
         print(benchdoc.table(target_rows(judged)) + "\n")
     return benchdoc.Result(
-        "Medians: operations per second (waiting time, median and 99th percentile, ms). `!`: the load program itself took more than %.0f %% of a core."
+        "Medians: operations per second (latency in ms: median, p99). `!`: the load generator used more than %.0f %% of a core."
         % (100 * BUSY_LOAD), [rows(title, results[work]) for work, title, _ in WORKS if work in results], missed(judged, without),
         lambda about: storechart.draw(results, "Medians; " + about))

@@ -119,7 +119,7 @@ class Column:
         marks = [(x, name, [v / 1000 for v in values]) for x, name, values in self.marks("p50_us", "p99_us")]
         low, high = math.log10(min(v[0] for _, _, v in marks) / 2.2), math.log10(1.2 * max(v[1] for _, _, v in marks))
         y = lambda ms: WAIT_TOP + WAIT_HEIGHT * (high - math.log10(ms)) / (high - low)  # noqa: E731
-        out = [text(self.left, WAIT_TOP - 18, "Waiting time in ms: median (dot) to 99th percentile", "soft")]
+        out = [text(self.left, WAIT_TOP - 18, "Latency in ms: median (dot) to p99", "soft")]
         for power in range(math.ceil(low), math.floor(high) + 1):
             out += self.grid(y(10**power), "%g" % 10**power)
         for x, name, (p50, p99) in marks:
@@ -149,7 +149,7 @@ def draw(results, about):
     out = ['<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" width="%d" height="%d" role="img">' % (width, height, width, height),
            "<title>What the store does per second beside its peers</title>", style(),
            '<rect x="0.5" y="0.5" width="%d" height="%d" rx="12" class="card edge-line"/>' % (width - 1, height - 1),
-           text(MARGIN, 44, "A SQL store on three nodes, beside its peers", "text h1"), *keys({n for c in columns for n in c.names}, 72)]
+           text(MARGIN, 44, "The store on three nodes, compared with other systems", "text h1"), *keys({n for c in columns for n in c.names}, 72)]
     for c in columns:
         out += c.rates() + c.legends() + c.waits()
     return "\n".join(out + [text(MARGIN, height - 20, about, "soft"), "</svg>\n"])

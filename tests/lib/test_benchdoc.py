@@ -49,7 +49,7 @@ NODE = {"pss": 20.0, "alone": 30.0, "cpu": 0.5}
 def test_a_target_that_is_missed_is_named():
     assert idlebench.missed({"primary": NODE, "other": NODE}) == []
     assert idlebench.missed({"primary": dict(NODE, cpu=2.5), "other": dict(NODE, pss=30.1)}) == [
-        "the primary's node, processor, % of a core: 2.50 instead of 2", "another node, memory, PSS, MiB: 30.10 instead of 30"]
+        "the primary's node, CPU, % of a core: 2.50 instead of 2", "another node, memory, PSS, MiB: 30.10 instead of 30"]
 
 
 def test_the_controller_and_its_store_share_one_target():
@@ -72,7 +72,7 @@ def test_two_owners_are_a_missed_target_of_ours_alone():
     ours, theirs = vipbench.CONTESTANTS[0], vipbench.CONTESTANTS[2]
     results = {ours.name: {"host-crash": [(1.4, 0.0)], "kill": [(1.4, 0.0), (1.5, 0.25)]}, theirs.name: {"kill": [(3.0, 5.0)]}}
     assert vipbench.missed(results, [ours, theirs]) == [
-        ours.title + ", all its processes killed, the host lives on: two owners for 0.25 s", ours.title + ", all its processes frozen (SIGSTOP): no result"]
+        ours.title + ", all processes killed, host up: two owners for 0.25 s", ours.title + ", all processes frozen (SIGSTOP): no result"]
     assert vipbench.missed(results, [theirs]) is None
     texts = texts_of(vipbench.draw(results, [ours, theirs], "about"))
     assert {"host dies: until the next owner answers", "5", "0"} <= texts
@@ -108,7 +108,7 @@ def test_a_section_says_what_was_run_and_what_was_missed(tmp_path):
     head, empty, *lines = (tmp_path / "doc.md").read_text().splitlines()[2:-2]
     assert head.startswith("`contrib/bench idle --seconds 2 --at-once 3`: ") and head.endswith(". Medians.") and empty == ""
     assert lines == ["|  | a |", "| --- | --: |", "| b | 1 |", "", "Missed: b: 1 instead of 0."]
-    assert "load before it" in (tmp_path / "img" / "idle.svg").read_text()
+    assert "initial load average" in (tmp_path / "img" / "idle.svg").read_text()
     assert benchdoc.run(lambda _: result._replace(missed=None), args) == []
     assert "issed" not in (tmp_path / "doc.md").read_text()
 

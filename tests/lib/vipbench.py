@@ -24,7 +24,7 @@ from prober import Report
 
 SETTLED_S = 2
 OBSERVE_S = 8  # after the fault; keepalived takes three to four seconds
-FAULTS = {"host-crash": "host dies", "kill": "all its processes killed, the host lives on", "freeze": "all its processes frozen (SIGSTOP)"}
+FAULTS = {"host-crash": "host dies", "kill": "all processes killed, host up", "freeze": "all processes frozen (SIGSTOP)"}
 
 
 class Watch:
@@ -199,7 +199,7 @@ def draw(results, contestants, about):
     found = {what: medians(results, contestants, fault) for fault, what in FAULTS.items()}
     groups = [(what + form, [(title.replace("`", ""), pair[i]) for title, pair in found[what].items()])
               for i, form in enumerate((": until the next owner answers", ": with two owners")) for what in found]
-    return barchart.draw("How an address moves", "seconds, median; a logarithmic scale", groups, about)
+    return barchart.draw("VIP failover", "seconds, median; logarithmic scale", groups, about)
 
 
 def missed(results, contestants):
@@ -221,5 +221,5 @@ def run(args):
     contestants = rounds.chosen(args.only, CONTESTANTS)
     results = {c.name: {} for c in contestants}
     rounds.play(contestants, args.trials, lambda contestant, number: play(contestant, number, results))
-    return Result("Medians; two owners were watched for %d s." % OBSERVE_S, [rows(results, contestants)], missed(results, contestants),
+    return Result("Medians; duplicate owners were monitored for %d s." % OBSERVE_S, [rows(results, contestants)], missed(results, contestants),
                   lambda about: draw(results, contestants, about))
