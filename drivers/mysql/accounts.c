@@ -63,13 +63,15 @@ static int compare(struct driver_ctx *ctx, const struct buf *wanted, struct buf 
 	int rc;
 
 	snprintf(sql, sizeof sql,
-	         "SELECT user, host, ssl_type FROM mysql.user WHERE user = '%s' OR user LIKE 'mha\\_sync\\_%%'",
+	         "SELECT user, host, ssl_type, references_priv FROM mysql.user WHERE user = '%s' OR user LIKE "
+	         "'mha\\_sync\\_%%'",
 	         ctx->inst->replication_user);
 	rc = my_query(ctx, sql, MY_QUERY_MS, &r, e);
 	if (rc != ERR_OK)
 		return rc;
 	while ((row = mysql_fetch_row(r)) != NULL) {
-		bool is_as_wanted = (row[2][0] != '\0') == my_is_encrypted(ctx);
+		bool has_grants = my_of(ctx)->f->is_mariadb || row[3][0] == 'Y'; /* version 0.1 granted less */
+		bool is_as_wanted = has_grants && (row[2][0] != '\0') == my_is_encrypted(ctx);
 
 		snprintf(account, sizeof account, "'%s'@'%s',", row[0], row[1]);
 		if (is_as_wanted)
@@ -115,7 +117,8 @@ static int change_all(struct driver_ctx *ctx, const struct buf *missing, const s
 	if ((rc = my_query(ctx, "SET SESSION sql_log_bin=0", MY_QUERY_MS, NULL, e)) == ERR_OK &&
 	    (rc = my_query(ctx, f->let_admin, MY_QUERY_MS, NULL, e)) == ERR_OK &&
 	    (rc = change(ctx, "DROP USER IF EXISTS", extra, "", e)) == ERR_OK &&
-	    (rc = change(ctx, "CREATE USER IF NOT EXISTS", missing, my_is_encrypted(ctx) ? " REQUIRE SSL" : "", e)) == ERR_OK)
+	    (rc = change(ctx, "CREATE USER IF NOT EXISTS", missing, my_is_encrypted(ctx) ? " REQUIRE SSL" : "", e)) == ERR_OK &&
+	    (f->table_grant == NULL || (rc = change(ctx, f->table_grant, missing, "", e)) == ERR_OK))
 		rc = change(ctx, grant, missing, "", e);
 	if (!is_primary && my_query(ctx, f->shut_admin, MY_QUERY_MS, NULL, rc == ERR_OK ? e : NULL) != ERR_OK && rc == ERR_OK)
 		rc = (int)e->code;
@@ -162,7 +165,9 @@ int my_accounts(struct driver_ctx *ctx, const struct my_role *role, bool is_prim
 		rc = change_all(ctx, &missing, &extra, is_primary, e);
 	while (rc == ERR_OK && (rc = end_strangers(ctx, &wanted, &left, e)) == ERR_OK && left > 0) {
 		if (clock_now_ms() >= until_ms)
-			rc = err_set(e, ERR_TIMEOUT, "%u replicas that may not receive from here any more still do", left);
+			rc = err_set(e, ERR_TIMEOUT,
+			             "%u replicas that are no longer allowed to replicate from this server are still connected",
+			             left);
 		usleep(MY_POLL_MS * 1000);
 	}
 	buf_done(&wanted);

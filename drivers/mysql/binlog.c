@@ -3,6 +3,7 @@
 #include "core/base/str.h"
 #include "drivers/file.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -12,12 +13,18 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define MAGIC_SIZE  4
-#define HEADER_SIZE 19
-#define FLAG_IN_USE 1
-#define INDEX_MAX   65536
-#define PATH_SIZE   1024
-#define UUID_SIZE   16
+#define MAGIC             "\376bin"
+#define MAGIC_SIZE        4
+#define HEADER_SIZE       19
+#define QUERY_HEADER_SIZE 13
+#define CHECKSUM_SIZE     4
+#define FLAG_IN_USE       1
+#define FLAG_IGNORABLE    0x80
+#define FLAG_STANDALONE   1 /* of MariaDB's GTID event */
+#define INDEX_MAX         (64 << 20)
+#define RELAY_MAX_MB      128 /* more cannot be read within the time limit of a probe */
+#define PATH_SIZE         1024
+#define UUID_SIZE         16
 
 enum event_type {
 	EVENT_QUERY = 2,
@@ -27,16 +34,14 @@ enum event_type {
 	EVENT_PREVIOUS_MYSQL = 35,
 	EVENT_XA_PREPARE = 38,
 	EVENT_PAYLOAD_MYSQL = 40,
+	EVENT_LAST_MYSQL = 41,
+	EVENT_GTID_TAGGED_MYSQL = 42,
+	EVENT_FIRST_MARIADB = 160,
 	EVENT_GTID_MARIADB = 162,
 	EVENT_LIST_MARIADB = 163,
-	EVENT_ENCRYPTION_MARIADB = 164
-};
-
-/* The transaction whose events are being passed. */
-struct open_group {
-	char key[GTID_KEY_SIZE]; /* "" none */
-	uint64_t number;
-	bool has_begun; /* an event has followed its id */
+	EVENT_ENCRYPTION_MARIADB = 164,
+	EVENT_QUERY_COMPRESSED_MARIADB = 165,
+	EVENT_LAST_MARIADB = 171
 };
 
 static uint64_t little(const unsigned char *p, int bytes)
@@ -73,7 +78,6 @@ static size_t take_list(const unsigned char *body, size_t size, struct gtid_set 
 	return i;
 }
 
-/* Without tags; a set that has some begins with another count and is left to the server. */
 static size_t take_previous(const unsigned char *body, size_t size, struct gtid_set *set)
 {
 	uint64_t servers = size >= 8 ? little(body, 8) : 0, intervals;
@@ -89,70 +93,7 @@ static size_t take_previous(const unsigned char *body, size_t size, struct gtid_
 	return count;
 }
 
-static void open_next(const unsigned char *event, size_t size, struct open_group *g)
-{
-	const unsigned char *body = event + HEADER_SIZE;
-
-	memset(g, 0, sizeof *g);
-	if (event[4] == EVENT_GTID_MARIADB && size >= HEADER_SIZE + 12) {
-		snprintf(g->key, sizeof g->key, "%u-%u", (unsigned)little(body + 8, 4), (unsigned)little(event + 5, 4));
-		g->number = little(body, 8);
-	} else if (event[4] == EVENT_GTID_MYSQL && size >= HEADER_SIZE + 25) {
-		format_uuid(body + 1, g->key);
-		g->number = little(body + 1 + UUID_SIZE, 8);
-	}
-}
-
-/* A query's text ends its event, but for a checksum of four bytes. */
-static bool says(const unsigned char *event, size_t size, const char *word)
-{
-	size_t len = strlen(word);
-
-	return size > HEADER_SIZE + len + 4 &&
-	       (memcmp(event + size - len, word, len) == 0 || memcmp(event + size - 4 - len, word, len) == 0);
-}
-
-/* A transaction ends with XID or COMMIT; a statement that is one by itself follows its id directly. */
-static bool ends_group(const unsigned char *event, size_t size, const struct open_group *g)
-{
-	switch (event[4]) {
-	case EVENT_XID:
-	case EVENT_XA_PREPARE:
-	case EVENT_PAYLOAD_MYSQL:
-		return true;
-	case EVENT_QUERY:
-		return g->has_begun ? says(event, size, "COMMIT") : !says(event, size, "BEGIN");
-	default:
-		return false;
-	}
-}
-
-static size_t take_event(const unsigned char *event, size_t size, struct open_group *g, struct gtid_set *set)
-{
-	switch (event[4]) {
-	case EVENT_LIST_MARIADB:
-		return take_list(event + HEADER_SIZE, size - HEADER_SIZE, set);
-	case EVENT_PREVIOUS_MYSQL:
-		return take_previous(event + HEADER_SIZE, size - HEADER_SIZE, set);
-	case EVENT_GTID_MARIADB:
-	case EVENT_GTID_MYSQL:
-		open_next(event, size, g);
-		return 0;
-	default:
-		break;
-	}
-	if (g->key[0] == '\0')
-		return 0;
-	if (!ends_group(event, size, g)) {
-		g->has_begun = true;
-		return 0;
-	}
-	gtid_add(set, g->key, strlen(g->key) == 36 ? g->number : 1, g->number);
-	g->key[0] = '\0';
-	return 1;
-}
-
-/* 0: none is there, or it was torn by a crash. */
+/* The size of an event is stored in clear text in an encrypted MariaDB log too. 0: no complete event begins here. */
 static size_t event_size(const unsigned char *data, size_t size, size_t at)
 {
 	size_t len = at + HEADER_SIZE <= size ? little(data + at + 9, 4) : 0;
@@ -160,37 +101,176 @@ static size_t event_size(const unsigned char *data, size_t size, size_t at)
 	return len >= HEADER_SIZE && at + len <= size ? len : 0;
 }
 
-int binlog_scan(const unsigned char *data, size_t size, struct gtid_set *set, size_t *ret_count, bool *ret_clean, struct err *e)
+static int check_magic(const unsigned char *data, size_t size, struct err *e)
 {
-	struct open_group group = {{0}, 0, false};
-	size_t at = MAGIC_SIZE, count = 0, len;
-	bool is_clean = false;
-
-	if (size < MAGIC_SIZE || memcmp(data,
-	                                "\xfe"
-	                                "bin",
-	                                MAGIC_SIZE) != 0)
-		return err_set(e, ERR_PROTOCOL, "it is no binary log, or an encrypted one");
-	while ((len = event_size(data, size, at)) != 0) {
-		if (data[at + 4] == EVENT_FORMAT && at == MAGIC_SIZE)
-			is_clean = (little(data + at + 17, 2) & FLAG_IN_USE) == 0;
-		count += take_event(data + at, len, &group, set);
-		at += len;
-	}
-	*ret_count = count;
-	*ret_clean = is_clean;
+	if (size < MAGIC_SIZE || memcmp(data, MAGIC, MAGIC_SIZE) != 0)
+		return err_set(e, ERR_PROTOCOL, "the log is encrypted or damaged");
 	return ERR_OK;
 }
 
-/* *ret_data is returned: munmap. */
+/* An event that is not understood may be a transaction, or hide some, so it is never skipped. */
+static int check_event(const unsigned char *event, size_t size, struct err *e)
+{
+	unsigned type = event[4];
+	size_t body_size = size - HEADER_SIZE;
+	bool is_known = (type > 0 && type <= EVENT_LAST_MYSQL) || (type >= EVENT_FIRST_MARIADB && type <= EVENT_LAST_MARIADB);
+
+	if (type == EVENT_ENCRYPTION_MARIADB)
+		return err_set(e, ERR_PROTOCOL, "the log is encrypted");
+	/* The highest byte of the count is the version of the set's encoding. */
+	if (type == EVENT_GTID_TAGGED_MYSQL || (type == EVENT_PREVIOUS_MYSQL && body_size >= 8 && event[HEADER_SIZE + 7] != 0))
+		return err_set(e, ERR_PROTOCOL, "the log has tagged GTIDs");
+	if (!is_known && (little(event + 17, 2) & FLAG_IGNORABLE) == 0)
+		return err_set(e, ERR_PROTOCOL, "the log has an event of unknown type %u", type);
+	if ((type == EVENT_GTID_MARIADB && body_size < 13) || (type == EVENT_GTID_MYSQL && body_size < 25))
+		return err_set(e, ERR_PROTOCOL, "the log has a damaged GTID event");
+	return ERR_OK;
+}
+
+static void begin_transaction(const unsigned char *event, struct binlog_state *s)
+{
+	const unsigned char *body = event + HEADER_SIZE;
+
+	if (event[4] == EVENT_GTID_MARIADB) {
+		snprintf(s->key, sizeof s->key, "%u-%u", (unsigned)little(body + 8, 4), (unsigned)little(event + 5, 4));
+		s->number = little(body, 8);
+		s->is_standalone = (body[12] & FLAG_STANDALONE) != 0;
+	} else {
+		format_uuid(body + 1, s->key);
+		s->number = little(body + 1 + UUID_SIZE, 8);
+		s->is_standalone = true; /* until its first statement opens a transaction */
+	}
+}
+
+/* A MariaDB GTID stands for all earlier ones of its domain and server. */
+static uint64_t first_number(const struct binlog_state *s)
+{
+	return strlen(s->key) == 36 ? s->number : 1;
+}
+
+/* The text ends the event, except for an optional checksum. */
+static bool query_ends_with(const char *text, size_t len, const char *word)
+{
+	size_t n = strlen(word);
+
+	return (len >= n && memcmp(text + len - n, word, n) == 0) ||
+	       (len >= n + CHECKSUM_SIZE && memcmp(text + len - CHECKSUM_SIZE - n, word, n) == 0);
+}
+
+static bool query_starts_with(const char *text, size_t len, const char *word)
+{
+	return len >= strlen(word) && memcmp(text, word, strlen(word)) == 0;
+}
+
+static bool query_is(const char *text, size_t len, const char *word)
+{
+	return query_starts_with(text, len, word) && (len == strlen(word) || len == strlen(word) + CHECKSUM_SIZE);
+}
+
+/* Returns whether the statement completes the open transaction. */
+static bool take_query(const unsigned char *event, size_t size, struct binlog_state *s)
+{
+	const unsigned char *body = event + HEADER_SIZE;
+	size_t at = HEADER_SIZE + QUERY_HEADER_SIZE, len;
+	const char *text;
+
+	if (at > size || (at += little(body + 11, 2) + body[8] + 1) > size) /* status variables and the database's name */
+		return false;
+	text = (const char *)event + at;
+	len = size - at;
+	if (query_is(text, len, "BEGIN") || query_starts_with(text, len, "XA START ") ||
+	    query_ends_with(text, len, "START TRANSACTION"))
+		s->is_standalone = false;
+	return s->is_standalone || query_is(text, len, "COMMIT") || query_is(text, len, "ROLLBACK");
+}
+
+static void take_event(const unsigned char *event, size_t size, struct binlog_state *s)
+{
+	bool is_complete = false;
+
+	switch (event[4]) {
+	case EVENT_LIST_MARIADB:
+		s->count += take_list(event + HEADER_SIZE, size - HEADER_SIZE, &s->set);
+		break;
+	case EVENT_PREVIOUS_MYSQL:
+		s->count += take_previous(event + HEADER_SIZE, size - HEADER_SIZE, &s->set);
+		break;
+	case EVENT_GTID_MARIADB:
+	case EVENT_GTID_MYSQL:
+		begin_transaction(event, s);
+		break;
+	case EVENT_XID:
+	case EVENT_XA_PREPARE:
+	case EVENT_PAYLOAD_MYSQL:
+		is_complete = true;
+		break;
+	case EVENT_QUERY:
+		is_complete = take_query(event, size, s);
+		break;
+	case EVENT_QUERY_COMPRESSED_MARIADB: /* COMMIT and ROLLBACK are too short to be compressed */
+		is_complete = s->is_standalone;
+		break;
+	default:
+		break;
+	}
+	if (is_complete && s->key[0] != '\0') {
+		gtid_add(&s->set, s->key, first_number(s), s->number);
+		s->key[0] = '\0';
+		s->count++;
+	}
+}
+
+int binlog_scan(const unsigned char *data, size_t size, struct binlog_state *state, struct err *e)
+{
+	size_t at = MAGIC_SIZE, len;
+	int rc = check_magic(data, size, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	if (event_size(data, size, at) == 0 || data[at + 4] != EVENT_FORMAT)
+		return err_set(e, ERR_PROTOCOL, "the log's header is damaged");
+	for (; (len = event_size(data, size, at)) != 0; at += len) {
+		if ((rc = check_event(data + at, len, e)) != ERR_OK)
+			return rc;
+		take_event(data + at, len, state);
+	}
+	state->is_closed = at == size && (little(data + MAGIC_SIZE + 17, 2) & FLAG_IN_USE) == 0;
+	return ERR_OK;
+}
+
+int binlog_find(const unsigned char *data, size_t size, const struct gtid_set *known, size_t *ret_offset, struct err *e)
+{
+	struct binlog_state s = {0};
+	size_t at = MAGIC_SIZE, len;
+	int rc = check_magic(data, size, e);
+
+	*ret_offset = 0;
+	for (; rc == ERR_OK && *ret_offset == 0 && (len = event_size(data, size, at)) != 0; at += len) {
+		struct gtid_range one;
+		struct gtid_set set = {&one, 1, 1};
+
+		rc = check_event(data + at, len, e);
+		if (rc != ERR_OK || (data[at + 4] != EVENT_GTID_MARIADB && data[at + 4] != EVENT_GTID_MYSQL))
+			continue;
+		begin_transaction(data + at, &s);
+		str_copy(one.key, sizeof one.key, s.key);
+		one.first = first_number(&s);
+		one.last = s.number;
+		if (!gtid_is_within(&set, known, NULL))
+			*ret_offset = at;
+	}
+	return rc;
+}
+
+/* *ret_data is returned: munmap. Flushed first: a killed server may have left the end of the file in the page cache only. */
 static int map_file(const char *path, const unsigned char **ret_data, size_t *ret_size, struct err *e)
 {
 	int fd = open(path, O_RDONLY | O_CLOEXEC), rc;
 	struct stat st;
 	void *data;
 
-	if (fd < 0 || fstat(fd, &st) != 0) {
-		rc = err_sys(e, errno, "open \"%s\"", path);
+	if (fd < 0 || fstat(fd, &st) != 0 || fdatasync(fd) != 0) {
+		rc = err_sys(e, errno, "cannot read \"%s\"", path);
 		if (fd >= 0)
 			close(fd);
 		return rc;
@@ -204,7 +284,23 @@ static int map_file(const char *path, const unsigned char **ret_data, size_t *re
 	return ERR_OK;
 }
 
-static int scan_file(const char *path, struct gtid_set *set, size_t *ret_count, bool *ret_clean, struct err *e)
+static void unmap_file(const unsigned char *data, size_t size)
+{
+	munmap((void *)(uintptr_t)data, size);
+}
+
+/* The reason comes first: a report has little room. */
+static int name_file(int rc, const char *path, struct err *e)
+{
+	char reason[sizeof e->text];
+
+	if (rc == ERR_OK || e == NULL)
+		return rc;
+	str_copy(reason, sizeof reason, e->text);
+	return err_set(e, (enum err_code)rc, "%.100s (%s)", reason, strrchr(path, '/') + 1);
+}
+
+static int scan_file(const char *path, struct binlog_state *state, struct err *e)
 {
 	const unsigned char *data;
 	size_t size;
@@ -212,128 +308,171 @@ static int scan_file(const char *path, struct gtid_set *set, size_t *ret_count, 
 
 	if (rc != ERR_OK)
 		return rc;
-	rc = binlog_scan(data, size, set, ret_count, ret_clean, e);
-	munmap((void *)(uintptr_t)data, size);
-	return rc == ERR_OK ? rc : err_wrap(e, "\"%s\"", path);
+	rc = binlog_scan(data, size, state, e);
+	/* Only a file that was open at a crash can end in the middle of an event. Relay logs do not record that. */
+	if (rc == ERR_OK && !state->is_closed && (little(data + MAGIC_SIZE + 17, 2) & FLAG_IN_USE) == 0 &&
+	    strncmp(strrchr(path, '/'), "/relay.", 7) != 0)
+		rc = err_set(e, ERR_PROTOCOL, "the log is truncated");
+	unmap_file(data, size);
+	return name_file(rc, path, e);
 }
 
-static size_t find_end(const unsigned char *data, size_t size)
+static int check_no_files(const char *dir, const char *name, struct err *e)
 {
-	size_t at = MAGIC_SIZE, len;
+	DIR *files = opendir(dir);
+	size_t len = strlen(name);
+	const struct dirent *d;
+	int rc = ERR_OK;
 
-	while ((len = event_size(data, size, at)) != 0) {
-		if (data[at + 4] == EVENT_ENCRYPTION_MARIADB)
-			return size; /* what follows cannot be read */
-		at += len;
+	if (files == NULL)
+		return err_sys(e, errno, "cannot read \"%s\"", dir);
+	while (rc == ERR_OK && (d = readdir(files)) != NULL)
+		if (strncmp(d->d_name, name, len) == 0 && d->d_name[len] == '.' &&
+		    strspn(d->d_name + len + 1, "0123456789") > 0)
+			rc = err_set(e, ERR_PROTOCOL, "%s exists, but %s.index is missing or empty", d->d_name, name);
+	closedir(files);
+	return rc;
+}
+
+int binlog_list(const char *dir, const char *name, struct buf *ret, struct err *e)
+{
+	char path[PATH_SIZE], *line, *save = NULL;
+	struct buf index = {0};
+	int rc;
+
+	snprintf(path, sizeof path, "%s/%s.index", dir, name);
+	rc = file_read_tail(path, INDEX_MAX, &index, e);
+	line = index.data != NULL ? strtok_r(index.data, "\n", &save) : NULL;
+	if (line == NULL && (rc == ERR_OK || rc == ERR_NOTFOUND))
+		rc = check_no_files(dir, name, e);
+	for (; line != NULL; line = strtok_r(NULL, "\n", &save))
+		buf_printf(ret, line[0] == '/' ? "%.0s%s\n" : "%s/%s\n", dir, line);
+	buf_done(&index);
+	return rc;
+}
+
+static char *first_line(struct buf *lines, char **save)
+{
+	return lines->data != NULL ? strtok_r(lines->data, "\n", save) : NULL;
+}
+
+static int list_binlog(const char *dir, struct buf *ret, struct err *e)
+{
+	int rc = binlog_list(dir, "binlog", ret, e);
+
+	return rc == ERR_OK && ret->len == 0 ? err_set(e, ERR_NOTFOUND, "the binary log is missing") : rc;
+}
+
+/* Each file begins with a list of everything before it, so the newest one that names any transaction is enough. */
+int binlog_read(const char *dir, struct binlog_state *state, struct err *e)
+{
+	size_t count = state->count, files_read = 0;
+	struct buf files = {0};
+	bool is_closed = false;
+	int rc = list_binlog(dir, &files, e);
+
+	while (rc == ERR_OK && state->count == count && files.len > 0) {
+		const char *line;
+
+		files.data[--files.len] = '\0';
+		line = strrchr(files.data, '\n');
+		line = line != NULL ? line + 1 : files.data;
+		files.len = (size_t)(line - files.data);
+		rc = scan_file(line, state, e);
+		state->key[0] = '\0';
+		if (files_read++ == 0)
+			is_closed = state->is_closed;
 	}
-	return at;
+	state->is_closed = is_closed;
+	buf_done(&files);
+	return rc;
+}
+
+int binlog_read_relay(const char *dir, struct binlog_state *state, struct err *e)
+{
+	struct buf files = {0};
+	char *path, *save = NULL;
+	off_t bytes = 0;
+	struct stat st;
+	int rc = binlog_list(dir, "relay", &files, e);
+
+	for (path = first_line(&files, &save); rc == ERR_OK && path != NULL; path = strtok_r(NULL, "\n", &save)) {
+		bytes += stat(path, &st) == 0 ? st.st_size : 0;
+		if (bytes > (off_t)RELAY_MAX_MB << 20)
+			rc = err_set(e, ERR_PROTOCOL, "the relay log is larger than %d MB", RELAY_MAX_MB);
+		else
+			rc = scan_file(path, state, e);
+	}
+	buf_done(&files);
+	return rc;
+}
+
+int binlog_flush(const char *dir, struct err *e)
+{
+	struct buf files = {0};
+	char *path, *save = NULL;
+	int rc = binlog_list(dir, "binlog", &files, e);
+
+	if (rc == ERR_OK)
+		rc = binlog_list(dir, "relay", &files, e);
+	for (path = first_line(&files, &save); rc == ERR_OK && path != NULL; path = strtok_r(NULL, "\n", &save)) {
+		int fd = open(path, O_RDONLY | O_CLOEXEC);
+
+		if (fd >= 0 ? fdatasync(fd) != 0 : errno != ENOENT) /* the server purges files */
+			rc = err_sys(e, errno, "cannot flush \"%s\"", path);
+		if (fd >= 0)
+			close(fd);
+	}
+	buf_done(&files);
+	return rc;
+}
+
+static int mend_file(const char *path, struct err *e)
+{
+	const unsigned char *data;
+	size_t size, end = MAGIC_SIZE, len;
+	int rc = map_file(path, &data, &size, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	rc = name_file(check_magic(data, size, e), path, e);
+	while ((len = event_size(data, size, end)) != 0)
+		end += len;
+	unmap_file(data, size);
+	if (rc == ERR_OK && end < size && truncate(path, (off_t)end) != 0)
+		rc = err_sys(e, errno, "cannot remove the incomplete last event of \"%s\"", path);
+	return rc;
 }
 
 int binlog_mend(const char *dir, const char *name, struct err *e)
 {
-	char path[PATH_SIZE], *line, *save = NULL;
-	const unsigned char *data;
-	struct buf index = {0};
-	size_t size, end;
-	int rc;
+	struct buf files = {0};
+	char *path, *save = NULL;
+	int rc = binlog_list(dir, name, &files, e);
 
-	snprintf(path, sizeof path, "%s/%s.index", dir, name);
-	rc = file_read_tail(path, INDEX_MAX, &index, e);
-	line = index.data != NULL ? strtok_r(index.data, "\n", &save) : NULL;
-	for (; rc == ERR_OK && line != NULL; line = strtok_r(NULL, "\n", &save)) {
-		snprintf(path, sizeof path, line[0] == '/' ? "%.0s%s" : "%s/%s", dir, line);
-		if ((rc = map_file(path, &data, &size, e)) != ERR_OK)
-			break;
-		end = find_end(data, size);
-		munmap((void *)(uintptr_t)data, size);
-		if (end < size && truncate(path, (off_t)end) != 0)
-			rc = err_sys(e, errno, "cut off the torn end of \"%s\"", path);
-	}
-	buf_done(&index);
+	for (path = first_line(&files, &save); rc == ERR_OK && path != NULL; path = strtok_r(NULL, "\n", &save))
+		rc = mend_file(path, e);
+	buf_done(&files);
 	return rc;
 }
 
-/* Where the first transaction begins that applied lacks, 0: there is none. */
-size_t binlog_find(const unsigned char *data, size_t size, const struct gtid_set *applied)
+int binlog_rest(const char *dir, const struct gtid_set *known, struct buf *ret_files, size_t *ret_offset, struct err *e)
 {
-	struct open_group group;
-	size_t at = MAGIC_SIZE, len;
-
-	for (; (len = event_size(data, size, at)) != 0; at += len) {
-		struct gtid_range one = {.first = 1};
-		struct gtid_set set = {&one, 1, 1};
-
-		if (data[at + 4] != EVENT_GTID_MARIADB && data[at + 4] != EVENT_GTID_MYSQL)
-			continue;
-		open_next(data + at, len, &group);
-		one.first = data[at + 4] == EVENT_GTID_MYSQL ? group.number : 1;
-		str_copy(one.key, sizeof one.key, group.key);
-		one.last = group.number;
-		if (!gtid_is_within(&set, applied, NULL))
-			return at;
-	}
-	return 0;
-}
-
-int binlog_rest(const char *dir, const char *name, const struct gtid_set *applied, struct buf *ret_files, size_t *ret_offset,
-                struct err *e)
-{
-	char path[PATH_SIZE], *line, *save = NULL;
 	const unsigned char *data;
-	struct buf index = {0};
+	struct buf files = {0};
+	char *path, *save = NULL;
 	size_t size, at = 0;
-	int rc;
+	int rc = list_binlog(dir, &files, e);
 
-	snprintf(path, sizeof path, "%s/%s.index", dir, name);
-	rc = file_read_tail(path, INDEX_MAX, &index, e);
-	line = index.data != NULL ? strtok_r(index.data, "\n", &save) : NULL;
-	for (; rc == ERR_OK && line != NULL; line = strtok_r(NULL, "\n", &save)) {
-		snprintf(path, sizeof path, line[0] == '/' ? "%.0s%s" : "%s/%s", dir, line);
+	for (path = first_line(&files, &save); rc == ERR_OK && path != NULL; path = strtok_r(NULL, "\n", &save)) {
 		if (at == 0 && (rc = map_file(path, &data, &size, e)) == ERR_OK) {
-			at = binlog_find(data, size, applied);
-			munmap((void *)(uintptr_t)data, size);
+			rc = name_file(binlog_find(data, size, known, &at, e), path, e);
+			unmap_file(data, size);
 		}
 		if (at != 0)
 			buf_printf(ret_files, "%s%s", ret_files->len > 0 ? "\n" : "", path);
 	}
-	buf_done(&index);
+	buf_done(&files);
 	*ret_offset = at;
-	return rc;
-}
-
-bool binlog_has(const char *dir, const char *name)
-{
-	char path[PATH_SIZE];
-
-	snprintf(path, sizeof path, "%s/%s.index", dir, name);
-	return file_exists(path);
-}
-
-/* The index names one file a line, oldest first. */
-int binlog_read(const char *dir, const char *name, struct gtid_set *set, bool *ret_clean, struct err *e)
-{
-	char path[PATH_SIZE], *line;
-	struct buf index = {0};
-	bool is_first = true, is_clean = false;
-	size_t count = 0;
-	int rc;
-
-	snprintf(path, sizeof path, "%s/%s.index", dir, name);
-	rc = file_read_tail(path, INDEX_MAX, &index, e);
-	while (rc == ERR_OK && count == 0 && index.len > 0) {
-		while (index.len > 0 && index.data[index.len - 1] == '\n')
-			index.data[--index.len] = '\0';
-		line = index.len > 0 ? strrchr(index.data, '\n') : NULL;
-		line = line != NULL ? line + 1 : index.data;
-		if (index.len == 0)
-			break;
-		snprintf(path, sizeof path, line[0] == '/' ? "%.0s%s" : "%s/%s", dir, line);
-		index.len = (size_t)(line - index.data);
-		rc = scan_file(path, set, &count, &is_clean, e);
-		if (is_first && ret_clean != NULL && rc == ERR_OK)
-			*ret_clean = is_clean;
-		is_first = false;
-	}
-	buf_done(&index);
 	return rc;
 }

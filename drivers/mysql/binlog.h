@@ -1,4 +1,4 @@
-/* What a stopped server's log files say: the transactions that it has, and whether it ended well. */
+/* Reads the binary and relay logs of a stopped server. A running server is asked instead. */
 #ifndef DRIVERS_MYSQL_BINLOG_H
 #define DRIVERS_MYSQL_BINLOG_H
 
@@ -8,23 +8,42 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-bool binlog_has(const char *dir, const char *name);
+/* What has been read of a series of log files. Zero-initialised is empty; gtid_done(&set) frees. */
+struct binlog_state {
+	struct gtid_set set; /* complete transactions, and those that a file's header lists */
+	size_t count;        /* how many transactions and list entries were seen */
+	bool is_closed;      /* the last file was closed by the server */
+	/* The transaction that is being read. In a relay log it can continue in the next file. */
+	char key[GTID_KEY_SIZE]; /* "": none */
+	uint64_t number;
+	bool is_standalone; /* its next statement completes it */
+};
 
-/* Add the transactions of the newest file of the series `name` ("binlog", "relay") in dir that has any. *ret_clean (may be
- * NULL): the newest file was closed. ERR_NOTFOUND: there is no such series; ERR_PROTOCOL: it cannot be read. */
-int binlog_read(const char *dir, const char *name, struct gtid_set *set, bool *ret_clean, struct err *e) MUST_USE;
+/* Append the paths of the series `name` ("binlog", "relay") in dir to ret, oldest first, each followed by a newline. A series
+ * that does not exist is empty. ERR_PROTOCOL: files exist but their index does not. */
+int binlog_list(const char *dir, const char *name, struct buf *ret, struct err *e) MUST_USE;
 
-/* Cut off what a crash has left of an event at a file's end: the server's programs read no further. No server runs. */
+/* Add one file's bytes to state. An incomplete transaction does not count. ERR_PROTOCOL: the file is encrypted, damaged or has
+ * events that are not understood; state is of no use then. */
+int binlog_scan(const unsigned char *data, size_t size, struct binlog_state *state, struct err *e) MUST_USE;
+
+/* Add everything that the binary log, or the relay log, in dir holds, after flushing the files that are read. Errors as above;
+ * ERR_NOTFOUND: there is no binary log. */
+int binlog_read(const char *dir, struct binlog_state *state, struct err *e) MUST_USE;
+int binlog_read_relay(const char *dir, struct binlog_state *state, struct err *e) MUST_USE;
+
+/* Flush both logs of a running server. */
+int binlog_flush(const char *dir, struct err *e) MUST_USE;
+
+/* Remove an event that a crash left incomplete at the end of a file: the applier stops there. No server may be running. */
 int binlog_mend(const char *dir, const char *name, struct err *e) MUST_USE;
 
-/* The files of the series that have transactions which applied lacks, one a line, and where in the first of them
- * those begin. 0: there are none. */
-int binlog_rest(const char *dir, const char *name, const struct gtid_set *applied, struct buf *ret_files, size_t *ret_offset,
+/* The binary log files from the first transaction that `known` lacks on, one a line, and that transaction's offset in the first
+ * of them; 0: there is none. Errors as for binlog_read. */
+int binlog_rest(const char *dir, const struct gtid_set *known, struct buf *ret_files, size_t *ret_offset,
                 struct err *e) MUST_USE;
-size_t binlog_find(const unsigned char *data, size_t size, const struct gtid_set *applied);
-
-/* One file's bytes. *ret_count: how many ids it named. A transaction that is cut short at the end does not count. */
-int binlog_scan(const unsigned char *data, size_t size, struct gtid_set *set, size_t *ret_count, bool *ret_clean,
+/* The same for one file's bytes. */
+int binlog_find(const unsigned char *data, size_t size, const struct gtid_set *known, size_t *ret_offset,
                 struct err *e) MUST_USE;
 
 #endif

@@ -25,5 +25,6 @@ int call_query(MYSQL *conn, const char *sql, int64_t until_ms) MUST_USE;
 int call_result(MYSQL *conn, MYSQL_RES **ret, int64_t until_ms) MUST_USE;
 /* Nobody waits for the answer. */
 int call_send(MYSQL *conn, const char *sql) MUST_USE;
+int call_socket(MYSQL *conn);
 
 #endif

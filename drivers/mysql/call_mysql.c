@@ -64,3 +64,8 @@ int call_send(MYSQL *conn, const char *sql)
 {
 	return mysql_send_query(conn, sql, strlen(sql)) != 0 ? ERR_SQL : ERR_OK;
 }
+
+int call_socket(MYSQL *conn)
+{
+	return conn->net.fd;
+}

@@ -2,7 +2,9 @@
  * that wants a copy opens a port and asks by a query; the keeper there sees the query and sends the copy (donor.c). */
 #include "core/base/tool.h"
 #include "drivers/file.h"
+#include "drivers/mysql/completeness.h"
 #include "drivers/mysql/my.h"
+#include "drivers/tree.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -23,9 +25,9 @@ static int find_port(const char *address, unsigned *ret, struct err *e)
 	if (fd < 0)
 		return err_sys(e, errno, "socket");
 	if (inet_pton(AF_INET, address, &a.sin_addr) != 1)
-		rc = err_set(e, ERR_INVAL, "address %s: MariaDB's copies need an IPv4 address", address);
+		rc = err_set(e, ERR_INVAL, "cannot copy a MariaDB server to %s: an IPv4 address is required", address);
 	else if (bind(fd, (struct sockaddr *)&a, sizeof a) != 0 || getsockname(fd, (struct sockaddr *)&a, &len) != 0)
-		rc = err_sys(e, errno, "a port at %s", address);
+		rc = err_sys(e, errno, "cannot bind a port on %s", address);
 	close(fd);
 	*ret = ntohs(a.sin_port);
 	return rc;
@@ -78,7 +80,7 @@ static int prepare(struct driver_ctx *ctx, const char *dir, struct err *e)
 
 	snprintf(path, sizeof path, "%s/xtrabackup_info", dir); /* the last file of a copy */
 	if (rc == ERR_OK && !file_exists(path))
-		return err_set(e, ERR_IO, "the copy broke off: see clone.log on the node that it came from");
+		return err_set(e, ERR_IO, "the copy is incomplete: see clone.log on the source node");
 	snprintf(target, sizeof target, "--target-dir=%s", dir);
 	return rc == ERR_OK ? tool_run(&t, NULL, e) : rc;
 }
@@ -96,7 +98,7 @@ static int write_seed(const char *dir, struct gtid_set *all, struct err *e)
 	if (rc != ERR_OK)
 		return rc;
 	last = notes.data != NULL ? strrchr(notes.data, '\t') : NULL;
-	rc = last != NULL ? gtid_parse(all, last + 1, e) : err_set(e, ERR_PROTOCOL, "\"%s\" names no transaction", path);
+	rc = last != NULL ? gtid_parse(all, last + 1, e) : err_set(e, ERR_PROTOCOL, "\"%s\" contains no GTID position", path);
 	gtid_list(all, true, &seed);
 	snprintf(path, sizeof path, "%s/" MY_SEED, dir);
 	if (rc == ERR_OK)
@@ -112,13 +114,36 @@ static int copy_files(struct driver_ctx *ctx, MYSQL *peer, const char *dir, stru
 
 	if (rc != ERR_OK || (rc = receive(ctx, peer, dir, e)) != ERR_OK || (rc = prepare(ctx, dir, e)) != ERR_OK)
 		return rc;
-	return write_seed(dir, all, e);
+	return (rc = write_seed(dir, all, e)) == ERR_OK ? tree_sync(&(struct tree){dir, NULL}, e) : rc;
+}
+
+static int check_donor(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	MYSQL *donor;
+	int rc = my_connect_peer(ctx, order->peer_node, order->peer_host, order->peer_port, &donor, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	rc = completeness_check_donor(donor, e);
+	mysql_close(donor);
+	return rc;
+}
+
+/* Checked afterwards too: a table may have been created, or a dump begun, during the copy. */
+static int clone_checked(struct driver_ctx *ctx, const struct dbd_msg *order, const char *dir, struct err *e)
+{
+	int rc;
+
+	if ((rc = check_donor(ctx, order, e)) != ERR_OK || (rc = my_clone_by_plugin(ctx, order, dir, e)) != ERR_OK ||
+	    (rc = check_donor(ctx, order, e)) != ERR_OK)
+		return rc;
+	return completeness_mark_copy(dir, e);
 }
 
 static int check_system(const struct dbd_msg *order, const char *system, struct err *e)
 {
 	if (system[0] == '\0')
-		return err_set(e, ERR_REFUSED, "node \"%s\" has never been a group's primary: there is nothing to copy",
+		return err_set(e, ERR_REFUSED, "node \"%s\" has never been the primary of a group: there is nothing to copy",
 		               order->peer_node);
 	if (order->system_id[0] != '\0' && strcmp(system, order->system_id) != 0)
 		return err_set(e, ERR_REFUSED, "node \"%s\" serves another database (system identifier %s, the group's is %s)",
@@ -135,7 +160,8 @@ int my_clone(struct driver_ctx *ctx, const struct dbd_msg *order, const char *di
 
 	if (rc == ERR_OK && (ctx->inst->clone.command != NULL || ctx->inst->clone.from != NULL)) {
 		mysql_close(peer);
-		return err_set(e, ERR_INVAL, "clone: command and from work with postgresql only: remove them from node.yaml");
+		return err_set(e, ERR_INVAL,
+		               "clone.command and clone.from are supported for postgresql only: remove them from node.yaml");
 	}
 	if (rc != ERR_OK)
 		return rc;
@@ -144,7 +170,7 @@ int my_clone(struct driver_ctx *ctx, const struct dbd_msg *order, const char *di
 		rc = check_system(order, system, e);
 	}
 	if (rc == ERR_OK)
-		rc = my_of(ctx)->f->is_mariadb ? copy_files(ctx, peer, dir, &all, e) : my_clone_by_plugin(ctx, order, dir, e);
+		rc = my_of(ctx)->f->is_mariadb ? copy_files(ctx, peer, dir, &all, e) : clone_checked(ctx, order, dir, e);
 	mysql_close(peer);
 	if (rc == ERR_OK)
 		rc = my_id_write(dir, system, e);

@@ -99,5 +99,5 @@ int my_clone_by_plugin(struct driver_ctx *ctx, const struct dbd_msg *order, cons
 	}
 	if (file_remove_tree(empty, true, rc == ERR_OK ? e : NULL) != ERR_OK && rc == ERR_OK)
 		rc = (int)e->code;
-	return rc == ERR_OK ? rc : err_wrap(e, "clone of node \"%s\"", order->peer_node);
+	return rc == ERR_OK ? rc : err_wrap(e, "cannot clone node \"%s\"", order->peer_node);
 }

@@ -32,13 +32,13 @@ int my_open(const struct call_address *to, int limit_ms, MYSQL **ret, struct err
 	int rc;
 
 	if (conn == NULL)
-		return err_set(e, ERR_NOMEM, "no memory for a session");
+		return err_set(e, ERR_NOMEM, "out of memory for a connection");
 	rc = call_connect(conn, to, clock_now_ms() + limit_ms);
 	if (rc == ERR_OK) {
 		*ret = conn;
 		return ERR_OK;
 	}
-	rc = rc == ERR_TIMEOUT ? err_set(e, ERR_TIMEOUT, "the server has not accepted a session within %d ms", limit_ms)
+	rc = rc == ERR_TIMEOUT ? err_set(e, ERR_TIMEOUT, "the server did not accept a connection within %d ms", limit_ms)
 	                       : say_error(conn, e);
 	mysql_close(conn);
 	return rc;
@@ -61,7 +61,7 @@ int my_run(MYSQL *conn, const char *sql, int limit_ms, MYSQL_RES **ret, struct e
 	if (rc == ERR_OK)
 		rc = call_result(conn, &r, until_ms);
 	if (rc == ERR_TIMEOUT)
-		return err_set(e, ERR_TIMEOUT, "the server has not answered \"%.60s\" within %d ms", sql, limit_ms);
+		return err_set(e, ERR_TIMEOUT, "the server did not answer \"%.60s\" within %d ms", sql, limit_ms);
 	if (rc != ERR_OK)
 		return say_error(conn, e);
 	if (ret != NULL)

@@ -20,7 +20,7 @@ static int run_logged(struct driver_ctx *ctx, const struct tool *t, struct err *
 
 	if (rc != ERR_OK && said.data != NULL &&
 	    file_write(driver_path(ctx, "command.log", path), said.data, said.len, NULL) == ERR_OK)
-		rc = err_wrap(e, "(\"%s\" has all it said)", path);
+		rc = err_wrap(e, "(full output in \"%s\")", path);
 	buf_done(&said);
 	return rc;
 }
@@ -77,7 +77,7 @@ static int add_admin(struct driver_ctx *ctx, bool is_new, struct err *e)
 	         "GRANT ALL ON *.* TO '%s'@'localhost' WITH GRANT OPTION;\n%s%s%s",
 	         user, by, user, by, user, is_new ? "ALTER USER root@localhost " : "", is_new ? by : "", is_new ? ";\n" : "");
 	rc = run_statements(ctx, sql, e);
-	return rc == ERR_OK ? rc : err_wrap(e, "the account of the OS user \"%s\"", user);
+	return rc == ERR_OK ? rc : err_wrap(e, "cannot create the account for OS user \"%s\"", user);
 }
 
 /* The database's name, which is also the domain or server id of its promotions (gtid.h). */
@@ -109,7 +109,8 @@ int my_create(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 		return rc;
 	if (ctx->inst->bootstrap.command != NULL)
 		return err_set(e, ERR_INVAL,
-		               "bootstrap: command works with postgresql only: fill \"%s\" yourself, it is adopted",
+		               "bootstrap.command is supported for postgresql only: put a database into \"%s\" yourself and it "
+		               "will be adopted",
 		               ctx->inst->data_dir);
 	is_new = !my_has_database(ctx) || file_exists(driver_path(ctx, MY_CREATING, marker));
 	if (is_new)

@@ -66,7 +66,7 @@ int my_serve_clones(struct driver_ctx *ctx, struct err *e)
 		snprintf(sql, sizeof sql, "KILL %s", row[0]);
 		if (port == NULL || my_query(ctx, sql, MY_QUERY_MS, NULL, NULL) != ERR_OK)
 			continue; /* it has given up */
-		log_info(ctx->obj, "%s asks for a copy of this server -> it is sent", host);
+		log_info(ctx->obj, "%s requested a copy of this server -> sending it", host);
 		rc = send_copy(ctx, host, (unsigned)strtoul(port + strlen(ASKED), NULL, 10), e);
 	}
 	mysql_free_result(r);

@@ -6,6 +6,7 @@
 /* A user's settings may replace these. The log's files are read whole when a server has stopped, so they are kept small. */
 #define DEFAULTS                                                                                                               \
 	"max_binlog_size=64M\n"                                                                                                \
+	"max_relay_log_size=16M\n"                                                                                             \
 	"binlog_expire_logs_seconds=604800\n"
 
 /* Not these: failover, fencing or the promise of durability depends on each. What a replica acknowledges is on its disk. */
@@ -66,6 +67,8 @@ static const struct my_flavour flavours[] = {
                            "'Rpl_semi_sync_master_wait_sessions'",
                 .ack_on = "SET GLOBAL rpl_semi_sync_slave_enabled=1",
                 .ack_off = "SET GLOBAL rpl_semi_sync_slave_enabled=0",
+                .ack_is_on = "SELECT @@global.rpl_semi_sync_slave_enabled",
+                .skips_errors = "SELECT COALESCE(@@global.slave_skip_errors, '') NOT IN ('', 'OFF')",
                 .install = {"mariadb-install-db", "--skip-test-db", "--auth-root-authentication-method=socket"},
                 .by_socket = "IDENTIFIED VIA unix_socket",
                 .grants = "REPLICATION SLAVE, SLAVE MONITOR, BINLOG MONITOR",
@@ -75,6 +78,9 @@ static const struct my_flavour flavours[] = {
                                "skip_slave_start=ON\n"
                                "slave_net_timeout=2\n"
                                "show_slave_auth_info=ON\n"
+                               "init_rpl_role=MASTER\n" /* either of these two makes recovery truncate the log */
+                               "rpl_semi_sync_slave_enabled=OFF\n"
+                               "rpl_semi_sync_master_enabled=OFF\n"
                                "rpl_semi_sync_master_wait_point=AFTER_SYNC\n"
                                "rpl_semi_sync_master_wait_no_slave=ON\n"
                                "rpl_semi_sync_master_timeout=4294967294\n",
@@ -125,9 +131,13 @@ static const struct my_flavour flavours[] = {
                            "'Rpl_semi_sync_source_wait_sessions'",
                 .ack_on = "SET GLOBAL rpl_semi_sync_replica_enabled=1",
                 .ack_off = "SET GLOBAL rpl_semi_sync_replica_enabled=0",
+                .ack_is_on = "SELECT @@global.rpl_semi_sync_replica_enabled",
+                .skips_errors = "SELECT COALESCE(@@global.replica_skip_errors, '') NOT IN ('', 'OFF')",
+                .committed = "SELECT @@global.gtid_executed",
                 .install = {"mysqld", "--initialize-insecure"},
                 .by_socket = "IDENTIFIED WITH auth_socket",
-                .grants = "REPLICATION SLAVE, REPLICATION CLIENT, BACKUP_ADMIN",
+                .grants = "REPLICATION SLAVE, REPLICATION CLIENT, BACKUP_ADMIN, REFERENCES", /* the last: to list all tables */
+                .table_grant = "GRANT SELECT ON performance_schema.variables_by_thread TO",
                 .defaults = DEFAULTS,
                 .fixed = FIXED "log_replica_updates=ON\n"
                                "gtid_mode=ON\n"
@@ -140,6 +150,8 @@ static const struct my_flavour flavours[] = {
                                "persisted_globals_load=OFF\n" /* SET PERSIST would count more than all this */
                                "secure_file_priv=NULL\n"
                                "plugin_load_add=semisync_source.so;semisync_replica.so;mysql_clone.so;auth_socket.so\n"
+                               "binlog_error_action=ABORT_SERVER\n"
+                               "loose_rpl_semi_sync_source_enabled=OFF\n"
                                "loose_rpl_semi_sync_source_wait_point=AFTER_SYNC\n"
                                "loose_rpl_semi_sync_source_wait_no_replica=ON\n"
                                "loose_rpl_semi_sync_source_timeout=4294967294\n",

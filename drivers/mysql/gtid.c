@@ -53,7 +53,7 @@ static int parse_part(struct gtid_set *s, const char *uuid, char *key, const cha
 		return ERR_OK;
 	}
 	if (n < 1 || first == 0 || (n == 2 && last < first))
-		return err_set(e, ERR_PROTOCOL, "\"%.60s\" is no range of transactions", part);
+		return err_set(e, ERR_PROTOCOL, "invalid GTID range \"%.60s\"", part);
 	gtid_add(s, key, first, n == 2 ? last : first);
 	return ERR_OK;
 }
@@ -67,7 +67,7 @@ static int parse_one(struct gtid_set *s, char *text, struct err *e)
 
 	if (!is_uuid(text)) {
 		if (sscanf(text, "%u-%u-%" SCNu64, &domain, &server, &number) != 3)
-			return err_set(e, ERR_PROTOCOL, "\"%.60s\" is no transaction id", text);
+			return err_set(e, ERR_PROTOCOL, "invalid GTID \"%.60s\"", text);
 		snprintf(key, sizeof key, "%u-%u", domain, server);
 		gtid_add(s, key, 1, number);
 		return ERR_OK;

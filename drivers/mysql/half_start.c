@@ -41,7 +41,7 @@ int my_begin_start(const struct driver_ctx *ctx, int *ret_fd, struct err *e)
 		return ERR_OK;
 	}
 	if (fd < 0 || flock(fd, LOCK_EX) != 0 || fstat(fd, &st) != 0)
-		rc = err_sys(e, errno, "mark \"%s\"", path);
+		rc = err_sys(e, errno, "cannot open \"%s\"", path);
 	else
 		rc = file_sync_parent(path, e);
 	if (rc == ERR_OK && st.st_nlink > 0) {
@@ -68,9 +68,9 @@ int my_spoil_start(const struct driver_ctx *ctx, struct err *e)
 	int fd = open(mark_path(ctx, path), O_WRONLY | O_CLOEXEC | O_NOFOLLOW), rc = ERR_OK;
 
 	if (fd < 0)
-		return errno == ENOENT ? ERR_OK : err_sys(e, errno, "mark \"%s\"", path);
+		return errno == ENOENT ? ERR_OK : err_sys(e, errno, "cannot open \"%s\"", path);
 	if (pwrite(fd, "applying\n", 9, 0) != 9)
-		rc = err_sys(e, errno, "write to mark \"%s\"", path);
+		rc = err_sys(e, errno, "cannot write to \"%s\"", path);
 	close(fd);
 	return rc;
 }
@@ -88,10 +88,10 @@ static int leave_to_verb(struct driver_ctx *ctx, struct err *e)
 {
 	int rc = my_spoil_start(ctx, e);
 
-	log_warn(ctx->obj, "the server's start was interrupted, and what it had received is not applied -> it starts anew");
+	log_warn(ctx->obj, "the server's start was interrupted and its relay log is not applied -> restarting it");
 	my_disconnect(my_of(ctx));
 	if (rc == ERR_OK && kill(ctx->server_pid, SIGTERM) != 0)
-		return err_sys(e, errno, "end process %d", (int)ctx->server_pid);
+		return err_sys(e, errno, "cannot stop process %d", (int)ctx->server_pid);
 	return rc;
 }
 
@@ -108,7 +108,7 @@ static int finish_start(struct driver_ctx *ctx, struct err *e)
 		return rc;
 	if (peer_list_load(driver_path(ctx, PEER_LIST_FILE, path), &peers, NULL) == ERR_OK)
 		ctx->peers = peers;
-	log_info(ctx->obj, "the server's start was interrupted -> it is finished now");
+	log_info(ctx->obj, "the server's start was interrupted -> completing it");
 	return my_complete_start(ctx, e);
 }
 
@@ -126,7 +126,7 @@ int my_mend_half_start(struct driver_ctx *ctx, struct err *e)
 		if (!my_is_spoiled(fd)) {
 			rc = finish_start(ctx, e);
 		} else {
-			log_warn(ctx->obj, "the server's start was interrupted -> it is ended, and starts anew");
+			log_warn(ctx->obj, "the server's start was interrupted -> killing and restarting it");
 			rc = my_kill_and_wait(ctx, e);
 		}
 	}

@@ -50,12 +50,13 @@ int my_halt(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 	(void)order;
 	fenced_ms = clock_now_ms();
 	if (rc == ERR_OK)
-		rc = my_keep(ctx, my_history(my_of(ctx)->conn, my_of(ctx)->f, MY_QUERY_MS, &all, e));
+		rc = my_own_history(ctx, &all, e);
 	position = gtid_position(&all);
 	gtid_done(&all);
-	if (rc != ERR_OK || (rc = my_wait_standbys(ctx, position, STANDBYS_LIMIT_MS, e)) != ERR_OK)
+	if (rc != ERR_OK || (rc = my_write_base(ctx, e)) != ERR_OK ||
+	    (rc = my_wait_standbys(ctx, position, STANDBYS_LIMIT_MS, e)) != ERR_OK)
 		return rc;
-	log_info(ctx->obj, "writes have ended after %lld ms, the replicas have everything after %lld ms",
+	log_info(ctx->obj, "writes stopped after %lld ms, the replicas caught up after %lld ms",
 	         (long long)(fenced_ms - since_ms), (long long)(clock_now_ms() - since_ms));
 	snprintf(number, sizeof number, "%" PRIu64 "\n", position);
 	return file_write(final_path(ctx, path), number, strlen(number), e);

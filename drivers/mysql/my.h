@@ -5,6 +5,7 @@
 #include "core/base/str.h"
 #include "drivers/driver.h"
 #include "drivers/mysql/call.h"
+#include "drivers/mysql/flushed.h"
 #include "drivers/mysql/gtid.h"
 
 #include <string.h>
@@ -21,11 +22,12 @@
 #define MY_FENCED   "mha.fenced"   /* there while the server cannot accept writes */
 #define MY_STARTING "mha.starting" /* there until a start has done everything (half_start.c) */
 #define MY_FINAL    "mha.final"    /* the position at which my_halt left it, until its next start */
-#define MY_BASE     "mha.base"     /* the transactions that it had at its last start: its logs may begin later */
+#define MY_BASE     "mha.base"     /* the transactions that it had at its last start or halt: its logs may begin later */
 #define MY_SEED     "mha.seed"     /* a clone's transactions, until its first start */
 
 #define MY_POLL_MS       5
 #define MY_QUERY_MS      2000
+#define MY_STATEMENT_MS  10000 /* for those that wait for threads or the disk */
 #define MY_PEER_LIMIT_MS 3000
 #define MY_USER_SIZE     33 /* MySQL's longest user name */
 #define MY_PATH_SIZE     (DRIVER_PATH_SIZE + 64)
@@ -57,10 +59,13 @@ struct my_flavour {
 	const char *open_doors, *has_open_doors;
 	const char *waiting;          /* so many commits wait for an acknowledgement */
 	const char *ack_on, *ack_off; /* this replica acknowledges; counts from its next connection on */
-	const char *install[3];       /* program and options that make a database, after the option file */
-	const char *by_socket;        /* an account that an OS user has through the socket */
-	const char *grants;
-	const char *defaults, *fixed; /* options of the server before and after the user's own */
+	const char *ack_is_on;
+	const char *skips_errors;         /* the applier is set to ignore errors */
+	const char *committed;            /* the part of `executed` that is on disk; NULL: see flushed.h */
+	const char *install[3];           /* program and options that make a database, after the option file */
+	const char *by_socket;            /* an account that an OS user has through the socket */
+	const char *grants, *table_grant; /* the latter may be NULL */
+	const char *defaults, *fixed;     /* options of the server before and after the user's own */
 };
 
 /* In MY_ROLE. */
@@ -90,10 +95,15 @@ struct my {
 	unsigned stuck; /* how often in a row commits were seen to wait in vain */
 	unsigned quiet; /* how often in a row nothing came from an upstream that takes no sessions, at which position */
 	uint64_t quiet_at;
-	/* of a stopped server, while its log stays the same */
-	struct gtid_set files;
-	struct timespec files_mtime;
-	bool is_clean;
+	/* durability.c */
+	uint64_t replicated;  /* position that enough synchronous replicas have */
+	uint64_t catch_up_to; /* position that they need before a fault ends; 0: not set */
+	unsigned strangers;   /* how often in a row a replica that is not synchronous was acknowledging */
+	char durability_error[sizeof((struct err *)NULL)->text];
+	struct flushed flushed;
+	/* What a stopped server's files said, and when MY_ID, which every start replaces, had last changed by then. */
+	struct dbd_report stopped;
+	struct timespec stopped_ctime;
 };
 
 static inline struct my *my_of(struct driver_ctx *ctx)
@@ -147,11 +157,15 @@ int my_conf_write(struct driver_ctx *ctx, const struct my_id *id, struct err *e)
 int my_lock(const struct driver_ctx *ctx, int *ret_fd, struct err *e) MUST_USE;
 
 /* start.c */
-/* Add MY_BASE. */
+/* Store the running server's transactions in MY_BASE. */
+int my_write_base(struct driver_ctx *ctx, struct err *e) MUST_USE;
+/* Add MY_BASE. ERR_NOTFOUND: the server has never been started on this directory. */
 int my_read_base(const struct driver_ctx *ctx, struct gtid_set *set, struct err *e) MUST_USE;
 /* buf: MY_PATH_SIZE. Programs lie in bin_dir or beside it. ERR_NOTFOUND names bin_dir. */
 int my_find_program(const struct driver_ctx *ctx, const char *name, char *buf, struct err *e) MUST_USE;
 bool my_has_database(const struct driver_ctx *ctx);
+/* ERR_REFUSED: the data directory has no database, or an incomplete one. */
+int my_check_whole(const struct driver_ctx *ctx, struct err *e) MUST_USE;
 int my_set_fenced(const struct driver_ctx *ctx, struct err *e) MUST_USE;
 /* Start unable to write, attached to nobody, with everything applied that it had received. An interrupted start is gone on
  * with, or the server ended first. extra: more options, NULL-terminated, or NULL. */
@@ -181,6 +195,13 @@ int my_history(MYSQL *conn, const struct my_flavour *f, int limit_ms, struct gti
 /* The same from what the server has answered to f->executed and then to f->receiver, whose rows can be read again. */
 int my_history_of(const struct my_flavour *f, const struct buf *executed, MYSQL_RES *receiver, struct gtid_set *ret,
                   struct err *e) MUST_USE;
+/* The same for this node's server, and only what is in its binary log. */
+int my_own_history(struct driver_ctx *ctx, struct gtid_set *ret, struct err *e) MUST_USE;
+int my_executed(struct driver_ctx *ctx, struct gtid_set *ret, struct err *e) MUST_USE;
+/* user: MY_USER_SIZE. The account with which the server streams from the role's upstream; "": it does not. */
+int my_receiving_user(struct driver_ctx *ctx, const struct my_role *role, char *user, struct err *e) MUST_USE;
+/* Until the applier has applied `aim`. ERR_SQL: it has stopped. */
+int my_wait_applied(struct driver_ctx *ctx, const char *aim, int limit_ms, struct err *e) MUST_USE;
 /* Nothing more arrives. At once, also from a host that is gone. */
 int my_stop_receiver(struct driver_ctx *ctx, int limit_ms, struct err *e) MUST_USE;
 /* Everything received is applied. */
@@ -190,8 +211,9 @@ int my_drain(struct driver_ctx *ctx, int limit_ms, struct err *e) MUST_USE;
  * lacks. */
 int my_attach(struct driver_ctx *ctx, int drain_ms, struct err *e) MUST_USE;
 
-/* Called again and again: leave an upstream that is being stopped and has nothing more to send. */
-int my_let_go(struct driver_ctx *ctx, struct err *e) MUST_USE;
+/* Called again and again on MySQL: compare histories with the upstream, and leave one that is being stopped and has nothing
+ * more to send. */
+int my_watch_upstream(struct driver_ctx *ctx, struct err *e) MUST_USE;
 
 /* accounts.c */
 /* buf: MY_USER_SIZE. The user as which a node receives while commits wait for it. Returns buf. */
@@ -199,9 +221,10 @@ char *my_sync_user(const char *node, char *buf);
 /* Let the peers receive from here, and acknowledge only if they are the role's members. */
 int my_accounts(struct driver_ctx *ctx, const struct my_role *role, bool is_primary, struct err *e) MUST_USE;
 
-/* salvage.c: into <state_dir>/dbd/GROUP/salvaged-EPOCH.sql goes what this stopped server has and the order's peer lacks. Where
- * that cannot be written, the log's files are kept in the data directory. ctx->note says so. */
-int my_salvage(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e) MUST_USE;
+/* salvage.c: set aside, as an SQL script, the transactions in this stopped server's binary log that `theirs` lacks. *ret_saved:
+ * there were some. */
+int my_salvage(struct driver_ctx *ctx, const struct dbd_msg *order, const struct gtid_set *theirs, bool *ret_saved,
+               struct err *e) MUST_USE;
 
 /* certificate.c: MY_CERT is there when it is needed. */
 int my_make_certificate(const struct driver_ctx *ctx, struct err *e) MUST_USE;

@@ -28,7 +28,7 @@ static int open_driver(struct driver_ctx *ctx, struct err *e)
 	struct my *my;
 
 	if (pw == NULL)
-		return err_set(e, ERR_NOTFOUND, "uid %d has no name: add the OS user", (int)geteuid());
+		return err_set(e, ERR_NOTFOUND, "uid %d has no user name: create the OS user", (int)geteuid());
 	my = mem_alloc(sizeof *my);
 	my->f = my_flavour_of(ctx->inst->engine);
 	str_copy(my->user, sizeof my->user, pw->pw_name);
@@ -44,7 +44,7 @@ static void close_driver(struct driver_ctx *ctx)
 
 	if (my != NULL) {
 		my_disconnect(my);
-		gtid_done(&my->files);
+		flushed_done(&my->flushed);
 	}
 	free(my);
 	ctx->own = NULL;
@@ -54,7 +54,7 @@ static int refuse_config(struct driver_ctx *ctx, const struct dbd_msg *order, st
 {
 	(void)order;
 	return err_set(e, ERR_REFUSED,
-	               "a group's configuration document works with postgresql only: use `settings` in node.yaml for %s",
+	               "a group configuration is supported for postgresql only: use `settings` in node.yaml for %s",
 	               ctx->inst->engine);
 }
 

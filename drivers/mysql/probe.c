@@ -1,6 +1,7 @@
 #include "core/base/clock.h"
 #include "drivers/file.h"
 #include "drivers/mysql/binlog.h"
+#include "drivers/mysql/fault.h"
 #include "drivers/mysql/my.h"
 
 #include <stdio.h>
@@ -78,11 +79,50 @@ static uint32_t count_backlog(const struct gtid_set *all, const char *executed)
 	return applied >= has ? 0 : has - applied > UINT32_MAX ? UINT32_MAX : (uint32_t)(has - applied);
 }
 
+/* What a replica has received is in its relay log, which is flushed after each event. A primary lists commits that are still
+ * being written. */
+static void take_durable(struct driver_ctx *ctx, int limit_ms, struct dbd_report *ret)
+{
+	struct flushed_point durable = {ret->position, ret->timeline};
+	struct my *my = my_of(ctx);
+	struct gtid_set committed = {0};
+	struct buf text = {0};
+
+	if (ret->role == DBD_ROLE_PRIMARY && my->f->committed == NULL) {
+		flushed_update(ctx, &my->flushed, durable, limit_ms);
+		durable = my->flushed.known;
+	} else if (ret->role == DBD_ROLE_PRIMARY) {
+		if (my_keep(ctx, my_text(my->conn, my->f->committed, limit_ms, &text, NULL)) != ERR_OK ||
+		    gtid_parse(&committed, text.data != NULL ? text.data : "", NULL) != ERR_OK)
+			gtid_done(&committed);
+		durable = (struct flushed_point){gtid_position(&committed), gtid_timeline(&committed)};
+	}
+	/* A commit may have followed the reading of the position. */
+	ret->durable_position = durable.position < ret->position ? durable.position : ret->position;
+	ret->durable_timeline = durable.timeline;
+	gtid_done(&committed);
+	buf_done(&text);
+}
+
+static void take_running(struct driver_ctx *ctx, const struct buf *executed, MYSQL_RES *receiver, struct dbd_report *ret)
+{
+	struct err why = ERR_INIT;
+	struct gtid_set all = {0};
+
+	if (my_history_of(my_of(ctx)->f, executed, receiver, &all, &why) != ERR_OK) {
+		driver_fault(ret, DBD_FAULT_NO_POSITION, "cannot read the server's GTID position: %s", why.text);
+	} else {
+		take_history(&all, ret);
+		if (ret->role == DBD_ROLE_REPLICA)
+			ret->backlog = count_backlog(&all, executed->data != NULL ? executed->data : "");
+	}
+	gtid_done(&all);
+}
+
 static void probe_running(struct driver_ctx *ctx, const struct my_role *role, struct dbd_report *ret)
 {
 	int64_t until_ms = clock_now_ms() + PROBE_LIMIT_MS;
 	struct my *my = my_of(ctx);
-	struct gtid_set all = {0};
 	struct buf fenced = {0}, waits = {0}, executed = {0};
 	MYSQL_RES *r = NULL;
 	struct my_id id = {0};
@@ -92,18 +132,16 @@ static void probe_running(struct driver_ctx *ctx, const struct my_role *role, st
 	if (my_text(my->conn, my->f->is_fenced, left_ms(until_ms), &fenced, NULL) == ERR_OK && fenced.data != NULL &&
 	    my_text(my->conn, my->f->executed, left_ms(until_ms), &executed, NULL) == ERR_OK &&
 	    my_run(my->conn, my->f->receiver, left_ms(until_ms), &r, NULL) == ERR_OK &&
-	    my_history_of(my->f, &executed, r, &all, NULL) == ERR_OK &&
 	    my_text(my->conn, my->f->semi_is_on, left_ms(until_ms), &waits, NULL) == ERR_OK &&
 	    my_id_read(ctx->inst->data_dir, &id, NULL) == ERR_OK) {
 		ret->is_accepting = 1;
 		ret->role = fenced.data[0] == '1' ? DBD_ROLE_REPLICA : DBD_ROLE_PRIMARY;
 		str_copy(ret->system_id, sizeof ret->system_id, id.system);
-		take_history(&all, ret);
+		take_running(ctx, &executed, r, ret);
 	} else {
 		my_disconnect(my); /* a late answer must not be taken for another one's */
 	}
 	if (ret->is_accepting && ret->role == DBD_ROLE_REPLICA) {
-		ret->backlog = count_backlog(&all, executed.data != NULL ? executed.data : "");
 		take_receiver(ctx, role, r, left_ms(until_ms), ret);
 	} else if (ret->is_accepting) {
 		if (waits.data != NULL && waits.data[0] == '1') {
@@ -112,17 +150,62 @@ static void probe_running(struct driver_ctx *ctx, const struct my_role *role, st
 		}
 		my_read_standbys(ctx, left_ms(until_ms), ret);
 	}
+	if (ret->is_accepting && my->conn != NULL)
+		take_durable(ctx, left_ms(until_ms), ret);
 	mysql_free_result(r);
-	gtid_done(&all);
 	buf_done(&fenced);
 	buf_done(&waits);
 	buf_done(&executed);
 }
 
-/* The log's files are read once for each stop of the server. */
+/* MySQL keeps some GTIDs in a table only (gtid_purged), and the relay log is the server's to judge: there the files give a
+ * lower bound, and the end of the log is known once the server has been started. */
+static int read_logs(const struct driver_ctx *ctx, struct binlog_state *log, struct dbd_report *ret, struct err *e)
+{
+	const char *dir = ctx->inst->data_dir;
+	size_t count;
+	int rc = binlog_read(dir, log, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	ret->is_clean = log->is_closed;
+	count = log->count;
+	rc = binlog_read_relay(dir, log, e);
+	ret->is_log_end = my_flavour_of(ctx->inst->engine)->is_mariadb && log->count == count;
+	return rc;
+}
+
+/* After my_halt the server itself has said what it has, so logs that cannot be parsed do not matter. A directory on which no
+ * server has been started yet has no position, and no fault. */
+static int read_files(const struct driver_ctx *ctx, struct dbd_report *ret)
+{
+	struct binlog_state log = {0};
+	struct err why = ERR_INIT;
+	int rc = my_read_base(ctx, &log.set, &why);
+	bool is_new = rc == ERR_NOTFOUND;
+
+	memset(ret, 0, sizeof *ret);
+	if (rc == ERR_OK)
+		take_history(&log.set, ret);
+	if (rc == ERR_OK && (rc = read_logs(ctx, &log, ret, &why)) == ERR_OK)
+		take_history(&log.set, ret);
+	gtid_done(&log.set);
+	if ((rc == ERR_OK || rc == ERR_PROTOCOL) && ret->position > 0 && my_is_final(ctx, ret->position)) {
+		ret->is_clean = ret->is_log_end = 1;
+	} else if (rc != ERR_OK) {
+		memset(ret, 0, sizeof *ret);
+		if (!is_new)
+			driver_fault(ret, DBD_FAULT_NO_POSITION, "position unknown until the server is started: %s", why.text);
+	}
+	return rc;
+}
+
+/* The logs are read once for each stop of the server. */
 static void probe_files(struct driver_ctx *ctx, struct dbd_report *ret)
 {
 	struct my *my = my_of(ctx);
+	const struct dbd_report *files = &my->stopped;
+	struct err why = ERR_INIT;
 	char path[MY_PATH_SIZE];
 	struct stat st = {0};
 	struct my_id id;
@@ -130,36 +213,42 @@ static void probe_files(struct driver_ctx *ctx, struct dbd_report *ret)
 	ret->process = my_has_database(ctx) ? DBD_PROC_STOPPED : DBD_PROC_ABSENT;
 	if (ret->process == DBD_PROC_ABSENT || my_id_read(ctx->inst->data_dir, &id, NULL) != ERR_OK)
 		return;
-	snprintf(path, sizeof path, "%s/" MY_ID, ctx->inst->data_dir);
-	if (stat(path, &st) == 0 &&
-	    (st.st_mtim.tv_sec != my->files_mtime.tv_sec || st.st_mtim.tv_nsec != my->files_mtime.tv_nsec)) {
-		my->files_mtime = st.st_mtim;
-		my->is_clean = false;
-		gtid_done(&my->files);
-		if (my_read_base(ctx, &my->files, NULL) != ERR_OK ||
-		    binlog_read(ctx->inst->data_dir, "binlog", &my->files, &my->is_clean, NULL) != ERR_OK ||
-		    (binlog_has(ctx->inst->data_dir, "relay") &&
-		     binlog_read(ctx->inst->data_dir, "relay", &my->files, NULL, NULL) != ERR_OK))
-			my->is_clean = false;
+	if (my_check_whole(ctx, &why) != ERR_OK) {
+		driver_fault(ret, DBD_FAULT_INCOMPLETE, "%s", why.text);
+		return;
 	}
+	snprintf(path, sizeof path, "%s/" MY_ID, ctx->inst->data_dir);
+	if (stat(path, &st) != 0 || st.st_ctim.tv_sec != my->stopped_ctime.tv_sec ||
+	    st.st_ctim.tv_nsec != my->stopped_ctime.tv_nsec)
+		my->stopped_ctime = read_files(ctx, &my->stopped) != ERR_IO ? st.st_ctim : (struct timespec){0};
 	str_copy(ret->system_id, sizeof ret->system_id, id.system);
-	take_history(&my->files, ret);
-	ret->is_clean = my->is_clean || my_is_final(ctx, ret->position);
+	str_copy(ret->position_text, sizeof ret->position_text, files->position_text);
+	ret->position = ret->durable_position = files->position;
+	ret->timeline = ret->durable_timeline = files->timeline;
+	ret->is_clean = files->is_clean;
+	ret->is_log_end = files->is_log_end;
+	if (files->fault != DBD_FAULT_NONE)
+		driver_fault(ret, files->fault, "%s", files->fault_text);
 }
 
 void my_probe(struct driver_ctx *ctx, struct dbd_report *ret)
 {
 	struct my_role role = {0};
+	char text[sizeof ret->fault_text];
 
 	if (my_role_read(ctx, &role, NULL) != ERR_OK)
 		role.upstream[0] = '\0';
 	str_copy(ret->upstream, sizeof ret->upstream, role.upstream);
 	if (ctx->server_pid != 0) {
-		memset(&my_of(ctx)->files_mtime, 0, sizeof my_of(ctx)->files_mtime);
+		my_of(ctx)->stopped_ctime = (struct timespec){0};
 		if (my_has_started(ctx)) /* until then its files say more than it does */
 			probe_running(ctx, &role, ret);
 	} else {
 		my_disconnect(my_of(ctx));
+		flushed_done(&my_of(ctx)->flushed);
 		probe_files(ctx, ret);
 	}
+	fault_report(ctx, ret);
+	if (ctx->server_pid != 0 && !ret->is_detached && fault_get(ctx, MY_FAULT_SETTING, text, sizeof text))
+		ret->durable_position = 0; /* the logs may not be flushed */
 }

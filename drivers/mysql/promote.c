@@ -2,6 +2,8 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "drivers/file.h"
+#include "drivers/mysql/completeness.h"
+#include "drivers/mysql/durability.h"
 #include "drivers/mysql/my.h"
 
 #include <stdio.h>
@@ -9,7 +11,6 @@
 #include <unistd.h>
 
 #define DRAIN_LIMIT_MS   50000
-#define STATEMENT_MS     10000
 #define DOORS_LIMIT_MS   2500
 #define APPLIER_LIMIT_MS 2000
 
@@ -21,7 +22,7 @@ static int set_members(const struct driver_ctx *ctx, struct my_role *role, const
 	str_copy(names, sizeof names, order->sync_members);
 	for (name = strtok_r(names, ",", &save); name != NULL; name = strtok_r(NULL, ",", &save))
 		if (!str_is_name(name))
-			return err_set(e, ERR_INVAL, "sync member \"%s\" is no name of a node", name);
+			return err_set(e, ERR_INVAL, "invalid node name \"%s\" in the synchronous set", name);
 	if (order->sync_count > max)
 		return err_set(e, ERR_REFUSED, "%s can wait for %u replica, not for %u: set the group's sync count to %u",
 		               ctx->inst->engine, max, order->sync_count, max);
@@ -62,23 +63,22 @@ static int wait_for_members(struct driver_ctx *ctx, const struct my_role *role, 
 
 	snprintf(on, sizeof on, f->semi_on, role->sync_count);
 	snprintf(doors, sizeof doors, f->open_doors, role->sync_count);
-	if (role->sync_count == 0 && (rc = my_query(ctx, f->semi_off, STATEMENT_MS, NULL, e)) != ERR_OK)
+	if (role->sync_count == 0 && (rc = my_query(ctx, f->semi_off, MY_STATEMENT_MS, NULL, e)) != ERR_OK)
 		return rc;
-	if ((rc = my_accounts(ctx, role, true, e)) != ERR_OK || (rc = my_query(ctx, doors, STATEMENT_MS, NULL, e)) != ERR_OK ||
-	    role->sync_count == 0 || (rc = my_query_number(ctx, f->semi_is_on, &is_on, e)) != ERR_OK)
+	if ((rc = my_accounts(ctx, role, true, e)) != ERR_OK ||
+	    (rc = my_query(ctx, doors, MY_STATEMENT_MS, NULL, e)) != ERR_OK || role->sync_count == 0 ||
+	    (rc = my_query_number(ctx, f->semi_is_on, &is_on, e)) != ERR_OK)
 		return rc;
 	if (has_replicas && is_on == 0 && (rc = let_members_in(ctx, role, e)) != ERR_OK)
 		return rc;
-	return my_query(ctx, on, STATEMENT_MS, NULL, e);
+	return my_query(ctx, on, MY_STATEMENT_MS, NULL, e);
 }
 
 static int note_since(struct driver_ctx *ctx, struct err *e)
 {
 	struct gtid_set all = {0};
-	int rc = my_connect(ctx, MY_QUERY_MS, e);
+	int rc = my_own_history(ctx, &all, e);
 
-	if (rc == ERR_OK)
-		rc = my_keep(ctx, my_history(my_of(ctx)->conn, my_of(ctx)->f, MY_QUERY_MS, &all, e));
 	if (rc == ERR_OK)
 		ctx->sync_since = gtid_position(&all);
 	gtid_done(&all);
@@ -96,10 +96,10 @@ static int write_mark(struct driver_ctx *ctx, uint64_t epoch, struct err *e)
 	int rc = my_id_read(ctx->inst->data_dir, &id, e);
 
 	if (rc == ERR_OK)
-		rc = my_keep(ctx, my_history(my_of(ctx)->conn, f, MY_QUERY_MS, &all, e));
+		rc = my_own_history(ctx, &all, e);
 	for (i = 0; rc == ERR_OK && gtid_timeline(&all) < epoch && i < 4 && f->mark[i] != NULL; i++) {
 		snprintf(sql, sizeof sql, f->mark[i], id.system, (unsigned)epoch);
-		rc = my_query(ctx, sql, STATEMENT_MS, NULL, e);
+		rc = my_query(ctx, sql, MY_STATEMENT_MS, NULL, e);
 	}
 	gtid_done(&all);
 	return rc;
@@ -114,10 +114,11 @@ static int stop_applier(struct driver_ctx *ctx, const struct dbd_msg *order, str
 
 	if (rc != ERR_TIMEOUT)
 		return rc;
-	log_warn(ctx->obj, "the applier waits for the rest of a transaction that will not come -> the server is started anew");
+	log_warn(ctx->obj,
+	         "the applier is waiting for the rest of a transaction that will not arrive -> restarting the server");
 	if ((rc = my_kill_and_wait(ctx, e)) != ERR_OK || (rc = my_start_fenced(ctx, order, NULL, e)) != ERR_OK)
 		return rc;
-	return my_query(ctx, f->stop, STATEMENT_MS, NULL, e);
+	return my_query(ctx, f->stop, MY_STATEMENT_MS, NULL, e);
 }
 
 static int take_over(struct driver_ctx *ctx, const struct my_role *role, const struct dbd_msg *order, struct err *e)
@@ -126,18 +127,21 @@ static int take_over(struct driver_ctx *ctx, const struct my_role *role, const s
 	char path[MY_PATH_SIZE];
 	int rc;
 
-	if ((rc = my_stop_receiver(ctx, STATEMENT_MS, e)) != ERR_OK || (rc = my_drain(ctx, DRAIN_LIMIT_MS, e)) != ERR_OK ||
-	    (rc = stop_applier(ctx, order, e)) != ERR_OK || (rc = my_query(ctx, f->forget, STATEMENT_MS, NULL, e)) != ERR_OK ||
-	    (rc = my_query(ctx, f->ack_off, STATEMENT_MS, NULL, e)) != ERR_OK)
+	if ((rc = completeness_check_filters(ctx, e)) != ERR_OK || (rc = completeness_require(ctx, e)) != ERR_OK ||
+	    (rc = my_stop_receiver(ctx, MY_STATEMENT_MS, e)) != ERR_OK || (rc = my_drain(ctx, DRAIN_LIMIT_MS, e)) != ERR_OK ||
+	    (rc = stop_applier(ctx, order, e)) != ERR_OK ||
+	    (rc = my_query(ctx, f->forget, MY_STATEMENT_MS, NULL, e)) != ERR_OK ||
+	    (rc = my_query(ctx, f->ack_off, MY_STATEMENT_MS, NULL, e)) != ERR_OK)
 		return rc;
 	ctx->is_committed = true;
 	snprintf(path, sizeof path, "%s/" MY_FENCED, ctx->inst->data_dir);
-	if ((rc = file_remove(path, e)) != ERR_OK || (rc = my_query(ctx, f->let_admin, STATEMENT_MS, NULL, e)) != ERR_OK ||
+	if ((rc = file_remove(path, e)) != ERR_OK || (rc = my_query(ctx, f->let_admin, MY_STATEMENT_MS, NULL, e)) != ERR_OK ||
 	    (rc = write_mark(ctx, order->epoch, e)) != ERR_OK || (rc = wait_for_members(ctx, role, false, e)) != ERR_OK)
 		return rc;
-	return my_query(ctx, f->unfence, STATEMENT_MS, NULL, e);
+	return my_query(ctx, f->unfence, MY_STATEMENT_MS, NULL, e);
 }
 
+/* The order's mode makes no difference: a server never reuses a GTID after a start (identity.h). */
 int my_promote(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	struct my_role role;
@@ -164,14 +168,16 @@ int my_sync_set(struct driver_ctx *ctx, const struct dbd_msg *order, struct err 
 	int fd, rc;
 
 	if (ctx->server_pid == 0)
-		return err_set(e, ERR_REFUSED, "the server is stopped: sync members are set when it is promoted");
+		return err_set(e, ERR_REFUSED, "the server is stopped: synchronous replicas are set when it is promoted");
 	rc = my_is_primary(ctx, &is_primary, e);
 	if (rc == ERR_OK && !is_primary)
-		return err_set(e, ERR_REFUSED, "the server is a replica: sync members are set when it is promoted");
+		return err_set(e, ERR_REFUSED, "the server is a replica: synchronous replicas are set when it is promoted");
 	if (rc != ERR_OK || (rc = my_lock(ctx, &fd, e)) != ERR_OK)
 		return rc;
-	if ((rc = my_role_read(ctx, &role, e)) == ERR_OK && (rc = set_members(ctx, &role, order, e)) == ERR_OK &&
-	    (rc = my_role_write(ctx, &role, e)) == ERR_OK)
+	/* The agent repeats this order when it sees that commits do not wait. That must not repair the setting unnoticed. */
+	if ((rc = my_role_read(ctx, &role, e)) == ERR_OK &&
+	    (order->sync_members[0] == '\0' || (rc = durability_enforce(ctx, e)) == ERR_OK) &&
+	    (rc = set_members(ctx, &role, order, e)) == ERR_OK && (rc = my_role_write(ctx, &role, e)) == ERR_OK)
 		rc = wait_for_members(ctx, &role, true, e);
 	close(fd);
 	return rc == ERR_OK ? note_since(ctx, e) : rc;
@@ -183,5 +189,5 @@ int my_checkpoint(struct driver_ctx *ctx, const struct dbd_msg *order, struct er
 	(void)order;
 	if (ctx->server_pid == 0)
 		return err_set(e, ERR_REFUSED, "the server is stopped");
-	return my_query(ctx, "FLUSH NO_WRITE_TO_BINLOG ENGINE LOGS", STATEMENT_MS, NULL, e);
+	return my_query(ctx, "FLUSH NO_WRITE_TO_BINLOG ENGINE LOGS", MY_STATEMENT_MS, NULL, e);
 }

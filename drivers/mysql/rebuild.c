@@ -1,15 +1,47 @@
 /* The way back of a member whose data has to change: undo what the peer lacks, or take a copy of the peer. */
 #include "drivers/file.h"
+#include "core/base/log.h"
 #include "drivers/meter.h"
+#include "drivers/mysql/binlog.h"
+#include "drivers/mysql/fault.h"
 #include "drivers/mysql/my.h"
+#include "drivers/set_aside.h"
 #include "drivers/swap.h"
 
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 
-/* A database without an id is somebody's, and is left alone. What an interrupted attempt of ours has left has none to save. */
-static int prepare_dir(struct driver_ctx *ctx, const struct dbd_msg *order, const char *copy, struct err *e)
+static int peer_history(struct driver_ctx *ctx, const struct dbd_msg *order, struct gtid_set *ret, struct err *e)
+{
+	MYSQL *peer;
+	int rc = my_connect_peer(ctx, order->peer_node, order->peer_host, order->peer_port, &peer, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	rc = my_history(peer, my_of(ctx)->f, MY_QUERY_MS, ret, e);
+	mysql_close(peer);
+	return rc;
+}
+
+/* A script that cannot be written is no error: *ret_saved is false then, and the caller must keep the data in another way. */
+static int salvage(struct driver_ctx *ctx, const struct dbd_msg *order, bool *ret_saved, struct err *e)
+{
+	struct gtid_set theirs = {0};
+	struct err why = ERR_INIT;
+	int rc = peer_history(ctx, order, &theirs, e);
+
+	*ret_saved = false;
+	if (rc == ERR_OK && my_salvage(ctx, order, &theirs, ret_saved, &why) != ERR_OK)
+		log_warn(ctx->obj, "cannot extract the transactions that %s lacks: %s -> they stay in the data directory",
+		         order->peer_node, why.text);
+	gtid_done(&theirs);
+	return rc;
+}
+
+/* A database without an id is not ours and is left alone. *ret_has_data: false also for the remains of an interrupted attempt,
+ * which has set aside what was there. */
+static int prepare_dir(struct driver_ctx *ctx, const char *copy, bool *ret_has_data, struct err *e)
 {
 	const char *dir = ctx->inst->data_dir;
 	char path[DRIVER_PATH_SIZE];
@@ -19,70 +51,95 @@ static int prepare_dir(struct driver_ctx *ctx, const struct dbd_msg *order, cons
 	struct my_id id;
 	int rc;
 
+	*ret_has_data = is_ours && !is_half_done;
 	if (!is_ours && my_has_database(ctx))
 		return my_id_read(dir, &id, e); /* says what is missing */
 	rc = swap_prepare(dir, copy, is_ours, e);
-	return rc == ERR_OK && is_ours && !is_half_done ? my_salvage(ctx, order, e) : rc;
+	return rc == ERR_OK && *ret_has_data ? set_aside_check_space(ctx, NULL, e) : rc;
+}
+
+/* The whole directory is always kept: changes that were made with sql_log_bin=0 leave no trace, so no script is known to be
+ * complete. */
+static int set_aside(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	bool is_saved;
+	int rc = salvage(ctx, order, &is_saved, e);
+
+	return rc == ERR_OK ? set_aside_data_dir(ctx, order, NULL, e) : rc;
 }
 
 int my_rebuild(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	char copy[MY_PATH_SIZE], marker[DRIVER_PATH_SIZE], other[DRIVER_PATH_SIZE];
 	struct my_role role;
+	bool has_data;
 	int rc;
 
 	snprintf(copy, sizeof copy, "%s/" SWAP_NEW, ctx->inst->data_dir);
 	driver_path(ctx, MY_REBUILDING, marker);
 	if ((rc = driver_require_stopped(ctx, e)) != ERR_OK || (rc = my_role_read(ctx, &role, e)) != ERR_OK ||
-	    (rc = my_role_set_upstream(&role, order, e)) != ERR_OK || (rc = prepare_dir(ctx, order, copy, e)) != ERR_OK)
+	    (rc = my_role_set_upstream(&role, order, e)) != ERR_OK || (rc = prepare_dir(ctx, copy, &has_data, e)) != ERR_OK)
 		return rc;
 	meter_start(copy, NULL, 0);
 	rc = my_clone(ctx, order, copy, e);
 	meter_stop();
+	if (rc == ERR_OK && (rc = driver_require_stopped(ctx, e)) == ERR_OK && has_data)
+		rc = set_aside(ctx, order, e);
 	if (rc != ERR_OK) {
 		if (file_remove_tree(copy, true, NULL) != ERR_OK)
-			return err_wrap(e, "(\"%s\" remains)", copy);
+			return err_wrap(e, "(\"%s\" could not be removed)", copy);
 		return rc;
 	}
-	if ((rc = driver_require_stopped(ctx, e)) != ERR_OK || (rc = file_write(marker, "", 0, e)) != ERR_OK ||
-	    (rc = swap_data_dir(ctx->inst->data_dir, e)) != ERR_OK || (rc = file_remove(marker, e)) != ERR_OK ||
-	    (rc = swap_remove_old(ctx->inst->data_dir, e)) != ERR_OK ||
-	    (rc = file_remove(driver_path(ctx, MY_CREATING, other), e)) != ERR_OK)
+	if ((rc = file_write(marker, "", 0, e)) != ERR_OK || (rc = swap_data_dir(ctx->inst->data_dir, e)) != ERR_OK ||
+	    (rc = file_remove(marker, e)) != ERR_OK || (rc = swap_remove_old(ctx->inst->data_dir, e)) != ERR_OK ||
+	    (rc = file_remove(driver_path(ctx, MY_CREATING, other), e)) != ERR_OK ||
+	    (rc = fault_clear(ctx, MY_FAULT_SETTING, e)) != ERR_OK)
 		return rc;
 	return my_role_write(ctx, &role, e);
 }
 
-/* Started as a replica that acknowledges, MariaDB removes from its log what it had not quite committed when it crashed,
- * instead of committing it. Only where commits waited for a replica: there nobody was told that this is safe. Else somebody
- * was, and it is salvaged. */
-static const char *const *undo_options(struct driver_ctx *ctx, const struct my_role *role)
+/* Started as a replica that acknowledges, MariaDB truncates its log at the first transaction that the crash left uncommitted in
+ * InnoDB, which often saves a copy. Acknowledged commits can be among them, so this is done only once whatever the peer lacks
+ * has been set aside; the rest comes back from the peer. */
+static int start_to_rewind(struct driver_ctx *ctx, const struct dbd_msg *order, const struct my_role *role, struct err *e)
 {
-	static const char *const options[] = {"--init-rpl-role=SLAVE", "--rpl-semi-sync-slave-enabled=1", NULL};
+	static const char *const truncating[] = {"--init-rpl-role=SLAVE", "--rpl-semi-sync-slave-enabled=1", NULL};
+	bool is_saved = false;
+	int rc = my_of(ctx)->f->is_mariadb && role->sync_count > 0 ? salvage(ctx, order, &is_saved, e) : ERR_OK;
 
-	return my_of(ctx)->f->is_mariadb && role->sync_count > 0 ? options : NULL;
+	return rc == ERR_OK ? my_start_fenced(ctx, order, is_saved ? truncating : NULL, e) : rc;
 }
 
 static int compare(struct driver_ctx *ctx, const struct dbd_msg *order, bool *ret_has_parted, struct err *e)
 {
 	struct gtid_set own = {0}, theirs = {0};
-	MYSQL *peer = NULL;
-	int rc = my_connect_peer(ctx, order->peer_node, order->peer_host, order->peer_port, &peer, e);
+	int rc = my_own_history(ctx, &own, e);
 
-	if (rc != ERR_OK)
-		return rc;
-	if ((rc = my_keep(ctx, my_history(my_of(ctx)->conn, my_of(ctx)->f, MY_QUERY_MS, &own, e))) == ERR_OK &&
-	    (rc = my_history(peer, my_of(ctx)->f, MY_QUERY_MS, &theirs, e)) == ERR_OK)
+	if (rc == ERR_OK && (rc = peer_history(ctx, order, &theirs, e)) == ERR_OK)
 		*ret_has_parted = !gtid_is_within(&own, &theirs, NULL);
-	mysql_close(peer);
 	gtid_done(&own);
 	gtid_done(&theirs);
 	return rc;
 }
 
+/* MySQL commits everything in its log when it starts, so a log that has too much saves starting it. An unreadable log, or an
+ * unreachable peer, is left to the comparison that follows the start. */
+static bool has_parted_in_log(struct driver_ctx *ctx, const struct dbd_msg *order)
+{
+	struct binlog_state log = {0};
+	struct gtid_set theirs = {0};
+	bool has = !my_of(ctx)->f->is_mariadb && binlog_read(ctx->inst->data_dir, &log, NULL) == ERR_OK &&
+	           peer_history(ctx, order, &theirs, NULL) == ERR_OK && !gtid_is_within(&log.set, &theirs, NULL);
+
+	gtid_done(&log.set);
+	gtid_done(&theirs);
+	return has;
+}
+
 /* These servers cannot take a commit back, so a former primary that has one too many becomes a copy of the peer. */
 static int replace(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
-	str_copy(ctx->note, sizeof ctx->note, "it had transactions that the peer lacks -> it was replaced by a copy");
+	str_copy(ctx->note, sizeof ctx->note, "it had transactions that the primary lacks and was replaced by a new copy");
 	return my_rebuild(ctx, order, e);
 }
 
@@ -93,8 +150,11 @@ int my_rewind(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 	int rc;
 
 	if ((rc = driver_require_stopped(ctx, e)) != ERR_OK || (rc = my_check_system_id(ctx, order, e)) != ERR_OK ||
-	    (rc = my_role_read(ctx, &role, e)) != ERR_OK || (rc = my_role_set_upstream(&role, order, e)) != ERR_OK ||
-	    (rc = my_start_fenced(ctx, order, undo_options(ctx, &role), e)) != ERR_OK)
+	    (rc = my_role_read(ctx, &role, e)) != ERR_OK || (rc = my_role_set_upstream(&role, order, e)) != ERR_OK)
+		return rc;
+	if (has_parted_in_log(ctx, order))
+		return replace(ctx, order, e);
+	if ((rc = start_to_rewind(ctx, order, &role, e)) != ERR_OK)
 		return rc;
 	rc = compare(ctx, order, &has_parted, e);
 	if (my_stop_and_wait(ctx, rc == ERR_OK ? e : NULL) != ERR_OK && rc == ERR_OK)

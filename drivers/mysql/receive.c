@@ -1,7 +1,7 @@
 /* Receiving from another server: attach, follow, detach. */
 #include "core/base/clock.h"
 #include "drivers/file.h"
-#include "drivers/mysql/binlog.h"
+#include "drivers/mysql/completeness.h"
 #include "drivers/mysql/my.h"
 
 #include <stdio.h>
@@ -15,7 +15,16 @@
 #define WAIT_MS         1000
 #define NEAR_MS         4000 /* half of what the agent waits for a replica that receives nothing */
 #define QUIET_LOOKS     2
-#define STATEMENT_MS    10000 /* starting and stopping the receiver waits for its threads */
+
+static bool has_column(MYSQL_RES *r, const char *name)
+{
+	unsigned i;
+
+	for (i = 0; i < mysql_num_fields(r); i++)
+		if (strcmp(mysql_fetch_field_direct(r, i)->name, name) == 0)
+			return true;
+	return false;
+}
 
 int my_history_of(const struct my_flavour *f, const struct buf *executed, MYSQL_RES *receiver, struct gtid_set *ret,
                   struct err *e)
@@ -24,6 +33,8 @@ int my_history_of(const struct my_flavour *f, const struct buf *executed, MYSQL_
 	struct buf text = {0};
 	int rc = ERR_OK;
 
+	if (row != NULL && !has_column(receiver, f->received))
+		return err_set(e, ERR_PROTOCOL, "%s has no column %s", f->receiver, f->received);
 	if (executed->data != NULL)
 		buf_add(&text, executed->data, executed->len);
 	if (row != NULL) {
@@ -48,6 +59,26 @@ int my_history(MYSQL *conn, const struct my_flavour *f, int limit_ms, struct gti
 		rc = my_history_of(f, &executed, r, ret, e);
 	mysql_free_result(r);
 	buf_done(&executed);
+	return rc;
+}
+
+int my_own_history(struct driver_ctx *ctx, struct gtid_set *ret, struct err *e)
+{
+	int rc = my_connect(ctx, MY_QUERY_MS, e);
+
+	return rc == ERR_OK ? my_keep(ctx, my_history(my_of(ctx)->conn, my_of(ctx)->f, MY_QUERY_MS, ret, e)) : rc;
+}
+
+int my_executed(struct driver_ctx *ctx, struct gtid_set *ret, struct err *e)
+{
+	struct buf text = {0};
+	int rc = my_connect(ctx, MY_QUERY_MS, e);
+
+	if (rc == ERR_OK)
+		rc = my_keep(ctx, my_text(my_of(ctx)->conn, my_of(ctx)->f->executed, MY_QUERY_MS, &text, e));
+	if (rc == ERR_OK && text.data != NULL)
+		rc = gtid_parse(ret, text.data, e);
+	buf_done(&text);
 	return rc;
 }
 
@@ -94,10 +125,10 @@ static int start_applier(struct driver_ctx *ctx, struct err *e)
 	mysql_free_result(r);
 	if (is_deaf)
 		rc = my_keep_relay(ctx, e);
-	return rc == ERR_OK && is_idle ? my_query(ctx, f->start_sql, STATEMENT_MS, NULL, e) : rc;
+	return rc == ERR_OK && is_idle ? my_query(ctx, f->start_sql, MY_STATEMENT_MS, NULL, e) : rc;
 }
 
-/* ret_received (may be NULL): "" when nothing was. */
+/* ret_received: "" when nothing was, and then the applier need not run. NULL: it has to. */
 static int check_applier(struct driver_ctx *ctx, struct buf *ret_received, struct err *e)
 {
 	const struct my_flavour *f = my_of(ctx)->f;
@@ -105,10 +136,10 @@ static int check_applier(struct driver_ctx *ctx, struct buf *ret_received, struc
 	MYSQL_ROW row;
 	int rc = my_query(ctx, f->receiver, MY_QUERY_MS, &r, e);
 
-	if (rc == ERR_OK && r != NULL && (row = mysql_fetch_row(r)) != NULL && my_field(r, row, f->received)[0] != '\0') {
+	if (rc == ERR_OK && r != NULL && (row = mysql_fetch_row(r)) != NULL &&
+	    (ret_received == NULL || my_field(r, row, f->received)[0] != '\0')) {
 		if (strcmp(my_field(r, row, f->sql_running), "Yes") != 0)
-			rc = err_set(e, ERR_SQL, "what was received cannot be applied: %.300s",
-			             my_field(r, row, "Last_SQL_Error"));
+			rc = err_set(e, ERR_SQL, "the relay log cannot be applied: %.300s", my_field(r, row, "Last_SQL_Error"));
 		else if (ret_received != NULL)
 			buf_puts(ret_received, my_field(r, row, f->received));
 	}
@@ -117,7 +148,7 @@ static int check_applier(struct driver_ctx *ctx, struct buf *ret_received, struc
 }
 
 /* In steps: it may stop meanwhile, and the server would go on waiting for it. */
-static int wait_applied(struct driver_ctx *ctx, const char *aim, int limit_ms, struct err *e)
+int my_wait_applied(struct driver_ctx *ctx, const char *aim, int limit_ms, struct err *e)
 {
 	int64_t until_ms = clock_now_ms() + limit_ms;
 	struct buf sql = {0};
@@ -138,7 +169,7 @@ static int wait_applied(struct driver_ctx *ctx, const char *aim, int limit_ms, s
 	} while (rc == ERR_OK && left != 0 && clock_now_ms() < until_ms);
 	buf_done(&sql);
 	if (rc == ERR_OK && left != 0)
-		return err_set(e, ERR_TIMEOUT, "what was received is not applied yet after %d ms", limit_ms);
+		return err_set(e, ERR_TIMEOUT, "the relay log was not applied within %d ms", limit_ms);
 	return rc;
 }
 
@@ -153,7 +184,7 @@ static int drain_to(struct driver_ctx *ctx, struct buf *aim, int limit_ms, struc
 	if (rc == ERR_OK && aim->len == 0 && received.len > 0)
 		buf_puts(aim, received.data);
 	buf_done(&received);
-	return rc == ERR_OK && aim->len > 0 ? wait_applied(ctx, aim->data, limit_ms, e) : rc;
+	return rc == ERR_OK && aim->len > 0 ? my_wait_applied(ctx, aim->data, limit_ms, e) : rc;
 }
 
 int my_drain(struct driver_ctx *ctx, int limit_ms, struct err *e)
@@ -193,14 +224,14 @@ static int check_history(struct driver_ctx *ctx, const struct my_role *role, MYS
 	const struct my_flavour *f = my_of(ctx)->f;
 	struct gtid_set own = {0}, theirs = {0};
 	const struct gtid_range *extra;
-	int rc = my_connect(ctx, MY_QUERY_MS, e);
+	int rc = my_own_history(ctx, &own, e);
 
-	if (rc == ERR_OK && (rc = my_keep(ctx, my_history(my_of(ctx)->conn, f, MY_QUERY_MS, &own, e))) == ERR_OK)
+	if (rc == ERR_OK)
 		rc = my_history(upstream, f, MY_QUERY_MS, &theirs, e);
 	if (rc == ERR_OK && !gtid_is_within(&own, &theirs, &extra))
 		rc = err_set(e, ERR_REFUSED,
-		             "this server has transaction %s:%llu, which node \"%s\" lacks: rewind or rebuild it", extra->key,
-		             (unsigned long long)extra->last, role->upstream);
+		             "this server has transaction %s:%llu, which node \"%s\" lacks: rewind or reinitialize it",
+		             extra->key, (unsigned long long)extra->last, role->upstream);
 	gtid_done(&own);
 	gtid_done(&theirs);
 	return rc;
@@ -242,6 +273,11 @@ static int find_user(struct driver_ctx *ctx, const struct my_role *role, bool is
 	return rc;
 }
 
+int my_receiving_user(struct driver_ctx *ctx, const struct my_role *role, char *user, struct err *e)
+{
+	return find_user(ctx, role, false, user, e);
+}
+
 /* A new source makes the server forget what it has received and not applied, so that is applied first: it may be what a commit
  * was acknowledged for. */
 static int point_anew(struct driver_ctx *ctx, const char *source, int drain_ms, struct err *e)
@@ -249,11 +285,11 @@ static int point_anew(struct driver_ctx *ctx, const char *source, int drain_ms, 
 	const struct my_flavour *f = my_of(ctx)->f;
 	int rc;
 
-	if ((rc = my_drain(ctx, drain_ms, e)) != ERR_OK || (rc = my_query(ctx, f->stop, STATEMENT_MS, NULL, e)) != ERR_OK ||
-	    (rc = my_query(ctx, f->resume, STATEMENT_MS, NULL, e)) != ERR_OK ||
-	    (rc = my_query(ctx, source, STATEMENT_MS, NULL, e)) != ERR_OK)
+	if ((rc = my_drain(ctx, drain_ms, e)) != ERR_OK || (rc = my_query(ctx, f->stop, MY_STATEMENT_MS, NULL, e)) != ERR_OK ||
+	    (rc = my_query(ctx, f->resume, MY_STATEMENT_MS, NULL, e)) != ERR_OK ||
+	    (rc = my_query(ctx, source, MY_STATEMENT_MS, NULL, e)) != ERR_OK)
 		return rc;
-	return my_query(ctx, f->start, STATEMENT_MS, NULL, e);
+	return my_query(ctx, f->start, MY_STATEMENT_MS, NULL, e);
 }
 
 /* MySQL's applier does not stop in the middle of a transaction whose end has not been received; it goes on here and gets it
@@ -263,10 +299,10 @@ static int point_again(struct driver_ctx *ctx, const char *source, struct err *e
 	const struct my_flavour *f = my_of(ctx)->f;
 	int rc;
 
-	if ((rc = my_query(ctx, f->start_sql, STATEMENT_MS, NULL, e)) != ERR_OK ||
-	    (rc = my_query(ctx, source, STATEMENT_MS, NULL, e)) != ERR_OK)
+	if ((rc = my_query(ctx, f->start_sql, MY_STATEMENT_MS, NULL, e)) != ERR_OK ||
+	    (rc = my_query(ctx, source, MY_STATEMENT_MS, NULL, e)) != ERR_OK)
 		return rc;
-	return my_query(ctx, f->start_io, STATEMENT_MS, NULL, e);
+	return my_query(ctx, f->start_io, MY_STATEMENT_MS, NULL, e);
 }
 
 /* From the same source as before, at once instead of at its next try. The applier does not notice. A change to another user
@@ -275,10 +311,10 @@ static int receive_again(struct driver_ctx *ctx, const char *ack, struct err *e)
 {
 	int rc;
 
-	if ((rc = my_stop_receiver(ctx, STATEMENT_MS, e)) != ERR_OK ||
-	    (rc = my_query(ctx, ack, STATEMENT_MS, NULL, e)) != ERR_OK)
+	if ((rc = my_stop_receiver(ctx, MY_STATEMENT_MS, e)) != ERR_OK ||
+	    (rc = my_query(ctx, ack, MY_STATEMENT_MS, NULL, e)) != ERR_OK)
 		return rc;
-	return my_query(ctx, my_of(ctx)->f->start_io, STATEMENT_MS, NULL, e);
+	return my_query(ctx, my_of(ctx)->f->start_io, MY_STATEMENT_MS, NULL, e);
 }
 
 static int point(struct driver_ctx *ctx, const struct my_role *role, const char *user, int drain_ms, struct err *e)
@@ -295,11 +331,11 @@ static int point(struct driver_ctx *ctx, const struct my_role *role, const char 
 	/* With a long backlog it goes on receiving meanwhile: commits may wait for it. One that cannot apply is of no use to
 	 * them, and is repaired when it receives nothing. */
 	if (rc == ERR_OK && f->source_again == NULL && (rc = drain_most(ctx, drain_ms, e)) == ERR_SQL &&
-	    my_stop_receiver(ctx, STATEMENT_MS, NULL) != ERR_OK)
-		return err_wrap(e, "(it goes on receiving)");
-	if (rc != ERR_OK || (rc = my_stop_receiver(ctx, STATEMENT_MS, e)) != ERR_OK ||
-	    (rc = my_query(ctx, ack, STATEMENT_MS, NULL, e)) != ERR_OK ||
-	    (rc = my_query(ctx, f->receiver, STATEMENT_MS, &r, e)) != ERR_OK)
+	    my_stop_receiver(ctx, MY_STATEMENT_MS, NULL) != ERR_OK)
+		return err_wrap(e, "(its receiver could not be stopped)");
+	if (rc != ERR_OK || (rc = my_stop_receiver(ctx, MY_STATEMENT_MS, e)) != ERR_OK ||
+	    (rc = my_query(ctx, ack, MY_STATEMENT_MS, NULL, e)) != ERR_OK ||
+	    (rc = my_query(ctx, f->receiver, MY_STATEMENT_MS, &r, e)) != ERR_OK)
 		return rc;
 	has_source = f->source_again != NULL && r != NULL && mysql_num_rows(r) > 0;
 	mysql_free_result(r);
@@ -381,10 +417,27 @@ int my_attach(struct driver_ctx *ctx, int drain_ms, struct err *e)
 	return rc;
 }
 
+/* MySQL's receiver reconnects by itself, also to a primary that has come back with less than this replica has, and the primary
+ * accepts it. A server that is being made read-only does not list the commits that still wait, so it proves nothing. */
+static int compare_with_upstream(struct driver_ctx *ctx, const struct my_role *role, MYSQL *upstream, struct err *e)
+{
+	struct buf fenced = {0};
+	int rc = completeness_check_purged(ctx, upstream, e);
+
+	if (rc == ERR_OK && (rc = check_history(ctx, role, upstream, e)) == ERR_REFUSED &&
+	    my_text(upstream, my_of(ctx)->f->is_fenced, MY_QUERY_MS, &fenced, NULL) == ERR_OK && fenced.data != NULL &&
+	    fenced.data[0] == '0') {
+		driver_note(ctx, rc, "replication stopped: %s", e->text);
+		rc = my_stop_receiver(ctx, MY_STATEMENT_MS, e);
+	}
+	buf_done(&fenced);
+	return rc == ERR_REFUSED || rc == ERR_UNREACHABLE ? ERR_OK : rc;
+}
+
 /* A MySQL server that is being stopped sends everything and then waits for its replicas to leave, eight seconds, which a
  * switchover does not have. It takes no new sessions from the beginning. When it is seen to do so and nothing more arrives,
  * this replica leaves. */
-int my_let_go(struct driver_ctx *ctx, struct err *e)
+int my_watch_upstream(struct driver_ctx *ctx, struct err *e)
 {
 	struct my *my = my_of(ctx);
 	struct my_role role;
@@ -397,15 +450,17 @@ int my_let_go(struct driver_ctx *ctx, struct err *e)
 	    (rc = find_user(ctx, &role, false, user, e)) != ERR_OK || user[0] == '\0')
 		return rc;
 	if (my_connect_peer(ctx, role.upstream, role.host, role.port, &upstream, NULL) != ERR_UNREACHABLE) {
+		if (upstream != NULL)
+			rc = compare_with_upstream(ctx, &role, upstream, e);
 		mysql_close(upstream);
 		my->quiet = 0;
-		return ERR_OK;
+		return rc;
 	}
-	rc = my_keep(ctx, my_history(my->conn, my->f, MY_QUERY_MS, &all, e));
+	rc = my_own_history(ctx, &all, e);
 	my->quiet = rc == ERR_OK && gtid_position(&all) == my->quiet_at ? my->quiet + 1 : 0;
 	my->quiet_at = gtid_position(&all);
 	gtid_done(&all);
-	return my->quiet < QUIET_LOOKS ? rc : my_stop_receiver(ctx, STATEMENT_MS, e);
+	return my->quiet < QUIET_LOOKS ? rc : my_stop_receiver(ctx, MY_STATEMENT_MS, e);
 }
 
 static int require_replica(struct driver_ctx *ctx, const char *why, struct err *e)
@@ -429,7 +484,7 @@ static int name_upstream(struct driver_ctx *ctx, const struct dbd_msg *order, st
 		rc = my_role_set_upstream(&role, order, e);
 	}
 	if (rc == ERR_OK && (strcmp(old.host, role.host) != 0 || old.port != role.port))
-		rc = my_stop_receiver(ctx, STATEMENT_MS, e);
+		rc = my_stop_receiver(ctx, MY_STATEMENT_MS, e);
 	if (rc == ERR_OK)
 		rc = my_role_write(ctx, &role, e);
 	close(fd);
@@ -445,8 +500,9 @@ int my_follow(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 		return rc;
 	if (!my_has_started(ctx))
 		rc = my_start_fenced(ctx, order, NULL, e);
-	else if ((rc = require_replica(ctx, "stop it, and rewind it if it has diverged, before it follows another one", e)) ==
-	         ERR_OK)
+	else if ((rc = require_replica(ctx,
+	                               "stop it, and rewind it if it has diverged, before it replicates from another server",
+	                               e)) == ERR_OK)
 		rc = my_check_system_id(ctx, order, e);
 	if (rc == ERR_OK)
 		rc = name_upstream(ctx, order, e);
@@ -460,9 +516,9 @@ int my_detach(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 
 	(void)order;
 	if (!my_has_started(ctx))
-		return err_set(e, ERR_REFUSED,
-		               "the server is stopped or starting: it receives nothing, and its position is in its report");
-	if ((rc = require_replica(ctx, "it receives from nobody", e)) != ERR_OK || (rc = my_lock(ctx, &fd, e)) != ERR_OK)
+		return err_set(e, ERR_REFUSED, "the server is stopped or starting, so there is no replication to stop");
+	if ((rc = require_replica(ctx, "there is no replication to stop", e)) != ERR_OK ||
+	    (rc = my_lock(ctx, &fd, e)) != ERR_OK)
 		return rc;
 	if ((rc = my_role_read(ctx, &role, e)) == ERR_OK) {
 		role.upstream[0] = '\0';

@@ -1,109 +1,181 @@
-/* MariaDB forgets what it had received and not applied when it receives or applies again after both have stopped, as at a
- * start. A commit may have been acknowledged for that, and its primary may be gone for good (promise 2), so it is applied from
- * the relay log's files before: at a start by the server's programs, later by the server itself. MySQL forgets nothing. */
-#include "core/base/tool.h"
+/* MariaDB deletes its relay log when replication starts again after both threads have stopped, as they have after a start. The
+ * log may hold the only copy of an acknowledged commit (promise 2), so the applier is first pointed at it by file and offset.
+ * The server reads the log for us: it may be encrypted. MySQL keeps its relay log by itself. */
+#include "drivers/file.h"
 #include "drivers/mysql/binlog.h"
 #include "drivers/mysql/my.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define APPLY_LIMIT_MS (23 * 60 * 60000) /* as long as the replica was behind */
+#define READ_LIMIT_MS  (10 * 60000)
+#define NAME_SIZE      64
 
-/* Events carry their ids along, so they are logged here as they were there. In a session made anew in the middle of a
- * transaction its rest would be one of this server's own. */
-static const char script[] = "set -o pipefail; IFS=$'\\n'; \"$1\" --no-defaults --start-position=\"$2\" $3 |"
-                             " \"$4\" --no-defaults --skip-reconnect --max-allowed-packet=1G --socket=\"$5\" --user=\"$6\"";
+/* What the relay log has and the server has not applied. */
+struct backlog {
+	struct gtid_set applied;
+	struct gtid_set complete; /* the transactions whose end was received */
+	struct gtid_set open;     /* the one that is being read, unless it is applied */
+	bool is_standalone;       /* its next statement completes it */
+	char file[NAME_SIZE];     /* where the first one begins; "": there is none */
+	unsigned long long offset;
+};
 
-static int apply(struct driver_ctx *ctx, const char *files, size_t offset, struct err *e)
+static void backlog_done(struct backlog *b)
 {
-	char reader[MY_PATH_SIZE], client[MY_PATH_SIZE], socket[108], from[24];
-	const char *argv[] =
-	        {"/bin/bash",      "-c", script, "mha-dbd", reader, from, files, client, my_socket_path(ctx, socket),
-	         my_of(ctx)->user, NULL};
-	struct tool t = {.argv = argv, .limit_ms = APPLY_LIMIT_MS};
-	int rc = my_find_program(ctx, "mariadb-binlog", reader, e);
-
-	if (rc == ERR_OK)
-		rc = my_find_program(ctx, "mariadb", client, e);
-	snprintf(from, sizeof from, "%zu", offset);
-	if (rc == ERR_OK && (rc = tool_run(&t, NULL, e)) != ERR_OK)
-		return err_wrap(e, "what was received before the last stop cannot be applied");
-	return rc == ERR_OK ? my_query(ctx, my_of(ctx)->f->resume, MY_QUERY_MS, NULL, e) : rc;
+	gtid_done(&b->applied);
+	gtid_done(&b->complete);
+	gtid_done(&b->open);
 }
 
-/* As text an event is larger than it came: what fitted there has to fit here. */
-static int apply_any_size(struct driver_ctx *ctx, const char *files, size_t offset, struct err *e)
+/* info: "GTID 0-1-5" for a single statement; with a prefix such as "BEGIN " for a transaction. */
+static int take_gtid(struct backlog *b, const char *file, const char *offset, const char *info, struct err *e)
 {
-	long long max = 0;
-	char restore[64];
-	int rc = my_query_number(ctx, "SELECT @@global.max_allowed_packet", &max, e);
+	const char *at = strstr(info, "GTID ");
+	char gtid[GTID_KEY_SIZE];
+	int rc;
 
-	if (rc != ERR_OK || (rc = my_query(ctx, "SET GLOBAL max_allowed_packet=1073741824", MY_QUERY_MS, NULL, e)) != ERR_OK)
+	gtid_done(&b->open);
+	if (at == NULL || sscanf(at, "GTID %79s", gtid) != 1)
+		return err_set(e, ERR_PROTOCOL, "unrecognized GTID event \"%.60s\"", info);
+	if ((rc = gtid_parse(&b->open, gtid, e)) != ERR_OK)
 		return rc;
-	snprintf(restore, sizeof restore, "SET GLOBAL max_allowed_packet=%lld", max);
-	rc = apply(ctx, files, offset, e);
-	if (my_query(ctx, restore, MY_QUERY_MS, NULL, rc == ERR_OK ? e : NULL) != ERR_OK && rc == ERR_OK)
-		rc = (int)e->code;
-	return rc;
-}
-
-/* *ret_files and *ret_offset as in binlog_rest. */
-static int find_rest(struct driver_ctx *ctx, struct buf *ret_files, size_t *ret_offset, struct err *e)
-{
-	struct gtid_set applied = {0};
-	struct buf executed = {0};
-	int rc = ERR_OK;
-
-	*ret_offset = 0;
-	if (my_of(ctx)->f->is_mariadb && binlog_has(ctx->inst->data_dir, "relay")) {
-		rc = my_keep(ctx, my_text(my_of(ctx)->conn, my_of(ctx)->f->executed, MY_QUERY_MS, &executed, e));
-		if (rc == ERR_OK)
-			rc = gtid_parse(&applied, executed.data != NULL ? executed.data : "", e);
-		if (rc == ERR_OK)
-			rc = binlog_rest(ctx->inst->data_dir, "relay", &applied, ret_files, ret_offset, e);
+	b->is_standalone = at == info;
+	if (gtid_is_within(&b->open, &b->applied, NULL)) {
+		gtid_done(&b->open);
+	} else if (b->file[0] == '\0') {
+		str_copy(b->file, sizeof b->file, file);
+		b->offset = strtoull(offset, NULL, 10);
 	}
-	gtid_done(&applied);
-	buf_done(&executed);
+	return ERR_OK;
+}
+
+static bool is_last_event(const struct backlog *b, const char *type, const char *info)
+{
+	if (strncmp(type, "Query", strlen("Query")) == 0) /* Query_compressed as well */
+		return b->is_standalone || strcmp(info, "COMMIT") == 0 || strcmp(info, "ROLLBACK") == 0;
+	return strcmp(type, "Xid") == 0 || strcmp(type, "XA_prepare") == 0;
+}
+
+static int read_file(struct driver_ctx *ctx, const char *file, struct backlog *b, struct err *e)
+{
+	char sql[NAME_SIZE + 32];
+	MYSQL_RES *r = NULL;
+	MYSQL_ROW row;
+	int rc;
+
+	snprintf(sql, sizeof sql, "SHOW RELAYLOG EVENTS IN '%.63s'", file);
+	rc = my_query(ctx, sql, READ_LIMIT_MS, &r, e);
+	if (rc == ERR_OK && (r == NULL || mysql_num_rows(r) == 0))
+		rc = err_set(e, ERR_PROTOCOL, "the server lists no events");
+	while (rc == ERR_OK && (row = mysql_fetch_row(r)) != NULL) {
+		const char *type = my_field(r, row, "Event_type"), *info = my_field(r, row, "Info");
+
+		if (strcmp(type, "Gtid") == 0)
+			rc = take_gtid(b, file, my_field(r, row, "Pos"), info, e);
+		else if (b->open.count > 0 && is_last_event(b, type, info))
+			gtid_add(&b->complete, b->open.ranges[0].key, 1, b->open.ranges[0].last);
+	}
+	mysql_free_result(r);
+	if (rc != ERR_OK)
+		err_wrap(e, "cannot read relay log %s", file);
 	return rc;
 }
 
+/* Consumes files. With is_start_enough, reading ends with the file in which the backlog begins. */
+static int find_backlog(struct driver_ctx *ctx, struct buf *files, bool is_start_enough, struct backlog *b, struct err *e)
+{
+	char *save = NULL, *path = strtok_r(files->data, "\n", &save);
+	int rc = my_executed(ctx, &b->applied, e);
+
+	for (; rc == ERR_OK && path != NULL && !(is_start_enough && b->file[0] != '\0'); path = strtok_r(NULL, "\n", &save))
+		rc = read_file(ctx, strrchr(path, '/') + 1, b, e);
+	return rc;
+}
+
+static int list_files(const struct driver_ctx *ctx, struct buf *ret, struct err *e)
+{
+	return my_flavour_of(ctx->inst->engine)->is_mariadb ? binlog_list(ctx->inst->data_dir, "relay", ret, e) : ERR_OK;
+}
+
+/* An applier that does not use GTIDs begins where it is told to and deletes nothing unapplied. */
+static int point_applier(struct driver_ctx *ctx, const char *more, const char *file, unsigned long long offset, struct err *e)
+{
+	char sql[256];
+
+	snprintf(sql, sizeof sql, "CHANGE MASTER TO %sMASTER_USE_GTID=no, RELAY_LOG_FILE='%.*s', RELAY_LOG_POS=%llu", more,
+	         (int)strcspn(file, "\n"), file, offset);
+	return my_query(ctx, sql, MY_STATEMENT_MS, NULL, e);
+}
+
+static int apply(struct driver_ctx *ctx, const struct backlog *b, struct err *e)
+{
+	struct buf last = {0};
+	int rc;
+
+	if (my_of(ctx)->is_keeper)
+		return err_set(e, ERR_REFUSED, "the relay log has unapplied transactions; the next start applies them");
+	gtid_list(&b->complete, false, &last);
+	if ((rc = my_spoil_start(ctx, e)) == ERR_OK && (rc = point_applier(ctx, "", b->file, b->offset, e)) == ERR_OK &&
+	    (rc = my_query(ctx, my_of(ctx)->f->start_sql, MY_STATEMENT_MS, NULL, e)) == ERR_OK &&
+	    (rc = my_wait_applied(ctx, last.data, APPLY_LIMIT_MS, e)) == ERR_OK)
+		rc = my_query(ctx, my_of(ctx)->f->stop, APPLY_LIMIT_MS, NULL, e);
+	buf_done(&last);
+	return rc;
+}
+
+/* The server opens its relay log only when it has a source. The receiver is never started on this one. */
 int my_recover_relay(struct driver_ctx *ctx, struct err *e)
 {
+	struct backlog b = {0};
 	struct buf files = {0};
-	size_t offset;
-	int rc = find_rest(ctx, &files, &offset, e);
+	int rc = list_files(ctx, &files, e);
 
-	if (rc == ERR_OK && offset > 0 && my_of(ctx)->is_keeper)
-		rc = err_set(e, ERR_REFUSED, "what was received is not applied, which may take hours: the next order does it");
-	else if (rc == ERR_OK && offset > 0 && (rc = my_spoil_start(ctx, e)) == ERR_OK)
-		rc = apply_any_size(ctx, files.data, offset, e);
+	if (rc == ERR_OK && files.len > 0) {
+		const char *first = memrchr(files.data, '/', strcspn(files.data, "\n"));
+
+		rc = point_applier(ctx, "MASTER_HOST='none.invalid', ", first + 1, 4, e);
+		if (rc == ERR_OK && (rc = find_backlog(ctx, &files, false, &b, e)) == ERR_OK && b.complete.count > 0)
+			rc = apply(ctx, &b, e);
+		if (rc == ERR_OK)
+			rc = my_query(ctx, my_of(ctx)->f->forget, MY_STATEMENT_MS, NULL, e);
+	}
+	backlog_done(&b);
 	buf_done(&files);
 	return rc;
 }
 
-/* An applier that does not go by ids begins where it is told to, and forgets nothing. When this is interrupted, the next try
- * finds the same place again, or the applier at work. */
+/* When this is interrupted, the next attempt finds the same place again, or the applier at work. */
 int my_keep_relay(struct driver_ctx *ctx, struct err *e)
 {
-	struct buf files = {0}, sql = {0};
-	size_t offset;
-	int rc = find_rest(ctx, &files, &offset, e);
+	struct backlog b = {0};
+	struct buf files = {0};
+	int rc = list_files(ctx, &files, e);
 
-	if (rc == ERR_OK && offset > 0) {
-		files.data[strcspn(files.data, "\n")] = '\0';
-		buf_printf(&sql, "CHANGE MASTER TO MASTER_USE_GTID=no, RELAY_LOG_FILE='%s', RELAY_LOG_POS=%zu",
-		           strrchr(files.data, '/') + 1, offset);
-		rc = my_query(ctx, sql.data, MY_QUERY_MS, NULL, e);
-	}
+	if (rc == ERR_OK && files.len > 0 && (rc = find_backlog(ctx, &files, true, &b, e)) == ERR_OK && b.file[0] != '\0')
+		rc = point_applier(ctx, "", b.file, b.offset, e);
+	backlog_done(&b);
 	buf_done(&files);
-	buf_done(&sql);
 	return rc;
 }
 
+/* MariaDB does not flush the two files that hold its replication state, and does not open the relay log if a power loss has
+ * damaged them. Nothing in them is needed. */
 int my_mend_relay(struct driver_ctx *ctx, struct err *e)
 {
 	const char *dir = ctx->inst->data_dir;
+	char source[MY_PATH_SIZE], applier[MY_PATH_SIZE];
+	struct buf files = {0};
+	int rc = binlog_list(dir, "relay", &files, e); /* fails on a lost index, which either server would take for empty */
 
-	return my_of(ctx)->f->is_mariadb && binlog_has(dir, "relay") ? binlog_mend(dir, "relay", e) : ERR_OK;
+	buf_done(&files);
+	if (rc != ERR_OK || !my_of(ctx)->f->is_mariadb)
+		return rc;
+	snprintf(source, sizeof source, "%s/master.info", dir);
+	snprintf(applier, sizeof applier, "%s/relay-log.info", dir);
+	if ((rc = file_remove(source, e)) != ERR_OK || (rc = file_remove(applier, e)) != ERR_OK)
+		return rc;
+	return binlog_mend(dir, "relay", e);
 }

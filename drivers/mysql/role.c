@@ -64,9 +64,9 @@ int my_role_write(const struct driver_ctx *ctx, const struct my_role *r, struct 
 int my_role_set_upstream(struct my_role *role, const struct dbd_msg *order, struct err *e)
 {
 	if (order->peer_node[0] == '\0' || order->peer_port == 0)
-		return err_set(e, ERR_INVAL, "the order names no peer to receive from");
+		return err_set(e, ERR_INVAL, "the command names no node to replicate from");
 	if (!str_is_name(order->peer_node) || strspn(order->peer_host, "0123456789abcdefABCDEF.:") != strlen(order->peer_host))
-		return err_set(e, ERR_INVAL, "\"%s\" at \"%s\" is no node with a numeric address", order->peer_node,
+		return err_set(e, ERR_INVAL, "invalid node name \"%s\" or IP address \"%s\"", order->peer_node,
 		               order->peer_host);
 	str_copy(role->upstream, sizeof role->upstream, order->peer_node);
 	str_copy(role->host, sizeof role->host, order->peer_host);
@@ -106,15 +106,15 @@ int my_id_read(const char *data_dir, struct my_id *ret, struct err *e)
 	rc = file_read_tail(path, FILE_MAX, &text, e);
 	if (rc == ERR_NOTFOUND)
 		return err_set(e, ERR_REFUSED,
-		               "data directory \"%s\" holds no database of this cluster: move away what is in it, then it is "
-		               "cloned",
+		               "data directory \"%s\" holds a database that does not belong to this cluster: move away its "
+		               "contents, and a copy of the primary will be made",
 		               data_dir);
 	if (rc != ERR_OK)
 		return rc;
 	n = sscanf(text.data != NULL ? text.data : "", "%39s %u", id.system, &id.server);
 	buf_done(&text);
 	if (n != 2)
-		return err_set(e, ERR_IO, "\"%s\" is damaged: rebuild this instance", path);
+		return err_set(e, ERR_IO, "\"%s\" is damaged: reinitialize this instance", path);
 	*ret = id;
 	return ERR_OK;
 }
@@ -182,11 +182,11 @@ int my_lock(const struct driver_ctx *ctx, int *ret_fd, struct err *e)
 	int fd = open(driver_path(ctx, MY_LOCK, path), O_RDWR | O_CREAT | O_CLOEXEC, 0600), tries = LOCK_LIMIT_MS / MY_POLL_MS;
 
 	if (fd < 0)
-		return err_sys(e, errno, "open \"%s\"", path);
+		return err_sys(e, errno, "cannot open \"%s\"", path);
 	while (flock(fd, LOCK_EX | LOCK_NB) != 0) {
 		if (errno != EWOULDBLOCK || --tries == 0) {
 			close(fd);
-			return err_set(e, ERR_TIMEOUT, "another process of mha-dbd is busy with the server's replication");
+			return err_set(e, ERR_TIMEOUT, "another mha-dbd process is changing the server's replication");
 		}
 		usleep(MY_POLL_MS * 1000);
 	}

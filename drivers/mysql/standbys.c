@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "drivers/file.h"
+#include "drivers/mysql/acknowledge.h"
 #include "drivers/mysql/my.h"
 
 #include <inttypes.h>
@@ -15,8 +16,6 @@
 #define NOTES_SIZE  1024
 #define FRESH_MS    3000
 #define STUCK_LOOKS 3
-#define STUCK_LIMIT 15
-#define NUDGE_MS    300
 #define NOTE_MS     1000 /* for one replica's answer: notes are fresh although one of them is gone */
 #define WAIT_MS     300  /* the same while nobody can write */
 
@@ -26,13 +25,19 @@ static char *notes_path(const struct driver_ctx *ctx, char *buf)
 	return buf;
 }
 
-/* The replica in this row of the server's list. ERR_UNREACHABLE: it takes no session. */
+/* The replica in this row of the server's list; borrows from row. */
+static struct call_address address_of(const struct driver_ctx *ctx, MYSQL_RES *r, MYSQL_ROW row)
+{
+	return (struct call_address){.host = my_field(r, row, "Host"),
+	                             .port = (unsigned)strtoul(my_field(r, row, "Port"), NULL, 10),
+	                             .user = ctx->inst->replication_user,
+	                             .is_encrypted = my_is_encrypted(ctx)};
+}
+
+/* ERR_UNREACHABLE: it takes no session. */
 static int ask(struct driver_ctx *ctx, MYSQL_RES *r, MYSQL_ROW row, int limit_ms, uint64_t *ret)
 {
-	struct call_address replica = {.host = my_field(r, row, "Host"),
-	                               .port = (unsigned)strtoul(my_field(r, row, "Port"), NULL, 10),
-	                               .user = ctx->inst->replication_user,
-	                               .is_encrypted = my_is_encrypted(ctx)};
+	struct call_address replica = address_of(ctx, r, row);
 	struct gtid_set all = {0};
 	MYSQL *conn;
 	int rc = my_open(&replica, limit_ms, &conn, NULL);
@@ -73,75 +78,64 @@ static int list_users(struct driver_ctx *ctx, struct buf *out, struct err *e)
 	                            MY_QUERY_MS, out, e));
 }
 
-/* One more transaction, which writes nothing: who acknowledges it acknowledges all before it. It waits for that itself, so it
- * has a session of its own, and nobody waits for its answer. */
-static void nudge(struct driver_ctx *ctx)
+/* The position that `needed` of the members have; 0 if there are fewer. */
+static uint64_t common_position(const uint64_t *members, unsigned count, unsigned needed)
 {
-	MYSQL *conn;
+	uint64_t best = 0;
+	unsigned i, k, have;
 
-	if (my_open_own(ctx, NUDGE_MS, &conn, NULL) != ERR_OK)
-		return;
-	if (my_run(conn, "FLUSH PRIVILEGES", NUDGE_MS, NULL, NULL) != ERR_OK)
-		log_info(ctx->obj,
-		         "commits wait for an acknowledgement that cannot come any more; those after them will set them free");
-	mysql_close(conn);
+	for (i = 0; i < count; i++) {
+		for (have = k = 0; k < count; k++)
+			have += members[k] >= members[i];
+		if (have >= needed && members[i] > best)
+			best = members[i];
+	}
+	return best;
 }
 
-/* Do commits wait although as many members as it takes have everything that there is? */
-static int look_for_stuck(struct driver_ctx *ctx, const struct my_role *role, const uint64_t *members, unsigned count,
-                          struct err *e)
+/* Do commits wait although enough members have everything? Several looks in a row: an acknowledgement may be on its way. */
+static int look_for_stuck(struct driver_ctx *ctx, const struct my_role *role, uint64_t replicated, struct err *e)
 {
-	const struct my_flavour *f = my_of(ctx)->f;
 	struct my *my = my_of(ctx);
 	struct gtid_set own = {0};
 	long long waiting = 0;
-	unsigned i, complete = 0;
-	int rc = role->sync_count > 0 ? my_query_number(ctx, f->waiting, &waiting, e) : ERR_OK;
+	int rc = role->sync_count > 0 ? my_query_number(ctx, my->f->waiting, &waiting, e) : ERR_OK;
 
-	if (rc == ERR_OK && waiting > 0 && (rc = my_keep(ctx, my_history(my->conn, f, MY_QUERY_MS, &own, e))) == ERR_OK)
-		for (i = 0; i < count; i++)
-			complete += members[i] >= gtid_position(&own);
+	if (rc == ERR_OK && waiting > 0)
+		rc = my_own_history(ctx, &own, e);
+	my->stuck = rc == ERR_OK && waiting > 0 && replicated >= gtid_position(&own) && replicated == my->replicated
+	                    ? my->stuck + 1
+	                    : 0;
+	my->replicated = replicated;
 	gtid_done(&own);
-	my->stuck = waiting > 0 && complete >= role->sync_count ? my->stuck + 1 : 0;
 	return rc;
 }
 
-/* As the role is now: a sync_set may have come since commits were seen to wait. */
-static int wait_anew(struct driver_ctx *ctx, struct err *e)
+/* The wait grows: a MySQL replica needs a moment to connect again. */
+static bool is_time_to_release(unsigned looks)
 {
-	const struct my_flavour *f = my_of(ctx)->f;
-	struct my_role role;
-	bool is_primary;
-	char on[160];
-	int fd, rc = my_lock(ctx, &fd, e);
-
-	if (rc != ERR_OK)
-		return rc;
-	if ((rc = my_role_read(ctx, &role, e)) == ERR_OK && (rc = my_is_primary(ctx, &is_primary, e)) == ERR_OK && is_primary &&
-	    role.sync_count > 0) {
-		log_warn(ctx->obj,
-		         "commits wait for an acknowledgement that does not come, and the replicas have them -> they go on");
-		snprintf(on, sizeof on, f->semi_on, role.sync_count);
-		if ((rc = my_query(ctx, f->semi_off, MY_QUERY_MS, NULL, e)) == ERR_OK)
-			rc = my_query(ctx, on, MY_QUERY_MS, NULL, e);
-	}
-	close(fd);
-	return rc;
+	return looks == STUCK_LOOKS || (looks > 0 && looks % (5 * STUCK_LOOKS) == 0);
 }
 
-/* A member that joined while commits were waiting may have received them before, and then never acknowledges them. Seen twice,
- * because an acknowledgement may be about to arrive. If nothing else helps, waiting is ended for a moment: what is committed in
- * that moment is on its way to them, and no more. */
-static int free_stuck(struct driver_ctx *ctx, struct err *e)
+static void release_commits(struct driver_ctx *ctx, MYSQL_RES *r, MYSQL_ROW row)
 {
-	struct my *my = my_of(ctx);
+	struct call_address replica = address_of(ctx, r, row);
+	const char *node = my_field(r, row, "User");
+	struct err why = ERR_INIT;
 
-	if (my->stuck >= STUCK_LOOKS && my->stuck < STUCK_LIMIT && my->stuck % STUCK_LOOKS == 0)
-		nudge(ctx);
-	if (my->stuck < STUCK_LIMIT)
-		return ERR_OK;
-	my->stuck = 0;
-	return wait_anew(ctx, e);
+	log_info(ctx->obj, "commits are waiting although %s has received them -> repeating its acknowledgement", node);
+	if (acknowledge_again(ctx, node, &replica, &why) != ERR_OK)
+		log_warn(ctx->obj, "cannot repeat the acknowledgement of %s: %s", node, why.text);
+}
+
+/* A replica that has restarted is listed twice until its old connection times out. */
+static bool is_noted(const struct buf *notes, const char *node)
+{
+	char start[DBD_NAME_SIZE + 2];
+	int len = snprintf(start, sizeof start, "\n%s ", node);
+
+	return notes->data != NULL &&
+	       (strncmp(notes->data, start + 1, (size_t)len - 1) == 0 || strstr(notes->data, start) != NULL);
 }
 
 int my_note_standbys(struct driver_ctx *ctx, const struct my_role *role, struct err *e)
@@ -160,20 +154,20 @@ int my_note_standbys(struct driver_ctx *ctx, const struct my_role *role, struct 
 	while (rc == ERR_OK && (row = mysql_fetch_row(r)) != NULL) {
 		const char *node = my_field(r, row, "User");
 
-		if (!str_is_name(node) || ask(ctx, r, row, NOTE_MS, &has) != ERR_OK)
+		if (!str_is_name(node) || is_noted(&notes, node) || ask(ctx, r, row, NOTE_MS, &has) != ERR_OK)
 			continue;
 		snprintf(user, sizeof user, ",%s,", my_sync_user(node, name));
 		is_sync = my_is_member(role, node) && users.data != NULL && strstr(users.data, user) != NULL;
 		if (is_sync && count < DBD_MAX_STANDBYS)
 			members[count++] = has;
+		if (is_sync && is_time_to_release(my_of(ctx)->stuck))
+			release_commits(ctx, r, row);
 		buf_printf(&notes, "%s %" PRIu64 " %d\n", node, has, is_sync);
 	}
 	mysql_free_result(r);
 	if (rc == ERR_OK) {
 		replace_notes(ctx, &notes);
-		rc = look_for_stuck(ctx, role, members, count, e);
-		if (rc == ERR_OK)
-			rc = free_stuck(ctx, e);
+		rc = look_for_stuck(ctx, role, common_position(members, count, role->sync_count), e);
 	}
 	buf_done(&notes);
 	buf_done(&users);
@@ -201,7 +195,7 @@ int my_wait_standbys(struct driver_ctx *ctx, uint64_t position, int limit_ms, st
 
 		while (rc == ERR_OK && str_is_name(node) && lacks(ctx, r, row, position)) {
 			if (clock_now_ms() >= until_ms)
-				rc = err_set(e, ERR_TIMEOUT, "node \"%s\" has not received everything within %d ms", node,
+				rc = err_set(e, ERR_TIMEOUT, "node \"%s\" did not receive all transactions within %d ms", node,
 				             limit_ms);
 			usleep(MY_POLL_MS * 1000);
 		}
@@ -230,6 +224,16 @@ static void take_notes(const struct driver_ctx *ctx, struct dbd_report *ret)
 	fclose(f);
 }
 
+static bool is_listed(const struct dbd_report *report, const char *node)
+{
+	unsigned i;
+
+	for (i = 0; i < report->standby_count; i++)
+		if (strcmp(report->standbys[i].name, node) == 0)
+			return true;
+	return false;
+}
+
 /* Who receives is known at once, what he has as soon as he was asked. */
 void my_read_standbys(struct driver_ctx *ctx, int limit_ms, struct dbd_report *ret)
 {
@@ -244,7 +248,7 @@ void my_read_standbys(struct driver_ctx *ctx, int limit_ms, struct dbd_report *r
 	while (ret->standby_count < DBD_MAX_STANDBYS && (row = mysql_fetch_row(r)) != NULL) {
 		const char *node = my_field(r, row, "User");
 
-		if (!str_is_name(node))
+		if (!str_is_name(node) || is_listed(ret, node))
 			continue;
 		str_copy(ret->standbys[ret->standby_count].name, DBD_NAME_SIZE, node);
 		ret->standbys[ret->standby_count++].is_streaming = 1;

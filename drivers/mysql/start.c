@@ -1,5 +1,8 @@
 #include "core/base/clock.h"
 #include "drivers/file.h"
+#include "drivers/mysql/completeness.h"
+#include "drivers/mysql/durability.h"
+#include "drivers/mysql/identity.h"
 #include "drivers/mysql/my.h"
 #include "drivers/procs.h"
 
@@ -28,8 +31,7 @@ int my_find_program(const struct driver_ctx *ctx, const char *name, char *buf, s
 		if (access(buf, X_OK) == 0)
 			return ERR_OK;
 	}
-	return err_set(e, ERR_NOTFOUND,
-	               "program \"%s/%s\" is missing: set bin_dir of the instance of group \"%s\" in node.yaml",
+	return err_set(e, ERR_NOTFOUND, "program \"%s/%s\" is missing: set bin_dir for group \"%s\" in node.yaml",
 	               ctx->inst->bin_dir, name, ctx->inst->group);
 }
 
@@ -49,15 +51,17 @@ int my_set_fenced(const struct driver_ctx *ctx, struct err *e)
 	return file_update(path, "", NULL, e);
 }
 
-static int check_whole(const struct driver_ctx *ctx, struct err *e)
+int my_check_whole(const struct driver_ctx *ctx, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
 
 	if (file_exists(driver_path(ctx, MY_REBUILDING, path)) || file_exists(driver_path(ctx, MY_CREATING, path)))
-		return err_set(e, ERR_REFUSED, "%s was interrupted and left \"%s\" unusable: rebuild this instance",
-		               file_exists(path) ? "the creation of the database" : "a rebuild", ctx->inst->data_dir);
+		return err_set(e, ERR_REFUSED, "%s was interrupted and left \"%s\" unusable: reinitialize this instance",
+		               file_exists(driver_path(ctx, MY_CREATING, path)) ? "creating the database"
+		                                                                : "a reinitialization",
+		               ctx->inst->data_dir);
 	if (!my_has_database(ctx))
-		return err_set(e, ERR_REFUSED, "\"%s\" holds no database: create or rebuild this instance",
+		return err_set(e, ERR_REFUSED, "\"%s\" holds no database: create or reinitialize this instance",
 		               ctx->inst->data_dir);
 	return ERR_OK;
 }
@@ -75,10 +79,10 @@ static int wait_answer(struct driver_ctx *ctx, struct err *e)
 			return driver_explain_death(ctx, MY_LOG, "[ERROR]", e);
 		}
 		if (why.code == ERR_REFUSED)
-			return err_set(e, ERR_REFUSED, "the server does not let its OS user in by the socket: %.200s",
-			               why.text);
+			return err_set(e, ERR_REFUSED, "the server refuses its OS user on the Unix socket: %.200s", why.text);
 		if (clock_now_ms() >= until_ms)
-			return err_set(e, ERR_TIMEOUT, "the server runs but answers no queries yet: %.200s", why.text);
+			return err_set(e, ERR_TIMEOUT, "the server is running but does not answer queries yet: %.200s",
+			               why.text);
 		usleep(MY_POLL_MS * 1000);
 	}
 	return ERR_OK;
@@ -105,7 +109,7 @@ static char *base_path(const struct driver_ctx *ctx, char *buf)
 }
 
 /* A copy knows what it has from a table; it is not in its logs. */
-static int write_base(struct driver_ctx *ctx, struct err *e)
+int my_write_base(struct driver_ctx *ctx, struct err *e)
 {
 	char path[MY_PATH_SIZE];
 	struct buf text = {0};
@@ -126,7 +130,7 @@ int my_read_base(const struct driver_ctx *ctx, struct gtid_set *set, struct err 
 	if (rc == ERR_OK && text.data != NULL)
 		rc = gtid_parse(set, text.data, e);
 	buf_done(&text);
-	return rc == ERR_NOTFOUND ? ERR_OK : rc;
+	return rc;
 }
 
 /* By its pidfd, as the guard sees it too: a later order must not find the guard believing that the server runs. */
@@ -144,7 +148,7 @@ static int end_server(struct driver_ctx *ctx, int signal, struct err *e)
 	if (p.fd >= 0)
 		close(p.fd);
 	if (n <= 0)
-		return err_set(e, ERR_TIMEOUT, "the server has not stopped within %d ms", STOP_LIMIT_MS);
+		return err_set(e, ERR_TIMEOUT, "the server did not stop within %d ms", STOP_LIMIT_MS);
 	ctx->server_pid = 0;
 	return ERR_OK;
 }
@@ -176,7 +180,7 @@ static int check_fenced(struct driver_ctx *ctx, struct err *e)
 	int rc = my_is_primary(ctx, &is_primary, e);
 
 	return rc == ERR_OK && is_primary
-	               ? err_set(e, ERR_REFUSED, "the server starts with read_only=0: remove from `settings` what does that")
+	               ? err_set(e, ERR_REFUSED, "the server started with read_only=0: remove the cause from `settings`")
 	               : rc;
 }
 
@@ -186,7 +190,8 @@ static int complete(struct driver_ctx *ctx, struct err *e)
 	int rc;
 
 	if ((rc = check_fenced(ctx, e)) != ERR_OK || (rc = my_sow_seed(ctx, e)) != ERR_OK ||
-	    (rc = write_base(ctx, e)) != ERR_OK || (rc = my_accounts(ctx, &nobody, false, e)) != ERR_OK ||
+	    (rc = my_write_base(ctx, e)) != ERR_OK || (rc = durability_check_start(ctx, e)) != ERR_OK ||
+	    (rc = completeness_check_copy(ctx, e)) != ERR_OK || (rc = my_accounts(ctx, &nobody, false, e)) != ERR_OK ||
 	    (rc = my_recover_relay(ctx, e)) != ERR_OK)
 		return rc;
 	return my_finish_start(ctx, e);
@@ -197,7 +202,7 @@ int my_complete_start(struct driver_ctx *ctx, struct err *e)
 	int rc = complete(ctx, e);
 
 	if (rc != ERR_OK && rc != ERR_TIMEOUT && my_kill_and_wait(ctx, NULL) != ERR_OK)
-		return err_wrap(e, "(the server does not end)");
+		return err_wrap(e, "(the server could not be killed)");
 	return rc;
 }
 
@@ -206,10 +211,10 @@ static int start_anew(struct driver_ctx *ctx, int mark, const char *const *extra
 	int rc;
 
 	if ((rc = my_set_fenced(ctx, e)) != ERR_OK || (rc = my_forget_final(ctx, e)) != ERR_OK ||
-	    (rc = my_mend_relay(ctx, e)) != ERR_OK)
+	    (rc = my_mend_relay(ctx, e)) != ERR_OK || (rc = identity_renew(ctx, e)) != ERR_OK)
 		return rc;
 	if (ftruncate(mark, 0) != 0)
-		return err_sys(e, errno, "empty mark \"" MY_STARTING "\"");
+		return err_sys(e, errno, "cannot truncate \"" MY_STARTING "\"");
 	if ((rc = run_server(ctx, extra, e)) != ERR_OK || (rc = wait_answer(ctx, e)) != ERR_OK)
 		return rc;
 	return my_complete_start(ctx, e);
@@ -237,9 +242,8 @@ int my_start_fenced(struct driver_ctx *ctx, const struct dbd_msg *order, const c
 	struct my_id id;
 	int fd, rc;
 
-	if ((rc = check_whole(ctx, e)) != ERR_OK || (rc = my_id_read(ctx->inst->data_dir, &id, e)) != ERR_OK ||
-	    (rc = my_check_system_id(ctx, order, e)) != ERR_OK || (rc = my_conf_write(ctx, &id, e)) != ERR_OK ||
-	    (rc = my_begin_start(ctx, &fd, e)) != ERR_OK || fd < 0)
+	if ((rc = my_check_whole(ctx, e)) != ERR_OK || (rc = my_id_read(ctx->inst->data_dir, &id, e)) != ERR_OK ||
+	    (rc = my_check_system_id(ctx, order, e)) != ERR_OK || (rc = my_begin_start(ctx, &fd, e)) != ERR_OK || fd < 0)
 		return rc;
 	rc = ctx->server_pid != 0 ? go_on(ctx, fd, extra, e) : start_anew(ctx, fd, extra, e);
 	close(fd);
@@ -277,7 +281,7 @@ int my_restart(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *
 	if ((rc = my_is_primary(ctx, &is_primary, e)) != ERR_OK || (rc = my_role_read(ctx, &role, e)) != ERR_OK)
 		return rc;
 	if (is_primary)
-		return err_set(e, ERR_REFUSED, "the server is running as a primary: it restarts with a switchover");
+		return err_set(e, ERR_REFUSED, "the server is running as a primary: restart it with a switchover");
 	if ((rc = my_stop_and_wait(ctx, e)) != ERR_OK || (rc = my_start_fenced(ctx, order, NULL, e)) != ERR_OK)
 		return rc;
 	return role.upstream[0] != '\0' ? my_attach(ctx, 0, e) : ERR_OK;

@@ -1,5 +1,8 @@
 /* The keeper's part: it looks again and again at what may hang, and puts right what verbs had to leave. */
 #include "core/base/clock.h"
+#include "core/base/log.h"
+#include "drivers/mysql/completeness.h"
+#include "drivers/mysql/durability.h"
 #include "drivers/mysql/my.h"
 
 #include <unistd.h>
@@ -24,6 +27,7 @@ int my_knock(struct driver_ctx *ctx, struct err *e)
 /* A replica: another door may be open, or the upstream may be reached again, or be about to stop. */
 static int keep_once(struct driver_ctx *ctx, int *ret_pause_ms, struct err *e)
 {
+	struct err why = ERR_INIT;
 	struct my_role role;
 	bool is_primary;
 	int rc = my_is_primary(ctx, &is_primary, e);
@@ -33,8 +37,13 @@ static int keep_once(struct driver_ctx *ctx, int *ret_pause_ms, struct err *e)
 	*ret_pause_ms = is_primary ? PRIMARY_MS : REPLICA_MS;
 	if (!my_has_started(ctx))
 		return my_mend_half_start(ctx, e);
+	if (durability_keep(ctx, &why) != ERR_OK && strcmp(why.text, my_of(ctx)->durability_error) != 0)
+		log_warn(ctx->obj, "cannot check the durability settings: %s", why.text);
+	str_copy(my_of(ctx)->durability_error, sizeof why.text, why.text);
 	if (!is_primary)
-		return (rc = my_let_go(ctx, e)) == ERR_OK ? my_attach(ctx, DRAIN_MS, e) : rc;
+		return (rc = completeness_check_filters(ctx, e)) == ERR_OK && (rc = my_watch_upstream(ctx, e)) == ERR_OK
+		               ? my_attach(ctx, DRAIN_MS, e)
+		               : rc;
 	if ((rc = my_role_read(ctx, &role, e)) == ERR_OK && (rc = my_note_standbys(ctx, &role, e)) == ERR_OK)
 		rc = my_serve_clones(ctx, e);
 	return rc;

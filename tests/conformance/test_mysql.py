@@ -1,8 +1,8 @@
 """What is special to MariaDB and MySQL: who acknowledges, and what makes a server's history its own. conftest.SHORT says what runs every time."""
 
 import fcntl
+import glob
 import os
-import shutil
 import signal
 import subprocess
 import threading
@@ -53,16 +53,18 @@ def crash_with_backlog(user, p, n, sql="DO 0"):
     return had, held
 
 
-def make_programs(bin_dir, hang, seconds=0):
-    """MariaDB's programs; its client sleeps first, and writes to the file `hang` and does no more while there is one."""
-    client = os.path.dirname(bin_dir) + "/bin"
-    os.makedirs(bin_dir)
-    os.makedirs(client)
-    for name in ("mariadbd", "mariadb-install-db", "mariadb-binlog", "mariabackup", "mbstream"):
-        os.symlink(shutil.which(name), "%s/%s" % (bin_dir, name))
-    with open(client + "/mariadb", "w", encoding="utf-8") as f:
-        f.write("#!/bin/sh\nsleep %d\n[ -e %s ] && echo here >%s && exec sleep 60\nexec %s \"$@\"\n" % (seconds, hang, hang, CLIENTS["mariadb"]))
-    os.chmod(client + "/mariadb", 0o755)
+def set_aside(n, pattern):
+    return sorted(glob.glob(n.data + ".set-aside/" + pattern) + glob.glob(n.dir + "/state/dbd/main/set-aside/" + pattern))
+
+
+def apply_salvaged(user, old, new):
+    with open(set_aside(old, "*-transactions/transactions.sql")[0], encoding="utf-8") as script:
+        subprocess.run([CLIENTS[user.engine], "--no-defaults", "--socket=%s/run/main/mysql.sock" % new.dir, "--user=root"], stdin=script, check=True)
+
+
+def slow_applier(node, seconds, *more):
+    """Node 2, whose applier waits for so many seconds whenever it starts."""
+    return node(2, settings=["innodb_buffer_pool_size=16M", "init_slave='DO SLEEP(%d)'" % seconds, *more])
 
 
 def test_somebodys_database_is_adopted_and_never_replaced_by_a_copy(user, node):
@@ -96,19 +98,17 @@ def test_a_server_with_a_transaction_of_its_own_is_not_attached(user, node):
     with pytest.raises(AssertionError):
         p.wait(lambda r: r.is_receiving, 3)  # the keeper does not attach it either
     p.do(STOP, mode=IMMEDIATE)
-    m = p.do(REWIND, **n.peer())
-    assert b"salvaged-2.sql" in m.text
+    p.do(REWIND, **n.peer())
     p.follow(n)
     p.wait(lambda r: r.is_receiving)
     held = user.holds(n)
-    with open(p.dir + "/state/dbd/main/salvaged-2.sql", encoding="utf-8") as script:  # the operator finds that it fits
-        subprocess.run([CLIENTS[user.engine], "--no-defaults", "--socket=%s/run/main/mysql.sock" % n.dir, "--user=root"], stdin=script, check=True)
+    apply_salvaged(user, p, n)
     assert user.holds(n) == held + 1
     wait_holds(user, p, held + 1)
 
 
-@pytest.mark.parametrize("is_writable", [True, False])
-def test_what_only_an_old_primary_has_is_kept_though_it_never_starts_again(user, node, is_writable):
+@pytest.mark.parametrize("is_readable", [True, False])
+def test_what_only_an_old_primary_has_is_kept_though_it_never_starts_again(user, node, is_readable):
     p = primary(node)
     user.write(p)
     n = replica_of(p, node, 2)
@@ -117,14 +117,13 @@ def test_what_only_an_old_primary_has_is_kept_though_it_never_starts_again(user,
     p.do(STOP, mode=IMMEDIATE)
     n.promote(2)
     os.unlink(p.data + "/ibdata1")
-    script = p.dir + "/state/dbd/main/salvaged-2.sql"
-    if not is_writable:
-        os.mkdir(script + ".new")
+    if not is_readable:
+        os.unlink(p.data + "/binlog.index")
     p.epoch = 2
-    m = p.do(REBUILD, **n.peer())
-    assert (b"salvaged-2.sql" if is_writable else b".mha-kept-") in m.text, m.text
-    assert os.path.exists(script) == is_writable
-    assert any(name.startswith(".mha-kept-2-binlog.0") for name in os.listdir(p.data)) != is_writable
+    p.do(REBUILD, **n.peer())
+    assert bool(set_aside(p, "*-transactions/transactions.sql")) == is_readable
+    assert set_aside(p, "*/app/t.ibd") + set_aside(p, "*/*/app/t.ibd")
+    assert any(b"set-aside" in m.text for m in p.notes)
     p.follow(n)
     p.wait(lambda r: r.is_receiving)
 
@@ -223,7 +222,7 @@ def test_a_member_that_joins_while_commits_wait_sets_them_free(user, node):
         user.write(p, 2)
     p.do(SYNC_SET, sync_members="n2", sync_count=1)
     user.write(p, 10)
-    assert "does not come" not in p.log()  # waiting was never switched off for it
+    assert run(p, "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_%_no_times'")[0][1] == "0"  # waiting was never switched off for it
 
 
 def test_what_was_received_and_not_applied_survives_a_crash(user, node):
@@ -249,23 +248,18 @@ def test_a_start_that_was_interrupted_is_no_start(user, node, is_ended):
     """What was acknowledged is not applied yet, and only in files that a promotion removes."""
     p = primary(node)
     user.write(p)
-    hang, bin_dir = p.dir + "/hang", p.dir + "/programs/sbin"
-    make_programs(bin_dir, hang)
-    node(2, bin_dir=bin_dir)
+    slow_applier(node, 5)
     n = replica_of(p, node, 2)
     wait_holds(user, n, user.holds(p))
     had, held = crash_with_backlog(user, p, n)
-    open(hang, "w").close()
-    os.chmod(hang, 0o666)
     start = n.send(START)
     end = time.monotonic() + 60
-    while os.path.getsize(hang) == 0:
+    while not os.path.exists(n.data + "/mha.starting") or os.path.getsize(n.data + "/mha.starting") == 0:
         assert time.monotonic() < end, n.log()
         time.sleep(0.01)
     assert n.fresh().position == had  # nobody takes it for one that has less
     os.kill(n.worker_pid("verb"), signal.SIGKILL)
     assert n.reply(start).rc != OK
-    os.unlink(hang)
     if is_ended:
         n.wait(lambda r: r.process == STOPPED and r.position == had)
     n.promote(2)
@@ -286,8 +280,7 @@ def test_a_server_that_ends_idle_sessions_does_as_it_is_told(user, node):
 def test_a_long_backlog_is_applied_by_a_server_that_ends_idle_sessions(user, node):
     p = primary(node)
     user.write(p)
-    make_programs(p.dir + "/programs/sbin", p.dir + "/hang", 4)
-    node(2, bin_dir=p.dir + "/programs/sbin", settings=["innodb_buffer_pool_size=16M", "wait_timeout=2"])
+    slow_applier(node, 4, "wait_timeout=2")
     n = replica_of(p, node, 2)
     wait_holds(user, n, user.holds(p))
     _, held = crash_with_backlog(user, p, n)
@@ -471,11 +464,9 @@ def test_a_rewind_in_an_asynchronous_group_keeps_what_was_acknowledged(user, nod
     p.wait(lambda r: r.process == STOPPED)
     n.promote(2)
     p.epoch = 2
-    m = p.do(REWIND, **n.peer())
-    assert b"salvaged-2.sql" in m.text, m.text
+    p.do(REWIND, **n.peer())
     before = user.holds(n)
-    with open(p.dir + "/state/dbd/main/salvaged-2.sql", encoding="utf-8") as script:
-        subprocess.run([CLIENTS[user.engine], "--no-defaults", "--socket=%s/run/main/mysql.sock" % n.dir, "--user=root"], stdin=script, check=True)
+    apply_salvaged(user, p, n)
     assert user.holds(n) == before + 5
 
 

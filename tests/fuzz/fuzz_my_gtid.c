@@ -19,19 +19,19 @@ static void check_set(const struct gtid_set *s)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	char *text = fuzz_text(data, size);
-	struct gtid_set named = {0}, logged = {0};
+	struct gtid_set named = {0};
+	struct binlog_state logged = {0};
 	struct err e = ERR_INIT;
-	bool is_clean;
-	size_t count;
+	size_t offset;
 
 	if (gtid_parse(&named, text, &e) == ERR_OK)
 		check_set(&named);
 	free(text);
-	if (binlog_scan(data, size, &logged, &count, &is_clean, &e) == ERR_OK) {
-		check_set(&logged);
-		FUZZ_CHECK(binlog_find(data, size, &logged) < size);
+	if (binlog_scan(data, size, &logged, &e) == ERR_OK) {
+		check_set(&logged.set);
+		FUZZ_CHECK(binlog_find(data, size, &logged.set, &offset, &e) == ERR_OK && offset < size);
 	}
 	gtid_done(&named);
-	gtid_done(&logged);
+	gtid_done(&logged.set);
 	return 0;
 }

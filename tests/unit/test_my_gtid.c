@@ -10,7 +10,6 @@
 
 #include <cmocka.h>
 
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -120,6 +119,29 @@ static void add_id(struct log *l, unsigned server, uint64_t number)
 	add_event(l, 162, server, 0, body, sizeof body);
 }
 
+static void add_standalone_id(struct log *l, unsigned server, uint64_t number)
+{
+	add_id(l, server, number);
+	l->data[l->size - 19 + 12] = 1;
+}
+
+static void add_mysql_id(struct log *l, uint64_t number)
+{
+	unsigned char body[25] = {0, 0x1f};
+
+	memcpy(body + 17, &number, 8);
+	add_event(l, 33, 11, 0, body, sizeof body);
+}
+
+/* No status variables, no database, and a checksum. */
+static void add_query(struct log *l, const char *text)
+{
+	char body[128] = {0};
+	int len = snprintf(body + 14, sizeof body - 14, "%s1234", text);
+
+	add_event(l, 2, 11, 0, body, 14 + (size_t)len);
+}
+
 static void begin_log(struct log *l, unsigned flags)
 {
 	memcpy(l->data,
@@ -132,13 +154,13 @@ static void begin_log(struct log *l, unsigned flags)
 
 static uint64_t position_of(const struct log *l, size_t size, bool *ret_clean)
 {
-	struct gtid_set s = {0};
+	struct binlog_state s = {0};
 	uint64_t position;
-	size_t count;
 
-	assert_int_equal(binlog_scan(l->data, size, &s, &count, ret_clean, NULL), ERR_OK);
-	position = gtid_position(&s);
-	gtid_done(&s);
+	assert_int_equal(binlog_scan(l->data, size, &s, NULL), ERR_OK);
+	position = gtid_position(&s.set);
+	*ret_clean = s.is_closed;
+	gtid_done(&s.set);
 	return position;
 }
 
@@ -171,55 +193,151 @@ static void a_statement_of_its_own_ends_with_itself(void **state)
 
 	(void)state;
 	begin_log(&l, 0);
-	add_id(&l, 11, 7);
-	add_event(&l, 2, 11, 0, "CREATE TABLE t (i int)....", 26);
+	add_standalone_id(&l, 11, 7);
+	add_query(&l, "CREATE TABLE t (i int)");
 	assert_int_equal(position_of(&l, l.size, &is_clean), 7);
 	assert_true(is_clean);
 	add_id(&l, 11, 8);
-	add_event(&l, 2, 11, 0, "...................BEGIN", 24);
+	add_query(&l, "CREATE TABLE u AS SELECT 1");
+	add_query(&l, "SAVEPOINT before_COMMIT");
 	assert_int_equal(position_of(&l, l.size, &is_clean), 7);
-	add_event(&l, 2, 11, 0, "..................COMMIT", 24);
+	add_query(&l, "COMMIT");
 	assert_int_equal(position_of(&l, l.size, &is_clean), 8);
+}
+
+static void a_mysql_transaction_counts_only_with_its_end(void **state)
+{
+	static const char *const openings[] = {"BEGIN", "XA START X'61',X'',1", "CREATE TABLE t (i int) START TRANSACTION"};
+	struct log l;
+	bool is_clean;
+	size_t i;
+
+	(void)state;
+	for (i = 0; i < sizeof openings / sizeof openings[0]; i++) {
+		begin_log(&l, 1);
+		add_mysql_id(&l, 1);
+		add_query(&l, "DROP TABLE t");
+		add_mysql_id(&l, 2);
+		add_query(&l, openings[i]);
+		assert_int_equal(position_of(&l, l.size, &is_clean), 1);
+		add_event(&l, 16, 11, 0, "12345678", 8);
+		assert_int_equal(position_of(&l, l.size, &is_clean), 2);
+	}
+}
+
+static void check_unreadable(const struct log *l, const char *reason)
+{
+	struct binlog_state s = {0};
+	struct gtid_set none = {0};
+	struct err e = ERR_INIT;
+	size_t offset;
+
+	assert_int_equal(binlog_scan(l->data, l->size, &s, &e), ERR_PROTOCOL);
+	assert_non_null(strstr(e.text, reason));
+	assert_int_equal(binlog_find(l->data, l->size, &none, &offset, NULL), ERR_PROTOCOL);
+	gtid_done(&s.set);
+}
+
+static void a_log_that_is_not_understood_is_not_empty(void **state)
+{
+	static const struct {
+		unsigned char type;
+		const char *body, *reason;
+	} events[] = {{164, "12345678", "encrypted"},
+	              {42, "12345678", "tagged"},
+	              {35, "\1\1\0\0\0\0\0\1", "tagged"},
+	              {77, "12345678", "unknown type 77"},
+	              {162, "12345678", "damaged"}};
+	struct log l;
+	bool is_clean;
+	size_t i;
+
+	(void)state;
+	for (i = 0; i < sizeof events / sizeof events[0]; i++) {
+		begin_log(&l, 0);
+		add_event(&l, events[i].type, 11, 0, events[i].body, 8);
+		check_unreadable(&l, events[i].reason);
+	}
+	begin_log(&l, 0);
+	add_event(&l, 77, 11, 0x80, "", 0); /* marked as ignorable */
+	assert_int_equal(position_of(&l, l.size, &is_clean), 0);
+	l.data[0] = 0xfd; /* MySQL's encrypted logs */
+	check_unreadable(&l, "encrypted");
 }
 
 static void the_first_transaction_that_is_not_applied_is_found(void **state)
 {
 	struct gtid_set applied = set_of("0-11-5");
+	size_t second, offset = 7;
 	struct log l;
-	size_t second;
 
 	(void)state;
 	begin_log(&l, 1);
 	add_id(&l, 11, 5);
 	add_event(&l, 16, 11, 0, "12345678", 8);
-	assert_int_equal(binlog_find(l.data, l.size, &applied), 0);
+	assert_int_equal(binlog_find(l.data, l.size, &applied, &offset, NULL), ERR_OK);
+	assert_int_equal(offset, 0);
 	second = l.size;
 	add_id(&l, 11, 6);
 	add_event(&l, 16, 11, 0, "12345678", 8);
-	assert_int_equal(binlog_find(l.data, l.size, &applied), second);
+	assert_int_equal(binlog_find(l.data, l.size, &applied, &offset, NULL), ERR_OK);
+	assert_int_equal(offset, second);
 	gtid_done(&applied);
 }
 
-static void a_server_without_a_log_has_nothing_to_read(void **state)
+static void put_file(const char *dir, const char *name, const void *data, size_t size)
 {
-	struct gtid_set applied = {0};
-	struct buf files = {0};
-	size_t offset = 7;
-	char dir[] = "/tmp/mha-binlog-XXXXXX", index[64];
-	int fd;
+	char path[64];
+
+	snprintf(path, sizeof path, "%s/%s", dir, name);
+	assert_int_equal(file_write(path, data, size, NULL), ERR_OK);
+}
+
+static void missing_and_truncated_files_are_errors(void **state)
+{
+	struct binlog_state s = {0};
+	char dir[] = "/tmp/mha-binlog-XXXXXX";
+	struct log l;
+
+	(void)state;
+	begin_log(&l, 0);
+	add_id(&l, 11, 5);
+	add_event(&l, 16, 11, 0, "12345678", 8);
+	assert_non_null(mkdtemp(dir));
+	assert_int_equal(binlog_read(dir, &s, NULL), ERR_NOTFOUND);
+	assert_int_equal(binlog_read_relay(dir, &s, NULL), ERR_OK);
+	put_file(dir, "relay.000001", l.data, l.size);
+	assert_int_equal(binlog_read_relay(dir, &s, NULL), ERR_PROTOCOL);
+	put_file(dir, "binlog.index", "./binlog.000001\n", 16);
+	assert_int_equal(binlog_read(dir, &s, NULL), ERR_IO);
+	put_file(dir, "binlog.000001", l.data, l.size - 1);
+	assert_int_equal(binlog_read(dir, &s, NULL), ERR_PROTOCOL);
+	put_file(dir, "binlog.000001", l.data, l.size);
+	assert_int_equal(binlog_read(dir, &s, NULL), ERR_OK);
+	assert_int_equal(gtid_position(&s.set), 5);
+	gtid_done(&s.set);
+	assert_int_equal(file_remove_tree(dir, true, NULL), ERR_OK);
+}
+
+static void a_transaction_may_span_relay_log_files(void **state)
+{
+	struct binlog_state s = {0};
+	char dir[] = "/tmp/mha-binlog-XXXXXX";
+	struct log l;
 
 	(void)state;
 	assert_non_null(mkdtemp(dir));
-	assert_int_equal(binlog_rest(dir, "binlog", &applied, &files, &offset, NULL), ERR_NOTFOUND);
-	snprintf(index, sizeof index, "%s/binlog.index", dir);
-	fd = open(index, O_CREAT | O_WRONLY, 0600);
-	assert_true(fd >= 0);
-	close(fd);
-	assert_int_equal(binlog_rest(dir, "binlog", &applied, &files, &offset, NULL), ERR_OK);
-	assert_int_equal(offset, 0);
-	assert_int_equal(files.len, 0);
-	unlink(index);
-	rmdir(dir);
+	begin_log(&l, 0);
+	add_id(&l, 11, 5);
+	put_file(dir, "relay.1", l.data, l.size);
+	begin_log(&l, 0);
+	add_event(&l, 16, 11, 0, "12345678", 8);
+	put_file(dir, "relay.2", l.data, l.size);
+	put_file(dir, "relay.index", "./relay.1\n./relay.2\n", 20);
+	assert_int_equal(binlog_read_relay(dir, &s, NULL), ERR_OK);
+	assert_int_equal(gtid_position(&s.set), 5);
+	gtid_done(&s.set);
+	assert_int_equal(file_remove_tree(dir, true, NULL), ERR_OK);
 }
 
 static void what_a_crash_has_torn_is_cut_off(void **state)
@@ -260,7 +378,10 @@ int main(void)
 	        cmocka_unit_test(a_transaction_that_was_cut_short_does_not_count),
 	        cmocka_unit_test(a_statement_of_its_own_ends_with_itself),
 	        cmocka_unit_test(the_first_transaction_that_is_not_applied_is_found),
-	        cmocka_unit_test(a_server_without_a_log_has_nothing_to_read),
+	        cmocka_unit_test(a_mysql_transaction_counts_only_with_its_end),
+	        cmocka_unit_test(a_log_that_is_not_understood_is_not_empty),
+	        cmocka_unit_test(missing_and_truncated_files_are_errors),
+	        cmocka_unit_test(a_transaction_may_span_relay_log_files),
 	        cmocka_unit_test(what_a_crash_has_torn_is_cut_off),
 	};
 

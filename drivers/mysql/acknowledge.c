@@ -1,0 +1,110 @@
+/* A replica acknowledges a transaction only when it arrives. If the connection breaks just then, or the replica becomes
+ * synchronous later, the commit waits although the replica has it. */
+#include "drivers/mysql/acknowledge.h"
+
+#include "drivers/mysql/my.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+
+#define COM_DUMP_BINLOG 0x12
+#define DUMP_NON_BLOCK  1
+#define DUMP_FIXED_SIZE 11 /* command, offset, flags and server id */
+#define NAME_SIZE       128
+
+struct log_place {
+	char file[NAME_SIZE];
+	unsigned long long offset;
+};
+
+/* How far the replica has read this server's binary log. With sync_relay_log=1 that is on its disk. */
+static int read_place(struct driver_ctx *ctx, const char *user, const struct call_address *replica, struct log_place *ret,
+                      struct err *e)
+{
+	const struct my_flavour *f = my_of(ctx)->f;
+	MYSQL_RES *r = NULL;
+	MYSQL_ROW row = NULL;
+	long long own_id = 0;
+	MYSQL *conn;
+	int rc = my_query_number(ctx, "SELECT @@global.server_id", &own_id, e);
+
+	if (rc != ERR_OK || (rc = my_open(replica, MY_QUERY_MS, &conn, e)) != ERR_OK)
+		return rc;
+	if ((rc = my_run(conn, f->receiver, MY_QUERY_MS, &r, e)) == ERR_OK && r != NULL)
+		row = mysql_fetch_row(r);
+	if (row != NULL && strcmp(my_field(r, row, f->io_running), "Yes") == 0 &&
+	    strcmp(my_field(r, row, f->source_user), user) == 0 &&
+	    strtoll(my_field(r, row, "Master_Server_Id"), NULL, 10) == own_id) {
+		str_copy(ret->file, sizeof ret->file, my_field(r, row, "Master_Log_File"));
+		ret->offset = strtoull(my_field(r, row, "Read_Master_Log_Pos"), NULL, 10);
+	}
+	mysql_free_result(r);
+	mysql_close(conn);
+	return rc;
+}
+
+/* The client libraries have no common call for this request. The connection is a Unix socket without TLS. */
+static int request_dump(MYSQL *conn, const struct log_place *from, struct err *e)
+{
+	size_t name_len = strlen(from->file), size = 4 + DUMP_FIXED_SIZE + name_len, i;
+	unsigned char packet[4 + DUMP_FIXED_SIZE + NAME_SIZE] = {(unsigned char)(size - 4), 0, 0, 0, COM_DUMP_BINLOG};
+	struct pollfd p = {call_socket(conn), POLLIN, 0};
+
+	for (i = 0; i < 4; i++)
+		packet[5 + i] = (unsigned char)(from->offset >> (8 * i));
+	packet[9] = DUMP_NON_BLOCK;
+	memcpy(packet + 4 + DUMP_FIXED_SIZE, from->file, name_len);
+	if (send(p.fd, packet, size, MSG_NOSIGNAL) != (ssize_t)size)
+		return err_sys(e, errno, "cannot request the binary log");
+	if (poll(&p, 1, MY_QUERY_MS) <= 0)
+		return err_set(e, ERR_TIMEOUT, "the server did not send its binary log within %d ms", MY_QUERY_MS);
+	shutdown(p.fd, SHUT_RDWR);
+	return ERR_OK;
+}
+
+/* MariaDB takes the offset from which a semi-synchronous client requests the log as acknowledged. A replica that uses GTIDs
+ * requests the beginning of a file, so the request is made here, with the replica's offset. */
+static int acknowledge_by_request(struct driver_ctx *ctx, const char *user, const struct call_address *replica, struct err *e)
+{
+	struct log_place place = {0};
+	MYSQL *conn;
+	int rc = read_place(ctx, user, replica, &place, e);
+
+	if (rc != ERR_OK || place.file[0] == '\0' || place.offset > UINT32_MAX ||
+	    (rc = my_open_own(ctx, MY_QUERY_MS, &conn, e)) != ERR_OK)
+		return rc;
+	rc = my_run(conn,
+	            "SET @rpl_semi_sync_slave=1, @master_binlog_checksum=@@global.binlog_checksum, @mariadb_slave_capability=4",
+	            MY_QUERY_MS, NULL, e);
+	if (rc == ERR_OK)
+		rc = request_dump(conn, &place, e);
+	mysql_close(conn);
+	return rc;
+}
+
+/* MySQL takes the transactions that it skips for a connecting replica as acknowledged. */
+static int acknowledge_by_reconnect(struct driver_ctx *ctx, const char *user, struct err *e)
+{
+	char sql[192];
+	long long id = 0;
+	int rc;
+
+	snprintf(sql, sizeof sql,
+	         "SELECT MAX(id) FROM information_schema.processlist WHERE command LIKE 'Binlog Dump%%' AND user = '%s'", user);
+	if ((rc = my_query_number(ctx, sql, &id, e)) != ERR_OK || id == 0)
+		return rc;
+	snprintf(sql, sizeof sql, "KILL %lld", id);
+	return my_query(ctx, sql, MY_QUERY_MS, NULL, e);
+}
+
+int acknowledge_again(struct driver_ctx *ctx, const char *node, const struct call_address *replica, struct err *e)
+{
+	char user[MY_USER_SIZE];
+
+	my_sync_user(node, user);
+	return my_of(ctx)->f->is_mariadb ? acknowledge_by_request(ctx, user, replica, e)
+	                                 : acknowledge_by_reconnect(ctx, user, e);
+}
