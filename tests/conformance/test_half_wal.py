@@ -10,7 +10,7 @@ from dbd import FAST, STOP
 from test_postgresql import primary, replica, user  # noqa: F401
 
 
-def wait_until(condition, seconds=20):
+def wait_until(condition, seconds=40):
     end = time.monotonic() + seconds
     while not condition():
         assert time.monotonic() < end

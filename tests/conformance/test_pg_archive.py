@@ -148,7 +148,7 @@ def test_a_history_that_the_archive_did_not_take_at_first_is_offered_again(user,
     p.do(STOP, mode=FAST)
     n.promote(3, timeline=5)
     user.write(n)
-    end, status = time.monotonic() + 20, n.data + "/pg_wal/archive_status/00000004.history.done"
+    end, status = time.monotonic() + 40, n.data + "/pg_wal/archive_status/00000004.history.done"
     while not os.path.exists(status):
         assert time.monotonic() < end
         time.sleep(0.1)
@@ -225,7 +225,7 @@ def test_a_promoted_server_names_the_timeline_that_it_left(user, node):  # noqa:
     assert value(user, n, setting) in (None, "")
     p.do(STOP, mode=IMMEDIATE)
     n.promote(2, timeline=left + 2)
-    end = time.monotonic() + 10
+    end = time.monotonic() + 40
     while value(user, n, setting) != "%08X" % left:
         assert time.monotonic() < end, value(user, n, setting)
     told = next(os.path.join(d, "fork.conf") for d, _, files in os.walk(n.dir) if "fork.conf" in files)

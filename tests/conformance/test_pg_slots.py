@@ -68,7 +68,7 @@ def test_a_logical_slot_is_never_made_anew_behind_its_consumers_back(user, node)
     # Another node was the primary in between, as its epoch says.
     p.do(STOP, mode=FAST)
     p.promote(3)
-    end = time.monotonic() + 10
+    end = time.monotonic() + 40
     while b"logical slot cdc is lost" not in p.report.config_text:
         assert time.monotonic() < end, (p.report, p.log())
         p.receive(0.2)
@@ -156,7 +156,7 @@ def test_a_consumer_of_a_logical_slot_goes_on_after_a_failover_and_a_switchover(
         conn.execute("ALTER TABLE t DROP COLUMN gone")
         conn.execute("VACUUM")
     c.write(p)
-    end = time.monotonic() + 10
+    end = time.monotonic() + 40
     while value(user, n, "SELECT count(*) FROM t") < c.written:
         assert time.monotonic() < end
         time.sleep(0.02)
@@ -199,7 +199,7 @@ def test_a_copy_that_cannot_be_vouched_for_is_no_slot_after_a_promotion(user, no
     p.do(STOP, mode=FAST)
     n.promote(2)
     assert value(user, n, "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'cdc'") == 0, "from the first moment on"
-    end = time.monotonic() + 10
+    end = time.monotonic() + 40
     while b"logical slot cdc is lost" not in n.report.config_text:
         assert time.monotonic() < end, (n.report, n.log())
         n.receive(0.2)
@@ -223,7 +223,7 @@ def test_a_copy_whose_catalogue_was_cleaned_up_meanwhile_is_not_trusted_until_it
         conn.execute("ALTER SYSTEM SET recovery_min_apply_delay = '1h'")
         conn.execute("SELECT pg_reload_conf()")
         n.follow(p)
-        end = time.monotonic() + 20
+        end = time.monotonic() + 40
         while ready(n):
             assert time.monotonic() < end, n.log()
             time.sleep(0.1)

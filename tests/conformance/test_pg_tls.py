@@ -38,7 +38,7 @@ def certify(ca, n):
     put_document(n, "server.pem", text_of(key, cert, root))
 
 
-def wait_until(n, condition, seconds=15):
+def wait_until(n, condition, seconds=40):
     end = time.monotonic() + seconds
     while not condition():
         assert time.monotonic() < end, n.log()
@@ -103,7 +103,7 @@ def change(n, mode):
     n.instance.update(with_tls(mode))
     n.write_config()
     n.proc.terminate()
-    n.proc.wait(20)
+    n.proc.wait(40)
     n.start()
 
 

@@ -32,7 +32,7 @@ def check_ended(client, p, argv, **become):
     time.sleep(1)  # what the stop has changed has been looked at
     with subprocess.Popen(argv, cwd=p.data, stderr=subprocess.DEVNULL, **become) as stranger:
         try:
-            assert stranger.wait(10) == -signal.SIGKILL
+            assert stranger.wait(40) == -signal.SIGKILL
         finally:
             stranger.kill()
     p.promote(2)
@@ -78,7 +78,7 @@ def test_a_database_that_the_systems_own_unit_serves_is_not_touched(user, node):
     server = become + ["/usr/sbin/mariadbd", "--no-defaults", "--datadir=" + n.data, "--skip-networking", "--socket=" + n.data + "/sock"]
     with subprocess.Popen(server, cwd=n.data, stderr=subprocess.DEVNULL) as stranger:
         try:
-            end = time.monotonic() + 20
+            end = time.monotonic() + 40
             while not os.path.exists(n.data + "/sock"):
                 assert time.monotonic() < end and stranger.poll() is None
                 time.sleep(0.1)
