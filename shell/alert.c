@@ -63,7 +63,7 @@ int alert_sink(struct shell *sh, const struct options *o, const char *const *arg
 int alert_ack(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
 	uint64_t id;
-	int rc = str_to_u64(args[0], "the alert's number", 1, INT64_MAX, &id, e);
+	int rc = str_to_u64(args[0], "alert ID", 1, INT64_MAX, &id, e);
 
 	(void)o;
 	return rc == ERR_OK ? api_post(sh, "/v1/alerts/ack", json_pack("{s:I}", "id", (json_int_t)id), NULL, e) : rc;

@@ -79,8 +79,8 @@ static void print_operation(struct shell *sh, const json_t *reply, int64_t opera
 		fprintf(sh->out.stream, "operation %" PRId64 " is still running\n", operation);
 	if (sh->hint.len == 0)
 		shell_hint(sh,
-		           "`mha-shell group list` shows how far operation %" PRId64
-		           " is, `mha-shell cluster events --follow` how it ends",
+		           "check the progress of operation %" PRId64
+		           " with `mha-shell group list` or `mha-shell cluster events --follow`",
 		           operation);
 }
 
@@ -98,7 +98,7 @@ static int refuse(struct shell *sh, const struct http_reply *r, const json_t *re
 	if (code == ERR_TIMEOUT && operation > 0)
 		print_operation(sh, reply, operation);
 	if (message == NULL)
-		return err_set(e, code, "%s answers status %ld without an explanation", r->url, r->status);
+		return err_set(e, code, "%s returned HTTP status %ld without an error message", r->url, r->status);
 	return err_set(e, code, "%s", message);
 }
 
@@ -117,15 +117,15 @@ static int decode(struct shell *sh, const struct http_reply *r, json_t **ret, st
 
 	if (version != API_VERSION) {
 		rc = err_set(e, ERR_PROTOCOL,
-		             "%s speaks version %" PRId64
-		             " of the API, this mha-shell version %d: use the mha-shell of that node",
+		             "%s uses API version %" PRId64
+		             ", but this mha-shell uses version %d: use the mha-shell installed on that node",
 		             r->url, version, API_VERSION);
 	} else if ((r->status < 200 || r->status > 299) && !is_own_view(reply)) {
 		rc = refuse(sh, r, reply, e);
 	} else if (!json_is_object(reply)) {
-		rc = err_set(e, ERR_PROTOCOL, "%s does not answer like mhad: %s", r->url,
+		rc = err_set(e, ERR_PROTOCOL, "invalid response from %s: %s", r->url,
 		             reply == NULL ? je.text : "not a JSON object");
-		shell_hint(sh, "is another program listening there? --node or MHA_NODE name the nodes to ask");
+		shell_hint(sh, "check that mhad is listening at that address; select nodes with --node or MHA_NODE");
 	} else {
 		*ret = reply;
 		return ERR_OK;
@@ -150,9 +150,9 @@ int api_call(struct shell *sh, const struct api_call *c, json_t **ret, struct er
 	if (rc == ERR_OK)
 		rc = decode(sh, &reply, ret, e);
 	else if (rc == ERR_UNREACHABLE)
-		shell_hint(sh, "does mhad run there? --node or MHA_NODE name the nodes to ask");
+		shell_hint(sh, "check that mhad is running; select nodes with --node or MHA_NODE");
 	else if (rc == ERR_AMBIGUOUS)
-		shell_hint(sh, "`mha-shell group list` and `mha-shell cluster events` show what came of it");
+		shell_hint(sh, "check the outcome with `mha-shell group list` and `mha-shell cluster events`");
 	buf_done(&reply.body);
 	free(body);
 	return rc;
@@ -176,8 +176,8 @@ int api_check_quorum(struct shell *sh, const json_t *status, struct err *e)
 		shell_hint(sh, "%s", hint);
 	return err_set(e, ERR_NOQUORUM, "%s",
 	               message != NULL ? message
-	                               : "the cluster has no quorum: what is shown is the last that was known, and nothing is "
-	                                 "decided");
+	                               : "the cluster has no quorum: the information shown may be stale, and automatic "
+	                                 "failover is suspended");
 }
 
 int api_post(struct shell *sh, const char *path, json_t *body, const char *said, struct err *e)

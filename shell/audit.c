@@ -36,7 +36,7 @@ static void fill_audit(struct table *t, const json_t *requests)
 		table_cell(t, status != 0 ? took : NULL);
 		at = api_text(one, "result", text);
 		table_cell_coloured(t,
-		                    status == 0  ? "not known: the controller changed meanwhile"
+		                    status == 0  ? "unknown: the leader changed during the request"
 		                    : at != NULL ? at
 		                                 : "done",
 		                    status == 200 ? COLOUR_NONE : COLOUR_WARN);

@@ -99,8 +99,8 @@ int cert_rotate(struct shell *sh, const struct options *o, const char *const *ar
 		return rc;
 	if (sh->out.format == OUT_JSON)
 		out_json(&sh->out, reply);
-	say_names(json_object_get(reply, "asked"), "asked to renew");
-	say_names(json_object_get(reply, "unreachable"), "not reached, they keep their certificates");
+	say_names(json_object_get(reply, "asked"), "renewal requested");
+	say_names(json_object_get(reply, "unreachable"), "unreachable, not renewed");
 	json_decref(reply);
 	return ERR_OK;
 }
@@ -111,13 +111,11 @@ int cert_revoke(struct shell *sh, const struct options *o, const char *const *ar
 	int rc;
 
 	rc = confirm(sh, o,
-	             "Whoever shows this certificate is refused from now on, by every node. A node that uses it just now falls "
-	             "out "
-	             "of the cluster.\n",
+	             "All nodes will reject this certificate. A node that is using it will be disconnected from the cluster.\n",
 	             NULL, e);
 	if (rc != ERR_OK)
 		return rc;
-	snprintf(said, sizeof said, "certificate %s is revoked", args[0]);
+	snprintf(said, sizeof said, "revoked certificate %s", args[0]);
 	return api_post(sh, "/v1/certs/revoke", json_pack("{s:s}", "serial", args[0]), said, e);
 }
 
@@ -138,7 +136,7 @@ static int write_all(const char *dir, const json_t *reply, const char *key, stru
 	int rc = ERR_OK;
 
 	if (cert == NULL || ca == NULL)
-		return err_set(e, ERR_PROTOCOL, "no certificate came");
+		return err_set(e, ERR_PROTOCOL, "the response contains no certificate");
 	rc = pki_check(ca, cert, key, e);
 	if (rc == ERR_OK)
 		rc = write_file(dir, "ca.pem", ca, e);
@@ -156,9 +154,10 @@ int cert_issue(struct shell *sh, const struct options *o, const char *const *arg
 	int rc = ERR_OK;
 
 	if (o->out_dir == NULL)
-		return err_set(e, ERR_INVAL, "cert issue needs --out DIR: where ca.pem, admin.pem and admin.key go");
+		return err_set(e, ERR_INVAL,
+		               "cert issue requires --out DIR, the directory for ca.pem, admin.pem and admin.key");
 	if (mkdir(o->out_dir, 0700) != 0 && errno != EEXIST)
-		return err_sys(e, errno, "create directory %s", o->out_dir);
+		return err_sys(e, errno, "could not create directory %s", o->out_dir);
 	rc = pki_request_new(args[0], &request, &key, e);
 	if (rc == ERR_OK) {
 		c.body = body = json_pack("{s:s,s:s}", "name", args[0], "request", request);
@@ -173,7 +172,7 @@ int cert_issue(struct shell *sh, const struct options *o, const char *const *arg
 		json_object_del(reply, "ca");
 		out_json(&sh->out, reply);
 	} else if (rc == ERR_OK) {
-		shell_say("ca.pem, admin.pem and admin.key are in %s: mha-shell finds them there with --tls-dir or MHA_TLS_DIR",
+		shell_say("wrote ca.pem, admin.pem and admin.key to %s; pass this directory with --tls-dir or MHA_TLS_DIR",
 		          o->out_dir);
 	}
 	if (key != NULL)

@@ -37,7 +37,7 @@ static void wait_for_lease(struct shell *sh)
 	}
 	buf_clear(&sh->hint); /* of the looks that came too early */
 	if (!has_quorum)
-		shell_say("the cluster is made, but nothing leads it yet: `mha-shell cluster status` shows when");
+		shell_say("the cluster has no leader yet; check `mha-shell cluster status`");
 }
 
 int cluster_init(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
@@ -54,7 +54,7 @@ int cluster_init(struct shell *sh, const struct options *o, const char *const *a
 
 		json_object_set_new(body, "restore", json_string(realpath(o->restore, path) != NULL ? path : o->restore));
 		c.timeout_ms = RESTORE_TIMEOUT_MS;
-		shell_say("loading %s; the node's log says how far it is", o->restore);
+		shell_say("restoring %s; progress is reported in the node's log", o->restore);
 	}
 	rc = api_call(sh, &c, &reply, e);
 	json_decref(body);
@@ -67,7 +67,7 @@ int cluster_init(struct shell *sh, const struct options *o, const char *const *a
 		fprintf(sh->out.stream, "cluster,uuid\n%s,%s\n", api_text(reply, "cluster", name),
 		        api_text(reply, "uuid", uuid));
 	else
-		fprintf(sh->out.stream, "cluster %s is made, uuid %s\n", api_text(reply, "cluster", name),
+		fprintf(sh->out.stream, "created cluster %s, uuid %s\n", api_text(reply, "cluster", name),
 		        api_text(reply, "uuid", uuid));
 	json_decref(reply);
 	return ERR_OK;
@@ -87,7 +87,7 @@ static void print_headline(const struct out *o, const json_t *status)
 	else
 		fprintf(o->stream, "no leader\n");
 	if (api_text(status, "seen_by", name) != NULL)
-		fprintf(o->stream, "as %s sees it alone: its own instances as they are, all else as it was known last\n",
+		fprintf(o->stream, "Local view from %s; information on other nodes may be stale.\n",
 		        api_text(status, "seen_by", name));
 }
 
@@ -148,7 +148,7 @@ static void print_group(const struct out *o, const json_t *group)
 	struct table t;
 
 	fprintf(o->stream, "\ngroup %s: %s, ", api_text(group, "name", name), api_text(group, "engine", engine));
-	states_print(o, is != NULL ? is : "state not known");
+	states_print(o, is != NULL ? is : "state unknown");
 	if (who != NULL)
 		fprintf(o->stream, ", primary %s", who);
 	else

@@ -8,94 +8,92 @@
 #define MAX_CANDIDATES 32
 
 static const struct command commands[] = {
-        {"cluster", "init", "", "make a cluster of this node; once, before anything else", 0, 0, OPT_RESTORE, cluster_init},
-        {"cluster", "status", "", "who leads, who is primary, who holds the addresses, and why", 0, 0, OPT_WATCH,
-         cluster_status},
-        {"cluster", "topology", "", "which server receives from which, and how far behind it is", 0, 0, OPT_WATCH,
-         cluster_topology},
-        {"cluster", "events", "", "what was decided, and why", 0, 0, OPT_FOLLOW | OPT_AFTER | OPT_LIMIT, cluster_events},
-        {"cluster", "policy", "", "what the whole cluster goes by", 0, 0, 0, cluster_policy},
-        {"cluster", "set", "POLICY VALUE", "change a policy of the whole cluster", 2, 2, 0, cluster_set},
-        {"cluster", "audit", "", "who asked for which change, from where, and what came of it", 0, 0, OPT_AFTER | OPT_LIMIT,
-         cluster_audit},
-        {"node", "list", "", "the hosts and when they were last heard of", 0, 0, OPT_WATCH, node_list},
-        {"node", "add", "NODE", "invite a host: print the token that `mhad join` takes there", 1, 1, OPT_ROLE | OPT_TTL,
-         node_add},
-        {"node", "remove", "NODE", "let a node leave the cluster for good, whether it is online or not", 1, 1, 0, node_remove},
-        {"node", "keep", "NODE", "take a removal back that is not through yet", 1, 1, 0, node_keep},
-        {"node", "move", "NODE ADDRESS", "tell the cluster that a node, stopped now, has another address", 2, 2, 0, node_move},
-        {"node", "maintenance", "on|off NODE", "hand its primaries over and count on it no more, until it is off again", 2, 2,
-         OPT_FORCE, node_maintenance},
-        {"node", "log-level", "NODE LEVEL", "debug, info, warn or error, for all programs there, until mhad is started again",
-         2, 2, 0, node_log_level},
-        {"group", "list", "", "the managed databases and what is being done to them", 0, 0, OPT_WATCH, group_list},
-        {"group", "create", "GROUP [NODE]", "manage a group that was added to node.yaml; NODE is its first primary", 1, 2, 0,
+        {"cluster", "init", "", "create a new cluster on this node (run once)", 0, 0, OPT_RESTORE, cluster_init},
+        {"cluster", "status", "", "show the leader, nodes, VIPs and groups", 0, 0, OPT_WATCH, cluster_status},
+        {"cluster", "topology", "", "show the replication topology and lag", 0, 0, OPT_WATCH, cluster_topology},
+        {"cluster", "events", "", "show the event log", 0, 0, OPT_FOLLOW | OPT_AFTER | OPT_LIMIT, cluster_events},
+        {"cluster", "policy", "", "show the cluster-wide policies", 0, 0, 0, cluster_policy},
+        {"cluster", "set", "POLICY VALUE", "set a cluster-wide policy", 2, 2, 0, cluster_set},
+        {"cluster", "audit", "", "show the audit log of change requests", 0, 0, OPT_AFTER | OPT_LIMIT, cluster_audit},
+        {"node", "list", "", "list nodes and when each was last seen", 0, 0, OPT_WATCH, node_list},
+        {"node", "add", "NODE", "create a join token for `mhad join` on a new host", 1, 1, OPT_ROLE | OPT_TTL, node_add},
+        {"node", "remove", "NODE", "remove a node permanently, even if it is offline", 1, 1, 0, node_remove},
+        {"node", "keep", "NODE", "cancel a pending node removal", 1, 1, 0, node_keep},
+        {"node", "move", "NODE ADDRESS", "change the address of a stopped node", 2, 2, 0, node_move},
+        {"node", "maintenance", "on|off NODE", "switch the node's primaries over and exclude it from failover", 2, 2, OPT_FORCE,
+         node_maintenance},
+        {"node", "log-level", "NODE LEVEL", "set the log level (debug, info, warn, error) until mhad restarts", 2, 2, 0,
+         node_log_level},
+        {"group", "list", "", "list groups and their operations in progress", 0, 0, OPT_WATCH, group_list},
+        {"group", "create", "GROUP [NODE]", "create a group defined in node.yaml; NODE is its first primary", 1, 2, 0,
          group_create},
-        {"group", "switchover", "GROUP", "hand the primary over to another node; nothing is lost", 1, 1, OPT_TO | OPT_AT,
+        {"group", "switchover", "GROUP", "move the primary role to another node without data loss", 1, 1, OPT_TO | OPT_AT,
          group_switchover},
-        {"group", "failover", "GROUP", "replace the primary without its help", 1, 1, OPT_TO | OPT_FORCE | OPT_CONFIRM,
+        {"group", "failover", "GROUP", "fence the primary and promote a replica", 1, 1, OPT_TO | OPT_FORCE | OPT_CONFIRM,
          group_failover},
-        {"group", "reinit", "GROUP NODE", "replace a replica's data by a fresh copy", 2, 2, 0, group_reinit},
-        {"group", "pause", "GROUP", "decide nothing about this group until it is resumed", 1, 1, 0, group_pause},
-        {"group", "resume", "GROUP", "let the controller decide about this group again", 1, 1, 0, group_resume},
-        {"group", "restart", "GROUP [NODE]", "restart its servers one after the other, the primary last", 1, 2, OPT_AT,
-         group_restart},
-        {"group", "show-config", "GROUP [VERSION]", "settings and access rules of the group's servers", 1, 2, 0,
-         group_show_config},
-        {"group", "edit-config", "GROUP", "change them: in $EDITOR, or with --set or --file; a server tries them first", 1, 1,
-         OPT_SET | OPT_FILE, group_edit_config},
-        {"group", "diff", "GROUP [FROM [TO]]", "what the newest version changed, or what differs between two", 1, 3, 0,
+        {"group", "reinit", "GROUP NODE", "reinitialize a replica from a new base backup", 2, 2, 0, group_reinit},
+        {"group", "pause", "GROUP", "suspend automatic failover and other automatic actions", 1, 1, 0, group_pause},
+        {"group", "resume", "GROUP", "resume automatic failover and other automatic actions", 1, 1, 0, group_resume},
+        {"group", "restart", "GROUP [NODE]", "rolling restart: replicas first, the primary last", 1, 2, OPT_AT, group_restart},
+        {"group", "show-config", "GROUP [VERSION]", "show the group's settings and access rules", 1, 2, 0, group_show_config},
+        {"group", "edit-config", "GROUP", "edit the configuration in $EDITOR, or with --set or --file; it is validated first",
+         1, 1, OPT_SET | OPT_FILE, group_edit_config},
+        {"group", "diff", "GROUP [FROM [TO]]", "compare two configuration versions (default: the last two)", 1, 3, 0,
          group_diff},
-        {"group", "history", "GROUP [OPERATION]", "versions of the configuration; or the phases of one operation", 1, 2, 0,
+        {"group", "history", "GROUP [OPERATION]", "list configuration versions, or the phases of one operation", 1, 2, 0,
          group_history},
-        {"group", "operations", "GROUP", "its failovers, switchovers and restarts: how they ended, how long they took", 1, 1,
-         OPT_LIMIT, group_operations},
-        {"group", "rollback", "GROUP VERSION", "make an old version of the configuration the newest", 2, 2, 0, group_rollback},
+        {"group", "operations", "GROUP", "list failovers, switchovers and restarts with result and duration", 1, 1, OPT_LIMIT,
+         group_operations},
+        {"group", "rollback", "GROUP VERSION", "restore an earlier configuration version", 2, 2, 0, group_rollback},
         {"group", "tag", "GROUP NODE KEY=VALUE",
-         "nofailover=yes|no, nosync=yes|no, noloadbalance=yes|no, priority=N (higher first)", 3, 3, 0, group_tag},
+         "set an instance tag: nofailover=yes|no, nosync=yes|no, noloadbalance=yes|no, priority=N (highest wins)", 3, 3, 0,
+         group_tag},
         {"group", "policy", "GROUP [KEY=VALUE]",
-         "durability=sync|quorum|async, sync_count=N|majority, on_standby_loss=degrade|block, on_failure=restart|failover, "
-         "failsafe=on|off|majority, prepare_limit=2s|none, restart_limit=3/10m, failover_limit=3/1h|none",
+         "show or set a policy: durability=sync|quorum|async, sync_count=N|majority, on_standby_loss=degrade|block, "
+         "on_failure=restart|failover, failsafe=on|off|majority, prepare_limit=2s|none, restart_limit=3/10m, "
+         "failover_limit=3/1h|none",
          1, 2, 0, group_policy},
-        {"group", "cancel", "GROUP", "forget the switchover or restart that was planned with --at", 1, 1, 0, group_cancel},
-        {"group", "unblock", "GROUP", "allow failovers again that a limit holds back", 1, 1, 0, group_unblock},
-        {"store", "status", "", "schema, last backup, room on each node", 0, 0, OPT_WATCH, store_status},
-        {"store", "backup", "", "write a checked backup on the leader's node", 0, 0, OPT_TO, store_backup},
-        {"store", "verify", "FILE", "check a backup on this host; needs no cluster", 1, 1, 0, store_verify},
-        {"vip", "list", "", "the virtual addresses and who holds them", 0, 0, OPT_WATCH, vip_list},
-        {"cert", "show", "", "the certificates that were issued", 0, 0, OPT_WATCH, cert_show},
-        {"cert", "rotate", "[NODE]", "have a node, or all, renew their certificates now; nothing is interrupted", 0, 1, 0,
-         cert_rotate},
-        {"cert", "issue", "NAME", "make a certificate for an administrator", 1, 1, OPT_OUT | OPT_DAYS, cert_issue},
-        {"cert", "revoke", "SERIAL", "refuse whoever shows this certificate, from now on", 1, 1, 0, cert_revoke},
-        {"alert", "list", "", "what fires, and what did lately", 0, 0, OPT_WATCH, alert_list},
-        {"alert", "ack", "ID", "say that somebody looks after it", 1, 1, 0, alert_ack},
-        {"alert", "rules", "", "what alerts go by", 0, 0, 0, alert_rules},
-        {"alert", "rule", "NAME [EXPRESSION]", "set a rule, or remove it: \"mha_replica_lag_bytes > 16MB for 2m critical\"", 1,
-         2, 0, alert_rule},
-        {"alert", "sinks", "", "who is told", 0, 0, 0, alert_sinks},
-        {"alert", "sink", "NAME [URL|syslog|command]", "tell a webhook, the syslog, or on_alert of node.yaml; or no longer", 1,
-         2, 0, alert_sink},
-        {"token", "list", "", "clients of the API that show a token instead of a certificate", 0, 0, OPT_WATCH, token_list},
-        {"token", "add", "NAME", "make a token; --role read (default), operate or admin", 1, 1, OPT_ROLE | OPT_TTL, token_add},
-        {"token", "drop", "NAME", "refuse whoever shows this token", 1, 1, 0, token_drop},
-        {"user", "list", "", "who may log in to the SQL port", 0, 0, OPT_WATCH, user_list},
-        {"user", "add", "NAME", "make a user; its password is asked for, or read from standard input", 1, 1, 0, user_add},
-        {"user", "passwd", "NAME", "give a user another password", 1, 1, 0, user_passwd},
-        {"user", "grant", "NAME RIGHT", "let a user do more: readonly, readwrite, admin (of --database), superuser", 2, 2, 0,
+        {"group", "cancel", "GROUP", "cancel a switchover or restart scheduled with --at", 1, 1, 0, group_cancel},
+        {"group", "unblock", "GROUP", "reset the counters of failover_limit and restart_limit", 1, 1, 0, group_unblock},
+        {"store", "status", "", "show the schema version, last backup and free space per node", 0, 0, OPT_WATCH, store_status},
+        {"store", "backup", "", "back up the store on the leader and verify the backup", 0, 0, OPT_TO, store_backup},
+        {"store", "verify", "FILE", "verify a local backup file (no cluster required)", 1, 1, 0, store_verify},
+        {"vip", "list", "", "list VIPs and the nodes that hold them", 0, 0, OPT_WATCH, vip_list},
+        {"cert", "show", "", "list issued certificates", 0, 0, OPT_WATCH, cert_show},
+        {"cert", "rotate", "[NODE]", "renew the certificate of one node or all nodes, without downtime", 0, 1, 0, cert_rotate},
+        {"cert", "issue", "NAME", "issue an administrator certificate", 1, 1, OPT_OUT | OPT_DAYS, cert_issue},
+        {"cert", "revoke", "SERIAL", "revoke a certificate", 1, 1, 0, cert_revoke},
+        {"alert", "list", "", "list firing and recently resolved alerts", 0, 0, OPT_WATCH, alert_list},
+        {"alert", "ack", "ID", "acknowledge an alert", 1, 1, 0, alert_ack},
+        {"alert", "rules", "", "list alert rules", 0, 0, 0, alert_rules},
+        {"alert", "rule", "NAME [EXPRESSION]",
+         "set a rule, such as \"mha_replica_lag_bytes > 16MB for 2m critical\"; omit EXPRESSION to remove it", 1, 2, 0,
+         alert_rule},
+        {"alert", "sinks", "", "list alert destinations", 0, 0, 0, alert_sinks},
+        {"alert", "sink", "NAME [URL|syslog|command]",
+         "send alerts to a webhook, syslog or the on_alert hook; omit the target to remove the sink", 1, 2, 0, alert_sink},
+        {"token", "list", "", "list API tokens", 0, 0, OPT_WATCH, token_list},
+        {"token", "add", "NAME", "create an API token; --role read (default), operate or admin", 1, 1, OPT_ROLE | OPT_TTL,
+         token_add},
+        {"token", "drop", "NAME", "revoke an API token", 1, 1, 0, token_drop},
+        {"user", "list", "", "list SQL users", 0, 0, OPT_WATCH, user_list},
+        {"user", "add", "NAME", "create an SQL user; prompts for the password or reads it from standard input", 1, 1, 0,
+         user_add},
+        {"user", "passwd", "NAME", "change a user's password", 1, 1, 0, user_passwd},
+        {"user", "grant", "NAME PRIVILEGE", "grant readonly, readwrite or admin on --database, or superuser", 2, 2, 0,
          user_grant},
-        {"user", "revoke", "NAME RIGHT", "take a right, and those that include it", 2, 2, 0, user_revoke},
-        {"user", "drop", "NAME", "remove a user and end its sessions", 1, 1, 0, user_drop},
-        {"doctor", NULL, "GROUP [NODE.YAML]", "try a group's server on this host, changing nothing; the report can be sent", 1,
+        {"user", "revoke", "NAME PRIVILEGE", "revoke a privilege and those that include it", 2, 2, 0, user_revoke},
+        {"user", "drop", "NAME", "drop a user and terminate its sessions", 1, 1, 0, user_drop},
+        {"doctor", NULL, "GROUP [NODE.YAML]", "check a group's database server on this host (read-only) and print a report", 1,
          2, 0, doctor_command},
         {"support-bundle", NULL, "[FILE [NODE.YAML]]",
-         "collect status, events, logs and configuration of this host in a tar file, without secrets", 0, 2, 0, support_bundle},
-        {"sql", NULL, "", "run SQL: a prompt, or --command, --file, or standard input", 0, 0, OPT_COMMAND | OPT_FILE,
+         "collect this host's status, events, logs and configuration in a tar file, without secrets", 0, 2, 0, support_bundle},
+        {"sql", NULL, "", "run SQL interactively, or from --command, --file or standard input", 0, 0, OPT_COMMAND | OPT_FILE,
          sql_command},
-        {"complete", NULL, "LINE", "print what can stand at the end of a line that begins with mha-shell; for bash and zsh", 1,
-         1, 0, shell_complete},
+        {"complete", NULL, "LINE", "print completions for a mha-shell command line (used by bash and zsh)", 1, 1, 0,
+         shell_complete},
         {"version", NULL, "", "print the version", 0, 0, 0, shell_version},
-        {"help", NULL, "[NOUN [VERB]]", "explain a command", 0, 2, 0, shell_help},
+        {"help", NULL, "[NOUN [VERB]]", "show help for a command", 0, 2, 0, shell_help},
 };
 #define COMMAND_COUNT (sizeof commands / sizeof commands[0])
 
@@ -147,14 +145,14 @@ static int refuse_word(const char *noun, const char *word, struct err *e)
 	join(&b, cands);
 	near = word != NULL ? text_nearest(word, cands) : NULL;
 	if (word == NULL)
-		rc = err_set(e, ERR_INVAL, "%s needs a verb: %s", noun, b.data);
+		rc = err_set(e, ERR_INVAL, "%s requires a subcommand: %s", noun, b.data);
 	else if (near != NULL)
-		rc = err_set(e, ERR_INVAL, "there is no command \"%s%s%s\": did you mean \"%s%s%s\"?", noun ? noun : "",
+		rc = err_set(e, ERR_INVAL, "unknown command \"%s%s%s\"; did you mean \"%s%s%s\"?", noun ? noun : "",
 		             noun ? " " : "", word, noun ? noun : "", noun ? " " : "", near);
 	else if (noun != NULL)
-		rc = err_set(e, ERR_INVAL, "%s has no verb \"%s\": it has %s", noun, word, b.data);
+		rc = err_set(e, ERR_INVAL, "%s has no subcommand \"%s\"; valid subcommands: %s", noun, word, b.data);
 	else
-		rc = err_set(e, ERR_INVAL, "there is no command \"%s\": there are %s", word, b.data);
+		rc = err_set(e, ERR_INVAL, "unknown command \"%s\"; valid commands: %s", word, b.data);
 	buf_done(&b);
 	return rc;
 }
@@ -182,11 +180,11 @@ static int check_use(const struct command *c, const struct options *o, unsigned 
 	const char *verb = c->verb != NULL ? c->verb : "", *blank = c->verb != NULL ? " " : "";
 
 	if (arg_count < c->arg_min)
-		return err_set(e, ERR_INVAL, "%s%s%s needs %s", c->noun, blank, verb, c->args);
+		return err_set(e, ERR_INVAL, "%s%s%s requires %s", c->noun, blank, verb, c->args);
 	if (arg_count > c->arg_max)
 		return err_set(e, ERR_INVAL, "%s%s%s: what is \"%s\"?", c->noun, blank, verb, o->words[o->word_count - 1]);
 	if (foreign != 0)
-		return err_set(e, ERR_INVAL, "%s%s%s does not take %s", c->noun, blank, verb, options_name(foreign));
+		return err_set(e, ERR_INVAL, "%s%s%s does not accept %s", c->noun, blank, verb, options_name(foreign));
 	return ERR_OK;
 }
 
@@ -221,15 +219,17 @@ static void help_all(struct buf *b)
 {
 	size_t i;
 
-	buf_puts(b,
-	         "usage: mha-shell [options] NOUN VERB ...     one command\n"
-	         "       mha-shell [options]                   a prompt: commands as here, SQL ends with ';'\n\ncommands:\n");
+	buf_puts(b, "usage: mha-shell [options] NOUN VERB ...     run one command\n"
+	            "       mha-shell [options]                   interactive prompt for commands and SQL (end SQL with ';')\n"
+	            "\n"
+	            "commands:\n");
 	for (i = 0; i < COMMAND_COUNT; i++)
 		add_line(b, &commands[i]);
-	buf_puts(b, "\noptions of every command:\n");
+	buf_puts(b, "\nglobal options:\n");
 	options_help(b, OPT_GLOBAL);
-	buf_puts(b, "\nexit status: 0 ok, 1 error, 2 usage, 3 unreachable, 4 no quorum, 5 refused, 6 still running\n"
-	            "`mha-shell help NOUN VERB` lists what a command takes besides.\n");
+	buf_puts(b, "\n"
+	            "exit status: 0 ok, 1 error, 2 usage, 3 unreachable, 4 no quorum, 5 refused, 6 still running\n"
+	            "`mha-shell help NOUN VERB` lists a command's options.\n");
 }
 
 int command_help(struct buf *b, const char *noun, const char *verb, struct err *e)

@@ -20,18 +20,19 @@ int confirm(struct shell *sh, const struct options *o, const char *effect, const
 	if (typed != NULL && o->confirm != NULL)
 		return strcmp(o->confirm, typed) == 0
 		               ? ERR_OK
-		               : err_set(e, ERR_REFUSED, "not done: --confirm says \"%s\", this is \"%s\"", o->confirm, typed);
+		               : err_set(e, ERR_REFUSED, "cancelled: --confirm \"%s\" does not match \"%s\"", o->confirm,
+		                         typed);
 	if (!isatty(STDIN_FILENO)) {
 		if (typed != NULL)
-			shell_hint(sh, "read the effect above; pass --confirm %s to do it without being asked", typed);
+			shell_hint(sh, "review the effects above, then pass --confirm %s to proceed", typed);
 		else
-			shell_hint(sh, "read the effect above; pass -y (--yes) to do it without being asked");
-		return err_set(e, ERR_INVAL, "not done: this needs a yes, and there is no terminal to ask on");
+			shell_hint(sh, "review the effects above, then pass -y (--yes) to proceed");
+		return err_set(e, ERR_INVAL, "confirmation required, but standard input is not a terminal");
 	}
 	if (typed != NULL)
-		fprintf(stderr, "type \"%s\" to go on: ", typed);
+		fprintf(stderr, "type \"%s\" to continue: ", typed);
 	else
-		fprintf(stderr, "go on? [y/N] ");
+		fprintf(stderr, "continue? [y/N] ");
 	if (fgets(answer, sizeof answer, stdin) == NULL) {
 		answer[0] = '\0'; /* the end of input or Ctrl-C is no yes */
 		clearerr(stdin);
@@ -39,5 +40,5 @@ int confirm(struct shell *sh, const struct options *o, const char *effect, const
 	}
 	answer[strcspn(answer, "\r\n")] = '\0';
 	yes = typed != NULL ? strcmp(answer, typed) == 0 : strcasecmp(answer, "y") == 0 || strcasecmp(answer, "yes") == 0;
-	return yes ? ERR_OK : err_set(e, ERR_REFUSED, "not done: the answer was no");
+	return yes ? ERR_OK : err_set(e, ERR_REFUSED, "cancelled: not confirmed");
 }

@@ -12,7 +12,7 @@ static int check_config(const char *path, const char *group, struct err *e)
 	int rc;
 
 	if (access(path, R_OK) != 0)
-		return err_set(e, ERR_NOTFOUND, "%s cannot be read: say where it is with `mha-shell doctor %s NODE.YAML`", path,
+		return err_set(e, ERR_NOTFOUND, "could not read %s; specify its path: `mha-shell doctor %s NODE.YAML`", path,
 		               group);
 	rc = config_load(path, &c, e);
 	if (rc != ERR_OK)
@@ -35,8 +35,8 @@ int doctor_command(struct shell *sh, const struct options *o, const char *const 
 	if (rc == ERR_OK)
 		rc = program_run(argv, &code, e);
 	if (rc == ERR_OK && code == 1)
-		return err_set(e, ERR_IO, "not all is as mha-dbd expects it: the lines that begin with WRONG say what");
+		return err_set(e, ERR_IO, "some checks failed: see the lines that begin with WRONG");
 	if (rc == ERR_OK && code != 0)
-		return err_set(e, ERR_INVAL, "group \"%s\" of %s cannot be looked at", args[0], config);
+		return err_set(e, ERR_INVAL, "could not check group \"%s\" of %s", args[0], config);
 	return rc;
 }

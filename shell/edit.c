@@ -116,7 +116,7 @@ static void open_terminal(struct edit *ed)
 	el_set(ed->el, EL_EDITOR, "emacs");
 	open_history(ed);
 	el_set(ed->el, EL_ADDFN, "mha-tab", "complete a word", take_tab);
-	el_set(ed->el, EL_ADDFN, "mha-cancel", "throw the line away", take_cancel);
+	el_set(ed->el, EL_ADDFN, "mha-cancel", "discard the line", take_cancel);
 	el_set(ed->el, EL_BIND, "^I", "mha-tab", NULL);
 	el_set(ed->el, EL_BIND, "^C", "mha-cancel", NULL);
 	el_set(ed->el, EL_BIND, "^R", "em-inc-search-prev", NULL);
@@ -177,7 +177,8 @@ enum edit_result edit_read(struct edit *ed, const char *prompt, const json_t *st
 	ed->status = status;
 	ed->is_cancelled = false;
 	fflush(stdout);
-	el_set(ed->el, EL_PREP_TERM, 1); /* el_gets does it after the prompt is shown, and a Ctrl-D or Ctrl-C between the two is lost */
+	el_set(ed->el, EL_PREP_TERM,
+	       1); /* el_gets does it after the prompt is shown, and a Ctrl-D or Ctrl-C between the two is lost */
 	line = el_gets(ed->el, &n);
 	if (ed->is_cancelled) {
 		el_reset(ed->el);

@@ -105,7 +105,7 @@ static int follow(struct shell *sh, const struct options *o, int64_t last, struc
 		rc = api_call(sh, &c, &reply, e);
 		if (rc == ERR_OK) {
 			if (is_lost)
-				shell_say("the events go on");
+				shell_say("reconnected");
 			is_lost = false;
 			if (json_array_size(json_object_get(reply, "events")) > 0)
 				print_events(sh, reply, false, true);
@@ -118,7 +118,7 @@ static int follow(struct shell *sh, const struct options *o, int64_t last, struc
 		if (interrupt_is_set() || (rc != ERR_UNREACHABLE && rc != ERR_NOQUORUM))
 			return interrupt_is_set() ? ERR_OK : rc;
 		if (!is_lost)
-			shell_say("waiting for a node that answers: %s", e->text);
+			shell_say("waiting for a node to respond: %s", e->text);
 		is_lost = true;
 		sleep(RETRY_SECONDS);
 	}

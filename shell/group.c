@@ -146,9 +146,9 @@ static int refuse_name(const char *what, const char *name, const json_t *array, 
 	names[n] = NULL;
 	near = text_nearest(name, names);
 	if (near != NULL)
-		rc = err_set(e, ERR_NOTFOUND, "there is no %s \"%s\": did you mean %s?", what, name, near);
+		rc = err_set(e, ERR_NOTFOUND, "unknown %s \"%s\"; did you mean %s?", what, name, near);
 	else
-		rc = err_set(e, ERR_NOTFOUND, "there is no %s \"%s\"; there is %s", what, name, n > 0 ? b.data : "none at all");
+		rc = err_set(e, ERR_NOTFOUND, "unknown %s \"%s\"; available: %s", what, name, n > 0 ? b.data : "none");
 	buf_done(&b);
 	return rc;
 }
@@ -169,7 +169,7 @@ static int get_group(struct shell *sh, const char *name, const char *to, json_t 
 	if (group == NULL)
 		rc = refuse_name("group", name, groups, "name", e);
 	else if (to != NULL && object_find(json_object_get(group, "instances"), "node", to) == NULL)
-		rc = refuse_name("instance of this group on node", to, json_object_get(group, "instances"), "node", e);
+		rc = refuse_name("instance", to, json_object_get(group, "instances"), "node", e);
 	else
 		*ret = json_deep_copy(group);
 	json_decref(reply);
@@ -181,10 +181,10 @@ static void describe_switchover(struct buf *b, const json_t *group, const char *
 	char primary[32], name[32];
 	const char *from = api_text(group, "primary", primary);
 
-	buf_printf(b, "switchover of group %s: %s hands over to %s\n", api_text(group, "name", name),
-	           from != NULL ? from : "nobody", to != NULL ? to : "the best replica");
-	buf_puts(b, "  clients are disconnected and writes stop for a moment; open transactions are rolled back\n"
-	            "  nothing acknowledged is lost; if a step fails before the hand-over, the old primary goes on\n");
+	buf_printf(b, "switchover of group %s: from %s to %s\n", api_text(group, "name", name), from != NULL ? from : "nobody",
+	           to != NULL ? to : "the best replica");
+	buf_puts(b, "  clients are disconnected and writes pause briefly; open transactions are rolled back\n"
+	            "  no acknowledged write is lost; if a step fails before the promotion, the old primary resumes service\n");
 }
 
 /* The replica that will be promoted as things look: the one asked for, or the one that lacks least. NULL: none is known. */
@@ -217,9 +217,9 @@ static void describe_loss(struct buf *b, const json_t *group, const char *to)
 	if (from == NULL)
 		from = "the primary";
 	if (successor == NULL)
-		buf_puts(b, "  data at risk: not known, no replica answers\n");
+		buf_puts(b, "  data at risk: unknown, no replica is reachable\n");
 	else if (bytes < 0)
-		buf_printf(b, "  data at risk: not known, the position of %s or of %s was never heard\n", from,
+		buf_printf(b, "  data at risk: unknown, the position of %s or %s has not been reported\n", from,
 		           api_text(successor, "node", node));
 	else
 		buf_printf(b,
@@ -233,13 +233,12 @@ static void describe_failover(struct buf *b, const json_t *group, const struct o
 	char primary[32], name[32], durability[32];
 	const char *from = api_text(group, "primary", primary), *sync = api_text(group, "durability", durability);
 
-	buf_printf(b, "failover of group %s: %s is fenced, %s becomes the primary without its help\n",
-	           api_text(group, "name", name), from != NULL ? from : "the old primary",
-	           o->to != NULL ? o->to : "the best replica");
+	buf_printf(b, "failover of group %s: %s is fenced, then %s is promoted\n", api_text(group, "name", name),
+	           from != NULL ? from : "the old primary", o->to != NULL ? o->to : "the best replica");
 	buf_puts(b, "  clients are disconnected; open transactions are rolled back\n");
 	if (o->force)
-		buf_puts(b,
-		         "  FORCED: a replica may be promoted that lacks acknowledged transactions; those are LOST for good\n");
+		buf_puts(b, "  FORCED: the promoted replica may lack acknowledged transactions, which are then permanently "
+		            "LOST\n");
 	else if (sync != NULL && strcmp(sync, "sync") == 0)
 		buf_puts(b, "  only a replica that has every acknowledged transaction can be promoted\n");
 	else
@@ -299,7 +298,7 @@ static int change_primary(struct shell *sh, const struct options *o, const char 
 	if (is_failover)
 		json_object_set_new(body, "force", json_boolean(o->force));
 	if (sh->out.is_terminal)
-		shell_say("group %s: %s is under way; Ctrl-C stops waiting, not the operation", name, verb);
+		shell_say("group %s: %s in progress; Ctrl-C stops waiting but does not cancel it", name, verb);
 	snprintf(path, sizeof path, "/v1/groups/%s/%s", name, verb);
 	c.path = path;
 	c.body = body;
@@ -344,9 +343,9 @@ static int set_paused(struct shell *sh, const char *name, bool paused, struct er
 	if (sh->out.format == OUT_JSON)
 		out_json(&sh->out, reply);
 	else if (paused)
-		shell_say("group %s is paused: no failover happens by itself until `mha-shell group resume %s`", name, name);
+		shell_say("paused group %s: automatic failover is disabled until `mha-shell group resume %s`", name, name);
 	else
-		shell_say("group %s is resumed: the controller decides about it again", name);
+		shell_say("resumed group %s: automatic failover is enabled", name);
 	json_decref(reply);
 	return ERR_OK;
 }

@@ -22,7 +22,7 @@ static int get(struct shell *sh, const char *group, const char *what, json_t **r
 	char path[200];
 
 	if (!str_is_name(group))
-		return err_set(e, ERR_INVAL, "\"%.40s\" is no name of a group", group);
+		return err_set(e, ERR_INVAL, "invalid group name \"%.40s\"", group);
 	snprintf(path, sizeof path, "/v1/groups/%s/%s", group, what);
 	return api_get(sh, path, ret, e);
 }
@@ -51,9 +51,9 @@ int group_show_config(struct shell *sh, const struct options *o, const char *con
 		fprintf(sh->out.stream, "%s\n", text != NULL ? text : "{}");
 		free(text);
 		if (api_int(reply, "number", 0) > 0)
-			shell_say("this is version %" PRId64, api_int(reply, "number", 0));
+			shell_say("configuration version %" PRId64, api_int(reply, "number", 0));
 		else
-			shell_say("group %s has no configuration of its own yet: node.yaml counts alone", args[0]);
+			shell_say("group %s has no cluster-wide configuration yet: only node.yaml applies", args[0]);
 	}
 	json_decref(reply);
 	return ERR_OK;
@@ -114,9 +114,9 @@ static int change(struct shell *sh, const char *group, const char *verb, const j
 	if (sh->out.format == OUT_JSON)
 		out_json(&sh->out, reply);
 	else if (json_array_size(json_object_get(reply, "changes")) == 0)
-		shell_say("nothing was changed: version %" PRId64 " says the same", api_int(reply, "number", 0));
+		shell_say("no changes: version %" PRId64 " is identical", api_int(reply, "number", 0));
 	else
-		shell_say("version %" PRId64 " (%s); `mha-shell cluster status` shows what waits for a restart",
+		shell_say("saved version %" PRId64 " (%s); `mha-shell cluster status` shows pending restarts",
 		          api_int(reply, "number", 0), api_text(reply, "text", text));
 	json_decref(reply);
 	return ERR_OK;
@@ -130,7 +130,7 @@ int group_rollback(struct shell *sh, const struct options *o, const char *const 
 
 	(void)o;
 	if (rc == ERR_OK && !str_is_name(args[0]))
-		rc = err_set(e, ERR_INVAL, "\"%.40s\" is no name of a group", args[0]);
+		rc = err_set(e, ERR_INVAL, "invalid group name \"%.40s\"", args[0]);
 	if (rc != ERR_OK)
 		return rc;
 	body = json_pack("{s:I}", "to", (json_int_t)version);
@@ -151,7 +151,7 @@ static int read_document(const char *path, json_t **ret, struct err *e)
 	}
 	json_decref(doc);
 	return err_set(e, ERR_INVAL, "%s, line %d: %s", path, doc == NULL ? je.line : 1,
-	               doc == NULL ? je.text : "no JSON object");
+	               doc == NULL ? je.text : "not a JSON object");
 }
 
 /* The editor gets the terminal; its path may come with options. */
@@ -171,9 +171,9 @@ static int run_editor(const char *path, struct err *e)
 		_exit(127);
 	}
 	if (pid < 0 || waitpid(pid, &status, 0) != pid)
-		return err_sys(e, errno, "the editor");
+		return err_sys(e, errno, "could not run the editor");
 	if (status != 0)
-		return err_set(e, ERR_REFUSED, "the editor ended with an error: nothing was changed");
+		return err_set(e, ERR_REFUSED, "the editor exited with an error; the configuration is unchanged");
 	return ERR_OK;
 }
 
@@ -194,18 +194,18 @@ static int edit(struct shell *sh, const json_t *now, char *path, json_t **ret, s
 	fd = mkstemps(path, 5);
 	if (fd < 0 || text == NULL) {
 		free(text);
-		return err_sys(e, errno, "make \"%s\"", path);
+		return err_sys(e, errno, "could not create \"%s\"", path);
 	}
 	rc = save_write(fd, text, strlen(text));
 	close(fd);
 	free(text);
 	if (rc != 0)
-		return err_sys(e, rc, "write \"%s\"", path);
+		return err_sys(e, rc, "could not write \"%s\"", path);
 	rc = run_editor(path, e);
 	if (rc == ERR_OK)
 		rc = read_document(path, ret, e);
 	if (rc != ERR_OK)
-		shell_hint(sh, "your text is in %s: correct it and use --file", path);
+		shell_hint(sh, "your edits are saved in %s; correct them and apply them with --file", path);
 	return rc;
 }
 
@@ -227,7 +227,7 @@ static int change_whole(struct shell *sh, const char *group, const char *file, s
 		if (file == NULL && rc == ERR_OK)
 			unlink(path);
 		else if (file == NULL)
-			shell_hint(sh, "your text is in %s: correct it and use --file", path);
+			shell_hint(sh, "your edits are saved in %s; correct them and apply them with --file", path);
 	}
 	json_decref(now);
 	return rc;
@@ -240,11 +240,11 @@ int group_edit_config(struct shell *sh, const struct options *o, const char *con
 	int rc;
 
 	if (o->set_count > 0 && o->file != NULL)
-		return err_set(e, ERR_INVAL, "--set changes parts of the document, --file replaces it: give one of them");
+		return err_set(e, ERR_INVAL, "--set and --file cannot be used together");
 	if (o->set_count == 0)
 		return change_whole(sh, args[0], o->file, e);
 	if (!str_is_name(args[0]))
-		return err_set(e, ERR_INVAL, "\"%.40s\" is no name of a group", args[0]);
+		return err_set(e, ERR_INVAL, "invalid group name \"%.40s\"", args[0]);
 	set = json_array();
 	for (i = 0; i < o->set_count; i++)
 		json_array_append_new(set, json_string(o->sets[i]));

@@ -29,7 +29,7 @@ static int add_setting(json_t *body, const char *word, struct err *e)
 	const char *equals = strchr(word, '=');
 
 	if (equals == NULL || equals == word || equals[1] == '\0')
-		return err_set(e, ERR_INVAL, "\"%s\" is not KEY=VALUE", word);
+		return err_set(e, ERR_INVAL, "invalid argument \"%s\": expected KEY=VALUE", word);
 	json_object_set_new(body, "key", json_stringn(word, (size_t)(equals - word)));
 	json_object_set_new(body, "value", json_string(equals + 1));
 	return ERR_OK;
@@ -76,7 +76,7 @@ static int show_policy(struct shell *sh, const char *name, struct err *e)
 		return rc;
 	found = object_find(json_object_get(reply, "groups"), "name", name);
 	if (found == NULL) {
-		rc = err_set(e, ERR_NOTFOUND, "there is no group \"%s\"", name);
+		rc = err_set(e, ERR_NOTFOUND, "group \"%s\" does not exist", name);
 	} else if (sh->out.format == OUT_TABLE) {
 		print_policy(&sh->out, found, keys + 1);
 	} else {
@@ -147,7 +147,8 @@ int group_parse_time(const char *text, int64_t now_s, int64_t *ret_s, struct err
 	tm.tm_isdst = -1;
 	end = strptime(text, "%Y-%m-%d %H:%M", &tm);
 	if (end == NULL || *end != '\0')
-		return err_set(e, ERR_INVAL, "\"%s\" is no time: 23:30, \"2030-01-31 23:30\" or +90m", text);
+		return err_set(e, ERR_INVAL,
+		               "invalid time \"%s\": expected a value such as 23:30, \"2030-01-31 23:30\" or +90m", text);
 	*ret_s = mktime(&tm);
 	return ERR_OK;
 }

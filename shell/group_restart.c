@@ -24,7 +24,7 @@ static void say_progress(const json_t *restart, char *said, size_t size)
 		return;
 	str_copy(said, size, left);
 	if (left[0] != '\0')
-		shell_say("still to be restarted: %s", left);
+		shell_say("waiting to restart: %s", left);
 }
 
 /* Until it has ended; *ret_result: "ok", or why it failed. */
@@ -53,7 +53,7 @@ static int wait_end(struct shell *sh, const char *group, int64_t started_at, cha
 		if (ret_result[0] != '\0')
 			return ERR_OK;
 	}
-	return err_set(e, ERR_TIMEOUT, "the rolling restart of group %s goes on: `mha-shell cluster events` shows how it ends",
+	return err_set(e, ERR_TIMEOUT, "the rolling restart of group %s is still running: see `mha-shell cluster events`",
 	               group);
 }
 
@@ -101,17 +101,17 @@ int group_restart(struct shell *sh, const struct options *o, const char *const *
 	int rc;
 
 	if (!str_is_name(args[0]))
-		return err_set(e, ERR_INVAL, "\"%.40s\" is no name of a group", args[0]);
+		return err_set(e, ERR_INVAL, "invalid group name \"%.40s\"", args[0]);
 	snprintf(effect, sizeof effect,
-	         "rolling restart of group %s: %s%.40s\n  replicas first; the primary hands over to another node before it "
-	         "restarts: clients "
-	         "are disconnected once\n  it stops at the first server that does not come back\n",
-	         args[0], args[1] != NULL ? "node " : "all its servers", args[1] != NULL ? args[1] : "");
+	         "rolling restart of group %s: %s%.40s\n"
+	         "  replicas restart first; the primary is switched over before it restarts, which disconnects clients once\n"
+	         "  the rolling restart stops if a server fails to start\n",
+	         args[0], args[1] != NULL ? "node " : "all instances", args[1] != NULL ? args[1] : "");
 	rc = confirm(sh, o, effect, NULL, e);
 	if (rc == ERR_OK)
 		rc = begin(sh, o, args, &started_at, e);
 	if (rc == ERR_OK && o->at != NULL) {
-		tell_end(sh, args[0], "planned", "the restart is planned; `mha-shell group cancel` forgets it");
+		tell_end(sh, args[0], "planned", "scheduled the restart; cancel it with `mha-shell group cancel`");
 		return ERR_OK;
 	}
 	if (rc == ERR_OK)
@@ -119,7 +119,7 @@ int group_restart(struct shell *sh, const struct options *o, const char *const *
 	if (rc != ERR_OK)
 		return rc;
 	if (strcmp(result, "ok") != 0)
-		return err_set(e, ERR_REFUSED, "the rolling restart has stopped: %s", result);
-	tell_end(sh, args[0], result, "every server asked for is restarted");
+		return err_set(e, ERR_REFUSED, "the rolling restart stopped: %s", result);
+	tell_end(sh, args[0], result, "rolling restart completed");
 	return ERR_OK;
 }

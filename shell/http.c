@@ -47,7 +47,7 @@ static int add_socket(const char *path, struct http *h, struct err *e)
 	const char *end = strrchr(path, '/');
 
 	if (path[0] != '/' || strlen(path) >= sizeof b->socket)
-		return err_set(e, ERR_INVAL, "--node: \"unix:%s\" is not the absolute path of a socket", path);
+		return err_set(e, ERR_INVAL, "--node: \"unix:%s\" is not an absolute socket path", path);
 	snprintf(b->name, sizeof b->name, "unix:%s", path);
 	str_copy(b->url, sizeof b->url, "http://localhost");
 	str_copy(b->socket, sizeof b->socket, path);
@@ -84,7 +84,7 @@ static int normalise(CURLU *u, const char *text, struct http *h, struct err *e)
 		curl_url_set(u, CURLUPART_PORT, DEFAULT_PORT, 0);
 	curl_url_set(u, CURLUPART_PATH, "", 0);
 	if (curl_url_get(u, CURLUPART_URL, &url, 0) != CURLUE_OK || strlen(url) >= HTTP_URL_SIZE) {
-		rc = err_set(e, ERR_INVAL, "--node: \"%s\" cannot be used", text);
+		rc = err_set(e, ERR_INVAL, "--node: invalid URL \"%s\"", text);
 	} else {
 		url[strlen(url) - (url[strlen(url) - 1] == '/')] = '\0';
 		str_copy(b->url, sizeof b->url, url);
@@ -154,7 +154,7 @@ int http_new(const char *nodes, const char *tls_dir, struct http **ret, struct e
 	snprintf(h->key, sizeof h->key, "%s/admin.key", tls_dir);
 	rc = add_bases(h, nodes, e);
 	if (rc == ERR_OK && (h->curl == NULL || h->headers == NULL))
-		rc = err_set(e, ERR_NOMEM, "libcurl cannot be initialised");
+		rc = err_set(e, ERR_NOMEM, "could not initialize libcurl");
 	if (rc != ERR_OK) {
 		http_free(h);
 		return rc;
@@ -269,9 +269,9 @@ static int check_files(const struct http *h, const struct base *b, struct err *e
 	for (i = 0; b->is_https && i < (h->has_token ? 1 : 3); i++)
 		if (access(files[i], R_OK) != 0)
 			return err_set(e, ERR_INVAL,
-			               "%s: %s cannot be read (%s): `mha-shell cert issue NAME --out DIR` on a node makes "
-			               "ca.pem, "
-			               "admin.pem and admin.key; name their directory with --tls-dir or MHA_TLS_DIR",
+			               "%s: could not read %s (%s): create ca.pem, admin.pem and admin.key with `mha-shell "
+			               "cert issue NAME --out DIR` on a node, and pass the directory with --tls-dir or "
+			               "MHA_TLS_DIR",
 			               b->name, files[i], strerror(errno));
 	return ERR_OK;
 }
@@ -285,16 +285,17 @@ static void explain_certificate(struct http *h, const struct base *b, struct err
 
 	curl_easy_getinfo(h->curl, CURLINFO_SSL_VERIFYRESULT, &result);
 	if (result == VERIFY_EXPIRED || result == VERIFY_NOT_YET)
-		err_set(e, ERR_REFUSED, "%s: its certificate %s: compare the clocks, or see `mha-shell cert show` on a node",
-		        b->name, result == VERIFY_EXPIRED ? "has expired" : "is not valid yet");
+		err_set(e, ERR_REFUSED,
+		        "%s: the server certificate %s: check the clocks, or run `mha-shell cert show` on a node", b->name,
+		        result == VERIFY_EXPIRED ? "has expired" : "is not valid yet");
 	else if (result >= VERIFY_SELF_SIGNED && result <= VERIFY_NO_ISSUER)
 		err_set(e, ERR_REFUSED,
-		        "%s: its certificate is not signed by the CA in %s: it is another cluster's node, or that file is",
+		        "%s: the server certificate is not signed by the CA in %s: the node and this file belong to different "
+		        "clusters",
 		        b->name, h->ca);
 	else
 		err_set(e, ERR_REFUSED,
-		        "%s: its certificate does not fit (%s): name the node as its certificate does, by name or by the "
-		        "address in "
+		        "%s: the server certificate does not match the host name (%s): use the node's name or the address in "
 		        "its node.yaml",
 		        b->name, h->problem);
 }
@@ -312,28 +313,28 @@ static enum hop explain(struct http *h, const struct base *b, CURLcode code, con
 	/* This time is set when the connection stands and the request is about to be sent. */
 	curl_easy_getinfo(h->curl, CURLINFO_PRETRANSFER_TIME_T, &sending_us);
 	if (is_our_certificate_refused(h, b)) {
-		err_set(e, ERR_REFUSED, "%s: it refuses the certificate in %s (%s)", b->name, h->cert, h->problem);
+		err_set(e, ERR_REFUSED, "%s: the server rejected the certificate in %s (%s)", b->name, h->cert, h->problem);
 		return HOP_NOT_SENT;
 	}
 	if (code == CURLE_PEER_FAILED_VERIFICATION)
 		explain_certificate(h, b, e);
 	else if (code == CURLE_SSL_CERTPROBLEM || code == CURLE_SSL_CACERT_BADFILE)
-		err_set(e, ERR_INVAL, "%s: the certificate files cannot be used: %s", b->name, h->problem);
+		err_set(e, ERR_INVAL, "%s: could not load the certificate files: %s", b->name, h->problem);
 	else if (sending_us == 0 && code == CURLE_OPERATION_TIMEDOUT)
-		err_set(e, ERR_UNREACHABLE, "%s: no connection within %ld s", b->name, CONNECT_TIMEOUT_MS / 1000);
+		err_set(e, ERR_UNREACHABLE, "%s: connection timed out after %ld s", b->name, CONNECT_TIMEOUT_MS / 1000);
 	else if (sending_us != 0 && code == CURLE_OPERATION_TIMEDOUT)
-		err_set(e, ERR_UNREACHABLE, "%s: no answer within %ld s", b->name, r->timeout_ms / 1000);
+		err_set(e, ERR_UNREACHABLE, "%s: no response within %ld s", b->name, r->timeout_ms / 1000);
 	else if (code == CURLE_ABORTED_BY_CALLBACK)
 		err_set(e, ERR_UNREACHABLE, "%s: interrupted", b->name);
 	else if (code == CURLE_COULDNT_CONNECT)
-		err_set(e, ERR_UNREACHABLE, "%s: nobody listens there", b->name);
+		err_set(e, ERR_UNREACHABLE, "%s: could not connect", b->name);
 	else if (!b->is_https && b->socket[0] == '\0' && (code == CURLE_GOT_NOTHING || code == CURLE_RECV_ERROR))
-		err_set(e, ERR_UNREACHABLE, "%s: it closed the connection without an answer: does it want https://?", b->name);
+		err_set(e, ERR_UNREACHABLE, "%s: the server closed the connection without a response; try https://", b->name);
 	else if (b->is_https && code != CURLE_COULDNT_RESOLVE_HOST)
 		/* The alert that says so may get lost when the node closes. */
 		err_set(e, ERR_UNREACHABLE,
-		        "%s: the connection ended without an answer (%s): it may refuse the certificate in %s", b->name,
-		        h->problem[0] != '\0' ? h->problem : curl_easy_strerror(code), h->cert);
+		        "%s: the connection closed without a response (%s); the server may have rejected the certificate in %s",
+		        b->name, h->problem[0] != '\0' ? h->problem : curl_easy_strerror(code), h->cert);
 	else
 		err_set(e, ERR_UNREACHABLE, "%s: %s", b->name, h->problem[0] != '\0' ? h->problem : curl_easy_strerror(code));
 	return sending_us == 0 ? HOP_NOT_SENT : HOP_SENT;
@@ -386,7 +387,7 @@ static int finish(struct http_reply *kept, struct http_reply *reply, struct buf 
 	if (kept->status != 0)
 		*ret = *kept;
 	else
-		rc = err_set(e, e->code, "no node answers: %s", failures->data);
+		rc = err_set(e, e->code, "no node is reachable: %s", failures->data);
 	buf_done(failures);
 	return rc;
 }
@@ -414,8 +415,8 @@ int http_send(struct http *h, const struct http_request *r, struct http_reply *r
 			buf_done(&kept.body);
 			buf_done(&reply.body);
 			buf_done(&failures);
-			return err_set(e, ERR_AMBIGUOUS, "%s; the request was sent, it may have been carried out or still run",
-			               one.text);
+			return err_set(e, ERR_AMBIGUOUS,
+			               "%s; the request was sent and may have completed or may still be running", one.text);
 		}
 		if (hop == HOP_ANSWERED)
 			keep_reply(&kept, &reply);

@@ -22,12 +22,13 @@ static int watch_statement(struct shell *sh, struct options *o, const char *arg,
 static int list_meta(struct shell *sh, struct options *o, const char *arg, struct err *e);
 
 static const struct meta metas[] = {
-        {"d", "[TABLE]", "tables and views, or the statements that made one", list_relations},
-        {"x", "", "one line per value, or one line per row again", toggle_expanded},
-        {"timing", "", "show how long statements take, or no longer", toggle_timing},
-        {"watch", "[S] [c=N]", "run the last statement again every S seconds (2), N times or until Ctrl-C", watch_statement},
+        {"d", "[TABLE]", "list tables and views, or show the definition of one", list_relations},
+        {"x", "", "toggle expanded output", toggle_expanded},
+        {"timing", "", "toggle timing of statements", toggle_timing},
+        {"watch", "[S] [c=N]", "repeat the last statement every S seconds (default 2), N times or until Ctrl-C",
+         watch_statement},
         {"q", "", "leave", NULL},
-        {"?", "", "these commands", list_meta},
+        {"?", "", "list the backslash commands", list_meta},
 };
 #define META_COUNT (sizeof metas / sizeof metas[0])
 
@@ -68,7 +69,7 @@ static int toggle_expanded(struct shell *sh, struct options *o, const char *arg,
 	(void)arg;
 	(void)e;
 	sh->sql_expanded = !sh->sql_expanded;
-	shell_say(sh->sql_expanded ? "one line per value" : "one line per row");
+	shell_say(sh->sql_expanded ? "expanded display is on" : "expanded display is off");
 	return ERR_OK;
 }
 
@@ -106,7 +107,7 @@ static int watch_statement(struct shell *sh, struct options *o, const char *arg,
 	int rc = parse_watch(arg, &seconds, &left, e);
 
 	if (rc == ERR_OK && sh->sql_last.len == 0)
-		rc = err_set(e, ERR_INVAL, "there is no statement yet: type one first, then \\watch");
+		rc = err_set(e, ERR_INVAL, "\\watch requires a previous statement");
 	while (rc == ERR_OK && left-- > 0 && !interrupt_is_set()) {
 		shell_say("every %u s: %.19s", (unsigned)seconds,
 		          text_local_time(clock_format_wall(clock_wall_ms(), iso), now));
@@ -145,6 +146,6 @@ int meta_run(struct shell *sh, struct options *o, const char *line, bool *ret_qu
 		*ret_quit = metas[i].run == NULL;
 		return metas[i].run != NULL ? metas[i].run(sh, o, arg, e) : ERR_OK;
 	}
-	shell_hint(sh, "`\\?` lists them");
-	return err_set(e, ERR_INVAL, "there is no command \\%.*s", (int)len, line + 1);
+	shell_hint(sh, "`\\?` lists the backslash commands");
+	return err_set(e, ERR_INVAL, "unknown command \\%.*s", (int)len, line + 1);
 }

@@ -11,9 +11,8 @@ static void explain(const json_t *reply)
 	char node[40], role[32], until[40], iso[40];
 	const char *name = api_text(reply, "node", node);
 
-	shell_say("on the new host, as root:  mhad join - [--address ITS-ADDRESS]   (it reads the token from its standard "
-	          "input)");
-	shell_say("the token lets one host in, once, as node %s (%s), until %s; keep it as secret as a password", name,
+	shell_say("run as root on the new host:  mhad join - [--address ADDRESS]   (reads the join token from standard input)");
+	shell_say("this single-use join token admits node %s (%s) and expires at %s; protect it like a password", name,
 	          api_text(reply, "role", role), text_local_time(api_text(reply, "expires_at", iso), until));
 }
 

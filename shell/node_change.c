@@ -66,7 +66,7 @@ static int wait_until_gone(struct shell *sh, const char *name, struct err *e)
 		}
 		usleep(LOOK_EVERY_US);
 	}
-	shell_hint(sh, "it goes on; see `mha-shell node list`, or take it back with `mha-shell node keep %s`", name);
+	shell_hint(sh, "the removal continues; check `mha-shell node list`, or cancel it with `mha-shell node keep %s`", name);
 	return err_set(e, ERR_TIMEOUT, "node %s has not left yet%s%s", name, said[0] != '\0' ? ": " : "", said);
 }
 
@@ -76,8 +76,8 @@ int node_remove(struct shell *sh, const struct options *o, const char *const *ar
 	int rc;
 
 	buf_printf(&effect,
-	           "removal of node %s: it loses its vote, its instances stop, its certificates are revoked\n"
-	           "  to come back it needs an empty state directory and a new token (mha-shell node add)\n",
+	           "removal of node %s: it loses its vote, its instances are stopped and its certificates are revoked\n"
+	           "  to rejoin, it needs an empty state directory and a new join token (mha-shell node add)\n",
 	           args[0]);
 	rc = confirm(sh, o, effect.data, NULL, e);
 	buf_done(&effect);
@@ -98,8 +98,8 @@ int node_move(struct shell *sh, const struct options *o, const char *const *args
 	int rc;
 
 	buf_printf(&effect,
-	           "node %s moves to %s: the others look for it there from now on\n"
-	           "  change `address` in its node.yaml to the same before mhad is started there\n",
+	           "move of node %s to %s: the other nodes will connect to the new address\n"
+	           "  set `address` in its node.yaml to the same value before starting mhad there\n",
 	           args[0], args[1]);
 	rc = confirm(sh, o, effect.data, NULL, e);
 	buf_done(&effect);
@@ -137,10 +137,12 @@ static int wait_until_free(struct shell *sh, const char *name, struct err *e)
 		if (!is_primary)
 			return ERR_OK;
 	}
-	shell_hint(sh, "it goes on; see `mha-shell cluster status`, or take it back with `mha-shell node maintenance off %s`",
+	shell_hint(sh,
+	           "the switchover is still pending; check `mha-shell cluster status`, or cancel with `mha-shell node "
+	           "maintenance off %s`",
 	           name);
-	return err_set(e, ERR_TIMEOUT, "node %s is in maintenance, but still a primary%s%s", name, why[0] != '\0' ? ": " : "",
-	               why);
+	return err_set(e, ERR_TIMEOUT, "node %s is in maintenance but still runs a primary%s%s", name,
+	               why[0] != '\0' ? ": " : "", why);
 }
 
 int node_maintenance(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
@@ -150,12 +152,11 @@ int node_maintenance(struct shell *sh, const struct options *o, const char *cons
 	int rc = ERR_OK;
 
 	if (!is_on && strcmp(args[0], "off") != 0)
-		return err_set(e, ERR_INVAL, "maintenance is on or off, not \"%s\"", args[0]);
+		return err_set(e, ERR_INVAL, "invalid maintenance mode \"%s\": expected on or off", args[0]);
 	if (is_on) {
 		buf_printf(&effect,
-		           "maintenance of node %s: its primaries are handed over, which interrupts their clients for a "
-		           "moment;\n"
-		           "  its replicas go on, but nobody waits for them and none becomes primary\n",
+		           "maintenance of node %s: its primaries are switched over, which briefly interrupts their clients\n"
+		           "  its replicas keep running, but are not synchronous and are excluded from failover\n",
 		           args[1]);
 		rc = confirm(sh, o, effect.data, NULL, e);
 		buf_done(&effect);

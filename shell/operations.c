@@ -49,7 +49,8 @@ static int show(struct shell *sh, const char *path, const char *id, struct err *
 	list = json_object_get(reply, "operations");
 	if (id != NULL && json_array_size(list) == 0) {
 		json_decref(reply);
-		return err_set(e, ERR_NOTFOUND, "this group has no operation %s: `mha-shell group operations` lists them", id);
+		return err_set(e, ERR_NOTFOUND, "operation %s does not exist in this group: see `mha-shell group operations`",
+		               id);
 	}
 	table_init(&t);
 	fill(&t, list, operation);

@@ -32,38 +32,38 @@ struct option_row {
 
 static const struct option_row rows[] = {
         {OPT_NODE, 'n', 1, "--node", "URL,...",
-         "nodes to ask, in this order: https://HOST:7400, or unix:PATH ($MHA_NODE, else this host's)", TEXT(nodes)},
-        {OPT_TLS_DIR, 0, 1, "--tls-dir", "DIR", "where ca.pem, admin.pem and admin.key are ($MHA_TLS_DIR, else ~/.mha4rdb)",
-         TEXT(tls_dir)},
-        {OPT_FORMAT, 'f', 1, "--format", "FORMAT", "table, json or csv; after the noun sql only as --format", CHECKED},
-        {OPT_YES, 'y', 0, "--yes", "", "do not ask before something that interrupts clients or may lose data", FLAG(yes)},
-        {OPT_WATCH, 0, 2, "--watch", "=SECONDS", "show it again and again (every 2 seconds)", CHECKED},
+         "nodes to try, in order: https://HOST:7400 or unix:PATH (default: $MHA_NODE, or the local node)", TEXT(nodes)},
+        {OPT_TLS_DIR, 0, 1, "--tls-dir", "DIR",
+         "directory with ca.pem, admin.pem and admin.key (default: $MHA_TLS_DIR, or ~/.mha4rdb)", TEXT(tls_dir)},
+        {OPT_FORMAT, 'f', 1, "--format", "FORMAT", "table, json or csv; after \"sql\", use the long form --format", CHECKED},
+        {OPT_YES, 'y', 0, "--yes", "", "do not prompt before interrupting clients or risking data", FLAG(yes)},
+        {OPT_WATCH, 0, 2, "--watch", "=SECONDS", "repeat the command (default: every 2 seconds)", CHECKED},
         {OPT_TO, 0, 1, "--to", "NODE",
-         "the node that becomes the primary (default: the best one); of a backup: its name, or an absolute path on the "
-         "leader's node",
-         TEXT(to)},
-        {OPT_RESTORE, 0, 1, "--restore", "FILE", "load this backup (a file on the node) into the new cluster", TEXT(restore)},
-        {OPT_FORCE, 0, 0, "--force", "", "even if acknowledged transactions may be lost", FLAG(force)},
-        {OPT_CONFIRM, 0, 1, "--confirm", "GROUP", "with --force: the group's name, for scripts; --yes is not enough there",
-         TEXT(confirm)},
-        {OPT_AT, 0, 1, "--at", "TIME", "later: 23:30, \"2030-01-31 23:30\" (local time) or +90m", TEXT(at)},
-        {OPT_FOLLOW, 0, 0, "--follow", "", "wait for new events and show them as they come", FLAG(follow)},
-        {OPT_AFTER, 0, 1, "--after", "ID", "only events with a higher number", CHECKED},
-        {OPT_LIMIT, 0, 1, "--limit", "N", "at most N events (50)", CHECKED},
-        {OPT_ROLE, 0, 1, "--role", "ROLE", "of a node: data (default) or arbiter; of a token: read (default), operate or admin",
-         TEXT(role)},
-        {OPT_TTL, 0, 1, "--ttl", "TIME", "how long the token is good: 90s, 30m, 1h (default of an invitation), 2d", TEXT(ttl)},
-        {OPT_OUT, 0, 1, "--out", "DIR", "where the files go", TEXT(out_dir)},
-        {OPT_DAYS, 0, 1, "--days", "N", "valid for so many days (default: the cluster's policy)", CHECKED},
-        {OPT_SET, 0, 1, "--set", "NAME=VALUE", "set one thing, or remove it: NAME= (may be repeated)", CHECKED},
-        {OPT_COMMAND, 'c', 1, "--command", "SQL", "run this and end", TEXT(command)},
+         "node to promote (default: the best candidate); for a backup: its name, or an absolute path on the leader", TEXT(to)},
+        {OPT_RESTORE, 0, 1, "--restore", "FILE", "restore this backup (a file on the node) into the new cluster",
+         TEXT(restore)},
+        {OPT_FORCE, 0, 0, "--force", "", "proceed even if acknowledged transactions may be lost", FLAG(force)},
+        {OPT_CONFIRM, 0, 1, "--confirm", "GROUP",
+         "confirm --force in scripts by giving the group name; --yes is not sufficient", TEXT(confirm)},
+        {OPT_AT, 0, 1, "--at", "TIME", "schedule for a later time: 23:30, \"2030-01-31 23:30\" (local time) or +90m", TEXT(at)},
+        {OPT_FOLLOW, 0, 0, "--follow", "", "keep printing new events as they occur", FLAG(follow)},
+        {OPT_AFTER, 0, 1, "--after", "ID", "show only entries with a higher ID", CHECKED},
+        {OPT_LIMIT, 0, 1, "--limit", "N", "show at most N entries (default: 50)", CHECKED},
+        {OPT_ROLE, 0, 1, "--role", "ROLE",
+         "for a node: data (default) or arbiter; for an API token: read (default), operate or admin", TEXT(role)},
+        {OPT_TTL, 0, 1, "--ttl", "TIME", "token lifetime, such as 90s, 30m, 1h or 2d (default for a join token: 1h)",
+         TEXT(ttl)},
+        {OPT_OUT, 0, 1, "--out", "DIR", "output directory", TEXT(out_dir)},
+        {OPT_DAYS, 0, 1, "--days", "N", "validity in days (default: the cluster policy)", CHECKED},
+        {OPT_SET, 0, 1, "--set", "NAME=VALUE", "set a parameter, or remove it with NAME= (repeatable)", CHECKED},
+        {OPT_COMMAND, 'c', 1, "--command", "SQL", "run this SQL and exit", TEXT(command)},
         {OPT_FILE, 0, 1, "--file", "FILE",
-         "run the statements of a file (also -f FILE; - is standard input); of edit-config: the whole document", TEXT(file)},
-        {OPT_DATABASE, 'd', 1, "--database", "NAME", "config (default) or mha, the cluster's own", TEXT(database)},
+         "run the statements in FILE (also -f; - is standard input); for edit-config: the new document", TEXT(file)},
+        {OPT_DATABASE, 'd', 1, "--database", "NAME", "config (default), or mha for the cluster's metadata", TEXT(database)},
         {OPT_USER, 'U', 1, "--user", "NAME", "SQL user (default: your login name)", TEXT(user)},
-        {OPT_SQL_HOST, 0, 1, "--sql-host", "HOST", "where the SQL port is (default: the hosts of --node)", TEXT(sql_host)},
-        {OPT_SQL_PORT, 0, 1, "--sql-port", "PORT", "SQL port (" DEFAULT_SQL_PORT ")", TEXT(sql_port)},
-        {OPT_HELP, 'h', 0, "--help", "", "explain the command", CHECKED},
+        {OPT_SQL_HOST, 0, 1, "--sql-host", "HOST", "host of the SQL port (default: the hosts of --node)", TEXT(sql_host)},
+        {OPT_SQL_PORT, 0, 1, "--sql-port", "PORT", "SQL port (default: " DEFAULT_SQL_PORT ")", TEXT(sql_port)},
+        {OPT_HELP, 'h', 0, "--help", "", "show help for the command", CHECKED},
         {OPT_VERSION, 0, 0, "--version", "", "print the version", CHECKED},
 };
 #define ROW_COUNT (sizeof rows / sizeof rows[0])
@@ -213,7 +213,7 @@ static int take_option(struct options *o, const struct option_row *r, const char
 		*(const char **)((char *)o + r->text) = arg;
 	if (r->bit == OPT_SET) {
 		if (o->set_count == OPTIONS_MAX_SETS)
-			return err_set(e, ERR_INVAL, "more than %d times --set: use --file", OPTIONS_MAX_SETS);
+			return err_set(e, ERR_INVAL, "--set can be given at most %d times: use --file", OPTIONS_MAX_SETS);
 		o->sets[o->set_count++] = arg;
 	}
 	if (r->bit == OPT_FORMAT)
@@ -226,7 +226,7 @@ static int take_option(struct options *o, const struct option_row *r, const char
 static int take_word(struct options *o, const char *word, struct err *e)
 {
 	if (o->word_count == OPTIONS_MAX_WORDS)
-		return err_set(e, ERR_INVAL, "too many words, from \"%s\" on", word);
+		return err_set(e, ERR_INVAL, "too many arguments, starting at \"%s\"", word);
 	o->words[o->word_count++] = word;
 	return ERR_OK;
 }
@@ -240,8 +240,8 @@ static int refuse_unknown(const char *typed, struct err *e)
 	name[strcspn(name, "=")] = '\0';
 	near = name[0] == '-' && name[1] == '-' ? text_nearest(name, options_names()) : NULL;
 	if (near != NULL)
-		return err_set(e, ERR_INVAL, "there is no option %s: did you mean %s?", name, near);
-	return err_set(e, ERR_INVAL, "there is no option %s", name);
+		return err_set(e, ERR_INVAL, "unknown option %s; did you mean %s?", name, near);
+	return err_set(e, ERR_INVAL, "unknown option %s", name);
 }
 
 int options_parse(struct options *o, int argc, char *const *argv, struct err *e)
@@ -263,11 +263,11 @@ int options_parse(struct options *o, int argc, char *const *argv, struct err *e)
 		if (code == 1)
 			rc = take_word(o, optarg, e);
 		else if (code == ':')
-			rc = err_set(e, ERR_INVAL, "option %s needs a value", argv[optind - 1]);
+			rc = err_set(e, ERR_INVAL, "option %s requires a value", argv[optind - 1]);
 		else if (r != NULL)
 			rc = take_option(o, r, optarg, e);
 		else if (optopt > 0 && optopt < LONG_CODE)
-			rc = err_set(e, ERR_INVAL, "there is no option -%c", optopt);
+			rc = err_set(e, ERR_INVAL, "unknown option -%c", optopt);
 		else
 			rc = refuse_unknown(argv[optind - 1], e);
 	}

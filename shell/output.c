@@ -58,7 +58,7 @@ int out_parse_format(const char *word, enum out_format *ret, struct err *e)
 			return ERR_OK;
 		}
 	}
-	return err_set(e, ERR_INVAL, "there is no format \"%s\": use table, json or csv", word);
+	return err_set(e, ERR_INVAL, "unknown format \"%s\": use table, json or csv", word);
 }
 
 void out_json(const struct out *o, const json_t *value)

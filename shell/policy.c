@@ -27,7 +27,7 @@ int cluster_set(struct shell *sh, const struct options *o, const char *const *ar
 	if (sh->out.format == OUT_JSON)
 		out_json(&sh->out, reply);
 	else
-		shell_say("%s is %s now", args[0], json_string_value(json_object_get(reply, "value")));
+		shell_say("set %s to %s", args[0], json_string_value(json_object_get(reply, "value")));
 	json_decref(reply);
 	return ERR_OK;
 }

@@ -17,7 +17,7 @@ static int find(const char *name, char *buf, size_t size, struct err *e)
 	char *slash;
 
 	if (n < 0)
-		return err_set(e, ERR_IO, "/proc/self/exe cannot be read");
+		return err_set(e, ERR_IO, "could not read /proc/self/exe");
 	buf[n] = '\0';
 	slash = strrchr(buf, '/');
 	str_copy(slash + 1, size - (size_t)(slash + 1 - buf), name);
@@ -43,7 +43,7 @@ int program_run(const char *const *argv, int *ret_exit, struct err *e)
 	if (rc != ERR_OK)
 		return rc;
 	if (waitpid(child.pid, &status, 0) != child.pid || !WIFEXITED(status))
-		rc = err_set(e, ERR_IO, "%s has not ended by itself", argv[0]);
+		rc = err_set(e, ERR_IO, "%s did not exit normally", argv[0]);
 	else
 		*ret_exit = WEXITSTATUS(status);
 	close(child.pidfd);

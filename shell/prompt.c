@@ -64,7 +64,7 @@ void prompt_text(struct buf *b, const json_t *status, bool in_transaction)
 	const char *cluster = api_text(status, "cluster", name), *who = api_text(status, "leader", leader);
 
 	if (status == NULL)
-		buf_puts(b, "mha[no answer]");
+		buf_puts(b, "mha[unreachable]");
 	else if (!api_bool(status, "quorum") || who == NULL)
 		buf_printf(b, "%s[no quorum]", cluster != NULL ? cluster : "mha");
 	else
@@ -159,11 +159,11 @@ static enum shell_exit run_admin(struct prompt *p, const char *line)
 		copy[--len] = '\0'; /* a ';' does no harm */
 	argc = cut_words(copy, argv + 1, MAX_ARGS);
 	if (argc < 0)
-		code = report_usage(p->sh, "a quote does not end, or there are too many words");
+		code = report_usage(p->sh, "unterminated quote, or too many arguments");
 	else if (options_parse(&o, argc + 1, argv, &e) != ERR_OK)
 		code = shell_report(p->sh, &e);
 	else if ((o.given & of_start) != 0)
-		code = report_usage(p->sh, "where to connect is said when mha-shell is started, not at its prompt");
+		code = report_usage(p->sh, "connection options can only be given when mha-shell is started");
 	else
 		code = o.word_count > 0 || (o.given & OPT_HELP) != 0 ? shell_run(p->sh, &o) : SHELL_OK;
 	p->status_at_ms = 0; /* it may have changed something */
@@ -304,7 +304,7 @@ enum shell_exit prompt_run(struct shell *sh, const struct options *base)
 	sh->is_prompt = true;
 	if (p.is_terminal) {
 		interrupt_catch(&old);
-		fprintf(stderr, "mha-shell: `help` lists the commands; SQL ends with ';'; `\\?` and `quit` as elsewhere\n");
+		fprintf(stderr, "Type `help` for commands, `\\?` for backslash commands, `quit` to exit. End SQL with ';'.\n");
 	}
 	code = read_and_run(&p);
 	if (p.is_terminal)

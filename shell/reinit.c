@@ -72,10 +72,10 @@ static int follow(struct shell *sh, const char *group, const char *node, struct 
 	}
 	progress_clear(&p);
 	if (!is_over)
-		return err_set(e, ERR_TIMEOUT, "the copy goes on: `mha-shell cluster status` shows how far it is");
+		return err_set(e, ERR_TIMEOUT, "the reinitialization continues: `mha-shell cluster status` shows its progress");
 	if (why[0] != '\0')
-		return err_set(e, ERR_IO, "no copy was made, node %s goes on with what it had: %s", node, why);
-	shell_say("node %s has its copy and follows", node);
+		return err_set(e, ERR_IO, "reinitialization failed, node %s keeps its previous data: %s", node, why);
+	shell_say("reinitialized node %s; it is replicating", node);
 	return ERR_OK;
 }
 
@@ -87,9 +87,9 @@ int group_reinit(struct shell *sh, const struct options *o, const char *const *a
 	int rc;
 
 	buf_printf(&effect,
-	           "a fresh copy for group %s on node %s: its server stops, and its data is replaced once the copy is "
-	           "complete\n"
-	           "  until then the group has one replica less\n",
+	           "reinitialization of group %s on node %s: the server is stopped, and its data is replaced once the base "
+	           "backup is complete\n"
+	           "  until then the group has one replica fewer\n",
 	           args[0], args[1]);
 	rc = confirm(sh, o, effect.data, NULL, e);
 	buf_done(&effect);
@@ -97,8 +97,8 @@ int group_reinit(struct shell *sh, const struct options *o, const char *const *a
 		return rc;
 	snprintf(path, sizeof path, "/v1/groups/%.40s/reinit", args[0]);
 	rc = api_post(sh, path, json_pack("{s:s}", "node", args[1]),
-	              is_followed ? "the copy begins; Ctrl-C stops waiting, not the copy"
-	                          : "the copy begins; see `mha-shell cluster status`",
+	              is_followed ? "reinitialization started; Ctrl-C stops waiting but does not cancel it"
+	                          : "reinitialization started; see `mha-shell cluster status`",
 	              e);
 	return rc == ERR_OK && is_followed ? follow(sh, args[0], args[1], e) : rc;
 }

@@ -122,7 +122,8 @@ static enum shell_exit draw(struct shell *sh, const struct options *o, const str
 	fclose(sh->out.stream);
 	sh->out.stream = stdout;
 	text_local_time(clock_format_wall(clock_wall_ms(), iso), now);
-	printf(CLEAR_SCREEN "every %u s: %s %s    %.19s    Ctrl-C ends\n\n%s", o->watch_seconds, c->noun, c->verb, now, text);
+	printf(CLEAR_SCREEN "every %u s: %s %s    %.19s    Ctrl-C to exit\n\n%s", o->watch_seconds, c->noun, c->verb, now,
+	       text);
 	free(text);
 	return rc != ERR_OK ? shell_report(sh, &e) : SHELL_OK;
 }

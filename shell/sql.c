@@ -53,7 +53,9 @@ static int run_file(struct shell *sh, const struct options *o, const char *path,
 
 	if (f == NULL) {
 		if (strcmp(path, "json") == 0 || strcmp(path, "csv") == 0 || strcmp(path, "table") == 0)
-			shell_hint(sh, "after sql, -f is a file; for the format write `mha-shell -f %s sql` or --format %s",
+			shell_hint(sh,
+			           "after \"sql\", -f means --file; to set the format, use `mha-shell -f %s sql` or --format "
+			           "%s",
 			           path, path);
 		return err_sys(e, errno, "cannot open %s", path);
 	}
@@ -64,7 +66,7 @@ static int run_file(struct shell *sh, const struct options *o, const char *path,
 	if (!is_stdin)
 		fclose(f);
 	if (rc == ERR_OK && strlen(text.data) != text.len)
-		rc = err_set(e, ERR_INVAL, "%s is not text: it contains a NUL byte", path);
+		rc = err_set(e, ERR_INVAL, "%s is not a text file: it contains a NUL byte", path);
 	if (rc == ERR_OK)
 		rc = sql_open(sh, o, e);
 	if (rc == ERR_OK)
@@ -80,7 +82,7 @@ int sql_command(struct shell *sh, const struct options *o, const char *const *ar
 
 	(void)args;
 	if (o->command != NULL && o->file != NULL)
-		return err_set(e, ERR_INVAL, "sql takes --command or --file, not both");
+		return err_set(e, ERR_INVAL, "--command and --file cannot be used together");
 	if (o->file != NULL)
 		return run_file(sh, o, o->file, e);
 	if (o->command == NULL && !isatty(STDIN_FILENO))

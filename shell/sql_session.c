@@ -55,8 +55,8 @@ static int refuse_connection(struct shell *sh, PGconn *conn, PGPing ping, struct
 			*p = ' ';
 	if (ping == PQPING_NO_RESPONSE) {
 		code = ERR_UNREACHABLE;
-		shell_hint(sh, "--sql-host and --sql-port (or --node) say where the SQL port is; it opens with sql.auth in "
-		               "node.yaml");
+		shell_hint(sh,
+		           "select the SQL port with --sql-host and --sql-port (or --node), and check sql.auth in node.yaml");
 	} else if (ping == PQPING_REJECT) {
 		code = ERR_NOQUORUM;
 		shell_hint(sh, "`mha-shell cluster status` shows whether the cluster has a leader");
@@ -132,7 +132,7 @@ int sql_open(struct shell *sh, const struct options *o, struct err *e)
 	if (rc != ERR_OK)
 		return rc;
 	if (sh->sql != NULL)
-		shell_say("connected again: settings and an open transaction of the lost session are gone");
+		shell_say("reconnected; session settings and any open transaction were lost");
 	sql_close(sh->sql);
 	sh->sql = mem_alloc(sizeof *sh->sql);
 	sh->sql->conn = conn;
@@ -161,7 +161,7 @@ static void cancel(PGconn *conn)
 
 	fputs("\n", stderr);
 	if (c == NULL || PQcancel(c, why, sizeof why) != 1)
-		shell_say("the cancel request could not be sent: %s", why);
+		shell_say("could not send the cancel request: %s", why);
 	PQfreeCancel(c);
 }
 
@@ -196,7 +196,7 @@ static int refuse_statement(struct shell *sh, const PGresult *res, const char *t
 
 	if (state == NULL || message == NULL)
 		return err_set(e, ERR_UNREACHABLE,
-		               "the connection broke; if the statement was a write, read whether it was carried out");
+		               "the connection was lost; if the statement was a write, check whether it was committed");
 	if (strcmp(state, "57P03") == 0)
 		code = ERR_NOQUORUM;
 	else if (strcmp(state, "08007") == 0)
@@ -248,7 +248,7 @@ static int take_result(struct shell *sh, const PGresult *res, const char *text, 
 		copy_out(&sh->out, sh->sql->conn);
 		return ERR_OK;
 	case PGRES_COPY_IN:
-		PQputCopyEnd(sh->sql->conn, "mha-shell sends no COPY data: use psql, or INSERT");
+		PQputCopyEnd(sh->sql->conn, "mha-shell does not support COPY FROM STDIN: use psql or INSERT");
 		return ERR_OK;
 	default:
 		return refuse_statement(sh, res, text, e);
@@ -272,7 +272,7 @@ static int run_all(struct shell *sh, const char *text, const sigset_t *unblocked
 	int rc = ERR_OK;
 
 	if (PQsendQuery(conn, text) == 0)
-		return err_set(e, ERR_UNREACHABLE, "the statement could not be sent: the connection is gone");
+		return err_set(e, ERR_UNREACHABLE, "could not send the statement: the connection was lost");
 	while ((res = next_result(conn, unblocked)) != NULL) {
 		if (rc == ERR_OK)
 			rc = take_result(sh, res, text, e);

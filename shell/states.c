@@ -139,7 +139,7 @@ const char *states_config(const json_t *instance, char *buf)
 	if (text == NULL || text[0] == '\0')
 		return NULL;
 	snprintf(buf, 256, "%s: %.200s",
-	         api_bool(instance, "restart_pending") ? "restart pending" : "configuration not in force", text);
+	         api_bool(instance, "restart_pending") ? "restart pending" : "configuration not applied", text);
 	return buf;
 }
 

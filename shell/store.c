@@ -79,8 +79,8 @@ int store_backup(struct shell *sh, const struct options *o, const char *const *a
 		fprintf(sh->out.stream, "node,path,bytes\n%s,%s,%" PRId64 "\n", api_text(reply, "node", node),
 		        api_text(reply, "path", path), api_int(reply, "bytes", 0));
 	else
-		fprintf(sh->out.stream, "%s on %s, %s, checked\n", api_text(reply, "path", path), api_text(reply, "node", node),
-		        text_bytes((uint64_t)api_int(reply, "bytes", 0), size));
+		fprintf(sh->out.stream, "%s on %s, %s, verified\n", api_text(reply, "path", path),
+		        api_text(reply, "node", node), text_bytes((uint64_t)api_int(reply, "bytes", 0), size));
 	json_decref(reply);
 	return ERR_OK;
 }
@@ -110,15 +110,15 @@ static void print_backup(const struct out *out, const json_t *status)
 		fprintf(out->stream, ", %s on %s\n", api_text(last, "path", text),
 		        json_string_value(json_object_get(last, "node")));
 	else if (json_is_object(last))
-		fprintf(out->stream, "; the newest attempt failed: %s\n", json_string_value(json_object_get(last, "reason")));
+		fprintf(out->stream, "; the latest attempt failed: %s\n", json_string_value(json_object_get(last, "reason")));
 	else
 		fprintf(out->stream, "\n");
 	if (api_int(status, "backup_every_s", 0) > 0)
-		fprintf(out->stream, "schedule on the leader: every %" PRId64 " s, %" PRId64 " are kept in %s\n",
+		fprintf(out->stream, "schedule on the leader: every %" PRId64 " s, keeping %" PRId64 " in %s\n",
 		        api_int(status, "backup_every_s", 0), api_int(status, "backup_keep", 0),
 		        json_string_value(json_object_get(status, "backup_dir")));
 	else
-		fprintf(out->stream, "schedule: none (backup: {every: ...} in node.yaml)\n");
+		fprintf(out->stream, "schedule: none (set backup: {every: ...} in node.yaml)\n");
 }
 
 static void print_nodes(const struct out *out, const json_t *status)
@@ -182,6 +182,6 @@ int store_verify(struct shell *sh, const struct options *o, const char *const *a
 	fflush(sh->out.stream);
 	rc = program_run(argv, &code, e);
 	if (rc == ERR_OK && code != 0)
-		return err_set(e, ERR_IO, "%s cannot be trusted: take another backup", args[0]);
+		return err_set(e, ERR_IO, "backup %s failed verification: take a new backup", args[0]);
 	return rc;
 }

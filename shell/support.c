@@ -223,8 +223,8 @@ int support_bundle(struct shell *sh, const struct options *o, const char *const 
 	tar_end(b.f);
 	if ((ferror(b.f) != 0) | (fclose(b.f) != 0))
 		return err_sys(e, errno, "cannot write %s", name);
-	shell_say("%u files; passwords and commands are hidden, but names, addresses and statements in logs are not: look "
-	          "before you send it",
+	shell_say("collected %u files; passwords and commands are redacted, but names, addresses and statements in logs are "
+	          "not: review the bundle before sharing it",
 	          b.count);
 	fprintf(sh->out.stream, "%s\n", name);
 	return ERR_OK;

@@ -36,9 +36,8 @@ int token_add(struct shell *sh, const struct options *o, const char *const *args
 		out_json(&sh->out, reply);
 	else
 		fprintf(sh->out.stream, "%s\n", json_string_value(json_object_get(reply, "token")));
-	shell_say(
-	        "it is shown this once; the status page (https://NODE:7400/) asks for it, clients send it as \"Authorization: "
-	        "Bearer ...\", mha-shell takes it from $MHA_TOKEN");
+	shell_say("this API token is shown only once; enter it on the status page (https://NODE:7400/), send it as "
+	          "\"Authorization: Bearer ...\", or set $MHA_TOKEN for mha-shell");
 	json_decref(reply);
 	return ERR_OK;
 }
@@ -48,6 +47,6 @@ int token_drop(struct shell *sh, const struct options *o, const char *const *arg
 	char said[100];
 
 	(void)o;
-	snprintf(said, sizeof said, "token %.40s is gone; every node refuses it within seconds", args[0]);
+	snprintf(said, sizeof said, "revoked API token %.40s; all nodes reject it within seconds", args[0]);
 	return api_post(sh, "/v1/tokens/drop", json_pack("{s:s}", "name", args[0]), said, e);
 }

@@ -53,7 +53,7 @@ static void print_instance(const struct out *o, const json_t *instance)
 	const char *is = api_text(instance, "role", role), *how = api_text(instance, "state", state);
 	bool is_replica = is != NULL && strcmp(is, "replica") == 0;
 
-	fprintf(o->stream, "%s  %s, ", api_text(instance, "node", node), is != NULL ? is : "role not known");
+	fprintf(o->stream, "%s  %s, ", api_text(instance, "node", node), is != NULL ? is : "role unknown");
 	states_print(o, how != NULL ? how : "unknown");
 	if (is_replica && api_bool(instance, "sync"))
 		fprintf(o->stream, ", synchronous");

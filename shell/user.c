@@ -45,7 +45,7 @@ static int read_line(const char *question, char *ret, struct err *e)
 		fputc('\n', stderr);
 	}
 	if (!is_read)
-		return err_set(e, ERR_INVAL, "no password came on standard input");
+		return err_set(e, ERR_INVAL, "no password on standard input");
 	if (strchr(ret, '\n') == NULL && strlen(ret) == PASSWORD_SIZE - 1)
 		return err_set(e, ERR_INVAL, "the password is longer than %d bytes", PASSWORD_SIZE - 2);
 	ret[strcspn(ret, "\r\n")] = '\0';
@@ -58,9 +58,9 @@ static int read_verifier(char *ret, struct err *e)
 	int rc = read_line("password: ", password, e);
 
 	if (rc == ERR_OK && isatty(STDIN_FILENO)) {
-		rc = read_line("once more: ", again, e);
+		rc = read_line("repeat password: ", again, e);
 		if (rc == ERR_OK && strcmp(password, again) != 0)
-			rc = err_set(e, ERR_INVAL, "the two passwords differ");
+			rc = err_set(e, ERR_INVAL, "passwords do not match");
 		explicit_bzero(again, sizeof again);
 	}
 	if (rc == ERR_OK)

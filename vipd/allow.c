@@ -17,7 +17,7 @@ static int parse_address(const char *word, const char *what, struct in_addr *ret
 	if (strchr(word, ':') != NULL)
 		return err_set(e, ERR_INVAL, "%s \"%s\" is an IPv6 address; only IPv4 is supported", what, word);
 	if (inet_pton(AF_INET, word, ret) != 1)
-		return err_set(e, ERR_INVAL, "%s \"%s\" is no IPv4 address", what, word);
+		return err_set(e, ERR_INVAL, "%s \"%s\" is not an IPv4 address", what, word);
 	return ERR_OK;
 }
 
@@ -35,7 +35,7 @@ static int add_vip(struct allow *a, char **words, unsigned count, struct err *e)
 	int rc;
 
 	if (count != 4 || strcmp(words[2], "dev") != 0)
-		return err_set(e, ERR_INVAL, "write \"vip ADDRESS/32 dev INTERFACE\"");
+		return err_set(e, ERR_INVAL, "expected \"vip ADDRESS/32 dev INTERFACE\"");
 	slash = strchr(words[1], '/');
 	/* A /24 VIP would be deleted together with the interface's own address, and chosen as a source address. */
 	if (slash != NULL && strcmp(slash, "/32") != 0)
@@ -46,7 +46,7 @@ static int add_vip(struct allow *a, char **words, unsigned count, struct err *e)
 	if (rc != ERR_OK)
 		return rc;
 	if (!is_host_address(v.addr))
-		return err_set(e, ERR_INVAL, "vip \"%s\" is not an address that a host can have", words[1]);
+		return err_set(e, ERR_INVAL, "vip \"%s\" is not a valid host address", words[1]);
 	if (!str_copy(v.dev, sizeof v.dev, words[3]))
 		return err_set(e, ERR_INVAL, "interface \"%s\" is longer than %zu characters", words[3], sizeof v.dev - 1);
 	if (allow_find_vip(a, v.addr) >= 0)
@@ -64,7 +64,7 @@ static int add_port(struct allow *a, char **words, unsigned count, struct err *e
 	int rc;
 
 	if (count != 2)
-		return err_set(e, ERR_INVAL, "write \"port NUMBER\"");
+		return err_set(e, ERR_INVAL, "expected \"port NUMBER\"");
 	rc = str_to_u64(words[1], "port", 1, 65535, &port, e);
 	if (rc != ERR_OK)
 		return rc;
@@ -82,7 +82,7 @@ static int add_peer(struct allow *a, char **words, unsigned count, struct err *e
 	int rc;
 
 	if (count != 2)
-		return err_set(e, ERR_INVAL, "write \"peer ADDRESS\"");
+		return err_set(e, ERR_INVAL, "expected \"peer ADDRESS\"");
 	rc = parse_address(words[1], "peer", &addr, e);
 	if (rc != ERR_OK)
 		return rc;
@@ -105,19 +105,18 @@ static int add_net(struct allow *a, char **words, unsigned count, struct err *e)
 	int rc;
 
 	if (slash == NULL)
-		return err_set(e, ERR_INVAL, "write \"peer-net ADDRESS/BITS\"");
+		return err_set(e, ERR_INVAL, "expected \"peer-net ADDRESS/BITS\"");
 	*slash = '\0';
 	rc = parse_address(words[1], "peer-net", &net.addr, e);
 	if (rc == ERR_OK)
-		rc = str_to_u64(slash + 1, "the prefix of peer-net", NET_BITS_MIN, 32, &bits, e);
+		rc = str_to_u64(slash + 1, "peer-net prefix length", NET_BITS_MIN, 32, &bits, e);
 	if (rc != ERR_OK)
 		return rc;
 	net.mask.s_addr = htonl(UINT32_MAX << (32 - bits));
 	if ((net.addr.s_addr & ~net.mask.s_addr) != 0)
-		return err_set(e, ERR_INVAL, "peer-net %s/%s is the address of a host: write that of the net", words[1],
-		               slash + 1);
+		return err_set(e, ERR_INVAL, "peer-net %s/%s is a host address: use the network address", words[1], slash + 1);
 	if (!is_host_address(net.addr))
-		return err_set(e, ERR_INVAL, "peer-net \"%s\" has no addresses that a host can have", words[1]);
+		return err_set(e, ERR_INVAL, "peer-net \"%s\" contains no valid host addresses", words[1]);
 	if (a->net_count == ALLOW_MAX_NETS)
 		return err_set(e, ERR_INVAL, "more than %d peer-nets", ALLOW_MAX_NETS);
 	a->nets[a->net_count++] = net;
@@ -132,7 +131,7 @@ static int parse_line(struct allow *a, char *line, struct err *e)
 	line[strcspn(line, "#\n")] = '\0';
 	for (w = strtok_r(line, " \t\r", &save); w != NULL; w = strtok_r(NULL, " \t\r", &save)) {
 		if (count == MAX_WORDS)
-			return err_set(e, ERR_INVAL, "too many words");
+			return err_set(e, ERR_INVAL, "too many fields");
 		words[count++] = w;
 	}
 	if (count == 0)
@@ -145,7 +144,7 @@ static int parse_line(struct allow *a, char *line, struct err *e)
 		return add_peer(a, words, count, e);
 	if (strcmp(words[0], "peer-net") == 0)
 		return add_net(a, words, count, e);
-	return err_set(e, ERR_INVAL, "\"%s\" is none of vip, port, peer, peer-net", words[0]);
+	return err_set(e, ERR_INVAL, "unknown keyword \"%s\": expected vip, port, peer or peer-net", words[0]);
 }
 
 /* Whoever may write the file decides what a program with network privileges does. */
@@ -156,13 +155,12 @@ static int check_owner(FILE *f, const char *path, struct err *e)
 	if (fstat(fileno(f), &st) != 0)
 		return err_sys(e, errno, "\"%s\"", path);
 	if (!S_ISREG(st.st_mode))
-		return err_set(e, ERR_REFUSED, "\"%s\" is no regular file", path);
+		return err_set(e, ERR_REFUSED, "\"%s\" is not a regular file", path);
 	if (st.st_uid != 0 && st.st_uid != geteuid())
-		return err_set(e, ERR_REFUSED, "\"%s\" belongs to uid %u: it must belong to root (chown root \"%s\")", path,
+		return err_set(e, ERR_REFUSED, "\"%s\" is owned by uid %u: it must be owned by root (chown root \"%s\")", path,
 		               (unsigned)st.st_uid, path);
 	if ((st.st_mode & (S_IWGRP | S_IWOTH)) != 0)
-		return err_set(e, ERR_REFUSED, "\"%s\" can be written by others than its owner (chmod go-w \"%s\")", path,
-		               path);
+		return err_set(e, ERR_REFUSED, "\"%s\" is writable by group or others (chmod go-w \"%s\")", path, path);
 	return ERR_OK;
 }
 
@@ -180,8 +178,8 @@ int allow_load(const char *path, struct allow *ret, struct err *e)
 	f = fopen(path, "re");
 	if (f == NULL && errno == ENOENT)
 		return err_set(e, ERR_NOTFOUND,
-		               "\"%s\" does not exist: list there the addresses (vip), database ports (port) and "
-		               "cluster hosts (peer) that mha-vipd may handle",
+		               "\"%s\" does not exist: create it and list the VIPs (vip), database ports (port) and cluster "
+		               "hosts (peer) that mha-vipd may manage",
 		               path);
 	if (f == NULL)
 		return err_sys(e, errno, "\"%s\"", path);
@@ -193,7 +191,7 @@ int allow_load(const char *path, struct allow *ret, struct err *e)
 			rc = err_wrap(e, "\"%s\" line %u", path, number);
 	}
 	if (rc == ERR_OK && ferror(f))
-		rc = err_sys(e, errno, "reading \"%s\"", path);
+		rc = err_sys(e, errno, "could not read \"%s\"", path);
 	free(line);
 	fclose(f);
 	if (rc == ERR_OK)
@@ -260,8 +258,8 @@ int allow_name_peers(struct allow *a, const struct in_addr *addrs, unsigned coun
 			a->named[a->named_count++] = addrs[i];
 		else if (rc == ERR_OK)
 			rc = err_set(e, ERR_REFUSED,
-			             "%s is no peer in %s and lies in none of its peer-nets: its replication stays shut out "
-			             "here until the line \"peer %s\" is added and mha-vipd restarted",
+			             "%s is not a peer in %s or within its peer-nets: its replication connections are blocked "
+			             "until you add the line \"peer %s\" and restart mha-vipd",
 			             inet_ntop(AF_INET, &addrs[i], text, sizeof text), a->path, text);
 	}
 	return rc;

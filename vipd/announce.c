@@ -42,12 +42,12 @@ static int send_arp(struct announce *a, unsigned vip, enum arp_kind kind, struct
 	uint8_t packet[ARP_PACKET_SIZE];
 
 	if (link == NULL || link->index == 0 || !link->is_ethernet)
-		return err_set(e, ERR_NOTFOUND, "%s: there is no Ethernet interface %s on this host", v->text, v->dev);
+		return err_set(e, ERR_NOTFOUND, "%s: Ethernet interface %s does not exist on this host", v->text, v->dev);
 	to.sll_ifindex = link->index;
 	memset(to.sll_addr, 0xff, 6);
 	announce_build(kind, link->mac, v->addr, packet);
 	if (sendto(a->fd, packet, sizeof packet, MSG_DONTWAIT, (struct sockaddr *)&to, sizeof to) < 0)
-		return err_sys(e, errno, "%s: ARP on %s", v->text, v->dev);
+		return err_sys(e, errno, "%s: could not send ARP on %s", v->text, v->dev);
 	return ERR_OK;
 }
 
@@ -94,7 +94,7 @@ int announce_open(struct announce *a, const struct allow *allow, const struct ne
 	/* Protocol 0: this socket sends only; it never has to be emptied. */
 	a->fd = socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	if (a->fd < 0)
-		return err_sys(e, errno, "packet socket");
+		return err_sys(e, errno, "could not create a packet socket");
 	for (i = 0; i < allow->vip_count; i++) {
 		a->slots[i].owner = a;
 		a->slots[i].vip = i;

@@ -62,10 +62,10 @@ static int bind_port(struct conflict_port *p, struct err *e)
 	program.len = build_filter(p->owner->allow, p->link, code);
 	at.sll_ifindex = p->link->index;
 	if (setsockopt(p->io.fd, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof program) != 0)
-		return err_sys(e, errno, "ARP watch on %s", p->link->name);
+		return err_sys(e, errno, "could not monitor ARP on %s", p->link->name);
 	/* Without the interface the socket hears nothing until conflict_rebind. */
 	if (p->link->index != 0 && bind(p->io.fd, (struct sockaddr *)&at, sizeof at) != 0)
-		return err_sys(e, errno, "ARP watch on %s", p->link->name);
+		return err_sys(e, errno, "could not monitor ARP on %s", p->link->name);
 	return ERR_OK;
 }
 
@@ -143,7 +143,8 @@ int conflict_probe(struct conflict *c, unsigned vip, uint64_t tag, struct err *e
 		if (!c->probes[i].is_running)
 			p = &c->probes[i];
 	if (p == NULL)
-		return err_set(e, ERR_REFUSED, "%d probes are running already; wait for their replies", CONFLICT_MAX_PROBES);
+		return err_set(e, ERR_REFUSED, "%d probes are already in progress; wait for their replies",
+		               CONFLICT_MAX_PROBES);
 	rc = announce_probe(c->announce, vip, e);
 	if (rc != ERR_OK)
 		return rc;
@@ -163,7 +164,7 @@ static int open_port(struct conflict *c, const struct netlink_link *link, struct
 	/* Protocol 0 until the filter is in place: nothing unfiltered is ever received. */
 	p->io.fd = socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	if (p->io.fd < 0)
-		return err_sys(e, errno, "packet socket");
+		return err_sys(e, errno, "could not create a packet socket");
 	c->port_count++;
 	p->owner = c;
 	p->link = link;

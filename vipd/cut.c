@@ -156,6 +156,6 @@ int cut_clients(struct cut *c, const struct allow *a, const struct vip_set *what
 	if (error == EOPNOTSUPP)
 		return err_set(e, ERR_IO, "this kernel cannot reset connections (CONFIG_INET_DIAG_DESTROY is off)");
 	if (error != 0)
-		return err_sys(e, error, "resetting connections");
+		return err_sys(e, error, "could not reset connections");
 	return ERR_OK;
 }

@@ -137,9 +137,7 @@ static void op_lapsed(void *ctx, const struct lease *l)
 	char text[256];
 
 	(void)ctx;
-	snprintf(text, sizeof text,
-	         "the lease of epoch %" PRIu64 " was not renewed and ended at its deadline: everything of it is closed",
-	         l->epoch);
+	snprintf(text, sizeof text, "the lease of epoch %" PRIu64 " expired; VIP removed and port blocked", l->epoch);
 	tell(l, -1, 0, NULL, text);
 }
 
@@ -200,9 +198,9 @@ static void take(const struct vip_msg *m, const struct vip_set *what, struct vip
 	int rc = lease_take(&d.leases, &r, &e);
 
 	if (rc != ERR_OK)
-		log_warn(m->owner, "lease of epoch %" PRIu64 " not taken: %s", m->epoch, e.text);
+		log_warn(m->owner, "could not acquire the lease of epoch %" PRIu64 ": %s", m->epoch, e.text);
 	else if (!was_held)
-		log_info(m->owner, "lease of epoch %" PRIu64 " taken for %" PRId64 " ms: %s", m->epoch,
+		log_info(m->owner, "lease of epoch %" PRIu64 " acquired for %" PRId64 " ms: %s", m->epoch,
 		         (m->deadline_ns - clock_now_ns()) / CLOCK_NS_PER_MS,
 		         allow_describe(&d.allow, what, text, sizeof text));
 	fill_reply(reply, m->owner, rc, &e);
@@ -216,7 +214,7 @@ static void release(const struct vip_msg *m, struct vip_msg *reply)
 	int rc = lease_release(&d.leases, m->owner, m->epoch, &e);
 
 	if (rc != ERR_OK)
-		log_warn(m->owner, "not released: %s", e.text);
+		log_warn(m->owner, "could not release the lease: %s", e.text);
 	else if (was_held)
 		log_info(m->owner, "lease of epoch %" PRIu64 " released", m->epoch);
 	fill_reply(reply, m->owner, rc, &e);
@@ -288,8 +286,8 @@ static void probed(void *ctx, uint64_t tag, unsigned vip, const uint8_t *mac)
 	if (mac != NULL) {
 		reply.flags |= VIP_F_CONFLICT;
 		memcpy(reply.mac, mac, sizeof reply.mac);
-		snprintf(reply.text, sizeof reply.text, "%02x:%02x:%02x:%02x:%02x:%02x answers for %s", mac[0], mac[1], mac[2],
-		         mac[3], mac[4], mac[5], d.allow.vips[vip].text);
+		snprintf(reply.text, sizeof reply.text, "address conflict: %02x:%02x:%02x:%02x:%02x:%02x answers for %s",
+		         mac[0], mac[1], mac[2], mac[3], mac[4], mac[5], d.allow.vips[vip].text);
 	}
 	protocol_answer(&d.protocol, tag, &reply);
 }
@@ -309,7 +307,7 @@ static void conflict_seen(void *ctx, unsigned vip, const uint8_t mac[6])
 	if (d.conflict_said_ns[vip] != 0 && now - d.conflict_said_ns[vip] < CONFLICT_SAY_MS * CLOCK_NS_PER_MS)
 		return;
 	d.conflict_said_ns[vip] = now;
-	snprintf(text, sizeof text, "%02x:%02x:%02x:%02x:%02x:%02x claims %s, which is held here: announced again", mac[0],
+	snprintf(text, sizeof text, "%02x:%02x:%02x:%02x:%02x:%02x claims %s, which this host holds: announced again", mac[0],
 	         mac[1], mac[2], mac[3], mac[4], mac[5], d.allow.vips[vip].text);
 	tell(l, (int)vip, VIP_F_CONFLICT, mac, text);
 }
@@ -352,7 +350,7 @@ static void address_removed(void *ctx, const struct netlink_link *link, struct i
 	if (l == NULL || strcmp(d.allow.vips[vip].dev, link->name) != 0)
 		return;
 	if (op_address_set(NULL, (unsigned)vip, &e) == ERR_OK)
-		snprintf(text, sizeof text, "%s was removed from %s by somebody else: added again", d.allow.vips[vip].text,
+		snprintf(text, sizeof text, "%s was removed from %s by another process: added again", d.allow.vips[vip].text,
 		         link->name);
 	else
 		snprintf(text, sizeof text, "%s was removed from %s and cannot be added again: %s", d.allow.vips[vip].text,
@@ -417,9 +415,8 @@ static void open_fence(const char *table)
 
 	if (nft_open(&d.nft, &d.allow, table, &e) != ERR_OK)
 		log_error(OBJ,
-		          "the firewall cannot fence: %s. Without it a frozen host keeps an address up to %d s after its last "
-		          "renewal "
-		          "and database ports stay open",
+		          "firewall fencing is unavailable: %s. A frozen host keeps a VIP for up to %d s after its last "
+		          "renewal, and database ports stay open",
 		          e.text, NETLINK_ADDRESS_LIFETIME_S + 1);
 }
 
@@ -437,7 +434,7 @@ static int remove_leftovers(struct err *e)
 		if (rc != ERR_OK)
 			return rc;
 		if (was_there)
-			log_warn(OBJ, "left-over address %s removed from %s", d.allow.vips[i].text, d.allow.vips[i].dev);
+			log_warn(OBJ, "removed stale VIP %s from %s", d.allow.vips[i].text, d.allow.vips[i].dev);
 	}
 	return ERR_OK;
 }
@@ -515,7 +512,7 @@ int daemon_start(const struct daemon_options *o, struct err *e)
 	if (rc != ERR_OK)
 		return rc;
 	log_info(OBJ, "sandbox: %s", sandbox_describe());
-	log_info(OBJ, "ready: %u addresses, %u ports, %u peers; the fence is %s", d.allow.vip_count, d.allow.port_count,
+	log_info(OBJ, "ready: %u VIPs, %u ports, %u peers; the fence is %s", d.allow.vip_count, d.allow.port_count,
 	         d.allow.peer_count + d.allow.named_count, nft_is_active(&d.nft) ? "active" : "missing");
 	return ERR_OK;
 }
@@ -526,9 +523,8 @@ int daemon_run(struct err *e)
 
 	if (rc == ERR_OK && d.nft.is_lost) {
 		rc = err_set(e, ERR_IO,
-		             "somebody removed the firewall rules of tables %s: everything is given up; the next start loads "
-		             "them "
-		             "again",
+		             "another process removed the firewall rules of tables %s: releasing all leases; the rules are "
+		             "reloaded at the next start",
 		             d.nft.name);
 		tell(NULL, -1, 0, NULL, e->text);
 	}

@@ -76,8 +76,8 @@ static void drop(struct lease_table *t, struct lease *l)
 static int check_epoch(const struct lease *l, uint64_t epoch, struct err *e)
 {
 	if (l != NULL && epoch < l->epoch)
-		return err_set(e, ERR_REFUSED, "epoch %" PRIu64 " of %s is older than %" PRIu64 ", which was seen before",
-		               epoch, l->owner, l->epoch);
+		return err_set(e, ERR_REFUSED, "epoch %" PRIu64 " of %s is older than the known epoch %" PRIu64, epoch,
+		               l->owner, l->epoch);
 	return ERR_OK;
 }
 
@@ -110,7 +110,7 @@ static int find_slot(struct lease_table *t, const char *owner, struct lease **re
 			;
 	/* A slot is never taken from another owner: its highest epoch must stay known. */
 	if (i == LEASE_MAX_OWNERS)
-		return err_set(e, ERR_REFUSED, "%d owners are known already; restart mha-vipd to forget them",
+		return err_set(e, ERR_REFUSED, "the limit of %d lease owners is reached; restart mha-vipd to clear them",
 		               LEASE_MAX_OWNERS);
 	*ret = &t->leases[i];
 	return ERR_OK;
@@ -140,7 +140,8 @@ static int check_request(struct lease_table *t, const struct lease_request *r, s
 	int rc;
 
 	if (left_ms > LEASE_MAX_MS)
-		return err_set(e, ERR_INVAL, "the deadline is %" PRId64 " ms away; %d ms is the most", left_ms, LEASE_MAX_MS);
+		return err_set(e, ERR_INVAL, "the deadline is %" PRId64 " ms away; the maximum is %d ms", left_ms,
+		               LEASE_MAX_MS);
 	rc = check_epoch(lease_find(t, r->owner), r->epoch, e);
 	return rc != ERR_OK ? rc : check_free(t, r, e);
 }
@@ -148,7 +149,7 @@ static int check_request(struct lease_table *t, const struct lease_request *r, s
 static int check_deadline(const struct lease_table *t, const struct lease *l, struct err *e)
 {
 	if (t->ops->now_ns(t->ctx) >= l->deadline_ns)
-		return err_set(e, ERR_TIMEOUT, "the deadline of %s's lease has passed", l->owner);
+		return err_set(e, ERR_TIMEOUT, "the lease of %s has expired", l->owner);
 	return ERR_OK;
 }
 

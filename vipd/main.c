@@ -26,16 +26,16 @@ static const struct option options[] = {
         {"help", no_argument, NULL, OPT_HELP},           {NULL, 0, NULL, 0},
 };
 
-static const char usage[] =
-        "usage: mha-vipd --config node.yaml [--allow FILE] [--table NAME] [--wait | --check]\n"
-        "       mha-vipd --unload [--table NAME]\n"
-        "Holds virtual addresses and opens database ports under leases that the kernel ends by itself.\n"
-        "  --config FILE  the host's node.yaml (run_dir, node, vip_allow)\n"
-        "  --allow FILE   what may be touched, instead of node.yaml's vip_allow\n"
-        "  --table NAME   name of the firewall's tables (mha); other names where several nodes share one network namespace\n"
-        "  --wait         touch nothing before this host belongs to a cluster\n"
-        "  --check        say whether the two files fit together, and exit\n"
-        "  --unload       remove the firewall's tables, which opens what they closed, and exit\n";
+static const char usage[] = "usage: mha-vipd --config node.yaml [--allow FILE] [--table NAME] [--wait | --check]\n"
+                            "       mha-vipd --unload [--table NAME]\n"
+                            "Manages VIPs and database ports under leases whose expiry the kernel enforces.\n"
+                            "  --config FILE  this host's node.yaml (run_dir, node, vip_allow)\n"
+                            "  --allow FILE   list of permitted VIPs and ports; overrides vip_allow in node.yaml\n"
+                            "  --table NAME   name of the nftables tables (default: mha); must differ between nodes that share "
+                            "a network namespace\n"
+                            "  --wait         change nothing until this host is a member of a cluster\n"
+                            "  --check        check that the two files are consistent, and exit\n"
+                            "  --unload       remove the nftables tables, which unblocks all ports, and exit\n";
 
 struct arguments {
 	const char *config, *allow, *table;
@@ -73,7 +73,8 @@ static int check_table(const char *name, struct err *e)
 	size_t len = strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_");
 
 	if (len == 0 || name[len] != '\0' || len >= RULESET_NAME_SIZE || name[0] < 'a' || name[0] > 'z')
-		return err_set(e, ERR_INVAL, "--table \"%s\": write up to %d of a-z, 0-9 and _, a letter first", name,
+		return err_set(e, ERR_INVAL,
+		               "--table \"%s\": use up to %d characters from a-z, 0-9 and _, starting with a letter", name,
 		               RULESET_NAME_SIZE - 1);
 	return ERR_OK;
 }
@@ -92,8 +93,7 @@ static int check_listed(const struct config *c, const char *allow_path, struct e
 		if (inet_pton(AF_INET, c->vips[i].address, &addr) != 1 || allow_find_vip(&allow, addr) < 0)
 			return err_set(e, ERR_INVAL,
 			               "vips: address %s of node.yaml is not listed in %s: add \"vip %s/32 dev INTERFACE\" "
-			               "there, or "
-			               "take it out of node.yaml",
+			               "there, or remove it from node.yaml",
 			               c->vips[i].address, allow_path, c->vips[i].address);
 	for (i = 0; i < c->instances_count; i++)
 		if (allow_find_port(&allow, c->instances[i].port) < 0)
@@ -121,7 +121,7 @@ static void wait_for_cluster(const struct config *c)
 	struct roster r;
 
 	if (roster_load(c, &r, NULL) == ERR_NOTFOUND)
-		log_info("vipd", "this host belongs to no cluster yet -> its ports stay as they are");
+		log_info("vipd", "this host is not a member of a cluster yet; leaving its ports unchanged");
 	while (roster_load(c, &r, NULL) == ERR_NOTFOUND)
 		usleep(LOOK_EVERY_US);
 }

@@ -148,12 +148,12 @@ static int ask_links(struct netlink *n, struct err *e)
 	info = mnl_nlmsg_put_extra_header(h, sizeof *info);
 	info->ifi_family = AF_UNSPEC;
 	if (mnl_socket_sendto(n->request, h, h->nlmsg_len) < 0)
-		rc = err_sys(e, errno, "list of interfaces");
+		rc = err_sys(e, errno, "could not list interfaces");
 	for (i = 0; rc == ERR_OK && more > MNL_CB_STOP && i < MAX_READS * MAX_READS; i++) {
 		len = mnl_socket_recvfrom(n->request, buf, BUF_SIZE);
 		more = len < 0 ? -1 : mnl_cb_run(buf, (size_t)len, n->seq, mnl_socket_get_portid(n->request), hear, n);
 		if (more < 0)
-			rc = err_sys(e, errno, "list of interfaces");
+			rc = err_sys(e, errno, "could not list interfaces");
 	}
 	free(buf);
 	return rc;
@@ -260,14 +260,14 @@ int netlink_set_address(struct netlink *n, const struct allow_vip *vip, struct e
 	int error;
 
 	if (link == NULL || link->index == 0)
-		return err_set(e, ERR_NOTFOUND, "%s: there is no interface %s on this host", vip->text, vip->dev);
+		return err_set(e, ERR_NOTFOUND, "%s: interface %s does not exist on this host", vip->text, vip->dev);
 	h = put_address(buf, RTM_NEWADDR, link, vip->addr);
 	h->nlmsg_flags |= NLM_F_CREATE | NLM_F_REPLACE;
 	mnl_attr_put(h, IFA_CACHEINFO, sizeof life, &life);
 	mnl_attr_put_u32(h, IFA_FLAGS, IFA_F_NODAD | IFA_F_NOPREFIXROUTE);
 	error = transact(n, h);
 	if (error != 0)
-		return err_sys(e, error, "adding %s to %s", vip->text, vip->dev);
+		return err_sys(e, error, "could not add %s to %s", vip->text, vip->dev);
 	return ERR_OK;
 }
 
@@ -280,7 +280,7 @@ int netlink_remove_address(struct netlink *n, const struct allow_vip *vip, bool 
 	if (link != NULL && link->index != 0)
 		error = transact(n, put_address(buf, RTM_DELADDR, link, vip->addr));
 	if (error != 0 && error != EADDRNOTAVAIL && error != ENODEV)
-		return err_sys(e, error, "removing %s from %s", vip->text, vip->dev);
+		return err_sys(e, error, "could not remove %s from %s", vip->text, vip->dev);
 	if (ret_was_there != NULL)
 		*ret_was_there = error == 0;
 	return ERR_OK;

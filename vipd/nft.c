@@ -239,7 +239,7 @@ static int commit(struct nft *n, const struct vip_set *what, int64_t deadline_ns
 		/* Rounded down, and by the kernel down again to its ticks: early, never late. */
 		timeout_ms = (deadline_ns - clock_now_ns()) / CLOCK_NS_PER_MS;
 		if (timeout_ms <= 0)
-			return err_set(e, ERR_TIMEOUT, "the deadline of the lease has passed");
+			return err_set(e, ERR_TIMEOUT, "the lease has expired");
 	}
 	b = begin_batch(n);
 	put_set(b, n, what, timeout_ms);
@@ -247,7 +247,7 @@ static int commit(struct nft *n, const struct vip_set *what, int64_t deadline_ns
 	if (error == ENOENT)
 		n->is_lost = true;
 	if (error != 0)
-		return err_sys(e, error, "lease in the firewall's table %s", n->name);
+		return err_sys(e, error, "could not update the lease in firewall table %s", n->name);
 	return ERR_OK;
 }
 
@@ -321,7 +321,7 @@ static bool load_refusals(const char *name)
 	rc = nft_program_run(&script, &e);
 	buf_done(&script);
 	if (rc != ERR_OK)
-		log_warn("firewall", "who dials an address that has just left this host is not told so: %s", e.text);
+		log_warn("firewall", "new connections to a VIP that has left this host will not be reset: %s", e.text);
 	return rc == ERR_OK;
 }
 
@@ -344,7 +344,7 @@ int nft_open(struct nft *n, const struct allow *allow, const char *name, struct 
 	if (rc == ERR_OK) {
 		error = send_test(n);
 		if (error != 0)
-			rc = err_sys(e, error, "test of the firewall's table %s", n->name);
+			rc = err_sys(e, error, "could not test firewall table %s", n->name);
 	}
 	if (rc == ERR_OK)
 		n->has_refusals = load_refusals(name);

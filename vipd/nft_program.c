@@ -41,7 +41,7 @@ static int wait_for_end(const struct spawned *child, int *ret_status, struct err
 	if (waitpid(child->pid, ret_status, 0) != child->pid)
 		return err_sys(e, errno, "nft");
 	if (left <= 0)
-		return err_set(e, ERR_TIMEOUT, "nft did not end within %d s", NFT_RUN_MS / 1000);
+		return err_set(e, ERR_TIMEOUT, "nft timed out after %d s", NFT_RUN_MS / 1000);
 	return ERR_OK;
 }
 

@@ -16,7 +16,7 @@ int nlsock_open(int bus, unsigned groups, struct mnl_socket **ret, struct err *e
 	    (groups != 0 && setsockopt(mnl_socket_get_fd(s), SOL_SOCKET, SO_RCVBUFFORCE, &size, sizeof size) != 0)) {
 		saved = errno;
 		nlsock_close(&s);
-		return err_sys(e, saved, "netlink socket of family %d", bus);
+		return err_sys(e, saved, "could not open a netlink socket of family %d", bus);
 	}
 	*ret = s;
 	return ERR_OK;

@@ -33,16 +33,16 @@ int peers_take(struct allow *a, struct nft *n, const struct vip_msg *m, struct e
 			count++;
 	refused_rc = allow_name_peers(a, addrs, count, &refused);
 	if (refused_rc == ERR_OK && count < m->addr_count)
-		refused_rc = err_set(&refused, ERR_REFUSED,
-		                     "%u of the hosts have an IPv6 address: the fence lets only IPv4 peers pass",
-		                     m->addr_count - count);
+		refused_rc =
+		        err_set(&refused, ERR_REFUSED, "%u hosts have an IPv6 address: the firewall admits only IPv4 peers",
+		                m->addr_count - count);
 	if (has_changed(a, &was) || n->has_stale_peers) {
 		rc = nft_set_peers(n, e);
 		if (rc != ERR_OK) {
 			log_error(OBJ, "%s", e->text);
 			return rc;
 		}
-		log_info(OBJ, "%u hosts named by the cluster may pass the closed ports", a->named_count);
+		log_info(OBJ, "%u cluster hosts may connect to blocked ports", a->named_count);
 	}
 	if (refused_rc != ERR_OK) {
 		log_warn(OBJ, "%s", refused.text);

@@ -76,7 +76,7 @@ static int check_owner(const struct vip_msg *m, struct err *e)
 		return err_set(e, ERR_INVAL, "the owner must have 1 to %zu characters", sizeof m->owner - 1);
 	for (i = 0; i < len; i++)
 		if (m->owner[i] <= ' ' || m->owner[i] > '~')
-			return err_set(e, ERR_INVAL, "the owner has a character that cannot be printed at position %zu", i);
+			return err_set(e, ERR_INVAL, "the owner has a non-printable character at position %zu", i);
 	return ERR_OK;
 }
 
@@ -87,15 +87,15 @@ int protocol_check(const struct vip_msg *m, const struct allow *a, struct vip_se
 
 	if (m->version != VIP_MSG_VERSION)
 		return err_set(e, ERR_PROTOCOL,
-		               "message version %u; this mha-vipd speaks %u: install the same release of both programs",
+		               "message version %u, but this mha-vipd uses %u: install the same release of both programs",
 		               m->version, VIP_MSG_VERSION);
 	if ((m->type < VIP_LEASE || m->type > VIP_STATUS) && m->type != VIP_PEERS)
-		return err_set(e, ERR_PROTOCOL, "message type %u is no request", m->type);
+		return err_set(e, ERR_PROTOCOL, "message type %u is not a request", m->type);
 	if (m->addr_count > VIP_MSG_ADDRS || m->port_count > VIP_MSG_PORTS)
-		return err_set(e, ERR_PROTOCOL, "%u addresses and %u ports; the most are %d and %d", m->addr_count,
+		return err_set(e, ERR_PROTOCOL, "%u addresses and %u ports exceed the limits of %d and %d", m->addr_count,
 		               m->port_count, VIP_MSG_ADDRS, VIP_MSG_PORTS);
 	if (m->type == VIP_PROBE && m->addr_count != 1)
-		return err_set(e, ERR_INVAL, "a probe asks for one address, not %u", m->addr_count);
+		return err_set(e, ERR_INVAL, "a probe requires one address, not %u", m->addr_count);
 	if (m->type == VIP_PEERS) { /* its addresses are no vips; allow_name_peers judges them */
 		*ret_what = what;
 		return ERR_OK;
@@ -227,7 +227,7 @@ static void listener_cb(struct loop_io *io)
 	if (fd < 0)
 		return;
 	if (who.uid != 0 && who.uid != geteuid()) {
-		log_warn(OBJ, "connection of uid %u (pid %d) refused: only root and uid %u may command", (unsigned)who.uid,
+		log_warn(OBJ, "connection of uid %u (pid %d) refused: only root and uid %u may connect", (unsigned)who.uid,
 		         (int)who.pid, (unsigned)geteuid());
 		close(fd);
 		return;

@@ -82,7 +82,7 @@ static int drop_capabilities(struct err *e)
 			break;
 	if (cap_reset_ambient() != 0 || cap_set_flag(caps, CAP_PERMITTED, KEPT_COUNT, kept, CAP_SET) != 0 ||
 	    cap_set_flag(caps, CAP_EFFECTIVE, KEPT_COUNT, kept, CAP_SET) != 0 || cap_set_proc(caps) != 0)
-		rc = err_sys(e, errno, "dropping capabilities");
+		rc = err_sys(e, errno, "could not drop capabilities");
 	cap_free(caps);
 	return rc;
 }
@@ -108,7 +108,7 @@ static int filter_calls(struct err *e)
 		error = seccomp_load(filter);
 	seccomp_release(filter);
 	if (error != 0)
-		return err_sys(e, -error, "system call filter");
+		return err_sys(e, -error, "could not install the system call filter");
 	return ERR_OK;
 }
 #endif

@@ -46,7 +46,7 @@ static void read_cb(void *arg, enum store_outcome outcome, const PGresult *res, 
 
 	(void)sqlstate;
 	if (all == NULL) {
-		api_error(r, ERR_NOQUORUM, message[0] != '\0' ? message : "the store does not answer", NULL);
+		api_error(r, ERR_NOQUORUM, message[0] != '\0' ? message : "the store is not responding", NULL);
 		return;
 	}
 	if (http_who(r, NULL) < HTTP_ADMIN)
@@ -83,7 +83,7 @@ static void changed(void *arg, const struct err *e, const struct trust_issued *i
 
 	if (j->secret[0] != '\0')
 		json_object_set_new(o, "secret", json_string(j->secret));
-	snprintf(text, sizeof text, "there is no %s, or the controller has just changed", j->thing);
+	snprintf(text, sizeof text, "%s does not exist, or the leader has just changed", j->thing);
 	if (issued != NULL)
 		api_json(j->http, 200, json_incref(o));
 	else if (e->code == ERR_REFUSED && j->thing[0] != '\0')
@@ -122,7 +122,7 @@ static void drop(struct control *c, struct http_request *r, const char *kind, co
 	struct buf sql = {0};
 	struct change *j;
 
-	snprintf(what, sizeof what, "%s %s is gone", kind, name);
+	snprintf(what, sizeof what, "removed %s %s", kind, name);
 	snprintf(guard, sizeof guard, "EXISTS (SELECT 1 FROM %s WHERE name = '%s')", table, name);
 	buf_printf(&sql, "DELETE FROM %s WHERE name = '%s';", table, name);
 	j = new_change(r, what);
@@ -137,7 +137,8 @@ static json_t *named_body(struct http_request *r)
 
 	if (body == NULL || str_is_name(api_member(body, "name")))
 		return body;
-	api_error(r, ERR_INVAL, "name: use 1 to 32 of a-z, 0-9, - and _, starting with a letter or digit", NULL);
+	api_error(r, ERR_INVAL, "invalid name: use 1 to 32 characters from a-z, 0-9, - and _, starting with a letter or digit",
+	          NULL);
 	json_decref(body);
 	return NULL;
 }
@@ -150,14 +151,14 @@ static void set_rule(struct control *c, struct http_request *r, const char *name
 	char what[120];
 
 	if (alert_rule_parse(expression, &rule, &e) != ERR_OK) {
-		api_error(r, e.code, e.text, "such as: mha_replica_lag_bytes{group=\"main\"} > 16MB for 2m critical");
+		api_error(r, e.code, e.text, "example: mha_replica_lag_bytes{group=\"main\"} > 16MB for 2m critical");
 		return;
 	}
 	buf_printf(&sql, "INSERT OR REPLACE INTO alert_rule (name, expression) VALUES ('%s', ", name);
 	persist_quote(&sql, expression);
 	buf_puts(&sql, ");");
-	snprintf(what, sizeof what, "rule %s is set%s", name,
-	         ALERT_RULE_IS_LOCAL(&rule) ? " and looks at the controller's own node only" : "");
+	snprintf(what, sizeof what, "set rule %s%s", name,
+	         ALERT_RULE_IS_LOCAL(&rule) ? "; it is evaluated for the leader node only" : "");
 	commit(c, new_change(r, what), &sql, NULL);
 }
 
@@ -185,9 +186,9 @@ static int check_target(const struct config *c, const char *target, struct err *
 	if (strcmp(target, "syslog") == 0 || is_url(target))
 		return ERR_OK;
 	if (strcmp(target, "command") != 0)
-		return err_set(e, ERR_INVAL, "target is syslog, command or a URL");
+		return err_set(e, ERR_INVAL, "invalid target: expected syslog, command or a URL");
 	if (c->hooks.on_alert.command == NULL)
-		return err_set(e, ERR_REFUSED, "the node.yaml of node %s does not say which command: hooks: on_alert", c->node);
+		return err_set(e, ERR_REFUSED, "hooks: on_alert is not set in the node.yaml of node %s", c->node);
 	return ERR_OK;
 }
 
@@ -199,10 +200,10 @@ static void set_sink(struct control *c, struct http_request *r, const char *name
 	char what[80];
 
 	if (check_target(c->config, target, &e) != ERR_OK) {
-		api_error(r, e.code, e.text, "commands stand in node.yaml only, on every node that can be the controller");
+		api_error(r, e.code, e.text, "set the command in node.yaml on every node that can become the leader");
 		return;
 	}
-	snprintf(what, sizeof what, "sink %s is set", name);
+	snprintf(what, sizeof what, "set sink %s", name);
 	j = new_change(r, what);
 	if (is_url(target))
 		api_random_hex(32, j->secret);
@@ -240,14 +241,14 @@ void api_alerts_ack(struct control *c, struct http_request *r)
 		return;
 	json_decref(body);
 	if (id <= 0) {
-		api_error(r, ERR_INVAL, "id is the number of an alert", "see `mha-shell alert list`");
+		api_error(r, ERR_INVAL, "id must be the ID of an alert", "see `mha-shell alert list`");
 		return;
 	}
 	(void)http_who(r, &who);
 	buf_printf(&sql, "UPDATE alert SET acked_at = %" PRId64 ", acked_by = ", clock_wall_ms());
 	persist_quote(&sql, who);
 	buf_printf(&sql, " WHERE id = %" JSON_INTEGER_FORMAT ";", id);
-	snprintf(what, sizeof what, "%" JSON_INTEGER_FORMAT " is acknowledged", id);
+	snprintf(what, sizeof what, "acknowledged alert %" JSON_INTEGER_FORMAT, id);
 	snprintf(guard, sizeof guard, "EXISTS (SELECT 1 FROM alert WHERE id = %" JSON_INTEGER_FORMAT ")", id);
 	j = new_change(r, what);
 	snprintf(j->thing, sizeof j->thing, "alert %" JSON_INTEGER_FORMAT, id);

@@ -73,18 +73,18 @@ static int parse_rest(const char *at, struct alert_rule *r, struct err *e)
 	str_copy(r->severity, sizeof r->severity, "warning");
 	at = take_word(at, word, sizeof word);
 	if (at == NULL || !parse_number(word, &r->limit))
-		return err_set(e, ERR_INVAL, "behind < or > comes a number, like 0.5 or 16MB");
+		return err_set(e, ERR_INVAL, "expected a number after < or >, such as 0.5 or 16MB");
 	at = take_word(at, word, sizeof word);
 	if (at != NULL && strcmp(word, "for") == 0) {
 		at = take_word(at, word, sizeof word);
 		if (units_time(word, "0s", "366d", &ms, e) != ERR_OK)
-			return err_wrap(e, "behind \"for\"");
+			return err_wrap(e, "invalid duration after \"for\"");
 		r->for_ms = (int64_t)ms;
 		at = take_word(at, word, sizeof word);
 	}
 	if (at == NULL || *at != '\0' ||
 	    (word[0] != '\0' && strcmp(word, "info") != 0 && strcmp(word, "warning") != 0 && strcmp(word, "critical") != 0))
-		return err_set(e, ERR_INVAL, "a rule ends with info, warning or critical");
+		return err_set(e, ERR_INVAL, "invalid severity: expected info, warning or critical");
 	if (word[0] != '\0')
 		str_copy(r->severity, sizeof r->severity, word);
 	return ERR_OK;
@@ -105,17 +105,17 @@ int alert_rule_parse(const char *text, struct alert_rule *ret, struct err *e)
 
 	r.metric = metric_find(at, len);
 	if (r.metric == METRIC_COUNT)
-		return err_set(e, ERR_INVAL, "there is no metric \"%.*s\": GET /metrics lists them", (int)(len < 60 ? len : 60),
-		               at);
+		return err_set(e, ERR_INVAL, "unknown metric \"%.*s\": GET /metrics lists the metrics",
+		               (int)(len < 60 ? len : 60), at);
 	if (is_of_store(r.metric))
-		return err_set(e, ERR_INVAL, "the controller has no rules for %s: let Prometheus watch it",
+		return err_set(e, ERR_INVAL, "built-in alert rules do not support %s: use a Prometheus rule",
 		               metric_name(r.metric));
 	at += len;
 	if (*at == '{' && (at = take_labels(at, &r)) == NULL)
-		return err_set(e, ERR_INVAL, "labels are written {node=\"n1\",group=\"main\"}");
+		return err_set(e, ERR_INVAL, "invalid labels: expected {node=\"n1\",group=\"main\"}");
 	at = skip(at);
 	if (*at != '<' && *at != '>')
-		return err_set(e, ERR_INVAL, "behind the metric comes < or >");
+		return err_set(e, ERR_INVAL, "expected < or > after the metric name");
 	r.is_above = *at == '>';
 	rc = parse_rest(at + 1, &r, e);
 	if (rc == ERR_OK)

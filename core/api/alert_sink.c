@@ -85,7 +85,7 @@ static void tell_webhook(struct sink *s, const json_t *alerts)
 		free(body);
 	}
 	if (s->due != 0)
-		(void)err_set(&s->e, ERR_UNREACHABLE, "it was not reached in %d attempts", ATTEMPTS);
+		(void)err_set(&s->e, ERR_UNREACHABLE, "unreachable after %d attempts", ATTEMPTS);
 }
 
 static void log_output(const char *name, const struct buf *said)
@@ -96,7 +96,7 @@ static void log_output(const char *name, const struct buf *said)
 	for (lines = 0; at != NULL && *at != '\0' && lines < SAID_MAX; lines++) {
 		int len = (int)strcspn(at, "\n");
 
-		log_info("alerts", "sink %s: on_alert says: %.*s", name, len, at);
+		log_info("alerts", "sink %s: on_alert output: %.*s", name, len, at);
 		at += len + (at[len] == '\n' ? 1 : 0);
 	}
 }
@@ -111,7 +111,7 @@ static int run_command(const struct config_hook *h, const char *name, const char
 	int rc;
 
 	if (h->command == NULL)
-		return err_set(e, ERR_NOTFOUND, "this node's node.yaml has no hooks: on_alert");
+		return err_set(e, ERR_NOTFOUND, "hooks: on_alert is not set in this node's node.yaml");
 	t.limit_ms = (int)h->limit_s * 1000;
 	rc = tool_run(&t, &said, e);
 	log_output(name, &said);
@@ -177,9 +177,9 @@ static json_t *missed_text(const struct sink *s)
 	char text[NOTE_SIZE];
 
 	if (count == 1)
-		snprintf(text, sizeof text, "alert sink %s misses an alert: %.180s", s->name, s->e.text);
+		snprintf(text, sizeof text, "could not deliver an alert to sink %s: %.180s", s->name, s->e.text);
 	else
-		snprintf(text, sizeof text, "alert sink %s misses %d alerts: %.180s", s->name, count, s->e.text);
+		snprintf(text, sizeof text, "alert sink %s missed %d alerts: %.180s", s->name, count, s->e.text);
 	return api_text(text);
 }
 

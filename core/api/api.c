@@ -135,10 +135,10 @@ static void give_command(struct control *c, struct http_request *r, const char *
 	if (to != NULL && codec_node(c->config, to) == NODE_NONE) {
 		char text[128];
 
-		snprintf(text, sizeof text, "there is no node \"%.40s\"", to);
+		snprintf(text, sizeof text, "node \"%.40s\" does not exist", to);
 		api_error(r, ERR_NOTFOUND, text, "see `mha-shell node list`");
 	} else if ((w = keep_waiting(c, r)) == NULL) {
-		api_error(r, ERR_REFUSED, "too many requests wait for an answer", NULL);
+		api_error(r, ERR_REFUSED, "too many pending requests", NULL);
 	} else {
 		if (to != NULL)
 			e.u.command.target = codec_node(c->config, to);
@@ -188,19 +188,19 @@ static bool refuse_stranger(const struct control *c, struct http_request *r, con
 	if (who >= least)
 		return false;
 	if (who >= HTTP_READER)
-		snprintf(text, sizeof text, "%s may not do this: it takes the role %s", name, role_text(least));
+		snprintf(text, sizeof text, "permission denied for %s: role %s is required", name, role_text(least));
 	else if (who == HTTP_NODE)
-		snprintf(text, sizeof text, "node %s may not do this: it takes an administrator's certificate", name);
+		snprintf(text, sizeof text, "permission denied for node %s: an administrator certificate is required", name);
 	else if (http_bearer(r)[0] != '\0')
-		snprintf(text, sizeof text, "this token is not known, or it has expired");
+		snprintf(text, sizeof text, "invalid or expired API token");
 	else if (http_why(r)[0] != '\0')
 		snprintf(text, sizeof text, "%s", http_why(r));
 	else
-		snprintf(text, sizeof text, "this takes an administrator's certificate, or a token, and none was shown");
+		snprintf(text, sizeof text, "authentication required: present an administrator certificate or an API token");
 	api_json(r, who == HTTP_NOBODY ? 401 : 403,
 	         json_pack("{s:s,s:o,s:s,s:s}", "error", err_name(ERR_REFUSED), "message", api_text(text), "hint",
-	                   "run mha-shell as root on a node, or let `mha-shell cert issue NAME --out DIR` make a certificate "
-	                   "there",
+	                   "run mha-shell as root on a node, or create a certificate there with `mha-shell cert issue NAME "
+	                   "--out DIR`",
 	                   "request", http_id(r)));
 	return true;
 }
@@ -213,10 +213,10 @@ static void refuse_method(struct http_request *r)
 	char text[128];
 
 	if (methods == NULL) {
-		api_error(r, ERR_NOTFOUND, "there is no such route", "GET /v1/routes lists them");
+		api_error(r, ERR_NOTFOUND, "unknown route", "GET /v1/routes lists the routes");
 		return;
 	}
-	snprintf(text, sizeof text, "this route is asked by %s", methods);
+	snprintf(text, sizeof text, "method not allowed: this route accepts %s", methods);
 	http_header(r, "allow:", methods);
 	api_json(r, 405, json_pack("{s:s,s:s,s:s}", "error", err_name(ERR_INVAL), "message", text, "request", http_id(r)));
 }
@@ -261,7 +261,7 @@ static void pass_to_node(struct control *c, struct http_request *r, const char *
 	int node = codec_node(c->config, name);
 	char text[80];
 
-	snprintf(text, sizeof text, "there is no node \"%s\"", name);
+	snprintf(text, sizeof text, "node \"%s\" does not exist", name);
 	if (node == NODE_NONE || c->config->nodes[node].is_removed)
 		api_error(r, ERR_NOTFOUND, text, "see `mha-shell node list`");
 	else
@@ -414,7 +414,7 @@ void api_fail_waiting(struct control *c, const char *why)
 	char text[256];
 	size_t i;
 
-	snprintf(text, sizeof text, "this node stopped being the controller (%s): the next one goes on with what was begun",
+	snprintf(text, sizeof text, "this node is no longer the leader (%s): the next leader continues operations in progress",
 	         why);
 	for (i = 0; i < MAX_WAITING_REQUESTS; i++) {
 		if (c->waiting[i].id == 0)

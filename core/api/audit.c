@@ -172,7 +172,7 @@ static void written(void *arg, enum store_outcome outcome, const PGresult *res, 
 		code = ERR_NOQUORUM;
 	if (code == ERR_NOQUORUM && postpone(c->postponed, e->http))
 		return;
-	snprintf(text, sizeof text, "nothing was done, since the audit cannot be written: %s %s", sqlstate, message);
+	snprintf(text, sizeof text, "request rejected: could not write the audit log: %s %s", sqlstate, message);
 	api_error(e->http, code, text, "see `mha-shell cluster status`");
 }
 
@@ -234,7 +234,7 @@ static void completed(void *arg, enum store_outcome outcome, const PGresult *res
 		return;
 	}
 	if (code != ERR_OK)
-		log_warn("audit", "the outcome of a request was not recorded: %s %s", sqlstate, message);
+		log_warn("audit", "could not record the outcome of a request: %s %s", sqlstate, message);
 	remove_entry(e);
 }
 

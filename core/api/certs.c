@@ -109,20 +109,20 @@ static void issue(struct control *c, struct http_request *r, const struct pki_su
 	char event[160];
 
 	if (i.request[0] == '\0' || strlen(i.request) > PKI_PEM_MAX) {
-		api_error(r, ERR_INVAL, "request: give a certificate request (PEM)", NULL);
+		api_error(r, ERR_INVAL, "request must be a certificate signing request in PEM format", NULL);
 		return;
 	}
 	if (days != NULL && (!json_is_integer(days) || json_integer_value(days) < 1 || json_integer_value(days) > MAX_DAYS)) {
-		api_error(r, ERR_INVAL, "days: give 1 to 3650", NULL);
+		api_error(r, ERR_INVAL, "days must be between 1 and 3650", NULL);
 		return;
 	}
 	i.seconds = json_integer_value(days) * 86400;
 	(void)http_who(r, &who);
 	if (subject->kind == PKI_ADMIN)
-		snprintf(event, sizeof event, "a certificate was issued for administrator %s, asked by %.40s", subject->name,
+		snprintf(event, sizeof event, "issued a certificate for administrator %s, requested by %.40s", subject->name,
 		         who);
 	else
-		snprintf(event, sizeof event, "node %s has renewed its certificate", subject->name);
+		snprintf(event, sizeof event, "node %s renewed its certificate", subject->name);
 	i.event = event;
 	trust_issue(c, &i, issued_one, new_job(c, r, subject->name));
 }
@@ -138,7 +138,8 @@ void api_certs_issue(struct control *c, struct http_request *r)
 	if (str_is_name(api_member(body, "name")))
 		issue(c, r, &s, body);
 	else
-		api_error(r, ERR_INVAL, "name: use 1 to 32 of a-z, 0-9, - and _, starting with a letter or digit", NULL);
+		api_error(r, ERR_INVAL,
+		          "invalid name: use 1 to 32 characters from a-z, 0-9, - and _, starting with a letter or digit", NULL);
 	json_decref(body);
 }
 
@@ -152,7 +153,7 @@ void api_certs_renew(struct control *c, struct http_request *r)
 	if (http_who(r, &name) != HTTP_NODE || (n = config_find_node(c->config, name)) == NULL || n->is_removed) {
 		api_json(r, 403,
 		         json_pack("{s:s,s:s}", "error", "refused", "message",
-		                   "only a node may renew, and only its own certificate"));
+		                   "only a node can renew a certificate, and only its own"));
 		return;
 	}
 	body = api_body(r);
@@ -175,11 +176,11 @@ void api_certs_rotate(struct control *c, struct http_request *r)
 
 	only = api_member(body, "node");
 	if (body != NULL && !trust_is_managed(c)) {
-		api_error(r, ERR_REFUSED, "this cluster issues no certificates",
-		          "replace the files named under `tls` in node.yaml: they are taken within a second, without a "
+		api_error(r, ERR_REFUSED, "this cluster does not issue certificates",
+		          "replace the files listed under `tls` in node.yaml; they are reloaded within a second, without a "
 		          "restart");
 	} else if (body != NULL && only[0] != '\0' && config_find_node(c->config, only) == NULL) {
-		snprintf(text, sizeof text, "there is no node \"%.40s\"", only);
+		snprintf(text, sizeof text, "node \"%.40s\" does not exist", only);
 		api_error(r, ERR_NOTFOUND, text, "see `mha-shell node list`");
 	} else if (body != NULL) {
 		for (i = 0; i < c->config->nodes_count; i++) {
@@ -203,12 +204,12 @@ static void revoked(void *arg, const struct err *e, const struct trust_issued *i
 	struct certs_job *j = arg;
 
 	if (issued == NULL && e->code == ERR_REFUSED) {
-		api_error(j->http, ERR_NOTFOUND, "there is no such certificate, or it is revoked already",
+		api_error(j->http, ERR_NOTFOUND, "the certificate does not exist or is already revoked",
 		          "see `mha-shell cert show`");
 	} else if (issued == NULL) {
 		api_error(j->http, e->code, e->text, NULL);
 	} else {
-		log_warn("tls", "certificate %s of %s is revoked", j->name, issued->result);
+		log_warn("tls", "revoked certificate %s of %s", j->name, issued->result);
 		api_json(j->http, 200, json_pack("{s:s,s:s}", "serial", j->name, "name", issued->result));
 		roster_refresh(j->c);
 	}
@@ -234,7 +235,7 @@ static void record_revocation(struct control *c, struct http_request *r, const c
 	buf_printf(&sql, "UPDATE certificate SET revoked_at = %" PRId64 " WHERE serial = '%s';", now, serial);
 	buf_printf(&select, "SELECT name FROM certificate WHERE serial = '%s'", serial);
 	(void)http_who(r, &who);
-	snprintf(event, sizeof event, "certificate %s is revoked, asked by %.40s", serial, who);
+	snprintf(event, sizeof event, "revoked certificate %s, requested by %.40s", serial, who);
 	i.guard = guard.len > 0 ? guard.data : NULL;
 	i.sql = sql.data;
 	i.event = event;
@@ -257,10 +258,10 @@ void api_certs_revoke(struct control *c, struct http_request *r)
 	serial = api_member(body, "serial");
 	len = strlen(serial);
 	if (len == 0 || len > 40 || strspn(serial, "0123456789abcdef") != len)
-		api_error(r, ERR_INVAL, "serial: give a certificate's serial number in lower-case hexadecimal",
+		api_error(r, ERR_INVAL, "serial must be a certificate serial number in lower-case hexadecimal",
 		          "see `mha-shell cert show`");
 	else if (own != NULL && strcmp(own->serial, serial) == 0)
-		api_error(r, ERR_REFUSED, "this is the certificate that the controller itself uses now",
+		api_error(r, ERR_REFUSED, "cannot revoke the certificate that the leader is using",
 		          "renew it first (`mha-shell cert rotate NODE`), then revoke the old one");
 	else
 		record_revocation(c, r, serial);

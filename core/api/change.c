@@ -35,12 +35,12 @@ static void recorded(void *arg, enum store_outcome outcome, const PGresult *res,
 		log_info("operator", "%s", j->text);
 		api_json(j->http, 200, json_pack("{s:o}", "text", api_text(j->text)));
 	} else if (!may_wait(j, outcome, sqlstate) || !postpone(c->postponed, j->http)) {
-		snprintf(text, sizeof text, "it was not recorded: %s %s", sqlstate, message);
+		snprintf(text, sizeof text, "could not save the change: %s %s", sqlstate, message);
 		api_error(j->http, store_error(outcome, sqlstate), text, "see `mha-shell cluster status`");
 	}
 	free(j);
 	if (c->leadership == LEADERSHIP_ACTIVE)
-		leadership_lost(c, "what operators want has changed: everything is read again");
+		leadership_lost(c, "the configuration changed; reloading the cluster state");
 }
 
 static void record(struct control *c, struct http_request *r, const char *sql, const char *text, bool is_setting)

@@ -61,7 +61,7 @@ static void answered(void *arg, enum store_outcome outcome, const PGresult *res,
 
 	(void)sqlstate;
 	if (outcome != STORE_DONE) {
-		api_error(j->http, ERR_NOQUORUM, message[0] != '\0' ? message : "the store does not answer", NULL);
+		api_error(j->http, ERR_NOQUORUM, message[0] != '\0' ? message : "the store is not responding", NULL);
 		end_job(j);
 		return;
 	}

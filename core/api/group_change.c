@@ -57,14 +57,14 @@ static void committed(void *arg, const struct err *e, const struct trust_issued 
 	bool is_rewired = g->is_rewired;
 
 	if (issued == NULL) {
-		refuse(g, e, "`mha-shell group history GROUP` shows what there is now");
+		refuse(g, e, "`mha-shell group history GROUP` shows the current version");
 		return;
 	}
 	if (c->leadership == LEADERSHIP_ACTIVE)
 		group_configs_set(c, g->group, g->old_version + 1, g->doc);
 	answer(g, g->old_version + 1);
 	if (is_rewired && c->leadership == LEADERSHIP_ACTIVE)
-		leadership_lost(c, "who follows whom has changed: everything is read again");
+		leadership_lost(c, "the replication topology changed; reloading the cluster state");
 }
 
 /* The policies that follow from the document, when they are others than before. */
@@ -101,8 +101,8 @@ static void commit(struct change *g)
 	buf_printf(&sql, ");DELETE FROM group_config WHERE group_name = '%s' AND version <= %" PRId64 ";", g->group,
 	           (int64_t)g->old_version + 1 - KEEP_VERSIONS);
 	add_policies(g, &sql);
-	buf_printf(&event, "group %s: version %" PRIu64 " of its configuration, by %s: %s", g->group, g->old_version + 1,
-	           g->who, g->summary);
+	buf_printf(&event, "group %s: configuration version %" PRIu64 " saved by %s: %s", g->group, g->old_version + 1, g->who,
+	           g->summary);
 	i.guard = guard;
 	i.sql = sql.data;
 	i.event = event.data;
@@ -120,8 +120,8 @@ static void tried(void *arg, const struct err *e, const char *node)
 	str_copy(g->tried_on, sizeof g->tried_on, node);
 	if (why.code != ERR_OK) {
 		if (node[0] != '\0' && (why.code == ERR_INVAL || why.code == ERR_REFUSED))
-			(void)err_wrap(&why, "node %s refuses it", node);
-		refuse(g, &why, "nothing was changed; docs/groups.md lists what can be set");
+			(void)err_wrap(&why, "validation failed on node %s", node);
+		refuse(g, &why, "the configuration is unchanged; docs/groups.md lists the valid settings");
 	} else if (json_is_true(json_object_get(g->body, "check")))
 		answer(g, g->old_version);
 	else
@@ -136,7 +136,7 @@ static int check_instance(const struct change *g, const char *name, struct err *
 	int node = codec_node(g->c->config, name);
 
 	if (node == NODE_NONE || r == NULL || (r->instances & node_bit(node)) == 0)
-		return err_set(e, ERR_NOTFOUND, "group %s has no instance on a node \"%s\"", g->group, name);
+		return err_set(e, ERR_NOTFOUND, "group %s has no instance on node \"%s\"", g->group, name);
 	return ERR_OK;
 }
 
@@ -167,7 +167,7 @@ static int make_document(struct change *g, const char *rollback, struct err *e)
 	if (g->back_to != 0) {
 		g->doc = json_loads(rollback, 0, NULL);
 		if (g->doc == NULL)
-			return err_set(e, ERR_NOTFOUND, "group %s has no version %" PRIu64 " of its configuration", g->group,
+			return err_set(e, ERR_NOTFOUND, "group %s has no configuration version %" PRIu64, g->group,
 			               g->back_to);
 	} else if (config != NULL) {
 		g->doc = json_incref(config);
@@ -190,10 +190,10 @@ static int check_base(const struct change *g, struct err *e)
 	const json_t *base = json_object_get(g->body, "base");
 
 	if (base == NULL && json_object_get(g->body, "config") != NULL)
-		return err_set(e, ERR_INVAL, "\"base\" is missing: the version that this document was made from");
+		return err_set(e, ERR_INVAL, "\"base\" is required: the version this document is based on");
 	if (base != NULL && (!json_is_integer(base) || (uint64_t)json_integer_value(base) != g->old_version))
 		return err_set(e, ERR_REFUSED,
-		               "somebody else was faster: version %" PRIu64 " is the newest, this was made from another one",
+		               "concurrent change: the document is not based on the latest version, %" PRIu64,
 		               g->old_version);
 	return ERR_OK;
 }
@@ -205,7 +205,7 @@ static void current_read(void *arg, enum store_outcome outcome, const PGresult *
 	struct err e = ERR_INIT;
 
 	if (outcome != STORE_DONE || res == NULL || PQntuples(res) != 1 || g->c->leadership != LEADERSHIP_ACTIVE) {
-		(void)err_set(&e, ERR_NOQUORUM, "the present configuration could not be read: %s %s", sqlstate, message);
+		(void)err_set(&e, ERR_NOQUORUM, "could not read the current configuration: %s %s", sqlstate, message);
 		refuse(g, &e, NULL);
 		return;
 	}
@@ -213,7 +213,8 @@ static void current_read(void *arg, enum store_outcome outcome, const PGresult *
 	g->old = g->old_version > 0 ? json_loads(PQgetvalue(res, 0, 1), 0, NULL) : json_object();
 	if (check_base(g, &e) != ERR_OK || make_document(g, PQgetvalue(res, 0, 2), &e) != ERR_OK) {
 		refuse(g, &e,
-		       e.code == ERR_REFUSED ? "read it again and repeat the change" : "docs/groups.md describes the document");
+		       e.code == ERR_REFUSED ? "reload the configuration and repeat the change"
+		                             : "docs/groups.md describes the document");
 		return;
 	}
 	g->changes = group_doc_diff(g->old, g->doc);
@@ -236,8 +237,8 @@ static bool is_request_sound(struct change *g, bool is_rollback)
 	    (json_is_object(json_object_get(g->body, "config")) || json_is_array(json_object_get(g->body, "set"))))
 		return true;
 	api_error(g->http, ERR_INVAL,
-	          is_rollback ? "\"to\" names the version to go back to"
-	                      : "there is neither \"config\", an object, nor \"set\", a list of NAME=VALUE",
+	          is_rollback ? "\"to\" must be the version to roll back to"
+	                      : "either \"config\" (an object) or \"set\" (a list of NAME=VALUE) is required",
 	          NULL);
 	return false;
 }

@@ -34,7 +34,7 @@ static bool has_answer(struct http_request *r, enum store_outcome outcome, const
 {
 	if (outcome == STORE_DONE && res != NULL)
 		return true;
-	api_error(r, ERR_NOQUORUM, message[0] != '\0' ? message : "the store does not answer", NULL);
+	api_error(r, ERR_NOQUORUM, message[0] != '\0' ? message : "the store is not responding", NULL);
 	return false;
 }
 
@@ -58,8 +58,8 @@ static void refuse_version(struct http_request *r, const char *group, uint64_t n
 {
 	char text[128];
 
-	snprintf(text, sizeof text, "group %s has no version %" PRIu64 " of its configuration", group, number);
-	api_error(r, ERR_NOTFOUND, text, "`mha-shell group history GROUP` lists them");
+	snprintf(text, sizeof text, "group %s has no configuration version %" PRIu64, group, number);
+	api_error(r, ERR_NOTFOUND, text, "`mha-shell group history GROUP` lists the versions");
 }
 
 static void config_read(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
@@ -177,7 +177,7 @@ static bool is_known(const struct control *c, struct http_request *r, const char
 
 	if (ctl_find_group(c->ctl, group) != NULL)
 		return true;
-	snprintf(text, sizeof text, "there is no group \"%s\"", group);
+	snprintf(text, sizeof text, "group \"%s\" does not exist", group);
 	api_error(r, ERR_NOTFOUND, text, "see `mha-shell group list`");
 	return false;
 }

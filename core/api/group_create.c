@@ -51,21 +51,21 @@ void api_group_create(struct control *c, struct http_request *r, const char *gro
 		return;
 	snprintf(hint, sizeof hint, "add the instance to node.yaml on each node, and restart mhad there");
 	if (ctl_find_group(c->ctl, group) != NULL) {
-		snprintf(text, sizeof text, "there is a group \"%s\" already", group);
+		snprintf(text, sizeof text, "group \"%s\" already exists", group);
 		api_error(r, ERR_EXISTS, text, "see `mha-shell group list`");
 	} else if (ctl_group(c->ctl, MAX_GROUPS - 1) != NULL) {
-		snprintf(text, sizeof text, "the cluster has %d groups, which is as many as it can have", MAX_GROUPS);
-		api_error(r, ERR_REFUSED, text, "make another cluster for more");
+		snprintf(text, sizeof text, "the cluster already has the maximum of %d groups", MAX_GROUPS);
+		api_error(r, ERR_REFUSED, text, "create another cluster for more groups");
 	} else if (inst == NULL) {
-		snprintf(text, sizeof text, "node.yaml of %s, which leads the cluster, knows no instance of group \"%s\"",
-		         c->config->node, group);
+		snprintf(text, sizeof text, "the node.yaml of the leader, %s, has no instance of group \"%s\"", c->config->node,
+		         group);
 		api_error(r, ERR_NOTFOUND, text, hint);
 	} else if (node == NODE_NONE || !has_instance(c, node, group)) {
 		snprintf(text, sizeof text, "node \"%.40s\" has no instance of group \"%s\"", named, group);
 		api_error(r, ERR_NOTFOUND, text, hint);
 	} else {
 		add_records(&b, c->config, inst, c->config->nodes[node].name);
-		snprintf(text, sizeof text, "group %s is created, its first primary is %s", group, c->config->nodes[node].name);
+		snprintf(text, sizeof text, "created group %s with first primary %s", group, c->config->nodes[node].name);
 		change_record(c, r, b.data, text);
 		buf_done(&b);
 	}

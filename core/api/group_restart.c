@@ -40,13 +40,13 @@ static int choose(const struct control *c, const char *group, const char *name, 
 	int node = name[0] != '\0' ? codec_node(c->config, name) : NODE_NONE;
 
 	if (name[0] != '\0' && (node == NODE_NONE || (g->instances & node_bit(node)) == 0))
-		return err_set(e, ERR_NOTFOUND, "group %s has no instance on a node \"%.40s\"", group, name);
+		return err_set(e, ERR_NOTFOUND, "group %s has no instance on node \"%.40s\"", group, name);
 	if (at != 0 && at <= clock_wall_ms())
-		return err_set(e, ERR_INVAL, "the time of the restart is over already");
+		return err_set(e, ERR_INVAL, "the scheduled restart time is in the past");
 	if (g->is_paused && at == 0)
 		return err_set(e, ERR_REFUSED, "the group is paused: resume it first");
 	if (restarts_is_running(c, group))
-		return err_set(e, ERR_REFUSED, "group %s is being restarted already", group);
+		return err_set(e, ERR_REFUSED, "a rolling restart of group %s is already in progress", group);
 	*ret = node != NODE_NONE ? node_bit(node) : g->instances;
 	return ERR_OK;
 }

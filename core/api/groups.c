@@ -28,9 +28,9 @@ static int read_tag(const char *key, const char *value, char *ret, size_t size, 
 	}
 	if (strcmp(key, "nofailover") != 0 && strcmp(key, "nosync") != 0 && strcmp(key, "noloadbalance") != 0)
 		return err_set(e, ERR_NOTFOUND,
-		               "there is no tag \"%.40s\": there are nofailover, nosync, noloadbalance and priority", key);
+		               "unknown tag \"%.40s\": valid tags are nofailover, nosync, noloadbalance and priority", key);
 	if (strcmp(value, "yes") != 0 && strcmp(value, "no") != 0)
-		return err_set(e, ERR_INVAL, "%s is yes or no, not \"%.40s\"", key, value);
+		return err_set(e, ERR_INVAL, "%s must be yes or no, not \"%.40s\"", key, value);
 	snprintf(ret, size, "%s", strcmp(value, "yes") == 0 ? value : "");
 	return ERR_OK;
 }
@@ -52,7 +52,7 @@ static void tag(struct control *c, struct http_request *r, const struct group_re
 	struct buf b = {0};
 
 	if (node == NODE_NONE || (g->instances & node_bit(node)) == 0) {
-		snprintf(text, sizeof text, "group %s has no instance on a node \"%.40s\"", g->name, api_member(body, "node"));
+		snprintf(text, sizeof text, "group %s has no instance on node \"%.40s\"", g->name, api_member(body, "node"));
 		api_error(r, ERR_NOTFOUND, text, "see `mha-shell cluster status`");
 		return;
 	}
@@ -62,8 +62,7 @@ static void tag(struct control *c, struct http_request *r, const struct group_re
 	}
 	snprintf(name, sizeof name, "instance:%s:%s:%s", g->name, c->config->nodes[node].name, key);
 	write_policy(&b, name, stored);
-	snprintf(text, sizeof text, "group %s: %s of the instance on %s is %s", g->name, key, c->config->nodes[node].name,
-	         value);
+	snprintf(text, sizeof text, "group %s: set %s=%s on %s", g->name, key, c->config->nodes[node].name, value);
 	change_set(c, r, b.data, text);
 	buf_done(&b);
 }
@@ -77,8 +76,9 @@ static int read_limit(const char *key, const char *value, char *ret, size_t size
 
 	if (strcmp(value, "none") != 0) {
 		if (sscanf(value, "%2u/%n", &count, &end) != 1 || end == 0 || count == 0 || count > LIMIT_TIMES)
-			return err_set(e, ERR_INVAL, "%s is a number up to %d and a time, like 3/10m, or none; not \"%.40s\"",
-			               key, LIMIT_TIMES, value);
+			return err_set(e, ERR_INVAL,
+			               "%s must be none, or a count up to %d and a period such as 3/10m, not \"%.40s\"", key,
+			               LIMIT_TIMES, value);
 		if (units_time(value + end, "1s", "366d", &ms, e) != ERR_OK)
 			return err_wrap(e, "%s", key);
 	}
@@ -92,9 +92,9 @@ static int read_count(const struct group_record *g, const char *value, char *ret
 	int max = config_sync_max(g->engine);
 
 	if (strcmp(value, "majority") != 0 && str_to_u64(value, "sync_count", 1, MAX_NODES - 1, &n, NULL) != ERR_OK)
-		return err_set(e, ERR_INVAL, "sync_count is a number of standbys or majority, not \"%.40s\"", value);
+		return err_set(e, ERR_INVAL, "sync_count must be a number of replicas or majority, not \"%.40s\"", value);
 	if (n > (uint64_t)max)
-		return err_set(e, ERR_REFUSED, "commits of %s can wait for %d standby, not for %" PRIu64, g->engine, max, n);
+		return err_set(e, ERR_REFUSED, "%s supports at most %d synchronous replica, not %" PRIu64, g->engine, max, n);
 	snprintf(ret, size, "%s", value);
 	return ERR_OK;
 }
@@ -104,7 +104,7 @@ static int read_failsafe(const char *value, char *ret, size_t size, struct err *
 	enum failsafe f = failsafe_parse(value);
 
 	if (f == FAILSAFE_COUNT)
-		return err_set(e, ERR_INVAL, "failsafe is on, off or majority, not \"%.40s\"", value);
+		return err_set(e, ERR_INVAL, "failsafe must be on, off or majority, not \"%.40s\"", value);
 	snprintf(ret, size, "%s", f == FAILSAFE_DEFAULT ? "" : value);
 	return ERR_OK;
 }
@@ -113,7 +113,7 @@ static int read_failsafe(const char *value, char *ret, size_t size, struct err *
 static int read_standby_loss(const char *value, char *ret, size_t size, struct err *e)
 {
 	if (strcmp(value, "degrade") != 0 && strcmp(value, "block") != 0)
-		return err_set(e, ERR_INVAL, "on_standby_loss is degrade or block, not \"%.40s\"", value);
+		return err_set(e, ERR_INVAL, "on_standby_loss must be degrade or block, not \"%.40s\"", value);
 	snprintf(ret, size, "%s", strcmp(value, "block") == 0 ? value : "");
 	return ERR_OK;
 }
@@ -124,7 +124,7 @@ static int read_prepare_limit(const char *value, char *ret, size_t size, struct 
 	uint64_t ms = 0;
 
 	if (strcmp(value, "none") != 0 && units_time(value, "1ms", PREPARE_MAX, &ms, e) != ERR_OK)
-		return err_wrap(e, "prepare_limit is none or a time");
+		return err_wrap(e, "prepare_limit must be none or a duration");
 	snprintf(ret, size, "%" PRIu64, ms);
 	return ERR_OK;
 }
@@ -137,12 +137,13 @@ static int write_durability(const struct group_record *g, const char *value, str
 	char majority[16];
 
 	if (!is_sync && strcmp(value, "async") != 0)
-		return err_set(e, ERR_INVAL, "durability is sync, quorum or async, not \"%.40s\"", value);
+		return err_set(e, ERR_INVAL, "durability must be sync, quorum or async, not \"%.40s\"", value);
 	if (is_quorum && read_count(g, "majority", majority, sizeof majority, e) != ERR_OK)
 		return err_wrap(e, "durability quorum");
 	if (g->state != STATE_STEADY)
-		return err_set(e, ERR_REFUSED, "group %s is %s: durability can be changed when it is steady", g->name,
-		               group_state_name(g->state));
+		return err_set(e, ERR_REFUSED,
+		               "group %s is in state %s: durability cannot be changed while an operation is in progress",
+		               g->name, group_state_name(g->state));
 	buf_printf(
 	        b,
 	        "INSERT OR REPLACE INTO decision_guard (id, ok) SELECT 1, EXISTS (SELECT 1 FROM db_group WHERE name = '%s' AND "
@@ -169,7 +170,7 @@ static void set_policy(struct control *c, struct http_request *r, const struct g
 	if (is_action)
 		rc = strcmp(value, "restart") == 0 || strcmp(value, "failover") == 0
 		             ? ERR_OK
-		             : err_set(&e, ERR_INVAL, "on_failure is restart or failover, not \"%.40s\"", value);
+		             : err_set(&e, ERR_INVAL, "on_failure must be restart or failover, not \"%.40s\"", value);
 	else if (is_durability)
 		rc = write_durability(g, value, &b, &e);
 	else if (strcmp(key, "restart_limit") == 0 || strcmp(key, "failover_limit") == 0)
@@ -184,7 +185,7 @@ static void set_policy(struct control *c, struct http_request *r, const struct g
 		rc = read_failsafe(value, stored, sizeof stored, &e);
 	else
 		rc = err_set(&e, ERR_NOTFOUND,
-		             "there is no policy \"%.40s\": there are durability, sync_count, on_standby_loss, "
+		             "unknown policy \"%.40s\": valid policies are durability, sync_count, on_standby_loss, "
 		             "on_failure, failsafe, restart_limit, failover_limit, prepare_limit",
 		             key);
 	if (rc != ERR_OK) {
@@ -196,7 +197,7 @@ static void set_policy(struct control *c, struct http_request *r, const struct g
 		buf_printf(&b, "UPDATE db_group SET on_failure = '%s' WHERE name = '%s';", value, g->name);
 	else if (!is_durability)
 		write_policy(&b, name, stored);
-	snprintf(text, sizeof text, "group %s: %s is %s", g->name, key, value);
+	snprintf(text, sizeof text, "group %s: set %s=%s", g->name, key, value);
 	change_set(c, r, b.data, text);
 	buf_done(&b);
 }
@@ -210,18 +211,18 @@ static void plan(struct control *c, struct http_request *r, const struct group_r
 	struct buf b = {0};
 
 	if (at_ms <= clock_wall_ms()) {
-		api_error(r, ERR_INVAL, "the time of the switchover is over already", NULL);
+		api_error(r, ERR_INVAL, "the scheduled switchover time is in the past", NULL);
 		return;
 	}
 	if (to[0] != '\0' && (g->instances & node_bit(codec_node(c->config, to))) == 0) {
-		snprintf(text, sizeof text, "group %s has no instance on a node \"%.40s\"", g->name, to);
+		snprintf(text, sizeof text, "group %s has no instance on node \"%.40s\"", g->name, to);
 		api_error(r, ERR_NOTFOUND, text, "see `mha-shell cluster status`");
 		return;
 	}
 	snprintf(name, sizeof name, "group:%s:switchover_at", g->name);
 	snprintf(value, sizeof value, "%" PRId64 "%s%s", at_ms, to[0] != '\0' ? " " : "", to);
 	write_policy(&b, name, value);
-	snprintf(text, sizeof text, "group %s: a switchover is planned", g->name);
+	snprintf(text, sizeof text, "group %s: scheduled a switchover", g->name);
 	change_set(c, r, b.data, text);
 	buf_done(&b);
 }
@@ -233,11 +234,11 @@ static void cancel(struct control *c, struct http_request *r, const struct group
 
 	(void)body;
 	if (g->planned_ms == 0 && restarts_planned_ms(c, g->name) == 0) {
-		snprintf(text, sizeof text, "nothing is planned for group %s", g->name);
+		snprintf(text, sizeof text, "nothing is scheduled for group %s", g->name);
 		api_error(r, ERR_REFUSED, text, NULL);
 		return;
 	}
-	snprintf(text, sizeof text, "group %s: the planned %s is cancelled", g->name,
+	snprintf(text, sizeof text, "group %s: cancelled the scheduled %s", g->name,
 	         g->planned_ms != 0 ? "switchover" : "restart");
 	if (g->planned_ms != 0) {
 		snprintf(name, sizeof name, "group:%s:switchover_at", g->name);
@@ -259,7 +260,7 @@ static void unblock(struct control *c, struct http_request *r, const struct grou
 	snprintf(name, sizeof name, "group:%s:unblocked_at", g->name);
 	snprintf(now, sizeof now, "%" PRId64, clock_wall_ms());
 	write_policy(&b, name, now);
-	snprintf(text, sizeof text, "group %s: failovers and restarts are counted from now on", g->name);
+	snprintf(text, sizeof text, "group %s: reset the failover and restart counters", g->name);
 	change_set(c, r, b.data, text);
 	buf_done(&b);
 }
@@ -283,7 +284,7 @@ bool api_group_verb(struct control *c, struct http_request *r, const struct api_
 		if (!api_route_names(route, "groups") || strcmp(route->verb, verbs[i].verb) != 0)
 			continue;
 		g = ctl_find_group(c->ctl, route->name);
-		snprintf(text, sizeof text, "there is no group \"%s\"", route->name);
+		snprintf(text, sizeof text, "group \"%s\" does not exist", route->name);
 		if (g == NULL)
 			api_error(r, ERR_NOTFOUND, text, "see `mha-shell group list`");
 		else if ((body = api_body(r)) != NULL) {

@@ -32,7 +32,7 @@ static bool say_no(struct question *q, const char *group, const char *why)
 static bool is_up(struct question *q, const struct instance_report *r)
 {
 	return (r->process == PROC_RUNNING && r->probe_age_ms >= 0 && r->probe_age_ms <= STUCK_PROBE_MS) ||
-	       say_no(q, r->group, "its server here does not answer");
+	       say_no(q, r->group, "the local server is not responding");
 }
 
 /* Reports are as old as the last heartbeat, and older in a process that was frozen: a lease counts by the clock. */
@@ -46,13 +46,13 @@ static bool has_lease(struct question *q, const struct instance_report *r)
 	char resource[LEASE_RESOURCE_SIZE];
 
 	snprintf(resource, sizeof resource, "group:%s", r->group);
-	return (r->is_leased && is_valid_now(q, resource)) || say_no(q, r->group, "another node holds its lease, or none");
+	return (r->is_leased && is_valid_now(q, resource)) || say_no(q, r->group, "this node does not hold the lease");
 }
 
 static bool is_primary(struct question *q, const struct instance_report *r)
 {
 	if (r->process != PROC_RUNNING || r->role != ROLE_PRIMARY)
-		return say_no(q, r->group, "its instance here is not the primary");
+		return say_no(q, r->group, "the local instance is not the primary");
 	return is_up(q, r) && has_lease(q, r);
 }
 
@@ -88,7 +88,7 @@ static bool is_near(struct question *q, const struct instance_report *r)
 	char text[80];
 
 	if (p == NULL)
-		return say_no(q, r->group, "its lag is not known: no primary was heard");
+		return say_no(q, r->group, "lag unknown: the primary has not reported its position");
 	lag = p->position > r->position ? p->position - r->position : 0;
 	snprintf(text, sizeof text, "its replica here is %" PRIu64 " bytes behind", lag);
 	return lag <= q->lag || say_no(q, r->group, text);
@@ -113,7 +113,7 @@ static bool has_tags(struct question *q, const struct instance_report *r)
 		                                           : known_tag(q->c->known, r->group, config->node, tag);
 		if (value == NULL || value[0] == '\0')
 			value = "no";
-		snprintf(text, sizeof text, "tag %s of its instance here is %.32s", tag, value);
+		snprintf(text, sizeof text, "tag %s of the local instance is %.32s", tag, value);
 		if (strcmp(wanted + 1, value) != 0)
 			return say_no(q, r->group, text);
 	}
@@ -123,11 +123,11 @@ static bool has_tags(struct question *q, const struct instance_report *r)
 static bool is_replica(struct question *q, const struct instance_report *r)
 {
 	if (r->process != PROC_RUNNING || r->role != ROLE_REPLICA)
-		return say_no(q, r->group, "its instance here is no running replica");
+		return say_no(q, r->group, "the local instance is not a running replica");
 	if (!is_up(q, r))
 		return false;
 	if (strcmp(known_tag(q->c->known, r->group, q->c->config->node, "noloadbalance"), "yes") == 0)
-		return say_no(q, r->group, "its replica here is tagged noloadbalance");
+		return say_no(q, r->group, "the local replica is tagged noloadbalance");
 	return (!q->has_lag || is_near(q, r)) && has_tags(q, r);
 }
 
@@ -139,7 +139,7 @@ static bool is_synchronous(struct question *q, const struct instance_report *r)
 		return false;
 	p = find_primary(q, r->group);
 	return (p != NULL && (p->sync_members & node_bit(q->c->self)) != 0) ||
-	       say_no(q, r->group, "no commit waits for its replica here");
+	       say_no(q, r->group, "the local replica is not synchronous");
 }
 
 static bool is_readable(struct question *q, const struct instance_report *r)
@@ -152,7 +152,7 @@ static bool is_ready(struct question *q, const struct instance_report *r)
 {
 	if (r->role == ROLE_PRIMARY)
 		return is_primary(q, r);
-	return is_up(q, r) && (r->is_receiving || say_no(q, r->group, "its replica here receives nothing"));
+	return is_up(q, r) && (r->is_receiving || say_no(q, r->group, "the local replica is not streaming"));
 }
 
 /* --- this node's instances --- */
@@ -172,7 +172,7 @@ static bool judge_instances(struct question *q, judge is_fit, bool is_all)
 		fit += is_fit(q, &r);
 	}
 	if (seen == 0 && q->group != NULL)
-		return say_no(q, q->group, "it has no instance here that reports");
+		return say_no(q, q->group, "no local instance has reported its state");
 	return is_all ? fit == seen : fit > 0;
 }
 
@@ -181,7 +181,7 @@ static bool is_member(struct question *q)
 	if (!q->c->member.is_member)
 		snprintf(q->why, sizeof q->why, "this node is not a member of a cluster yet");
 	else if (!store_session_is_connected(q->c->store))
-		snprintf(q->why, sizeof q->why, "the store of this node does not answer");
+		snprintf(q->why, sizeof q->why, "the store on this node is not responding");
 	else
 		return true;
 	return false;
@@ -198,7 +198,7 @@ static bool answer_node(struct question *q, const char *noun)
 	/* leader */
 	if (q->group != NULL)
 		return judge_instances(q, has_lease, false);
-	snprintf(q->why, sizeof q->why, "another node is the controller, or none");
+	snprintf(q->why, sizeof q->why, "this node is not the leader");
 	return q->c->leadership == LEADERSHIP_ACTIVE && is_valid_now(q, "controller");
 }
 
@@ -221,13 +221,14 @@ static bool answer_question(struct question *q, const char *noun)
 
 void api_health(struct control *c, struct http_request *r, const struct api_route *route)
 {
-	struct question q = {.c = c, .http = r, .group = http_query(r, "group"), .why = "there is no such instance here"};
+	struct question q = {.c = c, .http = r, .group = http_query(r, "group"), .why = "no such instance on this node"};
 	const char *lag = http_query(r, "lag");
 	bool is_ok;
 
 	q.has_lag = lag != NULL;
 	if (lag != NULL && !units_bytes(lag, &q.lag)) {
-		api_error(r, ERR_INVAL, "lag is a size, like 16MB, or a number of bytes", NULL);
+		api_error(r, ERR_INVAL,
+		          "lag must be a size such as 16MB, or a number of bytes (transactions for MySQL and MariaDB)", NULL);
 		return;
 	}
 	is_ok = answer_question(&q, route->noun);

@@ -131,15 +131,15 @@ static void registered(void *arg, enum store_outcome outcome, const PGresult *re
 	if (outcome != STORE_DONE) {
 		char text[400];
 
-		snprintf(text, sizeof text, "the cluster was made but its records were not written: %s %s", sqlstate, message);
-		api_error(j->http, store_error(outcome, sqlstate), text,
-		          "run `mha-shell cluster init` again: it goes on from here");
+		snprintf(text, sizeof text, "the cluster was created, but its records could not be written: %s %s", sqlstate,
+		         message);
+		api_error(j->http, store_error(outcome, sqlstate), text, "run `mha-shell cluster init` again to resume");
 	} else {
 		trust_files_remove(c->config, TRUST_INIT);
-		log_info("cluster", "initialised: %s", j->uuid);
+		log_info("cluster", "initialized cluster %s", j->uuid);
 		api_json(j->http, 200, json_pack("{s:s,s:s}", "cluster", c->config->cluster, "uuid", j->uuid));
 		if (c->leadership != LEADERSHIP_NONE)
-			leadership_lost(c, "the cluster's records were written: everything is read again");
+			leadership_lost(c, "the cluster was initialized; reloading the cluster state");
 		roster_refresh(c);
 	}
 	free_job(j);
@@ -229,11 +229,9 @@ static void bootstrapped(void *arg, enum store_outcome outcome, const PGresult *
 	if (outcome != STORE_DONE) {
 		char text[400];
 
-		snprintf(text, sizeof text, "the store was not initialised: %s %s", sqlstate, message);
+		snprintf(text, sizeof text, "could not initialize the store: %s %s", sqlstate, message);
 		api_error(j->http, outcome == STORE_UNKNOWN ? ERR_TIMEOUT : ERR_REFUSED, text,
-		          outcome == STORE_UNKNOWN
-		                  ? "run `mha-shell cluster init` again: it goes on from where this one came to"
-		                  : NULL);
+		          outcome == STORE_UNKNOWN ? "run `mha-shell cluster init` again to resume" : NULL);
 		/* After a refusal this node is as fresh as before. Otherwise the store may live: its certificates stay. */
 		if (outcome == STORE_FAILED && j->ca != NULL && !control_load_member(j->c, &e))
 			remove_files(j->c->config);
@@ -296,10 +294,10 @@ static void counted(void *arg, enum store_outcome outcome, const PGresult *res, 
 
 	(void)sqlstate;
 	if (outcome != STORE_DONE)
-		rc = err_set(&e, ERR_NOQUORUM, "this node is a member of a cluster already, and its store does not answer: %s",
-		             message);
+		rc = err_set(&e, ERR_NOQUORUM,
+		             "this node is already a member of a cluster, and its store is not responding: %s", message);
 	else if (strcmp(PQgetvalue(res, 0, 0), "0") != 0)
-		rc = err_set(&e, ERR_EXISTS, "this node is a member of a cluster already");
+		rc = err_set(&e, ERR_EXISTS, "this node is already a member of a cluster");
 	else if (trust_is_managed(j->c))
 		rc = reload_certificates(j, &e);
 	if (rc == ERR_OK) {
@@ -332,21 +330,22 @@ void api_init(struct control *c, struct http_request *r)
 	}
 	if (!c->member.is_member && trust_is_managed(c) && trust_files_has(config, TRUST_CERT) &&
 	    !trust_files_has(config, TRUST_INIT)) {
-		api_error(r, ERR_EXISTS, "this host has joined a cluster by its token and waits to be taken in",
-		          "to make a cluster of its own instead: stop mhad, empty its state directory, start it again");
+		api_error(r, ERR_EXISTS, "this host has used a join token and is waiting to be admitted to that cluster",
+		          "to create a new cluster instead, stop mhad, empty its state directory and start it again");
 		return;
 	}
 	if (!listen_is_here(config->address)) {
 		char text[128];
 
-		snprintf(text, sizeof text, "address %s is on no interface of this host", config->address);
-		api_error(r, ERR_REFUSED, text, "correct `address` in node.yaml and restart mhad, or wait until it is there");
+		snprintf(text, sizeof text, "address %s is not configured on any interface of this host", config->address);
+		api_error(r, ERR_REFUSED, text,
+		          "correct `address` in node.yaml and restart mhad, or wait for the interface to come up");
 		return;
 	}
 	/* It goes on when whoever asked for it has left, and would find another one's certificates in the place of its own. */
 	if (c->is_initialising) {
-		api_error(r, ERR_REFUSED, "a `cluster init` is being carried out here already",
-		          "it goes on by itself: wait until `mha-shell cluster status` shows the cluster");
+		api_error(r, ERR_REFUSED, "`cluster init` is already in progress on this node",
+		          "wait until `mha-shell cluster status` shows the cluster");
 		return;
 	}
 	/* Typed right behind the start of mhad, it may be here before the store is. */

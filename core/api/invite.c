@@ -13,7 +13,7 @@
 #define TTL_DEFAULT_S 3600
 #define TTL_MAX_S     (7 * 86400)
 #define RENAME_HINT                                                                                                            \
-	"a host that is gone for good is removed first (`mha-shell node remove NAME`); a node is never renamed: remove the "   \
+	"to replace a lost host, remove it first (`mha-shell node remove NAME`); nodes cannot be renamed: remove the "         \
 	"old "                                                                                                                 \
 	"name and add the new one"
 
@@ -37,7 +37,7 @@ static void invited(void *arg, const struct err *e, const struct trust_issued *i
 	char *text;
 
 	if (issued == NULL && e->code == ERR_REFUSED) {
-		snprintf(message, sizeof message, "node \"%s\" is a member of the cluster already", j->token.node);
+		snprintf(message, sizeof message, "node \"%s\" is already a member of the cluster", j->token.node);
 		api_error(j->http, ERR_EXISTS, message, RENAME_HINT);
 	} else if (issued == NULL) {
 		api_error(j->http, e->code, e->text, NULL);
@@ -111,7 +111,7 @@ static void record(struct invite_job *j)
 	           "INSERT INTO secret_join (id, node, role, secret_hash, expires_at) VALUES ('%s', '%s', '%s', '%s', %" PRId64
 	           ");",
 	           j->token.id, j->token.node, j->token.role, hash, j->expires_ms);
-	snprintf(event, sizeof event, "node %s (%s) is invited to join until %s", j->token.node, j->token.role,
+	snprintf(event, sizeof event, "created a join token for node %s (%s), valid until %s", j->token.node, j->token.role,
 	         clock_format_wall(j->expires_ms, when));
 	i.guard = guard;
 	i.sql = sql.data;
@@ -130,13 +130,13 @@ static int read_body(struct invite_job *j, const json_t *body, struct err *e)
 		role = "data";
 	if (!str_is_name(name))
 		return err_set(e, ERR_INVAL,
-		               "name: \"%.40s\" is not a name: use 1 to 32 of a-z, 0-9, - and _, starting with a letter or "
-		               "digit",
+		               "invalid name \"%.40s\": use 1 to 32 characters from a-z, 0-9, - and _, starting with a letter "
+		               "or digit",
 		               name);
 	if (strcmp(role, "data") != 0 && strcmp(role, "arbiter") != 0)
-		return err_set(e, ERR_INVAL, "role: \"%.20s\" is neither data nor arbiter", role);
+		return err_set(e, ERR_INVAL, "role must be data or arbiter, not \"%.20s\"", role);
 	if ((ttl != NULL && !json_is_integer(ttl)) || ttl_s < 1 || ttl_s > TTL_MAX_S)
-		return err_set(e, ERR_INVAL, "ttl_s: give 1 to %d seconds", TTL_MAX_S);
+		return err_set(e, ERR_INVAL, "ttl_s must be between 1 and %d seconds", TTL_MAX_S);
 	str_copy(j->token.node, sizeof j->token.node, name);
 	str_copy(j->token.role, sizeof j->token.role, role);
 	j->expires_ms = clock_wall_ms() + ttl_s * 1000;
@@ -160,7 +160,7 @@ void api_invite(struct control *c, struct http_request *r)
 	json_decref(body);
 	n = rc == ERR_OK ? config_find_node(c->config, j->token.node) : NULL;
 	if (n != NULL && !n->is_removed)
-		rc = err_set(&e, ERR_EXISTS, "node \"%s\" is a member of the cluster already, at %s", n->name, n->address);
+		rc = err_set(&e, ERR_EXISTS, "node \"%s\" is already a member of the cluster, at %s", n->name, n->address);
 	if (rc == ERR_OK)
 		rc = fill_token(c, &j->token, &e);
 	if (rc == ERR_OK) {

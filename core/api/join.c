@@ -19,8 +19,8 @@
 #define SENDERS_MAX     64
 #define FAILURES_ALARM  5
 #define FAILURE_SPAN_MS 60000
-#define REFUSAL         "the token is not valid: it was used, has expired, or was withdrawn"
-#define REFUSAL_HINT    "make a new one on a member: `mha-shell node add NAME`"
+#define REFUSAL         "invalid join token: it was already used, has expired or was revoked"
+#define REFUSAL_HINT    "create a new join token on a member: `mha-shell node add NAME`"
 
 struct join_job {
 	struct control *c;
@@ -86,7 +86,8 @@ static void record_failures(struct control *c)
 	struct buf b = {0};
 	char text[160];
 
-	snprintf(text, sizeof text, "%u attempts to join with a wrong, used or expired token within a minute", tries.failures);
+	snprintf(text, sizeof text, "%u attempts to join with an invalid, used or expired join token within a minute",
+	         tries.failures);
 	persist_guard(&b, c->generation);
 	trust_event_row(c, &b, "warning", text);
 	buf_puts(&b, "SELECT 1");
@@ -101,12 +102,12 @@ static void count_failure(struct control *c, const char *reason)
 
 	if (tries.span_ms == 0 || now - tries.span_ms > FAILURE_SPAN_MS) {
 		if (tries.unlogged > 0)
-			log_warn("join", "%u more attempts were refused", tries.unlogged);
+			log_warn("join", "%u more attempts were rejected", tries.unlogged);
 		tries.span_ms = now;
 		tries.failures = tries.unlogged = 0;
 	}
 	if (++tries.failures == 1)
-		log_warn("join", "refused: %s", reason);
+		log_warn("join", "rejected: %s", reason);
 	else
 		tries.unlogged++;
 	if (tries.failures == FAILURES_ALARM)
@@ -127,11 +128,11 @@ static void let_in(void *arg, const struct err *e, const struct trust_issued *is
 	json_t *all = issued != NULL ? json_loads(issued->result, 0, NULL) : NULL;
 
 	if (issued == NULL && e->code == ERR_REFUSED)
-		refuse(j->c, j->http, "the invitation was used by another request, or the name has become a member's");
+		refuse(j->c, j->http, "the join token was used by another request, or a member already has this name");
 	else if (issued == NULL)
 		api_error(j->http, e->code, e->text, e->code == ERR_AMBIGUOUS ? REFUSAL_HINT : NULL);
 	else {
-		log_info("join", "node %s at %s is let in", j->node, j->address);
+		log_info("join", "admitted node %s at %s", j->node, j->address);
 		api_json(j->http, 200,
 		         json_pack("{s:s,s:s,s:s,s:s,s:o}", "cert", issued->cert, "ca", issued->ca, "uuid", issued->uuid,
 		                   "profile", j->c->member.profile->name, "roster",
@@ -158,7 +159,7 @@ static void record(struct join_job *j)
 	           "('%s', '%s', %u, %u, %u, '%s', '%s');",
 	           j->node, j->address, j->peer_port, j->raft_port, j->sql_port, j->role, j->failure_domain);
 	buf_puts(&sql, "UPDATE roster_number SET number = number + 1;");
-	snprintf(event, sizeof event, "node %s (%s) at %s was let in by its token", j->node, j->role, j->address);
+	snprintf(event, sizeof event, "admitted node %s (%s) at %s with a join token", j->node, j->role, j->address);
 	str_copy(i.subject.name, sizeof i.subject.name, j->node);
 	str_copy(i.subject.address, sizeof i.subject.address, j->address);
 	i.guard = guard.data;
@@ -181,15 +182,15 @@ static const char *find_fault(const struct join_job *j, const json_t *row)
 	const char *name = NULL;
 
 	if (hash == NULL)
-		return "there is no such invitation";
+		return "unknown join token";
 	if (!is_right)
-		return "the secret of the invitation is another one";
+		return "wrong secret in the join token";
 	if (json_integer_value(json_object_get(row, "used_at")) != 0)
-		return "the invitation has been used already";
+		return "the join token was already used";
 	if (json_integer_value(json_object_get(row, "expires_at")) <= clock_wall_ms())
-		return "the invitation has expired";
+		return "the join token has expired";
 	if (http_who(j->http, &name) == HTTP_NODE && strcmp(name, api_member(row, "node")) != 0)
-		return "the certificate shown is of another node than the invitation";
+		return "the client certificate and the join token name different nodes";
 	return NULL;
 }
 
@@ -201,10 +202,10 @@ static int check_guest(const struct join_job *j, const json_t *row, struct err *
 	unsigned i;
 
 	if (strcmp(role, j->role) != 0)
-		return err_set(e, ERR_REFUSED, "node \"%s\" was invited as %s, but its node.yaml says role: %s", j->node, role,
-		               j->role);
+		return err_set(e, ERR_REFUSED, "the join token of node \"%s\" is for role %s, but its node.yaml has role: %s",
+		               j->node, role, j->role);
 	if (trust_is_managed(j->c) != (j->request != NULL))
-		return err_set(e, ERR_REFUSED, "the cluster's tls mode is \"%s\": say the same in the node.yaml of \"%s\"",
+		return err_set(e, ERR_REFUSED, "the cluster's tls mode is \"%s\": set the same mode in the node.yaml of \"%s\"",
 		               c->tls.mode, j->node);
 	for (i = 0; i < c->nodes_count; i++) {
 		const struct config_node *n = &c->nodes[i];
@@ -212,12 +213,13 @@ static int check_guest(const struct join_job *j, const json_t *row, struct err *
 		if (!n->is_removed && strcmp(n->name, j->node) != 0 && strcmp(n->address, j->address) == 0 &&
 		    (n->peer_port == j->peer_port || n->raft_port == j->raft_port))
 			return err_set(e, ERR_REFUSED,
-			               "address %s with these ports is node \"%s\"'s: give \"%s\" one of its own", j->address,
-			               n->name, j->node);
+			               "address %s with these ports is used by node \"%s\": give \"%s\" a different address or "
+			               "ports",
+			               j->address, n->name, j->node);
 	}
 	if (config_find_node(c, j->node) == NULL && c->nodes_count == CONFIG_NODES_MAX)
 		return err_set(e, ERR_REFUSED,
-		               "the cluster has had %d nodes, more names are not possible: take the name of a removed one",
+		               "the cluster has used all of its %d node names: reuse the name of a removed node",
 		               CONFIG_NODES_MAX);
 	return ERR_OK;
 }
@@ -231,7 +233,7 @@ static bool receive(struct join_job *j, const json_t *row)
 		record(j);
 		return true;
 	}
-	api_error(j->http, e.code, e.text, "nothing has changed: correct it and use the same token again");
+	api_error(j->http, e.code, e.text, "nothing was changed: correct the problem and use the same join token again");
 	return false;
 }
 
@@ -244,8 +246,8 @@ static void invitation_read(void *arg, enum store_outcome outcome, const PGresul
 
 	(void)sqlstate;
 	if (outcome != STORE_DONE || j->c->leadership != LEADERSHIP_ACTIVE) {
-		api_error(j->http, ERR_NOQUORUM,
-		          message[0] != '\0' ? message : "this node stopped being the controller: ask again", NULL);
+		api_error(j->http, ERR_NOQUORUM, message[0] != '\0' ? message : "this node is no longer the leader: try again",
+		          NULL);
 		free_job(j);
 		return;
 	}
@@ -277,14 +279,14 @@ static int read_body(struct join_job *j, const json_t *body, struct err *e)
 
 	if (!str_copy(j->id, sizeof j->id, api_member(body, "id")) || j->id[strspn(j->id, "0123456789abcdef")] != '\0' ||
 	    strlen(secret) != 64)
-		return err_set(e, ERR_INVAL, "id and secret are those of no token");
+		return err_set(e, ERR_INVAL, "malformed join token id or secret");
 	if (inet_pton(AF_INET, address, ip) != 1 && inet_pton(AF_INET6, address, ip) != 1)
-		return err_set(e, ERR_INVAL, "address is no numeric address");
+		return err_set(e, ERR_INVAL, "address must be a numeric IP address");
 	if (domain[0] != '\0' && !str_is_name(domain))
-		return err_set(e, ERR_INVAL, "failure_domain is no name");
+		return err_set(e, ERR_INVAL, "failure_domain is not a valid name");
 	if (!take_port(body, "peer_port", &j->peer_port) || !take_port(body, "raft_port", &j->raft_port) ||
 	    !take_port(body, "sql_port", &j->sql_port))
-		return err_set(e, ERR_INVAL, "peer_port, raft_port and sql_port are three ports");
+		return err_set(e, ERR_INVAL, "peer_port, raft_port and sql_port must be valid port numbers");
 	if (strlen(request) > PKI_PEM_MAX)
 		return err_set(e, ERR_INVAL, "the request is too long");
 	api_hash(secret, j->hash);

@@ -56,7 +56,7 @@ static void read_cb(void *arg, enum store_outcome outcome, const PGresult *res, 
 		json_decref(k->all);
 		k->all = all;
 	} else {
-		log_debug("api", "tokens and tags cannot be read, the last known ones count: %s %s", sqlstate, message);
+		log_debug("api", "could not read API tokens and tags, using cached values: %s %s", sqlstate, message);
 	}
 	k->read_ms = clock_now_ms();
 	waiting_serve(&k->waiting, k->c, k->next);

@@ -15,7 +15,7 @@ void api_json(struct http_request *r, int status, json_t *body)
 		http_reply(r, status, "application/json", text);
 	else
 		http_reply(r, 500, "application/json",
-		           "{\"error\":\"io\",\"message\":\"the answer is not UTF-8 text\",\"version\":1}");
+		           "{\"error\":\"io\",\"message\":\"the response is not valid UTF-8\",\"version\":1}");
 	free(text);
 }
 
@@ -68,7 +68,7 @@ json_t *api_body(struct http_request *r)
 	if (json_is_object(body))
 		return body;
 	json_decref(body);
-	api_error(r, ERR_INVAL, "the body is no JSON object", NULL);
+	api_error(r, ERR_INVAL, "the request body is not a JSON object", NULL);
 	return NULL;
 }
 

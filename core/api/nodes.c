@@ -53,15 +53,15 @@ static void remove_node(struct control *c, struct http_request *r, int node)
 		if (g->primary != node && g->target != node)
 			continue;
 		snprintf(text, sizeof text, "node %s is the primary of group %s", n->name, g->name);
-		api_error(r, ERR_REFUSED, text, "hand it over first: `mha-shell group switchover GROUP`");
+		api_error(r, ERR_REFUSED, text, "switch over first: `mha-shell group switchover GROUP`");
 		return;
 	}
 	if (!keeps_majority(c, node)) {
-		snprintf(text, sizeof text, "without node %s the voters that are online would be no majority", n->name);
-		api_error(r, ERR_REFUSED, text, "bring other nodes back, or add one, first");
+		snprintf(text, sizeof text, "without node %s the online voters would not form a quorum", n->name);
+		api_error(r, ERR_REFUSED, text, "first bring other nodes online, or add a node");
 		return;
 	}
-	snprintf(text, sizeof text, "node %s is to leave the cluster", n->name);
+	snprintf(text, sizeof text, "removing node %s from the cluster", n->name);
 	snprintf(change, sizeof change, "leaving_at = %" PRId64, clock_wall_ms());
 	commit_change(c, r, n, change, text);
 }
@@ -72,11 +72,11 @@ static void keep_node(struct control *c, struct http_request *r, int node)
 	char text[128];
 
 	if (!membership_is_leaving(c->membership, node)) {
-		snprintf(text, sizeof text, "node %s is not leaving", n->name);
+		snprintf(text, sizeof text, "node %s is not being removed", n->name);
 		api_error(r, ERR_REFUSED, text, NULL);
 		return;
 	}
-	snprintf(text, sizeof text, "node %s stays in the cluster", n->name);
+	snprintf(text, sizeof text, "cancelled the removal of node %s", n->name);
 	commit_change(c, r, n, "leaving_at = 0", text);
 }
 
@@ -107,17 +107,17 @@ static void move_node(struct control *c, struct http_request *r, int node)
 	if (body == NULL)
 		return;
 	if (address == NULL || !is_address(address)) {
-		api_error(r, ERR_INVAL, "\"address\" is missing or no numeric address", NULL);
+		api_error(r, ERR_INVAL, "\"address\" must be a numeric IP address", NULL);
 	} else if (ctl_is_online(c->ctl, node, clock_now_ms())) {
 		snprintf(text, sizeof text, "node %s is online at %s", n->name, n->address);
 		api_error(r, ERR_REFUSED, text,
-		          "stop mhad there first, change `address` in its node.yaml, start it after this");
+		          "stop mhad there, change `address` in its node.yaml, repeat this command, then start mhad");
 	} else if ((user = user_of_address(c, address, node)) != NULL &&
 	           n->peer_port == config_find_node(c->config, user)->peer_port) {
-		snprintf(text, sizeof text, "%s is the address of node %s", address, user);
+		snprintf(text, sizeof text, "address %s is used by node %s", address, user);
 		api_error(r, ERR_REFUSED, text, NULL);
 	} else {
-		snprintf(text, sizeof text, "node %s moves from %s to %s", n->name, n->address, address);
+		snprintf(text, sizeof text, "moved node %s from %s to %s", n->name, n->address, address);
 		snprintf(change, sizeof change, "address = '%s'", address);
 		commit_change(c, r, n, change, text);
 	}
@@ -140,13 +140,13 @@ static void maintain_node(struct control *c, struct http_request *r, int node)
 	for (i = 0; is_on && !is_forced && (g = ctl_group(c->ctl, i)) != NULL; i++) {
 		if (g->primary != node || ctl_can_hand_over(c->ctl, i, why, sizeof why))
 			continue;
-		snprintf(text, sizeof text, "node %s is the primary of group %s and nobody can take over: %s", n->name, g->name,
-		         why);
+		snprintf(text, sizeof text, "node %s is the primary of group %s, and no replica can be promoted: %s", n->name,
+		         g->name, why);
 		api_error(r, ERR_REFUSED, text,
-		          "bring a replica up first; with --force the node goes into maintenance as the primary");
+		          "start a replica first, or use --force to enter maintenance while remaining the primary");
 		return;
 	}
-	snprintf(text, sizeof text, is_on ? "node %s goes into maintenance" : "node %s is back from maintenance", n->name);
+	snprintf(text, sizeof text, is_on ? "node %s entered maintenance" : "node %s left maintenance", n->name);
 	snprintf(sql, sizeof sql, "UPDATE node SET maintenance = %d WHERE name = '%s';", is_on, n->name);
 	change_set(c, r, sql, text);
 }
@@ -168,7 +168,7 @@ bool api_node_verb(struct control *c, struct http_request *r, const struct api_r
 		if (strcmp(route->verb, verbs[i].verb) != 0)
 			continue;
 		if (node == NODE_NONE || c->config->nodes[node].is_removed) {
-			snprintf(text, sizeof text, "there is no node \"%s\"", route->name);
+			snprintf(text, sizeof text, "node \"%s\" does not exist", route->name);
 			api_error(r, ERR_NOTFOUND, text, "see `mha-shell node list`");
 			return true;
 		}

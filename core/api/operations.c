@@ -83,7 +83,7 @@ static void read_cb(void *arg, enum store_outcome outcome, const PGresult *res, 
 
 	(void)sqlstate;
 	if (list == NULL) {
-		api_error(g->http, ERR_NOQUORUM, message[0] != '\0' ? message : "the store does not answer", NULL);
+		api_error(g->http, ERR_NOQUORUM, message[0] != '\0' ? message : "the store is not responding", NULL);
 		free(g);
 		return;
 	}

@@ -31,7 +31,7 @@ static bool is_heard(const struct control *c, int node)
 /* "n2 has been silent for 42 s, n3 for 5 min" */
 static void add_silent(const struct control *c, node_set silent, struct buf *b)
 {
-	const char *has_been = " has been silent";
+	const char *has_been = " has been unreachable";
 	int i;
 
 	for (i = 0; i < (int)c->config->nodes_count; i++) {
@@ -43,7 +43,7 @@ static void add_silent(const struct control *c, node_set silent, struct buf *b)
 		if (c->last[i].is_heard)
 			buf_printf(b, "for %" PRId64 " %s", s < 120 ? s : s / 60, s < 120 ? "s" : "min");
 		else
-			buf_puts(b, "since mhad was started here");
+			buf_puts(b, "since the local mhad started");
 		has_been = "";
 	}
 }
@@ -58,10 +58,10 @@ static const char *explain(const struct control *c, struct buf *b)
 		if ((voters & node_bit(i)) != 0 && !is_heard(c, i))
 			silent |= node_bit(i);
 	heard = all - node_set_count(silent);
-	buf_printf(b, "no controller is known: %s hears %d of %d voters", c->config->node, heard, all);
+	buf_printf(b, "no leader: %s can reach %d of %d voters", c->config->node, heard, all);
 	add_silent(c, silent, b);
-	return 2 * heard > all ? "that is a majority, and an election takes a second or two: try again"
-	                       : "that is no majority: start the hosts that are silent, or mend the network between them";
+	return 2 * heard > all ? "a quorum is available and an election takes a few seconds: try again"
+	                       : "no quorum: start the unreachable nodes or fix the network";
 }
 
 /* --- what is known all the same --- */
@@ -141,7 +141,7 @@ static void store_answered(void *arg, enum store_outcome outcome, const PGresult
 
 	l->is_store_due = false;
 	if (outcome != STORE_DONE)
-		log_debug("api", "the store's copy cannot be read: %s %s", sqlstate, message);
+		log_debug("api", "could not read the local copy of the store: %s %s", sqlstate, message);
 	answer(l, outcome == STORE_DONE && PQntuples(res) == 1 ? PQgetvalue(res, 0, 0) : "{}");
 	end_look(l);
 }

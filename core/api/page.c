@@ -15,7 +15,7 @@ void page_answer(struct http_request *r)
 	while (f->path != NULL && strcmp(f->path, http_path(r)) != 0)
 		f++;
 	if (f->path == NULL) {
-		api_error(r, ERR_NOTFOUND, "the status page has no such file", "it is at /");
+		api_error(r, ERR_NOTFOUND, "file not found", "the status page is at /");
 		return;
 	}
 	http_header(r, "content-security-policy:", policy);

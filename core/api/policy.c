@@ -15,13 +15,13 @@ struct policy {
 };
 
 static const struct policy policies[] = {
-        {TRUST_LIFETIME_POLICY, "31536000", "how long certificates issued from now on are valid, in seconds",
-         TRUST_LIFETIME_MIN_S, TRUST_LIFETIME_MAX_S},
-        {MEMBERSHIP_GONE_POLICY, "600", "after so many seconds of silence a standby votes in a voter's place; 0: never", 0,
+        {TRUST_LIFETIME_POLICY, "31536000", "validity of newly issued certificates, in seconds", TRUST_LIFETIME_MIN_S,
+         TRUST_LIFETIME_MAX_S},
+        {MEMBERSHIP_GONE_POLICY, "600", "seconds after which a non-voter replaces an unreachable voter; 0: never", 0,
          INT32_MAX},
-        {DISK_PERCENT_POLICY, "15", "a node warns when less of its store's disk is free, in per cent", 1, 90},
-        {DISK_MB_POLICY, "200", "a node warns when less of its store's disk is free, in MB", 1, 1 << 20},
-        {DISK_LEADER_POLICY, "64", "below so many free MB a node leads only if no other node has room", 1, 1 << 20},
+        {DISK_PERCENT_POLICY, "15", "warn when free space on a store's disk is below this percentage", 1, 90},
+        {DISK_MB_POLICY, "200", "warn when free space on a store's disk is below this many MB", 1, 1 << 20},
+        {DISK_LEADER_POLICY, "64", "with fewer free MB, a node is leader only if no other node has enough space", 1, 1 << 20},
 };
 #define POLICY_COUNT (sizeof policies / sizeof policies[0])
 
@@ -112,7 +112,7 @@ static int read_value(const json_t *body, const struct policy **ret, char *value
 	int rc;
 
 	if (p == NULL)
-		return err_set(e, ERR_NOTFOUND, "there is no policy \"%.40s\"", api_member(body, "name"));
+		return err_set(e, ERR_NOTFOUND, "unknown policy \"%.40s\"", api_member(body, "name"));
 	if (json_is_integer(v))
 		snprintf(value, size, "%" JSON_INTEGER_FORMAT, json_integer_value(v));
 	else
@@ -138,7 +138,7 @@ void api_policy_set(struct control *c, struct http_request *r)
 	if (body == NULL)
 		return;
 	if (read_value(body, &p, value, sizeof value, &e) != ERR_OK) {
-		api_error(r, e.code, e.text, "`mha-shell cluster policy` lists what can be set");
+		api_error(r, e.code, e.text, "`mha-shell cluster policy` lists the policies");
 		json_decref(body);
 		return;
 	}
@@ -148,7 +148,7 @@ void api_policy_set(struct control *c, struct http_request *r)
 	str_copy(j->value, sizeof j->value, value);
 	(void)http_who(r, &who);
 	snprintf(sql, sizeof sql, "INSERT OR REPLACE INTO policy (name, value) VALUES ('%s', '%s');", p->name, value);
-	snprintf(event, sizeof event, "policy %s is set to %s, asked by %.40s", p->name, value, who);
+	snprintf(event, sizeof event, "set policy %s to %s, requested by %.40s", p->name, value, who);
 	i.sql = sql;
 	i.event = event;
 	trust_issue(c, &i, set_done, j);

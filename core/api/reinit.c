@@ -14,12 +14,11 @@ void api_reinit(struct control *c, struct http_request *r, const char *group)
 
 	if (body == NULL)
 		return;
-	snprintf(text, sizeof text, "the instance of group %s on node %.40s is replaced by a fresh copy", group,
-	         name != NULL ? name : "");
+	snprintf(text, sizeof text, "reinitializing the instance of group %s on node %.40s", group, name != NULL ? name : "");
 	if (name == NULL)
-		api_error(r, ERR_INVAL, "the body names no node", NULL);
+		api_error(r, ERR_INVAL, "\"node\" is required", NULL);
 	else if (codec_node(c->config, name) == NODE_NONE)
-		api_error(r, ERR_NOTFOUND, "there is no such node", "see `mha-shell node list`");
+		api_error(r, ERR_NOTFOUND, "the node does not exist", "see `mha-shell node list`");
 	else if (ctl_reinit(c->ctl, group, codec_node(c->config, name), clock_now_ms(), &e) != ERR_OK)
 		api_error(r, e.code, e.text, "see `mha-shell group list`");
 	else {

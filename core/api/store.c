@@ -44,7 +44,7 @@ static void read_cb(void *arg, enum store_outcome outcome, const PGresult *res, 
 	char text[400];
 
 	if (o == NULL) {
-		snprintf(text, sizeof text, "the store cannot be read: %s %s", sqlstate, message);
+		snprintf(text, sizeof text, "could not read the store: %s %s", sqlstate, message);
 		api_error(j->http, outcome == STORE_UNKNOWN ? ERR_NOQUORUM : store_error(outcome, sqlstate), text, NULL);
 		free(j);
 		return;
@@ -96,7 +96,7 @@ void api_store_backup(struct control *c, struct http_request *r)
 		return;
 	/* The file holds the cluster's CA: who may only operate does not choose where it goes. */
 	if (api_member(body, "to")[0] != '\0' && http_who(r, NULL) != HTTP_ADMIN)
-		api_error(r, ERR_REFUSED, "only an administrator may choose the file of a backup", "leave \"to\" out");
+		api_error(r, ERR_REFUSED, "only an administrator can choose the backup file", "omit \"to\"");
 	else
 		backups_begin(c->backups, api_member(body, "to"), r);
 	json_decref(body);

@@ -108,12 +108,12 @@ void api_log_level(struct control *c, struct http_request *r)
 	if (body == NULL)
 		return;
 	(void)http_who(r, &who);
-	snprintf(text, sizeof text, "node %s logs at level %.8s until it is started again, asked by %.40s", c->config->node,
-	         name, who);
+	snprintf(text, sizeof text, "set the log level of node %s to %.8s until it restarts, requested by %.40s",
+	         c->config->node, name, who);
 	if (!log_parse_level(name, &level)) {
-		api_error(r, ERR_INVAL, "level is debug, info, warn or error", NULL);
+		api_error(r, ERR_INVAL, "level must be debug, info, warn or error", NULL);
 	} else if (!restart_set_log_level(name)) {
-		api_error(r, ERR_REFUSED, "the supervisor of this node does not hear",
+		api_error(r, ERR_REFUSED, "could not reach the supervisor on this node",
 		          "set it in node.yaml: log: {level: ...}");
 	} else {
 		notes_say(c, text, false);

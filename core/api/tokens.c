@@ -55,7 +55,7 @@ static void changed(void *arg, const struct err *e, const struct trust_issued *i
 	char text[128];
 
 	known_forget(j->c->known);
-	snprintf(text, sizeof text, "there is no token \"%s\", or the controller has just changed", j->name);
+	snprintf(text, sizeof text, "API token \"%s\" does not exist, or the leader has just changed", j->name);
 	if (issued == NULL && j->token[0] == '\0' && e->code == ERR_REFUSED)
 		api_error(j->http, ERR_NOTFOUND, text, "see `mha-shell token list`");
 	else if (issued == NULL)
@@ -78,13 +78,13 @@ static int read_body(struct token_job *j, const json_t *body, struct err *e)
 
 	if (!str_is_name(name))
 		return err_set(e, ERR_INVAL,
-		               "name: \"%.40s\" is not a name: use 1 to 32 of a-z, 0-9, - and _, starting with a letter or "
-		               "digit",
+		               "invalid name \"%.40s\": use 1 to 32 characters from a-z, 0-9, - and _, starting with a letter "
+		               "or digit",
 		               name);
 	if (strcmp(role, "read") != 0 && strcmp(role, "operate") != 0 && strcmp(role, "admin") != 0)
-		return err_set(e, ERR_INVAL, "role is read, operate or admin, not \"%.20s\"", role);
+		return err_set(e, ERR_INVAL, "role must be read, operate or admin, not \"%.20s\"", role);
 	if (ttl != NULL && (ttl_s < 1 || ttl_s > TTL_MAX_S))
-		return err_set(e, ERR_INVAL, "ttl_s: give 1 to %lld seconds", TTL_MAX_S);
+		return err_set(e, ERR_INVAL, "ttl_s must be between 1 and %lld seconds", TTL_MAX_S);
 	str_copy(j->name, sizeof j->name, name);
 	str_copy(j->role, sizeof j->role, role);
 	j->expires_ms = ttl != NULL ? clock_wall_ms() + ttl_s * 1000 : 0;
@@ -122,7 +122,7 @@ void api_tokens_add(struct control *c, struct http_request *r)
 	           j->name, j->role, hash, clock_wall_ms(), j->expires_ms);
 	persist_quote(&sql, who);
 	buf_puts(&sql, ");");
-	snprintf(event, sizeof event, "token %s was made for the API, role %s, asked by %.40s", j->name, j->role, who);
+	snprintf(event, sizeof event, "created API token %s with role %s, requested by %.40s", j->name, j->role, who);
 	i.sql = sql.data;
 	i.event = event;
 	trust_issue(c, &i, changed, j);
@@ -140,7 +140,7 @@ void api_tokens_drop(struct control *c, struct http_request *r)
 	if (body == NULL)
 		return;
 	if (!str_is_name(api_member(body, "name"))) {
-		api_error(r, ERR_INVAL, "name: which token?", "see `mha-shell token list`");
+		api_error(r, ERR_INVAL, "name is required", "see `mha-shell token list`");
 		json_decref(body);
 		return;
 	}
@@ -152,7 +152,7 @@ void api_tokens_drop(struct control *c, struct http_request *r)
 	(void)http_who(r, &who);
 	snprintf(guard, sizeof guard, "EXISTS (SELECT 1 FROM secret_token WHERE name = '%s')", j->name);
 	snprintf(sql, sizeof sql, "DELETE FROM secret_token WHERE name = '%s';", j->name);
-	snprintf(event, sizeof event, "token %s of the API was dropped, asked by %.40s", j->name, who);
+	snprintf(event, sizeof event, "revoked API token %s, requested by %.40s", j->name, who);
 	i.guard = guard;
 	i.sql = sql;
 	i.event = event;

@@ -160,7 +160,7 @@ static void sent(uv_work_t *work, int status)
 	t->body = NULL;
 	t->is_busy = false;
 	if (t->status / 100 != 2) {
-		log_warn("traces", "%s does not take them (status %ld%s%s): tried again", t->c->config->api.traces, t->status,
+		log_warn("traces", "could not export to %s (status %ld%s%s); will retry", t->c->config->api.traces, t->status,
 		         t->error[0] != '\0' ? ", " : "", t->error);
 		t->next_ms = clock_now_ms() + RETRY_MS;
 		return;

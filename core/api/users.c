@@ -84,8 +84,7 @@ static void changed(void *arg, enum store_outcome outcome, const PGresult *res, 
 		trust_issue(j->c, &i, recorded, j);
 		return;
 	}
-	api_error(j->http, store_error(outcome, sqlstate), message[0] != '\0' ? message : "the store's answer did not come",
-	          NULL);
+	api_error(j->http, store_error(outcome, sqlstate), message[0] != '\0' ? message : "no response from the store", NULL);
 	free(j);
 }
 
@@ -105,7 +104,7 @@ static void change(struct control *c, struct http_request *r, json_t *body, stru
 
 	(void)http_who(r, &who);
 	str_copy(j->name, sizeof j->name, api_member(body, "name"));
-	snprintf(j->event, sizeof j->event, "user %s %s, asked by %.40s", j->name, what, who);
+	snprintf(j->event, sizeof j->event, "user %s %s, requested by %.40s", j->name, what, who);
 	store_session_query(c->store, b->data, WRITE_MS, changed, j);
 	buf_done(b);
 	json_decref(body);
@@ -121,7 +120,7 @@ static json_t *body_with_name(struct http_request *r)
 		p++;
 	if (body == NULL || (*p == '\0' && p > name && p - name < USER_SIZE))
 		return body;
-	api_error(r, ERR_INVAL, "name: give 1 to 63 bytes without control characters", NULL);
+	api_error(r, ERR_INVAL, "name must be 1 to 63 bytes without control characters", NULL);
 	json_decref(body);
 	return NULL;
 }
@@ -138,7 +137,7 @@ static void set_password(struct control *c, struct http_request *r, const char *
 	if (body == NULL)
 		return;
 	if (scram_verifier_parse(verifier, &v, &e) != ERR_OK) {
-		api_error(r, ERR_INVAL, e.text, "`mha-shell user` makes it of the password");
+		api_error(r, ERR_INVAL, e.text, "`mha-shell user` computes the verifier from the password");
 		json_decref(body);
 		return;
 	}
@@ -150,7 +149,7 @@ static void set_password(struct control *c, struct http_request *r, const char *
 
 void api_users_add(struct control *c, struct http_request *r)
 {
-	set_password(c, r, "CREATE", "was made");
+	set_password(c, r, "CREATE", "was created");
 }
 
 void api_users_passwd(struct control *c, struct http_request *r)
@@ -191,7 +190,7 @@ static void set_right(struct control *c, struct http_request *r, bool is_grant)
 	if (body == NULL)
 		return;
 	if (!is_right(right)) {
-		api_error(r, ERR_INVAL, "right: give readonly, readwrite, admin or superuser", NULL);
+		api_error(r, ERR_INVAL, "right must be readonly, readwrite, admin or superuser", NULL);
 		json_decref(body);
 		return;
 	}
@@ -205,7 +204,7 @@ static void set_right(struct control *c, struct http_request *r, bool is_grant)
 		buf_puts(&b, is_grant ? " TO " : " FROM ");
 		put_name(&b, api_member(body, "name"));
 	}
-	snprintf(what, sizeof what, "%s the right %s on %.32s", is_grant ? "got" : "lost", right, api_member(body, "database"));
+	snprintf(what, sizeof what, "%s privilege %s on %.32s", is_grant ? "got" : "lost", right, api_member(body, "database"));
 	change(c, r, body, &b, what);
 }
 

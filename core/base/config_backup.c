@@ -24,7 +24,7 @@ int config_settle_backup(struct config *c, struct err *e)
 	if (b->keep == 0)
 		b->keep = DEFAULT_KEEP;
 	if (b->keep > MAX_KEEP)
-		return err_set(e, ERR_INVAL, "backup: keep: %u is more than %d", b->keep, MAX_KEEP);
+		return err_set(e, ERR_INVAL, "backup: keep: %u exceeds the maximum of %d", b->keep, MAX_KEEP);
 	if (b->every != NULL && units_time(b->every, "1m", "366d", &every_ms, e) != ERR_OK)
 		return err_wrap(e, "backup: every");
 	b->every_s = (unsigned)(every_ms / 1000);

@@ -98,8 +98,9 @@ static int check_name(const char *key, const char *name, struct err *e)
 	if (str_is_name(name))
 		return ERR_OK;
 	return err_set(e, ERR_INVAL,
-	               "%s: \"%s\" is not a name: use 1 to 32 of a-z, 0-9, - and _, starting with a letter or digit", key,
-	               name);
+	               "%s: \"%s\" is not a valid name: use 1 to 32 characters from a-z, 0-9, - and _, starting with a letter "
+	               "or digit",
+	               key, name);
 }
 
 static const char *const roles[] = {"data", "arbiter", NULL};
@@ -112,9 +113,8 @@ static int check_nodes(const struct config *c, struct err *e)
 
 	if (c->nodes_count > 1 && strcmp(c->tls.mode, "managed") == 0)
 		return err_set(e, ERR_INVAL,
-		               "nodes: with tls mode managed a host joins by the token that `mha-shell node add` prints: leave "
-		               "nodes "
-		               "out, or give certificates of your own (tls: {mode: files, ...})");
+		               "nodes: with tls mode managed, hosts join with a join token from `mha-shell node add`: remove "
+		               "nodes, or provide your own certificates (tls: {mode: files, ...})");
 	for (i = 0; i < c->nodes_count; i++) {
 		if ((rc = check_name("nodes: name", c->nodes[i].name, e)) != ERR_OK ||
 		    (rc = check_address("nodes: address", c->nodes[i].address, e)) != ERR_OK ||
@@ -123,18 +123,17 @@ static int check_nodes(const struct config *c, struct err *e)
 		for (j = 0; j < i; j++)
 			if (strcmp(c->nodes[i].name, c->nodes[j].name) == 0)
 				return err_set(e, ERR_INVAL,
-				               "nodes: two nodes are named \"%s\" (%s and %s): give each host a name of its "
-				               "own",
+				               "nodes: two nodes are named \"%s\" (%s and %s): node names must be unique",
 				               c->nodes[i].name, c->nodes[j].address, c->nodes[i].address);
 	}
 	if (self == NULL)
 		return err_set(e, ERR_INVAL, "nodes: this node \"%s\" is not listed: add {name: %s, address: %s}", c->node,
 		               c->node, c->address);
 	if (strcmp(self->address, c->address) != 0)
-		return err_set(e, ERR_INVAL, "address: %s differs from %s under nodes for \"%s\": make them the same",
-		               c->address, self->address, c->node);
+		return err_set(e, ERR_INVAL, "address: %s differs from %s under nodes for \"%s\": they must match", c->address,
+		               self->address, c->node);
 	if (strcmp(self->role, c->role) != 0)
-		return err_set(e, ERR_INVAL, "role: %s differs from %s under nodes for \"%s\": make them the same", c->role,
+		return err_set(e, ERR_INVAL, "role: %s differs from %s under nodes for \"%s\": they must match", c->role,
 		               self->role, c->node);
 	return ERR_OK;
 }
@@ -148,7 +147,7 @@ static int check_instances(const struct config *c, struct err *e)
 	int rc;
 
 	if (config_is_arbiter(c) && (c->instances_count > 0 || c->vips_count > 0))
-		return err_set(e, ERR_INVAL, "role: an arbiter has no instances and no vips: remove them or use role: data");
+		return err_set(e, ERR_INVAL, "role: an arbiter cannot have instances or vips: remove them or use role: data");
 	for (i = 0; i < c->instances_count; i++) {
 		const struct config_instance *inst = &c->instances[i];
 
@@ -162,14 +161,15 @@ static int check_instances(const struct config *c, struct err *e)
 		if (config_needs_server_cert(inst) && strcmp(c->tls.mode, "managed") != 0 && c->tls.server == NULL)
 			return err_set(e, ERR_INVAL,
 			               "instances: replication_tls: %s needs certificates for the servers: with tls mode "
-			               "files name one under tls: server",
+			               "files, set tls: server",
 			               inst->replication_tls);
 		if (inst->data_dir[0] != '/')
 			return err_set(e, ERR_INVAL, "instances: data_dir: \"%s\" is not an absolute path", inst->data_dir);
 		for (j = 0; j < i; j++)
 			if (strcmp(inst->group, c->instances[j].group) == 0)
 				return err_set(e, ERR_INVAL,
-				               "instances: two instances of group \"%s\" on one node: a node takes part once",
+				               "instances: two instances of group \"%s\": a node can have only one instance "
+				               "per group",
 				               inst->group);
 	}
 	for (i = 0; i < c->vips_count; i++) {
@@ -178,7 +178,7 @@ static int check_instances(const struct config *c, struct err *e)
 		if ((rc = check_address("vips: address", c->vips[i].address, e)) != ERR_OK)
 			return rc;
 		if (strcmp(owner, "leader") != 0 && (strncmp(owner, "group:", 6) != 0 || !str_is_name(owner + 6)))
-			return err_set(e, ERR_INVAL, "vips: owner: \"%s\" is neither \"leader\" nor \"group:NAME\"", owner);
+			return err_set(e, ERR_INVAL, "vips: owner: \"%s\" must be \"leader\" or \"group:NAME\"", owner);
 	}
 	return ERR_OK;
 }
@@ -193,9 +193,8 @@ static int check_dirs(const struct config *c, struct err *e)
 	if (c->run_dir[0] != '/')
 		return err_set(e, ERR_INVAL, "run_dir: \"%s\" is not an absolute path", c->run_dir);
 	if (strlen(c->run_dir) > RUN_DIR_MAX)
-		return err_set(e, ERR_INVAL,
-		               "run_dir: \"%s\" is longer than %d characters: the sockets in it would have no room", c->run_dir,
-		               RUN_DIR_MAX);
+		return err_set(e, ERR_INVAL, "run_dir: \"%s\" is longer than %d characters: its socket paths would be too long",
+		               c->run_dir, RUN_DIR_MAX);
 	return ERR_OK;
 }
 
@@ -208,11 +207,12 @@ static int check_tls(const struct config *c, struct err *e)
 	if (rc != ERR_OK)
 		return rc;
 	if (strcmp(c->tls.mode, "files") != 0)
-		return has_files ? err_set(e, ERR_INVAL, "tls: ca, cert, key and server belong to mode: files, not to \"%s\"",
+		return has_files ? err_set(e, ERR_INVAL,
+		                           "tls: ca, cert, key and server are valid only with mode: files, not \"%s\"",
 		                           c->tls.mode)
 		                 : ERR_OK;
 	if (c->tls.ca == NULL || c->tls.cert == NULL || c->tls.key == NULL)
-		return err_set(e, ERR_INVAL, "tls: mode: files needs ca, cert and key: the paths of three PEM files");
+		return err_set(e, ERR_INVAL, "tls: mode: files requires ca, cert and key, the paths of three PEM files");
 	return ERR_OK;
 }
 
@@ -228,10 +228,10 @@ static int check_sql(const struct config *c, struct err *e)
 	    (rc = check_address("sql: listen", s->listen, e)) != ERR_OK)
 		return rc;
 	if ((s->cert == NULL) != (s->key == NULL))
-		return err_set(e, ERR_INVAL, "sql: cert and key belong together: give both, or neither for the node's own");
+		return err_set(e, ERR_INVAL, "sql: cert and key must be set together; omit both to use the node's certificate");
 	if (strcmp(s->tls, "required") == 0 && s->cert == NULL && strcmp(c->tls.mode, "insecure-plaintext") == 0)
 		return err_set(e, ERR_INVAL,
-		               "sql: tls: required needs a certificate: with tls mode insecure-plaintext give sql: cert and "
+		               "sql: tls: required needs a certificate: with tls mode insecure-plaintext, set sql: cert and "
 		               "key");
 	return ERR_OK;
 }

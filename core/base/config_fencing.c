@@ -79,9 +79,9 @@ static int check_options(char *const *options, unsigned count, struct err *e)
 		const char *eq = strchr(options[i], '=');
 
 		if (eq == NULL || eq == options[i] || strchr(options[i], '\n') != NULL)
-			return err_set(e, ERR_INVAL, "fence: options: \"%s\" is not a line KEY=VALUE", options[i]);
+			return err_set(e, ERR_INVAL, "fence: options: \"%s\" must have the form KEY=VALUE", options[i]);
 		if (strncmp(options[i], "action=", 7) == 0)
-			return err_set(e, ERR_INVAL, "fence: options: the action is always off: leave \"%s\" out", options[i]);
+			return err_set(e, ERR_INVAL, "fence: options: the action is always off: remove \"%s\"", options[i]);
 	}
 	return ERR_OK;
 }
@@ -94,13 +94,13 @@ static int settle_fence(struct config_fence *f, struct err *e)
 	if (f->mode == NULL)
 		f->mode = mem_strdup("optional");
 	if (strcmp(f->mode, "optional") != 0 && strcmp(f->mode, "required") != 0)
-		return err_set(e, ERR_INVAL, "fence: mode: \"%s\" is neither optional nor required", f->mode);
+		return err_set(e, ERR_INVAL, "fence: mode: \"%s\" is not one of optional, required", f->mode);
 	if (f->command != NULL && f->command[0] != '/')
 		return err_set(e, ERR_INVAL, "fence: command: \"%s\" is not the absolute path of a program", f->command);
 	if (f->limit_s == 0)
 		f->limit_s = FENCE_S;
 	if (f->limit_s > FENCE_MAX_S)
-		return err_set(e, ERR_INVAL, "fence: limit_s: %u is more than %d", f->limit_s, FENCE_MAX_S);
+		return err_set(e, ERR_INVAL, "fence: limit_s: %u exceeds the maximum of %d", f->limit_s, FENCE_MAX_S);
 	rc = check_options(f->options, f->options_count, e);
 	for (i = 0; rc == ERR_OK && i < f->nodes_count; i++)
 		rc = check_options(f->nodes[i].options, f->nodes[i].options_count, e);
@@ -112,7 +112,7 @@ static int settle_hook(struct config_hook *h, const char *name, uint32_t standar
 	if (h->limit_s == 0)
 		h->limit_s = standard_s;
 	if (h->limit_s > max_s)
-		return err_set(e, ERR_INVAL, "hooks: %s: limit_s: %u is more than %u", name, h->limit_s, max_s);
+		return err_set(e, ERR_INVAL, "hooks: %s: limit_s: %u exceeds the maximum of %u", name, h->limit_s, max_s);
 	return ERR_OK;
 }
 
@@ -122,8 +122,8 @@ static int check_owner(const char *path, struct err *e)
 
 	if (stat(path, &st) != 0 || (st.st_uid != 0 && st.st_uid != geteuid()) || (st.st_mode & (S_IWGRP | S_IWOTH)) != 0)
 		return err_set(e, ERR_REFUSED,
-		               "it has commands that are run, so it must belong to root and be writable by nobody else: chown "
-		               "root, chmod go-w");
+		               "the file contains commands, so it must be owned by root and writable only by root: chown root, "
+		               "chmod go-w");
 	return ERR_OK;
 }
 

@@ -50,10 +50,10 @@ static int check_slots(const struct config_instance *inst, struct err *e)
 
 		if (len == 0 || name[len] != '\0' || len > SLOT_NAME_MAX)
 			return err_set(e, ERR_INVAL,
-			               "instances: slots: \"%s\" is no name of a replication slot: use a-z, 0-9 and _", name);
+			               "instances: slots: \"%s\" is not a valid replication slot name: use a-z, 0-9 and _",
+			               name);
 		if (strncmp(name, "mha_", 4) == 0)
-			return err_set(e, ERR_INVAL,
-			               "instances: slots: \"%s\": names that begin with mha_ are the members' own", name);
+			return err_set(e, ERR_INVAL, "instances: slots: \"%s\": the prefix mha_ is reserved", name);
 	}
 	return ERR_OK;
 }
@@ -66,11 +66,11 @@ static int check_replication_tls(const struct config_instance *inst, struct err 
 	if (strcmp(inst->replication_tls, "off") == 0)
 		return ERR_OK;
 	if (!is_preferred && strcmp(inst->replication_tls, "required") != 0)
-		return err_set(e, ERR_INVAL, "instances: replication_tls is off, preferred or required, not \"%.40s\"",
+		return err_set(e, ERR_INVAL, "instances: replication_tls must be off, preferred or required, not \"%.40s\"",
 		               inst->replication_tls);
 	if (strcmp(inst->engine, "postgresql") == 0 || (is_mysql && !is_preferred))
 		return ERR_OK;
-	return err_set(e, ERR_INVAL, "instances: replication_tls: %s does not work with %.40s", inst->replication_tls,
+	return err_set(e, ERR_INVAL, "instances: replication_tls: %s is not supported with %.40s", inst->replication_tls,
 	               inst->engine);
 }
 
@@ -80,7 +80,8 @@ int config_check_instance(const struct config_instance *inst, struct err *e)
 		return err_set(e, ERR_INVAL, "instances: limit_s: a command may take %d s at most", COMMAND_LIMIT_S);
 	if (inst->bootstrap.from != NULL)
 		return err_set(e, ERR_INVAL,
-		               "instances: bootstrap: from: the group's first database is nobody's copy: use clone");
+		               "instances: bootstrap: `from` is not valid under `bootstrap`: use `clone` to copy from another "
+		               "node");
 	if (check_replication_tls(inst, e) != ERR_OK)
 		return ERR_INVAL;
 	return check_slots(inst, e);

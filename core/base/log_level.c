@@ -24,13 +24,13 @@ int log_level_share(const char *run_dir, struct err *e)
 	snprintf(path, sizeof path, "%s/log-level", run_dir);
 	/* Others may write into run_dir: what lies there is not ours, and is not followed. */
 	if (unlink(path) != 0 && errno != ENOENT)
-		return err_sys(e, errno, "remove \"%s\"", path);
+		return err_sys(e, errno, "could not remove \"%s\"", path);
 	fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0644);
 	if (fd < 0)
-		return err_sys(e, errno, "create \"%s\"", path);
+		return err_sys(e, errno, "could not create \"%s\"", path);
 	if (ftruncate(fd, PAGE) != 0 || fchmod(fd, 0644) != 0 ||
 	    (page = mmap(NULL, PAGE, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0)) == MAP_FAILED)
-		rc = err_sys(e, errno, "file \"%s\"", path);
+		rc = err_sys(e, errno, "could not write \"%s\"", path);
 	else
 		shared = page;
 	close(fd);

@@ -25,7 +25,7 @@
 static int no_memory(struct err *e)
 {
 	ERR_clear_error();
-	return err_set(e, ERR_NOMEM, "no memory for a certificate");
+	return err_set(e, ERR_NOMEM, "out of memory for a certificate");
 }
 
 static char *take_text(BIO *bio)
@@ -117,7 +117,7 @@ static int check_uuid(const char *uuid, struct err *e)
 
 	for (size_t i = 0; is_good && i < len; i++)
 		is_good = i == 8 || i == 13 || i == 18 || i == 23 ? uuid[i] == '-' : isxdigit((unsigned char)uuid[i]) != 0;
-	return is_good ? ERR_OK : err_set(e, ERR_INVAL, "\"%s\" is not a cluster's uuid", uuid);
+	return is_good ? ERR_OK : err_set(e, ERR_INVAL, "invalid cluster uuid \"%s\"", uuid);
 }
 
 /* --- the CA --- */
@@ -151,7 +151,7 @@ int pki_ca_new(const char *cluster, const char *uuid, int64_t now_s, unsigned da
 	if (rc != ERR_OK)
 		return rc;
 	if (!str_is_name(cluster))
-		return err_set(e, ERR_INVAL, "\"%s\" is not a cluster's name", cluster);
+		return err_set(e, ERR_INVAL, "invalid cluster name \"%s\"", cluster);
 	key = EVP_EC_gen(CURVE);
 	x = key != NULL ? ca_cert_new(cluster, uuid, key, now_s, days) : NULL;
 	if (x != NULL) {
@@ -207,11 +207,11 @@ static int read_request(const char *pem, X509_REQ **ret_req, EVP_PKEY **ret, str
 
 	BIO_free(bio);
 	if (key == NULL)
-		rc = err_set(e, ERR_INVAL, "the request for a certificate is not PEM (%s)", pki_reason());
+		rc = err_set(e, ERR_INVAL, "the certificate request is not in PEM format (%s)", pki_reason());
 	else if (X509_REQ_verify(req, key) != 1)
-		rc = err_set(e, ERR_INVAL, "the signature of the request for a certificate does not fit its key");
+		rc = err_set(e, ERR_INVAL, "the signature of the certificate request does not match its key");
 	else if (EVP_PKEY_get_security_bits(key) < SECURITY_BITS)
-		rc = err_set(e, ERR_INVAL, "the key of the request for a certificate is too weak: use EC P-256");
+		rc = err_set(e, ERR_INVAL, "the key of the certificate request is too weak: use EC P-256");
 	ERR_clear_error();
 	if (rc != ERR_OK) {
 		X509_REQ_free(req);
@@ -229,9 +229,9 @@ static int check_subject(const struct pki_subject *s, struct err *e)
 	unsigned char ip[16];
 
 	if (s->kind != PKI_NODE && s->kind != PKI_ADMIN && s->kind != PKI_SERVER)
-		return err_set(e, ERR_INVAL, "certificates are made for nodes, their servers and administrators only");
+		return err_set(e, ERR_INVAL, "certificates can be issued only for nodes, database servers and administrators");
 	if (!str_is_name(s->name))
-		return err_set(e, ERR_INVAL, "\"%s\" is not a name for a certificate: use 1 to 32 of a-z, 0-9, - and _",
+		return err_set(e, ERR_INVAL, "invalid certificate name \"%s\": use 1 to 32 characters from a-z, 0-9, - and _",
 		               s->name);
 	if (s->address[0] != '\0' && inet_pton(AF_INET, s->address, ip) != 1 && inet_pton(AF_INET6, s->address, ip) != 1)
 		return err_set(e, ERR_INVAL, "\"%s\" is not a numeric address", s->address);
@@ -276,7 +276,7 @@ static int choose_span(X509 *ca, int64_t now_s, int64_t seconds, int64_t *ret_sp
 	if (rc != ERR_OK)
 		return rc;
 	if (info.not_after_s <= now_s)
-		return err_set(e, ERR_INVAL, "the CA's certificate has expired");
+		return err_set(e, ERR_INVAL, "the CA certificate has expired");
 	ret_span_s[0] = now_s - BACKDATE_S;
 	ret_span_s[1] = now_s + seconds < info.not_after_s ? now_s + seconds : info.not_after_s;
 	return ERR_OK;
@@ -294,7 +294,7 @@ static int read_ca(const char *cert, const char *key, STACK_OF(X509) * *ret_ca, 
 	if (rc != ERR_OK)
 		(void)err_wrap(e, "the CA");
 	else if (X509_check_private_key(sk_X509_value(ca, 0), private) != 1)
-		rc = err_set(e, ERR_INVAL, "the CA's private key does not belong to its certificate");
+		rc = err_set(e, ERR_INVAL, "the CA private key does not match the CA certificate");
 	ERR_clear_error();
 	if (rc != ERR_OK) {
 		EVP_PKEY_free(private);

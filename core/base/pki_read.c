@@ -18,7 +18,7 @@ const char *pki_reason(void)
 	const char *text = ERR_reason_error_string(ERR_peek_last_error());
 
 	ERR_clear_error();
-	return text != NULL ? text : "no reason was given";
+	return text != NULL ? text : "unknown reason";
 }
 
 /* --- PEM --- */
@@ -38,12 +38,12 @@ static BIO *open_text(const char *pem, struct err *e)
 	BIO *bio;
 
 	if (len > PKI_PEM_MAX) {
-		(void)err_set(e, ERR_INVAL, "it is longer than %d bytes", PKI_PEM_MAX);
+		(void)err_set(e, ERR_INVAL, "longer than %d bytes", PKI_PEM_MAX);
 		return NULL;
 	}
 	bio = BIO_new_mem_buf(pem, (int)len);
 	if (bio == NULL)
-		(void)err_set(e, ERR_NOMEM, "no memory for a PEM text");
+		(void)err_set(e, ERR_NOMEM, "out of memory for PEM data");
 	return bio;
 }
 
@@ -70,7 +70,7 @@ int pki_read_certs(const char *pem, STACK_OF(X509) * *ret, struct err *e)
 		return ERR_OK;
 	}
 	sk_X509_pop_free(list, X509_free);
-	return err_set(e, ERR_INVAL, "it is not a PEM certificate (%s)", pki_reason());
+	return err_set(e, ERR_INVAL, "not a PEM certificate (%s)", pki_reason());
 }
 
 int pki_read_key(const char *pem, EVP_PKEY **ret, struct err *e)
@@ -83,7 +83,7 @@ int pki_read_key(const char *pem, EVP_PKEY **ret, struct err *e)
 	key = PEM_read_bio_PrivateKey(bio, NULL, pki_no_passphrase, NULL);
 	BIO_free(bio);
 	if (key == NULL)
-		return err_set(e, ERR_INVAL, "it is not a PEM private key without a passphrase (%s)", pki_reason());
+		return err_set(e, ERR_INVAL, "not an unencrypted PEM private key (%s)", pki_reason());
 	ERR_clear_error();
 	*ret = key;
 	return ERR_OK;
@@ -181,7 +181,7 @@ static int read_names(X509 *x, struct pki_subject *ret, bool *ret_has_urn, struc
 		*ret_has_urn = true;
 	}
 	GENERAL_NAMES_free(names);
-	return is_good ? ERR_OK : err_set(e, ERR_INVAL, "its name %s... is not well formed", PKI_URN);
+	return is_good ? ERR_OK : err_set(e, ERR_INVAL, "malformed subject alternative name %s...", PKI_URN);
 }
 
 static int read_subject(X509 *x, struct pki_subject *ret, struct err *e)
@@ -197,7 +197,7 @@ static int read_subject(X509 *x, struct pki_subject *ret, struct err *e)
 	                                           : PKI_OTHER;
 	if (subject_entry(x, NID_commonName, ret->name, sizeof ret->name) || ret->kind == PKI_CA)
 		return ERR_OK;
-	return err_set(e, ERR_INVAL, "its subject must have one CN of 1 to %zu bytes: the node's name", sizeof ret->name - 1);
+	return err_set(e, ERR_INVAL, "the subject must have one CN of 1 to %zu bytes: the node name", sizeof ret->name - 1);
 }
 
 static int64_t seconds_of(const ASN1_TIME *t)
@@ -231,7 +231,7 @@ int pki_describe_x509(X509 *x, struct pki_info *ret, struct err *e)
 	if (rc != ERR_OK)
 		return rc;
 	if (!read_serial(x, info.serial, sizeof info.serial) || X509_digest(x, EVP_sha256(), digest, &len) != 1)
-		return err_set(e, ERR_INVAL, "its serial number or its digest cannot be read");
+		return err_set(e, ERR_INVAL, "could not read the serial number or digest");
 	for (unsigned i = 0; i < len && 2 * i + 2 < sizeof info.fingerprint; i++)
 		snprintf(info.fingerprint + 2 * i, 3, "%02x", digest[i]);
 	info.not_before_s = seconds_of(X509_get0_notBefore(x));
@@ -261,7 +261,7 @@ int pki_check_chain(STACK_OF(X509) * ca, STACK_OF(X509) * certs, struct err *e)
 	int rc = ERR_OK;
 
 	if (empty == NULL || ctx == NULL || X509_STORE_CTX_init(ctx, empty, sk_X509_value(certs, 0), certs) != 1) {
-		rc = err_set(e, ERR_NOMEM, "no memory to check a certificate");
+		rc = err_set(e, ERR_NOMEM, "out of memory while verifying a certificate");
 	} else {
 		X509_STORE_CTX_set0_trusted_stack(ctx, ca);
 		/* What the file of the CA holds is trusted, also when it is an intermediate one. */
@@ -283,13 +283,13 @@ int pki_check(const char *ca_cert, const char *cert, const char *key, struct err
 	int rc;
 
 	if ((rc = pki_read_certs(ca_cert, &ca, e)) != ERR_OK)
-		(void)err_wrap(e, "the CA's certificate");
+		(void)err_wrap(e, "CA certificate");
 	else if ((rc = pki_read_certs(cert, &certs, e)) != ERR_OK)
 		(void)err_wrap(e, "the certificate");
 	else if ((rc = pki_read_key(key, &private, e)) != ERR_OK)
 		(void)err_wrap(e, "the key");
 	else if (X509_check_private_key(sk_X509_value(certs, 0), private) != 1)
-		rc = err_set(e, ERR_INVAL, "the private key does not belong to the certificate");
+		rc = err_set(e, ERR_INVAL, "the private key does not match the certificate");
 	else
 		rc = pki_check_chain(ca, certs, e);
 	EVP_PKEY_free(private);

@@ -24,7 +24,7 @@ static int take_text(const json_t *o, const char *key, char *dst, size_t cap, st
 	const char *s = json_string_value(json_object_get(o, key));
 
 	if (s == NULL || !str_copy(dst, cap, s))
-		return err_set(e, ERR_INVAL, "roster: \"%s\" is missing or no text of less than %zu bytes", key, cap);
+		return err_set(e, ERR_INVAL, "member list: \"%s\" must be a string of less than %zu bytes", key, cap);
 	return ERR_OK;
 }
 
@@ -34,7 +34,7 @@ static int take_port(const json_t *o, const char *key, uint16_t *ret, struct err
 	json_int_t n = json_integer_value(v);
 
 	if (!json_is_integer(v) || n < 1 || n > UINT16_MAX)
-		return err_set(e, ERR_INVAL, "roster: \"%s\" is no port", key);
+		return err_set(e, ERR_INVAL, "member list: \"%s\" is not a valid port", key);
 	*ret = (uint16_t)n;
 	return ERR_OK;
 }
@@ -44,16 +44,16 @@ static int check_node(const struct roster_node *n, struct err *e)
 	unsigned char ip[16];
 
 	if (!str_is_name(n->name))
-		return err_set(e, ERR_INVAL, "roster: \"%s\" is no name of a node", n->name);
+		return err_set(e, ERR_INVAL, "member list: invalid node name \"%s\"", n->name);
 	if (inet_pton(AF_INET, n->address, ip) != 1 && inet_pton(AF_INET6, n->address, ip) != 1)
-		return err_set(e, ERR_INVAL, "roster: node \"%s\": \"%s\" is no numeric address", n->name, n->address);
+		return err_set(e, ERR_INVAL, "member list: node \"%s\": \"%s\" is not a numeric address", n->name, n->address);
 	if (strcmp(n->role, "data") != 0 && strcmp(n->role, "arbiter") != 0)
-		return err_set(e, ERR_INVAL, "roster: node \"%s\": role \"%s\" is neither data nor arbiter", n->name, n->role);
+		return err_set(e, ERR_INVAL, "member list: node \"%s\": role \"%s\" must be data or arbiter", n->name, n->role);
 	if (n->failure_domain[0] != '\0' && !str_is_name(n->failure_domain))
-		return err_set(e, ERR_INVAL, "roster: node \"%s\": \"%s\" is no name of a failure domain", n->name,
+		return err_set(e, ERR_INVAL, "member list: node \"%s\": invalid failure domain \"%s\"", n->name,
 		               n->failure_domain);
 	if (strspn(n->raft_id, "0123456789") != strlen(n->raft_id))
-		return err_set(e, ERR_INVAL, "roster: node \"%s\": \"%s\" is no store id", n->name, n->raft_id);
+		return err_set(e, ERR_INVAL, "member list: node \"%s\": invalid store id \"%s\"", n->name, n->raft_id);
 	return ERR_OK;
 }
 
@@ -87,7 +87,7 @@ static int take_nodes(const json_t *list, struct roster *r, struct err *e)
 	int rc;
 
 	if (!json_is_array(list) || json_array_size(list) > ROSTER_NODES_MAX)
-		return err_set(e, ERR_INVAL, "roster: \"nodes\" is no list of at most %d", ROSTER_NODES_MAX);
+		return err_set(e, ERR_INVAL, "member list: \"nodes\" must be a list of at most %d entries", ROSTER_NODES_MAX);
 	json_array_foreach(list, i, o)
 	{
 		rc = take_node(o, &r->nodes[r->count], e);
@@ -95,7 +95,7 @@ static int take_nodes(const json_t *list, struct roster *r, struct err *e)
 			return rc;
 		for (j = 0; j < r->count; j++)
 			if (strcmp(r->nodes[j].name, r->nodes[r->count].name) == 0)
-				return err_set(e, ERR_INVAL, "roster: node \"%s\" comes twice", r->nodes[j].name);
+				return err_set(e, ERR_INVAL, "member list: node \"%s\" is listed twice", r->nodes[j].name);
 		r->count++;
 	}
 	return ERR_OK;
@@ -109,7 +109,7 @@ static int take_all(const json_t *o, struct roster *r, struct err *e)
 	if (rc != ERR_OK)
 		return rc;
 	if (!json_is_integer(number) || json_integer_value(number) < 1)
-		return err_set(e, ERR_INVAL, "roster: \"number\" is no number from 1 on");
+		return err_set(e, ERR_INVAL, "member list: \"number\" must be a positive integer");
 	r->number = (uint64_t)json_integer_value(number);
 	return take_nodes(json_object_get(o, "nodes"), r, e);
 }
@@ -122,7 +122,7 @@ int roster_parse(const char *json, struct roster *ret, struct err *e)
 
 	if (!json_is_object(o)) {
 		json_decref(o);
-		return err_set(e, ERR_INVAL, "roster: the text is no JSON object");
+		return err_set(e, ERR_INVAL, "member list: not a JSON object");
 	}
 	rc = take_all(o, &r, e);
 	json_decref(o);

@@ -40,9 +40,9 @@ int save_sync_parent(const char *path, struct err *e)
 		slash[slash == dir ? 1 : 0] = '\0';
 	fd = open(slash != NULL ? dir : ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (fd < 0)
-		return err_sys(e, errno, "open directory \"%s\"", dir);
+		return err_sys(e, errno, "could not open directory \"%s\"", dir);
 	if (fsync(fd) != 0)
-		rc = err_sys(e, errno, "sync directory \"%s\"", dir);
+		rc = err_sys(e, errno, "could not sync directory \"%s\"", dir);
 	close(fd);
 	return rc;
 }

@@ -119,10 +119,10 @@ int scram_verifier_make(const char *password, char *ret, struct err *e)
 	for (p = password; *p != '\0';)
 		if (!is_settled(next_character(&p)))
 			return err_set(e, ERR_INVAL,
-			               "the password has characters that other programs may send in another form: use letters, "
-			               "digits and ASCII signs");
+			               "the password contains characters that clients may encode differently: use ASCII "
+			               "letters, digits and punctuation");
 	if (RAND_bytes(salt, sizeof salt) != 1)
-		return err_set(e, ERR_IO, "no random numbers for a salt");
+		return err_set(e, ERR_IO, "could not generate a random salt");
 	scram_verifier_derive(password, salt, sizeof salt, SCRAM_ITERATIONS, &v);
 	scram_verifier_format(&v, ret);
 	return ERR_OK;
@@ -155,15 +155,15 @@ int scram_verifier_parse(const char *text, struct scram_verifier *ret, struct er
 	int salt_len;
 
 	if (strlen(text) >= SCRAM_VERIFIER_SIZE || strncmp(text, PREFIX, sizeof PREFIX - 1) != 0)
-		return err_set(e, ERR_INVAL, "this is no SCRAM-SHA-256 verifier");
+		return err_set(e, ERR_INVAL, "invalid SCRAM-SHA-256 verifier");
 	for (; *at >= '0' && *at <= '9' && v.iterations <= ITERATIONS_MAX; at++)
 		v.iterations = v.iterations * 10 + (unsigned)(*at - '0');
 	if (v.iterations == 0 || v.iterations > ITERATIONS_MAX || *at++ != ':')
-		return err_set(e, ERR_INVAL, "the verifier's number of iterations cannot be");
+		return err_set(e, ERR_INVAL, "invalid iteration count in the SCRAM verifier");
 	salt_len = take64(&at, '$', v.salt, sizeof v.salt);
 	if (salt_len <= 0 || take64(&at, ':', v.stored_key, SCRAM_KEY_BYTES) != SCRAM_KEY_BYTES ||
 	    take64(&at, '\0', v.server_key, SCRAM_KEY_BYTES) != SCRAM_KEY_BYTES)
-		return err_set(e, ERR_INVAL, "the verifier's salt or keys are cut short");
+		return err_set(e, ERR_INVAL, "truncated salt or keys in the SCRAM verifier");
 	v.salt_len = (size_t)salt_len;
 	*ret = v;
 	return ERR_OK;
@@ -216,13 +216,13 @@ static int check_flag(const struct scram *s, const char *message, struct err *e)
 	if (s->is_plus)
 		return strncmp(message, bound, sizeof bound - 1) == 0
 		               ? ERR_OK
-		               : err_set(e, ERR_PROTOCOL, SCRAM_PLUS " takes channel binding of the type " BINDING_TYPE);
+		               : err_set(e, ERR_PROTOCOL, SCRAM_PLUS " requires channel binding type " BINDING_TYPE);
 	if (message[0] == 'y' && s->binding_len > 0)
 		return err_set(e, ERR_REFUSED,
-		               "the client supports channel binding and was not told that the server does: somebody may stand "
-		               "between them");
+		               "SCRAM channel binding negotiation error: the client supports channel binding but thinks the "
+		               "server does not; the connection may be intercepted");
 	if (message[0] != 'y' && message[0] != 'n')
-		return err_set(e, ERR_PROTOCOL, "channel binding takes " SCRAM_PLUS);
+		return err_set(e, ERR_PROTOCOL, "channel binding requires " SCRAM_PLUS);
 	return message[1] == ',' ? ERR_OK : err_set(e, ERR_PROTOCOL, "malformed SCRAM message");
 }
 
@@ -328,7 +328,7 @@ int scram_final(struct scram *s, const char *message, char *ret, struct err *e)
 	hmac(s->verifier.server_key, SCRAM_KEY_BYTES, auth.data, auth.len, signature);
 	buf_done(&auth);
 	if (!is_right)
-		return err_set(e, ERR_REFUSED, "the password is wrong");
+		return err_set(e, ERR_REFUSED, "wrong password");
 	encode64(signature, sizeof signature, text);
 	snprintf(ret, SCRAM_MESSAGE_SIZE, "v=%s", text);
 	return ERR_OK;

@@ -29,7 +29,7 @@ static int read_peer(int fd, struct seq_peer *ret_peer, struct err *e)
 	socklen_t len = sizeof cred;
 
 	if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &cred, &len) != 0)
-		return err_sys(e, errno, "peer credentials");
+		return err_sys(e, errno, "could not get peer credentials");
 	ret_peer->uid = cred.uid;
 	ret_peer->pid = cred.pid;
 	return ERR_OK;
@@ -48,7 +48,7 @@ int seq_listen(const char *path, int *ret_fd, struct err *e)
 		return err_sys(e, errno, "socket");
 	unlink(path);
 	if (bind(fd, (struct sockaddr *)&sa, sizeof sa) != 0 || chmod(path, 0600) != 0 || listen(fd, BACKLOG) != 0) {
-		rc = err_sys(e, errno, "listen at \"%s\"", path);
+		rc = err_sys(e, errno, "could not listen on \"%s\"", path);
 		close(fd);
 		return rc;
 	}
@@ -92,7 +92,7 @@ int seq_connect(const char *path, int *ret_fd, struct seq_peer *ret_peer, struct
 		int saved = errno;
 
 		close(fd);
-		return err_set(e, ERR_UNREACHABLE, "connect to \"%s\": %s", path, strerror(saved));
+		return err_set(e, ERR_UNREACHABLE, "could not connect to \"%s\": %s", path, strerror(saved));
 	}
 	rc = read_peer(fd, ret_peer, e);
 	if (rc != ERR_OK) {
@@ -113,7 +113,7 @@ int seq_send(int fd, const void *msg, size_t len, struct err *e)
 	if (n == (ssize_t)len)
 		return ERR_OK;
 	if (n < 0 && (errno == EAGAIN || errno == ENOBUFS))
-		return err_set(e, ERR_TIMEOUT, "the peer does not read its messages");
+		return err_set(e, ERR_TIMEOUT, "the peer is not reading its messages");
 	return err_set(e, ERR_UNREACHABLE, "send: %s", n < 0 ? strerror(errno) : "short packet");
 }
 
@@ -133,7 +133,7 @@ int seq_recv(int fd, void *msg, size_t len, struct err *e)
 	if (n == 0)
 		return err_set(e, ERR_UNREACHABLE, "the peer closed the connection");
 	if ((size_t)n != len || (hdr.msg_flags & MSG_TRUNC) != 0)
-		return err_set(e, ERR_PROTOCOL, "a packet of %zd bytes%s where %zu are expected", n,
+		return err_set(e, ERR_PROTOCOL, "received a packet of %zd bytes%s, expected %zu", n,
 		               (hdr.msg_flags & MSG_TRUNC) != 0 ? " or more" : "", len);
 	return ERR_OK;
 }

@@ -33,7 +33,7 @@ static int find_user(const char *user, struct identity *ret, struct err *e)
 		return ERR_OK;
 	pw = getpwnam(user);
 	if (pw == NULL)
-		return err_set(e, ERR_NOTFOUND, "the OS user \"%s\" does not exist: create it or name another one", user);
+		return err_set(e, ERR_NOTFOUND, "the OS user \"%s\" does not exist: create it or specify another user", user);
 	if (pw->pw_uid == geteuid())
 		return ERR_OK;
 	if (geteuid() != 0)
@@ -188,12 +188,12 @@ int spawn_start(const struct spawn_opts *o, struct spawned *ret, struct err *e)
 	if (rc != ERR_OK)
 		return rc;
 	if (access(program_of(o), X_OK) != 0)
-		return err_set(e, ERR_NOTFOUND, "program \"%s\" cannot be run: %s", program_of(o), strerror(errno));
+		return err_set(e, ERR_NOTFOUND, "could not execute \"%s\": %s", program_of(o), strerror(errno));
 	if (pipe2(fail, O_CLOEXEC) != 0)
 		return err_sys(e, errno, "pipe");
 	pid = fork();
 	if (pid < 0) {
-		rc = err_sys(e, errno, "fork for \"%s\"", o->argv[0]);
+		rc = err_sys(e, errno, "could not fork for \"%s\"", o->argv[0]);
 		close(fail[0]);
 		close(fail[1]);
 		return rc;
@@ -207,7 +207,7 @@ int spawn_start(const struct spawn_opts *o, struct spawned *ret, struct err *e)
 	close(fail[0]);
 	if (n > 0) {
 		waitpid(pid, NULL, 0);
-		return err_sys(e, child_errno, "start \"%s\"", o->argv[0]);
+		return err_sys(e, child_errno, "could not start \"%s\"", o->argv[0]);
 	}
 	ret->pid = pid;
 	ret->pidfd = (int)syscall(SYS_pidfd_open, pid, 0);

@@ -96,7 +96,7 @@ static void refuse(struct tls *t, const struct creds_stamp *stamp, const struct 
 		take_over(t, k, &t->stamp);
 	} else if (!t->was_logged) {
 		t->was_logged = true;
-		log_error("tls", "the changed certificate files are not taken, those read before stay in use: %s", why->text);
+		log_error("tls", "could not load the changed certificate files, keeping the previous ones: %s", why->text);
 	}
 }
 
@@ -115,7 +115,7 @@ static void look(struct tls *t)
 		return;
 	}
 	if (strcmp(k->own.serial, t->creds->own.serial) != 0)
-		log_info("tls", "certificate %s is in use, valid until %s", k->own.serial,
+		log_info("tls", "using certificate %s, valid until %s", k->own.serial,
 		         clock_format_wall(k->own.not_after_s * 1000, until));
 	take_over(t, k, &stamp);
 }
@@ -143,13 +143,14 @@ static int check_cluster(const struct creds *k, struct pki_info *info, struct er
 	const char *own = k->own.subject.uuid, *uuid = info->subject.uuid;
 
 	if (info->subject.kind == PKI_CA)
-		return err_set(e, ERR_REFUSED, "its certificate is a CA's");
+		return err_set(e, ERR_REFUSED, "the peer presented a CA certificate");
 	/* The database's OS user, and who may read files through the database, have its key. */
 	if (info->subject.kind == PKI_SERVER)
-		return err_set(e, ERR_REFUSED, "its certificate is that of the database servers of \"%s\"", info->subject.name);
+		return err_set(e, ERR_REFUSED, "the peer presented the database server certificate of \"%s\"",
+		               info->subject.name);
 	if (k->is_managed ? strcmp(uuid, own) != 0 : own[0] != '\0' && uuid[0] != '\0' && strcmp(uuid, own) != 0)
-		return err_set(e, ERR_REFUSED, "its certificate \"%s\" is of another cluster (%s)", info->subject.name,
-		               uuid[0] != '\0' ? uuid : "none that this software made");
+		return err_set(e, ERR_REFUSED, "the peer certificate \"%s\" belongs to another cluster (%s)",
+		               info->subject.name, uuid[0] != '\0' ? uuid : "not issued by mha4rdb");
 	if (info->subject.kind == PKI_OTHER) /* the operator's own: whoever the CA calls by a node's name is that node */
 		info->subject.kind = PKI_NODE;
 	return ERR_OK;
@@ -162,7 +163,7 @@ static int check_peer(const struct creds *k, X509 *cert, struct pki_info *ret, s
 	int rc;
 
 	if (pki_describe_x509(cert, ret, &why) != ERR_OK)
-		return err_set(e, ERR_REFUSED, "its certificate cannot be used: %s", why.text);
+		return err_set(e, ERR_REFUSED, "invalid peer certificate: %s", why.text);
 	rc = check_cluster(k, ret, e);
 	if (rc != ERR_OK)
 		return rc;
@@ -198,11 +199,10 @@ static int check_name(const struct pki_subject *s, const char *expected, struct 
 	if (expected == NULL)
 		return ERR_OK;
 	if (s->kind != PKI_NODE)
-		return err_set(e, ERR_REFUSED,
-		               "the node \"%s\" was expected, and the certificate is that of the administrator \"%s\"",
+		return err_set(e, ERR_REFUSED, "expected node \"%s\", but the certificate belongs to administrator \"%s\"",
 		               expected, s->name);
 	if (strcmp(s->name, expected) != 0)
-		return err_set(e, ERR_REFUSED, "the node \"%s\" was expected, and the certificate is that of \"%s\"", expected,
+		return err_set(e, ERR_REFUSED, "expected node \"%s\", but the certificate belongs to \"%s\"", expected,
 		               s->name);
 	return ERR_OK;
 }
@@ -215,9 +215,9 @@ int tls_peer(struct tls *t, SSL *ssl, const char *expected, struct pki_info *ret
 	int rc;
 
 	if (cert == NULL)
-		return err_set(e, ERR_REFUSED, "it showed no certificate");
+		return err_set(e, ERR_REFUSED, "the peer presented no certificate");
 	if (SSL_get_verify_result(ssl) != X509_V_OK)
-		return err_set(e, ERR_REFUSED, "its certificate was not accepted: %s",
+		return err_set(e, ERR_REFUSED, "the peer certificate was rejected: %s",
 		               X509_verify_cert_error_string(SSL_get_verify_result(ssl)));
 	k = creds_now(t);
 	rc = check_peer(k, cert, &info, e);
@@ -267,7 +267,7 @@ static int setup(struct tls *t, SSL_CTX *ctx, struct err *e)
 	if (SSL_CTX_set_min_proto_version(ctx, TLS1_3_VERSION) != 1 || SSL_CTX_set_max_proto_version(ctx, 0) != 1 ||
 	    SSL_CTX_set_ciphersuites(ctx, SUITES) != 1 || SSL_CTX_set_num_tickets(ctx, 0) != 1) {
 		ERR_clear_error();
-		return err_set(e, ERR_INVAL, "this OpenSSL cannot speak TLS 1.3");
+		return err_set(e, ERR_INVAL, "this OpenSSL version does not support TLS 1.3");
 	}
 	/* A resumed session would not be asked for its certificate again. */
 	SSL_CTX_set_session_cache_mode(ctx, SSL_SESS_CACHE_OFF);
@@ -300,7 +300,7 @@ static int make_contexts(struct tls *t, struct err *e)
 	for (int i = 0; i < 2; i++)
 		t->server[i] = SSL_CTX_new(TLS_server_method());
 	if (t->client == NULL || t->server[0] == NULL || t->server[1] == NULL)
-		return err_set(e, ERR_NOMEM, "no memory for TLS: %s", pki_reason());
+		return err_set(e, ERR_NOMEM, "out of memory for TLS: %s", pki_reason());
 	rc = tls_setup_client(t, t->client, e);
 	SSL_CTX_set_mode(t->client, modes);
 	for (int i = 0; rc == ERR_OK && i < 2; i++) {
@@ -376,17 +376,17 @@ const char *tls_error(SSL *ssl, int ssl_result, char *buf, size_t size)
 
 	ERR_clear_error();
 	if (kind == SSL_ERROR_ZERO_RETURN || ERR_GET_REASON(code) == SSL_R_UNEXPECTED_EOF_WHILE_READING)
-		snprintf(buf, size, "the other end closed the connection");
+		snprintf(buf, size, "the peer closed the connection");
 	else if (code == 0)
 		snprintf(buf, size, "%s",
-		         kind == SSL_ERROR_SYSCALL && system != 0 ? strerror(system) : "the connection broke off");
+		         kind == SSL_ERROR_SYSCALL && system != 0 ? strerror(system) : "the connection was lost");
 	else if (ERR_GET_REASON(code) == SSL_R_CERTIFICATE_VERIFY_FAILED)
-		snprintf(buf, size, "its certificate was not accepted: %s",
-		         verified == X509_V_ERR_APPLICATION_VERIFICATION ? "it is not of this cluster"
+		snprintf(buf, size, "the peer certificate was rejected: %s",
+		         verified == X509_V_ERR_APPLICATION_VERIFICATION ? "it does not belong to this cluster"
 		                                                         : X509_verify_cert_error_string(verified));
 	else if (ERR_GET_REASON(code) >= ALERT_REASONS)
-		snprintf(buf, size, "the other end refused: %s", reason != NULL ? reason : "no reason was given");
+		snprintf(buf, size, "the peer rejected the connection: %s", reason != NULL ? reason : "unknown reason");
 	else
-		snprintf(buf, size, "no TLS connection: %s", reason != NULL ? reason : "no reason was given");
+		snprintf(buf, size, "TLS handshake failed: %s", reason != NULL ? reason : "unknown reason");
 	return buf;
 }

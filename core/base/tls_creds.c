@@ -53,7 +53,7 @@ static int open_failed(const char *path, int errno_value, struct err *e)
 {
 	if (errno_value == ENOENT)
 		return err_set(e, ERR_NOTFOUND, "%s does not exist", path);
-	return err_sys(e, errno_value, "%s cannot be read", path);
+	return err_sys(e, errno_value, "could not read %s", path);
 }
 
 /* A whole file as text. Others' hands off the key. */
@@ -73,8 +73,8 @@ static int read_file(const char *path, size_t max_bytes, bool is_secret, char **
 	}
 	if (is_secret && (st.st_mode & 077) != 0) {
 		close(fd);
-		return err_set(e, ERR_INVAL, "%s can be read or written by others than its owner (mode %04o): chmod 600 %s",
-		               path, (unsigned)st.st_mode & 07777, path);
+		return err_set(e, ERR_INVAL, "%s has group or world access (mode %04o): chmod 600 %s", path,
+		               (unsigned)st.st_mode & 07777, path);
 	}
 	text = mem_alloc(max_bytes + 2);
 	n = read(fd, text, max_bytes + 1);
@@ -85,7 +85,7 @@ static int read_file(const char *path, size_t max_bytes, bool is_secret, char **
 	}
 	OPENSSL_cleanse(text, max_bytes + 1);
 	free(text);
-	return err_set(e, ERR_INVAL, "%s is no text of %zu bytes at the most", path, max_bytes);
+	return err_set(e, ERR_INVAL, "%s is not a text file of at most %zu bytes", path, max_bytes);
 }
 
 static int read_pem(const struct config *c, int file, char **ret, struct err *e)
@@ -173,7 +173,7 @@ static int load_revoked(const struct config *c, struct creds *k, struct err *e)
 		size_t len = strcspn(line, "\n");
 
 		if (!add_serial(k, line, len))
-			rc = err_set(e, ERR_INVAL, "%s: \"%.*s\" is not a serial number (hexadecimal, one a line)", path,
+			rc = err_set(e, ERR_INVAL, "%s: \"%.*s\" is not a serial number (hexadecimal, one per line)", path,
 			             (int)(len < 60 ? len : 60), line);
 		line += len + (line[len] == '\n');
 	}
@@ -207,16 +207,17 @@ static int check_owner(const struct config *c, const struct creds *k, struct err
 	const struct pki_subject *s = &k->own.subject;
 
 	if (s->kind == PKI_CA || s->kind == PKI_ADMIN || s->kind == PKI_SERVER)
-		return err_set(e, ERR_INVAL, "it is the certificate of %s, not of a node",
+		return err_set(e, ERR_INVAL, "the certificate belongs to %s, not to a node",
 		               s->kind == PKI_CA      ? "a CA"
 		               : s->kind == PKI_ADMIN ? "an administrator"
 		                                      : "database servers");
 	if (k->is_managed && s->kind != PKI_NODE)
 		return err_set(e, ERR_INVAL,
-		               "it was not made by this software's CA: certificates of your own are named under tls "
-		               "(mode: files) in node.yaml");
+		               "the certificate was not issued by the cluster's CA: to use your own certificates, set tls: "
+		               "{mode: files, ...} in node.yaml");
 	if (strcmp(s->name, c->node) != 0)
-		return err_set(e, ERR_INVAL, "it is made for the node \"%s\", and this node is \"%s\"", s->name, c->node);
+		return err_set(e, ERR_INVAL, "the certificate was issued for node \"%s\", but this node is \"%s\"", s->name,
+		               c->node);
 	return ERR_OK;
 }
 
@@ -228,16 +229,19 @@ static int check_cert(const struct config *c, const struct creds *k, struct err 
 
 	/* Not the configuration's fault, so it is tried again: after a power cut the clock may be set later than we start. */
 	if (now_s > k->own.not_after_s)
-		return err_set(e, ERR_REFUSED, "it expired on %.10s: if this host's clock is right, %s (docs/trust.md)",
+		return err_set(e, ERR_REFUSED,
+		               "the certificate expired on %.10s: if this host's clock is correct, %s (docs/trust.md)",
 		               clock_format_wall(k->own.not_after_s * 1000, day), way_out);
 	if (now_s < k->own.not_before_s)
-		return err_set(e, ERR_REFUSED, "it is not valid before %s: if this host's clock is right, %s (docs/trust.md)",
+		return err_set(e, ERR_REFUSED,
+		               "the certificate is not valid before %s: if this host's clock is correct, %s (docs/trust.md)",
 		               clock_format_wall(k->own.not_before_s * 1000, day), way_out);
 	/* Every node is server and client. */
 	if (X509_check_purpose(k->cert, X509_PURPOSE_SSL_SERVER, 0) != 1 ||
 	    X509_check_purpose(k->cert, X509_PURPOSE_SSL_CLIENT, 0) != 1)
 		return err_set(e, ERR_INVAL,
-		               "it must be good for TLS servers and clients (extendedKeyUsage serverAuth, clientAuth)");
+		               "the certificate must be valid for TLS servers and clients (extendedKeyUsage serverAuth, "
+		               "clientAuth)");
 	return check_owner(c, k, e);
 }
 
@@ -248,8 +252,8 @@ static int check_all(const struct config *c, struct creds *k, struct err *e)
 
 	if (X509_check_private_key(k->cert, k->key) != 1) {
 		ERR_clear_error();
-		return err_set(e, ERR_INVAL, "%s: this key does not belong to the certificate %s",
-		               creds_path(c, CREDS_KEY, path), creds_path(c, CREDS_CERT, other));
+		return err_set(e, ERR_INVAL, "%s: the key does not match the certificate %s", creds_path(c, CREDS_KEY, path),
+		               creds_path(c, CREDS_CERT, other));
 	}
 	rc = pki_describe_x509(k->cert, &k->own, e);
 	if (rc == ERR_OK)
@@ -271,8 +275,8 @@ static int load_files(const struct config *c, struct creds *k, struct err *e)
 
 	if (rc == ERR_NOTFOUND && k->is_managed)
 		return err_set(e, ERR_NOTFOUND,
-		               "this node has no certificate (%s): `mha-shell cluster init` makes one with a new cluster, "
-		               "`mhad join TOKEN` gets one from a cluster (docs/trust.md)",
+		               "this node has no certificate (%s): create a cluster with `mha-shell cluster init`, or join one "
+		               "with `mhad join TOKEN` (docs/trust.md)",
 		               creds_path(c, CREDS_CERT, path));
 	if (rc == ERR_OK)
 		rc = load_key(c, &k->key, e);
@@ -317,7 +321,7 @@ int creds_reload_revoked(const struct config *c, const struct creds *old, struct
 	rc = load_revoked(c, k, e);
 	if (rc != ERR_OK || k->ca == NULL || k->chain == NULL) {
 		creds_unref(k);
-		return rc != ERR_OK ? rc : err_set(e, ERR_NOMEM, "no memory for certificates");
+		return rc != ERR_OK ? rc : err_set(e, ERR_NOMEM, "out of memory for certificates");
 	}
 	*ret = k;
 	return ERR_OK;

@@ -137,7 +137,7 @@ static int take_text(const json_t *o, const char *key, char *dst, size_t size, s
 	const char *s = json_string_value(json_object_get(o, key));
 
 	if (s == NULL || !str_copy(dst, size, s))
-		return err_set(e, ERR_INVAL, "the token has no usable \"%s\"", key);
+		return err_set(e, ERR_INVAL, "invalid join token: missing or invalid \"%s\"", key);
 	return ERR_OK;
 }
 
@@ -147,12 +147,12 @@ static int take_addresses(const json_t *o, struct token *t, struct err *e)
 	size_t i, count = json_array_size(list);
 
 	if (count < 1 || count > TOKEN_ADDRESSES_MAX)
-		return err_set(e, ERR_INVAL, "the token must name 1 to %d addresses", TOKEN_ADDRESSES_MAX);
+		return err_set(e, ERR_INVAL, "invalid join token: it must contain 1 to %d addresses", TOKEN_ADDRESSES_MAX);
 	for (i = 0; i < count; i++) {
 		const char *s = json_string_value(json_array_get(list, i));
 
 		if (s == NULL || !str_copy(t->addresses[i], sizeof t->addresses[i], s) || !is_address(s))
-			return err_set(e, ERR_INVAL, "an address in the token is no ADDRESS:PORT");
+			return err_set(e, ERR_INVAL, "invalid join token: an address is not ADDRESS:PORT");
 	}
 	t->address_count = (unsigned)count;
 	return ERR_OK;
@@ -181,7 +181,7 @@ static int check_fields(const struct token *t, struct err *e)
 		wrong = "id";
 	else if (!is_hex(t->secret, 64, 64))
 		wrong = "secret";
-	return wrong == NULL ? ERR_OK : err_set(e, ERR_INVAL, "the token's \"%s\" is not what it should be", wrong);
+	return wrong == NULL ? ERR_OK : err_set(e, ERR_INVAL, "invalid join token: malformed \"%s\"", wrong);
 }
 
 static int read_object(const json_t *o, struct token *ret, struct err *e)
@@ -191,9 +191,9 @@ static int read_object(const json_t *o, struct token *ret, struct err *e)
 
 	memset(&t, 0, sizeof t);
 	if (!json_is_object(o))
-		return err_set(e, ERR_INVAL, "the token is damaged: copy it again, whole");
+		return err_set(e, ERR_INVAL, "the join token is corrupt: copy the complete token again");
 	if (json_integer_value(json_object_get(o, "v")) != VERSION)
-		return err_set(e, ERR_INVAL, "the token is of another version: use the programs of the cluster's version");
+		return err_set(e, ERR_INVAL, "unsupported join token version: install the same release as the cluster");
 	if ((rc = take_text(o, "cluster", t.cluster, sizeof t.cluster, e)) == ERR_OK &&
 	    (rc = take_text(o, "uuid", t.uuid, sizeof t.uuid, e)) == ERR_OK &&
 	    (rc = take_text(o, "mode", t.mode, sizeof t.mode, e)) == ERR_OK &&
@@ -221,13 +221,13 @@ int token_parse(const char *text, struct token *ret, struct err *e)
 	while (len > 0 && strchr(blanks, text[len - 1]) != NULL)
 		len--;
 	if (len > TOKEN_TEXT_MAX)
-		return err_set(e, ERR_INVAL, "this is no token: longer than %d characters", TOKEN_TEXT_MAX);
+		return err_set(e, ERR_INVAL, "invalid join token: longer than %d characters", TOKEN_TEXT_MAX);
 	if (strncmp(text, PREFIX, strlen(PREFIX)) != 0)
 		return err_set(e, ERR_INVAL,
-		               "this is no token: one begins with \"" PREFIX "\" (`mha-shell node add` prints it)");
+		               "invalid join token: it must begin with \"" PREFIX "\" (`mha-shell node add` prints one)");
 	json = token_base64_decode(text + strlen(PREFIX), len - strlen(PREFIX), &json_len);
 	if (json == NULL)
-		return err_set(e, ERR_INVAL, "the token is damaged: copy it again, whole");
+		return err_set(e, ERR_INVAL, "the join token is corrupt: copy the complete token again");
 	o = json_loadb(json, json_len, JSON_REJECT_DUPLICATES, NULL);
 	rc = read_object(o, ret, e);
 	explicit_bzero(json, json_len);

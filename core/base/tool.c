@@ -23,7 +23,7 @@ static int open_input(const char *input, int *ret_fd, struct err *e)
 	if (fd < 0)
 		return err_sys(e, errno, "memfd_create");
 	if (write(fd, input, len) != (ssize_t)len || lseek(fd, 0, SEEK_SET) != 0) {
-		int rc = err_sys(e, errno, "prepare a tool's input");
+		int rc = err_sys(e, errno, "could not prepare the input of a command");
 
 		close(fd);
 		return rc;
@@ -83,7 +83,7 @@ static const char *last_line(struct buf *b)
 	while (b->len > 0 && (b->data[b->len - 1] == '\n' || b->data[b->len - 1] == ' '))
 		b->data[--b->len] = '\0';
 	if (b->len == 0)
-		return "it said nothing";
+		return "no output";
 	nl = strrchr(b->data, '\n');
 	return nl != NULL ? nl + 1 : b->data;
 }
@@ -123,8 +123,7 @@ int tool_run(const struct tool *t, struct buf *out, struct err *e)
 	}
 	if (!collect(fds[0], proc.pidfd, until_ms, b)) {
 		kill(proc.pid, SIGKILL);
-		rc = err_set(e, ERR_TIMEOUT, "%s has not ended within %d ms", t->name != NULL ? t->name : t->argv[0],
-		             t->limit_ms);
+		rc = err_set(e, ERR_TIMEOUT, "%s timed out after %d ms", t->name != NULL ? t->name : t->argv[0], t->limit_ms);
 	}
 	if (t->is_session)
 		kill(-proc.pid, SIGKILL); /* before it is reaped: the number is still its own */

@@ -39,12 +39,12 @@ static int make_dir(const char *path, const struct passwd *owner, mode_t mode, s
 	int fd, rc = ERR_OK;
 
 	if (mkdir(path, mode) != 0 && errno != EEXIST)
-		return err_sys(e, errno, "create directory %s", path);
+		return err_sys(e, errno, "could not create directory %s", path);
 	fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 	if (fd < 0)
 		return err_sys(e, errno, "directory %s", path);
 	if ((owner != NULL && fchown(fd, owner->pw_uid, owner->pw_gid) != 0) || fchmod(fd, mode) != 0)
-		rc = err_sys(e, errno, "owner and mode of directory %s", path);
+		rc = err_sys(e, errno, "could not set owner and mode of directory %s", path);
 	close(fd);
 	return rc;
 }
@@ -60,7 +60,7 @@ static int make_parents(const char *dir, struct err *e)
 		if (slash != NULL)
 			*slash = '\0';
 		if (mkdir(copy, 0755) != 0 && errno != EEXIST)
-			rc = err_sys(e, errno, "create directory %s", copy);
+			rc = err_sys(e, errno, "could not create directory %s", copy);
 		if (slash != NULL)
 			*slash = '/';
 	}
@@ -75,7 +75,7 @@ int trust_files_make_dirs(const struct config *c, struct err *e)
 	int rc;
 
 	if (geteuid() == 0 && c->user != NULL && (owner = getpwnam(c->user)) == NULL)
-		return err_set(e, ERR_NOTFOUND, "user: the OS user \"%s\" does not exist: create it or name another one",
+		return err_set(e, ERR_NOTFOUND, "user: the OS user \"%s\" does not exist: create it or specify another user",
 		               c->user);
 	rc = make_parents(c->state_dir, e);
 	snprintf(path, sizeof path, "%s/tls", c->state_dir);
@@ -169,7 +169,7 @@ void trust_files_repair(const struct config *c)
 	if (trust_files_load(c, TRUST_CERT SUFFIX, &cert, &e) == ERR_OK && trust_files_load(c, TRUST_KEY, &key, &e) == ERR_OK &&
 	    trust_files_load(c, TRUST_CA, &ca, &e) == ERR_OK && pki_check(ca, cert, key, &e) == ERR_OK &&
 	    take_place(dir, TRUST_CERT, &e) == ERR_OK)
-		log_info("tls", "the change of this node's certificate, interrupted by a crash, is complete");
+		log_info("tls", "completed a certificate change that was interrupted by a crash");
 	(void)unlinkat(dir, TRUST_CERT SUFFIX, 0);
 	(void)unlinkat(dir, TRUST_KEY SUFFIX, 0);
 	(void)unlinkat(dir, TRUST_CA SUFFIX, 0);

@@ -64,7 +64,7 @@ int units_time(const char *text, const char *min, const char *max, uint64_t *ret
 
 	assert(has_limits);
 	if (!has_limits || !units_ms(text, &ms) || ms < min_ms || ms > max_ms)
-		return err_set(e, ERR_INVAL, "\"%.40s\" is not a time from %s to %s", text, min, max);
+		return err_set(e, ERR_INVAL, "\"%.40s\" is not a duration between %s and %s", text, min, max);
 	*ret_ms = ms;
 	return ERR_OK;
 }
