@@ -96,7 +96,7 @@ void call_fail_dq(struct call *call, const struct dq_result *r)
 	else if (r->code == DQ_NOT_LEADER)
 		err_set(&e, ERR_REFUSED, "%s: node is not the leader; no leader is known", call->command->name);
 	else if (r->was_sent && (r->code == DQ_LEADERSHIP_LOST || r->code == DQ_DISCONNECTED))
-		err_set(&e, ERR_AMBIGUOUS, "%s: %s; it may have been done: see SHOW mha.members", call->command->name,
+		err_set(&e, ERR_AMBIGUOUS, "%s: %s; it may have succeeded: see SHOW mha.members", call->command->name,
 		        r->message);
 	else
 		err_set(&e, ERR_REFUSED, "%s: %s (code %d)", call->command->name, r->message, r->code);
@@ -120,14 +120,15 @@ void call_finish_row(struct call *call, const char *const *columns, const char *
 static void run_unknown_call(struct call *call)
 {
 	call_fail(call, ERR_NOTFOUND, "42883",
-	          "there is no such procedure with that number of arguments: mha_init(cluster, uuid, profile), "
+	          "no procedure matches that name and number of arguments; available: mha_init(cluster, uuid, profile), "
 	          "mha_join(uuid, profile), mha_add(id, address), mha_assign(id, role), mha_remove(id), mha_transfer(id), "
 	          "mha_migrate(), mha_roster(), mha_backup(file), mha_init(cluster, uuid, profile, backup)");
 }
 
 static void run_unknown_show(struct call *call)
 {
-	call_fail(call, ERR_NOTFOUND, "42704", "there are SHOW mha.node, mha.members, mha.backup and mha.restore");
+	call_fail(call, ERR_NOTFOUND, "42704",
+	          "unknown parameter; available: SHOW mha.node, mha.members, mha.backup and mha.restore");
 }
 
 static const struct command call_commands[] = {

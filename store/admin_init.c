@@ -46,8 +46,8 @@ static void wait_for_leader_cb(uv_timer_t *timer)
 		uv_timer_start(timer, wait_for_leader_cb, WAIT_STEP_MS, 0);
 	else
 		call_fail(call, ERR_TIMEOUT, "57P03",
-		          "the cluster is initialised, but the node did not become its leader within 10 s: see the "
-		          "log of the store, then run CALL mha_migrate()");
+		          "the cluster is initialized, but this node did not become its leader within 10 s: check the store's "
+		          "log, then run CALL mha_migrate()");
 }
 
 static void initialised(struct call *call)

@@ -55,7 +55,7 @@ static int parse_role(const char *text, uint64_t *ret, struct err *e)
 			return 0;
 		}
 	}
-	return err_set(e, ERR_INVAL, "role \"%s\" is unknown: voter, standby or spare", text);
+	return err_set(e, ERR_INVAL, "unknown role \"%s\": expected voter, standby or spare", text);
 }
 
 /* args[0] is an id for all of them. */

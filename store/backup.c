@@ -94,8 +94,8 @@ static void end(struct backup *b, const struct err *e)
 	s->state = e->code == 0 ? BACKUP_OK : BACKUP_FAILED;
 	str_copy(s->reason, sizeof s->reason, e->code == 0 ? "" : e->text);
 	if (e->code == 0)
-		log_info("backup", "%s: %" PRIu64 " bytes, checked, in %" PRId64 " ms; %u old ones removed", s->path, s->bytes,
-		         s->took_ms, j->removed);
+		log_info("backup", "%s: %" PRIu64 " bytes, verified, in %" PRId64 " ms; %u old backups removed", s->path,
+		         s->bytes, s->took_ms, j->removed);
 	else
 		log_error("backup", "failed: %s", e->text);
 	for (unsigned i = 0; i < BACKUP_PARTS; i++)
@@ -122,12 +122,13 @@ static void exit_cb(uv_process_t *p, int64_t status, int number)
 
 	uv_timer_stop(&b->limit);
 	if (b->is_timed_out)
-		err_set(&b->job->e, ERR_TIMEOUT, "%s is written, but backup.command did not end within %d min and was killed",
+		err_set(&b->job->e, ERR_TIMEOUT, "%s was written, but backup.command timed out after %d min and was killed",
 		        b->status.path, COMMAND_MS / 60000);
 	else if (number != 0)
-		err_set(&b->job->e, ERR_IO, "%s is written, but backup.command ended with signal %d", b->status.path, number);
+		err_set(&b->job->e, ERR_IO, "%s was written, but backup.command was terminated by signal %d", b->status.path,
+		        number);
 	else if (status != 0)
-		err_set(&b->job->e, ERR_IO, "%s is written, but backup.command ended with exit status %d: see the log",
+		err_set(&b->job->e, ERR_IO, "%s was written, but backup.command failed with exit status %d: see the log",
 		        b->status.path, (int)status);
 	uv_close((uv_handle_t *)p, process_closed_cb);
 }
@@ -167,7 +168,7 @@ static void run_command(struct backup *b)
 		uv_timer_start(&b->limit, limit_cb, COMMAND_MS, 0);
 		return;
 	}
-	err_set(&b->job->e, ERR_IO, "%s is written, but backup.command could not be started: %s", b->status.path,
+	err_set(&b->job->e, ERR_IO, "%s was written, but backup.command could not be started: %s", b->status.path,
 	        uv_strerror(rc));
 	uv_close((uv_handle_t *)&b->process, process_closed_cb);
 }
@@ -217,17 +218,17 @@ static int take_dump(struct backup *b, const struct dq_result *r, struct err *e)
 		return 0;
 	}
 	if (r->code != 0)
-		return err_set(e, ERR_SQL, "database %s cannot be read: %s (code %d)", p->name, r->message, r->code);
+		return err_set(e, ERR_SQL, "could not read database %s: %s (code %d)", p->name, r->message, r->code);
 	if (data == NULL || strcmp(r->values[0].u.s.data, p->name) != 0)
-		return err_set(e, ERR_PROTOCOL, "database %s: the store node sent something else", p->name);
+		return err_set(e, ERR_PROTOCOL, "database %s: unexpected response from the store node", p->name);
 	/* The second file is the write-ahead log. dqlite folds it into the first one. */
 	if (r->row_count > 1 && r->values[3].u.s.len > 0)
 		return err_set(e, ERR_PROTOCOL,
-		               "database %s came with a write-ahead log of %zu bytes, which this version cannot take", p->name,
+		               "database %s has a write-ahead log of %zu bytes, which this version cannot back up", p->name,
 		               r->values[3].u.s.len);
 	b->job->data[b->dumped] = malloc(data->u.s.len + 1);
 	if (b->job->data[b->dumped] == NULL)
-		return err_set(e, ERR_NOMEM, "database %s has %zu bytes: there is not enough memory", p->name, data->u.s.len);
+		return err_set(e, ERR_NOMEM, "out of memory for database %s (%zu bytes)", p->name, data->u.s.len);
 	memcpy(b->job->data[b->dumped], data->u.s.data, data->u.s.len);
 	p->bytes = data->u.s.len;
 	return 0;
@@ -254,7 +255,7 @@ static void dumped_cb(void *arg, const struct dq_result *r)
 	b->status.dump_ms = clock_now_ms() - b->start_ms;
 	/* A deposed leader's databases may lack acknowledged writes. */
 	if (b->is_valid != NULL && !b->is_valid(b->judge_arg)) {
-		fail(b, ERR_REFUSED, "this node lost the controller's lease while its databases were read: run it again");
+		fail(b, ERR_REFUSED, "this node lost the leader lease during the backup: run it again");
 		return;
 	}
 	b->status.phase = "writing";
@@ -285,9 +286,10 @@ int backup_start(struct backup *b, const char *to, uint64_t revision, struct err
 	int rc;
 
 	if (b->job != NULL)
-		return err_set(e, ERR_REFUSED, "a backup is being made already: wait for its end (mha-shell store status)");
+		return err_set(e, ERR_REFUSED,
+		               "a backup is already in progress: wait for it to finish (mha-shell store status)");
 	if (b->is_valid != NULL && !b->is_valid(b->judge_arg))
-		return err_set(e, ERR_REFUSED, "this node does not hold the controller's lease: ask the leader's node");
+		return err_set(e, ERR_REFUSED, "this node does not hold the leader lease: run the backup on the leader");
 	j = job_new(b, revision);
 	rc = backup_job_place(j, to, e);
 	if (rc != 0) {

@@ -29,7 +29,7 @@ int backup_db_open(void *data, size_t size, struct backup_db *ret, struct err *e
 		rc = SQLITE_NOTADB;
 	}
 	if (rc != SQLITE_OK) {
-		err_set(e, ERR_INVAL, "it holds no database: %s", sqlite3_errstr(rc));
+		err_set(e, ERR_INVAL, "not a valid database: %s", sqlite3_errstr(rc));
 		sqlite3_close(db);
 		free(data);
 		return ERR_INVAL;
@@ -76,7 +76,7 @@ int backup_db_check(const struct backup_db *d, struct err *e)
 	int rc = each_row(d->db, "PRAGMA integrity_check(1)", copy_verdict, verdict, e);
 
 	if (rc == 0 && strcmp(verdict, "ok") != 0)
-		rc = err_set(e, ERR_INVAL, "the integrity check says: %s", verdict);
+		rc = err_set(e, ERR_INVAL, "integrity check failed: %s", verdict);
 	return rc;
 }
 

@@ -92,10 +92,10 @@ static int write_head(int fd, const struct backup_info *info, struct err *e)
 
 	json_decref(o);
 	if (len == 0 || len > sizeof head - MAGIC_SIZE - SUM_SIZE - 1)
-		return err_set(e, ERR_INVAL, "the head does not fit");
+		return err_set(e, ERR_INVAL, "the backup header is too large");
 	EVP_Digest(head, sizeof head - SUM_SIZE, head + sizeof head - SUM_SIZE, NULL, EVP_sha256(), NULL);
 	if (pwrite(fd, head, sizeof head, 0) != (ssize_t)sizeof head)
-		return err_sys(e, errno, "the head");
+		return err_sys(e, errno, "could not write the backup header");
 	return 0;
 }
 
@@ -106,11 +106,11 @@ int backup_file_write(const char *path, struct backup_info *info, const void *co
 	int rc = 0;
 
 	if (fd < 0 && errno == EEXIST)
-		return err_set(e, ERR_EXISTS, "%s exists already: give another name, or move it away", path);
+		return err_set(e, ERR_EXISTS, "%s already exists: choose another name, or move the file", path);
 	if (fd < 0)
 		return err_sys(e, errno, "cannot create %s", path);
 	if (write_all(fd, room, sizeof room) != 0)
-		rc = err_sys(e, errno, "the head");
+		rc = err_sys(e, errno, "could not write the backup header");
 	for (unsigned i = 0; rc == 0 && i < BACKUP_PARTS; i++)
 		rc = write_part(fd, &info->parts[i], data[i], e);
 	if (rc == 0)
@@ -178,14 +178,15 @@ static int check_head(const unsigned char *head, struct backup_info *ret, struct
 
 	EVP_Digest(head, BACKUP_HEAD_BYTES - SUM_SIZE, sum, NULL, EVP_sha256(), NULL);
 	if (memcmp(head, MAGIC, MAGIC_SIZE - 1) != 0)
-		return err_set(e, ERR_INVAL, "this is no backup of a store");
+		return err_set(e, ERR_INVAL, "not a store backup");
 	if (memcmp(sum, head + BACKUP_HEAD_BYTES - SUM_SIZE, SUM_SIZE) != 0)
-		return err_set(e, ERR_INVAL, "its head is damaged (the checksum differs)");
+		return err_set(e, ERR_INVAL, "corrupt backup header (checksum mismatch)");
 	if (memcmp(head, MAGIC, MAGIC_SIZE) != 0)
-		return err_set(e, ERR_INVAL, "it was written by a newer version of this software");
+		return err_set(e, ERR_INVAL, "the backup was written by a newer version of mha4rdb");
 	o = json_loads((const char *)head + MAGIC_SIZE, 0, NULL);
 	if (json_integer_value(json_object_get(o, "format")) != 1 || !parse_info(o, ret))
-		rc = err_set(e, ERR_INVAL, "its head does not say what this version needs: was it written by a newer one?");
+		rc = err_set(e, ERR_INVAL,
+		             "the backup header lacks required fields: it may have been written by a newer version");
 	json_decref(o);
 	return rc;
 }
@@ -197,17 +198,17 @@ static int check_size(int fd, const struct backup_info *info, struct err *e)
 
 	for (unsigned i = 0; i < BACKUP_PARTS; i++)
 		if (info->parts[i].bytes > INT64_MAX / 4 || info->parts[i].stored_bytes > INT64_MAX / 4)
-			return err_set(e, ERR_INVAL, "its head names impossible sizes");
+			return err_set(e, ERR_INVAL, "invalid sizes in the backup header");
 		else
 			expected += info->parts[i].stored_bytes;
 	if (fstat(fd, &st) != 0)
-		return err_sys(e, errno, "cannot look at it");
+		return err_sys(e, errno, "could not stat the file");
 	if ((uint64_t)st.st_size < expected)
-		return err_set(e, ERR_INVAL, "it is cut short: it has %" PRIu64 " bytes of %" PRIu64, (uint64_t)st.st_size,
-		               expected);
+		return err_set(e, ERR_INVAL, "the file is truncated: it has %" PRIu64 " bytes of %" PRIu64,
+		               (uint64_t)st.st_size, expected);
 	if ((uint64_t)st.st_size > expected)
-		return err_set(e, ERR_INVAL, "it is longer than it says: %" PRIu64 " bytes, not %" PRIu64, (uint64_t)st.st_size,
-		               expected);
+		return err_set(e, ERR_INVAL, "the file is longer than its header states: %" PRIu64 " bytes, not %" PRIu64,
+		               (uint64_t)st.st_size, expected);
 	return 0;
 }
 
@@ -216,7 +217,7 @@ static int open_file(const char *path, int *ret, struct err *e)
 	int fd = open(path, O_RDONLY | O_CLOEXEC);
 
 	if (fd < 0 && errno == ENOENT)
-		return err_set(e, ERR_NOTFOUND, "%s: there is no such file", path);
+		return err_set(e, ERR_NOTFOUND, "%s: no such file", path);
 	if (fd < 0)
 		return err_sys(e, errno, "cannot open %s", path);
 	*ret = fd;
@@ -234,12 +235,12 @@ int backup_file_read(const char *path, struct backup_info *ret, struct err *e)
 		return rc;
 	n = pread(fd, head, sizeof head, 0);
 	if (n < 0)
-		rc = err_sys(e, errno, "cannot read it");
+		rc = err_sys(e, errno, "could not read the file");
 	else if (n < (ssize_t)sizeof head)
 		rc = n >= MAGIC_SIZE && memcmp(head, MAGIC, MAGIC_SIZE) == 0
-		             ? err_set(e, ERR_INVAL, "it is cut short: it has %zd bytes, its head alone has %d", n,
+		             ? err_set(e, ERR_INVAL, "the file is truncated: it has %zd bytes, but the header alone has %d", n,
 		                       BACKUP_HEAD_BYTES)
-		             : err_set(e, ERR_INVAL, "this is no backup of a store");
+		             : err_set(e, ERR_INVAL, "not a store backup");
 	else
 		rc = check_head(head, &info, e);
 	if (rc == 0)
@@ -266,17 +267,18 @@ static int unpack(int fd, const struct backup_part *p, char *data, struct err *e
 		ZSTD_inBuffer in = {chunk, n > 0 ? (size_t)n : 0, 0};
 
 		if (n <= 0)
-			rc = err_sys(e, n < 0 ? errno : EIO, "database %s: cannot read it", p->name);
+			rc = err_sys(e, n < 0 ? errno : EIO, "could not read database %s", p->name);
 		for (left -= in.size; rc == 0 && in.pos < in.size;) {
 			state = ZSTD_decompressStream(z, &out, &in);
 			if (ZSTD_isError(state))
-				rc = err_set(e, ERR_INVAL, "database %s is damaged: %s", p->name, ZSTD_getErrorName(state));
+				rc = err_set(e, ERR_INVAL, "database %s is corrupt: %s", p->name, ZSTD_getErrorName(state));
 			else if (in.pos < in.size && (state == 0 || out.pos == out.size))
-				rc = err_set(e, ERR_INVAL, "database %s is damaged: it is longer than the head says", p->name);
+				rc = err_set(e, ERR_INVAL, "database %s is corrupt: it is longer than the header states",
+				             p->name);
 		}
 	}
 	if (rc == 0 && (state != 0 || out.pos != out.size))
-		rc = err_set(e, ERR_INVAL, "database %s is damaged: it ends early", p->name);
+		rc = err_set(e, ERR_INVAL, "database %s is corrupt: unexpected end of data", p->name);
 	ZSTD_freeDCtx(z);
 	free(chunk);
 	return rc;
@@ -296,13 +298,13 @@ int backup_file_read_part(const char *path, const struct backup_info *info, unsi
 		at += (off_t)info->parts[k].stored_bytes;
 	data = malloc(p->bytes + 1);
 	if (data == NULL)
-		rc = err_set(e, ERR_NOMEM, "database %s has %" PRIu64 " bytes: there is not enough memory", p->name, p->bytes);
+		rc = err_set(e, ERR_NOMEM, "out of memory for database %s (%" PRIu64 " bytes)", p->name, p->bytes);
 	else if (lseek(fd, at, SEEK_SET) != at)
-		rc = err_sys(e, errno, "cannot read it");
+		rc = err_sys(e, errno, "could not read the file");
 	else
 		rc = unpack(fd, p, data, e);
 	if (rc == 0 && strcmp(backup_sha256(data, p->bytes, sum), p->sha256) != 0)
-		rc = err_set(e, ERR_INVAL, "database %s is damaged: its checksum differs", p->name);
+		rc = err_set(e, ERR_INVAL, "database %s is corrupt: checksum mismatch", p->name);
 	close(fd);
 	if (rc != 0) {
 		free(data);

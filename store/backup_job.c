@@ -30,16 +30,16 @@ int backup_job_place(struct backup_job *j, const char *to, struct err *e)
 	else if (!str_copy(name, sizeof name, to))
 		return err_set(e, ERR_INVAL, "the name \"%.40s...\" is too long", to);
 	if (!is_absolute && strchr(name, '/') != NULL)
-		return err_set(e, ERR_INVAL, "\"%s\": give an absolute path, or a plain name in %s", name, dir);
+		return err_set(e, ERR_INVAL, "\"%s\": expected an absolute path, or a file name in %s", name, dir);
 	if ((size_t)snprintf(j->path, sizeof j->path, "%s%s%s", is_absolute ? "" : dir, is_absolute ? "" : "/", name) >=
 	    sizeof j->path - 8)
 		return err_set(e, ERR_INVAL, "the path of the backup is too long");
 	j->is_in_dir = !is_absolute;
 	if (j->is_in_dir && mkdir(dir, 0700) != 0 && errno != EEXIST)
-		return err_sys(e, errno, "cannot create %s: create it and give it to the node's user (see backup in node.yaml)",
+		return err_sys(e, errno, "cannot create %s: create it with the node's user as owner (see backup in node.yaml)",
 		               dir);
 	if (access(j->path, F_OK) == 0)
-		return err_set(e, ERR_EXISTS, "%s exists already: give another name, or move it away", j->path);
+		return err_set(e, ERR_EXISTS, "%s already exists: choose another name, or move the file", j->path);
 	return 0;
 }
 

@@ -61,7 +61,7 @@ static void print_text(const char *path, const struct backup_info *info, const s
 		        info->parts[i].name, counts[i].tables, counts[i].rows, info->parts[i].bytes,
 		        info->parts[i].stored_bytes);
 		if (counts[i].orphans > 0)
-			fprintf(out, "    note: %" PRId64 " rows break a foreign key, the first of them in table %s\n",
+			fprintf(out, "    note: %" PRId64 " rows violate a foreign key, the first in table %s\n",
 			        counts[i].orphans, counts[i].orphan_table);
 	}
 }

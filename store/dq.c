@@ -130,7 +130,7 @@ static void drop_connection(struct dq *d, const char *reason)
 
 static void deadline_cb(uv_timer_t *timer)
 {
-	drop_connection(timer->data, "the store node does not answer");
+	drop_connection(timer->data, "the store node is not responding");
 }
 
 /* --- answers --- */
@@ -165,13 +165,13 @@ static void handle_not_open(struct dq *d)
 	d->is_in_tx = false;
 	r->was_sent = false;
 	if (d->is_strict && !was_in_tx) {
-		complete_failure(d, DQ_NOT_OPEN, "the leadership of the store went away for a moment");
+		complete_failure(d, DQ_NOT_OPEN, "the store briefly lost its leader");
 		return;
 	}
 	if (was_in_tx || r->was_reopened) {
 		complete_failure(d, DQ_NOT_LEADER,
-		                 was_in_tx ? "the transaction was lost with the leadership of the store"
-		                           : "the leadership of the store keeps changing");
+		                 was_in_tx ? "the transaction was lost because the store leader changed"
+		                           : "the store leader keeps changing");
 		return;
 	}
 	r->was_reopened = true;
@@ -258,7 +258,7 @@ static void on_message(void *arg, const struct dq_header *h, const uint8_t *body
 	struct dq *d = arg;
 
 	if (!d->is_in_flight) {
-		drop_connection(d, "the store node sent an answer that nobody asked for");
+		drop_connection(d, "unexpected response from the store node");
 	} else if (h->type == DQ_RES_FAILURE) {
 		handle_failure(d, body, h->body_bytes);
 	} else if (d->is_opening && h->type == DQ_RES_DB) {
@@ -268,7 +268,7 @@ static void on_message(void *arg, const struct dq_header *h, const uint8_t *body
 	} else if (!d->is_opening && h->type == d->waiting.first->answer) {
 		handle_answer(d, h, body);
 	} else {
-		drop_connection(d, "the store node sent an answer of the wrong type");
+		drop_connection(d, "the store node sent a response of the wrong type");
 	}
 }
 
@@ -328,7 +328,7 @@ static void advance(struct dq *d)
 		d->conn = d->connect != NULL ? dq_conn_adopt(d->loop, d->connect(d->connect_arg, d->address), &events, d)
 		                             : dq_conn_new(d->loop, d->address, &events, d);
 	} else if (d->is_ready && d->is_strict && !d->is_open && !d->may_open) {
-		doom(d, pop(&d->waiting), DQ_NOT_OPEN, "the leadership of the store or the connection to it changed");
+		doom(d, pop(&d->waiting), DQ_NOT_OPEN, "the store leader changed, or the connection to it was lost");
 	} else if (d->is_ready) {
 		send_first(d);
 	}

@@ -160,7 +160,7 @@ static int check_params(const char *sql, const struct dq_value *params, size_t c
 	size_t need = strlen(sql);
 
 	if (count > DQ_PARAMS_MAX)
-		return err_set(e, ERR_INVAL, "%zu parameters are too many: at most %d", count, DQ_PARAMS_MAX);
+		return err_set(e, ERR_INVAL, "too many parameters (%zu): the maximum is %d", count, DQ_PARAMS_MAX);
 	for (size_t i = 0; i <= count; i++) {
 		/* Checked one by one, so that the sum cannot overflow. */
 		if (need > room || room - need < 4 * WORD)
@@ -171,7 +171,7 @@ static int check_params(const char *sql, const struct dq_value *params, size_t c
 			break;
 		need = is_stringish(params[i].type) ? params[i].u.s.len : 0;
 		if (params[i].type != DQ_BLOB && need > 0 && memchr(params[i].u.s.data, 0, need) != NULL)
-			return err_set(e, ERR_INVAL, "text parameter %zu holds a NUL byte: pass it as a blob", i + 1);
+			return err_set(e, ERR_INVAL, "text parameter %zu contains a NUL byte: pass it as a blob", i + 1);
 	}
 	return 0;
 }
@@ -311,7 +311,7 @@ int dq_decode_header(const uint8_t *p, struct dq_header *ret, struct err *e)
 	memcpy(&words, p, sizeof words);
 	words = le32toh(words);
 	if (words > max / WORD)
-		return err_set(e, ERR_PROTOCOL, "an answer of %u words is too long", words);
+		return err_set(e, ERR_PROTOCOL, "a response of %u words is too long", words);
 	ret->body_bytes = (size_t)words * WORD;
 	ret->type = p[4];
 	ret->schema = p[5];
@@ -338,7 +338,7 @@ int dq_decode_failure(const uint8_t *body, size_t len, uint64_t *ret_code, const
 	size_t text_len;
 
 	if (!get_u64(&r, &code) || !get_text(&r, &text, &text_len))
-		return err_set(e, ERR_PROTOCOL, "a failure message is cut short");
+		return err_set(e, ERR_PROTOCOL, "truncated failure message");
 	*ret_code = code;
 	*ret_text = text;
 	return 0;
@@ -350,7 +350,7 @@ int dq_decode_result(const uint8_t *body, size_t len, uint64_t *ret_last_id, uin
 	uint64_t last_id, changes;
 
 	if (!get_u64(&r, &last_id) || !get_u64(&r, &changes))
-		return err_set(e, ERR_PROTOCOL, "a result message is cut short");
+		return err_set(e, ERR_PROTOCOL, "truncated result message");
 	*ret_last_id = last_id;
 	*ret_changes = changes;
 	return 0;
@@ -364,13 +364,13 @@ static int decode_row(struct reader *r, struct dq_table *t, struct err *e)
 	const char *skipped;
 
 	if (!get_padded(r, type_bytes, &skipped))
-		return err_set(e, ERR_PROTOCOL, "row %zu is cut short", t->row_count);
+		return err_set(e, ERR_PROTOCOL, "row %zu is truncated", t->row_count);
 	for (size_t i = 0; i < t->column_count; i++) {
 		uint8_t type = (uint8_t)(i % 2 == 0 ? types[i / 2] & 0x0f : types[i / 2] >> 4);
 
 		/* Every value takes a word at least: no value is added without input behind it. */
 		if (!get_value(r, type, add_value(t)))
-			return err_set(e, ERR_PROTOCOL, "row %zu, column %zu: type %u does not fit the bytes that are left",
+			return err_set(e, ERR_PROTOCOL, "row %zu, column %zu: truncated or invalid value of type %u",
 			               t->row_count, i, type);
 	}
 	t->row_count++;
@@ -383,13 +383,13 @@ int dq_decode_rows(const uint8_t *body, size_t len, struct dq_table *t, struct e
 	uint64_t count, marker;
 
 	if (!get_u64(&r, &count) || count > r.left / WORD)
-		return err_set(e, ERR_PROTOCOL, "a rows message does not hold its column names");
+		return err_set(e, ERR_PROTOCOL, "a rows message lacks its column names");
 	set_columns(t, (size_t)count);
 	for (size_t i = 0; i < t->column_count; i++) {
 		size_t name_len;
 
 		if (!get_text(&r, &t->columns[i], &name_len))
-			return err_set(e, ERR_PROTOCOL, "the name of column %zu is cut short", i);
+			return err_set(e, ERR_PROTOCOL, "the name of column %zu is truncated", i);
 	}
 	for (;;) {
 		struct reader peek = r;
@@ -431,7 +431,7 @@ int dq_decode_server(const uint8_t *body, size_t len, struct dq_table *t, struct
 	struct reader r = {body, len};
 
 	if (decode_members(&r, 1, 2, t) != 0)
-		return err_set(e, ERR_PROTOCOL, "a leader message is cut short");
+		return err_set(e, ERR_PROTOCOL, "truncated leader message");
 	return 0;
 }
 
@@ -441,7 +441,7 @@ int dq_decode_servers(const uint8_t *body, size_t len, struct dq_table *t, struc
 	uint64_t count;
 
 	if (!get_u64(&r, &count) || decode_members(&r, count, 3, t) != 0)
-		return err_set(e, ERR_PROTOCOL, "a cluster message does not hold its members");
+		return err_set(e, ERR_PROTOCOL, "a cluster message lacks its members");
 	return 0;
 }
 
@@ -455,11 +455,11 @@ int dq_decode_files(const uint8_t *body, size_t len, struct dq_table *t, struct 
 	t->columns[0] = "name";
 	t->columns[1] = "data";
 	if (!get_u64(&r, &count))
-		return err_set(e, ERR_PROTOCOL, "a files message is cut short");
+		return err_set(e, ERR_PROTOCOL, "truncated files message");
 	for (uint64_t i = 0; i < count; i++) {
 		/* A file takes two words at least, so the growth is bounded by the message. */
 		if (!get_value(&r, DQ_TEXT, add_value(t)) || !get_value(&r, DQ_BLOB, add_value(t)))
-			return err_set(e, ERR_PROTOCOL, "file %" PRIu64 " of a files message is cut short", i);
+			return err_set(e, ERR_PROTOCOL, "file %" PRIu64 " of a files message is truncated", i);
 		t->row_count++;
 	}
 	return 0;

@@ -118,7 +118,7 @@ static void dump_cb(void *arg, const struct dq_result *r)
 	s->blob_size = r->row_count > 0 ? r->values[1].u.s.len : 0;
 	s->blob = malloc(s->blob_size + 1);
 	if (s->blob == NULL)
-		err_set(&s->e, ERR_NOMEM, "%zu bytes: there is not enough memory", s->blob_size);
+		err_set(&s->e, ERR_NOMEM, "out of memory for %zu bytes", s->blob_size);
 	else if (s->blob_size > 0)
 		memcpy(s->blob, r->values[1].u.s.data, s->blob_size);
 }
@@ -164,5 +164,5 @@ int dq_sync_wait_leader(struct dq_sync *s, uint64_t id, int64_t limit_ms, struct
 			return 0;
 		usleep(STEP_US);
 	} while (clock_now_ms() < end_ms);
-	return err_set(e, ERR_TIMEOUT, "the store node did not begin to lead within %d s", (int)(limit_ms / 1000));
+	return err_set(e, ERR_TIMEOUT, "the store node did not become leader within %d s", (int)(limit_ms / 1000));
 }

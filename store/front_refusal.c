@@ -50,7 +50,7 @@ void refusal_tick(struct refusals *r, int64_t now_ms)
 	}
 	if (r->others > 0 && now_ms - r->others_since_ms >= PERIOD_MS) {
 		log_warn(OBJECT,
-		         "%u more connections were refused in the last minute, for further reasons or from further addresses",
+		         "%u more connections were refused in the last minute, for other reasons or from other addresses",
 		         r->others);
 		r->others = 0;
 	}

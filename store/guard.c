@@ -41,10 +41,10 @@ static bool allow_pragma(const char *name, const char *argument, struct guard_re
 		if (argument == NULL || pragmas[i].takes_argument || pragmas[i].can_be_set)
 			return true;
 		return refuse(ret, "0A000", "PRAGMA %s can be read here, but not set", name,
-		              "It would change one connection of a shared pool.");
+		              "It would affect only one connection of a shared pool.");
 	}
 	return refuse(ret, "0A000", "PRAGMA %s is not available on a replicated store", name,
-	              "The PRAGMAs that describe tables, integrity_check, user_version and application_id are.");
+	              "Only the PRAGMAs that describe tables, integrity_check, user_version and application_id are available.");
 }
 
 /* The change log (docs/watch.md) is written by the store alone. Which argument names the table depends on the action. */
@@ -76,14 +76,13 @@ static bool writes_own_table(int action, const char *a, const char *b)
 bool guard_allows(int action, const char *a, const char *b, struct guard_refusal *ret)
 {
 	if (writes_own_table(action, a, b))
-		return refuse(ret, "42501", "tables whose names begin with mha_ are the store's own%s", "",
-		              "They can be read.");
+		return refuse(ret, "42501", "tables whose names begin with mha_ are reserved for the store%s", "",
+		              "They are read-only.");
 	switch (action) {
 	case SQLITE_ATTACH:
 	case SQLITE_DETACH:
 		return refuse(ret, "0A000", "%s is not available: only this database is replicated",
-		              action == SQLITE_ATTACH ? "ATTACH" : "DETACH",
-		              "Connect to the other database in a session of its own.");
+		              action == SQLITE_ATTACH ? "ATTACH" : "DETACH", "Open a separate session for the other database.");
 	case SQLITE_PRAGMA:
 		return allow_pragma(a, b, ret);
 	case SQLITE_READ:
@@ -104,7 +103,7 @@ bool guard_allows(int action, const char *a, const char *b, struct guard_refusal
 		return true;
 	case SQLITE_TRANSACTION:
 	case SQLITE_SAVEPOINT:
-		return refuse(ret, "42601", "%s cannot stand here", "a transaction statement", "");
+		return refuse(ret, "42601", "%s is not allowed here", "a transaction statement", "");
 	default:
 		return true;
 	}

@@ -132,7 +132,8 @@ static void version_cb(void *arg, const struct dq_result *r)
 	}
 	if (run->version > newest) {
 		err_set(&run->e, ERR_REFUSED,
-		        "the store's schema has version %" PRId64 ", this program knows %d: install the newer program here",
+		        "the store has schema version %" PRId64
+		        ", but this program supports only %d: install the newer release",
 		        run->version, newest);
 		finish(run);
 		return;

@@ -166,10 +166,10 @@ static int take_copy(struct mirror *m, const struct dq_result *r, struct err *e)
 	if (r->code != 0 && !is_empty)
 		return err_set(e, ERR_SQL, "%s", r->message);
 	if (r->row_count > 1 && r->values[3].u.s.len > 0)
-		return err_set(e, ERR_PROTOCOL, "it has a write-ahead log of its own");
+		return err_set(e, ERR_PROTOCOL, "it has its own write-ahead log");
 	data = malloc(size + 1);
 	if (data == NULL)
-		return err_set(e, ERR_NOMEM, "there is not enough memory for %zu bytes", size);
+		return err_set(e, ERR_NOMEM, "out of memory for %zu bytes", size);
 	if (size > 0)
 		memcpy(data, r->values[1].u.s.data, size);
 	if (backup_db_open(data, size, &copy, e) != 0)
@@ -191,7 +191,7 @@ static void dumped_cb(void *arg, const struct dq_result *r)
 	if (m->is_closing)
 		return;
 	if (take_copy(m, r, &e) != ERR_OK) {
-		err_wrap(&e, "this node's copy of the database cannot be read");
+		err_wrap(&e, "could not read this node's copy of the database");
 		fail_all(m, e.text);
 		return;
 	}

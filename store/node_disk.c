@@ -27,11 +27,12 @@ static int make_dir(const char *path, bool is_writable, struct err *e)
 	if (mkdir(path, DIR_MODE) != 0 && errno != EEXIST)
 		return err_sys(e, errno, "cannot create %s (see state_dir in node.yaml)", path);
 	if (stat(path, &st) != 0)
-		return err_sys(e, errno, "cannot look at %s", path);
+		return err_sys(e, errno, "cannot stat %s", path);
 	if (!S_ISDIR(st.st_mode))
 		return err_set(e, ERR_IO, "%s is not a directory: move it away (see state_dir in node.yaml)", path);
 	if (access(path, is_writable ? R_OK | W_OK | X_OK : X_OK) != 0)
-		return err_sys(e, errno, "%s cannot be used by user id %u: give it to that user", path, (unsigned)geteuid());
+		return err_sys(e, errno, "%s is not accessible to user id %u: make that user its owner", path,
+		               (unsigned)geteuid());
 	return 0;
 }
 
@@ -44,7 +45,7 @@ static int lock_dir(struct node_disk *d, struct err *e)
 	if (d->lock_fd < 0)
 		return err_sys(e, errno, "cannot open %s", path);
 	if (flock(d->lock_fd, LOCK_EX | LOCK_NB) != 0)
-		return err_set(e, ERR_EXISTS, "%s is in use by another process: stop that one first", d->dir);
+		return err_set(e, ERR_EXISTS, "%s is in use by another process: stop that process first", d->dir);
 	return 0;
 }
 
@@ -80,11 +81,12 @@ static int check_names(struct node_disk *d, struct err *e)
 	}
 	if (strcmp(id->name, d->config->node) != 0)
 		return err_set(e, ERR_REFUSED,
-		               "%s belongs to node \"%s\", node.yaml says \"%s\": correct node or state_dir in node.yaml",
+		               "%s belongs to node \"%s\", but node.yaml has \"%s\": correct node or state_dir in node.yaml",
 		               d->identity_path, id->name, d->config->node);
 	if (id->state != IDENTITY_FRESH && strcmp(id->cluster, d->config->cluster) != 0)
 		return err_set(e, ERR_REFUSED,
-		               "%s belongs to cluster \"%s\", node.yaml says \"%s\": correct cluster or state_dir in node.yaml",
+		               "%s belongs to cluster \"%s\", but node.yaml has \"%s\": correct cluster or state_dir in "
+		               "node.yaml",
 		               d->identity_path, id->cluster, d->config->cluster);
 	return 0;
 }
@@ -117,8 +119,8 @@ static int check_address(struct node_disk *d, const char *address, struct err *e
 		return node_disk_save(d, e);
 	}
 	return err_set(e, ERR_REFUSED,
-	               "the cluster knows node \"%s\" at %s, node.yaml says %s: tell the cluster "
-	               "(mha-shell node move %s ADDRESS) or restore address and ports.raft",
+	               "node \"%s\" is registered at %s, but node.yaml has %s: register the new address (mha-shell node move "
+	               "%s ADDRESS), or restore address and ports.raft",
 	               id->name, id->address, address, id->name);
 }
 
@@ -133,24 +135,22 @@ static int check_data(struct node_disk *d, struct err *e)
 	case IDENTITY_EMBEDDED:
 		if (!is_data_there)
 			return err_set(e, ERR_REFUSED,
-			               "the data that belongs to %s is gone from %s: bring it back, or delete that file to "
-			               "begin with "
-			               "an empty store",
+			               "the data that belongs to %s is missing from %s: restore it, or delete that file to "
+			               "start with an empty store",
 			               d->identity_path, d->data_dir);
 		return 0;
 	case IDENTITY_MEMBER:
 		if (!is_data_there)
 			return err_set(e, ERR_REFUSED,
-			               "node \"%s\" was a member of cluster \"%s\", but its data in %s is gone: bring the data "
-			               "back, "
-			               "or remove the node from the cluster, delete %s and add the node anew",
+			               "node \"%s\" was a member of cluster \"%s\", but its data in %s is missing: restore the "
+			               "data, or remove the node from the cluster, delete %s and add the node again",
 			               id->name, id->cluster, d->data_dir, d->identity_path);
 		return 0;
 	case IDENTITY_FRESH:
 		if (is_data_there)
 			return err_set(e, ERR_REFUSED,
-			               "%s holds data that does not belong to %s: move it away, or restore the file that "
-			               "belongs to it",
+			               "%s contains data that does not belong to %s: move it away, or restore the matching "
+			               "file",
 			               d->data_dir, d->identity_path);
 		return 0;
 	case IDENTITY_INITIALISING:
@@ -172,7 +172,7 @@ static int create_identity(struct node_disk *d, const char *address, struct err 
 
 	if (has_data(d->data_dir))
 		return err_set(e, ERR_REFUSED,
-		               "%s holds a store, but %s is missing: restore that file, or move the data away to start as a "
+		               "%s contains a store, but %s is missing: restore that file, or move the data away to start as a "
 		               "new node",
 		               d->data_dir, d->identity_path);
 	rc = identity_create(d->config->node, address, &d->identity, e);

@@ -86,7 +86,7 @@ void node_disk_drop_copy(const char *copy)
 	struct err e = ERR_INIT;
 
 	if (empty_dir(copy, &e) != 0 || rmdir(copy) != 0)
-		log_warn("store", "%s is left, a copy of the store: delete it", copy);
+		log_warn("store", "%s is a leftover copy of the store: delete it", copy);
 }
 
 int node_disk_settle_swap(struct node_disk *d, struct err *e)

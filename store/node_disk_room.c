@@ -31,9 +31,9 @@ void node_disk_wait_for_room(const struct config *c)
 		return;
 	log_error("store",
 	          "the disk is full under %s: %" PRIu64 " MB are free, the store needs %" PRIu64
-	          " MB to start -> it waits; free some space, it then starts by itself",
+	          " MB to start -> waiting; it starts automatically when space is freed",
 	          dir, bytes >> 20, NEEDED_BYTES >> 20);
 	while (!has_room(dir, &bytes))
 		sleep(LOOK_S);
-	log_info("store", "there is room again under %s: %" PRIu64 " MB -> the store starts", dir, bytes >> 20);
+	log_info("store", "enough space is free again under %s: %" PRIu64 " MB -> starting the store", dir, bytes >> 20);
 }

@@ -30,7 +30,7 @@ int identity_latency_ms(const char *profile, unsigned *ret, struct err *e)
 			return 0;
 		}
 	}
-	return err_set(e, ERR_INVAL, "profile \"%s\" is unknown: fast, default or relaxed", profile);
+	return err_set(e, ERR_INVAL, "unknown profile \"%s\": expected fast, default or relaxed", profile);
 }
 
 int identity_check_uuid(const char *uuid, struct err *e)
@@ -42,7 +42,7 @@ int identity_check_uuid(const char *uuid, struct err *e)
 	       (shape[i] == '-' ? uuid[i] == '-' : strchr("0123456789abcdef", uuid[i]) != NULL))
 		i++;
 	if (i < sizeof shape - 1 || uuid[i] != '\0')
-		return err_set(e, ERR_INVAL, "\"%s\" is not a UUID in lower case", uuid);
+		return err_set(e, ERR_INVAL, "\"%s\" is not a lower-case UUID", uuid);
 	return 0;
 }
 
@@ -52,7 +52,7 @@ int identity_create(const char *name, const char *address, struct identity *ret,
 
 	do {
 		if (getrandom(&id.id, sizeof id.id, 0) != (ssize_t)sizeof id.id)
-			return err_sys(e, errno, "cannot draw a random node id");
+			return err_sys(e, errno, "cannot generate a random node id");
 		id.id &= INT64_MAX;
 	} while (id.id <= 1 || id.id == BOOTSTRAP_ID);
 	if (!str_copy(id.name, sizeof id.name, name) || !str_copy(id.address, sizeof id.address, address))
@@ -68,7 +68,7 @@ static int take_text(json_t *root, const char *key, char *dst, size_t cap, struc
 	const char *s = json_string_value(json_object_get(root, key));
 
 	if (s == NULL || !str_copy(dst, cap, s))
-		return err_set(e, ERR_INVAL, "\"%s\" is missing or no text of less than %zu bytes", key, cap);
+		return err_set(e, ERR_INVAL, "\"%s\" must be a string of less than %zu bytes", key, cap);
 	return 0;
 }
 
@@ -77,7 +77,7 @@ static int check_id(const char *text, uint64_t *ret, struct err *e)
 	int rc = str_to_u64(text, "id", 2, INT64_MAX, ret, e);
 
 	if (rc == 0 && *ret == BOOTSTRAP_ID)
-		return err_set(e, ERR_INVAL, "id %s is one that dqlite would start a cluster with by itself", text);
+		return err_set(e, ERR_INVAL, "id %s is reserved by dqlite for bootstrapping", text);
 	return rc;
 }
 

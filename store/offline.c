@@ -30,7 +30,7 @@ static int lock_node(const struct config *c, struct err *e)
 	if (fd < 0)
 		return err_sys(e, errno, "%s", path);
 	if (flock(fd, LOCK_EX | LOCK_NB) != 0)
-		return err_set(e, ERR_REFUSED, "mhad runs on this node: stop it first");
+		return err_set(e, ERR_REFUSED, "mhad is running on this node: stop it first");
 	return 0;
 }
 
@@ -44,7 +44,7 @@ static int become_user(const struct config *c, struct err *e)
 	if (pw == NULL)
 		return err_set(e, ERR_NOTFOUND, "the OS user \"%s\" does not exist", c->user);
 	if (initgroups(c->user, pw->pw_gid) != 0 || setgid(pw->pw_gid) != 0 || setuid(pw->pw_uid) != 0)
-		return err_sys(e, errno, "cannot become %s", c->user);
+		return err_sys(e, errno, "cannot switch to user %s", c->user);
 	return 0;
 }
 

@@ -26,8 +26,7 @@ int recover_describe(const struct node_disk *d, struct recover_entry *ret, struc
 	struct node_dqlite_params p = {.id = id->id, .address = id->address, .dir = d->data_dir};
 
 	if (id->state != IDENTITY_MEMBER)
-		return err_set(e, ERR_REFUSED, "node \"%s\" is not a member of a cluster: there is nothing here to go on with",
-		               id->name);
+		return err_set(e, ERR_REFUSED, "node \"%s\" is not a member of a cluster: nothing to recover", id->name);
 	str_copy(ret->node, sizeof ret->node, id->name);
 	str_copy(ret->cluster, sizeof ret->cluster, id->cluster);
 	str_copy(ret->uuid, sizeof ret->uuid, id->cluster_uuid);
@@ -49,7 +48,7 @@ int recover_parse(const char *json, struct recover_entry *ret, struct err *e)
 		ret->index = (uint64_t)json_integer_value(entry);
 	}
 	json_decref(o);
-	return is_good ? 0 : err_set(e, ERR_INVAL, "it is no line of `mhad recover --compare`: %.60s", json);
+	return is_good ? 0 : err_set(e, ERR_INVAL, "not output of `mhad recover --compare`: %.60s", json);
 }
 
 int recover_compare(const struct recover_entry *own, const struct recover_entry *other, struct err *e)
@@ -59,8 +58,8 @@ int recover_compare(const struct recover_entry *own, const struct recover_entry 
 		               other->uuid, own->uuid);
 	if (other->term > own->term || (other->term == own->term && other->index > own->index))
 		return err_set(e, ERR_REFUSED,
-		               "node \"%s\" has more: term %" PRIu64 ", entry %" PRIu64 "; here it is term %" PRIu64
-		               ", entry %" PRIu64 ": run the recovery there, or acknowledged writes are lost",
+		               "node \"%s\" is ahead: term %" PRIu64 ", entry %" PRIu64 "; this node has term %" PRIu64
+		               ", entry %" PRIu64 ": run the recovery on that node, or acknowledged writes will be lost",
 		               other->node, other->term, other->index, own->term, own->index);
 	return 0;
 }
@@ -148,7 +147,7 @@ static int save_roster(const struct config *c, const struct identity *id, int64_
 		struct roster_node *n = find_node(&r, from);
 
 		if (n == NULL)
-			return err_set(e, ERR_INVAL, "the roster is full");
+			return err_set(e, ERR_INVAL, "the member list is full");
 		str_copy(n->name, sizeof n->name, from->name);
 		str_copy(n->address, sizeof n->address, from->address);
 		str_copy(n->role, sizeof n->role, from->role);
@@ -191,7 +190,7 @@ int recover_apply(struct node_disk *d, struct err *e)
 		return rc;
 	snprintf(old, sizeof old, "%s/raft.before-%" PRId64, d->dir, clock_wall_ms() / 1000);
 	if (rename(copy, old) != 0)
-		return err_sys(e, errno, "done, but %s could not be renamed", copy);
+		return err_sys(e, errno, "recovery succeeded, but %s could not be renamed", copy);
 	remove_voters(d);
 	return 0;
 }

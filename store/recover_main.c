@@ -32,12 +32,12 @@ static const struct option longs[] = {
 static const char usage[] =
         "usage: mhad recover --config FILE --compare\n"
         "       mhad recover --config FILE [--with FILE]... [--yes-i-know-the-cluster NAME]\n"
-        "Make a cluster of this node alone after the majority is lost for ever. mhad must not run here, and must not run again "
-        "on the\n"
-        "lost nodes until their state directories are emptied.\n"
-        "  --compare      print one line that says how far this node has got, change nothing\n"
-        "  --with FILE    lines of the other survivors; a node that has more than this one stops the recovery\n"
-        "  --yes-i-know-the-cluster NAME   do not ask\n";
+        "Form a single-node cluster from this node after quorum is permanently lost. Stop mhad here first. Do not start it on "
+        "the\n"
+        "lost nodes until their state directories have been emptied.\n"
+        "  --compare      print this node's log position as one line; change nothing\n"
+        "  --with FILE    --compare output of the other survivors; recovery is refused if one of them is ahead\n"
+        "  --yes-i-know-the-cluster NAME   do not prompt for confirmation\n";
 
 static int parse(int argc, char **argv, struct request *r)
 {
@@ -98,13 +98,13 @@ static int ask(const struct request *r, const struct recover_entry *own, struct 
 	char answer[64] = "";
 
 	fprintf(stderr,
-	        "mhad: node %s has got to term %" PRIu64 ", entry %" PRIu64 " of cluster %s (%u other survivors compared).\n"
-	        "mhad: what only lost nodes had is lost, acknowledged or not. The other members are removed and their "
-	        "certificates "
-	        "revoked;\nmhad: they come back by `mha-shell node add` after their state directories were emptied.\n",
+	        "Node %s is at term %" PRIu64 ", entry %" PRIu64 " of cluster %s (compared with %u other survivors).\n"
+	        "Writes that exist only on the lost nodes will be lost, even if acknowledged.\n"
+	        "The other members will be removed and their certificates revoked.\n"
+	        "To rejoin them, empty their state directories and run `mha-shell node add`.\n",
 	        own->node, own->term, own->index, own->cluster, r->with_count);
 	if (r->known_cluster == NULL && isatty(STDIN_FILENO)) {
-		fprintf(stderr, "mhad: type the cluster's name to go on: ");
+		fprintf(stderr, "type the cluster name to continue: ");
 		if (fgets(answer, sizeof answer, stdin) != NULL)
 			answer[strcspn(answer, "\n")] = '\0';
 	} else {
@@ -113,7 +113,7 @@ static int ask(const struct request *r, const struct recover_entry *own, struct 
 	if (strcmp(answer, own->cluster) == 0)
 		return 0;
 	return err_set(e, ERR_REFUSED,
-	               "not confirmed: give --yes-i-know-the-cluster with the cluster's name; nothing was changed");
+	               "not confirmed: pass --yes-i-know-the-cluster with the cluster name; nothing was changed");
 }
 
 static int run(struct request *r, struct config *c, struct err *e)
@@ -135,7 +135,7 @@ static int run(struct request *r, struct config *c, struct err *e)
 	if (rc == 0 && !r->is_compare)
 		rc = recover_apply(&d, e);
 	if (rc == 0 && !r->is_compare)
-		printf("cluster %s consists of %s alone now: start mhad here, then add the other nodes anew\n", own.cluster,
+		printf("cluster %s now consists of %s only: start mhad here, then add the other nodes again\n", own.cluster,
 		       own.node);
 	node_disk_close(&d);
 	for (unsigned i = 0; i < r->with_count; i++)

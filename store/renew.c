@@ -26,11 +26,10 @@ static const struct option longs[] = {{"config", required_argument, NULL, 'c'},
                                       {"help", no_argument, NULL, 'h'},
                                       {NULL, 0, NULL, 0}};
 
-static const char usage[] =
-        "usage: mhad renew [--config FILE]\n"
-        "Make a new certificate for this node when its own has expired, as after a long time off. mhad must not "
-        "run here.\n"
-        "  --config FILE    the node's configuration (" CONFIG_DEFAULT_PATH ")\n";
+static const char usage[] = "usage: mhad renew [--config FILE]\n"
+                            "Issue a new certificate for this node after its certificate has expired, such as after a long "
+                            "downtime. Stop mhad first.\n"
+                            "  --config FILE    the node's configuration (" CONFIG_DEFAULT_PATH ")\n";
 
 struct ca {
 	char cert[PKI_PEM_MAX], key[PKI_PEM_MAX];
@@ -70,7 +69,7 @@ static int check_node(const struct config *c, struct dq_sync *s, struct err *e)
 	if (removed == 0 && revoked == 0 && !is_revoked && (self == NULL || !self->is_removed))
 		return 0;
 	return err_set(e, ERR_REFUSED,
-	               "node \"%s\" was removed from the cluster, or its certificate revoked: empty %s and join with a new "
+	               "node \"%s\" was removed from the cluster, or its certificate was revoked: empty %s and use a new join "
 	               "token",
 	               c->node, c->state_dir);
 }
@@ -86,7 +85,7 @@ static int read_ca(const struct config *c, struct dq_sync *s, struct ca *ret, st
 	if (rc == 0)
 		rc = dq_sync_text(s, "SELECT key FROM secret_ca", ret->key, sizeof ret->key, e);
 	if (rc == 0 && ret->key[0] == '\0')
-		rc = err_set(e, ERR_REFUSED, "the store has no key of a CA: this cluster issues no certificates");
+		rc = err_set(e, ERR_REFUSED, "the store has no CA key: this cluster does not issue certificates");
 	return rc;
 }
 
@@ -137,10 +136,10 @@ static int run(struct config *c, struct err *e)
 
 	if (strcmp(c->tls.mode, "managed") != 0)
 		return err_set(e, ERR_REFUSED,
-		               "this cluster issues no certificates: replace the files named under `tls` in node.yaml");
+		               "this cluster does not issue certificates: replace the files listed under `tls` in node.yaml");
 	rc = offline_open(&d, c, e);
 	if (rc == 0 && d.identity.state != IDENTITY_MEMBER)
-		rc = err_set(e, ERR_REFUSED, "node \"%s\" is not a member of a cluster: `mhad join` lets it in", c->node);
+		rc = err_set(e, ERR_REFUSED, "node \"%s\" is not a member of a cluster: join one with `mhad join`", c->node);
 	ca = mem_alloc(sizeof *ca);
 	if (rc == 0)
 		rc = find_ca(&d, ca, e);
@@ -171,7 +170,8 @@ int renew_main(int argc, char **argv)
 		log_init("mhad renew", c->node);
 		rc = run(c, &e);
 		if (rc == 0)
-			printf("node %s has a certificate for a day: start mhad, the cluster then gives it a lasting one\n",
+			printf("issued a one-day certificate for node %s: start mhad, and the cluster will replace it with a "
+			       "regular one\n",
 			       c->node);
 		config_free(c);
 	}

@@ -81,7 +81,7 @@ static int compare(struct dq_sync *s, const struct backup_db *from, const char *
 	if (rc == 0)
 		rc = backup_db_digest(&to, after, e);
 	if (rc == 0 && strcmp(before, after) != 0)
-		rc = err_set(e, ERR_INVAL, "what was loaded differs from the backup (SHA-256 %.12s..., not %.12s...)", after,
+		rc = err_set(e, ERR_INVAL, "the restored data differs from the backup (SHA-256 %.12s..., not %.12s...)", after,
 		             before);
 	backup_db_close(&to);
 	return rc;
@@ -123,8 +123,8 @@ static int check_version(const struct backup_info *info, struct err *e)
 	if (info->schema_version <= newest)
 		return 0;
 	return err_set(e, ERR_REFUSED,
-	               "the backup's schema has version %" PRId64
-	               ", this program knows %d: install the program that wrote it (%s)",
+	               "the backup has schema version %" PRId64
+	               ", but this program supports only %d: install the release that wrote it (%s)",
 	               info->schema_version, newest, info->program);
 }
 
@@ -156,7 +156,7 @@ void restore_run(struct restore *r)
 	log_info("restore", "loading %s", r->path);
 	if (run(r, &r->e) == 0) {
 		r->e.code = ERR_OK;
-		log_info("restore", "%" PRId64 " rows are loaded and compared with the backup, in %" PRId64 " ms",
+		log_info("restore", "restored %" PRId64 " rows and verified them against the backup in %" PRId64 " ms",
 		         (int64_t)r->progress.rows, clock_now_ms() - start_ms);
 	}
 }

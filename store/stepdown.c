@@ -53,7 +53,7 @@ static void end(struct stepdown *s)
 
 static void deadline_cb(uv_timer_t *timer)
 {
-	log_warn("store", "the leadership could not be handed over in time: the others elect a leader");
+	log_warn("store", "timed out transferring leadership: the other nodes will elect a leader");
 	end(timer->data);
 }
 
@@ -87,7 +87,7 @@ static void transferred_cb(void *arg, const struct dq_result *r)
 		ask_next(s);
 		return;
 	}
-	log_info("store", "handed the leadership to %llu", (unsigned long long)s->candidates[s->next - 1]);
+	log_info("store", "transferred leadership to %llu", (unsigned long long)s->candidates[s->next - 1]);
 	end(s);
 }
 

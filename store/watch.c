@@ -69,7 +69,7 @@ static int64_t look(struct watch *w)
 		return LOOK_MS;
 	if (now - heard <= patience_ms(w))
 		return heard + patience_ms(w) + 1 - now;
-	log_warn("store", "the control process of this node is silent -> the leadership is given away");
+	log_warn("store", "the control process of this node is not responding -> transferring leadership");
 	w->is_handing_over = true;
 	stepdown_run(w->loop, w->node, w->config, handed_over_cb, w);
 	return LOOK_MS;

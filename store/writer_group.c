@@ -12,7 +12,7 @@
 
 #define PLAIN_GROUPS 32 /* after a merged one that failed: where one row is refused, others will be */
 
-static const struct dq_result lost = {.code = DQ_NOT_LEADER, .message = "the leadership of the store changed", .is_last = true};
+static const struct dq_result lost = {.code = DQ_NOT_LEADER, .message = "the store leader changed", .is_last = true};
 
 static void run_begin(struct writer *w);
 static void run_joined(struct writer *w);
@@ -296,7 +296,8 @@ static void single_cb(void *arg, const struct dq_result *r)
 void writer_group_start(struct writer *w)
 {
 	static const struct dq_result outdated = {.code = SQLITE_SCHEMA,
-	                                          .message = "the schema has changed while this statement waited: run it again",
+	                                          .message =
+	                                                  "the schema changed while this statement was waiting: run it again",
 	                                          .is_last = true};
 	struct writer_unit *u;
 

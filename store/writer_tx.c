@@ -130,9 +130,7 @@ static void tx_commit_cb(void *arg, const struct dq_result *r)
 
 static void tx_commit(struct writer *w)
 {
-	static const struct dq_result lost = {.code = DQ_NOT_LEADER,
-	                                      .message = "the leadership of the store changed",
-	                                      .is_last = true};
+	static const struct dq_result lost = {.code = DQ_NOT_LEADER, .message = "the store leader changed", .is_last = true};
 
 	w->begun_ns = clock_now_ns();
 	if (writer_take_revision(w)) {

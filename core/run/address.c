@@ -16,11 +16,11 @@ static void look(const char *key, const char *address, int64_t now, int64_t *sai
 	bool is_here = listen_is_here(address);
 
 	if (is_here && *said_ms != 0)
-		log_info("node", "%s %s is there now", key, address);
+		log_info("node", "%s %s is now configured on this host", key, address);
 	else if (!is_here && (*said_ms == 0 || now - *said_ms >= AGAIN_MS))
 		log_warn("node",
-		         "%s %s is on no interface of this host: nobody reaches the node there until it is; if it is wrong, "
-		         "correct it in node.yaml and restart mhad",
+		         "%s %s is not configured on any interface of this host, so the node is unreachable at it; if it is "
+		         "wrong, correct node.yaml and restart mhad",
 		         key, address);
 	else
 		return;

@@ -56,9 +56,8 @@ static void record(struct backups *b, const PGresult *res, bool is_ok)
 	struct buf q = {0};
 	char text[1200];
 
-	snprintf(text, sizeof text,
-	         is_ok ? "backup of the store written on %s: %s" : "the backup of the store on %s failed: %s", c->config->node,
-	         PQgetvalue(res, 0, is_ok ? 1 : 7));
+	snprintf(text, sizeof text, is_ok ? "backup of the store written on %s: %s" : "backup of the store failed on %s: %s",
+	         c->config->node, PQgetvalue(res, 0, is_ok ? 1 : 7));
 	persist_guard(&q, c->generation);
 	buf_printf(&q, "INSERT INTO backup (at, node, path, bytes, revision, result, reason) VALUES (%s, '%s', ",
 	           PQgetvalue(res, 0, 4), c->config->node);
@@ -141,7 +140,7 @@ static void begun(void *arg, enum store_outcome outcome, const PGresult *res, co
 	b->is_running = false;
 	b->retry_ms = clock_now_ms() + RETRY_MS;
 	if (b->http == NULL)
-		log_warn("backup", "not begun: %s", message);
+		log_warn("backup", "could not start: %s", message);
 	answer_error(b, ERR_REFUSED, message);
 }
 
@@ -151,7 +150,7 @@ void backups_begin(struct backups *b, const char *to, struct http_request *r)
 
 	if (b->is_running || b->is_asking) {
 		if (r != NULL)
-			api_error(r, ERR_REFUSED, "a backup is being made already", "see `mha-shell store status`");
+			api_error(r, ERR_REFUSED, "a backup is already in progress", "see `mha-shell store status`");
 		return;
 	}
 	b->http = r;

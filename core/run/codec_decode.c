@@ -19,7 +19,7 @@ struct cursor {
 static void fail(struct cursor *k, const char *key)
 {
 	if (k->rc == ERR_OK)
-		k->rc = err_set(k->e, ERR_PROTOCOL, "field \"%s\" is not as it should be", key);
+		k->rc = err_set(k->e, ERR_PROTOCOL, "invalid field \"%s\"", key);
 }
 
 static uint64_t get_u64(struct cursor *k, const json_t *o, const char *key)
@@ -333,7 +333,7 @@ int codec_decode(const struct config *c, const char *peer, const char *json, siz
 
 	memset(ret, 0, sizeof *ret);
 	if (!json_is_object(o) || type == NULL)
-		k.rc = err_set(e, ERR_PROTOCOL, "a frame of %zu bytes is no JSON object with a type: %s", len,
+		k.rc = err_set(e, ERR_PROTOCOL, "a frame of %zu bytes is not a JSON object with a type: %s", len,
 		               o == NULL ? je.text : "t");
 	else if (strcmp(type, "hb") == 0)
 		read_heartbeat(&k, o, ret);
@@ -344,7 +344,7 @@ int codec_decode(const struct config *c, const char *peer, const char *json, siz
 	else if (strcmp(type, "release") == 0)
 		read_release(&k, o, ret);
 	else
-		k.rc = err_set(e, ERR_PROTOCOL, "frame type \"%s\" is not known", type);
+		k.rc = err_set(e, ERR_PROTOCOL, "unknown frame type \"%s\"", type);
 	json_decref(o);
 	if (k.rc != ERR_OK) {
 		frame_done(ret);

@@ -73,8 +73,9 @@ bool control_save_voters(struct control *c)
 	if (v->number == 0 || save_file(path, line, strlen(line), 0640, &e) == ERR_OK)
 		return true;
 	if (c->is_set_saved)
-		log_error("membership", "voter set %" PRIu64 " cannot be kept: %s -> this node grants no leases until it can",
-		          v->number, e.text);
+		log_error("membership",
+		          "could not save voter set %" PRIu64 ": %s -> this node grants no leases until it is saved", v->number,
+		          e.text);
 	return false;
 }
 
@@ -145,7 +146,7 @@ bool control_load_member(struct control *c, struct err *e)
 	snprintf(path, sizeof path, "%s/store/node.json", c->config->state_dir);
 	o = json_load_file(path, 0, NULL);
 	if (o == NULL) {
-		(void)err_set(e, ERR_NOTFOUND, "%s is not there yet", path);
+		(void)err_set(e, ERR_NOTFOUND, "%s does not exist yet", path);
 		return false;
 	}
 	uuid = json_string_value(json_object_get(o, "cluster_uuid"));
@@ -201,12 +202,12 @@ static void store_disconnected(void *arg, const char *reason)
 {
 	struct control *c = arg;
 
-	log_warn("store", "the session is gone: %s", reason);
+	log_warn("store", "session lost: %s", reason);
 	c->is_leader = false;
 	c->leader_change = 0;
 	c->subscribers.count = 0;
 	if (c->leadership != LEADERSHIP_NONE)
-		leadership_lost(c, "the store's session is gone");
+		leadership_lost(c, "the store session was lost");
 }
 
 static void store_notified(void *arg, const char *channel, const char *payload)
@@ -232,13 +233,12 @@ static void say_alone(struct control *c, int64_t now)
 			return;
 	if (c->member.is_member)
 		log_warn("node",
-		         "no other node has linked with this one: are they up, is this host cut off, or was node %s removed "
-		         "from the "
-		         "cluster meanwhile?",
+		         "no other node has connected: check that they are running, that the network works, and that node %s "
+		         "has not been removed from the cluster",
 		         c->config->node);
 	else
-		log_warn("node", "no other node has linked with this one: are they up, and do they know %s at %s?",
-		         c->config->node, c->config->address);
+		log_warn("node", "no other node has connected: check that they are running and know %s at %s", c->config->node,
+		         c->config->address);
 }
 
 /* The voters hold the controller's lease for this node until they hear that it has given it back. */
@@ -355,7 +355,7 @@ void control_stop(struct control *c, int code)
 	c->stop_ms = e.now_ms;
 	effects_agent(c, &e);
 	if (c->leadership != LEADERSHIP_NONE)
-		leadership_resign(c, "this node stops");
+		leadership_resign(c, "this node is stopping");
 	control_arm(c);
 }
 
@@ -373,7 +373,7 @@ static void stop_asked(uv_signal_t *s, int signum)
 		control_stop(c, 0);
 		return;
 	}
-	log_info("node", "told to stop");
+	log_info("node", "shutdown requested");
 	effects_agent(c, &e);
 	control_arm(c);
 }

@@ -198,9 +198,9 @@ static void committed(void *arg, enum store_outcome outcome, const PGresult *res
 	/* What one outcome leads to may end this leadership. */
 	for (i = 0; i < d->count && c->ctl != NULL && c->generation == d->generation; i++) {
 		if (i == 0 && outcome != STORE_DONE)
-			log_warn("controller", "a decision was not committed: %s %s", sqlstate, message);
+			log_warn("controller", "could not commit a decision: %s %s", sqlstate, message);
 		if (e.u.committed.outcome == COMMIT_LOST) {
-			leadership_lost(c, "the outcome of a decision is not known: everything is read again");
+			leadership_lost(c, "the outcome of a decision is unknown; reloading the cluster state");
 			break;
 		}
 		if (e.u.committed.outcome == COMMIT_DONE)

@@ -103,7 +103,7 @@ static void take_text(struct control *c, const char *peer, const char *json, siz
 	if (codec_decode(c->config, peer, json, len, &f, &err) == ERR_OK)
 		take(c, node, &f);
 	else if (!is_join_frame(c, json, len)) /* which may cross the first heartbeat of the new member */
-		log_warn("peer", "%s sent a frame that cannot be read: %s", peer, err.text);
+		log_warn("peer", "invalid frame from %s: %s", peer, err.text);
 }
 
 /* --- this node itself --- */

@@ -63,7 +63,9 @@ static void look(struct control *c)
 		c->disk.percent = 1; /* both 0 mean: not known */
 	c->disk.is_said = is_low(&c->disk.limits, c->disk.free_mb, c->disk.percent, was);
 	if (c->disk.is_said && !was)
-		log_warn("disk", "%" PRIu64 " MB (%" PRIu64 " %%) are free under %s: free some space, or the store stops here",
+		log_warn("disk",
+		         "only %" PRIu64 " MB (%" PRIu64
+		         " %%) are free under %s: free some space, or the store on this node will stop",
 		         c->disk.free_mb, c->disk.percent, path);
 	else if (was && !c->disk.is_said)
 		log_info("disk", "%" PRIu64 " MB (%" PRIu64 " %%) are free again under %s", c->disk.free_mb, c->disk.percent,
@@ -130,9 +132,9 @@ static void give_leadership_away(struct control *c, int64_t now)
 	if (node == NODE_NONE || now - c->disk.moved_ms < MOVE_MS)
 		return;
 	c->disk.moved_ms = now;
-	log_warn("disk", "%" PRIu64 " MB are left here -> the leadership goes to %s", c->disk.free_mb,
+	log_warn("disk", "only %" PRIu64 " MB are free on this node -> transferring leadership to %s", c->disk.free_mb,
 	         c->config->nodes[node].name);
-	leadership_transfer(c, node, "the disk is nearly full here");
+	leadership_transfer(c, node, "the local disk is nearly full");
 }
 
 void disk_tick(struct control *c)

@@ -91,7 +91,7 @@ void control_fill_address(struct vip_addr *a, const char *text)
 		return;
 	}
 	if (inet_pton(AF_INET6, text, a->ip) != 1)
-		log_error("vip", "address \"%s\" is no address", text);
+		log_error("vip", "invalid address \"%s\"", text);
 }
 
 static void send_vip(struct control *c, const struct agent_action *x)
@@ -153,7 +153,7 @@ static void store_lease(struct control *c, const struct agent_action *x)
 
 static void kill_helper(const char *name, const struct child_sock *sock)
 {
-	restart_ask(name, sock != NULL ? child_sock_peer(sock) : 0, "does not answer");
+	restart_ask(name, sock != NULL ? child_sock_peer(sock) : 0, "is not responding");
 }
 
 static void kill_dbd(const struct control *c, int index)
@@ -257,7 +257,7 @@ static void controller_effect(struct control *c, const struct action *a)
 		fencing_begin(c, a->node);
 		break;
 	case ACTION_TRANSFER:
-		leadership_transfer(c, a->node, "the primary is there");
+		leadership_transfer(c, a->node, "the primary runs on that node");
 		break;
 	}
 }

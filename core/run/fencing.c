@@ -51,14 +51,15 @@ static void arm_watchdog(struct control *c, int timeout_s)
 
 	close_watchdog(c);
 	if (timeout_s < 1)
-		rc = err_set(&e, ERR_REFUSED, "the lease of profile %s is shorter than any timeout: use default or relaxed",
+		rc = err_set(&e, ERR_REFUSED,
+		             "the lease of profile %s is shorter than any watchdog timeout: use default or relaxed",
 		             c->member.profile->name);
 	else
 		rc = watchdog_open(c->config->watchdog.device, timeout_s, &c->watchdog.fd, &e);
 	snprintf(c->watchdog.error, sizeof c->watchdog.error, "%s%.180s", rc != ERR_OK ? "watchdog: " : "", e.text);
 	if (rc == ERR_OK)
-		log_info("watchdog", "%s is armed: without food for %d s it resets this host", c->config->watchdog.device,
-		         timeout_s);
+		log_info("watchdog", "%s is armed: it resets this host after %d s without a keepalive",
+		         c->config->watchdog.device, timeout_s);
 	c->watchdog.is_answer_due = true;
 }
 
@@ -70,7 +71,7 @@ void fencing_watchdog(struct control *c, const struct agent_action *x)
 		watchdog_feed(c->watchdog.fd);
 	} else if (x->type == AGENT_WATCHDOG_CLOSE && c->watchdog.fd >= 0) {
 		close_watchdog(c);
-		log_info("watchdog", "%s is disarmed: no primary runs here", c->config->watchdog.device);
+		log_info("watchdog", "%s is disarmed: no primary runs on this node", c->config->watchdog.device);
 	}
 }
 
@@ -163,7 +164,7 @@ static int start(const struct control *c, const char *name, struct fence_run *r,
 	r->out_fd = memfd_create("fence", MFD_CLOEXEC);
 	write_input(c, name, &b);
 	if (in < 0 || r->out_fd < 0 || write(in, b.data, b.len) != (ssize_t)b.len || lseek(in, 0, SEEK_SET) != 0)
-		rc = err_sys(e, errno, "prepare the fence command's input");
+		rc = err_sys(e, errno, "could not prepare the input of the fence command");
 	o.argv = argv;
 	o.cwd = "/";
 	o.stdin_fd = in;
@@ -186,7 +187,7 @@ static void tell(struct control *c, int node, int64_t took_ms, const char *error
 	char note[NOTE_SIZE];
 
 	snprintf(note, sizeof note, "fence command for node %s, after %.1f s: %s", c->config->nodes[node].name,
-	         (double)took_ms / 1000, error[0] == '\0' ? "its host is off" : error);
+	         (double)took_ms / 1000, error[0] == '\0' ? "the host is powered off" : error);
 	if (error[0] == '\0')
 		log_info("fence", "%s", note);
 	else
@@ -204,7 +205,7 @@ void fencing_begin(struct control *c, int node)
 
 	if (r->is_running)
 		return; /* for a controller before: its end counts for this one as well */
-	log_warn("fence", "the host of node %s is to be ended: %s", c->config->nodes[node].name, c->config->fence.command);
+	log_warn("fence", "fencing the host of node %s: %s", c->config->nodes[node].name, c->config->fence.command);
 	r->since_ms = clock_now_ms();
 	r->is_running = true;
 	if (start(c, c->config->nodes[node].name, r, &e) == ERR_OK)
@@ -235,7 +236,7 @@ static void look(struct control *c, int node, struct fence_run *r, int64_t now)
 
 	if (r->proc.pid == 0) {
 		memset(r, 0, sizeof *r);
-		tell(c, node, took_ms, "it cannot be started, see the log");
+		tell(c, node, took_ms, "could not be started, see the log");
 		return;
 	}
 	if (waitpid(r->proc.pid, &status, WNOHANG) != r->proc.pid) {
@@ -244,7 +245,7 @@ static void look(struct control *c, int node, struct fence_run *r, int64_t now)
 		return;
 	}
 	if (r->is_killed)
-		snprintf(error, sizeof error, "it has not ended within %u s", c->config->fence.limit_s);
+		snprintf(error, sizeof error, "timed out after %u s", c->config->fence.limit_s);
 	else if (status != 0)
 		snprintf(error, sizeof error, "%s: %.80s", spawn_describe_status(status, how), last_line(r->out_fd, tail));
 	end_run(r);

@@ -85,7 +85,7 @@ static void give_up(struct forwarded *w, const char *why)
 	char text[256];
 
 	if (w->is_post) {
-		snprintf(text, sizeof text, "%s: the request may have been carried out or still run", why);
+		snprintf(text, sizeof text, "%s: the request may have completed or may still be running", why);
 		fail(w, 504, ERR_AMBIGUOUS, text);
 	} else {
 		fail(w, 503, ERR_UNREACHABLE, why);
@@ -116,7 +116,7 @@ static void fail_unsent(struct control *c, struct forwarded *w)
 		w->id = 0;
 		return;
 	}
-	snprintf(text, sizeof text, "there is no link with the controller, %s", w->node);
+	snprintf(text, sizeof text, "not connected to the leader, %s", w->node);
 	fail(w, 503, ERR_UNREACHABLE, text);
 }
 
@@ -128,11 +128,11 @@ static void send_request(struct control *c, struct forwarded *w)
 	http_describe(w->http, &h);
 	json = encode(&h, w->id);
 	if (json == NULL)
-		fail(w, 400, ERR_INVAL, "the request is not UTF-8 text");
+		fail(w, 400, ERR_INVAL, "the request is not valid UTF-8");
 	else if (strlen(json) > REQUEST_MAX)
 		fail(w, 413, ERR_INVAL, "the request is too large");
 	else if (link_queued(c->hub, w->node) + strlen(json) > LINK_FILLED_MAX)
-		fail(w, 503, ERR_UNREACHABLE, "the link with the controller is busy: try again");
+		fail(w, 503, ERR_UNREACHABLE, "the connection to the leader is busy: try again");
 	else if (!link_send(c->hub, w->node, json, strlen(json)))
 		fail_unsent(c, w);
 	free(json);
@@ -147,7 +147,7 @@ void forward_request(struct control *c, struct http_request *r, int node)
 		if (c->forwards->list[i].id == 0)
 			w = &c->forwards->list[i];
 	if (w == &full) {
-		fail(w, 503, ERR_REFUSED, "too many requests wait for the controller's answer: try again");
+		fail(w, 503, ERR_REFUSED, "too many requests are waiting for the leader: try again");
 		return;
 	}
 	w->id = ++c->forwards->last_id;
@@ -165,7 +165,7 @@ static void reply_came(struct control *c, const char *peer, const json_t *o)
 	unsigned i;
 
 	if (id <= 0 || status < 100 || status > 599 || type == NULL || body == NULL) {
-		log_warn("peer", "%s sent an answer that cannot be read", peer);
+		log_warn("peer", "invalid response from %s", peer);
 		return;
 	}
 	for (i = 0; i < FORWARDS_MAX; i++) {
@@ -186,7 +186,7 @@ void forward_link_down(struct control *c, const char *peer)
 	char why[128];
 	unsigned i;
 
-	snprintf(why, sizeof why, "the link with the controller, %s, broke", peer);
+	snprintf(why, sizeof why, "lost the connection to the leader, %s", peer);
 	for (i = 0; i < FORWARDS_MAX; i++)
 		if (c->forwards->list[i].id != 0 && strcmp(c->forwards->list[i].node, peer) == 0)
 			give_up(&c->forwards->list[i], why);
@@ -202,7 +202,7 @@ void forward_tick(struct control *c, int64_t now)
 
 		if (w->id == 0 || now < w->until_ms)
 			continue;
-		snprintf(why, sizeof why, "the controller, %s, did not answer in time", w->node);
+		snprintf(why, sizeof why, "timed out waiting for the leader, %s", w->node);
 		give_up(w, why);
 	}
 }
@@ -242,16 +242,15 @@ static void answered(void *arg, int status, const char *content_type, const char
 
 	if (strlen(body) > REPLY_MAX)
 		o = error_reply(500, ERR_IO,
-		                "the answer is over 512 KiB and was cut off: ask for less (limit=...), or ask the "
-		                "controller's node itself");
+		                "the response exceeds 512 KiB: request less (limit=...), or connect to the leader directly");
 	else if (link_queued(c->hub, x->node) + strlen(body) > LINK_FILLED_MAX)
 		o = error_reply(504, ERR_AMBIGUOUS,
-		                "the link with the controller is busy: what was asked for is done, its "
-		                "answer did not fit");
+		                "the connection to the leader is busy: the request completed, but its response could not be "
+		                "sent");
 	else
 		o = json_pack("{s:i,s:s,s:s}", "status", status, "type", content_type, "body", body);
 	if (o == NULL)
-		o = error_reply(500, ERR_IO, "the answer is not UTF-8 text");
+		o = error_reply(500, ERR_IO, "the response is not valid UTF-8");
 	send_reply(c, x->node, x->id, o);
 	if (x->prev != NULL)
 		x->prev->next = x->next;
@@ -309,13 +308,12 @@ static void request_came(struct control *c, const char *peer, const json_t *o)
 	json_t *no;
 
 	if (!decode(o, &h) || id <= 0) {
-		log_warn("peer", "%s forwards a request that cannot be read", peer);
+		log_warn("peer", "%s forwarded an invalid request", peer);
 		return;
 	}
 	/* It is never passed on a second time: no request goes in circles. */
 	if (!c->member.is_member || (c->leadership != LEADERSHIP_ACTIVE && !api_is_ours(c, h.method, h.path))) {
-		snprintf(text, sizeof text, "%s is not the controller (any more): the cluster is just electing one",
-		         c->config->node);
+		snprintf(text, sizeof text, "%s is not the leader: an election is in progress", c->config->node);
 		no = error_reply(503, ERR_NOQUORUM, text);
 		json_object_set_new(no, "again", json_true());
 		send_reply(c, peer, id, no);

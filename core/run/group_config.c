@@ -144,8 +144,8 @@ void group_configs_try(struct control *c, const char *group, const json_t *doc, 
 
 	if (t == NULL) {
 		(void)err_set(&e, ERR_REFUSED,
-		              node == NODE_NONE ? "no node of the group is online that could try the settings"
-		                                : "too many configurations are being tried");
+		              node == NODE_NONE ? "no node of the group is online to validate the settings"
+		                                : "too many configurations are being validated");
 		cb(arg, &e, "");
 		return;
 	}
@@ -212,7 +212,7 @@ static void documents_read(void *arg, enum store_outcome outcome, const PGresult
 
 	if (outcome != STORE_DONE || res == NULL) {
 		/* Also while the store's schema is older than this build. */
-		log_debug("config", "the groups' configurations were not read: %s %s", sqlstate, message);
+		log_debug("config", "could not read the group configurations: %s %s", sqlstate, message);
 		return;
 	}
 	if (c->leadership != LEADERSHIP_ACTIVE || c->group_configs->is_read)
@@ -240,7 +240,7 @@ void group_configs_end(struct control *c)
 	struct err e = ERR_INIT;
 	unsigned i;
 
-	(void)err_set(&e, ERR_NOQUORUM, "this node stopped being the controller: ask again");
+	(void)err_set(&e, ERR_NOQUORUM, "this node is no longer the leader: try again");
 	forget(c->group_configs);
 	for (i = 0; i < TRIES_MAX; i++)
 		if (c->group_configs->tries[i].id != 0)
@@ -270,7 +270,7 @@ static void end_late_tries(struct group_configs *g, int64_t now)
 	struct err e = ERR_INIT;
 	unsigned i;
 
-	(void)err_set(&e, ERR_TIMEOUT, "the node that tries the settings does not answer");
+	(void)err_set(&e, ERR_TIMEOUT, "the node validating the settings is not responding");
 	for (i = 0; i < TRIES_MAX; i++)
 		if (g->tries[i].id != 0 && now > g->tries[i].until_ms)
 			end_try(&g->tries[i], &e);

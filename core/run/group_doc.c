@@ -82,18 +82,21 @@ static int check_settings(const struct part *p, const json_t *settings, struct e
 	json_t *v;
 
 	if (!json_is_object(settings))
-		return err_set(e, ERR_INVAL, "%ssettings are names with values: {\"work_mem\": \"64MB\"}", p->title);
+		return err_set(e, ERR_INVAL, "%ssettings must be an object of names and values: {\"work_mem\": \"64MB\"}",
+		               p->title);
 	json_object_foreach((json_t *)(uintptr_t)settings, name, v)
 	{
 		if (!is_setting_name(name))
-			return err_set(e, ERR_INVAL, "%s\"%.64s\" is no name of a setting: lower-case letters, digits, _ and .",
-			               p->title, name);
+			return err_set(e, ERR_INVAL,
+			               "%sinvalid parameter name \"%.64s\": use lower-case letters, digits, _ and .", p->title,
+			               name);
 		if (!json_is_string(v) && !json_is_number(v) && !json_is_boolean(v))
-			return err_set(e, ERR_INVAL, "%s%s: the value is a text, a number, true or false", p->title, name);
+			return err_set(e, ERR_INVAL, "%s%s: the value must be a string, a number, true or false", p->title,
+			               name);
 		if (json_is_string(v) &&
 		    (strlen(json_string_value(v)) != json_string_length(v) || !is_line(json_string_value(v), VALUE_MAX_LEN)))
-			return err_set(e, ERR_INVAL, "%s%s: the value is one line of at most %d characters", p->title, name,
-			               VALUE_MAX_LEN);
+			return err_set(e, ERR_INVAL, "%s%s: the value must be one line of at most %d characters", p->title,
+			               name, VALUE_MAX_LEN);
 	}
 	return ERR_OK;
 }
@@ -104,13 +107,14 @@ static int check_hba(const struct part *p, const json_t *hba, struct err *e)
 	size_t i;
 
 	if (!json_is_array(hba))
-		return err_set(e, ERR_INVAL, "%shba is a list of lines: [\"host all all 10.0.0.0/8 scram-sha-256\"]", p->title);
+		return err_set(e, ERR_INVAL, "%shba must be a list of strings: [\"host all all 10.0.0.0/8 scram-sha-256\"]",
+		               p->title);
 	json_array_foreach(hba, i, line)
 	{
 		const char *text = json_string_value(line);
 
 		if (text == NULL || text[0] == '\0' || !is_line(text, HBA_MAX_LEN))
-			return err_set(e, ERR_INVAL, "%shba, entry %zu: a text of one line, at most %d characters", p->title,
+			return err_set(e, ERR_INVAL, "%shba, entry %zu: must be one line of at most %d characters", p->title,
 			               i + 1, HBA_MAX_LEN);
 		if (text[0] == '@' || strncasecmp(text, "include", 7) == 0)
 			return err_set(e, ERR_INVAL, "%shba, entry %zu: other files cannot be included", p->title, i + 1);
@@ -127,7 +131,7 @@ static int check_part(const struct part *p, void *arg, struct err *e)
 
 	(void)arg;
 	if (!json_is_object(p->body))
-		return err_set(e, ERR_INVAL, "%s is no object with settings", p->title[0] != '\0' ? p->title : "the document");
+		return err_set(e, ERR_INVAL, "%s must be a JSON object", p->title[0] != '\0' ? p->title : "the document");
 	json_object_foreach((json_t *)(uintptr_t)p->body, key, v)
 	{
 		if (strcmp(key, "settings") == 0)
@@ -137,7 +141,7 @@ static int check_part(const struct part *p, void *arg, struct err *e)
 		else if (!is_role && topology_is_key(key, !is_all))
 			continue; /* looked at as a whole */
 		else if (!is_all || (strcmp(key, "primary") != 0 && strcmp(key, "replica") != 0 && strcmp(key, "nodes") != 0))
-			rc = err_set(e, ERR_INVAL, "%s\"%.40s\" is not known here: there is %s", p->title, key,
+			rc = err_set(e, ERR_INVAL, "%sunknown key \"%.40s\": valid keys are %s", p->title, key,
 			             is_role  ? "settings"
 			             : is_all ? "settings, hba, primary, replica, nodes, slots, max_lag"
 			                      : "settings, hba, follow, delay");
@@ -158,12 +162,11 @@ int group_doc_check(const json_t *doc, struct err *e)
 
 	free(text);
 	if (len > GROUP_DOC_MAX)
-		return err_set(e, ERR_INVAL, "the document has %zu bytes: %d are the most", len, GROUP_DOC_MAX);
+		return err_set(e, ERR_INVAL, "the document has %zu bytes; the maximum is %d", len, GROUP_DOC_MAX);
 	if (nodes != NULL && !json_is_object(nodes))
-		return err_set(e, ERR_INVAL, "nodes is an object: {\"n1\": {\"settings\": ...}}");
+		return err_set(e, ERR_INVAL, "nodes must be an object: {\"n1\": {\"settings\": ...}}");
 	json_object_foreach((json_t *)(uintptr_t)nodes, name,
-	                    v) if (!str_is_name(name)) return err_set(e, ERR_INVAL, "nodes: \"%.40s\" is no name of a node",
-	                                                              name);
+	                    v) if (!str_is_name(name)) return err_set(e, ERR_INVAL, "nodes: invalid node name \"%.40s\"", name);
 	rc = each_part(doc, check_part, NULL, e);
 	return rc == ERR_OK ? topology_check(doc, e) : rc;
 }
@@ -207,10 +210,11 @@ int group_doc_set(json_t *doc, const char *assignment, struct err *e)
 	json_t *settings;
 
 	if (assignment[len] != '=')
-		return err_set(e, ERR_INVAL, "\"%.80s\" sets nothing: write NAME=VALUE", assignment);
+		return err_set(e, ERR_INVAL, "invalid setting \"%.80s\": expected NAME=VALUE", assignment);
 	if (assignment[scope_len] == ':') {
 		if (scope_len >= sizeof scope || scope_len == 0)
-			return err_set(e, ERR_INVAL, "\"%.80s\": before the colon stands primary, replica or a node",
+			return err_set(e, ERR_INVAL,
+			               "\"%.80s\": the prefix before the colon must be primary, replica or a node name",
 			               assignment);
 		memcpy(scope, assignment, scope_len);
 		scope[scope_len] = '\0';
@@ -222,7 +226,7 @@ int group_doc_set(json_t *doc, const char *assignment, struct err *e)
 	value += strspn(value, " ");
 	snprintf(name, sizeof name, "%.*s", (int)len, at);
 	if (len >= sizeof name || !is_setting_name(name))
-		return err_set(e, ERR_INVAL, "\"%.80s\": that is no name of a setting", assignment);
+		return err_set(e, ERR_INVAL, "\"%.80s\": invalid parameter name", assignment);
 	if (topology_set(doc, scope, name, value))
 		return ERR_OK;
 	settings = member_of(part_of(doc, scope), "settings");

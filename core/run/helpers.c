@@ -23,7 +23,7 @@ static void dbd_down(void *arg, const char *reason)
 	struct dbd_client *d = arg;
 	struct agent_event e = {.type = AGENT_DBD_DOWN, .now_ms = clock_now_ms()};
 
-	log_warn("mha-dbd", "is away: %s", reason);
+	log_warn("mha-dbd", "is unavailable: %s", reason);
 	e.u.dbd.instance = d->index;
 	effects_agent(d->owner, &e);
 }
@@ -75,7 +75,7 @@ static void vipd_down(void *arg, const char *reason)
 	struct control *c = arg;
 	struct agent_event e = {.type = AGENT_VIPD_DOWN, .now_ms = clock_now_ms()};
 
-	log_warn("mha-vipd", "is away: %s", reason);
+	log_warn("mha-vipd", "is unavailable: %s", reason);
 	effects_agent(c, &e);
 }
 

@@ -55,7 +55,7 @@ static void removed(void *arg, enum store_outcome outcome, const PGresult *res, 
 	(void)arg;
 	(void)res;
 	if (outcome != STORE_DONE)
-		log_warn("history", "old events and operations were not removed: %s %s", sqlstate, message);
+		log_warn("history", "could not remove old events and operations: %s %s", sqlstate, message);
 }
 
 static void remove_operations(struct buf *b, const char *ids)
@@ -71,7 +71,7 @@ static void found(void *arg, enum store_outcome outcome, const PGresult *res, co
 	struct buf b = {0};
 
 	if (outcome != STORE_DONE || res == NULL || PQntuples(res) != 1) {
-		log_debug("history", "not looked through: %s %s", sqlstate, message);
+		log_debug("history", "could not check for old entries: %s %s", sqlstate, message);
 		return;
 	}
 	if (c->leadership != LEADERSHIP_ACTIVE || (PQgetisnull(res, 0, 0) && PQgetisnull(res, 0, 1)))

@@ -27,10 +27,10 @@ struct join_options {
 
 static const char usage[] =
         "usage: mhad join TOKEN | - [--config FILE] [--address ADDRESS] [--role data|arbiter]\n"
-        "  TOKEN            what `mha-shell node add` has printed; -: read it from standard input\n"
-        "  --config FILE    the node's configuration (" CONFIG_DEFAULT_PATH "); written when it does not exist\n"
-        "  --address A      this host's numeric address, for the configuration that is written\n"
-        "  --role R         data or arbiter; it must be what the token says\n";
+        "  TOKEN            the join token printed by `mha-shell node add`; - reads it from standard input\n"
+        "  --config FILE    the node's configuration (" CONFIG_DEFAULT_PATH "); created if it does not exist\n"
+        "  --address A      this host's numeric address, used when the configuration is created\n"
+        "  --role R         data or arbiter; must match the join token\n";
 
 /* --- what was typed --- */
 
@@ -96,11 +96,11 @@ static int write_config(const struct join_options *o, const struct token *t, str
 
 	if (o->address == NULL)
 		return err_set(e, ERR_INVAL,
-		               "%s does not exist: write it, or say this host's address with --address and it is written",
+		               "%s does not exist: create it, or pass this host's address with --address to generate it",
 		               o->config_path);
 	if (strcmp(t->mode, "files") == 0)
 		return err_set(e, ERR_INVAL,
-		               "%s does not exist, and the cluster's certificates are the operator's own: write it, with `tls: "
+		               "%s does not exist, and this cluster uses externally issued certificates: create it with `tls: "
 		               "{mode: files, ca: ..., cert: ..., key: ...}`",
 		               o->config_path);
 	buf_printf(&b, "cluster: %s\nnode: %s\nrole: %s\naddress: %s\n", t->cluster, t->node, t->role, o->address);
@@ -113,30 +113,30 @@ static int write_config(const struct join_options *o, const struct token *t, str
 		rc = err_sys(e, errno, "cannot write %s", o->config_path);
 	buf_done(&b);
 	if (rc == ERR_OK)
-		fprintf(stderr, "mhad: %s is written: groups and virtual addresses are added there\n", o->config_path);
+		fprintf(stderr, "created %s; add groups and VIPs there\n", o->config_path);
 	return rc;
 }
 
 static int compare(const struct config *c, const struct token *t, const struct join_options *o, struct err *e)
 {
 	if (strcmp(c->cluster, t->cluster) != 0)
-		return err_set(e, ERR_INVAL, "the token is for cluster \"%s\", but %s says cluster: %s", t->cluster,
+		return err_set(e, ERR_INVAL, "the join token is for cluster \"%s\", but %s has cluster: %s", t->cluster,
 		               o->config_path, c->cluster);
 	if (strcmp(c->node, t->node) != 0)
-		return err_set(e, ERR_INVAL, "the token is for node \"%s\", but %s says node: %s", t->node, o->config_path,
+		return err_set(e, ERR_INVAL, "the join token is for node \"%s\", but %s has node: %s", t->node, o->config_path,
 		               c->node);
 	if (strcmp(c->role, t->role) != 0 || (o->role != NULL && strcmp(o->role, t->role) != 0))
-		return err_set(e, ERR_INVAL, "node \"%s\" was invited as %s, but %s says role: %s", t->node, t->role,
-		               o->role != NULL ? "--role" : o->config_path, o->role != NULL ? o->role : c->role);
+		return err_set(e, ERR_INVAL, "the join token of node \"%s\" is for role %s, but %s has role: %s", t->node,
+		               t->role, o->role != NULL ? "--role" : o->config_path, o->role != NULL ? o->role : c->role);
 	if (strcmp(c->tls.mode, t->mode) != 0)
-		return err_set(e, ERR_INVAL, "the cluster's tls mode is \"%s\", but %s says \"%s\"", t->mode, o->config_path,
+		return err_set(e, ERR_INVAL, "the cluster's tls mode is \"%s\", but %s has \"%s\"", t->mode, o->config_path,
 		               c->tls.mode);
 	if (o->address != NULL && strcmp(o->address, c->address) != 0)
-		return err_set(e, ERR_INVAL, "%s says address: %s, not %s: correct one of them", o->config_path, c->address,
+		return err_set(e, ERR_INVAL, "%s has address: %s, not %s: correct one of them", o->config_path, c->address,
 		               o->address);
 	/* The cluster would look for the node there. */
 	if (!listen_is_here(c->address))
-		return err_set(e, ERR_INVAL, "%s says address: %s, which is on no interface of this host: correct it",
+		return err_set(e, ERR_INVAL, "%s has address: %s, which is not configured on any interface of this host",
 		               o->config_path, c->address);
 	return ERR_OK;
 }
@@ -161,14 +161,12 @@ static int check_fresh(const struct config *c, struct err *e)
 		return ERR_OK;
 	if (is_embedded)
 		return err_set(e, ERR_REFUSED,
-		               "%s holds the data that an application kept for itself: `mha-shell cluster init` here makes a "
-		               "cluster "
-		               "of it, which other hosts can join; to throw it away, empty that directory",
+		               "%s contains an application's embedded store: run `mha-shell cluster init` here to turn it into "
+		               "a cluster that other hosts can join, or empty the directory to discard it",
 		               c->state_dir);
 	return err_set(e, ERR_REFUSED,
-	               "this host belongs to a cluster already (%s): to join again, remove it there (`mha-shell node remove "
-	               "%s`), "
-	               "stop mhad here, empty %s (but for backup/, if you need it), and use a new token",
+	               "this host is already a member of a cluster (%s): to rejoin, remove it from that cluster (`mha-shell "
+	               "node remove %s`), stop mhad here, empty %s (keep backup/ if you need it), and use a new join token",
 	               c->state_dir, c->node, c->state_dir);
 }
 
@@ -180,15 +178,15 @@ static int check_cert(const struct config *c, const struct token *t, const struc
 	int rc = pki_describe(p->ca, &info, e);
 
 	if (rc == ERR_OK && strcmp(info.fingerprint, t->ca) != 0)
-		rc = err_set(e, ERR_PROTOCOL, "it is another CA than the token's");
+		rc = err_set(e, ERR_PROTOCOL, "the CA does not match the join token");
 	if (rc == ERR_OK)
 		rc = pki_check(p->ca, p->cert, p->key, e);
 	if (rc == ERR_OK)
 		rc = pki_describe(p->cert, &info, e);
 	if (rc == ERR_OK && (info.subject.kind != PKI_NODE || strcmp(info.subject.name, c->node) != 0 ||
 	                     strcmp(info.subject.uuid, t->uuid) != 0))
-		rc = err_set(e, ERR_PROTOCOL, "it is made for \"%s\"", info.subject.name);
-	return rc == ERR_OK ? rc : err_wrap(e, "the certificate that came cannot be used");
+		rc = err_set(e, ERR_PROTOCOL, "it was issued for \"%s\"", info.subject.name);
+	return rc == ERR_OK ? rc : err_wrap(e, "the received certificate is not usable");
 }
 
 /* The roster before the certificate: a node that runs already opens its ports as soon as it sees that. */
@@ -200,14 +198,14 @@ static int save_roster(const struct config *c, const json_t *answer, const char 
 	int rc = roster_parse(text != NULL ? text : "", r, e);
 
 	if (rc == ERR_OK && strcmp(r->uuid, uuid) != 0)
-		rc = err_set(e, ERR_PROTOCOL, "the answer is of another cluster");
+		rc = err_set(e, ERR_PROTOCOL, "the response comes from a different cluster");
 	if (rc == ERR_OK)
 		rc = roster_save(c, r, e);
 	snprintf(path, sizeof path, "%s/roster", c->state_dir);
 	if (rc == ERR_OK && geteuid() == 0 && stat(path, &st) == 0) {
 		snprintf(path, sizeof path, "%s/roster/nodes.json", c->state_dir);
 		if (lchown(path, st.st_uid, st.st_gid) != 0)
-			rc = err_sys(e, errno, "owner of %s", path);
+			rc = err_sys(e, errno, "could not set the owner of %s", path);
 	}
 	free(text);
 	free(r);
@@ -222,7 +220,7 @@ static int take_answer(const struct config *c, const struct token *t, const char
 	int rc = ERR_OK;
 
 	if (cert == NULL || ca == NULL)
-		rc = err_set(e, ERR_PROTOCOL, "the answer cannot be read");
+		rc = err_set(e, ERR_PROTOCOL, "invalid response");
 	if (rc == ERR_OK && key != NULL)
 		rc = check_cert(c, t, &p, e);
 	if (rc == ERR_OK)
@@ -271,7 +269,7 @@ static int join(const struct config *c, const struct token *t, char *hint, struc
 	if (rc == ERR_OK) {
 		rc = take_answer(c, t, answer, key, e);
 		if (rc != ERR_OK)
-			str_copy(hint, 256, "the token is used up: make a new one after `mha-shell node remove`");
+			str_copy(hint, 256, "the join token has been used: run `mha-shell node remove`, then create a new one");
 	}
 	wipe(body);
 	wipe(key);
@@ -321,9 +319,8 @@ int join_main(int argc, char **argv)
 		rc = join(c, &t, hint, &e);
 	explicit_bzero(&t, sizeof t);
 	if (rc == ERR_OK)
-		printf("node \"%s\" may take part in cluster \"%s\" now: a running mhad goes on by itself, else start it: mhad "
-		       "--config "
-		       "%s\n",
+		printf("node \"%s\" was admitted to cluster \"%s\". A running mhad continues automatically; otherwise start "
+		       "it: mhad --config %s\n",
 		       c->node, c->cluster, o.config_path);
 	else
 		fprintf(stderr, "mhad: %s\n%s%s%s", e.text, hint[0] != '\0' ? "hint: " : "", hint, hint[0] != '\0' ? "\n" : "");

@@ -84,11 +84,12 @@ static int verify_cb(X509_STORE_CTX *x, void *arg)
 
 	if (ca == NULL)
 		snprintf(k->fault, sizeof k->fault,
-		         "it does not show the CA that the token names: another cluster, or somebody in between");
+		         "it did not present the CA named in the join token: it belongs to another cluster, or the connection "
+		         "is intercepted");
 	else if (!is_signed_by(leaf, ca))
 		snprintf(k->fault, sizeof k->fault, "its certificate is not signed by the cluster's CA, or has expired");
 	else if (!describe(leaf, &info) || info.subject.kind != PKI_NODE || strcmp(info.subject.uuid, k->token->uuid) != 0)
-		snprintf(k->fault, sizeof k->fault, "its certificate is not that of a node of the cluster");
+		snprintf(k->fault, sizeof k->fault, "its certificate is not a node certificate of the cluster");
 	if (k->fault[0] == '\0')
 		return 1;
 	X509_STORE_CTX_set_error(x, X509_V_ERR_APPLICATION_VERIFICATION);
@@ -151,7 +152,7 @@ static int send_one(struct contact *k, const char *address, const char *body, lo
 	int rc = ERR_OK;
 
 	if (curl == NULL || headers == NULL)
-		return err_set(e, ERR_NOMEM, "libcurl cannot be initialised");
+		return err_set(e, ERR_NOMEM, "could not initialize libcurl");
 	snprintf(url, sizeof url, "%s://%s/v1/join", is_plain ? "http" : "https", address);
 	k->fault[0] = '\0';
 	buf_clear(&k->answer);
@@ -162,7 +163,7 @@ static int send_one(struct contact *k, const char *address, const char *body, lo
 	curl_easy_getinfo(curl, CURLINFO_PRETRANSFER_TIME_T, &sending_us);
 	curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, ret_status);
 	if (code != CURLE_OK && k->fault[0] != '\0')
-		rc = err_set(e, ERR_REFUSED, "%s is not believed: %s", address, k->fault);
+		rc = err_set(e, ERR_REFUSED, "%s is not trusted: %s", address, k->fault);
 	else if (code != CURLE_OK)
 		rc = err_set(e, sending_us == 0 ? ERR_UNREACHABLE : ERR_AMBIGUOUS, "%s: %s", address, curl_easy_strerror(code));
 	curl_easy_cleanup(curl);
@@ -183,7 +184,7 @@ static int read_refusal(const struct contact *k, long status, char *hint, struct
 
 	if (way_out != NULL)
 		str_copy(hint, HINT_SIZE, way_out);
-	rc = err_set(e, code, "%.300s", message != NULL ? message : "the cluster answers without an explanation");
+	rc = err_set(e, code, "%.300s", message != NULL ? message : "the cluster returned an error without a message");
 	json_decref(o);
 	return rc;
 }
@@ -209,7 +210,7 @@ static int try_all(struct contact *k, const char *body, char *hint, bool *is_ali
 		}
 		buf_printf(&all, "%s%s", all.len > 0 ? "; " : "", one.text);
 	}
-	rc = err_set(e, ERR_UNREACHABLE, "no member can be asked: %s", all.data);
+	rc = err_set(e, ERR_UNREACHABLE, "no member is reachable: %s", all.data);
 	buf_done(&all);
 	return rc;
 }

@@ -50,7 +50,7 @@ static void become_controller(struct control *c, const char *json, uint64_t gene
 	group_configs_begin(c);
 	restarts_begin(c);
 	c->quorum_ms = ae.now_ms;
-	log_info("controller", "generation %" PRIu64 " is committed -> this node decides", generation);
+	log_info("controller", "generation %" PRIu64 " is committed -> this node is the leader", generation);
 	ae.u.generation = generation;
 	effects_agent(c, &ae);
 	tick.now_ms = clock_now_ms();
@@ -76,7 +76,7 @@ static void won(void *arg, enum store_outcome outcome, const PGresult *res, cons
 	c->leadership = LEADERSHIP_NONE;
 	if (outcome != STORE_DONE || res == NULL || PQntuples(res) != 1) {
 		/* Unknown is harmless here: the next attempt takes the next generation. */
-		log_debug("controller", "the generation was not committed: %s %s", sqlstate, message);
+		log_debug("controller", "could not commit the generation: %s %s", sqlstate, message);
 		c->retry_ms = clock_now_ms() + WIN_RETRY_MS;
 		control_arm(c);
 		return;
@@ -111,7 +111,7 @@ static void transferred(void *arg, enum store_outcome outcome, const PGresult *r
 
 	(void)res;
 	if (outcome != STORE_DONE && !c->is_stopping) /* it does not wait for the answer */
-		log_warn("controller", "leadership was not handed over: %s %s", sqlstate, message);
+		log_warn("controller", "could not transfer leadership: %s %s", sqlstate, message);
 }
 
 void leadership_hand_to(struct control *c, int node)
@@ -128,7 +128,7 @@ static void stop_deciding(struct control *c, const char *why)
 
 	decisions_flush(c); /* they still count if they arrive before the next generation */
 	if (c->leadership == LEADERSHIP_ACTIVE)
-		log_info("controller", "generation %" PRIu64 " ends: %s", c->generation, why);
+		log_info("controller", "generation %" PRIu64 " ended: %s", c->generation, why);
 	c->leadership = LEADERSHIP_NONE;
 	ctl_free(c->ctl);
 	c->ctl = NULL;
@@ -157,8 +157,8 @@ void leadership_transfer(struct control *c, int node, const char *why)
 
 	if (c->last[node].extra.raft_id[0] == '\0')
 		return;
-	log_info("controller", "leadership goes to %s: %s", c->config->nodes[node].name, why);
-	stop_deciding(c, "leadership is handed over");
+	log_info("controller", "transferring leadership to %s: %s", c->config->nodes[node].name, why);
+	stop_deciding(c, "leadership is being transferred");
 	/* Long enough for the other node to take over; if it does not, this one decides again. */
 	c->retry_ms = clock_now_ms() + 1000;
 	release_begin(c, generation, node);
@@ -179,7 +179,7 @@ void leadership_notified(struct control *c, const char *payload)
 	c->is_leader = is_self;
 	json_decref(o);
 	if (c->leadership != LEADERSHIP_NONE && (!is_self || is_news))
-		leadership_lost(c, is_self ? "leadership left and came back" : "another node leads");
+		leadership_lost(c, is_self ? "leadership was lost and regained" : "another node is the leader");
 	if (is_self)
 		c->retry_ms = 0;
 	leadership_tick(c);
@@ -222,7 +222,7 @@ static void arbiter_hands_over(struct control *c)
 	c->retry_ms = now + ARBITER_RETRY_MS;
 	if (best == NODE_NONE)
 		return;
-	log_info("controller", "an arbiter does not decide: leadership goes to %s", c->config->nodes[best].name);
+	log_info("controller", "an arbiter cannot be the leader: transferring leadership to %s", c->config->nodes[best].name);
 	leadership_hand_to(c, best);
 	c->retry_ms = now + 500;
 }

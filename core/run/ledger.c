@@ -11,7 +11,7 @@ static void connected(void *arg)
 static void disconnected(void *arg, const char *reason)
 {
 	(void)arg;
-	log_debug("store", "the ledger's session is gone: %s", reason);
+	log_debug("store", "lost the ledger session: %s", reason);
 }
 
 static void notified(void *arg, const char *channel, const char *payload)

@@ -83,7 +83,8 @@ static int create_context(struct link_hub *l, struct err *e)
 	l->context = lws_create_context(&i);
 	if (l->context == NULL)
 		return err_set(e, ERR_IO,
-		               "libwebsockets does not start: is its libuv plugin (libwebsockets-evlib-uv) installed?");
+		               "could not start libwebsockets: check that its libuv plugin (libwebsockets-evlib-uv) is "
+		               "installed");
 	return link_make_vhost(l, &l->vhost, e);
 }
 

@@ -30,7 +30,7 @@ char *frame_welcome(void)
 char *frame_refused(const char *reason)
 {
 	char *utf8 = str_utf8(reason), *text; /* a reason may quote what came from outside, and be cut */
-	json_t *o = json_pack("{s:s}", "refused", utf8[0] != '\0' ? utf8 : "no reason was given");
+	json_t *o = json_pack("{s:s}", "refused", utf8[0] != '\0' ? utf8 : "unknown reason");
 
 	text = json_dumps(o, JSON_COMPACT);
 	json_decref(o);

@@ -75,7 +75,7 @@ static bool make_room(struct link_hub *l)
 	c = find_least_welcome(l);
 	if (c == NULL)
 		return l->conns_count < LINK_CONNS_MAX;
-	refusal_note(l, c->from, "closed for a newer connection: too many have not shown who they are");
+	refusal_note(l, c->from, "closed for a newer connection: too many unauthenticated connections");
 	conn_kill(c);
 	return true;
 }
@@ -90,7 +90,7 @@ void guest_accept(struct link_hub *l, int fd, bool is_local)
 
 	describe_end(fd, is_local, from, sizeof from);
 	if (!make_room(l)) {
-		refusal_note(l, from, "closed: there are too many connections");
+		refusal_note(l, from, "closed: too many connections");
 		close(fd);
 		return;
 	}
@@ -102,7 +102,7 @@ void guest_accept(struct link_hub *l, int fd, bool is_local)
 	                                 LWS_ADOPT_SOCKET | LWS_ADOPT_HTTP | (is_secure ? LWS_ADOPT_ALLOW_SSL : 0), descriptor,
 	                                 NULL, NULL);
 	if (wsi == NULL) {
-		refusal_note(l, from, l->alert[0] != '\0' ? l->alert : "what it sent first is no TLS");
+		refusal_note(l, from, l->alert[0] != '\0' ? l->alert : "the client did not start a TLS handshake");
 		return;
 	}
 	c = conn_new(l, wsi);
@@ -148,8 +148,8 @@ static void identify_local(struct conn *c)
 		return;
 	}
 	snprintf(c->why, sizeof c->why,
-	         "user %s may not administer this node: be root or the user that mhad runs as, or use an administrator's "
-	         "certificate (--node https://...)",
+	         "permission denied for user %s: run as root or as the mhad user, or use an administrator certificate (--node "
+	         "https://...)",
 	         user);
 	refusal_note(c->hub, c->from, c->why);
 }

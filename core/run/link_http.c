@@ -142,7 +142,7 @@ static void set_sender(struct http_request *r, struct conn *c)
 	str_copy(r->from, sizeof r->from, c->from);
 	/* A browser shows its certificate for every page that asks; a token is known only to the page that it was given to. */
 	if (guest_is_foreign(r->wsi)) {
-		str_copy(r->why, sizeof r->why, "a page of another site sent this: no certificate counts for it");
+		str_copy(r->why, sizeof r->why, "cross-site request: the client certificate is ignored");
 		return;
 	}
 	r->who = c->who;

@@ -53,10 +53,10 @@ static int open_socket(const char *address, uint16_t port, int *ret_fd, struct e
 		return err_set(e, ERR_INVAL, "address \"%s\" is not a numeric IPv4 or IPv6 address", address);
 	fd = listen_open(&at, BACKLOG);
 	if (fd == -EADDRINUSE)
-		return err_set(e, ERR_EXISTS, "another program listens at %s port %u: stop it, or set ports: {peer: ...}",
+		return err_set(e, ERR_EXISTS, "%s port %u is already in use: stop the other process, or set ports: {peer: ...}",
 		               address, port);
 	if (fd < 0)
-		return err_sys(e, -fd, "listen at %s port %u", address, port);
+		return err_sys(e, -fd, "could not listen on %s port %u", address, port);
 	*ret_fd = fd;
 	return ERR_OK;
 }
@@ -91,7 +91,7 @@ static int watch(struct link_hub *l, struct listener *ln, struct err *e)
 	if (rc != 0) {
 		close(ln->fd);
 		ln->fd = -1;
-		return err_set(e, ERR_IO, "watch a listening socket: %s", uv_strerror(rc));
+		return err_set(e, ERR_IO, "could not poll a listening socket: %s", uv_strerror(rc));
 	}
 	ln->poll.data = ln;
 	ln->is_polled = true;
@@ -131,7 +131,7 @@ int link_listen(struct link_hub *l, struct err *e)
 	/* For programs on this host; several nodes on one machine cannot all have it, and do not need it. */
 	if (strcmp(address, "127.0.0.1") != 0 && strcmp(address, "0.0.0.0") != 0 && strcmp(address, "::") != 0 &&
 	    start_listener(l, &l->listeners[1], "127.0.0.1", &second) != ERR_OK)
-		log_info("link", "not listening at 127.0.0.1 as well: %s", second.text);
+		log_info("link", "could not also listen on 127.0.0.1: %s", second.text);
 	return ERR_OK;
 }
 

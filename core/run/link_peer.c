@@ -44,7 +44,7 @@ void link_peers_greet_again(struct link_hub *l)
 
 	for (c = l->conns; c != NULL && !l->is_stopping; c = c->next)
 		if (c->is_open && !c->is_closing)
-			conn_drop(c, "it is made anew: this node says something else of itself now");
+			conn_drop(c, "reconnecting because this node's identity changed");
 }
 
 static void dial(struct link_hub *l, struct peer *p, int64_t now)
@@ -137,21 +137,24 @@ static void receive_hello(struct conn *c, const char *name, const char *hello)
 	char *welcome;
 
 	if (strcmp(name, l->config->node) == 0)
-		snprintf(reason, sizeof reason, "the name \"%s\" is this node's own: give each host a name of its own", name);
+		snprintf(reason, sizeof reason, "the name \"%s\" is already used by this node: node names must be unique",
+		         name);
 	else if (p == NULL && was_removed(l, name))
 		snprintf(reason, sizeof reason,
-		         "node \"%s\" was removed from the cluster: empty its state directory and add it again to take it back",
+		         "node \"%s\" was removed from the cluster: to rejoin, empty its state directory and add it again",
 		         name);
 	else if (p == NULL)
 		snprintf(reason, sizeof reason, "node \"%s\" is not among the nodes in the configuration of \"%s\"", name,
 		         l->config->node);
 	else if (c->is_secure && strcmp(c->name, name) != 0)
-		snprintf(reason, sizeof reason, "its certificate is for \"%s\", but it says that it is \"%s\"", c->name, name);
+		snprintf(reason, sizeof reason, "its certificate is for \"%s\", but it identifies itself as \"%s\"", c->name,
+		         name);
 	else if (c->is_dialled && c->peer != p)
-		snprintf(reason, sizeof reason, "at %s there should be \"%s\", not \"%s\": correct the addresses under nodes",
-		         c->peer->address, c->peer->name, name);
+		snprintf(reason, sizeof reason,
+		         "the node at %s should be \"%s\", not \"%s\": correct the addresses under nodes", c->peer->address,
+		         c->peer->name, name);
 	else if (!l->h.hello(l->h.arg, name, hello, reason, sizeof reason) && reason[0] == '\0')
-		snprintf(reason, sizeof reason, "\"%s\" does not want this link", l->config->node);
+		snprintf(reason, sizeof reason, "\"%s\" rejected the connection", l->config->node);
 	if (c->is_dropped)
 		return;
 	if (reason[0] != '\0') {
@@ -200,7 +203,7 @@ static void receive_handshake(struct conn *c, const char *text, size_t len)
 		c->is_welcomed = true;
 		go_up_if_agreed(c);
 	} else {
-		conn_drop_and_log(c, "its first frame is no hello");
+		conn_drop_and_log(c, "its first frame is not a hello");
 	}
 	free(said.text);
 }
@@ -236,7 +239,7 @@ static void receive(struct conn *c, const void *in, size_t len)
 	whole = c->rx;
 	memset(&c->rx, 0, sizeof c->rx);
 	if (lws_frame_is_binary(c->wsi) || !frame_is_utf8(whole.data != NULL ? whole.data : nothing, whole.len))
-		conn_drop_and_log(c, "it sent a frame that is not UTF-8 text");
+		conn_drop_and_log(c, "it sent a frame that is not valid UTF-8");
 	else
 		receive_text(c, whole.data != NULL ? whole.data : nothing, whole.len);
 	buf_done(&whole);
@@ -262,13 +265,13 @@ static int check_upgrade(struct conn *c)
 
 	guest_identify(c);
 	if (c->is_local) {
-		refusal_note(c->hub, c->from, "a peer link is made over TCP only");
+		refusal_note(c->hub, c->from, "peer connections require TCP");
 		return -1;
 	}
 	if (lws_hdr_copy(c->wsi, uri, sizeof uri, WSI_TOKEN_GET_URI) <= 0 || strcmp(uri, LINK_PATH) != 0)
 		return -1;
 	if (c->is_secure && c->who != HTTP_NODE) {
-		refusal_note(c->hub, c->from, "a peer link takes a node's certificate");
+		refusal_note(c->hub, c->from, "peer connections require a node certificate");
 		return -1;
 	}
 	return 0;
@@ -361,10 +364,10 @@ void link_peers_changed(struct link_hub *l)
 
 static void give_up(struct conn *c)
 {
-	const char *reason = c->is_dialled && !c->is_open ? "no answer to the dial" : "the handshake took too long";
+	const char *reason = c->is_dialled && !c->is_open ? "connection timed out" : "the handshake timed out";
 
 	if (c->peer == NULL && !c->is_closing)
-		refusal_note(c->hub, c->from, "it said nothing that could be understood in time");
+		refusal_note(c->hub, c->from, "timed out waiting for a valid frame");
 	conn_drop(c, reason);
 }
 
@@ -425,7 +428,7 @@ bool link_send(struct link_hub *l, const char *peer, const char *json, size_t le
 	if (p == NULL || p->up == NULL)
 		return false;
 	if (p->up->queued_bytes + len > LINK_QUEUE_MAX) {
-		conn_drop_and_log(p->up, "its queue is over 2 MiB: it does not read");
+		conn_drop_and_log(p->up, "the send queue exceeds 2 MiB: the peer is not reading");
 		return false;
 	}
 	conn_queue(p->up, json, len);

@@ -36,7 +36,7 @@ static void on_info(const SSL *ssl, int where, int value)
 	if ((where & SSL_CB_ALERT) == 0 || (value & 0xff) == SSL_AD_CLOSE_NOTIFY)
 		return;
 	if ((where & SSL_CB_READ) != 0)
-		snprintf(l->alert, sizeof l->alert, "it refuses our certificate or TLS settings (%s)",
+		snprintf(l->alert, sizeof l->alert, "the peer rejected this node's certificate or TLS settings (%s)",
 		         SSL_alert_desc_string_long(value));
 	else
 		snprintf(l->alert, sizeof l->alert, "the TLS handshake failed: %s",
@@ -63,7 +63,7 @@ static int make_contexts(struct link_hub *l, struct err *e)
 	if (l->client_ctx == NULL)
 		l->client_ctx = SSL_CTX_new(TLS_client_method());
 	if (l->client_ctx == NULL)
-		return err_set(e, ERR_NOMEM, "OpenSSL has no memory for a context");
+		return err_set(e, ERR_NOMEM, "out of memory for an OpenSSL context");
 	rc = tls_setup_client(l->tls, l->client_ctx, e);
 	if (rc != ERR_OK)
 		return rc;
@@ -94,7 +94,7 @@ int link_open(struct link_hub *l, struct err *e)
 	if (rc != ERR_OK)
 		return rc;
 	if (l->problem[0] != '\0')
-		log_info("link", "port %u is open: there is a certificate now", l->config->ports.peer);
+		log_info("link", "port %u is open: a certificate is now available", l->config->ports.peer);
 	l->is_open = true;
 	return ERR_OK;
 }
@@ -148,7 +148,7 @@ void link_tls_failed(struct conn *c)
 	if (l->alert[0] != '\0')
 		refusal_note(l, c->from, l->alert);
 	else if (!c->is_dialled)
-		refusal_note(l, c->from, "it ended before the TLS handshake was done");
+		refusal_note(l, c->from, "the connection closed during the TLS handshake");
 	l->alert[0] = '\0';
 	if (c->is_dialled && c->is_met && c->peer != NULL)
 		c->peer->next_dial_ms = clock_now_ms() + LINK_REDIAL_REFUSED_MS;
@@ -166,7 +166,7 @@ int link_tls_peer(struct conn *c, const char *expected, struct err *e)
 	if (rc != ERR_OK)
 		return rc;
 	if (info.subject.kind == PKI_CA || (expected != NULL && info.subject.kind == PKI_ADMIN))
-		return err_set(e, ERR_REFUSED, "its certificate is no node's");
+		return err_set(e, ERR_REFUSED, "its certificate is not a node certificate");
 	c->who = info.subject.kind == PKI_ADMIN ? HTTP_ADMIN : HTTP_NODE;
 	str_copy(c->name, sizeof c->name, info.subject.name);
 	str_copy(c->serial, sizeof c->serial, info.serial);

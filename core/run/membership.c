@@ -160,10 +160,9 @@ static void check_identity(struct membership *m, int node)
 		return;
 	m->refused |= node_bit(node);
 	log_error("membership",
-	          "node \"%s\" is a member with store id %s, but the host that says so has %s: it was wiped, or two hosts have "
-	          "one "
-	          "name. Remove the node (mha-shell node remove %s) and let the host join with a new token, or give it a name "
-	          "of its own",
+	          "node \"%s\" is a member with store id %s, but the host using that name has %s: its state was erased, or two "
+	          "hosts have the same name. Remove the node (mha-shell node remove %s) and rejoin with a new join token, or "
+	          "rename the host",
 	          name_of(m, node), m->nodes[node].raft_id, x->raft_id, name_of(m, node));
 }
 
@@ -192,7 +191,7 @@ static void register_instances(struct membership *m, int node)
 			persist_guard(&b, c->generation);
 		buf_printf(&b, "INSERT OR IGNORE INTO db_instance (group_name, node) VALUES ('%s', '%s');", g->name,
 		           name_of(m, node));
-		log_info("membership", "node %s takes part in group %s", name_of(m, node), g->name);
+		log_info("membership", "node %s joined group %s", name_of(m, node), g->name);
 	}
 	if (b.len > 0) {
 		buf_puts(&b, "SELECT 1");
@@ -319,7 +318,7 @@ static void find_obstacle(const struct membership *m, int node, char *buf, size_
 
 	buf[0] = '\0';
 	if ((m->voters.members & node_bit(node)) != 0)
-		snprintf(buf, size, "it votes until another change of the voters is through");
+		snprintf(buf, size, "it remains a voter until another voter change completes");
 	for (i = 0; buf[0] == '\0' && (g = ctl_group(m->c->ctl, i)) != NULL; i++) {
 		if (g->primary == node || g->target == node)
 			snprintf(buf, size, "it is the primary of group %s: switch over first", g->name);
@@ -376,7 +375,7 @@ static void let_move(struct membership *m)
 		if (strcmp(address, m->nodes[i].raft_address) == 0)
 			continue;
 		str_copy(m->job.address, sizeof m->job.address, address);
-		membership_start(m, JOB_MOVE, (int)i, "has another address now");
+		membership_start(m, JOB_MOVE, (int)i, "changed its address");
 	}
 }
 

@@ -27,10 +27,10 @@ void membership_committed(void *arg, enum store_outcome outcome, const PGresult 
 	if (!m->is_active)
 		return;
 	if (outcome != STORE_DONE)
-		log_warn("membership", "the change was not committed: %s %s", sqlstate, message);
+		log_warn("membership", "could not commit the change: %s %s", sqlstate, message);
 	/* Also after a failure: it may have been applied, or another generation rules. */
-	leadership_lost(m->c, outcome == STORE_DONE ? "the members have changed: everything is read again"
-	                                            : "a change of the members failed: everything is read again");
+	leadership_lost(m->c, outcome == STORE_DONE ? "the membership changed; reloading the cluster state"
+	                                            : "a membership change failed; reloading the cluster state");
 }
 
 static void put_roster(struct buf *b, const struct config_node *n)
@@ -159,7 +159,7 @@ static void step_done(void *arg, enum store_outcome outcome, const PGresult *res
 		return;
 	}
 	if (outcome != STORE_DONE) {
-		log_warn("membership", "node %s: %s %s -> tried again", node_name(m), sqlstate, message);
+		log_warn("membership", "node %s: %s %s -> retrying", node_name(m), sqlstate, message);
 		m->retry_ms = clock_now_ms() + RETRY_MS;
 		m->is_busy = false;
 		return;
@@ -215,7 +215,7 @@ static void align(struct membership *m, const PGresult *res)
 		role = raft_role(res, m->nodes[i].raft_id, NULL);
 		if (role[0] == '\0' || strcmp(role, wanted) == 0 || !membership_is_ready(m, i, now))
 			continue;
-		log_warn("membership", "node %s is a %s in Raft, but the records say %s -> Raft is changed",
+		log_warn("membership", "node %s is a %s in Raft, but is recorded as %s -> updating Raft",
 		         m->c->config->nodes[i].name, role, wanted);
 		m->job.node = i;
 		call_step(m, "CALL mha_assign('%s', '%s')", m->nodes[i].raft_id, wanted);
@@ -233,7 +233,7 @@ static void raft_seen(void *arg, enum store_outcome outcome, const PGresult *res
 
 	if (!m->is_active || outcome != STORE_DONE) {
 		if (m->is_active)
-			log_debug("membership", "the members were not listed: %s %s", sqlstate, message);
+			log_debug("membership", "could not list the members: %s %s", sqlstate, message);
 		m->is_busy = false;
 		return;
 	}

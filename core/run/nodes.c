@@ -137,7 +137,8 @@ void nodes_save_failsafe(const struct control *c, const char *group, enum failsa
 
 	snprintf(line, sizeof line, "%s\n", failsafe_name(f));
 	if (save_file(failsafe_path(c, group, path, sizeof path), line, strlen(line), 0640, &e) != ERR_OK)
-		log_error("node", "%s: after a restart without the store this node knows the failsafe of before", e.text);
+		log_error("node", "could not save the failsafe setting: %s; it will be stale after a restart without the store",
+		          e.text);
 }
 
 /* --- the frame --- */
@@ -182,11 +183,12 @@ static void log_changes(const struct control *c, const struct roster *r)
 		const struct config_node *n = config_find_node(c->config, r->nodes[i].name);
 
 		if (n == NULL && !r->nodes[i].is_removed)
-			log_info("membership", "node %s at %s belongs to the cluster", r->nodes[i].name, r->nodes[i].address);
+			log_info("membership", "node %s at %s is a member of the cluster", r->nodes[i].name,
+			         r->nodes[i].address);
 		else if (n != NULL && !n->is_removed && r->nodes[i].is_removed)
 			log_info("membership", "node %s was removed from the cluster", n->name);
 		else if (n != NULL && strcmp(n->address, r->nodes[i].address) != 0 && strcmp(n->name, c->config->node) != 0)
-			log_info("membership", "node %s is at %s now", n->name, r->nodes[i].address);
+			log_info("membership", "node %s moved to %s", n->name, r->nodes[i].address);
 	}
 }
 
@@ -195,7 +197,7 @@ static void leave_if_removed(struct control *c)
 	if (c->self < 0 || !c->config->nodes[c->self].is_removed || c->is_stopping)
 		return;
 	log_error("membership",
-	          "this node was removed from cluster \"%s\": it stops; to come back, empty %s and join with a new token",
+	          "this node was removed from cluster \"%s\" and is stopping; to rejoin, empty %s and use a new join token",
 	          c->config->cluster, c->config->state_dir);
 	control_stop(c, EX_CONFIG);
 }
@@ -212,7 +214,7 @@ static void apply(struct control *c, const struct roster *r)
 	}
 	c->roster = *r;
 	if (roster_save(c->config, r, &e) != ERR_OK)
-		log_error("membership", "%s: after a restart this node knows the nodes of before", e.text);
+		log_error("membership", "could not save the member list: %s; it will be stale after a restart", e.text);
 	nodes_fill_agent(c, nodes);
 	if (c->agent != NULL)
 		agent_set_nodes(c->agent, nodes, (int)c->config->nodes_count);
@@ -269,9 +271,9 @@ bool nodes_frame(struct control *c, const char *peer, const char *json, size_t l
 	rc = roster_parse(text != NULL ? text : "", r, &e);
 	free(text);
 	if (rc == ERR_OK && c->member.is_member && strcmp(r->uuid, c->member.uuid) != 0)
-		rc = err_set(&e, ERR_REFUSED, "it is of another cluster");
+		rc = err_set(&e, ERR_REFUSED, "it belongs to another cluster");
 	if (rc != ERR_OK)
-		log_warn("peer", "%s sent a list of nodes that is not taken: %s", peer, e.text);
+		log_warn("peer", "ignored the member list from %s: %s", peer, e.text);
 	else if (r->number >= c->roster.number) /* an old one says nothing about what is revoked now either */
 		take(c, r, json_object_get(o, "revoked"));
 	free(r);
@@ -295,7 +297,7 @@ void nodes_read(struct control *c, const json_t *all)
 
 	if (text == NULL || roster_parse(text, r, &e) != ERR_OK) {
 		if (json_is_object(json_object_get(all, "roster")))
-			log_error("membership", "the roster in the store cannot be read: %s", e.text);
+			log_error("membership", "invalid member list in the store: %s", e.text);
 	} else {
 		take(c, r, json_object_get(all, "revoked"));
 	}
@@ -309,7 +311,7 @@ static void refreshed(void *arg, enum store_outcome outcome, const PGresult *res
 	json_t *all;
 
 	if (outcome != STORE_DONE || res == NULL || PQntuples(res) != 1) {
-		log_warn("membership", "the roster was not read: %s %s", sqlstate, message);
+		log_warn("membership", "could not read the member list: %s %s", sqlstate, message);
 		return;
 	}
 	all = json_loads(PQgetvalue(res, 0, 0), 0, NULL);

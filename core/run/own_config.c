@@ -125,7 +125,7 @@ static void document_saved(void *arg, const struct err *e)
 
 	own->is_saving = false;
 	if (e->code != ERR_OK)
-		log_error("config", "the configuration of group %s cannot be kept: %s", group_of(own), e->text);
+		log_error("config", "could not save the configuration of group %s: %s", group_of(own), e->text);
 	else
 		(void)tell_dbd(own, DBD_CONFIG);
 }
@@ -173,7 +173,7 @@ static void ask_dbd(struct own_config *own)
 {
 	own->seq = tell_dbd(own, STAILQ_FIRST(&own->questions)->type);
 	if (own->seq == 0)
-		end_turn(own, ERR_UNREACHABLE, "its mha-dbd is away");
+		end_turn(own, ERR_UNREACHABLE, "its mha-dbd is unavailable");
 }
 
 static void candidate_saved(void *arg, const struct err *e)

@@ -33,7 +33,7 @@ const char *peers_stranger(const struct control *c, int node, char *buf, size_t 
 	if (c->strangers[node][0] != '\0')
 		snprintf(buf, size,
 		         "node \"%s\" is a member of another cluster (uuid %s, this is %s): to join this one, stop its mhad, "
-		         "empty its state directory, start it again",
+		         "empty its state directory and start it again",
 		         c->config->nodes[node].name, c->strangers[node], c->member.uuid);
 	return buf;
 }
@@ -59,10 +59,10 @@ bool peers_hello(void *arg, const char *peer, const char *json, char *reason, si
 	if (uuid != NULL && n != NULL)
 		note_uuid(c, node, uuid);
 	if (cluster == NULL || uuid == NULL || address == NULL || n == NULL)
-		snprintf(reason, size, "node \"%s\" did not say who it is", peer);
+		snprintf(reason, size, "node \"%s\" did not identify itself", peer);
 	else if (n->is_removed)
 		snprintf(reason, size,
-		         "node \"%s\" was removed from the cluster: empty its state directory and join with a new token", peer);
+		         "node \"%s\" was removed from the cluster: empty its state directory and use a new join token", peer);
 	else if (strcmp(cluster, c->config->cluster) != 0)
 		snprintf(reason, size,
 		         "node \"%s\" belongs to cluster \"%s\", this is \"%s\": correct `cluster` or `nodes` in its node.yaml",
@@ -71,9 +71,8 @@ bool peers_hello(void *arg, const char *peer, const char *json, char *reason, si
 		(void)peers_stranger(c, node, reason, size);
 	else if (strcmp(address, n->address) != 0)
 		snprintf(reason, size,
-		         "two hosts are named \"%s\": it is listed at %s, another one says so at %s; give each host a name of "
-		         "its own",
-		         peer, n->address, address);
+		         "two hosts are named \"%s\": the member at %s and another host at %s; node names must be unique", peer,
+		         n->address, address);
 	else if (uuid[0] != '\0')
 		c->members_met |= node_bit(node);
 	if (reason[0] != '\0' && uuid != NULL && uuid[0] != '\0' && c->member.is_member)
@@ -90,13 +89,13 @@ void peers_up(void *arg, const char *peer)
 	if ((c->members_met & node_bit(codec_node(c->config, peer))) != 0)
 		c->has_accepted_member = true;
 	c->refused_by &= ~node_bit(codec_node(c->config, peer));
-	log_info("peer", "linked with %s", peer);
+	log_info("peer", "connected to %s", peer);
 	nodes_link_up(c, peer);
 }
 
 void peers_down(void *arg, const char *peer, const char *reason)
 {
-	log_info("peer", "link with %s is down: %s", peer, reason);
+	log_info("peer", "lost the connection to %s: %s", peer, reason);
 	forward_link_down(arg, peer);
 }
 

@@ -300,7 +300,7 @@ int persist_view(struct control *c, const json_t *all, struct ctl *ctl, struct e
 		read_prepare(all, &r);
 		read_fork(all, &r);
 		if (r.state == STATE_COUNT)
-			return err_set(e, ERR_PROTOCOL, "group \"%s\" is in a state this version does not know: \"%s\"", r.name,
+			return err_set(e, ERR_PROTOCOL, "group \"%s\" is in a state unknown to this version: \"%s\"", r.name,
 			               text_of(o, "state"));
 		ctl_add_group(ctl, &r);
 	}
@@ -314,7 +314,7 @@ int persist_load(struct control *c, const char *json, struct ctl *ctl, struct er
 
 	if (!json_is_object(all)) {
 		json_decref(all);
-		return err_set(e, ERR_PROTOCOL, "the store's records cannot be read");
+		return err_set(e, ERR_PROTOCOL, "could not read the cluster records in the store");
 	}
 	c->has_phases = number_of(all, "phases") != 0; /* older builds may still be in the cluster */
 	nodes_read(c, all);

@@ -35,7 +35,7 @@ static int keep(struct err *e)
 		                      cap_set_flag(caps, CAP_INHERITABLE, 1, &cap, CAP_CLEAR) != 0))
 			break;
 	if (cap <= CAP_LAST_CAP || cap_set_proc(caps) != 0)
-		rc = err_sys(e, errno, "dropping capabilities");
+		rc = err_sys(e, errno, "could not drop capabilities");
 	cap_free(caps);
 	return rc;
 }

@@ -41,11 +41,11 @@ void restart_ask(const char *name, pid_t pid, const char *why)
 	if (pid <= 1)
 		return;
 	str_copy(m.name, sizeof m.name, name);
-	log_warn(name, "%s -> the supervisor is asked to kill it and start it again", why);
+	log_warn(name, "%s -> asking the supervisor to kill and restart it", why);
 	if (ask_fd < 0) {
 		if (kill(pid, SIGKILL) != 0)
 			log_warn(name, "cannot be killed: %s", strerror(errno));
 	} else if (seq_send(ask_fd, &m, sizeof m, &e) != ERR_OK) {
-		log_warn(name, "the supervisor does not hear: %s", e.text);
+		log_warn(name, "could not reach the supervisor: %s", e.text);
 	}
 }

@@ -57,7 +57,7 @@ static bool merge(json_t *known, const json_t *heard, bool *ret_is_full)
 
 static void say_full(struct control *c)
 {
-	static const char text[] = "too many certificates are revoked: the newest revocations do not count";
+	static const char text[] = "too many revoked certificates: the latest revocations are not enforced";
 
 	if (c->is_revoked_full)
 		return;

@@ -225,7 +225,7 @@ static void answered(struct restart *s, const char *failure)
 
 	if (s->is_ended)
 		return; /* of an earlier time as the controller */
-	snprintf(text, sizeof text, failure == NULL ? "%s is restarted" : "%s: %.220s", node, failure);
+	snprintf(text, sizeof text, failure == NULL ? "%s was restarted" : "%s: %.220s", node, failure);
 	rolling_answered(&s->rolling, failure == NULL ? NULL : text, clock_now_ms());
 	if (failure == NULL)
 		record(s, "info", text);
@@ -285,7 +285,7 @@ static void work(struct control *c, unsigned item, size_t index)
 		break;
 	case ROLLING_RESTART:
 		if (!group_configs_restart(c, s->group, step.node, step.node == v.primary, node_answered, s))
-			answered(s, "too many requests to nodes are under way");
+			answered(s, "too many requests to nodes are in progress");
 		break;
 	case ROLLING_SWITCHOVER:
 		switch_over(c, item);

@@ -33,7 +33,7 @@ static void say_leader(struct control *c)
 	char text[128], last[256];
 	struct said s = {"leader", "", c->config->node, "info", text, last, false};
 
-	snprintf(text, sizeof text, "%s leads the store", c->config->node);
+	snprintf(text, sizeof text, "%s is the leader", c->config->node);
 	snprintf(last, sizeof last,
 	         "coalesce((SELECT node = '%s' FROM event WHERE kind = 'leader' AND kind <> 'other' ORDER BY id DESC LIMIT 1), "
 	         "0)",
@@ -47,7 +47,7 @@ static void say_node(struct control *c, int node, bool is_down)
 	char text[128], last[256];
 	struct said s = {is_down ? "node_down" : "node_up", "", name, is_down ? "warning" : "info", text, last, false};
 
-	snprintf(text, sizeof text, is_down ? "node %s is silent" : "node %s is back", name);
+	snprintf(text, sizeof text, is_down ? "node %s is unreachable" : "node %s is back online", name);
 	snprintf(last, sizeof last,
 	         "coalesce((SELECT kind FROM event WHERE kind IN ('node_up', 'node_down') AND kind <> 'other' AND node = '%s' "
 	         "ORDER BY id DESC LIMIT 1), 'node_up') = '%s'",
@@ -58,7 +58,7 @@ static void say_node(struct control *c, int node, bool is_down)
 static void say_whole(struct control *c, const char *group)
 {
 	char last[256];
-	struct said s = {"recovered", group, "", "info", "every instance is back after the failover", last, true};
+	struct said s = {"recovered", group, "", "info", "all instances have recovered after the failover", last, true};
 
 	snprintf(last, sizeof last,
 	         "coalesce((SELECT kind FROM event WHERE kind IN ('failover', 'recovered') AND kind <> 'other' AND group_name "

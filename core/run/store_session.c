@@ -176,7 +176,7 @@ static void drop(struct store_session *s, const char *reason)
 	while ((st = first) != NULL) {
 		first = st->next;
 		if (s->is_closed || st->is_sent) {
-			snprintf(st->message, sizeof st->message, "the connection to the store ended: %s", why);
+			snprintf(st->message, sizeof st->message, "lost the connection to the store: %s", why);
 			complete(st, STORE_UNKNOWN);
 		} else {
 			fail_unsent(st, why);
@@ -249,7 +249,7 @@ static void on_deadline(uv_timer_t *timer)
 {
 	struct store_session *s = timer->data;
 
-	drop(s, "the store did not answer in time");
+	drop(s, "timed out waiting for the store");
 }
 
 static void collect(struct statement *st, PGresult *res)
@@ -294,7 +294,7 @@ static void read_results(struct store_session *s)
 		res = PQgetResult(s->conn);
 		if (res != NULL && is_copy(res)) {
 			PQclear(res);
-			drop(s, "COPY is not for this session");
+			drop(s, "COPY is not supported in this session");
 			return;
 		}
 		/* The connection's end comes as an error result too; what it means is for drop() to say. */

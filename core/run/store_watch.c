@@ -59,7 +59,7 @@ void store_watch_tick(struct store_watch *w, const struct config *c, int64_t now
 	}
 	if (now_ms - w->asked_ms < SILENT_MS)
 		return;
-	snprintf(why, sizeof why, "has not answered for %d s", SILENT_MS / 1000);
+	snprintf(why, sizeof why, "has not responded for %d s", SILENT_MS / 1000);
 	restart_ask("stored", w->peer_pid, why);
 	store_watch_done(w);
 }

@@ -88,7 +88,7 @@ static bool plan_vipd(struct supervisor *s, const char *bin_dir, const char *con
 	if (s->config->vips_count == 0 && s->config->instances_count == 0)
 		return true;
 	if (!supervise_has_vipd_caps()) {
-		log_warn("vipd", "VIP support is off: it needs root, or the capabilities CAP_NET_ADMIN and CAP_NET_RAW");
+		log_warn("vipd", "VIP support is off: it requires root, or the capabilities CAP_NET_ADMIN and CAP_NET_RAW");
 		return false;
 	}
 	child = add_child(s, "vipd", bin_dir, "mha-vipd");
@@ -185,7 +185,7 @@ static void schedule_restart(struct child *c, const char *how)
 	c->quick_deaths = now - c->started_ms >= LONG_LIFE_MS ? 1 : c->quick_deaths + 1;
 	wait_ms = supervise_backoff_ms(c->quick_deaths);
 	c->restart_ms = now + wait_ms;
-	log_warn(c->name, "ended: %s -> started again in %lld ms", how, (long long)wait_ms);
+	log_warn(c->name, "terminated: %s -> restarting in %lld ms", how, (long long)wait_ms);
 }
 
 /* Reap everything that has ended, adopted orphans included. True when a child said that the configuration is wrong. */
@@ -206,8 +206,8 @@ static bool reap(struct supervisor *s, bool is_stopping)
 		if (is_stopping) {
 			log_info(c->name, "stopped: %s", how);
 		} else if (WIFEXITED(status) && WEXITSTATUS(status) == SUPERVISE_EX_CONFIG) {
-			log_error(c->name,
-			          "ended: %s -> its configuration is wrong (its last message says how): this node stops", how);
+			log_error(c->name, "terminated: %s -> invalid configuration (see its last message); stopping this node",
+			          how);
 			is_config_wrong = true;
 		} else {
 			schedule_restart(c, how);
@@ -228,7 +228,7 @@ static void restart_due(struct supervisor *s)
 		if (c->pid != 0 || c->restart_ms > now)
 			continue;
 		if (start_child(s, c, &e) == ERR_OK)
-			log_info(c->name, "started again (pid %d)", (int)c->pid);
+			log_info(c->name, "restarted (pid %d)", (int)c->pid);
 		else
 			schedule_restart(c, e.text);
 	}
@@ -278,7 +278,7 @@ static void take_ask(const struct supervisor *s, const struct restart_msg *m)
 	c = find_silent(s, m);
 	if (c == NULL || clock_now_ms() - c->started_ms < RESTART_EVERY_MS)
 		return;
-	log_warn(c->name, "does not answer the control process (pid %d) -> killed", (int)c->pid);
+	log_warn(c->name, "is not responding to the control process (pid %d) -> killed", (int)c->pid);
 	kill(c->pid, SIGKILL);
 }
 
@@ -363,7 +363,7 @@ static void stop_all(struct supervisor *s)
 		reap(s, true);
 	}
 	if (signal_children(s, false, SIGKILL) > 0)
-		log_warn("node", "some children did not stop within %d s: killed", STOP_ALL_MS / 1000);
+		log_warn("node", "some child processes did not stop within %d s: killed", STOP_ALL_MS / 1000);
 	/* SIGKILL cannot be refused; bounded all the same, for a child in an uninterruptible sleep. */
 	while (signal_children(s, false, 0) > 0 && clock_now_ms() < begun + STOP_ALL_MS + 1000) {
 		wait_signal(s, clock_now_ms() + 100, &got);
@@ -387,7 +387,7 @@ static void notify_ready(void)
 		return;
 	if (sendto(fd, "READY=1", 7, MSG_NOSIGNAL, (struct sockaddr *)&sa,
 	           (socklen_t)(offsetof(struct sockaddr_un, sun_path) + strlen(path))) < 0)
-		log_warn("node", "the service manager at NOTIFY_SOCKET was not told that the node is ready: %s",
+		log_warn("node", "could not notify the service manager (NOTIFY_SOCKET) that the node is ready: %s",
 		         strerror(errno));
 	close(fd);
 }
@@ -476,9 +476,9 @@ int supervise_run(struct supervisor *s)
 		return 1;
 	}
 	if (prctl(PR_SET_CHILD_SUBREAPER, 1) != 0)
-		log_warn("node", "orphans go to init, not here: %s", strerror(errno));
+		log_warn("node", "could not become a subreaper; init will adopt orphaned processes: %s", strerror(errno));
 	if (start_all(s))
-		log_info("node", "started with %u children", s->count);
+		log_info("node", "started with %u child processes", s->count);
 	else
 		code = SUPERVISE_EX_CONFIG;
 	while (code == 0) {

@@ -17,7 +17,7 @@ static int find_user(const char *user, uid_t *ret_uid, gid_t *ret_gid, struct er
 	const struct passwd *pw = getpwnam(user);
 
 	if (pw == NULL)
-		return err_set(e, ERR_NOTFOUND, "the OS user \"%s\" does not exist: create it or name another one", user);
+		return err_set(e, ERR_NOTFOUND, "the OS user \"%s\" does not exist: create it or specify another user", user);
 	*ret_uid = pw->pw_uid;
 	*ret_gid = pw->pw_gid;
 	return ERR_OK;
@@ -53,7 +53,7 @@ static int make_parents(const char *path, struct err *e)
 	for (slash = strchr(copy + 1, '/'); rc == ERR_OK && slash != NULL; slash = strchr(slash + 1, '/')) {
 		*slash = '\0';
 		if (mkdir(copy, 0755) != 0 && errno != EEXIST)
-			rc = err_sys(e, errno, "create directory \"%s\"", copy);
+			rc = err_sys(e, errno, "could not create directory \"%s\"", copy);
 		*slash = '/';
 	}
 	free(copy);
@@ -69,13 +69,13 @@ static int make_dir(const char *path, uid_t uid, gid_t gid, mode_t mode, struct 
 	if (rc != ERR_OK)
 		return rc;
 	if (mkdir(path, 0755) != 0 && errno != EEXIST)
-		return err_sys(e, errno, "create directory \"%s\"", path);
+		return err_sys(e, errno, "could not create directory \"%s\"", path);
 	fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 	if (fd < 0)
 		return err_sys(e, errno, "directory \"%s\"", path);
 	if (fstat(fd, &st) != 0 || (geteuid() == 0 && (st.st_uid != uid || st.st_gid != gid) && fchown(fd, uid, gid) != 0) ||
 	    ((geteuid() == 0 || st.st_uid == geteuid()) && (st.st_mode & 07777) != mode && fchmod(fd, mode) != 0))
-		rc = err_sys(e, errno, "owner and mode of directory \"%s\"", path);
+		rc = err_sys(e, errno, "could not set owner and mode of directory \"%s\"", path);
 	close(fd);
 	return rc;
 }
@@ -164,23 +164,23 @@ int supervise_lock(const struct config *c, int *ret_fd, struct err *e)
 	snprintf(path, sizeof path, "%s/mhad.lock", c->run_dir);
 	fd = open(path, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
 	if (fd < 0)
-		return err_sys(e, errno, "lock file \"%s\"", path);
+		return err_sys(e, errno, "could not open lock file \"%s\"", path);
 	if (flock(fd, LOCK_EX | LOCK_NB) != 0) {
 		saved = errno;
 		n = read(fd, pid, sizeof pid - 1);
 		close(fd);
 		if (saved != EWOULDBLOCK)
-			return err_sys(e, saved, "lock \"%s\"", path);
+			return err_sys(e, saved, "could not lock \"%s\"", path);
 		pid[n > 0 ? strcspn(pid, "\n") : 0] = '\0';
 		return err_set(e, ERR_EXISTS,
-		               "another mhad (pid %s) serves run_dir \"%s\": stop it, or give this node a run_dir of its own",
+		               "another mhad (pid %s) is using run_dir \"%s\": stop it, or set a different run_dir",
 		               pid[0] != '\0' ? pid : "unknown", c->run_dir);
 	}
 	n = snprintf(pid, sizeof pid, "%d\n", (int)getpid());
 	if (ftruncate(fd, 0) != 0 || write(fd, pid, (size_t)n) != n) {
 		saved = errno;
 		close(fd);
-		return err_sys(e, saved, "write \"%s\"", path);
+		return err_sys(e, saved, "could not write \"%s\"", path);
 	}
 	*ret_fd = fd;
 	return ERR_OK;

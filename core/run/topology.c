@@ -40,9 +40,9 @@ static int check_logical(const char *name, const json_t *slot, struct err *e)
 	for (p = database; *p != '\0' && !iscntrl((unsigned char)*p);)
 		p++;
 	if (database[0] == '\0' || *p != '\0' || p - database > SLOT_NAME_MAX)
-		return err_set(e, ERR_INVAL, "slots: %s: a logical slot belongs to a database: \"database\": \"app\"", name);
+		return err_set(e, ERR_INVAL, "slots: %s: a logical slot requires a database: \"database\": \"app\"", name);
 	if (!is_word(text_of(slot, "plugin"), SLOT_NAME_MAX))
-		return err_set(e, ERR_INVAL, "slots: %s: a logical slot has a plugin: \"plugin\": \"pgoutput\"", name);
+		return err_set(e, ERR_INVAL, "slots: %s: a logical slot requires a plugin: \"plugin\": \"pgoutput\"", name);
 	return ERR_OK;
 }
 
@@ -53,20 +53,20 @@ static int check_slot(const char *name, const json_t *slot, struct err *e)
 	json_t *v;
 
 	if (!is_word(name, SLOT_NAME_MAX))
-		return err_set(e, ERR_INVAL, "slots: \"%.64s\" is no name of a replication slot: use a-z, 0-9 and _", name);
+		return err_set(e, ERR_INVAL, "slots: \"%.64s\" is not a valid replication slot name: use a-z, 0-9 and _", name);
 	if (strncmp(name, "mha_", 4) == 0)
-		return err_set(e, ERR_INVAL, "slots: \"%s\": names that begin with mha_ are the members' own", name);
+		return err_set(e, ERR_INVAL, "slots: \"%s\": the prefix mha_ is reserved", name);
 	if (!is_logical && strcmp(type, "physical") != 0)
-		return err_set(e, ERR_INVAL, "slots: %s: the type is physical or logical: {\"type\": \"physical\"}", name);
+		return err_set(e, ERR_INVAL, "slots: %s: type must be physical or logical: {\"type\": \"physical\"}", name);
 	json_object_foreach((json_t *)(uintptr_t)slot, key, v)
 	{
 		bool is_number = strcmp(key, "epoch") == 0;
 
 		if (strcmp(key, "type") != 0 &&
 		    (!is_logical || (strcmp(key, "database") != 0 && strcmp(key, "plugin") != 0 && !is_number)))
-			return err_set(e, ERR_INVAL, "slots: %s: \"%.40s\" is not known here", name, key);
+			return err_set(e, ERR_INVAL, "slots: %s: unknown key \"%.40s\"", name, key);
 		if (is_number && (!json_is_integer(v) || json_integer_value(v) < 0))
-			return err_set(e, ERR_INVAL, "slots: %s: epoch is set by mha4rdb: leave it out", name);
+			return err_set(e, ERR_INVAL, "slots: %s: epoch is set by mha4rdb: omit it", name);
 	}
 	return is_logical ? check_logical(name, slot, e) : ERR_OK;
 }
@@ -78,9 +78,9 @@ static int check_slots(const json_t *slots, struct err *e)
 	int rc = ERR_OK;
 
 	if (slots != NULL && !json_is_object(slots))
-		return err_set(e, ERR_INVAL, "slots is an object: {\"archive\": {\"type\": \"physical\"}}");
+		return err_set(e, ERR_INVAL, "slots must be an object: {\"archive\": {\"type\": \"physical\"}}");
 	if (json_object_size(slots) > SLOTS_MAX)
-		return err_set(e, ERR_INVAL, "slots: %d are the most", SLOTS_MAX);
+		return err_set(e, ERR_INVAL, "slots: at most %d are allowed", SLOTS_MAX);
 	json_object_foreach((json_t *)(uintptr_t)slots, name, slot) if (rc == ERR_OK) rc = check_slot(name, slot, e);
 	return rc;
 }
@@ -93,11 +93,12 @@ static int check_node(const json_t *nodes, const char *name, const json_t *node,
 	uint64_t ms;
 
 	if (follow != NULL && !str_is_name(next))
-		return err_set(e, ERR_INVAL, "%s:follow is the name of another node", name);
+		return err_set(e, ERR_INVAL, "%s:follow must be the name of another node", name);
 	for (steps = 0; next[0] != '\0'; steps++) {
 		if (strcmp(next, name) == 0 || steps > json_object_size(nodes))
-			return err_set(e, ERR_INVAL, "%s:follow=%s ends at %s again: somebody has to follow the primary", name,
-			               text_of(node, "follow"), name);
+			return err_set(e, ERR_INVAL,
+			               "%s:follow=%s forms a cycle through %s: one replica must replicate from the primary",
+			               name, text_of(node, "follow"), name);
 		next = text_of(json_object_get(nodes, next), "follow");
 	}
 	if (delay != NULL && units_time(text_of(node, "delay"), "1ms", "24d", &ms, e) != ERR_OK)
@@ -114,7 +115,7 @@ int topology_check(const json_t *doc, struct err *e)
 	json_t *node;
 
 	if (rc == ERR_OK && max_lag != NULL && !(units_bytes(text_of(doc, "max_lag"), &bytes) && bytes > 0))
-		rc = err_set(e, ERR_INVAL, "max_lag is a size, like 16MB");
+		rc = err_set(e, ERR_INVAL, "max_lag must be a size such as 16MB");
 	json_object_foreach((json_t *)(uintptr_t)nodes, name, node) if (rc == ERR_OK) rc = check_node(nodes, name, node, e);
 	return rc;
 }

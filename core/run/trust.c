@@ -160,7 +160,7 @@ static int take_server(struct trust *t, char *all, struct err *e)
 		rc = pki_describe(all, &info, e);
 	/* A node's would make a node of everybody who reads files through the database. */
 	if (rc == ERR_OK && info.subject.kind != PKI_SERVER)
-		rc = err_set(e, ERR_INVAL, "its OU has to be mha4rdb-server, so that it opens no port of the nodes");
+		rc = err_set(e, ERR_INVAL, "its OU must be mha4rdb-server, so that it cannot authenticate as a node");
 	if (rc == ERR_OK) {
 		h->info = info;
 		rc = trust_share_server(t->c->config, all, e);
@@ -272,7 +272,8 @@ static void ask_for_new(struct trust *t, struct held *h, int64_t now)
 			return;
 		}
 		h->request_ms = now;
-		log_info("tls", "%s is to be made anew: asking %s", name_of(h), t->c->config->nodes[controller].name);
+		log_info("tls", "%s is due for renewal: requesting it from %s", name_of(h),
+		         t->c->config->nodes[controller].name);
 	}
 	trust_send(t->c, controller,
 	           json_pack("{s:s,s:s,s:s,s:I}", "t", "cert-request", "kind", pki_kind_name(h->kind), "request", h->request,
@@ -298,10 +299,10 @@ static void say_expiry(struct trust *t, const struct pki_info *info, int64_t now
 		return;
 	clock_format_wall(at_s * 1000, when);
 	snprintf(text, sizeof text, "the certificate of node %s (%s) %s at %s: %s", t->c->config->node, info->serial,
-	         at_s == info->not_before_s ? "begins only"
+	         at_s == info->not_before_s ? "only becomes valid"
 	         : at_s > now_s             ? "ends"
-	                                    : "has ended",
-	         when, trust_is_managed(t->c) ? "its renewal fails, see the log" : "replace the file, no restart is needed");
+	                                    : "expired",
+	         when, trust_is_managed(t->c) ? "renewal is failing, see the log" : "replace the file; no restart is needed");
 	complain(&t->own, text);
 	if (trust_report(t->c, text))
 		t->warned_ms = now; /* else it is said again when somebody can write it down */
@@ -365,15 +366,15 @@ static void new_one_came(struct trust *t, struct held *h, const json_t *o)
 	if (rc == ERR_OK)
 		rc = pki_describe(cert, &info, &e);
 	if (rc == ERR_OK && (info.subject.kind != h->kind || strcmp(info.subject.name, t->c->config->node) != 0))
-		rc = err_set(&e, ERR_PROTOCOL, "it is made for \"%s\"", info.subject.name);
+		rc = err_set(&e, ERR_PROTOCOL, "it was issued for \"%s\"", info.subject.name);
 	if (rc == ERR_OK)
 		rc = save_new(t, h, &(struct trust_pair){cert, h->key, ca}, &e);
 	free(ca);
 	if (rc != ERR_OK) {
-		log_error("tls", "%s: the new one cannot be used: %s", name_of(h), e.text);
+		log_error("tls", "%s: the renewed certificate is not usable: %s", name_of(h), e.text);
 		return;
 	}
-	log_info("tls", "%s is new: %s takes the place of %s", name_of(h), info.serial,
+	log_info("tls", "%s was renewed: %s replaces %s", name_of(h), info.serial,
 	         h->info.serial[0] != '\0' ? h->info.serial : "none");
 	forget_request(h);
 	h->info = info;
@@ -382,7 +383,7 @@ static void new_one_came(struct trust *t, struct held *h, const json_t *o)
 	t->warned_ms = 0;
 	if (is_due(&info, now_s) && now_s >= info.not_before_s) {
 		h->asked_ms = clock_now_ms() + AGAIN_MS; /* the next one would be no better */
-		complain(h, "the new certificate is due again by this host's clock: is that right?");
+		complain(h, "the new certificate is already due for renewal: check this host's clock");
 	}
 	if (h->kind == PKI_SERVER && t->ca_pem != NULL)
 		look_at_server(t); /* servers that wait for it have it at once */
@@ -393,7 +394,7 @@ static void refusal_came(struct held *h, const json_t *o)
 	const char *text = json_string_value(json_object_get(o, "text"));
 	char line[300];
 
-	snprintf(line, sizeof line, "%s is not renewed: %.200s", name_of(h), text != NULL ? text : "");
+	snprintf(line, sizeof line, "could not renew %s: %.200s", name_of(h), text != NULL ? text : "");
 	complain(h, line);
 }
 

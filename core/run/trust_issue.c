@@ -54,11 +54,11 @@ static void recorded(void *arg, enum store_outcome outcome, const PGresult *res,
 	struct err e = ERR_INIT;
 
 	if (outcome == STORE_UNKNOWN)
-		(void)err_set(&e, ERR_AMBIGUOUS, "the store's answer did not come: it may have been recorded");
+		(void)err_set(&e, ERR_AMBIGUOUS, "no response from the store: the change may have been committed");
 	else if (outcome != STORE_DONE && strcmp(sqlstate, GUARD_FAILED) == 0)
-		(void)err_set(&e, ERR_REFUSED, "the cluster has changed meanwhile: try again");
+		(void)err_set(&e, ERR_REFUSED, "the cluster changed concurrently: try again");
 	else if (outcome != STORE_DONE)
-		(void)err_set(&e, store_error(outcome, sqlstate), "it was not recorded: %s %s", sqlstate, message);
+		(void)err_set(&e, store_error(outcome, sqlstate), "could not save the change: %s %s", sqlstate, message);
 	end_job(j, &e, res != NULL && PQntuples(res) == 1 ? PQgetvalue(res, 0, 0) : "");
 }
 
@@ -132,8 +132,8 @@ static int sign(struct issue_job *j, const json_t *o, struct err *e)
 
 	if (ca == NULL || key == NULL || key[0] == '\0')
 		return err_set(e, ERR_REFUSED,
-		               "this cluster issues no certificates: they are the operator's own (tls: {mode: files}) or "
-		               "switched off");
+		               "this cluster does not issue certificates: they are issued externally (tls: {mode: files}) or "
+		               "TLS is off");
 	str_copy(j->issue.subject.uuid, sizeof j->issue.subject.uuid, j->uuid);
 	trust_name_vips(j->c->config, &j->issue.subject);
 	rc = pki_sign(ca, key, j->issue.request, &j->issue.subject, clock_wall_ms() / 1000, seconds, &j->cert, e);
@@ -152,7 +152,7 @@ static void ca_read(void *arg, enum store_outcome outcome, const PGresult *res, 
 	json_t *o;
 
 	if (outcome != STORE_DONE || res == NULL || PQntuples(res) != 1) {
-		(void)err_set(&e, ERR_NOQUORUM, "the CA could not be read: %s %s", sqlstate, message);
+		(void)err_set(&e, ERR_NOQUORUM, "could not read the CA: %s %s", sqlstate, message);
 		end_job(j, &e, "");
 		return;
 	}
@@ -160,7 +160,7 @@ static void ca_read(void *arg, enum store_outcome outcome, const PGresult *res, 
 	uuid = json_string_value(json_object_get(o, "uuid"));
 	str_copy(j->uuid, sizeof j->uuid, uuid != NULL ? uuid : "");
 	if (j->c->leadership != LEADERSHIP_ACTIVE)
-		(void)err_set(&e, ERR_NOQUORUM, "this node stopped being the controller: ask again");
+		(void)err_set(&e, ERR_NOQUORUM, "this node is no longer the leader: try again");
 	else if (j->issue.request != NULL)
 		(void)!sign(j, o, &e);
 	json_decref(o);

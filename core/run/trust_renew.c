@@ -41,7 +41,7 @@ static bool are_clocks_apart(struct control *c, int node, enum pki_kind kind, co
 	if (apart_s >= -CLOCKS_S && apart_s <= CLOCKS_S)
 		return false;
 	snprintf(text, sizeof text,
-	         "the clock of %s is %" PRId64 " hours %s that of the controller, %s: set the wrong one right",
+	         "the clock of %s is %" PRId64 " hours %s that of the leader, %s: correct the clock that is wrong",
 	         c->config->nodes[node].name, (apart_s < 0 ? -apart_s : apart_s) / 3600, apart_s < 0 ? "behind" : "ahead of",
 	         c->config->node);
 	trust_send(c, node, json_pack("{s:s,s:s,s:s}", "t", "cert-refused", "kind", pki_kind_name(kind), "text", text));
@@ -66,8 +66,8 @@ void trust_renew(struct control *c, int node, enum pki_kind kind, const json_t *
 		return;
 	str_copy(i.subject.name, sizeof i.subject.name, n->name);
 	str_copy(i.subject.address, sizeof i.subject.address, n->address);
-	snprintf(event, sizeof event, "node %s has renewed its %scertificate", n->name,
-	         kind == PKI_SERVER ? "database servers' " : "");
+	snprintf(event, sizeof event, "node %s renewed its %scertificate", n->name,
+	         kind == PKI_SERVER ? "database server " : "");
 	i.event = event;
 	r = mem_alloc(sizeof *r);
 	r->c = c;

@@ -20,8 +20,8 @@ static void refuse_newer(struct control *c, uint64_t store, const char *who)
 	if (c->is_stopping)
 		return;
 	log_error("upgrade",
-	          "the store's schema has version %" PRIu64 " (%s), this build knows %" PRIu64
-	          " only -> this node stops: install the newer build here (a downgrade is not possible)",
+	          "the store has schema version %" PRIu64 " (%s), but this build supports only %" PRIu64
+	          " -> stopping this node: install the newer build (downgrades are not supported)",
 	          store, who, c->schema.known);
 	control_stop(c, EX_CONFIG);
 }
@@ -93,10 +93,11 @@ static void migrated(void *arg, enum store_outcome outcome, const PGresult *res,
 	c->schema.is_busy = false;
 	c->schema.looked_ms = clock_now_ms() + 9 * LOOK_MS; /* after a failure: not at once again */
 	if (outcome != STORE_DONE) {
-		log_error("upgrade", "the schema stays at version %" PRIu64 ": %s %s", j->from, sqlstate, message);
+		log_error("upgrade", "could not upgrade the schema from version %" PRIu64 ": %s %s", j->from, sqlstate,
+		          message);
 	} else if (c->leadership == LEADERSHIP_ACTIVE && c->generation == j->generation) {
-		log_info("upgrade", "every node knows it -> the schema goes from version %" PRIu64 " to %" PRIu64, j->from,
-		         j->to);
+		log_info("upgrade", "all nodes support it -> upgrading the schema from version %" PRIu64 " to %" PRIu64,
+		         j->from, j->to);
 		c->schema.store = j->to;
 		persist_guard(&b, c->generation);
 		buf_printf(&b,
@@ -105,7 +106,7 @@ static void migrated(void *arg, enum store_outcome outcome, const PGresult *res,
 		           clock_wall_ms(), c->generation, j->from, j->to);
 		store_session_query(c->store, b.data, SHOW_MS, NULL, NULL);
 		buf_done(&b);
-		leadership_lost(c, "the store's schema is newer: everything is read again");
+		leadership_lost(c, "the store schema was upgraded; reloading the cluster state");
 	}
 	free(j);
 }
@@ -125,8 +126,8 @@ void upgrade_tick(struct control *c)
 	if (behind != NODE_NONE) {
 		if (!s->is_wait_said)
 			log_info("upgrade",
-			         "this build knows schema version %" PRIu64 ", the store has %" PRIu64
-			         ": it stays until node %s is online with the newer build too, or is removed",
+			         "this build supports schema version %" PRIu64 ", the store has %" PRIu64
+			         ": the upgrade waits until node %s is online with the newer build, or is removed",
 			         s->known, s->store, c->config->nodes[behind].name);
 		s->is_wait_said = true;
 		return;

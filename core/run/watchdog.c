@@ -20,10 +20,11 @@ static int set_timeout(int fd, const char *device, int timeout_s, struct err *e)
 	if (fstat(fd, &st) == 0 && S_ISFIFO(st.st_mode))
 		return ERR_OK;
 	if (ioctl(fd, WDIOC_SETTIMEOUT, &taken_s) != 0)
-		return err_sys(e, errno, "%s: a timeout of %d s", device, timeout_s);
+		return err_sys(e, errno, "%s: could not set a timeout of %d s", device, timeout_s);
 	if (taken_s > timeout_s)
-		return err_set(e, ERR_REFUSED, "%s: its shortest timeout is %d s, the lease allows %d s: use a slower profile",
-		               device, taken_s, timeout_s);
+		return err_set(e, ERR_REFUSED,
+		               "%s: its minimum timeout is %d s, but the lease allows %d s: use a slower profile", device,
+		               taken_s, timeout_s);
 	return ERR_OK;
 }
 
@@ -58,8 +59,8 @@ static int open_device(const char *device, int *ret_fd, struct err *e)
 		return err_sys(e, errno, "%s", device);
 	if (!is_stoppable(device, &st))
 		return err_set(e, ERR_REFUSED,
-		               "%s cannot be disarmed (nowayout), so each stop of mhad would reset this host: load its driver "
-		               "with nowayout=0",
+		               "%s cannot be disarmed (nowayout), so stopping mhad would reset this host: load its driver with "
+		               "nowayout=0",
 		               device);
 	fd = open(device, O_WRONLY | O_CLOEXEC | O_NONBLOCK);
 	if (fd < 0)
