@@ -1,14 +1,16 @@
 #include "core/base/config.h"
 
 #include "core/base/config_fencing.h"
+#include "core/base/config_yaml.h"
 #include "core/base/str.h"
 
 #include <cyaml/cyaml.h>
-#include <stdarg.h>
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
+
+#define FILE_MAX_BYTES (16 << 20)
 
 #define OPT_STR(key, type, member)                                                                                             \
 	CYAML_FIELD_STRING_PTR(key, CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, type, member, 0, CYAML_UNLIMITED)
@@ -147,39 +149,7 @@ static const cyaml_schema_field_t config_fields[] = {
 };
 static const cyaml_schema_value_t config_schema = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct config, config_fields)};
 
-/* libcyaml explains itself through its log: the first error line names the key, the backtrace names the place. */
-struct explanation {
-	char text[320];
-	size_t len;
-	unsigned lines;
-};
-
-static void collect_log(cyaml_log_t level, void *ctx, const char *fmt, va_list args)
-{
-	struct explanation *x = ctx;
-	char line[160];
-
-	if (level < CYAML_LOG_ERROR || x->lines++ > 3)
-		return;
-	vsnprintf(line, sizeof line, fmt, args);
-	line[strcspn(line, "\n")] = '\0';
-	if (strstr(line, "Backtrace") != NULL)
-		return;
-	x->len += (size_t)snprintf(x->text + x->len, sizeof x->text - x->len, "%s%s", x->len > 0 ? "; " : "",
-	                           line + strspn(line, " "));
-	if (x->len >= sizeof x->text)
-		x->len = sizeof x->text - 1;
-}
-
-static const cyaml_config_t *loader(struct explanation *x, cyaml_config_t *c)
-{
-	memset(c, 0, sizeof *c);
-	c->log_fn = collect_log;
-	c->log_ctx = x;
-	c->mem_fn = cyaml_mem;
-	c->log_level = CYAML_LOG_ERROR;
-	return c;
-}
+static const cyaml_config_t loader = {.mem_fn = cyaml_mem, .log_level = CYAML_LOG_ERROR};
 
 struct config_node *config_add_node(struct config *c, const char *name, const char *address, const char *role)
 {
@@ -199,15 +169,35 @@ struct config_node *config_add_node(struct config *c, const char *name, const ch
 	return n;
 }
 
-/* What libcyaml has made of the document. */
-static int settle_config(struct config *c, const char *path, struct config **ret, struct err *e)
+/* Applies the defaults and checks the values. */
+static int settle_config(struct config *c, yaml_document_t *doc, const char *path, struct err *e)
 {
-	int rc;
+	int item = -1, rc;
 
 	config_fill_defaults(c);
-	rc = config_check(c, e);
+	rc = config_check(c, &item, e);
 	if (rc == ERR_OK)
 		rc = config_settle_fencing(c, path, e);
+	if (rc != ERR_OK && e != NULL)
+		config_yaml_locate(doc, item, e);
+	return rc;
+}
+
+static int parse(const char *yaml, size_t len, const char *path, struct config **ret, struct err *e)
+{
+	struct config *c = NULL;
+	yaml_document_t doc;
+	cyaml_err_t failure;
+	int rc = config_yaml_check(yaml, len, &config_schema, &doc, e);
+
+	if (rc != ERR_OK)
+		return err_wrap(e, "%s", path);
+	failure = cyaml_load_data((const uint8_t *)yaml, len, &loader, &config_schema, (cyaml_data_t **)&c, NULL);
+	if (failure != CYAML_OK || c == NULL)
+		rc = err_set(e, ERR_INVAL, "invalid YAML: %s", cyaml_strerror(failure));
+	else
+		rc = settle_config(c, &doc, path, e);
+	yaml_document_delete(&doc);
 	if (rc != ERR_OK) {
 		config_free(c);
 		return err_wrap(e, "%s", path);
@@ -218,41 +208,38 @@ static int settle_config(struct config *c, const char *path, struct config **ret
 
 int config_load(const char *path, struct config **ret, struct err *e)
 {
-	struct explanation x = {{0}, 0, 0};
-	struct config *c = NULL;
-	cyaml_config_t settings;
-	cyaml_err_t failure;
+	FILE *f = fopen(path, "re");
+	struct buf text = {0};
+	char chunk[4096];
+	size_t n;
+	int rc;
 
-	if (access(path, R_OK) != 0)
-		return err_set(e, ERR_NOTFOUND, "configuration \"%s\" cannot be read: give its path with --config", path);
-	failure = cyaml_load_file(path, loader(&x, &settings), &config_schema, (cyaml_data_t **)&c, NULL);
-	if (failure != CYAML_OK)
-		return err_set(e, ERR_INVAL, "%s: %s", path, x.len > 0 ? x.text : cyaml_strerror(failure));
-	if (c == NULL) /* libcyaml calls an empty document a success */
-		return err_set(e, ERR_INVAL, "%s: there is nothing in it", path);
-	return settle_config(c, path, ret, e);
+	if (f == NULL)
+		return err_set(e, ERR_NOTFOUND, "could not open configuration file \"%s\" (%s): specify its path with --config",
+		               path, strerror(errno));
+	buf_puts(&text, "");
+	while (text.len <= FILE_MAX_BYTES && (n = fread(chunk, 1, sizeof chunk, f)) > 0)
+		buf_add(&text, chunk, n);
+	if (ferror(f))
+		rc = err_set(e, ERR_INVAL, "could not read configuration file \"%s\": %s", path, strerror(errno));
+	else if (text.len > FILE_MAX_BYTES)
+		rc = err_set(e, ERR_INVAL, "%s: the file is larger than %d MB", path, FILE_MAX_BYTES >> 20);
+	else
+		rc = parse(text.data, text.len, path, ret, e);
+	fclose(f);
+	buf_done(&text);
+	return rc;
 }
 
 int config_parse(const char *yaml, const char *name, struct config **ret, struct err *e)
 {
-	struct explanation x = {{0}, 0, 0};
-	struct config *c = NULL;
-	cyaml_config_t settings;
-	cyaml_err_t failure = cyaml_load_data((const uint8_t *)yaml, strlen(yaml), loader(&x, &settings), &config_schema,
-	                                      (cyaml_data_t **)&c, NULL);
-
-	if (failure != CYAML_OK || c == NULL)
-		return err_set(e, ERR_INVAL, "%s: %s", name, x.len > 0 ? x.text : cyaml_strerror(failure));
-	return settle_config(c, name, ret, e);
+	return parse(yaml, strlen(yaml), name, ret, e);
 }
 
 void config_free(struct config *c)
 {
-	struct explanation x = {{0}, 0, 0};
-	cyaml_config_t settings;
-
 	if (c != NULL)
-		cyaml_free(loader(&x, &settings), &config_schema, c, 0);
+		cyaml_free(&loader, &config_schema, c, 0);
 }
 
 const struct config_node *config_find_node(const struct config *c, const char *name)

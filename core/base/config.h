@@ -196,9 +196,10 @@ void config_free(struct config *c);
 /* Append a node; strings are copied. NULL when there are CONFIG_NODES_MAX already. Borrowed. */
 struct config_node *config_add_node(struct config *c, const char *name, const char *address, const char *role);
 
-/* config_check.c: defaults for what was left out; then ERR_INVAL names what is wrong and what would be right. */
+/* config_check.c: defaults for what was left out; then ERR_INVAL names the keys ("sql: auth: ..."), what is wrong and what
+ * would be right. *ret_item: the entry of nodes, instances or vips that is wrong, or -1. */
 void config_fill_defaults(struct config *c);
-int config_check(struct config *c, struct err *e) MUST_USE;
+int config_check(struct config *c, int *ret_item, struct err *e) MUST_USE;
 
 /* config_instance.c: defaults and checks of what only drivers read. */
 void config_settle_instance(struct config_instance *inst);
@@ -207,6 +208,9 @@ int config_check_instance(const struct config_instance *inst, struct err *e) MUS
 bool config_needs_server_cert(const struct config_instance *inst);
 /* Commits of an engine can wait for so many standbys. */
 int config_sync_max(const char *engine);
+
+/* Whether an engine's positions and lag count transactions; those of the others count bytes of WAL. */
+bool config_counts_transactions(const char *engine);
 
 /* config_backup.c: the defaults and checks of `backup`. */
 int config_settle_backup(struct config *c, struct err *e) MUST_USE;

@@ -105,7 +105,7 @@ static int check_name(const char *key, const char *name, struct err *e)
 
 static const char *const roles[] = {"data", "arbiter", NULL};
 
-static int check_nodes(const struct config *c, struct err *e)
+static int check_nodes(const struct config *c, int *ret_item, struct err *e)
 {
 	const struct config_node *self = config_find_node(c, c->node);
 	unsigned i, j;
@@ -116,6 +116,7 @@ static int check_nodes(const struct config *c, struct err *e)
 		               "nodes: with tls mode managed, hosts join with a join token from `mha-shell node add`: remove "
 		               "nodes, or provide your own certificates (tls: {mode: files, ...})");
 	for (i = 0; i < c->nodes_count; i++) {
+		*ret_item = (int)i;
 		if ((rc = check_name("nodes: name", c->nodes[i].name, e)) != ERR_OK ||
 		    (rc = check_address("nodes: address", c->nodes[i].address, e)) != ERR_OK ||
 		    (rc = check_choice("nodes: role", c->nodes[i].role, roles, e)) != ERR_OK)
@@ -126,6 +127,7 @@ static int check_nodes(const struct config *c, struct err *e)
 				               "nodes: two nodes are named \"%s\" (%s and %s): node names must be unique",
 				               c->nodes[i].name, c->nodes[j].address, c->nodes[i].address);
 	}
+	*ret_item = -1;
 	if (self == NULL)
 		return err_set(e, ERR_INVAL, "nodes: this node \"%s\" is not listed: add {name: %s, address: %s}", c->node,
 		               c->node, c->address);
@@ -138,9 +140,9 @@ static int check_nodes(const struct config *c, struct err *e)
 	return ERR_OK;
 }
 
-static int check_instances(const struct config *c, struct err *e)
+static int check_instances(const struct config *c, int *ret_item, struct err *e)
 {
-	static const char *const engines[] = {"postgresql", "mariadb", "mysql", "opengauss", "vastbase", "fake", NULL};
+	static const char *const engines[] = {"postgresql", "mariadb", "mysql", "opengauss", "vastbase", NULL};
 	static const char *const durabilities[] = {"sync", "async", NULL};
 	static const char *const policies[] = {"failover", "restart", NULL};
 	unsigned i, j;
@@ -150,9 +152,11 @@ static int check_instances(const struct config *c, struct err *e)
 		return err_set(e, ERR_INVAL, "role: an arbiter cannot have instances or vips: remove them or use role: data");
 	for (i = 0; i < c->instances_count; i++) {
 		const struct config_instance *inst = &c->instances[i];
+		bool is_test_engine = strcmp(inst->engine, "fake") == 0;
 
+		*ret_item = (int)i;
 		if ((rc = check_name("instances: group", inst->group, e)) != ERR_OK ||
-		    (rc = check_choice("instances: engine", inst->engine, engines, e)) != ERR_OK ||
+		    (!is_test_engine && (rc = check_choice("instances: engine", inst->engine, engines, e)) != ERR_OK) ||
 		    (rc = check_choice("instances: durability", inst->durability, durabilities, e)) != ERR_OK ||
 		    (rc = check_choice("instances: on_failure", inst->on_failure, policies, e)) != ERR_OK)
 			return rc;
@@ -175,6 +179,7 @@ static int check_instances(const struct config *c, struct err *e)
 	for (i = 0; i < c->vips_count; i++) {
 		const char *owner = c->vips[i].owner;
 
+		*ret_item = (int)i;
 		if ((rc = check_address("vips: address", c->vips[i].address, e)) != ERR_OK)
 			return rc;
 		if (strcmp(owner, "leader") != 0 && (strncmp(owner, "group:", 6) != 0 || !str_is_name(owner + 6)))
@@ -236,7 +241,7 @@ static int check_sql(const struct config *c, struct err *e)
 	return ERR_OK;
 }
 
-int config_check(struct config *c, struct err *e)
+int config_check(struct config *c, int *ret_item, struct err *e)
 {
 	static const char *const profiles[] = {"fast", "default", "relaxed", NULL};
 	static const char *const healths[] = {"insecure-open", NULL};
@@ -244,6 +249,7 @@ int config_check(struct config *c, struct err *e)
 	static const char *const formats[] = {"json", "text", "journald", NULL};
 	int rc;
 
+	*ret_item = -1;
 	if ((rc = check_name("cluster", c->cluster, e)) != ERR_OK || (rc = check_name("node", c->node, e)) != ERR_OK ||
 	    (rc = check_address("address", c->address, e)) != ERR_OK ||
 	    (rc = check_choice("role", c->role, roles, e)) != ERR_OK ||
@@ -258,7 +264,7 @@ int config_check(struct config *c, struct err *e)
 	if ((rc = check_tls(c, e)) != ERR_OK || (rc = check_sql(c, e)) != ERR_OK)
 		return rc;
 	if ((rc = check_dirs(c, e)) != ERR_OK || (rc = config_settle_backup(c, e)) != ERR_OK ||
-	    (rc = check_nodes(c, e)) != ERR_OK)
+	    (rc = check_nodes(c, ret_item, e)) != ERR_OK)
 		return rc;
-	return check_instances(c, e);
+	return check_instances(c, ret_item, e);
 }

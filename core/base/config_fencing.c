@@ -71,7 +71,7 @@ static int settle_watchdog(struct config_watchdog *w, struct err *e)
 	return ERR_OK;
 }
 
-static int check_options(char *const *options, unsigned count, struct err *e)
+static int check_options(const char *key, char *const *options, unsigned count, struct err *e)
 {
 	unsigned i;
 
@@ -79,9 +79,9 @@ static int check_options(char *const *options, unsigned count, struct err *e)
 		const char *eq = strchr(options[i], '=');
 
 		if (eq == NULL || eq == options[i] || strchr(options[i], '\n') != NULL)
-			return err_set(e, ERR_INVAL, "fence: options: \"%s\" must have the form KEY=VALUE", options[i]);
+			return err_set(e, ERR_INVAL, "%s: \"%s\" must have the form KEY=VALUE", key, options[i]);
 		if (strncmp(options[i], "action=", 7) == 0)
-			return err_set(e, ERR_INVAL, "fence: options: the action is always off: remove \"%s\"", options[i]);
+			return err_set(e, ERR_INVAL, "%s: the action is always off: remove \"%s\"", key, options[i]);
 	}
 	return ERR_OK;
 }
@@ -101,9 +101,9 @@ static int settle_fence(struct config_fence *f, struct err *e)
 		f->limit_s = FENCE_S;
 	if (f->limit_s > FENCE_MAX_S)
 		return err_set(e, ERR_INVAL, "fence: limit_s: %u exceeds the maximum of %d", f->limit_s, FENCE_MAX_S);
-	rc = check_options(f->options, f->options_count, e);
+	rc = check_options("fence: options", f->options, f->options_count, e);
 	for (i = 0; rc == ERR_OK && i < f->nodes_count; i++)
-		rc = check_options(f->nodes[i].options, f->nodes[i].options_count, e);
+		rc = check_options("fence: nodes: options", f->nodes[i].options, f->nodes[i].options_count, e);
 	return rc;
 }
 

@@ -40,6 +40,11 @@ int config_sync_max(const char *engine)
 	return strcmp(engine, "mariadb") == 0 ? 1 : CONFIG_NODES_MAX - 1;
 }
 
+bool config_counts_transactions(const char *engine)
+{
+	return engine != NULL && (strcmp(engine, "mariadb") == 0 || strcmp(engine, "mysql") == 0);
+}
+
 static int check_slots(const struct config_instance *inst, struct err *e)
 {
 	unsigned i;
@@ -77,7 +82,8 @@ static int check_replication_tls(const struct config_instance *inst, struct err 
 int config_check_instance(const struct config_instance *inst, struct err *e)
 {
 	if (inst->bootstrap.limit_s > COMMAND_LIMIT_S || inst->clone.limit_s > COMMAND_LIMIT_S)
-		return err_set(e, ERR_INVAL, "instances: limit_s: a command may take %d s at most", COMMAND_LIMIT_S);
+		return err_set(e, ERR_INVAL, "instances: %s: limit_s must be at most %d",
+		               inst->clone.limit_s > COMMAND_LIMIT_S ? "clone" : "bootstrap", COMMAND_LIMIT_S);
 	if (inst->bootstrap.from != NULL)
 		return err_set(e, ERR_INVAL,
 		               "instances: bootstrap: `from` is not valid under `bootstrap`: use `clone` to copy from another "

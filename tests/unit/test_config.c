@@ -104,9 +104,9 @@ static void encrypted_replication_needs_an_engine_and_certificates_for_it(void *
 	snprintf(text, sizeof text, "%s    replication_tls: perhaps\n", instance);
 	assert_refused(managed, text, "off, preferred or required");
 	assert_refused(managed, "instances:\n  - {group: g, engine: mysql, data_dir: /d, replication_tls: preferred}\n",
-	               "preferred does not work with mysql");
+	               "preferred is not supported with mysql");
 	assert_refused(managed, "instances:\n  - {group: g, engine: opengauss, data_dir: /d, replication_tls: required}\n",
-	               "does not work with opengauss");
+	               "is not supported with opengauss");
 }
 
 static void an_unknown_key_is_named(void **state)
@@ -143,7 +143,7 @@ static void what_sql_needs_is_said(void **state)
 {
 	(void)state;
 	assert_refused(good, "sql: {auth: password}\n", "insecure-trust");
-	assert_refused(good, "sql: {cert: /a.pem}\n", "belong together");
+	assert_refused(good, "sql: {cert: /a.pem}\n", "must be set together");
 	assert_refused(good, "sql: {listen: localhost}\n", "numeric");
 }
 
@@ -180,9 +180,93 @@ static void what_guards_a_primary_is_read_and_checked(void **state)
 	assert_refused(good, "watchdog: {mode: on}\n", "watchdog: mode");
 }
 
+#define HEAD     "cluster: lab\nnode: n1\naddress: 127.0.0.1\n"
+#define INSTANCE HEAD "instances:\n  - group: main\n    engine: postgresql\n    data_dir: /d\n" /* 7 lines */
+
+static void errors_give_the_line_and_the_expected_form(void **state)
+{
+	static const char *const cases[][2] = {
+	        {"", "the file is empty"},
+	        {"- a\n", "line 1: expected lines of the form `key: value`"},
+	        {"cluster:lab\nnode: n1\n", "line 1: missing space after the colon in `cluster:`"},
+	        {"\xef\xbb\xbf"
+	         "cluster:lab\r\n\r\nnode: n1\r\n",
+	         "line 1: missing space after the colon in `cluster:`"},
+	        {"cluster: lab\n# x\nnode:n1\n\naddress: 127.0.0.1\n", "line 3: missing space after the colon in `node:`"},
+	        {HEAD "role:data", "line 4: missing space after the colon in `role:`"},
+	        {HEAD "role:data\n", "line 4: missing space after the colon in `role:`"},
+	        {HEAD "tls:\n  mode:files\n", "line 5: missing space after the colon in `mode:`"},
+	        {HEAD "ports: {peer:7400}\n", "line 4: missing space after the colon in `peer:`"},
+	        {HEAD "instances:\n  - group:main\n    engine: mysql\n", "line 5: missing space after the colon in `group:`"},
+	        {HEAD "tls:\n\tmode: files\n", "line 5: tabs are not allowed"},
+	        {INSTANCE "\tport: 1\n", "line 8: tabs are not allowed"},
+	        {HEAD "user: \"mha\n\n", "that starts on line 4"},
+	        {HEAD "  role: data\n", "line 4: invalid YAML"},
+	        {HEAD "user: m\xfcller\n", "line 4: invalid leading UTF-8 octet: save the file as UTF-8"},
+	        {HEAD "ports:\n  pear: 1\n", "line 5: unknown key `pear`; valid keys here: peer, raft, sql"},
+	        {HEAD "node: n2\n", "line 4: duplicate key `node`, first set on line 2"},
+	        {HEAD "vips:\n  - address: 10.0.0.1\n", "line 5: required key `owner` is missing"},
+	        {HEAD "tls: files\n", "line 4: `tls` must be a mapping with the keys mode, ca"},
+	        {HEAD "user: [a]\n", "line 4: `user` must be a non-empty string"},
+	        {HEAD "instances:\n  group: main\n", "line 4: `instances` must be a list (each entry begins with \"- \")"},
+	        {INSTANCE "    settings:\n      work_mem: 8MB\n",
+	         "line 8: `settings` must be a list of \"name = value\" strings"},
+	        {INSTANCE "    settings:\n      - a = 1\n      - b: 2\n",
+	         "line 10: `settings` must be a list of \"name = value\""},
+	        {INSTANCE "    port: 70000\n", "line 8: `port` must be a whole number from 0 to 65535"},
+	        {INSTANCE "    port: 05432\n", "line 8: `port` must be a whole number"},
+	        {INSTANCE "    port: 5432,5433\n", "line 8: `port` must be a whole number"},
+	        {INSTANCE "    slot_ttl_s: -1\n", "line 8: `slot_ttl_s` must be a whole number of seconds"},
+	        {INSTANCE "    slot_ttl_s: 30m\n", "line 8: `slot_ttl_s` must be a whole number of seconds"},
+	        {INSTANCE "    slots:\n      - a\n      - B\n", "line 10: instances: slots: \"B\""},
+	        {INSTANCE "    bootstrap:\n      from: n2\n", "line 8: instances: bootstrap: `from` is not valid"},
+	        {INSTANCE "  - group: main\n    engine: mysql\n    data_dir: /e\n", "line 8: instances: two instances"},
+	        {INSTANCE "  - group: b\n    engine: postgres\n    data_dir: /e\n", "line 9: instances: engine: \"postgres\""},
+	        {HEAD "sql:\n  tls: offered\n  auth: md5\n", "line 6: sql: auth: \"md5\" is not one of scram"},
+	        {HEAD "fence:\n  command: /x\n  options: [a=b]\n  nodes:\n    - node: n1\n      options: [c]\n",
+	         "line 9: fence: nodes: options"},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
+		assert_refused(cases[i][0], "", cases[i][1]);
+}
+
+static void the_test_engine_is_not_offered(void **state)
+{
+	struct config *c = NULL;
+	struct err e = ERR_INIT;
+
+	(void)state;
+	assert_int_equal(load(HEAD, "instances: [{group: g, engine: postgres, data_dir: /d}]\n", &c, &e), ERR_INVAL);
+	assert_non_null(strstr(e.text, "is not one of postgresql, mariadb"));
+	assert_null(strstr(e.text, "fake"));
+}
+
+static void bom_crlf_aliases_and_seconds_are_read(void **state)
+{
+	struct config *c = NULL;
+	struct err e = ERR_INIT;
+
+	(void)state;
+	assert_int_equal(load("\xef\xbb\xbf"
+	                      "cluster: lab\r\nnode: &n n1\r\naddress: 127.0.0.1\r\nfailure_domain: *n\r\n",
+	                      "instances:\r\n  - {group: g, engine: mysql, data_dir: /d, slot_ttl_s: 90s, port: '3306'}\r\n",
+	                      &c, &e),
+	                 ERR_OK);
+	assert_string_equal(c->cluster, "lab");
+	assert_string_equal(c->failure_domain, "n1");
+	assert_int_equal(c->instances[0].slot_ttl_s, 90);
+	assert_int_equal(c->instances[0].port, 3306);
+	config_free(c);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+	        cmocka_unit_test(errors_give_the_line_and_the_expected_form),
+	        cmocka_unit_test(the_test_engine_is_not_offered),
+	        cmocka_unit_test(bom_crlf_aliases_and_seconds_are_read),
 	        cmocka_unit_test(a_short_file_gets_its_defaults),
 	        cmocka_unit_test(commands_and_slots_of_an_instance_are_read_and_checked),
 	        cmocka_unit_test(encrypted_replication_needs_an_engine_and_certificates_for_it),
