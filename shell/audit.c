@@ -62,7 +62,7 @@ int cluster_audit(struct shell *sh, const struct options *o, const char *const *
 	if (sh->out.format == OUT_JSON)
 		out_json(&sh->out, reply);
 	else if (sh->out.format == OUT_CSV)
-		states_csv(&sh->out, json_object_get(reply, "requests"), keys, true);
+		states_log_csv(&sh->out, json_object_get(reply, "requests"), keys, true);
 	else {
 		fill_audit(&t, json_object_get(reply, "requests"));
 		table_print(&t, &sh->out, TABLE_PLAIN, 0);

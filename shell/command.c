@@ -181,8 +181,14 @@ static int check_use(const struct command *c, const struct options *o, unsigned 
 
 	if (arg_count < c->arg_min)
 		return err_set(e, ERR_INVAL, "%s%s%s requires %s", c->noun, blank, verb, c->args);
-	if (arg_count > c->arg_max)
-		return err_set(e, ERR_INVAL, "%s%s%s: what is \"%s\"?", c->noun, blank, verb, o->words[o->word_count - 1]);
+	if (arg_count > c->arg_max) {
+		const char *extra = o->words[o->word_count - arg_count + c->arg_max];
+
+		if ((c->options & ~o->given & OPT_TO) != 0)
+			return err_set(e, ERR_INVAL, "unexpected argument \"%s\"; did you mean --to %s?", extra, extra);
+		return err_set(e, ERR_INVAL, "unexpected argument \"%s\"; usage: %s%s%s%s%s", extra, c->noun, blank, verb,
+		               c->args[0] != '\0' ? " " : "", c->args);
+	}
 	if (foreign != 0)
 		return err_set(e, ERR_INVAL, "%s%s%s does not accept %s", c->noun, blank, verb, options_name(foreign));
 	return ERR_OK;

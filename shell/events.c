@@ -62,7 +62,7 @@ static void print_events(struct shell *sh, const json_t *reply, bool is_first, b
 		lines.is_terminal = false;
 		json_array_foreach(events, i, event) out_json(&lines, event);
 	} else if (sh->out.format == OUT_CSV) {
-		states_csv(&sh->out, events, keys, is_first);
+		states_log_csv(&sh->out, events, keys, is_first);
 	} else {
 		table_init(&t);
 		fill_table(&t, events);

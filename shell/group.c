@@ -181,13 +181,14 @@ static void describe_switchover(struct buf *b, const json_t *group, const char *
 	char primary[32], name[32];
 	const char *from = api_text(group, "primary", primary);
 
-	buf_printf(b, "switchover of group %s: from %s to %s\n", api_text(group, "name", name), from != NULL ? from : "nobody",
-	           to != NULL ? to : "the best replica");
+	buf_printf(b, "switchover of group %s: from %s to %s\n", api_text(group, "name", name),
+	           from != NULL ? from : "the current primary", to != NULL ? to : "the best replica");
 	buf_puts(b, "  clients are disconnected and writes pause briefly; open transactions are rolled back\n"
 	            "  no acknowledged write is lost; if a step fails before the promotion, the old primary resumes service\n");
 }
 
-/* The replica that will be promoted as things look: the one asked for, or the one that lacks least. NULL: none is known. */
+/* The replica that will be promoted as things look: the one asked for, or the one that lacks least. The recorded primary is no
+ * candidate, although it reports the role of a replica while it restarts. NULL: none is known. */
 static const json_t *find_successor(const json_t *group, const char *to)
 {
 	const json_t *instance, *best = NULL;
@@ -199,7 +200,8 @@ static const json_t *find_successor(const json_t *group, const char *to)
 	{
 		node = json_string_value(json_object_get(instance, "node"));
 		role = api_text(instance, "role", text);
-		if (node == NULL || role == NULL || strcmp(role, "replica") != 0 || (to != NULL && strcmp(to, node) != 0))
+		if (node == NULL || role == NULL || strcmp(role, "replica") != 0 || (to != NULL && strcmp(to, node) != 0) ||
+		    json_equal(json_object_get(instance, "node"), json_object_get(group, "primary")))
 			continue;
 		if (best == NULL || api_int(instance, "lag_bytes", INT64_MAX) < api_int(best, "lag_bytes", INT64_MAX))
 			best = instance;
@@ -210,22 +212,24 @@ static const json_t *find_successor(const json_t *group, const char *to)
 static void describe_loss(struct buf *b, const json_t *group, const char *to)
 {
 	const json_t *successor = find_successor(group, to);
-	int64_t bytes = api_int(successor, "lag_bytes", -1);
-	char primary[32], node[32];
+	int64_t lag = api_int(successor, "lag_bytes", -1);
+	char primary[32], node[32], engine[32], amount[TEXT_LAG_SIZE];
 	const char *from = api_text(group, "primary", primary);
 
 	if (from == NULL)
 		from = "the primary";
-	if (successor == NULL)
-		buf_puts(b, "  data at risk: unknown, no replica is reachable\n");
-	else if (bytes < 0)
+	if (to != NULL && strcmp(to, from) == 0)
+		buf_printf(b, "  %s is already the primary of this group\n", to);
+	else if (successor == NULL)
+		buf_printf(b, "  data at risk: unknown, %s\n",
+		           to != NULL ? "the target is not a running replica" : "no replica is running");
+	else if (lag < 0)
 		buf_printf(b, "  data at risk: unknown, the position of %s or %s has not been reported\n", from,
 		           api_text(successor, "node", node));
 	else
-		buf_printf(b,
-		           "  data at risk: %" PRId64
-		           " bytes that %s had when last heard and %s has not, and what %s wrote since\n",
-		           bytes, from, api_text(successor, "node", node), from);
+		buf_printf(b, "  data at risk: %s by which %s lags the last reported position of %s, plus any later writes\n",
+		           text_lag(api_text(group, "engine", engine), (uint64_t)lag, amount),
+		           api_text(successor, "node", node), from);
 }
 
 static void describe_failover(struct buf *b, const json_t *group, const struct options *o)

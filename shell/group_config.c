@@ -31,7 +31,7 @@ static int get(struct shell *sh, const char *group, const char *what, json_t **r
 
 int group_show_config(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
-	char what[64] = "config", *text;
+	char what[64] = "config";
 	uint64_t version = 0;
 	json_t *reply;
 	int rc = args[1] != NULL ? str_to_u64(args[1], "VERSION", 1, INT64_MAX, &version, e) : ERR_OK;
@@ -47,9 +47,7 @@ int group_show_config(struct shell *sh, const struct options *o, const char *con
 	if (sh->out.format == OUT_JSON) {
 		out_json(&sh->out, reply);
 	} else {
-		text = json_dumps(json_object_get(reply, "config"), JSON_STYLE);
-		fprintf(sh->out.stream, "%s\n", text != NULL ? text : "{}");
-		free(text);
+		out_json_styled(&sh->out, json_object_get(reply, "config"), JSON_STYLE);
 		if (api_int(reply, "number", 0) > 0)
 			shell_say("configuration version %" PRId64, api_int(reply, "number", 0));
 		else

@@ -50,7 +50,7 @@ int main(int argc, char **argv)
 		code = run(&sh, &o);
 	}
 	if (fflush(stdout) != 0 && code == SHELL_OK) {
-		shell_say("cannot write to standard output: %m");
+		shell_error("cannot write to standard output: %m");
 		code = SHELL_ERROR;
 	}
 	shell_done(&sh);

@@ -61,13 +61,37 @@ int out_parse_format(const char *word, enum out_format *ret, struct err *e)
 	return err_set(e, ERR_INVAL, "unknown format \"%s\": use table, json or csv", word);
 }
 
+void out_json_styled(const struct out *o, const json_t *value, size_t flags)
+{
+	char *text = json_dumps(value, flags | JSON_ENCODE_ANY);
+	unsigned control;
+	size_t n;
+
+	/* jansson escapes only C0; DEL and C1 can occur only inside strings, where \u keeps the value. */
+	for (const char *s = text != NULL ? text : "{}"; *s != '\0'; s += n) {
+		n = str_next(s, &control);
+		if (control >= 0x7f)
+			fprintf(o->stream, "\\u%04X", control);
+		else
+			fwrite(s, 1, n, o->stream);
+	}
+	fputc('\n', o->stream);
+	free(text);
+}
+
 void out_json(const struct out *o, const json_t *value)
 {
 	/* 15 digits: 0.21 stays 0.21. Numbers beyond 2^53 are integers in our JSON and not touched by it. */
-	size_t flags = JSON_ENCODE_ANY | JSON_REAL_PRECISION(15);
+	out_json_styled(o, value, JSON_REAL_PRECISION(15) | (o->is_terminal ? JSON_INDENT(2) : JSON_COMPACT));
+}
 
-	json_dumpf(value, o->stream, flags | (o->is_terminal ? JSON_INDENT(2) : JSON_COMPACT));
-	fputc('\n', o->stream);
+void out_text(const struct out *o, const char *text)
+{
+	struct buf b = {0};
+
+	buf_add_escaped(&b, text, "\n\t");
+	fputs(b.data, o->stream);
+	buf_done(&b);
 }
 
 void table_init(struct table *t)
@@ -326,12 +350,10 @@ void table_print_rows(const struct table *t, const struct out *o, enum table_sty
 	print_table(t, &(struct row_layout){.out = o, .style = style, .indent = indent}, false);
 }
 
-static void print_csv_field(FILE *f, const char *s)
+static void print_csv_field(FILE *f, const char *s, const char *special)
 {
-	if (s == NULL)
-		return;
 	/* RFC 4180. An empty string is quoted, so that it differs from no value. */
-	if (s[0] != '\0' && strpbrk(s, ",\"\r\n") == NULL) {
+	if (s[0] != '\0' && strpbrk(s, special) == NULL) {
 		fputs(s, f);
 		return;
 	}
@@ -344,6 +366,23 @@ static void print_csv_field(FILE *f, const char *s)
 	fputc('"', f);
 }
 
+static void print_csv_cell(const struct table *t, const struct out *o, const char *s)
+{
+	struct buf b = {0};
+
+	if (s == NULL)
+		return;
+	if (t->csv == CSV_NO_FORMULA && strspn(s + strspn(s, " "), "=+-@") > 0)
+		buf_puts(&b, "'");
+	if (t->csv == CSV_VERBATIM && !o->is_terminal)
+		buf_puts(&b, s);
+	else
+		buf_add_escaped(&b, s, t->csv == CSV_VERBATIM ? "\n\t" : "");
+	/* Some spreadsheets also split at a semicolon, which would start a new cell. */
+	print_csv_field(o->stream, b.data, t->csv == CSV_NO_FORMULA ? ",;\"" : ",\"\r\n");
+	buf_done(&b);
+}
+
 void table_print_csv(const struct table *t, const struct out *o, bool with_titles)
 {
 	size_t i, c;
@@ -351,11 +390,11 @@ void table_print_csv(const struct table *t, const struct out *o, bool with_title
 	if (t->column_count == 0)
 		return;
 	for (c = 0; with_titles && c < t->column_count; c++) {
-		print_csv_field(o->stream, t->titles[c]);
+		print_csv_cell(t, o, t->titles[c]);
 		fputc(c + 1 < t->column_count ? ',' : '\n', o->stream);
 	}
 	for (i = 0; i < t->cell_count; i++) {
-		print_csv_field(o->stream, t->cells[i]);
+		print_csv_cell(t, o, t->cells[i]);
 		fputc((i + 1) % t->column_count != 0 ? ',' : '\n', o->stream);
 	}
 }

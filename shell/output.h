@@ -27,6 +27,12 @@ int out_parse_format(const char *word, enum out_format *ret, struct err *e) MUST
 /* One JSON value and a newline: one line, or indented on a terminal. */
 void out_json(const struct out *o, const json_t *value);
 
+/* Text that may span lines, with all other control characters escaped. */
+void out_text(const struct out *o, const char *text);
+
+/* Like out_json, with jansson's flags. */
+void out_json_styled(const struct out *o, const json_t *value, size_t flags);
+
 enum cell_colour { COLOUR_NONE, COLOUR_GOOD, COLOUR_WARN, COLOUR_BAD };
 
 /* The escape sequence that switches to a colour; COLOUR_NONE: back to normal. Borrowed, static. */
@@ -37,7 +43,15 @@ enum table_style {
 	TABLE_RULED  /* titles as they are, a rule below, columns apart by " | ": query results */
 };
 
+/* How a table's cells are written as CSV. */
+enum csv_cells {
+	CSV_ESCAPED,    /* control characters are escaped */
+	CSV_NO_FORMULA, /* also, ' precedes text that a spreadsheet would evaluate */
+	CSV_VERBATIM    /* query results: unchanged, except on a terminal */
+};
+
 struct table {
+	enum csv_cells csv;
 	size_t column_count;
 	char **titles;
 	bool *is_number;   /* per column: to the right */

@@ -54,20 +54,35 @@ enum shell_exit shell_exit_of(enum err_code code)
 	}
 }
 
+static void __attribute__((format(printf, 2, 0))) print_message(const char *prefix, const char *fmt, va_list ap)
+{
+	struct buf b = {0};
+	char text[2048];
+
+	vsnprintf(text, sizeof text, fmt, ap);
+	buf_puts(&b, prefix);
+	text_add_safe(&b, text);
+	buf_puts(&b, "\n");
+	fputs(b.data, stderr);
+	buf_done(&b);
+}
+
 void shell_say(const char *fmt, ...)
 {
-	struct buf b = {0}, safe = {0};
-	char text[2048];
 	va_list ap;
 
 	va_start(ap, fmt);
-	vsnprintf(text, sizeof text, fmt, ap);
+	print_message("", fmt, ap);
 	va_end(ap);
-	text_add_safe(&safe, text);
-	buf_printf(&b, PROGRAM ": %s\n", safe.data != NULL ? safe.data : "");
-	fputs(b.data, stderr);
-	buf_done(&safe);
-	buf_done(&b);
+}
+
+void shell_error(const char *fmt, ...)
+{
+	va_list ap;
+
+	va_start(ap, fmt);
+	print_message(PROGRAM ": ", fmt, ap);
+	va_end(ap);
 }
 
 void shell_hint(struct shell *sh, const char *fmt, ...)
@@ -85,7 +100,7 @@ void shell_hint(struct shell *sh, const char *fmt, ...)
 enum shell_exit shell_report(struct shell *sh, const struct err *e)
 {
 	fflush(sh->out.stream); /* data first, so that both in one terminal read in order */
-	shell_say("%s", e->text);
+	shell_error("%s", e->text);
 	if (sh->detail.len > 0)
 		fputs(sh->detail.data, stderr);
 	if (sh->hint.len > 0)

@@ -46,8 +46,9 @@ enum shell_exit shell_report(struct shell *sh, const struct err *e);
 
 enum shell_exit shell_exit_of(enum err_code code);
 
-/* A message for the operator on stderr: "mha-shell: ...". */
+/* A message for the operator on stderr. Only errors have the prefix "mha-shell: ". */
 void shell_say(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
+void shell_error(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 
 void shell_hint(struct shell *sh, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 

@@ -139,6 +139,7 @@ static void print_rows(const struct out *o, const PGresult *res)
 		for (c = 0; c < PQnfields(res); c++)
 			table_cell(&t, cell(res, r, c));
 	if (o->format == OUT_CSV) {
+		t.csv = CSV_VERBATIM;
 		table_print_csv(&t, o, true);
 	} else {
 		table_print(&t, o, TABLE_RULED, 0);

@@ -161,7 +161,7 @@ static void cancel(PGconn *conn)
 
 	fputs("\n", stderr);
 	if (c == NULL || PQcancel(c, why, sizeof why) != 1)
-		shell_say("could not send the cancel request: %s", why);
+		shell_error("could not send the cancel request: %s", why);
 	PQfreeCancel(c);
 }
 
@@ -218,7 +218,10 @@ static void copy_out(const struct out *o, PGconn *conn)
 	int n;
 
 	while ((n = PQgetCopyData(conn, &row, 0)) > 0) {
-		fwrite(row, 1, (size_t)n, o->stream);
+		if (o->is_terminal)
+			out_text(o, row);
+		else
+			fwrite(row, 1, (size_t)n, o->stream);
 		PQfreemem(row);
 	}
 }
@@ -227,8 +230,13 @@ static void print_bare(const struct out *o, const PGresult *res)
 {
 	int r;
 
-	for (r = 0; r < PQntuples(res); r++)
-		fprintf(o->stream, "%s;\n", PQgetvalue(res, r, 0));
+	for (r = 0; r < PQntuples(res); r++) {
+		if (o->is_terminal)
+			out_text(o, PQgetvalue(res, r, 0));
+		else
+			fputs(PQgetvalue(res, r, 0), o->stream);
+		fputs(";\n", o->stream);
+	}
 }
 
 /* Print one result; the first error of a message is kept in *e. */

@@ -100,7 +100,7 @@ static const char *state_text(const json_t *instance, char buf[48])
 void states_instances(struct table *t, const json_t *group)
 {
 	const json_t *instance;
-	char text[32], lag[16], state[48];
+	char text[32], lag[TEXT_LAG_SIZE], state[48];
 	int64_t lag_bytes;
 	bool has_tags, is_cascade = has_cascade(group);
 	size_t i;
@@ -123,7 +123,7 @@ void states_instances(struct table *t, const json_t *group)
 		states_cell(t, state_text(instance, state));
 		table_cell(t, api_text(instance, "position", text));
 		lag_bytes = api_int(instance, "lag_bytes", -1);
-		table_cell(t, lag_bytes >= 0 ? text_bytes((uint64_t)lag_bytes, lag) : NULL);
+		table_cell(t, lag_bytes >= 0 ? text_lag(api_text(group, "engine", text), (uint64_t)lag_bytes, lag) : NULL);
 		table_cell(t, api_text(instance, "sync", text));
 		if (is_cascade)
 			table_cell(t, api_text(instance, "upstream", text));
@@ -180,6 +180,16 @@ void states_csv(const struct out *o, const json_t *array, const char *const *key
 	struct table t;
 
 	fill(&t, array, keys);
+	table_print_csv(&t, o, with_titles);
+	table_done(&t);
+}
+
+void states_log_csv(const struct out *o, const json_t *array, const char *const *keys, bool with_titles)
+{
+	struct table t;
+
+	fill(&t, array, keys);
+	t.csv = CSV_NO_FORMULA;
 	table_print_csv(&t, o, with_titles);
 	table_done(&t);
 }

@@ -27,6 +27,9 @@ void states_vips(struct table *t, const json_t *reply);
 /* Print the members `keys` (ended by NULL) of each object of an array as CSV. */
 void states_csv(const struct out *o, const json_t *array, const char *const *keys, bool with_titles);
 
+/* The same for events and the audit log, which people open in spreadsheets: no cell starts a formula. */
+void states_log_csv(const struct out *o, const json_t *array, const char *const *keys, bool with_titles);
+
 /* Print the members `keys` of each object in the reply's array `list`, or the reply itself with --format json. */
 void states_list(const struct out *o, const json_t *reply, const char *list, const char *const *keys);
 

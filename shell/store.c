@@ -99,6 +99,7 @@ static void print_backup(const struct out *out, const json_t *status)
 {
 	const json_t *last = json_object_get(status, "last_backup");
 	int64_t now = api_int(status, "now_ms", 0), good = api_int(status, "last_good_ms", 0);
+	struct buf line = {0};
 	char text[32];
 
 	fprintf(out->stream, "last backup: ");
@@ -107,12 +108,14 @@ static void print_backup(const struct out *out, const json_t *status)
 	else
 		print_age(out->stream, now - good);
 	if (json_is_object(last) && strcmp(json_string_value(json_object_get(last, "result")), "ok") == 0)
-		fprintf(out->stream, ", %s on %s\n", api_text(last, "path", text),
-		        json_string_value(json_object_get(last, "node")));
+		buf_printf(&line, ", %s on %s\n", api_text(last, "path", text),
+		           json_string_value(json_object_get(last, "node")));
 	else if (json_is_object(last))
-		fprintf(out->stream, "; the latest attempt failed: %s\n", json_string_value(json_object_get(last, "reason")));
+		buf_printf(&line, "; the latest attempt failed: %s\n", json_string_value(json_object_get(last, "reason")));
 	else
-		fprintf(out->stream, "\n");
+		buf_puts(&line, "\n");
+	out_text(out, line.data);
+	buf_done(&line);
 	if (api_int(status, "backup_every_s", 0) > 0)
 		fprintf(out->stream, "schedule on the leader: every %" PRId64 " s, keeping %" PRId64 " in %s\n",
 		        api_int(status, "backup_every_s", 0), api_int(status, "backup_keep", 0),

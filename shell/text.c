@@ -1,6 +1,9 @@
 #include "shell/text.h"
 
+#include "core/base/config.h"
+
 #include <ctype.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -106,6 +109,14 @@ char *text_bytes(uint64_t bytes, char *buf)
 		i++;
 	}
 	snprintf(buf, 16, i == 0 ? "%.0f %s" : "%.1f %s", v, units[i]);
+	return buf;
+}
+
+char *text_lag(const char *engine, uint64_t lag, char *buf)
+{
+	if (!config_counts_transactions(engine))
+		return text_bytes(lag, buf);
+	snprintf(buf, TEXT_LAG_SIZE, "%" PRIu64 " transaction%s", lag, lag == 1 ? "" : "s");
 	return buf;
 }
 

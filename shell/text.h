@@ -22,6 +22,10 @@ void text_add_utf8(struct buf *b, const char *s);
 /* "0 B", "1.5 MB" (powers of 1024); buf must hold 16 bytes. Returns buf. */
 char *text_bytes(uint64_t bytes, char *buf);
 
+/* Replication lag in the engine's unit: "1.5 MB" or "12 transactions". buf must hold TEXT_LAG_SIZE bytes. Returns buf. */
+#define TEXT_LAG_SIZE 40
+char *text_lag(const char *engine, uint64_t lag, char *buf);
+
 /* "2026-11-23T18:50:21.123Z" as "2026-11-23 19:50:21.123" in the local zone; anything else is copied. buf must hold 40 bytes.
  * Returns buf. */
 char *text_local_time(const char *iso, char *buf);

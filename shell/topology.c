@@ -46,9 +46,9 @@ static json_t *branches(const json_t *instances, const char *parent, unsigned de
 }
 
 /* "n2  replica, running, synchronous, 16 KB behind" */
-static void print_instance(const struct out *o, const json_t *instance)
+static void print_instance(const struct out *o, const char *engine, const json_t *instance)
 {
-	char node[32], role[32], state[32], lag[16];
+	char node[32], role[32], state[32], lag[TEXT_LAG_SIZE];
 	int64_t lag_bytes = api_int(instance, "lag_bytes", -1);
 	const char *is = api_text(instance, "role", role), *how = api_text(instance, "state", state);
 	bool is_replica = is != NULL && strcmp(is, "replica") == 0;
@@ -58,11 +58,11 @@ static void print_instance(const struct out *o, const json_t *instance)
 	if (is_replica && api_bool(instance, "sync"))
 		fprintf(o->stream, ", synchronous");
 	if (is_replica && lag_bytes >= 0)
-		fprintf(o->stream, ", %s behind", text_bytes((uint64_t)lag_bytes, lag));
+		fprintf(o->stream, ", %s behind", text_lag(engine, (uint64_t)lag_bytes, lag));
 	fputc('\n', o->stream);
 }
 
-static void print_branches(const struct out *o, const json_t *list, const char *before)
+static void print_branches(const struct out *o, const char *engine, const json_t *list, const char *before)
 {
 	size_t i, count = json_array_size(list);
 	const json_t *instance;
@@ -71,13 +71,13 @@ static void print_branches(const struct out *o, const json_t *list, const char *
 	json_array_foreach(list, i, instance)
 	{
 		fprintf(o->stream, "%s%s", before, i + 1 < count ? "├─ " : "└─ ");
-		print_instance(o, instance);
+		print_instance(o, engine, instance);
 		snprintf(deeper, sizeof deeper, "%s%s", before, i + 1 < count ? "│  " : "   ");
-		print_branches(o, json_object_get(instance, "replicas"), deeper);
+		print_branches(o, engine, json_object_get(instance, "replicas"), deeper);
 	}
 }
 
-static void print_group(const struct out *o, const json_t *group, bool is_first)
+static void print_group(const struct out *o, const json_t *group, const char *engine, bool is_first)
 {
 	char name[32], state[32];
 	const char *is = api_text(group, "state", state);
@@ -89,8 +89,8 @@ static void print_group(const struct out *o, const json_t *group, bool is_first)
 	fputc('\n', o->stream);
 	json_array_foreach(json_object_get(group, "tree"), i, top)
 	{
-		print_instance(o, top);
-		print_branches(o, json_object_get(top, "replicas"), "");
+		print_instance(o, engine, top);
+		print_branches(o, engine, json_object_get(top, "replicas"), "");
 	}
 }
 
@@ -151,7 +151,11 @@ int cluster_topology(struct shell *sh, const struct options *o, const char *cons
 	else if (sh->out.format == OUT_CSV)
 		print_csv(&sh->out, status);
 	else
-		json_array_foreach(json_object_get(reply, "groups"), i, group) print_group(&sh->out, group, i == 0);
+		json_array_foreach(json_object_get(reply, "groups"), i, group)
+		        print_group(&sh->out, group,
+		                    json_string_value(
+		                            json_object_get(json_array_get(json_object_get(status, "groups"), i), "engine")),
+		                    i == 0);
 	rc = api_check_quorum(sh, status, e);
 	json_decref(reply);
 	json_decref(status);

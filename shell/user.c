@@ -71,13 +71,13 @@ static int read_verifier(char *ret, struct err *e)
 
 /* --- changes --- */
 
-/* Takes body. said: what to tell of the user when it is done. */
+/* Takes body. said: the success message, which the user's name completes. */
 static int change(struct shell *sh, const char *path, json_t *body, const char *said, struct err *e)
 {
 	struct buf text = {0};
 	int rc;
 
-	buf_printf(&text, "user %s %s", json_string_value(json_object_get(body, "name")), said);
+	buf_printf(&text, "%s %s", said, json_string_value(json_object_get(body, "name")));
 	rc = api_post(sh, path, body, text.data, e);
 	buf_done(&text);
 	return rc;
@@ -94,13 +94,13 @@ static int set_password(struct shell *sh, const char *path, const char *name, co
 int user_add(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
 	(void)o;
-	return set_password(sh, "/v1/users/add", args[0], "is there now; `mha-shell user grant` gives it a right", e);
+	return set_password(sh, "/v1/users/add", args[0], "created user", e);
 }
 
 int user_passwd(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
 	(void)o;
-	return set_password(sh, "/v1/users/passwd", args[0], "has a new password", e);
+	return set_password(sh, "/v1/users/passwd", args[0], "changed the password of user", e);
 }
 
 static json_t *right_body(const struct options *o, const char *const *args)
@@ -110,17 +110,22 @@ static json_t *right_body(const struct options *o, const char *const *args)
 
 int user_grant(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
-	return change(sh, "/v1/users/grant", right_body(o, args), "has that right now", e);
+	char said[64];
+
+	snprintf(said, sizeof said, "granted %.40s to", args[1]);
+	return change(sh, "/v1/users/grant", right_body(o, args), said, e);
 }
 
 int user_revoke(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
-	return change(sh, "/v1/users/revoke", right_body(o, args), "has lost that right; open sessions learn of it in seconds",
-	              e);
+	char said[64];
+
+	snprintf(said, sizeof said, "revoked %.40s from", args[1]);
+	return change(sh, "/v1/users/revoke", right_body(o, args), said, e);
 }
 
 int user_drop(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
 	(void)o;
-	return change(sh, "/v1/users/drop", json_pack("{s:s}", "name", args[0]), "is gone; its sessions end in seconds", e);
+	return change(sh, "/v1/users/drop", json_pack("{s:s}", "name", args[0]), "dropped user", e);
 }

@@ -12,10 +12,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #define DUMP_TIMEOUT_MS 600000
 #define COMMAND_MS      900000
+#define OUTPUT_BYTES    16384 /* of the command's output, the end is logged */
 
 struct backup {
 	uv_loop_t *loop;
@@ -31,6 +33,7 @@ struct backup {
 	uv_work_t work;
 	uv_process_t process; /* the operator's command */
 	uv_timer_t limit;     /* of the command */
+	int output_fd;        /* collects the command's output */
 	bool is_timed_out;
 	bool is_closing;
 	unsigned parts_open;
@@ -108,11 +111,26 @@ static void end(struct backup *b, const struct err *e)
 
 /* --- the operator's command --- */
 
+/* The output goes through the log, which escapes control characters. Closes fd. */
+static void log_output(int fd)
+{
+	char text[OUTPUT_BYTES + 1], *rest;
+	off_t size = lseek(fd, 0, SEEK_END);
+	ssize_t n = pread(fd, text, OUTPUT_BYTES, size > OUTPUT_BYTES ? size - OUTPUT_BYTES : 0);
+
+	text[n > 0 ? n : 0] = '\0';
+	for (char *line = strtok_r(text, "\r\n", &rest); line != NULL; line = strtok_r(NULL, "\r\n", &rest))
+		log_info("backup.command", "%s", line);
+	close(fd);
+}
+
 static void process_closed_cb(uv_handle_t *h)
 {
 	struct backup *b = h->data;
 	struct err e = b->job->e;
 
+	if (b->output_fd >= 0)
+		log_output(b->output_fd);
 	end(b, &e);
 }
 
@@ -146,10 +164,10 @@ static void run_command(struct backup *b)
 	char *command = b->config->backup.command;
 	const char *slash = strrchr(b->status.path, '/');
 	char *argv[] = {(char *)"/bin/sh", (char *)"-c", command, (char *)"mha-backup", (char *)slash + 1, NULL};
-	int fd = open(b->status.path, O_RDONLY | O_CLOEXEC);
+	int fd = open(b->status.path, O_RDONLY | O_CLOEXEC), output_fd = memfd_create("output", MFD_CLOEXEC);
 	uv_stdio_container_t stdio[] = {{.flags = UV_INHERIT_FD, .data.fd = fd},
-	                                {.flags = UV_INHERIT_FD, .data.fd = STDERR_FILENO},
-	                                {.flags = UV_INHERIT_FD, .data.fd = STDERR_FILENO}};
+	                                {.flags = UV_INHERIT_FD, .data.fd = output_fd},
+	                                {.flags = UV_INHERIT_FD, .data.fd = output_fd}};
 	uv_process_options_t o = {.file = argv[0],
 	                          .args = argv,
 	                          .exit_cb = exit_cb,
@@ -161,7 +179,8 @@ static void run_command(struct backup *b)
 	b->is_timed_out = false;
 	b->status.phase = "command";
 	b->process.data = b;
-	rc = fd < 0 ? UV_EIO : uv_spawn(b->loop, &b->process, &o);
+	b->output_fd = output_fd;
+	rc = fd < 0 || output_fd < 0 ? UV_EIO : uv_spawn(b->loop, &b->process, &o);
 	if (fd >= 0)
 		close(fd);
 	if (rc == 0) {

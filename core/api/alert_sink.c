@@ -123,8 +123,11 @@ static void tell_syslog(const json_t *alert, const char *body)
 {
 	const char *severity = api_member(alert, "severity");
 	int priority = strcmp(severity, "critical") == 0 ? LOG_CRIT : strcmp(severity, "info") == 0 ? LOG_INFO : LOG_WARNING;
+	struct buf line = {0};
 
-	syslog(LOG_DAEMON | priority, "mha4rdb: %s", body);
+	buf_add_escaped(&line, body, "");
+	syslog(LOG_DAEMON | priority, "mha4rdb: %s", line.data);
+	buf_done(&line);
 }
 
 static bool is_webhook(const struct sink *s)

@@ -83,7 +83,7 @@ void api_group_restart(struct control *c, struct http_request *r, const char *gr
 	         ", %.200s, '%s');",
 	         group, b->at, quoted.data, names);
 	snprintf(event, sizeof event, "group %s: rolling restart of %s, %s by %.40s", group, names,
-	         at != 0 ? "planned" : "asked", who);
+	         at != 0 ? "scheduled" : "requested", who);
 	trust_issue(c, &i, begun, b);
 	buf_done(&quoted);
 }

@@ -62,7 +62,7 @@ static void tag(struct control *c, struct http_request *r, const struct group_re
 	}
 	snprintf(name, sizeof name, "instance:%s:%s:%s", g->name, c->config->nodes[node].name, key);
 	write_policy(&b, name, stored);
-	snprintf(text, sizeof text, "group %s: set %s=%s on %s", g->name, key, c->config->nodes[node].name, value);
+	snprintf(text, sizeof text, "group %s: set %s=%s on %s", g->name, key, value, c->config->nodes[node].name);
 	change_set(c, r, b.data, text);
 	buf_done(&b);
 }

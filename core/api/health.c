@@ -84,13 +84,15 @@ static const struct instance_report *find_primary(struct question *q, const char
 static bool is_near(struct question *q, const struct instance_report *r)
 {
 	const struct instance_report *p = find_primary(q, r->group);
+	const struct config_instance *local = config_find_instance(q->c->config, r->group);
 	uint64_t lag;
 	char text[80];
 
 	if (p == NULL)
 		return say_no(q, r->group, "lag unknown: the primary has not reported its position");
 	lag = p->position > r->position ? p->position - r->position : 0;
-	snprintf(text, sizeof text, "its replica here is %" PRIu64 " bytes behind", lag);
+	snprintf(text, sizeof text, "the local replica is %" PRIu64 " %s behind", lag,
+	         local != NULL && config_counts_transactions(local->engine) ? "transactions" : "bytes");
 	return lag <= q->lag || say_no(q, r->group, text);
 }
 

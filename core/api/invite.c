@@ -13,8 +13,7 @@
 #define TTL_DEFAULT_S 3600
 #define TTL_MAX_S     (7 * 86400)
 #define RENAME_HINT                                                                                                            \
-	"to replace a lost host, remove it first (`mha-shell node remove NAME`); nodes cannot be renamed: remove the "         \
-	"old "                                                                                                                 \
+	"to replace a lost host, remove it first (`mha-shell node remove NAME`); nodes cannot be renamed: remove the old "     \
 	"name and add the new one"
 
 struct invite_job {

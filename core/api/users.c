@@ -96,7 +96,7 @@ static void put_name(struct buf *b, const char *name)
 	buf_puts(b, "\"");
 }
 
-/* Run b, a statement about the user that the body names; both are taken. what: for the event, "was made". */
+/* Run b, a statement about the user that the body names; both are taken. what: for the event, "was created". */
 static void change(struct control *c, struct http_request *r, json_t *body, struct buf *b, const char *what)
 {
 	struct users_job *j = new_job(c, r);
@@ -204,7 +204,8 @@ static void set_right(struct control *c, struct http_request *r, bool is_grant)
 		buf_puts(&b, is_grant ? " TO " : " FROM ");
 		put_name(&b, api_member(body, "name"));
 	}
-	snprintf(what, sizeof what, "%s privilege %s on %.32s", is_grant ? "got" : "lost", right, api_member(body, "database"));
+	snprintf(what, sizeof what, "%s privilege %s on %.32s", is_grant ? "was granted" : "lost", right,
+	         api_member(body, "database"));
 	change(c, r, body, &b, what);
 }
 

@@ -1,5 +1,7 @@
 #include "core/base/log_form.h"
 
+#include "core/base/str.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -25,40 +27,43 @@ bool log_parse_level(const char *name, enum log_level *ret)
 	return false;
 }
 
-size_t log_form_text(const struct log_record *r, char *buf, size_t size)
+/* Appends s so that it stays on one line and cannot control a terminal; is_json: as the inside of a JSON string. */
+static size_t add_escaped(char *out, size_t len, size_t cap, const char *s, bool is_json)
 {
-	size_t len =
-	        (size_t)snprintf(buf, size, "%s %-5s %s %s: %s%s%s%s", r->when + 11, level_names[r->level], r->prog, r->obj,
-	                         r->msg, r->request[0] != '\0' ? " [" : "", r->request, r->request[0] != '\0' ? "]" : "");
+	unsigned control;
+	size_t n;
 
-	if (len >= size)
-		len = size - 2;
-	buf[len++] = '\n';
+	for (; *s != '\0' && len + 8 < cap; s += n) {
+		n = str_next(s, &control);
+		if (!is_json && (control == '\n' || control == '\t')) {
+			out[len++] = ' ';
+		} else if (control != 0) {
+			len += (size_t)snprintf(out + len, cap - len, is_json ? "\\u%04x" : "\\x%02x", control);
+		} else {
+			if (is_json && (*s == '"' || *s == '\\'))
+				out[len++] = '\\';
+			memcpy(out + len, s, n);
+			len += n;
+		}
+	}
 	return len;
 }
 
-/* s as the inside of a JSON string. */
-static size_t add_escaped(char *out, size_t len, size_t cap, const char *s)
+size_t log_form_text(const struct log_record *r, char *buf, size_t size)
 {
-	for (; *s != '\0' && len + 8 < cap; s++) {
-		unsigned char c = (unsigned char)*s;
+	const char *const parts[] = {r->obj, ": ", r->msg, " [", r->request, "]"};
+	size_t len = (size_t)snprintf(buf, size, "%s %-5s %.40s ", r->when + 11, level_names[r->level], r->prog);
 
-		if (c == '"' || c == '\\') {
-			out[len++] = '\\';
-			out[len++] = (char)c;
-		} else if (c < 0x20) {
-			len += (size_t)snprintf(out + len, cap - len, "\\u%04x", c);
-		} else {
-			out[len++] = (char)c;
-		}
-	}
+	for (size_t i = 0; i < (r->request[0] != '\0' ? 6 : 3); i++)
+		len = add_escaped(buf, len, size, parts[i], false);
+	buf[len++] = '\n';
 	return len;
 }
 
 static size_t add_member(char *out, size_t len, size_t cap, const char *key, const char *value)
 {
 	len += (size_t)snprintf(out + len, cap - len, "\"%s\":\"", key);
-	len = add_escaped(out, len, cap, value);
+	len = add_escaped(out, len, cap, value, true);
 	out[len++] = '"';
 	out[len++] = ',';
 	return len;
@@ -86,8 +91,7 @@ size_t log_form_json(const struct log_record *r, char *buf, size_t size)
 static size_t add_field(char *out, size_t len, size_t cap, const char *name, const char *value)
 {
 	len += (size_t)snprintf(out + len, cap - len, "%s=", name);
-	for (; *value != '\0' && len + 2 < cap; value++)
-		out[len++] = *value == '\n' ? ' ' : *value;
+	len = add_escaped(out, len, cap, value, false);
 	out[len++] = '\n';
 	return len;
 }

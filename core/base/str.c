@@ -193,6 +193,37 @@ char *str_utf8(const char *s)
 	return b.data;
 }
 
+size_t str_next(const char *s, unsigned *ret_control)
+{
+	const unsigned char *u = (const unsigned char *)s;
+	bool is_whole;
+	size_t n = utf8_read(u, &is_whole);
+
+	if (!is_whole || u[0] < 0x20 || u[0] == 0x7f) {
+		*ret_control = u[0];
+		return 1;
+	}
+	*ret_control = u[0] == 0xc2 && u[1] < 0xa0 ? u[1] : 0;
+	return n;
+}
+
+void buf_add_escaped(struct buf *b, const char *s, const char *keep)
+{
+	unsigned control;
+	size_t n;
+
+	buf_puts(b, "");
+	for (; *s != '\0'; s += n) {
+		n = str_next(s, &control);
+		if (control == 0 || strchr(keep, *s) != NULL)
+			buf_add(b, s, n);
+		else if (control == '\n' || control == '\t')
+			buf_puts(b, control == '\n' ? "\\n" : "\\t");
+		else
+			buf_printf(b, "\\x%02x", control);
+	}
+}
+
 uint32_t str_hash(const char *s, size_t len)
 {
 	uint32_t hash = 2166136261u;

@@ -27,6 +27,10 @@ size_t str_border(const char *s, size_t len);
  * longer than s: where s had room, the copy has. */
 char *str_utf8(const char *s);
 
+/* The length in bytes of the UTF-8 character at s, which is not empty. *ret_control is its code if it is a control character
+ * (C0, DEL, C1), the byte if it is not UTF-8, else 0. */
+size_t str_next(const char *s, unsigned *ret_control);
+
 /* Growing text. Zero-initialised is empty; buf_done frees. Aborts when memory is out (nothing sensible is left to do). */
 struct buf {
 	char *data; /* terminated by NUL beyond len, or NULL when empty */
@@ -36,6 +40,8 @@ struct buf {
 void buf_add(struct buf *b, const void *data, size_t len);
 void buf_puts(struct buf *b, const char *s);
 void buf_printf(struct buf *b, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+/* Appends s with control characters, except those in keep, and bytes that are not UTF-8 written as \n, \t or \xNN. */
+void buf_add_escaped(struct buf *b, const char *s, const char *keep);
 void buf_clear(struct buf *b); /* keeps the memory */
 void buf_done(struct buf *b);
 

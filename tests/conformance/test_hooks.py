@@ -60,7 +60,7 @@ def test_a_check_that_hangs_is_killed_with_all_that_it_started(user, node, file)
     n = standby(node, before_promote=("sleep 100 & echo $! >$MHA_TEST; wait", 1))
     start = time.monotonic()
     m = promote(n, 3)
-    assert m.rc == TIMEOUT and "before_promote has not ended within 1000 ms" in m.text.decode() and ms_since(start) > 900
+    assert m.rc == TIMEOUT and "before_promote timed out after 1000 ms" in m.text.decode() and ms_since(start) > 900
     assert not is_alive(int(file.read_text()))
     assert n.fresh().role != PRIMARY
 
@@ -94,5 +94,5 @@ def test_commands_of_a_file_that_others_can_write_are_refused(user, node):
     n = standby(node, before_stop=("true", 1))
     n.end()
     os.chmod(n.dir + "/node.yaml", 0o666)
-    with pytest.raises(AssertionError, match="writable by nobody else"):
+    with pytest.raises(AssertionError, match="writable only by root"):
         n.start()

@@ -15,7 +15,7 @@ from test_api import Host, short_folder  # noqa: F401 (a fixture)
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="takes root to make a network")
 MORE = "sql: {auth: insecure-trust, listen: 127.0.83.2}\n"
 PORTS = [("127.0.83.1", 7400), ("127.0.83.1", 7401), ("127.0.83.2", 5433)]
-MISSING = "127.0.83.1 is on no interface of this host"
+MISSING = "127.0.83.1 is not configured on any interface of this host"
 
 
 @pytest.fixture(name="inside")
@@ -58,10 +58,10 @@ def test_a_member_starts_before_its_address_and_survives_its_absence(folder, ins
         for _ in range(2):
             set_addresses(inside, "add")
             wait_for("every port", lambda: are_open(inside))
-            wait_for("the good news", lambda: "address 127.0.83.1 is there now" in host.log())
+            wait_for("the good news", lambda: "address 127.0.83.1 is now configured" in host.log())
             set_addresses(inside, "del")
         assert host.process.poll() is None
-        assert "started again" not in host.log()
+        assert "restarting in" not in host.log()
     finally:
         host.stop()
 
@@ -70,7 +70,7 @@ def test_no_cluster_begins_at_a_wrong_address(folder, inside):
     host = Host(folder, "n2", before=inside)
     try:
         done = host.shell("cluster", "init")
-        assert done.returncode == 5 and "127.0.83.2 is on no interface of this host" in done.stderr, done.stderr
+        assert done.returncode == 5 and "127.0.83.2 is not configured on any interface of this host" in done.stderr, done.stderr
         assert "node.yaml" in done.stderr
         set_addresses(inside, "add")
         assert host.shell("cluster", "init").returncode == 0

@@ -61,7 +61,7 @@ def test_a_running_database_is_taken_over_when_the_cluster_is_made(lab):
         probe.wait_writing()
         with open(lab.dir + "/n1/log/mhad.log", "w", encoding="utf-8") as log:
             mhad = subprocess.Popen([LAB, "--dir", lab.dir, "exec", "n1", "mhad", "--config", lab.dir + "/n1/node.yaml"], stderr=log)
-        for words in ("left alone until the group is made", "its ports stay as they are"):
+        for words in ("left alone until the group is made", "leaving its ports unchanged"):
             wait_for(words, lambda w=words: said(lab, w), 20)
         probe.wait_writing(rows=50)
 

@@ -176,7 +176,7 @@ def test_another_user_of_the_host_is_refused_at_the_socket(hosts):
         pytest.skip("takes root to become somebody else")
     done = subprocess.run(["setpriv", "--reuid", "65534", "--clear-groups", "curl", "-s", "--unix-socket", hosts[0].socket, "http://x/v1/status"],
                           capture_output=True, text=True, timeout=30, check=False)
-    assert "user nobody may not administer this node" in done.stdout
+    assert "permission denied for user nobody" in done.stdout
 
 
 # --- docs/openapi.yaml ---
@@ -263,7 +263,7 @@ def test_a_token_may_what_its_role_says_on_every_node(hosts):
     assert hosts[2].shell("token", "drop", "t-admin").returncode == 0
     for h in hosts:
         wait_for("the refusal on " + h.name, lambda h=h: h.curl("/v1/status", *bearer(tokens["admin"]))[0] == 401)
-    assert "no token" in hosts[0].shell("token", "drop", "t-admin").stderr
+    assert "does not exist" in hosts[0].shell("token", "drop", "t-admin").stderr
 
 
 def test_the_log_level_of_a_node_changes_while_it_runs(hosts):
@@ -375,7 +375,7 @@ def test_an_alert_runs_the_command_that_node_yaml_names(hosts):
     assert leader.shell("alert", "sink", "sms").returncode == 0
     assert sorted((t["state"], t["labels"], t["rule"], t["severity"]) for t in told()) == [
         (state, "node=" + h.name, "there", "critical") for state in ("firing", "over") for h in hosts]
-    assert "sink sms: on_alert says: the modem is busy" in leader.log()
+    assert "sink sms: on_alert output: the modem is busy" in leader.log()
 
 
 class Webhook(http.server.BaseHTTPRequestHandler):
@@ -403,7 +403,7 @@ def test_an_alert_is_told_once_when_it_begins_and_once_when_it_is_over(hosts):
         assert hosts[1].shell("alert", "sink", "slow", "http://joe:geheim@%s:4319/slow" % COLLECTOR[0]).returncode == 0
         secret = hosts[1].shell("alert", "sink", "pager", "http://%s:4319/" % COLLECTOR[0]).stdout.strip()
         assert len(secret) == 64
-        assert "no metric" in hosts[1].shell("alert", "rule", "busy", "mha_bogus > 1").stderr
+        assert "unknown metric" in hosts[1].shell("alert", "rule", "busy", "mha_bogus > 1").stderr
         assert hosts[1].shell("alert", "rule", "busy", 'mha_node_online{node="%s"} > 0 for 1s critical' % away).returncode == 0
         wait_for("the alert", lambda: Webhook.seen)
         assert set(Webhook.paths[:2]) == {"/", "/slow"}  # nobody waits until another one has been tried four times
@@ -425,7 +425,7 @@ def test_an_alert_is_told_once_when_it_begins_and_once_when_it_is_over(hosts):
         assert signature == "sha256=" + hmac.new(secret.encode(), body, hashlib.sha256).hexdigest()
     # Numbers of processes are collected only when a rule asks for them.
     done = hosts[1].shell("alert", "rule", "files", 'mha_process_open_files{process="control"} > 0')
-    assert done.returncode == 0 and "the controller's own node only" in done.stderr
+    assert done.returncode == 0 and "for the leader node only" in done.stderr
     wait_for("an alert about a process", lambda: '"files"' in hosts[2].shell("-f", "json", "alert", "list").stdout)
     assert hosts[1].shell("alert", "rule", "files").returncode == 0
 
@@ -451,12 +451,12 @@ def test_nobody_waits_for_a_command_that_hangs(hosts):
         wait_for("the command", lambda: any(os.path.exists(h.dir + "/begun") for h in hosts))
         assert hosts[0].shell("alert", "rule", "second", rule).returncode == 0
         wait_for("the second alert", lambda: any(a["rule"] == "second" for a, _, _ in Webhook.seen))
-        assert "sink hangs misses" not in hosts[0].shell("-f", "json", "cluster", "events").stdout, "it has not been killed yet"
+        assert "to sink hangs" not in hosts[0].shell("-f", "json", "cluster", "events").stdout, "it has not been killed yet"
         busy = next(h for h in hosts if os.path.exists(h.dir + "/begun"))
         before = len(busy.log())  # tests before this one had commands too
         busy.stop()
         said = busy.log()[before:]
-        assert "children did not stop" not in said and "on_alert says" not in said
+        assert "child processes did not stop" not in said and "on_alert output" not in said
         busy.start()
     finally:
         for h in hosts:
@@ -470,7 +470,7 @@ def test_nobody_waits_for_a_command_that_hangs(hosts):
 def test_what_there_is_not_is_not_confirmed(hosts):
     for words in (("ack", "999"), ("rule", "dsik"), ("sink", "pagr")):
         done = hosts[0].shell("alert", *words)
-        assert done.returncode != 0 and "there is no " in done.stderr and words[1] in done.stderr
+        assert done.returncode != 0 and "does not exist" in done.stderr and words[1] in done.stderr
 
 
 def test_only_administrators_see_where_a_webhook_is(hosts):
@@ -505,7 +505,7 @@ def test_without_a_majority_a_node_tells_what_it_sees(hosts):
     assert (code, seen["seen_by"], seen["quorum"], seen["leader"]) == (503, last.name, False, "")
     assert {n["name"]: n["state"] for n in seen["nodes"]} == {h.name: "online" if h is last else "offline" for h in hosts}
     shown = last.shell("cluster", "status")
-    assert shown.returncode == 4 and "NO QUORUM" in shown.stdout and "as %s sees it alone" % last.name in shown.stdout
+    assert shown.returncode == 4 and "NO QUORUM" in shown.stdout and "Local view from %s" % last.name in shown.stdout
     for words in (("cluster", "status"), ("node", "list"), ("group", "pause", "main")):
         said = last.shell(*words).stderr
-        assert "%s hears 1 of 3 voters, " % last.name in said and "%s has been silent for" % min(h.name for h in hosts if h is not last) in said, words
+        assert "%s can reach 1 of 3 voters, " % last.name in said and "%s has been unreachable for" % min(h.name for h in hosts if h is not last) in said, words

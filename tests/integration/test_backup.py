@@ -218,21 +218,21 @@ def test_damaged_and_foreign_files_are_told_apart(base):
         assert r.returncode == 1 and text in r.stderr and r.stdout == "", r.stderr
         return r
 
-    says(b"", "no backup of a store")
-    says(b"PK\3\4" + whole[4:], "no backup of a store")
-    says(whole[:100], "cut short")
-    says(whole[:-1], "cut short")
-    says(whole + b"x", "longer than it says")
+    says(b"", "not a store backup")
+    says(b"PK\3\4" + whole[4:], "not a store backup")
+    says(whole[:100], "is truncated")
+    says(whole[:-1], "is truncated")
+    says(whole + b"x", "longer than its header states")
     for at in (9, 200, 4095):
-        says(whole[:at] + bytes([whole[at] ^ 1]) + whole[at + 1:], "head is damaged")
+        says(whole[:at] + bytes([whole[at] ^ 1]) + whole[at + 1:], "corrupt backup header")
     # Sixteen bytes at a time: one changed bit of a compressed frame may unpack to the very same content, and that is no damage.
     for at in range(4097, len(whole) - 16, max(1, len(whole) // 40)):
-        says(whole[:at] + bytes(b ^ 0x40 for b in whole[at:at + 16]) + whole[at + 16:], "is damaged")
+        says(whole[:at] + bytes(b ^ 0x40 for b in whole[at:at + 16]) + whole[at + 16:], "is corrupt")
     assert verify(path.parent / "missing").returncode == 1
     # a restore from a damaged one leaves a fresh node, which can still be initialised
     bad.write_bytes(whole[:5000] + bytes([whole[5000] ^ 0x40]) + whole[5001:])
     fresh = make_node(base, "f1")
-    with pytest.raises(psycopg2.Error, match="damaged"):
+    with pytest.raises(psycopg2.Error, match="corrupt"):
         fresh.do("CALL mha_init('lab', %s, 'fast', %s)", str(uuid.uuid4()), str(bad))
     assert fresh.info()["cluster_uuid"] == ""
     fresh.stop()
@@ -254,7 +254,7 @@ def test_retention_names_and_the_operators_command(base):
     done = backup(node, "mine.mhabackup")
     assert done["state"] == "failed" and "exit status 1" in done["reason"], done
     assert verify(base[0] / "b/mine.mhabackup").returncode == 0
-    with pytest.raises(psycopg2.Error, match="exists already"):
+    with pytest.raises(psycopg2.Error, match="already exists"):
         node.do("CALL mha_backup('mine.mhabackup')")
     with pytest.raises(psycopg2.Error, match="absolute path"):
         node.do("CALL mha_backup('../x')")

@@ -183,7 +183,7 @@ def test_an_address_that_is_not_there_is_said_to_who_wants_to_hear(tmp_path):
     r = subprocess.run([sys.executable, "-c", f"import sys; sys.path.insert(0, {os.path.dirname(mha.__file__)!r}); import mha4rdb\n{ABSENT}",
                         tmp_path / "d"], capture_output=True, text=True, check=True, env={**os.environ, "MHA_LIB": str(LIBRARY)})
     silent, told = r.stderr.split("closed\n")[:2]
-    assert silent == "" and "192.0.2.1 is on no interface of this host" in told
+    assert silent == "" and "192.0.2.1 is not configured on any interface of this host" in told
 
 
 # Where statements go, and what they mean, is not for libpq's environment to say.

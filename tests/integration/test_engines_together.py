@@ -58,14 +58,14 @@ def sql(lab, address, statement):
 def test_a_group_of_another_engine_is_added_and_fails_over_by_itself(lab):
     address = lab.vip[:-3] + "101"
     refused = lab.shell("n1", "group", "create", "shop", check=False)
-    assert refused.returncode != 0 and "knows no instance" in refused.stderr and "node.yaml" in refused.stderr
+    assert refused.returncode != 0 and "has no instance" in refused.stderr and "node.yaml" in refused.stderr
     for host in lab.data_hosts:
         add_instance(lab, host, address)
     lab.shell("n1", "group", "create", "shop", "n2")
     lab.wait_redundant()
     assert groups(lab)["shop"]["primary"] == "n2" and groups(lab)["shop"]["engine"] == "mariadb"
     refused = lab.shell("n1", "group", "policy", "shop", "sync_count=2", check=False)
-    assert refused.returncode != 0 and "mariadb can wait for 1 standby, not for 2" in refused.stderr
+    assert refused.returncode != 0 and "mariadb supports at most 1 synchronous replica, not 2" in refused.stderr
     lab.run("exec", "n2", "mariadb", "--no-defaults", "--socket=%s/n2/run/shop/mysql.sock" % lab.dir, "--user=root", "-e",
             "CREATE DATABASE shop; CREATE USER app@'%' IDENTIFIED BY 'app'; GRANT ALL ON shop.* TO app@'%'; CREATE TABLE shop.t (id INT PRIMARY KEY)")
     wait_for("a row at the address", lambda: sql(lab, address, "REPLACE INTO t VALUES (1); SELECT count(*) FROM t") == "1")

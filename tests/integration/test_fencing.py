@@ -107,7 +107,7 @@ def test_words_in_another_encoding_cost_no_lease():
         time.sleep(3)  # three leases
         group = lab.group(lab.wait_redundant())
         assert (group["primary"], group["epoch"]) == (target, epoch)
-        assert "cannot be read" not in log_of(lab, primary)
+        assert "invalid frame" not in log_of(lab, primary)
 
 
 FENCE = """#!/bin/sh

@@ -110,7 +110,7 @@ def test_a_full_disk_costs_its_node_the_leadership_and_nobody_a_row(small):
         lab.shell("n3", "-y", "cluster", "set", "disk_leader_mb", "100")
         volumes["n1"].fill(80)
         wait_for("another leader", lambda: leader(lab) not in (None, "n1"), 30, 0.5)
-        assert "the leadership goes to" in log_of(lab, "n1")
+        assert "transferring leadership to" in log_of(lab, "n1")
 
         # full: the others go on; it holds what it has, and needs no restart to come back
         volumes["n1"].eat()
@@ -133,7 +133,7 @@ def test_a_full_disk_costs_its_node_the_leadership_and_nobody_a_row(small):
         probe.wait_writing()
         assert files_of(volumes["n1"]) == stuck and log_of(lab, "n1").count("the disk is full under") == 1
         volumes["n1"].clear()
-        wait_for("the store to start", lambda: "there is room again" in log_of(lab, "n1"), 30)
+        wait_for("the store to start", lambda: "enough space is free again" in log_of(lab, "n1"), 30)
         stores_its_part(lab, volumes["n1"])
         probe.wait_writing()
         probe.stop()

@@ -64,7 +64,7 @@ def test_a_setting_reaches_every_server_and_is_an_event(lab):
     assert got["n1"].split()[0] == "5MB" and got["n2"].split()[0] == "6MB"
     assert got[replica].split()[1] == "all" and got[lab.primary()].split()[1] == "none"
     events = lab.shell("n1", "cluster", "events").stdout
-    assert "version %d of its configuration, by " % number in events and "work_mem: 5MB" in events
+    assert "configuration version %d saved by " % number in events and "work_mem: 5MB" in events
 
 
 @pytest.mark.parametrize("setting, reason", [("port=1", "mha4rdb's own"), ("wrk_mem=5MB", "unrecognized"), ("work_mem=much", "invalid value"),
@@ -79,7 +79,7 @@ def test_what_a_server_would_not_take_is_refused(lab, setting, reason):
 def test_a_document_made_from_an_old_version_is_refused(lab, tmp_path):
     group(lab, "edit-config", "main", "--set", "work_mem=7MB")
     answer = post_config(lab, {"base": newest(lab) - 1, "config": {"settings": {"work_mem": "8MB"}}})
-    assert json.loads(answer)["error"] == "refused" and "somebody else was faster" in answer
+    assert json.loads(answer)["error"] == "refused" and "concurrent change" in answer
 
 
 def test_documents_that_come_at_once_are_tried_in_turn(lab):
@@ -113,7 +113,7 @@ def test_the_document_is_edited_in_an_editor(lab):
     assert json.loads(group(lab, "show-config", "main").stdout)["settings"]["work_mem"] == "12MB"
     broken = lab.run("exec", "n1", "env", "-u", "VISUAL", "EDITOR=sed -i s/[{]/broken/", *edit, check=False)
     assert broken.returncode != 0
-    kept = re.search(r"your text is in (\S+):", broken.stderr).group(1)
+    kept = re.search(r"your edits are saved in (\S+);", broken.stderr).group(1)
     with open(kept, encoding="utf-8") as f:
         assert "broken" in f.read()
     os.remove(kept)
@@ -210,7 +210,7 @@ def test_a_server_that_cannot_start_ends_a_rolling_restart_at_the_first_replica(
     group(lab, "edit-config", "main", "--set", "shared_buffers=8000GB")
     wait_for("restart pending", lambda: all(i["restart_pending"] for i in instances(lab).values()))
     failed = group(lab, "restart", "main", "-y", check=False, timeout=120)
-    assert failed.returncode != 0 and "has stopped" in failed.stderr
+    assert failed.returncode != 0 and "rolling restart stopped" in failed.stderr
     assert lab.primary() == primary and started(lab, primary) == before
     group(lab, "rollback", "main", str(good))
     lab.wait_redundant()

@@ -67,7 +67,7 @@ def test_a_replica_that_hangs_gets_no_clients(lab):
     try:
         for path in ("/replica", "/read-only"):
             wait_for("503 from %s" % path, lambda p=path: ask(lab, replica, p)[0] == 503, 20, 0.5)
-        assert "does not answer" in ask(lab, replica, "/replica")[1]
+        assert "is not responding" in ask(lab, replica, "/replica")[1]
     finally:
         lab.signal(frozen, signal.SIGCONT)
     wait_for("200 from /replica", lambda: ask(lab, replica, "/replica")[0] == 200, 20, 0.5)

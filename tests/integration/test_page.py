@@ -59,7 +59,7 @@ def keep_picture(page, name):
 
 def take_pictures(lab, page):
     lab.wait_redundant()
-    page.wait(".verdict", "All is well", 60)
+    page.wait(".verdict", "Healthy", 60)
     looks = {"desktop": "", "dark": "await page.emulateMedia({ colorScheme: 'dark' })",
              "chinese": "await page.emulateMedia({ colorScheme: 'light' }); await page.click('[data-switch=language]')",
              "phone": "await page.setViewportSize(size); await page.click('[data-switch=language]')"}
@@ -77,7 +77,7 @@ def assert_clean(page, lab, host):
 
 def test_a_reader_sees_everything_and_may_change_nothing(lab, browser, tokens):
     page = open_page(browser, "reader", url_of(lab, "n2"), tokens["read"])
-    for tile in ("3 of 3 online, 2 needed", lab.vip, "held by n1", "n1 ends first", "% of the disk free"):
+    for tile in ("3 of 3 online, 2 needed", lab.vip, "held by n1", "n1 expires first", "% of the disk free"):
         page.wait(".tile", tile)
     assert sorted(t.split()[0] for t in page.texts(".box:not(.address)")) == ["n1", "n2", "n3"]
     assert len(page.texts(".lag")) == 2 and len(page.texts(".nodes tbody tr")) == 3
@@ -89,16 +89,30 @@ def test_a_reader_sees_everything_and_may_change_nothing(lab, browser, tokens):
     assert refused == 403
 
 
+def test_text_from_users_is_shown_unchanged(lab, page):
+    name = "a->b  <i>online</i> {node}"
+    lab.run("exec", "n1", "sh", "-c", 'echo secret | mha-shell user add "$1"', "sh", name)
+    page.wait(".events li", "was created")
+    assert any("user %s was created" % name in text for text in page.run("return page.locator('.events li').allInnerTexts()"))
+
+
+def test_lag_is_shown_in_the_unit_of_the_engine(page):
+    assert page.run("""return page.evaluate(async () => {
+        const { lagText } = await import('/ui/text.js');
+        return ['postgresql', 'opengauss', 'mysql', 'mariadb'].map(engine => lagText(engine, 2048));
+    })""") == ["2.0 KB", "2.0 KB", "2048 transactions", "2048 transactions"]
+
+
 def test_a_switchover_is_confirmed_first_and_seen_as_it_happens(lab, page):
-    page.wait(".verdict", "All is well", 60)
+    page.wait(".verdict", "Healthy", 60)
     begin = "await page.click('.group .menu summary'); await page.click('[data-action=switchover]'); await page.selectOption('#choice', 'n2')"
     page.run(begin)
-    assert "n1 stops writes" in page.texts("dialog")[0]
+    assert "n1 stops accepting writes" in page.texts("dialog")[0]
     page.click("dialog .cancel")
     assert lab.primary() == "n1"
     page.run(begin)
     page.click("dialog .confirm")
-    page.wait("dialog output", "The primary is n2 now")
+    page.wait("dialog output", "The primary is now n2")
     page.click("dialog .cancel")
     page.wait(".box.primary", "n2")
     page.wait(".timeline li", "switchover")
@@ -116,12 +130,12 @@ def test_it_fits_a_phone_and_has_dark_colours_and_speaks_chinese(page):
              size=DESKTOP, light=light)
     page.run("await page.emulateMedia({ colorScheme: 'light' })")
     page.click("[data-switch=language]")
-    page.wait(".tile", "控制节点")
+    page.wait(".tile", "领导节点")
     page.click("[data-switch=language]")
 
 
 def test_a_failover_is_seen_as_it_happens(lab, page):
-    page.wait(".verdict", "All is well", 60)
+    page.wait(".verdict", "Healthy", 60)
     lab.crash("n2")
     page.wait(".verdict li", "Node n2 is offline")
     page.wait(".timeline li", "failover")
@@ -134,13 +148,13 @@ def test_a_node_without_a_majority_says_so_and_recovers_by_itself(lab, page):
     for host in ("n1", "n2"):
         if lab.pids(host, "mhad"):  # the test before has left one behind
             lab.crash(host)
-    page.wait(".verdict", "The cluster has no controller")
-    page.wait(".verdict li", "n3 hears 1 of 3 voters, n1 has been silent for")
+    page.wait(".verdict", "The cluster has no leader")
+    page.wait(".verdict li", "n3 can reach 1 of 3 voters, n1 has been unreachable for")
     page.wait(".known.old")
-    page.wait(".verdict li", "Below is what n3 sees itself")
+    page.wait(".verdict li", "Local view from n3")
     for host in ("n1", "n2"):
         lab.start(host)
-    page.wait(".verdict", "All is well", 90)
+    page.wait(".verdict", "Healthy", 90)
     assert page.texts(".known.old") == []
     if PICTURES:
         take_pictures(lab, page)

@@ -89,10 +89,10 @@ def replaced(lab, program, log_says, seconds=60):
 
 
 def test_a_frozen_guard_of_another_user_is_replaced(lab):
-    replaced(lab, "mha-dbd", r"dbd main.*does not answer the control process.*killed")
+    replaced(lab, "mha-dbd", r"dbd main.*is not responding to the control process.*killed")
     lab.wait_primary()
 
 
 def test_a_frozen_store_is_replaced(lab):
-    replaced(lab, "mha-stored", r"stored.*does not answer the control process.*killed")
+    replaced(lab, "mha-stored", r"stored.*is not responding to the control process.*killed")
     lab.wait_primary()

@@ -27,7 +27,7 @@ def test_a_survivor_goes_on_alone_and_an_old_majority_cannot_touch_it(tmp_path):
         lab.store_sql("CREATE TABLE t (a INTEGER PRIMARY KEY, b TEXT)", "n1")
         lab.store_sql("INSERT INTO t VALUES (1, 'kept')", "n1")
         refused = mhad(lab, "recover", "--config", yaml_of(lab, "n1"), "--compare")
-        assert refused.returncode == 5 and "mhad runs on this node" in refused.stderr
+        assert refused.returncode == 5 and "mhad is running on this node" in refused.stderr
         for host in ("n1", "n2", "n3"):
             lab.crash(host)
         lines = {h: json.loads(mhad(lab, "recover", "--config", yaml_of(lab, h), "--compare").stdout) for h in ("n1", "n2")}
@@ -36,7 +36,7 @@ def test_a_survivor_goes_on_alone_and_an_old_majority_cannot_touch_it(tmp_path):
         more = tmp_path / "more"
         more.write_text(json.dumps(dict(lines["n2"], index=lines["n1"]["index"] + 1)) + "\n")
         r = mhad(lab, "recover", "--config", yaml_of(lab, "n1"), "--with", str(more), "--yes-i-know-the-cluster", "lab")
-        assert r.returncode == 5 and "n2\" has more" in r.stderr, r.stderr
+        assert r.returncode == 5 and "n2\" is ahead" in r.stderr, r.stderr
         r = mhad(lab, "recover", "--config", yaml_of(lab, "n1"))
         assert r.returncode == 5 and "nothing was changed" in r.stderr
         assert json.loads(mhad(lab, "recover", "--config", yaml_of(lab, "n1"), "--compare").stdout) == lines["n1"]
@@ -74,4 +74,4 @@ def mha(lab, host, sql):
 def generations(lab, host):
     """How often this host became the controller."""
     with open("%s/%s/log/mhad.log" % (lab.env["LAB_DIR"], host)) as f:
-        return f.read().count("is committed -> this node decides")
+        return f.read().count("is committed -> this node is the leader")

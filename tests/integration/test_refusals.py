@@ -172,7 +172,7 @@ def test_a_member_of_another_cluster_is_refused_by_uuid(hosts):
 def test_two_hosts_that_are_initialised_at_once_stay_two_clusters(hosts):
     nodes = [("n1", "127.0.81.1"), ("n2", "127.0.81.2")]
     first, second = (hosts(name, address, nodes).start() for name, address in nodes)
-    wait_for("a link", lambda: "linked with n2" in first.log() and "linked with n1" in second.log())
+    wait_for("a link", lambda: "connected to n2" in first.log() and "connected to n1" in second.log())
     with concurrent.futures.ThreadPoolExecutor() as pool:
         uuids = [u["uuid"] for u in pool.map(Host.init, (first, second))]
     assert uuids[0] != uuids[1]

@@ -77,7 +77,7 @@ def test_a_replica_follows_another_one_as_long_as_that_can_be(lab):
     first, near, far = others(lab)
     edit(lab, far + ":follow=" + near)
     refused = group(lab, "edit-config", "main", "--set", "%s:follow=%s" % (near, far), check=False)
-    assert refused.returncode != 0 and "somebody has to follow the primary" in refused.stderr
+    assert refused.returncode != 0 and "one replica must replicate from the primary" in refused.stderr
     wait_for("the cascade", lambda: instance(lab, far).get("upstream") == near and instance(lab, near)["sync"] and not instance(lab, far)["sync"])
     assert "follow %s" % near in lab.shell(first, "cluster", "status").stdout
     ask(lab, first, "CREATE TABLE cascade AS SELECT 7 AS i")

@@ -213,7 +213,7 @@ def test_a_frozen_node_is_passed_over(node):
         url = "http://127.0.0.1:%d" % frozen.getsockname()[1]
         assert run("--node", url + "," + node.url, "cluster", "status").returncode == 0
         done = run("--node", url, "cluster", "status")
-        assert (done.returncode, "no answer within 3 s" in done.stderr) == (3, True)
+        assert (done.returncode, "no response within 3 s" in done.stderr) == (3, True)
 
 
 def test_an_order_goes_to_the_node_that_has_a_quorum_and_to_no_other(node, other):
@@ -227,12 +227,12 @@ def test_an_order_that_a_cut_off_node_refuses_goes_to_the_next_one(node, other):
     node.answers["POST", "/v1/groups/main/pause"] = (503, {"version": 1, "error": "no_quorum", "message": "n1 hears nobody"})
     assert run("--node", node.url + "," + other.url, "-y", "group", "pause", "main").returncode == 0
     assert [r[:2] for r in other.requests if r[0] == "POST"] == [("POST", "/v1/groups/main/pause")]
-    other.answers["POST", "/v1/groups/main/pause"] = (504, {"version": 1, "error": "ambiguous", "message": "it may have been carried out"})
+    other.answers["POST", "/v1/groups/main/pause"] = (504, {"version": 1, "error": "ambiguous", "message": "may have completed"})
     for first, second in ((node, other), (other, node)):  # whoever may have done it is the last one asked
         node.requests.clear()
         other.requests.clear()
         done = run("--node", first.url + "," + second.url, "-y", "group", "pause", "main")
-        assert (done.returncode, "may have been carried out" in done.stderr) == (6, True)
+        assert (done.returncode, "may have completed" in done.stderr) == (6, True)
         assert [r[0] for r in other.requests].count("POST") == 1
         assert [r[0] for r in node.requests].count("POST") == (first is node)
 
@@ -241,7 +241,7 @@ def test_an_order_without_an_answer_is_not_sent_twice(node, other):
     node.answers["POST", "/v1/groups/main/switchover"] = "silence"
     done = run("--node", node.url + "," + other.url, "-y", "group", "switchover", "main")
     assert done.returncode == 6
-    assert "may have been carried out" in done.stderr
+    assert "may have completed" in done.stderr
     assert [r[0] for r in node.requests + other.requests].count("POST") == 1
 
 
@@ -250,7 +250,7 @@ def test_init_asks_the_first_node_only(node):
     assert run("--node", dead + "," + node.url, "cluster", "init").returncode == 3
     assert node.requests == []
     done = at(node, "cluster", "init")
-    assert (done.returncode, done.stdout) == (0, "cluster lab is made, uuid 0f0e\n")
+    assert (done.returncode, done.stdout) == (0, "created cluster lab, uuid 0f0e\n")
     assert [r[:2] for r in node.requests] == [("POST", "/v1/cluster/init"), ("GET", "/v1/status")]
 
 
@@ -260,7 +260,7 @@ def test_init_waits_until_the_cluster_is_led(node):
         wait_for("the shell to look twice", lambda: len(node.requests) > 2)
         assert init.poll() is None
         del node.answers["GET", "/v1/status"]
-        assert init.communicate(timeout=10) == ("cluster lab is made, uuid 0f0e\n", "")
+        assert init.communicate(timeout=10) == ("created cluster lab, uuid 0f0e\n", "")
 
 
 def test_another_version_or_another_program_is_named(node):
@@ -269,7 +269,7 @@ def test_another_version_or_another_program_is_named(node):
     assert (done.returncode, "version 2" in done.stderr) == (1, True)
     node.answers["GET", "/v1/status"] = (200, b"<html>hello</html>")
     done = at(node, "cluster", "status")
-    assert (done.returncode, "does not answer like mhad" in done.stderr) == (1, True)
+    assert (done.returncode, "invalid response from" in done.stderr) == (1, True)
 
 
 @pytest.mark.parametrize("status, error, code", [
@@ -349,7 +349,7 @@ def test_a_node_is_asked_over_tls_with_an_administrators_certificate(secure, adm
 def test_missing_certificate_files_are_named(secure, tmp_path):
     done = at(secure, "--tls-dir", str(tmp_path), "cluster", "status")
     assert (done.returncode, secure.requests) == (2, [])
-    assert "%s/ca.pem cannot be read" % tmp_path in done.stderr and "mha-shell cert issue" in done.stderr
+    assert "could not read %s/ca.pem" % tmp_path in done.stderr and "mha-shell cert issue" in done.stderr
 
 
 def test_a_node_of_another_ca_is_not_asked(secure, tmp_path):
@@ -360,7 +360,7 @@ def test_a_node_of_another_ca_is_not_asked(secure, tmp_path):
 
 
 def test_a_node_under_another_name_or_with_an_expired_certificate_is_not_asked(pki, admin):
-    for name, san, days, words in (("n2", "DNS:n2,IP:10.77.0.12", 30, "does not fit"), ("n3", "IP:127.0.0.1", -1, "has expired")):
+    for name, san, days, words in (("n2", "DNS:n2,IP:10.77.0.12", 30, "does not match the host name"), ("n3", "IP:127.0.0.1", -1, "has expired")):
         node = pki.serve(pki.make(name, san, days))
         try:
             done = at(node, "--tls-dir", str(admin), "cluster", "status")
@@ -382,19 +382,19 @@ def test_a_refused_certificate_of_ours_is_named(pki, tmp_path, admin):
             done = at(node, "--tls-dir", str(mixed), *words)
             # The alert gets lost when the reset that follows it is faster.
             assert done.returncode in (3, 5, 6) and node.requests == [], done.stderr
-            assert "refuses the certificate in %s/admin.pem" % mixed in done.stderr or "may refuse the certificate in" in done.stderr
+            assert "rejected the certificate in %s/admin.pem" % mixed in done.stderr or "may have rejected the certificate in" in done.stderr
     finally:
         node.close()
 
 
 def test_plain_http_to_a_tls_port_says_what_may_be_wrong(secure):
     done = run("--node", secure.url.replace("https", "http"), "cluster", "status")
-    assert (done.returncode, "does it want https://?" in done.stderr) == (3, True)
+    assert (done.returncode, "try https://" in done.stderr) == (3, True)
 
 
 @pytest.mark.parametrize("words, said", [
     (("store", "verify", "/nonexistent"), "/nonexistent: No such file or directory"),
-    (("doctor", "main", "/nonexistent"), "/nonexistent cannot be read: say where it is with `mha-shell doctor main NODE.YAML`")])
+    (("doctor", "main", "/nonexistent"), "could not read /nonexistent; specify its path: `mha-shell doctor main NODE.YAML`")])
 def test_a_file_that_is_not_there_is_one_sentence(words, said):
     done = run(*words)
     assert (done.returncode, done.stderr) == (1, "mha-shell: %s\n" % said)
@@ -416,7 +416,7 @@ def test_a_unix_socket_is_asked(tmp_path):
     finally:
         node.close()
     done = at(node, "cluster", "status")
-    assert (done.returncode, "unix:%s/api.sock: nobody listens there" % tmp_path in done.stderr) == (3, True)
+    assert (done.returncode, "unix:%s/api.sock: could not connect" % tmp_path in done.stderr) == (3, True)
 
 
 # --- changing ---
@@ -448,9 +448,62 @@ def test_a_forced_failover_says_so(node):
     assert node.requests[-1] == ("POST", "/v1/groups/main/failover", {"to": "n2", "force": True})
 
 
+def test_data_at_risk_never_compares_the_primary_with_itself(node):
+    forced = ("group", "failover", "main", "--force")
+    node.status["groups"][0]["instances"][0]["role"] = "replica"  # as while it restarts
+    assert "data at risk: 1.5 kB by which n2 lags the last reported position of n1" in at(node, *forced).stderr
+    said = at(node, *forced, "--to", "n1").stderr
+    assert "n1 is already the primary" in said and "data at risk" not in said
+
+
+@pytest.mark.parametrize("engine, lag", [("postgresql", "1.5 kB"), ("opengauss", "1.5 kB"), ("mysql", "1536 transactions"), ("mariadb", "1536 transactions")])
+def test_lag_is_shown_in_the_unit_of_the_engine(node, engine, lag):
+    node.status["groups"][0]["engine"] = engine
+    assert lag in at(node, "cluster", "status").stdout
+    assert lag + " behind" in at(node, "cluster", "topology").stdout
+    assert "data at risk: " + lag in at(node, "group", "failover", "main", "--force").stderr
+    assert ",1536," in at(node, "-f", "csv", "cluster", "status").stdout
+
+
+def test_an_extra_argument_is_named_with_a_suggestion(node):
+    done = at(node, "group", "switchover", "main", "n2")
+    assert (done.returncode, done.stderr.splitlines()[0]) == (2, 'mha-shell: unexpected argument "n2"; did you mean --to n2?')
+    assert 'unexpected argument "a"; usage: group pause GROUP\n' in at(node, "group", "pause", "main", "a", "b").stderr
+
+
+def test_success_messages_lack_the_prefix_of_errors(node):
+    for words, said in ((("add", "ro"), "created user ro"), (("grant", "ro", "readonly"), "granted readonly to ro"),
+                        (("revoke", "ro", "readonly"), "revoked readonly from ro"), (("drop", "ro"), "dropped user ro")):
+        node.answers["POST", "/v1/users/" + words[0]] = (200, {"version": 1})
+        done = at(node, "user", *words, stdin="secret\n")
+        assert (done.returncode, done.stderr) == (0, said + "\n")
+
+
+@pytest.mark.parametrize("form", ["table", "csv", "json"])
+def test_control_characters_are_never_printed_raw(node, form):
+    text = "hook: \x1b]0;x\x07\x9b2J\x7f\x08 größe"
+    node.events = [event(1, text)]
+    node.status["groups"][0]["reason"] = node.status["groups"][0]["instances"][1]["error"] = text
+    node.answers["GET", "/v1/audit"] = (200, {"version": 1, "requests": [{"id": 1, "who": text, "status": 400, "result": text}]})
+    node.answers["GET", "/v1/store"] = (200, {"version": 1, "nodes": [{"node": "größe"}], "last_backup": {"result": "failed", "reason": text}})
+    for words in (("cluster", "events"), ("cluster", "audit"), ("cluster", "status"), ("group", "list"), ("store", "status")):
+        printed = at(node, "-f", form, *words).stdout
+        assert "größe" in printed and not re.search("[\x00-\x09\x0b-\x1f\x7f-\x9f]", printed), words
+    assert json.loads(at(node, "-f", "json", "cluster", "events").stdout)["events"][0]["text"] == text
+
+
+def test_no_csv_cell_of_events_or_audit_starts_a_formula(node):
+    texts = {"=1+1": "'=1+1", "+1": "'+1", "-1+A1": "'-1+A1", "@SUM(A1)": "'@SUM(A1)", " =1": "' =1", "\t=1": "\\t=1", "\r=1": "\\x0d=1", "a=1": "a=1"}
+    node.events = [event(i + 1, text) for i, text in enumerate(texts)]
+    node.answers["GET", "/v1/audit"] = (200, {"version": 1, "requests": [{"id": 1, "who": text} for text in texts]})
+    for command, column in (("events", "text"), ("audit", "who")):
+        rows = csv.DictReader(io.StringIO(at(node, "-f", "csv", "cluster", command).stdout))
+        assert [row[column] for row in rows] == list(texts.values())
+
+
 def test_an_unknown_group_or_node_is_suggested_and_nothing_is_sent(node):
     done = at(node, "-y", "group", "switchover", "mian")
-    assert (done.returncode, done.stderr) == (1, 'mha-shell: there is no group "mian": did you mean main?\n')
+    assert (done.returncode, done.stderr) == (1, 'mha-shell: unknown group "mian"; did you mean main?\n')
     assert at(node, "-y", "group", "switchover", "main", "--to", "elsewhere").returncode == 1
     assert not any(r[0] == "POST" for r in node.requests)
 
@@ -458,7 +511,7 @@ def test_an_unknown_group_or_node_is_suggested_and_nothing_is_sent(node):
 def test_pause_and_resume_tell_what_that_means(node):
     done = at(node, "group", "pause", "main")
     assert (done.returncode, done.stdout) == (0, "")
-    assert "no failover happens by itself" in done.stderr
+    assert "automatic failover is disabled" in done.stderr
     assert at(node, "group", "resume", "main").returncode == 0
 
 
@@ -484,9 +537,9 @@ def test_help_and_version_need_no_node():
 
 
 @pytest.mark.parametrize("words, expected", [
-    (("cluster", "stauts"), 'did you mean "cluster status"?'), (("grup", "list"), 'did you mean "group"?'), (("cluster",), "cluster needs a verb"),
+    (("cluster", "stauts"), 'did you mean "cluster status"?'), (("grup", "list"), 'did you mean "group"?'), (("cluster",), "cluster requires a subcommand"),
     (("-f", "xml", "cluster", "status"), "table, json or csv"), (("cluster", "status", "--forse"), "did you mean --force?"),
-    (("cluster", "init", "--watch"), "does not take --watch"), (("--node", "http://x:99999", "version"), "not a URL"),
+    (("cluster", "init", "--watch"), "does not accept --watch"), (("--node", "http://x:99999", "version"), "not a URL"),
 ])
 def test_wrong_words_end_with_2_and_say_what_was_meant(words, expected):
     done = run(*words)
@@ -540,19 +593,19 @@ def test_the_prompt_asks_before_it_interrupts_clients(node, tmp_path):
     t = at_prompt(tmp_path, "--node", node.url)
     t.expect(PROMPT)
     t.type("group switchover main --to n2\n")
-    t.expect("n1 hands over to n2")
-    t.expect("go on? [y/N] ")
+    t.expect("from n1 to n2")
+    t.expect("continue? [y/N] ")
     t.type("n\n")
-    t.expect("not done: the answer was no")
+    t.expect("cancelled: not confirmed")
     t.expect(PROMPT)
     t.type("group failover main --force\n")
-    t.expect('type "main" to go on: ')
+    t.expect('type "main" to continue: ')
     t.type("y\n")
-    t.expect("not done")
+    t.expect("cancelled: not confirmed")
     assert not any(r[0] == "POST" for r in node.requests)
     t.expect(PROMPT)
     t.type("group failover main --force\n")
-    t.expect('type "main" to go on: ')
+    t.expect('type "main" to continue: ')
     t.type("main\n")
     t.expect("primary is now n2")
     t.expect(PROMPT)
@@ -584,14 +637,14 @@ def test_a_fresh_copy_is_followed_on_a_terminal(node, tmp_path):
     node.answers["POST", "/v1/groups/main/reinit"] = 200, {"version": 1, "text": "begun"}
     for error, code in (("", 0), ("pg_basebackup: disk full", 1)):
         t = at_prompt(tmp_path, "--node", node.url, "-y", "group", "reinit", "main", "n2")
-        t.expect("the copy begins; Ctrl-C stops waiting, not the copy")
+        t.expect("reinitialization started; Ctrl-C stops waiting but does not cancel it")
         replica.update(role="down", state="stopping")
         t.expect("n2  stopping")
         replica.update(state="rebuild", copy={"bytes": 1 << 20, "total_bytes": 4 << 20})
         t.expect("n2  [=====>              ]  25%  1.0 MB of 4.0 MB")
         assert "rebuild 25%" in at(node, "cluster", "status").stdout
         replica.update(role="replica", state="running", copy=None, error=error)
-        t.expect(error or "node n2 has its copy and follows")
+        t.expect(error or "reinitialized node n2")
         assert t.close() == code
         replica["error"] = ""
 
@@ -691,7 +744,7 @@ def test_the_prompt_runs_sql_over_several_lines_and_ctrl_c_cancels_it(server, no
 
 def test_timing_is_told_until_it_is_switched_off(server):
     done = run(*server, stdin="\\timing\nSELECT 1;\n\\timing\nSELECT 2;\n")
-    assert re.fullmatch(r"mha-shell: timing is on\ntime: \d+\.\d{3} ms\nmha-shell: timing is off\n", done.stderr)
+    assert re.fullmatch(r"timing is on\ntime: \d+\.\d{3} ms\ntiming is off\n", done.stderr)
 
 
 def wait_for_query(server):

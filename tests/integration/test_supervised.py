@@ -180,7 +180,7 @@ def test_what_cannot_work_is_said_at_once(appliance):
     config.write_text(whole + "user: nobody-of-that-name\n")
     appliance.start().hears('group main: mha-dbd has ended: cannot start: user: the OS user "nobody-of-that-name" does not exist')
     (appliance.folder / "mha-dbd").unlink()
-    appliance.start().hears(f'group main: program "{appliance.folder}/mha-dbd" cannot be run: No such file or directory')
+    appliance.start().hears(f'group main: could not execute "{appliance.folder}/mha-dbd": No such file or directory')
 
 
 @pytest.mark.lab

@@ -159,10 +159,10 @@ def test_a_host_joins_with_a_token_once(make, n1):
     n3 = make(3)
     n3.config.write_text(n3.config.read_text().replace("node: n3", "node: n2"))
     stolen = refusal_of(n3.join(token))  # the same token on another host
-    assert "it was used, has expired, or was withdrawn" in stolen and "mha-shell node add" in stolen
+    assert "it was already used, has expired or was revoked" in stolen and "mha-shell node add" in stolen
     assert not (n3.dir / "state" / "tls" / "node.pem").exists()
-    assert "member of the cluster already" in refusal_of(n1.shell("node", "add", "n2", check=False))
-    assert "the invitation has been used already" in n1.log.read_text()
+    assert "already a member of the cluster" in refusal_of(n1.shell("node", "add", "n2", check=False))
+    assert "the join token was already used" in n1.log.read_text()
 
 
 def test_a_member_that_is_not_there_yet_is_asked_again(make, n1):
@@ -205,9 +205,9 @@ def test_wrong_tokens_are_refused_with_one_sentence(make, n1):
     withdrawn = n1.invite("n2")
     good = n1.invite("n2")  # takes the place of the one before
     assert refusal_of(n2.join(withdrawn)) == first
-    assert "no token" in refusal_of(n2.join("nonsense"), 2)
+    assert "invalid join token" in refusal_of(n2.join("nonsense"), 2)
     n2.config.write_text(n2.config.read_text().replace("cluster: t\n", "cluster: other\n"))
-    assert 'the token is for cluster "t"' in refusal_of(n2.join(good), 2)
+    assert 'the join token is for cluster "t"' in refusal_of(n2.join(good), 2)
     n2.config.write_text(n2.config.read_text().replace("cluster: other\n", "cluster: t\n"))
     assert n2.join(good).returncode == 0
 
@@ -218,7 +218,7 @@ def test_a_token_of_another_ca_is_not_believed(make, n1):
     """Somebody in between, with a certificate of his own: the secret is not told to him."""
     token = n1.invite("n2")
     n2 = make(2)
-    assert "is not believed" in refusal_of(n2.join(forge(token, ca="0" * 64)))
+    assert "is not trusted" in refusal_of(n2.join(forge(token, ca="0" * 64)))
     assert n2.join(token).returncode == 0  # it was not used up: nobody heard it
 
 
@@ -228,7 +228,7 @@ def test_without_a_certificate_there_is_only_the_door(n1):
         assert https_json(n1, method, path, "{}")[0] in (401, 403), path
     wrong = json.dumps({"id": "0" * 16, "secret": "0" * 64, "address": "127.0.7.9", "role": "data", "peer_port": 1, "raft_port": 2, "sql_port": 3})
     status, text = https_json(n1, "POST", "/v1/join", wrong)
-    assert status == 403 and "withdrawn" in text
+    assert status == 403 and "was revoked" in text
     assert 429 in [https_json(n1, "POST", "/v1/join", wrong)[0] for _ in range(8)]
     assert https_json(n1, "POST", "/v1/join", "[]")[0] in (400, 429)
 
@@ -241,7 +241,7 @@ def test_certificates_are_renewed_while_everything_goes_on(make, n1):
     before = {c["serial"] for c in n1.certs()}
     downs = n1.log.read_text().count("link with n2 is down")  # one, when n2 became a member
     n1.shell("cluster", "set", "cert_lifetime_s", "15")
-    assert "asked to renew: n1, n2" in n1.shell("cert", "rotate").stderr
+    assert "renewal requested: n1, n2" in n1.shell("cert", "rotate").stderr
     wait_for("a second certificate of each", lambda: len({c["serial"] for c in n1.certs()} - before) >= 2)
     # each is renewed by itself when a third is left: a generation and more later the first short ones have long expired
     wait_for("renewals by themselves", lambda: len([c for c in n1.certs() if c["name"] == "n2" and c["serial"] not in before]) >= 4, 90)
@@ -267,7 +267,7 @@ def test_nodes_that_were_off_for_longer_than_their_certificates_come_back(make, 
     n2 = make(2)
     assert n2.join(n1.invite("n2")).returncode == 0
     wait_for("both nodes", lambda: n1.online() == ["n1", "n2"])
-    assert "mhad runs on this node" in refusal_of(n1.renew())
+    assert "mhad is running on this node" in refusal_of(n1.renew())
     for n in (n1, n2):
         n.with_clock(clock, 400)
         wait_for("the way out", lambda n=n: "run `mhad renew`" in n.log.read_text())
@@ -283,7 +283,7 @@ def test_nodes_that_were_off_for_longer_than_their_certificates_come_back(make, 
     assert {c["serial"] for c in n1.certs()} == {serial_of(n1), serial_of(n2)}
     n2.stop()
     (n2.dir / "state/tls/revoked").write_text(serial_of(n2) + "\n")
-    assert "or its certificate revoked" in refusal_of(n2.renew())
+    assert "or its certificate was revoked" in refusal_of(n2.renew())
 
 
 def test_certificates_outlive_a_clock_that_jumps(make, n1, clock):
@@ -294,9 +294,9 @@ def test_certificates_outlive_a_clock_that_jumps(make, n1, clock):
         n.with_clock(clock)
     wait_for("both nodes", lambda: n1.online() == ["n1", "n2"])
     before = len(n1.certs())
-    ahead, leads = (n2, n1) if "this node decides" in n1.log.read_text().rpartition("stopping")[2] else (n1, n2)
+    ahead, leads = (n2, n1) if "this node is the leader" in n1.log.read_text().rpartition("stopping")[2] else (n1, n2)
     ahead.set_clock(400)
-    wait_for("the reason", lambda: "hours ahead of that of the controller" in ahead.log.read_text())
+    wait_for("the reason", lambda: "hours ahead of that of the leader" in ahead.log.read_text())
     time.sleep(4)  # it asked every three seconds, and got one each time
     assert len(leads.certs()) == before
     leads.set_clock(400)
@@ -325,7 +325,7 @@ def test_a_revoked_certificate_is_refused(n1, tmp_path):
             return True
     wait_for("the refusal", is_refused)
     assert len((n1.dir / "state/tls/revoked").read_text().split()) == 4200
-    assert "no such certificate" in refusal_of(n1.shell("-y", "cert", "revoke", serial, check=False), 1)
+    assert "certificate does not exist" in refusal_of(n1.shell("-y", "cert", "revoke", serial, check=False), 1)
     own = next(c["serial"] for c in n1.certs() if c["name"] == "n1")
     assert "renew it first" in refusal_of(n1.shell("-y", "cert", "revoke", own, check=False))
 
@@ -369,7 +369,7 @@ def test_own_certificates_are_used_and_watched(make, own_ca):
     done = n2.join(token)
     assert done.returncode == 0, done.stderr
     wait_for("both nodes", lambda: n1.online() == ["n1", "n2"])
-    assert "issues no certificates" in refusal_of(n1.shell("cert", "rotate", check=False))
+    assert "does not issue certificates" in refusal_of(n1.shell("cert", "rotate", check=False))
     wait_for("the warning", lambda: "the certificate of node n1" in n1.shell("cluster", "events").stdout)
     assert "the certificate of node n2" not in n1.shell("cluster", "events").stdout
 
@@ -401,7 +401,7 @@ def test_a_second_init_leaves_the_first_one_alone(make):
         said = refusal_of(node.shell("-y", "cluster", "init", check=False))
     finally:
         os.kill(store, signal.SIGCONT)
-    assert "carried out here already" in said and first.wait(30) == 0
+    assert "already in progress on this node" in said and first.wait(30) == 0
     wait_for("a controller", lambda: node.shell("cluster", "status", check=False).returncode == 0)
     node.shell("cert", "issue", "alice", "--out", str(node.dir / "alice"))
     assert (node.dir / "alice" / "ca.pem").read_text() == (tls / "ca.pem").read_text()

@@ -76,6 +76,6 @@ def test_the_schema_moves_when_every_node_knows_it(tmp_path):
         assert "from version %d to %d" % (before, before + 1) in events
         # the old build may not come back
         boot(lab, "n3", old)
-        wait_for("the old build to refuse", lambda: has_line(lab, "n3", "a downgrade is not possible"), 60)
+        wait_for("the old build to refuse", lambda: has_line(lab, "n3", "downgrades are not supported"), 60)
         wait_for("it to end", lambda: not lab.pids("n3", "mhad"), 30)
         assert version(lab, "n1") == before + 1

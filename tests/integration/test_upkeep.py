@@ -40,7 +40,7 @@ def test_a_primary_in_maintenance_is_handed_over_and_nothing_is_lost(lab):
     with lab.probe("maintenance", targets=("postgresql",)) as probe:
         probe.wait_writing()
         done = shell(lab, "node", "maintenance", "on", old, timeout=90)
-        assert "goes into maintenance" in done.stdout + done.stderr
+        assert "entered maintenance" in done.stdout + done.stderr
         assert lab.primary() not in (None, old) and node(lab, old)["maintenance"]
         new = lab.primary()
         third = next(h for h in lab.data_hosts if h not in (old, new))

@@ -475,9 +475,9 @@ def test_hosts_that_the_cluster_names_pass_the_closed_port_inside_a_peer_net_onl
     refused = control.call(PEERS, owner="", addrs=(net.c.address, net.b.address))
     assert refused["rc"] == ERR_REFUSED and net.c.address in refused["text"] and "peer-net" in refused["text"]
     assert passes(net, net.b) and not passes(net, net.c), "who fits is in force, who does not is not"
-    changes = len(re.findall("named by the cluster", net.a.log()))
+    changes = len(re.findall("may connect to blocked ports", net.a.log()))
     assert control.call(PEERS, owner="", addrs=(net.b.address,))["rc"] == 0
-    assert len(re.findall("named by the cluster", net.a.log())) == changes, "the same list changes nothing"
+    assert len(re.findall("may connect to blocked ports", net.a.log())) == changes, "the same list changes nothing"
     assert control.call(PEERS, owner="", addrs=())["rc"] == 0
     assert not passes(net, net.b), "who has been removed is shut out"
     assert control.lease()["rc"] == 0 and net.a.vipd.poll() is None, "our own removals are not taken for somebody else's"
@@ -555,7 +555,7 @@ def test_without_renewal_the_lease_really_ends_though_vipd_is_well(net):
     ticks = net.ticks(ticker)
     assert ticks, "it was open at first"
     assert -100 < (ticks[-1] - m["deadline"]) / 1e6 < 20
-    assert control.wait_event("ended at its deadline")["flags"] & HELD == 0
+    assert control.wait_event("expired; VIP removed")["flags"] & HELD == 0
     assert not net.a.has_vip()
     assert not net.answers(timeout=0.3)
     assert net.is_refused(net.a.address)
@@ -667,7 +667,7 @@ def test_announcements_follow_the_schedule_and_end_with_the_lease(net):
     assert {mac for _, _, mac in packets} == {net.a.mac}
     times = [t - packets[0][0] for t, _, _ in packets[4::2]]
     assert times == pytest.approx([0, 0.1, 0.5, 1.1], abs=0.09), times
-    control.wait_event("ended at its deadline")
+    control.wait_event("expired; VIP removed")
     watch.packets.clear()
     assert watch.listen(4) == [], "the step at 5 s must not come: another host may hold the address by then"
 
@@ -693,7 +693,7 @@ def test_an_interface_that_is_made_anew_gets_its_address_back(net):
     control = net.a.control()
     control.lease(ms=25000)
     net.a.ip("link", "del", "eth0")
-    control.wait_event("no interface eth0")
+    control.wait_event("interface eth0 does not exist")
     assert control.lease(ms=25000)["rc"] == 0, "the database port stays open for clients that come another way"
     m = control.call(PROBE, addrs=(VIP,), owner="")
     assert m["rc"] != 0 and "eth0" in m["text"], m
@@ -850,7 +850,7 @@ def test_left_overs_of_a_killed_vipd_are_removed_at_start(net):
     net.a.start_vipd()
     assert not net.a.has_vip() and VIP not in net.a.nft("list", "set", "inet", "mha", "lease")
     assert not net.answers(timeout=0.3) and net.is_refused(net.a.address)
-    assert "left-over" in net.a.log()
+    assert "removed stale VIP" in net.a.log()
     assert net.a.control().lease()["rc"] == 0
 
 
@@ -920,14 +920,14 @@ def test_wrong_configuration_ends_with_one_clear_message(net):
     allow.write_text("vip 10.99.0.100/24 dev eth0\n")
     expect_exit(net.a, "line 1.*/32", "--config", config)
     allow.chmod(0o666)
-    expect_exit(net.a, "written by others", "--config", config)
+    expect_exit(net.a, "writable by group or others", "--config", config)
 
 
 def test_without_nftables_the_address_lifetime_remains(net):
     """nft is hidden by an empty file over it: exec fails, as on a host without the package."""
     script = "mount --bind /dev/null /usr/sbin/nft && exec \"$@\""
     net.a.start_vipd(prefix=("unshare", "--mount", "sh", "-c", script, "sh"))
-    assert "the fence is missing" in net.a.log() and net.a.log().count("cannot fence") == 1, net.a.log()
+    assert "the fence is missing" in net.a.log() and net.a.log().count("firewall fencing is unavailable") == 1, net.a.log()
     net.a.echo()
     control = net.a.control()
     m = control.lease(ms=1500)

@@ -186,7 +186,7 @@ static void side_that_does_not_read_is_given_up_and_connected_again(void **state
 	assert_false(child_sock_is_up(sock));
 	assert_int_equal(seen.downs, 0); /* never from inside the call */
 	assert_true(run_until(&seen.downs, 1));
-	assert_string_equal(seen.reason, "the peer does not read its messages");
+	assert_string_equal(seen.reason, "the peer is not reading its messages");
 	assert_true(run_until(&seen.ups, 2));
 }
 

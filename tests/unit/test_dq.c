@@ -295,7 +295,7 @@ static void newer_store_is_refused(void **state)
 	bench_exec("INSERT INTO schema_version VALUES (2, 'future', 0)");
 	m = migrate(one);
 	assert_int_equal(m.e.code, ERR_REFUSED);
-	assert_non_null(strstr(m.e.text, "newer program"));
+	assert_non_null(strstr(m.e.text, "newer release"));
 }
 
 /* Told before the command had a column of its own: not once more. */

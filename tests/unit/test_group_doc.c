@@ -50,7 +50,7 @@ static void what_has_not_the_form_is_refused_by_name(void **state)
 	static const char *const bad[][2] = {
 	        {"{\"settings\": {\"work_mem\": \"5MB\\nport = 1\"}}", "work_mem"},
 	        {"{\"settings\": {\"work_mem\": \"5MB\\u0000\"}}", "work_mem"},
-	        {"{\"settings\": {\"work_mem = 1\\nport\": \"1\"}}", "no name of a setting"},
+	        {"{\"settings\": {\"work_mem = 1\\nport\": \"1\"}}", "invalid parameter name"},
 	        {"{\"settings\": {\"Work_Mem\": \"1\"}}", "Work_Mem"},
 	        {"{\"settings\": {\"work_mem\": [1]}}", "work_mem"},
 	        {"{\"settings\": []}", "settings"},
@@ -63,7 +63,7 @@ static void what_has_not_the_form_is_refused_by_name(void **state)
 	        {"{\"nodes\": {\"n2\": {\"primary\": {}}}}", "n2:"},
 	        {"{\"nodes\": []}", "nodes"},
 	        {"{\"slots\": []}", "slots"},
-	        {"{\"slots\": {\"mha_n1\": {\"type\": \"physical\"}}}", "the members' own"},
+	        {"{\"slots\": {\"mha_n1\": {\"type\": \"physical\"}}}", "is reserved"},
 	        {"{\"slots\": {\"a b\": {\"type\": \"physical\"}}}", "a b"},
 	        {"{\"slots\": {\"a\": {\"type\": \"some\"}}}", "physical or logical"},
 	        {"{\"slots\": {\"a\": {\"type\": \"physical\", \"plugin\": \"x\"}}}", "plugin"},

@@ -177,7 +177,7 @@ static void wrong_node_at_an_address_is_refused(void **state)
 	fixture_start(&nodes[0], &loop);
 	fixture_start(&nodes[1], &loop);
 	assert_true(fixture_run(&loop, has_refusal, &nodes[1]));
-	assert_non_null(strstr(nodes[1].reason, "there should be \"n3\", not \"n2\""));
+	assert_non_null(strstr(nodes[1].reason, "should be \"n3\", not \"n2\""));
 }
 
 static void silent_peer_is_dropped_after_1500_ms(void **state)
@@ -223,7 +223,7 @@ static void frame_that_is_not_utf8_closes_the_link(void **state)
 	fixture_start_linked(&loop, nodes, 2);
 	assert_true(link_send(nodes[0].hub, "n2", "\"\xff\xfe\"", 4));
 	assert_true(fixture_run(&loop, fixture_has_down, &nodes[1]));
-	assert_string_equal(nodes[1].reason, "it sent a frame that is not UTF-8 text");
+	assert_string_equal(nodes[1].reason, "it sent a frame that is not valid UTF-8");
 	assert_int_equal(nodes[1].frames, 0);
 }
 
@@ -336,7 +336,7 @@ static void taken_port_is_an_error_that_names_it(void **state)
 	(void)state;
 	fixture_start(&nodes[0], &loop);
 	assert_int_equal(link_start(&loop, &nodes[0].config, &h, &hub, &e), ERR_EXISTS);
-	assert_non_null(strstr(e.text, "another program listens at 127.7.0.1 port"));
+	assert_non_null(strstr(e.text, "is already in use"));
 	assert_null(hub);
 }
 

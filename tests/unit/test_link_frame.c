@@ -23,7 +23,7 @@ static void a_reason_arrives(void **state)
 {
 	(void)state;
 	check_refusal("node \"n1\" is revoked", "node \"n1\" is revoked");
-	check_refusal("", "no reason was given");
+	check_refusal("", "unknown reason");
 }
 
 static void a_reason_that_was_cut_in_a_character_arrives(void **state)
@@ -31,7 +31,7 @@ static void a_reason_that_was_cut_in_a_character_arrives(void **state)
 	(void)state;
 	check_refusal("the cluster is called \"caf\xc3", "the cluster is called \"caf");
 	check_refusal("the cluster is called \"caf\xc3\"", "the cluster is called \"caf?\"");
-	check_refusal("\xc3", "no reason was given");
+	check_refusal("\xc3", "unknown reason");
 }
 
 static void a_message_is_taken_apart(void **state)

@@ -341,8 +341,8 @@ static void unix_socket_knows_the_user_by_his_uid(void **state)
 	assert_int_equal(st.st_mode & 07777, 0666);
 	if (geteuid() == 0) {
 		ask_socket_as(0, "admin|root|the unix socket|");
-		ask_socket_as(65534, "nobody||the unix socket|user nobody may not administer this node: be root");
-		ask_socket_as(2000000001, "nobody||the unix socket|user 2000000001 may not administer this node: be root");
+		ask_socket_as(65534, "nobody||the unix socket|permission denied for user nobody: run as root");
+		ask_socket_as(2000000001, "nobody||the unix socket|permission denied for user 2000000001: run as root");
 	}
 	fixture_stop(&node);
 	assert_int_not_equal(stat(path, &st), 0);

@@ -333,7 +333,7 @@ static void hello_must_say_the_certificates_name(void **state)
 	(void)state;
 	fixture_start(&nodes[0], &loop);
 	answer = say_hello_as(&leaves[1], "{\"node\":\"n3\",\"hello\":{}}");
-	assert_non_null(strstr(answer, "its certificate is for \\\"n2\\\", but it says that it is \\\"n3\\\""));
+	assert_non_null(strstr(answer, "its certificate is for \\\"n2\\\", but it identifies itself as \\\"n3\\\""));
 	assert_int_equal(nodes[0].ups, 0);
 	free(answer);
 	answer = say_hello_as(&leaves[1], "{\"node\":\"n2\",\"hello\":{}}");

@@ -58,6 +58,21 @@ static void a_newline_makes_no_field_of_the_journal(void **state)
 	assert_null(strstr(line, "\nPRIORITY=0"));
 }
 
+static void control_characters_are_escaped_in_every_form(void **state)
+{
+	struct log_record r = hostile;
+	char line[4096];
+
+	(void)state;
+	r.msg = "\033[2J\r\n\x7f\xc2\x9b\x9b größe";
+	line[log_form_text(&r, line, sizeof line - 1)] = '\0';
+	assert_string_equal(line, "03:04:05.678Z warn  mhad group \"main\": \\x1b[2J\\x0d \\x7f\\x9b\\x9b größe [r-1]\n");
+	line[log_form_journal(&r, line, sizeof line - 1)] = '\0';
+	assert_non_null(strstr(line, "\nMESSAGE=\\x1b[2J\\x0d \\x7f\\x9b\\x9b größe\n"));
+	line[log_form_json(&r, line, sizeof line - 1)] = '\0';
+	assert_non_null(strstr(line, "\"msg\":\"\\u001b[2J\\u000d\\u000a\\u007f\\u009b\\u009b größe\""));
+}
+
 static void repeats_are_counted_and_told_at_their_end(void **state)
 {
 	static struct log_repeat r;
@@ -108,6 +123,7 @@ static void the_shared_level_counts_for_who_finds_it(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+	        cmocka_unit_test(control_characters_are_escaped_in_every_form),
 	        cmocka_unit_test(a_json_line_is_one_object_whatever_it_says),
 	        cmocka_unit_test(a_newline_makes_no_field_of_the_journal),
 	        cmocka_unit_test(repeats_are_counted_and_told_at_their_end),

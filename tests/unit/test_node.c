@@ -147,7 +147,7 @@ static void other_names_and_addresses_are_refused(void **state)
 	expect_refusal("belongs to cluster \"test\"");
 	t.config.cluster = cluster;
 	t.config.ports.raft++;
-	expect_refusal("the cluster knows node \"n1\" at");
+	expect_refusal("node \"n1\" is registered at");
 	t.config.ports.raft--;
 	t.node = NULL;
 }

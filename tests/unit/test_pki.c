@@ -157,7 +157,7 @@ static void a_request_whose_signature_does_not_fit_is_refused(void **state)
 	assert_int_equal(pki_sign(ca.cert, ca.key, request, &s, tls_now_s(), 60, &cert, &e), ERR_INVAL);
 	assert_null(cert);
 	assert_int_equal(pki_sign(ca.cert, ca.key, "nonsense", &s, tls_now_s(), 60, &cert, &e), ERR_INVAL);
-	assert_says(&e, "not PEM");
+	assert_says(&e, "not in PEM format");
 	free(request);
 	free(key);
 }
@@ -228,7 +228,7 @@ static void what_does_not_belong_together_is_told_apart(void **state)
 
 	(void)state;
 	assert_int_equal(pki_check(ca.cert, a.cert, b.key, &e), ERR_INVAL);
-	assert_says(&e, "private key does not belong");
+	assert_says(&e, "private key does not match");
 	assert_int_equal(pki_check(other.cert, a.cert, a.key, &e), ERR_INVAL);
 	assert_says(&e, "not signed by the CA");
 	assert_int_equal(pki_check("", a.cert, a.key, &e), ERR_INVAL);

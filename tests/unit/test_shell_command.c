@@ -45,14 +45,14 @@ static void a_mistyped_word_is_answered_with_the_nearest(void **state)
 
 	(void)state;
 	assert_int_equal(find(0, "cluser", "status", NULL, &e), ERR_INVAL);
-	assert_string_equal(e.text, "there is no command \"cluser\": did you mean \"cluster\"?");
+	assert_string_equal(e.text, "unknown command \"cluser\"; did you mean \"cluster\"?");
 	assert_int_equal(find(0, "group", "switch", "main", &e), ERR_INVAL);
-	assert_string_equal(e.text, "there is no command \"group switch\": did you mean \"group switchover\"?");
+	assert_string_equal(e.text, "unknown command \"group switch\"; did you mean \"group switchover\"?");
 	assert_int_equal(find(0, "cluster", "explode", NULL, &e), ERR_INVAL);
-	assert_string_equal(e.text, "cluster has no verb \"explode\": it has init, status, topology, events, policy, set, "
-	                            "audit");
+	assert_string_equal(e.text, "cluster has no subcommand \"explode\"; valid subcommands: init, status, topology, events, "
+	                            "policy, set, audit");
 	assert_int_equal(find(0, "cluster", NULL, NULL, &e), ERR_INVAL);
-	assert_string_equal(e.text, "cluster needs a verb: init, status, topology, events, policy, set, audit");
+	assert_string_equal(e.text, "cluster requires a subcommand: init, status, topology, events, policy, set, audit");
 }
 
 static void wrong_use_is_named(void **state)
@@ -65,7 +65,7 @@ static void wrong_use_is_named(void **state)
 	assert_int_equal(find(0, "vip", "list", "all", &e), ERR_INVAL);
 	assert_string_equal(e.text, "vip list: what is \"all\"?");
 	assert_int_equal(find(OPT_FORCE, "group", "switchover", "main", &e), ERR_INVAL);
-	assert_string_equal(e.text, "group switchover does not take --force");
+	assert_string_equal(e.text, "group switchover does not accept --force");
 	assert_int_equal(find(OPT_WATCH, "cluster", "init", NULL, &e), ERR_INVAL);
 	assert_int_equal(find(OPT_YES | OPT_FORMAT, "cluster", "init", NULL, &e), ERR_OK);
 }

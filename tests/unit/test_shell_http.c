@@ -39,7 +39,7 @@ static void a_bad_url_is_named(void **state)
 	assert_int_equal(http_new(",", "/nonexistent", &h, &e), ERR_INVAL);
 	assert_int_equal(http_new("1,2,3,4,5,6,7,8,9,10,11,12,13,14,15,16,17", "/nonexistent", &h, &e), ERR_INVAL);
 	assert_int_equal(http_new("unix:run/api.sock", "/nonexistent", &h, &e), ERR_INVAL);
-	assert_string_equal(e.text, "--node: \"unix:run/api.sock\" is not the absolute path of a socket");
+	assert_string_equal(e.text, "--node: \"unix:run/api.sock\" is not an absolute socket path");
 	assert_null(h);
 }
 
@@ -53,7 +53,7 @@ static void missing_certificate_file_is_named_and_nothing_is_sent(void **state)
 	(void)state;
 	assert_int_equal(http_new("https://127.0.0.1:1", "/nonexistent", &h, &e), ERR_OK);
 	assert_int_equal(http_send(h, &r, &reply, &e), ERR_INVAL);
-	assert_non_null(strstr(e.text, "/nonexistent/ca.pem cannot be read"));
+	assert_non_null(strstr(e.text, "could not read /nonexistent/ca.pem"));
 	http_free(h);
 }
 
@@ -67,8 +67,8 @@ static void nobody_listening_is_unreachable_and_each_node_is_named(void **state)
 	(void)state;
 	assert_int_equal(http_new("127.0.0.1:1,127.0.0.1:2", "/nonexistent", &h, &e), ERR_OK);
 	assert_int_equal(http_send(h, &r, &reply, &e), ERR_UNREACHABLE);
-	assert_string_equal(e.text, "no node answers: http://127.0.0.1:1: nobody listens there; "
-	                            "http://127.0.0.1:2: nobody listens there");
+	assert_string_equal(e.text, "no node is reachable: http://127.0.0.1:1: could not connect; http://127.0.0.1:2: could "
+	                            "not connect");
 	http_free(h);
 }
 

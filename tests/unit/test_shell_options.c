@@ -89,13 +89,13 @@ static void a_wrong_option_is_named_with_the_nearest_that_exists(void **state)
 
 	(void)state;
 	assert_int_equal(PARSE(&o, &e, "cluster", "events", "--folow"), ERR_INVAL);
-	assert_string_equal(e.text, "there is no option --folow: did you mean --follow?");
+	assert_string_equal(e.text, "unknown option --folow; did you mean --follow?");
 	assert_int_equal(PARSE(&o, &e, "--no-such-option=3"), ERR_INVAL);
-	assert_string_equal(e.text, "there is no option --no-such-option");
+	assert_string_equal(e.text, "unknown option --no-such-option");
 	assert_int_equal(PARSE(&o, &e, "-Z"), ERR_INVAL);
-	assert_string_equal(e.text, "there is no option -Z");
+	assert_string_equal(e.text, "unknown option -Z");
 	assert_int_equal(PARSE(&o, &e, "group", "--to"), ERR_INVAL);
-	assert_string_equal(e.text, "option --to needs a value");
+	assert_string_equal(e.text, "option --to requires a value");
 }
 
 static void too_many_words_are_refused(void **state)

@@ -91,6 +91,24 @@ static void csv_quotes_what_must_be_and_tells_empty_from_none(void **state)
 	table_done(&t);
 }
 
+static void query_results_in_csv_are_escaped_on_a_terminal_only(void **state)
+{
+	struct fixture f;
+	struct table t;
+
+	(void)state;
+	for (int is_terminal = 0; is_terminal <= 1; is_terminal++) {
+		begin(&f, is_terminal, 80);
+		table_init(&t);
+		t.csv = CSV_VERBATIM;
+		table_column(&t, "v", false, 0);
+		table_cell(&t, "=1\n\033[2J");
+		table_print_csv(&t, &f.o, false);
+		end_with(&f, is_terminal ? "\"=1\n\\x1b[2J\"\n" : "\"=1\n\033[2J\"\n");
+		table_done(&t);
+	}
+}
+
 static void a_long_last_column_is_wrapped_on_a_terminal_only(void **state)
 {
 	struct fixture f;
@@ -163,7 +181,7 @@ static void an_unknown_format_names_the_known_ones(void **state)
 
 	(void)state;
 	assert_int_equal(out_parse_format("xml", &format, &e), ERR_INVAL);
-	assert_string_equal(e.text, "there is no format \"xml\": use table, json or csv");
+	assert_string_equal(e.text, "unknown format \"xml\": use table, json or csv");
 	assert_int_equal(format, OUT_CSV);
 	assert_int_equal(out_parse_format("json", &format, &e), ERR_OK);
 	assert_int_equal(format, OUT_JSON);
@@ -172,6 +190,7 @@ static void an_unknown_format_names_the_known_ones(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+	        cmocka_unit_test(query_results_in_csv_are_escaped_on_a_terminal_only),
 	        cmocka_unit_test(a_plain_table_is_aligned_and_has_no_trailing_blanks),
 	        cmocka_unit_test(a_ruled_table_keeps_names_and_shows_no_value_as_nothing),
 	        cmocka_unit_test(csv_quotes_what_must_be_and_tells_empty_from_none),

@@ -42,7 +42,7 @@ static void the_prompt_says_who_leads_and_whether_all_is_well(void **state)
 	                                   0),
 	                    "state", json_string("not receiving"));
 	prompt_is(status, false, "lab[leader:n1 degraded]> ");
-	prompt_is(NULL, false, "mha[no answer]> ");
+	prompt_is(NULL, false, "mha[unreachable]> ");
 }
 
 static void sql_is_told_from_commands_by_its_first_word(void **state)

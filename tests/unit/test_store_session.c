@@ -365,7 +365,7 @@ static void passed_deadline_is_unknown_and_the_session_comes_back(void **state)
 	assert_true(run_until(&seen.answers, 2));
 	assert_true(clock_now_ms() - begun < 5000);
 	assert_int_equal(a.outcome, STORE_UNKNOWN);
-	assert_non_null(strstr(a.message, "the store did not answer in time"));
+	assert_non_null(strstr(a.message, "timed out waiting for the store"));
 	assert_int_equal(b.outcome, STORE_FAILED); /* it was never sent */
 	assert_string_equal(b.sqlstate, "08003");
 	assert_true(run_until(&seen.disconnects, 1));

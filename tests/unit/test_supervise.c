@@ -244,7 +244,7 @@ static void dead_child_is_started_again_at_once_the_first_time(void **state)
 	assert_true(wait_for("log", "control start ", 2));
 	print_message("started again %d ms after kill -9\n", (int)(clock_now_ms() - begun));
 	assert_true(clock_now_ms() - begun < 1000);
-	assert_true(wait_for("err", "ended: signal 9 (Killed) -> started again in 0 ms", 1));
+	assert_true(wait_for("err", "terminated: signal 9 (Killed) -> restarting in 0 ms", 1));
 	assert_int_equal(count_in("log", "mha-stored start "), 1); /* the others are left alone */
 }
 
@@ -253,14 +253,14 @@ static void child_that_keeps_dying_is_held_back_longer_each_time(void **state)
 	(void)state;
 	write_file("control.code", 0644, "1");
 	parent = start_mhad(NULL);
-	assert_true(wait_for("err", "ended: exit 1 -> started again in 0 ms", 1));
-	assert_true(wait_for("err", "ended: exit 1 -> started again in 20 ms", 1));
-	assert_true(wait_for("err", "ended: exit 1 -> started again in 40 ms", 1));
-	assert_true(wait_for("err", "ended: exit 1 -> started again in 320 ms", 1));
+	assert_true(wait_for("err", "terminated: exit 1 -> restarting in 0 ms", 1));
+	assert_true(wait_for("err", "terminated: exit 1 -> restarting in 20 ms", 1));
+	assert_true(wait_for("err", "terminated: exit 1 -> restarting in 40 ms", 1));
+	assert_true(wait_for("err", "terminated: exit 1 -> restarting in 320 ms", 1));
 	assert_int_equal(count_in("log", "mha-stored start "), 1);
 	/* It gets well: the next start is the last. */
 	remove_file("control.code");
-	assert_true(wait_for("err", "control\",\"msg\":\"started again", 6));
+	assert_true(wait_for("err", "control\",\"msg\":\"restarted", 6));
 }
 
 static void wrong_configuration_stops_the_node_with_code_78(void **state)
@@ -271,7 +271,7 @@ static void wrong_configuration_stops_the_node_with_code_78(void **state)
 	write_file("mha-stored.code", 0644, "78");
 	pid = start_mhad(NULL);
 	assert_int_equal(exit_code(pid), 78);
-	assert_int_equal(count_in("err", "stored\",\"msg\":\"ended: exit 78 -> its configuration is wrong"), 1);
+	assert_int_equal(count_in("err", "stored\",\"msg\":\"terminated: exit 78 -> invalid configuration"), 1);
 	assert_int_equal(count_in("log", "mha-stored start "), 1);
 	assert_int_equal(count_in("err", "control\",\"msg\":\"stopped: "), 1);
 }
@@ -297,7 +297,7 @@ static void store_is_stopped_after_the_others(void **state)
 	assert_true(strstr(text, "control end ") < store_term);
 	assert_true(strstr(text, "mha-dbd end ") < store_term);
 	assert_non_null(strstr(text, "mha-stored end "));
-	assert_int_equal(count_in("err", "started again"), 0);
+	assert_int_equal(count_in("err", "restarting in"), 0);
 	free(text);
 }
 
@@ -341,7 +341,7 @@ static void second_parent_in_one_run_dir_is_refused(void **state)
 	assert_true(wait_for("log", "control start ", 1));
 	second = start_mhad(NULL);
 	assert_int_equal(exit_code(second), 1);
-	snprintf(expected, sizeof expected, "another mhad (pid %d) serves run_dir", (int)parent);
+	snprintf(expected, sizeof expected, "another mhad (pid %d) is using run_dir", (int)parent);
 	assert_int_equal(count_in("err", expected), 1);
 	assert_int_equal(count_in("log", "control start "), 1);
 }
@@ -351,7 +351,7 @@ static void missing_program_is_named_and_nothing_stays(void **state)
 	(void)state;
 	remove_file("mha-dbd");
 	assert_int_equal(exit_code(start_mhad(NULL)), 78);
-	assert_int_equal(count_in("err", "/mha-dbd\\\" cannot be run"), 1);
+	assert_int_equal(count_in("err", "could not execute"), 1);
 	assert_int_equal(count_in("log", "control start "), 0);
 }
 

@@ -150,7 +150,7 @@ static void assert_client_refused(struct tls *server, const struct tls_leaf *lea
 	assert_int_equal(SSL_use_cert_and_key(client, cert, key, NULL, 1), 1);
 	assert_false(tls_shake(&k, client, tls_new_server(server, TLS_CLIENTS_REQUIRED)));
 	assert_says(k.server_error, word);
-	assert_says(k.client_error, "the other end refused");
+	assert_says(k.client_error, "the peer rejected the connection");
 	tls_talk_done(&k);
 	SSL_CTX_free(ctx);
 	X509_free(cert);
@@ -174,14 +174,14 @@ static void certificates_that_do_not_count_are_refused_in_the_handshake(void **s
 	struct tls_leaf server = tls_leaf(&p->ca, PKI_SERVER, "n1", TLS_UUID);
 
 	forged = tls_leaf(&impostor, PKI_NODE, "n2", TLS_UUID);
-	assert_client_refused(p->tb, &wrong_ca, "not accepted");
-	assert_client_refused(p->tb, &wrong_uuid, "not of this cluster");
+	assert_client_refused(p->tb, &wrong_ca, "was rejected");
+	assert_client_refused(p->tb, &wrong_uuid, "does not belong to this cluster");
 	assert_client_refused(p->tb, &expired, "expired");
 	assert_client_refused(p->tb, &early, "not yet valid");
-	assert_client_refused(p->tb, &self_made, "not accepted");
-	assert_client_refused(p->tb, &forged, "not accepted");
-	assert_client_refused(p->tb, &ca_itself, "not accepted");
-	assert_client_refused(p->tb, &server, "not of this cluster");
+	assert_client_refused(p->tb, &self_made, "was rejected");
+	assert_client_refused(p->tb, &forged, "was rejected");
+	assert_client_refused(p->tb, &ca_itself, "was rejected");
+	assert_client_refused(p->tb, &server, "does not belong to this cluster");
 }
 
 static void a_client_refuses_a_server_of_another_ca(void **state)
@@ -197,7 +197,7 @@ static void a_client_refuses_a_server_of_another_ca(void **state)
 	tls_host_give(&h, &other, &leaf);
 	t = open_tls(&h);
 	assert_false(shake(&k, p->ta, t));
-	assert_says(k.client_error, "not accepted");
+	assert_says(k.client_error, "was rejected");
 	tls_talk_done(&k);
 	tls_free(t);
 	tls_host_done(&h);
@@ -317,7 +317,7 @@ static void a_rotated_ca_is_followed(void **state)
 	tls_host_give(&p->b, &next, &b); /* n2 has changed over, n1 has not */
 	number_b = wait_refreshed(p->tb, number_b);
 	assert_false(shake(&k, p->ta, p->tb));
-	assert_says(k.server_error, "not accepted");
+	assert_says(k.server_error, "was rejected");
 	tls_talk_done(&k);
 	tls_host_give(&p->a, &next, &a);
 	(void)wait_refreshed(p->ta, number);
@@ -393,9 +393,9 @@ static void files_are_named_with_what_is_wrong(void **state)
 	assert_not_opened(h, ERR_INVAL, "not signed by the CA");
 	tls_host_give(h, &p->ca, &good);
 	tls_host_write(h, "node.key", n3.key, 0600);
-	assert_not_opened(h, ERR_INVAL, "node.key: this key does not belong");
+	assert_not_opened(h, ERR_INVAL, "node.key: the key does not match");
 	tls_host_write(h, "node.pem", "no PEM", 0644);
-	assert_not_opened(h, ERR_INVAL, "node.pem: it is not a PEM certificate");
+	assert_not_opened(h, ERR_INVAL, "node.pem: not a PEM certificate");
 }
 
 static void a_key_that_others_can_read_is_refused_with_the_chmod(void **state)

@@ -55,7 +55,7 @@ static void a_failure_carries_the_line_that_tells_why(void **state)
 	assert_int_equal(run("echo first; echo last; exit 1", NULL, 5000, NULL, &e), ERR_IO);
 	assert_non_null(strstr(e.text, "last"));
 	assert_int_equal(run("exit 1", NULL, 5000, NULL, &e), ERR_IO);
-	assert_non_null(strstr(e.text, "it said nothing"));
+	assert_non_null(strstr(e.text, "no output"));
 }
 
 static void a_tool_that_hangs_is_killed_at_its_limit(void **state)

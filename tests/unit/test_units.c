@@ -43,7 +43,7 @@ static void a_time_has_limits_and_its_refusal_names_them(void **state)
 
 	(void)state;
 	assert_int_equal(units_time("59s", "1m", "7d", &ms, &e), ERR_INVAL);
-	assert_string_equal(e.text, "\"59s\" is not a time from 1m to 7d");
+	assert_string_equal(e.text, "\"59s\" is not a duration between 1m and 7d");
 	assert_int_equal(units_time("169h", "1m", "7d", &ms, NULL), ERR_INVAL);
 	assert_int_equal(units_time("soon", "1m", "7d", &ms, NULL), ERR_INVAL);
 	assert_int_equal(ms, 42);

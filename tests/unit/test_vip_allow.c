@@ -94,22 +94,22 @@ static void a_wrong_line_is_named_with_its_number(void **state)
 	(void)state;
 	refused("port 1\nvip 10.77.0.100/24 dev eth0\n", ERR_INVAL, "line 2: vip \"10.77.0.100/24\": the prefix must be /32");
 	refused("vip 10.77.0.100\n", ERR_INVAL, "vip ADDRESS/32 dev INTERFACE");
-	refused("vip 10.77.0 dev eth0\n", ERR_INVAL, "no IPv4 address");
+	refused("vip 10.77.0 dev eth0\n", ERR_INVAL, "not an IPv4 address");
 	refused("vip fd00::1 dev eth0\n", ERR_INVAL, "IPv6");
-	refused("vip 127.0.0.1 dev lo\n", ERR_INVAL, "not an address that a host can have");
-	refused("vip 224.0.0.18 dev eth0\n", ERR_INVAL, "not an address that a host can have");
+	refused("vip 127.0.0.1 dev lo\n", ERR_INVAL, "not a valid host address");
+	refused("vip 224.0.0.18 dev eth0\n", ERR_INVAL, "not a valid host address");
 	refused("vip 10.77.0.100 dev averyveryverylongname\n", ERR_INVAL, "longer than 15");
 	refused("port 0\n", ERR_INVAL, "port");
 	refused("port 70000\n", ERR_INVAL, "port");
 	refused("port 5432\nport 5432\n", ERR_INVAL, "twice");
-	refused("peer n1\n", ERR_INVAL, "no IPv4 address");
-	refused("ports 5432\n", ERR_INVAL, "none of vip, port, peer");
+	refused("peer n1\n", ERR_INVAL, "not an IPv4 address");
+	refused("ports 5432\n", ERR_INVAL, "expected vip, port, peer");
 	refused("peer-net 10.77.0.0\n", ERR_INVAL, "peer-net ADDRESS/BITS");
-	refused("peer-net 10.77.0.1/24\n", ERR_INVAL, "address of a host");
+	refused("peer-net 10.77.0.1/24\n", ERR_INVAL, "is a host address");
 	refused("peer-net 0.0.0.0/0\n", ERR_INVAL, "prefix");
 	refused("peer-net 10.0.0.0/33\n", ERR_INVAL, "prefix");
-	refused("peer-net 224.0.0.0/8\n", ERR_INVAL, "no addresses");
-	refused("vip a b c d e\n", ERR_INVAL, "too many words");
+	refused("peer-net 224.0.0.0/8\n", ERR_INVAL, "no valid host addresses");
+	refused("vip a b c d e\n", ERR_INVAL, "too many fields");
 }
 
 static void only_hosts_inside_a_peer_net_can_be_named(void **state)
@@ -127,7 +127,7 @@ static void only_hosts_inside_a_peer_net_can_be_named(void **state)
 	assert_int_equal(load("peer 10.77.0.11\npeer-net 10.77.0.0/16\npeer-net 192.168.3.3/32\n", &a, &e), ERR_OK);
 	assert_false(allow_is_peer(&a, wanted[1]));
 	assert_int_equal(allow_name_peers(&a, wanted, 5, &e), ERR_REFUSED);
-	assert_non_null(strstr(e.text, "10.78.0.1 is no peer"));
+	assert_non_null(strstr(e.text, "10.78.0.1 is not a peer"));
 	assert_int_equal(allow_peers(&a, all), 3);
 	assert_true(allow_is_peer(&a, wanted[1]));
 	assert_true(allow_is_peer(&a, wanted[3]));
@@ -165,7 +165,7 @@ static void a_file_that_others_may_write_is_refused(void **state)
 		return;
 	assert_int_equal(chown(path, 65534, 65534), 0);
 	assert_int_equal(allow_load(path, &a, &e), ERR_REFUSED);
-	assert_non_null(strstr(e.text, "belongs to uid 65534"));
+	assert_non_null(strstr(e.text, "owned by uid 65534"));
 }
 
 static void a_set_reads_as_its_members(void **state)

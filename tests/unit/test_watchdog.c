@@ -103,7 +103,7 @@ static void what_is_no_watchdog_is_refused_by_name(void **state)
 	assert_int_not_equal(watchdog_open("/tmp/no-such-dog", 1, &fd, &e), ERR_OK);
 	assert_non_null(strstr(e.text, "/tmp/no-such-dog"));
 	assert_int_not_equal(watchdog_open("/dev/null", 1, &fd, &e), ERR_OK);
-	assert_non_null(strstr(e.text, "/dev/null: a timeout of 1 s"));
+	assert_non_null(strstr(e.text, "/dev/null: could not set a timeout of 1 s"));
 	assert_int_equal(fd, -1);
 }
 

@@ -3,7 +3,7 @@ import { begin, menu } from '/ui/actions.js';
 import { ask, token } from '/ui/api.js';
 import { el, icon, patch } from '/ui/dom.js';
 import { eventList, nodeTable, tiles } from '/ui/panels.js';
-import { t, word, said, time, languageName, otherLanguage } from '/ui/text.js';
+import { t, word, time, languageName, otherLanguage } from '/ui/text.js';
 import { timeline } from '/ui/timeline.js';
 import { topology } from '/ui/topology.js';
 import { isVoter, problems } from '/ui/verdict.js';
@@ -70,14 +70,14 @@ function verdict() {
   const why = trouble ? [trouble.message, status ? shown() : ''].filter(Boolean) : [];
   const lines = [...why.map(text => ({ level: 'critical', text })), ...found];
   return el('section', { class: `verdict ${level}`, role: 'status' }, icon(level, t(level)), el('div', {}, el('h2', {}, t(title)),
-    lines.length ? el('ul', {}, lines.map(p => el('li', { class: p.level }, said(p.text)))) : status ? el('p', {}, comfort(status)) : null));
+    lines.length ? el('ul', {}, lines.map(p => el('li', { class: p.level }, p.text))) : status ? el('p', {}, comfort(status)) : null));
 }
 
 function comfort({ nodes, groups }) {
-  const voters = nodes.filter(isVoter), isCovered = groups.every(g => g.instances.some(i => i.role === 'replica'));
+  const voters = nodes.filter(isVoter);
   if (voters.length < 3) return t('wellAlone', { node: voters[0].name });
   const counted = t(['groupsNone', 'groupsOne'][groups.length] || 'groupsCount', { n: groups.length });
-  return t(isCovered ? 'wellText' : 'wellShort', { nodes: t('nodesCount', { n: nodes.length }), groups: counted });
+  return t('wellShort', { nodes: t('nodesCount', { n: nodes.length }), groups: counted });
 }
 
 const engines = { postgresql: 'PostgreSQL', mariadb: 'MariaDB', mysql: 'MySQL', opengauss: 'openGauss', vastbase: 'Vastbase' };
@@ -88,7 +88,7 @@ function groupCard(group, width) {
   return el('section', { class: 'card group', 'data-key': `group ${group.name}` },
     el('header', {}, el('h2', {}, group.name), el('span', { class: `pill ${isSteady ? 'ok' : 'busy'}` }, group.paused ? t('paused') : word(group.state)),
       el('span', { class: 'faint' }, facts.join(' · ')), menu(me, 'group', group)),
-    group.reason ? el('p', { class: 'reason', lang: 'en' }, said(group.reason)) : null,
+    group.reason ? el('p', { class: 'reason', lang: 'en' }, group.reason) : null,
     topology(group, status.vips, width), timeline(operations[group.name], Date.now()));
 }
 

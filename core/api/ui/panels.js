@@ -1,7 +1,7 @@
 /* The parts of the page that are lists and numbers. Each takes what the API said and returns an element. */
 import { button, menu } from '/ui/actions.js';
 import { el, icon } from '/ui/dom.js';
-import { t, word, age, bytes, said, time } from '/ui/text.js';
+import { t, word, age, bytes, time } from '/ui/text.js';
 import { certificates, isVoter } from '/ui/verdict.js';
 
 const tile = (name, value, more, action) => el('div', { class: 'tile', 'data-key': name },
@@ -66,7 +66,7 @@ export function nodeTable(data) {
 /* Newest first; those after `seen` are new to the reader. */
 export function eventList(events, seen) {
   const row = e => el('li', { 'data-key': e.id, class: e.id > seen ? 'fresh' : '' }, icon(e.severity, word(e.severity)),
-    el('time', { datetime: e.at }, time(e.at)), el('span', { lang: 'en' }, e.group ? el('b', {}, `${e.group} `) : null, said(e.text)));
+    el('time', { datetime: e.at }, time(e.at)), el('span', { lang: 'en' }, e.group ? el('b', {}, `${e.group} `) : null, e.text));
   return el('section', { class: 'card events' }, el('h2', {}, t('events')), events.length === 0 ? el('p', { class: 'faint' }, t('eventsNone'))
     : el('ol', { tabindex: 0, 'aria-label': t('events') }, events.map(row)));
 }

@@ -1,6 +1,6 @@
 /* The last changes of a group's primary: how long each phase took, all on one scale. */
 import { el, icon } from '/ui/dom.js';
-import { t, word, duration, said, time } from '/ui/text.js';
+import { t, word, duration, time } from '/ui/text.js';
 
 const SHOWN = 6;
 const phases = ['fencing', 'checkpoint', 'stopping', 'promoting', 'restarting'];
@@ -20,7 +20,7 @@ function row(operation, whole, now_ms) {
       el('time', {}, time(operation.started_ms))),
     el('div', { class: 'bar', role: 'img', 'aria-label': label }, operation.phases.map(p => phaseBar(p, end, whole)),
       el('span', { class: 'took' }, isRunning ? t('running') : duration(took))),
-    el('div', { class: 'why', lang: 'en' }, said(why)));
+    el('div', { class: 'why', lang: 'en' }, why));
 }
 
 /* operations: as the API lists them, oldest first; undefined: not known yet. */

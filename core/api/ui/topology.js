@@ -1,6 +1,6 @@
 /* Who receives from whom, as a picture: the address that clients use, the primary, its replicas. Boxes are HTML, the lines between them SVG. */
 import { el, svg, icon } from '/ui/dom.js';
-import { t, word, bytes } from '/ui/text.js';
+import { t, word, lagText } from '/ui/text.js';
 
 const BOX = { w: 196, h: 62 }, ROW = 84;            /* side by side */
 const NARROW = { indent: 26, row: 98, address: 58 }; /* one below the other, when there is no room for it */
@@ -49,9 +49,9 @@ function line(from, to, isNarrow, kind) {
   return svg('path', { d, class: `line ${kind}` });
 }
 
-function lineLabel(from, to, isNarrow) {
+function lineLabel(from, to, isNarrow, engine) {
   const { instance, isFed } = to;
-  const lag = instance.lag_bytes === null ? '?' : bytes(instance.lag_bytes);
+  const lag = instance.lag_bytes === null ? '?' : lagText(engine, instance.lag_bytes);
   const text = isFed ? `${t(instance.sync ? 'sync' : 'async')} · ${lag}` : t('receivesNothing');
   const title = !isFed ? text : { null: t('lagUnknown'), 0: t('upToDate') }[instance.lag_bytes] || t('behind', { size: lag });
   const at = isNarrow ? { x: to.x, y: to.y - 18 } : { x: (from.x + from.w + to.x) / 2, y: (from.y + to.y + BOX.h) / 2 };
@@ -87,7 +87,7 @@ export function topology(group, allVips, width) {
     boxes.push(box(place));
     for (const child of place.children) {
       lines.push(line(place, child, isNarrow, kindOf(child)));
-      labels.push(lineLabel(place, child, isNarrow));
+      labels.push(lineLabel(place, child, isNarrow, group.engine));
       draw(child);
     }
   };

@@ -132,7 +132,7 @@ def test_a_removed_node_that_comes_back_finds_no_way_in():
             lab.crash("n3")
             remove(lab, "n3")
             lab.start("n3")
-            wait_for("n3 to say that it is alone", lambda: "was node n3 removed" in log_of(lab, "n3") or "refuses this node" in log_of(lab, "n3")
+            wait_for("n3 to say that it is alone", lambda: "node n3 has not been removed" in log_of(lab, "n3") or "refuses this node" in log_of(lab, "n3")
                      or not lab.pids("n3", "mhad"), 60)
             assert roles(lab) == {"n1": "voter", "n2": "voter"}
             listed = lab.shell("n1", "-f", "json", "node", "list").stdout
@@ -145,7 +145,7 @@ def test_a_wiped_node_never_comes_back_under_its_old_name_by_itself():
     """dqlite makes a cluster of its own out of an empty directory when the id is 1 or its bootstrap id. Ours is neither, and an empty
     directory is no member: the host waits for an invitation, writes nothing, and the others say what is wrong."""
     with Lab(nodes=3, engine="none") as lab:
-        with Writer(lab, "wiped"):
+        with Writer(lab, "state was erased"):
             lab.crash("n3")
             lab.wipe("n3")
             lab.start("n3")
@@ -198,7 +198,7 @@ def test_a_node_moves_to_another_address():
             lab.crash("n3")
             wait_for("n3 to be offline", lambda: any(n["name"] == "n3" and n["state"] == "offline" for n in lab.status().get("nodes", [])))
             taken = lab.shell("n1", "-y", "node", "move", "n3", lab.env["LAB_ADDRESS_n2"], check=False)
-            assert taken.returncode == 5 and "address of node n2" in taken.stderr
+            assert taken.returncode == 5 and "is used by node n2" in taken.stderr
             lab.shell("n1", "-y", "node", "move", "n3", "10.77.0.33")
             lab.move("n3", "10.77.0.33")
             lab.start("n3")

@@ -174,7 +174,7 @@ def drain(s):
 
 def test_a_node_cannot_take_another_ones_name(hosts):
     source = "127.0.83.77"
-    for name, reason in (("n2", "its certificate is for"), ("n8", "is not among"), ("n1", "is this node's own")):
+    for name, reason in (("n2", "its certificate is for"), ("n8", "is not among"), ("n1", "is already used by this node")):
         for _ in range(3):
             with upgraded(hosts, source) as s:
                 s.sendall(frame(json.dumps({"node": name, "hello": {}}).encode()))
@@ -187,7 +187,7 @@ def test_an_administrators_certificate_makes_no_link(hosts, folder):
     ctx = context((None, str(folder / "eve" / "admin.pem"), str(folder / "eve" / "admin.key")))
     for _ in range(3):
         assert b" 101 " not in answer(hosts[0], ctx, UPGRADE, "127.0.83.78")
-    assert count_lines(hosts[0], "refused 127.0.83.78", "takes a node's certificate") == 1
+    assert count_lines(hosts[0], "refused 127.0.83.78", "require a node certificate") == 1
 
 
 def test_bad_frames_close_their_own_connection_only(hosts):
@@ -203,7 +203,7 @@ def test_bad_frames_close_their_own_connection_only(hosts):
             pass
     for s in sockets:
         drain(s)
-    assert count_lines(hosts[0], "127.0.83.79", "is no hello") <= 1
+    assert count_lines(hosts[0], "127.0.83.79", "is not a hello") <= 1
 
 
 def test_bad_requests_close_their_own_connection_only(hosts):

@@ -149,7 +149,7 @@ def test_certificates_that_do_not_count_are_refused_and_logged_once(cluster):
     node = leader_of(nodes)
     other = nodecerts.Authority(base / "other", "lab")
     refused_once(node, context(), "did not return a certificate", "127.0.0.72")
-    refused_once(node, context(other.issue("n1", STRANGER)), "not accepted", "127.0.0.73")
+    refused_once(node, context(other.issue("n1", STRANGER)), "was rejected", "127.0.0.73")
     refused_once(node, context(authority.issue("n8", STRANGER, days="-1")), "expired", "127.0.0.74")
     refused_once(node, context(authority.issue("ann", STRANGER, unit="mha4rdb-admin")), "administrator", "127.0.0.75")
 
@@ -174,7 +174,7 @@ def test_a_dead_nodes_place_is_not_taken_by_another_name(cluster):
         except (ssl.SSLError, ConnectionError):
             got.append(b"")
     assert got == [b""]
-    wait_for(lambda: count_lines(victim, f'\\"{follower.name}\\" was expected') > 0, "the log to name both")
+    wait_for(lambda: count_lines(victim, f'expected node \\"{follower.name}\\"') > 0, "the log to name both")
     follower.start()
 
 

@@ -57,7 +57,7 @@ def test_a_dropped_user_is_out(lab):
     assert shell(lab, "user", "drop", "joe").returncode == 0
     wait_for("joe to be refused", lambda: "password authentication failed" in log_in(lab, lab.vip).stderr)
     events = shell(lab, "cluster", "events").stdout
-    assert "user joe was made" in events and "user joe was dropped" in events
+    assert "user joe was created" in events and "user joe was dropped" in events
 
 
 def test_a_password_shows_nowhere(lab):
