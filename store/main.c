@@ -36,9 +36,9 @@ static const struct {
 	char letter;
 } options[] = {
         {"config", "FILE", "the node's configuration (node.yaml)", 'c'},
-        {"verify", "FILE", "look at a backup and say what it holds; needs no configuration", 'v'},
-        {"json", NULL, "with --verify: say it as JSON", 'j'},
-        {"help", NULL, "print this", 'h'},
+        {"verify", "FILE", "verify a backup and list its contents; needs no configuration", 'v'},
+        {"json", NULL, "with --verify: print JSON", 'j'},
+        {"help", NULL, "print this help", 'h'},
 };
 #define OPTION_COUNT (sizeof options / sizeof *options)
 
@@ -57,7 +57,7 @@ struct program {
 
 static void print_usage(FILE *f)
 {
-	fprintf(f, "mha-stored: the replicated store of one host\n\n");
+	fprintf(f, "mha-stored: the replicated store of an mha4rdb node\n\n");
 	for (size_t i = 0; i < OPTION_COUNT; i++)
 		fprintf(f, "  --%s %-*s %s\n", options[i].name, (int)(16 - strlen(options[i].name)),
 		        options[i].arg != NULL ? options[i].arg : "", options[i].help);

@@ -35,8 +35,8 @@ int check_servers(struct config *c, struct err *e)
 			return rc;
 		if (stat(inst->bin_dir, &st) != 0 || !S_ISDIR(st.st_mode))
 			return err_set(e, ERR_NOTFOUND,
-			               "instances: bin_dir \"%s\" of group \"%s\" is no directory: install %s or say where its "
-			               "programs are",
+			               "instances: bin_dir \"%s\" of group \"%s\" is not a directory: install %s or set "
+			               "bin_dir to the directory of its programs",
 			               inst->bin_dir, inst->group, inst->engine);
 	}
 	return ERR_OK;
@@ -61,7 +61,7 @@ static int ask_vipd(const struct config *c, const char *bin_dir, const char *con
 	while (waitpid(proc.pid, &status, 0) < 0 && errno == EINTR)
 		;
 	close(proc.pidfd);
-	return status == 0 ? ERR_OK : err_set(e, ERR_INVAL, "mha-vipd would not start with this");
+	return status == 0 ? ERR_OK : err_set(e, ERR_INVAL, "mha-vipd would not start with this configuration");
 }
 
 int check_host(struct config *c, const char *bin_dir, const char *config_path, struct err *e)
@@ -74,7 +74,7 @@ int check_host(struct config *c, const char *bin_dir, const char *config_path, s
 		return rc;
 	/* Who may not run mha-vipd does without it, and needs no vip.allow. */
 	if (!supervise_has_vipd_caps() && access(c->vip_allow, R_OK) != 0) {
-		fprintf(stderr, "mhad: not checked: whether \"%s\" lists the addresses and ports: %s\n", c->vip_allow,
+		fprintf(stderr, "mhad: could not check that \"%s\" lists the VIPs and ports: %s\n", c->vip_allow,
 		        strerror(errno));
 		return ERR_OK;
 	}

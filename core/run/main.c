@@ -45,11 +45,11 @@ static const char usage[] = "usage: mhad --config FILE [--check | --control [--n
                             "       mhad renew [--config FILE]\n"
                             "       mhad join TOKEN | - [--config FILE] [--address ADDRESS]\n"
                             "  --config FILE   the node's configuration (node.yaml)\n"
-                            "  --check         say whether a node can start with this configuration, exit\n"
-                            "  --control       be the control process (started by the parent)\n"
-                            "  --no-vipd       no mha-vipd runs here: leases do without virtual addresses and closed ports\n"
-                            "  --bin-dir DIR   where the other programs are (beside this one)\n"
-                            "  --version\n";
+                            "  --check         check the configuration and exit\n"
+                            "  --control       run as the control process (used by the supervisor)\n"
+                            "  --no-vipd       run without mha-vipd: no VIPs and no port fencing\n"
+                            "  --bin-dir DIR   directory of the other programs (default: that of mhad)\n"
+                            "  --version       print the version\n";
 
 /* Returns -1 to go on, else the exit code. */
 static int parse(int argc, char **argv, struct options *o)
@@ -132,7 +132,7 @@ static const char *bin_dir_of(const struct options *o, char *buf, size_t size)
 		return o->bin_dir;
 	if (find_bin_dir(buf, size))
 		return buf;
-	log_error("node", "/proc/self/exe cannot be read: say where the programs are with --bin-dir");
+	log_error("node", "could not read /proc/self/exe: specify the program directory with --bin-dir");
 	return NULL;
 }
 
@@ -164,7 +164,7 @@ static int run_parent(struct config *c, const struct options *o)
 		return EX_FAILED;
 	/* The children may be restarted long after somebody has moved the shell we were started from. */
 	if (realpath(o->config_path, config_path) == NULL) {
-		log_error("node", "configuration \"%s\" has gone", o->config_path);
+		log_error("node", "configuration file \"%s\" no longer exists", o->config_path);
 		return SUPERVISE_EX_CONFIG;
 	}
 	/* Said before anything is started or changed: a server that is not installed would be missed in the middle of a
@@ -178,7 +178,7 @@ static int run_parent(struct config *c, const struct options *o)
 		return EX_FAILED;
 	}
 	if (log_level_share(c->run_dir, &e) != ERR_OK)
-		log_warn("node", "the log's level cannot be changed at run time: %s", e.text);
+		log_warn("node", "the log level cannot be changed at run time: %s", e.text);
 	if (privileges_reduce(&e) != ERR_OK) {
 		log_error("node", "%s", e.text);
 		close(lock_fd);
@@ -201,7 +201,7 @@ static int exec_store(char **argv)
 	char dir[PATH_MAX - 16], path[PATH_MAX];
 
 	if (!find_bin_dir(dir, sizeof dir)) {
-		fprintf(stderr, "mhad: /proc/self/exe cannot be read\n");
+		fprintf(stderr, "mhad: could not read /proc/self/exe\n");
 		return EX_FAILED;
 	}
 	snprintf(path, sizeof path, "%s/mha-stored", dir);

@@ -260,6 +260,12 @@ def test_retention_names_and_the_operators_command(base):
         node.do("CALL mha_backup('../x')")
 
 
+def test_the_output_of_the_backup_command_is_logged_with_control_characters_escaped(base):
+    node = ready(base, "backup: {command: 'printf \"up\\033[2Jloaded\\n\" >&2'}\n")
+    assert backup(node)["state"] == "ok"
+    assert "up\\u001b[2Jloaded" in node.log_text() and "\x1b" not in node.log_text()
+
+
 def test_a_node_without_the_lease_makes_no_backup(base):
     node = make_node(base)
     init(node)
