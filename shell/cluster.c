@@ -158,7 +158,7 @@ static void print_group(const struct out *o, const json_t *group)
 	if (why != NULL)
 		out_wrapped(o, "  reason: ", why);
 	if (api_text(group, "planned", reason) != NULL)
-		out_wrapped(o, "  planned: ", api_text(group, "planned", reason));
+		out_wrapped(o, "  scheduled: ", api_text(group, "planned", reason));
 	if (api_text(group, "blocked", reason) != NULL)
 		out_wrapped(o, "  blocked: ", api_text(group, "blocked", reason));
 	table_init(&t);

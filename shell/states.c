@@ -112,7 +112,7 @@ void states_instances(struct table *t, const json_t *group)
 	table_column(t, "lag", true, 0);
 	table_column(t, "sync", false, 0);
 	if (is_cascade)
-		table_column(t, "follows", false, 0);
+		table_column(t, "upstream", false, 0);
 	has_tags = has_member(json_object_get(group, "instances"), "tags");
 	if (has_tags)
 		table_column(t, "tags", false, 0);

@@ -95,7 +95,7 @@ static int settle(struct dq_sync *s, const struct identity *id, struct err *e)
 	snprintf(sql[5], sizeof sql[5], "DELETE FROM db_instance WHERE node <> '%s'", id->name);
 	snprintf(sql[6], sizeof sql[6],
 	         "INSERT INTO event (at, generation, severity, text) SELECT %" PRId64
-	         ", generation, 'critical', 'recovered on %s alone after the loss of the majority' FROM controller",
+	         ", generation, 'critical', 'recovered on %s as a single node after quorum loss' FROM controller",
 	         now, id->name);
 	snprintf(sql[7], sizeof sql[7], "COMMIT");
 	for (size_t i = 0; rc == 0 && i < sizeof fixed / sizeof *fixed; i++)

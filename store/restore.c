@@ -44,7 +44,7 @@ static int write_event(struct dq_sync *s, const struct backup_info *info, struct
 
 	snprintf(sql, sizeof sql,
 	         "INSERT INTO event (at, generation, severity, text) SELECT %" PRId64
-	         ", generation, 'warning', 'restored from a backup of cluster %s (%s) made on %s at %s' FROM controller",
+	         ", generation, 'warning', 'restored from a backup of cluster %s (%s) taken on %s at %s' FROM controller",
 	         clock_wall_ms(), info->cluster, info->uuid, info->node, clock_format_wall(info->at_ms, at));
 	return dq_sync_exec(s, sql, NULL, 0, e);
 }

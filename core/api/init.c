@@ -209,7 +209,7 @@ static void register_all(struct init_job *j)
 		buf_printf(&b, "INSERT INTO vip (address, owner) VALUES ('%s', '%s');", c->vips[i].address, c->vips[i].owner);
 	buf_printf(&b,
 	           "INSERT INTO event (at, generation, severity, text) VALUES (%" PRId64
-	           ", 0, 'info', 'cluster %s was initialised on %s');",
+	           ", 0, 'info', 'cluster %s was initialized on %s');",
 	           now, c->cluster, c->node);
 	audit_put(j->c->audit, j->http, &b);
 	buf_puts(&b, "SELECT 1");

@@ -300,7 +300,7 @@ static void say_expiry(struct trust *t, const struct pki_info *info, int64_t now
 	clock_format_wall(at_s * 1000, when);
 	snprintf(text, sizeof text, "the certificate of node %s (%s) %s at %s: %s", t->c->config->node, info->serial,
 	         at_s == info->not_before_s ? "only becomes valid"
-	         : at_s > now_s             ? "ends"
+	         : at_s > now_s             ? "expires"
 	                                    : "expired",
 	         when, trust_is_managed(t->c) ? "renewal is failing, see the log" : "replace the file; no restart is needed");
 	complain(&t->own, text);

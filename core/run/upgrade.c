@@ -102,7 +102,7 @@ static void migrated(void *arg, enum store_outcome outcome, const PGresult *res,
 		persist_guard(&b, c->generation);
 		buf_printf(&b,
 		           "INSERT INTO event (at, generation, severity, text) VALUES (%" PRId64 ", %" PRIu64
-		           ", 'info', 'the schema of the store went from version %" PRIu64 " to %" PRIu64 "');SELECT 1",
+		           ", 'info', 'the schema of the store was upgraded from version %" PRIu64 " to %" PRIu64 "');SELECT 1",
 		           clock_wall_ms(), c->generation, j->from, j->to);
 		store_session_query(c->store, b.data, SHOW_MS, NULL, NULL);
 		buf_done(&b);

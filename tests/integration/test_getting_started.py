@@ -83,7 +83,7 @@ def test_the_demo_shows_a_failover():
     finally:
         subprocess.run([os.path.join(REPO, "contrib/lab"), "down"], env=env, check=False, capture_output=True)
     assert done.returncode == 0, done.stdout + done.stderr
-    for said in ("the primary's host, loses power", "PostgreSQL acknowledges rows again", "is a replica again, the cluster is complete"):
+    for said in ("the primary's host, loses power", "PostgreSQL acknowledges rows again", "is a replica again, the cluster is fully redundant"):
         assert said in done.stdout, done.stdout
     assert done.stdout.count(" 0 of them missing now") == 2, done.stdout
 
