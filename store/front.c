@@ -176,7 +176,7 @@ static void accept_cb(uv_poll_t *poll, int status, int events)
 			continue;
 		}
 		if (errno == EMFILE || errno == ENFILE || errno == ENOMEM || errno == ENOBUFS) {
-			refusal_note(&f->refusals, "accepting connections", strerror(errno), clock_now_ms());
+			refusal_note(&f->refusals, "could not accept connections", strerror(errno), clock_now_ms());
 			uv_poll_stop(poll); /* it would be called again and again; the tick goes on */
 			f->is_paused = true;
 		}
@@ -214,8 +214,8 @@ static int listen_fd(const char *address, int *ret, struct err *e)
 	fd = listen_open(&ss, BACKLOG);
 	if (fd < 0)
 		return err_set(e, ERR_IO,
-		               "cannot listen on %s for the other nodes: %s (see address and ports.raft in node.yaml)", address,
-		               strerror(-fd));
+		               "cannot listen on %s for Raft connections: %s (see address and ports.raft in node.yaml)",
+		               address, strerror(-fd));
 	*ret = fd;
 	return 0;
 }
@@ -283,7 +283,7 @@ int front_run(struct front *f, struct err *e)
 	int rc = uv_thread_create(&f->thread, thread_main, f);
 
 	if (rc != 0)
-		return err_set(e, ERR_NOMEM, "cannot start the thread of the network front: %s", uv_strerror(rc));
+		return err_set(e, ERR_NOMEM, "cannot start the Raft proxy thread: %s", uv_strerror(rc));
 	f->is_running = true;
 	return 0;
 }

@@ -105,7 +105,7 @@ static void evict_one(struct front *f)
 		}
 	}
 	if (victim != NULL)
-		link_refuse(victim, "closed, because too many connections have not shown who they are");
+		link_refuse(victim, "closed: too many unauthenticated connections");
 }
 
 void link_check_deadlines(struct front *f, int64_t now_ms)
@@ -119,8 +119,7 @@ void link_check_deadlines(struct front *f, int64_t now_ms)
 		if (l->state == LINK_CONNECTING)
 			link_unreachable(l);
 		else
-			link_refuse(l, l->state == LINK_HANDSHAKE ? "no TLS handshake within 3 s"
-			                                          : "it did not say within 3 s what it wants");
+			link_refuse(l, l->state == LINK_HANDSHAKE ? "no TLS handshake within 3 s" : "no request within 3 s");
 	}
 }
 
@@ -153,7 +152,7 @@ static int check_peer(struct link *l, struct err *e)
 	if (rc != ERR_OK)
 		return rc;
 	if (info.subject.kind != PKI_NODE)
-		return err_set(e, ERR_REFUSED, "the certificate of \"%s\" is an administrator's: this port is for nodes",
+		return err_set(e, ERR_REFUSED, "\"%s\" presented an administrator certificate, but this port is for nodes",
 		               info.subject.name);
 	str_copy(l->name, sizeof l->name, info.subject.name);
 	if (front_is_removed(l->front, info.subject.name))
@@ -182,7 +181,8 @@ static void lead_inside(struct link *l)
 	int fd = front_connect_inside(is_sql ? f->sql : f->raft);
 
 	if (fd < 0 || !side_open(&l->inside, l, fd)) {
-		link_refuse(l, is_sql ? "a relayed session, and no SQL is served here" : "the store is not running");
+		link_refuse(l, is_sql ? "cannot accept a relayed session: this node does not serve SQL"
+		                      : "the store is not running");
 		return;
 	}
 	if (!is_sql) {
@@ -251,7 +251,7 @@ static void run_handshake(struct link *l)
 	int n, kind;
 
 	if (!make_ssl(l)) {
-		link_refuse(l, "no memory for TLS");
+		link_refuse(l, "out of memory for TLS");
 		return;
 	}
 	n = SSL_do_handshake(l->outside.ssl);
@@ -299,7 +299,7 @@ void link_accepted(struct front *f, int fd, const struct sockaddr_storage *peer)
 	if (!side_open(&l->outside, l, fd))
 		link_close(l);
 	else if (f->link_count > LINKS_MAX)
-		link_refuse(l, "refused, because too many connections are open");
+		link_refuse(l, "refused: too many connections");
 	else if (f->tls == NULL && front_is_removed_host(f, l->address))
 		link_refuse(l, "refused: this node has been removed from the cluster");
 	else

@@ -73,7 +73,7 @@ static void propose_cb(uv_timer_t *timer)
 	}
 	for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
 		words[i] = htole64(words[i]);
-	log_info("store", "the leader's process on %s has ended -> this node may stand for election now", l->name);
+	log_info("store", "the leader's process on %s has exited -> this node may start an election", l->name);
 	flow_hold(&l->in, (const char *)words, sizeof words);
 	(void)flow_run(&l->in);
 	link_close(l);

@@ -73,7 +73,7 @@ static void what_has_not_the_form_is_refused_by_name(void **state)
 	        {"{\"max_lag\": 16}", "max_lag"},
 	        {"{\"max_lag\": \"16 apples\"}", "max_lag"},
 	        {"{\"replica\": {\"max_lag\": \"16MB\"}}", "replica:"},
-	        {"{\"nodes\": {\"n2\": {\"follow\": \"n2\"}}}", "n2:follow=n2 ends at n2 again"},
+	        {"{\"nodes\": {\"n2\": {\"follow\": \"n2\"}}}", "n2:follow=n2 forms a cycle through n2"},
 	        {"{\"nodes\": {\"n1\": {\"follow\": \"n2\"}, \"n2\": {\"follow\": \"n3\"}, \"n3\": {\"follow\": \"n1\"}}}",
 	         "again"},
 	        {"{\"nodes\": {\"n1\": {\"follow\": \"n2\"}, \"n2\": {\"follow\": \"n3\"}, \"n3\": {\"follow\": \"n2\"}}}",
