@@ -82,6 +82,8 @@ static int explain_syntax(const yaml_parser_t *p, const char *text, struct err *
 		return err_set(e, ERR_INVAL, "line %zu: tabs are not allowed in indentation: use spaces", line);
 	if (unspaced_key(previous) > 0)
 		return refuse_unspaced(previous_line, previous, e);
+	if (end == NULL && unspaced_key(s + strspn(s, " -")) > 0)
+		return refuse_unspaced(line, s + strspn(s, " -"), e);
 	if (p->context != NULL && p->context_mark.line + 1 != line)
 		return err_set(e, ERR_INVAL, "line %zu: invalid YAML: %s (%s that starts on line %zu)", line, problem,
 		               p->context, p->context_mark.line + 1);

@@ -657,7 +657,7 @@ def test_the_phases_of_a_backup_are_shown_on_a_terminal(node, tmp_path):
     t = at_prompt(tmp_path, "--node", node.url, "store", "backup")
     t.expect("backup  command, 3.0 MB, 2 s")
     ended.set()
-    t.expect("/b/x.mhabackup on n1, 1.0 MB, checked")
+    t.expect("/b/x.mhabackup on n1, 1.0 MB, verified")
     assert t.close() == 0
 
 

@@ -239,7 +239,7 @@ def test_certificates_are_renewed_while_everything_goes_on(make, n1):
     wait_for("both nodes", lambda: n1.online() == ["n1", "n2"])
     pids = {n.name: subprocess.run(["pgrep", "-P", str(n.process.pid)], capture_output=True, text=True, check=True).stdout for n in (n1, n2)}
     before = {c["serial"] for c in n1.certs()}
-    downs = n1.log.read_text().count("link with n2 is down")  # one, when n2 became a member
+    downs = n1.log.read_text().count("lost the connection to n2")  # one, when n2 became a member
     n1.shell("cluster", "set", "cert_lifetime_s", "15")
     assert "renewal requested: n1, n2" in n1.shell("cert", "rotate").stderr
     wait_for("a second certificate of each", lambda: len({c["serial"] for c in n1.certs()} - before) >= 2)
@@ -248,7 +248,7 @@ def test_certificates_are_renewed_while_everything_goes_on(make, n1):
     assert n1.online() == ["n1", "n2"]
     for n in (n1, n2):
         assert subprocess.run(["pgrep", "-P", str(n.process.pid)], capture_output=True, text=True, check=True).stdout == pids[n.name]
-    assert n1.log.read_text().count("link with n2 is down") == downs
+    assert n1.log.read_text().count("lost the connection to n2") == downs
 
 
 @pytest.fixture(name="clock", scope="module")

@@ -198,7 +198,7 @@ static void packet_of_another_size_ends_the_connection(void **state)
 	accept_one();
 	assert_int_equal(seq_send(server_fd, "short", 5, NULL), ERR_OK);
 	assert_true(run_until(&seen.downs, 1));
-	assert_non_null(strstr(seen.reason, "a packet of 5 bytes where 64 are expected"));
+	assert_non_null(strstr(seen.reason, "received a packet of 5 bytes, expected 64"));
 	assert_int_equal(seen.messages, 0);
 }
 
