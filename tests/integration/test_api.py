@@ -370,7 +370,7 @@ def test_an_alert_runs_the_command_that_node_yaml_names(hosts):
     wait_for("the command", lambda: len(told()) == 3)
     assert leader.shell("alert", "rule", "there").returncode == 0
     wait_for("the command again", lambda: len(told()) == 6)
-    wait_for("its failure among the events", lambda: "alert sink sms misses 3 alerts: on_alert: exit 3: the modem is busy"
+    wait_for("its failure among the events", lambda: "alert sink sms missed 3 alerts: on_alert: exit 3: the modem is busy"
              in leader.shell("-f", "json", "cluster", "events").stdout)
     assert leader.shell("alert", "sink", "sms").returncode == 0
     assert sorted((t["state"], t["labels"], t["rule"], t["severity"]) for t in told()) == [
