@@ -72,7 +72,7 @@ def test_the_schema_moves_when_every_node_knows_it(tmp_path):
         wait_for("n1 to serve again", lambda: version(lab, "n1") == before, 60)
         boot(lab, "n1", new)
         wait_for("the schema to move", lambda: version(lab, "n2") == before + 1, 60)
-        events = mha(lab, "n2", "SELECT text FROM event WHERE text LIKE 'the schema of the store went%'")
+        events = mha(lab, "n2", "SELECT text FROM event WHERE text LIKE 'the schema of the store was upgraded%'")
         assert "from version %d to %d" % (before, before + 1) in events
         # the old build may not come back
         boot(lab, "n3", old)
