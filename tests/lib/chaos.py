@@ -8,6 +8,7 @@ import re
 import signal
 import subprocess
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from faults import Fault
 from lab import DEADLINE_S, LAB, server_name, wait_for
@@ -119,11 +120,21 @@ def both(first, second, pause_s, hold_s=None):
     return Fault(name, name, strike, undo=restore, is_cut=True, hold_s=hold_s, may_stop=True)
 
 
+def power_off(lab, hosts):
+    """At the same instant: one after the other, the rest would have time for a failover."""
+    lab.signal([pid for host in hosts for pid in lab.all_pids(host)], signal.SIGSTOP)
+    with ThreadPoolExecutor() as pool:
+        list(pool.map(lab.crash, hosts))
+
+
+def power_on(lab, hosts):
+    with ThreadPoolExecutor() as pool:
+        list(pool.map(lab.start, hosts))
+
+
 def blackout(lab, _primary, _leader):
-    for host in lab.hosts:
-        lab.crash(host)
-    for host in lab.hosts:
-        lab.start(host)
+    power_off(lab, lab.hosts)
+    power_on(lab, lab.hosts)
     return lab.hosts
 
 
@@ -157,12 +168,12 @@ SNAPSHOT_AGE_S = 1.5  # at least: a snapshot lacks rows, and the high-water mark
 CLONE_S = 5.0  # long enough for a clone to boot, wait out a lease and ask for one
 
 
-def take_snapshot(lab, host, may_reuse):
+def take_snapshot(lab, host, primary, may_reuse):
     """may_reuse: the snapshot from an earlier fault will do, however many failovers ago that was."""
     if may_reuse and lab.has_snapshot(host):
         return
     lab.snapshot(host)
-    lab.wait_redundant()  # the pause may have cost the host its role
+    lab.hand_over(primary)  # on a busy machine the pause causes a failover
     time.sleep(SNAPSHOT_AGE_S)
 
 
@@ -170,13 +181,11 @@ def restored(role, disks, is_blackout=False, may_reuse=False):
     """A host loses power and boots from an older snapshot. is_blackout: all the other hosts are off meanwhile, and boot with their own disks."""
     def strike(lab, primary, _leader):
         host = host_of(lab, role, primary)
-        take_snapshot(lab, host, may_reuse)
-        hosts = [host] + [h for h in lab.hosts if h != host and is_blackout]
-        for each in hosts:
-            lab.crash(each)
+        take_snapshot(lab, host, primary, may_reuse)
+        hosts = lab.hosts if is_blackout else [host]
+        power_off(lab, hosts)
         lab.restore(host, disks=disks)
-        for each in hosts:
-            lab.start(each)
+        power_on(lab, hosts)
         return hosts
     name = "%s%s/restore-%s" % ("blackout/" if is_blackout else "", role, disks)
     return Fault(name, name, strike, is_cut=True, hold_s=0)
@@ -186,7 +195,7 @@ def cloned(role, may_reuse=False):
     """A copy of a host runs beside it for a while. Both answer for the host's address, so writing may stop until the copy is gone."""
     def strike(lab, primary, _leader):
         host = host_of(lab, role, primary)
-        take_snapshot(lab, host, may_reuse)
+        take_snapshot(lab, host, primary, may_reuse)
         with lab.clone(host):
             time.sleep(CLONE_S)
     name = role + "/clone"

@@ -156,12 +156,12 @@ def trial(lab, fault, connections=1, switch_back=False, ledger=None):
     name = "%d-%s" % (next(RUNS), re.sub("[^a-z0-9]+", "-", fault.name)[:20])
     with contextlib.ExitStack() as running:
         probes = [running.enter_context(lab.probe(name, connections=connections))]
-        probes[0].wait_writing(rows=ROWS)  # the tables exist now
         if fault.is_cut:
             probes.append(running.enter_context(lab.probe(name + "-in", host=primary, targets=("postgresql",),
-                                                          address=lab.env["LAB_ADDRESS_" + primary], arp=False, create=False)))
+                                                          address=lab.env["LAB_ADDRESS_" + primary], arp=False)))
             # It writes only while this host is the primary.
             wait_for("a write on %s" % primary, lambda: has_written(probes[1]) or lab.primary() != primary, every=0.1)
+        probes[0].wait_writing(since=0, rows=ROWS)
         window, recovery = suffer(lab, fault, primary, leader, probes[0])
         after = lab.wait_primary()
         if switch_back and after != primary:
