@@ -31,8 +31,8 @@ int file_read_tail(const char *path, size_t max, struct buf *out, struct err *e)
 {
 	char chunk[4096];
 	struct stat st;
-	ssize_t n;
-	int fd;
+	ssize_t n = 0;
+	int fd, rc;
 
 	fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0 && errno == ENOENT)
@@ -45,8 +45,9 @@ int file_read_tail(const char *path, size_t max, struct buf *out, struct err *e)
 		buf_add(out, chunk, (size_t)n);
 		max -= (size_t)n;
 	}
+	rc = n < 0 ? err_sys(e, errno, "read \"%s\"", path) : ERR_OK;
 	close(fd);
-	return ERR_OK;
+	return rc;
 }
 
 int file_update(const char *path, const char *text, bool *ret_changed, struct err *e)

@@ -193,6 +193,11 @@ static void take_facts(struct guard *g, const struct work_msg *m)
 		r->role = DBD_ROLE_UNKNOWN;
 		r->is_log_end = r->is_log_end &&
 		                (m->type == WORK_PROBED ? g->is_probe_final : g->server.leftovers_at_ns == GUARD_NEVER);
+		/* A verb that replaces files passes through states that are faults only if it ends there. */
+		if (m->type == WORK_PROBED && !g->is_probe_final) {
+			r->fault = kept.fault;
+			memcpy(r->fault_text, kept.fault_text, sizeof r->fault_text);
+		}
 		g->server.phase = seen->process == DBD_PROC_ABSENT ? DBD_PROC_ABSENT : DBD_PROC_STOPPED;
 		return;
 	}

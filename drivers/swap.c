@@ -11,7 +11,7 @@
 
 static bool stays(const char *name)
 {
-	static const char *const names[] = {".", "..", SWAP_NEW, SWAP_OLD, "lost+found"};
+	static const char *const names[] = {".", "..", SWAP_NEW, SWAP_OLD, SWAP_INCOMPLETE, "lost+found"};
 	size_t i;
 
 	for (i = 0; i < sizeof names / sizeof names[0]; i++)

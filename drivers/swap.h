@@ -9,6 +9,8 @@
 /* Inside the data directory, so that it works where that is a mount point or its parent belongs to somebody else. */
 #define SWAP_NEW ".mha-new"
 #define SWAP_OLD ".mha-old"
+/* Exists in data_dir while its files are being replaced. */
+#define SWAP_INCOMPLETE ".mha-incomplete"
 /* Files in data_dir whose names begin so belong to no copy: an exchange leaves them where they are. */
 #define SWAP_KEPT ".mha-kept-"
 

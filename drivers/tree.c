@@ -23,6 +23,7 @@ struct walk {
 	const char *target;
 	struct statx target_st;
 	uint64_t bytes;
+	bool may_link;
 };
 
 static const char *relative(const struct walk *w)
@@ -141,7 +142,7 @@ static int copy_symlink(const char *from, const char *to, struct err *e)
 	return ERR_OK;
 }
 
-static int link_file(struct walk *w, const struct statx *st, struct err *e)
+static int duplicate(struct walk *w, const struct statx *st, struct err *e)
 {
 	char to[PATH_MAX];
 
@@ -151,14 +152,21 @@ static int link_file(struct walk *w, const struct statx *st, struct err *e)
 		return mkdir(to, 0700) == 0 ? ERR_OK : err_sys(e, errno, "create directory \"%s\"", to);
 	if (S_ISLNK(st->stx_mode))
 		return copy_symlink(w->path, to, e);
-	if (!S_ISREG(st->stx_mode) || linkat(AT_FDCWD, w->path, AT_FDCWD, to, AT_SYMLINK_FOLLOW) == 0)
+	if (!S_ISREG(st->stx_mode) || (w->may_link && linkat(AT_FDCWD, w->path, AT_FDCWD, to, AT_SYMLINK_FOLLOW) == 0))
 		return ERR_OK;
 	return tree_copy_file(w->path, to, e);
 }
 
 int tree_link(const struct tree *t, const char *target, struct err *e)
 {
-	struct walk w = {.tree = t, .visit = link_file, .target = target};
+	struct walk w = {.tree = t, .visit = duplicate, .target = target, .may_link = true};
+
+	return walk(&w, e);
+}
+
+int tree_copy(const struct tree *t, const char *target, struct err *e)
+{
+	struct walk w = {.tree = t, .visit = duplicate, .target = target};
 
 	return walk(&w, e);
 }

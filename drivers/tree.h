@@ -19,6 +19,9 @@ int tree_measure(const struct tree *t, const char *target, uint64_t *ret_bytes, 
 /* Reproduce the tree in the existing directory target: hard links where possible, else copies. */
 int tree_link(const struct tree *t, const char *target, struct err *e) MUST_USE;
 
+/* The same with copies only, for files that will be modified. */
+int tree_copy(const struct tree *t, const char *target, struct err *e) MUST_USE;
+
 /* Copy one file to a path that does not exist. */
 int tree_copy_file(const char *from, const char *to, struct err *e) MUST_USE;
 

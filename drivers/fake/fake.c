@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "drivers/file.h"
 #include "drivers/procs.h"
+#include "drivers/set_aside.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -150,6 +151,8 @@ static int read_control(const struct driver_ctx *ctx, struct fake_status *ret, b
 	FILE *f = fopen(data_path(ctx, "fake_control", path), "re");
 	int n;
 
+	if (f == NULL && errno != ENOENT)
+		return err_sys(e, errno, "open \"%s\"", path);
 	if (f == NULL)
 		return err_set(e, ERR_REFUSED, "\"%s\" holds no database: create or rebuild this instance",
 		               ctx->inst->data_dir);
@@ -308,15 +311,29 @@ static int note_since(struct driver_ctx *ctx, struct err *e)
 	return rc;
 }
 
+/* A stopped primary is not fenced, except right after its creation. */
+static uint32_t choose_timeline(const struct driver_ctx *ctx, const struct dbd_msg *order)
+{
+	struct fake_status s;
+	bool is_clean;
+
+	if (order->mode == DBD_PROMOTE_CONTINUE && ctx->server_pid == 0 && read_control(ctx, &s, &is_clean, NULL) == ERR_OK &&
+	    is_clean && (!is_fenced(ctx->inst) || s.position == 1))
+		return s.timeline;
+	return order->report.timeline;
+}
+
 static int promote(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
-	char answer[LINE_SIZE];
-	int rc = ctx->server_pid == 0 ? start(ctx, order, e) : check_system_id(ctx, order, e);
+	char line[32], answer[LINE_SIZE];
+	int rc;
 
+	snprintf(line, sizeof line, "PROMOTE %u", choose_timeline(ctx, order));
+	rc = ctx->server_pid == 0 ? start(ctx, order, e) : check_system_id(ctx, order, e);
 	if (rc != ERR_OK || (rc = set_sync(ctx, order, true, e)) != ERR_OK)
 		return rc;
 	ctx->is_committed = true;
-	rc = ask_own(ctx, "PROMOTE", answer, e);
+	rc = ask_own(ctx, line, answer, e);
 	return rc == ERR_OK ? note_since(ctx, e) : rc;
 }
 
@@ -346,6 +363,26 @@ static int checkpoint(struct driver_ctx *ctx, const struct dbd_msg *order, struc
 	return ctx->server_pid != 0 ? ERR_OK : err_set(e, ERR_REFUSED, "the server is stopped");
 }
 
+static int set_aside_diverged(struct driver_ctx *ctx, const struct dbd_msg *order, const struct fake_status *peer,
+                              struct err *e)
+{
+	char path[DRIVER_PATH_SIZE], line[LINE_SIZE];
+	struct fake_status own, fork = *peer;
+	bool is_clean;
+	int rc;
+
+	if (!file_exists(data_path(ctx, "fake_control", path)))
+		return ERR_OK;
+	if (read_control(ctx, &own, &is_clean, NULL) == ERR_OK && strcmp(own.system_id, peer->system_id) == 0) {
+		if ((rc = ask(order->peer_host, order->peer_port, "FORK", line, e)) != ERR_OK)
+			return rc;
+		if ((own.timeline == peer->timeline || sscanf(line, "%u %" SCNu64, &fork.timeline, &fork.position) == 2) &&
+		    own.timeline == fork.timeline && own.position <= fork.position)
+			return ERR_OK;
+	}
+	return set_aside_data_dir(ctx, order, NULL, e);
+}
+
 /* Rewind and rebuild come to the same here: take over the peer's state. */
 static int copy_peer(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
@@ -363,7 +400,8 @@ static int copy_peer(struct driver_ctx *ctx, const struct dbd_msg *order, struct
 	if (order->system_id[0] != '\0' && strcmp(s.system_id, order->system_id) != 0)
 		return err_set(e, ERR_REFUSED, "node \"%s\" serves another database (system identifier %s, the group's is %s)",
 		               order->peer_node, s.system_id, order->system_id);
-	if ((rc = file_make_dirs(ctx->inst->data_dir, 0700, e)) != ERR_OK || (rc = set_fenced(ctx, e)) != ERR_OK ||
+	if ((rc = set_aside_diverged(ctx, order, &s, e)) != ERR_OK ||
+	    (rc = file_make_dirs(ctx->inst->data_dir, 0700, e)) != ERR_OK || (rc = set_fenced(ctx, e)) != ERR_OK ||
 	    (rc = write_control(ctx, &s, e)) != ERR_OK)
 		return rc;
 	return write_role(ctx, &r, e);
@@ -417,6 +455,7 @@ static void probe_running(struct driver_ctx *ctx, const struct fake_role *r, str
 static void probe(struct driver_ctx *ctx, struct dbd_report *ret)
 {
 	struct fake_status s;
+	struct err e = ERR_INIT;
 	struct fake_role r;
 	bool is_clean;
 
@@ -424,15 +463,21 @@ static void probe(struct driver_ctx *ctx, struct dbd_report *ret)
 	str_copy(ret->upstream, sizeof ret->upstream, r.node);
 	if (ctx->server_pid != 0) {
 		probe_running(ctx, &r, ret);
-	} else if (read_control(ctx, &s, &is_clean, NULL) == ERR_OK) {
+	} else if (read_control(ctx, &s, &is_clean, &e) == ERR_OK) {
 		ret->process = DBD_PROC_STOPPED;
+		ret->is_log_end = 1;
 		ret->position = s.position;
 		ret->timeline = s.timeline;
 		ret->is_clean = is_clean;
 		str_copy(ret->system_id, sizeof ret->system_id, s.system_id);
+	} else if (e.code == ERR_IO) {
+		ret->process = DBD_PROC_STOPPED;
+		driver_fault(ret, DBD_FAULT_NO_POSITION, "%s", e.text);
 	} else {
 		ret->process = DBD_PROC_ABSENT;
 	}
+	ret->durable_position = ret->position;
+	ret->durable_timeline = ret->timeline;
 	snprintf(ret->position_text, sizeof ret->position_text, "%" PRIu64, ret->position);
 }
 

@@ -6,7 +6,9 @@
  *   STATUS             role timeline position system_id is_receiving age_ms|sync_members|name:position,...
  *   WRITE              OK position, once enough members have it; ERR reason
  *   PULL name position timeline position system_id     (a replica's request; names what it already has)
- *   PROMOTE RELOAD     OK */
+ *   PROMOTE timeline   OK; continues on its own timeline, begins a higher one, or else the next
+ *   FORK               the timeline and position that it was promoted from; 0 0 after a restart
+ *   RELOAD             OK */
 #include "core/base/clock.h"
 #include "core/base/str.h"
 
@@ -47,8 +49,8 @@ struct standby {
 static struct {
 	const char *node, *role_file;
 	bool is_primary;
-	unsigned timeline;
-	uint64_t position;
+	unsigned timeline, fork_timeline;
+	uint64_t position, fork_position;
 	char system_id[NAME_SIZE];
 	char upstream_host[64], sync_members[320];
 	unsigned upstream_port, sync_count;
@@ -197,13 +199,17 @@ static void say_status(int fd)
 	buf_done(&b);
 }
 
-static void promote(int fd)
+static void promote(int fd, unsigned timeline)
 {
 	if (!db.is_primary) {
 		drop_upstream();
 		unlink("fenced");
-		db.timeline++;
-		db.position++;
+		if (timeline != db.timeline) {
+			db.fork_timeline = db.timeline;
+			db.fork_position = db.position;
+			db.timeline = timeline > db.timeline ? timeline : db.timeline + 1;
+			db.position += db.timeline - db.fork_timeline;
+		}
 		db.is_primary = true;
 		save("running");
 	}
@@ -217,8 +223,11 @@ static void handle(struct client *c)
 
 	if (strcmp(c->line, "STATUS") == 0) {
 		say_status(c->fd);
-	} else if (strcmp(c->line, "PROMOTE") == 0) {
-		promote(c->fd);
+	} else if (strncmp(c->line, "PROMOTE", strlen("PROMOTE")) == 0) {
+		promote(c->fd, (unsigned)strtoul(c->line + strlen("PROMOTE"), NULL, 10));
+	} else if (strcmp(c->line, "FORK") == 0) {
+		snprintf(text, sizeof text, "%u %" PRIu64 "\n", db.fork_timeline, db.fork_position);
+		say(c->fd, text);
 	} else if (strcmp(c->line, "RELOAD") == 0) {
 		load_role();
 		answer_waiting();

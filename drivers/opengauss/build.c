@@ -3,6 +3,9 @@
 #include "core/base/clock.h"
 #include "drivers/file.h"
 #include "drivers/opengauss/og.h"
+#include "drivers/set_aside.h"
+#include "drivers/swap.h"
+#include "drivers/tree.h"
 
 #include <errno.h>
 #include <netdb.h>
@@ -78,13 +81,32 @@ static int prepare(struct driver_ctx *ctx, const struct dbd_msg *order, struct p
 	return check_reachable(order, e);
 }
 
+/* Neither the fork point nor the end of the WAL can be read from these files, so all of the WAL is kept. */
+static int set_aside_wal(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	char dir[DRIVER_PATH_SIZE];
+	const struct tree wal = {pg_data_path(ctx, pg_data_has(ctx, "pg_xlog") ? "pg_xlog" : "pg_wal", dir), NULL};
+	struct set_aside s;
+	uint64_t bytes;
+	int rc;
+
+	if ((rc = tree_measure(&wal, NULL, &bytes, e)) != ERR_OK ||
+	    (rc = set_aside_begin(ctx, order, "wal", bytes, &s, e)) != ERR_OK)
+		return rc;
+	if ((rc = tree_copy(&wal, s.dir, e)) != ERR_OK ||
+	    (rc = set_aside_commit(ctx, &s, "the WAL before an incremental build", e)) != ERR_OK)
+		set_aside_abort(&s);
+	return rc;
+}
+
 int og_rewind(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	struct pg_role role;
 	int rc;
 
 	if ((rc = prepare(ctx, order, &role, e)) != ERR_OK || (rc = pg_check_whole(ctx, e)) != ERR_OK ||
-	    (rc = pg_check_system_id(ctx, order, e)) != ERR_OK || (rc = og_settings_write(ctx, &role, e)) != ERR_OK)
+	    (rc = pg_check_system_id(ctx, order, e)) != ERR_OK || (rc = og_settings_write(ctx, &role, e)) != ERR_OK ||
+	    (rc = set_aside_wal(ctx, order, e)) != ERR_OK)
 		return rc;
 	if (build(ctx, order, "incremental", PG_REWINDING, e) != ERR_OK)
 		return err_wrap(e, "cannot be made to match node \"%s\", rebuild it", order->peer_node);
@@ -107,7 +129,28 @@ static int clear_markers(struct driver_ctx *ctx, struct err *e)
 	char path[DRIVER_PATH_SIZE];
 	int rc = file_remove(driver_path(ctx, PG_REWINDING, path), e);
 
+	if (rc == ERR_OK)
+		rc = file_remove(pg_data_path(ctx, SWAP_INCOMPLETE, path), e);
 	return rc == ERR_OK ? file_remove(driver_path(ctx, PG_CREATING, path), e) : rc;
+}
+
+/* A full build deletes the files before it copies. What a failed one leaves behind has been set aside before. gs_guc refuses to
+ * work while the mark of an interrupted build exists; our own marker takes its place. */
+static int set_aside_data(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	static const char *const linked_dirs[] = {"pg_xlog", "pg_tblspc/*", NULL};
+	char marker[DRIVER_PATH_SIZE], path[DRIVER_PATH_SIZE];
+	bool is_retry = file_exists(driver_path(ctx, PG_REBUILDING, marker)) &&
+	                (pg_data_has(ctx, SWAP_INCOMPLETE) || pg_data_has(ctx, OG_BUILDING) || !pg_has_cluster(ctx));
+	int rc;
+
+	if (!pg_has_remains(ctx) || file_exists(driver_path(ctx, PG_CREATING, path)))
+		return ERR_OK;
+	if ((!is_retry && (rc = set_aside_data_dir(ctx, order, linked_dirs, e)) != ERR_OK) ||
+	    (rc = file_write(marker, "", 0, e)) != ERR_OK ||
+	    (rc = file_write(pg_data_path(ctx, SWAP_INCOMPLETE, path), "", 0, e)) != ERR_OK)
+		return rc;
+	return file_remove(pg_data_path(ctx, OG_BUILDING, path), e);
 }
 
 int og_rebuild(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
@@ -118,9 +161,9 @@ int og_rebuild(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *
 	if (ctx->inst->clone.command != NULL || ctx->inst->clone.from != NULL)
 		return err_set(e, ERR_REFUSED, "instances: clone: %s copies by %s only: remove it", og_flavour(ctx)->title,
 		               og_flavour(ctx)->ctl);
-	if ((rc = prepare(ctx, order, &role, e)) != ERR_OK || (rc = prepare_dir(ctx, e)) != ERR_OK ||
-	    (rc = og_settings_write(ctx, &role, e)) != ERR_OK || (rc = build(ctx, order, "full", PG_REBUILDING, e)) != ERR_OK ||
-	    (rc = clear_markers(ctx, e)) != ERR_OK)
+	if ((rc = prepare(ctx, order, &role, e)) != ERR_OK || (rc = set_aside_data(ctx, order, e)) != ERR_OK ||
+	    (rc = prepare_dir(ctx, e)) != ERR_OK || (rc = og_settings_write(ctx, &role, e)) != ERR_OK ||
+	    (rc = build(ctx, order, "full", PG_REBUILDING, e)) != ERR_OK || (rc = clear_markers(ctx, e)) != ERR_OK)
 		return rc;
 	return og_role_write(ctx, &role, e);
 }

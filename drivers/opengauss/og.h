@@ -7,10 +7,11 @@
 
 #define OG_LOCK      "disable_conn_file" /* the server's own: whom disable_conn lets it receive from */
 #define OG_FENCED    "mha.fenced"        /* in the data directory: whoever runs on it was started without the right to write */
+#define OG_BUILDING  "build_completed.start" /* the server's own: exists until a build has succeeded */
 #define OG_LSN_SIZE  32
 #define OG_PEERS_MAX 8 /* replconninfo1 to replconninfo8 */
 /* Its own tools say the same, and are let in everywhere. */
-#define OG_OPTIONS       "-c xc_maintenance_mode=on -c synchronous_commit=local"
+#define OG_OPTIONS       "-c xc_maintenance_mode=on"
 #define OG_POLL_MS       10
 #define OG_SQL_MS        2000
 #define OG_COMMAND_MS    20000
@@ -69,18 +70,21 @@ int og_reload_peers(struct driver_ctx *ctx, const struct pg_role *role, struct e
 int og_complete_peers(struct driver_ctx *ctx, const struct pg_role *role, struct err *e) MUST_USE;
 /* text with our block of rules first, and without an older one. */
 void og_hba_merge(const char *text, const char *rules, struct buf *out);
+int og_repair(struct driver_ctx *ctx, struct err *e);
 int og_peers(struct driver_ctx *ctx, struct err *e);
 
 /* start.c */
 /* As a standby of the role's upstream, or in pending mode, where it recovers what it has and receives from nobody. */
 int og_start_fenced(struct driver_ctx *ctx, const struct dbd_msg *order, int limit_ms, struct err *e) MUST_USE;
+/* Start a server that was shut down cleanly as a primary in primary mode; do nothing for any other. */
+int og_start_direct(struct driver_ctx *ctx, const struct dbd_msg *order, int limit_ms, struct err *e) MUST_USE;
 /* A running server that is not a primary receives from role's upstream from now on. */
 int og_receive(struct driver_ctx *ctx, const struct pg_role *role, struct err *e) MUST_USE;
 int og_require_standby(struct driver_ctx *ctx, const char *why, enum og_role *ret, struct err *e) MUST_USE;
 /* gs_initdb into an empty directory. */
 int og_initdb(struct driver_ctx *ctx, struct err *e) MUST_USE;
 
-extern const char og_probe_sql[], og_lock_sql[], og_standbys_sql[];
+extern const char og_probe_sql[], og_lock_sql[], og_weak_sql[], og_standbys_sql[];
 void og_probe(struct driver_ctx *ctx, struct dbd_report *ret);
 /* The name between brackets: "WalSender to Standby[n2]" is n2. */
 void og_standby_name(const char *application_name, char *ret, size_t cap);

@@ -76,6 +76,7 @@ static int refuse_document(struct driver_ctx *ctx, const struct dbd_msg *order, 
 	.close = pg_close_session,                                               \
 	.probe = og_probe,                                                   \
 	.peers = og_peers,                                                   \
+	.repair = og_repair,                                                 \
 	.knock = pg_knock,                                                   \
 	.examine = og_examine,                                               \
 	.create = {og_create, 1 * HOURS},                                    \

@@ -1,11 +1,14 @@
 #include "drivers/file.h"
 #include "drivers/opengauss/og.h"
+#include "drivers/postgresql/durability.h"
+#include "drivers/postgresql/stopped.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define PROBE_MS 250
+#define PROBE_MS       250
+#define WAL_PAGE_BYTES 8192
 
 /* clang-format off */
 const char og_probe_sql[] =
@@ -15,8 +18,12 @@ const char og_probe_sql[] =
 	" LEFT JOIN pg_stat_get_wal_receiver() w ON w.channel IS NOT NULL";
 const char og_lock_sql[] =
 	"SELECT disconn_mode, redo_finished FROM read_disable_conn_file()";
+const char og_weak_sql[] =
+	"SELECT " PG_WEAK_SETTING_SQL("true", "current_setting('synchronous_commit')") ","
+	" (SELECT setting FROM pg_settings WHERE name = 'most_available_sync'),"
+	" EXISTS (SELECT 1 FROM pg_db_role_setting WHERE " PG_WEAK_OVERRIDE_SQL ")";
 const char og_standbys_sql[] =
-	"SELECT application_name, receiver_flush_location, state, sync_state FROM pg_stat_replication"
+	"SELECT application_name, receiver_flush_location, state, sync_state, receiver_replay_location FROM pg_stat_replication"
 	" WHERE application_name LIKE 'WalSender to Standby[%'";
 /* clang-format on */
 
@@ -65,24 +72,70 @@ static void take_sync_names(const char *text, struct dbd_report *ret)
 	}
 }
 
-static void take_standbys(struct driver_ctx *ctx, struct dbd_report *ret)
+/* What a standby has replayed ends with a record that was flushed here. */
+static bool take_standbys(struct driver_ctx *ctx, struct dbd_report *ret)
 {
 	PGresult *r;
 	int i;
 
 	ret->standby_count = 0;
 	if (og_query(ctx, og_standbys_sql, PROBE_MS, &r, NULL) != ERR_OK)
-		return;
+		return false;
 	for (i = 0; i < PQntuples(r) && i < DBD_MAX_STANDBYS; i++) {
 		struct dbd_standby *s = &ret->standbys[ret->standby_count++];
 		const char *sync = PQgetvalue(r, i, 3);
+		uint64_t replayed = parse_lsn(PQgetvalue(r, i, 4));
 
 		og_standby_name(PQgetvalue(r, i, 0), s->name, sizeof s->name);
 		s->flushed = parse_lsn(PQgetvalue(r, i, 1));
 		s->is_streaming = strcmp(PQgetvalue(r, i, 2), "Streaming") == 0;
 		s->is_sync = strcmp(sync, "Sync") == 0 || strcmp(sync, "Quorum") == 0;
+		if (replayed > ret->durable_position && replayed <= ret->position)
+			ret->durable_position = replayed;
 	}
 	PQclear(r);
+	return true;
+}
+
+/* A flush position at the end of a page may lie inside a record. Not every derivative has this function. */
+static void take_flushed(struct driver_ctx *ctx, struct dbd_report *ret)
+{
+	struct pg *pg = pg_of(ctx);
+	uint64_t flushed;
+	PGresult *r;
+	int rc = pg->lacks_flush_lsn ? ERR_SQL : og_query(ctx, "SELECT pg_get_flush_lsn()", PROBE_MS, &r, NULL);
+
+	pg->lacks_flush_lsn = rc == ERR_SQL;
+	if (rc != ERR_OK)
+		return;
+	flushed = parse_lsn(PQgetvalue(r, 0, 0));
+	if (flushed % WAL_PAGE_BYTES != 0 && flushed > ret->durable_position)
+		ret->durable_position = flushed;
+	PQclear(r);
+}
+
+static bool take_durability(struct driver_ctx *ctx, const struct pg_role *role, struct dbd_report *ret)
+{
+	bool is_sync = ret->role == DBD_ROLE_PRIMARY && role->sync_members[0] != '\0';
+	const char *weak;
+	PGresult *r;
+
+	if (og_query(ctx, og_weak_sql, PROBE_MS, &r, NULL) != ERR_OK)
+		return false;
+	weak = PQgetvalue(r, 0, 0);
+	if (strncmp(weak, "fsync", strlen("fsync")) == 0)
+		ret->durable_position = 0;
+	if (!is_sync && weak[0] == 's')
+		weak = "";
+	else if (is_sync && strcmp(PQgetvalue(r, 0, 1), "on") == 0)
+		weak = "most_available_sync = on";
+	else if (is_sync && (ret->sync_members[0] == '\0' || ret->sync_count == 0))
+		weak = "another value of synchronous_standby_names";
+	if (is_sync)
+		pg_durability_check_overrides(ctx, PQgetvalue(r, 0, 2)[0] == 't', ret);
+	pg_durability_report(ctx, weak, ret);
+	PQclear(r);
+	return true;
 }
 
 static void take_lock(struct driver_ctx *ctx, struct dbd_report *ret)
@@ -114,63 +167,51 @@ static void take_row(struct driver_ctx *ctx, PGresult *r, const struct pg_role *
 	take_position(ret, ret->role == DBD_ROLE_REPLICA && replayed > position ? replayed : position);
 	if (ret->role == DBD_ROLE_PRIMARY) {
 		take_sync_names(PQgetvalue(r, 0, C_SYNC), ret);
-		take_standbys(ctx, ret);
+		take_flushed(ctx, ret);
+		ret->is_accepting = take_standbys(ctx, ret);
 		return;
 	}
+	ret->durable_position = replayed;
 	ret->is_receiving = role->upstream[0] != '\0' && strcmp(PQgetvalue(r, 0, C_PEER_ROLE), "Primary") == 0 &&
 	                    og_channel_is_from(PQgetvalue(r, 0, C_CHANNEL), role->host, OG_HA_PORT(role->port));
 	take_lock(ctx, ret);
 }
 
-/* uint32, in the machine's order. */
-static uint32_t read_term(const struct driver_ctx *ctx)
+/* uint32, in the machine's order. A server that was never promoted has no such file. */
+static int read_term(const struct driver_ctx *ctx, uint32_t *ret, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
 	struct buf text = {0};
-	uint32_t term = 0;
+	int rc = file_read_tail(pg_data_path(ctx, "term_file", path), sizeof *ret, &text, e);
 
-	snprintf(path, sizeof path, "%s/term_file", ctx->inst->data_dir);
-	if (file_read_tail(path, sizeof term, &text, NULL) == ERR_OK && text.len == sizeof term)
-		memcpy(&term, text.data, sizeof term);
+	*ret = 0;
+	if (rc == ERR_OK && text.len == sizeof *ret)
+		memcpy(ret, text.data, sizeof *ret);
+	else if (rc == ERR_OK)
+		rc = err_set(e, ERR_IO, "\"%s\" is truncated", path);
 	buf_done(&text);
-	return term;
+	return rc == ERR_NOTFOUND ? ERR_OK : rc;
 }
 
-/* The control file is read again only when it has changed, or when another server runs. */
-static bool read_control(struct driver_ctx *ctx)
-{
-	struct pg *pg = pg_of(ctx);
-	char path[DRIVER_PATH_SIZE];
-	struct stat st;
-
-	snprintf(path, sizeof path, "%s/global/pg_control", ctx->inst->data_dir);
-	if (stat(path, &st) != 0)
-		return false;
-	if (!pg->has_control || (ctx->server_pid == 0 && (st.st_mtim.tv_sec != pg->control_mtime.tv_sec ||
-	                                                  st.st_mtim.tv_nsec != pg->control_mtime.tv_nsec))) {
-		pg->control_mtime = st.st_mtim;
-		pg->has_control = pg_read_control(ctx, ctx->inst->data_dir, &pg->control, NULL) == ERR_OK;
-	}
-	return true;
-}
-
+/* The WAL format is not PostgreSQL's, so the end of the log is known only after a start. */
 static void probe_files(struct driver_ctx *ctx, struct dbd_report *ret)
 {
-	const struct pg *pg = pg_of(ctx);
+	struct err e = ERR_INIT;
+	bool is_usable = pg_probe_control(ctx, ret);
 
-	ret->process = read_control(ctx) ? DBD_PROC_STOPPED : DBD_PROC_ABSENT;
-	if (ret->process == DBD_PROC_ABSENT)
-		return;
-	if (!pg->has_control)
-		return;
-	take_position(ret, pg->control.position);
-	ret->timeline = read_term(ctx);
-	ret->is_clean = pg->control.is_clean;
-	str_copy(ret->system_id, sizeof ret->system_id, pg->control.system_id);
+	if (pg_data_has(ctx, OG_BUILDING))
+		driver_fault(ret, DBD_FAULT_INCOMPLETE, "a build was interrupted; the instance must be reinitialized");
+	if (read_term(ctx, &ret->timeline, &e) != ERR_OK)
+		driver_fault(ret, DBD_FAULT_NO_POSITION, "could not read the term: %s", e.text);
+	if (is_usable && ret->fault == DBD_FAULT_NONE && !pg_data_has(ctx, "backup_label")) {
+		ret->durable_position = pg_of(ctx)->control.checkpoint;
+		ret->durable_timeline = ret->timeline;
+	}
 }
 
 void og_probe(struct driver_ctx *ctx, struct dbd_report *ret)
 {
+	struct pg *pg = pg_of(ctx);
 	struct pg_role role = {0};
 	PGresult *r;
 
@@ -178,7 +219,7 @@ void og_probe(struct driver_ctx *ctx, struct dbd_report *ret)
 		role.upstream[0] = '\0';
 	str_copy(ret->upstream, sizeof ret->upstream, role.upstream);
 	if (ctx->server_pid == 0) {
-		pg_disconnect(pg_of(ctx));
+		pg_disconnect(pg);
 		probe_files(ctx, ret);
 		return;
 	}
@@ -187,6 +228,11 @@ void og_probe(struct driver_ctx *ctx, struct dbd_report *ret)
 	if (PQntuples(r) == 1)
 		take_row(ctx, r, &role, ret);
 	PQclear(r);
-	if (read_control(ctx) && pg_of(ctx)->has_control)
-		str_copy(ret->system_id, sizeof ret->system_id, pg_of(ctx)->control.system_id);
+	ret->is_accepting = ret->is_accepting && take_durability(ctx, &role, ret);
+	ret->durable_timeline = ret->durable_position != 0 ? ret->timeline : 0;
+	if (!pg->has_control) /* once per session */
+		pg->has_control = pg_read_control(ctx, ctx->inst->data_dir, &pg->control, NULL) == ERR_OK;
+	pg->control_ctime = (struct timespec){0};
+	if (pg->has_control)
+		str_copy(ret->system_id, sizeof ret->system_id, pg->control.system_id);
 }

@@ -101,6 +101,16 @@ static int settle(struct driver_ctx *ctx, const struct pg_role *role, struct err
 	return rc;
 }
 
+/* The role file names members only while the server has some: anything else is a fault to the probe. */
+static int change_sync(struct driver_ctx *ctx, const struct pg_role *role, struct err *e)
+{
+	int rc = role->sync_members[0] == '\0' ? og_role_write(ctx, role, e) : ERR_OK;
+
+	if (rc == ERR_OK)
+		rc = og_reload_sync(ctx, role, e);
+	return rc == ERR_OK ? og_role_write(ctx, role, e) : rc;
+}
+
 int og_sync_set(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	struct pg_role role;
@@ -113,8 +123,8 @@ int og_sync_set(struct driver_ctx *ctx, const struct dbd_msg *order, struct err 
 	if (rc == ERR_OK && is != OG_PRIMARY)
 		return err_set(e, ERR_REFUSED, "the server is a replica: sync members are set when it is promoted");
 	if (rc != ERR_OK || (rc = pg_role_read(ctx, &role, e)) != ERR_OK ||
-	    (rc = pg_role_set_sync(&role, order, e)) != ERR_OK || (rc = og_role_write(ctx, &role, e)) != ERR_OK ||
-	    (rc = og_reload_sync(ctx, &role, e)) != ERR_OK || (rc = settle(ctx, &role, e)) != ERR_OK)
+	    (rc = pg_role_set_sync(&role, order, e)) != ERR_OK || (rc = change_sync(ctx, &role, e)) != ERR_OK ||
+	    (rc = settle(ctx, &role, e)) != ERR_OK)
 		return rc;
 	return og_read_position(ctx, &ctx->sync_since, e);
 }
@@ -202,9 +212,10 @@ int og_promote(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *
 		return rc;
 	role.upstream[0] = role.host[0] = '\0';
 	if ((rc = pg_check_system_id(ctx, order, e)) != ERR_OK || (rc = og_role_write(ctx, &role, e)) != ERR_OK ||
+	    (order->mode == DBD_PROMOTE_CONTINUE && (rc = og_start_direct(ctx, order, ANSWER_MS, e)) != ERR_OK) ||
 	    (rc = apply_sync(ctx, order, &role, e)) != ERR_OK || (rc = og_read_role(ctx, &is, e)) != ERR_OK ||
 	    (is == OG_STANDBY && (rc = og_complete_peers(ctx, &role, e)) != ERR_OK) ||
-	    (is != OG_PRIMARY && (rc = become_primary(ctx, order->epoch, e)) != ERR_OK) ||
+	    (is != OG_PRIMARY && is != OG_NORMAL && (rc = become_primary(ctx, order->epoch, e)) != ERR_OK) ||
 	    (rc = wait_true(ctx, "SELECT NOT pg_is_in_recovery()", PROMOTE_MS, 1, "the new primary is still recovering", e)) !=
 	            ERR_OK)
 		return rc;

@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "drivers/file.h"
 #include "drivers/opengauss/og.h"
+#include "drivers/postgresql/durability.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>
@@ -231,6 +232,38 @@ int og_reload_sync(struct driver_ctx *ctx, const struct pg_role *role, struct er
 	/* Sessions know them now. That commits wait at all is switched by another thread, which shows nothing of it. */
 	usleep(TOLD_MS * 1000);
 	return rc;
+}
+
+/* Also removes what ALTER SYSTEM has set: openGauss writes that to postgresql.conf. */
+int og_repair(struct driver_ctx *ctx, struct err *e)
+{
+	struct dbd_report seen = {0};
+	struct list l = {0};
+	struct pg_role role;
+	bool is_sync;
+	int rc;
+
+	og_probe(ctx, &seen);
+	if (!seen.is_accepting)
+		return err_set(e, ERR_UNREACHABLE, "the server does not respond");
+	if ((rc = pg_role_read(ctx, &role, e)) != ERR_OK || seen.fault == DBD_FAULT_NONE)
+		return rc;
+	is_sync = seen.role == DBD_ROLE_PRIMARY && role.sync_members[0] != '\0';
+	add_text(&l, "fsync=on", NULL);
+	add_text(&l, "full_page_writes=on", NULL);
+	if (is_sync) {
+		add_text(&l, "synchronous_commit=on", NULL);
+		add_text(&l, "most_available_sync=off", NULL);
+		add_sync(&l, &role);
+	}
+	if ((rc = pg_durability_reset(ctx, is_sync, e)) == ERR_OK)
+		rc = og_guc(ctx, "reload", l.item, l.count, e);
+	free_list(&l);
+	if (rc != ERR_OK)
+		return rc;
+	usleep(3 * TOLD_MS * 1000);
+	driver_note(ctx, ERR_REFUSED, "reloaded the required durability settings: %s", seen.fault_text);
+	return ERR_OK;
 }
 
 int og_reload_peers(struct driver_ctx *ctx, const struct pg_role *role, struct err *e)

@@ -66,7 +66,7 @@ static int remove_remains(const struct driver_ctx *ctx, bool has_upstream, struc
 	return rc == ERR_OK && has_upstream ? file_remove(path, e) : rc;
 }
 
-int og_start_fenced(struct driver_ctx *ctx, const struct dbd_msg *order, int limit_ms, struct err *e)
+static int start_server(struct driver_ctx *ctx, const struct dbd_msg *order, bool is_primary, int limit_ms, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
 	struct pg_role role;
@@ -77,10 +77,31 @@ int og_start_fenced(struct driver_ctx *ctx, const struct dbd_msg *order, int lim
 	    (rc = og_settings_write(ctx, &role, e)) != ERR_OK)
 		return rc;
 	snprintf(path, sizeof path, "%s/" OG_FENCED, ctx->inst->data_dir);
-	if ((rc = file_write(path, "", 0, e)) != ERR_OK || (rc = remove_remains(ctx, role.upstream[0] != '\0', e)) != ERR_OK ||
-	    (rc = run_server(ctx, role.upstream[0] != '\0' ? "standby" : "pending", e)) != ERR_OK)
+	ctx->is_committed = is_primary;
+	if ((rc = is_primary ? file_remove(path, e) : file_write(path, "", 0, e)) != ERR_OK ||
+	    (rc = remove_remains(ctx, is_primary || role.upstream[0] != '\0', e)) != ERR_OK ||
+	    (rc = run_server(ctx,
+	                     is_primary                 ? "primary"
+	                     : role.upstream[0] != '\0' ? "standby"
+	                                                : "pending",
+	                     e)) != ERR_OK)
 		return rc;
 	return wait_answer(ctx, limit_ms, e);
+}
+
+int og_start_fenced(struct driver_ctx *ctx, const struct dbd_msg *order, int limit_ms, struct err *e)
+{
+	return start_server(ctx, order, false, limit_ms, e);
+}
+
+int og_start_direct(struct driver_ctx *ctx, const struct dbd_msg *order, int limit_ms, struct err *e)
+{
+	struct pg_control c;
+
+	if (ctx->server_pid != 0 || pg_read_control(ctx, ctx->inst->data_dir, &c, NULL) != ERR_OK ||
+	    strcmp(c.state, PG_SHUT_DOWN) != 0 || pg_data_has(ctx, "backup_label"))
+		return ERR_OK;
+	return start_server(ctx, order, true, limit_ms, e);
 }
 
 int og_require_standby(struct driver_ctx *ctx, const char *why, enum og_role *ret, struct err *e)

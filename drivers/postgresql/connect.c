@@ -104,19 +104,16 @@ int pg_connect_database(struct driver_ctx *ctx, const char *database, int limit_
 	{
 		/* Nothing of ours may ever wait for a standby or for a lock held by a user's session. */
 		const char *const values[] =
-		        {ctx->socket_dir,
-		         port,
-		         pg_of(ctx)->user,
-		         database,
-		         "mha-dbd",
-		         "-c synchronous_commit=local -c lock_timeout=2000 -c default_transaction_read_only=off",
-		         "disable",
-		         "disable",
-		         NULL};
+		        {ctx->socket_dir, port,      pg_of(ctx)->user,
+		         database,        "mha-dbd", "-c lock_timeout=2000 -c default_transaction_read_only=off",
+		         "disable",       "disable", NULL};
 
 		conn = PQconnectStartParams(keys, values, 0);
 	}
 	rc = drive_connect(conn, limit_ms, e);
+	/* With SET, so that the probe can still read the server's own value. */
+	if (rc == ERR_OK)
+		rc = pg_run(conn, "SET synchronous_commit = local", limit_ms, NULL, e);
 	if (rc == ERR_OK)
 		*ret = conn;
 	else

@@ -54,9 +54,12 @@ static bool find_lsn(const char *text, const char *name, uint64_t *ret)
 int pg_parse_control(const char *text, struct pg_control *ret, struct err *e)
 {
 	struct pg_control c = {0};
-	char tli[32], min_tli[32];
+	char tli[32], min_tli[32], number[32];
 	uint64_t checkpoint, min;
 
+	/* pg_controldata prints what it has read and exits with 0 even then. */
+	if (strstr(text, "CRC checksum does not match") != NULL)
+		return err_set(e, ERR_IO, "the control file is corrupt (checksum mismatch)");
 	if (!find_value(text, "Database system identifier:", c.system_id, sizeof c.system_id) ||
 	    !find_value(text, "Database cluster state:", c.state, sizeof c.state) ||
 	    !find_lsn(text, "Latest checkpoint location:", &checkpoint) ||
@@ -67,10 +70,15 @@ int pg_parse_control(const char *text, struct pg_control *ret, struct err *e)
 	if (!find_value(text, "Min recovery ending loc's timeline:", min_tli, sizeof min_tli))
 		min_tli[0] = '\0';
 	c.position = min > checkpoint ? min : checkpoint;
-	c.timeline = (uint32_t)strtoul(tli, NULL, 10);
+	c.checkpoint = checkpoint;
+	c.timeline = c.checkpoint_timeline = (uint32_t)strtoul(tli, NULL, 10);
+	if (find_value(text, "Bytes per WAL segment:", number, sizeof number))
+		c.segment_bytes = (uint32_t)strtoul(number, NULL, 10);
+	if (find_value(text, "WAL block size:", number, sizeof number))
+		c.page_bytes = (uint32_t)strtoul(number, NULL, 10);
 	if (min > checkpoint && strtoul(min_tli, NULL, 10) > c.timeline)
 		c.timeline = (uint32_t)strtoul(min_tli, NULL, 10);
-	c.is_clean = strcmp(c.state, "shut down") == 0 || strcmp(c.state, "shut down in recovery") == 0;
+	c.is_clean = strcmp(c.state, PG_SHUT_DOWN) == 0 || strcmp(c.state, "shut down in recovery") == 0;
 	*ret = c;
 	return ERR_OK;
 }

@@ -5,6 +5,7 @@
 
 #include "core/base/str.h"
 #include "drivers/driver.h"
+#include "drivers/postgresql/wal.h"
 
 #include <libpq-fe.h>
 #include <sys/stat.h>
@@ -31,6 +32,11 @@
 #define PG_SLOTS_MAX     32
 #define PG_WAL_NAME      17 /* of a WAL file, without its timeline */
 #define PG_PEER_LIMIT_MS 5000
+#define PG_SHUT_DOWN     "shut down" /* the control file's state after a primary's clean shutdown */
+
+/* printf format and arguments of a WAL position. */
+#define PG_LSN                 "%X/%X"
+#define PG_LSN_PARTS(position) (unsigned)((position) >> 32), (unsigned)(position)
 
 /* What pg_controldata says. */
 struct pg_control {
@@ -39,6 +45,9 @@ struct pg_control {
 	uint64_t position; /* the later of the latest checkpoint and the minimum recovery point */
 	uint32_t timeline; /* of that position */
 	bool is_clean;
+	uint64_t checkpoint;
+	uint32_t checkpoint_timeline;
+	uint32_t segment_bytes, page_bytes; /* of the WAL; 0: not stated */
 };
 
 struct pg_slot_seen {
@@ -75,9 +84,19 @@ struct pg {
 	pid_t conn_pid;            /* the server it belongs to */
 	bool is_prepared;          /* the probe, on this connection */
 	char user[64];             /* superuser: the OS user's name */
-	struct pg_control control; /* cached while control_mtime and the server stay the same */
-	struct timespec control_mtime;
+	struct pg_control control; /* cached while control_ctime and the server stay the same */
+	struct timespec control_ctime;
 	bool has_control;
+	bool lacks_flush_lsn; /* openGauss: the server has no pg_get_flush_lsn() */
+	struct pg_scan scan;  /* of a stopped server's WAL, valid with `control` */
+	struct {
+		pid_t pid;
+		uint64_t flushed, end;
+		uint32_t timeline, end_timeline;
+	} durable; /* the probe's last result for a running server */
+	struct {
+		char owner[80], sessions[160]; /* "role app", and an SQL condition on pg_stat_activity; "": none */
+	} override;                            /* of synchronous_commit, as last seen in the catalog */
 	int64_t received_stamp; /* last message from upstream as the server counts it, and when it was seen to change */
 	int64_t received_seen_ms;
 	struct timespec cert_mtime;              /* pg_upkeep: of the certificate that the server has read */
@@ -100,6 +119,7 @@ struct pg_role {
 	uint16_t port;
 	char sync_members[DBD_MAX_STANDBYS * DBD_NAME_SIZE]; /* comma separated */
 	uint16_t sync_count;
+	uint32_t timeline; /* that this server was last told to begin; 0: none, or it has had an upstream since */
 };
 
 static inline struct pg *pg_of(struct driver_ctx *ctx)
@@ -181,7 +201,9 @@ void pg_role_conninfo(const struct driver_ctx *ctx, const struct pg_role *role, 
 void pg_role_sync_names(const struct pg_role *role, struct buf *out);
 /* server.conf, with all that it includes, and hba.conf from the configuration. Nothing in the data directory. */
 int pg_conf_write(struct driver_ctx *ctx, struct err *e) MUST_USE;
-/* The same for a start: postgresql.auto.conf must not override what is ours. */
+/* Only server.conf. */
+int pg_server_conf_write(struct driver_ctx *ctx, struct err *e) MUST_USE;
+/* pg_conf_write for a start: postgresql.auto.conf must not override what is ours. */
 int pg_settings_write(struct driver_ctx *ctx, struct err *e) MUST_USE;
 /* The server refused to recover because a setting is lower than the primary's was: raise it for the next start. False when that
  * is not what text, the end of its log, says. */
@@ -204,12 +226,22 @@ int pg_wait_checkpointer(struct driver_ctx *ctx, int limit_ms, struct err *e) MU
 /* Start as a standby of order's peer, or of nobody, and wait until it answers. ERR_TIMEOUT: it runs but does not answer yet;
  * ERR_IO: it ended, with the reason from its log. */
 int pg_start_fenced(struct driver_ctx *ctx, const struct dbd_msg *order, bool has_peer, int limit_ms, struct err *e) MUST_USE;
+/* Start as a primary on its own timeline, with the order's sync members. The guard allows this only during a promotion. */
+int pg_start_primary(struct driver_ctx *ctx, const struct dbd_msg *order, uint32_t timeline, int limit_ms,
+                     struct err *e) MUST_USE;
 int pg_stop_and_wait(struct driver_ctx *ctx, int limit_ms, struct err *e) MUST_USE;
 /* standby.signal, durably: from here no start of this directory is writable. */
 int pg_mark_standby(const char *data_dir, struct err *e) MUST_USE;
 /* pg_start_fenced's and others' check that the directory is whole: ERR_REFUSED names the interrupted operation. */
 int pg_check_whole(const struct driver_ctx *ctx, struct err *e) MUST_USE;
+/* "a rewind" or another operation that has left the data directory unusable; NULL: none. */
+const char *pg_interrupted(const struct driver_ctx *ctx);
 bool pg_has_cluster(const struct driver_ctx *ctx);
+/* The data directory holds at least part of a database, or cannot be read. */
+bool pg_has_remains(const struct driver_ctx *ctx);
+/* <data_dir>/<name> into buf of DRIVER_PATH_SIZE. Returns buf. */
+char *pg_data_path(const struct driver_ctx *ctx, const char *name, char *buf);
+bool pg_data_has(const struct driver_ctx *ctx, const char *name);
 /* postgres --single: crash recovery first when needed, then these statements, one a line. No network, no other session. */
 int pg_run_single(struct driver_ctx *ctx, const char *statements, int limit_ms, struct err *e) MUST_USE;
 
@@ -232,6 +264,12 @@ int pg_timelines_take(const struct driver_ctx *ctx, uint32_t wanted, struct err 
 int pg_timelines_release(const struct driver_ctx *ctx, struct err *e) MUST_USE;
 /* The newest of which pg_wal has a history, 0: none. A primary's own. */
 uint32_t pg_timelines_newest(const struct driver_ctx *ctx);
+/* The same without placeholders; 1 if there is no history. */
+uint32_t pg_timelines_newest_begun(const struct driver_ctx *ctx);
+/* Remove the files of a timeline on which a stopped server has not accepted any write. */
+int pg_timelines_discard(const struct driver_ctx *ctx, uint32_t timeline, struct err *e) MUST_USE;
+/* Write mha.parent for the next start or reload. */
+int pg_timelines_set_parent(const struct driver_ctx *ctx, uint32_t parent, struct err *e) MUST_USE;
 /* Where timeline left another one; {0}: its history does not say. */
 struct pg_fork {
 	uint32_t timeline;

@@ -1,6 +1,7 @@
 #include "drivers/postgresql/postgresql.h"
 
 #include "drivers/file.h"
+#include "drivers/postgresql/durability.h"
 #include "drivers/postgresql/group_conf.h"
 #include "drivers/postgresql/pg.h"
 
@@ -47,6 +48,7 @@ const struct driver driver_postgresql = {
         .examine = pg_examine,
         .upkeep = pg_upkeep,
         .configure = pg_configure,
+        .repair = pg_repair,
         .create = {pg_create, 24 * HOURS},
         .start = {pg_start, 1 * MINUTES},
         .promote = {pg_promote, 1 * MINUTES},

@@ -1,6 +1,7 @@
 #include "core/base/clock.h"
-#include "drivers/file.h"
+#include "drivers/postgresql/durability.h"
 #include "drivers/postgresql/pg.h"
+#include "drivers/postgresql/stopped.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -37,7 +38,10 @@ static const char prepare_sql[] =
 	"   (sync_state IN ('sync', 'quorum'))::int), ',')"
 	"  FROM (SELECT DISTINCT ON (application_name) a.application_name, s.* FROM pg_stat_get_wal_senders() s"
 	"   JOIN pg_stat_get_activity(NULL) a USING (pid) WHERE s.state IN ('streaming', 'catchup')"
-	"   ORDER BY a.application_name, s.state = 'streaming' DESC, s.flush_lsn DESC) senders)"
+	"   ORDER BY a.application_name, s.state = 'streaming' DESC, s.flush_lsn DESC) senders),"
+	" CASE WHEN pg_is_in_recovery() THEN pg_last_wal_receive_lsn() ELSE pg_current_wal_flush_lsn() END, pg_last_wal_replay_lsn(),"
+	" pg_size_bytes(current_setting('wal_segment_size')), current_setting('wal_block_size'), " PG_WEAK_SQL ","
+	" " PG_IS_SYNC_SQL " AND EXISTS (SELECT FROM pg_db_role_setting WHERE " PG_WEAK_OVERRIDE_SQL ")"
 	" FROM (SELECT 1) one LEFT JOIN pg_stat_get_wal_receiver() r ON r.pid IS NOT NULL";
 /* clang-format on */
 
@@ -54,7 +58,13 @@ enum column {
 	C_DETACHED,
 	C_BACKLOG,
 	C_SYNC,
-	C_STANDBYS
+	C_STANDBYS,
+	C_FLUSHED,
+	C_REPLAYED,
+	C_SEGMENT_BYTES,
+	C_PAGE_BYTES,
+	C_WEAK,
+	C_HAS_OVERRIDE
 };
 
 static uint64_t parse_lsn(const char *text)
@@ -126,6 +136,48 @@ static void take_receiver(struct driver_ctx *ctx, PGresult *r, const struct pg_r
 	        measure_age(pg, strtoll(PQgetvalue(r, 0, C_STAMP), NULL, 10), strtoll(PQgetvalue(r, 0, C_AGE), NULL, 10));
 }
 
+/* What a replica has replayed is complete and flushed. A flush position may lie inside a record, and the newest timeline that a
+ * replica knows may begin after its last record. */
+static void take_durable(struct driver_ctx *ctx, PGresult *r, struct dbd_report *ret)
+{
+	uint64_t flushed = parse_lsn(PQgetvalue(r, 0, C_FLUSHED)), replayed = parse_lsn(PQgetvalue(r, 0, C_REPLAYED));
+	struct pg_wal w = {.data_dir = ctx->inst->data_dir};
+	struct pg *pg = pg_of(ctx);
+
+	flushed = flushed > replayed ? flushed : replayed;
+	if (pg->durable.pid != ctx->server_pid || pg->durable.flushed != flushed || pg->durable.timeline != ret->timeline ||
+	    pg->durable.end < replayed) {
+		uint64_t end;
+
+		if (flushed == 0 || pg_history_read(ctx, ret->timeline, &w.history, NULL) != ERR_OK)
+			return;
+		w.segment_bytes = (uint32_t)strtoul(PQgetvalue(r, 0, C_SEGMENT_BYTES), NULL, 10);
+		w.page_bytes = (uint32_t)strtoul(PQgetvalue(r, 0, C_PAGE_BYTES), NULL, 10);
+		end = flushed > replayed ? pg_wal_record_end(&w, flushed) : 0;
+		pg->durable.pid = ctx->server_pid;
+		pg->durable.flushed = flushed;
+		pg->durable.timeline = ret->timeline;
+		pg->durable.end = end > replayed ? end : replayed;
+		pg->durable.end_timeline = w.history.part[pg_history_at(&w.history, pg->durable.end - 1)].timeline;
+	}
+	ret->durable_position = pg->durable.end;
+	ret->durable_timeline = pg->durable.end != 0 ? pg->durable.end_timeline : 0;
+}
+
+static void take_durability(struct driver_ctx *ctx, PGresult *r, const struct pg_role *role, struct dbd_report *ret)
+{
+	bool is_sync = ret->role == DBD_ROLE_PRIMARY && role->sync_members[0] != '\0';
+	const char *weak = PQgetvalue(r, 0, C_WEAK);
+
+	if (strncmp(weak, "fsync", strlen("fsync")) != 0)
+		take_durable(ctx, r, ret);
+	if (is_sync)
+		pg_durability_check_overrides(ctx, PQgetvalue(r, 0, C_HAS_OVERRIDE)[0] == 't', ret);
+	pg_durability_report(ctx, weak, ret);
+	if (pg_durability_is_overridden(ctx, is_sync))
+		ctx->needs_repair = true;
+}
+
 static void take_row(struct driver_ctx *ctx, PGresult *r, const struct pg_role *role, struct dbd_report *ret)
 {
 	ret->is_accepting = 1;
@@ -144,35 +196,7 @@ static void take_row(struct driver_ctx *ctx, PGresult *r, const struct pg_role *
 			ret->sync_count = 0;
 		parse_standbys(PQgetvalue(r, 0, C_STANDBYS), ret);
 	}
-}
-
-/* A stopped server's control file is read again only when it has changed. */
-static void probe_files(struct driver_ctx *ctx, struct dbd_report *ret)
-{
-	struct pg *pg = pg_of(ctx);
-	char path[DRIVER_PATH_SIZE];
-	struct stat st;
-
-	snprintf(path, sizeof path, "%s/global/pg_control", ctx->inst->data_dir);
-	ret->process = DBD_PROC_STOPPED;
-	if (stat(path, &st) != 0) {
-		ret->process = DBD_PROC_ABSENT;
-		pg->has_control = false;
-		return;
-	}
-	if (!pg->has_control || st.st_mtim.tv_sec != pg->control_mtime.tv_sec ||
-	    st.st_mtim.tv_nsec != pg->control_mtime.tv_nsec) {
-		pg->control_mtime = st.st_mtim;
-		pg->has_control = pg_read_control(ctx, ctx->inst->data_dir, &pg->control, NULL) == ERR_OK;
-	}
-	if (!pg->has_control)
-		return;
-	ret->position = pg->control.position;
-	ret->timeline = pg->control.timeline;
-	ret->is_clean = pg->control.is_clean;
-	str_copy(ret->system_id, sizeof ret->system_id, pg->control.system_id);
-	snprintf(ret->position_text, sizeof ret->position_text, "%X/%X", (unsigned)(ret->position >> 32),
-	         (unsigned)ret->position);
+	take_durability(ctx, r, role, ret);
 }
 
 static int prepare(struct driver_ctx *ctx)
@@ -197,7 +221,7 @@ void pg_probe(struct driver_ctx *ctx, struct dbd_report *ret)
 	str_copy(ret->upstream, sizeof ret->upstream, role.upstream);
 	if (ctx->server_pid == 0) {
 		pg_disconnect(pg_of(ctx));
-		probe_files(ctx, ret);
+		pg_probe_stopped(ctx, &role, ret);
 		return;
 	}
 	pg_of(ctx)->has_control = false;

@@ -1,5 +1,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "drivers/postgresql/direct.h"
+#include "drivers/postgresql/durability.h"
 #include "drivers/postgresql/pg.h"
 
 #include <stdio.h>
@@ -20,7 +22,10 @@ static int set_role(struct driver_ctx *ctx, const struct dbd_msg *order, struct 
 	if ((rc = pg_role_read(ctx, role, e)) != ERR_OK || (rc = pg_role_set_sync(role, order, e)) != ERR_OK)
 		return rc;
 	role->upstream[0] = '\0';
-	if ((rc = pg_role_write(ctx, role, &has_changed, e)) != ERR_OK || (rc = pg_role_reload(ctx, role, e)) != ERR_OK)
+	if (order->report.timeline > pg_timelines_newest_begun(ctx))
+		role->timeline = order->report.timeline;
+	if ((rc = pg_durability_reset(ctx, role->sync_members[0] != '\0', e)) != ERR_OK ||
+	    (rc = pg_role_write(ctx, role, &has_changed, e)) != ERR_OK || (rc = pg_role_reload(ctx, role, e)) != ERR_OK)
 		return rc;
 	if (role->sync_members[0] == '\0')
 		return ERR_OK;
@@ -100,9 +105,11 @@ static int make_whole(struct driver_ctx *ctx, const struct dbd_msg *order, struc
 int pg_promote(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	struct pg_role role;
-	bool is_standby;
-	int rc;
+	bool is_standby, was_stopped = ctx->server_pid == 0;
+	int rc = pg_direct_start(ctx, order, e);
 
+	if (rc != ERR_OK)
+		return rc;
 	if (ctx->server_pid == 0)
 		rc = pg_start_fenced(ctx, order, false, ANSWER_LIMIT_MS, e);
 	else
@@ -114,7 +121,7 @@ int pg_promote(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *
 	if (is_standby &&
 	    ((rc = pg_timelines_take(ctx, order->report.timeline, e)) != ERR_OK || (rc = promote_standby(ctx, e)) != ERR_OK))
 		return rc;
-	if (is_standby) {
+	if (is_standby || was_stopped) {
 		struct err why = ERR_INIT;
 
 		if (pg_timelines_tell(ctx, &why) != ERR_OK)

@@ -1,6 +1,8 @@
 #include "drivers/file.h"
 #include "drivers/meter.h"
+#include "drivers/postgresql/log_end.h"
 #include "drivers/postgresql/pg.h"
+#include "drivers/set_aside.h"
 #include "drivers/swap.h"
 
 #include <errno.h>
@@ -13,6 +15,8 @@
 
 #define BTRFS_MAGIC 0x9123683E
 #define ZFS_MAGIC   0x2fc12fc1
+
+static const char *const linked_dirs[] = {"pg_wal", "pg_tblspc/*", NULL};
 
 /* About; 0: the peer does not say. */
 static uint64_t read_size(PGconn *conn, const char *sql)
@@ -72,13 +76,14 @@ int pg_check_clone(struct driver_ctx *ctx, const struct dbd_msg *order, const ch
 static int exchange(struct driver_ctx *ctx, const char *clone, struct err *e)
 {
 	const char *data_dir = ctx->inst->data_dir;
-	char marker[DRIVER_PATH_SIZE], other[DRIVER_PATH_SIZE];
+	char marker[DRIVER_PATH_SIZE], inner[DRIVER_PATH_SIZE], other[DRIVER_PATH_SIZE];
 	int rc;
 
 	driver_path(ctx, PG_REBUILDING, marker);
-	if ((rc = driver_require_stopped(ctx, e)) != ERR_OK || (rc = file_write(marker, "", 0, e)) != ERR_OK ||
+	pg_data_path(ctx, SWAP_INCOMPLETE, inner);
+	if ((rc = file_write(marker, "", 0, e)) != ERR_OK || (rc = file_write(inner, "", 0, e)) != ERR_OK ||
 	    (rc = pg_spaces_exchange(clone, e)) != ERR_OK || (rc = swap_data_dir(data_dir, e)) != ERR_OK ||
-	    (rc = file_remove(driver_path(ctx, PG_REWINDING, other), e)) != ERR_OK ||
+	    (rc = file_remove(inner, e)) != ERR_OK || (rc = file_remove(driver_path(ctx, PG_REWINDING, other), e)) != ERR_OK ||
 	    (rc = file_remove(driver_path(ctx, PG_CREATING, other), e)) != ERR_OK || (rc = file_remove(marker, e)) != ERR_OK)
 		return rc;
 	return swap_remove_old(data_dir, e);
@@ -86,9 +91,7 @@ static int exchange(struct driver_ctx *ctx, const char *clone, struct err *e)
 
 static int prepare_dir(struct driver_ctx *ctx, const char *clone, struct err *e)
 {
-	char path[DRIVER_PATH_SIZE];
-	bool is_known = file_exists(driver_path(ctx, PG_REBUILDING, path)) ||
-	                file_exists(driver_path(ctx, PG_CREATING, path)) || pg_has_cluster(ctx);
+	bool is_known = pg_interrupted(ctx) != NULL || pg_data_has(ctx, "PG_VERSION") || pg_has_cluster(ctx);
 	int rc = swap_prepare(ctx->inst->data_dir, clone, is_known, e);
 
 	if (rc == ERR_OK && chmod(ctx->inst->data_dir, 0700) != 0)
@@ -116,6 +119,11 @@ static int check_room(const struct driver_ctx *ctx, uint64_t bytes, struct err *
 	               (unsigned long long)(bytes >> 20), dir, (unsigned long long)(free_bytes >> 20));
 }
 
+static bool must_set_aside(struct driver_ctx *ctx, const struct dbd_msg *order)
+{
+	return (pg_has_remains(ctx) || pg_data_has(ctx, "base")) && !pg_log_is_on_peer(ctx, order);
+}
+
 int pg_rebuild(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	char clone[DRIVER_PATH_SIZE];
@@ -126,13 +134,18 @@ int pg_rebuild(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *
 	snprintf(clone, sizeof clone, "%s/" SWAP_NEW, ctx->inst->data_dir);
 	if ((rc = driver_require_stopped(ctx, e)) != ERR_OK || (rc = pg_role_read(ctx, &role, e)) != ERR_OK ||
 	    (rc = pg_role_set_upstream(&role, order, e)) != ERR_OK || (rc = check_peer(ctx, order, &size, e)) != ERR_OK ||
-	    (rc = prepare_dir(ctx, clone, e)) != ERR_OK || (rc = check_room(ctx, size.main_bytes, e)) != ERR_OK)
+	    (rc = prepare_dir(ctx, clone, e)) != ERR_OK || (rc = check_room(ctx, size.main_bytes, e)) != ERR_OK ||
+	    (must_set_aside(ctx, order) && (rc = set_aside_check_space(ctx, linked_dirs, e)) != ERR_OK))
 		return rc;
 	meter_start(clone, "pg_wal", size.bytes);
 	rc = pg_clone(ctx, order, clone, e);
 	meter_stop();
 	if (rc == ERR_OK)
 		rc = pg_check_clone(ctx, order, clone, e);
+	if (rc == ERR_OK)
+		rc = driver_require_stopped(ctx, e);
+	if (rc == ERR_OK && must_set_aside(ctx, order))
+		rc = set_aside_data_dir(ctx, order, linked_dirs, e);
 	if (rc != ERR_OK) {
 		if (file_remove_tree(clone, true, NULL) != ERR_OK)
 			return err_wrap(e, "(\"%s\" remains)", clone);

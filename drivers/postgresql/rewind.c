@@ -1,6 +1,8 @@
 #include "core/base/tool.h"
 #include "drivers/file.h"
+#include "drivers/postgresql/log_end.h"
 #include "drivers/postgresql/pg.h"
+#include "drivers/swap.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -139,7 +141,23 @@ static bool is_cut_off(const char *text)
 	return i < sizeof words / sizeof words[0];
 }
 
-static int rehearse(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+/* pg_rewind finds nothing to undo on a server that is ahead of the peer on the peer's own timeline. */
+static int check_not_ahead(struct driver_ctx *ctx, const struct dbd_msg *order, const struct buf *rehearsal, struct err *e)
+{
+	struct pg_fork fork;
+	struct pg_log log;
+	int rc;
+
+	if (strstr(rehearsal->data, "on the same timeline") == NULL || (rc = pg_log_read(ctx, &log, e)) == ERR_NOTFOUND)
+		return ERR_OK;
+	if (rc == ERR_OK && (rc = pg_log_fork(ctx, order, &log, &fork, e)) == ERR_OK && fork.position < log.scan.end)
+		return err_set(e, ERR_REFUSED, "this server is ahead of node \"%s\" on timeline %u", order->peer_node,
+		               fork.timeline);
+	return rc;
+}
+
+/* is_on_peer: nothing that a rewind discards needs to be kept. */
+static int rehearse(struct driver_ctx *ctx, const struct dbd_msg *order, bool is_on_peer, struct err *e)
 {
 	struct buf said = {0};
 	uint64_t need = 0;
@@ -149,39 +167,51 @@ static int rehearse(struct driver_ctx *ctx, const struct dbd_msg *order, struct 
 		rc = e->code = ERR_UNREACHABLE;
 	if (rc == ERR_OK)
 		rc = find_need(ctx, &said, &need, e);
+	if (rc == ERR_OK)
+		rc = check_wal(ctx, order, need, e);
+	if (rc == ERR_OK && !is_on_peer)
+		rc = said.data != NULL && strstr(said.data, "no rewind required") != NULL
+		             ? check_not_ahead(ctx, order, &said, e)
+		             : pg_log_set_aside(ctx, order, e);
 	buf_done(&said);
-	return rc == ERR_OK ? check_wal(ctx, order, need, e) : rc;
+	return rc;
 }
 
 /* The rehearsal finds what makes a rewind impossible (no common history, WAL gone, no access) while the directory is still
  * whole; from the marker on it is usable only if the rewind ends well. */
-static int rewind_files(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+static int rewind_files(struct driver_ctx *ctx, const struct dbd_msg *order, bool is_on_peer, struct err *e)
 {
-	char marker[DRIVER_PATH_SIZE];
-	int rc = rehearse(ctx, order, e);
+	char marker[DRIVER_PATH_SIZE], inner[DRIVER_PATH_SIZE];
+	int rc = rehearse(ctx, order, is_on_peer, e);
 
 	if (rc != ERR_OK)
 		return rc == ERR_UNREACHABLE ? rc : err_wrap(e, "cannot be rewound, rebuild it");
 	driver_path(ctx, PG_REWINDING, marker);
-	if ((rc = file_write(marker, "", 0, e)) != ERR_OK)
+	if ((rc = file_write(marker, "", 0, e)) != ERR_OK ||
+	    (rc = file_write(pg_data_path(ctx, SWAP_INCOMPLETE, inner), "", 0, e)) != ERR_OK)
 		return rc;
 	if (run_pg_rewind(ctx, order, false, NULL, e) != ERR_OK)
 		return err_wrap(e, "failed half-way, rebuild it");
 	rc = pg_mark_standby(ctx->inst->data_dir, e);
+	if (rc == ERR_OK)
+		rc = file_remove(inner, e);
 	return rc == ERR_OK ? file_remove(marker, e) : rc;
 }
 
 int pg_rewind(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	struct pg_role role;
+	bool is_on_peer;
 	unsigned major;
 	int rc;
 
 	if ((rc = driver_require_stopped(ctx, e)) != ERR_OK || (rc = pg_check_version(ctx, &major, e)) != ERR_OK ||
 	    (rc = pg_check_whole(ctx, e)) != ERR_OK || (rc = pg_check_system_id(ctx, order, e)) != ERR_OK ||
 	    (rc = pg_role_read(ctx, &role, e)) != ERR_OK || (rc = pg_role_set_upstream(&role, order, e)) != ERR_OK ||
-	    (rc = checkpoint_peer(ctx, order, e)) != ERR_OK || (rc = make_clean(ctx, order, e)) != ERR_OK ||
-	    (rc = rewind_files(ctx, order, e)) != ERR_OK)
+	    (rc = checkpoint_peer(ctx, order, e)) != ERR_OK)
+		return rc;
+	is_on_peer = pg_log_is_on_peer(ctx, order); /* before crash recovery appends a checkpoint */
+	if ((rc = make_clean(ctx, order, e)) != ERR_OK || (rc = rewind_files(ctx, order, is_on_peer, e)) != ERR_OK)
 		return rc;
 	return pg_role_write(ctx, &role, NULL, e);
 }

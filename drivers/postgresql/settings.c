@@ -119,6 +119,9 @@ int pg_role_read(const struct driver_ctx *ctx, struct pg_role *ret, struct err *
 		take_value(text.data, "mha.sync_members ", role.sync_members, sizeof role.sync_members);
 		take_value(text.data, "mha.sync_count ", number, sizeof number);
 		role.sync_count = (uint16_t)strtoul(number, NULL, 10);
+		number[0] = '\0';
+		take_value(text.data, "mha.timeline ", number, sizeof number);
+		role.timeline = (uint32_t)strtoul(number, NULL, 10);
 	}
 	buf_done(&text);
 	if (rc == ERR_OK || rc == ERR_NOTFOUND)
@@ -135,6 +138,7 @@ int pg_role_write(struct driver_ctx *ctx, const struct pg_role *role, bool *ret_
 	buf_puts(&text, "# Written by mha-dbd with every order; changes are lost.\n");
 	buf_printf(&text, "mha.upstream = '%s'\nmha.host = '%s'\nmha.port = '%u'\n", role->upstream, role->host, role->port);
 	buf_printf(&text, "mha.sync_members = '%s'\nmha.sync_count = '%u'\n", role->sync_members, role->sync_count);
+	buf_printf(&text, "mha.timeline = '%u'\n", role->timeline);
 	pg_role_conninfo(ctx, role, &value);
 	buf_printf(&text, "primary_slot_name = '%s'\n", role->upstream[0] != '\0' ? role->slot : "");
 	buf_puts(&text, "primary_conninfo = ");
@@ -161,6 +165,7 @@ int pg_role_set_upstream(struct pg_role *role, const struct dbd_msg *order, stru
 	str_copy(role->upstream, sizeof role->upstream, order->peer_node);
 	str_copy(role->host, sizeof role->host, order->peer_host);
 	role->port = order->peer_port;
+	role->timeline = 0;
 	return ERR_OK;
 }
 
@@ -229,7 +234,7 @@ static bool wants_logical(const struct driver_ctx *ctx)
 	return is_logical;
 }
 
-static int write_conf(struct driver_ctx *ctx, struct err *e)
+int pg_server_conf_write(struct driver_ctx *ctx, struct err *e)
 {
 	const struct config_instance *inst = ctx->inst;
 	char path[DRIVER_PATH_SIZE];
@@ -375,7 +380,7 @@ int pg_conf_write(struct driver_ctx *ctx, struct err *e)
 	struct pg_role role;
 	int rc;
 
-	if ((rc = group_conf_write(ctx, false, NULL, e)) != ERR_OK || (rc = write_conf(ctx, e)) != ERR_OK ||
+	if ((rc = group_conf_write(ctx, false, NULL, e)) != ERR_OK || (rc = pg_server_conf_write(ctx, e)) != ERR_OK ||
 	    (rc = pg_certificate_take(ctx, e)) != ERR_OK || (rc = pg_hba_write(ctx, NULL, e)) != ERR_OK ||
 	    (rc = pg_role_read(ctx, &role, e)) != ERR_OK)
 		return rc;

@@ -1,8 +1,10 @@
 #include "core/base/clock.h"
 #include "core/base/tool.h"
 #include "drivers/file.h"
+#include "drivers/postgresql/group_conf.h"
 #include "drivers/postgresql/pg.h"
 #include "drivers/procs.h"
+#include "drivers/swap.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -19,12 +21,27 @@
 #define LOG_TAIL         8192
 #define NEEDED_SETTINGS  5 /* as many as PostgreSQL compares */
 
-bool pg_has_cluster(const struct driver_ctx *ctx)
+char *pg_data_path(const struct driver_ctx *ctx, const char *name, char *buf)
+{
+	snprintf(buf, DRIVER_PATH_SIZE, "%s/%s", ctx->inst->data_dir, name);
+	return buf;
+}
+
+bool pg_data_has(const struct driver_ctx *ctx, const char *name)
 {
 	char path[DRIVER_PATH_SIZE];
 
-	snprintf(path, sizeof path, "%s/global/pg_control", ctx->inst->data_dir);
-	return file_exists(path);
+	return file_exists(pg_data_path(ctx, name, path));
+}
+
+bool pg_has_cluster(const struct driver_ctx *ctx)
+{
+	return pg_data_has(ctx, "global/pg_control");
+}
+
+bool pg_has_remains(const struct driver_ctx *ctx)
+{
+	return pg_data_has(ctx, "PG_VERSION") || errno != ENOENT || pg_data_has(ctx, "global") || errno != ENOENT;
 }
 
 int pg_mark_standby(const char *data_dir, struct err *e)
@@ -38,7 +55,8 @@ int pg_mark_standby(const char *data_dir, struct err *e)
 	return file_exists(path) ? file_sync_parent(path, e) : file_write(path, "", 0, e);
 }
 
-int pg_check_whole(const struct driver_ctx *ctx, struct err *e)
+/* The marker in the data directory covers a state directory that was restored without it. */
+const char *pg_interrupted(const struct driver_ctx *ctx)
 {
 	static const char *const markers[][2] = {{PG_REWINDING, "a rewind"},
 	                                         {PG_REBUILDING, "a rebuild"},
@@ -48,8 +66,17 @@ int pg_check_whole(const struct driver_ctx *ctx, struct err *e)
 
 	for (i = 0; i < sizeof markers / sizeof markers[0]; i++)
 		if (file_exists(driver_path(ctx, markers[i][0], path)))
-			return err_set(e, ERR_REFUSED, "%s was interrupted and left \"%s\" unusable: rebuild this instance",
-			               markers[i][1], ctx->inst->data_dir);
+			return markers[i][1];
+	return pg_data_has(ctx, SWAP_INCOMPLETE) ? "a rewind or rebuild" : NULL;
+}
+
+int pg_check_whole(const struct driver_ctx *ctx, struct err *e)
+{
+	const char *interrupted = pg_interrupted(ctx);
+
+	if (interrupted != NULL)
+		return err_set(e, ERR_REFUSED, "%s was interrupted and left \"%s\" unusable: rebuild this instance",
+		               interrupted, ctx->inst->data_dir);
 	if (!pg_has_cluster(ctx))
 		return err_set(e, ERR_REFUSED, "\"%s\" holds no database: create or rebuild this instance",
 		               ctx->inst->data_dir);
@@ -219,7 +246,10 @@ static int prepare(struct driver_ctx *ctx, const struct dbd_msg *order, bool has
 static int run_server(struct driver_ctx *ctx, struct err *e)
 {
 	char program[DRIVER_PATH_SIZE], conf[DRIVER_PATH_SIZE + 16], path[DRIVER_PATH_SIZE];
-	const char *argv[] = {program, "-D", ctx->inst->data_dir, "-c", conf, NULL};
+	/* The command line overrides every configuration file, ALTER SYSTEM's included. */
+	const char *argv[] = {program, "-D",         ctx->inst->data_dir,     "-c",
+	                      conf,    "--fsync=on", "--full_page_writes=on", "--restart_after_crash=off",
+	                      NULL};
 	int rc = pg_find_program(ctx, "postgres", program, e);
 
 	snprintf(conf, sizeof conf, "config_file=%s", driver_path(ctx, PG_CONF, path));
@@ -241,6 +271,22 @@ int pg_start_fenced(struct driver_ctx *ctx, const struct dbd_msg *order, bool ha
 	return rc == ERR_OK
 	               ? err_set(e, ERR_IO, "the server refuses its settings again and again: see %s/" PG_LOG, ctx->state_dir)
 	               : rc;
+}
+
+int pg_start_primary(struct driver_ctx *ctx, const struct dbd_msg *order, uint32_t timeline, int limit_ms, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+	struct pg_role role;
+	int rc;
+
+	if ((rc = prepare(ctx, order, false, e)) != ERR_OK || (rc = pg_role_read(ctx, &role, e)) != ERR_OK ||
+	    (rc = pg_role_set_sync(&role, order, e)) != ERR_OK || (rc = pg_role_write(ctx, &role, NULL, e)) != ERR_OK ||
+	    (rc = group_conf_write(ctx, true, NULL, e)) != ERR_OK || (rc = pg_timelines_set_parent(ctx, timeline, e)) != ERR_OK)
+		return rc;
+	ctx->is_committed = true;
+	if ((rc = file_remove(pg_data_path(ctx, "standby.signal", path), e)) != ERR_OK || (rc = run_server(ctx, e)) != ERR_OK)
+		return rc;
+	return wait_answer(ctx, limit_ms, e);
 }
 
 int pg_start(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)

@@ -1,4 +1,5 @@
 #include "core/base/clock.h"
+#include "drivers/postgresql/durability.h"
 #include "drivers/postgresql/pg.h"
 
 #include <stdio.h>
@@ -97,8 +98,9 @@ int pg_sync_set(struct driver_ctx *ctx, const struct dbd_msg *order, struct err 
 	if (rc == ERR_OK && is_standby)
 		return err_set(e, ERR_REFUSED, "the server is a replica: sync members are set when it is promoted");
 	if (rc != ERR_OK || (rc = pg_role_read(ctx, &role, e)) != ERR_OK ||
-	    (rc = pg_role_set_sync(&role, order, e)) != ERR_OK || (rc = pg_role_write(ctx, &role, NULL, e)) != ERR_OK ||
-	    (rc = pg_role_reload(ctx, &role, e)) != ERR_OK)
+	    (rc = pg_role_set_sync(&role, order, e)) != ERR_OK ||
+	    (rc = pg_durability_reset(ctx, role.sync_members[0] != '\0', e)) != ERR_OK ||
+	    (rc = pg_role_write(ctx, &role, NULL, e)) != ERR_OK || (rc = pg_role_reload(ctx, &role, e)) != ERR_OK)
 		return rc;
 	return pg_sync_settle(ctx, &role, SETTLE_MS, &ctx->sync_since, e);
 }

@@ -1,8 +1,8 @@
-/* PostgreSQL gives a new timeline the first number of which it has no history file. A primary that begins one and is lost
- * before anybody hears of it leaves a number that its successor would take as well; afterwards nothing tells the two apart, and
- * the old primary would follow with rows of its own and without those that it lacks. So the controller gives each promotion a
- * number (order's timeline), and those before it are taken by files that only say so. They also stand in for histories that a
- * clone never got: a standby that was away for long asks its upstream for each. */
+/* PostgreSQL gives a new timeline the first number for which it has no history file. If a primary begins one and is lost before
+ * another node learns of it, its successor would take the same number, and nothing could tell the two apart afterwards. So the
+ * controller orders the number: normally the next one, a later one if a promotion may have gone unseen. Placeholder files
+ * occupy the skipped numbers. They also stand in for histories that a clone never received, because a standby asks its upstream
+ * for each. */
 #include "core/base/err.h"
 #include "drivers/file.h"
 #include "drivers/postgresql/pg.h"
@@ -85,6 +85,39 @@ static bool is_taken_only(const char *path)
 	return is;
 }
 
+uint32_t pg_timelines_newest_begun(const struct driver_ctx *ctx)
+{
+	char path[DRIVER_PATH_SIZE];
+
+	for (uint32_t t = pg_timelines_newest(ctx); t > 1; t--) {
+		path_of(ctx, t, path);
+		if (file_exists(path) && !is_taken_only(path))
+			return t;
+	}
+	return 1;
+}
+
+/* The history goes last, so that an interrupted removal is repeated. */
+int pg_timelines_discard(const struct driver_ctx *ctx, uint32_t timeline, struct err *e)
+{
+	char dir[DRIVER_PATH_SIZE], prefix[16], path[2 * DRIVER_PATH_SIZE];
+	DIR *d = opendir(pg_data_path(ctx, "pg_wal", dir));
+	const struct dirent *entry;
+	int rc = ERR_OK;
+
+	if (d == NULL)
+		return err_sys(e, errno, "open \"%s\"", dir);
+	snprintf(prefix, sizeof prefix, "%08X", timeline);
+	while (rc == ERR_OK && (entry = readdir(d)) != NULL) {
+		snprintf(path, sizeof path, "%s/%s", dir, entry->d_name);
+		if (strlen(entry->d_name) == 24 && strncmp(entry->d_name, prefix, 8) == 0)
+			rc = file_remove(path, e);
+	}
+	closedir(d);
+	path_of(ctx, timeline, path);
+	return rc == ERR_OK ? file_remove(path, e) : rc;
+}
+
 /* Each history is that of the timeline's parent, word for word, and one line more after an empty one. */
 static size_t find_parent(const char *history, uint32_t timeline)
 {
@@ -116,44 +149,41 @@ int pg_timelines_complete(const struct driver_ctx *ctx, uint32_t timeline, uint3
 
 int pg_timelines_fork(const struct driver_ctx *ctx, uint32_t timeline, struct pg_fork *ret, struct err *e)
 {
-	unsigned parent, high, low;
-	char path[DRIVER_PATH_SIZE];
-	struct buf text = {0};
-	const char *at;
-	int rc;
+	struct pg_history h;
+	int rc = pg_history_read(ctx, timeline, &h, e);
 
 	memset(ret, 0, sizeof *ret);
-	path_of(ctx, timeline, path);
-	rc = file_read_tail(path, HISTORY_MAX, &text, e);
-	while (text.len > 0 && text.data[text.len - 1] == '\n')
-		text.data[--text.len] = '\0';
-	at = text.len > 0 ? strrchr(text.data, '\n') : NULL;
-	at = at != NULL ? at + 1 : text.data;
-	if (rc == ERR_OK && at != NULL && sscanf(at, "%u\t%X/%X", &parent, &high, &low) == 3)
-		*ret = (struct pg_fork){parent, (uint64_t)high << 32 | low};
-	buf_done(&text);
+	if (rc == ERR_OK && h.count > 1)
+		*ret = (struct pg_fork){h.part[h.count - 2].timeline, h.part[h.count - 2].end};
 	return rc;
 }
 
 /* Not synced: the next start forgets it. */
-int pg_timelines_tell(struct driver_ctx *ctx, struct err *e)
+int pg_timelines_set_parent(const struct driver_ctx *ctx, uint32_t parent, struct err *e)
 {
-	uint32_t newest = pg_timelines_newest(ctx);
 	char path[DRIVER_PATH_SIZE];
-	struct pg_fork fork;
-	bool is_due;
-	FILE *f;
-	int rc = pg_query_true(ctx, "SELECT NOT pg_is_in_recovery() AND coalesce(current_setting('mha.parent', true), '') = ''",
-	                       &is_due, e);
+	FILE *f = fopen(driver_path(ctx, PG_FORK_CONF, path), "we");
+	int rc = ERR_OK;
 
-	if (rc != ERR_OK || !is_due || newest == 0 || (rc = pg_timelines_fork(ctx, newest, &fork, e)) != ERR_OK)
-		return rc;
-	f = fopen(driver_path(ctx, PG_FORK_CONF, path), "we");
-	if (f == NULL || fprintf(f, "mha.parent = '%08" PRIX32 "'\n", fork.timeline) < 0 || fflush(f) != 0)
+	if (f == NULL || fprintf(f, "mha.parent = '%08" PRIX32 "'\n", parent) < 0 || fflush(f) != 0)
 		rc = err_sys(e, errno, "%s", path);
 	if (f != NULL)
 		fclose(f);
-	return rc == ERR_OK ? pg_query(ctx, "SELECT pg_reload_conf()", 2000, NULL, e) : rc;
+	return rc;
+}
+
+int pg_timelines_tell(struct driver_ctx *ctx, struct err *e)
+{
+	uint32_t newest = pg_timelines_newest(ctx);
+	struct pg_fork fork;
+	bool is_due;
+	int rc = pg_query_true(ctx, "SELECT NOT pg_is_in_recovery() AND coalesce(current_setting('mha.parent', true), '') = ''",
+	                       &is_due, e);
+
+	if (rc != ERR_OK || !is_due || newest == 0 || (rc = pg_timelines_fork(ctx, newest, &fork, e)) != ERR_OK ||
+	    (rc = pg_timelines_set_parent(ctx, fork.timeline, e)) != ERR_OK)
+		return rc;
+	return pg_query(ctx, "SELECT pg_reload_conf()", 2000, NULL, e);
 }
 
 int pg_timelines_release(const struct driver_ctx *ctx, struct err *e)

@@ -220,6 +220,11 @@ class Dbd:
             renew_leases(self)
             assert time.monotonic() < end, "never came true within %d s; last report: %s\n%s" % (seconds, self.report, self.log())
 
+    def wait_note(self, text, seconds=20):
+        """The first event that contains text."""
+        self.wait(lambda r: any(text in m.text.decode() for m in self.notes), seconds)
+        return next(m.text.decode() for m in self.notes if text in m.text.decode())
+
     def note_lease(self, ms):
         if ms >= LONG_LEASE_MS:
             LEASED[self] = time.monotonic() + RENEW_S
@@ -230,11 +235,11 @@ class Dbd:
         self.note_lease(ms)
         return self.do(LEASE, deadline_ns=now_ns() + ms * 1000000, grace_ms=grace_ms)
 
-    def promote(self, epoch, lease_ms=LONG_LEASE_MS, members="", count=0, timeline=0):
+    def promote(self, epoch, lease_ms=LONG_LEASE_MS, members="", count=0, timeline=0, mode=0):
         self.epoch = epoch
         self.note_lease(lease_ms)
         return self.do(PROMOTE, epoch=epoch, deadline_ns=now_ns() + lease_ms * 1000000, sync_members=members, sync_count=count,
-                       report=Report(timeline=timeline))
+                       mode=mode, report=Report(timeline=timeline))
 
     def peer(self):
         return {"peer_node": self.name, "peer_host": "127.0.0.1", "peer_port": self.port}

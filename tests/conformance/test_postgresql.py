@@ -57,7 +57,7 @@ def test_the_settings_that_failover_depends_on_win(user, node):
 def test_a_setting_of_ours_that_is_overridden_while_running_is_an_error_that_says_so(user, node):
     p = primary(node)
     with user.connect(p) as conn:
-        conn.execute("ALTER SYSTEM SET synchronous_standby_names = 'other'")
+        conn.execute("ALTER SYSTEM SET primary_conninfo = 'host=/nonexistent'")
     m = p.ask(SYNC_SET, sync_members="n2", sync_count=1)
     assert m.rc != OK and b"ALTER SYSTEM" in m.text
 

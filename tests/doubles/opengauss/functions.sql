@@ -13,6 +13,8 @@ CREATE FUNCTION pg_catalog.version() RETURNS text LANGUAGE sql STABLE AS $$
 
 CREATE FUNCTION pg_catalog.opengauss_version() RETURNS text LANGUAGE sql STABLE AS $$ SELECT '5.0.0'::text $$;
 
+CREATE FUNCTION pg_catalog.pg_get_flush_lsn() RETURNS text LANGUAGE sql STABLE AS $$ SELECT pg_current_wal_flush_lsn()::text $$;
+
 CREATE FUNCTION pg_catalog.pg_current_xlog_location() RETURNS text LANGUAGE sql STABLE AS $$ SELECT pg_current_wal_lsn()::text $$;
 
 CREATE FUNCTION pg_catalog.pg_last_xlog_receive_location() RETURNS text LANGUAGE sql STABLE AS $$ SELECT pg_last_wal_receive_lsn()::text $$;

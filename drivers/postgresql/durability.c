@@ -1,0 +1,202 @@
+/* fsync and full_page_writes are on the server's command line, where nothing overrides them; only a server that an older
+ * version started can have them off. The settings for synchronous replication depend on the group's durability, which changes
+ * at run time, so they can be overridden and are put back. Values set for a database or role belong to the user's catalog: they
+ * are reported and left alone. */
+#include "drivers/postgresql/durability.h"
+
+#include "core/base/clock.h"
+#include "drivers/file.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <unistd.h>
+
+#define AUTO_CONF_MAX   (1 << 20)
+#define PROBE_LIMIT_MS  200
+#define RELOAD_LIMIT_MS 2000
+#define SETTLE_MS       300
+
+static bool sets(const char *line, const char *name)
+{
+	size_t len = strlen(name);
+
+	line += strspn(line, " \t");
+	return strncasecmp(line, name, len) == 0 && line[len] != '\0' && strchr(" \t='", line[len]) != NULL;
+}
+
+/* line: as ALTER SYSTEM writes it, or as somebody has typed it. */
+static bool is_weak(const char *line, size_t len, bool is_sync)
+{
+	bool is_on = memmem(line, len, "'on'", 4) != NULL;
+
+	if (sets(line, "fsync") || sets(line, "full_page_writes"))
+		return !is_on;
+	if (sets(line, "synchronous_commit"))
+		return is_sync && !is_on && memmem(line, len, "remote_apply", 12) == NULL;
+	return is_sync && sets(line, "synchronous_standby_names");
+}
+
+static int split_auto_conf(const struct driver_ctx *ctx, bool is_sync, struct buf *kept, struct buf *weak, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+	struct buf text = {0};
+	size_t len;
+	int rc = file_read_tail(pg_data_path(ctx, "postgresql.auto.conf", path), AUTO_CONF_MAX, &text, e);
+
+	for (const char *line = text.data; rc == ERR_OK && line != NULL && *line != '\0'; line += len) {
+		len = strcspn(line, "\n");
+		len += line[len] == '\n';
+		buf_add(is_weak(line, len, is_sync) ? weak : kept, line, len);
+	}
+	buf_done(&text);
+	return rc == ERR_NOTFOUND ? ERR_OK : rc;
+}
+
+bool pg_durability_is_overridden(const struct driver_ctx *ctx, bool is_sync)
+{
+	struct buf kept = {0}, weak = {0};
+	bool is_overridden = split_auto_conf(ctx, is_sync, &kept, &weak, NULL) == ERR_OK && weak.len > 0;
+
+	buf_done(&kept);
+	buf_done(&weak);
+	return is_overridden;
+}
+
+int pg_durability_reset(const struct driver_ctx *ctx, bool is_sync, struct err *e)
+{
+	struct buf kept = {0}, weak = {0};
+	char path[DRIVER_PATH_SIZE], *rest;
+	int rc = split_auto_conf(ctx, is_sync, &kept, &weak, e);
+
+	if (rc == ERR_OK && weak.len > 0) {
+		rc = file_write(pg_data_path(ctx, "postgresql.auto.conf", path), kept.len > 0 ? kept.data : "", kept.len, e);
+		for (char *line = strtok_r(weak.data, "\n", &rest); rc == ERR_OK && line != NULL;
+		     line = strtok_r(NULL, "\n", &rest))
+			driver_note(ctx, ERR_REFUSED, "reverted ALTER SYSTEM SET %.80s: acknowledged commits could be lost",
+			            line);
+	}
+	buf_done(&kept);
+	buf_done(&weak);
+	return rc;
+}
+
+void pg_durability_report(struct driver_ctx *ctx, const char *weak, struct dbd_report *ret)
+{
+	if (weak[0] == '\0')
+		return;
+	/* An override for our own role or database shows as the server's value, and no repair helps against it. */
+	if (ret->fault == DBD_FAULT_NONE)
+		ctx->needs_repair = true;
+	driver_fault(ret, DBD_FAULT_NOT_DURABLE, "%s is in effect on the server", weak);
+}
+
+/* Remembers the sessions that may have the value: 0 stands for all databases or all roles. */
+static void find_override(struct driver_ctx *ctx)
+{
+	static const char sql[] =
+	        "SELECT format('(%s IN (0, datid::int8) AND %s IN (0, usesysid::int8) AND backend_start < %L)', "
+	        "CASE WHEN min(setdatabase) = max(setdatabase) THEN min(setdatabase) ELSE 0 END, "
+	        "CASE WHEN min(setrole) = max(setrole) THEN min(setrole) ELSE 0 END, now() + interval '1 s'), "
+	        "min(coalesce('role ' || (SELECT quote_ident(rolname) FROM pg_roles WHERE oid = setrole), "
+	        "'database ' || (SELECT quote_ident(datname) FROM pg_database WHERE oid = setdatabase), 'all roles')) "
+	        "FROM pg_db_role_setting WHERE " PG_WEAK_OVERRIDE_SQL " HAVING count(*) > 0";
+	struct pg *pg = pg_of(ctx);
+	PGresult *r;
+
+	if (pg_query(ctx, sql, PROBE_LIMIT_MS, &r, NULL) != ERR_OK)
+		return;
+	if (PQntuples(r) == 1) {
+		str_copy(pg->override.sessions, sizeof pg->override.sessions, PQgetvalue(r, 0, 0));
+		str_copy(pg->override.owner, sizeof pg->override.owner, PQgetvalue(r, 0, 1));
+	}
+	PQclear(r);
+}
+
+/* A session keeps the value that it started with. True if the server does not answer. */
+static bool has_old_sessions(struct driver_ctx *ctx)
+{
+	struct buf sql = {0};
+	PGresult *r = NULL;
+	bool has_any;
+
+	buf_printf(&sql,
+	           "SELECT 1 FROM pg_stat_activity WHERE %s AND datid IS NOT NULL AND application_name NOT IN ('mha-dbd', "
+	           "'gs_ctl')",
+	           pg_of(ctx)->override.sessions);
+	has_any = pg_query(ctx, sql.data, PROBE_LIMIT_MS, &r, NULL) != ERR_OK || PQntuples(r) > 0;
+	PQclear(r);
+	buf_done(&sql);
+	return has_any;
+}
+
+void pg_durability_check_overrides(struct driver_ctx *ctx, bool is_set, struct dbd_report *ret)
+{
+	struct pg *pg = pg_of(ctx);
+
+	if (is_set) {
+		find_override(ctx);
+		driver_fault(ret, DBD_FAULT_NOT_DURABLE,
+		             "synchronous_commit is lowered for %s; undo it with ALTER ROLE or ALTER DATABASE ... RESET",
+		             pg->override.owner[0] != '\0' ? pg->override.owner : "a role or database");
+	} else if (pg->override.sessions[0] != '\0' && has_old_sessions(ctx)) {
+		driver_fault(ret, DBD_FAULT_NOT_DURABLE,
+		             "open sessions of %s still use a lower synchronous_commit; reconnect them", pg->override.owner);
+	} else if (pg->override.sessions[0] != '\0') {
+		memset(&pg->override, 0, sizeof pg->override);
+		pg_disconnect(pg); /* this session may have the value too */
+	}
+}
+
+static int reload(struct driver_ctx *ctx, char *weak, size_t size, struct err *e)
+{
+	int64_t until_ms = clock_now_ms() + RELOAD_LIMIT_MS;
+	int rc = pg_query(ctx, "SELECT pg_reload_conf()", RELOAD_LIMIT_MS, NULL, e);
+
+	while (rc == ERR_OK && (rc = pg_query_text(ctx, "SELECT " PG_WEAK_SQL, weak, size, e)) == ERR_OK && weak[0] != '\0') {
+		if (clock_now_ms() >= until_ms)
+			return err_set(e, ERR_TIMEOUT, "%s is still in effect after a reload; see %s/" PG_LOG, weak,
+			               ctx->state_dir);
+		usleep(PG_POLL_MS * 1000);
+	}
+	return rc;
+}
+
+/* A session reads its configuration again only between statements. */
+static int wait_in_effect(struct driver_ctx *ctx, const struct pg_role *role, struct err *e)
+{
+	static const char sql[] = "SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'client backend' AND "
+	                          "state = 'active' AND query_start < pg_conf_load_time()";
+	uint64_t position;
+	char count[16];
+	int rc;
+
+	if ((rc = pg_sync_settle(ctx, role, SETTLE_MS, &position, e)) != ERR_OK ||
+	    (rc = pg_query_text(ctx, sql, count, sizeof count, e)) != ERR_OK)
+		return rc;
+	return strcmp(count, "0") == 0 ? ERR_OK : err_set(e, ERR_TIMEOUT, "running statements still use the old value");
+}
+
+int pg_repair(struct driver_ctx *ctx, struct err *e)
+{
+	char weak[160], left[160];
+	bool is_standby, is_sync, is_overridden;
+	struct pg_role role;
+	int rc;
+
+	pg_disconnect(pg_of(ctx)); /* a new session has no outdated value of a role or database */
+	if ((rc = pg_role_read(ctx, &role, e)) != ERR_OK || (rc = pg_is_standby(ctx, &is_standby, e)) != ERR_OK ||
+	    (rc = pg_query_text(ctx, "SELECT " PG_WEAK_SQL, weak, sizeof weak, e)) != ERR_OK)
+		return rc;
+	is_sync = !is_standby && role.sync_members[0] != '\0';
+	is_overridden = pg_durability_is_overridden(ctx, is_sync);
+	if (is_overridden || weak[0] != '\0') {
+		if ((rc = pg_durability_reset(ctx, is_sync, e)) != ERR_OK || (rc = pg_server_conf_write(ctx, e)) != ERR_OK ||
+		    (rc = pg_role_write(ctx, &role, NULL, e)) != ERR_OK || (rc = reload(ctx, left, sizeof left, e)) != ERR_OK)
+			return rc;
+		if (!is_overridden)
+			driver_note(ctx, ERR_REFUSED, "reverted %.80s: acknowledged commits could be lost", weak);
+	}
+	return is_sync ? wait_in_effect(ctx, &role, e) : ERR_OK;
+}

@@ -1,0 +1,32 @@
+/* Timeline histories. */
+#ifndef DRIVERS_POSTGRESQL_HISTORY_H
+#define DRIVERS_POSTGRESQL_HISTORY_H
+
+#include "drivers/driver.h"
+
+#include <stdint.h>
+
+#define PG_HISTORY_MAX 64
+
+/* A timeline's most recent ancestors, oldest first, and then the timeline itself, whose end is UINT64_MAX. */
+struct pg_history {
+	int count;
+	struct {
+		uint32_t timeline;
+		uint64_t begin, end;
+	} part[PG_HISTORY_MAX];
+};
+
+/* text: the content of the timeline's history file. */
+void pg_history_parse(const char *text, uint32_t timeline, struct pg_history *ret);
+
+/* From pg_wal. A timeline without a history file has no ancestors, as in PostgreSQL. */
+int pg_history_read(const struct driver_ctx *ctx, uint32_t timeline, struct pg_history *ret, struct err *e) MUST_USE;
+
+/* The index of the timeline; -1 if it is not part of the history. */
+int pg_history_find(const struct pg_history *h, uint32_t timeline);
+
+/* The index of the timeline that holds the byte at this position. */
+int pg_history_at(const struct pg_history *h, uint64_t position);
+
+#endif

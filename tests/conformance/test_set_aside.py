@@ -1,0 +1,168 @@
+"""What a rewind or a rebuild would discard is kept, announced, recoverable by the runbook, and removed only after a warning."""
+
+import glob
+import os
+import re
+import shutil
+import subprocess
+import time
+
+import pytest
+
+from conftest import USERS, why_not
+from dbd import CREATE, DETACH, FAST, IMMEDIATE, REBUILD, REPO, REWIND, STOP, UNREACHABLE
+from serverdirs import PG_BIN
+from test_contract import replica_of, wait_holds
+from test_postgresql import as_postgres
+
+DAY_S = 86400
+
+
+@pytest.fixture(params=["postgresql", "opengauss", "fake"])
+def user(request):
+    if why_not(request.param):
+        pytest.skip(why_not(request.param))
+    return USERS[request.param]()
+
+
+def only(engine):
+    return pytest.mark.parametrize("user", [engine], indirect=True)
+
+
+def first(node, user, **instance):
+    old = node(1, **instance)
+    old.do(CREATE)
+    old.promote(1)
+    user.write(old)
+    return old
+
+
+def diverge(node, user, old):
+    """Gives the stopped old primary two writes that its successor lacks. Returns the successor."""
+    new = replica_of(old, node, 2)
+    wait_holds(user, new, 1)
+    new.do(DETACH)
+    user.write(old)
+    user.write(old)
+    old.do(STOP, mode=IMMEDIATE)
+    new.promote(2)
+    old.epoch = 2
+    return new
+
+
+def entry_of(n):
+    size, path = re.match(r"set aside (\d+) MB in (\S+): ", n.wait_note("set aside")).groups()
+    total = sum(os.path.getsize(os.path.join(folder, name)) for folder, _, names in os.walk(path) for name in names)
+    assert int(size) == -(-total // 2**20)
+    return path
+
+
+def owned_dir(path):
+    os.mkdir(path, 0o700)
+    if os.geteuid() == 0:
+        shutil.chown(path, "postgres", "postgres")
+    return path
+
+
+def follow_runbook(n, section, **variables):
+    """Runs the section's commands and those that read the copy. Returns the dump."""
+    with open(REPO + "/docs/runbooks/set-aside.md", encoding="utf-8") as f:
+        text = f.read()
+    blocks = [re.search(r"### %s\n.*?```sh\n(.*?)```" % title, text, re.S).group(1) for title in (section, "Reading the copy")]
+    work = owned_dir(n.dir + "/work")
+    script = "cd %s\ntrap 'pg_ctl -D copy -m immediate stop || true' EXIT\n%s" % (work, "".join(blocks))
+    as_postgres("/bin/sh", "-ec", script, env=dict(variables, PATH=PG_BIN + ":/usr/bin:/bin"))
+    with open(work + "/recovered.sql", encoding="utf-8") as f:
+        return f.read()
+
+
+@pytest.mark.parametrize("verb", [REWIND, REBUILD])
+@pytest.mark.parametrize("user", ["opengauss", "fake"], indirect=True)
+def test_diverged_data_is_set_aside(user, node, verb):
+    old = first(node, user)
+    new = diverge(node, user, old)
+    old.do(verb, **new.peer())
+    names = os.listdir(entry_of(old))
+    assert "fake_control" in names or "PG_VERSION" in names or any(re.fullmatch("[0-9A-F]{24}", name) for name in names)
+
+
+@only("postgresql")
+def test_rows_that_a_rewind_discards_are_recovered_from_the_wal(user, node):
+    old = first(node, user)
+    backup, timeline = owned_dir(old.dir + "/backup"), old.fresh().timeline
+    archive = owned_dir(old.dir + "/archive")
+    as_postgres(PG_BIN + "/pg_basebackup", "-D", backup, "-h", "127.0.0.1", "-p", str(old.port), "-U", "replicator", "-c", "fast", "-N")
+    new = diverge(node, user, old)
+    last = "%08X%016X" % (timeline, new.report.position >> 24)  # the segment of the fork was never completed, so no archive has it
+    for path in sorted(glob.glob(old.data + "/pg_wal/%08X" % timeline + "?" * 16)):
+        if os.path.basename(path) < last:
+            as_postgres("cp", path, archive)
+    old.do(REWIND, **new.peer())
+    assert "2 commits, WAL of timeline %d" % timeline in old.wait_note("set aside")
+    dump = follow_runbook(old, "From WAL", ENTRY=entry_of(old), BACKUP=backup, ARCHIVE=archive, TIMELINE=str(timeline))
+    assert dump.count("INSERT INTO public.t") == 3 and user.holds(new) == 1
+
+
+@only("postgresql")
+def test_rows_and_tablespaces_that_a_rebuild_replaces_are_recovered(user, node):
+    old = first(node, user)
+    new = replica_of(old, node, 2)
+    wait_holds(user, new, 1)
+    new.do(STOP, mode=FAST)
+    new.do(REBUILD, **old.peer())
+    assert glob.glob(new.data + ".set-aside/*") == [], "the primary has all of it"
+    new.follow(old)
+    new.wait(lambda r: r.is_receiving)
+    new.promote(2)
+    with user.connect(old) as conn:
+        conn.execute("CREATE TABLESPACE s LOCATION '%s'" % owned_dir(old.dir + "/space"))
+        conn.execute("CREATE TABLE only_here TABLESPACE s AS SELECT 'unique row'::text")
+    old.do(STOP, mode=FAST)
+    old.epoch = 2
+    old.do(REBUILD, **new.peer())
+    shutil.rmtree(old.dir + "/space")
+    assert "unique row" in follow_runbook(old, "From a data directory", ENTRY=entry_of(old))
+
+
+@only("postgresql")
+@pytest.mark.skipif(os.geteuid() != 0, reason="mounts a file system")
+def test_without_space_nothing_changes_and_the_error_names_the_way_out(user, node):
+    mount = 'mount -t tmpfs -o size=8m,mode=777 none /mnt && exec "$@"'
+    if subprocess.run(["unshare", "-m", "sh", "-c", mount, "sh", "true"], check=False).returncode != 0:
+        pytest.skip("no mount namespace")
+    old = first(node, user, wrap=["unshare", "-m", "sh", "-c", mount, "sh"], lines=["set_aside_dir: /mnt"])
+    new = diverge(node, user, old)
+    for verb in REWIND, REBUILD:
+        m = old.ask(verb, **new.peer())
+        assert m.rc == UNREACHABLE and re.search(r"waiting for space .* MB needed.* set_aside_dir", m.text.decode()), m.text
+        assert m.report.timeline < new.report.timeline and m.report.fault == 0
+    subprocess.run(["nsenter", "-m", "-t", str(old.proc.pid), "mount", "-t", "tmpfs", "-o", "size=300m,mode=777", "none", "/mnt"], check=True)
+    old.do(REBUILD, **new.peer())
+    assert glob.glob("/proc/%d/root/mnt/main-*-data/global/pg_control" % old.proc.pid)
+
+
+def make_older(path, days):
+    os.utime(path, (time.time() - days * DAY_S,) * 2)
+
+
+@only("fake")
+def test_an_entry_expires_a_day_after_a_warning_unless_it_is_kept(user, node):
+    old = first(node, user, lines=["set_aside_days: 3"])
+    new = diverge(node, user, old)
+    old.do(REWIND, **new.peer())
+    entry = entry_of(old)
+    kept, young, foreign = entry + "-2", entry + "-3", entry.replace("/main-", "/other-")
+    for path in kept, young, foreign:
+        shutil.copytree(entry, path)
+    open(kept + "/KEEP", "wb").close()
+    for path in entry, kept, foreign:
+        make_older(path + "/SET-ASIDE.txt", 400)
+    make_older(young + "/SET-ASIDE.txt", 1.5)
+    old.follow(new)
+    assert entry + "/KEEP" in old.wait_note("expires in 24 hours")
+    assert os.path.exists(entry + "/fake_control")
+    make_older(entry + "/EXPIRING", 1.1)
+    assert old.wait_note("expired after 3 days").endswith(entry)
+    root = os.path.dirname(entry)
+    old.wait(lambda r: {os.path.join(root, name) for name in os.listdir(root)} == {kept, young, foreign})
+    assert glob.glob(root + "/*/EXPIRING") == []
