@@ -15,6 +15,7 @@
 #define CONF_MAX     (1 << 20)
 #define RELOAD_MS    5000
 #define TOLD_MS      100
+#define SETTLE_MS    300
 #define HBA_BEGIN    "# mha-dbd begins: rewritten when the cluster's nodes change\n"
 #define HBA_END      "# mha-dbd ends\n"
 
@@ -237,7 +238,7 @@ int og_reload_sync(struct driver_ctx *ctx, const struct pg_role *role, struct er
 /* Also removes what ALTER SYSTEM has set: openGauss writes that to postgresql.conf. */
 int og_repair(struct driver_ctx *ctx, struct err *e)
 {
-	struct dbd_report seen = {0};
+	struct dbd_report seen = {0}, after = {0};
 	struct list l = {0};
 	struct pg_role role;
 	bool is_sync;
@@ -261,7 +262,11 @@ int og_repair(struct driver_ctx *ctx, struct err *e)
 	free_list(&l);
 	if (rc != ERR_OK)
 		return rc;
-	usleep(3 * TOLD_MS * 1000);
+	usleep(SETTLE_MS * 1000);
+	ctx->needs_repair = false;
+	og_probe(ctx, &after);
+	if (!after.is_accepting || ctx->needs_repair)
+		return err_set(e, ERR_TIMEOUT, "a reload did not help: %s", seen.fault_text);
 	driver_note(ctx, ERR_REFUSED, "reloaded the required durability settings: %s", seen.fault_text);
 	return ERR_OK;
 }
