@@ -342,6 +342,10 @@ int binlog_list(const char *dir, const char *name, struct buf *ret, struct err *
 
 	snprintf(path, sizeof path, "%s/%s.index", dir, name);
 	rc = file_read_tail(path, INDEX_MAX, &index, e);
+	if (rc == ERR_NOTFOUND) { /* MySQL was replacing the index, and completes that when it starts */
+		snprintf(path, sizeof path, "%s/%s.index_crash_safe", dir, name);
+		rc = file_read_tail(path, INDEX_MAX, &index, e);
+	}
 	line = index.data != NULL ? strtok_r(index.data, "\n", &save) : NULL;
 	if (line == NULL && (rc == ERR_OK || rc == ERR_NOTFOUND))
 		rc = check_no_files(dir, name, e);

@@ -115,8 +115,11 @@ int completeness_check_purged(struct driver_ctx *ctx, MYSQL *upstream, struct er
 	const struct gtid_range *missing = NULL;
 	struct buf answer = {0};
 	char text[192];
-	int rc = my_text(upstream, "SELECT @@global.gtid_purged", MY_QUERY_MS, &answer, e);
+	int rc;
 
+	if (my_of(ctx)->f->is_mariadb)
+		return ERR_OK;
+	rc = my_text(upstream, "SELECT @@global.gtid_purged", MY_QUERY_MS, &answer, e);
 	if (rc == ERR_OK && (rc = gtid_parse(&purged, answer.data != NULL ? answer.data : "", e)) == ERR_OK)
 		rc = my_own_history(ctx, &own, e);
 	if (rc == ERR_OK && gtid_is_within(&purged, &own, &missing)) {

@@ -218,7 +218,6 @@ int durability_keep(struct driver_ctx *ctx, struct err *e)
 {
 	struct my *my = my_of(ctx);
 	struct check c = {.ctx = ctx, .f = my->f};
-	char text[192];
 	int fd, rc = check_all(&c, e);
 
 	if (rc == ERR_OK && c.is_wrong && (rc = my_lock(ctx, &fd, e)) == ERR_OK) {
@@ -226,7 +225,7 @@ int durability_keep(struct driver_ctx *ctx, struct err *e)
 		rc = durability_enforce(ctx, e);
 		close(fd);
 	}
-	return rc == ERR_OK && !c.is_wrong && fault_get(ctx, MY_FAULT_SETTING, text, sizeof text) ? end_fault(&c, e) : rc;
+	return rc == ERR_OK && !c.is_wrong && fault_get(ctx, MY_FAULT_SETTING, NULL, 0) ? end_fault(&c, e) : rc;
 }
 
 /* Not asked later: the statement blocks while a commit waits for a replica. MySQL 8.4 has renamed it. */

@@ -43,7 +43,7 @@ bool fault_get(const struct driver_ctx *ctx, enum my_fault fault, char *buf, siz
 	struct buf text = {0};
 	bool is_set = file_read_tail(fault_path(ctx, fault, path), MY_PATH_SIZE, &text, NULL) != ERR_NOTFOUND;
 
-	if (is_set)
+	if (is_set && buf != NULL)
 		str_copy(buf, cap, text.data != NULL ? text.data : faults[fault].file);
 	buf_done(&text);
 	return is_set;

@@ -15,7 +15,7 @@ enum my_fault {
 
 int fault_set(const struct driver_ctx *ctx, enum my_fault fault, const char *text, struct err *e) MUST_USE;
 int fault_clear(const struct driver_ctx *ctx, enum my_fault fault, struct err *e) MUST_USE;
-/* Returns whether the fault is set; its text is copied to buf then. */
+/* Returns whether the fault is set; its text is copied to buf (may be NULL) then. */
 bool fault_get(const struct driver_ctx *ctx, enum my_fault fault, char *buf, size_t cap);
 
 /* Put the most serious one that is set into a report. */

@@ -234,7 +234,6 @@ static void probe_files(struct driver_ctx *ctx, struct dbd_report *ret)
 void my_probe(struct driver_ctx *ctx, struct dbd_report *ret)
 {
 	struct my_role role = {0};
-	char text[sizeof ret->fault_text];
 
 	if (my_role_read(ctx, &role, NULL) != ERR_OK)
 		role.upstream[0] = '\0';
@@ -249,6 +248,6 @@ void my_probe(struct driver_ctx *ctx, struct dbd_report *ret)
 		probe_files(ctx, ret);
 	}
 	fault_report(ctx, ret);
-	if (ctx->server_pid != 0 && !ret->is_detached && fault_get(ctx, MY_FAULT_SETTING, text, sizeof text))
+	if (ctx->server_pid != 0 && !ret->is_detached && fault_get(ctx, MY_FAULT_SETTING, NULL, 0))
 		ret->durable_position = 0; /* the logs may not be flushed */
 }

@@ -152,6 +152,8 @@ int my_rewind(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 	if ((rc = driver_require_stopped(ctx, e)) != ERR_OK || (rc = my_check_system_id(ctx, order, e)) != ERR_OK ||
 	    (rc = my_role_read(ctx, &role, e)) != ERR_OK || (rc = my_role_set_upstream(&role, order, e)) != ERR_OK)
 		return rc;
+	if (fault_get(ctx, MY_FAULT_PURGED, NULL, 0))
+		return my_rebuild(ctx, order, e); /* replication cannot bring it up to date */
 	if (has_parted_in_log(ctx, order))
 		return replace(ctx, order, e);
 	if ((rc = start_to_rewind(ctx, order, &role, e)) != ERR_OK)

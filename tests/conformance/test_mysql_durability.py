@@ -1,5 +1,6 @@
 """MariaDB and MySQL after restored disks, changed settings, unreadable logs and incomplete copies."""
 
+import fcntl
 import os
 import shutil
 import signal
@@ -8,8 +9,8 @@ import threading
 
 import pytest
 
-from dbd import (CREATE, DETACH, ENGINES, FAST, FAULT_INCOMPLETE, FAULT_NO_POSITION, FAULT_NONE, FAULT_NOT_DURABLE, IMMEDIATE, PROMOTE, REBUILD, REFUSED,
-                 REWIND, START, STOP, STOPPED, SYNC_SET, now_ns)
+from dbd import (CREATE, DETACH, ENGINES, FAST, FAULT_INCOMPLETE, FAULT_NO_POSITION, FAULT_NONE, FAULT_NOT_DURABLE, IMMEDIATE, PROMOTE, REBUILD,
+                 REFUSED, REWIND, START, STOP, STOPPED, SYNC_SET, now_ns)
 from test_contract import primary, replica_of, wait_holds
 from test_mysql import admin, crash_with_backlog, pymysql, run, set_aside
 from test_mysql import user  # noqa: F401  (the fixture)
@@ -180,10 +181,10 @@ def test_a_primary_is_not_durable_until_the_replica_has_what_was_not_waited_for(
     p, n = synchronous_pair(user, node)
     n.do(DETACH)
     with admin(p) as conn, conn.cursor() as c:
-        keeper = p.worker_pid("upkeep")
-        os.kill(keeper, signal.SIGKILL)
-        c.execute("SET GLOBAL %s=1" % named(user, "rpl_semi_sync_source_timeout"))
-        c.execute("INSERT INTO app.t (node) VALUES ('alone')")
+        with open(p.dir + "/state/dbd/main/replication.lock", encoding="ascii") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)  # holds up the repair
+            c.execute("SET GLOBAL %s=1" % named(user, "rpl_semi_sync_source_timeout"))
+            c.execute("INSERT INTO app.t (node) VALUES ('alone')")
     p.wait(lambda r: r.fault == FAULT_NOT_DURABLE and any(b"asynchronous" in m.text for m in p.notes), 60)
     with pytest.raises(pymysql.Error):
         user.write(p, 3)
@@ -202,9 +203,11 @@ def test_commits_that_a_new_member_has_are_released_without_a_gap(user, node):  
         writer.start()
         if count < 2:
             n.wait(lambda r: r.position > had)
+    assert p.fresh().durable_position < p.fresh().position  # nothing proves yet that the last of them is flushed
     p.do(SYNC_SET, sync_members="n2", sync_count=1)
     p.wait(lambda r: not any(w.is_alive() for w in writers), 60)
     assert user.holds(p) == 5
+    assert user.engine == "mysql" or "repeating its acknowledgement" in p.log()
     assert run(p, "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_%_no_times'")[0][1] == "0"
 
 
@@ -242,7 +245,7 @@ def test_a_dump_with_gtid_purged_is_not_taken_for_replicated(user, node):  # noq
         m = n.ask(REBUILD, **p.peer())
         assert m.rc == REFUSED and b"sql_log_bin" in m.text, m.text
         c.execute("CREATE TABLE shop.orders (id int PRIMARY KEY) SELECT 1 AS id")
-    n.do(REBUILD, **p.peer())
+    n.do(REWIND, **p.peer())
     assert n.follow(p).report.fault == FAULT_NONE
     assert run(n, "SELECT * FROM shop.orders") == ((1,),)
 
