@@ -114,6 +114,8 @@ struct agent *agent_new(const struct agent_setup *s, int64_t now_ms)
 	a->self = s->self;
 	a->now_ms = now_ms;
 	a->incarnation = s->incarnation;
+	a->boot = s->boot;
+	a->boots.profile = s->profile;
 	/* Numbers of two runs never meet: a late answer to a heartbeat of the run before must not count as a grant of a round
 	 * of this one. */
 	a->number = (s->incarnation & UINT32_MAX) << 16;
@@ -185,6 +187,8 @@ static void beat(struct agent *a, struct agent_update *u)
 	hb->node = a->self;
 	hb->number = a->number;
 	hb->incarnation = a->incarnation;
+	hb->boot = a->boot;
+	hb->sighting_count = boots_list(&a->boots, a->now_ms, hb->sightings);
 	hb->voters = a->voter.set;
 	hb->is_arbiter = a->nodes[a->self].is_arbiter;
 	hb->is_leaving = a->leave.is_begun;
@@ -204,6 +208,16 @@ static void beat(struct agent *a, struct agent_update *u)
 const struct heartbeat *agent_heartbeat(const struct agent *a)
 {
 	return &a->heartbeat;
+}
+
+enum boot_verdict agent_hear(struct agent *a, int node, uint64_t boot, int64_t now_ms)
+{
+	return node == a->self ? BOOT_ACCEPTED : boots_hear(&a->boots, node, boot, now_ms);
+}
+
+bool agent_is_duplicated(const struct agent *a, int node, int64_t now_ms)
+{
+	return boots_is_duplicated(&a->boots, node, now_ms);
 }
 
 static void take_generation(struct agent *a, uint64_t generation)
@@ -260,6 +274,7 @@ static void take_event(struct agent *a, const struct agent_event *e, struct agen
 	case AGENT_TICK:
 		break;
 	case AGENT_HEARTBEAT:
+		boots_learn(&a->boots, e->u.heartbeat, a->now_ms);
 		agent_learn_voters(a, &e->u.heartbeat->voters, u);
 		agent_vote(a, e->u.heartbeat, u);
 		join_beat(a, e->u.heartbeat);

@@ -4,6 +4,7 @@
 #ifndef AGENT_AGENT_H
 #define AGENT_AGENT_H
 
+#include "core/agent/boots.h"
 #include "core/base/dbd_msg.h"
 #include "core/control/control.h"
 #include "core/control/quorum_lease.h"
@@ -40,6 +41,7 @@ struct agent_setup {
 	int instance_count;
 	const struct agent_instance *instances; /* copied */
 	uint64_t incarnation;                   /* random */
+	uint64_t boot;                          /* of this host (core/base/boot_id.h) */
 	bool has_vipd;                          /* VIP support is on */
 	enum watchdog_mode watchdog;
 };
@@ -145,6 +147,12 @@ int64_t agent_deadline(const struct agent *a);
 
 /* The heartbeat that an AGENT_SEND_HEARTBEAT of the last step means. Borrowed until the next step. */
 const struct heartbeat *agent_heartbeat(const struct agent *a);
+
+/* Call for everything that arrives from another node. Heartbeats, replies, releases and orders of a boot that is not accepted
+ * must reach neither the agent nor the controller. */
+enum boot_verdict agent_hear(struct agent *a, int node, uint64_t boot, int64_t now_ms);
+/* Two hosts have recently run under this member's name. */
+bool agent_is_duplicated(const struct agent *a, int node, int64_t now_ms);
 
 /* The cluster has grown, or an address has changed: nodes[count], in the places known so far, new ones at the end. */
 void agent_set_nodes(struct agent *a, const struct agent_node *nodes, int count);

@@ -55,6 +55,7 @@ struct instance {
 	bool is_sync_settled;   /* the verb that set the server's sync members has ended well: sync_since is theirs */
 	enum rejoin rejoin;
 	bool is_reinit;                 /* the operator wants a fresh copy, whatever this one is like */
+	bool is_rejoining;              /* a rewind or a clone has begun, and the server has not streamed since */
 	unsigned clone_failures;        /* in a row */
 	unsigned rewinds;               /* that went well, and did not help so far */
 	bool is_cloned;                 /* the same for a clone */
@@ -80,6 +81,8 @@ struct agent {
 	int self;
 	int64_t now_ms;
 	uint64_t incarnation;
+	uint64_t boot;
+	struct boots boots;
 	int node_count;
 	struct agent_node nodes[MAX_NODES];
 	int instance_count;

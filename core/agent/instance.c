@@ -82,7 +82,7 @@ static bool is_news(const struct dbd_report *old, const struct dbd_report *new)
 	       old->is_accepting != new->is_accepting || old->promoted_epoch != new->promoted_epoch ||
 	       old->is_clean != new->is_clean || old->is_receiving != new->is_receiving ||
 	       strcmp(old->sync_members, new->sync_members) != 0 || old->sync_count != new->sync_count ||
-	       old->standby_count != new->standby_count;
+	       old->standby_count != new->standby_count || old->fault != new->fault;
 }
 
 static void take_report(struct agent *a, struct instance *in, const struct dbd_report *r)
@@ -104,8 +104,12 @@ static void take_report(struct agent *a, struct instance *in, const struct dbd_r
 	in->report_ms = a->now_ms;
 	if (r->epoch > in->epoch)
 		in->epoch = r->epoch;
-	if (r->is_receiving)
+	if (r->verb == DBD_REWIND || r->verb == DBD_REBUILD)
+		in->is_rejoining = true;
+	if (r->is_receiving) {
 		in->rejoin = REJOIN_FOLLOW;
+		in->is_rejoining = false;
+	}
 }
 
 /* It follows in vain. When neither rewinds nor a clone have helped, the fault lies elsewhere (a setting, the network), and
@@ -199,7 +203,7 @@ static struct dbd_msg *send_verb(struct agent *a, struct instance *in, enum dbd_
 	struct agent_action *x = agent_add(u, AGENT_SEND_DBD);
 	struct dbd_msg *m = &x->u.dbd;
 	const struct order *o = &in->order;
-	int peer = type == DBD_FOLLOW ? source_of(o) : o->primary;
+	int peer = type == DBD_FOLLOW ? source_of(o) : type == DBD_START ? NODE_NONE : o->primary;
 
 	x->index = (int)(in - a->instances);
 	memset(m, 0, sizeof *m);
@@ -247,6 +251,11 @@ static void drive_sync_set(struct agent *a, struct instance *in, struct agent_up
 	m->sync_count = (uint16_t)in->order.sync_count;
 }
 
+static enum dbd_promote_mode promote_mode(const struct instance *in)
+{
+	return in->order.is_create || in->report.promoted_epoch == in->order.epoch ? DBD_PROMOTE_CONTINUE : DBD_PROMOTE_PLAIN;
+}
+
 static void promote(struct agent *a, struct instance *in, struct agent_update *u)
 {
 	bool is_leased = lease_is_valid(&in->lease, a->now_ms) && in->lease.value == in->order.epoch;
@@ -259,6 +268,8 @@ static void promote(struct agent *a, struct instance *in, struct agent_update *u
 	if (!watchdog_allows(a, in, u))
 		return;
 	m = send_verb(a, in, DBD_PROMOTE, u);
+	a->is_beat_due = a->is_beat_due || !in->order.is_early; /* replicas may be waiting for this (reboot.h) */
+	m->mode = (uint16_t)promote_mode(in);
 	m->report.timeline = in->order.timeline;
 	agent_format_set(a, in->order.sync_members, m->sync_members, sizeof m->sync_members);
 	m->sync_count = (uint16_t)in->order.sync_count;
@@ -273,6 +284,23 @@ static void say_absent(struct instance *in)
 {
 	str_copy(in->error, sizeof in->error, "there is no database in its data directory: is the disk mounted?");
 	in->error_step = in->order.step;
+}
+
+static bool has_reached_floor(const struct instance *in)
+{
+	const struct dbd_report *r = &in->report;
+
+	return log_position_reaches((struct log_position){r->durable_timeline, r->durable_position}, in->order.floor) ||
+	       log_position_reaches((struct log_position){r->timeline, r->position}, in->order.floor);
+}
+
+/* Starts the server without an upstream and has it replay its whole log, so that its position is final. */
+static void find_log_end(struct agent *a, struct instance *in, bool may_start, struct agent_update *u)
+{
+	if (in->report.process == DBD_PROC_STOPPED && may_start)
+		send_verb(a, in, DBD_START, u);
+	else if (in->report.process == DBD_PROC_RUNNING && (in->detached_step != in->order.step || !in->report.is_detached))
+		send_verb(a, in, DBD_DETACH, u);
 }
 
 static void drive_primary(struct agent *a, struct instance *in, struct agent_update *u)
@@ -299,10 +327,12 @@ static void drive_primary(struct agent *a, struct instance *in, struct agent_upd
 	}
 	if (in->order.is_create && in->created_epoch != in->order.epoch && !instance_is_running(in))
 		send_verb(a, in, DBD_CREATE, u);
-	else if (in->report.process != DBD_PROC_ABSENT)
-		promote(a, in, u);
-	else
+	else if (in->report.process == DBD_PROC_ABSENT)
 		say_absent(in);
+	else if (!has_reached_floor(in)) /* if it stays behind, the controller reports a rolled-back disk */
+		find_log_end(a, in, !in->report.is_log_end, u);
+	else if (!in->order.is_held)
+		promote(a, in, u);
 }
 
 /* Its data was a primary's of an older epoch, so it may hold what nobody else has; unless it was rewound or cloned since, or
@@ -339,6 +369,7 @@ static void rejoin(struct agent *a, struct instance *in, enum rejoin way, struct
 		return;
 	}
 	agent_log(u, in, "coming back by %s", way == REJOIN_REWIND ? "rewind" : "a fresh clone");
+	in->is_rejoining = true;
 	send_verb(a, in, way == REJOIN_REWIND ? DBD_REWIND : DBD_REBUILD, u);
 }
 
@@ -433,8 +464,8 @@ static void drive_detach(struct agent *a, struct instance *in, struct agent_upda
 {
 	if (must_end(in))
 		stop_server(a, in, DBD_STOP_IMMEDIATE, u);
-	else if (in->report.process == DBD_PROC_RUNNING && in->detached_step != in->order.step)
-		send_verb(a, in, DBD_DETACH, u);
+	else
+		find_log_end(a, in, in->order.is_bring_up && !is_foreign(in), u);
 }
 
 /* Whoever has a newer epoch's order and runs as an older one's primary was replaced. In a paused group a replica comes back

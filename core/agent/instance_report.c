@@ -32,6 +32,8 @@ static const char *verb_name(enum dbd_msg_type v)
 	switch (v) {
 	case DBD_CREATE:
 		return "create";
+	case DBD_START:
+		return "start";
 	case DBD_STOP:
 		return "stop";
 	case DBD_PROMOTE:
@@ -109,6 +111,11 @@ void instance_report_fill(const struct agent *a, const struct instance *in, stru
 	r->received_age_ms = aged(a, in, d->received_age_ms);
 	r->timeline = d->timeline;
 	r->position = d->position;
+	r->durable = (struct log_position){d->durable_timeline, d->durable_position};
+	r->is_log_end = d->is_log_end != 0;
+	r->is_rejoining = in->is_rejoining || d->verb == DBD_REWIND || d->verb == DBD_REBUILD;
+	r->fault = (enum inst_fault)d->fault;
+	str_copy(r->fault_text, sizeof r->fault_text, d->fault_text);
 	r->backlog = d->backlog;
 	r->epoch = in->epoch;
 	r->promoted_epoch = d->promoted_epoch;

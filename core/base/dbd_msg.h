@@ -65,10 +65,7 @@ enum dbd_promote_mode {
 	DBD_PROMOTE_PLAIN = 0,
 	/* A server that was shut down cleanly as a primary starts directly as a primary, on its own timeline and without
 	   recovery. Any other server is promoted as usual. */
-	DBD_PROMOTE_CONTINUE,
-	/* The operator accepted a rolled-back disk. Other instances may hold later transactions of this server, so its new
-	   transactions must not reuse their identifiers. */
-	DBD_PROMOTE_DIVERGE
+	DBD_PROMOTE_CONTINUE
 };
 
 /* Why an instance cannot be relied on. If several apply, the report names the first. */

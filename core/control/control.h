@@ -60,6 +60,13 @@ struct fork_point {
 	uint64_t position;
 };
 
+/* An instance's high-water mark (marks.h). */
+struct mark {
+	struct log_position high;
+	bool is_rolled_back;    /* it was found behind the mark and has not reached it since */
+	int64_t rolled_back_ms; /* when that happened last, by the wall clock; 0: never */
+};
+
 /* What the store keeps of a group: read at the start of a generation, written by every decision. */
 struct group_record {
 	char name[NAME_SIZE];
@@ -98,6 +105,11 @@ struct group_record {
 	int64_t prepare_ms;       /* when that was, by the wall clock */
 	int rule;                 /* number of the rule that fired last */
 	char reason[256];         /* what operators read; "" in the healthy state */
+
+	struct mark marks[MAX_NODES]; /* as of this record's commit; the controller keeps newer ones */
+	uint64_t boot;                /* of the primary's host when the primary last came up; 0: unknown */
+	bool is_skipping;             /* the promotion in progress skips a timeline number */
+	int64_t skipped_ms;           /* when a timeline number was skipped last, by the wall clock; 0: never */
 };
 
 /* The command that ends a host, as the controller's node.yaml has it. */
@@ -185,6 +197,7 @@ enum action_type {
 	ACTION_ORDER,   /* send `order` to `node` */
 	ACTION_REPLY,   /* answer command `request_id` with code and text */
 	ACTION_FENCE,   /* end the host of `node`; answered by exactly one EVENT_FENCED */
+	ACTION_WARN,    /* record `text` about `node` as a warning event of the group */
 	ACTION_TRANSFER /* give Raft leadership to `node` (the primary's node) */
 };
 
@@ -229,6 +242,16 @@ int ctl_step(struct ctl *c, const struct event *e, struct update *u);
 
 /* When to call again with EVENT_TICK at the latest, ms. */
 int64_t ctl_deadline(const struct ctl *c);
+
+/* The group's marks, MAX_NODES of them, if they have moved since they were last taken; else NULL. Borrowed until the next step.
+ * The caller stores them, in order with the commits, and calls ctl_marks_failed if that fails. */
+const struct mark *ctl_take_marks(struct ctl *c, size_t group);
+void ctl_marks_failed(struct ctl *c);
+/* The instance's disk was rolled back, and it has not caught up yet. */
+bool ctl_is_rolled_back(const struct ctl *c, size_t group, int node);
+/* For alerts: a rollback or a skipped timeline number, now or recently. */
+bool ctl_was_rolled_back(const struct ctl *c, size_t group, int node);
+bool ctl_has_skipped_timeline(const struct ctl *c, size_t group);
 
 /* For status pages. Borrowed until the next step; NULL beyond the end / when nothing was heard. */
 /* An operator wants the instance's data replaced by a fresh copy of the primary's. ERR_REFUSED says why that cannot begin now.

@@ -1,6 +1,7 @@
 #include "core/control/facts.h"
 
 #include "core/control/rank.h"
+#include "core/control/reboot.h"
 #include "core/control/upstream.h"
 
 #include <string.h>
@@ -87,6 +88,9 @@ static fact_set primary_facts(const struct ctl *c, const struct group *g)
 	f |= when((is_up || is_unheard(g, r)) && r->probe_age_ms > STUCK_PROBE_MS, F_STUCK);
 	f |= when(is_up && c->now_ms - v->leased_ms > UNSERVED_MS, F_UNSERVED);
 	f |= when(fence_is_released(c, g), F_FENCED);
+	f |= when(v->is_rolled_back, F_ROLLED_BACK);
+	f |= when(v->is_rolled_back && rank_is_primary_best(c, g), F_PRIMARY_BEST);
+	f |= when(reboot_awaited(c, g) != 0, F_COMPARING);
 	f |= when(is_up && r->disk == DISK_FULL, F_FULL);
 	f |= when(r->process == PROC_STOPPED && r->is_clean && took_step(g, g->rec.primary), F_STOPPED_CLEAN);
 	f |= when(r->is_checkpointed && took_step(g, g->rec.primary), F_CHECKPOINTED);
@@ -95,9 +99,12 @@ static fact_set primary_facts(const struct ctl *c, const struct group *g)
 	return f;
 }
 
-/* Its node is reachable and its server works, or nothing is known of it yet. One that hangs is not waited for. */
+/* Its node is reachable and its server works, or nothing is known of it yet. One that hangs is not waited for, nor is one whose
+ * answer proves nothing. */
 static bool can_detach(const struct ctl *c, const struct group *g, int node)
 {
+	if (view_is_detached(c, g, node) && !rank_is_reliable(g, node))
+		return false;
 	return view_is_fresh(c, g, node) && (!g->inst[node].is_known || rank_is_working(g, node));
 }
 
@@ -113,7 +120,7 @@ static bool is_safe(const struct ctl *c, const struct group *g)
 	for (node = 0; node < c->node_count; node++) {
 		if ((g->rec.sync_set & node_bit(node)) == 0)
 			continue;
-		if (view_is_detached(c, g, node))
+		if (view_is_detached(c, g, node) && rank_is_reliable(g, node))
 			asked++;
 		else if (can_detach(c, g, node))
 			return false;
@@ -286,6 +293,11 @@ struct sync_step facts_sync_step(const struct ctl *c, const struct group *g)
 	        .caught_up = count_caught_up(p),
 	};
 
+#ifndef SYNC_BREAK_DURABLE /* the simulator's self-test must notice */
+	/* Such a server acknowledges commits like one that waits for nobody. */
+	if (p->fault == FAULT_NOT_DURABLE)
+		in.told = (struct quorum){0, 0};
+#endif
 	return sync_plan(&in);
 }
 
@@ -361,6 +373,7 @@ fact_set facts_of(const struct ctl *c, const struct group *g)
 		f |= when(facts_sync_step(c, g).is_commit, F_SYNC_MOVES);
 		f |= when(g->rec.sync_set == 0 && node_set_count(g->rec.instances) > 1, F_UNPROTECTED);
 		f |= when(is_held(c, g), F_HELD);
+		f |= when(g->inst[g->rec.primary].r.fault == FAULT_NOT_DURABLE, F_NOT_DURABLE);
 	}
 	return f;
 }

@@ -51,7 +51,11 @@
 	X(F_VAIN, "a switchover has failed lately")                                                                            \
 	X(F_ROOM, "target's disk has room")                                                                                    \
 	X(F_AWAITED, "a subscriber has not acknowledged yet")                                                                  \
-	X(F_UNPREPARED, "a subscriber did not acknowledge in time")
+	X(F_UNPREPARED, "a subscriber did not acknowledge in time")                                                            \
+	X(F_ROLLED_BACK, "primary's disk was rolled back")                                                                     \
+	X(F_PRIMARY_BEST, "no candidate has more than the primary")                                                            \
+	X(F_COMPARING, "positions of the synchronous replicas are awaited")                                                    \
+	X(F_NOT_DURABLE, "primary's commits are not durable")
 
 enum fact_index {
 #define X(bit, words) bit##_INDEX,

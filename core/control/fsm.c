@@ -1,8 +1,11 @@
 /* One group's machine: find the rule that holds, turn it into a commit, and go on when the store has it. */
+#include "core/control/marks.h"
 #include "core/control/rank.h"
 #include "core/control/reason.h"
+#include "core/control/reboot.h"
 #include "core/control/rules.h"
 #include "core/control/state.h"
+#include "core/control/timeline.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -40,7 +43,9 @@ static node_set equal_standbys(const struct ctl *c, const struct group *g, int p
 
 		if (node == primary || node == g->rec.primary || !view_is_fresh(c, g, node) || r->process != PROC_RUNNING)
 			continue;
-		if (r->role == ROLE_REPLICA && rank_may_sync(c, g, node) && rank_compare_position(r, p) >= 0)
+		/* A replica that is ahead of the final position of a failover's choice has to be rewound first. */
+		if (r->role == ROLE_REPLICA && rank_may_sync(c, g, node) && rank_compare_position(r, p) >= 0 &&
+		    !(p->is_detached && rank_compare_position(r, p) > 0))
 			s |= node_bit(node);
 	}
 	return s;
@@ -59,9 +64,10 @@ static node_set running_replicas(const struct ctl *c, const struct group *g, int
 }
 
 /* The epoch grows in the same transaction that names its primary, before anything is promoted: one node per epoch, for ever. */
-static void new_epoch(const struct ctl *c, const struct group *g, struct group_record *next, int primary)
+static void new_epoch(const struct ctl *c, struct group *g, struct group_record *next, int primary)
 {
-	node_set equals = g->rec.is_sync ? equal_standbys(c, g, primary) : 0;
+	bool is_forced = g->cmd.request_id != 0 && g->cmd.is_forced;
+	node_set equals = g->rec.is_sync && primary != g->rec.primary ? equal_standbys(c, g, primary) : 0;
 
 	next->epoch = g->rec.epoch + 1;
 	next->primary = primary;
@@ -70,7 +76,8 @@ static void new_epoch(const struct ctl *c, const struct group *g, struct group_r
 	next->sync_set = equals;
 	next->sync_need = equals != 0; /* more when the new primary says that it waits for more */
 	/* Not early for a forced choice: the old primary might still acknowledge, so its lease must have ended first. */
-	next->is_early = group_is_sync(g) && !(g->cmd.request_id != 0 && g->cmd.is_forced);
+	next->is_early = group_is_sync(g) && !is_forced;
+	g->is_marks_reset = is_forced;
 }
 
 /* A restart in place that did not help is a failover from here on, and counts as one. */
@@ -108,6 +115,20 @@ static void end_plan(struct group *g)
 	g->pending.is_plan_done = true;
 }
 
+static void finish_op(const struct ctl *c, struct group *g)
+{
+	struct group_record *next = &g->next;
+
+	/* An operator who asked for another primary has not got it when the old one serves again. */
+	end_op(g, g->rec.state == STATE_RESTARTING && (g->rec.op != OP_RESTART || g->cmd.request_id != 0));
+	if (g->fork.timeline != 0 || g->rec.state == STATE_CREATING)
+		next->fork = g->fork;
+	if (g->rec.system_id[0] == '\0')
+		snprintf(next->system_id, sizeof next->system_id, "%s", g->inst[g->rec.primary].r.system_id);
+	next->boot = c->nodes[g->rec.primary].boot;
+	timeline_confirm(c, g, next);
+}
+
 static void apply_action(struct ctl *c, struct group *g, const struct rule *rule)
 {
 	struct group_record *next = &g->next;
@@ -115,6 +136,7 @@ static void apply_action(struct ctl *c, struct group *g, const struct rule *rule
 	switch (rule->action) {
 	case DO_CREATE:
 		next->epoch = g->rec.epoch + 1;
+		g->is_marks_reset = true;
 		begin_op(c, g, OP_CREATE);
 		break;
 	case DO_RESTART:
@@ -130,6 +152,9 @@ static void apply_action(struct ctl *c, struct group *g, const struct rule *rule
 	case DO_PROMOTE_BEST:
 		new_epoch(c, g, next, rank_best(c, g, g->cmd.request_id != 0 && g->cmd.is_forced));
 		break;
+	case DO_PROMOTE_SAME:
+		new_epoch(c, g, next, g->rec.primary);
+		break;
 	case DO_CHECKPOINT:
 		next->target = facts_target(c, g);
 		if (g->cmd.request_id == 0 && g->rec.planned_ms != 0 && g->rec.planned_ms <= c->now_ms + c->wall_ahead_ms)
@@ -144,10 +169,7 @@ static void apply_action(struct ctl *c, struct group *g, const struct rule *rule
 		next->sync_need = facts_sync_step(c, g).set.need;
 		break;
 	case DO_FINISH:
-		/* An operator who asked for another primary has not got it when the old one serves again. */
-		end_op(g, g->rec.state == STATE_RESTARTING && (g->rec.op != OP_RESTART || g->cmd.request_id != 0));
-		if (g->fork.timeline != 0 || g->rec.state == STATE_CREATING)
-			next->fork = g->fork;
+		finish_op(c, g);
 		break;
 	case DO_ABANDON:
 		next->target = NODE_NONE;
@@ -165,8 +187,6 @@ static void apply_action(struct ctl *c, struct group *g, const struct rule *rule
 	default:
 		break;
 	}
-	if (rule->action == DO_FINISH && g->rec.system_id[0] == '\0')
-		snprintf(next->system_id, sizeof next->system_id, "%s", g->inst[g->rec.primary].r.system_id);
 }
 
 /* Whom the notice of g->pending is about. */
@@ -183,18 +203,6 @@ static int node_of_notice(const struct group *g)
 	}
 }
 
-/* Two promotions must never begin the same timeline, though the one before may have been lost unseen, and a server that ends
- * right after its promotion is promoted once more under the same order. */
-static uint32_t next_timeline(const struct ctl *c, const struct group *g)
-{
-	uint32_t newest = g->rec.timeline;
-	int node;
-
-	for (node = 0; node < c->node_count; node++)
-		newest = g->inst[node].r.timeline > newest ? g->inst[node].r.timeline : newest;
-	return newest + 2;
-}
-
 static void make_commit(struct ctl *c, struct group *g, const struct rule *rule, const char *reason)
 {
 	memset(&g->pending, 0, sizeof g->pending);
@@ -207,9 +215,13 @@ static void make_commit(struct ctl *c, struct group *g, const struct rule *rule,
 	g->is_moved = rule->next != g->rec.state || rule->action == DO_RESTART || rule->action == DO_FENCE;
 	if (g->is_moved)
 		g->next.step = g->rec.step + 1;
+	g->is_marks_reset = false;
 	apply_action(c, g, rule);
 	if (g->is_moved && (rule->next == STATE_PROMOTING || rule->next == STATE_RESTARTING || rule->next == STATE_CREATING))
-		g->next.timeline = next_timeline(c, g);
+		timeline_assign(c, g, &g->next);
+	memcpy(g->next.marks, g->marks, sizeof g->marks);
+	if (g->is_marks_reset)
+		marks_reset(g->next.marks);
 	if (rule->action == DO_CHECKPOINT)
 		g->next.prepare_ms = rule_notice(rule) == NOTICE_PREPARE ? c->now_ms + c->wall_ahead_ms : 0;
 	g->pending.id = ++c->last_commit;
@@ -274,11 +286,23 @@ static void plan_sync(const struct ctl *c, struct group *g, fact_set facts)
 	tell_sync(c, g);
 }
 
+/* These orders change within a step. */
+static void plan_reboot(const struct ctl *c, struct group *g)
+{
+	node_set detached = reboot_detached(c, g), awaited = reboot_awaited(c, g);
+
+	g->due |= (detached ^ g->detach_told) | (awaited != g->awaited_told ? node_bit(g->rec.primary) : 0);
+	g->detach_told = detached;
+	g->awaited_told = awaited;
+}
+
 void fsm_run(struct ctl *c, struct group *g)
 {
 	char reason[256];
 	int moves;
 
+	marks_update(c, g);
+	plan_reboot(c, g);
 	for (moves = 0; moves < MAX_MOVES && !g->is_committing && c->now_ms >= g->retry_ms; moves++) {
 		fact_set facts = facts_of(c, g);
 		const struct rule *rule;
@@ -339,6 +363,13 @@ void fsm_committed(struct ctl *c, struct group *g, const struct event *e)
 		g->retry_ms = c->now_ms + COMMIT_RETRY_MS;
 		return;
 	}
+	if (g->is_marks_reset) {
+		marks_reset(g->marks);
+		g->inst[g->next.primary].is_rolled_back = false;
+	}
+	if (g->is_moved && (g->next.state == STATE_PROMOTING || g->next.state == STATE_RESTARTING))
+		g->ordered_boot = c->nodes[g->next.primary].boot;
+	g->is_skip_due = g->is_skip_due || g->next.skipped_ms != g->rec.skipped_ms;
 	if (p->is_op_end)
 		g->next.op_id = 0;
 	else if (p->is_op_begin)
@@ -407,7 +438,7 @@ void fsm_command(struct ctl *c, struct group *g, const struct command *cmd)
 		fsm_reply(c, &r);
 		return;
 	}
-	if (cmd->target != NODE_NONE && cmd->target == g->rec.primary) {
+	if (cmd->target != NODE_NONE && cmd->target == g->rec.primary && !g->inst[cmd->target].is_rolled_back) {
 		snprintf(r.text, sizeof r.text, "%s is the primary already", view_node_name(c, cmd->target));
 		fsm_reply(c, &r);
 		return;

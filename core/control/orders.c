@@ -1,12 +1,14 @@
 /* From the committed record to what each instance shall be. An order follows from the store alone, so a new controller gives
  * the same ones. */
+#include "core/control/marks.h"
+#include "core/control/reboot.h"
 #include "core/control/upstream.h"
 
 #include "core/base/str.h"
 
 #include <string.h>
 
-static void order_primary(const struct group *g, struct order *o)
+static void order_primary(const struct ctl *c, const struct group *g, struct order *o)
 {
 	enum group_state s = g->rec.state;
 	int i;
@@ -17,7 +19,10 @@ static void order_primary(const struct group *g, struct order *o)
 	o->is_checkpoint = s == STATE_CHECKPOINT;
 	o->timeline = g->rec.timeline;
 	/* Early promotion never opens anything: the port fence waits for the lease all the same. */
-	o->is_early = g->rec.is_early || s == STATE_CREATING || s == STATE_RESTARTING;
+	o->is_early = (g->rec.is_early || s == STATE_CREATING || s == STATE_RESTARTING) && !reboot_is_checked(c, g);
+	o->is_held = reboot_awaited(c, g) != 0;
+	if (s == STATE_RESTARTING || s == STATE_PROMOTING)
+		o->floor = marks_floor(g);
 	o->sync_members = g->sync_wanted.of;
 	o->sync_count = g->sync_wanted.need;
 	o->vip_count = g->rec.vip_count;
@@ -25,14 +30,14 @@ static void order_primary(const struct group *g, struct order *o)
 		memcpy(o->vips[i], g->rec.vips[i], sizeof o->vips[i]);
 }
 
-static void order_old_primary(const struct group *g, struct order *o)
+static void order_old_primary(const struct ctl *c, const struct group *g, struct order *o)
 {
 	if (g->rec.state == STATE_FENCING || g->rec.state == STATE_STOPPING) {
 		o->role = ORDER_STOP;
 		o->is_fast = g->rec.state == STATE_STOPPING;
 		return;
 	}
-	order_primary(g, o);
+	order_primary(c, g, o);
 }
 
 /* A primary that is not promoted yet looks like no divergence at all: rewinding to it would prove nothing. */
@@ -52,12 +57,16 @@ static void order_replica(const struct ctl *c, const struct group *g, int node, 
 		o->follow = node_bit(upstream_of(c, g, node));
 	o->is_rejoin = order_is_primary_up(c, g);
 	o->is_reinit = o->is_rejoin && c->now_ms < g->inst[node].reinit_until_ms;
-	if (g->rec.state == STATE_FENCING)
+	if (g->rec.state == STATE_FENCING || (reboot_detached(c, g) & node_bit(node)) != 0) {
 		o->role = ORDER_DETACH;
+		/* A former primary that is not rewound yet has nothing that a failover needs. */
+		o->is_bring_up = (g->rec.sync_set & node_bit(node)) != 0 || g->inst[node].r.promoted_epoch == 0;
+	}
 	/* There is nothing to follow yet, or the operator wants nothing touched. */
-	if (g->rec.state == STATE_CREATING || g->rec.is_paused)
+	if (g->rec.state == STATE_CREATING || g->rec.is_paused) {
 		o->role = ORDER_HOLD;
-	o->is_bring_up = g->rec.is_paused;
+		o->is_bring_up = g->rec.is_paused;
+	}
 }
 
 void order_make(const struct ctl *c, const struct group *g, int node, struct order *ret)
@@ -77,7 +86,7 @@ void order_make(const struct ctl *c, const struct group *g, int node, struct ord
 	if (g->rec.state == STATE_NEW)
 		ret->role = ORDER_HOLD;
 	else if (node == g->rec.primary)
-		order_old_primary(g, ret);
+		order_old_primary(c, g, ret);
 	else
 		order_replica(c, g, node, ret);
 }

@@ -1,5 +1,7 @@
 #include "core/control/rank.h"
 
+#include "core/control/marks.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -23,6 +25,8 @@ static const char *reject_text(enum rank_reject r)
 	        [RANK_NOSYNC] = "is tagged nosync, it may lack acknowledged commits",
 	        [RANK_NO_SYNC_SET] = "may lack acknowledged commits: the synchronous set is not known",
 	        [RANK_DELAYED] = "applies changes with a delay",
+	        [RANK_FAULT] = "has an unusable copy",
+	        [RANK_ROLLED_BACK] = "lacks data that it had stored (disk rolled back, or still replaying)",
 	        [RANK_TIMELINE] = "is on a timeline that the group has left",
 	        [RANK_BEHIND] = "is too far behind",
 	};
@@ -49,6 +53,19 @@ bool rank_is_working(const struct group *g, int node)
 	const struct instance_report *r = &g->inst[node].r;
 
 	return r->process == PROC_RUNNING && r->probe_age_ms <= STUCK_PROBE_MS;
+}
+
+static bool is_unusable(const struct instance_report *r)
+{
+#ifdef RANK_BREAK_FAULT /* the simulator's self-test must notice */
+	return false;
+#endif
+	return r->fault == FAULT_INCOMPLETE || r->fault == FAULT_NO_POSITION;
+}
+
+bool rank_is_reliable(const struct group *g, int node)
+{
+	return !is_unusable(&g->inst[node].r) && !marks_is_behind(g, node);
 }
 
 /* Bytes that the primary had written when it was heard last, and node lacks; -1: not known. */
@@ -99,7 +116,9 @@ char *rank_describe(const struct ctl *c, const struct group *g, int node, enum r
 {
 	char lag[24], max[24];
 
-	if (why != RANK_BEHIND)
+	if (why == RANK_FAULT)
+		snprintf(buf, size, "%s %s: %s", view_node_name(c, node), reject_text(why), g->inst[node].r.fault_text);
+	else if (why != RANK_BEHIND)
 		snprintf(buf, size, "%s %s", view_node_name(c, node), reject_text(why));
 	else if (lag_of(g, node) < 0)
 		snprintf(buf, size, "%s: how far it is behind is not known, and max_lag is set", view_node_name(c, node));
@@ -115,6 +134,8 @@ static enum rank_reject check_server(const struct ctl *c, const struct group *g,
 
 	if (!view_is_fresh(c, g, node) || !view_is_online(c, node) || !g->inst[node].is_known)
 		return RANK_UNREACHABLE;
+	if (is_unusable(r))
+		return RANK_FAULT;
 	if (r->process != PROC_RUNNING)
 		return RANK_NOT_RUNNING;
 	if (!rank_is_working(g, node))
@@ -151,6 +172,8 @@ enum rank_reject rank_check(const struct ctl *c, const struct group *g, int node
 	if (is_sync && !is_forced && (g->rec.sync_set & node_bit(node)) == 0)
 		return RANK_NOT_SYNC;
 	why = check_server(c, g, node);
+	if (why == RANK_OK && !is_forced && marks_is_behind(g, node))
+		return RANK_ROLLED_BACK;
 	if (why != RANK_OK || is_sync || is_forced)
 		return why;
 	return is_astray(g, node) ? RANK_TIMELINE : is_behind(g, node) ? RANK_BEHIND : RANK_OK;
@@ -159,7 +182,7 @@ enum rank_reject rank_check(const struct ctl *c, const struct group *g, int node
 bool rank_may_sync(const struct ctl *c, const struct group *g, int node)
 {
 	return (g->rec.instances & node_bit(node)) != 0 && !c->nodes[node].id.is_maintenance && !rank_is_delayed(g, node) &&
-	       ((g->rec.tags.nofailover | g->rec.tags.nosync) & node_bit(node)) == 0;
+	       ((g->rec.tags.nofailover | g->rec.tags.nosync) & node_bit(node)) == 0 && g->inst[node].r.fault == FAULT_NONE;
 }
 
 /* It would be a primary minutes later: what it has received is replayed first. */
@@ -205,6 +228,19 @@ int rank_best(const struct ctl *c, const struct group *g, bool is_forced)
 			best = node;
 	}
 	return is_asked_for(c, g, is_forced, best) ? g->cmd.target : best;
+}
+
+bool rank_is_primary_best(const struct ctl *c, const struct group *g)
+{
+	const struct instance_report *p = &g->inst[g->rec.primary].r;
+	struct log_position has = {p->timeline, p->durable.position > p->position ? p->durable.position : p->position};
+	int best = rank_best(c, g, true);
+
+	if (g->cmd.request_id != 0 && g->cmd.target != NODE_NONE)
+		return g->cmd.target == g->rec.primary;
+	if (best == NODE_NONE || has.timeline != g->inst[best].r.timeline)
+		return best == NODE_NONE || has.timeline > g->inst[best].r.timeline;
+	return has.position > g->inst[best].r.position;
 }
 
 int64_t rank_risk(const struct ctl *c, const struct group *g, int node)

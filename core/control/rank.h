@@ -21,8 +21,10 @@ enum rank_reject {
 	RANK_NO_SYNC_SET, /* a synchronous group whose committed set is empty: nobody is known to hold every acknowledged commit
 	                   */
 	RANK_DELAYED,
-	RANK_TIMELINE, /* an asynchronous group, and it has another history */
-	RANK_BEHIND    /* the same, and it lacks more than max_lag */
+	RANK_FAULT,       /* its copy is incomplete or its position cannot be read */
+	RANK_ROLLED_BACK, /* it is behind its high-water mark */
+	RANK_TIMELINE,    /* an asynchronous group, and it has another history */
+	RANK_BEHIND       /* the same, and it lacks more than max_lag */
 };
 /* "n2 is not reachable", with numbers where there are some; buf of size bytes. Returns buf. */
 char *rank_describe(const struct ctl *c, const struct group *g, int node, enum rank_reject why, char *buf, size_t size);
@@ -32,6 +34,12 @@ const char *rank_way_out(const struct ctl *c, const struct group *g, int node, b
 
 /* Its server runs and answers. */
 bool rank_is_working(const struct group *g, int node);
+
+/* Its position can be trusted, and it still has every commit that it has confirmed. */
+bool rank_is_reliable(const struct group *g, int node);
+
+/* A forced failover should keep the rolled-back primary: the operator names it, or no candidate has more. */
+bool rank_is_primary_best(const struct ctl *c, const struct group *g);
 
 /* It applies changes later than it receives them. */
 bool rank_is_delayed(const struct group *g, int node);

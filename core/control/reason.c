@@ -2,6 +2,7 @@
 
 #include "core/control/facts.h"
 #include "core/control/rank.h"
+#include "core/control/reboot.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -15,8 +16,7 @@ static void names_of_waiting(const struct ctl *c, const struct group *g, char *b
 	int node;
 
 	for (node = 0; node < c->node_count; node++)
-		if ((g->rec.sync_set & node_bit(node)) != 0 &&
-		    (!view_is_fresh(c, g, node) || !g->inst[node].r.is_detached || g->inst[node].r.step != g->rec.step))
+		if ((g->rec.sync_set & node_bit(node)) != 0 && (!view_is_detached(c, g, node) || !rank_is_reliable(g, node)))
 			waiting |= node_bit(node);
 	view_set_names(c, waiting, buf, size);
 }
@@ -80,6 +80,10 @@ static void fill_word(const struct ctl *c, const struct group *g, const char *wo
 		explain_set(c, g, buf, size);
 	else if (strcmp(word, "waiting") == 0)
 		names_of_waiting(c, g, buf, size);
+	else if (strcmp(word, "compared") == 0)
+		view_set_names(c, reboot_awaited(c, g), buf, size);
+	else if (strcmp(word, "fault") == 0)
+		snprintf(buf, size, "%s", g->inst[g->rec.primary].r.fault_text);
 	else if (strcmp(word, "risk") == 0)
 		explain_risk(c, g, buf, size);
 	else if (strcmp(word, "ahead") == 0)

@@ -15,6 +15,20 @@ enum inst_role { ROLE_UNKNOWN, ROLE_PRIMARY, ROLE_REPLICA };
 
 enum inst_disk { DISK_FINE, DISK_FULL, DISK_HANGS };
 
+/* The same values as enum dbd_fault. */
+enum inst_fault { FAULT_NONE, FAULT_INCOMPLETE, FAULT_NO_POSITION, FAULT_NOT_DURABLE };
+
+/* A point in a group's history. Along one history neither part ever decreases. */
+struct log_position {
+	uint32_t timeline;
+	uint64_t position; /* 0: unknown */
+};
+
+static inline bool log_position_reaches(struct log_position have, struct log_position goal)
+{
+	return have.timeline >= goal.timeline && have.position >= goal.position;
+}
+
 /* A standby as its primary sees it. */
 struct standby_report {
 	int node; /* index */
@@ -65,6 +79,12 @@ struct instance_report {
 	uint64_t config_version; /* of the group's configuration that is in force; 0: none, or not known */
 	bool is_restart_pending; /* settings wait for a restart: config_text names them */
 	char config_text[192];   /* else: why the newest configuration is not in force; "" */
+
+	struct log_position durable; /* survives a power loss */
+	bool is_log_end;             /* the server is stopped and its log ends at `durable` */
+	bool is_rejoining;           /* a rewind or reinitialization has begun, and it does not stream yet */
+	enum inst_fault fault;
+	char fault_text[192];
 };
 
 /* One lease request of a heartbeat. */
@@ -81,11 +101,21 @@ struct subscriber {
 	uint64_t acked; /* the newest event that it has acknowledged */
 };
 
+/* A boot of another node that the sender of a heartbeat has heard (core/agent/boots.h). */
+#define BOOTS_PER_NODE 3
+#define MAX_SIGHTINGS  (MAX_NODES * BOOTS_PER_NODE)
+struct sighting {
+	int node;
+	int age_ms;
+	uint64_t boot;
+};
+
 /* Sent to every node each heartbeat interval, and at once when something happened. */
 struct heartbeat {
 	int node;                /* sender */
 	uint64_t number;         /* grows by one for each heartbeat of this run of the process */
 	uint64_t incarnation;    /* random, of this run of the process */
+	uint64_t boot;           /* of the sender's host; 0: the first release does not send it */
 	struct voter_set voters; /* newest known */
 	bool is_arbiter;
 	bool is_leaving;     /* it is told to stop: hand its primaries over */
@@ -95,6 +125,8 @@ struct heartbeat {
 	struct lease_ask *asks; /* borrowed or owned by whoever made the heartbeat */
 	struct instance_report *reports;
 	struct subscriber *subscribers; /* same; connected to this node's store */
+	size_t sighting_count;
+	struct sighting sightings[MAX_SIGHTINGS];
 };
 
 /* The answer to one ask, sent back to the asker only. */
@@ -116,7 +148,7 @@ enum order_role {
 	ORDER_HOLD,    /* change nothing (paused, or nothing known); is_bring_up: but start a replica that nobody has stopped */
 	ORDER_PRIMARY, /* be the primary of `epoch`: create if told, start, promote, hold the lease, serve the VIPs */
 	ORDER_REPLICA, /* follow `primary` */
-	ORDER_DETACH,  /* receive from nobody, report the final position; a server that is not running stays so */
+	ORDER_DETACH,  /* receive from nobody, report the final position; is_bring_up: start a stopped server first */
 	ORDER_STOP     /* stop the server, then give up the lease: is_fast says how */
 };
 
@@ -139,7 +171,7 @@ struct order {
 	uint64_t answers; /* number of the receiver's heartbeat that it answers */
 	uint64_t answers_incarnation;
 	uint64_t step;     /* of the group's state machine; reports name it */
-	uint32_t timeline; /* PRIMARY: begun by a promotion, and by no other; the next one is for a second try. 0: any */
+	uint32_t timeline; /* PRIMARY: begun by a promotion, and by no other. 0: any */
 	enum order_role role;
 	bool is_bring_up;   /* PRIMARY: start and promote it if it is not up; else only keep it, a server that has ended stays
 	                       down */
@@ -149,7 +181,9 @@ struct order {
 	bool is_checkpoint; /* PRIMARY: run a checkpoint for this step (switchover) */
 	bool is_fast;       /* STOP: clean shutdown, for FAST_STOP_MS; else immediate */
 	bool is_sync;       /* a synchronous group: the guard may wait one more L behind an active port fence */
+	bool is_held;       /* PRIMARY: do not promote yet */
 	enum failsafe failsafe;
+	struct log_position floor; /* PRIMARY: promote only a server that has reached this position */
 	int primary;               /* REPLICA: node to follow; NODE_NONE: start without upstream */
 	node_set follow;           /* REPLICA: the one replica to receive from instead; 0: the primary itself */
 	node_set sync_members;     /* PRIMARY: the standbys commits wait for */

@@ -12,6 +12,7 @@ enum rule_action {
 	DO_RESTART,        /* bring the primary up again, same epoch */
 	DO_FENCE,          /* begin (or begin again) a failover: old primary stops, replicas detach */
 	DO_PROMOTE_BEST,   /* new epoch for the best candidate */
+	DO_PROMOTE_SAME,   /* new epoch for the same primary, on its rolled-back disk */
 	DO_CHECKPOINT,     /* begin a switchover */
 	DO_STOP_OLD,       /* switchover: stop writes */
 	DO_PROMOTE_TARGET, /* new epoch for the target */

@@ -33,6 +33,7 @@ struct view_node {
 	int64_t heard_ms;
 	uint64_t heartbeat;
 	uint64_t incarnation;
+	uint64_t boot;
 	size_t subscriber_count;
 	struct subscriber subscribers[MAX_SUBSCRIBERS];
 };
@@ -49,6 +50,7 @@ struct view_instance {
 	int64_t receiving_ms;    /* since when it has been receiving; 0: it is not */
 	int64_t deaf_ms;         /* since when another replica that it follows has sent it nothing; 0: it does */
 	int64_t direct_until_ms; /* it follows the primary until then, whatever the operator says */
+	bool is_rolled_back;     /* proved by this run of its node; a restarted node may have another disk */
 	struct instance_report r;
 };
 
@@ -82,6 +84,15 @@ struct group {
 	uint32_t written_timeline;
 	struct fork_point fork; /* this epoch's, counts once its primary is up */
 	struct view_instance inst[MAX_NODES];
+
+	struct mark marks[MAX_NODES];
+	bool has_new_marks;     /* the store does not have them yet */
+	bool is_marks_reset;    /* by the pending commit */
+	node_set rollbacks_due; /* rollbacks whose event was not emitted yet */
+	bool is_skip_due;       /* the same for a skipped timeline */
+	uint64_t ordered_boot;  /* of the host to which this controller gave rec.timeline; 0: unknown */
+	node_set detach_told;   /* reboot_detached() and reboot_awaited() as of the last orders */
+	node_set awaited_told;
 };
 
 struct reply_due {

@@ -1,6 +1,8 @@
 /* The door of the controller: events in, update out. */
 #include "core/control/facts.h"
+#include "core/control/marks.h"
 #include "core/control/rank.h"
+#include "core/control/timeline.h"
 
 #include "core/base/str.h"
 
@@ -80,6 +82,7 @@ void ctl_add_group(struct ctl *c, const struct group_record *rec)
 	g = &c->groups[c->group_count++];
 	memset(g, 0, sizeof *g);
 	g->rec = *rec;
+	memcpy(g->marks, rec->marks, sizeof g->marks);
 	g->since_ms = c->start_ms;
 	g->cmd.target = NODE_NONE;
 	g->sync_wanted = g->sync_told =
@@ -238,8 +241,11 @@ int ctl_step(struct ctl *c, const struct event *e, struct update *u)
 	emit_replies(c, u);
 	for (i = 0; i < c->group_count; i++)
 		emit_orders(c, &c->groups[i], u);
-	for (i = 0; i < c->group_count; i++)
+	for (i = 0; i < c->group_count; i++) {
 		fence_emit(c, &c->groups[i], u);
+		marks_emit(c, &c->groups[i], u);
+		timeline_emit(c, &c->groups[i], u);
+	}
 	emit_transfer(c, u);
 	return 0;
 }

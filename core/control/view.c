@@ -174,7 +174,10 @@ void view_heartbeat(struct ctl *c, const struct heartbeat *hb)
 	if (hb->node < 0 || hb->node >= c->node_count)
 		return;
 	n = &c->nodes[hb->node];
+	for (i = 0; i < c->group_count && n->incarnation != hb->incarnation; i++)
+		c->groups[i].inst[hb->node].is_rolled_back = false;
 	n->is_heard = true;
+	n->boot = hb->boot;
 	n->heard_ms = c->now_ms;
 	n->heartbeat = hb->number;
 	n->incarnation = hb->incarnation;

@@ -161,6 +161,12 @@ static json_t *report_json(const struct config *c, const struct instance_report 
 	put_u64(o, "config", r->config_version);
 	put_bool(o, "restart_pending", r->is_restart_pending);
 	put_str(o, "config_text", r->config_text);
+	put_u64(o, "durable", r->durable.position);
+	put_u64(o, "durable_timeline", r->durable.timeline);
+	put_bool(o, "log_end", r->is_log_end);
+	put_bool(o, "rejoining", r->is_rejoining);
+	put_u64(o, "fault", r->fault);
+	put_str(o, "fault_text", r->fault_text);
 	return o;
 }
 
@@ -197,6 +203,21 @@ static json_t *subscribers_json(const struct hb_extra *x)
 	return list;
 }
 
+static json_t *sightings_json(const struct config *c, const struct heartbeat *hb)
+{
+	json_t *list = json_array();
+
+	for (size_t i = 0; i < hb->sighting_count; i++) {
+		json_t *o = json_object();
+
+		put_str(o, "node", node_name(c, hb->sightings[i].node));
+		put_u64(o, "boot", hb->sightings[i].boot);
+		put(o, "age", json_integer(hb->sightings[i].age_ms));
+		json_array_append_new(list, o);
+	}
+	return list;
+}
+
 char *codec_heartbeat(const struct config *c, const struct heartbeat *hb, const struct hb_extra *x)
 {
 	json_t *o = json_object(), *asks = json_array(), *reports = json_array();
@@ -205,6 +226,9 @@ char *codec_heartbeat(const struct config *c, const struct heartbeat *hb, const 
 	put_str(o, "t", "hb");
 	put_u64(o, "number", hb->number);
 	put_u64(o, "incarnation", hb->incarnation);
+	put_u64(o, "boot", hb->boot);
+	if (hb->sighting_count > 0)
+		put(o, "sightings", sightings_json(c, hb));
 	put_voters(o, c, &hb->voters);
 	put_bool(o, "arbiter", hb->is_arbiter);
 	put_bool(o, "leaving", hb->is_leaving);
@@ -270,6 +294,9 @@ char *codec_order(const struct config *c, const struct order *r)
 	put_bool(o, "checkpoint", r->is_checkpoint);
 	put_bool(o, "fast", r->is_fast);
 	put_bool(o, "sync", r->is_sync);
+	put_bool(o, "held", r->is_held);
+	put_u64(o, "floor", r->floor.position);
+	put_u64(o, "floor_timeline", r->floor.timeline);
 	put_u64(o, "failsafe", r->failsafe);
 	put_str(o, "primary", node_name(c, r->primary));
 	put_set(o, "follow", c, r->follow);

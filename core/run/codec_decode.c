@@ -198,6 +198,12 @@ static void read_report(struct cursor *k, const json_t *o, struct instance_repor
 	r->config_version = get_u64(k, o, "config");
 	r->is_restart_pending = get_bool(k, o, "restart_pending");
 	get_words(k, o, "config_text", r->config_text, sizeof r->config_text);
+	r->durable.position = get_u64(k, o, "durable");
+	r->durable.timeline = get_u32(k, o, "durable_timeline");
+	r->is_log_end = get_bool(k, o, "log_end");
+	r->is_rejoining = get_bool(k, o, "rejoining");
+	r->fault = (enum inst_fault)get_enum(k, o, "fault", FAULT_NOT_DURABLE + 1);
+	get_words(k, o, "fault_text", r->fault_text, sizeof r->fault_text);
 }
 
 /* A node of an older build does not say it. */
@@ -238,6 +244,17 @@ static void read_lists(struct cursor *k, const json_t *o, struct heartbeat *hb)
 	}
 }
 
+static void read_sightings(struct cursor *k, const json_t *list, struct heartbeat *hb)
+{
+	for (size_t i = 0; i < count_of(list, MAX_SIGHTINGS); i++) {
+		const json_t *o = json_array_get(list, i);
+		struct sighting s = {get_node(k, o, "node"), get_age(k, o, "age"), get_u64(k, o, "boot")};
+
+		if (s.node != NODE_NONE && s.boot != 0 && s.age_ms >= 0)
+			hb->sightings[hb->sighting_count++] = s;
+	}
+}
+
 static void read_heartbeat(struct cursor *k, const json_t *o, struct frame *f)
 {
 	struct heartbeat *hb = &f->heartbeat;
@@ -245,6 +262,8 @@ static void read_heartbeat(struct cursor *k, const json_t *o, struct frame *f)
 	f->type = FRAME_HEARTBEAT;
 	hb->number = get_u64(k, o, "number");
 	hb->incarnation = get_u64(k, o, "incarnation");
+	hb->boot = get_u64(k, o, "boot");
+	read_sightings(k, json_object_get(o, "sightings"), hb);
 	get_voters(k, o, &hb->voters);
 	hb->is_arbiter = get_bool(k, o, "arbiter");
 	hb->is_leaving = get_bool(k, o, "leaving");
@@ -302,6 +321,9 @@ static void read_order(struct cursor *k, const json_t *o, struct frame *f)
 	r->is_checkpoint = get_bool(k, o, "checkpoint");
 	r->is_fast = get_bool(k, o, "fast");
 	r->is_sync = get_bool(k, o, "sync");
+	r->is_held = get_bool(k, o, "held");
+	r->floor.position = get_u64(k, o, "floor");
+	r->floor.timeline = get_u32(k, o, "floor_timeline");
 	r->failsafe = (enum failsafe)get_enum(k, o, "failsafe", FAILSAFE_COUNT);
 	r->primary = get_node(k, o, "primary");
 	r->follow = node_bit(get_node(k, o, "follow"));
@@ -393,6 +415,7 @@ void codec_copy(const struct heartbeat *hb, const struct hb_extra *x, struct fra
 	for (i = 0; i < hb->report_count; i++) {
 		make_utf8(to->reports[i].error, sizeof to->reports[i].error);
 		make_utf8(to->reports[i].config_text, sizeof to->reports[i].config_text);
+		make_utf8(to->reports[i].fault_text, sizeof to->reports[i].fault_text);
 	}
 	to->subscriber_count = x->subscriber_count;
 	to->subscribers = copy(x->subscribers, x->subscriber_count, sizeof *x->subscribers);

@@ -10,6 +10,7 @@
 #include "core/base/vip_msg.h"
 #include "core/control/control.h"
 #include "core/run/child_sock.h"
+#include "core/run/clones.h"
 #include "core/run/codec.h"
 #include "core/run/group_config.h"
 #include "core/run/link.h"
@@ -17,6 +18,7 @@
 #include "core/run/rolling_restart.h"
 #include "core/run/store_session.h"
 #include "core/run/store_watch.h"
+#include "core/run/stored_marks.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -188,6 +190,8 @@ struct control {
 	struct disk_state disk;
 	struct addresses addresses;
 	struct notes notes;
+	struct clones clones;
+	struct stored_marks stored_marks;
 	struct standing standing;
 	struct subscribers subscribers;
 	struct fencing *fencing;
@@ -289,6 +293,8 @@ struct store_session *ledger_open(struct control *c);
 /* decisions.c */
 void decisions_add(struct control *c, const struct commit *k); /* committed with others of this turn of the loop */
 void decisions_flush(struct control *c);                       /* now */
+/* Records a warning event; group is "" if it concerns the whole cluster. */
+void decisions_warn(struct control *c, const char *group, const char *text);
 
 /* persist.c */
 /* SQL that reads everything a controller starts from, as one JSON value. Borrowed, static. */

@@ -1,6 +1,7 @@
 /* The control process: builds its parts, runs the loop, turns what arrives into events. */
 #include "core/run/control_main.h"
 
+#include "core/base/boot_id.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/save.h"
@@ -83,8 +84,8 @@ bool control_save_voters(struct control *c)
 
 void control_set_hello(struct control *c)
 {
-	json_t *o = json_pack("{s:s,s:s,s:s,s:s}", "cluster", c->config->cluster, "node", c->config->node, "address",
-	                      c->config->address, "uuid", c->member.uuid);
+	json_t *o = json_pack("{s:s,s:s,s:s,s:s,s:I}", "cluster", c->config->cluster, "node", c->config->node, "address",
+	                      c->config->address, "uuid", c->member.uuid, "boot", (json_int_t)c->clones.own_boot);
 	char *json = json_dumps(o, JSON_COMPACT);
 
 	link_set_hello(c->hub, json);
@@ -103,6 +104,7 @@ static void start_agent(struct control *c)
 	                        .instance_count = (int)c->config->instances_count,
 	                        .instances = instances,
 	                        .incarnation = random_u64(),
+	                        .boot = c->clones.own_boot,
 	                        .has_vipd = c->vipd != NULL,
 	                        .watchdog = fencing_watchdog_mode(c)};
 	unsigned i;
@@ -283,6 +285,8 @@ static void work_time(struct control *c)
 	address_tick(c);
 	backups_tick(c->backups);
 	standing_tick(c);
+	stored_marks_tick(c);
+	clones_tick(c);
 	history_tick(c);
 	fencing_tick(c);
 	forward_tick(c, ae.now_ms);
@@ -382,8 +386,10 @@ static int start(struct control *c, struct err *e)
 {
 	struct link_handlers lh = {c, frame_came, peers_up, peers_down, peers_refused, peers_hello, api_request, api_answered};
 	struct store_handlers sh = {c, store_connected, store_disconnected, store_notified};
-	int rc;
+	int rc = boot_id_get(c->config->run_dir, &c->clones.own_boot, e);
 
+	if (rc != ERR_OK)
+		return rc;
 	uv_timer_init(c->loop, &c->timer);
 	uv_prepare_init(c->loop, &c->before_wait);
 	uv_signal_init(c->loop, &c->sigterm);

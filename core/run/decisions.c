@@ -124,6 +124,10 @@ static void write_group(struct control *c, struct buf *b, const struct commit *k
 	buf_puts(b, ";");
 	buf_printf(b, "INSERT OR REPLACE INTO policy (name, value) VALUES ('group:%s:timeline', '%" PRIu32 "');", r->name,
 	           r->timeline);
+	buf_printf(b,
+	           "INSERT OR REPLACE INTO policy (name, value) VALUES ('group:%s:promotion', '%" PRIu64 " %" PRId64 " %d');",
+	           r->name, r->boot, r->skipped_ms, r->is_skipping);
+	stored_marks_write(b, c->config, r->name, r->marks);
 	if (k->is_op_end)
 		buf_printf(b,
 		           "INSERT OR REPLACE INTO policy (name, value) VALUES ('group:%s:fork', '%" PRIu32 " %" PRIu64 "');",
@@ -239,6 +243,28 @@ void decisions_flush(struct control *c)
 	buf_puts(&d->sql, "(SELECT max(id) FROM event)");
 	store_session_query(c->store, d->sql.data, COMMIT_MS, committed, d);
 	buf_done(&d->sql);
+}
+
+void decisions_warn(struct control *c, const char *group, const char *text)
+{
+	struct buf b = {0};
+	char obj[NAME_SIZE + 8] = "cluster";
+
+	if (group[0] != '\0')
+		snprintf(obj, sizeof obj, "group %s", group);
+	log_warn(obj, "%s", text);
+	decisions_flush(c);
+	persist_guard(&b, c->generation);
+	buf_printf(&b,
+	           "INSERT INTO event (at, generation, severity, group_name, text) VALUES (%" PRId64 ", %" PRIu64
+	           ", 'warning', ",
+	           clock_wall_ms(), c->generation);
+	persist_quote(&b, group);
+	buf_puts(&b, ", ");
+	persist_quote(&b, text);
+	buf_puts(&b, ");SELECT 1");
+	store_session_query(c->store, b.data, COMMIT_MS, NULL, NULL);
+	buf_done(&b);
 }
 
 void decisions_add(struct control *c, const struct commit *k)

@@ -55,6 +55,10 @@ static void take(struct control *c, int node, struct frame *f)
 {
 	struct agent_event e = {.now_ms = clock_now_ms()};
 
+	if (!clones_accept(c, node)) {
+		frame_done(f);
+		return;
+	}
 	switch (f->type) {
 	case FRAME_HEARTBEAT:
 		heartbeat_came(c, node, f);

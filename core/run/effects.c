@@ -256,6 +256,9 @@ static void controller_effect(struct control *c, const struct action *a)
 	case ACTION_FENCE:
 		fencing_begin(c, a->node);
 		break;
+	case ACTION_WARN:
+		decisions_warn(c, a->group, a->text);
+		break;
 	case ACTION_TRANSFER:
 		leadership_transfer(c, a->node, "the primary runs on that node");
 		break;

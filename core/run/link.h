@@ -13,6 +13,9 @@
 struct link_hub;
 struct http_request;
 
+/* As the reason of a hello handler: close the connection without a refusal, so that the peer dials again soon. */
+#define LINK_TRY_LATER "an earlier link of this node is still up"
+
 struct link_handlers {
 	void *arg;
 	void (*frame)(void *arg, const char *peer, const char *json, size_t len); /* one JSON text from peer */
@@ -45,6 +48,7 @@ bool link_send(struct link_hub *l, const char *peer, const char *json, size_t le
 uint64_t link_sent(const struct link_hub *l);                   /* bytes that all of them were sent so far */
 size_t link_queued(const struct link_hub *l, const char *peer); /* bytes not yet written; 0 when it is not linked */
 bool link_is_up(const struct link_hub *l, const char *peer);
+void link_drop(struct link_hub *l, const char *peer, const char *reason);
 
 /* The configuration's nodes have new entries, changed addresses or is_removed flags: new ones are dialled or awaited, links
  * with removed ones and with an old address are dropped. config->nodes itself must not have moved. The down handler may be

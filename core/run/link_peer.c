@@ -157,6 +157,10 @@ static void receive_hello(struct conn *c, const char *name, const char *hello)
 		snprintf(reason, sizeof reason, "\"%s\" rejected the connection", l->config->node);
 	if (c->is_dropped)
 		return;
+	if (strcmp(reason, LINK_TRY_LATER) == 0) {
+		conn_drop(c, reason);
+		return;
+	}
 	if (reason[0] != '\0') {
 		refuse(c, name, reason);
 		return;
@@ -434,6 +438,14 @@ bool link_send(struct link_hub *l, const char *peer, const char *json, size_t le
 	conn_queue(p->up, json, len);
 	l->sent_bytes += len;
 	return true;
+}
+
+void link_drop(struct link_hub *l, const char *peer, const char *reason)
+{
+	struct peer *p = find_peer(l, peer);
+
+	if (p != NULL && p->up != NULL)
+		conn_drop(p->up, reason);
 }
 
 uint64_t link_sent(const struct link_hub *l)

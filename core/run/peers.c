@@ -77,6 +77,8 @@ bool peers_hello(void *arg, const char *peer, const char *json, char *reason, si
 		c->members_met |= node_bit(node);
 	if (reason[0] != '\0' && uuid != NULL && uuid[0] != '\0' && c->member.is_member)
 		note_refusal(c, peer);
+	if (reason[0] == '\0')
+		(void)clones_admit(c, node, (uint64_t)json_integer_value(json_object_get(o, "boot")), reason, size);
 	json_decref(o);
 	return reason[0] == '\0';
 }

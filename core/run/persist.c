@@ -233,6 +233,16 @@ static void read_fork(const json_t *all, struct group_record *r)
 		r->fork = (struct fork_point){0, 0};
 }
 
+/* "BOOT SKIPPED_MS IS_SKIPPING" */
+static void read_promotion(const json_t *all, struct group_record *r)
+{
+	char *at;
+
+	r->boot = strtoull(group_policy(all, r, "promotion"), &at, 10);
+	r->skipped_ms = strtoll(at, &at, 10);
+	r->is_skipping = strtol(at, NULL, 10) != 0;
+}
+
 static void read_limits(const json_t *all, const json_t *o, struct group_record *r)
 {
 	int64_t since_ms = strtoll(group_policy(all, r, "unblocked_at"), NULL, 10);
@@ -299,6 +309,8 @@ int persist_view(struct control *c, const json_t *all, struct ctl *ctl, struct e
 		read_plan(c, all, &r);
 		read_prepare(all, &r);
 		read_fork(all, &r);
+		read_promotion(all, &r);
+		stored_marks_read(c->config, group_policy(all, &r, "marks"), r.marks);
 		if (r.state == STATE_COUNT)
 			return err_set(e, ERR_PROTOCOL, "group \"%s\" is in a state unknown to this version: \"%s\"", r.name,
 			               text_of(o, "state"));

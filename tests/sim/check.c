@@ -21,7 +21,7 @@ static void check_primaries(struct world *w, int group)
 {
 	int first = NODE_NONE;
 
-	for (int i = 0; i < w->node_count; i++) {
+	for (int i = 0; i < host_count(w); i++) {
 		const struct server *s = &w->hosts[i].servers[group];
 
 		if (!s->is_writable || !port_is_open(w, i, group))
@@ -37,7 +37,7 @@ static void check_vips(struct world *w, int group)
 {
 	int first = NODE_NONE;
 
-	for (int i = 0; i < w->node_count && w->has_vipd; i++) {
+	for (int i = 0; i < host_count(w) && w->has_vipd; i++) {
 		if (!vip_is_open(w, i, group))
 			continue;
 		if (first != NODE_NONE)
@@ -97,7 +97,7 @@ static void check_leases(struct world *w)
 {
 	int controller = NODE_NONE, holder[SIM_GROUPS] = {NODE_NONE, NODE_NONE};
 
-	for (int i = 0; i < w->node_count; i++) {
+	for (int i = 0; i < host_count(w); i++) {
 		const struct host *h = &w->hosts[i];
 		int64_t now_ms = local_ms(w, i);
 
@@ -122,13 +122,14 @@ static void check_leases(struct world *w)
 /* Promise 3, and one node per epoch: a writable server was promoted for an epoch that names its node. */
 static void check_orders(struct world *w, int group)
 {
-	for (int i = 0; i < w->node_count; i++) {
+	for (int i = 0; i < host_count(w); i++) {
 		const struct guard *gu = &w->hosts[i].guards[group];
 		const struct server *s = &w->hosts[i].servers[group];
 
 		if (!s->is_writable || !port_is_open(w, i, group))
 			continue;
-		if (s->order_epoch == 0 || s->order_epoch >= SIM_EPOCHS || w->store.owner[group][s->order_epoch] != i)
+		if (s->order_epoch == 0 || s->order_epoch >= SIM_EPOCHS ||
+		    w->store.owner[group][s->order_epoch] != w->hosts[i].node)
 			violate(w, "%s is a writable primary of g%d without an order of an epoch that names it",
 			        w->hosts[i].name, group + 1);
 		if (!gu->may_write)
@@ -156,7 +157,7 @@ void check_instant(struct world *w)
 
 void check_promoted(struct world *w, int node, int group, uint64_t epoch)
 {
-	if (epoch >= SIM_EPOCHS || w->store.owner[group][epoch] != node)
+	if (epoch >= SIM_EPOCHS || w->store.owner[group][epoch] != w->hosts[node].node)
 		violate(w, "%s is promoted for epoch %llu of g%d, which names another node", w->hosts[node].name,
 		        (unsigned long long)epoch, group + 1);
 }
@@ -172,6 +173,21 @@ void check_replaced(struct world *w, int node, int group)
 	        w->hosts[old].name);
 }
 
+/* No number is begun twice, except on a disk that has since been rolled back, and none is skipped without an alert. */
+void check_timeline(struct world *w, int node, int group, int number)
+{
+	const struct host *h = &w->hosts[node];
+
+	if (w->scenario != SCENARIO_NONE)
+		return;
+	for (int t = 0; t < w->timeline_count; t++)
+		if (w->timelines[t].group == group && w->timelines[t].number == number)
+			violate(w, "%s begins timeline %d of g%d a second time", h->name, number, group + 1);
+	if (number > w->timelines[h->servers[group].has.tl].number + 1 && !w->store.rec[group].is_skipping &&
+	    number == (int)w->store.rec[group].timeline)
+		violate(w, "%s skips to timeline %d of g%d without an alert", h->name, number, group + 1);
+}
+
 /* Promise 2, one way round: whoever serves has what was acknowledged before. Asked when clients first reach a primary on its
  * timeline. */
 void check_served(struct world *w, int node, int group)
@@ -181,6 +197,8 @@ void check_served(struct world *w, int node, int group)
 	if (s->served_tl == s->has.tl)
 		return;
 	s->served_tl = w->newest_tl[group] = s->has.tl;
+	if (s->fault == DBD_FAULT_INCOMPLETE)
+		violate(w, "%s serves g%d from an incomplete copy", w->hosts[node].name, group + 1);
 	for (int t = 0; t < w->timeline_count && check_is_promised(&w->store.rec[group]); t++)
 		if (w->timelines[t].group == group && w->timelines[t].acked > 0 &&
 		    !content_has(w, &s->has, t, w->timelines[t].acked))

@@ -99,6 +99,13 @@ static void probe(struct world *w, int node, int group)
 	r->is_clean = s->is_clean;
 	r->timeline = s->has.tl >= 0 ? (uint32_t)w->timelines[s->has.tl].number : 0;
 	r->position = s->has.tl >= 0 ? s->has.pos : 0;
+	/* The files of a crashed server do not always tell where its log ends. */
+	r->is_log_end = s->run == 0 && (s->is_clean || (w->seed + (uint64_t)node) % 2 == 0);
+	if (s->run == 0 && !r->is_log_end)
+		r->position /= 2;
+	r->durable_timeline = r->timeline;
+	r->durable_position = r->position;
+	r->fault = (uint8_t)s->fault;
 	str_copy(r->system_id, sizeof r->system_id, s->has.tl >= 0 ? "model" : "");
 	name_set(w, s->run != 0 && s->is_primary ? s->sync : 0, r->sync_members, sizeof r->sync_members);
 	r->sync_count = (uint16_t)s->need;

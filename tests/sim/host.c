@@ -12,7 +12,8 @@ void control_start(struct world *w, int node)
 	struct agent_node nodes[SIM_NODES];
 	struct agent_instance instances[SIM_GROUPS];
 	struct agent_setup setup = {.profile = w->profile,
-	                            .self = node,
+	                            .self = h->node,
+	                            .boot = h->boot,
 	                            .node_count = w->node_count,
 	                            .nodes = nodes,
 	                            .instances = instances,
@@ -37,7 +38,7 @@ void control_start(struct world *w, int node)
 	h->control = (struct proc){.is_up = true, .run = ++w->last_run};
 	h->started_us = w->q.now_us;
 	h->dog_until_us = 0; /* what the run before left counting */
-	h->stall_us = 0;
+	h->stall_us = h->marks_us = 0;
 	h->is_winning = h->is_leaving = h->is_stopping = h->is_changing = false;
 	h->agent_wake.at_us = h->ctl_wake.at_us = 0;
 	h->agent = agent_new(&setup, (w->broken & BROKEN_STARTING) != 0 ? now_ms - w->profile->lease_ms : now_ms);
@@ -108,7 +109,7 @@ static void on_host_return(void *world, const struct sim_event *e)
 {
 	struct world *w = world;
 
-	if (!w->hosts[e->a].is_up)
+	if (!w->hosts[e->a].is_up && e->a < w->node_count)
 		host_boot(w, e->a);
 }
 

@@ -38,6 +38,9 @@ void msg_reset(struct world *w)
 
 bool net_is_cut(const struct world *w, int from, int to)
 {
+	if (w->cloned != NODE_NONE && from != to &&
+	    (clone_route(w, from, w->hosts[to].node) != to || clone_route(w, to, w->hosts[from].node) != from))
+		return true;
 	return from != to && (w->cut[from][to] > 0 || !w->hosts[from].is_up || !w->hosts[to].is_up);
 }
 
@@ -47,16 +50,23 @@ void net_send(struct world *w, int from, int to, struct msg *m, int64_t stall_us
 {
 	int64_t delay = rng_range(&w->rng, 100, 1500), at;
 
+	to = clone_route(w, from, to);
 	if (net_is_cut(w, from, to) || (from != to && !w->is_calm && rng_one_in(&w->rng, 300))) {
 		msg_drop(w, m);
 		return;
 	}
-	if (!w->is_calm && rng_one_in(&w->rng, 100))
+	/* Nodes that do not hear each other cannot agree on which host is the clone. That limit is documented. */
+	if (!w->is_calm && w->cloned == NODE_NONE && rng_one_in(&w->rng, 100))
 		delay = rng_long_tail(&w->rng, 2 * MS, 1500 * MS);
 	at = w->q.now_us + stall_us + (from == to ? 0 : delay);
 	if (at < w->arrival[from][to])
 		at = w->arrival[from][to];
 	w->arrival[from][to] = at;
+	m->boot = w->hosts[from].boot;
 	sim_post(&w->q, at,
-	         (struct sim_event){.fn = control_message, .a = to, .b = from, .u = w->hosts[to].control.run, .p = m});
+	         (struct sim_event){.fn = control_message,
+	                            .a = to,
+	                            .b = w->hosts[from].node,
+	                            .u = w->hosts[to].control.run,
+	                            .p = m});
 }

@@ -211,6 +211,11 @@ static void run_ctl_action(struct world *w, int node, const struct action *a)
 		sim_post(&w->q, w->q.now_us + rng_long_tail(&w->rng, 50 * MS, 5 * SECOND),
 		         (struct sim_event){.fn = on_fence_end, .a = node, .b = a->node, .u = w->hosts[node].control.run});
 		break;
+	case ACTION_WARN:
+		LOG(w, node, "warns: %s", a->text);
+		if (w->scenario == SCENARIO_NONE && strstr(a->text, "rolled back") != NULL)
+			violate(w, "false alarm: %s", a->text);
+		break;
 	case ACTION_TRANSFER:
 		LOG(w, node, "hands the lead over to %s", w->hosts[a->node].name);
 		drop_ctl(w, node);
@@ -307,7 +312,7 @@ void control_message(void *world, const struct sim_event *e)
 
 	if (is_there && put_back(w, e, h->control.frozen_until))
 		return;
-	if (is_there)
+	if (is_there && agent_hear(h->agent, e->b, ((struct msg *)e->p)->boot, local_ms(w, e->a)) == BOOT_ACCEPTED)
 		take_message(w, e->a, e->p);
 	msg_drop(w, e->p);
 }

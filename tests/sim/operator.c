@@ -90,6 +90,14 @@ static void force_failover(struct world *w, int controller, int group)
 	ask(w, controller, group, &c);
 }
 
+void operator_force(struct world *w, int group)
+{
+	struct event c = {.u.command = {.kind = COMMAND_FAILOVER, .is_forced = true, .target = NODE_NONE}};
+
+	if (find_controller(w) != NODE_NONE)
+		ask(w, find_controller(w), group, &c);
+}
+
 static void copy_anew(struct world *w, int controller, int group)
 {
 	int node = (int)rng_range(&w->rng, 0, w->node_count - 1);

@@ -10,6 +10,7 @@
 #define IN_FLIGHT 32
 /* of core/control/rules.c */
 #define RULE_FORCED   530 /* promotes with loss accepted */
+#define RULE_KEPT     508 /* the same for a primary on a rolled-back disk */
 #define RULE_PREPARED 710 /* a switchover stops writes, and waits for no program any more */
 
 /* A transaction on its way: a generation when is_generation, else commit. */
@@ -61,6 +62,11 @@ static enum commit_outcome apply_set(struct world *w, const struct flight *f)
 	return COMMIT_DONE;
 }
 
+static void on_restored(void *world, const struct sim_event *e)
+{
+	restore_crash(world, e->a);
+}
+
 /* What a transaction of the controller checks and writes, atomically. */
 static enum commit_outcome apply(struct world *w, const struct flight *f, uint64_t *ret_op)
 {
@@ -91,16 +97,18 @@ static enum commit_outcome apply(struct world *w, const struct flight *f, uint64
 		else
 			s->owner[group][c->record.epoch] = c->record.primary;
 		w->failovers++;
-		if (c->record.rule == RULE_FORCED) {
+		if (c->record.rule == RULE_FORCED || c->record.rule == RULE_KEPT) {
 			s->forced[group] = c->record.epoch;
 			check_forget(w, group, &w->hosts[c->record.primary].servers[group].has);
 		}
 		if (w->is_drawn_out && rng_one_in(&w->rng, 8))
 			fault_hang(w, c->record.primary, group); /* it is about to be promoted */
+		if (w->scenario == SCENARIO_RESTORES && rng_one_in(&w->rng, 8))
+			sim_post(&w->q, w->q.now_us + 10 * MS, (struct sim_event){.fn = on_restored, .a = c->record.primary});
 	} else if (c->record.primary != rec->primary) {
 		violate(w, "%s changes its primary within epoch %llu", rec->name, (unsigned long long)rec->epoch);
 	}
-	if (c->record.primary != NODE_NONE && c->record.epoch != rec->epoch &&
+	if (c->record.primary != rec->primary && c->record.epoch != rec->epoch &&
 	    c->record.tags.delay[c->record.primary][0] != '\0')
 		violate(w, "%s takes over %s, though it applies changes with a delay", w->hosts[c->record.primary].name,
 		        rec->name);
@@ -371,6 +379,23 @@ static void give_away(struct world *w, int from)
 	raft_transfer(w, from, to);
 }
 
+/* As core/run/stored_marks.c. The transaction is in order with the decisions, so it is modelled as instant. */
+static void store_marks(struct world *w, int node)
+{
+	struct host *h = &w->hosts[node];
+
+	if (h->ctl == NULL || h->control.frozen_until > w->q.now_us || w->q.now_us - h->marks_us < SECOND ||
+	    h->generation != w->store.generation || !has_majority(w, node))
+		return;
+	h->marks_us = w->q.now_us;
+	for (int g = 0; g < w->group_count; g++) {
+		const struct mark *marks = ctl_take_marks(h->ctl, (size_t)g);
+
+		if (marks != NULL)
+			memcpy(w->store.rec[g].marks, marks, sizeof w->store.rec[g].marks);
+	}
+}
+
 /* The leader is missed, an election follows; sometimes one is held without need. An arbiter gives leadership away. */
 static void on_watch(void *world, const struct sim_event *e)
 {
@@ -398,6 +423,8 @@ static void on_watch(void *world, const struct sim_event *e)
 		members_tick(w, i);
 		upkeep_tick(w, i);
 	}
+	if (s->leader != NODE_NONE)
+		store_marks(w, s->leader);
 	if (s->leader != NODE_NONE && w->hosts[s->leader].is_arbiter && w->hosts[s->leader].is_leader)
 		give_away(w, s->leader);
 	else if (s->leader != NODE_NONE && w->hosts[s->leader].is_leader && is_control_silent(w, s->leader))
@@ -418,7 +445,7 @@ void raft_start(struct world *w)
 		struct group_record *r = &s->rec[g];
 
 		snprintf(r->name, sizeof r->name, "g%d", g + 1);
-		snprintf(r->engine, sizeof r->engine, "model");
+		snprintf(r->engine, sizeof r->engine, "postgresql");
 		r->state = STATE_NEW;
 		r->primary = g % w->node_count;
 		r->target = r->planned_target = NODE_NONE;
@@ -433,12 +460,16 @@ void raft_start(struct world *w)
 			if (!w->hosts[i].is_arbiter)
 				r->instances |= node_bit(i);
 		r->is_blocking = w->seed >= SIM_REWIRED_SEED && w->seed % 5 == 1;
+		if (w->scenario > SCENARIO_RESTORES) {
+			r->is_sync = true;
+			r->is_blocking = false;
+		}
 		r->vip_count = 1;
 		snprintf(r->vips[0], sizeof r->vips[0], "10.0.0.%d", g + 1);
 	}
 	sim_post(&w->q, 0, (struct sim_event){.fn = on_watch});
 	/* In one run of eight; the others stay what they were for every seed. */
-	if (w->seed % 8 != 7)
+	if (w->seed % 8 != 7 || w->scenario > SCENARIO_RESTORES)
 		return;
 	for (int g = 0; g < w->group_count; g++)
 		s->rec[g].failsafe = (enum failsafe)((w->seed / 8 + (uint64_t)g) % FAILSAFE_COUNT);

@@ -71,7 +71,7 @@ static uint64_t held_by(const struct world *w, const struct server *s, node_set 
 void server_settle_acks(struct world *w, int node, int group)
 {
 	struct server *s = &w->hosts[node].servers[group];
-	bool is_free = s->sync == 0 || (s->is_settling && s->sync_old == 0) || (w->broken & BROKEN_SYNC) != 0;
+	bool is_free = s->sync == 0 || (s->is_settling && s->sync_old == 0) || (w->broken & BROKEN_SYNC) != 0 || s->is_lax;
 	uint64_t pos = held_by(w, s, s->sync, s->need), old = s->is_settling ? held_by(w, s, s->sync_old, s->need_old) : 0;
 
 	if (!s->is_writable || s->frozen_until > w->q.now_us || !port_is_open(w, node, group))
@@ -131,7 +131,7 @@ static void on_wal(void *world, const struct sim_event *e)
 	if (net_is_cut(w, e->a, m->from))
 		return;
 	ack = wal_new();
-	*ack = (struct wal){.session = m->session, .run = s->upstream_run, .from = e->a, .pos = s->has.pos};
+	*ack = (struct wal){.session = m->session, .run = s->upstream_run, .from = w->hosts[e->a].node, .pos = s->has.pos};
 	sim_post(&w->q, w->q.now_us + wire_delay(w),
 	         (struct sim_event){.fn = on_acknowledgement, .a = m->from, .b = e->b, .p = ack});
 }
@@ -141,18 +141,19 @@ static void send_wal(struct world *w, int node, int group)
 	struct server *s = &w->hosts[node].servers[group];
 
 	for (int i = 0; i < w->node_count; i++) {
-		struct server *r = &w->hosts[i].servers[group];
+		int to = clone_route(w, node, i);
+		struct server *r = &w->hosts[to].servers[group];
 		struct wal *m;
 
 		if (!s->standby[i].is_streaming)
 			continue;
 		/* It went away: noticed at once when its end of the connection says so, else after the timeout. */
-		if ((!net_is_cut(w, node, i) && (r->session != s->standby[i].session || !r->is_connected)) ||
+		if ((!net_is_cut(w, node, to) && (r->session != s->standby[i].session || !r->is_connected)) ||
 		    w->q.now_us - s->standby[i].heard_us > RECEIVER_TIMEOUT) {
 			s->standby[i].is_streaming = false;
 			continue;
 		}
-		if (net_is_cut(w, node, i))
+		if (net_is_cut(w, node, to))
 			continue; /* TCP sends it again: the next message carries everything */
 		m = wal_new();
 		*m = (struct wal){.session = s->standby[i].session,
@@ -160,18 +161,18 @@ static void send_wal(struct world *w, int node, int group)
 		                  .from = node,
 		                  .tl = s->has.tl,
 		                  .pos = s->has.pos};
-		sim_post(&w->q, w->q.now_us + wire_delay(w), (struct sim_event){.fn = on_wal, .a = i, .b = group, .p = m});
+		sim_post(&w->q, w->q.now_us + wire_delay(w), (struct sim_event){.fn = on_wal, .a = to, .b = group, .p = m});
 	}
 }
 
 static void try_connect(struct world *w, int node, int group)
 {
 	struct server *s = &w->hosts[node].servers[group], *up;
+	int from = clone_route(w, node, s->upstream), name = w->hosts[node].node;
 
-	if (s->upstream == NODE_NONE || s->upstream == node || net_is_cut(w, node, s->upstream) ||
-	    net_is_cut(w, s->upstream, node))
+	if (from == NODE_NONE || from == node || net_is_cut(w, node, from) || net_is_cut(w, from, node))
 		return;
-	up = &w->hosts[s->upstream].servers[group];
+	up = &w->hosts[from].servers[group];
 	if (up->run == 0 || (!up->is_primary && !w->is_rewired) || up->phase != DBD_PROC_RUNNING ||
 	    up->frozen_until > w->q.now_us)
 		return;
@@ -182,19 +183,20 @@ static void try_connect(struct world *w, int node, int group)
 	s->session++;
 	s->upstream_run = up->run;
 	s->received_us = local_us(w, node);
-	up->standby[node].is_streaming = true;
-	up->standby[node].session = s->session;
-	up->standby[node].flushed = s->has.pos;
-	up->standby[node].heard_us = w->q.now_us;
+	up->standby[name].is_streaming = true;
+	up->standby[name].session = s->session;
+	up->standby[name].flushed = s->has.pos;
+	up->standby[name].heard_us = w->q.now_us;
 }
 
 static void work_replica(struct world *w, int node, int group)
 {
 	struct server *s = &w->hosts[node].servers[group];
-	struct server *up = s->upstream == NODE_NONE ? NULL : &w->hosts[s->upstream].servers[group];
+	int from = clone_route(w, node, s->upstream);
+	struct server *up = from == NODE_NONE ? NULL : &w->hosts[from].servers[group];
 
 	if (s->is_connected && up != NULL &&
-	    ((up->run != s->upstream_run && !net_is_cut(w, s->upstream, node)) ||
+	    ((up->run != s->upstream_run && !net_is_cut(w, from, node)) ||
 	     local_us(w, node) - s->received_us > RECEIVER_TIMEOUT))
 		server_disconnect(w, node, group);
 	if (!s->is_connected && s->phase == DBD_PROC_RUNNING)
@@ -265,18 +267,25 @@ void server_end(struct world *w, int node, int group, bool is_clean)
 	s->run = 0;
 	s->frozen_until = 0;
 	s->phase = DBD_PROC_STOPPED;
+	s->was_primary = s->is_primary;
 	s->is_primary = s->is_writable = s->is_detached = false;
 	s->is_clean = is_clean;
 	w->dirty = 1;
 	guard_server_ended(w, node, group, is_ordered);
 }
 
-/* ADR 0022: the controller's, unless the server has been promoted under this order before. */
-static int next_number(const struct world *w, const struct server *s)
+/* As enum dbd_promote_mode describes it. */
+static int next_number(struct world *w, int node, int group)
 {
-	int own = w->timelines[s->has.tl].number + 1, ordered = (int)s->order_timeline;
+	const struct server *s = &w->hosts[node].servers[group];
+	int own = w->timelines[s->has.tl].number, ordered = (int)s->order_timeline;
 
-	return ordered > own && (w->broken & BROKEN_TIMELINE) == 0 ? ordered : own;
+	if (s->is_continued || (ordered != 0 && ordered <= own))
+		return own;
+	if (ordered == 0 || (w->broken & BROKEN_TIMELINE) != 0)
+		ordered = own + 1;
+	check_timeline(w, node, group, ordered);
+	return ordered;
 }
 
 void server_promoted(struct world *w, int node, int group, node_set sync, int need)
@@ -291,7 +300,7 @@ void server_promoted(struct world *w, int node, int group, node_set sync, int ne
 	w->timelines[w->timeline_count] = (struct timeline){.parent = s->has.tl,
 	                                                    .group = group,
 	                                                    .fork = s->has.pos,
-	                                                    .number = next_number(w, s),
+	                                                    .number = next_number(w, node, group),
 	                                                    .acked = 0};
 	s->has.tl = w->timeline_count++;
 	s->is_primary = s->is_writable = true;

@@ -287,7 +287,7 @@ static void on_copied(void *world, const struct sim_event *e)
 	struct world *w = world;
 	struct host *h = &w->hosts[e->a];
 	const struct guard *gu = &h->guards[e->b];
-	int peer = find_peer(w, gu->order.peer_node);
+	int peer = clone_route(w, e->a, find_peer(w, gu->order.peer_node));
 
 	if (!is_current(w, e))
 		return;
@@ -363,8 +363,11 @@ static void stop(struct world *w, int node, int group, const struct dbd_msg *m)
 	after(w, node, group, is_frozen ? 3 * SECOND : 5 * MS, is_frozen ? 3 * SECOND : 100 * MS, on_stop_now);
 }
 
-static void promote(struct world *w, int node, int group)
+static void promote(struct world *w, int node, int group, const struct dbd_msg *m)
 {
+	struct server *s = &w->hosts[node].servers[group];
+
+	s->is_continued = m->mode == DBD_PROMOTE_CONTINUE && s->run == 0 && s->is_clean && s->was_primary;
 	if (w->hosts[node].servers[group].run == 0)
 		start(w, node, group, NODE_NONE);
 	else if (w->hosts[node].servers[group].phase == DBD_PROC_STARTING)
@@ -399,7 +402,7 @@ bool verb_begin(struct world *w, int node, int group, const struct dbd_msg *m)
 		stop(w, node, group, m);
 		break;
 	case DBD_PROMOTE:
-		promote(w, node, group);
+		promote(w, node, group, m);
 		break;
 	case DBD_DETACH:
 		after(w, node, group, 3 * MS, 200 * MS, on_detach);

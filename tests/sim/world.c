@@ -10,7 +10,7 @@
 
 static void forget(struct world *w)
 {
-	for (int i = 0; i < SIM_NODES; i++) {
+	for (int i = 0; i < SIM_HOSTS; i++) {
 		struct host *h = &w->hosts[i];
 
 		ctl_free(h->ctl);
@@ -24,6 +24,8 @@ static void forget(struct world *w)
 	w->timeline_count = w->program_count = 0;
 	w->is_calm = w->is_slow_disk = false;
 	w->last_run = 0;
+	w->cloned = NODE_NONE;
+	memset(w->reaches_clone, 0, sizeof w->reaches_clone);
 	for (int g = 0; g < SIM_GROUPS; g++)
 		w->newest_tl[g] = -1;
 }
@@ -45,11 +47,14 @@ static void choose(struct world *w)
 		w->watchdog = w->seed / 8 % 2 == 0 ? WATCHDOG_AUTOMATIC : WATCHDOG_REQUIRED;
 	else
 		w->watchdog = WATCHDOG_OFF;
-	w->fence = w->seed % 8 != 6 ? FENCE_NONE : w->seed / 8 % 4 == 0 ? FENCE_OPTIONAL : FENCE_REQUIRED;
+	w->fence = w->seed % 8 != 6 || w->scenario == SCENARIO_CLONES ? FENCE_NONE
+	           : w->seed / 8 % 4 == 0                             ? FENCE_OPTIONAL
+	                                                              : FENCE_REQUIRED;
 	for (int i = 0; i < w->node_count; i++) {
 		struct host *h = &w->hosts[i];
 
 		snprintf(h->name, sizeof h->name, "n%d", i + 1);
+		h->node = i;
 		h->is_arbiter = shape >= 2 && shape < 5 && i == 2;
 		h->clock = drift_random(&w->rng);
 		h->disk_voters = (w->voters.members & node_bit(i)) != 0 ? w->voters : (struct voter_set){0};
@@ -63,6 +68,27 @@ static void choose(struct world *w)
 		snprintf(w->hosts[2].name, sizeof w->hosts[2].name, "arb");
 }
 
+static enum scenario choose_scenario(uint64_t seed)
+{
+	static const enum scenario scenarios[] = {SCENARIO_RESTORES, SCENARIO_SINGLE_FAULTS, SCENARIO_RESTORES, SCENARIO_CLONES,
+	                                          SCENARIO_RESTORES};
+
+	return seed >= SIM_SCENARIO_SEED && seed % 7 == 3 ? scenarios[seed % 5] : SCENARIO_NONE;
+}
+
+static void start_trouble(struct world *w)
+{
+	if (w->scenario <= SCENARIO_RESTORES) {
+		faults_start(w);
+		operator_start(w);
+		members_start(w);
+		upkeep_start(w);
+		programs_start(w);
+	}
+	restore_start(w);
+	clone_start(w);
+}
+
 void world_run(struct world *w, uint64_t seed, int64_t length_us)
 {
 	struct sim_event e;
@@ -73,7 +99,9 @@ void world_run(struct world *w, uint64_t seed, int64_t length_us)
 	w->seed = seed;
 	w->rng.state = seed;
 	w->calm_us = length_us - HEAL_TIME;
-	w->is_drawn_out = seed % 4 == 0;
+	w->scenario = choose_scenario(seed);
+	w->is_drawn_out = seed % 4 == 0 && w->scenario <= SCENARIO_RESTORES;
+	w->is_rewired = false;
 	choose(w);
 	trace_line(&w->trace, "world", "seed %llu: %d nodes%s, %d groups, profile %s, %s", (unsigned long long)seed,
 	           w->node_count, w->hosts[2].is_arbiter ? " (one an arbiter)" : "", w->group_count, w->profile->name,
@@ -81,11 +109,7 @@ void world_run(struct world *w, uint64_t seed, int64_t length_us)
 	raft_start(w);
 	for (int i = 0; i < w->node_count; i++)
 		host_boot(w, i);
-	faults_start(w);
-	operator_start(w);
-	members_start(w);
-	upkeep_start(w);
-	programs_start(w);
+	start_trouble(w);
 	while (w->violation[0] == '\0' && sim_next(&w->q, length_us, &e)) {
 		w->trace.now_us = w->q.now_us;
 		if (!w->is_calm && w->q.now_us >= w->calm_us)

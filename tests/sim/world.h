@@ -7,6 +7,7 @@
 #include "tests/sim/engine.h"
 
 #define SIM_NODES     5
+#define SIM_HOSTS     (SIM_NODES + 1) /* a clone has the place after the last node */
 #define SIM_GROUPS    2
 #define SIM_EPOCHS    512
 #define SIM_TIMELINES 1024
@@ -31,6 +32,10 @@ enum broken {
 	BROKEN_STARTING = 64   /* a restarted voter's clock is told wrong: it grants at once */
 };
 
+/* From this seed on every seventh run has one of these scenarios. The last two run without the other faults. */
+#define SIM_SCENARIO_SEED 20000
+enum scenario { SCENARIO_NONE, SCENARIO_RESTORES, SCENARIO_SINGLE_FAULTS, SCENARIO_CLONES };
+
 enum msg_type { MSG_HEARTBEAT, MSG_REPLY, MSG_RELEASE, MSG_ORDER, MSG_DBD, MSG_VIP, MSG_COMMIT };
 
 struct vip_request {
@@ -44,6 +49,7 @@ struct msg {
 	struct msg *next;
 	int refs;
 	enum msg_type type;
+	uint64_t boot; /* of the sender's host */
 	union {
 		struct {
 			struct heartbeat hb;
@@ -85,6 +91,10 @@ struct server {
 	uint64_t order_epoch;    /* of the order to be primary, 0: none since the start */
 	uint32_t order_timeline; /* the number that this order gave */
 	bool is_clean, is_detached, is_broken;
+	bool was_primary;  /* when it stopped */
+	bool is_continued; /* the promotion in progress keeps its timeline number */
+	bool is_lax;       /* acknowledges without waiting for replicas */
+	enum dbd_fault fault;
 	struct content has;
 	int upstream;     /* node, NODE_NONE */
 	uint64_t session; /* of the replication stream it receives, grows */
@@ -124,8 +134,21 @@ struct guard {
 	uint64_t timer_token;
 };
 
+enum { DISK_DATA = 1, DISK_STATE = 2 };
+
+/* Only the fields that are on a disk are used. */
+struct snapshot {
+	bool is_taken;
+	struct voter_set voters;
+	struct guard guards[SIM_GROUPS];
+	struct server servers[SIM_GROUPS];
+};
+
 struct host {
 	char name[16];
+	int node; /* which member it is: its own index, except for a clone */
+	struct snapshot snapshot;
+	int64_t marks_us; /* when its controller stored the marks last */
 	struct drift clock;
 	bool is_up, is_arbiter;
 	int64_t frozen_until; /* the whole host; its processes have the same then */
@@ -218,9 +241,12 @@ struct world {
 	struct rng program_rng;          /* of their own, so that other runs stay what they were */
 	int64_t prepared_us[SIM_GROUPS]; /* when they were told last */
 	uint64_t last_run;
-	struct host hosts[SIM_NODES];
-	int cut[SIM_NODES][SIM_NODES]; /* reasons why a is not heard by b */
-	int64_t arrival[SIM_NODES][SIM_NODES];
+	enum scenario scenario;
+	int cloned;                    /* the node whose clone is running, NODE_NONE */
+	bool reaches_clone[SIM_HOSTS]; /* instead of the original */
+	struct host hosts[SIM_HOSTS];
+	int cut[SIM_HOSTS][SIM_HOSTS]; /* reasons why a is not heard by b */
+	int64_t arrival[SIM_HOSTS][SIM_HOSTS];
 	struct store store;
 	struct timeline timelines[SIM_TIMELINES];
 	int timeline_count;
@@ -336,6 +362,25 @@ void fault_hang(struct world *w, int node, int group);
 /* Nothing of `from` reaches `to` for so long. */
 void fault_cut(struct world *w, int from, int to, int64_t length);
 
+/* restore.c */
+void restore_start(struct world *w);
+void restore_snapshot(const struct world *w, int node, struct snapshot *ret);
+/* The host is off. disks: DISK_DATA, DISK_STATE or both. */
+void restore_disks(struct world *w, int node, const struct snapshot *from, unsigned disks);
+/* In runs with restores: the host crashes and comes back on its snapshot. */
+void restore_crash(struct world *w, int node);
+/* Every group is healthy and all its replicas are synchronous. */
+bool restore_is_redundant(const struct world *w);
+
+/* clone.c */
+void clone_start(struct world *w);
+/* The host that `from` reaches under the node's address. */
+int clone_route(const struct world *w, int from, int node);
+static inline int host_count(const struct world *w)
+{
+	return w->node_count + (w->cloned != NODE_NONE);
+}
+
 /* programs.c */
 void programs_start(struct world *w);
 void programs_told(struct world *w, int group); /* a switchover's event is committed */
@@ -345,6 +390,7 @@ void check_prepared(struct world *w, int node, int group);
 
 /* operator.c: commands, and what is done when things take too long */
 void operator_start(struct world *w);
+void operator_force(struct world *w, int group); /* a failover with loss accepted */
 /* How long a piece of work takes: between min and max, now and then from `slow` on in a drawn-out run. */
 int64_t work_length(struct world *w, int64_t min, int64_t max, int64_t slow);
 
@@ -359,6 +405,8 @@ void check_promoted(struct world *w, int node, int group, uint64_t epoch);
 void check_alone(struct world *w, int node, int group);
 /* node's controller names another primary. */
 void check_replaced(struct world *w, int node, int group);
+/* The server begins the timeline with this number. */
+void check_timeline(struct world *w, int node, int group, int number);
 void check_served(struct world *w, int node, int group);
 /* An operator has accepted that what `kept` lacks may be lost: that of a new primary, or nothing (tl -1). */
 void check_forget(struct world *w, int group, const struct content *kept);

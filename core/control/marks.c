@@ -1,0 +1,187 @@
+#include "core/control/marks.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* A restored replica usually catches up within seconds. Its alert stays long enough to be seen. */
+#define ALERT_MS (15 * 60 * 1000)
+
+static struct log_position furthest(struct log_position a, struct log_position b)
+{
+	return (struct log_position){a.timeline > b.timeline ? a.timeline : b.timeline,
+	                             a.position > b.position ? a.position : b.position};
+}
+
+static struct log_position nearest(struct log_position a, struct log_position b)
+{
+	return (struct log_position){a.timeline < b.timeline ? a.timeline : b.timeline,
+	                             a.position < b.position ? a.position : b.position};
+}
+
+static bool has_reached(const struct instance_report *r, struct log_position goal)
+{
+	return log_position_reaches(furthest(r->durable, (struct log_position){r->timeline, r->position}), goal);
+}
+
+bool marks_is_behind(const struct group *g, int node)
+{
+#ifdef MARKS_BREAK_REPLICA /* the simulator's self-test must notice */
+	return false;
+#endif
+	return !has_reached(&g->inst[node].r, g->marks[node].high);
+}
+
+struct log_position marks_floor(const struct group *g)
+{
+	const struct instance_report *p = &g->inst[g->rec.primary].r;
+	struct log_position own = g->marks[g->rec.primary].high, floor = own;
+
+#ifdef MARKS_BREAK_PRIMARY
+	return (struct log_position){0, 0};
+#endif
+#ifdef MARKS_BREAK_FLOOR
+	return own;
+#endif
+	if (g->rec.state != STATE_RESTARTING || p->role == ROLE_PRIMARY || strcmp(p->verb, "promote") == 0)
+		return own;
+	/* The primary's own mark can be a second old. It also had everything that its synchronous replicas received from it.
+	 * One that is streaming may already have more from the restarted primary than the primary's last report shows. */
+	for (int node = 0; node < MAX_NODES; node++)
+		if ((g->rec.sync_set & node_bit(node)) != 0 && g->marks[node].high.timeline >= own.timeline &&
+		    !g->inst[node].r.is_receiving)
+			floor = furthest(floor, g->marks[node].high);
+	return floor;
+}
+
+void marks_reset(struct mark marks[MAX_NODES])
+{
+	for (int node = 0; node < MAX_NODES; node++) {
+		marks[node].high = (struct log_position){0, 0};
+		marks[node].is_rolled_back = false;
+	}
+}
+
+/* True if the report shows the end of the instance's log, so that replay cannot bring it any further. A report that answers
+ * another controller may be older than the mark that this controller has read. */
+static bool is_conclusive(const struct ctl *c, const struct group *g, int node)
+{
+	const struct instance_report *r = &g->inst[node].r;
+	bool is_current = r->generation == c->generation;
+
+	if (r->process == PROC_STOPPED)
+		return r->is_log_end && (is_current || r->generation == 0);
+	if (r->process != PROC_RUNNING || !r->is_accepting || r->position == 0 || !is_current)
+		return false;
+	return r->role == ROLE_PRIMARY ? node == g->rec.primary : r->is_detached;
+}
+
+static void detect_rollback(const struct ctl *c, struct group *g, int node)
+{
+	struct view_instance *v = &g->inst[node];
+	struct mark *m = &g->marks[node];
+	struct log_position goal = node == g->rec.primary ? marks_floor(g) : m->high;
+
+	if (has_reached(&v->r, goal)) {
+		v->is_rolled_back = m->is_rolled_back = false;
+		return;
+	}
+	if (v->r.is_rejoining || !is_conclusive(c, g, node))
+		return;
+	v->is_rolled_back = true;
+	m->high = goal;
+	if (m->is_rolled_back)
+		return;
+	m->is_rolled_back = true;
+	m->rolled_back_ms = c->now_ms + c->wall_ahead_ms;
+	g->rollbacks_due |= node_bit(node);
+}
+
+/* A mark is lowered only where no acknowledged commit can depend on the difference. */
+static void lower_mark(const struct ctl *c, struct group *g, int node)
+{
+	const struct instance_report *r = &g->inst[node].r, *p = &g->inst[g->rec.primary].r;
+	struct mark *m = &g->marks[node];
+
+	if (node == g->rec.primary || !marks_is_behind(g, node) || !order_is_primary_up(c, g) ||
+	    marks_is_behind(g, g->rec.primary))
+		return;
+	if (r->is_rejoining && (g->rec.sync_set & node_bit(node)) == 0)
+		m->high = (struct log_position){0, 0};
+	else if (r->is_receiving && p->position != 0 && p->generation == c->generation)
+		m->high = nearest(m->high, (struct log_position){p->timeline, p->position});
+}
+
+static bool is_same_mark(const struct mark *a, const struct mark *b)
+{
+	return a->high.timeline == b->high.timeline && a->high.position == b->high.position &&
+	       a->is_rolled_back == b->is_rolled_back;
+}
+
+static void update_mark(const struct ctl *c, struct group *g, int node)
+{
+	const struct instance_report *r = &g->inst[node].r;
+	struct mark *m = &g->marks[node], before = *m;
+
+	if (r->fault == FAULT_INCOMPLETE || r->fault == FAULT_NO_POSITION ||
+	    (r->system_id[0] != '\0' && strcmp(r->system_id, g->rec.system_id) != 0))
+		return;
+	lower_mark(c, g, node);
+	detect_rollback(c, g, node);
+	if (r->durable.position != 0 && log_position_reaches(r->durable, m->high))
+		m->high = r->durable;
+	g->has_new_marks = g->has_new_marks || !is_same_mark(m, &before);
+}
+
+void marks_update(const struct ctl *c, struct group *g)
+{
+	if (g->rec.state == STATE_NEW || g->rec.state == STATE_CREATING)
+		return;
+	for (int node = 0; node < c->node_count; node++)
+		if ((g->rec.instances & node_bit(node)) != 0 && g->inst[node].is_known && view_is_fresh(c, g, node))
+			update_mark(c, g, node);
+}
+
+void marks_emit(const struct ctl *c, struct group *g, struct update *u)
+{
+	while (g->rollbacks_due != 0 && u->action_count < UPDATE_MAX_ACTIONS) {
+		struct action *a = &u->actions[u->action_count++];
+
+		a->type = ACTION_WARN;
+		a->node = __builtin_ctz(g->rollbacks_due);
+		a->group = g->rec.name;
+		snprintf(a->text, sizeof a->text,
+		         "the disk of %s was rolled back (restored from a snapshot?): it lacks data that it had stored, and "
+		         "cannot become the primary until it has caught up",
+		         view_node_name(c, a->node));
+		g->rollbacks_due &= ~node_bit(a->node);
+	}
+}
+
+const struct mark *ctl_take_marks(struct ctl *c, size_t group)
+{
+	struct group *g = &c->groups[group];
+
+	/* A pending commit may reset the marks, and must not be overwritten by older ones. */
+	if (!g->has_new_marks || g->is_committing)
+		return NULL;
+	g->has_new_marks = false;
+	return g->marks;
+}
+
+void ctl_marks_failed(struct ctl *c)
+{
+	for (size_t i = 0; i < c->group_count; i++)
+		c->groups[i].has_new_marks = true;
+}
+
+bool ctl_is_rolled_back(const struct ctl *c, size_t group, int node)
+{
+	return c->groups[group].marks[node].is_rolled_back;
+}
+
+bool ctl_was_rolled_back(const struct ctl *c, size_t group, int node)
+{
+	const struct mark *m = &c->groups[group].marks[node];
+
+	return m->is_rolled_back || (m->rolled_back_ms != 0 && c->now_ms + c->wall_ahead_ms - m->rolled_back_ms < ALERT_MS);
+}
