@@ -6,6 +6,7 @@ import time
 import pytest
 
 from dbd import CREATE, FAST, IMMEDIATE, OK, PRIMARY, PROMOTE, START, STOP, STOPPED, TIMEOUT, ms_since, now_ns
+from stopwatch import Stopwatch
 
 pytestmark = pytest.mark.parametrize("user", ["fake"], indirect=True)
 
@@ -24,7 +25,7 @@ def promote(n, epoch):
     return n.ask(PROMOTE, epoch=epoch, deadline_ns=now_ns() + 50 * 10**9)
 
 
-def note(n, text, seconds=20):
+def note(n, text, seconds=60):
     """The first event with `text` that the guard tells of. It may have come before the reply to the verb that caused it."""
     end = time.monotonic() + seconds
     while not (found := [m for m in n.notes if text in m.text.decode()]):
@@ -84,8 +85,9 @@ def test_an_immediate_stop_waits_for_no_hook(user, node, file):
 def test_a_change_of_role_is_told_and_nobody_waits_for_it(user, node, file):
     n = standby(node, on_role_change=("echo $MHA_OLD_ROLE $MHA_ROLE >>$MHA_TEST; test $MHA_ROLE = replica || sleep 100", 3))
     note(n, "on_role_change is done")
-    start = time.monotonic()
-    assert promote(n, 1).rc == OK and ms_since(start) < 2900
+    with Stopwatch() as watch:
+        assert promote(n, 1).rc == OK
+    assert watch.is_within(2900)
     assert note(n, "on_role_change failed").rc == TIMEOUT
     assert file.read_text() == "none replica\nreplica primary\n"
 

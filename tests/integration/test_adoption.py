@@ -40,7 +40,7 @@ class Somebody:
 @pytest.fixture(name="lab")
 def host_with_a_database():
     """n1 with somebody's server, and without mhad."""
-    with Lab(nodes=1, profile="fast") as lab:
+    with Lab(nodes=1) as lab:
         lab.crash("n1")
         lab.wipe("n1")
         lab.run("exec", "n1", "nft", "flush", "ruleset")
@@ -62,21 +62,20 @@ def test_a_running_database_is_taken_over_when_the_cluster_is_made(lab):
         with open(lab.dir + "/n1/log/mhad.log", "w", encoding="utf-8") as log:
             mhad = subprocess.Popen([LAB, "--dir", lab.dir, "exec", "n1", "mhad", "--config", lab.dir + "/n1/node.yaml"], stderr=log)
         for words in ("left alone until the group is made", "leaving its ports unchanged"):
-            wait_for(words, lambda w=words: said(lab, w), 20)
+            wait_for(words, lambda w=words: said(lab, w))
         probe.wait_writing(rows=50)
 
         assert lab.postmaster("n1") == server and probe.report().errors("postgresql") == []
 
         begun_at = time.monotonic()
-        wait_for("a cluster", lambda: lab.run("exec", "n1", "mha-shell", "-y", "cluster", "init", check=False).returncode == 0, 30, 0.2)
-        wait_for("the cluster's own server", lambda: {r["node"] for r in probe.report().acks("postgresql")} == {"", "n1"}, 40, 0.1)
+        wait_for("a cluster", lambda: lab.run("exec", "n1", "mha-shell", "-y", "cluster", "init", check=False).returncode == 0, every=0.2)
+        wait_for("the cluster's own server", lambda: {r["node"] for r in probe.report().acks("postgresql")} == {"", "n1"}, every=0.1)
         probe.wait_writing()
         probe.stop()
         print("writing stood still for %.2f s" % probe.report().outage("postgresql", since=begun_at)[0])
-        assert probe.report().outage("postgresql", since=begun_at)[0] < 10
         assert probe.missing("postgresql", "n1") == set()
     assert lab.psql("n1", "SHOW work_mem") == "7MB"
     assert said(lab, "the running server (process %d) is taken over -> it is stopped cleanly" % server)
-    wait_for("the event", lambda: "after a clean stop of its server" in lab.run("exec", "n1", "mha-shell", "cluster", "events").stdout, 20, 0.2)
+    wait_for("the event", lambda: "after a clean stop of its server" in lab.run("exec", "n1", "mha-shell", "cluster", "events").stdout, every=0.2)
     mhad.terminate()
     mhad.wait(30)

@@ -81,7 +81,7 @@ def short_folder():
 
 @pytest.fixture(name="hosts", scope="module")
 def three_hosts(folder, request):
-    hosts = [Host(folder, n, getattr(request.module, "MORE", "sql: {auth: off}\n"), profile=getattr(request.module, "PROFILE", "fast")) for n in ADDRESSES]
+    hosts = [Host(folder, n, getattr(request.module, "MORE", "sql: {auth: off}\n"), profile=getattr(request.module, "PROFILE", "default")) for n in ADDRESSES]
     try:
         assert "stays closed" in wait_for("the reason of the closed port", lambda: "stays closed" in hosts[0].log() and hosts[0].log())
         wait_for("a cluster of one", lambda: hosts[0].shell("cluster", "init").returncode == 0)

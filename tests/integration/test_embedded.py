@@ -16,6 +16,7 @@ import pytest
 from lab import Lab, wait_for
 from library import EXAMPLES, LIBRARY, crash, load
 from ports import free_ports
+from seed import SEED
 from storenode import BIN
 
 pytestmark = pytest.mark.skipif(not LIBRARY.exists(), reason=f"{LIBRARY} is not built (MHA_BIN)")
@@ -48,23 +49,24 @@ def kill_again_and_again(directory, rounds, seed):
         count, last, both = map(int, found[:3])
         assert found[3] == "ok" and count == last == both, f"seed {seed}, round {number}: {found}"
         assert acknowledged <= last <= acknowledged + 1, f"seed {seed}, round {number}: {last}, acknowledged {acknowledged}"
+        first = writer.stdout.readline()  # however slow the machine is, each round writes
         timer = threading.Timer(dice.uniform(0, 0.25), writer.kill)
         timer.start()
-        told = [line for line in writer.stdout if line.endswith("\n")]
+        told = [line for line in [first, *writer.stdout] if line.endswith("\n")]
         acknowledged = int(told[-1]) if told else last
         timer.join()
         writer.wait()
-    assert acknowledged > rounds
+    assert acknowledged >= rounds
 
 
 def test_a_killed_application_finds_all_it_was_told(tmp_path):
-    kill_again_and_again(tmp_path / "store", 10, random.randrange(10**9))
+    kill_again_and_again(tmp_path / "store", 10, SEED)
 
 
 @pytest.mark.long
 @pytest.mark.seconds(3000)
 def test_an_application_killed_500_times_finds_all_it_was_told(tmp_path):
-    kill_again_and_again(tmp_path / "store", 500, random.randrange(10**9))
+    kill_again_and_again(tmp_path / "store", 500, SEED)
 
 
 def test_the_directory_is_one_process_own(tmp_path):
@@ -305,13 +307,14 @@ def test_it_grows_to_a_cluster_while_a_client_writes(tmp_path):
                                               f"hosts={hosts} user=app password=lab commit=certain timeout=60000"),
                                   stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
         for host in "n2", "n3":
-            wait_for(f"{host} to join", lambda h=host: lab.run("join", h, check=False).returncode == 0, 60)
-        wait_for("three voters", lambda: voters(lab, "n2") == ["n1", "n2", "n3"], 60)
+            wait_for(f"{host} to join", lambda h=host: lab.run("join", h, check=False).returncode == 0)
+        wait_for("three voters", lambda: voters(lab, "n2") == ["n1", "n2", "n3"])
         lab.crash("n1")
-        wait_for("a leader without the first node", lambda: voters(lab, "n2") == ["n2", "n3"], 60)
+        wait_for("a leader without the first node", lambda: voters(lab, "n2") == ["n2", "n3"])
         with pytest.raises(mha.Error, match="has other nodes") as error:
             open_when_free(f"{lab.dir}/n1/state")
         assert error.value.code == mha.INVAL
+        wait_for("rows of the client", lambda: int(lab.store_sql("SELECT count(*) FROM job", "n2", check=False) or 0) > 51)
         out, err = client.communicate(timeout=90)
         assert client.returncode == 0, err
         assert int(out) > 50

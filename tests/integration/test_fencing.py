@@ -11,12 +11,11 @@ from lab import Lab, wait_for
 pytestmark = pytest.mark.lab
 
 PATIENCE_S = 10  # so long a primary hears no controller before its group's failsafe counts
-VOTER_SILENCE_S = 3  # longer than one lease, in which a voter that has just started grants nothing
 
 
 @pytest.fixture(scope="module", name="lab")
 def three_nodes():
-    with Lab(nodes=3, profile="fast") as lab:
+    with Lab(nodes=3) as lab:
         yield lab
 
 
@@ -29,9 +28,9 @@ def log_of(lab, host):
     return "".join(out)
 
 
-def wait_log(lab, host, text, since=0, seconds=40):
+def wait_log(lab, host, text, since=0):
     """Until the host's log says `text` oftener than `since` times."""
-    wait_for("\"%s\" in the log of %s" % (text, host), lambda: log_of(lab, host).count(text) > since, seconds, 0.2)
+    wait_for("\"%s\" in the log of %s" % (text, host), lambda: log_of(lab, host).count(text) > since, every=0.2)
 
 
 @contextlib.contextmanager
@@ -55,8 +54,8 @@ def configure(lab, host, lines):
     for program in ("mha-dbd", "mhad"):
         pids = lab.pids(host, program)
         lab.signal(pids[0] if program == "mha-dbd" else lab.children_of_program(host, program))
-    wait_for("a new control process", lambda: lab.children_of_program(host, "mhad"), 30)
-    time.sleep(VOTER_SILENCE_S)
+    wait_for("a new control process", lambda: lab.children_of_program(host, "mhad"))
+    time.sleep(lab.lease_s + 1)  # a voter that has just started grants nothing for one lease
 
 
 def events(lab):
@@ -84,7 +83,7 @@ def test_a_candidate_whose_check_fails_is_passed_over(lab):
     lab.wait_redundant()
     lab.signal(lab.postmaster(primary))
     assert lab.wait_primary(not_this=primary) == willing
-    wait_for("an event of the hook", lambda: "group main on %s: hook on_role_change failed" % willing in events(lab), 20, 0.5)
+    wait_for("an event of the hook", lambda: "group main on %s: hook on_role_change failed" % willing in events(lab), every=0.5)
     said = events(lab)
     assert "%s cannot be promoted (promote: before_promote: exit 1: no licence here) -> fail over again" % refusing in said
     with open(licence, "w", encoding="ascii"):
@@ -93,7 +92,7 @@ def test_a_candidate_whose_check_fails_is_passed_over(lab):
 
 def test_words_in_another_encoding_cost_no_lease():
     """They ride on the heartbeats that ask for the lease of the new primary, whose hook fails with a sentence in GBK."""
-    with Lab(nodes=3, profile="fast") as lab:
+    with Lab(nodes=3) as lab:
         primary = lab.wait_primary()
         target = others(lab, primary)[0]
         words = os.path.join(lab.dir, "words")
@@ -103,8 +102,8 @@ def test_words_in_another_encoding_cost_no_lease():
         lab.wait_redundant()
         lab.shell(lab.status()["leader"], "-y", "group", "switchover", "main", "--to", target, timeout=120)
         epoch = lab.group()["epoch"]
-        wait_for("an event of the hook", lambda: "group main on %s: hook on_role_change failed" % target in events(lab), 20, 0.5)
-        time.sleep(3)  # three leases
+        wait_for("an event of the hook", lambda: "group main on %s: hook on_role_change failed" % target in events(lab), every=0.5)
+        time.sleep(1.5 * lab.lease_s)
         group = lab.group(lab.wait_redundant())
         assert (group["primary"], group["epoch"]) == (target, epoch)
         assert "invalid frame" not in log_of(lab, primary)
@@ -131,7 +130,7 @@ def test_nobody_takes_over_before_the_old_primary_is_known_to_be_off(lab):
     lab.cut(primary)
     try:
         lab.wait_reason("the power switch does not answer")
-        time.sleep(2)  # two leases: without `required` another primary would be there
+        time.sleep(1.5 * lab.lease_s)  # without `required` another primary would be there
         assert lab.primary() == primary
         with open(os.path.join(lab.dir, "fence-works"), "w", encoding="ascii"):
             pass
@@ -150,14 +149,14 @@ def test_without_the_store_a_primary_goes_on_while_every_member_answers(lab):
         probe.wait_writing()
         with store_outage(lab, others(lab, primary)):
             wait_log(lab, primary, "has heard no controller")
-            time.sleep(2)  # two leases
+            time.sleep(1.5 * lab.lease_s)
             report = probe.wait_writing()
             assert report.errors("postgresql") == []
             # One member less: the majority that is left would do for the lease, and does not do for failsafe.
             lab.cut(others(lab, primary)[1])
             cut_at = time.monotonic()
-            wait_for("the primary to be ended", lambda: not lab.pids(primary, "postgres"), 20)
-            assert not probe.report().acked_since("postgresql", cut_at + 3)
+            wait_for("the primary to be ended", lambda: not lab.pids(primary, "postgres"))
+            assert not probe.report().acked_since("postgresql", cut_at + lab.lease_s + 2)
             lab.heal(others(lab, primary)[1])
         lab.wait_redundant()
         probe.wait_writing()
@@ -184,7 +183,7 @@ class Dog:
 
 @pytest.mark.long
 def test_a_watchdog_is_fed_by_a_primary_and_disarmed_when_its_server_has_ended():
-    with Lab(nodes=3, profile="default") as lab:
+    with Lab(nodes=3) as lab:
         lab.wait_redundant()
         primary = lab.wait_primary()
         lacking, other = others(lab, primary)
@@ -196,11 +195,11 @@ def test_a_watchdog_is_fed_by_a_primary_and_disarmed_when_its_server_has_ended()
         lab.shell(lab.status()["leader"], "group", "tag", "main", lacking, "priority=5")
         lab.wait_redundant()
         dog.read()
-        wait_for("food", lambda: set(dog.read()) == {"+"}, 5)
+        wait_for("food", lambda: set(dog.read()) == {"+"})
         lab.cut(primary)
         try:
-            wait_for("the end of the server", lambda: not lab.pids(primary, "postgres"), 20)
-            wait_for("the watchdog to be disarmed", lambda: "V" in dog.read(), 5, 0.01)
+            wait_for("the end of the server", lambda: not lab.pids(primary, "postgres"))
+            wait_for("the watchdog to be disarmed", lambda: "V" in dog.read(), every=0.01)
             assert lab.wait_primary(not_this=primary) == other
         finally:
             lab.heal(primary)

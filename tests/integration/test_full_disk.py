@@ -27,7 +27,7 @@ def small():
                 volumes[host] = Volume("%s/%s/state/store" % (lab.dir, host), SIZE)
                 lab.start(host)
                 lab.wait_redundant()
-                wait_for("the store of %s to answer" % host, lambda h=host: lab.store_sql("SELECT 1", h, check=False) == "1", 30)
+                wait_for("the store of %s to answer" % host, lambda h=host: lab.store_sql("SELECT 1", h, check=False) == "1")
             yield lab, volumes
         finally:
             for host in lab.hosts:
@@ -50,7 +50,7 @@ def lead(lab, host):
             lab.run("exec", now, "psql", "-XqAt", "host=%s/%s/run port=%s dbname=mha user=mha" % (lab.dir, now, port),
                     "-c", "CALL mha_transfer('%s')" % raft_id, check=False)
         return now == host
-    wait_for("%s to lead" % host, asked, 40, 0.5)
+    wait_for("%s to lead" % host, asked, every=0.5)
 
 
 def write_big(lab, rows):
@@ -87,10 +87,9 @@ def stores_its_part(lab, volume):
     def check():
         write_big(lab, 5)
         return newest(volume) > before
-    wait_for("the store to keep what is new", check, 60, 0.5)
+    wait_for("the store to keep what is new", check, every=0.5)
 
 
-@pytest.mark.seconds(240)
 @pytest.mark.long
 def test_a_full_disk_costs_its_node_the_leadership_and_nobody_a_row(small):
     lab, volumes = small
@@ -101,7 +100,7 @@ def test_a_full_disk_costs_its_node_the_leadership_and_nobody_a_row(small):
 
         # before: below 200 MB
         volumes["n1"].fill(150)
-        wait_for("the event", lambda: "node n1: " in events(lab) and "free some space" in events(lab), 20, 0.5)
+        wait_for("the event", lambda: "node n1: " in events(lab) and "free some space" in events(lab), every=0.5)
         assert '"obj":"disk"' in log_of(lab, "n1") and leader(lab) == "n1"
         disk = {n["node"]: n for n in json.loads(lab.shell("n3", "-f", "json", "store", "status").stdout)["nodes"]}
         assert 0 < disk["n1"]["free_mb"] < 200 <= disk["n3"]["free_mb"]
@@ -109,7 +108,7 @@ def test_a_full_disk_costs_its_node_the_leadership_and_nobody_a_row(small):
         # below the limit, here a policy, it leads no longer
         lab.shell("n3", "-y", "cluster", "set", "disk_leader_mb", "100")
         volumes["n1"].fill(80)
-        wait_for("another leader", lambda: leader(lab) not in (None, "n1"), 30, 0.5)
+        wait_for("another leader", lambda: leader(lab) not in (None, "n1"), every=0.5)
         assert "transferring leadership to" in log_of(lab, "n1")
 
         # full: the others go on; it holds what it has, and needs no restart to come back
@@ -121,7 +120,7 @@ def test_a_full_disk_costs_its_node_the_leadership_and_nobody_a_row(small):
         assert files_of(volumes["n1"]) == stuck and volumes["n1"].free_mb() == 0
         volumes["n1"].clear()
         stores_its_part(lab, volumes["n1"])
-        wait_for("the end of the alarm", lambda: "free for the store again" in events(lab), 20, 0.5)
+        wait_for("the end of the alarm", lambda: "free for the store again" in events(lab), every=0.5)
 
         # full while it restarts: it waits, and says so once
         volumes["n1"].eat()
@@ -129,11 +128,11 @@ def test_a_full_disk_costs_its_node_the_leadership_and_nobody_a_row(small):
         stuck = files_of(volumes["n1"])
         lab.crash("n1")
         lab.start("n1")
-        wait_for("the store to wait", lambda: "the disk is full under" in log_of(lab, "n1"), 30)
+        wait_for("the store to wait", lambda: "the disk is full under" in log_of(lab, "n1"))
         probe.wait_writing()
         assert files_of(volumes["n1"]) == stuck and log_of(lab, "n1").count("the disk is full under") == 1
         volumes["n1"].clear()
-        wait_for("the store to start", lambda: "enough space is free again" in log_of(lab, "n1"), 30)
+        wait_for("the store to start", lambda: "enough space is free again" in log_of(lab, "n1"))
         stores_its_part(lab, volumes["n1"])
         probe.wait_writing()
         probe.stop()
@@ -141,7 +140,6 @@ def test_a_full_disk_costs_its_node_the_leadership_and_nobody_a_row(small):
 
 
 @pytest.mark.long
-@pytest.mark.seconds(240)
 def test_two_full_disks_of_three_stop_the_writing_and_room_starts_it_again(small):
     lab, volumes = small
     lab.store_sql("CREATE TABLE big (a INTEGER PRIMARY KEY, b BLOB)", "n3")
@@ -155,15 +153,15 @@ def test_two_full_disks_of_three_stop_the_writing_and_room_starts_it_again(small
             before = len(probe.report().acked_ids("store"))
             threading.Event().wait(2)
             return len(probe.report().acked_ids("store")) == before
-        wait_for("the writing to stop", has_stopped, 90)
+        wait_for("the writing to stop", has_stopped)
         volumes["n2"].clear()
-        probe.wait_writing(seconds=60)
+        probe.wait_writing()
         volumes["n1"].clear()
         stores_its_part(lab, volumes["n1"])
         probe.wait_writing()
         probe.stop()
         assert not probe.missing("store", "n3")
         lab.crash("n3")  # what the two others hold is all of it
-        wait_for("a leader of the two", lambda: leader(lab) in ("n1", "n2"), 40, 0.5)
-        wait_for("the two to answer", lambda: lab.store_sql("SELECT 1", "n1", check=False) == "1", 30)
+        wait_for("a leader of the two", lambda: leader(lab) in ("n1", "n2"), every=0.5)
+        wait_for("the two to answer", lambda: lab.store_sql("SELECT 1", "n1", check=False) == "1")
         assert not probe.missing("store", "n1")

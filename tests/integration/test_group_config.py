@@ -186,11 +186,12 @@ def test_a_restart_comes_at_its_time_unless_it_is_cancelled(lab):
     assert group(lab, "cancel", "main", check=False).returncode == 5
     since = "SELECT pg_postmaster_start_time()"
     before = show(lab, replica, since)
+    asked = time.time()
     group(lab, "restart", "main", replica, "--at", "+4s", "-y")
-    assert show(lab, replica, since) == before
     wait_for("the restart", lambda: show(lab, replica, since) not in ("", before))
+    assert float(show(lab, replica, "SELECT extract(epoch FROM pg_postmaster_start_time())")) > asked + 3
     wait_for("its end", lambda: lab.group()["restart"]["result"] == "ok")
-    assert lab.group()["planned"] == ""
+    assert known_group(lab)["planned"] == ""
 
 
 def test_a_replica_alone_is_restarted_without_touching_the_primary(lab):

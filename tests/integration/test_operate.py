@@ -17,7 +17,7 @@ PROMETHEUS = os.path.join(REPO, "contrib", "prometheus")
 
 @pytest.fixture(scope="module", name="lab")
 def two_nodes():
-    with Lab(nodes=2, arbiter=True, profile="fast") as lab:
+    with Lab(nodes=2, arbiter=True) as lab:
         lab.wait_redundant()
         yield lab
 
@@ -46,17 +46,17 @@ def test_load_balancers_find_primary_and_replicas(lab):
     for wanted, paths in ((200, yes), (503, no)):
         for host in paths:
             for path in paths[host]:
-                wait_for("%d from %s%s" % (wanted, host, path), lambda h=host, p=path, w=wanted: ask(lab, h, p)[0] == w, 15, 0.2)
+                wait_for("%d from %s%s" % (wanted, host, path), lambda h=host, p=path, w=wanted: ask(lab, h, p)[0] == w, every=0.2)
     assert ask(lab, replica, "/replica?lag=far")[0] == 400
     lab.shell(primary, "group", "tag", "main", replica, "nofailover=yes")
-    wait_for("the new tag", lambda: ask(lab, replica, "/replica?tag_nofailover=yes")[0] == 200, 20, 0.5)
+    wait_for("the new tag", lambda: ask(lab, replica, "/replica?tag_nofailover=yes")[0] == 200, every=0.5)
     lab.shell(primary, "group", "tag", "main", replica, "nofailover=no")
     lab.shell(primary, "group", "tag", "main", replica, "noloadbalance=yes")
     for path in ("/replica", "/read-only", "/synchronous"):
-        wait_for("503 from %s" % path, lambda p=path: ask(lab, replica, p)[0] == 503, 20, 0.5)
+        wait_for("503 from %s" % path, lambda p=path: ask(lab, replica, p)[0] == 503, every=0.5)
     assert "tagged noloadbalance" in ask(lab, replica, "/replica")[1] and ask(lab, replica, "/readiness")[0] == 200
     lab.shell(primary, "group", "tag", "main", replica, "noloadbalance=no")
-    wait_for("200 from /replica", lambda: ask(lab, replica, "/replica")[0] == 200, 20, 0.5)
+    wait_for("200 from /replica", lambda: ask(lab, replica, "/replica")[0] == 200, every=0.5)
 
 
 def test_a_replica_that_hangs_gets_no_clients(lab):
@@ -66,11 +66,11 @@ def test_a_replica_that_hangs_gets_no_clients(lab):
     lab.signal(frozen, signal.SIGSTOP)
     try:
         for path in ("/replica", "/read-only"):
-            wait_for("503 from %s" % path, lambda p=path: ask(lab, replica, p)[0] == 503, 20, 0.5)
+            wait_for("503 from %s" % path, lambda p=path: ask(lab, replica, p)[0] == 503, every=0.5)
         assert "is not responding" in ask(lab, replica, "/replica")[1]
     finally:
         lab.signal(frozen, signal.SIGCONT)
-    wait_for("200 from /replica", lambda: ask(lab, replica, "/replica")[0] == 200, 20, 0.5)
+    wait_for("200 from /replica", lambda: ask(lab, replica, "/replica")[0] == 200, every=0.5)
     lab.wait_redundant()
 
 

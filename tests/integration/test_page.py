@@ -16,7 +16,7 @@ PICTURES = os.environ.get("MHA_SCREENSHOTS")
 
 @pytest.fixture(scope="module", name="lab")
 def three_nodes():
-    with Lab(nodes=3, profile="default") as lab:
+    with Lab(nodes=3) as lab:
         yield lab
 
 

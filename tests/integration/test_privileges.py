@@ -1,5 +1,6 @@
 """What the processes of a running node may do, who may read what they write, and that no secret shows anywhere."""
 
+import contextlib
 import os
 import re
 import signal
@@ -77,15 +78,24 @@ def test_nothing_that_a_node_writes_is_open_to_others(lab):
         assert stat.S_IMODE(os.stat(os.path.join(state, name)).st_mode) == mode, name
 
 
-def replaced(lab, program, log_says, seconds=60):
-    old = lab.pids("n1", program)
+def replaced(lab, program, log_says):
+    """Freezes the process that mhad's parent started. A guard's workers are of the same program, and come and go."""
+    parent = lab.pids("n1", "mhad")[0]
+
+    def supervised():
+        found = []
+        for pid in lab.pids("n1", program):
+            with contextlib.suppress(OSError):  # it has ended meanwhile
+                found += [pid] if lab.parent_of(pid) == parent else []
+        return found
+
+    def is_logged():
+        with open(os.path.join(lab.dir, "n1", "log", "mhad.log"), encoding="utf-8", errors="replace") as f:
+            return re.search(log_says, f.read())
+    old, = wait_for("a running %s" % program, supervised)
     lab.signal(old, signal.SIGSTOP)
-    try:
-        wait_for("another %s" % program, lambda: [p for p in lab.pids("n1", program) if p not in old], seconds)
-    finally:
-        lab.signal([p for p in old if os.path.exists("/proc/%d" % p)], signal.SIGCONT)
-    with open(os.path.join(lab.dir, "n1", "log", "mhad.log"), encoding="utf-8", errors="replace") as f:
-        assert re.search(log_says, f.read())
+    wait_for("the reason in the log", is_logged)
+    wait_for("another %s" % program, lambda: supervised() not in ([], [old]))
 
 
 def test_a_frozen_guard_of_another_user_is_replaced(lab):

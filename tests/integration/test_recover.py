@@ -21,7 +21,6 @@ def yaml_of(lab, host):
     return "%s/%s/node.yaml" % (lab.env["LAB_DIR"], host)
 
 
-@pytest.mark.seconds(200)
 def test_a_survivor_goes_on_alone_and_an_old_majority_cannot_touch_it(tmp_path):
     with Lab(nodes=3, engine="none") as lab:
         lab.store_sql("CREATE TABLE t (a INTEGER PRIMARY KEY, b TEXT)", "n1")
@@ -55,13 +54,13 @@ def test_a_survivor_goes_on_alone_and_an_old_majority_cannot_touch_it(tmp_path):
                     return False
             return check
 
-        wait_for("the survivor to write", writes(2), 40)
+        wait_for("the survivor to write", writes(2))
         # the old majority wakes up, elects a leader and asks its old member to follow
         before = {h: generations(lab, h) for h in rest}
         for host in rest:
             lab.start(host)
-        wait_for("the old majority to lead itself", lambda: any(generations(lab, h) > before[h] for h in rest), 60)
-        wait_for("the survivor to write beside them", writes(3), 20)
+        wait_for("the old majority to lead itself", lambda: any(generations(lab, h) > before[h] for h in rest))
+        wait_for("the survivor to write beside them", writes(3))
         assert lab.store_sql("SELECT group_concat(a) FROM t", best).strip() == "1,2,3"
         assert mha(lab, best, "SELECT group_concat(name) FROM node").strip() == best
         assert int(mha(lab, best, "SELECT generation FROM controller")) > 1000000

@@ -223,7 +223,7 @@ def test_a_full_disk_under_the_store_is_named(hosts):
 @pytest.mark.lab
 def test_a_data_directory_of_another_system_is_refused_and_kept():
     postgres = pwd.getpwnam("postgres")
-    with Lab(nodes=2, profile="fast") as lab:
+    with Lab(nodes=2) as lab:
         lab.wait_redundant()
         lab.crash("n2")
         data = lab.dir + "/n2/pg/data"
@@ -239,7 +239,7 @@ def test_a_data_directory_of_another_system_is_refused_and_kept():
             except (AssertionError, StopIteration, KeyError):
                 return None
 
-        text = wait_for("the refusal", error, seconds=60)
+        text = wait_for("the refusal", error)
         assert "system identifier" in text and "move it away" in text
         time.sleep(3)  # long enough for several retries: it must not have been replaced by a clone meanwhile
         assert open(data + "/global/pg_control", "rb").read() == control

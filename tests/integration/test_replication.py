@@ -25,7 +25,7 @@ def group(lab, *args, host=None, **more):
 
 def patiently(lab, *args, host=None):
     """Right after a failover or a change of policy another controller may just begin."""
-    wait_for("mha-shell group " + " ".join(args), lambda: group(lab, *args, host=host, check=False).returncode == 0, 30, 0.3)
+    wait_for("mha-shell group " + " ".join(args), lambda: group(lab, *args, host=host, check=False).returncode == 0, every=0.3)
 
 
 def edit(lab, *words):
@@ -85,7 +85,7 @@ def test_a_replica_follows_another_one_as_long_as_that_can_be(lab):
     lab.crash(near)
     wait_for("the primary as upstream", lambda: instance(lab, far).get("upstream") == first and instance(lab, far)["state"] == "running")
     lab.start(near)
-    wait_for("the cascade again", lambda: instance(lab, far).get("upstream") == near, 60)
+    wait_for("the cascade again", lambda: instance(lab, far).get("upstream") == near)
     edit(lab, far + ":follow=")
     wait_for("the primary as upstream", lambda: instance(lab, far).get("upstream") == first)
 
@@ -194,7 +194,7 @@ def test_a_consumer_of_a_logical_slot_misses_nothing_after_a_switchover_and_a_fa
         assert seen == set(range(1, written + 1))
 
         lab.wait_redundant()
-        wait_for("copies that are ready", lambda: not any(instance(lab, h).get("config_text") for h in lab.data_hosts), 60)
+        wait_for("copies that are ready", lambda: not any(instance(lab, h).get("config_text") for h in lab.data_hosts))
         write(second)
         lab.crash(second)
         third = lab.wait_primary(second)
@@ -203,7 +203,7 @@ def test_a_consumer_of_a_logical_slot_misses_nothing_after_a_switchover_and_a_fa
         assert seen == set(range(1, written + 1))
         lab.start(second)
         lab.wait_redundant()
-        wait_for("a copy for the old primary too", lambda: not instance(lab, second).get("config_text"), 60)
+        wait_for("a copy for the old primary too", lambda: not instance(lab, second).get("config_text"))
 
 
 def set_encryption(lab, host, mode):
@@ -215,15 +215,14 @@ def set_encryption(lab, host, mode):
         f.writelines(lines)
     with open(os.path.join(lab.dir, host, "mhad.pid"), encoding="ascii") as f:
         lab.signal(int(f.read()), signal.SIGTERM)
-    wait_for("the end of mhad", lambda: not lab.run("pids", host).stdout.strip(), 60)
+    wait_for("the end of mhad", lambda: not lab.run("pids", host).stdout.strip())
     lab.start(host)
     lab.wait_redundant()
 
 
 @pytest.mark.long
-@pytest.mark.seconds(600)
 def test_encryption_is_switched_on_node_by_node_while_an_application_writes():
-    with Lab(nodes=3, profile="fast") as lab:
+    with Lab(nodes=3) as lab:
         lab.wait_redundant()
         with lab.probe("encrypt", targets=("postgresql",)) as probe:
             for mode in ("preferred", "required"):

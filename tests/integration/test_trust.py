@@ -14,6 +14,7 @@ import subprocess
 import tempfile
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -33,7 +34,7 @@ class Node:
         self.config = self.dir / "node.yaml"
         self.peer_port = ports
         self.config.write_text(
-            "cluster: t\nnode: %s\naddress: %s\nports: {peer: %d, raft: %d, sql: %d}\nstate_dir: %s/state\nrun_dir: %s/run\nprofile: fast\nsql: {auth: off}\n%s"
+            "cluster: t\nnode: %s\naddress: %s\nports: {peer: %d, raft: %d, sql: %d}\nstate_dir: %s/state\nrun_dir: %s/run\nprofile: default\nsql: {auth: off}\n%s"
             % (self.name, self.address, ports, ports + 1, ports + 2, self.dir, self.dir, tls))
         self.log = self.dir / "log"
         self.process, self.env = None, None
@@ -130,7 +131,7 @@ def https_json(node, method, path, body="", admin=None, source=""):
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     if admin:
         context.load_cert_chain(str(admin / "admin.pem"), str(admin / "admin.key"))
-    with context.wrap_socket(socket.create_connection((node.address, node.peer_port), 5, (source, 0))) as s:
+    with context.wrap_socket(socket.create_connection((node.address, node.peer_port), 60, (source, 0))) as s:
         s.sendall(("%s %s HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%s" % (method, path, len(body), body)).encode())
         answer = b""
         while chunk := s.recv(65536):
@@ -187,9 +188,9 @@ def test_a_flood_of_attempts_keeps_nobody_out(make, n1, source, seconds):
             said.append(https_json(n1, "POST", "/v1/join", "{}", source=source)[0])
     stranger, end = threading.Thread(target=flood), threading.Timer(seconds, is_over.set)
     stranger.start()
-    end.start()
     try:
         wait_for("the flood to be noticed", lambda: 429 in said)
+        end.start()
         assert n2.join(token).returncode == 0
     finally:
         end.cancel()
@@ -229,7 +230,8 @@ def test_without_a_certificate_there_is_only_the_door(n1):
     wrong = json.dumps({"id": "0" * 16, "secret": "0" * 64, "address": "127.0.7.9", "role": "data", "peer_port": 1, "raft_port": 2, "sql_port": 3})
     status, text = https_json(n1, "POST", "/v1/join", wrong)
     assert status == 403 and "was revoked" in text
-    assert 429 in [https_json(n1, "POST", "/v1/join", wrong)[0] for _ in range(8)]
+    with ThreadPoolExecutor(16) as pool:
+        wait_for("the rate limit", lambda: 429 in list(pool.map(lambda _: https_json(n1, "POST", "/v1/join", wrong)[0], range(16))))
     assert https_json(n1, "POST", "/v1/join", "[]")[0] in (400, 429)
 
 
@@ -244,7 +246,7 @@ def test_certificates_are_renewed_while_everything_goes_on(make, n1):
     assert "renewal requested: n1, n2" in n1.shell("cert", "rotate").stderr
     wait_for("a second certificate of each", lambda: len({c["serial"] for c in n1.certs()} - before) >= 2)
     # each is renewed by itself when a third is left: a generation and more later the first short ones have long expired
-    wait_for("renewals by themselves", lambda: len([c for c in n1.certs() if c["name"] == "n2" and c["serial"] not in before]) >= 4, 90)
+    wait_for("renewals by themselves", lambda: len([c for c in n1.certs() if c["name"] == "n2" and c["serial"] not in before]) >= 4)
     assert n1.online() == ["n1", "n2"]
     for n in (n1, n2):
         assert subprocess.run(["pgrep", "-P", str(n.process.pid)], capture_output=True, text=True, check=True).stdout == pids[n.name]

@@ -45,7 +45,6 @@ def boot(lab, host, folder):
     conf.write_text(was)
 
 
-@pytest.mark.seconds(200)
 def test_the_schema_moves_when_every_node_knows_it(tmp_path):
     with Lab(nodes=3, engine="none") as lab:
         old = pathlib.Path(lab.env["LAB_BIN"])
@@ -62,20 +61,20 @@ def test_the_schema_moves_when_every_node_knows_it(tmp_path):
         before = version(lab, "n1")
         for host in ("n2", "n3"):
             boot(lab, host, new)
-            wait_for("the cluster to serve with both builds", lambda: version(lab, "n1") == before, 60)
+            wait_for("the cluster to serve with both builds", lambda: version(lab, "n1") == before)
         # nobody can say whether a silent node is old: the schema waits for it, or the node could not come back
         lab.cut("n1")
-        wait_for("n1 to be missed", lambda: state(lab, "n2", "n1") == "offline", 60)
+        wait_for("n1 to be missed", lambda: state(lab, "n2", "n1") == "offline")
         time.sleep(3)  # the controller looks every second
         assert version(lab, "n2") == before
         lab.heal("n1")
-        wait_for("n1 to serve again", lambda: version(lab, "n1") == before, 60)
+        wait_for("n1 to serve again", lambda: version(lab, "n1") == before)
         boot(lab, "n1", new)
-        wait_for("the schema to move", lambda: version(lab, "n2") == before + 1, 60)
+        wait_for("the schema to move", lambda: version(lab, "n2") == before + 1)
         events = mha(lab, "n2", "SELECT text FROM event WHERE text LIKE 'the schema of the store was upgraded%'")
         assert "from version %d to %d" % (before, before + 1) in events
         # the old build may not come back
         boot(lab, "n3", old)
-        wait_for("the old build to refuse", lambda: has_line(lab, "n3", "downgrades are not supported"), 60)
-        wait_for("it to end", lambda: not lab.pids("n3", "mhad"), 30)
+        wait_for("the old build to refuse", lambda: has_line(lab, "n3", "downgrades are not supported"))
+        wait_for("it to end", lambda: not lab.pids("n3", "mhad"))
         assert version(lab, "n1") == before + 1

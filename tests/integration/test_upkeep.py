@@ -16,13 +16,14 @@ pytestmark = pytest.mark.lab
 
 @pytest.fixture(scope="module", name="lab")
 def three_nodes():
-    with Lab(nodes=3, profile="fast") as lab:
+    with Lab(nodes=3) as lab:
         yield lab
 
 
 def shell(lab, *words, **more):
     """By a node that is not the primary, as its own connection stays."""
-    return lab.shell(next(h for h in lab.data_hosts if h != lab.primary()), "-y", *words, **more)
+    primary = lab.primary()
+    return lab.shell(next(h for h in lab.data_hosts if h != primary), "-y", *words, **more)
 
 
 def node(lab, name):
@@ -31,7 +32,7 @@ def node(lab, name):
 
 def wait_sync(lab, names):
     return wait_for("the synchronous set %s" % names,
-                    lambda: {i["node"] for i in lab.group()["instances"] if i["sync"]} == set(names) or None, 30, 0.2)
+                    lambda: {i["node"] for i in lab.group()["instances"] if i["sync"]} == set(names) or None, every=0.2)
 
 
 def test_a_primary_in_maintenance_is_handed_over_and_nothing_is_lost(lab):
@@ -64,7 +65,7 @@ def test_a_paused_group_is_left_to_its_operator(lab):
     lab.start(lost)
     wait_sync(lab, standbys)
     lab.signal(lab.postmaster(old))
-    wait_for("the primary's end to be seen", lambda: {i["node"]: i["state"] for i in lab.group().get("instances", [])}.get(old) == "stopped", 20, 0.1)
+    wait_for("the primary's end to be seen", lambda: {i["node"]: i["state"] for i in lab.group().get("instances", [])}.get(old) == "stopped", every=0.1)
     epoch = lab.group()["epoch"]
     time.sleep(2)  # without a pause another one would serve by now
     assert lab.primary() == old and lab.group()["epoch"] == epoch and "paused by the operator" in lab.group()["reason"]
@@ -79,7 +80,7 @@ def test_a_change_during_an_election_waits_for_the_next_controller(lab):
         asked = next(h for h in lab.data_hosts if h != leader)
         lab.signal(lab.pids(leader, "mha-stored"))
         lab.shell(asked, "group", "tag", "main", leader, "priority=%d" % turn)
-        wait_for("the tag", lambda: tags(lab).get(leader) == "priority %d" % turn or None, 20, 0.2)
+        wait_for("the tag", lambda: tags(lab).get(leader) == "priority %d" % turn or None, every=0.2)
         lab.shell(asked, "group", "tag", "main", leader, "priority=0")
     lab.wait_redundant()
 
@@ -134,7 +135,7 @@ def kill_server(lab):
     old = lab.wait_primary()
     before = deaths(lab, old)
     lab.signal([lab.postmaster(old)])
-    wait_for("a decision", lambda: deaths(lab, old, check=False) > before, 20, 0.1)
+    wait_for("a decision", lambda: deaths(lab, old, check=False) > before, every=0.1)
     return old, lab.wait_primary()
 
 
@@ -190,10 +191,10 @@ def test_commits_wait_for_as_many_standbys_as_asked_and_one_may_then_be_missing(
 
     def wait_names(count):
         return wait_for("commits that wait for %d" % count, lambda: lab.psql(lab.primary(), "SHOW synchronous_standby_names", check=False)
-                        .startswith("ANY %d (" % count) or None, 30, 0.2)
+                        .startswith("ANY %d (" % count) or None, every=0.2)
 
     def wait_event(words):
-        return wait_for(words, lambda: words in lab.shell(lab.data_hosts[0], "cluster", "events", "--limit", "20", check=False).stdout or None, 30, 0.2)
+        return wait_for(words, lambda: words in lab.shell(lab.data_hosts[0], "cluster", "events", "--limit", "20", check=False).stdout or None, every=0.2)
 
     shell(lab, "group", "policy", "main", "sync_count=2")
     wait_names(2)
@@ -229,12 +230,12 @@ def test_without_a_standby_commits_wait_if_the_policy_says_so(lab):
     lab.wait_reason("commits wait until a standby is back")
     with ThreadPoolExecutor() as pool:
         commit = pool.submit(lab.psql, primary, "CREATE TABLE held AS SELECT 7 AS n")
-        wait_for("a commit that waits", lambda: lab.psql(primary, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'") == "1" or None, 20, 0.2)
+        wait_for("a commit that waits", lambda: lab.psql(primary, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'") == "1" or None, every=0.2)
         assert lab.psql(primary, "SELECT count(*) FROM pg_class WHERE relname = 'held'") == "0" and not commit.done()
         lab.start(last)
         commit.result(60)
     assert lab.psql(primary, "SELECT n FROM held") == "7"
-    wait_for("nothing to say", lambda: lab.group()["reason"] == "" or None, 30, 0.2)
+    wait_for("nothing to say", lambda: lab.group()["reason"] == "" or None, every=0.2)
     shell(lab, "group", "policy", "main", "on_standby_loss=degrade")
     shell(lab, "node", "maintenance", "off", away)
     lab.wait_redundant()
@@ -249,9 +250,10 @@ def test_a_switchover_comes_at_its_time_unless_it_is_cancelled(lab):
     assert lab.group()["planned"] == ""
     assert shell(lab, "group", "cancel", "main", check=False).returncode == 5
     to = [h for h in lab.data_hosts if h != old][-1]
+    asked = time.monotonic()
     shell(lab, "group", "switchover", "main", "--at", "+6s", "--to", to)
-    assert lab.primary() == old
     assert lab.wait_primary(not_this=old) == to
+    assert time.monotonic() - asked > 5
     assert lab.group()["planned"] == ""
 
 
@@ -267,7 +269,7 @@ def take_all(lab, address):
         if wire.greeting[-1][0] == "Z":
             held.append(wire)
         return TOO_MANY in wire.greeting
-    wait_for("the server to have no connection left", take_one, 30, 0)
+    wait_for("the server to have no connection left", take_one, every=0)
     return held
 
 

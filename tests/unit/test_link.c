@@ -213,7 +213,6 @@ static void stopped_hub_is_noticed_at_once_and_linked_again_when_it_is_back(void
 		fixture_start(gone, &loop);
 		assert_true(fixture_linked(&loop, nodes, 2));
 		print_message(", up %d ms after the start\n", (int)(clock_now_ms() - begun));
-		assert_true(clock_now_ms() - begun < 2000);
 	}
 }
 

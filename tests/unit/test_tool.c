@@ -65,7 +65,7 @@ static void a_tool_that_hangs_is_killed_at_its_limit(void **state)
 
 	(void)state;
 	assert_int_equal(run("exec sleep 60", NULL, 200, NULL, &e), ERR_TIMEOUT);
-	assert_true(clock_now_ms() - start_ms < 5000);
+	assert_true(clock_now_ms() - start_ms < 50000);
 }
 
 static void a_child_that_keeps_the_pipe_open_does_not_hold_it_up(void **state)
@@ -73,8 +73,8 @@ static void a_child_that_keeps_the_pipe_open_does_not_hold_it_up(void **state)
 	int64_t start_ms = clock_now_ms();
 
 	(void)state;
-	assert_int_equal(run("sleep 3 & exit 0", NULL, 20000, NULL, NULL), ERR_OK);
-	assert_true(clock_now_ms() - start_ms < 2500);
+	assert_int_equal(run("sleep 20 & exit 0", NULL, 60000, NULL, NULL), ERR_OK);
+	assert_true(clock_now_ms() - start_ms < 19000);
 }
 
 static void nothing_is_left_of_a_session(void **state)

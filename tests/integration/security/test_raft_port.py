@@ -16,6 +16,7 @@ import time
 import pytest
 
 import nodecerts
+from seed import SEED
 from storenode import STORED, LIMIT_S, NEEDS_STORED, Node, Pulse, free_ports, init, leader_of, wait_for
 from writer import Writer
 
@@ -40,6 +41,8 @@ def cluster():
         for n in nodes:
             n.configure(nodes)
             n.start()
+        pulse = Pulse(nodes)
+        pulse.start()
         init(nodes[0], "relaxed")
         uuid = nodes[0].info()["cluster_uuid"]
         for n in nodes[1:]:
@@ -48,8 +51,6 @@ def cluster():
             nodes[0].do("CALL mha_assign(%s, 'voter')", n.info()["id"])
         wait_for(lambda: len({n.info()["leader_id"] for n in nodes}) == 1, "everybody to know the leader")
         nodes[0].grant()
-        pulse = Pulse(nodes)
-        pulse.start()
         nodes[0].do("CREATE TABLE w(id INTEGER PRIMARY KEY)")
         yield nodes, authority, base
         pulse.end()
@@ -181,9 +182,7 @@ def test_a_dead_nodes_place_is_not_taken_by_another_name(cluster):
 def test_oversized_and_truncated_frames_close_their_own_connection_only(cluster):
     nodes, authority, _ = cluster
     node = leader_of(nodes)
-    seed = random.randrange(2**32)
-    rng = random.Random(seed)
-    print("seed", seed)
+    rng = random.Random(SEED)
     hello = b"\x16\x03\x01"
     for payload in (hello + b"\xff\xff" + bytes(70000), hello + b"\x00\x10", hello + b"\x00\x00", b"\x17\x03\x03\x40\x01" + bytes(20000),
                     *(hello + len(r).to_bytes(2, "big") + r for r in (rng.randbytes(rng.randrange(1, 9000)) for _ in range(20)))):

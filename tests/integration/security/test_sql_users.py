@@ -16,7 +16,7 @@ PASSWORD = "Pa55 of joe, nobody else's"
 
 @pytest.fixture(name="lab", scope="module")
 def three_nodes():
-    with Lab(nodes=3, engine="none", profile="default") as lab:
+    with Lab(nodes=3, engine="none") as lab:
         yield lab
 
 
