@@ -73,7 +73,7 @@ int commit_prepare(struct mha *m)
 	if (rc == MHA_OK)
 		rc = mha_exec(m, TIDY_SQL, NULL, 0, NULL);
 	m->options.is_certain = true;
-	return rc == MHA_OK ? rc : fail_wrap(rc, "commit=certain needs the table client_commit");
+	return rc == MHA_OK ? rc : fail_wrap(rc, "could not create table client_commit, which commit=certain requires");
 }
 
 /* --- asking later --- */
@@ -83,9 +83,8 @@ static int judge(const char *fate)
 	if (strcmp(fate, "committed") == 0 || strcmp(fate, "1") == 0)
 		return MHA_OK;
 	if (strcmp(fate, "aborted") == 0 || strcmp(fate, "0") == 0)
-		return fail_sql(MHA_ECONFLICT, "40001", "the connection was lost during the commit, and nothing was applied");
-	return fail_sql(MHA_EAMBIGUOUS, "08007",
-	                "the connection was lost during the commit, and nobody can tell what became of it");
+		return fail_sql(MHA_ECONFLICT, "40001", "connection lost during commit; the transaction was not applied");
+	return fail_sql(MHA_EAMBIGUOUS, "08007", "connection lost during commit; the outcome could not be determined");
 }
 
 static int ask_store(struct session *s, const struct proof *p, int64_t deadline_ms, PGresult **ret)

@@ -185,7 +185,7 @@ static void begin(struct race *r, unsigned host)
 	a->lookup = lookup_begin(r->mha, name);
 	a->at_ms = INT64_MAX;
 	if (r->reason[0] == '\0')
-		note_reason(r, host, "its address was not found in time");
+		note_reason(r, host, "host name lookup timed out");
 	if (a->lookup == NULL)
 		end_attempt(r, host, AGAIN_MS);
 }
@@ -213,7 +213,7 @@ static void judge(struct race *r, unsigned host)
 		return;
 	}
 	if (!a->is_heard)
-		note_reason(r, host, "no answer came in time");
+		note_reason(r, host, "timed out waiting for a response");
 	a->patience_ms *= 2;
 	end_attempt(r, host, 0);
 }
@@ -338,10 +338,10 @@ static int run_race(struct race *r, int64_t deadline_ms, unsigned *ret)
 static int give_up(const struct race *r)
 {
 	if (r->is_refused || !r->has_answered)
-		return fail(MHA_EUNREACHABLE, "no host can be reached: %s",
-		            r->reason[0] != '\0' ? r->reason : "no answer came in time");
-	return fail(MHA_ENOLEADER, "hosts answer, but there is no %s: %s", r->target == TO_REPLICA ? "replica" : "primary",
-	            r->reason);
+		return fail(MHA_EUNREACHABLE, "could not connect to any host: %s",
+		            r->reason[0] != '\0' ? r->reason : "timed out waiting for a response");
+	return fail(MHA_ENOLEADER, "hosts are reachable, but no %s is available: %s",
+	            r->target == TO_REPLICA ? "replica" : "primary", r->reason);
 }
 
 static struct session *session_of(const struct race *r, unsigned winner)

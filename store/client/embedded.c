@@ -46,7 +46,8 @@ static int take_control(struct embedded *m, int64_t *ret_generation, struct err 
 	if (rc == 0)
 		rc = dq_sync_number(s, "SELECT count(*) FROM node", &members, e);
 	if (rc == 0 && members > 1)
-		rc = err_set(e, ERR_INVAL, "%s belongs to a cluster of %" PRId64 " nodes: use it through mhad",
+		rc = err_set(e, ERR_INVAL,
+		             "%s belongs to a cluster of %" PRId64 " nodes: connect to it with mha_connect instead",
 		             m->config->state_dir, members);
 	snprintf(sql, sizeof sql, "UPDATE controller SET generation = generation + 1, node = '%s', since = %" PRId64,
 	         m->config->node, clock_wall_ms());
@@ -152,7 +153,7 @@ int embedded_start(struct config *c, struct embedded **ret, struct err *e)
 		uv_close((uv_handle_t *)&m->stop, NULL);
 		uv_run(&m->loop, UV_RUN_DEFAULT);
 		embedded_free(m);
-		return err_sys(e, rc, "the store's thread cannot be started");
+		return err_sys(e, rc, "could not start the store's thread");
 	}
 	pthread_mutex_lock(&m->lock);
 	while (!m->is_started)

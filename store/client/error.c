@@ -83,20 +83,20 @@ const char *mha_strerror(int code)
 {
 	static const char *const texts[] = {
 	        [MHA_OK] = "ok",
-	        [MHA_EINVAL] = "a wrong argument",
+	        [MHA_EINVAL] = "invalid argument",
 	        [MHA_ENOTFOUND] = "not found",
-	        [MHA_EUNREACHABLE] = "no host can be reached",
+	        [MHA_EUNREACHABLE] = "could not connect to any host",
 	        [MHA_ENOLEADER] = "no leader or primary",
-	        [MHA_ECONFLICT] = "rolled back: run it again",
-	        [MHA_EAMBIGUOUS] = "it may have been applied",
+	        [MHA_ECONFLICT] = "transaction rolled back; retry it",
+	        [MHA_EAMBIGUOUS] = "outcome unknown; it may have been applied",
 	        [MHA_ESQL] = "the statement failed",
 	        [MHA_EBUSY] = "in use by another process",
-	        [MHA_ESYSTEM] = "the system refused",
+	        [MHA_ESYSTEM] = "system call failed",
 	        [MHA_ECLOSED] = "the handle is closed",
 	};
 
 	if (code < 0 || (size_t)code >= sizeof texts / sizeof *texts)
-		return "an unknown code";
+		return "unknown error code";
 	return texts[code];
 }
 

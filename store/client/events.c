@@ -78,13 +78,13 @@ static void tell(struct mha_subscription *s, const json_t *o)
 /* From now on `last` is where they go on: whoever stores it as the last one that he saw misses nothing that is still there. */
 static void tell_lost(struct mha_subscription *s, int64_t last)
 {
-	const mha_event e = {.kind = MHA_EVENT_LOST,
-	                     .id = last,
-	                     .at_us = clock_wall_ms() * 1000,
-	                     .group = "",
-	                     .node = "",
-	                     .text = "the cluster's events do not go on where they were left: it was restored, is another, or "
-	                             "has removed old ones"};
+	const mha_event e =
+	        {.kind = MHA_EVENT_LOST,
+	         .id = last,
+	         .at_us = clock_wall_ms() * 1000,
+	         .group = "",
+	         .node = "",
+	         .text = "cluster events were missed: old events were deleted, or the cluster was restored or replaced"};
 
 	pthread_mutex_lock(&s->lock);
 	s->last = last;
@@ -250,9 +250,9 @@ int mha_subscribe(mha *m, const char *name, unsigned kinds, int64_t after, mha_e
 	struct mha_subscription *s;
 
 	if (!is_name(name))
-		return fail(MHA_EINVAL, "name: a subscriber's has 1 to 32 letters, digits, - and _");
+		return fail(MHA_EINVAL, "invalid subscriber name: use 1 to 32 letters, digits, - and _");
 	if (after < 0 || cb == NULL)
-		return fail(MHA_EINVAL, after < 0 ? "after: no event has such a number" : "cb: there is none");
+		return fail(MHA_EINVAL, after < 0 ? "invalid event ID in argument after" : "the callback must not be NULL");
 	s = mem_alloc(sizeof *s);
 	s->feed = &events;
 	s->cb = cb;

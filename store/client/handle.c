@@ -37,7 +37,7 @@ int wait_fd(struct mha *m, int fd, short events, int64_t deadline_ms)
 	if (rc < 0)
 		return fail(MHA_ESYSTEM, "poll failed: %s", strerror(errno));
 	if (rc == 0)
-		return fail(MHA_EUNREACHABLE, "no answer came in time");
+		return fail(MHA_EUNREACHABLE, "timed out waiting for a response");
 	return fds[0].revents != 0 ? fail(MHA_ECLOSED, "the handle is being closed") : MHA_OK;
 }
 
@@ -102,7 +102,7 @@ int call_code(struct mha *m, int rc)
 		return rc;
 	if (is_for_later)
 		return fail(MHA_ECLOSED, "the handle is being closed");
-	return fail_sql(MHA_ECLOSED, "08007", "the handle is being closed; what was sent may have been applied");
+	return fail_sql(MHA_ECLOSED, "08007", "the handle is being closed; the statement may have been applied");
 }
 
 int thread_start(pthread_t *ret, void *(*run)(void *), void *arg)

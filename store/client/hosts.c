@@ -40,7 +40,7 @@ static int add_named(struct mha *m, const char *text, size_t len)
 	uint64_t number;
 
 	if (m->host_count == HOSTS_MAX)
-		return fail(MHA_EINVAL, "hosts: there are more than %d", HOSTS_MAX);
+		return fail(MHA_EINVAL, "hosts: too many hosts (maximum %d)", HOSTS_MAX);
 	if (text[0] == '[' && bracket != NULL) {
 		text++;
 		name_end = bracket;
@@ -49,7 +49,7 @@ static int add_named(struct mha *m, const char *text, size_t len)
 		snprintf(port, sizeof port, "%.*s", (int)(end - colon - 1), colon + 1);
 	if (name_end <= text || (size_t)(name_end - text) >= sizeof h.name ||
 	    str_to_u64(port, "port", 1, UINT16_MAX, &number, NULL) != 0)
-		return fail(MHA_EINVAL, "hosts: \"%.*s\" is not HOST or HOST:PORT", (int)len, end - len);
+		return fail(MHA_EINVAL, "hosts: invalid entry \"%.*s\": expected HOST or HOST:PORT", (int)len, end - len);
 	snprintf(h.name, sizeof h.name, "%.*s", (int)(name_end - text), text);
 	str_copy(h.port, sizeof h.port, port);
 	if (m->options.group_port != NULL)
@@ -72,7 +72,7 @@ int hosts_read(struct mha *m)
 		p += strspn(p, ", ");
 	}
 	if (rc == MHA_OK && m->host_count == 0)
-		return fail(MHA_EINVAL, "hosts: there is none in \"%s\"", m->options.hosts);
+		return fail(MHA_EINVAL, "hosts: no host found in \"%s\"", m->options.hosts);
 	m->learn_ms = clock_now_ms() + FIRST_MS;
 	return rc;
 }

@@ -80,7 +80,7 @@ static int set_option(struct options *o, const char *name, size_t len, const cha
 		*field(o, i) = mem_strdup(value);
 		return MHA_OK;
 	}
-	return fail(MHA_EINVAL, "the option \"%.*s\" is not known here: see mha4rdb.h", (int)len, name);
+	return fail(MHA_EINVAL, "unknown option \"%.*s\" for this call: see mha4rdb.h", (int)len, name);
 }
 
 static int read_all(const char *p, enum options_for use, struct options *o)
@@ -94,10 +94,10 @@ static int read_all(const char *p, enum options_for use, struct options *o)
 
 		p = skip_spaces(p + len);
 		if (len == 0 || *p != '=')
-			return fail(MHA_EINVAL, "the option \"%.*s\" has no value: write %.*s=VALUE", (int)len, name, (int)len,
+			return fail(MHA_EINVAL, "option \"%.*s\" requires a value: use %.*s=VALUE", (int)len, name, (int)len,
 			            name);
 		p = read_value(skip_spaces(p + 1), &value);
-		rc = p == NULL ? fail(MHA_EINVAL, "the value of the option \"%.*s\" lacks its closing quote", (int)len, name)
+		rc = p == NULL ? fail(MHA_EINVAL, "unterminated quoted value for option \"%.*s\"", (int)len, name)
 		               : set_option(o, name, len, value.data != NULL ? value.data : "", use);
 		buf_done(&value);
 		if (p == NULL)
@@ -135,15 +135,15 @@ static int check(struct options *o, enum options_for use)
 	if (rc != MHA_OK)
 		return rc;
 	if (o->commit != NULL && strcmp(o->commit, "certain") != 0)
-		return fail(MHA_EINVAL, "commit: \"%s\" is not \"certain\"", o->commit);
+		return fail(MHA_EINVAL, "invalid value \"%s\" for option commit: expected \"certain\"", o->commit);
 	o->is_certain = o->commit != NULL;
 	if (o->log != NULL && strcmp(o->log, "stderr") != 0)
-		return fail(MHA_EINVAL, "log: \"%s\" is not \"stderr\"", o->log);
+		return fail(MHA_EINVAL, "invalid value \"%s\" for option log: expected \"stderr\"", o->log);
 	if (use == FOR_CONNECT && (o->hosts == NULL || o->hosts[0] == '\0'))
-		return fail(MHA_EINVAL, "the option hosts is missing: name one or more hosts of the cluster");
+		return fail(MHA_EINVAL, "option hosts is required: list at least one host of the cluster");
 	if (o->group == NULL &&
 	    (o->dbname != NULL || o->group_user != NULL || o->group_password != NULL || o->group_port != NULL))
-		return fail(MHA_EINVAL, "dbname and group_... belong to a group's database: say group=NAME too");
+		return fail(MHA_EINVAL, "options dbname and group_... require group=NAME");
 	if (o->supervise != NULL)
 		set_default(&o->dbd, MHA_DBD);
 	if (o->group != NULL) {

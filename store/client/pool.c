@@ -52,7 +52,7 @@ static int take_place(struct mha *m, enum target target, int64_t deadline_ms, st
 		if (other != NULL)
 			break;
 		if (!handle_wait(m, deadline_ms))
-			rc = fail(MHA_EUNREACHABLE, "all %d connections of the handle are in use: see the option pool",
+			rc = fail(MHA_EUNREACHABLE, "all %d connections of the handle are in use: increase the option pool",
 			          m->options.pool_size);
 	}
 	pthread_mutex_unlock(&m->lock);

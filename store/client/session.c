@@ -47,7 +47,7 @@ static int fail_result(struct session *s, const PGresult *r)
 
 	if (sqlstate == NULL) { /* libpq's own: the connection is gone */
 		s->is_broken = true;
-		return fail(MHA_EAMBIGUOUS, "%s: the connection was lost: %.*s", s->mha->hosts[s->host].name,
+		return fail(MHA_EAMBIGUOUS, "%s: connection lost: %.*s", s->mha->hosts[s->host].name,
 		            (int)strcspn(PQresultErrorMessage(r), "\n"), PQresultErrorMessage(r));
 	}
 	code = code_of(sqlstate);
@@ -57,7 +57,7 @@ static int fail_result(struct session *s, const PGresult *r)
 	}
 	if (code == MHA_ENOLEADER) /* another host may know more */
 		s->is_broken = true;
-	return fail_sql(code, sqlstate, "%s%s%s", text != NULL ? text : "no reason was given", hint != NULL ? " - " : "",
+	return fail_sql(code, sqlstate, "%s%s%s", text != NULL ? text : "unknown error", hint != NULL ? " - " : "",
 	                hint != NULL ? hint : "");
 }
 
@@ -65,10 +65,10 @@ static int lose(struct session *s, int rc)
 {
 	s->is_broken = true;
 	if (rc == MHA_ECLOSED)
-		return fail(MHA_EAMBIGUOUS, "the handle was closed before the answer came");
+		return fail(MHA_EAMBIGUOUS, "the handle was closed before the response arrived");
 	if (rc == MHA_EUNREACHABLE)
-		return fail(MHA_EAMBIGUOUS, "%s: no answer came in time", s->mha->hosts[s->host].name);
-	return fail(MHA_EAMBIGUOUS, "%s: the connection was lost: %.*s", s->mha->hosts[s->host].name,
+		return fail(MHA_EAMBIGUOUS, "%s: timed out waiting for a response", s->mha->hosts[s->host].name);
+	return fail(MHA_EAMBIGUOUS, "%s: connection lost: %.*s", s->mha->hosts[s->host].name,
 	            (int)strcspn(PQerrorMessage(s->pg), "\n"), PQerrorMessage(s->pg));
 }
 
@@ -99,7 +99,7 @@ static int wait_host(struct session *s, short events, int64_t deadline_ms)
 		if (rc != MHA_EUNREACHABLE || look_ms >= deadline_ms)
 			return rc;
 		if (is_host_silent(s, look_ms - begun_ms))
-			return fail(MHA_EUNREACHABLE, "the host is silent");
+			return fail(MHA_EUNREACHABLE, "the host is not responding");
 	}
 }
 
@@ -171,7 +171,7 @@ static void take_result(struct session *s, const struct run *r, PGresult *res, s
 
 	if (status == PGRES_COPY_IN || status == PGRES_COPY_OUT || status == PGRES_COPY_BOTH) {
 		s->is_broken = true;
-		a->code = fail(MHA_EINVAL, "COPY cannot be used here: write INSERT or SELECT");
+		a->code = fail(MHA_EINVAL, "COPY is not supported by this library: use INSERT or SELECT");
 	} else if (!is_good(res) && a->code == MHA_OK) {
 		a->code = fail_result(s, res);
 		a->failed = a->number;

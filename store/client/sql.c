@@ -71,7 +71,7 @@ static int try_once(struct mha *m, struct call *c)
 		rc = session_run(s, &c->run, &c->result, &c->failed);
 	pool_give(s);
 	if (c->may_commit && !c->is_transaction && (rc == MHA_ECONFLICT || rc == MHA_ENOLEADER))
-		rc = fail_wrap(MHA_EAMBIGUOUS, "a part of it may have been applied");
+		rc = fail_wrap(MHA_EAMBIGUOUS, "the statement may have been partially applied");
 	return rc;
 }
 
@@ -218,7 +218,7 @@ int mha_batch(mha *m, const mha_statement *statements, int count)
 	struct call c = {.run = {statements, count, -1, call_deadline(m), false},
 	                 .target = target_of(m),
 	                 .is_transaction = true};
-	int rc = count > 0 ? MHA_OK : fail(MHA_EINVAL, "there is no statement");
+	int rc = count > 0 ? MHA_OK : fail(MHA_EINVAL, "the statement is missing or empty");
 
 	for (int i = 0; rc == MHA_OK && i < count; i++) {
 		rc = statement_check(m, &statements[i]);

@@ -76,7 +76,7 @@ static int read_status(mha *m, json_t **ret)
 		return rc;
 	*ret = json_loads(text, 0, NULL);
 	mha_free(text);
-	return json_is_object(*ret) ? MHA_OK : fail(MHA_ESYSTEM, "the cluster's status cannot be read");
+	return json_is_object(*ret) ? MHA_OK : fail(MHA_ESYSTEM, "could not parse the cluster status");
 }
 
 /* Nodes may be listed by name. */
@@ -90,14 +90,14 @@ static int fill(const json_t *status, const char *node, int port, mha_endpoint *
 	int rc;
 
 	if (address == NULL)
-		return fail(MHA_ENOLEADER, "the cluster's status names no address of %s", node);
+		return fail(MHA_ENOLEADER, "the cluster status contains no address for node %s", node);
 	rc = getaddrinfo(address, NULL, &hints, &found);
 	if (rc == 0)
 		rc = getnameinfo(found->ai_addr, found->ai_addrlen, e.address, sizeof e.address, NULL, 0, NI_NUMERICHOST);
 	if (found != NULL)
 		freeaddrinfo(found);
 	if (rc != 0)
-		return fail(MHA_EUNREACHABLE, "the address \"%s\" of %s is not known here: %s", address, node,
+		return fail(MHA_EUNREACHABLE, "could not resolve address \"%s\" of node %s: %s", address, node,
 		            gai_strerror(rc));
 	str_copy(e.node, sizeof e.node, node);
 	*ret = e;
@@ -113,7 +113,7 @@ int mha_leader(mha *m, mha_endpoint *ret)
 	if (rc == MHA_OK) {
 		leader = json_string_value(json_object_get(status, "leader"));
 		if (leader == NULL || !json_is_true(json_object_get(status, "quorum")))
-			rc = fail(MHA_ENOLEADER, "nobody leads the store now");
+			rc = fail(MHA_ENOLEADER, "the cluster currently has no leader");
 		else
 			rc = fill(status, leader,
 			          (int)json_integer_value(
@@ -148,9 +148,9 @@ int mha_primary(mha *m, const char *name, mha_endpoint *ret)
 	node = json_string_value(json_object_get(group, "primary"));
 	instance = object_find(json_object_get(group, "instances"), "node", node);
 	if (group == NULL)
-		rc = fail(MHA_ENOTFOUND, "there is no group \"%s\"", name != NULL ? name : "");
+		rc = fail(MHA_ENOTFOUND, "group \"%s\" does not exist", name != NULL ? name : "");
 	else if (!is_serving(group, instance))
-		rc = fail(MHA_ENOLEADER, "group \"%s\" has no primary now: it is %s", name,
+		rc = fail(MHA_ENOLEADER, "group \"%s\" currently has no primary (state: %s)", name,
 		          json_string_value(json_object_get(group, "state")));
 	else
 		rc = fill(status, node, (int)json_integer_value(json_object_get(instance, "port")), ret);

@@ -246,7 +246,7 @@ static int start_thread(struct mha_subscription *s)
 {
 	int rc = thread_start(&s->thread, run, s);
 
-	return rc == 0 ? MHA_OK : fail(MHA_ESYSTEM, "the subscription's thread cannot be started: %s", strerror(rc));
+	return rc == 0 ? MHA_OK : fail(MHA_ESYSTEM, "could not start the subscription thread: %s", strerror(rc));
 }
 
 /* The thread is a call of its own: mha_close waits for it. */

@@ -71,7 +71,7 @@ int mha_tx_exec(mha_tx *tx, const char *sql, const mha_value *values, int count,
 	int rc;
 
 	if (tx->code != MHA_OK)
-		return fail(tx->code, "a statement of this transaction has failed: only mha_rollback is left");
+		return fail(tx->code, "the transaction is aborted because a statement failed: call mha_rollback");
 	tx->code = statement_check(tx->mha, &statement);
 	if (tx->code != MHA_OK)
 		return tx->code;
@@ -99,7 +99,7 @@ int mha_commit(mha_tx *tx)
 
 	if (rc != MHA_OK) {
 		mha_rollback(tx);
-		return fail(rc, "a statement of this transaction has failed: it was rolled back");
+		return fail(rc, "the transaction was rolled back because a statement failed");
 	}
 	rc = call_begin(m);
 	if (rc != MHA_OK) {

@@ -28,9 +28,10 @@ void plain_end(locale_t before)
 static int check_value(const mha_value *v, int number)
 {
 	if (v->type < MHA_NULL || v->type > MHA_BLOB)
-		return fail(MHA_EINVAL, "value %d has no type: make values with mha_int, mha_text and so on", number);
+		return fail(MHA_EINVAL,
+		            "value %d has an invalid type: create values with mha_int, mha_text or a similar function", number);
 	if (v->type == MHA_TEXT && memchr(v->as.text, '\0', v->size) != NULL)
-		return fail(MHA_EINVAL, "value %d is a text with a zero byte: send it as a blob", number);
+		return fail(MHA_EINVAL, "text value %d contains a zero byte: send it as a blob", number);
 	return MHA_OK;
 }
 
@@ -40,19 +41,19 @@ int statement_check(const struct mha *m, const mha_statement *s)
 	int rc = MHA_OK;
 
 	if (s->sql == NULL)
-		return fail(MHA_EINVAL, "there is no statement");
+		return fail(MHA_EINVAL, "the statement is missing or empty");
 	if (s->count < 0 || (s->count > 0 && s->values == NULL))
-		return fail(MHA_EINVAL, "%d values cannot be read from %p", s->count, (const void *)s->values);
+		return fail(MHA_EINVAL, "invalid value array: count %d, pointer %p", s->count, (const void *)s->values);
 	if (s->count > VALUES_MAX)
-		return fail(MHA_EINVAL, "%d values are too many: %d can be sent", s->count, VALUES_MAX);
+		return fail(MHA_EINVAL, "too many values: %d (maximum %d)", s->count, VALUES_MAX);
 	if (strlen(s->sql) > left)
-		return fail(MHA_EINVAL, "the statement is longer than %zu MB", max >> 20);
+		return fail(MHA_EINVAL, "the statement exceeds the limit of %zu MB", max >> 20);
 	for (int i = 0; rc == MHA_OK && i < s->count; i++) {
 		const mha_value *v = &s->values[i];
 		size_t bytes = v->type == MHA_TEXT || v->type == MHA_BLOB ? v->size : 0;
 
 		if (bytes > left || left - bytes < NUMBER_BYTES)
-			return fail(MHA_EINVAL, "the values up to number %d take more than %zu MB", i + 1, max >> 20);
+			return fail(MHA_EINVAL, "values 1 to %d exceed the limit of %zu MB", i + 1, max >> 20);
 		left -= bytes + NUMBER_BYTES;
 		rc = check_value(v, i + 1);
 	}

@@ -78,7 +78,7 @@ static bool begin_again(struct mha_subscription *s)
 	if (read_newest(s, clock_now_ms() + CATCH_UP_MS, &newest) != MHA_OK)
 		return false;
 	begin_at(s, newest);
-	tell(s, MHA_EVENT_LOST, "changes were missed: read the tables again");
+	tell(s, MHA_EVENT_LOST, "changes were missed: reread the tables");
 	return true;
 }
 
@@ -120,7 +120,8 @@ int mha_watch_table(mha *m, const char *table, mha_event_cb cb, void *arg, mha_s
 	struct mha_subscription *s;
 
 	if (table == NULL || table[0] == '\0' || strlen(table) >= sizeof s->table || cb == NULL)
-		return fail(MHA_EINVAL, cb == NULL ? "cb: there is none" : "table: a name of up to 255 bytes, or *");
+		return fail(MHA_EINVAL, cb == NULL ? "the callback must not be NULL"
+		                                   : "invalid table name: use a name of at most 255 bytes, or *");
 	s = mem_alloc(sizeof *s);
 	s->feed = &changes;
 	s->cb = cb;

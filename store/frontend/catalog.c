@@ -50,7 +50,8 @@ static void run(struct catalog *c, const char *sql)
 		if (rc == SQLITE_OK && stmt != NULL && sqlite3_step(stmt) != SQLITE_DONE)
 			rc = SQLITE_ERROR;
 		if (rc != SQLITE_OK)
-			log_warn("catalog", "a part of the catalogue is missing: %s: %.60s", sqlite3_errmsg(c->db), sql);
+			log_warn("catalog", "could not build part of the system catalog: %s: %.60s", sqlite3_errmsg(c->db),
+			         sql);
 		sqlite3_finalize(stmt);
 		if (tail == sql)
 			return;

@@ -321,7 +321,7 @@ static void match_function(sqlite3_context *ctx, int n, sqlite3_value **args)
 		if (!is_modest(pattern) ||
 		    regcomp(re, pattern + (has_case ? 0 : 4), REG_EXTENDED | REG_NOSUB | (has_case ? 0 : REG_ICASE)) != 0) {
 			free(re);
-			sqlite3_result_error(ctx, "this regular expression is invalid or not supported", -1);
+			sqlite3_result_error(ctx, "invalid or unsupported regular expression", -1);
 			return;
 		}
 	}

@@ -52,7 +52,7 @@ static void late_cb(struct gate_waiter *g, bool is_open)
 {
 	(void)is_open;
 	end_ask((struct status_ask *)((char *)g - offsetof(struct status_ask, waiter)), NULL,
-	        "the control process of this node does not answer: try again, or ask another node");
+	        "the control process of this node is not responding: retry, or connect to another node");
 }
 
 static bool send_question(struct frontend *f)
@@ -101,7 +101,7 @@ static const char *reason_of(const json_t *o)
 {
 	const char *text = json_string_value(json_object_get(o, "message"));
 
-	return text != NULL ? text : "the status of the cluster is not known now";
+	return text != NULL ? text : "the cluster status is currently unavailable";
 }
 
 void cluster_answer(struct frontend *f, const char *value)
@@ -126,7 +126,7 @@ void cluster_stop(struct frontend *f)
 {
 	while (!TAILQ_EMPTY(&f->status_asks))
 		/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): each one takes itself out of the list */
-		end_ask(TAILQ_FIRST(&f->status_asks), NULL, "the store of this node is stopping");
+		end_ask(TAILQ_FIRST(&f->status_asks), NULL, "the store on this node is shutting down");
 }
 
 /* --- SHOW mha.events --- */
@@ -236,9 +236,9 @@ static bool is_name(const char *text)
 static void subscribe(struct session *s, const char *name, const char *acked)
 {
 	if (!is_name(name)) {
-		local_fail(s, "22023", "a subscriber's name has 1 to 32 letters, digits, - and _");
+		local_fail(s, "22023", "invalid subscriber name: use 1 to 32 letters, digits, - and _");
 	} else if (s->subscriber.name[0] == '\0' && count_subscribers(s->f) >= SUBSCRIBERS_MAX) {
-		local_fail(s, "53300", "switchovers wait for 16 subscribers of this node already: connect to another node");
+		local_fail(s, "53300", "too many switchover subscribers on this node (maximum 16): connect to another node");
 	} else {
 		str_copy(s->subscriber.name, sizeof(s->subscriber.name), name);
 		s->subscriber.acked = strtoull(acked, NULL, 10);

@@ -56,7 +56,7 @@ static void read_cb(struct session *s, struct statement *st, const struct sqlerr
 			c->read(s, NULL);
 			return;
 		}
-		sqlerr_set(&moved, "42601", "syntax error behind the statement inside %s", c->in.st->tag);
+		sqlerr_set(&moved, "42601", "syntax error after the statement inside %s", c->in.st->tag);
 	} else {
 		moved = *e;
 		if (moved.position > 0)

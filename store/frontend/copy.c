@@ -52,7 +52,7 @@ static int put_row(const struct exec_input *in, const struct dq_value *values, s
 	size_t start, i;
 
 	if (count != c->column_count)
-		return sqlerr_set(e, "0A000", "the schema has changed since this statement was prepared: run it again");
+		return sqlerr_set(e, "0A000", "the schema has changed since this statement was prepared: retry the statement");
 	start = msg_begin(in->sink, 'd');
 	for (i = 0; i < count; i++) {
 		const struct shadow_column *column = &c->columns[i];

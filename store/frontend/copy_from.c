@@ -317,7 +317,7 @@ static void take_data(struct session *s, const struct msg_in *m)
 		c->in_at = 0;
 	}
 	if (c->in.len + m->len > 2 * LINE_MAX_BYTES) {
-		sqlerr_set(&e, "54000", "a line of the COPY is longer than %d MB", LINE_MAX_BYTES / 1024 / 1024);
+		sqlerr_set(&e, "54000", "COPY line exceeds the limit of %d MB", LINE_MAX_BYTES / 1024 / 1024);
 		set_where(c, c->line + 1, NULL, NULL, &e);
 		fail(s, &e);
 		return;
@@ -393,7 +393,7 @@ void copy_from_start(struct session *s)
 	struct sqlerr e = SQLERR_INIT;
 
 	if (c->column_count > TOKEN_MAX_PARAMS) {
-		sqlerr_set(&e, "54011", "COPY FROM takes at most %d columns", TOKEN_MAX_PARAMS);
+		sqlerr_set(&e, "54011", "COPY FROM supports at most %d columns", TOKEN_MAX_PARAMS);
 		fail(s, &e);
 		return;
 	}

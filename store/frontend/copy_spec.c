@@ -101,14 +101,14 @@ static int read_direction(struct words *w, struct copy_spec *spec, struct sqlerr
 	if (!spec->is_from && !words_eat(w, "TO"))
 		return syntax_error(w, e);
 	if (w->t.kind == TOKEN_STRING || token_is_word(&w->t, "PROGRAM")) {
-		sqlerr_set(e, "0A000", "COPY of files and programs on the server is not supported");
-		sqlerr_hint(e, "Use STDIN or STDOUT; psql's \\copy does, with a file of the client.");
+		sqlerr_set(e, "0A000", "COPY to or from a server-side file or program is not supported");
+		sqlerr_hint(e, "Use STDIN or STDOUT, or psql's \\copy for a client-side file.");
 		return ERR_SQL;
 	}
 	if (!words_eat(w, spec->is_from ? "STDIN" : "STDOUT") && !words_eat(w, spec->is_from ? "STDOUT" : "STDIN"))
 		return syntax_error(w, e);
 	if (spec->is_from && spec->table == NULL)
-		return sqlerr_set(e, "42601", "COPY of a query can only go TO STDOUT");
+		return sqlerr_set(e, "42601", "COPY (query) requires TO STDOUT");
 	return ERR_OK;
 }
 
@@ -178,7 +178,8 @@ static int set_option(struct copy_spec *spec, enum option option, const char *va
 		return set_char(&spec->format.escape, value, "escape", e);
 	case OPTION_NULL:
 		if (strpbrk(value, "\r\n") != NULL || !str_copy(spec->format.null, sizeof(spec->format.null), value))
-			return sqlerr_set(e, "0A000", "COPY null representation is too long or has a line's end in it");
+			return sqlerr_set(e, "0A000",
+			                  "COPY null representation is too long or contains a newline or carriage return");
 		return ERR_OK;
 	case OPTION_HEADER:
 		spec->format.has_header = true;

@@ -146,11 +146,11 @@ static int keep_row(const struct exec_input *in, const struct dq_value *values, 
 	size = data->len - start;
 	memcpy(data->data + start, &size, sizeof(size));
 	if (count != in->st->info.column_count)
-		return sqlerr_set(e, "0A000", "the schema has changed since this statement was prepared: run it again");
+		return sqlerr_set(e, "0A000", "the schema has changed since this statement was prepared: retry the statement");
 	if (s->command.cursor_bytes + data->len <= CURSOR_MAX_BYTES)
 		return ERR_OK;
-	sqlerr_set(e, "53400", "the rows of a session's cursors take more than %d MB", CURSOR_MAX_BYTES / 1024 / 1024);
-	sqlerr_hint(e, "Ask for less, read in parts by key, or use COPY ... TO STDOUT.");
+	sqlerr_set(e, "53400", "the cursors of this session exceed the memory limit of %d MB", CURSOR_MAX_BYTES / 1024 / 1024);
+	sqlerr_hint(e, "Select fewer rows, paginate by key, or use COPY ... TO STDOUT.");
 	return ERR_SQL;
 }
 
@@ -205,7 +205,7 @@ static void read_cb(struct session *s, const struct sqlerr *e)
 
 	if (e == NULL && (!statement_returns_rows(&command->inner) || !command->inner.info.is_readonly ||
 	                  command->inner.kind != STATEMENT_SQL)) {
-		sqlerr_set(&own, "42601", "a cursor is declared for a query, not for \"%.32s\"", command->inner.tag);
+		sqlerr_set(&own, "42601", "DECLARE CURSOR requires a query, not \"%.32s\"", command->inner.tag);
 		e = &own;
 	}
 	if (e != NULL) {
@@ -258,7 +258,7 @@ void cursor_declare(struct session *s)
 		return;
 	}
 	if (name[0] == '\0' || query == NULL)
-		command_fail(s, "42601", "DECLARE takes a name, CURSOR, FOR and a query");
+		command_fail(s, "42601", "syntax error in DECLARE: expected DECLARE name CURSOR FOR query");
 	else if (!c->is_hold && s->tx == TX_NONE)
 		command_fail(s, "25P01", "DECLARE CURSOR can only be used in transaction blocks");
 	else
@@ -396,7 +396,7 @@ void cursor_fetch(struct session *s)
 	char tag[64];
 
 	if (!read_fetch(s->command.in.st->sql, &f)) {
-		command_fail(s, "42601", "syntax error in %s: it takes a direction, FROM, and a cursor's name",
+		command_fail(s, "42601", "syntax error in %s: expected a direction, FROM and a cursor name",
 		             s->command.in.st->tag);
 		return;
 	}

@@ -148,9 +148,9 @@ int dialect_cast(struct pass *p, const struct token *colons, const char **ret_ne
 	size_t i;
 
 	if (!read_type(p, colons->at + 2, type, sizeof(type), &stop))
-		return pass_fail(p, colons, "42601", "a type is missing behind \"::\"", e);
+		return pass_fail(p, colons, "42601", "missing type name after \"::\"", e);
 	if (p->operand == OPERAND_NONE)
-		return pass_fail(p, colons, "42601", "an expression is missing before \"::\"", e);
+		return pass_fail(p, colons, "42601", "missing expression before \"::\"", e);
 	*ret_next = stop;
 	if (cast_to_reg(p, colons, type, stop))
 		return ERR_OK;
@@ -163,7 +163,8 @@ int dialect_cast(struct pass *p, const struct token *colons, const char **ret_ne
 		wrap(p, colons, "regclass(", ")");
 	} else if (p->operand == OPERAND_STRING && oid == OID_BYTEA) {
 		if (!rewrite_bytea(p))
-			return pass_fail(p, colons, "22P02", "a bytea literal must be written '\\x' and hexadecimal digits", e);
+			return pass_fail(p, colons, "22P02",
+			                 "invalid bytea literal: expected '\\x' followed by hexadecimal digits", e);
 	} else if (p->operand == OPERAND_STRING && oid == OID_BOOL) {
 		p->d->sql.data[p->operand_at] = is_true(p->d->sql.data + p->operand_at) ? '1' : '0';
 		p->d->sql.len = p->operand_at + 1;

@@ -36,7 +36,7 @@ static int rewrite_type(struct pass *p, const struct token *t, bool *ret_is_done
 	if (p->constraints == NULL)
 		p->constraints = ddl_constraints(p->base, (size_t)(p->end - p->base));
 	if (!ddl_is_lone_key(p->constraints, p->column)) {
-		pass_fail(p, t, "0A000", "only the primary key can number its rows by itself", e);
+		pass_fail(p, t, "0A000", "auto-increment is supported only for a single-column primary key", e);
 		sqlerr_hint(e, "Make this column the table's only primary key column, or give it an ordinary type.");
 		return ERR_SQL;
 	}

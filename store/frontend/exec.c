@@ -120,14 +120,15 @@ static int put_rows(struct op *op, const struct work_result *r, struct sqlerr *e
 	size_t i;
 
 	if (!has_same_columns(op, r))
-		return sqlerr_set(e, OUTDATED, "the schema has changed since this statement was prepared: run it again");
+		return sqlerr_set(e, OUTDATED, "the schema has changed since this statement was prepared: retry the statement");
 	for (i = 0; i < r->row_count; i++) {
 		if (op->in.put_row(&op->in, &r->values[i * r->column_count], r->column_count, e) != ERR_OK)
 			return ERR_SQL;
 		op->row_count++;
 	}
 	if (op->in.sink->len > OUT_MAX_BYTES)
-		return sqlerr_set(e, "54000", "the result is larger than %d MB or is not fetched: ask for less",
+		return sqlerr_set(e, "54000",
+		                  "the result exceeds the buffer limit of %d MB: select fewer rows or fetch them faster",
 		                  OUT_MAX_BYTES / 1024 / 1024);
 	return ERR_OK;
 }
@@ -141,8 +142,7 @@ static void read_failed(struct session *s, const struct work_result *r)
 	if (!r->can_repeat || s->op.is_canceled) {
 		fail_work(s, r);
 	} else if (s->op.was_flushed) {
-		fail(s, "40001",
-		     "the leadership of the store changed while the rows were on their way: run the statement again");
+		fail(s, "40001", "the leader changed while the result was being sent: retry the statement");
 	} else if (clock_now_ms() >= s->op.deadline_ms) {
 		exec_finish(s, r->error);
 	} else {
@@ -237,7 +237,8 @@ static void write_cb(void *arg, const struct work_result *r)
 		op->is_outdated = strcmp(r->error->sqlstate, OUTDATED) == 0;
 		fail_work(s, r);
 	} else if (op->row_error.sqlstate[0] != '\0') {
-		sqlerr_hint(&op->row_error, "The write is committed, only its rows cannot be told: do not repeat it.");
+		sqlerr_hint(&op->row_error,
+		            "The write was committed, but its result rows could not be returned. Do not retry it.");
 		exec_finish(s, &op->row_error);
 	} else {
 		exec_succeed(s);

@@ -63,7 +63,7 @@ static void prepared_cb(struct session *s, const struct sqlerr *e)
 		return;
 	}
 	if (st->kind != STATEMENT_SQL) {
-		fail(s, "42601", "PREPARE takes SELECT, INSERT, UPDATE, DELETE or VALUES, not \"%.32s\"", st->tag);
+		fail(s, "42601", "PREPARE requires SELECT, INSERT, UPDATE, DELETE or VALUES, not \"%.32s\"", st->tag);
 		return;
 	}
 	if (extended_complete(p, st, &own) != ERR_OK) {
@@ -141,7 +141,7 @@ void execute_prepare(struct session *s)
 	words_next(&w);
 	if (name[0] == '\0' || !put_types(&w, &types, &e) || !words_eat(&w, "AS")) {
 		if (e.sqlstate[0] == '\0')
-			sqlerr_set(&e, "42601", "PREPARE takes a name, types in parentheses, AS and a statement");
+			sqlerr_set(&e, "42601", "syntax error in PREPARE: expected PREPARE name [(types)] AS statement");
 	} else if (extended_find(s, name) != NULL) {
 		sqlerr_set(&e, "42P05", "prepared statement \"%s\" already exists", name);
 	} else {
@@ -238,7 +238,7 @@ static int read_arguments(struct session *s, struct execution *x, struct words w
 	while (stop > w.t.at && stop[-1] != ')')
 		stop--;
 	if (!token_is_symbol(&w.t, '(') || stop <= w.t.at + 1)
-		return sqlerr_set(e, "42601", "EXECUTE takes a name and, in parentheses, values");
+		return sqlerr_set(e, "42601", "syntax error in EXECUTE: expected EXECUTE name [(values)]");
 	buf_puts(&sql, "SELECT ");
 	buf_add(&sql, w.t.at + 1, (size_t)(stop - 1 - w.t.at - 1));
 	for (; w.t.kind != TOKEN_END; words_next(&w))

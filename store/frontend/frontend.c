@@ -169,7 +169,7 @@ void frontend_stop(struct frontend *f, void (*done)(void *arg), void *arg)
 	node_forget_leader_change(f->node, f);
 	news_stop(f->news);
 	cluster_stop(f);
-	sqlerr_set(&e, "57P01", "terminating connection: the store of this node is stopping");
+	sqlerr_set(&e, "57P01", "terminating connection because the store on this node is shutting down");
 	for (s = TAILQ_FIRST(&f->sessions); s != NULL; s = next) {
 		next = TAILQ_NEXT(s, link);
 		if (s->phase == SESSION_READY)

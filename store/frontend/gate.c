@@ -102,17 +102,15 @@ void gate_error(const struct frontend *f, unsigned needs, struct sqlerr *e)
 
 	if (node_cluster_uuid(f->node)[0] == '\0')
 		sqlerr_set(e, "57P03",
-		           "the store is not initialised: run `mha-shell cluster init` or wait until this node is added");
+		           "the store is not initialized: run `mha-shell cluster init`, or wait until this node has joined");
 	else if ((needs & (GATE_LEADER | GATE_KNOWN)) != 0 && l->id == 0)
-		sqlerr_set(e, "57P03", "no leader of the store is known: a majority of the voters may be down");
+		sqlerr_set(e, "57P03", "the store has no leader: a majority of the voters may be down");
 	else if ((needs & GATE_LEADER) != 0 && !l->is_self)
 		sqlerr_set(e, "57P03", "node is not the leader; the leader is %s", l->address);
 	else if (!gate_is_open(f, needs))
-		sqlerr_set(e, "57P03",
-		           "the leader of the store holds no lease of its controller: nothing can be read or acknowledged "
-		           "safely");
+		sqlerr_set(e, "57P03", "the store is unavailable because the leader holds no lease: retry shortly");
 	else
-		sqlerr_set(e, "57P03", "the store is gaining or losing its leadership: try again");
+		sqlerr_set(e, "57P03", "a leader change is in progress: retry shortly");
 }
 
 void gate_init(struct gate *g, struct frontend *f)

@@ -79,7 +79,7 @@ static void answer_cb(void *arg, const struct work_result *r)
 	if (!gw->is_too_much) {
 		work_frame_put_answer(wire_out(wire), gw->id, r);
 	} else if (r->is_last) {
-		sqlerr_set(&e, "54000", "the result is larger than %zu MB or is not fetched: ask for less",
+		sqlerr_set(&e, "54000", "the result exceeds the buffer limit of %zu MB: select fewer rows or fetch them faster",
 		           QUEUE_MAX_BYTES >> 20);
 		work_frame_put_answer(wire_out(wire), gw->id, r->error != NULL ? r : &too_much);
 	}
@@ -217,7 +217,7 @@ static void frame_cb(void *arg, struct msg_in *m)
 		ok = watch(g, m);
 	}
 	if (!ok) {
-		log_warn("sql", "another node sent work that makes no sense: the connection is closed");
+		log_warn("sql", "invalid forwarded request from another node; closing the connection");
 		guest_close(g);
 	}
 }

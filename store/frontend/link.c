@@ -55,17 +55,15 @@ static void answer_cut(struct work *w, bool was_sent)
 
 		work_answer(w, &done);
 	} else if (w->kind == WORK_RUN || (w->kind == WORK_COMMIT && !was_sent)) {
-		sqlerr_set(&e, "40001", "the connection to the leader of the store was lost: the transaction is rolled back");
-		sqlerr_hint(&e, "Run the transaction again.");
+		sqlerr_set(&e, "40001", "connection to the leader lost: the transaction was rolled back");
+		sqlerr_hint(&e, "Retry the transaction.");
 		work_answer_error(w, &e, true, false);
 	} else if (was_sent && (w->kind == WORK_WRITE || w->kind == WORK_COMMIT)) {
-		sqlerr_set(&e, "08007",
-		           "the connection to the leader of the store was lost during the commit: whether it was applied is "
-		           "not known");
-		sqlerr_hint(&e, "Read before you repeat.");
+		sqlerr_set(&e, "08007", "connection to the leader lost during commit: the outcome is unknown");
+		sqlerr_hint(&e, "Check whether the transaction was applied before you retry it.");
 		work_answer_error(w, &e, true, false);
 	} else {
-		sqlerr_set(&e, "57P03", "the leader of the store does not answer: try again");
+		sqlerr_set(&e, "57P03", "the leader is not responding: retry shortly");
 		work_answer_error(w, &e, false, true);
 	}
 }

@@ -51,7 +51,7 @@ static void connection_cb(uv_stream_t *server, int status)
 	if (status == 0 && is_tcp && l->accepts_left-- == 0)
 		uv_idle_start(&l->turn, turn_cb);
 	else if (status < 0)
-		log_warn("sql", "a connection could not be accepted: %s", uv_strerror(status));
+		log_warn("sql", "could not accept connection: %s", uv_strerror(status));
 	else if (server == (uv_stream_t *)&l->nodes)
 		guest_accept(l->f, server);
 	else
@@ -64,7 +64,7 @@ static int listen_tcp(struct listener *l, const struct config *c, struct err *e)
 	int fd, rc;
 
 	if (!listen_fill(c->sql.listen, c->ports.sql, &address))
-		return err_set(e, ERR_INVAL, "sql: listen: \"%s\" is not a numeric address", c->sql.listen);
+		return err_set(e, ERR_INVAL, "sql: listen: \"%s\" is not an IP address", c->sql.listen);
 	uv_tcp_init(l->f->loop, &l->tcp);
 	uv_idle_init(l->f->loop, &l->turn);
 	l->tcp.data = l->turn.data = l;
@@ -75,7 +75,8 @@ static int listen_tcp(struct listener *l, const struct config *c, struct err *e)
 	if (rc == 0)
 		rc = uv_listen((uv_stream_t *)&l->tcp, BACKLOG, connection_cb);
 	if (rc != 0)
-		return err_set(e, ERR_IO, "SQL port %s:%u cannot be listened on: %s; free it or change ports: sql",
+		return err_set(e, ERR_IO,
+		               "could not listen on SQL port %s:%u: %s; free the port or change ports: sql in node.yaml",
 		               c->sql.listen, c->ports.sql, uv_strerror(rc));
 	return ERR_OK;
 }
@@ -94,13 +95,13 @@ static int listen_nodes(struct listener *l, struct err *e)
 	l->nodes.data = l;
 	l->has_nodes = true;
 	if (fd < 0 || bind(fd, (struct sockaddr *)&sun, len) != 0 || uv_pipe_open(&l->nodes, fd) != 0) {
-		(void)err_sys(e, errno, "the socket %s for the work of other nodes cannot be bound", name);
+		(void)err_sys(e, errno, "could not bind socket %s for forwarded SQL", name);
 		if (fd >= 0)
 			close(fd);
 		return ERR_IO;
 	}
 	if (uv_listen((uv_stream_t *)&l->nodes, BACKLOG, connection_cb) != 0)
-		return err_set(e, ERR_IO, "the socket %s for the work of other nodes cannot be listened on", name);
+		return err_set(e, ERR_IO, "could not listen on socket %s for forwarded SQL", name);
 	return ERR_OK;
 }
 
@@ -111,10 +112,11 @@ static int listen_unix(struct listener *l, const struct config *c, struct err *e
 
 	if (n < 0 || (size_t)n >= sizeof(l->path)) {
 		l->path[0] = '\0';
-		return err_set(e, ERR_INVAL, "run_dir \"%s\" is too long for a unix socket: use a shorter one", c->run_dir);
+		return err_set(e, ERR_INVAL, "run_dir \"%s\" is too long for a Unix socket path: use a shorter one",
+		               c->run_dir);
 	}
 	if (mkdir(c->run_dir, 0755) != 0 && errno != EEXIST)
-		return err_sys(e, errno, "run_dir \"%s\" cannot be made", c->run_dir);
+		return err_sys(e, errno, "could not create run_dir \"%s\"", c->run_dir);
 	unlink(l->path); /* what a dead process left: the dqlite directory's lock has shown that none is alive */
 	uv_pipe_init(l->f->loop, &l->pipe, 0);
 	l->pipe.data = l;
@@ -125,7 +127,7 @@ static int listen_unix(struct listener *l, const struct config *c, struct err *e
 	if (rc == 0)
 		rc = uv_listen((uv_stream_t *)&l->pipe, BACKLOG, connection_cb);
 	if (rc != 0)
-		return err_set(e, ERR_IO, "SQL socket \"%s\" cannot be listened on: %s; is run_dir writable?", l->path,
+		return err_set(e, ERR_IO, "could not listen on SQL socket \"%s\": %s; check that run_dir is writable", l->path,
 		               uv_strerror(rc));
 	return ERR_OK;
 }

@@ -243,12 +243,13 @@ static void call(struct session *s)
 	struct call c = {0};
 
 	if (!parse_call(&s->op.in, &c)) {
-		local_fail(s, "42601", "CALL takes a name and, in parentheses, strings or numbers");
+		local_fail(s, "42601", "syntax error in CALL: expected CALL name(arguments) with string or numeric literals");
 	} else if (cluster_call(s, c.name, c.values, c.count)) {
 		return;
 	} else if (!s->is_admin) {
 		local_fail(s, "42501",
-		           "only an administrator (root or the store's own user, over the unix socket) may CALL this");
+		           "permission denied: this procedure requires root or the node's user, connected over the Unix "
+		           "socket");
 	} else {
 		s->refs++;
 		admin_call(s->f->admin, c.name, c.values, c.count, called_cb, s);
@@ -365,7 +366,7 @@ void local_start(struct session *s)
 		unlisten(s);
 		break;
 	case STATEMENT_NOTIFY:
-		local_fail(s, "0A000", "NOTIFY is the store's: sessions can only LISTEN");
+		local_fail(s, "0A000", "NOTIFY is not supported: only the store sends notifications, and sessions can LISTEN");
 		break;
 	case STATEMENT_DEALLOCATE:
 		deallocate(s);

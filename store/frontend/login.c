@@ -86,8 +86,7 @@ static void enter(struct session *s, const struct role *role)
 	}
 	role_apply(s, role);
 	if (s->right == RIGHT_NONE) {
-		refuse(s, "42501",
-		       "permission denied: this database takes a right that an administrator can GRANT, and there is none");
+		refuse(s, "42501", "permission denied: a GRANT on this database is required");
 		return;
 	}
 	if (settings_set(&s->settings, "is_superuser", role->is_superuser ? "on" : "off", &is_reported, &e) != ERR_OK) {
@@ -159,8 +158,7 @@ static void begin_exchange(struct session *s, struct msg_in *m)
 	make_nonce(nonce, sizeof(nonce) - 1);
 	if (scram_first(&s->login->scram, mechanism, text, nonce, &e) != ERR_OK) {
 		login_log_failure(s, e.text);
-		refuse(s, e.code == ERR_REFUSED ? "28000" : "08P01",
-		       "malformed SCRAM message, or channel binding tampered with,");
+		refuse(s, e.code == ERR_REFUSED ? "28000" : "08P01", "malformed SCRAM message or channel binding mismatch");
 		return;
 	}
 	s->login->has_begun = true;
@@ -187,11 +185,11 @@ static void end_exchange(struct session *s, struct msg_in *m)
 	}
 	rc = scram_final(&s->login->scram, text, reply, &e);
 	if (s->login->is_unknown || role == NULL) {
-		fail(s, "there is no such user, or it has no password");
+		fail(s, "the user does not exist or has no password");
 	} else if (rc != ERR_OK) {
 		fail(s, e.text);
 	} else if (is_expired(role)) {
-		fail(s, "its password has expired");
+		fail(s, "the password has expired");
 	} else {
 		put_sasl(s, SASL_FINAL, reply);
 		enter(s, role);
@@ -203,7 +201,7 @@ void login_message(struct session *s, struct msg_in *m)
 	if (m->type == 'X')
 		session_close(s);
 	else if (m->type != 'p')
-		refuse(s, "08P01", "a password is expected first");
+		refuse(s, "08P01", "expected a password response");
 	else if (s->login->has_begun)
 		end_exchange(s, m);
 	else

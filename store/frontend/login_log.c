@@ -24,7 +24,7 @@ static void write_address(const struct session *s, char *ret, size_t size)
 	struct sockaddr_storage a;
 	int len = sizeof(a);
 
-	snprintf(ret, size, "%s", s->is_unix ? "the unix socket" : "another node");
+	snprintf(ret, size, "%s", s->is_unix ? "the Unix socket" : "another node");
 	if (s->is_unix || uv_tcp_getpeername(&s->io.tcp, (struct sockaddr *)&a, &len) != 0)
 		return;
 	if (a.ss_family == AF_INET6)
@@ -66,6 +66,6 @@ void login_log_failure(const struct session *s, const char *why)
 		seen[i].logged_ms = now_ms;
 	pthread_mutex_unlock(&lock);
 	if (is_due)
-		log_warn("sql", "login of \"%s\" from %s failed: %s (%u more from there since the last such line)", s->user,
-		         address, why, untold);
+		log_warn("sql", "login of user \"%s\" from %s failed: %s (%u similar messages suppressed)", s->user, address,
+		         why, untold);
 }

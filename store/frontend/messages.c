@@ -19,7 +19,7 @@ static enum frame_status next(const char *data, size_t len, size_t head, size_t 
 		return FRAME_MORE;
 	size = peek_u32(data + head);
 	if (size < min || size > max) {
-		*why = size > max ? "the message is too long" : "the message is shorter than its own head";
+		*why = size > max ? "message length exceeds the limit" : "invalid message length";
 		return FRAME_BAD;
 	}
 	if (len < head + size)

@@ -58,8 +58,8 @@ bool notify_listen(struct session *s, const char *channel, struct sqlerr *e)
 {
 	if (!is_table_channel(channel) && strcmp(channel, NOTIFY_LEADER) != 0 && strcmp(channel, NOTIFY_EVENT) != 0 &&
 	    (strcmp(channel, NOTIFY_CONTROL) != 0 || !s->is_control)) {
-		sqlerr_set(e, "0A000", "there is no channel \"%s\": nothing would ever be told on it", channel);
-		sqlerr_hint(e, "There are \"table:<name>\", \"table:*\", " NOTIFY_EVENT " and " NOTIFY_LEADER ".");
+		sqlerr_set(e, "0A000", "channel \"%s\" does not exist", channel);
+		sqlerr_hint(e, "Available channels: \"table:<name>\", \"table:*\", " NOTIFY_EVENT " and " NOTIFY_LEADER ".");
 		return false;
 	}
 	names_add(&s->listening.channels, channel);

@@ -200,7 +200,7 @@ static void log_switched_cb(void *arg, const struct dq_result *r)
 	struct waiter *w, *next = n->waiters;
 
 	if (r->code != 0)
-		log_info("notify", "the change log could not be switched: %s", r->message);
+		log_info("notify", "could not enable or disable the change log: %s", r->message);
 	n->waiters = NULL;
 	while ((w = next) != NULL) {
 		next = w->next;

@@ -18,7 +18,7 @@ static int read_parse(struct prepared *p, struct msg_in *m, struct sqlerr *e)
 		return rc;
 	count = msg_get_i16(m);
 	if (count < 0 || count > TOKEN_MAX_PARAMS)
-		return sqlerr_set(e, "54000", "%d parameters: at most %d can be used", count, TOKEN_MAX_PARAMS);
+		return sqlerr_set(e, "54000", "too many parameters: %d (maximum %d)", count, TOKEN_MAX_PARAMS);
 	for (i = 0; i < count; i++)
 		p->oids[i] = (uint32_t)msg_get_i32(m);
 	for (i = 0; i < count; i++)
@@ -29,7 +29,7 @@ static int read_parse(struct prepared *p, struct msg_in *m, struct sqlerr *e)
 			p->oids[i] = params.oids[i];
 	p->param_count = params.count > (unsigned)count ? params.count : (unsigned)count;
 	if (m->is_bad)
-		return sqlerr_set(e, "08P01", "the Parse message is cut short");
+		return sqlerr_set(e, "08P01", "invalid Parse message: unexpected end of data");
 	return ERR_OK;
 }
 
@@ -152,7 +152,7 @@ static int read_values(struct portal *portal, struct msg_in *m, const int16_t *f
 	int count = msg_get_i16(m), i, rc = ERR_OK;
 
 	if (m->is_bad || count < 0 || (unsigned)count != p->param_count || (format_count > 1 && format_count != (size_t)count))
-		return sqlerr_set(e, "08P01", "the Bind message supplies %d parameters, but the statement takes %u", count,
+		return sqlerr_set(e, "08P01", "Bind message supplies %d parameters, but the statement requires %u", count,
 		                  p->param_count);
 	portal->values = mem_alloc((size_t)count * sizeof(*portal->values));
 	portal->scratch = mem_alloc((size_t)count * sizeof(*portal->scratch));
@@ -162,7 +162,7 @@ static int read_values(struct portal *portal, struct msg_in *m, const int16_t *f
 		int format = format_count == 0 ? 0 : formats[format_count == 1 ? 0 : i];
 
 		if (m->is_bad)
-			return sqlerr_set(e, "08P01", "the Bind message is cut short at parameter $%d", i + 1);
+			return sqlerr_set(e, "08P01", "invalid Bind message: unexpected end of data at parameter $%d", i + 1);
 		rc = read_value(portal, (unsigned)i, format, data, data != NULL ? (size_t)len : 0, e);
 	}
 	return rc;
@@ -179,7 +179,7 @@ static int read_bind(struct portal *portal, struct msg_in *m, struct sqlerr *e)
 		return rc;
 	portal->formats = read_formats(m, FORMAT_TAGGED, &portal->format_count);
 	if (m->is_bad || (portal->format_count > 1 && portal->format_count != portal->prepared->st.info.column_count))
-		return sqlerr_set(e, "08P01", "the Bind message has result formats that cannot be");
+		return sqlerr_set(e, "08P01", "invalid result format in Bind message");
 	return ERR_OK;
 }
 

@@ -65,8 +65,8 @@ static int rewrite_param(char *sql, const struct token *t, const char *end, stru
 	uint32_t oid;
 
 	if (n < 1 || n > TOKEN_MAX_PARAMS)
-		return sqlerr_set(e, "54000", "parameter %.*s is out of range: $1 to $%d can be used",
-		                  (int)(t->len < 24 ? t->len : 24), t->at, TOKEN_MAX_PARAMS);
+		return sqlerr_set(e, "54000", "parameter %.*s is out of range ($1 to $%d)", (int)(t->len < 24 ? t->len : 24),
+		                  t->at, TOKEN_MAX_PARAMS);
 	*sql = '?';
 	if (n > params->count)
 		params->count = (unsigned)n;
@@ -85,10 +85,10 @@ static int check_size(const struct token *t, unsigned *tokens, unsigned *depth, 
 	else if (token_is_symbol(t, ')') && *depth > 0)
 		--*depth;
 	if (*depth > MAX_DEPTH)
-		return sqlerr_set(e, "54001", "the statement is nested deeper than %d levels", MAX_DEPTH);
+		return sqlerr_set(e, "54001", "statement exceeds the nesting limit of %d levels", MAX_DEPTH);
 	if (++*tokens > MAX_TOKENS) {
-		sqlerr_set(e, "54000", "the statement has more than %d words", MAX_TOKENS);
-		sqlerr_hint(e, "Use COPY, or several statements.");
+		sqlerr_set(e, "54000", "statement exceeds the limit of %d tokens", MAX_TOKENS);
+		sqlerr_hint(e, "Use COPY, or split it into several statements.");
 		return ERR_SQL;
 	}
 	return ERR_OK;
@@ -110,7 +110,7 @@ int token_rewrite(char *sql, size_t len, struct token_params *ret_params, struct
 		if (t.kind != TOKEN_ESTRING || rewrite_estring(sql + (t.at - sql), t.len))
 			continue;
 		sqlerr_set(e, "0A000", "numeric escapes in E'...' strings are not supported");
-		sqlerr_hint(e, "Write the character itself.");
+		sqlerr_hint(e, "Use the character itself instead of an escape.");
 		return ERR_SQL;
 	}
 	return ERR_OK;

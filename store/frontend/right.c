@@ -11,15 +11,16 @@ int right_check(const struct session *s, const struct statement *st, struct sqle
 
 	if (info->is_secret && s->db->is_system && !s->is_control)
 		return sqlerr_set(e, "42501",
-		                  "tables whose names begin with secret_ are the cluster's own: nobody reads them here");
+		                  "permission denied: tables whose names begin with secret_ are reserved for the cluster");
 	if (s->is_admin || info->is_local)
 		return ERR_OK;
 	if (!info->is_readonly && s->db->is_system)
-		return sqlerr_set(e, "25006", "the database \"mha\" is the cluster's own: it can only be read");
+		return sqlerr_set(e, "25006", "permission denied: the system database \"mha\" is read-only");
 	if (s->right >= needed)
 		return ERR_OK;
-	sqlerr_set(e, "42501", "permission denied: user \"%s\" has the right %s on database \"%s\", and this takes %s", s->user,
-	           right_name(s->right), s->db->name, right_name(needed));
+	sqlerr_set(e, "42501",
+	           "permission denied: user \"%s\" has privilege %s on database \"%s\", but this statement requires %s",
+	           s->user, right_name(s->right), s->db->name, right_name(needed));
 	sqlerr_hint(e, "An administrator can GRANT %s ON DATABASE %s TO \"%s\".", right_name(needed), s->db->name, s->user);
 	return ERR_SQL;
 }

@@ -77,8 +77,8 @@ static void follow(struct roles *r)
 			role_apply(s, role);
 			continue;
 		}
-		sqlerr_set(&e, "57P01", "terminating connection: the user \"%s\" %s", s->user,
-		           role == NULL ? "has been dropped" : "may not log in any more");
+		sqlerr_set(&e, "57P01", "terminating connection because user \"%s\" %s", s->user,
+		           role == NULL ? "has been dropped" : "is no longer permitted to log in");
 		session_end(s, &e);
 	}
 }
@@ -217,7 +217,7 @@ static void fetch_failed(struct roles *r, const struct work_result *result)
 		uv_timer_start(&r->timer, timer_cb, AGAIN_MS, 0);
 		return;
 	}
-	sqlerr_set(&e, "57P03", "the store's users cannot be read now: %s", result->error->text);
+	sqlerr_set(&e, "57P03", "could not read the store's users: %s", result->error->text);
 	answer(r, is_known ? NULL : &e);
 }
 

@@ -37,7 +37,7 @@ static bool accept(struct parser *p, const char *word)
 
 static int fail(struct parser *p, const char *wanted)
 {
-	(void)sqlerr_set(p->e, "42601", "syntax error: %s is expected here", wanted);
+	(void)sqlerr_set(p->e, "42601", "syntax error: expected %s", wanted);
 	p->e->position = token_position(p->sql, (size_t)(p->t.at - p->sql));
 	return ERR_SQL;
 }
@@ -74,7 +74,8 @@ static int take_role(struct parser *p, char *ret)
 		if (accept(p, selves[i]))
 			return ERR_OK;
 	if (token_is_word(&p->t, "PUBLIC") || token_is_word(&p->t, "NONE"))
-		return sqlerr_set(p->e, "0A000", "rights are given to single users: \"%.*s\" is none", (int)p->t.len, p->t.at);
+		return sqlerr_set(p->e, "0A000", "privileges can be granted only to individual users, not to \"%.*s\"",
+		                  (int)p->t.len, p->t.at);
 	return take_name(p, ret);
 }
 
@@ -103,7 +104,7 @@ static int take_limit(struct parser *p, struct role_command *c)
 		step(p);
 	if (p->t.kind != TOKEN_NUMBER || !token_value(&p->t, digits, sizeof(digits)) ||
 	    strspn(digits, "0123456789") != strlen(digits) || (is_negative && strcmp(digits, "1") != 0))
-		return fail(p, "a number of connections, or -1 for no limit,");
+		return fail(p, "a connection limit, or -1 for no limit");
 	c->connection_limit = is_negative ? -1 : strtol(digits, NULL, 10);
 	c->given |= ROLE_LIMIT;
 	step(p);
@@ -156,7 +157,7 @@ static int take_until(struct parser *p, struct role_command *c)
 	if (expect(p, "UNTIL") != ERR_OK)
 		return ERR_SQL;
 	if (p->t.kind != TOKEN_STRING || !token_value(&p->t, text, sizeof(text)) || !parse_time(text, &c->valid_until_ms))
-		return fail(p, "a time like '2027-01-31 12:00:00+00', or 'infinity',");
+		return fail(p, "a timestamp such as '2027-01-31 12:00:00+00', or 'infinity'");
 	c->given |= ROLE_UNTIL;
 	step(p);
 	return ERR_OK;
@@ -173,9 +174,10 @@ static int take_foreign(struct parser *p)
 		if (accept(p, never[i]))
 			return ERR_OK;
 	if (p->t.kind != TOKEN_WORD)
-		return fail(p, "an option of a user");
-	(void)sqlerr_set(p->e, "0A000", "users have no option \"%.*s\" here", (int)(p->t.len < 40 ? p->t.len : 40), p->t.at);
-	sqlerr_hint(p->e, "There are PASSWORD, LOGIN, SUPERUSER, CONNECTION LIMIT and VALID UNTIL; rights come by GRANT.");
+		return fail(p, "a user option");
+	(void)sqlerr_set(p->e, "0A000", "user option \"%.*s\" is not supported", (int)(p->t.len < 40 ? p->t.len : 40), p->t.at);
+	sqlerr_hint(p->e, "Supported options are PASSWORD, LOGIN, SUPERUSER, CONNECTION LIMIT and VALID UNTIL. Use GRANT for "
+	                  "privileges.");
 	return ERR_SQL;
 }
 
@@ -280,9 +282,8 @@ static int take_right(struct parser *p, enum right *ret, bool is_grant)
 		return ERR_OK;
 	}
 	(void)fail(p, "a right");
-	sqlerr_hint(p->e, "The rights are readonly, readwrite and admin, each for a whole database: GRANT readwrite ON "
-	                  "DATABASE config TO "
-	                  "joe.");
+	sqlerr_hint(p->e, "The privileges readonly, readwrite and admin apply to a whole database: GRANT readwrite ON DATABASE "
+	                  "config TO joe.");
 	return ERR_SQL;
 }
 
@@ -301,7 +302,7 @@ static int parse_right(struct parser *p, struct role_command *c)
 	if (rc == ERR_OK)
 		rc = take_role(p, c->name);
 	if (rc == ERR_OK && p->t.kind != TOKEN_END)
-		rc = fail(p, "the end of the statement: one user at a time");
+		rc = fail(p, "the end of the statement (only one user can be named)");
 	return rc;
 }
 

@@ -167,7 +167,7 @@ static void written(struct session *s, const struct work_result *r)
 		         s->user);
 		role_read(s, read_again_cb);
 	} else if (r->error == NULL) {
-		fail(s, "40001", "the user has been changed by somebody else meanwhile", "Try again.");
+		fail(s, "40001", "the user was modified concurrently", "Retry the statement.");
 	} else if (strncmp(r->error->sqlstate, "23", 2) == 0) {
 		sqlerr_set(&e, "42710", "role \"%s\" already exists", c.name);
 		exec_finish(s, &e);
@@ -209,7 +209,7 @@ static int make_verifier(struct role_command *c, char *ret, struct sqlerr *e)
 	if (rc == ERR_OK)
 		return ERR_OK;
 	sqlerr_set(e, "22023", "%s", why.text);
-	sqlerr_hint(e, "psql's \\password takes any.");
+	sqlerr_hint(e, "Use psql's \\password command, which accepts any password.");
 	return ERR_SQL;
 }
 
@@ -241,8 +241,8 @@ static void read_cb(struct session *s, const struct sqlerr *e)
 	if (e != NULL) {
 		exec_finish(s, e);
 	} else if (!may(s, &c)) {
-		fail(s, "42501", "permission denied: users are managed by administrators",
-		     "Ask one who has the right admin on the database config, or use `mha-shell user` as root on a node.");
+		fail(s, "42501", "permission denied: only administrators can manage users",
+		     "Connect as a user with privilege admin on database config, or run `mha-shell user` as root on a node.");
 	} else if (exists == (c.verb == ROLE_CREATE) && c.is_lenient) {
 		succeed(s);
 	} else if (exists == (c.verb == ROLE_CREATE)) {
@@ -250,7 +250,7 @@ static void read_cb(struct session *s, const struct sqlerr *e)
 		           exists ? "already exists" : "does not exist");
 		exec_finish(s, &why);
 	} else if (c.verb == ROLE_DROP && s->is_role && strcmp(c.name, s->user) == 0) {
-		fail(s, "55006", "the current user cannot be dropped", "Let another administrator do it.");
+		fail(s, "55006", "the current user cannot be dropped", "Connect as another administrator.");
 	} else {
 		write_change(s, &c);
 	}
@@ -261,7 +261,7 @@ static int check(const struct session *s, const struct role_command *c, struct s
 	/* A text that has written to mha already holds the slot that this would wait for. */
 	if (s->tx == TX_EXPLICIT || (s->has_slot && s->db->is_system)) {
 		sqlerr_set(e, "25001", "%s cannot run inside a transaction block", s->op.in.st->tag);
-		sqlerr_hint(e, "Users belong to the cluster, not to this database: use autocommit.");
+		sqlerr_hint(e, "User management is cluster-wide and not transactional. Use autocommit.");
 		return ERR_SQL;
 	}
 	if (c->verb < ROLE_GRANT || strcmp(c->database, "config") == 0)
@@ -269,7 +269,7 @@ static int check(const struct session *s, const struct role_command *c, struct s
 	if (strcmp(c->database, "mha") != 0)
 		return sqlerr_set(e, "3D000", "database \"%s\" does not exist", c->database);
 	if (c->verb == ROLE_GRANT && c->right == RIGHT_READWRITE)
-		return sqlerr_set(e, "0A000", "the database \"mha\" is the cluster's own: grant readonly on it");
+		return sqlerr_set(e, "0A000", "only readonly can be granted on the system database \"mha\"");
 	return ERR_OK;
 }
 
@@ -281,7 +281,7 @@ void role_run(struct session *s)
 	if (role_parse(s->op.in.st->sql, &c, &e) != ERR_OK || check(s, &c, &e) != ERR_OK)
 		exec_finish(s, &e);
 	else if (s->f->roles == NULL)
-		fail(s, "57P01", "the store of this node is stopping", "");
+		fail(s, "57P01", "the store on this node is shutting down", "");
 	else
 		role_read(s, read_cb);
 	explicit_bzero(c.password, sizeof(c.password));

@@ -160,7 +160,7 @@ static void idle_tx_cb(struct session *s)
 	struct sqlerr e = SQLERR_INIT;
 
 	sqlerr_set(&e, "25P03", "terminating connection due to idle-in-transaction timeout");
-	sqlerr_hint(&e, "%s is %s; others may wait to write.", SETTING_IDLE_TX_TIMEOUT,
+	sqlerr_hint(&e, "%s is %s, because an open transaction can block other writers.", SETTING_IDLE_TX_TIMEOUT,
 	            settings_get(&s->settings, SETTING_IDLE_TX_TIMEOUT));
 	session_end(s, &e);
 }
@@ -182,7 +182,7 @@ static void refuse_call(struct session *s)
 	if (s->tx == TX_FAILED)
 		sqlerr_set(&e, "25P02", "current transaction is aborted, commands ignored until end of transaction block");
 	else
-		sqlerr_set(&e, "0A000", "functions cannot be called by their OID: use SELECT");
+		sqlerr_set(&e, "0A000", "fast-path function calls are not supported: use SELECT");
 	session_fail(s, &e);
 }
 
@@ -221,7 +221,7 @@ static void handle_message(struct session *s, struct msg_in *m)
 		if (s->is_skipping)
 			break;
 		if (!extended_handle(s, m))
-			protocol_error(s, "a message of this type is not known");
+			protocol_error(s, "unknown message type");
 	}
 }
 
@@ -238,7 +238,7 @@ static bool take_message(struct session *s)
 	switch (msg_next(data, s->in.len - s->in_at, is_startup, &m, &size, &why)) {
 	case FRAME_MORE:
 		if (s->phase == SESSION_LOGIN && s->in.len - s->in_at > STRANGER_BYTES)
-			protocol_error(s, "no password is that long");
+			protocol_error(s, "authentication message is too long");
 		return false;
 	case FRAME_BAD:
 		protocol_error(s, why);
@@ -409,7 +409,7 @@ void session_accept(struct frontend *f, uv_stream_t *server, bool is_unix)
 		setup_tcp(s);
 	/* The unix socket stays open: the control process and whoever is to help come that way. */
 	if (!is_unix && f->session_count > f->config->sql.max_connections) {
-		sqlerr_set(&e, "53300", "too many connections: at most %u are served (sql: max_connections in node.yaml)",
+		sqlerr_set(&e, "53300", "too many connections (maximum %u): see sql: max_connections in node.yaml",
 		           f->config->sql.max_connections);
 		session_end(s, &e);
 		return;

@@ -91,7 +91,8 @@ static int set_lease(struct session *s, const char *value, struct sqlerr *e)
 	if (!s->is_control)
 		return sqlerr_set(e, "42501", "only the control process of this node may set mha.lease");
 	if (sscanf(value, "%" SCNu64 " %" SCNd64 "%n", &generation, &deadline_ns, &used) != 2 || value[used] != '\0')
-		return sqlerr_set(e, "22023", "mha.lease is '<generation> <deadline in ns of CLOCK_BOOTTIME>'");
+		return sqlerr_set(e, "22023",
+		                  "invalid value for mha.lease: expected '<generation> <deadline in ns of CLOCK_BOOTTIME>'");
 	admin_set_lease(s->f->admin, generation, deadline_ns);
 	return ERR_OK;
 }
@@ -208,7 +209,7 @@ void set_run(struct session *s)
 	has_sign = !token_is_word(&c.t, "TIME") && !token_is_word(&c.t, "NAMES") && !token_is_word(&c.t, "SESSION");
 	read_name(&c, name, sizeof(name));
 	if (has_sign && !token_is_symbol(&c.t, '=') && !token_is_word(&c.t, "TO")) {
-		sqlerr_set(&e, "42601", "SET takes a name, = or TO, and a value");
+		sqlerr_set(&e, "42601", "syntax error in SET: expected SET name = value or SET name TO value");
 		finish(s, ERR_SQL, &e);
 		return;
 	}

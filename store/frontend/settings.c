@@ -202,11 +202,11 @@ static int check(size_t i, const char *value, char *normal, size_t cap, const ch
 	if (value == NULL)
 		return ERR_OK;
 	if ((known[i].flags & UTF8_ONLY) != 0)
-		return is_utf8(value) ? ERR_OK
-		                      : sqlerr_set(e, "22023", "the encoding of this store is UTF8, not \"%.32s\"", value);
+		return is_utf8(value)
+		               ? ERR_OK
+		               : sqlerr_set(e, "22023", "unsupported encoding \"%.32s\": the store supports only UTF8", value);
 	if ((known[i].flags & FIXED) != 0 && strcasecmp(value, known[i].value) != 0)
-		return sqlerr_set(e, "55P02", "parameter \"%s\" cannot be changed: it is \"%s\"", known[i].name,
-		                  known[i].value);
+		return sqlerr_set(e, "55P02", "parameter \"%s\" cannot be changed from \"%s\"", known[i].name, known[i].value);
 	if (!str_copy(normal, cap, value))
 		return sqlerr_set(e, "22023", "the value of \"%s\" is too long", known[i].name);
 	if ((known[i].flags & TIME) != 0) {
@@ -236,7 +236,7 @@ static int find_known(const char *name, size_t *ret, struct sqlerr *e)
 	if (*ret < KNOWN_COUNT)
 		return ERR_OK;
 	sqlerr_set(e, "42704", "unrecognized configuration parameter \"%.64s\"", name);
-	sqlerr_hint(e, "SHOW ALL lists what a session can set.");
+	sqlerr_hint(e, "SHOW ALL lists the available parameters.");
 	return ERR_SQL;
 }
 

@@ -96,8 +96,8 @@ static int check_words(const char *sql, size_t len, struct sqlerr *e)
 
 	if (!token_is_word(&t, "VACUUM"))
 		return ERR_OK;
-	sqlerr_set(e, "0A000", "VACUUM is not available on a replicated store");
-	sqlerr_hint(e, "Pages that were freed are used again. For a copy there is mha-shell store backup.");
+	sqlerr_set(e, "0A000", "VACUUM is not supported on a replicated store");
+	sqlerr_hint(e, "Free pages are reused automatically. To copy the store, use mha-shell store backup.");
 	return ERR_SQL;
 }
 
@@ -128,9 +128,9 @@ static int decide_place(const struct shadow *sh, sqlite3_stmt *stmt, struct shad
 	ret->is_local = is_here || sqlite3_stmt_isexplain(stmt) != 0;
 	if (!is_here || (!sh->reads_tables && ret->is_readonly))
 		return ERR_OK;
-	sqlerr_set(e, "0A000", "%s%s cannot be combined with tables", sh->uses_local ? sh->function : "PostgreSQL's catalogue",
-	           sh->uses_local ? "()" : "");
-	sqlerr_hint(e, "It is answered beside the store: ask for it in a statement of its own.");
+	sqlerr_set(e, "0A000", "%s%s cannot be used in the same statement as user tables",
+	           sh->uses_local ? sh->function : "the system catalog", sh->uses_local ? "()" : "");
+	sqlerr_hint(e, "Query it in a separate statement.");
 	return ERR_SQL;
 }
 
@@ -177,7 +177,7 @@ int shadow_prepare(struct shadow *sh, const char *sql, size_t len, struct shadow
 		info.param_count = (unsigned)sqlite3_bind_parameter_count(stmt);
 		rc = decide_place(sh, stmt, &info, e);
 		if (rc == ERR_OK && !info.is_local && sqlite3_column_count(stmt) > COLUMN_MAX_COUNT)
-			rc = sqlerr_set(e, "54011", "the result has %d columns: at most %d can be told",
+			rc = sqlerr_set(e, "54011", "the result has too many columns: %d (maximum %d)",
 			                sqlite3_column_count(stmt), COLUMN_MAX_COUNT);
 		if (rc == ERR_OK)
 			describe_columns(stmt, &info);
@@ -321,7 +321,7 @@ void shadow_load_add_row(struct shadow_load *l, int64_t rowid, const char *name,
 	if (sql == NULL || strncmp(name, "sqlite_", 7) == 0)
 		return; /* made by SQLite itself along with what it belongs to */
 	if (sqlite3_exec(l->db, sql, NULL, NULL, NULL) != SQLITE_OK)
-		log_debug("shadow", "\"%s\" is left out: %s", name, sqlite3_errmsg(l->db));
+		log_debug("shadow", "skipped \"%s\" in the schema cache: %s", name, sqlite3_errmsg(l->db));
 }
 
 void shadow_load_free(struct shadow_load *l)

@@ -109,8 +109,8 @@ static bool allows_write(int action, const char *database, struct guard_refusal 
 	if (!is_catalog(database))
 		return true;
 	ret->sqlstate = "42501";
-	snprintf(ret->text, sizeof(ret->text), "the catalogue cannot be changed");
-	snprintf(ret->hint, sizeof(ret->hint), "It shows what there is: CREATE, ALTER and DROP change it.");
+	snprintf(ret->text, sizeof(ret->text), "the system catalog is read-only");
+	snprintf(ret->hint, sizeof(ret->hint), "Use CREATE, ALTER or DROP to change the schema.");
 	return false;
 }
 

@@ -48,7 +48,7 @@ void simple_query(struct session *s, struct msg_in *m)
 	q->text = mem_strdup(text);
 	q->len = strlen(text);
 	if (m->is_bad)
-		sqlerr_set(&e, "08P01", "the query is not terminated");
+		sqlerr_set(&e, "08P01", "query string is not terminated");
 	if (m->is_bad || token_rewrite(q->text, q->len, &params, &e) != ERR_OK)
 		session_fail(s, &e);
 }

@@ -100,9 +100,9 @@ static void refuse(struct sql_cert *k, const struct creds_stamp *stamp)
 		k->was_logged = false;
 	} else if (!k->was_logged) {
 		k->was_logged = true;
-		log_error("sql", "certificate %s and key %s cannot be used for SQL clients (%s): %s",
+		log_error("sql", "could not load certificate %s and key %s for SQL clients (%s): %s",
 		          path_of(k->config, CREDS_CERT, cert), path_of(k->config, CREDS_KEY, key), why,
-		          k->ctx != NULL ? "those read before stay in use" : "encryption is not offered");
+		          k->ctx != NULL ? "keeping the previous ones" : "TLS is disabled");
 	}
 }
 

@@ -134,7 +134,7 @@ static void fill_names(struct sqlerr *e, const char *message)
 int sqlerr_from_code(struct sqlerr *e, int code, const char *message)
 {
 	sqlerr_set(e, sqlstate_of(code, message), "%s",
-	           message[0] != '\0' ? message : "the store refused the statement without a reason");
+	           message[0] != '\0' ? message : "the statement failed with an unknown error");
 	if ((code & 0xff) == SQLITE_CONSTRAINT)
 		fill_names(e, message);
 	return ERR_SQL;

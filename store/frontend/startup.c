@@ -81,8 +81,8 @@ static int take_options(struct session *s, const char *options, struct sqlerr *e
 		name = strcmp(word, "-c") == 0 && next_word(&options, word, sizeof(word)) ? word : word + 2;
 		value = is_setting ? strchr(name, '=') : NULL;
 		if (value == NULL) {
-			sqlerr_set(e, "42601", "the startup option \"%.64s\" is not available", word);
-			sqlerr_hint(e, "Settings are: -c name=value or --name=value.");
+			sqlerr_set(e, "42601", "startup option \"%.64s\" is not supported", word);
+			sqlerr_hint(e, "Use -c name=value or --name=value.");
 			return ERR_SQL;
 		}
 		*value++ = '\0';
@@ -107,7 +107,7 @@ static bool take_parameter(struct session *s, const char *name, const char *valu
 	} else if (strcmp(name, "database") == 0) {
 		*ret_database = value;
 	} else if (strcmp(name, "replication") == 0) {
-		refuse(s, "0A000", "replication connections are not supported: the store replicates by itself");
+		refuse(s, "0A000", "replication connections are not supported by the store");
 		return false;
 	} else if (strcmp(name, "options") == 0) {
 		rc = take_options(s, value, &e);
@@ -129,7 +129,7 @@ static void set_identity(struct session *s)
 	        s->is_unix && s->is_own_user && strcmp(settings_get(&s->settings, "application_name"), CONTROL_NAME) == 0;
 	if (settings_set(&s->settings, "session_authorization", s->user, &is_reported, &e) != ERR_OK ||
 	    settings_set(&s->settings, "is_superuser", s->is_admin ? "on" : "off", &is_reported, &e) != ERR_OK)
-		refuse(s, "28000", "the user name cannot be used");
+		refuse(s, "28000", "invalid user name");
 }
 
 static void begin(struct session *s, struct msg_in *m)
@@ -146,11 +146,12 @@ static void begin(struct session *s, struct msg_in *m)
 	}
 	if (m->is_bad || s->user[0] == '\0') {
 		refuse(s, m->is_bad ? "08P01" : "28000",
-		       m->is_bad ? "the startup packet is cut short" : "the startup packet names no user");
+		       m->is_bad ? "invalid startup packet: unexpected end of data"
+		                 : "no user name specified in startup packet");
 		return;
 	}
 	if (!s->is_unix && s->tls == NULL && strcmp(s->f->config->sql.tls, "required") == 0) {
-		refuse(s, "28000", "this server takes encrypted connections only: use sslmode=require or better");
+		refuse(s, "28000", "this server accepts only encrypted connections: use sslmode=require or stricter");
 		return;
 	}
 	if (database == NULL || database[0] == '\0')
@@ -158,7 +159,7 @@ static void begin(struct session *s, struct msg_in *m)
 	s->db = find_database(s->f, database);
 	if (s->db == NULL) {
 		sqlerr_set(&e, "3D000",
-		           "database \"%.64s\" does not exist: connect to \"config\" (or \"mha\", the cluster's own)",
+		           "database \"%.64s\" does not exist: connect to \"config\" or to the system database \"mha\"",
 		           database);
 		session_end(s, &e);
 		return;
@@ -199,6 +200,6 @@ void startup_handle(struct session *s, struct msg_in *m)
 	} else if (code == MSG_STARTUP_V3) {
 		begin(s, m);
 	} else {
-		refuse(s, "0A000", "this frontend protocol is not supported: use version 3.0");
+		refuse(s, "0A000", "unsupported frontend protocol: use version 3.0");
 	}
 }

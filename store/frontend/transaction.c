@@ -44,8 +44,8 @@ void transaction_forget(struct session *s)
 void exec_lose_tx(struct session *s, struct sqlerr *e)
 {
 	transaction_forget(s);
-	sqlerr_set(e, "40001", "the leadership of the store changed: the transaction is rolled back");
-	sqlerr_hint(e, "Run the transaction again.");
+	sqlerr_set(e, "40001", "the leader changed: the transaction was rolled back");
+	sqlerr_hint(e, "Retry the transaction.");
 }
 
 /* --- the end --- */
@@ -133,7 +133,7 @@ static void savepoint(struct session *s)
 	if (s->tx == TX_NONE || s->tx == TX_IMPLICIT)
 		sqlerr_set(&e, "25P01", "%s can only be used in transaction blocks", s->op.in.st->tag);
 	else if (s->tx == TX_FAILED && !s->has_slot)
-		sqlerr_set(&e, "3B001", "the transaction was rolled back already: no savepoint is left");
+		sqlerr_set(&e, "3B001", "the savepoint no longer exists because the transaction was rolled back");
 	else {
 		exec_in_tx(s);
 		return;

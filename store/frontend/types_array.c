@@ -59,7 +59,7 @@ static int put_text(struct buf *out, const struct dq_value *v, struct sqlerr *e)
 
 	json_decref(text);
 	if (quoted == NULL)
-		return sqlerr_set(e, "22021", "a text in an array parameter is not valid UTF-8");
+		return sqlerr_set(e, "22021", "array parameter contains invalid UTF-8");
 	buf_puts(out, quoted);
 	free(quoted);
 	return ERR_OK;
@@ -83,7 +83,7 @@ static int put_element(struct buf *out, uint32_t oid, int format, const char *da
 	else if (rc == ERR_OK && v.type == DQ_TEXT)
 		rc = put_text(out, &v, e);
 	else if (rc == ERR_OK)
-		rc = sqlerr_set(e, "0A000", "arrays of bytea are not supported: send each value as a parameter of its own");
+		rc = sqlerr_set(e, "0A000", "arrays of bytea are not supported: send each value as a separate parameter");
 	buf_done(&scratch);
 	return rc;
 }
@@ -148,7 +148,7 @@ static int read_binary(const char *data, size_t len, struct buf *out, struct sql
 		if (!m.is_bad)
 			rc = put_element(out, element, 1, item, item != NULL ? (size_t)size : 0, e);
 	}
-	return rc == ERR_OK && m.is_bad ? sqlerr_set(e, "22P03", "a binary array parameter is malformed") : rc;
+	return rc == ERR_OK && m.is_bad ? sqlerr_set(e, "22P03", "malformed binary array parameter") : rc;
 }
 
 int array_decode_param(uint32_t oid, int format, const char *data, size_t len, struct buf *scratch, struct dq_value *ret,

@@ -44,7 +44,7 @@ static int decode_hex(const char *data, size_t len, struct buf *scratch, struct 
 		buf_add(scratch, &byte, 1);
 	}
 	if (i != len)
-		return sqlerr_set(e, "22P02", "a bytea parameter has digits that are not hexadecimal");
+		return sqlerr_set(e, "22P02", "invalid hexadecimal digit in bytea parameter");
 	set_bytes(ret, DQ_BLOB, scratch->data != NULL ? scratch->data : "", scratch->len);
 	return ERR_OK;
 }
@@ -61,7 +61,7 @@ static int decode_bool(const char *s, struct dq_value *ret, struct sqlerr *e)
 				set_int(ret, is_true);
 				return ERR_OK;
 			}
-	return sqlerr_set(e, "22P02", "the parameter \"%.64s\" is neither true nor false", s);
+	return sqlerr_set(e, "22P02", "invalid input syntax for type boolean: \"%.64s\"", s);
 }
 
 static int decode_integer(uint32_t oid, const char *s, struct dq_value *ret, struct sqlerr *e)
@@ -72,9 +72,9 @@ static int decode_integer(uint32_t oid, const char *s, struct dq_value *ret, str
 	errno = 0;
 	i = strtoll(s, &end, 10);
 	if (s[0] == '\0' || *end != '\0')
-		return sqlerr_set(e, "22P02", "the parameter \"%.64s\" is not a number of its type", s);
+		return sqlerr_set(e, "22P02", "invalid input syntax for numeric parameter: \"%.64s\"", s);
 	if (errno == ERANGE || !type_holds(oid, i))
-		return sqlerr_set(e, "22003", "the parameter \"%.64s\" is out of range for its type", s);
+		return sqlerr_set(e, "22003", "parameter value \"%.64s\" is out of range for its type", s);
 	set_int(ret, i);
 	return ERR_OK;
 }
@@ -82,7 +82,7 @@ static int decode_integer(uint32_t oid, const char *s, struct dq_value *ret, str
 /* SQLite would store NULL for it without a word. */
 static int refuse_nan(struct sqlerr *e)
 {
-	sqlerr_set(e, "22023", "SQLite has no NaN");
+	sqlerr_set(e, "22023", "NaN is not supported");
 	sqlerr_hint(e, "Send NULL.");
 	return ERR_SQL;
 }
@@ -94,7 +94,7 @@ static int decode_real(uint32_t oid, const char *s, struct dq_value *ret, struct
 	double f = strtod(s, &end);
 
 	if (s[0] == '\0' || *end != '\0' || strpbrk(s, "xX(") != NULL)
-		return sqlerr_set(e, "22P02", "the parameter \"%.64s\" is not a number of its type", s);
+		return sqlerr_set(e, "22P02", "invalid input syntax for numeric parameter: \"%.64s\"", s);
 	if (isnan(f))
 		return refuse_nan(e);
 	errno = 0;
@@ -108,7 +108,7 @@ static int decode_real(uint32_t oid, const char *s, struct dq_value *ret, struct
 	if (oid == OID_NUMERIC && is_plain)
 		return decode_integer(oid, s, ret, e);
 	if (isinf(f) && strpbrk(s, "0123456789") != NULL)
-		return sqlerr_set(e, "22003", "the parameter \"%.64s\" is out of range for its type", s);
+		return sqlerr_set(e, "22003", "parameter value \"%.64s\" is out of range for its type", s);
 	set_float(ret, f);
 	return ERR_OK;
 }
@@ -117,7 +117,7 @@ static int decode_real(uint32_t oid, const char *s, struct dq_value *ret, struct
 static int decode_text_number(uint32_t oid, const char *s, size_t len, struct dq_value *ret, struct sqlerr *e)
 {
 	if (strlen(s) != len)
-		return sqlerr_set(e, "22021", "a text parameter contains a zero byte: send it as bytea");
+		return sqlerr_set(e, "22021", "text parameter contains a zero byte: send it as bytea");
 	if (oid == OID_BOOL)
 		return decode_bool(s, ret, e);
 	if (oid == OID_FLOAT4 || oid == OID_FLOAT8 || oid == OID_NUMERIC)
@@ -140,7 +140,7 @@ static int decode_uuid_text(const char *data, size_t len, struct buf *scratch, s
 	char bytes[16];
 
 	if (!type_read_uuid(data, len, bytes))
-		return sqlerr_set(e, "22P02", "a uuid parameter is none");
+		return sqlerr_set(e, "22P02", "invalid input syntax for type uuid");
 	decode_uuid(bytes, scratch, ret);
 	return ERR_OK;
 }
@@ -202,7 +202,7 @@ static int decode_float(const char *data, size_t len, struct dq_value *ret, stru
 static int decode_numeric(const char *data, size_t len, struct buf *scratch, struct dq_value *ret, struct sqlerr *e)
 {
 	if (!numeric_put_text(scratch, data, len))
-		return sqlerr_set(e, "22P03", "a binary numeric parameter is malformed");
+		return sqlerr_set(e, "22P03", "malformed binary numeric parameter");
 	return decode_real(OID_NUMERIC, scratch->data, ret, e);
 }
 
@@ -211,8 +211,8 @@ static int decode_time(uint32_t oid, const char *data, size_t len, struct buf *s
 	int64_t raw = len == 4 ? (int32_t)read_be(data, len) : (int64_t)read_be(data, len);
 
 	if (!time_put_text(scratch, oid, raw)) {
-		sqlerr_set(e, "22008", "a date or time parameter is outside the range of SQLite's date functions");
-		sqlerr_hint(e, "They know the years -4713 to 9999.");
+		sqlerr_set(e, "22008", "date or time parameter is out of range");
+		sqlerr_hint(e, "The supported years are -4713 to 9999.");
 		return ERR_SQL;
 	}
 	set_bytes(ret, DQ_TEXT, scratch->data, scratch->len);
@@ -234,7 +234,7 @@ static void decode_interval(const char *data, struct buf *scratch, struct dq_val
 static int decode_jsonb(const char *data, size_t len, struct dq_value *ret, struct sqlerr *e)
 {
 	if (len < 1 || data[0] != 1)
-		return sqlerr_set(e, "22P03", "a binary jsonb parameter has an unknown version");
+		return sqlerr_set(e, "22P03", "unsupported version of binary jsonb parameter");
 	set_bytes(ret, DQ_TEXT, data + 1, len - 1);
 	return ERR_OK;
 }
@@ -253,7 +253,7 @@ static int decode_binary(uint32_t oid, const char *data, size_t len, struct buf 
 	uint64_t raw;
 
 	if (!has_its_size(oid, len))
-		return sqlerr_set(e, "22P03", "a binary parameter of type %" PRIu32 " has %zu bytes instead of %d", oid, len,
+		return sqlerr_set(e, "22P03", "binary parameter of type %" PRIu32 " has %zu bytes instead of %d", oid, len,
 		                  type_size(oid));
 	switch (oid) {
 	case OID_FLOAT4:
@@ -307,7 +307,7 @@ static int decode_binary(uint32_t oid, const char *data, size_t len, struct buf 
 static int check_text(const struct dq_value *v, struct sqlerr *e)
 {
 	if (v->type == DQ_TEXT && memchr(v->u.s.data, '\0', v->u.s.len) != NULL)
-		return sqlerr_set(e, "22021", "a text parameter contains a zero byte: send it as bytea");
+		return sqlerr_set(e, "22021", "text parameter contains a zero byte: send it as bytea");
 	return ERR_OK;
 }
 

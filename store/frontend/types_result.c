@@ -281,7 +281,9 @@ int type_encode(struct buf *out, uint32_t oid, int format, const struct dq_value
 	}
 	if (encode_binary(out, oid, v))
 		return ERR_OK;
-	sqlerr_set(e, "22P02", "column \"%s\" holds a value that has no binary form of its type (%" PRIu32 ")", column, oid);
-	sqlerr_hint(e, "Ask for text format, or store values of the declared type (a STRICT table ensures it).");
+	sqlerr_set(e, "22P02",
+	           "column \"%s\" contains a value that cannot be sent in the binary format of its type (OID %" PRIu32 ")",
+	           column, oid);
+	sqlerr_hint(e, "Request text format, or store only values of the declared type, for example in a STRICT table.");
 	return ERR_SQL;
 }

@@ -28,8 +28,8 @@ static void answer_lost(struct work *w)
 {
 	struct sqlerr e = SQLERR_INIT;
 
-	sqlerr_set(&e, "40001", "the leadership of the store changed: the transaction is rolled back");
-	sqlerr_hint(&e, "Run the transaction again.");
+	sqlerr_set(&e, "40001", "the leader changed: the transaction was rolled back");
+	sqlerr_hint(&e, "Retry the transaction.");
 	work_answer_error(w, &e, true, false);
 }
 
@@ -39,7 +39,7 @@ static void answer_unknown(struct work *w, const char *text)
 
 	w->who.db->commits++; /* maybe: who has given way does not go on as if nothing had happened */
 	sqlerr_set(&e, "08007", "%s", text);
-	sqlerr_hint(&e, "Read before you repeat.");
+	sqlerr_hint(&e, "Check whether the transaction was applied before you retry it.");
 	work_answer_error(w, &e, true, false);
 }
 
@@ -64,7 +64,7 @@ static void answer_failure(struct work *w, const struct dq_result *r)
 
 	if (!may_tell(w, r)) {
 		sqlerr_set(&e, "57P03",
-		           "the leader of the store holds no lease of its controller, so what it has may be old: try again");
+		           "could not confirm that the result is current because the leader holds no lease: retry shortly");
 		work_answer_error(w, &e, false, true);
 	} else if (!is_broken) {
 		sqlerr_from_code(&e, r->code, r->message);
@@ -72,11 +72,10 @@ static void answer_failure(struct work *w, const struct dq_result *r)
 	} else if (w->kind == WORK_RUN || (w->kind == WORK_COMMIT && is_unapplied)) {
 		answer_lost(w);
 	} else if (w->kind == WORK_READ || w->kind == WORK_BEGIN || is_unapplied) {
-		sqlerr_set(&e, "57P03", "the store is gaining or losing its leadership: try again");
+		sqlerr_set(&e, "57P03", "a leader change is in progress: retry shortly");
 		work_answer_error(w, &e, false, true);
 	} else {
-		answer_unknown(w,
-		               "the leadership of the store was lost during the commit: whether it was applied is not known");
+		answer_unknown(w, "leadership was lost during commit: the outcome is unknown");
 	}
 }
 
@@ -138,8 +137,7 @@ static void acknowledged_cb(struct gate_waiter *g, bool is_open)
 	if (is_open && !is_old)
 		answer_done(w);
 	else
-		answer_unknown(w,
-		               "it was committed on this node, but its controller has no lease: whether it lasts is not known");
+		answer_unknown(w, "the leader held no lease when the commit finished: the outcome is unknown");
 }
 
 /* A new leader acknowledges no write before it has held the lease. */
@@ -298,8 +296,8 @@ static void woken_cb(void *arg, const struct dq_result *r)
 		run(w);
 	} else {
 		sqlerr_set(&e, "40001",
-		           "others have written since this transaction read, and it had given way to them: it is rolled back");
-		sqlerr_hint(&e, "Run the transaction again.");
+		           "could not serialize access due to a concurrent write: the transaction was rolled back");
+		sqlerr_hint(&e, "Retry the transaction.");
 		work_answer_error(w, &e, true, false);
 	}
 }
@@ -320,7 +318,8 @@ static void shown_cb(struct gate_waiter *g, bool is_open)
 		answer_done(w);
 	} else {
 		sqlerr_set(&e, "57P03",
-		           "the controller of the leader has no lease, so what was read may be old: roll back and try again");
+		           "could not confirm that the result is current because the leader holds no lease: roll back and "
+		           "retry");
 		work_answer_error(w, &e, false, false);
 	}
 }

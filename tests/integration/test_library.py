@@ -146,16 +146,16 @@ class OldServer:
 def test_an_old_server_is_asked_whether_it_is_the_primary():
     options = "hosts=127.0.0.1 user=app sslmode=disable timeout=500 group=main group_port="
     mha.connect(options + str(OldServer(is_replica=False).port)).close()
-    with pytest.raises(mha.Error, match="there is no primary: 127.0.0.1: ") as error:
+    with pytest.raises(mha.Error, match="no primary is available: 127.0.0.1: ") as error:
         mha.connect(options + str(OldServer(is_replica=True).port))
     assert error.value.code == mha.NOLEADER
 
 
 @pytest.mark.parametrize("options, code, words", [
-    ("user=app", "INVAL", "hosts is missing"),
-    ("hosts=a colour=red", "INVAL", '"colour" is not known'),
-    ("hosts='a", "INVAL", "closing quote"),
-    ("hosts=a:0", "INVAL", '"a:0" is not HOST'),
+    ("user=app", "INVAL", "hosts is required"),
+    ("hosts=a colour=red", "INVAL", 'unknown option "colour"'),
+    ("hosts='a", "INVAL", "unterminated quoted value"),
+    ("hosts=a:0", "INVAL", 'invalid entry "a:0"'),
     ("hosts=a timeout=0", "INVAL", "timeout"),
     ("hosts=a dbname=x", "INVAL", "group=NAME"),
     ("hosts=127.0.0.1:1 timeout=200", "UNREACHABLE", "127.0.0.1: .*refused"),

@@ -395,7 +395,7 @@ def test_the_greeting_tells_what_clients_want_to_know(wire):
 
 def test_an_error_has_a_hint(w):
     w.send(query("SET nothing_at_all = 1"))
-    assert error_of(w.raw_until("Z"))["H"] == "SHOW ALL lists what a session can set."
+    assert error_of(w.raw_until("Z"))["H"] == "SHOW ALL lists the available parameters."
 
 
 def test_options_of_the_startup_packet_are_settings(node):

@@ -214,7 +214,7 @@ static void a_name_that_nobody_resolves_delays_nobody(void **state)
 	assert_int_equal(mha_connect(options, &m), MHA_OK);
 	mha_close(m);
 	assert_int_equal(mha_connect("hosts=" SILENT_NAME " timeout=200", &m), MHA_EUNREACHABLE);
-	assert_non_null(strstr(mha_errmsg(), "its address was not found"));
+	assert_non_null(strstr(mha_errmsg(), "host name lookup timed out"));
 	assert_true(clock_now_ms() - begun_ms < SILENT_MS);
 }
 
@@ -242,7 +242,7 @@ static void a_batch_that_reaches_nobody_blames_no_statement(void **state)
 	strcpy(m->hosts[0].port, "1");
 	pool_close(m);
 	assert_int_equal(mha_batch(m, &statement, 1), MHA_EUNREACHABLE);
-	assert_ptr_equal(strstr(mha_errmsg(), "no host can be reached"), mha_errmsg());
+	assert_ptr_equal(strstr(mha_errmsg(), "could not connect to any host"), mha_errmsg());
 	mha_close(m);
 }
 
