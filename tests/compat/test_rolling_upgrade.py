@@ -56,6 +56,13 @@ class Cluster:
         self.probe.wait_writing(seconds=SECONDS)
         self.boot(primary)
 
+    def rows_on(self, host):
+        """Asked from another node: a replica's port is closed to clients."""
+        peer = next(h for h in self.lab.hosts if h != host)
+        done = self.lab.run("exec", peer, "psql", "-XAt", "-h", self.lab.env["LAB_ADDRESS_" + host], "-U", "app", "-d", "postgres",
+                            "-c", "SELECT id FROM probe")
+        return set(map(int, done.stdout.split()))
+
     def schema(self):
         sql = "SELECT max(version) FROM schema_version"
         return int(self.lab.psql(self.lab.vip, sql, database="mha", port=self.lab.env["LAB_SQL_PORT"], check=False) or 0)
@@ -92,5 +99,5 @@ def test_no_acknowledged_row_is_lost():
         assert probe.missing("store", lab.vip) == set()
         assert probe.missing("postgresql", lab.vip) == set()
         for host in lab.hosts:
-            wait_for(host + " to have every row", lambda: not probe.missing("postgresql", host), SECONDS, 0.5)
+            wait_for(host + " to have every row", lambda: probe.report().acked_ids("postgresql") <= cluster.rows_on(host), SECONDS, 0.5)
         print({target: len(probe.report().acks(target)) for target in probe.targets}, "rows were acknowledged")
