@@ -28,7 +28,7 @@ static bool is_acceptable(const struct agent *a, const struct instance *in, cons
 
 static const char *role_text(enum order_role r)
 {
-	static const char *const texts[] = {"hold", "be primary", "be replica", "detach", "stop"};
+	static const char *const texts[] = {"hold", "primary", "replica", "detach", "stop"};
 
 	return texts[r];
 }
@@ -49,7 +49,7 @@ void instance_take_order(struct agent *a, const struct order *o, struct agent_up
 	if (in->is_ordered && o->primary != in->order.primary)
 		forget_repairs(in);
 	if (!in->is_ordered || o->step != in->order.step || o->role != in->order.role) {
-		agent_log(u, in, "ordered: %s (epoch %llu, step %llu, generation %llu)", role_text(o->role),
+		agent_log(u, in, "received command: %s (epoch %llu, step %llu, generation %llu)", role_text(o->role),
 		          (unsigned long long)o->epoch, (unsigned long long)o->step, (unsigned long long)o->generation);
 		in->error[0] = '\0';
 		in->retry_ms = 0;
@@ -282,7 +282,7 @@ static void promote(struct agent *a, struct instance *in, struct agent_update *u
 /* A primary's data is never made anew: its disk may only be missing. */
 static void say_absent(struct instance *in)
 {
-	str_copy(in->error, sizeof in->error, "there is no database in its data directory: is the disk mounted?");
+	str_copy(in->error, sizeof in->error, "the data directory contains no database: is the disk mounted?");
 	in->error_step = in->order.step;
 }
 
@@ -368,7 +368,7 @@ static void rejoin(struct agent *a, struct instance *in, enum rejoin way, struct
 		stop_server(a, in, DBD_STOP_FAST, u);
 		return;
 	}
-	agent_log(u, in, "coming back by %s", way == REJOIN_REWIND ? "rewind" : "a fresh clone");
+	agent_log(u, in, "rejoining by %s", way == REJOIN_REWIND ? "rewind" : "reinitialization");
 	in->is_rejoining = true;
 	send_verb(a, in, way == REJOIN_REWIND ? DBD_REWIND : DBD_REBUILD, u);
 }
@@ -399,9 +399,10 @@ static bool is_lost(struct agent *a, struct instance *in, struct agent_update *u
 	bool is_cut = is_cut_off(a, in), is_starved = in->report.process == DBD_PROC_STARTING && in->report.is_starved != 0;
 
 	if (is_cut)
-		agent_log(u, in, "follows %s but has received nothing for %d s", in->report.upstream, NOT_RECEIVING_MS / 1000);
+		agent_log(u, in, "is set to replicate from %s but has received nothing for %d s", in->report.upstream,
+		          NOT_RECEIVING_MS / 1000);
 	else if (is_starved && may_rejoin(a, in))
-		agent_log(u, in, "cannot start: what it needs does not come from %s", in->report.upstream);
+		agent_log(u, in, "cannot finish recovery: %s does not send the log that it needs", in->report.upstream);
 	else
 		return false;
 	in->not_receiving_since_ms = 0;

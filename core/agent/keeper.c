@@ -31,15 +31,15 @@ node_set keeper_needs(const struct agent *a, const struct instance *in)
 static void say_without_store(struct agent *a, struct instance *in, struct agent_update *u)
 {
 	static const char *const ways[FAILSAFE_COUNT] = {
-	        [FAILSAFE_MAJORITY] = "it goes on while a majority of the voters grants its lease",
-	        [FAILSAFE_ON] = "it goes on only while every member acknowledges it",
-	        [FAILSAFE_OFF] = "it ends with its lease",
+	        [FAILSAFE_MAJORITY] = "it keeps serving while a majority of the voters grants its lease",
+	        [FAILSAFE_ON] = "it keeps serving only while every member acknowledges it",
+	        [FAILSAFE_OFF] = "it stops when its lease expires",
 	};
 	bool is_said = is_without_store(a, in) && in->lease.value != 0;
 
 	if (is_said && !in->is_alone_said)
-		agent_log(u, in, "this primary has heard no controller for %d s; failsafe is %s: %s", STORE_PATIENCE_MS / 1000,
-		          failsafe_name(in->failsafe), ways[in->failsafe]);
+		agent_log(u, in, "this primary has had no contact with a leader for %d s; failsafe is %s: %s",
+		          STORE_PATIENCE_MS / 1000, failsafe_name(in->failsafe), ways[in->failsafe]);
 	in->is_alone_said = is_said;
 }
 

@@ -9,47 +9,47 @@
 #define FACTS(X)                                                                                                               \
 	X(F_PAUSED, "paused")                                                                                                  \
 	X(F_KNOWN, "primary's instance is known")                                                                              \
-	X(F_FRESH, "primary's node reports")                                                                                   \
+	X(F_FRESH, "primary's node is reachable")                                                                              \
 	X(F_UP, "primary is up")                                                                                               \
 	X(F_LEASED, "primary holds the lease")                                                                                 \
-	X(F_DOWN, "primary's server has ended")                                                                                \
-	X(F_STUCK, "primary answers no probe")                                                                                 \
-	X(F_UNSERVED, "primary is up but without lease for seconds")                                                           \
-	X(F_STREAMED, "a replica hears the primary")                                                                           \
+	X(F_DOWN, "primary's server has stopped")                                                                              \
+	X(F_STUCK, "primary is not responding")                                                                                \
+	X(F_UNSERVED, "primary has been without a lease for 5 s")                                                              \
+	X(F_STREAMED, "a replica is streaming from the primary")                                                               \
 	X(F_CANDIDATE, "a candidate exists")                                                                                   \
 	X(F_SYNC, "synchronous group")                                                                                         \
-	X(F_SAFE, "every standby that may hold acknowledged commits has stopped receiving")                                    \
-	X(F_MISSING, "such a standby cannot be asked")                                                                         \
-	X(F_COLLECTED, "every reachable replica has stopped receiving")                                                        \
-	X(F_FENCED, "old primary is stopped and gave up its lease")                                                            \
-	X(F_RESTART_FIRST, "policy: restart first")                                                                            \
-	X(F_FAILOVER_ASKED, "operator asks for a failover")                                                                    \
-	X(F_SWITCHOVER_ASKED, "operator asks for a switchover")                                                                \
+	X(F_SAFE, "enough synchronous replicas have detached and reported their positions")                                    \
+	X(F_MISSING, "too few synchronous replicas can report")                                                                \
+	X(F_COLLECTED, "every reachable replica has detached")                                                                 \
+	X(F_FENCED, "old primary has stopped and released its lease")                                                          \
+	X(F_RESTART_FIRST, "on_failure is restart")                                                                            \
+	X(F_FAILOVER_ASKED, "failover requested")                                                                              \
+	X(F_SWITCHOVER_ASKED, "switchover requested")                                                                          \
 	X(F_FORCED, "operator accepts loss")                                                                                   \
 	X(F_TARGET_READY, "target can take over")                                                                              \
-	X(F_TARGET_HAS_ALL, "target has everything")                                                                           \
+	X(F_TARGET_HAS_ALL, "target has caught up")                                                                            \
 	X(F_CHECKPOINTED, "checkpoint done")                                                                                   \
 	X(F_STOPPED_CLEAN, "old primary stopped cleanly")                                                                      \
-	X(F_FAILED, "the server cannot be brought up")                                                                         \
-	X(F_LATE, "state lasts too long")                                                                                      \
+	X(F_FAILED, "the server cannot be started or promoted")                                                                \
+	X(F_LATE, "the state has timed out")                                                                                   \
 	X(F_SYNC_MOVES, "synchronous set must be committed")                                                                   \
-	X(F_UNPROTECTED, "no synchronous standby")                                                                             \
-	X(F_BLOCK, "policy: block without a standby")                                                                          \
-	X(F_HELD, "too few standbys receive for a commit to end")                                                              \
-	X(F_PAUSE_ASKED, "operator asks for a pause")                                                                          \
-	X(F_RESUME_ASKED, "operator asks to resume")                                                                           \
+	X(F_UNPROTECTED, "no synchronous replica")                                                                             \
+	X(F_BLOCK, "on_standby_loss is block")                                                                                 \
+	X(F_HELD, "too few replicas are streaming for commits to complete")                                                    \
+	X(F_PAUSE_ASKED, "pause requested")                                                                                    \
+	X(F_RESUME_ASKED, "resume requested")                                                                                  \
 	X(F_AWAY, "primary's node is in maintenance")                                                                          \
-	X(F_LEAVING, "primary's node is told to stop")                                                                         \
-	X(F_AHEAD, "a standby that may not take over has more than the best candidate")                                        \
-	X(F_PLANNED, "a planned switchover is due")                                                                            \
-	X(F_PLAN_LATE, "it cannot begin for a minute")                                                                         \
-	X(F_RESTARTED, "restarted in place too often")                                                                         \
-	X(F_UNCONFIRMED, "old primary's host must be off and is not known to be")                                              \
+	X(F_LEAVING, "primary's node is shutting down")                                                                        \
+	X(F_AHEAD, "an ineligible replica is ahead of the best candidate")                                                     \
+	X(F_PLANNED, "a scheduled switchover is due")                                                                          \
+	X(F_PLAN_LATE, "it is more than a minute overdue")                                                                     \
+	X(F_RESTARTED, "restart limit reached")                                                                                \
+	X(F_UNCONFIRMED, "fencing of the old primary's host is required and unconfirmed")                                      \
 	X(F_FENCE_FAILED, "the fence command has failed")                                                                      \
-	X(F_TARGET_LOST, "target cannot take over any more")                                                                   \
+	X(F_TARGET_LOST, "target can no longer take over")                                                                     \
 	X(F_FULL, "primary's disk is full")                                                                                    \
-	X(F_VAIN, "a switchover has failed lately")                                                                            \
-	X(F_ROOM, "target's disk has room")                                                                                    \
+	X(F_VAIN, "a switchover has failed recently")                                                                          \
+	X(F_ROOM, "target's disk has free space")                                                                              \
 	X(F_AWAITED, "a subscriber has not acknowledged yet")                                                                  \
 	X(F_UNPREPARED, "a subscriber did not acknowledge in time")                                                            \
 	X(F_ROLLED_BACK, "primary's disk was rolled back")                                                                     \

@@ -417,7 +417,7 @@ void fsm_command(struct ctl *c, struct group *g, const struct command *cmd)
 		if (why != RANK_OK) {
 			char text[160];
 
-			snprintf(r.text, sizeof r.text, "no failover: %s%s",
+			snprintf(r.text, sizeof r.text, "cannot fail over: %s%s",
 			         rank_describe(c, g, cmd->target, why, text, sizeof text),
 			         rank_way_out(c, g, cmd->target, cmd->is_forced));
 			fsm_reply(c, &r);
@@ -425,21 +425,21 @@ void fsm_command(struct ctl *c, struct group *g, const struct command *cmd)
 		}
 	}
 	if (g->rec.state == STATE_NEW) {
-		snprintf(r.text, sizeof r.text, "group \"%s\" has no primary yet: %s has to report first", g->rec.name,
+		snprintf(r.text, sizeof r.text, "group \"%s\" has no primary yet: waiting for a report from %s", g->rec.name,
 		         view_node_name(c, g->rec.primary));
 		fsm_reply(c, &r);
 		return;
 	}
 	if (joins_operation(g, cmd)) {
-		answer_command(c, g, ERR_REFUSED, "a forced failover has taken its place");
+		answer_command(c, g, ERR_REFUSED, "superseded by a forced failover");
 	} else if (g->cmd.request_id != 0 || g->rec.state != STATE_STEADY) { /* no rule would look at it */
-		snprintf(r.text, sizeof r.text, "group \"%s\" is busy with a %s: wait for its end", g->rec.name,
+		snprintf(r.text, sizeof r.text, "group \"%s\" is busy with a %s: wait until it has finished", g->rec.name,
 		         op_kind_name(busy));
 		fsm_reply(c, &r);
 		return;
 	}
 	if (cmd->target != NODE_NONE && cmd->target == g->rec.primary && !g->inst[cmd->target].is_rolled_back) {
-		snprintf(r.text, sizeof r.text, "%s is the primary already", view_node_name(c, cmd->target));
+		snprintf(r.text, sizeof r.text, "%s is already the primary", view_node_name(c, cmd->target));
 		fsm_reply(c, &r);
 		return;
 	}

@@ -1,5 +1,6 @@
 #include "core/control/rank.h"
 
+#include "core/base/config.h"
 #include "core/control/marks.h"
 
 #include <inttypes.h>
@@ -14,20 +15,20 @@ static const char *reject_text(enum rank_reject r)
 	        [RANK_NO_INSTANCE] = "has no instance of the group",
 	        [RANK_IS_PRIMARY] = "is the primary",
 	        [RANK_MAINTENANCE] = "is in maintenance",
-	        [RANK_LEAVING] = "is told to stop",
+	        [RANK_LEAVING] = "is shutting down",
 	        [RANK_NOFAILOVER] = "is tagged nofailover",
 	        [RANK_UNREACHABLE] = "is not reachable",
 	        [RANK_NOT_RUNNING] = "has no running server",
-	        [RANK_STUCK] = "has a server that answers no probe",
-	        [RANK_NOT_REPLICA] = "has a server that is no replica",
-	        [RANK_NO_POSITION] = "does not say how far it is",
-	        [RANK_NOT_SYNC] = "is not in the synchronous set, it may lack acknowledged commits",
-	        [RANK_NOSYNC] = "is tagged nosync, it may lack acknowledged commits",
-	        [RANK_NO_SYNC_SET] = "may lack acknowledged commits: the synchronous set is not known",
-	        [RANK_DELAYED] = "applies changes with a delay",
+	        [RANK_STUCK] = "has a server that is not responding",
+	        [RANK_NOT_REPLICA] = "is not running as a replica",
+	        [RANK_NO_POSITION] = "has not reported its position",
+	        [RANK_NOT_SYNC] = "is not a synchronous replica and may lack acknowledged commits",
+	        [RANK_NOSYNC] = "is tagged nosync and may lack acknowledged commits",
+	        [RANK_NO_SYNC_SET] = "no replica is confirmed synchronous",
+	        [RANK_DELAYED] = "is a delayed replica",
 	        [RANK_FAULT] = "has an unusable copy",
 	        [RANK_ROLLED_BACK] = "lacks data that it had stored (disk rolled back, or still replaying)",
-	        [RANK_TIMELINE] = "is on a timeline that the group has left",
+	        [RANK_TIMELINE] = "is on a diverged timeline",
 	        [RANK_BEHIND] = "is too far behind",
 	};
 
@@ -104,27 +105,33 @@ static bool is_astray(const struct group *g, int node)
 	return r->timeline < f->timeline || (r->timeline == f->timeline && r->position > f->position);
 }
 
-static const char *bytes_text(int64_t n, char *buf, size_t size)
+const char *rank_lag_text(const struct group *g, int64_t n, char *buf, size_t size)
 {
-	bool is_mega = n >= 10 * 1024 * 1024;
-
-	snprintf(buf, size, "%" PRId64 " %s", is_mega ? n >> 20 : n >> 10, is_mega ? "MB" : "kB");
+	if (config_counts_transactions(g->rec.engine))
+		snprintf(buf, size, "%" PRId64 " transaction%s", n, n == 1 ? "" : "s");
+	else if (n < 1024)
+		snprintf(buf, size, "%" PRId64 " bytes", n);
+	else if (n < INT64_C(10) * 1024 * 1024)
+		snprintf(buf, size, "%" PRId64 " kB", n >> 10);
+	else
+		snprintf(buf, size, "%" PRId64 " MB", n >> 20);
 	return buf;
 }
 
 char *rank_describe(const struct ctl *c, const struct group *g, int node, enum rank_reject why, char *buf, size_t size)
 {
-	char lag[24], max[24];
+	char lag[40], max[40];
 
 	if (why == RANK_FAULT)
 		snprintf(buf, size, "%s %s: %s", view_node_name(c, node), reject_text(why), g->inst[node].r.fault_text);
 	else if (why != RANK_BEHIND)
 		snprintf(buf, size, "%s %s", view_node_name(c, node), reject_text(why));
 	else if (lag_of(g, node) < 0)
-		snprintf(buf, size, "%s: how far it is behind is not known, and max_lag is set", view_node_name(c, node));
+		snprintf(buf, size, "the lag of %s is unknown, and max_lag is set", view_node_name(c, node));
 	else
 		snprintf(buf, size, "%s is %s behind, max_lag is %s", view_node_name(c, node),
-		         bytes_text(lag_of(g, node), lag, sizeof lag), bytes_text((int64_t)g->rec.max_lag, max, sizeof max));
+		         rank_lag_text(g, lag_of(g, node), lag, sizeof lag),
+		         rank_lag_text(g, (int64_t)g->rec.max_lag, max, sizeof max));
 	return buf;
 }
 
@@ -281,7 +288,7 @@ const char *rank_way_out(const struct ctl *c, const struct group *g, int node, b
 {
 	bool is_able = node != NODE_NONE ? rank_check(c, g, node, true) == RANK_OK : rank_best(c, g, true) != NODE_NONE;
 
-	return is_able && !is_forced ? "; `group failover --force` does it all the same" : "";
+	return is_able && !is_forced ? "; use `group failover --force` to accept possible data loss" : "";
 }
 
 char *rank_explain(const struct ctl *c, const struct group *g, bool is_forced, char *buf, size_t size)

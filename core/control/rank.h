@@ -29,7 +29,10 @@ enum rank_reject {
 /* "n2 is not reachable", with numbers where there are some; buf of size bytes. Returns buf. */
 char *rank_describe(const struct ctl *c, const struct group *g, int node, enum rank_reject why, char *buf, size_t size);
 
-/* "; `group failover --force` does it all the same" when that is so for node, NODE_NONE: for anybody; else "". Static. */
+/* A lag in the engine's unit: "12 kB" or "3 transactions". Returns buf. */
+const char *rank_lag_text(const struct group *g, int64_t n, char *buf, size_t size);
+
+/* The advice to force the failover when that is so for node, NODE_NONE: for anybody; else "". Static. */
 const char *rank_way_out(const struct ctl *c, const struct group *g, int node, bool is_forced);
 
 /* Its server runs and answers. */

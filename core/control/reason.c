@@ -5,7 +5,6 @@
 #include "core/control/reboot.h"
 
 #include <assert.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -32,7 +31,7 @@ static void explain_target(const struct ctl *c, const struct group *g, char *buf
 	else if (why != RANK_OK)
 		rank_describe(c, g, target, why, buf, size);
 	else
-		snprintf(buf, size, "%s does not receive from %s now", view_node_name(c, target),
+		snprintf(buf, size, "%s is not streaming from %s", view_node_name(c, target),
 		         view_node_name(c, g->rec.primary));
 }
 
@@ -40,11 +39,12 @@ static void explain_risk(const struct ctl *c, const struct group *g, char *buf, 
 {
 	int best = rank_best(c, g, g->cmd.request_id != 0 && g->cmd.is_forced);
 	int64_t bytes = best != NODE_NONE ? rank_risk(c, g, best) : -1;
+	char lag[40];
 
 	if (bytes < 0)
-		snprintf(buf, size, "an unknown number of bytes");
+		snprintf(buf, size, "an unknown amount of data");
 	else
-		snprintf(buf, size, "%" PRId64 " bytes, as last heard,", bytes);
+		snprintf(buf, size, "at least %s", rank_lag_text(g, bytes, lag, sizeof lag));
 }
 
 static void explain_set(const struct ctl *c, const struct group *g, char *buf, size_t size)
@@ -55,7 +55,7 @@ static void explain_set(const struct ctl *c, const struct group *g, char *buf, s
 	view_set_names(c, set.of, buf, size);
 	len = strlen(buf);
 	if (set.need > 1)
-		snprintf(buf + len, size - len, ", %d of which have each commit", set.need);
+		snprintf(buf + len, size - len, ", of which %d must confirm each commit", set.need);
 }
 
 static void fill_word(const struct ctl *c, const struct group *g, const char *word, char *buf, size_t size)

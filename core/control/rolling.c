@@ -53,9 +53,9 @@ void rolling_next(struct rolling *r, const struct rolling_view *v, int64_t now_m
 	else if (v->is_paused)
 		fail(ret, "the group is paused: resume it first");
 	else if (!rolling_is_whole(v) && now_ms - r->since_ms > ROLLING_PATIENCE_MS)
-		fail(ret, "the group is not whole, and another restart would leave it with less");
+		fail(ret, "the group is not fully redundant, so no further instance is restarted");
 	else if (!rolling_is_whole(v))
-		snprintf(ret->reason, sizeof ret->reason, "waiting for the group to be whole again");
+		snprintf(ret->reason, sizeof ret->reason, "waiting for the group to be fully redundant again");
 	else if (replica != NODE_NONE)
 		command(r, ret, ROLLING_RESTART, replica, now_ms);
 	else if (is_primary_left && v->instances != node_bit(v->primary))
@@ -71,7 +71,7 @@ void rolling_answered(struct rolling *r, const char *failure, int64_t now_ms)
 	if (r->busy == NODE_NONE)
 		return;
 	if (failure != NULL)
-		snprintf(r->failure, sizeof r->failure, "%s", failure[0] != '\0' ? failure : "it failed without a reason");
+		snprintf(r->failure, sizeof r->failure, "%s", failure[0] != '\0' ? failure : "unknown error");
 	else
 		r->left &= ~node_bit(r->busy);
 	r->busy = NODE_NONE;

@@ -146,8 +146,8 @@ struct group *view_group(const struct ctl *c, const char *name);
 void view_note_written(struct group *g, const struct instance_report *r);
 /* Take a heartbeat: node ages, reports, streaming times. Marks orders due. */
 void view_heartbeat(struct ctl *c, const struct heartbeat *hb);
-const char *view_node_name(const struct ctl *c, int node); /* "nobody" for NODE_NONE */
-/* "n2,n3" or "nobody"; buf of size bytes. Returns buf. */
+const char *view_node_name(const struct ctl *c, int node); /* "none" for NODE_NONE */
+/* "n2,n3" or "none"; buf of size bytes. Returns buf. */
 char *view_set_names(const struct ctl *c, node_set s, char *buf, size_t size);
 
 /* fence.c */

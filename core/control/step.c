@@ -107,7 +107,7 @@ static void take_command(struct ctl *c, const struct event *e)
 		fsm_command(c, g, &cmd);
 		return;
 	}
-	str_copy(r.text, sizeof r.text, "there is no such group: see `group list`");
+	str_copy(r.text, sizeof r.text, "the group does not exist: see `group list`");
 	str_copy(r.group, sizeof r.group, e->u.command.group);
 	fsm_reply(c, &r);
 }

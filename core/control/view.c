@@ -37,7 +37,7 @@ void view_explain_block(const struct ctl *c, const struct group *g, char *buf, s
 {
 	char when[32], limit[48];
 
-	snprintf(buf, size, "failovers are blocked until %s because there were %s",
+	snprintf(buf, size, "automatic failover is blocked until %s because the failover limit (%s) was reached",
 	         limit_time_text(limit_until(&g->rec.failovers, wall_ms(c)), when, sizeof when),
 	         limit_text(&g->rec.failovers, limit, sizeof limit));
 }
@@ -52,7 +52,7 @@ bool view_is_detached(const struct ctl *c, const struct group *g, int node)
 
 const char *view_node_name(const struct ctl *c, int node)
 {
-	return node < 0 || node >= c->node_count ? "nobody" : c->nodes[node].id.name;
+	return node < 0 || node >= c->node_count ? "none" : c->nodes[node].id.name;
 }
 
 char *view_set_names(const struct ctl *c, node_set s, char *buf, size_t size)
@@ -60,7 +60,7 @@ char *view_set_names(const struct ctl *c, node_set s, char *buf, size_t size)
 	size_t len = 0;
 	int node;
 
-	snprintf(buf, size, "nobody");
+	snprintf(buf, size, "none");
 	for (node = 0; node < c->node_count && len < size; node++)
 		if ((s & node_bit(node)) != 0)
 			len += (size_t)snprintf(buf + len, size - len, "%s%s", len > 0 ? "," : "", c->nodes[node].id.name);

@@ -142,16 +142,17 @@ void voters_next(const struct voters_node *nodes, int count, int leader, const s
 	candidate = best_candidate(&t);
 	if (t.leaving > 0) {
 		if (candidate != NODE_NONE && t.lasting < t.intended)
-			set_step(ret, VOTERS_ADD, candidate, "votes in the place of a node that leaves");
+			set_step(ret, VOTERS_ADD, candidate, "becomes a voter in place of a node that is leaving");
 		else if (t.lasting > 0)
-			set_step(ret, VOTERS_REMOVE, find_leaving(&t), "leaves the cluster and votes no more");
+			set_step(ret, VOTERS_REMOVE, find_leaving(&t), "is leaving the cluster and is no longer a voter");
 	} else if (candidate != NODE_NONE && t.voters < t.intended && (t.voters % 2 == 0 || t.candidates >= 2)) {
-		set_step(ret, VOTERS_ADD, candidate, "votes: the cluster has grown");
+		set_step(ret, VOTERS_ADD, candidate, "becomes a voter because the cluster has grown");
 	} else if (candidate != NODE_NONE && t.lasting < t.intended && t.lasting < t.voters && t.voters <= t.intended) {
-		set_step(ret, VOTERS_ADD, candidate, "votes in the place of a node that is gone for good");
+		set_step(ret, VOTERS_ADD, candidate,
+		         "becomes a voter in place of a node that has been unreachable for too long");
 	} else if (t.voters > t.intended && t.intended >= 3) {
-		set_step(ret, VOTERS_REMOVE, least_voter(&t), "votes no more: another node has taken its place");
+		set_step(ret, VOTERS_REMOVE, least_voter(&t), "is no longer a voter: another node has replaced it");
 	} else if (t.voters == t.intended && t.lasting == t.voters && would_spread(&t, candidate)) {
-		set_step(ret, VOTERS_ADD, candidate, "votes: its failure domain has no voter yet");
+		set_step(ret, VOTERS_ADD, candidate, "becomes a voter because its failure domain has none");
 	}
 }

@@ -149,7 +149,7 @@ def test_a_switchover_waits_for_who_prepares_and_not_for_ever(lab, watcher):
         took = switch_over(lab)
         assert took > 1.2
         assert [e[1] for e in busy.wait("primary")] and busy.events("prepare")
-        assert any("waits for busy to acknowledge" in e[5] for e in busy.events())
+        assert any("waiting for busy to acknowledge" in e[5] for e in busy.events())
         assert not any("did not acknowledge" in e[5] for e in busy.events())
     lab.shell(lab.wait_primary(), "group", "policy", "main", "prepare_limit=2s")
     with Watcher(lab, watcher, "deaf", -1) as deaf:

@@ -148,7 +148,7 @@ def test_without_the_store_a_primary_goes_on_while_every_member_answers(lab):
     with lab.probe("failsafe", targets=("postgresql",)) as probe:
         probe.wait_writing()
         with store_outage(lab, others(lab, primary)):
-            wait_log(lab, primary, "has heard no controller")
+            wait_log(lab, primary, "has had no contact with a leader")
             time.sleep(1.5 * lab.lease_s)
             report = probe.wait_writing()
             assert report.errors("postgresql") == []

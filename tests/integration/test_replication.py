@@ -95,7 +95,7 @@ def test_a_delayed_replica_takes_nothing_over(lab):
     edit(lab, late + ":delay=1h")
     wait_for("the delay", lambda: ask(lab, late, "SHOW recovery_min_apply_delay") == "1h" and not instance(lab, late)["sync"])
     refused = group(lab, "switchover", "main", "--to", late, "-y", check=False)
-    assert refused.returncode != 0 and late + " applies changes with a delay" in refused.stderr
+    assert refused.returncode != 0 and late + " is a delayed replica" in refused.stderr
     ask(lab, first, "CREATE TABLE delayed AS SELECT 7 AS i")
     assert ask(lab, late, "SELECT to_regclass('delayed') IS NULL") == "t"
     edit(lab, late + ":delay=")
@@ -144,7 +144,7 @@ def test_a_slot_has_its_consumers_wal_after_a_switchover_and_a_failover_that_onl
     edit(lab, "max_lag=1MB")
     wait_for("the limit", lambda: lab.group().get("max_lag") == 1 << 20)
     make_lag(lab, second, replicas)
-    lab.wait_reason("behind, max_lag is 1024 kB; `group failover --force`")
+    lab.wait_reason("behind, max_lag is 1024 kB; use `group failover --force`")
     group(lab, "failover", "main", "--force", "--confirm", "main", host=replicas[0])
 
     third = lab.wait_primary(second)

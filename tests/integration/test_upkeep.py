@@ -94,7 +94,7 @@ def test_maintenance_that_leaves_nobody_is_refused_with_the_reason(lab):
     assert refused.returncode == 5
     assert "%s is in maintenance" % away[0] in refused.stderr and not node(lab, primary)["maintenance"]
     shell(lab, "node", "maintenance", "on", primary, "--force")
-    lab.wait_reason("goes on as the primary")
+    lab.wait_reason("remains the primary")
     for host in lab.data_hosts:
         shell(lab, "node", "maintenance", "off", host)
     lab.wait_redundant()
@@ -126,7 +126,7 @@ def test_tags_decide_who_is_waited_for_and_who_takes_over(lab):
 
 
 def deaths(lab, host, **more):
-    return lab.shell(lab.data_hosts[0], "cluster", "events", "--limit", "1000", **more).stdout.count("the server on %s has ended" % host)
+    return lab.shell(lab.data_hosts[0], "cluster", "events", "--limit", "1000", **more).stdout.count("the server on %s has stopped" % host)
 
 
 def kill_server(lab):
@@ -144,8 +144,8 @@ def test_a_limit_blocks_failovers_until_an_operator_lifts_it(lab):
     shell(lab, "group", "policy", "main", "failover_limit=1/30m")
     old, new = kill_server(lab)
     assert new != old
-    assert "failovers are blocked until 2" in lab.group()["blocked"]
-    assert "because there were 1 within 30 min" in shell(lab, "cluster", "status").stdout
+    assert "automatic failover is blocked until 2" in lab.group()["blocked"]
+    assert "the failover limit (1 within 30 min) was reached" in shell(lab, "cluster", "status").stdout
     old, new = kill_server(lab)  # restarted in place, as nobody may take over
     assert new == old
     shell(lab, "group", "unblock", "main")
@@ -198,7 +198,7 @@ def test_commits_wait_for_as_many_standbys_as_asked_and_one_may_then_be_missing(
 
     shell(lab, "group", "policy", "main", "sync_count=2")
     wait_names(2)
-    wait_event("2 of which have each commit")
+    wait_event("of which 2 must confirm each commit")
     lost = next(h for h in lab.data_hosts if h != primary)
     with lab.probe("count", targets=("postgresql",)) as probe:
         probe.wait_writing()
@@ -227,7 +227,7 @@ def test_without_a_standby_commits_wait_if_the_policy_says_so(lab):
     shell(lab, "node", "maintenance", "on", away)
     wait_sync(lab, [last])
     lab.crash(last)
-    lab.wait_reason("commits wait until a standby is back")
+    lab.wait_reason("commits are blocked until a synchronous replica returns")
     with ThreadPoolExecutor() as pool:
         commit = pool.submit(lab.psql, primary, "CREATE TABLE held AS SELECT 7 AS n")
         wait_for("a commit that waits", lambda: lab.psql(primary, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'") == "1" or None, every=0.2)

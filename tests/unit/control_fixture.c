@@ -60,6 +60,7 @@ void bench_beat(struct bench *b, int node)
 		b->reports[node].generation = b->orders[node].generation;
 		b->reports[node].answers = b->orders[node].answers;
 	}
+	hb.boot = b->boots[node];
 	hb.reports = &b->reports[node];
 	hb.report_count = 1;
 	hb.subscribers = &b->programs[node];

@@ -10,6 +10,7 @@ struct bench {
 	struct ctl *ctl;
 	int64_t now_ms;
 	uint64_t number[NODES];
+	uint64_t boots[NODES]; /* 0: a node of the first release */
 	struct instance_report reports[NODES];
 	bool is_cut[NODES]; /* sends no heartbeats */
 	bool is_leaving[NODES];

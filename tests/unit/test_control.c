@@ -75,7 +75,7 @@ static void a_silent_primary_that_replicas_still_hear_is_waited_for(void **state
 	b->is_cut[N1] = true;
 	bench_run(b, 5000);
 	assert_int_equal(bench_record(b)->state, STATE_STEADY);
-	assert_non_null(strstr(bench_record(b)->reason, "still hears"));
+	assert_non_null(strstr(bench_record(b)->reason, "still streaming"));
 	b->reports[N2].received_age_ms = b->reports[N3].received_age_ms = 700;
 	bench_run(b, 400);
 	assert_int_equal(bench_record(b)->state, STATE_FENCING);
@@ -131,7 +131,7 @@ static void a_stale_member_is_never_promoted(void **state)
 	b->reports[N2].is_receiving = b->reports[N3].is_receiving = false;
 	bench_run(b, 20000);
 	assert_int_equal(bench_record(b)->epoch, 1);
-	assert_non_null(strstr(bench_record(b)->reason, "may lack acknowledged commits: the synchronous set is not known"));
+	assert_non_null(strstr(bench_record(b)->reason, "no replica is confirmed synchronous"));
 }
 
 static void switchover_goes_step_by_step_and_answers(void **state)
@@ -205,7 +205,7 @@ static void a_primary_on_a_full_disk_hands_over_to_one_with_room(void **state)
 	b->reports[N1].disk = b->reports[N2].disk = b->reports[N3].disk = DISK_FULL;
 	bench_run(b, 5000);
 	assert_int_equal(bench_record(b)->state, STATE_STEADY);
-	assert_non_null(strstr(bench_record(b)->reason, "nobody with room"));
+	assert_non_null(strstr(bench_record(b)->reason, "no replica with free space"));
 	b->reports[N3].disk = DISK_FINE;
 	bench_run(b, 400);
 	assert_int_equal(bench_record(b)->state, STATE_CHECKPOINT);
@@ -331,7 +331,7 @@ static void the_first_primary_is_created_when_its_node_has_reported(void **state
 	bench_begin_again(b, 0, &r);
 	bench_run(b, 5000);
 	assert_int_equal(bench_record(b)->state, STATE_NEW);
-	assert_string_equal(bench_record(b)->reason, "waiting for n1, the first primary, to report");
+	assert_string_equal(bench_record(b)->reason, "waiting for a report from n1, the first primary");
 	b->is_cut[N1] = false;
 	bench_run(b, 400);
 	assert_int_equal(bench_record(b)->epoch, 1);

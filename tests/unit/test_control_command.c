@@ -54,11 +54,12 @@ static void a_switchover_from_a_silent_primary_does_not_bar_the_failover(void **
 	bench_lose_primary(b);
 	lose_standby(b);
 	bench_run(b, 5000);
-	assert_non_null(
-	        strstr(bench_record(b)->reason, "n1 is silent and nobody can take over: n2 is not in the synchronous set"));
-	ask(b, COMMAND_SWITCHOVER, N2, false, "no switchover: n1 is silent");
-	ask(b, COMMAND_FAILOVER, N2, false, "may lack acknowledged commits; `group failover --force` does it all the same");
-	ask(b, COMMAND_FAILOVER, NODE_NONE, false, "`group failover --force` does it all the same");
+	assert_non_null(strstr(bench_record(b)->reason,
+	                       "n1 is unreachable and there is no failover candidate: n2 is not a synchronous"));
+	ask(b, COMMAND_SWITCHOVER, N2, false, "cannot switch over: the primary n1 is unreachable");
+	ask(b, COMMAND_FAILOVER, N2, false,
+	    "may lack acknowledged commits; use `group failover --force` to accept possible data loss");
+	ask(b, COMMAND_FAILOVER, NODE_NONE, false, "use `group failover --force` to accept possible data loss");
 	ask(b, COMMAND_FAILOVER, N2, true, NULL);
 	assert_int_equal(bench_record(b)->state, STATE_FENCING);
 	bench_detach(b, N2, 1000);
@@ -72,8 +73,8 @@ static void a_silent_primary_that_replicas_still_hear_is_replaced_if_the_operato
 
 	b->is_cut[N1] = true;
 	bench_run(b, 5000);
-	assert_non_null(strstr(bench_record(b)->reason, "still hears"));
-	ask(b, COMMAND_SWITCHOVER, NODE_NONE, false, "no switchover: n1 is silent");
+	assert_non_null(strstr(bench_record(b)->reason, "still streaming"));
+	ask(b, COMMAND_SWITCHOVER, NODE_NONE, false, "cannot switch over: the primary n1 is unreachable");
 	ask(b, COMMAND_FAILOVER, NODE_NONE, false, NULL);
 	assert_int_equal(bench_record(b)->state, STATE_FENCING);
 }
@@ -86,9 +87,9 @@ static void nothing_waits_for_a_server_that_hangs(void **state)
 	b->reports[N1].sync_members = node_bit(N3);
 	b->reports[N1].probe_age_ms = 4000;
 	bench_run(b, 5000);
-	assert_non_null(strstr(bench_record(b)->reason, "answers no probe and nobody can take over"));
-	ask(b, COMMAND_SWITCHOVER, N2, false, "no switchover: the server on n1 answers no probe");
-	ask(b, COMMAND_FAILOVER, NODE_NONE, false, "nobody can take over: n2 is not in the synchronous set");
+	assert_non_null(strstr(bench_record(b)->reason, "is not responding and there is no failover candidate"));
+	ask(b, COMMAND_SWITCHOVER, N2, false, "cannot switch over: the server on n1 is not responding");
+	ask(b, COMMAND_FAILOVER, NODE_NONE, false, "no failover candidate: n2 is not a synchronous replica");
 	ask(b, COMMAND_FAILOVER, NODE_NONE, true, NULL);
 	assert_int_equal(bench_record(b)->state, STATE_FENCING);
 }
@@ -105,8 +106,8 @@ static void a_group_without_a_first_primary_takes_no_commands(void **state)
 	b->is_cut[N1] = true;
 	bench_begin_again(b, 0, &r);
 	bench_run(b, 1000);
-	ask(b, COMMAND_SWITCHOVER, N2, false, "has no primary yet: n1 has to report first");
-	ask(b, COMMAND_PAUSE, NODE_NONE, false, "has no primary yet: n1 has to report first");
+	ask(b, COMMAND_SWITCHOVER, N2, false, "has no primary yet: waiting for a report from n1");
+	ask(b, COMMAND_PAUSE, NODE_NONE, false, "has no primary yet: waiting for a report from n1");
 }
 
 /* Another decision is on its way to the store: its end is not the pause's. */

@@ -40,7 +40,7 @@ static void a_switchover_waits_until_a_program_acknowledges(void **state)
 	begin(b);
 	bench_run(b, 1000);
 	assert_int_equal(bench_record(b)->state, STATE_CHECKPOINT);
-	assert_string_equal(bench_record(b)->reason, "waits for app1 to acknowledge the switchover");
+	assert_string_equal(bench_record(b)->reason, "waiting for app1 to acknowledge the switchover");
 	b->programs[N3].acked = bench_record(b)->prepare_id;
 	bench_run(b, 200);
 	assert_int_equal(bench_record(b)->state, STATE_STOPPING);

@@ -117,7 +117,7 @@ static void a_delayed_replica_never_takes_over_and_nobody_waits_for_it(void **st
 	assert_int_equal(b->orders[N1].sync_members, 4);
 	assert_int_equal(bench_record(b)->sync_set, 4);
 	ask_failover(b, N2, true);
-	assert_string_equal(b->reply, "no failover: n2 applies changes with a delay");
+	assert_string_equal(b->reply, "cannot fail over: n2 is a delayed replica");
 	bench_lose_primary(b);
 	bench_run(b, 1500);
 	bench_detach(b, N3, 1500);
@@ -150,7 +150,7 @@ static void a_replica_too_far_behind_takes_over_by_force_only(void **state)
 	bench_run(b, 5000);
 	assert_int_equal(bench_record(b)->state, STATE_STEADY);
 	assert_non_null(strstr(bench_record(b)->reason, "n2 is 40 MB behind, max_lag is 16 MB; n3"));
-	assert_non_null(strstr(bench_record(b)->reason, "; `group failover --force` does it all the same"));
+	assert_non_null(strstr(bench_record(b)->reason, "; use `group failover --force` to accept possible data loss"));
 	ask_failover(b, NODE_NONE, false);
 	assert_int_equal(bench_record(b)->state, STATE_STEADY);
 	assert_non_null(strstr(b->reply, "n3 is 40 MB behind"));
@@ -265,8 +265,8 @@ static void a_replica_on_a_timeline_that_was_left_takes_over_by_force_only(void 
 
 	begin_on_second_timeline(b, 1001, 1200);
 	assert_int_equal(bench_record(b)->state, STATE_STEADY);
-	assert_non_null(strstr(bench_record(b)->reason, "n2 is on a timeline that the group has left"));
-	assert_non_null(strstr(bench_record(b)->reason, "; `group failover --force` does it all the same"));
+	assert_non_null(strstr(bench_record(b)->reason, "n2 is on a diverged timeline"));
+	assert_non_null(strstr(bench_record(b)->reason, "; use `group failover --force` to accept possible data loss"));
 	b->reports[N2].timeline = 2; /* it was rewound, and says so only now */
 	bench_run(b, 400);
 	assert_int_equal(bench_record(b)->state, STATE_FENCING);

@@ -72,7 +72,7 @@ static void a_hand_over_that_failed_waits_before_it_is_tried_again(void **state)
 	b->reports[N1] = was;
 	bench_run(b, 50000);
 	assert_int_equal(bench_record(b)->state, STATE_STEADY);
-	assert_non_null(strstr(bench_record(b)->reason, "the next one waits"));
+	assert_non_null(strstr(bench_record(b)->reason, "will be retried later"));
 	bench_run(b, 12000);
 	assert_int_equal(bench_record(b)->state, STATE_CHECKPOINT);
 }
@@ -85,7 +85,7 @@ static void a_primary_in_maintenance_goes_on_when_nobody_can_take_over(void **st
 	b->reports[N3].process = PROC_STOPPED;
 	bench_run(b, 20000);
 	assert_int_equal(bench_record(b)->state, STATE_STEADY);
-	assert_non_null(strstr(bench_record(b)->reason, "n1 is in maintenance and goes on as the primary"));
+	assert_non_null(strstr(bench_record(b)->reason, "n1 is in maintenance but remains the primary"));
 	assert_non_null(strstr(bench_record(b)->reason, "n2 is in maintenance; n3 has no running server"));
 }
 
@@ -101,7 +101,7 @@ static void nobody_is_promoted_over_a_more_advanced_one_that_may_not(void **stat
 	bench_detach(b, N3, 1501);
 	bench_run(b, 5000);
 	assert_int_equal(bench_record(b)->epoch, 1);
-	assert_non_null(strstr(bench_record(b)->reason, "n3 may hold commits that n2 lacks"));
+	assert_non_null(strstr(bench_record(b)->reason, "n3 may have commits that n2 lacks"));
 }
 
 static void lose_primary_with_n3_preferred(struct bench *b)
@@ -168,13 +168,13 @@ static void a_rejection_names_its_tag(void **state)
 	e.u.command.target = N2;
 	snprintf(e.u.command.group, NAME_SIZE, "main");
 	bench_feed(b, &e);
-	assert_string_equal(b->reply, "no switchover: n2 is tagged nofailover");
+	assert_string_equal(b->reply, "cannot switch over: n2 is tagged nofailover");
 	e.u.command.request_id = 84;
 	e.u.command.kind = COMMAND_FAILOVER;
 	e.u.command.target = NODE_NONE;
 	bench_feed(b, &e);
-	assert_string_equal(b->reply, "nobody can take over: n2 is tagged nofailover; n3 is tagged nosync, it may lack "
-	                              "acknowledged commits; `group failover --force` does it all the same");
+	assert_string_equal(b->reply, "no failover candidate: n2 is tagged nofailover; n3 is tagged nosync and may lack "
+	                              "acknowledged commits; use `group failover --force` to accept possible data loss");
 }
 
 /* The server on n1 ends, its node goes on. */
@@ -234,7 +234,8 @@ static void too_many_failovers_are_blocked_until_a_time_that_is_said(void **stat
 	bench_begin_again(b, 0, &r);
 	bench_run(b, 1000);
 	assert_true(ctl_is_blocked(b->ctl, 0, text, sizeof text));
-	assert_string_equal(text, "failovers are blocked until 1970-01-01 00:02:12 UTC because there were 1 within 1 min");
+	assert_string_equal(text, "automatic failover is blocked until 1970-01-01 00:02:12 UTC because the failover limit (1 "
+	                          "within 1 min) was reached");
 	bench_lose_primary(b);
 	bench_run(b, 10000);
 	assert_int_equal(bench_record(b)->state, STATE_STEADY);
@@ -398,7 +399,7 @@ static void without_a_standby_commits_wait_if_the_policy_says_so(void **state)
 	assert_int_equal(bench_record(b)->sync_set, 6);
 	assert_int_equal(b->orders[N1].sync_members, 6);
 	assert_int_equal(b->orders[N1].sync_count, 1);
-	assert_non_null(strstr(bench_record(b)->reason, "commits wait until a standby is back"));
+	assert_non_null(strstr(bench_record(b)->reason, "commits are blocked until a synchronous replica returns"));
 	b->is_cut[N2] = false;
 	b->reports[N1].standby_count = 1;
 	bench_run(b, 1000);
@@ -455,7 +456,7 @@ static void a_new_primary_without_a_standby_waits_for_the_first_that_comes(void 
 	p->sync_count = 1;
 	bench_run(b, 1000);
 	assert_int_equal(bench_record(b)->state, STATE_STEADY);
-	assert_non_null(strstr(bench_record(b)->reason, "commits wait until a standby is back"));
+	assert_non_null(strstr(bench_record(b)->reason, "commits are blocked until a synchronous replica returns"));
 	bench_begin_again(b, 0, NULL); /* another controller says the same */
 	bench_run(b, 2000);
 	assert_int_equal(b->orders[N2].sync_members, node_bit(N1));

@@ -1,0 +1,91 @@
+/* Which boot of a member counts. Profile fast: a boot is alive for 1000 ms, and a newcomer waits 600 ms. */
+#include "core/agent/boots.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+
+#include <cmocka.h>
+
+enum { NODE = 1, ORIGINAL = 11, OTHER = 22 };
+
+static void hear_from_peer(struct boots *b, uint64_t boot, int64_t now_ms)
+{
+	struct heartbeat hb = {.sighting_count = 1, .sightings = {{NODE, 0, boot}}};
+
+	boots_learn(b, &hb, now_ms);
+}
+
+static void rebooted_host_counts_when_its_old_grants_have_expired(void **state)
+{
+	struct boots b = {.profile = profile_find("fast")};
+
+	(void)state;
+	assert_int_equal(boots_hear(&b, NODE, ORIGINAL, 1000), BOOT_ACCEPTED);
+	assert_int_equal(boots_hear(&b, NODE, OTHER, 1100), BOOT_WAITING);
+	assert_int_equal(boots_hear(&b, NODE, OTHER, 2000), BOOT_WAITING);
+	assert_int_equal(boots_hear(&b, NODE, OTHER, 2001), BOOT_ACCEPTED);
+	assert_false(boots_is_duplicated(&b, NODE, 2001));
+}
+
+static void clone_is_refused_while_only_another_node_hears_the_original(void **state)
+{
+	struct boots b = {.profile = profile_find("fast")};
+
+	(void)state;
+	hear_from_peer(&b, ORIGINAL, 1000);
+	for (int64_t now_ms = 1800; now_ms < 30000; now_ms += 200) {
+		hear_from_peer(&b, ORIGINAL, now_ms);
+		assert_int_equal(boots_hear(&b, NODE, OTHER, now_ms), now_ms > 2400 ? BOOT_DUPLICATE : BOOT_WAITING);
+	}
+	assert_int_equal(boots_hear(&b, NODE, ORIGINAL, 30000), BOOT_ACCEPTED);
+	assert_true(boots_is_duplicated(&b, NODE, 30000));
+	assert_false(boots_is_duplicated(&b, NODE, 41000));
+}
+
+static void two_that_appear_together_are_both_refused(void **state)
+{
+	struct boots b = {.profile = profile_find("fast")};
+
+	(void)state;
+	hear_from_peer(&b, ORIGINAL, 1000);
+	for (int64_t now_ms = 1200; now_ms < 5000; now_ms += 200) {
+		assert_int_not_equal(boots_hear(&b, NODE, OTHER, now_ms), BOOT_ACCEPTED);
+		assert_int_not_equal(boots_hear(&b, NODE, ORIGINAL, now_ms), BOOT_ACCEPTED);
+	}
+}
+
+static void only_what_was_heard_directly_is_passed_on(void **state)
+{
+	struct boots b = {.profile = profile_find("fast")};
+	struct sighting list[MAX_SIGHTINGS];
+
+	(void)state;
+	hear_from_peer(&b, OTHER, 1000);
+	(void)boots_hear(&b, NODE, ORIGINAL, 1000);
+	assert_int_equal(boots_list(&b, 1300, list), 1);
+	assert_int_equal(list[0].boot, ORIGINAL);
+	assert_int_equal(list[0].age_ms, 300);
+	assert_int_equal(boots_list(&b, 2001, list), 0);
+}
+
+static void node_of_the_first_release_is_always_accepted(void **state)
+{
+	struct boots b = {.profile = profile_find("fast")};
+
+	(void)state;
+	assert_int_equal(boots_hear(&b, NODE, 0, 1000), BOOT_ACCEPTED);
+	assert_int_equal(boots_hear(&b, NODE, ORIGINAL, 1001), BOOT_ACCEPTED);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	        cmocka_unit_test(rebooted_host_counts_when_its_old_grants_have_expired),
+	        cmocka_unit_test(clone_is_refused_while_only_another_node_hears_the_original),
+	        cmocka_unit_test(two_that_appear_together_are_both_refused),
+	        cmocka_unit_test(only_what_was_heard_directly_is_passed_on),
+	        cmocka_unit_test(node_of_the_first_release_is_always_accepted),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
