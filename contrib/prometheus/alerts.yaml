@@ -52,6 +52,24 @@ groups:
         annotations:
           summary: "the replica of group {{ $labels.group }} on {{ $labels.node }} is not streaming"
           runbook: docs/runbooks/alerts.md#mhareplicanotreceiving
+      - alert: MhaDiskRolledBack
+        expr: mha_group_instance_rolled_back == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "the disk of group {{ $labels.group }} on {{ $labels.node }} was rolled back"
+          runbook: docs/runbooks/alerts.md#mhadiskrolledback-disk-rolled-back
+      - alert: MhaNodeCloned
+        expr: mha_node_cloned == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "two hosts are running as node {{ $labels.node }}: shut down the clone"
+          runbook: docs/runbooks/alerts.md#mhanodecloned-node-cloned
+      - alert: MhaTimelineSkipped
+        expr: mha_group_timeline_skipped == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "group {{ $labels.group }} has skipped a timeline number: take a new base backup"
+          runbook: docs/runbooks/alerts.md#mhatimelineskipped-timeline-skipped
       - alert: MhaLeaseLapsed
         expr: increase(mha_lease_lapses_total[10m]) > 0
         labels: {severity: warning}

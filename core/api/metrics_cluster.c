@@ -17,6 +17,7 @@ static void add_nodes(struct control *c, struct samples *s)
 			continue;
 		samples_add(s, METRIC_NODE_ONLINE, ctl_is_online(c->ctl, (int)i, now), node);
 		samples_add(s, METRIC_NODE_MAINTENANCE, ctl_is_maintenance(c->ctl, (int)i), node);
+		samples_add(s, METRIC_NODE_CLONED, agent_is_duplicated(c->agent, (int)i, now), node);
 		samples_add(s, METRIC_NODE_HEARD, age_ms > 0 ? (double)age_ms / 1000 : 0, node)->is_least = age_ms < 0;
 		samples_add(s, METRIC_NODE_FREE, (double)free_mb * 1048576, node)->is_least = free_mb == 0;
 	}
@@ -31,6 +32,7 @@ static void add_replica(struct control *c, const struct group_record *g, size_t 
 	double lag = is_known && p->position > r->position ? (double)(p->position - r->position) : 0;
 
 	samples_add(s, METRIC_GROUP_PRIMARY, node == g->primary, labels);
+	samples_add(s, METRIC_INSTANCE_ROLLED_BACK, ctl_was_rolled_back(c->ctl, index, node), labels);
 	if (node == g->primary)
 		return;
 	samples_add(s, METRIC_REPLICA_RECEIVING, r != NULL && r->is_receiving && ctl_is_online(c->ctl, node, clock_now_ms()),
@@ -52,6 +54,7 @@ static void add_groups(struct control *c, struct samples *s)
 		samples_add(s, METRIC_GROUP_STEADY, g->state == STATE_STEADY, group);
 		samples_add(s, METRIC_GROUP_EPOCH, (double)g->epoch, group);
 		samples_add(s, METRIC_GROUP_PAUSED, g->is_paused, group);
+		samples_add(s, METRIC_GROUP_SKIPPED, ctl_has_skipped_timeline(c->ctl, i), group);
 		if (g->is_sync && node_set_count(g->instances) > 1) /* others want none */
 			samples_add(s, METRIC_GROUP_SYNC, node_set_count(g->sync_set), group);
 		for (node = 0; node < (int)c->config->nodes_count; node++)

@@ -159,6 +159,17 @@ static json_t *copy_json(const struct instance_report *r)
 	return o;
 }
 
+static const char *instance_error(const struct control *c, size_t group, int node)
+{
+	const struct instance_report *r = ctl_instance(c->ctl, group, node);
+
+	if (r->error[0] != '\0')
+		return r->error;
+	if (r->fault != FAULT_NONE)
+		return r->fault_text;
+	return ctl_is_rolled_back(c->ctl, group, node) ? "its disk was rolled back and it has not caught up" : "";
+}
+
 static json_t *instance_json(struct control *c, const struct group_record *g, int node)
 {
 	size_t index = group_index(c, g);
@@ -177,7 +188,7 @@ static json_t *instance_json(struct control *c, const struct group_record *g, in
 		lag = p->position > r->position ? (json_int_t)(p->position - r->position) : 0;
 	o = json_pack("{s:s,s:s,s:s,s:s,s:I,s:b,s:o}", "node", node_name(c, node), "role", instance_role(r), "state",
 	              instance_state(r), "position", r->position_text, "lag_bytes", lag, "sync",
-	              (g->sync_set & node_bit(node)) != 0, "error", api_text(r->error));
+	              (g->sync_set & node_bit(node)) != 0, "error", api_text(instance_error(c, index, node)));
 	json_object_set_new(o, "copy", copy_json(r));
 	json_object_set_new(o, "port", json_integer(r->port));
 	json_object_set_new(o, "upstream", json_string(r->role == ROLE_REPLICA ? node_name(c, r->upstream) : ""));

@@ -143,7 +143,7 @@ def nothing_is_missing(lab, probe):
 
 # --- one test for each kind of lab; together they follow every runbook ---
 
-FOLLOWED = {"online": ["alerts.md", "full-disk.md", "no-primary.md", "maintenance.md", "stuck-replica.md", "replace-a-dead-node.md"],
+FOLLOWED = {"online": ["alerts.md", "full-disk.md", "no-primary.md", "maintenance.md", "snapshots.md", "stuck-replica.md", "replace-a-dead-node.md"],
             "store": ["backup.md", "upgrade.md", "lost-majority.md", "restore.md"]}
 
 
