@@ -43,7 +43,7 @@ ln -s /proc/self/fd /root/dev/fd
 mkdir /root/dev/shm
 for directory in dev/shm run; do mount -t tmpfs tmpfs /root/$directory; done
 chmod 755 /root/run
-chroot /root /usr/bin/env -i %s /bin/bash -euc "$(cat /script)" </dev/null
+chroot /root /usr/bin/env -i %s /bin/bash -euc "$(cat /script)" </root/dev/null
 echo "script exit code $?"
 poweroff -f
 """
