@@ -38,6 +38,7 @@ def test_demo_and_packages(suite, postgresql, tmp_path):
             rows, missing = re.search(database + r": (\d+) rows acknowledged, (\d+) of them missing", demo).groups()
             assert int(rows) >= 200 and int(missing) == 0
         builder.run("/root/mha4rdb/contrib/package /packages", online=False)
+        builder.run('for deb in /packages/*.deb; do [[ $deb = *dbgsym* ]] || dpkg -c "$deb" | grep LICENSE.dqlite; done')
         shutil.move(builder.root / "packages", tmp_path)
 
     with Minbase(suite) as host:
