@@ -683,7 +683,8 @@ def test_a_link_that_comes_back_is_announced_on(net):
     watch.listen(30, count=12)
     port = f"{net.a.ns}p"
     run("ip", "link", "set", port, "down")
-    wait_for(lambda: "LOWER_UP" not in net.a.ip("-o", "link", "show", "eth0"), "the link is down")
+    # The kernel reports a lost carrier up to a second later, and not at all if it is back by then.
+    wait_for(lambda: "NO-CARRIER" in net.a.ip("-o", "link", "show", "eth0"), "the link is reported down")
     watch.packets.clear()
     run("ip", "link", "set", port, "up")
     assert len(watch.listen(4, count=6)) == 6, "the schedule alone has two more packets in this time"
