@@ -86,7 +86,9 @@ static int make_config(const struct mha *m, const char *directory, const char *s
 	if (rc != 0)
 		return rc;
 	if (listen != NULL && !listen_is_here(sql.host))
-		log_warn("sql", "%s is on no interface of this host: others reach the store there when it is", sql.host);
+		log_warn("sql",
+		         "address %s is not configured on any interface of this host; the store will serve it once it is",
+		         sql.host);
 	o = json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:{s:i, s:i}, s:{s:s}, s:{s:s, s:s}}", "cluster",
 	              id.cluster[0] != '\0' ? id.cluster : STANDARD_NAME, "node", id.name, "address", raft.host, "state_dir",
 	              directory, "run_dir", socket_dir, "profile", id.profile[0] != '\0' ? id.profile : "fast", "ports", "raft",
@@ -95,7 +97,7 @@ static int make_config(const struct mha *m, const char *directory, const char *s
 	text = o != NULL ? json_dumps(o, 0) : NULL;
 	json_decref(o);
 	if (text == NULL)
-		return err_set(e, ERR_INVAL, "%s: the path is not UTF-8", directory);
+		return err_set(e, ERR_INVAL, "path \"%s\" is not valid UTF-8", directory);
 	rc = config_parse(text, directory, ret, e);
 	free(text);
 	if (rc == 0 && (rc = roster_apply(*ret, e)) != 0)
@@ -113,7 +115,7 @@ static int name_socket_dir(struct mha *m, const char *directory, char *ret, size
 	}
 	m->directory_fd = open(directory, O_PATH | O_DIRECTORY | O_CLOEXEC);
 	if (m->directory_fd < 0)
-		return fail(MHA_ESYSTEM, "%s cannot be opened: %s", directory, strerror(errno));
+		return fail(MHA_ESYSTEM, "could not open %s: %s", directory, strerror(errno));
 	snprintf(ret, cap, "/proc/self/fd/%d", m->directory_fd);
 	return MHA_OK;
 }
@@ -121,11 +123,12 @@ static int name_socket_dir(struct mha *m, const char *directory, char *ret, size
 static int find_directory(const char *path, char *ret)
 {
 	if (path == NULL || path[0] == '\0')
-		return fail(MHA_EINVAL, "the directory has no name");
+		return fail(MHA_EINVAL, "the directory name is empty");
 	if (mkdir(path, DIR_MODE) != 0 && errno != EEXIST)
-		return fail(errno == ENOENT ? MHA_ENOTFOUND : MHA_ESYSTEM, "%s cannot be made: %s", path, strerror(errno));
+		return fail(errno == ENOENT ? MHA_ENOTFOUND : MHA_ESYSTEM, "could not create directory %s: %s", path,
+		            strerror(errno));
 	if (realpath(path, ret) == NULL)
-		return fail(MHA_ESYSTEM, "%s cannot be found: %s", path, strerror(errno));
+		return fail(MHA_ESYSTEM, "could not resolve path %s: %s", path, strerror(errno));
 	return MHA_OK;
 }
 
