@@ -8,11 +8,13 @@
 
 void admin_show_node(struct call *call)
 {
-	static const char *const columns[] = {"name",           "id",        "address", "cluster_uuid", "profile", "leader_id",
-	                                      "leader_address", "is_leader", "revision"};
+	static const char *const columns[] = {"name",     "id",        "address",        "cluster_uuid",
+	                                      "profile",  "leader_id", "leader_address", "is_leader",
+	                                      "revision", "state",     "detail",         "committed_index"};
 	struct admin *a = call->admin;
 	const struct node_leader *l = node_leader(a->node);
-	char id[24], leader_id[24], revision[24];
+	struct raft_status status = node_status(a->node);
+	char id[24], leader_id[24], revision[24], committed_index[24];
 	const char *row[] = {node_name(a->node),
 	                     id,
 	                     node_raft_address(a->node),
@@ -21,7 +23,10 @@ void admin_show_node(struct call *call)
 	                     leader_id,
 	                     l->address,
 	                     l->is_self ? "t" : "f",
-	                     revision};
+	                     revision,
+	                     status.state,
+	                     status.detail,
+	                     committed_index};
 	struct admin_result r = {
 	        .sqlstate = "00000",
 	        .message = "",
@@ -34,6 +39,7 @@ void admin_show_node(struct call *call)
 	snprintf(id, sizeof id, "%llu", (unsigned long long)node_id(a->node));
 	snprintf(leader_id, sizeof leader_id, "%llu", (unsigned long long)l->id);
 	snprintf(revision, sizeof revision, "%llu", (unsigned long long)a->revision);
+	snprintf(committed_index, sizeof committed_index, "%llu", (unsigned long long)status.committed_index);
 	call_finish(call, &r);
 }
 

@@ -12,7 +12,8 @@
 #include "core/base/err.h"
 #include "core/base/tls.h"
 
-#define FRONT_SQL "MHASQL1\n"
+#define FRONT_SQL      "MHASQL1\n"
+#define FRONT_NAME_CAP 33
 
 struct front;
 
@@ -46,6 +47,10 @@ void front_free(struct front *f);
  * connections that are open. From any thread. An address that is not listed may be dialled, but a node of this cluster must
  * answer there. */
 void front_set_nodes(struct front *f, const struct config *c);
+
+/* From any thread. *ret_name (FRONT_NAME_CAP): who must answer at the address, "" when it is not listed. False: a removed
+ * node's. */
+bool front_find_node(struct front *f, const char *address, char *ret_name);
 
 /* dqlite's connect function; front is a struct front. From any thread; blocks for dial_ms at most. errno values. */
 int front_dial(void *front, const char *address, int *ret_fd);

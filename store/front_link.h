@@ -30,7 +30,6 @@
 #define STRANGER_MS    3000
 #define GREETING_BYTES 8
 #define FRONT_BUFFER   ((size_t)64 << 10)
-#define FRONT_NAME_CAP 33
 
 struct link;
 
@@ -185,9 +184,6 @@ int front_connect_inside(const char *name);
 
 /* --- front.c --- */
 
-/* From any thread. *ret_name (FRONT_NAME_CAP): who must answer at the address, "" when it is not listed. False: a removed
- * node's. */
-bool front_find_node(struct front *f, const char *address, char *ret_name);
 bool front_is_removed(struct front *f, const char *name);
 /* Without encryption there is nothing but the address to tell a removed node by. host is numeric. */
 bool front_is_removed_host(struct front *f, const char *host);

@@ -1,4 +1,5 @@
 #include "store/node.h"
+#include "core/base/boot_id.h"
 #include "core/base/log.h"
 #include "core/base/str.h"
 #include "core/base/tls.h"
@@ -108,6 +109,7 @@ static int start_dqlite(struct node *n, struct err *e)
 	struct node_dqlite_params p = {.id = id->id,
 	                               .address = id->address,
 	                               .dir = n->disk.data_dir,
+	                               .marks_path = n->disk.marks_path,
 	                               .sql = n->sql,
 	                               .config = n->disk.config,
 	                               .is_small = n->is_alone};
@@ -116,6 +118,8 @@ static int start_dqlite(struct node *n, struct err *e)
 
 	if (rc == 0 && !n->is_alone)
 		rc = open_tls(n, e);
+	if (rc == 0 && !n->is_alone)
+		rc = boot_id_get(n->disk.config->run_dir, &p.boot_id, e);
 	if (rc != 0)
 		return rc;
 	poll.latency_ms = p.latency_ms;
@@ -414,6 +418,11 @@ const char *node_profile(const struct node *n)
 const char *node_name(const struct node *n)
 {
 	return n->disk.identity.name;
+}
+
+struct raft_status node_status(const struct node *n)
+{
+	return node_dqlite_status(n->dqlite);
 }
 
 const struct node_leader *node_leader(const struct node *n)

@@ -4,6 +4,7 @@
 
 #include "core/base/config.h"
 #include "core/base/err.h"
+#include "store/raft_status.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -52,6 +53,7 @@ const char *node_sql_address(const struct node *n);   /* "@name": where relayed 
 const char *node_cluster_uuid(const struct node *n);  /* "" before init */
 const char *node_profile(const struct node *n);       /* "" before init */
 const char *node_name(const struct node *n);
+struct raft_status node_status(const struct node *n);
 
 /* Leadership, from polling LEADER every 50 ms (a node that is no voter hears of it from the others): id 0 when unknown.
  * on_change is called on the loop after every change, with a stable order. */

@@ -1,4 +1,5 @@
-/* What the node keeps under <state_dir>/store: lock, node.json, raft/. Decides whether what it finds may be started at all. */
+/* What the node keeps under <state_dir>/store: lock, node.json, marks.json, raft/. Decides whether what it finds may be started
+ * at all. */
 #ifndef STORE_NODE_DISK_H
 #define STORE_NODE_DISK_H
 
@@ -12,7 +13,7 @@
 struct node_disk {
 	const struct config *config; /* borrowed */
 	struct identity identity;
-	char dir[PATH_MAX - 64], data_dir[PATH_MAX], identity_path[PATH_MAX];
+	char dir[PATH_MAX - 64], data_dir[PATH_MAX], identity_path[PATH_MAX], marks_path[PATH_MAX];
 	int lock_fd;
 };
 

@@ -2,6 +2,7 @@
 #include "core/base/log.h"
 #include "core/base/str.h"
 #include "store/front.h"
+#include "store/raft_voter.h"
 
 #include <dqlite.h>
 #include <inttypes.h>
@@ -37,6 +38,8 @@
 struct node_dqlite {
 	dqlite_node *node;
 	struct front *front;
+	struct voter *voter; /* NULL, like hook, without a marks_path */
+	struct raft_hook *hook;
 };
 
 char *node_dqlite_local_address(uint64_t id, char *buf)
@@ -141,6 +144,20 @@ static int configure(struct node_dqlite *d, const struct node_dqlite_params *p, 
 	return rc;
 }
 
+static int run_dqlite(struct node_dqlite *d, const struct node_dqlite_params *p, struct err *e)
+{
+	struct raft_hook_params hooks;
+	const struct err *cause;
+
+	if (d->voter == NULL)
+		return dqlite_node_start(d->node) == 0 ? 0 : fail(d->node, p, "start", e);
+	hooks = voter_hooks(d->voter);
+	if (raft_hook_start(d->node, &hooks, &d->hook) == 0)
+		return 0;
+	cause = voter_start_error(d->voter);
+	return cause != NULL ? err_set(e, ERR_IO, "%s", cause->text) : fail(d->node, p, "start", e);
+}
+
 static int start_dqlite(struct node_dqlite *d, const struct node_dqlite_params *p, const char *local, struct err *e)
 {
 	int rc = 0;
@@ -149,8 +166,8 @@ static int start_dqlite(struct node_dqlite *d, const struct node_dqlite_params *
 		rc = fail(d->node, p, "open its directory", e);
 	else if (configure(d, p, local) != 0)
 		rc = fail(d->node, p, "be configured", e);
-	else if (dqlite_node_start(d->node) != 0)
-		rc = fail(d->node, p, "start", e);
+	else
+		rc = run_dqlite(d, p, e);
 	if (rc != 0) {
 		dqlite_node_destroy(d->node);
 		d->node = NULL;
@@ -173,6 +190,10 @@ int node_dqlite_start(const struct node_dqlite_params *p, struct node_dqlite **r
 	        .turn_ms = p->latency_ms * ELECTION_LATENCIES / 4,
 	        .dial_ms = at_least(p->latency_ms * DIAL_LATENCIES, DIAL_MIN_MS),
 	};
+	struct voter_params voter = {.id = p->id,
+	                             .boot_id = p->boot_id,
+	                             .marks_path = p->marks_path,
+	                             .election_ms = p->latency_ms * ELECTION_LATENCIES};
 	int rc;
 
 	/* The port first: its trouble is the more frequent, and peers that come early wait in its queue, not a second for their
@@ -180,6 +201,8 @@ int node_dqlite_start(const struct node_dqlite_params *p, struct node_dqlite **r
 	rc = front_open(&front, &d->front, e);
 	if (rc == 0) {
 		front_set_nodes(d->front, p->config);
+		voter.front = d->front;
+		d->voter = p->marks_path != NULL ? voter_new(&voter) : NULL;
 		rc = start_dqlite(d, p, local, e);
 	}
 	if (rc == 0)
@@ -218,6 +241,8 @@ void node_dqlite_stop(struct node_dqlite *d)
 			log_warn("store", "dqlite did not stop cleanly: %s", dqlite_node_errmsg(d->node));
 		dqlite_node_destroy(d->node);
 	}
+	voter_free(d->voter);
+	raft_hook_free(d->hook);
 	front_free(d->front); /* dqlite's threads dialled through it until now */
 	free(d);
 }
@@ -225,4 +250,9 @@ void node_dqlite_stop(struct node_dqlite *d)
 struct front *node_dqlite_front(struct node_dqlite *d)
 {
 	return d->front;
+}
+
+struct raft_status node_dqlite_status(struct node_dqlite *d)
+{
+	return d != NULL && d->voter != NULL ? voter_status(d->voter) : (struct raft_status){.state = "ok"};
 }

@@ -5,6 +5,7 @@
 #include "core/base/config.h"
 #include "core/base/err.h"
 #include "core/base/tls.h"
+#include "store/raft_status.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -13,8 +14,10 @@
 
 struct node_dqlite_params {
 	uint64_t id;
-	const char *address; /* of the raft port: what other nodes dial */
-	const char *dir;     /* exists */
+	const char *address;    /* of the raft port: what other nodes dial */
+	const char *dir;        /* exists */
+	const char *marks_path; /* for node_dqlite_start (raft_voter.h); NULL: no checks for rollbacks */
+	uint64_t boot_id;       /* same */
 	unsigned latency_ms;
 	struct tls *tls;             /* borrowed; NULL: plaintext */
 	const char *sql;             /* "@name": where relayed sessions are served (front.h) */
@@ -47,6 +50,7 @@ int node_dqlite_start(const struct node_dqlite_params *p, struct node_dqlite **r
 int node_dqlite_start_private(const struct node_dqlite_params *p, struct node_dqlite **ret, struct err *e) MUST_USE;
 void node_dqlite_stop(struct node_dqlite *d); /* NULL is fine */
 
-struct front *node_dqlite_front(struct node_dqlite *d); /* borrowed */
+struct front *node_dqlite_front(struct node_dqlite *d);       /* borrowed */
+struct raft_status node_dqlite_status(struct node_dqlite *d); /* NULL is fine */
 
 #endif

@@ -44,18 +44,18 @@ static void take_append_entries(struct raft_stream *s, uint64_t i, uint64_t word
 {
 	bool is_entry = i > RAFT_ENTRY_COUNT && (i - RAFT_ENTRY_COUNT + 1) / 2 <= s->entries;
 
-	if (i == 3) {
-		s->last_index = word; /* of the entry before the new ones */
-	} else if (i == 4) {
-		s->last_term = word;
-	} else if (i == RAFT_ENTRY_COUNT) {
+	if (i == RAFT_ENTRY_COUNT)
 		s->entries = word;
+	else if (is_entry && i % 2 == 0)
+		s->payload += word >> 32; /* an entry's second word: its size is the upper half */
+	if (s->is_report)
+		return;
+	if (i == 3)
+		s->last_index = word; /* of the entry before the new ones */
+	else if (i == RAFT_ENTRY_COUNT)
 		s->last_index += word;
-	} else if (is_entry && i % 2 == 1) {
-		s->last_term = word; /* an entry's first */
-	} else if (is_entry) {
-		s->payload += word >> 32; /* its second: its size is the upper half */
-	}
+	else if (i == 4 || (is_entry && i % 2 == 1))
+		s->last_term = word; /* of that entry, then of each new one */
 }
 
 static void take_word(struct raft_stream *s, uint64_t word)
@@ -73,8 +73,10 @@ static void take_word(struct raft_stream *s, uint64_t word)
 		s->is_lost = word == 0 || word % 8 != 0 || s->words > WORDS_MAX;
 		return;
 	}
-	if (i == 2)
-		note(s, s->type, word); /* every message begins with the sender's term */
+	if (i == 2) /* every message begins with the sender's term */
+		s->is_report = s->type == RAFT_APPEND_ENTRIES && word == 0;
+	if (i == 2 && !s->is_report)
+		note(s, s->type, word);
 	if (s->type == RAFT_APPEND_ENTRIES)
 		take_append_entries(s, i, word);
 	else if (s->type == RAFT_INSTALL_SNAPSHOT && i == 3)

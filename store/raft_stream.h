@@ -34,6 +34,7 @@ struct raft_stream {
 	unsigned word_len;
 	uint64_t at;      /* which word of the message comes next; 0: a message begins */
 	uint64_t type;    /* of the message */
+	bool is_report;   /* it is none of Raft's own, and tells nothing about the sender's role (raft_hook.h) */
 	uint64_t words;   /* of its header, with the first two */
 	uint64_t entries; /* of an AppendEntries */
 	uint64_t payload; /* bytes after the header, as far as they have not passed */

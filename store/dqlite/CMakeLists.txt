@@ -42,6 +42,15 @@ if(NOT EXISTS ${SOURCE})
   file(REMOVE_RECURSE ${SOURCE}.partial)
 endif()
 
+# --- raft_hook: our code, but it calls functions that are local to DQLITE_PRIVATE, so it becomes part of that object ---
+
+add_library(raft_hook OBJECT raft_hook.c)
+target_include_directories(raft_hook SYSTEM PRIVATE ${SOURCE})
+target_link_libraries(raft_hook PRIVATE PkgConfig::SQLITE PkgConfig::UV)
+target_compile_definitions(raft_hook PRIVATE _FILE_OFFSET_BITS=64 RAFT_API=)
+target_compile_options(raft_hook PRIVATE -fno-lto)
+set_target_properties(raft_hook PROPERTIES POSITION_INDEPENDENT_CODE ON C_VISIBILITY_PRESET hidden)
+
 # --- dqlite_plain: the files and definitions of upstream's default configuration ---
 
 file(READ ${SOURCE}/Makefile.am MAKEFILE)
@@ -72,9 +81,9 @@ list(TRANSFORM HOOKS REPLACE "^hook_(.+)$" "--redefine-sym=\\1=hook_\\1")
 set(PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/dqlite_private.o)
 add_custom_command(
   OUTPUT ${PRIVATE}
-  COMMAND ${CMAKE_LINKER} -r -o ${PRIVATE}.plain --whole-archive $<TARGET_FILE:dqlite_plain>
-  COMMAND ${CMAKE_OBJCOPY} --wildcard --keep-global-symbol=dqlite_* ${HOOKS} ${PRIVATE}.plain ${PRIVATE}
-  DEPENDS dqlite_plain
+  COMMAND ${CMAKE_LINKER} -r -o ${PRIVATE}.plain $<TARGET_OBJECTS:raft_hook> --whole-archive $<TARGET_FILE:dqlite_plain>
+  COMMAND ${CMAKE_OBJCOPY} --wildcard --keep-global-symbol=dqlite_* --keep-global-symbol=raft_hook_* ${HOOKS} ${PRIVATE}.plain ${PRIVATE}
+  DEPENDS dqlite_plain raft_hook $<TARGET_OBJECTS:raft_hook>
   VERBATIM)
 add_custom_target(dqlite_private DEPENDS ${PRIVATE})
 set(DQLITE_PRIVATE ${PRIVATE} PARENT_SCOPE)

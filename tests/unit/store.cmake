@@ -1,5 +1,6 @@
 # The SQL front end lists its own tests in store_frontend.cmake.
 mha_unit_test(test_dq_codec SOURCES unit/test_dq_codec.c LIBS store)
+mha_unit_test(test_raft_peer SOURCES unit/test_raft_peer.c LIBS store)
 mha_unit_test(test_raft_stream SOURCES unit/test_raft_stream.c LIBS store)
 mha_unit_test(test_dqlite_internals SOURCES unit/test_dqlite_internals.c unit/store_fixture.c LIBS store)
 mha_unit_test(test_dqlite_private_shared SOURCES unit/test_dqlite_private.c LIBS mha4rdb dqlite_plain)

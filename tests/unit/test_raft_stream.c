@@ -113,6 +113,27 @@ static void messages_are_found_however_the_stream_is_cut(void **state)
 	}
 }
 
+/* Else the front would take a follower for a leader, and propose a successor with a wrong log. */
+static void a_report_is_skipped(void **state)
+{
+	const uint64_t report[] = {APPEND_ENTRIES, 64, 0, UINT64_MAX, 0, 0, 1, 0, (uint64_t)8 << 32 | 1, 0, 4711};
+	struct raft_stream r = {0};
+	struct stream s = {.len = 0};
+
+	(void)state;
+	put_greeting(&s);
+	put_beat(&s, 100);
+	put_result(&s);
+	for (size_t i = 0; i < sizeof report / sizeof *report; i++)
+		put(&s, report[i]);
+	read_in_pieces(&r, &s, s.len);
+	assert_true(raft_stream_is_between(&r));
+	assert_int_equal(r.said, APPEND_RESULT);
+	assert_int_equal(r.term, 7);
+	assert_int_equal(r.last_index, 100);
+	assert_int_equal(r.last_term, 7);
+}
+
 static void an_unknown_message_stops_the_reader(void **state)
 {
 	struct raft_stream r = {0};
@@ -131,6 +152,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	        cmocka_unit_test(messages_are_found_however_the_stream_is_cut),
+	        cmocka_unit_test(a_report_is_skipped),
 	        cmocka_unit_test(an_unknown_message_stops_the_reader),
 	};
 

@@ -1,0 +1,297 @@
+#include "store/raft_hook.h"
+
+#include "core/base/str.h"
+
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <src/raft/configuration.h>
+#include <src/raft/convert.h>
+#include <src/raft/log.h>
+#include <src/raft/progress.h>
+#include <src/server.h>
+
+struct raft_hook {
+	struct raft_hook_params p;
+	struct raft *raft;
+	struct raft_io io; /* dqlite's own functions */
+	raft_io_tick_cb tick;
+	raft_io_recv_cb recv;
+	uv_loop_t *loop;
+	uv_timer_t first_tick;
+};
+
+/* dqlite's callbacks have no argument for us. Each node has a thread of its own, which takes its hook from `starting`. */
+static pthread_mutex_t start_lock = PTHREAD_MUTEX_INITIALIZER;
+static struct raft_hook *starting;
+static _Thread_local struct raft_hook *current;
+
+/* --- the filter --- */
+
+static enum raft_kind kind_of(const struct raft_message *m)
+{
+	switch (m->type) {
+	case RAFT_IO_APPEND_ENTRIES:
+		return m->append_entries.prev_log_index == RAFT_REPORT_INDEX ? RAFT_KIND_REPORT : RAFT_KIND_LOG;
+	case RAFT_IO_APPEND_ENTRIES_RESULT:
+		return m->append_entries_result.rejected == RAFT_REPORT_INDEX ? RAFT_KIND_REPORT_REJECTED : RAFT_KIND_ACK;
+	case RAFT_IO_INSTALL_SNAPSHOT:
+		return RAFT_KIND_LOG;
+	case RAFT_IO_REQUEST_VOTE:
+		return RAFT_KIND_VOTE_REQUEST;
+	case RAFT_IO_REQUEST_VOTE_RESULT:
+		return RAFT_KIND_VOTE;
+	default: /* dqlite encodes and decodes no further type */
+		return RAFT_KIND_TIMEOUT_NOW;
+	}
+}
+
+static struct raft_envelope envelope_of(const struct raft_message *m)
+{
+	struct raft_envelope v = {.kind = kind_of(m), .peer = {.id = m->server_id, .address = m->server_address}, .message = m};
+	const struct raft_append_entries *a = &m->append_entries;
+
+	if (v.kind == RAFT_KIND_REPORT && a->n_entries > 0) {
+		v.report = a->entries[0].buf.base;
+		v.report_len = a->entries[0].buf.len;
+	} else if (m->type == RAFT_IO_INSTALL_SNAPSHOT) {
+		v.term = m->install_snapshot.term;
+		v.prev_index = v.end_index = m->install_snapshot.last_index;
+	} else if (v.kind == RAFT_KIND_LOG) {
+		v.term = a->term;
+		v.is_log_end = true; /* dqlite always sends the rest of its log */
+		v.prev_index = a->prev_log_index;
+		v.end_index = a->prev_log_index + a->n_entries;
+	}
+	return v;
+}
+
+uint64_t raft_hook_entry_term(const struct raft_envelope *m, uint64_t index)
+{
+	const struct raft_message *message = m->message;
+
+	if (message->type == RAFT_IO_INSTALL_SNAPSHOT)
+		return message->install_snapshot.last_term;
+	if (index == m->prev_index)
+		return message->append_entries.prev_log_term;
+	return message->append_entries.entries[index - m->prev_index - 1].term;
+}
+
+static void drop(struct raft_message *m)
+{
+	if (m->type == RAFT_IO_APPEND_ENTRIES && m->append_entries.n_entries > 0) {
+		raft_free(m->append_entries.entries[0].batch); /* one for the whole message */
+		raft_free(m->append_entries.entries);
+	} else if (m->type == RAFT_IO_INSTALL_SNAPSHOT) {
+		raft_configuration_close(&m->install_snapshot.conf);
+		raft_free(m->install_snapshot.data.base);
+	}
+}
+
+static void recv_cb(struct raft_io *io, struct raft_message *m)
+{
+	const struct raft_hook *h = current;
+	struct raft_envelope v = envelope_of(m);
+
+	if (h->raft->state != RAFT_UNAVAILABLE && h->p.receive(h->p.arg, &v) && v.kind < RAFT_KIND_REPORT)
+		h->recv(io, m);
+	else
+		drop(m);
+}
+
+static void tick_cb(struct raft_io *io)
+{
+	const struct raft_hook *h = current;
+
+	if (h->raft->state == RAFT_UNAVAILABLE || !h->p.tick(h->p.arg))
+		return;
+	if (h->raft->state == RAFT_FOLLOWER && raft_hook_view(h).is_sole_voter && convertToCandidate(h->raft, false) != 0)
+		convertToUnavailable(h->raft); /* as at dqlite's start: a sole voter need not wait for a timeout */
+	h->tick(io);
+}
+
+static void first_tick_cb(uv_timer_t *timer)
+{
+	uv_close((uv_handle_t *)timer, NULL);
+	tick_cb(current->raft->io);
+}
+
+static int send_filtered(struct raft_io *io, struct raft_io_send *req, const struct raft_message *m, raft_io_send_cb cb)
+{
+	const struct raft_hook *h = current;
+	struct raft_envelope v = envelope_of(m);
+
+	return h->p.send(h->p.arg, &v) ? h->io.send(io, req, m, cb) : RAFT_NOCONNECTION;
+}
+
+static int start_filtered(struct raft_io *io, unsigned tick_ms, raft_io_tick_cb tick, raft_io_recv_cb recv)
+{
+	struct raft_hook *h = current = starting;
+
+	h->tick = tick;
+	h->recv = recv;
+	if (!h->p.loaded(h->p.arg, h) || h->io.start(io, tick_ms, tick_cb, recv_cb) != 0)
+		return RAFT_IOERR;
+	uv_timer_init(h->loop, &h->first_tick);
+	uv_timer_start(&h->first_tick, first_tick_cb, 0, 0);
+	return 0;
+}
+
+int raft_hook_start(struct dqlite_node *n, const struct raft_hook_params *p, struct raft_hook **ret)
+{
+	struct raft_hook *h = mem_alloc(sizeof *h);
+	int rc;
+
+	*h = (struct raft_hook){.p = *p, .raft = &n->raft, .io = n->raft_io, .loop = &n->loop};
+	*ret = h;
+	n->raft_io.start = start_filtered;
+	n->raft_io.send = send_filtered;
+	raft_uv_set_connect_retry_delay(&n->raft_io, p->redial_ms);
+	pthread_mutex_lock(&start_lock);
+	starting = h;
+	rc = dqlite_node_start(n); /* returns when its thread has started Raft */
+	pthread_mutex_unlock(&start_lock);
+	return rc;
+}
+
+void raft_hook_free(struct raft_hook *h)
+{
+	free(h);
+}
+
+/* --- reading Raft's state --- */
+
+struct raft_view raft_hook_view(const struct raft_hook *h)
+{
+	struct raft *r = h->raft;
+	struct raft_view v = {
+	        .term = r->current_term,
+	        .last_index = logLastIndex(r->log),
+	        .last_term = logLastTerm(r->log),
+	        .committed_index = r->commit_index < r->last_stored ? r->commit_index : r->last_stored,
+	        .is_leader = r->state == RAFT_LEADER,
+	        .has_leader =
+	                r->state == RAFT_LEADER || (r->state == RAFT_FOLLOWER && r->follower_state.current_leader.id != 0),
+	};
+
+	v.voter_count = configurationVoterCount(&r->configuration);
+	v.is_sole_voter = v.voter_count == 1 && configurationIndexOfVoter(&r->configuration, r->id) < r->configuration.n;
+	return v;
+}
+
+bool raft_hook_member(const struct raft_hook *h, unsigned i, struct raft_member *ret)
+{
+	const struct raft_configuration *c = &h->raft->configuration;
+
+	if (i >= c->n)
+		return false;
+	*ret = (struct raft_member){c->servers[i].id, c->servers[i].address, c->servers[i].role == RAFT_VOTER};
+	return true;
+}
+
+uint64_t raft_hook_log_term(const struct raft_hook *h, uint64_t index)
+{
+	return logTermOf(h->raft->log, index);
+}
+
+/* --- changing it --- */
+
+void raft_hook_step_down(struct raft_hook *h)
+{
+	if (h->raft->state == RAFT_LEADER || h->raft->state == RAFT_CANDIDATE)
+		convertToFollower(h->raft);
+}
+
+bool raft_hook_raise_term(struct raft_hook *h, uint64_t term, bool is_vote_used)
+{
+	struct raft *r = h->raft;
+
+	if (term > r->current_term) {
+		if (r->io->set_term(r->io, term) != 0)
+			return false;
+		r->current_term = term;
+		r->voted_for = 0;
+		raft_hook_step_down(h);
+	}
+	if (is_vote_used && term == r->current_term && r->voted_for == 0) {
+		if (r->io->set_vote(r->io, r->id) != 0)
+			return false;
+		r->voted_for = r->id;
+	}
+	return true;
+}
+
+/* dqlite never lowers a follower's match index. It would count entries that the follower has lost, ignore its rejections until
+ * the next write, and wait 30 s after sending it a snapshot. */
+void raft_hook_limit_progress(struct raft_hook *h, uint64_t id, uint64_t last_index)
+{
+	struct raft *r = h->raft;
+
+	for (unsigned i = 0; r->state == RAFT_LEADER && i < r->configuration.n; i++) {
+		struct raft_progress *p = &r->leader_state.progress[i];
+
+		if (r->configuration.servers[i].id != id || p->match_index <= last_index)
+			continue;
+		p->match_index = p->snapshot_index = 0;
+		p->next_index = logLastIndex(r->log) + 1;
+		p->state = PROGRESS__PROBE;
+	}
+}
+
+/* --- requests --- */
+
+static void report_sent_cb(struct raft_io_send *req, int status)
+{
+	(void)status;
+	free(req);
+}
+
+void raft_hook_send_report(struct raft_hook *h, uint64_t id, const char *address, const char *text)
+{
+	size_t len = strlen(text), padded = (len + 7) / 8 * 8; /* entries are whole words */
+	struct raft_io_send *req = mem_alloc(sizeof *req + padded);
+	struct raft_entry entry = {.type = RAFT_COMMAND, .buf = {.base = req + 1, .len = padded}};
+	struct raft_message m = {
+	        .type = RAFT_IO_APPEND_ENTRIES,
+	        .server_id = id,
+	        .server_address = address,
+	        .append_entries = {.prev_log_index = RAFT_REPORT_INDEX, .entries = &entry, .n_entries = 1},
+	};
+
+	memset(entry.buf.base, ' ', padded);
+	memcpy(entry.buf.base, text, len);
+	if (h->io.send(h->raft->io, req, &m, report_sent_cb) != 0)
+		free(req);
+}
+
+struct job {
+	struct raft_io_async_work req;
+	void (*work)(void *arg);
+	void *arg;
+};
+
+static int job_cb(struct raft_io_async_work *req)
+{
+	const struct job *j = req->data;
+
+	j->work(j->arg);
+	return 0;
+}
+
+static void job_done_cb(struct raft_io_async_work *req, int status)
+{
+	(void)status;
+	free(req->data);
+}
+
+bool raft_hook_queue(struct raft_hook *h, void (*work)(void *arg), void *arg)
+{
+	struct job *j = mem_alloc(sizeof *j);
+
+	*j = (struct job){.req = {.data = j, .work = job_cb}, .work = work, .arg = arg};
+	if (h->io.async_work(h->raft->io, &j->req, job_done_cb) == 0)
+		return true;
+	free(j);
+	return false;
+}

@@ -1,0 +1,96 @@
+/* A filter between dqlite's Raft and its network, and access to the Raft state that dqlite's API does not show. Only
+ * dqlite/raft_hook.c uses dqlite's private headers (docs/adr/0024). It decides nothing; raft_voter.h does. Except for
+ * raft_hook_start and raft_hook_free, everything runs on dqlite's thread. */
+#ifndef STORE_RAFT_HOOK_H
+#define STORE_RAFT_HOOK_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* A report travels as an AppendEntries of term 0 after this index. A release without reports rejects it as outdated. */
+#define RAFT_REPORT_INDEX UINT64_MAX
+
+struct dqlite_node;
+struct raft_hook;
+
+enum raft_kind {
+	RAFT_KIND_LOG,          /* AppendEntries or InstallSnapshot */
+	RAFT_KIND_ACK,          /* the result of either */
+	RAFT_KIND_VOTE_REQUEST, /* also of a pre-vote */
+	RAFT_KIND_VOTE,
+	RAFT_KIND_TIMEOUT_NOW,
+	RAFT_KIND_REPORT,
+	RAFT_KIND_REPORT_REJECTED /* the peer's release does not know reports */
+};
+
+struct raft_member {
+	uint64_t id;
+	const char *address; /* borrowed for the current callback */
+	bool is_voter;
+};
+
+/* One message, incoming or outgoing. */
+struct raft_envelope {
+	enum raft_kind kind;
+	struct raft_member peer; /* is_voter is not set */
+
+	/* Of incoming messages only. */
+	const char *report;
+	size_t report_len;
+	uint64_t term;                  /* RAFT_KIND_LOG: the leader's */
+	uint64_t prev_index, end_index; /* same: the message names the entries from prev_index to end_index */
+	bool is_log_end;                /* same: the leader's log ends at end_index */
+	const void *message;            /* for raft_hook_entry_term */
+};
+
+struct raft_view {
+	uint64_t term, last_index, last_term;
+	uint64_t committed_index; /* stored and committed; 0 while a snapshot is installed */
+	unsigned voter_count;
+	bool is_leader, has_leader, is_sole_voter;
+};
+
+struct raft_hook_params {
+	unsigned redial_ms; /* after a connection to a peer has failed */
+	void *arg;
+	/* Term and log are loaded and nothing has been sent. False: the node does not start. */
+	bool (*loaded)(void *arg, struct raft_hook *h);
+	/* Before the first request, then at every heartbeat interval. False: dqlite skips this tick, and with it any election.
+	 */
+	bool (*tick)(void *arg);
+	/* False: the message is dropped. Reports and their rejections never reach dqlite. */
+	bool (*receive)(void *arg, const struct raft_envelope *m);
+	bool (*send)(void *arg, const struct raft_envelope *m);
+};
+
+/* dqlite_node_start with the filter in place, and its result. *ret is returned also after a failure: raft_hook_free, after
+ * dqlite_node_destroy. */
+int raft_hook_start(struct dqlite_node *n, const struct raft_hook_params *p, struct raft_hook **ret);
+void raft_hook_free(struct raft_hook *h);
+
+struct raft_view raft_hook_view(const struct raft_hook *h);
+
+/* The i-th member of the current configuration. False: there are no more. */
+bool raft_hook_member(const struct raft_hook *h, unsigned i, struct raft_member *ret);
+
+/* The term of an entry of the local log; 0: compacted, or beyond its end. */
+uint64_t raft_hook_log_term(const struct raft_hook *h, uint64_t index);
+
+/* The term that an incoming RAFT_KIND_LOG message gives an index from prev_index to end_index. */
+uint64_t raft_hook_entry_term(const struct raft_envelope *m, uint64_t index);
+
+void raft_hook_send_report(struct raft_hook *h, uint64_t id, const char *address, const char *text);
+
+/* Moves to a later term, and steps down if it does. With is_vote_used the node can no longer vote in that term. An earlier term
+ * changes nothing. False: the change could not be written to disk. */
+bool raft_hook_raise_term(struct raft_hook *h, uint64_t term, bool is_vote_used);
+void raft_hook_step_down(struct raft_hook *h);
+
+/* A follower's log ends at last_index. A leader that counted on more starts over with that follower. */
+void raft_hook_limit_progress(struct raft_hook *h, uint64_t id, uint64_t last_index);
+
+/* Runs work(arg) on a worker thread; stopping the node waits for it. False: it will not run. */
+bool raft_hook_queue(struct raft_hook *h, void (*work)(void *arg), void *arg);
+
+#endif

@@ -1,0 +1,30 @@
+/* Whether this node takes part in the store's elections, in words for the operator. */
+#ifndef STORE_RAFT_STATUS_H
+#define STORE_RAFT_STATUS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#define RAFT_DETAIL_CAP 256
+
+struct raft_status {
+	const char *state;            /* static: "ok", "rolled_back", "diverged", "peer_diverged" or "peer_cloned" */
+	char detail[RAFT_DETAIL_CAP]; /* "" when there is nothing to tell */
+	uint64_t committed_index;     /* the last entry of its log that this node knows to be committed */
+};
+
+/* Node names are borrowed; NULL: there is no such node. */
+struct raft_findings {
+	bool has_leader;
+	bool is_behind, has_caught_up;
+	const char *missing;  /* a voter that sends no reports */
+	const char *newer;    /* a member with a newer log */
+	const char *cloned;   /* a member that runs on two hosts */
+	const char *foreign;  /* a leader whose configuration has another id for this node's address */
+	const char *diverged; /* a member whose log differs at fork_index */
+	uint64_t fork_index;
+};
+
+struct raft_status raft_status_of(const struct raft_findings *f);
+
+#endif
