@@ -55,7 +55,7 @@ static void note_report(struct doctor *d, const struct dbd_report *r)
 		buf_printf(&b, "standby=%s  streaming=%d  sync=%d\n", r->standbys[i].name, r->standbys[i].is_streaming,
 		           r->standbys[i].is_sync);
 	doctor_note(d, r->system_id[0] != '\0' && (r->is_accepting || r->process == DBD_PROC_STOPPED),
-	            "what mha-dbd would report of the server", b.data);
+	            "server state as mha-dbd reports it", b.data);
 	buf_done(&b);
 }
 
@@ -65,14 +65,14 @@ static void examine(const struct driver *driver, struct driver_ctx *ctx, struct 
 	struct err e = ERR_INIT;
 	char line[64];
 
-	snprintf(line, sizeof line, ctx->server_pid != 0 ? "process %d" : "none runs", (int)ctx->server_pid);
-	doctor_note(d, true, "the server of this data directory", line);
+	snprintf(line, sizeof line, ctx->server_pid != 0 ? "process %d" : "not running", (int)ctx->server_pid);
+	doctor_note(d, true, "server process for this data directory", line);
 	if (driver->examine != NULL)
 		driver->examine(ctx, d);
 	driver->probe(ctx, &report);
 	note_report(d, &report);
 	if (ctx->server_pid != 0 && driver->knock != NULL)
-		doctor_note(d, driver->knock(ctx, &e) == ERR_OK, "a new session is answered", e.text);
+		doctor_note(d, driver->knock(ctx, &e) == ERR_OK, "the server accepts a new session", e.text);
 }
 
 int doctor_run(const struct config *cfg, const char *group)
@@ -92,9 +92,9 @@ int doctor_run(const struct config *cfg, const char *group)
 		return 2;
 	}
 	ctx.server_pid = procs_find_main(procs_real_dir(inst->data_dir, real), driver->program);
-	printf("Group %s on node %s, %s in %s.\nNothing is changed. The report names addresses, versions and settings, no data "
-	       "and no "
-	       "passwords.\n\n",
+	printf("Group %s on node %s, %s in %s.\n"
+	       "This check changes nothing. The report contains addresses, versions and settings, but no data or passwords.\n"
+	       "\n",
 	       group, cfg->node, inst->engine, inst->data_dir);
 	examine(driver, &ctx, &d);
 	driver->close(&ctx);

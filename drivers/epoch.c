@@ -25,7 +25,8 @@ int epoch_read(const char *path, struct epochs *ret, struct err *e)
 	fclose(f);
 	if (n != 2)
 		return err_set(e, ERR_IO,
-		               "\"%s\" does not hold two epochs: write \"SEEN PROMOTED\" with the group's epoch from the store",
+		               "\"%s\" does not contain two epochs: write \"SEEN PROMOTED\" to it, using the group's epoch "
+		               "from the store",
 		               path);
 	*ret = v;
 	return ERR_OK;

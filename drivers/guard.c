@@ -146,7 +146,7 @@ static int guard_init(struct guard *g, struct err *e)
 	if (n <= 0)
 		return err_sys(e, errno, "read /proc/self/exe");
 	if (g->cfg->user != NULL && pw == NULL)
-		return err_set(e, ERR_NOTFOUND, "user: the OS user \"%s\" does not exist: create it or name another one",
+		return err_set(e, ERR_NOTFOUND, "user: the OS user \"%s\" does not exist: create it or choose another user",
 		               g->cfg->user);
 	g->control_uid = pw != NULL ? pw->pw_uid : geteuid();
 	rc = setup_dirs(g->cfg, g->inst, e);
@@ -163,7 +163,7 @@ static void begin_exit(struct guard *g)
 		return;
 	g->is_exiting = true;
 	g->run.type = 0;
-	log_info(g->obj, "ordered to end%s", g->server.pid != 0 ? " -> the server is stopped" : "");
+	log_info(g->obj, "shutting down%s", g->server.pid != 0 ? " -> stopping the server" : "");
 	server_stop(g, g->driver->fast_signal, now_ns + EXIT_IMMEDIATE_AFTER_MS * MS, now_ns + EXIT_KILL_AFTER_MS * MS);
 }
 
@@ -294,7 +294,7 @@ int guard_run(const struct config *cfg, const char *config_path, const char *gro
 		log_error(g.obj, "cannot start: %s", e.text);
 		return 1;
 	}
-	log_info(g.obj, "guard of %s \"%s\" listens at %s; epoch %llu", g.inst->engine, g.inst->data_dir, g.socket_path,
+	log_info(g.obj, "supervising %s \"%s\", listening on %s; epoch %llu", g.inst->engine, g.inst->data_dir, g.socket_path,
 	         (unsigned long long)g.lease.map->seen_epoch);
 	run_loop(&g);
 	/* The workers go with their sockets. */

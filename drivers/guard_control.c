@@ -23,7 +23,7 @@ static void close_control(struct guard *g, const char *why)
 {
 	if (g->control_fd < 0)
 		return;
-	log_info(g->obj, "the control process is disconnected: %s", why);
+	log_info(g->obj, "the control process disconnected: %s", why);
 	close(g->control_fd);
 	g->control_fd = -1;
 	g->report_now_seq = 0;
@@ -40,17 +40,17 @@ void control_accept(struct guard *g)
 	if (seq_accept(g->listen_fd, &fd, &peer, &e) != ERR_OK || fd < 0)
 		return;
 	if (peer.uid != 0 && peer.uid != geteuid() && peer.uid != g->control_uid) {
-		log_warn(g->obj, "process %d of uid %d may not give orders here: refused", (int)peer.pid, (int)peer.uid);
+		log_warn(g->obj, "rejected connection from process %d: uid %d is not allowed", (int)peer.pid, (int)peer.uid);
 		close(fd);
 		return;
 	}
-	close_control(g, "another one has connected");
+	close_control(g, "replaced by a new connection");
 	if (guard_watch(g, fd, GUARD_CONTROL, &e) != ERR_OK) {
 		close(fd);
 		return;
 	}
 	g->control_fd = fd;
-	log_info(g->obj, "process %d gives the orders now", (int)peer.pid);
+	log_info(g->obj, "control process %d connected", (int)peer.pid);
 	control_report(g);
 }
 
@@ -234,7 +234,7 @@ void control_halted(struct guard *g, int rc, const char *text)
 		return; /* another stop has come since */
 	g->verb.is_waiting_halt = false;
 	if (rc != ERR_OK)
-		log_warn(g->obj, "%s -> the server is told to stop by itself", text);
+		log_warn(g->obj, "%s -> requesting a normal shutdown", text);
 	end_server(g, rc != ERR_OK);
 }
 
@@ -244,13 +244,13 @@ static void on_stop(struct guard *g, const struct dbd_msg *m)
 	bool is_fast = m->mode == DBD_STOP_FAST;
 
 	if (m->mode != DBD_STOP_FAST && m->mode != DBD_STOP_IMMEDIATE) {
-		reply(g, m->seq, ERR_INVAL, "stop: the mode is neither fast nor immediate");
+		reply(g, m->seq, ERR_INVAL, "stop: the mode must be fast or immediate");
 		return;
 	}
 	if (g->verb.type == DBD_STOP)
-		control_verb_done(g, ERR_REFUSED, "replaced by a newer stop order");
+		control_verb_done(g, ERR_REFUSED, "superseded by a newer stop command");
 	else if (g->verb.type != 0) {
-		helper_kill(g, &g->worker, "interrupted by a stop order");
+		helper_kill(g, &g->worker, "interrupted by a stop command");
 		helper_start(g, &g->worker);
 	}
 	g->run.type = 0;
@@ -271,8 +271,7 @@ static int license_promotion(struct guard *g, const struct dbd_msg *m, struct er
 	if (rc != ERR_OK)
 		return rc;
 	if (expires_ns <= now_ns)
-		return err_set(e, ERR_REFUSED,
-		               "the lease that comes with the order has already ended: give a later deadline, or grace_ms");
+		return err_set(e, ERR_REFUSED, "the command's lease has already expired: use a later deadline or grace_ms");
 	g->verb.was_writable = g->lease.map->may_write != 0;
 	g->lease.map->expires_ns = expires_ns;
 	g->lease.map->may_write = 1;
@@ -294,11 +293,11 @@ static void on_verb(struct guard *g, const struct dbd_msg *m)
 		return;
 	}
 	if (g->is_exiting) {
-		reply(g, m->seq, ERR_REFUSED, "mha-dbd is being stopped");
+		reply(g, m->seq, ERR_REFUSED, "mha-dbd is shutting down");
 		return;
 	}
 	begin_verb(g, m);
-	log_info(g->obj, "%s ordered, epoch %llu%s%s", driver_verb_name(m->type), (unsigned long long)m->epoch,
+	log_info(g->obj, "%s requested, epoch %llu%s%s", driver_verb_name(m->type), (unsigned long long)m->epoch,
 	         m->peer_node[0] != '\0' ? ", peer " : "", m->peer_node);
 	if (m->type == DBD_PROMOTE && license_promotion(g, m, &e) != ERR_OK) {
 		control_verb_done(g, (int)e.code, e.text);
@@ -311,7 +310,7 @@ static void on_verb(struct guard *g, const struct dbd_msg *m)
 	if (m->type == DBD_PROMOTE)
 		limit_ms += (int)hook_config(g->cfg, HOOK_BEFORE_PROMOTE)->limit_s * 1000;
 	if (!helper_ask(g, &g->worker, &ask, limit_ms) && g->verb.type != 0)
-		control_verb_done(g, ERR_TIMEOUT, "no worker can be started; see the log of mha-dbd");
+		control_verb_done(g, ERR_TIMEOUT, "could not start a worker; see the mha-dbd log");
 }
 
 /* The newest epoch counts from the moment it is heard of. The lease file keeps it if the guard dies, the worker writes it to
@@ -322,7 +321,7 @@ static int check_epoch(struct guard *g, const struct dbd_msg *m, struct err *e)
 	struct lease *l = g->lease.map;
 
 	if (m->epoch < l->seen_epoch)
-		return err_set(e, ERR_REFUSED, "epoch %llu is older than %llu, the newest seen here",
+		return err_set(e, ERR_REFUSED, "epoch %llu is older than the latest known epoch %llu",
 		               (unsigned long long)m->epoch, (unsigned long long)l->seen_epoch);
 	if (m->epoch > l->seen_epoch) {
 		l->seen_epoch = m->epoch;
@@ -336,7 +335,7 @@ static void on_request(struct guard *g, const struct dbd_msg *m)
 	struct err e = ERR_INIT;
 
 	if (m->version != DBD_MSG_VERSION || m->seq == 0 || !dbd_msg_is_sound(m)) {
-		reply(g, m->seq, ERR_PROTOCOL, "a malformed request");
+		reply(g, m->seq, ERR_PROTOCOL, "malformed request");
 	} else if (m->type == DBD_REPORT_NOW) {
 		on_report_now(g, m);
 	} else if (m->type == DBD_PEERS) {
@@ -346,7 +345,7 @@ static void on_request(struct guard *g, const struct dbd_msg *m)
 		g->config.at_ns = 0;
 		reply(g, m->seq, ERR_OK, "");
 	} else if (m->type != DBD_LEASE && m->type != DBD_STOP && driver_verb_of(g->driver, m->type) == NULL) {
-		reply(g, m->seq, ERR_PROTOCOL, "an unknown type of request");
+		reply(g, m->seq, ERR_PROTOCOL, "unknown request type");
 	} else if (check_epoch(g, m, &e) != ERR_OK) {
 		reply(g, m->seq, (int)e.code, e.text);
 	} else if (m->type == DBD_LEASE) {
@@ -389,7 +388,7 @@ void control_tick(struct guard *g, int64_t now_ns)
 			control_verb_done(g, ERR_OK, "stopped, but its files could not be read yet");
 		else
 			control_verb_done(g, ERR_TIMEOUT,
-			                  "the server has not ended yet: give it longer, or stop it with mode immediate");
+			                  "the server has not exited yet: wait longer, or stop it with mode immediate");
 	}
 	if (seq != 0 && now_ns >= g->report_now_until_ns) {
 		g->report_now_seq = 0;

@@ -81,7 +81,7 @@ void helper_start(struct guard *g, struct helper *h)
 	h->seq = 0;
 	delay_restart(h);
 	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, fds) != 0) {
-		log_error(g->obj, "no socket for a worker: %s", strerror(errno));
+		log_error(g->obj, "could not create a worker socket: %s", strerror(errno));
 		return;
 	}
 	rc = spawn_helper(g, h, fds[1], &e);
@@ -89,7 +89,7 @@ void helper_start(struct guard *g, struct helper *h)
 	if (rc == ERR_OK)
 		rc = guard_watch(g, fds[0], kind_of(g, h), &e);
 	if (rc != ERR_OK) {
-		log_error(g->obj, "worker \"%s\" cannot be started: %s", h->task, e.text);
+		log_error(g->obj, "could not start worker \"%s\": %s", h->task, e.text);
 		close(fds[0]);
 		return;
 	}
@@ -103,7 +103,7 @@ void helper_kill(struct guard *g, struct helper *h, const char *why)
 	if (!helper_is_up(h))
 		return;
 	h->failures++;
-	log_warn(g->obj, "worker \"%s\" (process %d) is killed and replaced: %s", h->task, (int)h->proc.pid, why);
+	log_warn(g->obj, "killing and replacing worker \"%s\" (process %d): %s", h->task, (int)h->proc.pid, why);
 	syscall(SYS_pidfd_send_signal, h->proc.pidfd, SIGKILL, NULL, 0);
 	kill(-h->proc.pid, SIGKILL); /* its session: a tool it was running */
 	close(h->proc.pidfd);
@@ -297,9 +297,9 @@ static void on_peered(struct guard *g, const struct work_msg *m)
 	if (m->rc != ERR_OK)
 		g->has_peers_due = true;
 	if (m->rc == ERR_OK)
-		log_info(g->obj, "%u nodes may replicate from here", g->peers.count);
+		log_info(g->obj, "%u nodes may replicate from this server", g->peers.count);
 	else if (strcmp(g->peers_error, m->order.text) != 0)
-		log_warn(g->obj, "the rules for replication are not in force yet: %s -> tried again", m->order.text);
+		log_warn(g->obj, "could not apply the replication access rules: %s -> retrying", m->order.text);
 	snprintf(g->peers_error, sizeof g->peers_error, "%.190s", m->order.text);
 }
 
@@ -334,7 +334,7 @@ static void take_configured(struct guard *g, const struct dbd_report *r)
 
 	if (c->version == r->config_version && c->is_restart_pending == is_pending && strcmp(c->text, r->config_text) == 0)
 		return;
-	log_info(g->obj, "version %llu of the group's configuration is in force%s%s", (unsigned long long)r->config_version,
+	log_info(g->obj, "applied version %llu of the group configuration%s%s", (unsigned long long)r->config_version,
 	         is_pending                  ? "; a restart is pending for "
 	         : r->config_text[0] != '\0' ? "; "
 	                                     : "",
@@ -360,7 +360,7 @@ static void on_configured(struct guard *g, const struct work_msg *m)
 	str_copy(text, sizeof text, m->order.text);
 	if (strcmp(c->text, text) == 0)
 		return;
-	log_warn(g->obj, "the group's configuration is not in force yet: %s -> tried again", text);
+	log_warn(g->obj, "could not apply the group configuration: %s -> retrying", text);
 	str_copy(c->text, sizeof c->text, text);
 	c->is_restart_pending = false;
 	control_report(g);
@@ -430,7 +430,7 @@ void helper_on_readable(struct guard *g, struct helper *h)
 		if (rc == ERR_TIMEOUT)
 			return;
 		if (rc != ERR_OK)
-			helper_kill(g, h, rc == ERR_UNREACHABLE ? "it ended by itself" : e.text);
+			helper_kill(g, h, rc == ERR_UNREACHABLE ? "it exited unexpectedly" : e.text);
 		else if (!is_sound(&m))
 			helper_kill(g, h, "it sent a malformed message");
 		else if (m.type == WORK_PROBED && h == &g->prober)
@@ -460,7 +460,7 @@ void helper_on_readable(struct guard *g, struct helper *h)
 		else if (m.type == WORK_COPIED && h == &g->worker)
 			on_copied(g, &m.order.report);
 		else
-			helper_kill(g, h, "it sent a message that it may not send");
+			helper_kill(g, h, "it sent an unexpected message");
 	}
 }
 
@@ -473,7 +473,7 @@ void helper_on_child(struct guard *g, pid_t pid, bool is_stopped)
 		if (pid == all[i]->proc.pid)
 			h = all[i];
 	if (h != NULL && helper_is_up(h))
-		helper_kill(g, h, is_stopped ? "it was stopped by a signal" : "it ended by itself");
+		helper_kill(g, h, is_stopped ? "it was stopped by a signal" : "it exited unexpectedly");
 }
 
 static void send_probe(struct guard *g, int64_t now_ns)
@@ -494,7 +494,7 @@ static void send_probe(struct guard *g, int64_t now_ns)
 static void tick_one(struct guard *g, struct helper *h, int64_t now_ns)
 {
 	if (helper_is_up(h) && h->seq != 0 && now_ns >= h->until_ns)
-		helper_kill(g, h, h == &g->prober ? "it has not answered a probe for 1 s" : "it took longer than its limit");
+		helper_kill(g, h, h == &g->prober ? "it did not answer a probe within 1 s" : "it timed out");
 	if (!helper_is_up(h) && now_ns >= h->restart_at_ns && !g->is_exiting)
 		helper_start(g, h);
 }

@@ -39,7 +39,7 @@ bool hook_before_stop(struct guard *g)
 	if (!has_hook(g, HOOK_BEFORE_STOP) || !server_is_primary(g) || g->server.is_fenced)
 		return false;
 	if (g->hooker.seq != 0)
-		helper_kill(g, &g->hooker, "the primary is to stop");
+		helper_kill(g, &g->hooker, "stopping the primary");
 	if (!helper_is_up(&g->hooker))
 		helper_start(g, &g->hooker);
 	return ask(g, HOOK_BEFORE_STOP, DBD_ROLE_PRIMARY, DBD_ROLE_PRIMARY);
@@ -50,7 +50,7 @@ void hook_ended(struct guard *g, int rc, const char *text)
 	const char *name = hook_name((enum hook_kind)g->hook.kind);
 	char note[256];
 
-	snprintf(note, sizeof note, "hook %s %s after %d ms%s%.180s", name, rc == ERR_OK ? "is done" : "failed",
+	snprintf(note, sizeof note, "hook %s %s after %d ms%s%.180s", name, rc == ERR_OK ? "succeeded" : "failed",
 	         (int)((clock_now_ns() - g->hook.since_ns) / MS), text[0] != '\0' ? ": " : "", text);
 	if (rc == ERR_OK)
 		log_info(g->obj, "%s", note);

@@ -56,7 +56,7 @@ static void fence(struct guard *g, int64_t now_ns)
 	s->kill_at_ns = now_ns + FENCE_KILL_AFTER_MS * MS;
 	signal_server(g, g->driver->immediate_signal);
 	procs_signal(g->real_dir, g->driver->program, g->driver->immediate_signal, s->pid);
-	log_warn(g->obj, "the lease of epoch %llu ended %lld ms ago -> the primary is stopped at once",
+	log_warn(g->obj, "the lease of epoch %llu expired %lld ms ago -> stopping the primary immediately",
 	         (unsigned long long)g->lease.map->promoted_epoch, (long long)((now_ns - g->lease.map->expires_ns) / MS));
 	control_report(g);
 }
@@ -124,7 +124,8 @@ void server_adopt(struct guard *g, bool is_first)
 	}
 	if (pid != l->server_pid && (is_first || file_exists(g->unused_path))) {
 		log_info(g->obj,
-		         "a server that mha-dbd has not started runs here (process %d) -> left alone until the group is made",
+		         "found a server that mha-dbd did not start (process %d) -> leaving it running until the group is "
+		         "created",
 		         (int)pid);
 		return;
 	}
@@ -137,11 +138,11 @@ void server_adopt(struct guard *g, bool is_first)
 		l->sync_since = 0;
 	}
 	if (attach(g, pid, pidfd, &e) != ERR_OK) {
-		log_error(g->obj, "the running server (process %d) cannot be watched: %s -> it is stopped", (int)pid, e.text);
+		log_error(g->obj, "could not monitor the running server (process %d): %s -> stopping it", (int)pid, e.text);
 		signal_server(g, SIGKILL);
 		return;
 	}
-	log_info(g->obj, "the running server (process %d) is taken over%s", (int)pid, l->may_write != 0 ? " as a primary" : "");
+	log_info(g->obj, "took over the running server (process %d)%s", (int)pid, l->may_write != 0 ? " as a primary" : "");
 	server_check_lease(g);
 }
 
@@ -190,7 +191,7 @@ static void spawn_server(struct guard *g)
 	if (split_argv(&g->run, argv) == 0)
 		rc = err_set(&e, ERR_INVAL, "no program to start");
 	else if (is_promotion && g->lease.map->expires_ns <= clock_now_ns())
-		rc = err_set(&e, ERR_REFUSED, "the promotion's lease ended before the server was started");
+		rc = err_set(&e, ERR_REFUSED, "the promotion's lease expired before the server was started");
 	else
 		rc = file_remove(g->unused_path, &e);
 	g->is_unused = g->is_unused && rc != ERR_OK;
@@ -239,8 +240,7 @@ static void end_stranger(struct guard *g, int64_t now_ns)
 	pid = find_server(g);
 	if (pid == 0 || procs_is_below(pid, getpid()) || find_server(g) != pid)
 		return; /* the last: it may have ended before its parent was asked for */
-	log_warn(g->obj,
-	         "somebody else has started a server here (process %d) -> it is killed: disable the service that did it",
+	log_warn(g->obj, "a server was started outside mha-dbd (process %d) -> killing it: disable the service that started it",
 	         (int)pid);
 	if (has_leftovers(g) || procs_kill_locker(g->real_dir, g->driver->program))
 		s->leftovers_at_ns = now_ns + LEFTOVERS_EVERY_MS * MS;
@@ -250,7 +250,7 @@ void server_run(struct guard *g, const struct work_msg *ask)
 {
 	if (g->server.pid != 0 || g->run.type != 0 || g->is_exiting) {
 		answer_run(g, ask->seq, ERR_REFUSED,
-		           g->is_exiting ? "mha-dbd is being stopped" : "the server is already running");
+		           g->is_exiting ? "mha-dbd is shutting down" : "the server is already running");
 		return;
 	}
 	g->run = *ask;
@@ -305,7 +305,7 @@ void server_on_pidfd(struct guard *g)
 		log_info(g->obj, "the server has stopped");
 	} else {
 		snprintf(g->report.last_error, sizeof g->report.last_error,
-		         "the server ended by itself (%s): its server.log says why",
+		         "the server exited unexpectedly (%s): see its server.log",
 		         s->ended[0] != '\0' ? s->ended : "status unknown");
 		log_warn(g->obj, "%s", g->report.last_error);
 	}
@@ -322,12 +322,12 @@ void server_tick(struct guard *g, int64_t now_ns)
 	server_check_lease(g);
 	if (s->pid != 0 && now_ns >= s->immediate_at_ns) {
 		s->immediate_at_ns = GUARD_NEVER;
-		log_warn(g->obj, "the server takes too long to stop -> stopped at once");
+		log_warn(g->obj, "the shutdown timed out -> stopping the server immediately");
 		signal_server(g, g->driver->immediate_signal);
 	}
 	if (s->pid != 0 && now_ns >= s->kill_at_ns) {
 		s->kill_at_ns = now_ns + FENCE_KILL_AFTER_MS * MS;
-		log_warn(g->obj, "the server still runs -> all its processes are killed");
+		log_warn(g->obj, "the server is still running -> killing all its processes");
 		signal_server(g, SIGKILL);
 		procs_signal(g->real_dir, g->driver->program, SIGKILL, s->pid);
 	}
@@ -344,7 +344,7 @@ void server_tick(struct guard *g, int64_t now_ns)
 	} else if (now_ns >= g->run_until_ns) {
 		g->run.type = 0;
 		answer_run(g, g->run.seq, ERR_TIMEOUT,
-		           "processes of the previous server do not end, not even by SIGKILL: is the disk hung?");
+		           "processes of the previous server are still running after SIGKILL: check for a hung disk");
 	}
 }
 

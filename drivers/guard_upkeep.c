@@ -49,8 +49,8 @@ void upkeep_on_disk_ok(struct guard *g, const struct work_msg *m)
 	forgive(g, &g->disk_since_ns, now_ns);
 	if (g->is_disk_full != (m->order.report.disk == DBD_DISK_FULL))
 		log_warn(g->obj, "%s",
-		         g->is_disk_full ? "the data directory's disk has room again"
-		                         : "the data directory's disk is full: this instance is the last to take over");
+		         g->is_disk_full ? "the data directory's disk has free space again"
+		                         : "the data directory's disk is full: this instance is the last choice in a failover");
 	g->is_disk_full = m->order.report.disk == DBD_DISK_FULL;
 	g->keeper.until_ns = now_ns + UPKEEP_LIMIT_MS * MS;
 }
@@ -67,7 +67,7 @@ void upkeep_on_kept(struct guard *g, const struct work_msg *m)
 		return;
 	g->keeper.seq = g->keeper.failures = 0;
 	if (m->rc != ERR_OK && strcmp(g->upkeep_error, m->order.text) != 0) {
-		log_warn(g->obj, "upkeep: %s -> tried again", m->order.text);
+		log_warn(g->obj, "upkeep: %s -> retrying", m->order.text);
 		g->config.is_due = g->driver->configure != NULL; /* a slot may be lost, which the status has to say */
 	}
 	str_copy(g->upkeep_error, sizeof g->upkeep_error, m->order.text);

@@ -33,7 +33,7 @@ static int map_file(int fd, const char *path, struct lease **ret, struct err *e)
 	void *p;
 
 	if (flock(fd, LOCK_EX | LOCK_NB) != 0)
-		return err_set(e, ERR_EXISTS, "\"%s\" is locked: another mha-dbd serves this group", path);
+		return err_set(e, ERR_EXISTS, "\"%s\" is locked: another mha-dbd is running for this group", path);
 	if (ftruncate(fd, sizeof(struct lease)) != 0)
 		return err_sys(e, errno, "resize \"%s\"", path);
 	p = mmap(NULL, sizeof(struct lease), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
@@ -85,13 +85,13 @@ int lease_expiry(int64_t deadline_ns, int32_t grace_ms, int64_t now_ns, int64_t 
 	int64_t limit = now_ns + LEASE_MAX_AHEAD_MS * CLOCK_NS_PER_MS;
 
 	if (grace_ms < 0)
-		return err_set(e, ERR_INVAL, "grace of %d ms: it cannot be negative", grace_ms);
+		return err_set(e, ERR_INVAL, "invalid grace period of %d ms: must not be negative", grace_ms);
 	if (deadline_ns <= now_ns) {
 		*ret_ns = now_ns;
 		return ERR_OK;
 	}
 	if (deadline_ns > limit || deadline_ns + grace_ms * CLOCK_NS_PER_MS > limit)
-		return err_set(e, ERR_INVAL, "a lease that ends in %lld ms plus %d ms of grace: at most %d ms may be given",
+		return err_set(e, ERR_INVAL, "a lease of %lld ms plus %d ms of grace exceeds the maximum of %d ms",
 		               (long long)((deadline_ns - now_ns) / CLOCK_NS_PER_MS), grace_ms, LEASE_MAX_AHEAD_MS);
 	*ret_ns = deadline_ns + grace_ms * CLOCK_NS_PER_MS;
 	return ERR_OK;

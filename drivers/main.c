@@ -14,12 +14,12 @@
 
 static const char usage[] = "usage: mha-dbd --config FILE --group NAME [--doctor]\n"
                             "\n"
-                            "Guards and runs the database server of one group on this node. Started by mhad.\n"
+                            "Runs and supervises the database server of one group on this node. Started by mhad.\n"
                             "\n"
                             "  --config FILE   the node's node.yaml\n"
-                            "  --group NAME    which of its instances\n"
-                            "  --doctor        only look at its server, and print a report\n"
-                            "  --worker TASK   used by mha-dbd itself: serve the guard on descriptor 3\n"
+                            "  --group NAME    the group whose instance to run\n"
+                            "  --doctor        only check the server and print a report\n"
+                            "  --worker TASK   internal: run as a worker on file descriptor 3\n"
                             "  --version, --help\n";
 
 struct options {
@@ -94,14 +94,14 @@ int main(int argc, char **argv)
 	}
 	log_init("mha-dbd", cfg->node);
 	if (roster_apply(cfg, &e) != ERR_OK)
-		log_warn("config", "the cluster's nodes are not known yet: %s", e.text);
+		log_warn("config", "could not load the member list: %s", e.text);
 	inst = config_find_instance(cfg, o.group);
 	if (inst == NULL) {
-		log_error("config", "%s: no instance of group \"%s\": add it under instances, or name another group", o.config,
-		          o.group);
+		log_error("config", "%s: no instance of group \"%s\": add it under instances, or choose another group",
+		          o.config, o.group);
 		rc = 2;
 	} else if (driver_find(inst->engine) == NULL) {
-		log_error("config", "%s: instances: engine: there is no driver \"%s\"", o.config, inst->engine);
+		log_error("config", "%s: instances: engine: unknown engine \"%s\"", o.config, inst->engine);
 		rc = 2;
 	} else if (find_programs(cfg, &cfg->instances[inst - cfg->instances], &o, &e) != ERR_OK) {
 		log_error("config", "%s: %s", o.config, e.text);

@@ -46,7 +46,7 @@ static void *run(void *arg)
 		m.order.report.copied_bytes = meter.sum;
 		m.order.report.copy_bytes = meter.total;
 		if (meter.is_running && seq_send(WORK_FD, &m, sizeof m, NULL) != ERR_OK)
-			log_debug("meter", "the guard has not heard that %llu bytes are copied", (unsigned long long)meter.sum);
+			log_debug("meter", "could not report the progress of %llu bytes", (unsigned long long)meter.sum);
 		next_ms = clock_now_ms() + (clock_now_ms() - begin_ms) * SHARE;
 		while (meter.is_running && (clock_now_ms() < next_ms || clock_now_ms() < begin_ms + EVERY_MS))
 			usleep(PAUSE_MS * 1000);
@@ -63,7 +63,7 @@ void meter_start(const char *dir, const char *except, uint64_t total)
 	if (pthread_create(&meter.thread, NULL, run, NULL) == 0)
 		return;
 	meter.is_running = false;
-	log_warn("meter", "no thread for it: nobody sees how far the copy is");
+	log_warn("meter", "could not start a thread: the progress of the copy will not be shown");
 }
 
 void meter_stop(void)

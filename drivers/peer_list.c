@@ -21,7 +21,7 @@ static int add(struct peer_list *l, const char *address, struct err *e)
 	if (l->count == DBD_MAX_PEERS)
 		return err_set(e, ERR_INVAL, "more than %d peers", DBD_MAX_PEERS);
 	if (!is_numeric(address))
-		return err_set(e, ERR_INVAL, "peer \"%.60s\" is no numeric address", address);
+		return err_set(e, ERR_INVAL, "peer \"%.60s\" is not a numeric address", address);
 	str_copy(l->address[l->count++], DBD_ADDRESS_SIZE, address);
 	return ERR_OK;
 }
@@ -33,10 +33,10 @@ int peer_list_take(const struct dbd_msg *m, struct peer_list *ret, struct err *e
 	int rc = ERR_OK;
 
 	if (m->peer_count > DBD_MAX_PEERS)
-		return err_set(e, ERR_INVAL, "%u peers; %d are the most", m->peer_count, DBD_MAX_PEERS);
+		return err_set(e, ERR_INVAL, "%u peers; the maximum is %d", m->peer_count, DBD_MAX_PEERS);
 	for (i = 0; rc == ERR_OK && i < m->peer_count; i++) {
 		if (memchr(m->peers[i], '\0', sizeof m->peers[i]) == NULL)
-			return err_set(e, ERR_INVAL, "the address of peer %u does not end", i);
+			return err_set(e, ERR_INVAL, "the address of peer %u is not terminated", i);
 		rc = add(&l, m->peers[i], e);
 	}
 	if (rc == ERR_OK)

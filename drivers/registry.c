@@ -140,7 +140,7 @@ int driver_require_stopped(const struct driver_ctx *ctx, struct err *e)
 	       clock_now_ms() < until_ms)
 		usleep(20000);
 	return pid == 0 ? ERR_OK
-	                : err_set(e, ERR_REFUSED, "a server that mha-dbd has not started runs on \"%s\": stop it first",
+	                : err_set(e, ERR_REFUSED, "a server that mha-dbd did not start is running in \"%s\": stop it first",
 	                          ctx->inst->data_dir);
 }
 
@@ -154,8 +154,8 @@ int driver_explain_death(const struct driver_ctx *ctx, const char *log, const ch
 		for (next = text.data; (next = strstr(next, word)) != NULL; next++)
 			at = next;
 	if (at == NULL)
-		at = "its log does not say why";
-	err_set(e, ERR_IO, "the server ended while it was starting: %.*s (%s)", (int)strcspn(at, "\n"), at, path);
+		at = "no reason found in its log";
+	err_set(e, ERR_IO, "the server exited during startup: %.*s (%s)", (int)strcspn(at, "\n"), at, path);
 	buf_done(&text);
 	return ERR_IO;
 }

@@ -23,10 +23,10 @@ static int find_user(const struct config_instance *inst, struct passwd **ret, st
 	struct passwd *pw = inst->os_user != NULL ? getpwnam(inst->os_user) : NULL;
 
 	if (inst->os_user != NULL && pw == NULL)
-		return err_set(e, ERR_NOTFOUND, "os_user: the OS user \"%s\" does not exist: create it or name another one",
+		return err_set(e, ERR_NOTFOUND, "os_user: the OS user \"%s\" does not exist: create it or choose another user",
 		               inst->os_user);
 	if (pw != NULL && pw->pw_uid != geteuid() && geteuid() != 0)
-		return err_set(e, ERR_REFUSED, "os_user: only root can become \"%s\": start mha-dbd as root or as that user",
+		return err_set(e, ERR_REFUSED, "os_user: only root can switch to \"%s\": start mha-dbd as root or as that user",
 		               inst->os_user);
 	*ret = geteuid() == 0 ? pw : NULL;
 	return ERR_OK;
@@ -37,7 +37,7 @@ static int make_dir_for(const char *path, unsigned mode, const struct passwd *pw
 	int rc = file_make_dirs(path, mode, e);
 
 	if (rc == ERR_OK && pw != NULL && chown(path, pw->pw_uid, pw->pw_gid) != 0)
-		return err_sys(e, errno, "give \"%s\" to \"%s\"", path, pw->pw_name);
+		return err_sys(e, errno, "change the owner of \"%s\" to \"%s\"", path, pw->pw_name);
 	return rc;
 }
 
@@ -48,7 +48,7 @@ static int make_all(const struct config *cfg, const struct config_instance *inst
 
 	if (strlen(cfg->state_dir) > PATH_MAX_LEN || strlen(cfg->run_dir) > PATH_MAX_LEN ||
 	    strlen(inst->data_dir) > PATH_MAX_LEN || strlen(inst->bin_dir) > PATH_MAX_LEN)
-		return err_set(e, ERR_INVAL, "state_dir, run_dir, data_dir and bin_dir may have %d bytes at most",
+		return err_set(e, ERR_INVAL, "state_dir, run_dir, data_dir and bin_dir must not be longer than %d bytes",
 		               PATH_MAX_LEN);
 	/* The parents stay root's; only the leaves belong to the server's user. */
 	rc = file_make_dirs(cfg->run_dir, 0755, e);
@@ -71,7 +71,7 @@ static int make_all(const struct config *cfg, const struct config_instance *inst
 		fclose(f);
 	}
 	if (pw != NULL && chown(path, pw->pw_uid, pw->pw_gid) != 0)
-		return err_sys(e, errno, "give \"%s\" to \"%s\"", path, pw->pw_name);
+		return err_sys(e, errno, "change the owner of \"%s\" to \"%s\"", path, pw->pw_name);
 	return ERR_OK;
 }
 
@@ -85,7 +85,7 @@ int setup_become(const struct config_instance *inst, struct err *e)
 	/* Whoever started us may want us to end with him; the kernel forgets that when the user changes. */
 	if (prctl(PR_GET_PDEATHSIG, &death_signal) != 0 || initgroups(pw->pw_name, pw->pw_gid) != 0 ||
 	    setgid(pw->pw_gid) != 0 || setuid(pw->pw_uid) != 0 || prctl(PR_SET_PDEATHSIG, death_signal) != 0)
-		return err_sys(e, errno, "become the OS user \"%s\"", pw->pw_name);
+		return err_sys(e, errno, "switch to the OS user \"%s\"", pw->pw_name);
 	return ERR_OK;
 }
 
@@ -101,7 +101,7 @@ int setup_listen(const struct config *cfg, const struct config_instance *inst, u
 	if (rc != ERR_OK)
 		return rc;
 	if (control_uid != geteuid() && chown(path, control_uid, (gid_t)-1) != 0 && chmod(path, 0666) != 0) {
-		rc = err_sys(e, errno, "open \"%s\" to uid %d", path, (int)control_uid);
+		rc = err_sys(e, errno, "grant access to \"%s\" to uid %d", path, (int)control_uid);
 		close(fd);
 		return rc;
 	}

@@ -45,7 +45,8 @@ static int refuse_stranger(const char *data_dir, struct err *e)
 {
 	if (file_is_empty_dir(data_dir))
 		return ERR_OK;
-	return err_set(e, ERR_REFUSED, "data directory \"%s\" is neither empty nor a database: empty it or name another one",
+	return err_set(e, ERR_REFUSED,
+	               "data directory \"%s\" is not empty and contains no database: empty it or choose another directory",
 	               data_dir);
 }
 

@@ -41,7 +41,7 @@ static int wait_packet(struct work_msg *m, int limit_ms, struct err *e)
 		int rc;
 
 		if (limit_ms >= 0 && left <= 0)
-			return err_set(e, ERR_TIMEOUT, "the guard does not answer");
+			return err_set(e, ERR_TIMEOUT, "the supervisor does not respond");
 		if (poll(&p, 1, left) <= 0)
 			continue;
 		rc = seq_recv(WORK_FD, m, sizeof *m, e);
@@ -95,7 +95,7 @@ static int run_verb(struct worker *w, const struct work_msg *ask, struct work_ms
 	int rc;
 
 	if (v == NULL)
-		return err_set(e, ERR_PROTOCOL, "order %u is not a verb", order->type);
+		return err_set(e, ERR_PROTOCOL, "unknown operation %u", order->type);
 	if (order->epoch > seen.seen)
 		seen.seen = order->epoch;
 	rc = epoch_raise(w->epoch_path, seen, e);
@@ -156,7 +156,7 @@ static void load_peers(struct worker *w)
 	if (rc != ERR_OK)
 		peer_list_from_config(w->ctx.cfg, &w->ctx.peers);
 	if (rc != ERR_OK && rc != ERR_NOTFOUND)
-		log_warn(w->obj, "%s -> the nodes of the configuration may replicate", e.text);
+		log_warn(w->obj, "%s -> allowing replication from the nodes in the configuration", e.text);
 }
 
 /* A write that is forced out: reads and plain writes are answered from memory while a disk hangs. What else is wrong with it
@@ -255,7 +255,7 @@ static int answer(struct worker *w, const struct work_msg *ask, struct err *e)
 		break;
 	case WORK_EPOCH:
 		if (epoch_raise(w->epoch_path, seen, e) != ERR_OK)
-			log_error(w->obj, "epoch %llu cannot be stored: %s", (unsigned long long)seen.seen, e->text);
+			log_error(w->obj, "could not store epoch %llu: %s", (unsigned long long)seen.seen, e->text);
 		return ERR_OK;
 	default:
 		return ERR_OK; /* the answer to a start that is no longer waited for */

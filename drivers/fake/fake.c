@@ -70,7 +70,7 @@ static int ask(const char *host, unsigned port, const char *line, char *answer, 
 		n = recv(fd, answer, LINE_SIZE - 1, 0);
 	close(fd);
 	if (n <= 0)
-		return err_set(e, ERR_UNREACHABLE, "the server at %s:%u does not answer", host, port);
+		return err_set(e, ERR_UNREACHABLE, "the server at %s:%u does not respond", host, port);
 	answer[n] = '\0';
 	answer[strcspn(answer, "\n")] = '\0';
 	return ERR_OK;
@@ -94,7 +94,7 @@ static int read_status(const struct driver_ctx *ctx, struct fake_status *ret, st
 	standbys = sync != NULL ? strchr(sync + 1, '|') : NULL;
 	if (standbys == NULL || sscanf(line, "%15s %u %" SCNu64 " %39s %d %lld", s.role, &s.timeline, &s.position, s.system_id,
 	                               &s.is_receiving, &s.age_ms) != 6)
-		return err_set(e, ERR_PROTOCOL, "the server's status is not understood");
+		return err_set(e, ERR_PROTOCOL, "invalid status from the server");
 	*standbys = '\0';
 	str_copy(s.sync_members, sizeof s.sync_members, sync + 1);
 	str_copy(s.standbys, sizeof s.standbys, standbys + 1);
@@ -138,7 +138,7 @@ static int write_role(const struct driver_ctx *ctx, const struct fake_role *r, s
 static int set_upstream(struct fake_role *r, const struct dbd_msg *order, struct err *e)
 {
 	if (order->peer_node[0] == '\0' || order->peer_port == 0)
-		return err_set(e, ERR_INVAL, "the order names no peer to receive from");
+		return err_set(e, ERR_INVAL, "the command does not name an upstream node");
 	str_copy(r->node, sizeof r->node, order->peer_node);
 	str_copy(r->host, sizeof r->host, order->peer_host);
 	r->port = order->peer_port;
@@ -154,12 +154,12 @@ static int read_control(const struct driver_ctx *ctx, struct fake_status *ret, b
 	if (f == NULL && errno != ENOENT)
 		return err_sys(e, errno, "open \"%s\"", path);
 	if (f == NULL)
-		return err_set(e, ERR_REFUSED, "\"%s\" holds no database: create or rebuild this instance",
+		return err_set(e, ERR_REFUSED, "\"%s\" contains no database: create or reinitialize this instance",
 		               ctx->inst->data_dir);
 	n = fscanf(f, "%39s %u %" SCNu64 " %15s", ret->system_id, &ret->timeline, &ret->position, state);
 	fclose(f);
 	*ret_clean = n == 4 && strcmp(state, "clean") == 0;
-	return n == 4 ? ERR_OK : err_set(e, ERR_IO, "\"%s\" is damaged", path);
+	return n == 4 ? ERR_OK : err_set(e, ERR_IO, "\"%s\" is corrupt", path);
 }
 
 static int write_control(const struct driver_ctx *ctx, const struct fake_status *s, struct err *e)
@@ -233,7 +233,7 @@ static int wait_answering(const struct driver_ctx *ctx, struct err *e)
 
 	while ((rc = read_status(ctx, &s, e)) != ERR_OK && clock_now_ms() < until_ms) {
 		if (!procs_is_server(ctx->server_pid, ctx->inst->data_dir, "mha-fakedb") && kill(ctx->server_pid, 0) != 0)
-			return err_set(e, ERR_IO, "the server ended while it was starting: see %s/server.log", ctx->state_dir);
+			return err_set(e, ERR_IO, "the server exited during startup: see %s/server.log", ctx->state_dir);
 		usleep(5000);
 	}
 	return rc;
@@ -266,7 +266,7 @@ static int start(struct driver_ctx *ctx, const struct dbd_msg *order, struct err
 static int follow(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	if (order->peer_node[0] == '\0')
-		return err_set(e, ERR_INVAL, "the order names no peer to receive from");
+		return err_set(e, ERR_INVAL, "the command does not name an upstream node");
 	return start(ctx, order, e);
 }
 
@@ -396,9 +396,9 @@ static int copy_peer(struct driver_ctx *ctx, const struct dbd_msg *order, struct
 	    (rc = ask(order->peer_host, order->peer_port, "STATUS", line, e)) != ERR_OK)
 		return rc;
 	if (sscanf(line, "%15s %u %" SCNu64 " %39s", s.role, &s.timeline, &s.position, s.system_id) != 4)
-		return err_set(e, ERR_PROTOCOL, "node \"%s\": its status is not understood", order->peer_node);
+		return err_set(e, ERR_PROTOCOL, "invalid status from node \"%s\"", order->peer_node);
 	if (order->system_id[0] != '\0' && strcmp(s.system_id, order->system_id) != 0)
-		return err_set(e, ERR_REFUSED, "node \"%s\" serves another database (system identifier %s, the group's is %s)",
+		return err_set(e, ERR_REFUSED, "node \"%s\" has a different database (system identifier %s, the group's is %s)",
 		               order->peer_node, s.system_id, order->system_id);
 	if ((rc = set_aside_diverged(ctx, order, &s, e)) != ERR_OK ||
 	    (rc = file_make_dirs(ctx->inst->data_dir, 0700, e)) != ERR_OK || (rc = set_fenced(ctx, e)) != ERR_OK ||

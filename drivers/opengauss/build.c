@@ -38,7 +38,7 @@ static int check_reachable(const struct dbd_msg *order, struct err *e)
 
 	snprintf(port, sizeof port, "%u", order->peer_port);
 	if (getaddrinfo(order->peer_host, port, &hints, &a) != 0)
-		return err_set(e, ERR_INVAL, "\"%s\" is no address", order->peer_host);
+		return err_set(e, ERR_INVAL, "invalid address \"%s\"", order->peer_host);
 	fd = socket(a->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (fd < 0 || (connect(fd, a->ai_addr, a->ai_addrlen) != 0 && errno != EINPROGRESS))
 		error = errno;
@@ -48,8 +48,8 @@ static int check_reachable(const struct dbd_msg *order, struct err *e)
 		close(fd);
 	freeaddrinfo(a);
 	return error == 0 ? ERR_OK
-	                  : err_set(e, ERR_UNREACHABLE, "node \"%s\" at %s:%u: %s: nothing was changed here", order->peer_node,
-	                            order->peer_host, order->peer_port, strerror(error));
+	                  : err_set(e, ERR_UNREACHABLE, "node \"%s\" at %s:%u: %s: the local data is unchanged",
+	                            order->peer_node, order->peer_host, order->peer_port, strerror(error));
 }
 
 /* From the marker on the directory is usable only if the build ends well, and what was built is the group's database. */
@@ -109,7 +109,7 @@ int og_rewind(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 	    (rc = set_aside_wal(ctx, order, e)) != ERR_OK)
 		return rc;
 	if (build(ctx, order, "incremental", PG_REWINDING, e) != ERR_OK)
-		return err_wrap(e, "cannot be made to match node \"%s\", rebuild it", order->peer_node);
+		return err_wrap(e, "incremental build from node \"%s\" failed, reinitialize the instance", order->peer_node);
 	return og_role_write(ctx, &role, e);
 }
 
@@ -159,8 +159,9 @@ int og_rebuild(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *
 	int rc;
 
 	if (ctx->inst->clone.command != NULL || ctx->inst->clone.from != NULL)
-		return err_set(e, ERR_REFUSED, "instances: clone: %s copies by %s only: remove it", og_flavour(ctx)->title,
-		               og_flavour(ctx)->ctl);
+		return err_set(e, ERR_REFUSED,
+		               "instances: clone is not supported for %s, which builds replicas with %s: remove it",
+		               og_flavour(ctx)->title, og_flavour(ctx)->ctl);
 	if ((rc = prepare(ctx, order, &role, e)) != ERR_OK || (rc = set_aside_data(ctx, order, e)) != ERR_OK ||
 	    (rc = prepare_dir(ctx, e)) != ERR_OK || (rc = og_settings_write(ctx, &role, e)) != ERR_OK ||
 	    (rc = build(ctx, order, "full", PG_REBUILDING, e)) != ERR_OK || (rc = clear_markers(ctx, e)) != ERR_OK)

@@ -49,7 +49,8 @@ int og_create(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 	int rc;
 
 	if (ctx->inst->bootstrap.command != NULL)
-		return err_set(e, ERR_REFUSED, "instances: bootstrap: not for %s: fill data_dir yourself, it is adopted then",
+		return err_set(e, ERR_REFUSED,
+		               "instances: bootstrap is not supported for %s: put the database in data_dir to have it adopted",
 		               og_flavour(ctx)->title);
 	if ((rc = driver_require_stopped(ctx, e)) != ERR_OK || (rc = og_check_alone(ctx, e)) != ERR_OK)
 		return rc;

@@ -62,7 +62,7 @@ static void try_settings(struct driver_ctx *ctx, struct doctor *d)
 	char text[256] = "";
 	int rc = og_query_text(ctx, settings_sql, text, sizeof text, &e);
 
-	doctor_note(d, rc == ERR_OK && text[0] == '\0', "the server knows all settings that mha-dbd makes; unknown are:",
+	doctor_note(d, rc == ERR_OK && text[0] == '\0', "the server supports all parameters that mha-dbd sets; unknown:",
 	            rc != ERR_OK      ? e.text
 	            : text[0] != '\0' ? text
 	                              : "none");
@@ -75,8 +75,8 @@ static void try_query(struct driver_ctx *ctx, struct doctor *d)
 	struct err e = ERR_INIT;
 	int rc = og_ctl(ctx, args, STATEMENT_MS, &out, &e);
 
-	doctor_note(d, rc == ERR_OK && out.data != NULL && og_is_live(out.data), "the control program's query, a live answer",
-	            out.data != NULL ? out.data : e.text);
+	doctor_note(d, rc == ERR_OK && out.data != NULL && og_is_live(out.data),
+	            "the control program's query returns the live state", out.data != NULL ? out.data : e.text);
 	buf_done(&out);
 }
 
@@ -95,7 +95,8 @@ static void try_help(struct driver_ctx *ctx, struct doctor *d)
 	for (i = 0; rc == ERR_OK && i < sizeof words / sizeof words[0]; i++)
 		if (out.data == NULL || strstr(out.data, words[i]) == NULL)
 			buf_printf(&missing, "%s\n", words[i]);
-	doctor_note(d, rc == ERR_OK && missing.len == 0, "the control program knows all that mha-dbd uses; missing are:",
+	doctor_note(d, rc == ERR_OK && missing.len == 0,
+	            "the control program supports all commands that mha-dbd uses; missing:",
 	            rc != ERR_OK      ? e.text
 	            : missing.len > 0 ? missing.data
 	                              : "none");
@@ -110,11 +111,11 @@ static void try_files(struct driver_ctx *ctx, struct doctor *d)
 	struct pg_control c = {0};
 	struct err e = ERR_INIT, no_guc = ERR_INIT;
 
-	doctor_note(d, og_check_alone(ctx, &e) == ERR_OK, "no other manager is active", e.text);
+	doctor_note(d, og_check_alone(ctx, &e) == ERR_OK, "no other cluster manager is active", e.text);
 	e.text[0] = '\0';
 	doctor_note(d, pg_read_control(ctx, ctx->inst->data_dir, &c, &e) == ERR_OK, "pg_controldata",
 	            e.text[0] != '\0' ? e.text : c.state);
-	doctor_note(d, og_guc(ctx, "check", names, 1, &no_guc) == ERR_OK, "the program for settings answers", no_guc.text);
+	doctor_note(d, og_guc(ctx, "check", names, 1, &no_guc) == ERR_OK, "the configuration tool works", no_guc.text);
 }
 
 void og_examine(struct driver_ctx *ctx, struct doctor *d)

@@ -59,9 +59,8 @@ static int refuse_document(struct driver_ctx *ctx, const struct dbd_msg *order, 
 {
 	(void)order;
 	return err_set(e, ERR_REFUSED,
-	               "groups of %s have no common configuration: write settings into node.yaml (instances: settings, hba) on "
-	               "each "
-	               "node",
+	               "group configuration is not supported for %s: put the settings in node.yaml (instances: settings, hba) "
+	               "on each node",
 	               og_flavour(ctx)->title);
 }
 

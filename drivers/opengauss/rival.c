@@ -81,7 +81,7 @@ int og_check_alone(const struct driver_ctx *ctx, struct err *e)
 	if (name == NULL)
 		return ERR_OK;
 	return err_set(e, ERR_REFUSED,
-	               "%s is active on this host (process %s) and may manage \"%s\" too: stop and disable it, or leave the "
-	               "server to it",
+	               "%s is active on this host (process %s) and may also manage \"%s\": stop and disable it, or do not use "
+	               "mha4rdb for this server",
 	               name, pid, ctx->inst->data_dir);
 }

@@ -45,8 +45,7 @@ int og_follow(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 	if (ctx->server_pid == 0)
 		return og_start(ctx, order, e);
 	if ((rc = og_check_alone(ctx, e)) != ERR_OK ||
-	    (rc = og_require_standby(ctx, "stop it, and rewind it if it has diverged, before it follows another one", &is,
-	                             e)) != ERR_OK ||
+	    (rc = og_require_standby(ctx, "stop it first, and rewind it if it has diverged", &is, e)) != ERR_OK ||
 	    (rc = pg_check_system_id(ctx, order, e)) != ERR_OK || (rc = pg_role_read(ctx, &role, e)) != ERR_OK ||
 	    (rc = pg_role_set_upstream(&role, order, e)) != ERR_OK || (rc = og_role_write(ctx, &role, e)) != ERR_OK ||
 	    (rc = og_receive(ctx, &role, e)) != ERR_OK)
@@ -55,7 +54,7 @@ int og_follow(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 	         "SELECT NOT EXISTS (SELECT 1 FROM pg_stat_get_wal_receiver() WHERE channel IS NOT NULL AND channel NOT LIKE "
 	         "'%%<--%s:%u')",
 	         role.host, OG_HA_PORT(role.port));
-	return wait_true(ctx, sql, FOLLOW_MS, 1, "the server still receives from its former upstream", e);
+	return wait_true(ctx, sql, FOLLOW_MS, 1, "the server is still streaming from its previous upstream", e);
 }
 
 /* As the product's own cluster manager locks a standby before it chooses a primary. */
@@ -67,8 +66,8 @@ int og_detach(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 
 	(void)order;
 	if (ctx->server_pid == 0)
-		return err_set(e, ERR_REFUSED, "the server is stopped: it receives nothing, and its position is in its report");
-	if ((rc = og_require_standby(ctx, "it receives from nobody", &is, e)) != ERR_OK ||
+		return err_set(e, ERR_REFUSED, "the server is stopped and is not streaming");
+	if ((rc = og_require_standby(ctx, "it has no upstream", &is, e)) != ERR_OK ||
 	    (rc = pg_role_read(ctx, &role, e)) != ERR_OK)
 		return rc;
 	role.upstream[0] = role.host[0] = '\0';
@@ -80,7 +79,7 @@ int og_detach(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 	                 "SELECT redo_finished = 'true' AND NOT EXISTS (SELECT 1 FROM pg_stat_get_wal_receiver() WHERE channel "
 	                 "IS "
 	                 "NOT NULL) FROM read_disable_conn_file()",
-	                 DETACH_MS, QUIET_POLLS, "the server has not come to the end of what it received", e);
+	                 DETACH_MS, QUIET_POLLS, "the server has not finished replaying the received WAL", e);
 }
 
 /* Each sender decides for itself whether its standby counts; that commits wait at all is switched by a thread that shows
@@ -96,7 +95,8 @@ static int settle(struct driver_ctx *ctx, const struct pg_role *role, struct err
 	           "'WalSender to Standby[' || replace('%s', ',', '],WalSender to Standby[') || ']', ',')))), true) FROM "
 	           "pg_stat_replication WHERE application_name LIKE 'WalSender to Standby[%%'",
 	           role->sync_members);
-	rc = wait_true(ctx, sql.data, SETTLE_LIMIT_MS, 1, "a sender of WAL does not take over the new sync members", e);
+	rc = wait_true(ctx, sql.data, SETTLE_LIMIT_MS, 1, "a WAL sender has not applied the new list of synchronous replicas",
+	               e);
 	buf_done(&sql);
 	return rc;
 }
@@ -118,10 +118,10 @@ int og_sync_set(struct driver_ctx *ctx, const struct dbd_msg *order, struct err 
 	int rc;
 
 	if (ctx->server_pid == 0)
-		return err_set(e, ERR_REFUSED, "the server is stopped: sync members are set when it is promoted");
+		return err_set(e, ERR_REFUSED, "the server is stopped: synchronous replicas are set during promotion");
 	rc = og_read_role(ctx, &is, e);
 	if (rc == ERR_OK && is != OG_PRIMARY)
-		return err_set(e, ERR_REFUSED, "the server is a replica: sync members are set when it is promoted");
+		return err_set(e, ERR_REFUSED, "the server is a replica: synchronous replicas are set during promotion");
 	if (rc != ERR_OK || (rc = pg_role_read(ctx, &role, e)) != ERR_OK ||
 	    (rc = pg_role_set_sync(&role, order, e)) != ERR_OK || (rc = change_sync(ctx, &role, e)) != ERR_OK ||
 	    (rc = settle(ctx, &role, e)) != ERR_OK)
@@ -171,7 +171,7 @@ static int become_primary(struct driver_ctx *ctx, uint64_t epoch, struct err *e)
 	while ((rc = og_read_role(ctx, &is, e)) == ERR_OK && is != OG_PRIMARY) {
 		now_ms = clock_now_ms();
 		if (now_ms >= until_ms)
-			return err_set(e, ERR_TIMEOUT, "the server was told to become primary and has not done it%s%.200s",
+			return err_set(e, ERR_TIMEOUT, "the promotion has not completed%s%.200s",
 			               said.text[0] != '\0' ? ": " : "", said.text);
 		if (now_ms >= again_ms) {
 			tell_promotion(ctx, is, epoch, &said);

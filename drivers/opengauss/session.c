@@ -10,9 +10,8 @@ bool og_explain_refusal(struct driver_ctx *ctx, struct err *e)
 	if (strstr(e->text, "SASL authentication mechanisms are supported") == NULL && strstr(e->text, "AUTH_REQ_SASL") == NULL)
 		return false;
 	err_set(e, ERR_REFUSED,
-	        "%s asks for a SHA256 password, which PostgreSQL's libpq cannot give: let mha-dbd run as the server's initial "
-	        "user "
-	        "(os_user of the instance is \"%s\") and keep \"local all %s trust\" in pg_hba.conf",
+	        "%s requires a SHA256 password, which PostgreSQL's libpq does not support: run mha-dbd as the server's initial "
+	        "user (os_user of the instance is \"%s\") and keep \"local all %s trust\" in pg_hba.conf",
 	        og_flavour(ctx)->title, pg_of(ctx)->user, pg_of(ctx)->user);
 	return true;
 }
@@ -99,7 +98,7 @@ int og_read_position(struct driver_ctx *ctx, uint64_t *ret, struct err *e)
 	if (rc != ERR_OK)
 		return rc;
 	if (sscanf(text, "%X/%X", &high, &low) != 2)
-		return err_set(e, ERR_PROTOCOL, "\"%s\" is not a WAL position", text);
+		return err_set(e, ERR_PROTOCOL, "invalid WAL position \"%s\"", text);
 	*ret = (uint64_t)high << 32 | low;
 	return ERR_OK;
 }

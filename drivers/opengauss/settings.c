@@ -165,8 +165,8 @@ static int check_port(const struct driver_ctx *ctx, struct err *e)
 	if (port != p->sql && port != p->peer && port != p->raft)
 		return ERR_OK;
 	return err_set(e, ERR_INVAL,
-	               "instances: port: %s replicates on the port above its own, and %u is one of this node's ports: choose "
-	               "another",
+	               "instances: port: %s uses the next port for replication, but this node already uses %u: choose another "
+	               "port",
 	               og_flavour(ctx)->title, port);
 }
 
@@ -226,8 +226,8 @@ int og_reload_sync(struct driver_ctx *ctx, const struct pg_role *role, struct er
 	while (rc == ERR_OK && (rc = is_sync_in_force(ctx, role, &is_done, e)) == ERR_OK && !is_done) {
 		if (clock_now_ms() >= until_ms)
 			return err_set(e, ERR_TIMEOUT,
-			               "the server does not take over synchronous_standby_names: is it overridden by ALTER "
-			               "SYSTEM?");
+			               "the server has not applied synchronous_standby_names: check for an ALTER SYSTEM "
+			               "override");
 		usleep(OG_POLL_MS * 1000);
 	}
 	/* Sessions know them now. That commits wait at all is switched by another thread, which shows nothing of it. */

@@ -33,7 +33,8 @@ static int wait_answer(struct driver_ctx *ctx, int limit_ms, struct err *e)
 			return driver_explain_death(ctx, PG_LOG, "FATAL:", e);
 		}
 		if (clock_now_ms() >= until_ms)
-			return err_set(e, ERR_TIMEOUT, "the server runs but answers no queries yet: %.200s", why.text);
+			return err_set(e, ERR_TIMEOUT, "the server is running but does not accept queries yet: %.200s",
+			               why.text);
 		usleep(OG_POLL_MS * 1000);
 	}
 }
@@ -124,7 +125,8 @@ static int become_standby(struct driver_ctx *ctx, struct err *e)
 	while ((rc = og_read_role(ctx, &role, e)) == ERR_OK && role == OG_PENDING) {
 		now_ms = clock_now_ms();
 		if (now_ms >= until_ms)
-			return err_set(e, ERR_TIMEOUT, "the server was told to become a standby and is still pending");
+			return err_set(e, ERR_TIMEOUT,
+			               "the server is still in pending mode after the request to become a standby");
 		if (now_ms >= again_ms && og_ctl(ctx, notify, OG_COMMAND_MS, NULL, e) != ERR_OK)
 			log_warn(ctx->obj, "%s", e->text);
 		if (now_ms >= again_ms)
@@ -183,7 +185,7 @@ int og_restart(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *
 
 	if (ctx->server_pid == 0)
 		return ERR_OK;
-	if ((rc = og_require_standby(ctx, "it restarts with a switchover", &is, e)) != ERR_OK ||
+	if ((rc = og_require_standby(ctx, "restart it with a switchover", &is, e)) != ERR_OK ||
 	    (rc = pg_role_read(ctx, &role, e)) != ERR_OK || (rc = pg_stop_and_wait(ctx, STOP_MS, e)) != ERR_OK ||
 	    (rc = og_start_fenced(ctx, order, START_ANSWER_MS, e)) != ERR_OK)
 		return rc;

@@ -57,7 +57,7 @@ static int bring_settings(const struct driver_ctx *ctx, struct err *e)
 		return ERR_OK;
 	if (!find_settings(ctx, from, sizeof from))
 		return err_set(e, ERR_REFUSED,
-		               "no postgresql.conf in %s: copy the database's settings there, or make an empty one",
+		               "no postgresql.conf in %s: copy the database's configuration there, or create an empty file",
 		               ctx->inst->data_dir);
 	rc = file_read_tail(from, SETTINGS_MAX, &text, e);
 	if (rc == ERR_OK)
@@ -65,7 +65,7 @@ static int bring_settings(const struct driver_ctx *ctx, struct err *e)
 	if (rc == ERR_OK)
 		rc = file_write(path, text.data != NULL ? text.data : "", text.len, e);
 	if (rc == ERR_OK)
-		log_info(ctx->obj, "%s is copied to the data directory, which counts from now on", from);
+		log_info(ctx->obj, "copied %s to the data directory; only the copy is used from now on", from);
 	buf_done(&text);
 	return rc;
 }
@@ -75,8 +75,7 @@ static int end_server(struct driver_ctx *ctx, pid_t pid, struct err *e)
 {
 	int rc;
 
-	log_info(ctx->obj, "the running server (process %d) is taken over -> it is stopped cleanly and started again",
-	         (int)pid);
+	log_info(ctx->obj, "adopting the running server (process %d) -> restarting it cleanly", (int)pid);
 	ctx->server_pid = pid;
 	rc = pg_stop_and_wait(ctx, (int)ctx->inst->stop_limit_s * 1000, e);
 	if (rc == ERR_TIMEOUT && kill(pid, SIGQUIT) == 0)
@@ -95,8 +94,8 @@ int pg_adopt(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 		rc = end_server(ctx, pid, e);
 	if (rc == ERR_OK)
 		snprintf(ctx->note, sizeof ctx->note,
-		         "the database that was there is taken over%s; who may connect is said by hba in node.yaml, not by its "
+		         "adopted the existing database%s; client access is now controlled by hba in node.yaml, not by its "
 		         "pg_hba.conf",
-		         pid != 0 ? ", after a clean stop of its server" : "");
+		         pid != 0 ? " after a clean shutdown" : "");
 	return rc;
 }

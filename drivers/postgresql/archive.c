@@ -113,7 +113,7 @@ static int set_aside(struct driver_ctx *ctx, const struct archiver *a, struct er
 	rc = file_write(s.done, text, strlen(text), e);
 	removed = file_remove(s.ready, rc == ERR_OK ? e : NULL);
 	if (removed == ERR_OK && s.refusals == 0)
-		log_info(ctx->obj, "the archive did not take %s -> set aside, so that WAL goes on", a->refused);
+		log_info(ctx->obj, "the archive rejected %s -> skipping it, so that WAL archiving continues", a->refused);
 	wake(ctx, a);
 	return rc == ERR_OK ? removed : rc;
 }

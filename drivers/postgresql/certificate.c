@@ -25,7 +25,7 @@ static int write_copy(const struct driver_ctx *ctx, const char *pem, struct err 
 	int rc;
 
 	if (strlen(driver_path(ctx, PG_CERT, path)) > PATH_MAX_LEN)
-		return err_set(e, ERR_INVAL, "state_dir is too long for replication_tls: \"%s\" may have %d bytes", path,
+		return err_set(e, ERR_INVAL, "state_dir is too long for replication_tls: \"%s\" exceeds %d bytes", path,
 		               PATH_MAX_LEN);
 	rc = file_update(path, pem, NULL, e);
 	buf_puts(&b, "ssl = on\n");

@@ -61,7 +61,7 @@ static int check_source(struct driver_ctx *ctx, const struct dbd_msg *peer, stru
 	if (rc != ERR_OK)
 		return rc;
 	if (PQgetvalue(r, 0, 0)[0] != 't')
-		rc = err_set(e, ERR_REFUSED, "node \"%s\" is no replica that receives and has no delay", peer->peer_node);
+		rc = err_set(e, ERR_REFUSED, "node \"%s\" is not a streaming replica without a delay", peer->peer_node);
 	PQclear(r);
 	return rc;
 }
@@ -73,7 +73,7 @@ static int clone_from_node(struct driver_ctx *ctx, const struct dbd_msg *order, 
 	int rc;
 
 	if (from == NULL)
-		return err_set(e, ERR_NOTFOUND, "there is no node \"%s\"", ctx->inst->clone.from);
+		return err_set(e, ERR_NOTFOUND, "unknown node \"%s\"", ctx->inst->clone.from);
 	str_copy(peer.peer_node, sizeof peer.peer_node, from->name);
 	str_copy(peer.peer_host, sizeof peer.peer_host, from->address);
 	rc = check_source(ctx, &peer, e);
@@ -95,7 +95,7 @@ static int clone_by_command(struct driver_ctx *ctx, const struct dbd_msg *order,
 
 	if (was_just_used(driver_path(ctx, PG_CLONED, marker))) {
 		rc = file_remove(marker, e);
-		return rc == ERR_OK ? err_set(e, ERR_REFUSED, "its last clone had to be replaced already") : rc;
+		return rc == ERR_OK ? err_set(e, ERR_REFUSED, "its previous copy had to be replaced within an hour") : rc;
 	}
 	if ((rc = file_make_dirs(dir, 0700, e)) != ERR_OK ||
 	    (rc = pg_run_command(ctx, &ctx->inst->clone, dir, order, e)) != ERR_OK ||
@@ -112,7 +112,7 @@ int pg_clone(struct driver_ctx *ctx, const struct dbd_msg *order, const char *di
 	if (c->command != NULL) {
 		if (clone_by_command(ctx, order, dir, &why) == ERR_OK)
 			return ERR_OK;
-		log_warn(ctx->obj, "clone by command: %s -> pg_basebackup", why.text);
+		log_warn(ctx->obj, "clone command: %s -> using pg_basebackup", why.text);
 		if (file_remove_tree(dir, true, e) != ERR_OK)
 			return (int)e->code;
 	}
@@ -121,7 +121,7 @@ int pg_clone(struct driver_ctx *ctx, const struct dbd_msg *order, const char *di
 			log_info(ctx->obj, "cloned from node \"%s\"", c->from);
 			return ERR_OK;
 		}
-		log_warn(ctx->obj, "clone from node \"%s\": %s -> from node \"%s\"", c->from, why.text, order->peer_node);
+		log_warn(ctx->obj, "clone from node \"%s\": %s -> using node \"%s\"", c->from, why.text, order->peer_node);
 		if (file_remove_tree(dir, true, e) != ERR_OK)
 			return (int)e->code;
 	}

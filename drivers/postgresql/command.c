@@ -46,7 +46,7 @@ static void add_last_line(const char *log, struct err *e)
 		while (text.len > 0 && text.data[text.len - 1] == '\n')
 			text.data[--text.len] = '\0';
 		nl = strrchr(text.data, '\n');
-		err_set(e, e->code, "%.120s; its last words: %.120s (%.160s)",
+		err_set(e, e->code, "%.120s; last output: %.120s (%.160s)",
 		        strstr(e->text, ": ") != NULL ? strstr(e->text, ": ") + 2 : e->text, nl != NULL ? nl + 1 : text.data,
 		        log);
 	}

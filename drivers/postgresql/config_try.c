@@ -73,7 +73,7 @@ static int ask_number(struct driver_ctx *ctx, const char *variable, struct buf *
 	if (rc != ERR_OK)
 		return rc;
 	if (said->len == 0)
-		return err_set(e, ERR_PROTOCOL, "postgres -C %s has printed nothing", variable);
+		return err_set(e, ERR_PROTOCOL, "postgres -C %s printed nothing", variable);
 	end = memrchr(said->data, '\n', said->len - 1);
 	*ret = strtoul(end != NULL ? end + 1 : said->data, NULL, 10);
 	return ERR_OK;
@@ -130,7 +130,7 @@ static int refuse_ours(const struct driver_ctx *ctx, const char *settings, struc
 			continue;
 		why = group_conf_refusal(ctx, name);
 		if (why != NULL)
-			return err_set(e, ERR_REFUSED, "%s is mha4rdb's own: %s", name, why);
+			return err_set(e, ERR_REFUSED, "%s is managed by mha4rdb: %s", name, why);
 	}
 	return ERR_OK;
 }
@@ -174,7 +174,7 @@ static int refuse_fixed_at_start(struct driver_ctx *ctx, const char *text, const
 		snprintf(sql, sizeof sql, "SELECT context FROM pg_settings WHERE name = '%s'", name);
 		rc = pg_query_text(ctx, sql, context, sizeof context, e);
 		if (rc == ERR_OK && strcmp(context, "postmaster") == 0)
-			rc = err_set(e, ERR_REFUSED, "%s:%s needs a restart, but roles change without one: set it for all",
+			rc = err_set(e, ERR_REFUSED, "%s:%s requires a restart, but roles change without one: set it for all",
 			             role, name);
 	}
 	buf_done(&own);
@@ -202,8 +202,9 @@ static int refuse_lowering(struct driver_ctx *ctx, const char *text, const char 
 		rc = pg_query_text(ctx, sql, now, sizeof now, e);
 		if (rc == ERR_OK && strtoul(now, NULL, 10) > wanted)
 			rc = err_set(e, ERR_REFUSED,
-			             "%s is %s and can only be raised: no replica starts with less than was in use", names[i],
-			             now);
+			             "%s is %s and can only be raised: a replica cannot start with a lower value than the "
+			             "primary used",
+			             names[i], now);
 	}
 	buf_done(&settings);
 	return rc;
@@ -230,9 +231,8 @@ static int try_libraries(struct driver_ctx *ctx, const char *text, struct err *e
 	rc = pg_query_text(ctx, sql.data, missing, sizeof missing, e);
 	buf_done(&sql);
 	if (rc == ERR_OK && missing[0] != '\0')
-		return err_set(e, ERR_INVAL,
-		               "shared_preload_libraries: there is no library \"%s\" on node %s: install it first", missing,
-		               ctx->cfg->node);
+		return err_set(e, ERR_INVAL, "shared_preload_libraries: library \"%s\" not found on node %s: install it first",
+		               missing, ctx->cfg->node);
 	return rc;
 }
 
@@ -278,7 +278,7 @@ static int try_on_server(struct driver_ctx *ctx, const char *text, const struct 
 	if (ctx->server_pid == 0)
 		return rules->len == 0
 		               ? ERR_OK
-		               : err_set(e, ERR_REFUSED, "hba: only a running server can judge them, and it is stopped");
+		               : err_set(e, ERR_REFUSED, "hba: the rules cannot be validated while the server is stopped");
 	if ((rc = refuse_fixed_at_start(ctx, text, "primary", e)) != ERR_OK ||
 	    (rc = refuse_fixed_at_start(ctx, text, "replica", e)) != ERR_OK || (rc = try_libraries(ctx, text, e)) != ERR_OK ||
 	    (rc = pg_logical_try(ctx, text, e)) != ERR_OK)

@@ -23,7 +23,7 @@ int pg_open_session(struct driver_ctx *ctx, struct err *e)
 	struct pg *pg;
 
 	if (pw == NULL)
-		return err_set(e, ERR_NOTFOUND, "uid %d has no name: add the OS user", (int)geteuid());
+		return err_set(e, ERR_NOTFOUND, "uid %d has no user name: create the OS user", (int)geteuid());
 	pg = mem_alloc(sizeof *pg);
 	str_copy(pg->user, sizeof pg->user, pw->pw_name);
 	ctx->own = pg;
@@ -71,7 +71,7 @@ static int drive_connect(PGconn *conn, int limit_ms, struct err *e)
 
 	while (conn != NULL && PQstatus(conn) != CONNECTION_BAD && st != PGRES_POLLING_OK && st != PGRES_POLLING_FAILED) {
 		if (!wait_socket(conn, st == PGRES_POLLING_READING ? POLLIN : POLLOUT, until_ms))
-			return err_set(e, ERR_TIMEOUT, "the server has not accepted a session within %d ms", limit_ms);
+			return err_set(e, ERR_TIMEOUT, "the server did not accept a session within %d ms", limit_ms);
 		st = PQconnectPoll(conn);
 	}
 	if (conn != NULL && PQstatus(conn) == CONNECTION_OK)
@@ -143,7 +143,7 @@ static int take_result(PGconn *conn, int64_t until_ms, PGresult **ret, struct er
 		while (PQisBusy(conn)) {
 			if (!wait_socket(conn, POLLIN, until_ms)) {
 				PQclear(last);
-				return err_set(e, ERR_TIMEOUT, "the server has not answered a statement in time");
+				return err_set(e, ERR_TIMEOUT, "a statement timed out");
 			}
 			if (PQconsumeInput(conn) == 0)
 				break;

@@ -17,7 +17,7 @@ int pg_find_program(const struct driver_ctx *ctx, const char *name, char *buf, s
 	if (access(buf, X_OK) != 0)
 		return err_set(e, ERR_NOTFOUND,
 		               "program \"%s\" is missing (%s): set bin_dir of the instance of group \"%s\" in node.yaml to "
-		               "the folder of the server's programs",
+		               "the directory of the server's programs",
 		               buf, strerror(errno), ctx->inst->group);
 	return ERR_OK;
 }
@@ -65,7 +65,7 @@ int pg_parse_control(const char *text, struct pg_control *ret, struct err *e)
 	    !find_lsn(text, "Latest checkpoint location:", &checkpoint) ||
 	    !find_value(text, "Latest checkpoint's TimeLineID:", tli, sizeof tli) ||
 	    !find_lsn(text, "Minimum recovery ending location:", &min))
-		return err_set(e, ERR_PROTOCOL, "pg_controldata's output is not understood: is LC_ALL=C honoured?");
+		return err_set(e, ERR_PROTOCOL, "could not parse the output of pg_controldata: check that it honours LC_ALL=C");
 	/* Not said by servers that derive from PostgreSQL 9.2. */
 	if (!find_value(text, "Min recovery ending loc's timeline:", min_tli, sizeof min_tli))
 		min_tli[0] = '\0';
@@ -150,8 +150,8 @@ int pg_check_version(struct driver_ctx *ctx, unsigned *ret_major, struct err *e)
 		have = (unsigned)strtoul(file.data, NULL, 10);
 		if (have != major)
 			rc = err_set(e, ERR_REFUSED,
-			             "data directory \"%s\" is of PostgreSQL %u, the programs in \"%s\" are %u: set bin_dir to "
-			             "version %u",
+			             "data directory \"%s\" is for PostgreSQL %u, but the programs in \"%s\" are version %u: "
+			             "set bin_dir to version %u",
 			             ctx->inst->data_dir, have, ctx->inst->bin_dir, major, have);
 	}
 	buf_done(&file);

@@ -20,13 +20,13 @@ static int run_bootstrap(struct driver_ctx *ctx, const struct dbd_msg *order, st
 		rc = pg_run_command(ctx, &ctx->inst->bootstrap, ctx->inst->data_dir, order, e);
 
 	if (rc != ERR_OK)
-		return err_wrap(e, "bootstrap by command");
+		return err_wrap(e, "bootstrap command");
 	if (!pg_has_cluster(ctx))
 		return err_set(e, ERR_INVAL,
-		               "the bootstrap command ended well and left no database in \"%s\": it has to fill $MHA_DATA_DIR",
+		               "the bootstrap command succeeded but created no database in \"%s\": it must fill $MHA_DATA_DIR",
 		               ctx->inst->data_dir);
 	if (chmod(ctx->inst->data_dir, 0700) != 0)
-		return err_sys(e, errno, "make \"%s\" private", ctx->inst->data_dir);
+		return err_sys(e, errno, "restrict the permissions of \"%s\"", ctx->inst->data_dir);
 	snprintf(path, sizeof path, "%s/standby.signal", ctx->inst->data_dir);
 	return file_remove(path, e);
 }
@@ -113,7 +113,7 @@ static int add_roles(struct driver_ctx *ctx, unsigned major, struct err *e)
 	add_role_statements(ctx, major, &sql);
 	rc = pg_run_single(ctx, sql.data, SINGLE_LIMIT_MS, e);
 	buf_done(&sql);
-	return rc == ERR_OK ? rc : err_wrap(e, "roles for replication");
+	return rc == ERR_OK ? rc : err_wrap(e, "create the replication roles");
 }
 
 static int check_adoptable(struct driver_ctx *ctx, bool *ret_is_done, struct err *e)
@@ -127,7 +127,7 @@ static int check_adoptable(struct driver_ctx *ctx, bool *ret_is_done, struct err
 	*ret_is_done = file_exists(path);
 	if (*ret_is_done && !file_exists(driver_path(ctx, PG_CONF, path)))
 		return err_set(e, ERR_REFUSED,
-		               "\"%s\" is a standby of some other server: promote it there, or name the primary's directory",
+		               "\"%s\" is a standby of another server: promote it first, or use the primary's data directory",
 		               ctx->inst->data_dir);
 	return ERR_OK;
 }

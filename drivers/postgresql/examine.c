@@ -34,7 +34,8 @@ void pg_examine(struct driver_ctx *ctx, struct doctor *d)
 	unsigned major;
 
 	pg_use_own_socket(ctx);
-	doctor_note(d, pg_check_version(ctx, &major, &e) == ERR_OK, "programs and data directory are of one version", e.text);
+	doctor_note(d, pg_check_version(ctx, &major, &e) == ERR_OK, "the programs and the data directory have the same version",
+	            e.text);
 	if (ctx->server_pid == 0)
 		return;
 	if (pg_query(ctx, "SELECT version()", STATEMENT_MS, &r, &e) != ERR_OK) {

@@ -37,7 +37,7 @@ static int wait_repointed(struct driver_ctx *ctx, const struct pg_role *role, st
 		if (rc != ERR_OK || is_right)
 			return rc;
 		if (clock_now_ms() >= until_ms)
-			return err_set(e, ERR_TIMEOUT, "the server still receives from its former upstream");
+			return err_set(e, ERR_TIMEOUT, "the server is still streaming from its previous upstream");
 		usleep(QUIET_POLL_MS * 1000);
 	}
 }
@@ -49,8 +49,7 @@ int pg_follow(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 
 	if (ctx->server_pid == 0)
 		return pg_start(ctx, order, e);
-	if ((rc = require_standby(ctx, "stop it, and rewind it if it has diverged, before it follows another one", e)) !=
-	            ERR_OK ||
+	if ((rc = require_standby(ctx, "stop it first, and rewind it if it has diverged", e)) != ERR_OK ||
 	    (rc = pg_check_system_id(ctx, order, e)) != ERR_OK || (rc = pg_role_read(ctx, &role, e)) != ERR_OK ||
 	    (rc = pg_role_set_upstream(&role, order, e)) != ERR_OK || (rc = pg_timelines_release(ctx, e)) != ERR_OK)
 		return rc;
@@ -79,7 +78,7 @@ static int wait_final(struct driver_ctx *ctx, struct err *e)
 			return rc;
 		quiet = is_quiet ? quiet + 1 : 0;
 		if (clock_now_ms() >= until_ms)
-			return err_set(e, ERR_TIMEOUT, "the server has not come to the end of what it received");
+			return err_set(e, ERR_TIMEOUT, "the server has not finished replaying the received WAL");
 		if (quiet < QUIET_POLLS)
 			usleep(QUIET_POLL_MS * 1000);
 	}
@@ -93,8 +92,8 @@ int pg_detach(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 
 	(void)order;
 	if (ctx->server_pid == 0)
-		return err_set(e, ERR_REFUSED, "the server is stopped: it receives nothing, and its position is in its report");
-	if ((rc = require_standby(ctx, "it receives from nobody", e)) != ERR_OK || (rc = pg_role_read(ctx, &role, e)) != ERR_OK)
+		return err_set(e, ERR_REFUSED, "the server is stopped and is not streaming");
+	if ((rc = require_standby(ctx, "it has no upstream", e)) != ERR_OK || (rc = pg_role_read(ctx, &role, e)) != ERR_OK)
 		return rc;
 	role.upstream[0] = '\0';
 	if ((rc = pg_role_write(ctx, &role, NULL, e)) != ERR_OK || (rc = pg_role_reload(ctx, &role, e)) != ERR_OK)

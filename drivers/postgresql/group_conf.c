@@ -16,26 +16,26 @@
 static const struct {
 	const char *name, *way_out;
 } ours[] = {
-        {"synchronous_standby_names", "the controller sets it from the group's durability"},
-        {"synchronous_commit", "the group's durability decides it; a session may lower it for itself with SET"},
-        {"primary_conninfo", "the controller decides who follows whom: see `mha-shell group switchover`"},
-        {"primary_slot_name", "the controller decides who follows whom"},
-        {"recovery_min_apply_delay", "the node's `delay` sets it, so that nobody counts on a delayed replica"},
-        {"recovery_target", "recovery ends where the controller promotes"},
-        {"recovery_target_action", "recovery ends where the controller promotes"},
-        {"recovery_target_inclusive", "recovery ends where the controller promotes"},
-        {"recovery_target_lsn", "recovery ends where the controller promotes"},
-        {"recovery_target_name", "recovery ends where the controller promotes"},
-        {"recovery_target_time", "recovery ends where the controller promotes"},
+        {"synchronous_standby_names", "it is derived from the group's durability"},
+        {"synchronous_commit", "it is derived from the group's durability; a session may lower it with SET"},
+        {"primary_conninfo", "the leader controls the replication topology: see `mha-shell group switchover`"},
+        {"primary_slot_name", "the leader controls the replication topology"},
+        {"recovery_min_apply_delay", "use the node's `delay`, which also excludes the replica from failover"},
+        {"recovery_target", "recovery must continue until a promotion"},
+        {"recovery_target_action", "recovery must continue until a promotion"},
+        {"recovery_target_inclusive", "recovery must continue until a promotion"},
+        {"recovery_target_lsn", "recovery must continue until a promotion"},
+        {"recovery_target_name", "recovery must continue until a promotion"},
+        {"recovery_target_time", "recovery must continue until a promotion"},
         {"recovery_target_timeline", "replicas must follow a new primary to its timeline"},
-        {"recovery_target_xid", "recovery ends where the controller promotes"},
-        {"promote_trigger_file", "only the controller promotes: see `mha-shell group switchover`"},
-        {"hot_standby", "replicas must answer, or their state cannot be seen"},
-        {"wal_level", "replication depends on it: it is replica or logical"},
-        {"wal_log_hints", "a former primary could not be rewound without it"},
+        {"recovery_target_xid", "recovery must continue until a promotion"},
+        {"promote_trigger_file", "only the leader promotes servers: see `mha-shell group switchover`"},
+        {"hot_standby", "replicas must accept queries to be monitored"},
+        {"wal_level", "replication requires replica or logical"},
+        {"wal_log_hints", "pg_rewind requires it"},
         {"fsync", "acknowledged commits would be lost in a crash"},
-        {"full_page_writes", "a crash could damage the database without it"},
-        {"restart_after_crash", "a server that starts itself again would be writable without an order"},
+        {"full_page_writes", "a crash could corrupt the database without it"},
+        {"restart_after_crash", "a server that restarts itself would be writable without a lease"},
         {"wal_retrieve_retry_interval", "failover times depend on it"},
         {"wal_receiver_status_interval", "failover times depend on it"},
         {"wal_receiver_timeout", "failover times depend on it"},
@@ -44,20 +44,20 @@ static const struct {
         {"tcp_keepalives_idle", "failover times depend on it"},
         {"tcp_keepalives_interval", "failover times depend on it"},
         {"tcp_keepalives_count", "failover times depend on it"},
-        {"port", "the port fence and the other nodes know it from node.yaml (instances: port)"},
-        {"listen_addresses", "access is a matter of hba lines and of the port fence"},
-        {"unix_socket_directories", "mha-dbd reaches the server there"},
-        {"unix_socket_permissions", "mha-dbd reaches the server there"},
-        {"logging_collector", "mha-dbd keeps the server's log"},
-        {"log_destination", "mha-dbd keeps the server's log"},
-        {"cluster_name", "it names group and node"},
+        {"port", "set it in node.yaml (instances: port)"},
+        {"listen_addresses", "control access with hba rules"},
+        {"unix_socket_directories", "mha-dbd connects through that socket"},
+        {"unix_socket_permissions", "mha-dbd connects through that socket"},
+        {"logging_collector", "mha-dbd manages the server's log"},
+        {"log_destination", "mha-dbd manages the server's log"},
+        {"cluster_name", "it is set to the group and node names"},
         {"config_file", "mha-dbd writes the configuration"},
-        {"data_directory", "it stands in node.yaml (instances: data_dir)"},
+        {"data_directory", "set it in node.yaml (instances: data_dir)"},
         {"hba_file", "put access rules under hba"},
-        {"external_pid_file", "mha-dbd watches the server's process itself"},
-        {"include", "write the settings themselves"},
-        {"include_if_exists", "write the settings themselves"},
-        {"include_dir", "write the settings themselves"},
+        {"external_pid_file", "mha-dbd monitors the server process itself"},
+        {"include", "set the parameters directly"},
+        {"include_if_exists", "set the parameters directly"},
+        {"include_dir", "set the parameters directly"},
 };
 
 /* Ours too when the servers show certificates to each other. */
@@ -72,8 +72,8 @@ const char *group_conf_refusal(const struct driver_ctx *ctx, const char *name)
 			return ours[i].way_out;
 	for (i = 0; config_needs_server_cert(ctx->inst) && i < sizeof encryption / sizeof encryption[0]; i++)
 		if (strcmp(encryption[i], name) == 0)
-			return "replication_tls of node.yaml sets it";
-	return strncmp(name, "mha.", 4) == 0 ? "names that begin with mha. are mha-dbd's own" : NULL;
+			return "it is derived from replication_tls in node.yaml";
+	return strncmp(name, "mha.", 4) == 0 ? "the prefix mha. is reserved" : NULL;
 }
 
 void group_conf_pick(const char *text, const char *scope, const char *kind, struct buf *out)
@@ -222,11 +222,10 @@ static int reload(struct driver_ctx *ctx, const char *mark, struct err *e)
 			return rc;
 		usleep(PG_POLL_MS * 1000);
 	}
-	return rc != ERR_OK
-	               ? rc
-	               : err_set(e, ERR_TIMEOUT,
-	                         "the server does not take over the group's configuration: its log (%s/" PG_LOG ") says why",
-	                         ctx->state_dir);
+	return rc != ERR_OK ? rc
+	                    : err_set(e, ERR_TIMEOUT,
+	                              "the server has not applied the group configuration: see %s/" PG_LOG " for the reason",
+	                              ctx->state_dir);
 }
 
 /* A setting that had to stay higher than configured: nobody shall wonder why. */
@@ -236,7 +235,8 @@ static void tell_needed(const struct driver_ctx *ctx, struct dbd_report *ret)
 	struct buf b = {0};
 
 	if (file_read_tail(driver_path(ctx, PG_NEEDED, path), DOCUMENT_MAX, &b, NULL) == ERR_OK && b.len > 0)
-		snprintf(ret->config_text, sizeof ret->config_text, "%.*s stays: no replica starts with less than was in use",
+		snprintf(ret->config_text, sizeof ret->config_text,
+		         "%.*s is kept: a replica cannot start with a lower value than the primary used",
 		         (int)strcspn(b.data, "\n"), b.data);
 	buf_done(&b);
 }

@@ -153,8 +153,8 @@ int pg_drop_half_wal(const struct driver_ctx *ctx, struct err *e)
 	/* Several forks in a row may lie in one file. */
 	for (i = w.count - 1; rc == ERR_OK && i > 0 && w.forks[i - 1].end / w.size == at / w.size && is_half(&w, i, at); i--) {
 		file_of(&w, w.forks[i].timeline, at, path);
-		log_info(ctx->obj, "%s was received by half, timeline %u has more of it -> removed", path + strlen(w.dir) + 1,
-		         w.forks[i - 1].timeline);
+		log_info(ctx->obj, "%s was only partly received and timeline %u has more of it -> removing it",
+		         path + strlen(w.dir) + 1, w.forks[i - 1].timeline);
 		rc = file_remove(path, e);
 	}
 	return rc;

@@ -27,7 +27,7 @@ int pg_knock(struct driver_ctx *ctx, struct err *e)
 	if (connect(p.fd, (struct sockaddr *)&a, sizeof a) != 0 || send(p.fd, request, sizeof request, MSG_NOSIGNAL) < 0)
 		rc = err_sys(e, errno, "new session at \"%s\"", a.sun_path);
 	else if (poll(&p, 1, ANSWER_LIMIT_MS) <= 0 || recv(p.fd, &answer, 1, 0) != 1)
-		rc = err_set(e, ERR_TIMEOUT, "the server does not answer new sessions");
+		rc = err_set(e, ERR_TIMEOUT, "the server does not respond to new sessions");
 	close(p.fd);
 	return rc;
 }

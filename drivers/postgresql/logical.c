@@ -93,7 +93,7 @@ static int create(struct driver_ctx *ctx, const struct pg_slot *s, struct err *e
 	rc = pg_run(conn, sql, 2 * CREATE_MS, NULL, e);
 	PQfinish(conn);
 	if (rc == ERR_SQL && strstr(e->text, "statement timeout") != NULL)
-		return err_set(e, ERR_SQL, "slot \"%s\" waits for the end of transactions that are open", s->name);
+		return err_set(e, ERR_SQL, "slot \"%s\" is waiting for open transactions to finish", s->name);
 	return rc == ERR_OK ? rc : err_wrap(e, "slot \"%s\"", s->name);
 }
 
@@ -155,8 +155,8 @@ static int keep_one(struct driver_ctx *ctx, const struct pg_slot *s, struct keep
 		rc = create(ctx, s, e);
 		is_here = rc == ERR_OK;
 	} else if (!k->is_standby && !(is_here && has_wal)) {
-		tell(ret, s->name, " is lost, and what its consumer had not read: set that up anew, remove the slot, add it",
-		     false);
+		tell(ret, s->name,
+		     " is lost, with any unread changes: resynchronize its consumer, then remove and re-add the slot", false);
 	}
 	if (is_here || was_made)
 		k->left.slot[k->left.count++] = *s;
@@ -228,7 +228,7 @@ static int try_one(struct driver_ctx *ctx, const struct pg_slot *s, struct err *
 	if (strcmp(missing, "wal_level") == 0)
 		return err_set(e, ERR_REFUSED, "logical slot \"%s\": set wal_level=logical and restart the group first",
 		               s->name);
-	return err_set(e, ERR_REFUSED, "logical slot \"%s\": there is no %s \"%s\"", s->name, missing,
+	return err_set(e, ERR_REFUSED, "logical slot \"%s\": %s \"%s\" does not exist", s->name, missing,
 	               strcmp(missing, "plugin") == 0 ? s->plugin : s->database);
 }
 
@@ -248,8 +248,7 @@ int pg_logical_try(struct driver_ctx *ctx, const char *text, struct err *e)
 	rc = pg_query_text(ctx, "SELECT coalesce(min(slot_name), '') FROM pg_replication_slots WHERE slot_type = 'logical'",
 	                   slot, sizeof slot, e);
 	if (rc == ERR_OK && (slot[0] != '\0' || wanted.count > 0))
-		return err_set(e, ERR_REFUSED,
-		               "wal_level=logical is needed as long as there are logical slots: drop \"%s\" first",
+		return err_set(e, ERR_REFUSED, "logical slots require wal_level=logical: drop \"%s\" first",
 		               slot[0] != '\0' ? slot : wanted.slot[0].name);
 	return rc;
 }

@@ -98,9 +98,9 @@ static int copy(struct driver_ctx *ctx, PGconn *peer, const char *name, struct e
 		return rc;
 	data = PQntuples(r) == 1 ? PQunescapeBytea((const unsigned char *)PQgetvalue(r, 0, 1), &len) : NULL;
 	if (data == NULL || len == 0)
-		rc = err_set(e, ERR_NOTFOUND, "the node to receive from has no such slot");
+		rc = err_set(e, ERR_NOTFOUND, "the upstream has no such slot");
 	else if (!has_wal(ctx, PQgetvalue(r, 0, 0)))
-		rc = err_set(e, ERR_REFUSED, "its consumer has yet to read what was written before this copy of the database");
+		rc = err_set(e, ERR_REFUSED, "its consumer has not yet read changes that are older than this base backup");
 	else
 		rc = put(ctx, name, data, len, e);
 	PQfreemem(data);
@@ -119,7 +119,7 @@ static void copy_all(struct driver_ctx *ctx, const struct dbd_msg *order, const 
 		return;
 	for (i = 0; i < wanted->count; i++)
 		if (copy(ctx, peer, wanted->slot[i].name, &e) != ERR_OK)
-			log_warn(ctx->obj, "logical slot \"%s\" is not taken over from node \"%s\": %s", wanted->slot[i].name,
+			log_warn(ctx->obj, "could not copy logical slot \"%s\" from node \"%s\": %s", wanted->slot[i].name,
 			         order->peer_node, e.text);
 	PQfinish(peer);
 }

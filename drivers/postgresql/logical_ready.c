@@ -192,7 +192,7 @@ static int note_ready(struct driver_ctx *ctx, const char *stamp, const struct lo
 		log_info(ctx->obj, "logical slots that are ready for a failover to this replica: %.*s",
 		         names[0] != '\0' ? (int)strlen(names) - 1 : 4, names[0] != '\0' ? names : "none");
 	if (rc == ERR_OK && !has_changed && utimensat(AT_FDCWD, path, NULL, 0) != 0)
-		rc = err_set(e, ERR_IO, "the time of \"%s\" cannot be set", path);
+		rc = err_set(e, ERR_IO, "could not set the modification time of \"%s\"", path);
 	return rc;
 }
 
@@ -284,9 +284,9 @@ static void drop(struct driver_ctx *ctx, const char *name)
 	         "'logical'",
 	         end, name, name);
 	if (pg_query(ctx, sql, QUERY_LIMIT_MS, NULL, &e) == ERR_OK)
-		log_warn(ctx->obj, "logical slot \"%s\" was not ready for a change of the primary -> dropped", name);
+		log_warn(ctx->obj, "logical slot \"%s\" was not ready for the promotion -> dropped", name);
 	else
-		log_warn(ctx->obj, "logical slot \"%s\" was not ready for a change of the primary: %s -> dropped soon", name,
+		log_warn(ctx->obj, "logical slot \"%s\" was not ready for the promotion: %s -> it will be dropped later", name,
 		         e.text);
 }
 

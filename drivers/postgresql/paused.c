@@ -46,6 +46,6 @@ int pg_replay_keep(struct driver_ctx *ctx, struct err *e)
 
 	if (rc != ERR_OK || !is_paused || (rc = find_low(ctx, low, sizeof low, e)) != ERR_OK || low[0] == '\0')
 		return rc;
-	log_warn(ctx->obj, "replay stands still: %s is lower than at the primary -> the server ends, to start with more", low);
+	log_warn(ctx->obj, "recovery paused: %s is lower than on the primary -> restarting with the primary's value", low);
 	return pg_query(ctx, "SELECT pg_wal_replay_resume()", QUERY_LIMIT_MS, NULL, e);
 }

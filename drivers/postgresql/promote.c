@@ -49,7 +49,7 @@ static int end_blockers(struct driver_ctx *ctx, struct err *e)
 	                       count, sizeof count, e);
 
 	if (rc == ERR_OK && strcmp(count, "0") != 0)
-		log_warn(ctx->obj, "replay waited for queries -> %s sessions ended for the promotion", count);
+		log_warn(ctx->obj, "queries blocked replay -> terminated %s sessions for the promotion", count);
 	return rc;
 }
 
@@ -59,9 +59,7 @@ static int say_behind(struct driver_ctx *ctx, struct err *e)
 	int rc = pg_query_text(ctx, "SELECT pg_size_pretty(pg_last_wal_receive_lsn() - pg_last_wal_replay_lsn())", left,
 	                       sizeof left, e);
 
-	return rc != ERR_OK ? rc
-	                    : err_set(e, ERR_TIMEOUT, "the server was told to become primary and is still recovering, %s left",
-	                              left);
+	return rc != ERR_OK ? rc : err_set(e, ERR_TIMEOUT, "the promotion is waiting for recovery, %s left", left);
 }
 
 /* pg_promote(wait) looks every 100 ms only; the end of recovery is seen here within milliseconds. What was received is replayed
@@ -97,7 +95,7 @@ static int make_whole(struct driver_ctx *ctx, const struct dbd_msg *order, struc
 
 	if (!pg_has_half_wal(ctx))
 		return ERR_OK;
-	log_info(ctx->obj, "the newest timeline was received by half -> the server is restarted before it is promoted");
+	log_info(ctx->obj, "the newest timeline was only partly received -> restarting the server before the promotion");
 	rc = pg_stop_and_wait(ctx, ANSWER_LIMIT_MS, e);
 	return rc == ERR_OK ? pg_start_fenced(ctx, order, false, ANSWER_LIMIT_MS, e) : rc;
 }
@@ -125,7 +123,8 @@ int pg_promote(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *
 		struct err why = ERR_INIT;
 
 		if (pg_timelines_tell(ctx, &why) != ERR_OK)
-			log_warn(ctx->obj, "clients cannot be told what became of commits that were cut off: %s", why.text);
+			log_warn(ctx->obj, "could not set mha.parent; clients cannot resolve interrupted commits yet: %s",
+			         why.text);
 		pg_logical_leap(ctx, order->epoch);
 	}
 	/* Where commits wait for nobody, a busy disk has no say in the promotion. */

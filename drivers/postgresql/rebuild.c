@@ -52,8 +52,8 @@ static int check_peer(struct driver_ctx *ctx, const struct dbd_msg *order, struc
 	PQfinish(conn);
 	if (here != there)
 		return err_set(e, ERR_REFUSED,
-		               "node \"%s\" runs PostgreSQL %u, the programs in \"%s\" are %u: install version %u here and set "
-		               "bin_dir",
+		               "node \"%s\" runs PostgreSQL %u, but the programs in \"%s\" are version %u: install version %u "
+		               "here and set bin_dir",
 		               order->peer_node, there, ctx->inst->bin_dir, here, there);
 	return ERR_OK;
 }
@@ -67,7 +67,7 @@ int pg_check_clone(struct driver_ctx *ctx, const struct dbd_msg *order, const ch
 	if (rc != ERR_OK)
 		return rc;
 	if (order->system_id[0] != '\0' && strcmp(c.system_id, order->system_id) != 0)
-		return err_set(e, ERR_REFUSED, "node \"%s\" serves another database (system identifier %s, the group's is %s)",
+		return err_set(e, ERR_REFUSED, "node \"%s\" has a different database (system identifier %s, the group's is %s)",
 		               order->peer_node, c.system_id, order->system_id);
 	return pg_mark_standby(dir, e);
 }
@@ -95,7 +95,7 @@ static int prepare_dir(struct driver_ctx *ctx, const char *clone, struct err *e)
 	int rc = swap_prepare(ctx->inst->data_dir, clone, is_known, e);
 
 	if (rc == ERR_OK && chmod(ctx->inst->data_dir, 0700) != 0)
-		rc = err_sys(e, errno, "make \"%s\" private", ctx->inst->data_dir);
+		rc = err_sys(e, errno, "restrict the permissions of \"%s\"", ctx->inst->data_dir);
 	return rc;
 }
 
@@ -114,8 +114,8 @@ static int check_room(const struct driver_ctx *ctx, uint64_t bytes, struct err *
 	if (free_bytes >= bytes)
 		return ERR_OK;
 	return err_set(e, ERR_REFUSED,
-	               "a copy needs %llu MB, and the disk of \"%s\" has %llu MB free: make room, the old files stay until the "
-	               "copy is complete",
+	               "a base backup needs %llu MB, but the disk of \"%s\" has %llu MB free: free up space; the old files are "
+	               "kept until the backup is complete",
 	               (unsigned long long)(bytes >> 20), dir, (unsigned long long)(free_bytes >> 20));
 }
 
@@ -148,7 +148,7 @@ int pg_rebuild(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *
 		rc = set_aside_data_dir(ctx, order, linked_dirs, e);
 	if (rc != ERR_OK) {
 		if (file_remove_tree(clone, true, NULL) != ERR_OK)
-			return err_wrap(e, "(\"%s\" remains)", clone);
+			return err_wrap(e, "(could not remove \"%s\")", clone);
 		return rc;
 	}
 	if ((rc = exchange(ctx, clone, e)) != ERR_OK || (rc = pg_role_write(ctx, &role, NULL, e)) != ERR_OK)

@@ -32,7 +32,7 @@ static int checkpoint_peer(struct driver_ctx *ctx, const struct dbd_msg *order, 
 		return rc;
 	rc = pg_run(conn, PQserverVersion(conn) >= 150000 ? "CHECKPOINT" : by_backup, REWIND_LIMIT_MS, NULL, e);
 	PQfinish(conn);
-	return rc == ERR_OK ? rc : peer_failed(order, "checkpoint at", e);
+	return rc == ERR_OK ? rc : peer_failed(order, "checkpoint on", e);
 }
 
 /* A former primary recovers in single-user mode, whose closing checkpoint marks the divergence for pg_rewind even when all that
@@ -123,8 +123,8 @@ static int check_wal(struct driver_ctx *ctx, const struct dbd_msg *order, uint64
 	if (rc != ERR_OK)
 		return peer_failed(order, "WAL of", e);
 	if (strcmp(PQgetvalue(r, 0, 0), "t") != 0)
-		rc = err_set(e, ERR_REFUSED, "node \"%s\" no longer has the WAL from %X/%X on, which is needed here",
-		             order->peer_node, (unsigned)(need >> 32), (unsigned)need);
+		rc = err_set(e, ERR_REFUSED, "node \"%s\" no longer has the required WAL from %X/%X", order->peer_node,
+		             (unsigned)(need >> 32), (unsigned)need);
 	PQclear(r);
 	return rc;
 }
@@ -185,13 +185,13 @@ static int rewind_files(struct driver_ctx *ctx, const struct dbd_msg *order, boo
 	int rc = rehearse(ctx, order, is_on_peer, e);
 
 	if (rc != ERR_OK)
-		return rc == ERR_UNREACHABLE ? rc : err_wrap(e, "cannot be rewound, rebuild it");
+		return rc == ERR_UNREACHABLE ? rc : err_wrap(e, "cannot be rewound, reinitialize it");
 	driver_path(ctx, PG_REWINDING, marker);
 	if ((rc = file_write(marker, "", 0, e)) != ERR_OK ||
 	    (rc = file_write(pg_data_path(ctx, SWAP_INCOMPLETE, inner), "", 0, e)) != ERR_OK)
 		return rc;
 	if (run_pg_rewind(ctx, order, false, NULL, e) != ERR_OK)
-		return err_wrap(e, "failed half-way, rebuild it");
+		return err_wrap(e, "pg_rewind failed midway, reinitialize the instance");
 	rc = pg_mark_standby(ctx->inst->data_dir, e);
 	if (rc == ERR_OK)
 		rc = file_remove(inner, e);

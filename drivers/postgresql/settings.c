@@ -157,11 +157,11 @@ int pg_role_write(struct driver_ctx *ctx, const struct pg_role *role, bool *ret_
 int pg_role_set_upstream(struct pg_role *role, const struct dbd_msg *order, struct err *e)
 {
 	if (!str_is_name(order->peer_node) || order->peer_port == 0)
-		return err_set(e, ERR_INVAL, "the order names no peer to receive from");
+		return err_set(e, ERR_INVAL, "the command does not name an upstream node");
 	if (order->peer_host[0] == '\0' ||
 	    order->peer_host[strspn(order->peer_host, "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ.:-_%")] !=
 	            '\0')
-		return err_set(e, ERR_INVAL, "\"%s\" is not the address of a peer", order->peer_host);
+		return err_set(e, ERR_INVAL, "invalid peer address \"%s\"", order->peer_host);
 	str_copy(role->upstream, sizeof role->upstream, order->peer_node);
 	str_copy(role->host, sizeof role->host, order->peer_host);
 	role->port = order->peer_port;
@@ -181,14 +181,14 @@ int pg_role_set_sync(struct pg_role *role, const struct dbd_msg *order, struct e
 		len = strcspn(at, ",");
 		snprintf(name, sizeof name, "%.*s", (int)len, at);
 		if (len >= sizeof name || !str_is_name(name))
-			return err_set(e, ERR_INVAL, "sync members \"%s\" are not node names with commas between them",
+			return err_set(e, ERR_INVAL, "synchronous replicas \"%s\" must be a comma-separated list of node names",
 			               order->sync_members);
 		count++;
 	}
 	if (at != order->sync_members && at[-1] == ',')
-		return err_set(e, ERR_INVAL, "sync members \"%s\" end in a comma", order->sync_members);
+		return err_set(e, ERR_INVAL, "the list of synchronous replicas \"%s\" ends with a comma", order->sync_members);
 	if (order->sync_count > count)
-		return err_set(e, ERR_INVAL, "commits cannot wait for %u of %u members", order->sync_count, count);
+		return err_set(e, ERR_INVAL, "commits cannot wait for %u of %u replicas", order->sync_count, count);
 	str_copy(role->sync_members, sizeof role->sync_members, order->sync_members);
 	role->sync_count = count > 0 && order->sync_count == 0 ? 1 : order->sync_count;
 	return ERR_OK;
@@ -367,7 +367,7 @@ static int clean_auto_conf(struct driver_ctx *ctx, struct err *e)
 	snprintf(path, sizeof path, "%s/postgresql.auto.conf", ctx->inst->data_dir);
 	rc = file_read_tail(path, 1 << 20, &text, e);
 	if (rc == ERR_OK && text.data != NULL && pg_strip_auto_conf(ctx, text.data, &kept)) {
-		log_warn(ctx->obj, "settings that mha-dbd manages were removed from %s", path);
+		log_warn(ctx->obj, "removed parameters that mha-dbd manages from %s", path);
 		rc = file_write(path, kept.data != NULL ? kept.data : "", kept.len, e);
 	}
 	buf_done(&text);
@@ -419,8 +419,8 @@ bool pg_learn_needed(struct driver_ctx *ctx, const char *text)
 		rc = file_write(path, b.data, b.len, NULL);
 	buf_done(&b);
 	if (rc == ERR_OK)
-		log_warn(ctx->obj, "%s = %u is used instead of the configured value: the database was last written with it",
-		         name, value);
+		log_warn(ctx->obj, "using %s = %u instead of the configured value: the database was last written with it", name,
+		         value);
 	return rc == ERR_OK;
 }
 
@@ -465,8 +465,8 @@ int pg_role_reload(struct driver_ctx *ctx, const struct pg_role *role, struct er
 	}
 	if (rc == ERR_OK && !is_in_force)
 		return err_set(e, ERR_TIMEOUT,
-		               "the server does not take over its new settings: is something wrong in %s/" PG_CONF
-		               " or overridden by ALTER SYSTEM? Its log is in the same folder",
+		               "the server has not applied its new settings: check %s/" PG_CONF
+		               " for errors and for ALTER SYSTEM overrides; the log is in the same directory",
 		               ctx->state_dir);
 	return rc;
 }

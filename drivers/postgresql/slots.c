@@ -81,7 +81,8 @@ void pg_slot_claim(struct driver_ctx *ctx, const struct dbd_msg *order, struct p
 	PQfinish(conn);
 	if (rc != ERR_SQL)
 		return;
-	log_warn(ctx->obj, "no replication slot at node \"%s\": %s -> followed without", order->peer_node, e.text);
+	log_warn(ctx->obj, "could not create a replication slot on node \"%s\": %s -> streaming without one", order->peer_node,
+	         e.text);
 	role->slot[0] = '\0';
 }
 
@@ -196,8 +197,8 @@ static int drop(struct driver_ctx *ctx, const char *slot, int64_t unused_ms, str
 	         slot);
 	rc = pg_query(ctx, sql, QUERY_LIMIT_MS, NULL, e);
 	if (rc == ERR_OK)
-		log_warn(ctx->obj, "replication slot \"%s\" was not used for %" PRId64 " s -> dropped, its WAL may go", slot,
-		         unused_ms / 1000);
+		log_warn(ctx->obj, "replication slot \"%s\" was not used for %" PRId64 " s -> dropped, which releases its WAL",
+		         slot, unused_ms / 1000);
 	return rc;
 }
 

@@ -75,10 +75,10 @@ int pg_check_whole(const struct driver_ctx *ctx, struct err *e)
 	const char *interrupted = pg_interrupted(ctx);
 
 	if (interrupted != NULL)
-		return err_set(e, ERR_REFUSED, "%s was interrupted and left \"%s\" unusable: rebuild this instance",
+		return err_set(e, ERR_REFUSED, "%s was interrupted and left \"%s\" unusable: reinitialize this instance",
 		               interrupted, ctx->inst->data_dir);
 	if (!pg_has_cluster(ctx))
-		return err_set(e, ERR_REFUSED, "\"%s\" holds no database: create or rebuild this instance",
+		return err_set(e, ERR_REFUSED, "\"%s\" contains no database: create or reinitialize this instance",
 		               ctx->inst->data_dir);
 	return ERR_OK;
 }
@@ -135,8 +135,8 @@ static int explain_death(const struct driver_ctx *ctx, const struct buf *text, s
 	if (at == NULL && text->data != NULL)
 		at = strstr(text->data, "PANIC:");
 	if (at == NULL)
-		at = "its log does not say why";
-	return err_set(e, ERR_IO, "the server ended while it was starting: %.*s (%s/" PG_LOG ")", (int)strcspn(at, "\n"), at,
+		at = "no reason found in its log";
+	return err_set(e, ERR_IO, "the server exited during startup: %.*s (%s/" PG_LOG ")", (int)strcspn(at, "\n"), at,
 	               ctx->state_dir);
 }
 
@@ -177,7 +177,8 @@ static int wait_answer(struct driver_ctx *ctx, int limit_ms, struct err *e)
 		if (is_in_vain(ctx))
 			return err_set(e, ERR_TIMEOUT, "the server lacks WAL that it needs to become consistent");
 		if (clock_now_ms() >= until_ms)
-			return err_set(e, ERR_TIMEOUT, "the server runs but answers no queries yet: %.200s", why.text);
+			return err_set(e, ERR_TIMEOUT, "the server is running but does not accept queries yet: %.200s",
+			               why.text);
 	}
 }
 
@@ -188,7 +189,7 @@ int pg_stop_and_wait(struct driver_ctx *ctx, int limit_ms, struct err *e)
 		return ERR_OK;
 	kill(ctx->server_pid, SIGINT);
 	if (is_alive(ctx->server_pid, limit_ms))
-		return err_set(e, ERR_TIMEOUT, "the server has not stopped within %d ms", limit_ms);
+		return err_set(e, ERR_TIMEOUT, "the server did not stop within %d ms", limit_ms);
 	ctx->server_pid = 0;
 	return ERR_OK;
 }
@@ -268,9 +269,8 @@ int pg_start_fenced(struct driver_ctx *ctx, const struct dbd_msg *order, bool ha
 			return rc;
 		rc = ERR_OK;
 	}
-	return rc == ERR_OK
-	               ? err_set(e, ERR_IO, "the server refuses its settings again and again: see %s/" PG_LOG, ctx->state_dir)
-	               : rc;
+	return rc == ERR_OK ? err_set(e, ERR_IO, "the server repeatedly rejected its settings: see %s/" PG_LOG, ctx->state_dir)
+	                    : rc;
 }
 
 int pg_start_primary(struct driver_ctx *ctx, const struct dbd_msg *order, uint32_t timeline, int limit_ms, struct err *e)
@@ -320,7 +320,7 @@ int pg_restart(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *
 	if ((rc = pg_is_standby(ctx, &is_standby, e)) != ERR_OK || (rc = pg_role_read(ctx, &role, e)) != ERR_OK)
 		return rc;
 	if (!is_standby)
-		return err_set(e, ERR_REFUSED, "the server is running as a primary: it restarts with a switchover");
+		return err_set(e, ERR_REFUSED, "the server is running as a primary: restart it with a switchover");
 	str_copy(again.peer_node, sizeof again.peer_node, role.upstream);
 	str_copy(again.peer_host, sizeof again.peer_host, role.host);
 	again.peer_port = role.port;

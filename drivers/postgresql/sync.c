@@ -32,7 +32,8 @@ int pg_wait_checkpointer(struct driver_ctx *ctx, int limit_ms, struct err *e)
 	                 "SELECT EXISTS (SELECT FROM pg_stat_activity WHERE backend_type = 'checkpointer' AND wait_event IN"
 	                 " ('CheckpointerMain', 'CheckpointWriteDelay'))",
 	                 clock_now_ms() + limit_ms,
-	                 "the checkpointer is too busy to take over the new sync members: is the disk overloaded?", e);
+	                 "the checkpointer has not applied the new list of synchronous replicas: check for an overloaded disk",
+	                 e);
 }
 
 /* Each sender of WAL decides for itself whether its standby counts: all connected ones must say what role wants of them. One
@@ -48,7 +49,7 @@ static int wait_senders(struct driver_ctx *ctx, const struct pg_role *role, stru
 	           " FROM pg_stat_replication WHERE state IN ('streaming', 'catchup')",
 	           role->sync_members);
 	rc = wait_true(ctx, sql.data, clock_now_ms() + SETTLE_LIMIT_MS,
-	               "a sender of WAL does not take over the new sync members", e);
+	               "a WAL sender has not applied the new list of synchronous replicas", e);
 	buf_done(&sql);
 	/* Their number shows nowhere. But a sender that waits in its main loop has been there since the signal, and reads the
 	 * settings first. Waiting for more than one is what others rely on, so only that is made sure of. */
@@ -56,8 +57,8 @@ static int wait_senders(struct driver_ctx *ctx, const struct pg_role *role, stru
 		rc = wait_true(ctx,
 		               "SELECT coalesce(bool_and(wait_event = 'WalSenderMain'), true) FROM pg_stat_activity"
 		               " WHERE backend_type = 'walsender'",
-		               clock_now_ms() + SETTLE_LIMIT_MS, "a sender of WAL is too busy to take over the new sync count",
-		               e);
+		               clock_now_ms() + SETTLE_LIMIT_MS,
+		               "a WAL sender has not applied the new number of synchronous replicas", e);
 	return rc;
 }
 
@@ -70,7 +71,7 @@ int pg_sync_position(struct driver_ctx *ctx, uint64_t *ret, struct err *e)
 	if (rc != ERR_OK)
 		return rc;
 	if (sscanf(text, "%X/%X", &high, &low) != 2)
-		return err_set(e, ERR_PROTOCOL, "\"%s\" is not a WAL position", text);
+		return err_set(e, ERR_PROTOCOL, "invalid WAL position \"%s\"", text);
 	*ret = (uint64_t)high << 32 | low;
 	return ERR_OK;
 }
@@ -93,10 +94,10 @@ int pg_sync_set(struct driver_ctx *ctx, const struct dbd_msg *order, struct err 
 	int rc;
 
 	if (ctx->server_pid == 0)
-		return err_set(e, ERR_REFUSED, "the server is stopped: sync members are set when it is promoted");
+		return err_set(e, ERR_REFUSED, "the server is stopped: synchronous replicas are set during promotion");
 	rc = pg_is_standby(ctx, &is_standby, e);
 	if (rc == ERR_OK && is_standby)
-		return err_set(e, ERR_REFUSED, "the server is a replica: sync members are set when it is promoted");
+		return err_set(e, ERR_REFUSED, "the server is a replica: synchronous replicas are set during promotion");
 	if (rc != ERR_OK || (rc = pg_role_read(ctx, &role, e)) != ERR_OK ||
 	    (rc = pg_role_set_sync(&role, order, e)) != ERR_OK ||
 	    (rc = pg_durability_reset(ctx, role.sync_members[0] != '\0', e)) != ERR_OK ||

@@ -31,8 +31,8 @@ static int list_spaces(PGconn *conn, struct pg_spaces *ret, struct err *e)
 
 		if (i >= PG_SPACES_MAX || strlen(path) >= PG_SPACE_SIZE || strchr(path, '=') != NULL)
 			rc = err_set(e, ERR_REFUSED,
-			             "tablespace at \"%.200s\": %d at most, with paths of up to %d bytes and no \"=\", can be "
-			             "cloned",
+			             "cannot clone tablespace at \"%.200s\": the limit is %d tablespaces, with paths of up to "
+			             "%d bytes and no \"=\"",
 			             path, PG_SPACES_MAX, PG_SPACE_SIZE - 1);
 		else
 			str_copy(ret->path[ret->count++], PG_SPACE_SIZE, path);
@@ -75,7 +75,8 @@ static int prepare_space(const struct driver_ctx *ctx, const char *space, struct
 	if ((rc = file_remove_tree(path, true, e)) != ERR_OK)
 		return rc;
 	if (!file_is_empty_dir(space) && !is_used_here(ctx, space) && !file_exists(driver_path(ctx, PG_REBUILDING, path)))
-		return err_set(e, ERR_REFUSED, "tablespace: \"%s\" holds files that are not this instance's: empty it", space);
+		return err_set(e, ERR_REFUSED,
+		               "tablespace: \"%s\" contains files that do not belong to this instance: empty it", space);
 	return ERR_OK;
 }
 
@@ -122,7 +123,7 @@ static int exchange_version(const char *space, const char *version, struct err *
 	if (rename(now, old) != 0 && errno != ENOENT)
 		return err_sys(e, errno, "move \"%s\" away", now);
 	if (rename(new_path, now) != 0)
-		return err_sys(e, errno, "move \"%s\" to its place", new_path);
+		return err_sys(e, errno, "move \"%s\" into place", new_path);
 	return file_sync_parent(now, e);
 }
 
