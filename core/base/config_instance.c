@@ -6,6 +6,7 @@
 #define STOP_LIMIT_S    60
 #define COMMAND_LIMIT_S (23 * 3600) /* just below the time that a driver has for the whole of it */
 #define SLOT_NAME_MAX   63
+#define DIR_MAX_BYTES   384
 
 void config_settle_instance(struct config_instance *inst)
 {
@@ -79,6 +80,23 @@ static int check_replication_tls(const struct config_instance *inst, struct err 
 	               inst->engine);
 }
 
+static int check_set_aside_dir(const struct config_instance *inst, struct err *e)
+{
+	const char *dir = inst->set_aside_dir;
+	size_t len = strlen(inst->data_dir);
+
+	if (dir == NULL)
+		return ERR_OK;
+	if (dir[0] != '/' || strlen(dir) > DIR_MAX_BYTES)
+		return err_set(e, ERR_INVAL, "instances: set_aside_dir must be an absolute path of at most %d bytes",
+		               DIR_MAX_BYTES);
+	while (len > 1 && inst->data_dir[len - 1] == '/')
+		len--;
+	if (strncmp(dir, inst->data_dir, len) == 0 && (dir[len] == '/' || dir[len] == '\0'))
+		return err_set(e, ERR_INVAL, "instances: set_aside_dir \"%s\" must be outside data_dir", dir);
+	return ERR_OK;
+}
+
 int config_check_instance(const struct config_instance *inst, struct err *e)
 {
 	if (inst->bootstrap.limit_s > COMMAND_LIMIT_S || inst->clone.limit_s > COMMAND_LIMIT_S)
@@ -88,7 +106,7 @@ int config_check_instance(const struct config_instance *inst, struct err *e)
 		return err_set(e, ERR_INVAL,
 		               "instances: bootstrap: `from` is not valid under `bootstrap`: use `clone` to copy from another "
 		               "node");
-	if (check_replication_tls(inst, e) != ERR_OK)
+	if (check_replication_tls(inst, e) != ERR_OK || check_set_aside_dir(inst, e) != ERR_OK)
 		return ERR_INVAL;
 	return check_slots(inst, e);
 }

@@ -132,7 +132,7 @@ def test_the_doctor_finds_what_the_double_lacks_and_nothing_else(user, node):
     assert "local_role=Primary" in said and "role=primary" in said
     fault(p, "stale-query")
     wrong, said = wrong_of(p)
-    assert len(wrong) == 2 and "a live answer" in wrong[0], said
+    assert len(wrong) == 2 and "returns the live state" in wrong[0], said
 
 
 def test_a_document_of_settings_is_refused_with_the_way_out(user, node):

@@ -44,7 +44,7 @@ def test_a_logical_slot_is_never_made_anew_behind_its_consumers_back(user, node)
     p.do(STOP, mode=FAST)
     p.promote(1)
     for line, reason in ((LOGICAL + "all slot cdc logical nothing 1 postgres\n", b'no plugin "nothing"'),
-                         (LOGICAL + "all slot cdc logical pgoutput 1 no'where\n", b"no database \"no'where\""), (cdc(1), b"wal_level=logical is needed")):
+                         (LOGICAL + "all slot cdc logical pgoutput 1 no'where\n", b"no database \"no'where\""), (cdc(1), b"require wal_level=logical")):
         put_document(p, "candidate", "version 2\n" + line)
         refused = p.ask(CONFIG_TRY)
         assert refused.rc != OK and reason in refused.text, refused.text
@@ -146,7 +146,7 @@ def test_a_consumer_of_a_logical_slot_goes_on_after_a_failover_and_a_switchover(
     c.read(p)
     m = n.do(RESTART)
     assert ready(n) == ["cdc"] and m.text == b"", "a planned restart ends when the slot is ready"
-    assert "the server ended by itself" not in n.log()
+    assert "the server exited unexpectedly" not in n.log()
     n.wait(lambda r: not r.config_text)
 
     # The catalogue changes, and its old rows are vacuumed away where nobody needs them.

@@ -145,7 +145,7 @@ def test_a_crashed_session_ends_the_server_instead_of_restarting_it(user, node):
     with user.connect(p) as conn:
         os.kill(conn.info.backend_pid, signal.SIGKILL)
         r = p.wait(lambda r: r.process == STOPPED)
-    assert b"by itself" in r.last_error
+    assert b"exited unexpectedly" in r.last_error
 
 
 def test_sessions_do_not_outlive_a_killed_main_process(user, node):
@@ -197,7 +197,7 @@ def test_a_running_server_is_ended_for_its_adoption_only_when_it_can_start_again
         assert n.fresh().epoch == 1
         user.write(n)
     as_postgres("sed", "-i", "$d", n.data + "/postgresql.conf")
-    assert b"after a clean stop of its server" in n.do(CREATE).text
+    assert b"after a clean shutdown" in n.do(CREATE).text
     for epoch in (1, 2):
         n.promote(epoch)
         assert user.holds(n) == 3 and value(user, n, "SELECT current_setting('wal_level') FROM pg_replication_slots WHERE slot_name = 'cdc'") == "logical"
@@ -209,7 +209,7 @@ def test_a_standby_of_somebody_else_is_not_adopted(user, node):
     as_postgres(BIN + "initdb", "-D", n.data, "-U", "postgres", "-A", "trust", "--no-sync")
     as_postgres("touch", n.data + "/standby.signal")
     m = n.ask(CREATE)
-    assert m.rc == REFUSED and b"standby of some other server" in m.text
+    assert m.rc == REFUSED and b"standby of another server" in m.text
 
 
 @pytest.mark.parametrize("verb", [CREATE, REBUILD])
@@ -217,7 +217,7 @@ def test_a_directory_with_other_files_is_left_alone(user, node, verb):
     p, n = primary(node), node(2)
     as_postgres("touch", n.data + "/precious")
     m = n.ask(verb, epoch=1, **p.peer())
-    assert m.rc == REFUSED and b"neither empty nor a database" in m.text
+    assert m.rc == REFUSED and b"not empty and contains no database" in m.text
     assert os.listdir(n.data) == ["precious"]
 
 
@@ -226,7 +226,7 @@ def test_another_major_version_is_refused_naming_both(user, node):
     as_postgres(BIN + "initdb", "-D", n.data, "-U", "postgres", "--no-sync")
     as_postgres("sh", "-c", "echo 12 > '%s/PG_VERSION'" % n.data)
     m = n.ask(CREATE)
-    assert m.rc == REFUSED and b"PostgreSQL 12" in m.text and b"are %d" % pg_major() in m.text
+    assert m.rc == REFUSED and b"PostgreSQL 12" in m.text and b"are version %d" % pg_major() in m.text
 
 
 def test_a_tablespace_that_another_server_uses_is_left_alone(user, node):
@@ -237,7 +237,7 @@ def test_a_tablespace_that_another_server_uses_is_left_alone(user, node):
         conn.execute("CREATE TABLESPACE extra LOCATION '%s'" % place)
         conn.execute("CREATE TABLE far TABLESPACE extra AS SELECT 7 AS i")
     m = node(2).ask(REBUILD, epoch=1, **p.peer())  # on this host the path is the primary's own
-    assert m.rc == REFUSED and b"not this instance's" in m.text
+    assert m.rc == REFUSED and b"do not belong to this instance" in m.text
     assert value(user, p, "SELECT i FROM far") == 7
 
 
@@ -280,7 +280,7 @@ def test_a_clone_of_another_major_version_is_refused_naming_both(user, node):
     as_postgres("sh", "-c", "mkdir '%s' && printf '#!/bin/sh\necho \"postgres (PostgreSQL) 99.1\"\n' > '%s/postgres' && chmod 755 '%s/postgres'"
                 % (programs, programs, programs))
     m = node(2, bin_dir=programs).ask(REBUILD, epoch=1, **p.peer())
-    assert m.rc == REFUSED and b"runs PostgreSQL %d" % pg_major() in m.text and b"are 99" in m.text
+    assert m.rc == REFUSED and b"runs PostgreSQL %d" % pg_major() in m.text and b"are version 99" in m.text
 
 
 def test_an_interrupted_rewind_must_be_rebuilt(user, node):
@@ -290,7 +290,7 @@ def test_an_interrupted_rewind_must_be_rebuilt(user, node):
     as_postgres("touch", n.dir + "/state/dbd/main/rewinding")
     for verb, extra in ((START, {}), (FOLLOW, p.peer()), (REWIND, p.peer()), (PROMOTE, {"deadline_ns": now_ns() + 10**9})):
         m = n.ask(verb, **extra)
-        assert m.rc == REFUSED and b"rebuild" in m.text, m.text
+        assert m.rc == REFUSED and b"reinitialize" in m.text, m.text
     n.do(REBUILD, **p.peer())
     n.follow(p)
     n.wait(lambda r: r.is_receiving)
@@ -343,7 +343,7 @@ def test_an_unsafe_peer_address_is_refused(user, node):
     n = primary(node)
     n.do(STOP, mode=FAST)
     m = n.ask(FOLLOW, peer_node="n2", peer_host="x' options='-c fsync=off", peer_port=5432)
-    assert m.rc != OK and b"not the address" in m.text
+    assert m.rc != OK and b"invalid peer address" in m.text
 
 
 def churn_wal(user, n, rounds=6):
@@ -377,7 +377,7 @@ def test_a_replica_whose_wal_is_gone_is_told_to_rebuild_by_rewind(user, node):
     keep_little_wal(user, p)
     churn_wal(user, p)
     m = n.ask(REWIND, **p.peer())
-    assert m.rc == REFUSED and b"no longer has the WAL" in m.text and b"rebuild it" in m.text, m.text
+    assert m.rc == REFUSED and b"no longer has the required WAL" in m.text and b"reinitialize it" in m.text, m.text
     n.do(REBUILD, **p.peer())
     n.follow(p)
     n.wait(lambda r: r.is_receiving)
@@ -490,7 +490,7 @@ def test_a_server_without_room_for_slots_is_followed_without(user, node):
     p.do(STOP, mode=FAST)
     p.promote(2)
     n = replica(node, p, 2)
-    assert "followed without" in n.log()
+    assert "streaming without one" in n.log()
 
 
 def test_a_disk_that_hangs_is_reported_as_a_server_that_does_not_answer(user, node):
@@ -540,7 +540,7 @@ def test_a_copy_that_has_no_room_is_not_begun(user, node):
     subprocess.run(["mount", "-t", "tmpfs", "-o", "size=9m,mode=700,uid=%d" % pwd.getpwnam("postgres").pw_uid, "small", n.data], check=True)
     try:
         m = n.ask(REBUILD, epoch=1, **p.peer())
-        assert m.rc == REFUSED and b"a copy needs" in m.text and b"has 9 MB free" in m.text, m.text
+        assert m.rc == REFUSED and b"a base backup needs" in m.text and b"has 9 MB free" in m.text, m.text
     finally:
         n.end()
         subprocess.run(["umount", "-l", n.data], check=True)
@@ -613,7 +613,7 @@ def test_a_promotion_does_not_wait_for_a_reader_that_blocks_replay(user, node):
     p.do(STOP, mode=FAST)
     n.promote(2)
     assert value(user, n, "SELECT i FROM after_it") == 7
-    assert "sessions ended for the promotion" in n.log()
+    assert "sessions for the promotion" in n.log()
 
 
 def test_a_clone_command_that_fails_or_hangs_gives_way_to_the_usual_one(user, node):
@@ -621,7 +621,7 @@ def test_a_clone_command_that_fails_or_hangs_gives_way_to_the_usual_one(user, no
     user.write(p)
     for number, command in ((2, "echo no tape >&2; exit 3"), (3, "sleep 987 & sleep 987")):
         n = replica(node, p, number, lines=["clone: {limit_s: 2, command: \"%s\"}" % command])
-        assert "clone by command" in n.log() and "pg_basebackup" in n.log()
+        assert "clone command" in n.log() and "pg_basebackup" in n.log()
     assert "no tape" in node(2).log()
     assert subprocess.run(["pgrep", "-f", "^sleep 987"]).returncode == 1, "it would go on writing"
 
@@ -647,7 +647,7 @@ def test_a_clone_is_taken_from_a_replica_that_receives(user, node):
     assert value(user, n2, "SHOW recovery_min_apply_delay") == "1h"
     n3.do(STOP, mode=FAST)
     n3.do(REBUILD, peer_node="n1", peer_host="127.0.0.1", peer_port=n2.port)
-    assert "is no replica that receives and has no delay" in n3.log()
+    assert "is not a streaming replica without a delay" in n3.log()
 
 
 def test_a_replica_that_lost_wal_is_told_to_rebuild_in_seconds_and_says_that_it_starves(user, node):
@@ -786,12 +786,12 @@ REFUSED_LINES = [
     ("all set wrk_mem = '5MB'", "unrecognized configuration parameter \"wrk_mem\""),
     ("node:n3 set checkpoint_timeout = '5 parsecs'", "Valid units"),
     ("replica set archive_mode = 'maybe'", "Available values"),
-    ("all set port = '5433'", "port is mha4rdb's own"),
-    ("primary set synchronous_standby_names = '*'", "synchronous_standby_names is mha4rdb's own"),
+    ("all set port = '5433'", "port is managed by mha4rdb"),
+    ("primary set synchronous_standby_names = '*'", "synchronous_standby_names is managed by mha4rdb"),
     ("primary set max_connections = '50'", "roles change without one"),
     ("all set max_connections = '20'", "max_connections is 30 and can only be raised"),
     ("all set superuser_reserved_connections = '3000'", "must be less than"),
-    ("all set shared_preload_libraries = 'pg_stat_statements, no_such_library'", "there is no library \"no_such_library\""),
+    ("all set shared_preload_libraries = 'pg_stat_statements, no_such_library'", "library \"no_such_library\" not found"),
     ("all hba hosted all all 10.0.0.0/8 trust", "hba: invalid connection type \"hosted\""),
     ("node:n2 hba host all all 10.0.0.0/8 magic", "hba: invalid authentication method \"magic\""),
 ]

@@ -166,3 +166,14 @@ def test_an_entry_expires_a_day_after_a_warning_unless_it_is_kept(user, node):
     root = os.path.dirname(entry)
     old.wait(lambda r: {os.path.join(root, name) for name in os.listdir(root)} == {kept, young, foreign})
     assert glob.glob(root + "/*/EXPIRING") == []
+
+
+@only("fake")
+@pytest.mark.parametrize("path, reason", [("relative", "absolute path"), ("{data}/kept", "outside data_dir")])
+def test_an_unusable_set_aside_dir_is_refused(node, path, reason):
+    n = node(1)
+    n.end()
+    n.instance["lines"] = ["set_aside_dir: " + path.format(data=n.data)]
+    n.write_config()
+    with pytest.raises(AssertionError, match="set_aside_dir.*" + reason):
+        n.start()

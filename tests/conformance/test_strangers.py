@@ -54,7 +54,7 @@ def test_no_copy_takes_the_place_of_a_database_that_somebody_serves(user, node):
     as_postgres(BIN + "pg_ctl", "-s", "-w", "-D", n.data, "-l", n.data + "/log", "-o", "-p %d -k %s" % (n.port, n.data), "start")
     try:
         m = n.ask(REBUILD, epoch=1, **p.peer())
-        assert m.rc == REFUSED and b"has not started" in m.text, m.text
+        assert m.rc == REFUSED and b"did not start" in m.text, m.text
         user.write(n)
     finally:
         as_postgres(BIN + "pg_ctl", "-s", "-D", n.data, "-m", "immediate", "stop")
@@ -83,7 +83,7 @@ def test_a_database_that_the_systems_own_unit_serves_is_not_touched(user, node):
                 assert time.monotonic() < end and stranger.poll() is None
                 time.sleep(0.1)
             m = n.ask(CREATE)
-            assert m.rc == REFUSED and b"has not started" in m.text, m.text
+            assert m.rc == REFUSED and b"did not start" in m.text, m.text
             assert stranger.poll() is None
         finally:
             stranger.kill()

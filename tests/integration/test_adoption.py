@@ -61,7 +61,7 @@ def test_a_running_database_is_taken_over_when_the_cluster_is_made(lab):
         probe.wait_writing()
         with open(lab.dir + "/n1/log/mhad.log", "w", encoding="utf-8") as log:
             mhad = subprocess.Popen([LAB, "--dir", lab.dir, "exec", "n1", "mhad", "--config", lab.dir + "/n1/node.yaml"], stderr=log)
-        for words in ("left alone until the group is made", "leaving its ports unchanged"):
+        for words in ("leaving it running until the group is created", "leaving its ports unchanged"):
             wait_for(words, lambda w=words: said(lab, w))
         probe.wait_writing(rows=50)
 
@@ -75,7 +75,7 @@ def test_a_running_database_is_taken_over_when_the_cluster_is_made(lab):
         print("writing stood still for %.2f s" % probe.report().outage("postgresql", since=begun_at)[0])
         assert probe.missing("postgresql", "n1") == set()
     assert lab.psql("n1", "SHOW work_mem") == "7MB"
-    assert said(lab, "the running server (process %d) is taken over -> it is stopped cleanly" % server)
-    wait_for("the event", lambda: "after a clean stop of its server" in lab.run("exec", "n1", "mha-shell", "cluster", "events").stdout, every=0.2)
+    assert said(lab, "adopting the running server (process %d) -> restarting it cleanly" % server)
+    wait_for("the event", lambda: "after a clean shutdown" in lab.run("exec", "n1", "mha-shell", "cluster", "events").stdout, every=0.2)
     mhad.terminate()
     mhad.wait(30)

@@ -67,7 +67,7 @@ def test_a_setting_reaches_every_server_and_is_an_event(lab):
     assert "configuration version %d saved by " % number in events and "work_mem: 5MB" in events
 
 
-@pytest.mark.parametrize("setting, reason", [("port=1", "mha4rdb's own"), ("wrk_mem=5MB", "unrecognized"), ("work_mem=much", "invalid value"),
+@pytest.mark.parametrize("setting, reason", [("port=1", "managed by mha4rdb"), ("wrk_mem=5MB", "unrecognized"), ("work_mem=much", "invalid value"),
                                              ("n9:work_mem=5MB", "no instance"), ("replica:max_connections=150", "roles change")])
 def test_what_a_server_would_not_take_is_refused(lab, setting, reason):
     before = newest(lab)

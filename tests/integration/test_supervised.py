@@ -110,7 +110,7 @@ def test_a_killed_server_is_back_and_ends_with_its_program(appliance):
     appliance.sql("CREATE TABLE t AS SELECT 7 AS n")
     killed = time.monotonic()
     os.kill(appliance.postmaster(), signal.SIGKILL)
-    appliance.hears("main answers", "down: the server ended by itself (signal 9 (Killed))", "up")
+    appliance.hears("main answers", "down: the server exited unexpectedly (signal 9 (Killed))", "up")
     print(f"up {time.monotonic() - killed:.2f} s after the kill")
     assert appliance.sql("SELECT n FROM t") == [(7,)]
     last = appliance.postmaster()
@@ -125,7 +125,7 @@ def test_a_program_may_ignore_its_children(appliance):
     """PostgreSQL may not, and whoever starts it passes that on."""
     appliance.start(lambda: signal.signal(signal.SIGCHLD, signal.SIG_IGN)).up()
     os.kill(appliance.postmaster(), signal.SIGKILL)
-    appliance.hears("main answers", "down: the server ended by itself", "up")
+    appliance.hears("main answers", "down: the server exited unexpectedly", "up")
     last = appliance.postmaster()
     assert appliance.end() == 0 and not is_running(last)
 
@@ -166,13 +166,13 @@ def test_a_server_that_dies_again_and_again_is_given_up(appliance):
     for number in range(5):
         os.kill(appliance.postmaster(), signal.SIGKILL)
         wait_for(lambda n=number: len(appliance.said) >= 3 + 2 * n or appliance.said[-1].startswith("given up"), "it to be up again", 60)
-    appliance.hears("main", *["down", "up"] * 4, "given up: the server ended by itself (signal 9 (Killed)): its server.log says why -> it is not started any more")
+    appliance.hears("main", *["down", "up"] * 4, "given up: the server exited unexpectedly (signal 9 (Killed)): see its server.log -> it is not started any more")
 
 
 def test_what_cannot_work_is_said_at_once(appliance):
     (appliance.folder / "pg").mkdir()
     (appliance.folder / "pg/precious").touch()
-    appliance.start().hears(f'group main: create: data directory "{appliance.folder}/pg" is neither empty nor a database')
+    appliance.start().hears(f'group main: create: data directory "{appliance.folder}/pg" is not empty and contains no database')
     config = appliance.folder / "node.yaml"
     whole = config.read_text()
     config.write_text(whole.replace("/state", "/elsewhere"))
