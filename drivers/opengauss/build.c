@@ -138,15 +138,14 @@ static int clear_markers(struct driver_ctx *ctx, struct err *e)
  * work while the mark of an interrupted build exists; our own marker takes its place. */
 static int set_aside_data(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
-	static const char *const linked_dirs[] = {"pg_xlog", "pg_tblspc/*", NULL};
 	char marker[DRIVER_PATH_SIZE], path[DRIVER_PATH_SIZE];
 	bool is_retry = file_exists(driver_path(ctx, PG_REBUILDING, marker)) &&
 	                (pg_data_has(ctx, SWAP_INCOMPLETE) || pg_data_has(ctx, OG_BUILDING) || !pg_has_cluster(ctx));
 	int rc;
 
-	if (!pg_has_remains(ctx) || file_exists(driver_path(ctx, PG_CREATING, path)))
+	if (!pg_has_remains(ctx) || (file_exists(driver_path(ctx, PG_CREATING, path)) && !pg_has_cluster(ctx)))
 		return ERR_OK;
-	if ((!is_retry && (rc = set_aside_data_dir(ctx, order, linked_dirs, e)) != ERR_OK) ||
+	if ((!is_retry && (rc = set_aside_data_dir(ctx, order, pg_linked_dirs, e)) != ERR_OK) ||
 	    (rc = file_write(marker, "", 0, e)) != ERR_OK ||
 	    (rc = file_write(pg_data_path(ctx, SWAP_INCOMPLETE, path), "", 0, e)) != ERR_OK)
 		return rc;

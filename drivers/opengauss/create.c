@@ -54,7 +54,8 @@ int og_create(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 		               og_flavour(ctx)->title);
 	if ((rc = driver_require_stopped(ctx, e)) != ERR_OK || (rc = og_check_alone(ctx, e)) != ERR_OK)
 		return rc;
-	if (!pg_has_cluster(ctx) || file_exists(driver_path(ctx, PG_CREATING, path)))
+	if ((!pg_has_cluster(ctx) || file_exists(driver_path(ctx, PG_CREATING, path))) &&
+	    (rc = pg_set_aside_unfinished(ctx, order, e)) == ERR_OK)
 		rc = og_initdb(ctx, e);
 	if (rc != ERR_OK || (rc = pg_check_whole(ctx, e)) != ERR_OK || (rc = pg_check_system_id(ctx, order, e)) != ERR_OK ||
 	    (rc = pg_role_read(ctx, &role, e)) != ERR_OK || (rc = og_settings_write(ctx, &role, e)) != ERR_OK)

@@ -13,6 +13,7 @@
 static const char *const statements[] = {
         og_probe_sql,
         og_lock_sql,
+        og_weak_sql,
         og_standbys_sql,
         "SELECT local_role, static_connections, db_state, detail_information FROM pg_stat_get_stream_replications()",
         "SELECT * FROM pg_stat_get_wal_receiver()",

@@ -20,7 +20,7 @@ const char og_lock_sql[] =
 	"SELECT disconn_mode, redo_finished FROM read_disable_conn_file()";
 const char og_weak_sql[] =
 	"SELECT " PG_WEAK_SETTING_SQL("true", "current_setting('synchronous_commit')") ","
-	" (SELECT setting FROM pg_settings WHERE name = 'most_available_sync'),"
+	" (SELECT setting FROM pg_settings WHERE NOT pg_is_in_recovery() AND name = 'most_available_sync'),"
 	" EXISTS (SELECT 1 FROM pg_db_role_setting WHERE " PG_WEAK_OVERRIDE_SQL ")";
 const char og_standbys_sql[] =
 	"SELECT application_name, receiver_flush_location, state, sync_state, receiver_replay_location FROM pg_stat_replication"

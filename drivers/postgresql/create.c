@@ -1,6 +1,7 @@
 #include "core/base/tool.h"
 #include "drivers/file.h"
 #include "drivers/postgresql/pg.h"
+#include "drivers/set_aside.h"
 #include "drivers/swap.h"
 
 #include <errno.h>
@@ -31,6 +32,11 @@ static int run_bootstrap(struct driver_ctx *ctx, const struct dbd_msg *order, st
 	return file_remove(path, e);
 }
 
+int pg_set_aside_unfinished(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	return pg_has_cluster(ctx) ? set_aside_data_dir(ctx, order, pg_linked_dirs, e) : ERR_OK;
+}
+
 static int make_database(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	char program[DRIVER_PATH_SIZE], marker[DRIVER_PATH_SIZE];
@@ -50,6 +56,7 @@ static int make_database(struct driver_ctx *ctx, const struct dbd_msg *order, st
 
 	driver_path(ctx, PG_CREATING, marker);
 	if ((rc = pg_find_program(ctx, "initdb", program, e)) != ERR_OK ||
+	    (rc = pg_set_aside_unfinished(ctx, order, e)) != ERR_OK ||
 	    (rc = swap_claim(ctx->inst->data_dir, marker, e)) != ERR_OK ||
 	    (rc = ctx->inst->bootstrap.command != NULL ? run_bootstrap(ctx, order, e) : tool_run(&t, NULL, e)) != ERR_OK)
 		return rc;

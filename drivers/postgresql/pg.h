@@ -245,6 +245,10 @@ bool pg_data_has(const struct driver_ctx *ctx, const char *name);
 /* postgres --single: crash recovery first when needed, then these statements, one a line. No network, no other session. */
 int pg_run_single(struct driver_ctx *ctx, const char *statements, int limit_ms, struct err *e) MUST_USE;
 
+/* create.c: before an interrupted creation is cleared away. The directory may hold a real database by now, restored by an
+ * operator or from a snapshot. */
+int pg_set_aside_unfinished(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e) MUST_USE;
+
 /* adopt.c: make sure that the database which is there can be the group's, and end its server if somebody runs one. ERR_REFUSED,
  * ERR_INVAL: that goes on. Leaves a note. */
 int pg_adopt(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e) MUST_USE;
@@ -296,6 +300,8 @@ int pg_clone(struct driver_ctx *ctx, const struct dbd_msg *order, const char *di
 int pg_check_clone(struct driver_ctx *ctx, const struct dbd_msg *order, const char *dir, struct err *e) MUST_USE;
 
 /* tablespace.c */
+/* The symbolic links in a data directory that lead to more of its data, for set_aside.h. */
+extern const char *const pg_linked_dirs[];
 struct pg_spaces {
 	unsigned count;
 	char path[PG_SPACES_MAX][PG_SPACE_SIZE];

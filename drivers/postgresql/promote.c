@@ -14,7 +14,7 @@
 #define BLOCKERS_MS      200
 
 /* Sync members first: the server must know them before it accepts its first write. */
-static int set_role(struct driver_ctx *ctx, const struct dbd_msg *order, struct pg_role *role, struct err *e)
+static int set_role(struct driver_ctx *ctx, const struct dbd_msg *order, bool is_standby, struct pg_role *role, struct err *e)
 {
 	bool has_changed;
 	int rc;
@@ -22,7 +22,7 @@ static int set_role(struct driver_ctx *ctx, const struct dbd_msg *order, struct 
 	if ((rc = pg_role_read(ctx, role, e)) != ERR_OK || (rc = pg_role_set_sync(role, order, e)) != ERR_OK)
 		return rc;
 	role->upstream[0] = '\0';
-	if (order->report.timeline > pg_timelines_newest_begun(ctx))
+	if (is_standby && order->report.timeline > pg_timelines_newest_begun(ctx))
 		role->timeline = order->report.timeline;
 	if ((rc = pg_durability_reset(ctx, role->sync_members[0] != '\0', e)) != ERR_OK ||
 	    (rc = pg_role_write(ctx, role, &has_changed, e)) != ERR_OK || (rc = pg_role_reload(ctx, role, e)) != ERR_OK)
@@ -114,7 +114,8 @@ int pg_promote(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *
 		rc = pg_check_system_id(ctx, order, e);
 	if (rc != ERR_OK || (rc = pg_is_standby(ctx, &is_standby, e)) != ERR_OK ||
 	    (is_standby && (rc = pg_logical_judge(ctx, order->epoch, e)) != ERR_OK) ||
-	    (is_standby && (rc = make_whole(ctx, order, e)) != ERR_OK) || (rc = set_role(ctx, order, &role, e)) != ERR_OK)
+	    (is_standby && (rc = make_whole(ctx, order, e)) != ERR_OK) ||
+	    (rc = set_role(ctx, order, is_standby, &role, e)) != ERR_OK)
 		return rc;
 	if (is_standby &&
 	    ((rc = pg_timelines_take(ctx, order->report.timeline, e)) != ERR_OK || (rc = promote_standby(ctx, e)) != ERR_OK))

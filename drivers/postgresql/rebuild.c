@@ -4,6 +4,7 @@
 #include "drivers/postgresql/pg.h"
 #include "drivers/set_aside.h"
 #include "drivers/swap.h"
+#include "drivers/tree.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -15,8 +16,6 @@
 
 #define BTRFS_MAGIC 0x9123683E
 #define ZFS_MAGIC   0x2fc12fc1
-
-static const char *const linked_dirs[] = {"pg_wal", "pg_tblspc/*", NULL};
 
 /* About; 0: the peer does not say. */
 static uint64_t read_size(PGconn *conn, const char *sql)
@@ -121,7 +120,10 @@ static int check_room(const struct driver_ctx *ctx, uint64_t bytes, struct err *
 
 static bool must_set_aside(struct driver_ctx *ctx, const struct dbd_msg *order)
 {
-	return (pg_has_remains(ctx) || pg_data_has(ctx, "base")) && !pg_log_is_on_peer(ctx, order);
+	const struct tree data = {ctx->inst->data_dir, NULL};
+	uint64_t bytes;
+
+	return (tree_measure(&data, NULL, &bytes, NULL) != ERR_OK || bytes > 0) && !pg_log_is_on_peer(ctx, order);
 }
 
 int pg_rebuild(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
@@ -135,7 +137,7 @@ int pg_rebuild(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *
 	if ((rc = driver_require_stopped(ctx, e)) != ERR_OK || (rc = pg_role_read(ctx, &role, e)) != ERR_OK ||
 	    (rc = pg_role_set_upstream(&role, order, e)) != ERR_OK || (rc = check_peer(ctx, order, &size, e)) != ERR_OK ||
 	    (rc = prepare_dir(ctx, clone, e)) != ERR_OK || (rc = check_room(ctx, size.main_bytes, e)) != ERR_OK ||
-	    (must_set_aside(ctx, order) && (rc = set_aside_check_space(ctx, linked_dirs, e)) != ERR_OK))
+	    (must_set_aside(ctx, order) && (rc = set_aside_check_space(ctx, pg_linked_dirs, e)) != ERR_OK))
 		return rc;
 	meter_start(clone, "pg_wal", size.bytes);
 	rc = pg_clone(ctx, order, clone, e);
@@ -145,7 +147,7 @@ int pg_rebuild(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *
 	if (rc == ERR_OK)
 		rc = driver_require_stopped(ctx, e);
 	if (rc == ERR_OK && must_set_aside(ctx, order))
-		rc = set_aside_data_dir(ctx, order, linked_dirs, e);
+		rc = set_aside_data_dir(ctx, order, pg_linked_dirs, e);
 	if (rc != ERR_OK) {
 		if (file_remove_tree(clone, true, NULL) != ERR_OK)
 			return err_wrap(e, "(could not remove \"%s\")", clone);

@@ -14,6 +14,8 @@
 #define NEW_DIR ".mha-new"
 #define OLD_DIR ".mha-old"
 
+const char *const pg_linked_dirs[] = {"pg_wal", "pg_xlog", "pg_tblspc/*", NULL};
+
 static int list_spaces(PGconn *conn, struct pg_spaces *ret, struct err *e)
 {
 	PGresult *r;

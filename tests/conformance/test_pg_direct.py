@@ -56,6 +56,7 @@ def test_a_second_attempt_continues_on_the_ordered_timeline(user, node):  # noqa
     wait_holds(user, old, 2)
 
 
+@pytest.mark.long
 def test_a_timeline_without_any_record_is_reported_and_begun_again(user, node):  # noqa: F811
     """The state after a crash right behind the writing of the history file."""
     p = first_primary(node)

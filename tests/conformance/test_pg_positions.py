@@ -147,6 +147,7 @@ DAMAGE = [(lambda n: overwrite(n.data + "/global/pg_control"), FAULT_NO_POSITION
           (lambda n: open(n.dir + "/state/dbd/main/rewinding", "wb").close(), FAULT_INCOMPLETE, "interrupted")]
 
 
+@pytest.mark.long
 def test_damaged_files_are_a_fault_and_are_set_aside_by_the_rebuild(user, node):  # noqa: F811
     p = primary(node)
     n = replica(node, p, 2)

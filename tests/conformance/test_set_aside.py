@@ -125,6 +125,7 @@ def test_rows_and_tablespaces_that_a_rebuild_replaces_are_recovered(user, node):
 
 
 @only("postgresql")
+@pytest.mark.long
 @pytest.mark.skipif(os.geteuid() != 0, reason="mounts a file system")
 def test_without_space_nothing_changes_and_the_error_names_the_way_out(user, node):
     mount = 'mount -t tmpfs -o size=8m,mode=777 none /mnt && exec "$@"'
@@ -139,6 +140,16 @@ def test_without_space_nothing_changes_and_the_error_names_the_way_out(user, nod
     subprocess.run(["nsenter", "-m", "-t", str(old.proc.pid), "mount", "-t", "tmpfs", "-o", "size=300m,mode=777", "none", "/mnt"], check=True)
     old.do(REBUILD, **new.peer())
     assert glob.glob("/proc/%d/root/mnt/main-*-data/global/pg_control" % old.proc.pid)
+
+
+@only("postgresql")
+@pytest.mark.long
+def test_an_outdated_marker_of_an_interrupted_creation_destroys_no_database(user, node):
+    p = first(node, user)
+    p.do(STOP, mode=FAST)
+    open(p.dir + "/state/dbd/main/creating", "wb").close()
+    p.do(CREATE)
+    assert "INSERT INTO public.t" in follow_runbook(p, "From a data directory", ENTRY=entry_of(p))
 
 
 def make_older(path, days):
