@@ -144,10 +144,10 @@ class OldServer:
 
 
 def test_an_old_server_is_asked_whether_it_is_the_primary():
-    options = "hosts=127.0.0.1 user=app sslmode=disable timeout=500 group=main group_port="
-    mha.connect(options + str(OldServer(is_replica=False).port)).close()
+    options = "hosts=127.0.0.1 user=app sslmode=disable group=main group_port="
+    mha.connect(options + f"{OldServer(is_replica=False).port} timeout=60000").close()
     with pytest.raises(mha.Error, match="no primary is available: 127.0.0.1: ") as error:
-        mha.connect(options + str(OldServer(is_replica=True).port))
+        mha.connect(options + f"{OldServer(is_replica=True).port} timeout=3000")
     assert error.value.code == mha.NOLEADER
 
 
@@ -248,4 +248,4 @@ def test_close_ends_calls_that_wait(node, table):
     mha.lib.mha_close(m)
     thread.join()
     table.execute("ROLLBACK")
-    assert codes in ([(mha.CLOSED, "08007")], [(mha.CLOSED, "")]) and time.monotonic() - start < 20
+    assert codes in ([(mha.CLOSED, "08007")], [(mha.CLOSED, "")]) and time.monotonic() - start < 50

@@ -678,9 +678,9 @@ def test_a_link_that_comes_back_is_announced_on(net):
     net.a.start_vipd()
     net.a.echo()
     control = net.a.control()
-    control.lease(ms=25000)
     watch = ArpWatch(net.c)
-    watch.listen(30, count=12)
+    control.lease(ms=25000)
+    assert len(watch.listen(10, count=12)) == 12
     port = f"{net.a.ns}p"
     run("ip", "link", "set", port, "down")
     # The kernel reports a lost carrier up to a second later, and not at all if it is back by then.
