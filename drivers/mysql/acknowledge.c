@@ -1,12 +1,12 @@
 /* A replica acknowledges a transaction only when it arrives. If the connection breaks just then, or the replica becomes
- * synchronous later, the commit waits although the replica has it. */
+ * synchronous later, the commit waits although the replica has it. Both servers take the offset from which a semi-synchronous
+ * client requests the log as acknowledged. A replica that uses GTIDs names no offset, so the request is made here for it. */
 #include "drivers/mysql/acknowledge.h"
 
 #include "drivers/mysql/my.h"
 
 #include <errno.h>
 #include <poll.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <sys/socket.h>
 
@@ -18,6 +18,7 @@
 struct log_place {
 	char file[NAME_SIZE];
 	unsigned long long offset;
+	uint32_t server_id;
 };
 
 /* How far the replica has read this server's binary log. With sync_relay_log=1 that is on its disk. */
@@ -28,6 +29,7 @@ static int read_place(struct driver_ctx *ctx, const char *user, const struct cal
 	MYSQL_RES *r = NULL;
 	MYSQL_ROW row = NULL;
 	long long own_id = 0;
+	struct buf id = {0};
 	MYSQL *conn;
 	int rc = my_query_number(ctx, "SELECT @@global.server_id", &own_id, e);
 
@@ -37,11 +39,18 @@ static int read_place(struct driver_ctx *ctx, const char *user, const struct cal
 		row = mysql_fetch_row(r);
 	if (row != NULL && strcmp(my_field(r, row, f->io_running), "Yes") == 0 &&
 	    strcmp(my_field(r, row, f->source_user), user) == 0 &&
-	    strtoll(my_field(r, row, "Master_Server_Id"), NULL, 10) == own_id) {
-		str_copy(ret->file, sizeof ret->file, my_field(r, row, "Master_Log_File"));
-		ret->offset = strtoull(my_field(r, row, "Read_Master_Log_Pos"), NULL, 10);
+	    strtoll(my_field(r, row, f->is_mariadb ? "Master_Server_Id" : "Source_Server_Id"), NULL, 10) == own_id) {
+		str_copy(ret->file, sizeof ret->file, my_field(r, row, f->is_mariadb ? "Master_Log_File" : "Source_Log_File"));
+		ret->offset =
+		        strtoull(my_field(r, row, f->is_mariadb ? "Read_Master_Log_Pos" : "Read_Source_Log_Pos"), NULL, 10);
 	}
 	mysql_free_result(r);
+	/* MySQL counts acknowledgements by server id. MariaDB needs one only, and would disconnect a replica with the same id.
+	 */
+	if (rc == ERR_OK && !f->is_mariadb &&
+	    (rc = my_text(conn, "SELECT @@global.server_id", MY_QUERY_MS, &id, e)) == ERR_OK && id.data != NULL)
+		ret->server_id = (uint32_t)strtoul(id.data, NULL, 10);
+	buf_done(&id);
 	mysql_close(conn);
 	return rc;
 }
@@ -53,8 +62,10 @@ static int request_dump(MYSQL *conn, const struct log_place *from, struct err *e
 	unsigned char packet[4 + DUMP_FIXED_SIZE + NAME_SIZE] = {(unsigned char)(size - 4), 0, 0, 0, COM_DUMP_BINLOG};
 	struct pollfd p = {call_socket(conn), POLLIN, 0};
 
-	for (i = 0; i < 4; i++)
+	for (i = 0; i < 4; i++) {
 		packet[5 + i] = (unsigned char)(from->offset >> (8 * i));
+		packet[11 + i] = (unsigned char)(from->server_id >> (8 * i));
+	}
 	packet[9] = DUMP_NON_BLOCK;
 	memcpy(packet + 4 + DUMP_FIXED_SIZE, from->file, name_len);
 	if (send(p.fd, packet, size, MSG_NOSIGNAL) != (ssize_t)size)
@@ -65,46 +76,21 @@ static int request_dump(MYSQL *conn, const struct log_place *from, struct err *e
 	return ERR_OK;
 }
 
-/* MariaDB takes the offset from which a semi-synchronous client requests the log as acknowledged. A replica that uses GTIDs
- * requests the beginning of a file, so the request is made here, with the replica's offset. */
-static int acknowledge_by_request(struct driver_ctx *ctx, const char *user, const struct call_address *replica, struct err *e)
+int acknowledge_again(struct driver_ctx *ctx, const char *node, const struct call_address *replica, struct err *e)
 {
+	static const char introduce[] = "SET @rpl_semi_sync_slave=1, @rpl_semi_sync_replica=1, @mariadb_slave_capability=4, "
+	                                "@master_binlog_checksum=@@global.binlog_checksum, "
+	                                "@source_binlog_checksum=@@global.binlog_checksum";
 	struct log_place place = {0};
+	char user[MY_USER_SIZE];
 	MYSQL *conn;
-	int rc = read_place(ctx, user, replica, &place, e);
+	int rc = read_place(ctx, my_sync_user(node, user), replica, &place, e);
 
 	if (rc != ERR_OK || place.file[0] == '\0' || place.offset > UINT32_MAX ||
 	    (rc = my_open_own(ctx, MY_QUERY_MS, &conn, e)) != ERR_OK)
 		return rc;
-	rc = my_run(conn,
-	            "SET @rpl_semi_sync_slave=1, @master_binlog_checksum=@@global.binlog_checksum, @mariadb_slave_capability=4",
-	            MY_QUERY_MS, NULL, e);
-	if (rc == ERR_OK)
+	if ((rc = my_run(conn, introduce, MY_QUERY_MS, NULL, e)) == ERR_OK)
 		rc = request_dump(conn, &place, e);
 	mysql_close(conn);
 	return rc;
-}
-
-/* MySQL takes the transactions that it skips for a connecting replica as acknowledged. */
-static int acknowledge_by_reconnect(struct driver_ctx *ctx, const char *user, struct err *e)
-{
-	char sql[192];
-	long long id = 0;
-	int rc;
-
-	snprintf(sql, sizeof sql,
-	         "SELECT MAX(id) FROM information_schema.processlist WHERE command LIKE 'Binlog Dump%%' AND user = '%s'", user);
-	if ((rc = my_query_number(ctx, sql, &id, e)) != ERR_OK || id == 0)
-		return rc;
-	snprintf(sql, sizeof sql, "KILL %lld", id);
-	return my_query(ctx, sql, MY_QUERY_MS, NULL, e);
-}
-
-int acknowledge_again(struct driver_ctx *ctx, const char *node, const struct call_address *replica, struct err *e)
-{
-	char user[MY_USER_SIZE];
-
-	my_sync_user(node, user);
-	return my_of(ctx)->f->is_mariadb ? acknowledge_by_request(ctx, user, replica, e)
-	                                 : acknowledge_by_reconnect(ctx, user, e);
 }

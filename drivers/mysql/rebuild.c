@@ -110,30 +110,38 @@ static int start_to_rewind(struct driver_ctx *ctx, const struct dbd_msg *order, 
 	return rc == ERR_OK ? my_start_fenced(ctx, order, is_saved ? truncating : NULL, e) : rc;
 }
 
-static int compare(struct driver_ctx *ctx, const struct dbd_msg *order, bool *ret_has_parted, struct err *e)
+static int compare_running(struct driver_ctx *ctx, const struct dbd_msg *order, const struct my_role *role,
+                           const struct gtid_set *theirs, bool *ret_has_parted, struct err *e)
 {
-	struct gtid_set own = {0}, theirs = {0};
-	int rc = my_own_history(ctx, &own, e);
+	struct gtid_set own = {0};
+	int rc = start_to_rewind(ctx, order, role, e);
 
-	if (rc == ERR_OK && (rc = peer_history(ctx, order, &theirs, e)) == ERR_OK)
-		*ret_has_parted = !gtid_is_within(&own, &theirs, NULL);
+	if (rc != ERR_OK)
+		return rc;
+	if ((rc = my_own_history(ctx, &own, e)) == ERR_OK)
+		*ret_has_parted = !gtid_is_within(&own, theirs, NULL);
 	gtid_done(&own);
-	gtid_done(&theirs);
-	return rc;
+	return my_stop_and_wait(ctx, rc == ERR_OK ? e : NULL) != ERR_OK && rc == ERR_OK ? (int)e->code : rc;
 }
 
-/* MySQL commits everything in its log when it starts, so a log that has too much saves starting it. An unreadable log, or an
- * unreachable peer, is left to the comparison that follows the start. */
-static bool has_parted_in_log(struct driver_ctx *ctx, const struct dbd_msg *order)
+/* The server is started only if its logs cannot be read, or if MariaDB's recovery may remove what is too much. GTIDs that MySQL
+ * has in no file are found before it is attached, and are in MY_BASE for the next rewind. */
+static int compare(struct driver_ctx *ctx, const struct dbd_msg *order, const struct my_role *role, bool *ret_has_parted,
+                   struct err *e)
 {
+	const char *dir = ctx->inst->data_dir;
 	struct binlog_state log = {0};
 	struct gtid_set theirs = {0};
-	bool has = !my_of(ctx)->f->is_mariadb && binlog_read(ctx->inst->data_dir, &log, NULL) == ERR_OK &&
-	           peer_history(ctx, order, &theirs, NULL) == ERR_OK && !gtid_is_within(&log.set, &theirs, NULL);
+	bool is_read = my_read_base(ctx, &log.set, NULL) == ERR_OK && binlog_read(dir, &log, NULL) == ERR_OK &&
+	               binlog_read_relay(dir, &log, NULL) == ERR_OK;
+	int rc = peer_history(ctx, order, &theirs, e);
 
+	*ret_has_parted = !is_read || !gtid_is_within(&log.set, &theirs, NULL);
+	if (rc == ERR_OK && *ret_has_parted && (!is_read || my_of(ctx)->f->is_mariadb))
+		rc = compare_running(ctx, order, role, &theirs, ret_has_parted, e);
 	gtid_done(&log.set);
 	gtid_done(&theirs);
-	return has;
+	return rc;
 }
 
 /* These servers cannot take a commit back, so a former primary that has one too many becomes a copy of the peer. */
@@ -150,18 +158,12 @@ int my_rewind(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 	int rc;
 
 	if ((rc = driver_require_stopped(ctx, e)) != ERR_OK || (rc = my_check_system_id(ctx, order, e)) != ERR_OK ||
-	    (rc = my_role_read(ctx, &role, e)) != ERR_OK || (rc = my_role_set_upstream(&role, order, e)) != ERR_OK)
+	    (rc = my_check_whole(ctx, e)) != ERR_OK || (rc = my_role_read(ctx, &role, e)) != ERR_OK ||
+	    (rc = my_role_set_upstream(&role, order, e)) != ERR_OK)
 		return rc;
 	if (fault_get(ctx, MY_FAULT_PURGED, NULL, 0))
 		return my_rebuild(ctx, order, e); /* replication cannot bring it up to date */
-	if (has_parted_in_log(ctx, order))
-		return replace(ctx, order, e);
-	if ((rc = start_to_rewind(ctx, order, &role, e)) != ERR_OK)
+	if ((rc = compare(ctx, order, &role, &has_parted, e)) != ERR_OK)
 		return rc;
-	rc = compare(ctx, order, &has_parted, e);
-	if (my_stop_and_wait(ctx, rc == ERR_OK ? e : NULL) != ERR_OK && rc == ERR_OK)
-		rc = (int)e->code;
-	if (rc == ERR_OK)
-		rc = has_parted ? replace(ctx, order, e) : my_role_write(ctx, &role, e);
-	return rc;
+	return has_parted ? replace(ctx, order, e) : my_role_write(ctx, &role, e);
 }

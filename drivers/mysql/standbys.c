@@ -111,12 +111,6 @@ static int look_for_stuck(struct driver_ctx *ctx, const struct my_role *role, ui
 	return rc;
 }
 
-/* The wait grows: a MySQL replica needs a moment to connect again. */
-static bool is_time_to_release(unsigned looks)
-{
-	return looks == STUCK_LOOKS || (looks > 0 && looks % (5 * STUCK_LOOKS) == 0);
-}
-
 static void release_commits(struct driver_ctx *ctx, MYSQL_RES *r, MYSQL_ROW row)
 {
 	struct call_address replica = address_of(ctx, r, row);
@@ -160,7 +154,7 @@ int my_note_standbys(struct driver_ctx *ctx, const struct my_role *role, struct 
 		is_sync = my_is_member(role, node) && users.data != NULL && strstr(users.data, user) != NULL;
 		if (is_sync && count < DBD_MAX_STANDBYS)
 			members[count++] = has;
-		if (is_sync && is_time_to_release(my_of(ctx)->stuck))
+		if (is_sync && my_of(ctx)->stuck % (STUCK_LOOKS + 1) == STUCK_LOOKS)
 			release_commits(ctx, r, row);
 		buf_printf(&notes, "%s %" PRIu64 " %d\n", node, has, is_sync);
 	}

@@ -207,7 +207,7 @@ def test_commits_that_a_new_member_has_are_released_without_a_gap(user, node):  
     p.do(SYNC_SET, sync_members="n2", sync_count=1)
     p.wait(lambda r: not any(w.is_alive() for w in writers), 60)
     assert user.holds(p) == 5
-    assert user.engine == "mysql" or "repeating its acknowledgement" in p.log()
+    assert "repeating its acknowledgement" in p.log()
     assert run(p, "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_%_no_times'")[0][1] == "0"
 
 

@@ -99,6 +99,7 @@ def kill_and_switch_back(lab, writers):
     if lab.wait_primary(seconds=PATIENCE_S) == old:
         return None
     seconds = time.monotonic() - start
+    check_every_node(lab, writers.acknowledged)  # a switchover to a node that is still catching up would be abandoned
     switch_to(lab, old)
     writers.wait_writing()
     lab.wait_redundant(PATIENCE_S)
