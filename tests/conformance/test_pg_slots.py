@@ -43,8 +43,9 @@ def test_a_logical_slot_is_never_made_anew_behind_its_consumers_back(user, node)
     configure(p, "version 1\n" + LOGICAL)
     p.do(STOP, mode=FAST)
     p.promote(1)
-    for line, reason in ((LOGICAL + "all slot cdc logical nothing 1 postgres\n", b'no plugin "nothing"'),
-                         (LOGICAL + "all slot cdc logical pgoutput 1 no'where\n", b"no database \"no'where\""), (cdc(1), b"require wal_level=logical")):
+    for line, reason in ((LOGICAL + "all slot cdc logical nothing 1 postgres\n", b'plugin "nothing" does not exist'),
+                         (LOGICAL + "all slot cdc logical pgoutput 1 no'where\n", b"database \"no'where\" does not exist"),
+                         (cdc(1), b"require wal_level=logical")):
         put_document(p, "candidate", "version 2\n" + line)
         refused = p.ask(CONFIG_TRY)
         assert refused.rc != OK and reason in refused.text, refused.text

@@ -630,7 +630,7 @@ def test_a_clone_is_taken_from_the_named_replica_when_that_can_be(user, node):
     p = primary(node)
     user.write(p)
     n3 = replica(node, p, 3, lines=["clone: {from: n2}"])  # n2 does not run
-    assert "from node \\\"n1\\\"" in n3.log()
+    assert "using node \\\"n1\\\"" in n3.log()
     assert user.holds(n3) == 1
 
 

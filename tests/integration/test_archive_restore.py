@@ -76,6 +76,8 @@ def restored_rows(work, name):
 
 def fail_over(lab, work):
     for row in range(1, FAILOVERS + 1):
+        # pg_receivewal cannot resume on a timeline that ends exactly at a segment boundary, as it would after wait_saved.
+        sql(lab, "SELECT pg_logical_emit_message(true, 'test', 'x')")
         old = lab.primary()
         lab.crash(old)
         lab.wait_primary(old)
