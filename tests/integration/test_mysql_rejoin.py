@@ -2,6 +2,7 @@
 
 import itertools
 import os
+import tempfile
 import threading
 import time
 
@@ -111,7 +112,8 @@ def kill_and_switch_back(lab, writers):
 def test_every_node_has_every_acknowledged_row(engine, rounds):
     if why_not(engine):
         pytest.skip(why_not(engine))
-    with Lab(nodes=3, profile="relaxed", engine=engine) as lab:
+    # On a disk: in /dev/shm MariaDB maps its redo log, so a killed server loses no commit record and recovery truncates nothing.
+    with Lab(tempfile.mkdtemp(prefix="mha-lab-", dir="/var/tmp"), nodes=3, profile="relaxed", engine=engine) as lab:
         lab.database_sql(lab.vip, "CREATE TABLE rounds (id bigint PRIMARY KEY)")
         lab.wait_redundant(PATIENCE_S)
         with Writers(lab) as writers:
