@@ -21,8 +21,8 @@
 #define NODE_SQL_CAP  32
 
 #define EMBEDDED_TEXT                                                                                                          \
-	"%s holds the data that an application kept for itself: `mha-shell cluster init` makes a cluster of it; to throw it "  \
-	"away, stop mhad and empty that directory"
+	"%s contains an application's embedded store: `mha-shell cluster init` turns it into a cluster; to discard "           \
+	"it, stop mhad and empty that directory"
 
 struct listener {
 	void (*cb)(void *arg, const struct node_leader *l);
@@ -152,7 +152,7 @@ static int settle_alone(struct node *n, struct err *e)
 		others += !c->nodes[i].is_removed && strcmp(c->nodes[i].name, id->name) != 0;
 	if (id->state == IDENTITY_JOINING || (id->state == IDENTITY_MEMBER && others > 0))
 		return err_set(e, ERR_INVAL,
-		               "%s belongs to a member of cluster \"%s\", which has other nodes: use it through mhad",
+		               "%s belongs to a member of cluster \"%s\", which has other nodes: access it through mhad",
 		               n->disk.dir, id->cluster);
 	if (id->state != IDENTITY_FRESH)
 		return 0;
@@ -183,7 +183,7 @@ static int start_node(struct node *n, uv_loop_t *loop, const struct config *c, s
 		if (node_is_member(n))
 			rc = start_dqlite(n, e);
 		else
-			log_info("store", "node %llu is not initialised: it waits for CALL mha_init or CALL mha_join",
+			log_info("store", "node %llu is not initialized: waiting for CALL mha_init or CALL mha_join",
 			         (unsigned long long)node_id(n));
 	}
 	if (rc != 0) {
@@ -287,10 +287,10 @@ int node_init_begin(struct node *n, const char *cluster, const char *uuid, const
 	if (rc != 0)
 		return rc;
 	if (node_is_member(n))
-		return err_set(e, ERR_REFUSED, "node \"%s\" belongs to cluster \"%s\" (%s) already", id->name, id->cluster,
+		return err_set(e, ERR_REFUSED, "node \"%s\" already belongs to cluster \"%s\" (%s)", id->name, id->cluster,
 		               id->cluster_uuid);
 	if (id->state == IDENTITY_INITIALISING)
-		return err_set(e, ERR_REFUSED, "node \"%s\" is being initialised already: wait for the end of that", id->name);
+		return err_set(e, ERR_REFUSED, "node \"%s\" is already being initialized: wait for that to finish", id->name);
 	if (id->state == IDENTITY_EMBEDDED)
 		return err_set(e, ERR_REFUSED, EMBEDDED_TEXT, n->disk.dir);
 	rc = check_cluster(n, cluster, e);
@@ -373,7 +373,7 @@ int node_connect(struct node *n, const char *address, const char *preface, int *
 	int rc = n->dqlite == NULL || n->is_alone ? ENOTCONN
 	                                          : front_connect(node_dqlite_front(n->dqlite), address, preface, ret_fd);
 
-	return rc == 0 ? 0 : err_set(e, ERR_UNREACHABLE, "%s cannot be reached: %s", address, strerror(rc));
+	return rc == 0 ? 0 : err_set(e, ERR_UNREACHABLE, "could not connect to %s: %s", address, strerror(rc));
 }
 
 /* --- what others ask --- */

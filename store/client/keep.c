@@ -96,7 +96,8 @@ void keep_take(struct keep *k, int64_t now_ms, const struct dbd_msg *m)
 	if (m->report.last_error[0] != '\0')
 		(void)err_set(&why, ERR_IO, "%s", m->report.last_error);
 	else
-		(void)err_set(&why, ERR_IO, "the server was stopped: this program had stood still for %d s", LEASE_MS / 1000);
+		(void)err_set(&why, ERR_IO, "the server was stopped because this application was unresponsive for %d s",
+		              LEASE_MS / 1000);
 	fail(k, now_ms, &why, false);
 }
 
@@ -138,7 +139,7 @@ static bool bring_up(struct keep *k, int64_t now_ms, struct dbd_msg *ret)
 		return true;
 	}
 	if (r->process == DBD_PROC_ABSENT && r->promoted_epoch > 0) {
-		(void)err_set(&gone, ERR_NOTFOUND, "the data directory is gone: mount it or restore it");
+		(void)err_set(&gone, ERR_NOTFOUND, "the data directory is missing: mount or restore it");
 		fail(k, now_ms, &gone, true);
 		return false;
 	}
@@ -158,7 +159,7 @@ bool keep_step(struct keep *k, int64_t now_ms, struct dbd_msg *ret)
 	if (k->state == KEEP_SERVING && now_ms - k->serving_ms > STABLE_MS)
 		k->failures = 0;
 	if (k->state == KEEP_SERVING && is_hung(k, now_ms)) {
-		(void)err_set(&hung, ERR_TIMEOUT, "the server has not answered for %d s", HUNG_MS / 1000);
+		(void)err_set(&hung, ERR_TIMEOUT, "the server has not responded for %d s", HUNG_MS / 1000);
 		k->is_hung = true;
 		fail(k, now_ms, &hung, false);
 	}

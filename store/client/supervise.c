@@ -94,10 +94,10 @@ static void tell_news(struct supervisor *s)
 	if (news == KEEP_SERVES) {
 		write_event(s, "primary", "info", "the server is up");
 	} else if (news == KEEP_IS_DOWN) {
-		snprintf(text, sizeof text, "%s -> it is started again", why.text);
+		snprintf(text, sizeof text, "%s; restarting the server", why.text);
 		write_event(s, "failover", "warning", text);
 	} else {
-		snprintf(text, sizeof text, "%s -> it is not started any more: mend this, then open the directory again",
+		snprintf(text, sizeof text, "%s; the server will not be restarted: fix the problem and reopen the directory",
 		         why.text);
 		write_event(s, "given_up", "critical", text);
 	}
@@ -190,7 +190,7 @@ static void reap_dbd(struct supervisor *s)
 	if (waitpid(s->dbd.pid, &status, 0) == s->dbd.pid)
 		(void)spawn_describe_status(status, how);
 	read_log(s);
-	(void)err_set(&why, ERR_IO, "mha-dbd has ended: %s", s->said[0] != '\0' ? s->said : how);
+	(void)err_set(&why, ERR_IO, "mha-dbd exited: %s", s->said[0] != '\0' ? s->said : how);
 	lose_dbd(s, &why, WIFEXITED(status) && WEXITSTATUS(status) == CONFIG_BAD);
 }
 
@@ -320,20 +320,22 @@ static int load_config(struct supervisor *s, const char *state_dir)
 	char path[PATH_MAX];
 
 	if (realpath(s->mha->options.supervise, s->file) == NULL)
-		return fail(MHA_ENOTFOUND, "supervise: %s cannot be read: %s", s->mha->options.supervise, strerror(errno));
+		return fail(MHA_ENOTFOUND, "supervise: could not read %s: %s", s->mha->options.supervise, strerror(errno));
 	if (kernel_check(&e) != ERR_OK || config_load(s->file, &s->config, &e) != ERR_OK)
 		return fail_err(&e);
 	if (s->config->instances_count != 1)
-		return fail(MHA_EINVAL, "%s: instances: there are %u, it must be one", s->file, s->config->instances_count);
+		return fail(MHA_EINVAL, "%s: instances has %u entries, but exactly one is required", s->file,
+		            s->config->instances_count);
 	s->inst = &s->config->instances[0];
 	if (realpath(s->config->state_dir, path) == NULL || strcmp(path, state_dir) != 0)
-		return fail(MHA_EINVAL, "%s: state_dir: \"%s\" is not the directory that is opened, %s", s->file,
+		return fail(MHA_EINVAL, "%s: state_dir \"%s\" does not match the opened directory %s", s->file,
 		            s->config->state_dir, state_dir);
 	if (bin_dir_resolve(s->config, &s->config->instances[0], &e) != ERR_OK)
 		return fail_err(&e);
 	/* mha-dbd runs as another user and has a part of it; mhad opens it in the same way. The store's part stays closed. */
 	if (geteuid() == 0 && s->inst->os_user != NULL && chmod(path, 0755) != 0)
-		return fail(MHA_ESYSTEM, "%s cannot be opened to %s: %s", path, s->inst->os_user, strerror(errno));
+		return fail(MHA_ESYSTEM, "could not make %s accessible to user %s: %s", path, s->inst->os_user,
+		            strerror(errno));
 	return MHA_OK;
 }
 
@@ -348,7 +350,7 @@ static int start_thread(struct supervisor *s)
 	if (rc == 0)
 		return MHA_OK;
 	close_fd(&s->wake_fd);
-	return fail(MHA_ESYSTEM, "the supervisor's thread cannot be started: %s", strerror(rc));
+	return fail(MHA_ESYSTEM, "could not start the supervisor thread: %s", strerror(rc));
 }
 
 static int wait_for_database(struct supervisor *s)

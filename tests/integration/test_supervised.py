@@ -157,7 +157,7 @@ def test_a_hung_server_is_started_anew(appliance):
     hung = appliance.postmaster()
     for pid in [hung, *map(int, subprocess.run(["pgrep", "-P", str(hung)], capture_output=True, text=True, check=True).stdout.split())]:
         os.kill(pid, signal.SIGSTOP)
-    appliance.hears("main answers", "down: the server has not answered for 15 s", "up")
+    appliance.hears("main answers", "down: the server has not responded for 15 s", "up")
     assert appliance.sql("SELECT 1") == [(1,)] and not is_running(hung)
 
 
@@ -166,7 +166,7 @@ def test_a_server_that_dies_again_and_again_is_given_up(appliance):
     for number in range(5):
         os.kill(appliance.postmaster(), signal.SIGKILL)
         wait_for(lambda n=number: len(appliance.said) >= 3 + 2 * n or appliance.said[-1].startswith("given up"), "it to be up again", 60)
-    appliance.hears("main", *["down", "up"] * 4, "given up: the server exited unexpectedly (signal 9 (Killed)): see its server.log -> it is not started any more")
+    appliance.hears("main", *["down", "up"] * 4, "given up: the server exited unexpectedly (signal 9 (Killed)): see its server.log; the server will not be restarted")
 
 
 def test_what_cannot_work_is_said_at_once(appliance):
@@ -176,9 +176,9 @@ def test_what_cannot_work_is_said_at_once(appliance):
     config = appliance.folder / "node.yaml"
     whole = config.read_text()
     config.write_text(whole.replace("/state", "/elsewhere"))
-    appliance.start().hears(f'{config}: state_dir: "{appliance.folder}/elsewhere" is not the directory that is opened')
+    appliance.start().hears(f'{config}: state_dir "{appliance.folder}/elsewhere" does not match the opened directory')
     config.write_text(whole + "user: nobody-of-that-name\n")
-    appliance.start().hears('group main: mha-dbd has ended: cannot start: user: the OS user "nobody-of-that-name" does not exist')
+    appliance.start().hears('group main: mha-dbd exited: cannot start: user: the OS user "nobody-of-that-name" does not exist')
     (appliance.folder / "mha-dbd").unlink()
     appliance.start().hears(f'group main: could not execute "{appliance.folder}/mha-dbd": No such file or directory')
 
