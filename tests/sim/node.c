@@ -213,7 +213,9 @@ static void run_ctl_action(struct world *w, int node, const struct action *a)
 		break;
 	case ACTION_WARN:
 		LOG(w, node, "warns: %s", a->text);
-		if (w->scenario == SCENARIO_NONE && strstr(a->text, "rolled back") != NULL)
+		/* A host that crashes right after a rewind, before its lowered mark is stored, is reported as well. */
+		if (w->scenario == SCENARIO_NONE && strstr(a->text, "rolled back") != NULL &&
+		    !w->hosts[a->node].servers[group_index(a->group)].is_copied)
 			violate(w, "false alarm: %s", a->text);
 		break;
 	case ACTION_TRANSFER:

@@ -391,8 +391,12 @@ static void store_marks(struct world *w, int node)
 	for (int g = 0; g < w->group_count; g++) {
 		const struct mark *marks = ctl_take_marks(h->ctl, (size_t)g);
 
-		if (marks != NULL)
-			memcpy(w->store.rec[g].marks, marks, sizeof w->store.rec[g].marks);
+		if (marks == NULL)
+			continue;
+		memcpy(w->store.rec[g].marks, marks, sizeof w->store.rec[g].marks);
+		for (int i = 0; i < w->node_count; i++)
+			if (marks[i].high.position <= w->hosts[i].servers[g].has.pos)
+				w->hosts[i].servers[g].is_copied = false;
 	}
 }
 

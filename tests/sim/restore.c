@@ -133,6 +133,19 @@ static void on_blackout(void *world, const struct sim_event *e)
 		host_boot(w, (e->a + i) % w->node_count);
 }
 
+/* The primary and a replica lose power, and the replica comes back first, on an older snapshot. */
+static void on_replica_first(void *world, const struct sim_event *e)
+{
+	struct world *w = world;
+
+	if (!restore_is_redundant(w) || w->store.rec[0].primary == e->a || !is_detectable(w, e->a, &w->hosts[e->a].snapshot))
+		return;
+	host_crash(w, w->store.rec[0].primary);
+	host_crash(w, e->a);
+	restore_disks(w, e->a, &w->hosts[e->a].snapshot, DISK_DATA | DISK_STATE);
+	host_boot(w, e->a);
+}
+
 /* The server goes back in time while it runs. Its replicas are ahead, so it cannot commit. */
 static void revert_memory(struct world *w, int node)
 {
@@ -176,14 +189,15 @@ static void report_fault(struct world *w, int node, enum dbd_fault fault)
 static void on_single_fault(void *world, const struct sim_event *e)
 {
 	struct world *w = world;
-	int primary = w->store.rec[0].primary;
+	int primary = w->store.rec[0].primary, replica;
 
 	if (w->q.now_us + 30 * SECOND > w->calm_us)
 		return;
 	sim_post(&w->q, w->q.now_us + 45 * SECOND, *e);
 	if (!restore_is_redundant(w))
 		return;
-	switch (rng_range(&w->rng, 0, 5)) {
+	replica = __builtin_ctz(w->store.rec[0].sync_set);
+	switch (rng_range(&w->rng, 0, 6)) {
 	case 0:
 		revert_memory(w, primary);
 		break;
@@ -192,8 +206,12 @@ static void on_single_fault(void *world, const struct sim_event *e)
 		sim_post(&w->q, w->q.now_us + 15 * SECOND, (struct sim_event){.fn = on_lax, .a = primary});
 		break;
 	case 2:
-		report_fault(w, __builtin_ctz(w->store.rec[0].sync_set), DBD_FAULT_INCOMPLETE);
+		report_fault(w, replica, DBD_FAULT_INCOMPLETE);
 		server_end(w, primary, 0, false);
+		break;
+	case 3:
+		restore_snapshot(w, replica, &w->hosts[replica].snapshot);
+		sim_post(&w->q, w->q.now_us + 5 * SECOND, (struct sim_event){.fn = on_replica_first, .a = replica});
 		break;
 	default:
 		restore_snapshot(w, primary, &w->hosts[primary].snapshot);

@@ -306,6 +306,7 @@ static void on_copied(void *world, const struct sim_event *e)
 	h->servers[e->b].has = w->hosts[peer].servers[e->b].has;
 	h->servers[e->b].is_broken = false;
 	h->servers[e->b].is_clean = false;
+	h->servers[e->b].is_copied = true;
 	done(w, e->a, e->b);
 }
 

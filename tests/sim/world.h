@@ -93,6 +93,7 @@ struct server {
 	bool is_clean, is_detached, is_broken;
 	bool was_primary;  /* when it stopped */
 	bool is_continued; /* the promotion in progress keeps its timeline number */
+	bool is_copied;    /* rewound or rebuilt, and the store still has its earlier mark */
 	bool is_lax;       /* acknowledges without waiting for replicas */
 	enum dbd_fault fault;
 	struct content has;
