@@ -984,6 +984,7 @@ components:
         state: {type: string, enum: [online, offline]}
         address: {type: string}
         maintenance: {type: boolean}
+        store: {type: string, description: "Why the node's store is not a normal member (restored, diverged, or a clone was seen); empty if it is"}
         leader: {type: boolean}
         heartbeat_age_ms: {type: integer}
         failure_domain: {type: string}

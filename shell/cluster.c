@@ -118,6 +118,15 @@ static void print_nodes(const struct out *o, const json_t *status)
 	fputc('\n', o->stream);
 	table_print(&t, o, TABLE_PLAIN, 0);
 	table_done(&t);
+	json_array_foreach(json_object_get(status, "nodes"), i, node)
+	{
+		char prefix[64];
+
+		name = api_text(node, "name", text);
+		snprintf(prefix, sizeof prefix, "  %.40s: ", name != NULL ? name : "");
+		if (api_text(node, "store", text) != NULL)
+			out_wrapped(o, prefix, api_text(node, "store", text));
+	}
 }
 
 /* What an instance complains about, below the table, which has no room for sentences. */

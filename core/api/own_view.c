@@ -60,6 +60,14 @@ static const char *explain(const struct control *c, struct buf *b)
 	heard = all - node_set_count(silent);
 	buf_printf(b, "no leader: %s can reach %d of %d voters", c->config->node, heard, all);
 	add_silent(c, silent, b);
+	for (i = 0; i < (int)c->config->nodes_count; i++) {
+		const struct store_state *store = store_state_of(c, i);
+
+		if (!is_heard(c, i) || (strcmp(store->name, "rolled_back") != 0 && strcmp(store->name, "diverged") != 0))
+			continue;
+		buf_printf(b, "; node %s: %s", c->config->nodes[i].name, store->detail);
+		return "no leader is elected while that could lose writes: start all voters";
+	}
 	return 2 * heard > all ? "a quorum is available and an election takes a few seconds: try again"
 	                       : "no quorum: start the unreachable nodes or fix the network";
 }

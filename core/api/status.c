@@ -24,11 +24,13 @@ static const char *node_role(const struct control *c, int node)
 static json_t *node_json(const struct control *c, int node)
 {
 	bool is_online = ctl_is_online(c->ctl, node, clock_now_ms());
+	const struct store_state *store = store_state_of(c, node);
 
-	return json_pack("{s:s,s:s,s:s,s:s,s:i,s:b}", "name", node_name(c, node), "role", node_role(c, node), "state",
+	return json_pack("{s:s,s:s,s:s,s:s,s:i,s:b,s:o}", "name", node_name(c, node), "role", node_role(c, node), "state",
 	                 is_online ? "online" : "offline", "address", c->config->nodes[node].address, "sql_port",
 	                 c->config->nodes[node].sql_port, "maintenance",
-	                 ctl_is_maintenance(c->ctl, node) && !membership_is_leaving(c->membership, node));
+	                 ctl_is_maintenance(c->ctl, node) && !membership_is_leaving(c->membership, node), "store",
+	                 api_text(is_online && strcmp(store->name, "ok") != 0 ? store->detail : ""));
 }
 
 static bool comes_before(const struct control *c, int a, int b)

@@ -13,6 +13,12 @@ enum frame_type { FRAME_HEARTBEAT, FRAME_REPLY, FRAME_ORDER, FRAME_RELEASE };
 
 #define NOTE_SIZE 256
 
+/* The columns `state` and `detail` of SHOW mha.node (store/raft_status.h); both "" when unknown. */
+struct store_state {
+	char name[16];
+	char detail[NOTE_SIZE];
+};
+
 /* A heartbeat and what its sender says about itself as a store member. */
 struct hb_extra {
 	char cluster_uuid[48]; /* "" not a member yet */
@@ -25,6 +31,7 @@ struct hb_extra {
 	uint64_t note;                       /* number of the event that it tells of, 0: none (notes.c) */
 	bool is_note_bad;
 	char note_text[NOTE_SIZE];
+	struct store_state store;
 	size_t subscriber_count;
 	const struct subscriber *subscribers; /* borrowed; when decoded they stand in the heartbeat */
 };

@@ -17,6 +17,7 @@
 #include "core/run/own_config.h"
 #include "core/run/rolling_restart.h"
 #include "core/run/store_session.h"
+#include "core/run/store_state.h"
 #include "core/run/store_watch.h"
 #include "core/run/stored_marks.h"
 
@@ -191,6 +192,7 @@ struct control {
 	struct addresses addresses;
 	struct notes notes;
 	struct clones clones;
+	struct store_states store_states;
 	struct stored_marks stored_marks;
 	struct standing standing;
 	struct subscribers subscribers;

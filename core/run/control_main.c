@@ -287,6 +287,7 @@ static void work_time(struct control *c)
 	standing_tick(c);
 	stored_marks_tick(c);
 	clones_tick(c);
+	store_state_tick(c);
 	history_tick(c);
 	fencing_tick(c);
 	forward_tick(c, ae.now_ms);

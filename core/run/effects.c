@@ -54,6 +54,7 @@ static void fill_extra(struct control *c, struct hb_extra *x)
 	x->disk_percent = c->disk.percent;
 	x->subscriber_count = c->subscribers.count;
 	x->subscribers = c->subscribers.list;
+	x->store = c->store_states.own;
 	notes_fill(c, x);
 }
 

@@ -29,7 +29,7 @@ bool schema_is_current(const struct session *s)
 
 bool schema_may_lag(const struct session *s)
 {
-	return !node_leader(s->f->node)->is_self && !s->has_slot;
+	return (!node_leader(s->f->node)->is_self || exec_who(s).is_stale) && !s->has_slot;
 }
 
 static void add_rows(struct shadow_load *l, const struct work_result *r)

@@ -154,3 +154,24 @@ def test_a_clone_is_refused_and_reported():
             wait_for("the event", lambda: 'two hosts are running as node "n1"' in lab.shell("n2", "cluster", "events", check=False).stdout, every=0.5)
         lab.run("exec", "n3", "ip", "neigh", "del", lab.env["LAB_ADDRESS_n1"], "dev", "eth0")
         lab.wait_redundant()
+
+
+def test_a_restored_voter_waits_for_the_one_that_has_the_write_and_says_so():
+    with Lab(engine="none") as lab:
+        lab.snapshot("n2")
+        lab.wait_redundant()
+        lab.crash("n2")  # its next run is one that the snapshot does not know
+        lab.start("n2")
+        lab.wait_redundant()
+        wait_for("a write", lambda: lab.store_sql("CREATE TABLE IF NOT EXISTS t (i int); SELECT 1", check=False), every=0.3)
+        for host in ("n1", "n2"):
+            lab.cut(host)
+        for host in ("n1", "n2"):
+            lab.crash(host)
+        lab.restore("n2", disks="state")
+        lab.start("n2")
+        wait_for("the reason", lambda: "node n2: its store was restored" in " ".join(
+            lab.shell("n3", "cluster", "status", check=False).stderr.split()), every=0.5)
+        lab.start("n1")
+        wait_for("the event", lambda: "node n2: its store was restored" in events(lab), every=0.5)
+        assert lab.store_sql("SELECT count(*) FROM t") == "0"
