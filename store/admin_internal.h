@@ -7,7 +7,7 @@
 #include "store/dq.h"
 
 #define ADMIN_ARGS_MAX   4
-#define ADMIN_FRESH_TEXT "the store is not initialised: run `mha-shell cluster init` or wait until this node is added"
+#define ADMIN_FRESH_TEXT "the store is not initialized: run `mha-shell cluster init` or wait until this node is added"
 
 struct command;
 struct restore;

@@ -107,7 +107,7 @@ int my_id_read(const char *data_dir, struct my_id *ret, struct err *e)
 	if (rc == ERR_NOTFOUND)
 		return err_set(e, ERR_REFUSED,
 		               "data directory \"%s\" holds a database that does not belong to this cluster: move away its "
-		               "contents, and a copy of the primary will be made",
+		               "contents, and it will be reinitialized from the primary",
 		               data_dir);
 	if (rc != ERR_OK)
 		return rc;

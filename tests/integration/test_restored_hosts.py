@@ -156,14 +156,19 @@ def test_a_clone_is_refused_and_reported():
         lab.wait_redundant()
 
 
+def write_and_read_marks(lab):
+    """Writes to the store, and returns how far n3 has recorded the other voters to be."""
+    lab.store_sql("CREATE TABLE IF NOT EXISTS t (i int); INSERT INTO t VALUES (1)", check=False)
+    with open(f"{lab.dir}/n3/state/store/marks.json", encoding="ascii") as marks:
+        return [int(peer["index"]) for peer in json.load(marks)["peers"]] or [0]
+
+
 def test_a_restored_voter_waits_for_the_one_that_has_the_write_and_says_so():
     with Lab(engine="none") as lab:
         lab.snapshot("n2")
         lab.wait_redundant()
-        lab.crash("n2")  # its next run is one that the snapshot does not know
-        lab.start("n2")
-        lab.wait_redundant()
-        wait_for("a write", lambda: lab.store_sql("CREATE TABLE IF NOT EXISTS t (i int); SELECT 1", check=False), every=0.3)
+        snapshot_end = max(write_and_read_marks(lab))
+        wait_for("n3 to have seen later writes on n2", lambda: min(write_and_read_marks(lab)) > snapshot_end + 20, every=0.1)
         for host in ("n1", "n2"):
             lab.cut(host)
         for host in ("n1", "n2"):
@@ -174,4 +179,4 @@ def test_a_restored_voter_waits_for_the_one_that_has_the_write_and_says_so():
             lab.shell("n3", "cluster", "status", check=False).stderr.split()), every=0.5)
         lab.start("n1")
         wait_for("the event", lambda: "node n2: its store was restored" in events(lab), every=0.5)
-        assert lab.store_sql("SELECT count(*) FROM t") == "0"
+        assert wait_for("the rows", lambda: lab.store_sql("SELECT count(*) FROM t", check=False), every=0.3) != "0"

@@ -86,6 +86,29 @@ const struct instance_report *ctl_instance(const struct ctl *c, size_t group, in
 	return &t.reports[node];
 }
 
+bool ctl_was_rolled_back(const struct ctl *c, size_t group, int node)
+{
+	(void)c;
+	(void)group;
+	(void)node;
+	return false;
+}
+
+bool ctl_has_skipped_timeline(const struct ctl *c, size_t group)
+{
+	(void)c;
+	(void)group;
+	return false;
+}
+
+bool agent_is_duplicated(const struct agent *a, int node, int64_t now_ms)
+{
+	(void)a;
+	(void)node;
+	(void)now_ms;
+	return false;
+}
+
 bool ctl_is_maintenance(const struct ctl *c, int node)
 {
 	(void)c;
