@@ -224,8 +224,8 @@ static void describe_loss(struct buf *b, const json_t *group, const char *to)
 		buf_printf(b, "  data at risk: unknown, %s\n",
 		           to != NULL ? "the target is not a running replica" : "no replica is running");
 	else if (lag < 0)
-		buf_printf(b, "  data at risk: unknown, the position of %s or %s has not been reported\n", from,
-		           api_text(successor, "node", node));
+		buf_printf(b, "  data at risk: unknown, the position of %s or %s has not been reported or was rolled back\n",
+		           from, api_text(successor, "node", node));
 	else
 		buf_printf(b, "  data at risk: %s by which %s lags the last reported position of %s, plus any later writes\n",
 		           text_lag(api_text(group, "engine", engine), (uint64_t)lag, amount),

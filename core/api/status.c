@@ -186,7 +186,7 @@ static json_t *instance_json(struct control *c, const struct group_record *g, in
 		                 r == NULL ? "unknown" : "unreachable", "position", r != NULL ? r->position_text : "",
 		                 "lag_bytes", "sync", 0, "error", "", "upstream", "", "tags",
 		                 tags_text(c, g, node, tags, sizeof tags));
-	if (p != NULL && p->position > 0 && r->position > 0)
+	if (p != NULL && p->position > 0 && r->position > 0 && !ctl_is_rolled_back(c->ctl, index, g->primary))
 		lag = p->position > r->position ? (json_int_t)(p->position - r->position) : 0;
 	o = json_pack("{s:s,s:s,s:s,s:s,s:I,s:b,s:o}", "node", node_name(c, node), "role", instance_role(r), "state",
 	              instance_state(r), "position", r->position_text, "lag_bytes", lag, "sync",

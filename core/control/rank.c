@@ -260,6 +260,8 @@ int64_t rank_risk(const struct ctl *c, const struct group *g, int node)
 	if (g->rec.primary == NODE_NONE || !g->inst[g->rec.primary].is_known)
 		return -1;
 	for (i = 0; i < c->node_count; i++) {
+		if (g->marks[i].is_rolled_back && g->marks[i].high.position > most)
+			most = g->marks[i].high.position;
 		if (!g->inst[i].is_known || g->inst[i].r.position == 0)
 			continue;
 		if (g->inst[i].r.timeline != r->timeline)
