@@ -28,7 +28,9 @@ static struct raft_status rolled_back(const struct raft_findings *f)
 		              f->missing);
 	if (!f->has_leader && f->newer != NULL)
 		return status("rolled_back",
-		              ROLLED_BACK "; %s has a newer log. If no leader is elected, use `mhad recover` there", f->newer);
+		              ROLLED_BACK "; %s has a newer log. Start all voters, and use `mhad recover` only if they are "
+		                          "permanently lost",
+		              f->newer);
 	return status("rolled_back", ROLLED_BACK);
 }
 
