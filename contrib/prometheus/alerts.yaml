@@ -64,6 +64,12 @@ groups:
         annotations:
           summary: "two hosts are running as node {{ $labels.node }}: shut down the clone"
           runbook: docs/runbooks/alerts.md#mhanodecloned-node-cloned
+      - alert: MhaStoreDiverged
+        expr: mha_node_store_diverged == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "the store on {{ $labels.node }} contradicts the cluster's and may have writes that the cluster has lost"
+          runbook: docs/runbooks/alerts.md#mhastorediverged-store-diverged
       - alert: MhaTimelineSkipped
         expr: mha_group_timeline_skipped == 1
         labels: {severity: warning}

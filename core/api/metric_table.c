@@ -54,6 +54,7 @@ static const struct {
         [METRIC_NODE_MAINTENANCE] = {"mha_node_maintenance", "1 if the node is in maintenance.", GAUGE},
         [METRIC_NODE_FREE] = {"mha_node_disk_free_bytes", "Free space on the file system of a node's store.", GAUGE},
         [METRIC_NODE_CLONED] = {"mha_node_cloned", "1 if two hosts are running under the node's name.", GAUGE},
+        [METRIC_NODE_DIVERGED] = {"mha_node_store_diverged", "1 if the node's store contradicts the cluster's.", GAUGE},
         [METRIC_GROUP_STEADY] = {"mha_group_steady",
                                  "1 if no operation is in progress on the group; this does not imply a working primary.",
                                  GAUGE},

@@ -3,6 +3,8 @@
 
 #include "core/base/clock.h"
 
+#include <string.h>
+
 static void add_nodes(struct control *c, struct samples *s)
 {
 	int64_t now = clock_now_ms();
@@ -18,6 +20,7 @@ static void add_nodes(struct control *c, struct samples *s)
 		samples_add(s, METRIC_NODE_ONLINE, ctl_is_online(c->ctl, (int)i, now), node);
 		samples_add(s, METRIC_NODE_MAINTENANCE, ctl_is_maintenance(c->ctl, (int)i), node);
 		samples_add(s, METRIC_NODE_CLONED, agent_is_duplicated(c->agent, (int)i, now), node);
+		samples_add(s, METRIC_NODE_DIVERGED, strcmp(c->last[i].extra.store.name, "diverged") == 0, node);
 		samples_add(s, METRIC_NODE_HEARD, age_ms > 0 ? (double)age_ms / 1000 : 0, node)->is_least = age_ms < 0;
 		samples_add(s, METRIC_NODE_FREE, (double)free_mb * 1048576, node)->is_least = free_mb == 0;
 	}

@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #define TWO_HOSTS                                                                                                              \
-	"two hosts are running as node \"%s\" (a cloned machine?): the later one is refused; shut it down, or empty its "      \
+	"two hosts are running as node \"%s\" (a cloned machine?): one of them is refused; shut down the clone, or empty its " \
 	"state directory and join it under a new name"
 
 static enum boot_verdict hear(struct control *c, int node, uint64_t boot)
