@@ -84,7 +84,7 @@ def test_an_immediate_stop_waits_for_no_hook(user, node, file):
 
 def test_a_change_of_role_is_told_and_nobody_waits_for_it(user, node, file):
     n = standby(node, on_role_change=("echo $MHA_OLD_ROLE $MHA_ROLE >>$MHA_TEST; test $MHA_ROLE = replica || sleep 100", 3))
-    note(n, "on_role_change is done")
+    note(n, "on_role_change succeeded")
     with Stopwatch() as watch:
         assert promote(n, 1).rc == OK
     assert watch.is_within(2900)
