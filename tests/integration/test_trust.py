@@ -96,6 +96,12 @@ class Node:
     def certs(self):
         return json.loads(self.shell("-f", "json", "cert", "show").stdout)["certificates"]
 
+    def stored_members(self):
+        """How many members this node's own copy of the store lists."""
+        return subprocess.run(["psql", "-XqAt", "-h", str(self.dir / "run"), "-p", str(self.peer_port + 2), "-d", "mha",
+                               "-c", "SET mha.read_consistency = 'stale'", "-c", "SELECT count(*) FROM roster"],
+                              capture_output=True, text=True, timeout=60, check=False).stdout.strip()
+
     def online(self):
         done = self.shell("-f", "json", "cluster", "status", check=False)
         return sorted(n["name"] for n in json.loads(done.stdout)["nodes"] if n["state"] == "online") if done.returncode == 0 else []
@@ -269,6 +275,7 @@ def test_nodes_that_were_off_for_longer_than_their_certificates_come_back(make, 
     n2 = make(2)
     assert n2.join(n1.invite("n2")).returncode == 0
     wait_for("both nodes", lambda: n1.online() == ["n1", "n2"])
+    wait_for("n2's copy of the store", lambda: n2.stored_members() == "2")
     assert "mhad is running on this node" in refusal_of(n1.renew())
     for n in (n1, n2):
         n.with_clock(clock, 400)

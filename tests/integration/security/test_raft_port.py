@@ -248,7 +248,7 @@ def test_a_thousand_half_open_connections_keep_no_node_out(cluster):
         for s in sockets:
             s.close()
     node = nodes[0]
-    assert count_lines(node, "127.0.0.76", "too many connections") == 1
+    assert count_lines(node, "127.0.0.76", "too many unauthenticated connections") == 1
 
 
 def test_without_its_certificate_a_member_does_not_start(cluster):
