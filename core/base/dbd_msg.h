@@ -92,7 +92,7 @@ enum dbd_role { DBD_ROLE_UNKNOWN = 0, DBD_ROLE_PRIMARY, DBD_ROLE_REPLICA };
 
 /* For whoever finds another system's data: its identifier, the group's. */
 #define DBD_FOREIGN_DATA                                                                                                       \
-	"the data directory belongs to system identifier %.39s, but the group's is %.39s: move it aside to have it "           \
+	"the data directory belongs to system identifier %.39s, but the group's is %.39s: move it away to have it "            \
 	"reinitialized"
 
 /* A standby as its primary sees it. */

@@ -58,7 +58,7 @@ def test_the_schema_moves_when_every_node_knows_it(tmp_path):
                 shutil.copy(program, new)  # it looks for the others beside itself
             else:
                 (new / program.name).symlink_to(following if program.name == "mha-stored" else program)
-        before = version(lab, "n1")
+        before = wait_for("the schema's version", lambda: version(lab, "n1"))
         for host in ("n2", "n3"):
             boot(lab, host, new)
             wait_for("the cluster to serve with both builds", lambda: version(lab, "n1") == before)
@@ -66,7 +66,7 @@ def test_the_schema_moves_when_every_node_knows_it(tmp_path):
         lab.cut("n1")
         wait_for("n1 to be missed", lambda: state(lab, "n2", "n1") == "offline")
         time.sleep(3)  # the controller looks every second
-        assert version(lab, "n2") == before
+        assert wait_for("n2 to answer", lambda: version(lab, "n2")) == before
         lab.heal("n1")
         wait_for("n1 to serve again", lambda: version(lab, "n1") == before)
         boot(lab, "n1", new)
@@ -77,4 +77,4 @@ def test_the_schema_moves_when_every_node_knows_it(tmp_path):
         boot(lab, "n3", old)
         wait_for("the old build to refuse", lambda: has_line(lab, "n3", "downgrades are not supported"))
         wait_for("it to end", lambda: not lab.pids("n3", "mhad"))
-        assert version(lab, "n1") == before + 1
+        assert wait_for("n1 to answer", lambda: version(lab, "n1")) == before + 1
