@@ -426,6 +426,22 @@ static void absent_node_catches_up_with_a_snapshot(void **state)
 	}
 }
 
+/* A node that is still joining may start with an empty log. */
+static void wait_until_recorded_as_member(const struct member *m)
+{
+	char path[160], text[512] = "";
+
+	snprintf(path, sizeof path, "%s/%s/store/node.json", t.dir, m->name);
+	for (int tries = 0; strstr(text, "\"member\"") == NULL; tries++) {
+		FILE *f = fopen(path, "re");
+
+		assert_true(f != NULL && tries < 3000);
+		text[fread(text, 1, sizeof text - 1, f)] = '\0';
+		fclose(f);
+		usleep(20000);
+	}
+}
+
 /* The node whose data vanished refuses to start, and no second cluster comes of it. */
 static void wiped_voter_does_not_come_back(void **state)
 {
@@ -434,6 +450,7 @@ static void wiped_voter_does_not_come_back(void **state)
 	int status;
 
 	(void)state;
+	wait_until_recorded_as_member(wiped);
 	kill_member(wiped);
 	snprintf(path, sizeof path, "%s/%s/store/raft", t.dir, wiped->name);
 	fixture_remove_dir(path);
