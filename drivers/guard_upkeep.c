@@ -67,7 +67,7 @@ void upkeep_on_kept(struct guard *g, const struct work_msg *m)
 		return;
 	g->keeper.seq = g->keeper.failures = 0;
 	if (m->rc != ERR_OK && strcmp(g->upkeep_error, m->order.text) != 0) {
-		log_warn(g->obj, "upkeep: %s -> retrying", m->order.text);
+		log_warn(g->obj, "maintenance: %s -> retrying", m->order.text);
 		g->config.is_due = g->driver->configure != NULL; /* a slot may be lost, which the status has to say */
 	}
 	str_copy(g->upkeep_error, sizeof g->upkeep_error, m->order.text);
