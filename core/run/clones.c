@@ -45,13 +45,13 @@ void clones_tick(struct control *c)
 {
 	char text[NOTE_SIZE];
 
-	for (int node = 0; c->ctl != NULL && node < (int)c->config->nodes_count; node++) {
+	for (int node = 0; c->agent != NULL && node < (int)c->config->nodes_count; node++) {
 		if (!agent_is_duplicated(c->agent, node, clock_now_ms())) {
 			c->clones.reported &= ~node_bit(node);
 		} else if ((c->clones.reported & node_bit(node)) == 0) {
 			c->clones.reported |= node_bit(node);
 			snprintf(text, sizeof text, TWO_HOSTS, c->config->nodes[node].name);
-			decisions_warn(c, "", text);
+			notes_say(c, text, true);
 		}
 	}
 }

@@ -21,7 +21,7 @@ bool clones_admit(struct control *c, int node, uint64_t boot, char *reason, size
 /* Do the heartbeats, votes and orders that arrive on the node's link count? Drops the link of a proven clone. */
 bool clones_accept(struct control *c, int node);
 
-/* On the leader: records an event for each member that has a running clone. */
+/* Reports each member that has a running clone. Every node does, because the leader may hear only one of the two hosts. */
 void clones_tick(struct control *c);
 
 #endif

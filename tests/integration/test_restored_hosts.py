@@ -142,15 +142,19 @@ def test_a_clone_of_the_primary_never_holds_the_vip_beside_it():
         lab.wait_redundant()
 
 
+def route_n1(lab, host, target):
+    mac = json.loads(lab.run("exec", target, "ip", "-j", "link", "show", "eth0").stdout)[0]["address"]
+    lab.run("exec", host, "ip", "neigh", "replace", lab.env["LAB_ADDRESS_n1"], "lladdr", mac, "dev", "eth0", "nud", "permanent")
+
+
 def test_a_clone_is_refused_and_reported():
     with Lab(engine="none") as lab:
         lab.snapshot("n1")
         lab.wait_redundant()
         # Static neighbour entries keep n2 with the original and give n3 the clone.
+        route_n1(lab, "n2", "n1")
         with lab.clone("n1") as clone:
-            for host, target in (("n2", "n1"), ("n3", clone)):
-                mac = json.loads(lab.run("exec", target, "ip", "-j", "link", "show", "eth0").stdout)[0]["address"]
-                lab.run("exec", host, "ip", "neigh", "replace", lab.env["LAB_ADDRESS_n1"], "lladdr", mac, "dev", "eth0", "nud", "permanent")
+            route_n1(lab, "n3", clone)
             wait_for("the event", lambda: 'two hosts are running as node "n1"' in lab.shell("n2", "cluster", "events", check=False).stdout, every=0.5)
         lab.run("exec", "n3", "ip", "neigh", "del", lab.env["LAB_ADDRESS_n1"], "dev", "eth0")
         lab.wait_redundant()
