@@ -88,6 +88,20 @@ static bool is_serving(const struct agent *a, const struct instance *in)
 	return lease_is_valid(&in->lease, a->now_ms) && (!a->has_vipd || in->vip_until_ms > a->now_ms);
 }
 
+static void fill_health(const struct dbd_report *d, struct instance_report *r)
+{
+	r->fault = (enum inst_fault)d->fault;
+	str_copy(r->fault_text, sizeof r->fault_text, d->fault_text);
+	r->replication = (enum inst_replication)d->replication;
+	str_copy(r->replication_text, sizeof r->replication_text, d->replication_text);
+	str_copy(r->failure, sizeof r->failure, d->failure);
+	r->rebuilds = d->rebuilds;
+	str_copy(r->rebuild_error, sizeof r->rebuild_error, d->rebuild_error);
+	r->has_activity = d->has_activity != 0;
+	r->sessions = d->sessions;
+	r->commits = d->commits;
+}
+
 void instance_report_fill(const struct agent *a, const struct instance *in, struct instance_report *r)
 {
 	const struct dbd_report *d = &in->report;
@@ -114,8 +128,6 @@ void instance_report_fill(const struct agent *a, const struct instance *in, stru
 	r->durable = (struct log_position){d->durable_timeline, d->durable_position};
 	r->is_log_end = d->is_log_end != 0;
 	r->is_rejoining = in->is_rejoining || d->verb == DBD_REWIND || d->verb == DBD_REBUILD;
-	r->fault = (enum inst_fault)d->fault;
-	str_copy(r->fault_text, sizeof r->fault_text, d->fault_text);
 	r->backlog = d->backlog;
 	r->epoch = in->epoch;
 	r->promoted_epoch = d->promoted_epoch;
@@ -137,5 +149,6 @@ void instance_report_fill(const struct agent *a, const struct instance *in, stru
 	str_copy(r->system_id, sizeof r->system_id, d->system_id);
 	if (in->error[0] != '\0' && in->is_ordered && in->error_step == in->order.step)
 		str_copy(r->error, sizeof r->error, in->error);
+	fill_health(d, r);
 	fill_standbys(a, d, r);
 }

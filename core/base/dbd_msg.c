@@ -11,13 +11,14 @@ static bool is_report_sound(const struct dbd_report *r)
 	size_t i;
 
 	if (r->process > DBD_PROC_STOPPING || r->role > DBD_ROLE_REPLICA || r->standby_count > DBD_MAX_STANDBYS ||
-	    r->disk > DBD_DISK_HANGS || r->fault > DBD_FAULT_NOT_DURABLE)
+	    r->disk > DBD_DISK_HANGS || r->fault > DBD_FAULT_NOT_DURABLE || r->replication > DBD_REPLICATION_RECEIVER_FAILED)
 		return false;
 	for (i = 0; i < r->standby_count; i++)
 		if (!IS_ENDED(r->standbys[i].name))
 			return false;
 	return IS_ENDED(r->system_id) && IS_ENDED(r->upstream) && IS_ENDED(r->sync_members) && IS_ENDED(r->position_text) &&
-	       IS_ENDED(r->last_error) && IS_ENDED(r->config_text) && IS_ENDED(r->fault_text);
+	       IS_ENDED(r->last_error) && IS_ENDED(r->config_text) && IS_ENDED(r->fault_text) &&
+	       IS_ENDED(r->replication_text) && IS_ENDED(r->failure) && IS_ENDED(r->rebuild_error);
 }
 
 bool dbd_msg_is_busy(const struct dbd_msg *m)

@@ -78,6 +78,16 @@ enum dbd_fault {
 	DBD_FAULT_NOT_DURABLE
 };
 
+/* Why a running replica does not keep up with its upstream. If several apply, the report names the first. */
+enum dbd_replication {
+	DBD_REPLICATION_OK = 0,
+	DBD_REPLICATION_ERRANT,          /* it has transactions that its upstream lacks */
+	DBD_REPLICATION_APPLIER_STOPPED, /* by an error or by an administrator */
+	DBD_REPLICATION_APPLIER_PAUSED,  /* replay is paused; a promotion resumes it */
+	DBD_REPLICATION_APPLIER_STUCK,   /* it runs and has a backlog, but has applied nothing for a long time */
+	DBD_REPLICATION_RECEIVER_FAILED  /* it does not stream from its upstream, and the server says why */
+};
+
 enum dbd_stop_mode { DBD_STOP_FAST = 1, DBD_STOP_IMMEDIATE };
 
 enum dbd_process {
@@ -148,6 +158,15 @@ struct dbd_report {
 	uint8_t is_log_end; /* a stopped server: its log ends exactly at durable_position */
 	uint8_t fault;      /* enum dbd_fault */
 	char fault_text[192];
+
+	uint8_t replication;        /* enum dbd_replication */
+	uint8_t has_activity;       /* sessions and commits are known */
+	uint32_t sessions;          /* client connections */
+	uint64_t commits;           /* a counter; it may start again with the server */
+	char replication_text[192]; /* with the server's own error text */
+	char failure[192];          /* an operation, hook or worker that fails now, with the cause; "" */
+	char rebuild_error[192];    /* why the last of `rebuilds` failed; "": it succeeded */
+	uint32_t rebuilds;          /* that have succeeded or failed since mha-dbd started; interrupted ones do not count */
 };
 
 struct dbd_msg {

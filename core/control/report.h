@@ -18,6 +18,16 @@ enum inst_disk { DISK_FINE, DISK_FULL, DISK_HANGS };
 /* The same values as enum dbd_fault. */
 enum inst_fault { FAULT_NONE, FAULT_INCOMPLETE, FAULT_NO_POSITION, FAULT_NOT_DURABLE };
 
+/* The same values as enum dbd_replication. A released node always reports REPLICATION_OK. */
+enum inst_replication {
+	REPLICATION_OK,
+	REPLICATION_ERRANT,
+	REPLICATION_APPLIER_STOPPED,
+	REPLICATION_APPLIER_PAUSED,
+	REPLICATION_APPLIER_STUCK,
+	REPLICATION_RECEIVER_FAILED
+};
+
 /* A point in a group's history. Along one history neither part ever decreases. */
 struct log_position {
 	uint32_t timeline;
@@ -85,6 +95,15 @@ struct instance_report {
 	bool is_rejoining;           /* a rewind or reinitialization has begun, and it does not stream yet */
 	enum inst_fault fault;
 	char fault_text[192];
+
+	enum inst_replication replication; /* of a running replica */
+	char replication_text[192];        /* with the server's own error text */
+	char failure[192];                 /* an operation, hook or worker of mha-dbd that fails now, with the cause; "" */
+	uint32_t rebuilds;                 /* reinitializations that have succeeded or failed since mha-dbd started */
+	char rebuild_error[192];           /* why the last of them failed; "": it succeeded */
+	bool has_activity;                 /* sessions and commits are known */
+	uint32_t sessions;                 /* client connections */
+	uint64_t commits;                  /* a counter; it may start again with the server */
 };
 
 /* One lease request of a heartbeat. */

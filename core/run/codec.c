@@ -119,6 +119,20 @@ static json_t *standbys_json(const struct config *c, const struct instance_repor
 	return list;
 }
 
+static void put_instance_health(json_t *o, const struct instance_report *r)
+{
+	put_u64(o, "fault", r->fault);
+	put_str(o, "fault_text", r->fault_text);
+	put_u64(o, "replication", r->replication);
+	put_str(o, "replication_text", r->replication_text);
+	put_str(o, "failure", r->failure);
+	put_u64(o, "rebuilds", r->rebuilds);
+	put_str(o, "rebuild_error", r->rebuild_error);
+	put_bool(o, "activity", r->has_activity);
+	put_u64(o, "sessions", r->sessions);
+	put_u64(o, "commits", r->commits);
+}
+
 static json_t *report_json(const struct config *c, const struct instance_report *r)
 {
 	json_t *o = json_object();
@@ -165,8 +179,7 @@ static json_t *report_json(const struct config *c, const struct instance_report 
 	put_u64(o, "durable_timeline", r->durable.timeline);
 	put_bool(o, "log_end", r->is_log_end);
 	put_bool(o, "rejoining", r->is_rejoining);
-	put_u64(o, "fault", r->fault);
-	put_str(o, "fault_text", r->fault_text);
+	put_instance_health(o, r);
 	return o;
 }
 

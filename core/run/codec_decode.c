@@ -159,6 +159,20 @@ static void read_standbys(struct cursor *k, const json_t *list, struct instance_
 	}
 }
 
+static void read_instance_health(struct cursor *k, const json_t *o, struct instance_report *r)
+{
+	r->fault = (enum inst_fault)get_enum(k, o, "fault", FAULT_NOT_DURABLE + 1);
+	get_words(k, o, "fault_text", r->fault_text, sizeof r->fault_text);
+	r->replication = (enum inst_replication)get_enum(k, o, "replication", REPLICATION_RECEIVER_FAILED + 1);
+	get_words(k, o, "replication_text", r->replication_text, sizeof r->replication_text);
+	get_words(k, o, "failure", r->failure, sizeof r->failure);
+	r->rebuilds = get_u32(k, o, "rebuilds");
+	get_words(k, o, "rebuild_error", r->rebuild_error, sizeof r->rebuild_error);
+	r->has_activity = get_bool(k, o, "activity");
+	r->sessions = get_u32(k, o, "sessions");
+	r->commits = get_u64(k, o, "commits");
+}
+
 static void read_report(struct cursor *k, const json_t *o, struct instance_report *r)
 {
 	get_str(k, o, "group", r->group, sizeof r->group);
@@ -202,8 +216,7 @@ static void read_report(struct cursor *k, const json_t *o, struct instance_repor
 	r->durable.timeline = get_u32(k, o, "durable_timeline");
 	r->is_log_end = get_bool(k, o, "log_end");
 	r->is_rejoining = get_bool(k, o, "rejoining");
-	r->fault = (enum inst_fault)get_enum(k, o, "fault", FAULT_NOT_DURABLE + 1);
-	get_words(k, o, "fault_text", r->fault_text, sizeof r->fault_text);
+	read_instance_health(k, o, r);
 }
 
 /* A node of an older build does not say it. */
@@ -418,6 +431,9 @@ void codec_copy(const struct heartbeat *hb, const struct hb_extra *x, struct fra
 		make_utf8(to->reports[i].error, sizeof to->reports[i].error);
 		make_utf8(to->reports[i].config_text, sizeof to->reports[i].config_text);
 		make_utf8(to->reports[i].fault_text, sizeof to->reports[i].fault_text);
+		make_utf8(to->reports[i].replication_text, sizeof to->reports[i].replication_text);
+		make_utf8(to->reports[i].failure, sizeof to->reports[i].failure);
+		make_utf8(to->reports[i].rebuild_error, sizeof to->reports[i].rebuild_error);
 	}
 	to->subscriber_count = x->subscriber_count;
 	to->subscribers = copy(x->subscribers, x->subscriber_count, sizeof *x->subscribers);

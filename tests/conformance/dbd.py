@@ -17,6 +17,7 @@ NAME, HOST, STANDBYS, PEERS_MAX, ADDRESS, VERSION = 40, 64, 8, 16, 48, 3
 FAST, IMMEDIATE = 1, 2
 PROMOTE_PLAIN, PROMOTE_CONTINUE = range(2)
 FAULT_NONE, FAULT_INCOMPLETE, FAULT_NO_POSITION, FAULT_NOT_DURABLE = range(4)
+REPLICATION_OK, ERRANT, APPLIER_STOPPED, APPLIER_PAUSED, APPLIER_STUCK, RECEIVER_FAILED = range(6)
 ABSENT, STOPPED, STARTING, RUNNING, STOPPING = range(5)
 UNKNOWN, PRIMARY, REPLICA = range(3)
 DISK_FINE, DISK_FULL, DISK_HANGS = range(3)
@@ -40,7 +41,9 @@ class Report(c.Structure):
         ("pad", c.c_uint8 * 4), ("config_text", c.c_char * 192), ("sync_count", c.c_uint16),
         ("open_files", c.c_uint16), ("backlog", c.c_uint32), ("copied_bytes", c.c_uint64), ("copy_bytes", c.c_uint64),
         ("durable_position", c.c_uint64), ("durable_timeline", c.c_uint32), ("is_log_end", c.c_uint8), ("fault", c.c_uint8),
-        ("fault_text", c.c_char * 192)]
+        ("fault_text", c.c_char * 192), ("replication", c.c_uint8), ("has_activity", c.c_uint8), ("sessions", c.c_uint32),
+        ("commits", c.c_uint64), ("replication_text", c.c_char * 192), ("failure", c.c_char * 192),
+        ("rebuild_error", c.c_char * 192), ("rebuilds", c.c_uint32)]
 
     def standby(self, name):
         return next((s for s in self.standbys[:self.standby_count] if s.name.decode() == name), None)
