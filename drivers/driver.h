@@ -17,8 +17,10 @@
 #define DRIVER_PATH_SIZE 512
 
 struct doctor;
+struct driver;
 
 struct driver_ctx {
+	const struct driver *driver;
 	const struct config *cfg;
 	const struct config_instance *inst;
 	const char *obj;                   /* "group main", for logs */
@@ -69,7 +71,7 @@ struct driver {
 	/* Does the server answer somebody new? At most 5 s, in the same process as upkeep and before it. NULL: always. */
 	int (*knock)(struct driver_ctx *ctx, struct err *e);
 
-	/* For `mha-dbd --doctor` (doctor.h), in a process of its own: try the statements and commands that change nothing, a
+	/* For `mha-dbd --doctor` (doctor_note.h), in a process of its own: try the statements and commands that change nothing, a
 	 * doctor_note for each. The server may be one that mha-dbd has never managed. NULL: the probe tells enough. */
 	void (*examine)(struct driver_ctx *ctx, struct doctor *d);
 
@@ -120,9 +122,6 @@ struct driver {
 	 * stopped server stays so. run NULL: not supported. */
 	struct driver_verb restart;
 };
-
-/* Borrowed; NULL when there is no driver of that name. */
-const struct driver *driver_find(const char *engine);
 
 /* The verb of an order; NULL for a type that no driver handles (the guard's own: stop, lease, report). */
 const struct driver_verb *driver_verb_of(const struct driver *d, enum dbd_msg_type type);

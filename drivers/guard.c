@@ -6,6 +6,7 @@
 #include "core/base/str.h"
 #include "drivers/file.h"
 #include "drivers/procs.h"
+#include "drivers/registry.h"
 #include "drivers/setup.h"
 
 #include <errno.h>

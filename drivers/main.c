@@ -4,8 +4,8 @@
 #include "core/base/log.h"
 #include "core/base/roster.h"
 #include "drivers/doctor.h"
-#include "drivers/driver.h"
 #include "drivers/guard.h"
+#include "drivers/registry.h"
 #include "drivers/worker.h"
 
 #include <getopt.h>

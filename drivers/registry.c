@@ -1,25 +1,11 @@
-#include "drivers/driver.h"
+#include "drivers/registry.h"
 
-#include "core/base/clock.h"
-#include "core/base/log.h"
-#include "core/base/seqsock.h"
-#include "core/base/str.h"
 #include "drivers/fake/fake.h"
-#include "drivers/file.h"
 #include "drivers/mysql/mysql.h"
 #include "drivers/opengauss/opengauss.h"
 #include "drivers/postgresql/postgresql.h"
-#include "drivers/procs.h"
-#include "drivers/work_msg.h"
 
-#include <limits.h>
-#include <stdarg.h>
-#include <stdio.h>
 #include <string.h>
-#include <unistd.h>
-
-#define LOG_TAIL  8192
-#define ENDING_MS 2500 /* the guard ends a stranger's server, but not at once */
 
 static const struct driver *const drivers[] = {&driver_postgresql, &driver_mariadb,  &driver_mysql,
                                                &driver_opengauss,  &driver_vastbase, &driver_fake};
@@ -32,130 +18,4 @@ const struct driver *driver_find(const char *engine)
 		if (strcmp(drivers[i]->name, engine) == 0)
 			return drivers[i];
 	return NULL;
-}
-
-const struct driver_verb *driver_verb_of(const struct driver *d, enum dbd_msg_type type)
-{
-	switch (type) {
-	case DBD_CREATE:
-		return &d->create;
-	case DBD_START:
-		return &d->start;
-	case DBD_PROMOTE:
-		return &d->promote;
-	case DBD_FOLLOW:
-		return &d->follow;
-	case DBD_DETACH:
-		return &d->detach;
-	case DBD_SYNC_SET:
-		return &d->sync_set;
-	case DBD_CHECKPOINT:
-		return &d->checkpoint;
-	case DBD_REWIND:
-		return &d->rewind;
-	case DBD_REBUILD:
-		return &d->rebuild;
-	case DBD_CONFIG_TRY:
-		return d->config_try.run != NULL ? &d->config_try : NULL;
-	case DBD_RESTART:
-		return d->restart.run != NULL ? &d->restart : NULL;
-	default:
-		return NULL;
-	}
-}
-
-const char *driver_verb_name(enum dbd_msg_type type)
-{
-	static const char *const names[] = {
-	        [DBD_LEASE] = "lease",
-	        [DBD_REPORT_NOW] = "report",
-	        [DBD_CREATE] = "create",
-	        [DBD_START] = "start",
-	        [DBD_STOP] = "stop",
-	        [DBD_PROMOTE] = "promote",
-	        [DBD_FOLLOW] = "follow",
-	        [DBD_DETACH] = "detach",
-	        [DBD_SYNC_SET] = "sync_set",
-	        [DBD_CHECKPOINT] = "checkpoint",
-	        [DBD_REWIND] = "rewind",
-	        [DBD_REBUILD] = "rebuild",
-	        [DBD_CONFIG_TRY] = "try settings",
-	        [DBD_RESTART] = "restart",
-	};
-
-	if ((size_t)type >= sizeof names / sizeof names[0] || names[type] == NULL)
-		return "nothing";
-	return names[type];
-}
-
-char *driver_path(const struct driver_ctx *ctx, const char *name, char *buf)
-{
-	/* The guard has checked at its start that state_dir leaves room for every name of ours. */
-	if (snprintf(buf, DRIVER_PATH_SIZE, "%s/%s", ctx->state_dir, name) >= DRIVER_PATH_SIZE)
-		buf[0] = '\0';
-	return buf;
-}
-
-void driver_note(const struct driver_ctx *ctx, int rc, const char *format, ...)
-{
-	struct work_msg m = {.type = WORK_NOTE, .rc = rc};
-	char text[1024];
-	va_list ap;
-
-	va_start(ap, format);
-	vsnprintf(text, sizeof text, format, ap);
-	va_end(ap);
-	if (rc == ERR_OK)
-		log_info(ctx->obj, "%s", text);
-	else
-		log_warn(ctx->obj, "%s", text);
-	str_copy(m.order.text, sizeof m.order.text, text);
-	if (seq_send(WORK_FD, &m, sizeof m, NULL) != ERR_OK)
-		log_warn(ctx->obj, "could not record the previous line as an event");
-}
-
-void driver_fault(struct dbd_report *r, enum dbd_fault fault, const char *format, ...)
-{
-	va_list ap;
-
-	if (r->fault != DBD_FAULT_NONE && r->fault <= fault)
-		return;
-	r->fault = (uint8_t)fault;
-	va_start(ap, format);
-	vsnprintf(r->fault_text, sizeof r->fault_text, format, ap);
-	va_end(ap);
-}
-
-int driver_require_stopped(const struct driver_ctx *ctx, struct err *e)
-{
-	const char *program = driver_find(ctx->inst->engine)->program;
-	int64_t until_ms = clock_now_ms() + ENDING_MS;
-	char real[PATH_MAX];
-	pid_t pid;
-
-	if (ctx->server_pid != 0)
-		return err_set(e, ERR_REFUSED, "the server is running: stop it first");
-	procs_real_dir(ctx->inst->data_dir, real);
-	while (((pid = procs_find_main(real, program)) != 0 || (pid = procs_find_locker(real, NULL)) != 0) &&
-	       clock_now_ms() < until_ms)
-		usleep(20000);
-	return pid == 0 ? ERR_OK
-	                : err_set(e, ERR_REFUSED, "a server that mha-dbd did not start is running in \"%s\": stop it first",
-	                          ctx->inst->data_dir);
-}
-
-int driver_explain_death(const struct driver_ctx *ctx, const char *log, const char *word, struct err *e)
-{
-	char path[DRIVER_PATH_SIZE];
-	const char *at = NULL, *next;
-	struct buf text = {0};
-
-	if (file_read_tail(driver_path(ctx, log, path), LOG_TAIL, &text, NULL) == ERR_OK && text.data != NULL)
-		for (next = text.data; (next = strstr(next, word)) != NULL; next++)
-			at = next;
-	if (at == NULL)
-		at = "no reason found in its log";
-	err_set(e, ERR_IO, "the server exited during startup: %.*s (%s)", (int)strcspn(at, "\n"), at, path);
-	buf_done(&text);
-	return ERR_IO;
 }

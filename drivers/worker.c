@@ -7,6 +7,7 @@
 #include "drivers/driver.h"
 #include "drivers/epoch.h"
 #include "drivers/hook.h"
+#include "drivers/registry.h"
 #include "drivers/set_aside.h"
 #include "drivers/swap.h"
 #include "drivers/work_msg.h"
@@ -287,7 +288,7 @@ int worker_run(const struct config *cfg, const char *group, const char *task)
 	w.ctx.inst = config_find_instance(cfg, group);
 	w.ctx.obj = w.obj;
 	w.ctx.run_server = run_server;
-	w.driver = driver_find(w.ctx.inst->engine);
+	w.driver = w.ctx.driver = driver_find(w.ctx.inst->engine);
 	snprintf(w.obj, sizeof w.obj, "group %s", group);
 	snprintf(w.ctx.state_dir, sizeof w.ctx.state_dir, "%s/dbd/%s", cfg->state_dir, group);
 	snprintf(w.ctx.socket_dir, sizeof w.ctx.socket_dir, "%s/%s", cfg->run_dir, group);

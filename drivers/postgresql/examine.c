@@ -1,4 +1,4 @@
-#include "drivers/doctor.h"
+#include "drivers/doctor_note.h"
 #include "drivers/file.h"
 #include "drivers/postgresql/pg.h"
 

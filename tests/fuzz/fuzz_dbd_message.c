@@ -5,6 +5,7 @@
 #include "core/base/log.h"
 #include "core/base/str.h"
 #include "drivers/guard.h"
+#include "drivers/registry.h"
 #include "drivers/procs.h"
 #include "tests/fuzz/fuzz.h"
 
