@@ -1,9 +1,9 @@
 #include "drivers/fake/fake.h"
 
 #include "core/base/clock.h"
-#include "drivers/file.h"
-#include "drivers/procs.h"
-#include "drivers/set_aside.h"
+#include "drivers/common/file.h"
+#include "drivers/common/procs.h"
+#include "drivers/common/set_aside.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

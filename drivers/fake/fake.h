@@ -2,7 +2,7 @@
 #ifndef DRIVERS_FAKE_FAKE_H
 #define DRIVERS_FAKE_FAKE_H
 
-#include "drivers/driver.h"
+#include "drivers/common/driver.h"
 
 extern const struct driver driver_fake;
 

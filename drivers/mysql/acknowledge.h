@@ -2,7 +2,7 @@
 #ifndef DRIVERS_MYSQL_ACKNOWLEDGE_H
 #define DRIVERS_MYSQL_ACKNOWLEDGE_H
 
-#include "drivers/driver.h"
+#include "drivers/common/driver.h"
 #include "drivers/mysql/call.h"
 
 /* Have the primary take note of what the synchronous replica `node`, reached at `replica`, has in its relay log. */

@@ -1,7 +1,7 @@
 #include "drivers/mysql/binlog.h"
 
 #include "core/base/str.h"
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 
 #include <dirent.h>
 #include <errno.h>

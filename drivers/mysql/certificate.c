@@ -1,7 +1,7 @@
 /* What MariaDB shows to others so that they can encrypt; MySQL makes its own. It proves nothing: nodes are known by their
  * addresses. */
 #include "core/base/tool.h"
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 #include "drivers/mysql/my.h"
 
 #include <stdio.h>

@@ -1,10 +1,10 @@
 /* A copy of a running MariaDB. mariabackup reads the files of a server, so it runs beside the server that is copied: the node
  * that wants a copy opens a port and asks by a query; the keeper there sees the query and sends the copy (donor.c). */
 #include "core/base/tool.h"
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 #include "drivers/mysql/completeness.h"
 #include "drivers/mysql/my.h"
-#include "drivers/tree.h"
+#include "drivers/common/tree.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

@@ -3,7 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/spawn.h"
 #include "core/base/tool.h"
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 #include "drivers/mysql/my.h"
 
 #include <fcntl.h>

@@ -2,7 +2,7 @@
 #ifndef DRIVERS_MYSQL_COMPLETENESS_H
 #define DRIVERS_MYSQL_COMPLETENESS_H
 
-#include "drivers/driver.h"
+#include "drivers/common/driver.h"
 #include "drivers/mysql/call.h"
 
 /* ERR_REFUSED, with the reason, if MySQL's CLONE would not copy everything that this server has. */

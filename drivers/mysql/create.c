@@ -1,7 +1,7 @@
 #include "core/base/tool.h"
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 #include "drivers/mysql/my.h"
-#include "drivers/swap.h"
+#include "drivers/common/swap.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -2,7 +2,7 @@
 #ifndef DRIVERS_MYSQL_DURABILITY_H
 #define DRIVERS_MYSQL_DURABILITY_H
 
-#include "drivers/driver.h"
+#include "drivers/common/driver.h"
 
 /* At a start, while the server is read-only: record the faults that last as long as the process, and clear the others. */
 int durability_check_start(struct driver_ctx *ctx, struct err *e) MUST_USE;

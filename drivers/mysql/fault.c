@@ -1,6 +1,6 @@
 #include "drivers/mysql/fault.h"
 
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 #include "drivers/mysql/my.h"
 
 #include <stdio.h>

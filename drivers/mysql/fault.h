@@ -2,7 +2,7 @@
 #ifndef DRIVERS_MYSQL_FAULT_H
 #define DRIVERS_MYSQL_FAULT_H
 
-#include "drivers/driver.h"
+#include "drivers/common/driver.h"
 
 /* In the order in which they are reported. */
 enum my_fault {

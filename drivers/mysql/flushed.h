@@ -2,7 +2,7 @@
 #ifndef DRIVERS_MYSQL_FLUSHED_H
 #define DRIVERS_MYSQL_FLUSHED_H
 
-#include "drivers/driver.h"
+#include "drivers/common/driver.h"
 #include "drivers/mysql/call.h"
 
 struct flushed_point {

@@ -4,7 +4,7 @@
  * server, and who comes next goes on with it: crash recovery may have taken hours. Only when something was being applied the
  * server has to end, because it may still be at work on that for a client that is gone. The mark is not empty then. */
 #include "core/base/log.h"
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 #include "drivers/mysql/my.h"
 
 #include <errno.h>

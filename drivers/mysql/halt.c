@@ -2,7 +2,7 @@
  * need no more than that nothing is under way: what is committed is on the disk. */
 #include "core/base/clock.h"
 #include "core/base/log.h"
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 #include "drivers/mysql/my.h"
 
 #include <inttypes.h>

@@ -3,7 +3,7 @@
  * its own transactions when the primary sends them back, and would assign their GTIDs a second time. */
 #include "drivers/mysql/identity.h"
 
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 #include "drivers/mysql/my.h"
 
 #include <stdio.h>

@@ -2,7 +2,7 @@
 #ifndef DRIVERS_MYSQL_IDENTITY_H
 #define DRIVERS_MYSQL_IDENTITY_H
 
-#include "drivers/driver.h"
+#include "drivers/common/driver.h"
 
 /* Give the stopped server a new server_id and, on MySQL, a new server_uuid, and write its option file. Call before every
  * start. */

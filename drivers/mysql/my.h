@@ -3,7 +3,7 @@
 #define DRIVERS_MYSQL_MY_H
 
 #include "core/base/str.h"
-#include "drivers/driver.h"
+#include "drivers/common/driver.h"
 #include "drivers/mysql/call.h"
 #include "drivers/mysql/flushed.h"
 #include "drivers/mysql/gtid.h"

@@ -1,5 +1,5 @@
 #include "core/base/clock.h"
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 #include "drivers/mysql/binlog.h"
 #include "drivers/mysql/fault.h"
 #include "drivers/mysql/my.h"

@@ -1,7 +1,7 @@
 /* Becoming primary, and whom commits wait for. */
 #include "core/base/clock.h"
 #include "core/base/log.h"
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 #include "drivers/mysql/completeness.h"
 #include "drivers/mysql/durability.h"
 #include "drivers/mysql/my.h"

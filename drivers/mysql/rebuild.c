@@ -1,12 +1,12 @@
 /* The way back of a member whose data has to change: undo what the peer lacks, or take a copy of the peer. */
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 #include "core/base/log.h"
-#include "drivers/meter.h"
+#include "drivers/common/meter.h"
 #include "drivers/mysql/binlog.h"
 #include "drivers/mysql/fault.h"
 #include "drivers/mysql/my.h"
-#include "drivers/set_aside.h"
-#include "drivers/swap.h"
+#include "drivers/common/set_aside.h"
+#include "drivers/common/swap.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* Receiving from another server: attach, follow, detach. */
 #include "core/base/clock.h"
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 #include "drivers/mysql/completeness.h"
 #include "drivers/mysql/my.h"
 

@@ -1,7 +1,7 @@
 /* MariaDB deletes its relay log when replication starts again after both threads have stopped, as they have after a start. The
  * log may hold the only copy of an acknowledged commit (promise 2), so the applier is first pointed at it by file and offset.
  * The server reads the log for us: it may be encrypted. MySQL keeps its relay log by itself. */
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 #include "drivers/mysql/binlog.h"
 #include "drivers/mysql/my.h"
 

@@ -1,5 +1,5 @@
 /* What the driver keeps about an instance, and the server's option file. */
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 #include "drivers/mysql/my.h"
 
 #include <errno.h>

@@ -3,7 +3,7 @@
 #include "core/base/tool.h"
 #include "drivers/mysql/binlog.h"
 #include "drivers/mysql/my.h"
-#include "drivers/set_aside.h"
+#include "drivers/common/set_aside.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -2,7 +2,7 @@
  * the keeper does it and the prober reads its notes. */
 #include "core/base/clock.h"
 #include "core/base/log.h"
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 #include "drivers/mysql/acknowledge.h"
 #include "drivers/mysql/my.h"
 

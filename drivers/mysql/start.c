@@ -1,10 +1,10 @@
 #include "core/base/clock.h"
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 #include "drivers/mysql/completeness.h"
 #include "drivers/mysql/durability.h"
 #include "drivers/mysql/identity.h"
 #include "drivers/mysql/my.h"
-#include "drivers/procs.h"
+#include "drivers/common/procs.h"
 
 #include <errno.h>
 #include <limits.h>

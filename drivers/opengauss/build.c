@@ -1,11 +1,11 @@
 /* gs_ctl build: a copy of the primary, or an old primary made to match it. It may throw away what is here before it has found
  * out that nobody answers there, so that is found out first. */
 #include "core/base/clock.h"
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 #include "drivers/opengauss/og.h"
-#include "drivers/set_aside.h"
-#include "drivers/swap.h"
-#include "drivers/tree.h"
+#include "drivers/common/set_aside.h"
+#include "drivers/common/swap.h"
+#include "drivers/common/tree.h"
 
 #include <errno.h>
 #include <netdb.h>

@@ -1,7 +1,7 @@
 /* This driver was written by reading and is tested against a double: on a real server the report says what is different there.
  */
 #include "core/base/tool.h"
-#include "drivers/doctor_note.h"
+#include "drivers/common/doctor_note.h"
 #include "drivers/opengauss/og.h"
 
 #include <stdio.h>

@@ -1,6 +1,6 @@
 #include "drivers/opengauss/opengauss.h"
 
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 #include "drivers/opengauss/og.h"
 
 #include <errno.h>

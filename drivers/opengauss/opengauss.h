@@ -2,7 +2,7 @@
 #ifndef DRIVERS_OPENGAUSS_OPENGAUSS_H
 #define DRIVERS_OPENGAUSS_OPENGAUSS_H
 
-#include "drivers/driver.h"
+#include "drivers/common/driver.h"
 
 extern const struct driver driver_opengauss, driver_vastbase;
 

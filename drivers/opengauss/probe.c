@@ -1,4 +1,4 @@
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 #include "drivers/opengauss/og.h"
 #include "drivers/postgresql/durability.h"
 #include "drivers/postgresql/stopped.h"

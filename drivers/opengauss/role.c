@@ -2,7 +2,7 @@
  * come after the role has changed. The server is asked. */
 #include "core/base/clock.h"
 #include "core/base/log.h"
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 #include "drivers/opengauss/og.h"
 
 #include <stdio.h>

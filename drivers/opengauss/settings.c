@@ -1,7 +1,7 @@
 /* The product's tools read postgresql.conf and pg_hba.conf of the data directory and nothing else, so what failover depends on
  * has to stand there; gs_guc writes it. */
 #include "core/base/clock.h"
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 #include "drivers/opengauss/og.h"
 #include "drivers/postgresql/durability.h"
 

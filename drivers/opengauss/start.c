@@ -1,6 +1,6 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 #include "drivers/opengauss/og.h"
 
 #include <errno.h>

@@ -2,10 +2,10 @@
  * after everything has been looked at that could keep the next one from starting. */
 #include "core/base/log.h"
 #include "core/base/tool.h"
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 #include "drivers/postgresql/pg.h"
 #include "drivers/postgresql/group_conf.h"
-#include "drivers/procs.h"
+#include "drivers/common/procs.h"
 
 #include <limits.h>
 #include <signal.h>

@@ -12,9 +12,9 @@
  * All that is known stands in archive_status. The server renames x.ready to x.done when it has archived x. Ours hold a text, by
  * which they are told from those of files that came from the upstream: nobody knows whether the archive has these. */
 #include "core/base/log.h"
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 #include "drivers/postgresql/pg.h"
-#include "drivers/procs.h"
+#include "drivers/common/procs.h"
 
 #include <signal.h>
 #include <stdio.h>

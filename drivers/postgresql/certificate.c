@@ -1,7 +1,7 @@
 /* Encrypted replication (node.yaml: replication_tls). Between the servers both ends show a certificate of the cluster's CA. The
  * control process leaves this node's in <state_dir>/config/GROUP and replaces it there in time; PostgreSQL and libpq want a key
  * that belongs to their own user and that nobody else may read, so the server has a copy. */
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 #include "drivers/postgresql/group_conf.h"
 #include "drivers/postgresql/pg.h"
 

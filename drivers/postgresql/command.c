@@ -1,8 +1,8 @@
 /* Commands of the configuration that make a data directory: `bootstrap` the group's first, `clone` that of another member. */
 #include "core/base/tool.h"
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 #include "drivers/postgresql/pg.h"
-#include "drivers/procs.h"
+#include "drivers/common/procs.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* Would the server take a configuration document? Its own program reads the values (`postgres -C`), the running server the
  * access rules; nothing is put into force. */
 #include "core/base/tool.h"
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 #include "drivers/postgresql/group_conf.h"
 #include "drivers/postgresql/pg.h"
 

@@ -1,5 +1,5 @@
 #include "core/base/tool.h"
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 #include "drivers/postgresql/pg.h"
 
 #include <errno.h>

@@ -2,7 +2,7 @@
 #ifndef DRIVERS_POSTGRESQL_DIRECT_H
 #define DRIVERS_POSTGRESQL_DIRECT_H
 
-#include "drivers/driver.h"
+#include "drivers/common/driver.h"
 
 /* The first step of a promotion. Starts the server as a primary if it was shut down cleanly as one and the order says to
  * continue, or if an earlier attempt has already begun the ordered timeline. Otherwise the caller promotes it as usual; it may

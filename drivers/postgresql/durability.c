@@ -5,7 +5,7 @@
 #include "drivers/postgresql/durability.h"
 
 #include "core/base/clock.h"
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
-#include "drivers/doctor_note.h"
-#include "drivers/file.h"
+#include "drivers/common/doctor_note.h"
+#include "drivers/common/file.h"
 #include "drivers/postgresql/pg.h"
 
 #include <stdio.h>

@@ -1,6 +1,6 @@
 #include "drivers/postgresql/group_conf.h"
 
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 #include "drivers/postgresql/pg.h"
 
 #include <stdio.h>

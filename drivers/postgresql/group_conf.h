@@ -4,7 +4,7 @@
 #ifndef DRIVERS_POSTGRESQL_GROUP_CONF_H
 #define DRIVERS_POSTGRESQL_GROUP_CONF_H
 
-#include "drivers/driver.h"
+#include "drivers/common/driver.h"
 
 #include "core/base/str.h"
 

@@ -3,7 +3,7 @@
  * yet PostgreSQL reads the newer: promoted in that moment it panics, restarted without an upstream it waits for the rest for
  * ever. So such a half file is removed before the server has to do without its upstream. */
 #include "core/base/log.h"
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 #include "drivers/postgresql/pg.h"
 
 #include <dirent.h>

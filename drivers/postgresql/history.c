@@ -1,7 +1,7 @@
 #include "drivers/postgresql/history.h"
 
 #include "core/base/str.h"
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,7 +2,7 @@
 #ifndef DRIVERS_POSTGRESQL_HISTORY_H
 #define DRIVERS_POSTGRESQL_HISTORY_H
 
-#include "drivers/driver.h"
+#include "drivers/common/driver.h"
 
 #include <stdint.h>
 

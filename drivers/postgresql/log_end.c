@@ -1,7 +1,7 @@
 #include "drivers/postgresql/log_end.h"
 
-#include "drivers/file.h"
-#include "drivers/set_aside.h"
+#include "drivers/common/file.h"
+#include "drivers/common/set_aside.h"
 
 #include <inttypes.h>
 #include <limits.h>

@@ -2,8 +2,8 @@
  * and never again for the same entry: one that was made anew would begin later, and its consumer would miss in silence what was
  * written between. Replicas have copies (logical_copy.c). A change of the primary that finds none which can be trusted
  * (logical_ready.c) ends the slot, and its consumer must hear of that. */
-#include "drivers/epoch.h"
-#include "drivers/file.h"
+#include "drivers/common/epoch.h"
+#include "drivers/common/file.h"
 #include "drivers/postgresql/group_conf.h"
 #include "drivers/postgresql/pg.h"
 

@@ -2,7 +2,7 @@
  * slot whose file it finds. So each start that has a primary to receive from brings the primary's files along; a server that
  * runs is not disturbed. Whether a promotion may use them is for logical_ready.c to say. */
 #include "core/base/log.h"
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 #include "drivers/postgresql/group_conf.h"
 #include "drivers/postgresql/pg.h"
 

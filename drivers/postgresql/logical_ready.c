@@ -8,8 +8,8 @@
  * what is noted for one timeline is void as soon as a file of the next one has arrived. A replica that was away for so long
  * that its physical slot may have been dropped is not believed either, until it has looked again. */
 #include "core/base/log.h"
-#include "drivers/epoch.h"
-#include "drivers/file.h"
+#include "drivers/common/epoch.h"
+#include "drivers/common/file.h"
 #include "drivers/postgresql/group_conf.h"
 #include "drivers/postgresql/pg.h"
 

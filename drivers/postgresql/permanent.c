@@ -1,7 +1,7 @@
 /* Permanent physical slots: those of node.yaml, and those of the group's document. The latter are remembered on disk before
  * they are made, so that they can be told from a stranger's, and dropped, once the document no longer says them. */
 #include "core/base/log.h"
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 #include "drivers/postgresql/group_conf.h"
 #include "drivers/postgresql/pg.h"
 

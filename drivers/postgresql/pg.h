@@ -4,7 +4,7 @@
 #define DRIVERS_POSTGRESQL_PG_H
 
 #include "core/base/str.h"
-#include "drivers/driver.h"
+#include "drivers/common/driver.h"
 #include "drivers/postgresql/wal.h"
 
 #include <libpq-fe.h>

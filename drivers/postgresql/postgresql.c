@@ -1,6 +1,6 @@
 #include "drivers/postgresql/postgresql.h"
 
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 #include "drivers/postgresql/durability.h"
 #include "drivers/postgresql/group_conf.h"
 #include "drivers/postgresql/pg.h"

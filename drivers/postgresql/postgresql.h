@@ -2,7 +2,7 @@
 #ifndef DRIVERS_POSTGRESQL_POSTGRESQL_H
 #define DRIVERS_POSTGRESQL_POSTGRESQL_H
 
-#include "drivers/driver.h"
+#include "drivers/common/driver.h"
 
 extern const struct driver driver_postgresql;
 

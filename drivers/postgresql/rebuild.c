@@ -1,10 +1,10 @@
-#include "drivers/file.h"
-#include "drivers/meter.h"
+#include "drivers/common/file.h"
+#include "drivers/common/meter.h"
 #include "drivers/postgresql/log_end.h"
 #include "drivers/postgresql/pg.h"
-#include "drivers/set_aside.h"
-#include "drivers/swap.h"
-#include "drivers/tree.h"
+#include "drivers/common/set_aside.h"
+#include "drivers/common/swap.h"
+#include "drivers/common/tree.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,8 +1,8 @@
 #include "core/base/tool.h"
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 #include "drivers/postgresql/log_end.h"
 #include "drivers/postgresql/pg.h"
-#include "drivers/swap.h"
+#include "drivers/common/swap.h"
 
 #include <stdio.h>
 #include <string.h>

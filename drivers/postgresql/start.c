@@ -1,10 +1,10 @@
 #include "core/base/clock.h"
 #include "core/base/tool.h"
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 #include "drivers/postgresql/group_conf.h"
 #include "drivers/postgresql/pg.h"
-#include "drivers/procs.h"
-#include "drivers/swap.h"
+#include "drivers/common/procs.h"
+#include "drivers/common/swap.h"
 
 #include <errno.h>
 #include <limits.h>

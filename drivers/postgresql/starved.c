@@ -2,7 +2,7 @@
  * for 000000030000000000000007" when nobody has sent that file and no archive has it, "startup recovering" one otherwise. */
 #include "core/base/clock.h"
 #include "drivers/postgresql/pg.h"
-#include "drivers/procs.h"
+#include "drivers/common/procs.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* Tablespaces have the same path on every member, because WAL names it. A clone's are written beside the old ones, in the
  * tablespace's own file system, and change places with them by renames, as the data directory does. */
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 #include "drivers/postgresql/pg.h"
 
 #include <dirent.h>

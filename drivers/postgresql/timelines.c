@@ -4,7 +4,7 @@
  * occupy the skipped numbers. They also stand in for histories that a clone never received, because a standby asks its upstream
  * for each. */
 #include "core/base/err.h"
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 #include "drivers/postgresql/pg.h"
 
 #include <dirent.h>

@@ -265,7 +265,7 @@ class Dbd:
         return self.fresh().system_id.decode()
 
     def server_pid(self):
-        """Recorded in the lease file, whose layout is drivers/lease.h."""
+        """Recorded in the lease file, whose layout is drivers/dbd/lease.h."""
         with open(self.dir + "/run/dbd-main.lease", "rb") as f:
             return int.from_bytes(f.read()[80:84], "little")
 

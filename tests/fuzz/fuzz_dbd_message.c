@@ -4,9 +4,9 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/str.h"
-#include "drivers/guard.h"
-#include "drivers/registry.h"
-#include "drivers/procs.h"
+#include "drivers/dbd/guard.h"
+#include "drivers/dbd/registry.h"
+#include "drivers/common/procs.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <fcntl.h>

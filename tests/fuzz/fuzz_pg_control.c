@@ -1,5 +1,5 @@
 /* What mha-dbd reads back: the output of pg_controldata, and the file with the epochs. */
-#include "drivers/epoch.h"
+#include "drivers/common/epoch.h"
 #include "drivers/postgresql/pg.h"
 #include "tests/fuzz/fuzz.h"
 

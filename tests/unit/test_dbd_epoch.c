@@ -1,6 +1,6 @@
-#include "drivers/epoch.h"
+#include "drivers/common/epoch.h"
 
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

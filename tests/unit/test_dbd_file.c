@@ -1,4 +1,4 @@
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
-#include "drivers/lease.h"
+#include "drivers/dbd/lease.h"
 
 #include "core/base/clock.h"
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,8 +1,8 @@
-#include "drivers/meter.h"
+#include "drivers/common/meter.h"
 
 #include "core/base/seqsock.h"
-#include "drivers/file.h"
-#include "drivers/work_msg.h"
+#include "drivers/common/file.h"
+#include "drivers/common/work_msg.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

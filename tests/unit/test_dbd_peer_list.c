@@ -1,4 +1,4 @@
-#include "drivers/peer_list.h"
+#include "drivers/common/peer_list.h"
 
 #include "core/base/str.h"
 

@@ -1,7 +1,7 @@
-#include "drivers/procs.h"
+#include "drivers/common/procs.h"
 
 #include "core/base/spawn.h"
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

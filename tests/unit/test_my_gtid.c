@@ -1,5 +1,5 @@
 /* Sets of transactions, and the log files of a stopped server. */
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 #include "drivers/mysql/binlog.h"
 #include "drivers/mysql/gtid.h"
 

@@ -1,6 +1,6 @@
 #include "drivers/postgresql/pg.h"
 
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 #include "drivers/postgresql/group_conf.h"
 
 #include <setjmp.h>

@@ -1,9 +1,9 @@
-#include "drivers/meter.h"
+#include "drivers/common/meter.h"
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/seqsock.h"
-#include "drivers/work_msg.h"
+#include "drivers/common/work_msg.h"
 
 #include <ftw.h>
 #include <pthread.h>

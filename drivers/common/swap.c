@@ -1,6 +1,6 @@
-#include "drivers/swap.h"
+#include "drivers/common/swap.h"
 
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -1,12 +1,12 @@
-#include "drivers/driver.h"
+#include "drivers/common/driver.h"
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/seqsock.h"
 #include "core/base/str.h"
-#include "drivers/file.h"
-#include "drivers/procs.h"
-#include "drivers/work_msg.h"
+#include "drivers/common/file.h"
+#include "drivers/common/procs.h"
+#include "drivers/common/work_msg.h"
 
 #include <limits.h>
 #include <stdarg.h>

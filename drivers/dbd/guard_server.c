@@ -1,10 +1,10 @@
-#include "drivers/guard.h"
+#include "drivers/dbd/guard.h"
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/str.h"
-#include "drivers/file.h"
-#include "drivers/procs.h"
+#include "drivers/common/file.h"
+#include "drivers/common/procs.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,13 +1,13 @@
-#include "drivers/guard.h"
+#include "drivers/dbd/guard.h"
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/seqsock.h"
 #include "core/base/str.h"
-#include "drivers/file.h"
-#include "drivers/procs.h"
-#include "drivers/registry.h"
-#include "drivers/setup.h"
+#include "drivers/common/file.h"
+#include "drivers/common/procs.h"
+#include "drivers/dbd/registry.h"
+#include "drivers/dbd/setup.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,6 +1,6 @@
-#include "drivers/tree.h"
+#include "drivers/common/tree.h"
 
-#include "drivers/swap.h"
+#include "drivers/common/swap.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -1,4 +1,4 @@
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 
 #include "core/base/save.h"
 #include "core/base/tool.h"

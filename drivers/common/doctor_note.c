@@ -1,4 +1,4 @@
-#include "drivers/doctor_note.h"
+#include "drivers/common/doctor_note.h"
 
 #include "core/base/clock.h"
 #include "core/base/str.h"

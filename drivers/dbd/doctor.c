@@ -1,11 +1,11 @@
-#include "drivers/doctor.h"
+#include "drivers/dbd/doctor.h"
 
 #include "core/base/clock.h"
 #include "core/base/str.h"
-#include "drivers/doctor_note.h"
-#include "drivers/procs.h"
-#include "drivers/registry.h"
-#include "drivers/setup.h"
+#include "drivers/common/doctor_note.h"
+#include "drivers/common/procs.h"
+#include "drivers/dbd/registry.h"
+#include "drivers/dbd/setup.h"
 
 #include <limits.h>
 #include <string.h>

@@ -1,11 +1,11 @@
-#include "drivers/guard.h"
+#include "drivers/dbd/guard.h"
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/open_files.h"
 #include "core/base/seqsock.h"
 #include "core/base/str.h"
-#include "drivers/hook.h"
+#include "drivers/dbd/hook.h"
 
 #include <signal.h>
 #include <stdio.h>

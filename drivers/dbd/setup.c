@@ -1,9 +1,9 @@
-#include "drivers/setup.h"
+#include "drivers/dbd/setup.h"
 
 #include "core/base/seqsock.h"
-#include "drivers/driver.h"
-#include "drivers/file.h"
-#include "drivers/set_aside.h"
+#include "drivers/common/driver.h"
+#include "drivers/common/file.h"
+#include "drivers/common/set_aside.h"
 
 #include <errno.h>
 #include <grp.h>

@@ -1,7 +1,7 @@
-#include "drivers/hook.h"
+#include "drivers/dbd/hook.h"
 
 #include "core/base/tool.h"
-#include "drivers/procs.h"
+#include "drivers/common/procs.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -1,16 +1,16 @@
-#include "drivers/worker.h"
+#include "drivers/dbd/worker.h"
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/seqsock.h"
 #include "core/base/str.h"
-#include "drivers/driver.h"
-#include "drivers/epoch.h"
-#include "drivers/hook.h"
-#include "drivers/registry.h"
-#include "drivers/set_aside.h"
-#include "drivers/swap.h"
-#include "drivers/work_msg.h"
+#include "drivers/common/driver.h"
+#include "drivers/common/epoch.h"
+#include "drivers/dbd/hook.h"
+#include "drivers/dbd/registry.h"
+#include "drivers/common/set_aside.h"
+#include "drivers/common/swap.h"
+#include "drivers/common/work_msg.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -3,10 +3,10 @@
 #include "core/base/kernel.h"
 #include "core/base/log.h"
 #include "core/base/roster.h"
-#include "drivers/doctor.h"
-#include "drivers/guard.h"
-#include "drivers/registry.h"
-#include "drivers/worker.h"
+#include "drivers/dbd/doctor.h"
+#include "drivers/dbd/guard.h"
+#include "drivers/dbd/registry.h"
+#include "drivers/dbd/worker.h"
 
 #include <getopt.h>
 #include <stdio.h>

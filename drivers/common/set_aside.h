@@ -5,7 +5,7 @@
 #ifndef DRIVERS_SET_ASIDE_H
 #define DRIVERS_SET_ASIDE_H
 
-#include "drivers/driver.h"
+#include "drivers/common/driver.h"
 
 #include <stdint.h>
 

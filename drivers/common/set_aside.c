@@ -1,8 +1,8 @@
-#include "drivers/set_aside.h"
+#include "drivers/common/set_aside.h"
 
 #include "core/base/str.h"
-#include "drivers/file.h"
-#include "drivers/tree.h"
+#include "drivers/common/file.h"
+#include "drivers/common/tree.h"
 
 #include <dirent.h>
 #include <errno.h>

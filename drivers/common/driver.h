@@ -8,7 +8,7 @@
 #include "core/base/config.h"
 #include "core/base/dbd_msg.h"
 #include "core/base/err.h"
-#include "drivers/peer_list.h"
+#include "drivers/common/peer_list.h"
 
 #include <stdbool.h>
 #include <stdint.h>

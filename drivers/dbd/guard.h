@@ -5,10 +5,10 @@
 #define DRIVERS_GUARD_H
 
 #include "core/base/spawn.h"
-#include "drivers/driver.h"
-#include "drivers/epoch.h"
-#include "drivers/lease.h"
-#include "drivers/work_msg.h"
+#include "drivers/common/driver.h"
+#include "drivers/common/epoch.h"
+#include "drivers/dbd/lease.h"
+#include "drivers/common/work_msg.h"
 
 #include <limits.h>
 #include <stdbool.h>

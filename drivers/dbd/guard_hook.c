@@ -1,11 +1,11 @@
 /* Hooks that the guard has to time: it sends them to a worker of their own, which it kills when they take too long, and never
  * waits for them with a lease at stake. */
-#include "drivers/guard.h"
+#include "drivers/dbd/guard.h"
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/str.h"
-#include "drivers/hook.h"
+#include "drivers/dbd/hook.h"
 
 #include <stdio.h>
 

@@ -4,7 +4,7 @@
 #ifndef DRIVERS_HOOK_H
 #define DRIVERS_HOOK_H
 
-#include "drivers/driver.h"
+#include "drivers/common/driver.h"
 
 enum hook_kind { HOOK_BEFORE_PROMOTE, HOOK_BEFORE_STOP, HOOK_ON_ROLE_CHANGE };
 

@@ -1,4 +1,4 @@
-#include "drivers/procs.h"
+#include "drivers/common/procs.h"
 
 #include "core/base/str.h"
 

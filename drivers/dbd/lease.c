@@ -1,4 +1,4 @@
-#include "drivers/lease.h"
+#include "drivers/dbd/lease.h"
 
 #include "core/base/clock.h"
 #include "core/base/str.h"

@@ -1,4 +1,4 @@
-#include "drivers/registry.h"
+#include "drivers/dbd/registry.h"
 
 #include "drivers/fake/fake.h"
 #include "drivers/mysql/mysql.h"

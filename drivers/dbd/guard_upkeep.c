@@ -1,4 +1,4 @@
-#include "drivers/guard.h"
+#include "drivers/dbd/guard.h"
 
 #include "core/base/clock.h"
 #include "core/base/log.h"

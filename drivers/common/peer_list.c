@@ -1,7 +1,7 @@
-#include "drivers/peer_list.h"
+#include "drivers/common/peer_list.h"
 
 #include "core/base/str.h"
-#include "drivers/file.h"
+#include "drivers/common/file.h"
 
 #include <arpa/inet.h>
 #include <string.h>
