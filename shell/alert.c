@@ -1,6 +1,6 @@
 /* alert: what fires, by which rules, and who is told. */
 #include "shell/api.h"
-#include "shell/shell.h"
+#include "shell/commands.h"
 #include "shell/states.h"
 
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* What operators look at when something went wrong: who asked for what, and everything at once for whoever helps. */
 #include "core/base/clock.h"
 #include "shell/api.h"
-#include "shell/shell.h"
+#include "shell/commands.h"
 #include "shell/states.h"
 #include "shell/text.h"
 

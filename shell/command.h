@@ -4,8 +4,7 @@
 
 #include "core/base/err.h"
 #include "shell/options.h"
-
-struct shell;
+#include "shell/shell.h"
 
 struct command {
 	const char *noun;
@@ -30,5 +29,14 @@ bool command_is_noun(const char *word);
 
 /* Help into b: everything (noun NULL), one noun, or one command. ERR_INVAL when there is none of the name. */
 int command_help(struct buf *b, const char *noun, const char *verb, struct err *e) MUST_USE;
+
+/* Find and run the command of o's words, once or, with --watch, until interrupted. What goes wrong is reported on stderr. */
+enum shell_exit shell_run(struct shell *sh, const struct options *o);
+
+/* The commands that use the table or the prompt. */
+SHELL_COMMAND(sql_command);
+SHELL_COMMAND(shell_complete);
+SHELL_COMMAND(shell_help);
+SHELL_COMMAND(shell_version);
 
 #endif

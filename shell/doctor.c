@@ -1,6 +1,6 @@
 #include "shell/program.h"
 #include "core/base/config.h"
-#include "shell/shell.h"
+#include "shell/commands.h"
 
 #include <stdio.h>
 #include <unistd.h>

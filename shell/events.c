@@ -1,7 +1,7 @@
 #include "core/base/str.h"
 #include "shell/api.h"
 #include "shell/interrupt.h"
-#include "shell/shell.h"
+#include "shell/commands.h"
 #include "shell/states.h"
 #include "shell/text.h"
 

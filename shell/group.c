@@ -4,7 +4,7 @@
 #include "shell/api.h"
 #include "shell/confirm.h"
 #include "shell/group_policy.h"
-#include "shell/shell.h"
+#include "shell/commands.h"
 #include "shell/states.h"
 #include "shell/text.h"
 

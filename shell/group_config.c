@@ -2,7 +2,7 @@
 #include "core/base/save.h"
 #include "core/base/str.h"
 #include "shell/api.h"
-#include "shell/shell.h"
+#include "shell/commands.h"
 #include "shell/states.h"
 
 #include <errno.h>

@@ -7,7 +7,7 @@
 #include "core/base/str.h"
 #include "core/base/units.h"
 #include "shell/api.h"
-#include "shell/shell.h"
+#include "shell/commands.h"
 #include "shell/states.h"
 
 #include <stdio.h>

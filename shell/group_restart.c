@@ -6,7 +6,7 @@
 #include "shell/confirm.h"
 #include "shell/group_policy.h"
 #include "shell/interrupt.h"
-#include "shell/shell.h"
+#include "shell/commands.h"
 
 #include <stdio.h>
 #include <string.h>

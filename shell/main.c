@@ -1,4 +1,5 @@
 /* mha-shell: administration of a cluster, and its SQL prompt. */
+#include "shell/command.h"
 #include "shell/options.h"
 #include "shell/prompt.h"
 #include "shell/shell.h"

@@ -1,5 +1,5 @@
 #include "shell/api.h"
-#include "shell/shell.h"
+#include "shell/commands.h"
 #include "shell/states.h"
 
 #include <stdio.h>

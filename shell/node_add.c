@@ -1,7 +1,7 @@
 /* node add: the token goes to stdout alone, so that it can be piped to the new host; what to do with it goes to stderr. */
 #include "core/base/units.h"
 #include "shell/api.h"
-#include "shell/shell.h"
+#include "shell/commands.h"
 #include "shell/text.h"
 
 #include <stdio.h>

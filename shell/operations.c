@@ -1,6 +1,6 @@
 /* What was done to a group: its operations, and the phases of one. */
 #include "shell/api.h"
-#include "shell/shell.h"
+#include "shell/commands.h"
 #include "shell/states.h"
 
 #include <inttypes.h>

@@ -1,6 +1,6 @@
 /* cluster policy, cluster set: what the whole cluster goes by. */
 #include "shell/api.h"
-#include "shell/shell.h"
+#include "shell/commands.h"
 #include "shell/states.h"
 
 #include <stdio.h>

@@ -3,7 +3,7 @@
 #include "shell/confirm.h"
 #include "shell/interrupt.h"
 #include "shell/progress.h"
-#include "shell/shell.h"
+#include "shell/commands.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -8,6 +8,8 @@
 #include "shell/options.h"
 #include "shell/output.h"
 
+#define SHELL_PROGRAM "mha-shell"
+
 struct sql;
 
 /* The exit codes, a promise to scripts. */
@@ -38,9 +40,6 @@ struct shell {
 int shell_init(struct shell *sh, const struct options *o, struct err *e) MUST_USE;
 void shell_done(struct shell *sh);
 
-/* Find and run the command of o's words, once or, with --watch, until interrupted. What goes wrong is reported on stderr. */
-enum shell_exit shell_run(struct shell *sh, const struct options *o);
-
 /* Print e as "mha-shell: ...", then the detail and the hint, and forget those two. */
 enum shell_exit shell_report(struct shell *sh, const struct err *e);
 
@@ -52,69 +51,7 @@ void shell_error(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 
 void shell_hint(struct shell *sh, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 
-/* The commands, one file per noun; see struct command for what they take. */
+/* Declares a command; see struct command for what it takes. */
 #define SHELL_COMMAND(name) int name(struct shell *sh, const struct options *o, const char *const *args, struct err *e) MUST_USE
-SHELL_COMMAND(cluster_init);
-SHELL_COMMAND(cluster_status);
-SHELL_COMMAND(cluster_topology);
-SHELL_COMMAND(cluster_events);
-SHELL_COMMAND(cluster_policy);
-SHELL_COMMAND(cluster_set);
-SHELL_COMMAND(store_backup);
-SHELL_COMMAND(store_status);
-SHELL_COMMAND(store_verify);
-SHELL_COMMAND(node_list);
-SHELL_COMMAND(node_add);
-SHELL_COMMAND(node_remove);
-SHELL_COMMAND(node_keep);
-SHELL_COMMAND(node_move);
-SHELL_COMMAND(node_maintenance);
-SHELL_COMMAND(group_list);
-SHELL_COMMAND(group_switchover);
-SHELL_COMMAND(group_failover);
-SHELL_COMMAND(group_pause);
-SHELL_COMMAND(group_tag);
-SHELL_COMMAND(group_policy);
-SHELL_COMMAND(group_create);
-SHELL_COMMAND(group_unblock);
-SHELL_COMMAND(group_cancel);
-SHELL_COMMAND(group_resume);
-SHELL_COMMAND(group_reinit);
-SHELL_COMMAND(group_edit_config);
-SHELL_COMMAND(group_show_config);
-SHELL_COMMAND(group_diff);
-SHELL_COMMAND(group_history);
-SHELL_COMMAND(group_operations);
-int operation_show(struct shell *sh, const char *group, const char *id, struct err *e) MUST_USE;
-SHELL_COMMAND(group_rollback);
-SHELL_COMMAND(group_restart);
-SHELL_COMMAND(vip_list);
-SHELL_COMMAND(cluster_audit);
-SHELL_COMMAND(node_log_level);
-SHELL_COMMAND(alert_list);
-SHELL_COMMAND(alert_ack);
-SHELL_COMMAND(alert_rules);
-SHELL_COMMAND(alert_rule);
-SHELL_COMMAND(alert_sinks);
-SHELL_COMMAND(alert_sink);
-SHELL_COMMAND(token_list);
-SHELL_COMMAND(token_add);
-SHELL_COMMAND(token_drop);
-SHELL_COMMAND(cert_show);
-SHELL_COMMAND(cert_rotate);
-SHELL_COMMAND(cert_issue);
-SHELL_COMMAND(cert_revoke);
-SHELL_COMMAND(user_list);
-SHELL_COMMAND(user_add);
-SHELL_COMMAND(user_passwd);
-SHELL_COMMAND(user_grant);
-SHELL_COMMAND(user_revoke);
-SHELL_COMMAND(user_drop);
-SHELL_COMMAND(doctor_command);
-SHELL_COMMAND(support_bundle);
-SHELL_COMMAND(sql_command);
-SHELL_COMMAND(shell_complete);
-SHELL_COMMAND(shell_help);
-SHELL_COMMAND(shell_version);
 
 #endif

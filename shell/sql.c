@@ -1,5 +1,6 @@
 /* The noun sql: --command, --file, standard input, or the prompt. */
 #include "core/base/str.h"
+#include "shell/command.h"
 #include "shell/prompt.h"
 #include "shell/shell.h"
 #include "shell/sql_session.h"

@@ -2,7 +2,7 @@
 #include "shell/api.h"
 #include "shell/program.h"
 #include "shell/progress.h"
-#include "shell/shell.h"
+#include "shell/commands.h"
 #include "shell/text.h"
 
 #include <errno.h>

@@ -5,7 +5,7 @@
 #include "core/base/spawn.h"
 #include "shell/api.h"
 #include "shell/redact.h"
-#include "shell/shell.h"
+#include "shell/commands.h"
 #include "shell/tar.h"
 
 #include <errno.h>

@@ -1,7 +1,7 @@
 /* token: clients of the API that have no certificate. */
 #include "core/base/units.h"
 #include "shell/api.h"
-#include "shell/shell.h"
+#include "shell/commands.h"
 #include "shell/states.h"
 
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* Who receives from whom: each group as a tree that begins at its primary. */
 #include "shell/api.h"
-#include "shell/shell.h"
+#include "shell/commands.h"
 #include "shell/states.h"
 #include "shell/text.h"
 

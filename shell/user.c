@@ -3,7 +3,7 @@
 #include "core/base/scram.h"
 #include "core/base/str.h"
 #include "shell/api.h"
-#include "shell/shell.h"
+#include "shell/commands.h"
 #include "shell/states.h"
 
 #include <stdio.h>

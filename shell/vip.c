@@ -1,5 +1,5 @@
 #include "shell/api.h"
-#include "shell/shell.h"
+#include "shell/commands.h"
 #include "shell/states.h"
 
 int vip_list(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
