@@ -1,9 +1,9 @@
 #include "shell/command.h"
 
 #include "core/base/clock.h"
-#include "shell/commands.h"
-#include "shell/interrupt.h"
-#include "shell/text.h"
+#include "shell/commands/commands.h"
+#include "shell/term/interrupt.h"
+#include "shell/term/text.h"
 
 #include <stdlib.h>
 #include <string.h>

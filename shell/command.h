@@ -3,8 +3,8 @@
 #define SHELL_COMMAND_H
 
 #include "core/base/err.h"
-#include "shell/options.h"
-#include "shell/shell.h"
+#include "shell/term/options.h"
+#include "shell/client/shell.h"
 
 struct command {
 	const char *noun;

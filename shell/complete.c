@@ -1,8 +1,8 @@
 #include "shell/complete.h"
 
-#include "shell/api.h"
+#include "shell/client/api.h"
 #include "shell/command.h"
-#include "shell/shell.h"
+#include "shell/client/shell.h"
 
 #include <stdio.h>
 #include <string.h>

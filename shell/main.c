@@ -1,8 +1,8 @@
 /* mha-shell: administration of a cluster, and its SQL prompt. */
 #include "shell/command.h"
-#include "shell/options.h"
+#include "shell/term/options.h"
 #include "shell/prompt.h"
-#include "shell/shell.h"
+#include "shell/client/shell.h"
 
 #include <curl/curl.h>
 #include <langinfo.h>

@@ -1,10 +1,10 @@
 #include "shell/meta.h"
 
 #include "core/base/clock.h"
-#include "shell/interrupt.h"
-#include "shell/shell.h"
-#include "shell/sql_session.h"
-#include "shell/text.h"
+#include "shell/term/interrupt.h"
+#include "shell/client/shell.h"
+#include "shell/client/sql_session.h"
+#include "shell/term/text.h"
 
 #include <stdio.h>
 #include <string.h>

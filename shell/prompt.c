@@ -1,14 +1,14 @@
 #include "shell/prompt.h"
 
 #include "core/base/clock.h"
-#include "shell/api.h"
+#include "shell/client/api.h"
 #include "shell/command.h"
 #include "shell/edit.h"
-#include "shell/interrupt.h"
+#include "shell/term/interrupt.h"
 #include "shell/meta.h"
-#include "shell/sql_session.h"
-#include "shell/sql_split.h"
-#include "shell/text.h"
+#include "shell/client/sql_session.h"
+#include "shell/client/sql_split.h"
+#include "shell/term/text.h"
 
 #include <ctype.h>
 #include <stdlib.h>

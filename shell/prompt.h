@@ -2,7 +2,7 @@
 #ifndef SHELL_PROMPT_H
 #define SHELL_PROMPT_H
 
-#include "shell/shell.h"
+#include "shell/client/shell.h"
 
 /* Read and run lines until the end of input or quit. On a terminal what fails is reported and the prompt goes on (SHELL_OK at
  * the end); from a pipe the first failure ends it with its exit code. base: what the command line said, kept for each line. */

@@ -2,9 +2,9 @@
 #include "core/base/str.h"
 #include "shell/command.h"
 #include "shell/prompt.h"
-#include "shell/shell.h"
-#include "shell/sql_session.h"
-#include "shell/sql_split.h"
+#include "shell/client/shell.h"
+#include "shell/client/sql_session.h"
+#include "shell/client/sql_split.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,4 +1,4 @@
-#include "shell/http.h"
+#include "shell/client/http.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

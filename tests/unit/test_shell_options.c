@@ -1,4 +1,4 @@
-#include "shell/options.h"
+#include "shell/term/options.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-#include "shell/output.h"
+#include "shell/term/output.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-#include "shell/progress.h"
+#include "shell/client/progress.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-#include "shell/redact.h"
+#include "shell/term/redact.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shell/tar.h"
+#include "shell/term/tar.h"
 
 static void check(const char *text, bool is_config, const char *expected)
 {

@@ -1,6 +1,6 @@
-#include "shell/sql_print.h"
+#include "shell/client/sql_print.h"
 
-#include "shell/output.h"
+#include "shell/term/output.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

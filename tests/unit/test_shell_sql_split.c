@@ -1,4 +1,4 @@
-#include "shell/sql_split.h"
+#include "shell/client/sql_split.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-#include "shell/text.h"
+#include "shell/term/text.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

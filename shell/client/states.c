@@ -1,0 +1,223 @@
+#include "shell/client/states.h"
+
+#include "shell/client/api.h"
+#include "shell/term/text.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static const struct {
+	const char *state;
+	enum cell_colour colour;
+} colours[] = {
+        {"online", COLOUR_GOOD}, {"running", COLOUR_GOOD}, {"steady", COLOUR_GOOD},     {"streaming", COLOUR_GOOD},
+        {"offline", COLOUR_BAD}, {"down", COLOUR_BAD},     {"failed", COLOUR_BAD},      {"blocked", COLOUR_BAD},
+        {"absent", COLOUR_BAD},  {"stopped", COLOUR_BAD},  {"unreachable", COLOUR_BAD},
+};
+
+enum cell_colour states_colour(const char *state)
+{
+	size_t i;
+
+	for (i = 0; i < sizeof colours / sizeof colours[0]; i++)
+		if (strcmp(colours[i].state, state) == 0)
+			return colours[i].colour;
+	return COLOUR_WARN;
+}
+
+void states_cell(struct table *t, const char *state)
+{
+	table_cell_coloured(t, state, state != NULL ? states_colour(state) : COLOUR_NONE);
+}
+
+void states_node(struct table *t, const json_t *node)
+{
+	char text[32], both[64];
+	const char *state = api_text(node, "state", text);
+
+	if (!api_bool(node, "maintenance")) {
+		states_cell(t, state);
+		return;
+	}
+	snprintf(both, sizeof both, "%s, maintenance", state != NULL ? state : "unknown");
+	table_cell_coloured(t, both, COLOUR_WARN);
+}
+
+void states_print(const struct out *o, const char *state)
+{
+	fputs(o->has_colour ? out_sgr(states_colour(state)) : "", o->stream);
+	fputs(state, o->stream);
+	fputs(o->has_colour ? out_sgr(COLOUR_NONE) : "", o->stream);
+}
+
+/* Does any of them have something to say there? */
+static bool has_member(const json_t *array, const char *key)
+{
+	const json_t *object;
+	char text[32];
+	size_t i;
+
+	json_array_foreach(array, i, object) if (api_text(object, key, text) != NULL) return true;
+	return false;
+}
+
+/* Does a replica receive from another one than the primary? */
+static bool has_cascade(const json_t *group)
+{
+	const json_t *instance;
+	char primary[32], upstream[32];
+	size_t i;
+
+	if (api_text(group, "primary", primary) == NULL)
+		return false;
+	json_array_foreach(json_object_get(group, "instances"), i, instance)
+	{
+		const char *name = api_text(instance, "upstream", upstream);
+
+		if (name != NULL && strcmp(name, api_text(group, "primary", primary)) != 0)
+			return true;
+	}
+	return false;
+}
+
+/* "rebuild 42%" while a copy is made that becomes this instance. */
+static const char *state_text(const json_t *instance, char buf[48])
+{
+	const json_t *copy = json_object_get(instance, "copy");
+	int64_t bytes = api_int(copy, "bytes", 0), total = api_int(copy, "total_bytes", 0);
+	char text[32], size[16];
+	const char *state = api_text(instance, "state", text);
+
+	if (state == NULL)
+		return NULL;
+	if (total > 0)
+		snprintf(buf, 48, "%.30s %.0f%%", state, bytes < total ? (double)bytes * 100 / (double)total : 100);
+	else
+		snprintf(buf, 48, "%.30s%s%s", state, bytes > 0 ? " " : "", bytes > 0 ? text_bytes((uint64_t)bytes, size) : "");
+	return buf;
+}
+
+void states_instances(struct table *t, const json_t *group)
+{
+	const json_t *instance;
+	char text[32], lag[TEXT_LAG_SIZE], state[48];
+	int64_t lag_bytes;
+	bool has_tags, is_cascade = has_cascade(group);
+	size_t i;
+
+	table_column(t, "instance", false, 0);
+	table_column(t, "role", false, 0);
+	table_column(t, "state", false, 0);
+	table_column(t, "position", false, 0);
+	table_column(t, "lag", true, 0);
+	table_column(t, "sync", false, 0);
+	if (is_cascade)
+		table_column(t, "upstream", false, 0);
+	has_tags = has_member(json_object_get(group, "instances"), "tags");
+	if (has_tags)
+		table_column(t, "tags", false, 0);
+	json_array_foreach(json_object_get(group, "instances"), i, instance)
+	{
+		table_cell(t, api_text(instance, "node", text));
+		table_cell(t, api_text(instance, "role", text));
+		states_cell(t, state_text(instance, state));
+		table_cell(t, api_text(instance, "position", text));
+		lag_bytes = api_int(instance, "lag_bytes", -1);
+		table_cell(t, lag_bytes >= 0 ? text_lag(api_text(group, "engine", text), (uint64_t)lag_bytes, lag) : NULL);
+		table_cell(t, api_text(instance, "sync", text));
+		if (is_cascade)
+			table_cell(t, api_text(instance, "upstream", text));
+		if (has_tags)
+			table_cell(t, api_text(instance, "tags", text));
+	}
+}
+
+const char *states_config(const json_t *instance, char *buf)
+{
+	const char *text = json_string_value(json_object_get(instance, "config_text"));
+
+	if (text == NULL || text[0] == '\0')
+		return NULL;
+	snprintf(buf, 256, "%s: %.200s",
+	         api_bool(instance, "restart_pending") ? "restart pending" : "configuration not applied", text);
+	return buf;
+}
+
+void states_vips(struct table *t, const json_t *reply)
+{
+	const json_t *vip;
+	const char *holder;
+	char text[32];
+	size_t i;
+
+	table_column(t, "vip", false, 0);
+	table_column(t, "owner", false, 0);
+	table_column(t, "holder", false, 0);
+	json_array_foreach(json_object_get(reply, "vips"), i, vip)
+	{
+		table_cell(t, api_text(vip, "address", text));
+		table_cell(t, api_text(vip, "owner", text));
+		holder = api_text(vip, "holder", text);
+		table_cell_coloured(t, holder, holder != NULL ? COLOUR_NONE : COLOUR_BAD);
+	}
+}
+
+/* Table, with a column for each key. Undo with table_done. */
+static void fill(struct table *t, const json_t *array, const char *const *keys)
+{
+	const json_t *object;
+	char text[32];
+	size_t i, k;
+
+	table_init(t);
+	for (k = 0; keys[k] != NULL; k++)
+		table_column(t, keys[k], false, 0);
+	json_array_foreach(array, i, object) for (k = 0; keys[k] != NULL; k++) table_cell(t, api_text(object, keys[k], text));
+}
+
+void states_csv(const struct out *o, const json_t *array, const char *const *keys, bool with_titles)
+{
+	struct table t;
+
+	fill(&t, array, keys);
+	table_print_csv(&t, o, with_titles);
+	table_done(&t);
+}
+
+void states_log_csv(const struct out *o, const json_t *array, const char *const *keys, bool with_titles)
+{
+	struct table t;
+
+	fill(&t, array, keys);
+	t.csv = CSV_NO_FORMULA;
+	table_print_csv(&t, o, with_titles);
+	table_done(&t);
+}
+
+void states_list(const struct out *o, const json_t *reply, const char *list, const char *const *keys)
+{
+	struct table t;
+
+	if (o->format == OUT_JSON) {
+		out_json(o, reply);
+		return;
+	}
+	fill(&t, json_object_get(reply, list), keys);
+	if (o->format == OUT_CSV)
+		table_print_csv(&t, o, true);
+	else
+		table_print(&t, o, TABLE_PLAIN, 0);
+	table_done(&t);
+}
+
+int states_show(struct shell *sh, const char *path, const char *list, const char *const *keys, struct err *e)
+{
+	json_t *reply;
+	int rc = api_get(sh, path, &reply, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	states_list(&sh->out, reply, list, keys);
+	json_decref(reply);
+	return ERR_OK;
+}

@@ -1,0 +1,70 @@
+/* alert: what fires, by which rules, and who is told. */
+#include "shell/client/api.h"
+#include "shell/commands/commands.h"
+#include "shell/client/states.h"
+
+#include <stdio.h>
+
+int alert_list(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
+{
+	static const char *const keys[] = {"id", "state", "severity", "rule", "labels", "value", "acked_by", NULL};
+
+	(void)o;
+	(void)args;
+	return states_show(sh, "/v1/alerts", "alerts", keys, e);
+}
+
+int alert_rules(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
+{
+	static const char *const keys[] = {"name", "expression", NULL};
+
+	(void)o;
+	(void)args;
+	return states_show(sh, "/v1/alerts", "rules", keys, e);
+}
+
+int alert_sinks(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
+{
+	static const char *const keys[] = {"name", "target", NULL};
+
+	(void)o;
+	(void)args;
+	return states_show(sh, "/v1/alerts", "sinks", keys, e);
+}
+
+int alert_rule(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
+{
+	(void)o;
+	return api_post(sh, "/v1/alerts/rule",
+	                json_pack("{s:s,s:s}", "name", args[0], "expression", args[1] != NULL ? args[1] : ""), NULL, e);
+}
+
+/* The secret goes to stdout alone. */
+int alert_sink(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
+{
+	json_t *body = json_pack("{s:s,s:s}", "name", args[0], "target", args[1] != NULL ? args[1] : ""), *reply;
+	struct api_call c = {.path = "/v1/alerts/sink", .body = body, .timeout_ms = API_CHANGE_TIMEOUT_MS};
+	int rc = api_call(sh, &c, &reply, e);
+	char text[32];
+
+	(void)o;
+	json_decref(body);
+	if (rc != ERR_OK)
+		return rc;
+	if (sh->out.format == OUT_JSON)
+		out_json(&sh->out, reply);
+	else if (api_text(reply, "secret", text) != NULL)
+		fprintf(sh->out.stream, "%s\n", api_text(reply, "secret", text));
+	shell_say("%s", api_text(reply, "text", text));
+	json_decref(reply);
+	return ERR_OK;
+}
+
+int alert_ack(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
+{
+	uint64_t id;
+	int rc = str_to_u64(args[0], "alert ID", 1, INT64_MAX, &id, e);
+
+	(void)o;
+	return rc == ERR_OK ? api_post(sh, "/v1/alerts/ack", json_pack("{s:I}", "id", (json_int_t)id), NULL, e) : rc;
+}

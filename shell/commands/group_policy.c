@@ -1,0 +1,174 @@
+/* group tag, policy, unblock, and plans for later: what operators say of a group and its instances. Nothing is interrupted, so
+ * nothing is asked. */
+#include "shell/commands/group_policy.h"
+
+#include "core/base/clock.h"
+#include "core/base/object.h"
+#include "core/base/str.h"
+#include "core/base/units.h"
+#include "shell/client/api.h"
+#include "shell/commands/commands.h"
+#include "shell/client/states.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+/* body is taken. */
+static int post(struct shell *sh, const char *group, const char *verb, json_t *body, struct err *e)
+{
+	char path[128];
+
+	snprintf(path, sizeof path, "/v1/groups/%.64s/%s", group, verb);
+	return api_post(sh, path, body, NULL, e);
+}
+
+/* "KEY=VALUE" into two members of body. */
+static int add_setting(json_t *body, const char *word, struct err *e)
+{
+	const char *equals = strchr(word, '=');
+
+	if (equals == NULL || equals == word || equals[1] == '\0')
+		return err_set(e, ERR_INVAL, "invalid argument \"%s\": expected KEY=VALUE", word);
+	json_object_set_new(body, "key", json_stringn(word, (size_t)(equals - word)));
+	json_object_set_new(body, "value", json_string(equals + 1));
+	return ERR_OK;
+}
+
+int group_tag(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
+{
+	json_t *body = json_pack("{s:s}", "node", args[1]);
+	int rc = add_setting(body, args[2], e);
+
+	(void)o;
+	if (rc == ERR_OK)
+		return post(sh, args[0], "tag", body, e);
+	json_decref(body);
+	return rc;
+}
+
+static void print_policy(const struct out *o, const json_t *group, const char *const *keys)
+{
+	bool is_majority = api_bool(group, "sync_majority");
+	char text[32];
+
+	for (; *keys != NULL; keys++) {
+		const char *value = api_text(group, *keys, text);
+
+		if (value != NULL && is_majority && strcmp(*keys, "sync_count") == 0)
+			fprintf(o->stream, "%-16s majority (now %s)\n", *keys, value);
+		else if (value != NULL && strcmp(*keys, "sync_majority") != 0)
+			fprintf(o->stream, "%-16s %s\n", *keys, value);
+	}
+}
+
+static int show_policy(struct shell *sh, const char *name, struct err *e)
+{
+	static const char *const keys[] = {"name",       "durability", "sync_count",    "sync_majority", "on_standby_loss",
+	                                   "on_failure", "failsafe",   "prepare_limit", "restart_limit", "failover_limit",
+	                                   "blocked",    NULL};
+	const json_t *found;
+	json_t *reply;
+	size_t i;
+	int rc = api_get(sh, "/v1/groups", &reply, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	found = object_find(json_object_get(reply, "groups"), "name", name);
+	if (found == NULL) {
+		rc = err_set(e, ERR_NOTFOUND, "group \"%s\" does not exist", name);
+	} else if (sh->out.format == OUT_TABLE) {
+		print_policy(&sh->out, found, keys + 1);
+	} else {
+		json_t *row = json_object(), *list = json_pack("[o]", row);
+
+		for (i = 0; keys[i] != NULL; i++)
+			json_object_set(row, keys[i], json_object_get(found, keys[i]));
+		if (sh->out.format == OUT_JSON)
+			out_json(&sh->out, row);
+		else
+			states_csv(&sh->out, list, keys, true);
+		json_decref(list);
+	}
+	json_decref(reply);
+	return rc;
+}
+
+int group_policy(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
+{
+	json_t *body;
+	int rc;
+
+	(void)o;
+	if (args[1] == NULL)
+		return show_policy(sh, args[0], e);
+	body = json_object();
+	rc = add_setting(body, args[1], e);
+	if (rc == ERR_OK)
+		return post(sh, args[0], "policy", body, e);
+	json_decref(body);
+	return rc;
+}
+
+int group_create(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
+{
+	(void)o;
+	return post(sh, args[0], "create", args[1] != NULL ? json_pack("{s:s}", "node", args[1]) : json_object(), e);
+}
+
+int group_unblock(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
+{
+	(void)o;
+	return post(sh, args[0], "unblock", json_object(), e);
+}
+
+int group_parse_time(const char *text, int64_t now_s, int64_t *ret_s, struct err *e)
+{
+	bool has_unit = text[strspn(text, "+0123456789")] != '\0'; /* 90 what? */
+	time_t now = (time_t)now_s;
+	uint64_t ms;
+	struct tm tm;
+	const char *end;
+
+	if (text[0] == '+' && has_unit && units_time(text + 1, "1s", "366d", &ms, NULL) == ERR_OK) {
+		*ret_s = now_s + (int64_t)(ms / 1000);
+		return ERR_OK;
+	}
+	localtime_r(&now, &tm);
+	tm.tm_sec = 0;
+	tm.tm_isdst = -1;
+	end = strptime(text, "%H:%M", &tm);
+	if (end != NULL && *end == '\0') {
+		if (mktime(&tm) <= now)
+			tm.tm_mday++; /* tomorrow */
+		*ret_s = mktime(&tm);
+		return ERR_OK;
+	}
+	tm.tm_isdst = -1;
+	end = strptime(text, "%Y-%m-%d %H:%M", &tm);
+	if (end == NULL || *end != '\0')
+		return err_set(e, ERR_INVAL,
+		               "invalid time \"%s\": expected a value such as 23:30, \"2030-01-31 23:30\" or +90m", text);
+	*ret_s = mktime(&tm);
+	return ERR_OK;
+}
+
+int group_plan(struct shell *sh, const struct options *o, const char *group, struct err *e)
+{
+	int64_t at_s;
+	json_t *body;
+	int rc = group_parse_time(o->at, clock_wall_ms() / 1000, &at_s, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	body = json_pack("{s:I}", "at", (json_int_t)at_s * 1000);
+	if (o->to != NULL)
+		json_object_set_new(body, "to", json_string(o->to));
+	return post(sh, group, "plan", body, e);
+}
+
+int group_cancel(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
+{
+	(void)o;
+	return post(sh, args[0], "cancel", json_object(), e);
+}

@@ -1,0 +1,89 @@
+/* What was done to a group: its operations, and the phases of one. */
+#include "shell/client/api.h"
+#include "shell/commands/commands.h"
+#include "shell/client/states.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+static void cell_ms(struct table *t, const json_t *o)
+{
+	int64_t begin = api_int(o, "started_ms", 0), end = api_int(o, "ended_ms", 0);
+	char text[32];
+
+	snprintf(text, sizeof text, "%" PRId64 " ms", end - begin);
+	table_cell(t, end > 0 ? text : NULL);
+}
+
+static void fill(struct table *t, const json_t *list, const char *const *keys)
+{
+	const json_t *o;
+	char text[32];
+	size_t i, k;
+
+	for (k = 0; keys[k] != NULL; k++)
+		table_column(t, keys[k], false, 0);
+	table_column(t, "took", true, 0);
+	table_column(t, "reason", false, 0);
+	json_array_foreach(list, i, o)
+	{
+		for (k = 0; keys[k] != NULL; k++)
+			table_cell(t, api_text(o, keys[k], text));
+		cell_ms(t, o);
+		table_cell(t, api_text(o, "reason", text));
+	}
+}
+
+static int show(struct shell *sh, const char *path, const char *id, struct err *e)
+{
+	static const char *const operation[] = {"id", "kind", "from", "to", "epoch", "result", NULL}, *const phase[] = {"phase",
+	                                                                                                                NULL};
+	const json_t *list;
+	struct table t;
+	json_t *reply;
+	char text[32];
+	int rc = api_get(sh, path, &reply, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	list = json_object_get(reply, "operations");
+	if (id != NULL && json_array_size(list) == 0) {
+		json_decref(reply);
+		return err_set(e, ERR_NOTFOUND, "operation %s does not exist in this group: see `mha-shell group operations`",
+		               id);
+	}
+	table_init(&t);
+	fill(&t, list, operation);
+	if (sh->out.format == OUT_JSON)
+		out_json(&sh->out, reply);
+	else if (sh->out.format == OUT_CSV)
+		table_print_csv(&t, &sh->out, true);
+	else
+		table_print(&t, &sh->out, TABLE_PLAIN, 0);
+	table_done(&t);
+	if (id != NULL && sh->out.format == OUT_TABLE) {
+		fprintf(sh->out.stream, "\ntrace %s\n", api_text(json_array_get(list, 0), "trace", text));
+		table_init(&t);
+		fill(&t, json_object_get(json_array_get(list, 0), "phases"), phase);
+		table_print(&t, &sh->out, TABLE_PLAIN, 2);
+		table_done(&t);
+	}
+	json_decref(reply);
+	return ERR_OK;
+}
+
+int group_operations(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
+{
+	char path[128];
+
+	snprintf(path, sizeof path, "/v1/groups/%.40s/operations?limit=%u", args[0], o->limit < 200 ? o->limit : 200);
+	return show(sh, path, NULL, e);
+}
+
+int operation_show(struct shell *sh, const char *group, const char *id, struct err *e)
+{
+	char path[128];
+
+	snprintf(path, sizeof path, "/v1/groups/%.40s/operations?id=%.20s", group, id);
+	return show(sh, path, id, e);
+}

@@ -1,0 +1,231 @@
+/* support-bundle: what a question needs, in one file that can be sent. Everything is optional: a bundle is wanted when
+ * something is wrong. */
+#include "core/base/clock.h"
+#include "core/base/config.h"
+#include "core/base/spawn.h"
+#include "shell/client/api.h"
+#include "shell/term/redact.h"
+#include "shell/commands/commands.h"
+#include "shell/term/tar.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+#define MAX_FILE_BYTES (4 << 20) /* of a log its end, of an answer its beginning */
+
+struct bundle {
+	FILE *f;
+	int64_t now_s;
+	unsigned count;
+};
+
+static const struct {
+	const char *name, *path;
+} answers[] = {
+        {"cluster/audit.json", "/v1/audit?limit=300"}, {"cluster/nodes.json", "/v1/nodes"},
+        {"cluster/groups.json", "/v1/groups"},         {"cluster/vips.json", "/v1/vips"},
+        {"cluster/store.json", "/v1/store"},           {"cluster/policy.json", "/v1/policy"},
+        {"cluster/certs.json", "/v1/certs"},           {"cluster/events.json", "/v1/events?limit=500"},
+};
+
+/* timeout, so that nothing that hangs holds up the rest. */
+static const struct {
+	const char *name, *argv[10];
+} commands[] = {
+        {"host/journal.txt",
+         {"/usr/bin/timeout", "20", "journalctl", "--no-pager", "--output=short-iso", "--unit=mhad", "--lines=20000",
+          "--reverse"}}, /* the newest first: what is too long loses its end */
+        {"host/addresses.txt", {"/usr/bin/timeout", "5", "ip", "address"}},
+        {"host/routes.txt", {"/usr/bin/timeout", "5", "ip", "route"}},
+        {"host/packet-filter.txt", {"/usr/bin/timeout", "5", "nft", "list", "ruleset"}},
+        {"host/disks.txt", {"/usr/bin/timeout", "5", "df", "-h"}},
+        {"host/memory.txt", {"/usr/bin/timeout", "5", "free", "-m"}},
+        {"host/processes.txt", {"/usr/bin/timeout", "5", "ps", "-eo", "pid,ppid,user,stat,lstart,rss,comm"}},
+        {"host/system.txt", {"/usr/bin/timeout", "5", "uname", "-a"}},
+};
+
+static void add(struct bundle *b, const char *name, const char *text, size_t len, bool is_config)
+{
+	struct buf safe = {0};
+
+	redact_add(&safe, text, len, is_config);
+	tar_add(b->f, name, safe.data != NULL ? safe.data : "", safe.len, b->now_s);
+	b->count++;
+	buf_done(&safe);
+}
+
+/* What cannot be had is in the bundle as the reason why. Returned: json_decref; NULL. */
+static json_t *add_answer(struct shell *sh, struct bundle *b, const char *name, const char *path)
+{
+	struct err e = ERR_INIT;
+	json_t *reply;
+	char *text;
+
+	if (api_get(sh, path, &reply, &e) != ERR_OK) {
+		add(b, name, e.text, strlen(e.text), false);
+		return NULL;
+	}
+	text = json_dumps(reply, JSON_INDENT(1));
+	add(b, name, text, strlen(text), false);
+	free(text);
+	return reply;
+}
+
+/* The newest log lines of every node that answers, and what its programs say of themselves. */
+static void add_nodes(struct shell *sh, struct bundle *b, const json_t *status)
+{
+	const json_t *node;
+	size_t i;
+
+	json_array_foreach(json_object_get(status, "nodes"), i, node)
+	{
+		const char *of = json_string_value(json_object_get(node, "name"));
+		char name[96], path[96];
+
+		if (of == NULL)
+			continue;
+		snprintf(name, sizeof name, "nodes/%.40s.json", of);
+		snprintf(path, sizeof path, "/v1/nodes/%.40s/support", of);
+		json_decref(add_answer(sh, b, name, path));
+	}
+}
+
+static void add_answers(struct shell *sh, struct bundle *b)
+{
+	json_t *status = add_answer(sh, b, "cluster/status.json", "/v1/status");
+	size_t i;
+
+	for (i = 0; i < sizeof answers / sizeof answers[0]; i++)
+		json_decref(add_answer(sh, b, answers[i].name, answers[i].path));
+	add_nodes(sh, b, status);
+	json_decref(status);
+	buf_clear(&sh->hint);
+}
+
+/* All of fd, or of what is longer the beginning. */
+static void read_all(int fd, struct buf *text)
+{
+	char chunk[16384];
+	ssize_t n;
+
+	while ((n = read(fd, chunk, sizeof chunk)) > 0)
+		if (text->len < MAX_FILE_BYTES)
+			buf_add(text, chunk, (size_t)n);
+}
+
+static void add_command(struct bundle *b, const char *name, const char *const *argv)
+{
+	struct spawn_opts s = SPAWN_INIT;
+	struct buf text = {0};
+	struct spawned child;
+	struct err e = ERR_INIT;
+	int fds[2];
+
+	if (pipe2(fds, O_CLOEXEC) != 0)
+		return;
+	s.argv = argv;
+	s.stdout_fd = s.stderr_fd = fds[1];
+	if (spawn_start(&s, &child, &e) != ERR_OK) {
+		close(fds[1]);
+		buf_puts(&text, e.text);
+	} else {
+		close(fds[1]);
+		read_all(fds[0], &text);
+		(void)waitpid(child.pid, NULL, 0);
+		close(child.pidfd);
+	}
+	close(fds[0]);
+	add(b, name, text.data != NULL ? text.data : "", text.len, false);
+	buf_done(&text);
+}
+
+/* The end of a file, if there is one. */
+static void add_file(struct bundle *b, const char *name, const char *path, bool is_config)
+{
+	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+	struct buf text = {0};
+	off_t size;
+
+	if (fd < 0 && errno == ENOENT)
+		return;
+	if (fd < 0) {
+		buf_printf(&text, "%s: %s\n", path, strerror(errno));
+	} else {
+		size = lseek(fd, 0, SEEK_END);
+		(void)lseek(fd, size > MAX_FILE_BYTES ? size - MAX_FILE_BYTES : 0, SEEK_SET);
+		read_all(fd, &text);
+		close(fd);
+	}
+	add(b, name, text.data != NULL ? text.data : "", text.len, is_config);
+	buf_done(&text);
+}
+
+static void add_instance(struct bundle *b, const struct config *c, const char *group)
+{
+	static const char *const names[] = {"server.log", "command.log", "clone.log", "server.conf", "role.conf", "server.cnf"};
+	char path[512], name[100];
+	size_t i;
+
+	for (i = 0; i < sizeof names / sizeof names[0]; i++) {
+		snprintf(path, sizeof path, "%s/dbd/%s/%s", c->state_dir, group, names[i]);
+		snprintf(name, sizeof name, "databases/%.40s/%s", group, names[i]);
+		add_file(b, name, path, strstr(names[i], ".log") == NULL);
+	}
+}
+
+/* Of this host; without a configuration there is only what the cluster and the system say. */
+static void add_host(struct bundle *b, const char *config_path)
+{
+	struct config *c = NULL;
+	struct err e = ERR_INIT;
+	unsigned i;
+
+	for (i = 0; i < sizeof commands / sizeof commands[0]; i++)
+		add_command(b, commands[i].name, commands[i].argv);
+	add_file(b, "host/node.yaml", config_path, true);
+	if (config_load(config_path, &c, &e) != ERR_OK) {
+		add(b, "host/configuration-error.txt", e.text, strlen(e.text), false);
+		return;
+	}
+	add_file(b, "host/vip.allow", c->vip_allow, true);
+	for (i = 0; i < c->instances_count; i++)
+		add_instance(b, c, c->instances[i].group);
+	config_free(c);
+}
+
+int support_bundle(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
+{
+	struct bundle b = {.now_s = clock_wall_ms() / 1000};
+	char host[65] = "host", path[128];
+	const char *name = args[0];
+	time_t now = (time_t)b.now_s;
+	int fd;
+
+	(void)o;
+	if (name == NULL) {
+		(void)gethostname(host, sizeof host - 1);
+		snprintf(path, sizeof path, "mha4rdb-%.64s-", host);
+		strftime(path + strlen(path), 32, "%Y%m%d-%H%M%S.tar", gmtime(&now));
+		name = path;
+	}
+	fd = open(name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	b.f = fd >= 0 ? fdopen(fd, "w") : NULL;
+	if (b.f == NULL)
+		return err_sys(e, errno, "cannot write %s", name);
+	add(&b, "version.txt", "mha4rdb " MHA_VERSION, strlen("mha4rdb " MHA_VERSION), false);
+	add_answers(sh, &b);
+	add_host(&b, args[0] != NULL && args[1] != NULL ? args[1] : CONFIG_DEFAULT_PATH);
+	tar_end(b.f);
+	if ((ferror(b.f) != 0) | (fclose(b.f) != 0))
+		return err_sys(e, errno, "cannot write %s", name);
+	shell_say("collected %u files; passwords and commands are redacted, but names, addresses and statements in logs are "
+	          "not: review the bundle before sharing it",
+	          b.count);
+	fprintf(sh->out.stream, "%s\n", name);
+	return ERR_OK;
+}
