@@ -24,8 +24,7 @@ foreach(name catalog catalog_base catalog_information)
   list(APPEND CATALOG_C ${TEXT_C})
 endforeach()
 
-file(GLOB SOURCES CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c ${CMAKE_CURRENT_SOURCE_DIR}/frontend/*.c)
-list(REMOVE_ITEM SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/main.c)
+file(GLOB_RECURSE SOURCES CONFIGURE_DEPENDS shim/*.c dq/*.c raft/*.c node/*.c backup/*.c db/*.c admin/*.c offline/*.c frontend/*.c)
 add_library(store STATIC ${SOURCES} ${MIGRATIONS_C} ${CATALOG_C} ${DQLITE_PRIVATE})
 set_source_files_properties(${DQLITE_PRIVATE} PROPERTIES GENERATED ON EXTERNAL_OBJECT ON)
 add_dependencies(store dqlite_private)
@@ -43,7 +42,7 @@ if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/frontend/frontend.h)
 endif()
 
 # For the test that shows what the lease is good for; its own admin_lease.c comes before the library's, which is then not taken.
-add_executable(mha-stored-without-lease main.c admin_lease.c)
+add_executable(mha-stored-without-lease main.c admin/admin_lease.c)
 target_link_libraries(mha-stored-without-lease PRIVATE store)
 target_compile_definitions(mha-stored-without-lease PRIVATE STORE_HAS_FRONTEND MHA_WITHOUT_LEASE)
 set_target_properties(mha-stored-without-lease PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests/broken OUTPUT_NAME mha-stored)

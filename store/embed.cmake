@@ -1,5 +1,5 @@
 # Turn FILES (SQL migrations, in order) into the C array `migrations_mha` in OUT. String literals may be short: one per line of SQL.
-set(text "/* Generated from schema/mha. */\n#include \"store/migrate.h\"\n\nconst struct migration migrations_mha[] = {\n")
+set(text "/* Generated from schema/mha. */\n#include \"store/dq/migrate.h\"\n\nconst struct migration migrations_mha[] = {\n")
 set(expected 1)
 foreach(file IN LISTS FILES)
   get_filename_component(base ${file} NAME_WE)

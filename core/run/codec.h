@@ -13,7 +13,7 @@ enum frame_type { FRAME_HEARTBEAT, FRAME_REPLY, FRAME_ORDER, FRAME_RELEASE };
 
 #define NOTE_SIZE 256
 
-/* The columns `state` and `detail` of SHOW mha.node (store/raft_status.h); both "" when unknown. */
+/* The columns `state` and `detail` of SHOW mha.node (store/raft/raft_status.h); both "" when unknown. */
 struct store_state {
 	char name[16];
 	char detail[NOTE_SIZE];

@@ -1,4 +1,4 @@
-/* Whether each node's store takes part in the cluster, or was restored, has diverged or sees a clone (store/raft_status.h). A
+/* Whether each node's store takes part in the cluster, or was restored, has diverged or sees a clone (store/raft/raft_status.h). A
  * node asks its own store and reports the answer in its heartbeats. The controller writes an event for every change. */
 #ifndef RUN_STORE_STATE_H
 #define RUN_STORE_STATE_H

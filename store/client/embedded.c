@@ -1,13 +1,13 @@
 /* One process is the whole cluster: it is the majority that elects the leader and grants the controller's lease. So the steps
  * of a controller (a generation of its own, committed; then the lease) are taken here once, and the lease has no end. */
-#include "store/client/embedded.h"
 #include "core/base/clock.h"
 #include "core/base/str.h"
-#include "store/admin.h"
+#include "store/admin/admin.h"
+#include "store/client/embedded.h"
 #include "store/client/internal.h"
-#include "store/dq_sync.h"
+#include "store/dq/dq_sync.h"
 #include "store/frontend/frontend.h"
-#include "store/node.h"
+#include "store/node/node.h"
 
 #include <inttypes.h>
 #include <pthread.h>

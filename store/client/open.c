@@ -6,9 +6,9 @@
 #include "store/client/embedded.h"
 #include "store/client/internal.h"
 #include "store/client/supervise.h"
-#include "store/net.h"
-#include "store/node_identity.h"
-#include "store/sqlite_version.h"
+#include "store/dq/net.h"
+#include "store/node/node_identity.h"
+#include "store/shim/sqlite_version.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

@@ -43,7 +43,7 @@ struct mha_subscription {
 	unsigned spare_failures; /* in a row */
 	bool is_begun;           /* there is a last */
 	json_t *first;           /* events that somebody must acknowledge, as they were at the beginning; owned */
-	struct buf told;         /* tables of revision `last` that were told (store/names.h) */
+	struct buf told;         /* tables of revision `last` that were told (store/dq/names.h) */
 	bool is_whole_told;      /* all of them */
 };
 

@@ -1,7 +1,7 @@
 /* Commits that write to a table: notifications while there is a session, the change log for what came in between. */
 #include "core/base/clock.h"
 #include "store/client/subscription.h"
-#include "store/names.h"
+#include "store/dq/names.h"
 
 #include <sqlite3.h>
 #include <stdio.h>

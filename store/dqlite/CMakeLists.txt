@@ -1,7 +1,7 @@
 # The pinned dqlite, compiled from its source archive (docs/adr/0024-dqlite-is-pinned-and-private.md).
 #
 #   dqlite_plain    a static library of unmodified dqlite, for benchmarks and tests
-#   DQLITE_PRIVATE  the same code as one object file, with its calls renamed to the functions of store/dqlite_hooks.h
+#   DQLITE_PRIVATE  the same code as one object file, with its calls renamed to the functions of store/shim/dqlite_hooks.h
 include(GNUInstallDirs)
 pkg_check_modules(LZ4 REQUIRED IMPORTED_TARGET GLOBAL liblz4>=1.7.1)
 
@@ -72,7 +72,7 @@ set_target_properties(dqlite_plain PROPERTIES POSITION_INDEPENDENT_CODE ON C_VIS
 
 # --- DQLITE_PRIVATE ---
 
-set(HOOKS_H ${CMAKE_SOURCE_DIR}/store/dqlite_hooks.h)
+set(HOOKS_H ${CMAKE_SOURCE_DIR}/store/shim/dqlite_hooks.h)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS pin ${HOOKS_H})
 file(READ ${HOOKS_H} HOOKS)
 string(REGEX MATCHALL "hook_sqlite3_[a-z0-9_]+" HOOKS "${HOOKS}")

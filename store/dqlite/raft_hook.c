@@ -1,4 +1,4 @@
-#include "store/raft_hook.h"
+#include "store/shim/raft_hook.h"
 
 #include "core/base/str.h"
 

@@ -1,11 +1,11 @@
 #include "store/frontend/cluster.h"
 
 #include "core/base/clock.h"
+#include "store/dq/names.h"
 #include "store/frontend/local.h"
 #include "store/frontend/notify_replay.h"
 #include "store/frontend/session.h"
 #include "store/frontend/token.h"
-#include "store/names.h"
 
 #include <inttypes.h>
 #include <jansson.h>

@@ -7,7 +7,7 @@
 #ifndef STORE_FRONTEND_CLUSTER_H
 #define STORE_FRONTEND_CLUSTER_H
 
-#include "store/dq.h"
+#include "store/dq/dq.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -2,7 +2,7 @@
 #ifndef STORE_FRONTEND_COPY_INTERNAL_H
 #define STORE_FRONTEND_COPY_INTERNAL_H
 
-#include "store/dq.h"
+#include "store/dq/dq.h"
 #include "store/frontend/copy_spec.h"
 #include "store/frontend/copy_text.h"
 #include "store/frontend/statement.h"

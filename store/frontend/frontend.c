@@ -2,6 +2,7 @@
 
 #include "core/base/log.h"
 #include "core/base/str.h"
+#include "store/dq/stats.h"
 #include "store/frontend/cluster.h"
 #include "store/frontend/link.h"
 #include "store/frontend/listener.h"
@@ -11,8 +12,7 @@
 #include "store/frontend/session.h"
 #include "store/frontend/statement_cache.h"
 #include "store/frontend/work_place.h"
-#include "store/interrupt.h"
-#include "store/stats.h"
+#include "store/shim/interrupt.h"
 
 #include <stdlib.h>
 #include <string.h>

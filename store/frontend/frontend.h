@@ -6,8 +6,8 @@
 
 #include "core/base/config.h"
 #include "core/base/err.h"
-#include "store/admin.h"
-#include "store/node.h"
+#include "store/admin/admin.h"
+#include "store/node/node.h"
 
 #include <uv.h>
 

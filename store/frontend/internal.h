@@ -3,13 +3,13 @@
 #define STORE_FRONTEND_INTERNAL_H
 
 #include "core/base/config.h"
-#include "store/admin.h"
+#include "store/admin/admin.h"
+#include "store/db/mirror.h"
+#include "store/db/reader.h"
+#include "store/db/writer.h"
 #include "store/frontend/gate.h"
 #include "store/frontend/shadow.h"
-#include "store/mirror.h"
-#include "store/node.h"
-#include "store/reader.h"
-#include "store/writer.h"
+#include "store/node/node.h"
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -2,13 +2,13 @@
 #include "store/frontend/link.h"
 
 #include "core/base/clock.h"
-#include "store/front.h"
 #include "store/frontend/internal.h"
 #include "store/frontend/news.h"
 #include "store/frontend/schema.h"
 #include "store/frontend/wire.h"
 #include "store/frontend/work_frame.h"
 #include "store/frontend/work_place.h"
+#include "store/raft/front.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,10 +1,10 @@
 #include "store/frontend/notify.h"
 
+#include "store/db/writer_log.h"
+#include "store/dq/names.h"
 #include "store/frontend/messages.h"
 #include "store/frontend/notify_source.h"
 #include "store/frontend/session.h"
-#include "store/names.h"
-#include "store/writer_log.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -28,7 +28,7 @@ struct session;
 /* What happened. One revision comes whole: all of its tables at once. */
 struct change {
 	uint64_t revision;   /* of an event: its id */
-	const char *tables;  /* a set (store/names.h), NULL: none */
+	const char *tables;  /* a set (store/dq/names.h), NULL: none */
 	const char *payload; /* of an event: its row as JSON, else NULL */
 	bool is_lost;        /* up to this revision changes were missed: everybody reads again */
 };

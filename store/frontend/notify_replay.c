@@ -1,6 +1,6 @@
 #include "store/frontend/notify_replay.h"
 
-#include "store/names.h"
+#include "store/dq/names.h"
 
 #include <stdlib.h>
 

@@ -2,8 +2,8 @@
 #ifndef STORE_FRONTEND_NOTIFY_REPLAY_H
 #define STORE_FRONTEND_NOTIFY_REPLAY_H
 
+#include "store/db/reader.h"
 #include "store/frontend/notify_source.h"
-#include "store/reader.h"
 
 /* The last event's id; all events after one. notify_event_at() understands a row of either. */
 #define NOTIFY_LAST_EVENT "SELECT coalesce(max(id), 0), NULL FROM event"

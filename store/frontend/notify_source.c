@@ -2,11 +2,11 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "store/db/writer_log.h"
+#include "store/dq/names.h"
 #include "store/frontend/feed.h"
 #include "store/frontend/notify_replay.h"
 #include "store/frontend/session.h"
-#include "store/names.h"
-#include "store/writer_log.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -3,7 +3,7 @@
 #define STORE_FRONTEND_PORTAL_H
 
 #include "core/base/str.h"
-#include "store/dq.h"
+#include "store/dq/dq.h"
 #include "store/frontend/messages.h"
 #include "store/frontend/statement.h"
 

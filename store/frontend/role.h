@@ -3,7 +3,7 @@
 #ifndef STORE_FRONTEND_ROLE_H
 #define STORE_FRONTEND_ROLE_H
 
-#include "store/dq.h"
+#include "store/dq/dq.h"
 #include "store/frontend/internal.h"
 #include "store/frontend/role_parse.h"
 #include "store/frontend/sqlstate.h"

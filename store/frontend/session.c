@@ -1,12 +1,12 @@
 #include "store/frontend/session.h"
 
+#include "store/dq/stats.h"
 #include "store/frontend/copy.h"
 #include "store/frontend/login.h"
 #include "store/frontend/messages.h"
 #include "store/frontend/notify.h"
 #include "store/frontend/sql_tls.h"
 #include "store/frontend/startup.h"
-#include "store/stats.h"
 
 #include <errno.h>
 #include <netinet/tcp.h>

@@ -81,7 +81,7 @@ static void finish(struct session *s, int rc, const struct sqlerr *e)
 	exec_finish(s, rc == ERR_OK ? NULL : e);
 }
 
-/* The controller's lease: '<generation> <deadline>' (store/admin.h). */
+/* The controller's lease: '<generation> <deadline>' (store/admin/admin.h). */
 static int set_lease(struct session *s, const char *value, struct sqlerr *e)
 {
 	uint64_t generation;

@@ -2,13 +2,13 @@
 
 #include "core/base/log.h"
 #include "core/base/str.h"
-#include "store/column.h"
+#include "store/dq/sqlite_value.h"
 #include "store/frontend/catalog.h"
 #include "store/frontend/messages.h"
 #include "store/frontend/shadow_internal.h"
 #include "store/frontend/token.h"
 #include "store/frontend/types.h"
-#include "store/sqlite_value.h"
+#include "store/shim/column.h"
 
 #include <jansson.h>
 #include <sqlite3.h>

@@ -5,10 +5,10 @@
 #define STORE_FRONTEND_SHADOW_H
 
 #include "core/base/err.h"
-#include "store/column.h"
-#include "store/dq.h"
+#include "store/dq/dq.h"
 #include "store/frontend/settings.h"
 #include "store/frontend/sqlstate.h"
+#include "store/shim/column.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -34,7 +34,7 @@ struct shadow_info {
 	bool is_alone;  /* may not share a transaction: DDL, PRAGMA, VACUUM */
 	bool is_local;  /* runs on the shadow, not on dqlite */
 	bool is_secret; /* touches a table whose name begins with secret_: for the control process only */
-	char *tables;   /* that it writes, triggers and foreign keys included (store/names.h); returned memory, NULL: none */
+	char *tables;   /* that it writes, triggers and foreign keys included (store/dq/names.h); returned memory, NULL: none */
 	unsigned param_count;
 	struct shadow_column *columns;
 	size_t column_count;

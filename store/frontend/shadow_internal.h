@@ -5,7 +5,7 @@
 #include "core/base/str.h"
 #include "store/frontend/catalog.h"
 #include "store/frontend/shadow.h"
-#include "store/guard.h"
+#include "store/frontend/text/guard.h"
 
 #include <jansson.h>
 #include <sqlite3.h>

@@ -1,7 +1,7 @@
 /* What a statement touches, as SQLite's authorizer is told while it is prepared. */
 #include "store/frontend/shadow_internal.h"
 
-#include "store/names.h"
+#include "store/dq/names.h"
 
 #include <stdio.h>
 #include <string.h>

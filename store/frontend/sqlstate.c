@@ -1,7 +1,7 @@
 #include "store/frontend/sqlstate.h"
 
 #include "core/base/str.h"
-#include "store/dq.h"
+#include "store/dq/dq.h"
 
 #include <sqlite3.h>
 #include <stdarg.h>

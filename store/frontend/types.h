@@ -3,7 +3,7 @@
 #define STORE_FRONTEND_TYPES_H
 
 #include "core/base/str.h"
-#include "store/dq.h"
+#include "store/dq/dq.h"
 #include "store/frontend/sqlstate.h"
 
 #include <stdbool.h>

@@ -4,7 +4,7 @@
 #define STORE_FRONTEND_TYPES_TIME_H
 
 #include "core/base/str.h"
-#include "store/dq.h"
+#include "store/dq/dq.h"
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -5,7 +5,7 @@
 #ifndef STORE_FRONTEND_WORK_H
 #define STORE_FRONTEND_WORK_H
 
-#include "store/dq.h"
+#include "store/dq/dq.h"
 #include "store/frontend/sqlstate.h"
 
 #include <stdbool.h>
@@ -20,7 +20,7 @@ struct work_stmt {
 	const char *sql;
 	const struct dq_value *params;
 	size_t param_count;
-	const char *tables; /* that it writes (store/names.h); NULL: none */
+	const char *tables; /* that it writes (store/dq/names.h); NULL: none */
 	bool is_readonly;
 	bool returns_rows; /* RETURNING, or a read */
 	bool is_alone;     /* may not share a transaction with others: DDL, PRAGMA, VACUUM */

@@ -1,6 +1,6 @@
 #include "store/frontend/work_frame.h"
 
-#include "store/names.h"
+#include "store/dq/names.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -2,8 +2,8 @@
 #include "store/frontend/work_place.h"
 
 #include "core/base/clock.h"
+#include "store/dq/names.h"
 #include "store/frontend/internal.h"
-#include "store/names.h"
 
 #include <sqlite3.h>
 

@@ -1,8 +1,8 @@
 #include "tests/bench/dqload.h"
 
 #include "core/base/str.h"
-#include "store/dq_codec.h"
-#include "store/net.h"
+#include "store/dq/dq_codec.h"
+#include "store/dq/net.h"
 
 #include <errno.h>
 #include <netinet/tcp.h>

@@ -1,5 +1,5 @@
 /* The dqlite wire protocol: what a server answers. The first byte says which answer was waited for. */
-#include "store/dq_codec.h"
+#include "store/dq/dq_codec.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <string.h>

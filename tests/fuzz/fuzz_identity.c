@@ -1,5 +1,5 @@
 /* node.json: who this node is. */
-#include "store/node_identity.h"
+#include "store/node/node_identity.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

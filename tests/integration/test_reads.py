@@ -14,7 +14,7 @@ from storenode import FAR, NEEDS_STORED, boottime_ns, leader_of, move, wait_for
 
 pytestmark = NEEDS_STORED
 one_kind = pytest.mark.parametrize("trio", ["plaintext"], indirect=True)
-OLD_MS = 1000 + 1000  # a copy is used for a second (store/mirror.h); a follower hears of a commit and copies within another one
+OLD_MS = 1000 + 1000  # a copy is used for a second (store/db/mirror.h); a follower hears of a commit and copies within another one
 
 
 def session(n, autocommit=True):

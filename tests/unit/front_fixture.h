@@ -2,7 +2,7 @@
 #ifndef TESTS_FRONT_FIXTURE_H
 #define TESTS_FRONT_FIXTURE_H
 
-#include "store/front.h"
+#include "store/raft/front.h"
 #include "tls_fixture.h"
 
 #include <pthread.h>

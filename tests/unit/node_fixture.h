@@ -2,7 +2,7 @@
 #ifndef TESTS_NODE_FIXTURE_H
 #define TESTS_NODE_FIXTURE_H
 
-#include "store/node.h"
+#include "store/node/node.h"
 #include "store_fixture.h"
 
 #define NODE_NAME "n1"

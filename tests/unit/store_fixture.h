@@ -3,8 +3,8 @@
 #define TESTS_STORE_FIXTURE_H
 
 #include "core/base/config.h"
-#include "store/admin.h"
-#include "store/dq.h"
+#include "store/admin/admin.h"
+#include "store/dq/dq.h"
 
 #include <stdbool.h>
 #include <uv.h>

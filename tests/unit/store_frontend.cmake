@@ -13,8 +13,8 @@ mha_unit_test(test_store_guard SOURCES unit/test_store_guard.c LIBS store)
 mha_unit_test(test_store_column SOURCES unit/test_store_column.c LIBS store)
 # Its own dq_* and interrupt_*, so that the order of what reaches dqlite can be seen, and its answers made.
 foreach(name store_writer store_writer_log)
-  mha_unit_test(test_${name} SOURCES unit/test_${name}.c unit/writer_fixture.c ${CMAKE_SOURCE_DIR}/store/writer.c ${CMAKE_SOURCE_DIR}/store/writer_tx.c
-    ${CMAKE_SOURCE_DIR}/store/writer_unit.c ${CMAKE_SOURCE_DIR}/store/writer_join.c ${CMAKE_SOURCE_DIR}/store/writer_group.c
-    ${CMAKE_SOURCE_DIR}/store/writer_merge.c ${CMAKE_SOURCE_DIR}/store/writer_log.c ${CMAKE_SOURCE_DIR}/store/stats.c ${CMAKE_SOURCE_DIR}/store/names.c
+  mha_unit_test(test_${name} SOURCES unit/test_${name}.c unit/writer_fixture.c ${CMAKE_SOURCE_DIR}/store/db/writer.c ${CMAKE_SOURCE_DIR}/store/db/writer_tx.c
+    ${CMAKE_SOURCE_DIR}/store/db/writer_unit.c ${CMAKE_SOURCE_DIR}/store/db/writer_join.c ${CMAKE_SOURCE_DIR}/store/db/writer_group.c
+    ${CMAKE_SOURCE_DIR}/store/db/writer_merge.c ${CMAKE_SOURCE_DIR}/store/db/writer_log.c ${CMAKE_SOURCE_DIR}/store/dq/stats.c ${CMAKE_SOURCE_DIR}/store/dq/names.c
     LIBS base PkgConfig::UV sqlite3 Threads::Threads)
 endforeach()

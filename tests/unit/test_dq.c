@@ -2,7 +2,7 @@
 #include "core/base/clock.h"
 #include "core/base/str.h"
 #include "node_fixture.h"
-#include "store/migrate.h"
+#include "store/dq/migrate.h"
 
 #include <setjmp.h>
 #include <signal.h>

@@ -1,4 +1,4 @@
-#include "store/dq_codec.h"
+#include "store/dq/dq_codec.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,9 +1,9 @@
 /* What the store relies on inside the private dqlite (docs/adr/0024), on real nodes without our front end. */
 #include "core/base/str.h"
-#include "store/column.h"
-#include "store/interrupt.h"
-#include "store/node_disk.h"
-#include "store/row_limit.h"
+#include "store/node/node_disk.h"
+#include "store/shim/column.h"
+#include "store/shim/interrupt.h"
+#include "store/shim/row_limit.h"
 #include "store_fixture.h"
 
 #include <dqlite.h>

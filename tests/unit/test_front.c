@@ -1,8 +1,8 @@
 /* The raft port, with TLS and without, but without dqlite. */
 #include "core/base/clock.h"
 #include "core/base/str.h"
-#include "store/net.h"
 #include "front_fixture.h"
+#include "store/dq/net.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

@@ -1,7 +1,7 @@
 /* What the front does when the other end of a connection between two dqlites is gone. */
 #include "core/base/clock.h"
 #include "front_fixture.h"
-#include "store/net.h"
+#include "store/dq/net.h"
 
 #include <endian.h>
 #include <errno.h>

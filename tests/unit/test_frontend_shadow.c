@@ -1,7 +1,7 @@
+#include "store/dq/names.h"
 #include "store/frontend/shadow.h"
 #include "store/frontend/statement.h"
 #include "store/frontend/types.h"
-#include "store/names.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

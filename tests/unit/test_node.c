@@ -1,8 +1,8 @@
 /* How a node begins, what its start refuses, and who leads then. */
 #include "core/base/clock.h"
 #include "node_fixture.h"
-#include "store/migrate.h"
-#include "store/node_dqlite.h"
+#include "store/dq/migrate.h"
+#include "store/node/node_dqlite.h"
 
 #include <setjmp.h>
 #include <signal.h>

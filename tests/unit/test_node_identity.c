@@ -1,4 +1,4 @@
-#include "store/node_identity.h"
+#include "store/node/node_identity.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* What a member concludes from the reports of another: rollbacks, forks and clones. */
-#include "store/raft_peer.h"
+#include "store/raft/raft_peer.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

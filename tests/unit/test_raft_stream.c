@@ -1,5 +1,5 @@
 /* The reader of Raft's messages keeps its place, however the stream is cut. */
-#include "store/raft_stream.h"
+#include "store/raft/raft_stream.h"
 
 #include <endian.h>
 #include <setjmp.h>

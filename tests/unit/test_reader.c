@@ -1,10 +1,10 @@
 /* Reads against a real dqlite node in this process: the short ones, which no request is made for, and the others. */
 #include "core/base/clock.h"
 #include "core/base/str.h"
-#include "store/interrupt.h"
-#include "store/node.h"
-#include "store/quick.h"
-#include "store/reader.h"
+#include "store/db/quick.h"
+#include "store/db/reader.h"
+#include "store/node/node.h"
+#include "store/shim/interrupt.h"
 #include "store_fixture.h"
 
 #include <setjmp.h>

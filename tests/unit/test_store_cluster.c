@@ -2,9 +2,9 @@
  * acknowledged may be missing afterwards. The parent is a plain client that reaches the nodes through their network fronts. */
 #include "core/base/clock.h"
 #include "core/base/str.h"
-#include "store/node.h"
-#include "store/node_identity.h"
-#include "store/stepdown.h"
+#include "store/node/node.h"
+#include "store/node/node_identity.h"
+#include "store/node/stepdown.h"
 #include "store_fixture.h"
 
 #include <setjmp.h>

@@ -1,5 +1,5 @@
 /* Only dqlite is told short names and no types: SQLite calls the same functions itself. */
-#include "store/column.h"
+#include "store/shim/column.h"
 
 #include <dqlite.h>
 #include <setjmp.h>

@@ -1,4 +1,4 @@
-#include "store/guard.h"
+#include "store/frontend/text/guard.h"
 
 #include <setjmp.h>
 #include <sqlite3.h>

@@ -1,5 +1,5 @@
 /* In which order and in which transactions the writer runs what it is given. */
-#include "store/writer_merge.h"
+#include "store/db/writer_merge.h"
 #include "writer_fixture.h"
 
 #include <setjmp.h>

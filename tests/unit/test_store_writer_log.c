@@ -1,5 +1,5 @@
 /* What the writer tells of its commits: revisions, tables and the change log. */
-#include "store/names.h"
+#include "store/dq/names.h"
 #include "writer_fixture.h"
 
 #include <setjmp.h>

@@ -1,6 +1,6 @@
 #include "writer_fixture.h"
 
-#include "store/interrupt.h"
+#include "store/shim/interrupt.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

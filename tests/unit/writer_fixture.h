@@ -3,7 +3,7 @@
 #define TESTS_WRITER_FIXTURE_H
 
 #include "core/base/str.h"
-#include "store/writer.h"
+#include "store/db/writer.h"
 
 #include <stdbool.h>
 #include <stdint.h>

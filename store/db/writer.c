@@ -1,0 +1,355 @@
+#include "store/db/writer_internal.h"
+
+#include "core/base/clock.h"
+#include "core/base/str.h"
+#include "store/db/writer_join.h"
+#include "store/dq/stats.h"
+#include "store/shim/interrupt.h"
+
+#include <assert.h>
+#include <sqlite3.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/queue.h>
+
+#define GROUP_MAX     512
+#define BUSY_RETRY_MS 5 /* another connection writes (a migration, a dying one): it ends soon */
+#define BUSY_LIMIT_MS 10000
+
+/* --- BUSY --- */
+
+static void retry_cb(uv_timer_t *timer)
+{
+	struct writer *w = timer->data;
+
+	w->retry(w);
+}
+
+bool writer_retry_when_busy(struct writer *w, const struct dq_result *r, void (*again)(struct writer *w))
+{
+	int64_t now_ms = clock_now_ms();
+
+	if ((r->code & 0xff) != SQLITE_BUSY || r->code == DQ_DISCONNECTED || w->is_closing) {
+		w->busy_limit_ms = 0;
+		return false;
+	}
+	if (w->busy_limit_ms == 0)
+		w->busy_limit_ms = now_ms + BUSY_LIMIT_MS;
+	if (now_ms >= w->busy_limit_ms) {
+		w->busy_limit_ms = 0;
+		return false;
+	}
+	w->retry = again;
+	uv_timer_start(&w->timer, retry_cb, BUSY_RETRY_MS, 0);
+	return true;
+}
+
+/* --- revisions and the change log --- */
+
+bool writer_note_lost(struct writer *w, const struct dq_result *r)
+{
+	bool is_lost = r->code == DQ_NOT_LEADER || r->code == DQ_LEADERSHIP_LOST || r->code == DQ_DISCONNECTED ||
+	               r->code == DQ_NOT_OPEN;
+
+	if (is_lost && w->events.has_log)
+		w->log.state = WRITER_LOG_UNKNOWN;
+	return is_lost;
+}
+
+static void put_back(struct writer *w, struct writer_unit *u)
+{
+	if (u->is_abandoned)
+		writer_unit_free(u);
+	else
+		TAILQ_INSERT_HEAD(&w->waiting, u, link);
+}
+
+bool writer_start_over(struct writer *w, const struct dq_result *r)
+{
+	struct writer_unit *u;
+
+	if (r->code != DQ_NOT_OPEN || w->has_started_over || !w->events.has_log || w->is_closing)
+		return false;
+	w->has_started_over = true;
+	w->log.state = WRITER_LOG_UNKNOWN;
+	while ((u = TAILQ_LAST(&w->group, unit_list)) != NULL) {
+		TAILQ_REMOVE(&w->group, u, link);
+		put_back(w, u);
+	}
+	if (w->tx != NULL)
+		put_back(w, w->tx);
+	w->tx = NULL;
+	w->state = WRITER_IDLE;
+	writer_advance(w);
+	return true;
+}
+
+bool writer_log_is_due(const struct writer *w)
+{
+	const struct writer_unit *first = TAILQ_FIRST(&w->group);
+
+	if (first != NULL && first->stmt.log_act != WRITER_LOG_KEEP)
+		return first->stmt.log_act == WRITER_LOG_START;
+	return w->log.state == WRITER_LOG_ON && w->tables.len > 0;
+}
+
+bool writer_take_revision(struct writer *w)
+{
+	w->revision = w->events.next_revision != NULL ? w->events.next_revision(w->events.arg) : 0;
+	return w->revision != 0 || !writer_log_is_due(w);
+}
+
+void writer_send_commit(struct writer *w, dq_cb cb)
+{
+	struct writer_text t = {0};
+
+	if (writer_log_is_due(w))
+		writer_log_put(&w->log, &t, w->revision, w->tables.data);
+	buf_puts(&t.sql, "COMMIT");
+	dq_exec(w->dq, t.sql.data, t.params, t.param_count, cb, w);
+	writer_text_done(&t);
+}
+
+void writer_tell_committed(struct writer *w)
+{
+	w->has_started_over = false;
+	stats_committed(clock_now_ns() - w->begun_ns, w->tx != NULL ? 1 : w->group_count);
+	w->schema_changes += w->has_ddl ? 1 : 0;
+	if (w->events.committed != NULL)
+		w->events.committed(w->events.arg, w->revision, w->tables.data, w->has_ddl);
+}
+
+bool writer_is_logging(const struct writer *w)
+{
+	return w->log.state == WRITER_LOG_ON;
+}
+
+static void learn(struct writer *w);
+
+/* Who waits first is told when the store cannot be asked; the next one asks again. */
+static void learn_cb(void *arg, const struct dq_result *r)
+{
+	struct writer *w = arg;
+	struct writer_unit *u = TAILQ_FIRST(&w->waiting);
+
+	if (r->row_count > 0)
+		w->log.state = WRITER_LOG_ON;
+	if (!r->is_last || writer_retry_when_busy(w, r, learn))
+		return;
+	w->state = WRITER_IDLE;
+	if (r->code == SQLITE_ERROR || (r->code == 0 && w->log.state == WRITER_LOG_UNKNOWN)) {
+		w->log.state = WRITER_LOG_OFF; /* no such table, or nothing in it */
+	} else if (r->code != 0 && u != NULL) {
+		struct dq_result failed = {.code = writer_note_lost(w, r) ? DQ_NOT_LEADER : r->code,
+		                           .message = r->message,
+		                           .is_last = true};
+
+		TAILQ_REMOVE(&w->waiting, u, link);
+		writer_unit_complete(u, &failed);
+	}
+	writer_advance(w);
+}
+
+static void learn(struct writer *w)
+{
+	w->state = WRITER_LEARN;
+	dq_reopen(w->dq);
+	dq_query(w->dq, WRITER_LOG_LEARN, NULL, 0, learn_cb, w);
+}
+
+/* --- the queue --- */
+
+/* Out of the queue; beside the others with the same text, so that they can be merged. */
+static void take(struct writer *w, struct writer_unit *u)
+{
+	struct writer_unit *like = TAILQ_LAST(&w->group, unit_list);
+
+	stats_waited(clock_now_ns() - u->queued_ns);
+	while (like != NULL && !writer_unit_is_like(like, u))
+		like = TAILQ_PREV(like, unit_list, link);
+	TAILQ_REMOVE(&w->waiting, u, link);
+	if (like != NULL)
+		TAILQ_INSERT_AFTER(&w->group, like, u, link);
+	else
+		TAILQ_INSERT_TAIL(&w->group, u, link);
+	w->group_count++;
+}
+
+static bool can_share(const struct writer_unit *u)
+{
+	return u != NULL && !u->is_tx && !u->stmt.is_alone && !u->stmt.returns_rows;
+}
+
+static void take_group(struct writer *w)
+{
+	struct writer_unit *u = TAILQ_FIRST(&w->waiting);
+	size_t params = u->stmt.param_count, bytes = u->bytes;
+	bool is_shared = can_share(u);
+
+	w->group_count = 0;
+	take(w, u);
+	while (is_shared && can_share(u = TAILQ_FIRST(&w->waiting)) && w->group_count < GROUP_MAX) {
+		params += u->stmt.param_count;
+		bytes += u->bytes;
+		if (params > JOIN_MAX_PARAMS || bytes > JOIN_MAX_BYTES)
+			break;
+		take(w, u);
+	}
+}
+
+void writer_advance(struct writer *w)
+{
+	struct writer_unit *u = TAILQ_FIRST(&w->waiting);
+
+	if (w->state != WRITER_IDLE || w->is_delivering || w->is_closing || u == NULL)
+		return;
+	if (w->log.state == WRITER_LOG_UNKNOWN) {
+		learn(w);
+	} else if (u->is_tx) {
+		TAILQ_REMOVE(&w->waiting, u, link);
+		w->tx = u;
+		stats_waited(clock_now_ns() - u->queued_ns);
+		w->state = WRITER_TX_BEGIN;
+		writer_tx_begin(w);
+	} else {
+		take_group(w);
+		writer_group_start(w);
+	}
+}
+
+static struct writer_unit *enqueue(struct writer *w, struct writer_unit *u)
+{
+	assert(!w->is_closing);
+	TAILQ_INSERT_TAIL(&w->waiting, u, link);
+	writer_advance(w);
+	return u;
+}
+
+struct writer_unit *writer_submit(struct writer *w, const struct writer_stmt *stmt, dq_cb cb, void *arg)
+{
+	struct writer_unit *u = writer_unit_new(w, cb, arg);
+
+	writer_unit_set_stmt(u, stmt);
+	u->schema_changes = w->schema_changes;
+	return enqueue(w, u);
+}
+
+struct writer_unit *writer_begin(struct writer *w, dq_cb cb, void *arg)
+{
+	struct writer_unit *u = writer_unit_new(w, cb, arg);
+
+	u->is_tx = true;
+	return enqueue(w, u);
+}
+
+bool writer_is_wanted(const struct writer *w)
+{
+	return !TAILQ_EMPTY(&w->waiting);
+}
+
+static bool is_waiting(const struct writer *w, const struct writer_unit *u)
+{
+	const struct writer_unit *other;
+
+	TAILQ_FOREACH(other, &w->waiting, link)
+	if (other == u)
+		return true;
+	return false;
+}
+
+void writer_abandon(struct writer_unit *u)
+{
+	struct writer *w = u->w;
+
+	u->is_abandoned = true;
+	if (is_waiting(w, u)) {
+		TAILQ_REMOVE(&w->waiting, u, link);
+		writer_unit_free(u);
+	} else if (u == w->tx && w->state == WRITER_TX_HELD) {
+		writer_tx_rollback(w);
+	} else {
+		writer_cancel(u); /* what runs may run for long; its answer comes soon, and a transaction is rolled back then */
+	}
+}
+
+void writer_cancel(struct writer_unit *u)
+{
+	static const struct dq_result interrupted = {.code = SQLITE_INTERRUPT, .message = "interrupted", .is_last = true};
+	struct writer *w = u->w;
+
+	if (is_waiting(w, u)) {
+		TAILQ_REMOVE(&w->waiting, u, link);
+		writer_unit_complete(u, &interrupted);
+		return;
+	}
+	if (u == w->tx && w->state != WRITER_TX_RUN)
+		return;
+	u->is_to_stop = true;
+	interrupt_request(u->id);                 /* also when its turn in the group has not come yet */
+	if (u->run_id != 0 && u->run_id != u->id) /* merged with others: they start over without it */
+		interrupt_request(u->run_id);
+}
+
+struct writer *writer_new(uv_loop_t *loop, const char *address, const char *database)
+{
+	struct writer *w = mem_alloc(sizeof(*w));
+
+	TAILQ_INIT(&w->waiting);
+	TAILQ_INIT(&w->group);
+	w->log.state = WRITER_LOG_OFF;
+	w->dq = dq_new(loop, address, database);
+	uv_timer_init(loop, &w->timer);
+	w->timer.data = w;
+	return w;
+}
+
+void writer_set_events(struct writer *w, const struct writer_events *events)
+{
+	w->events = *events;
+	if (!events->has_log)
+		return;
+	w->log.state = WRITER_LOG_UNKNOWN;
+	dq_set_strict(w->dq);
+}
+
+static void timer_closed_cb(uv_handle_t *handle)
+{
+	struct writer *w = handle->data;
+	struct writer_unit *u;
+
+	/* What waited for a BUSY retry or was held had no request whose end would have freed it. */
+	while ((u = TAILQ_FIRST(&w->group)) != NULL) {
+		TAILQ_REMOVE(&w->group, u, link);
+		writer_unit_free(u);
+	}
+	if (w->tx != NULL)
+		writer_unit_free(w->tx);
+	if (w->done_cb != NULL)
+		w->done_cb(w->done_arg);
+	buf_done(&w->tables);
+	free(w);
+}
+
+static void dq_closed_cb(void *arg)
+{
+	struct writer *w = arg;
+
+	uv_close((uv_handle_t *)&w->timer, timer_closed_cb);
+}
+
+void writer_close(struct writer *w, void (*done_cb)(void *arg), void *arg)
+{
+	struct writer_unit *u;
+
+	w->is_closing = true;
+	w->done_cb = done_cb;
+	w->done_arg = arg;
+	while ((u = TAILQ_FIRST(&w->waiting)) != NULL) {
+		struct dq_result r = {.code = DQ_DISCONNECTED, .message = "the store is stopping", .is_last = true};
+
+		TAILQ_REMOVE(&w->waiting, u, link);
+		writer_unit_complete(u, &r);
+	}
+	uv_timer_stop(&w->timer);
+	dq_close(w->dq, dq_closed_cb, w);
+}

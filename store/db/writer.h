@@ -1,0 +1,78 @@
+/* The writer: one queue and one connection per database, through which every change goes, so that no client ever sees BUSY.
+ * Autocommit statements that wait together are committed together (one Raft commit for many clients; each still gets its own
+ * answer, and the revision of their commit); an interactive transaction holds the slot alone. First in, first out. All on one
+ * loop. */
+#ifndef STORE_WRITER_H
+#define STORE_WRITER_H
+
+#include "store/dq/dq.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <uv.h>
+
+struct writer;
+struct writer_unit; /* one autocommit statement or one interactive transaction */
+
+struct writer_stmt {
+	const char *sql;
+	const struct dq_value *params;
+	size_t param_count;
+	const char *tables; /* that it writes, triggers included (store/dq/names.h); NULL: none, as of VACUUM */
+	bool returns_rows;  /* RETURNING: goes through dqlite's QUERY. SQLITE_SCHEMA, and nothing has run, when the schema has
+	                       changed since it was queued */
+	bool is_alone;      /* may not share a transaction with others: DDL, PRAGMA, VACUUM */
+	bool is_ddl;        /* changes the schema, or could */
+	enum writer_log_act { WRITER_LOG_KEEP, WRITER_LOG_START, WRITER_LOG_STOP } log_act; /* writer_log.h */
+};
+
+/* What the owner of a writer is asked and told. */
+struct writer_events {
+	/* The revision of the next commit, greater than all before; 0: none can be told now. */
+	uint64_t (*next_revision)(void *arg);
+	/* A commit, also one whose client has gone: these tables have changed (none, as of most DDL: empty), and maybe the
+	 * schema. Called before the clients hear of it. In the order of the commits. */
+	void (*committed)(void *arg, uint64_t revision, const char *tables, bool is_ddl);
+	void *arg;
+	bool has_log; /* the database may have a change log (writer_log.h) */
+};
+
+struct writer *writer_new(uv_loop_t *loop, const char *address, const char *database);
+
+/* Before the first statement. Without events there are no revisions. */
+void writer_set_events(struct writer *w, const struct writer_events *events);
+
+/* Every unit completes with DQ_DISCONNECTED first (was_sent tells whether it may have been applied). */
+void writer_close(struct writer *w, void (*done_cb)(void *arg), void *arg);
+
+/* Does anybody wait for the slot? */
+bool writer_is_wanted(const struct writer *w);
+
+/* Are changes being logged? False also when that is not known yet. */
+bool writer_is_logging(const struct writer *w);
+
+/* Queue an autocommit statement (copied). What waits at the same time may be committed in any order. cb comes as for dq_query
+ * (is_last ends it) when the statement is committed or has failed; rows come only once they are committed or about to be: act
+ * on them after is_last with code 0. The unit is gone after the last callback. */
+struct writer_unit *writer_submit(struct writer *w, const struct writer_stmt *stmt, dq_cb cb, void *arg);
+
+/* Queue an interactive transaction. cb comes once: code 0 when BEGIN IMMEDIATE is done and the slot held; on an error the unit
+ * is gone. */
+struct writer_unit *writer_begin(struct writer *w, dq_cb cb, void *arg);
+
+/* One statement inside a transaction that holds the slot; one at a time. */
+void writer_run(struct writer_unit *u, const struct writer_stmt *stmt, dq_cb cb, void *arg);
+
+/* COMMIT or ROLLBACK. After the callback the unit is gone, whatever the code: a COMMIT that failed is rolled back before the
+ * slot passes on. */
+void writer_finish(struct writer_unit *u, bool is_commit, dq_cb cb, void *arg);
+
+/* Stop the statement that runs, if one does: its answer comes soon, with SQLITE_INTERRUPT if it did not end just before. A unit
+ * that waits for its turn gets that answer at once. */
+void writer_cancel(struct writer_unit *u);
+
+/* Nobody waits for this unit any more: no callback of it comes after this. What has not begun never will; what runs is stopped;
+ * a transaction is rolled back. */
+void writer_abandon(struct writer_unit *u);
+
+#endif

@@ -1,0 +1,85 @@
+/* What the writer's parts share: writer.c (the queue, its life), writer_group.c (autocommit statements, alone and in groups),
+ * writer_tx.c (interactive transactions). Inside writer. */
+#ifndef STORE_WRITER_INTERNAL_H
+#define STORE_WRITER_INTERNAL_H
+
+#include "core/base/str.h"
+#include "store/db/writer.h"
+#include "store/db/writer_log.h"
+#include "store/db/writer_unit.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/queue.h>
+#include <uv.h>
+
+TAILQ_HEAD(unit_list, writer_unit);
+
+enum writer_state {
+	WRITER_IDLE,
+	WRITER_LEARN,  /* whether changes are logged */
+	WRITER_SINGLE, /* one autocommit statement, its own transaction */
+	WRITER_JOINED, /* a group in one request */
+	WRITER_GROUP,  /* BEGIN, the statements of the group one by one, COMMIT */
+	WRITER_TX_BEGIN,
+	WRITER_TX_HELD, /* the holder thinks */
+	WRITER_TX_RUN,
+	WRITER_TX_END
+};
+
+struct writer {
+	struct dq *dq;
+	struct writer_events events;
+	enum writer_state state;
+	struct unit_list waiting;
+	struct unit_list group; /* taken out of waiting, being run */
+	unsigned group_count;
+	int64_t begun_ns;            /* the group, or the COMMIT of a transaction */
+	struct writer_unit *current; /* of the group */
+	unsigned plain_groups;       /* this many are not merged: the last one that was had to start over */
+	bool is_merged;
+	struct writer_unit *tx;
+	struct writer_log log;
+	struct buf tables; /* that the group or the transaction writes */
+	bool has_ddl;      /* likewise */
+	uint64_t schema_changes;
+	uint64_t revision;  /* of the commit that is being made; 0: none */
+	uint64_t commit_id; /* the mark of a joined request's COMMIT */
+	bool is_delivering, is_closing;
+	bool has_started_over; /* since the last commit */
+	int64_t busy_limit_ms; /* when to stop retrying; 0: not retrying */
+	void (*retry)(struct writer *w);
+	uv_timer_t timer;
+	void (*done_cb)(void *arg);
+	void *done_arg;
+};
+
+/* writer.c */
+void writer_advance(struct writer *w); /* the slot is free, or something waits: begin the next */
+
+/* True when the answer was BUSY and `again` will be called a little later. */
+bool writer_retry_when_busy(struct writer *w, const struct dq_result *r, void (*again)(struct writer *w));
+
+/* The leadership or the connection has changed: what was learnt under the old one counts no more. */
+bool writer_note_lost(struct writer *w, const struct dq_result *r);
+
+/* True when the database was not open any more: nothing has run, and all of it goes back to the head of the queue, behind a
+ * look at the change log. Once; if that does not help, the answer stands. */
+bool writer_start_over(struct writer *w, const struct dq_result *r);
+
+/* Does what is being run belong into the change log? */
+bool writer_log_is_due(const struct writer *w);
+
+/* Take the revision of the commit that comes next. False: the log needs one, and there is none: it must not be made now. */
+bool writer_take_revision(struct writer *w);
+void writer_send_commit(struct writer *w, dq_cb cb);
+void writer_tell_committed(struct writer *w);
+
+/* writer_group.c: the group has been taken out of the queue. */
+void writer_group_start(struct writer *w);
+
+/* writer_tx.c */
+void writer_tx_begin(struct writer *w);    /* w->tx gets the slot */
+void writer_tx_rollback(struct writer *w); /* the holder of the slot is gone */
+
+#endif

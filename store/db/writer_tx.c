@@ -1,0 +1,156 @@
+/* The writer's interactive transactions: BEGIN IMMEDIATE, statements one by one, COMMIT or ROLLBACK, the slot held all the
+ * while. */
+#include "store/db/writer_internal.h"
+
+#include "core/base/clock.h"
+#include "store/dq/names.h"
+#include "store/shim/interrupt.h"
+
+#include <assert.h>
+
+static void tx_rollback_cb(void *arg, const struct dq_result *r)
+{
+	struct writer *w = arg;
+	struct writer_unit *u = w->tx;
+
+	(void)r;
+	w->tx = NULL;
+	w->state = WRITER_IDLE;
+	writer_unit_complete_kept(u);
+	writer_advance(w);
+}
+
+void writer_tx_rollback(struct writer *w)
+{
+	w->state = WRITER_TX_END;
+	if (w->is_closing)
+		tx_rollback_cb(w, NULL);
+	else
+		dq_exec(w->dq, "ROLLBACK", NULL, 0, tx_rollback_cb, w);
+}
+
+static void tx_begin_cb(void *arg, const struct dq_result *r)
+{
+	struct writer *w = arg;
+	struct writer_unit *u = w->tx;
+
+	if (!u->is_abandoned && writer_retry_when_busy(w, r, writer_tx_begin))
+		return;
+	if (writer_start_over(w, r))
+		return;
+	w->busy_limit_ms = 0;
+	buf_clear(&w->tables);
+	w->has_ddl = false;
+	(void)writer_note_lost(w, r);
+	if (r->code != 0) {
+		w->tx = NULL;
+		w->state = WRITER_IDLE;
+		writer_unit_complete(u, r);
+		writer_advance(w);
+	} else if (u->is_abandoned) {
+		writer_tx_rollback(w);
+	} else {
+		w->state = WRITER_TX_HELD;
+		u->cb(u->arg, r);
+	}
+}
+
+void writer_tx_begin(struct writer *w)
+{
+	if (w->tx->is_abandoned) { /* while it waited for another try */
+		struct dq_result none = {.message = "", .is_last = true};
+		struct writer_unit *u = w->tx;
+
+		w->tx = NULL;
+		w->state = WRITER_IDLE;
+		writer_unit_complete(u, &none);
+		writer_advance(w);
+		return;
+	}
+	dq_exec(w->dq, "BEGIN IMMEDIATE", NULL, 0, tx_begin_cb, w);
+}
+
+static void tx_run_cb(void *arg, const struct dq_result *r)
+{
+	struct writer *w = arg;
+	struct writer_unit *u = w->tx;
+
+	if (r->is_last) {
+		writer_unit_note_answer(u, r);
+		(void)writer_note_lost(w, r);
+	}
+	if (u->is_abandoned) {
+		if (r->is_last)
+			writer_tx_rollback(w);
+		return;
+	}
+	if (r->is_last)
+		w->state = WRITER_TX_HELD;
+	u->cb(u->arg, r);
+}
+
+void writer_run(struct writer_unit *u, const struct writer_stmt *stmt, dq_cb cb, void *arg)
+{
+	struct writer *w = u->w;
+	struct buf sql = {0};
+
+	assert(w->tx == u && w->state == WRITER_TX_HELD);
+	u->cb = cb;
+	u->arg = arg;
+	w->state = WRITER_TX_RUN;
+	names_add_all(&w->tables, stmt->tables);
+	w->has_ddl = w->has_ddl || stmt->is_ddl;
+	u->id = interrupt_next_id(); /* of this statement; the last one's has had its answer */
+	writer_unit_put_marked(u, &sql, stmt->sql);
+	if (stmt->returns_rows)
+		dq_query(w->dq, sql.data, stmt->params, stmt->param_count, tx_run_cb, w);
+	else
+		dq_exec(w->dq, sql.data, stmt->params, stmt->param_count, tx_run_cb, w);
+	buf_done(&sql); /* copied by then */
+}
+
+static void tx_commit(struct writer *w);
+
+static void tx_commit_cb(void *arg, const struct dq_result *r)
+{
+	struct writer *w = arg;
+
+	if (writer_retry_when_busy(w, r, tx_commit))
+		return;
+	writer_unit_keep(w->tx, r);
+	(void)writer_note_lost(w, r);
+	if (r->code != 0) {
+		writer_tx_rollback(w);
+		return;
+	}
+	w->tx->revision = w->tables.len > 0 ? w->revision : 0;
+	writer_tell_committed(w);
+	tx_rollback_cb(w, r);
+}
+
+static void tx_commit(struct writer *w)
+{
+	static const struct dq_result lost = {.code = DQ_NOT_LEADER, .message = "the store leader changed", .is_last = true};
+
+	w->begun_ns = clock_now_ns();
+	if (writer_take_revision(w)) {
+		writer_send_commit(w, tx_commit_cb);
+		return;
+	}
+	writer_unit_keep(w->tx, &lost);
+	writer_tx_rollback(w);
+}
+
+void writer_finish(struct writer_unit *u, bool is_commit, dq_cb cb, void *arg)
+{
+	struct writer *w = u->w;
+
+	assert(w->tx == u && w->state == WRITER_TX_HELD);
+	u->cb = cb;
+	u->arg = arg;
+	w->state = WRITER_TX_END;
+	if (is_commit)
+		tx_commit(w);
+	else
+		writer_tx_rollback(w);
+}

@@ -1,0 +1,54 @@
+/* What waits in the writer's queue: an autocommit statement or an interactive transaction, and the answer that it will get.
+ * Inside writer. */
+#ifndef STORE_WRITER_UNIT_H
+#define STORE_WRITER_UNIT_H
+
+#include "core/base/str.h"
+#include "store/db/writer.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/queue.h>
+
+struct writer_unit {
+	TAILQ_ENTRY(writer_unit) link; /* in waiting, or in group */
+	struct writer *w;
+	bool is_tx, is_abandoned;
+	int64_t queued_ns;
+	struct writer_stmt stmt; /* one piece of memory, at params */
+	size_t bytes;            /* of its text and its values */
+	uint32_t hash;           /* of its text */
+	uint64_t id;             /* its mark (interrupt.h) */
+	uint64_t schema_changes; /* of the writer, when it was queued */
+	uint64_t run_id;         /* the mark under which it runs, alone or with others; 0: it does not */
+	bool is_to_stop;         /* interrupt.h was asked, and may wait for a start that never comes */
+	dq_cb cb;
+	void *arg;
+	/* The answer, kept until the group's COMMIT (or the ROLLBACK behind a failed COMMIT) has ended. */
+	int code;
+	char *message;
+	uint64_t last_id, changes, revision;
+	bool was_sent;
+};
+
+struct writer_unit *writer_unit_new(struct writer *w, dq_cb cb, void *arg);
+void writer_unit_free(struct writer_unit *u);
+
+void writer_unit_set_stmt(struct writer_unit *u, const struct writer_stmt *stmt); /* a copy */
+
+/* Have both the same text? */
+bool writer_unit_is_like(const struct writer_unit *u, const struct writer_unit *other);
+
+/* The text with a mark that lets it be stopped (interrupt.h). It is noted as running. */
+void writer_unit_put_marked(struct writer_unit *u, struct buf *b, const char *sql);
+
+/* It has got its answer: what was asked of interrupt.h is settled. */
+void writer_unit_note_answer(struct writer_unit *u, const struct dq_result *r);
+
+void writer_unit_keep(struct writer_unit *u, const struct dq_result *r); /* the answer, for later */
+
+/* The end of a unit that is in no list any more: tell whoever still waits, and free it. */
+void writer_unit_complete(struct writer_unit *u, const struct dq_result *r);
+void writer_unit_complete_kept(struct writer_unit *u);
+
+#endif

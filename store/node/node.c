@@ -1,0 +1,448 @@
+#include "core/base/boot_id.h"
+#include "core/base/log.h"
+#include "core/base/str.h"
+#include "core/base/tls.h"
+#include "core/base/uuid.h"
+#include "store/dq/dq.h"
+#include "store/node/node.h"
+#include "store/node/node_disk.h"
+#include "store/node/node_dqlite.h"
+#include "store/node/node_hint.h"
+#include "store/node/node_poll.h"
+#include "store/raft/front.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define LISTENERS_MAX 8
+#define NODE_SQL_CAP  32
+
+#define EMBEDDED_TEXT                                                                                                          \
+	"%s contains an application's embedded store: `mha-shell cluster init` turns it into a cluster; to discard "           \
+	"it, stop mhad and empty that directory"
+
+struct listener {
+	void (*cb)(void *arg, const struct node_leader *l);
+	void *arg;
+};
+
+struct node {
+	uv_loop_t *loop;
+	struct node_disk disk;
+	char local[DQLITE_LOCAL_CAP], sql[NODE_SQL_CAP];
+	struct tls *tls;            /* NULL: plaintext, or not initialised or joined */
+	struct node_dqlite *dqlite; /* NULL: not initialised or joined */
+	struct node_poll *poll;
+	struct node_hint *hint;
+	bool is_alone; /* in its application: no port */
+	struct node_leader leader;
+	struct listener listeners[LISTENERS_MAX];
+	unsigned listener_count;
+};
+
+/* --- leadership --- */
+
+static void set_leader(struct node *n, uint64_t id, const char *address)
+{
+	struct node_leader *l = &n->leader;
+
+	if (l->id == id && strcmp(l->address, address) == 0)
+		return;
+	l->id = id;
+	str_copy(l->address, sizeof l->address, address);
+	l->is_self = id == n->disk.identity.id;
+	l->change_count++;
+	if (id == 0)
+		log_info("store", "no leader is known");
+	else
+		log_info("store", "the leader is %llu at %s%s", (unsigned long long)id, l->address,
+		         l->is_self ? " (this node)" : "");
+	for (unsigned i = 0; i < n->listener_count; i++)
+		n->listeners[i].cb(n->listeners[i].arg, l);
+}
+
+/* From the first data on this node may not come back empty. */
+static void note_membership(struct node *n)
+{
+	struct err e = ERR_INIT;
+
+	if (n->disk.identity.state != IDENTITY_JOINING || !node_disk_has_data(&n->disk))
+		return;
+	n->disk.identity.state = IDENTITY_MEMBER;
+	if (node_disk_save(&n->disk, &e) != 0) {
+		n->disk.identity.state = IDENTITY_JOINING; /* tried again with the next poll */
+		log_error("store", "%s", e.text);
+	}
+}
+
+static bool told_cb(void *arg, uint64_t id, const char *address)
+{
+	struct node *n = arg;
+
+	note_membership(n);
+	if (id == 0)
+		id = node_hint_poll(n->hint, &address);
+	set_leader(n, id, id != 0 ? address : "");
+	return id != 0;
+}
+
+/* --- start and stop --- */
+
+static int open_tls(struct node *n, struct err *e)
+{
+	int rc;
+
+	if (n->tls != NULL || tls_is_off(n->disk.config))
+		return 0;
+	rc = tls_open(n->disk.config, &n->tls, e);
+	if (rc == ERR_NOTFOUND && e != NULL)
+		e->code = ERR_INVAL; /* whoever asks for the raft port must have one */
+	return rc == ERR_NOTFOUND ? ERR_INVAL : rc;
+}
+
+static int start_dqlite(struct node *n, struct err *e)
+{
+	const struct identity *id = &n->disk.identity;
+	struct node_dqlite_params p = {.id = id->id,
+	                               .address = id->address,
+	                               .dir = n->disk.data_dir,
+	                               .marks_path = n->disk.marks_path,
+	                               .sql = n->sql,
+	                               .config = n->disk.config,
+	                               .is_small = n->is_alone};
+	struct node_poll_params poll = {.local = n->local, .told = told_cb, .arg = n};
+	int rc = identity_latency_ms(id->profile, &p.latency_ms, e);
+
+	if (rc == 0 && !n->is_alone)
+		rc = open_tls(n, e);
+	if (rc == 0 && !n->is_alone)
+		rc = boot_id_get(n->disk.config->run_dir, &p.boot_id, e);
+	if (rc != 0)
+		return rc;
+	poll.latency_ms = p.latency_ms;
+	n->poll = node_poll_new(n->loop, &poll);
+	p.tls = n->tls;
+	p.on_election = node_poll_news;
+	p.arg = n->poll;
+	rc = n->is_alone ? node_dqlite_start_private(&p, &n->dqlite, e) : node_dqlite_start(&p, &n->dqlite, e);
+	if (rc != 0) {
+		node_poll_close(n->poll);
+		n->poll = NULL;
+		return rc;
+	}
+	n->hint = node_hint_new(n->loop, n->disk.config, n);
+	log_info("store", "node %llu of cluster \"%s\" at %s, profile %s", (unsigned long long)id->id, id->cluster, id->address,
+	         id->profile);
+	return 0;
+}
+
+/* A store for this application alone: what is there, or a new one. */
+static int settle_alone(struct node *n, struct err *e)
+{
+	const struct config *c = n->disk.config;
+	struct identity *id = &n->disk.identity;
+	char dir[PATH_MAX];
+	unsigned others = 0;
+	int rc;
+
+	for (unsigned i = 0; i < c->nodes_count; i++)
+		others += !c->nodes[i].is_removed && strcmp(c->nodes[i].name, id->name) != 0;
+	if (id->state == IDENTITY_JOINING || (id->state == IDENTITY_MEMBER && others > 0))
+		return err_set(e, ERR_INVAL,
+		               "%s belongs to a member of cluster \"%s\", which has other nodes: access it through mhad",
+		               n->disk.dir, id->cluster);
+	if (id->state != IDENTITY_FRESH)
+		return 0;
+	id->state = IDENTITY_INITIALISING;
+	id->cluster[0] = '\0';
+	str_copy(id->profile, sizeof id->profile, c->profile);
+	uuid_make(id->cluster_uuid);
+	rc = node_disk_save(&n->disk, e);
+	if (rc == 0)
+		rc = node_disk_bootstrap_beside(&n->disk, dir, e);
+	if (rc == 0)
+		rc = node_disk_adopt(&n->disk, e);
+	id->state = IDENTITY_EMBEDDED;
+	return rc == 0 ? node_disk_save(&n->disk, e) : rc;
+}
+
+static int start_node(struct node *n, uv_loop_t *loop, const struct config *c, struct node **ret, struct err *e)
+{
+	int rc;
+
+	n->loop = loop;
+	rc = node_disk_open(&n->disk, c, e);
+	if (rc == 0 && n->is_alone)
+		rc = settle_alone(n, e);
+	if (rc == 0) {
+		node_dqlite_local_address(n->disk.identity.id, n->local);
+		snprintf(n->sql, sizeof n->sql, "@mha-sql-%016" PRIx64, n->disk.identity.id);
+		if (node_is_member(n))
+			rc = start_dqlite(n, e);
+		else
+			log_info("store", "node %llu is not initialized: waiting for CALL mha_init or CALL mha_join",
+			         (unsigned long long)node_id(n));
+	}
+	if (rc != 0) {
+		node_stop(n);
+		return rc;
+	}
+	*ret = n;
+	return 0;
+}
+
+int node_start(uv_loop_t *loop, const struct config *c, struct node **ret, struct err *e)
+{
+	return start_node(mem_alloc(sizeof(struct node)), loop, c, ret, e);
+}
+
+int node_start_alone(uv_loop_t *loop, const struct config *c, struct node **ret, struct err *e)
+{
+	struct node *n = mem_alloc(sizeof *n);
+
+	n->is_alone = true;
+	return start_node(n, loop, c, ret, e);
+}
+
+void node_stop(struct node *n)
+{
+	if (n == NULL)
+		return;
+	node_dqlite_stop(n->dqlite); /* its threads tell the others news until now */
+	node_poll_close(n->poll);
+	node_hint_close(n->hint);
+	tls_free(n->tls);
+	node_disk_close(&n->disk);
+	free(n);
+}
+
+/* --- becoming a member --- */
+
+static int set_cluster(struct node *n, const char *uuid, const char *profile, enum identity_state state, struct err *e)
+{
+	struct identity *id = &n->disk.identity;
+
+	id->state = state;
+	str_copy(id->cluster, sizeof id->cluster, n->disk.config->cluster);
+	str_copy(id->cluster_uuid, sizeof id->cluster_uuid, uuid);
+	str_copy(id->profile, sizeof id->profile, profile);
+	return node_disk_save(&n->disk, e);
+}
+
+/* Nothing has been acknowledged under the new cluster: the node may as well be fresh again. */
+static void forget_cluster(struct node *n)
+{
+	struct identity *id = &n->disk.identity;
+	struct err e = ERR_INIT;
+
+	id->state = IDENTITY_FRESH;
+	id->cluster[0] = id->cluster_uuid[0] = id->profile[0] = '\0';
+	if (node_disk_save(&n->disk, &e) != 0)
+		log_warn("store", "%s", e.text); /* the next start settles it */
+}
+
+static int check_cluster(const struct node *n, const char *cluster, struct err *e)
+{
+	if (strcmp(cluster, n->disk.config->cluster) == 0)
+		return 0;
+	return err_set(e, ERR_REFUSED, "node.yaml names the cluster \"%s\", not \"%s\"", n->disk.config->cluster, cluster);
+}
+
+static int check_arguments(const char *uuid, const char *profile, struct err *e)
+{
+	unsigned latency_ms;
+	int rc = identity_check_uuid(uuid, e);
+
+	if (rc == 0)
+		rc = identity_latency_ms(profile, &latency_ms, e);
+	return rc;
+}
+
+/* What an application kept for itself becomes the data of a cluster. A crash in between leaves it the application's. */
+static int take_in(struct node *n, const char *cluster, const char *uuid, const char *profile, struct err *e)
+{
+	struct identity *id = &n->disk.identity;
+	struct node_dqlite_params p = {.id = id->id, .address = id->address, .dir = n->disk.data_dir};
+	int rc = check_arguments(uuid, profile, e);
+
+	if (rc == 0)
+		rc = check_cluster(n, cluster, e);
+	if (rc == 0)
+		rc = open_tls(n, e); /* before anything is written */
+	if (rc == 0)
+		rc = node_dqlite_take_over(&p, e);
+	if (rc == 0)
+		rc = set_cluster(n, uuid, profile, IDENTITY_MEMBER, e);
+	return rc == 0 ? start_dqlite(n, e) : rc;
+}
+
+int node_init_begin(struct node *n, const char *cluster, const char *uuid, const char *profile, char *ret_dir, struct err *e)
+{
+	const struct identity *id = &n->disk.identity;
+	int rc = check_arguments(uuid, profile, e);
+
+	if (rc != 0)
+		return rc;
+	if (node_is_member(n))
+		return err_set(e, ERR_REFUSED, "node \"%s\" already belongs to cluster \"%s\" (%s)", id->name, id->cluster,
+		               id->cluster_uuid);
+	if (id->state == IDENTITY_INITIALISING)
+		return err_set(e, ERR_REFUSED, "node \"%s\" is already being initialized: wait for that to finish", id->name);
+	if (id->state == IDENTITY_EMBEDDED)
+		return err_set(e, ERR_REFUSED, EMBEDDED_TEXT, n->disk.dir);
+	rc = check_cluster(n, cluster, e);
+	if (rc == 0)
+		rc = open_tls(n, e); /* before anything is written */
+	if (rc != 0)
+		return rc;
+	rc = set_cluster(n, uuid, profile, IDENTITY_INITIALISING, e);
+	if (rc == 0)
+		rc = node_disk_bootstrap_beside(&n->disk, ret_dir, e);
+	if (rc != 0)
+		forget_cluster(n);
+	return rc;
+}
+
+int node_init_end(struct node *n, bool is_ok, struct err *e)
+{
+	char uuid[sizeof n->disk.identity.cluster_uuid], profile[sizeof n->disk.identity.profile];
+	int rc = is_ok ? node_disk_adopt(&n->disk, e) : 0;
+
+	if (rc != 0 || !is_ok) {
+		forget_cluster(n);
+		return rc;
+	}
+	str_copy(uuid, sizeof uuid, n->disk.identity.cluster_uuid);
+	str_copy(profile, sizeof profile, n->disk.identity.profile);
+	rc = set_cluster(n, uuid, profile, IDENTITY_MEMBER, e);
+	return rc == 0 ? start_dqlite(n, e) : rc;
+}
+
+int node_init(struct node *n, const char *cluster, const char *uuid, const char *profile, struct err *e)
+{
+	char dir[PATH_MAX];
+	int rc;
+
+	if (n->disk.identity.state == IDENTITY_EMBEDDED)
+		return take_in(n, cluster, uuid, profile, e);
+	rc = node_init_begin(n, cluster, uuid, profile, dir, e);
+
+	return rc == 0 ? node_init_end(n, true, e) : rc;
+}
+
+int node_join(struct node *n, const char *uuid, const char *profile, struct err *e)
+{
+	const struct identity *id = &n->disk.identity;
+	int rc = check_arguments(uuid, profile, e);
+
+	if (rc != 0)
+		return rc;
+	if (node_is_member(n) && strcmp(id->cluster_uuid, uuid) != 0)
+		return err_set(e, ERR_REFUSED,
+		               "node \"%s\" belongs to cluster %s, not to %s: to move it, remove it there, stop it and empty "
+		               "%s",
+		               id->name, id->cluster_uuid, uuid, n->disk.dir);
+	if (node_is_member(n))
+		return 0;
+	if (id->state == IDENTITY_EMBEDDED)
+		return err_set(e, ERR_REFUSED, EMBEDDED_TEXT, n->disk.dir);
+	rc = open_tls(n, e); /* before anything is written */
+	if (rc != 0)
+		return rc;
+	rc = set_cluster(n, uuid, profile, IDENTITY_JOINING, e);
+	if (rc == 0)
+		rc = start_dqlite(n, e);
+	if (rc != 0)
+		forget_cluster(n);
+	return rc;
+}
+
+/* --- the other nodes --- */
+
+void node_nodes_changed(struct node *n)
+{
+	if (n->dqlite != NULL && !n->is_alone)
+		front_set_nodes(node_dqlite_front(n->dqlite), n->disk.config);
+}
+
+int node_connect(struct node *n, const char *address, const char *preface, int *ret_fd, struct err *e)
+{
+	int rc = n->dqlite == NULL || n->is_alone ? ENOTCONN
+	                                          : front_connect(node_dqlite_front(n->dqlite), address, preface, ret_fd);
+
+	return rc == 0 ? 0 : err_set(e, ERR_UNREACHABLE, "could not connect to %s: %s", address, strerror(rc));
+}
+
+/* --- what others ask --- */
+
+bool node_is_member(const struct node *n)
+{
+	enum identity_state state = n->disk.identity.state;
+
+	return state == IDENTITY_MEMBER || state == IDENTITY_JOINING || (state == IDENTITY_EMBEDDED && n->is_alone);
+}
+
+uint64_t node_id(const struct node *n)
+{
+	return n->disk.identity.id;
+}
+
+const char *node_raft_address(const struct node *n)
+{
+	return n->disk.identity.address;
+}
+
+const char *node_local_address(const struct node *n)
+{
+	return n->local;
+}
+
+const char *node_sql_address(const struct node *n)
+{
+	return n->sql;
+}
+
+const char *node_cluster_uuid(const struct node *n)
+{
+	return n->disk.identity.cluster_uuid;
+}
+
+const char *node_profile(const struct node *n)
+{
+	return n->disk.identity.profile;
+}
+
+const char *node_name(const struct node *n)
+{
+	return n->disk.identity.name;
+}
+
+struct raft_status node_status(const struct node *n)
+{
+	return node_dqlite_status(n->dqlite);
+}
+
+const struct node_leader *node_leader(const struct node *n)
+{
+	return &n->leader;
+}
+
+void node_on_leader_change(struct node *n, void (*cb)(void *arg, const struct node_leader *l), void *arg)
+{
+	if (n->listener_count == LISTENERS_MAX)
+		abort(); /* a bug: the listeners are few and known */
+	n->listeners[n->listener_count++] = (struct listener){cb, arg};
+}
+
+void node_forget_leader_change(struct node *n, const void *arg)
+{
+	unsigned kept = 0;
+
+	for (unsigned i = 0; i < n->listener_count; i++)
+		if (n->listeners[i].arg != arg)
+			n->listeners[kept++] = n->listeners[i];
+	n->listener_count = kept;
+}

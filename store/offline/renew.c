@@ -1,0 +1,179 @@
+#include "store/offline/renew.h"
+
+#include "core/base/clock.h"
+#include "core/base/log.h"
+#include "core/base/pki.h"
+#include "core/base/secrecy.h"
+#include "core/base/str.h"
+#include "core/base/tls_creds.h"
+#include "core/base/trust_files.h"
+#include "store/dq/dq_sync.h"
+#include "store/offline/offline.h"
+
+#include <getopt.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define DAY_S INT64_C(86400)
+
+/* As if issued long enough ago that no more than a third is left: see trust.c, is_due(). */
+#define VALID_S DAY_S
+#define AGED_S  (3 * DAY_S)
+
+static const struct option longs[] = {{"config", required_argument, NULL, 'c'},
+                                      {"help", no_argument, NULL, 'h'},
+                                      {NULL, 0, NULL, 0}};
+
+static const char usage[] = "usage: mhad renew [--config FILE]\n"
+                            "Issue a new certificate for this node after its certificate has expired, such as after a long "
+                            "downtime. Stop mhad first.\n"
+                            "  --config FILE    the node's configuration (" CONFIG_DEFAULT_PATH ")\n";
+
+struct ca {
+	char cert[PKI_PEM_MAX], key[PKI_PEM_MAX];
+};
+
+/* --- may it have one? --- */
+
+/* "" in ret: there is none, or none that can be read. */
+static void read_serial(const struct config *c, char *ret, size_t cap)
+{
+	struct pki_info info = {0};
+	char *pem = NULL;
+
+	if (trust_files_load(c, TRUST_CERT, &pem, NULL) == ERR_OK && pki_describe(pem, &info, NULL) == ERR_OK)
+		str_copy(ret, cap, info.serial);
+	free(pem);
+}
+
+static int check_node(const struct config *c, struct dq_sync *s, struct err *e)
+{
+	const struct config_node *self = config_find_node(c, c->node);
+	char serial[48] = "", sql[160];
+	int64_t removed = 0, revoked = 0;
+	bool is_revoked = false;
+	int rc;
+
+	read_serial(c, serial, sizeof serial);
+	snprintf(sql, sizeof sql, "SELECT count(*) FROM roster WHERE name = '%s' AND removed_at > 0", c->node);
+	rc = dq_sync_number(s, sql, &removed, e);
+	snprintf(sql, sizeof sql, "SELECT count(*) FROM certificate WHERE serial = '%s' AND revoked_at > 0", serial);
+	if (rc == 0)
+		rc = dq_sync_number(s, sql, &revoked, e);
+	if (rc == 0)
+		rc = creds_find_revoked(c, serial, &is_revoked, e);
+	if (rc != 0)
+		return rc;
+	if (removed == 0 && revoked == 0 && !is_revoked && (self == NULL || !self->is_removed))
+		return 0;
+	return err_set(e, ERR_REFUSED,
+	               "node \"%s\" was removed from the cluster, or its certificate was revoked: empty %s and use a new join "
+	               "token",
+	               c->node, c->state_dir);
+}
+
+/* --- signing --- */
+
+static int read_ca(const struct config *c, struct dq_sync *s, struct ca *ret, struct err *e)
+{
+	int rc = check_node(c, s, e);
+
+	if (rc == 0)
+		rc = dq_sync_text(s, "SELECT cert FROM secret_ca", ret->cert, sizeof ret->cert, e);
+	if (rc == 0)
+		rc = dq_sync_text(s, "SELECT key FROM secret_ca", ret->key, sizeof ret->key, e);
+	if (rc == 0 && ret->key[0] == '\0')
+		rc = err_set(e, ERR_REFUSED, "the store has no CA key: this cluster does not issue certificates");
+	return rc;
+}
+
+/* From a copy, which is gone afterwards: to start the store itself alone would make another cluster of it. */
+static int find_ca(struct node_disk *d, struct ca *ret, struct err *e)
+{
+	struct offline_store s;
+	char copy[PATH_MAX];
+	int rc = node_disk_copy_data(d, copy, e);
+
+	if (rc == 0)
+		rc = offline_start(&d->identity, copy, &s, e);
+	if (rc == 0) {
+		rc = read_ca(d->config, s.sync, ret, e);
+		offline_stop(&s);
+	}
+	node_disk_drop_copy(copy);
+	return rc;
+}
+
+static int sign(const struct node_disk *d, const struct ca *ca, struct err *e)
+{
+	const struct config *c = d->config;
+	struct pki_subject who = {.kind = PKI_NODE};
+	char *request = NULL, *key = NULL, *cert = NULL;
+	int rc = pki_request_new(c->node, &request, &key, e);
+
+	str_copy(who.name, sizeof who.name, c->node);
+	str_copy(who.uuid, sizeof who.uuid, d->identity.cluster_uuid);
+	str_copy(who.address, sizeof who.address, c->address);
+	if (rc == 0)
+		rc = pki_sign(ca->cert, ca->key, request, &who, clock_wall_ms() / 1000 - AGED_S, AGED_S + VALID_S, &cert, e);
+	if (rc == 0)
+		rc = trust_files_save_pair(c, &(struct trust_pair){cert, key, ca->cert}, e);
+	if (key != NULL)
+		explicit_bzero(key, strlen(key));
+	free(key);
+	free(request);
+	free(cert);
+	return rc;
+}
+
+static int run(struct config *c, struct err *e)
+{
+	struct node_disk d = {.lock_fd = -1};
+	struct ca *ca;
+	int rc;
+
+	if (strcmp(c->tls.mode, "managed") != 0)
+		return err_set(e, ERR_REFUSED,
+		               "this cluster does not issue certificates: replace the files listed under `tls` in node.yaml");
+	rc = offline_open(&d, c, e);
+	if (rc == 0 && d.identity.state != IDENTITY_MEMBER)
+		rc = err_set(e, ERR_REFUSED, "node \"%s\" is not a member of a cluster: join one with `mhad join`", c->node);
+	ca = mem_alloc(sizeof *ca);
+	if (rc == 0)
+		rc = find_ca(&d, ca, e);
+	if (rc == 0)
+		rc = sign(&d, ca, e);
+	explicit_bzero(ca, sizeof *ca);
+	free(ca);
+	node_disk_close(&d);
+	return rc;
+}
+
+int renew_main(int argc, char **argv)
+{
+	const char *path = CONFIG_DEFAULT_PATH;
+	struct err e = ERR_INIT;
+	struct config *c;
+	int option, rc;
+
+	while ((option = getopt_long(argc, argv, "", longs, NULL)) == 'c')
+		path = optarg;
+	if (option != -1 || optind != argc) {
+		fputs(usage, option == 'h' ? stdout : stderr);
+		return option == 'h' ? 0 : OFFLINE_EX_USAGE;
+	}
+	secrecy_begin();
+	rc = config_load(path, &c, &e);
+	if (rc == 0) {
+		log_init("mhad renew", c->node);
+		rc = run(c, &e);
+		if (rc == 0)
+			printf("issued a one-day certificate for node %s: start mhad, and the cluster will replace it with a "
+			       "regular one\n",
+			       c->node);
+		config_free(c);
+	}
+	return offline_end(rc, &e);
+}

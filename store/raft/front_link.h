@@ -1,0 +1,194 @@
+/* Inside the front: one connection between the network and this process. All of it runs on the front's thread, except where
+ * it says otherwise.
+ *
+ *   CONNECTING  TCP is on its way (dialled without blocking)
+ *   HANDSHAKE   TLS
+ *   GREETING    accepted: its first 8 bytes decide where it leads
+ *   OPEN        bytes pass in both directions
+ *   ASLEEP      dialled by dqlite, and the other end is gone: front_sleep.c dials again
+ *   BEREFT      accepted, and the leader at the other end is gone (succession.h)
+ *
+ * Until it is open a link is a stranger: it has a deadline, and of accepted ones no more than STRANGERS_MAX are kept. */
+#ifndef STORE_FRONT_LINK_H
+#define STORE_FRONT_LINK_H
+
+#include "store/dq/net.h"
+#include "store/raft/front.h"
+#include "store/raft/front_refusal.h"
+#include "store/raft/raft_stream.h"
+
+#include <openssl/ssl.h>
+#include <pthread.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/queue.h>
+#include <uv.h>
+
+#define LINKS_MAX      5000 /* relayed sessions are links too */
+#define STRANGERS_MAX  128
+#define STRANGER_MS    3000
+#define GREETING_BYTES 8
+#define FRONT_BUFFER   ((size_t)64 << 10)
+
+struct link;
+
+/* One end of a link. */
+struct side {
+	struct link *link;
+	int fd; /* -1: none yet */
+	uv_poll_t *poll;
+	int events; /* as given to the poll handle; 0: stopped */
+	SSL *ssl;   /* NULL: bytes as they are */
+	bool read_wants_write, write_wants_read;
+};
+
+/* One direction. What could not be written yet is held, and while something is held nothing more is read. */
+struct flow {
+	struct side *from, *to;
+	char *held; /* [at, len) */
+	size_t at, len;
+	struct raft_stream *raft;  /* what dqlite says to a peer; NULL: something else */
+	struct raft_stream *heard; /* what a peer's says to it; same */
+	bool is_over;              /* nothing more comes */
+};
+
+enum link_state { LINK_CONNECTING, LINK_HANDSHAKE, LINK_GREETING, LINK_OPEN, LINK_ASLEEP, LINK_BEREFT };
+
+TAILQ_HEAD(link_list, link);
+
+struct link {
+	TAILQ_ENTRY(link) entry; /* front's strangers or open */
+	struct front *front;
+	enum link_state state;
+	bool is_dialled, is_closed;
+	struct sockaddr_storage peer;
+	char who[80];                  /* for the log: "connection from 10.0.0.2" */
+	const char *address;           /* the end of it */
+	char expected[FRONT_NAME_CAP]; /* "": any node */
+	char name[FRONT_NAME_CAP];     /* by its certificate; "": not known */
+	int64_t deadline_ms;
+	int64_t dialled_ms; /* by front_sleep.c */
+	char greeting[GREETING_BYTES];
+	size_t greeting_len;
+	struct side outside, inside; /* TCP, this process */
+	struct flow in, out;         /* towards the inside, towards the outside */
+	struct raft_stream raft;     /* out.raft is this one, or NULL */
+	struct raft_stream heard;    /* in.heard is this one, or NULL */
+	uv_timer_t *timer;           /* LINK_BEREFT: until the next step; else NULL */
+	unsigned turn, asks;         /* same (succession.c) */
+	uint64_t term;               /* same: the last candidate's that is known */
+	unsigned handles_open;
+};
+
+struct front_node {
+	char name[FRONT_NAME_CAP], address[NET_ADDRESS_CAP];
+	bool is_removed, is_arbiter;
+};
+
+/* A connection that another thread asked for. */
+struct dial {
+	STAILQ_ENTRY(dial) entry;
+	char address[NET_ADDRESS_CAP], preface[GREETING_BYTES + 1];
+	int inside_fd, outside_fd; /* outside_fd -1: still to be connected */
+};
+STAILQ_HEAD(dial_list, dial);
+
+struct front {
+	struct tls *tls;
+	char *address, *raft, *sql;
+	unsigned user_timeout_ms, dial_ms, turn_ms;
+	void (*on_election)(void *arg);
+	void *arg;
+	uv_loop_t loop;
+	uv_thread_t thread;
+	bool is_running;
+	int listen_fd;
+	uv_poll_t listener;
+	bool is_paused; /* no descriptors are left: accepting waits for the next tick */
+	uv_async_t wake;
+	uv_timer_t tick;
+	struct link_list strangers, open; /* strangers: the oldest first */
+	unsigned stranger_count /* accepted ones */, link_count;
+	struct refusals refusals;
+	unsigned checked_number; /* tls_refresh's, when the open links were last checked */
+	uint64_t snapshot_index; /* where the last snapshot ends that a leader has sent; 0: none */
+	char scratch[FRONT_BUFFER];
+
+	pthread_mutex_t lock; /* of what follows */
+	struct front_node nodes[CONFIG_NODES_MAX];
+	unsigned node_count, nodes_number, nodes_checked;
+	struct dial_list dials;
+	bool is_stopping;
+};
+
+/* A link for an accepted or a connected descriptor, or one that has to be connected (fd -1). peer: its address. Takes fds. */
+void link_accepted(struct front *f, int fd, const struct sockaddr_storage *peer);
+void link_dialled(struct front *f, const struct dial *d);
+
+/* Dial l->peer as the link's other end, without blocking. 0, or at once an errno value. */
+int link_connect(struct link *l);
+
+/* For uv_close of a handle of the link, which frees it; counted in handles_open. */
+void link_handle_closed(uv_handle_t *h);
+
+/* Something can be read, written, or has failed (status < 0). */
+void link_event(struct link *l, struct side *s, int status, int events);
+
+/* The only way from one state to another. */
+void link_enter(struct link *l, enum link_state state);
+
+void link_close(struct link *l);                   /* without a word */
+void link_refuse(struct link *l, const char *why); /* and say it in the log */
+
+/* What the timer looks after: deadlines, and whether open links may stay. */
+void link_check_deadlines(struct front *f, int64_t now_ms);
+void link_check_peers(struct front *f);
+
+/* --- front_sleep.c: a connection of dqlite's outlives its other end --- */
+
+/* The other end of an open link is gone. False: it was not dqlite's, or stopped within a message. */
+bool link_sleep(struct link *l);
+
+/* Nobody answers: back to sleep, without what was to be said. Links that cannot sleep are closed. */
+void link_unreachable(struct link *l);
+
+/* For the state LINK_ASLEEP: dqlite says something, or has closed. */
+void link_stir(struct link *l);
+
+/* From time to time: so that the connection stands when it is needed. */
+void link_check_sleepers(struct front *f, int64_t now_ms);
+
+/* --- front_pump.c --- */
+
+/* Start looking after a descriptor; it is closed with the side. False: no memory or no pollable descriptor. */
+bool side_open(struct side *s, struct link *l, int fd);
+void side_close(struct side *s);
+
+/* Bytes that are there now: > 0, 0 none, -1 the end or an error. */
+ssize_t side_read(struct side *s, char *buf, size_t cap);
+
+/* Which events the link waits for in its state. */
+void side_watch(struct side *s, int events);
+
+/* Move what can be moved. False: the link is over. */
+bool flow_run(struct flow *w);
+void flow_hold(struct flow *w, const char *data, size_t len); /* nothing is held yet */
+void flow_forget(struct flow *w);                             /* what is held */
+bool flow_drop(struct flow *w);                               /* and what dqlite has said since. False: it has closed */
+void pump_watch(struct link *l);
+bool pump_run(struct link *l, struct side *s, int events);
+
+/* The way in: connects to an abstract socket of this very process. -1: it is not there, or somebody else's. */
+int front_connect_inside(const char *name);
+
+/* --- front.c --- */
+
+bool front_is_removed(struct front *f, const char *name);
+/* Without encryption there is nothing but the address to tell a removed node by. host is numeric. */
+bool front_is_removed_host(struct front *f, const char *host);
+
+/* From any thread. False: the front is stopping; else the dial, and the descriptors in it, are taken. */
+bool front_ask(struct front *f, const struct dial *d);
+
+#endif

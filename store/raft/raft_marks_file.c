@@ -1,0 +1,86 @@
+#include "store/raft/raft_marks_file.h"
+
+#include "core/base/log.h"
+#include "core/base/save.h"
+#include "core/base/str.h"
+#include "store/shim/raft_hook.h"
+
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define FILE_MODE 0600
+
+struct marks_file {
+	char *path;
+	pthread_mutex_t lock; /* of what follows; held during a write */
+	char *text;           /* the newest state */
+	bool is_written, is_failing;
+};
+
+struct marks_file *marks_file_new(const char *path)
+{
+	struct marks_file *f = mem_alloc(sizeof *f);
+
+	f->path = mem_strdup(path);
+	f->text = mem_strdup("");
+	pthread_mutex_init(&f->lock, NULL);
+	return f;
+}
+
+void marks_file_free(struct marks_file *f)
+{
+	pthread_mutex_destroy(&f->lock);
+	free(f->path);
+	free(f->text);
+	free(f);
+}
+
+static void set_text(struct marks_file *f, const struct raft_marks *m)
+{
+	char *text = raft_marks_encode(m);
+
+	f->is_written = f->is_written && strcmp(text, f->text) == 0;
+	free(f->text);
+	f->text = text;
+}
+
+static int write_text(struct marks_file *f, struct err *e)
+{
+	int rc = f->is_written ? 0 : save_file(f->path, f->text, strlen(f->text), FILE_MODE, e);
+
+	f->is_written = rc == 0;
+	return rc;
+}
+
+int marks_file_save(struct marks_file *f, const struct raft_marks *m, struct err *e)
+{
+	int rc;
+
+	pthread_mutex_lock(&f->lock);
+	set_text(f, m);
+	rc = write_text(f, e);
+	pthread_mutex_unlock(&f->lock);
+	return rc;
+}
+
+static void write_cb(void *arg)
+{
+	struct marks_file *f = arg;
+	struct err e = ERR_INIT;
+
+	pthread_mutex_lock(&f->lock);
+	if (write_text(f, &e) != 0 && !f->is_failing)
+		log_warn("store", "could not save the peers' high-water marks: %s", e.text);
+	f->is_failing = !f->is_written;
+	pthread_mutex_unlock(&f->lock);
+}
+
+bool marks_file_save_later(struct marks_file *f, const struct raft_marks *m, struct raft_hook *h)
+{
+	if (pthread_mutex_trylock(&f->lock) != 0)
+		return false;
+	set_text(f, m);
+	pthread_mutex_unlock(&f->lock);
+	return raft_hook_queue(h, write_cb, f);
+}

@@ -1,0 +1,50 @@
+/* What one member knows about another from its reports (raft_report.h). No I/O; time is an argument. */
+#ifndef STORE_RAFT_PEER_H
+#define STORE_RAFT_PEER_H
+
+#include "store/dq/net.h"
+#include "store/raft/raft_report.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* Starts as zeros, apart from record and address. */
+struct raft_peer {
+	struct raft_record record;
+	char address[NET_ADDRESS_CAP];
+
+	/* Of the last report that was taken; heard_ms 0: there was none. */
+	int64_t heard_ms;
+	uint64_t boot_id, run, last_index, last_term;
+	uint64_t configured_id;
+	bool is_leader, is_best;
+	bool is_accepting; /* the peer takes our run for this member */
+	bool is_legacy;    /* its release has no reports: nothing is checked */
+
+	int64_t rival_ms; /* when a report from another host with this id was last ignored; 0: never */
+	int64_t clone_ms; /* when both hosts were last seen alive; 0: never */
+
+	int64_t met_ms;   /* when its current run was first heard */
+	int64_t sent_ms;  /* our last report */
+	bool is_wanted;   /* a message came from it or was meant for it since then */
+	bool is_outdated; /* it should not wait for the next periodic report */
+};
+
+/* Takes a report of the peer: updates its mark and compares the histories. False: the report came from a second host with the
+ * peer's id while the first is alive, and is ignored. */
+bool peer_take_report(struct raft_peer *p, const struct raft_report *r, const struct raft_self *self, int64_t now_ms);
+
+/* May Raft messages pass, in either direction? */
+bool peer_is_admitted(const struct raft_peer *p);
+
+/* Is our next report due? start_ms: when this process started. */
+bool peer_is_report_due(const struct raft_peer *p, int64_t start_ms, int64_t now_ms);
+
+bool peer_is_live(const struct raft_peer *p, int64_t now_ms);
+bool peer_is_comparable(const struct raft_peer *p, int64_t now_ms); /* live, and its log has not diverged */
+bool peer_is_cloned(const struct raft_peer *p, int64_t now_ms);
+
+/* By Raft's rule for elections. */
+bool peer_has_newer_log(const struct raft_peer *p, const struct raft_self *self);
+
+#endif

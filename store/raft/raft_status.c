@@ -1,0 +1,60 @@
+#include "store/raft/raft_status.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#define ROLLED_BACK "its store was restored to an older state and does not vote until it has caught up"
+#define SEE_DOCS    "See \"Restored and cloned nodes\" in the manual"
+
+__attribute__((format(printf, 2, 3))) static struct raft_status status(const char *state, const char *format, ...)
+{
+	struct raft_status s = {.state = state};
+	va_list args;
+
+	va_start(args, format);
+	vsnprintf(s.detail, sizeof s.detail, format, args);
+	va_end(args);
+	return s;
+}
+
+static struct raft_status rolled_back(const struct raft_findings *f)
+{
+	if (!f->has_leader && f->missing != NULL)
+		return status("rolled_back",
+		              ROLLED_BACK
+		              "; start %s, which may have the only copy of later writes. If it is lost for good, use "
+		              "`mhad recover`",
+		              f->missing);
+	if (!f->has_leader && f->newer != NULL)
+		return status("rolled_back",
+		              ROLLED_BACK "; %s has a newer log. Start all voters, and use `mhad recover` only if they are "
+		                          "permanently lost",
+		              f->newer);
+	return status("rolled_back", ROLLED_BACK);
+}
+
+struct raft_status raft_status_of(const struct raft_findings *f)
+{
+	if (f->foreign != NULL)
+		return status("diverged",
+		              "the leader %s knows another store at this address. This one is ignored and its files are "
+		              "kept. " SEE_DOCS,
+		              f->foreign);
+	if (f->diverged != NULL && !f->has_leader)
+		return status("diverged",
+		              "its store contradicts that of %s from log entry %" PRIu64
+		              " on. Its files are kept and may hold writes that %s lacks. " SEE_DOCS,
+		              f->diverged, f->fork_index, f->diverged);
+	if (f->is_behind)
+		return rolled_back(f);
+	if (f->diverged != NULL)
+		return status("peer_diverged",
+		              "it ignores the store of %s, which contradicts its own from log entry %" PRIu64 " on",
+		              f->diverged, f->fork_index);
+	if (f->cloned != NULL)
+		return status("peer_cloned", "two hosts run as %s; the store ignores the second one. Switch off the clone",
+		              f->cloned);
+	return status("ok", "%s",
+	              f->has_caught_up ? "its store was restored to an older state, has caught up and votes again" : "");
+}

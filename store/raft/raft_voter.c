@@ -1,0 +1,555 @@
+#include "store/raft/raft_voter.h"
+
+#include "core/base/clock.h"
+#include "core/base/log.h"
+#include "core/base/str.h"
+#include "store/raft/front.h"
+#include "store/raft/raft_marks_file.h"
+#include "store/raft/raft_peer.h"
+
+#include <inttypes.h>
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define SAVE_MS 1000  /* how old the marks on disk may be under load */
+#define NEWS_MS 60000 /* how long the status tells of a rollback that is over */
+
+struct voter {
+	struct voter_params p;
+	struct raft_hook *hook; /* NULL until the log is loaded */
+	struct marks_file *file;
+	struct err start_error;
+	struct raft_self self;
+	struct raft_view view; /* as of the last refresh */
+	int64_t now_ms;        /* same */
+	int64_t start_ms, save_ms;
+	int64_t caught_up_ms; /* 0: never */
+	bool is_best, is_unsaved, is_wait_over;
+	uint64_t highest_run;           /* of this member, in any peer's mark */
+	uint64_t goal_term, goal_index; /* while behind: the end of the leader's log; goal_term 0: not known yet */
+	unsigned peer_count;
+	struct raft_peer peers[RAFT_PEERS_MAX];
+
+	pthread_mutex_t lock; /* of status */
+	struct raft_status status;
+};
+
+/* --- the peers --- */
+
+/* Adds the peer if it is new. In a full table it replaces the one that has had no report from us for the longest time. */
+static struct raft_peer *peer_of(struct voter *v, const struct raft_member *m)
+{
+	struct raft_peer *p = NULL, *oldest = v->peers;
+
+	for (unsigned i = 0; i < v->peer_count && p == NULL; i++) {
+		if (v->peers[i].record.id == m->id)
+			p = &v->peers[i];
+		else if (v->peers[i].sent_ms < oldest->sent_ms)
+			oldest = &v->peers[i];
+	}
+	if (p == NULL) {
+		p = v->peer_count < RAFT_PEERS_MAX ? &v->peers[v->peer_count++] : oldest;
+		*p = (struct raft_peer){.record.id = m->id};
+	}
+	if (!peer_is_live(p, v->now_ms)) /* else its reports say where it is: our configuration may be outdated */
+		str_copy(p->address, sizeof p->address, m->address);
+	return p;
+}
+
+/* Iterates over the other members that may hold the last copy of a write: the voters, or all if there is only one voter. *i
+ * starts at 0. NULL: there are no more. */
+static struct raft_peer *next_holder(struct voter *v, unsigned *i)
+{
+	struct raft_member m;
+
+	while (raft_hook_member(v->hook, (*i)++, &m))
+		if ((m.is_voter || v->view.voter_count == 1) && m.id != v->p.id)
+			return peer_of(v, &m);
+	return NULL;
+}
+
+/* A holder whose log is unknown or of no use. A sole voter may have been restored from before others were added, so for it
+ * everyone counts who has ever reported. */
+static const struct raft_peer *find_missing(struct voter *v)
+{
+	const struct raft_peer *p;
+
+	for (unsigned i = 0; (p = next_holder(v, &i)) != NULL;)
+		if (!peer_is_comparable(p, v->now_ms))
+			return p;
+	for (p = v->peers; v->view.voter_count == 1 && p < v->peers + v->peer_count; p++)
+		if (p->record.mark.run != 0 && !peer_is_comparable(p, v->now_ms))
+			return p;
+	return NULL;
+}
+
+static const struct raft_peer *find_newer(const struct voter *v)
+{
+	for (const struct raft_peer *p = v->peers; p < v->peers + v->peer_count; p++)
+		if (peer_is_comparable(p, v->now_ms) && peer_has_newer_log(p, &v->self))
+			return p;
+	return NULL;
+}
+
+static const struct raft_peer *find_diverged(const struct voter *v)
+{
+	for (const struct raft_peer *p = v->peers; p < v->peers + v->peer_count; p++)
+		if ((peer_is_live(p, v->now_ms) || p->is_legacy) && p->record.fork_index != 0)
+			return p;
+	return NULL;
+}
+
+/* The peer's configuration has another member at this node's address. */
+static bool expects_other(const struct voter *v, const struct raft_peer *p)
+{
+	return !p->is_legacy && p->configured_id != 0 && p->configured_id != v->p.id;
+}
+
+/* --- who may vote --- */
+
+/* A peer that is up gets one election timeout to show that this node was rolled back. No election is held earlier after a
+ * start of all nodes anyway. */
+static bool is_waiting_for_peers(struct voter *v)
+{
+	const struct raft_peer *p;
+
+	if (v->is_wait_over || v->now_ms - v->start_ms >= v->p.election_ms)
+		return false;
+	for (unsigned i = 0; (p = next_holder(v, &i)) != NULL;)
+		if (!peer_is_admitted(p))
+			return true;
+	v->is_wait_over = true;
+	return false;
+}
+
+/* A node that is behind cannot tell from its own log whether a candidate has every acknowledged write. But a candidate that has
+ * the newest log of all voters has every write that survives, which lets a cluster start with most of its disks restored. */
+static bool may_elect(struct voter *v, bool is_candidate_best)
+{
+	return !is_waiting_for_peers(v) && (!v->self.is_behind || is_candidate_best);
+}
+
+/* --- the marks on disk --- */
+
+static struct raft_marks marks_of(const struct voter *v)
+{
+	struct raft_marks m = {.id = v->p.id, .self = v->self, .count = v->peer_count};
+
+	for (unsigned i = 0; i < v->peer_count; i++)
+		m.peers[i] = v->peers[i].record;
+	return m;
+}
+
+static int save(const struct voter *v, struct err *e)
+{
+	struct raft_marks m = marks_of(v);
+
+	return marks_file_save(v->file, &m, e);
+}
+
+static void save_or_warn(const struct voter *v)
+{
+	struct err e = ERR_INIT;
+
+	if (save(v, &e) != 0)
+		log_warn("store", "%s", e.text);
+}
+
+/* With the clock in it, a restored disk does not repeat a number that a peer has seen. */
+static void begin_run(struct voter *v)
+{
+	uint64_t next = (v->self.run > v->highest_run ? v->self.run : v->highest_run) + 1;
+	int64_t wall_ms = clock_wall_ms();
+
+	v->self.run = wall_ms > 0 && (uint64_t)wall_ms > next ? (uint64_t)wall_ms : next;
+}
+
+/* --- reports --- */
+
+static void send_report(struct voter *v, struct raft_peer *p)
+{
+	struct raft_report r = {
+	        .boot_id = v->p.boot_id,
+	        .sender = v->self,
+	        .is_leader = v->view.is_leader,
+	        .is_best = v->is_best,
+	        .to_id = p->record.id,
+	        .accepted_run = p->run,
+	        .mark = p->record.mark,
+	};
+	struct raft_member m;
+	char *text;
+
+	for (unsigned i = 0; raft_hook_member(v->hook, i, &m); i++)
+		if (strcmp(m.address, p->address) == 0)
+			r.configured_id = m.id;
+	text = raft_report_encode(&r);
+	raft_hook_send_report(v->hook, p->record.id, p->address, text);
+	free(text);
+	p->sent_ms = v->now_ms;
+	p->is_wanted = p->is_outdated = false;
+}
+
+static void report_soon(struct voter *v)
+{
+	for (unsigned i = 0; i < v->peer_count; i++)
+		v->peers[i].is_outdated = true;
+}
+
+static void send_reports(struct voter *v)
+{
+	struct raft_peer *p;
+
+	for (unsigned i = 0; (p = next_holder(v, &i)) != NULL;)
+		p->is_wanted = true;
+	for (p = v->peers; p < v->peers + v->peer_count; p++)
+		if (peer_is_report_due(p, v->start_ms, v->now_ms))
+			send_report(v, p);
+}
+
+/* --- following Raft's state --- */
+
+static void record_commits(struct voter *v)
+{
+	struct raft_history *h = &v->self.history;
+	uint64_t last = history_last(h), first = v->view.committed_index + 1;
+
+	while (first > last + 1 && raft_hook_log_term(v->hook, first - 1) != 0) /* earlier entries are compacted */
+		first--;
+	for (uint64_t i = first; i <= v->view.committed_index; i++) {
+		history_add(h, i, raft_hook_log_term(v->hook, i));
+		v->is_unsaved = true;
+	}
+	if (v->view.is_leader)
+		history_set_leader(h, v->view.term, v->self.run);
+}
+
+static void refresh(struct voter *v)
+{
+	v->now_ms = clock_now_ms();
+	v->view = raft_hook_view(v->hook);
+	if (v->view.term != v->self.term) {
+		report_soon(v);
+		v->is_unsaved = true;
+	}
+	v->self.term = v->view.term;
+	v->self.last_index = v->view.last_index;
+	v->self.last_term = v->view.last_term;
+	v->self.committed_index = v->view.committed_index;
+	record_commits(v);
+}
+
+static void update_best(struct voter *v)
+{
+	bool was_best = v->is_best;
+
+	v->is_best = find_missing(v) == NULL && find_newer(v) == NULL;
+	if (v->is_best != was_best && !v->view.has_leader)
+		report_soon(v);
+}
+
+static void set_goal(struct voter *v, uint64_t index)
+{
+	if (v->goal_term == v->view.term)
+		return;
+	v->goal_term = v->view.term;
+	v->goal_index = index;
+}
+
+/* The leader's log held every acknowledged write and an entry of the current term. With all of it stored and committed, this
+ * node refuses every candidate that it would have refused before the rollback. */
+static void catch_up(struct voter *v)
+{
+	struct raft_self before = v->self;
+	struct err e = ERR_INIT;
+
+	if (v->view.is_leader)
+		set_goal(v, v->view.last_index);
+	if (v->goal_term != v->view.term || v->goal_term == 0 || v->view.committed_index < v->goal_index ||
+	    is_waiting_for_peers(v))
+		return;
+	begin_run(v);
+	v->self.verified_run = v->self.run;
+	v->self.is_behind = false;
+	if (save(v, &e) != 0) {
+		v->self = before; /* tried again at the next tick */
+		return;
+	}
+	v->caught_up_ms = v->now_ms;
+	report_soon(v);
+}
+
+/* --- the status --- */
+
+static const char *name_of(const struct voter *v, const struct raft_peer *p, char *buf)
+{
+	if (p == NULL)
+		return NULL;
+	if (p->address[0] == '\0') /* known only from the file */
+		return "the other nodes";
+	return front_find_node(v->p.front, p->address, buf) && buf[0] != '\0' ? buf : p->address;
+}
+
+static void publish_status(struct voter *v)
+{
+	const struct raft_peer *diverged = find_diverged(v), *cloned = NULL, *foreign = NULL;
+	char names[5][FRONT_NAME_CAP];
+	struct raft_status s;
+
+	for (const struct raft_peer *p = v->peers; p < v->peers + v->peer_count; p++) {
+		cloned = peer_is_cloned(p, v->now_ms) ? p : cloned;
+		foreign = peer_is_live(p, v->now_ms) && p->is_leader && expects_other(v, p) ? p : foreign;
+	}
+	s = raft_status_of(&(struct raft_findings){
+	        .has_leader = v->view.has_leader,
+	        .is_behind = v->self.is_behind,
+	        .has_caught_up = v->caught_up_ms != 0 && v->now_ms - v->caught_up_ms < NEWS_MS,
+	        .missing = name_of(v, find_missing(v), names[0]),
+	        .newer = name_of(v, find_newer(v), names[1]),
+	        .cloned = name_of(v, cloned, names[2]),
+	        .foreign = name_of(v, foreign, names[3]),
+	        .diverged = name_of(v, diverged, names[4]),
+	        .fork_index = diverged != NULL ? diverged->record.fork_index : 0,
+	});
+	s.committed_index = history_last(&v->self.history);
+	if (s.detail[0] != '\0' && strcmp(s.detail, v->status.detail) != 0)
+		log_warn("store", "this node: %s", s.detail);
+	pthread_mutex_lock(&v->lock);
+	v->status = s;
+	pthread_mutex_unlock(&v->lock);
+}
+
+struct raft_status voter_status(struct voter *v)
+{
+	struct raft_status s;
+
+	pthread_mutex_lock(&v->lock);
+	s = v->status;
+	pthread_mutex_unlock(&v->lock);
+	return s;
+}
+
+/* --- incoming messages --- */
+
+static void fall_behind(struct voter *v, const struct raft_peer *p, const struct raft_mark *m)
+{
+	char name[FRONT_NAME_CAP];
+
+	v->highest_run = m->run > v->highest_run ? m->run : v->highest_run;
+	if (v->self.is_behind)
+		return;
+	log_warn("store",
+	         "%s knows a later state of this node (run %" PRIu64 ", term %" PRIu64 ", entry %" PRIu64
+	         ") than was on disk (run %" PRIu64 ", term %" PRIu64 ", entry %" PRIu64 ") -> rolled back",
+	         name_of(v, p, name), m->run, m->term, m->index, v->self.origin.run, v->self.origin.term, v->self.origin.index);
+	v->self.is_behind = true;
+	v->goal_term = 0;
+	save_or_warn(v);
+}
+
+/* This node may have voted in any term that a peer has reached, so it must not vote in one again. A peer that is behind may
+ * have a later term than the node that has to be elected, and rejected pre-votes do not carry it. False: a disk error. */
+static bool align_term(struct voter *v, const struct raft_report *r)
+{
+	uint64_t term = r->sender.term;
+
+	if (v->self.is_behind && r->mark.term > term)
+		term = r->mark.term;
+	return (!v->self.is_behind && !r->sender.is_behind) || raft_hook_raise_term(v->hook, term, v->self.is_behind);
+}
+
+static void take_report(struct voter *v, struct raft_peer *p, const struct raft_envelope *m)
+{
+	struct raft_record before = p->record;
+	uint64_t run = p->run;
+	struct raft_report r;
+
+	if (!raft_report_decode(m->report, m->report_len, &r) || r.to_id != v->p.id ||
+	    !peer_take_report(p, &r, &v->self, v->now_ms))
+		return;
+	str_copy(p->address, sizeof p->address, m->peer.address);
+	if ((p->record.fork_index == 0 || v->view.voter_count == 1) && raft_is_rolled_back(&v->self, &r.mark))
+		fall_behind(v, p, &r.mark);
+	if (p->record.fork_index == 0) {
+		p->is_accepting = align_term(v, &r) && p->is_accepting;
+		raft_hook_limit_progress(v->hook, p->record.id, r.sender.last_index);
+		if (r.is_leader && r.sender.history.count > 0) {
+			const struct history_range *newest = &r.sender.history.ranges[r.sender.history.count - 1];
+
+			v->is_unsaved |= history_set_leader(&v->self.history, newest->term, newest->leader_run);
+		}
+	}
+	refresh(v);
+	update_best(v);
+	if (p->run != run)
+		send_report(v, p);
+	v->is_unsaved |= memcmp(&p->record, &before, sizeof before) != 0;
+	if (p->record.mark.run != before.mark.run || p->record.mark.term != before.mark.term ||
+	    p->record.fork_index != before.fork_index)
+		v->save_ms = 0;
+}
+
+/* After a restart dqlite does not know which entries were committed, and would let a leader that lacks them overwrite them. */
+static bool may_take_log(struct voter *v, struct raft_peer *p, const struct raft_envelope *m)
+{
+	uint64_t last = history_last(&v->self.history);
+
+	if (m->term < v->view.term)
+		return true; /* dqlite rejects it and tells the sender the current term */
+	if (expects_other(v, p) || (m->term == v->view.term && v->view.is_leader))
+		return false;
+	for (uint64_t i = m->prev_index; i <= m->end_index && i <= last; i++) {
+		uint64_t term = history_term(&v->self.history, i);
+
+		if (term != 0 && term != raft_hook_entry_term(m, i)) {
+			p->record.fork_index = i;
+			return false;
+		}
+	}
+	if (v->self.is_behind && m->term == v->view.term && m->is_log_end)
+		set_goal(v, m->end_index);
+	return true;
+}
+
+static bool receive_cb(void *arg, const struct raft_envelope *m)
+{
+	struct voter *v = arg;
+	struct raft_peer *p = peer_of(v, &m->peer);
+
+	refresh(v);
+	p->is_wanted = true;
+	switch (m->kind) {
+	case RAFT_KIND_REPORT:
+		take_report(v, p, m);
+		return false;
+	case RAFT_KIND_REPORT_REJECTED:
+		p->is_legacy = true;
+		p->run = 0; /* so that its first report is answered at once */
+		return false;
+	case RAFT_KIND_LOG:
+		return peer_is_admitted(p) && may_take_log(v, p, m);
+	case RAFT_KIND_ACK:
+		return peer_is_admitted(p);
+	case RAFT_KIND_VOTE_REQUEST:
+		return peer_is_admitted(p) && may_elect(v, p->is_best && peer_is_live(p, v->now_ms));
+	case RAFT_KIND_VOTE:
+		return peer_is_admitted(p) && may_elect(v, v->is_best);
+	case RAFT_KIND_TIMEOUT_NOW: /* dqlite takes it only from its leader, who may have restarted since (succession.h) */
+		return may_elect(v, v->is_best);
+	}
+	return false;
+}
+
+/* --- the other callbacks --- */
+
+static bool send_cb(void *arg, const struct raft_envelope *m)
+{
+	struct voter *v = arg;
+	struct raft_peer *p = peer_of(v, &m->peer);
+
+	v->now_ms = clock_now_ms();
+	p->is_wanted = true;
+	return peer_is_admitted(p) && (m->kind != RAFT_KIND_VOTE_REQUEST || may_elect(v, v->is_best));
+}
+
+static bool tick_cb(void *arg)
+{
+	struct voter *v = arg;
+	bool is_electable;
+
+	refresh(v);
+	update_best(v);
+	is_electable = may_elect(v, v->is_best);
+	if (v->view.is_leader &&
+	    !is_electable) { /* it has learnt of its rollback late, or dqlite made it leader at the start */
+		raft_hook_step_down(v->hook);
+		v->goal_term = 0;
+		refresh(v);
+	}
+	if (v->self.is_behind)
+		catch_up(v);
+	send_reports(v);
+	if (v->is_unsaved && v->now_ms - v->save_ms >= SAVE_MS) {
+		struct raft_marks m = marks_of(v);
+
+		v->is_unsaved = !marks_file_save_later(v->file, &m, v->hook);
+		v->save_ms = v->now_ms;
+	}
+	publish_status(v);
+	return v->view.voter_count != 1 || is_electable; /* a sole voter elects itself without a message */
+}
+
+static bool loaded_cb(void *arg, struct raft_hook *h)
+{
+	struct voter *v = arg;
+	struct raft_view view = raft_hook_view(h);
+	struct raft_self *s = &v->self;
+
+	v->hook = h;
+	s->origin = (struct raft_mark){.run = s->run, .term = view.term, .index = view.last_index};
+	s->is_behind |= s->term > view.term || history_last(&s->history) > view.last_index; /* only raft/ was restored */
+	history_truncate(&s->history, view.last_index);
+	begin_run(v);
+	/* dqlite lets a sole voter lead its old term again. After a restore that would put different entries under one term. */
+	if (!raft_hook_raise_term(h, (s->term > view.term ? s->term : view.term) + (view.is_sole_voter ? 1 : 0), s->is_behind))
+		return false;
+	refresh(v);
+	v->start_ms = v->now_ms;
+	publish_status(v);
+	return save(v, &v->start_error) == 0;
+}
+
+/* --- start and stop --- */
+
+struct voter *voter_new(const struct voter_params *p)
+{
+	struct voter *v = mem_alloc(sizeof *v);
+	struct raft_marks m = {0};
+	struct err e = ERR_INIT;
+	int rc = raft_marks_load(p->marks_path, &m, &e);
+
+	v->p = *p;
+	v->p.marks_path = NULL;
+	v->file = marks_file_new(p->marks_path);
+	v->status.state = "ok";
+	pthread_mutex_init(&v->lock, NULL);
+	if (rc == 0 && m.id == p->id) { /* a recovery gives the node a new id, and the old marks no longer apply */
+		v->self = m.self;
+		v->peer_count = m.count;
+		for (unsigned i = 0; i < m.count; i++)
+			v->peers[i].record = m.peers[i];
+	} else if (rc == ERR_INVAL) {
+		log_warn("store", "%s -> this node counts as rolled back", e.text);
+		v->self.is_behind = true;
+	}
+	return v;
+}
+
+void voter_free(struct voter *v)
+{
+	if (v == NULL)
+		return;
+	if (v->hook != NULL)
+		save_or_warn(v);
+	marks_file_free(v->file);
+	pthread_mutex_destroy(&v->lock);
+	free(v);
+}
+
+struct raft_hook_params voter_hooks(struct voter *v)
+{
+	return (struct raft_hook_params){
+	        .redial_ms = v->p.election_ms / 3, /* a peer that starts is reached before it stops waiting for us */
+	        .arg = v,
+	        .loaded = loaded_cb,
+	        .tick = tick_cb,
+	        .receive = receive_cb,
+	        .send = send_cb,
+	};
+}
+
+const struct err *voter_start_error(const struct voter *v)
+{
+	return v->start_error.code != ERR_OK ? &v->start_error : NULL;
+}
