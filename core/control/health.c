@@ -1,0 +1,99 @@
+/* The verdict on the nodes and the store. health_group.c judges the groups. */
+#include "core/control/health.h"
+
+#include "core/control/health_finding.h"
+#include "core/control/health_group.h"
+#include "core/control/state.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* Returns whether the node's store can take part in a quorum. */
+static bool judge_node_store(const struct ctl *c, const struct health_node_input *in, int node, struct health *h)
+{
+	const char *name = view_node_name(c, node);
+	const char *detail =
+	        in->store_detail != NULL && in->store_detail[0] != '\0' ? in->store_detail : "the store is not responding";
+
+	switch (in->store) {
+	case HEALTH_STORE_IS_WORKING:
+		return true;
+	case HEALTH_STORE_IS_UNREPORTED:
+		health_add(h, HEALTH_UNKNOWN, HEALTH_NO_INDEX, node,
+		           "%s runs an older release that does not report the health of its store, VIPs and replication: "
+		           "upgrade it",
+		           name);
+		return true;
+	default:
+		health_add(h, in->store == HEALTH_STORE_IS_DIVERGED ? HEALTH_STORE_DIVERGED : HEALTH_STORE_FAILED,
+		           HEALTH_NO_INDEX, node, "node %s: %s", name, detail);
+		return false;
+	}
+}
+
+/* Returns whether the node can take part in a quorum. */
+static bool judge_node(const struct ctl *c, const struct health_node_input *in, int node, struct health *h)
+{
+	const struct view_node *n = &c->nodes[node];
+
+	if (in->is_cloned)
+		health_add(h, HEALTH_NODE_CLONED, HEALTH_NO_INDEX, node, "two hosts are running as %s: stop the clone",
+		           n->id.name);
+	if (n->id.is_maintenance)
+		health_add(h, HEALTH_MAINTENANCE, HEALTH_NO_INDEX, node, "%s is in maintenance", n->id.name);
+	if (view_is_online(c, node))
+		return judge_node_store(c, in, node, h);
+	health_add(h, HEALTH_NODE_OFFLINE, HEALTH_NO_INDEX, node, "%s %s", n->id.name,
+	           n->is_stopping ? "has been stopped" : "is unreachable");
+	return false;
+}
+
+static void judge_store(const struct health_input *in, int working, struct health *h)
+{
+	int voters = node_set_count(in->voters), spare = working - (voters / 2 + 1);
+
+	if (in->no_leader != NULL) {
+		health_add(h, HEALTH_NO_LEADER, HEALTH_NO_INDEX, NODE_NONE, "%s", in->no_leader);
+		return;
+	}
+	h->store_tolerance = spare > 0 ? spare : 0;
+	if (spare > 0 || node_set_count(in->members) == 1)
+		return;
+	if (working < voters)
+		health_add(h, HEALTH_STORE_AT_RISK, HEALTH_NO_INDEX, NODE_NONE,
+		           "only %d of %d voters are working: one more failure stops the store and automatic failover", working,
+		           voters);
+	else
+		health_add(h, HEALTH_STORE_AT_RISK, HEALTH_NO_INDEX, NODE_NONE,
+		           "the store has %d voter%s and needs 3 to tolerate a failure: add a node or an arbiter", voters,
+		           voters == 1 ? "" : "s");
+}
+
+static int compare_findings(const void *left, const void *right)
+{
+	const struct health_finding *a = left, *b = right;
+
+	if (a->reason != b->reason)
+		return a->reason < b->reason ? -1 : 1;
+	if (a->group != b->group)
+		return a->group < b->group ? -1 : 1;
+	return strcmp(a->text, b->text);
+}
+
+void health_judge(const struct ctl *c, const struct health_input *in, struct health *ret)
+{
+	struct ctl now = *c; /* evidence ages between the controller's steps */
+	int working = 0;
+
+	if (in->now_ms > now.now_ms)
+		now.now_ms = in->now_ms;
+	*ret = (struct health){.group_count = c->group_count < MAX_GROUPS ? c->group_count : MAX_GROUPS};
+	for (int node = 0; node < c->node_count; node++)
+		if ((in->members & node_bit(node)) != 0 && judge_node(&now, &in->nodes[node], node, ret))
+			working += (in->voters & node_bit(node)) != 0;
+	judge_store(in, working, ret);
+	for (size_t i = 0; i < ret->group_count; i++)
+		health_judge_group(&now, (int)i, ret);
+	if (ret->count > 1)
+		qsort(ret->findings, ret->count, sizeof *ret->findings, compare_findings);
+}

@@ -1,0 +1,133 @@
+/* The health verdict (ADR 0031): what clients experience now, why, and how many more host failures are tolerated without an
+ * operator. Pure: it reads the controller's view and changes nothing. Status, metrics and alerts only present it. */
+#ifndef CONTROL_HEALTH_H
+#define CONTROL_HEALTH_H
+
+#include "core/control/control.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+enum health_level {
+	HEALTH_OK,       /* clients are served, and no problem is known */
+	HEALTH_DEGRADED, /* clients are served, but something is broken, disabled or unknown */
+	HEALTH_DOWN      /* clients are not served */
+};
+
+/* What a reason affects besides the group and the node that its finding names. */
+enum health_reach {
+	REACH_NONE = 0,
+	REACH_STORE = 1,  /* the store */
+	REACH_GROUPS = 2, /* the groups that have an instance on the node; all groups if no node is named */
+	REACH_VIPS = 4    /* the VIPs of the group; the leader's if no group is named */
+};
+
+/* X(name, code, level, reach, default alert). The codes are part of the API. A reason of level `ok` is a remark. */
+#define HEALTH_REASONS(X)                                                                                                      \
+	X(HEALTH_NO_LEADER, "no_leader", HEALTH_DOWN, REACH_STORE | REACH_GROUPS | REACH_VIPS, "no-leader")                    \
+	X(HEALTH_NO_PRIMARY, "no_primary", HEALTH_DOWN, REACH_VIPS, "no-primary")                                              \
+	X(HEALTH_COMMITS_BLOCKED, "commits_blocked", HEALTH_DOWN, REACH_NONE, "no-primary")                                    \
+	X(HEALTH_VIP_DOWN, "vip_down", HEALTH_DOWN, REACH_NONE, "vip-down")                                                    \
+	X(HEALTH_NODE_OFFLINE, "node_offline", HEALTH_DOWN, REACH_STORE | REACH_GROUPS, "node-offline")                        \
+	X(HEALTH_NODE_CLONED, "node_cloned", HEALTH_DEGRADED, REACH_NONE, "node-cloned")                                       \
+	X(HEALTH_STORE_DIVERGED, "store_diverged", HEALTH_DEGRADED, REACH_STORE, "store-diverged")                             \
+	X(HEALTH_STORE_FAILED, "store_failed", HEALTH_DEGRADED, REACH_STORE, "store-failed")                                   \
+	X(HEALTH_STORE_AT_RISK, "store_at_risk", HEALTH_DEGRADED, REACH_STORE | REACH_GROUPS, "store-at-risk")                 \
+	X(HEALTH_VIP_UNAVAILABLE, "vip_unavailable", HEALTH_DEGRADED, REACH_NONE, "vip-unavailable")                           \
+	X(HEALTH_ROLLED_BACK, "disk_rolled_back", HEALTH_DEGRADED, REACH_NONE, "disk-rolled-back")                             \
+	X(HEALTH_DATA_DISK, "data_disk", HEALTH_DEGRADED, REACH_NONE, "data-disk")                                             \
+	X(HEALTH_NOT_DURABLE, "not_durable", HEALTH_DEGRADED, REACH_NONE, "not-durable")                                       \
+	X(HEALTH_REPLICA_DOWN, "replica_down", HEALTH_DEGRADED, REACH_NONE, "replica-down")                                    \
+	X(HEALTH_REPLICATION_BROKEN, "replication_broken", HEALTH_DEGRADED, REACH_NONE, "replication-broken")                  \
+	X(HEALTH_OPERATION_FAILED, "operation_failed", HEALTH_DEGRADED, REACH_NONE, "operation-failed")                        \
+	X(HEALTH_SYNC_DEGRADED, "sync_degraded", HEALTH_DEGRADED, REACH_NONE, "sync-degraded")                                 \
+	X(HEALTH_NO_FAILOVER, "no_failover", HEALTH_DEGRADED, REACH_NONE, "no-failover")                                       \
+	X(HEALTH_PAUSED, "paused", HEALTH_DEGRADED, REACH_NONE, "group-paused")                                                \
+	X(HEALTH_MAINTENANCE, "maintenance", HEALTH_DEGRADED, REACH_GROUPS, "node-maintenance")                                \
+	X(HEALTH_UNKNOWN, "unknown", HEALTH_DEGRADED, REACH_STORE | REACH_GROUPS, "health-unknown")                            \
+	X(HEALTH_TOLERANCE_LIMITED, "tolerance_limited", HEALTH_OK, REACH_NONE, "")
+
+enum health_reason {
+#define X(name, code, level, reach, alert) name,
+	HEALTH_REASONS(X)
+#undef X
+	        HEALTH_REASON_COUNT
+};
+
+/* Static strings. */
+const char *health_level_name(enum health_level level);
+const char *health_reason_code(enum health_reason reason);
+
+/* --- evidence that is not in the controller's view --- */
+
+enum health_store {
+	HEALTH_STORE_IS_WORKING,    /* it responds and is caught up */
+	HEALTH_STORE_IS_UNREPORTED, /* the node runs the first release; its vote is counted while the node is online */
+	HEALTH_STORE_IS_FAILING,
+	HEALTH_STORE_IS_DIVERGED
+};
+
+struct health_node_input {
+	enum health_store store;
+	const char *store_detail; /* borrowed; NULL or "": none */
+	bool is_cloned;
+};
+
+/* Zeroed nodes have nothing to report. */
+struct health_input {
+	int64_t now_ms;
+	node_set members;      /* nodes that were not removed */
+	node_set voters;       /* those whose votes count for leases and in Raft */
+	const char *no_leader; /* borrowed: why no leader holds a quorum's lease; NULL: this node is that leader */
+	struct health_node_input nodes[MAX_NODES];
+};
+
+/* --- the result --- */
+
+#define HEALTH_NO_INDEX  (-1)
+#define HEALTH_TEXT_SIZE 384
+
+struct health_finding {
+	enum health_reason reason;
+	int group; /* index for ctl_group(), or HEALTH_NO_INDEX */
+	int node;  /* or NODE_NONE */
+	int vip;   /* index among the group's VIPs, or the leader's if there is no group; or HEALTH_NO_INDEX */
+	char text[HEALTH_TEXT_SIZE];
+};
+
+struct health {
+	size_t count, cap;
+	struct health_finding *findings; /* owned; in the order of HEALTH_REASONS, so the most severe come first */
+	size_t group_count;
+	node_set instances[MAX_GROUPS];
+	int group_tolerance[MAX_GROUPS];
+	int store_tolerance;
+};
+
+/* Overwrites *ret; release it with health_done. */
+void health_judge(const struct ctl *c, const struct health_input *in, struct health *ret);
+void health_done(struct health *h);
+
+/* --- reading the result --- */
+
+enum health_kind { HEALTH_OF_CLUSTER, HEALTH_OF_STORE, HEALTH_OF_NODE, HEALTH_OF_GROUP, HEALTH_OF_VIP };
+
+struct health_subject {
+	enum health_kind kind;
+	int index; /* of the node or the group; for a VIP, of its group, or HEALTH_NO_INDEX if it is the leader's */
+	int vip;
+};
+
+/* Does the finding affect the subject? If so, *ret_level says how severely: a host that is down only degrades its groups. */
+bool health_affects(const struct health *h, const struct health_finding *f, struct health_subject s,
+                    enum health_level *ret_level);
+
+/* The worst level of the findings that affect the subject. */
+enum health_level health_level_of(const struct health *h, struct health_subject s);
+
+/* The largest n for which clients are served again, without an operator, whichever n more hosts fail, even at the same moment.
+ * A node has the cluster's value and a VIP its owner's. */
+int health_tolerance_of(const struct health *h, struct health_subject s);
+
+#endif

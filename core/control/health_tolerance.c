@@ -1,0 +1,92 @@
+/* The worst n failures are those of the primary and of n - 1 replicas that a failover needs. Each requirement of a failover
+ * therefore gives an upper bound on n. */
+#include "core/control/health_tolerance.h"
+
+#include "core/control/rank.h"
+#include "core/control/sync_plan.h"
+#include "core/control/upstream.h"
+
+#include <stdio.h>
+
+static bool lower_to(struct tolerance *t, int failures)
+{
+	if (failures < 0)
+		failures = 0;
+	if (failures >= t->failures)
+		return false;
+	t->failures = failures;
+	return true;
+}
+
+static void limit_by_candidates(const struct ctl *c, const struct group *g, struct tolerance *t)
+{
+	size_t len = 0;
+	int count = 0;
+	char text[256];
+
+	for (int node = 0; node < c->node_count; node++)
+		count += rank_check(c, g, node, false) == RANK_OK;
+	if (!lower_to(t, count))
+		return;
+	for (int node = 0; node < c->node_count && len < sizeof t->why; node++) {
+		enum rank_reject why = rank_check(c, g, node, false);
+
+		if (why != RANK_OK && why != RANK_NO_INSTANCE && why != RANK_IS_PRIMARY)
+			len += (size_t)snprintf(t->why + len, sizeof t->why - len, "%s%s", len > 0 ? "; " : "",
+			                        rank_describe(c, g, node, why, text, sizeof text));
+	}
+}
+
+static void limit_by_sync_set(const struct ctl *c, const struct group *g, struct tolerance *t)
+{
+	struct quorum committed = {g->rec.sync_set, g->rec.sync_need};
+	int asked = sync_ask_count(&committed), able = 0;
+	char text[160];
+
+	for (int node = 0; node < c->node_count; node++) {
+		enum rank_reject why;
+
+		if ((committed.of & node_bit(node)) == 0 || !view_is_fresh(c, g, node) || !rank_is_working(g, node))
+			continue;
+		why = rank_check(c, g, node, false);
+		able += why == RANK_OK;
+		/* See rank_ahead(): it may be the only replica that has the last commit. */
+		if (why != RANK_OK && rank_is_reliable(g, node) && lower_to(t, 0))
+			snprintf(t->why, sizeof t->why, "a synchronous replica cannot be promoted: %s",
+			         rank_describe(c, g, node, why, text, sizeof text));
+	}
+	if (!lower_to(t, able - asked + 1))
+		return;
+	snprintf(t->why, sizeof t->why,
+	         "each commit is confirmed by %d of %d synchronous replicas, so a failover needs %d of them, and %d %s "
+	         "available",
+	         committed.need, node_set_count(committed.of), asked, able, able == 1 ? "is" : "are");
+}
+
+/* With on_standby_loss: block, the next primary commits only if it has a synchronous replica of its own. */
+static void limit_by_blocking(const struct ctl *c, const struct group *g, struct tolerance *t)
+{
+	int count = 0;
+
+	for (int node = 0; node < c->node_count; node++)
+		count += node != g->rec.primary && rank_may_sync(c, g, node) && upstream_reaches(c, g, node, NODE_NONE);
+	if (lower_to(t, count - 1))
+		snprintf(t->why, sizeof t->why, "on_standby_loss is block, and only %d replica%s can confirm commits", count,
+		         count == 1 ? "" : "s");
+}
+
+void health_group_tolerance(const struct ctl *c, const struct group *g, struct tolerance *ret)
+{
+	*ret = (struct tolerance){.failures = node_set_count(g->rec.instances) - 1};
+	if (g->rec.is_paused && lower_to(ret, 0))
+		snprintf(ret->why, sizeof ret->why, "the group is paused");
+	if (view_is_blocked(c, g) && lower_to(ret, 0))
+		view_explain_block(c, g, ret->why, sizeof ret->why);
+	if (group_is_sync(g) && g->rec.sync_set == 0 && lower_to(ret, 0))
+		snprintf(ret->why, sizeof ret->why, "no replica is confirmed synchronous");
+	limit_by_candidates(c, g, ret);
+	if (g->rec.sync_set != 0)
+		limit_by_sync_set(c, g, ret);
+	if (g->rec.is_sync && g->rec.is_blocking)
+		limit_by_blocking(c, g, ret);
+}

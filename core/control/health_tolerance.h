@@ -1,0 +1,15 @@
+/* How many host failures a group with a serving primary tolerates, given a store that keeps its quorum. It asks the code that
+ * decides a failover: rank.h for the candidates and sync_plan.h for the replicas that must be heard. */
+#ifndef CONTROL_HEALTH_TOLERANCE_H
+#define CONTROL_HEALTH_TOLERANCE_H
+
+#include "core/control/state.h"
+
+struct tolerance {
+	int failures;
+	char why[256]; /* it is not higher */
+};
+
+void health_group_tolerance(const struct ctl *c, const struct group *g, struct tolerance *ret);
+
+#endif
