@@ -1,6 +1,7 @@
 #include "core/base/log.h"
 
 #include "core/base/clock.h"
+#include "core/base/last_error.h"
 #include "core/base/log_form.h"
 #include "core/base/log_level.h"
 #include "core/base/log_repeat.h"
@@ -95,6 +96,7 @@ void log_init(const char *prog, const char *node)
 	choose_form();
 	append_always();
 	log_level_find();
+	last_error_attach();
 }
 
 void log_limit(enum log_level level)
@@ -176,6 +178,8 @@ void log_line(enum log_level level, const char *obj, const char *fmt, ...)
 	va_start(ap, fmt);
 	vsnprintf(msg, sizeof msg, fmt, ap);
 	va_end(ap);
+	if (level == LOG_LEVEL_ERROR)
+		last_error_set(msg);
 	now = clock_now_ms();
 	is_locked = pthread_mutex_trylock(&lock) == 0;
 	while (is_locked && log_repeat_ended(&repeats, now, ended, sizeof ended))

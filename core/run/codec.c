@@ -263,6 +263,7 @@ char *codec_heartbeat(const struct config *c, const struct heartbeat *hb, const 
 	put_u64(o, "disk_percent", x->disk_percent);
 	put_str(o, "store_state", x->store.name);
 	put_str(o, "store_detail", x->store.detail);
+	put_bool(o, "store_voting", x->store.is_voting);
 	if (x->note != 0) {
 		put_u64(o, "note", x->note);
 		put_bool(o, "note_bad", x->is_note_bad);

@@ -13,10 +13,11 @@ enum frame_type { FRAME_HEARTBEAT, FRAME_REPLY, FRAME_ORDER, FRAME_RELEASE };
 
 #define NOTE_SIZE 256
 
-/* The columns `state` and `detail` of SHOW mha.node (store/raft/raft_status.h); both "" when unknown. */
+/* `name` is a state of store/raft/raft_status.h, or "starting", "down" or "unresponsive". The first release sends "". */
 struct store_state {
 	char name[16];
 	char detail[NOTE_SIZE];
+	bool is_voting; /* the process answers, is caught up and is a Raft voter */
 };
 
 /* A heartbeat and what its sender says about itself as a store member. */

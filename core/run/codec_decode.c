@@ -295,6 +295,7 @@ static void read_heartbeat(struct cursor *k, const json_t *o, struct frame *f)
 	f->extra.disk_percent = optional_u64(o, "disk_percent");
 	get_words(k, o, "store_state", f->extra.store.name, sizeof f->extra.store.name);
 	get_words(k, o, "store_detail", f->extra.store.detail, sizeof f->extra.store.detail);
+	f->extra.store.is_voting = get_bool(k, o, "store_voting");
 	f->extra.note = optional_u64(o, "note");
 	f->extra.is_note_bad = get_bool(k, o, "note_bad");
 	get_words(k, o, "note_text", f->extra.note_text, sizeof f->extra.note_text);

@@ -95,6 +95,7 @@ struct notes {
 	struct {
 		char text[NOTE_SIZE];
 		bool is_bad;
+		int64_t queued_ms;
 	} texts[NOTES_WAITING];
 };
 

@@ -6,6 +6,7 @@
 #include "core/base/log.h"
 #include "core/base/save.h"
 #include "core/base/trust_files.h"
+#include "core/run/child_exits.h"
 #include "core/run/control.h"
 #include "core/run/restart.h"
 #include "core/run/trust.h"
@@ -287,6 +288,7 @@ static void work_time(struct control *c)
 	standing_tick(c);
 	stored_marks_tick(c);
 	clones_tick(c);
+	child_exits_tick(c);
 	store_state_tick(c);
 	history_tick(c);
 	fencing_tick(c);

@@ -19,6 +19,16 @@ void notes_say(struct control *c, const char *text, bool is_bad)
 	n->newest++;
 	str_copy(n->texts[n->newest % NOTES_WAITING].text, NOTE_SIZE, text);
 	n->texts[n->newest % NOTES_WAITING].is_bad = is_bad;
+	n->texts[n->newest % NOTES_WAITING].queued_ms = clock_now_ms();
+}
+
+/* A note that goes out while no controller runs is not recorded, and what it reports may have ended the last controller. */
+static bool has_controller_since(const struct control *c, int64_t since_ms)
+{
+	for (unsigned i = 0; i < c->config->nodes_count; i++)
+		if (c->last[i].heartbeat.generation != 0 && c->last[i].at_ms > since_ms)
+			return true;
+	return false;
 }
 
 void notes_fill(struct control *c, struct hb_extra *x)
@@ -26,7 +36,8 @@ void notes_fill(struct control *c, struct hb_extra *x)
 	struct notes *n = &c->notes;
 	int64_t now = clock_now_ms();
 
-	if (n->said < n->newest && now - n->since_ms >= EACH_MS) {
+	if (n->said < n->newest && now - n->since_ms >= EACH_MS &&
+	    has_controller_since(c, n->texts[(n->said + 1) % NOTES_WAITING].queued_ms)) {
 		n->said++;
 		n->since_ms = now;
 	}

@@ -3,7 +3,6 @@
 #include "core/base/log.h"
 #include "core/base/seqsock.h"
 #include "core/base/str.h"
-#include "core/run/restart_msg.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -23,6 +22,11 @@ void restart_open(void)
 		return; /* started by hand */
 	fcntl(RESTART_FD, F_SETFD, FD_CLOEXEC);
 	ask_fd = RESTART_FD;
+}
+
+bool restart_next_exit(struct exit_msg *ret)
+{
+	return ask_fd >= 0 && seq_recv(ask_fd, ret, sizeof *ret, NULL) == ERR_OK && ret->version == RESTART_MSG_VERSION;
 }
 
 bool restart_set_log_level(const char *level)

@@ -2,6 +2,8 @@
 #ifndef RUN_RESTART_H
 #define RUN_RESTART_H
 
+#include "core/run/restart_msg.h"
+
 #include <stdbool.h>
 #include <sys/types.h>
 
@@ -10,6 +12,9 @@ void restart_open(void);
 
 /* name as in struct restart_msg. Without a parent to ask the process is killed from here, if it may be. */
 void restart_ask(const char *name, pid_t pid, const char *why);
+
+/* Takes the supervisor's next report of a failed child. False: there is none. */
+bool restart_next_exit(struct exit_msg *ret);
 
 /* The level of this host's logs, of all programs: "debug", "info", "warn", "error". False: the supervisor does not hear. */
 bool restart_set_log_level(const char *level);

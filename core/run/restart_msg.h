@@ -17,4 +17,12 @@ struct restart_msg {
 	char name[56]; /* as the supervisor's log names it: "stored", "vipd", "dbd main" */
 };
 
+/* In the other direction: a child has failed. A new control process finds the report of its predecessor's exit. */
+struct exit_msg {
+	uint32_t version;
+	uint32_t failures; /* in a row, each within a minute of the start */
+	char name[56];
+	char cause[256];
+};
+
 #endif

@@ -19,6 +19,11 @@ void store_watch_done(struct store_watch *w)
 	w->fd = -1;
 }
 
+int64_t store_watch_silent_ms(const struct store_watch *w, int64_t now_ms)
+{
+	return w->fd >= 0 ? now_ms - w->asked_ms : 0;
+}
+
 static void knock(struct store_watch *w, const struct config *c, int64_t now_ms)
 {
 	static const unsigned char ssl_request[8] = {0, 0, 0, 8, 0x04, 0xd2, 0x16, 0x2f};

@@ -21,6 +21,8 @@ struct store_watch {
 /* To be called about every 100 ms; never blocks. Has the store replaced (restart_ask) when a knock stays unanswered for 8 s. A
  * store that does not listen is being started, or is gone; both are the supervisor's business. */
 void store_watch_tick(struct store_watch *w, const struct config *c, int64_t now_ms);
+/* How long the current question has been waiting for an answer; 0: none is. */
+int64_t store_watch_silent_ms(const struct store_watch *w, int64_t now_ms);
 void store_watch_done(struct store_watch *w);
 
 #endif

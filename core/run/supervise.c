@@ -1,6 +1,7 @@
 #include "core/run/supervise.h"
 
 #include "core/base/clock.h"
+#include "core/base/last_error.h"
 #include "core/base/log.h"
 #include "core/base/log_level.h"
 #include "core/base/seqsock.h"
@@ -26,6 +27,7 @@
 #define BACKOFF_FIRST_MS 20
 #define BACKOFF_MAX_MS   5000
 #define LONG_LIFE_MS     1000
+#define STABLE_MS        60000 /* a failure after so long is not counted with the earlier ones */
 #define LEAVE_MS         42000 /* for the control process, which hands over; besides what a clean stop may take */
 #define HURRY_MS         3000  /* instead, when the node is told to stop a second time */
 #define STOP_FIRST_MS    8000  /* then for all but the store */
@@ -154,15 +156,20 @@ static int start_child(const struct supervisor *s, struct child *c, struct err *
 	o.user = geteuid() == 0 ? c->user : NULL;
 	o.ambient_caps = c->ambient_caps;
 	o.parent_death_signal = SIGTERM;
-	if (c->is_asking) {
-		o.keep_fds[0] = s->control_fd;
-		o.keep_fd_count = 1;
-	}
+	if (c->is_asking)
+		o.keep_fds[o.keep_fd_count++] = s->control_fd;
+	c->error_fd = last_error_create();
+	if (c->error_fd >= 0)
+		o.keep_fds[o.keep_fd_count++] = c->error_fd;
+	c->is_killed = false;
 	o.new_session = true; /* Ctrl-C is for the parent, which stops the children in their order */
 	c->started_ms = clock_now_ms();
 	rc = spawn_start(&o, &spawned, e);
-	if (rc != ERR_OK)
+	if (rc != ERR_OK) {
+		if (c->error_fd >= 0)
+			close(c->error_fd);
 		return rc;
+	}
 	close(spawned.pidfd);
 	c->pid = spawned.pid;
 	return ERR_OK;
@@ -178,21 +185,36 @@ static struct child *find_child(struct supervisor *s, pid_t pid)
 	return NULL;
 }
 
-static void schedule_restart(struct child *c, const char *how)
+/* `how` is for the log, which has the child's own messages; `cause` is for the cluster's events. */
+static void schedule_restart(const struct supervisor *s, struct child *c, const char *how, const char *cause)
 {
+	struct exit_msg m = {.version = RESTART_MSG_VERSION};
 	int64_t now = clock_now_ms(), wait_ms;
 
+	m.failures = c->failures = now - c->started_ms >= STABLE_MS ? 1 : c->failures + 1;
+	str_copy(m.name, sizeof m.name, c->name);
+	str_copy(m.cause, sizeof m.cause, cause);
+	if (seq_send(s->ask_fd, &m, sizeof m, NULL) != ERR_OK)
+		log_debug(c->name, "could not report its exit to the control process");
 	c->quick_deaths = now - c->started_ms >= LONG_LIFE_MS ? 1 : c->quick_deaths + 1;
 	wait_ms = supervise_backoff_ms(c->quick_deaths);
 	c->restart_ms = now + wait_ms;
 	log_warn(c->name, "terminated: %s -> restarting in %lld ms", how, (long long)wait_ms);
 }
 
+/* An error logged before a signal came may be long past. */
+static const char *cause_of(const struct child *c, int status, const char *how, const char *error)
+{
+	if (c->is_killed)
+		return "it did not respond and was killed";
+	return WIFEXITED(status) && WEXITSTATUS(status) != 0 && error[0] != '\0' ? error : how;
+}
+
 /* Reap everything that has ended, adopted orphans included. True when a child said that the configuration is wrong. */
 static bool reap(struct supervisor *s, bool is_stopping)
 {
 	bool is_config_wrong = false;
-	char how[48];
+	char how[48], error[LAST_ERROR_SIZE];
 	int status;
 	pid_t pid;
 
@@ -203,6 +225,7 @@ static bool reap(struct supervisor *s, bool is_stopping)
 			continue;
 		c->pid = 0;
 		spawn_describe_status(status, how);
+		last_error_take(c->error_fd, error);
 		if (is_stopping) {
 			log_info(c->name, "stopped: %s", how);
 		} else if (WIFEXITED(status) && WEXITSTATUS(status) == SUPERVISE_EX_CONFIG) {
@@ -210,7 +233,7 @@ static bool reap(struct supervisor *s, bool is_stopping)
 			          how);
 			is_config_wrong = true;
 		} else {
-			schedule_restart(c, how);
+			schedule_restart(s, c, how, cause_of(c, status, how, error));
 		}
 	}
 	return is_config_wrong;
@@ -230,7 +253,7 @@ static void restart_due(struct supervisor *s)
 		if (start_child(s, c, &e) == ERR_OK)
 			log_info(c->name, "restarted (pid %d)", (int)c->pid);
 		else
-			schedule_restart(c, e.text);
+			schedule_restart(s, c, e.text, e.text);
 	}
 }
 
@@ -250,12 +273,12 @@ static unsigned signal_children(struct supervisor *s, bool only_first, int signa
 	return n;
 }
 
-static const struct child *find_silent(const struct supervisor *s, const struct restart_msg *m)
+static struct child *find_silent(struct supervisor *s, const struct restart_msg *m)
 {
 	unsigned i;
 
 	for (i = 0; i < s->count; i++) {
-		const struct child *c = &s->children[i];
+		struct child *c = &s->children[i];
 
 		if (strcmp(c->name, m->name) == 0 && c->pid != 0 && c->pid == m->pid && !c->is_asking)
 			return c;
@@ -264,9 +287,9 @@ static const struct child *find_silent(const struct supervisor *s, const struct 
 }
 
 /* The worst that a control process gone wild reaches here is a restart of its own node's children every few seconds. */
-static void take_ask(const struct supervisor *s, const struct restart_msg *m)
+static void take_ask(struct supervisor *s, const struct restart_msg *m)
 {
-	const struct child *c;
+	struct child *c;
 	enum log_level level;
 
 	if (m->version != RESTART_MSG_VERSION || memchr(m->name, '\0', sizeof m->name) == NULL)
@@ -279,10 +302,11 @@ static void take_ask(const struct supervisor *s, const struct restart_msg *m)
 	if (c == NULL || clock_now_ms() - c->started_ms < RESTART_EVERY_MS)
 		return;
 	log_warn(c->name, "is not responding to the control process (pid %d) -> killed", (int)c->pid);
+	c->is_killed = true;
 	kill(c->pid, SIGKILL);
 }
 
-static void read_asks(const struct supervisor *s)
+static void read_asks(struct supervisor *s)
 {
 	struct restart_msg m;
 	unsigned i;
@@ -298,7 +322,7 @@ static void read_asks(const struct supervisor *s)
 }
 
 /* *ret_signal is 0 when none came. */
-static void wait_signal(const struct supervisor *s, int64_t until_ms, int *ret_signal)
+static void wait_signal(struct supervisor *s, int64_t until_ms, int *ret_signal)
 {
 	struct pollfd p[] = {{s->signal_fd, POLLIN, 0}, {s->ask_fd, POLLIN, 0}};
 	int64_t left = until_ms - clock_now_ms();

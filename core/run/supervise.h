@@ -26,6 +26,9 @@ struct child {
 	int64_t started_ms;
 	int64_t restart_ms;    /* when to start it again */
 	unsigned quick_deaths; /* in a row */
+	unsigned failures;     /* as in struct exit_msg */
+	int error_fd;          /* core/base/last_error.h; valid while pid is not 0 */
+	bool is_killed;        /* because it did not respond */
 };
 
 struct supervisor {

@@ -10,7 +10,8 @@ void admin_show_node(struct call *call)
 {
 	static const char *const columns[] = {"name",     "id",        "address",        "cluster_uuid",
 	                                      "profile",  "leader_id", "leader_address", "is_leader",
-	                                      "revision", "state",     "detail",         "committed_index"};
+	                                      "revision", "state",     "detail",         "committed_index",
+	                                      "is_voting"};
 	struct admin *a = call->admin;
 	const struct node_leader *l = node_leader(a->node);
 	struct raft_status status = node_status(a->node);
@@ -26,7 +27,8 @@ void admin_show_node(struct call *call)
 	                     revision,
 	                     status.state,
 	                     status.detail,
-	                     committed_index};
+	                     committed_index,
+	                     status.is_voting ? "t" : "f"};
 	struct admin_result r = {
 	        .sqlstate = "00000",
 	        .message = "",

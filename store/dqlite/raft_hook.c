@@ -176,7 +176,8 @@ struct raft_view raft_hook_view(const struct raft_hook *h)
 	};
 
 	v.voter_count = configurationVoterCount(&r->configuration);
-	v.is_sole_voter = v.voter_count == 1 && configurationIndexOfVoter(&r->configuration, r->id) < r->configuration.n;
+	v.is_voter = configurationIndexOfVoter(&r->configuration, r->id) < r->configuration.n;
+	v.is_sole_voter = v.voter_count == 1 && v.is_voter;
 	return v;
 }
 

@@ -253,5 +253,6 @@ struct front *node_dqlite_front(struct node_dqlite *d)
 
 struct raft_status node_dqlite_status(struct node_dqlite *d)
 {
-	return d != NULL && d->voter != NULL ? voter_status(d->voter) : (struct raft_status){.state = "ok"};
+	return d != NULL && d->voter != NULL ? voter_status(d->voter)
+	                                     : (struct raft_status){.state = "ok", .is_voting = d != NULL};
 }

@@ -47,6 +47,7 @@ bool peer_take_report(struct raft_peer *p, const struct raft_report *r, const st
 	p->run = r->sender.run;
 	p->last_index = r->sender.last_index;
 	p->last_term = r->sender.last_term;
+	p->committed_index = r->sender.committed_index;
 	p->configured_id = r->configured_id;
 	p->is_leader = r->is_leader;
 	p->is_best = r->is_best;

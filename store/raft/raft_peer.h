@@ -15,7 +15,7 @@ struct raft_peer {
 
 	/* Of the last report that was taken; heard_ms 0: there was none. */
 	int64_t heard_ms;
-	uint64_t boot_id, run, last_index, last_term;
+	uint64_t boot_id, run, last_index, last_term, committed_index;
 	uint64_t configured_id;
 	bool is_leader, is_best;
 	bool is_accepting; /* the peer takes our run for this member */

@@ -34,8 +34,28 @@ static struct raft_status rolled_back(const struct raft_findings *f)
 	return status("rolled_back", ROLLED_BACK);
 }
 
+static struct raft_status working(const struct raft_findings *f)
+{
+	if (f->diverged != NULL)
+		return status("peer_diverged",
+		              "it ignores the store of %s, which contradicts its own from log entry %" PRIu64 " on",
+		              f->diverged, f->fork_index);
+	if (f->cloned != NULL)
+		return status("peer_cloned", "two hosts run as %s; the store ignores the second one. Switch off the clone",
+		              f->cloned);
+	return status("ok", "%s",
+	              f->has_caught_up ? "its store was restored to an older state, has caught up and votes again" : "");
+}
+
+struct raft_status raft_status_stalled(void)
+{
+	return status("lagging", "its store makes no progress: check the disk under state_dir");
+}
+
 struct raft_status raft_status_of(const struct raft_findings *f)
 {
+	struct raft_status s;
+
 	if (f->foreign != NULL)
 		return status("diverged",
 		              "the leader %s knows another store at this address. This one is ignored and its files are "
@@ -48,13 +68,11 @@ struct raft_status raft_status_of(const struct raft_findings *f)
 		              f->diverged, f->fork_index, f->diverged);
 	if (f->is_behind)
 		return rolled_back(f);
-	if (f->diverged != NULL)
-		return status("peer_diverged",
-		              "it ignores the store of %s, which contradicts its own from log entry %" PRIu64 " on",
-		              f->diverged, f->fork_index);
-	if (f->cloned != NULL)
-		return status("peer_cloned", "two hosts run as %s; the store ignores the second one. Switch off the clone",
-		              f->cloned);
-	return status("ok", "%s",
-	              f->has_caught_up ? "its store was restored to an older state, has caught up and votes again" : "");
+	if (f->is_leaderless && f->diverged == NULL && f->cloned == NULL)
+		return status("no_leader", "its store has no contact with a leader: check the connections to the Raft port");
+	if (f->is_lagging)
+		return status("lagging", "its store is behind the others: check the disk under state_dir and the network");
+	s = working(f);
+	s.is_voting = f->is_voter;
+	return s;
 }

@@ -8,14 +8,19 @@
 #define RAFT_DETAIL_CAP 256
 
 struct raft_status {
-	const char *state;            /* static: "ok", "rolled_back", "diverged", "peer_diverged" or "peer_cloned" */
+	/* Static. The store works: "ok", "peer_diverged", "peer_cloned". It does not: "no_leader", "lagging", "rolled_back",
+	 * "damaged", "diverged". */
+	const char *state;
+	bool is_voting;               /* it works and is a voter */
 	char detail[RAFT_DETAIL_CAP]; /* "" when there is nothing to tell */
 	uint64_t committed_index;     /* the last entry of its log that this node knows to be committed */
 };
 
 /* Node names are borrowed; NULL: there is no such node. */
 struct raft_findings {
-	bool has_leader;
+	bool has_leader, is_voter;
+	bool is_leaderless; /* for longer than an election takes */
+	bool is_lagging;    /* it lacks entries that a peer had committed some seconds ago */
 	bool is_behind, has_caught_up;
 	const char *missing;  /* a voter that sends no reports */
 	const char *newer;    /* a member with a newer log */
@@ -26,5 +31,8 @@ struct raft_findings {
 };
 
 struct raft_status raft_status_of(const struct raft_findings *f);
+
+/* Of a node whose Raft thread has not run for some seconds. */
+struct raft_status raft_status_stalled(void);
 
 #endif

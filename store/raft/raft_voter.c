@@ -13,6 +13,7 @@
 #include <string.h>
 
 #define SAVE_MS 1000  /* how old the marks on disk may be under load */
+#define LAG_MS  3000  /* without a leader, behind a peer or without a tick for so long, the node does not count */
 #define NEWS_MS 60000 /* how long the status tells of a rollback that is over */
 
 struct voter {
@@ -28,11 +29,15 @@ struct voter {
 	bool is_best, is_unsaved, is_wait_over;
 	uint64_t highest_run;           /* of this member, in any peer's mark */
 	uint64_t goal_term, goal_index; /* while behind: the end of the leader's log; goal_term 0: not known yet */
+	int64_t led_ms;                 /* when it last had a leader, or started */
+	uint64_t lag_index;             /* what the peers had committed at lag_ms */
+	int64_t lag_ms;
 	unsigned peer_count;
 	struct raft_peer peers[RAFT_PEERS_MAX];
 
-	pthread_mutex_t lock; /* of status */
+	pthread_mutex_t lock; /* of status and status_ms */
 	struct raft_status status;
+	int64_t status_ms;
 };
 
 /* --- the peers --- */
@@ -291,6 +296,18 @@ static const char *name_of(const struct voter *v, const struct raft_peer *p, cha
 	return front_find_node(v->p.front, p->address, buf) && buf[0] != '\0' ? buf : p->address;
 }
 
+static void track_progress(struct voter *v)
+{
+	if (v->view.has_leader || v->led_ms == 0)
+		v->led_ms = v->now_ms;
+	if (v->view.committed_index < v->lag_index)
+		return;
+	v->lag_ms = v->now_ms;
+	for (const struct raft_peer *p = v->peers; p < v->peers + v->peer_count; p++)
+		if (peer_is_comparable(p, v->now_ms) && p->committed_index > v->lag_index)
+			v->lag_index = p->committed_index;
+}
+
 static void publish_status(struct voter *v)
 {
 	const struct raft_peer *diverged = find_diverged(v), *cloned = NULL, *foreign = NULL;
@@ -301,8 +318,12 @@ static void publish_status(struct voter *v)
 		cloned = peer_is_cloned(p, v->now_ms) ? p : cloned;
 		foreign = peer_is_live(p, v->now_ms) && p->is_leader && expects_other(v, p) ? p : foreign;
 	}
+	track_progress(v);
 	s = raft_status_of(&(struct raft_findings){
 	        .has_leader = v->view.has_leader,
+	        .is_voter = v->view.is_voter,
+	        .is_leaderless = v->now_ms - v->led_ms >= LAG_MS + v->p.election_ms,
+	        .is_lagging = v->now_ms - v->lag_ms >= LAG_MS,
 	        .is_behind = v->self.is_behind,
 	        .has_caught_up = v->caught_up_ms != 0 && v->now_ms - v->caught_up_ms < NEWS_MS,
 	        .missing = name_of(v, find_missing(v), names[0]),
@@ -317,6 +338,7 @@ static void publish_status(struct voter *v)
 		log_warn("store", "this node: %s", s.detail);
 	pthread_mutex_lock(&v->lock);
 	v->status = s;
+	v->status_ms = v->now_ms;
 	pthread_mutex_unlock(&v->lock);
 }
 
@@ -325,7 +347,8 @@ struct raft_status voter_status(struct voter *v)
 	struct raft_status s;
 
 	pthread_mutex_lock(&v->lock);
-	s = v->status;
+	s = clock_now_ms() - v->status_ms < LAG_MS ? v->status : raft_status_stalled();
+	s.committed_index = v->status.committed_index;
 	pthread_mutex_unlock(&v->lock);
 	return s;
 }

@@ -48,7 +48,7 @@ struct raft_view {
 	uint64_t term, last_index, last_term;
 	uint64_t committed_index; /* stored and committed; 0 while a snapshot is installed */
 	unsigned voter_count;
-	bool is_leader, has_leader, is_sole_voter;
+	bool is_leader, has_leader, is_voter, is_sole_voter;
 };
 
 struct raft_hook_params {
