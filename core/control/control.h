@@ -110,6 +110,8 @@ struct group_record {
 	uint64_t boot;                /* of the primary's host when the primary last came up; 0: unknown */
 	bool is_skipping;             /* the promotion in progress skips a timeline number */
 	int64_t skipped_ms;           /* when a timeline number was skipped last, by the wall clock; 0: never */
+	int64_t vip_moved_ms;         /* the last switchover that a VIP caused, by the wall clock */
+	int vip_moves;                /* how many followed each other closely; 0: none */
 };
 
 /* The command that ends a host, as the controller's node.yaml has it. */
@@ -145,6 +147,7 @@ void ctl_set_wall(struct ctl *c, int64_t ahead_ms);
 /* Before the first step, in index order / any order. */
 void ctl_add_node(struct ctl *c, const struct ctl_node *n);
 void ctl_add_group(struct ctl *c, const struct group_record *g);
+void ctl_add_leader_vip(struct ctl *c, const char *address); /* at most MAX_VIPS */
 
 /* What this node had heard before it became controller; before the first step. Nothing is decided on it yet: a view that is
  * half there would look like trouble. */
@@ -198,7 +201,7 @@ enum action_type {
 	ACTION_REPLY,   /* answer command `request_id` with code and text */
 	ACTION_FENCE,   /* end the host of `node`; answered by exactly one EVENT_FENCED */
 	ACTION_WARN,    /* record `text` about `node` as a warning event of the group */
-	ACTION_TRANSFER /* give Raft leadership to `node` (the primary's node) */
+	ACTION_TRANSFER /* give Raft leadership to `node`; `text` says why */
 };
 
 struct action {

@@ -5,6 +5,7 @@
 
 #include "core/control/names.h"
 #include "core/control/quorum_lease.h"
+#include "core/control/vip_report.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -146,6 +147,9 @@ struct heartbeat {
 	struct subscriber *subscribers; /* same; connected to this node's store */
 	size_t sighting_count;
 	struct sighting sightings[MAX_SIGHTINGS];
+	struct vip_reports
+	        *vips; /* borrowed or owned like the lists; NULL: not reported (the first release, or just started) */
+	bool is_store_voting, is_store_diverged;
 };
 
 /* The answer to one ask, sent back to the asker only. */

@@ -36,6 +36,9 @@ struct view_node {
 	uint64_t boot;
 	size_t subscriber_count;
 	struct subscriber subscribers[MAX_SUBSCRIBERS];
+	bool is_store_voting, is_store_diverged;
+	bool has_vips; /* it reports them */
+	struct vip_reports vips;
 };
 
 struct view_instance {
@@ -93,6 +96,7 @@ struct group {
 	uint64_t ordered_boot;  /* of the host to which this controller gave rec.timeline; 0: unknown */
 	node_set detach_told;   /* reboot_detached() and reboot_awaited() as of the last orders */
 	node_set awaited_told;
+	int64_t vip_outage_ms; /* since when clients cannot reach the primary (vip.h); 0: they can */
 };
 
 struct reply_due {
@@ -118,6 +122,9 @@ struct ctl {
 	struct group *groups; /* owned */
 	int reply_count;
 	struct reply_due replies[MAX_REPLIES];
+	int leader_vip_count;
+	char leader_vips[MAX_VIPS][48];
+	int64_t vip_outage_ms; /* as a group's, for the leader's VIPs */
 };
 
 /* Promise 2 holds for what was acknowledged synchronously until the store has given up the synchronous set, whatever the

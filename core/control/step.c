@@ -3,6 +3,7 @@
 #include "core/control/marks.h"
 #include "core/control/rank.h"
 #include "core/control/timeline.h"
+#include "core/control/vip.h"
 
 #include "core/base/str.h"
 
@@ -92,6 +93,12 @@ void ctl_add_group(struct ctl *c, const struct group_record *rec)
 		g->inst[node].seen_ms = g->inst[node].leased_ms = c->start_ms;
 	for (node = 0; node < MAX_NODES; node++)
 		g->inst[node].streamed_ms = (rec->sync_set & node_bit(node)) != 0 ? c->start_ms : 0;
+}
+
+void ctl_add_leader_vip(struct ctl *c, const char *address)
+{
+	assert(c->leader_vip_count < MAX_VIPS);
+	str_copy(c->leader_vips[c->leader_vip_count++], sizeof c->leader_vips[0], address);
 }
 
 static void take_command(struct ctl *c, const struct event *e)
@@ -215,13 +222,14 @@ static void emit_transfer(struct ctl *c, struct update *u)
 		return;
 	if (g->rec.primary == c->self || !view_is_online(c, g->rec.primary) || c->now_ms - c->transfer_ms < TRANSFER_PAUSE_MS)
 		return;
-	if (u->action_count == UPDATE_MAX_ACTIONS)
+	if (u->action_count == UPDATE_MAX_ACTIONS || vip_placement(c, NULL, g->rec.primary) > vip_placement(c, NULL, c->self))
 		return;
 	c->transfer_ms = c->now_ms;
 	a = &u->actions[u->action_count++];
 	a->type = ACTION_TRANSFER;
 	a->node = g->rec.primary;
 	a->group = g->rec.name;
+	str_copy(a->text, sizeof a->text, "the primary runs on that node");
 }
 
 int ctl_step(struct ctl *c, const struct event *e, struct update *u)
@@ -233,8 +241,11 @@ int ctl_step(struct ctl *c, const struct event *e, struct update *u)
 		return 0;
 	c->now_ms = e->now_ms;
 	take_event(c, e);
-	for (i = 0; i < c->group_count && !c->is_lost; i++)
+	vip_watch(c, NULL);
+	for (i = 0; i < c->group_count && !c->is_lost; i++) {
+		vip_watch(c, &c->groups[i]);
 		fsm_run(c, &c->groups[i]);
+	}
 	if (c->is_lost)
 		return 0;
 	emit_commits(c, u);
@@ -246,6 +257,7 @@ int ctl_step(struct ctl *c, const struct event *e, struct update *u)
 		marks_emit(c, &c->groups[i], u);
 		timeline_emit(c, &c->groups[i], u);
 	}
+	vip_emit_transfer(c, u);
 	emit_transfer(c, u);
 	return 0;
 }

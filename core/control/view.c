@@ -183,6 +183,11 @@ void view_heartbeat(struct ctl *c, const struct heartbeat *hb)
 	n->incarnation = hb->incarnation;
 	n->is_leaving = hb->is_leaving;
 	n->is_stopping = hb->is_stopping;
+	n->is_store_voting = hb->is_store_voting;
+	n->is_store_diverged = hb->is_store_diverged;
+	n->has_vips = hb->vips != NULL;
+	if (n->has_vips)
+		memcpy(&n->vips, hb->vips, offsetof(struct vip_reports, list) + hb->vips->count * sizeof hb->vips->list[0]);
 	n->fence.is_confirmed = false; /* whoever talks is on */
 	n->subscriber_count = hb->subscriber_count < MAX_SUBSCRIBERS ? hb->subscriber_count : MAX_SUBSCRIBERS;
 	for (i = 0; i < n->subscriber_count; i++)
