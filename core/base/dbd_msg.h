@@ -65,7 +65,9 @@ enum dbd_promote_mode {
 	DBD_PROMOTE_PLAIN = 0,
 	/* A server that was shut down cleanly as a primary starts directly as a primary, on its own timeline and without
 	   recovery. Any other server is promoted as usual. */
-	DBD_PROMOTE_CONTINUE
+	DBD_PROMOTE_CONTINUE,
+	/* As PLAIN, for the previous primary after its successor has failed to come up: before_promote is not run. */
+	DBD_PROMOTE_RETURN
 };
 
 /* Why an instance cannot be relied on. If several apply, the report names the first. */
@@ -167,6 +169,7 @@ struct dbd_report {
 	char failure[192];          /* an operation, hook or worker that fails now, with the cause; "" */
 	char rebuild_error[192];    /* why the last of `rebuilds` failed; "": it succeeded */
 	uint32_t rebuilds;          /* that have succeeded or failed since mha-dbd started; interrupted ones do not count */
+	uint8_t is_lease_expired;   /* that is why the guard has stopped the server; until the next start */
 };
 
 struct dbd_msg {

@@ -67,6 +67,13 @@ struct mark {
 	int64_t rolled_back_ms; /* when that happened last, by the wall clock; 0: never */
 };
 
+/* What allows another choice if the primary of a new epoch does not come up (handover.h). Zero outside such an operation. */
+struct handover {
+	struct log_position start; /* has every commit that was acknowledged before this epoch */
+	node_set origin;           /* the one node that was the primary before */
+	bool is_clean;             /* it stopped for a switchover, and its successor had everything */
+};
+
 /* What the store keeps of a group: read at the start of a generation, written by every decision. */
 struct group_record {
 	char name[NAME_SIZE];
@@ -112,6 +119,7 @@ struct group_record {
 	int64_t skipped_ms;           /* when a timeline number was skipped last, by the wall clock; 0: never */
 	int64_t vip_moved_ms;         /* the last switchover that a VIP caused, by the wall clock */
 	int vip_moves;                /* how many followed each other closely; 0: none */
+	struct handover handover;
 };
 
 /* The command that ends a host, as the controller's node.yaml has it. */
@@ -223,6 +231,7 @@ struct commit {
 	uint64_t old_epoch;         /* the row must still have it */
 	bool is_op_begin, is_op_end;
 	bool is_op_failed;
+	int64_t detection_ms; /* is_op_begin: how long ago the failure happened that the operation answers */
 	bool is_plan_done; /* the planned switchover has begun or is given up */
 	bool is_event;     /* write an event row: rule, severity, text = record.reason or event_text */
 	int severity;      /* 0 info, 1 warning, 2 critical */

@@ -105,6 +105,7 @@ struct instance_report {
 	bool has_activity;                 /* sessions and commits are known */
 	uint32_t sessions;                 /* client connections */
 	uint64_t commits;                  /* a counter; it may start again with the server */
+	bool is_lease_expired;             /* that is why mha-dbd has stopped the server */
 };
 
 /* One lease request of a heartbeat. */
@@ -205,6 +206,7 @@ struct order {
 	bool is_fast;       /* STOP: clean shutdown, for FAST_STOP_MS; else immediate */
 	bool is_sync;       /* a synchronous group: the guard may wait one more L behind an active port fence */
 	bool is_held;       /* PRIMARY: do not promote yet */
+	bool is_return;     /* PRIMARY: it takes the role back from a successor that did not come up */
 	enum failsafe failsafe;
 	struct log_position floor; /* PRIMARY: promote only a server that has reached this position */
 	int primary;               /* REPLICA: node to follow; NODE_NONE: start without upstream */

@@ -54,6 +54,8 @@ struct view_instance {
 	int64_t deaf_ms;         /* since when another replica that it follows has sent it nothing; 0: it does */
 	int64_t direct_until_ms; /* it follows the primary until then, whatever the operator says */
 	bool is_rolled_back;     /* proved by this run of its node; a restarted node may have another disk */
+	int64_t working_ms;      /* when it was last known to work as the primary; 0: never */
+	int64_t failed_ms;       /* when it last failed to come up as the primary; 0: never */
 	struct instance_report r;
 };
 
@@ -96,6 +98,11 @@ struct group {
 	uint64_t ordered_boot;  /* of the host to which this controller gave rec.timeline; 0: unknown */
 	node_set detach_told;   /* reboot_detached() and reboot_awaited() as of the last orders */
 	node_set awaited_told;
+	node_set failed;       /* nodes that did not come up as the primary during this operation */
+	int64_t trouble_ms;    /* since when the primary of this step is known not to come up; 0: it may */
+	int64_t outage_ms;     /* when the failure happened that this operation answers; 0: unknown, or there was none */
+	node_set asked_for;    /* the target that an operator has named for this switchover */
+	char setback[192];     /* what first went wrong in this operation; "" */
 	int64_t vip_outage_ms; /* since when clients cannot reach the primary (vip.h); 0: they can */
 };
 

@@ -128,6 +128,7 @@ static void put_instance_health(json_t *o, const struct instance_report *r)
 	put_str(o, "failure", r->failure);
 	put_u64(o, "rebuilds", r->rebuilds);
 	put_str(o, "rebuild_error", r->rebuild_error);
+	put_bool(o, "lease_expired", r->is_lease_expired);
 	put_bool(o, "activity", r->has_activity);
 	put_u64(o, "sessions", r->sessions);
 	put_u64(o, "commits", r->commits);
@@ -311,6 +312,7 @@ char *codec_order(const struct config *c, const struct order *r)
 	put_bool(o, "fast", r->is_fast);
 	put_bool(o, "sync", r->is_sync);
 	put_bool(o, "held", r->is_held);
+	put_bool(o, "return", r->is_return);
 	put_u64(o, "floor", r->floor.position);
 	put_u64(o, "floor_timeline", r->floor.timeline);
 	put_u64(o, "failsafe", r->failsafe);

@@ -168,6 +168,7 @@ static void read_instance_health(struct cursor *k, const json_t *o, struct insta
 	get_words(k, o, "failure", r->failure, sizeof r->failure);
 	r->rebuilds = get_u32(k, o, "rebuilds");
 	get_words(k, o, "rebuild_error", r->rebuild_error, sizeof r->rebuild_error);
+	r->is_lease_expired = get_bool(k, o, "lease_expired");
 	r->has_activity = get_bool(k, o, "activity");
 	r->sessions = get_u32(k, o, "sessions");
 	r->commits = get_u64(k, o, "commits");
@@ -338,6 +339,7 @@ static void read_order(struct cursor *k, const json_t *o, struct frame *f)
 	r->is_fast = get_bool(k, o, "fast");
 	r->is_sync = get_bool(k, o, "sync");
 	r->is_held = get_bool(k, o, "held");
+	r->is_return = get_bool(k, o, "return");
 	r->floor.position = get_u64(k, o, "floor");
 	r->floor.timeline = get_u32(k, o, "floor_timeline");
 	r->failsafe = (enum failsafe)get_enum(k, o, "failsafe", FAILSAFE_COUNT);

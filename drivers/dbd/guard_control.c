@@ -91,6 +91,7 @@ static void fill_report(const struct guard *g, struct dbd_report *r)
 	r->epoch = l->seen_epoch;
 	r->promoted_epoch = l->promoted_epoch;
 	r->may_write = g->server.pid != 0 && l->may_write != 0;
+	r->is_lease_expired = g->server.is_lease_expired;
 	r->disk = upkeep_disk(g, now_ns);
 	r->config_version = g->config.version;
 	r->is_restart_pending = g->config.is_restart_pending;

@@ -48,6 +48,7 @@ static void fence(struct guard *g, int64_t now_ns)
 	struct server *s = &g->server;
 	bool is_new = !s->is_fenced;
 
+	s->is_lease_expired = s->is_lease_expired || s->phase != DBD_PROC_STOPPING;
 	s->is_fenced = true;
 	s->phase = DBD_PROC_STOPPING;
 	s->immediate_at_ns = GUARD_NEVER;
@@ -79,7 +80,7 @@ static int attach(struct guard *g, pid_t pid, int pidfd, struct err *e)
 	s->pidfd = pidfd;
 	s->since_ns = clock_now_ns();
 	s->phase = DBD_PROC_STARTING;
-	s->is_fenced = false;
+	s->is_fenced = s->is_lease_expired = false;
 	s->ended[0] = '\0';
 	s->immediate_at_ns = s->kill_at_ns = GUARD_NEVER;
 	g->lease.map->server_pid = pid;

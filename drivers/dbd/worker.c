@@ -82,7 +82,8 @@ static int check_promotion(struct worker *w, const struct work_msg *ask, struct 
 {
 	struct hook_call call = {HOOK_BEFORE_PROMOTE, "primary", "replica", ask->order.epoch};
 
-	if (ask->order.type != DBD_PROMOTE || ask->promoted_epoch == ask->order.epoch)
+	if (ask->order.type != DBD_PROMOTE || ask->promoted_epoch == ask->order.epoch ||
+	    (ask->order.mode == DBD_PROMOTE_RETURN && ask->promoted_epoch != 0))
 		return ERR_OK;
 	return hook_run(&w->ctx, &call, e);
 }
