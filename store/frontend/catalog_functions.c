@@ -3,7 +3,6 @@
 #include "core/base/str.h"
 #include "store/frontend/catalog.h"
 #include "store/frontend/catalog_internal.h"
-#include "store/frontend/cursor.h"
 #include "store/frontend/ddl.h"
 #include "store/frontend/settings.h"
 #include "store/frontend/token.h"
@@ -378,10 +377,11 @@ static void settings_function(sqlite3_context *ctx, int n, sqlite3_value **args)
 static void cursors_function(sqlite3_context *ctx, int n, sqlite3_value **args)
 {
 	const struct catalog *c = sqlite3_user_data(ctx);
+	const struct shadow_session *s = c->session;
 
 	(void)n;
 	(void)args;
-	result_json(ctx, cursor_list(c->session != NULL ? c->session->cursors : NULL));
+	result_json(ctx, s != NULL && s->list_cursors != NULL ? s->list_cursors(s->cursors) : json_array());
 }
 
 /* current_setting(name [, missing is fine]) */

@@ -6,6 +6,7 @@
 #include "store/frontend/notify_replay.h"
 #include "store/frontend/session.h"
 #include "store/frontend/token.h"
+#include "store/frontend/words.h"
 
 #include <inttypes.h>
 #include <jansson.h>
@@ -15,13 +16,6 @@
 #include <strings.h>
 
 #define STATUS_WAIT_MS 3000
-
-static const char *const shows[] = {"mha.status", "mha.events"};
-
-bool cluster_is_show(const char *name)
-{
-	return strcasecmp(name, shows[0]) == 0 || strcasecmp(name, shows[1]) == 0;
-}
 
 /* --- SHOW mha.status: the control process is asked, one question at a time for all who want to know --- */
 
@@ -170,7 +164,7 @@ static void show_events(struct session *s)
 
 void cluster_show(struct session *s, const char *name)
 {
-	if (strcasecmp(name, shows[0]) != 0)
+	if (strcasecmp(name, "mha.status") != 0)
 		show_events(s);
 	else if (admin_is_alone(s->f->admin))
 		show_own_status(s);

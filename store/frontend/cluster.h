@@ -26,8 +26,7 @@ struct subscriber {
 	struct dq_value event;           /* parameter of the statement that runs */
 };
 
-/* name: as set_shown_name has it. */
-bool cluster_is_show(const char *name);
+/* name: as words_shown_name has it. */
 void cluster_show(struct session *s, const char *name);
 /* False: it is another procedure. */
 bool cluster_call(struct session *s, const char *name, const char *const *args, size_t count);

@@ -4,37 +4,13 @@
 #include "store/frontend/cursor.h"
 #include "store/frontend/execute.h"
 #include "store/frontend/session.h"
+#include "store/frontend/words.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
-
-/* --- words --- */
-
-void words_next(struct words *w)
-{
-	w->t = token_next_solid(w->t.at + w->t.len, w->end);
-}
-
-struct words words_start(const char *sql, unsigned skip)
-{
-	struct words w = {.end = sql + strlen(sql)};
-
-	w.t = token_next_solid(sql, w.end);
-	while (skip-- > 0)
-		words_next(&w);
-	return w;
-}
-
-bool words_eat(struct words *w, const char *word)
-{
-	if (!token_is_word(&w->t, word))
-		return false;
-	words_next(w);
-	return true;
-}
 
 /* --- the statement inside --- */
 

@@ -52,13 +52,4 @@ void command_read(struct session *s, const char *text, size_t len, void (*cb)(st
 void command_finish(struct session *s, const char *tag, const struct sqlerr *e);
 void command_fail(struct session *s, const char *sqlstate, const char *fmt, ...) __attribute__((format(printf, 3, 4)));
 
-/* Reading a statement's words; at stands on the next one. */
-struct words {
-	struct token t;
-	const char *end;
-};
-struct words words_start(const char *sql, unsigned skip); /* behind the first words */
-void words_next(struct words *w);
-bool words_eat(struct words *w, const char *word);
-
 #endif

@@ -1,7 +1,7 @@
 #include "store/frontend/copy_spec.h"
 
-#include "store/frontend/command.h"
 #include "store/frontend/token.h"
+#include "store/frontend/words.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,6 +1,7 @@
 #include "store/frontend/cursor.h"
 
 #include "store/frontend/session.h"
+#include "store/frontend/words.h"
 
 #include <inttypes.h>
 #include <stdio.h>

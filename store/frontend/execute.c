@@ -5,6 +5,7 @@
 #include "store/frontend/session.h"
 #include "store/frontend/types.h"
 #include "store/frontend/types_array.h"
+#include "store/frontend/words.h"
 
 #include <ctype.h>
 #include <inttypes.h>

@@ -5,6 +5,7 @@
 #include "store/frontend/portal.h"
 #include "store/frontend/schema.h"
 #include "store/frontend/session.h"
+#include "store/frontend/words.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -92,7 +93,7 @@ static void parsed(struct session *s)
 	struct prepared *p = s->extended.parsing;
 	char name[64];
 
-	if (p->st.kind == STATEMENT_SHOW && local_is_admin_show(p->st.sql, name, sizeof(name))) {
+	if (p->st.kind == STATEMENT_SHOW && words_is_admin_show(p->st.sql, name, sizeof(name))) {
 		s->refs++;
 		admin_show(s->f->admin, name, shown_cb, s);
 		return;

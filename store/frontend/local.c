@@ -11,6 +11,7 @@
 #include "store/frontend/session.h"
 #include "store/frontend/set.h"
 #include "store/frontend/types.h"
+#include "store/frontend/words.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -32,7 +33,11 @@ static int local_row_cb(void *arg, const struct dq_value *values, size_t count, 
 void local_run_sql(struct session *s)
 {
 	struct op *op = &s->op;
-	struct shadow_session facts = {.user = s->user, .pid = s->pid, .settings = &s->settings, .cursors = s->command.cursors};
+	struct shadow_session facts = {.user = s->user,
+	                               .pid = s->pid,
+	                               .settings = &s->settings,
+	                               .cursors = s->command.cursors,
+	                               .list_cursors = cursor_list};
 	struct shadow_call call = {op->in.st->sql, strlen(op->in.st->sql), op->in.params, op->in.param_count, &facts};
 	struct sqlerr e = SQLERR_INIT;
 	int rc = shadow_run(s->db->shadow, &call, local_row_cb, op, &e);
@@ -59,28 +64,7 @@ void local_fail(struct session *s, const char *sqlstate, const char *text)
 	exec_finish(s, &e);
 }
 
-/* The n-th solid token of a statement, from 0. */
-static struct token token_at(const char *sql, unsigned n)
-{
-	const char *end = sql + strlen(sql);
-	struct token t = token_next_solid(sql, end);
-
-	while (n-- > 0)
-		t = token_next_solid(t.at + t.len, end);
-	return t;
-}
-
 /* --- SHOW --- */
-
-bool local_is_admin_show(const char *sql, char *dst, size_t cap)
-{
-	struct token schema = token_at(sql, 1), dot = token_at(sql, 2), what = token_at(sql, 3);
-	char name[64];
-
-	set_shown_name(sql, name, sizeof(name));
-	return !cluster_is_show(name) && token_is_word(&schema, "mha") && token_is_symbol(&dot, '.') &&
-	       what.kind == TOKEN_WORD && !settings_is_known(name) && token_value(&what, dst, cap);
-}
 
 void local_put_row(struct session *s, const char *const *values, size_t count)
 {
@@ -141,17 +125,17 @@ static void show(struct session *s)
 	const char *value;
 	struct sqlerr e = SQLERR_INIT;
 
-	if (local_is_admin_show(s->op.in.st->sql, what, sizeof(what))) {
+	if (words_is_admin_show(s->op.in.st->sql, what, sizeof(what))) {
 		s->refs++;
 		admin_show(s->f->admin, what, shown_cb, s);
 		return;
 	}
-	set_shown_name(s->op.in.st->sql, name, sizeof(name));
+	words_shown_name(s->op.in.st->sql, name, sizeof(name));
 	if (strcasecmp(name, "all") == 0) {
 		show_all(s);
 		return;
 	}
-	if (cluster_is_show(name)) {
+	if (words_is_cluster_show(name)) {
 		cluster_show(s, name);
 		return;
 	}
@@ -191,7 +175,7 @@ static bool param_text(const struct exec_input *in, const struct token *number, 
 static bool parse_call(const struct exec_input *in, struct call *ret)
 {
 	const char *end = in->st->sql + strlen(in->st->sql);
-	struct token t = token_at(in->st->sql, 1);
+	struct token t = words_start(in->st->sql, 1).t;
 	bool ok = t.kind == TOKEN_WORD && token_value(&t, ret->name, sizeof(ret->name));
 
 	t = token_next_solid(t.at + t.len, end);
@@ -269,7 +253,7 @@ static void listened_cb(void *arg)
 
 static void listen_to(struct session *s)
 {
-	struct token t = token_at(s->op.in.st->sql, 1);
+	struct token t = words_start(s->op.in.st->sql, 1).t;
 	char channel[256];
 	struct sqlerr e = SQLERR_INIT;
 
@@ -290,7 +274,7 @@ static void listen_to(struct session *s)
 /* UNLISTEN *, or of one channel. */
 static void unlisten(struct session *s)
 {
-	struct token t = token_at(s->op.in.st->sql, 1);
+	struct token t = words_start(s->op.in.st->sql, 1).t;
 	char channel[256];
 
 	statement_name(&t, channel, sizeof(channel));
@@ -302,12 +286,12 @@ static void unlisten(struct session *s)
 
 static void deallocate(struct session *s)
 {
-	struct token t = token_at(s->op.in.st->sql, 1);
+	struct token t = words_start(s->op.in.st->sql, 1).t;
 	char name[128];
 	struct sqlerr e = SQLERR_INIT;
 
 	if (token_is_word(&t, "PREPARE"))
-		t = token_at(s->op.in.st->sql, 2);
+		t = words_start(s->op.in.st->sql, 2).t;
 	if (token_is_word(&t, "ALL")) {
 		extended_deallocate(s, NULL);
 		local_finish(s, "DEALLOCATE ALL");
@@ -324,7 +308,7 @@ static void deallocate(struct session *s)
 
 static void discard(struct session *s)
 {
-	struct token t = token_at(s->op.in.st->sql, 1);
+	struct token t = words_start(s->op.in.st->sql, 1).t;
 
 	if (!token_is_word(&t, "ALL")) { /* there are none */
 		local_finish(s, token_is_word(&t, "PLANS")       ? "DISCARD PLANS"

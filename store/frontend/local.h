@@ -18,7 +18,4 @@ void local_put_row(struct session *s, const char *const *values, size_t count);
 void local_finish(struct session *s, const char *tag);
 void local_fail(struct session *s, const char *sqlstate, const char *text);
 
-/* SHOW mha.<what>, where admin.h answers: copies what into dst and returns true. */
-bool local_is_admin_show(const char *sql, char *dst, size_t cap);
-
 #endif

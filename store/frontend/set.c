@@ -4,57 +4,13 @@
 #include "store/frontend/exec.h"
 #include "store/frontend/messages.h"
 #include "store/frontend/session.h"
+#include "store/frontend/words.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
-
-/* Spellings of more than one word. */
-static const struct {
-	const char *words[3];
-	const char *name;
-} spellings[] = {
-        {{"TIME", "ZONE", NULL}, "TimeZone"},
-        {{"TRANSACTION", "ISOLATION", "LEVEL"}, "transaction_isolation"},
-        {{"SESSION", "AUTHORIZATION", NULL}, "session_authorization"},
-        {{"NAMES", NULL, NULL}, "client_encoding"},
-};
-
-/* A setting's name, "a.b" included; c stands behind it. */
-static void read_name(struct words *c, char *dst, size_t cap)
-{
-	struct words at;
-	size_t i, n, len;
-
-	for (i = 0; i < sizeof(spellings) / sizeof(spellings[0]); i++) {
-		at = *c;
-		for (n = 0; n < 3 && spellings[i].words[n] != NULL && words_eat(&at, spellings[i].words[n]); n++)
-			;
-		if (n < 3 && spellings[i].words[n] != NULL)
-			continue;
-		*c = at;
-		str_copy(dst, cap, spellings[i].name);
-		return;
-	}
-	if (!token_value(&c->t, dst, cap))
-		dst[0] = '\0';
-	words_next(c);
-	if (token_is_symbol(&c->t, '.')) {
-		words_next(c);
-		len = strlen(dst);
-		snprintf(dst + len, cap - len, ".%.*s", (int)c->t.len, c->t.at);
-		words_next(c);
-	}
-}
-
-void set_shown_name(const char *sql, char *dst, size_t cap)
-{
-	struct words c = words_start(sql, 1);
-
-	read_name(&c, dst, cap);
-}
 
 /* The rest as one value: quotes gone, lists with ", ". False when it is missing or too long. */
 static bool read_value(struct words *c, char *dst, size_t cap)
@@ -164,7 +120,7 @@ static void reset(struct session *s, struct words *c)
 		finish(s, ERR_OK, NULL);
 		return;
 	}
-	read_name(c, name, sizeof(name));
+	words_read_setting(c, name, sizeof(name));
 	finish(s, set_value(s, name, NULL, false, &e), &e);
 }
 
@@ -207,7 +163,7 @@ void set_run(struct session *s)
 	if (is_local && s->tx == TX_NONE)
 		warn_local(s);
 	has_sign = !token_is_word(&c.t, "TIME") && !token_is_word(&c.t, "NAMES") && !token_is_word(&c.t, "SESSION");
-	read_name(&c, name, sizeof(name));
+	words_read_setting(&c, name, sizeof(name));
 	if (has_sign && !token_is_symbol(&c.t, '=') && !token_is_word(&c.t, "TO")) {
 		sqlerr_set(&e, "42601", "syntax error in SET: expected SET name = value or SET name TO value");
 		finish(s, ERR_SQL, &e);

@@ -10,6 +10,7 @@
 #include "store/frontend/sqlstate.h"
 #include "store/shim/column.h"
 
+#include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -61,6 +62,7 @@ struct shadow_session {
 	int32_t pid;
 	struct settings *settings; /* set_config() sets them */
 	const struct cursor *cursors;
+	json_t *(*list_cursors)(const struct cursor *cursors); /* the rows of pg_cursors; NULL: none */
 	bool has_reported; /* out: one of those that the client is told of (settings_report) was set */
 };
 

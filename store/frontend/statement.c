@@ -4,11 +4,10 @@
 #include "store/frontend/columns.h"
 #include "store/frontend/dialect.h"
 #include "store/frontend/infer.h"
-#include "store/frontend/local.h"
 #include "store/frontend/role_parse.h"
-#include "store/frontend/set.h"
 #include "store/frontend/statement_cache.h"
 #include "store/frontend/types.h"
+#include "store/frontend/words.h"
 
 #include <ctype.h>
 #include <inttypes.h>
@@ -196,9 +195,9 @@ static void describe_show(struct statement *st)
 	char name[64];
 	const char *names[1] = {name};
 
-	if (local_is_admin_show(st->sql, name, sizeof(name)))
+	if (words_is_admin_show(st->sql, name, sizeof(name)))
 		return;
-	set_shown_name(st->sql, name, sizeof(name));
+	words_shown_name(st->sql, name, sizeof(name));
 	if (strcasecmp(name, "all") == 0)
 		statement_set_columns(st, all, 2);
 	else

@@ -1,9 +1,9 @@
 /* SQL as a client writes it: tokens, the rewriting for SQLite, and the description of each statement by the shadow. */
 #include "store/frontend/copy_spec.h"
-#include "store/frontend/set.h"
 #include "store/frontend/shadow.h"
 #include "store/frontend/statement.h"
 #include "store/frontend/token.h"
+#include "store/frontend/words.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <string.h>
@@ -115,7 +115,7 @@ static void describe(const char *sql, size_t len)
 		FUZZ_CHECK(st.size > 0 && st.size <= len);
 		statement_format_tag(&st, 3, tag, sizeof tag);
 		if (st.kind == STATEMENT_SHOW)
-			set_shown_name(st.sql, name, sizeof name);
+			words_shown_name(st.sql, name, sizeof name);
 		if (st.kind == STATEMENT_COPY)
 			read_copy(st.sql);
 		(void)statement_returns_rows(&st);
