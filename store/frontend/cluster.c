@@ -31,7 +31,7 @@ static void end_ask(struct status_ask *a, const char *json, const char *error)
 	struct session *s = a->s;
 
 	TAILQ_REMOVE(&s->f->status_asks, a, link);
-	gate_leave(s->f, &a->waiter);
+	gate_leave(&s->f->works, &a->waiter);
 	free(a);
 	if (s->phase == SESSION_READY && s->op.done != NULL && json != NULL) {
 		local_put_row(s, &json, 1);
@@ -88,7 +88,7 @@ static void show_status(struct session *s)
 	a->id = f->last_status_ask;
 	s->refs++;
 	TAILQ_INSERT_TAIL(&f->status_asks, a, link);
-	gate_wait(f, &a->waiter, GATE_NOTHING, until_ms, until_ms, late_cb);
+	gate_wait(&f->works, &a->waiter, GATE_NOTHING, until_ms, until_ms, late_cb);
 }
 
 static const char *reason_of(const json_t *o)
@@ -149,7 +149,7 @@ static void events_cb(void *arg, const struct work_result *r)
 static void show_events(struct session *s)
 {
 	struct words after = words_start(s->op.in.st->sql, 4); /* SHOW mha . events N */
-	struct work_for who = {.f = s->f, .db = &s->f->databases[1]};
+	struct work_for who = {.ws = &s->f->works, .db = &s->f->works.databases[1]};
 	struct work_stmt st = {.sql = RECENT_EVENTS, .is_readonly = true, .returns_rows = true};
 
 	if (after.t.kind == TOKEN_NUMBER) {
@@ -260,7 +260,7 @@ static void acknowledged_cb(void *arg, const struct work_result *r)
 static void acknowledge(struct session *s, const char *event)
 {
 	static const char sql[] = "UPDATE event SET must_ack = 0 WHERE id = ?1 AND must_ack = 1";
-	struct work_for who = {.f = s->f, .db = &s->f->databases[1]};
+	struct work_for who = {.ws = &s->f->works, .db = &s->f->works.databases[1]};
 	struct work_stmt st = {.sql = sql, .params = &s->subscriber.event, .param_count = 1, .tables = "event\0"};
 
 	s->subscriber.event = (struct dq_value){.type = DQ_INTEGER, .u.i = strtoll(event, NULL, 10)};

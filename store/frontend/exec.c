@@ -24,7 +24,7 @@ static bool is_stale(const struct session *s)
 
 struct work_for exec_who(const struct session *s)
 {
-	struct work_for who = {.f = s->f, .db = s->db, .is_control = s->is_control, .is_stale = is_stale(s)};
+	struct work_for who = {.ws = &s->f->works, .db = s->db, .is_control = s->is_control, .is_stale = is_stale(s)};
 
 	return who;
 }

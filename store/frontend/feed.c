@@ -1,6 +1,6 @@
 #include "store/frontend/feed.h"
 
-#include "store/frontend/internal.h"
+#include "store/frontend/database.h"
 #include "store/frontend/notify_replay.h"
 #include "store/frontend/notify_source.h"
 #include "store/frontend/wire.h"
@@ -13,7 +13,7 @@
 
 struct feed {
 	TAILQ_ENTRY(feed) link;
-	struct frontend *f;
+	struct works *ws;
 	struct wire *wire;
 	enum { FEED_WAITS, FEED_REPLAYS, FEED_IS_LIVE } state;
 	struct watch_ask last; /* told, or asked for */
@@ -105,7 +105,7 @@ static void read_events(void *arg)
 	bool is_from_now = fd->last.event == WATCH_NOW;
 
 	fd->event = (struct dq_value){.type = DQ_INTEGER, .u.i = (int64_t)fd->last.event};
-	fd->job = reader_run(fd->f->databases[1].reader, is_from_now ? NOTIFY_LAST_EVENT : NOTIFY_NEXT_EVENTS, &fd->event,
+	fd->job = reader_run(fd->ws->databases[1].reader, is_from_now ? NOTIFY_LAST_EVENT : NOTIFY_NEXT_EVENTS, &fd->event,
 	                     is_from_now ? 0 : 1, events_cb, fd);
 }
 
@@ -122,16 +122,16 @@ static void start(struct feed *fd)
 {
 	fd->state = FEED_REPLAYS;
 	if (fd->last.has_tables && fd->last.revision != WATCH_NOW) {
-		notify_replay(fd->f, fd->last.revision, replayed_cb, read_events, fd);
+		notify_replay(fd->ws, fd->last.revision, replayed_cb, read_events, fd);
 		return;
 	}
-	fd->last.revision = notify_last(fd->f);
+	fd->last.revision = notify_last(fd->ws);
 	read_events(fd);
 }
 
 static void stop(struct feed *fd)
 {
-	notify_forget_replay(fd->f, fd);
+	notify_forget_replay(fd->ws, fd);
 	if (fd->job != NULL)
 		reader_abandon(fd->job);
 	fd->job = NULL;
@@ -141,47 +141,47 @@ static void stop(struct feed *fd)
 
 /* --- for all --- */
 
-bool feed_has_tables(const struct frontend *f)
+bool feed_has_tables(const struct works *ws)
 {
 	const struct feed *fd;
 
-	TAILQ_FOREACH(fd, &f->feeds, link)
+	TAILQ_FOREACH(fd, &ws->feeds, link)
 	if (fd->last.has_tables)
 		return true;
 	return false;
 }
 
-void feed_start(struct frontend *f)
+void feed_start(struct works *ws)
 {
 	struct feed *fd;
 
-	TAILQ_FOREACH(fd, &f->feeds, link)
+	TAILQ_FOREACH(fd, &ws->feeds, link)
 	if (fd->state == FEED_WAITS)
 		start(fd);
 }
 
-void feed_start_events(struct frontend *f)
+void feed_start_events(struct works *ws)
 {
 	struct feed *fd;
 
-	TAILQ_FOREACH(fd, &f->feeds, link)
+	TAILQ_FOREACH(fd, &ws->feeds, link)
 	if (fd->state == FEED_WAITS && !fd->last.has_tables)
 		start(fd);
 }
 
-void feed_begin_again(struct frontend *f)
+void feed_begin_again(struct works *ws)
 {
 	struct feed *fd;
 
-	TAILQ_FOREACH(fd, &f->feeds, link)
+	TAILQ_FOREACH(fd, &ws->feeds, link)
 	stop(fd);
 }
 
-void feed_tell(struct frontend *f, const struct change *c)
+void feed_tell(struct works *ws, const struct change *c)
 {
 	struct feed *fd;
 
-	TAILQ_FOREACH(fd, &f->feeds, link)
+	TAILQ_FOREACH(fd, &ws->feeds, link)
 	{
 		if (fd->state == FEED_WAITS || (c->payload == NULL && !fd->last.has_tables))
 			continue;
@@ -193,15 +193,15 @@ void feed_tell(struct frontend *f, const struct change *c)
 
 /* --- life --- */
 
-struct feed *feed_new(struct frontend *f, struct wire *wire, const struct watch_ask *a)
+struct feed *feed_new(struct works *ws, struct wire *wire, const struct watch_ask *a)
 {
 	struct feed *fd = mem_alloc(sizeof(*fd));
 
-	fd->f = f;
+	fd->ws = ws;
 	fd->wire = wire;
 	fd->last = *a;
-	TAILQ_INSERT_TAIL(&f->feeds, fd, link);
-	notify_feed_waits(f);
+	TAILQ_INSERT_TAIL(&ws->feeds, fd, link);
+	notify_feed_waits(ws);
 	return fd;
 }
 
@@ -210,6 +210,6 @@ void feed_free(struct feed *fd)
 	if (fd == NULL)
 		return;
 	stop(fd);
-	TAILQ_REMOVE(&fd->f->feeds, fd, link);
+	TAILQ_REMOVE(&fd->ws->feeds, fd, link);
 	free(fd);
 }

@@ -4,16 +4,16 @@
 #ifndef STORE_FRONTEND_FEED_H
 #define STORE_FRONTEND_FEED_H
 
-#include "store/frontend/notify.h"
+#include "store/frontend/database.h"
 
 #include <stdbool.h>
 
-struct frontend;
+struct works;
 struct feed;
 struct watch_ask;
 struct wire;
 
-struct feed *feed_new(struct frontend *f, struct wire *wire, const struct watch_ask *a); /* wire is borrowed */
+struct feed *feed_new(struct works *ws, struct wire *wire, const struct watch_ask *a);   /* wire is borrowed */
 void feed_free(struct feed *fd);                                                         /* NULL is fine */
 
 /* What was on the wire has been written, and what waited for that is under way. */
@@ -21,10 +21,10 @@ void feed_written(struct feed *fd);
 
 /* --- for all of them, from notify_source --- */
 
-bool feed_has_tables(const struct frontend *f); /* does a node listen to tables? */
-void feed_start(struct frontend *f);            /* this node is up to date and its change log is on: who waits may begin */
-void feed_start_events(struct frontend *f);     /* those who want nothing but events may */
-void feed_begin_again(struct frontend *f);      /* others may have led meanwhile */
-void feed_tell(struct frontend *f, const struct change *c);
+bool feed_has_tables(const struct works *ws); /* does a node listen to tables? */
+void feed_start(struct works *ws);            /* this node is up to date and its change log is on: who waits may begin */
+void feed_start_events(struct works *ws);     /* those who want nothing but events may */
+void feed_begin_again(struct works *ws);      /* others may have led meanwhile */
+void feed_tell(struct works *ws, const struct change *c);
 
 #endif

@@ -2,7 +2,6 @@
 
 #include "core/base/log.h"
 #include "core/base/str.h"
-#include "store/dq/stats.h"
 #include "store/frontend/cluster.h"
 #include "store/frontend/link.h"
 #include "store/frontend/listener.h"
@@ -14,17 +13,9 @@
 #include "store/frontend/work_place.h"
 #include "store/shim/interrupt.h"
 
+#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
-
-void frontend_committed(struct frontend *f, struct database *db, bool is_ddl)
-{
-	db->commits++;
-	if (!is_ddl)
-		return;
-	schema_outdate(db);
-	guest_tell_schema(f, db);
-}
 
 /* --- what changes --- */
 
@@ -33,11 +24,11 @@ static void leader_changed(void *arg, const struct node_leader *l)
 	struct frontend *f = arg;
 
 	(void)l;
-	work_here_leader_changed(f);
-	link_leader_changed(f);
-	gate_poll(f);
-	notify_source_poll(f->notify);
-	news_poll(f);
+	work_here_leader_changed(&f->works);
+	link_leader_changed(&f->works);
+	gate_poll(&f->works);
+	notify_source_poll(f->works.notify);
+	news_poll(&f->works);
 	notify_leader(f);
 }
 
@@ -45,8 +36,8 @@ static void lease_changed(void *arg)
 {
 	struct frontend *f = arg;
 
-	gate_poll(f);
-	notify_source_poll(f->notify);
+	gate_poll(&f->works);
+	notify_source_poll(f->works.notify);
 }
 
 /* --- start --- */
@@ -75,22 +66,19 @@ int frontend_start(uv_loop_t *loop, const struct config *c, struct node *n, stru
 	f->node = n;
 	f->admin = a;
 	TAILQ_INIT(&f->sessions);
-	TAILQ_INIT(&f->held);
-	TAILQ_INIT(&f->links);
-	TAILQ_INIT(&f->guests);
-	TAILQ_INIT(&f->feeds);
 	TAILQ_INIT(&f->status_asks);
+	works_init(&f->works, loop, n, a, &(struct works_listeners){notify_tell, notify_is_watching, notify_has_listeners, f});
 	interrupt_install();
 	rc = listener_start(f, &f->listener, e);
 	if (rc != ERR_OK) {
 		free(f);
 		return rc;
 	}
-	gate_init(&f->gate, f);
-	open_database(f, &f->databases[0], "config", false);
-	open_database(f, &f->databases[1], "mha", true);
-	f->notify = notify_source_new(f);
-	f->news = news_new(f);
+	gate_init(&f->works.gate, &f->works);
+	open_database(f, &f->works.databases[0], "config", false);
+	open_database(f, &f->works.databases[1], "mha", true);
+	f->works.notify = notify_source_new(&f->works);
+	f->works.news = news_new(&f->works);
 	node_on_leader_change(n, leader_changed, f);
 	admin_on_lease(a, lease_changed, f);
 	*ret = f;
@@ -107,11 +95,11 @@ static void part_closed(void *arg)
 	if (--f->closing > 0)
 		return;
 	for (i = 0; i < FRONTEND_DATABASES; i++) {
-		statement_cache_free(f->databases[i].statements);
-		shadow_free(f->databases[i].shadow);
+		statement_cache_free(f->works.databases[i].statements);
+		shadow_free(f->works.databases[i].shadow);
 	}
-	notify_source_free(f->notify);
-	news_free(f->news);
+	notify_source_free(f->works.notify);
+	news_free(f->works.news);
 	if (f->done_cb != NULL)
 		f->done_cb(f->done_arg);
 	free(f);
@@ -121,7 +109,7 @@ static void gate_closed_cb(uv_handle_t *timer)
 {
 	struct gate *g = timer->data;
 
-	part_closed(g->f);
+	part_closed((char *)g - offsetof(struct frontend, works.gate));
 }
 
 /* Runs once: after the listener is closed and the last session is gone. */
@@ -129,24 +117,18 @@ static void close_parts(struct frontend *f)
 {
 	size_t i;
 
-	if (!f->is_stopping || f->listener != NULL || f->session_count > 0)
+	if (f->listener != NULL || f->session_count > 0)
 		return;
-	notify_source_stop(f->notify);
+	notify_source_stop(f->works.notify);
 	f->closing = 3 * FRONTEND_DATABASES + 1;
-	guest_close_all(f);
-	link_close_all(f);
-	gate_close(&f->gate, gate_closed_cb);
+	guest_close_all(&f->works);
+	link_close_all(&f->works);
+	gate_close(&f->works.gate, gate_closed_cb);
 	for (i = 0; i < FRONTEND_DATABASES; i++) {
-		writer_close(f->databases[i].writer, part_closed, f);
-		reader_close(f->databases[i].reader, part_closed, f);
-		mirror_close(f->databases[i].mirror, part_closed, f);
+		writer_close(f->works.databases[i].writer, part_closed, f);
+		reader_close(f->works.databases[i].reader, part_closed, f);
+		mirror_close(f->works.databases[i].mirror, part_closed, f);
 	}
-}
-
-void frontend_session_gone(struct frontend *f)
-{
-	stats.clients = --f->session_count;
-	close_parts(f);
 }
 
 static void listener_closed(void *arg)
@@ -163,11 +145,12 @@ void frontend_stop(struct frontend *f, void (*done)(void *arg), void *arg)
 	struct sqlerr e = SQLERR_INIT;
 
 	f->is_stopping = true;
+	f->session_gone = close_parts;
 	f->done_cb = done;
 	f->done_arg = arg;
 	admin_on_lease(f->admin, NULL, NULL);
 	node_forget_leader_change(f->node, f);
-	news_stop(f->news);
+	news_stop(f->works.news);
 	cluster_stop(f);
 	sqlerr_set(&e, "57P01", "terminating connection because the store on this node is shutting down");
 	for (s = TAILQ_FIRST(&f->sessions); s != NULL; s = next) {

@@ -9,7 +9,7 @@
 #include <sys/queue.h>
 #include <uv.h>
 
-struct frontend;
+struct works;
 
 enum gate_need {
 	GATE_NOTHING = 0,    /* but time */
@@ -33,26 +33,26 @@ struct gate_waiter {
 TAILQ_HEAD(gate_list, gate_waiter);
 
 struct gate {
-	struct frontend *f;
+	struct works *ws;
 	struct gate_list waiting;
 	uv_timer_t timer;
 };
 
-void gate_init(struct gate *g, struct frontend *f);
+void gate_init(struct gate *g, struct works *ws);
 void gate_close(struct gate *g, uv_close_cb cb); /* nobody may wait any more */
 
-bool gate_is_open(const struct frontend *f, unsigned needs);
+bool gate_is_open(const struct works *ws, unsigned needs);
 
 /* cb comes exactly once and never from inside this call: when the gate is open but not before from_ms, when waiting has become
  * hopeless, or at until_ms (CLOCK_BOOTTIME). */
-void gate_wait(struct frontend *f, struct gate_waiter *w, unsigned needs, int64_t from_ms, int64_t until_ms,
+void gate_wait(struct works *ws, struct gate_waiter *w, unsigned needs, int64_t from_ms, int64_t until_ms,
                void (*cb)(struct gate_waiter *w, bool is_open));
-void gate_leave(struct frontend *f, struct gate_waiter *w); /* cb will not come; harmless when nobody waits */
+void gate_leave(struct works *ws, struct gate_waiter *w); /* cb will not come; harmless when nobody waits */
 
 /* Leadership or lease has changed. */
-void gate_poll(struct frontend *f);
+void gate_poll(struct works *ws);
 
 /* Why the gate is shut, as the client is told: 57P03. */
-void gate_error(const struct frontend *f, unsigned needs, struct sqlerr *e);
+void gate_error(const struct works *ws, unsigned needs, struct sqlerr *e);
 
 #endif

@@ -1,7 +1,7 @@
 /* Work of other nodes, on the node that leads. */
 #include "core/base/log.h"
+#include "store/frontend/database.h"
 #include "store/frontend/feed.h"
-#include "store/frontend/internal.h"
 #include "store/frontend/link.h"
 #include "store/frontend/wire.h"
 #include "store/frontend/work_frame.h"
@@ -14,7 +14,7 @@
 
 struct guest {
 	TAILQ_ENTRY(guest) next;
-	struct frontend *f;
+	struct works *ws;
 	struct wire *wire;
 	struct guest_work *works; /* uthash, by id */
 	struct feed *feed;        /* NULL: its sessions do not listen */
@@ -106,7 +106,7 @@ static struct guest_work *find(struct guest *g, uint32_t id)
 
 static bool begin_work(struct guest *g, const struct work_ask *q, char *text, struct dq_value *values)
 {
-	struct work_for who = {.f = g->f, .db = &g->f->databases[q->database]};
+	struct work_for who = {.ws = g->ws, .db = &g->ws->databases[q->database]};
 	struct guest_work *gw;
 
 	if (find(g, q->id) != NULL)
@@ -174,7 +174,7 @@ static void guest_close(struct guest *g)
 		/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): each one takes itself out of the list */
 		leave(g->works);
 	feed_free(g->feed);
-	TAILQ_REMOVE(&g->f->guests, g, next);
+	TAILQ_REMOVE(&g->ws->guests, g, next);
 	wire_close(g->wire);
 	free(g);
 }
@@ -189,7 +189,7 @@ static bool watch(struct guest *g, struct msg_in *m)
 		return true;
 	if (!work_frame_get_watch(m, &a))
 		return false;
-	g->feed = feed_new(g->f, g->wire, &a);
+	g->feed = feed_new(g->ws, g->wire, &a);
 	return true;
 }
 
@@ -227,14 +227,14 @@ static void broken_cb(void *arg)
 	guest_close(arg);
 }
 
-void guest_accept(struct frontend *f, uv_stream_t *server)
+void guest_accept(struct works *ws, uv_stream_t *server)
 {
 	static const struct wire_events events = {frame_cb, broken_cb, written_cb};
 	struct guest *g = mem_alloc(sizeof(*g));
 
-	g->f = f;
-	g->wire = wire_accept(f->loop, server, &events, g);
-	TAILQ_INSERT_TAIL(&f->guests, g, next);
+	g->ws = ws;
+	g->wire = wire_accept(ws->loop, server, &events, g);
+	TAILQ_INSERT_TAIL(&ws->guests, g, next);
 	if (!wire_is_own(g->wire)) { /* whatever else found the name has no business here */
 		guest_close(g);
 		return;
@@ -243,20 +243,20 @@ void guest_accept(struct frontend *f, uv_stream_t *server)
 	wire_flush(g->wire);
 }
 
-void guest_close_all(struct frontend *f)
+void guest_close_all(struct works *ws)
 {
-	while (!TAILQ_EMPTY(&f->guests))
+	while (!TAILQ_EMPTY(&ws->guests))
 		/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): each one takes itself out of the list */
-		guest_close(TAILQ_FIRST(&f->guests));
+		guest_close(TAILQ_FIRST(&ws->guests));
 }
 
-void guest_tell_schema(struct frontend *f, const struct database *db)
+void guest_tell_schema(struct works *ws, const struct database *db)
 {
 	struct guest *g;
 
-	TAILQ_FOREACH(g, &f->guests, next)
+	TAILQ_FOREACH(g, &ws->guests, next)
 	{
-		work_frame_put_id(wire_out(g->wire), FRAME_SCHEMA, (uint32_t)(db - f->databases));
+		work_frame_put_id(wire_out(g->wire), FRAME_SCHEMA, (uint32_t)(db - ws->databases));
 		wire_flush(g->wire);
 	}
 }

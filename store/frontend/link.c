@@ -2,9 +2,9 @@
 #include "store/frontend/link.h"
 
 #include "core/base/clock.h"
-#include "store/frontend/internal.h"
+#include "store/frontend/database.h"
 #include "store/frontend/news.h"
-#include "store/frontend/schema.h"
+#include "store/frontend/notify_source.h"
 #include "store/frontend/wire.h"
 #include "store/frontend/work_frame.h"
 #include "store/frontend/work_place.h"
@@ -17,7 +17,7 @@
 
 struct link {
 	TAILQ_ENTRY(link) next;
-	struct frontend *f;
+	struct works *ws;
 	uint64_t leader_id;
 	struct wire *wire;
 	bool is_ready; /* the leader has greeted: until then nothing has left */
@@ -29,12 +29,12 @@ struct link {
 };
 
 /* Changes of the schema are heard of through a link, so without one they are not. */
-static void outdate_all(struct frontend *f)
+static void outdate_all(struct works *ws)
 {
 	size_t i;
 
 	for (i = 0; i < FRONTEND_DATABASES; i++)
-		schema_outdate(&f->databases[i]);
+		schema_outdate(&ws->databases[i]);
 }
 
 /* --- the end of a link --- */
@@ -72,11 +72,11 @@ static void cut(struct link *l)
 {
 	struct work *w;
 
-	outdate_all(l->f);
+	outdate_all(l->ws);
 	if (l->is_watched)
-		news_poll(l->f);
-	TAILQ_REMOVE(&l->f->links, l, next); /* first: what is tried again must not come here */
-	gate_leave(l->f, &l->linger);
+		news_poll(l->ws);
+	TAILQ_REMOVE(&l->ws->links, l, next); /* first: what is tried again must not come here */
+	gate_leave(l->ws, &l->linger);
 	while ((w = l->works) != NULL) {
 		forget(l, w);
 		if (w->is_busy)
@@ -114,11 +114,11 @@ static void take_news(struct link *l, struct msg_in *m)
 	if (!l->is_watched)
 		return;
 	if (m->type == FRAME_LIVE && work_frame_get_watch(m, &last))
-		news_live(l->f, &last);
+		news_live(l->ws, &last);
 	else if (m->type == FRAME_CHANGE && work_frame_get_change(m, &c))
-		notify_change(l->f, &c);
-	if (!notify_has_listeners(l->f))
-		news_poll(l->f);
+		notify_change(l->ws, &c);
+	if (!works_has_listeners(l->ws))
+		news_poll(l->ws);
 }
 
 static void frame_cb(void *arg, struct msg_in *m)
@@ -131,7 +131,7 @@ static void frame_cb(void *arg, struct msg_in *m)
 	} else if (m->type == FRAME_SCHEMA) {
 		database = (unsigned)msg_get_i32(m);
 		if (!m->is_bad && database < FRONTEND_DATABASES)
-			schema_outdate(&l->f->databases[database]);
+			schema_outdate(&l->ws->databases[database]);
 	} else if (m->type == FRAME_CHANGE || m->type == FRAME_LIVE) {
 		take_news(l, m);
 	} else if (m->type == FRAME_HELLO && !l->is_ready) {
@@ -149,34 +149,34 @@ static void broken_cb(void *arg)
 
 /* --- the way to the leader --- */
 
-static struct link *link_open(struct frontend *f, const struct node_leader *leader, struct err *e)
+static struct link *link_open(struct works *ws, const struct node_leader *leader, struct err *e)
 {
 	static const struct wire_events events = {frame_cb, broken_cb, NULL};
 	struct link *l;
 	int fd;
 
-	if (node_connect(f->node, leader->address, FRONT_SQL, &fd, e) != ERR_OK)
+	if (node_connect(ws->node, leader->address, FRONT_SQL, &fd, e) != ERR_OK)
 		return NULL;
 	l = mem_alloc(sizeof(*l));
-	l->f = f;
+	l->ws = ws;
 	l->leader_id = leader->id;
-	l->wire = wire_new(f->loop, fd, &events, l);
-	TAILQ_INSERT_TAIL(&f->links, l, next);
-	outdate_all(f);
+	l->wire = wire_new(ws->loop, fd, &events, l);
+	TAILQ_INSERT_TAIL(&ws->links, l, next);
+	outdate_all(ws);
 	return l;
 }
 
 /* NULL when there is no leader, or no way to it. */
-static struct link *link_to_leader(struct frontend *f)
+static struct link *link_to_leader(struct works *ws)
 {
-	const struct node_leader *leader = node_leader(f->node);
+	const struct node_leader *leader = node_leader(ws->node);
 	struct err e = ERR_INIT;
 	struct link *l;
 
-	TAILQ_FOREACH(l, &f->links, next)
+	TAILQ_FOREACH(l, &ws->links, next)
 	if (l->leader_id == leader->id)
 		return l;
-	return leader->id != 0 && !leader->is_self ? link_open(f, leader, &e) : NULL;
+	return leader->id != 0 && !leader->is_self ? link_open(ws, leader, &e) : NULL;
 }
 
 static struct buf *out_of(struct link *l)
@@ -193,12 +193,12 @@ static void unreachable_cb(struct gate_waiter *g, bool is_open)
 static void there_start(struct work *w)
 {
 	struct link *l = w->link;
-	struct work_ask q = {.kind = w->kind, .database = (unsigned)(w->who.db - w->who.f->databases), .st = w->st};
+	struct work_ask q = {.kind = w->kind, .database = (unsigned)(w->who.db - w->who.ws->databases), .st = w->st};
 
 	if (l == NULL && !w->is_tx)
-		l = link_to_leader(w->who.f);
+		l = link_to_leader(w->who.ws);
 	if (l == NULL) {
-		gate_wait(w->who.f, &w->waiter, GATE_NOTHING, 0, 0, unreachable_cb);
+		gate_wait(w->who.ws, &w->waiter, GATE_NOTHING, 0, 0, unreachable_cb);
 		return;
 	}
 	if (w->link == NULL) {
@@ -243,11 +243,11 @@ const struct work_place work_there = {there_start, there_cancel, there_leave, th
 
 /* --- the watch --- */
 
-void link_ignore(struct frontend *f)
+void link_ignore(struct works *ws)
 {
 	struct link *l;
 
-	TAILQ_FOREACH(l, &f->links, next)
+	TAILQ_FOREACH(l, &ws->links, next)
 	{
 		if (!l->is_watched)
 			continue;
@@ -257,11 +257,11 @@ void link_ignore(struct frontend *f)
 	}
 }
 
-bool link_watch(struct frontend *f, const struct watch_ask *a)
+bool link_watch(struct works *ws, const struct watch_ask *a)
 {
-	struct link *l = link_to_leader(f);
+	struct link *l = link_to_leader(ws);
 
-	link_ignore(f);
+	link_ignore(ws);
 	if (l == NULL)
 		return false;
 	l->is_watched = true;
@@ -270,12 +270,12 @@ bool link_watch(struct frontend *f, const struct watch_ask *a)
 	return true;
 }
 
-bool link_is_watching(const struct frontend *f)
+bool link_is_watching(const struct works *ws)
 {
-	uint64_t leader_id = node_leader(f->node)->id;
+	uint64_t leader_id = node_leader(ws->node)->id;
 	const struct link *l;
 
-	TAILQ_FOREACH(l, &f->links, next)
+	TAILQ_FOREACH(l, &ws->links, next)
 	if (l->is_watched)
 		return l->leader_id == leader_id;
 	return false;
@@ -289,25 +289,25 @@ static void lingered_cb(struct gate_waiter *g, bool is_open)
 	cut((struct link *)((char *)g - offsetof(struct link, linger)));
 }
 
-void link_leader_changed(struct frontend *f)
+void link_leader_changed(struct works *ws)
 {
-	const struct node_leader *leader = node_leader(f->node);
+	const struct node_leader *leader = node_leader(ws->node);
 	int64_t until_ms = clock_now_ms() + LINGER_MS;
 	struct link *l;
 
-	TAILQ_FOREACH(l, &f->links, next)
+	TAILQ_FOREACH(l, &ws->links, next)
 	{
 		/* While none is known the old one may well be the next. */
 		if (leader->id != 0 && l->leader_id != leader->id && !l->linger.is_waiting)
-			gate_wait(f, &l->linger, GATE_NOTHING, until_ms, until_ms, lingered_cb);
+			gate_wait(ws, &l->linger, GATE_NOTHING, until_ms, until_ms, lingered_cb);
 		else if (l->leader_id == leader->id)
-			gate_leave(f, &l->linger);
+			gate_leave(ws, &l->linger);
 	}
 }
 
-void link_close_all(struct frontend *f)
+void link_close_all(struct works *ws)
 {
-	while (!TAILQ_EMPTY(&f->links))
+	while (!TAILQ_EMPTY(&ws->links))
 		/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): each one takes itself out of the list */
-		cut(TAILQ_FIRST(&f->links));
+		cut(TAILQ_FIRST(&ws->links));
 }

@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <uv.h>
 
-struct frontend;
+struct works;
 struct database;
 struct watch_ask;
 
@@ -14,21 +14,21 @@ struct watch_ask;
 
 /* Links to who leads no more get a moment to answer, then they are cut: their work is done elsewhere, or its outcome is
  * unknown. */
-void link_leader_changed(struct frontend *f);
-void link_close_all(struct frontend *f);
+void link_leader_changed(struct works *ws);
+void link_close_all(struct works *ws);
 
 /* The one watch (feed.h): ask the leader for changes. False: there is no way to it now. */
-bool link_watch(struct frontend *f, const struct watch_ask *a);
-bool link_is_watching(const struct frontend *f); /* has who leads now been asked? */
-void link_ignore(struct frontend *f);
+bool link_watch(struct works *ws, const struct watch_ask *a);
+bool link_is_watching(const struct works *ws); /* has who leads now been asked? */
+void link_ignore(struct works *ws);
 
 /* --- on the node that leads --- */
 
 /* A connection that waits on the listening stream behind the front. */
-void guest_accept(struct frontend *f, uv_stream_t *server);
-void guest_close_all(struct frontend *f);
+void guest_accept(struct works *ws, uv_stream_t *server);
+void guest_close_all(struct works *ws);
 
 /* The schema of db has changed: nodes that prepare statements for it have to read it again. */
-void guest_tell_schema(struct frontend *f, const struct database *db);
+void guest_tell_schema(struct works *ws, const struct database *db);
 
 #endif

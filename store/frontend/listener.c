@@ -53,7 +53,7 @@ static void connection_cb(uv_stream_t *server, int status)
 	else if (status < 0)
 		log_warn("sql", "could not accept connection: %s", uv_strerror(status));
 	else if (server == (uv_stream_t *)&l->nodes)
-		guest_accept(l->f, server);
+		guest_accept(&l->f->works, server);
 	else
 		session_accept(l->f, server, server == (uv_stream_t *)&l->pipe);
 }

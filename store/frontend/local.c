@@ -211,8 +211,8 @@ static void called_cb(void *arg, const struct admin_result *r)
 	size_t i;
 
 	/* It may have made or migrated the cluster's own database, behind the shadow's back. */
-	for (i = 0; i < sizeof(s->f->databases) / sizeof(s->f->databases[0]); i++)
-		schema_outdate(&s->f->databases[i]);
+	for (i = 0; i < sizeof(s->f->works.databases) / sizeof(s->f->works.databases[0]); i++)
+		schema_outdate(&s->f->works.databases[i]);
 	if (s->phase == SESSION_READY && s->op.done != NULL) {
 		if (r->code != 0)
 			local_fail(s, r->sqlstate, r->message);
@@ -265,7 +265,7 @@ static void listen_to(struct session *s)
 		cluster_tell(s->f);
 	} else if (strcmp(channel, NOTIFY_LEADER) != 0) {
 		s->refs++;
-		news_listen(s->f, listened_cb, s);
+		news_listen(&s->f->works, listened_cb, s);
 	} else {
 		local_finish(s, "LISTEN");
 	}

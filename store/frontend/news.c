@@ -2,7 +2,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/str.h"
-#include "store/frontend/internal.h"
+#include "store/frontend/database.h"
 #include "store/frontend/link.h"
 #include "store/frontend/notify_source.h"
 #include "store/frontend/work_frame.h"
@@ -19,11 +19,12 @@ struct waiter {
 };
 
 struct news {
-	struct frontend *f;
+	struct works *ws;
 	bool is_live, has_tables; /* the leader tells changes now: of tables too? */
 	bool has_base;            /* what was told last is where to go on: somebody has listened since */
 	bool has_base_of_tables;
 	bool is_late; /* a session was told that it listens before it did */
+	bool is_stopped;
 	struct gate_waiter again;
 	struct waiter *waiters;
 };
@@ -40,8 +41,8 @@ static void look_soon(struct news *n, int64_t ms)
 {
 	int64_t at_ms = clock_now_ms() + ms;
 
-	gate_leave(n->f, &n->again);
-	gate_wait(n->f, &n->again, GATE_NOTHING, at_ms, at_ms, again_cb);
+	gate_leave(n->ws, &n->again);
+	gate_wait(n->ws, &n->again, GATE_NOTHING, at_ms, at_ms, again_cb);
 }
 
 static struct waiter *take_waiter(struct news *n, int64_t until_ms)
@@ -77,40 +78,40 @@ static void lead(struct news *n)
 
 	n->is_live = false;
 	n->has_base = n->has_base_of_tables = true;
-	if (!notify_is_watching(n->f)) /* events need no log */
+	if (!works_is_watching(n->ws)) /* events need no log */
 		(void)release(n, INT64_MAX);
 	while ((w = take_waiter(n, INT64_MAX)) != NULL) {
-		notify_watched(n->f, w->done, w->arg);
+		notify_watched(n->ws, w->done, w->arg);
 		free(w);
 	}
 }
 
 static void ask(struct news *n, bool wants_tables)
 {
-	struct watch_ask a = {.revision = n->has_base_of_tables ? notify_last(n->f) : WATCH_NOW,
-	                      .event = n->has_base ? notify_last_event(n->f) : WATCH_NOW,
+	struct watch_ask a = {.revision = n->has_base_of_tables ? notify_last(n->ws) : WATCH_NOW,
+	                      .event = n->has_base ? notify_last_event(n->ws) : WATCH_NOW,
 	                      .has_tables = wants_tables};
 
 	n->is_live = false;
 	n->has_tables = wants_tables;
-	(void)link_watch(n->f, &a); /* without a way there is another look */
+	(void)link_watch(n->ws, &a); /* without a way there is another look */
 }
 
 static void look(struct news *n)
 {
-	bool wants_tables = notify_is_watching(n->f);
+	bool wants_tables = works_is_watching(n->ws);
 
-	if (node_leader(n->f->node)->is_self) {
+	if (node_leader(n->ws->node)->is_self) {
 		lead(n);
 		return;
 	}
-	if (!notify_has_listeners(n->f)) {
+	if (!works_has_listeners(n->ws)) {
 		n->has_base = n->has_base_of_tables = n->is_live = false;
-		link_ignore(n->f);
+		link_ignore(n->ws);
 		(void)release(n, INT64_MAX);
 		return;
 	}
-	if (!link_is_watching(n->f) || (wants_tables && !n->has_tables))
+	if (!link_is_watching(n->ws) || (wants_tables && !n->has_tables))
 		ask(n, wants_tables);
 	if (release(n, clock_now_ms()))
 		n->is_late = true;
@@ -120,9 +121,9 @@ static void look(struct news *n)
 
 /* --- for others --- */
 
-void news_listen(struct frontend *f, void (*done)(void *arg), void *arg)
+void news_listen(struct works *ws, void (*done)(void *arg), void *arg)
 {
-	struct news *n = f->news;
+	struct news *n = ws->news;
 	struct waiter *w = mem_alloc(sizeof(*w));
 
 	w->until_ms = clock_now_ms() + FRONTEND_WAIT_MS;
@@ -130,45 +131,46 @@ void news_listen(struct frontend *f, void (*done)(void *arg), void *arg)
 	w->arg = arg;
 	w->next = n->waiters;
 	n->waiters = w;
-	if (n->is_live && link_is_watching(f) && (n->has_tables || !notify_is_watching(f)))
+	if (n->is_live && link_is_watching(ws) && (n->has_tables || !works_is_watching(ws)))
 		(void)release(n, INT64_MAX);
 	else
 		look(n);
 }
 
-void news_poll(struct frontend *f)
+void news_poll(struct works *ws)
 {
-	if (!f->is_stopping)
-		look_soon(f->news, 0); /* never from inside of what changes */
+	if (!ws->news->is_stopped)
+		look_soon(ws->news, 0); /* never from inside of what changes */
 }
 
-void news_live(struct frontend *f, const struct watch_ask *last)
+void news_live(struct works *ws, const struct watch_ask *last)
 {
-	struct news *n = f->news;
+	struct news *n = ws->news;
 	struct change lost = {.is_lost = true, .revision = last->revision};
 
-	notify_set_base(f, last->revision, last->event);
+	notify_set_base(ws, last->revision, last->event);
 	n->is_live = n->has_base = true;
 	n->has_base_of_tables = last->has_tables;
 	if (n->is_late)
-		notify_change(f, &lost);
+		notify_change(ws, &lost);
 	n->is_late = false;
 	(void)release(n, INT64_MAX);
 }
 
 /* --- life --- */
 
-struct news *news_new(struct frontend *f)
+struct news *news_new(struct works *ws)
 {
 	struct news *n = mem_alloc(sizeof(*n));
 
-	n->f = f;
+	n->ws = ws;
 	return n;
 }
 
 void news_stop(struct news *n)
 {
-	gate_leave(n->f, &n->again);
+	n->is_stopped = true;
+	gate_leave(n->ws, &n->again);
 	(void)release(n, INT64_MAX);
 }
 

@@ -34,8 +34,9 @@ static bool listens_to(const struct session *s, bool (*is_it)(const char *channe
 	return false;
 }
 
-bool notify_is_watching(const struct frontend *f)
+bool notify_is_watching(const void *arg)
 {
+	const struct frontend *f = arg;
 	const struct session *s;
 
 	TAILQ_FOREACH(s, &f->sessions, link)
@@ -44,8 +45,9 @@ bool notify_is_watching(const struct frontend *f)
 	return false;
 }
 
-bool notify_has_listeners(const struct frontend *f)
+bool notify_has_listeners(const void *arg)
 {
+	const struct frontend *f = arg;
 	const struct session *s;
 
 	TAILQ_FOREACH(s, &f->sessions, link)
@@ -99,7 +101,7 @@ static void put_lost(struct session *s)
 	char payload[64];
 	const char *c;
 
-	snprintf(payload, sizeof(payload), "{\"rev\":%" PRIu64 ",\"lost\":true}", notify_last(s->f));
+	snprintf(payload, sizeof(payload), "{\"rev\":%" PRIu64 ",\"lost\":true}", notify_last(&s->f->works));
 	for (c = names_first(s->listening.channels.data); c != NULL; c = names_next(c))
 		if (strcmp(c, NOTIFY_LEADER) != 0)
 			msg_put_notification(&s->out, s->pid, c, payload);
@@ -171,8 +173,9 @@ static void add_table(struct session *s, uint64_t revision, const char *table)
 	add(s, NOTIFY_TABLE "*", payload);
 }
 
-void notify_tell(struct frontend *f, const struct change *c)
+void notify_tell(void *arg, const struct change *c)
 {
+	struct frontend *f = arg;
 	struct session *s, *next;
 	const char *table;
 

@@ -6,8 +6,7 @@
  * Told as soon as the protocol allows: never inside a transaction, in the order of the revisions. Who takes nothing in is told
  * {"rev":N,"lost":true} in the end: read everything again.
  *
- * The changes come from the writers while this node leads (notify_source.h), else from the leader over a link between nodes,
- * which uses the functions below. */
+ * The changes come from the writers while this node leads (notify_source.h), else from the leader over a link between nodes. */
 #ifndef STORE_FRONTEND_NOTIFY_H
 #define STORE_FRONTEND_NOTIFY_H
 
@@ -15,8 +14,8 @@
 #include "store/frontend/sqlstate.h"
 
 #include <stdbool.h>
-#include <stdint.h>
 
+struct change;
 struct frontend;
 struct session;
 
@@ -25,29 +24,11 @@ struct session;
 #define NOTIFY_TABLE   "table:"
 #define NOTIFY_CONTROL "mha_control"
 
-/* What happened. One revision comes whole: all of its tables at once. */
-struct change {
-	uint64_t revision;   /* of an event: its id */
-	const char *tables;  /* a set (store/dq/names.h), NULL: none */
-	const char *payload; /* of an event: its row as JSON, else NULL */
-	bool is_lost;        /* up to this revision changes were missed: everybody reads again */
-};
+/* --- the callbacks of struct works_listeners; arg is the front end --- */
 
-/* --- for the link between nodes --- */
-
-/* Tell the sessions of this node. What they know already (a replay may overlap) is left out. */
-void notify_change(struct frontend *f, const struct change *c);
-
-/* The last revision and the last event that this node has heard of; 0: none. A link that is made again asks from there on. */
-uint64_t notify_last(const struct frontend *f);
-uint64_t notify_last_event(const struct frontend *f);
-
-/* What was told before a watch began counts as told. */
-void notify_set_base(struct frontend *f, uint64_t revision, uint64_t event);
-
-/* Does a session of this node listen to tables? To anything that the leader tells? */
-bool notify_is_watching(const struct frontend *f);
-bool notify_has_listeners(const struct frontend *f);
+void notify_tell(void *arg, const struct change *c);
+bool notify_is_watching(const void *arg);
+bool notify_has_listeners(const void *arg);
 
 /* --- a session's side --- */
 

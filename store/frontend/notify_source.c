@@ -4,9 +4,9 @@
 #include "core/base/log.h"
 #include "store/db/writer_log.h"
 #include "store/dq/names.h"
+#include "store/frontend/database.h"
 #include "store/frontend/feed.h"
 #include "store/frontend/notify_replay.h"
-#include "store/frontend/session.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -26,7 +26,7 @@ struct waiter {
 };
 
 struct notify_source {
-	struct frontend *f;
+	struct works *ws;
 	uint64_t generation, counter; /* of the last revision that was given out */
 	uint64_t revision;            /* the highest that is known to be committed */
 	uint64_t last, last_event;    /* told */
@@ -45,7 +45,7 @@ struct notify_source {
 
 static struct database *users_database(const struct notify_source *n)
 {
-	return &n->f->databases[0];
+	return &n->ws->databases[0];
 }
 
 /* --- revisions --- */
@@ -55,7 +55,7 @@ static void note_revision(struct notify_source *n, uint64_t revision)
 	if (revision <= n->revision)
 		return;
 	n->revision = revision;
-	admin_set_revision(n->f->admin, revision);
+	admin_set_revision(n->ws->admin, revision);
 }
 
 /* The generation grows with every change of leadership, and a user's write begins only after its lease was seen: so the
@@ -63,9 +63,9 @@ static void note_revision(struct notify_source *n, uint64_t revision)
 static uint64_t next_revision(void *arg)
 {
 	struct notify_source *n = arg;
-	uint64_t generation = admin_lease_generation(n->f->admin);
+	uint64_t generation = admin_lease_generation(n->ws->admin);
 
-	if (!admin_lease_seen_since_leader(n->f->admin))
+	if (!admin_lease_seen_since_leader(n->ws->admin))
 		return 0;
 	if (n->generation != generation)
 		n->counter = 0;
@@ -75,9 +75,9 @@ static uint64_t next_revision(void *arg)
 
 /* --- telling --- */
 
-void notify_change(struct frontend *f, const struct change *c)
+void notify_change(struct works *ws, const struct change *c)
 {
-	struct notify_source *n = f->notify;
+	struct notify_source *n = ws->notify;
 	uint64_t *last = c->payload != NULL ? &n->last_event : &n->last;
 
 	if (c->revision <= *last && !c->is_lost)
@@ -88,23 +88,23 @@ void notify_change(struct frontend *f, const struct change *c)
 		note_revision(n, c->revision);
 	else
 		n->knows_events = true;
-	notify_tell(f, c);
+	ws->listeners.tell(ws->listeners.arg, c);
 }
 
-uint64_t notify_last(const struct frontend *f)
+uint64_t notify_last(const struct works *ws)
 {
-	return f->notify->last;
+	return ws->notify->last;
 }
 
-uint64_t notify_last_event(const struct frontend *f)
+uint64_t notify_last_event(const struct works *ws)
 {
-	return f->notify->last_event;
+	return ws->notify->last_event;
 }
 
 static void tell(struct notify_source *n, const struct change *c)
 {
-	notify_change(n->f, c);
-	feed_tell(n->f, c);
+	notify_change(n->ws, c);
+	feed_tell(n->ws, c);
 }
 
 static struct held *pop_held(struct notify_source *n)
@@ -125,7 +125,7 @@ static void free_held(struct held *h)
 
 static void tell_held(struct notify_source *n)
 {
-	while (n->first != NULL && !n->is_replaying && admin_lease_seen_since_leader(n->f->admin)) {
+	while (n->first != NULL && !n->is_replaying && admin_lease_seen_since_leader(n->ws->admin)) {
 		struct held *h = pop_held(n);
 		struct change c = {.revision = h->revision, .tables = h->tables};
 
@@ -169,19 +169,19 @@ static void events_cb(void *arg, const struct dq_result *r)
  * failover's first event would come too late else. */
 static bool may_tell_events(const struct notify_source *n)
 {
-	const struct node_leader *l = node_leader(n->f->node);
+	const struct node_leader *l = node_leader(n->ws->node);
 
-	return l->is_self && (n->event_change == l->change_count || admin_lease_seen_since_leader(n->f->admin));
+	return l->is_self && (n->event_change == l->change_count || admin_lease_seen_since_leader(n->ws->admin));
 }
 
-bool notify_tells_events(const struct frontend *f)
+bool notify_tells_events(const struct works *ws)
 {
-	return may_tell_events(f->notify) && f->notify->knows_events;
+	return may_tell_events(ws->notify) && ws->notify->knows_events;
 }
 
 static void read_events(struct notify_source *n)
 {
-	struct reader *reader = n->f->databases[1].reader;
+	struct reader *reader = n->ws->databases[1].reader;
 
 	n->has_new_events = true;
 	if (n->event_job != NULL || n->is_stopped || !may_tell_events(n))
@@ -221,14 +221,14 @@ static void switch_log(struct notify_source *n, bool is_on)
 	writer_submit(users_database(n)->writer, &stmt, log_switched_cb, n);
 }
 
-void notify_watched(struct frontend *f, void (*done)(void *arg), void *arg)
+void notify_watched(struct works *ws, void (*done)(void *arg), void *arg)
 {
-	struct notify_source *n = f->notify;
+	struct notify_source *n = ws->notify;
 	struct waiter *w;
 	bool is_first = n->waiters == NULL;
 
 	n->watched_ms = clock_now_ms();
-	if (writer_is_logging(users_database(n)->writer) || !admin_lease_seen_since_leader(f->admin) || n->is_stopped) {
+	if (writer_is_logging(users_database(n)->writer) || !admin_lease_seen_since_leader(ws->admin) || n->is_stopped) {
 		if (done != NULL)
 			done(arg);
 		return;
@@ -249,7 +249,7 @@ static void stop_log_when_unwatched(struct notify_source *n)
 	if (now_ms - n->watched_ms < UNWATCHED_MS || !writer_is_logging(users_database(n)->writer))
 		return;
 	n->watched_ms = now_ms; /* either way the next look is some hours away */
-	if (!notify_is_watching(n->f) && !feed_has_tables(n->f))
+	if (!works_is_watching(n->ws) && !feed_has_tables(n->ws))
 		switch_log(n, false);
 }
 
@@ -260,7 +260,7 @@ static void committed_cb(void *arg, uint64_t revision, const char *tables, bool 
 	struct notify_source *n = arg;
 	struct held *h;
 
-	frontend_committed(n->f, users_database(n), is_ddl);
+	database_committed(n->ws, users_database(n), is_ddl);
 	if (names_first(tables) == NULL || revision == 0)
 		return;
 	note_revision(n, revision);
@@ -278,19 +278,19 @@ static void system_committed_cb(void *arg, uint64_t revision, const char *tables
 {
 	struct notify_source *n = arg;
 
-	frontend_committed(n->f, &n->f->databases[1], is_ddl);
+	database_committed(n->ws, &n->ws->databases[1], is_ddl);
 	if (names_first(tables) != NULL)
 		note_revision(n, revision);
 	if (!names_have(tables, "event"))
 		return;
-	n->event_change = node_leader(n->f->node)->change_count;
+	n->event_change = node_leader(n->ws->node)->change_count;
 	read_events(n);
-	feed_start_events(n->f);
+	feed_start_events(n->ws);
 }
 
-void notify_set_base(struct frontend *f, uint64_t revision, uint64_t event)
+void notify_set_base(struct works *ws, uint64_t revision, uint64_t event)
 {
-	struct notify_source *n = f->notify;
+	struct notify_source *n = ws->notify;
 
 	if (revision > n->last)
 		n->last = revision;
@@ -306,19 +306,19 @@ static void replayed_cb(void *arg, const struct change *c)
 {
 	struct notify_source *n = arg;
 
-	notify_change(n->f, c);
+	notify_change(n->ws, c);
 }
 
 static void caught_up_cb(void *arg)
 {
 	struct notify_source *n = arg;
-	uint64_t before = admin_lease_generation(n->f->admin) << 32; /* above all that earlier leaders gave out */
+	uint64_t before = admin_lease_generation(n->ws->admin) << 32; /* above all that earlier leaders gave out */
 
 	n->is_replaying = false;
 	if (n->last < before)
 		n->last = before;
 	tell_held(n);
-	feed_start(n->f);
+	feed_start(n->ws);
 }
 
 static void logging_cb(void *arg)
@@ -327,31 +327,31 @@ static void logging_cb(void *arg)
 
 	if (n->is_stopped || !n->is_replaying)
 		return;
-	notify_forget_replay(n->f, n);
-	if (notify_is_watching(n->f))
-		notify_replay(n->f, n->last, replayed_cb, caught_up_cb, n);
+	notify_forget_replay(n->ws, n);
+	if (works_is_watching(n->ws))
+		notify_replay(n->ws, n->last, replayed_cb, caught_up_cb, n);
 	else
 		caught_up_cb(n);
 }
 
 static void catch_up(struct notify_source *n)
 {
-	note_revision(n, admin_lease_generation(n->f->admin) << 32);
+	note_revision(n, admin_lease_generation(n->ws->admin) << 32);
 	n->watched_ms = clock_now_ms();
-	if (!notify_has_listeners(n->f) && n->event_change != n->settled_change) /* nobody has been told any yet */
+	if (!works_has_listeners(n->ws) && n->event_change != n->settled_change) /* nobody has been told any yet */
 		n->knows_events = false;
 	read_events(n);
-	feed_begin_again(n->f);
+	feed_begin_again(n->ws);
 	n->is_replaying = true;
-	if (notify_is_watching(n->f) || feed_has_tables(n->f))
-		notify_watched(n->f, logging_cb, n);
+	if (works_is_watching(n->ws) || feed_has_tables(n->ws))
+		notify_watched(n->ws, logging_cb, n);
 	else
 		logging_cb(n);
 }
 
 static bool is_settled(const struct notify_source *n)
 {
-	const struct node_leader *l = node_leader(n->f->node);
+	const struct node_leader *l = node_leader(n->ws->node);
 
 	return l->is_self && n->settled_change == l->change_count && !n->is_replaying && !n->is_stopped;
 }
@@ -361,31 +361,31 @@ static void ready_for_feeds_cb(void *arg)
 	struct notify_source *n = arg;
 
 	if (is_settled(n))
-		feed_start(n->f);
+		feed_start(n->ws);
 }
 
-void notify_feed_waits(struct frontend *f)
+void notify_feed_waits(struct works *ws)
 {
-	if (!is_settled(f->notify)) { /* it is started in the end */
-		if (may_tell_events(f->notify))
-			feed_start_events(f);
+	if (!is_settled(ws->notify)) { /* it is started in the end */
+		if (may_tell_events(ws->notify))
+			feed_start_events(ws);
 		return;
 	}
-	if (feed_has_tables(f))
-		notify_watched(f, ready_for_feeds_cb, f->notify);
+	if (feed_has_tables(ws))
+		notify_watched(ws, ready_for_feeds_cb, ws->notify);
 	else
-		feed_start(f);
+		feed_start(ws);
 }
 
 void notify_source_poll(struct notify_source *n)
 {
-	const struct node_leader *l = node_leader(n->f->node);
+	const struct node_leader *l = node_leader(n->ws->node);
 
 	if (!l->is_self) {
 		replay_forget(&n->replays, NULL);
 		n->is_replaying = false;
 		forget_held(n);
-	} else if (admin_lease_seen_since_leader(n->f->admin)) {
+	} else if (admin_lease_seen_since_leader(n->ws->admin)) {
 		if (n->settled_change != l->change_count) {
 			n->settled_change = l->change_count;
 			catch_up(n);
@@ -396,29 +396,29 @@ void notify_source_poll(struct notify_source *n)
 
 /* --- reading the log --- */
 
-void notify_replay(struct frontend *f, uint64_t since, notify_tap tap, void (*done)(void *arg), void *arg)
+void notify_replay(struct works *ws, uint64_t since, notify_tap tap, void (*done)(void *arg), void *arg)
 {
-	replay_start(&f->notify->replays, users_database(f->notify)->reader, since, &(struct replay_user){tap, done, arg});
+	replay_start(&ws->notify->replays, users_database(ws->notify)->reader, since, &(struct replay_user){tap, done, arg});
 }
 
-void notify_forget_replay(struct frontend *f, const void *arg)
+void notify_forget_replay(struct works *ws, const void *arg)
 {
-	replay_forget(&f->notify->replays, arg);
+	replay_forget(&ws->notify->replays, arg);
 }
 
 /* --- life --- */
 
-struct notify_source *notify_source_new(struct frontend *f)
+struct notify_source *notify_source_new(struct works *ws)
 {
 	struct notify_source *n = mem_alloc(sizeof(*n));
 	struct writer_events events = {.next_revision = next_revision, .committed = committed_cb, .arg = n, .has_log = true};
 
-	n->f = f;
+	n->ws = ws;
 	n->end = &n->first;
 	writer_set_events(users_database(n)->writer, &events);
 	events.committed = system_committed_cb;
 	events.has_log = false;
-	writer_set_events(f->databases[1].writer, &events);
+	writer_set_events(ws->databases[1].writer, &events);
 	return n;
 }
 

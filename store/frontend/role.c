@@ -54,7 +54,7 @@ const char *role_mock_secret(const struct frontend *f)
 
 void role_apply(struct session *s, const struct role *role)
 {
-	size_t index = (size_t)(s->db - s->f->databases);
+	size_t index = (size_t)(s->db - s->f->works.databases);
 
 	s->is_superuser = role->is_superuser;
 	s->right = role->is_superuser ? RIGHT_ADMIN : role->rights[index];
@@ -158,7 +158,7 @@ static void show_in_catalogs(const struct roles *r)
 	for (i = 0; i < r->count; i++)
 		list[i] = (struct shadow_role){.name = r->list[i].name, .is_admin = r->list[i].is_superuser};
 	for (i = 0; i < FRONTEND_DATABASES; i++)
-		shadow_set_roles(r->f->databases[i].shadow, list, r->count);
+		shadow_set_roles(r->f->works.databases[i].shadow, list, r->count);
 	free(list);
 }
 
@@ -243,7 +243,7 @@ static void rows_cb(void *arg, const struct work_result *result)
 static void fetch(struct roles *r)
 {
 	static const struct work_stmt stmt = {.sql = select_all, .returns_rows = true};
-	struct work_for who = {.f = r->f, .db = &r->f->databases[1]};
+	struct work_for who = {.ws = &r->f->works, .db = &r->f->works.databases[1]};
 	struct session *s;
 
 	if (TAILQ_EMPTY(&r->reading))

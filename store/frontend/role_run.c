@@ -216,7 +216,7 @@ static int make_verifier(struct role_command *c, char *ret, struct sqlerr *e)
 static void write_change(struct session *s, const struct role_command *c)
 {
 	struct role_change *w = mem_alloc(sizeof(*w));
-	struct work_for who = {.f = s->f, .db = &s->f->databases[1]};
+	struct work_for who = {.ws = &s->f->works, .db = &s->f->works.databases[1]};
 	struct sqlerr e = SQLERR_INIT;
 
 	w->s = s;

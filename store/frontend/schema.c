@@ -11,11 +11,6 @@ static const struct session *owner_for(const struct session *s)
 	return s->tx_has_ddl ? s : NULL;
 }
 
-void schema_outdate(struct database *db)
-{
-	db->schema_changes++;
-}
-
 bool schema_is_current(const struct session *s)
 {
 	const struct database *db = s->db;

@@ -7,10 +7,6 @@
 #include <stdbool.h>
 
 struct session;
-struct database;
-
-/* The schema has changed, or may have without our hearing of it. */
-void schema_outdate(struct database *db);
 
 /* The shadow of the session's database shows what this session would see, as far as this node has heard. */
 bool schema_is_current(const struct session *s);

@@ -56,7 +56,9 @@ static void free_when_done(struct session *s)
 	buf_done(&s->in);
 	buf_done(&s->out);
 	free(s);
-	frontend_session_gone(f);
+	stats.clients = --f->session_count;
+	if (f->session_gone != NULL)
+		f->session_gone(f);
 }
 
 static void closed_cb(uv_handle_t *handle)

@@ -43,9 +43,9 @@ static struct database *find_database(struct frontend *f, const char *name)
 {
 	size_t i;
 
-	for (i = 0; i < sizeof(f->databases) / sizeof(f->databases[0]); i++)
-		if (strcmp(f->databases[i].name, name) == 0)
-			return &f->databases[i];
+	for (i = 0; i < sizeof(f->works.databases) / sizeof(f->works.databases[0]); i++)
+		if (strcmp(f->works.databases[i].name, name) == 0)
+			return &f->works.databases[i];
 	return NULL;
 }
 

@@ -2,7 +2,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/str.h"
-#include "store/frontend/internal.h"
+#include "store/frontend/database.h"
 
 #include <assert.h>
 #include <stddef.h>
@@ -22,7 +22,7 @@ struct work *work_of(struct gate_waiter *g)
 
 static void free_work(struct work *w)
 {
-	gate_leave(w->who.f, &w->waiter);
+	gate_leave(w->who.ws, &w->waiter);
 	free(w);
 }
 
@@ -77,7 +77,7 @@ void work_answer(struct work *w, const struct work_result *r)
 	}
 	w->place->leave(w);
 	w->place = NULL;
-	gate_wait(w->who.f, &w->waiter, GATE_NOTHING, clock_now_ms() + FRONTEND_PAUSE_MS, w->until_ms, again_cb);
+	gate_wait(w->who.ws, &w->waiter, GATE_NOTHING, clock_now_ms() + FRONTEND_PAUSE_MS, w->until_ms, again_cb);
 }
 
 void work_answer_error(struct work *w, const struct sqlerr *e, bool is_lost, bool can_repeat)
@@ -99,7 +99,7 @@ static void canceled_cb(struct gate_waiter *g, bool is_open)
 
 void work_answer_canceled(struct work *w)
 {
-	gate_wait(w->who.f, &w->waiter, GATE_NOTHING, 0, 0, canceled_cb);
+	gate_wait(w->who.ws, &w->waiter, GATE_NOTHING, 0, 0, canceled_cb);
 }
 
 /* --- the place --- */
@@ -113,24 +113,25 @@ static void known_cb(struct gate_waiter *g, bool is_open)
 		choose(w);
 		return;
 	}
-	gate_error(w->who.f, w->who.is_control ? GATE_LEADER : GATE_KNOWN, &e);
+	gate_error(w->who.ws, w->who.is_control ? GATE_LEADER : GATE_KNOWN, &e);
 	work_answer_error(w, &e, false, false);
 }
 
 static void choose(struct work *w)
 {
-	struct frontend *f = w->who.f;
+	struct works *ws = w->who.ws;
 
 	if (w->who.is_stale && w->kind == WORK_READ)
 		w->place = &work_mirror;
-	else if (gate_is_open(f, GATE_LEADER | GATE_CONTROL))
+	else if (gate_is_open(ws, GATE_LEADER | GATE_CONTROL))
 		w->place = &work_here;
-	else if (gate_is_open(f, GATE_KNOWN) && !w->who.is_control)
+	else if (gate_is_open(ws, GATE_KNOWN) && !w->who.is_control)
 		w->place = &work_there;
 	if (w->place != NULL)
 		w->place->start(w);
 	else
-		gate_wait(f, &w->waiter, w->who.is_control ? GATE_LEADER | GATE_CONTROL : GATE_KNOWN, 0, w->until_ms, known_cb);
+		gate_wait(ws, &w->waiter, w->who.is_control ? GATE_LEADER | GATE_CONTROL : GATE_KNOWN, 0, w->until_ms,
+		          known_cb);
 }
 
 /* --- asking --- */

@@ -12,7 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct frontend;
+struct works;
 struct database;
 struct work;
 
@@ -45,7 +45,7 @@ struct work_result {
 typedef void (*work_cb)(void *arg, const struct work_result *r);
 
 struct work_for {
-	struct frontend *f;
+	struct works *ws;
 	struct database *db;
 	bool is_control; /* the control process: this node only, without a lease, without waiting */
 	bool is_stale;   /* reads are answered by this node, from what it has (mirror.h) */

@@ -3,8 +3,8 @@
 #define STORE_FRONTEND_WORK_FRAME_H
 
 #include "core/base/str.h"
+#include "store/frontend/database.h"
 #include "store/frontend/messages.h"
-#include "store/frontend/notify.h"
 #include "store/frontend/work_place.h"
 
 enum work_frame_type {
@@ -26,7 +26,7 @@ enum work_frame_type {
 struct work_ask {
 	uint32_t id;
 	enum work_kind kind;
-	unsigned database; /* its place in struct frontend */
+	unsigned database; /* its place in struct works */
 	struct work_stmt st;
 };
 

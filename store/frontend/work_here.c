@@ -3,7 +3,7 @@
 
 #include "core/base/clock.h"
 #include "store/dq/names.h"
-#include "store/frontend/internal.h"
+#include "store/frontend/database.h"
 
 #include <sqlite3.h>
 
@@ -53,7 +53,7 @@ static bool is_stray_interrupt(const struct work *w, const struct dq_result *r)
 /* What is in the way tells of the data, as a read does: it counts while the lease is valid. */
 static bool may_tell(const struct work *w, const struct dq_result *r)
 {
-	return (r->code & 0xff) != SQLITE_CONSTRAINT || gate_is_open(w->who.f, with_control(w, READ_NEEDS));
+	return (r->code & 0xff) != SQLITE_CONSTRAINT || gate_is_open(w->who.ws, with_control(w, READ_NEEDS));
 }
 
 static void answer_failure(struct work *w, const struct dq_result *r)
@@ -110,17 +110,17 @@ static void admitted_cb(struct gate_waiter *g, bool is_open)
 		run(w);
 		return;
 	}
-	gate_error(w->who.f, g->needs, &e);
+	gate_error(w->who.ws, g->needs, &e);
 	work_answer_error(w, &e, false, true); /* another node may lead by now */
 }
 
 static void admit(struct work *w, unsigned needs)
 {
 	needs = with_control(w, needs);
-	if (gate_is_open(w->who.f, needs))
+	if (gate_is_open(w->who.ws, needs))
 		run(w);
 	else
-		gate_wait(w->who.f, &w->waiter, needs, 0, w->until_ms, admitted_cb);
+		gate_wait(w->who.ws, &w->waiter, needs, 0, w->until_ms, admitted_cb);
 }
 
 /* A write that met no row to change went to no other node: "none" is as good as a read. */
@@ -132,7 +132,7 @@ static bool has_only_looked(const struct work *w)
 static void acknowledged_cb(struct gate_waiter *g, bool is_open)
 {
 	struct work *w = work_of(g);
-	bool is_old = has_only_looked(w) && w->asked_change != node_leader(w->who.f->node)->change_count;
+	bool is_old = has_only_looked(w) && w->asked_change != node_leader(w->who.ws->node)->change_count;
 
 	if (is_open && !is_old)
 		answer_done(w);
@@ -143,13 +143,13 @@ static void acknowledged_cb(struct gate_waiter *g, bool is_open)
 /* A new leader acknowledges no write before it has held the lease. */
 static void acknowledge(struct work *w)
 {
-	struct frontend *f = w->who.f;
+	struct works *ws = w->who.ws;
 	unsigned needs = with_control(w, has_only_looked(w) ? READ_NEEDS : GATE_LEASE_SEEN);
 
-	if (gate_is_open(f, needs))
+	if (gate_is_open(ws, needs))
 		answer_done(w);
 	else
-		gate_wait(f, &w->waiter, needs, 0, clock_now_ms() + FRONTEND_WAIT_MS, acknowledged_cb);
+		gate_wait(ws, &w->waiter, needs, 0, clock_now_ms() + FRONTEND_WAIT_MS, acknowledged_cb);
 }
 
 /* --- reads --- */
@@ -169,7 +169,7 @@ static bool accept_rows(struct work *w, const struct dq_result *r)
 {
 	bool has_events = w->st.is_catch_up && r->row_count > 0;
 
-	w->is_accepted = w->is_accepted || has_events || gate_is_open(w->who.f, with_control(w, READ_NEEDS));
+	w->is_accepted = w->is_accepted || has_events || gate_is_open(w->who.ws, with_control(w, READ_NEEDS));
 	return w->is_accepted;
 }
 
@@ -253,7 +253,7 @@ static void rest_soon(struct work *w)
 {
 	int64_t at_ms = clock_now_ms() + REST_MS;
 
-	gate_wait(w->who.f, &w->waiter, GATE_NOTHING, at_ms, at_ms, rest_cb);
+	gate_wait(w->who.ws, &w->waiter, GATE_NOTHING, at_ms, at_ms, rest_cb);
 }
 
 /* Somebody wants the slot that may be held in vain. */
@@ -261,7 +261,7 @@ static void ask_for_slot(const struct work *w)
 {
 	struct work *holder;
 
-	TAILQ_FOREACH(holder, &w->who.f->held, held)
+	TAILQ_FOREACH(holder, &w->who.ws->held, held)
 	if (holder->who.db == w->who.db && may_rest(holder))
 		rest_soon(holder);
 }
@@ -277,8 +277,8 @@ static void begun_cb(void *arg, const struct dq_result *r)
 		answer_failure(w, r);
 		return;
 	}
-	w->change = node_leader(w->who.f->node)->change_count;
-	TAILQ_INSERT_TAIL(&w->who.f->held, w, held);
+	w->change = node_leader(w->who.ws->node)->change_count;
+	TAILQ_INSERT_TAIL(&w->who.ws->held, w, held);
 	answer_done(w);
 }
 
@@ -304,7 +304,7 @@ static void woken_cb(void *arg, const struct dq_result *r)
 
 static bool has_lost_leadership(const struct work *w)
 {
-	return w->is_lost || w->change != node_leader(w->who.f->node)->change_count;
+	return w->is_lost || w->change != node_leader(w->who.ws->node)->change_count;
 }
 
 static void shown_cb(struct gate_waiter *g, bool is_open)
@@ -337,13 +337,13 @@ static void ran_cb(void *arg, const struct dq_result *r)
 	w->changes = r->changes;
 	is_read = w->st.returns_rows || has_only_looked(w);
 	rows.is_last = false;
-	w->is_accepted = gate_is_open(w->who.f, with_control(w, GATE_LEADER | GATE_LEASE)) && !has_lost_leadership(w);
+	w->is_accepted = gate_is_open(w->who.ws, with_control(w, GATE_LEADER | GATE_LEASE)) && !has_lost_leadership(w);
 	if (w->st.returns_rows)
 		answer_rows(w, &rows);
 	if (!r->is_last)
 		return;
-	if (is_read && !gate_is_open(w->who.f, with_control(w, GATE_LEASE))) {
-		gate_wait(w->who.f, &w->waiter, GATE_LEASE, 0, w->until_ms, shown_cb);
+	if (is_read && !gate_is_open(w->who.ws, with_control(w, GATE_LEASE))) {
+		gate_wait(w->who.ws, &w->waiter, GATE_LEASE, 0, w->until_ms, shown_cb);
 		return;
 	}
 	if (!w->has_written && writer_is_wanted(w->who.db->writer))
@@ -376,7 +376,7 @@ static void run(struct work *w)
 		w->job = reader_run(w->who.db->reader, w->st.sql, w->st.params, w->st.param_count, read_cb, w);
 		break;
 	case WORK_WRITE:
-		w->asked_change = node_leader(w->who.f->node)->change_count;
+		w->asked_change = node_leader(w->who.ws->node)->change_count;
 		w->unit = writer_submit(w->who.db->writer, &stmt, write_cb, w);
 		ask_for_slot(w);
 		break;
@@ -412,17 +412,17 @@ static void rested_cb(struct gate_waiter *g, bool is_open)
 
 static void here_start(struct work *w)
 {
-	gate_leave(w->who.f, &w->waiter); /* rest_soon */
+	gate_leave(w->who.ws, &w->waiter); /* rest_soon */
 	if (w->kind == WORK_READ)
 		admit(w, w->st.is_catch_up ? GATE_LEADER | GATE_EVENTS : READ_NEEDS);
 	else if (w->kind == WORK_WRITE || w->kind == WORK_BEGIN)
 		admit(w, WRITE_NEEDS);
 	else if (has_lost_leadership(w))
-		gate_wait(w->who.f, &w->waiter, GATE_NOTHING, 0, 0, lost_cb);
+		gate_wait(w->who.ws, &w->waiter, GATE_NOTHING, 0, 0, lost_cb);
 	else if (w->is_resting && w->kind == WORK_RUN)
 		w->unit = writer_begin(w->who.db->writer, woken_cb, w);
 	else if (w->is_resting) /* nothing to commit, nothing to roll back */
-		gate_wait(w->who.f, &w->waiter, GATE_NOTHING, 0, 0, rested_cb);
+		gate_wait(w->who.ws, &w->waiter, GATE_NOTHING, 0, 0, rested_cb);
 	else
 		run(w);
 }
@@ -455,18 +455,18 @@ static void here_leave(struct work *w)
 {
 	let_go(w);
 	if (w->change != 0)
-		TAILQ_REMOVE(&w->who.f->held, w, held);
+		TAILQ_REMOVE(&w->who.ws->held, w, held);
 	w->change = 0;
 }
 
 const struct work_place work_here = {here_start, here_cancel, here_leave, here_pause};
 
 /* A transaction that nobody runs anything in gets no answer from dqlite: its slot is others' now. What is busy gets one. */
-void work_here_leader_changed(struct frontend *f)
+void work_here_leader_changed(struct works *ws)
 {
 	struct work *w;
 
-	TAILQ_FOREACH(w, &f->held, held)
+	TAILQ_FOREACH(w, &ws->held, held)
 	{
 		if (w->is_busy || !has_lost_leadership(w))
 			continue;

@@ -1,5 +1,5 @@
 /* Reads from this node's own copy: no leader, no lease, and maybe old. */
-#include "store/frontend/internal.h"
+#include "store/frontend/database.h"
 #include "store/frontend/work_place.h"
 
 static void ran_cb(void *arg, const struct dq_result *r)

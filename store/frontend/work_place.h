@@ -76,6 +76,6 @@ struct work *work_new_guest(const struct work_for *who, enum work_kind kind, con
 bool work_is_idle_tx(const struct work *w); /* it holds the slot, and nothing runs */
 
 /* work_here: the leadership has changed. */
-void work_here_leader_changed(struct frontend *f);
+void work_here_leader_changed(struct works *ws);
 
 #endif

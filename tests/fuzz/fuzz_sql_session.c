@@ -50,12 +50,10 @@ static void init(void)
 	frontend.config = &config;
 	frontend.roles = roles_new(&frontend);
 	TAILQ_INIT(&frontend.sessions);
-	TAILQ_INIT(&frontend.held);
-	TAILQ_INIT(&frontend.links);
-	TAILQ_INIT(&frontend.guests);
-	gate_init(&frontend.gate, &frontend);
-	open_database(&frontend.databases[0], "config", false);
-	open_database(&frontend.databases[1], "mha", true);
+	works_init(&frontend.works, &loop, NULL, NULL, &(struct works_listeners){0});
+	gate_init(&frontend.works.gate, &frontend.works);
+	open_database(&frontend.works.databases[0], "config", false);
+	open_database(&frontend.works.databases[1], "mha", true);
 	/* An abstract name that the kernel chooses: no file, no network. */
 	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	address.sun_family = AF_UNIX;
@@ -119,7 +117,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	}
 	for (turn = 0; turn < TURNS_MAX && !world_is_idle(); turn++) /* the users, read for whoever has gone meanwhile */
 		(void)world_turn(&frontend);
-	FUZZ_CHECK(frontend.session_count == 0 && TAILQ_EMPTY(&frontend.sessions) && TAILQ_EMPTY(&frontend.gate.waiting));
-	FUZZ_CHECK(TAILQ_EMPTY(&frontend.held) && world_is_idle());
+	FUZZ_CHECK(frontend.session_count == 0 && TAILQ_EMPTY(&frontend.sessions) && TAILQ_EMPTY(&frontend.works.gate.waiting));
+	FUZZ_CHECK(TAILQ_EMPTY(&frontend.works.held) && world_is_idle());
 	return 0;
 }

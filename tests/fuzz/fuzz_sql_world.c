@@ -322,17 +322,17 @@ bool __wrap_admin_lease_seen_since_leader(struct admin *a)
 	return world.is_leased;
 }
 
-void __wrap_news_listen(struct frontend *f, void (*done)(void *arg), void *arg);
-void __wrap_news_listen(struct frontend *f, void (*done)(void *arg), void *arg)
+void __wrap_news_listen(struct works *ws, void (*done)(void *arg), void *arg);
+void __wrap_news_listen(struct works *ws, void (*done)(void *arg), void *arg)
 {
-	(void)f;
+	(void)ws;
 	done(arg);
 }
 
-uint64_t __wrap_notify_last(const struct frontend *f);
-uint64_t __wrap_notify_last(const struct frontend *f)
+uint64_t __wrap_notify_last(const struct works *ws);
+uint64_t __wrap_notify_last(const struct works *ws)
 {
-	(void)f;
+	(void)ws;
 	return 1;
 }
 
@@ -497,18 +497,18 @@ static void change_leader(struct frontend *f, uint8_t how)
 	world.leader.is_self = how % 3 == 1;
 	world.leader.change_count++;
 	world.is_leased = (how & 4) == 0;
-	work_here_leader_changed(f);
-	gate_poll(f);
+	work_here_leader_changed(&f->works);
+	gate_poll(&f->works);
 }
 
 static bool fire_timer(struct frontend *f)
 {
 	struct session *s;
 
-	bool is_waiting = !TAILQ_EMPTY(&f->gate.waiting);
+	bool is_waiting = !TAILQ_EMPTY(&f->works.gate.waiting);
 
 	world.now_ms += 1000;
-	gate_poll(f);
+	gate_poll(&f->works);
 	TAILQ_FOREACH(s, &f->sessions, link)
 	if (s == world.timer_session && s->phase != SESSION_CLOSED) {
 		world.timer_session = NULL;
@@ -556,7 +556,7 @@ void world_reset(struct frontend *f, const uint8_t script[WORLD_SCRIPT_SIZE])
 	world.now_ms = 1000;
 	world.timer_session = NULL;
 	for (i = 0; i < 2; i++) {
-		schema_outdate(&f->databases[i]);
-		f->databases[i].owner = NULL;
+		schema_outdate(&f->works.databases[i]);
+		f->works.databases[i].owner = NULL;
 	}
 }
