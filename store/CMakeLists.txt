@@ -17,9 +17,9 @@ foreach(name catalog catalog_base catalog_information)
   set(TEXT_C ${CMAKE_CURRENT_BINARY_DIR}/${name}_sql.c)
   add_custom_command(
     OUTPUT ${TEXT_C}
-    COMMAND ${CMAKE_COMMAND} -D FILE=${CMAKE_CURRENT_SOURCE_DIR}/frontend/${name}.sql -D NAME=${name}_sql -D OUT=${TEXT_C}
+    COMMAND ${CMAKE_COMMAND} -D FILE=${CMAKE_CURRENT_SOURCE_DIR}/frontend/shadow/${name}.sql -D NAME=${name}_sql -D OUT=${TEXT_C}
             -P ${CMAKE_CURRENT_SOURCE_DIR}/embed_text.cmake
-    DEPENDS frontend/${name}.sql embed_text.cmake
+    DEPENDS frontend/shadow/${name}.sql embed_text.cmake
     VERBATIM)
   list(APPEND CATALOG_C ${TEXT_C})
 endforeach()

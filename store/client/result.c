@@ -1,6 +1,6 @@
 #include "core/base/str.h"
 #include "store/client/internal.h"
-#include "store/frontend/types.h"
+#include "store/frontend/pg/types.h"
 
 #include <stdlib.h>
 #include <string.h>

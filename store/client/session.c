@@ -1,8 +1,8 @@
 /* Statements on one session: sent together, answered one by one. */
 #include "core/base/clock.h"
 #include "store/client/internal.h"
-#include "store/frontend/settings.h"
-#include "store/frontend/types.h"
+#include "store/frontend/pg/settings.h"
+#include "store/frontend/pg/types.h"
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>

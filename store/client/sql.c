@@ -2,7 +2,7 @@
 #include "core/base/clock.h"
 #include "core/base/str.h"
 #include "store/client/internal.h"
-#include "store/frontend/token.h"
+#include "store/frontend/text/token.h"
 
 #include <string.h>
 

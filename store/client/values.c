@@ -1,8 +1,8 @@
 /* An application's statements and values, in the form that libpq takes. */
 #include "core/base/str.h"
 #include "store/client/internal.h"
-#include "store/frontend/messages.h"
-#include "store/frontend/types.h"
+#include "store/frontend/pg/messages.h"
+#include "store/frontend/pg/types.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,15 +2,15 @@
 
 #include "core/base/log.h"
 #include "core/base/str.h"
-#include "store/frontend/cluster.h"
-#include "store/frontend/link.h"
 #include "store/frontend/listener.h"
-#include "store/frontend/news.h"
-#include "store/frontend/notify_source.h"
-#include "store/frontend/schema.h"
-#include "store/frontend/session.h"
-#include "store/frontend/statement_cache.h"
-#include "store/frontend/work_place.h"
+#include "store/frontend/session/cluster.h"
+#include "store/frontend/session/schema.h"
+#include "store/frontend/session/session.h"
+#include "store/frontend/statement/statement_cache.h"
+#include "store/frontend/work/link.h"
+#include "store/frontend/work/news.h"
+#include "store/frontend/work/notify_source.h"
+#include "store/frontend/work/work_place.h"
 #include "store/shim/interrupt.h"
 
 #include <stddef.h>

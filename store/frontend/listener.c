@@ -3,10 +3,10 @@
 #include "core/base/listen.h"
 #include "core/base/log.h"
 #include "core/base/str.h"
-#include "store/frontend/link.h"
-#include "store/frontend/role.h"
-#include "store/frontend/session.h"
-#include "store/frontend/sql_tls.h"
+#include "store/frontend/session/role.h"
+#include "store/frontend/session/session.h"
+#include "store/frontend/session/sql_tls.h"
+#include "store/frontend/work/link.h"
 
 #include <errno.h>
 #include <stddef.h>

@@ -1,8 +1,8 @@
 /* PostgreSQL's messages as a client sends them, one behind the other: frames, Parse, Bind, the lines of a COPY. */
-#include "store/frontend/copy_text.h"
-#include "store/frontend/messages.h"
-#include "store/frontend/portal.h"
-#include "store/frontend/types.h"
+#include "store/frontend/pg/messages.h"
+#include "store/frontend/pg/types.h"
+#include "store/frontend/statement/portal.h"
+#include "store/frontend/text/copy_text.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <string.h>

@@ -3,9 +3,9 @@
  * is in fuzz_sql_world.c. Input: 16 bytes of script, then the client's bytes. */
 #include "tests/fuzz/fuzz_sql_world.h"
 
-#include "store/frontend/internal.h"
-#include "store/frontend/session.h"
-#include "store/frontend/statement_cache.h"
+#include "store/frontend/session/internal.h"
+#include "store/frontend/session/session.h"
+#include "store/frontend/statement/statement_cache.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <errno.h>

@@ -1,9 +1,9 @@
 /* SQL as a client writes it: tokens, the rewriting for SQLite, and the description of each statement by the shadow. */
-#include "store/frontend/copy_spec.h"
-#include "store/frontend/shadow.h"
-#include "store/frontend/statement.h"
-#include "store/frontend/token.h"
-#include "store/frontend/words.h"
+#include "store/frontend/shadow/shadow.h"
+#include "store/frontend/statement/statement.h"
+#include "store/frontend/text/copy_spec.h"
+#include "store/frontend/text/token.h"
+#include "store/frontend/text/words.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <string.h>

@@ -1,6 +1,6 @@
 /* Values between PostgreSQL and SQLite. Input: type, format, value. What was taken as a parameter and is sent back in the same
  * format is taken again, as the same value. */
-#include "store/frontend/types.h"
+#include "store/frontend/pg/types.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <string.h>

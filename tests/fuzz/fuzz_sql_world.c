@@ -1,8 +1,8 @@
 #include "tests/fuzz/fuzz_sql_world.h"
 
-#include "store/frontend/schema.h"
-#include "store/frontend/session.h"
-#include "store/frontend/work_place.h"
+#include "store/frontend/session/schema.h"
+#include "store/frontend/session/session.h"
+#include "store/frontend/work/work_place.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <sqlite3.h>

@@ -3,7 +3,7 @@
 #ifndef FUZZ_SQL_WORLD_H
 #define FUZZ_SQL_WORLD_H
 
-#include "store/frontend/internal.h"
+#include "store/frontend/session/internal.h"
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,5 +1,5 @@
-/* What the store of another node asks and answers (store/frontend/work_frame.h). */
-#include "store/frontend/work_frame.h"
+/* What the store of another node asks and answers (store/frontend/work/work_frame.h). */
+#include "store/frontend/work/work_frame.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <string.h>

@@ -2,7 +2,7 @@
 #ifndef TESTS_STATEMENT_FIXTURE_H
 #define TESTS_STATEMENT_FIXTURE_H
 
-#include "store/frontend/statement.h"
+#include "store/frontend/statement/statement.h"
 
 #include <string.h>
 

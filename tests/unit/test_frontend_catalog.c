@@ -1,8 +1,8 @@
 /* What PostgreSQL's clients ask about the schema, as they ask it: every statement of the capture is run. */
 #include "core/base/str.h"
-#include "store/frontend/statement.h"
-#include "store/frontend/token.h"
-#include "store/frontend/types.h"
+#include "store/frontend/pg/types.h"
+#include "store/frontend/statement/statement.h"
+#include "store/frontend/text/token.h"
 
 #include <inttypes.h>
 #include <setjmp.h>

@@ -1,4 +1,4 @@
-#include "store/frontend/dialect.h"
+#include "store/frontend/statement/dialect.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /* Types that SQLite does not tell: of result columns that are expressions, and of parameters. */
 #include "core/base/str.h"
-#include "store/frontend/statement.h"
-#include "store/frontend/types.h"
+#include "store/frontend/pg/types.h"
+#include "store/frontend/statement/statement.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
-#include "store/frontend/messages.h"
-#include "store/frontend/portal.h"
+#include "store/frontend/pg/messages.h"
+#include "store/frontend/statement/portal.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 #include "store/dq/names.h"
-#include "store/frontend/shadow.h"
-#include "store/frontend/statement.h"
-#include "store/frontend/types.h"
+#include "store/frontend/pg/types.h"
+#include "store/frontend/shadow/shadow.h"
+#include "store/frontend/statement/statement.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

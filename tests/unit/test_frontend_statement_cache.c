@@ -1,6 +1,6 @@
 /* What was read of a statement once is given out again, until the schema changes. */
 #include "core/base/str.h"
-#include "store/frontend/statement_cache.h"
+#include "store/frontend/statement/statement_cache.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
-#include "store/frontend/token.h"
+#include "store/frontend/text/token.h"
 
-#include "store/frontend/statement.h"
-#include "store/frontend/types.h"
+#include "store/frontend/pg/types.h"
+#include "store/frontend/statement/statement.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

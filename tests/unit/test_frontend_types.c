@@ -1,8 +1,8 @@
 /* How values pass between clients and SQLite, dates and times apart; and the errors and settings that clients see. */
-#include "store/frontend/settings.h"
-#include "store/frontend/types.h"
-#include "store/frontend/types_array.h"
-#include "store/frontend/types_numeric.h"
+#include "store/frontend/pg/settings.h"
+#include "store/frontend/pg/types.h"
+#include "store/frontend/pg/types_array.h"
+#include "store/frontend/pg/types_numeric.h"
 
 #include <setjmp.h>
 #include <sqlite3.h>

@@ -1,5 +1,5 @@
 /* Dates and times, as clients send them and as SQLite's functions write them. */
-#include "store/frontend/types.h"
+#include "store/frontend/pg/types.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

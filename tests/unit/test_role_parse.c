@@ -1,4 +1,4 @@
-#include "store/frontend/role_parse.h"
+#include "store/frontend/text/role_parse.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -2,7 +2,7 @@
 #ifndef TESTS_TYPES_FIXTURE_H
 #define TESTS_TYPES_FIXTURE_H
 
-#include "store/frontend/types.h"
+#include "store/frontend/pg/types.h"
 
 #include <string.h>
 

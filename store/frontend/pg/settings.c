@@ -1,0 +1,376 @@
+#include "store/frontend/pg/settings.h"
+
+#include "core/base/units.h"
+#include "store/frontend/pg/messages.h"
+
+#include <ctype.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+enum setting_flags {
+	REPORTED = 1,
+	FIXED = 2, /* can be set to what it is already, and to nothing else */
+	UTF8_ONLY = 4,
+	TIME = 8,   /* a number of ms, or with a unit */
+	SWITCH = 16 /* on or off */
+};
+
+static const struct {
+	const char *name, *value;
+	unsigned flags;
+} known[] = {
+        {"server_version", "15.0", REPORTED | FIXED},
+        {"client_encoding", "UTF8", REPORTED | UTF8_ONLY},
+        {"server_encoding", "UTF8", REPORTED | FIXED},
+        {"DateStyle", "ISO, MDY", REPORTED},
+        {"IntervalStyle", "postgres", REPORTED},
+        {"TimeZone", "UTC", REPORTED},
+        {"integer_datetimes", "on", REPORTED | FIXED},
+        {"standard_conforming_strings", "on", REPORTED | FIXED},
+        {"is_superuser", "off", REPORTED},
+        {"session_authorization", "", REPORTED},
+        {"in_hot_standby", "off", REPORTED | FIXED},
+        {"default_transaction_read_only", "off", REPORTED | SWITCH},
+        {"application_name", "", REPORTED},
+        {"mha_version", "0.1.0", REPORTED | FIXED},
+        {SETTING_VALUE_TYPES, "on", REPORTED | FIXED},
+        {"server_version_num", "150000", FIXED},
+        {"extra_float_digits", "1", 0},
+        {"client_min_messages", "notice", 0},
+        {SETTING_STATEMENT_TIMEOUT, "0", TIME},
+        {"lock_timeout", "0", TIME}, /* nothing locks but the writer, and its queue moves */
+        {SETTING_IDLE_TX_TIMEOUT, "1min", TIME},
+        {SETTING_READ_CONSISTENCY, "linearizable", 0},
+        {"search_path", "public", 0},
+        {"transaction_isolation", "serializable", FIXED},
+        {"transaction_read_only", "off", 0},
+        {"default_transaction_isolation", "serializable", 0},
+        {"password_encryption", "scram-sha-256", FIXED}, /* for psql's \password */
+        {"row_security", "off", 0},
+        {"bytea_output", "hex", FIXED},
+        {"synchronous_commit", "on", FIXED},
+        {"jit", "off", 0},
+        {"geqo", "on", 0}, /* libpq sends what PGGEQO says */
+};
+#define KNOWN_COUNT (sizeof(known) / sizeof(known[0]))
+_Static_assert(KNOWN_COUNT <= SETTINGS_MAX, "a session has room for every setting");
+
+static size_t find(const char *name)
+{
+	size_t i;
+
+	for (i = 0; i < KNOWN_COUNT; i++)
+		if (strcasecmp(known[i].name, name) == 0)
+			break;
+	return i;
+}
+
+static const char *value_at(const struct settings *s, size_t i)
+{
+	return s->values[i] != NULL ? s->values[i] : known[i].value;
+}
+
+void settings_done(struct settings *s)
+{
+	size_t i;
+
+	for (i = 0; i < KNOWN_COUNT; i++) {
+		free(s->values[i]);
+		free(s->first[i]);
+	}
+	for (i = 0; i < s->log_len; i++)
+		free(s->log[i].old);
+	free(s->log);
+	memset(s, 0, sizeof(*s));
+}
+
+static char *copy_or_null(const char *value)
+{
+	return value != NULL ? mem_strdup(value) : NULL;
+}
+
+void settings_begin(struct settings *s)
+{
+	size_t i;
+
+	for (i = 0; i < KNOWN_COUNT; i++)
+		s->first[i] = copy_or_null(s->values[i]);
+}
+
+bool settings_is_known(const char *name)
+{
+	return find(name) < KNOWN_COUNT;
+}
+
+const char *settings_get(const struct settings *s, const char *name)
+{
+	size_t i = find(name);
+
+	return i < KNOWN_COUNT ? value_at(s, i) : NULL;
+}
+
+const char *settings_name(const char *name)
+{
+	size_t i = find(name);
+
+	return i < KNOWN_COUNT ? known[i].name : name;
+}
+
+/* As PostgreSQL compares them: only letters and digits count, so 'utf-8' may come with its quotes. */
+static bool is_encoding(const char *value, const char *name)
+{
+	for (; *value != '\0'; value++)
+		if (isalnum((unsigned char)*value) && tolower((unsigned char)*value) != *name++)
+			return false;
+	return *name == '\0';
+}
+
+static bool is_utf8(const char *value)
+{
+	return is_encoding(value, "utf8") || is_encoding(value, "unicode");
+}
+
+/* PostgreSQL's words for on and off; NULL: neither. */
+static const char *parse_switch(const char *value)
+{
+	static const char *const words[][2] = {{"on", "off"}, {"true", "false"}, {"yes", "no"},
+	                                       {"1", "0"},    {"t", "f"},        {"y", "n"}};
+	size_t i;
+
+	for (i = 0; i < sizeof(words) / sizeof(words[0]); i++)
+		if (strcasecmp(value, words[i][0]) == 0 || strcasecmp(value, words[i][1]) == 0)
+			return strcasecmp(value, words[i][0]) == 0 ? "on" : "off";
+	return NULL;
+}
+
+/* --- times --- */
+
+/* "5s", "1 min", "250": ms; -1: neither. In PostgreSQL's settings a number alone is ms. */
+static int64_t parse_ms(const char *value)
+{
+	bool has_unit = value[strspn(value, "0123456789. ")] != '\0';
+	uint64_t ms;
+
+	if (!units_ms(value, &ms))
+		return -1;
+	ms /= has_unit ? 1 : 1000;
+	return ms <= INT32_MAX ? (int64_t)ms : -1;
+}
+
+/* As PostgreSQL shows it: in the largest unit that tells it whole. */
+static void format_ms(int64_t ms, char *dst, size_t cap)
+{
+	static const struct {
+		const char *unit;
+		int64_t ms;
+	} units[] = {{"d", 86400000}, {"h", 3600000}, {"min", 60000}, {"s", 1000}, {"ms", 1}};
+	size_t i = 0;
+
+	while (ms % units[i].ms != 0)
+		i++;
+	if (ms == 0)
+		snprintf(dst, cap, "0");
+	else
+		snprintf(dst, cap, "%" PRId64 "%s", ms / units[i].ms, units[i].unit);
+}
+
+int64_t settings_get_ms(const struct settings *s, const char *name)
+{
+	const char *value = settings_get(s, name);
+
+	return value == NULL || strcmp(value, "0") == 0 ? 0 : parse_ms(value);
+}
+
+/* --- setting --- */
+
+static int bad_value(size_t i, const char *value, const char *hint, struct sqlerr *e)
+{
+	sqlerr_set(e, "22023", "invalid value for parameter \"%s\": \"%.64s\"", known[i].name, value);
+	sqlerr_hint(e, "%s", hint);
+	return ERR_SQL;
+}
+
+/* value as it is kept, in normal[cap]. *ret NULL: the default. */
+static int check(size_t i, const char *value, char *normal, size_t cap, const char **ret, struct sqlerr *e)
+{
+	int64_t ms;
+
+	*ret = NULL;
+	if (value == NULL)
+		return ERR_OK;
+	if ((known[i].flags & UTF8_ONLY) != 0)
+		return is_utf8(value)
+		               ? ERR_OK
+		               : sqlerr_set(e, "22023", "unsupported encoding \"%.32s\": the store supports only UTF8", value);
+	if ((known[i].flags & FIXED) != 0 && strcasecmp(value, known[i].value) != 0)
+		return sqlerr_set(e, "55P02", "parameter \"%s\" cannot be changed from \"%s\"", known[i].name, known[i].value);
+	if (!str_copy(normal, cap, value))
+		return sqlerr_set(e, "22023", "the value of \"%s\" is too long", known[i].name);
+	if ((known[i].flags & TIME) != 0) {
+		ms = parse_ms(value);
+		if (ms < 0)
+			return bad_value(i, value,
+			                 "Valid units for this parameter are \"ms\", \"s\", \"min\", \"h\", and \"d\".", e);
+		if (strcmp(known[i].name, SETTING_IDLE_TX_TIMEOUT) == 0 && (ms == 0 || ms > SETTINGS_IDLE_TX_MAX_MS))
+			ms = SETTINGS_IDLE_TX_MAX_MS; /* others wait to write */
+		format_ms(ms, normal, cap);
+	} else if ((known[i].flags & SWITCH) != 0) {
+		if (parse_switch(value) == NULL)
+			return bad_value(i, value, "Available values: on, off.", e);
+		str_copy(normal, cap, parse_switch(value));
+	} else if (strcmp(known[i].name, SETTING_READ_CONSISTENCY) == 0) {
+		if (strcasecmp(value, "linearizable") != 0 && strcasecmp(value, "stale") != 0)
+			return bad_value(i, value, "Available values: linearizable, stale.", e);
+		str_copy(normal, cap, strcasecmp(value, "stale") == 0 ? "stale" : "linearizable");
+	}
+	*ret = normal;
+	return ERR_OK;
+}
+
+static int find_known(const char *name, size_t *ret, struct sqlerr *e)
+{
+	*ret = find(name);
+	if (*ret < KNOWN_COUNT)
+		return ERR_OK;
+	sqlerr_set(e, "42704", "unrecognized configuration parameter \"%.64s\"", name);
+	sqlerr_hint(e, "SHOW ALL lists the available parameters.");
+	return ERR_SQL;
+}
+
+int settings_set(struct settings *s, const char *name, const char *value, bool *ret_reported, struct sqlerr *e)
+{
+	char normal[SETTING_SIZE];
+	const char *kept;
+	size_t i;
+
+	if (find_known(name, &i, e) != ERR_OK || check(i, value, normal, sizeof(normal), &kept, e) != ERR_OK)
+		return ERR_SQL;
+	free(s->values[i]);
+	s->values[i] = copy_or_null(kept != NULL ? kept : value == NULL ? s->first[i] : NULL);
+	*ret_reported = (known[i].flags & REPORTED) != 0;
+	return ERR_OK;
+}
+
+/* --- transactions --- */
+
+/* The last change of the same kind since the savepoint stands for this one too: going back ends at the same value. */
+static bool is_logged(const struct settings *s, size_t index, bool is_local)
+{
+	size_t i;
+
+	for (i = s->log_len; i > s->log_mark; i--)
+		if (s->log[i - 1].index == index)
+			return s->log[i - 1].is_local == is_local;
+	return false;
+}
+
+static void log_change(struct settings *s, size_t index, bool is_local)
+{
+	struct settings_change *change;
+
+	if (is_logged(s, index, is_local))
+		return;
+	s->log = mem_resize(s->log, (s->log_len + 1) * sizeof(*s->log));
+	change = &s->log[s->log_len++];
+	change->index = index;
+	change->is_local = is_local;
+	change->old = copy_or_null(s->values[index]);
+}
+
+int settings_change(struct settings *s, const char *name, const char *value, bool is_local, bool *ret_reported,
+                    struct sqlerr *e)
+{
+	char normal[SETTING_SIZE];
+	const char *kept;
+	size_t i;
+
+	if (find_known(name, &i, e) != ERR_OK || check(i, value, normal, sizeof(normal), &kept, e) != ERR_OK)
+		return ERR_SQL;
+	log_change(s, i, is_local);
+	return settings_set(s, name, value, ret_reported, e);
+}
+
+static bool is_same(const char *a, const char *b)
+{
+	return (a == NULL) == (b == NULL) && (a == NULL || strcmp(a, b) == 0);
+}
+
+/* Takes old. */
+static void go_back(struct settings *s, size_t index, char *old, struct buf *out)
+{
+	bool has_changed = !is_same(old, s->values[index]);
+
+	free(s->values[index]);
+	s->values[index] = old;
+	if (has_changed && (known[index].flags & REPORTED) != 0)
+		msg_put_parameter_status(out, known[index].name, value_at(s, index));
+}
+
+void settings_undo(struct settings *s, size_t mark, struct buf *out)
+{
+	while (s->log_len > mark) {
+		s->log_len--;
+		go_back(s, s->log[s->log_len].index, s->log[s->log_len].old, out);
+	}
+	s->log_mark = mark;
+}
+
+size_t settings_mark(struct settings *s)
+{
+	s->log_mark = s->log_len;
+	return s->log_mark;
+}
+
+/* Committed, from the last change back: SET LOCAL is undone until a SET is met, whose value stays. */
+void settings_end_tx(struct settings *s, bool is_committed, struct buf *out)
+{
+	bool is_kept[SETTINGS_MAX] = {false};
+
+	if (s->log_len == 0)
+		return;
+	while (is_committed && s->log_len > 0) {
+		const struct settings_change *change = &s->log[--s->log_len];
+
+		is_kept[change->index] = is_kept[change->index] || !change->is_local;
+		if (is_kept[change->index])
+			free(change->old);
+		else
+			go_back(s, change->index, change->old, out);
+	}
+	settings_undo(s, 0, out);
+	free(s->log);
+	s->log = NULL;
+}
+
+void settings_reset_all(struct settings *s, struct buf *out)
+{
+	size_t i;
+
+	for (i = 0; i < KNOWN_COUNT; i++) {
+		if (is_same(s->values[i], s->first[i]))
+			continue;
+		log_change(s, i, false);
+		go_back(s, i, copy_or_null(s->first[i]), out);
+	}
+}
+
+void settings_report(const struct settings *s, struct buf *out)
+{
+	size_t i;
+
+	for (i = 0; i < KNOWN_COUNT; i++)
+		if ((known[i].flags & REPORTED) != 0)
+			msg_put_parameter_status(out, known[i].name, value_at(s, i));
+}
+
+bool settings_at(const struct settings *s, size_t index, const char **ret_name, const char **ret_value)
+{
+	if (index >= KNOWN_COUNT)
+		return false;
+	*ret_name = known[index].name;
+	*ret_value = value_at(s, index);
+	return true;
+}

@@ -1,0 +1,76 @@
+/* A session's settings: PostgreSQL's names, answered by the session itself. What is set inside a transaction lasts as long as
+ * PostgreSQL says: undone with what is rolled back, SET LOCAL undone in any case. */
+#ifndef STORE_FRONTEND_SETTINGS_H
+#define STORE_FRONTEND_SETTINGS_H
+
+#include "core/base/str.h"
+#include "store/frontend/pg/sqlstate.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#define SETTINGS_MAX 32
+#define SETTING_SIZE 128
+
+/* A transaction that does nothing is borne so long: it may keep others from writing. */
+#define SETTINGS_IDLE_TX_MAX_MS 60000
+
+/* The names that the front end itself asks for. */
+#define SETTING_READ_CONSISTENCY  "mha.read_consistency" /* "linearizable" or "stale" */
+#define SETTING_VALUE_TYPES       "mha_value_types"      /* it is there: FORMAT_TAGGED is understood */
+#define SETTING_STATEMENT_TIMEOUT "statement_timeout"
+#define SETTING_IDLE_TX_TIMEOUT   "idle_in_transaction_session_timeout"
+
+struct settings_change {
+	size_t index;
+	bool is_local;
+	char *old; /* value before it */
+};
+
+struct settings {
+	char *values[SETTINGS_MAX];  /* NULL: the default */
+	char *first[SETTINGS_MAX];   /* as the session began with them: what RESET goes back to */
+	struct settings_change *log; /* of the transaction; at most two per setting and savepoint */
+	size_t log_len, log_mark;    /* log_mark: where the last savepoint stands */
+};
+
+void settings_done(struct settings *s);
+
+/* The client has been let in with what it asked for. */
+void settings_begin(struct settings *s);
+
+bool settings_is_known(const char *name);
+
+/* NULL when there is no setting of that name. */
+const char *settings_get(const struct settings *s, const char *name);
+
+/* A setting that is a time, in ms; 0: no limit. */
+int64_t settings_get_ms(const struct settings *s, const char *name);
+
+/* value NULL: back to what the session began with. *ret_reported: the client is to be told (ParameterStatus). Errors: 42704
+ * unknown, 22023 a value that cannot be, 55P02 one that cannot be changed. */
+int settings_set(struct settings *s, const char *name, const char *value, bool *ret_reported, struct sqlerr *e) MUST_USE;
+
+/* The same inside a transaction, whose end may undo it; is_local: will. */
+int settings_change(struct settings *s, const char *name, const char *value, bool is_local, bool *ret_reported,
+                    struct sqlerr *e) MUST_USE;
+void settings_reset_all(struct settings *s, struct buf *out); /* with a ParameterStatus for each that changes */
+
+/* The transaction has ended; out gets a ParameterStatus for each value that goes back. */
+void settings_end_tx(struct settings *s, bool is_committed, struct buf *out);
+
+/* A savepoint: settings_mark returns what settings_undo takes. */
+size_t settings_mark(struct settings *s);
+void settings_undo(struct settings *s, size_t mark, struct buf *out);
+
+/* The right spelling of a reported setting's name. */
+const char *settings_name(const char *name);
+
+/* ParameterStatus of everything that is reported. */
+void settings_report(const struct settings *s, struct buf *out);
+
+/* name, value, in order, until it returns false. For SHOW ALL. */
+bool settings_at(const struct settings *s, size_t index, const char **ret_name, const char **ret_value);
+
+#endif

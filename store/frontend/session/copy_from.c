@@ -1,0 +1,403 @@
+/* COPY ... FROM STDIN. The client's lines are gathered to INSERTs of as many rows as one request carries. While one runs
+ * nothing more is taken from the client, so memory stays bounded. */
+#include "store/frontend/pg/types.h"
+#include "store/frontend/session/copy.h"
+#include "store/frontend/session/copy_internal.h"
+#include "store/frontend/session/session.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define LINE_MAX_BYTES  (16 * 1024 * 1024)
+#define BATCH_MAX_BYTES (1024 * 1024)
+
+void copy_from_free(struct copy *c)
+{
+	buf_done(&c->in);
+	buf_done(&c->bytes);
+	free(c->fields);
+	free(c->values);
+	free(c->lines);
+	free(c->insert.sql);
+}
+
+bool copy_is_reading(const struct session *s)
+{
+	return s->command.copy != NULL && s->command.copy->is_reading;
+}
+
+/* --- errors --- */
+
+/* value may be NULL. */
+static void set_where(struct copy *c, uint64_t line, const char *column, const struct copy_field *value, struct sqlerr *e)
+{
+	int n = snprintf(e->where, sizeof(e->where), "COPY %.64s, line %" PRIu64, c->spec.table, line);
+
+	if (column != NULL)
+		n += snprintf(e->where + n, sizeof(e->where) - (size_t)n, ", column %.64s", column);
+	if (value != NULL && (size_t)n < sizeof(e->where))
+		snprintf(e->where + n, sizeof(e->where) - (size_t)n, ": \"%.*s\"",
+		         (int)str_border(value->data, value->len < 24 ? value->len : 24), value->data);
+}
+
+static void fail(struct session *s, const struct sqlerr *e)
+{
+	struct sqlerr own = *e; /* it may lie in what is freed now */
+
+	copy_finish(s, NULL, &own);
+}
+
+/* --- lines --- */
+
+/* The next line without its end; false: none is complete. */
+static bool next_line(struct copy *c, char **ret, size_t *ret_len)
+{
+	size_t left = c->in.len - c->in_at, len, i;
+	char *line = c->in.data + c->in_at;
+
+	if (left == 0 || c->has_ended)
+		return false;
+	len = copy_scan_line(&c->scan, &c->spec.format, line, left);
+	if (len == 0 && !c->is_last)
+		return false;
+	len = len > 0 ? len : left;
+	c->in_at += len;
+	memset(&c->scan, 0, sizeof(c->scan));
+	c->line++;
+	for (i = 0; c->spec.format.is_csv && i + 1 < len; i++)
+		c->line += line[i] == '\n' ? 1 : 0;
+	*ret = line;
+	*ret_len = copy_trim_line(line, len);
+	return true;
+}
+
+static int check_header(struct copy *c, size_t count, struct sqlerr *e)
+{
+	size_t i;
+
+	for (i = 0; c->spec.format.checks_header && i < c->column_count; i++) {
+		const struct copy_field *f = &c->fields[i];
+
+		if (i < count && f->len == strlen(c->columns[i].name) && memcmp(f->data, c->columns[i].name, f->len) == 0)
+			continue;
+		sqlerr_set(e, "22P04", "column name mismatch in header line field %zu: expected \"%.64s\"", i + 1,
+		           c->columns[i].name);
+		set_where(c, c->line, NULL, NULL, e);
+		return ERR_SQL;
+	}
+	return ERR_OK;
+}
+
+static int add_value(struct copy *c, size_t column, struct sqlerr *e)
+{
+	const struct shadow_column *of = &c->columns[column];
+	struct copy_field *f = &c->fields[column];
+	struct dq_value *v = &c->values[c->rows * c->column_count + column];
+	bool is_null = f->is_null && !copy_names_have(&c->spec.force_not_null, of->name);
+	size_t at = c->bytes.len;
+
+	if (f->is_quoted && f->len == strlen(c->spec.format.null) && memcmp(f->data, c->spec.format.null, f->len) == 0)
+		is_null = copy_names_have(&c->spec.force_null, of->name);
+	memset(v, 0, sizeof(*v));
+	v->type = DQ_NULL;
+	if (is_null)
+		return ERR_OK;
+	buf_clear(&c->cell);
+	if (type_decode_param(of->oid, 0, f->data, f->len, &c->cell, v, e) != ERR_OK) {
+		set_where(c, c->line, of->name, f, e);
+		return ERR_SQL;
+	}
+	if (v->type == DQ_TEXT || v->type == DQ_BLOB) {
+		buf_add(&c->bytes, v->u.s.data, v->u.s.len);
+		v->u.s.data = (const char *)at; /* NOLINT: an offset, until the batch is complete */
+	}
+	return ERR_OK;
+}
+
+static int add_line(struct copy *c, char *line, size_t len, struct sqlerr *e)
+{
+	struct copy_field whole = {.data = line, .len = len};
+	size_t count = copy_split(&c->spec.format, line, len, c->fields, c->column_count, e), i;
+
+	if (count == 0) {
+		set_where(c, c->line, NULL, &whole, e);
+		return ERR_SQL;
+	}
+	if (c->spec.format.has_header && c->line == 1)
+		return check_header(c, count, e);
+	if (count != c->column_count) {
+		if (count < c->column_count)
+			sqlerr_set(e, "22P04", "missing data for column \"%s\"", c->columns[count].name);
+		else
+			sqlerr_set(e, "22P04", "extra data after last expected column");
+		set_where(c, c->line, NULL, &whole, e);
+		return ERR_SQL;
+	}
+	for (i = 0; i < count; i++)
+		if (add_value(c, i, e) != ERR_OK)
+			return ERR_SQL;
+	c->lines[c->rows++] = c->line;
+	return ERR_OK;
+}
+
+/* --- INSERT --- */
+
+static void go_on(struct session *s);
+
+static void put_insert(struct copy *c, struct buf *sql, size_t rows)
+{
+	size_t row, i;
+
+	buf_printf(sql, "INSERT INTO %s (", c->spec.table);
+	if (c->spec.columns != NULL)
+		buf_puts(sql, c->spec.columns);
+	for (i = 0; c->spec.columns == NULL && i < c->column_count; i++) {
+		const char *p;
+
+		buf_puts(sql, i > 0 ? ", \"" : "\"");
+		for (p = c->columns[i].name; *p != '\0'; p++)
+			buf_add(sql, *p == '"' ? "\"\"" : p, *p == '"' ? 2 : 1);
+		buf_puts(sql, "\"");
+	}
+	buf_puts(sql, ") VALUES ");
+	for (row = 0; row < rows; row++)
+		for (i = 0; i < c->column_count; i++)
+			buf_puts(sql, i > 0 ? ", ?" : row > 0 ? "), (?" : "(?");
+	buf_puts(sql, ")");
+}
+
+/* c->insert for so many rows: like the one of one row that the shadow has seen, but longer. */
+static void make_insert(struct session *s, size_t rows)
+{
+	struct copy *c = s->command.copy;
+	struct buf sql = {0};
+
+	if (c->insert_rows == rows)
+		return;
+	put_insert(c, &sql, rows);
+	free(c->insert.sql);
+	c->insert = s->command.inner;
+	c->insert.sql = sql.data;
+	c->insert.info.param_count = (unsigned)(rows * c->column_count);
+	c->insert_rows = rows;
+}
+
+static void run_insert(struct session *s, size_t first, size_t rows, void (*cb)(struct session *s, const struct sqlerr *e))
+{
+	struct copy *c = s->command.copy;
+	struct exec_input in = {.st = &c->insert,
+	                        .params = c->values + first * c->column_count,
+	                        .param_count = rows * c->column_count,
+	                        .sink = &s->out};
+
+	make_insert(s, rows);
+	exec_start(s, &in, cb);
+}
+
+/* All of the rows failed for one of them. To name its line they are tried one by one, behind a savepoint that is never
+ * released: should a trigger or an ON CONFLICT ROLLBACK have ended the transaction, it opens another, and whatever this adds
+ * goes with the transaction that has failed. */
+static void tried_cb(struct session *s, const struct sqlerr *e)
+{
+	struct copy *c = s->command.copy;
+
+	if (e == NULL && c->tried < c->rows) {
+		c->tried++;
+		run_insert(s, c->tried - 1, 1, tried_cb);
+		return;
+	}
+	if (e != NULL)
+		c->why = *e;
+	set_where(c, c->lines[c->tried > 0 ? c->tried - 1 : 0], NULL, NULL, &c->why);
+	fail(s, &c->why);
+}
+
+static bool is_about_a_row(const struct sqlerr *e)
+{
+	return strncmp(e->sqlstate, "23", 2) == 0 || strncmp(e->sqlstate, "22", 2) == 0 || strcmp(e->sqlstate, "42804") == 0 ||
+	       strcmp(e->sqlstate, "P0001") == 0;
+}
+
+static void inserted_cb(struct session *s, const struct sqlerr *e)
+{
+	static char savepoint[] = "SAVEPOINT mha_copy";
+	static const struct statement st = {.kind = STATEMENT_SQL, .sql = savepoint, .tag = "SAVEPOINT"};
+	struct exec_input in = {.st = &st, .sink = &s->out};
+	struct copy *c = s->command.copy;
+
+	if (e == NULL) {
+		c->row_count += c->rows;
+		c->rows = 0;
+		buf_clear(&c->bytes);
+		go_on(s);
+		return;
+	}
+	c->why = *e;
+	if (is_about_a_row(e) && c->rows > 1) {
+		exec_start(s, &in, tried_cb);
+		return;
+	}
+	set_where(c, c->lines[c->rows - 1], NULL, NULL, &c->why);
+	fail(s, &c->why);
+}
+
+static void insert(struct session *s)
+{
+	struct copy *c = s->command.copy;
+	size_t i;
+
+	for (i = 0; i < c->rows * c->column_count; i++)
+		if (c->values[i].type == DQ_TEXT || c->values[i].type == DQ_BLOB)
+			c->values[i].u.s.data = (c->bytes.data != NULL ? c->bytes.data : "") + (size_t)c->values[i].u.s.data;
+	if (s->tx == TX_NONE) { /* all of it or nothing */
+		s->tx = TX_IMPLICIT;
+		c->owns_tx =
+		        s->simple
+		                .is_active; /* else the next Sync commits, and what comes up to it belongs to the transaction */
+	}
+	run_insert(s, 0, c->rows, inserted_cb);
+}
+
+/* --- the flow --- */
+
+static void finish(struct session *s)
+{
+	char tag[64];
+
+	snprintf(tag, sizeof(tag), "COPY %" PRIu64, s->command.copy->row_count);
+	copy_finish(s, tag, NULL);
+}
+
+static void committed_cb(struct session *s, const struct sqlerr *e)
+{
+	s->tx = TX_NONE;
+	if (e != NULL)
+		fail(s, e);
+	else
+		finish(s);
+}
+
+/* What is here becomes rows; a full batch goes out; then the client is heard again. */
+static void go_on(struct session *s)
+{
+	struct copy *c = s->command.copy;
+	struct sqlerr e = SQLERR_INIT;
+	char *line;
+	size_t len;
+
+	while (c->rows < c->rows_max && c->bytes.len < BATCH_MAX_BYTES && next_line(c, &line, &len)) {
+		c->has_ended = copy_is_end(line, len);
+		if (!c->has_ended && add_line(c, line, len, &e) != ERR_OK) {
+			fail(s, &e);
+			return;
+		}
+	}
+	if (c->rows > 0 && (c->rows == c->rows_max || c->bytes.len >= BATCH_MAX_BYTES || c->is_last)) {
+		insert(s);
+	} else if (!c->is_last) {
+		c->is_reading = true;
+		session_resume(s);
+	} else if (c->owns_tx) {
+		exec_end_tx(s, true, committed_cb);
+	} else {
+		finish(s);
+	}
+}
+
+static void take_data(struct session *s, const struct msg_in *m)
+{
+	struct copy *c = s->command.copy;
+	struct sqlerr e = SQLERR_INIT;
+
+	if (c->in_at > 0) {
+		memmove(c->in.data, c->in.data + c->in_at, c->in.len - c->in_at);
+		c->in.len -= c->in_at;
+		c->in_at = 0;
+	}
+	if (c->in.len + m->len > 2 * LINE_MAX_BYTES) {
+		sqlerr_set(&e, "54000", "COPY line exceeds the limit of %d MB", LINE_MAX_BYTES / 1024 / 1024);
+		set_where(c, c->line + 1, NULL, NULL, &e);
+		fail(s, &e);
+		return;
+	}
+	buf_add(&c->in, m->body, m->len);
+	go_on(s);
+}
+
+void copy_take(struct session *s, struct msg_in *m)
+{
+	struct copy *c = s->command.copy;
+	struct sqlerr e = SQLERR_INIT;
+
+	if (m->type == 'H' || m->type == 'S')
+		return; /* sent with the Execute, before the client knew of the COPY */
+	c->is_reading = false;
+	s->is_busy = true;
+	if (m->type == 'd') {
+		take_data(s, m);
+		return;
+	}
+	if (m->type == 'c') {
+		c->is_last = true;
+		go_on(s);
+		return;
+	}
+	if (m->type == 'f')
+		sqlerr_set(&e, "57014", "COPY from stdin failed: %s", msg_get_string(m));
+	else
+		sqlerr_set(&e, "08P01", "unexpected message type 0x%02X during COPY from stdin", (unsigned char)m->type);
+	set_where(c, c->line + 1, NULL, NULL, &e);
+	fail(s, &e);
+}
+
+void copy_cancel(struct session *s)
+{
+	struct copy *c = s->command.copy;
+	struct sqlerr e = SQLERR_INIT;
+
+	c->is_reading = false;
+	s->is_busy = true;
+	sqlerr_set(&e, "57014", LIMIT_CANCEL_USER);
+	set_where(c, c->line + 1, NULL, NULL, &e);
+	fail(s, &e);
+}
+
+static void checked_cb(struct session *s, const struct sqlerr *e)
+{
+	struct copy *c = s->command.copy;
+	struct sqlerr own = SQLERR_INIT;
+
+	if (e == NULL && exec_check(s, &s->command.inner, &own) != ERR_OK)
+		e = &own;
+	if (e != NULL) {
+		fail(s, e);
+		return;
+	}
+	c->rows_max = TOKEN_MAX_PARAMS / c->column_count;
+	c->fields = mem_alloc(c->column_count * sizeof(*c->fields));
+	c->values = mem_alloc(c->rows_max * c->column_count * sizeof(*c->values));
+	c->lines = mem_alloc(c->rows_max * sizeof(*c->lines));
+	copy_put_response(&s->out, 'G', c->column_count);
+	session_flush(s);
+	c->is_reading = true;
+	session_resume(s);
+}
+
+/* The INSERT is read before the client is asked for its data: most of what can be wrong with it is told now. */
+void copy_from_start(struct session *s)
+{
+	struct copy *c = s->command.copy;
+	struct buf sql = {0};
+	struct sqlerr e = SQLERR_INIT;
+
+	if (c->column_count > TOKEN_MAX_PARAMS) {
+		sqlerr_set(&e, "54011", "COPY FROM supports at most %d columns", TOKEN_MAX_PARAMS);
+		fail(s, &e);
+		return;
+	}
+	put_insert(c, &sql, 1);
+	command_read(s, sql.data, sql.len, checked_cb);
+	buf_done(&sql);
+}

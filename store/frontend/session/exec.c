@@ -1,0 +1,497 @@
+#include "store/frontend/session/exec.h"
+
+#include "core/base/clock.h"
+#include "store/frontend/pg/messages.h"
+#include "store/frontend/pg/types.h"
+#include "store/frontend/session/local.h"
+#include "store/frontend/session/right.h"
+#include "store/frontend/session/schema.h"
+#include "store/frontend/session/session.h"
+#include "store/frontend/session/transaction.h"
+
+#include <string.h>
+#include <strings.h>
+
+#define OUT_FLUSH_BYTES (64 * 1024)
+#define OUT_LONG_BYTES  (1024 * 1024)
+#define OUT_MAX_BYTES   (128 * 1024 * 1024)
+#define OUTDATED        "0A000" /* of rows: they have other columns than the statement was prepared for */
+
+static bool is_stale(const struct session *s)
+{
+	return strcmp(settings_get(&s->settings, SETTING_READ_CONSISTENCY), "stale") == 0;
+}
+
+struct work_for exec_who(const struct session *s)
+{
+	struct work_for who = {.ws = &s->f->works, .db = s->db, .is_control = s->is_control, .is_stale = is_stale(s)};
+
+	return who;
+}
+
+/* --- the end of an operation --- */
+
+static void cut_to(struct op *op, size_t at)
+{
+	struct buf *sink = op->in.sink;
+
+	if (!op->was_flushed && sink != NULL && sink->len > at) {
+		sink->len = at;
+		sink->data[at] = '\0';
+	}
+	op->row_count = 0;
+}
+
+void exec_finish(struct session *s, const struct sqlerr *e)
+{
+	void (*done)(struct session *, const struct sqlerr *) = s->op.done;
+
+	if (e != NULL)
+		cut_to(&s->op, s->op.is_outdated ? s->op.mark : s->op.rows_at);
+	if (s->op.is_outdated)
+		schema_outdate(s->db);
+	s->op.done = NULL;
+	done(s, e);
+}
+
+static void fail(struct session *s, const char *sqlstate, const char *text)
+{
+	struct sqlerr e = SQLERR_INIT;
+
+	sqlerr_set(&e, sqlstate, "%s", text);
+	exec_finish(s, &e);
+}
+
+static void fail_work(struct session *s, const struct work_result *r)
+{
+	/* An interrupted statement may word it as it likes. */
+	if (s->op.is_canceled && !r->is_lost)
+		fail(s, "57014", "canceling statement due to user request");
+	else
+		exec_finish(s, r->error);
+}
+
+void exec_succeed(struct session *s)
+{
+	const struct statement *st = s->op.in.st;
+
+	statement_format_tag(st, statement_returns_rows(st) ? s->op.row_count : s->op.changes, s->op.tag, sizeof(s->op.tag));
+	exec_finish(s, NULL);
+}
+
+/* --- rows --- */
+
+int exec_format(const struct exec_input *in, size_t column)
+{
+	return in->format_count == 0 ? FORMAT_TEXT : in->formats[in->format_count == 1 ? 0 : column];
+}
+
+int exec_put_row(const struct exec_input *in, const struct dq_value *values, size_t count, struct sqlerr *e)
+{
+	const struct shadow_info *info = &in->st->info;
+	size_t start = msg_begin(in->sink, 'D'), i;
+	int rc = ERR_OK;
+
+	msg_put_i16(in->sink, (int16_t)count);
+	for (i = 0; i < count && rc == ERR_OK; i++)
+		rc = type_encode(in->sink, info->columns[i].oid, exec_format(in, i), &values[i], info->columns[i].name, e);
+	if (rc == ERR_OK)
+		msg_end(in->sink, start);
+	else
+		in->sink->len = start;
+	return rc;
+}
+
+/* The statement was prepared against the schema that it met. */
+static bool has_same_columns(const struct op *op, const struct work_result *r)
+{
+	const struct shadow_info *info = &op->in.st->info;
+	char met[COLUMN_SHORT_SIZE];
+	size_t i;
+
+	for (i = 0; i < r->column_count && i < info->column_count; i++)
+		if (strcmp(column_short_name(r->columns[i], met), info->columns[i].short_name) != 0)
+			return false;
+	return r->column_count == info->column_count;
+}
+
+static int put_rows(struct op *op, const struct work_result *r, struct sqlerr *e)
+{
+	size_t i;
+
+	if (!has_same_columns(op, r))
+		return sqlerr_set(e, OUTDATED, "the schema has changed since this statement was prepared: retry the statement");
+	for (i = 0; i < r->row_count; i++) {
+		if (op->in.put_row(&op->in, &r->values[i * r->column_count], r->column_count, e) != ERR_OK)
+			return ERR_SQL;
+		op->row_count++;
+	}
+	if (op->in.sink->len > OUT_MAX_BYTES)
+		return sqlerr_set(e, "54000",
+		                  "the result exceeds the buffer limit of %d MB: select fewer rows or fetch them faster",
+		                  OUT_MAX_BYTES / 1024 / 1024);
+	return ERR_OK;
+}
+
+/* --- SELECT outside a transaction --- */
+
+static void read_start(struct session *s);
+
+static void read_failed(struct session *s, const struct work_result *r)
+{
+	if (!r->can_repeat || s->op.is_canceled) {
+		fail_work(s, r);
+	} else if (s->op.was_flushed) {
+		fail(s, "40001", "the leader changed while the result was being sent: retry the statement");
+	} else if (clock_now_ms() >= s->op.deadline_ms) {
+		exec_finish(s, r->error);
+	} else {
+		cut_to(&s->op, s->op.rows_at);
+		read_start(s);
+	}
+}
+
+static void read_cb(void *arg, const struct work_result *r)
+{
+	struct session *s = arg;
+	struct op *op = &s->op;
+	struct sqlerr e = SQLERR_INIT;
+
+	if (r->is_last)
+		op->work = NULL;
+	if (r->error != NULL) {
+		read_failed(s, r);
+		return;
+	}
+	op->is_accepted = true;
+	if (put_rows(op, r, &e) != ERR_OK) {
+		op->is_outdated = !has_same_columns(op, r) && !op->was_flushed;
+		work_abandon(op->work);
+		op->work = NULL;
+		exec_finish(s, &e);
+	} else if (r->is_last) {
+		exec_succeed(s);
+	} else if (op->in.sink == &s->out && s->out.len > OUT_FLUSH_BYTES) {
+		op->was_flushed = true;
+		session_flush(s);
+		op->is_paused = s->out.len > OUT_LONG_BYTES;
+		if (op->is_paused)
+			work_pause(op->work, true);
+	}
+}
+
+void exec_written(struct session *s)
+{
+	if (!s->op.is_paused || s->out.len > OUT_LONG_BYTES)
+		return;
+	s->op.is_paused = false;
+	if (s->op.work != NULL)
+		work_pause(s->op.work, false);
+}
+
+static struct work_stmt stmt_to_run(const struct op *op)
+{
+	const struct statement *st = op->in.st;
+	size_t used = st->info.param_count; /* a client may declare and send more than the text has */
+	struct work_stmt stmt = {.sql = st->sql,
+	                         .params = op->in.params,
+	                         .param_count = op->in.param_count < used ? op->in.param_count : used,
+	                         .tables = st->info.tables,
+	                         .is_readonly = st->info.is_readonly,
+	                         .returns_rows = statement_returns_rows(st),
+	                         .is_alone = st->info.is_alone,
+	                         .is_ddl = st->info.is_ddl};
+
+	return stmt;
+}
+
+static void read_start(struct session *s)
+{
+	struct work_for who = exec_who(s);
+	struct work_stmt stmt = stmt_to_run(&s->op);
+
+	s->op.work = work_read(&who, &stmt, read_cb, s);
+}
+
+/* --- writes --- */
+
+/* Rows of a write count when it has ended well; a row that cannot be told does not stop it. */
+static void keep_rows(struct op *op, const struct work_result *r)
+{
+	if (r->error == NULL && r->column_count > 0 && op->row_error.sqlstate[0] == '\0' &&
+	    put_rows(op, r, &op->row_error) != ERR_OK)
+		cut_to(op, op->rows_at);
+}
+
+static void write_cb(void *arg, const struct work_result *r)
+{
+	struct session *s = arg;
+	struct op *op = &s->op;
+
+	keep_rows(op, r);
+	if (!r->is_last)
+		return;
+	op->work = NULL;
+	op->changes = r->changes;
+	if (r->error != NULL) {
+		op->is_outdated = strcmp(r->error->sqlstate, OUTDATED) == 0;
+		fail_work(s, r);
+	} else if (op->row_error.sqlstate[0] != '\0') {
+		sqlerr_hint(&op->row_error,
+		            "The write was committed, but its result rows could not be returned. Do not retry it.");
+		exec_finish(s, &op->row_error);
+	} else {
+		exec_succeed(s);
+	}
+}
+
+static void write_start(struct session *s)
+{
+	struct work_for who = exec_who(s);
+	struct work_stmt stmt = stmt_to_run(&s->op);
+
+	s->op.work = work_write(&who, &stmt, write_cb, s);
+}
+
+/* --- writes that return rows --- */
+
+/* A row that cannot be told must take its write along: else the client takes for failed what lasts, and repeats it. So where a
+ * value may lack the form that is wanted, the write is a transaction of its own, which costs two more requests to dqlite. */
+static void own_start(struct session *s);
+
+static bool may_lack_form(const struct op *op)
+{
+	size_t i;
+
+	for (i = 0; i < op->in.st->info.column_count; i++)
+		if (exec_format(&op->in, i) == FORMAT_BINARY && op->in.st->info.columns[i].oid != OID_TEXT)
+			return true;
+	return false;
+}
+
+/* Nothing of it lasts, and what went wrong is another leader, or an interrupt that was meant for somebody else. */
+static bool may_run_again(const struct op *op, const struct sqlerr *e)
+{
+	return (strcmp(e->sqlstate, "40001") == 0 || strcmp(e->sqlstate, "57014") == 0) && !op->is_canceled &&
+	       clock_now_ms() < op->deadline_ms;
+}
+
+static void own_ended_cb(void *arg, const struct work_result *r)
+{
+	struct session *s = arg;
+	struct op *op = &s->op;
+	struct work_result end = {.error = op->row_error.sqlstate[0] != '\0' ? &op->row_error : r->error,
+	                          .is_lost = r->is_lost};
+
+	op->work = NULL;
+	if (end.error == NULL) {
+		exec_succeed(s);
+	} else if (may_run_again(op, end.error)) {
+		cut_to(op, op->rows_at);
+		op->row_error.sqlstate[0] = '\0';
+		own_start(s);
+	} else {
+		fail_work(s, &end);
+	}
+}
+
+static void own_ran_cb(void *arg, const struct work_result *r)
+{
+	struct session *s = arg;
+	struct op *op = &s->op;
+
+	keep_rows(op, r);
+	if (!r->is_last)
+		return;
+	op->is_outdated = r->error == NULL && strcmp(op->row_error.sqlstate, OUTDATED) == 0;
+	if (r->error != NULL)
+		op->row_error = *r->error;
+	if (r->is_lost) {
+		work_abandon(op->work);
+		own_ended_cb(s, r);
+	} else {
+		work_finish(op->work, op->row_error.sqlstate[0] == '\0', own_ended_cb, s);
+	}
+}
+
+static void own_begun_cb(void *arg, const struct work_result *r)
+{
+	struct session *s = arg;
+	struct work_stmt stmt = stmt_to_run(&s->op);
+
+	if (r->error == NULL) {
+		work_run(s->op.work, &stmt, own_ran_cb, s);
+		return;
+	}
+	s->op.work = NULL;
+	fail_work(s, r);
+}
+
+static void own_start(struct session *s)
+{
+	struct work_for who = exec_who(s);
+
+	s->op.work = work_begin(&who, own_begun_cb, s);
+}
+
+/* --- statements inside a transaction --- */
+
+static void tx_loaded(struct session *s, const struct sqlerr *e)
+{
+	(void)e; /* the shadow is loaded before the next statement */
+	exec_succeed(s);
+}
+
+static void tx_cb(void *arg, const struct work_result *r)
+{
+	struct session *s = arg;
+	struct op *op = &s->op;
+	struct sqlerr e = SQLERR_INIT;
+
+	keep_rows(op, r);
+	if (r->may_show && op->in.sink == &s->out && s->out.len > OUT_FLUSH_BYTES) {
+		op->is_accepted = op->was_flushed = true;
+		session_flush(s);
+	}
+	if (!r->is_last)
+		return;
+	op->changes = r->changes;
+	if (r->error != NULL && r->is_lost) {
+		exec_lose_tx(s, &e);
+		exec_finish(s, &e);
+	} else if (r->error != NULL) {
+		fail_work(s, r);
+	} else if (op->row_error.sqlstate[0] != '\0') {
+		exec_finish(s, &op->row_error);
+	} else {
+		transaction_note(s);
+		if (op->in.st->info.is_ddl) {
+			s->tx_has_ddl = true;
+			schema_outdate(s->db);
+			schema_load(s, tx_loaded);
+		} else {
+			exec_succeed(s);
+		}
+	}
+}
+
+static void tx_run(struct session *s)
+{
+	struct work_stmt stmt = stmt_to_run(&s->op);
+
+	work_run(s->tx_work, &stmt, tx_cb, s);
+}
+
+static void tx_begun_cb(void *arg, const struct work_result *r)
+{
+	struct session *s = arg;
+
+	if (r->error == NULL) {
+		s->has_slot = true;
+		tx_run(s);
+		return;
+	}
+	s->tx_work = NULL;
+	fail_work(s, r);
+}
+
+bool exec_has_lost_tx(const struct session *s)
+{
+	return s->tx_work != NULL && work_is_lost(s->tx_work);
+}
+
+void exec_in_tx(struct session *s)
+{
+	struct work_for who = exec_who(s);
+	struct sqlerr e = SQLERR_INIT;
+
+	if (exec_has_lost_tx(s)) {
+		exec_lose_tx(s, &e);
+		exec_finish(s, &e);
+	} else if (s->has_slot) {
+		tx_run(s);
+	} else {
+		s->tx_work = work_begin(&who, tx_begun_cb, s);
+	}
+}
+
+/* --- the ways to run --- */
+
+static bool is_readonly(const struct session *s)
+{
+	return s->tx_is_readonly || strcasecmp(settings_get(&s->settings, "default_transaction_read_only"), "on") == 0;
+}
+
+int exec_check(const struct session *s, const struct statement *st, struct sqlerr *e)
+{
+	if (right_check(s, st, e) != ERR_OK)
+		return ERR_SQL;
+	return st->info.is_readonly || !is_readonly(s) ? ERR_OK
+	                                               : sqlerr_set(e, "25006", "cannot write in a read-only transaction");
+}
+
+static void start_sql(struct session *s)
+{
+	const struct statement *st = s->op.in.st;
+	bool writes = !st->info.is_readonly;
+	struct sqlerr e = SQLERR_INIT;
+
+	if (exec_check(s, st, &e) != ERR_OK)
+		exec_finish(s, &e);
+	else if (st->info.is_local)
+		local_run_sql(s);
+	else if (!writes && is_stale(s) && !s->has_slot)
+		read_start(s);
+	else if (s->tx == TX_EXPLICIT || (s->tx == TX_IMPLICIT && (s->has_slot || writes)))
+		exec_in_tx(s);
+	else if (writes && may_lack_form(&s->op))
+		own_start(s);
+	else if (writes)
+		write_start(s);
+	else
+		read_start(s);
+}
+
+void exec_start(struct session *s, const struct exec_input *in, void (*done)(struct session *s, const struct sqlerr *e))
+{
+	enum statement_kind kind = in->st->kind;
+
+	memset(&s->op, 0, sizeof(s->op));
+	s->op.in = *in;
+	if (in->put_row == NULL)
+		s->op.in.put_row = exec_put_row;
+	s->op.done = done;
+	s->op.mark = in->sink->len;
+	if (in->describes && statement_returns_rows(in->st) && s->tx != TX_FAILED)
+		simple_describe(in->sink, in->st, in->formats, in->format_count);
+	s->op.rows_at = in->sink->len;
+	s->op.deadline_ms = clock_now_ms() + FRONTEND_WAIT_MS;
+	if (s->tx == TX_FAILED && kind != STATEMENT_COMMIT && kind != STATEMENT_ROLLBACK && kind != STATEMENT_ROLLBACK_TO)
+		fail(s, "25P02", "current transaction is aborted, commands ignored until end of transaction block");
+	else if (kind == STATEMENT_SQL)
+		start_sql(s);
+	else if (kind >= STATEMENT_BEGIN && kind <= STATEMENT_ROLLBACK_TO)
+		transaction_start(s);
+	else
+		local_start(s);
+}
+
+void exec_cancel(struct session *s)
+{
+	struct work *w = s->op.work != NULL ? s->op.work : s->tx_work;
+
+	if (w == NULL || (s->op.done == NULL && s->op.load == NULL))
+		return;
+	s->op.is_canceled = true;
+	work_cancel(w);
+}
+
+void exec_drop(struct session *s)
+{
+	work_abandon(s->op.work);
+	s->op.work = NULL;
+	shadow_load_free(s->op.load);
+	s->op.load = NULL;
+	s->op.done = NULL;
+	transaction_forget(s);
+}

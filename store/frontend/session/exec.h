@@ -1,0 +1,96 @@
+/* Running one statement of a session: who may, where, and what becomes of its rows. */
+#ifndef STORE_FRONTEND_EXEC_H
+#define STORE_FRONTEND_EXEC_H
+
+#include "core/base/str.h"
+#include "store/dq/dq.h"
+#include "store/frontend/pg/sqlstate.h"
+#include "store/frontend/work/work.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct session;
+struct statement;
+struct shadow_load;
+
+/* What a statement is run with. Everything is borrowed until the operation has ended. */
+struct exec_input {
+	const struct statement *st;
+	const struct dq_value *params;
+	size_t param_count;
+	const int16_t *formats; /* enum type_format of the result columns; none: all text, one: for all */
+	size_t format_count;
+	bool describes;   /* a RowDescription goes in front of the rows */
+	struct buf *sink; /* where the rows go: the session's out, or a portal's store */
+	/* In the place of DataRows; NULL: those. */
+	int (*put_row)(const struct exec_input *in, const struct dq_value *values, size_t count, struct sqlerr *e);
+	void *arg; /* of put_row */
+};
+
+/* The operation of a session that is busy; one at a time. */
+struct op {
+	struct exec_input in;
+	/* NULL: done, tag holds the command tag; else what went wrong. Called once. */
+	void (*done)(struct session *s, const struct sqlerr *e);
+	char tag[64];
+	uint64_t row_count, changes;
+	size_t mark;      /* of in.sink, at the start: what must not be seen is cut off there */
+	size_t rows_at;   /* of in.sink, behind the description */
+	bool is_accepted; /* these rows may be shown */
+	bool was_flushed; /* some of them have been */
+	bool is_paused;   /* the client is slower than the store: rows wait there */
+	bool is_canceled;
+	bool is_outdated;         /* with an error: the schema was another one, and nothing has run. Prepare it again */
+	int64_t deadline_ms;      /* of trying again */
+	struct sqlerr row_error;  /* a row that could not be encoded, told when the statement has ended */
+	struct work *work;        /* a read or an autocommit write on its way */
+	struct shadow_load *load; /* a schema on its way */
+	uint64_t load_changes, load_leadership; /* as they were when it began */
+	void (*loaded)(struct session *s, const struct sqlerr *e);
+	void (*ended)(struct session *s, const struct sqlerr *e); /* of exec_end_tx */
+};
+
+/* Run in->st. The session must be busy. done may come before this returns. */
+void exec_start(struct session *s, const struct exec_input *in, void (*done)(struct session *s, const struct sqlerr *e));
+
+/* COMMIT or roll back what the session holds (no slot: nothing to do); ended tells the outcome: 40001, 08007 or what SQLite
+ * said. */
+void exec_end_tx(struct session *s, bool is_commit, void (*ended)(struct session *s, const struct sqlerr *e));
+
+/* The leadership under which the transaction ran is gone, and with it the transaction: forget it, with 40001 in e. */
+void exec_lose_tx(struct session *s, struct sqlerr *e);
+bool exec_has_lost_tx(const struct session *s);
+
+/* ERR_SQL: the session may not run it, and e says why: no right, or a read-only transaction. */
+int exec_check(const struct session *s, const struct statement *st, struct sqlerr *e) MUST_USE;
+
+/* Who asks, for work.h. */
+struct work_for exec_who(const struct session *s);
+
+/* --- for transaction.c and local.c --- */
+
+/* The end of the operation: e NULL and s->op.tag set, or what went wrong. */
+void exec_finish(struct session *s, const struct sqlerr *e);
+void exec_succeed(struct session *s); /* with the tag that the statement's rows or changes make */
+
+/* Run s->op.in.st in the session's transaction; begin it when it has no slot yet. */
+void exec_in_tx(struct session *s);
+
+/* The client has taken some of what was sent. */
+void exec_written(struct session *s);
+
+/* A CancelRequest: the statement that runs ends with 57014. */
+void exec_cancel(struct session *s);
+
+/* Forget everything that is on its way (the session closes). */
+void exec_drop(struct session *s);
+
+/* The enum type_format of a result's column. */
+int exec_format(const struct exec_input *in, size_t column);
+
+/* Append the DataRow of one row; returns ERR_SQL with e when a value cannot be encoded. */
+int exec_put_row(const struct exec_input *in, const struct dq_value *values, size_t count, struct sqlerr *e) MUST_USE;
+
+#endif

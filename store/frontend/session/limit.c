@@ -1,0 +1,48 @@
+#include "store/frontend/session/limit.h"
+
+#include "store/frontend/session/copy.h"
+#include "store/frontend/session/session.h"
+
+#include <string.h>
+
+static void limit_cb(uv_timer_t *timer)
+{
+	limit_cancel(timer->data, "canceling statement due to statement timeout");
+}
+
+void limit_start(struct session *s)
+{
+	int64_t ms = settings_get_ms(&s->settings, SETTING_STATEMENT_TIMEOUT);
+
+	if (uv_is_active((uv_handle_t *)&s->limit))
+		return;
+	s->cancel_text = NULL;
+	if (ms > 0)
+		uv_timer_start(&s->limit, limit_cb, (uint64_t)ms, 0);
+}
+
+void limit_stop(struct session *s)
+{
+	uv_timer_stop(&s->limit);
+	s->cancel_text = NULL;
+}
+
+void limit_cancel(struct session *s, const char *text)
+{
+	if (s->phase != SESSION_READY || (!s->is_busy && !copy_is_reading(s)))
+		return;
+	s->cancel_text = text;
+	if (copy_is_reading(s))
+		copy_cancel(s);
+	else
+		exec_cancel(s);
+}
+
+const struct sqlerr *limit_explain(const struct session *s, const struct sqlerr *e, struct sqlerr *own)
+{
+	if (s->cancel_text == NULL || (strcmp(e->sqlstate, "57014") != 0 && strcmp(e->sqlstate, "57P03") != 0))
+		return e;
+	sqlerr_set(own, "57014", "%s", s->cancel_text);
+	str_copy(own->where, sizeof(own->where), e->where);
+	return own;
+}

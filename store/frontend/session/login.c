@@ -1,0 +1,258 @@
+#include "store/frontend/session/login.h"
+
+#include "core/base/clock.h"
+#include "core/base/scram.h"
+#include "store/frontend/session/login_log.h"
+#include "store/frontend/session/role.h"
+#include "store/frontend/session/session.h"
+#include "store/frontend/session/sql_tls.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+
+#define LOGIN_MS  60000 /* for the whole exchange, its wait for others included */
+#define REGRET_MS 500   /* before a wrong password is answered */
+
+#define SASL_BEGIN    10
+#define SASL_CONTINUE 11
+#define SASL_FINAL    12
+
+struct login {
+	struct scram scram;
+	bool has_begun;
+	bool is_unknown; /* asked all the same: nobody can tell which names exist */
+	void (*welcome)(struct session *s);
+};
+
+void login_drop(struct session *s)
+{
+	role_forget(s);
+	if (s->login == NULL)
+		return;
+	explicit_bzero(s->login, sizeof(*s->login));
+	free(s->login);
+	s->login = NULL;
+}
+
+/* --- the end --- */
+
+static void refuse(struct session *s, const char *sqlstate, const char *text)
+{
+	struct sqlerr e = SQLERR_INIT;
+
+	sqlerr_set(&e, sqlstate, "%s for user \"%s\"", text, s->user);
+	session_end(s, &e);
+}
+
+static void tell_failure(struct session *s)
+{
+	refuse(s, "28P01", "password authentication failed");
+}
+
+/* The client learns that it failed, and nothing else; the log says why. */
+static void fail(struct session *s, const char *why)
+{
+	login_log_failure(s, why);
+	s->is_busy = true;
+	session_timer_start(s, REGRET_MS, tell_failure);
+}
+
+static bool is_within_limit(const struct session *s, const struct role *role)
+{
+	const struct session *other;
+	int64_t count = 0;
+
+	if (role->connection_limit < 0 || role->is_superuser)
+		return true;
+	TAILQ_FOREACH(other, &s->f->sessions, link)
+	count += other->is_role && other != s && strcmp(other->user, s->user) == 0 ? 1 : 0;
+	return count < role->connection_limit;
+}
+
+static void enter(struct session *s, const struct role *role)
+{
+	void (*welcome)(struct session *) = s->login->welcome;
+	struct sqlerr e = SQLERR_INIT;
+	bool is_reported;
+
+	if (!role->can_login) {
+		refuse(s, "28000", "login is not permitted");
+		return;
+	}
+	if (!is_within_limit(s, role)) {
+		refuse(s, "53300", "too many connections");
+		return;
+	}
+	role_apply(s, role);
+	if (s->right == RIGHT_NONE) {
+		refuse(s, "42501", "permission denied: a GRANT on this database is required");
+		return;
+	}
+	if (settings_set(&s->settings, "is_superuser", role->is_superuser ? "on" : "off", &is_reported, &e) != ERR_OK) {
+		session_end(s, &e);
+		return;
+	}
+	s->is_role = true;
+	login_drop(s);
+	welcome(s);
+}
+
+/* --- SCRAM --- */
+
+static void put_sasl(struct session *s, int32_t kind, const char *text)
+{
+	size_t start = msg_begin(&s->out, 'R');
+
+	msg_put_i32(&s->out, kind);
+	buf_puts(&s->out, text);
+	msg_end(&s->out, start);
+}
+
+static void put_offer(struct session *s)
+{
+	size_t start = msg_begin(&s->out, 'R');
+
+	msg_put_i32(&s->out, SASL_BEGIN);
+	if (s->login->scram.binding_len > 0)
+		msg_put_string(&s->out, SCRAM_PLUS);
+	msg_put_string(&s->out, SCRAM_PLAIN);
+	msg_put_string(&s->out, "");
+	msg_end(&s->out, start);
+}
+
+static void make_nonce(char *ret, size_t count)
+{
+	static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+	unsigned char random[64];
+	size_t i;
+
+	while (getrandom(random, count, 0) != (ssize_t)count)
+		;
+	for (i = 0; i < count; i++)
+		ret[i] = digits[random[i] % 64];
+	ret[count] = '\0';
+}
+
+/* The body as text; false: there is a NUL in it, or it is too long. */
+static bool take_text(const char *data, size_t len, char *ret)
+{
+	if (len >= SCRAM_MESSAGE_SIZE || memchr(data, '\0', len) != NULL)
+		return false;
+	memcpy(ret, data, len);
+	ret[len] = '\0';
+	return true;
+}
+
+static void begin_exchange(struct session *s, struct msg_in *m)
+{
+	const char *mechanism = msg_get_string(m);
+	int32_t len = msg_get_i32(m);
+	char text[SCRAM_MESSAGE_SIZE], nonce[25];
+	struct err e = ERR_INIT;
+
+	if (m->is_bad || len < 0 || (size_t)len != m->len || !take_text(m->body, m->len, text)) {
+		refuse(s, "08P01", "malformed SASL message");
+		return;
+	}
+	make_nonce(nonce, sizeof(nonce) - 1);
+	if (scram_first(&s->login->scram, mechanism, text, nonce, &e) != ERR_OK) {
+		login_log_failure(s, e.text);
+		refuse(s, e.code == ERR_REFUSED ? "28000" : "08P01", "malformed SCRAM message or channel binding mismatch");
+		return;
+	}
+	s->login->has_begun = true;
+	put_sasl(s, SASL_CONTINUE, s->login->scram.server_first);
+	session_flush(s);
+}
+
+static bool is_expired(const struct role *role)
+{
+	return role->valid_until_ms != 0 && clock_wall_ms() >= role->valid_until_ms;
+}
+
+/* All checks have been made before the answer depends on one. */
+static void end_exchange(struct session *s, struct msg_in *m)
+{
+	const struct role *role = role_find(s->f, s->user);
+	char text[SCRAM_MESSAGE_SIZE], reply[SCRAM_MESSAGE_SIZE];
+	struct err e = ERR_INIT;
+	int rc;
+
+	if (!take_text(m->body, m->len, text)) {
+		refuse(s, "08P01", "malformed SASL message");
+		return;
+	}
+	rc = scram_final(&s->login->scram, text, reply, &e);
+	if (s->login->is_unknown || role == NULL) {
+		fail(s, "the user does not exist or has no password");
+	} else if (rc != ERR_OK) {
+		fail(s, e.text);
+	} else if (is_expired(role)) {
+		fail(s, "the password has expired");
+	} else {
+		put_sasl(s, SASL_FINAL, reply);
+		enter(s, role);
+	}
+}
+
+void login_message(struct session *s, struct msg_in *m)
+{
+	if (m->type == 'X')
+		session_close(s);
+	else if (m->type != 'p')
+		refuse(s, "08P01", "expected a password response");
+	else if (s->login->has_begun)
+		end_exchange(s, m);
+	else
+		begin_exchange(s, m);
+}
+
+/* --- the beginning --- */
+
+static void ask(struct session *s, const struct sqlerr *e)
+{
+	const struct role *role = role_find(s->f, s->user);
+	struct login *l = s->login;
+	struct err why = ERR_INIT;
+
+	if (e != NULL) {
+		session_end(s, e);
+		return;
+	}
+	l->is_unknown = role == NULL || scram_verifier_parse(role->verifier, &l->scram.verifier, &why) != ERR_OK;
+	if (l->is_unknown)
+		scram_verifier_mock(s->user, role_mock_secret(s->f), &l->scram.verifier);
+	l->scram.binding_len = sql_tls_binding(s, l->scram.binding);
+	put_offer(s);
+	session_flush(s);
+	session_resume(s);
+}
+
+static void login_late(struct session *s)
+{
+	session_close(s);
+}
+
+void login_start(struct session *s, void (*welcome)(struct session *s))
+{
+	if (s->is_admin) {
+		welcome(s);
+		return;
+	}
+	if (strcmp(s->f->config->sql.auth, "insecure-trust") == 0) {
+		s->right = RIGHT_READWRITE;
+		welcome(s);
+		return;
+	}
+	if (s->f->roles == NULL) {
+		session_close(s);
+		return;
+	}
+	s->login = mem_alloc(sizeof(*s->login));
+	s->login->welcome = welcome;
+	s->phase = SESSION_LOGIN;
+	s->is_busy = true;
+	session_timer_start(s, LOGIN_MS, login_late);
+	role_read(s, ask);
+}

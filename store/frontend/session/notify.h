@@ -1,0 +1,57 @@
+/* LISTEN: who is told of what, on this node. Channels:
+ *   "table:<name>", "table:*"  {"rev":N,"table":"vm"} for each commit that wrote the table (docs/watch.md)
+ *   mha_event                  each new row of the cluster's events, as JSON
+ *   mha_leader                 each change of the leader
+ *   mha_control                the control process of this node alone: what cluster.c wants from it
+ * Told as soon as the protocol allows: never inside a transaction, in the order of the revisions. Who takes nothing in is told
+ * {"rev":N,"lost":true} in the end: read everything again.
+ *
+ * The changes come from the writers while this node leads (notify_source.h), else from the leader over a link between nodes. */
+#ifndef STORE_FRONTEND_NOTIFY_H
+#define STORE_FRONTEND_NOTIFY_H
+
+#include "core/base/str.h"
+#include "store/frontend/pg/sqlstate.h"
+
+#include <stdbool.h>
+
+struct change;
+struct frontend;
+struct session;
+
+#define NOTIFY_LEADER  "mha_leader"
+#define NOTIFY_EVENT   "mha_event"
+#define NOTIFY_TABLE   "table:"
+#define NOTIFY_CONTROL "mha_control"
+
+/* --- the callbacks of struct works_listeners; arg is the front end --- */
+
+void notify_tell(void *arg, const struct change *c);
+bool notify_is_watching(const void *arg);
+bool notify_has_listeners(const void *arg);
+
+/* --- a session's side --- */
+
+struct listening {
+	struct buf channels; /* a set of names */
+	struct buf pending;  /* messages that wait for the protocol */
+	bool has_leader_news, is_lost;
+};
+
+/* False with e: there is no such channel. */
+bool notify_listen(struct session *s, const char *channel, struct sqlerr *e);
+void notify_unlisten(struct session *s, const char *channel); /* NULL: all */
+
+/* Put what the session has not been told yet into its out buffer, unless it is in a transaction. */
+void notify_deliver(struct session *s);
+
+/* The session waits for nothing, or has taken in what it was sent: now is the time. */
+void notify_idle(struct session *s);
+
+/* Tell the control process. False: it does not listen. */
+bool notify_control(struct frontend *f, const char *payload);
+
+/* The leader has changed: tell all that listen. */
+void notify_leader(struct frontend *f);
+
+#endif

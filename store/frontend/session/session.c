@@ -1,0 +1,421 @@
+#include "store/frontend/session/session.h"
+
+#include "store/dq/stats.h"
+#include "store/frontend/pg/messages.h"
+#include "store/frontend/session/copy.h"
+#include "store/frontend/session/login.h"
+#include "store/frontend/session/notify.h"
+#include "store/frontend/session/sql_tls.h"
+#include "store/frontend/session/startup.h"
+
+#include <errno.h>
+#include <netinet/tcp.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#define STARTUP_MS     60000 /* as PostgreSQL's authentication_timeout */
+#define ENDING_MS      2000
+#define TCP_TIMEOUT_MS 30000
+#define READ_BYTES     8192
+#define BACKLOG_BYTES  (1024 * 1024) /* no more is read while the session is busy */
+#define STRANGER_BYTES 16384         /* nor this much from somebody who has not logged in */
+
+/* --- timer --- */
+
+static void timer_fired(uv_timer_t *timer)
+{
+	struct session *s = timer->data;
+
+	s->timer_cb(s);
+}
+
+void session_timer_start(struct session *s, int64_t ms, void (*cb)(struct session *s))
+{
+	s->timer_cb = cb;
+	uv_timer_start(&s->timer, timer_fired, (uint64_t)ms, 0);
+}
+
+void session_timer_stop(struct session *s)
+{
+	uv_timer_stop(&s->timer);
+}
+
+/* --- the end --- */
+
+static void free_when_done(struct session *s)
+{
+	struct frontend *f = s->f;
+
+	if (s->handles_open > 0 || s->refs > 0)
+		return;
+	settings_done(&s->settings);
+	notify_unlisten(s, NULL);
+	buf_done(&s->in);
+	buf_done(&s->out);
+	free(s);
+	stats.clients = --f->session_count;
+	if (f->session_gone != NULL)
+		f->session_gone(f);
+}
+
+static void closed_cb(uv_handle_t *handle)
+{
+	struct session *s = handle->data;
+
+	s->handles_open--;
+	free_when_done(s);
+}
+
+void session_unref(struct session *s)
+{
+	s->refs--;
+	if (s->phase == SESSION_CLOSED)
+		free_when_done(s);
+}
+
+void session_close(struct session *s)
+{
+	if (s->phase == SESSION_CLOSED)
+		return;
+	cluster_forget(s);
+	exec_drop(s);
+	login_drop(s);
+	sql_tls_free(s);
+	simple_done(&s->simple);
+	extended_done(s);
+	command_done(s);
+	s->phase = SESSION_CLOSED;
+	TAILQ_REMOVE(&s->f->sessions, s, link);
+	uv_close(&s->io.handle, closed_cb);
+	uv_close((uv_handle_t *)&s->timer, closed_cb);
+	uv_close((uv_handle_t *)&s->limit, closed_cb);
+}
+
+void session_end(struct session *s, const struct sqlerr *e)
+{
+	bool is_asked = s->phase == SESSION_READY && s->is_busy;
+
+	if (s->phase >= SESSION_ENDING)
+		return;
+	if (s->op.done != NULL && s->op.in.sink == &s->out && s->out.len > s->op.mark)
+		s->out.len = s->op.mark; /* rows that nobody may see */
+	exec_drop(s);
+	login_drop(s);
+	s->phase = SESSION_ENDING;
+	s->is_busy = true;
+	msg_put_error(&s->out, "FATAL", e);
+	if (is_asked) /* else libpq waits for it, meets the end of the stream, and keeps only "server closed the connection" */
+		msg_put_ready(&s->out, 'I');
+	session_timer_start(s, ENDING_MS, session_close);
+	session_flush(s);
+}
+
+/* --- errors --- */
+
+static void failed_tx_ended(struct session *s, const struct sqlerr *e)
+{
+	(void)e;
+	session_resume(s);
+}
+
+void session_fail(struct session *s, const struct sqlerr *e)
+{
+	/* Nothing can follow but ROLLBACK, unless there is a savepoint to go back to: the slot is others' now. */
+	bool can_roll_back = s->tx == TX_IMPLICIT || (s->tx == TX_EXPLICIT && s->savepoints == 0);
+	struct sqlerr canceled = SQLERR_INIT;
+
+	if (s->phase != SESSION_READY)
+		return;
+	msg_put_error(&s->out, "ERROR", limit_explain(s, e, &canceled));
+	limit_stop(s);
+	if (s->tx == TX_NONE || s->tx == TX_IMPLICIT)
+		command_end_tx(s, false);
+	if (s->simple.is_active)
+		simple_abort(s);
+	else
+		s->is_skipping = true;
+	s->tx = s->tx == TX_EXPLICIT ? TX_FAILED : s->tx == TX_IMPLICIT ? TX_NONE : s->tx;
+	if (can_roll_back && s->tx_work != NULL) {
+		s->is_busy = true;
+		exec_end_tx(s, false, failed_tx_ended);
+	} else {
+		session_resume(s);
+	}
+}
+
+/* How long the client may keep its transaction waiting; 0: for ever. Who holds the slot keeps others from writing. */
+static int64_t idle_limit_ms(const struct session *s)
+{
+	int64_t ms = settings_get_ms(&s->settings, SETTING_IDLE_TX_TIMEOUT);
+
+	return (s->has_slot && !exec_has_lost_tx(s)) ||
+	                       ((s->tx == TX_EXPLICIT || s->tx == TX_FAILED) && ms < SETTINGS_IDLE_TX_MAX_MS)
+	               ? ms
+	               : 0;
+}
+
+static void idle_tx_cb(struct session *s)
+{
+	struct sqlerr e = SQLERR_INIT;
+
+	sqlerr_set(&e, "25P03", "terminating connection due to idle-in-transaction timeout");
+	sqlerr_hint(&e, "%s is %s, because an open transaction can block other writers.", SETTING_IDLE_TX_TIMEOUT,
+	            settings_get(&s->settings, SETTING_IDLE_TX_TIMEOUT));
+	session_end(s, &e);
+}
+
+static void protocol_error(struct session *s, const char *why)
+{
+	struct sqlerr e = SQLERR_INIT;
+
+	sqlerr_set(&e, "08P01", "protocol violation: %s", why);
+	session_end(s, &e);
+}
+
+/* Its answer ends with ReadyForQuery, as that of a Query. */
+static void refuse_call(struct session *s)
+{
+	struct sqlerr e = SQLERR_INIT;
+
+	s->simple.is_active = true;
+	if (s->tx == TX_FAILED)
+		sqlerr_set(&e, "25P02", "current transaction is aborted, commands ignored until end of transaction block");
+	else
+		sqlerr_set(&e, "0A000", "fast-path function calls are not supported: use SELECT");
+	session_fail(s, &e);
+}
+
+/* --- in --- */
+
+static void handle_message(struct session *s, struct msg_in *m)
+{
+	if (copy_is_reading(s) && m->type != 'X') {
+		copy_take(s, m);
+		return;
+	}
+	switch (m->type) {
+	case 'Q':
+		if (!s->is_skipping)
+			simple_query(s, m);
+		break;
+	case 'S':
+		s->is_skipping = false;
+		extended_sync(s);
+		break;
+	case 'H':
+		session_flush(s);
+		break;
+	case 'X':
+		session_close(s);
+		break;
+	case 'F': /* a function by its OID */
+		if (!s->is_skipping)
+			refuse_call(s);
+		break;
+	case 'd': /* COPY that was refused: what the client had under way */
+	case 'c':
+	case 'f':
+		break;
+	default:
+		if (s->is_skipping)
+			break;
+		if (!extended_handle(s, m))
+			protocol_error(s, "unknown message type");
+	}
+}
+
+/* False when no whole message is there. */
+static bool take_message(struct session *s)
+{
+	const char *data = s->in.data + s->in_at, *why = "";
+	bool is_startup = s->phase == SESSION_STARTUP;
+	struct msg_in m;
+	size_t size;
+
+	if (s->in.len == s->in_at)
+		return false;
+	switch (msg_next(data, s->in.len - s->in_at, is_startup, &m, &size, &why)) {
+	case FRAME_MORE:
+		if (s->phase == SESSION_LOGIN && s->in.len - s->in_at > STRANGER_BYTES)
+			protocol_error(s, "authentication message is too long");
+		return false;
+	case FRAME_BAD:
+		protocol_error(s, why);
+		return false;
+	default:
+		break;
+	}
+	s->in_at += size;
+	if (is_startup) {
+		startup_handle(s, &m);
+	} else if (s->phase == SESSION_LOGIN) {
+		login_message(s, &m);
+	} else {
+		session_timer_stop(s); /* the limit of an idle transaction counts from the last work */
+		handle_message(s, &m);
+	}
+	return true;
+}
+
+static bool step(struct session *s)
+{
+	if (s->simple.is_active && !copy_is_reading(s)) {
+		simple_next(s);
+		return true;
+	}
+	return take_message(s);
+}
+
+static void alloc_cb(uv_handle_t *handle, size_t suggested, uv_buf_t *ret)
+{
+	struct session *s = handle->data;
+	struct buf *in = &s->in;
+
+	(void)suggested;
+	if (s->in_at > 0) {
+		memmove(in->data, in->data + s->in_at, in->len - s->in_at);
+		in->len -= s->in_at;
+		s->in_at = 0;
+	}
+	if (in->cap < in->len + READ_BYTES) {
+		in->cap = 2 * in->len + READ_BYTES;
+		in->data = mem_resize(in->data, in->cap);
+	}
+	*ret = uv_buf_init(in->data + in->len, (unsigned)(in->cap - in->len));
+}
+
+static void read_cb(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
+{
+	struct session *s = stream->data;
+
+	(void)buf;
+	if (n < 0) {
+		session_close(s);
+		return;
+	}
+	if (sql_tls_take(s, (size_t)n))
+		session_pump(s);
+}
+
+void session_read(struct session *s, bool is_wanted)
+{
+	if (is_wanted == s->is_reading || s->phase == SESSION_CLOSED)
+		return;
+	s->is_reading = is_wanted;
+	if (!is_wanted)
+		uv_read_stop(&s->io.stream);
+	else if (uv_read_start(&s->io.stream, alloc_cb, read_cb) != 0)
+		session_close(s);
+}
+
+void session_pump(struct session *s)
+{
+	int64_t idle_ms;
+
+	if (s->is_pumping)
+		return;
+	s->is_pumping = true;
+	while (!s->is_busy && (s->phase == SESSION_STARTUP || s->phase == SESSION_LOGIN || s->phase == SESSION_READY) &&
+	       step(s))
+		;
+	s->is_pumping = false;
+	if (s->phase == SESSION_CLOSED)
+		return;
+	idle_ms = s->phase == SESSION_READY && !s->is_busy ? idle_limit_ms(s) : 0;
+	if (idle_ms > 0 && !uv_is_active((uv_handle_t *)&s->timer))
+		session_timer_start(s, idle_ms, idle_tx_cb);
+	if (s->in_at == s->in.len && s->in.cap > BACKLOG_BYTES) { /* after a large message */
+		buf_done(&s->in);
+		s->in_at = 0;
+	}
+	session_read(s, !s->is_busy || s->in.len - s->in_at < (s->phase == SESSION_READY ? BACKLOG_BYTES : STRANGER_BYTES));
+}
+
+void session_resume(struct session *s)
+{
+	s->is_busy = false;
+	session_pump(s);
+}
+
+/* --- the beginning --- */
+
+static void startup_late_cb(struct session *s)
+{
+	session_close(s);
+}
+
+static void setup_tcp(struct session *s)
+{
+	unsigned timeout_ms = TCP_TIMEOUT_MS;
+	int fd;
+
+	uv_tcp_nodelay(&s->io.tcp, 1);
+	uv_tcp_keepalive(&s->io.tcp, 1, 30);
+	if (uv_fileno(&s->io.handle, &fd) == 0)
+		(void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout_ms, sizeof(timeout_ms));
+}
+
+/* Who is on the other end of a unix socket: root and the own user are administrators. */
+static void setup_unix(struct session *s)
+{
+	struct ucred peer;
+	socklen_t len = sizeof(peer);
+	int fd;
+
+	if (uv_fileno(&s->io.handle, &fd) != 0 || getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) != 0)
+		return;
+	s->is_admin = peer.uid == 0 || peer.uid == geteuid();
+	s->is_own_user = peer.uid == geteuid();
+}
+
+static struct session *session_new(struct frontend *f, bool is_unix)
+{
+	struct session *s = mem_alloc(sizeof(*s));
+	uint32_t random[2] = {0, 0};
+
+	s->f = f;
+	s->is_unix = is_unix;
+	if (is_unix)
+		uv_pipe_init(f->loop, &s->io.pipe, 0);
+	else
+		uv_tcp_init(f->loop, &s->io.tcp);
+	uv_timer_init(f->loop, &s->timer);
+	uv_timer_init(f->loop, &s->limit);
+	s->io.handle.data = s;
+	s->timer.data = s->limit.data = s;
+	s->handles_open = 3;
+	while (getrandom(random, sizeof(random), 0) < 0 && errno == EINTR)
+		;
+	s->pid = (int32_t)(random[0] & 0x7fffffff);
+	s->secret = (int32_t)random[1];
+	stats.clients = ++f->session_count;
+	TAILQ_INSERT_TAIL(&f->sessions, s, link);
+	return s;
+}
+
+void session_accept(struct frontend *f, uv_stream_t *server, bool is_unix)
+{
+	struct session *s = session_new(f, is_unix);
+	struct sqlerr e = SQLERR_INIT;
+
+	if (uv_accept(server, &s->io.stream) != 0) {
+		session_close(s);
+		return;
+	}
+	if (is_unix)
+		setup_unix(s);
+	else
+		setup_tcp(s);
+	/* The unix socket stays open: the control process and whoever is to help come that way. */
+	if (!is_unix && f->session_count > f->config->sql.max_connections) {
+		sqlerr_set(&e, "53300", "too many connections (maximum %u): see sql: max_connections in node.yaml",
+		           f->config->sql.max_connections);
+		session_end(s, &e);
+		return;
+	}
+	session_timer_start(s, STARTUP_MS, startup_late_cb);
+	session_read(s, true);
+}

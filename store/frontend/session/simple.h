@@ -1,0 +1,35 @@
+/* The simple query protocol: one message, any number of statements, one implicit transaction. */
+#ifndef STORE_FRONTEND_SIMPLE_H
+#define STORE_FRONTEND_SIMPLE_H
+
+#include "store/frontend/pg/messages.h"
+#include "store/frontend/statement/statement.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+
+struct session;
+
+struct simple {
+	bool is_active, is_failed;
+	char *text;
+	size_t len, at;
+	unsigned run;     /* statements so far */
+	bool is_repeated; /* this one: the schema had changed under it */
+	struct statement st;
+	int16_t format;      /* of its rows: 1 for FETCH from a BINARY cursor */
+	size_t described_at; /* where its RowDescription stands in the session's out */
+};
+
+void simple_query(struct session *s, struct msg_in *m); /* message Q */
+void simple_next(struct session *s);                    /* the next statement of an active query, or its end */
+void simple_abort(struct session *s);                   /* after an error: no further statement */
+void simple_done(struct simple *q);
+
+/* The statement fails before it has begun, in the call that began it: its RowDescription is taken back. */
+void simple_undescribe(struct session *s);
+
+/* RowDescription of what st returns; formats as in exec.h. */
+void simple_describe(struct buf *out, const struct statement *st, const int16_t *formats, size_t format_count);
+
+#endif

@@ -1,0 +1,186 @@
+#include "store/frontend/session/transaction.h"
+
+#include "store/frontend/pg/messages.h"
+#include "store/frontend/session/schema.h"
+#include "store/frontend/session/session.h"
+
+#include <string.h>
+
+static void warn(struct session *s, const char *sqlstate, const char *text)
+{
+	struct sqlerr e = SQLERR_INIT;
+
+	sqlerr_set(&e, sqlstate, "%s", text);
+	msg_put_error(&s->out, "WARNING", &e);
+	s->op.mark = s->op.rows_at = s->out.len;
+}
+
+static void finish_tag(struct session *s, const char *tag)
+{
+	str_copy(s->op.tag, sizeof(s->op.tag), tag);
+	exec_finish(s, NULL);
+}
+
+/* --- losing it --- */
+
+/* The shadow showed a schema that will not be. */
+static void forget_schema(struct session *s)
+{
+	if (s->tx_has_ddl || (s->db != NULL && s->db->owner == s)) {
+		schema_outdate(s->db);
+		s->db->owner = NULL;
+	}
+	s->tx_has_ddl = false;
+}
+
+void transaction_forget(struct session *s)
+{
+	work_abandon(s->tx_work);
+	s->tx_work = NULL;
+	s->has_slot = false;
+	forget_schema(s);
+}
+
+void exec_lose_tx(struct session *s, struct sqlerr *e)
+{
+	transaction_forget(s);
+	sqlerr_set(e, "40001", "the leader changed: the transaction was rolled back");
+	sqlerr_hint(e, "Retry the transaction.");
+}
+
+/* --- the end --- */
+
+static void reset(struct session *s)
+{
+	s->tx = TX_NONE;
+	s->tx_is_readonly = false;
+	s->savepoints = 0;
+	extended_forget_portals(s);
+}
+
+static void ended_cb(void *arg, const struct work_result *r)
+{
+	struct session *s = arg;
+
+	s->tx_work = NULL;
+	s->has_slot = false;
+	forget_schema(s);
+	s->op.ended(s, r->error);
+}
+
+void exec_end_tx(struct session *s, bool is_commit, void (*ended)(struct session *s, const struct sqlerr *e))
+{
+	struct sqlerr e = SQLERR_INIT;
+
+	s->op.ended = ended;
+	if (is_commit && exec_has_lost_tx(s)) {
+		exec_lose_tx(s, &e);
+		ended(s, &e);
+	} else if (!s->has_slot) {
+		transaction_forget(s);
+		ended(s, NULL);
+	} else {
+		work_finish(s->tx_work, is_commit, ended_cb, s);
+	}
+}
+
+/* --- the statements --- */
+
+static bool has_words(const char *sql, const char *first, const char *second)
+{
+	const char *end = sql + strlen(sql);
+	struct token t = token_next_solid(sql, end), next;
+
+	for (; t.kind != TOKEN_END; t = next) {
+		next = token_next_solid(t.at + t.len, end);
+		if (token_is_word(&t, first) && token_is_word(&next, second))
+			return true;
+	}
+	return false;
+}
+
+static void begin(struct session *s)
+{
+	if (s->tx == TX_EXPLICIT) {
+		warn(s, "25001", "there is already a transaction in progress");
+	} else {
+		s->tx = TX_EXPLICIT;
+		s->tx_is_readonly = has_words(s->op.in.st->sql, "READ", "ONLY");
+	}
+	finish_tag(s, s->op.in.st->tag);
+}
+
+static void commit_ended(struct session *s, const struct sqlerr *e)
+{
+	reset(s);
+	if (e != NULL)
+		exec_finish(s, e);
+	else
+		finish_tag(s, "COMMIT");
+}
+
+static void rollback_ended(struct session *s, const struct sqlerr *e)
+{
+	(void)e;
+	reset(s);
+	finish_tag(s, "ROLLBACK");
+}
+
+static void savepoint(struct session *s)
+{
+	struct sqlerr e = SQLERR_INIT;
+
+	if (s->tx == TX_NONE || s->tx == TX_IMPLICIT)
+		sqlerr_set(&e, "25P01", "%s can only be used in transaction blocks", s->op.in.st->tag);
+	else if (s->tx == TX_FAILED && !s->has_slot)
+		sqlerr_set(&e, "3B001", "the savepoint no longer exists because the transaction was rolled back");
+	else {
+		exec_in_tx(s);
+		return;
+	}
+	exec_finish(s, &e);
+}
+
+void transaction_note(struct session *s)
+{
+	switch (s->op.in.st->kind) {
+	case STATEMENT_SAVEPOINT:
+		s->savepoints++;
+		break;
+	case STATEMENT_RELEASE:
+		/* It may take inner ones along. A count too high only keeps the slot a little longer after an error. */
+		s->savepoints -= s->savepoints > 0 ? 1 : 0;
+		break;
+	case STATEMENT_ROLLBACK_TO:
+		s->tx = TX_EXPLICIT;
+		if (s->tx_has_ddl)
+			schema_outdate(s->db);
+		break;
+	default:
+		break;
+	}
+}
+
+void transaction_start(struct session *s)
+{
+	switch (s->op.in.st->kind) {
+	case STATEMENT_BEGIN:
+		begin(s);
+		break;
+	case STATEMENT_COMMIT:
+		if (s->tx == TX_NONE || s->tx == TX_IMPLICIT)
+			warn(s, "25P01", "there is no transaction in progress");
+		if (s->tx == TX_FAILED)
+			exec_end_tx(s, false, rollback_ended);
+		else
+			exec_end_tx(s, true, commit_ended);
+		break;
+	case STATEMENT_ROLLBACK:
+		if (s->tx == TX_NONE || s->tx == TX_IMPLICIT)
+			warn(s, "25P01", "there is no transaction in progress");
+		exec_end_tx(s, false, rollback_ended);
+		break;
+	default:
+		savepoint(s);
+	}
+}

@@ -1,0 +1,237 @@
+#include "store/frontend/shadow/catalog.h"
+
+#include "core/base/log.h"
+#include "core/base/str.h"
+#include "store/frontend/pg/types.h"
+#include "store/frontend/shadow/catalog_internal.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+static const char roles_sql[] =
+        "DELETE FROM pg_catalog.pg_authid; DELETE FROM pg_catalog.pg_roles; DELETE FROM pg_catalog.pg_user;"
+        "INSERT OR IGNORE INTO pg_catalog.pg_authid (oid, rolname, rolsuper, rolinherit, rolcreaterole, rolcanlogin, "
+        "rolconnlimit)"
+        " SELECT mha_role_oid(value->>0), value->>0, value->>1, 1, value->>1, 1, -1 FROM json_each(mha_roles());"
+        "INSERT INTO pg_catalog.pg_roles (rolname, rolsuper, rolinherit, rolcreaterole, rolcanlogin, rolconnlimit, "
+        "rolpassword, oid)"
+        " SELECT rolname, rolsuper, rolinherit, rolcreaterole, rolcanlogin, rolconnlimit, '********', oid FROM "
+        "pg_catalog.pg_authid;"
+        "INSERT INTO pg_catalog.pg_user (usename, usesysid, usesuper, passwd)"
+        " SELECT rolname, oid, rolsuper, '********' FROM pg_catalog.pg_authid;";
+
+/* What a session sees of itself; context "user": it can be changed with SET. */
+static const char session_sql[] =
+        "DELETE FROM pg_catalog.pg_settings; DELETE FROM pg_catalog.pg_stat_activity; DELETE FROM pg_catalog.pg_cursors;"
+        "INSERT INTO pg_catalog.pg_cursors SELECT value->>0, value->>1, value->>2, value->>3, value->>4,"
+        " datetime(value->>5, 'unixepoch') || '+00' FROM json_each(mha_cursors());"
+        "INSERT INTO pg_catalog.pg_settings (name, setting, context, vartype, source, boot_val, reset_val)"
+        " SELECT value->>0, value->>1, 'user', 'string', 'default', value->>1, value->>1 FROM json_each(mha_settings());"
+        "INSERT INTO pg_catalog.pg_settings (name, setting, context, vartype, source, boot_val, reset_val) VALUES"
+        " ('max_index_keys', '32', 'internal', 'integer', 'default', '32', '32'),"
+        " ('max_identifier_length', '63', 'internal', 'integer', 'default', '63', '63');"
+        "INSERT INTO pg_catalog.pg_stat_activity (datid, datname, pid, usesysid, usename, application_name, state, "
+        "backend_type)"
+        " SELECT (SELECT oid FROM pg_catalog.pg_database WHERE datname = current_database()), current_database(), "
+        "pg_backend_pid(),"
+        " mha_role_oid(current_user()), current_user(), current_setting('application_name'), 'active', 'client backend';";
+
+/* Every statement is tried: what one object spoils shall not hide the others. */
+static void run(struct catalog *c, const char *sql)
+{
+	while (*sql != '\0') {
+		sqlite3_stmt *stmt = NULL;
+		const char *tail = sql;
+		int rc = sqlite3_prepare_v2(c->db, sql, -1, &stmt, &tail);
+
+		if (rc == SQLITE_OK && stmt != NULL && sqlite3_step(stmt) != SQLITE_DONE)
+			rc = SQLITE_ERROR;
+		if (rc != SQLITE_OK)
+			log_warn("catalog", "could not build part of the system catalog: %s: %.60s", sqlite3_errmsg(c->db),
+			         sql);
+		sqlite3_finalize(stmt);
+		if (tail == sql)
+			return;
+		sql = tail;
+	}
+}
+
+struct catalog *catalog_new(sqlite3 *db, const char *database, json_t *objects, const json_t *roles)
+{
+	struct catalog *c = mem_alloc(sizeof(*c));
+
+	c->db = db;
+	c->database = database;
+	c->objects = objects;
+	c->roles = roles;
+	catalog_add_functions(c);
+	return c;
+}
+
+void catalog_free(struct catalog *c)
+{
+	if (c == NULL)
+		return;
+	catalog_end_macros(c);
+	json_decref(c->objects);
+	free(c);
+}
+
+bool catalog_is_wanted(const char *sql, size_t len)
+{
+	const char *at = sql, *end = sql + len;
+
+	for (; (at = memchr(at, '_', (size_t)(end - at))) != NULL; at++)
+		if ((at - sql >= 2 && strncasecmp(at - 2, "pg", 2) == 0) ||
+		    (at - sql >= 11 && strncasecmp(at - 11, "information", 11) == 0))
+			return true;
+	return false;
+}
+
+/* name:type ... -> CREATE TABLE */
+static void create_table(struct catalog *c, const struct catalog_table *t)
+{
+	static const struct {
+		const char *name, *decl;
+	} types[] = {{"int", "INTEGER DEFAULT 0"},
+	             {"bool", "BOOLEAN DEFAULT 0"},
+	             {"char", "TEXT DEFAULT ''"},
+	             {"real", "REAL DEFAULT 0"},
+	             {"text", "TEXT"},
+	             {"time", "TIMESTAMPTZ"},
+	             {"int2s", "\"" CATALOG_TYPE_PREFIX "1005 TEXT\""}};
+	const char *at = t->columns, *schema = t->namespace_oid == NAMESPACE_PG ? "pg_catalog." : "information_schema.info_";
+	struct buf sql = {0};
+	size_t i;
+
+	buf_printf(&sql, "CREATE TABLE %s%s (", schema, t->name);
+	while (*at != '\0') {
+		size_t name_len = strcspn(at, ":"), len = strcspn(at, " ");
+
+		for (i = 0; i < sizeof(types) / sizeof(types[0]); i++)
+			if (strlen(types[i].name) == len - name_len - 1 &&
+			    strncmp(at + name_len + 1, types[i].name, len - name_len - 1) == 0)
+				break;
+		assert(i < sizeof(types) / sizeof(types[0]));
+		/* The number of a row is its key, so that looking one up needs no search. */
+		buf_printf(&sql, "%s\"%.*s\" %s", at == t->columns ? "" : ", ", (int)name_len, at,
+		           strncmp(at, "oid:", 4) == 0 && t->kind == 'r' ? "INTEGER PRIMARY KEY" : types[i].decl);
+		at += len;
+		at += strspn(at, " ");
+	}
+	buf_printf(&sql, "); INSERT INTO pg_catalog.mha_table VALUES (%u, %d, '%c', '%s')", t->oid, t->namespace_oid, t->kind,
+	           t->name);
+	run(c, sql.data);
+	buf_done(&sql);
+}
+
+/* What is the same in every store is made once in the life of the process; then its pages are copied. */
+static struct image {
+	const char *schema;
+	unsigned char *pages;
+	sqlite3_int64 size;
+} images[] = {{"pg_catalog", NULL, 0}, {"information_schema", NULL, 0}};
+
+static bool copy_image(struct catalog *c, const struct image *image)
+{
+	unsigned char *pages = image->pages != NULL ? sqlite3_malloc64((sqlite3_uint64)image->size) : NULL;
+
+	if (pages == NULL)
+		return false;
+	memcpy(pages, image->pages, (size_t)image->size);
+	return sqlite3_deserialize(c->db, image->schema, pages, image->size, image->size,
+	                           SQLITE_DESERIALIZE_FREEONCLOSE | SQLITE_DESERIALIZE_RESIZEABLE) == SQLITE_OK;
+}
+
+static void make_images(struct catalog *c)
+{
+	size_t i;
+
+	run(c, "BEGIN; CREATE TABLE pg_catalog.mha_table (oid INTEGER PRIMARY KEY, namespace, kind, name)");
+	for (i = 0; i < catalog_table_count; i++)
+		create_table(c, &catalog_tables[i]);
+	run(c, catalog_base_sql);
+	run(c, "COMMIT");
+	for (i = 0; i < 2; i++)
+		images[i].pages = sqlite3_serialize(c->db, images[i].schema, &images[i].size, 0);
+}
+
+static void load_all(struct catalog *c)
+{
+	c->is_loaded = true;
+	sqlite3_limit(c->db, SQLITE_LIMIT_ATTACHED, 2);
+	run(c, "ATTACH ':memory:' AS pg_catalog; ATTACH ':memory:' AS information_schema");
+	sqlite3_limit(c->db, SQLITE_LIMIT_ATTACHED, 0);
+	if (!copy_image(c, &images[0]) || !copy_image(c, &images[1]))
+		make_images(c);
+	run(c, "BEGIN");
+	run(c, catalog_sql);
+	run(c, roles_sql);
+	run(c, "COMMIT");
+}
+
+static bool mentions(const char *sql, size_t len, const char *word)
+{
+	size_t n = strlen(word), i;
+
+	for (i = 0; i + n <= len; i++)
+		if (strncasecmp(sql + i, word, n) == 0)
+			return true;
+	return false;
+}
+
+void catalog_load(struct catalog *c, const char *sql, size_t len)
+{
+	if (!c->is_loaded)
+		load_all(c);
+	if (c->has_information || !mentions(sql, len, "information_schema.\"info_"))
+		return;
+	c->has_information = true;
+	run(c, "BEGIN");
+	run(c, catalog_information_sql);
+	run(c, "COMMIT");
+}
+
+uint32_t catalog_type(const char *decltype)
+{
+	size_t len = strlen(CATALOG_TYPE_PREFIX);
+
+	if (decltype != NULL && strncmp(decltype, CATALOG_TYPE_PREFIX, len) == 0)
+		return (uint32_t)strtoul(decltype + len, NULL, 10);
+	return type_oid_of_decltype(decltype);
+}
+
+bool catalog_is_truth(const char *name, size_t len)
+{
+	char column[64];
+	size_t i;
+
+	if (len == 0 || len + 7 > sizeof(column))
+		return false;
+	snprintf(column, sizeof(column), "%.*s:bool", (int)len, name);
+	for (i = 0; i < catalog_table_count; i++) {
+		const char *at = strcasestr(catalog_tables[i].columns, column);
+
+		if (at != NULL && (at == catalog_tables[i].columns || at[-1] == ' '))
+			return true;
+	}
+	return false;
+}
+
+void catalog_fill_roles(struct catalog *c, const json_t *roles)
+{
+	c->roles = roles;
+	if (c->is_loaded)
+		run(c, roles_sql);
+}
+
+void catalog_set_session(struct catalog *c, struct shadow_session *session, const char *sql, size_t len)
+{
+	c->session = session;
+	if (session != NULL && c->is_loaded &&
+	    (mentions(sql, len, "pg_settings") || mentions(sql, len, "pg_stat_activity") || mentions(sql, len, "pg_cursors")))
+		run(c, session_sql);
+}

@@ -1,0 +1,129 @@
+/* What a statement touches, as SQLite's authorizer is told while it is prepared. */
+#include "store/frontend/shadow/shadow_internal.h"
+
+#include "store/dq/names.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+/* The authorizer names the table as the first or the second argument, whatever the action; views and triggers are followed. */
+static bool is_secret_name(const char *s)
+{
+	return s != NULL && strncasecmp(s, "secret_", 7) == 0;
+}
+
+static void note_written(struct shadow *sh, const char *table)
+{
+	if (table != NULL && strncasecmp(table, "sqlite_", 7) != 0)
+		names_add(&sh->tables, table);
+}
+
+static bool is_catalog(const char *database)
+{
+	return database != NULL && (strcmp(database, "pg_catalog") == 0 || strcmp(database, "information_schema") == 0);
+}
+
+/* count(*) of a table names no database, nor does a WITH clause that looks like one. */
+static bool has_object(const struct shadow *sh, const char *name)
+{
+	const json_t *object;
+	size_t i;
+
+	json_array_foreach(sh->objects, i,
+	                   object) if (strcasecmp(json_string_value(json_array_get(object, 1)), name) == 0) return true;
+	return false;
+}
+
+/* The schema is here as well, and json_each() reads no table. */
+static bool is_everywhere(const char *table)
+{
+	return strncasecmp(table, "json_", 5) == 0 || strncasecmp(table, "pragma_", 7) == 0 ||
+	       strcasecmp(table, "sqlite_master") == 0 || strcasecmp(table, "sqlite_schema") == 0;
+}
+
+static void note_read(struct shadow *sh, const char *table, const char *database)
+{
+	if (is_catalog(database))
+		sh->reads_catalog = true;
+	else if (table != NULL && !is_everywhere(table) && (database != NULL || has_object(sh, table)))
+		sh->reads_tables = true;
+	else if (table != NULL && database == NULL && catalog_is_wanted(table, strlen(table)))
+		sh->reads_catalog = true;
+}
+
+static void note_action(struct shadow *sh, int action, const char *a, const char *b, const char *database)
+{
+	if (is_secret_name(a) || is_secret_name(b))
+		sh->is_secret = true;
+	switch (action) {
+	case SQLITE_READ:
+		note_read(sh, a, database);
+		break;
+	case SQLITE_FUNCTION:
+		if (b != NULL && catalog_has_function(b)) {
+			sh->uses_local = true;
+			str_copy(sh->function, sizeof(sh->function), b);
+		}
+		break;
+	case SQLITE_PRAGMA:
+		sh->reads_tables = true;
+		sh->is_alone = b != NULL;
+		break;
+	case SQLITE_CREATE_TABLE:
+	case SQLITE_DROP_TABLE:
+		note_written(sh, a);
+		break;
+	case SQLITE_ALTER_TABLE:
+		note_written(sh, b);
+		sh->is_ddl = true;
+		break;
+	case SQLITE_ANALYZE:
+	case SQLITE_REINDEX:
+	case SQLITE_CREATE_VTABLE:
+	case SQLITE_DROP_VTABLE:
+		sh->is_ddl = true;
+		break;
+	case SQLITE_INSERT:
+	case SQLITE_UPDATE:
+	case SQLITE_DELETE:
+		if (a != NULL && (strcasecmp(a, "sqlite_master") == 0 || strcasecmp(a, "sqlite_schema") == 0))
+			sh->is_ddl = true;
+		note_written(sh, a);
+		break;
+	default:
+		break;
+	}
+}
+
+static bool allows_write(int action, const char *database, struct guard_refusal *ret)
+{
+	bool creates = action == SQLITE_CREATE_TABLE || action == SQLITE_CREATE_VIEW || action == SQLITE_CREATE_INDEX ||
+	               action == SQLITE_CREATE_TRIGGER || action == SQLITE_CREATE_VTABLE;
+
+	if (action == SQLITE_READ || action == SQLITE_SELECT || action == SQLITE_FUNCTION || action == SQLITE_PRAGMA)
+		return true;
+	/* CREATE TABLE temp.x is none of the guard's temporary objects, but would hide a table x from everybody. */
+	if (creates && database != NULL && strcmp(database, "temp") == 0)
+		return guard_allows(SQLITE_CREATE_TEMP_TABLE, "temp", NULL, ret);
+	if (!is_catalog(database))
+		return true;
+	ret->sqlstate = "42501";
+	snprintf(ret->text, sizeof(ret->text), "the system catalog is read-only");
+	snprintf(ret->hint, sizeof(ret->hint), "Use CREATE, ALTER or DROP to change the schema.");
+	return false;
+}
+
+int shadow_authorize_cb(void *arg, int action, const char *a, const char *b, const char *database, const char *trigger)
+{
+	struct shadow *sh = arg;
+
+	(void)trigger;
+	if (sh->is_trusted)
+		return SQLITE_OK;
+	note_action(sh, action, a, b, database);
+	if (guard_allows(action, a, b, &sh->refusal) && allows_write(action, database, &sh->refusal))
+		return SQLITE_OK;
+	sh->is_refused = true;
+	return SQLITE_DENY;
+}

@@ -1,0 +1,66 @@
+/* One pass over a statement: what its parts share. */
+#ifndef STORE_FRONTEND_DIALECT_INTERNAL_H
+#define STORE_FRONTEND_DIALECT_INTERNAL_H
+
+#include "store/frontend/statement/dialect.h"
+#include "store/frontend/text/token.h"
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stddef.h>
+
+#define GROUPS_MAX 64 /* deeper ones are copied as they are */
+
+/* What stands before the place that is read: a cast, a subscript or an operator applies to it. */
+enum operand_kind {
+	OPERAND_NONE,
+	OPERAND_STRING,
+	OPERAND_NUMBER,
+	OPERAND_PARAM,
+	OPERAND_CONSTANT, /* NULL, TRUE, FALSE */
+	OPERAND_OTHER
+};
+
+/* In CREATE TABLE: what comes next between its outer parentheses. */
+enum column_place { COLUMNS_NONE, COLUMNS_SOON, COLUMNS_NAME, COLUMNS_TYPE, COLUMNS_REST };
+
+struct group {
+	char close;
+	const char *text; /* written in the place of the closing one; NULL: itself */
+	size_t open_at, operand_at;
+	bool is_values;
+};
+
+struct pass {
+	const char *base, *end;
+	struct dialect *d;
+	struct token last, name; /* the last solid token, the last word */
+	bool is_catalog, is_ddl, is_drop, is_query;
+	enum operand_kind operand;
+	size_t operand_at, comparison_at;    /* in the new text */
+	bool in_list, is_item;               /* between SELECT and FROM; the operand begins a column */
+	struct group groups[GROUPS_MAX + 1]; /* the last stands for all deeper ones, and is never read */
+	unsigned depth;
+	enum column_place columns;
+	json_t *constraints; /* of CREATE TABLE, once they are needed */
+	char column[256];
+};
+
+void pass_put(struct pass *p, const char *from, const char *text, size_t len);
+void pass_insert(struct pass *p, size_t at, const char *text); /* into what has been written */
+void pass_cut(struct pass *p, size_t at);                      /* what has been written from there on goes */
+struct group *pass_push(struct pass *p, char close, const char *text);
+struct token pass_after(const struct pass *p, const struct token *t);
+int pass_fail(const struct pass *p, const struct token *t, const char *sqlstate, const char *text, struct sqlerr *e);
+
+/* Fills what the pass knows of the whole statement, and moves its end to the ';'. False: nothing has to change (dialect_look.c)
+ */
+bool dialect_look(struct pass *p);
+
+/* x::type at its colons (dialect_cast.c) */
+int dialect_cast(struct pass *p, const struct token *colons, const char **ret_next, struct sqlerr *e) MUST_USE;
+
+/* A token between the parentheses of CREATE TABLE: SERIAL and identity columns (dialect_table.c) */
+int dialect_column(struct pass *p, const struct token *t, const char **ret_next, bool *ret_is_done, struct sqlerr *e) MUST_USE;
+
+#endif

@@ -1,0 +1,134 @@
+#include "store/frontend/statement/infer.h"
+
+#include "store/frontend/pg/types.h"
+#include "store/frontend/text/token_step.h"
+
+#define DEPTH_MAX 2
+
+static void step(struct expr *x)
+{
+	x->t = token_after(&x->t, x->end);
+}
+
+/* --- INSERT --- */
+
+/* The types of the columns that the rows of an INSERT fill; their number, 0 when it cannot be told. */
+static size_t target_columns(struct expr *x, uint32_t *oids)
+{
+	static const struct token excluded = {TOKEN_WORD, "excluded", 8}; /* names the target wherever it stands */
+	struct token table = x->t;
+	struct shadow_info info;
+	size_t count = 0;
+
+	for (step(x); token_is_symbol(&x->t, '.'); step(x)) {
+		step(x);
+		table = x->t;
+	}
+	if (token_is_word(&x->t, "AS")) {
+		step(x);
+		step(x);
+	}
+	if (token_is_symbol(&x->t, '(')) {
+		while (!token_is_symbol(&x->t, ')') && x->t.kind != TOKEN_END && count < TOKEN_MAX_PARAMS) {
+			step(x);
+			oids[count++] = scope_column(x->sc, &excluded, &x->t);
+			step(x);
+		}
+		step(x);
+	} else if (scope_table_columns(x->sc, &table, &info)) {
+		for (; count < info.column_count && count < TOKEN_MAX_PARAMS; count++)
+			oids[count] = info.columns[count].oid;
+		shadow_info_done(&info);
+	}
+	return count;
+}
+
+/* From behind VALUES ( or SELECT: the items in their order. */
+static void fill_columns(struct expr *x, const uint32_t *oids, size_t count)
+{
+	size_t i;
+
+	for (i = 0;; i++, step(x)) {
+		struct operand o = expr_read(x);
+
+		if (i < count)
+			expr_tell(x, &o, oids[i]);
+		if (!token_is_symbol(&x->t, ','))
+			return;
+	}
+}
+
+/* x->t is the table's name. */
+static void read_insert(struct expr *x)
+{
+	uint32_t oids[TOKEN_MAX_PARAMS];
+	size_t count = target_columns(x, oids);
+
+	if (token_is_word(&x->t, "SELECT")) {
+		step(x);
+		fill_columns(x, oids, count);
+	}
+	if (!token_is_word(&x->t, "VALUES"))
+		return;
+	do {
+		step(x);
+		if (!token_is_symbol(&x->t, '('))
+			return;
+		step(x);
+		fill_columns(x, oids, count);
+		if (token_is_symbol(&x->t, ')'))
+			step(x);
+	} while (token_is_symbol(&x->t, ','));
+}
+
+/* --- the rest --- */
+
+/* LIMIT a [OFFSET b], LIMIT b, a */
+static void read_limit(struct expr *x)
+{
+	do {
+		struct operand o;
+
+		step(x);
+		o = expr_read(x);
+		expr_tell(x, &o, OID_INT8);
+	} while (token_is_symbol(&x->t, ',') || token_is_word(&x->t, "OFFSET"));
+}
+
+/* Whatever is no expression is stepped over, token by token. */
+static void read_all(struct expr *x)
+{
+	while (x->t.kind != TOKEN_END && x->sc->steps > 0) {
+		const char *at = x->t.at;
+
+		if (token_is_word(&x->t, "INTO")) {
+			step(x);
+			read_insert(x);
+		} else if (token_is_word(&x->t, "LIMIT")) {
+			read_limit(x);
+		} else {
+			(void)expr_read(x);
+		}
+		if (x->t.at == at)
+			step(x);
+	}
+}
+
+void infer_range(const struct expr *x, const char *from, const char *to)
+{
+	struct expr inner;
+
+	expr_init(&inner, x->sc, from, to, x->params);
+	read_all(&inner);
+}
+
+void infer_params(struct shadow *sh, const char *sql, size_t len, uint32_t *oids)
+{
+	struct scope sc;
+	struct expr x;
+
+	scope_init(&sc, sh, sql, len, DEPTH_MAX);
+	expr_init(&x, &sc, sql, sql + len, oids);
+	read_all(&x);
+	scope_done(&sc);
+}

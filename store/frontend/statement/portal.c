@@ -1,0 +1,242 @@
+#include "store/frontend/statement/portal.h"
+
+#include "store/frontend/pg/types.h"
+#include "store/frontend/pg/types_array.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* --- prepared statements --- */
+
+static int read_parse(struct prepared *p, struct msg_in *m, struct sqlerr *e)
+{
+	struct token_params params;
+	int count, i;
+	int rc = token_rewrite(p->text, strlen(p->text), &params, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	count = msg_get_i16(m);
+	if (count < 0 || count > TOKEN_MAX_PARAMS)
+		return sqlerr_set(e, "54000", "too many parameters: %d (maximum %d)", count, TOKEN_MAX_PARAMS);
+	for (i = 0; i < count; i++)
+		p->oids[i] = (uint32_t)msg_get_i32(m);
+	for (i = 0; i < count; i++)
+		if (p->oids[i] == OID_UNKNOWN)
+			p->oids[i] = 0;
+	for (i = 0; i < TOKEN_MAX_PARAMS; i++)
+		if (p->oids[i] == 0)
+			p->oids[i] = params.oids[i];
+	p->param_count = params.count > (unsigned)count ? params.count : (unsigned)count;
+	if (m->is_bad)
+		return sqlerr_set(e, "08P01", "invalid Parse message: unexpected end of data");
+	return ERR_OK;
+}
+
+struct prepared *prepared_new(struct msg_in *m, struct sqlerr *e)
+{
+	struct prepared *p = mem_alloc(sizeof(*p));
+
+	p->refs = 1;
+	p->name = mem_strdup(msg_get_string(m));
+	p->text = mem_strdup(msg_get_string(m));
+	if (read_parse(p, m, e) == ERR_OK)
+		return p;
+	prepared_unref(p);
+	return NULL;
+}
+
+void prepared_unref(struct prepared *p)
+{
+	if (p == NULL || --p->refs > 0)
+		return;
+	statement_done(&p->st);
+	free(p->name);
+	free(p->text);
+	free(p);
+}
+
+void prepared_remove(struct prepared **table, struct prepared *p)
+{
+	HASH_DEL(*table, p);
+	prepared_unref(p);
+}
+
+bool prepared_is_same(const struct prepared *p, const struct statement *st)
+{
+	size_t i;
+
+	if (st->info.column_count != p->st.info.column_count)
+		return false;
+	for (i = 0; i < st->info.column_count; i++)
+		if (st->info.columns[i].oid != p->st.info.columns[i].oid ||
+		    strcmp(st->info.columns[i].name, p->st.info.columns[i].name) != 0)
+			return false;
+	return true;
+}
+
+/* What the client or a cast says, else what the statement tells; 0: nobody knows. */
+static uint32_t param_type(const struct prepared *p, unsigned i)
+{
+	return p->oids[i] != 0 || p->st.param_oids == NULL ? p->oids[i] : p->st.param_oids[i];
+}
+
+uint32_t prepared_list_type(const struct prepared *p, unsigned i)
+{
+	uint32_t slot = p->st.param_oids != NULL ? p->st.param_oids[i] : 0;
+
+	return array_element(slot) != 0 && array_element(p->oids[i]) != 0 ? p->oids[i] : array_element(slot) != 0 ? slot : 0;
+}
+
+void prepared_type_columns(const struct prepared *p, struct statement *st)
+{
+	size_t i;
+
+	for (i = 0; i < st->info.column_count; i++) {
+		unsigned n = st->info.columns[i].param;
+
+		if (n > 0 && n <= p->param_count && type_has_binary(p->oids[n - 1]))
+			st->info.columns[i].oid = p->oids[n - 1];
+	}
+}
+
+void prepared_describe_params(const struct prepared *p, struct buf *out)
+{
+	size_t start = msg_begin(out, 't');
+	unsigned i;
+
+	msg_put_i16(out, (int16_t)p->param_count);
+	for (i = 0; i < p->param_count; i++)
+		msg_put_i32(out, (int32_t)(param_type(p, i) != 0 ? param_type(p, i) : OID_TEXT));
+	msg_end(out, start);
+}
+
+/* --- portals --- */
+
+/* A list of format codes up to `last`, returned; NULL when the message is bad. */
+static int16_t *read_formats(struct msg_in *m, int16_t last, size_t *ret_count)
+{
+	int count = msg_get_i16(m), i;
+	int16_t *formats;
+
+	if (count < 0 || (size_t)count * 2 > m->len)
+		m->is_bad = true;
+	if (m->is_bad)
+		return NULL;
+	formats = mem_alloc(((size_t)count + 1) * sizeof(*formats));
+	for (i = 0; i < count; i++) {
+		formats[i] = msg_get_i16(m);
+		if (formats[i] < FORMAT_TEXT || formats[i] > last)
+			m->is_bad = true;
+	}
+	*ret_count = (size_t)count;
+	return formats;
+}
+
+static int read_value(struct portal *portal, unsigned i, int format, const char *data, size_t len, struct sqlerr *e)
+{
+	const struct prepared *p = portal->prepared;
+	uint32_t oid = param_type(p, i), list = prepared_list_type(p, i);
+
+	if (list != 0 && data != NULL) /* what was declared as no array is its text in both formats */
+		return array_decode_param(list, array_element(oid) != 0 ? format : 0, data, len, &portal->scratch[i],
+		                          &portal->values[i], e);
+	if (p->oids[i] == 0 && format == 0 && data != NULL)
+		return type_decode_inferred(oid, data, len, &portal->scratch[i], &portal->values[i], e);
+	return type_decode_param(oid, format, data, len, &portal->scratch[i], &portal->values[i], e);
+}
+
+static int read_values(struct portal *portal, struct msg_in *m, const int16_t *formats, size_t format_count, struct sqlerr *e)
+{
+	const struct prepared *p = portal->prepared;
+	int count = msg_get_i16(m), i, rc = ERR_OK;
+
+	if (m->is_bad || count < 0 || (unsigned)count != p->param_count || (format_count > 1 && format_count != (size_t)count))
+		return sqlerr_set(e, "08P01", "Bind message supplies %d parameters, but the statement requires %u", count,
+		                  p->param_count);
+	portal->values = mem_alloc((size_t)count * sizeof(*portal->values));
+	portal->scratch = mem_alloc((size_t)count * sizeof(*portal->scratch));
+	for (i = 0; i < count && rc == ERR_OK; i++) {
+		int32_t len = msg_get_i32(m);
+		const char *data = len == -1 ? NULL : msg_get_bytes(m, len >= 0 ? (size_t)len : SIZE_MAX);
+		int format = format_count == 0 ? 0 : formats[format_count == 1 ? 0 : i];
+
+		if (m->is_bad)
+			return sqlerr_set(e, "08P01", "invalid Bind message: unexpected end of data at parameter $%d", i + 1);
+		rc = read_value(portal, (unsigned)i, format, data, data != NULL ? (size_t)len : 0, e);
+	}
+	return rc;
+}
+
+static int read_bind(struct portal *portal, struct msg_in *m, struct sqlerr *e)
+{
+	size_t count = 0;
+	int16_t *formats = read_formats(m, FORMAT_BINARY, &count);
+	int rc = read_values(portal, m, formats, count, e);
+
+	free(formats);
+	if (rc != ERR_OK)
+		return rc;
+	portal->formats = read_formats(m, FORMAT_TAGGED, &portal->format_count);
+	if (m->is_bad || (portal->format_count > 1 && portal->format_count != portal->prepared->st.info.column_count))
+		return sqlerr_set(e, "08P01", "invalid result format in Bind message");
+	return ERR_OK;
+}
+
+static void portal_free(struct portal *portal)
+{
+	unsigned i;
+
+	for (i = 0; portal->scratch != NULL && i < portal->prepared->param_count; i++)
+		buf_done(&portal->scratch[i]);
+	free(portal->scratch);
+	free(portal->values);
+	free(portal->formats);
+	free(portal->data);
+	free(portal->name);
+	buf_done(&portal->rows);
+	prepared_unref(portal->prepared);
+	free(portal);
+}
+
+struct portal *portal_new(const char *name, struct prepared *p, struct msg_in *m, struct sqlerr *e)
+{
+	struct portal *portal = mem_alloc(sizeof(*portal));
+	struct msg_in copy = *m;
+
+	portal->name = mem_strdup(name);
+	portal->prepared = p;
+	p->refs++;
+	portal->data = mem_alloc(m->len);
+	if (m->len > 0)
+		memcpy(portal->data, m->body, m->len);
+	copy.body = portal->data;
+	if (read_bind(portal, &copy, e) == ERR_OK)
+		return portal;
+	portal_free(portal);
+	return NULL;
+}
+
+void portal_remove(struct portal **table, struct portal *portal)
+{
+	HASH_DEL(*table, portal);
+	portal_free(portal);
+}
+
+int portal_take_rows(struct portal *portal, int limit, struct buf *out)
+{
+	struct msg_in m;
+	const char *why;
+	size_t start = portal->rows_at, size;
+	int n;
+
+	for (n = 0; (limit == 0 || n < limit) && portal->rows_at < portal->rows.len; n++) {
+		if (msg_next(portal->rows.data + portal->rows_at, portal->rows.len - portal->rows_at, false, &m, &size, &why) !=
+		    FRAME_OK)
+			break;
+		portal->rows_at += size;
+	}
+	if (portal->rows_at > start)
+		buf_add(out, portal->rows.data + start, portal->rows_at - start);
+	return n;
+}

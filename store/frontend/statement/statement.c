@@ -1,0 +1,305 @@
+#include "store/frontend/statement/statement.h"
+
+#include "core/base/str.h"
+#include "store/frontend/pg/types.h"
+#include "store/frontend/statement/columns.h"
+#include "store/frontend/statement/dialect.h"
+#include "store/frontend/statement/infer.h"
+#include "store/frontend/statement/statement_cache.h"
+#include "store/frontend/text/role_parse.h"
+#include "store/frontend/text/words.h"
+
+#include <ctype.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+static const struct {
+	const char *word;
+	enum statement_kind kind;
+	const char *tag;
+} session_words[] = {
+        {"BEGIN", STATEMENT_BEGIN, "BEGIN"},
+        {"START", STATEMENT_BEGIN, "START TRANSACTION"},
+        {"COMMIT", STATEMENT_COMMIT, "COMMIT"},
+        {"END", STATEMENT_COMMIT, "COMMIT"},
+        {"ROLLBACK", STATEMENT_ROLLBACK, "ROLLBACK"},
+        {"ABORT", STATEMENT_ROLLBACK, "ROLLBACK"},
+        {"SAVEPOINT", STATEMENT_SAVEPOINT, "SAVEPOINT"},
+        {"RELEASE", STATEMENT_RELEASE, "RELEASE"},
+        {"SET", STATEMENT_SET, "SET"},
+        {"SHOW", STATEMENT_SHOW, "SHOW"},
+        {"RESET", STATEMENT_RESET, "RESET"},
+        {"DISCARD", STATEMENT_DISCARD, "DISCARD ALL"},
+        {"DEALLOCATE", STATEMENT_DEALLOCATE, "DEALLOCATE"},
+        {"LISTEN", STATEMENT_LISTEN, "LISTEN"},
+        {"UNLISTEN", STATEMENT_UNLISTEN, "UNLISTEN"},
+        {"NOTIFY", STATEMENT_NOTIFY, "NOTIFY"},
+        {"CALL", STATEMENT_CALL, "CALL"},
+        {"COPY", STATEMENT_COPY, "COPY"},
+        {"DECLARE", STATEMENT_DECLARE, "DECLARE CURSOR"},
+        {"FETCH", STATEMENT_FETCH, "FETCH"},
+        {"MOVE", STATEMENT_MOVE, "MOVE"},
+        {"CLOSE", STATEMENT_CLOSE, "CLOSE CURSOR"},
+        {"PREPARE", STATEMENT_PREPARE, "PREPARE"},
+        {"EXECUTE", STATEMENT_EXECUTE, "EXECUTE"},
+};
+
+static struct token next_of(const struct token *t, const char *end)
+{
+	return token_next_solid(t->at + t->len, end);
+}
+
+/* The first word that is not ';'. */
+static struct token first_token(const char *sql, const char *end)
+{
+	struct token t = token_next_solid(sql, end);
+
+	while (token_is_symbol(&t, ';'))
+		t = next_of(&t, end);
+	return t;
+}
+
+/* ROLLBACK [WORK|TRANSACTION] TO ... */
+static bool is_rollback_to(struct token t, const char *end)
+{
+	t = next_of(&t, end);
+	if (token_is_word(&t, "WORK") || token_is_word(&t, "TRANSACTION"))
+		t = next_of(&t, end);
+	return token_is_word(&t, "TO");
+}
+
+static enum statement_kind kind_of(const struct token *t, const char *end, const char **ret_tag)
+{
+	size_t i;
+
+	if (t->kind == TOKEN_END)
+		return STATEMENT_EMPTY;
+	for (i = 0; i < sizeof(session_words) / sizeof(session_words[0]); i++) {
+		if (!token_is_word(t, session_words[i].word))
+			continue;
+		*ret_tag = session_words[i].tag;
+		if (session_words[i].kind == STATEMENT_ROLLBACK && is_rollback_to(*t, end))
+			return STATEMENT_ROLLBACK_TO;
+		return session_words[i].kind;
+	}
+	if (role_is_statement(t, end, ret_tag))
+		return STATEMENT_ROLE;
+	return STATEMENT_SQL;
+}
+
+enum statement_kind statement_kind_of(const char *sql, size_t len)
+{
+	struct token t = first_token(sql, sql + len);
+	const char *tag;
+
+	return kind_of(&t, sql + len, &tag);
+}
+
+bool statement_follows(const char *sql, size_t len)
+{
+	return first_token(sql, sql + len).kind != TOKEN_END;
+}
+
+bool statement_returns_rows(const struct statement *st)
+{
+	return st->info.column_count > 0;
+}
+
+/* --- tags --- */
+
+static void put_upper(char *dst, size_t cap, const struct token *t)
+{
+	size_t at = strlen(dst), i;
+
+	if (at > 0 && at + 1 < cap)
+		dst[at++] = ' ';
+	for (i = 0; i < t->len && at + 1 < cap; i++)
+		dst[at++] = (char)toupper((unsigned char)t->at[i]);
+	dst[at] = '\0';
+}
+
+/* WITH ... [SELECT | INSERT | ...]: the first verb outside parentheses. */
+static struct token main_verb(struct token t, const char *end)
+{
+	static const char *const verbs[] = {"SELECT", "VALUES", "INSERT", "REPLACE", "UPDATE", "DELETE"};
+	int depth = 0;
+	size_t i;
+
+	for (; t.kind != TOKEN_END; t = next_of(&t, end)) {
+		depth += token_is_symbol(&t, '(') ? 1 : token_is_symbol(&t, ')') ? -1 : 0;
+		for (i = 0; depth == 0 && i < sizeof(verbs) / sizeof(verbs[0]); i++)
+			if (token_is_word(&t, verbs[i]))
+				return t;
+	}
+	return t;
+}
+
+static void fill_tag(struct statement *st, struct token t, const char *end)
+{
+	struct token object;
+
+	if (token_is_word(&t, "WITH"))
+		t = main_verb(t, end);
+	st->tag[0] = '\0';
+	if (token_is_word(&t, "INSERT") || token_is_word(&t, "REPLACE")) {
+		str_copy(st->tag, sizeof(st->tag), "INSERT 0");
+	} else if (token_is_word(&t, "VALUES") || token_is_word(&t, "PRAGMA")) {
+		str_copy(st->tag, sizeof(st->tag), st->info.column_count > 0 ? "SELECT" : "PRAGMA");
+	} else {
+		put_upper(st->tag, sizeof(st->tag), &t);
+		if (!token_is_word(&t, "CREATE") && !token_is_word(&t, "DROP") && !token_is_word(&t, "ALTER"))
+			return;
+		object = next_of(&t, end);
+		while (token_is_word(&object, "UNIQUE") || token_is_word(&object, "VIRTUAL"))
+			object = next_of(&object, end);
+		put_upper(st->tag, sizeof(st->tag), &object);
+	}
+}
+
+void statement_format_tag(const struct statement *st, uint64_t count, char *dst, size_t cap)
+{
+	static const char *const counted[] = {"INSERT 0", "UPDATE", "DELETE", "SELECT"};
+	size_t i;
+
+	for (i = 0; i < sizeof(counted) / sizeof(counted[0]); i++) {
+		if (strcmp(st->tag, counted[i]) == 0) {
+			snprintf(dst, cap, "%s %" PRIu64, st->tag, count);
+			return;
+		}
+	}
+	str_copy(dst, cap, st->tag);
+}
+
+/* --- statements of the session --- */
+
+void statement_set_columns(struct statement *st, const char *const *names, size_t count)
+{
+	size_t i;
+
+	shadow_info_done(&st->info);
+	st->info.columns = mem_alloc(count * sizeof(*st->info.columns));
+	st->info.column_count = count;
+	for (i = 0; i < count; i++) {
+		st->info.columns[i].name = mem_strdup(names[i]);
+		st->info.columns[i].oid = OID_TEXT;
+	}
+}
+
+/* SHOW of a setting is one column of its name; SHOW ALL two; of SHOW mha.x only the answer tells. */
+static void describe_show(struct statement *st)
+{
+	static const char *const all[] = {"name", "setting"};
+	char name[64];
+	const char *names[1] = {name};
+
+	if (words_is_admin_show(st->sql, name, sizeof(name)))
+		return;
+	words_shown_name(st->sql, name, sizeof(name));
+	if (strcasecmp(name, "all") == 0)
+		statement_set_columns(st, all, 2);
+	else
+		statement_set_columns(st, names, 1);
+}
+
+void statement_name(const struct token *t, char *dst, size_t cap)
+{
+	char *p;
+
+	if ((t->kind != TOKEN_WORD && t->kind != TOKEN_QUOTED) || !token_value(t, dst, cap))
+		dst[0] = '\0';
+	for (p = dst; t->kind == TOKEN_WORD && *p != '\0'; p++)
+		*p = (char)tolower((unsigned char)*p);
+}
+
+/* --- reading --- */
+
+static char *copy_text(const char *s, size_t len)
+{
+	char *copy = mem_alloc(len + 1);
+
+	memcpy(copy, s, len);
+	return copy;
+}
+
+/* An error's place in the new text is one in the old. */
+static void move_position(const char *sql, const struct dialect *d, const char *start, struct sqlerr *e)
+{
+	size_t offset = 0;
+	int chars;
+
+	if (e->position == 0)
+		return;
+	for (chars = 1; chars < e->position && offset < d->sql.len; chars++)
+		do
+			offset++;
+		while (((unsigned char)d->sql.data[offset] & 0xc0) == 0x80);
+	e->position = token_position(sql, (size_t)(start - sql) + dialect_origin(d, offset));
+}
+
+static int read_sql(struct shadow *sh, const char *sql, size_t len, const struct token *first, struct statement *st,
+                    struct sqlerr *e)
+{
+	struct dialect d;
+	int rc = dialect_read(first->at, (size_t)(sql + len - first->at), &d, e);
+
+	if (rc != ERR_OK) {
+		e->position += e->position > 0 ? token_position(sql, (size_t)(first->at - sql)) - 1 : 0;
+		dialect_done(&d);
+		return rc;
+	}
+	rc = shadow_prepare(sh, d.sql.data, d.sql.len, &st->info, e);
+	if (rc == ERR_OK) {
+		st->size = (size_t)(first->at - sql) + d.size;
+		st->sql = copy_text(d.sql.data, d.sql.len);
+		fill_tag(st, *first, first->at + d.size);
+		columns_guess(sh, st->sql, d.sql.len, &st->info);
+		if (st->info.param_count > 0) {
+			st->param_oids = mem_alloc(TOKEN_MAX_PARAMS * sizeof(*st->param_oids));
+			infer_params(sh, st->sql, d.sql.len, st->param_oids);
+		}
+	} else {
+		move_position(sql, &d, first->at, e);
+	}
+	dialect_done(&d);
+	return rc;
+}
+
+int statement_read(struct shadow *sh, const char *sql, size_t len, struct statement *ret, struct sqlerr *e)
+{
+	const char *end = sql + len, *tag = "", *stop;
+	struct token first = first_token(sql, end);
+	struct statement st = {0};
+	int rc;
+
+	st.kind = kind_of(&first, end, &tag);
+	if (st.kind == STATEMENT_SQL) {
+		rc = read_sql(sh, sql, len, &first, &st, e);
+		if (rc != ERR_OK)
+			return rc;
+	} else {
+		stop = token_statement_end(first.at, end);
+		st.sql = copy_text(first.at, (size_t)(stop - first.at));
+		st.size = (size_t)(stop - sql) + (stop < end ? 1 : 0);
+		str_copy(st.tag, sizeof(st.tag), tag);
+		if (st.kind == STATEMENT_SHOW)
+			describe_show(&st);
+	}
+	st.start = (size_t)(first.at - sql);
+	*ret = st;
+	return ERR_OK;
+}
+
+void statement_done(struct statement *st)
+{
+	if (st->kept != NULL) {
+		statement_kept_unref(st->kept);
+	} else {
+		shadow_info_done(&st->info);
+		free(st->param_oids);
+		free(st->sql);
+	}
+	memset(st, 0, sizeof(*st));
+}

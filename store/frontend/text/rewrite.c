@@ -1,0 +1,117 @@
+/* token_rewrite(): parameters and E'' strings, turned into SQLite's without moving a byte. */
+#include "store/frontend/text/token.h"
+
+#include "store/frontend/pg/types.h"
+#include "store/frontend/pg/types_array.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#define MAX_DEPTH  200
+#define MAX_TOKENS 300000
+
+/* The type that "::" behind a parameter names; 0: none of ours. */
+static uint32_t read_cast(const char *at, const char *end)
+{
+	struct token t = token_next_solid(at, end), dot;
+	uint32_t oid;
+	char name[64];
+
+	if (t.kind != TOKEN_SYMBOL || t.len != 2)
+		return 0;
+	t = token_next_solid(t.at + 2, end);
+	dot = token_next(t.at + t.len, end);
+	if (token_is_word(&t, "pg_catalog") && token_is_symbol(&dot, '.'))
+		t = token_next(dot.at + 1, end);
+	if ((t.kind != TOKEN_WORD && t.kind != TOKEN_QUOTED) || !token_value(&t, name, sizeof(name)))
+		return 0;
+	oid = type_oid_of_cast(name);
+	while (token_is_word(&t, "double") || token_is_word(&t, "character")) /* double precision[] */
+		t = token_next_solid(t.at + t.len, end);
+	t = token_next_solid(t.at + t.len, end);
+	return oid != 0 && t.kind == TOKEN_QUOTED && t.len == 2 && t.at[0] == '[' ? array_of(oid) : oid;
+}
+
+/* E'a\'b\n' -> 'a''b<newline>', padded behind the quote: an escape is never shorter than what it stands for. */
+static bool rewrite_estring(char *s, size_t len)
+{
+	char *out = s;
+	size_t i;
+
+	*out++ = '\'';
+	for (i = 2; i + 1 < len; i++) {
+		char c = s[i];
+
+		if (c == '\\') {
+			c = s[++i];
+			if (strchr("01234567xuU", c) != NULL)
+				return false;
+			c = c == 'n' ? '\n' : c == 't' ? '\t' : c == 'r' ? '\r' : c == 'b' ? '\b' : c == 'f' ? '\f' : c;
+			if (c == '\'')
+				*out++ = '\'';
+		}
+		*out++ = c;
+	}
+	*out++ = '\'';
+	memset(out, ' ', (size_t)(s + len - out));
+	return true;
+}
+
+static int rewrite_param(char *sql, const struct token *t, const char *end, struct token_params *params, struct sqlerr *e)
+{
+	unsigned long n = t->len < 8 ? strtoul(t->at + 1, NULL, 10) : 0;
+	uint32_t oid;
+
+	if (n < 1 || n > TOKEN_MAX_PARAMS)
+		return sqlerr_set(e, "54000", "parameter %.*s is out of range ($1 to $%d)", (int)(t->len < 24 ? t->len : 24),
+		                  t->at, TOKEN_MAX_PARAMS);
+	*sql = '?';
+	if (n > params->count)
+		params->count = (unsigned)n;
+	oid = read_cast(t->at + t->len, end);
+	if (oid != 0)
+		params->oids[n - 1] = oid;
+	return ERR_OK;
+}
+
+/* Everything that reads a statement looks ahead to where a parenthesis closes: deep nesting would make that endless, and the
+ * loop serves others, too. SQLite's own parser gives up at a hundred. */
+static int check_size(const struct token *t, unsigned *tokens, unsigned *depth, struct sqlerr *e)
+{
+	if (token_is_symbol(t, '('))
+		++*depth;
+	else if (token_is_symbol(t, ')') && *depth > 0)
+		--*depth;
+	if (*depth > MAX_DEPTH)
+		return sqlerr_set(e, "54001", "statement exceeds the nesting limit of %d levels", MAX_DEPTH);
+	if (++*tokens > MAX_TOKENS) {
+		sqlerr_set(e, "54000", "statement exceeds the limit of %d tokens", MAX_TOKENS);
+		sqlerr_hint(e, "Use COPY, or split it into several statements.");
+		return ERR_SQL;
+	}
+	return ERR_OK;
+}
+
+int token_rewrite(char *sql, size_t len, struct token_params *ret_params, struct sqlerr *e)
+{
+	const char *end = sql + len;
+	unsigned tokens = 0, depth = 0;
+	struct token t;
+
+	memset(ret_params, 0, sizeof(*ret_params));
+	/* Tokens are read from the same memory: whatever is changed lies before the place that is read next. */
+	for (t = token_next(sql, end); t.kind != TOKEN_END; t = token_next(t.at + t.len, end)) {
+		if (check_size(&t, &tokens, &depth, e) != ERR_OK)
+			return ERR_SQL;
+		if (t.kind == TOKEN_PARAM && rewrite_param(sql + (t.at - sql), &t, end, ret_params, e) != ERR_OK)
+			return ERR_SQL;
+		if (t.kind != TOKEN_ESTRING || rewrite_estring(sql + (t.at - sql), t.len))
+			continue;
+		sqlerr_set(e, "0A000", "numeric escapes in E'...' strings are not supported");
+		sqlerr_hint(e, "Use the character itself instead of an escape.");
+		return ERR_SQL;
+	}
+	return ERR_OK;
+}

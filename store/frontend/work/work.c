@@ -1,0 +1,243 @@
+#include "store/frontend/work/work_place.h"
+
+#include "core/base/clock.h"
+#include "core/base/str.h"
+#include "store/frontend/work/database.h"
+
+#include <assert.h>
+#include <stddef.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define CONTROL_WAIT_MS 100 /* the control process has better things to do than to wait */
+
+static void choose(struct work *w);
+
+struct work *work_of(struct gate_waiter *g)
+{
+	return (struct work *)((char *)g - offsetof(struct work, waiter));
+}
+
+/* --- answers --- */
+
+static void free_work(struct work *w)
+{
+	gate_leave(w->who.ws, &w->waiter);
+	free(w);
+}
+
+static bool is_end(const struct work *w, const struct work_result *r)
+{
+	if (!r->is_last || w->kind == WORK_RUN)
+		return false;
+	return w->kind != WORK_BEGIN || r->error != NULL;
+}
+
+static void deliver(struct work *w, const struct work_result *r)
+{
+	work_cb cb = w->cb;
+	void *arg = w->arg;
+
+	w->has_answered = true;
+	if (r->is_last)
+		w->is_busy = false;
+	if (r->is_last && r->error == NULL && w->kind == WORK_BEGIN)
+		w->is_tx = true;
+	if (r->error != NULL && r->is_lost)
+		w->is_lost = true;
+	if (is_end(w, r)) {
+		w->is_tx = false;
+		if (w->place != NULL)
+			w->place->leave(w);
+		free_work(w);
+	}
+	cb(arg, r);
+}
+
+static void again_cb(struct gate_waiter *g, bool is_open)
+{
+	struct work *w = work_of(g);
+
+	(void)is_open;
+	choose(w);
+}
+
+/* Only what stands alone can move to another place: inside a transaction the place is its own. */
+static bool may_try_again(const struct work *w, const struct work_result *r)
+{
+	return r->error != NULL && r->can_repeat && !w->has_answered && !w->is_guest && !w->is_canceled &&
+	       w->kind <= WORK_BEGIN && clock_now_ms() + FRONTEND_PAUSE_MS < w->until_ms;
+}
+
+void work_answer(struct work *w, const struct work_result *r)
+{
+	if (!may_try_again(w, r)) {
+		deliver(w, r);
+		return;
+	}
+	w->place->leave(w);
+	w->place = NULL;
+	gate_wait(w->who.ws, &w->waiter, GATE_NOTHING, clock_now_ms() + FRONTEND_PAUSE_MS, w->until_ms, again_cb);
+}
+
+void work_answer_error(struct work *w, const struct sqlerr *e, bool is_lost, bool can_repeat)
+{
+	struct work_result r = {.error = e, .is_lost = is_lost, .can_repeat = can_repeat, .is_last = true};
+
+	work_answer(w, &r);
+}
+
+static void canceled_cb(struct gate_waiter *g, bool is_open)
+{
+	struct work *w = work_of(g);
+	struct sqlerr e = SQLERR_INIT;
+
+	(void)is_open;
+	sqlerr_set(&e, "57014", "interrupted");
+	work_answer_error(w, &e, false, false);
+}
+
+void work_answer_canceled(struct work *w)
+{
+	gate_wait(w->who.ws, &w->waiter, GATE_NOTHING, 0, 0, canceled_cb);
+}
+
+/* --- the place --- */
+
+static void known_cb(struct gate_waiter *g, bool is_open)
+{
+	struct work *w = work_of(g);
+	struct sqlerr e = SQLERR_INIT;
+
+	if (is_open) {
+		choose(w);
+		return;
+	}
+	gate_error(w->who.ws, w->who.is_control ? GATE_LEADER : GATE_KNOWN, &e);
+	work_answer_error(w, &e, false, false);
+}
+
+static void choose(struct work *w)
+{
+	struct works *ws = w->who.ws;
+
+	if (w->who.is_stale && w->kind == WORK_READ)
+		w->place = &work_mirror;
+	else if (gate_is_open(ws, GATE_LEADER | GATE_CONTROL))
+		w->place = &work_here;
+	else if (gate_is_open(ws, GATE_KNOWN) && !w->who.is_control)
+		w->place = &work_there;
+	if (w->place != NULL)
+		w->place->start(w);
+	else
+		gate_wait(ws, &w->waiter, w->who.is_control ? GATE_LEADER | GATE_CONTROL : GATE_KNOWN, 0, w->until_ms,
+		          known_cb);
+}
+
+/* --- asking --- */
+
+static void ask(struct work *w, enum work_kind kind, const struct work_stmt *st, work_cb cb, void *arg)
+{
+	assert(!w->is_busy);
+	w->kind = kind;
+	if (st != NULL)
+		w->st = *st;
+	w->cb = cb;
+	w->arg = arg;
+	w->until_ms = clock_now_ms() + (w->who.is_control ? CONTROL_WAIT_MS : FRONTEND_WAIT_MS);
+	w->is_busy = true;
+	w->has_answered = w->is_canceled = false;
+}
+
+static struct work *work_new(const struct work_for *who, enum work_kind kind, const struct work_stmt *st, work_cb cb, void *arg)
+{
+	struct work *w = mem_alloc(sizeof(*w));
+
+	w->who = *who;
+	ask(w, kind, st, cb, arg);
+	return w;
+}
+
+struct work *work_new_guest(const struct work_for *who, enum work_kind kind, const struct work_stmt *st, work_cb cb, void *arg)
+{
+	struct work *w = work_new(who, kind, st, cb, arg);
+
+	w->is_guest = true;
+	w->place = &work_here;
+	w->place->start(w);
+	return w;
+}
+
+static struct work *start(const struct work_for *who, enum work_kind kind, const struct work_stmt *st, work_cb cb, void *arg)
+{
+	struct work *w = work_new(who, kind, st, cb, arg);
+
+	choose(w);
+	return w;
+}
+
+struct work *work_read(const struct work_for *who, const struct work_stmt *st, work_cb cb, void *arg)
+{
+	return start(who, WORK_READ, st, cb, arg);
+}
+
+struct work *work_write(const struct work_for *who, const struct work_stmt *st, work_cb cb, void *arg)
+{
+	return start(who, WORK_WRITE, st, cb, arg);
+}
+
+struct work *work_begin(const struct work_for *who, work_cb cb, void *arg)
+{
+	return start(who, WORK_BEGIN, NULL, cb, arg);
+}
+
+void work_run(struct work *w, const struct work_stmt *st, work_cb cb, void *arg)
+{
+	assert(w->is_tx);
+	ask(w, WORK_RUN, st, cb, arg);
+	w->place->start(w);
+}
+
+void work_finish(struct work *w, bool is_commit, work_cb cb, void *arg)
+{
+	assert(w->is_tx);
+	ask(w, is_commit ? WORK_COMMIT : WORK_ROLLBACK, NULL, cb, arg);
+	w->place->start(w);
+}
+
+bool work_is_idle_tx(const struct work *w)
+{
+	return w->is_tx && !w->is_busy;
+}
+
+bool work_is_lost(const struct work *w)
+{
+	return w->is_lost;
+}
+
+void work_pause(struct work *w, bool is_paused)
+{
+	if (w->place != NULL && w->place->pause != NULL)
+		w->place->pause(w, is_paused);
+}
+
+void work_cancel(struct work *w)
+{
+	if (!w->is_busy)
+		return;
+	w->is_canceled = true;
+	if ((w->waiter.needs & ~(unsigned)GATE_CONTROL) !=
+	    GATE_LEASE_SEEN) /* a commit has been made: its answer is worth more */
+		w->waiter.until_ms = 0;
+	if (w->place != NULL)
+		w->place->cancel(w);
+}
+
+void work_abandon(struct work *w)
+{
+	if (w == NULL)
+		return;
+	if (w->place != NULL)
+		w->place->leave(w);
+	free_work(w);
+}

@@ -1,0 +1,78 @@
+/* Work for the leader, wherever it is. A session stays on the node that its client chose, with all of its state; what only the
+ * leader can do (a linearizable read, a write, a transaction) is a piece of work. It runs in this process when this node leads,
+ * else it travels to the node that does (link.h). What surely was not applied is tried again while there is time, so a change
+ * of the leader costs a wait and not a session. */
+#ifndef STORE_FRONTEND_WORK_H
+#define STORE_FRONTEND_WORK_H
+
+#include "store/dq/dq.h"
+#include "store/frontend/pg/sqlstate.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct works;
+struct database;
+struct work;
+
+struct work_stmt {
+	const char *sql;
+	const struct dq_value *params;
+	size_t param_count;
+	const char *tables; /* that it writes (store/dq/names.h); NULL: none */
+	bool is_readonly;
+	bool returns_rows; /* RETURNING, or a read */
+	bool is_alone;     /* may not share a transaction with others: DDL, PRAGMA, VACUUM */
+	bool is_ddl;       /* changes the schema, or could */
+	bool is_catch_up;  /* reads events for somebody who is told the later ones: those that it finds need no lease */
+};
+
+struct work_result {
+	const struct sqlerr *error; /* NULL: no complaint (so far) */
+	bool is_lost;               /* with an error: the whole transaction is gone */
+	bool can_repeat;            /* with an error: surely nothing was applied, and it may go well another time */
+	bool is_last;
+	bool may_show; /* these rows may be shown at once */
+	uint64_t changes;
+	size_t column_count, row_count; /* row_count: of this call */
+	const char *const *columns;
+	const struct dq_value *values; /* row_count * column_count, row by row */
+};
+
+/* Comes on the loop, never from inside the call that asked; once, or for rows several times (is_last ends it). Rows of a read
+ * may be shown at once; rows of a write or of a transaction count only when the last answer is no error. */
+typedef void (*work_cb)(void *arg, const struct work_result *r);
+
+struct work_for {
+	struct works *ws;
+	struct database *db;
+	bool is_control; /* the control process: this node only, without a lease, without waiting */
+	bool is_stale;   /* reads are answered by this node, from what it has (mirror.h) */
+};
+
+/* One statement outside a transaction. st and what it points to are borrowed until the last answer; then the work is gone. */
+struct work *work_read(const struct work_for *who, const struct work_stmt *st, work_cb cb, void *arg);
+struct work *work_write(const struct work_for *who, const struct work_stmt *st, work_cb cb, void *arg);
+
+/* A transaction. cb comes once: it holds the writer's slot now; with an error the work is gone. */
+struct work *work_begin(const struct work_for *who, work_cb cb, void *arg);
+/* One statement at a time, while it holds the slot. After an error with is_lost only work_abandon is left. */
+void work_run(struct work *w, const struct work_stmt *st, work_cb cb, void *arg);
+/* COMMIT or ROLLBACK; the work is gone with the answer. Errors of a COMMIT: what SQLite said, 40001 (not applied), 08007 (not
+ * known). */
+void work_finish(struct work *w, bool is_commit, work_cb cb, void *arg);
+/* The transaction that holds the slot is gone (the leadership changed while nothing ran). */
+bool work_is_lost(const struct work *w);
+
+/* The rows of the read that runs are not wanted for the moment, or again: a hint, some may come all the same. Only reads of
+ * the leader outside transactions can wait. */
+void work_pause(struct work *w, bool is_paused);
+
+/* Stop what runs: its answer comes soon, with 57014 if it did not end just before. */
+void work_cancel(struct work *w);
+
+/* No answer of it comes any more, and w is gone. What has not begun never will; a transaction is rolled back. NULL is fine. */
+void work_abandon(struct work *w);
+
+#endif

@@ -1,0 +1,46 @@
+/* Reads from this node's own copy: no leader, no lease, and maybe old. */
+#include "store/frontend/work/database.h"
+#include "store/frontend/work/work_place.h"
+
+static void ran_cb(void *arg, const struct dq_result *r)
+{
+	struct work *w = arg;
+	struct sqlerr e = SQLERR_INIT;
+	struct work_result out = {.is_last = true,
+	                          .may_show = true,
+	                          .column_count = r->column_count,
+	                          .row_count = r->row_count,
+	                          .columns = r->columns,
+	                          .values = r->values};
+
+	w->mirror_job = NULL;
+	if (r->code == 0) {
+		work_answer(w, &out);
+		return;
+	}
+	sqlerr_from_code(&e, r->code, r->message);
+	work_answer_error(w, &e, false, false);
+}
+
+static void mirror_start(struct work *w)
+{
+	w->mirror_job = mirror_run(w->who.db->mirror, w->st.sql, w->st.params, w->st.param_count, ran_cb, w);
+}
+
+static void mirror_leave(struct work *w)
+{
+	if (w->mirror_job != NULL)
+		mirror_abandon(w->mirror_job);
+	w->mirror_job = NULL;
+}
+
+/* Whether it runs or waits for its turn behind somebody else's. */
+static void mirror_stop(struct work *w)
+{
+	if (w->mirror_job == NULL)
+		return;
+	mirror_leave(w);
+	work_answer_canceled(w);
+}
+
+const struct work_place work_mirror = {mirror_start, mirror_stop, mirror_leave, NULL};
