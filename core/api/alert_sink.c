@@ -2,27 +2,40 @@
  * time. */
 #include "core/api/alerts.h"
 
+#include "core/api/http_post.h"
 #include "core/api/message.h"
+#include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/tool.h"
 
-#include <curl/curl.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
+#include <inttypes.h>
+#include <stdatomic.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <syslog.h>
-#include <unistd.h>
 
-#define ATTEMPTS 4 /* 1, 2 and 4 s apart */
-#define SEND_MS  5000L
-#define SAID_MAX 20 /* lines of a command that are logged */
+#define ATTEMPTS    4     /* 1, 2 and 4 s apart, or as Retry-After says */
+#define WAIT_MAX_MS 60000 /* for Retry-After, in total: later alerts wait for this batch */
+#define SAID_MAX    20    /* lines of a command that are logged */
 
 struct sink {
 	const char *name, *target, *secret;
-	uint32_t due; /* a bit for each alert that it has not got */
+	uint32_t due;      /* a bit for each alert that it has not got */
+	uint32_t given_up; /* those of them that are not sent again */
+	unsigned attempts;
+	int64_t next_ms, waited_ms;
 	struct err e; /* why */
 };
+
+static _Atomic uint64_t dropped; /* written by worker threads */
+
+uint64_t alert_sinks_dropped(void)
+{
+	return dropped;
+}
 
 static void put_signature(const char *secret, const char *body, char *ret, size_t size)
 {
@@ -35,57 +48,64 @@ static void put_signature(const char *secret, const char *body, char *ret, size_
 		at += (size_t)snprintf(ret + at, size - at, "%02x", digest[i]);
 }
 
-static size_t forget(char *data, size_t size, size_t count, void *arg)
+/* Alertmanager retries on 5xx and when there is no response. 408 and 429 are temporary too, by their definition. */
+static bool is_retryable(long status)
 {
-	(void)data;
-	(void)arg;
-	return size * count;
+	return status == 0 || status == 408 || status == 429 || status / 100 == 5;
 }
 
-/* The status of its answer; 0: there was none. */
-static long post(const char *url, const char *signature, const char *body)
+static void post_alert(const struct sink *s, const json_t *alert, struct http_post_reply *ret)
 {
-	struct curl_slist *headers = curl_slist_append(curl_slist_append(NULL, "Content-Type: application/json"), signature);
-	CURL *curl = curl_easy_init();
-	long status = 0;
+	char signature[128], *body = json_dumps(alert, JSON_COMPACT);
 
-	if (curl != NULL) {
-		curl_easy_setopt(curl, CURLOPT_URL, url);
-		curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
-		curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
-		curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, SEND_MS);
-		curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
-		curl_easy_setopt(curl, CURLOPT_POSTFIELDS, body);
-		curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, forget);
-		if (curl_easy_perform(curl) == CURLE_OK)
-			curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
-	}
-	curl_easy_cleanup(curl);
-	curl_slist_free_all(headers);
-	return status;
+	put_signature(s->secret, body, signature, sizeof signature);
+	http_post(s->target, signature, body, ret);
+	free(body);
 }
 
-/* One attempt at each alert that it has not got. Without an answer to one it is not asked about the rest: others wait. */
+/* r: the last failure that may be retried. */
+static void plan_retry(struct sink *s, const struct http_post_reply *r)
+{
+	int64_t delay_ms = INT64_C(1000) << (s->attempts - 1);
+
+	s->waited_ms += r->retry_after_ms;
+	s->next_ms = clock_now_ms() + (r->retry_after_ms > delay_ms ? r->retry_after_ms : delay_ms);
+	if (s->attempts < ATTEMPTS && s->waited_ms <= WAIT_MAX_MS)
+		return;
+	s->given_up = s->due;
+	if (s->attempts < ATTEMPTS)
+		(void)err_set(&s->e, ERR_REFUSED, "HTTP status %ld, and Retry-After (%" PRId64 " s) is too long to wait for",
+		              r->status, r->retry_after_ms / 1000);
+	else if (r->status != 0)
+		(void)err_set(&s->e, ERR_REFUSED, "HTTP status %ld after %d attempts", r->status, ATTEMPTS);
+	else
+		(void)err_set(&s->e, ERR_UNREACHABLE, "unreachable after %d attempts: %s", ATTEMPTS, r->error);
+}
+
+/* One attempt at each alert that it has not got. A receiver that is unreachable or asks for a pause is not sent the rest. */
 static void tell_webhook(struct sink *s, const json_t *alerts)
 {
-	char signature[128], *body;
-	const json_t *alert;
-	long status = 1;
+	struct http_post_reply reply, failure = {0};
 	size_t i;
 
-	json_array_foreach(alerts, i, alert)
-	{
-		if ((s->due & 1U << i) == 0 || status == 0)
+	s->attempts++;
+	for (i = 0; i < json_array_size(alerts); i++) {
+		if ((s->due & ~s->given_up & 1U << i) == 0)
 			continue;
-		body = json_dumps(alert, JSON_COMPACT);
-		put_signature(s->secret, body, signature, sizeof signature);
-		status = post(s->target, signature, body);
-		if (status / 100 == 2)
+		post_alert(s, json_array_get(alerts, i), &reply);
+		if (reply.status / 100 == 2) {
 			s->due &= ~(1U << i);
-		free(body);
+		} else if (!is_retryable(reply.status)) {
+			s->given_up |= 1U << i;
+			(void)err_set(&s->e, ERR_REFUSED, "rejected with HTTP status %ld", reply.status);
+		} else {
+			failure = reply;
+			if (reply.status == 0 || reply.status == 429 || reply.retry_after_ms > 0)
+				break;
+		}
 	}
-	if (s->due != 0)
-		(void)err_set(&s->e, ERR_UNREACHABLE, "unreachable after %d attempts", ATTEMPTS);
+	if (s->due != s->given_up)
+		plan_retry(s, &failure);
 }
 
 static void log_output(const char *name, const struct buf *said)
@@ -151,26 +171,34 @@ static void tell_host(const struct config_hook *command, struct sink *s, const j
 			s->due &= ~(1U << i);
 		free(body);
 	}
+	s->given_up = s->due;
+}
+
+/* The sink whose next attempt comes first; NULL: all are finished. */
+static struct sink *find_next(struct sink *list, size_t count)
+{
+	struct sink *s, *next = NULL;
+
+	for (s = list; s < list + count; s++)
+		if (s->due != s->given_up && (next == NULL || s->next_ms < next->next_ms))
+			next = s;
+	return next;
 }
 
 /* Everybody is tried once before anybody is tried again. */
 static void tell_all(const struct config_hook *command, struct sink *list, size_t count, const json_t *alerts)
 {
-	bool is_left = true;
-	unsigned attempt;
-	size_t i;
+	struct sink *s;
 
-	for (attempt = 0; attempt < ATTEMPTS && is_left; attempt++) {
-		if (attempt > 0)
-			sleep(1U << (attempt - 1));
-		for (is_left = false, i = 0; i < count; i++) {
-			if (is_webhook(&list[i]) && list[i].due != 0) {
-				tell_webhook(&list[i], alerts);
-				is_left = is_left || list[i].due != 0;
-			} else if (attempt == 0) {
-				tell_host(command, &list[i], alerts);
-			}
-		}
+	while ((s = find_next(list, count)) != NULL) {
+		int64_t wait_ms = s->next_ms - clock_now_ms();
+
+		if (wait_ms > 0)
+			uv_sleep((unsigned)wait_ms);
+		if (is_webhook(s))
+			tell_webhook(s, alerts);
+		else
+			tell_host(command, s, alerts);
 	}
 }
 
@@ -201,9 +229,11 @@ json_t *alert_sinks_tell(const struct config_hook *command, const json_t *sinks,
 		list[i].due = (uint32_t)((UINT64_C(1) << json_array_size(alerts)) - 1);
 	}
 	tell_all(command, list, count, alerts);
-	for (i = 0; i < count; i++)
+	for (i = 0; i < count; i++) {
+		dropped += (uint64_t)__builtin_popcount(list[i].due);
 		if (list[i].due != 0)
 			json_array_append_new(missed, missed_text(&list[i]));
+	}
 	free(list);
 	return missed;
 }

@@ -14,6 +14,7 @@ void alerts_tick(struct alerts *a, int64_t now_ms);
 /* alert_sink.c. Alerts that begin or end, 32 at the most, to every sink of [[name, target, secret]]; blocks: in a worker
  * thread. command: what the target "command" stands for. Returned: a list of sentences, one for each sink that misses some. */
 json_t *alert_sinks_tell(const struct config_hook *command, const json_t *sinks, const json_t *alerts);
+uint64_t alert_sinks_dropped(void); /* notifications that a sink has missed since this process started */
 
 /* alert_api.c */
 void api_alerts(struct control *c, struct http_request *r);      /* GET /v1/alerts */

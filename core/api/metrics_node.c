@@ -1,6 +1,8 @@
 /* This node: its processes, its store, its instances. */
 #include "core/api/metrics.h"
 
+#include "core/api/alerts.h"
+#include "core/api/operations.h"
 #include "core/base/clock.h"
 #include "core/base/open_files.h"
 
@@ -150,18 +152,31 @@ static void add_vips(struct control *c, struct samples *s)
 	}
 }
 
-void metrics_collect_node(struct control *c, const json_t *stats, struct samples *s)
+static void add_links(struct control *c, struct samples *s)
 {
 	unsigned i;
 
+	for (i = 0; i < c->config->nodes_count; i++) {
+		const char *peer = c->config->nodes[i].name;
+		int64_t round_trip_ns = link_round_trip_ns(c->hub, peer);
+
+		if ((int)i == c->self || c->config->nodes[i].is_removed)
+			continue;
+		samples_add(s, METRIC_LINK_UP, link_is_up(c->hub, peer), METRIC_LABELS("peer", peer));
+		if (round_trip_ns > 0)
+			samples_add(s, METRIC_LINK_ROUND_TRIP, (double)round_trip_ns / 1e9, METRIC_LABELS("peer", peer));
+	}
+	samples_add(s, METRIC_LINK_SENT, (double)link_sent(c->hub), NULL);
+}
+
+void metrics_collect_node(struct control *c, const json_t *stats, struct samples *s)
+{
 	samples_add(s, METRIC_INFO, 1,
 	            METRIC_LABELS("cluster", c->config->cluster, "node", c->config->node, "version", MHA_VERSION));
 	samples_add(s, METRIC_CONTROLLER, c->leadership == LEADERSHIP_ACTIVE, NULL);
-	for (i = 0; i < c->config->nodes_count; i++)
-		if ((int)i != c->self && !c->config->nodes[i].is_removed)
-			samples_add(s, METRIC_LINK_UP, link_is_up(c->hub, c->config->nodes[i].name),
-			            METRIC_LABELS("peer", c->config->nodes[i].name));
-	samples_add(s, METRIC_LINK_SENT, (double)link_sent(c->hub), NULL);
+	add_links(c, s);
+	samples_add(s, METRIC_DROPPED_SPANS, (double)tracer_dropped_spans(c->tracer), NULL);
+	samples_add(s, METRIC_DROPPED_ALERTS, (double)alert_sinks_dropped(), NULL);
 	if (!s->is_without_processes)
 		add_processes(c, stats, s);
 	add_store(c, stats, s);

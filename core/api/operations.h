@@ -23,5 +23,6 @@ struct tracer;
 struct tracer *tracer_new(struct control *c);
 void tracer_tick(struct tracer *t, int64_t now_ms);
 bool tracer_is_sending(const struct tracer *t);
+uint64_t tracer_dropped_spans(const struct tracer *t); /* since this process started */
 
 #endif

@@ -5,19 +5,17 @@
 #include "core/api/operations.h"
 
 #include "core/api/message.h"
+#include "core/api/otlp.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
 
-#include <curl/curl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define EVERY_MS 2000
-#define RETRY_MS 30000
 #define QUERY_MS 5000
-#define SEND_MS  5000L
 
 struct tracer {
 	struct control *c;
@@ -26,8 +24,10 @@ struct tracer {
 	uv_work_t work;
 	char *body; /* what the worker thread sends */
 	json_int_t last_id;
-	long status;
-	char error[CURL_ERROR_SIZE];
+	size_t span_count; /* in body */
+	struct http_post_reply reply;
+	unsigned failures; /* consecutive ones that are retried */
+	uint64_t dropped_spans;
 };
 
 struct tracer *tracer_new(struct control *c)
@@ -42,6 +42,11 @@ struct tracer *tracer_new(struct control *c)
 bool tracer_is_sending(const struct tracer *t)
 {
 	return t != NULL && t->body != NULL;
+}
+
+uint64_t tracer_dropped_spans(const struct tracer *t)
+{
+	return t->dropped_spans;
 }
 
 /* --- OTLP --- */
@@ -98,7 +103,7 @@ static void add_operation(const struct control *c, json_t *spans, const json_t *
 	}
 }
 
-static char *encode(const struct control *c, const json_t *operations)
+static char *encode(const struct control *c, const json_t *operations, size_t *ret_span_count)
 {
 	json_t *spans = json_array(), *all;
 	const json_t *o;
@@ -106,6 +111,7 @@ static char *encode(const struct control *c, const json_t *operations)
 	size_t i;
 
 	json_array_foreach(operations, i, o) add_operation(c, spans, o);
+	*ret_span_count = json_array_size(spans);
 	all = json_pack("{s:[{s:{s:[o,o]},s:[{s:{s:s},s:o}]}]}", "resourceSpans", "resource", "attributes",
 	                attribute("service.name", "mha4rdb"), attribute("mha.cluster", c->config->cluster), "scopeSpans",
 	                "scope", "name", "mha4rdb", "spans", spans);
@@ -116,55 +122,52 @@ static char *encode(const struct control *c, const json_t *operations)
 
 /* --- sending, in a worker thread --- */
 
-static size_t forget(char *data, size_t size, size_t count, void *arg)
-{
-	(void)data;
-	(void)arg;
-	return size * count;
-}
-
 static void send_work(uv_work_t *work)
 {
 	struct tracer *t = work->data;
-	struct curl_slist *headers = curl_slist_append(NULL, "Content-Type: application/json");
-	CURL *curl = curl_easy_init();
-	CURLcode code = CURLE_FAILED_INIT;
 
-	t->status = 0;
-	t->error[0] = '\0';
-	if (curl != NULL) {
-		curl_easy_setopt(curl, CURLOPT_URL, t->c->config->api.traces);
-		curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
-		curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
-		curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, SEND_MS);
-		curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
-		curl_easy_setopt(curl, CURLOPT_POSTFIELDS, t->body);
-		curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, forget);
-		curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, t->error);
-		code = curl_easy_perform(curl);
-		curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &t->status);
-	}
-	if (code != CURLE_OK && t->error[0] == '\0')
-		str_copy(t->error, sizeof t->error, curl_easy_strerror(code));
-	curl_easy_cleanup(curl);
-	curl_slist_free_all(headers);
+	http_post(t->c->config->api.traces, NULL, t->body, &t->reply);
+}
+
+static void retry_later(struct tracer *t, const char *why)
+{
+	int64_t delay_ms = otlp_retry_ms(&t->reply, ++t->failures, (uint32_t)clock_now_ns());
+
+	log_warn("traces", "could not export to %s (%s); will retry in %" PRId64 " s", t->c->config->api.traces, why,
+	         (delay_ms + 500) / 1000);
+	t->next_ms = clock_now_ms() + delay_ms;
+}
+
+static void report_dropped(struct tracer *t, const struct otlp_outcome *o)
+{
+	char text[NOTE_SIZE];
+
+	t->dropped_spans += o->dropped_spans;
+	snprintf(text, sizeof text, "dropped %" PRIu64 " of %zu spans that the trace collector rejected: %s", o->dropped_spans,
+	         t->span_count, o->text);
+	log_warn("traces", "%s", text);
+	notes_say(t->c, text, true);
 }
 
 static void sent(uv_work_t *work, int status)
 {
 	struct tracer *t = work->data;
+	struct otlp_outcome outcome = otlp_outcome(&t->reply, t->span_count);
 	char sql[160];
 
 	(void)status;
 	free(t->body);
 	t->body = NULL;
 	t->is_busy = false;
-	if (t->status / 100 != 2) {
-		log_warn("traces", "could not export to %s (status %ld%s%s); will retry", t->c->config->api.traces, t->status,
-		         t->error[0] != '\0' ? ", " : "", t->error);
-		t->next_ms = clock_now_ms() + RETRY_MS;
+	if (outcome.is_retryable) {
+		retry_later(t, outcome.text);
 		return;
 	}
+	t->failures = 0;
+	if (outcome.dropped_spans > 0)
+		report_dropped(t, &outcome);
+	else if (outcome.text[0] != '\0')
+		log_warn("traces", "warning from the trace collector: %s", outcome.text);
 	snprintf(sql, sizeof sql,
 	         "INSERT OR REPLACE INTO policy (name, value) VALUES ('" TRACES_POSITION "', '%" JSON_INTEGER_FORMAT "')",
 	         t->last_id);
@@ -202,7 +205,7 @@ static void read_cb(void *arg, enum store_outcome outcome, const PGresult *res, 
 		return;
 	}
 	t->last_id = find_last(list);
-	t->body = encode(t->c, list);
+	t->body = encode(t->c, list, &t->span_count);
 	json_decref(list);
 	uv_queue_work(t->c->loop, &t->work, send_work, sent);
 }

@@ -48,6 +48,8 @@ bool link_send(struct link_hub *l, const char *peer, const char *json, size_t le
 uint64_t link_sent(const struct link_hub *l);                   /* bytes that all of them were sent so far */
 size_t link_queued(const struct link_hub *l, const char *peer); /* bytes not yet written; 0 when it is not linked */
 bool link_is_up(const struct link_hub *l, const char *peer);
+/* Of the last ping, which goes along with other frames every few seconds; 0: not linked, or not measured yet. */
+int64_t link_round_trip_ns(const struct link_hub *l, const char *peer);
 void link_drop(struct link_hub *l, const char *peer, const char *reason);
 
 /* The configuration's nodes have new entries, changed addresses or is_removed flags: new ones are dialled or awaited, links

@@ -6,12 +6,15 @@
  * them apart; older builds do not. */
 #include "core/run/link_internal.h"
 
+#include "core/base/clock.h"
+
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define BURST      16          /* messages in a row, so that the other side wakes up once for them */
 #define BUNDLE_MAX (64 * 1024) /* bytes of several frames */
+#define PING_MS    5000
 #define SEPARATOR  '\x1e'      /* of RFC 7464: no JSON text has it */
 
 char *frame_hello(const struct link_hub *l)
@@ -162,6 +165,26 @@ static int write_one(struct conn *c)
 	return n < 0 ? -1 : 0;
 }
 
+/* A WebSocket ping, which every version answers. TCP's own estimate is of no use here: it includes delayed ACKs. */
+static int write_ping(struct conn *c)
+{
+	unsigned char payload[LWS_PRE + sizeof c->ping_ns];
+	int64_t now_ns = clock_now_ns();
+
+	if (c->peer == NULL || c->peer->up != c || (c->ping_ns != 0 && now_ns - c->ping_ns < PING_MS * CLOCK_NS_PER_MS) ||
+	    lws_send_pipe_choked(c->wsi) != 0)
+		return 0;
+	c->ping_ns = now_ns;
+	memcpy(payload + LWS_PRE, &c->ping_ns, sizeof c->ping_ns);
+	return lws_write(c->wsi, payload + LWS_PRE, sizeof c->ping_ns, LWS_WRITE_PING) < 0 ? -1 : 0;
+}
+
+void conn_pong(struct conn *c, const void *payload, size_t len)
+{
+	if (c->ping_ns != 0 && len == sizeof c->ping_ns && memcmp(payload, &c->ping_ns, len) == 0)
+		c->round_trip_ns = clock_now_ns() - c->ping_ns;
+}
+
 int conn_write(struct conn *c)
 {
 	for (int i = 0; i < BURST && c->first != NULL && (i == 0 || lws_send_pipe_choked(c->wsi) == 0); i++)
@@ -169,5 +192,5 @@ int conn_write(struct conn *c)
 			return -1;
 	if (c->first != NULL)
 		lws_callback_on_writable(c->wsi);
-	return 0;
+	return write_ping(c);
 }

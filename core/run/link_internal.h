@@ -65,6 +65,7 @@ struct conn {
 	bool is_dropped;     /* nothing more is read, written or reported */
 	int64_t deadline_ms; /* of connecting, then of the handshake, then of a refusal's last words; 0: none */
 	int64_t received_ms;
+	int64_t ping_ns, round_trip_ns; /* when the last ping was sent, and how long the last answered one took */
 	struct buf rx;
 	struct frame *first, *last;
 	size_t queued_bytes;
@@ -215,6 +216,7 @@ void link_peers_greet_again(struct link_hub *l); /* with another hello than befo
 /* link_frame.c: the frames of the handshake and the queue */
 void conn_queue(struct conn *c, const char *json, size_t len);
 int conn_write(struct conn *c); /* from the writable callback; nonzero: close the wsi */
+void conn_pong(struct conn *c, const void *payload, size_t len);
 char *frame_hello(const struct link_hub *l);
 char *frame_welcome(void);
 char *frame_refused(const char *reason);

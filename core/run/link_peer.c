@@ -325,6 +325,11 @@ int link_peer_callback(struct lws *wsi, enum lws_callback_reasons reason, void *
 		if (c != NULL)
 			receive(c, in, len);
 		return c == NULL || c->is_dropped ? -1 : 0;
+	case LWS_CALLBACK_RECEIVE_PONG:
+	case LWS_CALLBACK_CLIENT_RECEIVE_PONG:
+		if (c != NULL)
+			conn_pong(c, in, len);
+		return 0;
 	case LWS_CALLBACK_SERVER_WRITEABLE:
 	case LWS_CALLBACK_CLIENT_WRITEABLE:
 		return c == NULL || c->is_dropped ? -1 : conn_write(c);
@@ -458,6 +463,13 @@ bool link_is_up(const struct link_hub *l, const char *peer)
 	const struct peer *p = find_peer((struct link_hub *)(uintptr_t)l, peer);
 
 	return p != NULL && p->up != NULL;
+}
+
+int64_t link_round_trip_ns(const struct link_hub *l, const char *peer)
+{
+	const struct peer *p = find_peer((struct link_hub *)(uintptr_t)l, peer);
+
+	return p != NULL && p->up != NULL ? p->up->round_trip_ns : 0;
 }
 
 size_t link_queued(const struct link_hub *l, const char *peer)

@@ -6,6 +6,7 @@ import http.server
 import json
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import tempfile
@@ -287,13 +288,19 @@ def test_what_a_node_tells_somebody_who_helps_has_no_secret(hosts):
 
 class Collector(http.server.BaseHTTPRequestHandler):
     """Takes OTLP/JSON."""
-    seen = []
+    seen, times = [], []
+    answers = []  # (status, headers, body) for the next requests; then 200
 
     def do_POST(self):
         body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        code, headers, answer = Collector.answers.pop(0) if Collector.answers else (200, {}, {})
+        Collector.times.append(time.monotonic())
         Collector.seen.append(body)
-        self.send_response(200)
+        self.send_response(code)
+        for name, value in headers.items():
+            self.send_header(name, value)
         self.end_headers()
+        self.wfile.write(json.dumps(answer).encode())
 
     def log_message(self, *_):
         pass
@@ -339,6 +346,34 @@ def test_an_operation_is_told_as_one_trace_with_a_span_for_each_phase(hosts):
     assert fencing["endTimeUnixNano"] == promoting["startTimeUnixNano"] == "%d000000" % (now + 600)
     assert promoting["endTimeUnixNano"] == whole["endTimeUnixNano"] == "%d000000" % (now + 900)
     assert fencing["attributes"] == [{"key": "reason", "value": {"stringValue": "n1 is silent"}}]
+
+
+def test_a_throttled_trace_waits_and_a_rejected_one_does_not_block_later_ones(hosts):
+    def finish(number, group):
+        at = int(time.time() * 1000) - 5000
+        record(hosts, "INSERT OR IGNORE INTO operation (id, group_name, kind, from_node, to_node, generation, epoch, phase, started_at, ended_at, result)"
+                      " VALUES (%d, '%s', 'restart', 'n1', 'n1', 1, 2, 'steady', %d, %d, 'ok')" % (number, group, at, at))
+
+    def requests_with(group):
+        return [at for at, body in zip(Collector.times, Collector.seen) if "of group " + group in json.dumps(body)]
+
+    def metrics(h):
+        return subprocess.run(["curl", "-s", "--unix-socket", h.socket, "http://x/metrics"], capture_output=True, text=True, timeout=30, check=True).stdout
+
+    Collector.answers = [(429, {"Retry-After": "3"}, {}), (400, {}, {"message": "span name isn't valid"})]
+    finish(8, "rejected")
+    server = http.server.ThreadingHTTPServer(COLLECTOR, Collector)
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    try:
+        wait_for("the count of dropped spans", lambda: any(re.search("^mha_trace_spans_dropped_total [1-9]", metrics(h), re.M) for h in hosts))
+        finish(9, "later")
+        wait_for("the later trace", lambda: requests_with("later"))
+    finally:
+        server.shutdown()
+        server.server_close()
+    first, second = requests_with("rejected")
+    assert second - first >= 3
+    wait_for("the event", lambda: "trace collector rejected: HTTP status 400: span name isn't valid" in hosts[0].shell("-f", "json", "cluster", "events").stdout)
 
 
 PAGE = """#!/bin/sh

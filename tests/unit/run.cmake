@@ -22,5 +22,7 @@ mha_unit_test(test_group_doc SOURCES unit/test_group_doc.c ${CMAKE_SOURCE_DIR}/c
 mha_unit_test(test_alert_rule SOURCES unit/test_alert_rule.c ${CMAKE_SOURCE_DIR}/core/api/alert_rule.c ${CMAKE_SOURCE_DIR}/core/api/metric_table.c LIBS run_io)
 mha_unit_test(test_health SOURCES unit/test_health.c ${CMAKE_SOURCE_DIR}/core/api/health.c LIBS run_io)
 set(ALERTS ${CMAKE_SOURCE_DIR}/core/api)
+mha_unit_test(test_otlp SOURCES unit/test_otlp.c ${ALERTS}/otlp.c LIBS base PkgConfig::JANSSON)
+mha_unit_test(test_alert_sink SOURCES unit/test_alert_sink.c ${ALERTS}/alert_sink.c ${ALERTS}/message.c LIBS run_io)
 mha_unit_test(test_alerts SOURCES unit/test_alerts.c ${ALERTS}/alerts.c ${ALERTS}/alert_rule.c ${ALERTS}/gauge.c ${ALERTS}/metrics_cluster.c ${ALERTS}/metric_table.c
   LIBS run_io)

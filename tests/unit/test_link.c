@@ -63,6 +63,26 @@ static void three_hubs_link_and_carry_frames_both_ways(void **state)
 	assert_int_equal(nodes[0].downs, 0);
 }
 
+static bool has_round_trips(void *arg)
+{
+	(void)arg;
+	return link_round_trip_ns(nodes[0].hub, "n2") > 0 && link_round_trip_ns(nodes[1].hub, "n1") > 0;
+}
+
+static void both_sides_measure_the_round_trip_while_linked(void **state)
+{
+	int64_t begun_ns = clock_now_ns();
+
+	(void)state;
+	fixture_start_linked(&loop, nodes, 2);
+	assert_true(link_send(nodes[0].hub, "n2", "{}", 2));
+	assert_true(link_send(nodes[1].hub, "n1", "{}", 2));
+	assert_true(fixture_run(&loop, has_round_trips, NULL));
+	assert_true(link_round_trip_ns(nodes[0].hub, "n2") <= clock_now_ns() - begun_ns);
+	link_drop(nodes[0].hub, "n2", "test");
+	assert_int_equal(link_round_trip_ns(nodes[0].hub, "n2"), 0);
+}
+
 static void hello_is_carried_to_the_other_side(void **state)
 {
 	(void)state;
@@ -372,6 +392,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	        test(three_hubs_link_and_carry_frames_both_ways),
+	        test(both_sides_measure_the_round_trip_while_linked),
 	        test(hello_is_carried_to_the_other_side),
 	        test(links_are_made_anew_when_a_node_says_something_else_of_itself),
 	        test(large_frame_arrives_whole),
