@@ -131,6 +131,10 @@ static void add_instances(struct control *c, struct samples *s)
 		samples_add(s, METRIC_INSTANCE_PRIMARY, r->process == PROC_RUNNING && r->role == ROLE_PRIMARY, group);
 		if (r->probe_age_ms >= 0)
 			samples_add(s, METRIC_INSTANCE_PROBE_AGE, (double)r->probe_age_ms / 1000, group);
+		if (r->has_activity) {
+			samples_add(s, METRIC_INSTANCE_SESSIONS, (double)r->sessions, group);
+			samples_add(s, METRIC_INSTANCE_COMMITS, (double)r->commits, group);
+		}
 	}
 	for (k = 0; k < c->config->instances_count; k++)
 		if (c->dbds[k].probe_us > 0)
