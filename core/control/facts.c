@@ -3,6 +3,7 @@
 #include "core/control/rank.h"
 #include "core/control/reboot.h"
 #include "core/control/upstream.h"
+#include "core/control/vip.h"
 
 #include <string.h>
 
@@ -178,16 +179,13 @@ static bool is_planned(const struct ctl *c, const struct group *g, int64_t late_
 
 int facts_target(const struct ctl *c, const struct group *g)
 {
-	int best;
-
 	if (g->rec.target != NODE_NONE)
 		return g->rec.target;
 	if (g->cmd.request_id != 0 && g->cmd.target != NODE_NONE)
 		return g->cmd.target;
 	if (g->cmd.request_id == 0 && is_planned(c, g, 0) && g->rec.planned_target != NODE_NONE)
 		return g->rec.planned_target;
-	best = rank_best(c, g, false);
-	return best != NODE_NONE ? best : rank_best(c, g, true);
+	return rank_target(c, g);
 }
 
 static fact_set target_facts(const struct ctl *c, const struct group *g)
@@ -197,11 +195,12 @@ static fact_set target_facts(const struct ctl *c, const struct group *g)
 	fact_set f = 0;
 
 	/* The synchronous set is not asked: the target is promoted only when it has everything the stopped primary has. */
-	if (target == NODE_NONE || g->rec.primary == NODE_NONE || rank_check(c, g, target, true) != RANK_OK)
+	if (target == NODE_NONE || g->rec.primary == NODE_NONE || rank_check_target(c, g, target) != RANK_OK)
 		return when(g->rec.target != NODE_NONE, F_TARGET_LOST);
 	t = &g->inst[target].r;
 	p = &g->inst[g->rec.primary].r;
 	f |= when(upstream_reaches(c, g, target, NODE_NONE), F_TARGET_READY);
+	f |= when(vip_is_out(c, g) && vip_may_move(c, g, target, NULL, 0), F_VIP_MOVABLE);
 	/* The stopped primary's position is where its shutdown record begins: whoever has that much has every commit. */
 	f |= when(p->process == PROC_STOPPED && p->is_clean && p->position > 0 && t->position >= p->position, F_TARGET_HAS_ALL);
 	return f;
@@ -359,6 +358,7 @@ fact_set facts_of(const struct ctl *c, const struct group *g)
 	f |= when(fence_has_failed(c, g), F_FENCE_FAILED);
 	f |= when(rank_ahead(c, g, g->cmd.request_id != 0 && g->cmd.is_forced) != 0, F_AHEAD);
 	f |= when(is_away(c, g), F_AWAY);
+	f |= when(vip_is_out(c, g), F_VIP_OUT);
 	f |= when(g->rec.primary != NODE_NONE && c->nodes[g->rec.primary].is_leaving, F_LEAVING);
 	f |= when(has_room(c, g), F_ROOM);
 	f |= when(is_vain(c, g), F_VAIN);

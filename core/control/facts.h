@@ -55,6 +55,8 @@
 	X(F_ROLLED_BACK, "primary's disk was rolled back")                                                                     \
 	X(F_PRIMARY_BEST, "no candidate has more than the primary")                                                            \
 	X(F_COMPARING, "positions of the synchronous replicas are awaited")                                                    \
+	X(F_VIP_OUT, "clients cannot reach the primary's VIP")                                                                 \
+	X(F_VIP_MOVABLE, "target is better placed for clients and no hold-down is in effect")                                  \
 	X(F_NOT_DURABLE, "primary's commits are not durable")
 
 enum fact_index {

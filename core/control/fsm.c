@@ -6,6 +6,7 @@
 #include "core/control/rules.h"
 #include "core/control/state.h"
 #include "core/control/timeline.h"
+#include "core/control/vip.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -159,6 +160,8 @@ static void apply_action(struct ctl *c, struct group *g, const struct rule *rule
 		next->target = facts_target(c, g);
 		if (g->cmd.request_id == 0 && g->rec.planned_ms != 0 && g->rec.planned_ms <= c->now_ms + c->wall_ahead_ms)
 			end_plan(g);
+		if ((rule->need & F_VIP_MOVABLE) != 0)
+			vip_note_move(c, next);
 		begin_op(c, g, OP_SWITCHOVER);
 		break;
 	case DO_PROMOTE_TARGET:

@@ -2,6 +2,8 @@
 
 #include "core/base/config.h"
 #include "core/control/marks.h"
+#include "core/control/upstream.h"
+#include "core/control/vip.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -26,6 +28,7 @@ static const char *reject_text(enum rank_reject r)
 	        [RANK_NOSYNC] = "is tagged nosync and may lack acknowledged commits",
 	        [RANK_NO_SYNC_SET] = "no replica is confirmed synchronous",
 	        [RANK_DELAYED] = "is a delayed replica",
+	        [RANK_NO_VIP] = "cannot serve the VIP",
 	        [RANK_FAULT] = "has an unusable copy",
 	        [RANK_ROLLED_BACK] = "lacks data that it had stored (disk rolled back, or still replaying)",
 	        [RANK_TIMELINE] = "is on a diverged timeline",
@@ -122,6 +125,8 @@ char *rank_describe(const struct ctl *c, const struct group *g, int node, enum r
 {
 	char lag[40], max[40];
 
+	if (why == RANK_NO_VIP && !vip_can_serve(c, g, node, buf, size))
+		return buf;
 	if (why == RANK_FAULT)
 		snprintf(buf, size, "%s %s: %s", view_node_name(c, node), reject_text(why), g->inst[node].r.fault_text);
 	else if (why != RANK_BEHIND)
@@ -154,6 +159,17 @@ static enum rank_reject check_server(const struct ctl *c, const struct group *g,
 	return RANK_OK;
 }
 
+/* The primary serves its clients, or would after a restart in place. */
+static bool can_keep_primary(const struct ctl *c, const struct group *g)
+{
+	int primary = g->rec.primary;
+
+	if (g->rec.state != STATE_STEADY || !view_is_fresh(c, g, primary) || !view_is_online(c, primary) ||
+	    g->inst[primary].is_rolled_back || !vip_can_serve(c, g, primary, NULL, 0))
+		return false;
+	return g->inst[primary].r.process == PROC_STOPPED || (rank_is_working(g, primary) && g->inst[primary].r.is_leased);
+}
+
 enum rank_reject rank_check(const struct ctl *c, const struct group *g, int node, bool is_forced)
 {
 	bool is_sync = group_is_sync(g);
@@ -181,9 +197,18 @@ enum rank_reject rank_check(const struct ctl *c, const struct group *g, int node
 	why = check_server(c, g, node);
 	if (why == RANK_OK && !is_forced && marks_is_behind(g, node))
 		return RANK_ROLLED_BACK;
+	if (why == RANK_OK && !is_forced && vip_bars_switchover(c, g, node) && can_keep_primary(c, g))
+		return RANK_NO_VIP;
 	if (why != RANK_OK || is_sync || is_forced)
 		return why;
 	return is_astray(g, node) ? RANK_TIMELINE : is_behind(g, node) ? RANK_BEHIND : RANK_OK;
+}
+
+enum rank_reject rank_check_target(const struct ctl *c, const struct group *g, int node)
+{
+	enum rank_reject why = rank_check(c, g, node, true);
+
+	return why == RANK_OK && vip_bars_switchover(c, g, node) ? RANK_NO_VIP : why;
 }
 
 bool rank_may_sync(const struct ctl *c, const struct group *g, int node)
@@ -209,6 +234,10 @@ static bool is_better(const struct ctl *c, const struct group *g, bool is_forced
 		return disk < best_disk;
 	if (order != 0)
 		return order > 0;
+	if (vip_can_serve(c, g, node, NULL, 0) != vip_can_serve(c, g, best, NULL, 0))
+		return vip_can_serve(c, g, node, NULL, 0);
+	if (c->nodes[node].is_store_diverged != c->nodes[best].is_store_diverged)
+		return c->nodes[best].is_store_diverged;
 	if (has_backlog(g, node) != has_backlog(g, best))
 		return has_backlog(g, best);
 	return priority[node] != priority[best] ? priority[node] > priority[best] : node == c->self;
@@ -235,6 +264,25 @@ int rank_best(const struct ctl *c, const struct group *g, bool is_forced)
 			best = node;
 	}
 	return is_asked_for(c, g, is_forced, best) ? g->cmd.target : best;
+}
+
+/* Lower is better. */
+static int drawback_of(const struct ctl *c, const struct group *g, int node)
+{
+	return 2 * (int)vip_placement(c, g, node) + c->nodes[node].is_store_diverged;
+}
+
+int rank_target(const struct ctl *c, const struct group *g)
+{
+	int best = rank_best(c, g, false);
+
+	if (best == NODE_NONE)
+		best = rank_best(c, g, true);
+	for (int node = 0; node < c->node_count && best != NODE_NONE && drawback_of(c, g, best) > 0; node++)
+		if (rank_check(c, g, node, true) == RANK_OK && upstream_reaches(c, g, node, NODE_NONE) &&
+		    g->inst[node].r.disk <= g->inst[best].r.disk && drawback_of(c, g, node) < drawback_of(c, g, best))
+			best = node;
+	return best;
 }
 
 bool rank_is_primary_best(const struct ctl *c, const struct group *g)

@@ -21,6 +21,7 @@ enum rank_reject {
 	RANK_NO_SYNC_SET, /* a synchronous group whose committed set is empty: nobody is known to hold every acknowledged commit
 	                   */
 	RANK_DELAYED,
+	RANK_NO_VIP,      /* clients would not reach it; a failover takes it only if the primary cannot be kept */
 	RANK_FAULT,       /* its copy is incomplete or its position cannot be read */
 	RANK_ROLLED_BACK, /* it is behind its high-water mark */
 	RANK_TIMELINE,    /* an asynchronous group, and it has another history */
@@ -50,6 +51,13 @@ bool rank_is_delayed(const struct group *g, int node);
 /* May this node's instance become primary? is_forced: the operator accepts loss, membership of the synchronous set is not
  * asked. */
 enum rank_reject rank_check(const struct ctl *c, const struct group *g, int node, bool is_forced);
+
+/* May a switchover go to this node? It is promoted only when it has everything, so the synchronous set is not asked. */
+enum rank_reject rank_check_target(const struct ctl *c, const struct group *g, int node);
+
+/* The target of a switchover that names none, or NODE_NONE: the best candidate, unless clients would reach another one better
+ * or its store has diverged. */
+int rank_target(const struct ctl *c, const struct group *g);
 
 /* May commits wait for this node's instance? What a standby alone has must be something that can be promoted. */
 bool rank_may_sync(const struct ctl *c, const struct group *g, int node);

@@ -3,6 +3,7 @@
 #include "core/control/facts.h"
 #include "core/control/rank.h"
 #include "core/control/reboot.h"
+#include "core/control/vip.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -24,7 +25,7 @@ static void names_of_waiting(const struct ctl *c, const struct group *g, char *b
 static void explain_target(const struct ctl *c, const struct group *g, char *buf, size_t size)
 {
 	int target = facts_target(c, g);
-	enum rank_reject why = target == NODE_NONE ? RANK_NO_INSTANCE : rank_check(c, g, target, true);
+	enum rank_reject why = target == NODE_NONE ? RANK_NO_INSTANCE : rank_check_target(c, g, target);
 
 	if (target == NODE_NONE)
 		rank_explain(c, g, true, buf, size);
@@ -33,6 +34,17 @@ static void explain_target(const struct ctl *c, const struct group *g, char *buf
 	else
 		snprintf(buf, size, "%s is not streaming from %s", view_node_name(c, target),
 		         view_node_name(c, g->rec.primary));
+}
+
+/* Why the primary stays although clients cannot reach it. */
+static void explain_vip_stay(const struct ctl *c, const struct group *g, char *buf, size_t size)
+{
+	fact_set facts = facts_of(c, g);
+
+	if ((facts & F_TARGET_READY) == 0)
+		explain_target(c, g, buf, size);
+	else if (vip_may_move(c, g, facts_target(c, g), buf, size))
+		snprintf(buf, size, "the last one failed and will be retried later");
 }
 
 static void explain_risk(const struct ctl *c, const struct group *g, char *buf, size_t size)
@@ -84,6 +96,10 @@ static void fill_word(const struct ctl *c, const struct group *g, const char *wo
 		view_set_names(c, reboot_awaited(c, g), buf, size);
 	else if (strcmp(word, "fault") == 0)
 		snprintf(buf, size, "%s", g->inst[g->rec.primary].r.fault_text);
+	else if (strcmp(word, "vip") == 0)
+		vip_explain_outage(c, g, buf, size);
+	else if (strcmp(word, "vip_stay") == 0)
+		explain_vip_stay(c, g, buf, size);
 	else if (strcmp(word, "risk") == 0)
 		explain_risk(c, g, buf, size);
 	else if (strcmp(word, "ahead") == 0)

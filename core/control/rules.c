@@ -48,6 +48,8 @@ const struct rule rules[] = {
     {340, STATE_STEADY, F_SWITCHOVER_ASKED | F_TARGET_READY | F_UP, 0, STATE_CHECKPOINT, DO_CHECKPOINT, 0,
      "switchover from {primary} to {target} requested by the operator"},
     {342, STATE_STEADY, F_SWITCHOVER_ASKED, 0, STATE_STEADY, DO_REFUSE, 0, "cannot switch over: {unfit}"},
+    {343, STATE_STEADY, F_VIP_MOVABLE | F_UP | F_TARGET_READY, F_VAIN | F_FAILOVER_ASKED, STATE_CHECKPOINT, DO_CHECKPOINT, 2,
+     "{vip} -> switchover to {target}"},
     {344, STATE_STEADY, F_FAILOVER_ASKED | F_CANDIDATE, 0, STATE_FENCING, DO_FENCE, 1, "failover requested by the operator"},
     {345, STATE_STEADY, F_LEAVING | F_UP | F_TARGET_READY, F_VAIN, STATE_CHECKPOINT, DO_CHECKPOINT, 0,
      "{primary} is shutting down -> switchover to {target}"},
@@ -69,6 +71,7 @@ const struct rule rules[] = {
     {355, STATE_STEADY, F_AWAY | F_UP | F_LEASED, 0, STATE_STEADY, DO_STAY, 1,
      "{primary} is in maintenance but remains the primary, because no replica can take over: {unfit}"},
     {356, STATE_STEADY, F_NOT_DURABLE | F_UP | F_LEASED | F_UNPROTECTED, 0, STATE_STEADY, DO_STAY, 2, "degraded to asynchronous: {fault}"},
+    {357, STATE_STEADY, F_VIP_OUT | F_UP | F_LEASED, 0, STATE_STEADY, DO_STAY, 2, "{vip}; no switchover: {vip_stay}"},
     {358, STATE_STEADY, F_BLOCK | F_UP | F_LEASED | F_UNPROTECTED, 0, STATE_STEADY, DO_STAY, 1,
      "no replica is confirmed synchronous yet: automatic failover is not possible"},
     {360, STATE_STEADY, F_UP | F_LEASED | F_UNPROTECTED, 0, STATE_STEADY, DO_STAY, 1,
@@ -187,7 +190,7 @@ enum notice rule_notice(const struct rule *r)
 {
 	if (r->action == DO_FENCE)
 		return NOTICE_FAILOVER;
-	if (r->action == DO_CHECKPOINT && r->severity < 2) /* a full disk waits for nobody */
+	if (r->action == DO_CHECKPOINT && r->severity < 2) /* a full disk or an unreachable VIP does not wait */
 		return NOTICE_PREPARE;
 	if ((r->action == DO_FINISH || r->action == DO_ABANDON) && r->next == STATE_STEADY)
 		return NOTICE_PRIMARY;
