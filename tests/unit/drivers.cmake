@@ -1,6 +1,5 @@
-if(TARGET dbd)
-  foreach(name dbd_epoch dbd_file dbd_lease dbd_meter dbd_peer_list dbd_procs my_gtid pg_control pg_settings)
-    mha_unit_test(test_${name} SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_${name}.c LIBS dbd)
-  endforeach()
-  mha_unit_test(test_og SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_og.c LIBS dbd)
-endif()
+foreach(path common/test_dbd_epoch common/test_dbd_file common/test_dbd_meter common/test_dbd_peer_list common/test_dbd_procs
+        dbd/test_dbd_lease mysql/test_my_gtid opengauss/test_og postgresql/test_pg_control postgresql/test_pg_settings)
+  get_filename_component(name ${path} NAME)
+  mha_unit_test(${name} SOURCES unit/drivers/${path}.c LIBS dbd)
+endforeach()

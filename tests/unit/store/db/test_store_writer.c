@@ -1,6 +1,6 @@
 /* In which order and in which transactions the writer runs what it is given. */
 #include "store/db/writer_merge.h"
-#include "writer_fixture.h"
+#include "tests/unit/store/db/writer_fixture.h"
 
 #include <setjmp.h>
 #include <sqlite3.h>

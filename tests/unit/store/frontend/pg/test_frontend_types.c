@@ -13,7 +13,7 @@
 
 #include <cmocka.h>
 
-#include "types_fixture.h"
+#include "tests/unit/store/frontend/pg/types_fixture.h"
 
 static void declared_types_have_the_oids_that_clients_know(void **state)
 {

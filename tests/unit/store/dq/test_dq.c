@@ -1,7 +1,7 @@
 /* What the client for SQL promises, and the migrations that run through it. */
 #include "core/base/clock.h"
 #include "core/base/str.h"
-#include "node_fixture.h"
+#include "tests/unit/store/node_fixture.h"
 #include "store/dq/migrate.h"
 
 #include <setjmp.h>

@@ -12,7 +12,7 @@
 
 #include <cmocka.h>
 
-#include "statement_fixture.h" /* after cmocka */
+#include "tests/unit/store/frontend/statement/statement_fixture.h" /* after cmocka */
 
 static int setup(void **state)
 {

@@ -1,6 +1,6 @@
 /* What the front does when the other end of a connection between two dqlites is gone. */
 #include "core/base/clock.h"
-#include "front_fixture.h"
+#include "tests/unit/store/raft/front_fixture.h"
 #include "store/dq/net.h"
 
 #include <endian.h>

@@ -5,7 +5,7 @@
 #include "store/db/reader.h"
 #include "store/node/node.h"
 #include "store/shim/interrupt.h"
-#include "store_fixture.h"
+#include "tests/unit/store/store_fixture.h"
 
 #include <setjmp.h>
 #include <signal.h>

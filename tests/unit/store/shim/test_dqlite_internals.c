@@ -4,7 +4,7 @@
 #include "store/shim/column.h"
 #include "store/shim/interrupt.h"
 #include "store/shim/row_limit.h"
-#include "store_fixture.h"
+#include "tests/unit/store/store_fixture.h"
 
 #include <dqlite.h>
 #include <setjmp.h>

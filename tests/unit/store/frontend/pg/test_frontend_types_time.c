@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "types_fixture.h"
+#include "tests/unit/store/frontend/pg/types_fixture.h"
 
 /* A binary parameter becomes this text, and the text under a column of the type is sent back as the same bytes. */
 static void check_both_ways(uint32_t oid, const char *bytes, size_t len, const char *text)

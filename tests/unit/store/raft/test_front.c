@@ -1,7 +1,7 @@
 /* The raft port, with TLS and without, but without dqlite. */
 #include "core/base/clock.h"
 #include "core/base/str.h"
-#include "front_fixture.h"
+#include "tests/unit/store/raft/front_fixture.h"
 #include "store/dq/net.h"
 
 #include <arpa/inet.h>

@@ -3,7 +3,7 @@
 #define TESTS_NODE_FIXTURE_H
 
 #include "store/node/node.h"
-#include "store_fixture.h"
+#include "tests/unit/store/store_fixture.h"
 
 #define NODE_NAME "n1"
 

@@ -1,4 +1,4 @@
-#include "node_fixture.h"
+#include "tests/unit/store/node_fixture.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

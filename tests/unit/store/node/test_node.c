@@ -1,6 +1,6 @@
 /* How a node begins, what its start refuses, and who leads then. */
 #include "core/base/clock.h"
-#include "node_fixture.h"
+#include "tests/unit/store/node_fixture.h"
 #include "store/dq/migrate.h"
 #include "store/node/node_dqlite.h"
 

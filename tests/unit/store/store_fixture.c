@@ -1,4 +1,4 @@
-#include "store_fixture.h"
+#include "tests/unit/store/store_fixture.h"
 #include "core/base/clock.h"
 #include "core/base/str.h"
 

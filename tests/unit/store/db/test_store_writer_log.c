@@ -1,6 +1,6 @@
 /* What the writer tells of its commits: revisions, tables and the change log. */
 #include "store/dq/names.h"
-#include "writer_fixture.h"
+#include "tests/unit/store/db/writer_fixture.h"
 
 #include <setjmp.h>
 #include <sqlite3.h>

@@ -5,7 +5,7 @@
 #include "store/node/node.h"
 #include "store/node/node_identity.h"
 #include "store/node/stepdown.h"
-#include "store_fixture.h"
+#include "tests/unit/store/store_fixture.h"
 
 #include <setjmp.h>
 #include <signal.h>

@@ -1,7 +1,7 @@
-#include "front_fixture.h"
+#include "tests/unit/store/raft/front_fixture.h"
 
 #include "core/base/str.h"
-#include "store_fixture.h"
+#include "tests/unit/store/store_fixture.h"
 
 #include <poll.h>
 #include <pthread.h>

@@ -1,4 +1,4 @@
-#include "writer_fixture.h"
+#include "tests/unit/store/db/writer_fixture.h"
 
 #include "store/shim/interrupt.h"
 
