@@ -1,6 +1,6 @@
 #include "shell/command.h"
+#include "shell/commands/commands.h"
 #include "shell/commands/group_policy.h"
-#include "shell/client/shell.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
