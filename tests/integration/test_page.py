@@ -92,7 +92,7 @@ def test_a_reader_sees_everything_and_may_change_nothing(lab, browser, tokens):
 def test_text_from_users_is_shown_unchanged(lab, page):
     name = "a->b  <i>online</i> {node}"
     lab.run("exec", "n1", "sh", "-c", 'echo secret | mha-shell user add "$1"', "sh", name)
-    page.wait(".events li", "was created")
+    page.wait(".events li", "{node} was created")
     assert any("user %s was created" % name in text for text in page.run("return page.locator('.events li').allInnerTexts()"))
 
 

@@ -165,8 +165,8 @@ def test_a_dead_nodes_place_is_not_taken_by_another_name(cluster):
     ctx.load_verify_locations(authority.ca)
     ctx.verify_mode = ssl.CERT_REQUIRED
     got = []
-    with socket.create_server((follower.address, follower.raft)) as server:
-        server.settimeout(LIMIT_S)
+
+    def answer_until_logged(server):  # the other follower may connect before the leader does
         raw, _ = server.accept()
         raw.settimeout(LIMIT_S)
         try:
@@ -174,9 +174,15 @@ def test_a_dead_nodes_place_is_not_taken_by_another_name(cluster):
                 got.append(s.recv(4096))
         except (ssl.SSLError, ConnectionError):
             got.append(b"")
-    assert got == [b""]
-    wait_for(lambda: count_lines(victim, f'expected node \\"{follower.name}\\"') > 0, "the log to name both")
-    follower.start()
+        return count_lines(victim, f'expected node \\"{follower.name}\\"') > 0
+
+    try:
+        with socket.create_server((follower.address, follower.raft)) as server:
+            server.settimeout(0.2)
+            wait_for(lambda: answer_until_logged(server), "the log to name both")
+    finally:
+        follower.start()
+    assert set(got) == {b""}
 
 
 def test_oversized_and_truncated_frames_close_their_own_connection_only(cluster):
