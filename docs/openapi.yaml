@@ -12,7 +12,7 @@ security: [{certificate: []}, {token: []}]
 paths:
   /health:
     get:
-      summary: Check that this node's store responds
+      summary: Check that this node's store responds and is intact
       x-role: node
       parameters:
         - {name: group, in: query, schema: {type: string}, description: only this group}
@@ -950,8 +950,11 @@ components:
         operation: {type: integer}
     Status:
       type: object
-      required: [version, cluster, quorum, leader, generation, nodes, vips, groups]
+      required: [version, cluster, quorum, leader, generation, nodes, vips, groups, health, store, alerts]
       properties:
+        health: {$ref: "#/components/schemas/Verdict"}
+        store: {type: object, required: [health], properties: {health: {$ref: "#/components/schemas/Verdict"}}}
+        alerts: {type: array, items: {$ref: "#/components/schemas/Alert"}, description: "up to 100 firing alerts, critical ones first; refreshed every 2 s"}
         version: {type: integer}
         cluster: {type: string}
         quorum: {type: boolean}
@@ -970,11 +973,31 @@ components:
         hint: {type: string}
         request: {type: string}
         seen_by: {type: string, description: "the responding node; information on unreachable nodes and on groups may be stale"}
+        health: {$ref: "#/components/schemas/Verdict"}
         quorum: {type: boolean}
         leader: {type: string}
         nodes: {type: array, items: {$ref: "#/components/schemas/Node"}}
         vips: {type: array, items: {$ref: "#/components/schemas/Vip"}}
         groups: {type: array, items: {$ref: "#/components/schemas/Group"}}
+    Verdict:
+      type: object
+      description: the health verdict (docs/concepts.md#health)
+      required: [status, reasons]
+      properties:
+        status: {type: string, enum: [ok, degraded, down]}
+        failures_tolerated: {type: integer, description: "further host failures after which clients are served again without an operator; absent for a node"}
+        reasons:
+          type: array
+          description: most severe first
+          items:
+            type: object
+            required: [code, status, group, node, text]
+            properties:
+              code: {type: string, description: "a stable code, listed in docs/metrics.md#health-reasons; later versions may add codes"}
+              status: {type: string, enum: [ok, degraded, down], description: "the effect on this object; ok marks a remark"}
+              group: {type: string, description: empty if the reason is not about one group}
+              node: {type: string, description: empty if the reason is not about one node}
+              text: {type: string}
     Node:
       type: object
       required: [name, role, state, address, maintenance]
@@ -984,7 +1007,9 @@ components:
         state: {type: string, enum: [online, offline]}
         address: {type: string}
         maintenance: {type: boolean}
-        store: {type: string, description: "Why the node's store is not a normal member (restored, diverged, or a clone was seen); empty if it is"}
+        store: {type: string, description: "Why the node's store is not a normal member (for example down, lagging, restored or diverged); empty if it is"}
+        store_state: {type: string, description: "ok, starting, down, unresponsive, no_leader, lagging, rolled_back, damaged, diverged, peer_diverged, peer_cloned or unknown"}
+        health: {$ref: "#/components/schemas/Verdict"}
         leader: {type: boolean}
         heartbeat_age_ms: {type: integer}
         failure_domain: {type: string}
@@ -997,6 +1022,7 @@ components:
         address: {type: string}
         owner: {type: string}
         holder: {type: string}
+        health: {$ref: "#/components/schemas/Verdict"}
     Group:
       type: object
       required: [name, engine, state, reason, epoch, primary, lease, durability, paused, operation, instances, planned, blocked, config]
@@ -1018,6 +1044,7 @@ components:
         planned: {type: string}
         blocked: {type: string}
         config: {type: integer}
+        health: {$ref: "#/components/schemas/Verdict"}
     Instance:
       type: object
       required: [node, role, state, position, lag_bytes, sync, error, upstream, tags]
@@ -1031,6 +1058,13 @@ components:
         error: {type: string}
         upstream: {type: string}
         tags: {type: string}
+        sessions: {type: integer, nullable: true, description: "client connections; null if unknown"}
+        commits: {type: integer, nullable: true, description: "a counter that may restart with the server; null if unknown"}
+        reinit:
+          type: object
+          properties:
+            count: {type: integer, description: reinitializations that have succeeded or failed since mha-dbd started}
+            error: {type: string, description: "why the last one failed; empty if it succeeded"}
         copy:
           type: object
           nullable: true

@@ -1,6 +1,7 @@
 #include "core/api/alerts.h"
 
 #include "core/api/api.h"
+#include "core/api/alert_no_leader.h"
 #include "core/api/alert_rule.h"
 #include "core/api/message.h"
 #include "core/base/clock.h"
@@ -45,12 +46,18 @@ struct alerts {
 	struct watch *list;
 	size_t count, cap;
 	struct lane lanes[LANES];
+	json_t *firing; /* as last read; NULL: this node is not the leader */
+	struct no_leader_alert no_leader;
 };
 
 /* All that a round needs, with a member for each lane behind it. */
 static const char read_sql[] =
         "SELECT json_object('rules', (SELECT json_group_array(json_array(name, expression)) FROM alert_rule), 'open', (SELECT "
-        "json_group_array(json_array(rule, labels)) FROM alert WHERE ended_at = 0)";
+        "json_group_array(json_array(rule, labels)) FROM alert WHERE ended_at = 0), 'firing', (SELECT "
+        "json_group_array(json_object('id', id, 'rule', rule, 'labels', labels, 'severity', severity, 'value', value, 'state', "
+        "'firing', 'started_ms', started_at, 'ended_ms', 0, 'acked_by', acked_by)) FROM (SELECT * FROM alert WHERE ended_at = "
+        "0 "
+        "ORDER BY severity = 'critical' DESC, id LIMIT 100))";
 
 /* due: alerts whose begin or end these sinks were not told yet. */
 static void put_lane(struct buf *b, const char *column, const char *targets)
@@ -71,6 +78,7 @@ struct alerts *alerts_new(struct control *c)
 	size_t i;
 
 	a->c = c;
+	a->no_leader.c = c;
 	a->lanes[0] = (struct lane){.column = "told", .targets = "target <> 'command'"};
 	a->lanes[1] = (struct lane){.column = "commanded", .targets = "target = 'command'"};
 	for (i = 0; i < LANES; i++) {
@@ -82,13 +90,41 @@ struct alerts *alerts_new(struct control *c)
 
 void alerts_free(struct alerts *a)
 {
-	free(a != NULL ? a->list : NULL);
+	if (a == NULL)
+		return;
+	no_leader_alert_done(&a->no_leader);
+	json_decref(a->firing);
+	free(a->list);
 	free(a);
 }
 
 bool alerts_is_telling(const struct alerts *a)
 {
-	return a != NULL && (a->lanes[0].is_telling || a->lanes[1].is_telling);
+	return a != NULL && (a->lanes[0].is_telling || a->lanes[1].is_telling || a->no_leader.is_sending);
+}
+
+json_t *alerts_firing(const struct alerts *a)
+{
+	json_t *list = json_array();
+
+	if (a->no_leader.alert != NULL)
+		json_array_append_new(list, json_deep_copy(a->no_leader.alert));
+	if (a->firing != NULL)
+		json_array_extend(list, a->firing);
+	return list;
+}
+
+void alerts_report_missed(struct control *c, json_t *missed)
+{
+	const json_t *sentence;
+	size_t i;
+
+	json_array_foreach(missed, i, sentence)
+	{
+		log_warn("alerts", "%s", json_string_value(sentence));
+		notes_say(c, json_string_value(sentence), true);
+	}
+	json_decref(missed);
 }
 
 static struct watch *find_watch(struct alerts *a, const char *rule, const char *labels)
@@ -165,11 +201,13 @@ static void close_alert(struct alerts *a, const struct watch *w)
 	buf_done(&b);
 }
 
-/* Who has planned that a node is off need not be told. */
+/* Planned work raises no alert: a node in maintenance may be off, and the primary serves during a switchover's checkpoint. */
 static bool is_planned(const struct control *c, const struct sample *s)
 {
 	int node = s->metric == METRIC_NODE_ONLINE ? codec_node(c->config, s->labels[0].value) : NODE_NONE;
 
+	if (s->metric == METRIC_GROUP_STEADY)
+		return ctl_find_group(c->ctl, s->labels[0].value)->state == STATE_CHECKPOINT;
 	return node != NODE_NONE && ctl_is_maintenance(c->ctl, node);
 }
 
@@ -283,17 +321,12 @@ static bool is_over(const json_t *alert)
 static void told(uv_work_t *work, int status)
 {
 	struct lane *l = work->data;
-	const json_t *sentence, *alert;
+	const json_t *alert;
 	struct buf sql = {0};
 	size_t i;
 
 	(void)status;
-	json_array_foreach(l->missed, i, sentence)
-	{
-		log_warn("alerts", "%s", json_string_value(sentence));
-		notes_say(l->a->c, json_string_value(sentence), true);
-	}
-	json_decref(l->missed);
+	alerts_report_missed(l->a->c, l->missed);
 	json_array_foreach(l->due, i, alert)
 	        buf_printf(&sql, "%sUPDATE alert SET %s = %d WHERE id = %" JSON_INTEGER_FORMAT, i > 0 ? ";" : "", l->column,
 	                   is_over(alert) ? 2 : 1, json_integer_value(json_object_get(alert, "id")));
@@ -333,6 +366,8 @@ static void read_cb(void *arg, enum store_outcome outcome, const PGresult *res, 
 	(void)message;
 	a->is_reading = false;
 	if (all != NULL && a->c->leadership == LEADERSHIP_ACTIVE) {
+		json_decref(a->firing);
+		a->firing = json_incref(json_object_get(all, "firing"));
 		compare(a, all);
 		for (i = 0; i < LANES; i++)
 			tell(&a->lanes[i], json_object_get(all, a->lanes[i].column));
@@ -346,7 +381,10 @@ void alerts_tick(struct alerts *a, int64_t now_ms)
 	struct buf sql = {0};
 	size_t i;
 
+	no_leader_alert_tick(&a->no_leader, now_ms);
 	if (a->c->leadership != LEADERSHIP_ACTIVE) {
+		json_decref(a->firing);
+		a->firing = NULL;
 		a->count = 0; /* what the store has counts when this node decides again */
 		return;
 	}

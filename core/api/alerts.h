@@ -10,6 +10,10 @@ struct alerts *alerts_new(struct control *c);
 void alerts_free(struct alerts *a); /* not while it is telling */
 bool alerts_is_telling(const struct alerts *a);
 void alerts_tick(struct alerts *a, int64_t now_ms);
+/* The firing alerts as of the last evaluation, for the status; returned. */
+json_t *alerts_firing(const struct alerts *a);
+/* Logs and records what alert_sinks_tell returned, which is taken. */
+void alerts_report_missed(struct control *c, json_t *missed);
 
 /* alert_sink.c. Alerts that begin or end, 32 at the most, to every sink of [[name, target, secret]]; blocks: in a worker
  * thread. command: what the target "command" stands for. Returned: a list of sentences, one for each sink that misses some. */

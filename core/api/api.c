@@ -37,6 +37,13 @@ static int find_controller(const struct control *c)
 	return best;
 }
 
+bool api_has_leader(const struct control *c)
+{
+	if (c->leadership == LEADERSHIP_ACTIVE)
+		return agent_lease_is_valid(c->agent, "controller", clock_now_ms());
+	return find_controller(c) != NODE_NONE;
+}
+
 static void pass_to_controller(struct control *c, struct http_request *r, int node)
 {
 	audit_leave(c->audit, r);

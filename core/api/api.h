@@ -7,6 +7,12 @@
 #include "core/run/control.h"
 
 json_t *api_status(struct control *c);
+/* The status of c->ctl on a node that has no leader, for the given reason. */
+json_t *api_status_without_leader(struct control *c, const char *why);
+/* This node is the leader and holds its lease, or has just heard from a leader. */
+bool api_has_leader(const struct control *c);
+/* Runs the query on this node's copy of the store, which needs no leader and may be stale. */
+void api_query_local(struct control *c, const char *sql, store_cb cb, void *arg);
 /* To a request that only a controller could answer: GET of the status gets this node's own view, others who is missing. */
 void api_without_controller(struct control *c, struct http_request *r, const struct api_route *route);
 json_t *api_nodes(struct control *c);

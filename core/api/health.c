@@ -4,6 +4,7 @@
 #include "core/api/message.h"
 #include "core/base/clock.h"
 #include "core/base/units.h"
+#include "core/control/health.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -17,7 +18,7 @@ struct question {
 	const char *group; /* NULL: any */
 	bool has_lag;
 	uint64_t lag;
-	char why[200]; /* not; the last reason found */
+	char why[400]; /* not; the last reason found */
 };
 
 typedef bool (*judge)(struct question *q, const struct instance_report *r);
@@ -90,6 +91,8 @@ static bool is_near(struct question *q, const struct instance_report *r)
 
 	if (p == NULL)
 		return say_no(q, r->group, "lag unknown: the primary has not reported its position");
+	if (!health_is_applying(r))
+		return say_no(q, r->group, r->replication_text);
 	lag = p->position > r->position ? p->position - r->position : 0;
 	snprintf(text, sizeof text, "the local replica is %" PRIu64 " %s behind", lag,
 	         local != NULL && config_counts_transactions(local->engine) ? "transactions" : "bytes");
@@ -128,6 +131,11 @@ static bool is_replica(struct question *q, const struct instance_report *r)
 		return say_no(q, r->group, "the local instance is not a running replica");
 	if (!is_up(q, r))
 		return false;
+	if (r->fault == FAULT_INCOMPLETE)
+		return say_no(q, r->group, r->fault_text);
+	/* An operator who pauses replay wants to read the old state. */
+	if (!health_is_applying(r) && r->replication != REPLICATION_APPLIER_PAUSED)
+		return say_no(q, r->group, r->replication_text);
 	if (strcmp(known_tag(q->c->known, r->group, q->c->config->node, "noloadbalance"), "yes") == 0)
 		return say_no(q, r->group, "the local replica is tagged noloadbalance");
 	return (!q->has_lag || is_near(q, r)) && has_tags(q, r);
@@ -154,7 +162,8 @@ static bool is_ready(struct question *q, const struct instance_report *r)
 {
 	if (r->role == ROLE_PRIMARY)
 		return is_primary(q, r);
-	return is_up(q, r) && (r->is_receiving || say_no(q, r->group, "the local replica is not streaming"));
+	return is_up(q, r) && (r->is_receiving || say_no(q, r->group, "the local replica is not streaming")) &&
+	       (health_is_applying(r) || say_no(q, r->group, r->replication_text));
 }
 
 /* --- this node's instances --- */
@@ -175,13 +184,31 @@ static bool judge_instances(struct question *q, judge is_fit, bool is_all)
 	}
 	if (seen == 0 && q->group != NULL)
 		return say_no(q, q->group, "no local instance has reported its state");
+	if (is_all && q->group == NULL && seen < q->c->config->instances_count) {
+		snprintf(q->why, sizeof q->why, "only %zu of %u local instances have reported their state", seen,
+		         q->c->config->instances_count);
+		return false;
+	}
 	return is_all ? fit == seen : fit > 0;
+}
+
+/* Elections and lag are left out: they are not this node's fault, or pass by themselves. */
+static bool has_store_failed(const struct store_state *store)
+{
+	static const char *const failed[] = {"down", "unresponsive", "damaged", "rolled_back", "diverged"};
+
+	for (size_t i = 0; i < sizeof failed / sizeof failed[0]; i++)
+		if (strcmp(store->name, failed[i]) == 0)
+			return true;
+	return false;
 }
 
 static bool is_member(struct question *q)
 {
 	if (!q->c->member.is_member)
 		snprintf(q->why, sizeof q->why, "this node is not a member of a cluster yet");
+	else if (has_store_failed(&q->c->store_states.own))
+		snprintf(q->why, sizeof q->why, "node %s: %s", q->c->config->node, q->c->store_states.own.detail);
 	else if (!store_session_is_connected(q->c->store))
 		snprintf(q->why, sizeof q->why, "the store on this node is not responding");
 	else

@@ -1,11 +1,85 @@
 /* What the controller sees of everybody. */
 #include "core/api/metrics.h"
 
+#include "core/api/verdict.h"
 #include "core/base/clock.h"
 
+#include <stdio.h>
 #include <string.h>
 
-static void add_nodes(struct control *c, struct samples *s)
+static void add_level(const struct health *h, struct health_subject subject, enum metric m, const char *const *labels,
+                      struct samples *s)
+{
+	samples_add(s, m, health_level_of(h, subject), labels);
+}
+
+static struct sample *add_finding(const struct control *c, const struct health_finding *f, struct samples *s)
+{
+	const char *labels[2 * METRIC_LABELS_MAX + 1] = {"reason", health_reason_code(f->reason)};
+	size_t count = 2;
+
+	if (f->group != HEALTH_NO_INDEX) {
+		labels[count++] = "group";
+		labels[count++] = ctl_group(c->ctl, (size_t)f->group)->name;
+	}
+	if (f->node != NODE_NONE) {
+		labels[count++] = "node";
+		labels[count] = c->config->nodes[f->node].name;
+	}
+	return samples_add(s, METRIC_HEALTH_REASON, 1, labels);
+}
+
+/* Findings with the same labels are adjacent and share a sample. A reason without findings gets one sample of 0. */
+static void add_reasons(const struct control *c, const struct health *h, struct samples *s)
+{
+	bool is_found[HEALTH_REASON_COUNT] = {false};
+	struct sample *last = NULL;
+
+	for (size_t i = 0; i < h->count; i++) {
+		const struct health_finding *f = &h->findings[i];
+
+		if (last != NULL && f[-1].reason == f->reason && f[-1].group == f->group && f[-1].node == f->node)
+			last->value++;
+		else
+			last = add_finding(c, f, s);
+		is_found[f->reason] = true;
+	}
+	for (enum health_reason reason = 0; reason < HEALTH_REASON_COUNT; reason++)
+		if (!is_found[reason])
+			samples_add(s, METRIC_HEALTH_REASON, 0, METRIC_LABELS("reason", health_reason_code(reason)));
+}
+
+static void add_verdict(const struct control *c, const struct health *h, struct samples *s)
+{
+	struct health_subject cluster = {.kind = HEALTH_OF_CLUSTER}, store = {.kind = HEALTH_OF_STORE};
+
+	add_level(h, cluster, METRIC_HEALTH, NULL, s);
+	samples_add(s, METRIC_TOLERANCE, health_tolerance_of(h, cluster), NULL);
+	add_level(h, store, METRIC_STORE_HEALTH, NULL, s);
+	samples_add(s, METRIC_STORE_TOLERANCE, health_tolerance_of(h, store), NULL);
+	for (int k = 0; k < c->leader_vip_count; k++)
+		add_level(h, (struct health_subject){HEALTH_OF_VIP, HEALTH_NO_INDEX, k}, METRIC_VIP_HEALTH,
+		          METRIC_LABELS("address", c->leader_vips[k], "owner", "leader"), s);
+	add_reasons(c, h, s);
+}
+
+static void add_group_verdict(const struct group_record *g, const struct health *h, int index, struct samples *s)
+{
+	struct health_subject subject = {HEALTH_OF_GROUP, index, 0};
+	const char *const *group = METRIC_LABELS("group", g->name);
+	enum health_level level = health_level_of(h, subject);
+	char owner[NAME_SIZE + 8];
+
+	samples_add(s, METRIC_GROUP_HEALTH, level, group);
+	samples_add(s, METRIC_GROUP_TOLERANCE, health_tolerance_of(h, subject), group);
+	samples_add(s, METRIC_GROUP_STEADY, g->state == STATE_STEADY && level != HEALTH_DOWN, group);
+	snprintf(owner, sizeof owner, "group:%s", g->name);
+	for (int k = 0; k < g->vip_count; k++)
+		add_level(h, (struct health_subject){HEALTH_OF_VIP, index, k}, METRIC_VIP_HEALTH,
+		          METRIC_LABELS("address", g->vips[k], "owner", owner), s);
+}
+
+static void add_nodes(struct control *c, const struct health *h, struct samples *s)
 {
 	int64_t now = clock_now_ms();
 	unsigned i;
@@ -17,10 +91,11 @@ static void add_nodes(struct control *c, struct samples *s)
 
 		if (c->config->nodes[i].is_removed)
 			continue;
+		add_level(h, (struct health_subject){HEALTH_OF_NODE, (int)i, 0}, METRIC_NODE_HEALTH, node, s);
 		samples_add(s, METRIC_NODE_ONLINE, ctl_is_online(c->ctl, (int)i, now), node);
 		samples_add(s, METRIC_NODE_MAINTENANCE, ctl_is_maintenance(c->ctl, (int)i), node);
 		samples_add(s, METRIC_NODE_CLONED, agent_is_duplicated(c->agent, (int)i, now), node);
-		samples_add(s, METRIC_NODE_DIVERGED, strcmp(c->last[i].extra.store.name, "diverged") == 0, node);
+		samples_add(s, METRIC_NODE_DIVERGED, strcmp(store_state_of(c, (int)i)->name, "diverged") == 0, node);
 		samples_add(s, METRIC_NODE_HEARD, age_ms > 0 ? (double)age_ms / 1000 : 0, node)->is_least = age_ms < 0;
 		samples_add(s, METRIC_NODE_FREE, (double)free_mb * 1048576, node)->is_least = free_mb == 0;
 	}
@@ -31,7 +106,8 @@ static void add_replica(struct control *c, const struct group_record *g, size_t 
 	const struct instance_report *r = ctl_instance(c->ctl, index, node),
 	                             *p = g->primary == NODE_NONE ? NULL : ctl_instance(c->ctl, index, g->primary);
 	const char *const *labels = METRIC_LABELS("group", g->name, "node", c->config->nodes[node].name);
-	bool is_known = r != NULL && p != NULL && r->position != 0 && p->position != 0, is_least = true;
+	bool is_known = r != NULL && p != NULL && r->position != 0 && p->position != 0 && health_is_applying(r),
+	     is_least = true;
 	double lag = is_known && p->position > r->position ? (double)(p->position - r->position) : 0;
 
 	samples_add(s, METRIC_GROUP_PRIMARY, node == g->primary, labels);
@@ -45,7 +121,7 @@ static void add_replica(struct control *c, const struct group_record *g, size_t 
 	samples_add(s, METRIC_REPLICA_LAG_TIME, lag, labels)->is_least = is_least;
 }
 
-static void add_groups(struct control *c, struct samples *s)
+static void add_groups(struct control *c, const struct health *h, struct samples *s)
 {
 	const struct group_record *g;
 	size_t i;
@@ -54,7 +130,7 @@ static void add_groups(struct control *c, struct samples *s)
 	for (i = 0; (g = ctl_group(c->ctl, i)) != NULL; i++) {
 		const char *const *group = METRIC_LABELS("group", g->name);
 
-		samples_add(s, METRIC_GROUP_STEADY, g->state == STATE_STEADY, group);
+		add_group_verdict(g, h, (int)i, s);
 		samples_add(s, METRIC_GROUP_EPOCH, (double)g->epoch, group);
 		samples_add(s, METRIC_GROUP_PAUSED, g->is_paused, group);
 		samples_add(s, METRIC_GROUP_SKIPPED, ctl_has_skipped_timeline(c->ctl, i), group);
@@ -97,11 +173,16 @@ static void add_operations(const json_t *all, struct samples *s)
 
 void metrics_collect_cluster(struct control *c, const json_t *operations, struct samples *s)
 {
+	struct health h;
+
+	verdict_judge(c, NULL, &h);
 	samples_add(s, METRIC_QUORUM, agent_lease_is_valid(c->agent, "controller", clock_now_ms()), NULL);
 	samples_add(s, METRIC_GENERATION, (double)c->generation, NULL);
 	samples_add(s, METRIC_STEPS, (double)c->steps, NULL);
 	samples_add(s, METRIC_STEP_TIME, (double)c->steps_ns / 1e9, NULL);
-	add_nodes(c, s);
-	add_groups(c, s);
+	add_verdict(c, &h, s);
+	add_nodes(c, &h, s);
+	add_groups(c, &h, s);
 	add_operations(operations, s);
+	health_done(&h);
 }

@@ -75,7 +75,7 @@ static const char *explain(const struct control *c, struct buf *b)
 /* --- what is known all the same --- */
 
 /* A controller's view that decides nothing. */
-static json_t *view_json(struct control *c, const char *records)
+static json_t *view_json(struct control *c, const char *records, const char *why)
 {
 	json_t *all = json_loads(records, 0, NULL), *o;
 	int64_t now = clock_now_ms();
@@ -87,7 +87,7 @@ static json_t *view_json(struct control *c, const char *records)
 		log_debug("api", "not all groups are shown: %s", e.text);
 	leadership_tell_heard(c, ctl);
 	c->ctl = ctl;
-	o = api_status(c);
+	o = api_status_without_leader(c, why);
 	c->ctl = NULL;
 	ctl_free(ctl);
 	json_object_set_new(o, "quorum", json_false());
@@ -114,7 +114,7 @@ static void answer(struct look *l, const char *records)
 		return;
 	}
 	hint = explain(c, &b);
-	o = view_json(c, records);
+	o = view_json(c, records, b.data);
 	json_object_set_new(o, "error", json_string(err_name(ERR_NOQUORUM)));
 	json_object_set_new(o, "message", json_string(b.data));
 	json_object_set_new(o, "hint", json_string(hint));
@@ -154,6 +154,13 @@ static void store_answered(void *arg, enum store_outcome outcome, const PGresult
 	end_look(l);
 }
 
+void api_query_local(struct control *c, const char *sql, store_cb cb, void *arg)
+{
+	store_session_query(c->ledger, "SET mha.read_consistency = 'stale'", READ_MS, NULL, NULL);
+	store_session_query(c->ledger, sql, READ_MS, cb, arg);
+	store_session_query(c->ledger, "SET mha.read_consistency = 'linearizable'", READ_MS, NULL, NULL);
+}
+
 static void look(struct control *c, struct http_request *r)
 {
 	struct look *l = mem_alloc(sizeof *l);
@@ -164,9 +171,7 @@ static void look(struct control *c, struct http_request *r)
 	l->timer.data = l;
 	uv_timer_init(c->loop, &l->timer);
 	uv_timer_start(&l->timer, store_is_late, PATIENCE_MS, 0);
-	store_session_query(c->ledger, "SET mha.read_consistency = 'stale'", READ_MS, NULL, NULL);
-	store_session_query(c->ledger, persist_load_sql(), READ_MS, store_answered, l);
-	store_session_query(c->ledger, "SET mha.read_consistency = 'linearizable'", READ_MS, NULL, NULL);
+	api_query_local(c, persist_load_sql(), store_answered, l);
 }
 
 void api_without_controller(struct control *c, struct http_request *r, const struct api_route *route)

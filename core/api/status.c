@@ -1,6 +1,8 @@
 /* What the controller sees, as JSON: shell, status page and load tests read the same object. */
 #include "core/api/api.h"
 
+#include "core/api/alerts.h"
+#include "core/api/verdict.h"
 #include "core/base/clock.h"
 
 #include <inttypes.h>
@@ -21,16 +23,18 @@ static const char *node_role(const struct control *c, int node)
 	return (v->members & node_bit(node)) != 0 ? "voter" : "standby";
 }
 
-static json_t *node_json(const struct control *c, int node)
+static json_t *node_json(const struct control *c, const struct health *h, int node)
 {
 	bool is_online = ctl_is_online(c->ctl, node, clock_now_ms());
 	const struct store_state *store = store_state_of(c, node);
 
-	return json_pack("{s:s,s:s,s:s,s:s,s:i,s:b,s:o}", "name", node_name(c, node), "role", node_role(c, node), "state",
-	                 is_online ? "online" : "offline", "address", c->config->nodes[node].address, "sql_port",
+	return json_pack("{s:s,s:s,s:s,s:s,s:i,s:b,s:o,s:o,s:o}", "name", node_name(c, node), "role", node_role(c, node),
+	                 "state", is_online ? "online" : "offline", "address", c->config->nodes[node].address, "sql_port",
 	                 c->config->nodes[node].sql_port, "maintenance",
 	                 ctl_is_maintenance(c->ctl, node) && !membership_is_leaving(c->membership, node), "store",
-	                 api_text(is_online && strcmp(store->name, "ok") != 0 ? store->detail : ""));
+	                 api_text(is_online && strcmp(store->name, "ok") != 0 ? store->detail : ""), "store_state",
+	                 api_text(is_online && store->name[0] != '\0' ? store->name : "unknown"), "health",
+	                 verdict_json(c, h, (struct health_subject){HEALTH_OF_NODE, node, 0}));
 }
 
 static bool comes_before(const struct control *c, int a, int b)
@@ -52,7 +56,7 @@ unsigned api_node_order(const struct control *c, int ret[MAX_NODES])
 	return i;
 }
 
-static json_t *node_list(struct control *c)
+static json_t *node_list(struct control *c, const struct health *h)
 {
 	json_t *list = json_array();
 	int order[MAX_NODES];
@@ -60,7 +64,7 @@ static json_t *node_list(struct control *c)
 
 	for (i = 0; i < count; i++)
 		if (!c->config->nodes[order[i]].is_removed)
-			json_array_append_new(list, node_json(c, order[i]));
+			json_array_append_new(list, node_json(c, h, order[i]));
 	return list;
 }
 
@@ -73,16 +77,22 @@ static size_t group_index(struct control *c, const struct group_record *g)
 	return i;
 }
 
-static const char *holder_of(struct control *c, const struct group_record *g)
+/* NULL if the node or its mha-dbd no longer reports. */
+static const struct instance_report *current_report(const struct control *c, const struct health *h, size_t group, int node)
 {
-	const struct instance_report *r = g->primary == NODE_NONE ? NULL : ctl_instance(c->ctl, group_index(c, g), g->primary);
+	return (h->reporting[group] & node_bit(node)) != 0 ? ctl_instance(c->ctl, group, node) : NULL;
+}
 
-	if (r == NULL || !r->is_leased || r->lease_epoch != g->epoch || !ctl_is_online(c->ctl, g->primary, clock_now_ms()))
+static const char *holder_of(struct control *c, const struct health *h, const struct group_record *g)
+{
+	const struct instance_report *r = current_report(c, h, group_index(c, g), g->primary);
+
+	if (r == NULL || !r->is_leased || r->lease_epoch != g->epoch)
 		return "";
 	return node_name(c, g->primary);
 }
 
-static json_t *vip_list(struct control *c)
+static json_t *vip_list(struct control *c, const struct health *h)
 {
 	json_t *list = json_array();
 	const struct group_record *g;
@@ -92,14 +102,19 @@ static json_t *vip_list(struct control *c)
 
 	for (k = 0; k < c->leader_vip_count; k++)
 		json_array_append_new(list,
-		                      json_pack("{s:s,s:s,s:s}", "address", c->leader_vips[k], "owner", "leader", "holder",
+		                      json_pack("{s:s,s:s,s:s,s:o}", "address", c->leader_vips[k], "owner", "leader", "holder",
 		                                agent_lease_is_valid(c->agent, "controller", clock_now_ms()) ? c->config->node
-		                                                                                             : ""));
+		                                                                                             : "",
+		                                "health",
+		                                verdict_json(c, h,
+		                                             (struct health_subject){HEALTH_OF_VIP, HEALTH_NO_INDEX, k})));
 	for (i = 0; (g = ctl_group(c->ctl, i)) != NULL; i++) {
 		snprintf(owner, sizeof owner, "group:%s", g->name);
 		for (k = 0; k < g->vip_count; k++)
-			json_array_append_new(list, json_pack("{s:s,s:s,s:s}", "address", g->vips[k], "owner", owner, "holder",
-			                                      holder_of(c, g)));
+			json_array_append_new(list,
+			                      json_pack("{s:s,s:s,s:s,s:o}", "address", g->vips[k], "owner", owner, "holder",
+			                                holder_of(c, h, g), "health",
+			                                verdict_json(c, h, (struct health_subject){HEALTH_OF_VIP, (int)i, k})));
 	}
 	return list;
 }
@@ -115,8 +130,12 @@ static const char *instance_state(const struct instance_report *r)
 {
 	static const char *const names[] = {"absent", "stopped", "starting", "running", "stopping"};
 
+	if (r->process == PROC_RUNNING && r->probe_age_ms > STUCK_PROBE_MS)
+		return "not responding";
 	if (r->process == PROC_RUNNING && r->role == ROLE_REPLICA && !r->is_receiving)
 		return "not receiving";
+	if (r->process == PROC_RUNNING && r->role == ROLE_REPLICA && !health_is_applying(r))
+		return "not applying";
 	return r->verb[0] != '\0' && r->process != PROC_RUNNING ? r->verb : names[r->process];
 }
 
@@ -169,10 +188,14 @@ static const char *instance_error(const struct control *c, size_t group, int nod
 		return r->error;
 	if (r->fault != FAULT_NONE)
 		return r->fault_text;
+	if (r->failure[0] != '\0')
+		return r->failure;
+	if (r->replication != REPLICATION_OK)
+		return r->replication_text;
 	return ctl_is_rolled_back(c->ctl, group, node) ? "its disk was rolled back and it has not caught up" : "";
 }
 
-static json_t *instance_json(struct control *c, const struct group_record *g, int node)
+static json_t *instance_json(struct control *c, const struct health *h, const struct group_record *g, int node)
 {
 	size_t index = group_index(c, g);
 	const struct instance_report *r = ctl_instance(c->ctl, index, node);
@@ -181,12 +204,13 @@ static json_t *instance_json(struct control *c, const struct group_record *g, in
 	char tags[160];
 	json_t *o;
 
-	if (r == NULL || !ctl_is_online(c->ctl, node, clock_now_ms()))
+	if (current_report(c, h, index, node) == NULL)
 		return json_pack("{s:s,s:s,s:s,s:s,s:n,s:b,s:s,s:s,s:s}", "node", node_name(c, node), "role", "down", "state",
-		                 r == NULL ? "unknown" : "unreachable", "position", r != NULL ? r->position_text : "",
-		                 "lag_bytes", "sync", 0, "error", "", "upstream", "", "tags",
-		                 tags_text(c, g, node, tags, sizeof tags));
-	if (p != NULL && p->position > 0 && r->position > 0 && !ctl_is_rolled_back(c->ctl, index, g->primary))
+		                 r == NULL || ctl_is_online(c->ctl, node, clock_now_ms()) ? "unknown" : "unreachable",
+		                 "position", r != NULL ? r->position_text : "", "lag_bytes", "sync", 0, "error", "", "upstream",
+		                 "", "tags", tags_text(c, g, node, tags, sizeof tags));
+	if (p != NULL && p->position > 0 && r->position > 0 && health_is_applying(r) &&
+	    !ctl_is_rolled_back(c->ctl, index, g->primary))
 		lag = p->position > r->position ? (json_int_t)(p->position - r->position) : 0;
 	o = json_pack("{s:s,s:s,s:s,s:s,s:I,s:b,s:o}", "node", node_name(c, node), "role", instance_role(r), "state",
 	              instance_state(r), "position", r->position_text, "lag_bytes", lag, "sync",
@@ -200,6 +224,10 @@ static json_t *instance_json(struct control *c, const struct group_record *g, in
 	json_object_set_new(o, "config", json_integer((json_int_t)r->config_version));
 	json_object_set_new(o, "restart_pending", json_boolean(r->is_restart_pending));
 	json_object_set_new(o, "config_text", api_text(r->config_text));
+	json_object_set_new(o, "reinit",
+	                    json_pack("{s:I,s:o}", "count", (json_int_t)r->rebuilds, "error", api_text(r->rebuild_error)));
+	json_object_set_new(o, "sessions", r->has_activity ? json_integer(r->sessions) : json_null());
+	json_object_set_new(o, "commits", r->has_activity ? json_integer((json_int_t)r->commits) : json_null());
 	return o;
 }
 
@@ -235,7 +263,7 @@ static const char *prepare_text(const struct group_record *g, char *buf, size_t 
 	return ms > 0 ? buf : "none";
 }
 
-static json_t *group_json(struct control *c, const struct group_record *g)
+static json_t *group_json(struct control *c, const struct health *h, const struct group_record *g)
 {
 	char planned[128], blocked[160], restarts[48], failovers[48], prepare[24];
 	json_t *instances = json_array(), *o;
@@ -244,7 +272,7 @@ static json_t *group_json(struct control *c, const struct group_record *g)
 
 	for (i = 0; i < count; i++)
 		if ((g->instances & node_bit(order[i])) != 0)
-			json_array_append_new(instances, instance_json(c, g, order[i]));
+			json_array_append_new(instances, instance_json(c, h, g, order[i]));
 	(void)ctl_is_blocked(c->ctl, group_index(c, g), blocked, sizeof blocked);
 	o = json_pack("{s:s,s:s,s:s,s:o,s:I,s:s,s:s,s:s,s:b,s:o,s:o,s:s,s:s,s:s,s:s,s:i,s:s,s:I,s:I,s:o}", "name", g->name,
 	              "engine", g->engine, "state", group_state_name(g->state), "reason", api_text(g->reason), "epoch",
@@ -259,33 +287,64 @@ static json_t *group_json(struct control *c, const struct group_record *g)
 	json_object_set_new(o, "sync_majority", json_boolean(g->is_sync && g->is_majority));
 	json_object_set_new(o, "on_standby_loss", json_string(g->is_blocking ? "block" : "degrade"));
 	json_object_set_new(o, "prepare_limit", json_string(prepare_text(g, prepare, sizeof prepare)));
-	json_object_set_new(o, "lease", json_string(holder_of(c, g)));
+	json_object_set_new(o, "lease", json_string(holder_of(c, h, g)));
+	json_object_set_new(o, "health",
+	                    verdict_json(c, h, (struct health_subject){HEALTH_OF_GROUP, (int)group_index(c, g), 0}));
 	return o;
 }
 
-static json_t *group_list(struct control *c)
+static json_t *group_list(struct control *c, const struct health *h)
 {
 	json_t *list = json_array();
 	const struct group_record *g;
 	size_t i;
 
 	for (i = 0; (g = ctl_group(c->ctl, i)) != NULL; i++)
-		json_array_append_new(list, group_json(c, g));
+		json_array_append_new(list, group_json(c, h, g));
 	return list;
+}
+
+static json_t *status_json(struct control *c, const char *no_leader)
+{
+	bool has_quorum = agent_lease_is_valid(c->agent, "controller", clock_now_ms());
+	struct health h;
+	json_t *o;
+
+	verdict_judge(c, no_leader, &h);
+	o = json_pack("{s:i,s:s,s:b,s:s,s:I,s:o,s:o,s:o,s:o,s:{s:o},s:o}", "version", 1, "cluster", c->config->cluster,
+	              "quorum", has_quorum, "leader", c->config->node, "generation", (json_int_t)c->generation, "nodes",
+	              node_list(c, &h), "vips", vip_list(c, &h), "groups", group_list(c, &h), "health",
+	              verdict_json(c, &h, (struct health_subject){.kind = HEALTH_OF_CLUSTER}), "store", "health",
+	              verdict_json(c, &h, (struct health_subject){.kind = HEALTH_OF_STORE}), "alerts",
+	              alerts_firing(c->alerts));
+	health_done(&h);
+	return o;
 }
 
 json_t *api_status(struct control *c)
 {
-	bool has_quorum = agent_lease_is_valid(c->agent, "controller", clock_now_ms());
+	return status_json(c, NULL);
+}
 
-	return json_pack("{s:i,s:s,s:b,s:s,s:I,s:o,s:o,s:o}", "version", 1, "cluster", c->config->cluster, "quorum", has_quorum,
-	                 "leader", c->config->node, "generation", (json_int_t)c->generation, "nodes", node_list(c), "vips",
-	                 vip_list(c), "groups", group_list(c));
+json_t *api_status_without_leader(struct control *c, const char *why)
+{
+	return status_json(c, why);
+}
+
+static json_t *judged_list(struct control *c, json_t *(*make)(struct control *c, const struct health *h))
+{
+	struct health h;
+	json_t *list;
+
+	verdict_judge(c, NULL, &h);
+	list = make(c, &h);
+	health_done(&h);
+	return list;
 }
 
 json_t *api_nodes(struct control *c)
 {
-	json_t *list = node_list(c), *o;
+	json_t *list = judged_list(c, node_list), *o;
 	size_t i;
 
 	json_array_foreach(list, i, o)
@@ -304,10 +363,10 @@ json_t *api_nodes(struct control *c)
 
 json_t *api_groups(struct control *c)
 {
-	return json_pack("{s:o}", "groups", group_list(c));
+	return json_pack("{s:o}", "groups", judged_list(c, group_list));
 }
 
 json_t *api_vips(struct control *c)
 {
-	return json_pack("{s:o}", "vips", vip_list(c));
+	return json_pack("{s:o}", "vips", judged_list(c, vip_list));
 }

@@ -6,7 +6,6 @@
 #include "core/control/state.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 /* Returns whether the node's store can take part in a quorum. */
 static bool judge_node_store(const struct ctl *c, const struct health_node_input *in, int node, struct health *h)
@@ -77,7 +76,9 @@ static int compare_findings(const void *left, const void *right)
 		return a->reason < b->reason ? -1 : 1;
 	if (a->group != b->group)
 		return a->group < b->group ? -1 : 1;
-	return strcmp(a->text, b->text);
+	if (a->node != b->node)
+		return a->node < b->node ? -1 : 1;
+	return (a->vip > b->vip) - (a->vip < b->vip);
 }
 
 void health_judge(const struct ctl *c, const struct health_input *in, struct health *ret)

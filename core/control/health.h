@@ -59,6 +59,13 @@ enum health_reason {
 const char *health_level_name(enum health_level level);
 const char *health_reason_code(enum health_reason reason);
 
+/* False if the replica's applier has stopped, is stuck or was paused: its position then says nothing about its lag. */
+static inline bool health_is_applying(const struct instance_report *r)
+{
+	return r->replication != REPLICATION_APPLIER_STOPPED && r->replication != REPLICATION_APPLIER_STUCK &&
+	       r->replication != REPLICATION_APPLIER_PAUSED;
+}
+
 /* --- evidence that is not in the controller's view --- */
 
 enum health_store {
@@ -98,9 +105,10 @@ struct health_finding {
 
 struct health {
 	size_t count, cap;
-	struct health_finding *findings; /* owned; in the order of HEALTH_REASONS, so the most severe come first */
+	struct health_finding *findings; /* owned; ordered by reason, group, node and VIP */
 	size_t group_count;
 	node_set instances[MAX_GROUPS];
+	node_set reporting[MAX_GROUPS]; /* instances whose report is current */
 	int group_tolerance[MAX_GROUPS];
 	int store_tolerance;
 };

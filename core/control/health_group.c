@@ -27,7 +27,7 @@ static const char *primary_failure(const struct subject *s, fact_set facts)
 	if (!view_is_online(s->c, rec->primary))
 		return "is unreachable";
 	if (!has_report(s, rec->primary))
-		return "has not reported the state of its server";
+		return "has an mha-dbd that does not report the state of the server";
 	if (rec->state == STATE_FENCING || rec->state == STATE_STOPPING)
 		return "is being stopped";
 	if ((facts & F_UP) == 0)
@@ -77,6 +77,9 @@ static void judge_replica(const struct subject *s, int node, bool has_primary)
 		health_add(s->h, HEALTH_REPLICA_DOWN, s->index, node, "the replica on %s is not responding", name);
 	else if (r->role != ROLE_REPLICA)
 		health_add(s->h, HEALTH_REPLICA_DOWN, s->index, node, "the server on %s is not running as a replica", name);
+	else if (r->replication != REPLICATION_OK && (has_primary || r->replication != REPLICATION_RECEIVER_FAILED))
+		health_add(s->h, HEALTH_REPLICATION_BROKEN, s->index, node, "replication to %s is broken: %s", name,
+		           r->replication_text);
 	else if (has_primary && !upstream_reaches(s->c, s->g, node, NODE_NONE))
 		health_add(s->h, HEALTH_REPLICATION_BROKEN, s->index, node,
 		           "the replica on %s is not streaming from the primary", name);
@@ -87,9 +90,10 @@ static void judge_instance(const struct subject *s, int node)
 {
 	const struct instance_report *r = &s->g->inst[node].r;
 	const char *name = view_node_name(s->c, node);
+	const char *failure = r->failure[0] != '\0' ? r->failure : r->error;
 
-	if (r->error[0] != '\0')
-		health_add(s->h, HEALTH_OPERATION_FAILED, s->index, node, "an operation failed on %s: %s", name, r->error);
+	if (failure[0] != '\0')
+		health_add(s->h, HEALTH_OPERATION_FAILED, s->index, node, "an operation failed on %s: %s", name, failure);
 	if (r->fault == FAULT_NOT_DURABLE)
 		health_add(s->h, HEALTH_NOT_DURABLE, s->index, node, "commits on %s are not durable: %s", name, r->fault_text);
 	else if (r->fault != FAULT_NONE)
@@ -108,6 +112,8 @@ static void judge_instances(const struct subject *s, bool has_primary)
 
 		if ((s->g->rec.instances & node_bit(node)) == 0)
 			continue;
+		if (has_report(s, node))
+			s->h->reporting[s->index] |= node_bit(node);
 		if (ctl_is_rolled_back(s->c, (size_t)s->index, node))
 			health_add(s->h, HEALTH_ROLLED_BACK, s->index, node,
 			           "the disk of %s was rolled back, and it has not caught up", name);
@@ -119,8 +125,8 @@ static void judge_instances(const struct subject *s, bool has_primary)
 		if (is_replica && has_report(s, node))
 			judge_replica(s, node, has_primary);
 		else if (is_replica)
-			health_add(s->h, HEALTH_REPLICA_DOWN, s->index, node, "%s has not reported the state of its replica",
-			           name);
+			health_add(s->h, HEALTH_REPLICA_DOWN, s->index, node,
+			           "mha-dbd on %s does not report the state of the replica", name);
 	}
 }
 

@@ -4,3 +4,22 @@ INSERT OR IGNORE INTO alert_rule (name, expression) VALUES
   ('node-cloned', 'mha_node_cloned > 0 critical'),
   ('store-diverged', 'mha_node_store_diverged > 0 critical'),
   ('timeline-skipped', 'mha_group_timeline_skipped > 0 warning');
+
+-- With the rules above and those of version 7, these cover every reason of the health verdict (core/control/health.h). The
+-- delays outlast a switchover, a restart and an election.
+INSERT OR IGNORE INTO alert_rule (name, expression) VALUES
+  ('no-leader', 'mha_health_reason{reason="no_leader"} > 0 for 30s critical'),
+  ('vip-down', 'mha_health_reason{reason="vip_down"} > 0 for 30s critical'),
+  ('vip-unavailable', 'mha_health_reason{reason="vip_unavailable"} > 0 for 1m warning'),
+  ('store-failed', 'mha_health_reason{reason="store_failed"} > 0 for 30s warning'),
+  ('store-at-risk', 'mha_health_reason{reason="store_at_risk"} > 0 for 15m warning'),
+  ('data-disk', 'mha_health_reason{reason="data_disk"} > 0 for 30s critical'),
+  ('not-durable', 'mha_health_reason{reason="not_durable"} > 0 for 30s critical'),
+  ('replica-down', 'mha_health_reason{reason="replica_down"} > 0 for 2m warning'),
+  ('replication-broken', 'mha_health_reason{reason="replication_broken"} > 0 for 1m warning'),
+  ('operation-failed', 'mha_health_reason{reason="operation_failed"} > 0 for 1m warning'),
+  ('sync-degraded', 'mha_health_reason{reason="sync_degraded"} > 0 for 2m warning'),
+  ('no-failover', 'mha_health_reason{reason="no_failover"} > 0 for 2m warning'),
+  ('group-paused', 'mha_health_reason{reason="paused"} > 0 for 1h warning'),
+  ('node-maintenance', 'mha_health_reason{reason="maintenance"} > 0 for 24h info'),
+  ('health-unknown', 'mha_health_reason{reason="unknown"} > 0 for 1h warning');

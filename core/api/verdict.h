@@ -1,0 +1,16 @@
+/* Collects the evidence for the health verdict (core/control/health.h) and presents the result as JSON. */
+#ifndef API_VERDICT_H
+#define API_VERDICT_H
+
+#include "core/control/health.h"
+#include "core/run/control.h"
+
+#include <jansson.h>
+
+/* Judges c->ctl. no_leader: why there is no leader; NULL on the leader. Release *ret with health_done. */
+void verdict_judge(const struct control *c, const char *no_leader, struct health *ret);
+
+/* {status, failures_tolerated, reasons}; returned. */
+json_t *verdict_json(const struct control *c, const struct health *h, struct health_subject s);
+
+#endif
