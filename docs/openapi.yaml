@@ -1021,7 +1021,10 @@ components:
       properties:
         address: {type: string}
         owner: {type: string}
-        holder: {type: string}
+        holder: {type: string, description: "the node that holds the lease and can serve the address; empty if there is none"}
+        state: {type: string, enum: [reachable, unverified, suspect, unheld, faulty, closed, unreachable]}
+        reached_by: {type: array, items: {type: string}, description: other nodes that reach the port through this address}
+        missed_by: {type: array, items: {type: string}, description: other nodes that do not}
         health: {$ref: "#/components/schemas/Verdict"}
     Group:
       type: object

@@ -4,6 +4,7 @@
 #include "core/api/alerts.h"
 #include "core/api/verdict.h"
 #include "core/base/clock.h"
+#include "core/control/vip.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -83,39 +84,57 @@ static const struct instance_report *current_report(const struct control *c, con
 	return (h->reporting[group] & node_bit(node)) != 0 ? ctl_instance(c->ctl, group, node) : NULL;
 }
 
-static const char *holder_of(struct control *c, const struct health *h, const struct group_record *g)
+static int holder_of(struct control *c, const struct health *h, const struct group_record *g)
 {
 	const struct instance_report *r = current_report(c, h, group_index(c, g), g->primary);
 
 	if (r == NULL || !r->is_leased || r->lease_epoch != g->epoch)
-		return "";
-	return node_name(c, g->primary);
+		return NODE_NONE;
+	return g->primary;
+}
+
+static json_t *name_list(const struct control *c, node_set nodes)
+{
+	json_t *list = json_array();
+	int order[MAX_NODES];
+	unsigned i, count = api_node_order(c, order);
+
+	for (i = 0; i < count; i++)
+		if ((nodes & node_bit(order[i])) != 0)
+			json_array_append_new(list, json_string(node_name(c, order[i])));
+	return list;
+}
+
+/* leased: the node that has the VIP's lease, or NODE_NONE. It is the holder only if it has configured the address. */
+static json_t *vip_json(const struct control *c, const struct health *h, struct health_subject s, int leased)
+{
+	const struct group_record *g = s.index != HEALTH_NO_INDEX ? ctl_group(c->ctl, (size_t)s.index) : NULL;
+	const char *address = g != NULL ? g->vips[s.vip] : c->leader_vips[s.vip];
+	struct vip_status status;
+
+	vip_status(c->ctl, address, leased, &status);
+	return json_pack("{s:s,s:o,s:s,s:s,s:o,s:o,s:o}", "address", address, "owner",
+	                 g != NULL ? json_sprintf("group:%s", g->name) : json_string("leader"), "holder",
+	                 node_name(c,
+	                           status.state == VIP_STATE_UNHELD || status.state == VIP_STATE_FAULTY ? NODE_NONE : leased),
+	                 "state", vip_state_name(status.state), "reached_by", name_list(c, status.reached_by), "missed_by",
+	                 name_list(c, status.missed_by), "health", verdict_json(c, h, s));
 }
 
 static json_t *vip_list(struct control *c, const struct health *h)
 {
+	int leader = agent_lease_is_valid(c->agent, "controller", clock_now_ms()) ? c->self : NODE_NONE;
 	json_t *list = json_array();
 	const struct group_record *g;
-	char owner[NAME_SIZE + 8];
 	size_t i;
 	int k;
 
 	for (k = 0; k < c->leader_vip_count; k++)
-		json_array_append_new(list,
-		                      json_pack("{s:s,s:s,s:s,s:o}", "address", c->leader_vips[k], "owner", "leader", "holder",
-		                                agent_lease_is_valid(c->agent, "controller", clock_now_ms()) ? c->config->node
-		                                                                                             : "",
-		                                "health",
-		                                verdict_json(c, h,
-		                                             (struct health_subject){HEALTH_OF_VIP, HEALTH_NO_INDEX, k})));
-	for (i = 0; (g = ctl_group(c->ctl, i)) != NULL; i++) {
-		snprintf(owner, sizeof owner, "group:%s", g->name);
+		json_array_append_new(list, vip_json(c, h, (struct health_subject){HEALTH_OF_VIP, HEALTH_NO_INDEX, k}, leader));
+	for (i = 0; (g = ctl_group(c->ctl, i)) != NULL; i++)
 		for (k = 0; k < g->vip_count; k++)
-			json_array_append_new(list,
-			                      json_pack("{s:s,s:s,s:s,s:o}", "address", g->vips[k], "owner", owner, "holder",
-			                                holder_of(c, h, g), "health",
-			                                verdict_json(c, h, (struct health_subject){HEALTH_OF_VIP, (int)i, k})));
-	}
+			json_array_append_new(list, vip_json(c, h, (struct health_subject){HEALTH_OF_VIP, (int)i, k},
+			                                     holder_of(c, h, g)));
 	return list;
 }
 
@@ -287,7 +306,7 @@ static json_t *group_json(struct control *c, const struct health *h, const struc
 	json_object_set_new(o, "sync_majority", json_boolean(g->is_sync && g->is_majority));
 	json_object_set_new(o, "on_standby_loss", json_string(g->is_blocking ? "block" : "degrade"));
 	json_object_set_new(o, "prepare_limit", json_string(prepare_text(g, prepare, sizeof prepare)));
-	json_object_set_new(o, "lease", json_string(holder_of(c, h, g)));
+	json_object_set_new(o, "lease", json_string(node_name(c, holder_of(c, h, g))));
 	json_object_set_new(o, "health",
 	                    verdict_json(c, h, (struct health_subject){HEALTH_OF_GROUP, (int)group_index(c, g), 0}));
 	return o;

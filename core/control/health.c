@@ -3,6 +3,7 @@
 
 #include "core/control/health_finding.h"
 #include "core/control/health_group.h"
+#include "core/control/health_vip.h"
 #include "core/control/state.h"
 
 #include <stdlib.h>
@@ -34,12 +35,16 @@ static bool judge_node_store(const struct ctl *c, const struct health_node_input
 static bool judge_node(const struct ctl *c, const struct health_node_input *in, int node, struct health *h)
 {
 	const struct view_node *n = &c->nodes[node];
+	char text[HEALTH_TEXT_SIZE];
 
 	if (in->is_cloned)
 		health_add(h, HEALTH_NODE_CLONED, HEALTH_NO_INDEX, node, "two hosts are running as %s: stop the clone",
 		           n->id.name);
 	if (n->id.is_maintenance)
 		health_add(h, HEALTH_MAINTENANCE, HEALTH_NO_INDEX, node, "%s is in maintenance", n->id.name);
+	if (view_is_online(c, node) && n->has_vips && n->vips.vipd == VIPD_DOWN)
+		health_add(h, HEALTH_HELPER_FAILED, HEALTH_NO_INDEX, node, "node %s: %s", n->id.name,
+		           vip_report_describe(&n->vips, NULL, VIP_FAULT_VIPD_DOWN, text, sizeof text));
 	if (view_is_online(c, node))
 		return judge_node_store(c, in, node, h);
 	health_add(h, HEALTH_NODE_OFFLINE, HEALTH_NO_INDEX, node, "%s %s", n->id.name,
@@ -68,6 +73,18 @@ static void judge_store(const struct health_input *in, int working, struct healt
 		           voters == 1 ? "" : "s");
 }
 
+/* The store's clients also need a leader that can serve its VIPs. The groups do not. */
+static void judge_leader_vips(const struct ctl *c, node_set working, struct health *h)
+{
+	bool is_reached = health_judge_vips(c, HEALTH_NO_INDEX, h);
+	int successors = node_set_count(health_judge_vip_successors(c, HEALTH_NO_INDEX, working & ~node_bit(c->self), h));
+
+	if (!is_reached)
+		h->store_tolerance = 0;
+	else if (successors < h->store_tolerance)
+		h->store_tolerance = successors;
+}
+
 static int compare_findings(const void *left, const void *right)
 {
 	const struct health_finding *a = left, *b = right;
@@ -84,17 +101,19 @@ static int compare_findings(const void *left, const void *right)
 void health_judge(const struct ctl *c, const struct health_input *in, struct health *ret)
 {
 	struct ctl now = *c; /* evidence ages between the controller's steps */
-	int working = 0;
+	node_set working = 0;
 
 	if (in->now_ms > now.now_ms)
 		now.now_ms = in->now_ms;
 	*ret = (struct health){.group_count = c->group_count < MAX_GROUPS ? c->group_count : MAX_GROUPS};
 	for (int node = 0; node < c->node_count; node++)
 		if ((in->members & node_bit(node)) != 0 && judge_node(&now, &in->nodes[node], node, ret))
-			working += (in->voters & node_bit(node)) != 0;
-	judge_store(in, working, ret);
+			working |= node_bit(node);
+	judge_store(in, node_set_count(working & in->voters), ret);
 	for (size_t i = 0; i < ret->group_count; i++)
 		health_judge_group(&now, (int)i, ret);
+	if (in->no_leader == NULL && c->leader_vip_count > 0)
+		judge_leader_vips(&now, working, ret);
 	if (ret->count > 1)
 		qsort(ret->findings, ret->count, sizeof *ret->findings, compare_findings);
 }

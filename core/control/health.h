@@ -34,6 +34,7 @@ enum health_reach {
 	X(HEALTH_STORE_DIVERGED, "store_diverged", HEALTH_DEGRADED, REACH_STORE, "store-diverged")                             \
 	X(HEALTH_STORE_FAILED, "store_failed", HEALTH_DEGRADED, REACH_STORE, "store-failed")                                   \
 	X(HEALTH_STORE_AT_RISK, "store_at_risk", HEALTH_DEGRADED, REACH_STORE | REACH_GROUPS, "store-at-risk")                 \
+	X(HEALTH_HELPER_FAILED, "helper_failed", HEALTH_DEGRADED, REACH_GROUPS, "helper-failed")                               \
 	X(HEALTH_VIP_UNAVAILABLE, "vip_unavailable", HEALTH_DEGRADED, REACH_NONE, "vip-unavailable")                           \
 	X(HEALTH_ROLLED_BACK, "disk_rolled_back", HEALTH_DEGRADED, REACH_NONE, "disk-rolled-back")                             \
 	X(HEALTH_DATA_DISK, "data_disk", HEALTH_DEGRADED, REACH_NONE, "data-disk")                                             \
@@ -93,13 +94,14 @@ struct health_input {
 /* --- the result --- */
 
 #define HEALTH_NO_INDEX  (-1)
+#define HEALTH_ALL_VIPS  (-2)
 #define HEALTH_TEXT_SIZE 384
 
 struct health_finding {
 	enum health_reason reason;
 	int group; /* index for ctl_group(), or HEALTH_NO_INDEX */
 	int node;  /* or NODE_NONE */
-	int vip;   /* index among the group's VIPs, or the leader's if there is no group; or HEALTH_NO_INDEX */
+	int vip;   /* index among the group's VIPs, or the leader's if there is no group; HEALTH_ALL_VIPS or HEALTH_NO_INDEX */
 	char text[HEALTH_TEXT_SIZE];
 };
 

@@ -67,7 +67,7 @@ static bool is_about(const struct health *h, const struct health_finding *f, str
 			return f->group == s.index;
 		return f->node == NODE_NONE || (h->instances[s.index] & node_bit(f->node)) != 0;
 	case HEALTH_OF_VIP:
-		return f->group == s.index && (f->vip == s.vip || (reach & REACH_VIPS) != 0);
+		return f->group == s.index && (f->vip == s.vip || f->vip == HEALTH_ALL_VIPS || (reach & REACH_VIPS) != 0);
 	default:
 		return true;
 	}

@@ -3,6 +3,7 @@
 #include "core/control/facts.h"
 #include "core/control/health_finding.h"
 #include "core/control/health_tolerance.h"
+#include "core/control/health_vip.h"
 #include "core/control/rank.h"
 #include "core/control/upstream.h"
 
@@ -125,7 +126,7 @@ static void judge_instances(const struct subject *s, bool has_primary)
 		if (is_replica && has_report(s, node))
 			judge_replica(s, node, has_primary);
 		else if (is_replica)
-			health_add(s->h, HEALTH_REPLICA_DOWN, s->index, node,
+			health_add(s->h, HEALTH_HELPER_FAILED, s->index, node,
 			           "mha-dbd on %s does not report the state of the replica", name);
 	}
 }
@@ -158,10 +159,13 @@ void health_judge_group(const struct ctl *c, int group, struct health *h)
 {
 	const struct subject s = {c, &c->groups[group], group, h};
 	fact_set facts = facts_of(c, s.g);
-	bool is_serving = judge_primary(&s, facts);
+	bool has_primary = primary_failure(&s, facts) == NULL, is_serving = judge_primary(&s, facts);
 
 	h->instances[group] = s.g->rec.instances;
-	judge_instances(&s, primary_failure(&s, facts) == NULL);
+	if (has_primary && !health_judge_vips(c, group, h))
+		is_serving = false;
+	(void)health_judge_vip_successors(c, group, s.g->rec.instances & ~node_bit(s.g->rec.primary), h);
+	judge_instances(&s, has_primary);
 	if (s.g->rec.is_paused)
 		health_add(h, HEALTH_PAUSED, group, NODE_NONE,
 		           "the group is paused: automatic failover and restart are disabled");

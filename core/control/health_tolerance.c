@@ -49,6 +49,8 @@ static void limit_by_sync_set(const struct ctl *c, const struct group *g, struct
 		if ((committed.of & node_bit(node)) == 0 || !view_is_fresh(c, g, node) || !rank_is_working(g, node))
 			continue;
 		why = rank_check(c, g, node, false);
+		if (why == RANK_NO_VIP) /* it is promoted if it is ahead, and a switchover follows */
+			why = RANK_OK;
 		able += why == RANK_OK;
 		/* See rank_ahead(): it may be the only replica that has the last commit. */
 		if (why != RANK_OK && rank_is_reliable(g, node) && lower_to(t, 0))

@@ -13,6 +13,7 @@ INSERT OR IGNORE INTO alert_rule (name, expression) VALUES
   ('vip-unavailable', 'mha_health_reason{reason="vip_unavailable"} > 0 for 1m warning'),
   ('store-failed', 'mha_health_reason{reason="store_failed"} > 0 for 30s warning'),
   ('store-at-risk', 'mha_health_reason{reason="store_at_risk"} > 0 for 15m warning'),
+  ('helper-failed', 'mha_health_reason{reason="helper_failed"} > 0 for 30s warning'),
   ('data-disk', 'mha_health_reason{reason="data_disk"} > 0 for 30s critical'),
   ('not-durable', 'mha_health_reason{reason="not_durable"} > 0 for 30s critical'),
   ('replica-down', 'mha_health_reason{reason="replica_down"} > 0 for 2m warning'),

@@ -1,0 +1,47 @@
+#include "core/control/health_vip.h"
+
+#include "core/control/health_finding.h"
+#include "core/control/vip.h"
+
+static const struct group *group_at(const struct ctl *c, int group)
+{
+	return group != HEALTH_NO_INDEX ? &c->groups[group] : NULL;
+}
+
+bool health_judge_vips(const struct ctl *c, int group, struct health *h)
+{
+	const struct group *g = group_at(c, group);
+	int count = g != NULL ? g->rec.vip_count : c->leader_vip_count, holder = g != NULL ? g->rec.primary : c->self;
+	bool is_reached = true;
+
+	for (int i = 0; i < count; i++) {
+		struct vip_status status;
+		bool is_down;
+
+		vip_status(c, g != NULL ? g->rec.vips[i] : c->leader_vips[i], holder, &status);
+		/* A firewall between the nodes or a single node leaves a VIP unverified permanently. The holder has still
+		 * checked the address and the carrier. */
+		if (status.state == VIP_STATE_REACHABLE || status.state == VIP_STATE_UNVERIFIED)
+			continue;
+		is_down = status.state != VIP_STATE_SUSPECT;
+		health_add(h, is_down ? HEALTH_VIP_DOWN : HEALTH_VIP_UNAVAILABLE, group, holder, "%s", status.text)->vip = i;
+		is_reached = is_reached && !is_down;
+	}
+	return is_reached;
+}
+
+node_set health_judge_vip_successors(const struct ctl *c, int group, node_set nodes, struct health *h)
+{
+	node_set able = 0;
+	char why[HEALTH_TEXT_SIZE];
+
+	for (int node = 0; node < c->node_count; node++) {
+		if ((nodes & node_bit(node)) == 0 || !view_is_online(c, node) || c->nodes[node].id.is_arbiter)
+			continue;
+		if (vip_can_serve(c, group_at(c, group), node, why, sizeof why))
+			able |= node_bit(node);
+		else
+			health_add(h, HEALTH_VIP_UNAVAILABLE, group, node, "%s", why)->vip = HEALTH_ALL_VIPS;
+	}
+	return able;
+}
