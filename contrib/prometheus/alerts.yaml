@@ -9,7 +9,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "cluster {{ $labels.cluster }} has no leader: there is no quorum, and failover is impossible"
-          runbook: docs/runbooks/alerts.md#mhanocontroller
+          runbook: docs/runbooks/alerts.md#mhanocontroller-no-leader
       - alert: MhaNodeOffline
         expr: mha_node_online == 0 unless mha_node_maintenance == 1
         for: 1m
@@ -18,11 +18,11 @@ groups:
           summary: "node {{ $labels.node }} is unreachable"
           runbook: docs/runbooks/alerts.md#mhanodeoffline-node-offline
       - alert: MhaGroupWithoutPrimary
-        expr: mha_group_steady == 0
+        expr: mha_group_steady == 0 unless mha_group_health < 2
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "group {{ $labels.group }} has not finished a failover, switchover or restart: see mha-shell cluster status"
+          summary: "group {{ $labels.group }} has no primary that serves clients: see mha-shell cluster status"
           runbook: docs/runbooks/alerts.md#mhagroupwithoutprimary-no-primary
       - alert: MhaGroupPaused
         expr: mha_group_paused == 1
@@ -30,14 +30,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "group {{ $labels.group }} has been paused for an hour: automatic failover is disabled"
-          runbook: docs/runbooks/alerts.md#mhagrouppaused
+          runbook: docs/runbooks/alerts.md#mhagrouppaused-group-paused
       - alert: MhaNoSynchronousStandby
         expr: mha_group_sync_standbys == 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "group {{ $labels.group }} has no synchronous replica"
-          runbook: docs/runbooks/alerts.md#mhanosynchronousstandby
+          runbook: docs/runbooks/alerts.md#mhanosynchronousstandby-sync-degraded
       - alert: MhaReplicaBehind
         expr: mha_replica_lag_seconds > 60
         for: 5m
@@ -102,3 +102,94 @@ groups:
         annotations:
           summary: "store commits take {{ $value | humanizeDuration }} on {{ $labels.instance }}: check the disks and the network"
           runbook: docs/runbooks/alerts.md#mhastoreslow
+      - alert: MhaVipDown
+        expr: mha_health_reason{reason="vip_down"} > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "clients cannot reach a VIP on {{ $labels.node }}"
+          runbook: docs/runbooks/alerts.md#mhavipdown-vip-down
+      - alert: MhaVipUnavailable
+        expr: mha_health_reason{reason="vip_unavailable"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.node }} cannot serve a VIP, or other nodes no longer reach it there"
+          runbook: docs/runbooks/alerts.md#mhavipunavailable-vip-unavailable
+      - alert: MhaStoreFailed
+        expr: mha_health_reason{reason="store_failed"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "the store on {{ $labels.node }} is not working"
+          runbook: docs/runbooks/alerts.md#mhastorefailed-store-failed
+      - alert: MhaStoreAtRisk
+        expr: mha_health_reason{reason="store_at_risk"} > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "one more voter failure stops the store and automatic failover"
+          runbook: docs/runbooks/alerts.md#mhastoreatrisk-store-at-risk
+      - alert: MhaHelperFailed
+        expr: mha_health_reason{reason="helper_failed"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "mha-dbd or mha-vipd on {{ $labels.node }} is not running"
+          runbook: docs/runbooks/alerts.md#mhahelperfailed-helper-failed
+      - alert: MhaDataDisk
+        expr: mha_health_reason{reason="data_disk"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "the data disk of group {{ $labels.group }} on {{ $labels.node }} is full or not responding"
+          runbook: docs/runbooks/alerts.md#mhadatadisk-data-disk
+      - alert: MhaNotDurable
+        expr: mha_health_reason{reason="not_durable"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "commits of group {{ $labels.group }} on {{ $labels.node }} are not durable"
+          runbook: docs/runbooks/alerts.md#mhanotdurable-not-durable
+      - alert: MhaReplicaDown
+        expr: mha_health_reason{reason="replica_down"} > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "the replica of group {{ $labels.group }} on {{ $labels.node }} is not running"
+          runbook: docs/runbooks/alerts.md#mhareplicadown-replica-down
+      - alert: MhaReplicationBroken
+        expr: mha_health_reason{reason="replication_broken"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "replication of group {{ $labels.group }} to {{ $labels.node }} is broken"
+          runbook: docs/runbooks/alerts.md#mhareplicationbroken-replication-broken
+      - alert: MhaOperationFailed
+        expr: mha_health_reason{reason="operation_failed"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "an operation on the instance of group {{ $labels.group }} on {{ $labels.node }} keeps failing"
+          runbook: docs/runbooks/alerts.md#mhaoperationfailed-operation-failed
+      - alert: MhaNoFailover
+        expr: mha_health_reason{reason="no_failover"} > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "group {{ $labels.group }} would not fail over automatically"
+          runbook: docs/runbooks/alerts.md#mhanofailover-no-failover
+      - alert: MhaNodeInMaintenance
+        expr: mha_health_reason{reason="maintenance"} > 0
+        for: 24h
+        labels: {severity: info}
+        annotations:
+          summary: "node {{ $labels.node }} has been in maintenance for a day"
+          runbook: docs/runbooks/alerts.md#mhanodeinmaintenance-node-maintenance
+      - alert: MhaHealthUnknown
+        expr: mha_health_reason{reason="unknown"} > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "node {{ $labels.node }} runs an older release that does not report its health"
+          runbook: docs/runbooks/alerts.md#mhahealthunknown-health-unknown

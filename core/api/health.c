@@ -50,11 +50,31 @@ static bool has_lease(struct question *q, const struct instance_report *r)
 	return (r->is_leased && is_valid_now(q, resource)) || say_no(q, r->group, "this node does not hold the lease");
 }
 
+/* What this node can tell by itself. Without VIP support, clients use its own address. */
+static bool serves_vips(struct question *q, const char *group)
+{
+	const struct vip_reports *reports = q->c->last[q->c->self].heartbeat.vips;
+	char owner[NAME_SIZE + 8], cause[240], text[320];
+
+	snprintf(owner, sizeof owner, "group:%s", group);
+	for (unsigned i = 0; reports != NULL && reports->vipd != VIPD_OFF && i < q->c->config->vips_count; i++) {
+		const struct config_vip *v = &q->c->config->vips[i];
+		const struct vip_report *r = vip_report_find(reports, v->address);
+
+		if (strcmp(v->owner, owner) != 0 || r == NULL || r->fault == VIP_FAULT_NONE)
+			continue;
+		snprintf(text, sizeof text, "this node cannot serve VIP %s: %s", r->address,
+		         vip_report_describe(reports, r, r->fault, cause, sizeof cause));
+		return say_no(q, group, text);
+	}
+	return true;
+}
+
 static bool is_primary(struct question *q, const struct instance_report *r)
 {
 	if (r->process != PROC_RUNNING || r->role != ROLE_PRIMARY)
 		return say_no(q, r->group, "the local instance is not the primary");
-	return is_up(q, r) && has_lease(q, r);
+	return is_up(q, r) && serves_vips(q, r->group) && has_lease(q, r);
 }
 
 /* --- what is known of the primary elsewhere --- */

@@ -161,7 +161,7 @@ def test_every_alert_has_a_place_that_is_found_by_its_name():
     places = dict(re.findall(r"^## (.*)\n\n(.+)", text, re.M))
     with open(os.path.join(REPO, "contrib/prometheus/alerts.yaml"), encoding="utf-8") as f:
         rules = {rule["alert"]: rule["annotations"] for group in yaml.safe_load(f)["groups"] for rule in group["rules"]}
-    built_in = re.findall(r"\('([\w-]+)', 'mha_\w+ [<>]", "".join(p.read_text() for p in pathlib.Path(REPO, "schema/mha").glob("*.sql")))
+    built_in = re.findall(r"\('([\w-]+)', 'mha_\S+ [<>]", "".join(p.read_text() for p in pathlib.Path(REPO, "schema/mha").glob("*.sql")))
     assert len(rules) > 10 and len(built_in) > 3
     assert sorted(name for place in places for name in place.split(", ")) == sorted([*rules, *built_in])
     for place, says in places.items():

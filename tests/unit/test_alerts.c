@@ -2,6 +2,7 @@
 #include "core/api/alerts.h"
 #include "core/api/api.h"
 #include "core/api/metrics.h"
+#include "core/api/verdict.h"
 #include "core/base/clock.h"
 
 #include <setjmp.h>
@@ -77,6 +78,35 @@ const struct group_record *ctl_group(const struct ctl *c, size_t i)
 {
 	(void)c;
 	return i < t.group_count ? &t.groups[i] : NULL;
+}
+
+const struct group_record *ctl_find_group(const struct ctl *c, const char *name)
+{
+	(void)name;
+	return ctl_group(c, 0);
+}
+
+void verdict_judge(const struct control *c, const char *no_leader, struct health *ret)
+{
+	(void)c;
+	(void)no_leader;
+	*ret = (struct health){.group_count = t.group_count};
+}
+
+const struct store_state *store_state_of(const struct control *c, int node)
+{
+	return &c->last[node].extra.store;
+}
+
+bool api_has_leader(const struct control *c)
+{
+	(void)c;
+	return true;
+}
+
+void api_query_local(struct control *c, const char *sql, store_cb cb, void *arg)
+{
+	store_session_query(c->ledger, sql, 0, cb, arg);
 }
 
 const struct instance_report *ctl_instance(const struct ctl *c, size_t group, int node)

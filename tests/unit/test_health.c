@@ -15,6 +15,8 @@ static struct {
 	struct heartbeat hb;
 	bool is_valid; /* the lease, now */
 	const char *group;
+	struct store_state store;
+	struct vip_reports vips;
 	int status;
 } t;
 
@@ -79,11 +81,15 @@ json_t *api_text(const char *text)
 /* group: NULL: any */
 static int ask(const char *noun, const char *group)
 {
-	static struct config config = {.node = "n1"};
+	static struct config_vip vips[] = {{.address = "10.0.0.100", .owner = "group:main"},
+	                                   {.address = "10.0.0.101", .owner = "leader"}};
+	static struct config config = {.node = "n1", .instances_count = 1, .vips = vips, .vips_count = 2};
 	struct control c = {.config = &config, .agent = (struct agent *)&t, .leadership = LEADERSHIP_ACTIVE};
 	struct api_route route = {.noun = ""};
 
 	c.member.is_member = true;
+	c.store_states.own = t.store;
+	c.last[0].heartbeat.vips = &t.vips;
 	t.group = group;
 	str_copy(route.noun, sizeof route.noun, noun);
 	api_health(&c, NULL, &route);
@@ -101,6 +107,8 @@ static void serve(enum inst_role role)
 	                               .probe_age_ms = 100};
 	t.hb = (struct heartbeat){.reports = &t.r, .report_count = 1};
 	t.is_valid = role == ROLE_PRIMARY;
+	t.store = (struct store_state){.name = "ok"};
+	t.vips = (struct vip_reports){.count = 2, .list = {{.address = "10.0.0.100"}, {.address = "10.0.0.101"}}};
 }
 
 static void a_server_that_hangs_gets_no_clients(void **state)
@@ -161,6 +169,49 @@ static void a_controller_without_its_lease_does_not_lead(void **state)
 	assert_int_equal(ask("leader", NULL), 503);
 }
 
+static void a_node_with_a_failed_store_is_not_healthy(void **state)
+{
+	(void)state;
+	serve(ROLE_PRIMARY);
+	t.store = (struct store_state){.name = "no_leader"};
+	assert_int_equal(ask("health", NULL), 200);
+	t.store = (struct store_state){.name = "diverged"};
+	assert_int_equal(ask("health", NULL), 503);
+	t.store = (struct store_state){.name = "unresponsive"};
+	assert_int_equal(ask("health", NULL), 503);
+	assert_int_equal(ask("primary", NULL), 200);
+}
+
+static void a_primary_that_cannot_serve_its_vip_gets_no_clients(void **state)
+{
+	(void)state;
+	serve(ROLE_PRIMARY);
+	t.vips.list[1].fault = VIP_FAULT_NO_CARRIER;
+	assert_int_equal(ask("primary", NULL), 200);
+	t.vips.list[0].fault = VIP_FAULT_NO_INTERFACE;
+	assert_int_equal(ask("primary", NULL), 503);
+}
+
+static void a_replica_that_applies_nothing_gets_no_clients(void **state)
+{
+	(void)state;
+	serve(ROLE_REPLICA);
+	t.r.replication = REPLICATION_APPLIER_PAUSED;
+	assert_int_equal(ask("replica", NULL), 200);
+	assert_int_equal(ask("readiness", NULL), 503);
+	t.r.replication = REPLICATION_APPLIER_STOPPED;
+	assert_int_equal(ask("replica", NULL), 503);
+}
+
+static void a_node_whose_instance_does_not_report_is_not_ready(void **state)
+{
+	(void)state;
+	serve(ROLE_REPLICA);
+	assert_int_equal(ask("readiness", NULL), 200);
+	t.hb.report_count = 0;
+	assert_int_equal(ask("readiness", NULL), 503);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -168,6 +219,10 @@ int main(void)
 	        cmocka_unit_test(one_slow_answer_sends_nobody_away),
 	        cmocka_unit_test(a_lease_that_has_lapsed_since_the_last_heartbeat_counts_no_more),
 	        cmocka_unit_test(a_controller_without_its_lease_does_not_lead),
+	        cmocka_unit_test(a_node_with_a_failed_store_is_not_healthy),
+	        cmocka_unit_test(a_primary_that_cannot_serve_its_vip_gets_no_clients),
+	        cmocka_unit_test(a_replica_that_applies_nothing_gets_no_clients),
+	        cmocka_unit_test(a_node_whose_instance_does_not_report_is_not_ready),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
