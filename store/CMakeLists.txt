@@ -37,14 +37,11 @@ set_target_properties(store PROPERTIES POSITION_INDEPENDENT_CODE ON C_VISIBILITY
 
 add_executable(mha-stored main.c)
 target_link_libraries(mha-stored PRIVATE store)
-if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/frontend/frontend.h)
-  target_compile_definitions(mha-stored PRIVATE STORE_HAS_FRONTEND)
-endif()
 
 # For the test that shows what the lease is good for; its own admin_lease.c comes before the library's, which is then not taken.
 add_executable(mha-stored-without-lease main.c admin/admin_lease.c)
 target_link_libraries(mha-stored-without-lease PRIVATE store)
-target_compile_definitions(mha-stored-without-lease PRIVATE STORE_HAS_FRONTEND MHA_WITHOUT_LEASE)
+target_compile_definitions(mha-stored-without-lease PRIVATE MHA_WITHOUT_LEASE)
 set_target_properties(mha-stored-without-lease PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests/broken OUTPUT_NAME mha-stored)
 
 # For tests of upgrades: mha-stored-next knows the migrations of one more folder, as the next release would.
@@ -61,9 +58,6 @@ if(EXTRA_MIGRATIONS)
   add_executable(mha-stored-next main.c ${NEXT_C})
   target_link_libraries(mha-stored-next PRIVATE store)
   set_target_properties(mha-stored-next PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests/next OUTPUT_NAME mha-stored)
-  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/frontend/frontend.h)
-    target_compile_definitions(mha-stored-next PRIVATE STORE_HAS_FRONTEND)
-  endif()
 endif()
 
 add_subdirectory(client)

@@ -7,15 +7,13 @@
 #include "store/admin/admin.h"
 #include "store/admin/watch.h"
 #include "store/backup/backup_verify.h"
+#include "store/frontend/frontend.h"
 #include "store/node/node.h"
 #include "store/node/node_disk.h"
 #include "store/node/stepdown.h"
 #include "store/offline/recover.h"
 #include "store/offline/renew.h"
 #include "store/shim/sqlite_version.h"
-#ifdef STORE_HAS_FRONTEND
-#include "store/frontend/frontend.h"
-#endif
 
 #include <getopt.h>
 #include <signal.h>
@@ -48,9 +46,7 @@ struct program {
 	struct config *config;
 	struct node *node;
 	struct admin *admin;
-#ifdef STORE_HAS_FRONTEND
 	struct frontend *frontend;
-#endif
 	struct watch *watch;
 	bool is_stopping;
 };
@@ -140,12 +136,10 @@ static void stop(struct program *p)
 		return;
 	p->is_stopping = true;
 	watch_stop(p->watch);
-#ifdef STORE_HAS_FRONTEND
 	if (p->frontend != NULL) {
 		frontend_stop(p->frontend, frontend_stopped_cb, p);
 		return;
 	}
-#endif
 	frontend_stopped_cb(p);
 }
 
@@ -174,11 +168,9 @@ static int run(struct program *p, struct err *e)
 	catch_signal(p, &p->interrupt, SIGINT);
 	p->admin = admin_new(&p->loop, p->node, p->config);
 	p->watch = watch_start(&p->loop, p->config, p->node, p->admin);
-#ifdef STORE_HAS_FRONTEND
 	rc = frontend_start(&p->loop, p->config, p->node, p->admin, &p->frontend, e);
 	if (rc != 0)
 		stop(p);
-#endif
 	uv_run(&p->loop, UV_RUN_DEFAULT);
 	return rc;
 }

@@ -1,5 +1,3 @@
 file(GLOB AGENT_SOURCES CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c)
-if(AGENT_SOURCES)
-  add_library(agent STATIC ${AGENT_SOURCES})
-  target_link_libraries(agent PUBLIC control base)
-endif()
+add_library(agent STATIC ${AGENT_SOURCES})
+target_link_libraries(agent PUBLIC control base)

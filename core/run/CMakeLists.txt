@@ -1,4 +1,4 @@
-# run_io: what moves bytes for the control process. mhad: the supervisor, and the control process when its sources are there.
+# run_io: what moves bytes for the control process. mhad: the supervisor and the control process.
 pkg_check_modules(LWS REQUIRED IMPORTED_TARGET libwebsockets)
 pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl)
 
@@ -6,28 +6,16 @@ set(RUN_IO link.c link_conn.c link_frame.c link_guest.c link_http.c link_listen.
 add_library(run_io STATIC ${RUN_IO})
 target_link_libraries(run_io PUBLIC base tls PkgConfig::LWS PkgConfig::UV PkgConfig::JANSSON PkgConfig::PQ)
 
-# Without control_main.c there is the supervisor only, and `mhad --control` says so.
-set(MHAD_SOURCES main.c check.c supervise.c supervise_dirs.c privileges.c)
-if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/control_main.c)
-  file(GLOB MHAD_SOURCES CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c ${CMAKE_SOURCE_DIR}/core/api/*.c)
-  foreach(source ${RUN_IO})
-    list(REMOVE_ITEM MHAD_SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/${source})
-  endforeach()
-  # The status page is part of the program.
-  set(PAGE ${CMAKE_SOURCE_DIR}/core/api/ui)
-  file(GLOB PAGE_FILES CONFIGURE_DEPENDS ${PAGE}/*)
-  add_custom_command(OUTPUT page_files.c DEPENDS ${PAGE_FILES}
-    COMMAND ${CMAKE_COMMAND} -D FOLDER=${PAGE} -D OUT=page_files.c -P ${PAGE}/embed.cmake)
-  list(APPEND MHAD_SOURCES page_files.c)
-endif()
+file(GLOB MHAD_SOURCES CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c ${CMAKE_SOURCE_DIR}/core/api/*.c)
+foreach(source ${RUN_IO})
+  list(REMOVE_ITEM MHAD_SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/${source})
+endforeach()
+# The status page is part of the program.
+set(PAGE ${CMAKE_SOURCE_DIR}/core/api/ui)
+file(GLOB PAGE_FILES CONFIGURE_DEPENDS ${PAGE}/*)
+add_custom_command(OUTPUT page_files.c DEPENDS ${PAGE_FILES}
+  COMMAND ${CMAKE_COMMAND} -D FOLDER=${PAGE} -D OUT=page_files.c -P ${PAGE}/embed.cmake)
+list(APPEND MHAD_SOURCES page_files.c)
 add_executable(mhad ${MHAD_SOURCES})
 target_compile_definitions(mhad PRIVATE MHA_VERSION="${PROJECT_VERSION}")
-if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/control_main.c)
-  target_compile_definitions(mhad PRIVATE MHA_HAVE_CONTROL)
-endif()
-foreach(part control agent)
-  if(TARGET ${part})
-    target_link_libraries(mhad PRIVATE ${part})
-  endif()
-endforeach()
-target_link_libraries(mhad PRIVATE run_io tls PkgConfig::CURL cap)
+target_link_libraries(mhad PRIVATE control agent run_io tls PkgConfig::CURL cap)

@@ -6,12 +6,10 @@
 #include "core/base/roster.h"
 #include "core/base/secrecy.h"
 #include "core/run/check.h"
+#include "core/run/control_main.h"
 #include "core/run/join.h"
 #include "core/run/privileges.h"
 #include "core/run/supervise.h"
-#ifdef MHA_HAVE_CONTROL
-#include "core/run/control_main.h"
-#endif
 
 #include <errno.h>
 #include <getopt.h>
@@ -24,7 +22,6 @@
 
 #define EX_FAILED   1
 #define EX_USAGE    2
-#define EX_SOFTWARE 70
 
 struct options {
 	const char *config_path;
@@ -93,7 +90,6 @@ static int parse(int argc, char **argv, struct options *o)
 
 static int run_control(struct config *c, const struct options *o)
 {
-#ifdef MHA_HAVE_CONTROL
 	struct err e = ERR_INIT;
 
 	if (roster_apply(c, &e) != ERR_OK) {
@@ -102,11 +98,6 @@ static int run_control(struct config *c, const struct options *o)
 	}
 	secrecy_begin();
 	return control_main(c, !o->is_without_vipd);
-#else
-	(void)c, (void)o;
-	log_error("control", "this mhad was built without the control process");
-	return EX_SOFTWARE;
-#endif
 }
 
 /* The directory of the running program; a link to it is followed. */
