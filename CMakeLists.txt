@@ -57,6 +57,13 @@ function(mha_unit_test name)
   set_tests_properties(${name} PROPERTIES TIMEOUT 600)
 endfunction()
 
+# mha_embed(OUT KIND PATTERN...): generate the C source OUT from the files that match, sorted by path. contrib/embed.cmake lists the kinds.
+function(mha_embed out kind)
+  file(GLOB files CONFIGURE_DEPENDS ${ARGN})
+  add_custom_command(OUTPUT ${out} DEPENDS ${files} ${CMAKE_SOURCE_DIR}/contrib/embed.cmake VERBATIM
+    COMMAND ${CMAKE_COMMAND} -D "FILES=${files}" -D KIND=${kind} -D OUT=${out} -P ${CMAKE_SOURCE_DIR}/contrib/embed.cmake)
+endfunction()
+
 # Each folder is one program with its own CMakeLists.txt; its unit tests live in tests/unit and are listed there.
 foreach(part core/base core/control core/agent core/run store drivers vipd shell)
   add_subdirectory(${part})

@@ -11,7 +11,7 @@ struct page_file {
 	const char *text;
 };
 
-extern const struct page_file page_files[]; /* by core/api/ui/embed.cmake; the last has no path */
+extern const struct page_file page_files[]; /* by contrib/embed.cmake; the last has no path */
 
 void page_answer(struct http_request *r);
 

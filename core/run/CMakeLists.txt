@@ -12,9 +12,7 @@ foreach(source ${RUN_IO})
 endforeach()
 # The status page is part of the program.
 set(PAGE ${CMAKE_SOURCE_DIR}/core/api/ui)
-file(GLOB PAGE_FILES CONFIGURE_DEPENDS ${PAGE}/*)
-add_custom_command(OUTPUT page_files.c DEPENDS ${PAGE_FILES}
-  COMMAND ${CMAKE_COMMAND} -D FOLDER=${PAGE} -D OUT=page_files.c -P ${PAGE}/embed.cmake)
+mha_embed(page_files.c page ${PAGE}/*.html ${PAGE}/*.css ${PAGE}/*.js ${PAGE}/*.svg)
 list(APPEND MHAD_SOURCES page_files.c)
 add_executable(mhad ${MHAD_SOURCES})
 target_compile_definitions(mhad PRIVATE MHA_VERSION="${PROJECT_VERSION}")
