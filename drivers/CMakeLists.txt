@@ -1,20 +1,25 @@
-# Everything but main(), so that unit tests can link it.
-file(GLOB SOURCES CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/common/*.c ${CMAKE_CURRENT_SOURCE_DIR}/dbd/*.c
-  ${CMAKE_CURRENT_SOURCE_DIR}/postgresql/*.c
-  ${CMAKE_CURRENT_SOURCE_DIR}/mysql/*.c ${CMAKE_CURRENT_SOURCE_DIR}/opengauss/*.c)
-list(REMOVE_ITEM SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/dbd/main.c)
+mha_layer(common LIBS PkgConfig::PQ Threads::Threads)
+mha_layer(postgresql)
 if(MYSQL_CLIENT_IS_MARIADB)
-  list(REMOVE_ITEM SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/mysql/call_mysql.c)
+  mha_layer(mysql EXCLUDE call_mysql.c LIBS PkgConfig::MYSQL_CLIENT)
 else()
-  list(REMOVE_ITEM SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/mysql/call_mariadb.c)
+  mha_layer(mysql EXCLUDE call_mariadb.c LIBS PkgConfig::MYSQL_CLIENT)
 endif()
-add_library(dbd STATIC ${SOURCES} fake/fake.c)
-target_link_libraries(dbd PUBLIC base PkgConfig::PQ PkgConfig::MYSQL_CLIENT Threads::Threads)
+mha_layer(opengauss)
+
+# The engine "fake" and its server are for tests: see fake/fakedb.c.
+if(MHA_TESTS)
+  mha_layer(fake EXCLUDE fakedb.c)
+  set_source_files_properties(dbd/registry.c PROPERTIES COMPILE_DEFINITIONS MHA_TESTS)
+  add_executable(mha-fakedb fake/fakedb.c)
+  target_link_libraries(mha-fakedb PRIVATE base)
+else()
+  add_library(drivers_fake INTERFACE)
+endif()
+
+mha_layer(dbd)
+add_library(dbd ALIAS drivers_dbd)
 
 add_executable(mha-dbd dbd/main.c)
 target_link_libraries(mha-dbd PRIVATE dbd)
 target_compile_definitions(mha-dbd PRIVATE MHA_VERSION="${PROJECT_VERSION}")
-
-# A database server for tests that need none: see fake/fakedb.c.
-add_executable(mha-fakedb fake/fakedb.c)
-target_link_libraries(mha-fakedb PRIVATE base)

@@ -1,24 +1,42 @@
-# mha-stored: the dqlite node, its network front, and the SQL front end. The library is everything but main.
+# mha-stored: the dqlite node, its network front, and the SQL front end.
 pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
-pkg_check_modules(CRYPTO REQUIRED IMPORTED_TARGET libcrypto libssl)
 add_subdirectory(dqlite)
 
-# The cluster's own schema travels inside the program: a C array made of schema/mha/NNN_name.sql, in order.
-mha_embed(migrations_mha.c migrations ${CMAKE_SOURCE_DIR}/schema/mha/[0-9][0-9][0-9]_*.sql)
+# Every layer is part of libmha4rdb too, which shows nothing but its own calls.
+set(CMAKE_POSITION_INDEPENDENT_CODE ON)
+set(CMAKE_C_VISIBILITY_PRESET hidden)
 
-# The SQL that fills the catalogue for PostgreSQL's clients.
+# The cluster's own schema travels inside the program, and so does the SQL that fills the catalogue for PostgreSQL's clients.
+mha_embed(migrations_mha.c migrations ${CMAKE_SOURCE_DIR}/schema/mha/[0-9][0-9][0-9]_*.sql)
 mha_embed(catalog_sql.c texts frontend/shadow/*.sql)
 
-file(GLOB_RECURSE SOURCES CONFIGURE_DEPENDS shim/*.c dq/*.c raft/*.c node/*.c backup/*.c db/*.c admin/*.c offline/*.c frontend/*.c)
-add_library(store STATIC ${SOURCES} migrations_mha.c catalog_sql.c ${DQLITE_PRIVATE})
-set_source_files_properties(${DQLITE_PRIVATE} PROPERTIES GENERATED ON EXTERNAL_OBJECT ON)
-add_dependencies(store dqlite_private)
-target_include_directories(store SYSTEM PUBLIC ${DQLITE_INCLUDE})
-target_link_libraries(store PUBLIC base tls PkgConfig::LZ4 PkgConfig::SQLITE PkgConfig::UV PkgConfig::JANSSON PkgConfig::CRYPTO PkgConfig::ZSTD
-  Threads::Threads)
+mha_layer(shim LIBS tls PkgConfig::SQLITE PkgConfig::UV Threads::Threads)
 
-target_compile_definitions(store PRIVATE MHA_VERSION="${PROJECT_VERSION}")
-set_target_properties(store PROPERTIES POSITION_INDEPENDENT_CODE ON C_VISIBILITY_PRESET hidden) # for libmha4rdb
+add_library(store_dqlite STATIC ${DQLITE_PRIVATE})
+set_source_files_properties(${DQLITE_PRIVATE} PROPERTIES GENERATED ON EXTERNAL_OBJECT ON)
+set_target_properties(store_dqlite PROPERTIES LINKER_LANGUAGE C)
+add_dependencies(store_dqlite dqlite_private)
+target_include_directories(store_dqlite SYSTEM INTERFACE ${DQLITE_INCLUDE})
+target_link_libraries(store_dqlite INTERFACE store_shim PkgConfig::LZ4)
+
+mha_layer(dq SOURCES migrations_mha.c)
+mha_layer(raft)
+mha_layer(node)
+mha_layer(backup LIBS PkgConfig::ZSTD)
+target_compile_definitions(store_backup PRIVATE MHA_VERSION="${PROJECT_VERSION}")
+mha_layer(db)
+mha_layer(admin)
+mha_layer(offline)
+mha_layer(frontend/pg)
+mha_layer(frontend/text)
+mha_layer(frontend/shadow SOURCES catalog_sql.c)
+mha_layer(frontend/statement)
+mha_layer(frontend/work)
+mha_layer(frontend/session)
+mha_layer(frontend)
+
+add_library(store INTERFACE)
+target_link_libraries(store INTERFACE store_offline store_frontend)
 
 add_executable(mha-stored main.c)
 target_link_libraries(mha-stored PRIVATE store)

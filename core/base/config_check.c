@@ -152,7 +152,11 @@ static int check_instances(const struct config *c, int *ret_item, struct err *e)
 		return err_set(e, ERR_INVAL, "role: an arbiter cannot have instances or vips: remove them or use role: data");
 	for (i = 0; i < c->instances_count; i++) {
 		const struct config_instance *inst = &c->instances[i];
+#ifdef MHA_TESTS
 		bool is_test_engine = strcmp(inst->engine, "fake") == 0;
+#else
+		bool is_test_engine = false;
+#endif
 
 		*ret_item = (int)i;
 		if ((rc = check_name("instances: group", inst->group, e)) != ERR_OK ||

@@ -7,8 +7,12 @@
 
 #include <string.h>
 
-static const struct driver *const drivers[] = {&driver_postgresql, &driver_mariadb,  &driver_mysql,
-                                               &driver_opengauss,  &driver_vastbase, &driver_fake};
+static const struct driver *const drivers[] = {
+        &driver_postgresql, &driver_mariadb, &driver_mysql, &driver_opengauss, &driver_vastbase,
+#ifdef MHA_TESTS
+        &driver_fake,
+#endif
+};
 
 const struct driver *driver_find(const char *engine)
 {

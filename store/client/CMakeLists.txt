@@ -4,9 +4,8 @@ include(CMakePackageConfigHelpers)
 
 file(GLOB CLIENT_SOURCES CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c)
 add_library(client STATIC ${CLIENT_SOURCES})
-target_link_libraries(client PUBLIC store PkgConfig::PQ)
+target_link_libraries(client PUBLIC store_frontend PkgConfig::PQ)
 target_compile_definitions(client PRIVATE MHA_VERSION="${PROJECT_VERSION}" MHA_DBD="${CMAKE_INSTALL_FULL_BINDIR}/mha-dbd")
-set_target_properties(client PROPERTIES POSITION_INDEPENDENT_CODE ON C_VISIBILITY_PRESET hidden)
 
 add_library(mha4rdb SHARED $<TARGET_OBJECTS:client>)
 target_link_libraries(mha4rdb PRIVATE client)
@@ -19,14 +18,17 @@ set_target_properties(mha4rdb PROPERTIES VERSION ${PROJECT_VERSION} SOVERSION ${
 # The static library is one object whose inner names are local: an application may have a log_init, or a dqlite, of its own.
 set(STATIC ${CMAKE_BINARY_DIR}/lib/libmha4rdb.a)
 set(WHOLE ${CMAKE_CURRENT_BINARY_DIR}/mha4rdb.o)
+get_directory_property(INSIDE DIRECTORY .. BUILDSYSTEM_TARGETS)
+list(FILTER INSIDE INCLUDE REGEX "^store_")
+list(APPEND INSIDE tls base)
+list(TRANSFORM INSIDE REPLACE "(.+)" "$<TARGET_FILE:\\1>" OUTPUT_VARIABLE ARCHIVES)
 add_custom_command(
   OUTPUT ${STATIC}
-  COMMAND ${CMAKE_LINKER} -r -o ${WHOLE} --whole-archive $<TARGET_FILE:client> --no-whole-archive $<TARGET_FILE:store> $<TARGET_FILE:tls>
-          $<TARGET_FILE:base>
+  COMMAND ${CMAKE_LINKER} -r -o ${WHOLE} --whole-archive $<TARGET_FILE:client> --no-whole-archive --start-group ${ARCHIVES} --end-group
   COMMAND ${CMAKE_OBJCOPY} --localize-hidden --wildcard --localize-symbol=dqlite_* ${WHOLE}
   COMMAND ${CMAKE_COMMAND} -E rm -f ${STATIC}
   COMMAND ${CMAKE_AR} rcs ${STATIC} ${WHOLE}
-  DEPENDS client store tls base
+  DEPENDS client ${INSIDE}
   VERBATIM)
 add_custom_target(mha4rdb_static ALL DEPENDS ${STATIC})
 
