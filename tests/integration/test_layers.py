@@ -1,0 +1,91 @@
+"""contrib/include-rules and contrib/call-rules, run on a small tree with the real table of layers."""
+
+import json
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from lab import REPO
+
+
+@pytest.fixture
+def root(tmp_path):
+    (tmp_path / "contrib").mkdir()
+    for name in ("include-rules", "call-rules", "layers.py", "layers.txt"):
+        shutil.copy(Path(REPO, "contrib", name), tmp_path / "contrib")
+    return tmp_path
+
+
+def write(path, text):
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text(text)
+
+
+def run(root, script, *args):
+    return subprocess.run([root / "contrib" / script, *args], cwd=root, capture_output=True, text=True, check=False)
+
+
+def build(root, sources):
+    """Compiles {path: text} into build/release."""
+    directory = root / "build/release"
+    directory.mkdir(parents=True)
+    entries = []
+    for number, (name, text) in enumerate(sources.items()):
+        write(root / name, text)
+        command = ["cc", "-o", f"{number}.o", "-c", str(root / name)]
+        subprocess.run(command, cwd=directory, check=True)
+        entries.append({"directory": str(directory), "file": str(root / name), "command": " ".join(command)})
+    write(directory / "compile_commands.json", json.dumps(entries))
+
+
+def function(name, calls=None):
+    return f"void {calls}(void);\nvoid {name}(void) {{ {calls}(); }}\n" if calls else f"void {name}(void) {{}}\n"
+
+
+@pytest.mark.parametrize("source, header, is_allowed", [
+    ("store/node/a.c", "store/dq/dq.h", True),
+    ("store/node/a.c", "core/base/str.h", True),
+    ("store/dq/a.c", "store/node/node.h", False),
+    ("store/frontend/work/a.c", "store/frontend/frontend.h", False),  # the parent folder is a higher layer
+    ("shell/term/a.h", "shell/command.h", False),
+    ("vipd/a.c", "core/control/view.h", False),
+    ("drivers/mysql/a.c", "drivers/postgresql/pg.h", False),
+    ("drivers/dbd/registry.c", "drivers/mysql/mysql.h", True),
+    ("drivers/dbd/guard.c", "drivers/mysql/mysql.h", False),
+])
+def test_includes_go_down_only(root, source, header, is_allowed):
+    write(root / source, f'#include "{header}"\n')
+    done = run(root, "include-rules", source)
+    assert done.returncode == (0 if is_allowed else 1), done.stderr
+    assert (f"{source}:1: " in done.stdout) != is_allowed
+
+
+def test_a_call_to_a_higher_layer_is_reported_without_any_include(root):
+    build(root, {"store/dq/a.c": function("low", "high"), "store/node/b.c": function("high", "low")})
+    done = run(root, "call-rules", "--cycles")
+    assert done.returncode == 1, done.stderr
+    assert done.stdout.splitlines() == ["2 files in store/dq and store/node: a b",
+                                        "store/dq/a.c: store/dq may not call store/node: high in store/node/b.c"]
+
+
+def test_calls_down_and_cycles_inside_a_folder_pass(root):
+    build(root, {"shell/term/a.c": function("a", "b"), "shell/term/b.c": function("b", "a"), "shell/c.c": function("c", "a"),
+                 "core/run/d.c": function("a")})  # the same name in another program
+    done = run(root, "call-rules")
+    assert (done.returncode, done.stdout) == (0, "call rules: 4 files, none breaks one\n"), done.stderr
+
+
+def test_an_incomplete_build_does_not_pass(root):
+    build(root, {"vipd/a.c": function("a")})
+    (root / "build/release/0.o").unlink()
+    done = run(root, "call-rules")
+    assert done.returncode == 2 and "has no complete build" in done.stderr
+
+
+def test_the_table_cannot_allow_a_cycle(root):
+    table = root / "contrib/layers.txt"
+    table.write_text(table.read_text().replace("shell/term:", "shell/term: client"))
+    done = run(root, "include-rules", "vipd/a.c")
+    assert done.returncode == 1 and "shell/term may not use shell/client" in done.stderr
