@@ -1,5 +1,6 @@
 #include "core/control/facts.h"
 
+#include "core/control/handover.h"
 #include "core/control/rank.h"
 #include "core/control/reboot.h"
 #include "core/control/upstream.h"
@@ -109,13 +110,26 @@ static bool can_detach(const struct ctl *c, const struct group *g, int node)
 	return view_is_fresh(c, g, node) && (!g->inst[node].is_known || rank_is_working(g, node));
 }
 
+/* The best candidate while a handover is in progress, else NODE_NONE. Only then can it be outside the committed set. */
+static int best_in_handover(const struct ctl *c, const struct group *g)
+{
+	return g->rec.handover.origin != 0 ? rank_best(c, g, false) : NODE_NONE;
+}
+
 /* Promise 2: when enough members of the committed set are detached nobody can acknowledge for the old primary any more, and the
  * most advanced of them has everything that was ever acknowledged (sync_plan.h). Whoever can be asked is asked. */
 static bool is_safe(const struct ctl *c, const struct group *g)
 {
 	struct quorum committed = {g->rec.sync_set, g->rec.sync_need};
-	int node, asked = 0;
+	int node, asked = 0, best = best_in_handover(c, g);
 
+	if (best != NODE_NONE && !view_is_detached(c, g, best))
+		return false;
+	/* Nothing was acknowledged in this epoch, and nothing can be any more. */
+	if (best != NODE_NONE && handover_is_final(c, g) && rank_has_caught_up(c, g, best))
+		return true;
+	if (best != NODE_NONE && (g->rec.sync_set & node_bit(best)) == 0 && !handover_may_return(g, best))
+		return false;
 	if (g->rec.sync_set == 0)
 		return false;
 	for (node = 0; node < c->node_count; node++) {
@@ -133,8 +147,10 @@ static bool is_safe(const struct ctl *c, const struct group *g)
 static bool is_missing(const struct ctl *c, const struct group *g)
 {
 	struct quorum committed = {g->rec.sync_set, g->rec.sync_need};
-	int node, left = 0;
+	int node, left = 0, best = best_in_handover(c, g);
 
+	if (best != NODE_NONE && rank_has_caught_up(c, g, best))
+		return false;
 	for (node = 0; node < c->node_count; node++)
 		left += (g->rec.sync_set & node_bit(node)) != 0 && can_detach(c, g, node);
 	return g->rec.sync_set != 0 && left < sync_ask_count(&committed);
@@ -153,7 +169,7 @@ static bool is_collected(const struct ctl *c, const struct group *g)
 			return false;
 		found++;
 	}
-	return found > 0;
+	return found > 0 && handover_forced_starts(c, g) == 0;
 }
 
 static bool is_streamed(const struct ctl *c, const struct group *g)
@@ -344,7 +360,7 @@ static fact_set restart_facts(const struct ctl *c, const struct group *g)
 
 fact_set facts_of(const struct ctl *c, const struct group *g)
 {
-	fact_set f = primary_facts(c, g) | target_facts(c, g) | command_facts(g);
+	fact_set f = primary_facts(c, g) | target_facts(c, g) | command_facts(g) | handover_facts(c, g);
 
 	f |= when(g->rec.is_paused, F_PAUSED);
 	f |= when(group_is_sync(g), F_SYNC);
@@ -373,6 +389,7 @@ fact_set facts_of(const struct ctl *c, const struct group *g)
 		f |= when(facts_sync_step(c, g).is_commit, F_SYNC_MOVES);
 		f |= when(g->rec.sync_set == 0 && node_set_count(g->rec.instances) > 1, F_UNPROTECTED);
 		f |= when(is_held(c, g), F_HELD);
+		f |= when(g->inst[g->rec.primary].r.sync_members != 0, F_WAITS);
 		f |= when(g->inst[g->rec.primary].r.fault == FAULT_NOT_DURABLE, F_NOT_DURABLE);
 	}
 	return f;

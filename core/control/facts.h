@@ -57,6 +57,11 @@
 	X(F_COMPARING, "positions of the synchronous replicas are awaited")                                                    \
 	X(F_VIP_OUT, "clients cannot reach the primary's VIP")                                                                 \
 	X(F_VIP_MOVABLE, "target is better placed for clients and no hold-down is in effect")                                  \
+	X(F_RETURNING, "the switchover has failed and the previous primary is starting")                                       \
+	X(F_RETURNED, "the switchover has failed and the previous primary can take over")                                      \
+	X(F_MISSED, "primary is the previous one, or not the requested one")                                                   \
+	X(F_STARTABLE, "a forced failover can start a stopped instance")                                                       \
+	X(F_WAITS, "commits wait for a replica")                                                                               \
 	X(F_NOT_DURABLE, "primary's commits are not durable")
 
 enum fact_index {

@@ -1,5 +1,7 @@
 /* One group's machine: find the rule that holds, turn it into a commit, and go on when the store has it. */
+#include "core/control/handover.h"
 #include "core/control/marks.h"
+#include "core/control/outage.h"
 #include "core/control/rank.h"
 #include "core/control/reason.h"
 #include "core/control/reboot.h"
@@ -67,11 +69,18 @@ static node_set running_replicas(const struct ctl *c, const struct group *g, int
 /* The epoch grows in the same transaction that names its primary, before anything is promoted: one node per epoch, for ever. */
 static void new_epoch(const struct ctl *c, struct group *g, struct group_record *next, int primary)
 {
+	bool is_clean = g->rec.state == STATE_STOPPING;
 	bool is_forced = g->cmd.request_id != 0 && g->cmd.is_forced;
 	node_set equals = g->rec.is_sync && primary != g->rec.primary ? equal_standbys(c, g, primary) : 0;
 
+#ifndef HANDOVER_BREAK_ALL /* the simulator's self-test must notice */
+	/* The old primary has every commit so far. While the new one waits for it or for a replica, it is safe to return to. */
+	if (is_clean && g->rec.is_sync && equals == 0)
+		equals = node_bit(g->rec.primary) | running_replicas(c, g, primary);
+#endif
 	next->epoch = g->rec.epoch + 1;
 	next->primary = primary;
+	handover_begin(c, g, is_clean, next);
 	memset(next->restarts.at_ms, 0, sizeof next->restarts.at_ms);
 	next->target = NODE_NONE;
 	next->sync_set = equals;
@@ -94,6 +103,8 @@ static void begin_op(const struct ctl *c, struct group *g, enum op_kind kind)
 		return; /* one operation goes on through several attempts */
 	g->next.op = kind;
 	g->pending.is_op_begin = true;
+	g->outage_ms = outage_since_ms(c, g);
+	g->pending.detection_ms = g->outage_ms != 0 ? c->now_ms - g->outage_ms : 0;
 	if (kind == OP_RESTART)
 		limit_note(&g->next.restarts, c->now_ms + c->wall_ahead_ms);
 	else if (kind == OP_FAILOVER)
@@ -106,6 +117,7 @@ static void end_op(struct group *g, bool is_failed)
 		return;
 	g->next.op = OP_NONE;
 	g->next.op_id = 0;
+	g->next.handover = (struct handover){0};
 	g->pending.is_op_end = true;
 	g->pending.is_op_failed = is_failed;
 }
@@ -116,12 +128,26 @@ static void end_plan(struct group *g)
 	g->pending.is_plan_done = true;
 }
 
+static void begin_switchover(const struct ctl *c, struct group *g, const struct rule *rule)
+{
+	g->next.target = facts_target(c, g);
+	g->asked_for = g->cmd.request_id != 0 ? node_bit(g->cmd.target) : 0;
+	if (g->cmd.request_id == 0 && g->rec.planned_ms != 0 && g->rec.planned_ms <= c->now_ms + c->wall_ahead_ms) {
+		g->asked_for = node_bit(g->rec.planned_target);
+		end_plan(g);
+	}
+	if ((rule->need & F_VIP_MOVABLE) != 0)
+		vip_note_move(c, &g->next);
+	begin_op(c, g, OP_SWITCHOVER);
+}
+
 static void finish_op(const struct ctl *c, struct group *g)
 {
 	struct group_record *next = &g->next;
+	bool is_same = g->rec.state == STATE_RESTARTING && g->rec.handover.origin == 0;
 
 	/* An operator who asked for another primary has not got it when the old one serves again. */
-	end_op(g, g->rec.state == STATE_RESTARTING && (g->rec.op != OP_RESTART || g->cmd.request_id != 0));
+	end_op(g, (handover_facts(c, g) & F_MISSED) != 0 || (is_same && (g->rec.op != OP_RESTART || g->cmd.request_id != 0)));
 	if (g->fork.timeline != 0 || g->rec.state == STATE_CREATING)
 		next->fork = g->fork;
 	if (g->rec.system_id[0] == '\0')
@@ -157,12 +183,7 @@ static void apply_action(struct ctl *c, struct group *g, const struct rule *rule
 		new_epoch(c, g, next, g->rec.primary);
 		break;
 	case DO_CHECKPOINT:
-		next->target = facts_target(c, g);
-		if (g->cmd.request_id == 0 && g->rec.planned_ms != 0 && g->rec.planned_ms <= c->now_ms + c->wall_ahead_ms)
-			end_plan(g);
-		if ((rule->need & F_VIP_MOVABLE) != 0)
-			vip_note_move(c, next);
-		begin_op(c, g, OP_SWITCHOVER);
+		begin_switchover(c, g, rule);
 		break;
 	case DO_PROMOTE_TARGET:
 		new_epoch(c, g, next, g->rec.target);
@@ -219,6 +240,8 @@ static void make_commit(struct ctl *c, struct group *g, const struct rule *rule,
 	if (g->is_moved)
 		g->next.step = g->rec.step + 1;
 	g->is_marks_reset = false;
+	if (rule->action == DO_FENCE && g->rec.op == OP_SWITCHOVER)
+		handover_note_setback(g, reason);
 	apply_action(c, g, rule);
 	if (g->is_moved && (rule->next == STATE_PROMOTING || rule->next == STATE_RESTARTING || rule->next == STATE_CREATING))
 		timeline_assign(c, g, &g->next);
@@ -290,9 +313,9 @@ static void plan_sync(const struct ctl *c, struct group *g, fact_set facts)
 }
 
 /* These orders change within a step. */
-static void plan_reboot(const struct ctl *c, struct group *g)
+static void plan_detach(const struct ctl *c, struct group *g)
 {
-	node_set detached = reboot_detached(c, g), awaited = reboot_awaited(c, g);
+	node_set detached = reboot_detached(c, g) | handover_starts(c, g), awaited = reboot_awaited(c, g);
 
 	g->due |= (detached ^ g->detach_told) | (awaited != g->awaited_told ? node_bit(g->rec.primary) : 0);
 	g->detach_told = detached;
@@ -305,11 +328,15 @@ void fsm_run(struct ctl *c, struct group *g)
 	int moves;
 
 	marks_update(c, g);
-	plan_reboot(c, g);
+	plan_detach(c, g);
 	for (moves = 0; moves < MAX_MOVES && !g->is_committing && c->now_ms >= g->retry_ms; moves++) {
 		fact_set facts = facts_of(c, g);
 		const struct rule *rule;
 
+		if (handover_watch(c, g, facts)) {
+			facts = facts_of(c, g);
+			plan_detach(c, g);
+		}
 		plan_sync(c, g, facts);
 		rule = rules_find(g->rec.state, facts);
 		assert(rule != NULL);
@@ -324,6 +351,21 @@ void fsm_run(struct ctl *c, struct group *g)
 	}
 }
 
+/* A command that names a node has succeeded only if that node is the primary. */
+static void answer_operation(struct ctl *c, struct group *g, bool is_failed)
+{
+	char text[256];
+
+	if (g->cmd.target != NODE_NONE && g->cmd.target != g->rec.primary && !is_failed) {
+		snprintf(text, sizeof text, "%s is the primary, not %s: see `cluster events`",
+		         view_node_name(c, g->rec.primary), view_node_name(c, g->cmd.target));
+		answer_command(c, g, ERR_REFUSED, text);
+	} else {
+		answer_command(c, g, is_failed && g->cmd.target != g->rec.primary ? ERR_REFUSED : ERR_OK,
+		               g->pending.event_text);
+	}
+}
+
 /* A command is answered when what it asked for has ended; a pause may have had to wait for the end of something else. */
 static void answer_finished(struct ctl *c, struct group *g, bool is_end, bool is_failed)
 {
@@ -331,10 +373,10 @@ static void answer_finished(struct ctl *c, struct group *g, bool is_end, bool is
 
 	if (g->cmd.request_id == 0)
 		return;
-	if (is_pause || is_resume ? g->rec.is_paused == is_pause : is_end && !is_failed)
+	if ((is_pause || is_resume) && g->rec.is_paused == is_pause)
 		answer_command(c, g, ERR_OK, g->pending.event_text);
-	else if (is_end && is_failed && !is_pause && !is_resume)
-		answer_command(c, g, ERR_REFUSED, g->pending.event_text);
+	else if (is_end && !is_pause && !is_resume)
+		answer_operation(c, g, is_failed);
 }
 
 /* The standbys get a moment to find the new primary before they count as gone. */
@@ -351,10 +393,22 @@ static void begin_epoch(const struct ctl *c, struct group *g)
 	g->sync_told = (struct quorum){0, 0};
 	g->sync_incarnation = 0;
 	g->sync_seen_ms = 0;
-	g->vain_stops = 0;
 	g->fork = rank_fork(g);
 	g->written = g->written_timeline = 0;
 	view_note_written(g, &g->inst[g->rec.primary].r);
+}
+
+/* Before g->rec is replaced. */
+static void forget_op(struct group *g)
+{
+	if (g->pending.is_op_failed && g->rec.op == OP_SWITCHOVER && g->rec.state != STATE_CHECKPOINT)
+		g->vain_stops++;
+	else if (g->rec.handover.origin != 0)
+		g->vain_stops = 0;
+	g->next.op_id = 0;
+	g->failed = g->asked_for = 0;
+	g->outage_ms = 0;
+	g->setback[0] = '\0';
 }
 
 void fsm_committed(struct ctl *c, struct group *g, const struct event *e)
@@ -374,10 +428,9 @@ void fsm_committed(struct ctl *c, struct group *g, const struct event *e)
 		g->ordered_boot = c->nodes[g->next.primary].boot;
 	g->is_skip_due = g->is_skip_due || g->next.skipped_ms != g->rec.skipped_ms;
 	if (p->is_op_end)
-		g->next.op_id = 0;
+		forget_op(g);
 	else if (p->is_op_begin)
 		g->next.op_id = e->u.committed.op_id;
-	g->vain_stops += p->is_op_failed && g->rec.state == STATE_STOPPING;
 	if (p->notice == NOTICE_PREPARE)
 		g->next.prepare_id = e->u.committed.event_id;
 	if (p->is_op_end && g->cmd.request_id != 0) {
@@ -391,8 +444,10 @@ void fsm_committed(struct ctl *c, struct group *g, const struct event *e)
 		g->rec = g->next;
 		answer_finished(c, g, false, false);
 	}
-	if (g->is_moved)
+	if (g->is_moved) {
 		g->since_ms = c->now_ms;
+		g->trouble_ms = 0;
+	}
 	if (g->rec.epoch != p->old_epoch)
 		begin_epoch(c, g);
 	g->due |= g->rec.instances;
@@ -417,7 +472,7 @@ void fsm_command(struct ctl *c, struct group *g, const struct command *cmd)
 	if (cmd->kind == COMMAND_FAILOVER && cmd->target != NODE_NONE && cmd->target != g->rec.primary) {
 		enum rank_reject why = rank_check(c, g, cmd->target, cmd->is_forced);
 
-		if (why != RANK_OK) {
+		if (why != RANK_OK && !handover_starts_by_force(c, g, cmd, cmd->target)) {
 			char text[160];
 
 			snprintf(r.text, sizeof r.text, "cannot fail over: %s%s",
@@ -435,6 +490,7 @@ void fsm_command(struct ctl *c, struct group *g, const struct command *cmd)
 	}
 	if (joins_operation(g, cmd)) {
 		answer_command(c, g, ERR_REFUSED, "superseded by a forced failover");
+		g->asked_for = 0;
 	} else if (g->cmd.request_id != 0 || g->rec.state != STATE_STEADY) { /* no rule would look at it */
 		snprintf(r.text, sizeof r.text, "group \"%s\" is busy with a %s: wait until it has finished", g->rec.name,
 		         op_kind_name(busy));

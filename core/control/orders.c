@@ -1,5 +1,6 @@
 /* From the committed record to what each instance shall be. An order follows from the store alone, so a new controller gives
  * the same ones. */
+#include "core/control/handover.h"
 #include "core/control/marks.h"
 #include "core/control/reboot.h"
 #include "core/control/upstream.h"
@@ -20,6 +21,7 @@ static void order_primary(const struct ctl *c, const struct group *g, struct ord
 	o->timeline = g->rec.timeline;
 	/* Early promotion never opens anything: the port fence waits for the lease all the same. */
 	o->is_early = (g->rec.is_early || s == STATE_CREATING || s == STATE_RESTARTING) && !reboot_is_checked(c, g);
+	o->is_return = g->rec.handover.origin == node_bit(g->rec.primary);
 	o->is_held = reboot_awaited(c, g) != 0;
 	if (s == STATE_RESTARTING || s == STATE_PROMOTING)
 		o->floor = marks_floor(g);
@@ -51,16 +53,18 @@ bool order_is_primary_up(const struct ctl *c, const struct group *g)
 
 static void order_replica(const struct ctl *c, const struct group *g, int node, struct order *o)
 {
+	bool is_wanted = (handover_starts(c, g) & node_bit(node)) != 0;
+
 	o->role = ORDER_REPLICA;
 	o->primary = g->rec.primary;
 	if (upstream_of(c, g, node) != o->primary)
 		o->follow = node_bit(upstream_of(c, g, node));
 	o->is_rejoin = order_is_primary_up(c, g);
 	o->is_reinit = o->is_rejoin && c->now_ms < g->inst[node].reinit_until_ms;
-	if (g->rec.state == STATE_FENCING || (reboot_detached(c, g) & node_bit(node)) != 0) {
+	if (g->rec.state == STATE_FENCING || is_wanted || (reboot_detached(c, g) & node_bit(node)) != 0) {
 		o->role = ORDER_DETACH;
-		/* A former primary that is not rewound yet has nothing that a failover needs. */
-		o->is_bring_up = (g->rec.sync_set & node_bit(node)) != 0 || g->inst[node].r.promoted_epoch == 0;
+		/* A former primary that is not rewound yet has nothing that an ordinary failover needs. */
+		o->is_bring_up = is_wanted || (g->rec.sync_set & node_bit(node)) != 0 || g->inst[node].r.promoted_epoch == 0;
 	}
 	/* There is nothing to follow yet, or the operator wants nothing touched. */
 	if (g->rec.state == STATE_CREATING || g->rec.is_paused) {

@@ -1,6 +1,7 @@
 #include "core/control/rank.h"
 
 #include "core/base/config.h"
+#include "core/control/handover.h"
 #include "core/control/marks.h"
 #include "core/control/upstream.h"
 #include "core/control/vip.h"
@@ -28,6 +29,7 @@ static const char *reject_text(enum rank_reject r)
 	        [RANK_NOSYNC] = "is tagged nosync and may lack acknowledged commits",
 	        [RANK_NO_SYNC_SET] = "no replica is confirmed synchronous",
 	        [RANK_DELAYED] = "is a delayed replica",
+	        [RANK_FAILED] = "failed to come up as the primary a moment ago",
 	        [RANK_NO_VIP] = "cannot serve the VIP",
 	        [RANK_FAULT] = "has an unusable copy",
 	        [RANK_ROLLED_BACK] = "lacks data that it had stored (disk rolled back, or still replaying)",
@@ -108,6 +110,11 @@ static bool is_astray(const struct group *g, int node)
 	return r->timeline < f->timeline || (r->timeline == f->timeline && r->position > f->position);
 }
 
+bool rank_has_caught_up(const struct ctl *c, const struct group *g, int node)
+{
+	return handover_has_caught_up(c, g, node) && !is_astray(g, node);
+}
+
 const char *rank_lag_text(const struct group *g, int64_t n, char *buf, size_t size)
 {
 	if (config_counts_transactions(g->rec.engine))
@@ -170,31 +177,39 @@ static bool can_keep_primary(const struct ctl *c, const struct group *g)
 	return g->inst[primary].r.process == PROC_STOPPED || (rank_is_working(g, primary) && g->inst[primary].r.is_leased);
 }
 
+/* Promise 2: only a member of the committed set can hold every acknowledged commit, unless the primary has not come up. */
+static enum rank_reject check_membership(const struct ctl *c, const struct group *g, int node)
+{
+	if ((g->rec.sync_set & node_bit(node)) != 0 || (g->rec.sync_set != 0 && handover_may_return(g, node)) ||
+	    rank_has_caught_up(c, g, node))
+		return RANK_OK;
+	if ((g->rec.tags.nosync & node_bit(node)) != 0)
+		return RANK_NOSYNC;
+	return g->rec.sync_set == 0 ? RANK_NO_SYNC_SET : RANK_NOT_SYNC;
+}
+
 enum rank_reject rank_check(const struct ctl *c, const struct group *g, int node, bool is_forced)
 {
-	bool is_sync = group_is_sync(g);
+	bool is_sync = group_is_sync(g), may_return = handover_may_return(g, node);
 	enum rank_reject why;
 
 	if ((g->rec.instances & node_bit(node)) == 0)
 		return RANK_NO_INSTANCE;
 	if (node == g->rec.primary)
 		return RANK_IS_PRIMARY;
-	if (c->nodes[node].id.is_maintenance)
+	if (c->nodes[node].id.is_maintenance && !may_return)
 		return RANK_MAINTENANCE;
 	if (c->nodes[node].is_leaving)
 		return RANK_LEAVING;
-	if ((g->rec.tags.nofailover & node_bit(node)) != 0)
+	if ((g->rec.tags.nofailover & node_bit(node)) != 0 && !may_return)
 		return RANK_NOFAILOVER;
 	if (rank_is_delayed(g, node))
 		return RANK_DELAYED;
-	if (is_sync && !is_forced && (g->rec.tags.nosync & ~g->rec.sync_set & node_bit(node)) != 0)
-		return RANK_NOSYNC;
-	/* Promise 2: only a member of the committed set can hold every acknowledged commit. */
-	if (is_sync && !is_forced && g->rec.sync_set == 0)
-		return RANK_NO_SYNC_SET;
-	if (is_sync && !is_forced && (g->rec.sync_set & node_bit(node)) == 0)
-		return RANK_NOT_SYNC;
-	why = check_server(c, g, node);
+	why = is_sync && !is_forced ? check_membership(c, g, node) : RANK_OK;
+	if (why == RANK_OK)
+		why = check_server(c, g, node);
+	if (why == RANK_OK && !is_forced && handover_is_held_down(c, g, node))
+		return RANK_FAILED;
 	if (why == RANK_OK && !is_forced && marks_is_behind(g, node))
 		return RANK_ROLLED_BACK;
 	if (why == RANK_OK && !is_forced && vip_bars_switchover(c, g, node) && can_keep_primary(c, g))
@@ -211,10 +226,18 @@ enum rank_reject rank_check_target(const struct ctl *c, const struct group *g, i
 	return why == RANK_OK && vip_bars_switchover(c, g, node) ? RANK_NO_VIP : why;
 }
 
+static bool has_broken_applier(const struct group *g, int node)
+{
+	enum inst_replication state = g->inst[node].r.replication;
+
+	return state == REPLICATION_ERRANT || state == REPLICATION_APPLIER_STOPPED;
+}
+
 bool rank_may_sync(const struct ctl *c, const struct group *g, int node)
 {
 	return (g->rec.instances & node_bit(node)) != 0 && !c->nodes[node].id.is_maintenance && !rank_is_delayed(g, node) &&
-	       ((g->rec.tags.nofailover | g->rec.tags.nosync) & node_bit(node)) == 0 && g->inst[node].r.fault == FAULT_NONE;
+	       ((g->rec.tags.nofailover | g->rec.tags.nosync) & node_bit(node)) == 0 && g->inst[node].r.fault == FAULT_NONE &&
+	       !has_broken_applier(g, node);
 }
 
 /* It would be a primary minutes later: what it has received is replayed first. */
@@ -234,6 +257,12 @@ static bool is_better(const struct ctl *c, const struct group *g, bool is_forced
 		return disk < best_disk;
 	if (order != 0)
 		return order > 0;
+	if (handover_may_return(g, node) || handover_may_return(g, best))
+		return handover_may_return(g, node);
+	if (has_broken_applier(g, node) != has_broken_applier(g, best))
+		return has_broken_applier(g, best);
+	if (((node_bit(node) | node_bit(best)) & g->failed) != 0)
+		return g->inst[node].failed_ms < g->inst[best].failed_ms;
 	if (vip_can_serve(c, g, node, NULL, 0) != vip_can_serve(c, g, best, NULL, 0))
 		return vip_can_serve(c, g, node, NULL, 0);
 	if (c->nodes[node].is_store_diverged != c->nodes[best].is_store_diverged)

@@ -21,6 +21,7 @@ enum rank_reject {
 	RANK_NO_SYNC_SET, /* a synchronous group whose committed set is empty: nobody is known to hold every acknowledged commit
 	                   */
 	RANK_DELAYED,
+	RANK_FAILED,      /* it did not come up as the primary a moment ago */
 	RANK_NO_VIP,      /* clients would not reach it; a failover takes it only if the primary cannot be kept */
 	RANK_FAULT,       /* its copy is incomplete or its position cannot be read */
 	RANK_ROLLED_BACK, /* it is behind its high-water mark */
@@ -47,6 +48,9 @@ bool rank_is_primary_best(const struct ctl *c, const struct group *g);
 
 /* It applies changes later than it receives them. */
 bool rank_is_delayed(const struct group *g, int node);
+
+/* It has every acknowledged commit because the new primary was never promoted (handover.h). */
+bool rank_has_caught_up(const struct ctl *c, const struct group *g, int node);
 
 /* May this node's instance become primary? is_forced: the operator accepts loss, membership of the synchronous set is not
  * asked. */

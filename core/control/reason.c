@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Names of the committed set's members that have not detached yet. */
+/* Names of the committed set's members that have not detached yet; if there are none, the old primary is awaited. */
 static void names_of_waiting(const struct ctl *c, const struct group *g, char *buf, size_t size)
 {
 	node_set waiting = 0;
@@ -18,7 +18,7 @@ static void names_of_waiting(const struct ctl *c, const struct group *g, char *b
 	for (node = 0; node < c->node_count; node++)
 		if ((g->rec.sync_set & node_bit(node)) != 0 && (!view_is_detached(c, g, node) || !rank_is_reliable(g, node)))
 			waiting |= node_bit(node);
-	view_set_names(c, waiting, buf, size);
+	view_set_names(c, waiting != 0 ? waiting : node_bit(g->rec.primary), buf, size);
 }
 
 /* Why a switchover's target cannot take over. */
@@ -70,6 +70,24 @@ static void explain_set(const struct ctl *c, const struct group *g, char *buf, s
 		snprintf(buf + len, size - len, ", of which %d must confirm each commit", set.need);
 }
 
+/* Words about the operation in progress and its cause. */
+static void fill_history(const struct ctl *c, const struct group *g, const char *word, char *buf, size_t size)
+{
+	if (strcmp(word, "stopped") == 0)
+		snprintf(buf, size, "%s",
+		         g->inst[g->rec.primary].r.is_lease_expired ? "was stopped because its lease expired" : "has stopped");
+	else if (strcmp(word, "operation") == 0)
+		snprintf(buf, size, "%s", op_kind_name(g->rec.op));
+	else if (strcmp(word, "origin") == 0)
+		view_set_names(c, g->rec.handover.origin, buf, size);
+	else if (strcmp(word, "setback") == 0)
+		snprintf(buf, size, "%s", g->setback[0] != '\0' ? g->setback : "see the earlier events");
+	else if (strcmp(word, "took") != 0)
+		assert(!"a reason names an unknown word");
+	else if (g->outage_ms != 0)
+		snprintf(buf, size, ", %.1f s after the failure", (double)(c->now_ms - g->outage_ms) / 1000);
+}
+
 static void fill_word(const struct ctl *c, const struct group *g, const char *word, char *buf, size_t size)
 {
 	bool is_forced = g->cmd.request_id != 0 && g->cmd.is_forced;
@@ -111,7 +129,7 @@ static void fill_word(const struct ctl *c, const struct group *g, const char *wo
 	else if (strcmp(word, "error") == 0)
 		snprintf(buf, size, "%s", g->rec.primary == NODE_NONE ? "" : g->inst[g->rec.primary].r.error);
 	else
-		assert(!"a reason names an unknown word");
+		fill_history(c, g, word, buf, size);
 }
 
 void reason_fill(const struct ctl *c, const struct group *g, const char *reason, char *buf, size_t size)

@@ -1,11 +1,13 @@
 #include "core/control/timeline.h"
 
+#include "core/control/handover.h"
+
 #include <stdio.h>
 #include <string.h>
 
 #define ALERT_MS (24 * 60 * 60 * 1000)
 
-static uint32_t newest_seen(const struct ctl *c, const struct group *g)
+uint32_t timeline_newest(const struct ctl *c, const struct group *g)
 {
 	uint32_t newest = 0;
 
@@ -25,13 +27,12 @@ static bool is_last_unused(const struct ctl *c, const struct group *g)
 
 	if (g->rec.state != STATE_FENCING || g->ordered_boot == 0 || c->nodes[g->rec.primary].boot != g->ordered_boot)
 		return false;
-	return v->is_rolled_back || (fence_is_released(c, g) && v->r.step == g->rec.step && v->r.verb[0] == '\0' &&
-	                             v->r.timeline != 0 && v->r.fault == FAULT_NONE);
+	return v->is_rolled_back || (handover_is_final(c, g) && v->r.timeline != 0 && v->r.fault == FAULT_NONE);
 }
 
 void timeline_assign(const struct ctl *c, const struct group *g, struct group_record *next)
 {
-	uint32_t seen = newest_seen(c, g), own = g->inst[next->primary].r.timeline;
+	uint32_t seen = timeline_newest(c, g), own = g->inst[next->primary].r.timeline;
 
 	if (next->state == STATE_CREATING) {
 		next->timeline = 0;

@@ -6,6 +6,9 @@
 
 #include "core/control/state.h"
 
+/* The highest timeline that any instance has reported. */
+uint32_t timeline_newest(const struct ctl *c, const struct group *g);
+
 /* Sets next->timeline for the promotion of next->primary, and notes whether that skips a number. */
 void timeline_assign(const struct ctl *c, const struct group *g, struct group_record *next);
 

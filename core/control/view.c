@@ -1,6 +1,7 @@
 /* What the controller sees: who was heard when, what each instance reported last. */
 #include "core/control/state.h"
 
+#include "core/control/outage.h"
 #include "core/control/upstream.h"
 
 #include <stdio.h>
@@ -127,6 +128,7 @@ static void take_report(struct ctl *c, int node, const struct instance_report *r
 
 	if (g == NULL)
 		return;
+	outage_note(c, g, node, r);
 	g->inst[node].is_known = true;
 	g->inst[node].seen_ms = c->now_ms;
 	if (r->backlog < g->inst[node].r.backlog)

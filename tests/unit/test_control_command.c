@@ -55,7 +55,7 @@ static void a_switchover_from_a_silent_primary_does_not_bar_the_failover(void **
 	lose_standby(b);
 	bench_run(b, 5000);
 	assert_non_null(strstr(bench_record(b)->reason,
-	                       "n1 is unreachable and there is no failover candidate: n2 is not a synchronous"));
+	                       "n1 is unreachable and nobody can take over: n2 is not a synchronous"));
 	ask(b, COMMAND_SWITCHOVER, N2, false, "cannot switch over: the primary n1 is unreachable");
 	ask(b, COMMAND_FAILOVER, N2, false,
 	    "may lack acknowledged commits; use `group failover --force` to accept possible data loss");

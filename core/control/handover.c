@@ -1,0 +1,176 @@
+#include "core/control/handover.h"
+
+#include "core/control/rank.h"
+#include "core/control/timeline.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define RETURN_WAIT_MS 10000 /* for the previous primary to start, before another candidate is taken */
+#define HOLD_DOWN_MS   10000 /* keeps candidates that all refuse from taking turns without a pause */
+
+static int origin_of(const struct group *g)
+{
+	return g->rec.handover.origin != 0 ? __builtin_ctz(g->rec.handover.origin) : NODE_NONE;
+}
+
+/* A promotion begins a timeline before it accepts a write, and the port opens only when promoted_epoch has been raised. */
+static bool is_unpromoted(const struct ctl *c, const struct group *g)
+{
+	const struct instance_report *p = &g->inst[g->rec.primary].r;
+	uint32_t timeline = g->rec.handover.start.timeline;
+
+	return timeline != 0 && view_is_fresh(c, g, g->rec.primary) && p->timeline != 0 && p->fault == FAULT_NONE &&
+	       p->role != ROLE_PRIMARY && p->promoted_epoch < g->rec.epoch && timeline_newest(c, g) <= timeline;
+}
+
+void handover_begin(const struct ctl *c, const struct group *g, bool is_clean, struct group_record *next)
+{
+	const struct instance_report *r = &g->inst[next->primary].r;
+	const struct handover *last = &g->rec.handover;
+	bool is_kept = last->origin != 0 && origin_of(g) != g->rec.primary && (last->is_clean || is_unpromoted(c, g));
+
+	if (next->primary == g->rec.primary) {
+		next->handover = (struct handover){0};
+		return;
+	}
+	next->handover.start = (struct log_position){r->timeline, r->position};
+	next->handover.origin = is_kept ? last->origin : node_bit(g->rec.primary);
+	next->handover.is_clean = is_kept ? last->is_clean : is_clean;
+}
+
+void handover_note_setback(struct group *g, const char *text)
+{
+	const char *arrow = strstr(text, " -> ");
+
+	if (g->setback[0] == '\0')
+		snprintf(g->setback, sizeof g->setback, "%.*s", (int)(arrow != NULL ? (size_t)(arrow - text) : strlen(text)),
+		         text);
+}
+
+bool handover_watch(const struct ctl *c, struct group *g, fact_set facts)
+{
+	const char *name = view_node_name(c, g->rec.primary);
+	bool is_serving = (facts & F_UP) != 0 && (facts & F_LEASED) != 0;
+	char text[256];
+
+	if ((g->rec.state != STATE_PROMOTING && g->rec.state != STATE_RESTARTING) || is_serving ||
+	    ((facts & F_FRESH) != 0 && (facts & (F_FAILED | F_LATE)) == 0))
+		return false;
+	g->failed |= node_bit(g->rec.primary);
+	g->inst[g->rec.primary].failed_ms = c->now_ms;
+	if (g->trouble_ms != 0)
+		return false;
+	g->trouble_ms = c->now_ms;
+	if ((facts & F_FRESH) == 0)
+		snprintf(text, sizeof text, "%s became unreachable during its promotion", name);
+	else if ((facts & F_FAILED) != 0)
+		snprintf(text, sizeof text, "%s cannot be promoted (%s)", name, g->inst[g->rec.primary].r.error);
+	else
+		snprintf(text, sizeof text, "%s was not promoted in time", name);
+	if (g->rec.handover.origin != 0)
+		handover_note_setback(g, text);
+	return true;
+}
+
+bool handover_may_return(const struct group *g, int node)
+{
+#ifdef HANDOVER_BREAK_ALL /* the simulator's self-test must notice */
+	return false;
+#endif
+	return g->rec.handover.is_clean && node == origin_of(g) && node != g->rec.primary;
+}
+
+bool handover_is_final(const struct ctl *c, const struct group *g)
+{
+	const struct instance_report *p = &g->inst[g->rec.primary].r;
+
+	return g->rec.state == STATE_FENCING && fence_is_released(c, g) && p->step == g->rec.step && p->verb[0] == '\0';
+}
+
+bool handover_has_caught_up(const struct ctl *c, const struct group *g, int node)
+{
+	const struct instance_report *r = &g->inst[node].r;
+	const struct log_position *start = &g->rec.handover.start;
+
+#ifdef HANDOVER_BREAK_ALL
+	return false;
+#endif
+	if (!is_unpromoted(c, g))
+		return false;
+	/* A primary that does not stop proves nothing, and must not keep the synchronous replicas waiting. */
+	if (g->rec.state == STATE_FENCING && c->now_ms - g->since_ms > facts_state_limit(STATE_FENCING) &&
+	    !handover_is_final(c, g))
+		return false;
+#ifdef HANDOVER_BREAK_POSITION
+	return true;
+#endif
+	return r->timeline == start->timeline && r->position >= start->position &&
+	       r->position >= g->inst[g->rec.primary].r.position && r->replication != REPLICATION_ERRANT;
+}
+
+bool handover_is_held_down(const struct ctl *c, const struct group *g, int node)
+{
+	return (g->failed & node_bit(node)) != 0 && c->now_ms - g->inst[node].failed_ms < HOLD_DOWN_MS;
+}
+
+/* Only a running server is missing. A node of the first release does not start a replica that is told to detach. */
+static bool can_start(const struct ctl *c, const struct group *g, int node)
+{
+	const struct instance_report *r = &g->inst[node].r;
+	bool has_failed = g->rec.state == STATE_FENCING && r->step == g->rec.step && r->error[0] != '\0';
+
+	return rank_check(c, g, node, true) == RANK_NOT_RUNNING && r->process != PROC_ABSENT && !has_failed &&
+	       c->nodes[node].boot != 0;
+}
+
+bool handover_starts_by_force(const struct ctl *c, const struct group *g, const struct command *cmd, int node)
+{
+	bool is_primary_lost = g->rec.state == STATE_STEADY ? !view_is_fresh(c, g, g->rec.primary)
+	                                                    : g->rec.state == STATE_FENCING || g->trouble_ms != 0;
+
+	return cmd->kind == COMMAND_FAILOVER && cmd->is_forced && (cmd->target == NODE_NONE || cmd->target == node) &&
+	       is_primary_lost && can_start(c, g, node);
+}
+
+node_set handover_forced_starts(const struct ctl *c, const struct group *g)
+{
+	node_set nodes = 0;
+
+	if (g->cmd.request_id == 0 || (g->cmd.target == NODE_NONE && rank_best(c, g, true) != NODE_NONE))
+		return 0;
+	for (int node = 0; node < c->node_count; node++)
+		nodes |= handover_starts_by_force(c, g, &g->cmd, node) ? node_bit(node) : 0;
+	return nodes;
+}
+
+node_set handover_starts(const struct ctl *c, const struct group *g)
+{
+	int origin = origin_of(g);
+	bool is_needed = origin != NODE_NONE && origin != g->rec.primary &&
+	                 (g->rec.state == STATE_FENCING || g->trouble_ms != 0) &&
+	                 (handover_may_return(g, origin) || is_unpromoted(c, g));
+
+	return (is_needed ? node_bit(origin) : 0) | handover_forced_starts(c, g);
+}
+
+static fact_set return_facts(const struct ctl *c, const struct group *g)
+{
+	int origin = origin_of(g);
+
+	if (g->trouble_ms == 0 || origin == NODE_NONE || !handover_may_return(g, origin))
+		return 0;
+	if (rank_check(c, g, origin, false) == RANK_OK)
+		return F_RETURNED;
+	return can_start(c, g, origin) && c->now_ms - g->trouble_ms < RETURN_WAIT_MS ? F_RETURNING : 0;
+}
+
+fact_set handover_facts(const struct ctl *c, const struct group *g)
+{
+	node_set primary = node_bit(g->rec.primary);
+	bool is_off_target = g->rec.op == OP_SWITCHOVER && g->asked_for != 0 && g->asked_for != primary;
+	bool is_back = g->rec.handover.origin != 0 && g->rec.handover.origin == primary;
+
+	return return_facts(c, g) | (is_off_target || is_back ? F_MISSED : 0) |
+	       (handover_forced_starts(c, g) != 0 ? F_STARTABLE : 0);
+}
