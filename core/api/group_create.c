@@ -31,6 +31,7 @@ static void add_records(struct buf *b, const struct config *c, const struct conf
 	           "('%s', '%s', 'new', coalesce((SELECT number FROM number_floor WHERE name = 'epoch:%s'), 0), 0, '%s', '%s', "
 	           "'%s');INSERT INTO db_instance (group_name, node) VALUES ('%s', '%s');",
 	           inst->group, inst->engine, inst->group, node, inst->durability, inst->on_failure, inst->group, node);
+	buf_printf(b, "INSERT OR REPLACE INTO policy (name, value) VALUES ('group:%s:sync_count', 'auto');", inst->group);
 	snprintf(owner, sizeof owner, "group:%s", inst->group);
 	for (i = 0; i < c->vips_count; i++)
 		if (strcmp(c->vips[i].owner, owner) == 0)

@@ -88,11 +88,12 @@ static int read_limit(const char *key, const char *value, char *ret, size_t size
 
 static int read_count(const struct group_record *g, const char *value, char *ret, size_t size, struct err *e)
 {
-	uint64_t n = (uint64_t)node_set_count(g->instances) / 2; /* majority */
+	bool is_auto = strcmp(value, "auto") == 0;
+	uint64_t n = is_auto ? 1 : (uint64_t)node_set_count(g->instances) / 2; /* majority */
 	int max = config_sync_max(g->engine);
 
-	if (strcmp(value, "majority") != 0 && str_to_u64(value, "sync_count", 1, MAX_NODES - 1, &n, NULL) != ERR_OK)
-		return err_set(e, ERR_INVAL, "sync_count must be a number of replicas or majority, not \"%.40s\"", value);
+	if (!is_auto && strcmp(value, "majority") != 0 && str_to_u64(value, "sync_count", 1, MAX_NODES - 1, &n, NULL) != ERR_OK)
+		return err_set(e, ERR_INVAL, "sync_count must be a number of replicas, majority or auto, not \"%.40s\"", value);
 	if (n > (uint64_t)max)
 		return err_set(e, ERR_REFUSED, "%s supports at most %d synchronous replica, not %" PRIu64, g->engine, max, n);
 	snprintf(ret, size, "%s", value);

@@ -152,6 +152,7 @@ static void add_group(struct buf *b, const struct config *c, const struct config
 	           "('%s', '%s', 'new', coalesce((SELECT number FROM number_floor WHERE name = 'epoch:%s'), 0), 0, '%s', '%s', "
 	           "'%s');",
 	           inst->group, inst->engine, inst->group, c->node, inst->durability, inst->on_failure);
+	buf_printf(b, "INSERT OR REPLACE INTO policy (name, value) VALUES ('group:%s:sync_count', 'auto');", inst->group);
 	buf_printf(b, "INSERT INTO db_instance (group_name, node) VALUES ('%s', '%s');", inst->group, c->node);
 }
 
