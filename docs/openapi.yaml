@@ -1065,8 +1065,10 @@ components:
         commits: {type: integer, nullable: true, description: "a counter that may restart with the server; null if unknown"}
         reinit:
           type: object
+          nullable: true
+          description: null if the node runs version 0.1.0
           properties:
-            count: {type: integer, description: reinitializations that have succeeded or failed since mha-dbd started}
+            finished: {type: integer, description: reinitializations that have succeeded or failed since mha-dbd started}
             error: {type: string, description: "why the last one failed; empty if it succeeded"}
         copy:
           type: object

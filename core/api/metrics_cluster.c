@@ -101,8 +101,9 @@ static void add_nodes(struct control *c, const struct health *h, struct samples 
 	}
 }
 
-static void add_replica(struct control *c, const struct group_record *g, size_t index, int node, struct samples *s)
+static void add_replica(struct control *c, const struct health *h, size_t index, int node, struct samples *s)
 {
+	const struct group_record *g = ctl_group(c->ctl, index);
 	const struct instance_report *r = ctl_instance(c->ctl, index, node),
 	                             *p = g->primary == NODE_NONE ? NULL : ctl_instance(c->ctl, index, g->primary);
 	const char *const *labels = METRIC_LABELS("group", g->name, "node", c->config->nodes[node].name);
@@ -114,7 +115,7 @@ static void add_replica(struct control *c, const struct group_record *g, size_t 
 	samples_add(s, METRIC_INSTANCE_ROLLED_BACK, ctl_was_rolled_back(c->ctl, index, node), labels);
 	if (node == g->primary)
 		return;
-	samples_add(s, METRIC_REPLICA_RECEIVING, r != NULL && r->is_receiving && ctl_is_online(c->ctl, node, clock_now_ms()),
+	samples_add(s, METRIC_REPLICA_RECEIVING, r != NULL && r->is_receiving && (h->reporting[index] & node_bit(node)) != 0,
 	            labels);
 	samples_add(s, METRIC_REPLICA_LAG, lag, labels)->is_least = !is_known;
 	lag = is_known ? gauge_lag(c->gauge, index, r->position, clock_now_ms(), &is_least) : 0;
@@ -138,7 +139,7 @@ static void add_groups(struct control *c, const struct health *h, struct samples
 			samples_add(s, METRIC_GROUP_SYNC, node_set_count(g->sync_set), group);
 		for (node = 0; node < (int)c->config->nodes_count; node++)
 			if ((g->instances & node_bit(node)) != 0)
-				add_replica(c, g, i, node, s);
+				add_replica(c, h, i, node, s);
 	}
 }
 

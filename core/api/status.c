@@ -199,6 +199,14 @@ static json_t *copy_json(const struct instance_report *r)
 	return o;
 }
 
+/* The first release does not count them. */
+static json_t *reinit_json(const struct control *c, const struct instance_report *r, int node)
+{
+	if (verdict_is_first_release(c, node))
+		return json_null();
+	return json_pack("{s:I,s:o}", "finished", (json_int_t)r->rebuilds, "error", api_text(r->rebuild_error));
+}
+
 static const char *instance_error(const struct control *c, size_t group, int node)
 {
 	const struct instance_report *r = ctl_instance(c->ctl, group, node);
@@ -243,8 +251,7 @@ static json_t *instance_json(struct control *c, const struct health *h, const st
 	json_object_set_new(o, "config", json_integer((json_int_t)r->config_version));
 	json_object_set_new(o, "restart_pending", json_boolean(r->is_restart_pending));
 	json_object_set_new(o, "config_text", api_text(r->config_text));
-	json_object_set_new(o, "reinit",
-	                    json_pack("{s:I,s:o}", "count", (json_int_t)r->rebuilds, "error", api_text(r->rebuild_error)));
+	json_object_set_new(o, "reinit", reinit_json(c, r, node));
 	json_object_set_new(o, "sessions", r->has_activity ? json_integer(r->sessions) : json_null());
 	json_object_set_new(o, "commits", r->has_activity ? json_integer((json_int_t)r->commits) : json_null());
 	return o;

@@ -5,6 +5,11 @@
 
 #include <string.h>
 
+bool verdict_is_first_release(const struct control *c, int node)
+{
+	return node != c->self && c->last[node].heartbeat.boot == 0;
+}
+
 static struct health_node_input node_input(const struct control *c, int node, bool is_voter, int64_t now_ms)
 {
 	const struct store_state *store = store_state_of(c, node);
@@ -15,7 +20,7 @@ static struct health_node_input node_input(const struct control *c, int node, bo
 	};
 	bool is_working = strcmp(store->name, "ok") == 0 || strncmp(store->name, "peer_", strlen("peer_")) == 0;
 
-	if (node != c->self && c->last[node].heartbeat.boot == 0)
+	if (verdict_is_first_release(c, node))
 		in.store = HEALTH_STORE_IS_UNREPORTED;
 	else if (strcmp(store->name, "diverged") == 0)
 		in.store = HEALTH_STORE_IS_DIVERGED;

@@ -7,6 +7,9 @@
 
 #include <jansson.h>
 
+/* The node's heartbeats lack everything that was added after the first release. */
+bool verdict_is_first_release(const struct control *c, int node);
+
 /* Judges c->ctl. no_leader: why there is no leader; NULL on the leader. Release *ret with health_done. */
 void verdict_judge(const struct control *c, const char *no_leader, struct health *ret);
 

@@ -7,6 +7,8 @@
 #include "core/control/rank.h"
 #include "core/control/upstream.h"
 
+#define STALL_MS 4000 /* a replica that is behind confirms something sooner, even on a busy host */
+
 /* A group that is being judged. */
 struct subject {
 	const struct ctl *c;
@@ -18,6 +20,25 @@ struct subject {
 static bool has_report(const struct subject *s, int node)
 {
 	return view_is_online(s->c, node) && view_is_fresh(s->c, s->g, node) && s->g->inst[node].is_known;
+}
+
+/* The primary reports it as streaming, but what it confirms does not advance. A position of 0 is unknown. */
+static bool is_stalled(const struct subject *s, int node)
+{
+	const struct view_instance *v = &s->g->inst[node];
+
+	return s->c->now_ms - v->streamed_ms <= s->c->profile->silence_ms && v->flushed != 0 &&
+	       v->streamed_ms - v->moved_ms > STALL_MS;
+}
+
+static bool are_commits_stalled(const struct subject *s)
+{
+	const struct instance_report *primary = &s->g->inst[s->g->rec.primary].r;
+	int advancing = 0;
+
+	for (int node = 0; node < s->c->node_count; node++)
+		advancing += (primary->sync_members & node_bit(node)) != 0 && !is_stalled(s, node);
+	return advancing < primary->sync_count;
 }
 
 /* Why the primary serves no clients; NULL if it does. */
@@ -53,7 +74,7 @@ static bool judge_primary(const struct subject *s, fact_set facts)
 		health_add(s->h, HEALTH_NO_PRIMARY, s->index, NODE_NONE, "no primary is serving clients: %s", rec->reason);
 	else if (failure != NULL)
 		health_add(s->h, HEALTH_NO_PRIMARY, s->index, NODE_NONE, "no primary is serving clients: %s %s", name, failure);
-	else if ((facts & F_HELD) != 0)
+	else if ((facts & F_HELD) != 0 || are_commits_stalled(s))
 		health_add(s->h, HEALTH_COMMITS_BLOCKED, s->index, rec->primary,
 		           "commits on %s are waiting for a synchronous replica%s", name,
 		           rec->is_blocking ? " (on_standby_loss is block)" : "");
@@ -81,6 +102,9 @@ static void judge_replica(const struct subject *s, int node, bool has_primary)
 	else if (r->replication != REPLICATION_OK && (has_primary || r->replication != REPLICATION_RECEIVER_FAILED))
 		health_add(s->h, HEALTH_REPLICATION_BROKEN, s->index, node, "replication to %s is broken: %s", name,
 		           r->replication_text);
+	else if (has_primary && is_stalled(s, node))
+		health_add(s->h, HEALTH_REPLICATION_BROKEN, s->index, node,
+		           "the replica on %s is connected and behind, but its position does not advance", name);
 	else if (has_primary && !upstream_reaches(s->c, s->g, node, NODE_NONE))
 		health_add(s->h, HEALTH_REPLICATION_BROKEN, s->index, node,
 		           "the replica on %s is not streaming from the primary", name);

@@ -18,6 +18,14 @@ static bool lower_to(struct tolerance *t, int failures)
 	return true;
 }
 
+/* The ranking may choose such a replica as a last resort, but its promotion cannot be promised. */
+static bool is_broken(const struct group *g, int node)
+{
+	enum inst_replication state = g->inst[node].r.replication;
+
+	return state == REPLICATION_ERRANT || state == REPLICATION_APPLIER_STOPPED || state == REPLICATION_APPLIER_STUCK;
+}
+
 static void limit_by_candidates(const struct ctl *c, const struct group *g, struct tolerance *t)
 {
 	size_t len = 0;
@@ -25,15 +33,19 @@ static void limit_by_candidates(const struct ctl *c, const struct group *g, stru
 	char text[256];
 
 	for (int node = 0; node < c->node_count; node++)
-		count += rank_check(c, g, node, false) == RANK_OK;
+		count += rank_check(c, g, node, false) == RANK_OK && !is_broken(g, node);
 	if (!lower_to(t, count))
 		return;
 	for (int node = 0; node < c->node_count && len < sizeof t->why; node++) {
 		enum rank_reject why = rank_check(c, g, node, false);
 
-		if (why != RANK_OK && why != RANK_NO_INSTANCE && why != RANK_IS_PRIMARY)
-			len += (size_t)snprintf(t->why + len, sizeof t->why - len, "%s%s", len > 0 ? "; " : "",
-			                        rank_describe(c, g, node, why, text, sizeof text));
+		if (why == RANK_OK && is_broken(g, node))
+			snprintf(text, sizeof text, "replication to %s is broken", view_node_name(c, node));
+		else if (why != RANK_OK && why != RANK_NO_INSTANCE && why != RANK_IS_PRIMARY)
+			rank_describe(c, g, node, why, text, sizeof text);
+		else
+			continue;
+		len += (size_t)snprintf(t->why + len, sizeof t->why - len, "%s%s", len > 0 ? "; " : "", text);
 	}
 }
 
@@ -51,7 +63,7 @@ static void limit_by_sync_set(const struct ctl *c, const struct group *g, struct
 		why = rank_check(c, g, node, false);
 		if (why == RANK_NO_VIP) /* it is promoted if it is ahead, and a switchover follows */
 			why = RANK_OK;
-		able += why == RANK_OK;
+		able += why == RANK_OK && !is_broken(g, node);
 		/* See rank_ahead(): it may be the only replica that has the last commit. */
 		if (why != RANK_OK && rank_is_reliable(g, node) && lower_to(t, 0))
 			snprintf(t->why, sizeof t->why, "a synchronous replica cannot be promoted: %s",

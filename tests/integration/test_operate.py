@@ -35,6 +35,20 @@ def both(lab):
     return primary, next(h for h in lab.data_hosts if h != primary)
 
 
+def health(lab):
+    """The cluster's status, failures tolerated and reason codes."""
+    verdict = json.loads(ask(lab, "arb", "/v1/status")[1]).get("health", {"reasons": []})
+    return verdict.get("status"), verdict.get("failures_tolerated"), {reason["code"] for reason in verdict["reasons"]}
+
+
+def test_the_verdict_follows_a_pause(lab):
+    wait_for("a healthy cluster", lambda: health(lab) == ("ok", 1, set()))
+    lab.shell("arb", "-y", "group", "pause", "main")
+    wait_for("the pause", lambda: health(lab) == ("degraded", 0, {"paused"}))
+    lab.shell("arb", "-y", "group", "resume", "main")
+    wait_for("a healthy cluster", lambda: health(lab) == ("ok", 1, set()))
+
+
 def test_load_balancers_find_primary_and_replicas(lab):
     primary, replica = both(lab)
     yes = {primary: ["/primary", "/primary?group=main", "/read-only", "/leader?group=main", "/readiness", "/health?group=main"],
@@ -68,6 +82,7 @@ def test_a_replica_that_hangs_gets_no_clients(lab):
         for path in ("/replica", "/read-only"):
             wait_for("503 from %s" % path, lambda p=path: ask(lab, replica, p)[0] == 503, every=0.5)
         assert "is not responding" in ask(lab, replica, "/replica")[1]
+        wait_for("the verdict", lambda: "replica_down" in health(lab)[2], every=0.5)
     finally:
         lab.signal(frozen, signal.SIGCONT)
     wait_for("200 from /replica", lambda: ask(lab, replica, "/replica")[0] == 200, every=0.5)

@@ -248,7 +248,7 @@ static void end(void)
 	buf_done(&t.written);
 }
 
-/* A controller that has run for a while and has just received the heartbeats. */
+/* A controller that has run for a while and has received each heartbeat 9 s ago and again now. */
 static void observe(void)
 {
 	ctl_free(t.c.ctl);
@@ -267,7 +267,9 @@ static void observe(void)
 		hb.report_count = (t.without_dbd & node_bit(node)) == 0;
 		hb.vips = is_released ? NULL : &t.vips[node];
 		t.c.last[node].heartbeat = hb;
-		ctl_heard(t.c.ctl, &hb, (t.offline & node_bit(node)) == 0 ? t.now_ms : t.now_ms - 9000);
+		ctl_heard(t.c.ctl, &hb, t.now_ms - 9000);
+		if ((t.offline & node_bit(node)) == 0)
+			ctl_heard(t.c.ctl, &hb, t.now_ms);
 	}
 }
 
@@ -565,6 +567,21 @@ static void a_failover_that_would_wait_is_not_promised(void **state)
 	end();
 }
 
+static void a_replica_must_advance_while_it_is_behind(void **state)
+{
+	(void)state;
+	begin(3);
+	t.reports[N1].standbys[0].flushed = 900;
+	expect_group("degraded 1 replication_broken");
+	t.reports[N1].standbys[1].flushed = 900;
+	expect_group("down 0 commits_blocked replication_broken replication_broken");
+	t.reports[N1].standbys[0].flushed = t.reports[N1].standbys[1].flushed = 0;
+	expect_group("ok 1");
+	t.reports[N2].replication = REPLICATION_APPLIER_STOPPED;
+	expect_group("degraded 0 replication_broken no_failover");
+	end();
+}
+
 static void a_vip_fault_is_an_outage_only_on_the_holder(void **state)
 {
 	(void)state;
@@ -606,6 +623,7 @@ int main(void)
 	        cmocka_unit_test(a_primary_that_outlives_the_leader_is_degraded),
 	        cmocka_unit_test(five_nodes_tolerate_two_failures_only_with_two_confirmations),
 	        cmocka_unit_test(a_failover_that_would_wait_is_not_promised),
+	        cmocka_unit_test(a_replica_must_advance_while_it_is_behind),
 	        cmocka_unit_test(a_vip_fault_is_an_outage_only_on_the_holder),
 	        cmocka_unit_test(one_node_is_ok_and_two_need_an_arbiter),
 	};
