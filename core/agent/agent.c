@@ -10,6 +10,7 @@
 #include <string.h>
 
 #define STOP_LIMIT_MS 8000
+#define RESUME_MS     3000 /* paused hosts resume within this time of each other; an election follows */
 
 struct agent_action *agent_add(struct agent_update *u, enum agent_action_type type)
 {
@@ -409,6 +410,8 @@ int agent_step(struct agent *a, const struct agent_event *e, struct agent_update
 
 	u->count = 0;
 	forgive_pause(a, e->now_ms);
+	if (profile_is_pause(a->profile, e->now_ms - a->now_ms))
+		a->paused_until_ms = e->now_ms + RESUME_MS + 2 * a->profile->lease_ms;
 	a->now_ms = e->now_ms;
 	agent_learn_voters(a, NULL, u);
 	take_event(a, e, u);

@@ -12,6 +12,7 @@
 #define MAX_REWINDS      2    /* in vain, before a clone */
 #define RECEIVING_MS     1000 /* one whose upstream has no WAL for it connects again and again, and is refused each time */
 #define ORDER_FRESH_MS   3000 /* an older order says nothing about how the primary is now */
+#define STALL_MEMORY_MS  10000 /* after a disk stall, hosts need different times to work off their backlog */
 #define VIPD_PATIENCE_MS 400  /* an unanswered request */
 #define DBD_PATIENCE_MS  2000 /* silence of a guard that reports every 400 ms */
 #define STORE_PATIENCE_MS                                                                                                      \
@@ -31,6 +32,7 @@ struct instance {
 	int64_t report_ms;
 	struct dbd_report report;
 	node_set sync_members; /* as the report names them */
+	int64_t stalled_until_ms; /* a disk stall is reported until then */
 	bool is_left;          /* its server has ended, and no verb was the reason */
 
 	bool is_ordered;
@@ -106,6 +108,7 @@ struct agent {
 	struct lease_ask asks[AGENT_MAX_INSTANCES + 1];
 	struct instance_report reports[AGENT_MAX_INSTANCES];
 
+	int64_t paused_until_ms; /* a pause of this process is reported until then */
 	struct watchdog watchdog;
 	bool has_vipd, is_vipd_up, is_fence_active;
 	uint32_t seq;         /* last used, dbd and vipd */

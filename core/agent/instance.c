@@ -85,6 +85,16 @@ static bool is_news(const struct dbd_report *old, const struct dbd_report *new)
 	       old->standby_count != new->standby_count || old->fault != new->fault;
 }
 
+/* Also finds a stall that began and ended between two reports. */
+static void note_disk_stall(const struct agent *a, struct instance *in, const struct dbd_report *r)
+{
+	bool has_old = in->is_report_known && in->report.disk_age_ms > 0 && r->disk_age_ms > 0;
+	int64_t gap_ms = has_old ? in->report.disk_age_ms + (a->now_ms - in->report_ms) - r->disk_age_ms : 0;
+
+	if (r->disk_age_ms > DISK_STALL_MS || gap_ms > DISK_STALL_MS)
+		in->stalled_until_ms = a->now_ms + STALL_MEMORY_MS;
+}
+
 static void take_report(struct agent *a, struct instance *in, const struct dbd_report *r)
 {
 	bool was_running = in->is_report_known && instance_is_running(in);
@@ -95,6 +105,7 @@ static void take_report(struct agent *a, struct instance *in, const struct dbd_r
 		in->sync_members = agent_parse_set(a, r->sync_members);
 	if (in->report.process == DBD_PROC_ABSENT && r->process != DBD_PROC_ABSENT)
 		in->error[0] = '\0'; /* that there is none */
+	note_disk_stall(a, in, r);
 	in->report = *r;
 	in->is_report_known = true;
 	if (instance_is_running(in))
@@ -385,7 +396,8 @@ static bool is_cut_off(struct agent *a, struct instance *in)
 	is_steady = in->report.is_receiving && a->now_ms - in->receiving_since_ms >= RECEIVING_MS;
 	if (is_steady)
 		forget_repairs(in);
-	if (!may_rejoin(a, in) || in->report.process != DBD_PROC_RUNNING || is_steady) {
+	if (!may_rejoin(a, in) || in->report.process != DBD_PROC_RUNNING || is_steady ||
+	    in->report.disk_age_ms > DISK_STALL_MS) {
 		in->not_receiving_since_ms = 0;
 		return false;
 	}

@@ -122,6 +122,9 @@ void instance_report_fill(const struct agent *a, const struct instance *in, stru
 	r->is_checkpointed = in->is_ordered && in->checkpointed_step == in->order.step;
 	r->upstream = d->upstream[0] != '\0' ? agent_find_node(a, d->upstream) : NODE_NONE;
 	r->disk = (enum inst_disk)d->disk;
+	r->disk_age_ms = d->disk_age_ms > 0 ? aged(a, in, d->disk_age_ms) : 0;
+	r->was_disk_stalled = in->stalled_until_ms != 0 && a->now_ms < in->stalled_until_ms;
+	r->was_paused = a->paused_until_ms != 0 && a->now_ms < a->paused_until_ms;
 	r->probe_age_ms = aged(a, in, d->probe_age_ms);
 	r->received_age_ms = aged(a, in, d->received_age_ms);
 	r->timeline = d->timeline;

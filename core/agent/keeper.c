@@ -141,12 +141,15 @@ static void open_vip(struct agent *a, struct instance *in, struct agent_update *
 	note_asked(a);
 }
 
-/* Clients come only to a server that is the promoted primary of the leased epoch and answers. */
+/* Clients come only to a server that is the promoted primary of the leased epoch and has answered. If it then stops answering,
+ * its sessions stay connected until the controller replaces it: it may only be waiting for its disk. */
 static bool may_serve(const struct agent *a, const struct instance *in)
 {
+	bool is_serving = is_open(a, in) && !in->is_vip_released && in->vip_epoch == in->lease.value;
+
 	return in->is_ordered && in->order.role == ORDER_PRIMARY && lease_is_valid(&in->lease, a->now_ms) &&
 	       in->lease.value == in->order.epoch && in->is_dbd_up && in->is_report_known && instance_is_primary(in) &&
-	       in->report.is_accepting && (!a->is_stopping || a->is_patient);
+	       (in->report.is_accepting || is_serving) && (!a->is_stopping || a->is_patient);
 }
 
 /* Behind a closed port a synchronous primary harms nobody: a hiccup then costs a closed port, not a crash recovery. */

@@ -170,6 +170,7 @@ struct dbd_report {
 	char rebuild_error[192];    /* why the last of `rebuilds` failed; "": it succeeded */
 	uint32_t rebuilds;          /* that have succeeded or failed since mha-dbd started; interrupted ones do not count */
 	uint8_t is_lease_expired;   /* that is why the guard has stopped the server; until the next start */
+	int32_t disk_age_ms;        /* since a synchronous write to the data directory last completed; 0: no server runs */
 };
 
 struct dbd_msg {

@@ -146,6 +146,8 @@ struct profile {
 };
 /* NULL when there is no such name ("fast", "default", "relaxed"). Static. */
 const struct profile *profile_find(const char *name);
+/* A process that has not run for so long may have been taken for unreachable. */
+bool profile_is_pause(const struct profile *p, int64_t gap_ms);
 
 /* nodes and groups are copied; self: index of this node. now_ms: start of this leadership. */
 struct ctl *ctl_new(const struct profile *p, int self, uint64_t generation, int64_t now_ms);

@@ -27,6 +27,11 @@ enum failsafe failsafe_parse(const char *name)
 	return (enum failsafe)f;
 }
 
+bool profile_is_pause(const struct profile *p, int64_t gap_ms)
+{
+	return gap_ms > p->silence_ms - p->heartbeat_ms;
+}
+
 const struct profile *profile_find(const char *name)
 {
 	size_t i;

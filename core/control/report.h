@@ -50,6 +50,9 @@ struct standby_report {
 /* A running server that has answered no probe for so long does not work. A single one may fail on a busy host. */
 #define STUCK_PROBE_MS 3000
 
+/* mha-dbd writes to the data directory's disk every 2 s. Below STUCK_PROBE_MS, so that a stall shows before its effect. */
+#define DISK_STALL_MS 2700
+
 /* One instance as its node sees it now. */
 struct instance_report {
 	char group[NAME_SIZE];
@@ -96,6 +99,10 @@ struct instance_report {
 	bool is_rejoining;           /* a rewind or reinitialization has begun, and it does not stream yet */
 	enum inst_fault fault;
 	char fault_text[192];
+
+	int disk_age_ms;       /* since a synchronous write last completed; 0: no server runs, or the first release */
+	bool was_disk_stalled; /* that exceeded DISK_STALL_MS in the last seconds */
+	bool was_paused;       /* its host did not run for a while in the last seconds */
 
 	enum inst_replication replication; /* of a running replica */
 	char replication_text[192];        /* with the server's own error text */

@@ -119,6 +119,7 @@ struct ctl {
 	int self;
 	uint64_t generation;
 	int64_t start_ms, now_ms;
+	int64_t resuming_until_ms; /* this process was paused; what it hears until then may be old */
 	int64_t wall_ahead_ms;
 	int64_t transfer_ms; /* when leadership was given away last */
 	bool is_lost;        /* a commit was lost: nothing leaves any more */

@@ -239,6 +239,8 @@ int ctl_step(struct ctl *c, const struct event *e, struct update *u)
 	u->commit_count = u->action_count = 0;
 	if (c->is_lost)
 		return 0;
+	if (profile_is_pause(c->profile, e->now_ms - c->now_ms))
+		c->resuming_until_ms = e->now_ms + c->profile->silence_ms;
 	c->now_ms = e->now_ms;
 	take_event(c, e);
 	vip_watch(c, NULL);

@@ -43,7 +43,7 @@ class Report(c.Structure):
         ("durable_position", c.c_uint64), ("durable_timeline", c.c_uint32), ("is_log_end", c.c_uint8), ("fault", c.c_uint8),
         ("fault_text", c.c_char * 192), ("replication", c.c_uint8), ("has_activity", c.c_uint8), ("sessions", c.c_uint32),
         ("commits", c.c_uint64), ("replication_text", c.c_char * 192), ("failure", c.c_char * 192),
-        ("rebuild_error", c.c_char * 192), ("rebuilds", c.c_uint32), ("is_lease_expired", c.c_uint8)]
+        ("rebuild_error", c.c_char * 192), ("rebuilds", c.c_uint32), ("is_lease_expired", c.c_uint8), ("disk_age_ms", c.c_int32)]
 
     def standby(self, name):
         return next((s for s in self.standbys[:self.standby_count] if s.name.decode() == name), None)
