@@ -1068,7 +1068,7 @@ components:
           nullable: true
           description: null if the node runs version 0.1.0
           properties:
-            finished: {type: integer, description: reinitializations that have succeeded or failed since mha-dbd started}
+            count: {type: integer, description: reinitializations that have succeeded or failed since mha-dbd started}
             error: {type: string, description: "why the last one failed; empty if it succeeded"}
         copy:
           type: object

@@ -204,7 +204,7 @@ static json_t *reinit_json(const struct control *c, const struct instance_report
 {
 	if (verdict_is_first_release(c, node))
 		return json_null();
-	return json_pack("{s:I,s:o}", "finished", (json_int_t)r->rebuilds, "error", api_text(r->rebuild_error));
+	return json_pack("{s:I,s:o}", "count", (json_int_t)r->rebuilds, "error", api_text(r->rebuild_error));
 }
 
 static const char *instance_error(const struct control *c, size_t group, int node)
