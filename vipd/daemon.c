@@ -11,6 +11,7 @@
 #include "vipd/peers.h"
 #include "vipd/protocol.h"
 #include "vipd/sandbox.h"
+#include "vipd/watch.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -34,6 +35,7 @@ static struct {
 	struct conflict conflict;
 	struct lease_table leases;
 	struct protocol protocol;
+	struct watch watch;
 	struct loop_io net_io, nft_io, signal_io;
 	struct loop_timer deadline, tick;
 	int64_t conflict_said_ns[ALLOW_MAX_VIPS];
@@ -95,13 +97,17 @@ static int op_fence_close(void *ctx, const struct vip_set *what, struct err *e)
 
 static int op_address_set(void *ctx, unsigned vip, struct err *e)
 {
+	int rc = netlink_set_address(&d.net, &d.allow.vips[vip], e);
+
 	(void)ctx;
-	return netlink_set_address(&d.net, &d.allow.vips[vip], e);
+	d.watch.addresses[vip] = rc == ERR_OK ? VIP_F_HELD : VIP_F_FAILED;
+	return rc;
 }
 
 static int op_address_remove(void *ctx, unsigned vip, struct err *e)
 {
 	(void)ctx;
+	d.watch.addresses[vip] = 0;
 	return netlink_remove_address(&d.net, &d.allow.vips[vip], NULL, e);
 }
 
@@ -129,7 +135,7 @@ static void op_announce(void *ctx, unsigned vip, bool is_on)
 static void op_complain(void *ctx, const char *owner, const struct err *e)
 {
 	(void)ctx;
-	tell(lease_find(&d.leases, owner), -1, 0, NULL, e->text);
+	tell(lease_find(&d.leases, owner), -1, VIP_F_FAILED, NULL, e->text);
 }
 
 static void op_lapsed(void *ctx, const struct lease *l)
@@ -172,6 +178,7 @@ static void settle(void)
 		loop_clear_timer(&d.deadline);
 	if (d.nft.is_lost)
 		loop_stop(&d.loop);
+	watch_send_changes(&d.watch);
 }
 
 static void fill_reply(struct vip_msg *reply, const char *owner, int rc, const struct err *e)
@@ -261,6 +268,10 @@ static bool handle_request(void *ctx, const struct vip_msg *m, const struct vip_
 	case VIP_PEERS:
 		name_peers(m, reply);
 		break;
+	case VIP_WATCH:
+		watch_subscribe(&d.watch);
+		reply->flags = flags_of(NULL);
+		break;
 	case VIP_STATUS:
 		lease_expire(&d.leases);
 		report(m, reply);
@@ -331,6 +342,8 @@ static void link_changed(void *ctx, const struct netlink_link *link, const struc
 		refresh_macs();
 	if (is_other && conflict_rebind(&d.conflict, link, &e) != ERR_OK)
 		log_warn(link->name, "%s", e.text);
+	if (link->index != 0 && link->index != was->index) /* a new interface has no addresses */
+		lease_refresh_addresses(&d.leases);
 	if (!link->is_running || (was->is_running && !is_other))
 		return;
 	log_info(link->name, "the link is up");
@@ -500,6 +513,7 @@ int daemon_start(const struct daemon_options *o, struct err *e)
 	loop_add_timer(&d.loop, &d.tick);
 	loop_set_timer(&d.tick, clock_now_ns());
 	d.protocol = (struct protocol){.allow = &d.allow, .ops = &protocol_ops};
+	d.watch = (struct watch){.leases = &d.leases, .net = &d.net, .protocol = &d.protocol};
 	peers_start(&d.allow, o->peers, o->peer_count);
 	open_fence(o->table);
 	rc = open_network(e);

@@ -93,7 +93,8 @@ static void hear_link(struct netlink *n, const struct nlmsghdr *h)
 	was = *link;
 	link->index = info->ifi_index;
 	link->is_ethernet = info->ifi_type == ARPHRD_ETHER && attrs.mac != NULL;
-	link->is_running = (info->ifi_flags & IFF_UP) != 0 && (info->ifi_flags & IFF_RUNNING) != 0;
+	link->is_up = (info->ifi_flags & IFF_UP) != 0;
+	link->is_running = link->is_up && (info->ifi_flags & IFF_RUNNING) != 0;
 	if (attrs.mac != NULL)
 		memcpy(link->mac, attrs.mac, sizeof link->mac);
 	tell_link(n, link, &was);

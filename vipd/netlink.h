@@ -13,6 +13,7 @@ struct netlink_link {
 	int index; /* 0: there is no such interface now */
 	uint8_t mac[6];
 	bool is_ethernet;
+	bool is_up;      /* administratively */
 	bool is_running; /* up, with carrier */
 };
 

@@ -89,7 +89,7 @@ int protocol_check(const struct vip_msg *m, const struct allow *a, struct vip_se
 		return err_set(e, ERR_PROTOCOL,
 		               "message version %u, but this mha-vipd uses %u: install the same release of both programs",
 		               m->version, VIP_MSG_VERSION);
-	if ((m->type < VIP_LEASE || m->type > VIP_STATUS) && m->type != VIP_PEERS)
+	if ((m->type < VIP_LEASE || m->type > VIP_STATUS) && m->type != VIP_PEERS && m->type != VIP_WATCH)
 		return err_set(e, ERR_PROTOCOL, "message type %u is not a request", m->type);
 	if (m->addr_count > VIP_MSG_ADDRS || m->port_count > VIP_MSG_PORTS)
 		return err_set(e, ERR_PROTOCOL, "%u addresses and %u ports exceed the limits of %d and %d", m->addr_count,
@@ -100,7 +100,7 @@ int protocol_check(const struct vip_msg *m, const struct allow *a, struct vip_se
 		*ret_what = what;
 		return ERR_OK;
 	}
-	rc = m->type == VIP_PROBE ? ERR_OK : check_owner(m, e);
+	rc = m->type == VIP_PROBE || m->type == VIP_WATCH ? ERR_OK : check_owner(m, e);
 	if (rc == ERR_OK)
 		rc = check_addresses(m, a, &what, e);
 	if (rc == ERR_OK)
@@ -119,17 +119,19 @@ static void hang_up(struct protocol *p)
 	p->peer.fd = -1;
 }
 
-static void send_message(struct protocol *p, struct vip_msg *m, enum vip_msg_type type)
+static bool send_message(struct protocol *p, struct vip_msg *m, enum vip_msg_type type)
 {
 	struct err e = ERR_INIT;
 
 	m->version = VIP_MSG_VERSION;
 	m->type = (uint16_t)type;
 	if (p->peer.fd < 0)
-		return;
+		return false;
+	if (seq_send(p->peer.fd, m, sizeof *m, &e) == ERR_OK)
+		return true;
 	/* A peer that does not read loses this message; its leases run on to their deadlines. */
-	if (seq_send(p->peer.fd, m, sizeof *m, &e) != ERR_OK)
-		log_warn(OBJ, "a message was lost: %s", e.text);
+	log_warn(OBJ, "a message was lost: %s", e.text);
+	return false;
 }
 
 void protocol_answer(struct protocol *p, uint64_t tag, struct vip_msg *reply)
@@ -143,6 +145,12 @@ void protocol_event(struct protocol *p, struct vip_msg *event)
 {
 	event->seq = 0;
 	send_message(p, event, VIP_EVENT);
+}
+
+bool protocol_state(struct protocol *p, struct vip_msg *state)
+{
+	state->seq = 0;
+	return send_message(p, state, VIP_STATE);
 }
 
 /* What is asked for stands in the reply too, so that one log line of either side is enough to read. */

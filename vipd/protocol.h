@@ -35,6 +35,9 @@ void protocol_answer(struct protocol *p, uint64_t tag, struct vip_msg *reply);
 /* Tell the control process something unasked; lost when nobody is connected. Type, version and seq are filled in. */
 void protocol_event(struct protocol *p, struct vip_msg *event);
 
+/* The same for a VIP_STATE. False if it could not be sent. */
+bool protocol_state(struct protocol *p, struct vip_msg *state);
+
 /* Is this a request, and does vip.allow list everything it names? ERR_PROTOCOL, ERR_INVAL, ERR_REFUSED (names the address or
  * port and the file). */
 int protocol_check(const struct vip_msg *m, const struct allow *a, struct vip_set *ret_what, struct err *e) MUST_USE;

@@ -23,13 +23,22 @@ enum vip_msg_type {
 	   `peer-net` lines. The list replaces the one before; addr_count 0 leaves the `peer` lines. Those that fit are in force
 	   even when the reply is ERR_REFUSED, whose text names the first one that vip.allow does not cover. Idempotent and
 	   cheap. vipd keeps nothing of it: send it at every connect (before any lease) and whenever the roster changes. */
-	VIP_PEERS
+	VIP_PEERS,
+	/* Subscribe this connection to VIP_STATE. One is sent for every address of vip.allow before the reply. */
+	VIP_WATCH,
+	/* Sent unasked when something changes. addrs[0]: the address; text: its interface; flags: the link's, and VIP_F_HELD if
+	   the address is configured; ports: those of its lease. */
+	VIP_STATE
 };
 
 enum vip_msg_flags {
 	VIP_F_HELD = 1,         /* the owner's lease is in force here */
 	VIP_F_FENCE_ACTIVE = 2, /* the nft rules are loaded: the port and the VIP close at the deadline whatever we do */
-	VIP_F_CONFLICT = 4      /* somebody else answers for the address; mac says who */
+	VIP_F_CONFLICT = 4,     /* somebody else answers for the address; mac says who */
+	VIP_F_FAILED = 8,       /* VIP_STATE: leased but not configured; VIP_EVENT: text is an error */
+	VIP_F_LINK_EXISTS = 16,
+	VIP_F_LINK_UP = 32,
+	VIP_F_CARRIER = 64
 };
 
 /* IPv4 as ::ffff:a.b.c.d. */

@@ -6,8 +6,8 @@
 #define VIPD_RESTART_MS   3000 /* the supervisor restarts mha-vipd sooner than a switchover would help */
 #define UNREACHABLE_MS    2000 /* the nodes' probe results arrive up to a round apart */
 #define HOLD_DOWN_MS      15000
-#define HOLD_DOWN_DOUBLES 4
-#define HOLD_DOWN_RESET   600000 /* ms without a move */
+#define HOLD_DOWN_STEPS    5      /* each doubles it */
+#define HOLD_DOWN_RESET_MS 600000 /* without a move */
 
 static int address_count(const struct ctl *c, const struct group *g)
 {
@@ -250,6 +250,15 @@ void vip_watch(struct ctl *c, struct group *g)
 		*since_ms = c->now_ms;
 }
 
+/* Some node runs mha-vipd for the address. */
+static bool is_supported(const struct ctl *c, const char *address)
+{
+	for (int node = 0; node < c->node_count; node++)
+		if (reports_of(c, node) != NULL && fault_of(c, node, address) == VIP_FAULT_NONE)
+			return true;
+	return false;
+}
+
 /* Half a lease outlasts a short link flap, and lets the other nodes report a fault that they share. */
 bool vip_is_out(const struct ctl *c, const struct group *g)
 {
@@ -264,7 +273,7 @@ bool vip_is_out(const struct ctl *c, const struct group *g)
 		wait_ms = UNREACHABLE_MS;
 	else if (fault == VIP_FAULT_VIPD_DOWN)
 		wait_ms = VIPD_RESTART_MS;
-	return fault != VIP_FAULT_VIPD_OFF && c->now_ms - since_ms >= wait_ms;
+	return c->now_ms - since_ms >= wait_ms && (fault != VIP_FAULT_VIPD_OFF || is_supported(c, address));
 }
 
 void vip_explain_outage(const struct ctl *c, const struct group *g, char *buf, size_t size)
@@ -282,7 +291,9 @@ static int recent_moves(const struct ctl *c, const struct group_record *rec)
 {
 	int64_t age_ms = c->now_ms + c->wall_ahead_ms - rec->vip_moved_ms;
 
-	return age_ms >= 0 && age_ms < HOLD_DOWN_RESET ? rec->vip_moves : 0;
+	if (age_ms < 0 || age_ms >= HOLD_DOWN_RESET_MS || rec->vip_moves < 0)
+		return 0;
+	return rec->vip_moves < HOLD_DOWN_STEPS ? rec->vip_moves : HOLD_DOWN_STEPS;
 }
 
 /* By the wall clock. The leader keeps no record of earlier moves, so its hold-down counts from its election. A move for a local
@@ -298,9 +309,7 @@ static int64_t hold_down_end_ms(const struct ctl *c, const struct group *g)
 
 void vip_note_move(const struct ctl *c, struct group_record *next)
 {
-	int moves = recent_moves(c, next);
-
-	next->vip_moves = moves > HOLD_DOWN_DOUBLES ? moves : moves + 1;
+	next->vip_moves = recent_moves(c, next) + 1;
 	next->vip_moved_ms = c->now_ms + c->wall_ahead_ms;
 }
 

@@ -22,7 +22,7 @@ char *vip_report_describe(const struct vip_reports *reports, const struct vip_re
 	        [VIP_FAULT_NOT_CONFIGURED] = "mha-vipd could not configure it",
 	        [VIP_FAULT_NOT_ALLOWED] = "the address is not listed in vip.allow",
 	        [VIP_FAULT_VIPD_DOWN] = "mha-vipd is not running",
-	        [VIP_FAULT_VIPD_OFF] = "VIP support is off (it requires CAP_NET_ADMIN and CAP_NET_RAW)",
+	        [VIP_FAULT_VIPD_OFF] = "VIP support is off (it needs vips in node.yaml, CAP_NET_ADMIN and CAP_NET_RAW)",
 	};
 
 	if (report != NULL && fault != VIP_FAULT_NONE && fault <= VIP_FAULT_NO_INTERFACE)

@@ -30,6 +30,8 @@ void child_exits_tick(struct control *c)
 	while (restart_next_exit(&m)) {
 		if (strcmp(m.name, "stored") == 0)
 			str_copy(c->store_states.failure, sizeof c->store_states.failure, m.cause);
+		if (strcmp(m.name, "vipd") == 0)
+			vip_monitor_exited(c->vip_monitor, m.cause);
 		if ((m.failures & (m.failures - 1)) == 0) /* the 1st, 2nd, 4th, ...: a crash loop does not flood the events */
 			report(c, &m);
 	}

@@ -232,6 +232,33 @@ static json_t *sightings_json(const struct config *c, const struct heartbeat *hb
 	return list;
 }
 
+static json_t *vips_json(const struct config *c, const struct vip_reports *vips)
+{
+	json_t *all = json_object(), *list = json_array();
+
+	for (size_t i = 0; i < vips->count; i++) {
+		const struct vip_report *r = &vips->list[i];
+		json_t *o = json_object();
+
+		put_str(o, "address", r->address);
+		put_str(o, "interface", r->interface);
+		put_str(o, "link_address", r->link_address);
+		put_u64(o, "fault", r->fault);
+		put_bool(o, "recovering", r->is_recovering);
+		put_bool(o, "held", r->is_held);
+		put_u64(o, "port", r->port);
+		put_str(o, "probed", node_name(c, r->probed));
+		put_u64(o, "reach", r->reach);
+		put_bool(o, "was_open", r->was_open);
+		put_set(o, "links", c, r->links);
+		json_array_append_new(list, o);
+	}
+	put_u64(all, "vipd", vips->vipd);
+	put_str(all, "error", vips->error);
+	put(all, "list", list);
+	return all;
+}
+
 char *codec_heartbeat(const struct config *c, const struct heartbeat *hb, const struct hb_extra *x)
 {
 	json_t *o = json_object(), *asks = json_array(), *reports = json_array();
@@ -270,6 +297,8 @@ char *codec_heartbeat(const struct config *c, const struct heartbeat *hb, const 
 		put_bool(o, "note_bad", x->is_note_bad);
 		put_str(o, "note_text", x->note_text);
 	}
+	if (x->vips != NULL)
+		put(o, "vips", vips_json(c, x->vips));
 	if (x->subscriber_count > 0)
 		put(o, "subscribers", subscribers_json(x));
 	return dump(o);

@@ -35,6 +35,7 @@ struct hb_extra {
 	size_t subscriber_count;
 	const struct subscriber *subscribers; /* borrowed; when decoded they stand in the heartbeat */
 	struct store_state store;
+	const struct vip_reports *vips; /* like the subscribers; NULL: none */
 };
 
 struct frame {

@@ -269,6 +269,41 @@ static void read_sightings(struct cursor *k, const json_t *list, struct heartbea
 	}
 }
 
+static void read_vip(struct cursor *k, const json_t *o, struct vip_report *r)
+{
+	char links[MAX_NODES * NAME_SIZE];
+
+	get_str(k, o, "address", r->address, sizeof r->address);
+	check_chars(k, "address", r->address, DIGITS ".");
+	get_words(k, o, "interface", r->interface, sizeof r->interface);
+	get_str(k, o, "link_address", r->link_address, sizeof r->link_address);
+	check_chars(k, "link_address", r->link_address, DIGITS ".");
+	r->fault = (enum vip_fault)get_enum(k, o, "fault", VIP_FAULT_VIPD_OFF + 1);
+	r->is_recovering = get_bool(k, o, "recovering");
+	r->is_held = get_bool(k, o, "held");
+	r->port = (uint16_t)get_enum(k, o, "port", UINT16_MAX + 1);
+	r->probed = get_node(k, o, "probed");
+	r->reach = (enum vip_reach)get_enum(k, o, "reach", VIP_REACH_NO_ARP + 1);
+	r->was_open = get_bool(k, o, "was_open");
+	get_str(k, o, "links", links, sizeof links);
+	if (!codec_set_parse(k->c, links, &r->links)) /* a node may just have joined */
+		r->links = 0;
+}
+
+static void read_vips(struct cursor *k, const json_t *o, struct heartbeat *hb)
+{
+	const json_t *list = json_object_get(o, "list");
+
+	if (!json_is_object(o))
+		return;
+	hb->vips = mem_alloc(sizeof *hb->vips);
+	hb->vips->vipd = (enum vipd_state)get_enum(k, o, "vipd", VIPD_OFF + 1);
+	get_words(k, o, "error", hb->vips->error, sizeof hb->vips->error);
+	hb->vips->count = count_of(list, MAX_VIP_REPORTS);
+	for (size_t i = 0; i < hb->vips->count; i++)
+		read_vip(k, json_array_get(list, i), &hb->vips->list[i]);
+}
+
 static void read_heartbeat(struct cursor *k, const json_t *o, struct frame *f)
 {
 	struct heartbeat *hb = &f->heartbeat;
@@ -284,6 +319,7 @@ static void read_heartbeat(struct cursor *k, const json_t *o, struct frame *f)
 	hb->is_stopping = get_bool(k, o, "stopping");
 	hb->generation = get_u64(k, o, "generation");
 	read_lists(k, o, hb);
+	read_vips(k, json_object_get(o, "vips"), hb);
 	get_str(k, o, "uuid", f->extra.cluster_uuid, sizeof f->extra.cluster_uuid);
 	get_str(k, o, "raft_id", f->extra.raft_id, sizeof f->extra.raft_id);
 	check_chars(k, "raft_id", f->extra.raft_id, DIGITS);
@@ -440,7 +476,11 @@ void codec_copy(const struct heartbeat *hb, const struct hb_extra *x, struct fra
 	}
 	to->subscriber_count = x->subscriber_count;
 	to->subscribers = copy(x->subscribers, x->subscriber_count, sizeof *x->subscribers);
+	to->vips = x->vips != NULL ? copy(x->vips, 1, sizeof *x->vips) : NULL;
+	if (to->vips != NULL)
+		make_utf8(to->vips->error, sizeof to->vips->error);
 	ret->extra = *x;
+	ret->extra.vips = NULL;
 	ret->extra.subscriber_count = 0;
 	ret->extra.subscribers = NULL;
 	make_utf8(ret->extra.note_text, sizeof ret->extra.note_text);
@@ -451,6 +491,7 @@ void heartbeat_done(struct heartbeat *hb)
 	free(hb->asks);
 	free(hb->reports);
 	free(hb->subscribers);
+	free(hb->vips);
 	memset(hb, 0, sizeof *hb);
 }
 

@@ -20,6 +20,7 @@
 #include "core/run/store_state.h"
 #include "core/run/store_watch.h"
 #include "core/run/stored_marks.h"
+#include "core/run/vip_monitor.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -214,6 +215,7 @@ struct control {
 	char leader_vips[MAX_LEADER_VIPS][48];
 	struct release release;
 	struct store_process store_process;
+	struct vip_monitor *vip_monitor;
 	uint32_t vip_seq; /* of leader VIP requests: the high half of the number space */
 
 	struct waiting_request waiting[MAX_WAITING_REQUESTS];

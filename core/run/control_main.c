@@ -284,6 +284,7 @@ static void work_time(struct control *c)
 	upgrade_tick(c);
 	disk_tick(c);
 	address_tick(c);
+	vip_monitor_tick(c->vip_monitor);
 	backups_tick(c->backups);
 	standing_tick(c);
 	stored_marks_tick(c);
@@ -409,6 +410,7 @@ static int start(struct control *c, struct err *e)
 	c->forwards = forwards_new();
 	api_start(c);
 	c->fencing = fencing_new(c);
+	c->vip_monitor = vip_monitor_new(c);
 	rc = link_start(c->loop, c->config, &lh, &c->hub, e);
 	if (rc != ERR_OK)
 		return rc;
@@ -441,6 +443,7 @@ static void finish(struct control *c)
 	forwards_free(c->forwards);
 	api_finish(c);
 	fencing_free(c->fencing);
+	vip_monitor_free(c->vip_monitor);
 	release_finish(c);
 	for (i = 0; i < c->config->nodes_count; i++)
 		heartbeat_done(&c->last[i].heartbeat);

@@ -127,6 +127,9 @@ static void write_group(struct control *c, struct buf *b, const struct commit *k
 	buf_printf(b,
 	           "INSERT OR REPLACE INTO policy (name, value) VALUES ('group:%s:promotion', '%" PRIu64 " %" PRId64 " %d');",
 	           r->name, r->boot, r->skipped_ms, r->is_skipping);
+	if (r->vip_moves > 0)
+		buf_printf(b, "INSERT OR REPLACE INTO policy (name, value) VALUES ('group:%s:vip_moves', '%" PRId64 " %d');",
+		           r->name, r->vip_moved_ms, r->vip_moves);
 	stored_marks_write(b, c->config, r->name, r->marks);
 	if (k->is_op_end)
 		buf_printf(b,

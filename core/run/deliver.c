@@ -16,6 +16,8 @@ static void keep_last(struct last_heartbeat *l, const struct frame *f, int64_t n
 	}
 	heartbeat_done(&l->heartbeat);
 	l->heartbeat = f->heartbeat;
+	l->heartbeat.is_store_voting = f->extra.store.is_voting;
+	l->heartbeat.is_store_diverged = strcmp(f->extra.store.name, "diverged") == 0;
 	l->extra = f->extra;
 	l->at_ms = now;
 	l->is_heard = true;

@@ -55,6 +55,7 @@ static void fill_extra(struct control *c, struct hb_extra *x)
 	x->subscriber_count = c->subscribers.count;
 	x->subscribers = c->subscribers.list;
 	x->store = c->store_states.own;
+	x->vips = vip_monitor_reports(c->vip_monitor);
 	notes_fill(c, x);
 }
 
@@ -261,7 +262,7 @@ static void controller_effect(struct control *c, const struct action *a)
 		decisions_warn(c, a->group, a->text);
 		break;
 	case ACTION_TRANSFER:
-		leadership_transfer(c, a->node, "the primary runs on that node");
+		leadership_transfer(c, a->node, a->text);
 		break;
 	}
 }

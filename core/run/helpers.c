@@ -61,6 +61,7 @@ static void vipd_up(void *arg, pid_t pid)
 
 	(void)pid;
 	nodes_tell_vipd(c); /* before the first lease: replicas must reach a primary whose port opens */
+	vip_monitor_connected(c->vip_monitor);
 	effects_agent(c, &e);
 	memset(&m, 0, sizeof m);
 	m.version = VIP_MSG_VERSION;
@@ -85,7 +86,7 @@ static void vipd_message(void *arg, const void *msg)
 	const struct vip_msg *m = msg;
 	struct agent_event e = {.type = AGENT_VIP_REPLY, .now_ms = clock_now_ms()};
 
-	if (m->version != VIP_MSG_VERSION)
+	if (m->version != VIP_MSG_VERSION || vip_monitor_take(c->vip_monitor, m))
 		return;
 	if (m->type == VIP_EVENT) {
 		log_warn("vip", "%s: %s", m->owner, m->text);

@@ -243,10 +243,20 @@ static void read_promotion(const json_t *all, struct group_record *r)
 	r->is_skipping = strtol(at, NULL, 10) != 0;
 }
 
+/* "MS COUNT"; `group unblock` ends the hold-down. */
+static void read_vip_moves(const json_t *all, int64_t unblocked_ms, struct group_record *r)
+{
+	char *at;
+
+	r->vip_moved_ms = strtoll(group_policy(all, r, "vip_moves"), &at, 10);
+	r->vip_moves = r->vip_moved_ms > unblocked_ms ? (int)strtol(at, NULL, 10) : 0;
+}
+
 static void read_limits(const json_t *all, const json_t *o, struct group_record *r)
 {
 	int64_t since_ms = strtoll(group_policy(all, r, "unblocked_at"), NULL, 10);
 
+	read_vip_moves(all, since_ms, r);
 	read_limit(RESTART_LIMIT, NULL, 0, &r->restarts);
 	read_limit(group_policy(all, r, "restart_limit"), json_object_get(o, "restarts"), since_ms, &r->restarts);
 	read_limit(group_policy(all, r, "failover_limit"), json_object_get(o, "failovers"), since_ms, &r->failovers);
@@ -293,6 +303,8 @@ int persist_view(struct control *c, const json_t *all, struct ctl *ctl, struct e
 
 	read_nodes(c, all, ctl);
 	read_leader_vips(c, all);
+	for (int k = 0; k < c->leader_vip_count; k++)
+		ctl_add_leader_vip(ctl, c->leader_vips[k]);
 	json_array_foreach(list, i, o)
 	{
 		struct group_record r;

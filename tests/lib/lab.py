@@ -97,11 +97,11 @@ class Lab:
     keep_logs = False  # set once a test has failed
 
     def __init__(self, directory=None, nodes=3, arbiter=False, engine="postgresql", profile="relaxed", durability="sync", tls=True, replication_tls="off",
-                 programs=None):
-        """programs: the directory of mhad and the other programs, instead of MHA_BIN."""
+                 programs=None, client_net=False):
+        """programs: the directory of mhad and the other programs, instead of MHA_BIN. client_net: the VIP is on a network of its own."""
         self.dir = directory or tempfile.mkdtemp(prefix="mha-lab-", dir=os.environ.get("MHA_LAB_ROOT", "/tmp"))
         self.nodes, self.arbiter, self.engine, self.profile, self.durability, self.tls = nodes, arbiter, engine, profile, durability, tls
-        self.replication_tls, self.programs = replication_tls, programs
+        self.replication_tls, self.programs, self.client_net = replication_tls, programs, client_net
         self.lease_s = LEASE_S[profile]
         self.env = {}
         self.away = set()  # hosts that were crashed or cut off: whoever asks them waits
@@ -154,6 +154,7 @@ class Lab:
         start = time.monotonic()
         options = ["--nodes", str(self.nodes), "--engine", self.engine, "--profile", self.profile, "--durability", self.durability,
                    "--tls", "on" if self.tls else "off", "--replication-tls", self.replication_tls]
+        options += ["--client-net"] if self.client_net else []
         os.chmod(self.dir, 0o755)
         self.run("up", *options, *(["--arbiter"] if self.arbiter else []), timeout=400,
                  env=dict(os.environ, MHA_BIN=self.programs) if self.programs else None)
@@ -227,6 +228,10 @@ class Lab:
 
     def heal(self, host):
         self.run("heal", host)
+
+    def cable(self, host, action):
+        """The host's link to the client network. action: "pull" (no carrier), "cut" (carrier, but no packets) or "plug"."""
+        self.run("cable", host, action)
 
     def set_clock(self, host, seconds):
         """The host's wall clock; from its next start on, when it is the first time."""

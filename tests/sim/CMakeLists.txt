@@ -19,7 +19,7 @@ endfunction()
 # The cluster's simulator. Core is compiled again here, so that it is optimised and can be broken.
 file(GLOB SIM_CORE CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/core/control/*.c ${CMAKE_SOURCE_DIR}/core/agent/*.c)
 list(FILTER SIM_CORE EXCLUDE REGEX "document\\.c$")
-set(SIM_SOURCES world.c engine.c net.c raft.c node.c host.c guard.c verbs.c server.c vip.c faults.c members.c upkeep.c operator.c restore.c clone.c programs.c watchdog.c check.c fired.c ${SIM_CORE})
+set(SIM_SOURCES world.c engine.c net.c raft.c node.c host.c guard.c verbs.c server.c vip.c client_net.c faults.c members.c upkeep.c operator.c restore.c clone.c programs.c watchdog.c check.c fired.c ${SIM_CORE})
 add_library(sim_objects STATIC ${SIM_SOURCES})
 target_link_libraries(sim_objects PUBLIC base)
 target_compile_options(sim_objects PUBLIC ${SIM_OPTION})

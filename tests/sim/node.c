@@ -3,6 +3,7 @@
 #include "tests/sim/world.h"
 
 #include "core/base/str.h"
+#include "tests/sim/client_net.h"
 
 #include <string.h>
 
@@ -31,6 +32,8 @@ static void send_heartbeat(struct world *w, int node, int64_t stall_us)
 	memcpy(m->u.beat.reports, hb->reports, hb->report_count * sizeof hb->reports[0]);
 	m->u.beat.hb.asks = m->u.beat.asks;
 	m->u.beat.hb.reports = m->u.beat.reports;
+	m->u.beat.hb.vips = client_net_report(w, node, &m->u.beat.vips);
+	m->u.beat.hb.is_store_voting = true;
 	m->u.beat.hb.subscribers = m->u.beat.subscribers;
 	m->u.beat.hb.subscriber_count = programs_of(w, node, m->u.beat.subscribers);
 	for (size_t i = 0; i < hb->report_count && (w->broken & BROKEN_UNSAFE) != 0; i++) {

@@ -1,5 +1,7 @@
 #include "tests/sim/world.h"
 
+#include "tests/sim/client_net.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -107,6 +109,7 @@ void world_run(struct world *w, uint64_t seed, int64_t length_us)
 	           w->node_count, w->hosts[2].is_arbiter ? " (one an arbiter)" : "", w->group_count, w->profile->name,
 	           w->has_vipd ? "with port fence" : "no vipd");
 	raft_start(w);
+	client_net_start(w);
 	for (int i = 0; i < w->node_count; i++)
 		host_boot(w, i);
 	start_trouble(w);

@@ -56,6 +56,7 @@ struct msg {
 			struct lease_ask asks[SIM_GROUPS + 1];
 			struct instance_report reports[SIM_GROUPS];
 			struct subscriber subscribers[SIM_PROGRAMS];
+			struct vip_reports vips;
 		} beat;
 		struct lease_reply reply;
 		struct {

@@ -1,0 +1,16 @@
+/* The network between clients and hosts, apart from the one between the nodes, and what the nodes report about it. */
+#ifndef SIM_CLIENT_NET_H
+#define SIM_CLIENT_NET_H
+
+#include "tests/sim/world.h"
+
+/* Call before the hosts boot. */
+void client_net_start(struct world *w);
+
+/* Clients' packets get to the host. */
+bool client_net_reaches(const struct world *w, int node);
+
+/* For the node's next heartbeat: fills and returns *ret, or returns NULL if it reports nothing. */
+struct vip_reports *client_net_report(struct world *w, int node, struct vip_reports *ret);
+
+#endif
