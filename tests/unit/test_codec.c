@@ -39,8 +39,8 @@ static void a_heartbeat_comes_back_as_it_was(void **state)
 	                            .error = "a \"quoted\" text"};
 	const struct subscriber programs[] = {{"app1", 17}, {"app-2", 0}};
 	struct heartbeat hb = {.node = 1, .number = 99, .incarnation = 5, .voters = {4, 7}, .ask_count = 2, .report_count = 1};
-	struct hb_extra x = {"uuid", "123", "10.0.0.2:7401",  "fast", 4,        3,         500, 20,
-	                     6,      true,  "a hook's words", 2,      programs, {"ok", ""}};
+	struct hb_extra x = {"uuid",           "123", "10.0.0.2:7401", "fast",           4,   3, 500, 20, 6, true,
+	                     "a hook's words", 2,     programs,        {"ok", "", true}, NULL};
 	struct err e = ERR_INIT;
 	char *json;
 
@@ -97,6 +97,28 @@ static void a_node_tells_itself_what_its_peers_hear(void **state)
 	assert_string_equal(own.heartbeat.subscribers[0].name, "app1");
 	assert_memory_equal(&own.extra, &frame.extra, sizeof x);
 	frame_done(&own);
+}
+
+static void vip_reports_come_back_as_they_were(void **state)
+{
+	static const struct vip_reports vips = {VIPD_DOWN,
+	                                        "exit status 1",
+	                                        2,
+	                                        {{"10.0.1.100", "eth1", "10.0.1.2", VIP_FAULT_NO_CARRIER, true, true, 5432, 0,
+	                                          VIP_REACH_NO_ARP, true, 4},
+	                                         {.address = "10.0.1.101", .probed = NODE_NONE}}};
+	struct heartbeat hb = {.number = 1};
+	struct err e = ERR_INIT;
+	char *json = codec_heartbeat(&config, &hb, &(struct hb_extra){.vips = &vips});
+
+	(void)state;
+	assert_int_equal(decode(json, &e), ERR_OK);
+	free(json);
+	assert_memory_equal(frame.heartbeat.vips, &vips, sizeof vips);
+	assert_int_equal(decode("{\"t\":\"hb\"}", &e), ERR_OK);
+	assert_null(frame.heartbeat.vips);
+	assert_int_equal(decode("{\"t\":\"hb\",\"vips\":{\"list\":[{\"address\":\"a.example\"}]}}", &e), ERR_PROTOCOL);
+	assert_non_null(strstr(e.text, "address"));
 }
 
 /* What a hook or a server may speak. */
@@ -262,6 +284,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	        cmocka_unit_test(a_heartbeat_comes_back_as_it_was),
 	        cmocka_unit_test(a_node_tells_itself_what_its_peers_hear),
+	        cmocka_unit_test(vip_reports_come_back_as_they_were),
 	        cmocka_unit_test(no_words_for_people_cost_a_heartbeat),
 	        cmocka_unit_test(longer_words_than_there_is_room_for_are_cut),
 	        cmocka_unit_test(an_order_comes_back_as_it_was),
