@@ -1,4 +1,4 @@
-/* The quorum lease: one mechanism for every exclusive role (DESIGN section 4).
+/* The quorum lease: one mechanism for every exclusive role (docs/architecture.md).
  *
  * A VOTER grants one value of a resource at a time, exclusively, for L from the receipt of the request; it never goes back to a
  * lower value, and for its first L after a start it grants nothing (it may have granted to somebody before it forgot). A

@@ -1,4 +1,4 @@
-/* The parent process of a node: starts the children of DESIGN section 2 with the right users and capabilities, restarts the
+/* The parent process of a node: starts the other processes with the right users and capabilities, restarts the
  * dead, stops all in order. It holds privileges, so it reads nothing but the configuration. */
 #ifndef RUN_SUPERVISE_H
 #define RUN_SUPERVISE_H

@@ -44,7 +44,7 @@ void admin_show(struct admin *a, const char *what, admin_cb cb, void *arg);
  * least that new. 0: it has heard of none. */
 void admin_set_revision(struct admin *a, uint64_t revision);
 
-/* --- the controller's lease (DESIGN section 4), as the control session last told it --- */
+/* --- the controller's lease, as the control session last told it --- */
 
 /* deadline_ns is CLOCK_BOOTTIME. A lower generation than the last is ignored: only the newest controller may extend a lease. */
 void admin_set_lease(struct admin *a, uint64_t generation, int64_t deadline_ns);

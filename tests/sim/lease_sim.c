@@ -224,7 +224,7 @@ static bool may_change(const struct world *w, const struct node *n)
 	(void)n;
 	(void)w;
 	return true;
-#elif defined(LEASE_BREAK_SET_PROOF) /* as DESIGN had it first: time alone */
+#elif defined(LEASE_BREAK_SET_PROOF) /* the next change waits for time alone */
 	(void)n;
 	return w->q.now_us - w->set_us > (w->term_ms + 500) * MS;
 #else

@@ -37,8 +37,7 @@ static void written_cb(uv_write_t *req, int status)
 		notify_idle(s);
 }
 
-/* Rows of a running operation that have not been accepted yet (DESIGN section 4) stay behind. Its marks move with what is left.
- */
+/* Rows of a running operation that have not been accepted yet under the lease stay behind. Its marks move with what is left. */
 static void take_out(struct session *s, struct buf *ret)
 {
 	struct op *op = &s->op;

@@ -124,7 +124,7 @@ static void set_identity(struct session *s)
 	struct sqlerr e = SQLERR_INIT;
 	bool is_reported;
 
-	/* The control process: the same user, over the unix socket (store/admin/admin.h, DESIGN section 2). */
+	/* The control process: the same user, over the unix socket (store/admin/admin.h). */
 	s->is_control =
 	        s->is_unix && s->is_own_user && strcmp(settings_get(&s->settings, "application_name"), CONTROL_NAME) == 0;
 	if (settings_set(&s->settings, "session_authorization", s->user, &is_reported, &e) != ERR_OK ||

@@ -1,4 +1,4 @@
-/* Waiting, bounded, for what a piece of work needs: a leader, the controller's lease (DESIGN section 4), or just a moment. */
+/* Waiting, bounded, for what a piece of work needs: a leader, the controller's lease, or just a moment. */
 #ifndef STORE_FRONTEND_GATE_H
 #define STORE_FRONTEND_GATE_H
 
