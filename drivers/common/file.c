@@ -17,11 +17,6 @@
 #define OPEN_DIRS      16
 #define REMOVE_SOME_MS 1000
 
-int file_sync_parent(const char *path, struct err *e)
-{
-	return save_sync_parent(path, e);
-}
-
 int file_write(const char *path, const void *data, size_t len, struct err *e)
 {
 	return save_file(path, data, len, 0600, e);
@@ -76,7 +71,7 @@ int file_remove(const char *path, struct err *e)
 			return ERR_OK;
 		return err_sys(e, errno, "remove \"%s\"", path);
 	}
-	return file_sync_parent(path, e);
+	return save_sync_parent(path, e);
 }
 
 int file_make_dirs(const char *path, unsigned mode, struct err *e)

@@ -34,7 +34,4 @@ int file_remove_tree(const char *path, bool with_itself, struct err *e) MUST_USE
 /* Spend at most a second on removing the directory. ERR_OK may mean that a later call has to continue. */
 int file_remove_some(const char *path, struct err *e) MUST_USE;
 
-/* fsync the directory that holds path. */
-int file_sync_parent(const char *path, struct err *e) MUST_USE;
-
 #endif

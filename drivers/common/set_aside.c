@@ -1,5 +1,6 @@
 #include "drivers/common/set_aside.h"
 
+#include "core/base/save.h"
 #include "core/base/str.h"
 #include "drivers/common/file.h"
 #include "drivers/common/tree.h"
@@ -138,7 +139,7 @@ int set_aside_commit(const struct driver_ctx *ctx, const struct set_aside *s, co
 		snprintf(path + len, sizeof path - len, "-%u", i);
 	if (rename(s->dir, path) != 0)
 		return err_sys(e, errno, "rename \"%s\"", s->dir);
-	rc = file_sync_parent(path, e);
+	rc = save_sync_parent(path, e);
 	if (rc == ERR_OK)
 		driver_note(ctx, ERR_EXISTS, "set aside %" PRIu64 " MB in %s: %s", megabytes(bytes), path, what);
 	return rc;

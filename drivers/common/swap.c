@@ -1,5 +1,6 @@
 #include "drivers/common/swap.h"
 
+#include "core/base/save.h"
 #include "drivers/common/file.h"
 
 #include <dirent.h>
@@ -38,7 +39,7 @@ static int move_entries(const char *from, const char *to, struct err *e)
 			rc = err_sys(e, errno, "move \"%s\" to \"%s\"", old_path, to);
 	}
 	closedir(dir);
-	return rc == ERR_OK && new_path[0] != '\0' ? file_sync_parent(new_path, e) : rc;
+	return rc == ERR_OK && new_path[0] != '\0' ? save_sync_parent(new_path, e) : rc;
 }
 
 static int refuse_stranger(const char *data_dir, struct err *e)

@@ -4,6 +4,7 @@
  * server, and who comes next goes on with it: crash recovery may have taken hours. Only when something was being applied the
  * server has to end, because it may still be at work on that for a client that is gone. The mark is not empty then. */
 #include "core/base/log.h"
+#include "core/base/save.h"
 #include "drivers/common/file.h"
 #include "drivers/mysql/my.h"
 
@@ -43,7 +44,7 @@ int my_begin_start(const struct driver_ctx *ctx, int *ret_fd, struct err *e)
 	if (fd < 0 || flock(fd, LOCK_EX) != 0 || fstat(fd, &st) != 0)
 		rc = err_sys(e, errno, "cannot open \"%s\"", path);
 	else
-		rc = file_sync_parent(path, e);
+		rc = save_sync_parent(path, e);
 	if (rc == ERR_OK && st.st_nlink > 0) {
 		*ret_fd = fd;
 		return ERR_OK;

@@ -2,6 +2,7 @@
  * slot whose file it finds. So each start that has a primary to receive from brings the primary's files along; a server that
  * runs is not disturbed. Whether a promotion may use them is for logical_ready.c to say. */
 #include "core/base/log.h"
+#include "core/base/save.h"
 #include "drivers/common/file.h"
 #include "drivers/postgresql/group_conf.h"
 #include "drivers/postgresql/pg.h"
@@ -30,7 +31,7 @@ bool pg_logical_is_here(const struct driver_ctx *ctx, const char *name)
 /* The server does not start with a folder that lacks its file, and removes those whose names end in .tmp. */
 static int move_dir(const char *from, const char *to, struct err *e)
 {
-	return rename(from, to) != 0 ? err_sys(e, errno, "rename \"%s\"", from) : file_sync_parent(to, e);
+	return rename(from, to) != 0 ? err_sys(e, errno, "rename \"%s\"", from) : save_sync_parent(to, e);
 }
 
 static int put(const struct driver_ctx *ctx, const char *name, const void *data, size_t len, struct err *e)

@@ -1,10 +1,11 @@
 #include "core/base/clock.h"
+#include "core/base/save.h"
 #include "core/base/tool.h"
 #include "drivers/common/file.h"
-#include "drivers/postgresql/group_conf.h"
-#include "drivers/postgresql/pg.h"
 #include "drivers/common/procs.h"
 #include "drivers/common/swap.h"
+#include "drivers/postgresql/group_conf.h"
+#include "drivers/postgresql/pg.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -52,7 +53,7 @@ int pg_mark_standby(const char *data_dir, struct err *e)
 	if (file_remove(path, e) != ERR_OK)
 		return (int)e->code;
 	snprintf(path, sizeof path, "%s/standby.signal", data_dir);
-	return file_exists(path) ? file_sync_parent(path, e) : file_write(path, "", 0, e);
+	return file_exists(path) ? save_sync_parent(path, e) : file_write(path, "", 0, e);
 }
 
 /* The marker in the data directory covers a state directory that was restored without it. */

@@ -3,6 +3,8 @@
 #include "drivers/common/file.h"
 #include "drivers/postgresql/pg.h"
 
+#include "core/base/save.h"
+
 #include <dirent.h>
 #include <errno.h>
 #include <limits.h>
@@ -126,7 +128,7 @@ static int exchange_version(const char *space, const char *version, struct err *
 		return err_sys(e, errno, "move \"%s\" away", now);
 	if (rename(new_path, now) != 0)
 		return err_sys(e, errno, "move \"%s\" into place", new_path);
-	return file_sync_parent(now, e);
+	return save_sync_parent(now, e);
 }
 
 static int exchange_space(const char *space, struct err *e)

@@ -1,5 +1,6 @@
 #include "store/backup/backup_job.h"
 
+#include "core/base/save.h"
 #include "core/base/str.h"
 #include "store/backup/backup_check.h"
 
@@ -66,23 +67,6 @@ static int check_written(const char *path, struct err *e)
 	return rc;
 }
 
-static int sync_parent(const char *path, struct err *e)
-{
-	char dir[PATH_MAX];
-	char *slash;
-	int fd, rc = 0;
-
-	str_copy(dir, sizeof dir, path);
-	slash = strrchr(dir, '/');
-	slash[slash == dir ? 1 : 0] = '\0';
-	fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (fd < 0 || fsync(fd) != 0)
-		rc = err_sys(e, errno, "cannot sync %s", dir);
-	if (fd >= 0)
-		close(fd);
-	return rc;
-}
-
 static int newest_first(const void *a, const void *b)
 {
 	return strcmp(*(char *const *)b, *(char *const *)a);
@@ -131,7 +115,7 @@ static int finish(struct backup_job *j, const char *beside, struct err *e)
 	}
 	if (stat(j->path, &st) == 0)
 		j->bytes = (uint64_t)st.st_size;
-	rc = sync_parent(j->path, e);
+	rc = save_sync_parent(j->path, e);
 	if (rc == 0 && j->is_in_dir)
 		remove_old(j);
 	return rc;

@@ -1,4 +1,5 @@
 #include "core/base/roster.h"
+#include "core/base/save.h"
 #include "core/base/str.h"
 #include "store/dq/net.h"
 #include "store/node/node_disk.h"
@@ -257,18 +258,6 @@ static int remove_dir(const char *path, struct err *e)
 	return 0;
 }
 
-static int sync_dir(const char *path, struct err *e)
-{
-	int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	int rc = 0;
-
-	if (fd < 0 || fsync(fd) != 0)
-		rc = err_sys(e, errno, "cannot sync %s", path);
-	if (fd >= 0)
-		close(fd);
-	return rc;
-}
-
 static void path_beside(const struct node_disk *d, char *buf)
 {
 	snprintf(buf, PATH_MAX, "%s/raft.new", d->dir);
@@ -288,16 +277,17 @@ int node_disk_bootstrap_beside(struct node_disk *d, char *ret_dir, struct err *e
 
 int node_disk_adopt(struct node_disk *d, struct err *e)
 {
-	char beside[PATH_MAX];
+	char beside[PATH_MAX], inside[PATH_MAX + 2];
 	int rc;
 
 	path_beside(d, beside);
-	rc = sync_dir(beside, e);
+	snprintf(inside, sizeof inside, "%s/.", beside);
+	rc = save_sync_parent(inside, e);
 	if (rc == 0)
 		rc = remove_dir(d->data_dir, e); /* it holds a lock file at most: the state was fresh */
 	if (rc == 0 && rename(beside, d->data_dir) != 0)
 		rc = err_sys(e, errno, "cannot rename %s", beside);
 	if (rc == 0)
-		rc = sync_dir(d->dir, e);
+		rc = save_sync_parent(beside, e);
 	return rc;
 }
