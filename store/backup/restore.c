@@ -40,13 +40,16 @@ static const char *const settle[] = {
 
 static int write_event(struct dq_sync *s, const struct backup_info *info, struct err *e)
 {
-	char sql[600], at[32];
+	char text[400], at[32];
+	struct dq_value params[2] = {dq_param_integer(clock_wall_ms())};
 
-	snprintf(sql, sizeof sql,
-	         "INSERT INTO event (at, generation, severity, text) SELECT %" PRId64
-	         ", generation, 'warning', 'restored from a backup of cluster %s (%s) taken on %s at %s' FROM controller",
-	         clock_wall_ms(), info->cluster, info->uuid, info->node, clock_format_wall(info->at_ms, at));
-	return dq_sync_exec(s, sql, NULL, 0, e);
+	snprintf(text, sizeof text, "restored from a backup of cluster %s (%s) taken on %s at %s", info->cluster, info->uuid,
+	         info->node, clock_format_wall(info->at_ms, at));
+	params[1] = dq_param_text(text);
+	return dq_sync_exec(s,
+	                    "INSERT INTO event (at, generation, severity, text) SELECT ?1, generation, 'warning', ?2 FROM "
+	                    "controller",
+	                    params, 2, e);
 }
 
 static int settle_mha(struct dq_sync *s, const struct backup_info *info, struct err *e)

@@ -37,7 +37,7 @@ struct embedded {
 static int take_control(struct embedded *m, int64_t *ret_generation, struct err *e)
 {
 	struct dq_sync *s = dq_sync_new(node_local_address(m->node), "mha");
-	char sql[192];
+	struct dq_value params[2] = {dq_param_text(m->config->node)};
 	int64_t members;
 	int rc = dq_sync_wait_leader(s, node_id(m->node), LEADER_MS, e);
 
@@ -49,10 +49,9 @@ static int take_control(struct embedded *m, int64_t *ret_generation, struct err 
 		rc = err_set(e, ERR_INVAL,
 		             "%s belongs to a cluster of %" PRId64 " nodes: connect to it with mha_connect instead",
 		             m->config->state_dir, members);
-	snprintf(sql, sizeof sql, "UPDATE controller SET generation = generation + 1, node = '%s', since = %" PRId64,
-	         m->config->node, clock_wall_ms());
+	params[1] = dq_param_integer(clock_wall_ms());
 	if (rc == 0)
-		rc = dq_sync_exec(s, sql, NULL, 0, e);
+		rc = dq_sync_exec(s, "UPDATE controller SET generation = generation + 1, node = ?1, since = ?2", params, 2, e);
 	if (rc == 0)
 		rc = dq_sync_number(s, "SELECT generation FROM controller", ret_generation, e);
 	dq_sync_free(s);

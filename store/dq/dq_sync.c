@@ -77,6 +77,16 @@ static void begin(struct dq_sync *s)
 	s->is_done = false;
 }
 
+struct dq_value dq_param_text(const char *text)
+{
+	return (struct dq_value){.type = DQ_TEXT, .u.s = {text, strlen(text)}};
+}
+
+struct dq_value dq_param_integer(int64_t number)
+{
+	return (struct dq_value){.type = DQ_INTEGER, .u.i = number};
+}
+
 int dq_sync_exec(struct dq_sync *s, const char *sql, const struct dq_value *params, size_t count, struct err *e)
 {
 	begin(s);
@@ -86,10 +96,16 @@ int dq_sync_exec(struct dq_sync *s, const char *sql, const struct dq_value *para
 
 int dq_sync_number(struct dq_sync *s, const char *sql, int64_t *ret, struct err *e)
 {
+	return dq_sync_number_for(s, sql, NULL, ret, e);
+}
+
+int dq_sync_number_for(struct dq_sync *s, const char *sql, const char *param, int64_t *ret, struct err *e)
+{
+	struct dq_value value = dq_param_text(param != NULL ? param : "");
 	int rc;
 
 	begin(s);
-	dq_query(s->dq, sql, NULL, 0, answer_cb, s);
+	dq_query(s->dq, sql, &value, param != NULL ? 1 : 0, answer_cb, s);
 	rc = wait_done(s, e);
 	if (rc == 0)
 		*ret = s->number;

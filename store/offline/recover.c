@@ -70,38 +70,35 @@ int recover_compare(const struct recover_entry *own, const struct recover_entry 
  */
 static int settle(struct dq_sync *s, const struct identity *id, struct err *e)
 {
-	char sql[8][400];
-	static const char *const fixed[] = {
-	        "UPDATE controller SET generation = generation + " NUMBER_STEP ", node = '', since = 0",
-	        "UPDATE db_group SET epoch = epoch + " NUMBER_STEP,
-	        "UPDATE number_floor SET number = number + " NUMBER_STEP,
-	        "UPDATE roster_number SET number = number + " NUMBER_STEP,
-	        "DELETE FROM secret_join",
+	static const struct {
+		size_t param_count;
+		const char *sql; /* ?1: this node, ?2: now, ?3: its Raft id */
+	} steps[] = {
+	        {0, "BEGIN IMMEDIATE"},
+	        {0, "UPDATE controller SET generation = generation + " NUMBER_STEP ", node = '', since = 0"},
+	        {0, "UPDATE db_group SET epoch = epoch + " NUMBER_STEP},
+	        {0, "UPDATE number_floor SET number = number + " NUMBER_STEP},
+	        {0, "UPDATE roster_number SET number = number + " NUMBER_STEP},
+	        {0, "DELETE FROM secret_join"},
+	        {2, "INSERT INTO voter_set (number, members, committed_at) SELECT coalesce(max(number), 0) + " NUMBER_STEP
+	            ", ?1, ?2 FROM voter_set"},
+	        {2, "UPDATE roster SET removed_at = ?2 WHERE name <> ?1 AND removed_at = 0"},
+	        {2, "UPDATE certificate SET revoked_at = ?2 WHERE kind <> 'admin' AND name <> ?1 AND revoked_at = 0"},
+	        {1, "DELETE FROM node WHERE name <> ?1"},
+	        {3, "UPDATE node SET raft_id = ?3 WHERE name = ?1"},
+	        {1, "DELETE FROM db_instance WHERE node <> ?1"},
+	        {2, "INSERT INTO event (at, generation, severity, text) SELECT ?2, generation, 'critical',"
+	            " 'recovered on ' || ?1 || ' as a single node after quorum loss' FROM controller"},
+	        {0, "COMMIT"},
 	};
-	int64_t now = clock_wall_ms();
-	int rc = dq_sync_exec(s, "BEGIN IMMEDIATE", NULL, 0, e);
+	struct dq_value params[3] = {dq_param_text(id->name), dq_param_integer(clock_wall_ms())};
+	char raft_id[24];
+	int rc = 0;
 
-	snprintf(sql[0], sizeof sql[0],
-	         "INSERT INTO voter_set (number, members, committed_at) SELECT coalesce(max(number), 0) + " NUMBER_STEP
-	         ", '%s', %" PRId64 " FROM voter_set",
-	         id->name, now);
-	snprintf(sql[1], sizeof sql[1], "UPDATE roster SET removed_at = %" PRId64 " WHERE name <> '%s' AND removed_at = 0", now,
-	         id->name);
-	snprintf(sql[2], sizeof sql[2],
-	         "UPDATE certificate SET revoked_at = %" PRId64 " WHERE kind <> 'admin' AND name <> '%s' AND revoked_at = 0",
-	         now, id->name);
-	snprintf(sql[3], sizeof sql[3], "DELETE FROM node WHERE name <> '%s'", id->name);
-	snprintf(sql[4], sizeof sql[4], "UPDATE node SET raft_id = '%" PRIu64 "' WHERE name = '%s'", id->id, id->name);
-	snprintf(sql[5], sizeof sql[5], "DELETE FROM db_instance WHERE node <> '%s'", id->name);
-	snprintf(sql[6], sizeof sql[6],
-	         "INSERT INTO event (at, generation, severity, text) SELECT %" PRId64
-	         ", generation, 'critical', 'recovered on %s as a single node after quorum loss' FROM controller",
-	         now, id->name);
-	snprintf(sql[7], sizeof sql[7], "COMMIT");
-	for (size_t i = 0; rc == 0 && i < sizeof fixed / sizeof *fixed; i++)
-		rc = dq_sync_exec(s, fixed[i], NULL, 0, e);
-	for (size_t i = 0; rc == 0 && i < sizeof sql / sizeof *sql; i++)
-		rc = dq_sync_exec(s, sql[i], NULL, 0, e);
+	snprintf(raft_id, sizeof raft_id, "%" PRIu64, id->id);
+	params[2] = dq_param_text(raft_id);
+	for (size_t i = 0; rc == 0 && i < sizeof steps / sizeof *steps; i++)
+		rc = dq_sync_exec(s, steps[i].sql, params, steps[i].param_count, e);
 	return rc;
 }
 

@@ -51,17 +51,16 @@ static void read_serial(const struct config *c, char *ret, size_t cap)
 static int check_node(const struct config *c, struct dq_sync *s, struct err *e)
 {
 	const struct config_node *self = config_find_node(c, c->node);
-	char serial[48] = "", sql[160];
+	char serial[48] = "";
 	int64_t removed = 0, revoked = 0;
 	bool is_revoked = false;
 	int rc;
 
 	read_serial(c, serial, sizeof serial);
-	snprintf(sql, sizeof sql, "SELECT count(*) FROM roster WHERE name = '%s' AND removed_at > 0", c->node);
-	rc = dq_sync_number(s, sql, &removed, e);
-	snprintf(sql, sizeof sql, "SELECT count(*) FROM certificate WHERE serial = '%s' AND revoked_at > 0", serial);
+	rc = dq_sync_number_for(s, "SELECT count(*) FROM roster WHERE name = ?1 AND removed_at > 0", c->node, &removed, e);
 	if (rc == 0)
-		rc = dq_sync_number(s, sql, &revoked, e);
+		rc = dq_sync_number_for(s, "SELECT count(*) FROM certificate WHERE serial = ?1 AND revoked_at > 0", serial,
+		                        &revoked, e);
 	if (rc == 0)
 		rc = creds_find_revoked(c, serial, &is_revoked, e);
 	if (rc != 0)

@@ -2,6 +2,7 @@
 
 Run: /usr/bin/python3 -m pytest tests/integration/test_backup.py   (programs from $MHA_BIN, default build/dev/bin)
 """
+import hashlib
 import json
 import os
 import pathlib
@@ -203,6 +204,18 @@ def test_members_and_certificates_of_the_old_cluster_do_not_come_back(base):
     assert sorted(mha(again, "SELECT name, number FROM number_floor")) == [("epoch:main", 1000009), ("voter_set", 1000007)]
     assert mha(again, "SELECT value FROM policy WHERE name = 'kept'") == [("yes",)]
     assert [t for (t,) in mha(again, "SELECT text FROM event ORDER BY id")][0] == "kept"
+
+
+def test_text_in_the_header_of_a_backup_is_not_run_as_sql(base):
+    node = ready(base)
+    path = pathlib.Path(backup(node)["path"])
+    node.stop()
+    whole = path.read_bytes()
+    fields = {**json.loads(whole[8:4064].rstrip(b"\0")), "node": "Bob's host"}
+    header = (whole[:8] + json.dumps(fields).encode()).ljust(4064, b"\0")
+    path.write_bytes(header + hashlib.sha256(header).digest() + whole[4096:])
+    (text,), = mha(restore(base, path), "SELECT text FROM event WHERE text LIKE 'restored from%'")
+    assert " taken on Bob's host at " in text
 
 
 def test_damaged_and_foreign_files_are_told_apart(base):
