@@ -4,7 +4,7 @@ import contextlib
 
 from lab import MYSQL, Timeout, wait_for
 
-CATCH_UP_S = 60
+CATCH_UP_S = 60  # without progress; a host restored from an old snapshot may take longer in all
 
 
 class Ledger:
@@ -39,18 +39,25 @@ class Ledger:
         lines = self.lab.run_again("", "exec", host, *self.command(target, host, sql)).stdout.splitlines()
         return self.acked[target] - {(run, int(row)) for run, row in map(str.split, lines)}
 
+    def missing_after_catch_up(self, target, host, excused):
+        """The rows that `host` lacks once it lacks only `excused`, or has stopped applying rows."""
+        before = None
+        while not (rows := self.read_missing(target, host)) <= excused:
+            applied = self.lab.run_again("", "exec", host, *self.command(target, host, "SELECT count(*) FROM probe")).stdout
+            if applied == before:
+                break
+            before = applied
+            with contextlib.suppress(Timeout):
+                wait_for(f"{host} to catch up", lambda: self.read_missing(target, host) <= excused, CATCH_UP_S, 0.2)
+        return rows
+
     def missing(self):
         """{target: {place: rows}} for the places that lack rows. A place is "the VIP" or a host; hosts get time to catch up."""
         found = {}
         for target in self.acked:
             places = {"the VIP": self.read_missing(target, "client")}
-
-            def has_caught_up(host):
-                places[host] = self.read_missing(target, host)
-                return places[host] <= places["the VIP"]
             for host in self.lab.data_hosts:
-                with contextlib.suppress(Timeout):
-                    wait_for(f"{host} to catch up", lambda: has_caught_up(host), CATCH_UP_S, 0.2)
+                places[host] = self.missing_after_catch_up(target, host, places["the VIP"])
             found[target] = {place: rows for place, rows in places.items() if rows}
         return found
 
