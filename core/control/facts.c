@@ -3,6 +3,7 @@
 #include "core/control/handover.h"
 #include "core/control/rank.h"
 #include "core/control/reboot.h"
+#include "core/control/stall.h"
 #include "core/control/upstream.h"
 #include "core/control/vip.h"
 
@@ -89,6 +90,7 @@ static fact_set primary_facts(const struct ctl *c, const struct group *g)
 	f |= when(r->process == PROC_STOPPED || r->process == PROC_ABSENT, F_DOWN);
 	f |= when((is_up || is_unheard(g, r)) && r->probe_age_ms > STUCK_PROBE_MS, F_STUCK);
 	f |= when(is_up && c->now_ms - v->leased_ms > UNSERVED_MS, F_UNSERVED);
+	f |= when(r->is_lease_expired, F_EXPIRED);
 	f |= when(fence_is_released(c, g), F_FENCED);
 	f |= when(v->is_rolled_back, F_ROLLED_BACK);
 	f |= when(v->is_rolled_back && rank_is_primary_best(c, g), F_PRIMARY_BEST);
@@ -385,6 +387,8 @@ fact_set facts_of(const struct ctl *c, const struct group *g)
 	f |= when(is_missing(c, g), F_MISSING);
 	f |= when(is_collected(c, g), F_COLLECTED);
 	f |= when(is_late(c, g), F_LATE);
+	f |= when((f & F_STUCK) != 0 && stall_is_shared(c, g), F_ALL_STALLED);
+	f |= when(stall_is_resuming(c, g), F_RESUMING);
 	if ((f & F_UP) != 0 && (f & F_FRESH) != 0 && group_is_sync(g)) {
 		f |= when(facts_sync_step(c, g).is_commit, F_SYNC_MOVES);
 		f |= when(g->rec.sync_set == 0 && node_set_count(g->rec.instances) > 1, F_UNPROTECTED);

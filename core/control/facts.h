@@ -62,6 +62,9 @@
 	X(F_MISSED, "primary is the previous one, or not the requested one")                                                   \
 	X(F_STARTABLE, "a forced failover can start a stopped instance")                                                       \
 	X(F_WAITS, "commits wait for a replica")                                                                               \
+	X(F_ALL_STALLED, "the disks of the primary and all candidates are stalled")                                            \
+	X(F_RESUMING, "the hosts were paused together")                                                                        \
+	X(F_EXPIRED, "primary's server was stopped because its lease expired")                                                 \
 	X(F_NOT_DURABLE, "primary's commits are not durable")
 
 enum fact_index {

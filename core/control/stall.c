@@ -37,8 +37,9 @@ bool stall_is_resuming(const struct ctl *c, const struct group *g)
 		return true;
 	if (view_is_fresh(c, g, primary) && !g->inst[primary].r.was_paused)
 		return false;
+	/* If the paused primary's node still leads, no other majority has been running meanwhile. */
 	for (int node = 0; node < c->node_count; node++)
-		if (node != primary && view_is_fresh(c, g, node) && g->inst[node].r.was_paused)
+		if ((node != primary || node == c->self) && view_is_fresh(c, g, node) && g->inst[node].r.was_paused)
 			return true;
 	return false;
 }

@@ -3,6 +3,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/str.h"
+#include "tests/sim/stalls.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -90,6 +91,7 @@ static void probe(struct world *w, int node, int group)
 	if (s->run != 0 && !r->is_accepting)
 		return;
 	if (s->run != 0) {
+		r->is_lease_expired = 0;
 		gu->probed_us = local_us(w, node);
 		gu->received_us = s->received_us;
 	}
@@ -135,6 +137,7 @@ static void fill(struct world *w, int node, int group, struct dbd_report *r)
 	r->verb = (uint8_t)(gu->verb & 0xff);
 	r->probe_age_ms = s->run != 0 ? age_ms(gu->probed_us, now_us) : -1;
 	r->received_age_ms = s->run != 0 ? age_ms(gu->received_us, now_us) : -1;
+	r->disk_age_ms = s->run != 0 ? stalls_disk_age_ms(w, node) : 0;
 	r->epoch = gu->seen_epoch;
 	r->promoted_epoch = gu->promoted_epoch;
 	r->may_write = s->run != 0 && gu->may_write;
@@ -199,6 +202,7 @@ static void fence(struct world *w, int node, int group)
 		return;
 	LOG(w, node, "guard of g%d: the lease has ended -> the primary is stopped at once", group + 1);
 	gu->is_fenced = true;
+	gu->report.is_lease_expired = 1;
 	s->phase = DBD_PROC_STOPPING;
 	if (is_frozen)
 		s->is_writable = false;

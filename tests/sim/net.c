@@ -49,14 +49,15 @@ bool net_is_cut(const struct world *w, int from, int to)
 void net_send(struct world *w, int from, int to, struct msg *m, int64_t stall_us)
 {
 	int64_t delay = rng_range(&w->rng, 100, 1500), at;
+	bool is_noisy = !w->is_calm && w->scenario != SCENARIO_STALLS;
 
 	to = clone_route(w, from, to);
-	if (net_is_cut(w, from, to) || (from != to && !w->is_calm && rng_one_in(&w->rng, 300))) {
+	if (net_is_cut(w, from, to) || (from != to && is_noisy && rng_one_in(&w->rng, 300))) {
 		msg_drop(w, m);
 		return;
 	}
 	/* Nodes that do not hear each other cannot agree on which host is the clone. That limit is documented. */
-	if (!w->is_calm && w->cloned == NODE_NONE && rng_one_in(&w->rng, 100))
+	if (is_noisy && w->cloned == NODE_NONE && rng_one_in(&w->rng, 100))
 		delay = rng_long_tail(&w->rng, 2 * MS, 1500 * MS);
 	at = w->q.now_us + stall_us + (from == to ? 0 : delay);
 	if (at < w->arrival[from][to])

@@ -1,6 +1,7 @@
 /* The store as the control processes meet it: leaders come and go, a deposed one may believe in itself for a while, commits
  * take time, are atomic, and now and then their outcome stays unknown to the one who asked. What is inside dqlite and raft is
  * not simulated. */
+#include "tests/sim/stalls.h"
 #include "tests/sim/world.h"
 
 #include <stdio.h>
@@ -140,6 +141,7 @@ static enum commit_outcome apply(struct world *w, const struct flight *f, uint64
 	} else if (c->record.rule == RULE_PREPARED) {
 		check_prepared(w, f->node, group);
 	}
+	stalls_check_commit(w, c);
 	w->commits++;
 	if (w->trace.is_on)
 		LOG(w, f->node, "commits for %s: rule %d, %s, epoch %llu, step %llu, sync %x -> %s", rec->name, rec->rule,

@@ -1,6 +1,7 @@
 #include "tests/sim/world.h"
 
 #include "tests/sim/client_net.h"
+#include "tests/sim/stalls.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -75,6 +76,8 @@ static enum scenario choose_scenario(uint64_t seed)
 	static const enum scenario scenarios[] = {SCENARIO_RESTORES, SCENARIO_SINGLE_FAULTS, SCENARIO_RESTORES, SCENARIO_CLONES,
 	                                          SCENARIO_RESTORES};
 
+	if (seed >= SIM_SCENARIO_SEED && seed % 49 == 5)
+		return SCENARIO_STALLS;
 	return seed >= SIM_SCENARIO_SEED && seed % 7 == 3 ? scenarios[seed % 5] : SCENARIO_NONE;
 }
 
@@ -89,6 +92,7 @@ static void start_trouble(struct world *w)
 	}
 	restore_start(w);
 	clone_start(w);
+	stalls_start(w);
 }
 
 void world_run(struct world *w, uint64_t seed, int64_t length_us)

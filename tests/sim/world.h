@@ -34,7 +34,7 @@ enum broken {
 
 /* From this seed on every seventh run has one of these scenarios. The last two run without the other faults. */
 #define SIM_SCENARIO_SEED 20000
-enum scenario { SCENARIO_NONE, SCENARIO_RESTORES, SCENARIO_SINGLE_FAULTS, SCENARIO_CLONES };
+enum scenario { SCENARIO_NONE, SCENARIO_RESTORES, SCENARIO_SINGLE_FAULTS, SCENARIO_CLONES, SCENARIO_STALLS };
 
 enum msg_type { MSG_HEARTBEAT, MSG_REPLY, MSG_RELEASE, MSG_ORDER, MSG_DBD, MSG_VIP, MSG_COMMIT };
 
@@ -154,6 +154,7 @@ struct host {
 	struct drift clock;
 	bool is_up, is_arbiter;
 	int64_t frozen_until; /* the whole host; its processes have the same then */
+	int64_t disk_since_us, disk_until_us; /* the last stall of its disk */
 	uint64_t boot;
 	struct proc control;
 	struct agent *agent;
