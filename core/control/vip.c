@@ -59,7 +59,7 @@ static void describe_fault(const struct ctl *c, int node, const char *address, c
 struct probes {
 	node_set open, answered, failed; /* answered: by TCP or ARP */
 	node_set no_arp;
-	node_set lost; /* failed, and was open before */
+	node_set lost; /* failed in a way that a permanent firewall does not explain */
 };
 
 static struct probes collect_probes(const struct ctl *c, const char *address, int holder)
@@ -71,6 +71,8 @@ static struct probes collect_probes(const struct ctl *c, const char *address, in
 
 		if (node == holder || r == NULL || r->probed != holder || r->reach == VIP_REACH_UNKNOWN)
 			continue;
+		if (r->fault != VIP_FAULT_NONE && r->fault <= VIP_FAULT_NO_INTERFACE && r->reach != VIP_REACH_OPEN)
+			continue; /* its own link explains the failure */
 		if (r->reach <= VIP_REACH_FILTERED)
 			p.answered |= node_bit(node);
 		if (r->reach == VIP_REACH_OPEN) {
@@ -79,8 +81,7 @@ static struct probes collect_probes(const struct ctl *c, const char *address, in
 		}
 		p.failed |= node_bit(node);
 		p.no_arp |= r->reach == VIP_REACH_NO_ARP ? node_bit(node) : 0;
-		p.lost |=
-		        r->was_open && r->fault != VIP_FAULT_NO_CARRIER && r->fault != VIP_FAULT_LINK_DOWN ? node_bit(node) : 0;
+		p.lost |= r->was_open || r->reach == VIP_REACH_NO_ARP ? node_bit(node) : 0;
 	}
 	return p;
 }
@@ -160,7 +161,7 @@ void vip_status(const struct ctl *c, const char *address, int holder, struct vip
 }
 
 /* Its ARP requests go unanswered while the VIP answers another node. Switch ports that are isolated from each other look the
- * same from an arbiter behind a router, so either this node or another data node must have got through. */
+ * same if that node is an arbiter behind a router, but then the arbiter reaches this node too. */
 static bool is_cut_off(const struct ctl *c, const char *address, int node)
 {
 	const struct vip_report *r = report_of(c, node, address);
@@ -170,7 +171,8 @@ static bool is_cut_off(const struct ctl *c, const char *address, int node)
 		return false;
 	p = collect_probes(c, address, r->probed);
 	for (int other = 0; other < c->node_count; other++)
-		if ((p.open & node_bit(other)) != 0 && (r->was_open || !c->nodes[other].id.is_arbiter))
+		if ((p.open & node_bit(other)) != 0 && (r->was_open || !c->nodes[other].id.is_arbiter ||
+		                                        (report_of(c, other, address)->missed_links & node_bit(node)) != 0))
 			return true;
 	return false;
 }

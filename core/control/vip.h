@@ -8,7 +8,7 @@
 enum vip_state {
 	VIP_STATE_REACHABLE,  /* configured, and another node reaches the port through it */
 	VIP_STATE_UNVERIFIED, /* no fault is known, but no other node confirms that: a firewall, or no result yet */
-	VIP_STATE_SUSPECT,    /* other nodes reached it before and do not now; the fault may be theirs */
+	VIP_STATE_SUSPECT,    /* no other node reaches it, but the fault may be theirs */
 	VIP_STATE_UNHELD,     /* the holder is offline or has not configured it (yet) */
 	VIP_STATE_FAULTY,     /* the holder cannot serve it */
 	VIP_STATE_CLOSED,     /* nothing listens on the port at this address */

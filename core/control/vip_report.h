@@ -33,7 +33,7 @@ enum vip_fault {
 enum vip_reach {
 	VIP_REACH_UNKNOWN,  /* no holder, or no result yet */
 	VIP_REACH_OPEN,     /* the port answers a TCP SYN */
-	VIP_REACH_REFUSED,  /* a reset or a firewall's reject */
+	VIP_REACH_REFUSED,  /* a reset or a firewall's reject; on the holder: nothing listens */
 	VIP_REACH_FILTERED, /* the address answers ARP but not TCP */
 	VIP_REACH_NO_TCP,   /* TCP is not answered, and this node cannot send ARP for the address */
 	VIP_REACH_NO_ARP    /* neither is answered */
@@ -50,7 +50,8 @@ struct vip_report {
 	int probed;         /* the holder that `reach` is about, which may be this node; NODE_NONE */
 	enum vip_reach reach;
 	bool was_open;  /* `reach` has been VIP_REACH_OPEN for another node since this process started */
-	node_set links; /* while the VIP does not answer: the other nodes whose link_address does */
+	node_set links; /* the other nodes whose link_address answers; probed only while this node or they miss the VIP */
+	node_set missed_links; /* those whose link_address does not */
 };
 
 struct vip_reports {

@@ -251,6 +251,7 @@ static json_t *vips_json(const struct config *c, const struct vip_reports *vips)
 		put_u64(o, "reach", r->reach);
 		put_bool(o, "was_open", r->was_open);
 		put_set(o, "links", c, r->links);
+		put_set(o, "missed_links", c, r->missed_links);
 		json_array_append_new(list, o);
 	}
 	put_u64(all, "vipd", vips->vipd);

@@ -269,10 +269,18 @@ static void read_sightings(struct cursor *k, const json_t *list, struct heartbea
 	}
 }
 
+/* Empty if it names a node that has just joined and is not known here yet. */
+static node_set get_known_set(struct cursor *k, const json_t *o, const char *key)
+{
+	char names[MAX_NODES * NAME_SIZE];
+	node_set s = 0;
+
+	get_str(k, o, key, names, sizeof names);
+	return codec_set_parse(k->c, names, &s) ? s : 0;
+}
+
 static void read_vip(struct cursor *k, const json_t *o, struct vip_report *r)
 {
-	char links[MAX_NODES * NAME_SIZE];
-
 	get_str(k, o, "address", r->address, sizeof r->address);
 	check_chars(k, "address", r->address, DIGITS ".");
 	get_words(k, o, "interface", r->interface, sizeof r->interface);
@@ -285,9 +293,8 @@ static void read_vip(struct cursor *k, const json_t *o, struct vip_report *r)
 	r->probed = get_node(k, o, "probed");
 	r->reach = (enum vip_reach)get_enum(k, o, "reach", VIP_REACH_NO_ARP + 1);
 	r->was_open = get_bool(k, o, "was_open");
-	get_str(k, o, "links", links, sizeof links);
-	if (!codec_set_parse(k->c, links, &r->links)) /* a node may just have joined */
-		r->links = 0;
+	r->links = get_known_set(k, o, "links");
+	r->missed_links = get_known_set(k, o, "missed_links");
 }
 
 static void read_vips(struct cursor *k, const json_t *o, struct heartbeat *hb)

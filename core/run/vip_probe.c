@@ -4,6 +4,10 @@
 #include "core/base/log.h"
 #include "core/run/control.h"
 
+#include <arpa/inet.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
 /* NULL unless the node was heard recently. */
 static const struct vip_report *report_of(const struct control *c, int node, const char *address)
 {
@@ -37,15 +41,46 @@ static enum vip_reach reach_of(enum syn_result result, const struct vip_probe *p
 	return p->arp == ARP_ANSWERED ? VIP_REACH_FILTERED : p->arp == ARP_UNANSWERED ? VIP_REACH_NO_ARP : VIP_REACH_NO_TCP;
 }
 
+/* Tells a port without a listener from a local firewall that rejects the probe. With SO_REUSEADDR only a listening socket
+ * makes bind() fail, and this socket does not keep a server that is starting from binding. */
+static bool is_unbound(const struct vip_report *report)
+{
+	struct sockaddr_in at = {.sin_family = AF_INET, .sin_port = htons(report->port)};
+	const int on = 1;
+	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	bool is_free;
+
+	if (fd < 0)
+		return false;
+	is_free = inet_pton(AF_INET, report->address, &at.sin_addr) == 1 &&
+	          setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 &&
+	          bind(fd, (struct sockaddr *)&at, sizeof at) == 0;
+	close(fd);
+	return is_free;
+}
+
+static void end_link_probes(struct vip_probe *p, struct vip_report *report)
+{
+	report->links = report->missed_links = 0;
+	for (int node = 0; node < MAX_NODES; node++) {
+		enum syn_result result = syn_probe_finish(&p->links[node]);
+
+		if (result == SYN_NO_ANSWER)
+			report->missed_links |= node_bit(node);
+		else if (result != SYN_NOT_SENT)
+			report->links |= node_bit(node);
+	}
+}
+
 /* A single failure is not reported: it may be a lost packet, or the VIP may be moving. */
 static void end_round(const struct control *c, struct vip_probe *p, struct vip_report *report)
 {
 	enum vip_reach reach = reach_of(syn_probe_finish(&p->port), p);
 	bool is_failure = reach > VIP_REACH_OPEN;
 
-	report->links = 0;
-	for (int node = 0; node < MAX_NODES; node++)
-		report->links |= syn_probe_finish(&p->links[node]) >= SYN_OPEN ? node_bit(node) : 0;
+	if (reach == VIP_REACH_REFUSED && report->probed == c->self && !is_unbound(report))
+		reach = VIP_REACH_FILTERED;
+	end_link_probes(p, report);
 	if (is_failure && p->has_failed && report->reach == VIP_REACH_OPEN)
 		log_warn("vip", "%s on %s is no longer reachable from this node", report->address,
 		         c->config->nodes[report->probed].name);
@@ -58,21 +93,26 @@ static void end_round(const struct control *c, struct vip_probe *p, struct vip_r
 	p->has_failed = is_failure;
 }
 
-static void diagnose(struct control *c, struct vip_probe *p, const struct vip_report *report, uint16_t port)
+static void ask_by_arp(struct control *c, struct vip_probe *p, const struct vip_report *report)
 {
 	struct vip_msg m = {.version = VIP_MSG_VERSION, .type = VIP_PROBE, .addr_count = 1};
 
-	if (c->vipd != NULL && report->interface[0] != '\0') {
-		m.seq = p->arp_seq = 0x80000000U | ++c->vip_seq;
-		control_fill_address(&m.addrs[0], report->address);
-		(void)child_sock_send(c->vipd, &m); /* without an answer the result stays unknown */
-	}
-	if (report->reach == VIP_REACH_FILTERED || report->reach == VIP_REACH_REFUSED)
+	if (c->vipd == NULL || report->interface[0] == '\0')
 		return;
+	m.seq = p->arp_seq = 0x80000000U | ++c->vip_seq;
+	control_fill_address(&m.addrs[0], report->address);
+	(void)child_sock_send(c->vipd, &m); /* without an answer the result stays unknown */
+}
+
+static void probe_links(struct control *c, struct vip_probe *p, const struct vip_report *report, uint16_t port)
+{
+	bool is_silent = p->has_failed && report->reach != VIP_REACH_FILTERED && report->reach != VIP_REACH_REFUSED;
+
 	for (int node = 0; node < (int)c->config->nodes_count; node++) {
 		const struct vip_report *other = report_of(c, node, report->address);
 
-		if (node != c->self && node != report->probed && other != NULL && other->link_address[0] != '\0')
+		if (node != c->self && node != report->probed && other != NULL && other->link_address[0] != '\0' &&
+		    (is_silent || other->reach == VIP_REACH_NO_ARP))
 			p->links[node] = syn_probe_start(c->loop, other->link_address, port);
 	}
 }
@@ -92,8 +132,11 @@ void vip_probe_round(struct control *c, struct vip_probe *p, struct vip_report *
 	if (holder == NODE_NONE)
 		return;
 	p->port = syn_probe_start(c->loop, report->address, port);
-	if (p->has_failed && holder != c->self)
-		diagnose(c, p, report, port);
+	if (holder == c->self)
+		return;
+	if (p->has_failed)
+		ask_by_arp(c, p, report);
+	probe_links(c, p, report, port);
 }
 
 bool vip_probe_take_reply(struct vip_probe *p, const struct vip_msg *m)

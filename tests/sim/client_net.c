@@ -11,6 +11,7 @@ enum cable { CABLE_PLUGGED, CABLE_PULLED, CABLE_CUT /* with carrier */ };
 static struct {
 	bool is_simulated;
 	bool is_firewalled; /* nodes do not get TCP answers from each other on this network */
+	int64_t changed_us;
 	struct rng rng;     /* of its own, so that the other faults of a seed stay the same */
 	struct {
 		enum cable cable;
@@ -26,6 +27,11 @@ bool client_net_reaches(const struct world *w, int node)
 	return net.hosts[node].cable == CABLE_PLUGGED;
 }
 
+bool client_net_is_observable(const struct world *w)
+{
+	return net.changed_us == 0 || w->q.now_us - net.changed_us > 4 * SECOND;
+}
+
 static void on_probed(void *world, const struct sim_event *e)
 {
 	net.hosts[e->a].seems_cut = !client_net_reaches(world, e->a);
@@ -39,6 +45,7 @@ static void set_cable(struct world *w, int node, enum cable cable)
 	if (net.hosts[node].cable == CABLE_PULLED)
 		net.hosts[node].plugged_us = w->q.now_us;
 	net.hosts[node].cable = cable;
+	net.changed_us = w->q.now_us;
 	w->dirty = 1;
 	sim_post(&w->q, w->q.now_us + rng_range(&net.rng, SECOND, 3 * SECOND), (struct sim_event){.fn = on_probed, .a = node});
 }
@@ -95,9 +102,15 @@ static void probe(struct world *w, int node, int holder, struct vip_report *r)
 		r->reach = VIP_REACH_NO_TCP;
 	if (r->reach == VIP_REACH_OPEN && node != holder)
 		net.hosts[node].open_run = w->hosts[node].control.run;
-	for (int other = 0; other < w->node_count && !is_connected && !net.is_firewalled; other++)
-		if (other != node && !w->hosts[other].is_arbiter && seems_connected(w, node, other))
+	for (int other = 0; other < w->node_count && node != holder; other++) {
+		if (other == node || other == holder || w->hosts[other].is_arbiter ||
+		    (is_connected && !net.hosts[other].seems_cut))
+			continue;
+		if (seems_connected(w, node, other) && !net.is_firewalled)
 			r->links |= node_bit(other);
+		else
+			r->missed_links |= node_bit(other);
+	}
 }
 
 struct vip_reports *client_net_report(struct world *w, int node, struct vip_reports *ret)

@@ -10,6 +10,9 @@ void client_net_start(struct world *w);
 /* Clients' packets get to the host. */
 bool client_net_reaches(const struct world *w, int node);
 
+/* The nodes' probes have had time to notice the last change. */
+bool client_net_is_observable(const struct world *w);
+
 /* For the node's next heartbeat: fills and returns *ret, or returns NULL if it reports nothing. */
 struct vip_reports *client_net_report(struct world *w, int node, struct vip_reports *ret);
 

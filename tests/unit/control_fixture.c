@@ -20,6 +20,8 @@ static void take_update(struct bench *b)
 	for (i = 0; i < u.action_count; i++) {
 		if (u.actions[i].type == ACTION_ORDER)
 			b->orders[u.actions[i].node] = u.actions[i].order;
+		if (u.actions[i].type == ACTION_TRANSFER)
+			b->transfers[u.actions[i].node]++;
 		b->fences += u.actions[i].type == ACTION_FENCE;
 		if (u.actions[i].type == ACTION_REPLY) {
 			b->reply_code = u.actions[i].code;
@@ -63,6 +65,9 @@ void bench_beat(struct bench *b, int node)
 	hb.boot = b->boots[node];
 	hb.reports = &b->reports[node];
 	hb.report_count = 1;
+	hb.vips = b->vips[node];
+	hb.is_store_diverged = b->is_store_diverged[node];
+	hb.is_store_voting = !hb.is_store_diverged;
 	hb.subscribers = &b->programs[node];
 	hb.subscriber_count = b->programs[node].name[0] != '\0';
 	e.u.heartbeat = &hb;

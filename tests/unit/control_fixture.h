@@ -15,6 +15,9 @@ struct bench {
 	bool is_cut[NODES]; /* sends no heartbeats */
 	bool is_leaving[NODES];
 	bool is_deaf[NODES]; /* takes no orders */
+	struct vip_reports *vips[NODES]; /* NULL: not reported */
+	bool is_store_diverged[NODES];
+	int transfers[NODES]; /* of the leadership to each node */
 	struct update u;
 	uint64_t last_op, last_event;
 	struct subscriber programs[NODES]; /* one on each node; no name: none */

@@ -28,3 +28,4 @@ set(ALERT_SOURCES ${ALERTS}/alerts.c ${ALERTS}/alert_no_leader.c ${ALERTS}/alert
 mha_unit_test(test_alerts SOURCES unit/test_alerts.c ${ALERT_SOURCES} LIBS control run_io)
 mha_unit_test(test_verdict SOURCES unit/test_verdict.c ${ALERT_SOURCES} ${ALERTS}/verdict.c LIBS control run_io)
 target_compile_definitions(test_verdict PRIVATE SCHEMA_DIR="${CMAKE_SOURCE_DIR}/schema/mha")
+mha_unit_test(test_syn_probe SOURCES unit/test_syn_probe.c ${CMAKE_SOURCE_DIR}/core/run/syn_probe.c LIBS base PkgConfig::UV)
