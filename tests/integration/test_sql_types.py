@@ -176,7 +176,7 @@ def test_psycopg_gets_numbers_from_arithmetic(table):
 
 
 def test_values_of_every_storage_class_under_types_that_dqlite_fears(node, c):
-    """dqlite converts by the declared type of a column and ends the process on a value that it does not expect. store/decltype.c keeps
+    """dqlite converts by the declared type of a column and ends the process on a value that it does not expect. store/shim/column.c keeps
     the declared types from it. With SQLite's own answer in the place of that function's NULL, the first SELECT here ends the node:
     "mha-stored: src/query.c:19: value_type: Assertion `type == SQLITE_TEXT || type == SQLITE_NULL' failed", SIGABRT."""
     stored = {"1": 1, "0": 0, "7": 7, "1.5": 1.5, "2460000.25": 2460000.25, "'odd'": "odd", "'2024-01-01'": "2024-01-01", "x'00ff'": "\\x00ff", "NULL": None}
