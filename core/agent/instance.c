@@ -40,6 +40,21 @@ static void forget_repairs(struct instance *in)
 	in->is_cloned = false;
 }
 
+/* It may have been begun by this process' predecessor. */
+static bool is_copying(const struct instance *in)
+{
+	return in->verb == DBD_REWIND || in->verb == DBD_REBUILD ||
+	       (in->verb == 0 && (in->report.verb == DBD_REWIND || in->report.verb == DBD_REBUILD));
+}
+
+/* The source of a rewind or a copy is no longer the primary, or a failover needs the data that is here. */
+static bool ends_copy(const struct instance *in, const struct order *o)
+{
+	if (o->role == ORDER_REPLICA)
+		return in->is_ordered && o->primary != in->order.primary;
+	return o->role == ORDER_DETACH && o->is_bring_up;
+}
+
 void instance_take_order(struct agent *a, const struct order *o, struct agent_update *u)
 {
 	struct instance *in = agent_find_instance(a, o->group);
@@ -48,6 +63,8 @@ void instance_take_order(struct agent *a, const struct order *o, struct agent_up
 		return;
 	if (in->is_ordered && o->primary != in->order.primary)
 		forget_repairs(in);
+	if (is_copying(in) && ends_copy(in, o))
+		in->is_verb_stale = true;
 	if (!in->is_ordered || o->step != in->order.step || o->role != in->order.role) {
 		agent_log(u, in, "received command: %s (epoch %llu, step %llu, generation %llu)", role_text(o->role),
 		          (unsigned long long)o->epoch, (unsigned long long)o->step, (unsigned long long)o->generation);
@@ -59,8 +76,11 @@ void instance_take_order(struct agent *a, const struct order *o, struct agent_up
 		a->is_beat_due = true;
 	}
 	/* The same wish comes with several orders. */
-	if (o->is_reinit && !(in->is_ordered && in->order.is_reinit))
+	if (o->is_reinit && !(in->is_ordered && in->order.is_reinit)) {
 		in->is_reinit = true;
+		in->is_verb_stale = is_copying(in) || in->verb == DBD_FOLLOW;
+		in->retry_ms = 0;
+	}
 	if (o->failsafe != in->failsafe) {
 		struct agent_action *x = agent_add(u, AGENT_SAVE_FAILSAFE);
 
@@ -232,6 +252,7 @@ static struct dbd_msg *send_verb(struct agent *a, struct instance *in, enum dbd_
 	in->verb = type;
 	in->verb_seq = m->seq;
 	in->verb_step = o->step;
+	in->is_verb_stale = false;
 	return m;
 }
 
@@ -264,7 +285,16 @@ static void drive_sync_set(struct agent *a, struct instance *in, struct agent_up
 
 static enum dbd_promote_mode promote_mode(const struct instance *in)
 {
-	return in->order.is_create || in->report.promoted_epoch == in->order.epoch ? DBD_PROMOTE_CONTINUE : DBD_PROMOTE_PLAIN;
+	if (in->order.is_create || in->report.promoted_epoch == in->order.epoch)
+		return DBD_PROMOTE_CONTINUE;
+	return in->order.is_return ? DBD_PROMOTE_RETURN : DBD_PROMOTE_PLAIN;
+}
+
+/* The order for a first primary names no timeline. If its server crashes, it must not begin one that the controller, which
+ * may have moved on, gives to another node. */
+static uint32_t ordered_timeline(const struct instance *in)
+{
+	return in->order.is_create && in->report.promoted_epoch == in->order.epoch ? in->report.timeline : in->order.timeline;
 }
 
 static void promote(struct agent *a, struct instance *in, struct agent_update *u)
@@ -281,7 +311,7 @@ static void promote(struct agent *a, struct instance *in, struct agent_update *u
 	m = send_verb(a, in, DBD_PROMOTE, u);
 	a->is_beat_due = a->is_beat_due || !in->order.is_early; /* replicas may be waiting for this (reboot.h) */
 	m->mode = (uint16_t)promote_mode(in);
-	m->report.timeline = in->order.timeline;
+	m->report.timeline = ordered_timeline(in);
 	agent_format_set(a, in->order.sync_members, m->sync_members, sizeof m->sync_members);
 	m->sync_count = (uint16_t)in->order.sync_count;
 	m->deadline_ns = is_leased ? keeper_deadline_ms(a, in) * CLOCK_NS_PER_MS : 0;
@@ -455,11 +485,12 @@ static void drive_replica(struct agent *a, struct instance *in, struct agent_upd
 	note_one_history(in, upstream);
 	if (is_foreign(in))
 		return;
-	if (in->is_reinit) {
+	/* Without a primary to copy from it runs on the data that it has: a failover may need it. */
+	if (in->is_reinit && may_rejoin(a, in)) {
 		rejoin(a, in, REJOIN_REBUILD, u);
 		return;
 	}
-	if (in->rejoin != REJOIN_FOLLOW || needs_rewind(in)) {
+	if ((in->rejoin != REJOIN_FOLLOW && may_rejoin(a, in)) || needs_rewind(in)) {
 		rejoin(a, in, in->rejoin == REJOIN_REBUILD ? REJOIN_REBUILD : REJOIN_REWIND, u);
 		return;
 	}
@@ -492,6 +523,13 @@ static void drive_hold(struct agent *a, struct instance *in, struct agent_update
 		send_verb(a, in, DBD_FOLLOW, u);
 }
 
+static void interrupt(struct agent *a, struct instance *in, struct agent_update *u)
+{
+	agent_log(u, in, "interrupting the operation in progress for a newer command");
+	send_verb(a, in, DBD_STOP, u)->mode = DBD_STOP_IMMEDIATE;
+	in->is_promotion_cut = false;
+}
+
 void instance_drive(struct agent *a, struct instance *in, struct agent_update *u)
 {
 	bool is_stop = in->is_ordered && in->order.role == ORDER_STOP;
@@ -506,6 +544,11 @@ void instance_drive(struct agent *a, struct instance *in, struct agent_update *u
 	/* A switchover was abandoned: its clean stop may wait for a standby that is gone, and clients wait for this server. */
 	if (in->verb == DBD_STOP && in->is_ordered && in->order.role == ORDER_PRIMARY && in->order.is_bring_up)
 		stop_server(a, in, DBD_STOP_IMMEDIATE, u);
+	/* Another node was chosen while this one's promotion hung. */
+	if (in->is_ordered && (in->order.role == ORDER_REPLICA || in->order.role == ORDER_DETACH) && instance_is_promoting(in))
+		stop_server(a, in, DBD_STOP_IMMEDIATE, u);
+	if (in->is_verb_stale && (is_copying(in) || in->verb == DBD_FOLLOW))
+		interrupt(a, in, u);
 	if (!in->is_ordered || in->verb != 0 || a->now_ms < in->retry_ms)
 		return;
 	switch (in->order.role) {

@@ -380,6 +380,15 @@ static void answer_finished(struct ctl *c, struct group *g, bool is_end, bool is
 }
 
 /* The standbys get a moment to find the new primary before they count as gone. */
+static void await_standbys(const struct ctl *c, struct group *g, node_set among)
+{
+	node_set running = running_replicas(c, g, g->rec.primary) & among;
+
+	for (int node = 0; node < c->node_count; node++)
+		if ((running & node_bit(node)) != 0)
+			g->inst[node].streamed_ms = c->now_ms;
+}
+
 static void begin_epoch(const struct ctl *c, struct group *g)
 {
 	int node;
@@ -387,9 +396,8 @@ static void begin_epoch(const struct ctl *c, struct group *g)
 	for (node = 0; node < c->node_count; node++) {
 		g->inst[node].leased_ms = c->now_ms;
 		g->inst[node].streamed_ms = 0;
-		if ((running_replicas(c, g, g->rec.primary) & node_bit(node)) != 0)
-			g->inst[node].streamed_ms = c->now_ms;
 	}
+	await_standbys(c, g, g->rec.instances);
 	g->sync_told = (struct quorum){0, 0};
 	g->sync_incarnation = 0;
 	g->sync_seen_ms = 0;
@@ -414,6 +422,7 @@ static void forget_op(struct group *g)
 void fsm_committed(struct ctl *c, struct group *g, const struct event *e)
 {
 	struct commit *p = &g->pending;
+	bool is_promoted = g->rec.state == STATE_PROMOTING && g->next.state == STATE_STEADY;
 
 	g->is_committing = false;
 	if (e->u.committed.outcome != COMMIT_DONE) {
@@ -450,6 +459,8 @@ void fsm_committed(struct ctl *c, struct group *g, const struct event *e)
 	}
 	if (g->rec.epoch != p->old_epoch)
 		begin_epoch(c, g);
+	else if (is_promoted)
+		await_standbys(c, g, g->rec.sync_set);
 	g->due |= g->rec.instances;
 	fsm_run(c, g);
 }

@@ -28,7 +28,7 @@ void handover_begin(const struct ctl *c, const struct group *g, bool is_clean, s
 {
 	const struct instance_report *r = &g->inst[next->primary].r;
 	const struct handover *last = &g->rec.handover;
-	bool is_kept = last->origin != 0 && origin_of(g) != g->rec.primary && (last->is_clean || is_unpromoted(c, g));
+	bool is_kept = is_unpromoted(c, g) || (last->is_clean && origin_of(g) != g->rec.primary);
 
 	if (next->primary == g->rec.primary) {
 		next->handover = (struct handover){0};

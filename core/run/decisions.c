@@ -35,10 +35,10 @@ static const char *node_name(const struct control *c, int node)
 	return node == NODE_NONE ? "" : c->config->nodes[node].name;
 }
 
-static void write_operation(struct control *c, struct buf *b, const struct commit *k)
+/* An operation that answers a failure begins with that failure, and so does its first phase. */
+static void write_operation(struct control *c, struct buf *b, const struct commit *k, int64_t now)
 {
 	const struct group_record *r = &k->record;
-	int64_t now = clock_wall_ms();
 
 	if (k->is_op_begin) {
 		buf_puts(b, "INSERT INTO operation (group_name, kind, from_node, to_node, generation, epoch, phase, "
@@ -46,7 +46,7 @@ static void write_operation(struct control *c, struct buf *b, const struct commi
 		persist_quote(b, r->name);
 		buf_printf(b, ", '%s', '%s', '%s', %" PRIu64 ", %" PRIu64 ", '%s', %" PRId64 ", ", op_kind_name(r->op),
 		           node_name(c, r->primary), node_name(c, r->target), c->generation, r->epoch,
-		           group_state_name(r->state), now);
+		           group_state_name(r->state), now - k->detection_ms);
 		persist_quote(b, k->event_text);
 		buf_puts(b, ");");
 		return;
@@ -67,7 +67,7 @@ static void write_operation(struct control *c, struct buf *b, const struct commi
 }
 
 /* The operation goes on with another phase. Before db_group is written, which forgets it at its end. */
-static void write_phase(struct control *c, struct buf *b, const struct commit *k)
+static void write_phase(struct control *c, struct buf *b, const struct commit *k, int64_t now)
 {
 	const struct group_record *r = &k->record;
 
@@ -78,7 +78,7 @@ static void write_phase(struct control *c, struct buf *b, const struct commit *k
 		buf_puts(b, "max(id)");
 	else
 		buf_puts(b, "id");
-	buf_printf(b, ", %" PRIu64 ", '%s', %" PRId64 ", ", r->step, group_state_name(r->state), clock_wall_ms());
+	buf_printf(b, ", %" PRIu64 ", '%s', %" PRId64 ", ", r->step, group_state_name(r->state), now - k->detection_ms);
 	persist_quote(b, k->event_text);
 	buf_puts(b, " FROM operation");
 	if (!k->is_op_begin) {
@@ -99,6 +99,19 @@ static const char *format_sync(const struct control *c, const struct group_recor
 	if (r->sync_need > 1)
 		snprintf(buf + len, size - len, "/%d", r->sync_need);
 	return buf;
+}
+
+static void write_handover(const struct control *c, struct buf *b, const struct group_record *r)
+{
+	const struct handover *h = &r->handover;
+
+	if (h->origin == 0)
+		return;
+	buf_printf(b,
+	           "INSERT OR REPLACE INTO policy (name, value) VALUES ('group:%s:handover', '%" PRIu64 " %" PRIu64 " %" PRIu32
+	           " %" PRIu64 " %d %s');",
+	           r->name, r->epoch, r->step, h->start.timeline, h->start.position, h->is_clean,
+	           node_name(c, __builtin_ctz(h->origin)));
 }
 
 static void write_group(struct control *c, struct buf *b, const struct commit *k)
@@ -221,9 +234,12 @@ static void committed(void *arg, enum store_outcome outcome, const PGresult *res
 
 static void write_decision(struct control *c, struct buf *b, const struct commit *k)
 {
+	int64_t now = clock_wall_ms();
+
 	guard_epoch(b, k);
-	write_operation(c, b, k);
-	write_phase(c, b, k);
+	write_operation(c, b, k, now);
+	write_phase(c, b, k, now);
+	write_handover(c, b, &k->record);
 	write_event(c, b, k);
 	write_group(c, b, k);
 	log_decision(k);

@@ -186,14 +186,19 @@ static void read_limit(const char *value, const json_t *times, int64_t since_ms,
 	json_array_foreach(times, i, at) if (json_integer_value(at) > since_ms) limit_note(l, json_integer_value(at));
 }
 
-/* How many standbys commits wait for: a number, or "majority", so that most of the instances have each commit. */
+/* How many standbys commits wait for: a number, or "majority", so that most of the instances have each commit. New groups
+ * have "auto": two where a failover can then do without any one replica and commits can do so too. Without a value it is one.
+ */
 static void read_sync_count(const json_t *all, struct group_record *r)
 {
 	const char *value = group_policy(all, r, "sync_count");
 	int max = config_sync_max(r->engine), want;
 
 	r->is_majority = strcmp(value, "majority") == 0;
-	want = r->is_majority ? node_set_count(r->instances) / 2 : atoi(value);
+	if (strcmp(value, "auto") == 0)
+		want = node_set_count(r->instances) >= 4 ? 2 : 1;
+	else
+		want = r->is_majority ? node_set_count(r->instances) / 2 : atoi(value);
 	r->sync_count = want < max ? want : max;
 }
 
@@ -250,6 +255,20 @@ static void read_vip_moves(const json_t *all, int64_t unblocked_ms, struct group
 
 	r->vip_moved_ms = strtoll(group_policy(all, r, "vip_moves"), &at, 10);
 	r->vip_moves = r->vip_moved_ms > unblocked_ms ? (int)strtol(at, NULL, 10) : 0;
+}
+
+/* "EPOCH STEP TIMELINE POSITION IS_CLEAN ORIGIN". It holds only for the step that wrote it: the first release ignores it. */
+static void read_handover(const struct control *c, const json_t *all, struct group_record *r)
+{
+	char *at;
+	uint64_t epoch = strtoull(group_policy(all, r, "handover"), &at, 10), step = strtoull(at, &at, 10);
+
+	if (epoch != r->epoch || step != r->step || at[0] == '\0')
+		return;
+	r->handover.start.timeline = (uint32_t)strtoul(at, &at, 10);
+	r->handover.start.position = strtoull(at, &at, 10);
+	r->handover.is_clean = strtol(at, &at, 10) != 0;
+	r->handover.origin = node_bit(codec_node(c->config, at + strspn(at, " ")));
 }
 
 static void read_limits(const json_t *all, const json_t *o, struct group_record *r)
@@ -322,6 +341,7 @@ int persist_view(struct control *c, const json_t *all, struct ctl *ctl, struct e
 		read_prepare(all, &r);
 		read_fork(all, &r);
 		read_promotion(all, &r);
+		read_handover(c, all, &r);
 		stored_marks_read(c->config, group_policy(all, &r, "marks"), r.marks);
 		if (r.state == STATE_COUNT)
 			return err_set(e, ERR_PROTOCOL, "group \"%s\" is in a state unknown to this version: \"%s\"", r.name,

@@ -6,6 +6,7 @@ mha_unit_test(test_control_upkeep SOURCES unit/test_control_upkeep.c unit/contro
 mha_unit_test(test_control_prepare SOURCES unit/test_control_prepare.c unit/control_fixture.c LIBS control)
 mha_unit_test(test_control_replication SOURCES unit/test_control_replication.c unit/control_fixture.c LIBS control)
 mha_unit_test(test_control_marks SOURCES unit/test_control_marks.c unit/control_fixture.c LIBS control)
+mha_unit_test(test_control_handover SOURCES unit/test_control_handover.c unit/control_fixture.c LIBS control)
 mha_unit_test(test_control_vip SOURCES unit/test_control_vip.c unit/control_fixture.c LIBS control)
 mha_unit_test(test_voters SOURCES unit/test_voters.c LIBS control)
 mha_unit_test(test_rolling SOURCES unit/test_rolling.c LIBS control)

@@ -264,9 +264,68 @@ static void a_replica_receives_from_the_one_it_is_told_and_is_repaired_by_the_pr
 	assert_string_equal(b->last_dbd.peer_node, "n2");
 }
 
+/* A former primary whose rewind is running. */
+static void begin_rewind(struct bench *b)
+{
+	struct order o = bench_order(b, ORDER_REPLICA, 2, 9);
+
+	o.is_rejoin = true;
+	b->report.process = DBD_PROC_STOPPED;
+	b->report.epoch = b->report.promoted_epoch = 1;
+	bench_report(b);
+	bench_give(b, &o);
+	assert_int_equal(b->last_dbd.type, DBD_REWIND);
+}
+
+static void a_reinit_interrupts_a_rewind(void **state)
+{
+	struct bench *b = *state;
+	struct order o;
+
+	begin_rewind(b);
+	o = bench_order(b, ORDER_REPLICA, 2, 9);
+	o.is_rejoin = o.is_reinit = true;
+	bench_give(b, &o);
+	assert_int_equal(b->last_dbd.type, DBD_STOP);
+	bench_reply(b, ERR_OK);
+	assert_int_equal(b->last_dbd.type, DBD_REBUILD);
+	bench_give(b, &o);
+	assert_int_equal(b->dbd_verbs[DBD_STOP], 1);
+}
+
+static void only_a_failover_that_needs_the_instance_interrupts_its_rewind(void **state)
+{
+	struct bench *b = *state;
+	struct order o;
+
+	begin_rewind(b);
+	o = bench_order(b, ORDER_DETACH, 2, 10);
+	bench_give(b, &o);
+	assert_int_equal(b->dbd_verbs[DBD_STOP], 0);
+	o.is_bring_up = true;
+	bench_give(b, &o);
+	assert_int_equal(b->last_dbd.type, DBD_STOP);
+	bench_reply(b, ERR_OK);
+	assert_int_equal(b->last_dbd.type, DBD_START);
+}
+
+static void a_hanging_promotion_is_interrupted_when_another_node_was_chosen(void **state)
+{
+	struct bench *b = *state;
+	struct order o;
+
+	bench_ask_to_promote(b);
+	o = bench_order(b, ORDER_REPLICA, 9, 99);
+	bench_give(b, &o);
+	assert_int_equal(b->dbd_verbs[DBD_STOP], 1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+	        AGENT_TEST(a_reinit_interrupts_a_rewind),
+	        AGENT_TEST(only_a_failover_that_needs_the_instance_interrupts_its_rewind),
+	        AGENT_TEST(a_hanging_promotion_is_interrupted_when_another_node_was_chosen),
 	        AGENT_TEST(an_old_primary_comes_back_by_rewind_then_by_clone),
 	        AGENT_TEST(a_clone_that_fails_again_and_again_is_tried_less_often),
 	        AGENT_TEST(a_fresh_copy_that_is_asked_for_is_made_once),
