@@ -109,6 +109,18 @@ void driver_fault(struct dbd_report *r, enum dbd_fault fault, const char *format
 	va_end(ap);
 }
 
+void driver_replication(struct dbd_report *r, enum dbd_replication state, const char *format, ...)
+{
+	va_list ap;
+
+	if (r->replication != DBD_REPLICATION_OK && r->replication <= state)
+		return;
+	r->replication = (uint8_t)state;
+	va_start(ap, format);
+	vsnprintf(r->replication_text, sizeof r->replication_text, format, ap);
+	va_end(ap);
+}
+
 int driver_require_stopped(const struct driver_ctx *ctx, struct err *e)
 {
 	const char *program = ctx->driver->program;

@@ -15,6 +15,8 @@
 #include <sys/types.h>
 
 #define DRIVER_PATH_SIZE 512
+#define DRIVER_COPY_MS   INT32_MAX /* the timeout of a copy's tools: the guard ends them when they make no progress */
+#define DRIVER_STALL_MS  60000     /* the usual limit_ms of rewind and rebuild */
 
 struct doctor;
 struct driver;
@@ -33,6 +35,7 @@ struct driver_ctx {
 	struct peer_list peers; /* who may replicate from this server; kept up to date by the worker */
 	char note[192];         /* what a verb that succeeded wants to say; "" for nothing */
 	bool needs_repair;      /* set by a probe that finds a durability setting which `repair` can restore */
+	uint64_t applied; /* set by a replica's probe: the position that it has applied; 0: unknown, or delayed on purpose */
 	/* Ask the guard to start the server (argv, NULL-terminated); sets server_pid. Returns when it has been exec'ed. */
 	int (*run_server)(struct driver_ctx *ctx, const char *const *argv, struct err *e);
 	void *own; /* the driver's */
@@ -43,7 +46,7 @@ typedef int driver_verb_fn(struct driver_ctx *ctx, const struct dbd_msg *order, 
 
 struct driver_verb {
 	driver_verb_fn *run;
-	int limit_ms; /* the guard kills the worker that needs longer */
+	int limit_ms; /* the guard kills the worker that needs longer; rewind, rebuild: that makes no progress for so long */
 };
 
 struct driver {
@@ -70,6 +73,9 @@ struct driver {
 
 	/* Does the server answer somebody new? At most 5 s, in the same process as upkeep and before it. NULL: always. */
 	int (*knock)(struct driver_ctx *ctx, struct err *e);
+
+	/* Fill in ret's sessions and commits, at most 4 s, in the same process as upkeep. NULL: the engine does not count. */
+	int (*activity)(struct driver_ctx *ctx, struct dbd_report *ret, struct err *e);
 
 	/* For `mha-dbd --doctor` (doctor_note.h), in a process of its own: try the statements and commands that change nothing, a
 	 * doctor_note for each. The server may be one that mha-dbd has never managed. NULL: the probe tells enough. */
@@ -138,6 +144,10 @@ void driver_note(const struct driver_ctx *ctx, int rc, const char *format, ...) 
 
 /* Report a fault unless the report already names a graver one. */
 void driver_fault(struct dbd_report *r, enum dbd_fault fault, const char *format, ...) __attribute__((format(printf, 3, 4)));
+
+/* The same for the state of a replica's replication. */
+void driver_replication(struct dbd_report *r, enum dbd_replication state, const char *format, ...)
+        __attribute__((format(printf, 3, 4)));
 
 /* ERR_REFUSED when the server runs, or one that somebody else has started: its files may not change under it. Waits a moment
  * for one that is ending. */

@@ -36,7 +36,8 @@ enum work_type {
 	WORK_NOTE,   /* any worker, at any time: an event, in rc and order.text; no answer */
 	WORK_REPAIR, /* guard, never during a verb: the driver's repair; answered by WORK_REPAIRED */
 	WORK_REPAIRED,
-	WORK_COPIED /* worker, during a verb: the report's copied_bytes and copy_bytes; no answer */
+	WORK_COPIED,  /* worker, during a verb: the report's copied_bytes and copy_bytes; no answer */
+	WORK_PROGRESS /* worker, during a rewind or rebuild: it has made progress; no answer */
 };
 
 struct work_msg {
@@ -51,6 +52,7 @@ struct work_msg {
 	uint64_t seen_epoch;
 	uint64_t promoted_epoch;
 	uint64_t sync_since;       /* DONE: set by the verb, 0: unchanged */
+	uint64_t applied;          /* DONE, PROBED: as in driver_ctx */
 	struct dbd_msg order;      /* VERB: the order; DONE, PROBED: text and report */
 	char argv[WORK_ARGV_SIZE]; /* each argument ends with NUL */
 };

@@ -7,6 +7,8 @@
 #include "core/base/spawn.h"
 #include "drivers/common/driver.h"
 #include "drivers/common/epoch.h"
+#include "drivers/dbd/applier.h"
+#include "drivers/dbd/failures.h"
 #include "drivers/dbd/lease.h"
 #include "drivers/common/work_msg.h"
 
@@ -52,6 +54,8 @@ struct pending {
 	bool is_waiting_hook;              /* stop only: the server is told when before_stop has ended */
 	bool is_waiting_halt;              /* stop only: the driver's halt is under way */
 	bool was_writable;                 /* promote only: may_write before it */
+	bool is_interrupted;               /* by a stop command, which is no failure */
+	int stall_ms;                      /* rewind, rebuild: how long it may go without progress; else 0 */
 	uint64_t copied_bytes, copy_bytes; /* rebuild only, as in reports */
 };
 
@@ -125,6 +129,16 @@ struct guard {
 	char peers_error[192];  /* why not, as logged last */
 	struct configured config;
 	struct repair repair;
+	struct failures failures;
+	struct applier applier;
+	struct {
+		pid_t pid; /* of the server that was counted; 0: not known */
+		uint32_t sessions;
+		uint64_t commits;
+	} activity;
+	unsigned stalls;   /* rewinds and rebuilds in a row that were ended for lack of progress */
+	uint32_t rebuilds; /* as in reports */
+	char rebuild_error[192];
 	bool is_probe_final;  /* no process of the server has run since the last probe began */
 	int64_t listen_at_ns; /* connections wait until then, or until the first probe is answered; GUARD_NEVER: accepting */
 	struct work_msg run;  /* a start that waits for leftovers to go; run.type 0: none */
@@ -196,6 +210,8 @@ void control_stop_server(struct guard *g, bool is_fast);
 /* The driver's halt has ended, or its worker has. */
 void control_halted(struct guard *g, int rc, const char *text);
 void control_note(struct guard *g, int rc, const char *text);
+/* Record that `what` has failed, for the status and the events. cause "": the source works. */
+void control_failure(struct guard *g, enum failure_source source, const char *what, const char *cause);
 void control_accept(struct guard *g);
 void control_on_readable(struct guard *g);
 void control_report(struct guard *g);

@@ -18,6 +18,7 @@
 #define STOP_IMMEDIATE_LIMIT_MS 10000
 #define STOP_IMMEDIATE_KILL_MS  3000
 #define STOP_PROBE_LIMIT_MS     2000
+#define STALL_MAX_DOUBLINGS     6
 
 static void close_control(struct guard *g, const char *why)
 {
@@ -61,6 +62,16 @@ static int32_t age_ms(int64_t since_ns, int64_t now_ns)
 	return age > INT32_MAX ? INT32_MAX : (int32_t)age;
 }
 
+static void fill_health(const struct guard *g, struct dbd_report *r)
+{
+	str_copy(r->failure, sizeof r->failure, failures_current(&g->failures, clock_now_ms()));
+	r->rebuilds = g->rebuilds;
+	str_copy(r->rebuild_error, sizeof r->rebuild_error, g->rebuild_error);
+	r->has_activity = g->server.pid != 0 && g->activity.pid == g->server.pid;
+	r->sessions = r->has_activity ? g->activity.sessions : 0;
+	r->commits = r->has_activity ? g->activity.commits : 0;
+}
+
 /* What the workers saw, completed by what the guard knows at this instant. */
 static void fill_report(const struct guard *g, struct dbd_report *r)
 {
@@ -69,6 +80,7 @@ static void fill_report(const struct guard *g, struct dbd_report *r)
 	int64_t now_ns = clock_now_ns(), hung_ms = upkeep_hung_ms(g, now_ns, &what);
 
 	*r = g->report;
+	fill_health(g, r);
 	r->process = g->server.phase;
 	r->verb = (uint8_t)g->verb.type;
 	r->verb_seconds = g->verb.type != 0 ? (uint32_t)((now_ns - g->verb.since_ns) / (1000 * MS)) : 0;
@@ -137,6 +149,47 @@ void control_note(struct guard *g, int rc, const char *text)
 	send_msg(g, &m);
 }
 
+void control_failure(struct guard *g, enum failure_source source, const char *what, const char *cause)
+{
+	char text[FAILURE_TEXT_SIZE] = "";
+
+	if (cause[0] != '\0' && snprintf(text, sizeof text, "%s failed: %s", what, cause) < 0)
+		return;
+	failures_set(&g->failures, source, text, clock_now_ms());
+}
+
+/* An event waits until the control process is there to record it. */
+static void announce_failures(struct guard *g)
+{
+	const struct dbd_report *r = &g->report;
+	bool is_replica_serving = r->is_receiving && r->replication == DBD_REPLICATION_OK;
+	int64_t now_ms = clock_now_ms();
+	const char *text;
+
+	failures_set(&g->failures, FAILURE_REPLICATION, r->replication_text, now_ms);
+	failures_tick(&g->failures, r->is_accepting && (r->role == DBD_ROLE_PRIMARY || is_replica_serving), now_ms);
+	while (g->control_fd >= 0 && (text = failures_next_event(&g->failures, now_ms)) != NULL)
+		control_note(g, ERR_IO, text);
+}
+
+/* A rejected configuration is an answer, not a failure. A stop that succeeds does not make up for what failed before. */
+static void record_outcome(struct guard *g, int rc, const char *text)
+{
+	uint16_t type = g->verb.type;
+	const char *cause = rc == ERR_OK ? "" : text;
+
+	if (g->verb.is_interrupted || type == DBD_CONFIG_TRY || (type == DBD_STOP && rc == ERR_OK))
+		return;
+	control_failure(g, FAILURE_VERB, type == DBD_REBUILD ? "reinitialization" : driver_verb_name(type), cause);
+	if (g->verb.stall_ms > 0 && rc == ERR_OK)
+		g->stalls = 0;
+	if (type == DBD_REBUILD) {
+		g->rebuilds++;
+		str_copy(g->rebuild_error, sizeof g->rebuild_error, cause);
+	}
+	announce_failures(g);
+}
+
 void control_verb_done(struct guard *g, int rc, const char *text)
 {
 	const char *name = driver_verb_name(g->verb.type);
@@ -145,6 +198,7 @@ void control_verb_done(struct guard *g, int rc, const char *text)
 	char reason[256];
 
 	snprintf(reason, sizeof reason, "%s%s%.220s", rc != ERR_OK ? name : "", rc != ERR_OK ? ": " : "", text);
+	record_outcome(g, rc, text);
 	memset(&g->verb, 0, sizeof g->verb);
 	str_copy(g->report.last_error, sizeof g->report.last_error, rc != ERR_OK ? reason : "");
 	if (rc == ERR_OK)
@@ -248,6 +302,7 @@ static void on_stop(struct guard *g, const struct dbd_msg *m)
 		reply(g, m->seq, ERR_INVAL, "stop: the mode must be fast or immediate");
 		return;
 	}
+	g->verb.is_interrupted = true;
 	if (g->verb.type == DBD_STOP)
 		control_verb_done(g, ERR_REFUSED, "superseded by a newer stop command");
 	else if (g->verb.type != 0) {
@@ -310,6 +365,9 @@ static void on_verb(struct guard *g, const struct dbd_msg *m)
 	control_report(g);
 	if (m->type == DBD_PROMOTE)
 		limit_ms += (int)hook_config(g->cfg, HOOK_BEFORE_PROMOTE)->limit_s * 1000;
+	/* The source may be healthy and slow to begin, with a long checkpoint for instance, so each attempt waits longer. */
+	if (m->type == DBD_REWIND || m->type == DBD_REBUILD)
+		g->verb.stall_ms = limit_ms <<= g->stalls < STALL_MAX_DOUBLINGS ? g->stalls : STALL_MAX_DOUBLINGS;
 	if (!helper_ask(g, &g->worker, &ask, limit_ms) && g->verb.type != 0)
 		control_verb_done(g, ERR_TIMEOUT, "could not start a worker; see the mha-dbd log");
 }
@@ -396,6 +454,7 @@ void control_tick(struct guard *g, int64_t now_ns)
 		control_report(g);
 		reply(g, seq, ERR_OK, "");
 	}
+	announce_failures(g);
 	if (now_ns >= g->next_report_ns)
 		control_report(g);
 }

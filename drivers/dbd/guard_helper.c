@@ -28,6 +28,7 @@
 #define CONFIG_CALM_MS          1000 /* after a start or a change of role: failover has other things to do first */
 #define REPAIR_LIMIT_MS         20000
 #define REPAIR_AGAIN_MS         1000
+#define PROBE_FAILURES          3 /* a single probe may time out on a busy host */
 #define RESTART_AFTER_MS        50
 #define RESTART_MAX_DOUBLINGS   6
 
@@ -73,6 +74,15 @@ static enum guard_kind kind_of(const struct guard *g, const struct helper *h)
 	return h == &g->prober ? GUARD_PROBER : h == &g->worker ? GUARD_WORKER : GUARD_KEEPER;
 }
 
+static void report_failure(struct guard *g, const struct helper *h, const char *cause)
+{
+	char what[48];
+
+	snprintf(what, sizeof what, "worker \"%s\" of mha-dbd", h->task);
+	if (!g->is_exiting)
+		control_failure(g, FAILURE_WORKER, what, cause);
+}
+
 void helper_start(struct guard *g, struct helper *h)
 {
 	struct err e = ERR_INIT;
@@ -81,7 +91,9 @@ void helper_start(struct guard *g, struct helper *h)
 	h->seq = 0;
 	delay_restart(h);
 	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, fds) != 0) {
-		log_error(g->obj, "could not create a worker socket: %s", strerror(errno));
+		err_sys(&e, errno, "could not create a worker socket");
+		log_error(g->obj, "%s", e.text);
+		report_failure(g, h, e.text);
 		return;
 	}
 	rc = spawn_helper(g, h, fds[1], &e);
@@ -90,6 +102,7 @@ void helper_start(struct guard *g, struct helper *h)
 		rc = guard_watch(g, fds[0], kind_of(g, h), &e);
 	if (rc != ERR_OK) {
 		log_error(g->obj, "could not start worker \"%s\": %s", h->task, e.text);
+		report_failure(g, h, e.text);
 		close(fds[0]);
 		return;
 	}
@@ -126,6 +139,14 @@ void helper_kill(struct guard *g, struct helper *h, const char *why)
 			g->lease.map->may_write = 1;
 		control_verb_done(g, ERR_TIMEOUT, why);
 	}
+}
+
+/* A failed operation or hook reports the cause itself. */
+static void replace_failed(struct guard *g, struct helper *h, const char *why)
+{
+	if (h->seq == 0 || (h != &g->hooker && (h != &g->worker || g->verb.type == 0)))
+		report_failure(g, h, why);
+	helper_kill(g, h, why);
 }
 
 bool helper_ask(struct guard *g, struct helper *h, struct work_msg *m, int limit_ms)
@@ -203,6 +224,8 @@ static void take_facts(struct guard *g, const struct work_msg *m)
 	}
 	g->repair.is_due = g->repair.is_due || (m->needs_repair && g->driver->repair != NULL);
 	track_durability(g, &kept);
+	applier_judge(&g->applier, m->applied, clock_now_ms(), r);
+	failures_set(&g->failures, FAILURE_SERVER, "", clock_now_ms());
 	g->probed_at_ns = clock_now_ns();
 	g->received_age_ms = seen->received_age_ms;
 	g->received_at_ns = g->probed_at_ns;
@@ -300,6 +323,7 @@ static void on_peered(struct guard *g, const struct work_msg *m)
 		log_info(g->obj, "%u nodes may replicate from this server", g->peers.count);
 	else if (strcmp(g->peers_error, m->order.text) != 0)
 		log_warn(g->obj, "could not apply the replication access rules: %s -> retrying", m->order.text);
+	control_failure(g, FAILURE_PEERS, "applying the replication access rules", m->order.text);
 	snprintf(g->peers_error, sizeof g->peers_error, "%.190s", m->order.text);
 }
 
@@ -386,6 +410,7 @@ static void on_repaired(struct guard *g, const struct work_msg *m)
 	g->repair.is_due = m->rc != ERR_OK;
 	if (m->rc != ERR_OK && strncmp(g->repair.error, m->order.text, sizeof g->repair.error - 1) != 0)
 		log_warn(g->obj, "could not restore the durability settings: %s -> retrying", m->order.text);
+	control_failure(g, FAILURE_REPAIR, "restoring the durability settings", m->order.text);
 	str_copy(g->repair.error, sizeof g->repair.error, m->order.text);
 	g->next_probe_ns = 0;
 }
@@ -406,8 +431,23 @@ static void on_halted(struct guard *g, const struct work_msg *m)
 	control_halted(g, m->rc, m->order.text);
 }
 
+static void on_progress(struct guard *g)
+{
+	if (g->verb.stall_ms > 0)
+		g->worker.until_ns = clock_now_ns() + g->verb.stall_ms * MS;
+}
+
+/* A rebuild that is retried would repeat its warnings. */
+static void on_note(struct guard *g, const struct work_msg *m)
+{
+	if (m->rc == ERR_OK || g->verb.type != DBD_REBUILD || failures_is_new(&g->failures, m->order.text))
+		control_note(g, m->rc, m->order.text);
+}
+
 static void on_copied(struct guard *g, const struct dbd_report *r)
 {
+	if (r->copied_bytes != g->verb.copied_bytes)
+		on_progress(g);
 	g->verb.copied_bytes = r->copied_bytes;
 	g->verb.copy_bytes = r->copy_bytes;
 }
@@ -430,9 +470,9 @@ void helper_on_readable(struct guard *g, struct helper *h)
 		if (rc == ERR_TIMEOUT)
 			return;
 		if (rc != ERR_OK)
-			helper_kill(g, h, rc == ERR_UNREACHABLE ? "it exited unexpectedly" : e.text);
+			replace_failed(g, h, rc == ERR_UNREACHABLE ? "it exited unexpectedly" : e.text);
 		else if (!is_sound(&m))
-			helper_kill(g, h, "it sent a malformed message");
+			replace_failed(g, h, "it sent a malformed message");
 		else if (m.type == WORK_PROBED && h == &g->prober)
 			on_probed(g, &m);
 		else if (m.type == WORK_DONE && h == &g->worker)
@@ -450,7 +490,7 @@ void helper_on_readable(struct guard *g, struct helper *h)
 		else if (m.type == WORK_REPAIRED && h == &g->worker)
 			on_repaired(g, &m);
 		else if (m.type == WORK_NOTE)
-			control_note(g, m.rc, m.order.text);
+			on_note(g, &m);
 		else if (m.type == WORK_HOOKED && h == &g->hooker)
 			on_hooked(g, &m);
 		else if (m.type == WORK_HALTED && h == &g->worker)
@@ -459,8 +499,10 @@ void helper_on_readable(struct guard *g, struct helper *h)
 			server_run(g, &m);
 		else if (m.type == WORK_COPIED && h == &g->worker)
 			on_copied(g, &m.order.report);
+		else if (m.type == WORK_PROGRESS && h == &g->worker)
+			on_progress(g);
 		else
-			helper_kill(g, h, "it sent an unexpected message");
+			replace_failed(g, h, "it sent an unexpected message");
 	}
 }
 
@@ -473,7 +515,7 @@ void helper_on_child(struct guard *g, pid_t pid, bool is_stopped)
 		if (pid == all[i]->proc.pid)
 			h = all[i];
 	if (h != NULL && helper_is_up(h))
-		helper_kill(g, h, is_stopped ? "it was stopped by a signal" : "it exited unexpectedly");
+		replace_failed(g, h, is_stopped ? "it was stopped by a signal" : "it exited unexpectedly");
 }
 
 static void send_probe(struct guard *g, int64_t now_ns)
@@ -491,10 +533,39 @@ static void send_probe(struct guard *g, int64_t now_ns)
 	helper_ask(g, &g->prober, &m, PROBE_LIMIT_MS);
 }
 
+/* ERR_UNREACHABLE, because a stall says nothing about the local data: a rewind is retried, not replaced by a rebuild. A server
+ * that the operation has started is in recovery, which has a timeout of its own. */
+static void end_stalled(struct guard *g)
+{
+	char why[96];
+
+	if (g->server.pid != 0) {
+		on_progress(g);
+		return;
+	}
+	snprintf(why, sizeof why, "no progress for %d s: check the source node and the network", g->verb.stall_ms / 1000);
+	g->stalls++;
+	g->worker.seq = 0;
+	helper_kill(g, &g->worker, why);
+	control_verb_done(g, ERR_UNREACHABLE, why);
+}
+
+static void time_out(struct guard *g, struct helper *h)
+{
+	static const char no_probe[] = "it did not answer a probe within 1 s";
+
+	if (h == &g->worker && g->verb.stall_ms > 0)
+		end_stalled(g);
+	else if (h == &g->prober && h->failures + 1 < PROBE_FAILURES)
+		helper_kill(g, h, no_probe);
+	else
+		replace_failed(g, h, h == &g->prober ? no_probe : "it timed out");
+}
+
 static void tick_one(struct guard *g, struct helper *h, int64_t now_ns)
 {
 	if (helper_is_up(h) && h->seq != 0 && now_ns >= h->until_ns)
-		helper_kill(g, h, h == &g->prober ? "it did not answer a probe within 1 s" : "it timed out");
+		time_out(g, h);
 	if (!helper_is_up(h) && now_ns >= h->restart_at_ns && !g->is_exiting)
 		helper_start(g, h);
 }

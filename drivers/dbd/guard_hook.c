@@ -56,6 +56,8 @@ void hook_ended(struct guard *g, int rc, const char *text)
 		log_info(g->obj, "%s", note);
 	else
 		log_warn(g->obj, "%s", note);
+	failures_set(&g->failures, FAILURE_HOOK, rc == ERR_OK ? "" : note, clock_now_ms());
+	g->failures.of[FAILURE_HOOK].is_announced = true; /* a hook is not retried, so each run is an event */
 	control_note(g, rc, note);
 	if (g->hook.kind == HOOK_BEFORE_STOP && g->verb.type == DBD_STOP && g->verb.is_waiting_hook)
 		control_stop_server(g, true);

@@ -277,6 +277,15 @@ void server_stop(struct guard *g, int signal, int64_t immediate_at_ns, int64_t k
 	control_report(g);
 }
 
+static void forget_health(struct guard *g)
+{
+	g->report.replication = DBD_REPLICATION_OK;
+	g->report.replication_text[0] = '\0';
+	g->applier = (struct applier){0};
+	failures_set(&g->failures, FAILURE_REPAIR, "", clock_now_ms());
+	failures_set(&g->failures, FAILURE_UPKEEP, "", clock_now_ms());
+}
+
 /* The main process has ended. Whatever sessions it leaves behind could still commit: they end now, and nothing starts before
  * they have. */
 void server_on_pidfd(struct guard *g)
@@ -302,6 +311,7 @@ void server_on_pidfd(struct guard *g)
 	g->report.is_accepting = g->report.is_receiving = g->report.is_detached = g->report.is_clean = 0;
 	g->report.standby_count = 0;
 	g->report.sync_members[0] = '\0';
+	forget_health(g);
 	if (was_ordered) {
 		log_info(g->obj, "the server has stopped");
 	} else {
@@ -309,6 +319,8 @@ void server_on_pidfd(struct guard *g)
 		         "the server exited unexpectedly (%s): see its server.log",
 		         s->ended[0] != '\0' ? s->ended : "status unknown");
 		log_warn(g->obj, "%s", g->report.last_error);
+		if (g->verb.type == 0) /* an operation may stop the server itself, and else it fails with the cause */
+			failures_set(&g->failures, FAILURE_SERVER, g->report.last_error, clock_now_ms());
 	}
 	g->next_probe_ns = 0;
 	control_report(g);

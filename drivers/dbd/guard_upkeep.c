@@ -71,6 +71,12 @@ void upkeep_on_kept(struct guard *g, const struct work_msg *m)
 		g->config.is_due = g->driver->configure != NULL; /* a slot may be lost, which the status has to say */
 	}
 	str_copy(g->upkeep_error, sizeof g->upkeep_error, m->order.text);
+	/* A server that is starting, and a broken replication, are reported as such. */
+	control_failure(g, FAILURE_UPKEEP, "maintenance",
+	                g->report.is_accepting && g->report.replication == DBD_REPLICATION_OK ? m->order.text : "");
+	g->activity.pid = m->order.report.has_activity ? m->server_pid : 0;
+	g->activity.sessions = m->order.report.sessions;
+	g->activity.commits = m->order.report.commits;
 }
 
 uint8_t upkeep_disk(const struct guard *g, int64_t now_ns)

@@ -8,6 +8,7 @@
 #include "drivers/common/epoch.h"
 #include "drivers/dbd/hook.h"
 #include "drivers/dbd/registry.h"
+#include "drivers/common/progress.h"
 #include "drivers/common/set_aside.h"
 #include "drivers/common/swap.h"
 #include "drivers/common/work_msg.h"
@@ -88,6 +89,18 @@ static int check_promotion(struct worker *w, const struct work_msg *ask, struct 
 	return hook_run(&w->ctx, &call, e);
 }
 
+/* A rewind or rebuild. */
+static int run_copy(struct worker *w, const struct driver_verb *v, const struct dbd_msg *order, struct err *e)
+{
+	int rc = progress_start(e);
+
+	if (rc != ERR_OK)
+		return rc;
+	rc = v->run(&w->ctx, order, e);
+	progress_stop();
+	return rc == ERR_OK ? epoch_forget_promotion(w->epoch_path, e) : rc;
+}
+
 /* The epoch is on disk before anything is done in its name: after a crash in the middle an older order finds it there. */
 static int run_verb(struct worker *w, const struct work_msg *ask, struct work_msg *ret, struct err *e)
 {
@@ -103,10 +116,10 @@ static int run_verb(struct worker *w, const struct work_msg *ask, struct work_ms
 	rc = epoch_raise(w->epoch_path, seen, e);
 	if (rc == ERR_OK)
 		rc = check_promotion(w, ask, e);
+	if (rc == ERR_OK && (order->type == DBD_REWIND || order->type == DBD_REBUILD))
+		return run_copy(w, v, order, e);
 	if (rc == ERR_OK)
 		rc = v->run(&w->ctx, order, e);
-	if (rc == ERR_OK && (order->type == DBD_REWIND || order->type == DBD_REBUILD))
-		return epoch_forget_promotion(w->epoch_path, e);
 	if (rc != ERR_OK || order->type != DBD_PROMOTE)
 		return rc;
 	seen.promoted = order->epoch;
@@ -116,11 +129,13 @@ static int run_verb(struct worker *w, const struct work_msg *ask, struct work_ms
 	return rc;
 }
 
-static void probe(struct worker *w, struct dbd_report *ret)
+static void probe(struct worker *w, struct work_msg *ret)
 {
-	ret->received_age_ms = -1;
+	ret->order.report.received_age_ms = -1;
+	w->ctx.applied = 0;
 	w->ctx.needs_repair = false;
-	w->driver->probe(&w->ctx, ret);
+	w->driver->probe(&w->ctx, &ret->order.report);
+	ret->applied = w->ctx.applied;
 }
 
 static void answer_verb(struct worker *w, const struct work_msg *ask, struct work_msg *ret)
@@ -135,7 +150,7 @@ static void answer_verb(struct worker *w, const struct work_msg *ask, struct wor
 	ret->is_committed = w->ctx.is_committed;
 	ret->sync_since = w->ctx.sync_since;
 	str_copy(ret->order.text, sizeof ret->order.text, ret->rc != ERR_OK ? e.text : w->ctx.note);
-	probe(w, &ret->order.report);
+	probe(w, ret);
 }
 
 static int take_peers(struct worker *w, const struct work_msg *ask, struct err *e)
@@ -207,6 +222,8 @@ static int keep(struct worker *w, struct work_msg *ret, struct err *e)
 		ret->rc = swap_remove_some(w->ctx.inst->data_dir, &why);
 	if (ret->rc == ERR_OK)
 		ret->rc = set_aside_expire(&w->ctx, &why);
+	ret->order.report.has_activity =
+	        w->driver->activity != NULL && w->driver->activity(&w->ctx, &ret->order.report, NULL) == ERR_OK;
 	str_copy(ret->order.text, sizeof ret->order.text, ret->rc != ERR_OK ? why.text : "");
 	return seq_send(WORK_FD, ret, sizeof *ret, e);
 }
@@ -227,7 +244,7 @@ static int answer(struct worker *w, const struct work_msg *ask, struct err *e)
 	switch (ask->type) {
 	case WORK_PROBE:
 		ret.type = WORK_PROBED;
-		probe(w, &ret.order.report);
+		probe(w, &ret);
 		ret.needs_repair = w->ctx.needs_repair;
 		break;
 	case WORK_VERB:

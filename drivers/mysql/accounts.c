@@ -8,6 +8,7 @@
  * Accounts are local: they are no transactions, which might wait for the very replicas that they let in. */
 #include "core/base/clock.h"
 #include "drivers/mysql/my.h"
+#include "drivers/mysql/reserve.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,6 +16,7 @@
 #include <unistd.h>
 
 #define GONE_LIMIT_MS 3000
+#define OWN_LIMIT     " WITH MAX_USER_CONNECTIONS " RESERVE_ACCOUNT_LIMIT
 #define SYNC_PREFIX   "mha_sync_"
 
 /* Names that are too long for MySQL are told apart by their hash. */
@@ -63,7 +65,8 @@ static int compare(struct driver_ctx *ctx, const struct buf *wanted, struct buf 
 	int rc;
 
 	snprintf(sql, sizeof sql,
-	         "SELECT user, host, ssl_type, references_priv FROM mysql.user WHERE user = '%s' OR user LIKE "
+	         "SELECT user, host, ssl_type, references_priv, max_user_connections FROM mysql.user WHERE user = '%s' OR user "
+	         "LIKE "
 	         "'mha\\_sync\\_%%'",
 	         ctx->inst->replication_user);
 	rc = my_query(ctx, sql, MY_QUERY_MS, &r, e);
@@ -71,7 +74,7 @@ static int compare(struct driver_ctx *ctx, const struct buf *wanted, struct buf 
 		return rc;
 	while ((row = mysql_fetch_row(r)) != NULL) {
 		bool has_grants = my_of(ctx)->f->is_mariadb || row[3][0] == 'Y'; /* version 0.1 granted less */
-		bool is_as_wanted = has_grants && (row[2][0] != '\0') == my_is_encrypted(ctx);
+		bool is_as_wanted = has_grants && row[4][0] != '0' && (row[2][0] != '\0') == my_is_encrypted(ctx);
 
 		snprintf(account, sizeof account, "'%s'@'%s',", row[0], row[1]);
 		if (is_as_wanted)
@@ -108,6 +111,7 @@ static int change_all(struct driver_ctx *ctx, const struct buf *missing, const s
                       struct err *e)
 {
 	const struct my_flavour *f = my_of(ctx)->f;
+	const char *options = my_is_encrypted(ctx) ? " REQUIRE SSL" OWN_LIMIT : OWN_LIMIT;
 	char grant[128];
 	int rc;
 
@@ -117,7 +121,8 @@ static int change_all(struct driver_ctx *ctx, const struct buf *missing, const s
 	if ((rc = my_query(ctx, "SET SESSION sql_log_bin=0", MY_QUERY_MS, NULL, e)) == ERR_OK &&
 	    (rc = my_query(ctx, f->let_admin, MY_QUERY_MS, NULL, e)) == ERR_OK &&
 	    (rc = change(ctx, "DROP USER IF EXISTS", extra, "", e)) == ERR_OK &&
-	    (rc = change(ctx, "CREATE USER IF NOT EXISTS", missing, my_is_encrypted(ctx) ? " REQUIRE SSL" : "", e)) == ERR_OK &&
+	    (rc = change(ctx, "CREATE USER IF NOT EXISTS", missing, options, e)) == ERR_OK &&
+	    (rc = my_query(ctx, "ALTER USER CURRENT_USER()" OWN_LIMIT, MY_QUERY_MS * 2, NULL, e)) == ERR_OK &&
 	    (f->table_grant == NULL || (rc = change(ctx, f->table_grant, missing, "", e)) == ERR_OK))
 		rc = change(ctx, grant, missing, "", e);
 	if (!is_primary && my_query(ctx, f->shut_admin, MY_QUERY_MS, NULL, rc == ERR_OK ? e : NULL) != ERR_OK && rc == ERR_OK)

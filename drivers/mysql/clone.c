@@ -13,8 +13,6 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define COPY_LIMIT_MS (23 * 60 * 60000)
-
 /* Free a moment ago; should somebody else take it, the copy fails and is tried again. */
 static int find_port(const char *address, unsigned *ret, struct err *e)
 {
@@ -52,7 +50,7 @@ static int receive(struct driver_ctx *ctx, MYSQL *peer, const char *dir, struct 
 	                      is_encrypted ? "OPENSSL-LISTEN" : "TCP4-LISTEN",
 	                      is_encrypted ? options : "",
 	                      NULL};
-	struct tool t = {.argv = argv, .limit_ms = COPY_LIMIT_MS};
+	struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS};
 	unsigned port = 0;
 	int rc = my_find_program(ctx, "mbstream", unpack, e);
 
@@ -75,7 +73,7 @@ static int prepare(struct driver_ctx *ctx, const char *dir, struct err *e)
 {
 	char program[MY_PATH_SIZE], target[MY_PATH_SIZE + 16], path[MY_PATH_SIZE];
 	const char *argv[] = {program, "--prepare", target, NULL};
-	struct tool t = {.argv = argv, .limit_ms = COPY_LIMIT_MS};
+	struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS};
 	int rc = my_find_program(ctx, "mariabackup", program, e);
 
 	snprintf(path, sizeof path, "%s/xtrabackup_info", dir); /* the last file of a copy */

@@ -4,6 +4,7 @@
 #include "core/base/spawn.h"
 #include "core/base/tool.h"
 #include "drivers/common/file.h"
+#include "drivers/common/progress.h"
 #include "drivers/mysql/my.h"
 
 #include <fcntl.h>
@@ -15,7 +16,6 @@
 
 #define INSTALL_LIMIT_MS 120000
 #define START_LIMIT_MS   120000
-#define COPY_LIMIT_MS    (23 * 60 * 60000)
 
 static int make_empty(struct driver_ctx *ctx, const char *dir, struct err *e)
 {
@@ -74,10 +74,12 @@ static int clone(struct driver_ctx *ctx, const struct dbd_msg *order, const char
 	rc = my_run(conn, sql, MY_QUERY_MS, NULL, e);
 	snprintf(sql, sizeof sql, "CLONE INSTANCE FROM '%s'@'%s':%u IDENTIFIED BY '' DATA DIRECTORY='%s'",
 	         ctx->inst->replication_user, order->peer_host, order->peer_port, dir);
-	while (rc == ERR_OK && (rc = my_run(conn, sql, COPY_LIMIT_MS, NULL, e)) == ERR_SQL &&
+	while (rc == ERR_OK && (rc = my_run(conn, sql, DRIVER_COPY_MS, NULL, e)) == ERR_SQL &&
 	       strstr(e->text, "concurrent clone") != NULL) {
 		rc = ERR_OK;
-		sleep(1);
+		progress_assume(true); /* the node that is being served notices if its copy stalls */
+		sleep(2);
+		progress_assume(false);
 	}
 	mysql_close(conn);
 	return rc;

@@ -1,5 +1,6 @@
 #include "core/base/clock.h"
 #include "drivers/mysql/my.h"
+#include "drivers/mysql/reserve.h"
 
 #include <errmsg.h>
 #include <mysqld_error.h>
@@ -15,6 +16,9 @@ static int say_error(MYSQL *conn, struct err *e)
 	case ER_ACCESS_DENIED_ERROR:
 	case ER_HOST_NOT_PRIVILEGED:
 		return err_set(e, ERR_REFUSED, "%s", mysql_error(conn));
+	case ER_CON_COUNT_ERROR:
+	case ER_TOO_MANY_USER_CONNECTIONS:
+		return err_set(e, ERR_NOMEM, "%s", mysql_error(conn));
 	case CR_CONNECTION_ERROR:
 	case CR_CONN_HOST_ERROR:
 	case CR_SERVER_GONE_ERROR:
@@ -89,6 +93,7 @@ void my_disconnect(struct my *my)
 int my_connect(struct driver_ctx *ctx, int limit_ms, struct err *e)
 {
 	struct my *my = my_of(ctx);
+	struct err why = ERR_INIT;
 	int rc;
 
 	if (my->conn != NULL && my->conn_pid == ctx->server_pid)
@@ -98,7 +103,13 @@ int my_connect(struct driver_ctx *ctx, int limit_ms, struct err *e)
 	if (rc != ERR_OK)
 		return rc;
 	my->conn_pid = ctx->server_pid;
-	return my_keep(ctx, my_run(my->conn, "SET SESSION wait_timeout=" IDLE_MAX_S, limit_ms, NULL, e));
+	rc = my_keep(ctx, my_run(my->conn, "SET SESSION wait_timeout=" IDLE_MAX_S, limit_ms, NULL, e));
+	if (rc != ERR_OK || !my_has_started(ctx))
+		return rc;
+	/* This may have been the administrator's one connection, and the other workers need theirs. */
+	if (reserve_keep(ctx, limit_ms, &why) != ERR_OK && my->conn == NULL)
+		return err_set(e, why.code, "%s", why.text);
+	return ERR_OK;
 }
 
 int my_keep(struct driver_ctx *ctx, int rc)

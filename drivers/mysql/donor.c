@@ -9,6 +9,7 @@
 
 #define ASKED          "mha_clone_"
 #define START_LIMIT_MS 5000
+#define GIVE_UP        "setsockopt-int=6:18:300000" /* TCP_USER_TIMEOUT: the backup holds locks on the server */
 
 /* In a session of its own: it goes on when the keeper ends, and ends when nobody takes what it sends. */
 static int send_copy(struct driver_ctx *ctx, const char *host, unsigned port, struct err *e)
@@ -17,7 +18,8 @@ static int send_copy(struct driver_ctx *ctx, const char *host, unsigned port, st
 	        "setsid /bin/bash -c 'set -o pipefail; \"$1\" --defaults-file=\"$2\" --backup --stream=mbstream --user=\"$3\" "
 	        "--socket=\"$7\""
 	        " --target-dir=\"$4/clone-$6\" 2>\"$4/clone.log\" |"
-	        " socat -u STDIN \"$8:$5:$6,pf=ip4,retry=100,interval=0.1$9\" 2>>\"$4/clone.log\"; rm -rf \"$4/clone-$6\"'"
+	        " socat -u STDIN \"$8:$5:$6,pf=ip4,retry=100,interval=0.1," GIVE_UP
+	        "$9\" 2>>\"$4/clone.log\"; rm -rf \"$4/clone-$6\"'"
 	        " \"$@\" </dev/null >/dev/null 2>&1 &";
 	char program[MY_PATH_SIZE], conf[DRIVER_PATH_SIZE], port_text[8], socket[108];
 	const char *argv[] = {"/bin/bash",

@@ -14,6 +14,7 @@ static const struct {
         [MY_FAULT_PURGED] = {"mha.purged", DBD_FAULT_INCOMPLETE},
         [MY_FAULT_LOG_FILTER] = {"log-filter", DBD_FAULT_NOT_DURABLE},
         [MY_FAULT_SETTING] = {"not-durable", DBD_FAULT_NOT_DURABLE},
+        [MY_FAULT_DIVERGED] = {"diverged", DBD_FAULT_NONE},
 };
 
 static char *fault_path(const struct driver_ctx *ctx, enum my_fault fault, char *buf)
@@ -55,6 +56,6 @@ void fault_report(const struct driver_ctx *ctx, struct dbd_report *ret)
 	int i;
 
 	for (i = 0; i < MY_FAULT_COUNT; i++)
-		if (fault_get(ctx, (enum my_fault)i, text, sizeof text))
+		if (faults[i].reported_as != DBD_FAULT_NONE && fault_get(ctx, (enum my_fault)i, text, sizeof text))
 			driver_fault(ret, faults[i].reported_as, "%s", text);
 }

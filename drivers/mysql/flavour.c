@@ -22,6 +22,10 @@
 	"relay_log_recovery=OFF\n"                                                                                             \
 	"read_only=ON\n"
 
+#define CONNECTIONS(schema)                                                                                                    \
+	"SELECT @@global.max_connections, @@global.max_user_connections, variable_value FROM " schema                          \
+	".global_status WHERE variable_name = 'Threads_connected'"
+
 static const struct my_flavour flavours[] = {
         {
                 .engine = "mariadb",
@@ -68,11 +72,12 @@ static const struct my_flavour flavours[] = {
                 .ack_on = "SET GLOBAL rpl_semi_sync_slave_enabled=1",
                 .ack_off = "SET GLOBAL rpl_semi_sync_slave_enabled=0",
                 .ack_is_on = "SELECT @@global.rpl_semi_sync_slave_enabled",
+                .connections = CONNECTIONS("information_schema"),
                 .skips_errors = "SELECT COALESCE(@@global.slave_skip_errors, '') NOT IN ('', 'OFF')",
                 .install = {"mariadb-install-db", "--skip-test-db", "--auth-root-authentication-method=socket"},
                 .by_socket = "IDENTIFIED VIA unix_socket",
                 .grants = "REPLICATION SLAVE, SLAVE MONITOR, BINLOG MONITOR",
-                .defaults = DEFAULTS,
+                .defaults = DEFAULTS "max_user_connections=2147483647\n", /* like 0, but reserve.c can change it */
                 .fixed = FIXED "log_slave_updates=ON\n"
                                "gtid_strict_mode=ON\n"
                                "skip_slave_start=ON\n"
@@ -132,6 +137,10 @@ static const struct my_flavour flavours[] = {
                 .ack_on = "SET GLOBAL rpl_semi_sync_replica_enabled=1",
                 .ack_off = "SET GLOBAL rpl_semi_sync_replica_enabled=0",
                 .ack_is_on = "SELECT @@global.rpl_semi_sync_replica_enabled",
+                .connections = CONNECTIONS("performance_schema"),
+                .applier_error = "SELECT SUBSTRING(last_error_message, LOCATE('; ', last_error_message) + 1) FROM "
+                                 "performance_schema.replication_applier_status_by_worker WHERE last_error_number <> 0 "
+                                 "ORDER BY last_error_timestamp LIMIT 1",
                 .skips_errors = "SELECT COALESCE(@@global.replica_skip_errors, '') NOT IN ('', 'OFF')",
                 .committed = "SELECT @@global.gtid_executed",
                 .install = {"mysqld", "--initialize-insecure"},

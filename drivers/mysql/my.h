@@ -60,6 +60,8 @@ struct my_flavour {
 	const char *waiting;          /* so many commits wait for an acknowledgement */
 	const char *ack_on, *ack_off; /* this replica acknowledges; counts from its next connection on */
 	const char *ack_is_on;
+	const char *connections;   /* max_connections, max_user_connections, and how many there are */
+	const char *applier_error; /* the cause, where the receiver's status has only a summary; NULL: it has the cause */
 	const char *skips_errors;         /* the applier is set to ignore errors */
 	const char *committed;            /* the part of `executed` that is on disk; NULL: see flushed.h */
 	const char *install[3];           /* program and options that make a database, after the option file */
@@ -99,7 +101,6 @@ struct my {
 	uint64_t replicated;  /* position that enough synchronous replicas have */
 	uint64_t catch_up_to; /* position that they need before a fault ends; 0: not set */
 	unsigned strangers;   /* how often in a row a replica that is not synchronous was acknowledging */
-	char durability_error[sizeof((struct err *)NULL)->text];
 	struct flushed flushed;
 	/* What a stopped server's files said, and when MY_ID, which every start replaces, had last changed by then. */
 	struct dbd_report stopped;
@@ -121,7 +122,7 @@ static inline bool my_is_encrypted(const struct driver_ctx *ctx)
 const struct my_flavour *my_flavour_of(const char *engine);
 
 /* connect.c. Every statement has a limit; one that takes longer loses its connection. ERR_UNREACHABLE, ERR_TIMEOUT, ERR_SQL;
- * ERR_REFUSED: this user may not log in. */
+ * ERR_REFUSED: this user may not log in; ERR_NOMEM: the server has too many connections. */
 int my_open(const struct call_address *to, int limit_ms, MYSQL **ret, struct err *e) MUST_USE;
 int my_open_own(struct driver_ctx *ctx, int limit_ms, MYSQL **ret, struct err *e) MUST_USE; /* by its socket */
 int my_run(MYSQL *conn, const char *sql, int limit_ms, MYSQL_RES **ret, struct err *e) MUST_USE;
@@ -195,7 +196,9 @@ int my_history(MYSQL *conn, const struct my_flavour *f, int limit_ms, struct gti
 /* The same from what the server has answered to f->executed and then to f->receiver, whose rows can be read again. */
 int my_history_of(const struct my_flavour *f, const struct buf *executed, MYSQL_RES *receiver, struct gtid_set *ret,
                   struct err *e) MUST_USE;
-/* The same for this node's server, and only what is in its binary log. */
+/* Whether this row of f->receiver shows an applier that an error has stopped. */
+bool my_has_applier_error(const struct my_flavour *f, MYSQL_RES *receiver, MYSQL_ROW row);
+/* my_history for this node's server, and only what is in its binary log. */
 int my_own_history(struct driver_ctx *ctx, struct gtid_set *ret, struct err *e) MUST_USE;
 int my_executed(struct driver_ctx *ctx, struct gtid_set *ret, struct err *e) MUST_USE;
 /* user: MY_USER_SIZE. The account with which the server streams from the role's upstream; "": it does not. */
@@ -262,6 +265,7 @@ int my_sow_seed(struct driver_ctx *ctx, struct err *e) MUST_USE;
 
 int my_peers(struct driver_ctx *ctx, struct err *e);
 int my_knock(struct driver_ctx *ctx, struct err *e);
+int my_activity(struct driver_ctx *ctx, struct dbd_report *ret, struct err *e);
 int my_upkeep(struct driver_ctx *ctx, struct err *e);
 void my_probe(struct driver_ctx *ctx, struct dbd_report *ret);
 int my_create(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e);

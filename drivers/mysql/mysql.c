@@ -64,11 +64,11 @@ static int refuse_config(struct driver_ctx *ctx, const struct dbd_msg *order, st
 	{                                                                                                                      \
 		.name = (engine_name), .fast_signal = SIGTERM, .immediate_signal = SIGKILL, .program = (program_name),         \
 		.is_fenced = is_fenced, .open = open_driver, .close = close_driver, .probe = my_probe, .peers = my_peers,      \
-		.knock = my_knock, .upkeep = my_upkeep, .create = {my_create, 24 * HOURS}, .start = {my_start, 24 * HOURS},    \
-		.promote = {my_promote, 24 * HOURS}, .follow = {my_follow, 24 * HOURS}, .detach = {my_detach, 30000},          \
-		.sync_set = {my_sync_set, 60000}, .checkpoint = {my_checkpoint, 10 * MINUTES}, .halt = {my_halt, 2500},        \
-		.rewind = {my_rewind, 24 * HOURS}, .rebuild = {my_rebuild, 24 * HOURS}, .config_try = {refuse_config, 1000},   \
-		.restart = {my_restart, 24 * HOURS},                                                                           \
+		.knock = my_knock, .upkeep = my_upkeep, .activity = my_activity, .create = {my_create, 24 * HOURS},            \
+		.start = {my_start, 24 * HOURS}, .promote = {my_promote, 24 * HOURS}, .follow = {my_follow, 24 * HOURS},       \
+		.detach = {my_detach, 30000}, .sync_set = {my_sync_set, 60000}, .checkpoint = {my_checkpoint, 10 * MINUTES},   \
+		.halt = {my_halt, 2500}, .rewind = {my_rewind, DRIVER_STALL_MS}, .rebuild = {my_rebuild, DRIVER_STALL_MS},     \
+		.config_try = {refuse_config, 1000}, .restart = {my_restart, 24 * HOURS},                                      \
 	}
 
 const struct driver driver_mariadb = DRIVER("mariadb", "mariadbd");

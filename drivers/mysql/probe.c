@@ -1,6 +1,7 @@
 #include "core/base/clock.h"
 #include "drivers/common/file.h"
 #include "drivers/mysql/binlog.h"
+#include "drivers/mysql/errant.h"
 #include "drivers/mysql/fault.h"
 #include "drivers/mysql/my.h"
 
@@ -47,6 +48,46 @@ static int32_t measure_age(struct driver_ctx *ctx, const char *received, const c
 	return my->heard_ms != 0 ? (int32_t)(now_ms - my->heard_ms) : -1;
 }
 
+static void take_applier(struct driver_ctx *ctx, MYSQL_RES *r, MYSQL_ROW row, int limit_ms, struct dbd_report *ret)
+{
+	struct my *my = my_of(ctx);
+	struct buf cause = {0};
+
+	if (strtol(my_field(r, row, "SQL_Delay"), NULL, 10) != 0)
+		ctx->applied = 0;
+	if (ret->replication == DBD_REPLICATION_OK)
+		str_copy(ret->replication_text, sizeof ret->replication_text,
+		         my_field(r, row, my->f->is_mariadb ? "Slave_SQL_Running_State" : "Replica_SQL_Running_State"));
+	if (!my_has_applier_error(my->f, r, row))
+		return;
+	if (my->f->applier_error != NULL && my->conn != NULL &&
+	    my_keep(ctx, my_text(my->conn, my->f->applier_error, limit_ms, &cause, NULL)) != ERR_OK)
+		buf_clear(&cause);
+	driver_replication(ret, DBD_REPLICATION_APPLIER_STOPPED, "the applier has stopped: %s",
+	                   cause.len > 0 ? cause.data + strspn(cause.data, " ") : my_field(r, row, "Last_SQL_Error"));
+	buf_done(&cause);
+}
+
+static void take_replication(struct driver_ctx *ctx, MYSQL_RES *r, int limit_ms, struct dbd_report *ret)
+{
+	char diverged[sizeof ret->replication_text];
+	const char *error = "";
+	MYSQL_ROW row;
+
+	if (r != NULL && mysql_num_rows(r) > 0) {
+		mysql_data_seek(r, 0);
+		row = mysql_fetch_row(r);
+		take_applier(ctx, r, row, limit_ms, ret);
+		error = my_field(r, row, "Last_IO_Error");
+	}
+	if (ret->is_receiving || ret->upstream[0] == '\0')
+		return;
+	if (fault_get(ctx, MY_FAULT_DIVERGED, diverged, sizeof diverged))
+		driver_replication(ret, DBD_REPLICATION_ERRANT, "%s", diverged);
+	driver_replication(ret, DBD_REPLICATION_RECEIVER_FAILED, "not streaming from %s: %s", ret->upstream,
+	                   error[0] != '\0' ? error : "no connection");
+}
+
 static void take_receiver(struct driver_ctx *ctx, const struct my_role *role, MYSQL_RES *r, int limit_ms,
                           struct dbd_report *ret)
 {
@@ -67,16 +108,29 @@ static void take_receiver(struct driver_ctx *ctx, const struct my_role *role, MY
 	                    my_field(r, row, f->is_mariadb ? "Read_Master_Log_Pos" : "Read_Source_Log_Pos"), limit_ms);
 }
 
-/* Received and not applied yet. */
-static uint32_t count_backlog(const struct gtid_set *all, const char *executed)
+/* Errant transactions count neither as received nor as applied. */
+static void take_replica_history(struct driver_ctx *ctx, struct gtid_set *all, const char *executed, struct dbd_report *ret)
 {
-	uint64_t has = gtid_position(all), applied = has;
-	struct gtid_set own = {0};
+	struct gtid_set applied = {0}, errant = {0};
+	char last[sizeof ret->position_text];
+	uint64_t backlog;
 
-	if (gtid_parse(&own, executed, NULL) == ERR_OK)
-		applied = gtid_position(&own);
-	gtid_done(&own);
-	return applied >= has ? 0 : has - applied > UINT32_MAX ? UINT32_MAX : (uint32_t)(has - applied);
+	errant_split(ctx, all, &errant);
+	take_history(all, ret);
+	ctx->applied = ret->position;
+	if (gtid_parse(&applied, executed, NULL) == ERR_OK) {
+		if (errant.count > 0)
+			errant_split(ctx, &applied, NULL);
+		ctx->applied = gtid_position(&applied);
+	}
+	backlog = ret->position > ctx->applied ? ret->position - ctx->applied : 0;
+	ret->backlog = backlog > UINT32_MAX ? UINT32_MAX : (uint32_t)backlog;
+	gtid_text(&errant, last, sizeof last);
+	if (errant.count > 0)
+		driver_replication(ret, DBD_REPLICATION_ERRANT,
+		                   "errant transaction %s was written on this replica: it must be reinitialized", last);
+	gtid_done(&applied);
+	gtid_done(&errant);
 }
 
 /* What a replica has received is in its relay log, which is flushed after each event. A primary lists commits that are still
@@ -111,10 +165,10 @@ static void take_running(struct driver_ctx *ctx, const struct buf *executed, MYS
 
 	if (my_history_of(my_of(ctx)->f, executed, receiver, &all, &why) != ERR_OK) {
 		driver_fault(ret, DBD_FAULT_NO_POSITION, "cannot read the server's GTID position: %s", why.text);
+	} else if (ret->role == DBD_ROLE_REPLICA) {
+		take_replica_history(ctx, &all, executed->data != NULL ? executed->data : "", ret);
 	} else {
 		take_history(&all, ret);
-		if (ret->role == DBD_ROLE_REPLICA)
-			ret->backlog = count_backlog(&all, executed->data != NULL ? executed->data : "");
 	}
 	gtid_done(&all);
 }
@@ -143,6 +197,7 @@ static void probe_running(struct driver_ctx *ctx, const struct my_role *role, st
 	}
 	if (ret->is_accepting && ret->role == DBD_ROLE_REPLICA) {
 		take_receiver(ctx, role, r, left_ms(until_ms), ret);
+		take_replication(ctx, r, left_ms(until_ms), ret);
 	} else if (ret->is_accepting) {
 		if (waits.data != NULL && waits.data[0] == '1') {
 			str_copy(ret->sync_members, sizeof ret->sync_members, role->sync_members);
@@ -187,8 +242,10 @@ static int read_files(const struct driver_ctx *ctx, struct dbd_report *ret)
 	memset(ret, 0, sizeof *ret);
 	if (rc == ERR_OK)
 		take_history(&log.set, ret);
-	if (rc == ERR_OK && (rc = read_logs(ctx, &log, ret, &why)) == ERR_OK)
+	if (rc == ERR_OK && (rc = read_logs(ctx, &log, ret, &why)) == ERR_OK) {
+		errant_split(ctx, &log.set, NULL);
 		take_history(&log.set, ret);
+	}
 	gtid_done(&log.set);
 	if ((rc == ERR_OK || rc == ERR_PROTOCOL) && ret->position > 0 && my_is_final(ctx, ret->position)) {
 		ret->is_clean = ret->is_log_end = 1;

@@ -4,6 +4,8 @@
 #include "drivers/common/file.h"
 #include "drivers/mysql/completeness.h"
 #include "drivers/mysql/durability.h"
+#include "drivers/mysql/errant.h"
+#include "drivers/mysql/memory_tables.h"
 #include "drivers/mysql/my.h"
 
 #include <stdio.h>
@@ -121,6 +123,12 @@ static int stop_applier(struct driver_ctx *ctx, const struct dbd_msg *order, str
 	return my_query(ctx, f->stop, MY_STATEMENT_MS, NULL, e);
 }
 
+static int drain(struct driver_ctx *ctx, const void *unused, struct err *e)
+{
+	(void)unused;
+	return my_drain(ctx, DRAIN_LIMIT_MS, e);
+}
+
 static int take_over(struct driver_ctx *ctx, const struct my_role *role, const struct dbd_msg *order, struct err *e)
 {
 	const struct my_flavour *f = my_of(ctx)->f;
@@ -128,7 +136,7 @@ static int take_over(struct driver_ctx *ctx, const struct my_role *role, const s
 	int rc;
 
 	if ((rc = completeness_check_filters(ctx, e)) != ERR_OK || (rc = completeness_require(ctx, e)) != ERR_OK ||
-	    (rc = my_stop_receiver(ctx, MY_STATEMENT_MS, e)) != ERR_OK || (rc = my_drain(ctx, DRAIN_LIMIT_MS, e)) != ERR_OK ||
+	    (rc = my_stop_receiver(ctx, MY_STATEMENT_MS, e)) != ERR_OK || (rc = errant_apply(ctx, drain, NULL, e)) != ERR_OK ||
 	    (rc = stop_applier(ctx, order, e)) != ERR_OK ||
 	    (rc = my_query(ctx, f->forget, MY_STATEMENT_MS, NULL, e)) != ERR_OK ||
 	    (rc = my_query(ctx, f->ack_off, MY_STATEMENT_MS, NULL, e)) != ERR_OK)
@@ -136,9 +144,11 @@ static int take_over(struct driver_ctx *ctx, const struct my_role *role, const s
 	ctx->is_committed = true;
 	snprintf(path, sizeof path, "%s/" MY_FENCED, ctx->inst->data_dir);
 	if ((rc = file_remove(path, e)) != ERR_OK || (rc = my_query(ctx, f->let_admin, MY_STATEMENT_MS, NULL, e)) != ERR_OK ||
-	    (rc = write_mark(ctx, order->epoch, e)) != ERR_OK || (rc = wait_for_members(ctx, role, false, e)) != ERR_OK)
+	    (rc = errant_adopt(ctx, e)) != ERR_OK || (rc = write_mark(ctx, order->epoch, e)) != ERR_OK)
 		return rc;
-	return my_query(ctx, f->unfence, MY_STATEMENT_MS, NULL, e);
+	memory_tables_truncate(ctx);
+	rc = wait_for_members(ctx, role, false, e);
+	return rc == ERR_OK ? my_query(ctx, f->unfence, MY_STATEMENT_MS, NULL, e) : rc;
 }
 
 /* The order's mode makes no difference: a server never reuses a GTID after a start (identity.h). */

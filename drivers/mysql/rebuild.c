@@ -17,10 +17,12 @@ static int peer_history(struct driver_ctx *ctx, const struct dbd_msg *order, str
 	MYSQL *peer;
 	int rc = my_connect_peer(ctx, order->peer_node, order->peer_host, order->peer_port, &peer, e);
 
-	if (rc != ERR_OK)
-		return rc;
-	rc = my_history(peer, my_of(ctx)->f, MY_QUERY_MS, ret, e);
-	mysql_close(peer);
+	if (rc == ERR_OK) {
+		rc = my_history(peer, my_of(ctx)->f, MY_QUERY_MS, ret, e);
+		mysql_close(peer);
+	}
+	if (rc == ERR_TIMEOUT || rc == ERR_NOMEM) /* a busy peer is no reason to replace the data here */
+		rc = e->code = ERR_UNREACHABLE;
 	return rc;
 }
 

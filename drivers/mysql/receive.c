@@ -2,6 +2,9 @@
 #include "core/base/clock.h"
 #include "drivers/common/file.h"
 #include "drivers/mysql/completeness.h"
+#include "drivers/mysql/errant.h"
+#include "drivers/mysql/fault.h"
+#include "drivers/mysql/memory_tables.h"
 #include "drivers/mysql/my.h"
 
 #include <stdio.h>
@@ -24,6 +27,12 @@ static bool has_column(MYSQL_RES *r, const char *name)
 		if (strcmp(mysql_fetch_field_direct(r, i)->name, name) == 0)
 			return true;
 	return false;
+}
+
+bool my_has_applier_error(const struct my_flavour *f, MYSQL_RES *receiver, MYSQL_ROW row)
+{
+	return strcmp(my_field(receiver, row, f->sql_running), "Yes") != 0 &&
+	       my_field(receiver, row, "Last_SQL_Error")[0] != '\0';
 }
 
 int my_history_of(const struct my_flavour *f, const struct buf *executed, MYSQL_RES *receiver, struct gtid_set *ret,
@@ -237,20 +246,49 @@ static int check_history(struct driver_ctx *ctx, const struct my_role *role, MYS
 	return rc;
 }
 
-/* Commits may wait for this replica if the upstream opens the members' door to it. Where nobody waits, nobody knocks there. */
-static void choose_user(struct driver_ctx *ctx, const struct my_role *role, MYSQL *upstream, char user[MY_USER_SIZE])
+static bool is_writable(struct driver_ctx *ctx, MYSQL *upstream)
+{
+	struct buf fenced = {0};
+	bool is = my_text(upstream, my_of(ctx)->f->is_fenced, MY_QUERY_MS, &fenced, NULL) == ERR_OK && fenced.data != NULL &&
+	          fenced.data[0] == '0';
+
+	buf_done(&fenced);
+	return is;
+}
+
+/* A replica that has diverged from the primary stops receiving, and is repaired because of that. A server that is being made
+ * read-only does not list the commits that still wait, and a replica may be behind, so only a writable upstream proves it. */
+static int verify_history(struct driver_ctx *ctx, const struct my_role *role, MYSQL *upstream, struct err *e)
+{
+	int rc = check_history(ctx, role, upstream, e);
+
+	if (rc == ERR_OK)
+		return fault_clear(ctx, MY_FAULT_DIVERGED, e);
+	if (rc != ERR_REFUSED || !is_writable(ctx, upstream))
+		return rc;
+	if ((rc = fault_set(ctx, MY_FAULT_DIVERGED, e->text, e)) != ERR_OK ||
+	    (rc = my_stop_receiver(ctx, MY_STATEMENT_MS, e)) != ERR_OK)
+		return rc;
+	return e->code = ERR_REFUSED;
+}
+
+/* Commits may wait for this replica if the upstream opens the members' door to it. Where nobody waits, nobody knocks there.
+ * False: the upstream is busy, which says nothing about membership. */
+static bool choose_user(struct driver_ctx *ctx, const struct my_role *role, MYSQL *upstream, char user[MY_USER_SIZE])
 {
 	struct call_address door = {.host = role->host, .port = role->port, .user = user, .is_encrypted = my_is_encrypted(ctx)};
 	struct buf waits = {0};
 	MYSQL *conn = NULL;
+	int rc = my_text(upstream, my_of(ctx)->f->has_open_doors, MY_QUERY_MS, &waits, NULL);
 
 	my_sync_user(ctx->cfg->node, user);
-	if (my_text(upstream, my_of(ctx)->f->has_open_doors, MY_QUERY_MS, &waits, NULL) != ERR_OK || waits.data == NULL ||
-	    waits.data[0] != '1' || my_open(&door, MY_PEER_LIMIT_MS, &conn, NULL) != ERR_OK)
+	if (rc != ERR_OK || waits.data == NULL || waits.data[0] != '1' ||
+	    (rc = my_open(&door, MY_PEER_LIMIT_MS, &conn, NULL)) != ERR_OK)
 		str_copy(user, MY_USER_SIZE, ctx->inst->replication_user);
 	if (conn != NULL)
 		mysql_close(conn);
 	buf_done(&waits);
+	return rc != ERR_NOMEM && rc != ERR_TIMEOUT;
 }
 
 /* As which user does it receive from there already? With is_any: or did, and would go on with what it has. "": it does not.
@@ -317,6 +355,17 @@ static int receive_again(struct driver_ctx *ctx, const char *ack, struct err *e)
 	return my_query(ctx, my_of(ctx)->f->start_io, MY_STATEMENT_MS, NULL, e);
 }
 
+static bool has_applier_failed(struct driver_ctx *ctx)
+{
+	MYSQL_RES *r = NULL;
+	MYSQL_ROW row;
+	bool has_failed = my_query(ctx, my_of(ctx)->f->receiver, MY_QUERY_MS, &r, NULL) == ERR_OK && r != NULL &&
+	                  (row = mysql_fetch_row(r)) != NULL && my_has_applier_error(my_of(ctx)->f, r, row);
+
+	mysql_free_result(r);
+	return has_failed;
+}
+
 static int point(struct driver_ctx *ctx, const struct my_role *role, const char *user, int drain_ms, struct err *e)
 {
 	const struct my_flavour *f = my_of(ctx)->f;
@@ -326,12 +375,13 @@ static int point(struct driver_ctx *ctx, const struct my_role *role, const char 
 	bool has_source;
 	int rc = find_user(ctx, role, true, was, e);
 
+	memory_tables_open(ctx);
 	if (rc == ERR_OK && strcmp(was, user) == 0)
 		return receive_again(ctx, ack, e);
 	/* With a long backlog it goes on receiving meanwhile: commits may wait for it. One that cannot apply is of no use to
 	 * them, and is repaired when it receives nothing. */
-	if (rc == ERR_OK && f->source_again == NULL && (rc = drain_most(ctx, drain_ms, e)) == ERR_SQL &&
-	    my_stop_receiver(ctx, MY_STATEMENT_MS, NULL) != ERR_OK)
+	if (rc == ERR_OK && (f->source_again == NULL || has_applier_failed(ctx)) &&
+	    (rc = drain_most(ctx, drain_ms, e)) == ERR_SQL && my_stop_receiver(ctx, MY_STATEMENT_MS, NULL) != ERR_OK)
 		return err_wrap(e, "(its receiver could not be stopped)");
 	if (rc != ERR_OK || (rc = my_stop_receiver(ctx, MY_STATEMENT_MS, e)) != ERR_OK ||
 	    (rc = my_query(ctx, ack, MY_STATEMENT_MS, NULL, e)) != ERR_OK ||
@@ -358,8 +408,8 @@ static int change_source(struct driver_ctx *ctx, const struct my_role *seen, MYS
 		return rc;
 	if ((rc = my_role_read(ctx, &role, e)) == ERR_OK && (rc = my_is_primary(ctx, &is_primary, e)) == ERR_OK &&
 	    !is_primary && strcmp(role.upstream, seen->upstream) == 0 && strcmp(role.host, seen->host) == 0 &&
-	    role.port == seen->port && (rc = check_history(ctx, &role, upstream, e)) == ERR_OK &&
-	    (rc = completeness_check_purged(ctx, upstream, e)) == ERR_OK)
+	    role.port == seen->port && (rc = verify_history(ctx, &role, upstream, e)) == ERR_OK &&
+	    (rc = errant_accept(ctx, e)) == ERR_OK && (rc = completeness_check_purged(ctx, upstream, e)) == ERR_OK)
 		rc = point(ctx, &role, user, drain_ms, e);
 	close(fd);
 	return rc;
@@ -371,17 +421,14 @@ static int change_source(struct driver_ctx *ctx, const struct my_role *seen, MYS
 static bool is_source(struct driver_ctx *ctx, MYSQL *upstream)
 {
 	const struct my_flavour *f = my_of(ctx)->f;
-	struct buf fenced = {0};
 	MYSQL_RES *r = NULL;
 	MYSQL_ROW row;
-	bool is = my_text(upstream, f->is_fenced, MY_QUERY_MS, &fenced, NULL) == ERR_OK && fenced.data != NULL &&
-	          fenced.data[0] == '0';
+	bool is = is_writable(ctx, upstream);
 
 	if (!is && my_run(upstream, f->receiver, MY_QUERY_MS, &r, NULL) == ERR_OK && r != NULL &&
 	    (row = mysql_fetch_row(r)) != NULL)
 		is = strcmp(my_field(r, row, f->io_running), "Yes") == 0;
 	mysql_free_result(r);
-	buf_done(&fenced);
 	return is;
 }
 
@@ -409,29 +456,20 @@ int my_attach(struct driver_ctx *ctx, int drain_ms, struct err *e)
 		return rc;
 	if (my_connect_peer(ctx, role.upstream, role.host, role.port, &upstream, NULL) != ERR_OK)
 		return ERR_OK; /* reports show that nothing is received; the keeper tries again */
-	if (wait_source(ctx, upstream)) {
-		choose_user(ctx, &role, upstream, user);
-		if (strcmp(is, user) != 0)
-			rc = change_source(ctx, &role, upstream, user, drain_ms, e);
-	}
+	if (wait_source(ctx, upstream) && choose_user(ctx, &role, upstream, user) && strcmp(is, user) != 0)
+		rc = change_source(ctx, &role, upstream, user, drain_ms, e);
 	mysql_close(upstream);
 	return rc;
 }
 
 /* MySQL's receiver reconnects by itself, also to a primary that has come back with less than this replica has, and the primary
- * accepts it. A server that is being made read-only does not list the commits that still wait, so it proves nothing. */
+ * accepts it. */
 static int compare_with_upstream(struct driver_ctx *ctx, const struct my_role *role, MYSQL *upstream, struct err *e)
 {
-	struct buf fenced = {0};
 	int rc = completeness_check_purged(ctx, upstream, e);
 
-	if (rc == ERR_OK && (rc = check_history(ctx, role, upstream, e)) == ERR_REFUSED &&
-	    my_text(upstream, my_of(ctx)->f->is_fenced, MY_QUERY_MS, &fenced, NULL) == ERR_OK && fenced.data != NULL &&
-	    fenced.data[0] == '0') {
-		driver_note(ctx, rc, "replication stopped: %s", e->text);
-		rc = my_stop_receiver(ctx, MY_STATEMENT_MS, e);
-	}
-	buf_done(&fenced);
+	if (rc == ERR_OK)
+		rc = verify_history(ctx, role, upstream, e);
 	return rc == ERR_REFUSED || rc == ERR_UNREACHABLE ? ERR_OK : rc;
 }
 
@@ -489,7 +527,7 @@ static int name_upstream(struct driver_ctx *ctx, const struct dbd_msg *order, st
 	if (rc == ERR_OK)
 		rc = my_role_write(ctx, &role, e);
 	close(fd);
-	return rc;
+	return rc == ERR_OK ? fault_clear(ctx, MY_FAULT_DIVERGED, e) : rc;
 }
 
 int my_follow(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)

@@ -3,6 +3,7 @@
  * The server reads the log for us: it may be encrypted. MySQL keeps its relay log by itself. */
 #include "drivers/common/file.h"
 #include "drivers/mysql/binlog.h"
+#include "drivers/mysql/errant.h"
 #include "drivers/mysql/my.h"
 
 #include <stdio.h>
@@ -110,8 +111,9 @@ static int point_applier(struct driver_ctx *ctx, const char *more, const char *f
 	return my_query(ctx, sql, MY_STATEMENT_MS, NULL, e);
 }
 
-static int apply(struct driver_ctx *ctx, const struct backlog *b, struct err *e)
+static int apply(struct driver_ctx *ctx, const void *backlog, struct err *e)
 {
+	const struct backlog *b = backlog;
 	struct buf last = {0};
 	int rc;
 
@@ -138,7 +140,7 @@ int my_recover_relay(struct driver_ctx *ctx, struct err *e)
 
 		rc = point_applier(ctx, "MASTER_HOST='none.invalid', ", first + 1, 4, e);
 		if (rc == ERR_OK && (rc = find_backlog(ctx, &files, false, &b, e)) == ERR_OK && b.complete.count > 0)
-			rc = apply(ctx, &b, e);
+			rc = errant_apply(ctx, apply, &b, e);
 		if (rc == ERR_OK)
 			rc = my_query(ctx, my_of(ctx)->f->forget, MY_STATEMENT_MS, NULL, e);
 	}

@@ -3,6 +3,7 @@
 #include "drivers/mysql/completeness.h"
 #include "drivers/mysql/durability.h"
 #include "drivers/mysql/identity.h"
+#include "drivers/mysql/memory_tables.h"
 #include "drivers/mysql/my.h"
 #include "drivers/common/procs.h"
 
@@ -211,7 +212,8 @@ static int start_anew(struct driver_ctx *ctx, int mark, const char *const *extra
 	int rc;
 
 	if ((rc = my_set_fenced(ctx, e)) != ERR_OK || (rc = my_forget_final(ctx, e)) != ERR_OK ||
-	    (rc = my_mend_relay(ctx, e)) != ERR_OK || (rc = identity_renew(ctx, e)) != ERR_OK)
+	    (rc = my_mend_relay(ctx, e)) != ERR_OK || (rc = identity_renew(ctx, e)) != ERR_OK ||
+	    (rc = memory_tables_reset(ctx, e)) != ERR_OK)
 		return rc;
 	if (ftruncate(mark, 0) != 0)
 		return err_sys(e, errno, "cannot truncate \"" MY_STARTING "\"");

@@ -1,10 +1,12 @@
 /* The keeper's part: it looks again and again at what may hang, and puts right what verbs had to leave. */
 #include "core/base/clock.h"
-#include "core/base/log.h"
 #include "drivers/mysql/completeness.h"
 #include "drivers/mysql/durability.h"
+#include "drivers/mysql/errant.h"
 #include "drivers/mysql/my.h"
+#include "drivers/mysql/reserve.h"
 
+#include <stdio.h>
 #include <unistd.h>
 
 #define ROUND_MS   1600 /* the guard asks again after two seconds */
@@ -21,14 +23,53 @@ int my_knock(struct driver_ctx *ctx, struct err *e)
 
 	if (rc == ERR_OK)
 		mysql_close(conn);
-	return rc == ERR_SQL ? ERR_OK : rc; /* "too many connections" is an answer */
+	return rc == ERR_SQL || rc == ERR_NOMEM ? ERR_OK : rc; /* an error from the server is an answer */
 }
 
-/* A replica: another door may be open, or the upstream may be reached again, or be about to stop. */
-static int keep_once(struct driver_ctx *ctx, int *ret_pause_ms, struct err *e)
+/* A commit is a GTID: a transaction that wrote, here or upstream. */
+int my_activity(struct driver_ctx *ctx, struct dbd_report *ret, struct err *e)
+{
+	struct gtid_set executed = {0};
+	long long sessions = 0;
+	char sql[512];
+	int rc;
+
+	snprintf(sql, sizeof sql,
+	         "SELECT COUNT(*) FROM information_schema.processlist WHERE command NOT LIKE 'Binlog Dump%%' AND user NOT LIKE "
+	         "'mha\\_sync\\_%%' AND user NOT IN ('system user', 'event_scheduler', 'unauthenticated user', '%s', '%s')",
+	         my_of(ctx)->user, ctx->inst->replication_user);
+	if ((rc = my_query_number(ctx, sql, &sessions, e)) == ERR_OK && (rc = my_executed(ctx, &executed, e)) == ERR_OK) {
+		ret->sessions = (uint32_t)sessions;
+		ret->commits = gtid_position(&executed);
+	}
+	gtid_done(&executed);
+	return rc;
+}
+
+/* Another door may be open, or the upstream may be reached again, or be about to stop. */
+static int keep_replica(struct driver_ctx *ctx, struct err *e)
+{
+	int rc;
+
+	if ((rc = completeness_check_filters(ctx, e)) != ERR_OK || (rc = errant_keep(ctx, e)) != ERR_OK ||
+	    (rc = my_watch_upstream(ctx, e)) != ERR_OK)
+		return rc;
+	return my_attach(ctx, DRAIN_MS, e);
+}
+
+static int keep_primary(struct driver_ctx *ctx, struct err *e)
+{
+	struct my_role role;
+	int rc;
+
+	if ((rc = my_role_read(ctx, &role, e)) != ERR_OK || (rc = my_note_standbys(ctx, &role, e)) != ERR_OK)
+		return rc;
+	return my_serve_clones(ctx, e);
+}
+
+static int keep_once(struct driver_ctx *ctx, int *ret_pause_ms, struct err *checks, struct err *e)
 {
 	struct err why = ERR_INIT;
-	struct my_role role;
 	bool is_primary;
 	int rc = my_is_primary(ctx, &is_primary, e);
 
@@ -37,27 +78,24 @@ static int keep_once(struct driver_ctx *ctx, int *ret_pause_ms, struct err *e)
 	*ret_pause_ms = is_primary ? PRIMARY_MS : REPLICA_MS;
 	if (!my_has_started(ctx))
 		return my_mend_half_start(ctx, e);
-	if (durability_keep(ctx, &why) != ERR_OK && strcmp(why.text, my_of(ctx)->durability_error) != 0)
-		log_warn(ctx->obj, "cannot check the durability settings: %s", why.text);
-	str_copy(my_of(ctx)->durability_error, sizeof why.text, why.text);
-	if (!is_primary)
-		return (rc = completeness_check_filters(ctx, e)) == ERR_OK && (rc = my_watch_upstream(ctx, e)) == ERR_OK
-		               ? my_attach(ctx, DRAIN_MS, e)
-		               : rc;
-	if ((rc = my_role_read(ctx, &role, e)) == ERR_OK && (rc = my_note_standbys(ctx, &role, e)) == ERR_OK)
-		rc = my_serve_clones(ctx, e);
-	return rc;
+	/* A failure of these must not keep replication from being looked after. */
+	if (reserve_keep(ctx, MY_QUERY_MS, checks) != ERR_OK)
+		err_wrap(checks, "cannot reserve connections");
+	if (durability_keep(ctx, &why) != ERR_OK)
+		err_set(checks, why.code, "cannot check the durability settings: %s", why.text);
+	return is_primary ? keep_primary(ctx, e) : keep_replica(ctx, e);
 }
 
 int my_upkeep(struct driver_ctx *ctx, struct err *e)
 {
 	int64_t until_ms = clock_now_ms() + ROUND_MS;
+	struct err checks = ERR_INIT;
 	int pause_ms = 0, rc;
 
 	my_of(ctx)->is_keeper = true;
 	do {
-		rc = keep_once(ctx, &pause_ms, e);
+		rc = keep_once(ctx, &pause_ms, &checks, e);
 		usleep((unsigned)pause_ms * 1000);
 	} while (rc == ERR_OK && clock_now_ms() < until_ms);
-	return rc;
+	return rc == ERR_OK && checks.code != ERR_OK ? err_set(e, checks.code, "%s", checks.text) : rc;
 }

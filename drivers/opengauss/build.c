@@ -15,9 +15,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define REACH_MS       5000
-#define INCREMENTAL_MS (115 * 60000)
-#define FULL_MS        (23 * 60 * 60000)
+#define REACH_MS 5000
 
 static int finish_connect(int fd)
 {
@@ -61,7 +59,7 @@ static int build(struct driver_ctx *ctx, const struct dbd_msg *order, const char
 
 	if (rc != ERR_OK)
 		return rc;
-	rc = og_ctl(ctx, args, strcmp(kind, "full") == 0 ? FULL_MS : INCREMENTAL_MS, NULL, e);
+	rc = og_ctl(ctx, args, DRIVER_COPY_MS, NULL, e);
 	if (rc != ERR_OK || (rc = pg_check_system_id(ctx, order, e)) != ERR_OK)
 		return rc;
 	snprintf(fenced, sizeof fenced, "%s/" OG_FENCED, ctx->inst->data_dir);

@@ -2,6 +2,7 @@
 
 #include "drivers/common/file.h"
 #include "drivers/opengauss/og.h"
+#include "drivers/postgresql/activity.h"
 
 #include <errno.h>
 #include <pwd.h>
@@ -55,6 +56,13 @@ static int open_driver(struct driver_ctx *ctx, struct err *e)
 	return rc == ERR_OK ? set_environment(ctx, e) : rc;
 }
 
+static int count_activity(struct driver_ctx *ctx, struct dbd_report *ret, struct err *e)
+{
+	int rc = og_connect(ctx, OG_SQL_MS, e);
+
+	return rc == ERR_OK ? pg_activity(ctx, ret, e) : rc;
+}
+
 static int refuse_document(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	(void)order;
@@ -77,6 +85,7 @@ static int refuse_document(struct driver_ctx *ctx, const struct dbd_msg *order, 
 	.peers = og_peers,                                                   \
 	.repair = og_repair,                                                 \
 	.knock = pg_knock,                                                   \
+	.activity = count_activity,                                          \
 	.examine = og_examine,                                               \
 	.create = {og_create, 1 * HOURS},                                    \
 	.start = {og_start, 2 * MINUTES},                                    \
@@ -85,8 +94,8 @@ static int refuse_document(struct driver_ctx *ctx, const struct dbd_msg *order, 
 	.detach = {og_detach, 15000},                                        \
 	.sync_set = {og_sync_set, 30000},                                    \
 	.checkpoint = {og_checkpoint, 10 * MINUTES},                         \
-	.rewind = {og_rewind, 2 * HOURS},                                    \
-	.rebuild = {og_rebuild, 24 * HOURS},                                 \
+	.rewind = {og_rewind, DRIVER_STALL_MS},                              \
+	.rebuild = {og_rebuild, DRIVER_STALL_MS},                            \
 	.config_try = {refuse_document, 1000},                               \
 	.restart = {og_restart, 3 * MINUTES},                                \
 }

@@ -1,6 +1,7 @@
 #include "drivers/common/file.h"
 #include "drivers/opengauss/og.h"
 #include "drivers/postgresql/durability.h"
+#include "drivers/postgresql/receiver.h"
 #include "drivers/postgresql/stopped.h"
 
 #include <stdio.h>
@@ -149,6 +150,29 @@ static void take_lock(struct driver_ctx *ctx, struct dbd_report *ret)
 	PQclear(r);
 }
 
+/* A derivative may lack the function or the setting. Its replay is then not judged. */
+static void take_replay(struct driver_ctx *ctx, uint64_t replayed, struct dbd_report *ret)
+{
+	static const char sql[] = "SELECT pg_is_xlog_replay_paused(), current_setting('recovery_min_apply_delay') <> '0'";
+	struct pg *pg = pg_of(ctx);
+	PGresult *r;
+	int rc;
+
+	pg_receiver_report(ctx, ret);
+	if (!ret->is_receiving || pg->lacks_replay_state)
+		return;
+	rc = og_query(ctx, sql, PROBE_MS, &r, NULL);
+	pg->lacks_replay_state = rc == ERR_SQL;
+	if (rc != ERR_OK)
+		return;
+	if (PQgetvalue(r, 0, 0)[0] == 't')
+		driver_replication(ret, DBD_REPLICATION_APPLIER_PAUSED,
+		                   "WAL replay is paused: resume it with pg_xlog_replay_resume()");
+	if (PQgetvalue(r, 0, 1)[0] != 't')
+		ctx->applied = replayed;
+	PQclear(r);
+}
+
 static void take_position(struct dbd_report *ret, uint64_t position)
 {
 	ret->position = position;
@@ -175,6 +199,7 @@ static void take_row(struct driver_ctx *ctx, PGresult *r, const struct pg_role *
 	ret->is_receiving = role->upstream[0] != '\0' && strcmp(PQgetvalue(r, 0, C_PEER_ROLE), "Primary") == 0 &&
 	                    og_channel_is_from(PQgetvalue(r, 0, C_CHANNEL), role->host, OG_HA_PORT(role->port));
 	take_lock(ctx, ret);
+	take_replay(ctx, replayed, ret);
 }
 
 /* uint32, in the machine's order. A server that was never promoted has no such file. */

@@ -10,7 +10,6 @@
 #include <string.h>
 #include <time.h>
 
-#define CLONE_LIMIT_MS  (23 * 60 * 60000)
 #define SOURCE_LIMIT_MS 2000
 #define AGAIN_S         3600
 
@@ -21,7 +20,7 @@ static int run_basebackup(struct driver_ctx *ctx, const struct dbd_msg *peer, co
 	char program[DRIVER_PATH_SIZE], slot[PG_SLOT_SIZE + 8];
 	const char *argv[PG_SPACES_MAX + 12] = {program,         "-D", dir, "-d", NULL, "-X", "stream", "--checkpoint=fast",
 	                                        "--no-password", slot};
-	struct tool t = {.argv = argv, .limit_ms = CLONE_LIMIT_MS};
+	struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS};
 	struct pg_spaces spaces = {0};
 	struct pg_role role = {0};
 	struct buf source = {0};
@@ -112,7 +111,7 @@ int pg_clone(struct driver_ctx *ctx, const struct dbd_msg *order, const char *di
 	if (c->command != NULL) {
 		if (clone_by_command(ctx, order, dir, &why) == ERR_OK)
 			return ERR_OK;
-		log_warn(ctx->obj, "clone command: %s -> using pg_basebackup", why.text);
+		driver_note(ctx, (int)why.code, "clone command: %s -> using pg_basebackup", why.text);
 		if (file_remove_tree(dir, true, e) != ERR_OK)
 			return (int)e->code;
 	}
@@ -121,7 +120,8 @@ int pg_clone(struct driver_ctx *ctx, const struct dbd_msg *order, const char *di
 			log_info(ctx->obj, "cloned from node \"%s\"", c->from);
 			return ERR_OK;
 		}
-		log_warn(ctx->obj, "clone from node \"%s\": %s -> using node \"%s\"", c->from, why.text, order->peer_node);
+		driver_note(ctx, (int)why.code, "clone from node \"%s\": %s -> using node \"%s\"", c->from, why.text,
+		            order->peer_node);
 		if (file_remove_tree(dir, true, e) != ERR_OK)
 			return (int)e->code;
 	}

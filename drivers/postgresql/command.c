@@ -3,6 +3,7 @@
 #include "drivers/common/file.h"
 #include "drivers/postgresql/pg.h"
 #include "drivers/common/procs.h"
+#include "drivers/common/progress.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -82,7 +83,9 @@ int pg_run_command(struct driver_ctx *ctx, const struct config_command *c, const
 	if ((rc = set_variables(variables, sizeof variables / sizeof variables[0], e)) != ERR_OK ||
 	    (rc = set_conninfo(ctx, order, e)) != ERR_OK)
 		return rc;
+	progress_assume(true); /* it may wait for an archive, or do its work on another host */
 	rc = tool_run(&t, NULL, e);
+	progress_assume(false);
 	procs_kill_group();
 	if (rc != ERR_OK)
 		add_last_line(log, e);

@@ -43,9 +43,12 @@ void pg_close_session(struct driver_ctx *ctx)
 /* libpq ends its messages with a newline and may use several lines. */
 static void copy_message(char *buf, size_t cap, const char *message)
 {
+	char *location;
 	size_t i;
 
 	str_copy(buf, cap, message);
+	if ((location = strstr(buf, "\nLOCATION:")) != NULL)
+		*location = '\0';
 	for (i = strlen(buf); i > 0 && (buf[i - 1] == '\n' || buf[i - 1] == ' '); i--)
 		buf[i - 1] = '\0';
 	for (i = 0; buf[i] != '\0'; i++)
@@ -92,25 +95,35 @@ static int finish_open(PGconn *conn, int limit_ms, PGconn **ret, struct err *e)
 	return rc;
 }
 
-int pg_connect_database(struct driver_ctx *ctx, const char *database, int limit_ms, PGconn **ret, struct err *e)
+/* Nothing of ours may ever wait for a standby or for a lock held by a user's session. */
+static PGconn *begin_session(struct driver_ctx *ctx, const char *database, const char *replication)
 {
-	const char *const keys[] = {"host",    "port",    "user",       "dbname", "application_name",
-	                            "options", "sslmode", "gssencmode", NULL};
+	static const char options[] = "-c lock_timeout=2000 -c default_transaction_read_only=off";
 	char port[8];
-	PGconn *conn;
-	int rc;
+	const char *const keys[] = {"host",    "port",    "user",       "dbname",      "application_name",
+	                            "options", "sslmode", "gssencmode", "replication", NULL};
+	const char *const values[] = {ctx->socket_dir, port,      pg_of(ctx)->user, database,    "mha-dbd",
+	                              options,         "disable", "disable",        replication, NULL};
 
 	snprintf(port, sizeof port, "%u", ctx->inst->port);
-	{
-		/* Nothing of ours may ever wait for a standby or for a lock held by a user's session. */
-		const char *const values[] =
-		        {ctx->socket_dir, port,      pg_of(ctx)->user,
-		         database,        "mha-dbd", "-c lock_timeout=2000 -c default_transaction_read_only=off",
-		         "disable",       "disable", NULL};
+	return PQconnectStartParams(keys, values, 0);
+}
 
-		conn = PQconnectStartParams(keys, values, 0);
-	}
+/* Superusers can take even the reserved connections. Those for replication are counted separately, and run the same statements.
+ * libpq gives the SQLSTATE of a refused connection (53300: too_many_connections) only as a part of a verbose message. */
+int pg_connect_database(struct driver_ctx *ctx, const char *database, int limit_ms, PGconn **ret, struct err *e)
+{
+	PGconn *conn = begin_session(ctx, database, "false");
+	int rc;
+
+	PQsetErrorVerbosity(conn, PQERRORS_VERBOSE);
 	rc = drive_connect(conn, limit_ms, e);
+	if (rc == ERR_UNREACHABLE && strstr(PQerrorMessage(conn), " 53300: ") != NULL) {
+		PQfinish(conn);
+		conn = begin_session(ctx, database, "database");
+		rc = drive_connect(conn, limit_ms, e);
+	}
+	PQsetErrorVerbosity(conn, PQERRORS_DEFAULT);
 	/* With SET, so that the probe can still read the server's own value. */
 	if (rc == ERR_OK)
 		rc = pg_run(conn, "SET synchronous_commit = local", limit_ms, NULL, e);

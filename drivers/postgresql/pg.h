@@ -88,6 +88,7 @@ struct pg {
 	struct timespec control_ctime;
 	bool has_control;
 	bool lacks_flush_lsn; /* openGauss: the server has no pg_get_flush_lsn() */
+	bool lacks_replay_state; /* openGauss: the server cannot say whether replay is paused or delayed */
 	struct pg_scan scan;  /* of a stopped server's WAL, valid with `control` */
 	struct {
 		pid_t pid;

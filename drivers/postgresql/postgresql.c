@@ -1,6 +1,7 @@
 #include "drivers/postgresql/postgresql.h"
 
 #include "drivers/common/file.h"
+#include "drivers/postgresql/activity.h"
 #include "drivers/postgresql/durability.h"
 #include "drivers/postgresql/group_conf.h"
 #include "drivers/postgresql/pg.h"
@@ -45,6 +46,7 @@ const struct driver driver_postgresql = {
         .probe = pg_probe,
         .peers = pg_peers,
         .knock = pg_knock,
+        .activity = pg_activity,
         .examine = pg_examine,
         .upkeep = pg_upkeep,
         .configure = pg_configure,
@@ -56,8 +58,8 @@ const struct driver driver_postgresql = {
         .detach = {pg_detach, 10000},
         .sync_set = {pg_sync_set, 15000},
         .checkpoint = {pg_checkpoint, 10 * MINUTES},
-        .rewind = {pg_rewind, 2 * HOURS},
-        .rebuild = {pg_rebuild, 24 * HOURS},
+        .rewind = {pg_rewind, DRIVER_STALL_MS},
+        .rebuild = {pg_rebuild, DRIVER_STALL_MS},
         .config_try = {pg_config_try, 30000},
         .restart = {pg_restart, 2 * MINUTES},
 };

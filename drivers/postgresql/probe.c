@@ -1,6 +1,7 @@
 #include "core/base/clock.h"
 #include "drivers/postgresql/durability.h"
 #include "drivers/postgresql/pg.h"
+#include "drivers/postgresql/receiver.h"
 #include "drivers/postgresql/stopped.h"
 
 #include <inttypes.h>
@@ -41,7 +42,10 @@ static const char prepare_sql[] =
 	"   ORDER BY a.application_name, s.state = 'streaming' DESC, s.flush_lsn DESC) senders),"
 	" CASE WHEN pg_is_in_recovery() THEN pg_last_wal_receive_lsn() ELSE pg_current_wal_flush_lsn() END, pg_last_wal_replay_lsn(),"
 	" pg_size_bytes(current_setting('wal_segment_size')), current_setting('wal_block_size'), " PG_WEAK_SQL ","
-	" " PG_IS_SYNC_SQL " AND EXISTS (SELECT FROM pg_db_role_setting WHERE " PG_WEAK_OVERRIDE_SQL ")"
+	" " PG_IS_SYNC_SQL " AND EXISTS (SELECT FROM pg_db_role_setting WHERE " PG_WEAK_OVERRIDE_SQL "),"
+	" CASE WHEN pg_is_in_recovery() THEN pg_is_wal_replay_paused() END, current_setting('recovery_min_apply_delay') <> '0',"
+	" CASE WHEN pg_last_wal_receive_lsn() > pg_last_wal_replay_lsn() AND r.pid IS NOT NULL"
+	"  THEN (SELECT max('recovery waits for ' || wait_event) FROM pg_stat_get_activity(NULL) WHERE backend_type = 'startup') END"
 	" FROM (SELECT 1) one LEFT JOIN pg_stat_get_wal_receiver() r ON r.pid IS NOT NULL";
 /* clang-format on */
 
@@ -64,7 +68,10 @@ enum column {
 	C_SEGMENT_BYTES,
 	C_PAGE_BYTES,
 	C_WEAK,
-	C_HAS_OVERRIDE
+	C_HAS_OVERRIDE,
+	C_IS_PAUSED,
+	C_IS_DELAYED,
+	C_REPLAY_WAIT
 };
 
 static uint64_t parse_lsn(const char *text)
@@ -136,6 +143,17 @@ static void take_receiver(struct driver_ctx *ctx, PGresult *r, const struct pg_r
 	        measure_age(pg, strtoll(PQgetvalue(r, 0, C_STAMP), NULL, 10), strtoll(PQgetvalue(r, 0, C_AGE), NULL, 10));
 }
 
+static void take_replay(struct driver_ctx *ctx, PGresult *r, struct dbd_report *ret)
+{
+	if (PQgetvalue(r, 0, C_IS_DELAYED)[0] != 't')
+		ctx->applied = parse_lsn(PQgetvalue(r, 0, C_REPLAYED));
+	str_copy(ret->replication_text, sizeof ret->replication_text, PQgetvalue(r, 0, C_REPLAY_WAIT));
+	if (PQgetvalue(r, 0, C_IS_PAUSED)[0] == 't')
+		driver_replication(ret, DBD_REPLICATION_APPLIER_PAUSED,
+		                   "WAL replay is paused: resume it with pg_wal_replay_resume()");
+	pg_receiver_report(ctx, ret);
+}
+
 /* What a replica has replayed is complete and flushed. A flush position may lie inside a record, and the newest timeline that a
  * replica knows may begin after its last record. */
 static void take_durable(struct driver_ctx *ctx, PGresult *r, struct dbd_report *ret)
@@ -190,6 +208,7 @@ static void take_row(struct driver_ctx *ctx, PGresult *r, const struct pg_role *
 		ret->is_detached = PQgetvalue(r, 0, C_DETACHED)[0] == 't';
 		ret->backlog = (uint32_t)strtoul(PQgetvalue(r, 0, C_BACKLOG), NULL, 10);
 		take_receiver(ctx, r, role, ret);
+		take_replay(ctx, r, ret);
 	} else {
 		parse_sync_names(PQgetvalue(r, 0, C_SYNC), ret->sync_members, sizeof ret->sync_members);
 		if (sscanf(PQgetvalue(r, 0, C_SYNC), "ANY %hu (", &ret->sync_count) != 1)

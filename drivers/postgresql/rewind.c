@@ -7,7 +7,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#define REWIND_LIMIT_MS   (110 * 60000)
 #define RECOVERY_LIMIT_MS 600000
 #define STOP_LIMIT_MS     60000
 
@@ -30,7 +29,7 @@ static int checkpoint_peer(struct driver_ctx *ctx, const struct dbd_msg *order, 
 
 	if (rc != ERR_OK)
 		return rc;
-	rc = pg_run(conn, PQserverVersion(conn) >= 150000 ? "CHECKPOINT" : by_backup, REWIND_LIMIT_MS, NULL, e);
+	rc = pg_run(conn, PQserverVersion(conn) >= 150000 ? "CHECKPOINT" : by_backup, DRIVER_COPY_MS, NULL, e);
 	PQfinish(conn);
 	return rc == ERR_OK ? rc : peer_failed(order, "checkpoint on", e);
 }
@@ -73,7 +72,7 @@ static int run_pg_rewind(struct driver_ctx *ctx, const struct dbd_msg *order, bo
 		                      "--no-ensure-shutdown",
 		                      is_rehearsal ? "--dry-run" : NULL,
 		                      NULL};
-		struct tool t = {.argv = argv, .limit_ms = REWIND_LIMIT_MS};
+		struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS};
 
 		rc = tool_run(&t, out, e);
 	}
@@ -141,6 +140,29 @@ static bool is_cut_off(const char *text)
 	return i < sizeof words / sizeof words[0];
 }
 
+/* pg_rewind needs an ordinary connection. If the peer has none left, which is why this session is a WAL sender, and its commits
+ * lack a standby, then none will become free. A base backup needs no such connection. */
+static bool is_peer_blocked(struct driver_ctx *ctx, const struct dbd_msg *order)
+{
+	static const char sql[] =
+	        "SELECT EXISTS (SELECT FROM pg_stat_replication WHERE pid = pg_backend_pid()) AND names <> '' AND "
+	        "(SELECT count(*) FROM pg_stat_replication WHERE strpos(names, '\"' || application_name || '\"') > 0) < "
+	        "coalesce(substring(names FROM '^ANY ([0-9]+)')::int, 1) FROM current_setting('synchronous_standby_names') "
+	        "names";
+	bool is_blocked = false;
+	PGconn *conn;
+	PGresult *r;
+
+	if (pg_connect_peer(ctx, order, PG_PEER_LIMIT_MS, &conn, NULL) != ERR_OK)
+		return false;
+	if (pg_run(conn, sql, PG_PEER_LIMIT_MS, &r, NULL) == ERR_OK) {
+		is_blocked = PQgetvalue(r, 0, 0)[0] == 't';
+		PQclear(r);
+	}
+	PQfinish(conn);
+	return is_blocked;
+}
+
 /* pg_rewind finds nothing to undo on a server that is ahead of the peer on the peer's own timeline. */
 static int check_not_ahead(struct driver_ctx *ctx, const struct dbd_msg *order, const struct buf *rehearsal, struct err *e)
 {
@@ -163,7 +185,7 @@ static int rehearse(struct driver_ctx *ctx, const struct dbd_msg *order, bool is
 	uint64_t need = 0;
 	int rc = run_pg_rewind(ctx, order, true, &said, e);
 
-	if (rc == ERR_IO && is_cut_off(e->text))
+	if (rc == ERR_IO && is_cut_off(e->text) && !is_peer_blocked(ctx, order))
 		rc = e->code = ERR_UNREACHABLE;
 	if (rc == ERR_OK)
 		rc = find_need(ctx, &said, &need, e);
@@ -198,20 +220,47 @@ static int rewind_files(struct driver_ctx *ctx, const struct dbd_msg *order, boo
 	return rc == ERR_OK ? file_remove(marker, e) : rc;
 }
 
+/* A primary that crashed, or whose disk was restored, and has nothing that the peer lacks. It recovers as a standby and goes
+ * on with the peer's WAL. Crash recovery would append a checkpoint before the point where the timelines fork, and pg_rewind
+ * would not see that as a divergence. A newer timeline that was begun here and has no records would mislead recovery. */
+static bool can_follow(struct driver_ctx *ctx, uint64_t *ret_end)
+{
+	struct err e = ERR_INIT;
+	struct pg_log log;
+
+	if (pg_data_has(ctx, "standby.signal") || pg_log_read(ctx, &log, &e) != ERR_OK || log.control.is_clean ||
+	    pg_timelines_newest_begun(ctx) > log.scan.timeline)
+		return false;
+	*ret_end = log.scan.end;
+	return true;
+}
+
+static int undo(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	bool is_on_peer = pg_log_is_on_peer(ctx, order); /* before crash recovery appends a checkpoint */
+	uint64_t end;
+	int rc;
+
+	if (is_on_peer && can_follow(ctx, &end)) {
+		rc = check_wal(ctx, order, end, e);
+		if (rc == ERR_REFUSED)
+			return err_wrap(e, "cannot be rewound, reinitialize it");
+		return rc == ERR_OK ? pg_mark_standby(ctx->inst->data_dir, e) : rc;
+	}
+	rc = make_clean(ctx, order, e);
+	return rc == ERR_OK ? rewind_files(ctx, order, is_on_peer, e) : rc;
+}
+
 int pg_rewind(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	struct pg_role role;
-	bool is_on_peer;
 	unsigned major;
 	int rc;
 
 	if ((rc = driver_require_stopped(ctx, e)) != ERR_OK || (rc = pg_check_version(ctx, &major, e)) != ERR_OK ||
 	    (rc = pg_check_whole(ctx, e)) != ERR_OK || (rc = pg_check_system_id(ctx, order, e)) != ERR_OK ||
 	    (rc = pg_role_read(ctx, &role, e)) != ERR_OK || (rc = pg_role_set_upstream(&role, order, e)) != ERR_OK ||
-	    (rc = checkpoint_peer(ctx, order, e)) != ERR_OK)
-		return rc;
-	is_on_peer = pg_log_is_on_peer(ctx, order); /* before crash recovery appends a checkpoint */
-	if ((rc = make_clean(ctx, order, e)) != ERR_OK || (rc = rewind_files(ctx, order, is_on_peer, e)) != ERR_OK)
+	    (rc = checkpoint_peer(ctx, order, e)) != ERR_OK || (rc = undo(ctx, order, e)) != ERR_OK)
 		return rc;
 	return pg_role_write(ctx, &role, NULL, e);
 }

@@ -25,7 +25,8 @@ SHORT = {"opengauss": ["test_create_then_start_is_fenced_and_not_writable", "tes
          "vastbase": [],
          "mariadb": ["test_create_then_start_is_fenced_and_not_writable", "test_sync_set_makes_commits_wait",
                      "test_somebodys_database_is_adopted_and_never_replaced_by_a_copy", "test_a_restored_primary_gets_its_own_transactions_back",
-                     "test_encrypted_logs_are_left_to_the_server", "test_durability_settings_are_set_back"],
+                     "test_encrypted_logs_are_left_to_the_server", "test_durability_settings_are_set_back",
+                     "test_a_replica_logs_in_although_waiting_commits_fill_the_primary"],
          "mysql": []}
 
 

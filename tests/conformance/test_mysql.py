@@ -151,7 +151,7 @@ def test_a_replica_that_answers_nobody_holds_up_no_switchover(user, node):
     os.kill(gone.server_pid(), signal.SIGSTOP)
     user.write(p)
     m = p.do(STOP, mode=FAST)
-    assert m.report.is_clean and m.took_ms < 2500, m.took_ms
+    assert m.report.is_clean and "requesting a normal shutdown" not in p.log()
     n.wait(lambda r: r.position >= m.report.position)
 
 

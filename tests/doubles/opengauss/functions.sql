@@ -15,6 +15,8 @@ CREATE FUNCTION pg_catalog.opengauss_version() RETURNS text LANGUAGE sql STABLE 
 
 CREATE FUNCTION pg_catalog.pg_get_flush_lsn() RETURNS text LANGUAGE sql STABLE AS $$ SELECT pg_current_wal_flush_lsn()::text $$;
 
+CREATE FUNCTION pg_catalog.pg_is_xlog_replay_paused() RETURNS boolean LANGUAGE sql AS $$ SELECT pg_is_wal_replay_paused() $$;
+
 CREATE FUNCTION pg_catalog.pg_current_xlog_location() RETURNS text LANGUAGE sql STABLE AS $$ SELECT pg_current_wal_lsn()::text $$;
 
 CREATE FUNCTION pg_catalog.pg_last_xlog_receive_location() RETURNS text LANGUAGE sql STABLE AS $$ SELECT pg_last_wal_receive_lsn()::text $$;

@@ -1,0 +1,135 @@
+#include "drivers/common/progress.h"
+
+#include "core/base/log.h"
+#include "core/base/seqsock.h"
+#include "drivers/common/work_msg.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <poll.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#define EVERY_MS  1000
+#define MIN_BYTES (64 << 10) /* more than an idle tool logs in minutes */
+
+static struct {
+	pthread_t thread;
+	int stop_fd;
+	atomic_bool is_assumed;
+} progress;
+
+struct sample {
+	uint64_t bytes;
+	bool is_busy;
+};
+
+static bool read_proc(const char *dir, const char *name, char *buf, size_t size)
+{
+	char path[96];
+	size_t len;
+	FILE *f;
+
+	snprintf(path, sizeof path, "%s/%s", dir, name);
+	f = fopen(path, "re");
+	if (f == NULL)
+		return false;
+	len = fread(buf, 1, size - 1, f);
+	buf[len] = '\0';
+	fclose(f);
+	return len > 0;
+}
+
+static uint64_t read_counter(const char *text, const char *name)
+{
+	const char *at = strstr(text, name);
+
+	return at != NULL ? strtoull(at + strlen(name), NULL, 10) : 0;
+}
+
+/* Without I/O counters a process counts as busy: a copy must not be ended because it cannot be observed. */
+static void add_process(const char *dir, struct sample *s)
+{
+	char text[512];
+	const char *state;
+
+	if (!read_proc(dir, "stat", text, sizeof text) || (state = strrchr(text, ')')) == NULL || strlen(state) < 3 ||
+	    state[2] == 'Z')
+		return;
+	if (state[2] == 'R' || state[2] == 'D' || !read_proc(dir, "io", text, sizeof text))
+		s->is_busy = true;
+	else
+		s->bytes += read_counter(text, "rchar: ") + read_counter(text, "wchar: ");
+}
+
+/* The worker leads a session. Of the worker itself only the main thread counts, because this one reads all the time. */
+static struct sample take_sample(void)
+{
+	DIR *proc = opendir("/proc");
+	struct sample s = {.is_busy = proc == NULL || progress.is_assumed};
+	const struct dirent *entry;
+	pid_t self = getpid();
+	char dir[64];
+
+	while (proc != NULL && (entry = readdir(proc)) != NULL) {
+		pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
+
+		if (pid <= 0 || getsid(pid) != self)
+			continue;
+		snprintf(dir, sizeof dir, "/proc/%s%d", pid == self ? "self/task/" : "", (int)pid);
+		add_process(dir, &s);
+	}
+	if (proc != NULL)
+		closedir(proc);
+	return s;
+}
+
+static void *run(void *arg)
+{
+	const struct work_msg m = {.type = WORK_PROGRESS};
+	struct pollfd stop = {progress.stop_fd, POLLIN, 0};
+	uint64_t reported = 0;
+
+	while (poll(&stop, 1, EVERY_MS) <= 0) {
+		struct sample s = take_sample();
+
+		/* The sum falls when a program exits. */
+		if (!s.is_busy && s.bytes >= reported && s.bytes - reported < MIN_BYTES)
+			continue;
+		reported = s.bytes;
+		if (seq_send(WORK_FD, &m, sizeof m, NULL) != ERR_OK)
+			log_debug("progress", "could not report progress to the guard");
+	}
+	return arg;
+}
+
+int progress_start(struct err *e)
+{
+	int error;
+
+	progress.stop_fd = eventfd(0, EFD_CLOEXEC);
+	if (progress.stop_fd < 0)
+		return err_sys(e, errno, "eventfd");
+	error = pthread_create(&progress.thread, NULL, run, NULL);
+	if (error == 0)
+		return ERR_OK;
+	close(progress.stop_fd);
+	return err_sys(e, error, "could not start a thread");
+}
+
+void progress_stop(void)
+{
+	eventfd_write(progress.stop_fd, 1);
+	pthread_join(progress.thread, NULL);
+	close(progress.stop_fd);
+}
+
+void progress_assume(bool is_assumed)
+{
+	progress.is_assumed = is_assumed;
+}

@@ -1,0 +1,17 @@
+/* Whether a rewind or a copy makes progress. A thread of the worker watches the worker and the programs that it runs, and tells
+ * the guard, which ends an operation that shows no progress for too long. */
+#ifndef DRIVERS_PROGRESS_H
+#define DRIVERS_PROGRESS_H
+
+#include "core/base/err.h"
+
+#include <stdbool.h>
+
+/* Progress is reading or writing data, computing, or waiting for a local disk. One operation at a time. */
+int progress_start(struct err *e) MUST_USE;
+void progress_stop(void);
+
+/* While this is set, the operation counts as progressing: it waits for something that has a timeout of its own. */
+void progress_assume(bool is_assumed);
+
+#endif

@@ -1,0 +1,39 @@
+/* The WAL receiver exits when it fails, and only the server's log says why. The wording is used for display only. */
+#include "drivers/postgresql/receiver.h"
+
+#include "drivers/common/file.h"
+#include "drivers/postgresql/pg.h"
+
+#include <string.h>
+
+#define LOG_TAIL 2048
+
+static const char *find_last_error(const char *log)
+{
+	static const char *const errors[] = {"could not connect to the primary server", "could not start WAL streaming",
+	                                     "could not receive data from WAL stream", "highest timeline ",
+	                                     "database system identifier differs"};
+	const char *last = NULL;
+
+	for (size_t i = 0; i < sizeof errors / sizeof errors[0]; i++)
+		for (const char *at = last != NULL ? last : log; (at = strstr(at, errors[i])) != NULL; at++)
+			last = at;
+	return last;
+}
+
+void pg_receiver_report(const struct driver_ctx *ctx, struct dbd_report *r)
+{
+	char path[DRIVER_PATH_SIZE];
+	const char *error = NULL;
+	struct buf log = {0};
+
+	if (r->is_receiving || r->upstream[0] == '\0')
+		return;
+	if (file_read_tail(driver_path(ctx, PG_LOG, path), LOG_TAIL, &log, NULL) == ERR_OK && log.data != NULL)
+		error = find_last_error(log.data);
+	if (error == NULL)
+		error = "see the server's log";
+	driver_replication(r, DBD_REPLICATION_RECEIVER_FAILED, "not streaming from %s: %.*s", r->upstream,
+	                   (int)strcspn(error, "\n"), error);
+	buf_done(&log);
+}

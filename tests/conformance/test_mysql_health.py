@@ -1,0 +1,143 @@
+"""MariaDB and MySQL: stopped appliers, errant transactions, MEMORY tables and servers without a free connection."""
+
+import contextlib
+import threading
+import time
+
+import pytest
+
+from dbd import APPLIER_STOPPED, DETACH, ERRANT, FAST, IMMEDIATE, RECEIVER_FAILED, REPLICATION_OK, REWIND, START, STOP, SYNC_SET
+from test_contract import primary, replica_of, wait_holds
+from test_mysql import admin, pymysql, receive_in_vain, run, set_aside, user  # noqa: F401
+
+
+def pair(user, node):  # noqa: F811
+    p = primary(node)
+    user.write(p)
+    n = replica_of(p, node, 2)
+    wait_holds(user, n, user.holds(p))
+    return p, n
+
+
+@contextlib.contextmanager
+def writing_admin(n):
+    with admin(n) as conn, conn.cursor() as c:
+        if n.engine == "mysql":
+            c.execute("SET GLOBAL super_read_only=0")
+        yield c
+
+
+def test_an_applier_error_is_reported_until_its_cause_is_gone(user, node):  # noqa: F811
+    p, n = pair(user, node)
+    with writing_admin(n) as c:
+        _, held = receive_in_vain(user, p, n, c, 1, 2)
+        c.execute("UNLOCK TABLES")
+        n.wait(lambda r: r.replication == APPLIER_STOPPED and b"Duplicate entry" in r.replication_text and not r.is_receiving)
+        n.wait_note("Duplicate entry")
+        n.wait(lambda r: r.has_activity and r.sessions == 1)
+        c.execute("DELETE FROM app.t WHERE node = 'in the way'")
+    wait_holds(user, n, held)
+    n.wait(lambda r: r.replication == REPLICATION_OK and r.is_receiving and r.commits == r.position)
+    assert sum(b"Duplicate entry" in m.text for m in n.notes) == 1
+    p.do(STOP, mode=IMMEDIATE)
+    n.wait(lambda r: r.replication == RECEIVER_FAILED)
+
+
+def test_an_errant_transaction_is_reported_and_kept_when_the_replica_is_repaired(user, node):  # noqa: F811
+    p, n = pair(user, node)
+    position = p.fresh().position
+    with writing_admin(n) as c:
+        c.execute("CREATE DATABASE errant")
+    assert n.wait(lambda r: r.replication == ERRANT and not r.is_receiving).position == position
+    n.wait_note("errant transaction")
+    assert n.do(STOP, mode=FAST).report.position == position
+    n.do(REWIND, **p.peer())
+    with open(set_aside(n, "*-transactions/transactions.sql")[0], encoding="utf-8") as script:
+        assert "CREATE DATABASE errant" in script.read()
+    n.follow(p)
+    n.wait(lambda r: r.is_receiving and r.replication == REPLICATION_OK)
+
+
+@pytest.mark.parametrize("is_restarted", [False, True])
+def test_an_errant_replica_is_promoted_with_all_that_it_has_received(user, node, is_restarted):  # noqa: F811
+    p, n = pair(user, node)
+    with admin(n) as reader, reader.cursor() as lock, writing_admin(n) as c:
+        lock.execute("LOCK TABLES app.t READ")
+        user.write(p)
+        position, held = p.fresh().position, user.holds(p)
+        n.wait(lambda r: r.position == position)
+        p.do(STOP, mode=IMMEDIATE)
+        for name in ("a", "b", "c", "d"):
+            c.execute("CREATE DATABASE " + name)
+        n.wait_note("errant transaction")
+    assert n.do(DETACH).report.position == position
+    if is_restarted:
+        n.do(STOP, mode=IMMEDIATE)
+        assert n.do(START).report.position == position
+    n.promote(2)
+    n.wait_note("promoting a replica that has errant transactions")
+    user.write(n)
+    assert user.holds(n) == held + 1 and run(n, "SHOW DATABASES LIKE 'd'")
+
+
+@pytest.mark.parametrize("user", ["mariadb"], indirect=True)
+def test_reading_a_memory_table_on_a_replica_is_no_errant_transaction(user, node):  # noqa: F811
+    p = primary(node)
+    user.write(p)
+    run(p, "CREATE TABLE app.`ca``ché` (i int PRIMARY KEY) ENGINE=MEMORY")
+    n = replica_of(p, node, 2)
+    run(n, "SELECT * FROM app.`ca``ché`")
+    user.write(p)
+    wait_holds(user, n, user.holds(p))
+    assert n.fresh().replication == REPLICATION_OK
+    n.do(DETACH)
+    n.promote(2)
+    assert any(row[5].startswith("TRUNCATE TABLE") or "; TRUNCATE TABLE" in row[5]
+               for row in run(n, "SHOW BINLOG EVENTS IN '%s'" % run(n, "SHOW MASTER STATUS")[0][0]))
+
+
+@contextlib.contextmanager
+def clients_of_two_accounts(p, count):
+    """They write in a loop. Each gives up after a second, which leaves its commit waiting in the server."""
+    done = threading.Event()
+
+    def write(name):
+        while not done.wait(0.05):
+            with contextlib.suppress(pymysql.Error), pymysql.connect(host="127.0.0.1", port=p.port, user=name, autocommit=True, read_timeout=1) as conn:
+                conn.cursor().execute("INSERT INTO app.t (node) VALUES ('rush')")
+    threads = [threading.Thread(target=write, args=(("app", "other")[i % 2],)) for i in range(count)]
+    for t in threads:
+        t.start()
+    try:
+        yield
+    finally:
+        done.set()
+        for t in threads:
+            t.join()
+
+
+def test_a_replica_logs_in_although_waiting_commits_fill_the_primary(user, node):  # noqa: F811
+    p, n = pair(user, node)
+    limits = "SELECT @@global.max_connections, @@global.max_user_connections"
+    with admin(p) as conn, conn.cursor() as c:
+        def ask(sql):
+            c.execute(sql)
+            return c.fetchone()
+
+        def waiting():
+            return ask("SELECT COUNT(*) FROM information_schema.processlist WHERE info LIKE 'INSERT%'")[0]
+        for sql in ("CREATE USER other", "GRANT INSERT ON app.* TO other", "SET GLOBAL max_connections=30"):
+            c.execute(sql)
+        configured = ask(limits)
+        n.do(STOP, mode=FAST)
+        p.do(SYNC_SET, sync_members="n2", sync_count=1)
+        with clients_of_two_accounts(p, 10):
+            p.wait(lambda r: waiting() >= 24)
+            time.sleep(3)  # they keep trying
+            assert waiting() <= 36
+            p.kill_guard()
+            p.start().wait(lambda r: r.is_accepting)
+            held = ask("SELECT COUNT(*) FROM app.t")[0]
+            n.follow(p)
+            p.wait(lambda r: ask("SELECT COUNT(*) FROM app.t")[0] > held + 36)
+        p.wait(lambda r: ask(limits) == configured)

@@ -1,0 +1,95 @@
+#include "drivers/dbd/applier.h"
+#include "drivers/dbd/failures.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+static void retries_are_one_event_until_the_instance_has_recovered(void **state)
+{
+	struct failures f = {0};
+
+	(void)state;
+	failures_set(&f, FAILURE_VERB, "rewind failed after 12 ms", 1000);
+	assert_string_equal(failures_next_event(&f, 1000), "rewind failed after 12 ms");
+	failures_set(&f, FAILURE_VERB, "", 2000);
+	failures_set(&f, FAILURE_VERB, "rewind failed after 345 ms", 3000);
+	assert_null(failures_next_event(&f, 3000));
+	failures_tick(&f, false, 60000);
+	failures_tick(&f, true, 69000);
+	assert_string_equal(failures_current(&f, 69000), "rewind failed after 345 ms");
+	failures_tick(&f, true, 70000);
+	assert_string_equal(failures_current(&f, 70000), "");
+	failures_set(&f, FAILURE_VERB, "rewind failed after 12 ms", 71000);
+	assert_non_null(failures_next_event(&f, 71000));
+}
+
+static void a_background_task_is_reported_only_if_it_keeps_failing(void **state)
+{
+	struct failures f = {0};
+
+	(void)state;
+	failures_set(&f, FAILURE_UPKEEP, "no slot", 1000);
+	failures_set(&f, FAILURE_UPKEEP, "", 3000);
+	failures_set(&f, FAILURE_UPKEEP, "no slot", 5000);
+	assert_string_equal(failures_current(&f, 14000), "");
+	assert_null(failures_next_event(&f, 14000));
+	failures_set(&f, FAILURE_UPKEEP, "no slot", 15000);
+	assert_string_equal(failures_current(&f, 15000), "no slot");
+	assert_string_equal(failures_next_event(&f, 15000), "no slot");
+	assert_null(failures_next_event(&f, 15000));
+}
+
+static struct dbd_report judge(struct applier *a, uint64_t applied, int64_t now_ms)
+{
+	struct dbd_report r = {.role = DBD_ROLE_REPLICA, .is_receiving = 1, .position = 100, .replication_text = "a lock"};
+
+	applier_judge(a, applied, now_ms, &r);
+	return r;
+}
+
+static void an_applier_is_stuck_only_with_a_backlog_that_does_not_shrink(void **state)
+{
+	struct applier a = {0};
+	struct dbd_report r;
+
+	(void)state;
+	judge(&a, 50, 1000);
+	assert_int_equal(judge(&a, 51, 40000).replication, DBD_REPLICATION_OK);
+	r = judge(&a, 51, 40000 + APPLIER_STUCK_MS - 1);
+	assert_string_equal(r.replication_text, "");
+	r = judge(&a, 51, 40000 + APPLIER_STUCK_MS);
+	assert_int_equal(r.replication, DBD_REPLICATION_APPLIER_STUCK);
+	assert_non_null(strstr(r.replication_text, ": a lock"));
+	judge(&a, 100, 100000);
+	assert_int_equal(judge(&a, 100, 200000).replication, DBD_REPLICATION_OK);
+	judge(&a, 0, 300000); /* a delayed replica */
+	assert_int_equal(judge(&a, 0, 400000).replication, DBD_REPLICATION_OK);
+}
+
+static void an_applier_that_is_being_retried_still_counts_as_stopped(void **state)
+{
+	struct dbd_report r = {.role = DBD_ROLE_REPLICA, .replication = DBD_REPLICATION_APPLIER_STOPPED, .replication_text = "dup"};
+	struct applier a = {0};
+
+	(void)state;
+	applier_judge(&a, 50, 1000, &r);
+	r = judge(&a, 50, 1500);
+	assert_string_equal(r.replication_text, "dup");
+	assert_int_equal(judge(&a, 60, 1000 + APPLIER_RETRY_MS).replication, DBD_REPLICATION_OK);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	        cmocka_unit_test(retries_are_one_event_until_the_instance_has_recovered),
+	        cmocka_unit_test(a_background_task_is_reported_only_if_it_keeps_failing),
+	        cmocka_unit_test(an_applier_is_stuck_only_with_a_backlog_that_does_not_shrink),
+	        cmocka_unit_test(an_applier_that_is_being_retried_still_counts_as_stopped),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
