@@ -1,6 +1,7 @@
 #include "shell/command.h"
 
 #include "core/base/clock.h"
+#include "shell/commands/check.h"
 #include "shell/commands/commands.h"
 #include "shell/term/interrupt.h"
 #include "shell/term/text.h"
@@ -14,7 +15,9 @@
 
 static const struct command commands[] = {
         {"cluster", "init", "", "create a new cluster on this node (run once)", 0, 0, OPT_RESTORE, cluster_init},
-        {"cluster", "status", "", "show the leader, nodes, VIPs and groups", 0, 0, OPT_WATCH, cluster_status},
+        {"cluster", "status", "", "show the health, alerts, leader, nodes, VIPs and groups", 0, 0, OPT_WATCH, cluster_status},
+        {"cluster", "check", "", "report the health as a monitoring plugin: exit status 0 ok, 1 degraded, 2 down, 3 unknown", 0,
+         0, 0, cluster_check},
         {"cluster", "topology", "", "show the replication topology and lag", 0, 0, OPT_WATCH, cluster_topology},
         {"cluster", "events", "", "show the event log", 0, 0, OPT_FOLLOW | OPT_AFTER | OPT_LIMIT, cluster_events},
         {"cluster", "policy", "", "show the cluster-wide policies", 0, 0, 0, cluster_policy},
@@ -30,26 +33,26 @@ static const struct command commands[] = {
         {"node", "log-level", "NODE LEVEL", "set the log level (debug, info, warn, error) until mhad restarts", 2, 2, 0,
          node_log_level},
         {"group", "list", "", "list groups and their operations in progress", 0, 0, OPT_WATCH, group_list},
-        {"group", "create", "GROUP [NODE]", "create a group defined in node.yaml; NODE is its first primary", 1, 2, 0,
+        {"group", "create", "GROUP [NODE]", "create a group defined in node.yaml; NODE is its first primary", 1, 2, OPT_NO_WAIT,
          group_create},
         {"group", "switchover", "GROUP", "move the primary role to another node without data loss", 1, 1, OPT_TO | OPT_AT,
          group_switchover},
         {"group", "failover", "GROUP", "fence the primary and promote a replica", 1, 1, OPT_TO | OPT_FORCE | OPT_CONFIRM,
          group_failover},
-        {"group", "reinit", "GROUP NODE", "reinitialize a replica from a new base backup", 2, 2, 0, group_reinit},
+        {"group", "reinit", "GROUP NODE", "reinitialize a replica from a new base backup", 2, 2, OPT_NO_WAIT, group_reinit},
         {"group", "pause", "GROUP", "suspend automatic failover and other automatic actions", 1, 1, 0, group_pause},
         {"group", "resume", "GROUP", "resume automatic failover and other automatic actions", 1, 1, 0, group_resume},
         {"group", "restart", "GROUP [NODE]", "rolling restart: replicas first, the primary last", 1, 2, OPT_AT, group_restart},
         {"group", "show-config", "GROUP [VERSION]", "show the group's settings and access rules", 1, 2, 0, group_show_config},
         {"group", "edit-config", "GROUP", "edit the configuration in $EDITOR, or with --set or --file; it is validated first",
-         1, 1, OPT_SET | OPT_FILE, group_edit_config},
+         1, 1, OPT_SET | OPT_FILE | OPT_NO_WAIT, group_edit_config},
         {"group", "diff", "GROUP [FROM [TO]]", "compare two configuration versions (default: the last two)", 1, 3, 0,
          group_diff},
         {"group", "history", "GROUP [OPERATION]", "list configuration versions, or the phases of one operation", 1, 2, 0,
          group_history},
         {"group", "operations", "GROUP", "list failovers, switchovers and restarts with result and duration", 1, 1, OPT_LIMIT,
          group_operations},
-        {"group", "rollback", "GROUP VERSION", "restore an earlier configuration version", 2, 2, 0, group_rollback},
+        {"group", "rollback", "GROUP VERSION", "restore an earlier configuration version", 2, 2, OPT_NO_WAIT, group_rollback},
         {"group", "tag", "GROUP NODE KEY=VALUE",
          "set an instance tag: nofailover=yes|no, nosync=yes|no, noloadbalance=yes|no, priority=N (highest wins)", 3, 3, 0,
          group_tag},
@@ -65,7 +68,8 @@ static const struct command commands[] = {
         {"store", "verify", "FILE", "verify a local backup file (no cluster required)", 1, 1, 0, store_verify},
         {"vip", "list", "", "list VIPs and the nodes that hold them", 0, 0, OPT_WATCH, vip_list},
         {"cert", "show", "", "list issued certificates", 0, 0, OPT_WATCH, cert_show},
-        {"cert", "rotate", "[NODE]", "renew the certificate of one node or all nodes, without downtime", 0, 1, 0, cert_rotate},
+        {"cert", "rotate", "[NODE]", "renew the certificate of one node or all nodes, without downtime", 0, 1, OPT_NO_WAIT,
+         cert_rotate},
         {"cert", "issue", "NAME", "issue an administrator certificate", 1, 1, OPT_OUT | OPT_DAYS, cert_issue},
         {"cert", "revoke", "SERIAL", "revoke a certificate", 1, 1, 0, cert_revoke},
         {"alert", "list", "", "list firing and recently resolved alerts", 0, 0, OPT_WATCH, alert_list},
@@ -199,6 +203,29 @@ static int check_use(const struct command *c, const struct options *o, unsigned 
 	return ERR_OK;
 }
 
+static bool is_utf8(const char *text)
+{
+	json_t *s = json_string(text != NULL ? text : "");
+
+	json_decref(s);
+	return s != NULL;
+}
+
+/* JSON cannot carry invalid UTF-8, and a request without one of its arguments would do something else. */
+static int check_encoding(const struct command *c, const struct options *o, struct err *e)
+{
+	bool is_valid = is_utf8(o->to) && is_utf8(o->role);
+	unsigned i;
+
+	if (c->verb == NULL || c->run == store_verify) /* their arguments name local files */
+		return ERR_OK;
+	for (i = 0; i < o->word_count; i++)
+		is_valid = is_valid && is_utf8(o->words[i]);
+	for (i = 0; i < o->set_count; i++)
+		is_valid = is_valid && is_utf8(o->sets[i]);
+	return is_valid ? ERR_OK : err_set(e, ERR_INVAL, "an argument of %s %s is not valid UTF-8", c->noun, c->verb);
+}
+
 int command_find(const struct options *o, const struct command **ret, const char *const **ret_args, struct err *e)
 {
 	const struct command *c;
@@ -210,6 +237,8 @@ int command_find(const struct options *o, const struct command **ret, const char
 		return rc;
 	skip = c->verb != NULL ? 2 : 1;
 	rc = check_use(c, o, o->word_count - skip, e);
+	if (rc == ERR_OK)
+		rc = check_encoding(c, o, e);
 	if (rc != ERR_OK)
 		return rc;
 	*ret = c;
@@ -280,8 +309,9 @@ static enum shell_exit run_once(struct shell *sh, const struct options *o, const
 	struct err e = ERR_INIT;
 	int rc;
 
+	sh->exit_code = SHELL_OK;
 	rc = c->run(sh, o, args, &e);
-	return rc != ERR_OK ? shell_report(sh, &e) : SHELL_OK;
+	return rc != ERR_OK ? shell_report(sh, &e) : (enum shell_exit)sh->exit_code;
 }
 
 /* One picture of --watch. It is drawn in memory first and replaces the last one at once: no flicker. */
@@ -337,6 +367,8 @@ enum shell_exit shell_run(struct shell *sh, const struct options *o)
 		return rc != ERR_OK ? shell_report(sh, &e) : SHELL_OK;
 	}
 	rc = command_find(o, &c, &args, &e);
+	if (rc != ERR_OK && check_is_named(o->words))
+		return (enum shell_exit)check_report_unknown(sh, &e);
 	if (rc != ERR_OK) {
 		shell_hint(sh, "`%shelp` lists the commands", sh->is_prompt ? "" : SHELL_PROGRAM " ");
 		return shell_report(sh, &e);

@@ -1,5 +1,6 @@
 /* mha-shell: administration of a cluster, and its SQL prompt. */
 #include "shell/command.h"
+#include "shell/commands/check.h"
 #include "shell/term/options.h"
 #include "shell/prompt.h"
 #include "shell/client/shell.h"
@@ -32,6 +33,11 @@ static enum shell_exit run(struct shell *sh, struct options *o)
 	return prompt_run(sh, o);
 }
 
+static enum shell_exit report_usage(struct shell *sh, char **argv, const struct err *e)
+{
+	return check_is_named((const char *const *)argv) ? (enum shell_exit)check_report_unknown(sh, e) : shell_report(sh, e);
+}
+
 int main(int argc, char **argv)
 {
 	struct shell sh = {.out.stream = stdout};
@@ -44,9 +50,9 @@ int main(int argc, char **argv)
 	options_init(&o);
 	if (options_parse(&o, argc, argv, &e) != ERR_OK) {
 		shell_hint(&sh, "`mha-shell help` lists commands and options");
-		code = shell_report(&sh, &e);
+		code = report_usage(&sh, argv, &e);
 	} else if (shell_init(&sh, &o, &e) != ERR_OK) {
-		code = shell_report(&sh, &e);
+		code = report_usage(&sh, argv, &e);
 	} else {
 		code = run(&sh, &o);
 	}

@@ -2,6 +2,7 @@
 
 #include "core/base/clock.h"
 #include "shell/client/api.h"
+#include "shell/client/verdict.h"
 #include "shell/command.h"
 #include "shell/edit.h"
 #include "shell/term/interrupt.h"
@@ -48,7 +49,7 @@ static bool are_all(const json_t *array, const char *wanted)
 	return true;
 }
 
-/* Everything where it should be? */
+/* For a leader of version 0.1.0, which reports no verdict. */
 static bool is_healthy(const json_t *status)
 {
 	const json_t *groups = json_object_get(status, "groups"), *group;
@@ -67,6 +68,8 @@ void prompt_text(struct buf *b, const json_t *status, bool in_transaction)
 		buf_puts(b, "mha[unreachable]");
 	else if (!api_bool(status, "quorum") || who == NULL)
 		buf_printf(b, "%s[no quorum]", cluster != NULL ? cluster : "mha");
+	else if (verdict_status(status) != NULL)
+		buf_printf(b, "%s[leader:%s %s]", cluster != NULL ? cluster : "mha", who, verdict_status(status));
 	else
 		buf_printf(b, "%s[leader:%s %s]", cluster != NULL ? cluster : "mha", who,
 		           is_healthy(status) ? "ok" : "degraded");

@@ -26,6 +26,25 @@ const char *api_text(const json_t *object, const char *key, char *buf)
 	return buf;
 }
 
+const char *api_string(const json_t *object, const char *key)
+{
+	const char *text = json_string_value(json_object_get(object, key));
+
+	return text != NULL ? text : "";
+}
+
+bool api_is_busy(const json_t *instance)
+{
+	static const char *const states[] = {"create", "rebuild",  "rewind", "follow",  "promote",
+	                                     "start",  "starting", "stop",   "stopping"};
+	size_t i;
+
+	for (i = 0; i < sizeof states / sizeof states[0]; i++)
+		if (strcmp(api_string(instance, "state"), states[i]) == 0)
+			return true;
+	return false;
+}
+
 int64_t api_int(const json_t *object, const char *key, int64_t otherwise)
 {
 	const json_t *v = json_object_get(object, key);

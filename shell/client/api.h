@@ -47,4 +47,10 @@ int64_t api_int(const json_t *object, const char *key, int64_t otherwise);
 
 bool api_bool(const json_t *object, const char *key);
 
+/* A string member; "" when it is missing or of another type. Borrowed. */
+const char *api_string(const json_t *object, const char *key);
+
+/* Is the instance's driver working on it: creating, copying, starting or stopping it? */
+bool api_is_busy(const json_t *instance);
+
 #endif

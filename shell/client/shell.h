@@ -34,6 +34,7 @@ struct shell {
 	struct buf detail; /* what a failing command has to show below its message (position of an SQL error) */
 	struct buf hint;   /* the way out of a failure, shown as "hint: ..." */
 	bool is_prompt;    /* commands come from the prompt or a pipe, not from argv */
+	int exit_code;     /* set by a command that has exit codes of its own */
 };
 
 /* *sh is initialised; done with shell_done. ERR_INVAL for a bad --node. */

@@ -1,6 +1,7 @@
 #include "shell/client/states.h"
 
 #include "shell/client/api.h"
+#include "shell/client/verdict.h"
 #include "shell/term/text.h"
 
 #include <stdio.h>
@@ -12,7 +13,7 @@ static const struct {
 } colours[] = {
         {"online", COLOUR_GOOD}, {"running", COLOUR_GOOD}, {"steady", COLOUR_GOOD},     {"streaming", COLOUR_GOOD},
         {"offline", COLOUR_BAD}, {"down", COLOUR_BAD},     {"failed", COLOUR_BAD},      {"blocked", COLOUR_BAD},
-        {"absent", COLOUR_BAD},  {"stopped", COLOUR_BAD},  {"unreachable", COLOUR_BAD},
+        {"absent", COLOUR_BAD},  {"stopped", COLOUR_BAD},  {"unreachable", COLOUR_BAD}, {"ok", COLOUR_GOOD},
 };
 
 enum cell_colour states_colour(const char *state)
@@ -32,21 +33,24 @@ void states_cell(struct table *t, const char *state)
 
 void states_node(struct table *t, const json_t *node)
 {
-	char text[32], both[64];
-	const char *state = api_text(node, "state", text);
+	char text[32], all[128];
+	const char *state = api_text(node, "state", text), *store = api_string(node, "store_state");
+	bool is_maintenance = api_bool(node, "maintenance");
+	bool is_store_shown = store[0] != '\0' && strcmp(store, "ok") != 0 && state != NULL && strcmp(state, "online") == 0;
 
-	if (!api_bool(node, "maintenance")) {
+	if (!is_maintenance && !is_store_shown) {
 		states_cell(t, state);
 		return;
 	}
-	snprintf(both, sizeof both, "%s, maintenance", state != NULL ? state : "unknown");
-	table_cell_coloured(t, both, COLOUR_WARN);
+	snprintf(all, sizeof all, "%s%s%s%s", state != NULL ? state : "unknown", is_maintenance ? ", maintenance" : "",
+	         is_store_shown ? ", store " : "", is_store_shown ? store : "");
+	table_cell_coloured(t, all, COLOUR_WARN);
 }
 
 void states_print(const struct out *o, const char *state)
 {
 	fputs(o->has_colour ? out_sgr(states_colour(state)) : "", o->stream);
-	fputs(state, o->stream);
+	out_text(o, state);
 	fputs(o->has_colour ? out_sgr(COLOUR_NONE) : "", o->stream);
 }
 
@@ -143,8 +147,9 @@ const char *states_config(const json_t *instance, char *buf)
 	return buf;
 }
 
-void states_vips(struct table *t, const json_t *reply)
+void states_vips(struct table *t, const json_t *reply, bool with_health)
 {
+	bool has_health = with_health && verdict_status(json_array_get(json_object_get(reply, "vips"), 0)) != NULL;
 	const json_t *vip;
 	const char *holder;
 	char text[32];
@@ -153,12 +158,16 @@ void states_vips(struct table *t, const json_t *reply)
 	table_column(t, "vip", false, 0);
 	table_column(t, "owner", false, 0);
 	table_column(t, "holder", false, 0);
+	if (has_health)
+		table_column(t, "health", false, 0);
 	json_array_foreach(json_object_get(reply, "vips"), i, vip)
 	{
 		table_cell(t, api_text(vip, "address", text));
 		table_cell(t, api_text(vip, "owner", text));
 		holder = api_text(vip, "holder", text);
 		table_cell_coloured(t, holder, holder != NULL ? COLOUR_NONE : COLOUR_BAD);
+		if (has_health)
+			states_cell(t, verdict_status(vip));
 	}
 }
 

@@ -11,7 +11,7 @@ enum cell_colour states_colour(const char *state);
 /* A cell with a state in its colour; NULL: not known. */
 void states_cell(struct table *t, const char *state);
 
-/* A cell with the state of a node, and whether it is in maintenance. */
+/* A cell with the state of a node, whether it is in maintenance, and the state of its store unless that works. */
 void states_node(struct table *t, const json_t *node);
 
 /* The word itself, in its colour where there is colour. */
@@ -22,7 +22,7 @@ void states_instances(struct table *t, const json_t *group);
 /* What an instance has to say about its configuration: "restart pending: .."; NULL: nothing. buf: 256 bytes. */
 const char *states_config(const json_t *instance, char *buf);
 
-void states_vips(struct table *t, const json_t *reply);
+void states_vips(struct table *t, const json_t *reply, bool with_health);
 
 /* Print the members `keys` (ended by NULL) of each object of an array as CSV. */
 void states_csv(const struct out *o, const json_t *array, const char *const *keys, bool with_titles);

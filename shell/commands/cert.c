@@ -1,9 +1,11 @@
 /* cert: what was issued, administrators' certificates, rotation, revocation. */
+#include "core/base/object.h"
 #include "core/base/pki.h"
 #include "core/base/save.h"
 #include "core/base/str.h"
 #include "shell/client/api.h"
 #include "shell/client/confirm.h"
+#include "shell/client/poll.h"
 #include "shell/commands/commands.h"
 #include "shell/client/states.h"
 #include "shell/term/text.h"
@@ -16,6 +18,8 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+#define RENEW_LIMIT_MS 30000
 
 static const char *const keys[] = {"name", "kind", "serial", "not_after", "revoked", NULL};
 
@@ -75,34 +79,89 @@ int cert_show(struct shell *sh, const struct options *o, const char *const *args
 
 /* --- rotate, revoke --- */
 
-static void say_names(const json_t *list, const char *what)
+struct rotation {
+	json_t *before; /* the response of /v1/certs */
+	json_t *reply;  /* of the request */
+};
+
+/* "n1, n2"; b is cleared first. */
+static const char *join_names(const json_t *list, struct buf *b)
 {
-	struct buf b = {0};
 	const json_t *o;
 	size_t i;
 
-	json_array_foreach(list, i, o) buf_printf(&b, "%s%s", i > 0 ? ", " : "", json_string_value(o));
-	if (b.len > 0)
-		shell_say("%s: %s", what, b.data);
-	buf_done(&b);
+	buf_clear(b);
+	json_array_foreach(list, i, o) buf_printf(b, "%s%s", i > 0 ? ", " : "", json_string_value(o));
+	return b->len > 0 ? b->data : NULL;
+}
+
+static bool is_renewed(const json_t *before, const json_t *now, const char *node)
+{
+	const json_t *cert;
+	size_t i;
+
+	json_array_foreach(json_object_get(now, "certificates"), i, cert)
+	{
+		if (strcmp(api_string(cert, "kind"), "node") == 0 && strcmp(api_string(cert, "name"), node) == 0 &&
+		    object_find(json_object_get(before, "certificates"), "serial", api_string(cert, "serial")) == NULL)
+			return true;
+	}
+	return false;
+}
+
+static enum poll_state look_at_certificates(const json_t *reply, void *arg, struct err *e)
+{
+	const struct rotation *r = arg;
+	const json_t *node;
+	size_t i;
+
+	json_array_foreach(json_object_get(r->reply, "asked"), i, node)
+	{
+		if (!json_is_string(node) || is_renewed(r->before, reply, json_string_value(node)))
+			continue;
+		(void)err_set(e, ERR_TIMEOUT, "node %s has not renewed its certificate yet: see its log",
+		              json_string_value(node));
+		return POLL_WAITING;
+	}
+	return POLL_FINISHED;
+}
+
+static int finish_rotation(struct shell *sh, const struct options *o, struct rotation *r, struct err *e)
+{
+	struct poll p = {.path = "/v1/certs",
+	                 .limit_ms = RENEW_LIMIT_MS,
+	                 .look = look_at_certificates,
+	                 .arg = r,
+	                 .what = "the renewal"};
+	struct buf names = {0};
+	int rc;
+
+	if (sh->out.format == OUT_JSON)
+		out_json(&sh->out, r->reply);
+	if (join_names(json_object_get(r->reply, "asked"), &names) != NULL)
+		shell_say("renewal requested: %s", names.data);
+	rc = o->no_wait ? ERR_OK : poll_until_finished(sh, &p, e);
+	if (join_names(json_object_get(r->reply, "unreachable"), &names) != NULL)
+		rc = err_set(e, ERR_IO, "unreachable, not renewed: %s", names.data);
+	buf_done(&names);
+	return rc;
 }
 
 int cert_rotate(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
-	json_t *body = args[0] != NULL ? json_pack("{s:s}", "node", args[0]) : json_object(), *reply;
+	json_t *body = args[0] != NULL ? json_pack("{s:s}", "node", args[0]) : json_object();
 	struct api_call c = {.path = "/v1/certs/rotate", .body = body, .timeout_ms = API_CHANGE_TIMEOUT_MS};
-	int rc = api_call(sh, &c, &reply, e);
+	struct rotation r = {0};
+	int rc = api_get(sh, "/v1/certs", &r.before, e);
 
-	(void)o;
+	if (rc == ERR_OK)
+		rc = api_call(sh, &c, &r.reply, e);
+	if (rc == ERR_OK)
+		rc = finish_rotation(sh, o, &r, e);
 	json_decref(body);
-	if (rc != ERR_OK)
-		return rc;
-	if (sh->out.format == OUT_JSON)
-		out_json(&sh->out, reply);
-	say_names(json_object_get(reply, "asked"), "renewal requested");
-	say_names(json_object_get(reply, "unreachable"), "unreachable, not renewed");
-	json_decref(reply);
-	return ERR_OK;
+	json_decref(r.before);
+	json_decref(r.reply);
+	return rc;
 }
 
 int cert_revoke(struct shell *sh, const struct options *o, const char *const *args, struct err *e)

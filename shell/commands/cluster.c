@@ -3,6 +3,7 @@
 #include "shell/term/interrupt.h"
 #include "shell/commands/commands.h"
 #include "shell/client/states.h"
+#include "shell/client/verdict.h"
 #include "shell/term/text.h"
 
 #include <inttypes.h>
@@ -51,8 +52,12 @@ int cluster_init(struct shell *sh, const struct options *o, const char *const *a
 	(void)args;
 	if (o->restore != NULL) {
 		char path[PATH_MAX];
+		const char *file = realpath(o->restore, path) != NULL ? path : o->restore;
 
-		json_object_set_new(body, "restore", json_string(realpath(o->restore, path) != NULL ? path : o->restore));
+		if (json_object_set_new(body, "restore", json_string(file)) != 0) {
+			json_decref(body);
+			return err_set(e, ERR_INVAL, "the path of the backup is not valid UTF-8: %s", file);
+		}
 		c.timeout_ms = RESTORE_TIMEOUT_MS;
 		shell_say("restoring %s; progress is reported in the node's log", o->restore);
 	}
@@ -164,6 +169,8 @@ static void print_group(const struct out *o, const json_t *group)
 		fprintf(o->stream, ", no primary");
 	fprintf(o->stream, ", epoch %" PRId64 "%s%s%s\n", api_int(group, "epoch", 0), sync != NULL ? ", " : "",
 	        sync != NULL ? sync : "", api_bool(group, "paused") ? ", paused" : "");
+	if (verdict_status(group) != NULL)
+		verdict_print_line(o, "  ", group);
 	if (why != NULL)
 		out_wrapped(o, "  reason: ", why);
 	if (api_text(group, "planned", reason) != NULL)
@@ -184,10 +191,16 @@ static void print_status(const struct out *o, const json_t *status)
 	struct table t;
 	size_t i;
 
+	if (verdict_status(status) != NULL) {
+		verdict_print(o, status);
+		fputc('\n', o->stream);
+	}
 	print_headline(o, status);
+	if (verdict_status(status) == NULL)
+		fputs("health: unknown, the responding node's version does not report it\n", o->stream);
 	print_nodes(o, status);
 	table_init(&t);
-	states_vips(&t, status);
+	states_vips(&t, status, true);
 	if (table_rows(&t) > 0) {
 		fputc('\n', o->stream);
 		table_print(&t, o, TABLE_PLAIN, 0);

@@ -6,6 +6,7 @@
 #include "shell/commands/group_policy.h"
 #include "shell/commands/commands.h"
 #include "shell/client/states.h"
+#include "shell/client/verdict.h"
 #include "shell/term/text.h"
 
 #include <inttypes.h>
@@ -45,12 +46,15 @@ static void fill_list(struct table *t, const json_t *groups)
 	static const char *const titles[] = {"group", "engine",     "state",  "primary",
 	                                     "epoch", "durability", "paused", "operation"};
 	const json_t *group;
+	bool has_health = verdict_status(json_array_get(groups, 0)) != NULL;
 	struct buf operation = {0};
 	char text[32];
 	size_t i, k;
 
 	for (k = 0; k < sizeof titles / sizeof titles[0]; k++)
 		table_column(t, titles[k], strcmp(titles[k], "epoch") == 0, 0);
+	if (has_health)
+		table_column(t, "health", false, 0);
 	json_array_foreach(groups, i, group)
 	{
 		table_cell(t, api_text(group, "name", text));
@@ -61,6 +65,8 @@ static void fill_list(struct table *t, const json_t *groups)
 		table_cell(t, api_text(group, "durability", text));
 		table_cell_coloured(t, api_text(group, "paused", text), api_bool(group, "paused") ? COLOUR_WARN : COLOUR_NONE);
 		table_cell(t, operation_text(group, &operation));
+		if (has_health)
+			states_cell(t, verdict_status(group));
 	}
 	buf_done(&operation);
 }
@@ -275,13 +281,26 @@ static void print_done(struct shell *sh, const char *group, const json_t *reply)
 	}
 }
 
+/* A leader of version 0.1.0 reports success whichever node is the primary in the end. from: NULL if it may stay the primary. */
+static int check_primary(struct shell *sh, const json_t *reply, const char *from, const char *to, struct err *e)
+{
+	const char *now = api_string(reply, "primary"), *text = api_string(reply, "text");
+
+	if (now[0] == '\0' || (to != NULL ? strcmp(now, to) == 0 : from == NULL || strcmp(now, from) != 0))
+		return ERR_OK;
+	shell_hint(sh, "`mha-shell cluster events` shows the cause");
+	return err_set(e, ERR_REFUSED, "operation %" PRId64 " ended with %s as the primary instead of %s%s%s",
+	               api_int(reply, "operation", 0), now, to != NULL ? to : "another node", text[0] != '\0' ? ": " : "",
+	               text);
+}
+
 static int change_primary(struct shell *sh, const struct options *o, const char *name, bool is_failover, struct err *e)
 {
 	const char *verb = is_failover ? "failover" : "switchover";
 	struct api_call c = {.timeout_ms = OPERATION_TIMEOUT_MS};
 	json_t *group, *body, *reply;
 	struct buf effect = {0};
-	char path[128];
+	char path[128], from[64];
 	int rc;
 
 	rc = get_group(sh, name, o->to, &group, e);
@@ -291,6 +310,7 @@ static int change_primary(struct shell *sh, const struct options *o, const char 
 		describe_failover(&effect, group, o);
 	else
 		describe_switchover(&effect, group, o->to);
+	str_copy(from, sizeof from, api_string(group, "primary"));
 	json_decref(group);
 	rc = confirm(sh, o, effect.data, o->force ? name : NULL, e);
 	buf_done(&effect);
@@ -310,9 +330,11 @@ static int change_primary(struct shell *sh, const struct options *o, const char 
 	json_decref(body);
 	if (rc != ERR_OK)
 		return rc;
-	print_done(sh, name, reply);
+	rc = check_primary(sh, reply, o->force ? NULL : from, o->to, e);
+	if (rc == ERR_OK)
+		print_done(sh, name, reply);
 	json_decref(reply);
-	return ERR_OK;
+	return rc;
 }
 
 int group_switchover(struct shell *sh, const struct options *o, const char *const *args, struct err *e)

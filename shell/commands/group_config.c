@@ -2,6 +2,7 @@
 #include "core/base/save.h"
 #include "core/base/str.h"
 #include "shell/client/api.h"
+#include "shell/client/poll.h"
 #include "shell/commands/commands.h"
 #include "shell/client/states.h"
 
@@ -15,6 +16,7 @@
 #include <unistd.h>
 
 #define CHANGE_TIMEOUT_MS 60000 /* a server tries the settings meanwhile */
+#define APPLY_LIMIT_MS    30000
 #define JSON_STYLE        (JSON_INDENT(2) | JSON_PRESERVE_ORDER)
 
 static int get(struct shell *sh, const char *group, const char *what, json_t **ret, struct err *e)
@@ -98,20 +100,58 @@ int group_diff(struct shell *sh, const struct options *o, const char *const *arg
 
 /* --- changing --- */
 
-static int change(struct shell *sh, const char *group, const char *verb, const json_t *body, struct err *e)
+struct saved {
+	const char *group;
+	int64_t version; /* 0: nothing to wait for */
+};
+
+/* Servers that are not running get the version later. */
+static enum poll_state look_at_instances(const json_t *reply, void *arg, struct err *e)
+{
+	const struct saved *s = arg;
+	const json_t *instance;
+	size_t i;
+
+	json_array_foreach(json_object_get(poll_group(reply, s->group), "instances"), i, instance)
+	{
+		const char *why = api_bool(instance, "restart_pending") ? "" : api_string(instance, "config_text");
+
+		if (strcmp(api_string(instance, "role"), "down") == 0 || api_int(instance, "config", s->version) >= s->version)
+			continue;
+		(void)err_set(e, why[0] != '\0' ? ERR_IO : ERR_TIMEOUT,
+		              "version %" PRId64 " is saved, but %s has not applied it%s%s", s->version,
+		              api_string(instance, "node"), why[0] != '\0' ? ": " : " yet", why);
+		return POLL_WAITING;
+	}
+	return POLL_FINISHED;
+}
+
+static int wait_until_applied(struct shell *sh, const struct options *o, struct saved *s, struct err *e)
+{
+	struct poll p = {.path = "/v1/groups",
+	                 .limit_ms = APPLY_LIMIT_MS,
+	                 .look = look_at_instances,
+	                 .arg = s,
+	                 .what = "the configuration change"};
+
+	return o->no_wait || s->version == 0 ? ERR_OK : poll_until_finished(sh, &p, e);
+}
+
+static int change(struct shell *sh, struct saved *s, const char *verb, const json_t *body, struct err *e)
 {
 	char path[128], text[32];
 	struct api_call c = {.path = path, .body = (json_t *)(uintptr_t)body, .timeout_ms = CHANGE_TIMEOUT_MS};
 	json_t *reply;
 	int rc;
 
-	snprintf(path, sizeof path, "/v1/groups/%s/%s", group, verb);
+	snprintf(path, sizeof path, "/v1/groups/%s/%s", s->group, verb);
 	rc = api_call(sh, &c, &reply, e);
 	if (rc != ERR_OK)
 		return rc;
+	s->version = json_array_size(json_object_get(reply, "changes")) > 0 ? api_int(reply, "number", 0) : 0;
 	if (sh->out.format == OUT_JSON)
 		out_json(&sh->out, reply);
-	else if (json_array_size(json_object_get(reply, "changes")) == 0)
+	else if (s->version == 0)
 		shell_say("no changes: version %" PRId64 " is identical", api_int(reply, "number", 0));
 	else
 		shell_say("saved version %" PRId64 " (%s); `mha-shell cluster status` shows pending restarts",
@@ -122,19 +162,19 @@ static int change(struct shell *sh, const char *group, const char *verb, const j
 
 int group_rollback(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
+	struct saved s = {.group = args[0]};
 	uint64_t version;
 	json_t *body;
 	int rc = str_to_u64(args[1], "VERSION", 1, INT64_MAX, &version, e);
 
-	(void)o;
 	if (rc == ERR_OK && !str_is_name(args[0]))
 		rc = err_set(e, ERR_INVAL, "invalid group name \"%.40s\"", args[0]);
 	if (rc != ERR_OK)
 		return rc;
 	body = json_pack("{s:I}", "to", (json_int_t)version);
-	rc = change(sh, args[0], "rollback", body, e);
+	rc = change(sh, &s, "rollback", body, e);
 	json_decref(body);
-	return rc;
+	return rc == ERR_OK ? wait_until_applied(sh, o, &s, e) : rc;
 }
 
 static int read_document(const char *path, json_t **ret, struct err *e)
@@ -207,12 +247,12 @@ static int edit(struct shell *sh, const json_t *now, char *path, json_t **ret, s
 	return rc;
 }
 
-static int change_whole(struct shell *sh, const char *group, const char *file, struct err *e)
+static int change_whole(struct shell *sh, struct saved *s, const char *file, struct err *e)
 {
 	const char *folder = getenv("TMPDIR");
 	char path[PATH_MAX];
 	json_t *now, *doc = NULL, *body;
-	int rc = get(sh, group, "config", &now, e);
+	int rc = get(sh, s->group, "config", &now, e);
 
 	if (rc != ERR_OK)
 		return rc;
@@ -220,7 +260,7 @@ static int change_whole(struct shell *sh, const char *group, const char *file, s
 	rc = file != NULL ? read_document(file, &doc, e) : edit(sh, now, path, &doc, e);
 	if (rc == ERR_OK) {
 		body = json_pack("{s:I,s:o}", "base", (json_int_t)api_int(now, "number", 0), "config", doc);
-		rc = change(sh, group, "config", body, e);
+		rc = change(sh, s, "config", body, e);
 		json_decref(body);
 		if (file == NULL && rc == ERR_OK)
 			unlink(path);
@@ -231,23 +271,30 @@ static int change_whole(struct shell *sh, const char *group, const char *file, s
 	return rc;
 }
 
-int group_edit_config(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
+static int change_some(struct shell *sh, struct saved *s, const struct options *o, struct err *e)
 {
 	json_t *body, *set;
 	unsigned i;
 	int rc;
 
-	if (o->set_count > 0 && o->file != NULL)
-		return err_set(e, ERR_INVAL, "--set and --file cannot be used together");
-	if (o->set_count == 0)
-		return change_whole(sh, args[0], o->file, e);
-	if (!str_is_name(args[0]))
-		return err_set(e, ERR_INVAL, "invalid group name \"%.40s\"", args[0]);
+	if (!str_is_name(s->group))
+		return err_set(e, ERR_INVAL, "invalid group name \"%.40s\"", s->group);
 	set = json_array();
 	for (i = 0; i < o->set_count; i++)
 		json_array_append_new(set, json_string(o->sets[i]));
 	body = json_pack("{s:o}", "set", set);
-	rc = change(sh, args[0], "config", body, e);
+	rc = change(sh, s, "config", body, e);
 	json_decref(body);
 	return rc;
+}
+
+int group_edit_config(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
+{
+	struct saved s = {.group = args[0]};
+	int rc;
+
+	if (o->set_count > 0 && o->file != NULL)
+		return err_set(e, ERR_INVAL, "--set and --file cannot be used together");
+	rc = o->set_count > 0 ? change_some(sh, &s, o, e) : change_whole(sh, &s, o->file, e);
+	return rc == ERR_OK ? wait_until_applied(sh, o, &s, e) : rc;
 }

@@ -110,12 +110,6 @@ int group_policy(struct shell *sh, const struct options *o, const char *const *a
 	return rc;
 }
 
-int group_create(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
-{
-	(void)o;
-	return post(sh, args[0], "create", args[1] != NULL ? json_pack("{s:s}", "node", args[1]) : json_object(), e);
-}
-
 int group_unblock(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
 	(void)o;

@@ -1,60 +1,40 @@
 /* group restart: one server after the other, the primary by a switchover. */
 #include "core/base/clock.h"
-#include "core/base/object.h"
 #include "core/base/str.h"
 #include "shell/client/api.h"
 #include "shell/client/confirm.h"
+#include "shell/client/poll.h"
 #include "shell/commands/group_policy.h"
-#include "shell/term/interrupt.h"
 #include "shell/commands/commands.h"
 
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #define BEGIN_TIMEOUT_MS 15000
-#define POLL_MS          500
-#define PATIENCE_POLLS   60 /* without an answer: the controller moves with the primary */
+#define LIMIT_MS         30000 /* without an answer: the controller moves with the primary */
 
-static void say_progress(const json_t *restart, char *said, size_t size)
+struct restart {
+	const char *group;
+	int64_t started_at;
+	char left[256]; /* the nodes that were last reported as waiting */
+};
+
+static enum poll_state look(const json_t *reply, void *arg, struct err *e)
 {
-	const char *left = json_string_value(json_object_get(restart, "left"));
+	struct restart *r = arg;
+	const json_t *restart = json_object_get(poll_group(reply, r->group), "restart");
+	const char *left = api_string(restart, "left"), *result = api_string(restart, "result");
 
-	if (left == NULL || strcmp(left, said) == 0)
-		return;
-	str_copy(said, size, left);
-	if (left[0] != '\0')
+	if (api_int(restart, "started_at", 0) != r->started_at)
+		return POLL_WAITING;
+	if (left[0] != '\0' && strcmp(left, r->left) != 0)
 		shell_say("waiting to restart: %s", left);
-}
-
-/* Until it has ended; *ret_result: "ok", or why it failed. */
-static int wait_end(struct shell *sh, const char *group, int64_t started_at, char *ret_result, size_t size, struct err *e)
-{
-	char said[256] = "";
-	int silent = 0;
-
-	while (silent < PATIENCE_POLLS && !interrupt_is_set()) {
-		const json_t *restart;
-		json_t *reply = NULL;
-
-		usleep(POLL_MS * 1000);
-		if (api_get(sh, "/v1/groups", &reply, e) != ERR_OK)
-			reply = NULL;
-		buf_clear(&sh->hint);
-		restart = json_object_get(object_find(json_object_get(reply, "groups"), "name", group), "restart");
-		silent = json_is_object(restart) ? 0 : silent + 1;
-		if (api_int(restart, "started_at", 0) == started_at) {
-			const char *result = json_string_value(json_object_get(restart, "result"));
-
-			say_progress(restart, said, sizeof said);
-			str_copy(ret_result, size, result != NULL ? result : "");
-		}
-		json_decref(reply);
-		if (ret_result[0] != '\0')
-			return ERR_OK;
-	}
-	return err_set(e, ERR_TIMEOUT, "the rolling restart of group %s is still running: see `mha-shell cluster events`",
-	               group);
+	str_copy(r->left, sizeof r->left, left);
+	if (result[0] == '\0')
+		return POLL_PROGRESS;
+	if (strcmp(result, "ok") != 0)
+		(void)err_set(e, ERR_REFUSED, "the rolling restart stopped: %s", result);
+	return POLL_FINISHED;
 }
 
 /* What began, or will begin at the time. */
@@ -96,8 +76,9 @@ static void tell_end(struct shell *sh, const char *group, const char *result, co
 
 int group_restart(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
-	char effect[400], result[256] = "";
-	int64_t started_at;
+	struct restart r = {.group = args[0]};
+	struct poll p = {.path = "/v1/groups", .limit_ms = LIMIT_MS, .look = look, .arg = &r, .what = "the rolling restart"};
+	char effect[400];
 	int rc;
 
 	if (!str_is_name(args[0]))
@@ -109,17 +90,14 @@ int group_restart(struct shell *sh, const struct options *o, const char *const *
 	         args[0], args[1] != NULL ? "node " : "all instances", args[1] != NULL ? args[1] : "");
 	rc = confirm(sh, o, effect, NULL, e);
 	if (rc == ERR_OK)
-		rc = begin(sh, o, args, &started_at, e);
+		rc = begin(sh, o, args, &r.started_at, e);
 	if (rc == ERR_OK && o->at != NULL) {
 		tell_end(sh, args[0], "planned", "scheduled the restart; cancel it with `mha-shell group cancel`");
 		return ERR_OK;
 	}
 	if (rc == ERR_OK)
-		rc = wait_end(sh, args[0], started_at, result, sizeof result, e);
-	if (rc != ERR_OK)
-		return rc;
-	if (strcmp(result, "ok") != 0)
-		return err_set(e, ERR_REFUSED, "the rolling restart stopped: %s", result);
-	tell_end(sh, args[0], result, "rolling restart completed");
-	return ERR_OK;
+		rc = poll_until_finished(sh, &p, e);
+	if (rc == ERR_OK)
+		tell_end(sh, args[0], "ok", "rolling restart completed");
+	return rc;
 }

@@ -1,18 +1,21 @@
 /* node remove, keep, move, maintenance: what is wanted is recorded at once, the controller carries it out. */
-#include "core/base/clock.h"
+#include "core/base/object.h"
 #include "core/base/str.h"
 #include "shell/client/api.h"
 #include "shell/client/confirm.h"
-#include "shell/term/interrupt.h"
+#include "shell/client/poll.h"
 #include "shell/commands/commands.h"
 #include "shell/client/states.h"
 
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
-#define LEAVE_MS      120000
-#define LOOK_EVERY_US 500000
+#define LEAVE_MS 120000
+
+struct waiting {
+	const char *node;
+	char said[160]; /* the last reason */
+};
 
 /* body is taken. */
 static int post(struct shell *sh, const char *node, const char *verb, json_t *body, struct err *e)
@@ -23,51 +26,35 @@ static int post(struct shell *sh, const char *node, const char *verb, json_t *bo
 	return api_post(sh, path, body, NULL, e);
 }
 
-static const json_t *find_node(const json_t *reply, const char *name)
+/* Until the node is listed no more; what keeps it is said once. */
+static enum poll_state look_at_removal(const json_t *reply, void *arg, struct err *e)
 {
-	const json_t *node;
-	size_t i;
+	struct waiting *w = arg;
+	const json_t *node = object_find(json_object_get(reply, "nodes"), "name", w->node);
+	const char *why = api_string(node, "reason");
 
-	json_array_foreach(json_object_get(reply, "nodes"), i, node)
-	{
-		const char *s = json_string_value(json_object_get(node, "name"));
-
-		if (s != NULL && strcmp(s, name) == 0)
-			return node;
+	if (node == NULL)
+		return POLL_FINISHED;
+	if (why[0] != '\0' && strcmp(why, w->said) != 0) {
+		shell_say("waiting: %s", why);
+		str_copy(w->said, sizeof w->said, why);
 	}
-	return NULL;
+	(void)err_set(e, ERR_TIMEOUT, "node %s has not left yet%s%s", w->node, w->said[0] != '\0' ? ": " : "", w->said);
+	return POLL_WAITING;
 }
 
-/* Until the node is listed no more; what keeps it is said once. */
 static int wait_until_gone(struct shell *sh, const char *name, struct err *e)
 {
-	int64_t deadline_ms = clock_now_ms() + LEAVE_MS;
-	char said[160] = "";
-	json_t *reply;
+	struct waiting w = {.node = name};
+	struct poll p = {.path = "/v1/nodes", .limit_ms = LEAVE_MS, .look = look_at_removal, .arg = &w, .what = "the removal"};
+	int rc = poll_until_finished(sh, &p, e);
 
-	while (clock_now_ms() < deadline_ms && !interrupt_is_set()) {
-		const json_t *node;
-		const char *why;
-		struct err ignored = ERR_INIT;
-
-		if (api_get(sh, "/v1/nodes", &reply, &ignored) == ERR_OK) {
-			node = find_node(reply, name);
-			why = json_string_value(json_object_get(node, "reason"));
-			if (node == NULL) {
-				json_decref(reply);
-				shell_say("node %s has left the cluster", name);
-				return ERR_OK;
-			}
-			if (why != NULL && why[0] != '\0' && strcmp(why, said) != 0) {
-				shell_say("waiting: %s", why);
-				str_copy(said, sizeof said, why);
-			}
-			json_decref(reply);
-		}
-		usleep(LOOK_EVERY_US);
-	}
-	shell_hint(sh, "the removal continues; check `mha-shell node list`, or cancel it with `mha-shell node keep %s`", name);
-	return err_set(e, ERR_TIMEOUT, "node %s has not left yet%s%s", name, said[0] != '\0' ? ": " : "", said);
+	if (rc == ERR_OK)
+		shell_say("node %s has left the cluster", name);
+	else
+		shell_hint(sh, "the removal continues; check `mha-shell node list`, or cancel it with `mha-shell node keep %s`",
+		           name);
+	return rc;
 }
 
 int node_remove(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
@@ -106,43 +93,43 @@ int node_move(struct shell *sh, const struct options *o, const char *const *args
 	return rc == ERR_OK ? post(sh, args[0], "move", json_pack("{s:s}", "address", args[1]), e) : rc;
 }
 
-/* Until no group has its primary there. */
+/* Until no group has its primary there. A switchover that has not finished may still return to it. */
+static enum poll_state look_at_primaries(const json_t *reply, void *arg, struct err *e)
+{
+	const struct waiting *w = arg;
+	const json_t *group;
+	size_t i;
+
+	json_array_foreach(json_object_get(reply, "groups"), i, group)
+	{
+		const char *why = api_string(group, "reason");
+
+		if (strcmp(api_string(group, "primary"), w->node) != 0 &&
+		    strcmp(api_string(json_object_get(group, "operation"), "kind"), "switchover") != 0)
+			continue;
+		(void)err_set(e, ERR_TIMEOUT, "node %s is in maintenance, but group %s has not been switched over%s%s", w->node,
+		              api_string(group, "name"), why[0] != '\0' ? ": " : "", why);
+		return POLL_WAITING;
+	}
+	return POLL_FINISHED;
+}
+
 static int wait_until_free(struct shell *sh, const char *name, struct err *e)
 {
-	int64_t deadline_ms = clock_now_ms() + LEAVE_MS;
-	char why[160] = "";
-	json_t *reply;
+	struct waiting w = {.node = name};
+	struct poll p = {.path = "/v1/groups",
+	                 .limit_ms = LEAVE_MS,
+	                 .look = look_at_primaries,
+	                 .arg = &w,
+	                 .what = "the switchover"};
+	int rc = poll_until_finished(sh, &p, e);
 
-	while (clock_now_ms() < deadline_ms && !interrupt_is_set()) {
-		const json_t *group;
-		struct err ignored = ERR_INIT;
-		bool is_primary = false;
-		char text[32];
-		size_t i;
-
-		usleep(LOOK_EVERY_US);
-		if (api_get(sh, "/v1/groups", &reply, &ignored) != ERR_OK)
-			continue;
-		json_array_foreach(json_object_get(reply, "groups"), i, group)
-		{
-			const char *primary = json_string_value(json_object_get(group, "primary"));
-
-			if (primary == NULL || strcmp(primary, name) != 0)
-				continue;
-			is_primary = true;
-			str_copy(why, sizeof why,
-			         api_text(group, "reason", text) != NULL ? api_text(group, "reason", text) : "");
-		}
-		json_decref(reply);
-		if (!is_primary)
-			return ERR_OK;
-	}
-	shell_hint(sh,
-	           "the switchover is still pending; check `mha-shell cluster status`, or cancel with `mha-shell node "
-	           "maintenance off %s`",
-	           name);
-	return err_set(e, ERR_TIMEOUT, "node %s is in maintenance but still runs a primary%s%s", name,
-	               why[0] != '\0' ? ": " : "", why);
+	if (rc != ERR_OK)
+		shell_hint(sh,
+		           "the switchover is still pending; check `mha-shell cluster status`, or cancel with `mha-shell node "
+		           "maintenance off %s`",
+		           name);
+	return rc;
 }
 
 int node_maintenance(struct shell *sh, const struct options *o, const char *const *args, struct err *e)

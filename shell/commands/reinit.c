@@ -1,89 +1,101 @@
-#include "core/base/object.h"
+/* group reinit: replaces a replica's data and waits for the outcome. */
 #include "shell/client/api.h"
 #include "shell/client/confirm.h"
-#include "shell/term/interrupt.h"
+#include "shell/client/poll.h"
 #include "shell/client/progress.h"
 #include "shell/commands/commands.h"
 
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
-#define POLL_MS        500
-#define PATIENCE_POLLS 60 /* without news: the controller may move meanwhile */
+#define LIMIT_MS 30000
 
-/* The instance that gets a copy, as the controller sees it. */
-struct seen {
-	char state[32], error[256];
-	uint64_t bytes, total_bytes;
-	bool is_serving;
+struct reinit {
+	const char *group, *node;
+	int64_t finished; /* the instance's count of reinitializations before ours; -1: its version does not count them */
+	bool has_begun;
+	char error[256]; /* the last one that the instance reported */
+	bool is_drawn;
+	struct progress progress;
 };
 
-static bool look(struct shell *sh, const char *group, const char *node, struct seen *ret)
+static int64_t finished_count(const json_t *instance)
 {
-	const json_t *instance, *copy;
-	char state[32], role[32];
-	struct err e = ERR_INIT;
-	const char *text;
-	json_t *reply;
-
-	if (api_get(sh, "/v1/groups", &reply, &e) != ERR_OK) {
-		buf_clear(&sh->hint);
-		return false;
-	}
-	instance = object_find(json_object_get(object_find(json_object_get(reply, "groups"), "name", group), "instances"),
-	                       "node", node);
-	copy = json_object_get(instance, "copy");
-	text = api_text(instance, "state", state);
-	str_copy(ret->state, sizeof ret->state, text != NULL ? text : "");
-	text = api_text(instance, "role", role);
-	ret->is_serving = text != NULL && strcmp(text, "replica") == 0 && strcmp(ret->state, "running") == 0;
-	text = json_string_value(json_object_get(instance, "error"));
-	str_copy(ret->error, sizeof ret->error, text != NULL ? text : "");
-	ret->bytes = (uint64_t)api_int(copy, "bytes", 0);
-	ret->total_bytes = (uint64_t)api_int(copy, "total_bytes", 0);
-	json_decref(reply);
-	return instance != NULL;
+	return api_int(json_object_get(instance, "reinit"), "finished", -1);
 }
 
-/* Until the replica serves again, with the copy or, when that has failed, with what it had. */
-static int follow(struct shell *sh, const char *group, const char *node, struct err *e)
+static bool is_serving(const json_t *instance)
 {
-	struct progress p = {.what = node};
-	bool has_begun = false, is_over = false;
-	char why[256] = "";
-	int silent = 0;
+	return strcmp(api_string(instance, "role"), "down") != 0 && strcmp(api_string(instance, "state"), "running") == 0;
+}
 
-	while (!is_over && silent < PATIENCE_POLLS && !interrupt_is_set()) {
-		struct seen s = {.bytes = 0};
+static void follow(struct reinit *r, const json_t *instance)
+{
+	const json_t *copy = json_object_get(instance, "copy");
+	const char *error = api_string(instance, "error");
+	uint64_t bytes = (uint64_t)api_int(copy, "bytes", 0);
 
-		usleep(POLL_MS * 1000);
-		silent = look(sh, group, node, &s) && (has_begun || !s.is_serving) ? 0 : silent + 1;
-		if (silent > 0)
-			continue;
-		has_begun = true;
-		is_over = s.is_serving;
-		if (s.bytes > 0)
-			progress_draw(&p, s.bytes, s.total_bytes);
-		else
-			progress_say(&p, s.state);
-		if (s.bytes > 0 || s.error[0] != '\0')
-			str_copy(why, sizeof why, s.error);
-	}
-	progress_clear(&p);
-	if (!is_over)
-		return err_set(e, ERR_TIMEOUT, "the reinitialization continues: `mha-shell cluster status` shows its progress");
-	if (why[0] != '\0')
-		return err_set(e, ERR_IO, "reinitialization failed, node %s keeps its previous data: %s", node, why);
-	shell_say("reinitialized node %s; it is replicating", node);
-	return ERR_OK;
+	r->has_begun = r->has_begun || api_is_busy(instance);
+	if (r->has_begun && (bytes > 0 || error[0] != '\0'))
+		str_copy(r->error, sizeof r->error, error);
+	if (finished_count(instance) >= 0 && finished_count(instance) < r->finished) /* mha-dbd was restarted */
+		r->finished = 0;
+	if (r->is_drawn && bytes > 0)
+		progress_draw(&r->progress, bytes, (uint64_t)api_int(copy, "total_bytes", 0));
+	else if (r->is_drawn)
+		progress_say(&r->progress, api_string(instance, "state"));
+}
+
+static enum poll_state fail(const struct reinit *r, const char *why, struct err *e)
+{
+	(void)err_set(e, ERR_IO, "reinitialization of node %s failed: %s", r->node, why);
+	return POLL_FINISHED;
+}
+
+static enum poll_state look(const json_t *reply, void *arg, struct err *e)
+{
+	struct reinit *r = arg;
+	const json_t *instance = poll_instance(poll_group(reply, r->group), r->node);
+	const char *failure = api_string(json_object_get(instance, "reinit"), "error"), *error = api_string(instance, "error");
+	const char *state = api_string(instance, "state");
+	bool is_counted;
+
+	follow(r, instance);
+	is_counted = r->finished >= 0 && finished_count(instance) > r->finished;
+	if (is_counted && failure[0] != '\0')
+		return fail(r, failure, e);
+	if (is_counted && is_serving(instance))
+		return POLL_FINISHED;
+	if (r->finished < 0 && r->has_begun && is_serving(instance))
+		return r->error[0] != '\0' ? fail(r, r->error, e) : POLL_FINISHED;
+	if (error[0] != '\0')
+		(void)fail(r, error, e);
+	else if (is_serving(instance))
+		(void)fail(r, r->has_begun ? "it was interrupted, and the previous data is in use" : "it did not start", e);
+	else
+		(void)err_set(e, ERR_TIMEOUT, "the reinitialization has not finished: the instance on %s is %s", r->node,
+		              state);
+	/* A server that fails to start is busy again and again. A copy may take hours, and has a progress limit of its own. */
+	return strcmp(state, "rebuild") == 0 || (api_is_busy(instance) && error[0] == '\0') ? POLL_PROGRESS : POLL_WAITING;
+}
+
+static int wait_for_outcome(struct shell *sh, struct reinit *r, struct err *e)
+{
+	struct poll p = {.path = "/v1/groups", .limit_ms = LIMIT_MS, .look = look, .arg = r, .what = "the reinitialization"};
+	int rc = poll_until_finished(sh, &p, e);
+
+	progress_clear(&r->progress);
+	if (rc == ERR_OK)
+		shell_say("reinitialized node %s; it is replicating", r->node);
+	return rc;
 }
 
 int group_reinit(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
-	bool is_followed = progress_is_wanted(sh);
+	struct reinit r = {.group = args[0], .node = args[1], .is_drawn = progress_is_wanted(sh), .progress.what = args[1]};
 	struct buf effect = {0};
 	char path[128];
+	json_t *reply;
 	int rc;
 
 	buf_printf(&effect,
@@ -93,12 +105,16 @@ int group_reinit(struct shell *sh, const struct options *o, const char *const *a
 	           args[0], args[1]);
 	rc = confirm(sh, o, effect.data, NULL, e);
 	buf_done(&effect);
+	if (rc == ERR_OK)
+		rc = api_get(sh, "/v1/groups", &reply, e);
 	if (rc != ERR_OK)
 		return rc;
+	r.finished = finished_count(poll_instance(poll_group(reply, r.group), r.node));
+	json_decref(reply);
 	snprintf(path, sizeof path, "/v1/groups/%.40s/reinit", args[0]);
 	rc = api_post(sh, path, json_pack("{s:s}", "node", args[1]),
-	              is_followed ? "reinitialization started; Ctrl-C stops waiting but does not cancel it"
-	                          : "reinitialization started; see `mha-shell cluster status`",
+	              o->no_wait ? "reinitialization started; see `mha-shell cluster status`"
+	                         : "reinitialization started; Ctrl-C stops waiting but does not cancel it",
 	              e);
-	return rc == ERR_OK && is_followed ? follow(sh, args[0], args[1], e) : rc;
+	return rc == ERR_OK && !o->no_wait ? wait_for_outcome(sh, &r, e) : rc;
 }

@@ -14,7 +14,7 @@ int vip_list(struct shell *sh, const struct options *o, const char *const *args,
 	if (rc != ERR_OK)
 		return rc;
 	table_init(&t);
-	states_vips(&t, reply);
+	states_vips(&t, reply, sh->out.format == OUT_TABLE);
 	if (sh->out.format == OUT_JSON)
 		out_json(&sh->out, reply);
 	else if (sh->out.format == OUT_CSV)

@@ -46,6 +46,7 @@ static const struct option_row rows[] = {
         {OPT_CONFIRM, 0, 1, "--confirm", "GROUP",
          "confirm --force in scripts by giving the group name; --yes is not sufficient", TEXT(confirm)},
         {OPT_AT, 0, 1, "--at", "TIME", "schedule for a later time: 23:30, \"2030-01-31 23:30\" (local time) or +90m", TEXT(at)},
+        {OPT_NO_WAIT, 0, 0, "--no-wait", "", "return once the request is accepted, without its outcome", FLAG(no_wait)},
         {OPT_FOLLOW, 0, 0, "--follow", "", "keep printing new events as they occur", FLAG(follow)},
         {OPT_AFTER, 0, 1, "--after", "ID", "show only entries with a higher ID", CHECKED},
         {OPT_LIMIT, 0, 1, "--limit", "N", "show at most N entries (default: 50)", CHECKED},

@@ -38,7 +38,8 @@ enum option_bit {
 	OPT_OUT = 1 << 22,
 	OPT_DAYS = 1 << 23,
 	OPT_RESTORE = 1 << 24,
-	OPT_SET = 1 << 25
+	OPT_SET = 1 << 25,
+	OPT_NO_WAIT = 1 << 26
 };
 
 /* Taken by every command. */
@@ -52,7 +53,7 @@ struct options {
 	const char *nodes;   /* comma-separated URLs */
 	const char *tls_dir; /* ca.pem, admin.pem, admin.key */
 	enum out_format format;
-	bool yes, force, follow;
+	bool yes, force, follow, no_wait;
 	unsigned watch_seconds; /* 0: run once */
 	const char *to;
 	const char *at;

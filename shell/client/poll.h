@@ -1,0 +1,32 @@
+/* Waiting for the outcome of a change that the cluster carries out after it has accepted the request. */
+#ifndef SHELL_POLL_H
+#define SHELL_POLL_H
+
+#include "shell/client/shell.h"
+
+#include <stdint.h>
+
+enum poll_state {
+	POLL_WAITING,  /* counts towards the limit */
+	POLL_PROGRESS, /* the change is under way: the limit starts again */
+	POLL_FINISHED
+};
+
+struct poll {
+	const char *path;
+	int64_t limit_ms; /* without progress; a leader that does not respond makes none */
+	/* Judges one response. Sets e to the result if it has finished, and else to what the command shall fail with if nothing
+	 * more happens. e is ERR_OK at each call. */
+	enum poll_state (*look)(const json_t *reply, void *arg, struct err *e);
+	void *arg;
+	const char *what; /* "the reinitialization", for the error when the outcome is unknown */
+};
+
+/* Returns the last result of `look`. ERR_TIMEOUT if that is none, or if interrupted. */
+int poll_until_finished(struct shell *sh, const struct poll *p, struct err *e) MUST_USE;
+
+/* A group, or one of its instances, in a response of /v1/groups. Borrowed; NULL: not listed. */
+const json_t *poll_group(const json_t *reply, const char *group);
+const json_t *poll_instance(const json_t *group, const char *node);
+
+#endif

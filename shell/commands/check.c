@@ -1,0 +1,123 @@
+#include "shell/commands/check.h"
+
+#include "shell/client/api.h"
+#include "shell/client/verdict.h"
+#include "shell/term/text.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#define REASONS_MAX 3
+
+/* The exit codes of the Monitoring Plugins guidelines. */
+enum check_state { CHECK_OK, CHECK_WARNING, CHECK_CRITICAL, CHECK_UNKNOWN };
+
+static const char *const state_names[] = {"OK", "WARNING", "CRITICAL", "UNKNOWN"};
+
+bool check_is_named(const char *const *words)
+{
+	for (; words[0] != NULL && words[1] != NULL; words++)
+		if (strcmp(words[0], "cluster") == 0 && strcmp(words[1], "check") == 0)
+			return true;
+	return false;
+}
+
+static void print_json(const struct out *o, enum check_state state, const char *message, const json_t *status)
+{
+	json_t *result = json_pack("{s:i,s:s,s:s,s:O?}", "version", 1, "state", state_names[state], "message", message,
+	                           "health", json_object_get(status, "health"));
+
+	out_json(o, result);
+	json_decref(result);
+}
+
+/* status: NULL if there is none. */
+static void print_result(const struct out *o, enum check_state state, const char *message, const json_t *status)
+{
+	struct buf line = {0};
+	char *bar;
+
+	text_add_safe(&line, message);
+	if (o->format == OUT_JSON) {
+		print_json(o, state, line.data, status);
+		buf_done(&line);
+		return;
+	}
+	while ((bar = strchr(line.data, '|')) != NULL) /* it would start the performance data */
+		*bar = '/';
+	if (verdict_status(status) != NULL)
+		buf_printf(&line, " | failures_tolerated=%" PRId64 ";;;0 alerts=%zu;;;0",
+		           api_int(json_object_get(status, "health"), "failures_tolerated", 0),
+		           json_array_size(json_object_get(status, "alerts")));
+	fprintf(o->stream, "MHA %s - %s\n", state_names[state], line.data);
+	buf_done(&line);
+}
+
+int check_report_unknown(struct shell *sh, const struct err *e)
+{
+	print_result(&sh->out, CHECK_UNKNOWN, e->text, NULL);
+	buf_clear(&sh->hint);
+	return CHECK_UNKNOWN;
+}
+
+static void add_reasons(struct buf *b, const json_t *status)
+{
+	const json_t *reason;
+	size_t i, count = 0;
+
+	json_array_foreach(json_object_get(json_object_get(status, "health"), "reasons"), i, reason)
+	{
+		if (strcmp(api_string(reason, "status"), "ok") == 0 || ++count > REASONS_MAX)
+			continue;
+		buf_puts(b, count == 1 ? ": " : "; ");
+		verdict_add_reason(b, reason);
+	}
+	if (count > REASONS_MAX)
+		buf_printf(b, "; and %zu more", count - REASONS_MAX);
+}
+
+static enum check_state describe(struct buf *b, const json_t *status)
+{
+	const char *verdict = verdict_status(status);
+
+	buf_printf(b, "cluster %s ", api_string(status, "cluster"));
+	if (verdict == NULL && json_is_false(json_object_get(status, "quorum"))) {
+		buf_puts(b, "has no quorum");
+		return CHECK_CRITICAL;
+	}
+	if (verdict == NULL) {
+		buf_puts(b, "reports no health verdict: its leader runs an older version");
+		return CHECK_UNKNOWN;
+	}
+	buf_printf(b, "is %s", verdict);
+	if (strcmp(verdict, "down") != 0) {
+		buf_puts(b, ", ");
+		verdict_add_tolerance(b, status);
+	}
+	add_reasons(b, status);
+	if (strcmp(verdict, "ok") == 0)
+		return CHECK_OK;
+	if (strcmp(verdict, "degraded") == 0)
+		return CHECK_WARNING;
+	return strcmp(verdict, "down") == 0 ? CHECK_CRITICAL : CHECK_UNKNOWN;
+}
+
+int cluster_check(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
+{
+	struct buf message = {0};
+	enum check_state state;
+	json_t *status;
+
+	(void)o;
+	(void)args;
+	if (api_get(sh, "/v1/status", &status, e) != ERR_OK) {
+		sh->exit_code = check_report_unknown(sh, e);
+		return ERR_OK;
+	}
+	state = describe(&message, status);
+	print_result(&sh->out, state, message.data, status);
+	sh->exit_code = (int)state;
+	buf_done(&message);
+	json_decref(status);
+	return ERR_OK;
+}

@@ -1,0 +1,139 @@
+"""mha-shell against a stand-in for the API: how it shows the health verdict, and that its exit status says what became of a change."""
+
+import json
+import subprocess
+
+import pytest
+
+from lab import wait_for
+from shell_standin import Standin
+from test_shell import SHELL, at, closed_port, run
+
+pytestmark = pytest.mark.skipif(SHELL is None, reason="mha-shell is not built")
+
+
+@pytest.fixture(name="node")
+def one_node():
+    node = Standin()
+    yield node
+    node.close()
+
+
+def health(status, tolerated, *reasons):
+    return {"status": status, "failures_tolerated": tolerated,
+            "reasons": [{"code": "x", "status": level, "group": group, "node": "", "text": text} for level, group, text in reasons]}
+
+
+def test_the_status_begins_with_the_verdict_its_reasons_and_the_alerts(node):
+    node.status["health"] = health("degraded", 0, ("degraded", "", "the store on n2 is down"), ("ok", "main", "only one replica is synchronous"))
+    node.status["alerts"] = [{"id": 7, "rule": "store-failed", "labels": "node=n2", "severity": "warning", "acked_by": "joe"}]
+    node.status["nodes"][1]["store_state"] = "down"
+    node.status["groups"][0]["health"] = node.status["vips"][0]["health"] = health("ok", 1)
+    done = at(node, "cluster", "status")
+    lines = done.stdout.splitlines()
+    assert done.returncode == 0
+    assert lines[:6] == ["health: degraded, cannot tolerate a host failure", "  degraded: the store on n2 is down",
+                         "  note: group main: only one replica is synchronous", "  alert 7: store-failed node=n2 (warning, acknowledged by joe)",
+                         "", "cluster lab: quorum, leader n1, generation 3"]
+    assert "online, store down" in done.stdout and "  health: ok, tolerates 1 host failure" in lines and "10.77.0.100  group:main  n1      ok" in lines
+    assert at(node, "-f", "csv", "vip", "list").stdout.splitlines()[0] == "vip,owner,holder"
+
+
+@pytest.mark.parametrize("verdict, code, line", [
+    (health("ok", 2, ("ok", "main", "a remark")), 0, "MHA OK - cluster lab is ok, tolerates 2 host failures | failures_tolerated=2;;;0 alerts=0;;;0"),
+    (health("degraded", 0, ("degraded", "main", "a|b\nc")), 1,
+     "MHA WARNING - cluster lab is degraded, cannot tolerate a host failure: group main: a/b\\nc | failures_tolerated=0;;;0 alerts=0;;;0"),
+    (health("down", 0, *[("down", "", t) for t in "abcde"]), 2,
+     "MHA CRITICAL - cluster lab is down: a; b; c; and 2 more | failures_tolerated=0;;;0 alerts=0;;;0"),
+    (None, 3, "MHA UNKNOWN - cluster lab reports no health verdict: its leader runs an older version"),
+])
+def test_check_is_a_monitoring_plugin(node, verdict, code, line):
+    node.status.update({"health": verdict} if verdict else {})
+    done = at(node, "cluster", "check")
+    assert (done.returncode, done.stdout, done.stderr) == (code, line + "\n", "")
+    done = at(node, "-f", "json", "cluster", "check")
+    assert (done.returncode, json.loads(done.stdout)["health"]) == (code, verdict)
+
+
+def test_check_is_critical_without_a_quorum_and_unknown_when_it_cannot_ask(node):
+    node.answers["GET", "/v1/status"] = 503, dict(node.status, quorum=False, seen_by="n1")
+    assert at(node, "cluster", "check").returncode == 2
+    node.answers["GET", "/v1/status"] = 401, {"version": 1, "error": "refused", "message": "invalid or expired API token"}
+    for done, cause in ((at(node, "cluster", "check"), "invalid or expired"), (at(node, "cluster", "check", "extra"), "unexpected argument"),
+                        (at(node, "--bogus", "cluster", "check"), "unknown option"),
+                        (run("--node", "http://127.0.0.1:%d" % closed_port(), "cluster", "check"), "no node is reachable")):
+        assert done.returncode == 3 and done.stdout.startswith("MHA UNKNOWN - ") and cause in done.stdout and done.stdout.count("\n") == 1
+
+
+@pytest.mark.parametrize("verb, words, primary, code", [
+    ("switchover", ["--to", "n2"], "n3", 5), ("switchover", [], "n1", 5), ("failover", ["--to", "n2"], "n1", 5),
+    ("failover", ["--force", "--confirm", "main"], "n1", 0)])
+def test_ending_on_another_primary_than_requested_is_a_failure(node, verb, words, primary, code):
+    node.answers["POST", "/v1/groups/main/" + verb] = 200, {"version": 1, "operation": 7, "primary": primary, "seconds": 1.0}
+    done = at(node, "-y", "group", verb, "main", *words)
+    assert done.returncode == code
+    assert code == 0 or "ended with %s as the primary instead of" % primary in done.stderr
+
+
+def follow(node, words, *changes):
+    """Runs a command. Each change is made once the command has polled the state before it. Returns the exit status and stderr."""
+    def has_polled(since):
+        methods = [method for method, _, _ in node.requests]
+        return "POST" in methods and len(methods) > max(since, methods.index("POST")) + 1
+
+    with subprocess.Popen([SHELL, "--node", node.url, "-y", *words], stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as shell:
+        try:
+            for change in changes:
+                since = len(node.requests)
+                wait_for("the command to poll", lambda n=since: has_polled(n) or shell.poll() is not None, every=0.02)
+                assert shell.poll() is None, "it did not wait: " + shell.stderr.read()
+                change()
+            return shell.wait(90), shell.stderr.read()
+        finally:
+            shell.kill()
+
+
+@pytest.mark.parametrize("error, code", [("", 0), ("pg_basebackup: Permission denied", 1)])
+def test_a_reinit_reports_its_own_outcome_even_if_no_poll_saw_the_copy(node, error, code):
+    replica = node.status["groups"][0]["instances"][1]
+    replica["reinit"] = {"finished": 1, "error": "an earlier failure"}
+    node.answers["POST", "/v1/groups/main/reinit"] = 200, {"version": 1, "text": "begun"}
+    status, said = follow(node, ["group", "reinit", "main", "n2"], lambda: replica.update(reinit={"finished": 2, "error": error}))
+    assert status == code and (error or "reinitialized node n2") in said
+    assert at(node, "-y", "group", "reinit", "main", "n2", "--no-wait").returncode == 0
+
+
+def test_maintenance_waits_until_the_switchover_has_finished(node):
+    group = dict(node.status["groups"][0], primary="n2", state="promoting", operation={"kind": "switchover"})
+    node.answers["GET", "/v1/groups"] = 200, {"version": 1, "groups": [group]}
+    node.answers["POST", "/v1/nodes/n1/maintenance"] = 200, {"version": 1, "text": "entered"}
+    assert follow(node, ["node", "maintenance", "on", "n1"], lambda: group.update(state="steady", operation=None))[0] == 0
+
+
+def test_a_rotation_that_misses_a_node_fails(node):
+    certificates = [{"name": "n1", "kind": "node", "serial": "01"}]
+    node.answers["GET", "/v1/certs"] = 200, {"version": 1, "certificates": certificates}
+    node.answers["POST", "/v1/certs/rotate"] = 200, {"version": 1, "asked": ["n1"], "unreachable": ["n2"]}
+    status, said = follow(node, ["cert", "rotate"], lambda: certificates.append({"name": "n1", "kind": "node", "serial": "02"}))
+    assert status == 1 and "not renewed: n2" in said
+
+
+@pytest.mark.parametrize("words", [["group", "restart", "main", b"n\xff"], ["cluster", "set", "x", b"\xff"], ["cluster", "init", "--restore", b"/\xff"],
+                                   ["group", "edit-config", "main", "--set", b"a=\xff"], ["store", "backup", "--to", b"\xff"]])
+def test_an_argument_that_cannot_be_sent_is_not_left_out(node, words):
+    done = at(node, "-y", *words)
+    assert (done.returncode, node.requests) == (2, []) and "not valid UTF-8" in done.stderr
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("words, path, state, instance, cause", [
+    (["group", "create", "main"], "create", "creating", {"error": "initdb: no space left"}, "no space left"),
+    (["group", "edit-config", "main", "--set", "a=1"], "config", "steady", {"config": 1, "config_text": "read-only file system"}, "read-only file system"),
+    (["group", "reinit", "main", "n1"], "reinit", "steady", {"reinit": {"finished": 0, "error": ""}}, "it did not start"),
+])
+def test_a_change_that_is_accepted_but_never_takes_effect_fails_with_the_cause(node, words, path, state, instance, cause):
+    node.status["groups"][0]["state"] = state
+    node.status["groups"][0]["instances"][0].update(instance)
+    node.answers["POST", "/v1/groups/main/" + path] = 200, {"version": 1, "text": "accepted", "number": 2, "changes": [{}]}
+    done = at(node, "-y", *words)
+    assert done.returncode == 1 and cause in done.stderr
