@@ -144,16 +144,25 @@ static void add_instances(struct control *c, struct samples *s)
 
 static void add_vips(struct control *c, struct samples *s)
 {
+	const struct vip_reports *reports = c->agent != NULL ? c->last[c->self].heartbeat.vips : NULL;
 	int64_t now = clock_now_ms();
 	unsigned i;
 
 	for (i = 0; c->agent != NULL && i < c->config->vips_count; i++) {
 		const struct config_vip *v = &c->config->vips[i];
+		const struct vip_report *r = vip_report_find(reports, v->address);
 		const char *lease = strcmp(v->owner, "leader") == 0 ? "controller" : v->owner;
+		const char *const *labels = METRIC_LABELS("address", v->address, "owner", v->owner);
 
-		samples_add(s, METRIC_VIP_HELD, agent_lease_is_valid(c->agent, lease, now),
-		            METRIC_LABELS("address", v->address, "owner", v->owner));
+		samples_add(s, METRIC_VIP_HELD, agent_lease_is_valid(c->agent, lease, now) && r != NULL && r->is_held, labels);
+		if (reports != NULL && reports->vipd != VIPD_OFF)
+			samples_add(s, METRIC_VIP_SERVABLE,
+			            reports->vipd == VIPD_RUNNING && r != NULL && r->fault == VIP_FAULT_NONE, labels);
 	}
+	for (i = 0; reports != NULL && i < reports->count; i++)
+		if (reports->list[i].reach != VIP_REACH_UNKNOWN)
+			samples_add(s, METRIC_VIP_REACHABLE, reports->list[i].reach == VIP_REACH_OPEN,
+			            METRIC_LABELS("address", reports->list[i].address));
 }
 
 static void add_links(struct control *c, struct samples *s)

@@ -21,7 +21,7 @@ struct reinit {
 
 static int64_t finished_count(const json_t *instance)
 {
-	return api_int(json_object_get(instance, "reinit"), "finished", -1);
+	return api_int(json_object_get(instance, "reinit"), "count", -1);
 }
 
 static bool is_serving(const json_t *instance)

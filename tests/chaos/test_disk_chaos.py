@@ -6,6 +6,7 @@ import pytest
 
 from faults import CONNECTIONS, broken_promises
 from lab import Lab
+from verdictwatch import VerdictWatch
 from volume import Volume
 
 pytestmark = [pytest.mark.lab, pytest.mark.long]
@@ -27,7 +28,7 @@ def small_disk_under_postgresql():
 
 def test_a_full_disk_under_the_primary_is_a_failover_and_room_brings_it_back(disk):
     lab, volume = disk
-    with lab.probe("full", targets=("postgresql",), connections=CONNECTIONS) as probe:
+    with lab.probe("full", targets=("postgresql",), connections=CONNECTIONS) as probe, VerdictWatch(lab) as verdicts:
         probe.wait_writing()
         volume.eat()
         lab.wait_primary(not_this="n1")
@@ -35,5 +36,4 @@ def test_a_full_disk_under_the_primary_is_a_failover_and_room_brings_it_back(dis
         volume.clear()
         lab.hand_over("n1")
         probe.wait_writing()
-        probe.stop()
-        assert broken_promises(lab, probe) == []
+        assert broken_promises(lab, probe, verdicts) == []

@@ -4,7 +4,7 @@ acknowledge, never two holders of the address, and the cluster is whole again by
 
 import pytest
 
-from chaos import ACTIONS, ARBITER_LACKS, BLACKOUT, DISKS, HEADLESS, STEPS, TWICE, cloned, one, restore, restored
+from chaos import ACTIONS, ARBITER_LACKS, BLACKOUT, DISKS, HEADLESS, STEPS, TWICE, both, cloned, one, restore, restored
 from faults import CONNECTIONS, trial
 from lab import Lab
 
@@ -12,7 +12,8 @@ pytestmark = pytest.mark.lab
 
 SHORT = ("primary/freeze", "failover/promoting/new")  # these run always
 SINGLE = [one(role, action, hold_s=4, may_stop=action == "loss-20") for role in ("primary", "replica") for action in ACTIONS]
-WIDE = [BLACKOUT, HEADLESS, *TWICE]
+LONG_OUTAGE = both(one("primary", "power"), one("replica", "power"), 0, hold_s=10)  # long enough for the verdict to be judged
+WIDE = [BLACKOUT, HEADLESS, LONG_OUTAGE, *TWICE]
 COPIES = [restored(role, disks, is_blackout) for role in ("primary", "replica") for disks in DISKS for is_blackout in (False, True)] + [
     cloned("primary"), cloned("replica")]
 WITH_ARBITER = SINGLE + [one("arbiter", a, hold_s=4) for a in ACTIONS if not a.startswith(ARBITER_LACKS)] + [BLACKOUT, HEADLESS, TWICE[1]] + STEPS
@@ -37,7 +38,7 @@ def each(faults, short=()):
 
 def assert_survived(lab, fault):
     try:
-        result = trial(lab, fault, CONNECTIONS, switch_back=True)
+        result = trial(lab, fault, CONNECTIONS, switch_back=True, check_verdict=True)
     except BaseException:
         restore(lab)  # for the next one
         raise

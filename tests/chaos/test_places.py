@@ -9,6 +9,7 @@ import pytest
 
 from faults import BY_NAME, CONNECTIONS, broken_promises, trial
 from lab import LAB, Lab, wait_for
+from verdictwatch import VerdictWatch
 
 pytestmark = [pytest.mark.lab, pytest.mark.long]
 
@@ -29,7 +30,7 @@ def test_a_wall_clock_that_jumps_an_hour_disturbs_nobody(clocks):
     lab.wait_redundant()
     primary = lab.wait_primary()
     replica = next(h for h in lab.data_hosts if h != primary)
-    with lab.probe("clock", connections=CONNECTIONS) as probe:
+    with lab.probe("clock", connections=CONNECTIONS) as probe, VerdictWatch(lab) as verdicts:
         probe.wait_writing()
         for host, seconds in ((primary, 3600), (replica, -3600), (primary, -3600), (replica, 0)):
             lab.set_clock(host, seconds)
@@ -37,11 +38,10 @@ def test_a_wall_clock_that_jumps_an_hour_disturbs_nobody(clocks):
             probe.wait_writing()
             assert probe.report().errors("postgresql") == [] and lab.primary() == primary, (host, seconds)
         lab.wait_redundant()
-        probe.stop()
-        assert broken_promises(lab, probe) == []
+        assert broken_promises(lab, probe, verdicts) == []
     for fault in ("host-crash", "control-kill"):  # and with clocks two hours apart the rest works as ever
         lab.set_clock(replica, 3600)
-        assert trial(lab, BY_NAME[fault], CONNECTIONS, switch_back=True).violations == []
+        assert trial(lab, BY_NAME[fault], CONNECTIONS, switch_back=True, check_verdict=True).violations == []
 
 
 def copy_text(source, target, changes):

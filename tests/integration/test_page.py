@@ -60,6 +60,7 @@ def keep_picture(page, name):
 def take_pictures(lab, page):
     lab.wait_redundant()
     page.wait(".verdict", "Healthy", 60)
+    wait_for("the alerts to be resolved", lambda: not page.texts(".alerts"))
     looks = {"desktop": "", "dark": "await page.emulateMedia({ colorScheme: 'dark' })",
              "chinese": "await page.emulateMedia({ colorScheme: 'light' }); await page.click('[data-switch=language]')",
              "phone": "await page.setViewportSize(size); await page.click('[data-switch=language]')"}
@@ -94,6 +95,33 @@ def test_text_from_users_is_shown_unchanged(lab, page):
     lab.run("exec", "n1", "sh", "-c", 'echo secret | mha-shell user add "$1"', "sh", name)
     page.wait(".events li", "{node} was created")
     assert any("user %s was created" % name in text for text in page.run("return page.locator('.events li').allInnerTexts()"))
+
+
+def test_an_alert_is_shown_and_acknowledged(lab, page):
+    lab.run("exec", "n1", "mha-shell", "alert", "rule", "paged", 'mha_node_online{node="n2"} > 0 info')
+    page.wait(".alerts li", "paged node=n2")
+    page.run("await page.locator('.alerts li', { hasText: 'paged' }).locator('[data-action=ack]').click()")
+    page.click("dialog .confirm")
+    page.wait("dialog output", "Done.")
+    page.click("dialog .cancel")
+    page.wait(".alerts li", "acknowledged by page-operate")
+    lab.run("exec", "n1", "mha-shell", "alert", "rule", "paged")
+
+
+def test_the_summary_is_the_verdict_of_the_api_and_no_conclusion_of_the_page(lab, page):
+    status = lab.wait_redundant()
+    reason = {"code": "vip_down", "status": "down", "group": "main", "node": "n1", "text": "interface <eth1> has no carrier"}
+    answer = "await page.route('**/v1/status', route => route.fulfill({ json: status }))"
+    try:
+        page.run(answer, status=dict(status, health={"status": "down", "failures_tolerated": 0, "reasons": [reason]}))
+        page.wait(".verdict.critical li", "Group main: interface <eth1> has no carrier")
+        page.click("[data-switch=language]")
+        page.wait(".verdict li", "VIP 无法访问")
+        page.click("[data-switch=language]")
+        page.run(answer, status={key: value for key, value in status.items() if key != "health"})  # as a leader of version 0.1.0 answers
+        page.wait(".verdict h2", "Health unknown")
+    finally:
+        page.run("await page.unrouteAll({ behavior: 'wait' })")
 
 
 def test_lag_is_shown_in_the_unit_of_the_engine(page):
@@ -137,9 +165,12 @@ def test_it_fits_a_phone_and_has_dark_colours_and_speaks_chinese(page):
 def test_a_failover_is_seen_as_it_happens(lab, page):
     page.wait(".verdict", "Healthy", 60)
     lab.crash("n2")
-    page.wait(".verdict li", "Node n2 is offline")
+    page.wait(".verdict li", "n2 is unreachable")
     page.wait(".timeline li", "failover")
     page.wait(".box.primary:not(.bad)", lab.wait_primary(not_this="n2"))
+    page.wait(".verdict.warning", "cannot tolerate a host failure")
+    if PICTURES:
+        page.wait(".alerts li", "n2", 120)
     keep_picture(page, "failover")
 
 

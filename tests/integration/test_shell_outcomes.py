@@ -96,9 +96,9 @@ def follow(node, words, *changes):
 @pytest.mark.parametrize("error, code", [("", 0), ("pg_basebackup: Permission denied", 1)])
 def test_a_reinit_reports_its_own_outcome_even_if_no_poll_saw_the_copy(node, error, code):
     replica = node.status["groups"][0]["instances"][1]
-    replica["reinit"] = {"finished": 1, "error": "an earlier failure"}
+    replica["reinit"] = {"count": 1, "error": "an earlier failure"}
     node.answers["POST", "/v1/groups/main/reinit"] = 200, {"version": 1, "text": "begun"}
-    status, said = follow(node, ["group", "reinit", "main", "n2"], lambda: replica.update(reinit={"finished": 2, "error": error}))
+    status, said = follow(node, ["group", "reinit", "main", "n2"], lambda: replica.update(reinit={"count": 2, "error": error}))
     assert status == code and (error or "reinitialized node n2") in said
     assert at(node, "-y", "group", "reinit", "main", "n2", "--no-wait").returncode == 0
 
@@ -129,7 +129,7 @@ def test_an_argument_that_cannot_be_sent_is_not_left_out(node, words):
 @pytest.mark.parametrize("words, path, state, instance, cause", [
     (["group", "create", "main"], "create", "creating", {"error": "initdb: no space left"}, "no space left"),
     (["group", "edit-config", "main", "--set", "a=1"], "config", "steady", {"config": 1, "config_text": "read-only file system"}, "read-only file system"),
-    (["group", "reinit", "main", "n1"], "reinit", "steady", {"reinit": {"finished": 0, "error": ""}}, "it did not start"),
+    (["group", "reinit", "main", "n1"], "reinit", "steady", {"reinit": {"count": 0, "error": ""}}, "it did not start"),
 ])
 def test_a_change_that_is_accepted_but_never_takes_effect_fails_with_the_cause(node, words, path, state, instance, cause):
     node.status["groups"][0]["state"] = state

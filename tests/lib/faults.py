@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 from arpwatch import Owners
 from lab import wait_for
 from ledger import Ledger, count, describe
+from verdictwatch import VerdictWatch
 
 CONNECTIONS = 4  # of the writers in tests and the soak; benches measure what one client sees
 ROWS = 10  # so many acknowledged rows show that writing goes on
@@ -124,6 +125,7 @@ class Result:
     recovery_s: float = 0.0                        # until full redundancy is back after the fault is lifted
     moves: bool = None                             # as the fault says
     spares: tuple = ()
+    wrong_verdicts: list = field(default_factory=list)  # as VerdictWatch.violations() returns them
 
     @property
     def lost(self):
@@ -133,7 +135,7 @@ class Result:
     @property
     def violations(self):
         """Promises that were broken, in words; empty is the only good result."""
-        out = describe(self.missing)
+        out = describe(self.missing) + self.wrong_verdicts
         for old, new, seconds in self.overlaps:
             out.append("%s still acknowledged %.3f s after %s had begun to" % (old, seconds, new))
         if self.doubles:
@@ -146,16 +148,18 @@ class Result:
         return out
 
 
-def trial(lab, fault, connections=1, switch_back=False, ledger=None):
+def trial(lab, fault, connections=1, switch_back=False, ledger=None, check_verdict=False):
     """One fault while applications write. Raises only when the cluster does not come back; promises broken stand in Result.violations.
 
     switch_back: a primary that the fault replaced becomes the primary again before the rows are compared. ledger: also gets the rows.
+    check_verdict: the health verdict must not be ok during a long outage, and must be ok afterwards.
     """
     status = wait_for_leader(lab)
     primary, leader = lab.group(status)["primary"], status["leader"]
     name = "%d-%s" % (next(RUNS), re.sub("[^a-z0-9]+", "-", fault.name)[:20])
     with contextlib.ExitStack() as running:
         probes = [running.enter_context(lab.probe(name, connections=connections))]
+        verdicts = running.enter_context(VerdictWatch(lab)) if check_verdict else None
         if fault.is_cut:
             probes.append(running.enter_context(lab.probe(name + "-in", host=primary, targets=("postgresql",),
                                                           address=lab.env["LAB_ADDRESS_" + primary], arp=False)))
@@ -163,6 +167,8 @@ def trial(lab, fault, connections=1, switch_back=False, ledger=None):
             wait_for("a write on %s" % primary, lambda: has_written(probes[1]) or lab.primary() != primary, every=0.1)
         probes[0].wait_writing(since=0, rows=ROWS)
         window, recovery = suffer(lab, fault, primary, leader, probes[0])
+        if verdicts:
+            verdicts.wait_ok()
         after = lab.wait_primary()
         if switch_back and after != primary:
             lab.hand_over(primary)
@@ -170,6 +176,7 @@ def trial(lab, fault, connections=1, switch_back=False, ledger=None):
     for probe in probes if ledger else []:
         ledger.add(probe)
     result = Result(fault.name, primary, after, recovery_s=recovery, moves=fault.moves, spares=fault.spares)
+    result.wrong_verdicts = verdicts.violations(probes[0]) if verdicts else []
     return summary(lab, result, probes, window)
 
 
@@ -205,9 +212,11 @@ def wait_for_leader(lab):
     return wait_for("a leader", check)
 
 
-def broken_promises(lab, probe):
-    """What `probe`, which has stopped, saw of what must never happen, in words. For tests that are no trial."""
-    return summary(lab, Result("", "", ""), [probe], (0, float("inf"))).violations
+def broken_promises(lab, probe, verdicts):
+    """Stops `probe`, and returns in words what it and the VerdictWatch saw of what must never happen. For tests that are no trial."""
+    verdicts.wait_ok()
+    probe.stop()
+    return summary(lab, Result("", "", "", wrong_verdicts=verdicts.violations(probe)), [probe], (0, float("inf"))).violations
 
 
 def summary(lab, result, probes, window):

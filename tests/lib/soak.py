@@ -91,7 +91,7 @@ def soak(lab, count, seed, emit=None, kinds=tuple(KINDS)):
         fault, started = draw(rng, lab.arbiter, kinds), time.time()
         say("%s %d/%d %s" % (time.strftime("%H:%M:%S"), number, count, fault.name) + (", %.1f s" % fault.hold_s if fault.hold_s else ""))
         try:
-            result = trial(lab, fault, CONNECTIONS, rng.random() < SWITCH_BACK, ledger)
+            result = trial(lab, fault, CONNECTIONS, rng.random() < SWITCH_BACK, ledger, check_verdict=True)
         except (AssertionError, RuntimeError) as error:
             raise NotWhole("fault %d, %s: %s" % (number, fault.name, error), tally) from error
         tally.add(number, result)

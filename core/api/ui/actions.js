@@ -8,7 +8,7 @@ const WAIT_S = 180; /* a switchover may take as long */
 const replicas = group => group.instances.filter(i => i.node !== group.primary).map(i => i.node);
 const toPrimary = reply => t('seconds', { node: reply.primary, n: reply.seconds.toFixed(2) });
 
-/* route: as GET /v1/routes lists it, which says who may. subject: a group, a node or the store. choose: [label, values, member of the body]. */
+/* route: as GET /v1/routes lists it, which says who may. subject: a group, a node, an alert or the store. choose: [label, values, member of the body]. */
 const actions = {
   switchover: {
     of: 'group', route: '/v1/groups/{group}/switchover', is: g => !g.paused && replicas(g).length > 0, title: 'doSwitchover', text: 'doSwitchoverText',
@@ -25,8 +25,9 @@ const actions = {
   },
   pause: { of: 'group', route: '/v1/groups/{group}/pause', is: g => !g.paused, title: 'doPause', text: 'doPauseText', isGrave: true },
   resume: { of: 'group', route: '/v1/groups/{group}/resume', is: g => g.paused, title: 'doResume', text: 'doResumeText' },
-  maintain: { of: 'node', route: '/v1/nodes/{node}/maintenance', is: n => !n.maintenance, title: 'doMaintain', text: 'doMaintainText', body: { on: true } },
-  return: { of: 'node', route: '/v1/nodes/{node}/maintenance', is: n => n.maintenance, title: 'doReturn', text: 'doReturnText', body: { on: false } },
+  maintain: { of: 'node', route: '/v1/nodes/{node}/maintenance', is: n => !n.maintenance, title: 'doMaintain', text: 'doMaintainText', body: () => ({ on: true }) },
+  return: { of: 'node', route: '/v1/nodes/{node}/maintenance', is: n => n.maintenance, title: 'doReturn', text: 'doReturnText', body: () => ({ on: false }) },
+  ack: { of: 'alert', route: '/v1/alerts/ack', title: 'doAck', text: 'doAckText', body: a => ({ id: a.id }) },
   backup: {
     of: 'store', route: '/v1/store/backup', is: () => true, title: 'doBackup', text: 'doBackupText',
     done: reply => t('backupDone', { ...reply, size: bytes(reply.bytes) }),
@@ -49,20 +50,23 @@ export function menu(me, of, subject) {
       el('button', { type: 'button', class: isGrave ? 'grave' : '', 'data-action': key, 'data-subject': subject.name }, `${t(title)} …`))));
 }
 
-/* For an action on the store; null, too. */
-export function button(me, key) {
+/* For an action on the store or an alert; null, too. */
+export function button(me, key, subject) {
   const { route, title } = actions[key];
-  return mayDo(me, route) ? el('button', { type: 'button', class: 'small', 'data-action': key }, `${t(title)} …`) : null;
+  return mayDo(me, route) ? el('button', { type: 'button', class: 'small', 'data-action': key, 'data-subject': subject }, `${t(title)} …`) : null;
 }
 
-const find = (status, of, name) => of === 'group' ? status.groups.find(g => g.name === name) : of === 'node' ? status.nodes.find(n => n.name === name) : status;
+function find(status, of, name) {
+  if (of === 'alert') return (status.alerts || []).find(a => String(a.id) === name);
+  return of === 'store' ? status : status[`${of}s`].find(one => one.name === name);
+}
 
 async function carryOut(dialog, action, subject, body, onDone) {
   const said = dialog.querySelector('output'), confirm = dialog.querySelector('.confirm'), cancel = dialog.querySelector('.cancel');
   confirm.disabled = true;
   said.replaceChildren(el('span', { class: 'working' }, t('working')));
   try {
-    const reply = await ask(action.route.replace(/\{\w+\}/, subject.name), { ...action.body, ...body }, WAIT_S);
+    const reply = await ask(action.route.replace(/\{\w+\}/, subject.name), { ...action.body?.(subject), ...body }, WAIT_S);
     said.replaceChildren(icon('ok', t('ok')), el('span', {}, action.done ? action.done(reply) : t('done')));
     confirm.remove();
     cancel.textContent = t('close');
@@ -77,7 +81,7 @@ async function carryOut(dialog, action, subject, body, onDone) {
 export function begin(key, name, status, onDone) {
   const action = actions[key], subject = find(status, action.of, name), dialog = document.getElementById('dialog');
   if (!subject) return;
-  const names = { group: name, node: name, primary: subject.primary, leader: status.leader };
+  const names = { group: name, node: name, primary: subject.primary, leader: status.leader, rule: subject.rule };
   const [label, values, member] = action.choose ? action.choose(subject) : [];
   const choice = label && el('select', { id: 'choice' }, values.map(v => el('option', { value: v }, v || t('best'))));
   const form = el('form', { method: 'dialog' },

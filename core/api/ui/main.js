@@ -2,11 +2,11 @@
 import { begin, menu } from '/ui/actions.js';
 import { ask, token } from '/ui/api.js';
 import { el, icon, patch } from '/ui/dom.js';
-import { eventList, nodeTable, tiles } from '/ui/panels.js';
+import { alertList, eventList, nodeTable, tiles } from '/ui/panels.js';
 import { t, word, time, languageName, otherLanguage } from '/ui/text.js';
 import { timeline } from '/ui/timeline.js';
 import { topology } from '/ui/topology.js';
-import { isVoter, problems } from '/ui/verdict.js';
+import { findings, healthOf, levelOf, tolerance } from '/ui/verdict.js';
 
 const STATUS_MS = 2000, BUSY_MS = 400, TROUBLE_MS = 1000, DETAILS_MS = 15000, EVENT_WAIT_S = 10, EVENTS_SHOWN = 100;
 const PATIENCE_MS = 3000; /* an election takes a second or two, and what was known still holds */
@@ -14,7 +14,7 @@ const TOKEN_MS = 15000;   /* a node that has just started knows no tokens yet */
 
 /* me: who is signed in and what the routes take. trouble: why there is no news. The rest is as the API gives it. */
 const data = {
-  me: null, status: null, store: null, certs: null, alerts: null, operations: {}, events: [], seen: 0, at: 0, trouble: null, refused: '',
+  me: null, status: null, store: null, certs: null, operations: {}, events: [], seen: 0, at: 0, trouble: null, refused: '',
 };
 
 /* --- colours and language --- */
@@ -61,32 +61,34 @@ const silence = () => data.trouble && Date.now() - data.at > PATIENCE_MS ? data.
 
 function verdict() {
   const { status, at } = data, trouble = silence();
-  const found = status && !trouble ? problems(data) : [], worst = found.length ? found[0].level : 'ok';
-  const isChanging = status && status.groups.some(g => g.operation);
-  const level = trouble ? 'critical' : !status ? 'info' : worst === 'info' && !isChanging ? 'ok' : worst;
-  const title = trouble ? { 0: 'lost', 401: 'refused' }[trouble.status] || 'noController'
-    : !status ? 'loading' : { critical: 'trouble', warning: 'worksBut', info: 'changing', ok: 'allWell' }[level];
+  const found = status && !trouble ? findings(data) : [], health = status ? healthOf(status) : 'unknown';
+  const level = trouble ? 'critical' : levelOf(health);
+  const title = trouble ? t({ 0: 'lost', 401: 'refused' }[trouble.status] || 'noController') : !status ? t('loading') : word(health, 'health:');
   const shown = () => trouble.ownView ? t('ownView', { node: status.seen_by }) : t('stale', { time: time(at) });
   const why = trouble ? [trouble.message, status ? shown() : ''].filter(Boolean) : [];
   const lines = [...why.map(text => ({ level: 'critical', text })), ...found];
-  return el('section', { class: `verdict ${level}`, role: 'status' }, icon(level, t(level)), el('div', {}, el('h2', {}, t(title)),
-    lines.length ? el('ul', {}, lines.map(p => el('li', { class: p.level }, p.text))) : status ? el('p', {}, comfort(status)) : null));
+  return el('section', { class: `verdict ${level}`, role: 'status' }, icon(level, t(level)), el('div', {}, el('h2', {}, title),
+    status && !trouble && health !== 'down' ? el('p', {}, summary(status)) : null,
+    lines.length ? el('ul', {}, lines.map(p => el('li', { class: p.level }, p.text))) : null));
 }
 
-function comfort({ nodes, groups }) {
-  const voters = nodes.filter(isVoter);
-  if (voters.length < 3) return t('wellAlone', { node: voters[0].name });
+function summary(status) {
+  const { nodes, groups } = status;
+  if (!status.health) return t('noVerdict');
   const counted = t(['groupsNone', 'groupsOne'][groups.length] || 'groupsCount', { n: groups.length });
-  return t('wellShort', { nodes: t('nodesCount', { n: nodes.length }), groups: counted });
+  return t('summary', { nodes: t(nodes.length === 1 ? 'nodesOne' : 'nodesCount', { n: nodes.length }), groups: counted, tolerance: tolerance(status) });
 }
 
 const engines = { postgresql: 'PostgreSQL', mariadb: 'MariaDB', mysql: 'MySQL', opengauss: 'openGauss', vastbase: 'Vastbase' };
 
 function groupCard(group, width) {
-  const { status, me, operations } = data, isSteady = group.state === 'steady' && !group.paused;
+  const { status, me, operations } = data, health = healthOf(group);
+  const activity = group.paused ? t('paused') : group.state !== 'steady' ? word(group.state) : null;
   const facts = [engines[group.engine] || group.engine, t(group.durability === 'sync' ? 'durabilitySync' : 'durabilityAsync'), t('epoch', { n: group.epoch })];
+  if (group.health && health !== 'down') facts.push(tolerance(group));
   return el('section', { class: 'card group', 'data-key': `group ${group.name}` },
-    el('header', {}, el('h2', {}, group.name), el('span', { class: `pill ${isSteady ? 'ok' : 'busy'}` }, group.paused ? t('paused') : word(group.state)),
+    el('header', {}, el('h2', {}, group.name), el('span', { class: `pill ${levelOf(health)}` }, word(health, 'health:')),
+      activity ? el('span', { class: 'pill busy' }, activity) : null,
       el('span', { class: 'faint' }, facts.join(' · ')), menu(me, 'group', group)),
     group.reason ? el('p', { class: 'reason', lang: 'en' }, group.reason) : null,
     topology(group, status.vips, width), timeline(operations[group.name], Date.now()));
@@ -96,7 +98,7 @@ function content() {
   if (!data.me) return data.refused === null ? [verdict()] : [signIn()];
   if (!data.status) return [verdict()];
   const room = document.querySelector('.topology'), width = room ? room.clientWidth : 700;
-  return [verdict(), el('div', { class: silence() ? 'known old' : 'known' }, tiles(data), el('div', { class: 'columns' },
+  return [verdict(), el('div', { class: silence() ? 'known old' : 'known' }, alertList(data), tiles(data), el('div', { class: 'columns' },
     el('div', { class: 'left' }, data.status.groups.map(g => groupCard(g, width)), nodeTable(data)), eventList(data.events, data.seen)))];
 }
 
@@ -149,7 +151,7 @@ async function askStatus() {
 
 async function askDetails() {
   const take = async (path, put) => ask(path).then(put, () => {}); /* what is missing comes with the next round; the status tells why */
-  await Promise.all([take('/v1/store', r => data.store = r), take('/v1/certs', r => data.certs = r), take('/v1/alerts', r => data.alerts = r),
+  await Promise.all([take('/v1/store', r => data.store = r), take('/v1/certs', r => data.certs = r),
     ...(data.status ? data.status.groups : []).map(g => take(`/v1/groups/${g.name}/operations?limit=12`, r => data.operations[g.name] = r.operations))]);
 }
 

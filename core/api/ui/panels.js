@@ -2,7 +2,7 @@
 import { button, menu } from '/ui/actions.js';
 import { el, icon } from '/ui/dom.js';
 import { t, word, age, bytes, time } from '/ui/text.js';
-import { certificates, isVoter } from '/ui/verdict.js';
+import { certificates, healthOf, isVoter, levelOf } from '/ui/verdict.js';
 
 const tile = (name, value, more, action) => el('div', { class: 'tile', 'data-key': name },
   el('h2', {}, t(name), action), el('p', { class: 'value' }, value), el('p', { class: 'more' }, more));
@@ -16,7 +16,9 @@ function quorumTile({ nodes, quorum }) {
 
 function addressTiles(vips) {
   return vips.map(v => {
-    const one = tile('address', el('span', { class: `number ${v.holder ? '' : 'bad'}` }, v.address), v.holder ? t('heldBy', { node: v.holder }) : t('heldByNone'));
+    const held = v.holder ? t('heldBy', { node: v.holder }) : t('heldByNone'), isDown = healthOf(v) === 'down';
+    const one = tile('address', el('span', { class: `number ${v.holder && !isDown ? '' : 'bad'}` }, v.address),
+      v.holder && isDown ? `${held} · ${t('state:unreachable')}` : held);
     one.dataset.key = v.address;
     return one;
   });
@@ -46,11 +48,14 @@ export function tiles({ status, store, certs, me }) {
 function nodeRow(node, { status, store, certs, me }) {
   const disk = store && store.nodes.find(n => n.node === node.name);
   const cert = store && certs && certificates(certs, status.nodes).find(c => c.name === node.name);
-  const state = node.maintenance ? 'maintenance' : node.state, isGood = state === 'online';
+  const state = node.maintenance ? 'maintenance' : node.state;
+  const level = state === 'offline' ? 'critical' : node.maintenance ? 'info' : levelOf(healthOf(node));
+  const isStoreShown = node.state === 'online' && node.store_state && node.store_state !== 'ok';
   const cell = (name, ...content) => el('td', { 'data-name': t(name) }, content);
   return el('tr', { 'data-key': node.name },
     el('th', { scope: 'row' }, node.name, node.name === status.leader ? el('span', { class: 'badge' }, t('controls')) : null),
-    cell('state', icon(isGood ? 'ok' : node.maintenance ? 'info' : 'critical', word(state)), ' ', word(state)),
+    cell('state', icon(level, word(healthOf(node), 'health:')), ' ', word(state),
+      isStoreShown ? ` · ${t('storeState', { state: word(node.store_state, 'store:') })}` : null),
     cell('role', word(node.role)), cell('at', el('code', {}, node.address)),
     cell('disk', disk && disk.free_mb ? `${bytes(disk.free_mb * 1048576)} · ${disk.free_percent} %` : '–'),
     cell('until', cert ? t('certLeft', { age: age(cert.until_ms - store.now_ms) }) : '–'),
@@ -61,6 +66,15 @@ export function nodeTable(data) {
   const heads = ['node', 'state', 'role', 'at', 'disk', 'until'];
   return el('section', { class: 'card nodes' }, el('h2', {}, t('nodes')), el('table', {},
     el('thead', {}, el('tr', {}, heads.map(h => el('th', { scope: 'col' }, t(h))), el('td', {}))), el('tbody', {}, data.status.nodes.map(n => nodeRow(n, data)))));
+}
+
+/* The firing alerts; null when there are none. */
+export function alertList({ status, me }) {
+  const row = a => el('li', { 'data-key': a.id }, icon(a.severity, word(a.severity)), el('span', {}, el('b', {}, a.rule), ` ${a.labels}`),
+    el('span', { class: 'faint' }, t('since', { time: time(a.started_ms) })),
+    a.acked_by ? el('span', { class: 'faint acked' }, t('ackedBy', { who: a.acked_by })) : status.seen_by ? null : button(me, 'ack', a.id));
+  return !status.alerts || status.alerts.length === 0 ? null
+    : el('section', { class: 'card alerts', 'data-key': 'alerts' }, el('h2', {}, t('alerts')), el('ul', {}, status.alerts.map(row)));
 }
 
 /* Newest first; those after `seen` are new to the reader. */

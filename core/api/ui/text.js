@@ -17,40 +17,35 @@ const texts = {
   via: ['via {node}', '经由 {node}'],
   dark: ['Dark theme', '深色'], light: ['Light theme', '浅色'],
   /* the verdict */
-  allWell: ['Healthy', '运行正常'],
-  worksBut: ['Degraded', '已降级'],
-  trouble: ['Critical', '严重故障'],
-  changing: ['Operation in progress', '操作进行中'],
+  'health:ok': ['Healthy', '运行正常'],
+  'health:degraded': ['Degraded', '已降级'],
+  'health:down': ['Down', '服务中断'],
+  'health:unknown': ['Health unknown', '健康状态未知'],
+  noVerdict: ['The leader runs an older version, which does not report the health.', '领导节点的版本较旧，不报告健康状态。'],
   loading: ['Loading …', '正在加载……'],
   lost: ['This node is not responding', '此节点没有应答'],
   refused: ['This node rejected the API token', '此节点拒绝了 API 令牌'],
   noController: ['The cluster has no leader', '集群当前没有领导节点'],
   stale: ['Showing the state as of {time}. This page refreshes automatically.', '以下为 {time} 的状态，本页会自动刷新。'],
   ownView: ['Local view from {node}; information on other nodes may be stale. This page refreshes automatically.', '以下为 {node} 的本地视图，其他节点的信息可能已过时。本页会自动刷新。'],
-  wellAlone: ['{node} is the only voter: the cluster cannot tolerate its failure.', '{node} 是唯一的投票节点：它一旦故障，集群即不可用。'],
-  wellShort: ['{nodes}, {groups}.', '{nodes}，{groups}。'],
+  summary: ['{nodes} · {groups} · {tolerance}', '{nodes} · {groups} · {tolerance}'],
+  toleratesNone: ['cannot tolerate a host failure', '无法容忍主机故障'], toleratesOne: ['tolerates 1 host failure', '可容忍 1 台主机故障'],
+  tolerates: ['tolerates {n} host failures', '可容忍 {n} 台主机故障'],
+  moreReasons: ['… and {n} more', '……另有 {n} 项'],
+  nodesOne: ['1 node', '1 个节点'],
   nodesCount: ['{n} nodes', '{n} 个节点'], groupsCount: ['{n} groups', '{n} 个组'], groupsOne: ['1 group', '1 个组'],
   groupsNone: ['no groups', '没有数据库组'],
-  noQuorum: ['No quorum: automatic failover is suspended', '未达到法定人数：自动故障切换已暂停'],
-  nodeOffline: ['Node {node} is offline', '节点 {node} 离线'],
-  nodeMaintenance: ['Node {node} is in maintenance', '节点 {node} 处于维护中'],
   nodeLeaving: ['Node {node} is leaving the cluster', '节点 {node} 正在离开集群'],
-  nodeSpare: [
-    'Another node failure would lose quorum: {online} of {voters} voters are online, {needed} are required',
-    '再有一个节点故障即失去法定人数：{voters} 个投票节点中 {online} 个在线，至少需要 {needed} 个',
-  ],
-  groupPaused: ['Group {group} is paused: automatic failover is disabled', '组 {group} 已暂停：自动故障切换已禁用'],
-  groupNoLease: ['Group {group}: no node holds the lease, so clients cannot reach a primary', '组 {group}：没有节点持有租约，客户端无法访问主库'],
   groupSaid: ['Group {group}: {text}', '组 {group}：{text}'],
-  groupNoSync: ['Group {group} has no synchronous replica: an acknowledged commit could be lost', '组 {group} 没有同步副本：已确认的提交可能丢失'],
-  instanceDown: ['Group {group}: the server on {node} is {state}', '组 {group}：{node} 上的服务器{state}'],
-  instanceSaid: ['Group {group} on {node}: {text}', '组 {group}（{node}）：{text}'],
   restartPending: ['Group {group} on {node}: a restart is required to apply new settings', '组 {group}（{node}）：新设置需重启后生效'],
-  alertFires: ['Alert {rule} {labels}', '告警 {rule} {labels}'],
   backupFailed: ['The last backup of the store failed: {text}', '存储的最近一次备份失败：{text}'],
   backupOld: ['The last successful backup of the store is {age} old', '存储最近一次成功备份已是 {age}前'],
   certEnds: ['The certificate of {name} expires in {age}', '{name} 的证书将在 {age}后到期'],
   certEnded: ['The certificate of {name} has expired', '{name} 的证书已过期'],
+  /* alerts */
+  alerts: ['Firing alerts', '触发中的告警'], since: ['since {time}', '自 {time}'], ackedBy: ['acknowledged by {who}', '已由 {who} 确认'],
+  doAck: ['Acknowledge', '确认告警'],
+  doAckText: ['Records that you are handling the alert {rule}.|It keeps firing until its cause is gone.', '记录你正在处理告警 {rule}。|在原因消除之前，该告警仍保持触发。'],
   /* tiles */
   quorum: ['Quorum', '法定人数'], quorumText: ['{online} of {voters} online, {needed} needed', '投票节点在线 {online}/{voters}，至少需 {needed}'],
   has: ['yes', '满足'], hasNot: ['no', '不满足'],
@@ -81,7 +76,7 @@ const texts = {
   'state:stopped': ['stopped', '已停止'],
   'state:absent': ['absent', '不存在'], 'state:unreachable': ['unreachable', '无法访问'], 'state:unknown': ['unknown', '状态未知'],
   'state:not receiving': ['not streaming', '未在复制'], 'state:rebuild': ['reinitializing', '正在重新初始化'],
-  'state:rewind': ['rewinding', '正在回退'],
+  'state:not responding': ['not responding', '没有应答'], 'state:not applying': ['not applying', '未在回放'], 'state:rewind': ['rewinding', '正在回退'],
   'state:create': ['initializing', '正在初始化'], 'state:start': ['starting', '正在启动'], 'state:stop': ['stopping', '正在停止'],
   'state:follow': ['connecting to its primary', '正在连接主库'],
   /* nodes */
@@ -89,6 +84,10 @@ const texts = {
   disk: ['Disk free', '磁盘剩余'], until: ['Certificate', '证书'],
   voter: ['voter', '投票'], standby: ['non-voter', '非投票'], arbiter: ['arbiter', '仲裁'], online: ['online', '在线'], offline: ['offline', '离线'],
   maintenance: ['maintenance', '维护中'],
+  storeState: ['store {state}', '存储{state}'], 'store:down': ['down', '已停止'], 'store:diverged': ['diverged', '已分叉'],
+  'store:rolled_back': ['rolled back', '已回滚'], 'store:unknown': ['unknown', '状态未知'], 'store:starting': ['starting', '正在启动'],
+  'store:unresponsive': ['not responding', '没有应答'], 'store:no_leader': ['without a leader', '没有领导节点'], 'store:lagging': ['lagging', '落后'],
+  'store:damaged': ['damaged', '已损坏'],
   /* events */
   events: ['Events', '事件'], eventsNone: ['No events yet.', '暂无事件。'],
   info: ['information', '信息'], warning: ['warning', '警告'], critical: ['critical', '严重'], ok: ['OK', '正常'],
@@ -149,6 +148,15 @@ const texts = {
   backupDone: ['{path} on {node}, {size}', '{node} 上的 {path}，{size}'],
 };
 
+/* The API words its reasons in English. In Chinese, each is introduced by the meaning of its code. */
+const reasonTitles = {
+  no_leader: '没有领导节点', no_primary: '没有可用的主库', commits_blocked: '提交被阻塞', vip_down: 'VIP 无法访问', node_offline: '节点离线',
+  node_cloned: '节点被克隆', store_diverged: '存储已分叉', store_failed: '存储故障', store_at_risk: '存储缺少冗余', vip_unavailable: '节点无法提供 VIP',
+  disk_rolled_back: '磁盘已回滚', data_disk: '数据盘异常', not_durable: '持久性设置未生效', replica_down: '副本停止', replication_broken: '复制中断',
+  operation_failed: '操作失败', sync_degraded: '同步复制已降级', no_failover: '无法自动故障切换', paused: '已暂停', maintenance: '维护中',
+  helper_failed: '辅助进程故障', unknown: '状态未知', tolerance_limited: '容错能力有限',
+};
+
 const languages = ['en', 'zh-CN'];
 let language = Math.max(0, languages.indexOf(localStorage.getItem('mha-language') || (navigator.language.startsWith('zh') ? 'zh-CN' : 'en')));
 
@@ -163,6 +171,8 @@ export const t = (key, values = {}) => texts[key][language].replace(/\{(\w+)\}/g
 
 /* A word of the API that may be one that this page does not know. */
 export const word = (key, prefix = '') => texts[prefix + key] ? t(prefix + key) : key;
+
+export const reasonTitle = code => languageName() === 'zh-CN' && reasonTitles[code] ? `${reasonTitles[code]} — ` : '';
 
 const units = [['second', 1], ['minute', 60], ['hour', 3600], ['day', 86400], ['month', 30 * 86400], ['year', 365 * 86400]];
 

@@ -1,6 +1,7 @@
 /* Who receives from whom, as a picture: the address that clients use, the primary, its replicas. Boxes are HTML, the lines between them SVG. */
 import { el, svg, icon } from '/ui/dom.js';
 import { t, word, lagText } from '/ui/text.js';
+import { healthOf } from '/ui/verdict.js';
 
 const BOX = { w: 196, h: 62 }, ROW = 84;            /* side by side */
 const NARROW = { indent: 26, row: 98, address: 58 }; /* one below the other, when there is no room for it */
@@ -69,8 +70,8 @@ function box(place) {
 }
 
 function addressBox(vips, place) {
-  const isHeld = vips.every(v => v.holder);
-  return el('div', { class: `box address ${isHeld ? '' : 'bad'}`, 'data-key': ' address', style: stand(place) },
+  const isHeld = vips.every(v => v.holder), isServing = isHeld && vips.every(v => healthOf(v) !== 'down');
+  return el('div', { class: `box address ${isServing ? '' : 'bad'}`, 'data-key': ' address', style: stand(place) },
     el('div', { class: 'line1' }, el('b', {}, vips.map(v => v.address).join(', '))),
     el('div', { class: 'line2' }, isHeld ? t('heldBy', { node: vips[0].holder }) : t('heldByNone')));
 }
@@ -94,7 +95,7 @@ export function topology(group, allVips, width) {
   if (addressWidth) {
     const place = isNarrow ? { x: 0, y: 0, w: width, h: NARROW.address } : { x: 0, y: root.y + 4, w: addressWidth, h: BOX.h - 8 };
     boxes.push(addressBox(vips, place));
-    const kind = vips.every(v => v.holder === root.instance.node) ? 'client' : 'broken';
+    const kind = vips.every(v => v.holder === root.instance.node && healthOf(v) !== 'down') ? 'client' : 'broken';
     lines.push(isNarrow ? svg('path', { d: `M13 ${place.h}V${root.y}`, class: `line ${kind}` }) : line(place, root, false, kind));
   }
   draw(root);

@@ -1,48 +1,33 @@
-/* Is all well, and if not, why? From what the API says, without looking at the clock or the page. */
-import { t, word, age } from '/ui/text.js';
+/* The lines of the summary. The verdict and its reasons are the API's; this page only adds reminders, which never change the verdict. */
+import { t, age, reasonTitle } from '/ui/text.js';
 
 const DAY_MS = 86400000;
 const CERT_SOON_MS = 14 * DAY_MS;
-const rank = { info: 1, warning: 2, critical: 3 };
+const REASONS_SHOWN = 20;
 
 export const isVoter = node => node.role !== 'standby';
 
-function nodeProblems(status) {
-  const voters = status.nodes.filter(isVoter), online = voters.filter(n => n.state === 'online').length, needed = Math.floor(voters.length / 2) + 1;
-  const found = [];
-  if (!status.quorum) found.push(['critical', t('noQuorum')]);
-  for (const n of status.nodes) {
-    if (n.state !== 'online') found.push(['warning', t('nodeOffline', { node: n.name })]);
-    else if (n.maintenance) found.push(['info', t('nodeMaintenance', { node: n.name })]);
-    if (n.leaving) found.push(['info', t('nodeLeaving', { node: n.name })]);
-  }
-  if (voters.length > 2 && online === needed) found.push(['warning', t('nodeSpare', { online, voters: voters.length, needed })]);
-  return found;
+/* Of the status, a group, a node or a VIP. A leader of version 0.1.0 reports none. */
+export const healthOf = thing => thing.health ? thing.health.status : 'unknown';
+export const levelOf = health => ({ ok: 'ok', degraded: 'warning', down: 'critical' })[health] || 'info';
+
+export function tolerance({ health }) {
+  const n = health.failures_tolerated;
+  return t(['toleratesNone', 'toleratesOne'][n] || 'tolerates', { n });
 }
 
-function instanceProblems(group, instance, status) {
-  const at = { group: group.name, node: instance.node }, isOnline = status.nodes.some(n => n.name === instance.node && n.state === 'online');
-  const found = [];
-  if (instance.error) found.push(['warning', t('instanceSaid', { ...at, text: instance.error })]);
-  else if (instance.state !== 'running' && isOnline) found.push(['warning', t('instanceDown', { ...at, state: word(instance.state, 'state:') })]);
-  if (instance.restart_pending) found.push(['info', t('restartPending', at)]);
-  return found;
+function reasons({ health }) {
+  const all = health ? health.reasons : [];
+  const lines = all.slice(0, REASONS_SHOWN).map(r => {
+    const text = reasonTitle(r.code) + r.text;
+    return [r.status === 'ok' ? 'info' : levelOf(r.status), r.group ? t('groupSaid', { group: r.group, text }) : text];
+  });
+  return all.length > REASONS_SHOWN ? [...lines, ['info', t('moreReasons', { n: all.length - REASONS_SHOWN })]] : lines;
 }
 
-/* Somebody has asked for what is going on. */
-const isWanted = group => group.operation !== null && ['switchover', 'create'].includes(group.operation.kind);
-
-function groupProblems(group, status) {
-  const at = { group: group.name }, replicas = group.instances.filter(i => i.role === 'replica');
-  const found = group.instances.flatMap(i => instanceProblems(group, i, status));
-  if (group.paused) found.push(['warning', t('groupPaused', at)]);
-  else if (group.state !== 'steady') found.push([isWanted(group) ? 'info' : 'critical', t('groupSaid', { ...at, text: group.reason || word(group.state) })]);
-  else if (group.reason) found.push(['warning', t('groupSaid', { ...at, text: group.reason })]);
-  else if (group.durability === 'sync' && replicas.length > 0 && !replicas.some(i => i.sync)) found.push(['warning', t('groupNoSync', at)]);
-  if (group.state === 'steady' && !group.lease) found.push(['critical', t('groupNoLease', at)]);
-  if (group.blocked) found.push(['warning', t('groupSaid', { ...at, text: group.blocked })]);
-  if (group.planned) found.push(['info', t('groupSaid', { ...at, text: group.planned })]);
-  return found;
+function groupReminders(group) {
+  const found = group.instances.filter(i => i.restart_pending).map(i => ['info', t('restartPending', { group: group.name, node: i.node })]);
+  return group.planned ? [...found, ['info', t('groupSaid', { group: group.name, text: group.planned })]] : found;
 }
 
 function storeProblems(store) {
@@ -68,13 +53,11 @@ function certProblems(certs, nodes, now_ms) {
     ? ['warning', t('certEnds', { name: c.name, age: age(c.until_ms - now_ms) })] : ['critical', t('certEnded', { name: c.name })]);
 }
 
-/* [{level, text}], the worst first. data: see main.js. */
-export function problems(data) {
-  const { status, store, certs, alerts } = data;
-  const found = [...nodeProblems(status), ...status.groups.flatMap(g => groupProblems(g, status))];
+/* [{level, text}]: the verdict's reasons, then the reminders. data: see main.js. */
+export function findings({ status, store, certs }) {
+  const found = [...reasons(status), ...status.groups.flatMap(groupReminders)];
+  found.push(...status.nodes.filter(n => n.leaving).map(n => ['info', t('nodeLeaving', { node: n.name })]));
   if (store) found.push(...storeProblems(store));
   if (certs && store) found.push(...certProblems(certs, status.nodes, store.now_ms));
-  for (const a of alerts ? alerts.alerts.filter(one => one.state === 'firing') : [])
-    found.push([a.severity, t('alertFires', a).trim()]);
-  return found.map(([level, text]) => ({ level, text })).sort((a, b) => rank[b.level] - rank[a.level]);
+  return found.map(([level, text]) => ({ level, text }));
 }
