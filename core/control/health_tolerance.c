@@ -2,6 +2,7 @@
  * therefore gives an upper bound on n. */
 #include "core/control/health_tolerance.h"
 
+#include "core/base/config.h"
 #include "core/control/rank.h"
 #include "core/control/sync_plan.h"
 #include "core/control/upstream.h"
@@ -49,6 +50,15 @@ static void limit_by_candidates(const struct ctl *c, const struct group *g, stru
 	}
 }
 
+static const char *sync_limit_cause(const struct group *g, int able)
+{
+	if (able < node_set_count(g->rec.sync_set))
+		return ", and not all are available";
+	if (g->rec.sync_need >= config_sync_max(g->rec.engine))
+		return "; this engine cannot wait for more replicas";
+	return g->rec.sync_need >= g->rec.sync_count ? "; raise sync_count with `group policy`" : "";
+}
+
 static void limit_by_sync_set(const struct ctl *c, const struct group *g, struct tolerance *t)
 {
 	struct quorum committed = {g->rec.sync_set, g->rec.sync_need};
@@ -69,12 +79,10 @@ static void limit_by_sync_set(const struct ctl *c, const struct group *g, struct
 			snprintf(t->why, sizeof t->why, "a synchronous replica cannot be promoted: %s",
 			         rank_describe(c, g, node, why, text, sizeof text));
 	}
-	if (!lower_to(t, able - asked + 1))
-		return;
-	snprintf(t->why, sizeof t->why,
-	         "each commit is confirmed by %d of %d synchronous replicas, so a failover needs %d of them, and %d %s "
-	         "available",
-	         committed.need, node_set_count(committed.of), asked, able, able == 1 ? "is" : "are");
+	if (lower_to(t, able - asked + 1))
+		snprintf(t->why, sizeof t->why,
+		         "each commit is confirmed by %d of %d synchronous replicas, so a failover needs %d of them%s",
+		         committed.need, node_set_count(committed.of), asked, sync_limit_cause(g, able));
 }
 
 /* With on_standby_loss: block, the next primary commits only if it has a synchronous replica of its own. */

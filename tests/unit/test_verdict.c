@@ -304,6 +304,17 @@ static void expect(enum health_kind kind, int index, const char *wanted)
 	health_done(&h);
 }
 
+static void expect_text(const char *part)
+{
+	struct health h;
+
+	observe();
+	verdict_judge(&t.c, NULL, &h);
+	assert_int_equal(h.count, 1);
+	assert_non_null(strstr(h.findings[0].text, part));
+	health_done(&h);
+}
+
 static void expect_group(const char *wanted)
 {
 	expect(HEALTH_OF_GROUP, 0, wanted);
@@ -536,6 +547,10 @@ static void five_nodes_tolerate_two_failures_only_with_two_confirmations(void **
 	begin(5);
 	expect_group("ok 1 tolerance_limited");
 	expect(HEALTH_OF_STORE, 0, "ok 2");
+	expect_text("raise sync_count");
+	str_copy(t.group.engine, sizeof t.group.engine, "mariadb");
+	expect_text("this engine cannot");
+	str_copy(t.group.engine, sizeof t.group.engine, "mysql");
 	set_sync(t.group.sync_set, 2);
 	expect_group("ok 2");
 	t.offline = node_bit(N5);
