@@ -165,12 +165,13 @@ HEADLESS = both(both(one("primary", "mha-dbd-freeze"), one("primary", "mhad-free
 
 DISKS = ("data", "state", "both")
 SNAPSHOT_AGE_S = 1.5  # at least: a snapshot lacks rows, and the high-water marks (committed once a second) have moved past it
+SNAPSHOT_REUSE_S = 150  # at most: a MariaDB replica must apply all writes since then within a test's deadline
 CLONE_S = 5.0  # long enough for a clone to boot, wait out a lease and ask for one
 
 
 def take_snapshot(lab, host, primary, may_reuse):
-    """may_reuse: the snapshot from an earlier fault will do, however many failovers ago that was."""
-    if may_reuse and lab.has_snapshot(host):
+    """may_reuse: a recent snapshot from an earlier fault will do, however many failovers ago that was."""
+    if may_reuse and lab.has_snapshot(host, SNAPSHOT_REUSE_S):
         return
     lab.snapshot(host)
     lab.hand_over(primary)  # on a busy machine the pause causes a failover

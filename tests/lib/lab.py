@@ -205,8 +205,9 @@ class Lab:
         """Copies the host's data and state directories. A running host is paused meanwhile, which can outlast a short lease."""
         self.run("snapshot", host, name)
 
-    def has_snapshot(self, host, name="default"):
-        return os.path.isdir(os.path.join(self.dir, "snapshots", "%s-%s" % (host, name)))
+    def has_snapshot(self, host, max_age_s, name="default"):
+        path = os.path.join(self.dir, "snapshots", "%s-%s" % (host, name))
+        return os.path.isdir(path) and time.time() - os.path.getctime(path) < max_age_s
 
     def restore(self, host, name="default", disks="both"):
         """Puts a snapshot back on a crashed host. disks: "data", "state" or "both"."""
