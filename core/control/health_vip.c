@@ -13,9 +13,15 @@ bool health_judge_vips(const struct ctl *c, int group, struct health *h)
 	const struct group *g = group_at(c, group);
 	int count = g != NULL ? g->rec.vip_count : c->leader_vip_count, holder = g != NULL ? g->rec.primary : c->self;
 	bool is_reached = true;
+	struct vip_status status;
 
+	if (g != NULL && count == 0) {
+		vip_status(c, VIP_PORT_ONLY, holder, &status);
+		if (status.state == VIP_STATE_FAULTY)
+			health_add(h, HEALTH_NO_PRIMARY, group, holder, "no primary is serving clients: %s", status.text);
+		return status.state != VIP_STATE_FAULTY;
+	}
 	for (int i = 0; i < count; i++) {
-		struct vip_status status;
 		bool is_down;
 
 		vip_status(c, g != NULL ? g->rec.vips[i] : c->leader_vips[i], holder, &status);
@@ -40,7 +46,7 @@ node_set health_judge_vip_successors(const struct ctl *c, int group, node_set no
 			continue;
 		if (vip_can_serve(c, group_at(c, group), node, why, sizeof why))
 			able |= node_bit(node);
-		else
+		else if (group == HEALTH_NO_INDEX || c->groups[group].rec.vip_count > 0) /* else the node's finding says it */
 			health_add(h, HEALTH_VIP_UNAVAILABLE, group, node, "%s", why)->vip = HEALTH_ALL_VIPS;
 	}
 	return able;

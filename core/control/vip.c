@@ -3,20 +3,24 @@
 #include <stdio.h>
 #include <string.h>
 
-#define VIPD_RESTART_MS   3000 /* the supervisor restarts mha-vipd sooner than a switchover would help */
-#define UNREACHABLE_MS    2000 /* the nodes' probe results arrive up to a round apart */
-#define HOLD_DOWN_MS      15000
+#define VIPD_RESTART_MS    3000 /* the supervisor restarts mha-vipd sooner than a switchover would help */
+#define UNREACHABLE_MS     2000 /* the nodes' probe results arrive up to a round apart */
+#define HOLD_DOWN_MS       15000
 #define HOLD_DOWN_STEPS    5      /* each doubles it */
 #define HOLD_DOWN_RESET_MS 600000 /* without a move */
 
 static int address_count(const struct ctl *c, const struct group *g)
 {
-	return g != NULL ? g->rec.vip_count : c->leader_vip_count;
+	if (g == NULL)
+		return c->leader_vip_count;
+	return g->rec.vip_count > 0 ? g->rec.vip_count : 1;
 }
 
 static const char *address_at(const struct ctl *c, const struct group *g, int i)
 {
-	return g != NULL ? g->rec.vips[i] : c->leader_vips[i];
+	if (g == NULL)
+		return c->leader_vips[i];
+	return g->rec.vip_count > 0 ? g->rec.vips[i] : VIP_PORT_ONLY;
 }
 
 static int holder_of(const struct ctl *c, const struct group *g)
@@ -32,18 +36,21 @@ static const struct vip_reports *reports_of(const struct ctl *c, int node)
 
 static const struct vip_report *report_of(const struct ctl *c, int node, const char *address)
 {
-	return vip_report_find(reports_of(c, node), address);
+	return address[0] != '\0' ? vip_report_find(reports_of(c, node), address) : NULL;
 }
 
 static enum vip_fault fault_of(const struct ctl *c, int node, const char *address)
 {
 	const struct vip_reports *reports = reports_of(c, node);
-	const struct vip_report *report = vip_report_find(reports, address);
+	const struct vip_report *report;
 
-	if (reports == NULL)
+	if (reports != NULL && reports->vipd == VIPD_DOWN)
+		return VIP_FAULT_VIPD_DOWN;
+	if (reports == NULL || address[0] == '\0')
 		return VIP_FAULT_NONE;
-	if (reports->vipd != VIPD_RUNNING)
-		return reports->vipd == VIPD_DOWN ? VIP_FAULT_VIPD_DOWN : VIP_FAULT_VIPD_OFF;
+	if (reports->vipd == VIPD_OFF)
+		return VIP_FAULT_VIPD_OFF;
+	report = vip_report_find(reports, address);
 	return report != NULL ? report->fault : VIP_FAULT_NOT_ALLOWED;
 }
 
@@ -52,7 +59,10 @@ static void describe_fault(const struct ctl *c, int node, const char *address, c
 	char cause[240];
 
 	vip_report_describe(reports_of(c, node), report_of(c, node, address), fault_of(c, node, address), cause, sizeof cause);
-	snprintf(buf, size, "%s cannot serve VIP %s: %s", view_node_name(c, node), address, cause);
+	if (address[0] == '\0')
+		snprintf(buf, size, "%s cannot open the database port: %s", view_node_name(c, node), cause);
+	else
+		snprintf(buf, size, "%s cannot serve VIP %s: %s", view_node_name(c, node), address, cause);
 }
 
 /* The other nodes' probes of one holder. */

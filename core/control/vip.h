@@ -5,6 +5,9 @@
 
 #include "core/control/state.h"
 
+/* The address of a group that has no VIP. Its clients still need mha-vipd, which opens the database port. */
+#define VIP_PORT_ONLY ""
+
 enum vip_state {
 	VIP_STATE_REACHABLE,  /* configured, and another node reaches the port through it */
 	VIP_STATE_UNVERIFIED, /* no fault is known, but no other node confirms that: a firewall, or no result yet */

@@ -153,6 +153,8 @@ static void take_state(struct vip_monitor *m, const struct vip_msg *msg)
 	m->vips[i].fault = fault_of(msg->flags);
 	m->addresses_ms = 0;
 	update_fault(m, i);
+	if (m->is_listed)
+		effects_agent(m->c, &(struct agent_event){.type = AGENT_NEWS, .now_ms = clock_now_ms()});
 }
 
 static void record_event(struct vip_monitor *m, const char *what)

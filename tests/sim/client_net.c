@@ -12,7 +12,7 @@ static struct {
 	bool is_simulated;
 	bool is_firewalled; /* nodes do not get TCP answers from each other on this network */
 	int64_t changed_us;
-	struct rng rng;     /* of its own, so that the other faults of a seed stay the same */
+	struct rng rng; /* of its own, so that the other faults of a seed stay the same */
 	struct {
 		enum cable cable;
 		bool seems_cut;     /* to probes, whose results are late */

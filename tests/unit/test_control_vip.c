@@ -188,6 +188,19 @@ static void a_node_that_cannot_serve_is_refused_with_the_reason(void **state)
 	assert_contains(b->reply, "interface eth1 does not reach the client network");
 }
 
+static void a_group_without_a_vip_moves_if_its_port_stays_closed(void **state)
+{
+	struct bench *b = *state;
+
+	report_vips(b);
+	at(N1)->fault = VIP_FAULT_NO_CARRIER;
+	bench_run(b, 5000);
+	reports[N1].vipd = reports[N2].vipd = VIPD_DOWN;
+	bench_run(b, 2000);
+	assert_int_equal(bench_record(b)->state, STATE_STEADY);
+	assert_moves_to(b, N3, 1400);
+}
+
 static void a_cluster_without_vip_support_still_switches_over(void **state)
 {
 	struct bench *b = begin(state);
@@ -302,6 +315,7 @@ int main(void)
 	        CTL_TEST(a_firewall_moves_nothing),
 	        CTL_TEST(a_port_without_a_listener_is_reported),
 	        CTL_TEST(a_node_that_cannot_serve_is_refused_with_the_reason),
+	        CTL_TEST(a_group_without_a_vip_moves_if_its_port_stays_closed),
 	        CTL_TEST(a_cluster_without_vip_support_still_switches_over),
 	        CTL_TEST(a_node_of_the_first_release_is_a_target),
 	        CTL_TEST(a_crashed_server_is_restarted_rather_than_replaced_by_an_unreachable_one),
