@@ -60,7 +60,8 @@ static void order_replica(const struct ctl *c, const struct group *g, int node, 
 	if (upstream_of(c, g, node) != o->primary)
 		o->follow = node_bit(upstream_of(c, g, node));
 	o->is_rejoin = order_is_primary_up(c, g);
-	o->is_reinit = o->is_rejoin && c->now_ms < g->inst[node].reinit_until_ms;
+	o->is_reinit = o->is_rejoin && c->now_ms < g->inst[node].reinit_until_ms &&
+	               g->inst[node].r.rebuilds <= g->inst[node].reinit_after;
 	if (g->rec.state == STATE_FENCING || is_wanted || (reboot_detached(c, g) & node_bit(node)) != 0) {
 		o->role = ORDER_DETACH;
 		/* A former primary that is not rewound yet has nothing that an ordinary failover needs. */

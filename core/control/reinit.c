@@ -22,5 +22,6 @@ int ctl_reinit(struct ctl *c, const char *group, int node, int64_t now_ms, struc
 	if (!view_is_fresh(c, g, node))
 		return err_set(e, ERR_REFUSED, "node \"%s\" is not reachable", name);
 	g->inst[node].reinit_until_ms = now_ms + REINIT_MS;
+	g->inst[node].reinit_after = g->inst[node].r.rebuilds;
 	return ERR_OK;
 }

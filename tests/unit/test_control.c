@@ -310,6 +310,12 @@ static void a_fresh_copy_is_ordered_for_a_replica_only_and_for_a_moment(void **s
 	bench_run(b, 1000);
 	assert_true(b->orders[N2].is_reinit);
 	assert_false(b->orders[N3].is_reinit);
+	b->reports[N2].rebuilds++;
+	bench_run(b, 1000);
+	assert_false(b->orders[N2].is_reinit);
+	assert_int_equal(ctl_reinit(b->ctl, "main", N2, b->now_ms, &e), ERR_OK);
+	bench_run(b, 1000);
+	assert_true(b->orders[N2].is_reinit);
 	bench_run(b, 6000);
 	assert_false(b->orders[N2].is_reinit);
 	bench_lose_primary(b);
