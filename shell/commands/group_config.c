@@ -1,4 +1,5 @@
 /* group edit-config, show-config, diff, history, rollback: what a group's servers are configured with. */
+#include "core/base/clock.h"
 #include "core/base/save.h"
 #include "core/base/str.h"
 #include "shell/client/api.h"
@@ -16,7 +17,8 @@
 #include <unistd.h>
 
 #define CHANGE_TIMEOUT_MS 60000 /* a server tries the settings meanwhile */
-#define APPLY_LIMIT_MS    30000
+#define SLOW_MS           5000  /* for a server that has not applied a version and gives no reason */
+#define APPLY_LIMIT_MS    30000 /* for one that gives a reason, which may still be about the previous version */
 #define JSON_STYLE        (JSON_INDENT(2) | JSON_PRESERVE_ORDER)
 
 static int get(struct shell *sh, const char *group, const char *what, json_t **ret, struct err *e)
@@ -103,12 +105,14 @@ int group_diff(struct shell *sh, const struct options *o, const char *const *arg
 struct saved {
 	const char *group;
 	int64_t version; /* 0: nothing to wait for */
+	int64_t at_ms;
 };
 
-/* Servers that are not running get the version later. */
+/* A server that is down or does not respond gets the version later, so only one that reports an error is a failure. */
 static enum poll_state look_at_instances(const json_t *reply, void *arg, struct err *e)
 {
 	const struct saved *s = arg;
+	const char *slow = NULL;
 	const json_t *instance;
 	size_t i;
 
@@ -118,11 +122,16 @@ static enum poll_state look_at_instances(const json_t *reply, void *arg, struct 
 
 		if (strcmp(api_string(instance, "role"), "down") == 0 || api_int(instance, "config", s->version) >= s->version)
 			continue;
-		(void)err_set(e, why[0] != '\0' ? ERR_IO : ERR_TIMEOUT,
-		              "version %" PRId64 " is saved, but %s has not applied it%s%s", s->version,
-		              api_string(instance, "node"), why[0] != '\0' ? ": " : " yet", why);
+		slow = api_string(instance, "node");
+		if (why[0] == '\0')
+			continue;
+		(void)err_set(e, ERR_IO, "version %" PRId64 " is saved, but %s could not apply it: %s", s->version, slow, why);
 		return POLL_WAITING;
 	}
+	if (slow != NULL && clock_now_ms() - s->at_ms < SLOW_MS)
+		return POLL_WAITING;
+	if (slow != NULL)
+		shell_say("%s has not applied it yet; the leader keeps sending it", slow);
 	return POLL_FINISHED;
 }
 
@@ -134,6 +143,7 @@ static int wait_until_applied(struct shell *sh, const struct options *o, struct 
 	                 .arg = s,
 	                 .what = "the configuration change"};
 
+	s->at_ms = clock_now_ms();
 	return o->no_wait || s->version == 0 ? ERR_OK : poll_until_finished(sh, &p, e);
 }
 
