@@ -42,8 +42,14 @@ def test_a_fresh_copy_is_made_on_request_and_only_of_a_replica(lab):
     primary, host = lab.wait_primary(), replica(lab)
     refused = lab.shell(host, "-y", "group", "reinit", "main", primary, check=False)
     assert refused.returncode == 5 and "is the primary" in refused.stderr
+    unreadable = os.path.join(lab.dir, primary, "pg/data/postgresql.conf.bak")
+    os.close(os.open(unreadable, os.O_CREAT, 0))
+    failed = lab.shell(host, "-y", "group", "reinit", "main", host, check=False, timeout=120)
+    os.unlink(unreadable)
+    assert failed.returncode == 1 and "reinitialization of node %s failed" % host in failed.stderr and "pg_basebackup" in failed.stderr, failed.stderr
+    lab.wait_redundant()
     old = started(lab, host)
-    lab.shell(host, "-y", "group", "reinit", "main", host)
+    lab.shell(host, "-y", "group", "reinit", "main", host, timeout=120)
     wait_for("another server", lambda: started(lab, host) not in (None, old) or None, every=0.2)
     lab.wait_redundant()
     assert lab.primary() == primary

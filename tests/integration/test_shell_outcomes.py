@@ -40,7 +40,8 @@ def test_the_status_begins_with_the_verdict_its_reasons_and_the_alerts(node):
 
 
 @pytest.mark.parametrize("verdict, code, line", [
-    (health("ok", 2, ("ok", "main", "a remark")), 0, "MHA OK - cluster lab is ok, tolerates 2 host failures | failures_tolerated=2;;;0 alerts=0;;;0"),
+    (health("ok", 2, ("ok", "main", "a remark")), 0,
+     "MHA OK - cluster lab is ok, tolerates 2 host failures | failures_tolerated=2;;;0 alerts=0;;;0"),
     (health("degraded", 0, ("degraded", "main", "a|b\nc")), 1,
      "MHA WARNING - cluster lab is degraded, cannot tolerate a host failure: group main: a/b\\nc | failures_tolerated=0;;;0 alerts=0;;;0"),
     (health("down", 0, *[("down", "", t) for t in "abcde"]), 2,
@@ -118,8 +119,9 @@ def test_a_rotation_that_misses_a_node_fails(node):
     assert status == 1 and "not renewed: n2" in said
 
 
-@pytest.mark.parametrize("words", [["group", "restart", "main", b"n\xff"], ["cluster", "set", "x", b"\xff"], ["cluster", "init", "--restore", b"/\xff"],
-                                   ["group", "edit-config", "main", "--set", b"a=\xff"], ["store", "backup", "--to", b"\xff"]])
+@pytest.mark.parametrize("words", [
+    ["group", "restart", "main", b"n\xff"], ["cluster", "set", "x", b"\xff"], ["cluster", "init", "--restore", b"/\xff"],
+    ["group", "edit-config", "main", "--set", b"a=\xff"], ["store", "backup", "--to", b"\xff"]])
 def test_an_argument_that_cannot_be_sent_is_not_left_out(node, words):
     done = at(node, "-y", *words)
     assert (done.returncode, node.requests) == (2, []) and "not valid UTF-8" in done.stderr
@@ -128,7 +130,7 @@ def test_an_argument_that_cannot_be_sent_is_not_left_out(node, words):
 @pytest.mark.long
 @pytest.mark.parametrize("words, path, state, instance, cause", [
     (["group", "create", "main"], "create", "creating", {"error": "initdb: no space left"}, "no space left"),
-    (["group", "edit-config", "main", "--set", "a=1"], "config", "steady", {"config": 1, "config_text": "read-only file system"}, "read-only file system"),
+    (["group", "edit-config", "main", "--set", "a=1"], "config", "steady", {"config": 1, "config_text": "disk full"}, "disk full"),
     (["group", "reinit", "main", "n1"], "reinit", "steady", {"reinit": {"count": 0, "error": ""}}, "it did not start"),
 ])
 def test_a_change_that_is_accepted_but_never_takes_effect_fails_with_the_cause(node, words, path, state, instance, cause):

@@ -40,7 +40,8 @@ def false_oks(samples, ack_times, target):
             continue
         wrong = [s for s in samples if s.status == "ok" and s.asked >= start + DETECTION_S and s.answered <= end - RECONNECT_S]
         if wrong:
-            found.append("%s reported ok %.1f s into an outage of %s that lasted %.1f s" % (wrong[0].host, wrong[0].asked - start, target, end - start))
+            host, after_s = wrong[0].host, wrong[0].asked - start
+            found.append("%s reported ok %.1f s into an outage of %s that lasted %.1f s" % (host, after_s, target, end - start))
     return found
 
 
@@ -81,4 +82,5 @@ class VerdictWatch:
     def violations(self, probe):
         """probe: writes through the VIP."""
         report = probe.report()
-        return self.not_recovered + [text for target in probe.targets for text in false_oks(self.samples, [r["at"] for r in report.acks(target)], target)]
+        ack_times = {target: [r["at"] for r in report.acks(target)] for target in probe.targets}
+        return self.not_recovered + [text for target, times in ack_times.items() for text in false_oks(self.samples, times, target)]
