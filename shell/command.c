@@ -57,7 +57,7 @@ static const struct command commands[] = {
          "set an instance tag: nofailover=yes|no, nosync=yes|no, noloadbalance=yes|no, priority=N (highest wins)", 3, 3, 0,
          group_tag},
         {"group", "policy", "GROUP [KEY=VALUE]",
-         "show or set a policy: durability=sync|quorum|async, sync_count=N|majority, on_standby_loss=degrade|block, "
+         "show or set a policy: durability=sync|quorum|async, sync_count=N|majority|auto, on_standby_loss=degrade|block, "
          "on_failure=restart|failover, failsafe=on|off|majority, prepare_limit=2s|none, restart_limit=3/10m, "
          "failover_limit=3/1h|none",
          1, 2, 0, group_policy},
