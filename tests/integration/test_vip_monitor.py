@@ -156,9 +156,10 @@ def test_nothing_moves_without_a_witness(lab):
 def test_a_firewall_between_the_nodes_and_the_vip_moves_nothing(lab, verdict):
     end_hold_down(lab)
     primary, _ = roles(lab)
-    with firewall(lab, "oifname eth1 ip daddr %s %s" % (lab.vip, verdict)):
+    with firewall(lab, "ip daddr %s %s" % (lab.vip, verdict)):
         wait_for("the probes to fail", lambda: len(vip_of(lab).get("missed_by", [])) == 2, every=0.2)
         assert_stays(lab, primary)
+        wait_vip(lab, "suspect")
         assert lab.psql(lab.vip, "SELECT 1") == "1"
 
 
