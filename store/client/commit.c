@@ -36,12 +36,15 @@
 	", substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8)"
 
 /* The same server, still running, knows. What wrote no row has left nothing on another one, or on the same after a restart.
- * Such a one knows as far as it had replayed when it was promoted, if it left the very timeline that the transaction was on;
+ * One that started on the same timeline without recovery was shut down cleanly, and knows too.
+ * Another one knows as far as it had replayed when it was promoted, if it left the very timeline that the transaction was on;
  * behind more than one promotion nobody can say where the first was. mha-dbd tells the server which one it left, a moment
  * after its promotion. */
 #define FATE_SQL                                                                                                               \
 	"SELECT CASE WHEN " SERVER_SQL " = $4::bigint AND now.timeline = $5 THEN pg_xact_status($2::xid8) "                    \
-	"WHEN NOT $1::bool THEN 'aborted' WHEN now.parent = '' THEN 'in progress' "                                            \
+	"WHEN NOT $1::bool THEN 'aborted' "                                                                                    \
+	"WHEN now.timeline = $5 AND pg_last_wal_replay_lsn() IS NULL THEN pg_xact_status($2::xid8) "                           \
+	"WHEN now.parent = '' THEN 'in progress' "                                                                             \
 	"WHEN now.parent <> $5 OR pg_last_wal_replay_lsn() IS NULL THEN 'unknown' "                                            \
 	"WHEN pg_last_wal_replay_lsn() <= $3::pg_lsn THEN 'aborted' ELSE pg_xact_status($2::xid8) END "                        \
 	"FROM (SELECT substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8) AS timeline, "                                       \

@@ -3,6 +3,7 @@
 Run: /usr/bin/python3 -m pytest tests/integration/test_library_postgresql.py
 """
 import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from lab import wait_for
@@ -62,6 +63,26 @@ def test_a_notification_comes_once_whatever_was_lost(server, proxy, what):
     listener.send(query("SELECT 1"))
     assert proxy.lost == 1 and [kind for kind, _ in listener.raw_until("Z")].count("A") == 1
     listener.close()
+
+
+def test_a_commit_that_a_clean_restart_interrupts_is_found_out():
+    server = Reference()
+    try:
+        with mha.connect(f"hosts={server.dir} group=main user=postgres commit=certain timeout=30000") as db, ThreadPoolExecutor() as pool:
+            db.execute("CREATE TABLE thing (name TEXT)")
+            admin = server.connect()
+            admin.ask(query("ALTER SYSTEM SET synchronous_standby_names = 'absent'"))
+            server.do("pg_ctl", "-D", server.dir / "data", "-w", "-l", server.dir / "log", "restart")
+            admin.close()
+            insert = pool.submit(db.execute, "INSERT INTO thing VALUES ('once')")
+            with mha.connect(f"hosts={server.dir} group=main user=postgres") as other:
+                wait_for("the commit to wait", lambda: other.execute("SELECT 1 FROM pg_stat_activity WHERE wait_event = 'SyncRep'"))
+            (server.dir / "data/postgresql.auto.conf").write_text("")
+            server.do("pg_ctl", "-D", server.dir / "data", "-w", "-l", server.dir / "log", "restart")
+            insert.result()
+            assert db.execute("SELECT count(*) FROM thing") == [(1,)]
+    finally:
+        server.stop()
 
 
 STEPS = "BEGIN INSERT INTO thing VALUES ('once'); COMMIT; RAISE serialization_failure; END"
