@@ -90,14 +90,22 @@ struct addresses {
 
 /* Events of this host that the controller shall write down (notes.c). */
 #define NOTES_WAITING 8
+#define NOTES_KEPT    16
+struct heard_note {
+	char text[NOTE_SIZE]; /* "": none */
+	bool is_bad;
+	int64_t at_ms, wall_ms;
+	uint64_t generation; /* under which this node has written it; 0: it has not */
+};
 struct notes {
 	uint64_t said, newest; /* numbers */
 	int64_t since_ms;      /* when `said` went out first */
 	struct {
 		char text[NOTE_SIZE];
 		bool is_bad;
-		int64_t queued_ms;
 	} texts[NOTES_WAITING];
+	uint64_t heard_count;
+	struct heard_note heard[NOTES_KEPT]; /* from all nodes */
 };
 
 /* What programs are told of when it changes (standing.c). */
