@@ -1,5 +1,6 @@
 #include "core/run/store_watch.h"
 
+#include "core/run/process_state.h"
 #include "core/run/restart.h"
 
 #include <errno.h>
@@ -9,8 +10,13 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#define EVERY_MS  2000
-#define SILENT_MS 8000
+#define EVERY_MS    1000
+#define TICK_MAX_MS 500 /* after a longer gap this process has not run, and the store may not have either */
+
+/* How long the store may leave a question unanswered in each state. Time in a disk wait never counts, and a runnable process is
+ * charged only the CPU time that it gets. */
+static const int64_t limits_ms[PROCESS_STOPPED + 1] =
+        {[PROCESS_UNKNOWN] = 8000, [PROCESS_SLEEPING] = 3000, [PROCESS_RUNNABLE] = 8000, [PROCESS_STOPPED] = 1500};
 
 void store_watch_done(struct store_watch *w)
 {
@@ -45,11 +51,31 @@ static void knock(struct store_watch *w, const struct config *c, int64_t now_ms)
 		return;
 	}
 	w->peer_pid = peer.pid;
-	w->asked_ms = now_ms;
+	w->asked_ms = w->looked_ms = now_ms;
+	w->cpu_ms = -1;
+	w->used = 0;
+}
+
+void store_watch_charge(struct store_watch *w, const struct process_state *p, int64_t now_ms)
+{
+	int64_t ms = now_ms - w->looked_ms < TICK_MAX_MS ? now_ms - w->looked_ms : TICK_MAX_MS;
+
+	if (p->activity == PROCESS_RUNNABLE) {
+		int64_t cpu_ms = w->cpu_ms >= 0 && p->cpu_ms > w->cpu_ms ? p->cpu_ms - w->cpu_ms : 0;
+
+		ms = cpu_ms < ms ? cpu_ms : ms;
+	}
+	if (p->activity == PROCESS_DISK_WAIT)
+		w->used = 0;
+	else
+		w->used += (double)ms / (double)limits_ms[p->activity];
+	w->looked_ms = now_ms;
+	w->cpu_ms = p->cpu_ms;
 }
 
 void store_watch_tick(struct store_watch *w, const struct config *c, int64_t now_ms)
 {
+	struct process_state state;
 	char why[64], answer;
 
 	if (w->fd < 0) {
@@ -62,9 +88,11 @@ void store_watch_tick(struct store_watch *w, const struct config *c, int64_t now
 		store_watch_done(w);
 		return;
 	}
-	if (now_ms - w->asked_ms < SILENT_MS)
+	state = process_state_read(w->peer_pid);
+	store_watch_charge(w, &state, now_ms);
+	if (w->used < 1)
 		return;
-	snprintf(why, sizeof why, "has not responded for %d s", SILENT_MS / 1000);
+	snprintf(why, sizeof why, "has not responded for %lld ms", (long long)(now_ms - w->asked_ms));
 	restart_ask("stored", w->peer_pid, why);
 	store_watch_done(w);
 }

@@ -11,6 +11,8 @@ target_compile_definitions(test_supervise PRIVATE MHAD_PATH="$<TARGET_FILE:mhad>
 add_dependencies(test_supervise mhad)
 mha_unit_test(test_codec SOURCES unit/test_codec.c ${CMAKE_SOURCE_DIR}/core/run/codec.c ${CMAKE_SOURCE_DIR}/core/run/codec_decode.c LIBS control base PkgConfig::JANSSON)
 mha_unit_test(test_watchdog SOURCES unit/test_watchdog.c ${CMAKE_SOURCE_DIR}/core/run/watchdog.c LIBS base)
+mha_unit_test(test_store_watch SOURCES unit/test_store_watch.c ${CMAKE_SOURCE_DIR}/core/run/store_watch.c
+  ${CMAKE_SOURCE_DIR}/core/run/process_state.c ${CMAKE_SOURCE_DIR}/core/run/restart.c LIBS base)
 mha_unit_test(test_save_later SOURCES unit/test_save_later.c ${CMAKE_SOURCE_DIR}/core/run/save_later.c LIBS base PkgConfig::UV)
 mha_unit_test(test_revoked SOURCES unit/test_revoked.c ${CMAKE_SOURCE_DIR}/core/run/revoked.c LIBS run_io)
 mha_unit_test(test_release SOURCES unit/test_release.c ${CMAKE_SOURCE_DIR}/core/run/release.c ${CMAKE_SOURCE_DIR}/core/run/codec.c
