@@ -2,6 +2,8 @@
  * configuration or the certificates do not let it start, 1 when something else does not. */
 #include "core/base/config.h"
 #include "core/base/log.h"
+#include "core/base/log_writer.h"
+#include "core/base/priority.h"
 #include "core/base/roster.h"
 #include "core/base/secrecy.h"
 #include "store/admin/admin.h"
@@ -210,6 +212,8 @@ int main(int argc, char **argv)
 	secrecy_begin();
 	raise_file_limit();
 	log_init("mha-stored", "");
+	log_writer_start();
+	priority_lower(); /* SQL runs on this thread and its pool */
 	rc = config_load(path, &p.config, &e);
 	if (rc == 0)
 		node_disk_wait_for_room(p.config);

@@ -1,5 +1,8 @@
 #include "vipd/sandbox.h"
 
+#include "core/base/log_writer.h"
+#include "core/base/priority.h"
+
 #include <errno.h>
 #include <seccomp.h>
 #include <stddef.h>
@@ -100,7 +103,7 @@ static int filter_calls(struct err *e)
 {
 	scmp_filter_ctx filter = seccomp_init(SCMP_ACT_KILL_PROCESS);
 	unsigned i;
-	int error = filter == NULL ? -ENOMEM : 0;
+	int error = filter == NULL ? -ENOMEM : seccomp_attr_set(filter, SCMP_FLTATR_CTL_TSYNC, 1); /* the log's thread too */
 
 	for (i = 0; error == 0 && i < sizeof allowed_calls / sizeof allowed_calls[0]; i++)
 		error = seccomp_rule_add(filter, SCMP_ACT_ALLOW, allowed_calls[i], 0);
@@ -133,5 +136,7 @@ int sandbox_enter(struct err *e)
 		return rc;
 	if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0)
 		return err_sys(e, errno, "no_new_privs");
+	log_writer_start();
+	priority_raise();
 	return filter_calls(e);
 }

@@ -1,5 +1,5 @@
-add_library(base STATIC bin_dir.c boot_id.c clock.c config.c config_backup.c config_check.c config_fencing.c config_instance.c config_yaml.c dbd_msg.c err.c kernel.c last_error.c listen.c log.c log_form.c log_level.c log_repeat.c object.c open_files.c roster.c save.c secrecy.c secret.c seqsock.c spawn.c str.c token.c tool.c units.c uuid.c)
-target_link_libraries(base PUBLIC PkgConfig::CYAML yaml PkgConfig::JANSSON cap)
+add_library(base STATIC bin_dir.c boot_id.c clock.c config.c config_backup.c config_check.c config_fencing.c config_instance.c config_yaml.c dbd_msg.c err.c kernel.c last_error.c listen.c log.c log_form.c log_level.c log_repeat.c log_writer.c object.c open_files.c priority.c roster.c save.c secrecy.c secret.c seqsock.c spawn.c str.c token.c tool.c units.c uuid.c)
+target_link_libraries(base PUBLIC PkgConfig::CYAML yaml PkgConfig::JANSSON cap Threads::Threads)
 if(MHA_TESTS) # accept the engine "fake"
   set_source_files_properties(config_check.c PROPERTIES COMPILE_DEFINITIONS MHA_TESTS)
 endif()

@@ -5,6 +5,7 @@
 #include "core/base/log_form.h"
 #include "core/base/log_level.h"
 #include "core/base/log_repeat.h"
+#include "core/base/log_writer.h"
 #include "core/base/str.h"
 
 #include <fcntl.h>
@@ -161,14 +162,13 @@ static void write_line(enum log_level level, const char *obj, const char *msg, b
 		if (send(logger.journal_fd, entry, log_form_journal(&r, entry, sizeof entry), MSG_NOSIGNAL | MSG_DONTWAIT) > 0)
 			return;
 	}
-	/* One write, so that lines of several processes on one pipe do not mix. A full disk must not stop a decision. */
-	if (write(STDERR_FILENO, line, len) < 0)
-		return;
+	log_writer_put(line, len);
 }
 
 void log_line(enum log_level level, const char *obj, const char *fmt, ...)
 {
 	char msg[2048], ended[256];
+	unsigned dropped;
 	bool is_locked;
 	int64_t now;
 	va_list ap;
@@ -182,6 +182,11 @@ void log_line(enum log_level level, const char *obj, const char *fmt, ...)
 		last_error_set(msg);
 	now = clock_now_ms();
 	is_locked = pthread_mutex_trylock(&lock) == 0;
+	dropped = log_writer_take_dropped();
+	if (dropped > 0) {
+		snprintf(ended, sizeof ended, "%u lines were dropped while the log could not be written", dropped);
+		write_line(LOG_LEVEL_WARN, "log", ended, is_locked);
+	}
 	while (is_locked && log_repeat_ended(&repeats, now, ended, sizeof ended))
 		write_line(LOG_LEVEL_WARN, "log", ended, true);
 	if (!is_locked || level == LOG_LEVEL_DEBUG || log_repeat_pass(&repeats, obj, msg, now))

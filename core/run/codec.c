@@ -128,6 +128,9 @@ static void put_instance_health(json_t *o, const struct instance_report *r)
 	put_str(o, "failure", r->failure);
 	put_u64(o, "rebuilds", r->rebuilds);
 	put_str(o, "rebuild_error", r->rebuild_error);
+	put_u64(o, "disk_age", (uint64_t)r->disk_age_ms);
+	put_bool(o, "disk_stalled", r->was_disk_stalled);
+	put_bool(o, "was_paused", r->was_paused);
 	put_bool(o, "lease_expired", r->is_lease_expired);
 	put_bool(o, "activity", r->has_activity);
 	put_u64(o, "sessions", r->sessions);

@@ -168,6 +168,9 @@ static void read_instance_health(struct cursor *k, const json_t *o, struct insta
 	get_words(k, o, "failure", r->failure, sizeof r->failure);
 	r->rebuilds = get_u32(k, o, "rebuilds");
 	get_words(k, o, "rebuild_error", r->rebuild_error, sizeof r->rebuild_error);
+	r->disk_age_ms = (int)(get_u32(k, o, "disk_age") & INT32_MAX);
+	r->was_disk_stalled = get_bool(k, o, "disk_stalled");
+	r->was_paused = get_bool(k, o, "was_paused");
 	r->is_lease_expired = get_bool(k, o, "lease_expired");
 	r->has_activity = get_bool(k, o, "activity");
 	r->sessions = get_u32(k, o, "sessions");

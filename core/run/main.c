@@ -3,6 +3,8 @@
 #include "core/base/kernel.h"
 #include "core/base/log.h"
 #include "core/base/log_level.h"
+#include "core/base/log_writer.h"
+#include "core/base/priority.h"
 #include "core/base/roster.h"
 #include "core/base/secrecy.h"
 #include "core/run/check.h"
@@ -97,6 +99,9 @@ static int run_control(struct config *c, const struct options *o)
 		return SUPERVISE_EX_CONFIG;
 	}
 	secrecy_begin();
+	log_writer_start();
+	priority_raise();
+	priority_forbid();
 	return control_main(c, !o->is_without_vipd);
 }
 
@@ -170,11 +175,13 @@ static int run_parent(struct config *c, const struct options *o)
 	}
 	if (log_level_share(c->run_dir, &e) != ERR_OK)
 		log_warn("node", "the log level cannot be changed at run time: %s", e.text);
+	priority_permit();
 	if (privileges_reduce(&e) != ERR_OK) {
 		log_error("node", "%s", e.text);
 		close(lock_fd);
 		return EX_FAILED;
 	}
+	log_writer_start();
 	if (supervise_plan(&s, c, bin_dir, config_path, &e) != ERR_OK) {
 		log_error("node", "%s", e.text);
 		code = SUPERVISE_EX_CONFIG;

@@ -2,6 +2,8 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/base/log_writer.h"
+#include "core/base/priority.h"
 #include "core/base/seqsock.h"
 #include "core/base/str.h"
 #include "drivers/common/file.h"
@@ -291,6 +293,9 @@ int guard_run(const struct config *cfg, const char *config_path, const char *gro
 	helper_init(&g.keeper, "upkeep");
 	helper_init(&g.hooker, "hook");
 	unblock_log();
+	log_writer_start();
+	priority_raise();
+	priority_forbid();
 	if (guard_init(&g, &e) != ERR_OK) {
 		log_error(g.obj, "cannot start: %s", e.text);
 		return 1;

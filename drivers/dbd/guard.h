@@ -109,6 +109,7 @@ struct guard {
 	int64_t upkeep_at_ns;   /* not before */
 	int64_t door_since_ns;  /* the same for a new session at the server */
 	int64_t disk_since_ns;  /* the data directory's disk has owed an answer since, 0: it has answered */
+	int64_t disk_ok_ns;     /* when it last answered */
 	bool is_disk_full;      /* as it answered last */
 	char upkeep_error[192]; /* as logged last */
 	struct pending verb;

@@ -105,6 +105,9 @@ static void fill_report(const struct guard *g, struct dbd_report *r)
 	r->may_write = g->server.pid != 0 && l->may_write != 0;
 	r->is_lease_expired = g->server.is_lease_expired;
 	r->disk = upkeep_disk(g, now_ns);
+	r->disk_age_ms = g->server.pid != 0
+	                         ? age_ms(g->disk_ok_ns > g->server.since_ns ? g->disk_ok_ns : g->server.since_ns, now_ns)
+	                         : 0;
 	r->config_version = g->config.version;
 	r->is_restart_pending = g->config.is_restart_pending;
 	str_copy(r->config_text, sizeof r->config_text, g->config.text);

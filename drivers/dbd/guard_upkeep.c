@@ -47,6 +47,7 @@ void upkeep_on_disk_ok(struct guard *g, const struct work_msg *m)
 	if (m->seq != g->keeper.seq)
 		return;
 	forgive(g, &g->disk_since_ns, now_ns);
+	g->disk_ok_ns = now_ns;
 	if (g->is_disk_full != (m->order.report.disk == DBD_DISK_FULL))
 		log_warn(g->obj, "%s",
 		         g->is_disk_full ? "the data directory's disk has free space again"

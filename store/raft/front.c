@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/listen.h"
 #include "core/base/log.h"
+#include "core/base/priority.h"
 #include "core/base/str.h"
 #include "store/raft/front_link.h"
 
@@ -241,6 +242,7 @@ static void thread_main(void *arg)
 {
 	struct front *f = arg;
 
+	priority_raise();
 	uv_run(&f->loop, UV_RUN_DEFAULT);
 }
 

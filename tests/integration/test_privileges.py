@@ -5,6 +5,7 @@ import os
 import re
 import signal
 import stat
+import subprocess
 
 import pytest
 
@@ -47,6 +48,31 @@ def test_every_process_has_the_capabilities_it_needs_and_no_other(lab):
             assert int(field(pid, "CapBnd"), 16) & ~PARENT == 0, "the bounding set of " + role
             assert field(pid, "NoNewPrivs") == "1", role
             assert (field(pid, "Uid").split()[1] == "0") == (role == "parent"), role
+
+
+def niceness(pid):
+    """Of each thread; the main thread first."""
+    found = []
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+        for tid in sorted(map(int, os.listdir("/proc/%d/task" % pid)), key=lambda t: t != pid):
+            found.append(os.getpriority(os.PRIO_PROCESS, tid))
+    return found
+
+
+def output_of(command):
+    return subprocess.run(command.split(), capture_output=True, text=True, check=False).stdout.strip()
+
+
+@pytest.mark.skipif(output_of("nice -n -10 nice") != "-10", reason="runs under nice, or without CAP_SYS_NICE")
+def test_only_the_threads_that_keep_deadlines_have_priority(lab):
+    found = processes(lab)
+    workers = lab.children_of_program("n1", "mha-dbd")
+    for pid in found["parent"] + found["control"] + found["mha-vipd"] + list(set(found["mha-dbd"]) - set(workers)):
+        assert niceness(pid)[:1] == [-10]
+    for pid in found["postgres"] + workers:
+        assert set(niceness(pid)) <= {0}
+    store = niceness(found["mha-stored"][0])
+    assert store[0] == 0 and store.count(-10) == (3 if output_of("prlimit --nice=30 echo permitted") else 1), "the log, Raft and its proxy"
 
 
 def test_nobody_looks_into_the_memory_of_those_who_hold_secrets(lab):

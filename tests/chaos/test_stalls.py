@@ -1,0 +1,90 @@
+"""Stalls that all hosts share cause no failover; a stall of the primary alone does.
+
+MHA_STALL_SECONDS and MHA_STALL_CLIENTS set the duration and the load of the pgbench test."""
+
+import os
+import signal
+import time
+
+import pytest
+
+from faults import CONNECTIONS, broken_promises
+from lab import Lab, wait_for
+from stall import pgbench, stallable, undisturbed
+
+pytestmark = [pytest.mark.lab, pytest.mark.long]
+
+SECONDS = int(os.environ.get("MHA_STALL_SECONDS", "70"))
+CLIENTS = int(os.environ.get("MHA_STALL_CLIENTS", "8"))
+STALL_S = 15
+BETWEEN_S = (5, 20, 12)  # shorter and longer than the controller remembers a stall
+
+
+@pytest.fixture(scope="module", name="disks")
+def lab_on_disks():
+    with Lab(nodes=3, profile="default") as lab, stallable(lab, "8G") as disks:
+        yield disks
+
+
+@pytest.mark.seconds(SECONDS + 600)
+def test_repeated_stalls_of_all_disks_under_pgbench_disturb_nothing(disks):
+    stalls = 0
+    with undisturbed(disks.lab) as hosts, pgbench(disks.lab, CLIENTS, SECONDS):
+        end = time.monotonic() + SECONDS
+        while time.monotonic() + BETWEEN_S[stalls % 3] + STALL_S < end:
+            time.sleep(BETWEEN_S[stalls % 3])
+            disks.stall(hosts, STALL_S)
+            stalls += 1
+    print(f"{stalls} stalls of {STALL_S} s in {SECONDS} s")
+    assert stalls > 0
+
+
+def test_a_stall_of_the_primarys_disk_alone_is_a_failover(disks):
+    lab = disks.lab
+    old = lab.group(lab.wait_redundant())["primary"]
+    with lab.probe("alone", targets=("postgresql",), connections=CONNECTIONS) as probe:
+        probe.wait_writing()
+        with disks.stalled([old], 90) as stall:
+            start = time.monotonic()
+            lab.away.add(old)
+            lab.wait_primary(not_this=old)
+            probe.wait_writing()
+            assert stall.poll() is None
+            print(f"writing again after {time.monotonic() - start:.1f} s")
+        lab.away.discard(old)
+        lab.wait_redundant()
+        probe.stop()
+        assert broken_promises(lab, probe) == []
+
+
+@pytest.mark.parametrize("primary_first", [False, True])
+def test_after_a_pause_of_all_hosts_the_same_primary_continues(disks, primary_first):
+    lab = disks.lab
+    before = lab.group(lab.wait_redundant())
+    hosts = sorted(lab.hosts, key=lambda host: (host == before["primary"]) != primary_first)
+    with lab.probe(f"paused{int(primary_first)}", targets=("postgresql",), connections=CONNECTIONS) as probe:
+        probe.wait_writing()
+        pids = {host: lab.all_pids(host) for host in hosts}
+        lab.signal([pid for host in hosts for pid in pids[host]], signal.SIGSTOP)
+        time.sleep(3 * lab.lease_s)
+        for host in hosts:
+            lab.signal(pids[host], signal.SIGCONT)
+            time.sleep(0.8)
+        probe.wait_writing()
+        after = lab.group(lab.wait_redundant())
+        probe.stop()
+        assert (after["primary"], after["epoch"]) == (before["primary"], before["epoch"])
+        assert broken_promises(lab, probe) == []
+
+
+def test_a_frozen_store_is_replaced(disks):
+    """Prints how long that takes."""
+    lab = disks.lab
+    for host in lab.hosts:
+        lab.wait_redundant()
+        old = lab.pids(host, "mha-stored")
+        start = time.monotonic()
+        lab.signal(old, signal.SIGSTOP)
+        wait_for("a new store process", lambda h=host, o=old: set(lab.pids(h, "mha-stored")) - set(o), every=0.05)
+        print(f"{host}: replaced after {time.monotonic() - start:.1f} s")
+        wait_for("the event", lambda h=host: f"node {h}: mha-stored" in lab.shell(h, "cluster", "events").stdout, every=0.5)
