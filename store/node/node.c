@@ -5,6 +5,7 @@
 #include "core/base/uuid.h"
 #include "store/dq/dq.h"
 #include "store/node/node.h"
+#include "store/node/node_damage.h"
 #include "store/node/node_disk.h"
 #include "store/node/node_dqlite.h"
 #include "store/node/node_hint.h"
@@ -110,6 +111,7 @@ static int start_dqlite(struct node *n, struct err *e)
 	                               .address = id->address,
 	                               .dir = n->disk.data_dir,
 	                               .marks_path = n->disk.marks_path,
+	                               .has_had_log = id->state == IDENTITY_MEMBER,
 	                               .sql = n->sql,
 	                               .config = n->disk.config,
 	                               .is_small = n->is_alone};
@@ -131,7 +133,7 @@ static int start_dqlite(struct node *n, struct err *e)
 	if (rc != 0) {
 		node_poll_close(n->poll);
 		n->poll = NULL;
-		return rc;
+		return rc == NODE_DQLITE_DAMAGED ? node_damage_set_aside(&n->disk, e) : rc;
 	}
 	n->hint = node_hint_new(n->loop, n->disk.config, n);
 	log_info("store", "node %llu of cluster \"%s\" at %s, profile %s", (unsigned long long)id->id, id->cluster, id->address,
@@ -145,12 +147,9 @@ static int settle_alone(struct node *n, struct err *e)
 	const struct config *c = n->disk.config;
 	struct identity *id = &n->disk.identity;
 	char dir[PATH_MAX];
-	unsigned others = 0;
 	int rc;
 
-	for (unsigned i = 0; i < c->nodes_count; i++)
-		others += !c->nodes[i].is_removed && strcmp(c->nodes[i].name, id->name) != 0;
-	if (id->state == IDENTITY_JOINING || (id->state == IDENTITY_MEMBER && others > 0))
+	if (id->state == IDENTITY_JOINING || (id->state == IDENTITY_MEMBER && node_disk_has_peers(&n->disk)))
 		return err_set(e, ERR_INVAL,
 		               "%s belongs to a member of cluster \"%s\", which has other nodes: access it through mhad",
 		               n->disk.dir, id->cluster);

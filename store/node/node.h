@@ -14,8 +14,8 @@ struct node;
 
 /* <state_dir>/store/node.json: {"name","id" (decimal text),"cluster_uuid" ("" until init or the first
  * contact),"profile","bootstrap"}. Created with a random id when missing. Errors, each naming the file and the way out:
- * identity present but its data gone (an old member on an empty directory), data present but identity gone, another node name
- * or cluster name, directory in use, disk full. */
+ * identity present but its data gone (the only member, on an empty directory), data present but identity gone, another node
+ * name or cluster name, directory in use, disk full. */
 int node_start(uv_loop_t *loop, const struct config *c, struct node **ret, struct err *e) MUST_USE;
 /* The same for a store that is alone in its application: no port, nobody else is asked for a vote. A fresh directory becomes a
  * store of its own, outside of any cluster. ERR_INVAL: the node is a member of a cluster of several. */

@@ -65,6 +65,16 @@ static bool has_data(const char *dir)
 	return found;
 }
 
+bool node_disk_has_peers(const struct node_disk *d)
+{
+	const struct config *c = d->config;
+
+	for (unsigned i = 0; i < c->nodes_count; i++)
+		if (!c->nodes[i].is_removed && strcmp(c->nodes[i].name, d->identity.name) != 0)
+			return true;
+	return false;
+}
+
 int node_disk_save(struct node_disk *d, struct err *e)
 {
 	return identity_save(d->identity_path, &d->identity, e);
@@ -125,8 +135,8 @@ static int check_address(struct node_disk *d, const char *address, struct err *e
 	               id->name, id->address, address, id->name);
 }
 
-/* What the data on disk says about the recorded state. The one thing that must not pass is an old member without its data: it
- * would vote again in a term in which it has voted, and help elect a leader that lacks acknowledged writes. */
+/* What the data on disk says about the recorded state. A member without its data copies it from the others, and raft_voter.h
+ * keeps it from voting until then. */
 static int check_data(struct node_disk *d, struct err *e)
 {
 	struct identity *id = &d->identity;
@@ -141,10 +151,11 @@ static int check_data(struct node_disk *d, struct err *e)
 			               d->identity_path, d->data_dir);
 		return 0;
 	case IDENTITY_MEMBER:
-		if (!is_data_there)
+		if (!is_data_there && !node_disk_has_peers(d))
 			return err_set(e, ERR_REFUSED,
-			               "node \"%s\" was a member of cluster \"%s\", but its data in %s is missing: restore the "
-			               "data, or remove the node from the cluster, delete %s and add the node again",
+			               "node \"%s\" is the only member of cluster \"%s\", but its data in %s is missing: "
+			               "restore the "
+			               "data, or delete %s and restore a backup",
 			               id->name, id->cluster, d->data_dir, d->identity_path);
 		return 0;
 	case IDENTITY_FRESH:

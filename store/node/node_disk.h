@@ -24,6 +24,7 @@ void node_disk_close(struct node_disk *d);
 
 int node_disk_save(struct node_disk *d, struct err *e) MUST_USE; /* the identity, as it stands in d */
 bool node_disk_has_data(const struct node_disk *d);
+bool node_disk_has_peers(const struct node_disk *d); /* the configuration lists another node */
 
 /* Put a new cluster of this one voter in place: all of it or, after a crash, nothing. First beside, where data may be loaded
  * into it (ret_dir of PATH_MAX bytes); then it takes its place. */

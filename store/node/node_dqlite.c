@@ -53,6 +53,16 @@ static unsigned at_least(unsigned value, unsigned min)
 	return value > min ? value : min;
 }
 
+/* dqlite has one error code for everything. Its version is pinned, and with it these texts: raft_init reads the metadata files,
+ * raft_start the snapshot and the log. */
+static bool is_damage(const char *text)
+{
+	if (strstr(text, "out of memory") != NULL || strstr(text, "too many open files") != NULL)
+		return false;
+	return strstr(text, "raft_start()") != NULL ||
+	       (strstr(text, "raft_init()") != NULL && strstr(text, " metadata") != NULL);
+}
+
 /* dqlite's own text, and what an operator can do about the usual reason. */
 static int fail(dqlite_node *n, const struct node_dqlite_params *p, const char *what, struct err *e)
 {
@@ -64,10 +74,9 @@ static int fail(dqlite_node *n, const struct node_dqlite_params *p, const char *
 		               "the disk is full under %s: %" PRIu64 " MB are free, the store needs %" PRIu64
 		               " MB to start; free some space and start again",
 		               p->dir, (uint64_t)fs.f_bavail * fs.f_frsize >> 20, DISK_NEEDED_BYTES >> 20);
-	return err_set(e, ERR_IO,
-	               "dqlite cannot %s in %s: %s; if the files are corrupt, remove this node from the cluster and add it "
-	               "again with an empty directory",
-	               what, p->dir, text != NULL && *text != '\0' ? text : "unknown reason");
+	if (text == NULL || *text == '\0')
+		text = "unknown reason";
+	return err_set(e, is_damage(text) ? NODE_DQLITE_DAMAGED : ERR_IO, "dqlite cannot %s in %s: %s", what, p->dir, text);
 }
 
 /* Start and stop without a port, with `self` as the configuration or, without it, with dqlite's own idea of one. (A node that
@@ -192,6 +201,7 @@ int node_dqlite_start(const struct node_dqlite_params *p, struct node_dqlite **r
 	struct voter_params voter = {.id = p->id,
 	                             .boot_id = p->boot_id,
 	                             .marks_path = p->marks_path,
+	                             .has_had_log = p->has_had_log,
 	                             .election_ms = p->latency_ms * ELECTION_LATENCIES};
 	int rc;
 

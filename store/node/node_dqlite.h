@@ -12,11 +12,15 @@
 
 #define DQLITE_LOCAL_CAP 32 /* "@dqlite-<16 hex digits>" and its NUL */
 
+/* The error code of a start that failed on the contents of the directory. */
+#define NODE_DQLITE_DAMAGED ERR_PROTOCOL
+
 struct node_dqlite_params {
 	uint64_t id;
 	const char *address;    /* of the raft port: what other nodes dial */
 	const char *dir;        /* exists */
 	const char *marks_path; /* for node_dqlite_start (raft_voter.h); NULL: no checks for rollbacks */
+	bool has_had_log;       /* same */
 	uint64_t boot_id;       /* same */
 	unsigned latency_ms;
 	struct tls *tls;             /* borrowed; NULL: plaintext */

@@ -24,6 +24,7 @@ int recover_describe(const struct node_disk *d, struct recover_entry *ret, struc
 {
 	const struct identity *id = &d->identity;
 	struct node_dqlite_params p = {.id = id->id, .address = id->address, .dir = d->data_dir};
+	int rc;
 
 	if (id->state != IDENTITY_MEMBER)
 		return err_set(e, ERR_REFUSED, "node \"%s\" is not a member of a cluster: nothing to recover", id->name);
@@ -31,7 +32,11 @@ int recover_describe(const struct node_disk *d, struct recover_entry *ret, struc
 	str_copy(ret->cluster, sizeof ret->cluster, id->cluster);
 	str_copy(ret->uuid, sizeof ret->uuid, id->cluster_uuid);
 	ret->raft_id = id->id;
-	return node_dqlite_last_entry(&p, &ret->index, &ret->term, e);
+	rc = node_dqlite_last_entry(&p, &ret->index, &ret->term, e);
+	if (rc == 0 && ret->index == 0)
+		return err_set(e, ERR_REFUSED, "node \"%s\" has no copy of the store: run the recovery on another node",
+		               id->name);
+	return rc;
 }
 
 int recover_parse(const char *json, struct recover_entry *ret, struct err *e)

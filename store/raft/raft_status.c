@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #define ROLLED_BACK "its store was restored to an older state and does not vote until it has caught up"
+#define DAMAGED     "its store's files were damaged or missing"
 #define SEE_DOCS    "See \"Restored and cloned nodes\" in the manual"
 
 __attribute__((format(printf, 2, 3))) static struct raft_status status(const char *state, const char *format, ...)
@@ -20,6 +21,12 @@ __attribute__((format(printf, 2, 3))) static struct raft_status status(const cha
 
 static struct raft_status rolled_back(const struct raft_findings *f)
 {
+	if (f->was_emptied && f->is_leaderless)
+		return status("damaged",
+		              DAMAGED ", and there is no leader to copy them from. Start all voters; if no majority of "
+		                      "them is intact, run `mhad recover` on an intact node");
+	if (f->was_emptied)
+		return status("damaged", DAMAGED "; it does not vote until it has copied the store from the leader");
 	if (!f->has_leader && f->missing != NULL)
 		return status("rolled_back",
 		              ROLLED_BACK
@@ -43,6 +50,8 @@ static struct raft_status working(const struct raft_findings *f)
 	if (f->cloned != NULL)
 		return status("peer_cloned", "two hosts run as %s; the store ignores the second one. Switch off the clone",
 		              f->cloned);
+	if (f->has_caught_up && f->was_emptied)
+		return status("ok", DAMAGED "; it has copied the store from the leader and works again");
 	return status("ok", "%s",
 	              f->has_caught_up ? "its store was restored to an older state, has caught up and votes again" : "");
 }

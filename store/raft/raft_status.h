@@ -22,6 +22,7 @@ struct raft_findings {
 	bool is_leaderless; /* for longer than an election takes */
 	bool is_lagging;    /* it lacks entries that a peer had committed some seconds ago */
 	bool is_behind, has_caught_up;
+	bool was_emptied;     /* it is or was behind because its files were damaged or missing */
 	const char *missing;  /* a voter that sends no reports */
 	const char *newer;    /* a member with a newer log */
 	const char *cloned;   /* a member that runs on two hosts */

@@ -2,6 +2,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/base/priority.h"
 #include "core/base/str.h"
 #include "store/raft/front.h"
 #include "store/raft/raft_marks_file.h"
@@ -26,6 +27,7 @@ struct voter {
 	int64_t now_ms;        /* same */
 	int64_t start_ms, save_ms;
 	int64_t caught_up_ms; /* 0: never */
+	bool was_emptied;     /* this run began without the log that an earlier one had */
 	bool is_best, is_unsaved, is_wait_over;
 	uint64_t highest_run;           /* of this member, in any peer's mark */
 	uint64_t goal_term, goal_index; /* while behind: the end of the leader's log; goal_term 0: not known yet */
@@ -325,6 +327,7 @@ static void publish_status(struct voter *v)
 	        .is_leaderless = v->now_ms - v->led_ms >= LAG_MS + v->p.election_ms,
 	        .is_lagging = v->now_ms - v->lag_ms >= LAG_MS,
 	        .is_behind = v->self.is_behind,
+	        .was_emptied = v->was_emptied,
 	        .has_caught_up = v->caught_up_ms != 0 && v->now_ms - v->caught_up_ms < NEWS_MS,
 	        .missing = name_of(v, find_missing(v), names[0]),
 	        .newer = name_of(v, find_newer(v), names[1]),
@@ -334,7 +337,7 @@ static void publish_status(struct voter *v)
 	        .fork_index = diverged != NULL ? diverged->record.fork_index : 0,
 	});
 	s.committed_index = history_last(&v->self.history);
-	if (s.detail[0] != '\0' && strcmp(s.detail, v->status.detail) != 0)
+	if (s.detail[0] != '\0' && strcmp(s.detail, v->status.detail) != 0 && strcmp(s.state, "no_leader") != 0)
 		log_warn("store", "this node: %s", s.detail);
 	pthread_mutex_lock(&v->lock);
 	v->status = s;
@@ -509,9 +512,14 @@ static bool loaded_cb(void *arg, struct raft_hook *h)
 	struct raft_view view = raft_hook_view(h);
 	struct raft_self *s = &v->self;
 
+	priority_raise(); /* this is Raft's thread; SQL runs on others */
 	v->hook = h;
 	s->origin = (struct raft_mark){.run = s->run, .term = view.term, .index = view.last_index};
 	s->is_behind |= s->term > view.term || history_last(&s->history) > view.last_index; /* only raft/ was restored */
+	/* Files were lost or set aside, or the term was. */
+	v->was_emptied = v->p.has_had_log && view.last_index == 0;
+	s->is_behind |= v->was_emptied || view.last_term > view.term;
+	s->term = s->term > view.last_term ? s->term : view.last_term;
 	history_truncate(&s->history, view.last_index);
 	begin_run(v);
 	/* dqlite lets a sole voter lead its old term again. After a restore that would put different entries under one term. */

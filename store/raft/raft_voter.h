@@ -18,6 +18,7 @@ struct voter;
 struct voter_params {
 	uint64_t id, boot_id;
 	const char *marks_path; /* copied */
+	bool has_had_log;       /* an empty log is a lost one */
 	unsigned election_ms;   /* dqlite's election timeout */
 	struct front *front;    /* borrowed: knows the nodes' names */
 };
