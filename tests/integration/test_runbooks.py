@@ -149,7 +149,7 @@ FOLLOWED = {"online": ["alerts.md", "full-disk.md", "no-primary.md", "maintenanc
 
 def test_no_runbook_is_left_out():
     there = sorted(p.name for p in RUNBOOKS.glob("*.md") if p.name != "README.md")
-    assert there == sorted(sum(FOLLOWED.values(), ["set-aside.md"]))  # which tests/conformance/test_set_aside.py follows
+    assert there == sorted(sum(FOLLOWED.values(), ["set-aside.md", "damaged-store.md"]))  # followed by test_set_aside.py and test_store_damage.py
 
 
 def anchor(heading):
