@@ -6,48 +6,74 @@
 
 #include <stdio.h>
 
-#define SEARCHED "memory-tables.searched"
-#define OPENED   "memory-tables.opened" /* there were some */
+typedef int visit_fn(struct driver_ctx *ctx, MYSQL *conn, const char *table, struct err *e);
 
 static const char list_sql[] =
         "SELECT CONCAT('`', REPLACE(table_schema, '`', '``'), '`.`', REPLACE(table_name, '`', '``'), '`') FROM "
         "information_schema.tables WHERE table_schema NOT IN ('information_schema', 'performance_schema', 'sys') AND "
         "table_type = 'BASE TABLE' AND engine = 'MEMORY'";
 
-static char *marker_path(const struct driver_ctx *ctx, const char *name, char *buf)
+/* The file exists if the server had MEMORY tables when it started. */
+static char *marker_path(const struct driver_ctx *ctx, char *buf)
 {
-	snprintf(buf, MY_PATH_SIZE, "%s/%s", ctx->socket_dir, name);
+	snprintf(buf, MY_PATH_SIZE, "%s/memory-tables", ctx->socket_dir);
 	return buf;
 }
 
-int memory_tables_reset(const struct driver_ctx *ctx, struct err *e)
-{
-	char path[MY_PATH_SIZE];
-	int rc = file_remove(marker_path(ctx, SEARCHED, path), e);
-
-	return rc == ERR_OK ? file_remove(marker_path(ctx, OPENED, path), e) : rc;
-}
-
-static int visit(MYSQL *conn, const char *table, bool is_promotion, struct err *e)
+static int read_row(MYSQL *conn, const char *table, bool *ret_is_empty, struct err *e)
 {
 	struct buf sql = {0}, row = {0};
 	int rc;
 
 	buf_printf(&sql, "SELECT 1 FROM %s LIMIT 1", table);
 	rc = my_text(conn, sql.data, MY_QUERY_MS, &row, e);
-	buf_clear(&sql);
-	buf_printf(&sql, "TRUNCATE TABLE %s", table);
-	if (rc == ERR_OK && is_promotion && row.len == 0)
-		rc = my_run(conn, sql.data, MY_QUERY_MS, NULL, e);
+	*ret_is_empty = row.len == 0;
 	buf_done(&sql);
 	buf_done(&row);
 	return rc;
 }
 
-/* In a session of its own, so that its settings end with it. */
-static int visit_all(struct driver_ctx *ctx, bool is_promotion, struct err *e)
+static int truncate_table(MYSQL *conn, const char *table, struct err *e)
 {
-	char path[MY_PATH_SIZE], settings[96];
+	struct buf sql = {0};
+	int rc;
+
+	buf_printf(&sql, "TRUNCATE TABLE %s", table);
+	rc = my_run(conn, sql.data, MY_QUERY_MS, NULL, e);
+	buf_done(&sql);
+	return rc;
+}
+
+/* MySQL logs its TRUNCATE whatever sql_log_bin is, unless the statement that opens the table is a TRUNCATE itself. */
+static int open_unlogged(struct driver_ctx *ctx, MYSQL *conn, const char *table, struct err *e)
+{
+	const struct my_flavour *f = my_of(ctx)->f;
+	char path[MY_PATH_SIZE];
+	bool is_empty;
+	int rc = file_update(marker_path(ctx, path), "", NULL, e), shut;
+
+	if (rc != ERR_OK || (rc = my_run(conn, "SET SESSION sql_log_bin=0", MY_QUERY_MS, NULL, e)) != ERR_OK)
+		return rc;
+	if (f->is_mariadb)
+		return read_row(conn, table, &is_empty, e);
+	if ((rc = my_query(ctx, f->let_admin, MY_QUERY_MS, NULL, e)) == ERR_OK)
+		rc = truncate_table(conn, table, e);
+	shut = my_query(ctx, f->shut_admin, MY_STATEMENT_MS, NULL, rc == ERR_OK ? e : NULL);
+	return rc == ERR_OK ? shut : rc;
+}
+
+static int truncate_if_empty(struct driver_ctx *ctx, MYSQL *conn, const char *table, struct err *e)
+{
+	bool is_empty;
+	int rc = read_row(conn, table, &is_empty, e);
+
+	(void)ctx;
+	return rc == ERR_OK && is_empty ? truncate_table(conn, table, e) : rc;
+}
+
+/* In a session of its own, so that its settings end with it. */
+static int visit_all(struct driver_ctx *ctx, visit_fn *visit, struct err *e)
+{
 	MYSQL_RES *r = NULL;
 	MYSQL_ROW row;
 	MYSQL *conn;
@@ -55,13 +81,10 @@ static int visit_all(struct driver_ctx *ctx, bool is_promotion, struct err *e)
 
 	if (rc != ERR_OK)
 		return rc;
-	snprintf(settings, sizeof settings, "SET NAMES utf8mb4, SESSION lock_wait_timeout=1, SESSION sql_log_bin=%d",
-	         is_promotion);
-	if ((rc = my_run(conn, settings, MY_QUERY_MS, NULL, e)) == ERR_OK &&
-	    (rc = my_run(conn, list_sql, MY_STATEMENT_MS, &r, e)) == ERR_OK && !is_promotion && mysql_num_rows(r) > 0)
-		rc = file_write(marker_path(ctx, OPENED, path), "", 0, e);
+	if ((rc = my_run(conn, "SET NAMES utf8mb4, SESSION lock_wait_timeout=1", MY_QUERY_MS, NULL, e)) == ERR_OK)
+		rc = my_run(conn, list_sql, MY_STATEMENT_MS, &r, e);
 	while (rc == ERR_OK && (row = mysql_fetch_row(r)) != NULL)
-		rc = visit(conn, row[0], is_promotion, e);
+		rc = visit(ctx, conn, row[0], e);
 	mysql_free_result(r);
 	mysql_close(conn);
 	return rc;
@@ -72,9 +95,7 @@ void memory_tables_open(struct driver_ctx *ctx)
 	char path[MY_PATH_SIZE];
 	struct err e = ERR_INIT;
 
-	if (!my_of(ctx)->f->is_mariadb || file_exists(marker_path(ctx, SEARCHED, path)))
-		return;
-	if (file_write(path, "", 0, &e) != ERR_OK || visit_all(ctx, false, &e) != ERR_OK)
+	if (file_remove(marker_path(ctx, path), &e) != ERR_OK || visit_all(ctx, open_unlogged, &e) != ERR_OK)
 		log_warn(ctx->obj, "cannot open the MEMORY tables: %s", e.text);
 }
 
@@ -83,6 +104,6 @@ void memory_tables_truncate(struct driver_ctx *ctx)
 	char path[MY_PATH_SIZE];
 	struct err e = ERR_INIT;
 
-	if (file_exists(marker_path(ctx, OPENED, path)) && visit_all(ctx, true, &e) != ERR_OK)
+	if (file_exists(marker_path(ctx, path)) && visit_all(ctx, truncate_if_empty, &e) != ERR_OK)
 		driver_note(ctx, (int)e.code, "cannot empty the replicas' MEMORY tables: %s", e.text);
 }

@@ -4,7 +4,6 @@
 #include "drivers/mysql/completeness.h"
 #include "drivers/mysql/errant.h"
 #include "drivers/mysql/fault.h"
-#include "drivers/mysql/memory_tables.h"
 #include "drivers/mysql/my.h"
 
 #include <stdio.h>
@@ -375,7 +374,6 @@ static int point(struct driver_ctx *ctx, const struct my_role *role, const char 
 	bool has_source;
 	int rc = find_user(ctx, role, true, was, e);
 
-	memory_tables_open(ctx);
 	if (rc == ERR_OK && strcmp(was, user) == 0)
 		return receive_again(ctx, ack, e);
 	/* With a long backlog it goes on receiving meanwhile: commits may wait for it. One that cannot apply is of no use to

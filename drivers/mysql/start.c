@@ -192,10 +192,11 @@ static int complete(struct driver_ctx *ctx, struct err *e)
 
 	if ((rc = check_fenced(ctx, e)) != ERR_OK || (rc = my_sow_seed(ctx, e)) != ERR_OK ||
 	    (rc = my_write_base(ctx, e)) != ERR_OK || (rc = durability_check_start(ctx, e)) != ERR_OK ||
-	    (rc = completeness_check_copy(ctx, e)) != ERR_OK || (rc = my_accounts(ctx, &nobody, false, e)) != ERR_OK ||
-	    (rc = my_recover_relay(ctx, e)) != ERR_OK)
+	    (rc = completeness_check_copy(ctx, e)) != ERR_OK || (rc = my_accounts(ctx, &nobody, false, e)) != ERR_OK)
 		return rc;
-	return my_finish_start(ctx, e);
+	memory_tables_open(ctx);
+	rc = my_recover_relay(ctx, e);
+	return rc == ERR_OK ? my_finish_start(ctx, e) : rc;
 }
 
 int my_complete_start(struct driver_ctx *ctx, struct err *e)
@@ -212,8 +213,7 @@ static int start_anew(struct driver_ctx *ctx, int mark, const char *const *extra
 	int rc;
 
 	if ((rc = my_set_fenced(ctx, e)) != ERR_OK || (rc = my_forget_final(ctx, e)) != ERR_OK ||
-	    (rc = my_mend_relay(ctx, e)) != ERR_OK || (rc = identity_renew(ctx, e)) != ERR_OK ||
-	    (rc = memory_tables_reset(ctx, e)) != ERR_OK)
+	    (rc = my_mend_relay(ctx, e)) != ERR_OK || (rc = identity_renew(ctx, e)) != ERR_OK)
 		return rc;
 	if (ftruncate(mark, 0) != 0)
 		return err_sys(e, errno, "cannot truncate \"" MY_STARTING "\"");

@@ -140,29 +140,6 @@ static bool is_cut_off(const char *text)
 	return i < sizeof words / sizeof words[0];
 }
 
-/* pg_rewind needs an ordinary connection. If the peer has none left, which is why this session is a WAL sender, and its commits
- * lack a standby, then none will become free. A base backup needs no such connection. */
-static bool is_peer_blocked(struct driver_ctx *ctx, const struct dbd_msg *order)
-{
-	static const char sql[] =
-	        "SELECT EXISTS (SELECT FROM pg_stat_replication WHERE pid = pg_backend_pid()) AND names <> '' AND "
-	        "(SELECT count(*) FROM pg_stat_replication WHERE strpos(names, '\"' || application_name || '\"') > 0) < "
-	        "coalesce(substring(names FROM '^ANY ([0-9]+)')::int, 1) FROM current_setting('synchronous_standby_names') "
-	        "names";
-	bool is_blocked = false;
-	PGconn *conn;
-	PGresult *r;
-
-	if (pg_connect_peer(ctx, order, PG_PEER_LIMIT_MS, &conn, NULL) != ERR_OK)
-		return false;
-	if (pg_run(conn, sql, PG_PEER_LIMIT_MS, &r, NULL) == ERR_OK) {
-		is_blocked = PQgetvalue(r, 0, 0)[0] == 't';
-		PQclear(r);
-	}
-	PQfinish(conn);
-	return is_blocked;
-}
-
 /* pg_rewind finds nothing to undo on a server that is ahead of the peer on the peer's own timeline. */
 static int check_not_ahead(struct driver_ctx *ctx, const struct dbd_msg *order, const struct buf *rehearsal, struct err *e)
 {
@@ -185,7 +162,7 @@ static int rehearse(struct driver_ctx *ctx, const struct dbd_msg *order, bool is
 	uint64_t need = 0;
 	int rc = run_pg_rewind(ctx, order, true, &said, e);
 
-	if (rc == ERR_IO && is_cut_off(e->text) && !is_peer_blocked(ctx, order))
+	if (rc == ERR_IO && is_cut_off(e->text))
 		rc = e->code = ERR_UNREACHABLE;
 	if (rc == ERR_OK)
 		rc = find_need(ctx, &said, &need, e);

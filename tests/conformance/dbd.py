@@ -38,7 +38,7 @@ class Report(c.Structure):
         ("system_id", c.c_char * NAME), ("upstream", c.c_char * NAME), ("sync_members", c.c_char * (STANDBYS * NAME)),
         ("standbys", Standby * STANDBYS), ("position_text", c.c_char * 64), ("last_error", c.c_char * 192),
         ("config_version", c.c_uint64), ("is_restart_pending", c.c_uint8), ("disk", c.c_uint8), ("is_starved", c.c_uint8), ("may_write", c.c_uint8),
-        ("pad", c.c_uint8 * 4), ("config_text", c.c_char * 192), ("sync_count", c.c_uint16),
+        ("probe_us", c.c_uint32), ("config_text", c.c_char * 192), ("sync_count", c.c_uint16),
         ("open_files", c.c_uint16), ("backlog", c.c_uint32), ("copied_bytes", c.c_uint64), ("copy_bytes", c.c_uint64),
         ("durable_position", c.c_uint64), ("durable_timeline", c.c_uint32), ("is_log_end", c.c_uint8), ("fault", c.c_uint8),
         ("fault_text", c.c_char * 192), ("replication", c.c_uint8), ("has_activity", c.c_uint8), ("sessions", c.c_uint32),
@@ -258,8 +258,13 @@ class Dbd:
         return self.do(FOLLOW, **other.peer(), **fields)
 
     def fresh(self):
-        """A report that was made after this call."""
-        return self.do(REPORT_NOW).report
+        """A report that was made after this call. mha-dbd answers with an older probe's result if the new one is slow."""
+        start = time.monotonic()
+        while True:
+            elapsed_ms = ms_since(start)
+            r = self.do(REPORT_NOW).report
+            if r.process != RUNNING or not r.is_accepting or r.probe_age_ms + r.probe_us / 1000 < elapsed_ms or elapsed_ms > 2000:
+                return r
 
     def system_id(self):
         return self.fresh().system_id.decode()

@@ -80,20 +80,20 @@ def test_an_errant_replica_is_promoted_with_all_that_it_has_received(user, node,
     assert user.holds(n) == held + 1 and run(n, "SHOW DATABASES LIKE 'd'")
 
 
-@pytest.mark.parametrize("user", ["mariadb"], indirect=True)
 def test_reading_a_memory_table_on_a_replica_is_no_errant_transaction(user, node):  # noqa: F811
-    p = primary(node)
-    user.write(p)
+    p, n = pair(user, node)
     run(p, "CREATE TABLE app.`ca``ché` (i int PRIMARY KEY) ENGINE=MEMORY")
-    n = replica_of(p, node, 2)
+    user.write(p)
+    wait_holds(user, n, user.holds(p))
+    n.do(STOP, mode=FAST)
+    n.follow(p)
     run(n, "SELECT * FROM app.`ca``ché`")
     user.write(p)
     wait_holds(user, n, user.holds(p))
-    assert n.fresh().replication == REPLICATION_OK
+    n.wait(lambda r: r.replication == REPLICATION_OK and r.is_receiving)
     n.do(DETACH)
     n.promote(2)
-    assert any(row[5].startswith("TRUNCATE TABLE") or "; TRUNCATE TABLE" in row[5]
-               for row in run(n, "SHOW BINLOG EVENTS IN '%s'" % run(n, "SHOW MASTER STATUS")[0][0]))
+    assert sum("TRUNCATE TABLE" in row[5] for row in run(n, "SHOW BINLOG EVENTS IN '%s'" % run(n, "SHOW BINARY LOGS")[-1][0])) == 1
 
 
 @contextlib.contextmanager
@@ -103,8 +103,9 @@ def clients_of_two_accounts(p, count):
 
     def write(name):
         while not done.wait(0.05):
-            with contextlib.suppress(pymysql.Error), pymysql.connect(host="127.0.0.1", port=p.port, user=name, autocommit=True, read_timeout=1) as conn:
-                conn.cursor().execute("INSERT INTO app.t (node) VALUES ('rush')")
+            with contextlib.suppress(pymysql.Error):
+                with pymysql.connect(host="127.0.0.1", port=p.port, user=name, autocommit=True, read_timeout=1) as conn:
+                    conn.cursor().execute("INSERT INTO app.t (node) VALUES ('rush')")
     threads = [threading.Thread(target=write, args=(("app", "other")[i % 2],)) for i in range(count)]
     for t in threads:
         t.start()

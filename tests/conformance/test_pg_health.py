@@ -3,12 +3,13 @@
 import contextlib
 import os
 import shutil
+import signal
 import subprocess
 
 import pytest
 
-from dbd import (APPLIER_PAUSED, APPLIER_STUCK, CHECKPOINT, DETACH, FAST, IMMEDIATE, OK, REBUILD, RECEIVER_FAILED, REPLICATION_OK, REWIND, STOP, SYNC_SET,
-                 UNREACHABLE)
+from dbd import (APPLIER_PAUSED, APPLIER_STUCK, CHECKPOINT, DETACH, FAST, IMMEDIATE, OK, REBUILD, RECEIVER_FAILED, REPLICATION_OK, REWIND, STOP,
+                 SYNC_SET, UNREACHABLE, children_of)
 from test_contract import primary, replica_of, wait_holds
 
 psycopg = pytest.importorskip("psycopg")
@@ -22,6 +23,20 @@ def pair(user, node):
     n = replica_of(p, node, 2)
     wait_holds(user, n, user.holds(p))
     return p, n
+
+
+def take_snapshot(n):
+    """Copy the files of the running server as they are at one instant."""
+    pids = [n.server_pid(), *children_of(n.server_pid())]
+    try:
+        for pid in pids:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGSTOP)
+        subprocess.run(["cp", "-a", n.data, n.dir + "/snapshot"], check=True)
+    finally:
+        for pid in pids:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGCONT)
 
 
 def fill(user, n, stack):
@@ -86,7 +101,6 @@ def test_a_rewind_gives_way_to_a_copy_when_commits_that_wait_for_it_fill_the_pri
     p.epoch = 2
     with contextlib.ExitStack() as stack:
         fill(user, n, stack)
-        assert p.ask(REWIND, **n.peer()).rc == UNREACHABLE  # nothing waits, so a connection may become free
         n.do(SYNC_SET, sync_members="n1", sync_count=1)
         assert p.ask(REWIND, **n.peer()).rc not in (OK, UNREACHABLE)
         p.do(REBUILD, **n.peer())
@@ -98,7 +112,7 @@ def test_a_rewind_gives_way_to_a_copy_when_commits_that_wait_for_it_fill_the_pri
 @only_postgresql
 def test_a_former_primary_restored_from_a_snapshot_follows_without_a_copy(user, node):
     p, n = pair(user, node)
-    subprocess.run(["cp", "-a", p.data, p.dir + "/snapshot"], check=True)  # the server is idle
+    take_snapshot(p)
     for _ in range(3):
         user.write(p)
     wait_holds(user, n, user.holds(p))

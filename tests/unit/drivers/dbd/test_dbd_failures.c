@@ -72,7 +72,9 @@ static void an_applier_is_stuck_only_with_a_backlog_that_does_not_shrink(void **
 
 static void an_applier_that_is_being_retried_still_counts_as_stopped(void **state)
 {
-	struct dbd_report r = {.role = DBD_ROLE_REPLICA, .replication = DBD_REPLICATION_APPLIER_STOPPED, .replication_text = "dup"};
+	struct dbd_report r = {.role = DBD_ROLE_REPLICA,
+	                       .replication = DBD_REPLICATION_APPLIER_STOPPED,
+	                       .replication_text = "dup"};
 	struct applier a = {0};
 
 	(void)state;
