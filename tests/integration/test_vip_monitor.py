@@ -8,6 +8,7 @@ import pytest
 
 from faults import broken_promises
 from lab import Lab, wait_for, why_not
+from verdictwatch import VerdictWatch
 
 pytestmark = pytest.mark.lab
 
@@ -84,7 +85,7 @@ def firewall(lab, rule):
 
 def test_a_pulled_cable_moves_the_primary_once_another_node_is_better_placed(lab):
     primary, replica = roles(lab)
-    with lab.probe("cable", targets=("postgresql",)) as probe:
+    with lab.probe("cable", targets=("postgresql",)) as probe, VerdictWatch(lab) as verdicts:
         probe.wait_writing()
         lab.cable(replica, "pull")
         cause = "%s cannot serve VIP %s: interface eth1 has no carrier" % (replica, lab.vip)
@@ -101,8 +102,9 @@ def test_a_pulled_cable_moves_the_primary_once_another_node_is_better_placed(lab
         lab.cable(replica, "plug")
         assert_moves(lab, primary)
         probe.wait_writing()
-    lab.wait_redundant()
-    assert broken_promises(lab, probe) == []
+        lab.cable(primary, "plug")
+        lab.wait_redundant()
+        assert broken_promises(lab, probe, verdicts) == []
     wait_event(lab, "has no carrier -> switchover to " + replica)
 
 
