@@ -35,7 +35,8 @@ def test_the_status_begins_with_the_verdict_its_reasons_and_the_alerts(node):
     assert lines[:6] == ["health: degraded, cannot tolerate a host failure", "  degraded: the store on n2 is down",
                          "  note: group main: only one replica is synchronous", "  alert 7: store-failed node=n2 (warning, acknowledged by joe)",
                          "", "cluster lab: quorum, leader n1, generation 3"]
-    assert "online, store down" in done.stdout and "  health: ok, tolerates 1 host failure" in lines and "10.77.0.100  group:main  n1      ok" in lines
+    assert "online, store down" in done.stdout and "  health: ok, tolerates 1 host failure" in lines
+    assert "10.77.0.100  group:main  n1      ok" in lines
     assert at(node, "-f", "csv", "vip", "list").stdout.splitlines()[0] == "vip,owner,holder"
 
 
