@@ -19,7 +19,7 @@ endfunction()
 # The cluster's simulator. Core is compiled again here, so that it is optimised and can be broken.
 file(GLOB SIM_CORE CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/core/control/*.c ${CMAKE_SOURCE_DIR}/core/agent/*.c)
 list(FILTER SIM_CORE EXCLUDE REGEX "document\\.c$")
-set(SIM_SOURCES world.c engine.c net.c raft.c node.c host.c guard.c verbs.c server.c vip.c client_net.c faults.c members.c upkeep.c operator.c restore.c clone.c stalls.c programs.c watchdog.c check.c fired.c ${SIM_CORE})
+set(SIM_SOURCES world.c engine.c net.c raft.c node.c host.c guard.c verbs.c server.c vip.c client_net.c faults.c members.c upkeep.c operator.c restore.c clone.c stalls.c programs.c watchdog.c check.c liveness.c truth.c trials.c fired.c ${SIM_CORE})
 add_library(sim_objects STATIC ${SIM_SOURCES})
 target_link_libraries(sim_objects PUBLIC base)
 target_compile_options(sim_objects PUBLIC ${SIM_OPTION})
@@ -115,6 +115,9 @@ sim_caught(boots BOOTS_BREAK_ALL 20023 "two ")
 sim_caught(boots_shared BOOTS_BREAK_SHARING 20023 "two ")
 sim_caught(durable SYNC_BREAK_DURABLE 20016 ${LOST})
 sim_caught(incomplete RANK_BREAK_FAULT 20051 ".* from an incomplete copy")
+# Without the way back from a failed promotion the rules have dead ends; a replica that has not caught up is no way back.
+sim_caught(handover HANDOVER_BREAK_ALL 20011 "dead end")
+sim_caught(caught_up HANDOVER_BREAK_POSITION 20011 ${LOST})
 sim_caught(stall STALL_BREAK_SHARED 20046 ".* although all hosts stalled together")
 
 sim_caught(guard model 2 "two writable primaries")
@@ -126,4 +129,7 @@ sim_caught(restart model 1 "(two writable primaries|.* without an order of an ep
 sim_caught(starting model 718 "(two |.* can write beyond its lease)")
 sim_caught(two model 234 "two ")
 sim_caught(settle model 207 "two ")
+# The first release's status: served while no operation is in progress, and as many failures tolerated as by the store.
+sim_caught(verdict model 1 "the verdict is still ok")
+sim_caught(tolerance model 20011 "only as many hosts have failed as the verdict tolerated")
 sim_caught(timeline model 29 ".* begins timeline .* a second time")

@@ -178,7 +178,7 @@ void check_timeline(struct world *w, int node, int group, int number)
 {
 	const struct host *h = &w->hosts[node];
 
-	if (w->scenario != SCENARIO_NONE)
+	if (w->scenario != SCENARIO_NONE && w->scenario != SCENARIO_TRIALS)
 		return;
 	for (int t = 0; t < w->timeline_count; t++)
 		if (w->timelines[t].group == group && w->timelines[t].number == number)

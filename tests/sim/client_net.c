@@ -113,6 +113,22 @@ static void probe(struct world *w, int node, int holder, struct vip_report *r)
 	}
 }
 
+const char *client_net_leader_vip(const struct world *w)
+{
+	return net.is_simulated && w->seed % 2 == 1 ? "10.0.0.99" : NULL;
+}
+
+bool client_net_holds_leader_vip(const struct world *w, int node)
+{
+	return w->hosts[node].is_up && w->hosts[node].is_leader && local_ms(w, node) < w->hosts[node].stored_until_ms;
+}
+
+/* The leader's VIP comes after those of the groups. */
+static bool holds(const struct world *w, int node, int vip)
+{
+	return vip < w->group_count ? vip_is_open(w, node, vip) : client_net_holds_leader_vip(w, node);
+}
+
 struct vip_reports *client_net_report(struct world *w, int node, struct vip_reports *ret)
 {
 	const struct host *h = &w->hosts[node];
@@ -122,16 +138,17 @@ struct vip_reports *client_net_report(struct world *w, int node, struct vip_repo
 		return NULL;
 	ret->vipd = h->is_arbiter ? VIPD_OFF : h->vipd.is_up ? VIPD_RUNNING : VIPD_DOWN;
 	ret->error[0] = '\0';
-	ret->count = (size_t)w->group_count;
-	for (int g = 0; g < w->group_count; g++) {
+	ret->count = (size_t)w->group_count + (client_net_leader_vip(w) != NULL);
+	for (int g = 0; g < (int)ret->count; g++) {
 		struct vip_report *r = &ret->list[g];
 
-		*r = (struct vip_report){.interface = "eth1", .probed = NODE_NONE, .is_held = vip_is_open(w, node, g)};
-		snprintf(r->address, sizeof r->address, "%.15s", w->store.rec[g].vips[0]);
+		*r = (struct vip_report){.interface = "eth1", .probed = NODE_NONE, .is_held = holds(w, node, g)};
+		snprintf(r->address, sizeof r->address, "%.15s",
+		         g < w->group_count ? w->store.rec[g].vips[0] : client_net_leader_vip(w));
 		r->fault = net.hosts[node].cable == CABLE_PULLED && !h->is_arbiter ? VIP_FAULT_NO_CARRIER : VIP_FAULT_NONE;
 		r->is_recovering = plugged_us != 0 && w->q.now_us - plugged_us < 5 * SECOND;
 		for (int holder = 0; holder < w->node_count; holder++)
-			if (vip_is_open(w, holder, g))
+			if (holds(w, holder, g))
 				probe(w, node, holder, r);
 		r->was_open = net.hosts[node].open_run == h->control.run;
 	}

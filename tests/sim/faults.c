@@ -148,6 +148,26 @@ static void on_slow_end(void *world, const struct sim_event *e)
 	w->is_slow_disk = false;
 }
 
+static void on_refusal_end(void *world, const struct sim_event *e)
+{
+	((struct world *)world)->refusing &= ~node_bit(e->a);
+}
+
+/* Beside the other faults, so that those stay as frequent as they are. */
+static void on_refusal(void *world, const struct sim_event *e)
+{
+	struct world *w = world;
+	int node = (int)rng_range(&w->rng, 0, w->node_count - 1);
+	int64_t end_us = w->q.now_us + rng_range(&w->rng, 5 * SECOND, 90 * SECOND);
+
+	if (w->is_calm)
+		return;
+	LOG(w, node, "its before_promote hook refuses");
+	w->refusing |= node_bit(node);
+	sim_post(&w->q, end_us < w->calm_us ? end_us : w->calm_us, (struct sim_event){.fn = on_refusal_end, .a = node});
+	sim_post(&w->q, w->q.now_us + rng_range(&w->rng, SECOND, 60 * SECOND), *e);
+}
+
 static void on_fault(void *world, const struct sim_event *e)
 {
 	struct world *w = world;
@@ -208,6 +228,8 @@ void faults_start(struct world *w)
 {
 	/* Mostly the cluster comes up in peace, sometimes not even that. */
 	sim_post(&w->q, after_lull(w, rng_one_in(&w->rng, 4) ? 0 : 20 * SECOND), (struct sim_event){.fn = on_fault});
+	if (w->seed >= SIM_SCENARIO_SEED && w->seed % 5 == 2)
+		sim_post(&w->q, 20 * SECOND, (struct sim_event){.fn = on_refusal});
 	if (w->is_drawn_out && rng_one_in(&w->rng, 2))
 		cut_off(w, 0, rng_range(&w->rng, 2 * SECOND, 10 * SECOND)); /* the first primary is not there yet */
 }

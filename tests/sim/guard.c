@@ -329,6 +329,8 @@ static void take_request(struct world *w, int node, int group, const struct dbd_
 		send(w, node, group, DBD_REPLY, m->seq, ERR_REFUSED, "busy with another verb");
 		return;
 	}
+	if (gu->verb == DBD_REWIND && rng_one_in(&w->rng, 2))
+		w->hosts[node].servers[group].is_broken = true;
 	if (gu->verb != 0)
 		guard_verb_done(w, node, group, ERR_REFUSED, "interrupted by a stop order");
 	gu->verb = m->type;

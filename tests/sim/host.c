@@ -109,7 +109,7 @@ static void on_host_return(void *world, const struct sim_event *e)
 {
 	struct world *w = world;
 
-	if (!w->hosts[e->a].is_up && e->a < w->node_count)
+	if (!w->hosts[e->a].is_up && e->a < w->node_count && (w->staying_down & node_bit(e->a)) == 0)
 		host_boot(w, e->a);
 }
 

@@ -5,6 +5,8 @@
 #include "core/base/str.h"
 #include "tests/sim/client_net.h"
 
+#include "tests/sim/trials.h"
+
 #include <string.h>
 
 bool put_back(struct world *w, const struct sim_event *e, int64_t frozen_until)
@@ -209,6 +211,7 @@ static void run_ctl_action(struct world *w, int node, const struct action *a)
 		break;
 	case ACTION_REPLY:
 		LOG(w, node, "answers the operator: %s (%s)", a->text, err_name(a->code));
+		trials_answered(w, a);
 		break;
 	case ACTION_FENCE:
 		sim_post(&w->q, w->q.now_us + rng_long_tail(&w->rng, 50 * MS, 5 * SECOND),
@@ -347,6 +350,8 @@ void control_leads(struct world *w, int node, uint64_t generation, const struct 
 	ctl_set_wall(h->ctl, SIM_WALL_MS + w->q.now_us / MS - local_ms(w, node));
 	for (int g = 0; g < w->group_count; g++)
 		ctl_add_group(h->ctl, &rec[g]);
+	if (client_net_leader_vip(w) != NULL)
+		ctl_add_leader_vip(h->ctl, client_net_leader_vip(w));
 	/* What this node heard before counts from when it was heard. */
 	for (int i = 0; i < w->node_count; i++)
 		if (h->last[i].beat != NULL)

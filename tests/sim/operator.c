@@ -73,11 +73,20 @@ static void on_resume(void *world, const struct sim_event *e)
 	sim_post(&w->q, w->q.now_us + 2 * SECOND, *e);
 }
 
-static void pause_group(struct world *w, int controller, int group)
+void operator_switch_over(struct world *w, int group, int target)
+{
+	struct event c = {.u.command = {.kind = COMMAND_SWITCHOVER, .target = target}};
+
+	if (find_controller(w) != NODE_NONE)
+		ask(w, find_controller(w), group, &c);
+}
+
+void operator_pause(struct world *w, int group)
 {
 	struct event c = {.u.command = {.kind = COMMAND_PAUSE, .target = NODE_NONE}};
 
-	ask(w, controller, group, &c);
+	if (find_controller(w) != NODE_NONE)
+		ask(w, find_controller(w), group, &c);
 	sim_post(&w->q, w->q.now_us + rng_long_tail(&w->rng, 2 * SECOND, 60 * SECOND),
 	         (struct sim_event){.fn = on_resume, .a = group});
 }
@@ -98,15 +107,19 @@ void operator_force(struct world *w, int group)
 		ask(w, find_controller(w), group, &c);
 }
 
-static void copy_anew(struct world *w, int controller, int group)
+bool operator_reinit(struct world *w, int group, int node)
 {
-	int node = (int)rng_range(&w->rng, 0, w->node_count - 1);
+	int controller = find_controller(w);
 	struct err e = ERR_INIT;
 
-	if (ctl_reinit(w->hosts[controller].ctl, w->store.rec[group].name, node, local_ms(w, controller), &e) != ERR_OK)
+	if (controller == NODE_NONE)
+		return false;
+	if (ctl_reinit(w->hosts[controller].ctl, w->store.rec[group].name, node, local_ms(w, controller), &e) != ERR_OK) {
 		LOG(w, controller, "%s", e.text);
-	else
-		LOG(w, node, "the operator wants a fresh copy of g%d", group + 1);
+		return false;
+	}
+	LOG(w, node, "the operator wants a fresh copy of g%d", group + 1);
+	return true;
 }
 
 static void on_intervention(void *world, const struct sim_event *e)
@@ -121,10 +134,10 @@ static void on_intervention(void *world, const struct sim_event *e)
 		return;
 	switch (rng_range(&w->rng, 0, 3)) {
 	case 0:
-		pause_group(w, controller, group);
+		operator_pause(w, group);
 		break;
 	case 1:
-		copy_anew(w, controller, group);
+		(void)operator_reinit(w, group, (int)rng_range(&w->rng, 0, w->node_count - 1));
 		break;
 	default:
 		force_failover(w, controller, group);

@@ -68,7 +68,7 @@ void check_prepared(struct world *w, int node, int group)
 {
 	const struct group_record *rec = &w->store.rec[group];
 
-	if (w->q.now_us - w->prepared_us[group] + SLACK >= rec->prepare_limit_ms * MS)
+	if (rec->prepare_ms == 0 || w->q.now_us - w->prepared_us[group] + SLACK >= rec->prepare_limit_ms * MS)
 		return;
 	for (int i = 0; i < w->program_count; i++)
 		if (w->programs[i].node == node && w->programs[i].since_us + SLACK < w->prepared_us[group] &&

@@ -4,6 +4,8 @@
 #include "tests/sim/stalls.h"
 #include "tests/sim/world.h"
 
+#include "tests/sim/trials.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -113,6 +115,8 @@ static enum commit_outcome apply(struct world *w, const struct flight *f, uint64
 	    c->record.tags.delay[c->record.primary][0] != '\0')
 		violate(w, "%s takes over %s, though it applies changes with a delay", w->hosts[c->record.primary].name,
 		        rec->name);
+	if (group == 0)
+		trials_committed(w, c);
 	tags = rec->tags;
 	max_lag = rec->max_lag;
 	is_sync = rec->is_sync;
@@ -466,7 +470,7 @@ void raft_start(struct world *w)
 			if (!w->hosts[i].is_arbiter)
 				r->instances |= node_bit(i);
 		r->is_blocking = w->seed >= SIM_REWIRED_SEED && w->seed % 5 == 1;
-		if (w->scenario > SCENARIO_RESTORES) {
+		if (w->scenario == SCENARIO_SINGLE_FAULTS || w->scenario == SCENARIO_CLONES) {
 			r->is_sync = true;
 			r->is_blocking = false;
 		}

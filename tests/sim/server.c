@@ -47,6 +47,7 @@ static void note_acked(struct world *w, int node, int group, uint64_t pos)
 	if (s->order_epoch >= w->store.forced[group])
 		t->acked = pos;
 	w->acks++;
+	w->served_us[group] = w->q.now_us;
 	check_ack(w, node, group, s->has.tl, pos);
 }
 
@@ -173,8 +174,7 @@ static void try_connect(struct world *w, int node, int group)
 	if (from == NODE_NONE || from == node || net_is_cut(w, node, from) || net_is_cut(w, from, node))
 		return;
 	up = &w->hosts[from].servers[group];
-	if (up->run == 0 || (!up->is_primary && !w->is_rewired) || up->phase != DBD_PROC_RUNNING ||
-	    up->frozen_until > w->q.now_us)
+	if (up->run == 0 || up->phase != DBD_PROC_RUNNING || up->frozen_until > w->q.now_us)
 		return;
 	/* Histories that have parted do not connect. */
 	if (!content_has(w, &up->has, s->has.tl, s->has.pos))
@@ -220,8 +220,7 @@ void server_pump(void *world, const struct sim_event *e)
 		server_settle_acks(w, e->a, e->b);
 	} else {
 		work_replica(w, e->a, e->b);
-		if (w->is_rewired)
-			send_wal(w, e->a, e->b); /* to those who follow it */
+		send_wal(w, e->a, e->b); /* to those who follow it */
 	}
 	sim_post(&w->q,
 	         w->q.now_us + (s->is_primary ? rng_range(&w->rng, 20 * MS, 80 * MS) : rng_range(&w->rng, 100 * MS, 300 * MS)),
@@ -301,7 +300,7 @@ void server_promoted(struct world *w, int node, int group, node_set sync, int ne
 	                                                    .group = group,
 	                                                    .fork = s->has.pos,
 	                                                    .number = next_number(w, node, group),
-	                                                    .acked = 0};
+	                                                    .server = node_bit(w->hosts[node].node)};
 	s->has.tl = w->timeline_count++;
 	s->is_primary = s->is_writable = true;
 	s->is_detached = false;
@@ -310,7 +309,6 @@ void server_promoted(struct world *w, int node, int group, node_set sync, int ne
 	s->need = need;
 	s->sync_old = 0;
 	s->is_settling = false;
-	memset(s->standby, 0, sizeof s->standby);
 	s->sync_since = s->has.pos;
 	w->promotions++;
 	w->dirty = 1;

@@ -18,9 +18,10 @@ static const struct {
 	const char *name;
 	unsigned bit;
 } measures[] = {
-        {"guard", BROKEN_GUARD},   {"port", BROKEN_PORT},         {"generation", BROKEN_GENERATION}, {"unsafe", BROKEN_UNSAFE},
-        {"sync", BROKEN_SYNC},     {"restart", BROKEN_RESTART},   {"starting", BROKEN_STARTING},     {"two", BROKEN_TWO},
-        {"settle", BROKEN_SETTLE}, {"timeline", BROKEN_TIMELINE},
+        {"guard", BROKEN_GUARD},       {"port", BROKEN_PORT},       {"generation", BROKEN_GENERATION},
+        {"unsafe", BROKEN_UNSAFE},     {"sync", BROKEN_SYNC},       {"restart", BROKEN_RESTART},
+        {"starting", BROKEN_STARTING}, {"two", BROKEN_TWO},         {"settle", BROKEN_SETTLE},
+        {"timeline", BROKEN_TIMELINE}, {"verdict", BROKEN_VERDICT}, {"tolerance", BROKEN_TOLERANCE},
 };
 
 struct options {

@@ -307,7 +307,14 @@ static void on_copied(void *world, const struct sim_event *e)
 	h->servers[e->b].is_broken = false;
 	h->servers[e->b].is_clean = false;
 	h->servers[e->b].is_copied = true;
+	h->guards[e->b].promoted_epoch = 0;
 	done(w, e->a, e->b);
+}
+
+static void on_stalled(void *world, const struct sim_event *e)
+{
+	if (is_current(world, e))
+		guard_verb_done(world, e->a, e->b, ERR_UNREACHABLE, "no progress");
 }
 
 static void on_stop_poll(void *world, const struct sim_event *e)
@@ -364,10 +371,35 @@ static void stop(struct world *w, int node, int group, const struct dbd_msg *m)
 	after(w, node, group, is_frozen ? 3 * SECOND : 5 * MS, is_frozen ? 3 * SECOND : 100 * MS, on_stop_now);
 }
 
+static void on_hook_refused(void *world, const struct sim_event *e)
+{
+	struct world *w = world;
+	struct guard *gu = &w->hosts[e->a].guards[e->b];
+
+	if (!is_current(w, e))
+		return;
+	gu->may_write = gu->was_writable;
+	fail(w, e->a, e->b, "before_promote: exit 1");
+}
+
+/* As check_promotion() in drivers/dbd/worker.c. */
+static bool is_refused_by_hook(const struct world *w, int node, int group, const struct dbd_msg *m)
+{
+	uint64_t promoted = w->hosts[node].guards[group].promoted_epoch;
+
+	return (w->refusing & node_bit(node)) != 0 && promoted != m->epoch && (m->mode != DBD_PROMOTE_RETURN || promoted == 0);
+}
+
 static void promote(struct world *w, int node, int group, const struct dbd_msg *m)
 {
 	struct server *s = &w->hosts[node].servers[group];
 
+	if (is_refused_by_hook(w, node, group, m)) {
+		after(w, node, group, 10 * MS, 10 * SECOND, on_hook_refused);
+		return;
+	}
+	if ((w->hanging & node_bit(node)) != 0 && group == 0)
+		return;
 	s->is_continued = m->mode == DBD_PROMOTE_CONTINUE && s->run == 0 && s->is_clean && s->was_primary;
 	if (w->hosts[node].servers[group].run == 0)
 		start(w, node, group, NODE_NONE);
@@ -418,6 +450,8 @@ bool verb_begin(struct world *w, int node, int group, const struct dbd_msg *m)
 	case DBD_REBUILD:
 		if (s->run != 0)
 			fail(w, node, group, "the server runs: stop it first");
+		else if ((w->stalling & node_bit(node)) != 0 && group == 0)
+			after_exactly(w, node, group, 100 * SECOND, on_stalled);
 		else
 			after(w, node, group, 100 * MS, m->type == DBD_REWIND ? 2 * SECOND : 8 * SECOND, on_copied);
 		break;

@@ -3,6 +3,10 @@
 #include "tests/sim/client_net.h"
 #include "tests/sim/stalls.h"
 
+#include "tests/sim/liveness.h"
+#include "tests/sim/trials.h"
+#include "tests/sim/truth.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -27,6 +31,8 @@ static void forget(struct world *w)
 	w->timeline_count = w->program_count = 0;
 	w->is_calm = w->is_slow_disk = false;
 	w->last_run = 0;
+	w->staying_down = w->refusing = w->hanging = w->stalling = 0;
+	memset(w->served_us, 0, sizeof w->served_us);
 	w->cloned = NODE_NONE;
 	memset(w->reaches_clone, 0, sizeof w->reaches_clone);
 	for (int g = 0; g < SIM_GROUPS; g++)
@@ -38,6 +44,8 @@ static void choose(struct world *w)
 	static const char *const profiles[] = {"fast", "default", "default", "relaxed"};
 	int shape = (int)rng_range(&w->rng, 0, 9);
 
+	if (w->scenario == SCENARIO_TRIALS && shape > 7)
+		shape = 0;
 	w->node_count = shape < 2 ? 5 : 3;
 	w->group_count = rng_one_in(&w->rng, 5) ? 2 : 1;
 	w->profile = profile_find(profiles[rng_range(&w->rng, 0, 3)]);
@@ -78,6 +86,8 @@ static enum scenario choose_scenario(uint64_t seed)
 
 	if (seed >= SIM_SCENARIO_SEED && seed % 49 == 5)
 		return SCENARIO_STALLS;
+	if (seed >= SIM_SCENARIO_SEED && seed % 7 == 5 && seed % 4 != 0)
+		return SCENARIO_TRIALS;
 	return seed >= SIM_SCENARIO_SEED && seed % 7 == 3 ? scenarios[seed % 5] : SCENARIO_NONE;
 }
 
@@ -90,6 +100,8 @@ static void start_trouble(struct world *w)
 		upkeep_start(w);
 		programs_start(w);
 	}
+	trials_start(w);
+	truth_start(w);
 	restore_start(w);
 	clone_start(w);
 	stalls_start(w);
@@ -112,6 +124,7 @@ void world_run(struct world *w, uint64_t seed, int64_t length_us)
 	trace_line(&w->trace, "world", "seed %llu: %d nodes%s, %d groups, profile %s, %s", (unsigned long long)seed,
 	           w->node_count, w->hosts[2].is_arbiter ? " (one an arbiter)" : "", w->group_count, w->profile->name,
 	           w->has_vipd ? "with port fence" : "no vipd");
+	liveness_start(w);
 	raft_start(w);
 	client_net_start(w);
 	for (int i = 0; i < w->node_count; i++)

@@ -20,21 +20,23 @@
 
 /* Safety measures that a self-test takes away, to see that an invariant notices. Bits of world.broken. */
 enum broken {
-	BROKEN_GUARD = 1,      /* the guard does not stop a primary at its deadline (only matters without port fence) */
-	BROKEN_PORT = 2,       /* vipd's port and addresses never close by themselves */
-	BROKEN_GENERATION = 4, /* the store lets every controller decide */
-	BROKEN_UNSAFE = 8,     /* replicas say that they have detached before they have */
-	BROKEN_SYNC = 16,      /* servers acknowledge without waiting for a standby */
-	BROKEN_RESTART = 32,   /* a crashed primary comes back as a primary by itself */
-	BROKEN_TWO = 128,      /* two voters change at once */
-	BROKEN_SETTLE = 256,   /* the next change of the voters does not wait for the last one to settle */
-	BROKEN_TIMELINE = 512, /* a promotion takes the next number that its own server has not used */
-	BROKEN_STARTING = 64   /* a restarted voter's clock is told wrong: it grants at once */
+	BROKEN_GUARD = 1,        /* the guard does not stop a primary at its deadline (only matters without port fence) */
+	BROKEN_PORT = 2,         /* vipd's port and addresses never close by themselves */
+	BROKEN_GENERATION = 4,   /* the store lets every controller decide */
+	BROKEN_UNSAFE = 8,       /* replicas say that they have detached before they have */
+	BROKEN_SYNC = 16,        /* servers acknowledge without waiting for a standby */
+	BROKEN_RESTART = 32,     /* a crashed primary comes back as a primary by itself */
+	BROKEN_TWO = 128,        /* two voters change at once */
+	BROKEN_SETTLE = 256,     /* the next change of the voters does not wait for the last one to settle */
+	BROKEN_TIMELINE = 512,   /* a promotion takes the next number that its own server has not used */
+	BROKEN_VERDICT = 1024,   /* a group counts as served while no operation is in progress */
+	BROKEN_TOLERANCE = 2048, /* a group tolerates as many failures as the store */
+	BROKEN_STARTING = 64     /* a restarted voter's clock is told wrong: it grants at once */
 };
 
-/* From this seed on every seventh run has one of these scenarios. The last two run without the other faults. */
+/* From this seed on two runs in seven have one of these scenarios. All but the first run without the other faults. */
 #define SIM_SCENARIO_SEED 20000
-enum scenario { SCENARIO_NONE, SCENARIO_RESTORES, SCENARIO_SINGLE_FAULTS, SCENARIO_CLONES, SCENARIO_STALLS };
+enum scenario { SCENARIO_NONE, SCENARIO_RESTORES, SCENARIO_SINGLE_FAULTS, SCENARIO_CLONES, SCENARIO_STALLS, SCENARIO_TRIALS };
 
 enum msg_type { MSG_HEARTBEAT, MSG_REPLY, MSG_RELEASE, MSG_ORDER, MSG_DBD, MSG_VIP, MSG_COMMIT };
 
@@ -197,6 +199,7 @@ struct timeline {
 	int parent, group;
 	uint64_t fork;
 	int number;     /* as PostgreSQL numbers them: parent's plus one */
+	node_set server; /* the node that began it */
 	uint64_t acked; /* newest position on it that a client was told is committed */
 };
 
@@ -254,6 +257,10 @@ struct world {
 	struct timeline timelines[SIM_TIMELINES];
 	int timeline_count;
 	int newest_tl[SIM_GROUPS]; /* of the primary that clients reached last, -1: none */
+	int64_t served_us[SIM_GROUPS]; /* when a client committed last */
+	node_set staying_down;         /* hosts that do not boot again by themselves */
+	node_set refusing, hanging;    /* whose before_promote hook does; whose promotions never end */
+	node_set stalling;             /* whose rewinds and copies make no progress, if they begin now */
 	struct msg *free_msgs;
 	int msg_count;    /* in use */
 	struct msg *msgs; /* owned, SIM_MSGS */
@@ -394,6 +401,9 @@ void check_prepared(struct world *w, int node, int group);
 /* operator.c: commands, and what is done when things take too long */
 void operator_start(struct world *w);
 void operator_force(struct world *w, int group); /* a failover with loss accepted */
+void operator_switch_over(struct world *w, int group, int target);
+void operator_pause(struct world *w, int group);            /* and resumes it later */
+bool operator_reinit(struct world *w, int group, int node); /* false: it was refused */
 /* How long a piece of work takes: between min and max, now and then from `slow` on in a drawn-out run. */
 int64_t work_length(struct world *w, int64_t min, int64_t max, int64_t slow);
 
