@@ -28,7 +28,8 @@ void handover_begin(const struct ctl *c, const struct group *g, bool is_clean, s
 {
 	const struct instance_report *r = &g->inst[next->primary].r;
 	const struct handover *last = &g->rec.handover;
-	bool is_kept = is_unpromoted(c, g) || (last->is_clean && origin_of(g) != g->rec.primary);
+	bool stays_clean = last->is_clean && (origin_of(g) != g->rec.primary || is_unpromoted(c, g));
+	bool is_kept = stays_clean || (last->origin != 0 && g->inst[g->rec.primary].r.promoted_epoch < g->rec.epoch);
 
 	if (next->primary == g->rec.primary) {
 		next->handover = (struct handover){0};
@@ -36,7 +37,7 @@ void handover_begin(const struct ctl *c, const struct group *g, bool is_clean, s
 	}
 	next->handover.start = (struct log_position){r->timeline, r->position};
 	next->handover.origin = is_kept ? last->origin : node_bit(g->rec.primary);
-	next->handover.is_clean = is_kept ? last->is_clean : is_clean;
+	next->handover.is_clean = is_clean || stays_clean;
 }
 
 void handover_note_setback(struct group *g, const char *text)

@@ -27,6 +27,16 @@ bool client_net_reaches(const struct world *w, int node)
 	return net.hosts[node].cable == CABLE_PLUGGED;
 }
 
+bool client_net_is_evidently_cut(const struct world *w, int node)
+{
+	int witnesses = 0;
+
+	for (int i = 0; i < w->node_count; i++)
+		witnesses += w->hosts[i].control.is_up && !w->hosts[i].is_arbiter && client_net_reaches(w, i) &&
+		             !net_is_cut(w, i, w->store.leader) && w->hosts[i].control.frozen_until <= w->q.now_us;
+	return net.hosts[node].cable == CABLE_PULLED || (net.hosts[node].cable == CABLE_CUT && witnesses >= 2);
+}
+
 bool client_net_is_observable(const struct world *w)
 {
 	return net.changed_us == 0 || w->q.now_us - net.changed_us > 4 * SECOND;

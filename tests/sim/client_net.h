@@ -10,6 +10,9 @@ void client_net_start(struct world *w);
 /* Clients' packets get to the host. */
 bool client_net_reaches(const struct world *w, int node);
 
+/* Clients do not get to the host, and either it has lost the carrier or two other hosts can tell. */
+bool client_net_is_evidently_cut(const struct world *w, int node);
+
 /* The nodes' probes have had time to notice the last change. */
 bool client_net_is_observable(const struct world *w);
 

@@ -38,19 +38,19 @@ struct verdict truth_verdict(const struct world *w, int group)
 	return v;
 }
 
-/* A cut client cable that no other node can confirm leaves the verdict at `degraded`. */
+/* A client cable that is cut silently may leave the verdict at `degraded`, and without witnesses at `ok`. */
 static bool is_wrong(const struct world *w, int group, enum health_level claim)
 {
 	int node = group == HEALTH_NO_INDEX ? w->store.leader : w->store.rec[group].primary;
 	bool is_served;
 
-	if (node == NODE_NONE)
+	if (w->store.leader == NODE_NONE)
 		return false;
 	if (group == HEALTH_NO_INDEX)
 		is_served = client_net_holds_leader_vip(w, node);
 	else
 		is_served = w->q.now_us - w->served_us[group] < WATCH;
-	if (claim == HEALTH_OK && !client_net_reaches(w, node))
+	if (claim == HEALTH_OK && client_net_is_observable(w) && client_net_is_evidently_cut(w, node))
 		is_served = false;
 	return !is_served && truth_verdict(w, group).level <= claim;
 }
