@@ -151,11 +151,19 @@ void leadership_lost(struct control *c, const char *why)
 	control_arm(c);
 }
 
+/* A transfer to a store that is down or behind would end this generation in vain. The first release reports no state. */
+static bool can_lead(const struct control *c, int node)
+{
+	const struct hb_extra *x = &c->last[node].extra;
+
+	return x->raft_id[0] != '\0' && (x->store.name[0] == '\0' || x->store.is_voting);
+}
+
 void leadership_transfer(struct control *c, int node, const char *why)
 {
 	uint64_t generation = c->generation;
 
-	if (c->last[node].extra.raft_id[0] == '\0')
+	if (!can_lead(c, node))
 		return;
 	log_info("controller", "transferring leadership to %s: %s", c->config->nodes[node].name, why);
 	stop_deciding(c, "leadership is being transferred");
@@ -194,7 +202,7 @@ static int find_successor(const struct control *c, int64_t now)
 	for (i = 0; i < c->config->nodes_count; i++) {
 		const struct last_heartbeat *l = &c->last[i];
 
-		if ((int)i == c->self || strcmp(c->config->nodes[i].role, "arbiter") == 0 || l->extra.raft_id[0] == '\0' ||
+		if ((int)i == c->self || strcmp(c->config->nodes[i].role, "arbiter") == 0 || !can_lead(c, (int)i) ||
 		    l->heartbeat.is_leaving || now - l->at_ms > c->member.profile->silence_ms)
 			continue;
 		if (best == NODE_NONE || l->at_ms > c->last[best].at_ms)
