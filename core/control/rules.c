@@ -38,7 +38,7 @@ const struct rule rules[] = {
     {318, STATE_STEADY, F_FAILOVER_ASKED | F_STARTABLE, F_FRESH, STATE_FENCING, DO_FENCE, 1,
      "forced failover requested by the operator; {primary} is unreachable -> start the stopped instances"},
     {319, STATE_STEADY, F_RESUMING, F_LEASED | F_SWITCHOVER_ASKED | F_FAILOVER_ASKED, STATE_STEADY, DO_STAY, 1,
-     "the hosts were paused together: waiting for {primary} to resume"},
+     "a host has just resumed from a pause: waiting for {primary} before failing over"},
     {320, STATE_STEADY, F_CANDIDATE, F_FRESH | F_STREAMED, STATE_FENCING, DO_FENCE, 2,
      "{primary} is unreachable and no replica is streaming from it -> fail over"},
     {321, STATE_STEADY, F_FAILOVER_ASKED | F_CANDIDATE, F_FRESH, STATE_FENCING, DO_FENCE, 1,

@@ -11,6 +11,7 @@ import pytest
 from faults import CONNECTIONS, broken_promises
 from lab import Lab, wait_for
 from stall import pgbench, stallable, undisturbed
+from verdictwatch import VerdictWatch
 
 pytestmark = [pytest.mark.lab, pytest.mark.long]
 
@@ -42,7 +43,7 @@ def test_repeated_stalls_of_all_disks_under_pgbench_disturb_nothing(disks):
 def test_a_stall_of_the_primarys_disk_alone_is_a_failover(disks):
     lab = disks.lab
     old = lab.group(lab.wait_redundant())["primary"]
-    with lab.probe("alone", targets=("postgresql",), connections=CONNECTIONS) as probe:
+    with lab.probe("alone", targets=("postgresql",), connections=CONNECTIONS) as probe, VerdictWatch(lab) as verdicts:
         probe.wait_writing()
         with disks.stalled([old], 90) as stall:
             start = time.monotonic()
@@ -53,8 +54,7 @@ def test_a_stall_of_the_primarys_disk_alone_is_a_failover(disks):
             print(f"writing again after {time.monotonic() - start:.1f} s")
         lab.away.discard(old)
         lab.wait_redundant()
-        probe.stop()
-        assert broken_promises(lab, probe) == []
+        assert broken_promises(lab, probe, verdicts) == []
 
 
 @pytest.mark.parametrize("primary_first", [False, True])
@@ -62,7 +62,7 @@ def test_after_a_pause_of_all_hosts_the_same_primary_continues(disks, primary_fi
     lab = disks.lab
     before = lab.group(lab.wait_redundant())
     hosts = sorted(lab.hosts, key=lambda host: (host == before["primary"]) != primary_first)
-    with lab.probe(f"paused{int(primary_first)}", targets=("postgresql",), connections=CONNECTIONS) as probe:
+    with lab.probe(f"paused{int(primary_first)}", targets=("postgresql",), connections=CONNECTIONS) as probe, VerdictWatch(lab) as verdicts:
         probe.wait_writing()
         pids = {host: lab.all_pids(host) for host in hosts}
         lab.signal([pid for host in hosts for pid in pids[host]], signal.SIGSTOP)
@@ -72,9 +72,8 @@ def test_after_a_pause_of_all_hosts_the_same_primary_continues(disks, primary_fi
             time.sleep(0.8)
         probe.wait_writing()
         after = lab.group(lab.wait_redundant())
-        probe.stop()
         assert (after["primary"], after["epoch"]) == (before["primary"], before["epoch"])
-        assert broken_promises(lab, probe) == []
+        assert broken_promises(lab, probe, verdicts) == []
 
 
 def test_a_frozen_store_is_replaced(disks):
