@@ -92,6 +92,16 @@ def test_a_change_of_role_is_told_and_nobody_waits_for_it(user, node, file):
     assert file.read_text() == "none replica\nreplica primary\n"
 
 
+def test_servers_workers_and_hooks_do_not_inherit_the_priority_of_the_guard(user, node, file):
+    n = standby(node, before_promote=("nice >$MHA_TEST", 15))
+    assert promote(n, 1).rc == OK
+    normal = os.getpriority(os.PRIO_PROCESS, 0)
+    if os.getpriority(os.PRIO_PROCESS, n.proc.pid) == normal:
+        pytest.skip("runs under nice, or without CAP_SYS_NICE")
+    assert [os.getpriority(os.PRIO_PROCESS, pid) for pid in (n.server_pid(), n.worker_pid("verb"))] == [normal, normal]
+    assert int(file.read_text()) == normal
+
+
 def test_commands_of_a_file_that_others_can_write_are_refused(user, node):
     n = standby(node, before_stop=("true", 1))
     n.end()
