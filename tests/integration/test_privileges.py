@@ -66,8 +66,8 @@ def output_of(command):
 @pytest.mark.skipif(output_of("nice -n -10 nice") != "-10", reason="runs under nice, or without CAP_SYS_NICE")
 def test_only_the_threads_that_keep_deadlines_have_priority(lab):
     found = processes(lab)
-    workers = lab.children_of_program("n1", "mha-dbd")
-    for pid in found["parent"] + found["control"] + found["mha-vipd"] + list(set(found["mha-dbd"]) - set(workers)):
+    guard, *workers = found["mha-dbd"]
+    for pid in found["parent"] + found["control"] + found["mha-vipd"] + [guard]:
         assert niceness(pid)[:1] == [-10]
     for pid in found["postgres"] + workers:
         assert set(niceness(pid)) <= {0}

@@ -71,8 +71,8 @@ def processes(lab):
     """What is the same as long as nothing is restarted. Workers of mha-dbd come and go."""
     found = {}
     for host in lab.hosts:
-        workers = lab.children_of_program(host, "mha-dbd")
-        found[host] = {name: sorted(set(lab.pids(host, name)) - set(workers)) for name in ("mhad", "mha-stored", "mha-vipd", "mha-dbd")}
+        found[host] = {name: lab.pids(host, name) for name in ("mhad", "mha-stored", "mha-vipd")}
+        found[host]["mha-dbd"] = lab.pids(host, "mha-dbd")[0]
         found[host]["postmaster"] = lab.postmaster(host)
     return found
 
