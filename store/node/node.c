@@ -421,7 +421,10 @@ const char *node_name(const struct node *n)
 
 struct raft_status node_status(const struct node *n)
 {
-	return node_dqlite_status(n->dqlite);
+	struct raft_status status = node_dqlite_status(n->dqlite);
+
+	/* The process goes on, because its memory may hold the last copy. A node that votes has stored its term. */
+	return status.is_voting && node_damage_is_deleted(&n->disk) ? raft_status_deleted() : status;
 }
 
 const struct node_leader *node_leader(const struct node *n)

@@ -60,3 +60,15 @@ int node_damage_set_aside(const struct node_disk *d, struct err *e)
 	rc = save_sync_parent(aside, e);
 	return rc != ERR_OK ? rc : err_set(e, ERR_IO, "its files are damaged and were moved to %s; %s", aside, cause);
 }
+
+bool node_damage_is_deleted(const struct node_disk *d)
+{
+	char path[sizeof d->data_dir + 32];
+
+	for (int i = 1; i <= 2; i++) {
+		snprintf(path, sizeof path, "%s/metadata%d", d->data_dir, i);
+		if (access(path, F_OK) == 0 || errno != ENOENT)
+			return false;
+	}
+	return true;
+}

@@ -10,4 +10,7 @@
  * dqlite does not clean up after a failed start. */
 int node_damage_set_aside(const struct node_disk *d, struct err *e);
 
+/* True if both of Raft's metadata files are gone. Looks up names only, so a stalled disk does not block it. */
+bool node_damage_is_deleted(const struct node_disk *d);
+
 #endif

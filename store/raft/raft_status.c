@@ -85,3 +85,9 @@ struct raft_status raft_status_of(const struct raft_findings *f)
 	s.is_voting = f->is_voter;
 	return s;
 }
+
+struct raft_status raft_status_deleted(void)
+{
+	return status("damaged", "its store's files were deleted, and its copy is only in memory: back up the store, then "
+	                         "restart mhad on that node");
+}

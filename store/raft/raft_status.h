@@ -36,4 +36,7 @@ struct raft_status raft_status_of(const struct raft_findings *f);
 /* Of a node whose Raft thread has not run for some seconds. */
 struct raft_status raft_status_stalled(void);
 
+/* Of a node whose files were deleted while it runs. */
+struct raft_status raft_status_deleted(void);
+
 #endif

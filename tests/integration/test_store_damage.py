@@ -82,6 +82,18 @@ def test_a_damaged_node_rejoins(cluster):
         assert_rejoins(cluster, cluster.nodes[number % 3], damage)
 
 
+def test_files_deleted_under_a_running_node_are_reported(cluster):
+    node = cluster.nodes[1]
+    wait_for(lambda: node.info()["is_voting"] == "t" and '"member"' in (node.store / "node.json").read_text(), "its vote")
+    (node.store / "raft").rename(node.store / "gone")
+    wait_for(lambda: node.state() == "damaged" and "only in memory" in node.detail(), "the report")
+    node.kill()
+    node.start()
+    cluster.write("after")
+    cluster.wait_same()
+    wait_for(lambda: node.state() == "ok", "its recovery")
+
+
 @pytest.mark.long
 def test_a_node_with_a_damaged_snapshot_rejoins(cluster):
     def has_snapshots():
