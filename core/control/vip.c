@@ -177,7 +177,8 @@ static bool is_cut_off(const struct ctl *c, const char *address, int node)
 	const struct vip_report *r = report_of(c, node, address);
 	struct probes p;
 
-	if (r == NULL || r->reach != VIP_REACH_NO_ARP)
+	/* A fault of the holder explains the failure. A probe that succeeded is then older than that fault. */
+	if (r == NULL || r->reach != VIP_REACH_NO_ARP || fault_of(c, r->probed, address) != VIP_FAULT_NONE)
 		return false;
 	p = collect_probes(c, address, r->probed);
 	for (int other = 0; other < c->node_count; other++)

@@ -91,6 +91,16 @@ static void a_lost_carrier_moves_the_primary_to_a_node_that_has_one(void **state
 	assert_int_equal(bench_record(b)->vip_moves, 1);
 }
 
+/* n2's last report still says that it reached the VIP. */
+static void an_old_probe_does_not_blame_a_replica_for_the_holders_carrier(void **state)
+{
+	struct bench *b = begin(state);
+
+	at(N1)->fault = at(N2)->fault = VIP_FAULT_NO_CARRIER;
+	at(N3)->reach = VIP_REACH_NO_ARP;
+	assert_moves_to(b, N3, 800);
+}
+
 static void a_short_flap_moves_nothing(void **state)
 {
 	struct bench *b = begin(state);
@@ -307,6 +317,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	        CTL_TEST(a_lost_carrier_moves_the_primary_to_a_node_that_has_one),
+	        CTL_TEST(an_old_probe_does_not_blame_a_replica_for_the_holders_carrier),
 	        CTL_TEST(a_short_flap_moves_nothing),
 	        CTL_TEST(a_restarted_switch_moves_nothing),
 	        CTL_TEST(a_paused_group_does_not_move),
