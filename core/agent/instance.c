@@ -163,6 +163,18 @@ static int64_t retry_after(const struct instance *in)
 	return (int64_t)RETRY_MS << (doublings < RETRY_DOUBLINGS ? doublings : RETRY_DOUBLINGS);
 }
 
+static bool needs_rewind(const struct instance *in);
+
+/* The primary refused a statement of the rewind, for example for lack of a privilege. A replica that was never a primary may
+ * not have diverged at all, so it tries to follow again before it is copied. */
+static enum rejoin after_failed_rewind(struct instance *in, int rc)
+{
+	if (rc != ERR_SQL || needs_rewind(in) || in->rewinds >= MAX_REWINDS)
+		return REJOIN_REBUILD;
+	in->rewinds++;
+	return REJOIN_FOLLOW;
+}
+
 static void verb_failed(struct agent *a, struct instance *in, const struct dbd_msg *m)
 {
 	if (in->verb == DBD_REBUILD) {
@@ -174,7 +186,7 @@ static void verb_failed(struct agent *a, struct instance *in, const struct dbd_m
 	str_copy(in->error, sizeof in->error, m->text);
 	/* A rewind that cannot reach the primary says nothing of the data; where no clone can be made, what is there may do. */
 	if (in->verb == DBD_REWIND && m->rc != ERR_UNREACHABLE)
-		in->rejoin = REJOIN_REBUILD;
+		in->rejoin = after_failed_rewind(in, m->rc);
 	else if (in->verb == DBD_REBUILD)
 		in->rejoin = REJOIN_FOLLOW;
 	else if (in->verb == DBD_FOLLOW && in->is_ordered && in->order.is_rejoin)
@@ -414,6 +426,15 @@ static void rejoin(struct agent *a, struct instance *in, enum rejoin way, struct
 	send_verb(a, in, way == REJOIN_REWIND ? DBD_REWIND : DBD_REBUILD, u);
 }
 
+/* The upstream answers but denies access. That says nothing about the data, and a rewind or a copy could not log in either. The
+ * drivers begin their text with these words (DRIVER_LOGIN_REFUSED). */
+static bool is_login_refused(const struct dbd_report *r)
+{
+	static const char words[] = "login refused";
+
+	return r->replication == DBD_REPLICATION_RECEIVER_FAILED && strncmp(r->replication_text, words, sizeof words - 1) == 0;
+}
+
 /* It follows the right node and yet receives nothing for long: histories have parted. */
 static bool is_cut_off(struct agent *a, struct instance *in)
 {
@@ -427,7 +448,7 @@ static bool is_cut_off(struct agent *a, struct instance *in)
 	if (is_steady)
 		forget_repairs(in);
 	if (!may_rejoin(a, in) || in->report.process != DBD_PROC_RUNNING || is_steady ||
-	    in->report.disk_age_ms > DISK_STALL_MS) {
+	    in->report.disk_age_ms > DISK_STALL_MS || is_login_refused(&in->report)) {
 		in->not_receiving_since_ms = 0;
 		return false;
 	}

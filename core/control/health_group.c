@@ -115,10 +115,11 @@ static void judge_instance(const struct subject *s, int node)
 {
 	const struct instance_report *r = &s->g->inst[node].r;
 	const char *name = view_node_name(s->c, node);
-	const char *failure = r->failure[0] != '\0' ? r->failure : r->error;
 
-	if (failure[0] != '\0')
-		health_add(s->h, HEALTH_OPERATION_FAILED, s->index, node, "an operation failed on %s: %s", name, failure);
+	if (r->failure[0] != '\0')
+		health_add(s->h, HEALTH_OPERATION_FAILED, s->index, node, "on %s, %s", name, r->failure);
+	else if (r->error[0] != '\0')
+		health_add(s->h, HEALTH_OPERATION_FAILED, s->index, node, "an operation failed on %s: %s", name, r->error);
 	if (r->fault == FAULT_NOT_DURABLE)
 		health_add(s->h, HEALTH_NOT_DURABLE, s->index, node, "commits on %s are not durable: %s", name, r->fault_text);
 	else if (r->fault != FAULT_NONE)

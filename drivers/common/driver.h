@@ -18,6 +18,10 @@
 #define DRIVER_COPY_MS   INT32_MAX /* the timeout of a copy's tools: the guard ends them when they make no progress */
 #define DRIVER_STALL_MS  60000     /* the usual limit_ms of rewind and rebuild */
 
+/* The format of replication_text when the upstream refuses the login: its name and its reason. The agent recognizes the first
+ * two words, and leaves such a replica running. */
+#define DRIVER_LOGIN_REFUSED "login refused by %s: %s"
+
 struct doctor;
 struct driver;
 
@@ -74,7 +78,8 @@ struct driver {
 	/* Does the server answer somebody new? At most 5 s, in the same process as upkeep and before it. NULL: always. */
 	int (*knock)(struct driver_ctx *ctx, struct err *e);
 
-	/* Fill in ret's sessions and commits, at most 4 s, in the same process as upkeep. NULL: the engine does not count. */
+	/* Fill in ret's sessions and commits, at most 4 s, in the same process as upkeep; and ret's failure if
+	 * this is a primary on which no client can write. NULL: the engine does not count. */
 	int (*activity)(struct driver_ctx *ctx, struct dbd_report *ret, struct err *e);
 
 	/* For `mha-dbd --doctor` (doctor_note.h), in a process of its own: try the statements and commands that change nothing, a

@@ -226,6 +226,40 @@ static bool is_own_entry(const struct driver_ctx *ctx, const char *name)
 	       name[len + 9] == 'T';
 }
 
+static uint64_t bytes_on_data_disk(const struct driver_ctx *ctx, const char *root)
+{
+	char path[DRIVER_PATH_SIZE + NAME_MAX + 2];
+	const struct tree entry = {path, NULL};
+	const struct dirent *d;
+	struct stat here, data;
+	uint64_t total = 0, bytes;
+	DIR *dir;
+
+	if (stat(root, &here) != 0 || stat(ctx->inst->data_dir, &data) != 0 || here.st_dev != data.st_dev ||
+	    (dir = opendir(root)) == NULL)
+		return 0;
+	while ((d = readdir(dir)) != NULL) {
+		snprintf(path, sizeof path, "%s/%s", root, d->d_name);
+		if (is_own_entry(ctx, d->d_name) && tree_measure(&entry, NULL, &bytes, NULL) == ERR_OK)
+			total += bytes;
+	}
+	closedir(dir);
+	return total;
+}
+
+void set_aside_describe_usage(const struct driver_ctx *ctx, char *buf, size_t size)
+{
+	char root[DRIVER_PATH_SIZE];
+	uint64_t bytes = bytes_on_data_disk(ctx, set_aside_preferred_dir(ctx->inst, root));
+
+	if (bytes == 0)
+		bytes = bytes_on_data_disk(ctx, driver_path(ctx, "set-aside", root));
+	buf[0] = '\0';
+	if (bytes > 0)
+		snprintf(buf, size, "the data disk is full, and set-aside data takes %" PRIu64 " MB of it in %s",
+		         megabytes(bytes), root);
+}
+
 static int expire_in(const struct driver_ctx *ctx, const char *root, struct err *e)
 {
 	char entry[DRIVER_PATH_SIZE + NAME_MAX + 2], trash[PATH_MAX];

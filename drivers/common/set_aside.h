@@ -43,6 +43,9 @@ int set_aside_data_dir(const struct driver_ctx *ctx, const struct dbd_msg *order
 /* Check before a long copy that set_aside_data_dir will have the space it needs. Fails like set_aside_begin. */
 int set_aside_check_space(const struct driver_ctx *ctx, const char *const *follow, struct err *e) MUST_USE;
 
+/* For a full data disk: a message with the size and place of this instance's entries on it, or "" if there are none. */
+void set_aside_describe_usage(const struct driver_ctx *ctx, char *buf, size_t size);
+
 /* Apply set_aside_days: announce an entry's removal with an event, remove it a day later at the earliest. Takes about a second
  * at most; call it regularly. */
 int set_aside_expire(const struct driver_ctx *ctx, struct err *e) MUST_USE;

@@ -24,7 +24,7 @@ enum work_type {
 	                then the driver's upkeep, answered by WORK_KEPT */
 	WORK_DISK_OK,
 	WORK_DOOR_OK,
-	WORK_KEPT,
+	WORK_KEPT,   /* the report's failure: why no client can write; its fault_text: set-aside data on a full disk */
 	WORK_CONFIG, /* guard, never during a verb: put the group's document into force; answered by WORK_CONFIGURED, with text
 	                and the report's config_* */
 	WORK_CONFIGURED,

@@ -13,6 +13,7 @@ static const struct {
 } policies[FAILURE_SOURCE_COUNT] = {
         [FAILURE_WORKER] = {0, 5000},  [FAILURE_REPAIR] = {3000, 0}, [FAILURE_PEERS] = {10000, 0},
         [FAILURE_UPKEEP] = {10000, 0}, [FAILURE_HOOK] = {0, 30000},  [FAILURE_REPLICATION] = {4000, 0},
+        [FAILURE_WRITES] = {3000, 0},
 };
 
 void failures_set(struct failures *f, enum failure_source source, const char *text, int64_t now_ms)

@@ -10,8 +10,10 @@
 
 /* In the order in which the status names them. */
 enum failure_source {
+	FAILURE_DISK, /* it is full and holds set-aside data */
 	FAILURE_VERB,
 	FAILURE_SERVER, /* it exited unexpectedly */
+	FAILURE_WRITES, /* no client can write on this primary */
 	FAILURE_WORKER,
 	FAILURE_REPAIR,
 	FAILURE_PEERS,

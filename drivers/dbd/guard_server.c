@@ -283,7 +283,19 @@ static void forget_health(struct guard *g)
 	g->report.replication_text[0] = '\0';
 	g->applier = (struct applier){0};
 	failures_set(&g->failures, FAILURE_REPAIR, "", clock_now_ms());
+	failures_set(&g->failures, FAILURE_WRITES, "", clock_now_ms());
 	failures_set(&g->failures, FAILURE_UPKEEP, "", clock_now_ms());
+}
+
+static void describe_exit(const struct guard *g, char *buf, size_t size)
+{
+	const char *ended = g->server.ended;
+
+	if (g->verb.type == 0 && strcmp(ended, "exit 0") == 0)
+		str_copy(buf, size, "the server was shut down by someone else");
+	else
+		snprintf(buf, size, "the server exited unexpectedly (%s): see its server.log",
+		         ended[0] != '\0' ? ended : "status unknown");
 }
 
 /* The main process has ended. Whatever sessions it leaves behind could still commit: they end now, and nothing starts before
@@ -315,9 +327,7 @@ void server_on_pidfd(struct guard *g)
 	if (was_ordered) {
 		log_info(g->obj, "the server has stopped");
 	} else {
-		snprintf(g->report.last_error, sizeof g->report.last_error,
-		         "the server exited unexpectedly (%s): see its server.log",
-		         s->ended[0] != '\0' ? s->ended : "status unknown");
+		describe_exit(g, g->report.last_error, sizeof g->report.last_error);
 		log_warn(g->obj, "%s", g->report.last_error);
 		if (g->verb.type == 0) /* an operation may stop the server itself, and else it fails with the cause */
 			failures_set(&g->failures, FAILURE_SERVER, g->report.last_error, clock_now_ms());

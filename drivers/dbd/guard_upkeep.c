@@ -75,6 +75,9 @@ void upkeep_on_kept(struct guard *g, const struct work_msg *m)
 	/* A server that is starting, and a broken replication, are reported as such. */
 	control_failure(g, FAILURE_UPKEEP, "maintenance",
 	                g->report.is_accepting && g->report.replication == DBD_REPLICATION_OK ? m->order.text : "");
+	failures_set(&g->failures, FAILURE_WRITES, m->server_pid == g->server.pid ? m->order.report.failure : "",
+	             clock_now_ms());
+	failures_set(&g->failures, FAILURE_DISK, m->order.report.fault_text, clock_now_ms());
 	g->activity.pid = m->order.report.has_activity ? m->server_pid : 0;
 	g->activity.sessions = m->order.report.sessions;
 	g->activity.commits = m->order.report.commits;

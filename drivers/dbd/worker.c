@@ -222,6 +222,8 @@ static int keep(struct worker *w, struct work_msg *ret, struct err *e)
 		ret->rc = swap_remove_some(w->ctx.inst->data_dir, &why);
 	if (ret->rc == ERR_OK)
 		ret->rc = set_aside_expire(&w->ctx, &why);
+	if (ret->order.report.disk == DBD_DISK_FULL)
+		set_aside_describe_usage(&w->ctx, ret->order.report.fault_text, sizeof ret->order.report.fault_text);
 	ret->order.report.has_activity =
 	        w->driver->activity != NULL && w->driver->activity(&w->ctx, &ret->order.report, NULL) == ERR_OK;
 	str_copy(ret->order.text, sizeof ret->order.text, ret->rc != ERR_OK ? why.text : "");

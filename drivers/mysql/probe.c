@@ -68,10 +68,17 @@ static void take_applier(struct driver_ctx *ctx, MYSQL_RES *r, MYSQL_ROW row, in
 	buf_done(&cause);
 }
 
+/* Access denied (two codes), host not allowed, account locked (MySQL, MariaDB). */
+static bool is_login_error(long code)
+{
+	return code == 1045 || code == 1698 || code == 1130 || code == 3118 || code == 4151;
+}
+
 static void take_replication(struct driver_ctx *ctx, MYSQL_RES *r, int limit_ms, struct dbd_report *ret)
 {
 	char diverged[sizeof ret->replication_text];
 	const char *error = "";
+	long code = 0;
 	MYSQL_ROW row;
 
 	if (r != NULL && mysql_num_rows(r) > 0) {
@@ -79,11 +86,14 @@ static void take_replication(struct driver_ctx *ctx, MYSQL_RES *r, int limit_ms,
 		row = mysql_fetch_row(r);
 		take_applier(ctx, r, row, limit_ms, ret);
 		error = my_field(r, row, "Last_IO_Error");
+		code = strtol(my_field(r, row, "Last_IO_Errno"), NULL, 10);
 	}
 	if (ret->is_receiving || ret->upstream[0] == '\0')
 		return;
 	if (fault_get(ctx, MY_FAULT_DIVERGED, diverged, sizeof diverged))
 		driver_replication(ret, DBD_REPLICATION_ERRANT, "%s", diverged);
+	if (is_login_error(code))
+		driver_replication(ret, DBD_REPLICATION_RECEIVER_FAILED, DRIVER_LOGIN_REFUSED, ret->upstream, error);
 	driver_replication(ret, DBD_REPLICATION_RECEIVER_FAILED, "not streaming from %s: %s", ret->upstream,
 	                   error[0] != '\0' ? error : "no connection");
 }

@@ -26,6 +26,21 @@ int my_knock(struct driver_ctx *ctx, struct err *e)
 	return rc == ERR_SQL || rc == ERR_NOMEM ? ERR_OK : rc; /* an error from the server is an answer */
 }
 
+/* A lock that nobody waits for, or only briefly, does no harm. In MySQL a backup lock blocks only DDL. */
+static void check_writable(struct driver_ctx *ctx, struct dbd_report *ret)
+{
+	long long waiting = 0;
+	char sql[256];
+
+	snprintf(sql, sizeof sql,
+	         "SELECT COUNT(*) FROM information_schema.processlist WHERE NOT @@global.read_only AND time >= 2 AND state IN "
+	         "('Waiting for global read lock', 'Waiting for commit lock'%s)",
+	         my_of(ctx)->f->is_mariadb ? ", 'Waiting for backup lock'" : "");
+	if (my_query_number(ctx, sql, &waiting, NULL) == ERR_OK && waiting > 0)
+		str_copy(ret->failure, sizeof ret->failure,
+		         "writes on the primary are waiting for a global lock (FLUSH TABLES WITH READ LOCK or a backup)");
+}
+
 /* A commit is a GTID: a transaction that wrote, here or upstream. */
 int my_activity(struct driver_ctx *ctx, struct dbd_report *ret, struct err *e)
 {
@@ -41,6 +56,7 @@ int my_activity(struct driver_ctx *ctx, struct dbd_report *ret, struct err *e)
 	if ((rc = my_query_number(ctx, sql, &sessions, e)) == ERR_OK && (rc = my_executed(ctx, &executed, e)) == ERR_OK) {
 		ret->sessions = (uint32_t)sessions;
 		ret->commits = gtid_position(&executed);
+		check_writable(ctx, ret);
 	}
 	gtid_done(&executed);
 	return rc;

@@ -11,6 +11,20 @@ static const char activity_sql[] = "SELECT (SELECT count(*) FROM pg_stat_activit
                                    " AND application_name IS DISTINCT FROM current_setting('application_name')),"
                                    " (SELECT sum(pg_stat_get_db_xact_commit(oid)) FROM pg_database)";
 
+/* Our sessions switch the setting off, so it is reset for one transaction. A value for one role or database does not count. */
+static void check_writable(struct driver_ctx *ctx, struct dbd_report *ret)
+{
+	static const char sql[] =
+	        "SELECT set_config('default_transaction_read_only', NULL, true);"
+	        " SELECT setting = 'on' AND source IN ('configuration file', 'command line') AND NOT pg_is_in_recovery()"
+	        " FROM pg_settings WHERE name = 'default_transaction_read_only'";
+	bool is_read_only = false;
+
+	if (pg_query_true(ctx, sql, &is_read_only, NULL) == ERR_OK && is_read_only)
+		str_copy(ret->failure, sizeof ret->failure,
+		         "the primary refuses writes: default_transaction_read_only is on for the whole server");
+}
+
 int pg_activity(struct driver_ctx *ctx, struct dbd_report *ret, struct err *e)
 {
 	PGresult *r;
@@ -21,5 +35,6 @@ int pg_activity(struct driver_ctx *ctx, struct dbd_report *ret, struct err *e)
 	ret->sessions = (uint32_t)strtoul(PQgetvalue(r, 0, 0), NULL, 10);
 	ret->commits = strtoull(PQgetvalue(r, 0, 1), NULL, 10);
 	PQclear(r);
+	check_writable(ctx, ret);
 	return ERR_OK;
 }

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #define QUERY_LIMIT_MS 2000
+#define LOGIN_LIMIT_MS 1000
 
 void pg_disconnect(struct pg *pg)
 {
@@ -98,7 +99,7 @@ static int finish_open(PGconn *conn, int limit_ms, PGconn **ret, struct err *e)
 /* Nothing of ours may ever wait for a standby or for a lock held by a user's session. */
 static PGconn *begin_session(struct driver_ctx *ctx, const char *database, const char *replication)
 {
-	static const char options[] = "-c lock_timeout=2000 -c default_transaction_read_only=off";
+	static const char options[] = "-c lock_timeout=2000";
 	char port[8];
 	const char *const keys[] = {"host",    "port",    "user",       "dbname",      "application_name",
 	                            "options", "sslmode", "gssencmode", "replication", NULL};
@@ -124,9 +125,9 @@ int pg_connect_database(struct driver_ctx *ctx, const char *database, int limit_
 		rc = drive_connect(conn, limit_ms, e);
 	}
 	PQsetErrorVerbosity(conn, PQERRORS_DEFAULT);
-	/* With SET, so that the probe can still read the server's own value. */
+	/* With SET, so that the probe can still read the server's own values. */
 	if (rc == ERR_OK)
-		rc = pg_run(conn, "SET synchronous_commit = local", limit_ms, NULL, e);
+		rc = pg_run(conn, "SET synchronous_commit = local; SET default_transaction_read_only = off", limit_ms, NULL, e);
 	if (rc == ERR_OK)
 		*ret = conn;
 	else
@@ -260,6 +261,31 @@ int pg_connect_peer(struct driver_ctx *ctx, const struct dbd_msg *order, int lim
 	/* A timeout too: who gets ERR_TIMEOUT may take the work itself for hopeless. */
 	return err_set(e, ERR_UNREACHABLE, "node \"%s\" at %s:%u: %s", order->peer_node, order->peer_host, order->peer_port,
 	               why.text);
+}
+
+/* SQLSTATEs: invalid authorization, invalid password, insufficient privilege. */
+bool pg_is_login_refused(const struct driver_ctx *ctx, const struct pg_role *role, char *reason, size_t size)
+{
+	static const char *const states[] = {" 28000: ", " 28P01: ", " 42501: "};
+	struct buf source = {0};
+	const char *found = NULL;
+	PGconn *conn;
+
+	pg_peer_conninfo(ctx, role->host, role->port, "replication=true application_name=mha-dbd", &source);
+	conn = PQconnectStart(source.data);
+	buf_done(&source);
+	PQsetErrorVerbosity(conn, PQERRORS_VERBOSE);
+	if (drive_connect(conn, LOGIN_LIMIT_MS, NULL) == ERR_UNREACHABLE) {
+		for (size_t i = 0; found == NULL && i < sizeof states / sizeof states[0]; i++)
+			if ((found = strstr(PQerrorMessage(conn), states[i])) != NULL)
+				found += strlen(states[i]);
+		if (found == NULL && PQconnectionNeedsPassword(conn))
+			found = "it asks for a password";
+	}
+	if (found != NULL)
+		copy_message(reason, size, found);
+	PQfinish(conn);
+	return found != NULL;
 }
 
 int pg_open(const char *const *keys, const char *const *values, int limit_ms, PGconn **ret, struct err *e)

@@ -87,18 +87,29 @@ static void add_login_role(struct buf *b, const char *name, const char *attribut
 	buf_printf(b, " LOGIN %s;\n", attribute);
 }
 
+static const char *const functions[] = {"pg_catalog.pg_ls_dir(text, boolean, boolean)",
+                                        "pg_catalog.pg_stat_file(text, boolean)", "pg_catalog.pg_read_binary_file(text)",
+                                        "pg_catalog.pg_read_binary_file(text, bigint, bigint, boolean)"};
+
+void pg_add_role_check(const struct driver_ctx *ctx, unsigned major, struct buf *b)
+{
+	buf_puts(b, "SELECT rolcanlogin AND rolreplication AND ");
+	for (size_t i = 0; i < sizeof functions / sizeof functions[0]; i++)
+		buf_printf(b, "has_function_privilege(oid, '%s', 'execute') AND ", functions[i]);
+	buf_puts(b, major >= 15
+	                    ? "pg_has_role(oid, 'pg_checkpoint', 'member')"
+	                    : "has_function_privilege(oid, 'pg_catalog.pg_start_backup(text, boolean, boolean)', 'execute')");
+	buf_puts(b, " FROM pg_roles WHERE rolname = ");
+	add_quoted(b, '\'', ctx->inst->replication_user);
+}
+
 /* The role for replication and for pg_rewind: no superuser, it may read the files that pg_rewind needs and ask for a
  * checkpoint. */
-static void add_role_statements(struct driver_ctx *ctx, unsigned major, struct buf *b)
+void pg_add_role_statements(struct driver_ctx *ctx, unsigned major, struct buf *b)
 {
-	static const char *const functions[] = {"pg_catalog.pg_ls_dir(text, boolean, boolean)",
-	                                        "pg_catalog.pg_stat_file(text, boolean)",
-	                                        "pg_catalog.pg_read_binary_file(text)",
-	                                        "pg_catalog.pg_read_binary_file(text, bigint, bigint, boolean)"};
 	struct buf name = {0};
 	size_t i;
 
-	add_login_role(b, pg_of(ctx)->user, "SUPERUSER");
 	add_login_role(b, ctx->inst->replication_user, "REPLICATION");
 	add_quoted(&name, '"', ctx->inst->replication_user);
 	for (i = 0; i < sizeof functions / sizeof functions[0]; i++)
@@ -117,7 +128,8 @@ static int add_roles(struct driver_ctx *ctx, unsigned major, struct err *e)
 	struct buf sql = {0};
 	int rc;
 
-	add_role_statements(ctx, major, &sql);
+	add_login_role(&sql, pg_of(ctx)->user, "SUPERUSER");
+	pg_add_role_statements(ctx, major, &sql);
 	rc = pg_run_single(ctx, sql.data, SINGLE_LIMIT_MS, e);
 	buf_done(&sql);
 	return rc == ERR_OK ? rc : err_wrap(e, "create the replication roles");

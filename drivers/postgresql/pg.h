@@ -162,6 +162,8 @@ int pg_is_standby(struct driver_ctx *ctx, bool *ret, struct err *e) MUST_USE;
 /* A connection to a peer as the replication user, to database postgres. *ret is returned: PQfinish. ERR_UNREACHABLE, also for a
  * peer that does not answer in time. */
 int pg_connect_peer(struct driver_ctx *ctx, const struct dbd_msg *order, int limit_ms, PGconn **ret, struct err *e) MUST_USE;
+/* Whether role's upstream answers but denies a replication connection, and its reason. */
+bool pg_is_login_refused(const struct driver_ctx *ctx, const struct pg_role *role, char *reason, size_t size);
 /* A session as PQconnectStartParams wants it described. *ret is returned: PQfinish. */
 int pg_open(const char *const *keys, const char *const *values, int limit_ms, PGconn **ret, struct err *e) MUST_USE;
 
@@ -249,6 +251,10 @@ int pg_run_single(struct driver_ctx *ctx, const char *statements, int limit_ms, 
 /* create.c: before an interrupted creation is cleared away. The directory may hold a real database by now, restored by an
  * operator or from a snapshot. */
 int pg_set_aside_unfinished(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e) MUST_USE;
+
+/* create.c: the statements that create or complete the replication role, and a query whether it is complete. */
+void pg_add_role_statements(struct driver_ctx *ctx, unsigned major, struct buf *b);
+void pg_add_role_check(const struct driver_ctx *ctx, unsigned major, struct buf *b);
 
 /* adopt.c: make sure that the database which is there can be the group's, and end its server if somebody runs one. ERR_REFUSED,
  * ERR_INVAL: that goes on. Leaves a note. */

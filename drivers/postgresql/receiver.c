@@ -2,6 +2,7 @@
 #include "drivers/postgresql/receiver.h"
 
 #include "drivers/common/file.h"
+#include "drivers/postgresql/login.h"
 #include "drivers/postgresql/pg.h"
 
 #include <string.h>
@@ -29,6 +30,7 @@ void pg_receiver_report(const struct driver_ctx *ctx, struct dbd_report *r)
 
 	if (r->is_receiving || r->upstream[0] == '\0')
 		return;
+	pg_login_report(ctx, r);
 	if (file_read_tail(driver_path(ctx, PG_LOG, path), LOG_TAIL, &log, NULL) == ERR_OK && log.data != NULL)
 		error = find_last_error(log.data);
 	if (error == NULL)

@@ -4,6 +4,7 @@
  * dropped, because it holds WAL back until the disk is full. */
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "drivers/postgresql/login.h"
 #include "drivers/postgresql/pg.h"
 
 #include <inttypes.h>
@@ -269,7 +270,8 @@ static int keep_slots(struct driver_ctx *ctx, struct err *e)
 /* An error may last, and must not keep the others from their work. Most urgent first: an archive that blocks fills the disk. */
 int pg_upkeep(struct driver_ctx *ctx, struct err *e)
 {
-	static int (*const tasks[])(struct driver_ctx *, struct err *) = {pg_archive_keep, pg_timelines_tell, keep_slots};
+	static int (*const tasks[])(struct driver_ctx *, struct err *) = {pg_archive_keep, pg_timelines_tell, pg_login_keep,
+	                                                                  keep_slots};
 	int rc = ERR_OK;
 	size_t i;
 
