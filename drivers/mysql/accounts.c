@@ -7,6 +7,7 @@
  *
  * Accounts are local: they are no transactions, which might wait for the very replicas that they let in. */
 #include "core/base/clock.h"
+#include "core/base/log.h"
 #include "drivers/mysql/my.h"
 #include "drivers/mysql/reserve.h"
 
@@ -178,6 +179,47 @@ int my_accounts(struct driver_ctx *ctx, const struct my_role *role, bool is_prim
 	buf_done(&wanted);
 	buf_done(&missing);
 	buf_done(&extra);
+	return rc;
+}
+
+/* The list of peers may be newer than this process. Changes other than a missing account are left to my_accounts. */
+static int add_missing(struct driver_ctx *ctx, bool is_locked, bool *ret_is_due, struct err *e)
+{
+	struct buf wanted = {0}, missing = {0}, extra = {0};
+	char path[DRIVER_PATH_SIZE];
+	struct peer_list peers;
+	struct my_role role;
+	bool is_primary;
+	int rc;
+
+	*ret_is_due = false;
+	if ((rc = my_role_read(ctx, &role, e)) != ERR_OK || role.upstream[0] == '\0' ||
+	    (rc = my_is_primary(ctx, &is_primary, e)) != ERR_OK || is_primary)
+		return rc;
+	if (peer_list_load(driver_path(ctx, PEER_LIST_FILE, path), &peers, NULL) == ERR_OK)
+		ctx->peers = peers;
+	list_wanted(ctx, &role, false, &wanted);
+	rc = compare(ctx, &wanted, &missing, &extra, e);
+	*ret_is_due = rc == ERR_OK && missing.len > 0 && extra.len == 0;
+	if (*ret_is_due && is_locked)
+		rc = change_all(ctx, &missing, &extra, false, e);
+	buf_done(&wanted);
+	buf_done(&missing);
+	buf_done(&extra);
+	return rc;
+}
+
+int my_restore_accounts(struct driver_ctx *ctx, struct err *e)
+{
+	bool is_due;
+	int fd, rc = add_missing(ctx, false, &is_due, e);
+
+	if (rc != ERR_OK || !is_due || (rc = my_lock(ctx, &fd, e)) != ERR_OK)
+		return rc;
+	rc = add_missing(ctx, true, &is_due, e);
+	close(fd);
+	if (rc == ERR_OK && is_due)
+		log_warn(ctx->obj, "created the missing replication accounts on this replica");
 	return rc;
 }
 

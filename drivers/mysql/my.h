@@ -263,6 +263,8 @@ int my_clone_by_plugin(struct driver_ctx *ctx, const struct dbd_msg *order, cons
 /* Tell a clone at its first start which transactions it has. */
 int my_sow_seed(struct driver_ctx *ctx, struct err *e) MUST_USE;
 
+/* A DROP USER on the primary is replicated, and the primary logs in to its replicas: a replica creates its accounts again. */
+int my_restore_accounts(struct driver_ctx *ctx, struct err *e) MUST_USE;
 int my_peers(struct driver_ctx *ctx, struct err *e);
 int my_knock(struct driver_ctx *ctx, struct err *e);
 int my_activity(struct driver_ctx *ctx, struct dbd_report *ret, struct err *e);

@@ -113,5 +113,7 @@ int my_upkeep(struct driver_ctx *ctx, struct err *e)
 		rc = keep_once(ctx, &pause_ms, &checks, e);
 		usleep((unsigned)pause_ms * 1000);
 	} while (rc == ERR_OK && clock_now_ms() < until_ms);
+	if (rc == ERR_OK && my_has_started(ctx) && my_restore_accounts(ctx, &checks) != ERR_OK)
+		err_wrap(&checks, "cannot restore the replication accounts");
 	return rc == ERR_OK && checks.code != ERR_OK ? err_set(e, checks.code, "%s", checks.text) : rc;
 }

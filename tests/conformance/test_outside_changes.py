@@ -76,6 +76,22 @@ def test_a_login_that_mysql_refuses_is_named(user, node):
     n.wait(lambda r: is_refused(r, b"replicator"))
 
 
+@pytest.mark.long
+@engines("mariadb", "mysql")
+def test_a_replica_restores_accounts_whose_drop_was_replicated(user, node):
+    p = primary(node)
+    n = replica_of(p, node, 2)
+    accounts = "SELECT user, host FROM mysql.user WHERE user = 'replicator'"
+    with admin(p) as conn, conn.cursor() as c:
+        c.execute(accounts)
+        before = c.fetchall()
+        c.execute("DROP USER " + ", ".join("'%s'@'%s'" % account for account in before))
+    n.wait(lambda r: "created the missing replication accounts" in n.log(), 30)
+    with admin(n) as conn, conn.cursor() as c:
+        c.execute(accounts)
+        assert sorted(c.fetchall()) == sorted(before)
+
+
 @engines("postgresql", "opengauss")
 def test_a_read_only_primary_is_reported_and_left_so(user, node):
     p = primary(node)
