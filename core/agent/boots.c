@@ -20,9 +20,10 @@ static bool is_known(const struct boot *boot, int64_t now_ms)
 	return boot->id != 0 && now_ms - boot->last_ms <= FORGET_MS;
 }
 
-static bool is_alive(const struct boots *b, const struct boot *boot, int64_t now_ms)
+/* Another node may have heard it at the very end of its term, and that news needs time to arrive. */
+static bool may_be_alive(const struct boots *b, const struct boot *boot, int64_t now_ms)
 {
-	return boot->id != 0 && now_ms - boot->last_ms <= alive_term_ms(b);
+	return boot->id != 0 && now_ms - boot->last_ms <= alive_term_ms(b) + probation_ms(b);
 }
 
 static struct boot *find_slot(struct boot *slots, uint64_t id)
@@ -38,14 +39,33 @@ static struct boot *find_slot(struct boot *slots, uint64_t id)
 	return oldest;
 }
 
+/* Nodes measure a boot's silence slightly differently. A boot keeps its precedence after a short silence and loses it after a
+ * long one. In between it ties with its rival, so one node cannot prefer it while another prefers the rival. */
+static void resume(struct boots *b, int node, struct boot *boot, int64_t heard_ms, int64_t now_ms)
+{
+	int64_t rival_ms = now_ms;
+
+	if (heard_ms - boot->last_ms <= alive_term_ms(b))
+		return;
+	for (const struct boot *other = b->of[node]; other < b->of[node] + BOOTS_PER_NODE; other++)
+		if (other != boot && may_be_alive(b, boot, heard_ms) && may_be_alive(b, other, now_ms) &&
+		    other->alive_ms < rival_ms)
+			rival_ms = other->alive_ms;
+	if (rival_ms > boot->alive_ms)
+		boot->alive_ms = rival_ms;
+}
+
 static struct boot *note(struct boots *b, const struct sighting *s, int64_t now_ms)
 {
 	struct boot *boot = find_slot(b->of[s->node], s->boot);
 
 	if (boot->id != s->boot || !is_known(boot, now_ms))
-		*boot = (struct boot){.id = s->boot, .known_ms = now_ms, .last_ms = LONG_AGO, .direct_ms = LONG_AGO};
-	if (!is_alive(b, boot, now_ms))
-		boot->alive_ms = now_ms;
+		*boot = (struct boot){.id = s->boot,
+		                      .known_ms = now_ms,
+		                      .alive_ms = now_ms,
+		                      .last_ms = LONG_AGO,
+		                      .direct_ms = LONG_AGO};
+	resume(b, s->node, boot, now_ms - s->age_ms, now_ms);
 	if (now_ms - s->age_ms > boot->last_ms)
 		boot->last_ms = now_ms - s->age_ms;
 	return boot;
@@ -74,7 +94,7 @@ enum boot_verdict boots_hear(struct boots *b, int node, uint64_t id, int64_t now
 			continue;
 		/* The one that was there first stays. Nodes learn of a boot at slightly different times, so a close race has no
 		 * winner: two nodes must never accept different boots. */
-		if (is_alive(b, other, now_ms) && other->alive_ms - boot->alive_ms < probation_ms(b)) {
+		if (may_be_alive(b, other, now_ms) && other->alive_ms - boot->alive_ms < probation_ms(b)) {
 			if (have_overlapped(b, boot, other))
 				return BOOT_DUPLICATE;
 			verdict = BOOT_WAITING;

@@ -23,8 +23,9 @@ static void rebooted_host_counts_when_its_old_grants_have_expired(void **state)
 	assert_int_equal(boots_hear(&b, NODE, ORIGINAL, 1000), BOOT_ACCEPTED);
 	assert_int_equal(boots_hear(&b, NODE, OTHER, 1100), BOOT_WAITING);
 	assert_int_equal(boots_hear(&b, NODE, OTHER, 2000), BOOT_WAITING);
-	assert_int_equal(boots_hear(&b, NODE, OTHER, 2001), BOOT_ACCEPTED);
-	assert_false(boots_is_duplicated(&b, NODE, 2001));
+	assert_int_equal(boots_hear(&b, NODE, OTHER, 2600), BOOT_WAITING);
+	assert_int_equal(boots_hear(&b, NODE, OTHER, 2601), BOOT_ACCEPTED);
+	assert_false(boots_is_duplicated(&b, NODE, 2601));
 }
 
 static void clone_is_refused_while_only_another_node_hears_the_original(void **state)
@@ -52,6 +53,32 @@ static void two_that_appear_together_are_both_refused(void **state)
 		assert_int_not_equal(boots_hear(&b, NODE, OTHER, now_ms), BOOT_ACCEPTED);
 		assert_int_not_equal(boots_hear(&b, NODE, ORIGINAL, now_ms), BOOT_ACCEPTED);
 	}
+}
+
+/* The boot that a node accepts when the original is heard again after a silence; 0: neither. */
+static uint64_t winner_after(int64_t silence_ms)
+{
+	struct boots b = {.profile = profile_find("fast")};
+	int64_t end_ms = 4000 + silence_ms;
+
+	for (int64_t now_ms = 1000; now_ms < end_ms; now_ms += 100) {
+		if (now_ms <= 4000)
+			hear_from_peer(&b, ORIGINAL, now_ms);
+		if (now_ms >= 3000)
+			hear_from_peer(&b, OTHER, now_ms);
+	}
+	if (boots_hear(&b, NODE, ORIGINAL, end_ms) == BOOT_ACCEPTED)
+		return ORIGINAL;
+	return boots_hear(&b, NODE, OTHER, end_ms) == BOOT_ACCEPTED ? OTHER : 0;
+}
+
+static void nodes_that_measure_a_silence_differently_never_accept_different_boots(void **state)
+{
+	(void)state;
+	assert_int_equal(winner_after(1000), ORIGINAL);
+	assert_int_equal(winner_after(1001), 0);
+	assert_int_equal(winner_after(1600), 0);
+	assert_int_equal(winner_after(1601), OTHER);
 }
 
 static void only_what_was_heard_directly_is_passed_on(void **state)
@@ -83,6 +110,7 @@ int main(void)
 	        cmocka_unit_test(rebooted_host_counts_when_its_old_grants_have_expired),
 	        cmocka_unit_test(clone_is_refused_while_only_another_node_hears_the_original),
 	        cmocka_unit_test(two_that_appear_together_are_both_refused),
+	        cmocka_unit_test(nodes_that_measure_a_silence_differently_never_accept_different_boots),
 	        cmocka_unit_test(only_what_was_heard_directly_is_passed_on),
 	        cmocka_unit_test(node_of_the_first_release_is_always_accepted),
 	};
