@@ -145,6 +145,20 @@ node_set handover_forced_starts(const struct ctl *c, const struct group *g)
 	return nodes;
 }
 
+/* A former primary stays stopped until it is rewound, which needs the primary. If that is lost first, it may be the only
+ * candidate. */
+static node_set unrewound_sync_members(const struct ctl *c, const struct group *g)
+{
+	node_set nodes = 0;
+
+	if (g->rec.state != STATE_STEADY || view_is_online(c, g->rec.primary))
+		return 0;
+	for (int node = 0; node < c->node_count; node++)
+		if (g->inst[node].r.promoted_epoch != 0 && g->inst[node].r.verb[0] == '\0' && can_start(c, g, node))
+			nodes |= node_bit(node);
+	return nodes & g->rec.sync_set;
+}
+
 node_set handover_starts(const struct ctl *c, const struct group *g)
 {
 	int origin = origin_of(g);
@@ -152,7 +166,7 @@ node_set handover_starts(const struct ctl *c, const struct group *g)
 	                 (g->rec.state == STATE_FENCING || g->trouble_ms != 0) &&
 	                 (handover_may_return(g, origin) || is_unpromoted(c, g));
 
-	return (is_needed ? node_bit(origin) : 0) | handover_forced_starts(c, g);
+	return (is_needed ? node_bit(origin) : 0) | handover_forced_starts(c, g) | unrewound_sync_members(c, g);
 }
 
 static fact_set return_facts(const struct ctl *c, const struct group *g)

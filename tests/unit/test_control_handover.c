@@ -116,6 +116,23 @@ static void a_new_controller_returns_when_the_target_has_died(void **state)
 	assert_state(b, STATE_PROMOTING, N1);
 }
 
+static void the_old_primary_is_started_when_its_successor_dies_before_the_rewind(void **state)
+{
+	struct bench *b = *state;
+
+	switch_over(b);
+	b->is_cut[N2] = true;
+	b->reports[N3].sync_members = b->orders[N3].sync_members;
+	b->reports[N3].sync_count = b->orders[N3].sync_count;
+	report_serving(b, N3);
+	assert_state(b, STATE_STEADY, N3);
+	assert_int_equal(b->orders[N1].role, ORDER_REPLICA);
+	b->is_cut[N3] = true;
+	bench_run(b, 3000);
+	assert_int_equal(b->orders[N1].role, ORDER_DETACH);
+	assert_true(b->orders[N1].is_bring_up);
+}
+
 static void a_planned_switchover_is_not_reported_as_degraded(void **state)
 {
 	struct bench *b = *state;
@@ -221,6 +238,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	        CTL_TEST(a_refused_switchover_returns_to_the_old_primary_and_fails),
 	        CTL_TEST(a_new_controller_returns_when_the_target_has_died),
+	        CTL_TEST(the_old_primary_is_started_when_its_successor_dies_before_the_rewind),
 	        CTL_TEST(a_planned_switchover_is_not_reported_as_degraded),
 	        CTL_TEST(a_replica_replaces_a_refusing_candidate_once_it_has_caught_up),
 	        CTL_TEST(a_candidate_that_was_promoted_after_all_is_not_replaced),
