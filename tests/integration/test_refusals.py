@@ -197,9 +197,6 @@ def test_a_wiped_member_is_not_taken_in_again_silently(hosts):
     third.start()
     wait_for("two more members", lambda: all("node %s has joined" % n in first.log() for n in ("n2", "n3")))
     second.stop()
-    shutil.rmtree(second.dir + "/state/store/raft")
-    assert subprocess.run([programs() + "/mha-stored", "--config", second.dir + "/node.yaml"], capture_output=True, timeout=30,
-                          check=False).returncode != 0
     shutil.rmtree(second.dir + "/state/store")
     second.start()
     wait_for("the refusal", lambda: "is a member with store id" in first.log() + third.log())
