@@ -73,12 +73,15 @@ function(mha_layer)
   list(POP_FRONT uses name)
   get_filename_component(program ${CMAKE_CURRENT_SOURCE_DIR} NAME)
   list(TRANSFORM uses PREPEND ${program}_)
+  file(STRINGS ${CMAKE_SOURCE_DIR}/contrib/layers.txt shared REGEX "^${program}/[*]:")
+  string(REPLACE "/" "_" shared "${shared}")
+  string(REGEX MATCHALL "core_[a-z]+" shared "${shared}")
 
   file(GLOB sources RELATIVE ${folder} CONFIGURE_DEPENDS ${folder}/*.c)
   list(REMOVE_ITEM sources main.c ${L_EXCLUDE})
   list(TRANSFORM sources PREPEND ${folder}/)
   add_library(${name} STATIC ${sources} ${L_SOURCES})
-  target_link_libraries(${name} PUBLIC ${uses} base ${L_LIBS})
+  target_link_libraries(${name} PUBLIC ${uses} ${shared} base ${L_LIBS})
 endfunction()
 
 # mha_embed(OUT KIND PATTERN...): generate the C source OUT from the files that match, sorted by path. contrib/embed.cmake lists the kinds.
@@ -89,7 +92,7 @@ function(mha_embed out kind)
 endfunction()
 
 # Each folder is one program with its own CMakeLists.txt; its unit tests live in tests/unit and are listed there.
-foreach(part core/base core/control core/agent core/run store drivers vipd shell)
+foreach(part core store drivers vipd shell)
   add_subdirectory(${part})
 endforeach()
 if(MHA_TESTS)

@@ -1,6 +1,6 @@
 # Writes FILES as the C source OUT; mha_embed() in the top CMakeLists.txt runs it. KIND is one of:
 #   texts            one string per file: catalog.sql becomes catalog_sql
-#   page             the table page_files (core/api/page.h)
+#   page             the table page_files (core/api/routes/page.h)
 #   migrations       the table migrations_mha (store/dq/migrate.h), from files named NNN_name.sql
 #   test_migrations  the same, but numbered in order, so that a test's migrations can follow any schema
 set(type_html text/html)
@@ -33,7 +33,7 @@ foreach(file IN LISTS FILES)
 endforeach()
 
 if(KIND STREQUAL "page")
-  set(body "#include \"core/api/page.h\"\n\nconst struct page_file page_files[] = {\n${body}\t{0},\n};\n")
+  set(body "#include \"core/api/routes/page.h\"\n\nconst struct page_file page_files[] = {\n${body}\t{0},\n};\n")
 elseif(NOT KIND STREQUAL "texts")
   set(body "#include \"store/dq/migrate.h\"\n\nconst struct migration migrations_mha[] = {\n${body}\t{0},\n};\n")
 endif()

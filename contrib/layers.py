@@ -14,13 +14,17 @@ def program_of(path: str) -> str:
 def read_table() -> dict[str, list[str]]:
     """Maps each layer to the layers that it may use, itself included. Exits if a row names one that is not above it."""
     rows: dict[str, list[str]] = {}
+    shared: dict[str, list[str]] = {}
     for number, line in enumerate(TABLE.read_text().splitlines(), 1):
         if not line.strip() or line.startswith("#"):
             continue
         layer, colon, names = line.partition(":")
         if not colon or layer in rows:
             sys.exit(f"{TABLE}:{number}: expected one row per folder, in the form FOLDER: FOLDER ...")
-        uses = [f"{program_of(layer)}/{name}" for name in names.split()]
+        if layer.endswith("/*"):
+            shared[program_of(layer)] = names.split()
+            continue
+        uses = shared.get(program_of(layer), []) + [f"{program_of(layer)}/{name}" for name in names.split()]
         for used in uses:
             if used not in rows:
                 sys.exit(f"{TABLE}:{number}: {layer} may not use {used}, which has no row above this one")

@@ -3,7 +3,7 @@ pkg_check_modules(EDIT REQUIRED IMPORTED_TARGET libedit)
 add_compile_definitions(MHA_VERSION="${PROJECT_VERSION}")
 
 mha_layer(term)
-mha_layer(client LIBS tls PkgConfig::CURL PkgConfig::PQ)
+mha_layer(client LIBS PkgConfig::CURL PkgConfig::PQ)
 mha_layer(commands)
 mha_layer(LIBS PkgConfig::EDIT)
 add_library(shell_core ALIAS shell)

@@ -10,7 +10,7 @@ set(CMAKE_C_VISIBILITY_PRESET hidden)
 mha_embed(migrations_mha.c migrations ${CMAKE_SOURCE_DIR}/schema/mha/[0-9][0-9][0-9]_*.sql)
 mha_embed(catalog_sql.c texts frontend/shadow/*.sql)
 
-mha_layer(shim LIBS tls PkgConfig::SQLITE PkgConfig::UV Threads::Threads)
+mha_layer(shim LIBS PkgConfig::SQLITE PkgConfig::UV Threads::Threads)
 
 add_library(store_dqlite STATIC ${DQLITE_PRIVATE})
 set_source_files_properties(${DQLITE_PRIVATE} PROPERTIES GENERATED ON EXTERNAL_OBJECT ON)

@@ -1,10 +1,10 @@
 /* mha-stored: the store of one host. Runs until SIGTERM or SIGINT; ends with 0 after a clean stop, 78 when the
  * configuration or the certificates do not let it start, 1 when something else does not. */
-#include "core/base/config.h"
+#include "core/config/config.h"
 #include "core/base/log.h"
 #include "core/base/log_writer.h"
 #include "core/base/priority.h"
-#include "core/base/roster.h"
+#include "core/config/roster.h"
 #include "core/base/secrecy.h"
 #include "store/admin/admin.h"
 #include "store/admin/watch.h"

@@ -1,6 +1,6 @@
-#include "core/base/config.h"
+#include "core/config/config.h"
 #include "core/base/log.h"
-#include "core/base/roster.h"
+#include "core/config/roster.h"
 #include "vipd/daemon.h"
 #include "vipd/nft.h"
 #include "vipd/protocol.h"

@@ -2,7 +2,7 @@
 #ifndef VIPD_PEERS_H
 #define VIPD_PEERS_H
 
-#include "core/base/vip_msg.h"
+#include "core/ipc/vip_msg.h"
 #include "vipd/allow.h"
 #include "vipd/nft.h"
 

@@ -1,7 +1,7 @@
 #include "vipd/protocol.h"
 
 #include "core/base/log.h"
-#include "core/base/seqsock.h"
+#include "core/ipc/seqsock.h"
 #include "core/base/str.h"
 
 #include <arpa/inet.h>

@@ -3,7 +3,7 @@
 #ifndef VIPD_PROTOCOL_H
 #define VIPD_PROTOCOL_H
 
-#include "core/base/vip_msg.h"
+#include "core/ipc/vip_msg.h"
 #include "vipd/allow.h"
 #include "vipd/loop.h"
 

@@ -5,7 +5,7 @@
 #define AGENT_AGENT_H
 
 #include "core/agent/boots.h"
-#include "core/base/dbd_msg.h"
+#include "core/ipc/dbd_msg.h"
 #include "core/control/control.h"
 #include "core/control/quorum_lease.h"
 #include "core/control/report.h"

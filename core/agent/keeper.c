@@ -4,7 +4,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/str.h"
-#include "core/base/vip_msg.h"
+#include "core/ipc/vip_msg.h"
 
 #include <stdio.h>
 #include <string.h>

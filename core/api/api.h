@@ -2,8 +2,8 @@
 #ifndef API_API_H
 #define API_API_H
 
-#include "core/api/message.h"
-#include "core/api/route.h"
+#include "core/link/message.h"
+#include "core/api/request/route.h"
 #include "core/run/control.h"
 
 json_t *api_status(struct control *c);

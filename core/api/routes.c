@@ -1,6 +1,6 @@
 #include "core/api/routes.h"
 
-#include "core/api/message.h"
+#include "core/link/message.h"
 #include "core/run/control.h"
 
 #include <string.h>

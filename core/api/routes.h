@@ -2,7 +2,7 @@
 #ifndef API_ROUTES_H
 #define API_ROUTES_H
 
-#include "core/run/link.h"
+#include "core/link/link.h"
 
 struct control;
 

@@ -1,7 +1,7 @@
 /* What the routes of trust share, and which there are. */
 #include "core/api/trust.h"
 
-#include "core/api/alerts.h"
+#include "core/telemetry/alerts.h"
 
 #include <openssl/evp.h>
 #include <stdio.h>

@@ -2,7 +2,7 @@
  * therefore gives an upper bound on n. */
 #include "core/control/health_tolerance.h"
 
-#include "core/base/config.h"
+#include "core/config/config.h"
 #include "core/control/rank.h"
 #include "core/control/sync_plan.h"
 #include "core/control/upstream.h"

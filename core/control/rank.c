@@ -1,6 +1,6 @@
 #include "core/control/rank.h"
 
-#include "core/base/config.h"
+#include "core/config/config.h"
 #include "core/control/handover.h"
 #include "core/control/marks.h"
 #include "core/control/upstream.h"

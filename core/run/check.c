@@ -1,9 +1,9 @@
 #include "core/run/check.h"
 
-#include "core/base/bin_dir.h"
+#include "core/config/bin_dir.h"
 #include "core/base/spawn.h"
 #include "core/base/str.h"
-#include "core/run/supervise.h"
+#include "core/supervisor/supervise.h"
 
 #include <errno.h>
 #include <limits.h>

@@ -2,7 +2,7 @@
 #ifndef RUN_CHECK_H
 #define RUN_CHECK_H
 
-#include "core/base/config.h"
+#include "core/config/config.h"
 #include "core/base/err.h"
 
 /* The database servers that node.yaml names are installed. Fills in each bin_dir that was left out. */

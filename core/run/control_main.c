@@ -5,11 +5,11 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/save.h"
-#include "core/base/trust_files.h"
-#include "core/run/child_exits.h"
+#include "core/crypto/trust_files.h"
+#include "core/jobs/child_exits.h"
 #include "core/run/control.h"
-#include "core/run/restart.h"
-#include "core/run/trust.h"
+#include "core/node/restart.h"
+#include "core/jobs/trust.h"
 
 #include <fcntl.h>
 #include <inttypes.h>

@@ -2,7 +2,7 @@
 #ifndef RUN_CONTROL_MAIN_H
 #define RUN_CONTROL_MAIN_H
 
-#include "core/base/config.h"
+#include "core/config/config.h"
 
 #include <stdbool.h>
 

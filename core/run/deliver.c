@@ -2,7 +2,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/run/control.h"
-#include "core/run/trust.h"
+#include "core/jobs/trust.h"
 
 #include <stdlib.h>
 #include <string.h>

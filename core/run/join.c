@@ -1,10 +1,10 @@
 #include "core/run/join.h"
 
 #include "core/base/listen.h"
-#include "core/base/pki.h"
-#include "core/base/roster.h"
+#include "core/crypto/pki.h"
+#include "core/config/roster.h"
 #include "core/base/str.h"
-#include "core/base/trust_files.h"
+#include "core/crypto/trust_files.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -2,9 +2,9 @@
 #ifndef RUN_JOIN_H
 #define RUN_JOIN_H
 
-#include "core/base/config.h"
+#include "core/config/config.h"
 #include "core/base/err.h"
-#include "core/base/token.h"
+#include "core/crypto/token.h"
 
 /* argv[0] is "join". Returns the exit code: 0 ok, 1 error, 2 usage, 3 unreachable, 5 refused. */
 int join_main(int argc, char **argv);

@@ -1,8 +1,8 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
-#include "core/base/pki.h"
+#include "core/crypto/pki.h"
 #include "core/base/str.h"
-#include "core/base/tls.h"
+#include "core/crypto/tls.h"
 #include "core/run/join.h"
 
 #include <curl/curl.h>
@@ -129,7 +129,7 @@ static void set_options(CURL *curl, struct contact *k, const char *body)
 	curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, take_answer);
 	curl_easy_setopt(curl, CURLOPT_WRITEDATA, k);
 	curl_easy_setopt(curl, CURLOPT_POSTFIELDS, body);
-	/* Whom to believe is verify_cb's or core/base/tls.h's business; names are checked there, no bundle of public CAs
+	/* Whom to believe is verify_cb's or core/crypto/tls.h's business; names are checked there, no bundle of public CAs
 	 * counts. */
 	curl_easy_setopt(curl, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_3);
 	curl_easy_setopt(curl, CURLOPT_CAINFO, NULL);

@@ -1,17 +1,17 @@
 /* mhad: the parent process of a node, or with --control its control process. */
-#include "core/base/config.h"
+#include "core/config/config.h"
 #include "core/base/kernel.h"
 #include "core/base/log.h"
 #include "core/base/log_level.h"
 #include "core/base/log_writer.h"
 #include "core/base/priority.h"
-#include "core/base/roster.h"
+#include "core/config/roster.h"
 #include "core/base/secrecy.h"
 #include "core/run/check.h"
 #include "core/run/control_main.h"
 #include "core/run/join.h"
-#include "core/run/privileges.h"
-#include "core/run/supervise.h"
+#include "core/supervisor/privileges.h"
+#include "core/supervisor/supervise.h"
 
 #include <errno.h>
 #include <getopt.h>

@@ -5,8 +5,8 @@
 #ifndef DRIVERS_DRIVER_H
 #define DRIVERS_DRIVER_H
 
-#include "core/base/config.h"
-#include "core/base/dbd_msg.h"
+#include "core/config/config.h"
+#include "core/ipc/dbd_msg.h"
 #include "core/base/err.h"
 #include "drivers/common/peer_list.h"
 

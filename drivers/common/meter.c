@@ -2,7 +2,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
-#include "core/base/seqsock.h"
+#include "core/ipc/seqsock.h"
 #include "drivers/common/work_msg.h"
 
 #include <ftw.h>

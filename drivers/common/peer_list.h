@@ -3,8 +3,8 @@
 #ifndef DRIVERS_PEER_LIST_H
 #define DRIVERS_PEER_LIST_H
 
-#include "core/base/config.h"
-#include "core/base/dbd_msg.h"
+#include "core/config/config.h"
+#include "core/ipc/dbd_msg.h"
 #include "core/base/err.h"
 
 #include <stdbool.h>

@@ -1,7 +1,7 @@
 #include "drivers/common/progress.h"
 
 #include "core/base/log.h"
-#include "core/base/seqsock.h"
+#include "core/ipc/seqsock.h"
 #include "drivers/common/work_msg.h"
 
 #include <dirent.h>

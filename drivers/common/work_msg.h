@@ -3,7 +3,7 @@
 #ifndef DRIVERS_WORK_MSG_H
 #define DRIVERS_WORK_MSG_H
 
-#include "core/base/dbd_msg.h"
+#include "core/ipc/dbd_msg.h"
 
 #include <stdint.h>
 

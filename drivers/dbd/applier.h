@@ -2,7 +2,7 @@
 #ifndef DRIVERS_APPLIER_H
 #define DRIVERS_APPLIER_H
 
-#include "core/base/dbd_msg.h"
+#include "core/ipc/dbd_msg.h"
 
 #include <stdint.h>
 

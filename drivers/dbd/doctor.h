@@ -3,7 +3,7 @@
 #ifndef DRIVERS_DOCTOR_H
 #define DRIVERS_DOCTOR_H
 
-#include "core/base/config.h"
+#include "core/config/config.h"
 
 /* The exit code: 0 all is well, 1 something is not, 2 it could not look. */
 int doctor_run(const struct config *cfg, const char *group) MUST_USE;

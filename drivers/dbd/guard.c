@@ -4,7 +4,7 @@
 #include "core/base/log.h"
 #include "core/base/log_writer.h"
 #include "core/base/priority.h"
-#include "core/base/seqsock.h"
+#include "core/ipc/seqsock.h"
 #include "core/base/str.h"
 #include "drivers/common/file.h"
 #include "drivers/common/procs.h"

@@ -1,6 +1,6 @@
 #include "drivers/dbd/setup.h"
 
-#include "core/base/seqsock.h"
+#include "core/ipc/seqsock.h"
 #include "drivers/common/driver.h"
 #include "drivers/common/file.h"
 #include "drivers/common/set_aside.h"

@@ -2,7 +2,7 @@
 #ifndef DRIVERS_SETUP_H
 #define DRIVERS_SETUP_H
 
-#include "core/base/config.h"
+#include "core/config/config.h"
 #include "core/base/err.h"
 
 #include <sys/types.h>

@@ -3,7 +3,7 @@
 #ifndef DRIVERS_WORKER_H
 #define DRIVERS_WORKER_H
 
-#include "core/base/config.h"
+#include "core/config/config.h"
 
 /* task: "probe" or "verb", for logs. Returns the exit code, when the guard is gone. */
 int worker_run(const struct config *cfg, const char *group, const char *task);

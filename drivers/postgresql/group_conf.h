@@ -1,5 +1,5 @@
 /* The group's configuration document in the PostgreSQL driver: what of it counts here, what it may not touch, whether the
- * server would take it. The control process leaves it in <state_dir>/config/GROUP, one line per entry (core/run/group_doc.h).
+ * server would take it. The control process leaves it in <state_dir>/config/GROUP, one line per entry (core/jobs/group_doc.h).
  */
 #ifndef DRIVERS_POSTGRESQL_GROUP_CONF_H
 #define DRIVERS_POSTGRESQL_GROUP_CONF_H

@@ -1,6 +1,6 @@
 /* cert: what was issued, administrators' certificates, rotation, revocation. */
 #include "core/base/object.h"
-#include "core/base/pki.h"
+#include "core/crypto/pki.h"
 #include "core/base/save.h"
 #include "core/base/str.h"
 #include "shell/client/api.h"

@@ -1,5 +1,5 @@
 #include "shell/term/program.h"
-#include "core/base/config.h"
+#include "core/config/config.h"
 #include "shell/commands/commands.h"
 
 #include <stdio.h>

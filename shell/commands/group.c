@@ -1,4 +1,4 @@
-#include "core/base/config.h"
+#include "core/config/config.h"
 #include "core/base/object.h"
 #include "core/base/str.h"
 #include "shell/client/api.h"

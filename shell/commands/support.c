@@ -1,7 +1,7 @@
 /* support-bundle: what a question needs, in one file that can be sent. Everything is optional: a bundle is wanted when
  * something is wrong. */
 #include "core/base/clock.h"
-#include "core/base/config.h"
+#include "core/config/config.h"
 #include "core/base/spawn.h"
 #include "shell/client/api.h"
 #include "shell/term/redact.h"

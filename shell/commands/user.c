@@ -1,6 +1,6 @@
 /* user: who may log in to the SQL port, and what they may do there. Passwords are typed or piped in; only what the store
  * compares with leaves this program. */
-#include "core/base/scram.h"
+#include "core/crypto/scram.h"
 #include "core/base/str.h"
 #include "shell/client/api.h"
 #include "shell/commands/commands.h"

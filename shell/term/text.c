@@ -1,6 +1,6 @@
 #include "shell/term/text.h"
 
-#include "core/base/config.h"
+#include "core/config/config.h"
 
 #include <ctype.h>
 #include <inttypes.h>

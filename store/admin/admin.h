@@ -3,7 +3,7 @@
 #ifndef STORE_ADMIN_H
 #define STORE_ADMIN_H
 
-#include "core/base/config.h"
+#include "core/config/config.h"
 #include "store/node/node.h"
 
 #include <stdbool.h>

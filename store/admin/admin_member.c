@@ -1,5 +1,5 @@
 /* CALL mha_add, mha_assign, mha_remove, mha_transfer. */
-#include "core/base/roster.h"
+#include "core/config/roster.h"
 #include "store/admin/admin_internal.h"
 
 #include "core/base/clock.h"

@@ -4,7 +4,7 @@
 #ifndef STORE_WATCH_H
 #define STORE_WATCH_H
 
-#include "core/base/config.h"
+#include "core/config/config.h"
 #include "store/admin/admin.h"
 #include "store/node/node.h"
 

@@ -3,7 +3,7 @@
 #ifndef STORE_BACKUP_H
 #define STORE_BACKUP_H
 
-#include "core/base/config.h"
+#include "core/config/config.h"
 #include "store/node/node.h"
 
 #include <limits.h>

@@ -3,7 +3,7 @@
 #ifndef STORE_BACKUP_JOB_H
 #define STORE_BACKUP_JOB_H
 
-#include "core/base/config.h"
+#include "core/config/config.h"
 #include "core/base/err.h"
 #include "store/backup/backup_file.h"
 

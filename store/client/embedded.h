@@ -2,7 +2,7 @@
 #ifndef CLIENT_EMBEDDED_H
 #define CLIENT_EMBEDDED_H
 
-#include "core/base/config.h"
+#include "core/config/config.h"
 #include "core/base/err.h"
 
 struct embedded;

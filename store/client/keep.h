@@ -3,7 +3,7 @@
 #ifndef CLIENT_KEEP_H
 #define CLIENT_KEEP_H
 
-#include "core/base/dbd_msg.h"
+#include "core/ipc/dbd_msg.h"
 #include "core/base/err.h"
 
 #include <stdbool.h>

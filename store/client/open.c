@@ -1,7 +1,7 @@
 /* mha_open: a directory as a node.yaml would describe it, then a client of the store in it. */
 #include "core/base/listen.h"
 #include "core/base/log.h"
-#include "core/base/roster.h"
+#include "core/config/roster.h"
 #include "core/base/str.h"
 #include "store/client/embedded.h"
 #include "store/client/internal.h"

@@ -1,10 +1,10 @@
 #include "store/client/supervise.h"
 
-#include "core/base/bin_dir.h"
+#include "core/config/bin_dir.h"
 #include "core/base/clock.h"
-#include "core/base/config.h"
+#include "core/config/config.h"
 #include "core/base/kernel.h"
-#include "core/base/seqsock.h"
+#include "core/ipc/seqsock.h"
 #include "core/base/spawn.h"
 #include "core/base/str.h"
 #include "store/client/keep.h"

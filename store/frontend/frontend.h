@@ -4,7 +4,7 @@
 #ifndef STORE_FRONTEND_FRONTEND_H
 #define STORE_FRONTEND_FRONTEND_H
 
-#include "core/base/config.h"
+#include "core/config/config.h"
 #include "core/base/err.h"
 #include "store/admin/admin.h"
 #include "store/node/node.h"

@@ -1,7 +1,7 @@
 #include "core/base/boot_id.h"
 #include "core/base/log.h"
 #include "core/base/str.h"
-#include "core/base/tls.h"
+#include "core/crypto/tls.h"
 #include "core/base/uuid.h"
 #include "store/dq/dq.h"
 #include "store/node/node.h"

@@ -2,7 +2,7 @@
 #ifndef STORE_NODE_H
 #define STORE_NODE_H
 
-#include "core/base/config.h"
+#include "core/config/config.h"
 #include "core/base/err.h"
 #include "store/raft/raft_status.h"
 
@@ -26,7 +26,7 @@ void node_stop(struct node *n); /* blocking; frees (its libuv handles close in t
  * leader is known. */
 bool node_is_member(const struct node *n);
 
-/* The configuration's nodes have changed (core/base/roster.h): who may connect and who must answer where. */
+/* The configuration's nodes have changed (core/config/roster.h): who may connect and who must answer where. */
 void node_nodes_changed(struct node *n);
 
 /* A unix socket that leads to another node's raft port (store/raft/front.h: front_connect). ERR_UNREACHABLE. */

@@ -1,4 +1,4 @@
-#include "core/base/roster.h"
+#include "core/config/roster.h"
 #include "core/base/save.h"
 #include "core/base/str.h"
 #include "store/dq/net.h"

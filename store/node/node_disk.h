@@ -3,7 +3,7 @@
 #ifndef STORE_NODE_DISK_H
 #define STORE_NODE_DISK_H
 
-#include "core/base/config.h"
+#include "core/config/config.h"
 #include "core/base/err.h"
 #include "store/node/node_identity.h"
 

@@ -2,9 +2,9 @@
 #ifndef STORE_NODE_DQLITE_H
 #define STORE_NODE_DQLITE_H
 
-#include "core/base/config.h"
+#include "core/config/config.h"
 #include "core/base/err.h"
-#include "core/base/tls.h"
+#include "core/crypto/tls.h"
 #include "store/raft/raft_status.h"
 
 #include <stdbool.h>

@@ -3,7 +3,7 @@
 #ifndef STORE_NODE_HINT_H
 #define STORE_NODE_HINT_H
 
-#include "core/base/config.h"
+#include "core/config/config.h"
 
 #include <stdint.h>
 #include <uv.h>

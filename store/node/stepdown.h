@@ -3,7 +3,7 @@
 #ifndef STORE_STEPDOWN_H
 #define STORE_STEPDOWN_H
 
-#include "core/base/config.h"
+#include "core/config/config.h"
 #include "store/node/node.h"
 
 #include <uv.h>

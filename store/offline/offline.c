@@ -1,6 +1,6 @@
 #include "store/offline/offline.h"
 
-#include "core/base/roster.h"
+#include "core/config/roster.h"
 #include "store/dq/dq_sync.h"
 #include "store/node/node_dqlite.h"
 

@@ -2,7 +2,7 @@
 #ifndef STORE_OFFLINE_H
 #define STORE_OFFLINE_H
 
-#include "core/base/config.h"
+#include "core/config/config.h"
 #include "core/base/err.h"
 #include "store/node/node_disk.h"
 

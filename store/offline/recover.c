@@ -1,7 +1,7 @@
 #include "store/offline/recover.h"
 
 #include "core/base/clock.h"
-#include "core/base/roster.h"
+#include "core/config/roster.h"
 #include "core/base/str.h"
 #include "store/backup/restore.h"
 #include "store/dq/dq_sync.h"

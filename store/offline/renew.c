@@ -2,11 +2,11 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
-#include "core/base/pki.h"
+#include "core/crypto/pki.h"
 #include "core/base/secrecy.h"
 #include "core/base/str.h"
-#include "core/base/tls_creds.h"
-#include "core/base/trust_files.h"
+#include "core/crypto/tls_creds.h"
+#include "core/crypto/trust_files.h"
 #include "store/dq/dq_sync.h"
 #include "store/offline/offline.h"
 

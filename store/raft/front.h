@@ -1,6 +1,6 @@
 /* The network side of the dqlite node: the raft port, and the way to the other nodes' raft ports. dqlite itself listens on an
  * abstract unix socket that only this process may use; the front listens on the advertised TCP address and pumps bytes between
- * the two, in a thread of its own. With TLS both sides show a certificate of the cluster (core/base/tls.h) before a byte
+ * the two, in a thread of its own. With TLS both sides show a certificate of the cluster (core/crypto/tls.h) before a byte
  * passes.
  *
  * The first 8 bytes of a connection say what it carries: FRONT_SQL work of another node's SQL sessions,
@@ -8,9 +8,9 @@
 #ifndef STORE_FRONT_H
 #define STORE_FRONT_H
 
-#include "core/base/config.h"
+#include "core/config/config.h"
 #include "core/base/err.h"
-#include "core/base/tls.h"
+#include "core/crypto/tls.h"
 
 #define FRONT_SQL      "MHASQL1\n"
 #define FRONT_NAME_CAP 33

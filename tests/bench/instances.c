@@ -6,10 +6,10 @@
  * serves a group that has lost its primary, "GROUP NODE ms" is printed. The end of the input ends the program. For
  * contrib/bench scale. */
 #include "core/base/clock.h"
-#include "core/base/dbd_msg.h"
-#include "core/base/seqsock.h"
+#include "core/ipc/dbd_msg.h"
+#include "core/ipc/seqsock.h"
 #include "core/base/str.h"
-#include "core/base/vip_msg.h"
+#include "core/ipc/vip_msg.h"
 
 #include <inttypes.h>
 #include <poll.h>

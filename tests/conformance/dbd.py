@@ -1,4 +1,4 @@
-"""One mha-dbd of a test: its configuration, its process, and the control side of its socket (core/base/dbd_msg.h)."""
+"""One mha-dbd of a test: its configuration, its process, and the control side of its socket (core/ipc/dbd_msg.h)."""
 
 import ctypes as c
 import os

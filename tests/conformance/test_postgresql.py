@@ -728,7 +728,7 @@ def test_a_slot_that_is_missing_is_made_though_the_follower_could_not_ask(user, 
 
 
 def put_document(n, name, text):
-    """As the control process does; see core/run/group_doc.h for the lines."""
+    """As the control process does; see core/jobs/group_doc.h for the lines."""
     folder = n.dir + "/state/config/main"
     os.makedirs(folder, exist_ok=True)
     with open("%s/%s" % (folder, name), "w", encoding="utf-8") as f:

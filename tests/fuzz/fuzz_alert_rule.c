@@ -1,5 +1,5 @@
 /* Expressions of alert rules. */
-#include "core/api/alert_rule.h"
+#include "core/telemetry/alert_rule.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdlib.h>

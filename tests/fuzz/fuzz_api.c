@@ -1,10 +1,10 @@
 /* Requests to the API: the first line is the path, the second an argument of the query, the rest the body. */
-#include "core/api/message.h"
-#include "core/api/route.h"
+#include "core/link/message.h"
+#include "core/api/request/route.h"
 #include "core/api/routes.h"
 #include "core/base/str.h"
 #include "core/base/units.h"
-#include "core/run/link_internal.h"
+#include "core/link/link_internal.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <string.h>

@@ -1,5 +1,5 @@
 /* node.yaml: whoever may write it is trusted, but a slip of the pen must end in a sentence. */
-#include "core/base/config.h"
+#include "core/config/config.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -1,5 +1,5 @@
 /* The handshake of a link: what the other side says before it is known. */
-#include "core/run/link_internal.h"
+#include "core/link/link_internal.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <string.h>

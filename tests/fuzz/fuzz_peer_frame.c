@@ -1,6 +1,6 @@
 /* Frames between control processes. What is accepted must come out of its own encoding unchanged: else two nodes would read two
  * things from one frame. */
-#include "core/run/codec.h"
+#include "core/link/codec.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <string.h>

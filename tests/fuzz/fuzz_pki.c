@@ -1,6 +1,6 @@
 /* Certificates and requests for them, as hosts send them that are not known yet. Input: PEM; else DER, which is wrapped. What
  * is signed speaks for the subject it was asked for, whatever the request says. */
-#include "core/base/pki.h"
+#include "core/crypto/pki.h"
 #include "core/base/str.h"
 #include "tests/fuzz/fuzz.h"
 

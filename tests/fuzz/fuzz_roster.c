@@ -1,6 +1,6 @@
 /* The roster: from other nodes, and from the disk. What is accepted is written and read again unchanged, and merges into a
  * configuration. */
-#include "core/base/roster.h"
+#include "core/config/roster.h"
 #include "core/base/str.h"
 #include "tests/fuzz/fuzz.h"
 

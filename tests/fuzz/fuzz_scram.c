@@ -1,6 +1,6 @@
 /* SCRAM messages and verifiers: bytes of somebody who has not logged in. The first byte chooses; the rest is a verifier, or the
  * client's two messages with a line feed between them. */
-#include "core/base/scram.h"
+#include "core/crypto/scram.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <string.h>

@@ -1,5 +1,5 @@
 /* Join tokens: a text that a person pastes, from wherever. What is accepted is printed and read again unchanged. */
-#include "core/base/token.h"
+#include "core/crypto/token.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <string.h>

@@ -10,7 +10,7 @@ endif()
 # sim_lease_program(NAME [DEFINE]): the lease's simulator, with one safety rule taken away by DEFINE.
 function(sim_lease_program name)
   add_executable(${name} lease_sim.c engine.c ${CMAKE_SOURCE_DIR}/core/control/quorum_lease.c)
-  target_link_libraries(${name} PRIVATE base)
+  target_link_libraries(${name} PRIVATE core_config core_ipc)
   target_compile_options(${name} PRIVATE ${SIM_OPTION})
   target_compile_definitions(${name} PRIVATE ${ARGN})
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${SIM_DIR})
@@ -21,7 +21,7 @@ file(GLOB SIM_CORE CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/core/control/*.c ${CMAK
 list(FILTER SIM_CORE EXCLUDE REGEX "document\\.c$")
 set(SIM_SOURCES world.c engine.c net.c raft.c node.c host.c guard.c verbs.c server.c vip.c client_net.c faults.c members.c upkeep.c operator.c restore.c clone.c stalls.c programs.c watchdog.c check.c liveness.c truth.c trials.c fired.c ${SIM_CORE})
 add_library(sim_objects STATIC ${SIM_SOURCES})
-target_link_libraries(sim_objects PUBLIC base)
+target_link_libraries(sim_objects PUBLIC core_config core_ipc)
 target_compile_options(sim_objects PUBLIC ${SIM_OPTION})
 
 # sim_program(NAME [DEFINE]): only the sources that mention DEFINE are compiled with it, and the linker takes the rest from sim_objects.

@@ -1,4 +1,4 @@
-/* mha-dbd's guard as core/base/dbd_msg.h describes it and drivers/guard*.c does it. */
+/* mha-dbd's guard as core/ipc/dbd_msg.h describes it and drivers/guard*.c does it. */
 #include "tests/sim/world.h"
 
 #include "core/base/clock.h"

@@ -1,4 +1,4 @@
-/* Changes of the voter set as core/run/membership.c makes them: the real choice (voters_next), the real rule for when
+/* Changes of the voter set as core/jobs/membership.c makes them: the real choice (voters_next), the real rule for when
  * (agent_voters_settled), one transaction of this generation for the change. Hosts are asked to leave and to come back. */
 #include "tests/sim/world.h"
 

@@ -385,7 +385,7 @@ static void give_away(struct world *w, int from)
 	raft_transfer(w, from, to);
 }
 
-/* As core/run/stored_marks.c. The transaction is in order with the decisions, so it is modelled as instant. */
+/* As core/leader/stored_marks.c. The transaction is in order with the decisions, so it is modelled as instant. */
 static void store_marks(struct world *w, int node)
 {
 	struct host *h = &w->hosts[node];

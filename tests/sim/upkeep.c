@@ -29,7 +29,7 @@ static void on_end(void *world, const struct sim_event *e)
 		crash(w, e->b);
 }
 
-/* Whom it follows, or from when on it applies what it receives; as in core/run/topology.c nobody follows himself in the end. */
+/* Whom it follows, or from when on it applies what it receives; as in core/jobs/topology.c nobody follows himself in the end. */
 static void rewire(struct world *w, struct group_record *rec, int node)
 {
 	int other = (int)rng_range(&w->rng, 0, w->node_count - 1), next = other, steps;
@@ -46,7 +46,7 @@ static void rewire(struct world *w, struct group_record *rec, int node)
 	LOG(w, node, "follow is %x now", rec->tags.follow[node]);
 }
 
-/* As core/api/groups.c does it: in the steady state only, and whatever was decided under the old one is committed no more. */
+/* As core/api/routes/groups.c does it: in the steady state only, and whatever was decided under the old one is committed no more. */
 static void change_durability(struct world *w, struct group_record *rec, int node)
 {
 	if (rec->state != STATE_STEADY)

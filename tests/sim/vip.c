@@ -1,6 +1,6 @@
 #include "tests/sim/world.h"
 
-#include "core/base/vip_msg.h"
+#include "core/ipc/vip_msg.h"
 
 #include <stdio.h>
 #include <string.h>

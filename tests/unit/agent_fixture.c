@@ -1,6 +1,6 @@
 #include "tests/unit/agent_fixture.h"
 #include "core/base/clock.h"
-#include "core/base/vip_msg.h"
+#include "core/ipc/vip_msg.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -2,7 +2,7 @@
 #ifndef TESTS_LINK_FIXTURE_H
 #define TESTS_LINK_FIXTURE_H
 
-#include "core/run/link.h"
+#include "core/link/link.h"
 
 #include <stdint.h>
 #include <sys/types.h>

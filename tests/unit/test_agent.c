@@ -1,6 +1,6 @@
 /* How the agent brings up, keeps and ends a primary. */
 #include "core/base/clock.h"
-#include "core/base/vip_msg.h"
+#include "core/ipc/vip_msg.h"
 #include "tests/unit/agent_fixture.h"
 
 #include <setjmp.h>

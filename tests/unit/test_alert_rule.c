@@ -1,4 +1,4 @@
-#include "core/api/alert_rule.h"
+#include "core/telemetry/alert_rule.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* The retry rules for webhooks, with a scripted receiver and a virtual clock. */
-#include "core/api/alerts.h"
-#include "core/api/http_post.h"
+#include "core/telemetry/alerts.h"
+#include "core/telemetry/http_post.h"
 #include "core/base/clock.h"
 
 #include <inttypes.h>

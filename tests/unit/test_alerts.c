@@ -1,8 +1,8 @@
 /* Alerts from rule to store and sinks. The store, the controller's view and the clock are the test's. */
-#include "core/api/alerts.h"
+#include "core/telemetry/alerts.h"
 #include "core/api/api.h"
-#include "core/api/metrics.h"
-#include "core/api/verdict.h"
+#include "core/telemetry/metrics.h"
+#include "core/telemetry/verdict.h"
 #include "core/base/clock.h"
 
 #include <setjmp.h>

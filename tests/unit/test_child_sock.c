@@ -1,8 +1,8 @@
-#include "core/run/child_sock.h"
+#include "core/node/child_sock.h"
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
-#include "core/base/seqsock.h"
+#include "core/ipc/seqsock.h"
 #include "core/base/str.h"
 
 #include <stdint.h>

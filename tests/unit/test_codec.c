@@ -1,5 +1,5 @@
 /* Frames between control processes: what goes out comes back, and what is malformed is refused by name. */
-#include "core/run/codec.h"
+#include "core/link/codec.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-#include "core/base/config.h"
+#include "core/config/config.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

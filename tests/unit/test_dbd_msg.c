@@ -1,5 +1,5 @@
 /* What one program makes of another's bytes: sound messages pass, and each way of being unsound is seen. */
-#include "core/base/dbd_msg.h"
+#include "core/ipc/dbd_msg.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
-#include "core/run/group_doc.h"
+#include "core/jobs/group_doc.h"
 
-#include "core/run/topology.h"
+#include "core/jobs/topology.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /* What load balancers are told, by a node whose agent, tags and lease are the test's. */
-#include "core/api/health.h"
-#include "core/api/known.h"
-#include "core/api/message.h"
+#include "core/api/routes/health.h"
+#include "core/api/request/known.h"
+#include "core/link/message.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

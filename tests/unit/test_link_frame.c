@@ -1,4 +1,4 @@
-#include "core/run/link_internal.h"
+#include "core/link/link_internal.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

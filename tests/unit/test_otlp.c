@@ -1,5 +1,5 @@
 /* The retry rules of OTLP/HTTP. */
-#include "core/api/otlp.h"
+#include "core/telemetry/otlp.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

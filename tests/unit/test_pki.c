@@ -1,4 +1,4 @@
-#include "core/base/pki.h"
+#include "core/crypto/pki.h"
 #include "tests/unit/tls_fixture.h"
 
 #include "core/base/str.h"

@@ -1,6 +1,6 @@
 /* When the controller's grants go back: not before the store and vipd have both said that nothing hangs on them any more. The
  * test answers for the two. */
-#include "core/base/vip_msg.h"
+#include "core/ipc/vip_msg.h"
 #include "core/run/control.h"
 
 #include <setjmp.h>

@@ -1,7 +1,7 @@
 /* Lists of revoked certificates that cross on their way: whoever speaks first, all nodes end up with all serials, and in
  * silence. */
 #include "core/run/control.h"
-#include "core/run/trust.h"
+#include "core/jobs/trust.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

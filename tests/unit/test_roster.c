@@ -1,4 +1,4 @@
-#include "core/base/roster.h"
+#include "core/config/roster.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

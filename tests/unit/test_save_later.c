@@ -1,5 +1,5 @@
 /* Files that are written beside the loop. */
-#include "core/run/save_later.h"
+#include "core/node/save_later.h"
 
 #include <fcntl.h>
 #include <setjmp.h>

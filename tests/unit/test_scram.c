@@ -1,4 +1,4 @@
-#include "core/base/scram.h"
+#include "core/crypto/scram.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* Against a real PostgreSQL, which speaks the same protocol as the store. */
-#include "core/run/store_session.h"
+#include "core/records/store_session.h"
 
 #include "core/base/clock.h"
 #include "core/base/log.h"

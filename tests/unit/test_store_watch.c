@@ -1,4 +1,4 @@
-#include "core/run/store_watch.h"
+#include "core/host/store_watch.h"
 
 #include <setjmp.h>
 #include <signal.h>

@@ -1,5 +1,5 @@
 /* Probes of ports on the loopback interface. */
-#include "core/run/syn_probe.h"
+#include "core/host/syn_probe.h"
 
 #include <arpa/inet.h>
 #include <setjmp.h>

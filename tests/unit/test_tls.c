@@ -1,4 +1,4 @@
-#include "core/base/tls.h"
+#include "core/crypto/tls.h"
 #include "tests/unit/tls_fixture.h"
 
 #include "core/base/str.h"

@@ -1,5 +1,5 @@
 #include "core/base/str.h"
-#include "core/base/token.h"
+#include "core/crypto/token.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,8 +1,8 @@
 /* The health verdict from heartbeats to the default alerts, with the real controller view and the schema's rules. */
-#include "core/api/alerts.h"
+#include "core/telemetry/alerts.h"
 #include "core/api/api.h"
-#include "core/api/metrics.h"
-#include "core/api/verdict.h"
+#include "core/telemetry/metrics.h"
+#include "core/telemetry/verdict.h"
 #include "core/base/clock.h"
 
 #include <glob.h>

@@ -1,5 +1,5 @@
 /* The watchdog's device by a stand-in, a FIFO: what would reach the kernel. */
-#include "core/run/watchdog.h"
+#include "core/host/watchdog.h"
 
 #include <fcntl.h>
 #include <setjmp.h>

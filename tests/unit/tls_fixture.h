@@ -2,9 +2,9 @@
 #ifndef TESTS_TLS_FIXTURE_H
 #define TESTS_TLS_FIXTURE_H
 
-#include "core/base/config.h"
-#include "core/base/pki.h"
-#include "core/base/tls.h"
+#include "core/config/config.h"
+#include "core/crypto/pki.h"
+#include "core/crypto/tls.h"
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -2,7 +2,7 @@
 #ifndef STORE_FRONTEND_INTERNAL_H
 #define STORE_FRONTEND_INTERNAL_H
 
-#include "core/base/config.h"
+#include "core/config/config.h"
 #include "store/admin/admin.h"
 #include "store/frontend/shadow/shadow.h"
 #include "store/frontend/work/database.h"

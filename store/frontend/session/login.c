@@ -1,7 +1,7 @@
 #include "store/frontend/session/login.h"
 
 #include "core/base/clock.h"
-#include "core/base/scram.h"
+#include "core/crypto/scram.h"
 #include "store/frontend/session/login_log.h"
 #include "store/frontend/session/role.h"
 #include "store/frontend/session/session.h"

@@ -2,7 +2,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
-#include "core/base/tls.h"
+#include "core/crypto/tls.h"
 
 #include <openssl/err.h>
 #include <stdio.h>

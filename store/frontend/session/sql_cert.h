@@ -3,8 +3,8 @@
 #ifndef STORE_FRONTEND_SQL_CERT_H
 #define STORE_FRONTEND_SQL_CERT_H
 
-#include "core/base/config.h"
-#include "core/base/tls_creds.h"
+#include "core/config/config.h"
+#include "core/crypto/tls_creds.h"
 
 #include <openssl/ssl.h>
 #include <stdbool.h>

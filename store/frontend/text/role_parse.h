@@ -2,7 +2,7 @@
 #ifndef STORE_FRONTEND_ROLE_PARSE_H
 #define STORE_FRONTEND_ROLE_PARSE_H
 
-#include "core/base/scram.h"
+#include "core/crypto/scram.h"
 #include "store/frontend/pg/sqlstate.h"
 #include "store/frontend/text/token.h"
 

@@ -2,7 +2,7 @@
 #ifndef TESTS_STORE_FIXTURE_H
 #define TESTS_STORE_FIXTURE_H
 
-#include "core/base/config.h"
+#include "core/config/config.h"
 #include "store/admin/admin.h"
 #include "store/dq/dq.h"
 

@@ -1,6 +1,6 @@
 #include "drivers/common/meter.h"
 
-#include "core/base/seqsock.h"
+#include "core/ipc/seqsock.h"
 #include "drivers/common/file.h"
 #include "drivers/common/work_msg.h"
 

@@ -1,0 +1,34 @@
+# mhad, the supervisor and the control process, and the libraries that all programs share. contrib/layers.txt lists the layers.
+pkg_check_modules(OPENSSL REQUIRED IMPORTED_TARGET libssl>=3.0 libcrypto>=3.0)
+pkg_check_modules(LWS REQUIRED IMPORTED_TARGET libwebsockets)
+pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl)
+
+file(GLOB BASE_SOURCES CONFIGURE_DEPENDS base/*.c)
+add_library(base STATIC ${BASE_SOURCES})
+target_link_libraries(base PUBLIC PkgConfig::JANSSON cap Threads::Threads)
+mha_layer(config LIBS PkgConfig::CYAML yaml)
+mha_layer(ipc)
+mha_layer(crypto LIBS PkgConfig::OPENSSL)
+# They are part of libmha4rdb too, which shows nothing but its own calls.
+set_target_properties(base core_config core_ipc core_crypto PROPERTIES POSITION_INDEPENDENT_CODE ON C_VISIBILITY_PRESET hidden)
+if(MHA_TESTS) # accept the engine "fake"
+  set_source_files_properties(config/config_check.c PROPERTIES COMPILE_DEFINITIONS MHA_TESTS)
+endif()
+
+add_subdirectory(control)
+add_subdirectory(agent)
+add_library(core_control ALIAS control)
+add_library(core_agent ALIAS agent)
+
+mha_layer(supervisor)
+mha_layer(link LIBS PkgConfig::LWS PkgConfig::UV)
+
+# The status page is part of the program.
+mha_embed(page_files.c page api/ui/*.html api/ui/*.css api/ui/*.js api/ui/*.svg)
+add_library(run_io STATIC records/store_error.c records/store_session.c node/child_sock.c)
+target_link_libraries(run_io PUBLIC core_link PkgConfig::PQ)
+file(GLOB_RECURSE SOURCES CONFIGURE_DEPENDS node/*.c records/*.c host/*.c leader/*.c jobs/*.c telemetry/*.c api/*.c run/*.c)
+list(FILTER SOURCES EXCLUDE REGEX "/(store_error|store_session|child_sock).c$")
+add_executable(mhad ${SOURCES} page_files.c)
+target_compile_definitions(mhad PRIVATE MHA_VERSION="${PROJECT_VERSION}")
+target_link_libraries(mhad PRIVATE core_supervisor agent run_io PkgConfig::CURL)

@@ -1,0 +1,318 @@
+#include "core/api/request/audit.h"
+
+#include "core/api/api.h"
+#include "core/link/message.h"
+#include "core/api/request/postpone.h"
+#include "core/api/routes.h"
+#include "core/base/clock.h"
+#include "core/base/log.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define WRITE_MS      5000
+#define READ_MS       3000
+#define COMPLETE_MS   600000 /* so long after a request came its outcome is tried to be written */
+#define KEEP_ROWS     "10000"
+#define DEFAULT_LIMIT 50
+#define MAX_LIMIT     1000
+
+/* A change that is being carried out, or whose outcome is not written down yet. */
+struct entry {
+	struct entry *next;
+	struct audit *audit;
+	struct http_request *http; /* NULL: it is answered */
+	char id[HTTP_ID_SIZE];
+	int64_t at_ms, begun_ms; /* wall clock, and the other */
+	bool is_written;         /* its row is in the store */
+	char *outcome;           /* the statement that completes the row; NULL: not answered */
+	bool is_due;             /* the outcome has to be sent (again) */
+};
+
+struct audit {
+	struct control *c;
+	struct entry *entries;
+};
+
+struct audit *audit_new(struct control *c)
+{
+	struct audit *a = mem_alloc(sizeof *a);
+
+	a->c = c;
+	return a;
+}
+
+static void free_entry(struct entry *e)
+{
+	free(e->outcome);
+	free(e);
+}
+
+void audit_free(struct audit *a)
+{
+	struct entry *e, *next;
+
+	for (e = a != NULL ? a->entries : NULL; e != NULL; e = next) {
+		next = e->next;
+		free_entry(e);
+	}
+	free(a);
+}
+
+static void remove_entry(struct entry *e)
+{
+	struct entry **at = &e->audit->entries;
+
+	while (*at != e)
+		at = &(*at)->next;
+	*at = e->next;
+	free_entry(e);
+}
+
+static struct entry *find_entry(const struct audit *a, const struct http_request *r)
+{
+	struct entry *e = a->entries;
+
+	while (e != NULL && e->http != r)
+		e = e->next;
+	return e;
+}
+
+static bool has_key(const struct audit *a, const char *id, int64_t at_ms)
+{
+	const struct entry *e = a->entries;
+
+	while (e != NULL && (e->at_ms != at_ms || strcmp(e->id, id) != 0))
+		e = e->next;
+	return e != NULL;
+}
+
+/* A row is known by its request's id and time; a client may give one id to several requests of the same moment. */
+static struct entry *add_entry(struct audit *a, struct http_request *r)
+{
+	struct entry *e = mem_alloc(sizeof *e);
+
+	*e = (struct entry){.audit = a, .http = r, .at_ms = http_at_ms(r), .begun_ms = http_since_ms(r)};
+	str_copy(e->id, sizeof e->id, http_id(r));
+	while (has_key(a, e->id, e->at_ms))
+		e->at_ms++;
+	e->next = a->entries;
+	a->entries = e;
+	return e;
+}
+
+/* Of the body what says what was asked. A list of what is harmless, so that a secret of a later route cannot get here. */
+static char *read_detail(const struct http_request *r)
+{
+	static const char *const harmless[] = {"name",    "role",  "node",  "to",    "force", "at",     "on",
+	                                       "address", "key",   "value", "right", "ttl_s", "days",   "database",
+	                                       "serial",  "check", "base",  "id",    "level", "restore"};
+	json_t *body = json_loads(http_body(r), 0, NULL), *kept = json_object(), *v;
+	char *text;
+	size_t i;
+
+	for (i = 0; i < sizeof harmless / sizeof harmless[0]; i++) {
+		v = json_object_get(body, harmless[i]);
+		if (v != NULL && !json_is_object(v) && !json_is_array(v))
+			json_object_set(kept, harmless[i], v);
+	}
+	text = json_dumps(kept, JSON_COMPACT);
+	json_decref(kept);
+	json_decref(body);
+	return text;
+}
+
+/* Unless it is there: the answer of an earlier attempt may have been lost, or another controller may have made it. */
+static void add_row(const struct entry *e, struct buf *sql)
+{
+	const struct http_request *r = e->http;
+	char *detail = read_detail(r);
+	struct buf action = {0};
+	const char *who;
+
+	(void)http_who(r, &who);
+	buf_printf(&action, "%s %s", http_method(r), http_path(r));
+	buf_printf(sql, "INSERT INTO audit (at, request, trace, who, origin, action, detail) SELECT %" PRId64 ", '%s', ",
+	           e->at_ms, e->id);
+	persist_quote(sql, http_trace(r));
+	buf_puts(sql, ", ");
+	persist_quote(sql, who);
+	buf_puts(sql, ", ");
+	persist_quote(sql, http_from(r));
+	buf_puts(sql, ", ");
+	persist_quote(sql, action.data);
+	buf_puts(sql, ", ");
+	persist_quote(sql, detail != NULL ? detail : "");
+	buf_printf(sql, " WHERE NOT EXISTS (SELECT 1 FROM audit WHERE at = %" PRId64 " AND request = '%s');", e->at_ms, e->id);
+	buf_done(&action);
+	free(detail);
+}
+
+void audit_put(struct audit *a, struct http_request *r, struct buf *sql)
+{
+	add_row(add_entry(a, r), sql);
+}
+
+static void written(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+{
+	struct entry *e = arg;
+	struct control *c = e->audit->c;
+	enum err_code code = outcome == STORE_DONE ? ERR_OK : store_error(outcome, sqlstate);
+	char text[400];
+
+	(void)res;
+	if (code == ERR_OK) {
+		e->is_written = true;
+		api_request(c, e->http);
+		return;
+	}
+	if (code == ERR_AMBIGUOUS) /* for the row: the change has not begun */
+		code = ERR_NOQUORUM;
+	if (code == ERR_NOQUORUM && postpone(c->postponed, e->http))
+		return;
+	snprintf(text, sizeof text, "request rejected: could not write the audit log: %s %s", sqlstate, message);
+	api_error(e->http, code, text, "see `mha-shell cluster status`");
+}
+
+bool audit_begin(struct audit *a, struct http_request *r)
+{
+	struct entry *e = find_entry(a, r);
+	struct buf b = {0};
+
+	if ((e != NULL && e->is_written) || !a->c->has_phases) /* older builds in the cluster: there is no audit yet */
+		return true;
+	if (e == NULL)
+		e = add_entry(a, r);
+	add_row(e, &b);
+	buf_puts(&b, "DELETE FROM audit WHERE id <= (SELECT max(id) FROM audit) - " KEEP_ROWS);
+	store_session_query(a->c->store, b.data, WRITE_MS, written, e);
+	buf_done(&b);
+	return false;
+}
+
+bool audit_has_begun(const struct audit *a, const struct http_request *r)
+{
+	return find_entry(a, r) != NULL;
+}
+
+void audit_leave(struct audit *a, const struct http_request *r)
+{
+	struct entry *e = find_entry(a, r);
+
+	if (e != NULL)
+		remove_entry(e);
+}
+
+/* What an answer says, in one sentence. */
+static const char *read_result(const json_t *answer)
+{
+	const char *text = api_member(answer, "message");
+
+	return text[0] != '\0' ? text : api_member(answer, "text");
+}
+
+static void log_answer(const struct http_request *r, int status, const char *result)
+{
+	bool is_post = strcmp(http_method(r), "POST") == 0;
+	const char *who;
+
+	(void)http_who(r, &who);
+	log_line(is_post ? LOG_LEVEL_INFO : LOG_LEVEL_DEBUG, "api", "%s %s by %s from %s -> %d%s%s", http_method(r),
+	         http_path(r), who[0] != '\0' ? who : "nobody", http_from(r), status, result[0] != '\0' ? ": " : "", result);
+}
+
+static void completed(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+{
+	struct entry *e = arg;
+	enum err_code code = outcome == STORE_DONE ? ERR_OK : store_error(outcome, sqlstate);
+
+	(void)res;
+	if ((code == ERR_NOQUORUM || code == ERR_AMBIGUOUS) && clock_now_ms() - e->begun_ms < COMPLETE_MS) {
+		e->is_due = true;
+		return;
+	}
+	if (code != ERR_OK)
+		log_warn("audit", "could not record the outcome of a request: %s %s", sqlstate, message);
+	remove_entry(e);
+}
+
+void audit_tick(struct audit *a)
+{
+	struct entry *e;
+
+	for (e = a->entries; e != NULL; e = e->next) {
+		if (!e->is_due)
+			continue;
+		e->is_due = false;
+		store_session_query(a->c->ledger, e->outcome, WRITE_MS, completed, e);
+	}
+}
+
+static void complete(struct entry *e, int status, const json_t *answer)
+{
+	struct buf b = {0};
+
+	buf_printf(&b, "UPDATE audit SET status = %d, operation = %" JSON_INTEGER_FORMAT ", took_ms = %" PRId64 ", result = ",
+	           status, json_integer_value(json_object_get(answer, "operation")), clock_now_ms() - e->begun_ms);
+	persist_quote(&b, read_result(answer));
+	buf_printf(&b, " WHERE at = %" PRId64 " AND request = '%s'", e->at_ms, e->id);
+	e->outcome = b.data;
+	e->http = NULL;
+	e->is_due = true;
+	audit_tick(e->audit);
+}
+
+void audit_end(struct audit *a, const struct http_request *r, int status, const char *body)
+{
+	bool is_post = strcmp(http_method(r), "POST") == 0;
+	json_t *answer = is_post || status >= 400 ? json_loads(body, 0, NULL) : NULL;
+	struct entry *e = find_entry(a, r);
+
+	log_request(http_id(r));
+	log_answer(r, status, read_result(answer));
+	log_request("");
+	if (e != NULL)
+		complete(e, status, answer);
+	json_decref(answer);
+}
+
+/* --- reading --- */
+
+static json_t *row_json(const PGresult *res, int row)
+{
+	json_t *detail = json_loads(PQgetvalue(res, row, 6), 0, NULL);
+	char when[32];
+
+	return json_pack("{s:I,s:s,s:o,s:o,s:s,s:o,s:o,s:i,s:o,s:I,s:I}", "id",
+	                 (json_int_t)strtoll(PQgetvalue(res, row, 0), NULL, 10), "at",
+	                 clock_format_wall(strtoll(PQgetvalue(res, row, 1), NULL, 10), when), "who",
+	                 api_text(PQgetvalue(res, row, 2)), "from", api_text(PQgetvalue(res, row, 3)), "request",
+	                 PQgetvalue(res, row, 4), "action", api_text(PQgetvalue(res, row, 5)), "detail",
+	                 detail != NULL ? detail : json_object(), "status", atoi(PQgetvalue(res, row, 7)), "result",
+	                 api_text(PQgetvalue(res, row, 8)), "operation", (json_int_t)strtoll(PQgetvalue(res, row, 9), NULL, 10),
+	                 "took_ms", (json_int_t)strtoll(PQgetvalue(res, row, 10), NULL, 10));
+}
+
+static void read_cb(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+{
+	const struct api_answer a = {outcome, res, message};
+
+	(void)sqlstate;
+	api_rows(arg, &a, "requests", row_json);
+}
+
+void api_audit(struct control *c, struct http_request *r)
+{
+	uint64_t after = 0, limit = DEFAULT_LIMIT;
+	char sql[320];
+
+	if (!api_query_number(r, "after", INT64_MAX, &after) || !api_query_number(r, "limit", MAX_LIMIT, &limit))
+		return;
+	snprintf(sql, sizeof sql,
+	         "SELECT * FROM (SELECT id, at, who, origin, request, action, detail, status, result, operation, took_ms FROM "
+	         "audit WHERE id > %" PRIu64 " ORDER BY id DESC LIMIT %" PRIu64 ") ORDER BY id",
+	         after, limit);
+	store_session_query(c->ledger, sql, READ_MS, read_cb, r);
+}

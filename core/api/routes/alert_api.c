@@ -1,0 +1,256 @@
+/* What operators ask and say of alerts. */
+#include "core/api/api.h"
+#include "core/telemetry/alert_rule.h"
+#include "core/telemetry/alerts.h"
+#include "core/link/message.h"
+#include "core/api/trust.h"
+#include "core/base/clock.h"
+#include "core/jobs/trust.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define READ_MS 3000
+
+/* The URL of a webhook is often all that it takes to write there: who may not set it sees whose it is. */
+static void hide_urls(const json_t *sinks)
+{
+	const char *target, *host, *user;
+	json_t *sink;
+	size_t i, len;
+
+	json_array_foreach(sinks, i, sink)
+	{
+		target = api_member(sink, "target");
+		host = strstr(target, "://");
+		if (host == NULL)
+			continue;
+		host += 3;
+		len = strcspn(host, "/?#");
+		user = memrchr(host, '@', len);
+		if (user != NULL) {
+			len -= (size_t)(user + 1 - host);
+			host = user + 1;
+		}
+		json_object_set_new(sink, "target",
+		                    json_sprintf("%s://%.*s", target[4] == 's' ? "https" : "http", (int)len, host));
+	}
+}
+
+static void read_cb(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+{
+	struct http_request *r = arg;
+	json_t *all = api_value(outcome, res);
+
+	(void)sqlstate;
+	if (all == NULL) {
+		api_error(r, ERR_NOQUORUM, message[0] != '\0' ? message : "the store is not responding", NULL);
+		return;
+	}
+	if (http_who(r, NULL) < HTTP_ADMIN)
+		hide_urls(json_object_get(all, "sinks"));
+	api_json(r, 200, all);
+}
+
+void api_alerts(struct control *c, struct http_request *r)
+{
+	store_session_query(
+	        c->ledger,
+	        "SELECT json_object('alerts', (SELECT json_group_array(json_object('id', id, 'rule', rule, 'labels', labels, "
+	        "'severity', severity, 'value', value, 'state', iif(ended_at > 0, 'over', 'firing'), 'started_ms', started_at, "
+	        "'ended_ms', ended_at, 'acked_by', acked_by)) FROM (SELECT * FROM (SELECT * FROM alert ORDER BY ended_at > 0, "
+	        "id DESC "
+	        "LIMIT 100) ORDER BY id)), 'rules', (SELECT json_group_array(json_object('name', name, 'expression', "
+	        "expression)) "
+	        "FROM alert_rule), 'sinks', (SELECT json_group_array(json_object('name', name, 'target', target)) FROM "
+	        "secret_alert_sink))",
+	        READ_MS, read_cb, r);
+}
+
+struct change {
+	struct http_request *http;
+	char text[200], secret[65]; /* "": there is none to tell */
+	char thing[80];             /* that must be there: "rule disk"; "": nothing */
+};
+
+static void changed(void *arg, const struct err *e, const struct trust_issued *issued)
+{
+	struct change *j = arg;
+	json_t *o = json_pack("{s:o}", "text", api_text(j->text));
+	char text[160];
+
+	if (j->secret[0] != '\0')
+		json_object_set_new(o, "secret", json_string(j->secret));
+	snprintf(text, sizeof text, "%s does not exist, or the leader has just changed", j->thing);
+	if (issued != NULL)
+		api_json(j->http, 200, json_incref(o));
+	else if (e->code == ERR_REFUSED && j->thing[0] != '\0')
+		api_error(j->http, ERR_NOTFOUND, text, "see `mha-shell alert list`, `alert rules` and `alert sinks`");
+	else
+		api_error(j->http, e->code, e->text, "see `mha-shell alert list`");
+	json_decref(o);
+	free(j);
+}
+
+/* What the event and the answer say. */
+static struct change *new_change(struct http_request *r, const char *what)
+{
+	struct change *j = mem_alloc(sizeof *j);
+	const char *who;
+
+	(void)http_who(r, &who);
+	j->http = r;
+	snprintf(j->text, sizeof j->text, "alerts: %.100s, by %.40s", what, who);
+	return j;
+}
+
+/* Takes j and sql. guard: see struct trust_issue. */
+static void commit(struct control *c, struct change *j, struct buf *sql, const char *guard)
+{
+	struct trust_issue i = {.sql = sql->data, .guard = guard, .event = j->text};
+
+	trust_issue(c, &i, changed, j);
+	buf_done(sql);
+}
+
+/* kind: "rule" or "sink". */
+static void drop(struct control *c, struct http_request *r, const char *kind, const char *table, const char *name)
+{
+	char what[80], guard[128];
+	struct buf sql = {0};
+	struct change *j;
+
+	snprintf(what, sizeof what, "removed %s %s", kind, name);
+	snprintf(guard, sizeof guard, "EXISTS (SELECT 1 FROM %s WHERE name = '%s')", table, name);
+	buf_printf(&sql, "DELETE FROM %s WHERE name = '%s';", table, name);
+	j = new_change(r, what);
+	snprintf(j->thing, sizeof j->thing, "%s \"%s\"", kind, name);
+	commit(c, j, &sql, guard);
+}
+
+/* The body with a name; NULL: the request has been answered. */
+static json_t *named_body(struct http_request *r)
+{
+	json_t *body = api_body(r);
+
+	if (body == NULL || str_is_name(api_member(body, "name")))
+		return body;
+	api_error(r, ERR_INVAL, "invalid name: use 1 to 32 characters from a-z, 0-9, - and _, starting with a letter or digit",
+	          NULL);
+	json_decref(body);
+	return NULL;
+}
+
+static void set_rule(struct control *c, struct http_request *r, const char *name, const char *expression)
+{
+	struct alert_rule rule;
+	struct err e = ERR_INIT;
+	struct buf sql = {0};
+	char what[120];
+
+	if (alert_rule_parse(expression, &rule, &e) != ERR_OK) {
+		api_error(r, e.code, e.text, "example: mha_replica_lag_bytes{group=\"main\"} > 16MB for 2m critical");
+		return;
+	}
+	buf_printf(&sql, "INSERT OR REPLACE INTO alert_rule (name, expression) VALUES ('%s', ", name);
+	persist_quote(&sql, expression);
+	buf_puts(&sql, ");");
+	snprintf(what, sizeof what, "set rule %s%s", name,
+	         ALERT_RULE_IS_LOCAL(&rule) ? "; it is evaluated for the leader node only" : "");
+	commit(c, new_change(r, what), &sql, NULL);
+}
+
+void api_alerts_rule(struct control *c, struct http_request *r)
+{
+	json_t *body = named_body(r);
+	const char *name = api_member(body, "name"), *expression = api_member(body, "expression");
+
+	if (body == NULL)
+		return;
+	if (expression[0] == '\0')
+		drop(c, r, "rule", "alert_rule", name);
+	else
+		set_rule(c, r, name, expression);
+	json_decref(body);
+}
+
+static bool is_url(const char *text)
+{
+	return strncmp(text, "http://", 7) == 0 || strncmp(text, "https://", 8) == 0;
+}
+
+static int check_target(const struct config *c, const char *target, struct err *e)
+{
+	if (strcmp(target, "syslog") == 0 || is_url(target))
+		return ERR_OK;
+	if (strcmp(target, "command") != 0)
+		return err_set(e, ERR_INVAL, "invalid target: expected syslog, command or a URL");
+	if (c->hooks.on_alert.command == NULL)
+		return err_set(e, ERR_REFUSED, "hooks: on_alert is not set in the node.yaml of node %s", c->node);
+	return ERR_OK;
+}
+
+static void set_sink(struct control *c, struct http_request *r, const char *name, const char *target)
+{
+	struct err e = ERR_INIT;
+	struct buf sql = {0};
+	struct change *j;
+	char what[80];
+
+	if (check_target(c->config, target, &e) != ERR_OK) {
+		api_error(r, e.code, e.text, "set the command in node.yaml on every node that can become the leader");
+		return;
+	}
+	snprintf(what, sizeof what, "set sink %s", name);
+	j = new_change(r, what);
+	if (is_url(target))
+		api_random_hex(32, j->secret);
+	buf_printf(&sql, "INSERT OR REPLACE INTO secret_alert_sink (name, secret, target) VALUES ('%s', '%s', ", name,
+	           j->secret);
+	persist_quote(&sql, target);
+	buf_puts(&sql, ");");
+	commit(c, j, &sql, NULL);
+}
+
+void api_alerts_sink(struct control *c, struct http_request *r)
+{
+	json_t *body = named_body(r);
+	const char *name = api_member(body, "name"), *target = api_member(body, "target");
+
+	if (body == NULL)
+		return;
+	if (target[0] == '\0')
+		drop(c, r, "sink", "secret_alert_sink", name);
+	else
+		set_sink(c, r, name, target);
+	json_decref(body);
+}
+
+void api_alerts_ack(struct control *c, struct http_request *r)
+{
+	json_t *body = api_body(r);
+	json_int_t id = json_integer_value(json_object_get(body, "id"));
+	char what[64], guard[80];
+	struct buf sql = {0};
+	struct change *j;
+	const char *who;
+
+	if (body == NULL)
+		return;
+	json_decref(body);
+	if (id <= 0) {
+		api_error(r, ERR_INVAL, "id must be the ID of an alert", "see `mha-shell alert list`");
+		return;
+	}
+	(void)http_who(r, &who);
+	buf_printf(&sql, "UPDATE alert SET acked_at = %" PRId64 ", acked_by = ", clock_wall_ms());
+	persist_quote(&sql, who);
+	buf_printf(&sql, " WHERE id = %" JSON_INTEGER_FORMAT ";", id);
+	snprintf(what, sizeof what, "acknowledged alert %" JSON_INTEGER_FORMAT, id);
+	snprintf(guard, sizeof guard, "EXISTS (SELECT 1 FROM alert WHERE id = %" JSON_INTEGER_FORMAT ")", id);
+	j = new_change(r, what);
+	snprintf(j->thing, sizeof j->thing, "alert %" JSON_INTEGER_FORMAT, id);
+	commit(c, j, &sql, guard);
+}

@@ -1,0 +1,273 @@
+/* One change: read the newest document, make the new one of it, let a server try it, commit both version and event. */
+#include "core/api/routes/group_change.h"
+
+#include "core/base/clock.h"
+#include "core/jobs/group_doc.h"
+#include "core/jobs/topology.h"
+#include "core/jobs/trust.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define READ_MS       3000
+#define KEEP_VERSIONS 100
+
+struct change {
+	struct control *c;
+	struct http_request *http;
+	char group[NAME_SIZE], who[64], tried_on[NAME_SIZE];
+	json_t *body, *old, *doc, *changes; /* owned */
+	uint64_t old_version;
+	uint64_t back_to; /* a rollback; 0: it is none */
+	bool is_rewired;  /* the controller's policies change with it */
+	char summary[400];
+};
+
+static void free_change(struct change *g)
+{
+	json_decref(g->body);
+	json_decref(g->old);
+	json_decref(g->doc);
+	json_decref(g->changes);
+	free(g);
+}
+
+static void refuse(struct change *g, const struct err *e, const char *hint)
+{
+	api_error(g->http, e->code, e->text, hint);
+	free_change(g);
+}
+
+static void answer(struct change *g, uint64_t number)
+{
+	api_json(g->http, 200,
+	         json_pack("{s:s,s:I,s:O,s:s,s:o}", "group", g->group, "number", (json_int_t)number, "changes", g->changes,
+	                   "tried_on", g->tried_on, "text", api_text(g->summary)));
+	free_change(g);
+}
+
+/* --- committing --- */
+
+static void committed(void *arg, const struct err *e, const struct trust_issued *issued)
+{
+	struct change *g = arg;
+	struct control *c = g->c;
+	bool is_rewired = g->is_rewired;
+
+	if (issued == NULL) {
+		refuse(g, e, "`mha-shell group history GROUP` shows the current version");
+		return;
+	}
+	if (c->leadership == LEADERSHIP_ACTIVE)
+		group_configs_set(c, g->group, g->old_version + 1, g->doc);
+	answer(g, g->old_version + 1);
+	if (is_rewired && c->leadership == LEADERSHIP_ACTIVE)
+		leadership_lost(c, "the replication topology changed; reloading the cluster state");
+}
+
+/* The policies that follow from the document, when they are others than before. */
+static void add_policies(struct change *g, struct buf *sql)
+{
+	struct buf old = {0}, new = {0};
+
+	topology_policies(g->group, g->old, &old);
+	topology_policies(g->group, g->doc, &new);
+	g->is_rewired = strcmp(old.data, new.data) != 0;
+	if (g->is_rewired)
+		buf_puts(sql, new.data);
+	buf_done(&old);
+	buf_done(&new);
+}
+
+static void commit(struct change *g)
+{
+	struct buf sql = {0}, event = {0};
+	char guard[192], *text = json_dumps(g->doc, JSON_COMPACT);
+	struct trust_issue i = {.request = NULL};
+
+	snprintf(guard, sizeof guard, "(SELECT coalesce(max(version), 0) FROM group_config WHERE group_name = '%s') = %" PRIu64,
+	         g->group, g->old_version);
+	buf_printf(&sql,
+	           "INSERT INTO group_config (group_name, version, at, who, summary, document) VALUES ('%s', %" PRIu64
+	           ", %" PRId64 ", ",
+	           g->group, g->old_version + 1, clock_wall_ms());
+	persist_quote(&sql, g->who);
+	buf_puts(&sql, ", ");
+	persist_quote(&sql, g->summary);
+	buf_puts(&sql, ", ");
+	persist_quote(&sql, text);
+	buf_printf(&sql, ");DELETE FROM group_config WHERE group_name = '%s' AND version <= %" PRId64 ";", g->group,
+	           (int64_t)g->old_version + 1 - KEEP_VERSIONS);
+	add_policies(g, &sql);
+	buf_printf(&event, "group %s: configuration version %" PRIu64 " saved by %s: %s", g->group, g->old_version + 1, g->who,
+	           g->summary);
+	i.guard = guard;
+	i.sql = sql.data;
+	i.event = event.data;
+	trust_issue(g->c, &i, committed, g);
+	free(text);
+	buf_done(&sql);
+	buf_done(&event);
+}
+
+static void tried(void *arg, const struct err *e, const char *node)
+{
+	struct change *g = arg;
+	struct err why = *e;
+
+	str_copy(g->tried_on, sizeof g->tried_on, node);
+	if (why.code != ERR_OK) {
+		if (node[0] != '\0' && (why.code == ERR_INVAL || why.code == ERR_REFUSED))
+			(void)err_wrap(&why, "validation failed on node %s", node);
+		refuse(g, &why, "the configuration is unchanged; docs/groups.md lists the valid settings");
+	} else if (json_is_true(json_object_get(g->body, "check")))
+		answer(g, g->old_version);
+	else
+		commit(g);
+}
+
+/* --- making the new document --- */
+
+static int check_instance(const struct change *g, const char *name, struct err *e)
+{
+	const struct group_record *r = ctl_find_group(g->c->ctl, g->group);
+	int node = codec_node(g->c->config, name);
+
+	if (node == NODE_NONE || r == NULL || (r->instances & node_bit(node)) == 0)
+		return err_set(e, ERR_NOTFOUND, "group %s has no instance on node \"%s\"", g->group, name);
+	return ERR_OK;
+}
+
+static int check_nodes(const struct change *g, struct err *e)
+{
+	const char *name, *follow;
+	json_t *v;
+	int rc = ERR_OK;
+
+	json_object_foreach(json_object_get(g->doc, "nodes"), name, v)
+	{
+		follow = json_string_value(json_object_get(v, "follow"));
+		if (rc == ERR_OK)
+			rc = check_instance(g, name, e);
+		if (rc == ERR_OK && follow != NULL)
+			rc = check_instance(g, follow, e);
+	}
+	return rc;
+}
+
+static int make_document(struct change *g, const char *rollback, struct err *e)
+{
+	const json_t *set = json_object_get(g->body, "set"), *one;
+	json_t *config = json_object_get(g->body, "config");
+	int rc = ERR_OK;
+	size_t i;
+
+	if (g->back_to != 0) {
+		g->doc = json_loads(rollback, 0, NULL);
+		if (g->doc == NULL)
+			return err_set(e, ERR_NOTFOUND, "group %s has no configuration version %" PRIu64, g->group,
+			               g->back_to);
+	} else if (config != NULL) {
+		g->doc = json_incref(config);
+	} else {
+		g->doc = json_deep_copy(g->old);
+		json_array_foreach(set, i, one) if (rc == ERR_OK) rc =
+		        group_doc_set(g->doc, json_string_value(one) != NULL ? json_string_value(one) : "", e);
+	}
+	if (rc == ERR_OK)
+		rc = group_doc_check(g->doc, e);
+	if (rc == ERR_OK)
+		rc = check_nodes(g, e);
+	if (rc == ERR_OK)
+		topology_stamp(g->doc, g->old, ctl_find_group(g->c->ctl, g->group)->epoch);
+	return rc;
+}
+
+static int check_base(const struct change *g, struct err *e)
+{
+	const json_t *base = json_object_get(g->body, "base");
+
+	if (base == NULL && json_object_get(g->body, "config") != NULL)
+		return err_set(e, ERR_INVAL, "\"base\" is required: the version this document is based on");
+	if (base != NULL && (!json_is_integer(base) || (uint64_t)json_integer_value(base) != g->old_version))
+		return err_set(e, ERR_REFUSED,
+		               "concurrent change: the document is not based on the latest version, %" PRIu64,
+		               g->old_version);
+	return ERR_OK;
+}
+
+/* One row: newest version, its document, the document to go back to. */
+static void current_read(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+{
+	struct change *g = arg;
+	struct err e = ERR_INIT;
+
+	if (outcome != STORE_DONE || res == NULL || PQntuples(res) != 1 || g->c->leadership != LEADERSHIP_ACTIVE) {
+		(void)err_set(&e, ERR_NOQUORUM, "could not read the current configuration: %s %s", sqlstate, message);
+		refuse(g, &e, NULL);
+		return;
+	}
+	g->old_version = strtoull(PQgetvalue(res, 0, 0), NULL, 10);
+	g->old = g->old_version > 0 ? json_loads(PQgetvalue(res, 0, 1), 0, NULL) : json_object();
+	if (check_base(g, &e) != ERR_OK || make_document(g, PQgetvalue(res, 0, 2), &e) != ERR_OK) {
+		refuse(g, &e,
+		       e.code == ERR_REFUSED ? "reload the configuration and repeat the change"
+		                             : "docs/groups.md describes the document");
+		return;
+	}
+	g->changes = group_doc_diff(g->old, g->doc);
+	group_doc_summary(g->changes, g->summary, sizeof g->summary);
+	if (json_array_size(g->changes) == 0)
+		answer(g, g->old_version);
+	else
+		group_configs_try(g->c, g->group, g->doc, tried, g);
+}
+
+static bool is_request_sound(struct change *g, bool is_rollback)
+{
+	const json_t *to = json_object_get(g->body, "to");
+
+	if (is_rollback && json_integer_value(to) > 0) {
+		g->back_to = (uint64_t)json_integer_value(to);
+		return true;
+	}
+	if (!is_rollback &&
+	    (json_is_object(json_object_get(g->body, "config")) || json_is_array(json_object_get(g->body, "set"))))
+		return true;
+	api_error(g->http, ERR_INVAL,
+	          is_rollback ? "\"to\" must be the version to roll back to"
+	                      : "either \"config\" (an object) or \"set\" (a list of NAME=VALUE) is required",
+	          NULL);
+	return false;
+}
+
+void api_group_change(struct control *c, struct http_request *r, const char *group, bool is_rollback)
+{
+	json_t *body = api_body(r);
+	struct change *g;
+	const char *who;
+	char sql[400];
+
+	if (body == NULL)
+		return;
+	g = mem_alloc(sizeof *g);
+	g->c = c;
+	g->http = r;
+	g->body = body;
+	str_copy(g->group, sizeof g->group, group);
+	(void)http_who(r, &who);
+	str_copy(g->who, sizeof g->who, who);
+	if (!is_request_sound(g, is_rollback)) {
+		free_change(g);
+		return;
+	}
+	snprintf(sql, sizeof sql,
+	         "SELECT coalesce(max(version), 0), (SELECT document FROM group_config WHERE group_name = '%s' ORDER BY "
+	         "version DESC "
+	         "LIMIT 1), (SELECT document FROM group_config WHERE group_name = '%s' AND version = %" PRIu64
+	         ") FROM group_config WHERE group_name = '%s'",
+	         group, group, g->back_to, group);
+	store_session_query(c->store, sql, READ_MS, current_read, g);
+}

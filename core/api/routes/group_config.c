@@ -1,0 +1,221 @@
+/* Reading a group's configuration and its history. */
+#include "core/api/routes/group_config.h"
+
+#include "core/api/routes/group_change.h"
+#include "core/base/clock.h"
+#include "core/jobs/group_doc.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define READ_MS 3000
+
+struct reading {
+	struct control *c;
+	struct http_request *http;
+	char group[NAME_SIZE];
+	uint64_t from, to; /* diff; config: to; 0: not said */
+};
+
+static struct reading *new_reading(struct control *c, struct http_request *r, const struct api_route *route)
+{
+	struct reading *g = mem_alloc(sizeof *g);
+
+	g->c = c;
+	g->http = r;
+	str_copy(g->group, sizeof g->group, route->name);
+	return g;
+}
+
+/* False: the store did not answer, and the request has been told. */
+static bool has_answer(struct http_request *r, enum store_outcome outcome, const PGresult *res, const char *message)
+{
+	if (outcome == STORE_DONE && res != NULL)
+		return true;
+	api_error(r, ERR_NOQUORUM, message[0] != '\0' ? message : "the store is not responding", NULL);
+	return false;
+}
+
+static json_t *when(const char *ms)
+{
+	char text[32];
+
+	clock_format_wall(strtoll(ms, NULL, 10), text);
+	return json_string(text);
+}
+
+/* A row of version, at, who, summary. */
+static json_t *version_json(const PGresult *res, int row)
+{
+	return json_pack("{s:I,s:o,s:o,s:o}", "number", (json_int_t)strtoll(PQgetvalue(res, row, 0), NULL, 10), "at",
+	                 when(PQgetvalue(res, row, 1)), "who", api_text(PQgetvalue(res, row, 2)), "text",
+	                 api_text(PQgetvalue(res, row, 3)));
+}
+
+static void refuse_version(struct http_request *r, const char *group, uint64_t number)
+{
+	char text[128];
+
+	snprintf(text, sizeof text, "group %s has no configuration version %" PRIu64, group, number);
+	api_error(r, ERR_NOTFOUND, text, "`mha-shell group history GROUP` lists the versions");
+}
+
+static void config_read(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+{
+	struct reading *g = arg;
+	json_t *o;
+
+	(void)sqlstate;
+	if (!has_answer(g->http, outcome, res, message)) {
+		free(g);
+		return;
+	}
+	if (PQntuples(res) == 0 && g->to != 0) {
+		refuse_version(g->http, g->group, g->to);
+	} else if (PQntuples(res) == 0) {
+		api_json(g->http, 200, json_pack("{s:s,s:i,s:{}}", "group", g->group, "number", 0, "config"));
+	} else {
+		o = version_json(res, 0);
+		json_object_set_new(o, "group", json_string(g->group));
+		json_object_set_new(o, "config", json_loads(PQgetvalue(res, 0, 4), 0, NULL));
+		api_json(g->http, 200, o);
+	}
+	free(g);
+}
+
+static void get_config(struct reading *g)
+{
+	char sql[256];
+
+	snprintf(sql, sizeof sql,
+	         "SELECT version, at, who, summary, document FROM group_config WHERE group_name = '%s' AND (version = %" PRIu64
+	         " OR %" PRIu64 " = 0) ORDER BY version DESC LIMIT 1",
+	         g->group, g->to, g->to);
+	store_session_query(g->c->store, sql, READ_MS, config_read, g);
+}
+
+static void history_read(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+{
+	struct reading *g = arg;
+	json_t *list;
+	int row;
+
+	(void)sqlstate;
+	if (has_answer(g->http, outcome, res, message)) {
+		list = json_array();
+		for (row = 0; row < PQntuples(res); row++)
+			json_array_append_new(list, version_json(res, row));
+		api_json(g->http, 200, json_pack("{s:s,s:o}", "group", g->group, "versions", list));
+	}
+	free(g);
+}
+
+static void get_history(struct reading *g)
+{
+	char sql[192];
+
+	snprintf(sql, sizeof sql,
+	         "SELECT version, at, who, summary FROM group_config WHERE group_name = '%s' ORDER BY version DESC", g->group);
+	store_session_query(g->c->store, sql, READ_MS, history_read, g);
+}
+
+/* The document of a version; version 0 was empty. NULL: there is none. */
+static json_t *document_of(const PGresult *res, uint64_t version)
+{
+	int row;
+
+	for (row = 0; row < PQntuples(res); row++)
+		if (strtoull(PQgetvalue(res, row, 0), NULL, 10) == version)
+			return json_loads(PQgetvalue(res, row, 1), 0, NULL);
+	return version == 0 ? json_object() : NULL;
+}
+
+static void diff_read(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+{
+	struct reading *g = arg;
+	json_t *from, *to;
+
+	(void)sqlstate;
+	if (!has_answer(g->http, outcome, res, message)) {
+		free(g);
+		return;
+	}
+	from = document_of(res, g->from);
+	to = document_of(res, g->to);
+	if (from == NULL || to == NULL)
+		refuse_version(g->http, g->group, from == NULL ? g->from : g->to);
+	else
+		api_json(g->http, 200,
+		         json_pack("{s:s,s:I,s:I,s:o}", "group", g->group, "from", (json_int_t)g->from, "to", (json_int_t)g->to,
+		                   "changes", group_doc_diff(from, to)));
+	json_decref(from);
+	json_decref(to);
+	free(g);
+}
+
+/* Not said: what the newest version changed. */
+static void get_diff(struct reading *g)
+{
+	char sql[192];
+
+	if (g->to == 0)
+		g->to = group_configs_version(g->c, g->group);
+	if (http_query(g->http, "from") == NULL && g->to > 0)
+		g->from = g->to - 1;
+	snprintf(sql, sizeof sql,
+	         "SELECT version, document FROM group_config WHERE group_name = '%s' AND version IN (%" PRIu64 ", %" PRIu64 ")",
+	         g->group, g->from, g->to);
+	store_session_query(g->c->store, sql, READ_MS, diff_read, g);
+}
+
+/* False: there is no such group, and the request has been told. */
+static bool is_known(const struct control *c, struct http_request *r, const char *group)
+{
+	char text[96];
+
+	if (ctl_find_group(c->ctl, group) != NULL)
+		return true;
+	snprintf(text, sizeof text, "group \"%s\" does not exist", group);
+	api_error(r, ERR_NOTFOUND, text, "see `mha-shell group list`");
+	return false;
+}
+
+bool api_group_config_get(struct control *c, struct http_request *r, const struct api_route *route)
+{
+	static const struct {
+		const char *verb;
+		void (*get)(struct reading *g);
+	} routes[] = {{"config", get_config}, {"history", get_history}, {"diff", get_diff}};
+	struct reading *g;
+	size_t i = 0;
+
+	while (i < 3 && strcmp(route->verb, routes[i].verb) != 0)
+		i++;
+	if (!api_route_names(route, "groups") || i == 3)
+		return false;
+	if (!is_known(c, r, route->name))
+		return true;
+	g = new_reading(c, r, route);
+	if (api_query_number(r, "from", INT64_MAX, &g->from) && api_query_number(r, "to", INT64_MAX, &g->to))
+		routes[i].get(g);
+	else
+		free(g);
+	return true;
+}
+
+bool api_group_config_post(struct control *c, struct http_request *r, const struct api_route *route)
+{
+	bool is_rollback = strcmp(route->verb, "rollback") == 0, is_restart = strcmp(route->verb, "restart") == 0;
+
+	if (!api_route_names(route, "groups") || (!is_rollback && !is_restart && strcmp(route->verb, "config") != 0))
+		return false;
+	if (!is_known(c, r, route->name))
+		return true;
+	if (is_restart)
+		api_group_restart(c, r, route->name);
+	else
+		api_group_change(c, r, route->name, is_rollback);
+	return true;
+}

@@ -1,0 +1,298 @@
+/* What operators say of a group and its instances: policies with the names "instance:GROUP:NODE:TAG" and "group:GROUP:KEY".
+ * core/leader/persist.c reads them when a controller begins. */
+#include "core/api/api.h"
+#include "core/api/request/change.h"
+
+#include "core/base/clock.h"
+#include "core/base/units.h"
+#include "core/jobs/rolling_restart.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#define PRIORITY_MAX 1000
+#define PREPARE_MAX  "30s" /* a switchover's first state lasts a minute at the most */
+
+/* value as it is stored; "" for what needs no row. */
+static int read_tag(const char *key, const char *value, char *ret, size_t size, struct err *e)
+{
+	uint64_t n;
+	int rc;
+
+	if (strcmp(key, "priority") == 0) {
+		rc = str_to_u64(value, key, 0, PRIORITY_MAX, &n, e);
+		if (rc == ERR_OK)
+			snprintf(ret, size, "%s", n == 0 ? "" : value);
+		return rc;
+	}
+	if (strcmp(key, "nofailover") != 0 && strcmp(key, "nosync") != 0 && strcmp(key, "noloadbalance") != 0)
+		return err_set(e, ERR_NOTFOUND,
+		               "unknown tag \"%.40s\": valid tags are nofailover, nosync, noloadbalance and priority", key);
+	if (strcmp(value, "yes") != 0 && strcmp(value, "no") != 0)
+		return err_set(e, ERR_INVAL, "%s must be yes or no, not \"%.40s\"", key, value);
+	snprintf(ret, size, "%s", strcmp(value, "yes") == 0 ? value : "");
+	return ERR_OK;
+}
+
+static void write_policy(struct buf *b, const char *name, const char *value)
+{
+	if (value[0] == '\0')
+		buf_printf(b, "DELETE FROM policy WHERE name = '%s';", name);
+	else
+		buf_printf(b, "INSERT OR REPLACE INTO policy (name, value) VALUES ('%s', '%s');", name, value);
+}
+
+static void tag(struct control *c, struct http_request *r, const struct group_record *g, const json_t *body)
+{
+	const char *key = api_member(body, "key"), *value = api_member(body, "value");
+	int node = codec_node(c->config, api_member(body, "node"));
+	char name[3 * NAME_SIZE], stored[32] = "", text[200];
+	struct err e = ERR_INIT;
+	struct buf b = {0};
+
+	if (node == NODE_NONE || (g->instances & node_bit(node)) == 0) {
+		snprintf(text, sizeof text, "group %s has no instance on node \"%.40s\"", g->name, api_member(body, "node"));
+		api_error(r, ERR_NOTFOUND, text, "see `mha-shell cluster status`");
+		return;
+	}
+	if (read_tag(key, value, stored, sizeof stored, &e) != ERR_OK) {
+		api_error(r, e.code, e.text, NULL);
+		return;
+	}
+	snprintf(name, sizeof name, "instance:%s:%s:%s", g->name, c->config->nodes[node].name, key);
+	write_policy(&b, name, stored);
+	snprintf(text, sizeof text, "group %s: set %s=%s on %s", g->name, key, value, c->config->nodes[node].name);
+	change_set(c, r, b.data, text);
+	buf_done(&b);
+}
+
+/* "3/10m" as "3/600", "none" as "0/0". */
+static int read_limit(const char *key, const char *value, char *ret, size_t size, struct err *e)
+{
+	unsigned count = 0;
+	uint64_t ms = 0;
+	int end = 0;
+
+	if (strcmp(value, "none") != 0) {
+		if (sscanf(value, "%2u/%n", &count, &end) != 1 || end == 0 || count == 0 || count > LIMIT_TIMES)
+			return err_set(e, ERR_INVAL,
+			               "%s must be none, or a count up to %d and a period such as 3/10m, not \"%.40s\"", key,
+			               LIMIT_TIMES, value);
+		if (units_time(value + end, "1s", "366d", &ms, e) != ERR_OK)
+			return err_wrap(e, "%s", key);
+	}
+	snprintf(ret, size, "%u/%u", count, (unsigned)(ms / 1000));
+	return ERR_OK;
+}
+
+static int read_count(const struct group_record *g, const char *value, char *ret, size_t size, struct err *e)
+{
+	bool is_auto = strcmp(value, "auto") == 0;
+	uint64_t n = is_auto ? 1 : (uint64_t)node_set_count(g->instances) / 2; /* majority */
+	int max = config_sync_max(g->engine);
+
+	if (!is_auto && strcmp(value, "majority") != 0 && str_to_u64(value, "sync_count", 1, MAX_NODES - 1, &n, NULL) != ERR_OK)
+		return err_set(e, ERR_INVAL, "sync_count must be a number of replicas, majority or auto, not \"%.40s\"", value);
+	if (n > (uint64_t)max)
+		return err_set(e, ERR_REFUSED, "%s supports at most %d synchronous replica, not %" PRIu64, g->engine, max, n);
+	snprintf(ret, size, "%s", value);
+	return ERR_OK;
+}
+
+static int read_failsafe(const char *value, char *ret, size_t size, struct err *e)
+{
+	enum failsafe f = failsafe_parse(value);
+
+	if (f == FAILSAFE_COUNT)
+		return err_set(e, ERR_INVAL, "failsafe must be on, off or majority, not \"%.40s\"", value);
+	snprintf(ret, size, "%s", f == FAILSAFE_DEFAULT ? "" : value);
+	return ERR_OK;
+}
+
+/* What commits do while no standby is there. */
+static int read_standby_loss(const char *value, char *ret, size_t size, struct err *e)
+{
+	if (strcmp(value, "degrade") != 0 && strcmp(value, "block") != 0)
+		return err_set(e, ERR_INVAL, "on_standby_loss must be degrade or block, not \"%.40s\"", value);
+	snprintf(ret, size, "%s", strcmp(value, "block") == 0 ? value : "");
+	return ERR_OK;
+}
+
+/* How long a switchover waits for subscribers: "2s", "500ms", "none". Stored in ms. */
+static int read_prepare_limit(const char *value, char *ret, size_t size, struct err *e)
+{
+	uint64_t ms = 0;
+
+	if (strcmp(value, "none") != 0 && units_time(value, "1ms", PREPARE_MAX, &ms, e) != ERR_OK)
+		return err_wrap(e, "prepare_limit must be none or a duration");
+	snprintf(ret, size, "%" PRIu64, ms);
+	return ERR_OK;
+}
+
+/* Commits wait for standbys, or for none. Only in the steady state, so that no failover counts on the other rule; and the
+ * generation grows, so that nothing is committed any more that was decided under it. quorum: sync on most of the instances. */
+static int write_durability(const struct group_record *g, const char *value, struct buf *b, struct err *e)
+{
+	bool is_quorum = strcmp(value, "quorum") == 0, is_sync = is_quorum || strcmp(value, "sync") == 0;
+	char majority[16];
+
+	if (!is_sync && strcmp(value, "async") != 0)
+		return err_set(e, ERR_INVAL, "durability must be sync, quorum or async, not \"%.40s\"", value);
+	if (is_quorum && read_count(g, "majority", majority, sizeof majority, e) != ERR_OK)
+		return err_wrap(e, "durability quorum");
+	if (g->state != STATE_STEADY)
+		return err_set(e, ERR_REFUSED,
+		               "group %s is in state %s: durability cannot be changed while an operation is in progress",
+		               g->name, group_state_name(g->state));
+	buf_printf(
+	        b,
+	        "INSERT OR REPLACE INTO decision_guard (id, ok) SELECT 1, EXISTS (SELECT 1 FROM db_group WHERE name = '%s' AND "
+	        "state = 'steady');UPDATE db_group SET durability = '%s' WHERE name = '%s';UPDATE controller SET generation = "
+	        "generation + 1;",
+	        g->name, is_sync ? "sync" : "async", g->name);
+	if (is_quorum)
+		buf_printf(b, "INSERT OR REPLACE INTO policy (name, value) VALUES ('group:%s:sync_count', 'majority');",
+		           g->name);
+	else if (is_sync)
+		buf_printf(b, "DELETE FROM policy WHERE name = 'group:%s:sync_count' AND value = 'majority';", g->name);
+	return ERR_OK;
+}
+
+static void set_policy(struct control *c, struct http_request *r, const struct group_record *g, const json_t *body)
+{
+	const char *key = api_member(body, "key"), *value = api_member(body, "value");
+	bool is_action = strcmp(key, "on_failure") == 0, is_durability = strcmp(key, "durability") == 0;
+	char name[3 * NAME_SIZE], stored[32] = "", text[200];
+	struct err e = ERR_INIT;
+	struct buf b = {0};
+	int rc;
+
+	if (is_action)
+		rc = strcmp(value, "restart") == 0 || strcmp(value, "failover") == 0
+		             ? ERR_OK
+		             : err_set(&e, ERR_INVAL, "on_failure must be restart or failover, not \"%.40s\"", value);
+	else if (is_durability)
+		rc = write_durability(g, value, &b, &e);
+	else if (strcmp(key, "restart_limit") == 0 || strcmp(key, "failover_limit") == 0)
+		rc = read_limit(key, value, stored, sizeof stored, &e);
+	else if (strcmp(key, "sync_count") == 0)
+		rc = read_count(g, value, stored, sizeof stored, &e);
+	else if (strcmp(key, "prepare_limit") == 0)
+		rc = read_prepare_limit(value, stored, sizeof stored, &e);
+	else if (strcmp(key, "on_standby_loss") == 0)
+		rc = read_standby_loss(value, stored, sizeof stored, &e);
+	else if (strcmp(key, "failsafe") == 0)
+		rc = read_failsafe(value, stored, sizeof stored, &e);
+	else
+		rc = err_set(&e, ERR_NOTFOUND,
+		             "unknown policy \"%.40s\": valid policies are durability, sync_count, on_standby_loss, "
+		             "on_failure, failsafe, restart_limit, failover_limit, prepare_limit",
+		             key);
+	if (rc != ERR_OK) {
+		api_error(r, e.code, e.text, NULL);
+		return;
+	}
+	snprintf(name, sizeof name, "group:%s:%s", g->name, key);
+	if (is_action)
+		buf_printf(&b, "UPDATE db_group SET on_failure = '%s' WHERE name = '%s';", value, g->name);
+	else if (!is_durability)
+		write_policy(&b, name, stored);
+	snprintf(text, sizeof text, "group %s: set %s=%s", g->name, key, value);
+	change_set(c, r, b.data, text);
+	buf_done(&b);
+}
+
+/* A switchover at "at", ms since 1970. One plan per group: a new one takes the old one's place. */
+static void plan(struct control *c, struct http_request *r, const struct group_record *g, const json_t *body)
+{
+	int64_t at_ms = json_integer_value(json_object_get(body, "at"));
+	const char *to = api_member(body, "to");
+	char name[3 * NAME_SIZE], value[80], text[200];
+	struct buf b = {0};
+
+	if (at_ms <= clock_wall_ms()) {
+		api_error(r, ERR_INVAL, "the scheduled switchover time is in the past", NULL);
+		return;
+	}
+	if (to[0] != '\0' && (g->instances & node_bit(codec_node(c->config, to))) == 0) {
+		snprintf(text, sizeof text, "group %s has no instance on node \"%.40s\"", g->name, to);
+		api_error(r, ERR_NOTFOUND, text, "see `mha-shell cluster status`");
+		return;
+	}
+	snprintf(name, sizeof name, "group:%s:switchover_at", g->name);
+	snprintf(value, sizeof value, "%" PRId64 "%s%s", at_ms, to[0] != '\0' ? " " : "", to);
+	write_policy(&b, name, value);
+	snprintf(text, sizeof text, "group %s: scheduled a switchover", g->name);
+	change_set(c, r, b.data, text);
+	buf_done(&b);
+}
+
+static void cancel(struct control *c, struct http_request *r, const struct group_record *g, const json_t *body)
+{
+	char name[3 * NAME_SIZE], text[200];
+	struct buf b = {0};
+
+	(void)body;
+	if (g->planned_ms == 0 && restarts_planned_ms(c, g->name) == 0) {
+		snprintf(text, sizeof text, "nothing is scheduled for group %s", g->name);
+		api_error(r, ERR_REFUSED, text, NULL);
+		return;
+	}
+	snprintf(text, sizeof text, "group %s: cancelled the scheduled %s", g->name,
+	         g->planned_ms != 0 ? "switchover" : "restart");
+	if (g->planned_ms != 0) {
+		snprintf(name, sizeof name, "group:%s:switchover_at", g->name);
+		write_policy(&b, name, "");
+	} else {
+		restarts_cancel(c, g->name, &b);
+	}
+	change_record(c, r, b.data, text);
+	buf_done(&b);
+}
+
+/* What has happened until now counts no more. */
+static void unblock(struct control *c, struct http_request *r, const struct group_record *g, const json_t *body)
+{
+	char name[3 * NAME_SIZE], now[32], text[200];
+	struct buf b = {0};
+
+	(void)body;
+	snprintf(name, sizeof name, "group:%s:unblocked_at", g->name);
+	snprintf(now, sizeof now, "%" PRId64, clock_wall_ms());
+	write_policy(&b, name, now);
+	snprintf(text, sizeof text, "group %s: reset the failover and restart counters", g->name);
+	change_set(c, r, b.data, text);
+	buf_done(&b);
+}
+
+bool api_group_verb(struct control *c, struct http_request *r, const struct api_route *route)
+{
+	static const struct {
+		const char *verb;
+		void (*run)(struct control *c, struct http_request *r, const struct group_record *g, const json_t *body);
+	} verbs[] = {{"tag", tag}, {"policy", set_policy}, {"unblock", unblock}, {"plan", plan}, {"cancel", cancel}};
+	const struct group_record *g;
+	char text[128];
+	json_t *body;
+	size_t i;
+
+	if (api_route_names(route, "groups") && strcmp(route->verb, "create") == 0) {
+		api_group_create(c, r, route->name);
+		return true;
+	}
+	for (i = 0; i < sizeof verbs / sizeof verbs[0]; i++) {
+		if (!api_route_names(route, "groups") || strcmp(route->verb, verbs[i].verb) != 0)
+			continue;
+		g = ctl_find_group(c->ctl, route->name);
+		snprintf(text, sizeof text, "group \"%s\" does not exist", route->name);
+		if (g == NULL)
+			api_error(r, ERR_NOTFOUND, text, "see `mha-shell group list`");
+		else if ((body = api_body(r)) != NULL) {
+			verbs[i].run(c, r, g, body);
+			json_decref(body);
+		}
+		return true;
+	}
+	return false;
+}

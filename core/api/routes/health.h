@@ -1,0 +1,11 @@
+/* GET /primary, /replica ...: 200 or 503 about this node alone, as load balancers and service managers ask. docs/api.md says
+ * what each one means. */
+#ifndef API_HEALTH_H
+#define API_HEALTH_H
+
+#include "core/api/request/route.h"
+#include "core/run/control.h"
+
+void api_health(struct control *c, struct http_request *r, const struct api_route *route);
+
+#endif

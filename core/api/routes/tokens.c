@@ -1,0 +1,160 @@
+/* Tokens for clients of the API that have no certificate: scripts, Prometheus, an appliance's own pages. */
+#include "core/api/request/known.h"
+#include "core/api/trust.h"
+#include "core/base/clock.h"
+#include "core/jobs/trust.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define READ_MS   3000
+#define TTL_MAX_S (3650LL * 86400)
+
+struct token_job {
+	struct control *c;
+	struct http_request *http;
+	char name[NAME_SIZE], role[16];
+	char token[80]; /* "": it was dropped */
+	int64_t expires_ms;
+};
+
+static json_t *when(int64_t ms)
+{
+	char text[32];
+
+	return json_string(ms > 0 ? clock_format_wall(ms, text) : "");
+}
+
+static json_t *row_json(const PGresult *res, int row)
+{
+	return json_pack("{s:s,s:s,s:o,s:o,s:o}", "name", PQgetvalue(res, row, 0), "role", PQgetvalue(res, row, 1),
+	                 "created_at", when(strtoll(PQgetvalue(res, row, 2), NULL, 10)), "created_by",
+	                 api_text(PQgetvalue(res, row, 3)), "expires_at", when(strtoll(PQgetvalue(res, row, 4), NULL, 10)));
+}
+
+static void listed(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+{
+	const struct api_answer a = {outcome, res, message};
+
+	(void)sqlstate;
+	api_rows(arg, &a, "tokens", row_json);
+}
+
+void api_tokens(struct control *c, struct http_request *r)
+{
+	store_session_query(c->ledger, "SELECT name, role, created_at, created_by, expires_at FROM secret_token ORDER BY name",
+	                    READ_MS, listed, r);
+}
+
+static void changed(void *arg, const struct err *e, const struct trust_issued *issued)
+{
+	struct token_job *j = arg;
+
+	char text[128];
+
+	known_forget(j->c->known);
+	snprintf(text, sizeof text, "API token \"%s\" does not exist, or the leader has just changed", j->name);
+	if (issued == NULL && j->token[0] == '\0' && e->code == ERR_REFUSED)
+		api_error(j->http, ERR_NOTFOUND, text, "see `mha-shell token list`");
+	else if (issued == NULL)
+		api_error(j->http, e->code, e->text, "see `mha-shell token list`");
+	else if (j->token[0] == '\0')
+		api_json(j->http, 200, json_pack("{s:s}", "name", j->name));
+	else
+		api_json(j->http, 200,
+		         json_pack("{s:s,s:s,s:s,s:o}", "name", j->name, "role", j->role, "token", j->token, "expires_at",
+		                   when(j->expires_ms)));
+	explicit_bzero(j->token, sizeof j->token);
+	free(j);
+}
+
+static int read_body(struct token_job *j, const json_t *body, struct err *e)
+{
+	const char *name = api_member(body, "name"), *role = api_member(body, "role");
+	const json_t *ttl = json_object_get(body, "ttl_s");
+	int64_t ttl_s = json_integer_value(ttl);
+
+	if (!str_is_name(name))
+		return err_set(e, ERR_INVAL,
+		               "invalid name \"%.40s\": use 1 to 32 characters from a-z, 0-9, - and _, starting with a letter "
+		               "or digit",
+		               name);
+	if (strcmp(role, "read") != 0 && strcmp(role, "operate") != 0 && strcmp(role, "admin") != 0)
+		return err_set(e, ERR_INVAL, "role must be read, operate or admin, not \"%.20s\"", role);
+	if (ttl != NULL && (ttl_s < 1 || ttl_s > TTL_MAX_S))
+		return err_set(e, ERR_INVAL, "ttl_s must be between 1 and %lld seconds", TTL_MAX_S);
+	str_copy(j->name, sizeof j->name, name);
+	str_copy(j->role, sizeof j->role, role);
+	j->expires_ms = ttl != NULL ? clock_wall_ms() + ttl_s * 1000 : 0;
+	return ERR_OK;
+}
+
+/* A newer token of the same name takes the place of the older. */
+void api_tokens_add(struct control *c, struct http_request *r)
+{
+	struct token_job *j = mem_alloc(sizeof *j);
+	json_t *body = api_body(r);
+	struct trust_issue i = {.request = NULL};
+	char hash[65], event[200];
+	struct err e = ERR_INIT;
+	struct buf sql = {0};
+	const char *who;
+
+	j->c = c;
+	j->http = r;
+	if (body == NULL || read_body(j, body, &e) != ERR_OK) {
+		if (body != NULL)
+			api_error(r, e.code, e.text, NULL);
+		json_decref(body);
+		free(j);
+		return;
+	}
+	json_decref(body);
+	str_copy(j->token, sizeof j->token, "mha_");
+	api_random_hex(32, j->token + 4);
+	api_hash(j->token, hash);
+	(void)http_who(r, &who);
+	buf_printf(&sql,
+	           "INSERT OR REPLACE INTO secret_token (name, role, hash, created_at, expires_at, created_by) VALUES ('%s', "
+	           "'%s', '%s', %" PRId64 ", %" PRId64 ", ",
+	           j->name, j->role, hash, clock_wall_ms(), j->expires_ms);
+	persist_quote(&sql, who);
+	buf_puts(&sql, ");");
+	snprintf(event, sizeof event, "created API token %s with role %s, requested by %.40s", j->name, j->role, who);
+	i.sql = sql.data;
+	i.event = event;
+	trust_issue(c, &i, changed, j);
+	buf_done(&sql);
+}
+
+void api_tokens_drop(struct control *c, struct http_request *r)
+{
+	json_t *body = api_body(r);
+	struct trust_issue i = {.request = NULL};
+	char guard[128], sql[128], event[160];
+	struct token_job *j;
+	const char *who;
+
+	if (body == NULL)
+		return;
+	if (!str_is_name(api_member(body, "name"))) {
+		api_error(r, ERR_INVAL, "name is required", "see `mha-shell token list`");
+		json_decref(body);
+		return;
+	}
+	j = mem_alloc(sizeof *j);
+	j->c = c;
+	j->http = r;
+	str_copy(j->name, sizeof j->name, api_member(body, "name"));
+	json_decref(body);
+	(void)http_who(r, &who);
+	snprintf(guard, sizeof guard, "EXISTS (SELECT 1 FROM secret_token WHERE name = '%s')", j->name);
+	snprintf(sql, sizeof sql, "DELETE FROM secret_token WHERE name = '%s';", j->name);
+	snprintf(event, sizeof event, "revoked API token %s, requested by %.40s", j->name, who);
+	i.guard = guard;
+	i.sql = sql;
+	i.event = event;
+	trust_issue(c, &i, changed, j);
+}

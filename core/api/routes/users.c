@@ -1,0 +1,220 @@
+/* Users of the SQL port. The control process says the same statements that an administrator could type. */
+#include "core/api/trust.h"
+#include "core/base/clock.h"
+#include "core/crypto/scram.h"
+#include "core/jobs/trust.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define READ_MS   3000
+#define WRITE_MS  8000
+#define USER_SIZE 64
+
+struct users_job {
+	struct control *c;
+	struct http_request *http;
+	char name[USER_SIZE];
+	char event[200];
+};
+
+static struct users_job *new_job(struct control *c, struct http_request *r)
+{
+	struct users_job *j = mem_alloc(sizeof *j);
+
+	j->c = c;
+	j->http = r;
+	return j;
+}
+
+/* --- listing --- */
+
+static json_t *row_json(const PGresult *res, int row)
+{
+	static const char *const rights[] = {"", "readonly", "readwrite", "admin"};
+	int64_t until_ms = strtoll(PQgetvalue(res, row, 6), NULL, 10);
+	bool is_super = atoi(PQgetvalue(res, row, 2)) != 0;
+	char when[32];
+
+	return json_pack("{s:s,s:b,s:b,s:s,s:s,s:I,s:s}", "name", PQgetvalue(res, row, 0), "login",
+	                 atoi(PQgetvalue(res, row, 1)) != 0, "superuser", is_super, "config",
+	                 is_super ? "admin" : rights[atoi(PQgetvalue(res, row, 3)) & 3], "mha",
+	                 is_super ? "readonly" : rights[atoi(PQgetvalue(res, row, 4)) & 3], "connection_limit",
+	                 (json_int_t)strtoll(PQgetvalue(res, row, 5), NULL, 10), "valid_until",
+	                 until_ms > 0 ? clock_format_wall(until_ms, when) : "");
+}
+
+static void listed(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+{
+	const struct api_answer a = {outcome, res, message};
+
+	(void)sqlstate;
+	api_rows(arg, &a, "users", row_json);
+}
+
+void api_users(struct control *c, struct http_request *r)
+{
+	store_session_query(c->store,
+	                    "SELECT name, can_login AND verifier <> '', is_superuser, config_right, mha_right, "
+	                    "connection_limit, "
+	                    "valid_until FROM secret_role ORDER BY name",
+	                    READ_MS, listed, r);
+}
+
+/* --- changing --- */
+
+static void recorded(void *arg, const struct err *e, const struct trust_issued *issued)
+{
+	struct users_job *j = arg;
+
+	(void)e; /* the change itself is made */
+	(void)issued;
+	api_json(j->http, 200, json_pack("{s:s}", "name", j->name));
+	free(j);
+}
+
+static void changed(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+{
+	struct users_job *j = arg;
+	struct trust_issue i = {.event = j->event};
+
+	(void)res;
+	if (outcome == STORE_DONE) {
+		trust_issue(j->c, &i, recorded, j);
+		return;
+	}
+	api_error(j->http, store_error(outcome, sqlstate), message[0] != '\0' ? message : "no response from the store", NULL);
+	free(j);
+}
+
+static void put_name(struct buf *b, const char *name)
+{
+	buf_puts(b, "\"");
+	for (; *name != '\0'; name++)
+		buf_printf(b, *name == '"' ? "%c\"" : "%c", *name);
+	buf_puts(b, "\"");
+}
+
+/* Run b, a statement about the user that the body names; both are taken. what: for the event, "was created". */
+static void change(struct control *c, struct http_request *r, json_t *body, struct buf *b, const char *what)
+{
+	struct users_job *j = new_job(c, r);
+	const char *who;
+
+	(void)http_who(r, &who);
+	str_copy(j->name, sizeof j->name, api_member(body, "name"));
+	snprintf(j->event, sizeof j->event, "user %s %s, requested by %.40s", j->name, what, who);
+	store_session_query(c->store, b->data, WRITE_MS, changed, j);
+	buf_done(b);
+	json_decref(body);
+}
+
+/* The request's body with a name that can be one; NULL: the request has been answered. */
+static json_t *body_with_name(struct http_request *r)
+{
+	json_t *body = api_body(r);
+	const char *name = api_member(body, "name"), *p = name;
+
+	while ((unsigned char)*p >= ' ' && *p != 0x7f)
+		p++;
+	if (body == NULL || (*p == '\0' && p > name && p - name < USER_SIZE))
+		return body;
+	api_error(r, ERR_INVAL, "name must be 1 to 63 bytes without control characters", NULL);
+	json_decref(body);
+	return NULL;
+}
+
+/* Only what a password has been made into comes here. */
+static void set_password(struct control *c, struct http_request *r, const char *verb, const char *what)
+{
+	json_t *body = body_with_name(r);
+	const char *verifier = api_member(body, "verifier");
+	struct scram_verifier v;
+	struct err e = ERR_INIT;
+	struct buf b = {0};
+
+	if (body == NULL)
+		return;
+	if (scram_verifier_parse(verifier, &v, &e) != ERR_OK) {
+		api_error(r, ERR_INVAL, e.text, "`mha-shell user` computes the verifier from the password");
+		json_decref(body);
+		return;
+	}
+	buf_printf(&b, "%s USER ", verb);
+	put_name(&b, api_member(body, "name"));
+	buf_printf(&b, " PASSWORD '%s'", verifier);
+	change(c, r, body, &b, what);
+}
+
+void api_users_add(struct control *c, struct http_request *r)
+{
+	set_password(c, r, "CREATE", "was created");
+}
+
+void api_users_passwd(struct control *c, struct http_request *r)
+{
+	set_password(c, r, "ALTER", "has a new password");
+}
+
+void api_users_drop(struct control *c, struct http_request *r)
+{
+	json_t *body = body_with_name(r);
+	struct buf b = {0};
+
+	if (body == NULL)
+		return;
+	buf_puts(&b, "DROP USER ");
+	put_name(&b, api_member(body, "name"));
+	change(c, r, body, &b, "was dropped");
+}
+
+static bool is_right(const char *text)
+{
+	static const char *const rights[] = {"readonly", "readwrite", "admin", "superuser"};
+	size_t i;
+
+	for (i = 0; i < sizeof rights / sizeof rights[0]; i++)
+		if (strcmp(text, rights[i]) == 0)
+			return true;
+	return false;
+}
+
+static void set_right(struct control *c, struct http_request *r, bool is_grant)
+{
+	json_t *body = body_with_name(r);
+	const char *right = api_member(body, "right");
+	struct buf b = {0};
+	char what[120];
+
+	if (body == NULL)
+		return;
+	if (!is_right(right)) {
+		api_error(r, ERR_INVAL, "right must be readonly, readwrite, admin or superuser", NULL);
+		json_decref(body);
+		return;
+	}
+	if (strcmp(right, "superuser") == 0) {
+		buf_puts(&b, "ALTER USER ");
+		put_name(&b, api_member(body, "name"));
+		buf_puts(&b, is_grant ? " SUPERUSER" : " NOSUPERUSER");
+	} else {
+		buf_printf(&b, "%s %s ON DATABASE ", is_grant ? "GRANT" : "REVOKE", right);
+		put_name(&b, api_member(body, "database"));
+		buf_puts(&b, is_grant ? " TO " : " FROM ");
+		put_name(&b, api_member(body, "name"));
+	}
+	snprintf(what, sizeof what, "%s privilege %s on %.32s", is_grant ? "was granted" : "lost", right,
+	         api_member(body, "database"));
+	change(c, r, body, &b, what);
+}
+
+void api_users_grant(struct control *c, struct http_request *r)
+{
+	set_right(c, r, true);
+}
+
+void api_users_revoke(struct control *c, struct http_request *r)
+{
+	set_right(c, r, false);
+}

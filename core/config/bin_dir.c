@@ -1,0 +1,179 @@
+#include "core/config/bin_dir.h"
+
+#include "core/base/save.h"
+#include "core/base/str.h"
+#include "core/base/tool.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* Debian, the PostgreSQL project's RPMs, a build from source, a distribution's own RPMs. If two have the same major version,
+ * the first is used. */
+#define LOCATIONS          "{/usr/lib/postgresql/*,/usr/pgsql-*,/usr/local/pgsql,/usr/local,/usr}/bin"
+#define INSTALLATIONS_MAX  32
+#define VERSION_TIMEOUT_MS 5000
+
+struct installations {
+	const char *dirs[INSTALLATIONS_MAX];
+	size_t count;
+	glob_t matches; /* owns the strings */
+};
+
+/* A client-only package does not count, and neither does a link to a server that is listed already. */
+static void list_installations(struct installations *all)
+{
+	struct stat seen[INSTALLATIONS_MAX] = {0}, st;
+	char path[PATH_MAX];
+	size_t i, j;
+
+	if (glob(LOCATIONS, GLOB_BRACE, NULL, &all->matches) != 0)
+		return;
+	for (i = 0; i < all->matches.gl_pathc && all->count < INSTALLATIONS_MAX; i++) {
+		snprintf(path, sizeof path, "%s/postgres", all->matches.gl_pathv[i]);
+		if (stat(path, &st) != 0 || !S_ISREG(st.st_mode))
+			continue;
+		for (j = 0; j < all->count && (seen[j].st_dev != st.st_dev || seen[j].st_ino != st.st_ino); j++)
+			continue;
+		if (j < all->count)
+			continue;
+		seen[all->count] = st;
+		all->dirs[all->count++] = all->matches.gl_pathv[i];
+	}
+}
+
+/* From the directory's name if it has one, otherwise from the server. 0: unknown. */
+static unsigned major_version(const char *dir)
+{
+	char program[PATH_MAX];
+	const char *const argv[] = {program, "--version", NULL};
+	const struct tool t = {.argv = argv, .limit_ms = VERSION_TIMEOUT_MS};
+	const char *digits = strpbrk(dir, "0123456789");
+	struct buf out = {0};
+	unsigned major;
+
+	snprintf(program, sizeof program, "%s/postgres", dir);
+	if (digits == NULL && tool_run(&t, &out, NULL) == ERR_OK && out.data != NULL)
+		digits = strpbrk(out.data, "0123456789");
+	major = digits != NULL ? (unsigned)strtoul(digits, NULL, 10) : 0;
+	buf_done(&out);
+	return major;
+}
+
+/* Returns 0 or an errno. Root reads files of the server's user here, so a FIFO must not block it. */
+static int read_line(const char *path, char *buf, size_t size)
+{
+	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	ssize_t n = fd >= 0 ? read(fd, buf, size - 1) : -1;
+	int error = n < 0 ? errno : 0;
+
+	if (fd >= 0)
+		close(fd);
+	buf[n > 0 ? n : 0] = '\0';
+	buf[strcspn(buf, "\n")] = '\0';
+	return error;
+}
+
+static const char *saved_path(const struct config *c, const struct config_instance *inst, char buf[PATH_MAX])
+{
+	snprintf(buf, PATH_MAX, "%s/dbd/%s/bin_dir", c->state_dir, inst->group);
+	return buf;
+}
+
+static void set_bin_dir(struct config_instance *inst, const char *dir)
+{
+	free(inst->bin_dir);
+	inst->bin_dir = mem_strdup(dir);
+}
+
+static int report_no_match(const struct config_instance *inst, const struct installations *all, unsigned major, struct err *e)
+{
+	struct buf list = {0};
+	size_t i;
+	int rc;
+
+	for (i = 0; i < all->count; i++)
+		buf_printf(&list, "%s%s", i > 0 ? ", " : "", all->dirs[i]);
+	if (major != 0)
+		rc = err_set(e, ERR_NOTFOUND, "data directory \"%s\" needs PostgreSQL %u; install it or set bin_dir (found %s)",
+		             inst->data_dir, major, list.data);
+	else
+		rc = err_set(e, ERR_NOTFOUND,
+		             "several PostgreSQL versions are installed and \"%s\" has no valid PG_VERSION; "
+		             "set bin_dir to one of %s",
+		             inst->data_dir, list.data);
+	buf_done(&list);
+	return rc;
+}
+
+static int choose(const struct config *c, struct config_instance *inst, const struct installations *all, struct err *e)
+{
+	char path[PATH_MAX], version[16], saved[PATH_MAX];
+	unsigned major;
+	size_t i;
+	int error;
+
+	snprintf(path, sizeof path, "%s/PG_VERSION", inst->data_dir);
+	error = read_line(path, version, sizeof version);
+	if (error != 0 && error != ENOENT)
+		return err_set(e, error == EACCES ? ERR_REFUSED : ERR_IO,
+		               "several PostgreSQL versions are installed, and \"%s\" cannot be read to choose one: %s", path,
+		               strerror(error));
+	major = (unsigned)strtoul(version, NULL, 10);
+	(void)read_line(saved_path(c, inst, path), saved, sizeof saved);
+	for (i = 0; i < all->count; i++) {
+		if (major != 0 ? major_version(all->dirs[i]) == major : strcmp(all->dirs[i], saved) == 0) {
+			set_bin_dir(inst, all->dirs[i]);
+			return ERR_OK;
+		}
+	}
+	return report_no_match(inst, all, major, e);
+}
+
+static int find_postgresql(const struct config *c, struct config_instance *inst, struct err *e)
+{
+	struct installations all = {0};
+	int rc = ERR_OK;
+
+	list_installations(&all);
+	if (all.count == 0)
+		rc = err_set(e, ERR_NOTFOUND, "no PostgreSQL server was found in " LOCATIONS "; install one or set bin_dir");
+	else if (all.count == 1)
+		set_bin_dir(inst, all.dirs[0]);
+	else
+		rc = choose(c, inst, &all, e);
+	globfree(&all.matches);
+	return rc;
+}
+
+int bin_dir_resolve(const struct config *c, struct config_instance *inst, struct err *e)
+{
+	int rc = ERR_OK;
+
+	if (inst->bin_dir[0] != '\0')
+		return ERR_OK;
+	if (strcmp(inst->engine, "postgresql") == 0)
+		rc = find_postgresql(c, inst, e);
+	else if (strcmp(inst->engine, "opengauss") == 0 || strcmp(inst->engine, "vastbase") == 0)
+		rc = err_set(e, ERR_NOTFOUND, "engine %s has no default location; set bin_dir", inst->engine);
+	else
+		set_bin_dir(inst, "/usr/bin");
+	if (rc != ERR_OK)
+		err_wrap(e, "instances: group \"%s\"", inst->group);
+	return rc;
+}
+
+int bin_dir_remember(const struct config *c, const struct config_instance *inst, struct err *e)
+{
+	char path[PATH_MAX], saved[PATH_MAX];
+
+	if (read_line(saved_path(c, inst, path), saved, sizeof saved) == 0 && strcmp(saved, inst->bin_dir) == 0)
+		return ERR_OK;
+	return save_file(path, inst->bin_dir, strlen(inst->bin_dir), 0600, e);
+}

@@ -1,0 +1,19 @@
+/* Finds the database server's programs for an instance whose node.yaml has no bin_dir. */
+#ifndef BASE_BIN_DIR_H
+#define BASE_BIN_DIR_H
+
+#include "core/config/config.h"
+#include "core/base/err.h"
+
+/* Sets inst->bin_dir if it is empty. For PostgreSQL it is the only installation; with several, the one that matches the data
+ * directory's PG_VERSION or, without that file, the one saved by bin_dir_remember. MariaDB and MySQL use /usr/bin.
+ * ERR_NOTFOUND: no installation fits, or several do; the message lists them.
+ * ERR_REFUSED: the choice depends on a PG_VERSION that this user may not read.
+ * May run `postgres --version`, so it blocks. */
+int bin_dir_resolve(const struct config *c, struct config_instance *inst, struct err *e) MUST_USE;
+
+/* Saves inst->bin_dir in the instance's state directory. A reinit removes PG_VERSION for a moment, and a process that starts
+ * then must still find the same programs. */
+int bin_dir_remember(const struct config *c, const struct config_instance *inst, struct err *e) MUST_USE;
+
+#endif

@@ -1,0 +1,274 @@
+/* What a node.yaml leaves out, and what is wrong with it. */
+#include "core/config/config.h"
+
+#include "core/base/str.h"
+
+#include <arpa/inet.h>
+#include <string.h>
+
+#define SQL_CONNECTIONS 12000
+
+static void default_str(char **s, const char *value)
+{
+	if (*s == NULL)
+		*s = mem_strdup(value);
+}
+
+static void default_port(uint16_t *port, uint16_t value)
+{
+	if (*port == 0)
+		*port = value;
+}
+
+/* Room for all nodes there may ever be, and an entry of this node's own. */
+static void settle_nodes(struct config *c)
+{
+	c->nodes = mem_resize(c->nodes, CONFIG_NODES_MAX * sizeof *c->nodes);
+	if (config_find_node(c, c->node) == NULL && c->nodes_count == 0)
+		(void)config_add_node(c, c->node, c->address, c->role);
+}
+
+void config_fill_defaults(struct config *c)
+{
+	unsigned i;
+
+	default_str(&c->role, "data");
+	default_str(&c->state_dir, "/var/lib/mha4rdb");
+	default_str(&c->run_dir, "/run/mha4rdb");
+	default_str(&c->profile, "default");
+	default_str(&c->vip_allow, "/etc/mha4rdb/vip.allow");
+	default_str(&c->failure_domain, "");
+	default_str(&c->tls.mode, "managed");
+	default_port(&c->ports.peer, 7400);
+	default_port(&c->ports.raft, 7401);
+	default_port(&c->ports.sql, 5433);
+	default_str(&c->sql.auth, "scram");
+	default_str(&c->sql.listen, "0.0.0.0");
+	default_str(&c->sql.tls, "offered");
+	if (c->sql.max_connections == 0)
+		c->sql.max_connections = SQL_CONNECTIONS;
+	settle_nodes(c);
+	for (i = 0; i < c->nodes_count; i++) {
+		default_str(&c->nodes[i].role, "data");
+		default_str(&c->nodes[i].failure_domain, "");
+		default_port(&c->nodes[i].peer_port, c->ports.peer);
+		default_port(&c->nodes[i].raft_port, c->ports.raft);
+		default_port(&c->nodes[i].sql_port, c->ports.sql);
+	}
+	for (i = 0; i < c->instances_count; i++) {
+		default_str(&c->instances[i].durability, "sync");
+		default_str(&c->instances[i].on_failure, "failover");
+		default_str(&c->instances[i].replication_user, "replicator");
+		default_str(&c->instances[i].replication_tls, "off");
+		default_str(&c->instances[i].bin_dir, ""); /* see bin_dir_resolve */
+		default_port(&c->instances[i].port, 5432);
+		config_settle_instance(&c->instances[i]);
+	}
+}
+
+static int check_choice(const char *key, const char *value, const char *const *choices, struct err *e)
+{
+	struct buf list = {0};
+	unsigned i;
+	int rc;
+
+	for (i = 0; choices[i] != NULL; i++) {
+		if (strcmp(value, choices[i]) == 0) {
+			buf_done(&list);
+			return ERR_OK;
+		}
+		buf_printf(&list, "%s%s", i > 0 ? ", " : "", choices[i]);
+	}
+	rc = err_set(e, ERR_INVAL, "%s: \"%s\" is not one of %s", key, value, list.data);
+	buf_done(&list);
+	return rc;
+}
+
+static int check_address(const char *key, const char *address, struct err *e)
+{
+	unsigned char ip[16];
+
+	if (inet_pton(AF_INET, address, ip) == 1 || inet_pton(AF_INET6, address, ip) == 1)
+		return ERR_OK;
+	return err_set(e, ERR_INVAL, "%s: \"%s\" is not a numeric IPv4 or IPv6 address", key, address);
+}
+
+static int check_name(const char *key, const char *name, struct err *e)
+{
+	if (str_is_name(name))
+		return ERR_OK;
+	return err_set(e, ERR_INVAL,
+	               "%s: \"%s\" is not a valid name: use 1 to 32 characters from a-z, 0-9, - and _, starting with a letter "
+	               "or digit",
+	               key, name);
+}
+
+static const char *const roles[] = {"data", "arbiter", NULL};
+
+static int check_nodes(const struct config *c, int *ret_item, struct err *e)
+{
+	const struct config_node *self = config_find_node(c, c->node);
+	unsigned i, j;
+	int rc;
+
+	if (c->nodes_count > 1 && strcmp(c->tls.mode, "managed") == 0)
+		return err_set(e, ERR_INVAL,
+		               "nodes: with tls mode managed, hosts join with a join token from `mha-shell node add`: remove "
+		               "nodes, or provide your own certificates (tls: {mode: files, ...})");
+	for (i = 0; i < c->nodes_count; i++) {
+		*ret_item = (int)i;
+		if ((rc = check_name("nodes: name", c->nodes[i].name, e)) != ERR_OK ||
+		    (rc = check_address("nodes: address", c->nodes[i].address, e)) != ERR_OK ||
+		    (rc = check_choice("nodes: role", c->nodes[i].role, roles, e)) != ERR_OK)
+			return rc;
+		for (j = 0; j < i; j++)
+			if (strcmp(c->nodes[i].name, c->nodes[j].name) == 0)
+				return err_set(e, ERR_INVAL,
+				               "nodes: two nodes are named \"%s\" (%s and %s): node names must be unique",
+				               c->nodes[i].name, c->nodes[j].address, c->nodes[i].address);
+	}
+	*ret_item = -1;
+	if (self == NULL)
+		return err_set(e, ERR_INVAL, "nodes: this node \"%s\" is not listed: add {name: %s, address: %s}", c->node,
+		               c->node, c->address);
+	if (strcmp(self->address, c->address) != 0)
+		return err_set(e, ERR_INVAL, "address: %s differs from %s under nodes for \"%s\": they must match", c->address,
+		               self->address, c->node);
+	if (strcmp(self->role, c->role) != 0)
+		return err_set(e, ERR_INVAL, "role: %s differs from %s under nodes for \"%s\": they must match", c->role,
+		               self->role, c->node);
+	return ERR_OK;
+}
+
+static int check_instances(const struct config *c, int *ret_item, struct err *e)
+{
+	static const char *const engines[] = {"postgresql", "mariadb", "mysql", "opengauss", "vastbase", NULL};
+	static const char *const durabilities[] = {"sync", "async", NULL};
+	static const char *const policies[] = {"failover", "restart", NULL};
+	unsigned i, j;
+	int rc;
+
+	if (config_is_arbiter(c) && (c->instances_count > 0 || c->vips_count > 0))
+		return err_set(e, ERR_INVAL, "role: an arbiter cannot have instances or vips: remove them or use role: data");
+	for (i = 0; i < c->instances_count; i++) {
+		const struct config_instance *inst = &c->instances[i];
+#ifdef MHA_TESTS
+		bool is_test_engine = strcmp(inst->engine, "fake") == 0;
+#else
+		bool is_test_engine = false;
+#endif
+
+		*ret_item = (int)i;
+		if ((rc = check_name("instances: group", inst->group, e)) != ERR_OK ||
+		    (!is_test_engine && (rc = check_choice("instances: engine", inst->engine, engines, e)) != ERR_OK) ||
+		    (rc = check_choice("instances: durability", inst->durability, durabilities, e)) != ERR_OK ||
+		    (rc = check_choice("instances: on_failure", inst->on_failure, policies, e)) != ERR_OK)
+			return rc;
+		if ((rc = config_check_instance(inst, e)) != ERR_OK)
+			return rc;
+		if (config_needs_server_cert(inst) && strcmp(c->tls.mode, "managed") != 0 && c->tls.server == NULL)
+			return err_set(e, ERR_INVAL,
+			               "instances: replication_tls: %s needs certificates for the servers: with tls mode "
+			               "files, set tls: server",
+			               inst->replication_tls);
+		if (inst->data_dir[0] != '/')
+			return err_set(e, ERR_INVAL, "instances: data_dir: \"%s\" is not an absolute path", inst->data_dir);
+		for (j = 0; j < i; j++)
+			if (strcmp(inst->group, c->instances[j].group) == 0)
+				return err_set(e, ERR_INVAL,
+				               "instances: two instances of group \"%s\": a node can have only one instance "
+				               "per group",
+				               inst->group);
+	}
+	for (i = 0; i < c->vips_count; i++) {
+		const char *owner = c->vips[i].owner;
+
+		*ret_item = (int)i;
+		if ((rc = check_address("vips: address", c->vips[i].address, e)) != ERR_OK)
+			return rc;
+		if (strcmp(owner, "leader") != 0 && (strncmp(owner, "group:", 6) != 0 || !str_is_name(owner + 6)))
+			return err_set(e, ERR_INVAL, "vips: owner: \"%s\" must be \"leader\" or \"group:NAME\"", owner);
+	}
+	return ERR_OK;
+}
+
+/* A socket's whole path fits 107 bytes; the longest name in run_dir is "/dbd-<name of 32>.sock". */
+#define RUN_DIR_MAX 65
+
+static int check_dirs(const struct config *c, struct err *e)
+{
+	if (c->state_dir[0] != '/')
+		return err_set(e, ERR_INVAL, "state_dir: \"%s\" is not an absolute path", c->state_dir);
+	if (c->run_dir[0] != '/')
+		return err_set(e, ERR_INVAL, "run_dir: \"%s\" is not an absolute path", c->run_dir);
+	if (strlen(c->run_dir) > RUN_DIR_MAX)
+		return err_set(e, ERR_INVAL, "run_dir: \"%s\" is longer than %d characters: its socket paths would be too long",
+		               c->run_dir, RUN_DIR_MAX);
+	return ERR_OK;
+}
+
+static int check_tls(const struct config *c, struct err *e)
+{
+	static const char *const modes[] = {"managed", "files", "insecure-plaintext", NULL};
+	bool has_files = c->tls.ca != NULL || c->tls.cert != NULL || c->tls.key != NULL || c->tls.server != NULL;
+	int rc = check_choice("tls: mode", c->tls.mode, modes, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	if (strcmp(c->tls.mode, "files") != 0)
+		return has_files ? err_set(e, ERR_INVAL,
+		                           "tls: ca, cert, key and server are valid only with mode: files, not \"%s\"",
+		                           c->tls.mode)
+		                 : ERR_OK;
+	if (c->tls.ca == NULL || c->tls.cert == NULL || c->tls.key == NULL)
+		return err_set(e, ERR_INVAL, "tls: mode: files requires ca, cert and key, the paths of three PEM files");
+	return ERR_OK;
+}
+
+static int check_sql(const struct config *c, struct err *e)
+{
+	static const char *const auths[] = {"scram", "insecure-trust", "off", NULL};
+	static const char *const offers[] = {"offered", "required", NULL};
+	const struct config_sql *s = &c->sql;
+	int rc;
+
+	if ((rc = check_choice("sql: auth", s->auth, auths, e)) != ERR_OK ||
+	    (rc = check_choice("sql: tls", s->tls, offers, e)) != ERR_OK ||
+	    (rc = check_address("sql: listen", s->listen, e)) != ERR_OK)
+		return rc;
+	if ((s->cert == NULL) != (s->key == NULL))
+		return err_set(e, ERR_INVAL, "sql: cert and key must be set together; omit both to use the node's certificate");
+	if (strcmp(s->tls, "required") == 0 && s->cert == NULL && strcmp(c->tls.mode, "insecure-plaintext") == 0)
+		return err_set(e, ERR_INVAL,
+		               "sql: tls: required needs a certificate: with tls mode insecure-plaintext, set sql: cert and "
+		               "key");
+	return ERR_OK;
+}
+
+int config_check(struct config *c, int *ret_item, struct err *e)
+{
+	static const char *const profiles[] = {"fast", "default", "relaxed", NULL};
+	static const char *const healths[] = {"insecure-open", NULL};
+	static const char *const levels[] = {"debug", "info", "warn", "error", NULL};
+	static const char *const formats[] = {"json", "text", "journald", NULL};
+	int rc;
+
+	*ret_item = -1;
+	if ((rc = check_name("cluster", c->cluster, e)) != ERR_OK || (rc = check_name("node", c->node, e)) != ERR_OK ||
+	    (rc = check_address("address", c->address, e)) != ERR_OK ||
+	    (rc = check_choice("role", c->role, roles, e)) != ERR_OK ||
+	    (rc = check_choice("profile", c->profile, profiles, e)) != ERR_OK)
+		return rc;
+	if (c->api.health != NULL && (rc = check_choice("api: health", c->api.health, healths, e)) != ERR_OK)
+		return rc;
+	if (c->log.level != NULL && (rc = check_choice("log: level", c->log.level, levels, e)) != ERR_OK)
+		return rc;
+	if (c->log.format != NULL && (rc = check_choice("log: format", c->log.format, formats, e)) != ERR_OK)
+		return rc;
+	if ((rc = check_tls(c, e)) != ERR_OK || (rc = check_sql(c, e)) != ERR_OK)
+		return rc;
+	if ((rc = check_dirs(c, e)) != ERR_OK || (rc = config_settle_backup(c, e)) != ERR_OK ||
+	    (rc = check_nodes(c, ret_item, e)) != ERR_OK)
+		return rc;
+	return check_instances(c, ret_item, e);
+}

@@ -1,0 +1,146 @@
+#include "core/config/config_fencing.h"
+
+#include "core/base/str.h"
+
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define CHECK_S     10
+#define CHECK_MAX_S 15 /* a promotion that takes 20 s is given up */
+#define STOP_S      3
+#define STOP_MAX_S  5 /* a switchover that has not stopped the old primary within 8 s is given up */
+#define NEWS_MAX_S  600
+#define ALERT_MAX_S 60 /* alerts are told one after the other */
+#define FENCE_S     20
+#define FENCE_MAX_S 300
+
+#define OPT_STR(key, type, member)                                                                                             \
+	CYAML_FIELD_STRING_PTR(key, CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, type, member, 0, CYAML_UNLIMITED)
+
+static const cyaml_schema_field_t hook_fields[] = {
+        CYAML_FIELD_STRING_PTR("command", CYAML_FLAG_POINTER, struct config_hook, command, 1, CYAML_UNLIMITED),
+        CYAML_FIELD_UINT("limit_s", CYAML_FLAG_OPTIONAL, struct config_hook, limit_s),
+        CYAML_FIELD_END,
+};
+
+const cyaml_schema_field_t config_hooks_fields[] = {
+        CYAML_FIELD_MAPPING("before_promote", CYAML_FLAG_OPTIONAL, struct config_hooks, before_promote, hook_fields),
+        CYAML_FIELD_MAPPING("before_stop", CYAML_FLAG_OPTIONAL, struct config_hooks, before_stop, hook_fields),
+        CYAML_FIELD_MAPPING("on_role_change", CYAML_FLAG_OPTIONAL, struct config_hooks, on_role_change, hook_fields),
+        CYAML_FIELD_MAPPING("on_alert", CYAML_FLAG_OPTIONAL, struct config_hooks, on_alert, hook_fields),
+        CYAML_FIELD_END,
+};
+
+static const cyaml_schema_value_t line_schema = {CYAML_VALUE_STRING(CYAML_FLAG_POINTER, char *, 0, CYAML_UNLIMITED)};
+
+static const cyaml_schema_field_t fence_node_fields[] = {
+        CYAML_FIELD_STRING_PTR("node", CYAML_FLAG_POINTER, struct config_fence_node, node, 1, CYAML_UNLIMITED),
+        CYAML_FIELD_SEQUENCE_COUNT("options", CYAML_FLAG_POINTER, struct config_fence_node, options, options_count,
+                                   &line_schema, 0, CYAML_UNLIMITED),
+        CYAML_FIELD_END,
+};
+static const cyaml_schema_value_t fence_node_schema = {
+        CYAML_VALUE_MAPPING(CYAML_FLAG_DEFAULT, struct config_fence_node, fence_node_fields)};
+
+const cyaml_schema_field_t config_fence_fields[] = {
+        CYAML_FIELD_STRING_PTR("command", CYAML_FLAG_POINTER, struct config_fence, command, 1, CYAML_UNLIMITED),
+        OPT_STR("mode", struct config_fence, mode),
+        CYAML_FIELD_UINT("limit_s", CYAML_FLAG_OPTIONAL, struct config_fence, limit_s),
+        CYAML_FIELD_SEQUENCE_COUNT("options", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct config_fence, options,
+                                   options_count, &line_schema, 0, CYAML_UNLIMITED),
+        CYAML_FIELD_SEQUENCE_COUNT("nodes", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct config_fence, nodes, nodes_count,
+                                   &fence_node_schema, 0, CONFIG_NODES_MAX),
+        CYAML_FIELD_END,
+};
+
+const cyaml_schema_field_t config_watchdog_fields[] = {
+        OPT_STR("mode", struct config_watchdog, mode),
+        OPT_STR("device", struct config_watchdog, device),
+        CYAML_FIELD_END,
+};
+
+static int settle_watchdog(struct config_watchdog *w, struct err *e)
+{
+	if (w->mode == NULL)
+		w->mode = mem_strdup("off");
+	if (w->device == NULL)
+		w->device = mem_strdup("/dev/watchdog");
+	if (strcmp(w->mode, "off") != 0 && strcmp(w->mode, "automatic") != 0 && strcmp(w->mode, "required") != 0)
+		return err_set(e, ERR_INVAL, "watchdog: mode: \"%s\" is not one of off, automatic, required", w->mode);
+	return ERR_OK;
+}
+
+static int check_options(const char *key, char *const *options, unsigned count, struct err *e)
+{
+	unsigned i;
+
+	for (i = 0; i < count; i++) {
+		const char *eq = strchr(options[i], '=');
+
+		if (eq == NULL || eq == options[i] || strchr(options[i], '\n') != NULL)
+			return err_set(e, ERR_INVAL, "%s: \"%s\" must have the form KEY=VALUE", key, options[i]);
+		if (strncmp(options[i], "action=", 7) == 0)
+			return err_set(e, ERR_INVAL, "%s: the action is always off: remove \"%s\"", key, options[i]);
+	}
+	return ERR_OK;
+}
+
+static int settle_fence(struct config_fence *f, struct err *e)
+{
+	unsigned i;
+	int rc;
+
+	if (f->mode == NULL)
+		f->mode = mem_strdup("optional");
+	if (strcmp(f->mode, "optional") != 0 && strcmp(f->mode, "required") != 0)
+		return err_set(e, ERR_INVAL, "fence: mode: \"%s\" is not one of optional, required", f->mode);
+	if (f->command != NULL && f->command[0] != '/')
+		return err_set(e, ERR_INVAL, "fence: command: \"%s\" is not the absolute path of a program", f->command);
+	if (f->limit_s == 0)
+		f->limit_s = FENCE_S;
+	if (f->limit_s > FENCE_MAX_S)
+		return err_set(e, ERR_INVAL, "fence: limit_s: %u exceeds the maximum of %d", f->limit_s, FENCE_MAX_S);
+	rc = check_options("fence: options", f->options, f->options_count, e);
+	for (i = 0; rc == ERR_OK && i < f->nodes_count; i++)
+		rc = check_options("fence: nodes: options", f->nodes[i].options, f->nodes[i].options_count, e);
+	return rc;
+}
+
+static int settle_hook(struct config_hook *h, const char *name, uint32_t standard_s, uint32_t max_s, struct err *e)
+{
+	if (h->limit_s == 0)
+		h->limit_s = standard_s;
+	if (h->limit_s > max_s)
+		return err_set(e, ERR_INVAL, "hooks: %s: limit_s: %u exceeds the maximum of %u", name, h->limit_s, max_s);
+	return ERR_OK;
+}
+
+static int check_owner(const char *path, struct err *e)
+{
+	struct stat st;
+
+	if (stat(path, &st) != 0 || (st.st_uid != 0 && st.st_uid != geteuid()) || (st.st_mode & (S_IWGRP | S_IWOTH)) != 0)
+		return err_set(e, ERR_REFUSED,
+		               "the file contains commands, so it must be owned by root and writable only by root: chown root, "
+		               "chmod go-w");
+	return ERR_OK;
+}
+
+int config_settle_fencing(struct config *c, const char *path, struct err *e)
+{
+	struct config_hooks *h = &c->hooks;
+	int rc;
+
+	if ((rc = settle_hook(&h->before_promote, "before_promote", CHECK_S, CHECK_MAX_S, e)) != ERR_OK ||
+	    (rc = settle_hook(&h->before_stop, "before_stop", STOP_S, STOP_MAX_S, e)) != ERR_OK ||
+	    (rc = settle_hook(&h->on_role_change, "on_role_change", CHECK_S, NEWS_MAX_S, e)) != ERR_OK ||
+	    (rc = settle_hook(&h->on_alert, "on_alert", CHECK_S, ALERT_MAX_S, e)) != ERR_OK)
+		return rc;
+	if ((rc = settle_fence(&c->fence, e)) != ERR_OK || (rc = settle_watchdog(&c->watchdog, e)) != ERR_OK)
+		return rc;
+	if (c->fence.command != NULL || h->before_promote.command != NULL || h->before_stop.command != NULL ||
+	    h->on_role_change.command != NULL || h->on_alert.command != NULL)
+		return check_owner(path, e);
+	return ERR_OK;
+}

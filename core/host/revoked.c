@@ -1,0 +1,107 @@
+/* Which certificates are revoked: <state_dir>/tls/revoked, one serial a line, and a JSON list on the way from node to node.
+ * What was revoked stays so. Two nodes that know of different ones both end up with all of them, whoever speaks first, and then
+ * are silent: if one list replaced the other, two that cross on their way would go round for ever. */
+#include "core/base/log.h"
+#include "core/base/save.h"
+#include "core/run/control.h"
+#include "core/jobs/trust.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define REVOKED_MAX 16384 /* serials: the link's frames and the readers of the file take 1 MiB */
+
+static bool is_serial(const char *s)
+{
+	return s != NULL && s[0] != '\0' && strlen(s) < 48 && strspn(s, "0123456789abcdef") == strlen(s);
+}
+
+static void save(const struct control *c, const json_t *list)
+{
+	char dir[512], path[528];
+	struct err e = ERR_INIT;
+	struct buf b = {0};
+	const json_t *o;
+	size_t i;
+
+	snprintf(dir, sizeof dir, "%s/tls", c->config->state_dir);
+	snprintf(path, sizeof path, "%s/revoked", dir);
+	json_array_foreach(list, i, o) buf_printf(&b, "%s\n", json_string_value(o));
+	if (access(dir, X_OK) == 0 && save_file(path, b.data != NULL ? b.data : "", b.len, 0640, &e) != ERR_OK)
+		log_error("trust", "%s", e.text);
+	buf_done(&b);
+}
+
+/* Appends to `known` what only `heard` has, as far as there is room. False: nothing. */
+static bool merge(json_t *known, const json_t *heard, bool *ret_is_full)
+{
+	size_t i, count = json_array_size(known);
+	json_t *set = json_object(), *o;
+
+	json_array_foreach(known, i, o) json_object_set_new(set, json_string_value(o), json_null());
+	json_array_foreach(heard, i, o)
+	{
+		if (json_object_get(set, json_string_value(o)) != NULL)
+			continue;
+		*ret_is_full = json_array_size(known) >= REVOKED_MAX;
+		if (*ret_is_full)
+			break;
+		json_object_set_new(set, json_string_value(o), json_null());
+		json_array_append(known, o);
+	}
+	json_decref(set);
+	return json_array_size(known) > count;
+}
+
+static void say_full(struct control *c)
+{
+	static const char text[] = "too many revoked certificates: the latest revocations are not enforced";
+
+	if (c->is_revoked_full)
+		return;
+	log_error("trust", "%s", text);
+	c->is_revoked_full = trust_report(c, text);
+}
+
+bool revoked_take(struct control *c, const json_t *heard)
+{
+	const json_t *o;
+	json_t *known;
+	bool is_new, is_full = false;
+	size_t i;
+
+	if (!json_is_array(heard))
+		return false;
+	json_array_foreach(heard, i, o) if (!is_serial(json_string_value(o))) return false;
+	known = c->revoked != NULL ? json_loads(c->revoked, 0, NULL) : json_array();
+	is_new = merge(known, heard, &is_full);
+	if (is_full)
+		say_full(c);
+	if (is_new) {
+		free(c->revoked);
+		c->revoked = json_dumps(known, JSON_COMPACT);
+		save(c, known);
+	}
+	json_decref(known);
+	return is_new;
+}
+
+void revoked_load(struct control *c)
+{
+	char path[512], line[64];
+	json_t *list = json_array();
+	FILE *f;
+
+	snprintf(path, sizeof path, "%s/tls/revoked", c->config->state_dir);
+	f = fopen(path, "re");
+	while (f != NULL && fgets(line, sizeof line, f) != NULL) {
+		line[strcspn(line, "\n")] = '\0';
+		json_array_append_new(list, json_string(line));
+	}
+	if (f != NULL)
+		fclose(f);
+	c->revoked = json_dumps(list, JSON_COMPACT);
+	json_decref(list);
+}

@@ -1,0 +1,157 @@
+#include "core/host/vip_probe.h"
+
+#include "core/base/clock.h"
+#include "core/base/log.h"
+#include "core/run/control.h"
+
+#include <arpa/inet.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+/* NULL unless the node was heard recently. */
+static const struct vip_report *report_of(const struct control *c, int node, const char *address)
+{
+	const struct last_heartbeat *l = &c->last[node];
+
+	if (!l->is_heard || clock_now_ms() - l->at_ms > c->member.profile->silence_ms)
+		return NULL;
+	return vip_report_find(l->heartbeat.vips, address);
+}
+
+static int find_holder(const struct control *c, const char *address, uint16_t *ret_port)
+{
+	int holder = NODE_NONE;
+
+	for (int node = 0; node < (int)c->config->nodes_count; node++) {
+		const struct vip_report *r = report_of(c, node, address);
+
+		if (r == NULL || !r->is_held || r->port == 0 ||
+		    (holder != NODE_NONE && c->last[node].at_ms < c->last[holder].at_ms))
+			continue;
+		holder = node;
+		*ret_port = r->port;
+	}
+	return holder;
+}
+
+static enum vip_reach reach_of(enum syn_result result, const struct vip_probe *p)
+{
+	if (result != SYN_NO_ANSWER)
+		return result == SYN_OPEN ? VIP_REACH_OPEN : result == SYN_REFUSED ? VIP_REACH_REFUSED : VIP_REACH_UNKNOWN;
+	return p->arp == ARP_ANSWERED ? VIP_REACH_FILTERED : p->arp == ARP_UNANSWERED ? VIP_REACH_NO_ARP : VIP_REACH_NO_TCP;
+}
+
+/* Tells a port without a listener from a local firewall that rejects the probe. With SO_REUSEADDR only a listening socket
+ * makes bind() fail, and this socket does not keep a server that is starting from binding. */
+static bool is_unbound(const struct vip_report *report)
+{
+	struct sockaddr_in at = {.sin_family = AF_INET, .sin_port = htons(report->port)};
+	const int on = 1;
+	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	bool is_free;
+
+	if (fd < 0)
+		return false;
+	is_free = inet_pton(AF_INET, report->address, &at.sin_addr) == 1 &&
+	          setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 &&
+	          bind(fd, (struct sockaddr *)&at, sizeof at) == 0;
+	close(fd);
+	return is_free;
+}
+
+static void end_link_probes(struct vip_probe *p, struct vip_report *report)
+{
+	report->links = report->missed_links = 0;
+	for (int node = 0; node < MAX_NODES; node++) {
+		enum syn_result result = syn_probe_finish(&p->links[node]);
+
+		if (result == SYN_NO_ANSWER)
+			report->missed_links |= node_bit(node);
+		else if (result != SYN_NOT_SENT)
+			report->links |= node_bit(node);
+	}
+}
+
+/* A single failure is not reported: it may be a lost packet, or the VIP may be moving. */
+static void end_round(const struct control *c, struct vip_probe *p, struct vip_report *report)
+{
+	enum vip_reach reach = reach_of(syn_probe_finish(&p->port), p);
+	bool is_failure = reach > VIP_REACH_OPEN;
+
+	if (reach == VIP_REACH_REFUSED && report->probed == c->self && !is_unbound(report))
+		reach = VIP_REACH_FILTERED;
+	end_link_probes(p, report);
+	if (is_failure && p->has_failed && report->reach == VIP_REACH_OPEN)
+		log_warn("vip", "%s on %s is no longer reachable from this node", report->address,
+		         c->config->nodes[report->probed].name);
+	else if (reach == VIP_REACH_OPEN && report->reach > VIP_REACH_OPEN)
+		log_info("vip", "%s on %s is reachable from this node", report->address, c->config->nodes[report->probed].name);
+	if (!is_failure || p->has_failed)
+		report->reach = reach;
+	if (reach == VIP_REACH_OPEN && report->probed != c->self)
+		report->was_open = true;
+	p->has_failed = is_failure;
+}
+
+static void ask_by_arp(struct control *c, struct vip_probe *p, const struct vip_report *report)
+{
+	struct vip_msg m = {.version = VIP_MSG_VERSION, .type = VIP_PROBE, .addr_count = 1};
+
+	if (c->vipd == NULL || report->interface[0] == '\0')
+		return;
+	m.seq = p->arp_seq = 0x80000000U | ++c->vip_seq;
+	control_fill_address(&m.addrs[0], report->address);
+	(void)child_sock_send(c->vipd, &m); /* without an answer the result stays unknown */
+}
+
+static void probe_links(struct control *c, struct vip_probe *p, const struct vip_report *report, uint16_t port)
+{
+	bool is_silent = p->has_failed && report->reach != VIP_REACH_FILTERED && report->reach != VIP_REACH_REFUSED;
+
+	for (int node = 0; node < (int)c->config->nodes_count; node++) {
+		const struct vip_report *other = report_of(c, node, report->address);
+
+		if (node != c->self && node != report->probed && other != NULL && other->link_address[0] != '\0' &&
+		    (is_silent || other->reach == VIP_REACH_NO_ARP))
+			p->links[node] = syn_probe_start(c->loop, other->link_address, port);
+	}
+}
+
+void vip_probe_round(struct control *c, struct vip_probe *p, struct vip_report *report)
+{
+	uint16_t port = 0;
+	int holder = find_holder(c, report->address, &port);
+
+	if (holder != report->probed) {
+		vip_probe_done(p);
+		report->probed = holder;
+		report->reach = VIP_REACH_UNKNOWN;
+	}
+	end_round(c, p, report);
+	p->arp = ARP_UNKNOWN;
+	if (holder == NODE_NONE)
+		return;
+	p->port = syn_probe_start(c->loop, report->address, port);
+	if (holder == c->self)
+		return;
+	if (p->has_failed)
+		ask_by_arp(c, p, report);
+	probe_links(c, p, report, port);
+}
+
+bool vip_probe_take_reply(struct vip_probe *p, const struct vip_msg *m)
+{
+	if (m->type != VIP_REPLY || p->arp_seq == 0 || m->seq != p->arp_seq)
+		return false;
+	if (m->rc == ERR_OK)
+		p->arp = (m->flags & VIP_F_CONFLICT) != 0 ? ARP_ANSWERED : ARP_UNANSWERED;
+	return true;
+}
+
+void vip_probe_done(struct vip_probe *p)
+{
+	(void)syn_probe_finish(&p->port);
+	for (int node = 0; node < MAX_NODES; node++)
+		(void)syn_probe_finish(&p->links[node]);
+	p->has_failed = false;
+}

@@ -1,0 +1,372 @@
+#include "core/jobs/group_doc.h"
+
+#include "core/base/secret.h"
+#include "core/jobs/topology.h"
+
+#include <ctype.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define NAME_MAX_LEN  63
+#define VALUE_MAX_LEN 2000
+#define HBA_MAX_LEN   500
+
+/* One part of a document; name is "" for what counts everywhere. */
+struct part {
+	char scope[48]; /* all, primary, replica, node:NAME */
+	char title[48]; /* as people write it: "", "primary:", "NAME:" */
+	const json_t *body;
+};
+
+/* Calls fn for each part there is; stops at the first that fails. */
+typedef int part_fn(const struct part *p, void *arg, struct err *e);
+
+static int each_part(const json_t *doc, part_fn *fn, void *arg, struct err *e)
+{
+	static const char *const roles[] = {"primary", "replica"};
+	struct part p = {.scope = "all", .body = doc};
+	const char *node;
+	json_t *body;
+	size_t i;
+	int rc = fn(&p, arg, e);
+
+	for (i = 0; rc == ERR_OK && i < 2; i++) {
+		if ((p.body = json_object_get(doc, roles[i])) == NULL)
+			continue;
+		snprintf(p.scope, sizeof p.scope, "%s", roles[i]);
+		snprintf(p.title, sizeof p.title, "%s:", roles[i]);
+		rc = fn(&p, arg, e);
+	}
+	json_object_foreach(json_object_get(doc, "nodes"), node, body)
+	{
+		if (rc != ERR_OK)
+			break;
+		p.body = body;
+		snprintf(p.scope, sizeof p.scope, "node:%.32s", node);
+		snprintf(p.title, sizeof p.title, "%.32s:", node);
+		rc = fn(&p, arg, e);
+	}
+	return rc;
+}
+
+/* --- the form --- */
+
+static bool is_setting_name(const char *s)
+{
+	size_t i, len = strlen(s);
+
+	if (len == 0 || len > NAME_MAX_LEN || (!islower((unsigned char)s[0]) && s[0] != '_'))
+		return false;
+	for (i = 0; i < len; i++)
+		if (!islower((unsigned char)s[i]) && !isdigit((unsigned char)s[i]) && s[i] != '_' && s[i] != '.')
+			return false;
+	return s[len - 1] != '.';
+}
+
+/* One line of a configuration file, which ends where a control character is. */
+static bool is_line(const char *s, size_t max)
+{
+	const char *p;
+
+	for (p = s; *p != '\0'; p++)
+		if (iscntrl((unsigned char)*p))
+			return false;
+	return (size_t)(p - s) <= max;
+}
+
+static int check_settings(const struct part *p, const json_t *settings, struct err *e)
+{
+	const char *name;
+	json_t *v;
+
+	if (!json_is_object(settings))
+		return err_set(e, ERR_INVAL, "%ssettings must be an object of names and values: {\"work_mem\": \"64MB\"}",
+		               p->title);
+	json_object_foreach((json_t *)(uintptr_t)settings, name, v)
+	{
+		if (!is_setting_name(name))
+			return err_set(e, ERR_INVAL,
+			               "%sinvalid parameter name \"%.64s\": use lower-case letters, digits, _ and .", p->title,
+			               name);
+		if (!json_is_string(v) && !json_is_number(v) && !json_is_boolean(v))
+			return err_set(e, ERR_INVAL, "%s%s: the value must be a string, a number, true or false", p->title,
+			               name);
+		if (json_is_string(v) &&
+		    (strlen(json_string_value(v)) != json_string_length(v) || !is_line(json_string_value(v), VALUE_MAX_LEN)))
+			return err_set(e, ERR_INVAL, "%s%s: the value must be one line of at most %d characters", p->title,
+			               name, VALUE_MAX_LEN);
+	}
+	return ERR_OK;
+}
+
+static int check_hba(const struct part *p, const json_t *hba, struct err *e)
+{
+	const json_t *line;
+	size_t i;
+
+	if (!json_is_array(hba))
+		return err_set(e, ERR_INVAL, "%shba must be a list of strings: [\"host all all 10.0.0.0/8 scram-sha-256\"]",
+		               p->title);
+	json_array_foreach(hba, i, line)
+	{
+		const char *text = json_string_value(line);
+
+		if (text == NULL || text[0] == '\0' || !is_line(text, HBA_MAX_LEN))
+			return err_set(e, ERR_INVAL, "%shba, entry %zu: must be one line of at most %d characters", p->title,
+			               i + 1, HBA_MAX_LEN);
+		if (text[0] == '@' || strncasecmp(text, "include", 7) == 0)
+			return err_set(e, ERR_INVAL, "%shba, entry %zu: other files cannot be included", p->title, i + 1);
+	}
+	return ERR_OK;
+}
+
+static int check_part(const struct part *p, void *arg, struct err *e)
+{
+	bool is_all = strcmp(p->scope, "all") == 0, is_role = !is_all && strncmp(p->scope, "node:", 5) != 0;
+	const char *key;
+	json_t *v;
+	int rc = ERR_OK;
+
+	(void)arg;
+	if (!json_is_object(p->body))
+		return err_set(e, ERR_INVAL, "%s must be a JSON object", p->title[0] != '\0' ? p->title : "the document");
+	json_object_foreach((json_t *)(uintptr_t)p->body, key, v)
+	{
+		if (strcmp(key, "settings") == 0)
+			rc = check_settings(p, v, e);
+		else if (strcmp(key, "hba") == 0 && !is_role)
+			rc = check_hba(p, v, e);
+		else if (!is_role && topology_is_key(key, !is_all))
+			continue; /* looked at as a whole */
+		else if (!is_all || (strcmp(key, "primary") != 0 && strcmp(key, "replica") != 0 && strcmp(key, "nodes") != 0))
+			rc = err_set(e, ERR_INVAL, "%sunknown key \"%.40s\": valid keys are %s", p->title, key,
+			             is_role  ? "settings"
+			             : is_all ? "settings, hba, primary, replica, nodes, slots, max_lag"
+			                      : "settings, hba, follow, delay");
+		if (rc != ERR_OK)
+			return rc;
+	}
+	return ERR_OK;
+}
+
+int group_doc_check(const json_t *doc, struct err *e)
+{
+	const json_t *nodes = json_object_get(doc, "nodes");
+	char *text = json_dumps(doc, JSON_COMPACT);
+	size_t len = text != NULL ? strlen(text) : 0;
+	const char *name;
+	json_t *v;
+	int rc;
+
+	free(text);
+	if (len > GROUP_DOC_MAX)
+		return err_set(e, ERR_INVAL, "the document has %zu bytes; the maximum is %d", len, GROUP_DOC_MAX);
+	if (nodes != NULL && !json_is_object(nodes))
+		return err_set(e, ERR_INVAL, "nodes must be an object: {\"n1\": {\"settings\": ...}}");
+	json_object_foreach((json_t *)(uintptr_t)nodes, name,
+	                    v) if (!str_is_name(name)) return err_set(e, ERR_INVAL, "nodes: invalid node name \"%.40s\"", name);
+	rc = each_part(doc, check_part, NULL, e);
+	return rc == ERR_OK ? topology_check(doc, e) : rc;
+}
+
+/* --- values --- */
+
+static void add_value(struct buf *b, const json_t *v)
+{
+	if (json_is_string(v))
+		buf_puts(b, json_string_value(v));
+	else if (json_is_integer(v))
+		buf_printf(b, "%" JSON_INTEGER_FORMAT, json_integer_value(v));
+	else if (json_is_real(v))
+		buf_printf(b, "%.15g", json_real_value(v));
+	else
+		buf_puts(b, json_is_true(v) ? "on" : "off");
+}
+
+/* The member of that name, made when it is missing. Borrowed. */
+static json_t *member_of(json_t *o, const char *key)
+{
+	if (!json_is_object(json_object_get(o, key)))
+		json_object_set_new(o, key, json_object());
+	return json_object_get(o, key);
+}
+
+static json_t *part_of(json_t *doc, const char *title)
+{
+	if (title[0] == '\0')
+		return doc;
+	if (strcmp(title, "primary") == 0 || strcmp(title, "replica") == 0)
+		return member_of(doc, title);
+	return member_of(member_of(doc, "nodes"), title);
+}
+
+int group_doc_set(json_t *doc, const char *assignment, struct err *e)
+{
+	size_t len = strcspn(assignment, "="), scope_len = strcspn(assignment, ":=");
+	char scope[48] = "", name[NAME_MAX_LEN + 1];
+	const char *at = assignment, *value = assignment + len + 1;
+	json_t *settings;
+
+	if (assignment[len] != '=')
+		return err_set(e, ERR_INVAL, "invalid setting \"%.80s\": expected NAME=VALUE", assignment);
+	if (assignment[scope_len] == ':') {
+		if (scope_len >= sizeof scope || scope_len == 0)
+			return err_set(e, ERR_INVAL,
+			               "\"%.80s\": the prefix before the colon must be primary, replica or a node name",
+			               assignment);
+		memcpy(scope, assignment, scope_len);
+		scope[scope_len] = '\0';
+		at += scope_len + 1;
+		len -= scope_len + 1;
+	}
+	while (len > 0 && at[len - 1] == ' ')
+		len--;
+	value += strspn(value, " ");
+	snprintf(name, sizeof name, "%.*s", (int)len, at);
+	if (len >= sizeof name || !is_setting_name(name))
+		return err_set(e, ERR_INVAL, "\"%.80s\": invalid parameter name", assignment);
+	if (topology_set(doc, scope, name, value))
+		return ERR_OK;
+	settings = member_of(part_of(doc, scope), "settings");
+	if (value[0] == '\0')
+		json_object_del(settings, name);
+	else
+		json_object_set_new(settings, name, json_string(value));
+	return ERR_OK;
+}
+
+/* --- differences --- */
+
+static int flatten_part(const struct part *p, void *arg, struct err *e)
+{
+	const json_t *settings = json_object_get(p->body, "settings"), *hba = json_object_get(p->body, "hba"), *line;
+	struct buf value = {0};
+	char key[128];
+	const char *name;
+	json_t *v;
+	size_t i;
+
+	(void)e;
+	json_object_foreach((json_t *)(uintptr_t)settings, name, v)
+	{
+		buf_clear(&value);
+		add_value(&value, v);
+		snprintf(key, sizeof key, "%s%s", p->title, name);
+		json_object_set_new(arg, key, json_string(value.data != NULL ? value.data : ""));
+	}
+	buf_clear(&value);
+	json_array_foreach(hba, i, line) buf_printf(&value, "%s%s", i > 0 ? "\n" : "", json_string_value(line));
+	snprintf(key, sizeof key, "%shba", p->title);
+	if (value.len > 0)
+		json_object_set_new(arg, key, json_string(value.data));
+	buf_done(&value);
+	return ERR_OK;
+}
+
+static json_t *flatten(const json_t *doc)
+{
+	json_t *flat = json_object();
+
+	(void)each_part(doc, flatten_part, flat, NULL); /* it cannot fail */
+	topology_flatten(doc, flat);
+	return flat;
+}
+
+static void add_change(json_t *list, const char *name, json_t *from, json_t *to)
+{
+	json_t *o = json_object();
+
+	json_object_set_new(o, "name", json_string(name));
+	json_object_set(o, "from", from != NULL ? from : json_null());
+	json_object_set(o, "to", to != NULL ? to : json_null());
+	json_array_append_new(list, o);
+}
+
+json_t *group_doc_diff(const json_t *from, const json_t *to)
+{
+	json_t *a = flatten(from), *b = flatten(to), *list = json_array(), *v;
+	const char *name;
+
+	json_object_foreach(a, name, v) if (!json_equal(v, json_object_get(b, name)))
+	        add_change(list, name, v, json_object_get(b, name));
+	json_object_foreach(b, name, v) if (json_object_get(a, name) == NULL) add_change(list, name, NULL, v);
+	json_decref(a);
+	json_decref(b);
+	return list;
+}
+
+static bool is_hba(const char *name)
+{
+	size_t len = strlen(name);
+
+	return strcmp(name, "hba") == 0 || (len > 4 && strcmp(name + len - 4, ":hba") == 0);
+}
+
+void group_doc_summary(const json_t *changes, char *buf, size_t size)
+{
+	struct buf b = {0};
+	const json_t *o;
+	size_t i;
+
+	json_array_foreach(changes, i, o)
+	{
+		const char *name = json_string_value(json_object_get(o, "name"));
+		const char *from = json_string_value(json_object_get(o, "from")),
+		           *to = json_string_value(json_object_get(o, "to"));
+
+		buf_printf(&b, "%s%s", i > 0 ? ", " : "", name);
+		if (is_hba(name) || secret_is_setting(name, strlen(name)))
+			buf_puts(&b, " changed");
+		else if (to == NULL)
+			buf_printf(&b, ": %s -> not set", from);
+		else
+			buf_printf(&b, ": %s%s%s", from != NULL ? from : "", from != NULL ? " -> " : "", to);
+	}
+	if (!str_copy(buf, size, b.data != NULL ? b.data : "nothing") && size > 4)
+		memcpy(buf + str_border(buf, size - 4), "...", 4);
+	buf_done(&b);
+}
+
+/* --- for drivers --- */
+
+static void add_quoted(struct buf *b, const char *text)
+{
+	buf_puts(b, "'");
+	for (; *text != '\0'; text++) {
+		if (*text == '\'' || *text == '\\')
+			buf_add(b, text, 1);
+		buf_add(b, text, 1);
+	}
+	buf_puts(b, "'");
+}
+
+static int render_part(const struct part *p, void *arg, struct err *e)
+{
+	const json_t *settings = json_object_get(p->body, "settings"), *hba = json_object_get(p->body, "hba"), *line;
+	struct buf *out = arg, value = {0};
+	const char *name;
+	json_t *v;
+	size_t i;
+
+	(void)e;
+	json_object_foreach((json_t *)(uintptr_t)settings, name, v)
+	{
+		buf_clear(&value);
+		add_value(&value, v);
+		buf_printf(out, "%s set %s = ", p->scope, name);
+		add_quoted(out, value.data != NULL ? value.data : "");
+		buf_puts(out, "\n");
+	}
+	json_array_foreach(hba, i, line) buf_printf(out, "%s hba %s\n", p->scope, json_string_value(line));
+	buf_done(&value);
+	return ERR_OK;
+}
+
+void group_doc_render(const json_t *doc, uint64_t version, struct buf *out)
+{
+	buf_printf(out, "version %" PRIu64 "\n", version);
+	(void)each_part(doc, render_part, out, NULL);
+	topology_render(doc, out);
+}

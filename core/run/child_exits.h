@@ -1,9 +1,0 @@
-/* Turns the supervisor's reports of exited processes (core/run/restart_msg.h) into events. */
-#ifndef RUN_CHILD_EXITS_H
-#define RUN_CHILD_EXITS_H
-
-struct control;
-
-void child_exits_tick(struct control *c);
-
-#endif

@@ -1,0 +1,147 @@
+/* What only somebody who keeps looking can tell: how often leases were prolonged or lapsed, and how long ago a primary was
+ * where its replica is now. */
+#include "core/telemetry/metrics.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define MAX_LEASES (MAX_GROUPS + 1)
+#define POINTS     128 /* of a primary's way, enough for some hours */
+#define POINT_MS   1000
+#define SHARPNESS  8 /* the points around one that lies back so many seconds are at least a second apart */
+
+struct lease_count {
+	char resource[LEASE_RESOURCE_SIZE];
+	int64_t left_ms, until_ms; /* -1: it is not wanted */
+	uint64_t renewals, lapses;
+};
+
+/* Where a primary was when it left its last position; the newest point is the last one. */
+struct way {
+	uint64_t epoch;
+	unsigned count;
+	struct {
+		uint64_t position;
+		int64_t at_ms;
+	} points[POINTS];
+};
+
+struct gauge {
+	struct control *c;
+	struct lease_count leases[MAX_LEASES];
+	unsigned lease_count;
+	int64_t point_ms;
+	struct way ways[MAX_GROUPS];
+};
+
+struct gauge *gauge_new(struct control *c)
+{
+	struct gauge *g = mem_alloc(sizeof *g);
+	unsigned i;
+
+	g->c = c;
+	str_copy(g->leases[g->lease_count++].resource, sizeof g->leases[0].resource, "controller");
+	for (i = 0; i < c->config->instances_count && g->lease_count < MAX_LEASES; i++)
+		snprintf(g->leases[g->lease_count++].resource, sizeof g->leases[0].resource, "group:%s",
+		         c->config->instances[i].group);
+	for (i = 0; i < g->lease_count; i++)
+		g->leases[i].left_ms = -1;
+	return g;
+}
+
+void gauge_free(struct gauge *g)
+{
+	free(g);
+}
+
+static void look_at_lease(const struct gauge *g, struct lease_count *l, int64_t now_ms)
+{
+	int64_t left_ms = agent_lease_left(g->c->agent, l->resource, now_ms);
+
+	if (left_ms > 0 && now_ms + left_ms > l->until_ms && l->left_ms >= 0)
+		l->renewals++;
+	if (left_ms == 0 && l->left_ms > 0)
+		l->lapses++;
+	l->left_ms = left_ms;
+	l->until_ms = left_ms > 0 ? now_ms + left_ms : 0;
+}
+
+/* The older, the fewer: of a lag of an hour nobody wants to know the seconds. Else the oldest point goes. */
+static void make_room(struct way *w, int64_t now_ms)
+{
+	unsigned i;
+
+	for (i = 1; i < POINTS - 1; i++)
+		if ((w->points[i + 1].at_ms - w->points[i - 1].at_ms) * SHARPNESS <= now_ms - w->points[i].at_ms)
+			break;
+	i = i < POINTS - 1 ? i : 0;
+	w->count--;
+	memmove(&w->points[i], &w->points[i + 1], (w->count - i) * sizeof w->points[0]);
+}
+
+static void note_point(struct gauge *g, size_t group, int64_t now_ms)
+{
+	const struct group_record *r = ctl_group(g->c->ctl, group);
+	const struct instance_report *p = r->primary == NODE_NONE ? NULL : ctl_instance(g->c->ctl, group, r->primary);
+	struct way *w = &g->ways[group];
+
+	if (p == NULL || p->role != ROLE_PRIMARY)
+		return;
+	if (w->epoch != r->epoch)
+		w->count = 0;
+	w->epoch = r->epoch;
+	if (w->count > 0 && w->points[w->count - 1].position == p->position)
+		return;
+	if (w->count == POINTS)
+		make_room(w, now_ms);
+	w->points[w->count].position = p->position;
+	w->points[w->count++].at_ms = now_ms;
+}
+
+void gauge_tick(struct gauge *g, int64_t now_ms)
+{
+	size_t i;
+
+	for (i = 0; g->c->agent != NULL && i < g->lease_count; i++)
+		look_at_lease(g, &g->leases[i], now_ms);
+	if (g->c->ctl == NULL || now_ms - g->point_ms < POINT_MS)
+		return;
+	g->point_ms = now_ms;
+	for (i = 0; i < MAX_GROUPS && ctl_group(g->c->ctl, i) != NULL; i++)
+		note_point(g, i, now_ms);
+}
+
+/* The newest point that the replica has reached, and the first one beyond it: it was there when the primary left it. */
+double gauge_lag(const struct gauge *g, size_t group, uint64_t position, int64_t now_ms, bool *ret_is_least)
+{
+	const struct way *w = &g->ways[group];
+	int64_t left_ms = now_ms;
+	unsigned i;
+
+	*ret_is_least = true;
+	if (group >= MAX_GROUPS)
+		return 0;
+	for (i = w->count; i > 0 && *ret_is_least; i--) {
+		if (w->points[i - 1].position <= position)
+			*ret_is_least = false;
+		else
+			left_ms = w->points[i - 1].at_ms;
+	}
+	return (double)(now_ms - left_ms) / 1000;
+}
+
+void gauge_collect(const struct gauge *g, struct samples *s, int64_t now_ms)
+{
+	unsigned i;
+
+	for (i = 0; i < g->lease_count; i++) {
+		const struct lease_count *l = &g->leases[i];
+		int64_t left_ms = g->c->agent != NULL ? agent_lease_left(g->c->agent, l->resource, now_ms) : -1;
+
+		if (left_ms >= 0)
+			samples_add(s, METRIC_LEASE_LEFT, (double)left_ms / 1000, METRIC_LABELS("lease", l->resource));
+		samples_add(s, METRIC_LEASE_RENEWALS, (double)l->renewals, METRIC_LABELS("lease", l->resource));
+		samples_add(s, METRIC_LEASE_LAPSES, (double)l->lapses, METRIC_LABELS("lease", l->resource));
+	}
+}
