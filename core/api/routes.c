@@ -1,87 +1,91 @@
 #include "core/api/routes.h"
 
+#include "core/api/request/audit.h"
+#include "core/api/routes/handlers.h"
+#include "core/api/routes/health.h"
+#include "core/api/routes/page.h"
 #include "core/link/message.h"
-#include "core/run/control.h"
+#include "core/node/node.h"
 
 #include <string.h>
 
 /* What a token may do that only reads, that also operates, and what takes an administrator. */
 static const struct route_rule rules[] = {
         /* for load balancers and service managers */
-        {"GET", "/health", HTTP_NODE, ROUTE_HERE, true},
-        {"GET", "/liveness", HTTP_NODE, ROUTE_HERE, true},
-        {"GET", "/readiness", HTTP_NODE, ROUTE_HERE, true},
-        {"GET", "/leader", HTTP_NODE, ROUTE_HERE, true},
-        {"GET", "/primary", HTTP_NODE, ROUTE_HERE, true},
-        {"GET", "/replica", HTTP_NODE, ROUTE_HERE, true},
-        {"GET", "/read-only", HTTP_NODE, ROUTE_HERE, true},
-        {"GET", "/synchronous", HTTP_NODE, ROUTE_HERE, true},
+        {"GET", "/health", HTTP_NODE, ROUTE_HERE, true, .with_path = api_health},
+        {"GET", "/liveness", HTTP_NODE, ROUTE_HERE, true, .with_path = api_health},
+        {"GET", "/readiness", HTTP_NODE, ROUTE_HERE, true, .with_path = api_health},
+        {"GET", "/leader", HTTP_NODE, ROUTE_HERE, true, .with_path = api_health},
+        {"GET", "/primary", HTTP_NODE, ROUTE_HERE, true, .with_path = api_health},
+        {"GET", "/replica", HTTP_NODE, ROUTE_HERE, true, .with_path = api_health},
+        {"GET", "/read-only", HTTP_NODE, ROUTE_HERE, true, .with_path = api_health},
+        {"GET", "/synchronous", HTTP_NODE, ROUTE_HERE, true, .with_path = api_health},
 
         /* the status page: everybody gets the same files, what it shows takes one of the roles below */
-        {"GET", "/", HTTP_NOBODY, ROUTE_PAGE, false},
-        {"GET", "/ui/{file}", HTTP_NOBODY, ROUTE_PAGE, false},
+        {"GET", "/", HTTP_NOBODY, ROUTE_PAGE, .serve = page_answer},
+        {"GET", "/ui/{file}", HTTP_NOBODY, ROUTE_PAGE, .serve = page_answer},
 
-        {"GET", "/metrics", HTTP_NODE, ROUTE_HERE, false},
+        {"GET", "/metrics", HTTP_NODE, ROUTE_HERE, .serve = api_metrics},
 
-        {"GET", "/v1/status", HTTP_READER, ROUTE_CONTROLLER, false},
-        {"GET", "/v1/nodes", HTTP_READER, ROUTE_CONTROLLER, false},
-        {"GET", "/v1/groups", HTTP_READER, ROUTE_CONTROLLER, false},
-        {"GET", "/v1/vips", HTTP_READER, ROUTE_CONTROLLER, false},
-        {"GET", "/v1/events", HTTP_READER, ROUTE_CONTROLLER, false},
-        {"GET", "/v1/store", HTTP_READER, ROUTE_CONTROLLER, false},
-        {"GET", "/v1/policy", HTTP_READER, ROUTE_CONTROLLER, false},
-        {"GET", "/v1/routes", HTTP_READER, ROUTE_HERE, false},
-        {"GET", "/v1/audit", HTTP_OPERATOR, ROUTE_CONTROLLER, false},
-        {"GET", "/v1/alerts", HTTP_READER, ROUTE_CONTROLLER, false},
-        {"POST", "/v1/alerts/ack", HTTP_OPERATOR, ROUTE_CONTROLLER, false},
-        {"POST", "/v1/alerts/rule", HTTP_ADMIN, ROUTE_CONTROLLER, false},
-        {"POST", "/v1/alerts/sink", HTTP_ADMIN, ROUTE_CONTROLLER, false},
-        {"GET", "/v1/certs", HTTP_READER, ROUTE_CONTROLLER, false},
-        {"GET", "/v1/tokens", HTTP_ADMIN, ROUTE_CONTROLLER, false},
-        {"GET", "/v1/users", HTTP_ADMIN, ROUTE_CONTROLLER, false},
+        {"GET", "/v1/status", HTTP_READER, ROUTE_CONTROLLER, .serve = api_status},
+        {"GET", "/v1/nodes", HTTP_READER, ROUTE_CONTROLLER, .serve = api_nodes},
+        {"GET", "/v1/groups", HTTP_READER, ROUTE_CONTROLLER, .serve = api_groups},
+        {"GET", "/v1/vips", HTTP_READER, ROUTE_CONTROLLER, .serve = api_vips},
+        {"GET", "/v1/events", HTTP_READER, ROUTE_CONTROLLER, .serve = api_events},
+        {"GET", "/v1/store", HTTP_READER, ROUTE_CONTROLLER, .serve = api_store_status},
+        {"GET", "/v1/policy", HTTP_READER, ROUTE_CONTROLLER, .serve = api_policy},
+        {"GET", "/v1/routes", HTTP_READER, ROUTE_HERE, .serve = api_routes},
+        {"GET", "/v1/audit", HTTP_OPERATOR, ROUTE_CONTROLLER, .serve = api_audit},
+        {"GET", "/v1/alerts", HTTP_READER, ROUTE_CONTROLLER, .serve = api_alerts},
+        {"POST", "/v1/alerts/ack", HTTP_OPERATOR, ROUTE_CONTROLLER, .serve = api_alerts_ack},
+        {"POST", "/v1/alerts/rule", HTTP_ADMIN, ROUTE_CONTROLLER, .serve = api_alerts_rule},
+        {"POST", "/v1/alerts/sink", HTTP_ADMIN, ROUTE_CONTROLLER, .serve = api_alerts_sink},
+        {"GET", "/v1/certs", HTTP_READER, ROUTE_CONTROLLER, .serve = api_certs},
+        {"GET", "/v1/tokens", HTTP_ADMIN, ROUTE_CONTROLLER, .serve = api_tokens},
+        {"GET", "/v1/users", HTTP_ADMIN, ROUTE_CONTROLLER, .serve = api_users},
 
-        {"GET", "/v1/groups/{group}/config", HTTP_OPERATOR, ROUTE_CONTROLLER, false},
-        {"GET", "/v1/groups/{group}/diff", HTTP_OPERATOR, ROUTE_CONTROLLER, false},
-        {"GET", "/v1/groups/{group}/history", HTTP_READER, ROUTE_CONTROLLER, false},
-        {"GET", "/v1/groups/{group}/operations", HTTP_READER, ROUTE_CONTROLLER, false},
-        {"POST", "/v1/groups/{group}/switchover", HTTP_OPERATOR, ROUTE_CONTROLLER, false},
-        {"POST", "/v1/groups/{group}/failover", HTTP_OPERATOR, ROUTE_CONTROLLER, false},
-        {"POST", "/v1/groups/{group}/plan", HTTP_OPERATOR, ROUTE_CONTROLLER, false},
-        {"POST", "/v1/groups/{group}/cancel", HTTP_OPERATOR, ROUTE_CONTROLLER, false},
-        {"POST", "/v1/groups/{group}/pause", HTTP_OPERATOR, ROUTE_CONTROLLER, false},
-        {"POST", "/v1/groups/{group}/resume", HTTP_OPERATOR, ROUTE_CONTROLLER, false},
-        {"POST", "/v1/groups/{group}/unblock", HTTP_OPERATOR, ROUTE_CONTROLLER, false},
-        {"POST", "/v1/groups/{group}/restart", HTTP_OPERATOR, ROUTE_CONTROLLER, false},
-        {"POST", "/v1/groups/{group}/reinit", HTTP_OPERATOR, ROUTE_CONTROLLER, false},
-        {"POST", "/v1/groups/{group}/tag", HTTP_OPERATOR, ROUTE_CONTROLLER, false},
-        {"POST", "/v1/groups/{group}/create", HTTP_ADMIN, ROUTE_CONTROLLER, false},
-        {"POST", "/v1/groups/{group}/policy", HTTP_ADMIN, ROUTE_CONTROLLER, false},
-        {"POST", "/v1/groups/{group}/config", HTTP_ADMIN, ROUTE_CONTROLLER, false},
-        {"POST", "/v1/groups/{group}/rollback", HTTP_ADMIN, ROUTE_CONTROLLER, false},
+        {"GET", "/v1/groups/{group}/config", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_group = api_group_config},
+        {"GET", "/v1/groups/{group}/diff", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_group = api_group_diff},
+        {"GET", "/v1/groups/{group}/history", HTTP_READER, ROUTE_CONTROLLER, .with_group = api_group_history},
+        {"GET", "/v1/groups/{group}/operations", HTTP_READER, ROUTE_CONTROLLER, .with_path = api_operations},
+        {"POST", "/v1/groups/{group}/switchover", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_path = api_group_command},
+        {"POST", "/v1/groups/{group}/failover", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_path = api_group_command},
+        {"POST", "/v1/groups/{group}/plan", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_body = api_group_plan},
+        {"POST", "/v1/groups/{group}/cancel", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_body = api_group_cancel},
+        {"POST", "/v1/groups/{group}/pause", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_path = api_group_command},
+        {"POST", "/v1/groups/{group}/resume", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_path = api_group_command},
+        {"POST", "/v1/groups/{group}/unblock", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_body = api_group_unblock},
+        {"POST", "/v1/groups/{group}/restart", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_group = api_group_restart},
+        {"POST", "/v1/groups/{group}/reinit", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_path = api_reinit},
+        {"POST", "/v1/groups/{group}/tag", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_body = api_group_tag},
+        {"POST", "/v1/groups/{group}/create", HTTP_ADMIN, ROUTE_CONTROLLER, .with_path = api_group_create},
+        {"POST", "/v1/groups/{group}/policy", HTTP_ADMIN, ROUTE_CONTROLLER, .with_body = api_group_policy},
+        {"POST", "/v1/groups/{group}/config", HTTP_ADMIN, ROUTE_CONTROLLER, .with_group = api_group_change},
+        {"POST", "/v1/groups/{group}/rollback", HTTP_ADMIN, ROUTE_CONTROLLER, .with_group = api_group_rollback},
 
-        {"POST", "/v1/nodes/{node}/maintenance", HTTP_OPERATOR, ROUTE_CONTROLLER, false},
-        {"GET", "/v1/nodes/{node}/support", HTTP_OPERATOR, ROUTE_NODE, false},
-        {"POST", "/v1/nodes/{node}/log-level", HTTP_OPERATOR, ROUTE_NODE, false},
-        {"POST", "/v1/nodes", HTTP_ADMIN, ROUTE_CONTROLLER, false},
-        {"POST", "/v1/nodes/{node}/remove", HTTP_ADMIN, ROUTE_CONTROLLER, false},
-        {"POST", "/v1/nodes/{node}/keep", HTTP_ADMIN, ROUTE_CONTROLLER, false},
-        {"POST", "/v1/nodes/{node}/move", HTTP_ADMIN, ROUTE_CONTROLLER, false},
+        {"POST", "/v1/nodes/{node}/maintenance", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_node = api_node_maintain},
+        {"GET", "/v1/nodes/{node}/support", HTTP_OPERATOR, ROUTE_NODE, .serve = api_support},
+        {"POST", "/v1/nodes/{node}/log-level", HTTP_OPERATOR, ROUTE_NODE, .serve = api_log_level},
+        {"POST", "/v1/nodes", HTTP_ADMIN, ROUTE_CONTROLLER, .serve = api_invite},
+        {"POST", "/v1/nodes/{node}/remove", HTTP_ADMIN, ROUTE_CONTROLLER, .with_node = api_node_remove},
+        {"POST", "/v1/nodes/{node}/keep", HTTP_ADMIN, ROUTE_CONTROLLER, .with_node = api_node_keep},
+        {"POST", "/v1/nodes/{node}/move", HTTP_ADMIN, ROUTE_CONTROLLER, .with_node = api_node_move},
 
-        {"POST", "/v1/store/backup", HTTP_OPERATOR, ROUTE_CONTROLLER, false},
-        {"POST", "/v1/cluster/init", HTTP_ADMIN, ROUTE_HERE, false},
-        {"POST", "/v1/policy", HTTP_ADMIN, ROUTE_CONTROLLER, false},
-        {"POST", "/v1/join", HTTP_NOBODY, ROUTE_CONTROLLER, false}, /* checks the token's secret itself */
-        {"POST", "/v1/certs/issue", HTTP_ADMIN, ROUTE_CONTROLLER, false},
-        {"POST", "/v1/certs/renew", HTTP_NODE, ROUTE_CONTROLLER, false},
-        {"POST", "/v1/certs/rotate", HTTP_ADMIN, ROUTE_CONTROLLER, false},
-        {"POST", "/v1/certs/revoke", HTTP_ADMIN, ROUTE_CONTROLLER, false},
-        {"POST", "/v1/tokens/add", HTTP_ADMIN, ROUTE_CONTROLLER, false},
-        {"POST", "/v1/tokens/drop", HTTP_ADMIN, ROUTE_CONTROLLER, false},
-        {"POST", "/v1/users/add", HTTP_ADMIN, ROUTE_CONTROLLER, false},
-        {"POST", "/v1/users/passwd", HTTP_ADMIN, ROUTE_CONTROLLER, false},
-        {"POST", "/v1/users/grant", HTTP_ADMIN, ROUTE_CONTROLLER, false},
-        {"POST", "/v1/users/revoke", HTTP_ADMIN, ROUTE_CONTROLLER, false},
-        {"POST", "/v1/users/drop", HTTP_ADMIN, ROUTE_CONTROLLER, false},
+        {"POST", "/v1/store/backup", HTTP_OPERATOR, ROUTE_CONTROLLER, .serve = api_store_backup},
+        {"POST", "/v1/cluster/init", HTTP_ADMIN, ROUTE_HERE, .serve = api_init},
+        {"POST", "/v1/policy", HTTP_ADMIN, ROUTE_CONTROLLER, .serve = api_policy_set},
+        {"POST", "/v1/join", HTTP_NOBODY, ROUTE_CONTROLLER, .serve = api_join}, /* checks the token's secret itself */
+        {"POST", "/v1/certs/issue", HTTP_ADMIN, ROUTE_CONTROLLER, .serve = api_certs_issue},
+        {"POST", "/v1/certs/renew", HTTP_NODE, ROUTE_CONTROLLER, .serve = api_certs_renew},
+        {"POST", "/v1/certs/rotate", HTTP_ADMIN, ROUTE_CONTROLLER, .serve = api_certs_rotate},
+        {"POST", "/v1/certs/revoke", HTTP_ADMIN, ROUTE_CONTROLLER, .serve = api_certs_revoke},
+        {"POST", "/v1/tokens/add", HTTP_ADMIN, ROUTE_CONTROLLER, .serve = api_tokens_add},
+        {"POST", "/v1/tokens/drop", HTTP_ADMIN, ROUTE_CONTROLLER, .serve = api_tokens_drop},
+        {"POST", "/v1/users/add", HTTP_ADMIN, ROUTE_CONTROLLER, .serve = api_users_add},
+        {"POST", "/v1/users/passwd", HTTP_ADMIN, ROUTE_CONTROLLER, .serve = api_users_passwd},
+        {"POST", "/v1/users/grant", HTTP_ADMIN, ROUTE_CONTROLLER, .serve = api_users_grant},
+        {"POST", "/v1/users/revoke", HTTP_ADMIN, ROUTE_CONTROLLER, .serve = api_users_revoke},
+        {"POST", "/v1/users/drop", HTTP_ADMIN, ROUTE_CONTROLLER, .serve = api_users_drop},
 };
 #define RULE_COUNT (sizeof rules / sizeof rules[0])
 
@@ -135,7 +139,7 @@ const char *routes_role(enum http_who who)
 	return names[who];
 }
 
-void api_routes(struct control *c, struct http_request *r)
+void api_routes(struct http_request *r)
 {
 	json_t *list = json_array();
 	const char *name;
@@ -146,6 +150,6 @@ void api_routes(struct control *c, struct http_request *r)
 		json_array_append_new(list, json_pack("{s:s,s:s,s:s}", "method", rules[i].method, "path", rules[i].path, "role",
 		                                      routes_role(rules[i].least)));
 	api_json(r, 200,
-	         json_pack("{s:s,s:o,s:s,s:o}", "node", c->config->node, "name", api_text(name), "role", routes_role(who),
-	                   "routes", list));
+	         json_pack("{s:s,s:o,s:s,s:o}", "node", this_node->config->node, "name", api_text(name), "role",
+	                   routes_role(who), "routes", list));
 }

@@ -2,9 +2,11 @@
 #ifndef API_ROUTES_H
 #define API_ROUTES_H
 
+#include "core/api/request/route.h"
+#include "core/control/control.h"
 #include "core/link/link.h"
 
-struct control;
+#include <jansson.h>
 
 enum route_place {
 	ROUTE_CONTROLLER, /* others pass it on */
@@ -18,6 +20,12 @@ struct route_rule {
 	enum http_who least;       /* who may ask */
 	enum route_place place;
 	bool is_health; /* `api: {health: insecure-open}` opens it to everybody */
+	/* The handler is one of these. A group or node that the path names must exist. */
+	void (*serve)(struct http_request *r);
+	void (*with_path)(struct http_request *r, const struct api_route *route);
+	void (*with_node)(struct http_request *r, int node);
+	void (*with_group)(struct http_request *r, const struct group_record *g);
+	void (*with_body)(struct http_request *r, const struct group_record *g, const json_t *body);
 };
 
 /* HEAD and OPTIONS ask as GET does. NULL: there is no such route. */
@@ -27,7 +35,7 @@ const struct route_rule *routes_find(const char *method, const char *path);
 const char *routes_methods(const char *path);
 
 /* GET /v1/routes */
-void api_routes(struct control *c, struct http_request *r);
+void api_routes(struct http_request *r);
 
 const char *routes_role(enum http_who who); /* "nobody", "node", "read", "operate", "admin" */
 

@@ -1,35 +1,37 @@
 /* What the store of this node wants from this process, as notifications of the one session that they have:
  * {"ask":7}           its clients want the cluster's status. The answer: SET mha.answer = '7 <HTTP status> <JSON>'
  * {"subscribers":[{"name":"app1","acked":17}]}   all who are connected here and want to prepare for switchovers */
-#include "core/run/control.h"
+#include "core/api/store_ask.h"
 
-#include <inttypes.h>
+#include "core/api/api.h"
+#include "core/base/object.h"
+#include "core/node/heartbeats.h"
+#include "core/node/node.h"
+#include "core/records/records.h"
+#include "core/records/sql.h"
+
 #include <stdlib.h>
 
 #define ANSWER_MS 3000
 
 struct ask {
-	struct control *c;
 	json_int_t id;
 };
 
 static void answered(void *arg, int status, const char *content_type, const char *body)
 {
 	struct ask *a = arg;
-	struct buf value = {0}, sql = {0};
+	struct buf value = {0};
 
 	(void)content_type;
 	buf_printf(&value, "%" JSON_INTEGER_FORMAT " %d %s", a->id, status, body);
-	buf_puts(&sql, "SET mha.answer = ");
-	persist_quote(&sql, value.data);
-	store_session_query(a->c->store, sql.data, ANSWER_MS, NULL, NULL);
+	records_query(sql_bind("SET mha.answer = ?", value.data), ANSWER_MS, NULL, NULL);
 	buf_done(&value);
-	buf_done(&sql);
 	free(a);
 }
 
 /* As mha-shell would ask: whoever is the controller answers. */
-static void ask_status(struct control *c, json_int_t id)
+static void ask_status(json_int_t id)
 {
 	const struct http_copy h = {.method = "GET",
 	                            .path = "/v1/status",
@@ -39,37 +41,43 @@ static void ask_status(struct control *c, json_int_t id)
 	                            .who = HTTP_ADMIN};
 	struct ask *a = mem_alloc(sizeof *a);
 
-	a->c = c;
 	a->id = id;
-	api_request(c, http_request_new(c->hub, &h, answered, a));
+	api_request(NULL, http_request_new(this_node->hub, &h, answered, a));
 }
 
-static void take_subscribers(struct control *c, const json_t *list)
+static void take_subscribers(const json_t *list)
 {
-	struct subscribers *s = &c->subscribers;
+	static struct subscriber subscribers[MAX_SUBSCRIBERS];
+	struct hb_extra *own = heartbeats_own();
 	const json_t *o;
 	size_t i;
 
-	s->count = 0;
+	own->subscribers = subscribers;
+	own->subscriber_count = 0;
 	json_array_foreach(list, i, o)
 	{
 		const char *name = json_string_value(json_object_get(o, "name"));
 
-		if (name == NULL || s->count == MAX_SUBSCRIBERS)
+		if (name == NULL || own->subscriber_count == MAX_SUBSCRIBERS)
 			continue;
-		str_copy(s->list[s->count].name, sizeof s->list[0].name, name);
-		s->list[s->count++].acked = (uint64_t)json_integer_value(json_object_get(o, "acked"));
+		str_copy(subscribers[own->subscriber_count].name, sizeof subscribers[0].name, name);
+		subscribers[own->subscriber_count++].acked = (uint64_t)object_number(o, "acked");
 	}
 }
 
-void store_ask_came(struct control *c, const char *payload)
+void store_ask_came(const char *payload)
 {
 	json_t *o = json_loads(payload, 0, NULL);
 	const json_t *list = json_object_get(o, "subscribers"), *id = json_object_get(o, "ask");
 
 	if (json_is_array(list))
-		take_subscribers(c, list);
+		take_subscribers(list);
 	if (json_is_integer(id))
-		ask_status(c, json_integer_value(id));
+		ask_status(json_integer_value(id));
 	json_decref(o);
+}
+
+void store_ask_forget(void)
+{
+	heartbeats_own()->subscriber_count = 0;
 }

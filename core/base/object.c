@@ -16,3 +16,15 @@ const json_t *object_find(const json_t *array, const char *key, const char *name
 	}
 	return NULL;
 }
+
+const char *object_text(const json_t *o, const char *key)
+{
+	const char *text = json_string_value(json_object_get(o, key));
+
+	return text != NULL ? text : "";
+}
+
+json_int_t object_number(const json_t *o, const char *key)
+{
+	return json_integer_value(json_object_get(o, key));
+}

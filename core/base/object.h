@@ -6,5 +6,9 @@
 
 /* The object of an array whose member `key` is `name`; NULL: there is none, or no array or name. Borrowed. */
 const json_t *object_find(const json_t *array, const char *key, const char *name);
+/* A text member; "" when it is missing or no text. Borrowed. */
+const char *object_text(const json_t *o, const char *key);
+/* An integer member; 0 when it is missing or no integer. */
+json_int_t object_number(const json_t *o, const char *key);
 
 #endif

@@ -224,6 +224,14 @@ void buf_add_escaped(struct buf *b, const char *s, const char *keep)
 	}
 }
 
+char *str_hex(const void *bytes, size_t count, char *ret)
+{
+	ret[0] = '\0';
+	for (size_t i = 0; i < count; i++)
+		(void)snprintf(ret + 2 * i, 3, "%02x", ((const unsigned char *)bytes)[i]);
+	return ret;
+}
+
 uint32_t str_hash(const char *s, size_t len)
 {
 	uint32_t hash = 2166136261u;

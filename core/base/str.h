@@ -14,6 +14,9 @@ bool str_copy(char *dst, size_t cap, const char *src);
 /* Whole-string decimal number within [min, max]; what names it in the error ("port"). *ret is untouched on failure. */
 int str_to_u64(const char *s, const char *what, uint64_t min, uint64_t max, uint64_t *ret, struct err *e) MUST_USE;
 
+/* Writes count bytes as lower-case hexadecimal: 2 * count + 1 characters. Returns ret. */
+char *str_hex(const void *bytes, size_t count, char *ret);
+
 /* FNV-1a: for tables, not for secrets. */
 uint32_t str_hash(const char *s, size_t len);
 

@@ -1,15 +1,22 @@
 /* The addresses of node.yaml at which this node listens. It does so before they are there (core/base/listen.h), and goes on
  * when they come back: an address may be late. But it may also be a slip of the pen, so a missing one is named until it is
  * there. */
+#include "core/host/address.h"
+
 #include "core/base/clock.h"
 #include "core/base/listen.h"
 #include "core/base/log.h"
-#include "core/run/control.h"
+#include "core/node/node.h"
 
 #include <string.h>
 
 #define LOOK_MS  2000
 #define AGAIN_MS 60000
+
+/* When the absence of each was said last; 0: it is there. */
+static struct {
+	int64_t looked_ms, said_ms, sql_said_ms;
+} addresses;
 
 static void look(const char *key, const char *address, int64_t now, int64_t *said_ms)
 {
@@ -27,15 +34,15 @@ static void look(const char *key, const char *address, int64_t now, int64_t *sai
 	*said_ms = is_here ? 0 : now;
 }
 
-void address_tick(struct control *c)
+void address_tick(void)
 {
-	const struct config *config = c->config;
+	const struct config *config = this_node->config;
 	int64_t now = clock_now_ms();
 
-	if (now - c->addresses.looked_ms < LOOK_MS)
+	if (now - addresses.looked_ms < LOOK_MS)
 		return;
-	c->addresses.looked_ms = now;
-	look("address", config->address, now, &c->addresses.said_ms);
+	addresses.looked_ms = now;
+	look("address", config->address, now, &addresses.said_ms);
 	if (strcmp(config->sql.auth, "off") != 0 && !config_is_arbiter(config))
-		look("sql: listen:", config->sql.listen, now, &c->addresses.sql_said_ms);
+		look("sql: listen:", config->sql.listen, now, &addresses.sql_said_ms);
 }

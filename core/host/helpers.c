@@ -1,11 +1,40 @@
 /* The other programs of this host, mha-dbd and mha-vipd: what they say becomes events of the agent. */
+#include "core/host/helpers.h"
+
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/host/effects.h"
+#include "core/host/nodes.h"
+#include "core/host/own_config.h"
+#include "core/host/release.h"
+#include "core/host/vip_monitor.h"
 #include "core/ipc/vip_msg.h"
-#include "core/run/control.h"
+#include "core/node/child_sock.h"
+#include "core/node/node.h"
+#include "core/node/notes.h"
 
 #include <stdio.h>
 #include <string.h>
+
+static struct dbd_client dbds[CONFIG_INSTANCES_MAX];
+static struct child_sock *vipd;
+
+const struct dbd_client *helpers_dbd(int index)
+{
+	return &dbds[index];
+}
+
+struct child_sock *helpers_vipd(void)
+{
+	return vipd;
+}
+
+uint32_t helpers_next_seq(void)
+{
+	static uint32_t seq;
+
+	return 0x80000000U | ++seq;
+}
 
 static void dbd_up(void *arg, pid_t pid)
 {
@@ -14,8 +43,8 @@ static void dbd_up(void *arg, pid_t pid)
 
 	(void)pid;
 	e.u.dbd.instance = d->index;
-	nodes_tell_dbd(d->owner, d->index);
-	effects_agent(d->owner, &e);
+	nodes_tell_dbd(d->index);
+	effects_agent(&e);
 }
 
 static void dbd_down(void *arg, const char *reason)
@@ -25,7 +54,7 @@ static void dbd_down(void *arg, const char *reason)
 
 	log_warn("mha-dbd", "is unavailable: %s", reason);
 	e.u.dbd.instance = d->index;
-	effects_agent(d->owner, &e);
+	effects_agent(&e);
 }
 
 static void dbd_message(void *arg, const void *msg)
@@ -40,53 +69,53 @@ static void dbd_message(void *arg, const void *msg)
 	if (m->type == DBD_REPLY && m->rc != 0)
 		log_debug("mha-dbd", "%s", m->text);
 	if (m->type == DBD_NOTE) {
-		snprintf(note, sizeof note, "group %s on %s: %.180s", d->owner->config->instances[d->index].group,
-		         d->owner->config->node, m->text);
-		notes_say(d->owner, note, m->rc != 0);
+		snprintf(note, sizeof note, "group %s on %s: %.180s", this_node->config->instances[d->index].group,
+		         this_node->config->node, m->text);
+		notes_say(note, m->rc != 0);
 		return;
 	}
 	d->probe_us = m->report.probe_us;
 	d->open_files = m->report.open_files;
-	own_config_dbd(d->owner->own_configs, d->index, m);
+	own_config_dbd(d->index, m);
 	e.u.dbd.instance = d->index;
 	e.u.dbd.msg = m;
-	effects_agent(d->owner, &e);
+	effects_agent(&e);
 }
 
 static void vipd_up(void *arg, pid_t pid)
 {
-	struct control *c = arg;
 	struct agent_event e = {.type = AGENT_VIPD_UP, .now_ms = clock_now_ms()};
 	struct vip_msg m;
 
+	(void)arg;
 	(void)pid;
-	nodes_tell_vipd(c); /* before the first lease: replicas must reach a primary whose port opens */
-	vip_monitor_connected(c->vip_monitor);
-	effects_agent(c, &e);
+	nodes_tell_vipd(); /* before the first lease: replicas must reach a primary whose port opens */
+	vip_monitor_connected();
+	effects_agent(&e);
 	memset(&m, 0, sizeof m);
 	m.version = VIP_MSG_VERSION;
 	m.type = VIP_STATUS;
-	m.seq = 0x80000000U | ++c->vip_seq;
+	m.seq = helpers_next_seq();
 	str_copy(m.owner, sizeof m.owner, "leader");
-	(void)child_sock_send(c->vipd, &m);
+	(void)child_sock_send(vipd, &m);
 }
 
 static void vipd_down(void *arg, const char *reason)
 {
-	struct control *c = arg;
 	struct agent_event e = {.type = AGENT_VIPD_DOWN, .now_ms = clock_now_ms()};
 
+	(void)arg;
 	log_warn("mha-vipd", "is unavailable: %s", reason);
-	effects_agent(c, &e);
+	effects_agent(&e);
 }
 
 static void vipd_message(void *arg, const void *msg)
 {
-	struct control *c = arg;
 	const struct vip_msg *m = msg;
 	struct agent_event e = {.type = AGENT_VIP_REPLY, .now_ms = clock_now_ms()};
 
-	if (m->version != VIP_MSG_VERSION || vip_monitor_take(c->vip_monitor, m))
+	(void)arg;
+	if (m->version != VIP_MSG_VERSION || vip_monitor_take(m))
 		return;
 	if (m->type == VIP_EVENT) {
 		log_warn("vip", "%s: %s", m->owner, m->text);
@@ -99,30 +128,29 @@ static void vipd_message(void *arg, const void *msg)
 	}
 	if (m->rc != 0)
 		log_error("vip", "%s: %s", m->owner, m->text);
-	release_vip_answered(c, m);
+	release_vip_answered(m);
 	e.u.vip.seq = m->seq;
 	e.u.vip.rc = m->rc;
 	e.u.vip.flags = m->flags;
 	e.u.vip.owner = m->owner;
 	e.u.vip.epoch = m->epoch;
-	effects_agent(c, &e);
+	effects_agent(&e);
 }
 
-void helpers_connect(struct control *c)
+void helpers_connect(void)
 {
-	struct child_handlers vh = {c, vipd_up, vipd_down, vipd_message};
+	struct child_handlers vh = {NULL, vipd_up, vipd_down, vipd_message};
 	char path[108];
 	unsigned i;
 
-	c->dbds = mem_alloc((c->config->instances_count + 1) * sizeof *c->dbds);
-	for (i = 0; i < c->config->instances_count; i++) {
-		struct child_handlers dh = {&c->dbds[i], dbd_up, dbd_down, dbd_message};
+	for (i = 0; i < this_node->config->instances_count; i++) {
+		struct child_handlers dh = {&dbds[i], dbd_up, dbd_down, dbd_message};
 
-		c->dbds[i].owner = c;
-		c->dbds[i].index = (int)i;
-		c->dbds[i].sock = child_sock_new(c->loop, config_path_dbd(c->config, c->config->instances[i].group, path),
-		                                 sizeof(struct dbd_msg), &dh);
+		dbds[i].index = (int)i;
+		dbds[i].sock = child_sock_new(this_node->loop,
+		                              config_path_dbd(this_node->config, this_node->config->instances[i].group, path),
+		                              sizeof(struct dbd_msg), &dh);
 	}
-	if (c->has_vipd)
-		c->vipd = child_sock_new(c->loop, config_path_vipd(c->config, path), sizeof(struct vip_msg), &vh);
+	if (this_node->has_vipd)
+		vipd = child_sock_new(this_node->loop, config_path_vipd(this_node->config, path), sizeof(struct vip_msg), &vh);
 }

@@ -7,17 +7,16 @@
 
 #include <jansson.h>
 
-struct control;
-struct own_configs;
+#define GROUP_TRY_MS     35000  /* the driver's limit, and the way */
+#define GROUP_RESTART_MS 130000 /* same */
 
-struct own_configs *own_configs_new(struct control *c);
-void own_configs_free(struct own_configs *o);
-void own_configs_tick(struct own_configs *o);
+void own_configs_start(void);
+void own_configs_tick(void);
 
 /* A frame from the controller at `node`: "config", "config-try" or "config-restart". Borrowed. */
-void own_config_frame(struct own_configs *o, int node, const char *type, const json_t *frame);
+void own_config_frame(int node, const char *type, const json_t *frame);
 
 /* Every message of instance `index`'s mha-dbd: it may answer a question of ours. */
-void own_config_dbd(struct own_configs *o, int index, const struct dbd_msg *m);
+void own_config_dbd(int index, const struct dbd_msg *m);
 
 #endif

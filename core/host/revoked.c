@@ -1,10 +1,13 @@
 /* Which certificates are revoked: <state_dir>/tls/revoked, one serial a line, and a JSON list on the way from node to node.
  * What was revoked stays so. Two nodes that know of different ones both end up with all of them, whoever speaks first, and then
  * are silent: if one list replaced the other, two that cross on their way would go round for ever. */
+#include "core/host/revoked.h"
+
 #include "core/base/log.h"
 #include "core/base/save.h"
-#include "core/run/control.h"
-#include "core/jobs/trust.h"
+#include "core/base/str.h"
+#include "core/node/node.h"
+#include "core/node/notes.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,7 +21,7 @@ static bool is_serial(const char *s)
 	return s != NULL && s[0] != '\0' && strlen(s) < 48 && strspn(s, "0123456789abcdef") == strlen(s);
 }
 
-static void save(const struct control *c, const json_t *list)
+static void save(const json_t *list)
 {
 	char dir[512], path[528];
 	struct err e = ERR_INIT;
@@ -26,7 +29,7 @@ static void save(const struct control *c, const json_t *list)
 	const json_t *o;
 	size_t i;
 
-	snprintf(dir, sizeof dir, "%s/tls", c->config->state_dir);
+	snprintf(dir, sizeof dir, "%s/tls", this_node->config->state_dir);
 	snprintf(path, sizeof path, "%s/revoked", dir);
 	json_array_foreach(list, i, o) buf_printf(&b, "%s\n", json_string_value(o));
 	if (access(dir, X_OK) == 0 && save_file(path, b.data != NULL ? b.data : "", b.len, 0640, &e) != ERR_OK)
@@ -55,17 +58,18 @@ static bool merge(json_t *known, const json_t *heard, bool *ret_is_full)
 	return json_array_size(known) > count;
 }
 
-static void say_full(struct control *c)
+static void say_full(struct revoked *r)
 {
 	static const char text[] = "too many revoked certificates: the latest revocations are not enforced";
 
-	if (c->is_revoked_full)
+	if (r->is_full)
 		return;
 	log_error("trust", "%s", text);
-	c->is_revoked_full = trust_report(c, text);
+	notes_say(text, true);
+	r->is_full = true;
 }
 
-bool revoked_take(struct control *c, const json_t *heard)
+bool revoked_take(struct revoked *r, const json_t *heard)
 {
 	const json_t *o;
 	json_t *known;
@@ -75,26 +79,26 @@ bool revoked_take(struct control *c, const json_t *heard)
 	if (!json_is_array(heard))
 		return false;
 	json_array_foreach(heard, i, o) if (!is_serial(json_string_value(o))) return false;
-	known = c->revoked != NULL ? json_loads(c->revoked, 0, NULL) : json_array();
+	known = r->list != NULL ? json_loads(r->list, 0, NULL) : json_array();
 	is_new = merge(known, heard, &is_full);
 	if (is_full)
-		say_full(c);
+		say_full(r);
 	if (is_new) {
-		free(c->revoked);
-		c->revoked = json_dumps(known, JSON_COMPACT);
-		save(c, known);
+		free(r->list);
+		r->list = json_dumps(known, JSON_COMPACT);
+		save(known);
 	}
 	json_decref(known);
 	return is_new;
 }
 
-void revoked_load(struct control *c)
+void revoked_load(struct revoked *r)
 {
 	char path[512], line[64];
 	json_t *list = json_array();
 	FILE *f;
 
-	snprintf(path, sizeof path, "%s/tls/revoked", c->config->state_dir);
+	snprintf(path, sizeof path, "%s/tls/revoked", this_node->config->state_dir);
 	f = fopen(path, "re");
 	while (f != NULL && fgets(line, sizeof line, f) != NULL) {
 		line[strcspn(line, "\n")] = '\0';
@@ -102,6 +106,6 @@ void revoked_load(struct control *c)
 	}
 	if (f != NULL)
 		fclose(f);
-	c->revoked = json_dumps(list, JSON_COMPACT);
+	r->list = json_dumps(list, JSON_COMPACT);
 	json_decref(list);
 }

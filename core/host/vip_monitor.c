@@ -2,13 +2,18 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
-#include "core/run/control.h"
+#include "core/base/str.h"
+#include "core/host/effects.h"
+#include "core/host/helpers.h"
 #include "core/host/vip_probe.h"
+#include "core/node/child_sock.h"
+#include "core/node/heartbeats.h"
+#include "core/node/node.h"
+#include "core/node/notes.h"
 
 #include <arpa/inet.h>
 #include <ifaddrs.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define ROUND_MS        700
@@ -26,8 +31,7 @@ struct watched {
 	enum vip_fault announced;
 };
 
-struct vip_monitor {
-	struct control *c;
+static struct {
 	struct vip_reports reports;
 	struct watched vips[MAX_VIP_REPORTS]; /* parallel to reports.list */
 	uint32_t watch_seq;
@@ -36,87 +40,76 @@ struct vip_monitor {
 	int64_t down_at_ms; /* mha-vipd counts as down from then on, unless it is connected; 0: not a member yet */
 	int64_t round_ms, addresses_ms, event_ms;
 	char event[NOTE_SIZE];
-};
+} monitor;
 
-struct vip_monitor *vip_monitor_new(struct control *c)
+void vip_monitor_start(void)
 {
-	struct vip_monitor *m = mem_alloc(sizeof *m);
-
-	m->c = c;
-	m->is_known = !c->has_vipd;
-	m->reports.vipd = c->has_vipd ? VIPD_RUNNING : VIPD_OFF;
-	return m;
+	monitor.is_known = !this_node->has_vipd;
+	monitor.reports.vipd = this_node->has_vipd ? VIPD_RUNNING : VIPD_OFF;
 }
 
-void vip_monitor_free(struct vip_monitor *m)
+const struct vip_reports *vip_monitor_reports(void)
 {
-	for (size_t i = 0; m != NULL && i < m->reports.count; i++)
-		vip_probe_done(&m->vips[i].probe);
-	free(m);
-}
-
-const struct vip_reports *vip_monitor_reports(const struct vip_monitor *m)
-{
-	return m->is_known ? &m->reports : NULL;
+	return monitor.is_known ? &monitor.reports : NULL;
 }
 
 /* -1 if the list is full. */
-static int find_or_add(struct vip_monitor *m, const char *address)
+static int find_or_add(const char *address)
 {
-	const struct vip_report *found = vip_report_find(&m->reports, address);
-	size_t i = m->reports.count;
+	const struct vip_report *found = vip_report_find(&monitor.reports, address);
+	size_t i = monitor.reports.count;
 
 	if (found != NULL || i == MAX_VIP_REPORTS)
-		return found != NULL ? (int)(found - m->reports.list) : -1;
-	m->reports.count++;
-	m->reports.list[i] = (struct vip_report){.probed = NODE_NONE, .fault = VIP_FAULT_NOT_ALLOWED};
-	m->vips[i].fault = VIP_FAULT_NOT_ALLOWED;
-	str_copy(m->reports.list[i].address, VIP_ADDRESS_SIZE, address);
+		return found != NULL ? (int)(found - monitor.reports.list) : -1;
+	monitor.reports.count++;
+	monitor.reports.list[i] = (struct vip_report){.probed = NODE_NONE, .fault = VIP_FAULT_NOT_ALLOWED};
+	monitor.vips[i].fault = VIP_FAULT_NOT_ALLOWED;
+	str_copy(monitor.reports.list[i].address, VIP_ADDRESS_SIZE, address);
 	return (int)i;
 }
 
-static int index_of(struct vip_monitor *m, const struct vip_addr *address)
+static int index_of(const struct vip_addr *address)
 {
 	char text[VIP_ADDRESS_SIZE];
 	struct vip_addr v4;
 
 	inet_ntop(AF_INET, address->ip + 12, text, sizeof text);
-	control_fill_address(&v4, text);
-	return memcmp(&v4, address, sizeof v4) == 0 ? find_or_add(m, text) : -1;
+	vip_addr_fill(&v4, text);
+	return memcmp(&v4, address, sizeof v4) == 0 ? find_or_add(text) : -1;
 }
 
 /* The event of a recovery waits until the link has been stable, so a flapping link causes two events. */
-static void announce(struct vip_monitor *m, int i)
+static void announce(int i)
 {
-	const struct vip_report *r = &m->reports.list[i];
-	const char *node = m->c->config->node;
+	const struct vip_report *r = &monitor.reports.list[i];
+	const char *node = this_node->config->node;
 	char cause[176], text[NOTE_SIZE];
 
-	if (r->fault == m->vips[i].announced || r->fault == VIP_FAULT_NOT_ALLOWED || r->is_recovering)
+	if (r->fault == monitor.vips[i].announced || r->fault == VIP_FAULT_NOT_ALLOWED || r->is_recovering)
 		return;
-	m->vips[i].announced = r->fault;
+	monitor.vips[i].announced = r->fault;
 	if (r->fault == VIP_FAULT_NONE) {
 		snprintf(text, sizeof text, "%.39s can serve VIP %s again", node, r->address);
 		log_info("vip", "%s", text);
 	} else {
 		snprintf(text, sizeof text, "%.39s cannot serve VIP %s: %s", node, r->address,
-		         vip_report_describe(&m->reports, r, r->fault, cause, sizeof cause));
+		         vip_report_describe(&monitor.reports, r, r->fault, cause, sizeof cause));
 		log_warn("vip", "%s", text);
 	}
-	notes_say(m->c, text, r->fault != VIP_FAULT_NONE);
+	notes_say(text, r->fault != VIP_FAULT_NONE);
 }
 
-static void update_fault(struct vip_monitor *m, int i)
+static void update_fault(int i)
 {
-	struct vip_report *r = &m->reports.list[i];
-	struct watched *w = &m->vips[i];
+	struct vip_report *r = &monitor.reports.list[i];
+	struct watched *w = &monitor.vips[i];
 	int64_t now_ms = clock_now_ms();
 
 	if (r->fault != VIP_FAULT_NONE && r->fault <= VIP_FAULT_NO_INTERFACE)
 		w->recovered_ms = now_ms + RECOVERY_MS;
 	r->fault = w->fault == VIP_FAULT_NONE && now_ms < w->refused_until_ms ? VIP_FAULT_NOT_CONFIGURED : w->fault;
 	r->is_recovering = r->fault == VIP_FAULT_NONE && now_ms < w->recovered_ms;
-	announce(m, i);
+	announce(i);
 }
 
 /* 0 if the store does not listen at this address. */
@@ -139,122 +132,122 @@ static enum vip_fault fault_of(uint32_t flags)
 	return (flags & VIP_F_FAILED) != 0 ? VIP_FAULT_NOT_CONFIGURED : VIP_FAULT_NONE;
 }
 
-static void take_state(struct vip_monitor *m, const struct vip_msg *msg)
+static void take_state(const struct vip_msg *msg)
 {
-	int i = index_of(m, &msg->addrs[0]);
+	int i = index_of(&msg->addrs[0]);
 	struct vip_report *r;
 
 	if (i < 0)
 		return;
-	r = &m->reports.list[i];
+	r = &monitor.reports.list[i];
 	str_copy(r->interface, sizeof r->interface, msg->text);
 	r->is_held = (msg->flags & VIP_F_HELD) != 0;
-	r->port = !r->is_held ? 0 : msg->port_count > 0 ? msg->ports[0] : store_port(m->c->config, r->address);
-	m->vips[i].fault = fault_of(msg->flags);
-	m->addresses_ms = 0;
-	update_fault(m, i);
-	if (m->is_listed)
-		effects_agent(m->c, &(struct agent_event){.type = AGENT_NEWS, .now_ms = clock_now_ms()});
+	r->port = !r->is_held ? 0 : msg->port_count > 0 ? msg->ports[0] : store_port(this_node->config, r->address);
+	monitor.vips[i].fault = fault_of(msg->flags);
+	monitor.addresses_ms = 0;
+	update_fault(i);
+	if (monitor.is_listed)
+		effects_agent(&(struct agent_event){.type = AGENT_NEWS, .now_ms = clock_now_ms()});
 }
 
-static void record_event(struct vip_monitor *m, const char *what)
+static void record_event(const char *what)
 {
 	char text[NOTE_SIZE];
 
-	snprintf(text, sizeof text, "mha-vipd on %.39s: %.200s", m->c->config->node, what);
-	if (strcmp(text, m->event) == 0 && clock_now_ms() - m->event_ms < REPEAT_MS)
+	snprintf(text, sizeof text, "mha-vipd on %.39s: %.200s", this_node->config->node, what);
+	if (strcmp(text, monitor.event) == 0 && clock_now_ms() - monitor.event_ms < REPEAT_MS)
 		return;
-	str_copy(m->event, sizeof m->event, text);
-	m->event_ms = clock_now_ms();
-	notes_say(m->c, text, true);
+	str_copy(monitor.event, sizeof monitor.event, text);
+	monitor.event_ms = clock_now_ms();
+	notes_say(text, true);
 }
 
 /* A mha-vipd of the first release refuses the request; nothing is reported then. */
-static void take_list_end(struct vip_monitor *m, const struct vip_msg *msg)
+static void take_list_end(const struct vip_msg *msg)
 {
-	m->is_known = m->is_listed = msg->rc == ERR_OK;
-	m->reports.vipd = VIPD_RUNNING;
-	m->reports.error[0] = '\0';
-	if (m->is_listed && (msg->flags & VIP_F_FENCE_ACTIVE) == 0)
-		record_event(m, "firewall fencing is unavailable; see its log");
+	monitor.is_known = monitor.is_listed = msg->rc == ERR_OK;
+	monitor.reports.vipd = VIPD_RUNNING;
+	monitor.reports.error[0] = '\0';
+	if (monitor.is_listed && (msg->flags & VIP_F_FENCE_ACTIVE) == 0)
+		record_event("firewall fencing is unavailable; see its log");
 }
 
 /* Only a lease request names both an owner and addresses. One that came too late says nothing about this host. */
-static void take_lease_reply(struct vip_monitor *m, const struct vip_msg *msg)
+static void take_lease_reply(const struct vip_msg *msg)
 {
 	if (msg->rc != ERR_OK && msg->rc != ERR_TIMEOUT) {
-		str_copy(m->reports.error, sizeof m->reports.error, msg->text);
+		str_copy(monitor.reports.error, sizeof monitor.reports.error, msg->text);
 		if (msg->addr_count == 0)
-			record_event(m, msg->text);
+			record_event(msg->text);
 	}
 	for (int k = 0; k < msg->addr_count && k < VIP_MSG_ADDRS && msg->rc != ERR_TIMEOUT; k++) {
-		int i = index_of(m, &msg->addrs[k]);
+		int i = index_of(&msg->addrs[k]);
 
 		/* A missing interface is a fault of its own, which ends as soon as the interface is back. */
 		if (i >= 0)
-			m->vips[i].refused_until_ms =
+			monitor.vips[i].refused_until_ms =
 			        msg->rc == ERR_OK || msg->rc == ERR_NOTFOUND ? 0 : clock_now_ms() + REFUSAL_MS;
 	}
 }
 
-bool vip_monitor_take(struct vip_monitor *m, const struct vip_msg *msg)
+bool vip_monitor_take(const struct vip_msg *msg)
 {
 	if (msg->type == VIP_STATE) {
-		take_state(m, msg);
+		take_state(msg);
 		return true;
 	}
 	if (msg->type == VIP_EVENT) {
 		if ((msg->flags & VIP_F_FAILED) != 0)
-			str_copy(m->reports.error, sizeof m->reports.error, msg->text);
+			str_copy(monitor.reports.error, sizeof monitor.reports.error, msg->text);
 		if ((msg->flags & VIP_F_FAILED) != 0 || msg->addr_count > 0)
-			record_event(m, msg->text);
+			record_event(msg->text);
 		return false;
 	}
-	if (msg->seq == m->watch_seq) {
-		take_list_end(m, msg);
+	if (msg->seq == monitor.watch_seq) {
+		take_list_end(msg);
 		return true;
 	}
-	for (size_t i = 0; i < m->reports.count; i++)
-		if (vip_probe_take_reply(&m->vips[i].probe, msg))
+	for (size_t i = 0; i < monitor.reports.count; i++)
+		if (vip_probe_take_reply(&monitor.vips[i].probe, msg))
 			return true;
 	if (msg->owner[0] != '\0')
-		take_lease_reply(m, msg);
+		take_lease_reply(msg);
 	return false;
 }
 
 /* vip.allow may have changed with a restart: an address that is no longer listed must not keep its old state. */
-void vip_monitor_connected(struct vip_monitor *m)
+void vip_monitor_connected(void)
 {
 	struct vip_msg msg = {.version = VIP_MSG_VERSION, .type = VIP_WATCH};
 
-	m->is_listed = false;
-	m->is_known = m->reports.vipd == VIPD_DOWN;
-	for (size_t i = 0; i < m->reports.count; i++) {
-		m->vips[i].fault = VIP_FAULT_NOT_ALLOWED;
-		m->reports.list[i].is_held = false;
-		m->reports.list[i].interface[0] = '\0';
+	monitor.is_listed = false;
+	monitor.is_known = monitor.reports.vipd == VIPD_DOWN;
+	for (size_t i = 0; i < monitor.reports.count; i++) {
+		monitor.vips[i].fault = VIP_FAULT_NOT_ALLOWED;
+		monitor.reports.list[i].is_held = false;
+		monitor.reports.list[i].interface[0] = '\0';
 	}
-	msg.seq = m->watch_seq = 0x80000000U | ++m->c->vip_seq;
-	(void)child_sock_send(m->c->vipd, &msg); /* if it fails, the socket connects again */
+	msg.seq = monitor.watch_seq = helpers_next_seq();
+	(void)child_sock_send(helpers_vipd(), &msg); /* if it fails, the socket connects again */
 }
 
-void vip_monitor_exited(struct vip_monitor *m, const char *cause)
+void vip_monitor_exited(const char *cause)
 {
-	str_copy(m->reports.error, sizeof m->reports.error, cause);
+	str_copy(monitor.reports.error, sizeof monitor.reports.error, cause);
 }
 
-static void watch_vipd(struct vip_monitor *m, int64_t now_ms)
+static void watch_vipd(int64_t now_ms)
 {
-	if (m->down_at_ms == 0)
-		m->down_at_ms = now_ms + VIPD_START_MS;
-	if (child_sock_is_up(m->c->vipd))
-		m->down_at_ms = now_ms + VIPD_RESTART_MS;
-	if (now_ms < m->down_at_ms)
+	if (monitor.down_at_ms == 0)
+		monitor.down_at_ms = now_ms + VIPD_START_MS;
+	if (child_sock_is_up(helpers_vipd()))
+		monitor.down_at_ms = now_ms + VIPD_RESTART_MS;
+	if (now_ms < monitor.down_at_ms)
 		return;
-	m->is_known = true;
-	m->reports.vipd = VIPD_DOWN;
-	for (size_t i = 0; i < m->reports.count; i++)
-		m->reports.list[i].is_held = false;
+	monitor.is_known = true;
+	monitor.reports.vipd = VIPD_DOWN;
+	for (size_t i = 0; i < monitor.reports.count; i++)
+		monitor.reports.list[i].is_held = false;
 }
 
 /* An address in the VIP's subnet is preferred. VIPs themselves are /32. */
@@ -277,45 +270,45 @@ static void find_link_address(const struct ifaddrs *list, struct vip_report *r)
 	}
 }
 
-static void find_link_addresses(struct vip_monitor *m, int64_t now_ms)
+static void find_link_addresses(int64_t now_ms)
 {
 	struct ifaddrs *list;
 
-	if (!m->is_listed || m->reports.count == 0 || now_ms < m->addresses_ms || getifaddrs(&list) != 0)
+	if (!monitor.is_listed || monitor.reports.count == 0 || now_ms < monitor.addresses_ms || getifaddrs(&list) != 0)
 		return;
-	m->addresses_ms = now_ms + ADDRESSES_MS;
-	for (size_t i = 0; i < m->reports.count; i++)
-		find_link_address(list, &m->reports.list[i]);
+	monitor.addresses_ms = now_ms + ADDRESSES_MS;
+	for (size_t i = 0; i < monitor.reports.count; i++)
+		find_link_address(list, &monitor.reports.list[i]);
 	freeifaddrs(list);
 }
 
 /* An arbiter has no vip.allow: it learns the VIPs from their holders. */
-static void add_held_elsewhere(struct vip_monitor *m)
+static void add_held_elsewhere(void)
 {
-	for (unsigned node = 0; node < m->c->config->nodes_count; node++) {
-		const struct vip_reports *theirs = m->c->last[node].heartbeat.vips;
+	for (unsigned node = 0; node < this_node->config->nodes_count; node++) {
+		const struct vip_reports *theirs = heartbeats_of(node)->heartbeat.vips;
 
 		for (size_t i = 0; theirs != NULL && i < theirs->count; i++)
 			if (theirs->list[i].is_held)
-				(void)find_or_add(m, theirs->list[i].address);
+				(void)find_or_add(theirs->list[i].address);
 	}
 }
 
-void vip_monitor_tick(struct vip_monitor *m)
+void vip_monitor_tick(void)
 {
 	int64_t now_ms = clock_now_ms();
 
-	if (!m->c->member.is_member || m->c->is_stopping)
+	if (!this_node->member.is_member || this_node->is_stopping)
 		return;
-	if (m->c->vipd != NULL)
-		watch_vipd(m, now_ms);
-	for (size_t i = 0; i < m->reports.count; i++)
-		update_fault(m, (int)i);
-	if (now_ms - m->round_ms < ROUND_MS)
+	if (helpers_vipd() != NULL)
+		watch_vipd(now_ms);
+	for (size_t i = 0; i < monitor.reports.count; i++)
+		update_fault((int)i);
+	if (now_ms - monitor.round_ms < ROUND_MS)
 		return;
-	m->round_ms = now_ms;
-	find_link_addresses(m, now_ms);
-	add_held_elsewhere(m);
-	for (size_t i = 0; i < m->reports.count; i++)
-		vip_probe_round(m->c, &m->vips[i].probe, &m->reports.list[i]);
+	monitor.round_ms = now_ms;
+	find_link_addresses(now_ms);
+	add_held_elsewhere();
+	for (size_t i = 0; i < monitor.reports.count; i++)
+		vip_probe_round(&monitor.vips[i].probe, &monitor.reports.list[i]);
 }

@@ -3,24 +3,19 @@
 #ifndef RUN_VIP_MONITOR_H
 #define RUN_VIP_MONITOR_H
 
-#include "core/ipc/vip_msg.h"
 #include "core/control/vip_report.h"
+#include "core/ipc/vip_msg.h"
 
-struct control;
-struct vip_monitor;
-
-/* c is borrowed. */
-struct vip_monitor *vip_monitor_new(struct control *c);
-void vip_monitor_free(struct vip_monitor *m);
-void vip_monitor_tick(struct vip_monitor *m);
+void vip_monitor_start(void);
+void vip_monitor_tick(void);
 
 /* For the next heartbeat. Borrowed; NULL while mha-vipd has not reported yet. */
-const struct vip_reports *vip_monitor_reports(const struct vip_monitor *m);
+const struct vip_reports *vip_monitor_reports(void);
 
-void vip_monitor_connected(struct vip_monitor *m);
-void vip_monitor_exited(struct vip_monitor *m, const char *cause); /* as the supervisor reports it */
+void vip_monitor_connected(void);
+void vip_monitor_exited(const char *cause); /* as the supervisor reports it */
 
 /* Pass every message from mha-vipd. True if it concerns the monitor only. */
-bool vip_monitor_take(struct vip_monitor *m, const struct vip_msg *msg);
+bool vip_monitor_take(const struct vip_msg *msg);
 
 #endif

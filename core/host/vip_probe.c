@@ -2,31 +2,35 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
-#include "core/run/control.h"
+#include "core/host/helpers.h"
+#include "core/host/syn_probe.h"
+#include "core/node/child_sock.h"
+#include "core/node/heartbeats.h"
+#include "core/node/node.h"
 
 #include <arpa/inet.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 /* NULL unless the node was heard recently. */
-static const struct vip_report *report_of(const struct control *c, int node, const char *address)
+static const struct vip_report *report_of(int node, const char *address)
 {
-	const struct last_heartbeat *l = &c->last[node];
+	const struct last_heartbeat *l = heartbeats_of(node);
 
-	if (!l->is_heard || clock_now_ms() - l->at_ms > c->member.profile->silence_ms)
+	if (!l->is_heard || clock_now_ms() - l->at_ms > this_node->member.profile->silence_ms)
 		return NULL;
 	return vip_report_find(l->heartbeat.vips, address);
 }
 
-static int find_holder(const struct control *c, const char *address, uint16_t *ret_port)
+static int find_holder(const char *address, uint16_t *ret_port)
 {
 	int holder = NODE_NONE;
 
-	for (int node = 0; node < (int)c->config->nodes_count; node++) {
-		const struct vip_report *r = report_of(c, node, address);
+	for (int node = 0; node < (int)this_node->config->nodes_count; node++) {
+		const struct vip_report *r = report_of(node, address);
 
 		if (r == NULL || !r->is_held || r->port == 0 ||
-		    (holder != NODE_NONE && c->last[node].at_ms < c->last[holder].at_ms))
+		    (holder != NODE_NONE && heartbeats_of(node)->at_ms < heartbeats_of(holder)->at_ms))
 			continue;
 		holder = node;
 		*ret_port = r->port;
@@ -73,70 +77,69 @@ static void end_link_probes(struct vip_probe *p, struct vip_report *report)
 }
 
 /* A single failure is not reported: it may be a lost packet, or the VIP may be moving. */
-static void end_round(const struct control *c, struct vip_probe *p, struct vip_report *report)
+static void end_round(struct vip_probe *p, struct vip_report *report)
 {
 	enum vip_reach reach = reach_of(syn_probe_finish(&p->port), p);
 	bool is_failure = reach > VIP_REACH_OPEN;
 
-	if (reach == VIP_REACH_REFUSED && report->probed == c->self && !is_unbound(report))
+	if (reach == VIP_REACH_REFUSED && report->probed == this_node->self && !is_unbound(report))
 		reach = VIP_REACH_FILTERED;
 	end_link_probes(p, report);
 	if (is_failure && p->has_failed && report->reach == VIP_REACH_OPEN)
-		log_warn("vip", "%s on %s is no longer reachable from this node", report->address,
-		         c->config->nodes[report->probed].name);
+		log_warn("vip", "%s on %s is no longer reachable from this node", report->address, node_name(report->probed));
 	else if (reach == VIP_REACH_OPEN && report->reach > VIP_REACH_OPEN)
-		log_info("vip", "%s on %s is reachable from this node", report->address, c->config->nodes[report->probed].name);
+		log_info("vip", "%s on %s is reachable from this node", report->address, node_name(report->probed));
 	if (!is_failure || p->has_failed)
 		report->reach = reach;
-	if (reach == VIP_REACH_OPEN && report->probed != c->self)
+	if (reach == VIP_REACH_OPEN && report->probed != this_node->self)
 		report->was_open = true;
 	p->has_failed = is_failure;
 }
 
-static void ask_by_arp(struct control *c, struct vip_probe *p, const struct vip_report *report)
+static void ask_by_arp(struct vip_probe *p, const struct vip_report *report)
 {
 	struct vip_msg m = {.version = VIP_MSG_VERSION, .type = VIP_PROBE, .addr_count = 1};
 
-	if (c->vipd == NULL || report->interface[0] == '\0')
+	if (helpers_vipd() == NULL || report->interface[0] == '\0')
 		return;
-	m.seq = p->arp_seq = 0x80000000U | ++c->vip_seq;
-	control_fill_address(&m.addrs[0], report->address);
-	(void)child_sock_send(c->vipd, &m); /* without an answer the result stays unknown */
+	m.seq = p->arp_seq = helpers_next_seq();
+	vip_addr_fill(&m.addrs[0], report->address);
+	(void)child_sock_send(helpers_vipd(), &m); /* without an answer the result stays unknown */
 }
 
-static void probe_links(struct control *c, struct vip_probe *p, const struct vip_report *report, uint16_t port)
+static void probe_links(struct vip_probe *p, const struct vip_report *report, uint16_t port)
 {
 	bool is_silent = p->has_failed && report->reach != VIP_REACH_FILTERED && report->reach != VIP_REACH_REFUSED;
 
-	for (int node = 0; node < (int)c->config->nodes_count; node++) {
-		const struct vip_report *other = report_of(c, node, report->address);
+	for (int node = 0; node < (int)this_node->config->nodes_count; node++) {
+		const struct vip_report *other = report_of(node, report->address);
 
-		if (node != c->self && node != report->probed && other != NULL && other->link_address[0] != '\0' &&
+		if (node != this_node->self && node != report->probed && other != NULL && other->link_address[0] != '\0' &&
 		    (is_silent || other->reach == VIP_REACH_NO_ARP))
-			p->links[node] = syn_probe_start(c->loop, other->link_address, port);
+			p->links[node] = syn_probe_start(this_node->loop, other->link_address, port);
 	}
 }
 
-void vip_probe_round(struct control *c, struct vip_probe *p, struct vip_report *report)
+void vip_probe_round(struct vip_probe *p, struct vip_report *report)
 {
 	uint16_t port = 0;
-	int holder = find_holder(c, report->address, &port);
+	int holder = find_holder(report->address, &port);
 
 	if (holder != report->probed) {
 		vip_probe_done(p);
 		report->probed = holder;
 		report->reach = VIP_REACH_UNKNOWN;
 	}
-	end_round(c, p, report);
+	end_round(p, report);
 	p->arp = ARP_UNKNOWN;
 	if (holder == NODE_NONE)
 		return;
-	p->port = syn_probe_start(c->loop, report->address, port);
-	if (holder == c->self)
+	p->port = syn_probe_start(this_node->loop, report->address, port);
+	if (holder == this_node->self)
 		return;
 	if (p->has_failed)
-		ask_by_arp(c, p, report);
-	probe_links(c, p, report, port);
+		ask_by_arp(p, report);
+	probe_links(p, report, port);
 }
 
 bool vip_probe_take_reply(struct vip_probe *p, const struct vip_msg *m)

@@ -4,11 +4,8 @@
 #ifndef RUN_VIP_PROBE_H
 #define RUN_VIP_PROBE_H
 
-#include "core/ipc/vip_msg.h"
 #include "core/control/vip_report.h"
-#include "core/host/syn_probe.h"
-
-struct control;
+#include "core/ipc/vip_msg.h"
 
 /* Starts as zeros. */
 struct vip_probe {
@@ -19,7 +16,7 @@ struct vip_probe {
 };
 
 /* Put the results of the last round into the report, and start the next round. */
-void vip_probe_round(struct control *c, struct vip_probe *p, struct vip_report *report);
+void vip_probe_round(struct vip_probe *p, struct vip_report *report);
 
 /* True if the message from mha-vipd was the answer to this probe's ARP request. */
 bool vip_probe_take_reply(struct vip_probe *p, const struct vip_msg *m);

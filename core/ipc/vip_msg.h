@@ -64,4 +64,7 @@ struct vip_msg {
 	char text[256];                       /* in a reply or event: the reason, for people */
 };
 
+/* Parses a numeric IPv4 or IPv6 address. An invalid one is logged. */
+void vip_addr_fill(struct vip_addr *a, const char *text);
+
 #endif

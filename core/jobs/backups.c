@@ -1,11 +1,14 @@
 /* When backups of the store are made, and what came of them: the leader's node makes them, by schedule or because somebody
  * asked. */
+#include "core/jobs/backups.h"
+
 #include "core/base/clock.h"
 #include "core/base/log.h"
-#include "core/api/api.h"
-#include "core/run/control.h"
+#include "core/link/message.h"
+#include "core/node/node.h"
+#include "core/records/records.h"
+#include "core/records/txn.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,8 +18,7 @@
 #define RETRY_MS 600000 /* after a failure */
 #define KEPT     "100"
 
-struct backups {
-	struct control *c;
+static struct {
 	struct http_request *http; /* who waits for the end, NULL */
 	bool is_running;           /* mha_backup was asked for, its end was not seen */
 	bool is_asking;
@@ -26,191 +28,163 @@ struct backups {
 	int64_t begun_ms;          /* of the running one */
 	char phase[16];            /* same: reading, writing, command; "" not known yet */
 	uint64_t data_bytes;       /* same: of the databases in it */
-};
+} backups;
 
-struct backups *backups_new(struct control *c)
+static void answer_error(enum err_code code, const char *text)
 {
-	struct backups *b = mem_alloc(sizeof *b);
-
-	b->c = c;
-	return b;
-}
-
-void backups_free(struct backups *b)
-{
-	free(b);
-}
-
-static void answer_error(struct backups *b, enum err_code code, const char *text)
-{
-	if (b->http != NULL)
-		api_error(b->http, code, text, "see the log of this node and `mha-shell store status`");
-	b->http = NULL;
+	if (backups.http != NULL)
+		api_error(backups.http, code, text, "see the log of this node and `mha-shell store status`");
+	backups.http = NULL;
 }
 
 /* --- what came of it --- */
 
-static void record(struct backups *b, const PGresult *res, bool is_ok)
+static void record(const PGresult *res, bool is_ok)
 {
-	struct control *c = b->c;
 	struct buf q = {0};
 	char text[1200];
 
 	snprintf(text, sizeof text, is_ok ? "backup of the store written on %s: %s" : "backup of the store failed on %s: %s",
-	         c->config->node, PQgetvalue(res, 0, is_ok ? 1 : 7));
-	persist_guard(&q, c->generation);
-	buf_printf(&q, "INSERT INTO backup (at, node, path, bytes, revision, result, reason) VALUES (%s, '%s', ",
-	           PQgetvalue(res, 0, 4), c->config->node);
-	persist_quote(&q, PQgetvalue(res, 0, 1));
-	buf_printf(&q, ", %s, %s, '%s', ", PQgetvalue(res, 0, 2), PQgetvalue(res, 0, 3), is_ok ? "ok" : "failed");
-	persist_quote(&q, PQgetvalue(res, 0, 7));
-	buf_puts(&q, ");DELETE FROM backup WHERE id <= (SELECT max(id) FROM backup) - " KEPT
-	             ";INSERT INTO event (at, generation, severity, text) VALUES (");
-	buf_printf(&q, "%" PRId64 ", %" PRIu64 ", '%s', ", clock_wall_ms(), c->generation, is_ok ? "info" : "warning");
-	persist_quote(&q, text);
-	buf_puts(&q, ");SELECT 1");
-	if (c->leadership == LEADERSHIP_ACTIVE)
-		store_session_query(c->store, q.data, CALL_MS, NULL, NULL);
-	buf_done(&q);
+	         this_node->config->node, PQgetvalue(res, 0, is_ok ? 1 : 7));
+	if (!node_is_controller())
+		return;
+	txn_begin(&q);
+	sql_add(&q, "INSERT INTO backup (at, node, path, bytes, revision, result, reason) VALUES (?, ?, ?, ?, ?, ?, ?);",
+	        strtoll(PQgetvalue(res, 0, 4), NULL, 10), this_node->config->node, PQgetvalue(res, 0, 1),
+	        strtoll(PQgetvalue(res, 0, 2), NULL, 10), strtoll(PQgetvalue(res, 0, 3), NULL, 10), is_ok ? "ok" : "failed",
+	        PQgetvalue(res, 0, 7));
+	buf_puts(&q, "DELETE FROM backup WHERE id <= (SELECT max(id) FROM backup) - " KEPT ";");
+	txn_event(&q, is_ok ? "info" : "warning", "", text);
+	txn_commit(&q, CALL_MS, NULL, NULL);
 }
 
-static void ended(struct backups *b, const PGresult *res)
+static void ended(const PGresult *res)
 {
 	bool is_ok = strcmp(PQgetvalue(res, 0, 0), "ok") == 0;
 
-	b->is_running = false;
+	backups.is_running = false;
 	if (is_ok)
-		b->last_wall_ms = strtoll(PQgetvalue(res, 0, 4), NULL, 10);
+		backups.last_wall_ms = strtoll(PQgetvalue(res, 0, 4), NULL, 10);
 	else
-		b->retry_ms = clock_now_ms() + RETRY_MS;
-	record(b, res, is_ok);
+		backups.retry_ms = clock_now_ms() + RETRY_MS;
+	record(res, is_ok);
 	if (!is_ok) {
-		answer_error(b, ERR_IO, PQgetvalue(res, 0, 7));
+		answer_error(ERR_IO, PQgetvalue(res, 0, 7));
 		return;
 	}
-	if (b->http != NULL)
-		api_json(b->http, 200,
-		         json_pack("{s:s,s:s,s:I,s:I,s:I}", "node", b->c->config->node, "path", PQgetvalue(res, 0, 1), "bytes",
-		                   (json_int_t)strtoll(PQgetvalue(res, 0, 2), NULL, 10), "dump_ms",
+	if (backups.http != NULL)
+		api_json(backups.http, 200,
+		         json_pack("{s:s,s:s,s:I,s:I,s:I}", "node", this_node->config->node, "path", PQgetvalue(res, 0, 1),
+		                   "bytes", (json_int_t)strtoll(PQgetvalue(res, 0, 2), NULL, 10), "dump_ms",
 		                   (json_int_t)strtoll(PQgetvalue(res, 0, 5), NULL, 10), "took_ms",
 		                   (json_int_t)strtoll(PQgetvalue(res, 0, 6), NULL, 10)));
-	b->http = NULL;
+	backups.http = NULL;
 }
 
 static void polled(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
 {
-	struct backups *b = arg;
-
+	(void)arg;
 	(void)sqlstate;
-	b->is_asking = false;
-	b->poll_ms = clock_now_ms() + POLL_MS;
+	backups.is_asking = false;
+	backups.poll_ms = clock_now_ms() + POLL_MS;
 	if (outcome != STORE_DONE || res == NULL || PQntuples(res) != 1 || PQnfields(res) < 8) {
-		b->is_running = false;
-		answer_error(b, ERR_IO, message);
+		backups.is_running = false;
+		answer_error(ERR_IO, message);
 	} else if (strcmp(PQgetvalue(res, 0, 0), "none") == 0) {
-		b->is_running = false; /* mha-stored was restarted */
-		answer_error(b, ERR_IO, "the store was restarted during the backup");
+		backups.is_running = false; /* mha-stored was restarted */
+		answer_error(ERR_IO, "the store was restarted during the backup");
 	} else if (strcmp(PQgetvalue(res, 0, 0), "running") != 0) {
-		ended(b, res);
+		ended(res);
 	} else if (PQnfields(res) >= 10) {
-		str_copy(b->phase, sizeof b->phase, PQgetvalue(res, 0, 8));
-		b->data_bytes = strtoull(PQgetvalue(res, 0, 9), NULL, 10);
+		str_copy(backups.phase, sizeof backups.phase, PQgetvalue(res, 0, 8));
+		backups.data_bytes = strtoull(PQgetvalue(res, 0, 9), NULL, 10);
 	}
 }
 
-json_t *backups_progress(const struct backups *b)
+json_t *backups_progress(void)
 {
-	if (!b->is_running)
+	if (!backups.is_running)
 		return json_null();
-	return json_pack("{s:s,s:I,s:I}", "phase", b->phase, "data_bytes", (json_int_t)b->data_bytes, "running_ms",
-	                 (json_int_t)(clock_now_ms() - b->begun_ms));
+	return json_pack("{s:s,s:I,s:I}", "phase", backups.phase, "data_bytes", (json_int_t)backups.data_bytes, "running_ms",
+	                 (json_int_t)(clock_now_ms() - backups.begun_ms));
 }
 
 /* --- begin --- */
 
 static void begun(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
 {
-	struct backups *b = arg;
-
+	(void)arg;
 	(void)res;
 	(void)sqlstate;
-	b->is_asking = false;
+	backups.is_asking = false;
 	if (outcome == STORE_DONE)
 		return;
-	b->is_running = false;
-	b->retry_ms = clock_now_ms() + RETRY_MS;
-	if (b->http == NULL)
+	backups.is_running = false;
+	backups.retry_ms = clock_now_ms() + RETRY_MS;
+	if (backups.http == NULL)
 		log_warn("backup", "could not start: %s", message);
-	answer_error(b, ERR_REFUSED, message);
+	answer_error(ERR_REFUSED, message);
 }
 
-void backups_begin(struct backups *b, const char *to, struct http_request *r)
+void backups_begin(const char *to, struct http_request *r)
 {
-	struct buf q = {0};
-
-	if (b->is_running || b->is_asking) {
+	if (backups.is_running || backups.is_asking) {
 		if (r != NULL)
 			api_error(r, ERR_REFUSED, "a backup is already in progress", "see `mha-shell store status`");
 		return;
 	}
-	b->http = r;
-	b->is_running = b->is_asking = true;
-	b->begun_ms = clock_now_ms();
-	b->phase[0] = '\0';
-	b->data_bytes = 0;
-	buf_puts(&q, "CALL mha_backup(");
-	persist_quote(&q, to);
-	buf_puts(&q, ")");
-	store_session_query(b->c->store, q.data, CALL_MS, begun, b);
-	buf_done(&q);
+	backups.http = r;
+	backups.is_running = backups.is_asking = true;
+	backups.begun_ms = clock_now_ms();
+	backups.phase[0] = '\0';
+	backups.data_bytes = 0;
+	records_query(sql_bind("CALL mha_backup(?)", to), CALL_MS, begun, NULL);
 }
 
 /* --- schedule --- */
 
 static void last_came(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
 {
-	struct backups *b = arg;
-
+	(void)arg;
 	(void)sqlstate;
 	(void)message;
-	b->is_asking = false;
+	backups.is_asking = false;
 	if (outcome != STORE_DONE || res == NULL || PQntuples(res) != 1) {
-		b->poll_ms = clock_now_ms() + CALL_MS; /* the table is missing, say: the schema is still the old one */
+		backups.poll_ms = clock_now_ms() + CALL_MS; /* the table is missing, say: the schema is still the old one */
 		return;
 	}
-	b->last_wall_ms = strtoll(PQgetvalue(res, 0, 0), NULL, 10);
-	b->generation = b->c->generation;
+	backups.last_wall_ms = strtoll(PQgetvalue(res, 0, 0), NULL, 10);
+	backups.generation = this_node->generation;
 }
 
-static void keep_schedule(struct backups *b, int64_t now)
+static void keep_schedule(int64_t now)
 {
-	const struct config_backup *k = &b->c->config->backup;
+	const struct config_backup *k = &this_node->config->backup;
 
-	if (k->every_s == 0 || b->c->leadership != LEADERSHIP_ACTIVE)
+	if (k->every_s == 0 || !node_is_controller())
 		return;
-	if (b->generation != b->c->generation) {
-		b->is_asking = true;
-		store_session_query(b->c->store, "SELECT coalesce(max(at), 0) FROM backup WHERE result = 'ok'", CALL_MS,
-		                    last_came, b);
+	if (backups.generation != this_node->generation) {
+		backups.is_asking = true;
+		records_query("SELECT coalesce(max(at), 0) FROM backup WHERE result = 'ok'", CALL_MS, last_came, NULL);
 		return;
 	}
 	/* The wall clock may jump; the worst that comes of it is a backup too early. */
-	if (now >= b->retry_ms &&
-	    (clock_wall_ms() - b->last_wall_ms >= (int64_t)k->every_s * 1000 || clock_wall_ms() < b->last_wall_ms))
-		backups_begin(b, "", NULL);
+	if (now >= backups.retry_ms &&
+	    (clock_wall_ms() - backups.last_wall_ms >= (int64_t)k->every_s * 1000 || clock_wall_ms() < backups.last_wall_ms))
+		backups_begin("", NULL);
 }
 
-void backups_tick(struct backups *b)
+void backups_tick(void)
 {
 	int64_t now = clock_now_ms();
 
-	if (b->is_asking || now < b->poll_ms || !store_session_is_connected(b->c->store))
+	if (backups.is_asking || now < backups.poll_ms || !records_is_connected())
 		return;
-	b->poll_ms = now + POLL_MS;
-	if (!b->is_running) {
-		keep_schedule(b, now);
+	backups.poll_ms = now + POLL_MS;
+	if (!backups.is_running) {
+		keep_schedule(now);
 		return;
 	}
-	b->is_asking = true;
-	store_session_query(b->c->store, "SHOW mha.backup", CALL_MS, polled, b);
+	backups.is_asking = true;
+	records_query("SHOW mha.backup", CALL_MS, polled, NULL);
 }

@@ -1,16 +1,19 @@
 #include "core/jobs/child_exits.h"
 
-#include "core/run/control.h"
+#include "core/base/str.h"
+#include "core/host/vip_monitor.h"
+#include "core/jobs/store_state.h"
+#include "core/node/node.h"
+#include "core/node/notes.h"
 #include "core/node/restart.h"
 
-#include <stdio.h>
 #include <string.h>
 
-static void report(struct control *c, const struct exit_msg *m)
+static void report(const struct exit_msg *m)
 {
 	struct buf text = {0};
 
-	buf_printf(&text, "node %s: ", c->config->node);
+	buf_printf(&text, "node %s: ", this_node->config->node);
 	if (strcmp(m->name, "control") == 0)
 		buf_puts(&text, "the control process");
 	else
@@ -19,20 +22,20 @@ static void report(struct control *c, const struct exit_msg *m)
 		buf_printf(&text, " has failed %u times in a row: %s", m->failures, m->cause);
 	else
 		buf_printf(&text, " failed and is being restarted: %s", m->cause);
-	notes_say(c, text.data, true);
+	notes_say(text.data, true);
 	buf_done(&text);
 }
 
-void child_exits_tick(struct control *c)
+void child_exits_tick(void)
 {
 	struct exit_msg m;
 
 	while (restart_next_exit(&m)) {
 		if (strcmp(m.name, "stored") == 0)
-			str_copy(c->store_states.failure, sizeof c->store_states.failure, m.cause);
+			store_state_exited(m.cause);
 		if (strcmp(m.name, "vipd") == 0)
-			vip_monitor_exited(c->vip_monitor, m.cause);
+			vip_monitor_exited(m.cause);
 		if ((m.failures & (m.failures - 1)) == 0) /* the 1st, 2nd, 4th, ...: a crash loop does not flood the events */
-			report(c, &m);
+			report(&m);
 	}
 }

@@ -2,8 +2,6 @@
 #ifndef RUN_CHILD_EXITS_H
 #define RUN_CHILD_EXITS_H
 
-struct control;
-
-void child_exits_tick(struct control *c);
+void child_exits_tick(void);
 
 #endif

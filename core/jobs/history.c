@@ -1,11 +1,13 @@
 /* What has happened stays in the store for operators and programs, but not for ever: the controller removes the oldest events
  * and operations, some at a time. The counts of operations go on without them. */
-#include "core/records/operations.h"
+#include "core/jobs/history.h"
+
 #include "core/base/clock.h"
 #include "core/base/log.h"
-#include "core/run/control.h"
-
-#include <stdio.h>
+#include "core/node/node.h"
+#include "core/records/operations.h"
+#include "core/records/records.h"
+#include "core/records/txn.h"
 
 #define EVERY_MS 600000
 #define AGAIN_MS 5000 /* while there may be more */
@@ -38,10 +40,12 @@
 	"FROM policy WHERE name GLOB '" REMOVED "*'"
 #define ADD_REMOVED                                                                                                            \
 	"INSERT INTO policy (name, value) SELECT '" REMOVED "' || what, json_array(n, ms) FROM (" COUNTS(                      \
-	        "o.id IN (%s)") ") "                                                                                           \
-	                        "WHERE true ON CONFLICT (name) DO UPDATE SET value = json_array("                              \
-	                        "json_extract(policy.value, '$[0]') + json_extract(excluded.value, '$[0]'), "                  \
-	                        "json_extract(policy.value, '$[1]') + json_extract(excluded.value, '$[1]'));"
+	        "o.id IN (?)") ") "                                                                                            \
+	                       "WHERE true ON CONFLICT (name) DO UPDATE SET value = json_array("                               \
+	                       "json_extract(policy.value, '$[0]') + json_extract(excluded.value, '$[0]'), "                   \
+	                       "json_extract(policy.value, '$[1]') + json_extract(excluded.value, '$[1]'));"
+
+static int64_t next_ms;
 
 const char *history_counts_sql(void)
 {
@@ -60,42 +64,42 @@ static void removed(void *arg, enum store_outcome outcome, const PGresult *res, 
 
 static void remove_operations(struct buf *b, const char *ids)
 {
-	buf_printf(b, ADD_REMOVED, ids, ids);
-	buf_printf(b, "DELETE FROM operation_phase WHERE operation IN (%s);DELETE FROM operation WHERE id IN (%s);", ids, ids);
+	sql_add(b, ADD_REMOVED, SQL_LIST(ids), SQL_LIST(ids));
+	sql_add(b, "DELETE FROM operation_phase WHERE operation IN (?);DELETE FROM operation WHERE id IN (?);", SQL_LIST(ids),
+	        SQL_LIST(ids));
 }
 
 /* Read first, so that nobody's write waits for the search. */
 static void found(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
 {
-	struct control *c = arg;
 	struct buf b = {0};
 
+	(void)arg;
 	if (outcome != STORE_DONE || res == NULL || PQntuples(res) != 1) {
 		log_debug("history", "could not check for old entries: %s %s", sqlstate, message);
 		return;
 	}
-	if (c->leadership != LEADERSHIP_ACTIVE || (PQgetisnull(res, 0, 0) && PQgetisnull(res, 0, 1)))
+	if (!node_is_controller() || (PQgetisnull(res, 0, 0) && PQgetisnull(res, 0, 1)))
 		return;
-	c->history_ms = clock_now_ms() + AGAIN_MS;
-	persist_guard(&b, c->generation);
+	next_ms = clock_now_ms() + AGAIN_MS;
+	txn_begin(&b);
 	if (!PQgetisnull(res, 0, 0))
-		buf_printf(&b, "DELETE FROM event WHERE id IN (%s);", PQgetvalue(res, 0, 0));
+		sql_add(&b, "DELETE FROM event WHERE id IN (?);", SQL_LIST(PQgetvalue(res, 0, 0)));
 	if (!PQgetisnull(res, 0, 1))
 		remove_operations(&b, PQgetvalue(res, 0, 1));
 	buf_puts(&b, "SELECT 1");
-	store_session_query(c->ledger, b.data, WRITE_MS, removed, c);
+	records_look(b.data, WRITE_MS, removed, NULL);
 	buf_done(&b);
 }
 
-void history_tick(struct control *c)
+void history_tick(void)
 {
 	int64_t now = clock_now_ms();
 
-	if (c->leadership != LEADERSHIP_ACTIVE || !c->has_phases || now < c->history_ms)
+	if (!node_is_controller() || now < next_ms)
 		return;
-	c->history_ms = now + EVERY_MS;
-	store_session_query(c->ledger,
-	                    "SELECT (SELECT group_concat(id) FROM (" OLD_EVENTS
-	                    ")), (SELECT group_concat(id) FROM (" OLD_OPERATIONS "))",
-	                    READ_MS, found, c);
+	next_ms = now + EVERY_MS;
+	records_look("SELECT (SELECT group_concat(id) FROM (" OLD_EVENTS ")), (SELECT group_concat(id) FROM (" OLD_OPERATIONS
+	             "))",
+	             READ_MS, found, NULL);
 }

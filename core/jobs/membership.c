@@ -2,14 +2,24 @@
  * lose their vote, their roles and their place. One change at a time; a change that was interrupted is found again by the next
  * controller. The voter set changes again only when a majority has granted leases under the present one, and L has passed since
  * (lease_is_settled says why). */
-#include "core/base/clock.h"
-#include "core/base/log.h"
-#include "core/control/voters.h"
 #include "core/jobs/membership.h"
 
-#include <inttypes.h>
+#include "core/base/clock.h"
+#include "core/base/log.h"
+#include "core/base/object.h"
+#include "core/control/voters.h"
+#include "core/host/member.h"
+#include "core/host/peers.h"
+#include "core/jobs/membership_job.h"
+#include "core/leader/leadership.h"
+#include "core/node/heartbeats.h"
+#include "core/node/node.h"
+#include "core/node/notes.h"
+#include "core/node/outbox.h"
+#include "core/records/records.h"
+#include "core/records/txn.h"
+
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define TICK_EVERY_MS 200
@@ -17,226 +27,189 @@
 #define POLL_MS       500
 #define ALIGN_MS      3000
 
-struct membership *membership_new(struct control *c)
-{
-	struct membership *m = mem_alloc(sizeof *m);
-
-	m->c = c;
-	return m;
-}
-
-void membership_free(struct membership *m)
-{
-	free(m);
-}
-
-static const char *name_of(const struct membership *m, int node)
-{
-	return m->c->config->nodes[node].name;
-}
-
-static const char *text_of(const json_t *o, const char *key)
-{
-	const char *s = json_string_value(json_object_get(o, key));
-
-	return s != NULL ? s : "";
-}
+struct membership membership;
 
 /* --- what the store says --- */
 
-static void read_members(struct membership *m, const json_t *all)
+static void read_members(const json_t *all)
 {
-	const struct config *config = m->c->config;
+	const struct config *config = this_node->config;
 	const json_t *list = json_object_get(all, "nodes"), *o;
 	size_t i;
 	int node;
 
-	memset(m->nodes, 0, sizeof m->nodes);
+	memset(membership.nodes, 0, sizeof membership.nodes);
 	json_array_foreach(list, i, o)
 	{
-		node = codec_node(config, text_of(o, "name"));
+		node = codec_node(config, object_text(o, "name"));
 		if (node == NODE_NONE)
 			continue;
-		m->nodes[node].is_member = true;
-		str_copy(m->nodes[node].raft_id, sizeof m->nodes[node].raft_id, text_of(o, "raft_id"));
-		str_copy(m->nodes[node].raft_address, sizeof m->nodes[node].raft_address, text_of(o, "raft_address"));
+		membership.nodes[node].is_member = true;
+		str_copy(membership.nodes[node].raft_id, sizeof membership.nodes[node].raft_id, object_text(o, "raft_id"));
+		str_copy(membership.nodes[node].raft_address, sizeof membership.nodes[node].raft_address,
+		         object_text(o, "raft_address"));
 	}
 	list = json_object_get(json_object_get(all, "roster"), "nodes");
 	json_array_foreach(list, i, o)
 	{
-		node = codec_node(config, text_of(o, "name"));
+		node = codec_node(config, object_text(o, "name"));
 		if (node == NODE_NONE)
 			continue;
-		m->nodes[node].is_leaving = json_integer_value(json_object_get(o, "leaving")) != 0;
-		m->nodes[node].is_removed = json_is_true(json_object_get(o, "removed"));
+		membership.nodes[node].is_leaving = object_number(o, "leaving") != 0;
+		membership.nodes[node].is_removed = json_is_true(json_object_get(o, "removed"));
 	}
 }
 
-void membership_policy(struct membership *m, const char *name, const char *value)
+void membership_policy(const char *name, const char *value)
 {
 	uint64_t seconds;
 
 	if (strcmp(name, MEMBERSHIP_GONE_POLICY) == 0 && str_to_u64(value, name, 0, INT32_MAX, &seconds, NULL) == ERR_OK)
-		m->gone_ms = (int64_t)seconds * 1000;
+		membership.gone_ms = (int64_t)seconds * 1000;
 }
 
-static void read_policies(struct membership *m, json_t *policies)
+static void read_policies(json_t *policies)
 {
 	const char *name;
 	json_t *value;
 
-	m->gone_ms = VOTERS_GONE_DEFAULT_MS;
-	m->c->disk.limits = (struct disk_limits){0};
-	json_object_foreach(policies, name, value)
-	{
-		membership_policy(m, name, json_string_value(value));
-		disk_policy(m->c, name, json_string_value(value));
-	}
+	membership.gone_ms = VOTERS_GONE_DEFAULT_MS;
+	json_object_foreach(policies, name, value) membership_policy(name, json_string_value(value));
 }
 
-void membership_begin(struct membership *m, const json_t *all)
+void membership_begin(const json_t *all)
 {
 	const json_t *voters = json_object_get(all, "voters");
-	uint64_t number = (uint64_t)json_integer_value(json_object_get(voters, "number"));
+	uint64_t number = (uint64_t)object_number(voters, "number");
 	int64_t now = clock_now_ms();
 
-	read_members(m, all);
-	read_policies(m, json_object_get(all, "policies"));
-	if (m->begun_ms == 0)
-		m->begun_ms = now;
-	m->voters.number = number;
-	m->is_active = codec_set_parse(m->c->config, text_of(voters, "members"), &m->voters.members);
-	if (!m->is_active && number > 0)
-		log_error("membership", "the voter set names an unknown node: %s", text_of(voters, "members"));
-	if (m->is_active && number > 0 && m->c->agent != NULL)
-		agent_set_voters(m->c->agent, &m->voters);
-	m->is_busy = false;
-	m->aligned_ms = 0;
+	read_members(all);
+	read_policies(json_object_get(all, "policies"));
+	if (membership.begun_ms == 0)
+		membership.begun_ms = now;
+	membership.voters.number = number;
+	membership.is_active = codec_set_parse(this_node->config, object_text(voters, "members"), &membership.voters.members);
+	if (!membership.is_active && number > 0)
+		log_error("membership", "the voter set names an unknown node: %s", object_text(voters, "members"));
+	if (membership.is_active && number > 0 && host_agent() != NULL)
+		agent_set_voters(host_agent(), &membership.voters);
+	membership.is_busy = false;
+	membership.aligned_ms = 0;
 }
 
-void membership_end(struct membership *m)
+void membership_end(void)
 {
-	m->is_active = false;
-	m->is_busy = false;
-	m->begun_ms = 0;
+	membership.is_active = false;
+	membership.is_busy = false;
+	membership.begun_ms = 0;
 }
 
 /* --- a host that has not joined yet --- */
 
-void membership_joined(struct control *c, const char *uuid, const char *profile)
+void membership_frame(int node, const char *type, const json_t *o)
 {
-	struct buf b = {0};
+	const char *uuid = json_string_value(json_object_get(o, "uuid")), *profile = object_text(o, "profile");
 
-	if (c->member.is_member || profile_find(profile) == NULL)
-		return;
-	buf_puts(&b, "CALL mha_join(");
-	persist_quote(&b, uuid);
-	buf_puts(&b, ", ");
-	persist_quote(&b, profile);
-	buf_puts(&b, ")");
+	(void)node;
+	(void)type;
 	/* Asked again with every join frame until node.json says that it is done. */
-	store_session_query(c->store, b.data, MEMBERSHIP_CHANGE_MS, NULL, NULL);
-	buf_done(&b);
+	if (!this_node->member.is_member && uuid != NULL && profile_find(profile) != NULL)
+		records_query(sql_bind("CALL mha_join(?, ?)", uuid, profile), MEMBERSHIP_CHANGE_MS, NULL, NULL);
 }
 
-static void tell_to_join(struct control *c, int node)
+static void tell_to_join(int node)
 {
-	char *json;
-	json_t *o = json_pack("{s:s,s:s,s:s}", "t", "join", "uuid", c->member.uuid, "profile", c->member.profile->name);
-
-	json = json_dumps(o, JSON_COMPACT);
-	json_decref(o);
-	effects_send(c, node, json);
+	outbox_send_object(node, json_pack("{s:s,s:s,s:s}", "t", "join", "uuid", this_node->member.uuid, "profile",
+	                                   this_node->member.profile->name));
 }
 
 /* --- what to do next --- */
 
 /* A member's name with another identity: a wiped host, or two hosts with one name. It is never taken in silently. */
-static void check_identity(struct membership *m, int node)
+static void check_identity(int node)
 {
-	const struct hb_extra *x = &m->c->last[node].extra;
+	const struct hb_extra *x = &heartbeats_of(node)->extra;
 
-	if (strcmp(x->raft_id, m->nodes[node].raft_id) == 0 || x->raft_id[0] == '\0' || (m->refused & node_bit(node)) != 0)
+	if (strcmp(x->raft_id, membership.nodes[node].raft_id) == 0 || x->raft_id[0] == '\0' ||
+	    (membership.refused & node_bit(node)) != 0)
 		return;
-	m->refused |= node_bit(node);
+	membership.refused |= node_bit(node);
 	log_error("membership",
 	          "node \"%s\" is a member with store id %s, but the host using that name has %s: its state was erased, or two "
 	          "hosts have the same name. Remove the node (mha-shell node remove %s) and rejoin with a new join token, or "
 	          "rename the host",
-	          name_of(m, node), m->nodes[node].raft_id, x->raft_id, name_of(m, node));
+	          node_name(node), membership.nodes[node].raft_id, x->raft_id, node_name(node));
 }
 
 /* Two hosts were initialised, or one was a member elsewhere. */
-static void say_stranger(struct membership *m, int node)
+static void say_stranger(int node)
 {
 	char text[NOTE_SIZE];
 
-	if ((m->strangers & node_bit(node)) != 0)
+	if ((membership.strangers & node_bit(node)) != 0)
 		return;
-	m->strangers |= node_bit(node);
-	notes_say(m->c, peers_stranger(m->c, node, text, sizeof text), true);
+	membership.strangers |= node_bit(node);
+	notes_say(peers_stranger(node, text, sizeof text), true);
 }
 
-static void register_instances(struct membership *m, int node)
+static void register_instances(int node)
 {
 	const struct group_record *g;
-	struct control *c = m->c;
 	struct buf b = {0};
 	size_t i;
 
-	for (i = 0; !m->nodes[node].is_leaving && (g = ctl_group(c->ctl, i)) != NULL; i++) {
-		if ((g->instances & node_bit(node)) != 0 || ctl_instance(c->ctl, i, node) == NULL)
+	for (i = 0; !membership.nodes[node].is_leaving && (g = ctl_group(leader_view(), i)) != NULL; i++) {
+		if ((g->instances & node_bit(node)) != 0 || ctl_instance(leader_view(), i, node) == NULL)
 			continue;
 		if (b.len == 0)
-			persist_guard(&b, c->generation);
-		buf_printf(&b, "INSERT OR IGNORE INTO db_instance (group_name, node) VALUES ('%s', '%s');", g->name,
-		           name_of(m, node));
-		log_info("membership", "node %s joined group %s", name_of(m, node), g->name);
+			txn_begin(&b);
+		sql_add(&b, "INSERT OR IGNORE INTO db_instance (group_name, node) VALUES (?, ?);", g->name, node_name(node));
+		log_info("membership", "node %s joined group %s", node_name(node), g->name);
 	}
 	if (b.len > 0) {
 		buf_puts(&b, "SELECT 1");
-		m->is_busy = true;
-		store_session_query(c->store, b.data, MEMBERSHIP_CHANGE_MS, membership_committed, m);
+		membership.is_busy = true;
+		records_query(b.data, MEMBERSHIP_CHANGE_MS, membership_committed, NULL);
 	}
 	buf_done(&b);
 }
 
-static bool is_heard(const struct membership *m, int node, int64_t now)
+static bool is_heard(int node, int64_t now)
 {
-	const struct last_heartbeat *l = &m->c->last[node];
+	const struct last_heartbeat *l = heartbeats_of(node);
 
 	return l->is_heard && now - l->at_ms <= HEARD_MS;
 }
 
 /* A voter that has just started grants nothing for L: it gets a vote when it can vote, so that leases are held throughout. */
-bool membership_is_ready(const struct membership *m, int node, int64_t now)
+bool membership_is_ready(int node, int64_t now)
 {
-	int64_t settled = m->c->member.profile->lease_ms + POLL_MS;
+	int64_t settled = this_node->member.profile->lease_ms + POLL_MS;
 
-	return is_heard(m, node, now) && m->c->last[node].extra.cluster_uuid[0] != '\0' &&
-	       now - m->c->last[node].incarnation_since_ms > settled;
+	return is_heard(node, now) && heartbeats_of(node)->extra.cluster_uuid[0] != '\0' &&
+	       now - heartbeats_of(node)->incarnation_since_ms > settled;
 }
 
-static void look_at(struct membership *m, int node, int64_t now)
+static void look_at(int node, int64_t now)
 {
-	const struct member_node *n = &m->nodes[node];
+	const struct member_node *n = &membership.nodes[node];
 
-	if (m->c->config->nodes[node].is_removed)
+	if (this_node->config->nodes[node].is_removed)
 		return;
-	if (m->c->strangers[node][0] != '\0')
-		say_stranger(m, node);
-	if (!is_heard(m, node, now))
+	if (peers_is_stranger(node))
+		say_stranger(node);
+	if (!is_heard(node, now))
 		return;
-	if (m->c->last[node].extra.cluster_uuid[0] == '\0') {
+	if (heartbeats_of(node)->extra.cluster_uuid[0] == '\0') {
 		if (n->is_member)
-			check_identity(m, node);
+			check_identity(node);
 		else
-			tell_to_join(m->c, node);
+			tell_to_join(node);
 	} else if (n->is_member) {
-		check_identity(m, node);
-		register_instances(m, node);
-	} else if (m->c->last[node].extra.raft_id[0] != '\0') {
-		membership_start(m, JOB_TAKE_IN, node, "has joined");
+		check_identity(node);
+		register_instances(node);
+	} else if (heartbeats_of(node)->extra.raft_id[0] != '\0') {
+		membership_start(JOB_TAKE_IN, node, "has joined");
 	}
 }
 
@@ -251,75 +224,75 @@ static int domain_number(const struct config *c, unsigned node)
 	return (int)i;
 }
 
-static void fill_voters(const struct membership *m, int64_t now, struct voters_node *list)
+static void fill_voters(int64_t now, struct voters_node *list)
 {
-	const struct config *config = m->c->config;
+	const struct config *config = this_node->config;
 	unsigned i;
 
 	memset(list, 0, MAX_NODES * sizeof *list);
 	for (i = 0; i < config->nodes_count; i++) {
 		/* This controller knows of a silence only since it began. */
-		int64_t heard = m->c->last[i].at_ms > m->begun_ms ? m->c->last[i].at_ms : m->begun_ms;
+		int64_t heard = heartbeats_of(i)->at_ms > membership.begun_ms ? heartbeats_of(i)->at_ms : membership.begun_ms;
 
-		list[i].is_member = m->nodes[i].is_member;
-		list[i].is_voter = (m->voters.members & node_bit((int)i)) != 0;
+		list[i].is_member = membership.nodes[i].is_member;
+		list[i].is_voter = (membership.voters.members & node_bit((int)i)) != 0;
 		list[i].is_arbiter = strcmp(config->nodes[i].role, "arbiter") == 0;
-		list[i].is_leaving = m->nodes[i].is_leaving;
-		list[i].is_ready = membership_is_ready(m, (int)i, now);
-		list[i].silent_ms = is_heard(m, (int)i, now) ? 0 : now - heard;
+		list[i].is_leaving = membership.nodes[i].is_leaving;
+		list[i].is_ready = membership_is_ready((int)i, now);
+		list[i].silent_ms = is_heard((int)i, now) ? 0 : now - heard;
 		list[i].domain = domain_number(config, i);
 	}
 }
 
-bool membership_may_change(const struct membership *m, int64_t now_ms)
+bool membership_may_change(int64_t now_ms)
 {
-	const struct agent *a = m->c->agent;
+	const struct agent *a = host_agent();
 
-	return a != NULL && agent_voters(a)->number == m->voters.number && agent_voters_settled(a, now_ms);
+	return a != NULL && agent_voters(a)->number == membership.voters.number && agent_voters_settled(a, now_ms);
 }
 
-static void change_voters(struct membership *m, int64_t now)
+static void change_voters(int64_t now)
 {
-	const struct voters_policy policy = {.gone_ms = m->gone_ms};
+	const struct voters_policy policy = {.gone_ms = membership.gone_ms};
 	struct voters_node list[MAX_NODES];
 	struct voters_step step;
 	int other;
 
-	if (!membership_may_change(m, now))
+	if (!membership_may_change(now))
 		return;
-	if (m->aligned_ms == 0 || now - m->aligned_ms > ALIGN_MS) {
-		membership_start(m, JOB_ALIGN, m->c->self, "");
+	if (membership.aligned_ms == 0 || now - membership.aligned_ms > ALIGN_MS) {
+		membership_start(JOB_ALIGN, this_node->self, "");
 		return;
 	}
-	fill_voters(m, now, list);
-	voters_next(list, (int)m->c->config->nodes_count, m->c->self, &policy, &step);
+	fill_voters(now, list);
+	voters_next(list, (int)this_node->config->nodes_count, this_node->self, &policy, &step);
 	if (step.change == VOTERS_ADD) {
-		membership_start(m, JOB_VOTE, step.node, step.reason);
-	} else if (step.change == VOTERS_REMOVE && step.node != m->c->self) {
-		membership_start(m, JOB_UNVOTE, step.node, step.reason);
+		membership_start(JOB_VOTE, step.node, step.reason);
+	} else if (step.change == VOTERS_REMOVE && step.node != this_node->self) {
+		membership_start(JOB_UNVOTE, step.node, step.reason);
 	} else if (step.change == VOTERS_REMOVE) {
 		/* Nobody takes his own vote away: another voter leads first and does it. */
-		for (other = 0; other < (int)m->c->config->nodes_count; other++)
-			if (other != m->c->self && list[other].is_voter && list[other].is_ready && !list[other].is_leaving &&
-			    !list[other].is_arbiter)
+		for (other = 0; other < (int)this_node->config->nodes_count; other++)
+			if (other != this_node->self && list[other].is_voter && list[other].is_ready &&
+			    !list[other].is_leaving && !list[other].is_arbiter)
 				break;
-		if (other < (int)m->c->config->nodes_count)
-			leadership_transfer(m->c, other, "this node loses its vote");
+		if (other < (int)this_node->config->nodes_count)
+			leadership_transfer(other, "this node loses its vote");
 	}
 }
 
 /* --- nodes that leave --- */
 
 /* Why the node cannot go yet; "" when it can. */
-static void find_obstacle(const struct membership *m, int node, char *buf, size_t size)
+static void find_obstacle(int node, char *buf, size_t size)
 {
 	const struct group_record *g;
 	unsigned i;
 
 	buf[0] = '\0';
-	if ((m->voters.members & node_bit(node)) != 0)
+	if ((membership.voters.members & node_bit(node)) != 0)
 		snprintf(buf, size, "it remains a voter until another voter change completes");
-	for (i = 0; buf[0] == '\0' && (g = ctl_group(m->c->ctl, i)) != NULL; i++) {
+	for (i = 0; buf[0] == '\0' && (g = ctl_group(leader_view(), i)) != NULL; i++) {
 		if (g->primary == node || g->target == node)
 			snprintf(buf, size, "it is the primary of group %s: switch over first", g->name);
 		else if ((g->sync_set & node_bit(node)) != 0)
@@ -327,72 +300,73 @@ static void find_obstacle(const struct membership *m, int node, char *buf, size_
 	}
 }
 
-static void let_leave(struct membership *m)
+static void let_leave(void)
 {
-	char obstacle[sizeof m->waits_for];
+	char obstacle[sizeof membership.waits_for];
 	int i;
 
-	for (i = 0; i < (int)m->c->config->nodes_count && !m->is_busy; i++) {
-		if (!m->nodes[i].is_leaving || m->nodes[i].is_removed)
+	for (i = 0; i < (int)this_node->config->nodes_count && !membership.is_busy; i++) {
+		if (!membership.nodes[i].is_leaving || membership.nodes[i].is_removed)
 			continue;
-		find_obstacle(m, i, obstacle, sizeof obstacle);
+		find_obstacle(i, obstacle, sizeof obstacle);
 		if (obstacle[0] == '\0')
-			membership_start(m, JOB_DISMISS, i, "has left the cluster");
-		else if (strcmp(obstacle, m->waits_for) != 0)
-			log_info("membership", "node %s has not left yet: %s", name_of(m, i), obstacle);
-		str_copy(m->waits_for, sizeof m->waits_for, obstacle);
+			membership_start(JOB_DISMISS, i, "has left the cluster");
+		else if (strcmp(obstacle, membership.waits_for) != 0)
+			log_info("membership", "node %s has not left yet: %s", node_name(i), obstacle);
+		str_copy(membership.waits_for, sizeof membership.waits_for, obstacle);
 	}
 }
 
-const char *membership_obstacle(const struct membership *m, int node)
+const char *membership_obstacle(int node)
 {
-	static char text[sizeof m->waits_for];
+	static char text[sizeof membership.waits_for];
 
-	if (!m->is_active || !m->nodes[node].is_leaving || m->c->ctl == NULL)
+	if (!membership.is_active || !membership.nodes[node].is_leaving || leader_view() == NULL)
 		return "";
-	find_obstacle(m, node, text, sizeof text);
+	find_obstacle(node, text, sizeof text);
 	return text;
 }
 
-bool membership_is_leaving(const struct membership *m, int node)
+bool membership_is_leaving(int node)
 {
-	return m->is_active && m->nodes[node].is_leaving;
+	return membership.is_active && membership.nodes[node].is_leaving;
 }
 
 /* --- nodes that move --- */
 
-static void let_move(struct membership *m)
+static void let_move(void)
 {
-	const struct config *c = m->c->config;
+	const struct config *c = this_node->config;
 	char address[64];
 	unsigned i;
 
-	for (i = 0; i < c->nodes_count && !m->is_busy; i++) {
-		if (!m->nodes[i].is_member || m->nodes[i].is_leaving || (int)i == m->c->self)
+	for (i = 0; i < c->nodes_count && !membership.is_busy; i++) {
+		if (!membership.nodes[i].is_member || membership.nodes[i].is_leaving || (int)i == this_node->self)
 			continue;
 		snprintf(address, sizeof address, strchr(c->nodes[i].address, ':') != NULL ? "[%s]:%u" : "%s:%u",
 		         c->nodes[i].address, c->nodes[i].raft_port);
-		if (strcmp(address, m->nodes[i].raft_address) == 0)
+		if (strcmp(address, membership.nodes[i].raft_address) == 0)
 			continue;
-		str_copy(m->job.address, sizeof m->job.address, address);
-		membership_start(m, JOB_MOVE, (int)i, "changed its address");
+		str_copy(membership.job.address, sizeof membership.job.address, address);
+		membership_start(JOB_MOVE, (int)i, "changed its address");
 	}
 }
 
-void membership_tick(struct membership *m)
+void membership_tick(void)
 {
 	int64_t now = clock_now_ms();
 	unsigned i;
 
-	if (!m->is_active || m->is_busy || m->c->ctl == NULL || now - m->ticked_ms < TICK_EVERY_MS || now < m->retry_ms)
+	if (!membership.is_active || membership.is_busy || leader_view() == NULL ||
+	    now - membership.ticked_ms < TICK_EVERY_MS || now < membership.retry_ms)
 		return;
-	m->ticked_ms = now;
-	for (i = 0; i < m->c->config->nodes_count && !m->is_busy; i++)
-		look_at(m, (int)i, now);
-	if (!m->is_busy)
-		let_move(m);
-	if (!m->is_busy)
-		change_voters(m, now);
-	if (!m->is_busy && m->is_active)
-		let_leave(m);
+	membership.ticked_ms = now;
+	for (i = 0; i < this_node->config->nodes_count && !membership.is_busy; i++)
+		look_at((int)i, now);
+	if (!membership.is_busy)
+		let_move();
+	if (!membership.is_busy)
+		change_voters(now);
+	if (!membership.is_busy && membership.is_active)
+		let_leave();
 }

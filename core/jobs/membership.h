@@ -1,50 +1,20 @@
-/* For membership.c (what to change next) and membership_job.c (carrying one change out) only. */
-#ifndef RUN_MEMBERSHIP_H
-#define RUN_MEMBERSHIP_H
+/* Takes nodes in, chooses the voters, and lets nodes move and leave. Controller only. */
+#ifndef JOBS_MEMBERSHIP_H
+#define JOBS_MEMBERSHIP_H
 
-#include "core/run/control.h"
+#include <jansson.h>
+#include <stdbool.h>
 
-/* JOB_ALIGN: a controller died between Raft's change and its record: Raft follows the record. */
-enum job_kind { JOB_TAKE_IN, JOB_VOTE, JOB_UNVOTE, JOB_DISMISS, JOB_MOVE, JOB_ALIGN };
+#define MEMBERSHIP_GONE_POLICY "replace_after_s"
 
-/* One change in the making. */
-struct job {
-	enum job_kind kind;
-	int node;
-	char reason[NAME_SIZE * 3];
-	char address[64]; /* JOB_MOVE: the new raft address */
-};
-
-struct member_node {
-	bool is_member, is_leaving, is_removed;
-	char raft_id[24], raft_address[64];
-};
-
-struct membership {
-	struct control *c;
-	bool is_active, is_busy;
-	int64_t aligned_ms; /* when Raft was last seen to agree with the records, as far as nodes are online; 0: not yet */
-	int64_t ticked_ms, retry_ms;
-	int64_t begun_ms;
-	int64_t gone_ms; /* policy */
-	struct voter_set voters;
-	struct member_node nodes[MAX_NODES];
-	node_set refused;   /* said once */
-	node_set strangers; /* same */
-	struct job job;
-	char waits_for[160]; /* why a leaving node has not left yet; said once */
-};
-
-/* Begin a change; is_busy until its record is committed (then everything is read again) or a step of it has failed. */
-void membership_start(struct membership *m, enum job_kind kind, int node, const char *reason);
-/* Another voter set may follow the one that this controller read (agent_voters_settled). */
-bool membership_may_change(const struct membership *m, int64_t now_ms);
-/* Heard just now, and up for so long that it can grant leases. */
-bool membership_is_ready(const struct membership *m, int node, int64_t now_ms);
-/* The outcome of a transaction of this folder's: everything is read again. arg: struct membership. */
-void membership_committed(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate,
-                          const char *message);
-
-#define MEMBERSHIP_CHANGE_MS 10000
+void membership_begin(const json_t *all); /* a generation was won: the store's records */
+void membership_end(void);
+void membership_tick(void);
+void membership_frame(int node, const char *type, const json_t *o); /* the controller tells this node to join */
+/* A policy was set in the store; other names are ignored. */
+void membership_policy(const char *name, const char *value);
+bool membership_is_leaving(int node);
+/* Why a leaving node has not left yet; "" when nothing keeps it. Borrowed until the next call. */
+const char *membership_obstacle(int node);
 
 #endif

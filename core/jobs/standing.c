@@ -1,117 +1,116 @@
 /* Who leads, which nodes are there, which groups are whole again after a failover: programs are told when one of these changes.
  * An event is written only when the last one of its family says something else, so a new controller repeats nothing. */
-#include "core/base/clock.h"
-#include "core/run/control.h"
+#include "core/jobs/standing.h"
 
-#include <inttypes.h>
+#include "core/base/clock.h"
+#include "core/host/nodes.h"
+#include "core/jobs/rolling_restart.h"
+#include "core/leader/leadership.h"
+#include "core/node/node.h"
+#include "core/records/records.h"
+#include "core/records/sql.h"
+
 #include <stdio.h>
+#include <string.h>
 
 #define EVENT_MS 3000
 
-struct said {
-	const char *kind, *group, *node, *severity, *text;
-	const char *last; /* SQL: the same is true already by the newest event that tells */
-	bool must_ack;
-};
+static struct standing {
+	uint64_t generation; /* under which the rest was looked at */
+	int64_t since_ms;
+	node_set known, down;
+	bool is_whole[MAX_GROUPS]; /* by their place in the controller */
+} standing;
 
-static void say(struct control *c, const struct said *s)
+/* is_said is an SQL condition: the newest event of the family says the same already. */
+static void say(const char *kind, const char *group, const char *node, const char *text, const char *is_said)
 {
 	struct buf b = {0};
 
-	buf_printf(&b,
-	           "INSERT INTO event (at, generation, group_name, kind, node, must_ack, severity, text) SELECT %" PRId64
-	           ", %" PRIu64 ", '%s', '%s', '%s', %d, '%s', '%s' WHERE EXISTS (SELECT 1 FROM controller WHERE generation = "
-	           "%" PRIu64 ") AND NOT %s",
-	           clock_wall_ms(), c->generation, s->group, s->kind, s->node, s->must_ack, s->severity, s->text, c->generation,
-	           s->last);
-	store_session_query(c->store, b.data, EVENT_MS, NULL, NULL);
+	sql_add(&b,
+	        "INSERT INTO event (at, generation, group_name, kind, node, must_ack, severity, text) SELECT ?, ?, ?, ?, ?, ?, "
+	        "?, ? "
+	        "WHERE EXISTS (SELECT 1 FROM controller WHERE generation = ?) AND NOT ",
+	        clock_wall_ms(), this_node->generation, group, kind, node, strcmp(kind, "recovered") == 0,
+	        strcmp(kind, "node_down") == 0 ? "warning" : "info", text, this_node->generation);
+	buf_puts(&b, is_said);
+	records_query(b.data, EVENT_MS, NULL, NULL);
 	buf_done(&b);
 }
 
-static void say_leader(struct control *c)
+static void say_leader(void)
 {
-	char text[128], last[256];
-	struct said s = {"leader", "", c->config->node, "info", text, last, false};
+	char text[128];
 
-	snprintf(text, sizeof text, "%s is the leader", c->config->node);
-	snprintf(last, sizeof last,
-	         "coalesce((SELECT node = '%s' FROM event WHERE kind = 'leader' AND kind <> 'other' ORDER BY id DESC LIMIT 1), "
-	         "0)",
-	         c->config->node);
-	say(c, &s);
+	snprintf(text, sizeof text, "%s is the leader", this_node->config->node);
+	say("leader", "", this_node->config->node, text,
+	    sql_bind("coalesce((SELECT node = ? FROM event WHERE kind = 'leader' AND kind <> 'other' "
+	             "ORDER BY id DESC LIMIT 1), 0)",
+	             this_node->config->node));
 }
 
-static void say_node(struct control *c, int node, bool is_down)
+static void say_node(int node, bool is_down)
 {
-	const char *name = c->config->nodes[node].name;
-	char text[128], last[256];
-	struct said s = {is_down ? "node_down" : "node_up", "", name, is_down ? "warning" : "info", text, last, false};
+	const char *kind = is_down ? "node_down" : "node_up";
+	char text[128];
 
-	snprintf(text, sizeof text, is_down ? "node %s is unreachable" : "node %s is back online", name);
-	snprintf(last, sizeof last,
-	         "coalesce((SELECT kind FROM event WHERE kind IN ('node_up', 'node_down') AND kind <> 'other' AND node = '%s' "
-	         "ORDER BY id DESC LIMIT 1), 'node_up') = '%s'",
-	         name, s.kind);
-	say(c, &s);
+	snprintf(text, sizeof text, is_down ? "node %s is unreachable" : "node %s is back online", node_name(node));
+	say(kind, "", node_name(node), text,
+	    sql_bind("coalesce((SELECT kind FROM event WHERE kind IN ('node_up', 'node_down') AND kind <> 'other' AND node = ? "
+	             "ORDER BY id DESC LIMIT 1), 'node_up') = ?",
+	             node_name(node), kind));
 }
 
-static void say_whole(struct control *c, const char *group)
+static void say_whole(const char *group)
 {
-	char last[256];
-	struct said s = {"recovered", group, "", "info", "all instances have recovered after the failover", last, true};
-
-	snprintf(last, sizeof last,
-	         "coalesce((SELECT kind FROM event WHERE kind IN ('failover', 'recovered') AND kind <> 'other' AND group_name "
-	         "= "
-	         "'%s' ORDER BY id DESC LIMIT 1), 'recovered') = 'recovered'",
-	         group);
-	say(c, &s);
+	say("recovered", group, "", "all instances have recovered after the failover",
+	    sql_bind("coalesce((SELECT kind FROM event WHERE kind IN ('failover', 'recovered') AND kind <> 'other' AND "
+	             "group_name = ? ORDER BY id DESC LIMIT 1), 'recovered') = 'recovered'",
+	             group));
 }
 
 /* Nobody is silent before this controller could hear him. */
-static void look_at_nodes(struct control *c, int64_t now)
+static void look_at_nodes(int64_t now)
 {
-	struct standing *s = &c->standing;
-	bool is_early = now - s->since_ms <= 2 * c->member.profile->silence_ms;
+	bool is_early = now - standing.since_ms <= 2 * this_node->member.profile->silence_ms;
 	unsigned i;
 
-	for (i = 0; i < c->config->nodes_count; i++) {
-		bool is_down = !ctl_is_online(c->ctl, (int)i, now);
+	for (i = 0; i < this_node->config->nodes_count; i++) {
+		bool is_down = !ctl_is_online(leader_view(), (int)i, now);
 
-		if ((int)i == c->self || !nodes_is_member(c, c->config->nodes[i].name) || (is_down && is_early))
+		if ((int)i == this_node->self || !nodes_is_member(node_name(i)) || (is_down && is_early))
 			continue;
-		if ((s->known & node_bit((int)i)) != 0 && is_down == ((s->down & node_bit((int)i)) != 0))
+		if ((standing.known & node_bit((int)i)) != 0 && is_down == ((standing.down & node_bit((int)i)) != 0))
 			continue;
-		s->known |= node_bit((int)i);
-		s->down = is_down ? s->down | node_bit((int)i) : s->down & ~node_bit((int)i);
-		say_node(c, (int)i, is_down);
+		standing.known |= node_bit((int)i);
+		standing.down = is_down ? standing.down | node_bit((int)i) : standing.down & ~node_bit((int)i);
+		say_node((int)i, is_down);
 	}
 }
 
-static void look_at_groups(struct control *c)
+static void look_at_groups(void)
 {
-	struct standing *s = &c->standing;
 	size_t i;
 
-	for (i = 0; i < MAX_GROUPS && ctl_group(c->ctl, i) != NULL; i++) {
-		bool was = s->is_whole[i], is = restarts_is_whole(c, i);
+	for (i = 0; i < MAX_GROUPS && ctl_group(leader_view(), i) != NULL; i++) {
+		bool was = standing.is_whole[i], is = restarts_is_whole(i);
 
-		s->is_whole[i] = is;
+		standing.is_whole[i] = is;
 		if (is && !was)
-			say_whole(c, ctl_group(c->ctl, i)->name);
+			say_whole(ctl_group(leader_view(), i)->name);
 	}
 }
 
-void standing_tick(struct control *c)
+void standing_tick(void)
 {
 	int64_t now = clock_now_ms();
 
-	if (c->leadership != LEADERSHIP_ACTIVE || c->schema.store < EVENT_KIND_SCHEMA)
+	if (!node_is_controller())
 		return;
-	if (c->standing.generation != c->generation) {
-		c->standing = (struct standing){.generation = c->generation, .since_ms = now};
-		say_leader(c);
+	if (standing.generation != this_node->generation) {
+		standing = (struct standing){.generation = this_node->generation, .since_ms = now};
+		say_leader();
 	}
-	look_at_nodes(c, now);
-	look_at_groups(c);
+	look_at_nodes(now);
+	look_at_groups();
 }

@@ -1,7 +1,14 @@
 #include "core/jobs/store_state.h"
 
 #include "core/base/clock.h"
-#include "core/run/control.h"
+#include "core/base/str.h"
+#include "core/host/store_watch.h"
+#include "core/leader/decisions.h"
+#include "core/leader/leadership.h"
+#include "core/node/heartbeats.h"
+#include "core/node/node.h"
+#include "core/node/notes.h"
+#include "core/records/records.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -12,12 +19,40 @@
 #define STARTING_MS 30000 /* a store that has neither answered nor exited for longer counts as down */
 #define SETTLE_MS   5000  /* restarts and elections end sooner, and get no event here */
 
-const struct store_state *store_state_of(const struct control *c, int node)
-{
-	return node == c->self ? &c->store_states.own : &c->last[node].extra.store;
-}
+/* What the controller has written about one node's store. */
+struct store_events {
+	char recorded[NOTE_SIZE]; /* the detail of the last event */
+	int64_t working_ms;       /* when the store was last seen working, or this controller began */
+	bool is_failed;           /* the last event reported a fault that needs an event at its end */
+};
+
+static struct {
+	struct store_state answer; /* the last one of the running process; name "": there is none */
+	char failure[NOTE_SIZE];   /* why the process exited; "" once it answers again */
+	int64_t asked_ms, answered_ms;
+	bool is_asking;
+	struct store_events nodes[MAX_NODES];
+} store_states;
+
+static struct store_watch watch = STORE_WATCH_INIT;
 
 /* --- this node --- */
+
+void store_state_watch(void)
+{
+	if (!this_node->is_stopping)
+		store_watch_tick(&watch, this_node->config, clock_now_ms());
+}
+
+pid_t store_state_pid(void)
+{
+	return watch.peer_pid;
+}
+
+void store_state_exited(const char *cause)
+{
+	str_copy(store_states.failure, sizeof store_states.failure, cause);
+}
 
 /* A store of the first release lacks these columns. */
 static const char *column(const PGresult *res, const char *name)
@@ -27,20 +62,19 @@ static const char *column(const PGresult *res, const char *name)
 	return number >= 0 ? PQgetvalue(res, 0, number) : "";
 }
 
-static struct store_state observe(const struct control *c, int64_t now_ms)
+static struct store_state observe(int64_t now_ms)
 {
-	const struct store_states *s = &c->store_states;
-	int64_t since_ms = s->answered_ms != 0 ? s->answered_ms : c->start_ms;
+	int64_t since_ms = store_states.answered_ms != 0 ? store_states.answered_ms : this_node->start_ms;
 	struct store_state down = {.name = "down"};
 
-	if (store_watch_silent_ms(&c->store_watch, now_ms) >= SILENT_MS)
+	if (store_watch_silent_ms(&watch, now_ms) >= SILENT_MS)
 		return (struct store_state){.name = "unresponsive", .detail = "its store process does not respond"};
-	if (s->failure[0] != '\0') {
-		snprintf(down.detail, sizeof down.detail, "its store is down: %.230s", s->failure);
+	if (store_states.failure[0] != '\0') {
+		snprintf(down.detail, sizeof down.detail, "its store is down: %.230s", store_states.failure);
 		return down;
 	}
-	if (s->answer.name[0] != '\0')
-		return s->answer;
+	if (store_states.answer.name[0] != '\0')
+		return store_states.answer;
 	if (now_ms - since_ms < STARTING_MS)
 		return (struct store_state){.name = "starting", .detail = "its store is starting"};
 	str_copy(down.detail, sizeof down.detail, "its store has not started: check its log and the free space in state_dir");
@@ -49,32 +83,29 @@ static struct store_state observe(const struct control *c, int64_t now_ms)
 
 static void answer_cb(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
 {
-	struct control *c = arg;
-	struct store_states *s = &c->store_states;
-
+	(void)arg;
 	(void)sqlstate;
 	(void)message;
-	s->is_asking = false;
+	store_states.is_asking = false;
 	if (outcome != STORE_DONE || PQntuples(res) != 1)
 		return;
-	str_copy(s->answer.name, sizeof s->answer.name, column(res, "state"));
-	str_copy(s->answer.detail, sizeof s->answer.detail, column(res, "detail"));
-	s->answer.is_voting = strcmp(column(res, "is_voting"), "t") == 0;
-	s->failure[0] = '\0';
-	s->answered_ms = clock_now_ms();
-	s->own = observe(c, s->answered_ms);
+	str_copy(store_states.answer.name, sizeof store_states.answer.name, column(res, "state"));
+	str_copy(store_states.answer.detail, sizeof store_states.answer.detail, column(res, "detail"));
+	store_states.answer.is_voting = strcmp(column(res, "is_voting"), "t") == 0;
+	store_states.failure[0] = '\0';
+	store_states.answered_ms = clock_now_ms();
+	heartbeats_own()->store = observe(store_states.answered_ms);
 }
 
-static void ask(struct control *c, int64_t now_ms)
+static void ask(int64_t now_ms)
 {
-	struct store_states *s = &c->store_states;
-	bool is_settled = strcmp(s->own.name, "ok") == 0;
+	bool is_settled = strcmp(heartbeats_own()->store.name, "ok") == 0;
 
-	if (s->is_asking || (is_settled && now_ms - s->asked_ms < ASK_MS) || !store_session_is_connected(c->store))
+	if (store_states.is_asking || (is_settled && now_ms - store_states.asked_ms < ASK_MS) || !records_is_connected())
 		return;
-	s->asked_ms = now_ms;
-	s->is_asking = true;
-	store_session_query(c->store, "SHOW mha.node", QUERY_MS, answer_cb, c);
+	store_states.asked_ms = now_ms;
+	store_states.is_asking = true;
+	records_query("SHOW mha.node", QUERY_MS, answer_cb, NULL);
 }
 
 /* --- the controller's events --- */
@@ -89,11 +120,11 @@ static bool is_transient(const char *name)
 	return false;
 }
 
-static void record(struct control *c, int node, int64_t now_ms)
+static void record(int node, int64_t now_ms)
 {
-	const struct store_state *state = store_state_of(c, node);
-	struct store_events *n = &c->store_states.nodes[node];
-	bool is_watched = c->leadership == LEADERSHIP_ACTIVE && ctl_is_online(c->ctl, node, now_ms);
+	const struct store_state *state = heartbeats_store(node);
+	struct store_events *n = &store_states.nodes[node];
+	bool is_watched = node_is_controller() && ctl_is_online(leader_view(), node, now_ms);
 	char text[NAME_SIZE + NOTE_SIZE + 16];
 
 	if (!is_watched || !is_transient(state->name) || strcmp(state->name, "starting") == 0)
@@ -102,26 +133,25 @@ static void record(struct control *c, int node, int64_t now_ms)
 	    (is_transient(state->name) && now_ms - n->working_ms < SETTLE_MS))
 		return;
 	str_copy(n->recorded, NOTE_SIZE, state->detail);
-	snprintf(text, sizeof text, "node %s: %s", c->config->nodes[node].name,
+	snprintf(text, sizeof text, "node %s: %s", node_name(node),
 	         state->detail[0] != '\0' ? state->detail : "its store works again");
 	if (state->detail[0] != '\0')
-		decisions_warn(c, "", text);
+		decisions_warn("", text);
 	else if (n->is_failed)
-		notes_say(c, text, false);
+		notes_say(text, false);
 	n->is_failed = is_transient(state->name);
 }
 
-void store_state_tick(struct control *c)
+void store_state_tick(void)
 {
-	struct store_states *s = &c->store_states;
 	int64_t now_ms = clock_now_ms();
 
-	if (c->is_stopping || !c->member.is_member)
+	if (this_node->is_stopping || !this_node->member.is_member)
 		return;
-	if (!store_session_is_connected(c->store))
-		s->answer = (struct store_state){0};
-	s->own = observe(c, now_ms);
-	ask(c, now_ms);
-	for (unsigned i = 0; i < c->config->nodes_count; i++)
-		record(c, (int)i, now_ms);
+	if (!records_is_connected())
+		store_states.answer = (struct store_state){0};
+	heartbeats_own()->store = observe(now_ms);
+	ask(now_ms);
+	for (unsigned i = 0; i < this_node->config->nodes_count; i++)
+		record((int)i, now_ms);
 }

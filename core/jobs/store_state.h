@@ -4,33 +4,12 @@
 #ifndef RUN_STORE_STATE_H
 #define RUN_STORE_STATE_H
 
-#include "core/link/codec.h"
+#include <sys/types.h>
 
-#include <stdbool.h>
-#include <stdint.h>
+void store_state_tick(void);
 
-struct control;
-
-/* What the controller has written about one node's store. */
-struct store_events {
-	char recorded[NOTE_SIZE]; /* the detail of the last event */
-	int64_t working_ms;       /* when the store was last seen working, or this controller began */
-	bool is_failed;           /* the last event reported a fault that needs an event at its end */
-};
-
-/* Starts as zeros. */
-struct store_states {
-	struct store_state own;    /* as reported in the heartbeats */
-	struct store_state answer; /* the last one of the running process; name "": there is none */
-	char failure[NOTE_SIZE];   /* why the process exited; "" once it answers again */
-	int64_t asked_ms, answered_ms;
-	bool is_asking;
-	struct store_events nodes[MAX_NODES];
-};
-
-void store_state_tick(struct control *c);
-
-/* As last heard. Borrowed. */
-const struct store_state *store_state_of(const struct control *c, int node);
+void store_state_watch(void);               /* has a frozen store replaced (store_watch.h) */
+void store_state_exited(const char *cause); /* as the supervisor reports it */
+pid_t store_state_pid(void);                /* 0: not known */
 
 #endif

@@ -1,6 +1,9 @@
 #include "core/jobs/topology.h"
 
+#include "core/base/object.h"
 #include "core/base/units.h"
+#include "core/records/policy_rows.h"
+#include "core/records/sql.h"
 
 #include <ctype.h>
 #include <inttypes.h>
@@ -9,13 +12,6 @@
 
 #define SLOT_NAME_MAX 63
 #define SLOTS_MAX     16 /* of the twenty that a server has unless it is told otherwise */
-
-static const char *text_of(const json_t *o, const char *key)
-{
-	const char *s = json_string_value(json_object_get(o, key));
-
-	return s != NULL ? s : "";
-}
 
 bool topology_is_key(const char *key, bool is_node)
 {
@@ -35,20 +31,20 @@ static bool is_word(const char *s, size_t max)
 
 static int check_logical(const char *name, const json_t *slot, struct err *e)
 {
-	const char *database = text_of(slot, "database"), *p;
+	const char *database = object_text(slot, "database"), *p;
 
 	for (p = database; *p != '\0' && !iscntrl((unsigned char)*p);)
 		p++;
 	if (database[0] == '\0' || *p != '\0' || p - database > SLOT_NAME_MAX)
 		return err_set(e, ERR_INVAL, "slots: %s: a logical slot requires a database: \"database\": \"app\"", name);
-	if (!is_word(text_of(slot, "plugin"), SLOT_NAME_MAX))
+	if (!is_word(object_text(slot, "plugin"), SLOT_NAME_MAX))
 		return err_set(e, ERR_INVAL, "slots: %s: a logical slot requires a plugin: \"plugin\": \"pgoutput\"", name);
 	return ERR_OK;
 }
 
 static int check_slot(const char *name, const json_t *slot, struct err *e)
 {
-	const char *type = text_of(slot, "type"), *key;
+	const char *type = object_text(slot, "type"), *key;
 	bool is_logical = strcmp(type, "logical") == 0;
 	json_t *v;
 
@@ -88,7 +84,7 @@ static int check_slots(const json_t *slots, struct err *e)
 static int check_node(const json_t *nodes, const char *name, const json_t *node, struct err *e)
 {
 	const json_t *follow = json_object_get(node, "follow"), *delay = json_object_get(node, "delay");
-	const char *next = text_of(node, "follow");
+	const char *next = object_text(node, "follow");
 	size_t steps;
 	uint64_t ms;
 
@@ -98,10 +94,10 @@ static int check_node(const json_t *nodes, const char *name, const json_t *node,
 		if (strcmp(next, name) == 0 || steps > json_object_size(nodes))
 			return err_set(e, ERR_INVAL,
 			               "%s:follow=%s forms a cycle through %s: one replica must replicate from the primary",
-			               name, text_of(node, "follow"), name);
-		next = text_of(json_object_get(nodes, next), "follow");
+			               name, object_text(node, "follow"), name);
+		next = object_text(json_object_get(nodes, next), "follow");
 	}
-	if (delay != NULL && units_time(text_of(node, "delay"), "1ms", "24d", &ms, e) != ERR_OK)
+	if (delay != NULL && units_time(object_text(node, "delay"), "1ms", "24d", &ms, e) != ERR_OK)
 		return err_wrap(e, "%s:delay", name);
 	return ERR_OK;
 }
@@ -114,7 +110,7 @@ int topology_check(const json_t *doc, struct err *e)
 	uint64_t bytes;
 	json_t *node;
 
-	if (rc == ERR_OK && max_lag != NULL && !(units_bytes(text_of(doc, "max_lag"), &bytes) && bytes > 0))
+	if (rc == ERR_OK && max_lag != NULL && !(units_bytes(object_text(doc, "max_lag"), &bytes) && bytes > 0))
 		rc = err_set(e, ERR_INVAL, "max_lag must be a size such as 16MB");
 	json_object_foreach((json_t *)(uintptr_t)nodes, name, node) if (rc == ERR_OK) rc = check_node(nodes, name, node, e);
 	return rc;
@@ -174,11 +170,11 @@ void topology_flatten(const json_t *doc, json_t *flat)
 
 	json_object_foreach(json_object_get(doc, "slots"), name, o)
 	{
-		const char *database = text_of(o, "database");
+		const char *database = object_text(o, "database");
 
 		snprintf(key, sizeof key, "slot:%s", name);
-		snprintf(value, sizeof value, "%s%s%s%s%s", text_of(o, "type"), database[0] != '\0' ? " " : "", database,
-		         database[0] != '\0' ? " " : "", text_of(o, "plugin"));
+		snprintf(value, sizeof value, "%s%s%s%s%s", object_text(o, "type"), database[0] != '\0' ? " " : "", database,
+		         database[0] != '\0' ? " " : "", object_text(o, "plugin"));
 		json_object_set_new(flat, key, json_string(value));
 	}
 	if (json_object_get(doc, "max_lag") != NULL)
@@ -195,9 +191,9 @@ void topology_flatten(const json_t *doc, json_t *flat)
 
 static bool is_same_slot(const json_t *a, const json_t *b)
 {
-	return strcmp(text_of(a, "type"), text_of(b, "type")) == 0 &&
-	       strcmp(text_of(a, "database"), text_of(b, "database")) == 0 &&
-	       strcmp(text_of(a, "plugin"), text_of(b, "plugin")) == 0;
+	return strcmp(object_text(a, "type"), object_text(b, "type")) == 0 &&
+	       strcmp(object_text(a, "database"), object_text(b, "database")) == 0 &&
+	       strcmp(object_text(a, "plugin"), object_text(b, "plugin")) == 0;
 }
 
 void topology_stamp(json_t *doc, const json_t *old, uint64_t epoch)
@@ -208,9 +204,9 @@ void topology_stamp(json_t *doc, const json_t *old, uint64_t epoch)
 	json_object_foreach(json_object_get(doc, "slots"), name, slot)
 	{
 		const json_t *before = json_object_get(json_object_get(old, "slots"), name);
-		json_int_t since = json_integer_value(json_object_get(before, "epoch"));
+		json_int_t since = object_number(before, "epoch");
 
-		if (strcmp(text_of(slot, "type"), "logical") == 0)
+		if (strcmp(object_text(slot, "type"), "logical") == 0)
 			json_object_set_new(slot, "epoch",
 			                    json_integer(before != NULL && is_same_slot(before, slot) ? since
 			                                                                              : (json_int_t)epoch));
@@ -225,43 +221,33 @@ void topology_render(const json_t *doc, struct buf *out)
 
 	json_object_foreach(json_object_get(doc, "slots"), name, o)
 	{
-		buf_printf(out, "all slot %s %s", name, text_of(o, "type"));
-		if (strcmp(text_of(o, "type"), "logical") == 0)
-			buf_printf(out, " %s %" JSON_INTEGER_FORMAT " %s", text_of(o, "plugin"),
-			           json_integer_value(json_object_get(o, "epoch")), text_of(o, "database"));
+		buf_printf(out, "all slot %s %s", name, object_text(o, "type"));
+		if (strcmp(object_text(o, "type"), "logical") == 0)
+			buf_printf(out, " %s %" JSON_INTEGER_FORMAT " %s", object_text(o, "plugin"), object_number(o, "epoch"),
+			           object_text(o, "database"));
 		buf_puts(out, "\n");
 	}
 	/* In ms: a server knows fewer units than operators do. */
-	json_object_foreach(json_object_get(doc, "nodes"), name, o) if (units_ms(text_of(o, "delay"), &ms))
+	json_object_foreach(json_object_get(doc, "nodes"), name, o) if (units_ms(object_text(o, "delay"), &ms))
 	        buf_printf(out, "node:%s delay %" PRIu64 "ms\n", name, ms);
-}
-
-static void add_policy(struct buf *sql, const char *group, const char *node, const char *key, const char *value)
-{
-	buf_printf(sql, "INSERT OR REPLACE INTO policy (name, value) VALUES ('%s:%s%s%s:%s', '%s');",
-	           node != NULL ? "instance" : "group", group, node != NULL ? ":" : "", node != NULL ? node : "", key, value);
 }
 
 void topology_policies(const char *group, const json_t *doc, struct buf *sql)
 {
 	uint64_t bytes = 0;
 	const char *name;
-	char number[24];
 	json_t *o;
 
-	buf_printf(sql,
-	           "DELETE FROM policy WHERE name = 'group:%s:max_lag' OR name GLOB 'instance:%s:*:follow' OR name GLOB "
-	           "'instance:%s:*:delay';",
-	           group, group, group);
-	if (units_bytes(text_of(doc, "max_lag"), &bytes)) {
-		snprintf(number, sizeof number, "%" PRIu64, bytes);
-		add_policy(sql, group, NULL, "max_lag", number);
-	}
+	policy_drop(sql, policy_name(group, NULL, "max_lag"));
+	sql_add(sql, "DELETE FROM policy WHERE name GLOB ?;", policy_name(group, "*", "follow"));
+	sql_add(sql, "DELETE FROM policy WHERE name GLOB ?;", policy_name(group, "*", "delay"));
+	if (units_bytes(object_text(doc, "max_lag"), &bytes))
+		policy_put(sql, policy_name(group, NULL, "max_lag"), "%" PRIu64, bytes);
 	json_object_foreach(json_object_get(doc, "nodes"), name, o)
 	{
 		if (json_object_get(o, "follow") != NULL)
-			add_policy(sql, group, name, "follow", text_of(o, "follow"));
+			policy_put(sql, policy_name(group, name, "follow"), "%s", object_text(o, "follow"));
 		if (json_object_get(o, "delay") != NULL)
-			add_policy(sql, group, name, "delay", text_of(o, "delay"));
+			policy_put(sql, policy_name(group, name, "delay"), "%s", object_text(o, "delay"));
 	}
 }

@@ -3,11 +3,14 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/base/object.h"
 #include "core/crypto/tls.h"
 #include "core/crypto/trust_files.h"
-#include "core/run/control.h"
+#include "core/host/nodes.h"
+#include "core/node/heartbeats.h"
+#include "core/node/node.h"
+#include "core/node/outbox.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,7 +20,6 @@
 #define WARN_S        (30LL * 86400)
 #define WARN_AGAIN_MS (24LL * 3600 * 1000)
 #define BACKDATED_S   3600  /* pki_sign: clocks differ */
-#define CONTROLLER_MS 1000  /* a heartbeat of the controller is not older */
 #define IN_VAIN_MS    30000 /* a renewal takes a few seconds */
 #define AGAIN_MS      (3600LL * 1000)
 
@@ -31,25 +33,20 @@ struct held {
 	char complaint[512];          /* last one logged */
 };
 
-struct trust {
-	struct control *c;
+static struct {
 	bool has_own, has_servers;
 	struct held own, server;
 	struct pki_info ca;
 	char *ca_pem; /* what it was read from; owned */
 	int64_t look_ms, warned_ms;
 	int64_t signed_ms[MAX_NODES];
-};
+} trust;
 
-struct trust *trust_new(struct control *c)
+void trust_start(void)
 {
-	struct trust *t = mem_alloc(sizeof *t);
-
-	t->c = c;
-	t->has_servers = trust_has_servers(c->config);
-	t->own.kind = PKI_NODE;
-	t->server.kind = PKI_SERVER;
-	return t;
+	trust.has_servers = trust_has_servers(this_node->config);
+	trust.own.kind = PKI_NODE;
+	trust.server.kind = PKI_SERVER;
 }
 
 static void free_secret(char *text)
@@ -66,33 +63,28 @@ static void forget_request(struct held *h)
 	h->key = h->request = NULL;
 }
 
-void trust_free(struct trust *t)
+void trust_stop(void)
 {
-	if (t == NULL)
-		return;
-	forget_request(&t->own);
-	forget_request(&t->server);
-	free_secret(t->server.pem);
-	free(t->own.pem);
-	free(t->ca_pem);
-	free(t);
+	forget_request(&trust.own);
+	forget_request(&trust.server);
+	free_secret(trust.server.pem);
 }
 
-bool trust_is_managed(const struct control *c)
+bool trust_is_managed(void)
 {
-	return strcmp(c->config->tls.mode, "managed") == 0;
+	return strcmp(this_node->config->tls.mode, "managed") == 0;
 }
 
-const struct pki_info *trust_own(const struct control *c)
+const struct pki_info *trust_own(void)
 {
-	return c->trust->has_own ? &c->trust->own.info : NULL;
+	return trust.has_own ? &trust.own.info : NULL;
 }
 
-bool trust_ca(const struct control *c, struct pki_info *ret)
+bool trust_ca(struct pki_info *ret)
 {
-	if (c->trust->ca.serial[0] == '\0')
+	if (trust.ca.serial[0] == '\0')
 		return false;
-	*ret = c->trust->ca;
+	*ret = trust.ca;
 	return true;
 }
 
@@ -111,9 +103,9 @@ static const char *name_of(const struct held *h)
 	return h->kind == PKI_SERVER ? "the certificate of this node's database servers" : "this node's certificate";
 }
 
-static int read_cert(const struct trust *t, const char *name, const char *path, char **ret, struct err *e)
+static int read_cert(const char *name, const char *path, char **ret, struct err *e)
 {
-	return trust_is_managed(t->c) ? trust_files_load(t->c->config, name, ret, e) : trust_read_file(path, ret, e);
+	return trust_is_managed() ? trust_files_load(this_node->config, name, ret, e) : trust_read_file(path, ret, e);
 }
 
 /* pem is taken; *known: the one that *ret tells of. To parse a certificate costs more than all else that an idle node does in a
@@ -131,30 +123,30 @@ static int note_cert(char *pem, char **known, struct pki_info *ret, struct err *
 	return ERR_OK;
 }
 
-static void look_at_own(struct trust *t)
+static void look_at_own(void)
 {
-	const struct config_tls *files = &t->c->config->tls;
+	const struct config_tls *files = &this_node->config->tls;
 	struct err e = ERR_INIT;
 	char *pem = NULL;
-	int rc = read_cert(t, TRUST_CA, files->ca, &pem, &e);
+	int rc = read_cert(TRUST_CA, files->ca, &pem, &e);
 
 	if (rc == ERR_OK)
-		rc = note_cert(pem, &t->ca_pem, &t->ca, &e);
+		rc = note_cert(pem, &trust.ca_pem, &trust.ca, &e);
 	if (rc == ERR_OK)
-		rc = read_cert(t, TRUST_CERT, files->cert, &pem, &e);
+		rc = read_cert(TRUST_CERT, files->cert, &pem, &e);
 	if (rc == ERR_OK)
-		rc = note_cert(pem, &t->own.pem, &t->own.info, &e);
-	t->has_own = rc == ERR_OK;
+		rc = note_cert(pem, &trust.own.pem, &trust.own.info, &e);
+	trust.has_own = rc == ERR_OK;
 	if (rc != ERR_OK && rc != ERR_NOTFOUND)
-		complain(&t->own, e.text);
+		complain(&trust.own, e.text);
 }
 
 /* all is taken: key, certificate and CA in one file, so that they always fit each other. */
-static int take_server(struct trust *t, char *all, struct err *e)
+static int take_server(char *all, struct err *e)
 {
-	struct held *h = &t->server;
+	struct held *h = &trust.server;
 	struct pki_info info;
-	int rc = pki_check(t->ca_pem, all, all, e);
+	int rc = pki_check(trust.ca_pem, all, all, e);
 
 	if (rc == ERR_OK)
 		rc = pki_describe(all, &info, e);
@@ -163,7 +155,7 @@ static int take_server(struct trust *t, char *all, struct err *e)
 		rc = err_set(e, ERR_INVAL, "its OU must be mha4rdb-server, so that it cannot authenticate as a node");
 	if (rc == ERR_OK) {
 		h->info = info;
-		rc = trust_share_server(t->c->config, all, e);
+		rc = trust_share_server(this_node->config, all, e);
 	}
 	if (rc != ERR_OK) {
 		free_secret(all);
@@ -174,23 +166,23 @@ static int take_server(struct trust *t, char *all, struct err *e)
 	return ERR_OK;
 }
 
-static void look_at_server(struct trust *t)
+static void look_at_server(void)
 {
 	struct err e = ERR_INIT;
 	struct buf all = {0};
 	char *pem = NULL;
-	int rc = read_cert(t, TRUST_SERVER, t->c->config->tls.server, &pem, &e);
+	int rc = read_cert(TRUST_SERVER, this_node->config->tls.server, &pem, &e);
 
 	if (rc == ERR_OK)
-		buf_printf(&all, "%s%s", pem, t->ca_pem);
+		buf_printf(&all, "%s%s", pem, trust.ca_pem);
 	free_secret(pem);
-	if (rc == ERR_OK && t->server.pem != NULL && strcmp(all.data, t->server.pem) == 0)
+	if (rc == ERR_OK && trust.server.pem != NULL && strcmp(all.data, trust.server.pem) == 0)
 		free_secret(all.data);
 	else if (rc == ERR_OK)
-		rc = take_server(t, all.data, &e);
+		rc = take_server(all.data, &e);
 	if (rc != ERR_OK && rc != ERR_NOTFOUND) {
-		(void)err_wrap(&e, "%s", name_of(&t->server));
-		complain(&t->server, e.text);
+		(void)err_wrap(&e, "%s", name_of(&trust.server));
+		complain(&trust.server, e.text);
 	}
 }
 
@@ -204,152 +196,127 @@ static bool is_due(const struct pki_info *info, int64_t now_s)
 }
 
 /* The one that ends first. */
-static const struct pki_info *find_first(const struct trust *t)
+static const struct pki_info *find_first(void)
 {
-	const struct pki_info *own = &t->own.info, *server = &t->server.info;
+	const struct pki_info *own = &trust.own.info, *server = &trust.server.info;
 
 	return server->serial[0] != '\0' && server->not_after_s < own->not_after_s ? server : own;
 }
 
-static bool is_alarming(const struct trust *t, const struct pki_info *info, int64_t now_s)
+static bool is_alarming(const struct pki_info *info, int64_t now_s)
 {
 	int64_t left_s = info->not_after_s - now_s;
 	int64_t lifetime_s = info->not_after_s - (info->not_before_s + BACKDATED_S);
 
 	/* One of ours is renewed long before: it alarms when that has failed for half of the time there was for it. */
-	if (trust_is_managed(t->c) && left_s * 6 >= lifetime_s)
+	if (trust_is_managed() && left_s * 6 >= lifetime_s)
 		return false;
 	return left_s < WARN_S;
 }
 
 /* Nobody has made another one yet. */
-static bool is_for_the_future(const struct trust *t, int64_t now_s)
+static bool is_for_the_future(int64_t now_s)
 {
-	return now_s < t->own.info.not_before_s && clock_now_ms() - t->own.request_ms > IN_VAIN_MS;
+	return now_s < trust.own.info.not_before_s && clock_now_ms() - trust.own.request_ms > IN_VAIN_MS;
 }
 
 /* --- asking --- */
 
-static int find_controller(const struct control *c)
+static int find_controller(void)
 {
-	int64_t now = clock_now_ms();
-	int best = NODE_NONE;
-	unsigned i;
-
-	if (c->leadership == LEADERSHIP_ACTIVE)
-		return c->self;
-	for (i = 0; i < c->config->nodes_count; i++) {
-		const struct last_heartbeat *l = &c->last[i];
-
-		if ((int)i == c->self || !l->is_heard || l->heartbeat.generation == 0 || now - l->at_ms > CONTROLLER_MS)
-			continue;
-		if (best == NODE_NONE || l->heartbeat.generation > c->last[best].heartbeat.generation)
-			best = (int)i;
-	}
-	return best;
+	return node_is_controller() ? this_node->self : heartbeats_controller();
 }
 
-void trust_send(struct control *c, int node, json_t *o)
-{
-	char *json = json_dumps(o, JSON_COMPACT);
-
-	json_decref(o);
-	if (json != NULL) /* a text that is not UTF-8: the other side asks again */
-		effects_send(c, node, json);
-}
-
-static void ask_for_new(struct trust *t, struct held *h, int64_t now)
+static void ask_for_new(struct held *h, int64_t now)
 {
 	struct err e = ERR_INIT;
-	int controller = find_controller(t->c);
+	int controller = find_controller();
 
 	if (controller == NODE_NONE || (h->asked_ms != 0 && now - h->asked_ms < ASK_MS))
 		return;
 	h->asked_ms = now;
 	if (h->request == NULL) {
-		if (pki_request_new(t->c->config->node, &h->request, &h->key, &e) != ERR_OK) {
+		if (pki_request_new(this_node->config->node, &h->request, &h->key, &e) != ERR_OK) {
 			complain(h, e.text);
 			return;
 		}
 		h->request_ms = now;
-		log_info("tls", "%s is due for renewal: requesting it from %s", name_of(h),
-		         t->c->config->nodes[controller].name);
+		log_info("tls", "%s is due for renewal: requesting it from %s", name_of(h), node_name(controller));
 	}
-	trust_send(t->c, controller,
-	           json_pack("{s:s,s:s,s:s,s:I}", "t", "cert-request", "kind", pki_kind_name(h->kind), "request", h->request,
-	                     "now", (json_int_t)(clock_wall_ms() / 1000)));
+	outbox_send_object(controller, json_pack("{s:s,s:s,s:s,s:I}", "t", "cert-request", "kind", pki_kind_name(h->kind),
+	                                         "request", h->request, "now", (json_int_t)(clock_wall_ms() / 1000)));
 }
 
-bool trust_report(struct control *c, const char *text)
+/* A warning among the cluster's events, by way of the controller; false: there is none now. */
+static bool trust_report(const char *text)
 {
-	int controller = find_controller(c);
+	int controller = find_controller();
 
 	if (controller == NODE_NONE)
 		return false;
-	trust_send(c, controller, json_pack("{s:s,s:s}", "t", "cert-ends", "text", text));
+	outbox_send_object(controller, json_pack("{s:s,s:s}", "t", "cert-ends", "text", text));
 	return true;
 }
 
-static void say_expiry(struct trust *t, const struct pki_info *info, int64_t now)
+static void say_expiry(const struct pki_info *info, int64_t now)
 {
 	int64_t now_s = clock_wall_ms() / 1000, at_s = now_s < info->not_before_s ? info->not_before_s : info->not_after_s;
 	char text[200], when[32];
 
-	if (t->warned_ms != 0 && now - t->warned_ms < WARN_AGAIN_MS)
+	if (trust.warned_ms != 0 && now - trust.warned_ms < WARN_AGAIN_MS)
 		return;
 	clock_format_wall(at_s * 1000, when);
-	snprintf(text, sizeof text, "the certificate of node %s (%s) %s at %s: %s", t->c->config->node, info->serial,
+	snprintf(text, sizeof text, "the certificate of node %s (%s) %s at %s: %s", this_node->config->node, info->serial,
 	         at_s == info->not_before_s ? "only becomes valid"
 	         : at_s > now_s             ? "expires"
 	                                    : "expired",
-	         when, trust_is_managed(t->c) ? "renewal is failing, see the log" : "replace the file; no restart is needed");
-	complain(&t->own, text);
-	if (trust_report(t->c, text))
-		t->warned_ms = now; /* else it is said again when somebody can write it down */
+	         when, trust_is_managed() ? "renewal is failing, see the log" : "replace the file; no restart is needed");
+	complain(&trust.own, text);
+	if (trust_report(text))
+		trust.warned_ms = now; /* else it is said again when somebody can write it down */
 }
 
-void trust_tick(struct control *c)
+void trust_tick(void)
 {
-	struct trust *t = c->trust;
 	int64_t now = clock_now_ms(), now_s = clock_wall_ms() / 1000;
 
-	if (t->look_ms != 0 && now - t->look_ms < LOOK_MS)
+	if (trust.look_ms != 0 && now - trust.look_ms < LOOK_MS)
 		return;
-	t->look_ms = now;
-	nodes_look(c);
-	if (tls_is_off(c->config))
+	trust.look_ms = now;
+	nodes_look();
+	if (tls_is_off(this_node->config))
 		return;
-	look_at_own(t);
-	if (!t->has_own || !c->member.is_member)
+	look_at_own();
+	if (!trust.has_own || !this_node->member.is_member)
 		return;
-	if (t->has_servers)
-		look_at_server(t);
-	if (trust_is_managed(c) && (t->own.is_wanted || is_due(&t->own.info, now_s)))
-		ask_for_new(t, &t->own, now);
-	else if (trust_is_managed(c) && t->has_servers && (t->server.is_wanted || is_due(&t->server.info, now_s)))
-		ask_for_new(t, &t->server, now);
-	if (is_alarming(t, find_first(t), now_s))
-		say_expiry(t, find_first(t), now);
-	else if (is_for_the_future(t, now_s))
-		say_expiry(t, &t->own.info, now);
+	if (trust.has_servers)
+		look_at_server();
+	if (trust_is_managed() && (trust.own.is_wanted || is_due(&trust.own.info, now_s)))
+		ask_for_new(&trust.own, now);
+	else if (trust_is_managed() && trust.has_servers && (trust.server.is_wanted || is_due(&trust.server.info, now_s)))
+		ask_for_new(&trust.server, now);
+	if (is_alarming(find_first(), now_s))
+		say_expiry(find_first(), now);
+	else if (is_for_the_future(now_s))
+		say_expiry(&trust.own.info, now);
 }
 
 /* --- frames: this node's side --- */
 
-static int save_new(struct trust *t, const struct held *h, const struct trust_pair *p, struct err *e)
+static int save_new(const struct held *h, const struct trust_pair *p, struct err *e)
 {
 	struct buf both = {0};
 	int rc;
 
 	if (h->kind == PKI_NODE)
-		return trust_files_save_pair(t->c->config, p, e);
+		return trust_files_save_pair(this_node->config, p, e);
 	buf_printf(&both, "%s%s", p->key, p->cert);
-	rc = trust_files_save(t->c->config, TRUST_SERVER, both.data, e);
+	rc = trust_files_save(this_node->config, TRUST_SERVER, both.data, e);
 	free_secret(both.data);
 	return rc;
 }
 
-static void new_one_came(struct trust *t, struct held *h, const json_t *o)
+static void new_one_came(struct held *h, const json_t *o)
 {
 	const char *cert = json_string_value(json_object_get(o, "cert"));
 	int64_t now_s = clock_wall_ms() / 1000;
@@ -360,15 +327,15 @@ static void new_one_came(struct trust *t, struct held *h, const json_t *o)
 
 	if (cert == NULL || h->key == NULL)
 		return; /* answered twice */
-	rc = trust_files_load(t->c->config, TRUST_CA, &ca, &e);
+	rc = trust_files_load(this_node->config, TRUST_CA, &ca, &e);
 	if (rc == ERR_OK)
 		rc = pki_check(ca, cert, h->key, &e);
 	if (rc == ERR_OK)
 		rc = pki_describe(cert, &info, &e);
-	if (rc == ERR_OK && (info.subject.kind != h->kind || strcmp(info.subject.name, t->c->config->node) != 0))
+	if (rc == ERR_OK && (info.subject.kind != h->kind || strcmp(info.subject.name, this_node->config->node) != 0))
 		rc = err_set(&e, ERR_PROTOCOL, "it was issued for \"%s\"", info.subject.name);
 	if (rc == ERR_OK)
-		rc = save_new(t, h, &(struct trust_pair){cert, h->key, ca}, &e);
+		rc = save_new(h, &(struct trust_pair){cert, h->key, ca}, &e);
 	free(ca);
 	if (rc != ERR_OK) {
 		log_error("tls", "%s: the renewed certificate is not usable: %s", name_of(h), e.text);
@@ -380,13 +347,13 @@ static void new_one_came(struct trust *t, struct held *h, const json_t *o)
 	h->info = info;
 	h->is_wanted = false;
 	h->complaint[0] = '\0';
-	t->warned_ms = 0;
+	trust.warned_ms = 0;
 	if (is_due(&info, now_s) && now_s >= info.not_before_s) {
 		h->asked_ms = clock_now_ms() + AGAIN_MS; /* the next one would be no better */
 		complain(h, "the new certificate is already due for renewal: check this host's clock");
 	}
-	if (h->kind == PKI_SERVER && t->ca_pem != NULL)
-		look_at_server(t); /* servers that wait for it have it at once */
+	if (h->kind == PKI_SERVER && trust.ca_pem != NULL)
+		look_at_server(); /* servers that wait for it have it at once */
 }
 
 static void refusal_came(struct held *h, const json_t *o)
@@ -400,47 +367,34 @@ static void refusal_came(struct held *h, const json_t *o)
 
 /* --- frames: which is which --- */
 
-bool trust_ask_to_rotate(struct control *c, int node)
+bool trust_ask_to_rotate(int node)
 {
-	if (node != c->self && !link_is_up(c->hub, c->config->nodes[node].name))
+	if (node != this_node->self && !link_is_up(this_node->hub, node_name(node)))
 		return false;
-	trust_send(c, node, json_pack("{s:s}", "t", "cert-rotate"));
+	outbox_send_object(node, json_pack("{s:s}", "t", "cert-rotate"));
 	return true;
 }
 
-static void want_both(struct trust *t)
+static void want_both(void)
 {
-	t->own.is_wanted = t->server.is_wanted = true;
-	t->own.asked_ms = t->server.asked_ms = 0;
+	trust.own.is_wanted = trust.server.is_wanted = true;
+	trust.own.asked_ms = trust.server.asked_ms = 0;
 }
 
-bool trust_frame(struct control *c, int node, const char *json, size_t len)
+void trust_frame(int node, const char *type, const json_t *o)
 {
-	struct held *h;
-	const char *type, *kind;
-	bool is_ours;
-	json_t *o;
+	struct held *h = strcmp(object_text(o, "kind"), pki_kind_name(PKI_SERVER)) == 0 ? &trust.server : &trust.own;
 
-	/* Heartbeats pass by here several times a second and node: only what looks like ours is read. */
-	if (len < 10 || memmem(json, len < 16 ? len : 16, "\"t\":\"cert", 9) == NULL)
-		return false;
-	o = json_loadb(json, len, 0, NULL);
-	type = json_string_value(json_object_get(o, "t"));
-	kind = json_string_value(json_object_get(o, "kind"));
-	h = kind != NULL && strcmp(kind, pki_kind_name(PKI_SERVER)) == 0 ? &c->trust->server : &c->trust->own;
-	is_ours = type != NULL && strncmp(type, "cert", 4) == 0;
-	if (!is_ours || tls_is_off(c->config))
-		;
-	else if (strcmp(type, "cert") == 0)
-		new_one_came(c->trust, h, o);
+	if (tls_is_off(this_node->config))
+		return;
+	if (strcmp(type, "cert") == 0)
+		new_one_came(h, o);
 	else if (strcmp(type, "cert-refused") == 0)
 		refusal_came(h, o);
 	else if (strcmp(type, "cert-rotate") == 0)
-		want_both(c->trust);
+		want_both();
 	else if (strcmp(type, "cert-request") == 0)
-		trust_renew(c, node, h->kind, o, &c->trust->signed_ms[node]);
+		trust_renew(node, h->kind, o, &trust.signed_ms[node]);
 	else if (strcmp(type, "cert-ends") == 0)
-		trust_record_end(c, node, o);
-	json_decref(o);
-	return is_ours;
+		trust_record_end(node, o);
 }

@@ -1,21 +1,17 @@
 /* The controller signs: read the CA, sign, and record certificate, event and whatever hangs on it in one guarded transaction. A
  * certificate is handed out only after that. */
 #include "core/base/clock.h"
-#include "core/run/control.h"
 #include "core/jobs/trust.h"
+#include "core/node/node.h"
+#include "core/records/records.h"
+#include "core/records/txn.h"
 
-#include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
-#define READ_MS      3000
-#define COMMIT_MS    5000
-#define KEEP_DAYS    30 /* rows of certificates that have expired */
-#define GUARD_FAILED "23514"
+#define READ_MS   3000
+#define KEEP_DAYS 30 /* rows of certificates that have expired */
 
 struct issue_job {
-	struct control *c;
 	struct trust_issue issue; /* its strings are this job's */
 	trust_issued_cb cb;
 	void *arg;
@@ -29,8 +25,9 @@ static char *copy(const char *text)
 	return text != NULL ? mem_strdup(text) : NULL;
 }
 
-static void end_job(struct issue_job *j, const struct err *e, const char *result)
+static void end_job(void *arg, const struct err *e, const char *result)
 {
+	struct issue_job *j = arg;
 	struct trust_issued r = {.cert = j->cert != NULL ? j->cert : "",
 	                         .ca = j->ca != NULL ? j->ca : "",
 	                         .uuid = j->uuid,
@@ -39,7 +36,6 @@ static void end_job(struct issue_job *j, const struct err *e, const char *result
 
 	j->cb(j->arg, e, e->code == ERR_OK ? &r : NULL);
 	free((char *)(uintptr_t)j->issue.request);
-	free((char *)(uintptr_t)j->issue.guard);
 	free((char *)(uintptr_t)j->issue.sql);
 	free((char *)(uintptr_t)j->issue.event);
 	free((char *)(uintptr_t)j->issue.select);
@@ -48,35 +44,10 @@ static void end_job(struct issue_job *j, const struct err *e, const char *result
 	free(j);
 }
 
-static void recorded(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
-{
-	struct issue_job *j = arg;
-	struct err e = ERR_INIT;
-
-	if (outcome == STORE_UNKNOWN)
-		(void)err_set(&e, ERR_AMBIGUOUS, "no response from the store: the change may have been committed");
-	else if (outcome != STORE_DONE && strcmp(sqlstate, GUARD_FAILED) == 0)
-		(void)err_set(&e, ERR_REFUSED, "the cluster changed concurrently: try again");
-	else if (outcome != STORE_DONE)
-		(void)err_set(&e, store_error(outcome, sqlstate), "could not save the change: %s %s", sqlstate, message);
-	end_job(j, &e, res != NULL && PQntuples(res) == 1 ? PQgetvalue(res, 0, 0) : "");
-}
-
 void trust_certificate_row(struct buf *b, const struct pki_info *info)
 {
-	buf_printf(b,
-	           "INSERT INTO certificate (serial, kind, name, issued_at, not_after) VALUES ('%s', '%s', '%s', %" PRId64
-	           ", %" PRId64 ");",
-	           info->serial, pki_kind_name(info->subject.kind), info->subject.name, clock_wall_ms(),
-	           info->not_after_s * 1000);
-}
-
-void trust_event_row(struct control *c, struct buf *b, const char *severity, const char *text)
-{
-	buf_printf(b, "INSERT INTO event (at, generation, severity, text) VALUES (%" PRId64 ", %" PRIu64 ", '%s', ",
-	           clock_wall_ms(), c->generation, severity);
-	persist_quote(b, text);
-	buf_puts(b, ");");
+	sql_add(b, "INSERT INTO certificate (serial, kind, name, issued_at, not_after) VALUES (?, ?, ?, ?, ?);", info->serial,
+	        pki_kind_name(info->subject.kind), info->subject.name, clock_wall_ms(), info->not_after_s * 1000);
 }
 
 static void record(struct issue_job *j)
@@ -84,12 +55,9 @@ static void record(struct issue_job *j)
 	const struct trust_issue *i = &j->issue;
 	struct buf b = {0}, event = {0};
 
-	persist_guard(&b, j->c->generation);
-	if (i->guard != NULL)
-		buf_printf(&b, "INSERT OR REPLACE INTO decision_guard (id, ok) SELECT 1, (%s);", i->guard);
+	txn_begin(&b);
 	if (j->cert != NULL) {
-		buf_printf(&b, "DELETE FROM certificate WHERE not_after < %" PRId64 ";",
-		           clock_wall_ms() - (int64_t)KEEP_DAYS * 86400000);
+		sql_add(&b, "DELETE FROM certificate WHERE not_after < ?;", clock_wall_ms() - (int64_t)KEEP_DAYS * 86400000);
 		trust_certificate_row(&b, &j->info);
 	}
 	if (i->sql != NULL)
@@ -97,11 +65,8 @@ static void record(struct issue_job *j)
 	buf_puts(&event, i->event);
 	if (j->cert != NULL)
 		buf_printf(&event, " (certificate %s)", j->info.serial);
-	trust_event_row(j->c, &b, "info", event.data);
-	buf_puts(&b, i->select != NULL ? i->select : "SELECT ''");
-	store_session_query(j->c->store, b.data, COMMIT_MS, recorded, j);
+	txn_submit(&b, event.data, i->select, end_job, j);
 	buf_done(&event);
-	buf_done(&b);
 }
 
 /* The policy's text, as far as it makes sense. */
@@ -135,7 +100,7 @@ static int sign(struct issue_job *j, const json_t *o, struct err *e)
 		               "this cluster does not issue certificates: they are issued externally (tls: {mode: files}) or "
 		               "TLS is off");
 	str_copy(j->issue.subject.uuid, sizeof j->issue.subject.uuid, j->uuid);
-	trust_name_vips(j->c->config, &j->issue.subject);
+	trust_name_vips(this_node->config, &j->issue.subject);
 	rc = pki_sign(ca, key, j->issue.request, &j->issue.subject, clock_wall_ms() / 1000, seconds, &j->cert, e);
 	if (rc == ERR_OK)
 		rc = pki_describe(j->cert, &j->info, e);
@@ -159,7 +124,7 @@ static void ca_read(void *arg, enum store_outcome outcome, const PGresult *res, 
 	o = json_loads(PQgetvalue(res, 0, 0), 0, NULL);
 	uuid = json_string_value(json_object_get(o, "uuid"));
 	str_copy(j->uuid, sizeof j->uuid, uuid != NULL ? uuid : "");
-	if (j->c->leadership != LEADERSHIP_ACTIVE)
+	if (!node_is_controller())
 		(void)err_set(&e, ERR_NOQUORUM, "this node is no longer the leader: try again");
 	else if (j->issue.request != NULL)
 		(void)!sign(j, o, &e);
@@ -170,22 +135,19 @@ static void ca_read(void *arg, enum store_outcome outcome, const PGresult *res, 
 		record(j);
 }
 
-void trust_issue(struct control *c, const struct trust_issue *i, trust_issued_cb cb, void *arg)
+void trust_issue(const struct trust_issue *i, trust_issued_cb cb, void *arg)
 {
 	struct issue_job *j = mem_alloc(sizeof *j);
 
-	j->c = c;
 	j->issue = *i;
 	j->issue.request = copy(i->request);
-	j->issue.guard = copy(i->guard);
 	j->issue.sql = copy(i->sql);
 	j->issue.event = copy(i->event);
 	j->issue.select = copy(i->select);
 	j->cb = cb;
 	j->arg = arg;
-	store_session_query(c->store,
-	                    "SELECT json_object('ca', (SELECT cert FROM secret_ca), 'key', (SELECT key FROM secret_ca), "
-	                    "'uuid', (SELECT uuid FROM cluster), "
-	                    "'lifetime', (SELECT value FROM policy WHERE name = '" TRUST_LIFETIME_POLICY "'))",
-	                    READ_MS, ca_read, j);
+	records_query("SELECT json_object('ca', (SELECT cert FROM secret_ca), 'key', (SELECT key FROM secret_ca), "
+	              "'uuid', (SELECT uuid FROM cluster), "
+	              "'lifetime', (SELECT value FROM policy WHERE name = '" TRUST_LIFETIME_POLICY "'))",
+	              READ_MS, ca_read, j);
 }

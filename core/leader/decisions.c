@@ -1,7 +1,15 @@
 /* Decisions as transactions: each checks that the generation still rules and that the group is where it was thought to be. */
+#include "core/leader/decisions.h"
+
 #include "core/base/clock.h"
 #include "core/base/log.h"
-#include "core/run/control.h"
+#include "core/leader/leadership.h"
+#include "core/leader/stored_marks.h"
+#include "core/link/codec.h"
+#include "core/node/node.h"
+#include "core/records/policy_rows.h"
+#include "core/records/records.h"
+#include "core/records/txn.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -15,7 +23,6 @@
 /* What is decided in one turn of the loop is one transaction: when a host with a hundred primaries dies, its groups do not wait
  * for a hundred commits one after the other. */
 struct decisions {
-	struct control *c;
 	uint64_t generation;
 	size_t count;
 	uint64_t ids[TOGETHER_MAX];
@@ -23,156 +30,112 @@ struct decisions {
 	struct buf sql;
 };
 
-static void guard_epoch(struct buf *b, const struct commit *k)
-{
-	buf_puts(b, "INSERT OR REPLACE INTO decision_guard (id, ok) SELECT 1, EXISTS (SELECT 1 FROM db_group WHERE name = ");
-	persist_quote(b, k->record.name);
-	buf_printf(b, " AND epoch = %" PRIu64 ");", k->old_epoch);
-}
-
-static const char *node_name(const struct control *c, int node)
-{
-	return node == NODE_NONE ? "" : c->config->nodes[node].name;
-}
+static struct decisions *unsent; /* NULL: none */
+static int64_t apart_until_ms;   /* each decision is a transaction of its own until then */
 
 /* An operation that answers a failure begins with that failure, and so does its first phase. */
-static void write_operation(struct control *c, struct buf *b, const struct commit *k, int64_t now)
+static void write_operation(struct buf *b, const struct commit *k, int64_t now)
 {
 	const struct group_record *r = &k->record;
 
 	if (k->is_op_begin) {
-		buf_puts(b, "INSERT INTO operation (group_name, kind, from_node, to_node, generation, epoch, phase, "
-		            "started_at, reason) VALUES (");
-		persist_quote(b, r->name);
-		buf_printf(b, ", '%s', '%s', '%s', %" PRIu64 ", %" PRIu64 ", '%s', %" PRId64 ", ", op_kind_name(r->op),
-		           node_name(c, r->primary), node_name(c, r->target), c->generation, r->epoch,
-		           group_state_name(r->state), now - k->detection_ms);
-		persist_quote(b, k->event_text);
-		buf_puts(b, ");");
+		sql_add(b,
+		        "INSERT INTO operation (group_name, kind, from_node, to_node, generation, epoch, phase, started_at, "
+		        "reason) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?);",
+		        r->name, op_kind_name(r->op), node_name(r->primary), node_name(r->target), this_node->generation,
+		        r->epoch, group_state_name(r->state), now - k->detection_ms, k->event_text);
 		return;
 	}
 	if (r->op_id == 0 && !k->is_op_end)
 		return;
-	buf_printf(b, "UPDATE operation SET phase = '%s', to_node = '%s', epoch = %" PRIu64, group_state_name(r->state),
-	           node_name(c, r->primary), r->epoch);
+	sql_add(b, "UPDATE operation SET phase = ?, to_node = ?, epoch = ?", group_state_name(r->state), node_name(r->primary),
+	        r->epoch);
 	if (r->op != OP_NONE)
-		buf_printf(b, ", kind = '%s'", op_kind_name(r->op));
+		sql_add(b, ", kind = ?", op_kind_name(r->op));
 	if (k->is_op_end)
-		buf_printf(b, ", ended_at = %" PRId64 ", result = '%s'", now, k->is_op_failed ? "failed" : "ok");
-	buf_puts(b, ", reason = ");
-	persist_quote(b, k->event_text);
-	buf_puts(b, " WHERE id = (SELECT operation FROM db_group WHERE name = ");
-	persist_quote(b, r->name);
-	buf_puts(b, ");");
+		sql_add(b, ", ended_at = ?, result = ?", now, k->is_op_failed ? "failed" : "ok");
+	sql_add(b, ", reason = ? WHERE id = (SELECT operation FROM db_group WHERE name = ?);", k->event_text, r->name);
 }
 
 /* The operation goes on with another phase. Before db_group is written, which forgets it at its end. */
-static void write_phase(struct control *c, struct buf *b, const struct commit *k, int64_t now)
+static void write_phase(struct buf *b, const struct commit *k, int64_t now)
 {
 	const struct group_record *r = &k->record;
 
-	if (!c->has_phases || k->is_op_end || (!k->is_op_begin && r->op_id == 0))
+	if (k->is_op_end || (!k->is_op_begin && r->op_id == 0))
 		return;
 	buf_puts(b, "INSERT OR IGNORE INTO operation_phase (operation, step, phase, started_at, reason) SELECT ");
-	if (k->is_op_begin)
-		buf_puts(b, "max(id)");
-	else
-		buf_puts(b, "id");
-	buf_printf(b, ", %" PRIu64 ", '%s', %" PRId64 ", ", r->step, group_state_name(r->state), now - k->detection_ms);
-	persist_quote(b, k->event_text);
-	buf_puts(b, " FROM operation");
+	buf_puts(b, k->is_op_begin ? "max(id)" : "id");
+	sql_add(b, ", ?, ?, ?, ? FROM operation", r->step, group_state_name(r->state), now - k->detection_ms, k->event_text);
 	if (!k->is_op_begin) {
-		buf_puts(b, " WHERE id = (SELECT operation FROM db_group WHERE name = ");
-		persist_quote(b, r->name);
-		buf_puts(b, ")");
+		sql_add(b, " WHERE id = (SELECT operation FROM db_group WHERE name = ?)", r->name);
 	}
 	buf_puts(b, ";");
 }
 
 /* "n2,n3", or "n2,n3/2" when two of them have each commit: a build that cannot read that trusts nobody. */
-static const char *format_sync(const struct control *c, const struct group_record *r, char *buf, size_t size)
+static const char *format_sync(const struct group_record *r, char *buf, size_t size)
 {
 	size_t len;
 
-	codec_set_format(c->config, r->sync_set, buf, size);
+	codec_set_format(this_node->config, r->sync_set, buf, size);
 	len = strlen(buf);
 	if (r->sync_need > 1)
 		snprintf(buf + len, size - len, "/%d", r->sync_need);
 	return buf;
 }
 
-static void write_handover(const struct control *c, struct buf *b, const struct group_record *r)
+static void write_handover(struct buf *b, const struct group_record *r)
 {
 	const struct handover *h = &r->handover;
 
 	if (h->origin == 0)
 		return;
-	buf_printf(b,
-	           "INSERT OR REPLACE INTO policy (name, value) VALUES ('group:%s:handover', '%" PRIu64 " %" PRIu64 " %" PRIu32
-	           " %" PRIu64 " %d %s');",
-	           r->name, r->epoch, r->step, h->start.timeline, h->start.position, h->is_clean,
-	           node_name(c, __builtin_ctz(h->origin)));
+	policy_put(b, policy_name(r->name, NULL, "handover"), "%" PRIu64 " %" PRIu64 " %" PRIu32 " %" PRIu64 " %d %s", r->epoch,
+	           r->step, h->start.timeline, h->start.position, h->is_clean, node_name(__builtin_ctz(h->origin)));
 }
 
-static void write_group(struct control *c, struct buf *b, const struct commit *k)
+static void write_group(struct buf *b, const struct commit *k)
 {
 	const struct group_record *r = &k->record;
 	char names[MAX_NODES * NAME_SIZE];
 
-	buf_printf(b,
-	           "UPDATE db_group SET state = '%s', epoch = %" PRIu64 ", step = %" PRIu64
-	           ", primary_node = '%s', target_node = '%s', sync_set = '%s', "
-	           "paused = %d, early = %d, rule = %d, reason = ",
-	           group_state_name(r->state), r->epoch, r->step, node_name(c, r->primary), node_name(c, r->target),
-	           format_sync(c, r, names, sizeof names), r->is_paused, r->is_early, r->rule);
-	persist_quote(b, r->reason);
-	buf_puts(b, ", system_id = ");
-	persist_quote(b, r->system_id);
+	sql_add(b,
+	        "UPDATE db_group SET state = ?, epoch = ?, step = ?, primary_node = ?, target_node = ?, sync_set = ?,"
+	        " paused = ?, early = ?, rule = ?, reason = ?, system_id = ?",
+	        group_state_name(r->state), r->epoch, r->step, node_name(r->primary), node_name(r->target),
+	        format_sync(r, names, sizeof names), r->is_paused, r->is_early, r->rule, r->reason, r->system_id);
 	if (k->is_op_begin)
 		buf_puts(b, ", operation = (SELECT max(id) FROM operation)");
 	else if (k->is_op_end)
 		buf_puts(b, ", operation = 0");
-	buf_puts(b, " WHERE name = ");
-	persist_quote(b, r->name);
-	buf_puts(b, ";");
-	buf_printf(b, "INSERT OR REPLACE INTO policy (name, value) VALUES ('group:%s:timeline', '%" PRIu32 "');", r->name,
-	           r->timeline);
-	buf_printf(b,
-	           "INSERT OR REPLACE INTO policy (name, value) VALUES ('group:%s:promotion', '%" PRIu64 " %" PRId64 " %d');",
-	           r->name, r->boot, r->skipped_ms, r->is_skipping);
+	sql_add(b, " WHERE name = ?;", r->name);
+	policy_put(b, policy_name(r->name, NULL, "timeline"), "%" PRIu32, r->timeline);
+	policy_put(b, policy_name(r->name, NULL, "promotion"), "%" PRIu64 " %" PRId64 " %d", r->boot, r->skipped_ms,
+	           r->is_skipping);
 	if (r->vip_moves > 0)
-		buf_printf(b, "INSERT OR REPLACE INTO policy (name, value) VALUES ('group:%s:vip_moves', '%" PRId64 " %d');",
-		           r->name, r->vip_moved_ms, r->vip_moves);
-	stored_marks_write(b, c->config, r->name, r->marks);
+		policy_put(b, policy_name(r->name, NULL, "vip_moves"), "%" PRId64 " %d", r->vip_moved_ms, r->vip_moves);
+	stored_marks_write(b, this_node->config, r->name, r->marks);
 	if (k->is_op_end)
-		buf_printf(b,
-		           "INSERT OR REPLACE INTO policy (name, value) VALUES ('group:%s:fork', '%" PRIu32 " %" PRIu64 "');",
-		           r->name, r->fork.timeline, r->fork.position);
+		policy_put(b, policy_name(r->name, NULL, "fork"), "%" PRIu32 " %" PRIu64, r->fork.timeline, r->fork.position);
 }
 
-static void write_event(struct control *c, struct buf *b, const struct commit *k)
+static void write_event(struct buf *b, const struct commit *k)
 {
 	static const char *const severities[] = {"info", "warning", "critical"};
-	bool has_kind = c->schema.store >= EVENT_KIND_SCHEMA;
 
 	if (k->is_plan_done)
-		buf_printf(b, "DELETE FROM policy WHERE name = 'group:%s:switchover_at';", k->record.name);
+		policy_drop(b, policy_name(k->record.name, NULL, "switchover_at"));
 	if (!k->is_event)
 		return;
-	buf_printf(b, "INSERT INTO event (at, generation, group_name, epoch, rule, severity, text%s) VALUES (",
-	           has_kind ? ", kind, node" : "");
-	buf_printf(b, "%" PRId64 ", %" PRIu64 ", ", clock_wall_ms(), c->generation);
-	persist_quote(b, k->record.name);
-	buf_printf(b, ", %" PRIu64 ", %d, '%s', ", k->record.epoch, k->record.rule, severities[k->severity]);
-	persist_quote(b, k->event_text);
-	if (has_kind)
-		buf_printf(b, ", '%s', '%s'", notice_name(k->notice), node_name(c, k->node));
-	buf_puts(b, ");");
+	sql_add(b,
+	        "INSERT INTO event (at, generation, group_name, epoch, rule, severity, text, kind, node) VALUES (?, ?, ?, ?, "
+	        "?, ?, ?, ?, ?);",
+	        clock_wall_ms(), this_node->generation, k->record.name, k->record.epoch, k->record.rule,
+	        severities[k->severity], k->event_text, notice_name(k->notice), node_name(k->node));
 	if (k->notice == NOTICE_PREPARE) /* for the next controller, which waits for the same acknowledgements */
-		buf_printf(b,
-		           "INSERT OR REPLACE INTO policy (name, value) SELECT 'group:%s:prepare', max(id) || ' %" PRId64
-		           "' FROM event;",
-		           k->record.name, k->record.prepare_ms);
+		sql_add(b, "INSERT OR REPLACE INTO policy (name, value) SELECT ?, max(id) || ' ' || ? FROM event;",
+		        policy_name(k->record.name, NULL, "prepare"), k->record.prepare_ms);
 }
 
 static void log_decision(const struct commit *k)
@@ -193,7 +156,7 @@ static enum commit_outcome judge(enum store_outcome outcome, const char *sqlstat
 	if (outcome == STORE_DONE)
 		return COMMIT_DONE;
 	/* 10506 and its like are ambiguous: whatever was meant may be there. 23514 is the guard: another generation rules. */
-	if (outcome == STORE_UNKNOWN || strcmp(sqlstate, "23514") == 0)
+	if (outcome == STORE_UNKNOWN || strcmp(sqlstate, TXN_GUARD_FAILED) == 0)
 		return COMMIT_LOST;
 	return COMMIT_FAILED;
 }
@@ -207,104 +170,87 @@ static uint64_t read_id(const PGresult *res, size_t column)
 static void committed(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
 {
 	struct decisions *d = arg;
-	struct control *c = d->c;
 	struct event e = {.type = EVENT_COMMITTED, .now_ms = clock_now_ms()};
 	size_t i;
 
 	e.u.committed.outcome = judge(outcome, sqlstate);
 	e.u.committed.event_id = read_id(res, d->count);
 	if (e.u.committed.outcome == COMMIT_FAILED)
-		c->apart_until_ms = e.now_ms + APART_MS;
+		apart_until_ms = e.now_ms + APART_MS;
 	/* What one outcome leads to may end this leadership. */
-	for (i = 0; i < d->count && c->ctl != NULL && c->generation == d->generation; i++) {
+	for (i = 0; i < d->count && leader_view() != NULL && this_node->generation == d->generation; i++) {
 		if (i == 0 && outcome != STORE_DONE)
 			log_warn("controller", "could not commit a decision: %s %s", sqlstate, message);
 		if (e.u.committed.outcome == COMMIT_LOST) {
-			leadership_lost(c, "the outcome of a decision is unknown; reloading the cluster state");
+			leadership_lost("the outcome of a decision is unknown; reloading the cluster state");
 			break;
 		}
-		if (e.u.committed.outcome == COMMIT_DONE)
-			c->quorum_ms = e.now_ms;
 		e.u.committed.commit_id = d->ids[i];
 		e.u.committed.op_id = read_id(res, i);
-		effects_controller(c, &e);
+		leader_step(&e);
 	}
 	free(d);
 }
 
-static void write_decision(struct control *c, struct buf *b, const struct commit *k)
+static void write_decision(struct buf *b, const struct commit *k)
 {
 	int64_t now = clock_wall_ms();
 
-	guard_epoch(b, k);
-	write_operation(c, b, k, now);
-	write_phase(c, b, k, now);
-	write_handover(c, b, &k->record);
-	write_event(c, b, k);
-	write_group(c, b, k);
+	txn_require(b, "EXISTS (SELECT 1 FROM db_group WHERE name = ? AND epoch = ?)", k->record.name, k->old_epoch);
+	write_operation(b, k, now);
+	write_phase(b, k, now);
+	write_handover(b, &k->record);
+	write_event(b, k);
+	write_group(b, k);
 	log_decision(k);
 }
 
-void decisions_flush(struct control *c)
+void decisions_flush(void)
 {
-	struct decisions *d = c->decisions;
+	struct decisions *d = unsent;
 	size_t i;
 
 	if (d == NULL)
 		return;
-	c->decisions = NULL;
+	unsent = NULL;
 	buf_puts(&d->sql, "SELECT ");
 	for (i = 0; i < d->count; i++) {
-		buf_puts(&d->sql, "(SELECT operation FROM db_group WHERE name = ");
-		persist_quote(&d->sql, d->groups[i]);
-		buf_puts(&d->sql, "), ");
+		sql_add(&d->sql, "(SELECT operation FROM db_group WHERE name = ?), ", d->groups[i]);
 	}
 	buf_puts(&d->sql, "(SELECT max(id) FROM event)");
-	store_session_query(c->store, d->sql.data, COMMIT_MS, committed, d);
+	records_query(d->sql.data, COMMIT_MS, committed, d);
 	buf_done(&d->sql);
 }
 
-void decisions_warn(struct control *c, const char *group, const char *text)
+void decisions_warn(const char *group, const char *text)
 {
-	struct buf b = {0};
 	char obj[NAME_SIZE + 8] = "cluster";
 
 	if (group[0] != '\0')
 		snprintf(obj, sizeof obj, "group %s", group);
 	log_warn(obj, "%s", text);
-	decisions_flush(c);
-	persist_guard(&b, c->generation);
-	buf_printf(&b,
-	           "INSERT INTO event (at, generation, severity, group_name, text) VALUES (%" PRId64 ", %" PRIu64
-	           ", 'warning', ",
-	           clock_wall_ms(), c->generation);
-	persist_quote(&b, group);
-	buf_puts(&b, ", ");
-	persist_quote(&b, text);
-	buf_puts(&b, ");SELECT 1");
-	store_session_query(c->store, b.data, COMMIT_MS, NULL, NULL);
-	buf_done(&b);
+	decisions_flush();
+	txn_note("warning", group, text, COMMIT_MS);
 }
 
-void decisions_add(struct control *c, const struct commit *k)
+void decisions_add(const struct commit *k)
 {
 	/* Programs acknowledge a prepared switchover by the number of its event, which is the newest one only if it stands
 	 * alone. And a decision that the store refuses must not keep those of other groups from it for ever. */
-	bool is_alone = k->notice == NOTICE_PREPARE || clock_now_ms() < c->apart_until_ms;
+	bool is_alone = k->notice == NOTICE_PREPARE || clock_now_ms() < apart_until_ms;
 	struct decisions *d;
 
 	if (is_alone)
-		decisions_flush(c);
-	if (c->decisions == NULL) {
-		c->decisions = mem_alloc(sizeof *c->decisions);
-		c->decisions->c = c;
-		c->decisions->generation = c->generation;
-		persist_guard(&c->decisions->sql, c->generation);
+		decisions_flush();
+	if (unsent == NULL) {
+		unsent = mem_alloc(sizeof *unsent);
+		unsent->generation = this_node->generation;
+		txn_begin(&unsent->sql);
 	}
-	d = c->decisions;
+	d = unsent;
 	d->ids[d->count] = k->id;
 	str_copy(d->groups[d->count++], sizeof d->groups[0], k->record.name);
-	write_decision(c, &d->sql, k);
+	write_decision(&d->sql, k);
 	if (is_alone || d->count == TOGETHER_MAX)
-		decisions_flush(c);
+		decisions_flush();
 }

@@ -1,15 +1,18 @@
 /* The fence command: key=value lines on its standard input, exit 0 when the other host is off. One run per host at a time,
  * whichever controller of this process asked for it; nothing here waits. */
+#include "core/leader/fencing.h"
+
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/spawn.h"
-#include "core/run/control.h"
-#include "core/host/watchdog.h"
+#include "core/base/str.h"
+#include "core/leader/leadership.h"
+#include "core/node/node.h"
+#include "core/node/notes.h"
 
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
@@ -24,78 +27,7 @@ struct fence_run {
 	int64_t since_ms;
 };
 
-struct fencing {
-	struct fence_run runs[MAX_NODES];
-};
-
-static void close_watchdog(struct control *c)
-{
-	if (c->watchdog.fd >= 0)
-		watchdog_close(c->watchdog.fd);
-	c->watchdog.fd = -1;
-}
-
-enum watchdog_mode fencing_watchdog_mode(const struct control *c)
-{
-	const char *mode = c->config->watchdog.mode;
-
-	return strcmp(mode, "required") == 0    ? WATCHDOG_REQUIRED
-	       : strcmp(mode, "automatic") == 0 ? WATCHDOG_AUTOMATIC
-	                                        : WATCHDOG_OFF;
-}
-
-static void arm_watchdog(struct control *c, int timeout_s)
-{
-	struct err e = ERR_INIT;
-	int rc;
-
-	close_watchdog(c);
-	if (timeout_s < 1)
-		rc = err_set(&e, ERR_REFUSED,
-		             "the lease of profile %s is shorter than any watchdog timeout: use default or relaxed",
-		             c->member.profile->name);
-	else
-		rc = watchdog_open(c->config->watchdog.device, timeout_s, &c->watchdog.fd, &e);
-	snprintf(c->watchdog.error, sizeof c->watchdog.error, "%s%.180s", rc != ERR_OK ? "watchdog: " : "", e.text);
-	if (rc == ERR_OK)
-		log_info("watchdog", "%s is armed: it resets this host after %d s without a keepalive",
-		         c->config->watchdog.device, timeout_s);
-	c->watchdog.is_answer_due = true;
-}
-
-void fencing_watchdog(struct control *c, const struct agent_action *x)
-{
-	if (x->type == AGENT_WATCHDOG_ARM) {
-		arm_watchdog(c, (int)x->value);
-	} else if (x->type == AGENT_WATCHDOG_FEED && c->watchdog.fd >= 0) {
-		watchdog_feed(c->watchdog.fd);
-	} else if (x->type == AGENT_WATCHDOG_CLOSE && c->watchdog.fd >= 0) {
-		close_watchdog(c);
-		log_info("watchdog", "%s is disarmed: no primary runs on this node", c->config->watchdog.device);
-	}
-}
-
-static void answer_watchdog(struct control *c, int64_t now)
-{
-	struct agent_event e = {.type = AGENT_WATCHDOG, .now_ms = now};
-
-	if (!c->watchdog.is_answer_due)
-		return;
-	c->watchdog.is_answer_due = false;
-	e.u.watchdog_error = c->watchdog.error;
-	effects_agent(c, &e);
-}
-
-struct fencing *fencing_new(struct control *c)
-{
-	struct err e = ERR_INIT;
-
-	c->watchdog.fd = -1;
-	/* A process before this one may have left it counting; a primary that still runs has it armed again at once. */
-	if (fencing_watchdog_mode(c) != WATCHDOG_OFF && watchdog_disarm(c->config->watchdog.device, &e) != ERR_OK)
-		log_warn("watchdog", "%s -> not used", e.text);
-	return mem_alloc(sizeof(struct fencing));
-}
+static struct fence_run runs[MAX_NODES];
 
 static void end_run(struct fence_run *r)
 {
@@ -104,25 +36,24 @@ static void end_run(struct fence_run *r)
 	memset(r, 0, sizeof *r);
 }
 
-void fencing_free(struct fencing *f)
+void fencing_stop(void)
 {
 	int i;
 
-	for (i = 0; f != NULL && i < MAX_NODES; i++) {
-		if (!f->runs[i].is_running)
+	for (i = 0; i < MAX_NODES; i++) {
+		if (!runs[i].is_running)
 			continue;
-		kill(-f->runs[i].proc.pid, SIGKILL);
-		end_run(&f->runs[i]);
+		kill(-runs[i].proc.pid, SIGKILL);
+		end_run(&runs[i]);
 	}
-	free(f);
 }
 
 /* This host does not end itself: its guard does that. */
-enum fence_mode fencing_mode(const struct control *c, int node)
+enum fence_mode fencing_mode(int node)
 {
-	const struct config_fence *f = &c->config->fence;
+	const struct config_fence *f = &this_node->config->fence;
 
-	if (f->command == NULL || node == c->self)
+	if (f->command == NULL || node == this_node->self)
 		return FENCE_NONE;
 	return strcmp(f->mode, "required") == 0 ? FENCE_REQUIRED : FENCE_OPTIONAL;
 }
@@ -139,9 +70,9 @@ static bool add_options(struct buf *b, char *const *options, unsigned count)
 	return has_plug;
 }
 
-static void write_input(const struct control *c, const char *name, struct buf *b)
+static void write_input(const char *name, struct buf *b)
 {
-	const struct config_fence *f = &c->config->fence;
+	const struct config_fence *f = &this_node->config->fence;
 	bool has_plug;
 	unsigned i;
 
@@ -154,15 +85,15 @@ static void write_input(const struct control *c, const char *name, struct buf *b
 		buf_printf(b, "plug=%s\n", name);
 }
 
-static int start(const struct control *c, const char *name, struct fence_run *r, struct err *e)
+static int start(const char *name, struct fence_run *r, struct err *e)
 {
-	const char *argv[] = {c->config->fence.command, NULL};
+	const char *argv[] = {this_node->config->fence.command, NULL};
 	struct spawn_opts o = SPAWN_INIT;
 	struct buf b = {0};
 	int rc = ERR_OK, in = memfd_create("fence", MFD_CLOEXEC);
 
 	r->out_fd = memfd_create("fence", MFD_CLOEXEC);
-	write_input(c, name, &b);
+	write_input(name, &b);
 	if (in < 0 || r->out_fd < 0 || write(in, b.data, b.len) != (ssize_t)b.len || lseek(in, 0, SEEK_SET) != 0)
 		rc = err_sys(e, errno, "could not prepare the input of the fence command");
 	o.argv = argv;
@@ -181,34 +112,34 @@ static int start(const struct control *c, const char *name, struct fence_run *r,
 }
 
 /* error "": the host is off. */
-static void tell(struct control *c, int node, int64_t took_ms, const char *error)
+static void tell(int node, int64_t took_ms, const char *error)
 {
 	struct event e = {.type = EVENT_FENCED, .now_ms = clock_now_ms()};
 	char note[NOTE_SIZE];
 
-	snprintf(note, sizeof note, "fence command for node %s, after %.1f s: %s", c->config->nodes[node].name,
-	         (double)took_ms / 1000, error[0] == '\0' ? "the host is powered off" : error);
+	snprintf(note, sizeof note, "fence command for node %s, after %.1f s: %s", node_name(node), (double)took_ms / 1000,
+	         error[0] == '\0' ? "the host is powered off" : error);
 	if (error[0] == '\0')
 		log_info("fence", "%s", note);
 	else
 		log_warn("fence", "%s", note);
-	notes_say(c, note, error[0] != '\0');
+	notes_say(note, error[0] != '\0');
 	e.u.fenced.node = node;
 	e.u.fenced.error = error;
-	effects_controller(c, &e);
+	leader_step(&e);
 }
 
-void fencing_begin(struct control *c, int node)
+void fencing_begin(int node)
 {
-	struct fence_run *r = &c->fencing->runs[node];
+	struct fence_run *r = &runs[node];
 	struct err e = ERR_INIT;
 
 	if (r->is_running)
 		return; /* for a controller before: its end counts for this one as well */
-	log_warn("fence", "fencing the host of node %s: %s", c->config->nodes[node].name, c->config->fence.command);
+	log_warn("fence", "fencing the host of node %s: %s", node_name(node), this_node->config->fence.command);
 	r->since_ms = clock_now_ms();
 	r->is_running = true;
-	if (start(c, c->config->nodes[node].name, r, &e) == ERR_OK)
+	if (start(node_name(node), r, &e) == ERR_OK)
 		return;
 	log_error("fence", "%s", e.text);
 	r->proc.pid = 0; /* told by the next tick, never from inside a step */
@@ -228,15 +159,15 @@ static const char *last_line(int fd, char buf[TAIL_SIZE])
 	return nl != NULL ? nl + 1 : buf;
 }
 
-static void look(struct control *c, int node, struct fence_run *r, int64_t now)
+static void look(int node, struct fence_run *r, int64_t now)
 {
-	int64_t took_ms = now - r->since_ms, limit_ms = (int64_t)c->config->fence.limit_s * 1000;
+	int64_t took_ms = now - r->since_ms, limit_ms = (int64_t)this_node->config->fence.limit_s * 1000;
 	char tail[TAIL_SIZE], how[48], error[128] = "";
 	int status = 0;
 
 	if (r->proc.pid == 0) {
 		memset(r, 0, sizeof *r);
-		tell(c, node, took_ms, "could not be started, see the log");
+		tell(node, took_ms, "could not be started, see the log");
 		return;
 	}
 	if (waitpid(r->proc.pid, &status, WNOHANG) != r->proc.pid) {
@@ -245,20 +176,19 @@ static void look(struct control *c, int node, struct fence_run *r, int64_t now)
 		return;
 	}
 	if (r->is_killed)
-		snprintf(error, sizeof error, "timed out after %u s", c->config->fence.limit_s);
+		snprintf(error, sizeof error, "timed out after %u s", this_node->config->fence.limit_s);
 	else if (status != 0)
 		snprintf(error, sizeof error, "%s: %.80s", spawn_describe_status(status, how), last_line(r->out_fd, tail));
 	end_run(r);
-	tell(c, node, took_ms, error);
+	tell(node, took_ms, error);
 }
 
-void fencing_tick(struct control *c)
+void fencing_tick(void)
 {
 	int64_t now = clock_now_ms();
 	int i;
 
-	answer_watchdog(c, now);
 	for (i = 0; i < MAX_NODES; i++)
-		if (c->fencing->runs[i].is_running)
-			look(c, i, &c->fencing->runs[i], now);
+		if (runs[i].is_running)
+			look(i, &runs[i], now);
 }

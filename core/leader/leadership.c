@@ -1,260 +1,324 @@
 /* From Raft leadership (a hint) to a generation (a fact), and back. */
+#include "core/leader/leadership.h"
+
 #include "core/base/clock.h"
 #include "core/base/log.h"
-#include "core/run/control.h"
+#include "core/base/object.h"
+#include "core/host/effects.h"
+#include "core/host/leader_lease.h"
+#include "core/host/member.h"
+#include "core/host/release.h"
+#include "core/leader/commands.h"
+#include "core/leader/decisions.h"
+#include "core/leader/fencing.h"
+#include "core/leader/persist.h"
+#include "core/node/heartbeats.h"
+#include "core/node/node.h"
+#include "core/node/outbox.h"
+#include "core/records/records.h"
+#include "core/records/sql.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define WIN_MS           3000
 #define WIN_RETRY_MS     50
-#define TRANSFER_MS      3000
 #define ARBITER_RETRY_MS 100
-#define SIGN_MS          250
 
-void leadership_tell_heard(const struct control *c, struct ctl *ctl)
+static struct {
+	struct ctl *ctl;
+	struct update update;
+	struct leader_steps steps;
+	int64_t retry_ms; /* no attempt to win before */
+	uint64_t attempt; /* the one whose answer counts; a later one makes the generation of an earlier one out of date */
+	void (*begin)(const json_t *records);
+	void (*end)(void);
+} leader;
+
+static void seek_generation(void);
+
+void leader_start(void (*begin)(const json_t *records), void (*end)(void))
+{
+	leader.begin = begin;
+	leader.end = end;
+}
+
+struct ctl *leader_view(void)
+{
+	return leader.ctl;
+}
+
+struct leader_steps leader_steps(void)
+{
+	return leader.steps;
+}
+
+bool leader_is_known(void)
+{
+	if (node_is_controller())
+		return agent_lease_is_valid(host_agent(), "controller", clock_now_ms());
+	return heartbeats_controller() != NODE_NONE;
+}
+
+static void controller_effect(const struct action *a)
+{
+	switch (a->type) {
+	case ACTION_ORDER:
+		outbox_send_frame(a->node, &(struct frame){.type = FRAME_ORDER, .order = a->order});
+		break;
+	case ACTION_REPLY:
+		commands_reply(a);
+		break;
+	case ACTION_FENCE:
+		fencing_begin(a->node);
+		break;
+	case ACTION_WARN:
+		decisions_warn(a->group, a->text);
+		break;
+	case ACTION_TRANSFER:
+		leadership_transfer(a->node, a->text);
+		break;
+	}
+}
+
+void leader_step(const struct event *e)
+{
+	const struct update *u = &leader.update;
+	int64_t begun_ns = clock_now_ns();
+	size_t i;
+
+	if (leader.ctl == NULL)
+		return;
+	ctl_set_wall(leader.ctl, clock_wall_ms() - clock_now_ms());
+	ctl_step(leader.ctl, e, &leader.update);
+	leader.steps.count++;
+	leader.steps.ns += clock_now_ns() - begun_ns;
+	for (i = 0; i < u->commit_count; i++)
+		decisions_add(&u->commits[i]);
+	for (i = 0; i < u->action_count && leader.ctl != NULL; i++)
+		controller_effect(&u->actions[i]);
+	outbox_drain();
+	node_wake();
+}
+
+void leadership_tell_heard(struct ctl *ctl)
 {
 	unsigned i;
 
 	/* What this node heard before it became controller counts from when it was heard. */
-	for (i = 0; i < c->config->nodes_count; i++) {
-		const struct last_heartbeat *l = &c->last[i];
+	for (i = 0; i < this_node->config->nodes_count; i++) {
+		const struct last_heartbeat *l = heartbeats_of(i);
 
 		if (l->extra.cluster_uuid[0] != '\0')
 			ctl_heard(ctl, &l->heartbeat, l->at_ms);
 	}
 }
 
-static void become_controller(struct control *c, const char *json, uint64_t generation)
+static void become_controller(const json_t *records, uint64_t generation)
 {
 	struct agent_event ae = {.type = AGENT_GENERATION, .now_ms = clock_now_ms()};
 	struct event tick = {.type = EVENT_TICK, .now_ms = ae.now_ms};
-	struct ctl *ctl = ctl_new(c->member.profile, c->self, generation, ae.now_ms);
+	struct ctl *ctl = ctl_new(this_node->member.profile, this_node->self, generation, ae.now_ms);
 	struct err e = ERR_INIT;
 
 	ctl_set_wall(ctl, clock_wall_ms() - clock_now_ms());
-	if (persist_load(c, json, ctl, &e) != ERR_OK) {
+	if (persist_load(records, ctl, &e) != ERR_OK) {
 		log_error("controller", "cannot start: %s", e.text);
 		ctl_free(ctl);
-		c->leadership = LEADERSHIP_NONE;
-		c->retry_ms = ae.now_ms + 1000;
+		leader.retry_ms = ae.now_ms + 1000;
 		return;
 	}
-	upgrade_loaded(c, persist_schema(json));
-	leadership_tell_heard(c, ctl);
-	c->ctl = ctl;
-	c->generation = generation;
-	c->leadership = LEADERSHIP_ACTIVE;
-	group_configs_begin(c);
-	restarts_begin(c);
-	c->quorum_ms = ae.now_ms;
+	leader.begin(records);
+	leadership_tell_heard(ctl);
+	leader.ctl = ctl;
+	node_set_term(LEADERSHIP_ACTIVE, generation);
 	log_info("controller", "generation %" PRIu64 " is committed -> this node is the leader", generation);
 	ae.u.generation = generation;
-	effects_agent(c, &ae);
+	effects_agent(&ae);
 	tick.now_ms = clock_now_ms();
-	effects_controller(c, &tick);
+	leader_step(&tick);
 }
-
-/* One attempt. A later one supersedes it: its generation is then out of date before its answer comes. */
-struct win_job {
-	struct control *c;
-};
 
 static void won(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
 {
-	struct win_job *job = arg;
-	struct control *c = job->c;
-	bool is_current = c->winning == job && c->leadership == LEADERSHIP_WINNING;
+	bool is_current = *(uint64_t *)arg == leader.attempt && this_node->leadership == LEADERSHIP_WINNING;
 	json_t *o;
 
-	free(job);
+	free(arg);
 	if (!is_current)
 		return;
-	c->winning = NULL;
-	c->leadership = LEADERSHIP_NONE;
+	node_set_term(LEADERSHIP_NONE, this_node->generation);
 	if (outcome != STORE_DONE || res == NULL || PQntuples(res) != 1) {
 		/* Unknown is harmless here: the next attempt takes the next generation. */
 		log_debug("controller", "could not commit the generation: %s %s", sqlstate, message);
-		c->retry_ms = clock_now_ms() + WIN_RETRY_MS;
-		control_arm(c);
+		leader.retry_ms = clock_now_ms() + WIN_RETRY_MS;
+		node_wake();
 		return;
 	}
-	if (!c->is_leader)
+	if (!this_node->is_leader)
 		return;
 	o = json_loads(PQgetvalue(res, 0, 0), 0, NULL);
-	become_controller(c, PQgetvalue(res, 0, 0), (uint64_t)json_integer_value(json_object_get(o, "generation")));
+	become_controller(o, (uint64_t)object_number(o, "generation"));
 	json_decref(o);
 }
 
 /* The generation and everything a controller starts from come from one transaction: nothing can have changed in between. */
-static void try_to_win(struct control *c)
+static void try_to_win(void)
 {
-	struct win_job *job = mem_alloc(sizeof *job);
+	uint64_t *attempt = mem_alloc(sizeof *attempt);
 	struct buf b = {0};
 
-	job->c = c;
-	c->winning = job;
-	c->leadership = LEADERSHIP_WINNING;
-	buf_puts(&b, "UPDATE controller SET generation = generation + 1, node = ");
-	persist_quote(&b, c->config->node);
-	buf_printf(&b, ", since = %" PRId64 ";", clock_wall_ms());
+	*attempt = ++leader.attempt;
+	node_set_term(LEADERSHIP_WINNING, this_node->generation);
+	sql_add(&b, "UPDATE controller SET generation = generation + 1, node = ?, since = ?;", this_node->config->node,
+	        clock_wall_ms());
 	buf_puts(&b, persist_load_sql());
-	store_session_query(c->store, b.data, WIN_MS, won, job);
+	records_query(b.data, WIN_MS, won, attempt);
 	buf_done(&b);
 }
 
-static void transferred(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
-{
-	const struct control *c = arg;
-
-	(void)res;
-	if (outcome != STORE_DONE && !c->is_stopping) /* it does not wait for the answer */
-		log_warn("controller", "could not transfer leadership: %s %s", sqlstate, message);
-}
-
-void leadership_hand_to(struct control *c, int node)
-{
-	char sql[96];
-
-	snprintf(sql, sizeof sql, "CALL mha_transfer('%s')", c->last[node].extra.raft_id);
-	store_session_query(c->store, sql, TRANSFER_MS, transferred, c);
-}
-
-static void stop_deciding(struct control *c, const char *why)
+static void stop_deciding(const char *why)
 {
 	struct agent_event e = {.type = AGENT_GENERATION, .now_ms = clock_now_ms()};
 
-	decisions_flush(c); /* they still count if they arrive before the next generation */
-	if (c->leadership == LEADERSHIP_ACTIVE)
-		log_info("controller", "generation %" PRIu64 " ended: %s", c->generation, why);
-	c->leadership = LEADERSHIP_NONE;
-	ctl_free(c->ctl);
-	c->ctl = NULL;
-	membership_end(c->membership);
-	group_configs_end(c);
-	api_fail_waiting(c, why);
-	effects_agent(c, &e);
+	decisions_flush(); /* they still count if they arrive before the next generation */
+	if (node_is_controller())
+		log_info("controller", "generation %" PRIu64 " ended: %s", this_node->generation, why);
+	node_set_term(LEADERSHIP_NONE, this_node->generation);
+	ctl_free(leader.ctl);
+	leader.ctl = NULL;
+	leader.end();
+	commands_fail(why);
+	effects_agent(&e);
 }
 
-void leadership_lost(struct control *c, const char *why)
+void leadership_lost(const char *why)
 {
-	bool was_active = c->leadership == LEADERSHIP_ACTIVE;
-	uint64_t generation = c->generation;
+	bool was_active = node_is_controller();
+	uint64_t generation = this_node->generation;
 
-	stop_deciding(c, why);
+	stop_deciding(why);
 	if (was_active)
-		release_begin(c, generation, NODE_NONE);
-	c->retry_ms = 0;
-	leadership_tick(c); /* it may still lead: then it reads everything again and goes on */
-	control_arm(c);
+		release_begin(generation, NODE_NONE);
+	leader.retry_ms = 0;
+	seek_generation(); /* it may still lead: then it reads everything again and goes on */
+	node_wake();
 }
 
 /* A transfer to a store that is down or behind would end this generation in vain. The first release reports no state. */
-static bool can_lead(const struct control *c, int node)
+static bool can_lead(int node)
 {
-	const struct hb_extra *x = &c->last[node].extra;
+	const struct hb_extra *x = &heartbeats_of(node)->extra;
 
 	return x->raft_id[0] != '\0' && (x->store.name[0] == '\0' || x->store.is_voting);
 }
 
-void leadership_transfer(struct control *c, int node, const char *why)
+void leader_reload(const char *why)
 {
-	uint64_t generation = c->generation;
-
-	if (!can_lead(c, node))
-		return;
-	log_info("controller", "transferring leadership to %s: %s", c->config->nodes[node].name, why);
-	stop_deciding(c, "leadership is being transferred");
-	/* Long enough for the other node to take over; if it does not, this one decides again. */
-	c->retry_ms = clock_now_ms() + 1000;
-	release_begin(c, generation, node);
+	leadership_lost(why);
 }
 
-void leadership_notified(struct control *c, const char *payload)
+void leadership_transfer(int node, const char *why)
+{
+	uint64_t generation = this_node->generation;
+
+	if (!can_lead(node))
+		return;
+	log_info("controller", "transferring leadership to %s: %s", node_name(node), why);
+	stop_deciding("leadership is being transferred");
+	/* Long enough for the other node to take over; if it does not, this one decides again. */
+	leader.retry_ms = clock_now_ms() + 1000;
+	release_begin(generation, node);
+}
+
+void leadership_store_lost(void)
+{
+	node_set_raft_leader(false, 0);
+	if (this_node->leadership != LEADERSHIP_NONE)
+		leadership_lost("the store session was lost");
+}
+
+void leadership_notified(const char *payload)
 {
 	json_t *o = json_loads(payload, 0, NULL);
 	bool is_self = json_is_true(json_object_get(o, "self"));
-	uint64_t change = (uint64_t)json_integer_value(json_object_get(o, "change"));
-	const char *id = json_string_value(json_object_get(o, "id"));
-	const char *address = json_string_value(json_object_get(o, "address"));
-	bool is_news = change != c->leader_change;
+	uint64_t change = (uint64_t)object_number(o, "change");
+	bool is_news = change != this_node->leader_change;
 
-	str_copy(c->leader_id, sizeof c->leader_id, id != NULL ? id : "");
-	str_copy(c->leader_address, sizeof c->leader_address, address != NULL ? address : "");
-	c->leader_change = change;
-	c->is_leader = is_self;
+	node_set_raft_leader(is_self, change);
 	json_decref(o);
-	if (c->leadership != LEADERSHIP_NONE && (!is_self || is_news))
-		leadership_lost(c, is_self ? "leadership was lost and regained" : "another node is the leader");
+	if (this_node->leadership != LEADERSHIP_NONE && (!is_self || is_news))
+		leadership_lost(is_self ? "leadership was lost and regained" : "another node is the leader");
 	if (is_self)
-		c->retry_ms = 0;
-	leadership_tick(c);
+		leader.retry_ms = 0;
+	seek_generation();
 }
 
 /* The data node that was heard last, and is not about to stop itself; NODE_NONE: there is none. */
-static int find_successor(const struct control *c, int64_t now)
+static int find_successor(int64_t now)
 {
 	unsigned i;
 	int best = NODE_NONE;
 
-	for (i = 0; i < c->config->nodes_count; i++) {
-		const struct last_heartbeat *l = &c->last[i];
+	for (i = 0; i < this_node->config->nodes_count; i++) {
+		const struct last_heartbeat *l = heartbeats_of(i);
 
-		if ((int)i == c->self || strcmp(c->config->nodes[i].role, "arbiter") == 0 || !can_lead(c, (int)i) ||
-		    l->heartbeat.is_leaving || now - l->at_ms > c->member.profile->silence_ms)
+		if ((int)i == this_node->self || strcmp(this_node->config->nodes[i].role, "arbiter") == 0 ||
+		    !can_lead((int)i) || l->heartbeat.is_leaving || now - l->at_ms > this_node->member.profile->silence_ms)
 			continue;
-		if (best == NODE_NONE || l->at_ms > c->last[best].at_ms)
+		if (best == NODE_NONE || l->at_ms > heartbeats_of(best)->at_ms)
 			best = (int)i;
 	}
 	return best;
 }
 
-void leadership_resign(struct control *c, const char *why)
+void leadership_resign(const char *why)
 {
-	int to = c->leadership == LEADERSHIP_ACTIVE ? find_successor(c, clock_now_ms()) : NODE_NONE;
+	int to = node_is_controller() ? find_successor(clock_now_ms()) : NODE_NONE;
 
 	if (to != NODE_NONE)
-		leadership_transfer(c, to, why);
+		leadership_transfer(to, why);
 	else
-		leadership_lost(c, why);
+		leadership_lost(why);
 }
 
 /* An arbiter decides nothing: it hands leadership to a data node that it hears. */
-static void arbiter_hands_over(struct control *c)
+static void arbiter_hands_over(void)
 {
 	int64_t now = clock_now_ms();
-	int best = find_successor(c, now);
+	int best = find_successor(now);
 
-	c->retry_ms = now + ARBITER_RETRY_MS;
+	leader.retry_ms = now + ARBITER_RETRY_MS;
 	if (best == NODE_NONE)
 		return;
-	log_info("controller", "an arbiter cannot be the leader: transferring leadership to %s", c->config->nodes[best].name);
-	leadership_hand_to(c, best);
-	c->retry_ms = now + 500;
+	log_info("controller", "an arbiter cannot be the leader: transferring leadership to %s", node_name(best));
+	leader_lease_hand_to(best);
+	leader.retry_ms = now + 500;
 }
 
-/* A leading store gives the leadership away when its control process is silent. Whose lease is renewed with each heartbeat has
- * given a sign. Generation 0 extends nothing. */
-static void give_sign(struct control *c)
+static void seek_generation(void)
 {
-	int64_t now = clock_now_ms(), every_ms = c->member.profile != NULL ? c->member.profile->heartbeat_ms * 6 / 5 : SIGN_MS;
-
-	if (!c->is_leader || c->is_stopping || now - c->sign_ms < every_ms)
+	leader_lease_tick();
+	if (!this_node->is_leader || !this_node->member.is_member || this_node->is_stopping ||
+	    this_node->leadership != LEADERSHIP_NONE || clock_now_ms() < leader.retry_ms || !records_is_connected())
 		return;
-	c->sign_ms = now;
-	store_session_urgent(c->store, "SET mha.lease = '0 0'", TRANSFER_MS);
-}
-
-void leadership_tick(struct control *c)
-{
-	give_sign(c);
-	if (!c->is_leader || !c->member.is_member || c->is_stopping || c->leadership != LEADERSHIP_NONE ||
-	    clock_now_ms() < c->retry_ms || !store_session_is_connected(c->store))
-		return;
-	if (config_is_arbiter(c->config))
-		arbiter_hands_over(c);
+	if (config_is_arbiter(this_node->config))
+		arbiter_hands_over();
 	else
-		try_to_win(c);
+		try_to_win();
+}
+
+void leader_tick(void)
+{
+	leader_step(&(struct event){.type = EVENT_TICK, .now_ms = clock_now_ms()});
+	seek_generation();
+}
+
+int64_t leader_deadline(int64_t now_ms)
+{
+	if (leader.ctl != NULL)
+		return ctl_deadline(leader.ctl);
+	return this_node->is_leader && this_node->leadership == LEADERSHIP_NONE && leader.retry_ms > now_ms ? leader.retry_ms
+	                                                                                                    : INT64_MAX;
 }

@@ -1,7 +1,15 @@
 /* What a controller starts from, as the store has it. */
-#include "core/base/clock.h"
+#include "core/leader/persist.h"
+
 #include "core/base/log.h"
-#include "core/run/control.h"
+#include "core/base/object.h"
+#include "core/host/leader_lease.h"
+#include "core/host/nodes.h"
+#include "core/leader/fencing.h"
+#include "core/leader/stored_marks.h"
+#include "core/link/codec.h"
+#include "core/node/node.h"
+#include "core/records/policy_rows.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -11,34 +19,10 @@
 #define PREPARE_LIMIT_MS 2000
 #define RESTART_LIMIT    "3/600" /* unless an operator says otherwise. Failovers have none: a limit costs availability */
 
-void persist_quote(struct buf *b, const char *text)
-{
-	char *utf8 = str_utf8(text), *p; /* what is stored is read again as JSON */
-
-	buf_puts(b, "'");
-	for (p = utf8; *p != '\0'; p++) {
-		if (*p == '\'')
-			buf_puts(b, "'");
-		buf_add(b, p, 1);
-	}
-	buf_puts(b, "'");
-	free(utf8);
-}
-
-/* decision_guard has CHECK (ok = 1): a false condition fails the statement, and with it the whole transaction. */
-void persist_guard(struct buf *b, uint64_t generation)
-{
-	buf_printf(b,
-	           "INSERT OR REPLACE INTO decision_guard (id, ok) SELECT 1, EXISTS (SELECT 1 FROM controller WHERE generation "
-	           "= %" PRIu64 ");",
-	           generation);
-}
-
 const char *persist_load_sql(void)
 {
 	return "SELECT json_object("
 	       "'schema', (SELECT max(version) FROM schema_version),"
-	       "'phases', EXISTS (SELECT 1 FROM schema_version WHERE name = 'operate'),"
 	       "'generation', (SELECT generation FROM controller),"
 	       "'nodes', (SELECT json_group_array(json_object('name', name, 'raft_id', raft_id, 'raft_address', raft_address, "
 	       "'role', role,"
@@ -63,18 +47,6 @@ const char *persist_load_sql(void)
 	       ",'policies', (SELECT json_group_object(name, value) FROM policy)) AS state";
 }
 
-static const char *text_of(const json_t *o, const char *key)
-{
-	const char *s = json_string_value(json_object_get(o, key));
-
-	return s != NULL ? s : "";
-}
-
-static uint64_t number_of(const json_t *o, const char *key)
-{
-	return (uint64_t)json_integer_value(json_object_get(o, key));
-}
-
 static enum op_kind parse_kind(const char *name)
 {
 	int k;
@@ -85,7 +57,7 @@ static enum op_kind parse_kind(const char *name)
 	return (enum op_kind)k;
 }
 
-static bool parse_sync(const struct control *c, const char *text, struct group_record *r)
+static bool parse_sync(const char *text, struct group_record *r)
 {
 	char names[MAX_NODES * NAME_SIZE];
 	char *need;
@@ -94,82 +66,75 @@ static bool parse_sync(const struct control *c, const char *text, struct group_r
 	need = strchr(names, '/');
 	if (need != NULL)
 		*need++ = '\0';
-	if (!codec_set_parse(c->config, names, &r->sync_set))
+	if (!codec_set_parse(this_node->config, names, &r->sync_set))
 		return false;
 	r->sync_need = r->sync_set == 0 ? 0 : need != NULL ? atoi(need) : 1;
 	return true;
 }
 
-static void read_record(const struct control *c, const json_t *o, struct group_record *r)
+static void read_record(const json_t *o, struct group_record *r)
 {
 	memset(r, 0, sizeof *r);
-	str_copy(r->name, sizeof r->name, text_of(o, "name"));
-	str_copy(r->engine, sizeof r->engine, text_of(o, "engine"));
-	r->state = group_state_parse(text_of(o, "state"));
-	r->epoch = number_of(o, "epoch");
-	r->step = number_of(o, "step");
-	r->primary = codec_node(c->config, text_of(o, "primary"));
-	r->target = codec_node(c->config, text_of(o, "target"));
+	str_copy(r->name, sizeof r->name, object_text(o, "name"));
+	str_copy(r->engine, sizeof r->engine, object_text(o, "engine"));
+	r->state = group_state_parse(object_text(o, "state"));
+	r->epoch = object_number(o, "epoch");
+	r->step = object_number(o, "step");
+	r->primary = codec_node(this_node->config, object_text(o, "primary"));
+	r->target = codec_node(this_node->config, object_text(o, "target"));
 	/* Nobody can be trusted with acknowledged commits when somebody in the set is unknown. */
-	if (!parse_sync(c, text_of(o, "sync_set"), r))
+	if (!parse_sync(object_text(o, "sync_set"), r))
 		log_error("controller", "group \"%s\": its synchronous set names an unknown node: %s", r->name,
-		          text_of(o, "sync_set"));
-	r->is_sync = strcmp(text_of(o, "durability"), "sync") == 0;
-	r->is_restart_first = strcmp(text_of(o, "on_failure"), "restart") == 0;
-	r->is_paused = number_of(o, "paused") != 0;
-	r->is_early = number_of(o, "early") != 0;
-	r->op_id = number_of(o, "operation");
-	r->op = r->op_id != 0 ? parse_kind(text_of(o, "kind")) : OP_NONE;
-	str_copy(r->system_id, sizeof r->system_id, text_of(o, "system_id"));
-	r->rule = (int)number_of(o, "rule");
-	str_copy(r->reason, sizeof r->reason, text_of(o, "reason"));
+		          object_text(o, "sync_set"));
+	r->is_sync = strcmp(object_text(o, "durability"), "sync") == 0;
+	r->is_restart_first = strcmp(object_text(o, "on_failure"), "restart") == 0;
+	r->is_paused = object_number(o, "paused") != 0;
+	r->is_early = object_number(o, "early") != 0;
+	r->op_id = object_number(o, "operation");
+	r->op = r->op_id != 0 ? parse_kind(object_text(o, "kind")) : OP_NONE;
+	str_copy(r->system_id, sizeof r->system_id, object_text(o, "system_id"));
+	r->rule = (int)object_number(o, "rule");
+	str_copy(r->reason, sizeof r->reason, object_text(o, "reason"));
 }
 
-static void read_members_of(const struct control *c, const json_t *all, struct group_record *r)
+static void read_members_of(const json_t *all, struct group_record *r)
 {
 	const json_t *list = json_object_get(all, "instances"), *o;
 	char owner[NAME_SIZE + 8];
 	size_t i;
 
-	json_array_foreach(list, i, o) if (strcmp(text_of(o, "group"), r->name) == 0) r->instances |=
-	        node_bit(codec_node(c->config, text_of(o, "node")));
+	json_array_foreach(list, i, o) if (strcmp(object_text(o, "group"), r->name) == 0) r->instances |=
+	        node_bit(codec_node(this_node->config, object_text(o, "node")));
 	snprintf(owner, sizeof owner, "group:%s", r->name);
 	list = json_object_get(all, "vips");
-	json_array_foreach(list, i, o) if (strcmp(text_of(o, "owner"), owner) == 0 && r->vip_count < MAX_VIPS)
-	        str_copy(r->vips[r->vip_count++], sizeof r->vips[0], text_of(o, "address"));
+	json_array_foreach(list, i, o) if (strcmp(object_text(o, "owner"), owner) == 0 && r->vip_count < MAX_VIPS)
+	        str_copy(r->vips[r->vip_count++], sizeof r->vips[0], object_text(o, "address"));
 }
 
 /* Policies of single instances, "instance:GROUP:NODE:TAG", as core/api/routes/groups.c and topology.c write them. */
-static void read_tags(const struct control *c, const json_t *all, struct group_record *r)
+static void read_tags(const json_t *all, struct group_record *r)
 {
 	const json_t *policies = json_object_get(all, "policies");
-	char name[3 * NAME_SIZE];
 	unsigned i;
 
-	for (i = 0; i < c->config->nodes_count; i++) {
-		const char *node = c->config->nodes[i].name;
+	for (i = 0; i < this_node->config->nodes_count; i++) {
+		const char *node = node_name(i);
 
-		snprintf(name, sizeof name, "instance:%s:%s:nofailover", r->name, node);
-		r->tags.nofailover |= text_of(policies, name)[0] != '\0' ? node_bit((int)i) : 0;
-		snprintf(name, sizeof name, "instance:%s:%s:nosync", r->name, node);
-		r->tags.nosync |= text_of(policies, name)[0] != '\0' ? node_bit((int)i) : 0;
-		snprintf(name, sizeof name, "instance:%s:%s:noloadbalance", r->name, node);
-		r->tags.noloadbalance |= text_of(policies, name)[0] != '\0' ? node_bit((int)i) : 0;
-		snprintf(name, sizeof name, "instance:%s:%s:priority", r->name, node);
-		r->tags.priority[i] = atoi(text_of(policies, name));
-		snprintf(name, sizeof name, "instance:%s:%s:follow", r->name, node);
-		r->tags.follow[i] = node_bit(codec_node(c->config, text_of(policies, name)));
-		snprintf(name, sizeof name, "instance:%s:%s:delay", r->name, node);
-		str_copy(r->tags.delay[i], sizeof r->tags.delay[i], text_of(policies, name));
+		r->tags.nofailover |=
+		        object_text(policies, policy_name(r->name, node, "nofailover"))[0] != '\0' ? node_bit((int)i) : 0;
+		r->tags.nosync |= object_text(policies, policy_name(r->name, node, "nosync"))[0] != '\0' ? node_bit((int)i) : 0;
+		r->tags.noloadbalance |=
+		        object_text(policies, policy_name(r->name, node, "noloadbalance"))[0] != '\0' ? node_bit((int)i) : 0;
+		r->tags.priority[i] = atoi(object_text(policies, policy_name(r->name, node, "priority")));
+		r->tags.follow[i] =
+		        node_bit(codec_node(this_node->config, object_text(policies, policy_name(r->name, node, "follow"))));
+		str_copy(r->tags.delay[i], sizeof r->tags.delay[i], object_text(policies, policy_name(r->name, node, "delay")));
 	}
 }
 
 static const char *group_policy(const json_t *all, const struct group_record *r, const char *key)
 {
-	char name[2 * NAME_SIZE + 8];
-
-	snprintf(name, sizeof name, "group:%s:%s", r->name, key);
-	return text_of(json_object_get(all, "policies"), name);
+	return object_text(json_object_get(all, "policies"), policy_name(r->name, NULL, key));
 }
 
 /* "COUNT/SECONDS", and what has happened since an operator lifted the limits last. */
@@ -213,12 +178,12 @@ static void read_failsafe(const json_t *all, struct group_record *r)
 }
 
 /* "MS" or "MS NODE" */
-static void read_plan(const struct control *c, const json_t *all, struct group_record *r)
+static void read_plan(const json_t *all, struct group_record *r)
 {
 	const char *value = group_policy(all, r, "switchover_at"), *node = strchr(value, ' ');
 
 	r->planned_ms = strtoll(value, NULL, 10);
-	r->planned_target = node != NULL ? codec_node(c->config, node + 1) : NODE_NONE;
+	r->planned_target = node != NULL ? codec_node(this_node->config, node + 1) : NODE_NONE;
 }
 
 /* How long a switchover waits for subscribers; and "ID MS", the event that told them of the last one. */
@@ -258,7 +223,7 @@ static void read_vip_moves(const json_t *all, int64_t unblocked_ms, struct group
 }
 
 /* "EPOCH STEP TIMELINE POSITION IS_CLEAN ORIGIN". It holds only for the step that wrote it: the first release ignores it. */
-static void read_handover(const struct control *c, const json_t *all, struct group_record *r)
+static void read_handover(const json_t *all, struct group_record *r)
 {
 	char *at;
 	uint64_t epoch = strtoull(group_policy(all, r, "handover"), &at, 10), step = strtoull(at, &at, 10);
@@ -268,7 +233,7 @@ static void read_handover(const struct control *c, const json_t *all, struct gro
 	r->handover.start.timeline = (uint32_t)strtoul(at, &at, 10);
 	r->handover.start.position = strtoull(at, &at, 10);
 	r->handover.is_clean = strtol(at, &at, 10) != 0;
-	r->handover.origin = node_bit(codec_node(c->config, at + strspn(at, " ")));
+	r->handover.origin = node_bit(codec_node(this_node->config, at + strspn(at, " ")));
 }
 
 static void read_limits(const json_t *all, const json_t *o, struct group_record *r)
@@ -281,99 +246,81 @@ static void read_limits(const json_t *all, const json_t *o, struct group_record 
 	read_limit(group_policy(all, r, "failover_limit"), json_object_get(o, "failovers"), since_ms, &r->failovers);
 }
 
-static void read_nodes(const struct control *c, const json_t *all, struct ctl *ctl)
+static void read_nodes(const json_t *all, struct ctl *ctl)
 {
 	const json_t *list = json_object_get(all, "nodes"), *o;
 	unsigned n;
 	size_t i;
 
-	for (n = 0; n < c->config->nodes_count; n++) {
-		struct ctl_node node = {.is_arbiter = strcmp(c->config->nodes[n].role, "arbiter") == 0,
-		                        .fence = fencing_mode(c, (int)n)};
+	for (n = 0; n < this_node->config->nodes_count; n++) {
+		struct ctl_node node = {.is_arbiter = strcmp(this_node->config->nodes[n].role, "arbiter") == 0,
+		                        .fence = fencing_mode((int)n)};
 
-		str_copy(node.name, sizeof node.name, c->config->nodes[n].name);
-		json_array_foreach(list, i, o) if (strcmp(text_of(o, "name"), node.name) == 0) node.is_maintenance =
-		        number_of(o, "maintenance") != 0;
+		str_copy(node.name, sizeof node.name, node_name(n));
+		json_array_foreach(list, i, o) if (strcmp(object_text(o, "name"), node.name) == 0) node.is_maintenance =
+		        object_number(o, "maintenance") != 0;
 		/* A node that leaves shall be nobody's primary and nobody's synchronous standby. */
 		list = json_object_get(json_object_get(all, "roster"), "nodes");
-		json_array_foreach(list, i, o) if (strcmp(text_of(o, "name"), node.name) == 0 && number_of(o, "leaving") != 0)
-		        node.is_maintenance = true;
+		json_array_foreach(list, i, o) if (strcmp(object_text(o, "name"), node.name) == 0 &&
+		                                   object_number(o, "leaving") != 0) node.is_maintenance = true;
 		list = json_object_get(all, "nodes");
 		ctl_add_node(ctl, &node);
 	}
 }
 
-static void read_leader_vips(struct control *c, const json_t *all)
+static void read_leader_vips(const json_t *all)
 {
 	const json_t *list = json_object_get(all, "vips"), *o;
+	struct leader_vips vips = {0};
 	size_t i;
 
 	if (list == NULL) /* the store was not read: what was known stays */
 		return;
-	c->leader_vip_count = 0;
-	json_array_foreach(list, i, o) if (strcmp(text_of(o, "owner"), "leader") == 0 && c->leader_vip_count < MAX_LEADER_VIPS)
-	        str_copy(c->leader_vips[c->leader_vip_count++], sizeof c->leader_vips[0], text_of(o, "address"));
+	json_array_foreach(list, i, o) if (strcmp(object_text(o, "owner"), "leader") == 0 && vips.count < MAX_LEADER_VIPS)
+	        str_copy(vips.list[vips.count++], sizeof vips.list[0], object_text(o, "address"));
+	leader_vips_set(&vips);
 }
 
-int persist_view(struct control *c, const json_t *all, struct ctl *ctl, struct err *e)
+int persist_view(const json_t *all, struct ctl *ctl, struct err *e)
 {
 	const json_t *list = json_object_get(all, "groups"), *o;
 	size_t i;
 
-	read_nodes(c, all, ctl);
-	read_leader_vips(c, all);
-	for (int k = 0; k < c->leader_vip_count; k++)
-		ctl_add_leader_vip(ctl, c->leader_vips[k]);
+	read_nodes(all, ctl);
+	read_leader_vips(all);
+	for (int k = 0; k < leader_vips()->count; k++)
+		ctl_add_leader_vip(ctl, leader_vips()->list[k]);
 	json_array_foreach(list, i, o)
 	{
 		struct group_record r;
 
-		read_record(c, o, &r);
-		read_members_of(c, all, &r);
-		read_tags(c, all, &r);
+		read_record(o, &r);
+		read_members_of(all, &r);
+		read_tags(all, &r);
 		read_limits(all, o, &r);
 		read_sync_count(all, &r);
 		read_failsafe(all, &r);
 		r.is_blocking = strcmp(group_policy(all, &r, "on_standby_loss"), "block") == 0;
 		r.max_lag = strtoull(group_policy(all, &r, "max_lag"), NULL, 10);
 		r.timeline = (uint32_t)strtoul(group_policy(all, &r, "timeline"), NULL, 10);
-		read_plan(c, all, &r);
+		read_plan(all, &r);
 		read_prepare(all, &r);
 		read_fork(all, &r);
 		read_promotion(all, &r);
-		read_handover(c, all, &r);
-		stored_marks_read(c->config, group_policy(all, &r, "marks"), r.marks);
+		read_handover(all, &r);
+		stored_marks_read(this_node->config, group_policy(all, &r, "marks"), r.marks);
 		if (r.state == STATE_COUNT)
 			return err_set(e, ERR_PROTOCOL, "group \"%s\" is in a state unknown to this version: \"%s\"", r.name,
-			               text_of(o, "state"));
+			               object_text(o, "state"));
 		ctl_add_group(ctl, &r);
 	}
 	return ERR_OK;
 }
 
-int persist_load(struct control *c, const char *json, struct ctl *ctl, struct err *e)
+int persist_load(const json_t *all, struct ctl *ctl, struct err *e)
 {
-	json_t *all = json_loads(json, 0, NULL);
-	int rc;
-
-	if (!json_is_object(all)) {
-		json_decref(all);
+	if (!json_is_object(all))
 		return err_set(e, ERR_PROTOCOL, "could not read the cluster records in the store");
-	}
-	c->has_phases = number_of(all, "phases") != 0; /* older builds may still be in the cluster */
-	nodes_read(c, all);
-	rc = persist_view(c, all, ctl, e);
-	if (rc == ERR_OK)
-		membership_begin(c->membership, all);
-	json_decref(all);
-	return rc;
-}
-
-uint64_t persist_schema(const char *json)
-{
-	json_t *all = json_loads(json, 0, NULL);
-	uint64_t version = number_of(all, "schema");
-
-	json_decref(all);
-	return version;
+	nodes_read(all);
+	return persist_view(all, ctl, e);
 }

@@ -1,7 +1,11 @@
 #include "core/leader/stored_marks.h"
 
 #include "core/base/clock.h"
-#include "core/run/control.h"
+#include "core/leader/leadership.h"
+#include "core/link/codec.h"
+#include "core/node/node.h"
+#include "core/records/policy_rows.h"
+#include "core/records/txn.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -9,6 +13,11 @@
 
 #define EVERY_MS  1000
 #define COMMIT_MS 3000
+
+static struct {
+	int64_t sent_ms;
+	bool is_busy;
+} stored_marks;
 
 void stored_marks_write(struct buf *sql, const struct config *config, const char *group, const struct mark *marks)
 {
@@ -20,11 +29,7 @@ void stored_marks_write(struct buf *sql, const struct config *config, const char
 			buf_printf(&value, "%s %" PRIu32 " %" PRIu64 " %d %" PRId64 ";", config->nodes[i].name,
 			           marks[i].high.timeline, marks[i].high.position, marks[i].is_rolled_back,
 			           marks[i].rolled_back_ms);
-	buf_puts(sql, "INSERT OR REPLACE INTO policy (name, value) VALUES ('group:' || ");
-	persist_quote(sql, group);
-	buf_puts(sql, " || ':marks', ");
-	persist_quote(sql, value.data);
-	buf_puts(sql, ");");
+	policy_put(sql, policy_name(group, NULL, "marks"), "%s", value.data);
 	buf_done(&value);
 }
 
@@ -47,38 +52,35 @@ void stored_marks_read(const struct config *config, const char *value, struct ma
 
 static void committed(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
 {
-	struct control *c = arg;
-
+	(void)arg;
 	(void)res;
 	(void)sqlstate;
 	(void)message;
-	c->stored_marks.is_busy = false;
-	if (outcome != STORE_DONE && c->ctl != NULL)
-		ctl_marks_failed(c->ctl);
+	stored_marks.is_busy = false;
+	if (outcome != STORE_DONE && leader_view() != NULL)
+		ctl_marks_failed(leader_view());
 }
 
-void stored_marks_tick(struct control *c)
+void stored_marks_tick(void)
 {
-	struct stored_marks *s = &c->stored_marks;
 	const struct group_record *g;
 	struct buf sql = {0};
 
-	if (c->ctl == NULL || s->is_busy || clock_now_ms() - s->sent_ms < EVERY_MS)
+	if (leader_view() == NULL || stored_marks.is_busy || clock_now_ms() - stored_marks.sent_ms < EVERY_MS)
 		return;
-	for (size_t i = 0; (g = ctl_group(c->ctl, i)) != NULL; i++) {
-		const struct mark *marks = ctl_take_marks(c->ctl, i);
+	for (size_t i = 0; (g = ctl_group(leader_view(), i)) != NULL; i++) {
+		const struct mark *marks = ctl_take_marks(leader_view(), i);
 
 		if (marks == NULL)
 			continue;
 		if (sql.len == 0)
-			persist_guard(&sql, c->generation);
-		stored_marks_write(&sql, c->config, g->name, marks);
+			txn_begin(&sql);
+		stored_marks_write(&sql, this_node->config, g->name, marks);
 	}
 	if (sql.len == 0)
 		return;
-	s->is_busy = true;
-	s->sent_ms = clock_now_ms();
-	buf_puts(&sql, "SELECT 1");
-	store_session_query(c->store, sql.data, COMMIT_MS, committed, c);
-	buf_done(&sql);
+	stored_marks.is_busy = true;
+	stored_marks.sent_ms = clock_now_ms();
+
+	txn_commit(&sql, COMMIT_MS, committed, NULL);
 }

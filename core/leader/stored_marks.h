@@ -3,16 +3,9 @@
 #ifndef RUN_STORED_MARKS_H
 #define RUN_STORED_MARKS_H
 
-#include "core/config/config.h"
 #include "core/base/str.h"
+#include "core/config/config.h"
 #include "core/control/control.h"
-
-struct control;
-
-struct stored_marks {
-	int64_t sent_ms;
-	bool is_busy;
-};
 
 /* Appends the statement that stores the marks of a group. */
 void stored_marks_write(struct buf *sql, const struct config *config, const char *group, const struct mark *marks);
@@ -21,6 +14,6 @@ void stored_marks_write(struct buf *sql, const struct config *config, const char
 void stored_marks_read(const struct config *config, const char *value, struct mark *ret);
 
 /* On the leader: commits the marks that have moved, all groups in one transaction, at most once a second. */
-void stored_marks_tick(struct control *c);
+void stored_marks_tick(void);
 
 #endif

@@ -67,6 +67,8 @@ char *codec_frame(const struct config *c, const struct frame *f); /* any of them
  * field, and leaves nothing to free. */
 int codec_decode(const struct config *c, const char *peer, const char *json, size_t len, struct frame *ret,
                  struct err *e) MUST_USE;
+/* The same for a frame that is parsed already. */
+int codec_read(const struct config *c, const char *peer, const json_t *o, struct frame *ret, struct err *e) MUST_USE;
 /* What codec_decode makes of codec_heartbeat(c, hb, x), without the way through a text: several times a second a node says this
  * to itself, of hundreds of groups. */
 void codec_copy(const struct heartbeat *hb, const struct hb_extra *x, struct frame *ret);

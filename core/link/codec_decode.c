@@ -409,18 +409,15 @@ static void read_release(struct cursor *k, const json_t *o, struct frame *f)
 	f->release.value = get_u64(k, o, "value");
 }
 
-int codec_decode(const struct config *c, const char *peer, const char *json, size_t len, struct frame *ret, struct err *e)
+int codec_read(const struct config *c, const char *peer, const json_t *o, struct frame *ret, struct err *e)
 {
 	struct cursor k = {c, e, ERR_OK};
-	json_error_t je;
-	json_t *o = json_loadb(json, len, JSON_REJECT_DUPLICATES, &je);
 	const char *type = json_string_value(json_object_get(o, "t"));
 	int from = codec_node(c, peer);
 
 	memset(ret, 0, sizeof *ret);
-	if (!json_is_object(o) || type == NULL)
-		k.rc = err_set(e, ERR_PROTOCOL, "a frame of %zu bytes is not a JSON object with a type: %s", len,
-		               o == NULL ? je.text : "t");
+	if (type == NULL)
+		k.rc = err_set(e, ERR_PROTOCOL, "a frame is not a JSON object with a type: t");
 	else if (strcmp(type, "hb") == 0)
 		read_heartbeat(&k, o, ret);
 	else if (strcmp(type, "reply") == 0)
@@ -431,7 +428,6 @@ int codec_decode(const struct config *c, const char *peer, const char *json, siz
 		read_release(&k, o, ret);
 	else
 		k.rc = err_set(e, ERR_PROTOCOL, "unknown frame type \"%s\"", type);
-	json_decref(o);
 	if (k.rc != ERR_OK) {
 		frame_done(ret);
 		return k.rc;
@@ -441,6 +437,18 @@ int codec_decode(const struct config *c, const char *peer, const char *json, siz
 	else if (ret->type == FRAME_REPLY)
 		ret->reply.voter = from;
 	return ERR_OK;
+}
+
+int codec_decode(const struct config *c, const char *peer, const char *json, size_t len, struct frame *ret, struct err *e)
+{
+	json_error_t je;
+	json_t *o = json_loadb(json, len, JSON_REJECT_DUPLICATES, &je);
+	int rc = codec_read(c, peer, o, ret, e);
+
+	if (o == NULL)
+		rc = err_set(e, ERR_PROTOCOL, "a frame of %zu bytes is not a JSON object with a type: %s", len, je.text);
+	json_decref(o);
+	return rc;
 }
 
 /* --- without a text --- */

@@ -72,13 +72,6 @@ json_t *api_body(struct http_request *r)
 	return NULL;
 }
 
-const char *api_member(const json_t *body, const char *key)
-{
-	const char *text = json_string_value(json_object_get(body, key));
-
-	return text != NULL ? text : "";
-}
-
 bool api_query_number(struct http_request *r, const char *name, uint64_t max, uint64_t *ret)
 {
 	const char *text = http_query(r, name);

@@ -20,9 +20,6 @@ json_t *api_text(const char *text);
 /* The request's body as an object; NULL: it was none, and the request has been answered. json_decref. */
 json_t *api_body(struct http_request *r);
 
-/* A text member; "" when it is missing or no text. Borrowed. */
-const char *api_member(const json_t *body, const char *key);
-
 /* A number of the query; *ret stays when it is not given. False: it was none, and the request has been answered. */
 bool api_query_number(struct http_request *r, const char *name, uint64_t max, uint64_t *ret);
 

@@ -1,8 +1,8 @@
 #include "core/node/restart.h"
 
 #include "core/base/log.h"
-#include "core/ipc/seqsock.h"
 #include "core/base/str.h"
+#include "core/ipc/seqsock.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -2,27 +2,26 @@
 #ifndef API_OPERATIONS_H
 #define API_OPERATIONS_H
 
-#include "core/run/control.h"
+#include <jansson.h>
 
-/* SQL expression: operations that fulfil condition, oldest first, as a JSON array with their phases. */
-void operations_sql(struct buf *b, const char *condition);
+/* The operations that fulfil the condition, oldest first, as a JSON array with their phases. */
+#define OPERATIONS_SQL(condition)                                                                                              \
+	"SELECT (SELECT json_group_array(json_object('id', id, 'group', group_name, 'kind', kind, 'from', from_node, 'to', "   \
+	"to_node, 'epoch', epoch, 'result', result, 'reason', reason, 'started_ms', started_at, 'ended_ms', ended_at, "        \
+	"'traceparent', coalesce((SELECT trace FROM audit a WHERE a.operation = o.id AND trace <> ''), ''), 'phases', "        \
+	"(SELECT json_group_array(json_object('phase', phase, 'started_ms', started_at, 'ended_ms', until, 'reason', "         \
+	"reason)) FROM (SELECT p.phase, p.started_at, p.reason, coalesce((SELECT min(q.started_at) FROM "                      \
+	"operation_phase q WHERE q.operation = p.operation AND q.step > p.step), o.ended_at) AS until FROM "                   \
+	"operation_phase p WHERE p.operation = o.id ORDER BY p.step)))) FROM (SELECT * FROM (SELECT * FROM operation "         \
+	"WHERE " condition ") ORDER BY id) o)"
 
 /* The identifiers of W3C's Trace Context. Made of the cluster and the operation, so that nobody has to remember them; an
  * operation that was asked for with a traceparent belongs to that trace. ret: 33 and 17 bytes. */
-void operations_trace_id(const struct control *c, const json_t *operation, char *ret);
-void operations_span_id(const struct control *c, const json_t *operation, const char *phase, char *ret);
+void operations_trace_id(const json_t *operation, char *ret);
+void operations_span_id(const json_t *operation, const char *phase, char *ret);
 
-/* GET /v1/groups/GROUP/operations */
-void api_operations(struct control *c, struct http_request *r, const char *group);
-
-/* Tells finished operations to `api: {traces: URL}` as OTLP/JSON. Controller only. It goes on after the one that it sent last.
- */
+/* How far the tracer has come. */
 #define TRACES_POSITION "traces_sent" /* policy: its number */
 #define TRACES_SENT     "(SELECT CAST(value AS INTEGER) FROM policy WHERE name = '" TRACES_POSITION "')"
-struct tracer;
-struct tracer *tracer_new(struct control *c);
-void tracer_tick(struct tracer *t, int64_t now_ms);
-bool tracer_is_sending(const struct tracer *t);
-uint64_t tracer_dropped_spans(const struct tracer *t); /* since this process started */
 
 #endif

@@ -237,7 +237,8 @@ static void continue_connect(struct store_session *s)
 		s->state = SESSION_UP;
 		PQsetnonblocking(s->conn, 1);
 		watch(s, UV_READABLE);
-		s->h.connected(s->h.arg);
+		if (s->h.connected != NULL)
+			s->h.connected(s->h.arg);
 		return;
 	default:
 		disconnect(s);
@@ -315,7 +316,8 @@ static void read_notifies(struct store_session *s)
 	PGnotify *n;
 
 	while (s->state == SESSION_UP && (n = PQnotifies(s->conn)) != NULL) {
-		s->h.notify(s->h.arg, n->relname, n->extra);
+		if (s->h.notify != NULL)
+			s->h.notify(s->h.arg, n->relname, n->extra);
 		PQfreemem(n);
 	}
 }

@@ -12,6 +12,7 @@
 
 struct store_session;
 
+/* connected and notify may be NULL. */
 struct store_handlers {
 	void *arg;
 	void (*connected)(void *arg);                        /* also after each reconnect: LISTEN again */

@@ -1,11 +1,13 @@
 #include "core/telemetry/alert_no_leader.h"
 
-#include "core/telemetry/alert_rule.h"
-#include "core/telemetry/alerts.h"
-#include "core/api/api.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/control/health.h"
+#include "core/leader/leadership.h"
+#include "core/node/node.h"
+#include "core/records/records.h"
+#include "core/telemetry/alert_rule.h"
+#include "core/telemetry/alerts.h"
 
 #define EVERY_MS 2000 /* an ordinary election is over before the first read */
 
@@ -19,7 +21,7 @@ static void send_work(uv_work_t *work)
 {
 	struct no_leader_alert *a = work->data;
 
-	a->missed = alert_sinks_tell(&a->c->config->hooks.on_alert, a->sinks, a->batch);
+	a->missed = alert_sinks_tell(&this_node->config->hooks.on_alert, a->sinks, a->batch);
 }
 
 static void sent_cb(uv_work_t *work, int status)
@@ -27,7 +29,7 @@ static void sent_cb(uv_work_t *work, int status)
 	struct no_leader_alert *a = work->data;
 
 	(void)status;
-	alerts_report_missed(a->c, a->missed);
+	alert_sinks_report(a->missed);
 	json_decref(a->batch);
 	a->is_sending = false;
 }
@@ -37,7 +39,7 @@ static void send_alert(struct no_leader_alert *a)
 	a->batch = json_pack("[o]", json_deep_copy(a->alert));
 	a->is_sending = true;
 	a->work.data = a;
-	uv_queue_work(a->c->loop, &a->work, send_work, sent_cb);
+	uv_queue_work(this_node->loop, &a->work, send_work, sent_cb);
 }
 
 /* The name of the first rule that fires now; NULL: none does. */
@@ -71,9 +73,9 @@ static void fire(struct no_leader_alert *a, const json_t *all)
 		return;
 	log_warn("alerts", "alert %s is firing: this node has no leader", name);
 	a->alert = json_pack("{s:I,s:s,s:o,s:s,s:f,s:I,s:i,s:s,s:s,s:s}", "id", started_ms, "rule", name, "labels",
-	                     json_sprintf("reason=%s,node=%s", health_reason_code(HEALTH_NO_LEADER), a->c->config->node),
+	                     json_sprintf("reason=%s,node=%s", health_reason_code(HEALTH_NO_LEADER), this_node->config->node),
 	                     "severity", rule.severity, "value", 1.0, "started_ms", started_ms, "ended_ms", 0, "acked_by", "",
-	                     "cluster", a->c->config->cluster, "state", "firing");
+	                     "cluster", this_node->config->cluster, "state", "firing");
 	json_decref(a->sinks);
 	a->sinks = json_deep_copy(json_object_get(all, "sinks"));
 	send_alert(a);
@@ -91,23 +93,21 @@ static void resolve(struct no_leader_alert *a)
 static void read_cb(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
 {
 	struct no_leader_alert *a = arg;
-	json_t *all = api_value(outcome, res);
+	json_t *all = records_value(outcome, res);
 
 	(void)sqlstate;
 	(void)message;
 	a->is_reading = false;
-	if (all != NULL && a->since_ms != 0 && !a->c->is_stopping)
+	if (all != NULL && a->since_ms != 0 && !this_node->is_stopping)
 		fire(a, all);
 	json_decref(all);
 }
 
 void no_leader_alert_tick(struct no_leader_alert *a, int64_t now_ms)
 {
-	struct control *c = a->c;
-
-	if (!c->member.is_member || c->is_stopping)
+	if (!this_node->member.is_member || this_node->is_stopping)
 		return;
-	if (api_has_leader(c)) {
+	if (leader_is_known()) {
 		a->since_ms = 0;
 		if (a->alert != NULL && !a->is_sending)
 			resolve(a);
@@ -121,7 +121,7 @@ void no_leader_alert_tick(struct no_leader_alert *a, int64_t now_ms)
 		return;
 	a->next_ms = now_ms + EVERY_MS;
 	a->is_reading = true;
-	api_query_local(c, read_sql, read_cb, a);
+	records_look_local(read_sql, read_cb, a);
 }
 
 void no_leader_alert_done(struct no_leader_alert *a)

@@ -3,13 +3,13 @@
 #ifndef API_ALERT_NO_LEADER_H
 #define API_ALERT_NO_LEADER_H
 
-#include "core/run/control.h"
-
 #include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <uv.h>
 
-/* Starts as zeros, except for c. */
+/* Starts as zeros. */
 struct no_leader_alert {
-	struct control *c;
 	int64_t since_ms; /* without a leader; 0: there is one */
 	int64_t next_ms;
 	bool is_reading, is_sending;

@@ -3,7 +3,11 @@
 #ifndef API_ALERT_RULE_H
 #define API_ALERT_RULE_H
 
+#include "core/base/err.h"
 #include "core/telemetry/metrics.h"
+
+#include <stdbool.h>
+#include <stdint.h>
 
 struct alert_rule {
 	enum metric metric;

@@ -1,16 +1,17 @@
 /* Where alerts go: a webhook, signed as GitHub's are, the host's syslog, or a command. Runs in a worker thread and may take its
  * time. */
-#include "core/telemetry/alerts.h"
-
-#include "core/telemetry/http_post.h"
-#include "core/link/message.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/base/object.h"
 #include "core/base/tool.h"
+#include "core/link/codec.h"
+#include "core/link/message.h"
+#include "core/telemetry/alerts.h"
+#include "core/telemetry/http_post.h"
 
+#include <inttypes.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
-#include <inttypes.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -141,7 +142,7 @@ static int run_command(const struct config_hook *h, const char *name, const char
 
 static void tell_syslog(const json_t *alert, const char *body)
 {
-	const char *severity = api_member(alert, "severity");
+	const char *severity = object_text(alert, "severity");
 	int priority = strcmp(severity, "critical") == 0 ? LOG_CRIT : strcmp(severity, "info") == 0 ? LOG_INFO : LOG_WARNING;
 	struct buf line = {0};
 

@@ -1,13 +1,16 @@
 #include "core/telemetry/alerts.h"
 
-#include "core/api/api.h"
-#include "core/telemetry/alert_no_leader.h"
-#include "core/telemetry/alert_rule.h"
-#include "core/link/message.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/base/object.h"
+#include "core/leader/leadership.h"
+#include "core/node/node.h"
+#include "core/node/notes.h"
+#include "core/records/records.h"
+#include "core/records/sql.h"
+#include "core/telemetry/alert_no_leader.h"
+#include "core/telemetry/alert_rule.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,8 +19,7 @@
 #define QUERY_MS   5000
 #define LABEL_SIZE 200
 
-#define LANES        2
-#define LANES_SCHEMA 9 /* since this version of the schema the command has a lane of its own */
+#define LANES 2
 
 /* A rule and a thing for which it is true. */
 struct watch {
@@ -30,17 +32,15 @@ struct watch {
 /* The way to some of the sinks, one batch of alerts at a time. The command may take a minute for each alert: nobody else waits
  * for it. */
 struct lane {
-	struct alerts *a;
-	const char *column;  /* of the table alert: what these sinks were told */
-	const char *targets; /* SQL: those that they have */
+	const char *column; /* of the table alert: what these sinks were told */
+	const char *update; /* SQL that sets it */
 	bool is_telling;
 	uv_work_t work;
 	json_t *sinks, *due; /* what the worker thread tells */
 	json_t *missed;      /* and to whom it could not */
 };
 
-struct alerts {
-	struct control *c;
+static struct {
 	int64_t next_ms;
 	bool is_reading;
 	struct watch *list;
@@ -48,7 +48,16 @@ struct alerts {
 	struct lane lanes[LANES];
 	json_t *firing; /* as last read; NULL: this node is not the leader */
 	struct no_leader_alert no_leader;
-};
+} alerts;
+
+/* due: alerts whose begin or end these sinks were not told yet. */
+#define LANE_SQL(column, targets)                                                                                              \
+	", '" column "', json_object('sinks', (SELECT json_group_array(json_array(name, target, secret)) FROM "                \
+	"secret_alert_sink "                                                                                                   \
+	"WHERE " targets                                                                                                       \
+	"), 'due', (SELECT json_group_array(json_object('id', id, 'rule', rule, 'labels', labels, 'severity', "                \
+	"severity, 'value', value, 'started_ms', started_at, 'ended_ms', ended_at, 'acked_by', acked_by)) FROM (SELECT "       \
+	"* FROM alert WHERE " column " < iif(ended_at > 0, 2, 1) ORDER BY severity = 'critical' DESC, id LIMIT 32)))"
 
 /* All that a round needs, with a member for each lane behind it. */
 static const char read_sql[] =
@@ -57,64 +66,38 @@ static const char read_sql[] =
         "json_group_array(json_object('id', id, 'rule', rule, 'labels', labels, 'severity', severity, 'value', value, 'state', "
         "'firing', 'started_ms', started_at, 'ended_ms', 0, 'acked_by', acked_by)) FROM (SELECT * FROM alert WHERE ended_at = "
         "0 "
-        "ORDER BY severity = 'critical' DESC, id LIMIT 100))";
+        "ORDER BY severity = 'critical' DESC, id LIMIT 100))" LANE_SQL("told", "target <> 'command'")
+                LANE_SQL("commanded", "target = 'command'") ")";
 
-/* due: alerts whose begin or end these sinks were not told yet. */
-static void put_lane(struct buf *b, const char *column, const char *targets)
+void alerts_start(void)
 {
-	buf_printf(
-	        b,
-	        ", '%s', json_object('sinks', (SELECT json_group_array(json_array(name, target, secret)) FROM "
-	        "secret_alert_sink "
-	        "WHERE %s), 'due', (SELECT json_group_array(json_object('id', id, 'rule', rule, 'labels', labels, 'severity', "
-	        "severity, 'value', value, 'started_ms', started_at, 'ended_ms', ended_at, 'acked_by', acked_by)) FROM (SELECT "
-	        "* FROM alert WHERE %s < iif(ended_at > 0, 2, 1) ORDER BY severity = 'critical' DESC, id LIMIT 32)))",
-	        column, targets, column);
+	no_leader_alert_done(&alerts.no_leader);
+	json_decref(alerts.firing);
+	free(alerts.list);
+	memset(&alerts, 0, sizeof alerts);
+	alerts.lanes[0] = (struct lane){.column = "told", .update = "UPDATE alert SET told = ? WHERE id = ?"};
+	alerts.lanes[1] = (struct lane){.column = "commanded", .update = "UPDATE alert SET commanded = ? WHERE id = ?"};
+	for (size_t i = 0; i < LANES; i++)
+		alerts.lanes[i].work.data = &alerts.lanes[i];
 }
 
-struct alerts *alerts_new(struct control *c)
+bool alerts_is_telling(void)
 {
-	struct alerts *a = mem_alloc(sizeof *a);
-	size_t i;
-
-	a->c = c;
-	a->no_leader.c = c;
-	a->lanes[0] = (struct lane){.column = "told", .targets = "target <> 'command'"};
-	a->lanes[1] = (struct lane){.column = "commanded", .targets = "target = 'command'"};
-	for (i = 0; i < LANES; i++) {
-		a->lanes[i].a = a;
-		a->lanes[i].work.data = &a->lanes[i];
-	}
-	return a;
+	return alerts.lanes[0].is_telling || alerts.lanes[1].is_telling || alerts.no_leader.is_sending;
 }
 
-void alerts_free(struct alerts *a)
-{
-	if (a == NULL)
-		return;
-	no_leader_alert_done(&a->no_leader);
-	json_decref(a->firing);
-	free(a->list);
-	free(a);
-}
-
-bool alerts_is_telling(const struct alerts *a)
-{
-	return a != NULL && (a->lanes[0].is_telling || a->lanes[1].is_telling || a->no_leader.is_sending);
-}
-
-json_t *alerts_firing(const struct alerts *a)
+json_t *alerts_firing(void)
 {
 	json_t *list = json_array();
 
-	if (a->no_leader.alert != NULL)
-		json_array_append_new(list, json_deep_copy(a->no_leader.alert));
-	if (a->firing != NULL)
-		json_array_extend(list, a->firing);
+	if (alerts.no_leader.alert != NULL)
+		json_array_append_new(list, json_deep_copy(alerts.no_leader.alert));
+	if (alerts.firing != NULL)
+		json_array_extend(list, alerts.firing);
 	return list;
 }
 
-void alerts_report_missed(struct control *c, json_t *missed)
+void alert_sinks_report(json_t *missed)
 {
 	const json_t *sentence;
 	size_t i;
@@ -122,30 +105,30 @@ void alerts_report_missed(struct control *c, json_t *missed)
 	json_array_foreach(missed, i, sentence)
 	{
 		log_warn("alerts", "%s", json_string_value(sentence));
-		notes_say(c, json_string_value(sentence), true);
+		notes_say(json_string_value(sentence), true);
 	}
 	json_decref(missed);
 }
 
-static struct watch *find_watch(struct alerts *a, const char *rule, const char *labels)
+static struct watch *find_watch(const char *rule, const char *labels)
 {
 	struct watch *w;
 
-	for (w = a->list; w < a->list + a->count; w++)
+	for (w = alerts.list; w < alerts.list + alerts.count; w++)
 		if (strcmp(w->rule, rule) == 0 && strcmp(w->labels, labels) == 0)
 			return w;
 	return NULL;
 }
 
-static struct watch *add_watch(struct alerts *a, const char *rule, const char *labels)
+static struct watch *add_watch(const char *rule, const char *labels)
 {
 	struct watch *w;
 
-	if (a->count == a->cap) {
-		a->cap = a->cap == 0 ? 64 : 2 * a->cap;
-		a->list = mem_resize(a->list, a->cap * sizeof *a->list);
+	if (alerts.count == alerts.cap) {
+		alerts.cap = alerts.cap == 0 ? 64 : 2 * alerts.cap;
+		alerts.list = mem_resize(alerts.list, alerts.cap * sizeof *alerts.list);
 	}
-	w = &a->list[a->count++];
+	w = &alerts.list[alerts.count++];
 	memset(w, 0, sizeof *w);
 	str_copy(w->rule, sizeof w->rule, rule);
 	str_copy(w->labels, sizeof w->labels, labels);
@@ -164,54 +147,39 @@ static void put_labels(const struct sample *s, char *ret, size_t size)
 		                        s->labels[i].value);
 }
 
-static void put_condition(struct buf *b, const struct watch *w)
-{
-	buf_puts(b, " WHERE rule = ");
-	persist_quote(b, w->rule);
-	buf_puts(b, " AND labels = ");
-	persist_quote(b, w->labels);
-	buf_puts(b, " AND ended_at = 0");
-}
-
 /* Twice is once: another controller may have been faster. */
-static void open_alert(struct alerts *a, struct watch *w, const struct alert_rule *r, double value)
+static void open_alert(struct watch *w, const struct alert_rule *r, double value)
 {
 	struct buf b = {0};
 
 	w->is_open = true;
-	buf_puts(&b, "INSERT INTO alert (rule, labels, severity, value, started_at) SELECT ");
-	persist_quote(&b, w->rule);
-	buf_puts(&b, ", ");
-	persist_quote(&b, w->labels);
-	buf_printf(&b, ", '%s', %.9g + 0.0, %" PRId64 " WHERE NOT EXISTS (SELECT 1 FROM alert", r->severity, value,
-	           clock_wall_ms());
-	put_condition(&b, w);
-	buf_puts(&b, ");DELETE FROM alert WHERE id <= (SELECT max(id) FROM alert) - 1000 AND ended_at > 0");
-	store_session_query(a->c->ledger, b.data, QUERY_MS, NULL, NULL);
+	sql_add(&b,
+	        "INSERT INTO alert (rule, labels, severity, value, started_at) SELECT ?, ?, ?, ? + 0.0, ? WHERE NOT "
+	        "EXISTS (SELECT 1 FROM alert WHERE rule = ? AND labels = ? AND ended_at = 0);DELETE FROM alert WHERE "
+	        "id <= (SELECT max(id) FROM alert) - 1000 AND ended_at > 0",
+	        w->rule, w->labels, r->severity, value, clock_wall_ms(), w->rule, w->labels);
+	records_look(b.data, QUERY_MS, NULL, NULL);
 	buf_done(&b);
 }
 
-static void close_alert(struct alerts *a, const struct watch *w)
+static void close_alert(const struct watch *w)
 {
-	struct buf b = {0};
-
-	buf_printf(&b, "UPDATE alert SET ended_at = %" PRId64, clock_wall_ms());
-	put_condition(&b, w);
-	store_session_query(a->c->ledger, b.data, QUERY_MS, NULL, NULL);
-	buf_done(&b);
+	records_look(sql_bind("UPDATE alert SET ended_at = ? WHERE rule = ? AND labels = ? AND ended_at = 0", clock_wall_ms(),
+	                      w->rule, w->labels),
+	             QUERY_MS, NULL, NULL);
 }
 
 /* Planned work raises no alert: a node in maintenance may be off, and the primary serves during a switchover's checkpoint. */
-static bool is_planned(const struct control *c, const struct sample *s)
+static bool is_planned(const struct sample *s)
 {
-	int node = s->metric == METRIC_NODE_ONLINE ? codec_node(c->config, s->labels[0].value) : NODE_NONE;
+	int node = s->metric == METRIC_NODE_ONLINE ? codec_node(this_node->config, s->labels[0].value) : NODE_NONE;
 
 	if (s->metric == METRIC_GROUP_STEADY)
-		return ctl_find_group(c->ctl, s->labels[0].value)->state == STATE_CHECKPOINT;
-	return node != NODE_NONE && ctl_is_maintenance(c->ctl, node);
+		return ctl_find_group(leader_view(), s->labels[0].value)->state == STATE_CHECKPOINT;
+	return node != NODE_NONE && ctl_is_maintenance(leader_view(), node);
 }
 
-static void apply_rule(struct alerts *a, const char *name, const struct alert_rule *r, const struct samples *s)
+static void apply_rule(const char *name, const struct alert_rule *r, const struct samples *s)
 {
 	char labels[LABEL_SIZE];
 	enum verdict verdict;
@@ -220,34 +188,34 @@ static void apply_rule(struct alerts *a, const char *name, const struct alert_ru
 
 	for (i = 0; i < s->count; i++) {
 		verdict = alert_rule_judge(r, &s->list[i]);
-		if (verdict == VERDICT_NONE || verdict == VERDICT_FALSE || is_planned(a->c, &s->list[i]))
+		if (verdict == VERDICT_NONE || verdict == VERDICT_FALSE || is_planned(&s->list[i]))
 			continue;
 		put_labels(&s->list[i], labels, sizeof labels);
-		w = find_watch(a, name, labels);
+		w = find_watch(name, labels);
 		if (w == NULL && verdict == VERDICT_TRUE)
-			w = add_watch(a, name, labels);
+			w = add_watch(name, labels);
 		if (w == NULL)
 			continue;
 		w->is_kept = true;
 		if (verdict == VERDICT_TRUE && !w->is_open && clock_now_ms() - w->since_ms >= r->for_ms)
-			open_alert(a, w, r, s->list[i].value);
+			open_alert(w, r, s->list[i].value);
 	}
 }
 
 /* What is true no longer ends, and so does what has lost its rule or its subject; it is forgotten, and begins anew when it
  * comes back. */
-static void sweep(struct alerts *a)
+static void sweep(void)
 {
 	size_t i = 0;
 
-	while (i < a->count) {
-		if (a->list[i].is_kept) {
-			a->list[i++].is_kept = false;
+	while (i < alerts.count) {
+		if (alerts.list[i].is_kept) {
+			alerts.list[i++].is_kept = false;
 			continue;
 		}
-		if (a->list[i].is_open)
-			close_alert(a, &a->list[i]);
-		a->list[i] = a->list[--a->count];
+		if (alerts.list[i].is_open)
+			close_alert(&alerts.list[i]);
+		alerts.list[i] = alerts.list[--alerts.count];
 	}
 }
 
@@ -263,7 +231,7 @@ static bool speaks_of_processes(const json_t *rules)
 	return false;
 }
 
-static void compare(struct alerts *a, const json_t *all)
+static void compare(const json_t *all)
 {
 	const json_t *one, *rules = json_object_get(all, "rules");
 	struct alert_rule r;
@@ -272,24 +240,24 @@ static void compare(struct alerts *a, const json_t *all)
 	size_t i;
 
 	/* Only what the store has counts: a row may not have been written. */
-	for (i = 0; i < a->count; i++)
-		a->list[i].is_open = false;
+	for (i = 0; i < alerts.count; i++)
+		alerts.list[i].is_open = false;
 	json_array_foreach(json_object_get(all, "open"), i, one)
 	{
 		const char *rule = json_string_value(json_array_get(one, 0)),
 		           *labels = json_string_value(json_array_get(one, 1));
 
-		w = find_watch(a, rule, labels);
+		w = find_watch(rule, labels);
 		if (w == NULL)
-			w = add_watch(a, rule, labels);
+			w = add_watch(rule, labels);
 		w->is_open = true;
 	}
-	metrics_collect_node(a->c, NULL, &s);
-	metrics_collect_cluster(a->c, NULL, &s);
+	metrics_collect_node(NULL, &s);
+	metrics_collect_cluster(NULL, &s);
 	json_array_foreach(rules, i, one) if (alert_rule_parse(json_string_value(json_array_get(one, 1)), &r, NULL) == ERR_OK)
-	        apply_rule(a, json_string_value(json_array_get(one, 0)), &r, &s);
+	        apply_rule(json_string_value(json_array_get(one, 0)), &r, &s);
 	samples_done(&s);
-	sweep(a);
+	sweep();
 }
 
 /* --- telling, in a worker thread --- */
@@ -298,7 +266,7 @@ static void tell_work(uv_work_t *work)
 {
 	struct lane *l = work->data;
 
-	l->missed = alert_sinks_tell(&l->a->c->config->hooks.on_alert, l->sinks, l->due);
+	l->missed = alert_sinks_tell(&this_node->config->hooks.on_alert, l->sinks, l->due);
 }
 
 /* Only now: a round that was read before this was written still names the same alerts as due. */
@@ -315,7 +283,7 @@ static void noted(void *arg, enum store_outcome outcome, const PGresult *res, co
 
 static bool is_over(const json_t *alert)
 {
-	return json_integer_value(json_object_get(alert, "ended_ms")) > 0;
+	return object_number(alert, "ended_ms") > 0;
 }
 
 static void told(uv_work_t *work, int status)
@@ -326,11 +294,13 @@ static void told(uv_work_t *work, int status)
 	size_t i;
 
 	(void)status;
-	alerts_report_missed(l->a->c, l->missed);
+	alert_sinks_report(l->missed);
 	json_array_foreach(l->due, i, alert)
-	        buf_printf(&sql, "%sUPDATE alert SET %s = %d WHERE id = %" JSON_INTEGER_FORMAT, i > 0 ? ";" : "", l->column,
-	                   is_over(alert) ? 2 : 1, json_integer_value(json_object_get(alert, "id")));
-	store_session_query(l->a->c->ledger, sql.data, QUERY_MS, noted, l);
+	{
+		buf_puts(&sql, i > 0 ? ";" : "");
+		sql_add(&sql, l->update, is_over(alert) ? 2 : 1, object_number(alert, "id"));
+	}
+	records_look(sql.data, QUERY_MS, noted, l);
 	buf_done(&sql);
 	json_decref(l->due);
 	json_decref(l->sinks);
@@ -349,53 +319,46 @@ static void tell(struct lane *l, const json_t *all)
 	l->due = json_deep_copy(due);
 	json_array_foreach(l->due, i, alert)
 	{
-		json_object_set_new(alert, "cluster", json_string(l->a->c->config->cluster));
+		json_object_set_new(alert, "cluster", json_string(this_node->config->cluster));
 		json_object_set_new(alert, "state", json_string(is_over(alert) ? "over" : "firing"));
 	}
 	l->sinks = json_deep_copy(json_object_get(all, "sinks"));
-	uv_queue_work(l->a->c->loop, &l->work, tell_work, told);
+	uv_queue_work(this_node->loop, &l->work, tell_work, told);
 }
 
 static void read_cb(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
 {
-	struct alerts *a = arg;
-	json_t *all = api_value(outcome, res);
+	json_t *all = records_value(outcome, res);
 	size_t i;
 
+	(void)arg;
 	(void)sqlstate;
 	(void)message;
-	a->is_reading = false;
-	if (all != NULL && a->c->leadership == LEADERSHIP_ACTIVE) {
-		json_decref(a->firing);
-		a->firing = json_incref(json_object_get(all, "firing"));
-		compare(a, all);
+	alerts.is_reading = false;
+	if (all != NULL && node_is_controller()) {
+		json_decref(alerts.firing);
+		alerts.firing = json_incref(json_object_get(all, "firing"));
+		compare(all);
 		for (i = 0; i < LANES; i++)
-			tell(&a->lanes[i], json_object_get(all, a->lanes[i].column));
+			tell(&alerts.lanes[i], json_object_get(all, alerts.lanes[i].column));
 	}
 	json_decref(all);
 }
 
-void alerts_tick(struct alerts *a, int64_t now_ms)
+void alerts_tick(void)
 {
-	bool has_lanes = a->c->schema.store >= LANES_SCHEMA; /* else the first one goes to everybody */
-	struct buf sql = {0};
-	size_t i;
+	int64_t now_ms = clock_now_ms();
 
-	no_leader_alert_tick(&a->no_leader, now_ms);
-	if (a->c->leadership != LEADERSHIP_ACTIVE) {
-		json_decref(a->firing);
-		a->firing = NULL;
-		a->count = 0; /* what the store has counts when this node decides again */
+	no_leader_alert_tick(&alerts.no_leader, now_ms);
+	if (!node_is_controller()) {
+		json_decref(alerts.firing);
+		alerts.firing = NULL;
+		alerts.count = 0; /* what the store has counts when this node decides again */
 		return;
 	}
-	if (a->is_reading || now_ms < a->next_ms || !a->c->has_phases)
+	if (alerts.is_reading || now_ms < alerts.next_ms)
 		return;
-	a->next_ms = now_ms + EVERY_MS;
-	a->is_reading = true;
-	buf_puts(&sql, read_sql);
-	for (i = 0; i < (has_lanes ? LANES : 1); i++)
-		put_lane(&sql, a->lanes[i].column, has_lanes ? a->lanes[i].targets : "true");
-	buf_puts(&sql, ")");
-	store_session_query(a->c->ledger, sql.data, QUERY_MS, read_cb, a);
-	buf_done(&sql);
+	alerts.next_ms = now_ms + EVERY_MS;
+	alerts.is_reading = true;
+	records_look(read_sql, QUERY_MS, read_cb, NULL);
 }

@@ -1,9 +1,12 @@
 /* What only somebody who keeps looking can tell: how often leases were prolonged or lapsed, and how long ago a primary was
  * where its replica is now. */
+#include "core/base/clock.h"
+#include "core/host/member.h"
+#include "core/leader/leadership.h"
+#include "core/node/node.h"
 #include "core/telemetry/metrics.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define MAX_LEASES (MAX_GROUPS + 1)
@@ -27,37 +30,29 @@ struct way {
 	} points[POINTS];
 };
 
-struct gauge {
-	struct control *c;
+static struct {
 	struct lease_count leases[MAX_LEASES];
 	unsigned lease_count;
 	int64_t point_ms;
 	struct way ways[MAX_GROUPS];
-};
+} gauge;
 
-struct gauge *gauge_new(struct control *c)
+void gauge_start(void)
 {
-	struct gauge *g = mem_alloc(sizeof *g);
 	unsigned i;
 
-	g->c = c;
-	str_copy(g->leases[g->lease_count++].resource, sizeof g->leases[0].resource, "controller");
-	for (i = 0; i < c->config->instances_count && g->lease_count < MAX_LEASES; i++)
-		snprintf(g->leases[g->lease_count++].resource, sizeof g->leases[0].resource, "group:%s",
-		         c->config->instances[i].group);
-	for (i = 0; i < g->lease_count; i++)
-		g->leases[i].left_ms = -1;
-	return g;
+	memset(&gauge, 0, sizeof gauge);
+	str_copy(gauge.leases[gauge.lease_count++].resource, sizeof gauge.leases[0].resource, "controller");
+	for (i = 0; i < this_node->config->instances_count && gauge.lease_count < MAX_LEASES; i++)
+		snprintf(gauge.leases[gauge.lease_count++].resource, sizeof gauge.leases[0].resource, "group:%s",
+		         this_node->config->instances[i].group);
+	for (i = 0; i < gauge.lease_count; i++)
+		gauge.leases[i].left_ms = -1;
 }
 
-void gauge_free(struct gauge *g)
+static void look_at_lease(struct lease_count *l, int64_t now_ms)
 {
-	free(g);
-}
-
-static void look_at_lease(const struct gauge *g, struct lease_count *l, int64_t now_ms)
-{
-	int64_t left_ms = agent_lease_left(g->c->agent, l->resource, now_ms);
+	int64_t left_ms = agent_lease_left(host_agent(), l->resource, now_ms);
 
 	if (left_ms > 0 && now_ms + left_ms > l->until_ms && l->left_ms >= 0)
 		l->renewals++;
@@ -80,11 +75,11 @@ static void make_room(struct way *w, int64_t now_ms)
 	memmove(&w->points[i], &w->points[i + 1], (w->count - i) * sizeof w->points[0]);
 }
 
-static void note_point(struct gauge *g, size_t group, int64_t now_ms)
+static void note_point(size_t group, int64_t now_ms)
 {
-	const struct group_record *r = ctl_group(g->c->ctl, group);
-	const struct instance_report *p = r->primary == NODE_NONE ? NULL : ctl_instance(g->c->ctl, group, r->primary);
-	struct way *w = &g->ways[group];
+	const struct group_record *r = ctl_group(leader_view(), group);
+	const struct instance_report *p = r->primary == NODE_NONE ? NULL : ctl_instance(leader_view(), group, r->primary);
+	struct way *w = &gauge.ways[group];
 
 	if (p == NULL || p->role != ROLE_PRIMARY)
 		return;
@@ -99,23 +94,24 @@ static void note_point(struct gauge *g, size_t group, int64_t now_ms)
 	w->points[w->count++].at_ms = now_ms;
 }
 
-void gauge_tick(struct gauge *g, int64_t now_ms)
+void gauge_tick(void)
 {
+	int64_t now_ms = clock_now_ms();
 	size_t i;
 
-	for (i = 0; g->c->agent != NULL && i < g->lease_count; i++)
-		look_at_lease(g, &g->leases[i], now_ms);
-	if (g->c->ctl == NULL || now_ms - g->point_ms < POINT_MS)
+	for (i = 0; host_agent() != NULL && i < gauge.lease_count; i++)
+		look_at_lease(&gauge.leases[i], now_ms);
+	if (leader_view() == NULL || now_ms - gauge.point_ms < POINT_MS)
 		return;
-	g->point_ms = now_ms;
-	for (i = 0; i < MAX_GROUPS && ctl_group(g->c->ctl, i) != NULL; i++)
-		note_point(g, i, now_ms);
+	gauge.point_ms = now_ms;
+	for (i = 0; i < MAX_GROUPS && ctl_group(leader_view(), i) != NULL; i++)
+		note_point(i, now_ms);
 }
 
 /* The newest point that the replica has reached, and the first one beyond it: it was there when the primary left it. */
-double gauge_lag(const struct gauge *g, size_t group, uint64_t position, int64_t now_ms, bool *ret_is_least)
+double gauge_lag(size_t group, uint64_t position, int64_t now_ms, bool *ret_is_least)
 {
-	const struct way *w = &g->ways[group];
+	const struct way *w = &gauge.ways[group];
 	int64_t left_ms = now_ms;
 	unsigned i;
 
@@ -131,13 +127,13 @@ double gauge_lag(const struct gauge *g, size_t group, uint64_t position, int64_t
 	return (double)(now_ms - left_ms) / 1000;
 }
 
-void gauge_collect(const struct gauge *g, struct samples *s, int64_t now_ms)
+void gauge_collect(struct samples *s, int64_t now_ms)
 {
 	unsigned i;
 
-	for (i = 0; i < g->lease_count; i++) {
-		const struct lease_count *l = &g->leases[i];
-		int64_t left_ms = g->c->agent != NULL ? agent_lease_left(g->c->agent, l->resource, now_ms) : -1;
+	for (i = 0; i < gauge.lease_count; i++) {
+		const struct lease_count *l = &gauge.leases[i];
+		int64_t left_ms = host_agent() != NULL ? agent_lease_left(host_agent(), l->resource, now_ms) : -1;
 
 		if (left_ms >= 0)
 			samples_add(s, METRIC_LEASE_LEFT, (double)left_ms / 1000, METRIC_LABELS("lease", l->resource));

@@ -1,7 +1,6 @@
 /* The names, and the two forms in which they are written. */
-#include "core/telemetry/metrics.h"
-
 #include "core/base/str.h"
+#include "core/telemetry/metrics.h"
 
 #include <math.h>
 #include <stdlib.h>

@@ -3,7 +3,9 @@
 #ifndef API_METRICS_H
 #define API_METRICS_H
 
-#include "core/run/control.h"
+#include "core/base/str.h"
+
+#include <jansson.h>
 
 #define METRIC_LABELS_MAX 3
 
@@ -111,20 +113,15 @@ void samples_write_prometheus(const struct samples *s, struct buf *b);
 void samples_write_influx(const struct samples *s, int64_t wall_ms, struct buf *b);
 
 /* What this node measures by itself over time: leases, and how far replicas are behind. */
-struct gauge;
-struct gauge *gauge_new(struct control *c);
-void gauge_free(struct gauge *g);
-void gauge_tick(struct gauge *g, int64_t now_ms);
+void gauge_start(void);
+void gauge_tick(void);
 /* Seconds since the primary of the group was where this position is. Controller only. *ret_is_least: it was there before this
  * controller has looked, or as long ago as it remembers. */
-double gauge_lag(const struct gauge *g, size_t group, uint64_t position, int64_t now_ms, bool *ret_is_least);
-void gauge_collect(const struct gauge *g, struct samples *s, int64_t now_ms); /* the leases */
+double gauge_lag(size_t group, uint64_t position, int64_t now_ms, bool *ret_is_least);
+void gauge_collect(struct samples *s, int64_t now_ms); /* the leases */
 
 /* stats: what SHOW mha.stats said, NULL: nothing. operations: see history_counts_sql(). */
-void metrics_collect_node(struct control *c, const json_t *stats, struct samples *s);
-void metrics_collect_cluster(struct control *c, const json_t *operations, struct samples *s);
-
-/* GET /metrics */
-void api_metrics(struct control *c, struct http_request *r);
+void metrics_collect_node(const json_t *stats, struct samples *s);
+void metrics_collect_cluster(const json_t *operations, struct samples *s);
 
 #endif

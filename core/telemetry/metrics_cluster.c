@@ -1,8 +1,12 @@
 /* What the controller sees of everybody. */
-#include "core/telemetry/metrics.h"
-
-#include "core/telemetry/verdict.h"
 #include "core/base/clock.h"
+#include "core/host/leader_lease.h"
+#include "core/host/member.h"
+#include "core/leader/leadership.h"
+#include "core/node/heartbeats.h"
+#include "core/node/node.h"
+#include "core/telemetry/metrics.h"
+#include "core/telemetry/verdict.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -13,24 +17,24 @@ static void add_level(const struct health *h, struct health_subject subject, enu
 	samples_add(s, m, health_level_of(h, subject), labels);
 }
 
-static struct sample *add_finding(const struct control *c, const struct health_finding *f, struct samples *s)
+static struct sample *add_finding(const struct health_finding *f, struct samples *s)
 {
 	const char *labels[2 * METRIC_LABELS_MAX + 1] = {"reason", health_reason_code(f->reason)};
 	size_t count = 2;
 
 	if (f->group != HEALTH_NO_INDEX) {
 		labels[count++] = "group";
-		labels[count++] = ctl_group(c->ctl, (size_t)f->group)->name;
+		labels[count++] = ctl_group(leader_view(), (size_t)f->group)->name;
 	}
 	if (f->node != NODE_NONE) {
 		labels[count++] = "node";
-		labels[count] = c->config->nodes[f->node].name;
+		labels[count] = node_name(f->node);
 	}
 	return samples_add(s, METRIC_HEALTH_REASON, 1, labels);
 }
 
 /* Findings with the same labels are adjacent and share a sample. A reason without findings gets one sample of 0. */
-static void add_reasons(const struct control *c, const struct health *h, struct samples *s)
+static void add_reasons(const struct health *h, struct samples *s)
 {
 	bool is_found[HEALTH_REASON_COUNT] = {false};
 	struct sample *last = NULL;
@@ -41,7 +45,7 @@ static void add_reasons(const struct control *c, const struct health *h, struct 
 		if (last != NULL && f[-1].reason == f->reason && f[-1].group == f->group && f[-1].node == f->node)
 			last->value++;
 		else
-			last = add_finding(c, f, s);
+			last = add_finding(f, s);
 		is_found[f->reason] = true;
 	}
 	for (enum health_reason reason = 0; reason < HEALTH_REASON_COUNT; reason++)
@@ -49,7 +53,7 @@ static void add_reasons(const struct control *c, const struct health *h, struct 
 			samples_add(s, METRIC_HEALTH_REASON, 0, METRIC_LABELS("reason", health_reason_code(reason)));
 }
 
-static void add_verdict(const struct control *c, const struct health *h, struct samples *s)
+static void add_verdict(const struct health *h, struct samples *s)
 {
 	struct health_subject cluster = {.kind = HEALTH_OF_CLUSTER}, store = {.kind = HEALTH_OF_STORE};
 
@@ -57,10 +61,10 @@ static void add_verdict(const struct control *c, const struct health *h, struct 
 	samples_add(s, METRIC_TOLERANCE, health_tolerance_of(h, cluster), NULL);
 	add_level(h, store, METRIC_STORE_HEALTH, NULL, s);
 	samples_add(s, METRIC_STORE_TOLERANCE, health_tolerance_of(h, store), NULL);
-	for (int k = 0; k < c->leader_vip_count; k++)
+	for (int k = 0; k < leader_vips()->count; k++)
 		add_level(h, (struct health_subject){HEALTH_OF_VIP, HEALTH_NO_INDEX, k}, METRIC_VIP_HEALTH,
-		          METRIC_LABELS("address", c->leader_vips[k], "owner", "leader"), s);
-	add_reasons(c, h, s);
+		          METRIC_LABELS("address", leader_vips()->list[k], "owner", "leader"), s);
+	add_reasons(h, s);
 }
 
 static void add_group_verdict(const struct group_record *g, const struct health *h, int index, struct samples *s)
@@ -79,67 +83,68 @@ static void add_group_verdict(const struct group_record *g, const struct health 
 		          METRIC_LABELS("address", g->vips[k], "owner", owner), s);
 }
 
-static void add_nodes(struct control *c, const struct health *h, struct samples *s)
+static void add_nodes(const struct health *h, struct samples *s)
 {
 	int64_t now = clock_now_ms();
 	unsigned i;
 
-	for (i = 0; i < c->config->nodes_count; i++) {
-		const char *const *node = METRIC_LABELS("node", c->config->nodes[i].name);
-		int64_t age_ms = ctl_heartbeat_age(c->ctl, (int)i, now);
-		uint64_t free_mb = (int)i == c->self ? c->disk.free_mb : c->last[i].extra.disk_free_mb;
+	for (i = 0; i < this_node->config->nodes_count; i++) {
+		const char *const *node = METRIC_LABELS("node", node_name(i));
+		int64_t age_ms = ctl_heartbeat_age(leader_view(), (int)i, now);
+		uint64_t free_mb =
+		        (int)i == this_node->self ? heartbeats_own()->disk_free_mb : heartbeats_of(i)->extra.disk_free_mb;
 
-		if (c->config->nodes[i].is_removed)
+		if (this_node->config->nodes[i].is_removed)
 			continue;
 		add_level(h, (struct health_subject){HEALTH_OF_NODE, (int)i, 0}, METRIC_NODE_HEALTH, node, s);
-		samples_add(s, METRIC_NODE_ONLINE, ctl_is_online(c->ctl, (int)i, now), node);
-		samples_add(s, METRIC_NODE_MAINTENANCE, ctl_is_maintenance(c->ctl, (int)i), node);
-		samples_add(s, METRIC_NODE_CLONED, agent_is_duplicated(c->agent, (int)i, now), node);
-		samples_add(s, METRIC_NODE_DIVERGED, strcmp(store_state_of(c, (int)i)->name, "diverged") == 0, node);
+		samples_add(s, METRIC_NODE_ONLINE, ctl_is_online(leader_view(), (int)i, now), node);
+		samples_add(s, METRIC_NODE_MAINTENANCE, ctl_is_maintenance(leader_view(), (int)i), node);
+		samples_add(s, METRIC_NODE_CLONED, agent_is_duplicated(host_agent(), (int)i, now), node);
+		samples_add(s, METRIC_NODE_DIVERGED, strcmp(heartbeats_store((int)i)->name, "diverged") == 0, node);
 		samples_add(s, METRIC_NODE_HEARD, age_ms > 0 ? (double)age_ms / 1000 : 0, node)->is_least = age_ms < 0;
 		samples_add(s, METRIC_NODE_FREE, (double)free_mb * 1048576, node)->is_least = free_mb == 0;
 	}
 }
 
-static void add_replica(struct control *c, const struct health *h, size_t index, int node, struct samples *s)
+static void add_replica(const struct health *h, size_t index, int node, struct samples *s)
 {
-	const struct group_record *g = ctl_group(c->ctl, index);
-	const struct instance_report *r = ctl_instance(c->ctl, index, node),
-	                             *p = g->primary == NODE_NONE ? NULL : ctl_instance(c->ctl, index, g->primary);
-	const char *const *labels = METRIC_LABELS("group", g->name, "node", c->config->nodes[node].name);
+	const struct group_record *g = ctl_group(leader_view(), index);
+	const struct instance_report *r = ctl_instance(leader_view(), index, node),
+	                             *p = g->primary == NODE_NONE ? NULL : ctl_instance(leader_view(), index, g->primary);
+	const char *const *labels = METRIC_LABELS("group", g->name, "node", node_name(node));
 	bool is_known = r != NULL && p != NULL && r->position != 0 && p->position != 0 && health_is_applying(r),
 	     is_least = true;
 	double lag = is_known && p->position > r->position ? (double)(p->position - r->position) : 0;
 
 	samples_add(s, METRIC_GROUP_PRIMARY, node == g->primary, labels);
-	samples_add(s, METRIC_INSTANCE_ROLLED_BACK, ctl_was_rolled_back(c->ctl, index, node), labels);
+	samples_add(s, METRIC_INSTANCE_ROLLED_BACK, ctl_was_rolled_back(leader_view(), index, node), labels);
 	if (node == g->primary)
 		return;
 	samples_add(s, METRIC_REPLICA_RECEIVING, r != NULL && r->is_receiving && (h->reporting[index] & node_bit(node)) != 0,
 	            labels);
 	samples_add(s, METRIC_REPLICA_LAG, lag, labels)->is_least = !is_known;
-	lag = is_known ? gauge_lag(c->gauge, index, r->position, clock_now_ms(), &is_least) : 0;
+	lag = is_known ? gauge_lag(index, r->position, clock_now_ms(), &is_least) : 0;
 	samples_add(s, METRIC_REPLICA_LAG_TIME, lag, labels)->is_least = is_least;
 }
 
-static void add_groups(struct control *c, const struct health *h, struct samples *s)
+static void add_groups(const struct health *h, struct samples *s)
 {
 	const struct group_record *g;
 	size_t i;
 	int node;
 
-	for (i = 0; (g = ctl_group(c->ctl, i)) != NULL; i++) {
+	for (i = 0; (g = ctl_group(leader_view(), i)) != NULL; i++) {
 		const char *const *group = METRIC_LABELS("group", g->name);
 
 		add_group_verdict(g, h, (int)i, s);
 		samples_add(s, METRIC_GROUP_EPOCH, (double)g->epoch, group);
 		samples_add(s, METRIC_GROUP_PAUSED, g->is_paused, group);
-		samples_add(s, METRIC_GROUP_SKIPPED, ctl_has_skipped_timeline(c->ctl, i), group);
+		samples_add(s, METRIC_GROUP_SKIPPED, ctl_has_skipped_timeline(leader_view(), i), group);
 		if (g->is_sync && node_set_count(g->instances) > 1) /* others want none */
 			samples_add(s, METRIC_GROUP_SYNC, node_set_count(g->sync_set), group);
-		for (node = 0; node < (int)c->config->nodes_count; node++)
+		for (node = 0; node < (int)this_node->config->nodes_count; node++)
 			if ((g->instances & node_bit(node)) != 0)
-				add_replica(c, h, i, node, s);
+				add_replica(h, i, node, s);
 	}
 }
 
@@ -172,18 +177,18 @@ static void add_operations(const json_t *all, struct samples *s)
 	}
 }
 
-void metrics_collect_cluster(struct control *c, const json_t *operations, struct samples *s)
+void metrics_collect_cluster(const json_t *operations, struct samples *s)
 {
 	struct health h;
 
-	verdict_judge(c, NULL, &h);
-	samples_add(s, METRIC_QUORUM, agent_lease_is_valid(c->agent, "controller", clock_now_ms()), NULL);
-	samples_add(s, METRIC_GENERATION, (double)c->generation, NULL);
-	samples_add(s, METRIC_STEPS, (double)c->steps, NULL);
-	samples_add(s, METRIC_STEP_TIME, (double)c->steps_ns / 1e9, NULL);
-	add_verdict(c, &h, s);
-	add_nodes(c, &h, s);
-	add_groups(c, &h, s);
+	verdict_judge(leader_view(), NULL, &h);
+	samples_add(s, METRIC_QUORUM, agent_lease_is_valid(host_agent(), "controller", clock_now_ms()), NULL);
+	samples_add(s, METRIC_GENERATION, (double)this_node->generation, NULL);
+	samples_add(s, METRIC_STEPS, (double)leader_steps().count, NULL);
+	samples_add(s, METRIC_STEP_TIME, (double)leader_steps().ns / 1e9, NULL);
+	add_verdict(&h, s);
+	add_nodes(&h, s);
+	add_groups(&h, s);
 	add_operations(operations, s);
 	health_done(&h);
 }

@@ -1,20 +1,25 @@
 /* This node: its processes, its store, its instances. */
-#include "core/telemetry/metrics.h"
-
-#include "core/telemetry/alerts.h"
-#include "core/records/operations.h"
 #include "core/base/clock.h"
+#include "core/base/object.h"
 #include "core/base/open_files.h"
+#include "core/host/helpers.h"
+#include "core/host/member.h"
+#include "core/jobs/store_state.h"
+#include "core/node/child_sock.h"
+#include "core/node/heartbeats.h"
+#include "core/node/node.h"
+#include "core/telemetry/alerts.h"
+#include "core/telemetry/metrics.h"
+#include "core/telemetry/tracer.h"
 
 #include <fcntl.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 static double number(const json_t *o, const char *key)
 {
-	return (double)json_integer_value(json_object_get(o, key));
+	return (double)object_number(o, key);
 }
 
 /* --- processes --- */
@@ -61,19 +66,19 @@ static void add_process(struct samples *s, const char *name, pid_t pid, unsigned
 		samples_add(s, METRIC_PROCESS_FILES, files, METRIC_LABELS("process", name));
 }
 
-static void add_processes(struct control *c, const json_t *stats, struct samples *s)
+static void add_processes(const json_t *stats, struct samples *s)
 {
 	char name[56];
 	unsigned i;
 
 	add_process(s, "mhad", getppid(), 0);
 	add_process(s, "control", getpid(), 0);
-	add_process(s, "store", c->store_watch.peer_pid, (unsigned)number(stats, "open_files"));
-	if (c->vipd != NULL)
-		add_process(s, "vipd", child_sock_peer(c->vipd), 0);
-	for (i = 0; i < c->config->instances_count; i++) {
-		snprintf(name, sizeof name, "dbd %s", c->config->instances[i].group);
-		add_process(s, name, child_sock_peer(c->dbds[i].sock), c->dbds[i].open_files);
+	add_process(s, "store", store_state_pid(), (unsigned)number(stats, "open_files"));
+	if (helpers_vipd() != NULL)
+		add_process(s, "vipd", child_sock_peer(helpers_vipd()), 0);
+	for (i = 0; i < this_node->config->instances_count; i++) {
+		snprintf(name, sizeof name, "dbd %s", this_node->config->instances[i].group);
+		add_process(s, name, child_sock_peer(helpers_dbd(i)->sock), helpers_dbd(i)->open_files);
 	}
 }
 
@@ -97,12 +102,12 @@ static void add_commit_times(struct samples *s, const json_t *stats)
 	samples_add(s, METRIC_STORE_COMMIT, number(stats, "commits"), NULL)->suffix = "_count";
 }
 
-static void add_store(struct control *c, const json_t *stats, struct samples *s)
+static void add_store(const json_t *stats, struct samples *s)
 {
 	samples_add(s, METRIC_STORE_UP, stats != NULL, NULL);
-	samples_add(s, METRIC_RAFT_LEADER, c->is_leader, NULL);
-	samples_add(s, METRIC_RAFT_CHANGES, (double)c->leader_change, NULL);
-	samples_add(s, METRIC_STORE_FREE, (double)c->disk.free_mb * 1048576, NULL);
+	samples_add(s, METRIC_RAFT_LEADER, this_node->is_leader, NULL);
+	samples_add(s, METRIC_RAFT_CHANGES, (double)this_node->leader_change, NULL);
+	samples_add(s, METRIC_STORE_FREE, (double)heartbeats_own()->disk_free_mb * 1048576, NULL);
 	if (stats == NULL)
 		return;
 	samples_add(s, METRIC_RAFT_TERM, number(stats, "term"), NULL);
@@ -117,9 +122,9 @@ static void add_store(struct control *c, const json_t *stats, struct samples *s)
 
 /* --- instances --- */
 
-static void add_instances(struct control *c, struct samples *s)
+static void add_instances(struct samples *s)
 {
-	const struct heartbeat *hb = c->agent != NULL ? agent_heartbeat(c->agent) : NULL;
+	const struct heartbeat *hb = host_agent() != NULL ? agent_heartbeat(host_agent()) : NULL;
 	size_t i;
 	unsigned k;
 
@@ -136,25 +141,26 @@ static void add_instances(struct control *c, struct samples *s)
 			samples_add(s, METRIC_INSTANCE_COMMITS, (double)r->commits, group);
 		}
 	}
-	for (k = 0; k < c->config->instances_count; k++)
-		if (c->dbds[k].probe_us > 0)
-			samples_add(s, METRIC_INSTANCE_PROBE, (double)c->dbds[k].probe_us / 1e6,
-			            METRIC_LABELS("group", c->config->instances[k].group));
+	for (k = 0; k < this_node->config->instances_count; k++)
+		if (helpers_dbd(k)->probe_us > 0)
+			samples_add(s, METRIC_INSTANCE_PROBE, (double)helpers_dbd(k)->probe_us / 1e6,
+			            METRIC_LABELS("group", this_node->config->instances[k].group));
 }
 
-static void add_vips(struct control *c, struct samples *s)
+static void add_vips(struct samples *s)
 {
-	const struct vip_reports *reports = c->agent != NULL ? c->last[c->self].heartbeat.vips : NULL;
+	const struct vip_reports *reports = host_agent() != NULL ? heartbeats_of(this_node->self)->heartbeat.vips : NULL;
 	int64_t now = clock_now_ms();
 	unsigned i;
 
-	for (i = 0; c->agent != NULL && i < c->config->vips_count; i++) {
-		const struct config_vip *v = &c->config->vips[i];
+	for (i = 0; host_agent() != NULL && i < this_node->config->vips_count; i++) {
+		const struct config_vip *v = &this_node->config->vips[i];
 		const struct vip_report *r = vip_report_find(reports, v->address);
 		const char *lease = strcmp(v->owner, "leader") == 0 ? "controller" : v->owner;
 		const char *const *labels = METRIC_LABELS("address", v->address, "owner", v->owner);
 
-		samples_add(s, METRIC_VIP_HELD, agent_lease_is_valid(c->agent, lease, now) && r != NULL && r->is_held, labels);
+		samples_add(s, METRIC_VIP_HELD, agent_lease_is_valid(host_agent(), lease, now) && r != NULL && r->is_held,
+		            labels);
 		if (reports != NULL && reports->vipd != VIPD_OFF)
 			samples_add(s, METRIC_VIP_SERVABLE,
 			            reports->vipd == VIPD_RUNNING && r != NULL && r->fault == VIP_FAULT_NONE, labels);
@@ -165,35 +171,36 @@ static void add_vips(struct control *c, struct samples *s)
 			            METRIC_LABELS("address", reports->list[i].address));
 }
 
-static void add_links(struct control *c, struct samples *s)
+static void add_links(struct samples *s)
 {
 	unsigned i;
 
-	for (i = 0; i < c->config->nodes_count; i++) {
-		const char *peer = c->config->nodes[i].name;
-		int64_t round_trip_ns = link_round_trip_ns(c->hub, peer);
+	for (i = 0; i < this_node->config->nodes_count; i++) {
+		const char *peer = node_name(i);
+		int64_t round_trip_ns = link_round_trip_ns(this_node->hub, peer);
 
-		if ((int)i == c->self || c->config->nodes[i].is_removed)
+		if ((int)i == this_node->self || this_node->config->nodes[i].is_removed)
 			continue;
-		samples_add(s, METRIC_LINK_UP, link_is_up(c->hub, peer), METRIC_LABELS("peer", peer));
+		samples_add(s, METRIC_LINK_UP, link_is_up(this_node->hub, peer), METRIC_LABELS("peer", peer));
 		if (round_trip_ns > 0)
 			samples_add(s, METRIC_LINK_ROUND_TRIP, (double)round_trip_ns / 1e9, METRIC_LABELS("peer", peer));
 	}
-	samples_add(s, METRIC_LINK_SENT, (double)link_sent(c->hub), NULL);
+	samples_add(s, METRIC_LINK_SENT, (double)link_sent(this_node->hub), NULL);
 }
 
-void metrics_collect_node(struct control *c, const json_t *stats, struct samples *s)
+void metrics_collect_node(const json_t *stats, struct samples *s)
 {
 	samples_add(s, METRIC_INFO, 1,
-	            METRIC_LABELS("cluster", c->config->cluster, "node", c->config->node, "version", MHA_VERSION));
-	samples_add(s, METRIC_CONTROLLER, c->leadership == LEADERSHIP_ACTIVE, NULL);
-	add_links(c, s);
-	samples_add(s, METRIC_DROPPED_SPANS, (double)tracer_dropped_spans(c->tracer), NULL);
+	            METRIC_LABELS("cluster", this_node->config->cluster, "node", this_node->config->node, "version",
+	                          MHA_VERSION));
+	samples_add(s, METRIC_CONTROLLER, node_is_controller(), NULL);
+	add_links(s);
+	samples_add(s, METRIC_DROPPED_SPANS, (double)tracer_dropped_spans(), NULL);
 	samples_add(s, METRIC_DROPPED_ALERTS, (double)alert_sinks_dropped(), NULL);
 	if (!s->is_without_processes)
-		add_processes(c, stats, s);
-	add_store(c, stats, s);
-	gauge_collect(c->gauge, s, clock_now_ms());
-	add_vips(c, s);
-	add_instances(c, s);
+		add_processes(stats, s);
+	add_store(stats, s);
+	gauge_collect(s, clock_now_ms());
+	add_vips(s);
+	add_instances(s);
 }

@@ -1,13 +1,19 @@
 /* Finished operations go out as OTLP/JSON in the order in which they ended. How far that has come stands in the store, so a new
  * controller goes on there. An operation is sent again when its answer got lost: its identifiers are the same, so it is seen
  * once. */
-#include "core/api/api.h"
-#include "core/records/operations.h"
+#include "core/telemetry/tracer.h"
 
-#include "core/link/message.h"
-#include "core/telemetry/otlp.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/base/object.h"
+#include "core/link/message.h"
+#include "core/node/node.h"
+#include "core/node/notes.h"
+#include "core/records/operations.h"
+#include "core/records/policy_rows.h"
+#include "core/records/records.h"
+#include "core/records/sql.h"
+#include "core/telemetry/otlp.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -17,8 +23,7 @@
 #define EVERY_MS 2000
 #define QUERY_MS 5000
 
-struct tracer {
-	struct control *c;
+static struct {
 	bool is_busy;
 	int64_t next_ms;
 	uv_work_t work;
@@ -28,25 +33,16 @@ struct tracer {
 	struct http_post_reply reply;
 	unsigned failures; /* consecutive ones that are retried */
 	uint64_t dropped_spans;
-};
+} tracer;
 
-struct tracer *tracer_new(struct control *c)
+bool tracer_is_sending(void)
 {
-	struct tracer *t = mem_alloc(sizeof *t);
-
-	t->c = c;
-	t->work.data = t;
-	return t;
+	return tracer.body != NULL;
 }
 
-bool tracer_is_sending(const struct tracer *t)
+uint64_t tracer_dropped_spans(void)
 {
-	return t != NULL && t->body != NULL;
-}
-
-uint64_t tracer_dropped_spans(const struct tracer *t)
-{
-	return t->dropped_spans;
+	return tracer.dropped_spans;
 }
 
 /* --- OTLP --- */
@@ -60,61 +56,61 @@ static json_t *nanoseconds(const json_t *o, const char *key)
 {
 	char text[32];
 
-	snprintf(text, sizeof text, "%" JSON_INTEGER_FORMAT "000000", json_integer_value(json_object_get(o, key)));
+	snprintf(text, sizeof text, "%" JSON_INTEGER_FORMAT "000000", object_number(o, key));
 	return json_string(text);
 }
 
 /* o: the operation or one of its phases; parent: "" none. */
 static json_t *span(const char *trace, const char *id, const char *parent, const char *name, const json_t *o)
 {
-	bool is_failed = strcmp(api_member(o, "result"), "failed") == 0;
+	bool is_failed = strcmp(object_text(o, "result"), "failed") == 0;
 	json_t *s =
 	        json_pack("{s:s,s:s,s:s,s:i,s:o,s:o,s:[o],s:{s:i}}", "traceId", trace, "spanId", id, "name", name, "kind", 1,
 	                  "startTimeUnixNano", nanoseconds(o, "started_ms"), "endTimeUnixNano", nanoseconds(o, "ended_ms"),
-	                  "attributes", attribute("reason", api_member(o, "reason")), "status", "code", is_failed ? 2 : 1);
+	                  "attributes", attribute("reason", object_text(o, "reason")), "status", "code", is_failed ? 2 : 1);
 
 	if (parent[0] != '\0')
 		json_object_set_new(s, "parentSpanId", json_string(parent));
 	return s;
 }
 
-static void add_operation(const struct control *c, json_t *spans, const json_t *o)
+static void add_operation(json_t *spans, const json_t *o)
 {
-	const char *asked = api_member(o, "traceparent");
+	const char *asked = object_text(o, "traceparent");
 	char trace[33], whole[17], part[17], parent[17] = "", name[80];
 	const json_t *phase;
 	json_t *s;
 	size_t i;
 
-	operations_trace_id(c, o, trace);
-	operations_span_id(c, o, "", whole);
+	operations_trace_id(o, trace);
+	operations_span_id(o, "", whole);
 	if (strlen(asked) == 55 && strncmp(asked + 3, trace, 32) == 0)
 		snprintf(parent, sizeof parent, "%.16s", asked + 36);
-	snprintf(name, sizeof name, "%.32s of group %.32s", api_member(o, "kind"), api_member(o, "group"));
+	snprintf(name, sizeof name, "%.32s of group %.32s", object_text(o, "kind"), object_text(o, "group"));
 	s = span(trace, whole, parent, name, o);
-	json_array_append_new(json_object_get(s, "attributes"), attribute("from", api_member(o, "from")));
-	json_array_append_new(json_object_get(s, "attributes"), attribute("to", api_member(o, "to")));
+	json_array_append_new(json_object_get(s, "attributes"), attribute("from", object_text(o, "from")));
+	json_array_append_new(json_object_get(s, "attributes"), attribute("to", object_text(o, "to")));
 	json_array_append_new(spans, s);
 	json_array_foreach(json_object_get(o, "phases"), i, phase)
 	{
-		snprintf(name, sizeof name, "%zu %.32s", i, api_member(phase, "phase"));
-		operations_span_id(c, o, name, part);
-		json_array_append_new(spans, span(trace, part, whole, api_member(phase, "phase"), phase));
+		snprintf(name, sizeof name, "%zu %.32s", i, object_text(phase, "phase"));
+		operations_span_id(o, name, part);
+		json_array_append_new(spans, span(trace, part, whole, object_text(phase, "phase"), phase));
 	}
 }
 
-static char *encode(const struct control *c, const json_t *operations, size_t *ret_span_count)
+static char *encode(const json_t *operations, size_t *ret_span_count)
 {
 	json_t *spans = json_array(), *all;
 	const json_t *o;
 	char *text;
 	size_t i;
 
-	json_array_foreach(operations, i, o) add_operation(c, spans, o);
+	json_array_foreach(operations, i, o) add_operation(spans, o);
 	*ret_span_count = json_array_size(spans);
 	all = json_pack("{s:[{s:{s:[o,o]},s:[{s:{s:s},s:o}]}]}", "resourceSpans", "resource", "attributes",
-	                attribute("service.name", "mha4rdb"), attribute("mha.cluster", c->config->cluster), "scopeSpans",
-	                "scope", "name", "mha4rdb", "spans", spans);
+	                attribute("service.name", "mha4rdb"), attribute("mha.cluster", this_node->config->cluster),
+	                "scopeSpans", "scope", "name", "mha4rdb", "spans", spans);
 	text = json_dumps(all, JSON_COMPACT);
 	json_decref(all);
 	return text;
@@ -124,54 +120,53 @@ static char *encode(const struct control *c, const json_t *operations, size_t *r
 
 static void send_work(uv_work_t *work)
 {
-	struct tracer *t = work->data;
-
-	http_post(t->c->config->api.traces, NULL, t->body, &t->reply);
+	(void)work;
+	http_post(this_node->config->api.traces, NULL, tracer.body, &tracer.reply);
 }
 
-static void retry_later(struct tracer *t, const char *why)
+static void retry_later(const char *why)
 {
-	int64_t delay_ms = otlp_retry_ms(&t->reply, ++t->failures, (uint32_t)clock_now_ns());
+	int64_t delay_ms = otlp_retry_ms(&tracer.reply, ++tracer.failures, (uint32_t)clock_now_ns());
 
-	log_warn("traces", "could not export to %s (%s); will retry in %" PRId64 " s", t->c->config->api.traces, why,
+	log_warn("traces", "could not export to %s (%s); will retry in %" PRId64 " s", this_node->config->api.traces, why,
 	         (delay_ms + 500) / 1000);
-	t->next_ms = clock_now_ms() + delay_ms;
+	tracer.next_ms = clock_now_ms() + delay_ms;
 }
 
-static void report_dropped(struct tracer *t, const struct otlp_outcome *o)
+static void report_dropped(const struct otlp_outcome *o)
 {
 	char text[NOTE_SIZE];
 
-	t->dropped_spans += o->dropped_spans;
+	tracer.dropped_spans += o->dropped_spans;
 	snprintf(text, sizeof text, "dropped %" PRIu64 " of %zu spans that the trace collector rejected: %s", o->dropped_spans,
-	         t->span_count, o->text);
+	         tracer.span_count, o->text);
 	log_warn("traces", "%s", text);
-	notes_say(t->c, text, true);
+	notes_say(text, true);
 }
 
 static void sent(uv_work_t *work, int status)
 {
-	struct tracer *t = work->data;
-	struct otlp_outcome outcome = otlp_outcome(&t->reply, t->span_count);
-	char sql[160];
+	struct otlp_outcome outcome = otlp_outcome(&tracer.reply, tracer.span_count);
+	struct buf b = {0};
 
+	(void)work;
 	(void)status;
-	free(t->body);
-	t->body = NULL;
-	t->is_busy = false;
+	free(tracer.body);
+	tracer.body = NULL;
+	tracer.is_busy = false;
 	if (outcome.is_retryable) {
-		retry_later(t, outcome.text);
+		retry_later(outcome.text);
 		return;
 	}
-	t->failures = 0;
+	tracer.failures = 0;
 	if (outcome.dropped_spans > 0)
-		report_dropped(t, &outcome);
+		report_dropped(&outcome);
 	else if (outcome.text[0] != '\0')
 		log_warn("traces", "warning from the trace collector: %s", outcome.text);
-	snprintf(sql, sizeof sql,
-	         "INSERT OR REPLACE INTO policy (name, value) VALUES ('" TRACES_POSITION "', '%" JSON_INTEGER_FORMAT "')",
-	         t->last_id);
-	store_session_query(t->c->ledger, sql, QUERY_MS, NULL, NULL);
+	policy_put(&b, TRACES_POSITION, "%" JSON_INTEGER_FORMAT, tracer.last_id);
+	buf_puts(&b, "SELECT 1");
+	records_look(b.data, QUERY_MS, NULL, NULL);
+	buf_done(&b);
 }
 
 /* The list goes by their numbers. */
@@ -183,51 +178,46 @@ static json_int_t find_last(const json_t *list)
 
 	json_array_foreach(list, i, o)
 	{
-		if (json_integer_value(json_object_get(o, "ended_ms")) < ended_ms)
+		if (object_number(o, "ended_ms") < ended_ms)
 			continue;
-		ended_ms = json_integer_value(json_object_get(o, "ended_ms"));
-		id = json_integer_value(json_object_get(o, "id"));
+		ended_ms = object_number(o, "ended_ms");
+		id = object_number(o, "id");
 	}
 	return id;
 }
 
 static void read_cb(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
 {
-	struct tracer *t = arg;
-	json_t *list = api_value(outcome, res);
+	json_t *list = records_value(outcome, res);
 	size_t count = json_array_size(list);
 
+	(void)arg;
 	(void)sqlstate;
 	(void)message;
 	if (count == 0) {
-		t->is_busy = false;
+		tracer.is_busy = false;
 		json_decref(list);
 		return;
 	}
-	t->last_id = find_last(list);
-	t->body = encode(t->c, list, &t->span_count);
+	tracer.last_id = find_last(list);
+	tracer.body = encode(list, &tracer.span_count);
 	json_decref(list);
-	uv_queue_work(t->c->loop, &t->work, send_work, sent);
+	uv_queue_work(this_node->loop, &tracer.work, send_work, sent);
 }
 
-void tracer_tick(struct tracer *t, int64_t now_ms)
+void tracer_tick(void)
 {
-	struct buf b = {0};
-	char condition[400];
+	int64_t now_ms = clock_now_ms();
 
-	if (t->c->config->api.traces == NULL || t->is_busy || now_ms < t->next_ms || t->c->leadership != LEADERSHIP_ACTIVE ||
-	    !t->c->has_phases)
+	if (this_node->config->api.traces == NULL || tracer.is_busy || now_ms < tracer.next_ms || !node_is_controller())
 		return;
-	t->is_busy = true;
-	t->next_ms = now_ms + EVERY_MS;
+	tracer.is_busy = true;
+	tracer.next_ms = now_ms + EVERY_MS;
 	/* A second later the audit knows which request began it. */
-	snprintf(condition, sizeof condition,
-	         "ended_at > 0 AND ended_at < %" PRId64
-	         " AND (ended_at, id) > (coalesce((SELECT ended_at FROM operation WHERE id = " TRACES_SENT
-	         "), 0), coalesce(" TRACES_SENT ", 0)) ORDER BY ended_at, id LIMIT 20",
-	         clock_wall_ms() - 1000);
-	buf_puts(&b, "SELECT ");
-	operations_sql(&b, condition);
-	store_session_query(t->c->ledger, b.data, QUERY_MS, read_cb, t);
-	buf_done(&b);
+	records_look(sql_bind(OPERATIONS_SQL("ended_at > 0 AND ended_at < ? AND (ended_at, id) > (coalesce((SELECT ended_at "
+	                                     "FROM operation "
+	                                     "WHERE id = " TRACES_SENT "), 0), coalesce(" TRACES_SENT
+	                                     ", 0)) ORDER BY ended_at, id LIMIT 20"),
+	                      clock_wall_ms() - 1000),
+	             QUERY_MS, read_cb, NULL);
 }

@@ -1,26 +1,29 @@
 #include "core/telemetry/verdict.h"
 
-#include "core/link/message.h"
 #include "core/base/clock.h"
+#include "core/host/member.h"
+#include "core/link/message.h"
+#include "core/node/heartbeats.h"
+#include "core/node/node.h"
 
 #include <string.h>
 
-bool verdict_is_first_release(const struct control *c, int node)
+bool verdict_is_first_release(int node)
 {
-	return node != c->self && c->last[node].heartbeat.boot == 0;
+	return node != this_node->self && heartbeats_of(node)->heartbeat.boot == 0;
 }
 
-static struct health_node_input node_input(const struct control *c, int node, bool is_voter, int64_t now_ms)
+static struct health_node_input node_input(int node, bool is_voter, int64_t now_ms)
 {
-	const struct store_state *store = store_state_of(c, node);
+	const struct store_state *store = heartbeats_store(node);
 	struct health_node_input in = {
 	        .store = HEALTH_STORE_IS_FAILING,
 	        .store_detail = store->detail,
-	        .is_cloned = agent_is_duplicated(c->agent, node, now_ms),
+	        .is_cloned = agent_is_duplicated(host_agent(), node, now_ms),
 	};
 	bool is_working = strcmp(store->name, "ok") == 0 || strncmp(store->name, "peer_", strlen("peer_")) == 0;
 
-	if (verdict_is_first_release(c, node))
+	if (verdict_is_first_release(node))
 		in.store = HEALTH_STORE_IS_UNREPORTED;
 	else if (strcmp(store->name, "diverged") == 0)
 		in.store = HEALTH_STORE_IS_DIVERGED;
@@ -31,29 +34,31 @@ static struct health_node_input node_input(const struct control *c, int node, bo
 	return in;
 }
 
-void verdict_judge(const struct control *c, const char *no_leader, struct health *ret)
+void verdict_judge(const struct ctl *ctl, const char *no_leader, struct health *ret)
 {
-	struct health_input in = {.now_ms = clock_now_ms(), .voters = agent_voters(c->agent)->members, .no_leader = no_leader};
+	struct health_input in = {.now_ms = clock_now_ms(),
+	                          .voters = agent_voters(host_agent())->members,
+	                          .no_leader = no_leader};
 
-	if (no_leader == NULL && !agent_lease_is_valid(c->agent, "controller", in.now_ms))
+	if (no_leader == NULL && !agent_lease_is_valid(host_agent(), "controller", in.now_ms))
 		in.no_leader = "the leader does not hold a lease from a quorum of voters";
-	for (int node = 0; node < (int)c->config->nodes_count; node++) {
-		if (c->config->nodes[node].is_removed)
+	for (int node = 0; node < (int)this_node->config->nodes_count; node++) {
+		if (this_node->config->nodes[node].is_removed)
 			continue;
 		in.members |= node_bit(node);
-		in.nodes[node] = node_input(c, node, (in.voters & node_bit(node)) != 0, in.now_ms);
+		in.nodes[node] = node_input(node, (in.voters & node_bit(node)) != 0, in.now_ms);
 	}
-	health_judge(c->ctl, &in, ret);
+	health_judge(ctl, &in, ret);
 }
 
-static json_t *reason_json(const struct control *c, const struct health_finding *f, enum health_level level)
+static json_t *reason_json(const struct ctl *ctl, const struct health_finding *f, enum health_level level)
 {
 	return json_pack("{s:s,s:s,s:s,s:s,s:o}", "code", health_reason_code(f->reason), "status", health_level_name(level),
-	                 "group", f->group != HEALTH_NO_INDEX ? ctl_group(c->ctl, (size_t)f->group)->name : "", "node",
-	                 f->node != NODE_NONE ? c->config->nodes[f->node].name : "", "text", api_text(f->text));
+	                 "group", f->group != HEALTH_NO_INDEX ? ctl_group(ctl, (size_t)f->group)->name : "", "node",
+	                 f->node != NODE_NONE ? node_name(f->node) : "", "text", api_text(f->text));
 }
 
-json_t *verdict_json(const struct control *c, const struct health *h, struct health_subject s)
+json_t *verdict_json(const struct ctl *ctl, const struct health *h, struct health_subject s)
 {
 	enum health_level worst = health_level_of(h, s), level;
 	json_t *o = json_pack("{s:s}", "status", health_level_name(worst)), *reasons = json_array();
@@ -63,7 +68,7 @@ json_t *verdict_json(const struct control *c, const struct health *h, struct hea
 	for (int wanted = (int)worst; wanted >= HEALTH_OK; wanted--)
 		for (size_t i = 0; i < h->count; i++)
 			if (health_affects(h, &h->findings[i], s, &level) && (int)level == wanted)
-				json_array_append_new(reasons, reason_json(c, &h->findings[i], level));
+				json_array_append_new(reasons, reason_json(ctl, &h->findings[i], level));
 	json_object_set_new(o, "reasons", reasons);
 	return o;
 }

@@ -3,17 +3,16 @@
 #define API_VERDICT_H
 
 #include "core/control/health.h"
-#include "core/run/control.h"
 
 #include <jansson.h>
 
 /* The node's heartbeats lack everything that was added after the first release. */
-bool verdict_is_first_release(const struct control *c, int node);
+bool verdict_is_first_release(int node);
 
-/* Judges c->ctl. no_leader: why there is no leader; NULL on the leader. Release *ret with health_done. */
-void verdict_judge(const struct control *c, const char *no_leader, struct health *ret);
+/* Judges ctl. no_leader: why there is no leader; NULL on the leader. Release *ret with health_done. */
+void verdict_judge(const struct ctl *ctl, const char *no_leader, struct health *ret);
 
 /* {status, failures_tolerated, reasons}; returned. */
-json_t *verdict_json(const struct control *c, const struct health *h, struct health_subject s);
+json_t *verdict_json(const struct ctl *ctl, const struct health *h, struct health_subject s);
 
 #endif

@@ -23,7 +23,7 @@ endfunction()
 
 # Between nodes
 mha_fuzz(peer_frame LIBS core_link)
-mha_fuzz(link_frame LIBS run_io)
+mha_fuzz(link_frame LIBS core_link)
 mha_fuzz(roster LIBS core_config)
 mha_fuzz(token LIBS core_crypto)
 mha_fuzz(pki LIBS core_crypto)
@@ -31,8 +31,8 @@ mha_fuzz(dq_codec LIBS store)
 mha_fuzz(work_frame LIBS store)
 
 # From clients
-mha_fuzz(api SOURCES ${CMAKE_SOURCE_DIR}/core/api/request/route.c ${CMAKE_SOURCE_DIR}/core/api/routes.c ${CMAKE_SOURCE_DIR}/core/link/message.c LIBS run_io)
-mha_fuzz(alert_rule SOURCES ${CMAKE_SOURCE_DIR}/core/telemetry/alert_rule.c ${CMAKE_SOURCE_DIR}/core/telemetry/metric_table.c LIBS run_io)
+mha_fuzz(api LIBS core_api)
+mha_fuzz(alert_rule LIBS core_telemetry)
 mha_fuzz(scram LIBS core_crypto)
 mha_fuzz(sql_message LIBS store)
 mha_fuzz(sql_text LIBS store)

@@ -1,10 +1,11 @@
 /* Requests to the API: the first line is the path, the second an argument of the query, the rest the body. */
-#include "core/link/message.h"
 #include "core/api/request/route.h"
 #include "core/api/routes.h"
+#include "core/base/object.h"
 #include "core/base/str.h"
 #include "core/base/units.h"
 #include "core/link/link_internal.h"
+#include "core/link/message.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <string.h>
@@ -71,7 +72,7 @@ static void serve(struct http_request *r)
 	if (body == NULL)
 		return;
 	FUZZ_CHECK(json_is_object(body));
-	snprintf(text, sizeof text, "there is no node \"%.20s\"", api_member(body, "to"));
+	snprintf(text, sizeof text, "there is no node \"%.20s\"", object_text(body, "to"));
 	json_decref(body);
 	if (http_query(r, "quote") != NULL)
 		api_json(r, 200, json_pack("{s:o}", "quote", api_text(http_query(r, "quote"))));

@@ -1,7 +1,8 @@
 /* The retry rules for webhooks, with a scripted receiver and a virtual clock. */
+#include "core/base/clock.h"
+#include "core/base/str.h"
 #include "core/telemetry/alerts.h"
 #include "core/telemetry/http_post.h"
-#include "core/base/clock.h"
 
 #include <inttypes.h>
 #include <setjmp.h>
@@ -12,6 +13,7 @@
 #include <string.h>
 
 #include <cmocka.h>
+#include <uv.h>
 
 #define START_MS 1000000
 

@@ -1,9 +1,15 @@
 /* Alerts from rule to store and sinks. The store, the controller's view and the clock are the test's. */
+#include "core/agent/agent.h"
+#include "core/base/clock.h"
+#include "core/leader/leadership.h"
+#include "core/node/heartbeats.h"
+#include "core/node/node.h"
+#include "core/node/notes.h"
+#include "core/records/records.h"
 #include "core/telemetry/alerts.h"
-#include "core/api/api.h"
 #include "core/telemetry/metrics.h"
 #include "core/telemetry/verdict.h"
-#include "core/base/clock.h"
+#include "tests/unit/node_fixture.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -15,7 +21,6 @@
 #include <cmocka.h>
 
 static struct {
-	struct control c;
 	int64_t now_ms;
 	json_t *all;        /* what the store says */
 	struct buf written; /* what it was told */
@@ -50,26 +55,20 @@ char *clock_format_wall(int64_t wall_ms, char *buf)
 
 /* --- the store --- */
 
-json_t *api_value(enum store_outcome outcome, const PGresult *res)
+json_t *records_value(enum store_outcome outcome, const PGresult *res)
 {
 	(void)outcome;
 	(void)res;
 	return json_incref(t.all);
 }
 
-void store_session_query(struct store_session *s, const char *sql, int limit_ms, store_cb cb, void *arg)
+void records_look(const char *sql, int limit_ms, store_cb cb, void *arg)
 {
-	(void)s;
 	(void)limit_ms;
 	if (strncmp(sql, "SELECT", 6) != 0)
 		buf_printf(&t.written, "%s\n", sql);
 	if (cb != NULL)
 		cb(arg, STORE_DONE, NULL, "", "");
-}
-
-void persist_quote(struct buf *b, const char *text)
-{
-	buf_printf(b, "'%s'", text);
 }
 
 /* --- the controller's view --- */
@@ -86,27 +85,26 @@ const struct group_record *ctl_find_group(const struct ctl *c, const char *name)
 	return ctl_group(c, 0);
 }
 
-void verdict_judge(const struct control *c, const char *no_leader, struct health *ret)
+void verdict_judge(const struct ctl *c, const char *no_leader, struct health *ret)
 {
 	(void)c;
 	(void)no_leader;
 	*ret = (struct health){.group_count = t.group_count};
 }
 
-const struct store_state *store_state_of(const struct control *c, int node)
+const struct store_state *heartbeats_store(int node)
 {
-	return &c->last[node].extra.store;
+	return &fake.last[node].extra.store;
 }
 
-bool api_has_leader(const struct control *c)
+bool leader_is_known(void)
 {
-	(void)c;
 	return true;
 }
 
-void api_query_local(struct control *c, const char *sql, store_cb cb, void *arg)
+void records_look_local(const char *sql, store_cb cb, void *arg)
 {
-	store_session_query(c->ledger, sql, 0, cb, arg);
+	records_look(sql, 0, cb, arg);
 }
 
 const struct instance_report *ctl_instance(const struct ctl *c, size_t group, int node)
@@ -184,9 +182,8 @@ int64_t agent_lease_left(const struct agent *a, const char *resource, int64_t no
 	return 0;
 }
 
-void metrics_collect_node(struct control *c, const json_t *stats, struct samples *s)
+void metrics_collect_node(const json_t *stats, struct samples *s)
 {
-	(void)c;
 	(void)stats;
 	(void)s;
 }
@@ -202,9 +199,8 @@ json_t *alert_sinks_tell(const struct config_hook *command, const json_t *sinks,
 	return json_array();
 }
 
-void notes_say(struct control *c, const char *text, bool is_bad)
+void notes_say(const char *text, bool is_bad)
 {
-	(void)c;
 	(void)text;
 	(void)is_bad;
 }
@@ -219,26 +215,24 @@ static int begin(void **state)
 
 	(void)state;
 	memset(&t, 0, sizeof t);
+	memset(&fake, 0, sizeof fake);
 	t.now_ms = 1000000;
 	t.groups[0] = (struct group_record){.name = "main", .state = STATE_STEADY, .epoch = 1, .instances = 3};
 	t.group_count = 1;
 	t.reports[0] = (struct instance_report){.role = ROLE_PRIMARY, .position = 1000};
 	t.reports[1] = (struct instance_report){.role = ROLE_REPLICA, .position = 1000};
-	t.c.config = &config;
-	t.c.ctl = (struct ctl *)&t;
-	t.c.leadership = LEADERSHIP_ACTIVE;
-	t.c.has_phases = true;
-	t.c.loop = uv_default_loop();
-	t.c.gauge = gauge_new(&t.c);
-	t.c.alerts = alerts_new(&t.c);
+	fake.node.config = &config;
+	fake.ctl = (struct ctl *)&t;
+	fake.node.leadership = LEADERSHIP_ACTIVE;
+	fake.node.loop = uv_default_loop();
+	gauge_start();
+	alerts_start();
 	return 0;
 }
 
 static int end(void **state)
 {
 	(void)state;
-	alerts_free(t.c.alerts);
-	gauge_free(t.c.gauge);
 	json_decref(t.all);
 	buf_done(&t.written);
 	return 0;
@@ -256,8 +250,8 @@ static void pass(int seconds)
 {
 	for (; seconds > 0; seconds--) {
 		t.now_ms += 1000;
-		gauge_tick(t.c.gauge, t.now_ms);
-		alerts_tick(t.c.alerts, t.now_ms);
+		gauge_tick();
+		alerts_tick();
 	}
 }
 
@@ -322,14 +316,14 @@ static void a_lag_of_hours_is_known_to_an_eighth(void **state)
 	for (i = 0; i < 5 * hour; i++) {
 		t.now_ms += 1000;
 		t.reports[0].position = i;
-		gauge_tick(t.c.gauge, t.now_ms);
+		gauge_tick();
 	}
 	for (i = 1; i < 5; i++) {
-		lag = gauge_lag(t.c.gauge, 0, (uint64_t)((5 - i) * hour), t.now_ms, &is_least);
+		lag = gauge_lag(0, (uint64_t)((5 - i) * hour), t.now_ms, &is_least);
 		assert_false(is_least);
 		assert_true(lag <= i * hour && lag > i * hour * 7 / 8);
 	}
-	lag = gauge_lag(t.c.gauge, 0, t.reports[0].position - 3, t.now_ms, &is_least);
+	lag = gauge_lag(0, t.reports[0].position - 3, t.now_ms, &is_least);
 	assert_true(lag >= 2 && lag <= 3);
 }
 
@@ -369,7 +363,7 @@ static void run_until(const char *text)
 
 	for (turns = 0; count_written(text) == 0; turns++) {
 		assert_int_not_equal(turns, 100);
-		uv_run(t.c.loop, UV_RUN_ONCE);
+		uv_run(fake.node.loop, UV_RUN_ONCE);
 	}
 }
 

@@ -1,7 +1,7 @@
 /* What core/api reads and says, without a network. */
-#include "core/link/message.h"
 #include "core/api/request/route.h"
 #include "core/link/link_internal.h"
+#include "core/link/message.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,13 @@
 /* What load balancers are told, by a node whose agent, tags and lease are the test's. */
-#include "core/api/routes/health.h"
+#include "core/agent/agent.h"
 #include "core/api/request/known.h"
+#include "core/api/routes/health.h"
+#include "core/base/str.h"
+#include "core/link/codec.h"
 #include "core/link/message.h"
+#include "core/node/node.h"
+#include "core/records/records.h"
+#include "tests/unit/node_fixture.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -33,18 +39,16 @@ bool agent_lease_is_valid(const struct agent *a, const char *resource, int64_t n
 	return t.is_valid && (strcmp(resource, "group:main") == 0 || strcmp(resource, "controller") == 0);
 }
 
-const char *known_tag(const struct known *k, const char *group, const char *node, const char *tag)
+const char *known_tag(const char *group, const char *node, const char *tag)
 {
-	(void)k;
 	(void)group;
 	(void)node;
 	(void)tag;
 	return "";
 }
 
-bool store_session_is_connected(const struct store_session *s)
+bool records_is_connected(void)
 {
-	(void)s;
 	return true;
 }
 
@@ -84,15 +88,15 @@ static int ask(const char *noun, const char *group)
 	static struct config_vip vips[] = {{.address = "10.0.0.100", .owner = "group:main"},
 	                                   {.address = "10.0.0.101", .owner = "leader"}};
 	static struct config config = {.node = "n1", .instances_count = 1, .vips = vips, .vips_count = 2};
-	struct control c = {.config = &config, .agent = (struct agent *)&t, .leadership = LEADERSHIP_ACTIVE};
 	struct api_route route = {.noun = ""};
 
-	c.member.is_member = true;
-	c.store_states.own = t.store;
-	c.last[0].heartbeat.vips = &t.vips;
+	fake.node = (struct node){.config = &config, .leadership = LEADERSHIP_ACTIVE, .member.is_member = true};
+	fake.agent = (struct agent *)&t;
+	fake.own.store = t.store;
+	fake.last[0].heartbeat.vips = &t.vips;
 	t.group = group;
 	str_copy(route.noun, sizeof route.noun, noun);
-	api_health(&c, NULL, &route);
+	api_health(NULL, &route);
 	return t.status;
 }
 

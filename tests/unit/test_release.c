@@ -1,7 +1,11 @@
 /* When the controller's grants go back: not before the store and vipd have both said that nothing hangs on them any more. The
  * test answers for the two. */
+#include "core/host/leader_lease.h"
+#include "core/host/release.c" /* the test resets its state */
 #include "core/ipc/vip_msg.h"
-#include "core/run/control.h"
+#include "core/node/outbox.h"
+#include "core/records/records.h"
+#include "tests/unit/node_fixture.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -13,7 +17,6 @@
 
 static struct config_node nodes[] = {{.name = "n1"}, {.name = "n2"}, {.name = "n3"}};
 static struct config config = {.nodes = nodes, .nodes_count = 3};
-static struct control c;
 static uint32_t vip_seq; /* of the next request to vipd; 0: there are no addresses */
 static int released;     /* how many nodes were told */
 static uint64_t released_generation;
@@ -21,19 +24,17 @@ static int handed_to;
 static store_cb store_answer; /* to the question that the store has not answered yet */
 static void *store_arg;
 
-uint32_t effects_leader_vips(struct control *unused, uint64_t generation, int64_t deadline_ms)
+uint32_t leader_vips_hold(uint64_t generation, int64_t deadline_ms)
 {
-	(void)unused;
 	(void)generation;
 	assert_int_equal(deadline_ms, 0);
 	return vip_seq;
 }
 
-void effects_send(struct control *unused, int node, char *json)
+void outbox_send(int node, char *json)
 {
 	struct frame f;
 
-	(void)unused;
 	assert_int_equal(codec_decode(&config, config.nodes[node].name, json, strlen(json), &f, NULL), ERR_OK);
 	assert_int_equal(f.type, FRAME_RELEASE);
 	assert_string_equal(f.release.resource, "controller");
@@ -42,20 +43,17 @@ void effects_send(struct control *unused, int node, char *json)
 	free(json);
 }
 
-void deliver_own(struct control *unused)
+void outbox_drain(void)
 {
-	(void)unused;
 }
 
-void leadership_hand_to(struct control *unused, int node)
+void leader_lease_hand_to(int node)
 {
-	(void)unused;
 	handed_to = node;
 }
 
-void store_session_query(struct store_session *s, const char *sql, int limit_ms, store_cb cb, void *arg)
+void records_query(const char *sql, int limit_ms, store_cb cb, void *arg)
 {
-	(void)s;
 	(void)limit_ms;
 	assert_memory_equal(sql, "SET mha.lease = '", 17);
 	assert_null(store_answer);
@@ -63,9 +61,8 @@ void store_session_query(struct store_session *s, const char *sql, int limit_ms,
 	store_arg = arg;
 }
 
-pid_t store_session_server(const struct store_session *s)
+pid_t records_server(void)
 {
-	(void)s;
 	return 0;
 }
 
@@ -80,7 +77,9 @@ static void answer(enum store_outcome outcome)
 static int setup(void **state)
 {
 	(void)state;
-	c = (struct control){.config = &config};
+	fake.node.config = &config;
+	release = (struct release){0};
+	store_process = (struct store_process){0};
 	vip_seq = 7;
 	released = 0;
 	handed_to = NODE_NONE;
@@ -93,17 +92,17 @@ static void both_must_have_closed(void **state)
 	               closed = {.seq = 7};
 
 	(void)state;
-	release_begin(&c, 4, 2);
-	release_vip_answered(&c, &held);
-	release_vip_answered(&c, &other);
-	release_vip_answered(&c, &failed);
+	release_begin(4, 2);
+	release_vip_answered(&held);
+	release_vip_answered(&other);
+	release_vip_answered(&failed);
 	answer(STORE_DONE);
 	assert_int_equal(handed_to, 2);
 	assert_int_equal(released, 0);
-	release_vip_answered(&c, &closed);
+	release_vip_answered(&closed);
 	assert_int_equal(released, 3);
 	assert_int_equal(released_generation, 4);
-	release_vip_answered(&c, &closed);
+	release_vip_answered(&closed);
 	assert_int_equal(released, 3);
 }
 
@@ -111,13 +110,13 @@ static void a_store_that_died_is_asked_again(void **state)
 {
 	(void)state;
 	vip_seq = 0;
-	release_begin(&c, 4, NODE_NONE);
+	release_begin(4, NODE_NONE);
 	answer(STORE_UNKNOWN);
 	assert_int_equal(released, 0);
-	release_store_connected(&c);
+	release_store_connected();
 	answer(STORE_DONE);
 	assert_int_equal(released, 3);
-	release_store_connected(&c);
+	release_store_connected();
 	assert_null(store_answer);
 }
 
@@ -125,8 +124,8 @@ static void a_store_that_has_ended_need_not_answer(void **state)
 {
 	(void)state;
 	vip_seq = 0;
-	c.store_process.has_ended = true;
-	release_begin(&c, 4, NODE_NONE);
+	store_process.has_ended = true;
+	release_begin(4, NODE_NONE);
 	assert_int_equal(released, 3);
 	answer(STORE_FAILED);
 	assert_int_equal(released, 3);
@@ -139,11 +138,11 @@ static void an_answer_about_an_older_generation_frees_nothing(void **state)
 
 	(void)state;
 	vip_seq = 0;
-	release_begin(&c, 4, NODE_NONE);
+	release_begin(4, NODE_NONE);
 	cb = store_answer;
 	arg = store_arg;
 	store_answer = NULL;
-	release_begin(&c, 5, NODE_NONE);
+	release_begin(5, NODE_NONE);
 	cb(arg, STORE_DONE, NULL, "", "");
 	assert_int_equal(released, 0);
 	answer(STORE_DONE);

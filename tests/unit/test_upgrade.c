@@ -1,6 +1,13 @@
 /* When the controller migrates the store's schema: not while a member may still run a build that would have to stop then. */
 #include "core/base/clock.h"
-#include "core/run/control.h"
+#include "core/host/nodes.h"
+#include "core/jobs/upgrade.c" /* the test resets its state */
+#include "core/leader/leadership.h"
+#include "core/node/heartbeats.h"
+#include "core/node/node.h"
+#include "core/records/records.h"
+#include "core/records/txn.h"
+#include "tests/unit/node_fixture.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -14,13 +21,11 @@ enum { N1, N2, N3, NODES };
 
 static struct config_node nodes[NODES] = {{.name = "n1"}, {.name = "n2"}, {.name = "n3"}};
 static struct config config = {.nodes = nodes, .nodes_count = NODES};
-static struct control c;
 static node_set members;
 static int migrations;
 
-void store_session_query(struct store_session *s, const char *sql, int limit_ms, store_cb cb, void *arg)
+void records_query(const char *sql, int limit_ms, store_cb cb, void *arg)
 {
-	(void)s;
 	(void)limit_ms;
 	(void)cb;
 	assert_string_equal(sql, "CALL mha_migrate()");
@@ -28,33 +33,32 @@ void store_session_query(struct store_session *s, const char *sql, int limit_ms,
 	migrations++;
 }
 
-bool nodes_is_member(const struct control *unused, const char *name)
+bool nodes_is_member(const char *name)
 {
-	(void)unused;
 	return (members & node_bit(name[1] - '1')) != 0;
 }
 
-void persist_guard(struct buf *b, uint64_t generation)
+void txn_note(const char *severity, const char *group, const char *text, int limit_ms)
 {
-	(void)b;
-	(void)generation;
+	(void)severity;
+	(void)group;
+	(void)text;
+	(void)limit_ms;
 }
 
-void leadership_lost(struct control *unused, const char *why)
+void leader_reload(const char *why)
 {
-	(void)unused;
 	(void)why;
 }
 
-void control_stop(struct control *unused, int code)
+void node_stop(int code)
 {
-	(void)unused;
 	(void)code;
 }
 
 static void hear(int node, uint64_t schema, int64_t age_ms)
 {
-	struct last_heartbeat *l = &c.last[node];
+	struct last_heartbeat *l = &fake.last[node];
 
 	l->is_heard = true;
 	l->at_ms = clock_now_ms() - age_ms;
@@ -66,11 +70,10 @@ static void hear(int node, uint64_t schema, int64_t age_ms)
 static int setup(void **state)
 {
 	(void)state;
-	c = (struct control){.config = &config,
-	                     .self = N1,
-	                     .leadership = LEADERSHIP_ACTIVE,
-	                     .schema = {.known = 9, .store = 8}};
-	c.member.profile = profile_find("relaxed");
+	fake = (struct fake_node){.node = {.config = &config, .self = N1, .leadership = LEADERSHIP_ACTIVE},
+	                          .own = {.schema = 9, .schema_store = 8}};
+	memset(&upgrade, 0, sizeof upgrade);
+	fake.node.member.profile = profile_find("relaxed");
 	members = node_bit(N1) | node_bit(N2) | node_bit(N3);
 	migrations = 0;
 	hear(N2, 9, 0);
@@ -81,9 +84,9 @@ static int setup(void **state)
 static void the_schema_moves_when_every_member_says_that_it_knows_it(void **state)
 {
 	(void)state;
-	upgrade_tick(&c);
+	upgrade_tick();
 	assert_int_equal(migrations, 1);
-	upgrade_tick(&c);
+	upgrade_tick();
 	assert_int_equal(migrations, 1);
 }
 
@@ -91,7 +94,7 @@ static void an_older_build_keeps_it(void **state)
 {
 	(void)state;
 	hear(N3, 8, 0);
-	upgrade_tick(&c);
+	upgrade_tick();
 	assert_int_equal(migrations, 0);
 }
 
@@ -101,7 +104,7 @@ static void so_does_a_silent_member(void **state)
 	(void)state;
 	hear(N2, 8, 60000);
 	hear(N3, 8, 60000);
-	upgrade_tick(&c);
+	upgrade_tick();
 	assert_int_equal(migrations, 0);
 }
 
@@ -110,15 +113,15 @@ static void so_does_one_that_was_new_enough_when_it_was_heard_last(void **state)
 {
 	(void)state;
 	hear(N2, 9, 60000);
-	upgrade_tick(&c);
+	upgrade_tick();
 	assert_int_equal(migrations, 0);
 }
 
 static void so_does_one_that_this_controller_never_heard(void **state)
 {
 	(void)state;
-	memset(&c.last[N3], 0, sizeof c.last[N3]);
-	upgrade_tick(&c);
+	memset(&fake.last[N3], 0, sizeof fake.last[N3]);
+	upgrade_tick();
 	assert_int_equal(migrations, 0);
 }
 
@@ -126,8 +129,8 @@ static void who_was_removed_or_only_invited_is_not_waited_for(void **state)
 {
 	(void)state;
 	members = node_bit(N1) | node_bit(N2);
-	memset(&c.last[N3], 0, sizeof c.last[N3]);
-	upgrade_tick(&c);
+	memset(&fake.last[N3], 0, sizeof fake.last[N3]);
+	upgrade_tick();
 	assert_int_equal(migrations, 1);
 }
 

@@ -1,9 +1,16 @@
 /* The health verdict from heartbeats to the default alerts, with the real controller view and the schema's rules. */
+#include "core/agent/agent.h"
+#include "core/base/clock.h"
+#include "core/leader/leadership.h"
+#include "core/link/message.h"
+#include "core/node/heartbeats.h"
+#include "core/node/node.h"
+#include "core/node/notes.h"
+#include "core/records/records.h"
 #include "core/telemetry/alerts.h"
-#include "core/api/api.h"
 #include "core/telemetry/metrics.h"
 #include "core/telemetry/verdict.h"
-#include "core/base/clock.h"
+#include "tests/unit/node_fixture.h"
 
 #include <glob.h>
 #include <setjmp.h>
@@ -22,7 +29,6 @@ enum { N1, N2, N3, N4, N5, NODES };
 
 /* n1 is the leader and the primary of the synchronous group main. */
 static struct {
-	struct control c;
 	struct config config;
 	struct config_node nodes[NODES];
 	struct voter_set voters;
@@ -61,7 +67,7 @@ char *clock_format_wall(int64_t wall_ms, char *buf)
 	return buf;
 }
 
-json_t *api_value(enum store_outcome outcome, const PGresult *res)
+json_t *records_value(enum store_outcome outcome, const PGresult *res)
 {
 	(void)outcome;
 	(void)res;
@@ -73,20 +79,18 @@ json_t *api_text(const char *text)
 	return json_string(text);
 }
 
-bool api_has_leader(const struct control *c)
+bool leader_is_known(void)
 {
-	(void)c;
 	return !t.is_leaderless;
 }
 
-void api_query_local(struct control *c, const char *sql, store_cb cb, void *arg)
+void records_look_local(const char *sql, store_cb cb, void *arg)
 {
-	store_session_query(c->ledger, sql, 0, cb, arg);
+	records_look(sql, 0, cb, arg);
 }
 
-void store_session_query(struct store_session *s, const char *sql, int limit_ms, store_cb cb, void *arg)
+void records_look(const char *sql, int limit_ms, store_cb cb, void *arg)
 {
-	(void)s;
 	(void)limit_ms;
 	if (strncmp(sql, "SELECT", 6) != 0)
 		buf_printf(&t.written, "%s\n", sql);
@@ -94,15 +98,9 @@ void store_session_query(struct store_session *s, const char *sql, int limit_ms,
 		cb(arg, STORE_DONE, NULL, "", "");
 }
 
-const struct store_state *store_state_of(const struct control *c, int node)
+const struct store_state *heartbeats_store(int node)
 {
-	(void)c;
 	return &t.stores[node];
-}
-
-void persist_quote(struct buf *b, const char *text)
-{
-	buf_printf(b, "'%s'", text);
 }
 
 int codec_node(const struct config *c, const char *name)
@@ -137,9 +135,8 @@ int64_t agent_lease_left(const struct agent *a, const char *resource, int64_t no
 	return agent_lease_is_valid(a, resource, now_ms);
 }
 
-void metrics_collect_node(struct control *c, const json_t *stats, struct samples *s)
+void metrics_collect_node(const json_t *stats, struct samples *s)
 {
-	(void)c;
 	(void)stats;
 	(void)s;
 }
@@ -152,9 +149,8 @@ json_t *alert_sinks_tell(const struct config_hook *command, const json_t *sinks,
 	return json_array();
 }
 
-void notes_say(struct control *c, const char *text, bool is_bad)
+void notes_say(const char *text, bool is_bad)
 {
-	(void)c;
 	(void)text;
 	(void)is_bad;
 }
@@ -213,6 +209,7 @@ static void add_node(int node)
 static void begin(int nodes)
 {
 	memset(&t, 0, sizeof t);
+	memset(&fake, 0, sizeof fake);
 	t.now_ms = 1000000;
 	t.config = (struct config){.cluster = "lab", .node = "n1", .nodes = t.nodes};
 	t.group = (struct group_record){.name = "main",
@@ -230,19 +227,17 @@ static void begin(int nodes)
 	t.reports[N1].is_leased = true;
 	t.store = json_pack("{s:o}", "rules", default_rules());
 	t.sent = json_array();
-	t.c.config = &t.config;
-	t.c.leadership = LEADERSHIP_ACTIVE;
-	t.c.member.is_member = t.c.has_phases = true;
-	t.c.loop = uv_default_loop();
-	t.c.gauge = gauge_new(&t.c);
-	t.c.alerts = alerts_new(&t.c);
+	fake.node.config = &t.config;
+	fake.node.leadership = LEADERSHIP_ACTIVE;
+	fake.node.member.is_member = true;
+	fake.node.loop = uv_default_loop();
+	gauge_start();
+	alerts_start();
 }
 
 static void end(void)
 {
-	alerts_free(t.c.alerts);
-	gauge_free(t.c.gauge);
-	ctl_free(t.c.ctl);
+	ctl_free(fake.ctl);
 	json_decref(t.store);
 	json_decref(t.sent);
 	buf_done(&t.written);
@@ -251,25 +246,25 @@ static void end(void)
 /* A controller that has run for a while and has received each heartbeat 9 s ago and again now. */
 static void observe(void)
 {
-	ctl_free(t.c.ctl);
-	t.c.ctl = ctl_new(profile_find("default"), N1, 1, t.now_ms - 10000);
+	ctl_free(fake.ctl);
+	fake.ctl = ctl_new(profile_find("default"), N1, 1, t.now_ms - 10000);
 	for (int node = 0; node < (int)t.config.nodes_count; node++) {
 		struct ctl_node n = {.is_maintenance = (t.maintenance & node_bit(node)) != 0};
 
 		str_copy(n.name, sizeof n.name, t.nodes[node].name);
-		ctl_add_node(t.c.ctl, &n);
+		ctl_add_node(fake.ctl, &n);
 	}
-	ctl_add_group(t.c.ctl, &t.group);
+	ctl_add_group(fake.ctl, &t.group);
 	for (int node = 0; node < (int)t.config.nodes_count; node++) {
 		bool is_released = (t.released & node_bit(node)) != 0;
 		struct heartbeat hb = {.node = node, .boot = !is_released, .reports = &t.reports[node]};
 
 		hb.report_count = (t.without_dbd & node_bit(node)) == 0;
 		hb.vips = is_released ? NULL : &t.vips[node];
-		t.c.last[node].heartbeat = hb;
-		ctl_heard(t.c.ctl, &hb, t.now_ms - 9000);
+		fake.last[node].heartbeat = hb;
+		ctl_heard(fake.ctl, &hb, t.now_ms - 9000);
 		if ((t.offline & node_bit(node)) == 0)
-			ctl_heard(t.c.ctl, &hb, t.now_ms);
+			ctl_heard(fake.ctl, &hb, t.now_ms);
 	}
 }
 
@@ -277,8 +272,8 @@ static void pass(int64_t ms)
 {
 	t.now_ms += ms;
 	observe();
-	alerts_tick(t.c.alerts, t.now_ms);
-	uv_run(t.c.loop, UV_RUN_DEFAULT);
+	alerts_tick();
+	uv_run(fake.node.loop, UV_RUN_DEFAULT);
 }
 
 /* "degraded 0 replica_down no_failover": status, failures tolerated, and the reason codes. */
@@ -291,8 +286,8 @@ static void expect(enum health_kind kind, int index, const char *wanted)
 	size_t i;
 
 	observe();
-	verdict_judge(&t.c, NULL, &h);
-	o = verdict_json(&t.c, &h, (struct health_subject){kind, index, 0});
+	verdict_judge(fake.ctl, NULL, &h);
+	o = verdict_json(fake.ctl, &h, (struct health_subject){kind, index, 0});
 	buf_puts(&text, json_string_value(json_object_get(o, "status")));
 	if (kind != HEALTH_OF_NODE)
 		buf_printf(&text, " %d", (int)json_integer_value(json_object_get(o, "failures_tolerated")));
@@ -309,7 +304,7 @@ static void expect_text(const char *part)
 	struct health h;
 
 	observe();
-	verdict_judge(&t.c, NULL, &h);
+	verdict_judge(fake.ctl, NULL, &h);
 	assert_int_equal(h.count, 1);
 	assert_non_null(strstr(h.findings[0].text, part));
 	health_done(&h);
@@ -405,7 +400,7 @@ static bool has_finding(enum health_reason reason)
 	bool is_found = false;
 	struct health h;
 
-	verdict_judge(&t.c, NULL, &h);
+	verdict_judge(fake.ctl, NULL, &h);
 	for (size_t i = 0; i < h.count; i++)
 		is_found = is_found || h.findings[i].reason == reason;
 	health_done(&h);
@@ -470,7 +465,7 @@ static void a_node_without_a_leader_notifies_the_sinks_itself(void **state)
 {
 	(void)state;
 	begin(3);
-	t.c.leadership = LEADERSHIP_NONE;
+	fake.node.leadership = LEADERSHIP_NONE;
 	t.is_leaderless = true;
 	for (int s = 0; s < 28; s += 2)
 		pass(2000);

@@ -1,13 +1,15 @@
 #include "core/api/request/audit.h"
 
-#include "core/api/api.h"
-#include "core/link/message.h"
+#include "core/api/request/dispatch.h"
 #include "core/api/request/postpone.h"
-#include "core/api/routes.h"
+#include "core/api/request/rows.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/base/object.h"
+#include "core/link/message.h"
+#include "core/records/records.h"
+#include "core/records/sql.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,7 +24,6 @@
 /* A change that is being carried out, or whose outcome is not written down yet. */
 struct entry {
 	struct entry *next;
-	struct audit *audit;
 	struct http_request *http; /* NULL: it is answered */
 	char id[HTTP_ID_SIZE];
 	int64_t at_ms, begun_ms; /* wall clock, and the other */
@@ -31,18 +32,9 @@ struct entry {
 	bool is_due;             /* the outcome has to be sent (again) */
 };
 
-struct audit {
-	struct control *c;
+static struct {
 	struct entry *entries;
-};
-
-struct audit *audit_new(struct control *c)
-{
-	struct audit *a = mem_alloc(sizeof *a);
-
-	a->c = c;
-	return a;
-}
+} audit;
 
 static void free_entry(struct entry *e)
 {
@@ -50,20 +42,9 @@ static void free_entry(struct entry *e)
 	free(e);
 }
 
-void audit_free(struct audit *a)
-{
-	struct entry *e, *next;
-
-	for (e = a != NULL ? a->entries : NULL; e != NULL; e = next) {
-		next = e->next;
-		free_entry(e);
-	}
-	free(a);
-}
-
 static void remove_entry(struct entry *e)
 {
-	struct entry **at = &e->audit->entries;
+	struct entry **at = &audit.entries;
 
 	while (*at != e)
 		at = &(*at)->next;
@@ -71,18 +52,18 @@ static void remove_entry(struct entry *e)
 	free_entry(e);
 }
 
-static struct entry *find_entry(const struct audit *a, const struct http_request *r)
+static struct entry *find_entry(const struct http_request *r)
 {
-	struct entry *e = a->entries;
+	struct entry *e = audit.entries;
 
 	while (e != NULL && e->http != r)
 		e = e->next;
 	return e;
 }
 
-static bool has_key(const struct audit *a, const char *id, int64_t at_ms)
+static bool has_key(const char *id, int64_t at_ms)
 {
-	const struct entry *e = a->entries;
+	const struct entry *e = audit.entries;
 
 	while (e != NULL && (e->at_ms != at_ms || strcmp(e->id, id) != 0))
 		e = e->next;
@@ -90,16 +71,16 @@ static bool has_key(const struct audit *a, const char *id, int64_t at_ms)
 }
 
 /* A row is known by its request's id and time; a client may give one id to several requests of the same moment. */
-static struct entry *add_entry(struct audit *a, struct http_request *r)
+static struct entry *add_entry(struct http_request *r)
 {
 	struct entry *e = mem_alloc(sizeof *e);
 
-	*e = (struct entry){.audit = a, .http = r, .at_ms = http_at_ms(r), .begun_ms = http_since_ms(r)};
+	*e = (struct entry){.http = r, .at_ms = http_at_ms(r), .begun_ms = http_since_ms(r)};
 	str_copy(e->id, sizeof e->id, http_id(r));
-	while (has_key(a, e->id, e->at_ms))
+	while (has_key(e->id, e->at_ms))
 		e->at_ms++;
-	e->next = a->entries;
-	a->entries = e;
+	e->next = audit.entries;
+	audit.entries = e;
 	return e;
 }
 
@@ -134,72 +115,63 @@ static void add_row(const struct entry *e, struct buf *sql)
 
 	(void)http_who(r, &who);
 	buf_printf(&action, "%s %s", http_method(r), http_path(r));
-	buf_printf(sql, "INSERT INTO audit (at, request, trace, who, origin, action, detail) SELECT %" PRId64 ", '%s', ",
-	           e->at_ms, e->id);
-	persist_quote(sql, http_trace(r));
-	buf_puts(sql, ", ");
-	persist_quote(sql, who);
-	buf_puts(sql, ", ");
-	persist_quote(sql, http_from(r));
-	buf_puts(sql, ", ");
-	persist_quote(sql, action.data);
-	buf_puts(sql, ", ");
-	persist_quote(sql, detail != NULL ? detail : "");
-	buf_printf(sql, " WHERE NOT EXISTS (SELECT 1 FROM audit WHERE at = %" PRId64 " AND request = '%s');", e->at_ms, e->id);
+	sql_add(sql,
+	        "INSERT INTO audit (at, request, trace, who, origin, action, detail) SELECT ?, ?, ?, ?, ?, ?, ? WHERE"
+	        " NOT EXISTS (SELECT 1 FROM audit WHERE at = ? AND request = ?);",
+	        e->at_ms, e->id, http_trace(r), who, http_from(r), action.data, detail != NULL ? detail : "", e->at_ms, e->id);
 	buf_done(&action);
 	free(detail);
 }
 
-void audit_put(struct audit *a, struct http_request *r, struct buf *sql)
+void audit_put(struct http_request *r, struct buf *sql)
 {
-	add_row(add_entry(a, r), sql);
+	add_row(add_entry(r), sql);
 }
 
 static void written(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
 {
 	struct entry *e = arg;
-	struct control *c = e->audit->c;
 	enum err_code code = outcome == STORE_DONE ? ERR_OK : store_error(outcome, sqlstate);
 	char text[400];
 
 	(void)res;
 	if (code == ERR_OK) {
 		e->is_written = true;
-		api_request(c, e->http);
+		dispatcher.serve(e->http);
 		return;
 	}
 	if (code == ERR_AMBIGUOUS) /* for the row: the change has not begun */
 		code = ERR_NOQUORUM;
-	if (code == ERR_NOQUORUM && postpone(c->postponed, e->http))
+	if (code == ERR_NOQUORUM && postpone(e->http))
 		return;
 	snprintf(text, sizeof text, "request rejected: could not write the audit log: %s %s", sqlstate, message);
 	api_error(e->http, code, text, "see `mha-shell cluster status`");
 }
 
-bool audit_begin(struct audit *a, struct http_request *r)
+bool audit_begin(struct http_request *r)
 {
-	struct entry *e = find_entry(a, r);
+	struct entry *e = find_entry(r);
 	struct buf b = {0};
 
-	if ((e != NULL && e->is_written) || !a->c->has_phases) /* older builds in the cluster: there is no audit yet */
+	if (e != NULL && e->is_written)
 		return true;
 	if (e == NULL)
-		e = add_entry(a, r);
+		e = add_entry(r);
 	add_row(e, &b);
 	buf_puts(&b, "DELETE FROM audit WHERE id <= (SELECT max(id) FROM audit) - " KEEP_ROWS);
-	store_session_query(a->c->store, b.data, WRITE_MS, written, e);
+	records_query(b.data, WRITE_MS, written, e);
 	buf_done(&b);
 	return false;
 }
 
-bool audit_has_begun(const struct audit *a, const struct http_request *r)
+bool audit_has_begun(const struct http_request *r)
 {
-	return find_entry(a, r) != NULL;
+	return find_entry(r) != NULL;
 }
 
-void audit_leave(struct audit *a, const struct http_request *r)
+void audit_leave(const struct http_request *r)
 {
-	struct entry *e = find_entry(a, r);
+	struct entry *e = find_entry(r);
 
 	if (e != NULL)
 		remove_entry(e);
@@ -208,9 +180,9 @@ void audit_leave(struct audit *a, const struct http_request *r)
 /* What an answer says, in one sentence. */
 static const char *read_result(const json_t *answer)
 {
-	const char *text = api_member(answer, "message");
+	const char *text = object_text(answer, "message");
 
-	return text[0] != '\0' ? text : api_member(answer, "text");
+	return text[0] != '\0' ? text : object_text(answer, "text");
 }
 
 static void log_answer(const struct http_request *r, int status, const char *result)
@@ -238,15 +210,15 @@ static void completed(void *arg, enum store_outcome outcome, const PGresult *res
 	remove_entry(e);
 }
 
-void audit_tick(struct audit *a)
+void audit_tick(void)
 {
 	struct entry *e;
 
-	for (e = a->entries; e != NULL; e = e->next) {
+	for (e = audit.entries; e != NULL; e = e->next) {
 		if (!e->is_due)
 			continue;
 		e->is_due = false;
-		store_session_query(a->c->ledger, e->outcome, WRITE_MS, completed, e);
+		records_look(e->outcome, WRITE_MS, completed, e);
 	}
 }
 
@@ -254,21 +226,19 @@ static void complete(struct entry *e, int status, const json_t *answer)
 {
 	struct buf b = {0};
 
-	buf_printf(&b, "UPDATE audit SET status = %d, operation = %" JSON_INTEGER_FORMAT ", took_ms = %" PRId64 ", result = ",
-	           status, json_integer_value(json_object_get(answer, "operation")), clock_now_ms() - e->begun_ms);
-	persist_quote(&b, read_result(answer));
-	buf_printf(&b, " WHERE at = %" PRId64 " AND request = '%s'", e->at_ms, e->id);
+	sql_add(&b, "UPDATE audit SET status = ?, operation = ?, took_ms = ?, result = ? WHERE at = ? AND request = ?", status,
+	        object_number(answer, "operation"), clock_now_ms() - e->begun_ms, read_result(answer), e->at_ms, e->id);
 	e->outcome = b.data;
 	e->http = NULL;
 	e->is_due = true;
-	audit_tick(e->audit);
+	audit_tick();
 }
 
-void audit_end(struct audit *a, const struct http_request *r, int status, const char *body)
+void audit_end(const struct http_request *r, int status, const char *body)
 {
 	bool is_post = strcmp(http_method(r), "POST") == 0;
 	json_t *answer = is_post || status >= 400 ? json_loads(body, 0, NULL) : NULL;
-	struct entry *e = find_entry(a, r);
+	struct entry *e = find_entry(r);
 
 	log_request(http_id(r));
 	log_answer(r, status, read_result(answer));
@@ -303,16 +273,14 @@ static void read_cb(void *arg, enum store_outcome outcome, const PGresult *res, 
 	api_rows(arg, &a, "requests", row_json);
 }
 
-void api_audit(struct control *c, struct http_request *r)
+void api_audit(struct http_request *r)
 {
 	uint64_t after = 0, limit = DEFAULT_LIMIT;
-	char sql[320];
 
 	if (!api_query_number(r, "after", INT64_MAX, &after) || !api_query_number(r, "limit", MAX_LIMIT, &limit))
 		return;
-	snprintf(sql, sizeof sql,
-	         "SELECT * FROM (SELECT id, at, who, origin, request, action, detail, status, result, operation, took_ms FROM "
-	         "audit WHERE id > %" PRIu64 " ORDER BY id DESC LIMIT %" PRIu64 ") ORDER BY id",
-	         after, limit);
-	store_session_query(c->ledger, sql, READ_MS, read_cb, r);
+	records_look(sql_bind("SELECT * FROM (SELECT id, at, who, origin, request, action, detail, status, result, operation, "
+	                      "took_ms FROM audit WHERE id > ? ORDER BY id DESC LIMIT ?) ORDER BY id",
+	                      after, limit),
+	             READ_MS, read_cb, r);
 }

@@ -2,30 +2,26 @@
 #ifndef API_AUDIT_H
 #define API_AUDIT_H
 
-#include "core/run/control.h"
-
-struct audit;
-
-struct audit *audit_new(struct control *c);
-void audit_free(struct audit *a);
+#include "core/base/str.h"
+#include "core/link/link.h"
 
 /* The controller is to carry out r. True: r stands in the audit, go on. False: r is taken, and comes back to api_request as
  * soon as it does; when that cannot be, it is answered and nothing was done. */
-bool audit_begin(struct audit *a, struct http_request *r) MUST_USE;
-bool audit_has_begun(const struct audit *a, const struct http_request *r);
+bool audit_begin(struct http_request *r) MUST_USE;
+bool audit_has_begun(const struct http_request *r);
 
 /* Another node becomes responsible for r, and goes on with the same row. */
-void audit_leave(struct audit *a, const struct http_request *r);
+void audit_leave(const struct http_request *r);
 
 /* For the request that makes the store itself: its row goes into the statements that write the first records, and is appended
  * to sql. */
-void audit_put(struct audit *a, struct http_request *r, struct buf *sql);
+void audit_put(struct http_request *r, struct buf *sql);
 
 /* Any request was answered. */
-void audit_end(struct audit *a, const struct http_request *r, int status, const char *body);
-void audit_tick(struct audit *a);
+void audit_end(const struct http_request *r, int status, const char *body);
+void audit_tick(void);
 
 /* GET /v1/audit */
-void api_audit(struct control *c, struct http_request *r);
+void api_audit(struct http_request *r);
 
 #endif

@@ -1,9 +1,11 @@
 #include "core/api/request/change.h"
 
-#include "core/link/message.h"
 #include "core/api/request/postpone.h"
 #include "core/base/log.h"
-#include "core/jobs/trust.h"
+#include "core/leader/leadership.h"
+#include "core/link/message.h"
+#include "core/node/node.h"
+#include "core/records/txn.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,7 +14,6 @@
 #define COMMIT_MS 5000
 
 struct change_job {
-	struct control *c;
 	struct http_request *http;
 	char text[200];
 	bool is_setting;
@@ -27,45 +28,43 @@ static bool may_wait(const struct change_job *j, enum store_outcome outcome, con
 static void recorded(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
 {
 	struct change_job *j = arg;
-	struct control *c = j->c;
 	char text[400];
 
 	(void)res;
 	if (outcome == STORE_DONE) {
 		log_info("operator", "%s", j->text);
 		api_json(j->http, 200, json_pack("{s:o}", "text", api_text(j->text)));
-	} else if (!may_wait(j, outcome, sqlstate) || !postpone(c->postponed, j->http)) {
+	} else if (!may_wait(j, outcome, sqlstate) || !postpone(j->http)) {
 		snprintf(text, sizeof text, "could not save the change: %s %s", sqlstate, message);
 		api_error(j->http, store_error(outcome, sqlstate), text, "see `mha-shell cluster status`");
 	}
 	free(j);
-	if (c->leadership == LEADERSHIP_ACTIVE)
-		leadership_lost(c, "the configuration changed; reloading the cluster state");
+	if (node_is_controller())
+		leader_reload("the configuration changed; reloading the cluster state");
 }
 
-static void record(struct control *c, struct http_request *r, const char *sql, const char *text, bool is_setting)
+static void record(struct http_request *r, struct buf *sql, const char *text, bool is_setting)
 {
 	struct change_job *j = mem_alloc(sizeof *j);
 	struct buf b = {0};
 
-	j->c = c;
 	j->http = r;
 	j->is_setting = is_setting;
 	str_copy(j->text, sizeof j->text, text);
-	persist_guard(&b, c->generation);
-	buf_puts(&b, sql);
-	trust_event_row(c, &b, "info", text);
-	buf_puts(&b, "SELECT 1");
-	store_session_query(c->store, b.data, COMMIT_MS, recorded, j);
-	buf_done(&b);
+	txn_begin(&b);
+	buf_puts(&b, sql->data);
+	buf_done(sql);
+	txn_event(&b, "info", "", text);
+
+	txn_commit(&b, COMMIT_MS, recorded, j);
 }
 
-void change_record(struct control *c, struct http_request *r, const char *sql, const char *text)
+void change_record(struct http_request *r, struct buf *sql, const char *text)
 {
-	record(c, r, sql, text, false);
+	record(r, sql, text, false);
 }
 
-void change_set(struct control *c, struct http_request *r, const char *sql, const char *text)
+void change_set(struct http_request *r, struct buf *sql, const char *text)
 {
-	record(c, r, sql, text, true);
+	record(r, sql, text, true);
 }

@@ -4,10 +4,15 @@
  * {"t":"api-reply","id":7,"status":200,"type":"application/json","body":"..."}; with "again":true nothing was done, and another
  * node is the controller or will be.
  * Only members' links carry them (the hub links with nobody else), and the node that forwards has checked who asks. */
+#include "core/api/request/forward.h"
+
+#include "core/api/request/dispatch.h"
 #include "core/api/request/postpone.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
-#include "core/run/control.h"
+#include "core/base/object.h"
+#include "core/base/str.h"
+#include "core/node/node.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,38 +37,21 @@ struct forwarded {
 /* A request of a peer that we work on as the controller. */
 struct foreign {
 	struct foreign *prev, *next;
-	struct control *c;
 	char node[33];
 	json_int_t id;
 };
 
-struct forwards {
+static struct {
 	struct forwarded list[FORWARDS_MAX];
 	uint64_t last_id;
 	struct foreign *foreign;
-};
+} forwards;
 
 static const char *const who_names[] = {[HTTP_NOBODY] = "nobody",
                                         [HTTP_NODE] = "node",
                                         [HTTP_READER] = "reader",
                                         [HTTP_OPERATOR] = "operator",
                                         [HTTP_ADMIN] = "admin"};
-
-struct forwards *forwards_new(void)
-{
-	return mem_alloc(sizeof(struct forwards));
-}
-
-void forwards_free(struct forwards *f)
-{
-	struct foreign *x, *next;
-
-	for (x = f != NULL ? f->foreign : NULL; x != NULL; x = next) {
-		next = x->next;
-		free(x);
-	}
-	free(f);
-}
 
 /* --- the node that forwards --- */
 
@@ -108,11 +96,11 @@ static char *encode(const struct http_copy *h, uint64_t id)
 	return text;
 }
 
-static void fail_unsent(struct control *c, struct forwarded *w)
+static void fail_unsent(struct forwarded *w)
 {
 	char text[128];
 
-	if (postpone(c->postponed, w->http)) {
+	if (postpone(w->http)) {
 		w->id = 0;
 		return;
 	}
@@ -120,7 +108,7 @@ static void fail_unsent(struct control *c, struct forwarded *w)
 	fail(w, 503, ERR_UNREACHABLE, text);
 }
 
-static void send_request(struct control *c, struct forwarded *w)
+static void send_request(struct forwarded *w)
 {
 	struct http_copy h;
 	char *json;
@@ -131,37 +119,37 @@ static void send_request(struct control *c, struct forwarded *w)
 		fail(w, 400, ERR_INVAL, "the request is not valid UTF-8");
 	else if (strlen(json) > REQUEST_MAX)
 		fail(w, 413, ERR_INVAL, "the request is too large");
-	else if (link_queued(c->hub, w->node) + strlen(json) > LINK_FILLED_MAX)
+	else if (link_queued(this_node->hub, w->node) + strlen(json) > LINK_FILLED_MAX)
 		fail(w, 503, ERR_UNREACHABLE, "the connection to the leader is busy: try again");
-	else if (!link_send(c->hub, w->node, json, strlen(json)))
-		fail_unsent(c, w);
+	else if (!link_send(this_node->hub, w->node, json, strlen(json)))
+		fail_unsent(w);
 	free(json);
 }
 
-void forward_request(struct control *c, struct http_request *r, int node)
+void forward_request(struct http_request *r, int node)
 {
 	struct forwarded full = {.http = r}, *w = &full;
 	unsigned i;
 
 	for (i = 0; i < FORWARDS_MAX && w == &full; i++)
-		if (c->forwards->list[i].id == 0)
-			w = &c->forwards->list[i];
+		if (forwards.list[i].id == 0)
+			w = &forwards.list[i];
 	if (w == &full) {
 		fail(w, 503, ERR_REFUSED, "too many requests are waiting for the leader: try again");
 		return;
 	}
-	w->id = ++c->forwards->last_id;
+	w->id = ++forwards.last_id;
 	w->http = r;
 	w->is_post = strcmp(http_method(r), "POST") == 0;
 	w->until_ms = clock_now_ms() + (w->is_post ? POST_MS : GET_MS);
-	str_copy(w->node, sizeof w->node, c->config->nodes[node].name);
-	send_request(c, w);
+	str_copy(w->node, sizeof w->node, node_name(node));
+	send_request(w);
 }
 
-static void reply_came(struct control *c, const char *peer, const json_t *o)
+static void reply_came(const char *peer, const json_t *o)
 {
 	const char *type = json_string_value(json_object_get(o, "type")), *body = json_string_value(json_object_get(o, "body"));
-	json_int_t id = json_integer_value(json_object_get(o, "id")), status = json_integer_value(json_object_get(o, "status"));
+	json_int_t id = object_number(o, "id"), status = object_number(o, "status");
 	unsigned i;
 
 	if (id <= 0 || status < 100 || status > 599 || type == NULL || body == NULL) {
@@ -169,36 +157,37 @@ static void reply_came(struct control *c, const char *peer, const json_t *o)
 		return;
 	}
 	for (i = 0; i < FORWARDS_MAX; i++) {
-		struct forwarded *w = &c->forwards->list[i];
+		struct forwarded *w = &forwards.list[i];
 
 		/* An answer that comes too late belongs to nobody. */
 		if (w->id != (uint64_t)id || strcmp(w->node, peer) != 0)
 			continue;
 		w->id = 0;
-		if (!json_is_true(json_object_get(o, "again")) || !postpone(c->postponed, w->http))
+		if (!json_is_true(json_object_get(o, "again")) || !postpone(w->http))
 			http_reply(w->http, (int)status, type, body);
 		return;
 	}
 }
 
-void forward_link_down(struct control *c, const char *peer)
+void forward_link_down(const char *peer)
 {
 	char why[128];
 	unsigned i;
 
 	snprintf(why, sizeof why, "lost the connection to the leader, %s", peer);
 	for (i = 0; i < FORWARDS_MAX; i++)
-		if (c->forwards->list[i].id != 0 && strcmp(c->forwards->list[i].node, peer) == 0)
-			give_up(&c->forwards->list[i], why);
+		if (forwards.list[i].id != 0 && strcmp(forwards.list[i].node, peer) == 0)
+			give_up(&forwards.list[i], why);
 }
 
-void forward_tick(struct control *c, int64_t now)
+void forward_tick(void)
 {
+	int64_t now = clock_now_ms();
 	char why[128];
 	unsigned i;
 
 	for (i = 0; i < FORWARDS_MAX; i++) {
-		struct forwarded *w = &c->forwards->list[i];
+		struct forwarded *w = &forwards.list[i];
 
 		if (w->id == 0 || now < w->until_ms)
 			continue;
@@ -209,7 +198,7 @@ void forward_tick(struct control *c, int64_t now)
 
 /* --- the controller --- */
 
-static void send_reply(struct control *c, const char *node, json_int_t id, json_t *o)
+static void send_reply(const char *node, json_int_t id, json_t *o)
 {
 	char *json;
 
@@ -218,7 +207,7 @@ static void send_reply(struct control *c, const char *node, json_int_t id, json_
 	json = json_dumps(o, JSON_COMPACT);
 	/* A link that is down has told the other side all it will hear. */
 	if (json != NULL)
-		(void)link_send(c->hub, node, json, strlen(json));
+		(void)link_send(this_node->hub, node, json, strlen(json));
 	free(json);
 	json_decref(o);
 }
@@ -237,13 +226,12 @@ static json_t *error_reply(int status, enum err_code code, const char *text)
 static void answered(void *arg, int status, const char *content_type, const char *body)
 {
 	struct foreign *x = arg;
-	struct control *c = x->c;
 	json_t *o;
 
 	if (strlen(body) > REPLY_MAX)
 		o = error_reply(500, ERR_IO,
 		                "the response exceeds 512 KiB: request less (limit=...), or connect to the leader directly");
-	else if (link_queued(c->hub, x->node) + strlen(body) > LINK_FILLED_MAX)
+	else if (link_queued(this_node->hub, x->node) + strlen(body) > LINK_FILLED_MAX)
 		o = error_reply(504, ERR_AMBIGUOUS,
 		                "the connection to the leader is busy: the request completed, but its response could not be "
 		                "sent");
@@ -251,27 +239,26 @@ static void answered(void *arg, int status, const char *content_type, const char
 		o = json_pack("{s:i,s:s,s:s}", "status", status, "type", content_type, "body", body);
 	if (o == NULL)
 		o = error_reply(500, ERR_IO, "the response is not valid UTF-8");
-	send_reply(c, x->node, x->id, o);
+	send_reply(x->node, x->id, o);
 	if (x->prev != NULL)
 		x->prev->next = x->next;
 	else
-		c->forwards->foreign = x->next;
+		forwards.foreign = x->next;
 	if (x->next != NULL)
 		x->next->prev = x->prev;
 	free(x);
 }
 
-static struct foreign *new_foreign(struct control *c, const char *peer, json_int_t id)
+static struct foreign *new_foreign(const char *peer, json_int_t id)
 {
 	struct foreign *x = mem_alloc(sizeof *x);
 
-	x->c = c;
 	x->id = id;
 	str_copy(x->node, sizeof x->node, peer);
-	x->next = c->forwards->foreign;
+	x->next = forwards.foreign;
 	if (x->next != NULL)
 		x->next->prev = x;
-	c->forwards->foreign = x;
+	forwards.foreign = x;
 	return x;
 }
 
@@ -289,7 +276,7 @@ static bool decode(const json_t *o, struct http_copy *ret)
 	ret->name = json_string_value(json_array_get(who, 1));
 	ret->id = json_string_value(json_object_get(o, "request"));
 	ret->trace = json_string_value(json_object_get(o, "trace"));
-	ret->at_ms = json_integer_value(json_object_get(o, "at"));
+	ret->at_ms = object_number(o, "at");
 	json_array_foreach(args, i, arg) if (json_is_string(arg) && ret->args_count < HTTP_ARGS_MAX)
 	        ret->args[ret->args_count++] = json_string_value(arg);
 	while (kind != NULL && ret->who < HTTP_ADMIN && strcmp(kind, who_names[ret->who]) != 0)
@@ -298,9 +285,9 @@ static bool decode(const json_t *o, struct http_copy *ret)
 	       kind != NULL && strcmp(kind, who_names[ret->who]) == 0;
 }
 
-static void request_came(struct control *c, const char *peer, const json_t *o)
+static void request_came(const char *peer, const json_t *o)
 {
-	json_int_t id = json_integer_value(json_object_get(o, "id"));
+	json_int_t id = object_number(o, "id");
 	struct http_request *r;
 	struct http_copy h;
 	struct foreign *x;
@@ -312,33 +299,26 @@ static void request_came(struct control *c, const char *peer, const json_t *o)
 		return;
 	}
 	/* It is never passed on a second time: no request goes in circles. */
-	if (!c->member.is_member || (c->leadership != LEADERSHIP_ACTIVE && !api_is_ours(c, h.method, h.path))) {
-		snprintf(text, sizeof text, "%s is not the leader: an election is in progress", c->config->node);
+	if (!this_node->member.is_member || (!node_is_controller() && !dispatcher.is_ours(h.method, h.path))) {
+		snprintf(text, sizeof text, "%s is not the leader: an election is in progress", this_node->config->node);
 		no = error_reply(503, ERR_NOQUORUM, text);
 		json_object_set_new(no, "again", json_true());
-		send_reply(c, peer, id, no);
+		send_reply(peer, id, no);
 		return;
 	}
-	x = new_foreign(c, peer, id);
-	r = http_request_new(c->hub, &h, answered, x);
+	x = new_foreign(peer, id);
+	r = http_request_new(this_node->hub, &h, answered, x);
 	if (r == NULL)
 		answered(x, 405, "application/json",
 		         "{\"version\":1,\"error\":\"invalid\",\"message\":\"use GET, HEAD, OPTIONS or POST\"}");
 	else
-		api_request(c, r);
+		dispatcher.serve(r);
 }
 
-bool forward_frame(struct control *c, const char *peer, const char *json, size_t len)
+void forward_frame(int node, const char *type, const json_t *o)
 {
-	static const char mark[] = "\"t\":\"api";
-	json_t *o = memmem(json, len, mark, sizeof mark - 1) != NULL ? json_loadb(json, len, 0, NULL) : NULL;
-	const char *type = json_string_value(json_object_get(o, "t"));
-	bool is_mine = type != NULL && (strcmp(type, "api") == 0 || strcmp(type, "api-reply") == 0);
-
-	if (is_mine && strcmp(type, "api") == 0)
-		request_came(c, peer, o);
-	else if (is_mine)
-		reply_came(c, peer, o);
-	json_decref(o);
-	return is_mine;
+	if (strcmp(type, "api") == 0)
+		request_came(node_name(node), o);
+	else if (strcmp(type, "api-reply") == 0)
+		reply_came(node_name(node), o);
 }

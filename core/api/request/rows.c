@@ -1,4 +1,6 @@
-#include "core/api/api.h"
+#include "core/api/request/rows.h"
+
+#include "core/link/message.h"
 
 void api_rows(struct http_request *r, const struct api_answer *a, const char *key,
               json_t *(*row_json)(const PGresult *res, int row))
@@ -14,9 +16,4 @@ void api_rows(struct http_request *r, const struct api_answer *a, const char *ke
 	for (i = 0; i < PQntuples(a->res); i++)
 		json_array_append_new(list, row_json(a->res, i));
 	api_json(r, 200, json_pack("{s:o}", key, list));
-}
-
-json_t *api_value(enum store_outcome outcome, const PGresult *res)
-{
-	return outcome == STORE_DONE && res != NULL && PQntuples(res) == 1 ? json_loads(PQgetvalue(res, 0, 0), 0, NULL) : NULL;
 }

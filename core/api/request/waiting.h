@@ -2,7 +2,7 @@
 #ifndef CORE_API_WAITING_H
 #define CORE_API_WAITING_H
 
-#include "core/run/control.h"
+#include "core/link/link.h"
 
 #define WAITING_MAX 64
 
@@ -21,14 +21,14 @@ static inline bool waiting_add(struct waiting *w, struct http_request *r)
 }
 
 /* All of them; serve may add them again. */
-static inline void waiting_serve(struct waiting *w, struct control *c, void (*serve)(struct control *c, struct http_request *r))
+static inline void waiting_serve(struct waiting *w, void (*serve)(struct http_request *r))
 {
 	struct waiting all = *w;
 	unsigned i;
 
 	w->count = 0;
 	for (i = 0; i < all.count; i++)
-		serve(c, all.list[i]);
+		serve(all.list[i]);
 }
 
 #endif

@@ -1,13 +1,15 @@
 /* What operators ask and say of alerts. */
-#include "core/api/api.h"
-#include "core/telemetry/alert_rule.h"
-#include "core/telemetry/alerts.h"
-#include "core/link/message.h"
-#include "core/api/trust.h"
-#include "core/base/clock.h"
-#include "core/jobs/trust.h"
+#include "core/api/routes/handlers.h"
 
-#include <inttypes.h>
+#include "core/base/clock.h"
+#include "core/base/object.h"
+#include "core/base/random.h"
+#include "core/link/message.h"
+#include "core/node/node.h"
+#include "core/records/records.h"
+#include "core/records/txn.h"
+#include "core/telemetry/alert_rule.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,7 +25,7 @@ static void hide_urls(const json_t *sinks)
 
 	json_array_foreach(sinks, i, sink)
 	{
-		target = api_member(sink, "target");
+		target = object_text(sink, "target");
 		host = strstr(target, "://");
 		if (host == NULL)
 			continue;
@@ -42,7 +44,7 @@ static void hide_urls(const json_t *sinks)
 static void read_cb(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
 {
 	struct http_request *r = arg;
-	json_t *all = api_value(outcome, res);
+	json_t *all = records_value(outcome, res);
 
 	(void)sqlstate;
 	if (all == NULL) {
@@ -54,10 +56,9 @@ static void read_cb(void *arg, enum store_outcome outcome, const PGresult *res, 
 	api_json(r, 200, all);
 }
 
-void api_alerts(struct control *c, struct http_request *r)
+void api_alerts(struct http_request *r)
 {
-	store_session_query(
-	        c->ledger,
+	records_look(
 	        "SELECT json_object('alerts', (SELECT json_group_array(json_object('id', id, 'rule', rule, 'labels', labels, "
 	        "'severity', severity, 'value', value, 'state', iif(ended_at > 0, 'over', 'firing'), 'started_ms', started_at, "
 	        "'ended_ms', ended_at, 'acked_by', acked_by)) FROM (SELECT * FROM (SELECT * FROM alert ORDER BY ended_at > 0, "
@@ -75,16 +76,17 @@ struct change {
 	char thing[80];             /* that must be there: "rule disk"; "": nothing */
 };
 
-static void changed(void *arg, const struct err *e, const struct trust_issued *issued)
+static void changed(void *arg, const struct err *e, const char *result)
 {
 	struct change *j = arg;
 	json_t *o = json_pack("{s:o}", "text", api_text(j->text));
 	char text[160];
 
+	(void)result;
 	if (j->secret[0] != '\0')
 		json_object_set_new(o, "secret", json_string(j->secret));
 	snprintf(text, sizeof text, "%s does not exist, or the leader has just changed", j->thing);
-	if (issued != NULL)
+	if (e->code == ERR_OK)
 		api_json(j->http, 200, json_incref(o));
 	else if (e->code == ERR_REFUSED && j->thing[0] != '\0')
 		api_error(j->http, ERR_NOTFOUND, text, "see `mha-shell alert list`, `alert rules` and `alert sinks`");
@@ -106,28 +108,25 @@ static struct change *new_change(struct http_request *r, const char *what)
 	return j;
 }
 
-/* Takes j and sql. guard: see struct trust_issue. */
-static void commit(struct control *c, struct change *j, struct buf *sql, const char *guard)
+static void drop(struct http_request *r, bool is_rule, const char *name)
 {
-	struct trust_issue i = {.sql = sql->data, .guard = guard, .event = j->text};
-
-	trust_issue(c, &i, changed, j);
-	buf_done(sql);
-}
-
-/* kind: "rule" or "sink". */
-static void drop(struct control *c, struct http_request *r, const char *kind, const char *table, const char *name)
-{
-	char what[80], guard[128];
+	const char *kind = is_rule ? "rule" : "sink";
 	struct buf sql = {0};
 	struct change *j;
+	char what[80];
 
 	snprintf(what, sizeof what, "removed %s %s", kind, name);
-	snprintf(guard, sizeof guard, "EXISTS (SELECT 1 FROM %s WHERE name = '%s')", table, name);
-	buf_printf(&sql, "DELETE FROM %s WHERE name = '%s';", table, name);
 	j = new_change(r, what);
 	snprintf(j->thing, sizeof j->thing, "%s \"%s\"", kind, name);
-	commit(c, j, &sql, guard);
+	txn_begin(&sql);
+	if (is_rule) {
+		txn_require(&sql, "EXISTS (SELECT 1 FROM alert_rule WHERE name = ?)", name);
+		sql_add(&sql, "DELETE FROM alert_rule WHERE name = ?;", name);
+	} else {
+		txn_require(&sql, "EXISTS (SELECT 1 FROM secret_alert_sink WHERE name = ?)", name);
+		sql_add(&sql, "DELETE FROM secret_alert_sink WHERE name = ?;", name);
+	}
+	txn_submit(&sql, j->text, NULL, changed, j);
 }
 
 /* The body with a name; NULL: the request has been answered. */
@@ -135,7 +134,7 @@ static json_t *named_body(struct http_request *r)
 {
 	json_t *body = api_body(r);
 
-	if (body == NULL || str_is_name(api_member(body, "name")))
+	if (body == NULL || str_is_name(object_text(body, "name")))
 		return body;
 	api_error(r, ERR_INVAL, "invalid name: use 1 to 32 characters from a-z, 0-9, - and _, starting with a letter or digit",
 	          NULL);
@@ -143,36 +142,37 @@ static json_t *named_body(struct http_request *r)
 	return NULL;
 }
 
-static void set_rule(struct control *c, struct http_request *r, const char *name, const char *expression)
+static void set_rule(struct http_request *r, const char *name, const char *expression)
 {
 	struct alert_rule rule;
 	struct err e = ERR_INIT;
 	struct buf sql = {0};
+	struct change *j;
 	char what[120];
 
 	if (alert_rule_parse(expression, &rule, &e) != ERR_OK) {
 		api_error(r, e.code, e.text, "example: mha_replica_lag_bytes{group=\"main\"} > 16MB for 2m critical");
 		return;
 	}
-	buf_printf(&sql, "INSERT OR REPLACE INTO alert_rule (name, expression) VALUES ('%s', ", name);
-	persist_quote(&sql, expression);
-	buf_puts(&sql, ");");
+	txn_begin(&sql);
+	sql_add(&sql, "INSERT OR REPLACE INTO alert_rule (name, expression) VALUES (?, ?);", name, expression);
 	snprintf(what, sizeof what, "set rule %s%s", name,
 	         ALERT_RULE_IS_LOCAL(&rule) ? "; it is evaluated for the leader node only" : "");
-	commit(c, new_change(r, what), &sql, NULL);
+	j = new_change(r, what);
+	txn_submit(&sql, j->text, NULL, changed, j);
 }
 
-void api_alerts_rule(struct control *c, struct http_request *r)
+void api_alerts_rule(struct http_request *r)
 {
 	json_t *body = named_body(r);
-	const char *name = api_member(body, "name"), *expression = api_member(body, "expression");
+	const char *name = object_text(body, "name"), *expression = object_text(body, "expression");
 
 	if (body == NULL)
 		return;
 	if (expression[0] == '\0')
-		drop(c, r, "rule", "alert_rule", name);
+		drop(r, true, name);
 	else
-		set_rule(c, r, name, expression);
+		set_rule(r, name, expression);
 	json_decref(body);
 }
 
@@ -192,47 +192,46 @@ static int check_target(const struct config *c, const char *target, struct err *
 	return ERR_OK;
 }
 
-static void set_sink(struct control *c, struct http_request *r, const char *name, const char *target)
+static void set_sink(struct http_request *r, const char *name, const char *target)
 {
 	struct err e = ERR_INIT;
 	struct buf sql = {0};
 	struct change *j;
 	char what[80];
 
-	if (check_target(c->config, target, &e) != ERR_OK) {
+	if (check_target(this_node->config, target, &e) != ERR_OK) {
 		api_error(r, e.code, e.text, "set the command in node.yaml on every node that can become the leader");
 		return;
 	}
 	snprintf(what, sizeof what, "set sink %s", name);
 	j = new_change(r, what);
 	if (is_url(target))
-		api_random_hex(32, j->secret);
-	buf_printf(&sql, "INSERT OR REPLACE INTO secret_alert_sink (name, secret, target) VALUES ('%s', '%s', ", name,
-	           j->secret);
-	persist_quote(&sql, target);
-	buf_puts(&sql, ");");
-	commit(c, j, &sql, NULL);
+		random_hex(32, j->secret);
+	txn_begin(&sql);
+	sql_add(&sql, "INSERT OR REPLACE INTO secret_alert_sink (name, secret, target) VALUES (?, ?, ?);", name, j->secret,
+	        target);
+	txn_submit(&sql, j->text, NULL, changed, j);
 }
 
-void api_alerts_sink(struct control *c, struct http_request *r)
+void api_alerts_sink(struct http_request *r)
 {
 	json_t *body = named_body(r);
-	const char *name = api_member(body, "name"), *target = api_member(body, "target");
+	const char *name = object_text(body, "name"), *target = object_text(body, "target");
 
 	if (body == NULL)
 		return;
 	if (target[0] == '\0')
-		drop(c, r, "sink", "secret_alert_sink", name);
+		drop(r, false, name);
 	else
-		set_sink(c, r, name, target);
+		set_sink(r, name, target);
 	json_decref(body);
 }
 
-void api_alerts_ack(struct control *c, struct http_request *r)
+void api_alerts_ack(struct http_request *r)
 {
 	json_t *body = api_body(r);
-	json_int_t id = json_integer_value(json_object_get(body, "id"));
-	char what[64], guard[80];
+	json_int_t id = object_number(body, "id");
+	char what[64];
 	struct buf sql = {0};
 	struct change *j;
 	const char *who;
@@ -245,12 +244,11 @@ void api_alerts_ack(struct control *c, struct http_request *r)
 		return;
 	}
 	(void)http_who(r, &who);
-	buf_printf(&sql, "UPDATE alert SET acked_at = %" PRId64 ", acked_by = ", clock_wall_ms());
-	persist_quote(&sql, who);
-	buf_printf(&sql, " WHERE id = %" JSON_INTEGER_FORMAT ";", id);
+	txn_begin(&sql);
+	txn_require(&sql, "EXISTS (SELECT 1 FROM alert WHERE id = ?)", id);
+	sql_add(&sql, "UPDATE alert SET acked_at = ?, acked_by = ? WHERE id = ?;", clock_wall_ms(), who, id);
 	snprintf(what, sizeof what, "acknowledged alert %" JSON_INTEGER_FORMAT, id);
-	snprintf(guard, sizeof guard, "EXISTS (SELECT 1 FROM alert WHERE id = %" JSON_INTEGER_FORMAT ")", id);
 	j = new_change(r, what);
 	snprintf(j->thing, sizeof j->thing, "alert %" JSON_INTEGER_FORMAT, id);
-	commit(c, j, &sql, guard);
+	txn_submit(&sql, j->text, NULL, changed, j);
 }

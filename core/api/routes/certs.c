@@ -1,10 +1,16 @@
 /* Certificates: what was issued, new ones for administrators and nodes, rotation, revocation. */
-#include "core/api/trust.h"
+#include "core/api/routes/handlers.h"
+
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/base/object.h"
+#include "core/host/nodes.h"
 #include "core/jobs/trust.h"
+#include "core/link/message.h"
+#include "core/node/node.h"
+#include "core/records/records.h"
+#include "core/records/txn.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,16 +19,14 @@
 #define MAX_DAYS 3650
 
 struct certs_job {
-	struct control *c;
 	struct http_request *http;
 	char name[96];
 };
 
-static struct certs_job *new_job(struct control *c, struct http_request *r, const char *name)
+static struct certs_job *new_job(struct http_request *r, const char *name)
 {
 	struct certs_job *j = mem_alloc(sizeof *j);
 
-	j->c = c;
 	j->http = r;
 	str_copy(j->name, sizeof j->name, name);
 	return j;
@@ -52,7 +56,7 @@ static json_t *row_json(const PGresult *res, int row)
 static void listed(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
 {
 	struct certs_job *j = arg;
-	const struct pki_info *own = trust_own(j->c);
+	const struct pki_info *own = trust_own();
 	struct pki_info ca;
 	json_t *list, *o;
 	int i;
@@ -66,21 +70,21 @@ static void listed(void *arg, enum store_outcome outcome, const PGresult *res, c
 	list = json_array();
 	for (i = 0; i < PQntuples(res); i++)
 		json_array_append_new(list, row_json(res, i));
-	o = json_pack("{s:s,s:s,s:o}", "mode", j->c->config->tls.mode, "node", j->c->config->node, "certificates", list);
+	o = json_pack("{s:s,s:s,s:o}", "mode", this_node->config->tls.mode, "node", this_node->config->node, "certificates",
+	              list);
 	if (own != NULL)
 		json_object_set_new(o, "own", info_json(own));
-	if (trust_ca(j->c, &ca))
+	if (trust_ca(&ca))
 		json_object_set_new(o, "ca", info_json(&ca));
 	api_json(j->http, 200, o);
 	free(j);
 }
 
-void api_certs(struct control *c, struct http_request *r)
+void api_certs(struct http_request *r)
 {
-	store_session_query(c->ledger,
-	                    "SELECT name, kind, serial, not_after, revoked_at FROM certificate ORDER BY kind DESC, name, "
-	                    "not_after",
-	                    READ_MS, listed, new_job(c, r, ""));
+	records_look("SELECT name, kind, serial, not_after, revoked_at FROM certificate ORDER BY kind DESC, name, "
+	             "not_after",
+	             READ_MS, listed, new_job(r, ""));
 }
 
 /* --- issuing --- */
@@ -101,9 +105,9 @@ static void issued_one(void *arg, const struct err *e, const struct trust_issued
 	free(j);
 }
 
-static void issue(struct control *c, struct http_request *r, const struct pki_subject *subject, const json_t *body)
+static void issue(struct http_request *r, const struct pki_subject *subject, const json_t *body)
 {
-	struct trust_issue i = {.subject = *subject, .request = api_member(body, "request")};
+	struct trust_issue i = {.subject = *subject, .request = object_text(body, "request")};
 	const json_t *days = json_object_get(body, "days");
 	const char *who;
 	char event[160];
@@ -124,33 +128,33 @@ static void issue(struct control *c, struct http_request *r, const struct pki_su
 	else
 		snprintf(event, sizeof event, "node %s renewed its certificate", subject->name);
 	i.event = event;
-	trust_issue(c, &i, issued_one, new_job(c, r, subject->name));
+	trust_issue(&i, issued_one, new_job(r, subject->name));
 }
 
-void api_certs_issue(struct control *c, struct http_request *r)
+void api_certs_issue(struct http_request *r)
 {
 	struct pki_subject s = {.kind = PKI_ADMIN};
 	json_t *body = api_body(r);
 
 	if (body == NULL)
 		return;
-	str_copy(s.name, sizeof s.name, api_member(body, "name"));
-	if (str_is_name(api_member(body, "name")))
-		issue(c, r, &s, body);
+	str_copy(s.name, sizeof s.name, object_text(body, "name"));
+	if (str_is_name(object_text(body, "name")))
+		issue(r, &s, body);
 	else
 		api_error(r, ERR_INVAL,
 		          "invalid name: use 1 to 32 characters from a-z, 0-9, - and _, starting with a letter or digit", NULL);
 	json_decref(body);
 }
 
-void api_certs_renew(struct control *c, struct http_request *r)
+void api_certs_renew(struct http_request *r)
 {
 	struct pki_subject s = {.kind = PKI_NODE};
 	const struct config_node *n;
 	const char *name;
 	json_t *body;
 
-	if (http_who(r, &name) != HTTP_NODE || (n = config_find_node(c->config, name)) == NULL || n->is_removed) {
+	if (http_who(r, &name) != HTTP_NODE || (n = config_find_node(this_node->config, name)) == NULL || n->is_removed) {
 		api_json(r, 403,
 		         json_pack("{s:s,s:s}", "error", "refused", "message",
 		                   "only a node can renew a certificate, and only its own"));
@@ -161,34 +165,34 @@ void api_certs_renew(struct control *c, struct http_request *r)
 		return;
 	str_copy(s.name, sizeof s.name, n->name);
 	str_copy(s.address, sizeof s.address, n->address);
-	issue(c, r, &s, body);
+	issue(r, &s, body);
 	json_decref(body);
 }
 
 /* --- rotating --- */
 
-void api_certs_rotate(struct control *c, struct http_request *r)
+void api_certs_rotate(struct http_request *r)
 {
 	json_t *body = api_body(r), *asked = json_array(), *missed = json_array();
 	const char *only;
 	char text[128];
 	unsigned i;
 
-	only = api_member(body, "node");
-	if (body != NULL && !trust_is_managed(c)) {
+	only = object_text(body, "node");
+	if (body != NULL && !trust_is_managed()) {
 		api_error(r, ERR_REFUSED, "this cluster does not issue certificates",
 		          "replace the files listed under `tls` in node.yaml; they are reloaded within a second, without a "
 		          "restart");
-	} else if (body != NULL && only[0] != '\0' && config_find_node(c->config, only) == NULL) {
+	} else if (body != NULL && only[0] != '\0' && config_find_node(this_node->config, only) == NULL) {
 		snprintf(text, sizeof text, "node \"%.40s\" does not exist", only);
 		api_error(r, ERR_NOTFOUND, text, "see `mha-shell node list`");
 	} else if (body != NULL) {
-		for (i = 0; i < c->config->nodes_count; i++) {
-			const struct config_node *n = &c->config->nodes[i];
+		for (i = 0; i < this_node->config->nodes_count; i++) {
+			const struct config_node *n = &this_node->config->nodes[i];
 
 			if (n->is_removed || (only[0] != '\0' && strcmp(only, n->name) != 0))
 				continue;
-			json_array_append_new(trust_ask_to_rotate(c, (int)i) ? asked : missed, json_string(n->name));
+			json_array_append_new(trust_ask_to_rotate((int)i) ? asked : missed, json_string(n->name));
 		}
 		api_json(r, 200, json_pack("{s:O,s:O}", "asked", asked, "unreachable", missed));
 	}
@@ -199,63 +203,55 @@ void api_certs_rotate(struct control *c, struct http_request *r)
 
 /* --- revoking --- */
 
-static void revoked(void *arg, const struct err *e, const struct trust_issued *issued)
+static void revoked(void *arg, const struct err *e, const char *result)
 {
 	struct certs_job *j = arg;
 
-	if (issued == NULL && e->code == ERR_REFUSED) {
+	if (e->code != ERR_OK && e->code == ERR_REFUSED) {
 		api_error(j->http, ERR_NOTFOUND, "the certificate does not exist or is already revoked",
 		          "see `mha-shell cert show`");
-	} else if (issued == NULL) {
+	} else if (e->code != ERR_OK) {
 		api_error(j->http, e->code, e->text, NULL);
 	} else {
-		log_warn("tls", "revoked certificate %s of %s", j->name, issued->result);
-		api_json(j->http, 200, json_pack("{s:s,s:s}", "serial", j->name, "name", issued->result));
-		roster_refresh(j->c);
+		log_warn("tls", "revoked certificate %s of %s", j->name, result);
+		api_json(j->http, 200, json_pack("{s:s,s:s}", "serial", j->name, "name", result));
+		roster_refresh();
 	}
 	free(j);
 }
 
 /* Certificates of the operator's own CA have no row yet: one is made. */
-static void record_revocation(struct control *c, struct http_request *r, const char *serial)
+static void record_revocation(struct http_request *r, const char *serial)
 {
-	struct trust_issue i = {.request = NULL};
-	struct buf guard = {0}, sql = {0}, select = {0};
+	struct buf sql = {0};
 	int64_t now = clock_wall_ms();
 	const char *who;
 	char event[160];
 
-	if (trust_is_managed(c))
-		buf_printf(&guard, "EXISTS (SELECT 1 FROM certificate WHERE serial = '%s' AND revoked_at = 0)", serial);
+	txn_begin(&sql);
+	if (trust_is_managed())
+		txn_require(&sql, "EXISTS (SELECT 1 FROM certificate WHERE serial = ? AND revoked_at = 0)", serial);
 	else
-		buf_printf(&sql,
-		           "INSERT OR IGNORE INTO certificate (serial, kind, name, issued_at, not_after) VALUES ('%s', 'node', "
-		           "'', %" PRId64 ", %" PRId64 ");",
-		           serial, now, now + (int64_t)MAX_DAYS * 86400000);
-	buf_printf(&sql, "UPDATE certificate SET revoked_at = %" PRId64 " WHERE serial = '%s';", now, serial);
-	buf_printf(&select, "SELECT name FROM certificate WHERE serial = '%s'", serial);
+		sql_add(&sql,
+		        "INSERT OR IGNORE INTO certificate (serial, kind, name, issued_at, not_after) VALUES (?, 'node', '', "
+		        "?, ?);",
+		        serial, now, now + (int64_t)MAX_DAYS * 86400000);
+	sql_add(&sql, "UPDATE certificate SET revoked_at = ? WHERE serial = ?;", now, serial);
 	(void)http_who(r, &who);
 	snprintf(event, sizeof event, "revoked certificate %s, requested by %.40s", serial, who);
-	i.guard = guard.len > 0 ? guard.data : NULL;
-	i.sql = sql.data;
-	i.event = event;
-	i.select = select.data;
-	trust_issue(c, &i, revoked, new_job(c, r, serial));
-	buf_done(&guard);
-	buf_done(&sql);
-	buf_done(&select);
+	txn_submit(&sql, event, sql_bind("SELECT name FROM certificate WHERE serial = ?", serial), revoked, new_job(r, serial));
 }
 
-void api_certs_revoke(struct control *c, struct http_request *r)
+void api_certs_revoke(struct http_request *r)
 {
-	const struct pki_info *own = trust_own(c);
+	const struct pki_info *own = trust_own();
 	json_t *body = api_body(r);
 	const char *serial;
 	size_t len;
 
 	if (body == NULL)
 		return;
-	serial = api_member(body, "serial");
+	serial = object_text(body, "serial");
 	len = strlen(serial);
 	if (len == 0 || len > 40 || strspn(serial, "0123456789abcdef") != len)
 		api_error(r, ERR_INVAL, "serial must be a certificate serial number in lower-case hexadecimal",
@@ -264,6 +260,6 @@ void api_certs_revoke(struct control *c, struct http_request *r)
 		api_error(r, ERR_REFUSED, "cannot revoke the certificate that the leader is using",
 		          "renew it first (`mha-shell cert rotate NODE`), then revoke the old one");
 	else
-		record_revocation(c, r, serial);
+		record_revocation(r, serial);
 	json_decref(body);
 }

@@ -1,21 +1,22 @@
 /* The event table as a list; a long poll asks again until there is something or the time is up. */
-#include "core/api/api.h"
+#include "core/api/routes/handlers.h"
 
 #include "core/base/clock.h"
+#include "core/link/message.h"
+#include "core/node/node.h"
+#include "core/records/records.h"
+#include "core/records/sql.h"
 
-#include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #define DEFAULT_LIMIT 50
 #define MAX_LIMIT     1000
 #define MAX_WAIT_S    30
 #define POLL_MS       250
 #define QUERY_MS      3000
+#define COLUMNS       "id, at, generation, group_name, epoch, rule, severity, text, kind, node"
 
 struct events_job {
-	struct control *c;
 	struct http_request *http;
 	bool has_after;
 	uint64_t after, limit;
@@ -78,22 +79,14 @@ static void answered(void *arg, enum store_outcome outcome, const PGresult *res,
 
 static void ask(struct events_job *j)
 {
-	static const char common[] = "id, at, generation, group_name, epoch, rule, severity, text";
-	bool has_kind = j->c->schema.store >= EVENT_KIND_SCHEMA;
-	char sql[512], columns[128];
-
-	snprintf(columns, sizeof columns, "%s, %s", common, has_kind ? "kind, node" : "'other' AS kind, '' AS node");
-
-	if (j->has_after)
-		snprintf(sql, sizeof sql, "SELECT %s FROM event WHERE id > %" PRIu64 " ORDER BY id LIMIT %" PRIu64, columns,
-		         j->after, j->limit);
-	else
-		snprintf(sql, sizeof sql, "SELECT * FROM (SELECT %s FROM event ORDER BY id DESC LIMIT %" PRIu64 ") ORDER BY id",
-		         columns, j->limit);
-	store_session_query(j->c->ledger, sql, QUERY_MS, answered, j);
+	records_look(j->has_after
+	                     ? sql_bind("SELECT " COLUMNS " FROM event WHERE id > ? ORDER BY id LIMIT ?", j->after, j->limit)
+	                     : sql_bind("SELECT * FROM (SELECT " COLUMNS " FROM event ORDER BY id DESC LIMIT ?) ORDER BY id",
+	                                j->limit),
+	             QUERY_MS, answered, j);
 }
 
-void api_events(struct control *c, struct http_request *r)
+void api_events(struct http_request *r)
 {
 	struct events_job *j;
 	uint64_t after = UINT64_MAX, limit = DEFAULT_LIMIT, wait = 0;
@@ -102,13 +95,12 @@ void api_events(struct control *c, struct http_request *r)
 	    !api_query_number(r, "wait", MAX_WAIT_S, &wait))
 		return;
 	j = mem_alloc(sizeof *j);
-	j->c = c;
 	j->http = r;
 	j->has_after = after != UINT64_MAX;
 	j->after = after;
 	j->limit = limit;
 	j->until_ms = clock_now_ms() + (int64_t)wait * 1000;
-	uv_timer_init(c->loop, &j->timer);
+	uv_timer_init(this_node->loop, &j->timer);
 	j->timer.data = j;
 	ask(j);
 }

@@ -1,13 +1,18 @@
 /* One change: read the newest document, make the new one of it, let a server try it, commit both version and event. */
-#include "core/api/routes/group_change.h"
+#include "core/api/routes/handlers.h"
 
 #include "core/base/clock.h"
+#include "core/jobs/group_config.h"
 #include "core/jobs/group_doc.h"
 #include "core/jobs/topology.h"
-#include "core/jobs/trust.h"
+#include "core/leader/leadership.h"
+#include "core/link/codec.h"
+#include "core/link/message.h"
+#include "core/node/node.h"
+#include "core/records/records.h"
+#include "core/records/txn.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -15,7 +20,6 @@
 #define KEEP_VERSIONS 100
 
 struct change {
-	struct control *c;
 	struct http_request *http;
 	char group[NAME_SIZE], who[64], tried_on[NAME_SIZE];
 	json_t *body, *old, *doc, *changes; /* owned */
@@ -50,21 +54,21 @@ static void answer(struct change *g, uint64_t number)
 
 /* --- committing --- */
 
-static void committed(void *arg, const struct err *e, const struct trust_issued *issued)
+static void committed(void *arg, const struct err *e, const char *result)
 {
 	struct change *g = arg;
-	struct control *c = g->c;
 	bool is_rewired = g->is_rewired;
 
-	if (issued == NULL) {
+	(void)result;
+	if (e->code != ERR_OK) {
 		refuse(g, e, "`mha-shell group history GROUP` shows the current version");
 		return;
 	}
-	if (c->leadership == LEADERSHIP_ACTIVE)
-		group_configs_set(c, g->group, g->old_version + 1, g->doc);
+	if (node_is_controller())
+		group_configs_set(g->group, g->old_version + 1, g->doc);
 	answer(g, g->old_version + 1);
-	if (is_rewired && c->leadership == LEADERSHIP_ACTIVE)
-		leadership_lost(c, "the replication topology changed; reloading the cluster state");
+	if (is_rewired && node_is_controller())
+		leader_reload("the replication topology changed; reloading the cluster state");
 }
 
 /* The policies that follow from the document, when they are others than before. */
@@ -84,31 +88,21 @@ static void add_policies(struct change *g, struct buf *sql)
 static void commit(struct change *g)
 {
 	struct buf sql = {0}, event = {0};
-	char guard[192], *text = json_dumps(g->doc, JSON_COMPACT);
-	struct trust_issue i = {.request = NULL};
+	char *text = json_dumps(g->doc, JSON_COMPACT);
 
-	snprintf(guard, sizeof guard, "(SELECT coalesce(max(version), 0) FROM group_config WHERE group_name = '%s') = %" PRIu64,
-	         g->group, g->old_version);
-	buf_printf(&sql,
-	           "INSERT INTO group_config (group_name, version, at, who, summary, document) VALUES ('%s', %" PRIu64
-	           ", %" PRId64 ", ",
-	           g->group, g->old_version + 1, clock_wall_ms());
-	persist_quote(&sql, g->who);
-	buf_puts(&sql, ", ");
-	persist_quote(&sql, g->summary);
-	buf_puts(&sql, ", ");
-	persist_quote(&sql, text);
-	buf_printf(&sql, ");DELETE FROM group_config WHERE group_name = '%s' AND version <= %" PRId64 ";", g->group,
-	           (int64_t)g->old_version + 1 - KEEP_VERSIONS);
+	txn_begin(&sql);
+	txn_require(&sql, "(SELECT coalesce(max(version), 0) FROM group_config WHERE group_name = ?) = ?", g->group,
+	            g->old_version);
+	sql_add(&sql,
+	        "INSERT INTO group_config (group_name, version, at, who, summary, document) VALUES (?, ?, ?, ?, ?, "
+	        "?);DELETE FROM group_config WHERE group_name = ? AND version <= ?;",
+	        g->group, g->old_version + 1, clock_wall_ms(), g->who, g->summary, text, g->group,
+	        (int64_t)g->old_version + 1 - KEEP_VERSIONS);
 	add_policies(g, &sql);
 	buf_printf(&event, "group %s: configuration version %" PRIu64 " saved by %s: %s", g->group, g->old_version + 1, g->who,
 	           g->summary);
-	i.guard = guard;
-	i.sql = sql.data;
-	i.event = event.data;
-	trust_issue(g->c, &i, committed, g);
+	txn_submit(&sql, event.data, NULL, committed, g);
 	free(text);
-	buf_done(&sql);
 	buf_done(&event);
 }
 
@@ -132,8 +126,8 @@ static void tried(void *arg, const struct err *e, const char *node)
 
 static int check_instance(const struct change *g, const char *name, struct err *e)
 {
-	const struct group_record *r = ctl_find_group(g->c->ctl, g->group);
-	int node = codec_node(g->c->config, name);
+	const struct group_record *r = ctl_find_group(leader_view(), g->group);
+	int node = codec_node(this_node->config, name);
 
 	if (node == NODE_NONE || r == NULL || (r->instances & node_bit(node)) == 0)
 		return err_set(e, ERR_NOTFOUND, "group %s has no instance on node \"%s\"", g->group, name);
@@ -167,8 +161,7 @@ static int make_document(struct change *g, const char *rollback, struct err *e)
 	if (g->back_to != 0) {
 		g->doc = json_loads(rollback, 0, NULL);
 		if (g->doc == NULL)
-			return err_set(e, ERR_NOTFOUND, "group %s has no configuration version %" PRIu64, g->group,
-			               g->back_to);
+			return err_set(e, ERR_NOTFOUND, "group %s has no configuration version %" PRIu64, g->group, g->back_to);
 	} else if (config != NULL) {
 		g->doc = json_incref(config);
 	} else {
@@ -181,7 +174,7 @@ static int make_document(struct change *g, const char *rollback, struct err *e)
 	if (rc == ERR_OK)
 		rc = check_nodes(g, e);
 	if (rc == ERR_OK)
-		topology_stamp(g->doc, g->old, ctl_find_group(g->c->ctl, g->group)->epoch);
+		topology_stamp(g->doc, g->old, ctl_find_group(leader_view(), g->group)->epoch);
 	return rc;
 }
 
@@ -192,8 +185,7 @@ static int check_base(const struct change *g, struct err *e)
 	if (base == NULL && json_object_get(g->body, "config") != NULL)
 		return err_set(e, ERR_INVAL, "\"base\" is required: the version this document is based on");
 	if (base != NULL && (!json_is_integer(base) || (uint64_t)json_integer_value(base) != g->old_version))
-		return err_set(e, ERR_REFUSED,
-		               "concurrent change: the document is not based on the latest version, %" PRIu64,
+		return err_set(e, ERR_REFUSED, "concurrent change: the document is not based on the latest version, %" PRIu64,
 		               g->old_version);
 	return ERR_OK;
 }
@@ -204,7 +196,7 @@ static void current_read(void *arg, enum store_outcome outcome, const PGresult *
 	struct change *g = arg;
 	struct err e = ERR_INIT;
 
-	if (outcome != STORE_DONE || res == NULL || PQntuples(res) != 1 || g->c->leadership != LEADERSHIP_ACTIVE) {
+	if (outcome != STORE_DONE || res == NULL || PQntuples(res) != 1 || !node_is_controller()) {
 		(void)err_set(&e, ERR_NOQUORUM, "could not read the current configuration: %s %s", sqlstate, message);
 		refuse(g, &e, NULL);
 		return;
@@ -222,7 +214,7 @@ static void current_read(void *arg, enum store_outcome outcome, const PGresult *
 	if (json_array_size(g->changes) == 0)
 		answer(g, g->old_version);
 	else
-		group_configs_try(g->c, g->group, g->doc, tried, g);
+		group_configs_try(g->group, g->doc, tried, g);
 }
 
 static bool is_request_sound(struct change *g, bool is_rollback)
@@ -243,17 +235,15 @@ static bool is_request_sound(struct change *g, bool is_rollback)
 	return false;
 }
 
-void api_group_change(struct control *c, struct http_request *r, const char *group, bool is_rollback)
+static void begin_change(struct http_request *r, const char *group, bool is_rollback)
 {
 	json_t *body = api_body(r);
 	struct change *g;
 	const char *who;
-	char sql[400];
 
 	if (body == NULL)
 		return;
 	g = mem_alloc(sizeof *g);
-	g->c = c;
 	g->http = r;
 	g->body = body;
 	str_copy(g->group, sizeof g->group, group);
@@ -263,11 +253,22 @@ void api_group_change(struct control *c, struct http_request *r, const char *gro
 		free_change(g);
 		return;
 	}
-	snprintf(sql, sizeof sql,
-	         "SELECT coalesce(max(version), 0), (SELECT document FROM group_config WHERE group_name = '%s' ORDER BY "
-	         "version DESC "
-	         "LIMIT 1), (SELECT document FROM group_config WHERE group_name = '%s' AND version = %" PRIu64
-	         ") FROM group_config WHERE group_name = '%s'",
-	         group, group, g->back_to, group);
-	store_session_query(c->store, sql, READ_MS, current_read, g);
+	records_query(
+	        sql_bind("SELECT coalesce(max(version), 0), (SELECT document FROM group_config WHERE group_name = ? ORDER BY "
+	                 "version DESC LIMIT 1), (SELECT document FROM group_config WHERE group_name = ? AND version = ?) FROM"
+	                 " group_config WHERE group_name = ?",
+	                 group, group, g->back_to, group),
+	        READ_MS, current_read, g);
+}
+
+/* The body {"base": N, "config": {..}} replaces the document, {"set": ["NAME=VALUE", ..]} changes parts of it. "base" names the
+ * version it was made from: another newest one is a refusal. "check": true stops before the commit. */
+void api_group_change(struct http_request *r, const struct group_record *g)
+{
+	begin_change(r, g->name, false);
+}
+
+void api_group_rollback(struct http_request *r, const struct group_record *g)
+{
+	begin_change(r, g->name, true);
 }

@@ -1,32 +1,35 @@
 /* Reading a group's configuration and its history. */
-#include "core/api/routes/group_config.h"
+#include "core/api/routes/handlers.h"
 
-#include "core/api/routes/group_change.h"
 #include "core/base/clock.h"
+#include "core/jobs/group_config.h"
 #include "core/jobs/group_doc.h"
+#include "core/link/message.h"
+#include "core/records/records.h"
+#include "core/records/sql.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #define READ_MS 3000
 
 struct reading {
-	struct control *c;
 	struct http_request *http;
 	char group[NAME_SIZE];
 	uint64_t from, to; /* diff; config: to; 0: not said */
 };
 
-static struct reading *new_reading(struct control *c, struct http_request *r, const struct api_route *route)
+static void begin_reading(struct http_request *r, const struct group_record *group, void (*get)(struct reading *g))
 {
 	struct reading *g = mem_alloc(sizeof *g);
 
-	g->c = c;
 	g->http = r;
-	str_copy(g->group, sizeof g->group, route->name);
-	return g;
+	str_copy(g->group, sizeof g->group, group->name);
+	if (api_query_number(r, "from", INT64_MAX, &g->from) && api_query_number(r, "to", INT64_MAX, &g->to))
+		get(g);
+	else
+		free(g);
 }
 
 /* False: the store did not answer, and the request has been told. */
@@ -87,13 +90,11 @@ static void config_read(void *arg, enum store_outcome outcome, const PGresult *r
 
 static void get_config(struct reading *g)
 {
-	char sql[256];
-
-	snprintf(sql, sizeof sql,
-	         "SELECT version, at, who, summary, document FROM group_config WHERE group_name = '%s' AND (version = %" PRIu64
-	         " OR %" PRIu64 " = 0) ORDER BY version DESC LIMIT 1",
-	         g->group, g->to, g->to);
-	store_session_query(g->c->store, sql, READ_MS, config_read, g);
+	records_query(sql_bind("SELECT version, at, who, summary, document FROM group_config WHERE group_name = ? AND (version "
+	                       "= ? "
+	                       "OR ? = 0) ORDER BY version DESC LIMIT 1",
+	                       g->group, g->to, g->to),
+	              READ_MS, config_read, g);
 }
 
 static void history_read(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
@@ -114,11 +115,9 @@ static void history_read(void *arg, enum store_outcome outcome, const PGresult *
 
 static void get_history(struct reading *g)
 {
-	char sql[192];
-
-	snprintf(sql, sizeof sql,
-	         "SELECT version, at, who, summary FROM group_config WHERE group_name = '%s' ORDER BY version DESC", g->group);
-	store_session_query(g->c->store, sql, READ_MS, history_read, g);
+	records_query(sql_bind("SELECT version, at, who, summary FROM group_config WHERE group_name = ? ORDER BY version DESC",
+	                       g->group),
+	              READ_MS, history_read, g);
 }
 
 /* The document of a version; version 0 was empty. NULL: there is none. */
@@ -158,64 +157,26 @@ static void diff_read(void *arg, enum store_outcome outcome, const PGresult *res
 /* Not said: what the newest version changed. */
 static void get_diff(struct reading *g)
 {
-	char sql[192];
-
 	if (g->to == 0)
-		g->to = group_configs_version(g->c, g->group);
+		g->to = group_configs_version(g->group);
 	if (http_query(g->http, "from") == NULL && g->to > 0)
 		g->from = g->to - 1;
-	snprintf(sql, sizeof sql,
-	         "SELECT version, document FROM group_config WHERE group_name = '%s' AND version IN (%" PRIu64 ", %" PRIu64 ")",
-	         g->group, g->from, g->to);
-	store_session_query(g->c->store, sql, READ_MS, diff_read, g);
+	records_query(sql_bind("SELECT version, document FROM group_config WHERE group_name = ? AND version IN (?, ?)",
+	                       g->group, g->from, g->to),
+	              READ_MS, diff_read, g);
 }
 
-/* False: there is no such group, and the request has been told. */
-static bool is_known(const struct control *c, struct http_request *r, const char *group)
+void api_group_config(struct http_request *r, const struct group_record *g)
 {
-	char text[96];
-
-	if (ctl_find_group(c->ctl, group) != NULL)
-		return true;
-	snprintf(text, sizeof text, "group \"%s\" does not exist", group);
-	api_error(r, ERR_NOTFOUND, text, "see `mha-shell group list`");
-	return false;
+	begin_reading(r, g, get_config);
 }
 
-bool api_group_config_get(struct control *c, struct http_request *r, const struct api_route *route)
+void api_group_history(struct http_request *r, const struct group_record *g)
 {
-	static const struct {
-		const char *verb;
-		void (*get)(struct reading *g);
-	} routes[] = {{"config", get_config}, {"history", get_history}, {"diff", get_diff}};
-	struct reading *g;
-	size_t i = 0;
-
-	while (i < 3 && strcmp(route->verb, routes[i].verb) != 0)
-		i++;
-	if (!api_route_names(route, "groups") || i == 3)
-		return false;
-	if (!is_known(c, r, route->name))
-		return true;
-	g = new_reading(c, r, route);
-	if (api_query_number(r, "from", INT64_MAX, &g->from) && api_query_number(r, "to", INT64_MAX, &g->to))
-		routes[i].get(g);
-	else
-		free(g);
-	return true;
+	begin_reading(r, g, get_history);
 }
 
-bool api_group_config_post(struct control *c, struct http_request *r, const struct api_route *route)
+void api_group_diff(struct http_request *r, const struct group_record *g)
 {
-	bool is_rollback = strcmp(route->verb, "rollback") == 0, is_restart = strcmp(route->verb, "restart") == 0;
-
-	if (!api_route_names(route, "groups") || (!is_rollback && !is_restart && strcmp(route->verb, "config") != 0))
-		return false;
-	if (!is_known(c, r, route->name))
-		return true;
-	if (is_restart)
-		api_group_restart(c, r, route->name);
-	else
-		api_group_change(c, r, route->name, is_rollback);
-	return true;
+	begin_reading(r, g, get_diff);
 }

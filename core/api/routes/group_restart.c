@@ -1,43 +1,47 @@
 /* POST /v1/groups/GROUP/restart: begin a rolling restart, of all instances or of one node's; now or at "at",
  * ms since 1970. One plan per group: a new one takes the old one's place. */
-#include "core/api/routes/group_config.h"
-#include "core/base/clock.h"
-#include "core/jobs/rolling_restart.h"
-#include "core/jobs/trust.h"
+#include "core/api/routes/handlers.h"
 
-#include <inttypes.h>
+#include "core/base/clock.h"
+#include "core/base/object.h"
+#include "core/jobs/rolling_restart.h"
+#include "core/leader/leadership.h"
+#include "core/link/codec.h"
+#include "core/link/message.h"
+#include "core/node/node.h"
+#include "core/records/txn.h"
+
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 struct begin {
-	struct control *c;
 	struct http_request *http;
 	char group[NAME_SIZE];
 	int64_t at;
 	node_set nodes;
 };
 
-static void begun(void *arg, const struct err *e, const struct trust_issued *issued)
+static void begun(void *arg, const struct err *e, const char *result)
 {
 	struct begin *b = arg;
 	char names[MAX_NODES * NAME_SIZE];
 
-	if (issued == NULL) {
+	(void)result;
+	if (e->code != ERR_OK) {
 		api_error(b->http, e->code, e->text, NULL);
 	} else {
-		restarts_add(b->c, b->group, b->at, b->nodes);
+		restarts_add(b->group, b->at, b->nodes);
 		api_json(b->http, 200,
 		         json_pack("{s:s,s:I,s:s}", "group", b->group, "started_at", (json_int_t)b->at, "nodes",
-		                   codec_set_format(b->c->config, b->nodes, names, sizeof names)));
+		                   codec_set_format(this_node->config, b->nodes, names, sizeof names)));
 	}
 	free(b);
 }
 
-static int choose(const struct control *c, const char *group, const char *name, int64_t at, node_set *ret, struct err *e)
+static int choose(const char *group, const char *name, int64_t at, node_set *ret, struct err *e)
 {
-	const struct group_record *g = ctl_find_group(c->ctl, group);
-	int node = name[0] != '\0' ? codec_node(c->config, name) : NODE_NONE;
+	const struct group_record *g = ctl_find_group(leader_view(), group);
+	int node = name[0] != '\0' ? codec_node(this_node->config, name) : NODE_NONE;
 
 	if (name[0] != '\0' && (node == NODE_NONE || (g->instances & node_bit(node)) == 0))
 		return err_set(e, ERR_NOTFOUND, "group %s has no instance on node \"%.40s\"", group, name);
@@ -45,19 +49,19 @@ static int choose(const struct control *c, const char *group, const char *name, 
 		return err_set(e, ERR_INVAL, "the scheduled restart time is in the past");
 	if (g->is_paused && at == 0)
 		return err_set(e, ERR_REFUSED, "the group is paused: resume it first");
-	if (restarts_is_running(c, group))
+	if (restarts_is_running(group))
 		return err_set(e, ERR_REFUSED, "a rolling restart of group %s is already in progress", group);
 	*ret = node != NODE_NONE ? node_bit(node) : g->instances;
 	return ERR_OK;
 }
 
-void api_group_restart(struct control *c, struct http_request *r, const char *group)
+void api_group_restart(struct http_request *r, const struct group_record *g)
 {
-	char names[MAX_NODES * NAME_SIZE], sql[MAX_NODES * NAME_SIZE + 400], event[MAX_NODES * NAME_SIZE + 200];
-	struct trust_issue i = {.request = NULL, .sql = sql, .event = event};
+	const char *group = g->name;
+	char names[MAX_NODES * NAME_SIZE], event[MAX_NODES * NAME_SIZE + 200];
 	json_t *body = api_body(r);
 	struct err e = ERR_INIT;
-	struct buf quoted = {0};
+	struct buf sql = {0};
 	const char *who;
 	node_set nodes = 0;
 	struct begin *b;
@@ -65,25 +69,22 @@ void api_group_restart(struct control *c, struct http_request *r, const char *gr
 
 	if (body == NULL)
 		return;
-	at = json_integer_value(json_object_get(body, "at"));
-	if (choose(c, group, api_member(body, "node"), at, &nodes, &e) != ERR_OK) {
+	at = object_number(body, "at");
+	if (choose(group, object_text(body, "node"), at, &nodes, &e) != ERR_OK) {
 		api_error(r, e.code, e.text, NULL);
 		json_decref(body);
 		return;
 	}
 	json_decref(body);
 	b = mem_alloc(sizeof *b);
-	*b = (struct begin){.c = c, .http = r, .at = at != 0 ? at : clock_wall_ms(), .nodes = nodes};
+	*b = (struct begin){.http = r, .at = at != 0 ? at : clock_wall_ms(), .nodes = nodes};
 	str_copy(b->group, sizeof b->group, group);
 	(void)http_who(r, &who);
-	persist_quote(&quoted, who);
-	codec_set_format(c->config, nodes, names, sizeof names);
-	snprintf(sql, sizeof sql,
-	         "INSERT OR REPLACE INTO group_restart (group_name, started_at, who, nodes) VALUES ('%s', %" PRId64
-	         ", %.200s, '%s');",
-	         group, b->at, quoted.data, names);
+	codec_set_format(this_node->config, nodes, names, sizeof names);
+	txn_begin(&sql);
+	sql_add(&sql, "INSERT OR REPLACE INTO group_restart (group_name, started_at, who, nodes) VALUES (?, ?, ?, ?);", group,
+	        b->at, who, names);
 	snprintf(event, sizeof event, "group %s: rolling restart of %s, %s by %.40s", group, names,
 	         at != 0 ? "scheduled" : "requested", who);
-	trust_issue(c, &i, begun, b);
-	buf_done(&quoted);
+	txn_submit(&sql, event, NULL, begun, b);
 }

@@ -1,11 +1,17 @@
 /* What operators say of a group and its instances: policies with the names "instance:GROUP:NODE:TAG" and "group:GROUP:KEY".
  * core/leader/persist.c reads them when a controller begins. */
-#include "core/api/api.h"
-#include "core/api/request/change.h"
+#include "core/api/routes/handlers.h"
 
+#include "core/api/request/change.h"
 #include "core/base/clock.h"
+#include "core/base/object.h"
 #include "core/base/units.h"
 #include "core/jobs/rolling_restart.h"
+#include "core/link/codec.h"
+#include "core/link/message.h"
+#include "core/node/node.h"
+#include "core/records/policy_rows.h"
+#include "core/records/txn.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -38,21 +44,21 @@ static int read_tag(const char *key, const char *value, char *ret, size_t size, 
 static void write_policy(struct buf *b, const char *name, const char *value)
 {
 	if (value[0] == '\0')
-		buf_printf(b, "DELETE FROM policy WHERE name = '%s';", name);
+		policy_drop(b, name);
 	else
-		buf_printf(b, "INSERT OR REPLACE INTO policy (name, value) VALUES ('%s', '%s');", name, value);
+		policy_put(b, name, "%s", value);
 }
 
-static void tag(struct control *c, struct http_request *r, const struct group_record *g, const json_t *body)
+void api_group_tag(struct http_request *r, const struct group_record *g, const json_t *body)
 {
-	const char *key = api_member(body, "key"), *value = api_member(body, "value");
-	int node = codec_node(c->config, api_member(body, "node"));
-	char name[3 * NAME_SIZE], stored[32] = "", text[200];
+	const char *key = object_text(body, "key"), *value = object_text(body, "value");
+	int node = codec_node(this_node->config, object_text(body, "node"));
+	char stored[32] = "", text[200];
 	struct err e = ERR_INIT;
 	struct buf b = {0};
 
 	if (node == NODE_NONE || (g->instances & node_bit(node)) == 0) {
-		snprintf(text, sizeof text, "group %s has no instance on node \"%.40s\"", g->name, api_member(body, "node"));
+		snprintf(text, sizeof text, "group %s has no instance on node \"%.40s\"", g->name, object_text(body, "node"));
 		api_error(r, ERR_NOTFOUND, text, "see `mha-shell cluster status`");
 		return;
 	}
@@ -60,11 +66,9 @@ static void tag(struct control *c, struct http_request *r, const struct group_re
 		api_error(r, e.code, e.text, NULL);
 		return;
 	}
-	snprintf(name, sizeof name, "instance:%s:%s:%s", g->name, c->config->nodes[node].name, key);
-	write_policy(&b, name, stored);
-	snprintf(text, sizeof text, "group %s: set %s=%s on %s", g->name, key, value, c->config->nodes[node].name);
-	change_set(c, r, b.data, text);
-	buf_done(&b);
+	write_policy(&b, policy_name(g->name, node_name(node), key), stored);
+	snprintf(text, sizeof text, "group %s: set %s=%s on %s", g->name, key, value, node_name(node));
+	change_set(r, &b, text);
 }
 
 /* "3/10m" as "3/600", "none" as "0/0". */
@@ -145,25 +149,22 @@ static int write_durability(const struct group_record *g, const char *value, str
 		return err_set(e, ERR_REFUSED,
 		               "group %s is in state %s: durability cannot be changed while an operation is in progress",
 		               g->name, group_state_name(g->state));
-	buf_printf(
-	        b,
-	        "INSERT OR REPLACE INTO decision_guard (id, ok) SELECT 1, EXISTS (SELECT 1 FROM db_group WHERE name = '%s' AND "
-	        "state = 'steady');UPDATE db_group SET durability = '%s' WHERE name = '%s';UPDATE controller SET generation = "
-	        "generation + 1;",
-	        g->name, is_sync ? "sync" : "async", g->name);
+	txn_require(b, "EXISTS (SELECT 1 FROM db_group WHERE name = ? AND state = 'steady')", g->name);
+	sql_add(b, "UPDATE db_group SET durability = ? WHERE name = ?;UPDATE controller SET generation = generation + 1;",
+	        is_sync ? "sync" : "async", g->name);
 	if (is_quorum)
-		buf_printf(b, "INSERT OR REPLACE INTO policy (name, value) VALUES ('group:%s:sync_count', 'majority');",
-		           g->name);
+		policy_put(b, policy_name(g->name, NULL, "sync_count"), "majority");
 	else if (is_sync)
-		buf_printf(b, "DELETE FROM policy WHERE name = 'group:%s:sync_count' AND value = 'majority';", g->name);
+		sql_add(b, "DELETE FROM policy WHERE name = ? AND value = 'majority';",
+		        policy_name(g->name, NULL, "sync_count"));
 	return ERR_OK;
 }
 
-static void set_policy(struct control *c, struct http_request *r, const struct group_record *g, const json_t *body)
+void api_group_policy(struct http_request *r, const struct group_record *g, const json_t *body)
 {
-	const char *key = api_member(body, "key"), *value = api_member(body, "value");
+	const char *key = object_text(body, "key"), *value = object_text(body, "value");
 	bool is_action = strcmp(key, "on_failure") == 0, is_durability = strcmp(key, "durability") == 0;
-	char name[3 * NAME_SIZE], stored[32] = "", text[200];
+	char stored[32] = "", text[200];
 	struct err e = ERR_INIT;
 	struct buf b = {0};
 	int rc;
@@ -193,106 +194,64 @@ static void set_policy(struct control *c, struct http_request *r, const struct g
 		api_error(r, e.code, e.text, NULL);
 		return;
 	}
-	snprintf(name, sizeof name, "group:%s:%s", g->name, key);
 	if (is_action)
-		buf_printf(&b, "UPDATE db_group SET on_failure = '%s' WHERE name = '%s';", value, g->name);
+		sql_add(&b, "UPDATE db_group SET on_failure = ? WHERE name = ?;", value, g->name);
 	else if (!is_durability)
-		write_policy(&b, name, stored);
+		write_policy(&b, policy_name(g->name, NULL, key), stored);
 	snprintf(text, sizeof text, "group %s: set %s=%s", g->name, key, value);
-	change_set(c, r, b.data, text);
-	buf_done(&b);
+	change_set(r, &b, text);
 }
 
 /* A switchover at "at", ms since 1970. One plan per group: a new one takes the old one's place. */
-static void plan(struct control *c, struct http_request *r, const struct group_record *g, const json_t *body)
+void api_group_plan(struct http_request *r, const struct group_record *g, const json_t *body)
 {
-	int64_t at_ms = json_integer_value(json_object_get(body, "at"));
-	const char *to = api_member(body, "to");
-	char name[3 * NAME_SIZE], value[80], text[200];
+	int64_t at_ms = object_number(body, "at");
+	const char *to = object_text(body, "to");
+	char text[200];
 	struct buf b = {0};
 
 	if (at_ms <= clock_wall_ms()) {
 		api_error(r, ERR_INVAL, "the scheduled switchover time is in the past", NULL);
 		return;
 	}
-	if (to[0] != '\0' && (g->instances & node_bit(codec_node(c->config, to))) == 0) {
+	if (to[0] != '\0' && (g->instances & node_bit(codec_node(this_node->config, to))) == 0) {
 		snprintf(text, sizeof text, "group %s has no instance on node \"%.40s\"", g->name, to);
 		api_error(r, ERR_NOTFOUND, text, "see `mha-shell cluster status`");
 		return;
 	}
-	snprintf(name, sizeof name, "group:%s:switchover_at", g->name);
-	snprintf(value, sizeof value, "%" PRId64 "%s%s", at_ms, to[0] != '\0' ? " " : "", to);
-	write_policy(&b, name, value);
+	policy_put(&b, policy_name(g->name, NULL, "switchover_at"), "%" PRId64 "%s%s", at_ms, to[0] != '\0' ? " " : "", to);
 	snprintf(text, sizeof text, "group %s: scheduled a switchover", g->name);
-	change_set(c, r, b.data, text);
-	buf_done(&b);
+	change_set(r, &b, text);
 }
 
-static void cancel(struct control *c, struct http_request *r, const struct group_record *g, const json_t *body)
+void api_group_cancel(struct http_request *r, const struct group_record *g, const json_t *body)
 {
-	char name[3 * NAME_SIZE], text[200];
+	char text[200];
 	struct buf b = {0};
 
 	(void)body;
-	if (g->planned_ms == 0 && restarts_planned_ms(c, g->name) == 0) {
+	if (g->planned_ms == 0 && restarts_planned_ms(g->name) == 0) {
 		snprintf(text, sizeof text, "nothing is scheduled for group %s", g->name);
 		api_error(r, ERR_REFUSED, text, NULL);
 		return;
 	}
 	snprintf(text, sizeof text, "group %s: cancelled the scheduled %s", g->name,
 	         g->planned_ms != 0 ? "switchover" : "restart");
-	if (g->planned_ms != 0) {
-		snprintf(name, sizeof name, "group:%s:switchover_at", g->name);
-		write_policy(&b, name, "");
-	} else {
-		restarts_cancel(c, g->name, &b);
-	}
-	change_record(c, r, b.data, text);
-	buf_done(&b);
+	if (g->planned_ms != 0)
+		policy_drop(&b, policy_name(g->name, NULL, "switchover_at"));
+	else
+		restarts_cancel(g->name, &b);
+	change_record(r, &b, text);
 }
 
 /* What has happened until now counts no more. */
-static void unblock(struct control *c, struct http_request *r, const struct group_record *g, const json_t *body)
+void api_group_unblock(struct http_request *r, const struct group_record *g, const json_t *body)
 {
-	char name[3 * NAME_SIZE], now[32], text[200];
+	char text[200];
 	struct buf b = {0};
 
 	(void)body;
-	snprintf(name, sizeof name, "group:%s:unblocked_at", g->name);
-	snprintf(now, sizeof now, "%" PRId64, clock_wall_ms());
-	write_policy(&b, name, now);
+	policy_put(&b, policy_name(g->name, NULL, "unblocked_at"), "%" PRId64, clock_wall_ms());
 	snprintf(text, sizeof text, "group %s: reset the failover and restart counters", g->name);
-	change_set(c, r, b.data, text);
-	buf_done(&b);
-}
-
-bool api_group_verb(struct control *c, struct http_request *r, const struct api_route *route)
-{
-	static const struct {
-		const char *verb;
-		void (*run)(struct control *c, struct http_request *r, const struct group_record *g, const json_t *body);
-	} verbs[] = {{"tag", tag}, {"policy", set_policy}, {"unblock", unblock}, {"plan", plan}, {"cancel", cancel}};
-	const struct group_record *g;
-	char text[128];
-	json_t *body;
-	size_t i;
-
-	if (api_route_names(route, "groups") && strcmp(route->verb, "create") == 0) {
-		api_group_create(c, r, route->name);
-		return true;
-	}
-	for (i = 0; i < sizeof verbs / sizeof verbs[0]; i++) {
-		if (!api_route_names(route, "groups") || strcmp(route->verb, verbs[i].verb) != 0)
-			continue;
-		g = ctl_find_group(c->ctl, route->name);
-		snprintf(text, sizeof text, "group \"%s\" does not exist", route->name);
-		if (g == NULL)
-			api_error(r, ERR_NOTFOUND, text, "see `mha-shell group list`");
-		else if ((body = api_body(r)) != NULL) {
-			verbs[i].run(c, r, g, body);
-			json_decref(body);
-		}
-		return true;
-	}
-	return false;
+	change_set(r, &b, text);
 }

@@ -1,10 +1,14 @@
 #include "core/api/routes/health.h"
 
 #include "core/api/request/known.h"
-#include "core/link/message.h"
 #include "core/base/clock.h"
 #include "core/base/units.h"
 #include "core/control/health.h"
+#include "core/host/member.h"
+#include "core/link/message.h"
+#include "core/node/heartbeats.h"
+#include "core/node/node.h"
+#include "core/records/records.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -13,7 +17,6 @@
 #define HEARD_MS 5000 /* what a primary said longer ago tells nothing about a replica's lag */
 
 struct question {
-	struct control *c;
 	const struct http_request *http;
 	const char *group; /* NULL: any */
 	bool has_lag;
@@ -37,9 +40,9 @@ static bool is_up(struct question *q, const struct instance_report *r)
 }
 
 /* Reports are as old as the last heartbeat, and older in a process that was frozen: a lease counts by the clock. */
-static bool is_valid_now(const struct question *q, const char *resource)
+static bool is_valid_now(const char *resource)
 {
-	return q->c->agent != NULL && agent_lease_is_valid(q->c->agent, resource, clock_now_ms());
+	return host_agent() != NULL && agent_lease_is_valid(host_agent(), resource, clock_now_ms());
 }
 
 static bool has_lease(struct question *q, const struct instance_report *r)
@@ -47,18 +50,18 @@ static bool has_lease(struct question *q, const struct instance_report *r)
 	char resource[LEASE_RESOURCE_SIZE];
 
 	snprintf(resource, sizeof resource, "group:%s", r->group);
-	return (r->is_leased && is_valid_now(q, resource)) || say_no(q, r->group, "this node does not hold the lease");
+	return (r->is_leased && is_valid_now(resource)) || say_no(q, r->group, "this node does not hold the lease");
 }
 
 /* What this node can tell by itself. Without VIP support, clients use its own address. */
 static bool serves_vips(struct question *q, const char *group)
 {
-	const struct vip_reports *reports = q->c->last[q->c->self].heartbeat.vips;
+	const struct vip_reports *reports = heartbeats_of(this_node->self)->heartbeat.vips;
 	char owner[NAME_SIZE + 8], cause[240], text[320];
 
 	snprintf(owner, sizeof owner, "group:%s", group);
-	for (unsigned i = 0; reports != NULL && reports->vipd != VIPD_OFF && i < q->c->config->vips_count; i++) {
-		const struct config_vip *v = &q->c->config->vips[i];
+	for (unsigned i = 0; reports != NULL && reports->vipd != VIPD_OFF && i < this_node->config->vips_count; i++) {
+		const struct config_vip *v = &this_node->config->vips[i];
 		const struct vip_report *r = vip_report_find(reports, v->address);
 
 		if (strcmp(v->owner, owner) != 0 || r == NULL || r->fault == VIP_FAULT_NONE)
@@ -80,14 +83,13 @@ static bool is_primary(struct question *q, const struct instance_report *r)
 /* --- what is known of the primary elsewhere --- */
 
 /* The group's primary as heard last, from any node, this one included. Borrowed until the next heartbeat. */
-static const struct instance_report *find_primary(struct question *q, const char *group)
+static const struct instance_report *find_primary(const char *group)
 {
-	struct control *c = q->c;
 	int64_t now = clock_now_ms();
 	unsigned i, k;
 
-	for (i = 0; i < c->config->nodes_count; i++) {
-		const struct last_heartbeat *l = &c->last[i];
+	for (i = 0; i < this_node->config->nodes_count; i++) {
+		const struct last_heartbeat *l = heartbeats_of(i);
 
 		if (now - l->at_ms > HEARD_MS)
 			continue;
@@ -104,8 +106,8 @@ static const struct instance_report *find_primary(struct question *q, const char
 
 static bool is_near(struct question *q, const struct instance_report *r)
 {
-	const struct instance_report *p = find_primary(q, r->group);
-	const struct config_instance *local = config_find_instance(q->c->config, r->group);
+	const struct instance_report *p = find_primary(r->group);
+	const struct config_instance *local = config_find_instance(this_node->config, r->group);
 	uint64_t lag;
 	char text[80];
 
@@ -122,7 +124,7 @@ static bool is_near(struct question *q, const struct instance_report *r)
 /* ?tag_nofailover=no&tag_failure_domain=rack1: all of them. What was never set is "no". */
 static bool has_tags(struct question *q, const struct instance_report *r)
 {
-	const struct config *config = q->c->config;
+	const struct config *config = this_node->config;
 	struct http_copy h;
 	char tag[32], text[128];
 	unsigned i;
@@ -134,8 +136,7 @@ static bool has_tags(struct question *q, const struct instance_report *r)
 		if (strncmp(h.args[i], "tag_", 4) != 0 || wanted == NULL)
 			continue;
 		snprintf(tag, sizeof tag, "%.*s", (int)(wanted - h.args[i] - 4), h.args[i] + 4);
-		value = strcmp(tag, "failure_domain") == 0 ? config->failure_domain
-		                                           : known_tag(q->c->known, r->group, config->node, tag);
+		value = strcmp(tag, "failure_domain") == 0 ? config->failure_domain : known_tag(r->group, config->node, tag);
 		if (value == NULL || value[0] == '\0')
 			value = "no";
 		snprintf(text, sizeof text, "tag %s of the local instance is %.32s", tag, value);
@@ -156,7 +157,7 @@ static bool is_replica(struct question *q, const struct instance_report *r)
 	/* An operator who pauses replay wants to read the old state. */
 	if (!health_is_applying(r) && r->replication != REPLICATION_APPLIER_PAUSED)
 		return say_no(q, r->group, r->replication_text);
-	if (strcmp(known_tag(q->c->known, r->group, q->c->config->node, "noloadbalance"), "yes") == 0)
+	if (strcmp(known_tag(r->group, this_node->config->node, "noloadbalance"), "yes") == 0)
 		return say_no(q, r->group, "the local replica is tagged noloadbalance");
 	return (!q->has_lag || is_near(q, r)) && has_tags(q, r);
 }
@@ -167,8 +168,8 @@ static bool is_synchronous(struct question *q, const struct instance_report *r)
 
 	if (!is_replica(q, r))
 		return false;
-	p = find_primary(q, r->group);
-	return (p != NULL && (p->sync_members & node_bit(q->c->self)) != 0) ||
+	p = find_primary(r->group);
+	return (p != NULL && (p->sync_members & node_bit(this_node->self)) != 0) ||
 	       say_no(q, r->group, "the local replica is not synchronous");
 }
 
@@ -191,7 +192,7 @@ static bool is_ready(struct question *q, const struct instance_report *r)
 /* One of them, or (is_all) each. */
 static bool judge_instances(struct question *q, judge is_fit, bool is_all)
 {
-	const struct heartbeat *hb = q->c->agent != NULL ? agent_heartbeat(q->c->agent) : NULL;
+	const struct heartbeat *hb = host_agent() != NULL ? agent_heartbeat(host_agent()) : NULL;
 	size_t i, seen = 0, fit = 0;
 
 	for (i = 0; hb != NULL && i < hb->report_count; i++) {
@@ -204,9 +205,9 @@ static bool judge_instances(struct question *q, judge is_fit, bool is_all)
 	}
 	if (seen == 0 && q->group != NULL)
 		return say_no(q, q->group, "no local instance has reported its state");
-	if (is_all && q->group == NULL && seen < q->c->config->instances_count) {
+	if (is_all && q->group == NULL && seen < this_node->config->instances_count) {
 		snprintf(q->why, sizeof q->why, "only %zu of %u local instances have reported their state", seen,
-		         q->c->config->instances_count);
+		         this_node->config->instances_count);
 		return false;
 	}
 	return is_all ? fit == seen : fit > 0;
@@ -225,11 +226,11 @@ static bool has_store_failed(const struct store_state *store)
 
 static bool is_member(struct question *q)
 {
-	if (!q->c->member.is_member)
+	if (!this_node->member.is_member)
 		snprintf(q->why, sizeof q->why, "this node is not a member of a cluster yet");
-	else if (has_store_failed(&q->c->store_states.own))
-		snprintf(q->why, sizeof q->why, "node %s: %s", q->c->config->node, q->c->store_states.own.detail);
-	else if (!store_session_is_connected(q->c->store))
+	else if (has_store_failed(&heartbeats_own()->store))
+		snprintf(q->why, sizeof q->why, "node %s: %s", this_node->config->node, heartbeats_own()->store.detail);
+	else if (!records_is_connected())
 		snprintf(q->why, sizeof q->why, "the store on this node is not responding");
 	else
 		return true;
@@ -239,7 +240,7 @@ static bool is_member(struct question *q)
 static bool answer_node(struct question *q, const char *noun)
 {
 	if (strcmp(noun, "liveness") == 0)
-		return !q->c->is_stopping; /* who answers is alive */
+		return !this_node->is_stopping; /* who answers is alive */
 	if (strcmp(noun, "health") == 0)
 		return is_member(q) && (q->group == NULL || judge_instances(q, is_up, true));
 	if (strcmp(noun, "readiness") == 0)
@@ -248,7 +249,7 @@ static bool answer_node(struct question *q, const char *noun)
 	if (q->group != NULL)
 		return judge_instances(q, has_lease, false);
 	snprintf(q->why, sizeof q->why, "this node is not the leader");
-	return q->c->leadership == LEADERSHIP_ACTIVE && is_valid_now(q, "controller");
+	return node_is_controller() && is_valid_now("controller");
 }
 
 static bool answer_question(struct question *q, const char *noun)
@@ -268,9 +269,9 @@ static bool answer_question(struct question *q, const char *noun)
 	return answer_node(q, noun);
 }
 
-void api_health(struct control *c, struct http_request *r, const struct api_route *route)
+void api_health(struct http_request *r, const struct api_route *route)
 {
-	struct question q = {.c = c, .http = r, .group = http_query(r, "group"), .why = "no such instance on this node"};
+	struct question q = {.http = r, .group = http_query(r, "group"), .why = "no such instance on this node"};
 	const char *lag = http_query(r, "lag");
 	bool is_ok;
 
@@ -282,5 +283,6 @@ void api_health(struct control *c, struct http_request *r, const struct api_rout
 	}
 	is_ok = answer_question(&q, route->noun);
 	api_json(r, is_ok ? 200 : 503,
-	         json_pack("{s:b,s:s,s:o}", "ok", is_ok, "node", c->config->node, "message", api_text(is_ok ? "" : q.why)));
+	         json_pack("{s:b,s:s,s:o}", "ok", is_ok, "node", this_node->config->node, "message",
+	                   api_text(is_ok ? "" : q.why)));
 }

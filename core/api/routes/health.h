@@ -4,8 +4,8 @@
 #define API_HEALTH_H
 
 #include "core/api/request/route.h"
-#include "core/run/control.h"
+#include "core/link/link.h"
 
-void api_health(struct control *c, struct http_request *r, const struct api_route *route);
+void api_health(struct http_request *r, const struct api_route *route);
 
 #endif

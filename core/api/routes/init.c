@@ -4,18 +4,25 @@
  * Managed certificates come first, since the store opens its credentials when it starts: CA, key and certificate are written,
  * and the CA's key beside them until the store has it. So an init that stops anywhere can be repeated: before the store was
  * made, everything is made anew; after that, the records are written with the CA that is there. */
+#include "core/api/routes/handlers.h"
+
 #include "core/api/request/audit.h"
 #include "core/api/request/postpone.h"
-#include "core/api/trust.h"
 #include "core/base/clock.h"
 #include "core/base/listen.h"
 #include "core/base/log.h"
+#include "core/base/uuid.h"
 #include "core/crypto/tls.h"
 #include "core/crypto/trust_files.h"
-#include "core/base/uuid.h"
+#include "core/host/member.h"
+#include "core/host/nodes.h"
 #include "core/jobs/trust.h"
+#include "core/leader/leadership.h"
+#include "core/link/message.h"
+#include "core/node/node.h"
+#include "core/records/records.h"
+#include "core/records/sql.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,8 +31,9 @@
 #define RESTORE_MS 3600000
 #define CA_DAYS    3650
 
+static bool is_initialising; /* a `cluster init` is being carried out */
+
 struct init_job {
-	struct control *c;
 	struct http_request *http;
 	char uuid[40];
 	char *restore;            /* the backup to begin with, NULL */
@@ -34,7 +42,7 @@ struct init_job {
 
 static void free_job(struct init_job *j)
 {
-	j->c->is_initialising = false;
+	is_initialising = false;
 	if (j->ca_key != NULL)
 		explicit_bzero(j->ca_key, strlen(j->ca_key));
 	free(j->ca);
@@ -49,7 +57,7 @@ static void free_job(struct init_job *j)
 static int write_files(struct init_job *j, const char *key, struct err *e)
 {
 	const struct trust_pair pair = {j->cert, key, j->ca};
-	const struct config *c = j->c->config;
+	const struct config *c = this_node->config;
 	int rc = trust_files_make_dirs(c, e);
 
 	if (rc == ERR_OK)
@@ -63,7 +71,7 @@ static int write_files(struct init_job *j, const char *key, struct err *e)
 
 static int make_certificates(struct init_job *j, struct err *e)
 {
-	const struct config *c = j->c->config;
+	const struct config *c = this_node->config;
 	struct pki_subject self = {.kind = PKI_NODE};
 	int64_t now_s = clock_wall_ms() / 1000;
 	char *request = NULL, *key = NULL;
@@ -90,7 +98,7 @@ static int make_certificates(struct init_job *j, struct err *e)
 /* What an init has left that got as far as the store. */
 static int reload_certificates(struct init_job *j, struct err *e)
 {
-	const struct config *c = j->c->config;
+	const struct config *c = this_node->config;
 	int rc = trust_files_load(c, TRUST_CA, &j->ca, e);
 
 	if (rc == ERR_OK)
@@ -125,7 +133,6 @@ static void remove_files(const struct config *c)
 static void registered(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
 {
 	struct init_job *j = arg;
-	struct control *c = j->c;
 
 	(void)res;
 	if (outcome != STORE_DONE) {
@@ -135,69 +142,57 @@ static void registered(void *arg, enum store_outcome outcome, const PGresult *re
 		         message);
 		api_error(j->http, store_error(outcome, sqlstate), text, "run `mha-shell cluster init` again to resume");
 	} else {
-		trust_files_remove(c->config, TRUST_INIT);
+		trust_files_remove(this_node->config, TRUST_INIT);
 		log_info("cluster", "initialized cluster %s", j->uuid);
-		api_json(j->http, 200, json_pack("{s:s,s:s}", "cluster", c->config->cluster, "uuid", j->uuid));
-		if (c->leadership != LEADERSHIP_NONE)
-			leadership_lost(c, "the cluster was initialized; reloading the cluster state");
-		roster_refresh(c);
+		api_json(j->http, 200, json_pack("{s:s,s:s}", "cluster", this_node->config->cluster, "uuid", j->uuid));
+		if (this_node->leadership != LEADERSHIP_NONE)
+			leader_reload("the cluster was initialized; reloading the cluster state");
+		roster_refresh();
 	}
 	free_job(j);
 }
 
-static void add_group(struct buf *b, const struct config *c, const struct config_instance *inst)
-{
-	buf_printf(b,
-	           "INSERT INTO db_group (name, engine, state, epoch, step, primary_node, durability, on_failure) VALUES "
-	           "('%s', '%s', 'new', coalesce((SELECT number FROM number_floor WHERE name = 'epoch:%s'), 0), 0, '%s', '%s', "
-	           "'%s');",
-	           inst->group, inst->engine, inst->group, c->node, inst->durability, inst->on_failure);
-	buf_printf(b, "INSERT OR REPLACE INTO policy (name, value) VALUES ('group:%s:sync_count', 'auto');", inst->group);
-	buf_printf(b, "INSERT INTO db_instance (group_name, node) VALUES ('%s', '%s');", inst->group, c->node);
-}
-
 static void add_trust(struct init_job *j, struct buf *b)
 {
-	const struct config *c = j->c->config;
+	const struct config *c = this_node->config;
 	struct pki_info info;
 
-	buf_printf(b,
-	           "INSERT INTO roster (name, address, peer_port, raft_port, sql_port, role, failure_domain) VALUES ('%s', "
-	           "'%s', "
-	           "%u, %u, %u, '%s', '%s');",
-	           c->node, c->address, c->ports.peer, c->ports.raft, c->ports.sql, c->role, c->failure_domain);
+	nodes_add_row(b, "INSERT " ROSTER_ROW ";",
+	              &(struct config_node){.name = c->node,
+	                                    .address = c->address,
+	                                    .role = c->role,
+	                                    .failure_domain = c->failure_domain,
+	                                    .peer_port = c->ports.peer,
+	                                    .raft_port = c->ports.raft,
+	                                    .sql_port = c->ports.sql});
 	buf_puts(b, "UPDATE roster_number SET number = number + 1;");
 	if (tls_is_off(c))
 		return;
-	buf_puts(b, "INSERT INTO secret_ca (id, cert, key, created_at) VALUES (1, ");
-	persist_quote(b, j->ca != NULL ? j->ca : "");
-	buf_puts(b, ", ");
-	persist_quote(b, j->ca_key != NULL ? j->ca_key : "");
-	buf_printf(b, ", %" PRId64 ");", clock_wall_ms());
+	sql_add(b, "INSERT INTO secret_ca (id, cert, key, created_at) VALUES (1, ?, ?, ?);", j->ca != NULL ? j->ca : "",
+	        j->ca_key != NULL ? j->ca_key : "", clock_wall_ms());
 	if (j->cert != NULL && pki_describe(j->cert, &info, NULL) == ERR_OK)
 		trust_certificate_row(b, &info);
 }
 
 static void add_cluster(struct init_job *j, struct buf *b, int64_t now)
 {
-	const struct config *c = j->c->config;
+	const struct config *c = this_node->config;
 
-	buf_printf(b, "INSERT INTO cluster (id, name, uuid, profile, created_at) VALUES (1, '%s', '%s', '%s', %" PRId64 ");",
-	           c->cluster, j->uuid, c->profile, now);
-	buf_printf(b,
-	           "INSERT INTO node (name, raft_id, address, raft_address, role, joined_at) VALUES ('%s', '%s', '%s', '%s', "
-	           "'voter', %" PRId64 ");",
-	           c->node, j->c->member.raft_id, c->address, j->c->member.raft_address, now);
-	buf_printf(b,
-	           "INSERT INTO voter_set (number, members, committed_at) VALUES (coalesce((SELECT number FROM number_floor "
-	           "WHERE "
-	           "name = 'voter_set'), 0) + 1, '%s', %" PRId64 ");",
-	           c->node, now);
+	sql_add(b, "INSERT INTO cluster (id, name, uuid, profile, created_at) VALUES (1, ?, ?, ?, ?);", c->cluster, j->uuid,
+	        c->profile, now);
+	sql_add(b,
+	        "INSERT INTO node (name, raft_id, address, raft_address, role, joined_at) VALUES (?, ?, ?, ?, "
+	        "'voter', ?);",
+	        c->node, this_node->member.raft_id, c->address, this_node->member.raft_address, now);
+	sql_add(b,
+	        "INSERT INTO voter_set (number, members, committed_at) VALUES (coalesce((SELECT number FROM "
+	        "number_floor WHERE name = 'voter_set'), 0) + 1, ?, ?);",
+	        c->node, now);
 }
 
 static void register_all(struct init_job *j)
 {
-	const struct config *c = j->c->config;
+	const struct config *c = this_node->config;
 	int64_t now = clock_wall_ms();
 	struct buf b = {0};
 	unsigned i;
@@ -205,16 +200,16 @@ static void register_all(struct init_job *j)
 	add_cluster(j, &b, now);
 	add_trust(j, &b);
 	for (i = 0; i < c->instances_count; i++)
-		add_group(&b, c, &c->instances[i]);
+		api_group_add_rows(&b, &c->instances[i], c->node);
 	for (i = 0; i < c->vips_count; i++)
-		buf_printf(&b, "INSERT INTO vip (address, owner) VALUES ('%s', '%s');", c->vips[i].address, c->vips[i].owner);
-	buf_printf(&b,
-	           "INSERT INTO event (at, generation, severity, text) VALUES (%" PRId64
-	           ", 0, 'info', 'cluster %s was initialized on %s');",
-	           now, c->cluster, c->node);
-	audit_put(j->c->audit, j->http, &b);
+		sql_add(&b, "INSERT INTO vip (address, owner) VALUES (?, ?);", c->vips[i].address, c->vips[i].owner);
+	sql_add(&b,
+	        "INSERT INTO event (at, generation, severity, text) VALUES (?, 0, 'info', 'cluster ' || ? || ' was "
+	        "initialized on ' || ?);",
+	        now, c->cluster, c->node);
+	audit_put(j->http, &b);
 	buf_puts(&b, "SELECT 1");
-	store_session_query(j->c->store, b.data, INIT_MS, registered, j);
+	records_query(b.data, INIT_MS, registered, j);
 	explicit_bzero(b.data, b.len);
 	buf_done(&b);
 }
@@ -234,12 +229,12 @@ static void bootstrapped(void *arg, enum store_outcome outcome, const PGresult *
 		api_error(j->http, outcome == STORE_UNKNOWN ? ERR_TIMEOUT : ERR_REFUSED, text,
 		          outcome == STORE_UNKNOWN ? "run `mha-shell cluster init` again to resume" : NULL);
 		/* After a refusal this node is as fresh as before. Otherwise the store may live: its certificates stay. */
-		if (outcome == STORE_FAILED && j->ca != NULL && !control_load_member(j->c, &e))
-			remove_files(j->c->config);
+		if (outcome == STORE_FAILED && j->ca != NULL && !member_load(&e))
+			remove_files(this_node->config);
 		free_job(j);
 		return;
 	}
-	if (!control_load_member(j->c, &e)) {
+	if (!member_load(&e)) {
 		api_error(j->http, ERR_IO, e.text, NULL);
 		free_job(j);
 		return;
@@ -249,29 +244,26 @@ static void bootstrapped(void *arg, enum store_outcome outcome, const PGresult *
 
 static void bootstrap(struct init_job *j)
 {
-	const struct config *c = j->c->config;
+	const struct config *c = this_node->config;
 	struct buf b = {0};
 
-	buf_puts(&b, "CALL mha_init(");
-	persist_quote(&b, c->cluster);
-	buf_printf(&b, ", '%s', '%s'", j->uuid, c->profile);
+	sql_add(&b, "CALL mha_init(?, ?, ?", c->cluster, j->uuid, c->profile);
 	if (j->restore != NULL) {
-		buf_puts(&b, ", ");
-		persist_quote(&b, j->restore);
+		sql_add(&b, ", ?", j->restore);
 	}
 	buf_puts(&b, ")");
-	store_session_query(j->c->store, b.data, j->restore != NULL ? RESTORE_MS : INIT_MS, bootstrapped, j);
+	records_query(b.data, j->restore != NULL ? RESTORE_MS : INIT_MS, bootstrapped, j);
 	buf_done(&b);
 }
 
 static void init_fresh(struct init_job *j)
 {
-	const struct config *c = j->c->config;
+	const struct config *c = this_node->config;
 	struct err e = ERR_INIT;
 	int rc = ERR_OK;
 
 	uuid_make(j->uuid);
-	if (trust_is_managed(j->c))
+	if (trust_is_managed())
 		rc = make_certificates(j, &e);
 	else if (!tls_is_off(c))
 		rc = check_own_files(c, &e);
@@ -279,7 +271,7 @@ static void init_fresh(struct init_job *j)
 		bootstrap(j);
 		return;
 	}
-	if (trust_is_managed(j->c))
+	if (trust_is_managed())
 		remove_files(c);
 	api_error(j->http, rc, e.text, NULL);
 	free_job(j);
@@ -299,7 +291,7 @@ static void counted(void *arg, enum store_outcome outcome, const PGresult *res, 
 		             "this node is already a member of a cluster, and its store is not responding: %s", message);
 	else if (strcmp(PQgetvalue(res, 0, 0), "0") != 0)
 		rc = err_set(&e, ERR_EXISTS, "this node is already a member of a cluster");
-	else if (trust_is_managed(j->c))
+	else if (trust_is_managed())
 		rc = reload_certificates(j, &e);
 	if (rc == ERR_OK) {
 		register_all(j);
@@ -320,16 +312,16 @@ static char *restore_of(const struct http_request *r)
 	return copy;
 }
 
-void api_init(struct control *c, struct http_request *r)
+void api_init(struct http_request *r)
 {
-	const struct config *config = c->config;
+	const struct config *config = this_node->config;
 	struct init_job *j;
 
 	if (config_is_arbiter(config)) {
 		api_error(r, ERR_REFUSED, "an arbiter cannot be the first node", "run `mha-shell cluster init` on a data node");
 		return;
 	}
-	if (!c->member.is_member && trust_is_managed(c) && trust_files_has(config, TRUST_CERT) &&
+	if (!this_node->member.is_member && trust_is_managed() && trust_files_has(config, TRUST_CERT) &&
 	    !trust_files_has(config, TRUST_INIT)) {
 		api_error(r, ERR_EXISTS, "this host has used a join token and is waiting to be admitted to that cluster",
 		          "to create a new cluster instead, stop mhad, empty its state directory and start it again");
@@ -344,23 +336,22 @@ void api_init(struct control *c, struct http_request *r)
 		return;
 	}
 	/* It goes on when whoever asked for it has left, and would find another one's certificates in the place of its own. */
-	if (c->is_initialising) {
+	if (is_initialising) {
 		api_error(r, ERR_REFUSED, "`cluster init` is already in progress on this node",
 		          "wait until `mha-shell cluster status` shows the cluster");
 		return;
 	}
 	/* Typed right behind the start of mhad, it may be here before the store is. */
-	if (!store_session_is_connected(c->store) && postpone(c->postponed, r))
+	if (!records_is_connected() && postpone(r))
 		return;
-	c->is_initialising = true;
+	is_initialising = true;
 	j = mem_alloc(sizeof *j);
-	j->c = c;
 	j->http = r;
 	j->restore = restore_of(r);
-	if (!c->member.is_member) {
+	if (!this_node->member.is_member) {
 		init_fresh(j);
 		return;
 	}
-	str_copy(j->uuid, sizeof j->uuid, c->member.uuid);
-	store_session_query(c->store, "SELECT count(*) FROM cluster", INIT_MS, counted, j);
+	str_copy(j->uuid, sizeof j->uuid, this_node->member.uuid);
+	records_query("SELECT count(*) FROM cluster", INIT_MS, counted, j);
 }

@@ -1,11 +1,18 @@
 /* POST /v1/nodes: an invitation. The answer holds the only copy of the secret: the store keeps its hash. */
-#include "core/api/trust.h"
+#include "core/api/routes/handlers.h"
+
 #include "core/base/clock.h"
+#include "core/base/object.h"
+#include "core/base/random.h"
+#include "core/crypto/digest.h"
 #include "core/crypto/token.h"
 #include "core/crypto/trust_files.h"
 #include "core/jobs/trust.h"
+#include "core/leader/leadership.h"
+#include "core/link/message.h"
+#include "core/node/node.h"
+#include "core/records/txn.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,7 +24,6 @@
 	"name and add the new one"
 
 struct invite_job {
-	struct control *c;
 	struct http_request *http;
 	struct token token;
 	int64_t expires_ms;
@@ -29,16 +35,17 @@ static void free_job(struct invite_job *j)
 	free(j);
 }
 
-static void invited(void *arg, const struct err *e, const struct trust_issued *issued)
+static void invited(void *arg, const struct err *e, const char *result)
 {
 	struct invite_job *j = arg;
 	char when[32], message[160];
 	char *text;
 
-	if (issued == NULL && e->code == ERR_REFUSED) {
+	(void)result;
+	if (e->code != ERR_OK && e->code == ERR_REFUSED) {
 		snprintf(message, sizeof message, "node \"%s\" is already a member of the cluster", j->token.node);
 		api_error(j->http, ERR_EXISTS, message, RENAME_HINT);
-	} else if (issued == NULL) {
+	} else if (e->code != ERR_OK) {
 		api_error(j->http, e->code, e->text, NULL);
 	} else {
 		text = token_format(&j->token);
@@ -52,38 +59,38 @@ static void invited(void *arg, const struct err *e, const struct trust_issued *i
 }
 
 /* The peer ports of everybody who is online, this node first: it is the controller. */
-static void list_addresses(struct control *c, struct token *t)
+static void list_addresses(struct token *t)
 {
 	int64_t now = clock_now_ms();
 	unsigned i;
 
-	for (i = 0; i < c->config->nodes_count && t->address_count < TOKEN_ADDRESSES_MAX; i++) {
-		unsigned node = i == 0 ? (unsigned)c->self : i <= (unsigned)c->self ? i - 1 : i;
-		const struct config_node *n = &c->config->nodes[node];
+	for (i = 0; i < this_node->config->nodes_count && t->address_count < TOKEN_ADDRESSES_MAX; i++) {
+		unsigned node = i == 0 ? (unsigned)this_node->self : i <= (unsigned)this_node->self ? i - 1 : i;
+		const struct config_node *n = &this_node->config->nodes[node];
 		bool is_v6 = strchr(n->address, ':') != NULL;
 
-		if (n->is_removed || ((int)node != c->self && !ctl_is_online(c->ctl, (int)node, now)))
+		if (n->is_removed || ((int)node != this_node->self && !ctl_is_online(leader_view(), (int)node, now)))
 			continue;
 		snprintf(t->addresses[t->address_count++], sizeof t->addresses[0], "%s%s%s:%u", is_v6 ? "[" : "", n->address,
 		         is_v6 ? "]" : "", n->peer_port);
 	}
 }
 
-static int fill_token(struct control *c, struct token *t, struct err *e)
+static int fill_token(struct token *t, struct err *e)
 {
 	struct pki_info ca;
 	char *pem = NULL;
 	int rc = ERR_OK;
 
-	str_copy(t->cluster, sizeof t->cluster, c->config->cluster);
-	str_copy(t->uuid, sizeof t->uuid, c->member.uuid);
-	str_copy(t->mode, sizeof t->mode, c->config->tls.mode);
-	list_addresses(c, t);
-	api_random_hex(8, t->id);
-	api_random_hex(32, t->secret);
-	if (!trust_is_managed(c))
+	str_copy(t->cluster, sizeof t->cluster, this_node->config->cluster);
+	str_copy(t->uuid, sizeof t->uuid, this_node->member.uuid);
+	str_copy(t->mode, sizeof t->mode, this_node->config->tls.mode);
+	list_addresses(t);
+	random_hex(8, t->id);
+	random_hex(32, t->secret);
+	if (!trust_is_managed())
 		return ERR_OK;
-	rc = trust_files_load(c->config, TRUST_CA, &pem, e);
+	rc = trust_files_load(this_node->config, TRUST_CA, &pem, e);
 	if (rc == ERR_OK)
 		rc = pki_describe(pem, &ca, e);
 	if (rc == ERR_OK)
@@ -95,35 +102,28 @@ static int fill_token(struct control *c, struct token *t, struct err *e)
 /* Earlier invitations of the same name end with this one. */
 static void record(struct invite_job *j)
 {
-	struct trust_issue i = {.event = NULL};
-	char guard[256], hash[65], event[160], when[32];
+	char hash[65], event[160], when[32];
 	struct buf sql = {0};
 
-	api_hash(j->token.secret, hash);
-	snprintf(guard, sizeof guard,
-	         "NOT EXISTS (SELECT 1 FROM roster WHERE name = '%s' AND removed_at = 0) AND NOT EXISTS (SELECT 1 FROM node "
-	         "WHERE name = '%s')",
-	         j->token.node, j->token.node);
-	buf_printf(&sql, "DELETE FROM secret_join WHERE node = '%s' OR expires_at < %" PRId64 ";", j->token.node,
-	           clock_wall_ms());
-	buf_printf(&sql,
-	           "INSERT INTO secret_join (id, node, role, secret_hash, expires_at) VALUES ('%s', '%s', '%s', '%s', %" PRId64
-	           ");",
-	           j->token.id, j->token.node, j->token.role, hash, j->expires_ms);
+	digest_hex(j->token.secret, hash);
+	txn_begin(&sql);
+	txn_require(&sql,
+	            "NOT EXISTS (SELECT 1 FROM roster WHERE name = ? AND removed_at = 0) "
+	            "AND NOT EXISTS (SELECT 1 FROM node WHERE name = ?)",
+	            j->token.node, j->token.node);
+	sql_add(&sql, "DELETE FROM secret_join WHERE node = ? OR expires_at < ?;", j->token.node, clock_wall_ms());
+	sql_add(&sql, "INSERT INTO secret_join (id, node, role, secret_hash, expires_at) VALUES (?, ?, ?, ?, ?);", j->token.id,
+	        j->token.node, j->token.role, hash, j->expires_ms);
 	snprintf(event, sizeof event, "created a join token for node %s (%s), valid until %s", j->token.node, j->token.role,
 	         clock_format_wall(j->expires_ms, when));
-	i.guard = guard;
-	i.sql = sql.data;
-	i.event = event;
-	trust_issue(j->c, &i, invited, j);
-	buf_done(&sql);
+	txn_submit(&sql, event, NULL, invited, j);
 }
 
 static int read_body(struct invite_job *j, const json_t *body, struct err *e)
 {
 	const json_t *ttl = json_object_get(body, "ttl_s");
 	int64_t ttl_s = json_is_integer(ttl) ? json_integer_value(ttl) : TTL_DEFAULT_S;
-	const char *name = api_member(body, "name"), *role = api_member(body, "role");
+	const char *name = object_text(body, "name"), *role = object_text(body, "role");
 
 	if (role[0] == '\0')
 		role = "data";
@@ -142,7 +142,7 @@ static int read_body(struct invite_job *j, const json_t *body, struct err *e)
 	return ERR_OK;
 }
 
-void api_invite(struct control *c, struct http_request *r)
+void api_invite(struct http_request *r)
 {
 	struct invite_job *j;
 	struct err e = ERR_INIT;
@@ -153,15 +153,14 @@ void api_invite(struct control *c, struct http_request *r)
 	if (body == NULL)
 		return;
 	j = mem_alloc(sizeof *j);
-	j->c = c;
 	j->http = r;
 	rc = read_body(j, body, &e);
 	json_decref(body);
-	n = rc == ERR_OK ? config_find_node(c->config, j->token.node) : NULL;
+	n = rc == ERR_OK ? config_find_node(this_node->config, j->token.node) : NULL;
 	if (n != NULL && !n->is_removed)
 		rc = err_set(&e, ERR_EXISTS, "node \"%s\" is already a member of the cluster, at %s", n->name, n->address);
 	if (rc == ERR_OK)
-		rc = fill_token(c, &j->token, &e);
+		rc = fill_token(&j->token, &e);
 	if (rc == ERR_OK) {
 		record(j);
 		return;

@@ -1,14 +1,21 @@
 /* POST /v1/join: the one route that needs no certificate. Whoever knows the secret of an invitation is let in, once; everybody
  * else hears the same sentence, whatever was wrong. A lost answer is not repeated: the invitation is used up, make a new one.
  */
+#include "core/api/routes/handlers.h"
+
 #include "core/api/request/audit.h"
-#include "core/api/trust.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/base/object.h"
+#include "core/crypto/digest.h"
+#include "core/host/nodes.h"
 #include "core/jobs/trust.h"
+#include "core/link/message.h"
+#include "core/node/node.h"
+#include "core/records/records.h"
+#include "core/records/txn.h"
 
 #include <arpa/inet.h>
-#include <inttypes.h>
 #include <openssl/crypto.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,7 +30,6 @@
 #define REFUSAL_HINT    "create a new join token on a member: `mha-shell node add NAME`"
 
 struct join_job {
-	struct control *c;
 	struct http_request *http;
 	char id[33], hash[65];
 	char node[33];
@@ -81,22 +87,17 @@ static bool is_flooding(const char *from, int64_t now)
 	return ++s->attempts > ATTEMPTS_PER_S;
 }
 
-static void record_failures(struct control *c)
+static void record_failures(void)
 {
-	struct buf b = {0};
 	char text[160];
 
 	snprintf(text, sizeof text, "%u attempts to join with an invalid, used or expired join token within a minute",
 	         tries.failures);
-	persist_guard(&b, c->generation);
-	trust_event_row(c, &b, "warning", text);
-	buf_puts(&b, "SELECT 1");
-	store_session_query(c->store, b.data, READ_MS, NULL, NULL);
-	buf_done(&b);
+	txn_note("warning", "", text, READ_MS);
 }
 
 /* The reason goes to the log, the first of each minute at once; the event table hears of repeated failures. */
-static void count_failure(struct control *c, const char *reason)
+static void count_failure(const char *reason)
 {
 	int64_t now = clock_now_ms();
 
@@ -111,12 +112,12 @@ static void count_failure(struct control *c, const char *reason)
 	else
 		tries.unlogged++;
 	if (tries.failures == FAILURES_ALARM)
-		record_failures(c);
+		record_failures();
 }
 
-static void refuse(struct control *c, struct http_request *r, const char *reason)
+static void refuse(struct http_request *r, const char *reason)
 {
-	count_failure(c, reason);
+	count_failure(reason);
 	api_json(r, 403, json_pack("{s:s,s:s,s:s}", "error", "refused", "message", REFUSAL, "hint", REFUSAL_HINT));
 }
 
@@ -128,16 +129,16 @@ static void let_in(void *arg, const struct err *e, const struct trust_issued *is
 	json_t *all = issued != NULL ? json_loads(issued->result, 0, NULL) : NULL;
 
 	if (issued == NULL && e->code == ERR_REFUSED)
-		refuse(j->c, j->http, "the join token was used by another request, or a member already has this name");
+		refuse(j->http, "the join token was used by another request, or a member already has this name");
 	else if (issued == NULL)
 		api_error(j->http, e->code, e->text, e->code == ERR_AMBIGUOUS ? REFUSAL_HINT : NULL);
 	else {
 		log_info("join", "admitted node %s at %s", j->node, j->address);
 		api_json(j->http, 200,
 		         json_pack("{s:s,s:s,s:s,s:s,s:o}", "cert", issued->cert, "ca", issued->ca, "uuid", issued->uuid,
-		                   "profile", j->c->member.profile->name, "roster",
+		                   "profile", this_node->member.profile->name, "roster",
 		                   json_incref(json_object_get(all, "roster"))));
-		roster_refresh(j->c);
+		roster_refresh();
 	}
 	json_decref(all);
 	free_job(j);
@@ -146,28 +147,30 @@ static void let_in(void *arg, const struct err *e, const struct trust_issued *is
 static void record(struct join_job *j)
 {
 	struct trust_issue i = {.subject.kind = PKI_NODE, .request = j->request};
-	struct buf guard = {0}, sql = {0};
+	struct buf sql = {0};
 	char event[160];
 
-	buf_printf(&guard,
-	           "EXISTS (SELECT 1 FROM secret_join WHERE id = '%s' AND used_at = 0 AND expires_at > %" PRId64
-	           ") AND NOT EXISTS (SELECT 1 FROM roster WHERE name = '%s' AND removed_at = 0)",
-	           j->id, clock_wall_ms(), j->node);
-	buf_printf(&sql, "UPDATE secret_join SET used_at = %" PRId64 " WHERE id = '%s';", clock_wall_ms(), j->id);
-	buf_printf(&sql,
-	           "INSERT OR REPLACE INTO roster (name, address, peer_port, raft_port, sql_port, role, failure_domain) VALUES "
-	           "('%s', '%s', %u, %u, %u, '%s', '%s');",
-	           j->node, j->address, j->peer_port, j->raft_port, j->sql_port, j->role, j->failure_domain);
+	txn_require(&sql,
+	            "EXISTS (SELECT 1 FROM secret_join WHERE id = ? AND used_at = 0 AND expires_at > ?) "
+	            "AND NOT EXISTS (SELECT 1 FROM roster WHERE name = ? AND removed_at = 0)",
+	            j->id, clock_wall_ms(), j->node);
+	sql_add(&sql, "UPDATE secret_join SET used_at = ? WHERE id = ?;", clock_wall_ms(), j->id);
+	nodes_add_row(&sql, "INSERT OR REPLACE " ROSTER_ROW ";",
+	              &(struct config_node){.name = j->node,
+	                                    .address = j->address,
+	                                    .role = j->role,
+	                                    .failure_domain = j->failure_domain,
+	                                    .peer_port = j->peer_port,
+	                                    .raft_port = j->raft_port,
+	                                    .sql_port = j->sql_port});
 	buf_puts(&sql, "UPDATE roster_number SET number = number + 1;");
 	snprintf(event, sizeof event, "admitted node %s (%s) at %s with a join token", j->node, j->role, j->address);
 	str_copy(i.subject.name, sizeof i.subject.name, j->node);
 	str_copy(i.subject.address, sizeof i.subject.address, j->address);
-	i.guard = guard.data;
 	i.sql = sql.data;
 	i.event = event;
 	i.select = "SELECT json_object(" NODES_SQL ")";
-	trust_issue(j->c, &i, let_in, j);
-	buf_done(&guard);
+	trust_issue(&i, let_in, j);
 	buf_done(&sql);
 }
 
@@ -185,11 +188,11 @@ static const char *find_fault(const struct join_job *j, const json_t *row)
 		return "unknown join token";
 	if (!is_right)
 		return "wrong secret in the join token";
-	if (json_integer_value(json_object_get(row, "used_at")) != 0)
+	if (object_number(row, "used_at") != 0)
 		return "the join token was already used";
-	if (json_integer_value(json_object_get(row, "expires_at")) <= clock_wall_ms())
+	if (object_number(row, "expires_at") <= clock_wall_ms())
 		return "the join token has expired";
-	if (http_who(j->http, &name) == HTTP_NODE && strcmp(name, api_member(row, "node")) != 0)
+	if (http_who(j->http, &name) == HTTP_NODE && strcmp(name, object_text(row, "node")) != 0)
 		return "the client certificate and the join token name different nodes";
 	return NULL;
 }
@@ -197,14 +200,14 @@ static const char *find_fault(const struct join_job *j, const json_t *row)
 /* The guest is known; what he says about himself must fit the cluster. */
 static int check_guest(const struct join_job *j, const json_t *row, struct err *e)
 {
-	const char *role = api_member(row, "role");
-	const struct config *c = j->c->config;
+	const char *role = object_text(row, "role");
+	const struct config *c = this_node->config;
 	unsigned i;
 
 	if (strcmp(role, j->role) != 0)
 		return err_set(e, ERR_REFUSED, "the join token of node \"%s\" is for role %s, but its node.yaml has role: %s",
 		               j->node, role, j->role);
-	if (trust_is_managed(j->c) != (j->request != NULL))
+	if (trust_is_managed() != (j->request != NULL))
 		return err_set(e, ERR_REFUSED, "the cluster's tls mode is \"%s\": set the same mode in the node.yaml of \"%s\"",
 		               c->tls.mode, j->node);
 	for (i = 0; i < c->nodes_count; i++) {
@@ -245,7 +248,7 @@ static void invitation_read(void *arg, enum store_outcome outcome, const PGresul
 	json_t *row;
 
 	(void)sqlstate;
-	if (outcome != STORE_DONE || j->c->leadership != LEADERSHIP_ACTIVE) {
+	if (outcome != STORE_DONE || !node_is_controller()) {
 		api_error(j->http, ERR_NOQUORUM, message[0] != '\0' ? message : "this node is no longer the leader: try again",
 		          NULL);
 		free_job(j);
@@ -253,10 +256,10 @@ static void invitation_read(void *arg, enum store_outcome outcome, const PGresul
 	}
 	row = PQntuples(res) == 1 ? json_loads(PQgetvalue(res, 0, 0), 0, NULL) : NULL;
 	fault = find_fault(j, row);
-	str_copy(j->node, sizeof j->node, api_member(row, "node"));
+	str_copy(j->node, sizeof j->node, object_text(row, "node"));
 	if (fault != NULL)
-		refuse(j->c, j->http, fault);
-	else if (audit_begin(j->c->audit, j->http) /* not before: strangers could fill it */ && receive(j, row))
+		refuse(j->http, fault);
+	else if (audit_begin(j->http) /* not before: strangers could fill it */ && receive(j, row))
 		j = NULL;
 	json_decref(row);
 	if (j != NULL)
@@ -265,7 +268,7 @@ static void invitation_read(void *arg, enum store_outcome outcome, const PGresul
 
 static bool take_port(const json_t *body, const char *key, uint16_t *ret)
 {
-	json_int_t n = json_integer_value(json_object_get(body, key));
+	json_int_t n = object_number(body, key);
 
 	*ret = (uint16_t)n;
 	return n >= 1 && n <= UINT16_MAX;
@@ -273,11 +276,11 @@ static bool take_port(const json_t *body, const char *key, uint16_t *ret)
 
 static int read_body(struct join_job *j, const json_t *body, struct err *e)
 {
-	const char *secret = api_member(body, "secret"), *request = api_member(body, "request");
-	const char *address = api_member(body, "address"), *domain = api_member(body, "failure_domain");
+	const char *secret = object_text(body, "secret"), *request = object_text(body, "request");
+	const char *address = object_text(body, "address"), *domain = object_text(body, "failure_domain");
 	unsigned char ip[16];
 
-	if (!str_copy(j->id, sizeof j->id, api_member(body, "id")) || j->id[strspn(j->id, "0123456789abcdef")] != '\0' ||
+	if (!str_copy(j->id, sizeof j->id, object_text(body, "id")) || j->id[strspn(j->id, "0123456789abcdef")] != '\0' ||
 	    strlen(secret) != 64)
 		return err_set(e, ERR_INVAL, "malformed join token id or secret");
 	if (inet_pton(AF_INET, address, ip) != 1 && inet_pton(AF_INET6, address, ip) != 1)
@@ -289,22 +292,21 @@ static int read_body(struct join_job *j, const json_t *body, struct err *e)
 		return err_set(e, ERR_INVAL, "peer_port, raft_port and sql_port must be valid port numbers");
 	if (strlen(request) > PKI_PEM_MAX)
 		return err_set(e, ERR_INVAL, "the request is too long");
-	api_hash(secret, j->hash);
+	digest_hex(secret, j->hash);
 	str_copy(j->address, sizeof j->address, address);
-	str_copy(j->role, sizeof j->role, api_member(body, "role"));
+	str_copy(j->role, sizeof j->role, object_text(body, "role"));
 	str_copy(j->failure_domain, sizeof j->failure_domain, domain);
 	j->request = request[0] != '\0' ? mem_strdup(request) : NULL;
 	return ERR_OK;
 }
 
-void api_join(struct control *c, struct http_request *r)
+void api_join(struct http_request *r)
 {
 	struct err e = ERR_INIT;
-	struct buf sql = {0};
 	struct join_job *j;
 	json_t *body;
 
-	if (!audit_has_begun(c->audit, r) && is_flooding(http_from(r), clock_now_ms())) {
+	if (!audit_has_begun(r) && is_flooding(http_from(r), clock_now_ms())) {
 		api_json(r, 429, json_pack("{s:s,s:s}", "error", "refused", "message", "too many attempts: wait a second"));
 		return;
 	}
@@ -312,19 +314,16 @@ void api_join(struct control *c, struct http_request *r)
 	if (body == NULL)
 		return;
 	j = mem_alloc(sizeof *j);
-	j->c = c;
 	j->http = r;
 	if (read_body(j, body, &e) != ERR_OK) {
 		api_error(r, e.code, e.text, NULL);
 		free_job(j);
 	} else {
-		buf_printf(&sql,
-		           "SELECT json_object('node', node, 'role', role, 'hash', secret_hash, 'expires_at', expires_at, "
-		           "'used_at', "
-		           "used_at) FROM secret_join WHERE id = '%s'",
-		           j->id);
-		store_session_query(c->store, sql.data, READ_MS, invitation_read, j);
-		buf_done(&sql);
+		records_query(sql_bind("SELECT json_object('node', node, 'role', role, 'hash', secret_hash, 'expires_at', "
+		                       "expires_at, "
+		                       "'used_at', used_at) FROM secret_join WHERE id = ?",
+		                       j->id),
+		              READ_MS, invitation_read, j);
 	}
 	json_decref(body);
 }

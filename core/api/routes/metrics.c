@@ -1,9 +1,11 @@
 /* GET /metrics: the store is asked first, but not waited for. */
-#include "core/telemetry/metrics.h"
+#include "core/api/routes/handlers.h"
 
-#include "core/api/api.h"
-#include "core/link/message.h"
 #include "core/base/clock.h"
+#include "core/jobs/history.h"
+#include "core/node/node.h"
+#include "core/records/records.h"
+#include "core/telemetry/metrics.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -12,7 +14,6 @@
 #define READ_MS     5000
 
 struct scrape {
-	struct control *c;
 	struct http_request *http; /* NULL: answered */
 	json_t *stats, *operations;
 	unsigned asked;
@@ -43,9 +44,9 @@ static void answer(struct scrape *x)
 	struct samples s = {0};
 	struct buf b = {0};
 
-	metrics_collect_node(x->c, x->stats, &s);
-	if (x->c->leadership == LEADERSHIP_ACTIVE)
-		metrics_collect_cluster(x->c, x->operations, &s);
+	metrics_collect_node(x->stats, &s);
+	if (node_is_controller())
+		metrics_collect_cluster(x->operations, &s);
 	if (format != NULL && strcmp(format, "influx") == 0)
 		samples_write_influx(&s, clock_wall_ms(), &b);
 	else
@@ -75,7 +76,7 @@ static void stats_came(void *arg, enum store_outcome outcome, const PGresult *re
 
 	(void)sqlstate;
 	(void)message;
-	x->stats = api_value(outcome, res);
+	x->stats = records_value(outcome, res);
 	came(x);
 }
 
@@ -86,21 +87,20 @@ static void operations_came(void *arg, enum store_outcome outcome, const PGresul
 
 	(void)sqlstate;
 	(void)message;
-	x->operations = api_value(outcome, res);
+	x->operations = records_value(outcome, res);
 	came(x);
 }
 
-void api_metrics(struct control *c, struct http_request *r)
+void api_metrics(struct http_request *r)
 {
 	struct scrape *x = mem_alloc(sizeof *x);
 
-	x->c = c;
 	x->http = r;
-	uv_timer_init(c->loop, &x->timer);
+	uv_timer_init(this_node->loop, &x->timer);
 	x->timer.data = x;
 	uv_timer_start(&x->timer, patience_ended, PATIENCE_MS, 0);
-	x->asked = c->leadership == LEADERSHIP_ACTIVE ? 2 : 1;
-	store_session_query(c->ledger, "SHOW mha.stats", READ_MS, stats_came, x);
+	x->asked = node_is_controller() ? 2 : 1;
+	records_look("SHOW mha.stats", READ_MS, stats_came, x);
 	if (x->asked == 2)
-		store_session_query(c->ledger, history_counts_sql(), READ_MS, operations_came, x);
+		records_look(history_counts_sql(), READ_MS, operations_came, x);
 }

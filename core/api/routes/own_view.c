@@ -1,19 +1,26 @@
 /* No controller is known, so nobody can say how things are: this node tells whom it hears, how its own instances are, and what
  * its copy of the store says about the rest. */
-#include "core/api/api.h"
+#include "core/api/routes/handlers.h"
 
+#include "core/api/routes/status.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/base/object.h"
+#include "core/host/member.h"
+#include "core/leader/leadership.h"
+#include "core/leader/persist.h"
+#include "core/link/message.h"
+#include "core/node/heartbeats.h"
+#include "core/node/node.h"
+#include "core/records/records.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define READ_MS     5000
 #define PATIENCE_MS 1000 /* mha-shell waits 3 s for the answer */
 
 struct look {
-	struct control *c;
 	struct http_request *http; /* NULL: answered */
 	uv_timer_t timer;
 	bool is_store_due;
@@ -21,26 +28,26 @@ struct look {
 
 /* --- who is missing --- */
 
-static bool is_heard(const struct control *c, int node)
+static bool is_heard(int node)
 {
-	const struct last_heartbeat *l = &c->last[node];
+	const struct last_heartbeat *l = heartbeats_of(node);
 
-	return node == c->self || (l->is_heard && clock_now_ms() - l->at_ms <= c->member.profile->silence_ms);
+	return node == this_node->self || (l->is_heard && clock_now_ms() - l->at_ms <= this_node->member.profile->silence_ms);
 }
 
 /* "n2 has been silent for 42 s, n3 for 5 min" */
-static void add_silent(const struct control *c, node_set silent, struct buf *b)
+static void add_silent(node_set silent, struct buf *b)
 {
 	const char *has_been = " has been unreachable";
 	int i;
 
-	for (i = 0; i < (int)c->config->nodes_count; i++) {
-		int64_t s = (clock_now_ms() - c->last[i].at_ms) / 1000;
+	for (i = 0; i < (int)this_node->config->nodes_count; i++) {
+		int64_t s = (clock_now_ms() - heartbeats_of(i)->at_ms) / 1000;
 
 		if ((silent & node_bit(i)) == 0)
 			continue;
-		buf_printf(b, ", %s%s ", c->config->nodes[i].name, has_been);
-		if (c->last[i].is_heard)
+		buf_printf(b, ", %s%s ", node_name(i), has_been);
+		if (heartbeats_of(i)->is_heard)
 			buf_printf(b, "for %" PRId64 " %s", s < 120 ? s : s / 60, s < 120 ? "s" : "min");
 		else
 			buf_puts(b, "since the local mhad started");
@@ -49,23 +56,23 @@ static void add_silent(const struct control *c, node_set silent, struct buf *b)
 }
 
 /* Returns the way out. */
-static const char *explain(const struct control *c, struct buf *b)
+static const char *explain(struct buf *b)
 {
-	node_set voters = agent_voters(c->agent)->members, silent = 0;
+	node_set voters = agent_voters(host_agent())->members, silent = 0;
 	int i, all = node_set_count(voters), heard;
 
-	for (i = 0; i < (int)c->config->nodes_count; i++)
-		if ((voters & node_bit(i)) != 0 && !is_heard(c, i))
+	for (i = 0; i < (int)this_node->config->nodes_count; i++)
+		if ((voters & node_bit(i)) != 0 && !is_heard(i))
 			silent |= node_bit(i);
 	heard = all - node_set_count(silent);
-	buf_printf(b, "no leader: %s can reach %d of %d voters", c->config->node, heard, all);
-	add_silent(c, silent, b);
-	for (i = 0; i < (int)c->config->nodes_count; i++) {
-		const struct store_state *store = store_state_of(c, i);
+	buf_printf(b, "no leader: %s can reach %d of %d voters", this_node->config->node, heard, all);
+	add_silent(silent, b);
+	for (i = 0; i < (int)this_node->config->nodes_count; i++) {
+		const struct store_state *store = heartbeats_store(i);
 
-		if (!is_heard(c, i) || (strcmp(store->name, "rolled_back") != 0 && strcmp(store->name, "diverged") != 0))
+		if (!is_heard(i) || (strcmp(store->name, "rolled_back") != 0 && strcmp(store->name, "diverged") != 0))
 			continue;
-		buf_printf(b, "; node %s: %s", c->config->nodes[i].name, store->detail);
+		buf_printf(b, "; node %s: %s", node_name(i), store->detail);
 		return "no leader is elected while that could lose writes: start all voters";
 	}
 	return 2 * heard > all ? "a quorum is available and an election takes a few seconds: try again"
@@ -75,32 +82,29 @@ static const char *explain(const struct control *c, struct buf *b)
 /* --- what is known all the same --- */
 
 /* A controller's view that decides nothing. */
-static json_t *view_json(struct control *c, const char *records, const char *why)
+static json_t *view_json(const char *records, const char *why)
 {
 	json_t *all = json_loads(records, 0, NULL), *o;
 	int64_t now = clock_now_ms();
-	struct ctl *ctl = ctl_new(c->member.profile, c->self, 0, now);
+	struct ctl *ctl = ctl_new(this_node->member.profile, this_node->self, 0, now);
 	struct err e = ERR_INIT;
 
 	ctl_set_wall(ctl, clock_wall_ms() - now);
-	if (persist_view(c, all, ctl, &e) != ERR_OK)
+	if (persist_view(all, ctl, &e) != ERR_OK)
 		log_debug("api", "not all groups are shown: %s", e.text);
-	leadership_tell_heard(c, ctl);
-	c->ctl = ctl;
-	o = api_status_without_leader(c, why);
-	c->ctl = NULL;
+	leadership_tell_heard(ctl);
+	o = status_json(ctl, why);
 	ctl_free(ctl);
 	json_object_set_new(o, "quorum", json_false());
 	json_object_set_new(o, "leader", json_string(""));
-	json_object_set_new(o, "generation", json_integer(json_integer_value(json_object_get(all, "generation"))));
-	json_object_set_new(o, "seen_by", json_string(c->config->node));
+	json_object_set_new(o, "generation", json_integer(object_number(all, "generation")));
+	json_object_set_new(o, "seen_by", json_string(this_node->config->node));
 	json_decref(all);
 	return o;
 }
 
 static void answer(struct look *l, const char *records)
 {
-	struct control *c = l->c;
 	struct http_request *r = l->http;
 	struct buf b = {0};
 	const char *hint;
@@ -109,12 +113,12 @@ static void answer(struct look *l, const char *records)
 	l->http = NULL;
 	if (r == NULL)
 		return;
-	if (c->leadership == LEADERSHIP_ACTIVE) { /* since a moment ago */
-		api_json(r, 200, api_status(c));
+	if (node_is_controller()) { /* since a moment ago */
+		api_status(r);
 		return;
 	}
-	hint = explain(c, &b);
-	o = view_json(c, records, b.data);
+	hint = explain(&b);
+	o = view_json(records, b.data);
 	json_object_set_new(o, "error", json_string(err_name(ERR_NOQUORUM)));
 	json_object_set_new(o, "message", json_string(b.data));
 	json_object_set_new(o, "hint", json_string(hint));
@@ -154,36 +158,28 @@ static void store_answered(void *arg, enum store_outcome outcome, const PGresult
 	end_look(l);
 }
 
-void api_query_local(struct control *c, const char *sql, store_cb cb, void *arg)
-{
-	store_session_query(c->ledger, "SET mha.read_consistency = 'stale'", READ_MS, NULL, NULL);
-	store_session_query(c->ledger, sql, READ_MS, cb, arg);
-	store_session_query(c->ledger, "SET mha.read_consistency = 'linearizable'", READ_MS, NULL, NULL);
-}
-
-static void look(struct control *c, struct http_request *r)
+static void look(struct http_request *r)
 {
 	struct look *l = mem_alloc(sizeof *l);
 
-	l->c = c;
 	l->http = r;
 	l->is_store_due = true;
 	l->timer.data = l;
-	uv_timer_init(c->loop, &l->timer);
+	uv_timer_init(this_node->loop, &l->timer);
 	uv_timer_start(&l->timer, store_is_late, PATIENCE_MS, 0);
-	api_query_local(c, persist_load_sql(), store_answered, l);
+	records_look_local(persist_load_sql(), store_answered, l);
 }
 
-void api_without_controller(struct control *c, struct http_request *r, const struct api_route *route)
+void api_without_controller(struct http_request *r, const struct api_route *route)
 {
 	struct buf b = {0};
 	const char *hint;
 
 	if (api_route_is(route, "status", "") && strcmp(http_method(r), "GET") == 0) {
-		look(c, r);
+		look(r);
 		return;
 	}
-	hint = explain(c, &b);
+	hint = explain(&b);
 	api_error(r, ERR_NOQUORUM, b.data, hint);
 	buf_done(&b);
 }

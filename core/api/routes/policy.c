@@ -1,6 +1,14 @@
 /* Policies of the whole cluster: what may be set, and to what. A missing row means the default. */
-#include "core/api/trust.h"
+#include "core/api/routes/handlers.h"
+
+#include "core/base/object.h"
+#include "core/jobs/disk.h"
+#include "core/jobs/membership.h"
 #include "core/jobs/trust.h"
+#include "core/link/message.h"
+#include "core/records/policy_rows.h"
+#include "core/records/records.h"
+#include "core/records/txn.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -26,16 +34,14 @@ static const struct policy policies[] = {
 #define POLICY_COUNT (sizeof policies / sizeof policies[0])
 
 struct policy_job {
-	struct control *c;
 	struct http_request *http;
 	char name[64], value[32];
 };
 
-static struct policy_job *new_job(struct control *c, struct http_request *r)
+static struct policy_job *new_job(struct http_request *r)
 {
 	struct policy_job *j = mem_alloc(sizeof *j);
 
-	j->c = c;
 	j->http = r;
 	return j;
 }
@@ -74,9 +80,9 @@ static void listed(void *arg, enum store_outcome outcome, const PGresult *res, c
 	free(j);
 }
 
-void api_policy(struct control *c, struct http_request *r)
+void api_policy(struct http_request *r)
 {
-	store_session_query(c->store, "SELECT name, value FROM policy", READ_MS, listed, new_job(c, r));
+	records_query("SELECT name, value FROM policy", READ_MS, listed, new_job(r));
 }
 
 static const struct policy *find(const char *name)
@@ -89,34 +95,35 @@ static const struct policy *find(const char *name)
 	return NULL;
 }
 
-static void set_done(void *arg, const struct err *e, const struct trust_issued *issued)
+static void set_done(void *arg, const struct err *e, const char *result)
 {
 	struct policy_job *j = arg;
 
-	if (issued == NULL)
+	(void)result;
+	if (e->code != ERR_OK)
 		api_error(j->http, e->code, e->text, NULL);
 	else
 		api_json(j->http, 200, json_pack("{s:s,s:s}", "name", j->name, "value", j->value));
-	if (issued != NULL) {
-		membership_policy(j->c->membership, j->name, j->value);
-		disk_policy(j->c, j->name, j->value);
+	if (e->code == ERR_OK) {
+		membership_policy(j->name, j->value);
+		disk_policy(j->name, j->value);
 	}
 	free(j);
 }
 
 static int read_value(const json_t *body, const struct policy **ret, char *value, size_t size, struct err *e)
 {
-	const struct policy *p = find(api_member(body, "name"));
+	const struct policy *p = find(object_text(body, "name"));
 	const json_t *v = json_object_get(body, "value");
 	uint64_t n;
 	int rc;
 
 	if (p == NULL)
-		return err_set(e, ERR_NOTFOUND, "unknown policy \"%.40s\"", api_member(body, "name"));
+		return err_set(e, ERR_NOTFOUND, "unknown policy \"%.40s\"", object_text(body, "name"));
 	if (json_is_integer(v))
 		snprintf(value, size, "%" JSON_INTEGER_FORMAT, json_integer_value(v));
 	else
-		snprintf(value, size, "%.20s", api_member(body, "value"));
+		snprintf(value, size, "%.20s", object_text(body, "value"));
 	rc = str_to_u64(value, p->name, (uint64_t)p->min, (uint64_t)p->max, &n, e);
 	if (rc != ERR_OK)
 		return rc;
@@ -125,13 +132,13 @@ static int read_value(const json_t *body, const struct policy **ret, char *value
 	return ERR_OK;
 }
 
-void api_policy_set(struct control *c, struct http_request *r)
+void api_policy_set(struct http_request *r)
 {
-	struct trust_issue i = {.request = NULL};
+	struct buf sql = {0};
 	const struct policy *p = NULL;
 	struct err e = ERR_INIT;
 	struct policy_job *j;
-	char sql[200], event[200], value[32];
+	char event[200], value[32];
 	const char *who;
 	json_t *body = api_body(r);
 
@@ -143,13 +150,12 @@ void api_policy_set(struct control *c, struct http_request *r)
 		return;
 	}
 	json_decref(body);
-	j = new_job(c, r);
+	j = new_job(r);
 	str_copy(j->name, sizeof j->name, p->name);
 	str_copy(j->value, sizeof j->value, value);
 	(void)http_who(r, &who);
-	snprintf(sql, sizeof sql, "INSERT OR REPLACE INTO policy (name, value) VALUES ('%s', '%s');", p->name, value);
+	txn_begin(&sql);
+	policy_put(&sql, p->name, "%s", value);
 	snprintf(event, sizeof event, "set policy %s to %s, requested by %.40s", p->name, value, who);
-	i.sql = sql;
-	i.event = event;
-	trust_issue(c, &i, set_done, j);
+	txn_submit(&sql, event, NULL, set_done, j);
 }

@@ -1,140 +1,145 @@
 /* What the controller sees, as JSON: shell, status page and load tests read the same object. */
-#include "core/api/api.h"
+#include "core/api/routes/status.h"
 
-#include "core/telemetry/alerts.h"
-#include "core/telemetry/verdict.h"
+#include "core/api/routes/handlers.h"
 #include "core/base/clock.h"
 #include "core/control/vip.h"
+#include "core/host/leader_lease.h"
+#include "core/host/member.h"
+#include "core/jobs/group_config.h"
+#include "core/jobs/membership.h"
+#include "core/jobs/rolling_restart.h"
+#include "core/leader/leadership.h"
+#include "core/link/message.h"
+#include "core/node/heartbeats.h"
+#include "core/node/node.h"
+#include "core/telemetry/alerts.h"
+#include "core/telemetry/verdict.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
-static const char *node_name(const struct control *c, int node)
+static const char *node_role(int node)
 {
-	return node == NODE_NONE ? "" : c->config->nodes[node].name;
-}
+	const struct voter_set *v = agent_voters(host_agent());
 
-static const char *node_role(const struct control *c, int node)
-{
-	const struct voter_set *v = agent_voters(c->agent);
-
-	if (strcmp(c->config->nodes[node].role, "arbiter") == 0)
+	if (strcmp(this_node->config->nodes[node].role, "arbiter") == 0)
 		return "arbiter";
 	return (v->members & node_bit(node)) != 0 ? "voter" : "standby";
 }
 
-static json_t *node_json(const struct control *c, const struct health *h, int node)
+static json_t *node_json(const struct ctl *ctl, const struct health *h, int node)
 {
-	bool is_online = ctl_is_online(c->ctl, node, clock_now_ms());
-	const struct store_state *store = store_state_of(c, node);
+	bool is_online = ctl_is_online(ctl, node, clock_now_ms());
+	const struct store_state *store = heartbeats_store(node);
 
-	return json_pack("{s:s,s:s,s:s,s:s,s:i,s:b,s:o,s:o,s:o}", "name", node_name(c, node), "role", node_role(c, node),
-	                 "state", is_online ? "online" : "offline", "address", c->config->nodes[node].address, "sql_port",
-	                 c->config->nodes[node].sql_port, "maintenance",
-	                 ctl_is_maintenance(c->ctl, node) && !membership_is_leaving(c->membership, node), "store",
+	return json_pack("{s:s,s:s,s:s,s:s,s:i,s:b,s:o,s:o,s:o}", "name", node_name(node), "role", node_role(node), "state",
+	                 is_online ? "online" : "offline", "address", this_node->config->nodes[node].address, "sql_port",
+	                 this_node->config->nodes[node].sql_port, "maintenance",
+	                 ctl_is_maintenance(ctl, node) && !membership_is_leaving(node), "store",
 	                 api_text(is_online && strcmp(store->name, "ok") != 0 ? store->detail : ""), "store_state",
 	                 api_text(is_online && store->name[0] != '\0' ? store->name : "unknown"), "health",
-	                 verdict_json(c, h, (struct health_subject){HEALTH_OF_NODE, node, 0}));
+	                 verdict_json(ctl, h, (struct health_subject){HEALTH_OF_NODE, node, 0}));
 }
 
-static bool comes_before(const struct control *c, int a, int b)
+static bool comes_before(int a, int b)
 {
-	bool is_arbiter = strcmp(node_role(c, a), "arbiter") == 0, is_other = strcmp(node_role(c, b), "arbiter") == 0;
+	bool is_arbiter = strcmp(node_role(a), "arbiter") == 0, is_other = strcmp(node_role(b), "arbiter") == 0;
 
-	return is_arbiter != is_other ? is_other : strverscmp(node_name(c, a), node_name(c, b)) < 0;
+	return is_arbiter != is_other ? is_other : strverscmp(node_name(a), node_name(b)) < 0;
 }
 
-unsigned api_node_order(const struct control *c, int ret[MAX_NODES])
+unsigned api_node_order(int ret[MAX_NODES])
 {
 	unsigned i, k;
 
-	for (i = 0; i < c->config->nodes_count; i++) {
-		for (k = i; k > 0 && comes_before(c, (int)i, ret[k - 1]); k--)
+	for (i = 0; i < this_node->config->nodes_count; i++) {
+		for (k = i; k > 0 && comes_before((int)i, ret[k - 1]); k--)
 			ret[k] = ret[k - 1];
 		ret[k] = (int)i;
 	}
 	return i;
 }
 
-static json_t *node_list(struct control *c, const struct health *h)
+static json_t *node_list(const struct ctl *ctl, const struct health *h)
 {
 	json_t *list = json_array();
 	int order[MAX_NODES];
-	unsigned i, count = api_node_order(c, order);
+	unsigned i, count = api_node_order(order);
 
 	for (i = 0; i < count; i++)
-		if (!c->config->nodes[order[i]].is_removed)
-			json_array_append_new(list, node_json(c, h, order[i]));
+		if (!this_node->config->nodes[order[i]].is_removed)
+			json_array_append_new(list, node_json(ctl, h, order[i]));
 	return list;
 }
 
-static size_t group_index(struct control *c, const struct group_record *g)
+static size_t group_index(const struct ctl *ctl, const struct group_record *g)
 {
 	size_t i = 0;
 
-	while (ctl_group(c->ctl, i) != g)
+	while (ctl_group(ctl, i) != g)
 		i++;
 	return i;
 }
 
 /* NULL if the node or its mha-dbd no longer reports. */
-static const struct instance_report *current_report(const struct control *c, const struct health *h, size_t group, int node)
+static const struct instance_report *current_report(const struct ctl *ctl, const struct health *h, size_t group, int node)
 {
-	return (h->reporting[group] & node_bit(node)) != 0 ? ctl_instance(c->ctl, group, node) : NULL;
+	return (h->reporting[group] & node_bit(node)) != 0 ? ctl_instance(ctl, group, node) : NULL;
 }
 
-static int holder_of(struct control *c, const struct health *h, const struct group_record *g)
+static int holder_of(const struct ctl *ctl, const struct health *h, const struct group_record *g)
 {
-	const struct instance_report *r = current_report(c, h, group_index(c, g), g->primary);
+	const struct instance_report *r = current_report(ctl, h, group_index(ctl, g), g->primary);
 
 	if (r == NULL || !r->is_leased || r->lease_epoch != g->epoch)
 		return NODE_NONE;
 	return g->primary;
 }
 
-static json_t *name_list(const struct control *c, node_set nodes)
+static json_t *name_list(node_set nodes)
 {
 	json_t *list = json_array();
 	int order[MAX_NODES];
-	unsigned i, count = api_node_order(c, order);
+	unsigned i, count = api_node_order(order);
 
 	for (i = 0; i < count; i++)
 		if ((nodes & node_bit(order[i])) != 0)
-			json_array_append_new(list, json_string(node_name(c, order[i])));
+			json_array_append_new(list, json_string(node_name(order[i])));
 	return list;
 }
 
 /* leased: the node that has the VIP's lease, or NODE_NONE. It is the holder only if it has configured the address. */
-static json_t *vip_json(const struct control *c, const struct health *h, struct health_subject s, int leased)
+static json_t *vip_json(const struct ctl *ctl, const struct health *h, struct health_subject s, int leased)
 {
-	const struct group_record *g = s.index != HEALTH_NO_INDEX ? ctl_group(c->ctl, (size_t)s.index) : NULL;
-	const char *address = g != NULL ? g->vips[s.vip] : c->leader_vips[s.vip];
+	const struct group_record *g = s.index != HEALTH_NO_INDEX ? ctl_group(ctl, (size_t)s.index) : NULL;
+	const char *address = g != NULL ? g->vips[s.vip] : leader_vips()->list[s.vip];
 	struct vip_status status;
 
-	vip_status(c->ctl, address, leased, &status);
+	vip_status(ctl, address, leased, &status);
 	return json_pack("{s:s,s:o,s:s,s:s,s:o,s:o,s:o}", "address", address, "owner",
 	                 g != NULL ? json_sprintf("group:%s", g->name) : json_string("leader"), "holder",
-	                 node_name(c,
-	                           status.state == VIP_STATE_UNHELD || status.state == VIP_STATE_FAULTY ? NODE_NONE : leased),
-	                 "state", vip_state_name(status.state), "reached_by", name_list(c, status.reached_by), "missed_by",
-	                 name_list(c, status.missed_by), "health", verdict_json(c, h, s));
+	                 node_name(status.state == VIP_STATE_UNHELD || status.state == VIP_STATE_FAULTY ? NODE_NONE : leased),
+	                 "state", vip_state_name(status.state), "reached_by", name_list(status.reached_by), "missed_by",
+	                 name_list(status.missed_by), "health", verdict_json(ctl, h, s));
 }
 
-static json_t *vip_list(struct control *c, const struct health *h)
+static json_t *vip_list(const struct ctl *ctl, const struct health *h)
 {
-	int leader = agent_lease_is_valid(c->agent, "controller", clock_now_ms()) ? c->self : NODE_NONE;
+	int leader = agent_lease_is_valid(host_agent(), "controller", clock_now_ms()) ? this_node->self : NODE_NONE;
 	json_t *list = json_array();
 	const struct group_record *g;
 	size_t i;
 	int k;
 
-	for (k = 0; k < c->leader_vip_count; k++)
-		json_array_append_new(list, vip_json(c, h, (struct health_subject){HEALTH_OF_VIP, HEALTH_NO_INDEX, k}, leader));
-	for (i = 0; (g = ctl_group(c->ctl, i)) != NULL; i++)
+	for (k = 0; k < leader_vips()->count; k++)
+		json_array_append_new(list,
+		                      vip_json(ctl, h, (struct health_subject){HEALTH_OF_VIP, HEALTH_NO_INDEX, k}, leader));
+	for (i = 0; (g = ctl_group(ctl, i)) != NULL; i++)
 		for (k = 0; k < g->vip_count; k++)
-			json_array_append_new(list, vip_json(c, h, (struct health_subject){HEALTH_OF_VIP, (int)i, k},
-			                                     holder_of(c, h, g)));
+			json_array_append_new(list, vip_json(ctl, h, (struct health_subject){HEALTH_OF_VIP, (int)i, k},
+			                                     holder_of(ctl, h, g)));
 	return list;
 }
 
@@ -166,7 +171,7 @@ static void add_tag(char *buf, size_t size, const char *tag, const char *value)
 }
 
 /* "nofailover, priority 5, delay 1h", "" */
-static const char *tags_text(const struct control *c, const struct group_record *g, int node, char *buf, size_t size)
+static const char *tags_text(const struct group_record *g, int node, char *buf, size_t size)
 {
 	const struct instance_tags *t = &g->tags;
 	char priority[16];
@@ -182,7 +187,7 @@ static const char *tags_text(const struct control *c, const struct group_record 
 	if (t->priority[node] != 0)
 		add_tag(buf, size, "priority", priority);
 	if (t->follow[node] != 0)
-		add_tag(buf, size, "follow", node_name(c, __builtin_ctz(t->follow[node])));
+		add_tag(buf, size, "follow", node_name(__builtin_ctz(t->follow[node])));
 	if (t->delay[node][0] != '\0')
 		add_tag(buf, size, "delay", t->delay[node]);
 	return buf;
@@ -200,16 +205,16 @@ static json_t *copy_json(const struct instance_report *r)
 }
 
 /* The first release does not count them. */
-static json_t *reinit_json(const struct control *c, const struct instance_report *r, int node)
+static json_t *reinit_json(const struct instance_report *r, int node)
 {
-	if (verdict_is_first_release(c, node))
+	if (verdict_is_first_release(node))
 		return json_null();
 	return json_pack("{s:I,s:o}", "count", (json_int_t)r->rebuilds, "error", api_text(r->rebuild_error));
 }
 
-static const char *instance_error(const struct control *c, size_t group, int node)
+static const char *instance_error(const struct ctl *ctl, size_t group, int node)
 {
-	const struct instance_report *r = ctl_instance(c->ctl, group, node);
+	const struct instance_report *r = ctl_instance(ctl, group, node);
 
 	if (r->error[0] != '\0')
 		return r->error;
@@ -219,64 +224,64 @@ static const char *instance_error(const struct control *c, size_t group, int nod
 		return r->failure;
 	if (r->replication != REPLICATION_OK)
 		return r->replication_text;
-	return ctl_is_rolled_back(c->ctl, group, node) ? "its disk was rolled back and it has not caught up" : "";
+	return ctl_is_rolled_back(ctl, group, node) ? "its disk was rolled back and it has not caught up" : "";
 }
 
-static json_t *instance_json(struct control *c, const struct health *h, const struct group_record *g, int node)
+static json_t *instance_json(const struct ctl *ctl, const struct health *h, const struct group_record *g, int node)
 {
-	size_t index = group_index(c, g);
-	const struct instance_report *r = ctl_instance(c->ctl, index, node);
-	const struct instance_report *p = g->primary == NODE_NONE ? NULL : ctl_instance(c->ctl, index, g->primary);
+	size_t index = group_index(ctl, g);
+	const struct instance_report *r = ctl_instance(ctl, index, node);
+	const struct instance_report *p = g->primary == NODE_NONE ? NULL : ctl_instance(ctl, index, g->primary);
 	json_int_t lag = -1;
 	char tags[160];
 	json_t *o;
 
-	if (current_report(c, h, index, node) == NULL)
-		return json_pack("{s:s,s:s,s:s,s:s,s:n,s:b,s:s,s:s,s:s}", "node", node_name(c, node), "role", "down", "state",
-		                 r == NULL || ctl_is_online(c->ctl, node, clock_now_ms()) ? "unknown" : "unreachable",
-		                 "position", r != NULL ? r->position_text : "", "lag_bytes", "sync", 0, "error", "", "upstream",
-		                 "", "tags", tags_text(c, g, node, tags, sizeof tags));
+	if (current_report(ctl, h, index, node) == NULL)
+		return json_pack("{s:s,s:s,s:s,s:s,s:n,s:b,s:s,s:s,s:s}", "node", node_name(node), "role", "down", "state",
+		                 r == NULL || ctl_is_online(ctl, node, clock_now_ms()) ? "unknown" : "unreachable", "position",
+		                 r != NULL ? r->position_text : "", "lag_bytes", "sync", 0, "error", "", "upstream", "", "tags",
+		                 tags_text(g, node, tags, sizeof tags));
 	if (p != NULL && p->position > 0 && r->position > 0 && health_is_applying(r) &&
-	    !ctl_is_rolled_back(c->ctl, index, g->primary))
+	    !ctl_is_rolled_back(ctl, index, g->primary))
 		lag = p->position > r->position ? (json_int_t)(p->position - r->position) : 0;
-	o = json_pack("{s:s,s:s,s:s,s:s,s:I,s:b,s:o}", "node", node_name(c, node), "role", instance_role(r), "state",
+	o = json_pack("{s:s,s:s,s:s,s:s,s:I,s:b,s:o}", "node", node_name(node), "role", instance_role(r), "state",
 	              instance_state(r), "position", r->position_text, "lag_bytes", lag, "sync",
-	              (g->sync_set & node_bit(node)) != 0, "error", api_text(instance_error(c, index, node)));
+	              (g->sync_set & node_bit(node)) != 0, "error", api_text(instance_error(ctl, index, node)));
 	json_object_set_new(o, "copy", copy_json(r));
 	json_object_set_new(o, "port", json_integer(r->port));
-	json_object_set_new(o, "upstream", json_string(r->role == ROLE_REPLICA ? node_name(c, r->upstream) : ""));
-	json_object_set_new(o, "tags", json_string(tags_text(c, g, node, tags, sizeof tags)));
+	json_object_set_new(o, "upstream", json_string(r->role == ROLE_REPLICA ? node_name(r->upstream) : ""));
+	json_object_set_new(o, "tags", json_string(tags_text(g, node, tags, sizeof tags)));
 	if (lag < 0)
 		json_object_set_new(o, "lag_bytes", json_null());
 	json_object_set_new(o, "config", json_integer((json_int_t)r->config_version));
 	json_object_set_new(o, "restart_pending", json_boolean(r->is_restart_pending));
 	json_object_set_new(o, "config_text", api_text(r->config_text));
-	json_object_set_new(o, "reinit", reinit_json(c, r, node));
+	json_object_set_new(o, "reinit", reinit_json(r, node));
 	json_object_set_new(o, "sessions", r->has_activity ? json_integer(r->sessions) : json_null());
 	json_object_set_new(o, "commits", r->has_activity ? json_integer((json_int_t)r->commits) : json_null());
 	return o;
 }
 
-static json_t *operation_json(const struct control *c, const struct group_record *g)
+static json_t *operation_json(const struct group_record *g)
 {
 	if (g->op == OP_NONE)
 		return json_null();
 	return json_pack("{s:I,s:s,s:s,s:s,s:s}", "id", (json_int_t)g->op_id, "kind", op_kind_name(g->op), "phase",
-	                 group_state_name(g->state), "from", node_name(c, g->primary), "to", node_name(c, g->target));
+	                 group_state_name(g->state), "from", node_name(g->primary), "to", node_name(g->target));
 }
 
 /* "switchover to n2 at 2026-01-02 03:04:05 UTC", "restart at ...", "" */
-static const char *plan_text(const struct control *c, const struct group_record *g, char *buf, size_t size)
+static const char *plan_text(const struct group_record *g, char *buf, size_t size)
 {
-	int64_t restart_ms = restarts_planned_ms(c, g->name);
+	int64_t restart_ms = restarts_planned_ms(g->name);
 	char when[32];
 
 	if (g->planned_ms == 0 && restart_ms != 0) {
 		snprintf(buf, size, "restart at %s", limit_time_text(restart_ms, when, sizeof when));
 		return buf;
 	}
-	snprintf(buf, size, "switchover%s%s at %s", g->planned_target != NODE_NONE ? " to " : "",
-	         node_name(c, g->planned_target), limit_time_text(g->planned_ms, when, sizeof when));
+	snprintf(buf, size, "switchover%s%s at %s", g->planned_target != NODE_NONE ? " to " : "", node_name(g->planned_target),
+	         limit_time_text(g->planned_ms, when, sizeof when));
 	return g->planned_ms != 0 ? buf : "";
 }
 
@@ -289,110 +294,105 @@ static const char *prepare_text(const struct group_record *g, char *buf, size_t 
 	return ms > 0 ? buf : "none";
 }
 
-static json_t *group_json(struct control *c, const struct health *h, const struct group_record *g)
+static json_t *group_json(const struct ctl *ctl, const struct health *h, const struct group_record *g)
 {
 	char planned[128], blocked[160], restarts[48], failovers[48], prepare[24];
 	json_t *instances = json_array(), *o;
 	int order[MAX_NODES];
-	unsigned i, count = api_node_order(c, order);
+	unsigned i, count = api_node_order(order);
 
 	for (i = 0; i < count; i++)
 		if ((g->instances & node_bit(order[i])) != 0)
-			json_array_append_new(instances, instance_json(c, h, g, order[i]));
-	(void)ctl_is_blocked(c->ctl, group_index(c, g), blocked, sizeof blocked);
+			json_array_append_new(instances, instance_json(ctl, h, g, order[i]));
+	(void)ctl_is_blocked(ctl, group_index(ctl, g), blocked, sizeof blocked);
 	o = json_pack("{s:s,s:s,s:s,s:o,s:I,s:s,s:s,s:s,s:b,s:o,s:o,s:s,s:s,s:s,s:s,s:i,s:s,s:I,s:I,s:o}", "name", g->name,
 	              "engine", g->engine, "state", group_state_name(g->state), "reason", api_text(g->reason), "epoch",
-	              (json_int_t)g->epoch, "primary", node_name(c, g->primary), "durability", g->is_sync ? "sync" : "async",
+	              (json_int_t)g->epoch, "primary", node_name(g->primary), "durability", g->is_sync ? "sync" : "async",
 	              "on_failure", g->is_restart_first ? "restart" : "failover", "paused", g->is_paused, "operation",
-	              operation_json(c, g), "instances", instances, "planned", plan_text(c, g, planned, sizeof planned),
-	              "blocked", blocked, "restart_limit", limit_text(&g->restarts, restarts, sizeof restarts),
-	              "failover_limit", limit_text(&g->failovers, failovers, sizeof failovers), "sync_count",
+	              operation_json(g), "instances", instances, "planned", plan_text(g, planned, sizeof planned), "blocked",
+	              blocked, "restart_limit", limit_text(&g->restarts, restarts, sizeof restarts), "failover_limit",
+	              limit_text(&g->failovers, failovers, sizeof failovers), "sync_count",
 	              g->is_sync ? (g->sync_count > 1 ? g->sync_count : 1) : 0, "failsafe", failsafe_name(g->failsafe),
-	              "max_lag", (json_int_t)g->max_lag, "config", (json_int_t)group_configs_version(c, g->name), "restart",
-	              restarts_json(c, g->name));
+	              "max_lag", (json_int_t)g->max_lag, "config", (json_int_t)group_configs_version(g->name), "restart",
+	              restarts_json(g->name));
 	json_object_set_new(o, "sync_majority", json_boolean(g->is_sync && g->is_majority));
 	json_object_set_new(o, "on_standby_loss", json_string(g->is_blocking ? "block" : "degrade"));
 	json_object_set_new(o, "prepare_limit", json_string(prepare_text(g, prepare, sizeof prepare)));
-	json_object_set_new(o, "lease", json_string(node_name(c, holder_of(c, h, g))));
+	json_object_set_new(o, "lease", json_string(node_name(holder_of(ctl, h, g))));
 	json_object_set_new(o, "health",
-	                    verdict_json(c, h, (struct health_subject){HEALTH_OF_GROUP, (int)group_index(c, g), 0}));
+	                    verdict_json(ctl, h, (struct health_subject){HEALTH_OF_GROUP, (int)group_index(ctl, g), 0}));
 	return o;
 }
 
-static json_t *group_list(struct control *c, const struct health *h)
+static json_t *group_list(const struct ctl *ctl, const struct health *h)
 {
 	json_t *list = json_array();
 	const struct group_record *g;
 	size_t i;
 
-	for (i = 0; (g = ctl_group(c->ctl, i)) != NULL; i++)
-		json_array_append_new(list, group_json(c, h, g));
+	for (i = 0; (g = ctl_group(ctl, i)) != NULL; i++)
+		json_array_append_new(list, group_json(ctl, h, g));
 	return list;
 }
 
-static json_t *status_json(struct control *c, const char *no_leader)
+json_t *status_json(const struct ctl *ctl, const char *no_leader)
 {
-	bool has_quorum = agent_lease_is_valid(c->agent, "controller", clock_now_ms());
+	bool has_quorum = agent_lease_is_valid(host_agent(), "controller", clock_now_ms());
 	struct health h;
 	json_t *o;
 
-	verdict_judge(c, no_leader, &h);
-	o = json_pack("{s:i,s:s,s:b,s:s,s:I,s:o,s:o,s:o,s:o,s:{s:o},s:o}", "version", 1, "cluster", c->config->cluster,
-	              "quorum", has_quorum, "leader", c->config->node, "generation", (json_int_t)c->generation, "nodes",
-	              node_list(c, &h), "vips", vip_list(c, &h), "groups", group_list(c, &h), "health",
-	              verdict_json(c, &h, (struct health_subject){.kind = HEALTH_OF_CLUSTER}), "store", "health",
-	              verdict_json(c, &h, (struct health_subject){.kind = HEALTH_OF_STORE}), "alerts",
-	              alerts_firing(c->alerts));
+	verdict_judge(ctl, no_leader, &h);
+	o = json_pack("{s:i,s:s,s:b,s:s,s:I,s:o,s:o,s:o,s:o,s:{s:o},s:o}", "version", 1, "cluster", this_node->config->cluster,
+	              "quorum", has_quorum, "leader", this_node->config->node, "generation", (json_int_t)this_node->generation,
+	              "nodes", node_list(ctl, &h), "vips", vip_list(ctl, &h), "groups", group_list(ctl, &h), "health",
+	              verdict_json(ctl, &h, (struct health_subject){.kind = HEALTH_OF_CLUSTER}), "store", "health",
+	              verdict_json(ctl, &h, (struct health_subject){.kind = HEALTH_OF_STORE}), "alerts", alerts_firing());
 	health_done(&h);
 	return o;
 }
 
-json_t *api_status(struct control *c)
+void api_status(struct http_request *r)
 {
-	return status_json(c, NULL);
+	api_json(r, 200, status_json(leader_view(), NULL));
 }
 
-json_t *api_status_without_leader(struct control *c, const char *why)
-{
-	return status_json(c, why);
-}
-
-static json_t *judged_list(struct control *c, json_t *(*make)(struct control *c, const struct health *h))
+static json_t *judged_list(json_t *(*make)(const struct ctl *ctl, const struct health *h))
 {
 	struct health h;
 	json_t *list;
 
-	verdict_judge(c, NULL, &h);
-	list = make(c, &h);
+	verdict_judge(leader_view(), NULL, &h);
+	list = make(leader_view(), &h);
 	health_done(&h);
 	return list;
 }
 
-json_t *api_nodes(struct control *c)
+void api_nodes(struct http_request *r)
 {
-	json_t *list = judged_list(c, node_list), *o;
+	json_t *list = judged_list(node_list), *o;
 	size_t i;
 
 	json_array_foreach(list, i, o)
 	{
-		int node = codec_node(c->config, json_string_value(json_object_get(o, "name")));
+		int node = codec_node(this_node->config, json_string_value(json_object_get(o, "name")));
 
-		json_object_set_new(o, "id", json_string(c->last[node].extra.raft_id));
-		json_object_set_new(o, "leader", json_boolean(node == c->self));
-		json_object_set_new(o, "heartbeat_age_ms", json_integer(ctl_heartbeat_age(c->ctl, node, clock_now_ms())));
-		json_object_set_new(o, "failure_domain", json_string(c->config->nodes[node].failure_domain));
-		json_object_set_new(o, "leaving", json_boolean(membership_is_leaving(c->membership, node)));
-		json_object_set_new(o, "reason", api_text(membership_obstacle(c->membership, node)));
+		json_object_set_new(o, "id", json_string(heartbeats_of(node)->extra.raft_id));
+		json_object_set_new(o, "leader", json_boolean(node == this_node->self));
+		json_object_set_new(o, "heartbeat_age_ms",
+		                    json_integer(ctl_heartbeat_age(leader_view(), node, clock_now_ms())));
+		json_object_set_new(o, "failure_domain", json_string(this_node->config->nodes[node].failure_domain));
+		json_object_set_new(o, "leaving", json_boolean(membership_is_leaving(node)));
+		json_object_set_new(o, "reason", api_text(membership_obstacle(node)));
 	}
-	return json_pack("{s:o}", "nodes", list);
+	api_json(r, 200, json_pack("{s:o}", "nodes", list));
 }
 
-json_t *api_groups(struct control *c)
+void api_groups(struct http_request *r)
 {
-	return json_pack("{s:o}", "groups", judged_list(c, group_list));
+	api_json(r, 200, json_pack("{s:o}", "groups", judged_list(group_list)));
 }
 
-json_t *api_vips(struct control *c)
+void api_vips(struct http_request *r)
 {
-	return json_pack("{s:o}", "vips", judged_list(c, vip_list));
+	api_json(r, 200, json_pack("{s:o}", "vips", judged_list(vip_list)));
 }

@@ -1,37 +1,44 @@
 /* The store: backups and their state. */
-#include "core/api/api.h"
+#include "core/api/routes/handlers.h"
 
+#include "core/api/routes/status.h"
 #include "core/base/clock.h"
+#include "core/base/object.h"
+#include "core/jobs/backups.h"
+#include "core/link/message.h"
+#include "core/node/heartbeats.h"
+#include "core/node/node.h"
+#include "core/records/records.h"
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #define READ_MS 5000
 
 struct status_job {
-	struct control *c;
 	struct http_request *http;
 	json_int_t bytes; /* that the store takes on this node's disk; 0: it does not say */
 };
 
-static json_t *disk_list(const struct control *c)
+static json_t *disk_list(void)
 {
 	json_t *list = json_array();
 	int order[MAX_NODES];
-	unsigned i, count = api_node_order(c, order);
+	unsigned i, count = api_node_order(order);
 
 	for (i = 0; i < count; i++) {
-		const struct config_node *n = &c->config->nodes[order[i]];
-		const struct hb_extra *x = &c->last[order[i]].extra;
-		bool is_self = order[i] == c->self;
+		const struct config_node *n = &this_node->config->nodes[order[i]];
+		const struct hb_extra *x = &heartbeats_of(order[i])->extra;
+		bool is_self = order[i] == this_node->self;
 
 		if (n->is_removed)
 			continue;
-		json_array_append_new(list, json_pack("{s:s,s:I,s:I,s:I}", "node", n->name, "free_mb",
-		                                      (json_int_t)(is_self ? c->disk.free_mb : x->disk_free_mb), "free_percent",
-		                                      (json_int_t)(is_self ? c->disk.percent : x->disk_percent), "schema_known",
-		                                      (json_int_t)(is_self ? c->schema.known : x->schema)));
+		json_array_append_new(list,
+		                      json_pack("{s:s,s:I,s:I,s:I}", "node", n->name, "free_mb",
+		                                (json_int_t)(is_self ? heartbeats_own()->disk_free_mb : x->disk_free_mb),
+		                                "free_percent",
+		                                (json_int_t)(is_self ? heartbeats_own()->disk_percent : x->disk_percent),
+		                                "schema_known", (json_int_t)(is_self ? heartbeats_own()->schema : x->schema)));
 	}
 	return list;
 }
@@ -39,8 +46,7 @@ static json_t *disk_list(const struct control *c)
 static void read_cb(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
 {
 	struct status_job *j = arg;
-	struct control *c = j->c;
-	json_t *o = api_value(outcome, res);
+	json_t *o = records_value(outcome, res);
 	char text[400];
 
 	if (o == NULL) {
@@ -50,14 +56,14 @@ static void read_cb(void *arg, enum store_outcome outcome, const PGresult *res, 
 		return;
 	}
 	json_object_set_new(o, "bytes", json_integer(j->bytes));
-	json_object_set_new(o, "leader", json_string(c->config->node));
-	json_object_set_new(o, "schema_known", json_integer((json_int_t)c->schema.known));
-	json_object_set_new(o, "backup_dir", json_string(c->config->backup.dir));
-	json_object_set_new(o, "backup_every_s", json_integer(c->config->backup.every_s));
-	json_object_set_new(o, "backup_keep", json_integer(c->config->backup.keep));
-	json_object_set_new(o, "backup", backups_progress(c->backups));
+	json_object_set_new(o, "leader", json_string(this_node->config->node));
+	json_object_set_new(o, "schema_known", json_integer((json_int_t)heartbeats_own()->schema));
+	json_object_set_new(o, "backup_dir", json_string(this_node->config->backup.dir));
+	json_object_set_new(o, "backup_every_s", json_integer(this_node->config->backup.every_s));
+	json_object_set_new(o, "backup_keep", json_integer(this_node->config->backup.keep));
+	json_object_set_new(o, "backup", backups_progress());
 	json_object_set_new(o, "now_ms", json_integer(clock_wall_ms()));
-	json_object_set_new(o, "nodes", disk_list(c));
+	json_object_set_new(o, "nodes", disk_list());
 	api_json(j->http, 200, o);
 	free(j);
 }
@@ -65,39 +71,36 @@ static void read_cb(void *arg, enum store_outcome outcome, const PGresult *res, 
 static void stats_cb(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
 {
 	struct status_job *j = arg;
-	json_t *o = api_value(outcome, res);
+	json_t *o = records_value(outcome, res);
 
 	(void)sqlstate;
 	(void)message;
-	j->bytes = json_integer_value(json_object_get(o, "disk_bytes"));
+	j->bytes = object_number(o, "disk_bytes");
 	json_decref(o);
-	store_session_query(
-	        j->c->ledger,
-	        "SELECT json_object('schema', (SELECT max(version) FROM schema_version), 'last_backup', (SELECT "
-	        "json_object('at_ms', at, 'node', node, 'path', path, 'bytes', bytes, 'result', result, 'reason', reason) "
-	        "FROM backup ORDER BY id DESC LIMIT 1), 'last_good_ms', (SELECT max(at) FROM backup WHERE result = 'ok'))",
-	        READ_MS, read_cb, j);
+	records_look("SELECT json_object('schema', (SELECT max(version) FROM schema_version), 'last_backup', (SELECT "
+	             "json_object('at_ms', at, 'node', node, 'path', path, 'bytes', bytes, 'result', result, 'reason', reason) "
+	             "FROM backup ORDER BY id DESC LIMIT 1), 'last_good_ms', (SELECT max(at) FROM backup WHERE result = 'ok'))",
+	             READ_MS, read_cb, j);
 }
 
-void api_store_status(struct control *c, struct http_request *r)
+void api_store_status(struct http_request *r)
 {
 	struct status_job *j = mem_alloc(sizeof *j);
 
-	j->c = c;
 	j->http = r;
-	store_session_query(c->ledger, "SHOW mha.stats", READ_MS, stats_cb, j);
+	records_look("SHOW mha.stats", READ_MS, stats_cb, j);
 }
 
-void api_store_backup(struct control *c, struct http_request *r)
+void api_store_backup(struct http_request *r)
 {
 	json_t *body = api_body(r);
 
 	if (body == NULL)
 		return;
 	/* The file holds the cluster's CA: who may only operate does not choose where it goes. */
-	if (api_member(body, "to")[0] != '\0' && http_who(r, NULL) != HTTP_ADMIN)
+	if (object_text(body, "to")[0] != '\0' && http_who(r, NULL) != HTTP_ADMIN)
 		api_error(r, ERR_REFUSED, "only an administrator can choose the backup file", "omit \"to\"");
 	else
-		backups_begin(c->backups, api_member(body, "to"), r);
+		backups_begin(object_text(body, "to"), r);
 	json_decref(body);
 }

@@ -1,10 +1,15 @@
 /* GET /v1/nodes/NODE/support: what somebody who helps from outside needs to know of one node. No secrets: whole parts of the
  * configuration (commands, options of fence agents) are left out. */
-#include "core/api/api.h"
+#include "core/api/routes/handlers.h"
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/base/object.h"
 #include "core/base/secret.h"
+#include "core/link/message.h"
+#include "core/node/heartbeats.h"
+#include "core/node/node.h"
+#include "core/node/notes.h"
 #include "core/node/restart.h"
 
 #include <stdio.h>
@@ -50,19 +55,19 @@ static json_t *config_json(const struct config *c)
 	                 "run_dir", c->run_dir, "tls", c->tls.mode, "sql_auth", c->sql.auth, "instances", instance_list(c));
 }
 
-static json_t *link_list(struct control *c)
+static json_t *link_list(void)
 {
 	json_t *list = json_array();
 	int64_t now = clock_now_ms();
 	unsigned i;
 
-	for (i = 0; i < c->config->nodes_count; i++) {
-		const struct config_node *n = &c->config->nodes[i];
-		const struct last_heartbeat *l = &c->last[i];
+	for (i = 0; i < this_node->config->nodes_count; i++) {
+		const struct config_node *n = &this_node->config->nodes[i];
+		const struct last_heartbeat *l = heartbeats_of(i);
 
 		if (!n->is_removed)
 			json_array_append_new(list, json_pack("{s:s,s:b,s:I}", "node", n->name, "linked",
-			                                      link_is_up(c->hub, n->name), "heard_ms",
+			                                      link_is_up(this_node->hub, n->name), "heard_ms",
 			                                      l->is_heard ? (json_int_t)(now - l->at_ms) : (json_int_t)-1));
 	}
 	return list;
@@ -83,25 +88,25 @@ static json_t *log_list(void)
 	return list;
 }
 
-void api_support(struct control *c, struct http_request *r)
+void api_support(struct http_request *r)
 {
 	struct utsname u = {0};
 	char when[32];
 
 	(void)uname(&u);
 	api_json(r, 200,
-	         json_pack("{s:s,s:s,s:s,s:s,s:I,s:b,s:I,s:I,s:o,s:o,s:o}", "node", c->config->node, "at",
+	         json_pack("{s:s,s:s,s:s,s:s,s:I,s:b,s:I,s:I,s:o,s:o,s:o}", "node", this_node->config->node, "at",
 	                   clock_format_wall(clock_wall_ms(), when), "program", MHA_VERSION, "kernel", u.release, "up_s",
-	                   (json_int_t)((clock_now_ms() - c->start_ms) / 1000), "controller",
-	                   c->leadership == LEADERSHIP_ACTIVE, "schema_known", (json_int_t)c->schema.known, "disk_free_mb",
-	                   (json_int_t)c->disk.free_mb, "config", config_json(c->config), "links", link_list(c), "log",
-	                   log_list()));
+	                   (json_int_t)((clock_now_ms() - this_node->start_ms) / 1000), "controller", node_is_controller(),
+	                   "schema_known", (json_int_t)heartbeats_own()->schema, "disk_free_mb",
+	                   (json_int_t)heartbeats_own()->disk_free_mb, "config", config_json(this_node->config), "links",
+	                   link_list(), "log", log_list()));
 }
 
-void api_log_level(struct control *c, struct http_request *r)
+void api_log_level(struct http_request *r)
 {
 	json_t *body = api_body(r);
-	const char *name = api_member(body, "level"), *who;
+	const char *name = object_text(body, "level"), *who;
 	enum log_level level;
 	char text[NOTE_SIZE];
 
@@ -109,14 +114,14 @@ void api_log_level(struct control *c, struct http_request *r)
 		return;
 	(void)http_who(r, &who);
 	snprintf(text, sizeof text, "set the log level of node %s to %.8s until it restarts, requested by %.40s",
-	         c->config->node, name, who);
+	         this_node->config->node, name, who);
 	if (!log_parse_level(name, &level)) {
 		api_error(r, ERR_INVAL, "level must be debug, info, warn or error", NULL);
 	} else if (!restart_set_log_level(name)) {
 		api_error(r, ERR_REFUSED, "could not reach the supervisor on this node",
 		          "set it in node.yaml: log: {level: ...}");
 	} else {
-		notes_say(c, text, false);
+		notes_say(text, false);
 		api_json(r, 200, json_pack("{s:o}", "text", api_text(text)));
 	}
 	json_decref(body);

@@ -1,10 +1,16 @@
 /* Tokens for clients of the API that have no certificate: scripts, Prometheus, an appliance's own pages. */
-#include "core/api/request/known.h"
-#include "core/api/trust.h"
-#include "core/base/clock.h"
-#include "core/jobs/trust.h"
+#include "core/api/routes/handlers.h"
 
-#include <inttypes.h>
+#include "core/api/request/known.h"
+#include "core/api/request/rows.h"
+#include "core/base/clock.h"
+#include "core/base/object.h"
+#include "core/base/random.h"
+#include "core/crypto/digest.h"
+#include "core/link/message.h"
+#include "core/records/records.h"
+#include "core/records/txn.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,7 +19,6 @@
 #define TTL_MAX_S (3650LL * 86400)
 
 struct token_job {
-	struct control *c;
 	struct http_request *http;
 	char name[NAME_SIZE], role[16];
 	char token[80]; /* "": it was dropped */
@@ -42,23 +47,24 @@ static void listed(void *arg, enum store_outcome outcome, const PGresult *res, c
 	api_rows(arg, &a, "tokens", row_json);
 }
 
-void api_tokens(struct control *c, struct http_request *r)
+void api_tokens(struct http_request *r)
 {
-	store_session_query(c->ledger, "SELECT name, role, created_at, created_by, expires_at FROM secret_token ORDER BY name",
-	                    READ_MS, listed, r);
+	records_look("SELECT name, role, created_at, created_by, expires_at FROM secret_token ORDER BY name", READ_MS, listed,
+	             r);
 }
 
-static void changed(void *arg, const struct err *e, const struct trust_issued *issued)
+static void changed(void *arg, const struct err *e, const char *result)
 {
 	struct token_job *j = arg;
 
+	(void)result;
 	char text[128];
 
-	known_forget(j->c->known);
+	known_forget();
 	snprintf(text, sizeof text, "API token \"%s\" does not exist, or the leader has just changed", j->name);
-	if (issued == NULL && j->token[0] == '\0' && e->code == ERR_REFUSED)
+	if (e->code != ERR_OK && j->token[0] == '\0' && e->code == ERR_REFUSED)
 		api_error(j->http, ERR_NOTFOUND, text, "see `mha-shell token list`");
-	else if (issued == NULL)
+	else if (e->code != ERR_OK)
 		api_error(j->http, e->code, e->text, "see `mha-shell token list`");
 	else if (j->token[0] == '\0')
 		api_json(j->http, 200, json_pack("{s:s}", "name", j->name));
@@ -72,7 +78,7 @@ static void changed(void *arg, const struct err *e, const struct trust_issued *i
 
 static int read_body(struct token_job *j, const json_t *body, struct err *e)
 {
-	const char *name = api_member(body, "name"), *role = api_member(body, "role");
+	const char *name = object_text(body, "name"), *role = object_text(body, "role");
 	const json_t *ttl = json_object_get(body, "ttl_s");
 	int64_t ttl_s = json_integer_value(ttl);
 
@@ -92,17 +98,15 @@ static int read_body(struct token_job *j, const json_t *body, struct err *e)
 }
 
 /* A newer token of the same name takes the place of the older. */
-void api_tokens_add(struct control *c, struct http_request *r)
+void api_tokens_add(struct http_request *r)
 {
 	struct token_job *j = mem_alloc(sizeof *j);
 	json_t *body = api_body(r);
-	struct trust_issue i = {.request = NULL};
 	char hash[65], event[200];
 	struct err e = ERR_INIT;
 	struct buf sql = {0};
 	const char *who;
 
-	j->c = c;
 	j->http = r;
 	if (body == NULL || read_body(j, body, &e) != ERR_OK) {
 		if (body != NULL)
@@ -113,48 +117,41 @@ void api_tokens_add(struct control *c, struct http_request *r)
 	}
 	json_decref(body);
 	str_copy(j->token, sizeof j->token, "mha_");
-	api_random_hex(32, j->token + 4);
-	api_hash(j->token, hash);
+	random_hex(32, j->token + 4);
+	digest_hex(j->token, hash);
 	(void)http_who(r, &who);
-	buf_printf(&sql,
-	           "INSERT OR REPLACE INTO secret_token (name, role, hash, created_at, expires_at, created_by) VALUES ('%s', "
-	           "'%s', '%s', %" PRId64 ", %" PRId64 ", ",
-	           j->name, j->role, hash, clock_wall_ms(), j->expires_ms);
-	persist_quote(&sql, who);
-	buf_puts(&sql, ");");
+	txn_begin(&sql);
+	sql_add(&sql,
+	        "INSERT OR REPLACE INTO secret_token (name, role, hash, created_at, expires_at, created_by) VALUES "
+	        "(?, ?, ?, ?, ?, ?);",
+	        j->name, j->role, hash, clock_wall_ms(), j->expires_ms, who);
 	snprintf(event, sizeof event, "created API token %s with role %s, requested by %.40s", j->name, j->role, who);
-	i.sql = sql.data;
-	i.event = event;
-	trust_issue(c, &i, changed, j);
-	buf_done(&sql);
+	txn_submit(&sql, event, NULL, changed, j);
 }
 
-void api_tokens_drop(struct control *c, struct http_request *r)
+void api_tokens_drop(struct http_request *r)
 {
 	json_t *body = api_body(r);
-	struct trust_issue i = {.request = NULL};
-	char guard[128], sql[128], event[160];
+	struct buf sql = {0};
+	char event[160];
 	struct token_job *j;
 	const char *who;
 
 	if (body == NULL)
 		return;
-	if (!str_is_name(api_member(body, "name"))) {
+	if (!str_is_name(object_text(body, "name"))) {
 		api_error(r, ERR_INVAL, "name is required", "see `mha-shell token list`");
 		json_decref(body);
 		return;
 	}
 	j = mem_alloc(sizeof *j);
-	j->c = c;
 	j->http = r;
-	str_copy(j->name, sizeof j->name, api_member(body, "name"));
+	str_copy(j->name, sizeof j->name, object_text(body, "name"));
 	json_decref(body);
 	(void)http_who(r, &who);
-	snprintf(guard, sizeof guard, "EXISTS (SELECT 1 FROM secret_token WHERE name = '%s')", j->name);
-	snprintf(sql, sizeof sql, "DELETE FROM secret_token WHERE name = '%s';", j->name);
+	txn_begin(&sql);
+	txn_require(&sql, "EXISTS (SELECT 1 FROM secret_token WHERE name = ?)", j->name);
+	sql_add(&sql, "DELETE FROM secret_token WHERE name = ?;", j->name);
 	snprintf(event, sizeof event, "revoked API token %s, requested by %.40s", j->name, who);
-	i.guard = guard;
-	i.sql = sql;
-	i.event = event;
-	trust_issue(c, &i, changed, j);
+	txn_submit(&sql, event, NULL, changed, j);
 }

@@ -1,8 +1,13 @@
 /* Users of the SQL port. The control process says the same statements that an administrator could type. */
-#include "core/api/trust.h"
+#include "core/api/routes/handlers.h"
+
+#include "core/api/request/rows.h"
 #include "core/base/clock.h"
+#include "core/base/object.h"
 #include "core/crypto/scram.h"
-#include "core/jobs/trust.h"
+#include "core/link/message.h"
+#include "core/records/records.h"
+#include "core/records/txn.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,17 +18,15 @@
 #define USER_SIZE 64
 
 struct users_job {
-	struct control *c;
 	struct http_request *http;
 	char name[USER_SIZE];
 	char event[200];
 };
 
-static struct users_job *new_job(struct control *c, struct http_request *r)
+static struct users_job *new_job(struct http_request *r)
 {
 	struct users_job *j = mem_alloc(sizeof *j);
 
-	j->c = c;
 	j->http = r;
 	return j;
 }
@@ -53,23 +56,22 @@ static void listed(void *arg, enum store_outcome outcome, const PGresult *res, c
 	api_rows(arg, &a, "users", row_json);
 }
 
-void api_users(struct control *c, struct http_request *r)
+void api_users(struct http_request *r)
 {
-	store_session_query(c->store,
-	                    "SELECT name, can_login AND verifier <> '', is_superuser, config_right, mha_right, "
-	                    "connection_limit, "
-	                    "valid_until FROM secret_role ORDER BY name",
-	                    READ_MS, listed, r);
+	records_query("SELECT name, can_login AND verifier <> '', is_superuser, config_right, mha_right, "
+	              "connection_limit, "
+	              "valid_until FROM secret_role ORDER BY name",
+	              READ_MS, listed, r);
 }
 
 /* --- changing --- */
 
-static void recorded(void *arg, const struct err *e, const struct trust_issued *issued)
+static void recorded(void *arg, const struct err *e, const char *result)
 {
 	struct users_job *j = arg;
 
+	(void)result;
 	(void)e; /* the change itself is made */
-	(void)issued;
 	api_json(j->http, 200, json_pack("{s:s}", "name", j->name));
 	free(j);
 }
@@ -77,35 +79,28 @@ static void recorded(void *arg, const struct err *e, const struct trust_issued *
 static void changed(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
 {
 	struct users_job *j = arg;
-	struct trust_issue i = {.event = j->event};
+	struct buf b = {0};
 
 	(void)res;
 	if (outcome == STORE_DONE) {
-		trust_issue(j->c, &i, recorded, j);
+		txn_begin(&b);
+		txn_submit(&b, j->event, NULL, recorded, j);
 		return;
 	}
 	api_error(j->http, store_error(outcome, sqlstate), message[0] != '\0' ? message : "no response from the store", NULL);
 	free(j);
 }
 
-static void put_name(struct buf *b, const char *name)
-{
-	buf_puts(b, "\"");
-	for (; *name != '\0'; name++)
-		buf_printf(b, *name == '"' ? "%c\"" : "%c", *name);
-	buf_puts(b, "\"");
-}
-
 /* Run b, a statement about the user that the body names; both are taken. what: for the event, "was created". */
-static void change(struct control *c, struct http_request *r, json_t *body, struct buf *b, const char *what)
+static void change(struct http_request *r, json_t *body, struct buf *b, const char *what)
 {
-	struct users_job *j = new_job(c, r);
+	struct users_job *j = new_job(r);
 	const char *who;
 
 	(void)http_who(r, &who);
-	str_copy(j->name, sizeof j->name, api_member(body, "name"));
+	str_copy(j->name, sizeof j->name, object_text(body, "name"));
 	snprintf(j->event, sizeof j->event, "user %s %s, requested by %.40s", j->name, what, who);
-	store_session_query(c->store, b->data, WRITE_MS, changed, j);
+	records_query(b->data, WRITE_MS, changed, j);
 	buf_done(b);
 	json_decref(body);
 }
@@ -114,7 +109,7 @@ static void change(struct control *c, struct http_request *r, json_t *body, stru
 static json_t *body_with_name(struct http_request *r)
 {
 	json_t *body = api_body(r);
-	const char *name = api_member(body, "name"), *p = name;
+	const char *name = object_text(body, "name"), *p = name;
 
 	while ((unsigned char)*p >= ' ' && *p != 0x7f)
 		p++;
@@ -126,10 +121,10 @@ static json_t *body_with_name(struct http_request *r)
 }
 
 /* Only what a password has been made into comes here. */
-static void set_password(struct control *c, struct http_request *r, const char *verb, const char *what)
+static void set_password(struct http_request *r, const char *sql, const char *what)
 {
 	json_t *body = body_with_name(r);
-	const char *verifier = api_member(body, "verifier");
+	const char *verifier = object_text(body, "verifier");
 	struct scram_verifier v;
 	struct err e = ERR_INIT;
 	struct buf b = {0};
@@ -141,32 +136,29 @@ static void set_password(struct control *c, struct http_request *r, const char *
 		json_decref(body);
 		return;
 	}
-	buf_printf(&b, "%s USER ", verb);
-	put_name(&b, api_member(body, "name"));
-	buf_printf(&b, " PASSWORD '%s'", verifier);
-	change(c, r, body, &b, what);
+	sql_add(&b, sql, SQL_IDENTIFIER(object_text(body, "name")), verifier);
+	change(r, body, &b, what);
 }
 
-void api_users_add(struct control *c, struct http_request *r)
+void api_users_add(struct http_request *r)
 {
-	set_password(c, r, "CREATE", "was created");
+	set_password(r, "CREATE USER ? PASSWORD ?", "was created");
 }
 
-void api_users_passwd(struct control *c, struct http_request *r)
+void api_users_passwd(struct http_request *r)
 {
-	set_password(c, r, "ALTER", "has a new password");
+	set_password(r, "ALTER USER ? PASSWORD ?", "has a new password");
 }
 
-void api_users_drop(struct control *c, struct http_request *r)
+void api_users_drop(struct http_request *r)
 {
 	json_t *body = body_with_name(r);
 	struct buf b = {0};
 
 	if (body == NULL)
 		return;
-	buf_puts(&b, "DROP USER ");
-	put_name(&b, api_member(body, "name"));
-	change(c, r, body, &b, "was dropped");
+	sql_add(&b, "DROP USER ?", SQL_IDENTIFIER(object_text(body, "name")));
+	change(r, body, &b, "was dropped");
 }
 
 static bool is_right(const char *text)
@@ -180,10 +172,10 @@ static bool is_right(const char *text)
 	return false;
 }
 
-static void set_right(struct control *c, struct http_request *r, bool is_grant)
+static void set_right(struct http_request *r, bool is_grant)
 {
 	json_t *body = body_with_name(r);
-	const char *right = api_member(body, "right");
+	const char *right = object_text(body, "right");
 	struct buf b = {0};
 	char what[120];
 
@@ -195,26 +187,25 @@ static void set_right(struct control *c, struct http_request *r, bool is_grant)
 		return;
 	}
 	if (strcmp(right, "superuser") == 0) {
-		buf_puts(&b, "ALTER USER ");
-		put_name(&b, api_member(body, "name"));
-		buf_puts(&b, is_grant ? " SUPERUSER" : " NOSUPERUSER");
+		sql_add(&b, is_grant ? "ALTER USER ? SUPERUSER" : "ALTER USER ? NOSUPERUSER",
+		        SQL_IDENTIFIER(object_text(body, "name")));
 	} else {
-		buf_printf(&b, "%s %s ON DATABASE ", is_grant ? "GRANT" : "REVOKE", right);
-		put_name(&b, api_member(body, "database"));
-		buf_puts(&b, is_grant ? " TO " : " FROM ");
-		put_name(&b, api_member(body, "name"));
+		buf_puts(&b, is_grant ? "GRANT " : "REVOKE ");
+		buf_puts(&b, right); /* a keyword */
+		sql_add(&b, is_grant ? " ON DATABASE ? TO ?" : " ON DATABASE ? FROM ?",
+		        SQL_IDENTIFIER(object_text(body, "database")), SQL_IDENTIFIER(object_text(body, "name")));
 	}
 	snprintf(what, sizeof what, "%s privilege %s on %.32s", is_grant ? "was granted" : "lost", right,
-	         api_member(body, "database"));
-	change(c, r, body, &b, what);
+	         object_text(body, "database"));
+	change(r, body, &b, what);
 }
 
-void api_users_grant(struct control *c, struct http_request *r)
+void api_users_grant(struct http_request *r)
 {
-	set_right(c, r, true);
+	set_right(r, true);
 }
 
-void api_users_revoke(struct control *c, struct http_request *r)
+void api_users_revoke(struct http_request *r)
 {
-	set_right(c, r, false);
+	set_right(r, false);
 }

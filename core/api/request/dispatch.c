@@ -1,0 +1,3 @@
+#include "core/api/request/dispatch.h"
+
+struct dispatcher dispatcher;

@@ -1,0 +1,14 @@
+/* Requests that another node has to answer. */
+#ifndef API_REQUEST_FORWARD_H
+#define API_REQUEST_FORWARD_H
+
+#include "core/link/link.h"
+
+#include <jansson.h>
+
+void forward_request(struct http_request *r, int node); /* r is taken: to that node */
+void forward_link_down(const char *peer);
+void forward_tick(void);
+void forward_frame(int node, const char *type, const json_t *o);
+
+#endif

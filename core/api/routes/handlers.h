@@ -1,0 +1,90 @@
+/* The handlers of core/api/routes.c, by file. Each takes r and answers it exactly once, now or later. */
+#ifndef API_ROUTES_HANDLERS_H
+#define API_ROUTES_HANDLERS_H
+
+#include "core/api/request/route.h"
+#include "core/base/str.h"
+#include "core/control/control.h"
+#include "core/link/link.h"
+
+#include <jansson.h>
+
+/* alert_api.c */
+void api_alerts(struct http_request *r);
+void api_alerts_rule(struct http_request *r);
+void api_alerts_sink(struct http_request *r);
+void api_alerts_ack(struct http_request *r);
+/* certs.c */
+void api_certs(struct http_request *r);
+void api_certs_issue(struct http_request *r);
+void api_certs_renew(struct http_request *r);
+void api_certs_rotate(struct http_request *r);
+void api_certs_revoke(struct http_request *r);
+/* command.c */
+void api_group_command(struct http_request *r, const struct api_route *route);
+/* events.c */
+void api_events(struct http_request *r);
+/* group_change.c */
+void api_group_change(struct http_request *r, const struct group_record *g);
+void api_group_rollback(struct http_request *r, const struct group_record *g);
+/* group_config.c */
+void api_group_config(struct http_request *r, const struct group_record *g);
+void api_group_history(struct http_request *r, const struct group_record *g);
+void api_group_diff(struct http_request *r, const struct group_record *g);
+/* group_create.c */
+void api_group_add_rows(struct buf *b, const struct config_instance *inst, const char *node);
+void api_group_create(struct http_request *r, const struct api_route *route);
+/* group_restart.c */
+void api_group_restart(struct http_request *r, const struct group_record *g);
+/* groups.c */
+void api_group_tag(struct http_request *r, const struct group_record *g, const json_t *body);
+void api_group_policy(struct http_request *r, const struct group_record *g, const json_t *body);
+void api_group_plan(struct http_request *r, const struct group_record *g, const json_t *body);
+void api_group_cancel(struct http_request *r, const struct group_record *g, const json_t *body);
+void api_group_unblock(struct http_request *r, const struct group_record *g, const json_t *body);
+/* init.c */
+void api_init(struct http_request *r);
+/* invite.c */
+void api_invite(struct http_request *r);
+/* join.c */
+void api_join(struct http_request *r);
+/* metrics.c */
+void api_metrics(struct http_request *r);
+/* nodes.c */
+void api_node_remove(struct http_request *r, int node);
+void api_node_keep(struct http_request *r, int node);
+void api_node_move(struct http_request *r, int node);
+void api_node_maintain(struct http_request *r, int node);
+/* operations.c */
+void api_operations(struct http_request *r, const struct api_route *route);
+/* own_view.c */
+void api_without_controller(struct http_request *r, const struct api_route *route);
+/* policy.c */
+void api_policy(struct http_request *r);
+void api_policy_set(struct http_request *r);
+/* reinit.c */
+void api_reinit(struct http_request *r, const struct api_route *route);
+/* status.c */
+void api_status(struct http_request *r);
+void api_nodes(struct http_request *r);
+void api_groups(struct http_request *r);
+void api_vips(struct http_request *r);
+/* store.c */
+void api_store_status(struct http_request *r);
+void api_store_backup(struct http_request *r);
+/* support.c */
+void api_support(struct http_request *r);
+void api_log_level(struct http_request *r);
+/* tokens.c */
+void api_tokens(struct http_request *r);
+void api_tokens_add(struct http_request *r);
+void api_tokens_drop(struct http_request *r);
+/* users.c */
+void api_users(struct http_request *r);
+void api_users_add(struct http_request *r);
+void api_users_passwd(struct http_request *r);
+void api_users_drop(struct http_request *r);
+void api_users_grant(struct http_request *r);
+void api_users_revoke(struct http_request *r);
+
+#endif

@@ -1,0 +1,42 @@
+/* A group's operations with their phases. */
+#include "core/api/routes/handlers.h"
+
+#include "core/link/message.h"
+#include "core/records/operations.h"
+#include "core/records/records.h"
+#include "core/records/sql.h"
+
+#define READ_MS       3000
+#define DEFAULT_LIMIT 20
+#define MAX_LIMIT     200
+
+static void read_cb(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+{
+	struct http_request *r = arg;
+	json_t *list = records_value(outcome, res), *one;
+	char id[33];
+	size_t i;
+
+	(void)sqlstate;
+	if (list == NULL) {
+		api_error(r, ERR_NOQUORUM, message[0] != '\0' ? message : "the store is not responding", NULL);
+		return;
+	}
+	json_array_foreach(list, i, one)
+	{
+		operations_trace_id(one, id);
+		json_object_set_new(one, "trace", json_string(id));
+	}
+	api_json(r, 200, json_pack("{s:o}", "operations", list));
+}
+
+void api_operations(struct http_request *r, const struct api_route *route)
+{
+	uint64_t id = 0, limit = DEFAULT_LIMIT;
+
+	if (!api_query_number(r, "id", INT64_MAX, &id) || !api_query_number(r, "limit", MAX_LIMIT, &limit))
+		return;
+	records_look(id != 0 ? sql_bind(OPERATIONS_SQL("group_name = ? AND id = ?"), route->name, id)
+	                     : sql_bind(OPERATIONS_SQL("group_name = ? ORDER BY id DESC LIMIT ?"), route->name, limit),
+	             READ_MS, read_cb, r);
+}

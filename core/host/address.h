@@ -1,0 +1,7 @@
+/* Warns while an address of node.yaml is missing on this host. */
+#ifndef HOST_ADDRESS_H
+#define HOST_ADDRESS_H
+
+void address_tick(void);
+
+#endif

@@ -1,0 +1,22 @@
+/* This host's mha-dbd and mha-vipd processes. */
+#ifndef HOST_HELPERS_H
+#define HOST_HELPERS_H
+
+#include "core/base/open_files.h"
+
+#include <stdint.h>
+
+/* One instance's mha-dbd. */
+struct dbd_client {
+	int index;
+	struct child_sock *sock;
+	uint32_t probe_us; /* what the last answered question took there */
+	uint16_t open_files;
+};
+
+void helpers_connect(void);
+const struct dbd_client *helpers_dbd(int index);
+struct child_sock *helpers_vipd(void); /* NULL: the supervisor runs none */
+uint32_t helpers_next_seq(void);       /* for a request, from the half of the numbers that the agent does not use */
+
+#endif

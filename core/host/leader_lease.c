@@ -1,0 +1,91 @@
+#include "core/host/leader_lease.h"
+
+#include "core/base/clock.h"
+#include "core/base/log.h"
+#include "core/host/helpers.h"
+#include "core/ipc/vip_msg.h"
+#include "core/node/child_sock.h"
+#include "core/node/heartbeats.h"
+#include "core/node/node.h"
+#include "core/records/records.h"
+#include "core/records/sql.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#define LEASE_MS    2000
+#define TRANSFER_MS 3000
+#define SIGN_MS     250
+
+static struct leader_vips vips;
+static int64_t sign_ms; /* when the store last got a sign of life */
+
+const struct leader_vips *leader_vips(void)
+{
+	return &vips;
+}
+
+void leader_vips_set(const struct leader_vips *to)
+{
+	vips = *to;
+}
+
+uint32_t leader_vips_hold(uint64_t generation, int64_t deadline_ms)
+{
+	struct vip_msg m;
+	int i;
+
+	if (vips.count == 0 || helpers_vipd() == NULL)
+		return 0;
+	memset(&m, 0, sizeof m);
+	m.version = VIP_MSG_VERSION;
+	m.type = deadline_ms > 0 ? VIP_LEASE : VIP_RELEASE;
+	m.seq = helpers_next_seq();
+	m.epoch = generation;
+	m.deadline_ns = deadline_ms * CLOCK_NS_PER_MS;
+	str_copy(m.owner, sizeof m.owner, "leader");
+	m.addr_count = deadline_ms > 0 ? (uint16_t)vips.count : 0;
+	for (i = 0; i < m.addr_count; i++)
+		vip_addr_fill(&m.addrs[i], vips.list[i]);
+	(void)child_sock_send(helpers_vipd(), &m);
+	return m.seq;
+}
+
+void leader_lease_renew(uint64_t generation, int64_t deadline_ms)
+{
+	char lease[48];
+
+	if (!node_is_controller() || generation != this_node->generation)
+		return;
+	snprintf(lease, sizeof lease, "%" PRIu64 " %" PRId64, generation, deadline_ms * CLOCK_NS_PER_MS);
+	records_urgent(sql_bind("SET mha.lease = ?", lease), LEASE_MS);
+	sign_ms = clock_now_ms();
+	(void)leader_vips_hold(generation, deadline_ms);
+}
+
+/* A leading store gives the leadership away when its control process is silent. Whose lease is renewed with each heartbeat has
+ * given a sign. Generation 0 extends nothing. */
+void leader_lease_tick(void)
+{
+	int64_t now = clock_now_ms(),
+	        every_ms = this_node->member.profile != NULL ? this_node->member.profile->heartbeat_ms * 6 / 5 : SIGN_MS;
+
+	if (!this_node->is_leader || this_node->is_stopping || now - sign_ms < every_ms)
+		return;
+	sign_ms = now;
+	records_urgent("SET mha.lease = '0 0'", TRANSFER_MS);
+}
+
+static void transferred(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+{
+	(void)arg;
+	(void)res;
+	if (outcome != STORE_DONE && !this_node->is_stopping) /* it does not wait for the answer */
+		log_warn("controller", "could not transfer leadership: %s %s", sqlstate, message);
+}
+
+void leader_lease_hand_to(int node)
+{
+	records_query(sql_bind("CALL mha_transfer(?)", heartbeats_of(node)->extra.raft_id), TRANSFER_MS, transferred, NULL);
+}

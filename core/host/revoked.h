@@ -1,0 +1,17 @@
+/* The serials of revoked certificates. */
+#ifndef HOST_REVOKED_H
+#define HOST_REVOKED_H
+
+#include <jansson.h>
+#include <stdbool.h>
+
+struct revoked {
+	char *list;   /* JSON; owned */
+	bool is_full; /* some did not fit: said once */
+};
+
+void revoked_load(struct revoked *r);
+/* heard: a list of serials; anything else is ignored. True: some are new. */
+bool revoked_take(struct revoked *r, const json_t *heard);
+
+#endif

@@ -1,0 +1,88 @@
+#include "core/host/watchdog_run.h"
+
+#include "core/base/clock.h"
+#include "core/base/log.h"
+#include "core/host/effects.h"
+#include "core/host/watchdog.h"
+#include "core/node/node.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static struct {
+	int fd; /* of the armed device; -1 */
+	bool is_answer_due;
+	char error[192];
+} dog = {.fd = -1};
+
+static void close_watchdog(void)
+{
+	if (dog.fd >= 0)
+		watchdog_close(dog.fd);
+	dog.fd = -1;
+}
+
+enum watchdog_mode watchdog_run_mode(void)
+{
+	const char *mode = this_node->config->watchdog.mode;
+
+	return strcmp(mode, "required") == 0    ? WATCHDOG_REQUIRED
+	       : strcmp(mode, "automatic") == 0 ? WATCHDOG_AUTOMATIC
+	                                        : WATCHDOG_OFF;
+}
+
+static void arm_watchdog(int timeout_s)
+{
+	struct err e = ERR_INIT;
+	int rc;
+
+	close_watchdog();
+	if (timeout_s < 1)
+		rc = err_set(&e, ERR_REFUSED,
+		             "the lease of profile %s is shorter than any watchdog timeout: use default or relaxed",
+		             this_node->member.profile->name);
+	else
+		rc = watchdog_open(this_node->config->watchdog.device, timeout_s, &dog.fd, &e);
+	snprintf(dog.error, sizeof dog.error, "%s%.180s", rc != ERR_OK ? "watchdog: " : "", e.text);
+	if (rc == ERR_OK)
+		log_info("watchdog", "%s is armed: it resets this host after %d s without a keepalive",
+		         this_node->config->watchdog.device, timeout_s);
+	dog.is_answer_due = true;
+}
+
+void watchdog_run_action(const struct agent_action *x)
+{
+	if (x->type == AGENT_WATCHDOG_ARM) {
+		arm_watchdog((int)x->value);
+	} else if (x->type == AGENT_WATCHDOG_FEED && dog.fd >= 0) {
+		watchdog_feed(dog.fd);
+	} else if (x->type == AGENT_WATCHDOG_CLOSE && dog.fd >= 0) {
+		close_watchdog();
+		log_info("watchdog", "%s is disarmed: no primary runs on this node", this_node->config->watchdog.device);
+	}
+}
+
+void watchdog_run_tick(void)
+{
+	struct agent_event e = {.type = AGENT_WATCHDOG, .now_ms = clock_now_ms()};
+
+	if (!dog.is_answer_due)
+		return;
+	dog.is_answer_due = false;
+	e.u.watchdog_error = dog.error;
+	effects_agent(&e);
+}
+
+void watchdog_run_start(void)
+{
+	struct err e = ERR_INIT;
+
+	/* A process before this one may have left it counting; a primary that still runs has it armed again at once. */
+	if (watchdog_run_mode() != WATCHDOG_OFF && watchdog_disarm(this_node->config->watchdog.device, &e) != ERR_OK)
+		log_warn("watchdog", "%s -> not used", e.text);
+}
+
+bool watchdog_run_is_due(void)
+{
+	return dog.is_answer_due;
+}

@@ -1,0 +1,14 @@
+/* Backups of the store, by schedule or on request. */
+#ifndef JOBS_BACKUPS_H
+#define JOBS_BACKUPS_H
+
+#include "core/link/link.h"
+
+#include <jansson.h>
+
+void backups_tick(void);
+/* Make one now. r (NULL: nobody asked) is answered when it has ended. */
+void backups_begin(const char *to, struct http_request *r);
+json_t *backups_progress(void); /* of the one that is being made; null: none is */
+
+#endif

@@ -1,0 +1,16 @@
+/* The records that a controller starts from. */
+#ifndef LEADER_PERSIST_H
+#define LEADER_PERSIST_H
+
+#include "core/control/control.h"
+
+#include <jansson.h>
+
+/* SQL that reads everything a controller starts from, as one JSON value. Borrowed, static. */
+const char *persist_load_sql(void);
+/* Fills ctl and the leader's VIPs from what that SQL gave. After an error ctl lacks groups. */
+int persist_view(const json_t *all, struct ctl *ctl, struct err *e) MUST_USE;
+/* The same for a controller that will decide: it takes the roster over first. */
+int persist_load(const json_t *all, struct ctl *ctl, struct err *e) MUST_USE;
+
+#endif

@@ -1,0 +1,26 @@
+/* The last heartbeat of each node, and what this node adds to its own. */
+#ifndef NODE_HEARTBEATS_H
+#define NODE_HEARTBEATS_H
+
+#include "core/link/codec.h"
+
+struct last_heartbeat {
+	bool is_heard; /* else there was none yet */
+	int64_t at_ms;
+	int64_t incarnation_since_ms;
+	struct heartbeat heartbeat;
+	struct hb_extra extra;
+};
+
+const struct last_heartbeat *heartbeats_of(int node);
+/* Takes over what f owns. True: it carries a note that was not heard before. */
+bool heartbeats_keep(int node, const struct frame *f, int64_t now_ms);
+/* The other node whose newest heartbeat says that it is the controller; NODE_NONE. */
+int heartbeats_controller(void);
+/* The state of a node's store as last heard. Borrowed. */
+const struct store_state *heartbeats_store(int node);
+/* Goes into every heartbeat of this node. Each field has one writer: the schema versions upgrade.c, the free space disk.c, the
+ * store's state store_state.c, the subscribers store_ask.c. */
+struct hb_extra *heartbeats_own(void);
+
+#endif

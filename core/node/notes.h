@@ -1,0 +1,10 @@
+/* Events of this host that the controller shall write down. */
+#ifndef NODE_NOTES_H
+#define NODE_NOTES_H
+
+#include "core/link/codec.h"
+
+void notes_say(const char *text, bool is_bad);
+void notes_fill(struct hb_extra *x); /* for the next heartbeat */
+
+#endif

@@ -1,0 +1,37 @@
+#include "core/records/policy_rows.h"
+
+#include "core/records/sql.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+const char *policy_name(const char *group, const char *node, const char *key)
+{
+	static struct buf name;
+
+	buf_clear(&name);
+	if (node != NULL)
+		buf_printf(&name, "instance:%s:%s:%s", group, node, key);
+	else
+		buf_printf(&name, "group:%s:%s", group, key);
+	return name.data;
+}
+
+void policy_put(struct buf *b, const char *name, const char *format, ...)
+{
+	char *value;
+	va_list ap;
+
+	va_start(ap, format);
+	if (vasprintf(&value, format, ap) < 0)
+		abort(); /* no memory */
+	va_end(ap);
+	sql_add(b, "INSERT OR REPLACE INTO policy (name, value) VALUES (?, ?);", name, value);
+	free(value);
+}
+
+void policy_drop(struct buf *b, const char *name)
+{
+	sql_add(b, "DELETE FROM policy WHERE name = ?;", name);
+}

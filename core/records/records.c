@@ -1,0 +1,68 @@
+#include "core/records/records.h"
+
+#include "core/base/log.h"
+#include "core/node/node.h"
+
+#define READ_MS 5000
+
+static struct store_session *session, *ledger;
+
+static void ledger_lost(void *arg, const char *reason)
+{
+	(void)arg;
+	log_debug("store", "lost the ledger session: %s", reason);
+}
+
+void records_start(const struct store_handlers *h)
+{
+	session = store_session_new(this_node->loop, this_node->config, "mha", h);
+	ledger = store_session_new(this_node->loop, this_node->config, "mha",
+	                           &(struct store_handlers){.disconnected = ledger_lost});
+}
+
+void records_stop(void)
+{
+	store_session_close(session);
+}
+
+void records_query(const char *sql, int limit_ms, store_cb cb, void *arg)
+{
+	store_session_query(session, sql, limit_ms, cb, arg);
+}
+
+void records_urgent(const char *sql, int limit_ms)
+{
+	store_session_urgent(session, sql, limit_ms);
+}
+
+bool records_is_connected(void)
+{
+	return store_session_is_connected(session);
+}
+
+pid_t records_server(void)
+{
+	return store_session_server(session);
+}
+
+void records_look(const char *sql, int limit_ms, store_cb cb, void *arg)
+{
+	store_session_query(ledger, sql, limit_ms, cb, arg);
+}
+
+bool records_can_look(void)
+{
+	return store_session_is_connected(ledger);
+}
+
+void records_look_local(const char *sql, store_cb cb, void *arg)
+{
+	records_look("SET mha.read_consistency = 'stale'", READ_MS, NULL, NULL);
+	records_look(sql, READ_MS, cb, arg);
+	records_look("SET mha.read_consistency = 'linearizable'", READ_MS, NULL, NULL);
+}
+
+json_t *records_value(enum store_outcome outcome, const PGresult *res)
+{
+	return outcome == STORE_DONE && res != NULL && PQntuples(res) == 1 ? json_loads(PQgetvalue(res, 0, 0), 0, NULL) : NULL;
+}

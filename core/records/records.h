@@ -1,0 +1,29 @@
+/* The two sessions with this node's store. The control session carries decisions and the lease. The ledger carries what is only
+ * recorded or looked up (audit, tokens, metrics, alerts), so that no decision waits behind it. See store_session.h. */
+#ifndef RECORDS_RECORDS_H
+#define RECORDS_RECORDS_H
+
+#include "core/records/store_session.h"
+
+#include <jansson.h>
+#include <sys/types.h>
+
+void records_start(const struct store_handlers *h); /* h: of the control session */
+void records_stop(void);
+
+/* On the control session. */
+void records_query(const char *sql, int limit_ms, store_cb cb, void *arg);
+void records_urgent(const char *sql, int limit_ms);
+bool records_is_connected(void);
+pid_t records_server(void);
+
+/* On the ledger. */
+void records_look(const char *sql, int limit_ms, store_cb cb, void *arg);
+bool records_can_look(void);
+/* Reads this node's copy of the store, which needs no leader and may be stale. */
+void records_look_local(const char *sql, store_cb cb, void *arg);
+
+/* The JSON that an answer consists of; NULL: there is none. json_decref. */
+json_t *records_value(enum store_outcome outcome, const PGresult *res);
+
+#endif

@@ -1,0 +1,147 @@
+#include "core/run/parts.h"
+
+#include "core/api/api.h"
+#include "core/api/request/audit.h"
+#include "core/api/request/forward.h"
+#include "core/api/request/known.h"
+#include "core/api/request/postpone.h"
+#include "core/base/object.h"
+#include "core/host/address.h"
+#include "core/host/clones.h"
+#include "core/host/member.h"
+#include "core/host/nodes.h"
+#include "core/host/own_config.h"
+#include "core/host/peers.h"
+#include "core/host/vip_monitor.h"
+#include "core/host/watchdog_run.h"
+#include "core/jobs/backups.h"
+#include "core/jobs/child_exits.h"
+#include "core/jobs/disk.h"
+#include "core/jobs/group_config.h"
+#include "core/jobs/history.h"
+#include "core/jobs/membership.h"
+#include "core/jobs/rolling_restart.h"
+#include "core/jobs/standing.h"
+#include "core/jobs/store_state.h"
+#include "core/jobs/trust.h"
+#include "core/jobs/upgrade.h"
+#include "core/leader/fencing.h"
+#include "core/leader/leadership.h"
+#include "core/leader/stored_marks.h"
+#include "core/telemetry/alerts.h"
+#include "core/telemetry/metrics.h"
+#include "core/telemetry/tracer.h"
+
+#include <string.h>
+
+/* Any slot may be NULL. */
+struct part {
+	void (*start)(void);
+	void (*tick)(void);
+	const char *frames; /* the types of its frames begin with this */
+	void (*frame)(int node, const char *type, const json_t *frame);
+	void (*begin)(const json_t *records); /* this node becomes the controller */
+	void (*end)(void);                    /* it is the controller no more */
+	void (*stop)(void);
+};
+
+static void begin(const json_t *records);
+static void end(void);
+
+static void start_leader(void)
+{
+	leader_start(begin, end);
+}
+
+static const struct part parts[] = {
+        {.tick = member_tick},
+        {.tick = peers_tick},
+        {.start = start_leader, .tick = leader_tick},
+        {.tick = store_state_watch},
+        {.tick = membership_tick,
+         .frames = "join",
+         .frame = membership_frame,
+         .begin = membership_begin,
+         .end = membership_end},
+        {.start = nodes_start, .tick = nodes_tick, .frames = "roster", .frame = nodes_frame},
+        {.start = trust_start, .tick = trust_tick, .frames = "cert", .frame = trust_frame, .stop = trust_stop},
+        {.start = own_configs_start, .tick = own_configs_tick, .frames = "config", .frame = own_config_frame},
+        {.tick = group_configs_tick,
+         .frames = "config-tried",
+         .frame = group_configs_frame,
+         .begin = group_configs_begin,
+         .end = group_configs_end},
+        {.tick = restarts_tick, .begin = restarts_begin},
+        {.tick = upgrade_tick, .begin = upgrade_begin},
+        {.tick = disk_tick, .begin = disk_begin},
+        {.tick = address_tick},
+        {.start = vip_monitor_start, .tick = vip_monitor_tick},
+        {.tick = backups_tick},
+        {.tick = standing_tick},
+        {.tick = stored_marks_tick},
+        {.tick = clones_tick},
+        {.tick = child_exits_tick},
+        {.tick = store_state_tick},
+        {.tick = history_tick},
+        {.start = watchdog_run_start, .tick = watchdog_run_tick},
+        {.tick = fencing_tick, .stop = fencing_stop},
+        {.tick = forward_tick, .frames = "api", .frame = forward_frame},
+        {.tick = known_tick},
+        {.start = gauge_start, .tick = gauge_tick},
+        {.tick = tracer_tick},
+        {.start = alerts_start, .tick = alerts_tick},
+        {.start = api_start},
+        {.tick = postponed_tick},
+        {.tick = audit_tick},
+};
+
+static const struct part *const parts_end = parts + sizeof parts / sizeof parts[0];
+
+void parts_start(void)
+{
+	for (const struct part *p = parts; p < parts_end; p++)
+		if (p->start != NULL)
+			p->start();
+}
+
+void parts_tick(void)
+{
+	for (const struct part *p = parts; p < parts_end; p++)
+		if (p->tick != NULL)
+			p->tick();
+}
+
+static void begin(const json_t *records)
+{
+	for (const struct part *p = parts; p < parts_end; p++)
+		if (p->begin != NULL)
+			p->begin(records);
+}
+
+static void end(void)
+{
+	for (const struct part *p = parts; p < parts_end; p++)
+		if (p->end != NULL)
+			p->end();
+}
+
+void parts_stop(void)
+{
+	for (const struct part *p = parts; p < parts_end; p++)
+		if (p->stop != NULL)
+			p->stop();
+}
+
+bool parts_frame(int node, const json_t *frame)
+{
+	const char *type = object_text(frame, "t");
+	bool is_read = false;
+
+	for (const struct part *p = parts; p < parts_end; p++) {
+		if (p->frames == NULL || strncmp(type, p->frames, strlen(p->frames)) != 0)
+			continue;
+		p->frame(node, type, frame);
+		is_read = true;
+	}
+	return is_read;
+}
