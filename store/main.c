@@ -26,7 +26,6 @@
 #include <uv.h>
 
 #define EXIT_USAGE   2
-#define EXIT_CONFIG  78 /* EX_CONFIG: node.yaml or the certificates are at fault; starting again would not help */
 #define FILES_WANTED 32768
 #define THREADPOOL_SIZE                                                                                                        \
 	"8" /* raft's disk work, SQL and dialling share libuv's pool; its default of 4 lets dialling starve the disk */

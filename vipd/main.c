@@ -11,11 +11,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#define PROG               "mha-vipd"
-#define EXIT_WRONG         1
-#define EXIT_CONFIGURATION 78 /* the supervisor does not start us again */
-#define EXIT_USAGE         2
-#define LOOK_EVERY_US      100000
+#define PROG          "mha-vipd"
+#define EXIT_WRONG    1
+#define EXIT_USAGE    2
+#define LOOK_EVERY_US 100000
 
 enum option_code { OPT_CONFIG = 1, OPT_ALLOW, OPT_TABLE, OPT_WAIT, OPT_UNLOAD, OPT_CHECK, OPT_HELP };
 
@@ -187,6 +186,6 @@ int main(int argc, char **argv)
 		log_error("vipd", "%s", e.text);
 	config_free(c);
 	if (is_configuration)
-		return EXIT_CONFIGURATION;
+		return EXIT_CONFIG;
 	return rc == ERR_OK ? 0 : EXIT_WRONG;
 }

@@ -18,6 +18,9 @@ enum err_code {
 	ERR_AMBIGUOUS /* a commit whose outcome is not known: read again */
 };
 
+/* Exit code of every program: the configuration is wrong, so a restart would not help (EX_CONFIG of sysexits.h). */
+#define EXIT_CONFIG 78
+
 struct err {
 	enum err_code code;
 	char text[512];

@@ -1,14 +1,14 @@
 #include "core/base/uuid.h"
 
+#include "core/base/random.h"
+
 #include <stdio.h>
-#include <sys/random.h>
 
 void uuid_make(char buf[UUID_TEXT_SIZE])
 {
 	unsigned char b[16];
 
-	while (getrandom(b, sizeof b, 0) != (ssize_t)sizeof b)
-		;
+	random_fill(b, sizeof b);
 	b[6] = (unsigned char)((b[6] & 0x0f) | 0x40);
 	b[8] = (unsigned char)((b[8] & 0x3f) | 0x80);
 	snprintf(buf, UUID_TEXT_SIZE, "%02x%02x%02x%02x-%02x%02x-%02x%02x-%02x%02x-%02x%02x%02x%02x%02x%02x", b[0], b[1], b[2],

@@ -1,5 +1,6 @@
 #include "core/config/roster.h"
 
+#include "core/base/object.h"
 #include "core/base/save.h"
 #include "core/base/str.h"
 
@@ -21,11 +22,7 @@
 
 static int take_text(const json_t *o, const char *key, char *dst, size_t cap, struct err *e)
 {
-	const char *s = json_string_value(json_object_get(o, key));
-
-	if (s == NULL || !str_copy(dst, cap, s))
-		return err_set(e, ERR_INVAL, "member list: \"%s\" must be a string of less than %zu bytes", key, cap);
-	return ERR_OK;
+	return object_copy(o, key, dst, cap, e) == ERR_OK ? ERR_OK : err_wrap(e, "member list");
 }
 
 static int take_port(const json_t *o, const char *key, uint16_t *ret, struct err *e)

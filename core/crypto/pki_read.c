@@ -232,8 +232,7 @@ int pki_describe_x509(X509 *x, struct pki_info *ret, struct err *e)
 		return rc;
 	if (!read_serial(x, info.serial, sizeof info.serial) || X509_digest(x, EVP_sha256(), digest, &len) != 1)
 		return err_set(e, ERR_INVAL, "could not read the serial number or digest");
-	for (unsigned i = 0; i < len && 2 * i + 2 < sizeof info.fingerprint; i++)
-		snprintf(info.fingerprint + 2 * i, 3, "%02x", digest[i]);
+	str_hex(digest, len, info.fingerprint);
 	info.not_before_s = seconds_of(X509_get0_notBefore(x));
 	info.not_after_s = seconds_of(X509_get0_notAfter(x));
 	*ret = info;

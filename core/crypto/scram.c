@@ -1,11 +1,11 @@
 #include "core/crypto/scram.h"
 
+#include "core/base/random.h"
 #include "core/base/str.h"
 
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
-#include <openssl/rand.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -121,8 +121,7 @@ int scram_verifier_make(const char *password, char *ret, struct err *e)
 			return err_set(e, ERR_INVAL,
 			               "the password contains characters that clients may encode differently: use ASCII "
 			               "letters, digits and punctuation");
-	if (RAND_bytes(salt, sizeof salt) != 1)
-		return err_set(e, ERR_IO, "could not generate a random salt");
+	random_fill(salt, sizeof salt);
 	scram_verifier_derive(password, salt, sizeof salt, SCRAM_ITERATIONS, &v);
 	scram_verifier_format(&v, ret);
 	return ERR_OK;

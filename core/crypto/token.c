@@ -1,5 +1,6 @@
 #include "core/crypto/token.h"
 
+#include "core/base/object.h"
 #include "core/base/str.h"
 
 #include <arpa/inet.h>
@@ -134,9 +135,7 @@ static bool is_address(const char *s)
 
 static int take_text(const json_t *o, const char *key, char *dst, size_t size, struct err *e)
 {
-	const char *s = json_string_value(json_object_get(o, key));
-
-	if (s == NULL || !str_copy(dst, size, s))
+	if (object_copy(o, key, dst, size, NULL) != ERR_OK)
 		return err_set(e, ERR_INVAL, "invalid join token: missing or invalid \"%s\"", key);
 	return ERR_OK;
 }

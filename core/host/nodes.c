@@ -18,7 +18,6 @@
 #include <arpa/inet.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sysexits.h>
 
 #define STATEMENT_MS 3000
 #define FAREWELL_MS  500
@@ -175,7 +174,7 @@ static void leave_if_removed(void)
 	log_error("membership",
 	          "this node was removed from cluster \"%s\" and is stopping; to rejoin, empty %s and use a new join token",
 	          this_node->config->cluster, this_node->config->state_dir);
-	node_stop(EX_CONFIG);
+	node_stop(EXIT_CONFIG);
 }
 
 static void apply(const struct roster *r)

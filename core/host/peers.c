@@ -12,7 +12,6 @@
 
 #include <stdio.h>
 #include <string.h>
-#include <sysexits.h>
 
 #define OUTCAST_MS 3000
 #define ALONE_MS   10000
@@ -151,5 +150,5 @@ void peers_tick(void)
 {
 	say_alone(clock_now_ms());
 	if (is_outcast(clock_now_ms()))
-		node_exit(EX_CONFIG);
+		node_exit(EXIT_CONFIG);
 }

@@ -17,7 +17,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sysexits.h>
 
 #define SHOW_MS    5000
 #define MIGRATE_MS 60000
@@ -36,7 +35,7 @@ static void refuse_newer(uint64_t store, const char *who)
 	          "the store has schema version %" PRIu64 " (%s), but this build supports only %" PRIu64
 	          " -> stopping this node: install the newer build (downgrades are not supported)",
 	          store, who, heartbeats_own()->schema);
-	node_stop(EX_CONFIG);
+	node_stop(EXIT_CONFIG);
 }
 
 static void known_came(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)

@@ -2,12 +2,12 @@
 #include "core/link/link_internal.h"
 
 #include "core/base/clock.h"
+#include "core/base/random.h"
 
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/random.h>
 
 struct http_request *request_new(struct link_hub *l)
 {
@@ -50,15 +50,12 @@ static bool is_id(const char *text)
 
 void request_set_id(struct http_request *r, const char *id)
 {
-	unsigned char b[8];
 
 	if (id != NULL && is_id(id) && strlen(id) < sizeof r->id) {
 		str_copy(r->id, sizeof r->id, id);
 		return;
 	}
-	while (getrandom(b, sizeof b, 0) != (ssize_t)sizeof b)
-		;
-	snprintf(r->id, sizeof r->id, "%02x%02x%02x%02x%02x%02x%02x%02x", b[0], b[1], b[2], b[3], b[4], b[5], b[6], b[7]);
+	random_hex(8, r->id);
 }
 
 void http_describe(const struct http_request *r, struct http_copy *ret)

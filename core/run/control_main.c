@@ -27,7 +27,6 @@
 
 #include <signal.h>
 #include <string.h>
-#include <sysexits.h>
 #include <unistd.h>
 
 #define HOUSEKEEPING_MS 100 /* while something is under way */
@@ -203,7 +202,7 @@ int control_main(struct config *config, bool has_vipd)
 	log_keep();
 	if (start(config, has_vipd, &e) != ERR_OK) {
 		log_error("node", "%s", e.text);
-		return e.code == ERR_INVAL ? EX_CONFIG : 1; /* waiting does not make the files fit */
+		return e.code == ERR_INVAL ? EXIT_CONFIG : 1; /* waiting does not make the files fit */
 	}
 	uv_run(this_node->loop, UV_RUN_DEFAULT);
 	records_stop(); /* before the hub: the requests that wait for it are still there */

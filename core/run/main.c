@@ -22,8 +22,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#define EX_FAILED   1
-#define EX_USAGE    2
+#define EX_FAILED 1
+#define EX_USAGE  2
 
 struct options {
 	const char *config_path;
@@ -96,7 +96,7 @@ static int run_control(struct config *c, const struct options *o)
 
 	if (roster_apply(c, &e) != ERR_OK) {
 		log_error("node", "%s", e.text);
-		return SUPERVISE_EX_CONFIG;
+		return EXIT_CONFIG;
 	}
 	secrecy_begin();
 	log_writer_start();
@@ -142,7 +142,7 @@ static int run_check(struct config *c, const struct options *o)
 		return EX_FAILED;
 	if (check_host(c, bin_dir, o->config_path, &e) != ERR_OK) {
 		fprintf(stderr, "mhad: %s: %s\n", o->config_path, e.text);
-		return SUPERVISE_EX_CONFIG;
+		return EXIT_CONFIG;
 	}
 	printf("%s: ok: node \"%s\" of cluster \"%s\"\n", o->config_path, c->node, c->cluster);
 	return 0;
@@ -161,13 +161,13 @@ static int run_parent(struct config *c, const struct options *o)
 	/* The children may be restarted long after somebody has moved the shell we were started from. */
 	if (realpath(o->config_path, config_path) == NULL) {
 		log_error("node", "configuration file \"%s\" no longer exists", o->config_path);
-		return SUPERVISE_EX_CONFIG;
+		return EXIT_CONFIG;
 	}
 	/* Said before anything is started or changed: a server that is not installed would be missed in the middle of a
 	 * failover. */
 	if (check_servers(c, &e) != ERR_OK || supervise_make_dirs(c, &e) != ERR_OK) {
 		log_error("node", "%s", e.text);
-		return SUPERVISE_EX_CONFIG;
+		return EXIT_CONFIG;
 	}
 	if (supervise_lock(c, &lock_fd, &e) != ERR_OK) {
 		log_error("node", "%s", e.text);
@@ -184,7 +184,7 @@ static int run_parent(struct config *c, const struct options *o)
 	log_writer_start();
 	if (supervise_plan(&s, c, bin_dir, config_path, &e) != ERR_OK) {
 		log_error("node", "%s", e.text);
-		code = SUPERVISE_EX_CONFIG;
+		code = EXIT_CONFIG;
 	} else {
 		code = supervise_run(&s);
 		supervise_done(&s);
@@ -225,7 +225,7 @@ int main(int argc, char **argv)
 		return code;
 	if (kernel_check(&e) != ERR_OK || config_load(o.config_path, &c, &e) != ERR_OK) {
 		fprintf(stderr, "mhad: %s\n", e.text);
-		return SUPERVISE_EX_CONFIG;
+		return EXIT_CONFIG;
 	}
 	/* The programs that are started from here find them too. Who set the environment by hand meant it. */
 	if (c->log.level != NULL)

@@ -228,7 +228,7 @@ static bool reap(struct supervisor *s, bool is_stopping)
 		last_error_take(c->error_fd, error);
 		if (is_stopping) {
 			log_info(c->name, "stopped: %s", how);
-		} else if (WIFEXITED(status) && WEXITSTATUS(status) == SUPERVISE_EX_CONFIG) {
+		} else if (WIFEXITED(status) && WEXITSTATUS(status) == EXIT_CONFIG) {
 			log_error(c->name, "terminated: %s -> invalid configuration (see its last message); stopping this node",
 			          how);
 			is_config_wrong = true;
@@ -504,7 +504,7 @@ int supervise_run(struct supervisor *s)
 	if (start_all(s))
 		log_info("node", "started with %u child processes", s->count);
 	else
-		code = SUPERVISE_EX_CONFIG;
+		code = EXIT_CONFIG;
 	while (code == 0) {
 		look_ms = tell_when_ready(s, begun_ms, &is_told);
 		restart_ms = next_restart(s);
@@ -514,7 +514,7 @@ int supervise_run(struct supervisor *s)
 			break;
 		}
 		if (reap(s, false))
-			code = SUPERVISE_EX_CONFIG;
+			code = EXIT_CONFIG;
 		else
 			restart_due(s);
 	}

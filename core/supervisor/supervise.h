@@ -10,7 +10,6 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#define SUPERVISE_EX_CONFIG    78 /* a child's (and then our) exit code: the configuration is wrong, a restart would not help */
 #define SUPERVISE_NAME_SIZE    48
 #define SUPERVISE_MAX_ARGS     8
 #define SUPERVISE_MAX_CHILDREN (CONFIG_INSTANCES_MAX + 3)

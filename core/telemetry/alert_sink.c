@@ -41,12 +41,11 @@ uint64_t alert_sinks_dropped(void)
 static void put_signature(const char *secret, const char *body, char *ret, size_t size)
 {
 	unsigned char digest[EVP_MAX_MD_SIZE];
-	unsigned len = 0, i;
-	size_t at = (size_t)snprintf(ret, size, "X-Mha-Signature: sha256=");
+	char hex[2 * EVP_MAX_MD_SIZE + 1];
+	unsigned len = 0;
 
 	(void)HMAC(EVP_sha256(), secret, (int)strlen(secret), (const unsigned char *)body, strlen(body), digest, &len);
-	for (i = 0; i < len && at + 2 < size; i++)
-		at += (size_t)snprintf(ret + at, size - at, "%02x", digest[i]);
+	snprintf(ret, size, "X-Mha-Signature: sha256=%s", str_hex(digest, len, hex));
 }
 
 /* Alertmanager retries on 5xx and when there is no response. 408 and 429 are temporary too, by their definition. */

@@ -1,6 +1,7 @@
 #include "drivers/fake/fake.h"
 
 #include "core/base/clock.h"
+#include "core/base/random.h"
 #include "drivers/common/file.h"
 #include "drivers/common/procs.h"
 #include "drivers/common/set_aside.h"
@@ -14,7 +15,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/random.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -282,8 +282,7 @@ static int create(struct driver_ctx *ctx, const struct dbd_msg *order, struct er
 		return rc;
 	if (file_exists(data_path(ctx, "fake_control", path)))
 		return (rc = check_system_id(ctx, order, e)) == ERR_OK ? set_fenced(ctx, e) : rc;
-	if (getrandom(&id, sizeof id, 0) != (ssize_t)sizeof id)
-		return err_sys(e, errno, "getrandom");
+	random_fill(&id, sizeof id);
 	snprintf(s.system_id, sizeof s.system_id, "%" PRIu64, id);
 	rc = set_fenced(ctx, e);
 	return rc == ERR_OK ? write_control(ctx, &s, e) : rc;

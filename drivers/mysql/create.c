@@ -1,12 +1,12 @@
 #include "core/base/tool.h"
+
+#include "core/base/random.h"
 #include "drivers/common/file.h"
 #include "drivers/mysql/my.h"
 #include "drivers/common/swap.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/random.h>
 
 #define INSTALL_LIMIT_MS   120000
 #define BOOTSTRAP_LIMIT_MS (60 * 60000) /* crash recovery of an adopted database */
@@ -85,8 +85,7 @@ static int draw_id(struct driver_ctx *ctx, struct my_id *ret, struct err *e)
 {
 	uint32_t v[4];
 
-	if (getrandom(v, sizeof v, 0) != (ssize_t)sizeof v)
-		return err_sys(e, errno, "getrandom");
+	random_fill(v, sizeof v);
 	if (my_of(ctx)->f->is_mariadb)
 		snprintf(ret->system, sizeof ret->system, "%u", GTID_MARK_DOMAIN | v[0]);
 	else

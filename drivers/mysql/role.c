@@ -1,4 +1,5 @@
 /* What the driver keeps about an instance, and the server's option file. */
+#include "core/base/random.h"
 #include "drivers/common/file.h"
 #include "drivers/mysql/my.h"
 
@@ -8,7 +9,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
-#include <sys/random.h>
 #include <unistd.h>
 
 #define LOCK_LIMIT_MS 20000
@@ -124,8 +124,7 @@ int my_id_write(const char *data_dir, const char *system, struct err *e)
 	char path[MY_PATH_SIZE], text[128];
 	uint32_t server;
 
-	if (getrandom(&server, sizeof server, 0) != (ssize_t)sizeof server)
-		return err_sys(e, errno, "getrandom");
+	random_fill(&server, sizeof server);
 	snprintf(path, sizeof path, "%s/" MY_ID, data_dir);
 	snprintf(text, sizeof text, "%s %u\n", system, server % 4000000000u + 1);
 	return file_write(path, text, strlen(text), e);

@@ -1,12 +1,12 @@
 #include "core/base/tool.h"
+
+#include "core/base/random.h"
 #include "drivers/common/file.h"
 #include "drivers/opengauss/og.h"
 #include "drivers/common/swap.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/random.h>
 
 #define INITDB_MS 600000
 
@@ -17,8 +17,7 @@ static int make_password(char *buf, size_t cap, struct err *e)
 	unsigned char secret[12];
 	size_t i, len;
 
-	if (getrandom(secret, sizeof secret, 0) != (ssize_t)sizeof secret)
-		return err_sys(e, errno, "random numbers");
+	random_fill(secret, sizeof secret);
 	str_copy(buf, cap, "Mha@1");
 	for (i = 0; i < sizeof secret; i++) {
 		len = strlen(buf);

@@ -205,7 +205,6 @@ int backup_db_digest(const struct backup_db *d, char *buf, struct err *e)
 		              add_table, &g, e);
 	EVP_DigestFinal_ex(g.md, sum, NULL);
 	EVP_MD_CTX_free(g.md);
-	for (size_t i = 0; i < sizeof sum; i++)
-		snprintf(buf + 2 * i, 3, "%02x", sum[i]);
+	str_hex(sum, sizeof sum, buf);
 	return rc;
 }

@@ -25,9 +25,7 @@ char *backup_sha256(const void *data, size_t len, char *buf)
 	unsigned char sum[SUM_SIZE];
 
 	EVP_Digest(data, len, sum, NULL, EVP_sha256(), NULL);
-	for (size_t i = 0; i < SUM_SIZE; i++)
-		snprintf(buf + 2 * i, 3, "%02x", sum[i]);
-	return buf;
+	return str_hex(sum, SUM_SIZE, buf);
 }
 
 /* --- writing --- */

@@ -5,6 +5,7 @@
  * remembers what became of a transaction by its number; after a change of the primary that holds as far as the new one had
  * received the old one's log. */
 #include "core/base/clock.h"
+#include "core/base/random.h"
 #include "core/base/str.h"
 #include "store/client/internal.h"
 
@@ -12,7 +13,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/random.h>
 
 #define AGAIN_MS 50
 
@@ -58,11 +58,10 @@ struct proof {
 
 static void make_key(char *buf, size_t size)
 {
-	uint64_t random[2];
+	char random[33];
 
-	while (getrandom(random, sizeof random, 0) != (ssize_t)sizeof random)
-		;
-	snprintf(buf, size, "%016" PRIx64 "%016" PRIx64, random[0], random[1]);
+	random_hex(16, random);
+	str_copy(buf, size, random);
 }
 
 int commit_prepare(struct mha *m)

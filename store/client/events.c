@@ -1,5 +1,6 @@
 /* The cluster's events: notifications while there is a session, the event table for what came in between. */
 #include "core/base/clock.h"
+#include "core/base/object.h"
 #include "store/client/subscription.h"
 
 #include <stdio.h>
@@ -28,18 +29,6 @@ static int kind_of(const char *name)
 	return MHA_EVENT_OTHER;
 }
 
-static const char *text_of(const json_t *o, const char *key)
-{
-	const char *text = json_string_value(json_object_get(o, key));
-
-	return text != NULL ? text : "";
-}
-
-static int64_t number_of(const json_t *o, const char *key)
-{
-	return json_integer_value(json_object_get(o, key));
-}
-
 static bool is_wanted(const struct mha_subscription *s, int kind)
 {
 	return s->kinds == 0 || (s->kinds & 1u << kind) != 0;
@@ -53,13 +42,13 @@ static bool prepares(const struct mha_subscription *s)
 
 static void tell(struct mha_subscription *s, const json_t *o)
 {
-	mha_event e = {.kind = kind_of(text_of(o, "kind")),
-	               .must_ack = number_of(o, "must_ack") != 0,
-	               .id = number_of(o, "id"),
-	               .at_us = number_of(o, "at") * 1000,
-	               .group = text_of(o, "group"),
-	               .node = text_of(o, "node"),
-	               .text = text_of(o, "text")};
+	mha_event e = {.kind = kind_of(object_text(o, "kind")),
+	               .must_ack = object_number(o, "must_ack") != 0,
+	               .id = object_number(o, "id"),
+	               .at_us = object_number(o, "at") * 1000,
+	               .group = object_text(o, "group"),
+	               .node = object_text(o, "node"),
+	               .text = object_text(o, "text")};
 
 	pthread_mutex_lock(&s->lock);
 	if (e.id > s->last)
@@ -107,9 +96,9 @@ static int read_recent(struct mha_subscription *s, int64_t deadline_ms, json_t *
 	for (int row = 0; row < PQntuples(res); row++) {
 		json_t *o = json_loads(PQgetvalue(res, row, 0), 0, NULL);
 
-		if (number_of(o, "id") > *ret_newest)
-			*ret_newest = number_of(o, "id");
-		if (number_of(o, "must_ack") != 0)
+		if (object_number(o, "id") > *ret_newest)
+			*ret_newest = object_number(o, "id");
+		if (object_number(o, "must_ack") != 0)
 			json_array_append(*ret, o);
 		json_decref(o);
 	}
@@ -152,7 +141,7 @@ static void tell_first(struct mha_subscription *s)
 	size_t i;
 	json_t *o;
 
-	json_array_foreach(s->first, i, o) if (number_of(o, "id") <= last) tell(s, o);
+	json_array_foreach(s->first, i, o) if (object_number(o, "id") <= last) tell(s, o);
 	json_decref(s->first);
 	s->first = NULL;
 }
@@ -193,7 +182,7 @@ static void tell_rows(struct mha_subscription *s, const PGresult *res)
 
 	for (int row = 0; row < PQntuples(res); row++) {
 		json_t *o = json_loads(PQgetvalue(res, row, 0), 0, NULL);
-		int64_t id = number_of(o, "id");
+		int64_t id = object_number(o, "id");
 
 		if (id > s->last + 1 && !is_said) {
 			tell_lost(s, id - 1);
@@ -228,9 +217,9 @@ static bool catch_up(struct mha_subscription *s)
 
 static bool notice(struct mha_subscription *s, const json_t *o)
 {
-	if (json_object_get(o, "lost") != NULL || number_of(o, "id") > s->last + 1)
+	if (json_object_get(o, "lost") != NULL || object_number(o, "id") > s->last + 1)
 		return false;
-	if (number_of(o, "id") > s->last)
+	if (object_number(o, "id") > s->last)
 		tell(s, o);
 	return true;
 }

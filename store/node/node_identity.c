@@ -1,4 +1,7 @@
 #include "core/base/save.h"
+
+#include "core/base/object.h"
+#include "core/base/random.h"
 #include "core/base/str.h"
 #include "store/node/node_identity.h"
 
@@ -8,7 +11,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/random.h>
 #include <unistd.h>
 
 #define BOOTSTRAP_ID                                                                                                           \
@@ -51,8 +53,7 @@ int identity_create(const char *name, const char *address, struct identity *ret,
 	struct identity id = {.state = IDENTITY_FRESH};
 
 	do {
-		if (getrandom(&id.id, sizeof id.id, 0) != (ssize_t)sizeof id.id)
-			return err_sys(e, errno, "cannot generate a random node id");
+		random_fill(&id.id, sizeof id.id);
 		id.id &= INT64_MAX;
 	} while (id.id <= 1 || id.id == BOOTSTRAP_ID);
 	if (!str_copy(id.name, sizeof id.name, name) || !str_copy(id.address, sizeof id.address, address))
@@ -62,15 +63,6 @@ int identity_create(const char *name, const char *address, struct identity *ret,
 }
 
 /* --- reading --- */
-
-static int take_text(json_t *root, const char *key, char *dst, size_t cap, struct err *e)
-{
-	const char *s = json_string_value(json_object_get(root, key));
-
-	if (s == NULL || !str_copy(dst, cap, s))
-		return err_set(e, ERR_INVAL, "\"%s\" must be a string of less than %zu bytes", key, cap);
-	return 0;
-}
 
 static int check_id(const char *text, uint64_t *ret, struct err *e)
 {
@@ -98,20 +90,20 @@ static int take_all(json_t *root, struct identity *id, struct err *e)
 {
 	char id_text[24];
 	unsigned latency_ms;
-	int rc = take_text(root, "name", id->name, sizeof id->name, e);
+	int rc = object_copy(root, "name", id->name, sizeof id->name, e);
 
 	if (rc == 0)
-		rc = take_text(root, "id", id_text, sizeof id_text, e);
+		rc = object_copy(root, "id", id_text, sizeof id_text, e);
 	if (rc == 0)
 		rc = check_id(id_text, &id->id, e);
 	if (rc == 0)
-		rc = take_text(root, "cluster", id->cluster, sizeof id->cluster, e);
+		rc = object_copy(root, "cluster", id->cluster, sizeof id->cluster, e);
 	if (rc == 0)
-		rc = take_text(root, "cluster_uuid", id->cluster_uuid, sizeof id->cluster_uuid, e);
+		rc = object_copy(root, "cluster_uuid", id->cluster_uuid, sizeof id->cluster_uuid, e);
 	if (rc == 0)
-		rc = take_text(root, "profile", id->profile, sizeof id->profile, e);
+		rc = object_copy(root, "profile", id->profile, sizeof id->profile, e);
 	if (rc == 0)
-		rc = take_text(root, "address", id->address, sizeof id->address, e);
+		rc = object_copy(root, "address", id->address, sizeof id->address, e);
 	if (rc == 0)
 		rc = take_state(root, id, e);
 	if (rc == 0 && id->state != IDENTITY_FRESH)

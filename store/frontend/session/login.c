@@ -1,6 +1,7 @@
 #include "store/frontend/session/login.h"
 
 #include "core/base/clock.h"
+#include "core/base/random.h"
 #include "core/crypto/scram.h"
 #include "store/frontend/session/login_log.h"
 #include "store/frontend/session/role.h"
@@ -9,7 +10,6 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <sys/random.h>
 
 #define LOGIN_MS  60000 /* for the whole exchange, its wait for others included */
 #define REGRET_MS 500   /* before a wrong password is answered */
@@ -127,8 +127,7 @@ static void make_nonce(char *ret, size_t count)
 	unsigned char random[64];
 	size_t i;
 
-	while (getrandom(random, count, 0) != (ssize_t)count)
-		;
+	random_fill(random, count);
 	for (i = 0; i < count; i++)
 		ret[i] = digits[random[i] % 64];
 	ret[count] = '\0';

@@ -1,5 +1,6 @@
 #include "store/frontend/session/session.h"
 
+#include "core/base/random.h"
 #include "store/dq/stats.h"
 #include "store/frontend/pg/messages.h"
 #include "store/frontend/session/copy.h"
@@ -8,11 +9,9 @@
 #include "store/frontend/session/sql_tls.h"
 #include "store/frontend/session/startup.h"
 
-#include <errno.h>
 #include <netinet/tcp.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/random.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -387,8 +386,7 @@ static struct session *session_new(struct frontend *f, bool is_unix)
 	s->io.handle.data = s;
 	s->timer.data = s->limit.data = s;
 	s->handles_open = 3;
-	while (getrandom(random, sizeof(random), 0) < 0 && errno == EINTR)
-		;
+	random_fill(random, sizeof(random));
 	s->pid = (int32_t)(random[0] & 0x7fffffff);
 	s->secret = (int32_t)random[1];
 	stats.clients = ++f->session_count;
