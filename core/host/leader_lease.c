@@ -56,7 +56,7 @@ void leader_lease_renew(uint64_t generation, int64_t deadline_ms)
 {
 	char lease[48];
 
-	if (!node_is_controller() || generation != this_node->generation)
+	if (!node_has_generation() || generation != this_node->generation)
 		return;
 	snprintf(lease, sizeof lease, "%" PRIu64 " %" PRId64, generation, deadline_ms * CLOCK_NS_PER_MS);
 	records_urgent(sql_bind("SET mha.lease = ?", lease), LEASE_MS);

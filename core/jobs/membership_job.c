@@ -28,7 +28,7 @@ void membership_committed(void *arg, enum store_outcome outcome, const PGresult 
 	(void)arg;
 	(void)res;
 	membership.is_busy = false;
-	if (!membership.is_active)
+	if (!membership.is_active && this_node->leadership != LEADERSHIP_REFRESHING)
 		return;
 	if (outcome != STORE_DONE)
 		log_warn("membership", "could not commit the change: %s %s", sqlstate, message);

@@ -17,6 +17,7 @@
 #include "core/node/outbox.h"
 #include "core/records/records.h"
 #include "core/records/sql.h"
+#include "core/records/txn.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -30,8 +31,12 @@ static struct {
 	struct ctl *ctl;
 	struct update update;
 	struct leader_steps steps;
-	int64_t retry_ms; /* no attempt to win before */
-	uint64_t attempt; /* the one whose answer counts; a later one makes the generation of an earlier one out of date */
+	int64_t retry_ms;  /* no attempt to win before */
+	uint64_t attempt;  /* the one whose answer counts; a later one makes the generation of an earlier one out of date */
+	uint64_t unknowns; /* records_unknowns() when the generation was won */
+	struct {
+		uint64_t incarnation, number;
+	} replaced_at[MAX_NODES]; /* each node's last heartbeat when the controller began */
 	void (*begin)(const json_t *records);
 	void (*end)(void);
 } leader;
@@ -56,7 +61,7 @@ struct leader_steps leader_steps(void)
 
 bool leader_is_known(void)
 {
-	if (node_is_controller())
+	if (node_has_generation())
 		return agent_lease_is_valid(host_agent(), "controller", clock_now_ms());
 	return heartbeats_controller() != NODE_NONE;
 }
@@ -102,6 +107,37 @@ void leader_step(const struct event *e)
 	node_wake();
 }
 
+/* The controller trusts some reports only if they answer one of its own orders, and tells that by their generation. After a
+ * refresh its predecessor had the same one, so reports that answer the predecessor's orders get another. Valid until the next
+ * call. */
+static const struct heartbeat *mark_earlier(const struct heartbeat *hb)
+{
+	static struct instance_report *reports;
+	static struct heartbeat marked;
+	const struct heartbeat *ret = hb;
+
+	for (size_t i = 0; hb->incarnation == leader.replaced_at[hb->node].incarnation && i < hb->report_count; i++) {
+		if (hb->reports[i].generation != this_node->generation ||
+		    hb->reports[i].answers > leader.replaced_at[hb->node].number)
+			continue;
+		if (ret == hb) {
+			reports = memcpy(mem_resize(reports, hb->report_count * sizeof *reports), hb->reports,
+			                 hb->report_count * sizeof *reports);
+			marked = *hb;
+			marked.reports = reports;
+			ret = &marked;
+		}
+		reports[i].generation = UINT64_MAX;
+	}
+	return ret;
+}
+
+void leader_heard(const struct heartbeat *hb, int64_t now_ms)
+{
+	if (leader.ctl != NULL)
+		leader_step(&(struct event){.type = EVENT_HEARTBEAT, .now_ms = now_ms, .u.heartbeat = mark_earlier(hb)});
+}
+
 void leadership_tell_heard(struct ctl *ctl)
 {
 	unsigned i;
@@ -111,7 +147,7 @@ void leadership_tell_heard(struct ctl *ctl)
 		const struct last_heartbeat *l = heartbeats_of(i);
 
 		if (l->extra.cluster_uuid[0] != '\0')
-			ctl_heard(ctl, &l->heartbeat, l->at_ms);
+			ctl_heard(ctl, mark_earlier(&l->heartbeat), l->at_ms);
 	}
 }
 
@@ -121,21 +157,31 @@ static void become_controller(const json_t *records, uint64_t generation)
 	struct event tick = {.type = EVENT_TICK, .now_ms = ae.now_ms};
 	struct ctl *ctl = ctl_new(this_node->member.profile, this_node->self, generation, ae.now_ms);
 	struct err e = ERR_INIT;
+	bool is_refresh = this_node->leadership == LEADERSHIP_REFRESHING;
 
 	ctl_set_wall(ctl, clock_wall_ms() - clock_now_ms());
 	if (persist_load(records, ctl, &e) != ERR_OK) {
 		log_error("controller", "cannot start: %s", e.text);
 		ctl_free(ctl);
+		if (is_refresh)
+			leadership_lost(e.text);
 		leader.retry_ms = ae.now_ms + 1000;
 		return;
 	}
 	leader.begin(records);
+	for (int i = 0; i < MAX_NODES; i++) {
+		leader.replaced_at[i].incarnation = heartbeats_of(i)->heartbeat.incarnation;
+		leader.replaced_at[i].number = is_refresh ? heartbeats_of(i)->heartbeat.number : 0;
+	}
+	node_set_term(LEADERSHIP_ACTIVE, generation);
 	leadership_tell_heard(ctl);
 	leader.ctl = ctl;
-	node_set_term(LEADERSHIP_ACTIVE, generation);
-	log_info("controller", "generation %" PRIu64 " is committed -> this node is the leader", generation);
-	ae.u.generation = generation;
-	effects_agent(&ae);
+	if (!is_refresh) {
+		log_info("controller", "generation %" PRIu64 " is committed -> this node is the leader", generation);
+		leader.unknowns = records_unknowns();
+		ae.u.generation = generation;
+		effects_agent(&ae);
+	}
 	tick.now_ms = clock_now_ms();
 	leader_step(&tick);
 }
@@ -163,39 +209,49 @@ static void won(void *arg, enum store_outcome outcome, const PGresult *res, cons
 	json_decref(o);
 }
 
+/* Ends the transaction in b with the read of everything that a controller starts from. */
+static void read_records(struct buf *b, store_cb cb)
+{
+	uint64_t *attempt = mem_alloc(sizeof *attempt);
+
+	*attempt = ++leader.attempt;
+	buf_puts(b, persist_load_sql());
+	records_query(b->data, WIN_MS, cb, attempt);
+	buf_done(b);
+}
+
 /* The generation and everything a controller starts from come from one transaction: nothing can have changed in between. */
 static void try_to_win(void)
 {
-	uint64_t *attempt = mem_alloc(sizeof *attempt);
 	struct buf b = {0};
 
-	*attempt = ++leader.attempt;
 	node_set_term(LEADERSHIP_WINNING, this_node->generation);
 	sql_add(&b, "UPDATE controller SET generation = generation + 1, node = ?, since = ?;", this_node->config->node,
 	        clock_wall_ms());
-	buf_puts(&b, persist_load_sql());
-	records_query(b.data, WIN_MS, won, attempt);
-	buf_done(&b);
+	read_records(&b, won);
 }
 
-static void stop_deciding(const char *why)
+static void end_controller(enum leadership next, const char *why)
 {
-	struct agent_event e = {.type = AGENT_GENERATION, .now_ms = clock_now_ms()};
-
 	decisions_flush(); /* they still count if they arrive before the next generation */
-	if (node_is_controller())
-		log_info("controller", "generation %" PRIu64 " ended: %s", this_node->generation, why);
-	node_set_term(LEADERSHIP_NONE, this_node->generation);
+	node_set_term(next, this_node->generation);
 	ctl_free(leader.ctl);
 	leader.ctl = NULL;
 	leader.end();
 	commands_fail(why);
-	effects_agent(&e);
+}
+
+static void stop_deciding(const char *why)
+{
+	if (node_has_generation())
+		log_info("controller", "generation %" PRIu64 " ended: %s", this_node->generation, why);
+	end_controller(LEADERSHIP_NONE, why);
+	effects_agent(&(struct agent_event){.type = AGENT_GENERATION, .now_ms = clock_now_ms()});
 }
 
 void leadership_lost(const char *why)
 {
-	bool was_active = node_is_controller();
+	bool was_active = node_has_generation();
 	uint64_t generation = this_node->generation;
 
 	stop_deciding(why);
@@ -204,6 +260,34 @@ void leadership_lost(const char *why)
 	leader.retry_ms = 0;
 	seek_generation(); /* it may still lead: then it reads everything again and goes on */
 	node_wake();
+}
+
+/* Everything that was sent before has been answered by now. Only a new generation keeps a statement with an unknown outcome
+ * from being applied later. */
+static void refreshed(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+{
+	bool is_current = *(uint64_t *)arg == leader.attempt && this_node->leadership == LEADERSHIP_REFRESHING;
+	json_t *records = records_value(outcome, res);
+
+	(void)sqlstate;
+	(void)message;
+	free(arg);
+	if (is_current && records != NULL && records_unknowns() == leader.unknowns)
+		become_controller(records, this_node->generation);
+	else if (is_current)
+		leadership_lost("the cluster state could not be read again");
+	json_decref(records);
+}
+
+void leader_refresh(const char *why)
+{
+	struct buf b = {0};
+
+	if (!node_has_generation())
+		return;
+	end_controller(LEADERSHIP_REFRESHING, why);
+	txn_begin(&b);
+	read_records(&b, refreshed);
 }
 
 /* A transfer to a store that is down or behind would end this generation in vain. The first release reports no state. */
@@ -275,7 +359,7 @@ static int find_successor(int64_t now)
 
 void leadership_resign(const char *why)
 {
-	int to = node_is_controller() ? find_successor(clock_now_ms()) : NODE_NONE;
+	int to = node_has_generation() ? find_successor(clock_now_ms()) : NODE_NONE;
 
 	if (to != NODE_NONE)
 		leadership_transfer(to, why);

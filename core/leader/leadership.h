@@ -31,5 +31,8 @@ void leadership_transfer(int node, const char *why);
 void leadership_resign(const char *why); /* the same, to whoever can go on */
 /* Reads the records again under a new generation, which gives the lease and the leader's VIPs back for a moment. */
 void leader_reload(const char *why);
+/* Reads them again and keeps the generation, the lease and the VIPs: for tags, policies, plans and maintenance. */
+void leader_refresh(const char *why);
+void leader_heard(const struct heartbeat *hb, int64_t now_ms);
 
 #endif

@@ -16,8 +16,9 @@ struct member {
 
 enum leadership {
 	LEADERSHIP_NONE,
-	LEADERSHIP_WINNING, /* the generation is being committed */
-	LEADERSHIP_ACTIVE   /* this process is the controller */
+	LEADERSHIP_WINNING,    /* the generation is being committed */
+	LEADERSHIP_REFRESHING, /* the records are being read again; the generation and its lease are kept */
+	LEADERSHIP_ACTIVE      /* this process is the controller */
 };
 
 struct node {
@@ -48,6 +49,11 @@ static inline const char *node_name(int node)
 static inline bool node_is_controller(void)
 {
 	return this_node->leadership == LEADERSHIP_ACTIVE;
+}
+
+static inline bool node_has_generation(void)
+{
+	return this_node->leadership == LEADERSHIP_ACTIVE || this_node->leadership == LEADERSHIP_REFRESHING;
 }
 
 void node_wake(void);     /* deadlines may have changed: the timer is set before the loop waits */

@@ -40,6 +40,11 @@ bool records_is_connected(void)
 	return store_session_is_connected(session);
 }
 
+uint64_t records_unknowns(void)
+{
+	return store_session_unknowns(session);
+}
+
 pid_t records_server(void)
 {
 	return store_session_server(session);

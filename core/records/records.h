@@ -15,6 +15,7 @@ void records_stop(void);
 void records_query(const char *sql, int limit_ms, store_cb cb, void *arg);
 void records_urgent(const char *sql, int limit_ms);
 bool records_is_connected(void);
+uint64_t records_unknowns(void);
 pid_t records_server(void);
 
 /* On the ledger. */

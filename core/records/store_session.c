@@ -45,6 +45,7 @@ struct store_session {
 	unsigned retry_ms;
 	struct statement *first, *last;           /* the first one is with the server once is_sent */
 	struct statement *dead_first, *dead_last; /* refused while down; told by `later` */
+	uint64_t unknowns;
 	unsigned open_handles;
 	bool is_closed;
 };
@@ -282,6 +283,7 @@ static void finish_first(struct store_session *s)
 {
 	struct statement *st = pop(&s->first, &s->last);
 
+	s->unknowns += st->is_ambiguous;
 	/* The next one goes out before the owner, who may queue or close, hears of this one. */
 	send_first(s);
 	complete(st, st->is_ambiguous ? STORE_UNKNOWN : st->is_failed ? STORE_FAILED : STORE_DONE);
@@ -486,4 +488,9 @@ pid_t store_session_server(const struct store_session *s)
 	return store_session_is_connected(s) && getsockopt(PQsocket(s->conn), SOL_SOCKET, SO_PEERCRED, &peer, &size) == 0
 	               ? peer.pid
 	               : 0;
+}
+
+uint64_t store_session_unknowns(const struct store_session *s)
+{
+	return s->unknowns;
 }

@@ -37,7 +37,8 @@ struct store_session *store_session_new(uv_loop_t *loop, const struct config *c,
                                         const struct store_handlers *h);
 void store_session_close(struct store_session *s); /* pending statements complete as STORE_UNKNOWN; frees */
 bool store_session_is_connected(const struct store_session *s);
-pid_t store_session_server(const struct store_session *s); /* the process at the other end; 0: there is none */
+uint64_t store_session_unknowns(const struct store_session *s); /* statements that the store answered with STORE_UNKNOWN */
+pid_t store_session_server(const struct store_session *s);      /* the process at the other end; 0: there is none */
 
 /* Queue one simple-protocol text (several statements separated by ; are one implicit transaction). limit_ms: from when it is
  * sent; when that passes the connection is dropped and the statement completes as STORE_UNKNOWN. Not connected: completes as

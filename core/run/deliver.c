@@ -29,7 +29,6 @@ static void heartbeat_came(int node, struct frame *f)
 	bool is_new_note;
 	int64_t now = clock_now_ms();
 	struct agent_event ae = {.type = AGENT_HEARTBEAT, .now_ms = now};
-	struct event ce = {.type = EVENT_HEARTBEAT, .now_ms = now};
 
 	if (!is_ours(&f->extra)) {
 		frame_done(f);
@@ -41,8 +40,8 @@ static void heartbeat_came(int node, struct frame *f)
 		return;
 	upgrade_heard(node);
 	notes_heard(&l->extra, is_new_note);
-	ce.u.heartbeat = ae.u.heartbeat = &l->heartbeat;
-	leader_step(&ce);
+	ae.u.heartbeat = &l->heartbeat;
+	leader_heard(&l->heartbeat, now);
 	effects_agent(&ae);
 }
 

@@ -12,22 +12,24 @@
 #include <string.h>
 
 #define COMMIT_MS 5000
+#define RELOADING "the configuration changed; reloading the cluster state"
 
 struct change_job {
 	struct http_request *http;
 	char text[200];
-	bool is_setting;
+	unsigned kind;
 };
 
 /* What was never sent can wait for the next controller, whatever it is; what may have been applied only if twice is once. */
 static bool may_wait(const struct change_job *j, enum store_outcome outcome, const char *sqlstate)
 {
-	return outcome == STORE_UNKNOWN ? j->is_setting : strcmp(sqlstate, "08003") == 0;
+	return outcome == STORE_UNKNOWN ? (j->kind & CHANGE_REPEATABLE) != 0 : strcmp(sqlstate, "08003") == 0;
 }
 
 static void recorded(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
 {
 	struct change_job *j = arg;
+	bool is_kept = (j->kind & CHANGE_NEW_GENERATION) == 0;
 	char text[400];
 
 	(void)res;
@@ -39,17 +41,19 @@ static void recorded(void *arg, enum store_outcome outcome, const PGresult *res,
 		api_error(j->http, store_error(outcome, sqlstate), text, "see `mha-shell cluster status`");
 	}
 	free(j);
-	if (node_is_controller())
-		leader_reload("the configuration changed; reloading the cluster state");
+	if (is_kept)
+		leader_refresh(RELOADING);
+	else if (node_has_generation())
+		leader_reload(RELOADING);
 }
 
-static void record(struct http_request *r, struct buf *sql, const char *text, bool is_setting)
+void change_record(struct http_request *r, struct buf *sql, const char *text, unsigned kind)
 {
 	struct change_job *j = mem_alloc(sizeof *j);
 	struct buf b = {0};
 
 	j->http = r;
-	j->is_setting = is_setting;
+	j->kind = kind;
 	str_copy(j->text, sizeof j->text, text);
 	txn_begin(&b);
 	buf_puts(&b, sql->data);
@@ -57,14 +61,4 @@ static void record(struct http_request *r, struct buf *sql, const char *text, bo
 	txn_event(&b, "info", "", text);
 
 	txn_commit(&b, COMMIT_MS, recorded, j);
-}
-
-void change_record(struct http_request *r, struct buf *sql, const char *text)
-{
-	record(r, sql, text, false);
-}
-
-void change_set(struct http_request *r, struct buf *sql, const char *text)
-{
-	record(r, sql, text, true);
 }

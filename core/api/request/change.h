@@ -5,10 +5,13 @@
 #include "core/base/str.h"
 #include "core/link/link.h"
 
+enum {
+	CHANGE_REPEATABLE = 1, /* if the store's answer is lost in an election, the next controller serves the request again */
+	CHANGE_NEW_GENERATION =
+	        2 /* members, groups and durability; other changes keep the generation, the lease and the VIPs */
+};
+
 /* sql: statements, each ended by ";"; freed. text is what the event table, the log and the answer say. r is answered. */
-void change_record(struct http_request *r, struct buf *sql, const char *text);
-/* The same for what may be done twice: when the store's answer is lost in an election, r is served again by the next
- * controller. */
-void change_set(struct http_request *r, struct buf *sql, const char *text);
+void change_record(struct http_request *r, struct buf *sql, const char *text, unsigned kind);
 
 #endif

@@ -299,7 +299,7 @@ static void request_came(const char *peer, const json_t *o)
 		return;
 	}
 	/* It is never passed on a second time: no request goes in circles. */
-	if (!this_node->member.is_member || (!node_is_controller() && !dispatcher.is_ours(h.method, h.path))) {
+	if (!this_node->member.is_member || (!node_has_generation() && !dispatcher.is_ours(h.method, h.path))) {
 		snprintf(text, sizeof text, "%s is not the leader: an election is in progress", this_node->config->node);
 		no = error_reply(503, ERR_NOQUORUM, text);
 		json_object_set_new(no, "again", json_true());

@@ -67,8 +67,8 @@ static void committed(void *arg, const struct err *e, const char *result)
 	if (node_is_controller())
 		group_configs_set(g->group, g->old_version + 1, g->doc);
 	answer(g, g->old_version + 1);
-	if (is_rewired && node_is_controller())
-		leader_reload("the replication topology changed; reloading the cluster state");
+	if (is_rewired)
+		leader_refresh("the replication topology changed; reloading the cluster state");
 }
 
 /* The policies that follow from the document, when they are others than before. */

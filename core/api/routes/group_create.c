@@ -79,7 +79,7 @@ void api_group_create(struct http_request *r, const struct api_route *route)
 		api_group_add_rows(&b, inst, node_name(node));
 		add_vips(&b, this_node->config, inst);
 		snprintf(text, sizeof text, "created group %s with first primary %s", group, node_name(node));
-		change_record(r, &b, text);
+		change_record(r, &b, text, CHANGE_NEW_GENERATION);
 	}
 	json_decref(body);
 }

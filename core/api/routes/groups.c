@@ -68,7 +68,7 @@ void api_group_tag(struct http_request *r, const struct group_record *g, const j
 	}
 	write_policy(&b, policy_name(g->name, node_name(node), key), stored);
 	snprintf(text, sizeof text, "group %s: set %s=%s on %s", g->name, key, value, node_name(node));
-	change_set(r, &b, text);
+	change_record(r, &b, text, CHANGE_REPEATABLE);
 }
 
 /* "3/10m" as "3/600", "none" as "0/0". */
@@ -199,7 +199,7 @@ void api_group_policy(struct http_request *r, const struct group_record *g, cons
 	else if (!is_durability)
 		write_policy(&b, policy_name(g->name, NULL, key), stored);
 	snprintf(text, sizeof text, "group %s: set %s=%s", g->name, key, value);
-	change_set(r, &b, text);
+	change_record(r, &b, text, CHANGE_REPEATABLE | (is_durability ? CHANGE_NEW_GENERATION : 0));
 }
 
 /* A switchover at "at", ms since 1970. One plan per group: a new one takes the old one's place. */
@@ -221,7 +221,7 @@ void api_group_plan(struct http_request *r, const struct group_record *g, const 
 	}
 	policy_put(&b, policy_name(g->name, NULL, "switchover_at"), "%" PRId64 "%s%s", at_ms, to[0] != '\0' ? " " : "", to);
 	snprintf(text, sizeof text, "group %s: scheduled a switchover", g->name);
-	change_set(r, &b, text);
+	change_record(r, &b, text, CHANGE_REPEATABLE);
 }
 
 void api_group_cancel(struct http_request *r, const struct group_record *g, const json_t *body)
@@ -241,7 +241,7 @@ void api_group_cancel(struct http_request *r, const struct group_record *g, cons
 		policy_drop(&b, policy_name(g->name, NULL, "switchover_at"));
 	else
 		restarts_cancel(g->name, &b);
-	change_record(r, &b, text);
+	change_record(r, &b, text, 0);
 }
 
 /* What has happened until now counts no more. */
@@ -253,5 +253,5 @@ void api_group_unblock(struct http_request *r, const struct group_record *g, con
 	(void)body;
 	policy_put(&b, policy_name(g->name, NULL, "unblocked_at"), "%" PRId64, clock_wall_ms());
 	snprintf(text, sizeof text, "group %s: reset the failover and restart counters", g->name);
-	change_set(r, &b, text);
+	change_record(r, &b, text, CHANGE_REPEATABLE);
 }

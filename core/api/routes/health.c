@@ -249,7 +249,7 @@ static bool answer_node(struct question *q, const char *noun)
 	if (q->group != NULL)
 		return judge_instances(q, has_lease, false);
 	snprintf(q->why, sizeof q->why, "this node is not the leader");
-	return node_is_controller() && is_valid_now("controller");
+	return node_has_generation() && is_valid_now("controller");
 }
 
 static bool answer_question(struct question *q, const char *noun)

@@ -145,8 +145,7 @@ static void registered(void *arg, enum store_outcome outcome, const PGresult *re
 		trust_files_remove(this_node->config, TRUST_INIT);
 		log_info("cluster", "initialized cluster %s", j->uuid);
 		api_json(j->http, 200, json_pack("{s:s,s:s}", "cluster", this_node->config->cluster, "uuid", j->uuid));
-		if (this_node->leadership != LEADERSHIP_NONE)
-			leader_reload("the cluster was initialized; reloading the cluster state");
+		leader_reload("the cluster was initialized; reloading the cluster state");
 		roster_refresh();
 	}
 	free_job(j);
