@@ -10,9 +10,7 @@
 #include "core/api/routes/handlers.h"
 #include "core/base/log.h"
 #include "core/leader/leadership.h"
-#include "core/link/message.h"
 #include "core/node/heartbeats.h"
-#include "core/node/node.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -92,24 +90,20 @@ static void tell_methods(struct http_request *r)
 static int find_node(struct http_request *r, const char *name)
 {
 	int node = codec_node(this_node->config, name);
-	char text[80];
 
 	if (node != NODE_NONE && !this_node->config->nodes[node].is_removed)
 		return node;
-	snprintf(text, sizeof text, "node \"%s\" does not exist", name);
-	api_error(r, ERR_NOTFOUND, text, "see `mha-shell node list`");
+	api_errorf(r, ERR_NOTFOUND, "see `mha-shell node list`", "node \"%s\" does not exist", name);
 	return NODE_NONE;
 }
 
 static void call_with_group(struct http_request *r, const struct route_rule *rule, const char *name)
 {
 	const struct group_record *g = ctl_find_group(leader_view(), name);
-	char text[96];
 	json_t *body;
 
 	if (g == NULL) {
-		snprintf(text, sizeof text, "group \"%s\" does not exist", name);
-		api_error(r, ERR_NOTFOUND, text, "see `mha-shell group list`");
+		api_errorf(r, ERR_NOTFOUND, "see `mha-shell group list`", "group \"%s\" does not exist", name);
 	} else if (rule->with_group != NULL) {
 		rule->with_group(r, g);
 	} else if ((body = api_body(r)) != NULL) {
@@ -120,16 +114,22 @@ static void call_with_group(struct http_request *r, const struct route_rule *rul
 
 static void call_handler(struct http_request *r, const struct route_rule *rule, const struct api_route *route)
 {
+	json_t *body;
 	int node;
 
-	if (rule->serve != NULL)
+	if (rule->serve != NULL) {
 		rule->serve(r);
-	else if (rule->with_path != NULL)
+	} else if (rule->with_path != NULL) {
 		rule->with_path(r, route);
-	else if (rule->with_node == NULL)
+	} else if (rule->with_node != NULL) {
+		if ((node = find_node(r, route->name)) != NODE_NONE)
+			rule->with_node(r, node);
+	} else if (rule->with_json == NULL) {
 		call_with_group(r, rule, route->name);
-	else if ((node = find_node(r, route->name)) != NODE_NONE)
-		rule->with_node(r, node);
+	} else if ((body = api_body(r)) != NULL) {
+		rule->with_json(r, body);
+		json_decref(body);
+	}
 }
 
 static void answer_as_controller(struct http_request *r, const struct route_rule *rule, const struct api_route *route)

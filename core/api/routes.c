@@ -4,8 +4,6 @@
 #include "core/api/routes/handlers.h"
 #include "core/api/routes/health.h"
 #include "core/api/routes/page.h"
-#include "core/link/message.h"
-#include "core/node/node.h"
 
 #include <string.h>
 
@@ -37,9 +35,9 @@ static const struct route_rule rules[] = {
         {"GET", "/v1/routes", HTTP_READER, ROUTE_HERE, .serve = api_routes},
         {"GET", "/v1/audit", HTTP_OPERATOR, ROUTE_CONTROLLER, .serve = api_audit},
         {"GET", "/v1/alerts", HTTP_READER, ROUTE_CONTROLLER, .serve = api_alerts},
-        {"POST", "/v1/alerts/ack", HTTP_OPERATOR, ROUTE_CONTROLLER, .serve = api_alerts_ack},
-        {"POST", "/v1/alerts/rule", HTTP_ADMIN, ROUTE_CONTROLLER, .serve = api_alerts_rule},
-        {"POST", "/v1/alerts/sink", HTTP_ADMIN, ROUTE_CONTROLLER, .serve = api_alerts_sink},
+        {"POST", "/v1/alerts/ack", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_json = api_alerts_ack},
+        {"POST", "/v1/alerts/rule", HTTP_ADMIN, ROUTE_CONTROLLER, .with_json = api_alerts_rule},
+        {"POST", "/v1/alerts/sink", HTTP_ADMIN, ROUTE_CONTROLLER, .with_json = api_alerts_sink},
         {"GET", "/v1/certs", HTTP_READER, ROUTE_CONTROLLER, .serve = api_certs},
         {"GET", "/v1/tokens", HTTP_ADMIN, ROUTE_CONTROLLER, .serve = api_tokens},
         {"GET", "/v1/users", HTTP_ADMIN, ROUTE_CONTROLLER, .serve = api_users},
@@ -65,27 +63,27 @@ static const struct route_rule rules[] = {
 
         {"POST", "/v1/nodes/{node}/maintenance", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_node = api_node_maintain},
         {"GET", "/v1/nodes/{node}/support", HTTP_OPERATOR, ROUTE_NODE, .serve = api_support},
-        {"POST", "/v1/nodes/{node}/log-level", HTTP_OPERATOR, ROUTE_NODE, .serve = api_log_level},
-        {"POST", "/v1/nodes", HTTP_ADMIN, ROUTE_CONTROLLER, .serve = api_invite},
+        {"POST", "/v1/nodes/{node}/log-level", HTTP_OPERATOR, ROUTE_NODE, .with_json = api_log_level},
+        {"POST", "/v1/nodes", HTTP_ADMIN, ROUTE_CONTROLLER, .with_json = api_invite},
         {"POST", "/v1/nodes/{node}/remove", HTTP_ADMIN, ROUTE_CONTROLLER, .with_node = api_node_remove},
         {"POST", "/v1/nodes/{node}/keep", HTTP_ADMIN, ROUTE_CONTROLLER, .with_node = api_node_keep},
         {"POST", "/v1/nodes/{node}/move", HTTP_ADMIN, ROUTE_CONTROLLER, .with_node = api_node_move},
 
-        {"POST", "/v1/store/backup", HTTP_OPERATOR, ROUTE_CONTROLLER, .serve = api_store_backup},
+        {"POST", "/v1/store/backup", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_json = api_store_backup},
         {"POST", "/v1/cluster/init", HTTP_ADMIN, ROUTE_HERE, .serve = api_init},
-        {"POST", "/v1/policy", HTTP_ADMIN, ROUTE_CONTROLLER, .serve = api_policy_set},
+        {"POST", "/v1/policy", HTTP_ADMIN, ROUTE_CONTROLLER, .with_json = api_policy_set},
         {"POST", "/v1/join", HTTP_NOBODY, ROUTE_CONTROLLER, .serve = api_join}, /* checks the token's secret itself */
-        {"POST", "/v1/certs/issue", HTTP_ADMIN, ROUTE_CONTROLLER, .serve = api_certs_issue},
+        {"POST", "/v1/certs/issue", HTTP_ADMIN, ROUTE_CONTROLLER, .with_json = api_certs_issue},
         {"POST", "/v1/certs/renew", HTTP_NODE, ROUTE_CONTROLLER, .serve = api_certs_renew},
-        {"POST", "/v1/certs/rotate", HTTP_ADMIN, ROUTE_CONTROLLER, .serve = api_certs_rotate},
-        {"POST", "/v1/certs/revoke", HTTP_ADMIN, ROUTE_CONTROLLER, .serve = api_certs_revoke},
-        {"POST", "/v1/tokens/add", HTTP_ADMIN, ROUTE_CONTROLLER, .serve = api_tokens_add},
-        {"POST", "/v1/tokens/drop", HTTP_ADMIN, ROUTE_CONTROLLER, .serve = api_tokens_drop},
-        {"POST", "/v1/users/add", HTTP_ADMIN, ROUTE_CONTROLLER, .serve = api_users_add},
-        {"POST", "/v1/users/passwd", HTTP_ADMIN, ROUTE_CONTROLLER, .serve = api_users_passwd},
-        {"POST", "/v1/users/grant", HTTP_ADMIN, ROUTE_CONTROLLER, .serve = api_users_grant},
-        {"POST", "/v1/users/revoke", HTTP_ADMIN, ROUTE_CONTROLLER, .serve = api_users_revoke},
-        {"POST", "/v1/users/drop", HTTP_ADMIN, ROUTE_CONTROLLER, .serve = api_users_drop},
+        {"POST", "/v1/certs/rotate", HTTP_ADMIN, ROUTE_CONTROLLER, .with_json = api_certs_rotate},
+        {"POST", "/v1/certs/revoke", HTTP_ADMIN, ROUTE_CONTROLLER, .with_json = api_certs_revoke},
+        {"POST", "/v1/tokens/add", HTTP_ADMIN, ROUTE_CONTROLLER, .with_json = api_tokens_add},
+        {"POST", "/v1/tokens/drop", HTTP_ADMIN, ROUTE_CONTROLLER, .with_json = api_tokens_drop},
+        {"POST", "/v1/users/add", HTTP_ADMIN, ROUTE_CONTROLLER, .with_json = api_users_add},
+        {"POST", "/v1/users/passwd", HTTP_ADMIN, ROUTE_CONTROLLER, .with_json = api_users_passwd},
+        {"POST", "/v1/users/grant", HTTP_ADMIN, ROUTE_CONTROLLER, .with_json = api_users_grant},
+        {"POST", "/v1/users/revoke", HTTP_ADMIN, ROUTE_CONTROLLER, .with_json = api_users_revoke},
+        {"POST", "/v1/users/drop", HTTP_ADMIN, ROUTE_CONTROLLER, .with_json = api_users_drop},
 };
 #define RULE_COUNT (sizeof rules / sizeof rules[0])
 

@@ -22,6 +22,7 @@ struct route_rule {
 	bool is_health; /* `api: {health: insecure-open}` opens it to everybody */
 	/* The handler is one of these. A group or node that the path names must exist. */
 	void (*serve)(struct http_request *r);
+	void (*with_json)(struct http_request *r, const json_t *body);
 	void (*with_path)(struct http_request *r, const struct api_route *route);
 	void (*with_node)(struct http_request *r, int node);
 	void (*with_group)(struct http_request *r, const struct group_record *g);

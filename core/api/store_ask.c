@@ -6,28 +6,22 @@
 #include "core/api/api.h"
 #include "core/base/object.h"
 #include "core/node/heartbeats.h"
-#include "core/node/node.h"
 #include "core/records/records.h"
-#include "core/records/sql.h"
 
 #include <stdlib.h>
 
 #define ANSWER_MS 3000
 
-struct ask {
-	json_int_t id;
-};
-
 static void answered(void *arg, int status, const char *content_type, const char *body)
 {
-	struct ask *a = arg;
+	json_int_t *id = arg;
 	struct buf value = {0};
 
 	(void)content_type;
-	buf_printf(&value, "%" JSON_INTEGER_FORMAT " %d %s", a->id, status, body);
+	buf_printf(&value, "%" JSON_INTEGER_FORMAT " %d %s", *id, status, body);
 	records_query(sql_bind("SET mha.answer = ?", value.data), ANSWER_MS, NULL, NULL);
 	buf_done(&value);
-	free(a);
+	free(id);
 }
 
 /* As mha-shell would ask: whoever is the controller answers. */
@@ -39,10 +33,10 @@ static void ask_status(json_int_t id)
 	                            .name = "the store",
 	                            .from = "the store of this node",
 	                            .who = HTTP_ADMIN};
-	struct ask *a = mem_alloc(sizeof *a);
+	json_int_t *kept = mem_alloc(sizeof *kept);
 
-	a->id = id;
-	api_request(NULL, http_request_new(this_node->hub, &h, answered, a));
+	*kept = id;
+	api_request(NULL, http_request_new(this_node->hub, &h, answered, kept));
 }
 
 static void take_subscribers(const json_t *list)

@@ -13,7 +13,6 @@
 #include "core/ipc/vip_msg.h"
 #include "core/node/child_sock.h"
 #include "core/node/heartbeats.h"
-#include "core/node/node.h"
 #include "core/node/notes.h"
 #include "core/node/outbox.h"
 #include "core/node/restart.h"

@@ -6,9 +6,7 @@
 #include "core/ipc/vip_msg.h"
 #include "core/node/child_sock.h"
 #include "core/node/heartbeats.h"
-#include "core/node/node.h"
 #include "core/records/records.h"
-#include "core/records/sql.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -77,12 +75,11 @@ void leader_lease_tick(void)
 	records_urgent("SET mha.lease = '0 0'", TRANSFER_MS);
 }
 
-static void transferred(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void transferred(void *arg, const struct store_answer *got)
 {
 	(void)arg;
-	(void)res;
-	if (outcome != STORE_DONE && !this_node->is_stopping) /* it does not wait for the answer */
-		log_warn("controller", "could not transfer leadership: %s %s", sqlstate, message);
+	if (got->outcome != STORE_DONE && !this_node->is_stopping) /* it does not wait for the answer */
+		log_warn("controller", "could not transfer leadership: %s %s", got->sqlstate, got->message);
 }
 
 void leader_lease_hand_to(int node)

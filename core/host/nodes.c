@@ -13,7 +13,6 @@
 #include "core/node/child_sock.h"
 #include "core/node/node.h"
 #include "core/records/records.h"
-#include "core/records/sql.h"
 
 #include <arpa/inet.h>
 #include <stdlib.h>
@@ -280,16 +279,16 @@ void nodes_read(const json_t *all)
 	free(r);
 }
 
-static void refreshed(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void refreshed(void *arg, const struct store_answer *got)
 {
 	json_t *all;
 
 	(void)arg;
-	if (outcome != STORE_DONE || res == NULL || PQntuples(res) != 1) {
-		log_warn("membership", "could not read the member list: %s %s", sqlstate, message);
+	if (!store_has_row(got)) {
+		log_warn("membership", "could not read the member list: %s %s", got->sqlstate, got->message);
 		return;
 	}
-	all = json_loads(PQgetvalue(res, 0, 0), 0, NULL);
+	all = json_loads(PQgetvalue(got->res, 0, 0), 0, NULL);
 	nodes_read(all);
 	json_decref(all);
 }

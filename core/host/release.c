@@ -8,7 +8,6 @@
 #include "core/node/node.h"
 #include "core/node/outbox.h"
 #include "core/records/records.h"
-#include "core/records/sql.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -53,15 +52,11 @@ static void give_back_if_closed(void)
 	outbox_drain();
 }
 
-static void store_answered(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate,
-                           const char *message)
+static void store_answered(void *arg, const struct store_answer *got)
 {
 	struct revocation *v = arg;
 
-	(void)res;
-	(void)sqlstate;
-	(void)message;
-	if (outcome == STORE_DONE && v->generation == release.generation) {
+	if (got->outcome == STORE_DONE && v->generation == release.generation) {
 		release.is_store_closed = true;
 		give_back_if_closed();
 	}

@@ -8,7 +8,6 @@
 #include "core/host/vip_probe.h"
 #include "core/node/child_sock.h"
 #include "core/node/heartbeats.h"
-#include "core/node/node.h"
 #include "core/node/notes.h"
 
 #include <arpa/inet.h>

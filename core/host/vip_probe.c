@@ -6,7 +6,6 @@
 #include "core/host/syn_probe.h"
 #include "core/node/child_sock.h"
 #include "core/node/heartbeats.h"
-#include "core/node/node.h"
 
 #include <arpa/inet.h>
 #include <sys/socket.h>

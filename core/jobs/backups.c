@@ -6,7 +6,6 @@
 #include "core/base/log.h"
 #include "core/link/message.h"
 #include "core/node/node.h"
-#include "core/records/records.h"
 #include "core/records/txn.h"
 
 #include <stdio.h>
@@ -81,23 +80,22 @@ static void ended(const PGresult *res)
 	backups.http = NULL;
 }
 
-static void polled(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void polled(void *arg, const struct store_answer *got)
 {
 	(void)arg;
-	(void)sqlstate;
 	backups.is_asking = false;
 	backups.poll_ms = clock_now_ms() + POLL_MS;
-	if (outcome != STORE_DONE || res == NULL || PQntuples(res) != 1 || PQnfields(res) < 8) {
+	if (!store_has_row(got) || PQnfields(got->res) < 8) {
 		backups.is_running = false;
-		answer_error(ERR_IO, message);
-	} else if (strcmp(PQgetvalue(res, 0, 0), "none") == 0) {
+		answer_error(ERR_IO, got->message);
+	} else if (strcmp(PQgetvalue(got->res, 0, 0), "none") == 0) {
 		backups.is_running = false; /* mha-stored was restarted */
 		answer_error(ERR_IO, "the store was restarted during the backup");
-	} else if (strcmp(PQgetvalue(res, 0, 0), "running") != 0) {
-		ended(res);
-	} else if (PQnfields(res) >= 10) {
-		str_copy(backups.phase, sizeof backups.phase, PQgetvalue(res, 0, 8));
-		backups.data_bytes = strtoull(PQgetvalue(res, 0, 9), NULL, 10);
+	} else if (strcmp(PQgetvalue(got->res, 0, 0), "running") != 0) {
+		ended(got->res);
+	} else if (PQnfields(got->res) >= 10) {
+		str_copy(backups.phase, sizeof backups.phase, PQgetvalue(got->res, 0, 8));
+		backups.data_bytes = strtoull(PQgetvalue(got->res, 0, 9), NULL, 10);
 	}
 }
 
@@ -111,19 +109,17 @@ json_t *backups_progress(void)
 
 /* --- begin --- */
 
-static void begun(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void begun(void *arg, const struct store_answer *got)
 {
 	(void)arg;
-	(void)res;
-	(void)sqlstate;
 	backups.is_asking = false;
-	if (outcome == STORE_DONE)
+	if (got->outcome == STORE_DONE)
 		return;
 	backups.is_running = false;
 	backups.retry_ms = clock_now_ms() + RETRY_MS;
 	if (backups.http == NULL)
-		log_warn("backup", "could not start: %s", message);
-	answer_error(ERR_REFUSED, message);
+		log_warn("backup", "could not start: %s", got->message);
+	answer_error(ERR_REFUSED, got->message);
 }
 
 void backups_begin(const char *to, struct http_request *r)
@@ -143,17 +139,15 @@ void backups_begin(const char *to, struct http_request *r)
 
 /* --- schedule --- */
 
-static void last_came(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void last_came(void *arg, const struct store_answer *got)
 {
 	(void)arg;
-	(void)sqlstate;
-	(void)message;
 	backups.is_asking = false;
-	if (outcome != STORE_DONE || res == NULL || PQntuples(res) != 1) {
+	if (!store_has_row(got)) {
 		backups.poll_ms = clock_now_ms() + CALL_MS; /* the table is missing, say: the schema is still the old one */
 		return;
 	}
-	backups.last_wall_ms = strtoll(PQgetvalue(res, 0, 0), NULL, 10);
+	backups.last_wall_ms = strtoll(PQgetvalue(got->res, 0, 0), NULL, 10);
 	backups.generation = this_node->generation;
 }
 

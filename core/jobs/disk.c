@@ -8,7 +8,6 @@
 #include "core/host/member.h"
 #include "core/leader/leadership.h"
 #include "core/node/heartbeats.h"
-#include "core/node/node.h"
 #include "core/records/txn.h"
 
 #include <inttypes.h>

@@ -182,27 +182,26 @@ void group_configs_set(const char *group, uint64_t version, const json_t *doc)
 	group_configs_tick();
 }
 
-static void documents_read(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate,
-                           const char *message)
+static void documents_read(void *arg, const struct store_answer *got)
 {
 	int row;
 
 	(void)arg;
-	if (outcome != STORE_DONE || res == NULL) {
+	if (got->outcome != STORE_DONE || got->res == NULL) {
 		/* Also while the store's schema is older than this build. */
-		log_debug("config", "could not read the group configurations: %s %s", sqlstate, message);
+		log_debug("config", "could not read the group configurations: %s %s", got->sqlstate, got->message);
 		return;
 	}
 	if (!node_is_controller() || group_configs.is_read)
 		return;
 	group_configs.is_read = true;
-	for (row = 0; row < PQntuples(res); row++) {
-		json_t *doc = json_loads(PQgetvalue(res, row, 2), 0, NULL);
-		uint64_t version = strtoull(PQgetvalue(res, row, 1), NULL, 10);
+	for (row = 0; row < PQntuples(got->res); row++) {
+		json_t *doc = json_loads(PQgetvalue(got->res, row, 2), 0, NULL);
+		uint64_t version = strtoull(PQgetvalue(got->res, row, 1), NULL, 10);
 
 		/* One that was committed while this answer was on its way is newer. */
-		if (doc != NULL && group_configs_version(PQgetvalue(res, row, 0)) < version)
-			group_configs_set(PQgetvalue(res, row, 0), version, doc);
+		if (doc != NULL && group_configs_version(PQgetvalue(got->res, row, 0)) < version)
+			group_configs_set(PQgetvalue(got->res, row, 0), version, doc);
 		json_decref(doc);
 	}
 }

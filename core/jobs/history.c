@@ -6,7 +6,6 @@
 #include "core/base/log.h"
 #include "core/node/node.h"
 #include "core/records/operations.h"
-#include "core/records/records.h"
 #include "core/records/txn.h"
 
 #define EVERY_MS 600000
@@ -54,12 +53,11 @@ const char *history_counts_sql(void)
 	                                                                        ") GROUP BY what)))";
 }
 
-static void removed(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void removed(void *arg, const struct store_answer *got)
 {
 	(void)arg;
-	(void)res;
-	if (outcome != STORE_DONE)
-		log_warn("history", "could not remove old events and operations: %s %s", sqlstate, message);
+	if (got->outcome != STORE_DONE)
+		log_warn("history", "could not remove old events and operations: %s %s", got->sqlstate, got->message);
 }
 
 static void remove_operations(struct buf *b, const char *ids)
@@ -70,23 +68,23 @@ static void remove_operations(struct buf *b, const char *ids)
 }
 
 /* Read first, so that nobody's write waits for the search. */
-static void found(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void found(void *arg, const struct store_answer *got)
 {
 	struct buf b = {0};
 
 	(void)arg;
-	if (outcome != STORE_DONE || res == NULL || PQntuples(res) != 1) {
-		log_debug("history", "could not check for old entries: %s %s", sqlstate, message);
+	if (!store_has_row(got)) {
+		log_debug("history", "could not check for old entries: %s %s", got->sqlstate, got->message);
 		return;
 	}
-	if (!node_is_controller() || (PQgetisnull(res, 0, 0) && PQgetisnull(res, 0, 1)))
+	if (!node_is_controller() || (PQgetisnull(got->res, 0, 0) && PQgetisnull(got->res, 0, 1)))
 		return;
 	next_ms = clock_now_ms() + AGAIN_MS;
 	txn_begin(&b);
-	if (!PQgetisnull(res, 0, 0))
-		sql_add(&b, "DELETE FROM event WHERE id IN (?);", SQL_LIST(PQgetvalue(res, 0, 0)));
-	if (!PQgetisnull(res, 0, 1))
-		remove_operations(&b, PQgetvalue(res, 0, 1));
+	if (!PQgetisnull(got->res, 0, 0))
+		sql_add(&b, "DELETE FROM event WHERE id IN (?);", SQL_LIST(PQgetvalue(got->res, 0, 0)));
+	if (!PQgetisnull(got->res, 0, 1))
+		remove_operations(&b, PQgetvalue(got->res, 0, 1));
 	buf_puts(&b, "SELECT 1");
 	records_look(b.data, WRITE_MS, removed, NULL);
 	buf_done(&b);

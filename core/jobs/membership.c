@@ -13,10 +13,8 @@
 #include "core/jobs/membership_job.h"
 #include "core/leader/leadership.h"
 #include "core/node/heartbeats.h"
-#include "core/node/node.h"
 #include "core/node/notes.h"
 #include "core/node/outbox.h"
-#include "core/records/records.h"
 #include "core/records/txn.h"
 
 #include <stdio.h>

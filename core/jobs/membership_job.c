@@ -7,8 +7,6 @@
 #include "core/host/nodes.h"
 #include "core/leader/leadership.h"
 #include "core/node/heartbeats.h"
-#include "core/node/node.h"
-#include "core/records/records.h"
 #include "core/records/txn.h"
 
 #include <stdio.h>
@@ -23,18 +21,17 @@ static const char *job_node(void)
 
 /* --- the record of a change --- */
 
-void membership_committed(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+void membership_committed(void *arg, const struct store_answer *got)
 {
 	(void)arg;
-	(void)res;
 	membership.is_busy = false;
 	if (!membership.is_active && this_node->leadership != LEADERSHIP_REFRESHING)
 		return;
-	if (outcome != STORE_DONE)
-		log_warn("membership", "could not commit the change: %s %s", sqlstate, message);
+	if (got->outcome != STORE_DONE)
+		log_warn("membership", "could not commit the change: %s %s", got->sqlstate, got->message);
 	/* Also after a failure: it may have been applied, or another generation rules. */
-	leader_reload(outcome == STORE_DONE ? "the membership changed; reloading the cluster state"
-	                                    : "a membership change failed; reloading the cluster state");
+	leader_reload(got->outcome == STORE_DONE ? "the membership changed; reloading the cluster state"
+	                                         : "a membership change failed; reloading the cluster state");
 }
 
 static void put_taken_in(struct buf *b)
@@ -137,16 +134,15 @@ static const char *raft_id_of(void)
 
 static void look_at_raft(void);
 
-static void step_done(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void step_done(void *arg, const struct store_answer *got)
 {
 	(void)arg;
-	(void)res;
 	if (!membership.is_active) {
 		membership.is_busy = false;
 		return;
 	}
-	if (outcome != STORE_DONE) {
-		log_warn("membership", "node %s: %s %s -> retrying", job_node(), sqlstate, message);
+	if (got->outcome != STORE_DONE) {
+		log_warn("membership", "node %s: %s %s -> retrying", job_node(), got->sqlstate, got->message);
 		membership.retry_ms = clock_now_ms() + RETRY_MS;
 		membership.is_busy = false;
 		return;
@@ -210,19 +206,19 @@ static void align(const PGresult *res)
 }
 
 /* What is there already is not done again: the attempt before may have got further than it knew. */
-static void raft_seen(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void raft_seen(void *arg, const struct store_answer *got)
 {
 	const char *id, *role;
 
 	(void)arg;
-	if (!membership.is_active || outcome != STORE_DONE) {
+	if (!membership.is_active || got->outcome != STORE_DONE) {
 		if (membership.is_active)
-			log_debug("membership", "could not list the members: %s %s", sqlstate, message);
+			log_debug("membership", "could not list the members: %s %s", got->sqlstate, got->message);
 		membership.is_busy = false;
 		return;
 	}
 	id = raft_id_of();
-	role = raft_role(res, id, NULL);
+	role = raft_role(got->res, id, NULL);
 	switch (membership.job.kind) {
 	case JOB_TAKE_IN:
 		/* A voter already: the controller before this one got as far as that. */
@@ -241,10 +237,10 @@ static void raft_seen(void *arg, enum store_outcome outcome, const PGresult *res
 			record();
 		break;
 	case JOB_MOVE:
-		move_on(res);
+		move_on(got->res);
 		break;
 	case JOB_ALIGN:
-		align(res);
+		align(got->res);
 		break;
 	}
 }

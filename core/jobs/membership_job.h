@@ -44,8 +44,7 @@ bool membership_may_change(int64_t now_ms);
 /* Heard just now, and up for so long that it can grant leases. */
 bool membership_is_ready(int node, int64_t now_ms);
 /* The outcome of a transaction of this folder's: everything is read again. */
-void membership_committed(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate,
-                          const char *message);
+void membership_committed(void *arg, const struct store_answer *got);
 
 #define MEMBERSHIP_CHANGE_MS 10000
 

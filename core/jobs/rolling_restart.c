@@ -9,7 +9,6 @@
 #include "core/leader/leadership.h"
 #include "core/link/codec.h"
 #include "core/node/node.h"
-#include "core/records/records.h"
 #include "core/records/txn.h"
 
 #include <stdio.h>
@@ -133,25 +132,23 @@ static void record(struct restart *s, const char *severity, const char *text)
 	txn_commit(&b, STATEMENT_MS, NULL, NULL);
 }
 
-static void rows_read(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void rows_read(void *arg, const struct store_answer *got)
 {
 	node_set nodes;
 	int row;
 
 	(void)arg;
-	(void)sqlstate;
-	(void)message;
-	if (outcome != STORE_DONE || res == NULL || !node_is_controller() || restarts.is_read)
+	if (got->outcome != STORE_DONE || got->res == NULL || !node_is_controller() || restarts.is_read)
 		return;
 	restarts.is_read = true;
-	for (row = 0; row < PQntuples(res); row++) {
-		const char *group = PQgetvalue(res, row, 0), *result = PQgetvalue(res, row, 3);
+	for (row = 0; row < PQntuples(got->res); row++) {
+		const char *group = PQgetvalue(got->res, row, 0), *result = PQgetvalue(got->res, row, 3);
 		struct restart *s = find(group);
 
 		if (s != NULL && !s->is_ended)
 			continue; /* begun or planned while this answer was on its way */
-		s = codec_set_parse(this_node->config, PQgetvalue(res, row, 2), &nodes)
-		            ? put(group, strtoll(PQgetvalue(res, row, 1), NULL, 10), nodes)
+		s = codec_set_parse(this_node->config, PQgetvalue(got->res, row, 2), &nodes)
+		            ? put(group, strtoll(PQgetvalue(got->res, row, 1), NULL, 10), nodes)
 		            : NULL;
 		if (s == NULL)
 			continue;

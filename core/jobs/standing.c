@@ -8,7 +8,6 @@
 #include "core/leader/leadership.h"
 #include "core/node/node.h"
 #include "core/records/records.h"
-#include "core/records/sql.h"
 
 #include <stdio.h>
 #include <string.h>

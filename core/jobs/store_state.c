@@ -1,12 +1,10 @@
 #include "core/jobs/store_state.h"
 
 #include "core/base/clock.h"
-#include "core/base/str.h"
 #include "core/host/store_watch.h"
 #include "core/leader/decisions.h"
 #include "core/leader/leadership.h"
 #include "core/node/heartbeats.h"
-#include "core/node/node.h"
 #include "core/node/notes.h"
 #include "core/records/records.h"
 
@@ -81,17 +79,15 @@ static struct store_state observe(int64_t now_ms)
 	return down;
 }
 
-static void answer_cb(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void answer_cb(void *arg, const struct store_answer *got)
 {
 	(void)arg;
-	(void)sqlstate;
-	(void)message;
 	store_states.is_asking = false;
-	if (outcome != STORE_DONE || PQntuples(res) != 1)
+	if (!store_has_row(got))
 		return;
-	str_copy(store_states.answer.name, sizeof store_states.answer.name, column(res, "state"));
-	str_copy(store_states.answer.detail, sizeof store_states.answer.detail, column(res, "detail"));
-	store_states.answer.is_voting = strcmp(column(res, "is_voting"), "t") == 0;
+	str_copy(store_states.answer.name, sizeof store_states.answer.name, column(got->res, "state"));
+	str_copy(store_states.answer.detail, sizeof store_states.answer.detail, column(got->res, "detail"));
+	store_states.answer.is_voting = strcmp(column(got->res, "is_voting"), "t") == 0;
 	store_states.failure[0] = '\0';
 	store_states.answered_ms = clock_now_ms();
 	heartbeats_own()->store = observe(store_states.answered_ms);

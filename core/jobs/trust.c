@@ -8,7 +8,6 @@
 #include "core/crypto/trust_files.h"
 #include "core/host/nodes.h"
 #include "core/node/heartbeats.h"
-#include "core/node/node.h"
 #include "core/node/outbox.h"
 
 #include <stdio.h>

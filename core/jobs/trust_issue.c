@@ -3,7 +3,6 @@
 #include "core/base/clock.h"
 #include "core/jobs/trust.h"
 #include "core/node/node.h"
-#include "core/records/records.h"
 #include "core/records/txn.h"
 
 #include <stdlib.h>
@@ -109,19 +108,19 @@ static int sign(struct issue_job *j, const json_t *o, struct err *e)
 	return rc;
 }
 
-static void ca_read(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void ca_read(void *arg, const struct store_answer *got)
 {
 	struct issue_job *j = arg;
 	struct err e = ERR_INIT;
 	const char *uuid;
 	json_t *o;
 
-	if (outcome != STORE_DONE || res == NULL || PQntuples(res) != 1) {
-		(void)err_set(&e, ERR_NOQUORUM, "could not read the CA: %s %s", sqlstate, message);
+	if (!store_has_row(got)) {
+		(void)err_set(&e, ERR_NOQUORUM, "could not read the CA: %s %s", got->sqlstate, got->message);
 		end_job(j, &e, "");
 		return;
 	}
-	o = json_loads(PQgetvalue(res, 0, 0), 0, NULL);
+	o = json_loads(PQgetvalue(got->res, 0, 0), 0, NULL);
 	uuid = json_string_value(json_object_get(o, "uuid"));
 	str_copy(j->uuid, sizeof j->uuid, uuid != NULL ? uuid : "");
 	if (!node_is_controller())

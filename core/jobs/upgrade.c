@@ -9,8 +9,6 @@
 #include "core/host/nodes.h"
 #include "core/leader/leadership.h"
 #include "core/node/heartbeats.h"
-#include "core/node/node.h"
-#include "core/records/records.h"
 #include "core/records/txn.h"
 
 #include <inttypes.h>
@@ -38,13 +36,11 @@ static void refuse_newer(uint64_t store, const char *who)
 	node_stop(EXIT_CONFIG);
 }
 
-static void known_came(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void known_came(void *arg, const struct store_answer *got)
 {
 	(void)arg;
-	(void)sqlstate;
-	(void)message;
-	if (outcome == STORE_DONE && res != NULL && PQntuples(res) == 1)
-		heartbeats_own()->schema = strtoull(PQgetvalue(res, 0, 0), NULL, 10);
+	if (store_has_row(got))
+		heartbeats_own()->schema = strtoull(PQgetvalue(got->res, 0, 0), NULL, 10);
 }
 
 void upgrade_connected(void)
@@ -95,17 +91,16 @@ struct migrate_job {
 	uint64_t generation, from, to;
 };
 
-static void migrated(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void migrated(void *arg, const struct store_answer *got)
 {
 	struct migrate_job *j = arg;
 	char text[128];
 
-	(void)res;
 	upgrade.is_busy = false;
 	upgrade.looked_ms = clock_now_ms() + 9 * LOOK_MS; /* after a failure: not at once again */
-	if (outcome != STORE_DONE) {
-		log_error("upgrade", "could not upgrade the schema from version %" PRIu64 ": %s %s", j->from, sqlstate,
-		          message);
+	if (got->outcome != STORE_DONE) {
+		log_error("upgrade", "could not upgrade the schema from version %" PRIu64 ": %s %s", j->from, got->sqlstate,
+		          got->message);
 	} else if (node_is_controller() && this_node->generation == j->generation) {
 		log_info("upgrade", "all nodes support it -> upgrading the schema from version %" PRIu64 " to %" PRIu64,
 		         j->from, j->to);

@@ -8,7 +8,6 @@
 #include "core/link/codec.h"
 #include "core/node/node.h"
 #include "core/records/policy_rows.h"
-#include "core/records/records.h"
 #include "core/records/txn.h"
 
 #include <inttypes.h>
@@ -167,26 +166,26 @@ static uint64_t read_id(const PGresult *res, size_t column)
 	return res != NULL && PQntuples(res) == 1 ? strtoull(PQgetvalue(res, 0, (int)column), NULL, 10) : 0;
 }
 
-static void committed(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void committed(void *arg, const struct store_answer *got)
 {
 	struct decisions *d = arg;
 	struct event e = {.type = EVENT_COMMITTED, .now_ms = clock_now_ms()};
 	size_t i;
 
-	e.u.committed.outcome = judge(outcome, sqlstate);
-	e.u.committed.event_id = read_id(res, d->count);
+	e.u.committed.outcome = judge(got->outcome, got->sqlstate);
+	e.u.committed.event_id = read_id(got->res, d->count);
 	if (e.u.committed.outcome == COMMIT_FAILED)
 		apart_until_ms = e.now_ms + APART_MS;
 	/* What one outcome leads to may end this leadership. */
 	for (i = 0; i < d->count && leader_view() != NULL && this_node->generation == d->generation; i++) {
-		if (i == 0 && outcome != STORE_DONE)
-			log_warn("controller", "could not commit a decision: %s %s", sqlstate, message);
+		if (i == 0 && got->outcome != STORE_DONE)
+			log_warn("controller", "could not commit a decision: %s %s", got->sqlstate, got->message);
 		if (e.u.committed.outcome == COMMIT_LOST) {
 			leadership_lost("the outcome of a decision is unknown; reloading the cluster state");
 			break;
 		}
 		e.u.committed.commit_id = d->ids[i];
-		e.u.committed.op_id = read_id(res, i);
+		e.u.committed.op_id = read_id(got->res, i);
 		leader_step(&e);
 	}
 	free(d);

@@ -3,7 +3,6 @@
 #include "core/base/clock.h"
 #include "core/host/member.h"
 #include "core/node/node.h"
-#include "core/records/records.h"
 #include "core/records/txn.h"
 
 #define KEPT_MS     300000

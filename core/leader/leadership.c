@@ -13,10 +13,7 @@
 #include "core/leader/fencing.h"
 #include "core/leader/persist.h"
 #include "core/node/heartbeats.h"
-#include "core/node/node.h"
 #include "core/node/outbox.h"
-#include "core/records/records.h"
-#include "core/records/sql.h"
 #include "core/records/txn.h"
 
 #include <inttypes.h>
@@ -186,7 +183,7 @@ static void become_controller(const json_t *records, uint64_t generation)
 	leader_step(&tick);
 }
 
-static void won(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void won(void *arg, const struct store_answer *got)
 {
 	bool is_current = *(uint64_t *)arg == leader.attempt && this_node->leadership == LEADERSHIP_WINNING;
 	json_t *o;
@@ -195,16 +192,16 @@ static void won(void *arg, enum store_outcome outcome, const PGresult *res, cons
 	if (!is_current)
 		return;
 	node_set_term(LEADERSHIP_NONE, this_node->generation);
-	if (outcome != STORE_DONE || res == NULL || PQntuples(res) != 1) {
+	if (!store_has_row(got)) {
 		/* Unknown is harmless here: the next attempt takes the next generation. */
-		log_debug("controller", "could not commit the generation: %s %s", sqlstate, message);
+		log_debug("controller", "could not commit the generation: %s %s", got->sqlstate, got->message);
 		leader.retry_ms = clock_now_ms() + WIN_RETRY_MS;
 		node_wake();
 		return;
 	}
 	if (!this_node->is_leader)
 		return;
-	o = json_loads(PQgetvalue(res, 0, 0), 0, NULL);
+	o = json_loads(PQgetvalue(got->res, 0, 0), 0, NULL);
 	become_controller(o, (uint64_t)object_number(o, "generation"));
 	json_decref(o);
 }
@@ -264,13 +261,11 @@ void leadership_lost(const char *why)
 
 /* Everything that was sent before has been answered by now. Only a new generation keeps a statement with an unknown outcome
  * from being applied later. */
-static void refreshed(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void refreshed(void *arg, const struct store_answer *got)
 {
 	bool is_current = *(uint64_t *)arg == leader.attempt && this_node->leadership == LEADERSHIP_REFRESHING;
-	json_t *records = records_value(outcome, res);
+	json_t *records = records_value(got);
 
-	(void)sqlstate;
-	(void)message;
 	free(arg);
 	if (is_current && records != NULL && records_unknowns() == leader.unknowns)
 		become_controller(records, this_node->generation);
@@ -300,7 +295,8 @@ static bool can_lead(int node)
 
 void leader_reload(const char *why)
 {
-	leadership_lost(why);
+	if (this_node->leadership != LEADERSHIP_NONE)
+		leadership_lost(why);
 }
 
 void leadership_transfer(int node, const char *why)
@@ -319,8 +315,7 @@ void leadership_transfer(int node, const char *why)
 void leadership_store_lost(void)
 {
 	node_set_raft_leader(false, 0);
-	if (this_node->leadership != LEADERSHIP_NONE)
-		leadership_lost("the store session was lost");
+	leader_reload("the store session was lost");
 }
 
 void leadership_notified(const char *payload)

@@ -50,14 +50,11 @@ void stored_marks_read(const struct config *config, const char *value, struct ma
 	free(copy);
 }
 
-static void committed(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void committed(void *arg, const struct store_answer *got)
 {
 	(void)arg;
-	(void)res;
-	(void)sqlstate;
-	(void)message;
 	stored_marks.is_busy = false;
-	if (outcome != STORE_DONE && leader_view() != NULL)
+	if (got->outcome != STORE_DONE && leader_view() != NULL)
 		ctl_marks_failed(leader_view());
 }
 

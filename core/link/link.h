@@ -68,6 +68,7 @@ enum http_who {
 };
 /* *ret_name (may be NULL): borrowed until the reply; "" for HTTP_NOBODY. */
 enum http_who http_who(const struct http_request *r, const char **ret_name);
+const char *http_name(const struct http_request *r); /* as *ret_name above */
 const char *
 http_why(const struct http_request *r); /* why it is nobody: a sentence, "" when no certificate was shown; borrowed */
 bool http_is_forwarded(const struct http_request *r); /* it came in another way than over this port: see http_request_new */

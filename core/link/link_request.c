@@ -104,6 +104,14 @@ struct http_request *http_request_new(struct link_hub *l, const struct http_copy
 	return r;
 }
 
+const char *http_name(const struct http_request *r)
+{
+	const char *name;
+
+	(void)http_who(r, &name);
+	return name;
+}
+
 enum http_who http_who(const struct http_request *r, const char **ret_name)
 {
 	if (ret_name != NULL)

@@ -2,6 +2,8 @@
 
 #include "core/base/str.h"
 
+#include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 void api_json(struct http_request *r, int status, json_t *body)
@@ -59,6 +61,17 @@ void api_error(struct http_request *r, enum err_code code, const char *message, 
 		json_object_set_new(o, "hint", api_text(hint));
 	json_object_set_new(o, "request", json_string(http_id(r)));
 	api_json(r, http_status(code), o);
+}
+
+void api_errorf(struct http_request *r, enum err_code code, const char *hint, const char *format, ...)
+{
+	char text[1024];
+	va_list ap;
+
+	va_start(ap, format);
+	(void)vsnprintf(text, sizeof text, format, ap);
+	va_end(ap);
+	api_error(r, code, text, hint);
 }
 
 json_t *api_body(struct http_request *r)

@@ -14,6 +14,9 @@ void api_json(struct http_request *r, int status, json_t *body);
 /* Both texts arrive, as far as they are UTF-8. */
 void api_error(struct http_request *r, enum err_code code, const char *message, const char *hint);
 
+/* The same with a format for the message. */
+void api_errorf(struct http_request *r, enum err_code code, const char *hint, const char *format, ...)
+        __attribute__((format(printf, 4, 5)));
 /* A string of a text that came from elsewhere: what is not UTF-8 is replaced. */
 json_t *api_text(const char *text);
 

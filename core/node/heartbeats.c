@@ -1,7 +1,6 @@
 #include "core/node/heartbeats.h"
 
 #include "core/base/clock.h"
-#include "core/node/node.h"
 
 #include <string.h>
 

@@ -3,6 +3,7 @@
 #define NODE_HEARTBEATS_H
 
 #include "core/link/codec.h"
+#include "core/node/node.h"
 
 struct last_heartbeat {
 	bool is_heard; /* else there was none yet */

@@ -3,7 +3,6 @@
 #include "core/records/sql.h"
 
 #include <stdarg.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 const char *policy_name(const char *group, const char *node, const char *key)

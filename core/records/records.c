@@ -67,7 +67,7 @@ void records_look_local(const char *sql, store_cb cb, void *arg)
 	records_look("SET mha.read_consistency = 'linearizable'", READ_MS, NULL, NULL);
 }
 
-json_t *records_value(enum store_outcome outcome, const PGresult *res)
+json_t *records_value(const struct store_answer *got)
 {
-	return outcome == STORE_DONE && res != NULL && PQntuples(res) == 1 ? json_loads(PQgetvalue(res, 0, 0), 0, NULL) : NULL;
+	return store_has_row(got) ? json_loads(PQgetvalue(got->res, 0, 0), 0, NULL) : NULL;
 }

@@ -3,6 +3,7 @@
 #ifndef RECORDS_RECORDS_H
 #define RECORDS_RECORDS_H
 
+#include "core/records/sql.h"
 #include "core/records/store_session.h"
 
 #include <jansson.h>
@@ -25,6 +26,6 @@ bool records_can_look(void);
 void records_look_local(const char *sql, store_cb cb, void *arg);
 
 /* The JSON that an answer consists of; NULL: there is none. json_decref. */
-json_t *records_value(enum store_outcome outcome, const PGresult *res);
+json_t *records_value(const struct store_answer *got);
 
 #endif

@@ -1,6 +1,5 @@
 #include "core/records/store_session.h"
 
-#include "core/base/clock.h"
 #include "core/base/str.h"
 
 #include <stdio.h>
@@ -103,8 +102,9 @@ static void free_statement(struct statement *st)
 static void complete(struct statement *st, enum store_outcome outcome)
 {
 	if (st->cb != NULL)
-		st->cb(st->arg, outcome, outcome == STORE_DONE ? st->result : NULL, outcome == STORE_FAILED ? st->sqlstate : "",
-		       outcome == STORE_DONE ? "" : st->message);
+		st->cb(st->arg, &(struct store_answer){outcome, outcome == STORE_DONE ? st->result : NULL,
+		                                       outcome == STORE_FAILED ? st->sqlstate : "",
+		                                       outcome == STORE_DONE ? "" : st->message});
 	free_statement(st);
 }
 

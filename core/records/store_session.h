@@ -8,6 +8,7 @@
 
 #include <libpq-fe.h>
 #include <stdbool.h>
+#include <sys/types.h>
 #include <uv.h>
 
 struct store_session;
@@ -30,8 +31,18 @@ enum store_outcome {
  * ERR_AMBIGUOUS; ERR_NOTFOUND, ERR_EXISTS; ERR_SQL: anything else. */
 enum err_code store_error(enum store_outcome outcome, const char *sqlstate);
 
-/* res: the last statement's result (borrowed), NULL unless STORE_DONE; sqlstate and message: "" unless failed. */
-typedef void (*store_cb)(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message);
+struct store_answer {
+	enum store_outcome outcome;
+	const PGresult *res;            /* the last statement's result; NULL unless STORE_DONE */
+	const char *sqlstate, *message; /* "" unless it failed */
+};
+/* got is borrowed for the call. */
+typedef void (*store_cb)(void *arg, const struct store_answer *got);
+
+static inline bool store_has_row(const struct store_answer *got)
+{
+	return got->res != NULL && PQntuples(got->res) == 1;
+}
 
 struct store_session *store_session_new(uv_loop_t *loop, const struct config *c, const char *database,
                                         const struct store_handlers *h);

@@ -2,7 +2,6 @@
 
 #include "core/base/clock.h"
 #include "core/node/node.h"
-#include "core/records/records.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -41,18 +40,19 @@ void txn_note(const char *severity, const char *group, const char *text, int lim
 	txn_commit(&b, limit_ms, NULL, NULL);
 }
 
-static void submitted(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void submitted(void *arg, const struct store_answer *got)
 {
 	struct submission *s = arg;
 	struct err e = ERR_INIT;
 
-	if (outcome == STORE_UNKNOWN)
+	if (got->outcome == STORE_UNKNOWN)
 		(void)err_set(&e, ERR_AMBIGUOUS, "no response from the store: the change may have been committed");
-	else if (outcome != STORE_DONE && strcmp(sqlstate, TXN_GUARD_FAILED) == 0)
+	else if (got->outcome != STORE_DONE && strcmp(got->sqlstate, TXN_GUARD_FAILED) == 0)
 		(void)err_set(&e, ERR_REFUSED, "the cluster changed concurrently: try again");
-	else if (outcome != STORE_DONE)
-		(void)err_set(&e, store_error(outcome, sqlstate), "could not save the change: %s %s", sqlstate, message);
-	s->cb(s->arg, &e, res != NULL && PQntuples(res) == 1 ? PQgetvalue(res, 0, 0) : "");
+	else if (got->outcome != STORE_DONE)
+		(void)err_set(&e, store_error(got->outcome, got->sqlstate), "could not save the change: %s %s", got->sqlstate,
+		              got->message);
+	s->cb(s->arg, &e, store_has_row(got) ? PQgetvalue(got->res, 0, 0) : "");
 	free(s);
 }
 

@@ -3,6 +3,7 @@
 #ifndef RECORDS_TXN_H
 #define RECORDS_TXN_H
 
+#include "core/records/records.h"
 #include "core/records/sql.h"
 #include "core/records/store_session.h"
 

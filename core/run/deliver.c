@@ -9,7 +9,6 @@
 #include "core/leader/heard_notes.h"
 #include "core/leader/leadership.h"
 #include "core/node/heartbeats.h"
-#include "core/node/node.h"
 #include "core/node/outbox.h"
 #include "core/run/parts.h"
 

@@ -90,13 +90,11 @@ static void resolve(struct no_leader_alert *a)
 	a->alert = NULL;
 }
 
-static void read_cb(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void read_cb(void *arg, const struct store_answer *got)
 {
 	struct no_leader_alert *a = arg;
-	json_t *all = records_value(outcome, res);
+	json_t *all = records_value(got);
 
-	(void)sqlstate;
-	(void)message;
 	a->is_reading = false;
 	if (all != NULL && a->since_ms != 0 && !this_node->is_stopping)
 		fire(a, all);

@@ -7,7 +7,6 @@
 #include "core/node/node.h"
 #include "core/node/notes.h"
 #include "core/records/records.h"
-#include "core/records/sql.h"
 #include "core/telemetry/alert_no_leader.h"
 #include "core/telemetry/alert_rule.h"
 
@@ -270,14 +269,11 @@ static void tell_work(uv_work_t *work)
 }
 
 /* Only now: a round that was read before this was written still names the same alerts as due. */
-static void noted(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void noted(void *arg, const struct store_answer *got)
 {
 	struct lane *l = arg;
 
-	(void)outcome;
-	(void)res;
-	(void)sqlstate;
-	(void)message;
+	(void)got;
 	l->is_telling = false;
 }
 
@@ -326,14 +322,12 @@ static void tell(struct lane *l, const json_t *all)
 	uv_queue_work(this_node->loop, &l->work, tell_work, told);
 }
 
-static void read_cb(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void read_cb(void *arg, const struct store_answer *got)
 {
-	json_t *all = records_value(outcome, res);
+	json_t *all = records_value(got);
 	size_t i;
 
 	(void)arg;
-	(void)sqlstate;
-	(void)message;
 	alerts.is_reading = false;
 	if (all != NULL && node_is_controller()) {
 		json_decref(alerts.firing);

@@ -4,7 +4,6 @@
 #include "core/host/member.h"
 #include "core/leader/leadership.h"
 #include "core/node/heartbeats.h"
-#include "core/node/node.h"
 #include "core/telemetry/metrics.h"
 #include "core/telemetry/verdict.h"
 

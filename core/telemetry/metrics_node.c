@@ -7,7 +7,6 @@
 #include "core/jobs/store_state.h"
 #include "core/node/child_sock.h"
 #include "core/node/heartbeats.h"
-#include "core/node/node.h"
 #include "core/telemetry/alerts.h"
 #include "core/telemetry/metrics.h"
 #include "core/telemetry/tracer.h"

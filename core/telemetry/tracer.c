@@ -12,7 +12,6 @@
 #include "core/records/operations.h"
 #include "core/records/policy_rows.h"
 #include "core/records/records.h"
-#include "core/records/sql.h"
 #include "core/telemetry/otlp.h"
 
 #include <inttypes.h>
@@ -186,14 +185,12 @@ static json_int_t find_last(const json_t *list)
 	return id;
 }
 
-static void read_cb(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void read_cb(void *arg, const struct store_answer *got)
 {
-	json_t *list = records_value(outcome, res);
+	json_t *list = records_value(got);
 	size_t count = json_array_size(list);
 
 	(void)arg;
-	(void)sqlstate;
-	(void)message;
 	if (count == 0) {
 		tracer.is_busy = false;
 		json_decref(list);

@@ -4,7 +4,6 @@
 #include "core/host/member.h"
 #include "core/link/message.h"
 #include "core/node/heartbeats.h"
-#include "core/node/node.h"
 
 #include <string.h>
 

@@ -1,5 +1,4 @@
 #include "core/base/tool.h"
-
 #include "core/base/random.h"
 #include "drivers/common/file.h"
 #include "drivers/mysql/my.h"

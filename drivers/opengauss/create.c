@@ -12,18 +12,9 @@
 
 /* The initial user logs in by its uid over the unix socket, never by this password: nobody has to know it. The product wants
  * capitals, digits and a sign in it. */
-static int make_password(char *buf, size_t cap, struct err *e)
+static void make_password(char buf[40])
 {
-	unsigned char secret[12];
-	size_t i, len;
-
-	random_fill(secret, sizeof secret);
-	str_copy(buf, cap, "Mha@1");
-	for (i = 0; i < sizeof secret; i++) {
-		len = strlen(buf);
-		snprintf(buf + len, cap - len, "%02x", secret[i]);
-	}
-	return ERR_OK;
+	random_hex(12, stpcpy(buf, "Mha@1"));
 }
 
 int og_initdb(struct driver_ctx *ctx, struct err *e)
@@ -34,8 +25,8 @@ int og_initdb(struct driver_ctx *ctx, struct err *e)
 	int rc;
 
 	driver_path(ctx, PG_CREATING, marker);
+	make_password(password);
 	if ((rc = pg_find_program(ctx, og_flavour(ctx)->initdb, program, e)) != ERR_OK ||
-	    (rc = make_password(password, sizeof password, e)) != ERR_OK ||
 	    (rc = swap_claim(ctx->inst->data_dir, marker, e)) != ERR_OK || (rc = tool_run(&t, NULL, e)) != ERR_OK)
 		return rc;
 	return file_remove(marker, e);

@@ -1,5 +1,4 @@
 #include "core/base/save.h"
-
 #include "core/base/object.h"
 #include "core/base/random.h"
 #include "core/base/str.h"

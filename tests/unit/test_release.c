@@ -71,7 +71,7 @@ static void answer(enum store_outcome outcome)
 	store_cb cb = store_answer;
 
 	store_answer = NULL;
-	cb(store_arg, outcome, NULL, "", "");
+	cb(store_arg, &(struct store_answer){outcome, NULL, "", ""});
 }
 
 static int setup(void **state)
@@ -143,7 +143,7 @@ static void an_answer_about_an_older_generation_frees_nothing(void **state)
 	arg = store_arg;
 	store_answer = NULL;
 	release_begin(5, NODE_NONE);
-	cb(arg, STORE_DONE, NULL, "", "");
+	cb(arg, &(struct store_answer){STORE_DONE, NULL, "", ""});
 	assert_int_equal(released, 0);
 	answer(STORE_DONE);
 	assert_int_equal(released_generation, 5);

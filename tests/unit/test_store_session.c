@@ -172,22 +172,22 @@ static void on_notify(void *arg, const char *channel, const char *payload)
 	str_copy(seen.payload, sizeof seen.payload, payload);
 }
 
-static void on_answer(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void on_answer(void *arg, const struct store_answer *got)
 {
 	struct answer *a = arg;
 
 	assert_false(a->is_there);
-	assert_true((res != NULL) == (outcome == STORE_DONE));
+	assert_true((got->res != NULL) == (got->outcome == STORE_DONE));
 	a->is_there = true;
-	a->outcome = outcome;
+	a->outcome = got->outcome;
 	a->order = ++seen.answers;
-	if (res != NULL) {
-		a->rows = PQntuples(res);
+	if (got->res != NULL) {
+		a->rows = PQntuples(got->res);
 		if (a->rows > 0)
-			str_copy(a->value, sizeof a->value, PQgetvalue(res, 0, 0));
+			str_copy(a->value, sizeof a->value, PQgetvalue(got->res, 0, 0));
 	}
-	str_copy(a->sqlstate, sizeof a->sqlstate, sqlstate);
-	str_copy(a->message, sizeof a->message, message);
+	str_copy(a->sqlstate, sizeof a->sqlstate, got->sqlstate);
+	str_copy(a->message, sizeof a->message, got->message);
 }
 
 static int start(void **state)

@@ -67,10 +67,9 @@ char *clock_format_wall(int64_t wall_ms, char *buf)
 	return buf;
 }
 
-json_t *records_value(enum store_outcome outcome, const PGresult *res)
+json_t *records_value(const struct store_answer *got)
 {
-	(void)outcome;
-	(void)res;
+	(void)got;
 	return json_incref(t.store);
 }
 
@@ -95,7 +94,7 @@ void records_look(const char *sql, int limit_ms, store_cb cb, void *arg)
 	if (strncmp(sql, "SELECT", 6) != 0)
 		buf_printf(&t.written, "%s\n", sql);
 	if (cb != NULL)
-		cb(arg, STORE_DONE, NULL, "", "");
+		cb(arg, &(struct store_answer){STORE_DONE, NULL, "", ""});
 }
 
 const struct store_state *heartbeats_store(int node)

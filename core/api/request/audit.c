@@ -8,9 +8,7 @@
 #include "core/base/object.h"
 #include "core/link/message.h"
 #include "core/records/records.h"
-#include "core/records/sql.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -111,14 +109,13 @@ static void add_row(const struct entry *e, struct buf *sql)
 	const struct http_request *r = e->http;
 	char *detail = read_detail(r);
 	struct buf action = {0};
-	const char *who;
 
-	(void)http_who(r, &who);
 	buf_printf(&action, "%s %s", http_method(r), http_path(r));
 	sql_add(sql,
 	        "INSERT INTO audit (at, request, trace, who, origin, action, detail) SELECT ?, ?, ?, ?, ?, ?, ? WHERE"
 	        " NOT EXISTS (SELECT 1 FROM audit WHERE at = ? AND request = ?);",
-	        e->at_ms, e->id, http_trace(r), who, http_from(r), action.data, detail != NULL ? detail : "", e->at_ms, e->id);
+	        e->at_ms, e->id, http_trace(r), http_name(r), http_from(r), action.data, detail != NULL ? detail : "", e->at_ms,
+	        e->id);
 	buf_done(&action);
 	free(detail);
 }
@@ -128,13 +125,11 @@ void audit_put(struct http_request *r, struct buf *sql)
 	add_row(add_entry(r), sql);
 }
 
-static void written(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void written(void *arg, const struct store_answer *got)
 {
 	struct entry *e = arg;
-	enum err_code code = outcome == STORE_DONE ? ERR_OK : store_error(outcome, sqlstate);
-	char text[400];
+	enum err_code code = got->outcome == STORE_DONE ? ERR_OK : store_error(got->outcome, got->sqlstate);
 
-	(void)res;
 	if (code == ERR_OK) {
 		e->is_written = true;
 		dispatcher.serve(e->http);
@@ -144,8 +139,8 @@ static void written(void *arg, enum store_outcome outcome, const PGresult *res, 
 		code = ERR_NOQUORUM;
 	if (code == ERR_NOQUORUM && postpone(e->http))
 		return;
-	snprintf(text, sizeof text, "request rejected: could not write the audit log: %s %s", sqlstate, message);
-	api_error(e->http, code, text, "see `mha-shell cluster status`");
+	api_errorf(e->http, code, "see `mha-shell cluster status`", "request rejected: could not write the audit log: %s %s",
+	           got->sqlstate, got->message);
 }
 
 bool audit_begin(struct http_request *r)
@@ -188,25 +183,23 @@ static const char *read_result(const json_t *answer)
 static void log_answer(const struct http_request *r, int status, const char *result)
 {
 	bool is_post = strcmp(http_method(r), "POST") == 0;
-	const char *who;
 
-	(void)http_who(r, &who);
 	log_line(is_post ? LOG_LEVEL_INFO : LOG_LEVEL_DEBUG, "api", "%s %s by %s from %s -> %d%s%s", http_method(r),
-	         http_path(r), who[0] != '\0' ? who : "nobody", http_from(r), status, result[0] != '\0' ? ": " : "", result);
+	         http_path(r), http_name(r)[0] != '\0' ? http_name(r) : "nobody", http_from(r), status,
+	         result[0] != '\0' ? ": " : "", result);
 }
 
-static void completed(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void completed(void *arg, const struct store_answer *got)
 {
 	struct entry *e = arg;
-	enum err_code code = outcome == STORE_DONE ? ERR_OK : store_error(outcome, sqlstate);
+	enum err_code code = got->outcome == STORE_DONE ? ERR_OK : store_error(got->outcome, got->sqlstate);
 
-	(void)res;
 	if ((code == ERR_NOQUORUM || code == ERR_AMBIGUOUS) && clock_now_ms() - e->begun_ms < COMPLETE_MS) {
 		e->is_due = true;
 		return;
 	}
 	if (code != ERR_OK)
-		log_warn("audit", "could not record the outcome of a request: %s %s", sqlstate, message);
+		log_warn("audit", "could not record the outcome of a request: %s %s", got->sqlstate, got->message);
 	remove_entry(e);
 }
 
@@ -265,12 +258,9 @@ static json_t *row_json(const PGresult *res, int row)
 	                 "took_ms", (json_int_t)strtoll(PQgetvalue(res, row, 10), NULL, 10));
 }
 
-static void read_cb(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void read_cb(void *arg, const struct store_answer *got)
 {
-	const struct api_answer a = {outcome, res, message};
-
-	(void)sqlstate;
-	api_rows(arg, &a, "requests", row_json);
+	api_rows(arg, got, "requests", row_json);
 }
 
 void api_audit(struct http_request *r)

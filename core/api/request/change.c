@@ -7,7 +7,6 @@
 #include "core/node/node.h"
 #include "core/records/txn.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -26,19 +25,17 @@ static bool may_wait(const struct change_job *j, enum store_outcome outcome, con
 	return outcome == STORE_UNKNOWN ? (j->kind & CHANGE_REPEATABLE) != 0 : strcmp(sqlstate, "08003") == 0;
 }
 
-static void recorded(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void recorded(void *arg, const struct store_answer *got)
 {
 	struct change_job *j = arg;
 	bool is_kept = (j->kind & CHANGE_NEW_GENERATION) == 0;
-	char text[400];
 
-	(void)res;
-	if (outcome == STORE_DONE) {
+	if (got->outcome == STORE_DONE) {
 		log_info("operator", "%s", j->text);
 		api_json(j->http, 200, json_pack("{s:o}", "text", api_text(j->text)));
-	} else if (!may_wait(j, outcome, sqlstate) || !postpone(j->http)) {
-		snprintf(text, sizeof text, "could not save the change: %s %s", sqlstate, message);
-		api_error(j->http, store_error(outcome, sqlstate), text, "see `mha-shell cluster status`");
+	} else if (!may_wait(j, got->outcome, got->sqlstate) || !postpone(j->http)) {
+		api_errorf(j->http, store_error(got->outcome, got->sqlstate), "see `mha-shell cluster status`",
+		           "could not save the change: %s %s", got->sqlstate, got->message);
 	}
 	free(j);
 	if (is_kept)

@@ -36,7 +36,6 @@ struct forwarded {
 
 /* A request of a peer that we work on as the controller. */
 struct foreign {
-	struct foreign *prev, *next;
 	char node[33];
 	json_int_t id;
 };
@@ -44,7 +43,6 @@ struct foreign {
 static struct {
 	struct forwarded list[FORWARDS_MAX];
 	uint64_t last_id;
-	struct foreign *foreign;
 } forwards;
 
 static const char *const who_names[] = {[HTTP_NOBODY] = "nobody",
@@ -240,26 +238,7 @@ static void answered(void *arg, int status, const char *content_type, const char
 	if (o == NULL)
 		o = error_reply(500, ERR_IO, "the response is not valid UTF-8");
 	send_reply(x->node, x->id, o);
-	if (x->prev != NULL)
-		x->prev->next = x->next;
-	else
-		forwards.foreign = x->next;
-	if (x->next != NULL)
-		x->next->prev = x->prev;
 	free(x);
-}
-
-static struct foreign *new_foreign(const char *peer, json_int_t id)
-{
-	struct foreign *x = mem_alloc(sizeof *x);
-
-	x->id = id;
-	str_copy(x->node, sizeof x->node, peer);
-	x->next = forwards.foreign;
-	if (x->next != NULL)
-		x->next->prev = x;
-	forwards.foreign = x;
-	return x;
 }
 
 static bool decode(const json_t *o, struct http_copy *ret)
@@ -306,7 +285,9 @@ static void request_came(const char *peer, const json_t *o)
 		send_reply(peer, id, no);
 		return;
 	}
-	x = new_foreign(peer, id);
+	x = mem_alloc(sizeof *x);
+	x->id = id;
+	str_copy(x->node, sizeof x->node, peer);
 	r = http_request_new(this_node->hub, &h, answered, x);
 	if (r == NULL)
 		answered(x, 405, "application/json",

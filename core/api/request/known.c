@@ -30,9 +30,9 @@ static const char read_sql[] =
         "expires_at)) FROM secret_token), 'tags', (SELECT json_group_object(name, value) FROM policy WHERE name GLOB "
         "'instance:*'))";
 
-static void read_cb(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void read_cb(void *arg, const struct store_answer *got)
 {
-	json_t *all = records_value(outcome, res);
+	json_t *all = records_value(got);
 
 	(void)arg;
 	known.is_asking = false;
@@ -40,7 +40,7 @@ static void read_cb(void *arg, enum store_outcome outcome, const PGresult *res, 
 		json_decref(known.all);
 		known.all = all;
 	} else {
-		log_debug("api", "could not read API tokens and tags, using cached values: %s %s", sqlstate, message);
+		log_debug("api", "could not read API tokens and tags, using cached values: %s %s", got->sqlstate, got->message);
 	}
 	known.read_ms = clock_now_ms();
 	waiting_serve(&known.waiting, known.next);

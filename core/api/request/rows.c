@@ -2,18 +2,22 @@
 
 #include "core/link/message.h"
 
-void api_rows(struct http_request *r, const struct api_answer *a, const char *key,
+bool api_has_answer(struct http_request *r, const struct store_answer *got)
+{
+	if (got->res == NULL)
+		api_error(r, ERR_NOQUORUM, got->message[0] != '\0' ? got->message : "the store is not responding", NULL);
+	return got->res != NULL;
+}
+
+void api_rows(struct http_request *r, const struct store_answer *got, const char *key,
               json_t *(*row_json)(const PGresult *res, int row))
 {
 	json_t *list;
-	int i;
 
-	if (a->outcome != STORE_DONE) {
-		api_error(r, ERR_NOQUORUM, a->message, NULL);
+	if (!api_has_answer(r, got))
 		return;
-	}
 	list = json_array();
-	for (i = 0; i < PQntuples(a->res); i++)
-		json_array_append_new(list, row_json(a->res, i));
+	for (int i = 0; i < PQntuples(got->res); i++)
+		json_array_append_new(list, row_json(got->res, i));
 	api_json(r, 200, json_pack("{s:o}", key, list));
 }

@@ -1,4 +1,4 @@
-/* Answers a request with the rows of a query. */
+/* Answers a request from what the store said. */
 #ifndef API_REQUEST_ROWS_H
 #define API_REQUEST_ROWS_H
 
@@ -7,14 +7,10 @@
 
 #include <jansson.h>
 
-/* What a store_cb was called with. */
-struct api_answer {
-	enum store_outcome outcome;
-	const PGresult *res;
-	const char *message;
-};
+/* False: the store gave no result, and r has been answered. */
+bool api_has_answer(struct http_request *r, const struct store_answer *got);
 /* Answer with {"key": [..]}, a member for each row, or with why there is none. */
-void api_rows(struct http_request *r, const struct api_answer *a, const char *key,
+void api_rows(struct http_request *r, const struct store_answer *got, const char *key,
               json_t *(*row_json)(const PGresult *res, int row));
 
 #endif

@@ -1,12 +1,9 @@
 /* What operators ask and say of alerts. */
 #include "core/api/routes/handlers.h"
 
+#include "core/api/request/rows.h"
 #include "core/base/clock.h"
-#include "core/base/object.h"
 #include "core/base/random.h"
-#include "core/link/message.h"
-#include "core/node/node.h"
-#include "core/records/records.h"
 #include "core/records/txn.h"
 #include "core/telemetry/alert_rule.h"
 
@@ -41,16 +38,13 @@ static void hide_urls(const json_t *sinks)
 	}
 }
 
-static void read_cb(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void read_cb(void *arg, const struct store_answer *got)
 {
 	struct http_request *r = arg;
-	json_t *all = records_value(outcome, res);
+	json_t *all = records_value(got);
 
-	(void)sqlstate;
-	if (all == NULL) {
-		api_error(r, ERR_NOQUORUM, message[0] != '\0' ? message : "the store is not responding", NULL);
+	if (!api_has_answer(r, got))
 		return;
-	}
 	if (http_who(r, NULL) < HTTP_ADMIN)
 		hide_urls(json_object_get(all, "sinks"));
 	api_json(r, 200, all);
@@ -100,11 +94,9 @@ static void changed(void *arg, const struct err *e, const char *result)
 static struct change *new_change(struct http_request *r, const char *what)
 {
 	struct change *j = mem_alloc(sizeof *j);
-	const char *who;
 
-	(void)http_who(r, &who);
 	j->http = r;
-	snprintf(j->text, sizeof j->text, "alerts: %.100s, by %.40s", what, who);
+	snprintf(j->text, sizeof j->text, "alerts: %.100s, by %.40s", what, http_name(r));
 	return j;
 }
 
@@ -129,17 +121,14 @@ static void drop(struct http_request *r, bool is_rule, const char *name)
 	txn_submit(&sql, j->text, NULL, changed, j);
 }
 
-/* The body with a name; NULL: the request has been answered. */
-static json_t *named_body(struct http_request *r)
+/* False: the request has been answered. */
+static bool has_name(struct http_request *r, const json_t *body)
 {
-	json_t *body = api_body(r);
-
-	if (body == NULL || str_is_name(object_text(body, "name")))
-		return body;
+	if (str_is_name(object_text(body, "name")))
+		return true;
 	api_error(r, ERR_INVAL, "invalid name: use 1 to 32 characters from a-z, 0-9, - and _, starting with a letter or digit",
 	          NULL);
-	json_decref(body);
-	return NULL;
+	return false;
 }
 
 static void set_rule(struct http_request *r, const char *name, const char *expression)
@@ -162,18 +151,16 @@ static void set_rule(struct http_request *r, const char *name, const char *expre
 	txn_submit(&sql, j->text, NULL, changed, j);
 }
 
-void api_alerts_rule(struct http_request *r)
+void api_alerts_rule(struct http_request *r, const json_t *body)
 {
-	json_t *body = named_body(r);
 	const char *name = object_text(body, "name"), *expression = object_text(body, "expression");
 
-	if (body == NULL)
+	if (!has_name(r, body))
 		return;
 	if (expression[0] == '\0')
 		drop(r, true, name);
 	else
 		set_rule(r, name, expression);
-	json_decref(body);
 }
 
 static bool is_url(const char *text)
@@ -213,40 +200,32 @@ static void set_sink(struct http_request *r, const char *name, const char *targe
 	txn_submit(&sql, j->text, NULL, changed, j);
 }
 
-void api_alerts_sink(struct http_request *r)
+void api_alerts_sink(struct http_request *r, const json_t *body)
 {
-	json_t *body = named_body(r);
 	const char *name = object_text(body, "name"), *target = object_text(body, "target");
 
-	if (body == NULL)
+	if (!has_name(r, body))
 		return;
 	if (target[0] == '\0')
 		drop(r, false, name);
 	else
 		set_sink(r, name, target);
-	json_decref(body);
 }
 
-void api_alerts_ack(struct http_request *r)
+void api_alerts_ack(struct http_request *r, const json_t *body)
 {
-	json_t *body = api_body(r);
 	json_int_t id = object_number(body, "id");
 	char what[64];
 	struct buf sql = {0};
 	struct change *j;
-	const char *who;
 
-	if (body == NULL)
-		return;
-	json_decref(body);
 	if (id <= 0) {
 		api_error(r, ERR_INVAL, "id must be the ID of an alert", "see `mha-shell alert list`");
 		return;
 	}
-	(void)http_who(r, &who);
 	txn_begin(&sql);
 	txn_require(&sql, "EXISTS (SELECT 1 FROM alert WHERE id = ?)", id);
-	sql_add(&sql, "UPDATE alert SET acked_at = ?, acked_by = ? WHERE id = ?;", clock_wall_ms(), who, id);
+	sql_add(&sql, "UPDATE alert SET acked_at = ?, acked_by = ? WHERE id = ?;", clock_wall_ms(), http_name(r), id);
 	snprintf(what, sizeof what, "acknowledged alert %" JSON_INTEGER_FORMAT, id);
 	j = new_change(r, what);
 	snprintf(j->thing, sizeof j->thing, "alert %" JSON_INTEGER_FORMAT, id);

@@ -1,14 +1,11 @@
 /* Certificates: what was issued, new ones for administrators and nodes, rotation, revocation. */
 #include "core/api/routes/handlers.h"
 
+#include "core/api/request/rows.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
-#include "core/base/object.h"
 #include "core/host/nodes.h"
 #include "core/jobs/trust.h"
-#include "core/link/message.h"
-#include "core/node/node.h"
-#include "core/records/records.h"
 #include "core/records/txn.h"
 
 #include <stdio.h>
@@ -53,63 +50,56 @@ static json_t *row_json(const PGresult *res, int row)
 	                 revoked_ms > 0 ? clock_format_wall(revoked_ms, when) : "");
 }
 
-static void listed(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void listed(void *arg, const struct store_answer *got)
 {
-	struct certs_job *j = arg;
+	struct http_request *r = arg;
 	const struct pki_info *own = trust_own();
 	struct pki_info ca;
 	json_t *list, *o;
 	int i;
 
-	(void)sqlstate;
-	if (outcome != STORE_DONE) {
-		api_error(j->http, ERR_NOQUORUM, message, NULL);
-		free(j);
+	if (!api_has_answer(r, got))
 		return;
-	}
 	list = json_array();
-	for (i = 0; i < PQntuples(res); i++)
-		json_array_append_new(list, row_json(res, i));
+	for (i = 0; i < PQntuples(got->res); i++)
+		json_array_append_new(list, row_json(got->res, i));
 	o = json_pack("{s:s,s:s,s:o}", "mode", this_node->config->tls.mode, "node", this_node->config->node, "certificates",
 	              list);
 	if (own != NULL)
 		json_object_set_new(o, "own", info_json(own));
 	if (trust_ca(&ca))
 		json_object_set_new(o, "ca", info_json(&ca));
-	api_json(j->http, 200, o);
-	free(j);
+	api_json(r, 200, o);
 }
 
 void api_certs(struct http_request *r)
 {
 	records_look("SELECT name, kind, serial, not_after, revoked_at FROM certificate ORDER BY kind DESC, name, "
 	             "not_after",
-	             READ_MS, listed, new_job(r, ""));
+	             READ_MS, listed, r);
 }
 
 /* --- issuing --- */
 
 static void issued_one(void *arg, const struct err *e, const struct trust_issued *issued)
 {
-	struct certs_job *j = arg;
+	struct http_request *r = arg;
 	json_t *o;
 
 	if (issued == NULL) {
-		api_error(j->http, e->code, e->text, NULL);
+		api_error(r, e->code, e->text, NULL);
 	} else {
 		o = info_json(&issued->info);
 		json_object_set_new(o, "cert", json_string(issued->cert));
 		json_object_set_new(o, "ca", json_string(issued->ca));
-		api_json(j->http, 200, o);
+		api_json(r, 200, o);
 	}
-	free(j);
 }
 
 static void issue(struct http_request *r, const struct pki_subject *subject, const json_t *body)
 {
 	struct trust_issue i = {.subject = *subject, .request = object_text(body, "request")};
 	const json_t *days = json_object_get(body, "days");
-	const char *who;
 	char event[160];
 
 	if (i.request[0] == '\0' || strlen(i.request) > PKI_PEM_MAX) {
@@ -121,30 +111,25 @@ static void issue(struct http_request *r, const struct pki_subject *subject, con
 		return;
 	}
 	i.seconds = json_integer_value(days) * 86400;
-	(void)http_who(r, &who);
 	if (subject->kind == PKI_ADMIN)
 		snprintf(event, sizeof event, "issued a certificate for administrator %s, requested by %.40s", subject->name,
-		         who);
+		         http_name(r));
 	else
 		snprintf(event, sizeof event, "node %s renewed its certificate", subject->name);
 	i.event = event;
-	trust_issue(&i, issued_one, new_job(r, subject->name));
+	trust_issue(&i, issued_one, r);
 }
 
-void api_certs_issue(struct http_request *r)
+void api_certs_issue(struct http_request *r, const json_t *body)
 {
 	struct pki_subject s = {.kind = PKI_ADMIN};
-	json_t *body = api_body(r);
 
-	if (body == NULL)
-		return;
 	str_copy(s.name, sizeof s.name, object_text(body, "name"));
 	if (str_is_name(object_text(body, "name")))
 		issue(r, &s, body);
 	else
 		api_error(r, ERR_INVAL,
 		          "invalid name: use 1 to 32 characters from a-z, 0-9, - and _, starting with a letter or digit", NULL);
-	json_decref(body);
 }
 
 void api_certs_renew(struct http_request *r)
@@ -171,22 +156,20 @@ void api_certs_renew(struct http_request *r)
 
 /* --- rotating --- */
 
-void api_certs_rotate(struct http_request *r)
+void api_certs_rotate(struct http_request *r, const json_t *body)
 {
-	json_t *body = api_body(r), *asked = json_array(), *missed = json_array();
+	json_t *asked = json_array(), *missed = json_array();
 	const char *only;
-	char text[128];
 	unsigned i;
 
 	only = object_text(body, "node");
-	if (body != NULL && !trust_is_managed()) {
+	if (!trust_is_managed()) {
 		api_error(r, ERR_REFUSED, "this cluster does not issue certificates",
 		          "replace the files listed under `tls` in node.yaml; they are reloaded within a second, without a "
 		          "restart");
-	} else if (body != NULL && only[0] != '\0' && config_find_node(this_node->config, only) == NULL) {
-		snprintf(text, sizeof text, "node \"%.40s\" does not exist", only);
-		api_error(r, ERR_NOTFOUND, text, "see `mha-shell node list`");
-	} else if (body != NULL) {
+	} else if (only[0] != '\0' && config_find_node(this_node->config, only) == NULL) {
+		api_errorf(r, ERR_NOTFOUND, "see `mha-shell node list`", "node \"%.40s\" does not exist", only);
+	} else {
 		for (i = 0; i < this_node->config->nodes_count; i++) {
 			const struct config_node *n = &this_node->config->nodes[i];
 
@@ -198,7 +181,6 @@ void api_certs_rotate(struct http_request *r)
 	}
 	json_decref(asked);
 	json_decref(missed);
-	json_decref(body);
 }
 
 /* --- revoking --- */
@@ -225,7 +207,6 @@ static void record_revocation(struct http_request *r, const char *serial)
 {
 	struct buf sql = {0};
 	int64_t now = clock_wall_ms();
-	const char *who;
 	char event[160];
 
 	txn_begin(&sql);
@@ -237,20 +218,16 @@ static void record_revocation(struct http_request *r, const char *serial)
 		        "?, ?);",
 		        serial, now, now + (int64_t)MAX_DAYS * 86400000);
 	sql_add(&sql, "UPDATE certificate SET revoked_at = ? WHERE serial = ?;", now, serial);
-	(void)http_who(r, &who);
-	snprintf(event, sizeof event, "revoked certificate %s, requested by %.40s", serial, who);
+	snprintf(event, sizeof event, "revoked certificate %s, requested by %.40s", serial, http_name(r));
 	txn_submit(&sql, event, sql_bind("SELECT name FROM certificate WHERE serial = ?", serial), revoked, new_job(r, serial));
 }
 
-void api_certs_revoke(struct http_request *r)
+void api_certs_revoke(struct http_request *r, const json_t *body)
 {
 	const struct pki_info *own = trust_own();
-	json_t *body = api_body(r);
 	const char *serial;
 	size_t len;
 
-	if (body == NULL)
-		return;
 	serial = object_text(body, "serial");
 	len = strlen(serial);
 	if (len == 0 || len > 40 || strspn(serial, "0123456789abcdef") != len)
@@ -261,5 +238,4 @@ void api_certs_revoke(struct http_request *r)
 		          "renew it first (`mha-shell cert rotate NODE`), then revoke the old one");
 	else
 		record_revocation(r, serial);
-	json_decref(body);
 }

@@ -5,29 +5,23 @@
 #include "core/leader/commands.h"
 #include "core/leader/leadership.h"
 #include "core/link/codec.h"
-#include "core/link/message.h"
-#include "core/node/node.h"
 
-#include <stdio.h>
 #include <string.h>
 
 static void replied(void *arg, const struct action *a, const char *lost, int64_t took_ms)
 {
 	const struct group_record *g = a != NULL && a->group != NULL ? ctl_find_group(leader_view(), a->group) : NULL;
-	char text[256];
 
-	if (a == NULL) {
-		snprintf(text, sizeof text,
-		         "this node is no longer the leader (%s): the next leader continues operations in progress", lost);
-		api_error(arg, ERR_TIMEOUT, text, "see `mha-shell cluster status`");
-	} else if (a->code != ERR_OK) {
+	if (a == NULL)
+		api_errorf(arg, ERR_TIMEOUT, "see `mha-shell cluster status`",
+		           "this node is no longer the leader (%s): the next leader continues operations in progress", lost);
+	else if (a->code != ERR_OK)
 		api_error(arg, a->code, a->text, NULL);
-	} else {
+	else
 		api_json(arg, 200,
 		         json_pack("{s:I,s:s,s:f,s:o}", "operation", (json_int_t)a->op_id, "primary",
 		                   g != NULL ? node_name(g->primary) : "", "seconds", (double)took_ms / 1000.0, "text",
 		                   api_text(a->text)));
-	}
 }
 
 void api_group_command(struct http_request *r, const struct api_route *route)
@@ -37,7 +31,6 @@ void api_group_command(struct http_request *r, const struct api_route *route)
 	struct event e = {.type = EVENT_COMMAND, .now_ms = clock_now_ms(), .u.command.kind = COMMAND_SWITCHOVER};
 	json_t *body = api_body(r);
 	const char *to = json_string_value(json_object_get(body, "to"));
-	char text[128];
 
 	if (body == NULL)
 		return;
@@ -46,11 +39,10 @@ void api_group_command(struct http_request *r, const struct api_route *route)
 	e.u.command.is_forced = json_is_true(json_object_get(body, "force"));
 	e.u.command.target = to != NULL ? codec_node(this_node->config, to) : NODE_NONE;
 	str_copy(e.u.command.group, sizeof e.u.command.group, route->name);
-	if (to != NULL && e.u.command.target == NODE_NONE) {
-		snprintf(text, sizeof text, "node \"%.40s\" does not exist", to);
-		api_error(r, ERR_NOTFOUND, text, "see `mha-shell node list`");
-	} else if (!commands_give(&e, replied, r)) {
+	if (to != NULL && e.u.command.target == NODE_NONE)
+		api_errorf(r, ERR_NOTFOUND, "see `mha-shell node list`", "node \"%.40s\" does not exist", to);
+	else if (!commands_give(&e, replied, r))
 		api_error(r, ERR_REFUSED, "too many pending requests", NULL);
-	}
+
 	json_decref(body);
 }

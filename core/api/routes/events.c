@@ -1,11 +1,9 @@
 /* The event table as a list; a long poll asks again until there is something or the time is up. */
 #include "core/api/routes/handlers.h"
 
+#include "core/api/request/rows.h"
 #include "core/base/clock.h"
-#include "core/link/message.h"
-#include "core/node/node.h"
 #include "core/records/records.h"
-#include "core/records/sql.h"
 
 #include <stdlib.h>
 
@@ -31,11 +29,6 @@ static void free_job(uv_handle_t *h)
 	free(h->data);
 }
 
-static void end_job(struct events_job *j)
-{
-	uv_close((uv_handle_t *)&j->timer, free_job);
-}
-
 static void poll_again(uv_timer_t *t)
 {
 	ask(t->data);
@@ -54,27 +47,16 @@ static json_t *event_json(const PGresult *res, int row)
 	                 api_text(PQgetvalue(res, row, 7)), "kind", PQgetvalue(res, row, 8), "node", PQgetvalue(res, row, 9));
 }
 
-static void answered(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void answered(void *arg, const struct store_answer *got)
 {
 	struct events_job *j = arg;
-	json_t *list;
-	int i;
 
-	(void)sqlstate;
-	if (outcome != STORE_DONE) {
-		api_error(j->http, ERR_NOQUORUM, message[0] != '\0' ? message : "the store is not responding", NULL);
-		end_job(j);
-		return;
-	}
-	if (PQntuples(res) == 0 && clock_now_ms() < j->until_ms) {
+	if (got->outcome == STORE_DONE && PQntuples(got->res) == 0 && clock_now_ms() < j->until_ms) {
 		uv_timer_start(&j->timer, poll_again, POLL_MS, 0);
 		return;
 	}
-	list = json_array();
-	for (i = 0; i < PQntuples(res); i++)
-		json_array_append_new(list, event_json(res, i));
-	api_json(j->http, 200, json_pack("{s:o}", "events", list));
-	end_job(j);
+	api_rows(j->http, got, "events", event_json);
+	uv_close((uv_handle_t *)&j->timer, free_job);
 }
 
 static void ask(struct events_job *j)

@@ -7,9 +7,6 @@
 #include "core/jobs/topology.h"
 #include "core/leader/leadership.h"
 #include "core/link/codec.h"
-#include "core/link/message.h"
-#include "core/node/node.h"
-#include "core/records/records.h"
 #include "core/records/txn.h"
 
 #include <inttypes.h>
@@ -191,19 +188,19 @@ static int check_base(const struct change *g, struct err *e)
 }
 
 /* One row: newest version, its document, the document to go back to. */
-static void current_read(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void current_read(void *arg, const struct store_answer *got)
 {
 	struct change *g = arg;
 	struct err e = ERR_INIT;
 
-	if (outcome != STORE_DONE || res == NULL || PQntuples(res) != 1 || !node_is_controller()) {
-		(void)err_set(&e, ERR_NOQUORUM, "could not read the current configuration: %s %s", sqlstate, message);
+	if (!store_has_row(got) || !node_is_controller()) {
+		(void)err_set(&e, ERR_NOQUORUM, "could not read the current configuration: %s %s", got->sqlstate, got->message);
 		refuse(g, &e, NULL);
 		return;
 	}
-	g->old_version = strtoull(PQgetvalue(res, 0, 0), NULL, 10);
-	g->old = g->old_version > 0 ? json_loads(PQgetvalue(res, 0, 1), 0, NULL) : json_object();
-	if (check_base(g, &e) != ERR_OK || make_document(g, PQgetvalue(res, 0, 2), &e) != ERR_OK) {
+	g->old_version = strtoull(PQgetvalue(got->res, 0, 0), NULL, 10);
+	g->old = g->old_version > 0 ? json_loads(PQgetvalue(got->res, 0, 1), 0, NULL) : json_object();
+	if (check_base(g, &e) != ERR_OK || make_document(g, PQgetvalue(got->res, 0, 2), &e) != ERR_OK) {
 		refuse(g, &e,
 		       e.code == ERR_REFUSED ? "reload the configuration and repeat the change"
 		                             : "docs/groups.md describes the document");
@@ -239,7 +236,6 @@ static void begin_change(struct http_request *r, const char *group, bool is_roll
 {
 	json_t *body = api_body(r);
 	struct change *g;
-	const char *who;
 
 	if (body == NULL)
 		return;
@@ -247,8 +243,7 @@ static void begin_change(struct http_request *r, const char *group, bool is_roll
 	g->http = r;
 	g->body = body;
 	str_copy(g->group, sizeof g->group, group);
-	(void)http_who(r, &who);
-	str_copy(g->who, sizeof g->who, who);
+	str_copy(g->who, sizeof g->who, http_name(r));
 	if (!is_request_sound(g, is_rollback)) {
 		free_change(g);
 		return;

@@ -1,15 +1,13 @@
 /* Reading a group's configuration and its history. */
 #include "core/api/routes/handlers.h"
 
+#include "core/api/request/rows.h"
 #include "core/base/clock.h"
 #include "core/jobs/group_config.h"
 #include "core/jobs/group_doc.h"
-#include "core/link/message.h"
 #include "core/records/records.h"
-#include "core/records/sql.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #define READ_MS 3000
@@ -32,15 +30,6 @@ static void begin_reading(struct http_request *r, const struct group_record *gro
 		free(g);
 }
 
-/* False: the store did not answer, and the request has been told. */
-static bool has_answer(struct http_request *r, enum store_outcome outcome, const PGresult *res, const char *message)
-{
-	if (outcome == STORE_DONE && res != NULL)
-		return true;
-	api_error(r, ERR_NOQUORUM, message[0] != '\0' ? message : "the store is not responding", NULL);
-	return false;
-}
-
 static json_t *when(const char *ms)
 {
 	char text[32];
@@ -59,30 +48,27 @@ static json_t *version_json(const PGresult *res, int row)
 
 static void refuse_version(struct http_request *r, const char *group, uint64_t number)
 {
-	char text[128];
-
-	snprintf(text, sizeof text, "group %s has no configuration version %" PRIu64, group, number);
-	api_error(r, ERR_NOTFOUND, text, "`mha-shell group history GROUP` lists the versions");
+	api_errorf(r, ERR_NOTFOUND, "`mha-shell group history GROUP` lists the versions",
+	           "group %s has no configuration version %" PRIu64, group, number);
 }
 
-static void config_read(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void config_read(void *arg, const struct store_answer *got)
 {
 	struct reading *g = arg;
 	json_t *o;
 
-	(void)sqlstate;
-	if (!has_answer(g->http, outcome, res, message)) {
+	if (!api_has_answer(g->http, got)) {
 		free(g);
 		return;
 	}
-	if (PQntuples(res) == 0 && g->to != 0) {
+	if (PQntuples(got->res) == 0 && g->to != 0) {
 		refuse_version(g->http, g->group, g->to);
-	} else if (PQntuples(res) == 0) {
+	} else if (PQntuples(got->res) == 0) {
 		api_json(g->http, 200, json_pack("{s:s,s:i,s:{}}", "group", g->group, "number", 0, "config"));
 	} else {
-		o = version_json(res, 0);
+		o = version_json(got->res, 0);
 		json_object_set_new(o, "group", json_string(g->group));
-		json_object_set_new(o, "config", json_loads(PQgetvalue(res, 0, 4), 0, NULL));
+		json_object_set_new(o, "config", json_loads(PQgetvalue(got->res, 0, 4), 0, NULL));
 		api_json(g->http, 200, o);
 	}
 	free(g);
@@ -97,17 +83,16 @@ static void get_config(struct reading *g)
 	              READ_MS, config_read, g);
 }
 
-static void history_read(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void history_read(void *arg, const struct store_answer *got)
 {
 	struct reading *g = arg;
 	json_t *list;
 	int row;
 
-	(void)sqlstate;
-	if (has_answer(g->http, outcome, res, message)) {
+	if (api_has_answer(g->http, got)) {
 		list = json_array();
-		for (row = 0; row < PQntuples(res); row++)
-			json_array_append_new(list, version_json(res, row));
+		for (row = 0; row < PQntuples(got->res); row++)
+			json_array_append_new(list, version_json(got->res, row));
 		api_json(g->http, 200, json_pack("{s:s,s:o}", "group", g->group, "versions", list));
 	}
 	free(g);
@@ -131,18 +116,17 @@ static json_t *document_of(const PGresult *res, uint64_t version)
 	return version == 0 ? json_object() : NULL;
 }
 
-static void diff_read(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void diff_read(void *arg, const struct store_answer *got)
 {
 	struct reading *g = arg;
 	json_t *from, *to;
 
-	(void)sqlstate;
-	if (!has_answer(g->http, outcome, res, message)) {
+	if (!api_has_answer(g->http, got)) {
 		free(g);
 		return;
 	}
-	from = document_of(res, g->from);
-	to = document_of(res, g->to);
+	from = document_of(got->res, g->from);
+	to = document_of(got->res, g->to);
 	if (from == NULL || to == NULL)
 		refuse_version(g->http, g->group, from == NULL ? g->from : g->to);
 	else

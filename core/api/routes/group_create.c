@@ -3,11 +3,8 @@
 #include "core/api/routes/handlers.h"
 
 #include "core/api/request/change.h"
-#include "core/base/object.h"
 #include "core/leader/leadership.h"
-#include "core/link/message.h"
 #include "core/node/heartbeats.h"
-#include "core/node/node.h"
 #include "core/records/policy_rows.h"
 #include "core/records/sql.h"
 
@@ -63,18 +60,15 @@ void api_group_create(struct http_request *r, const struct api_route *route)
 		return;
 	snprintf(hint, sizeof hint, "add the instance to node.yaml on each node, and restart mhad there");
 	if (ctl_find_group(leader_view(), group) != NULL) {
-		snprintf(text, sizeof text, "group \"%s\" already exists", group);
-		api_error(r, ERR_EXISTS, text, "see `mha-shell group list`");
+		api_errorf(r, ERR_EXISTS, "see `mha-shell group list`", "group \"%s\" already exists", group);
 	} else if (ctl_group(leader_view(), MAX_GROUPS - 1) != NULL) {
-		snprintf(text, sizeof text, "the cluster already has the maximum of %d groups", MAX_GROUPS);
-		api_error(r, ERR_REFUSED, text, "create another cluster for more groups");
+		api_errorf(r, ERR_REFUSED, "create another cluster for more groups",
+		           "the cluster already has the maximum of %d groups", MAX_GROUPS);
 	} else if (inst == NULL) {
-		snprintf(text, sizeof text, "the node.yaml of the leader, %s, has no instance of group \"%s\"",
-		         this_node->config->node, group);
-		api_error(r, ERR_NOTFOUND, text, hint);
+		api_errorf(r, ERR_NOTFOUND, hint, "the node.yaml of the leader, %s, has no instance of group \"%s\"",
+		           this_node->config->node, group);
 	} else if (node == NODE_NONE || !has_instance(node, group)) {
-		snprintf(text, sizeof text, "node \"%.40s\" has no instance of group \"%s\"", named, group);
-		api_error(r, ERR_NOTFOUND, text, hint);
+		api_errorf(r, ERR_NOTFOUND, hint, "node \"%.40s\" has no instance of group \"%s\"", named, group);
 	} else {
 		api_group_add_rows(&b, inst, node_name(node));
 		add_vips(&b, this_node->config, inst);

@@ -3,12 +3,9 @@
 #include "core/api/routes/handlers.h"
 
 #include "core/base/clock.h"
-#include "core/base/object.h"
 #include "core/jobs/rolling_restart.h"
 #include "core/leader/leadership.h"
 #include "core/link/codec.h"
-#include "core/link/message.h"
-#include "core/node/node.h"
 #include "core/records/txn.h"
 
 #include <stdio.h>
@@ -62,7 +59,6 @@ void api_group_restart(struct http_request *r, const struct group_record *g)
 	json_t *body = api_body(r);
 	struct err e = ERR_INIT;
 	struct buf sql = {0};
-	const char *who;
 	node_set nodes = 0;
 	struct begin *b;
 	int64_t at;
@@ -79,12 +75,11 @@ void api_group_restart(struct http_request *r, const struct group_record *g)
 	b = mem_alloc(sizeof *b);
 	*b = (struct begin){.http = r, .at = at != 0 ? at : clock_wall_ms(), .nodes = nodes};
 	str_copy(b->group, sizeof b->group, group);
-	(void)http_who(r, &who);
 	codec_set_format(this_node->config, nodes, names, sizeof names);
 	txn_begin(&sql);
 	sql_add(&sql, "INSERT OR REPLACE INTO group_restart (group_name, started_at, who, nodes) VALUES (?, ?, ?, ?);", group,
-	        b->at, who, names);
+	        b->at, http_name(r), names);
 	snprintf(event, sizeof event, "group %s: rolling restart of %s, %s by %.40s", group, names,
-	         at != 0 ? "scheduled" : "requested", who);
+	         at != 0 ? "scheduled" : "requested", http_name(r));
 	txn_submit(&sql, event, NULL, begun, b);
 }

@@ -4,12 +4,9 @@
 
 #include "core/api/request/change.h"
 #include "core/base/clock.h"
-#include "core/base/object.h"
 #include "core/base/units.h"
 #include "core/jobs/rolling_restart.h"
 #include "core/link/codec.h"
-#include "core/link/message.h"
-#include "core/node/node.h"
 #include "core/records/policy_rows.h"
 #include "core/records/txn.h"
 
@@ -58,8 +55,8 @@ void api_group_tag(struct http_request *r, const struct group_record *g, const j
 	struct buf b = {0};
 
 	if (node == NODE_NONE || (g->instances & node_bit(node)) == 0) {
-		snprintf(text, sizeof text, "group %s has no instance on node \"%.40s\"", g->name, object_text(body, "node"));
-		api_error(r, ERR_NOTFOUND, text, "see `mha-shell cluster status`");
+		api_errorf(r, ERR_NOTFOUND, "see `mha-shell cluster status`", "group %s has no instance on node \"%.40s\"",
+		           g->name, object_text(body, "node"));
 		return;
 	}
 	if (read_tag(key, value, stored, sizeof stored, &e) != ERR_OK) {
@@ -215,8 +212,8 @@ void api_group_plan(struct http_request *r, const struct group_record *g, const 
 		return;
 	}
 	if (to[0] != '\0' && (g->instances & node_bit(codec_node(this_node->config, to))) == 0) {
-		snprintf(text, sizeof text, "group %s has no instance on node \"%.40s\"", g->name, to);
-		api_error(r, ERR_NOTFOUND, text, "see `mha-shell cluster status`");
+		api_errorf(r, ERR_NOTFOUND, "see `mha-shell cluster status`", "group %s has no instance on node \"%.40s\"",
+		           g->name, to);
 		return;
 	}
 	policy_put(&b, policy_name(g->name, NULL, "switchover_at"), "%" PRId64 "%s%s", at_ms, to[0] != '\0' ? " " : "", to);
@@ -231,8 +228,7 @@ void api_group_cancel(struct http_request *r, const struct group_record *g, cons
 
 	(void)body;
 	if (g->planned_ms == 0 && restarts_planned_ms(g->name) == 0) {
-		snprintf(text, sizeof text, "nothing is scheduled for group %s", g->name);
-		api_error(r, ERR_REFUSED, text, NULL);
+		api_errorf(r, ERR_REFUSED, NULL, "nothing is scheduled for group %s", g->name);
 		return;
 	}
 	snprintf(text, sizeof text, "group %s: cancelled the scheduled %s", g->name,

@@ -3,23 +3,26 @@
 #define API_ROUTES_HANDLERS_H
 
 #include "core/api/request/route.h"
+#include "core/base/object.h"
 #include "core/base/str.h"
 #include "core/control/control.h"
 #include "core/link/link.h"
+#include "core/link/message.h"
+#include "core/node/node.h"
 
 #include <jansson.h>
 
 /* alert_api.c */
 void api_alerts(struct http_request *r);
-void api_alerts_rule(struct http_request *r);
-void api_alerts_sink(struct http_request *r);
-void api_alerts_ack(struct http_request *r);
+void api_alerts_rule(struct http_request *r, const json_t *body);
+void api_alerts_sink(struct http_request *r, const json_t *body);
+void api_alerts_ack(struct http_request *r, const json_t *body);
 /* certs.c */
 void api_certs(struct http_request *r);
-void api_certs_issue(struct http_request *r);
+void api_certs_issue(struct http_request *r, const json_t *body);
 void api_certs_renew(struct http_request *r);
-void api_certs_rotate(struct http_request *r);
-void api_certs_revoke(struct http_request *r);
+void api_certs_rotate(struct http_request *r, const json_t *body);
+void api_certs_revoke(struct http_request *r, const json_t *body);
 /* command.c */
 void api_group_command(struct http_request *r, const struct api_route *route);
 /* events.c */
@@ -45,7 +48,7 @@ void api_group_unblock(struct http_request *r, const struct group_record *g, con
 /* init.c */
 void api_init(struct http_request *r);
 /* invite.c */
-void api_invite(struct http_request *r);
+void api_invite(struct http_request *r, const json_t *body);
 /* join.c */
 void api_join(struct http_request *r);
 /* metrics.c */
@@ -61,7 +64,7 @@ void api_operations(struct http_request *r, const struct api_route *route);
 void api_without_controller(struct http_request *r, const struct api_route *route);
 /* policy.c */
 void api_policy(struct http_request *r);
-void api_policy_set(struct http_request *r);
+void api_policy_set(struct http_request *r, const json_t *body);
 /* reinit.c */
 void api_reinit(struct http_request *r, const struct api_route *route);
 /* status.c */
@@ -71,20 +74,20 @@ void api_groups(struct http_request *r);
 void api_vips(struct http_request *r);
 /* store.c */
 void api_store_status(struct http_request *r);
-void api_store_backup(struct http_request *r);
+void api_store_backup(struct http_request *r, const json_t *body);
 /* support.c */
 void api_support(struct http_request *r);
-void api_log_level(struct http_request *r);
+void api_log_level(struct http_request *r, const json_t *body);
 /* tokens.c */
 void api_tokens(struct http_request *r);
-void api_tokens_add(struct http_request *r);
-void api_tokens_drop(struct http_request *r);
+void api_tokens_add(struct http_request *r, const json_t *body);
+void api_tokens_drop(struct http_request *r, const json_t *body);
 /* users.c */
 void api_users(struct http_request *r);
-void api_users_add(struct http_request *r);
-void api_users_passwd(struct http_request *r);
-void api_users_drop(struct http_request *r);
-void api_users_grant(struct http_request *r);
-void api_users_revoke(struct http_request *r);
+void api_users_add(struct http_request *r, const json_t *body);
+void api_users_passwd(struct http_request *r, const json_t *body);
+void api_users_drop(struct http_request *r, const json_t *body);
+void api_users_grant(struct http_request *r, const json_t *body);
+void api_users_revoke(struct http_request *r, const json_t *body);
 
 #endif

@@ -7,7 +7,6 @@
 #include "core/host/member.h"
 #include "core/link/message.h"
 #include "core/node/heartbeats.h"
-#include "core/node/node.h"
 #include "core/records/records.h"
 
 #include <inttypes.h>

@@ -18,12 +18,8 @@
 #include "core/host/nodes.h"
 #include "core/jobs/trust.h"
 #include "core/leader/leadership.h"
-#include "core/link/message.h"
-#include "core/node/node.h"
 #include "core/records/records.h"
-#include "core/records/sql.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -130,17 +126,13 @@ static void remove_files(const struct config *c)
 
 /* --- records --- */
 
-static void registered(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void registered(void *arg, const struct store_answer *got)
 {
 	struct init_job *j = arg;
 
-	(void)res;
-	if (outcome != STORE_DONE) {
-		char text[400];
-
-		snprintf(text, sizeof text, "the cluster was created, but its records could not be written: %s %s", sqlstate,
-		         message);
-		api_error(j->http, store_error(outcome, sqlstate), text, "run `mha-shell cluster init` again to resume");
+	if (got->outcome != STORE_DONE) {
+		api_errorf(j->http, store_error(got->outcome, got->sqlstate), "run `mha-shell cluster init` again to resume",
+		           "the cluster was created, but its records could not be written: %s %s", got->sqlstate, got->message);
 	} else {
 		trust_files_remove(this_node->config, TRUST_INIT);
 		log_info("cluster", "initialized cluster %s", j->uuid);
@@ -215,20 +207,17 @@ static void register_all(struct init_job *j)
 
 /* --- a fresh node --- */
 
-static void bootstrapped(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void bootstrapped(void *arg, const struct store_answer *got)
 {
 	struct init_job *j = arg;
 	struct err e = ERR_INIT;
 
-	(void)res;
-	if (outcome != STORE_DONE) {
-		char text[400];
-
-		snprintf(text, sizeof text, "could not initialize the store: %s %s", sqlstate, message);
-		api_error(j->http, outcome == STORE_UNKNOWN ? ERR_TIMEOUT : ERR_REFUSED, text,
-		          outcome == STORE_UNKNOWN ? "run `mha-shell cluster init` again to resume" : NULL);
+	if (got->outcome != STORE_DONE) {
+		api_errorf(j->http, got->outcome == STORE_UNKNOWN ? ERR_TIMEOUT : ERR_REFUSED,
+		           got->outcome == STORE_UNKNOWN ? "run `mha-shell cluster init` again to resume" : NULL,
+		           "could not initialize the store: %s %s", got->sqlstate, got->message);
 		/* After a refusal this node is as fresh as before. Otherwise the store may live: its certificates stay. */
-		if (outcome == STORE_FAILED && j->ca != NULL && !member_load(&e))
+		if (got->outcome == STORE_FAILED && j->ca != NULL && !member_load(&e))
 			remove_files(this_node->config);
 		free_job(j);
 		return;
@@ -278,17 +267,16 @@ static void init_fresh(struct init_job *j)
 
 /* --- a member: perhaps its init did not come to its end --- */
 
-static void counted(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void counted(void *arg, const struct store_answer *got)
 {
 	struct init_job *j = arg;
 	struct err e = ERR_INIT;
 	int rc = ERR_OK;
 
-	(void)sqlstate;
-	if (outcome != STORE_DONE)
+	if (got->outcome != STORE_DONE)
 		rc = err_set(&e, ERR_NOQUORUM,
-		             "this node is already a member of a cluster, and its store is not responding: %s", message);
-	else if (strcmp(PQgetvalue(res, 0, 0), "0") != 0)
+		             "this node is already a member of a cluster, and its store is not responding: %s", got->message);
+	else if (strcmp(PQgetvalue(got->res, 0, 0), "0") != 0)
 		rc = err_set(&e, ERR_EXISTS, "this node is already a member of a cluster");
 	else if (trust_is_managed())
 		rc = reload_certificates(j, &e);
@@ -327,11 +315,9 @@ void api_init(struct http_request *r)
 		return;
 	}
 	if (!listen_is_here(config->address)) {
-		char text[128];
-
-		snprintf(text, sizeof text, "address %s is not configured on any interface of this host", config->address);
-		api_error(r, ERR_REFUSED, text,
-		          "correct `address` in node.yaml and restart mhad, or wait for the interface to come up");
+		api_errorf(r, ERR_REFUSED,
+		           "correct `address` in node.yaml and restart mhad, or wait for the interface to come up",
+		           "address %s is not configured on any interface of this host", config->address);
 		return;
 	}
 	/* It goes on when whoever asked for it has left, and would find another one's certificates in the place of its own. */

@@ -2,15 +2,12 @@
 #include "core/api/routes/handlers.h"
 
 #include "core/base/clock.h"
-#include "core/base/object.h"
 #include "core/base/random.h"
 #include "core/crypto/digest.h"
 #include "core/crypto/token.h"
 #include "core/crypto/trust_files.h"
 #include "core/jobs/trust.h"
 #include "core/leader/leadership.h"
-#include "core/link/message.h"
-#include "core/node/node.h"
 #include "core/records/txn.h"
 
 #include <stdio.h>
@@ -38,13 +35,12 @@ static void free_job(struct invite_job *j)
 static void invited(void *arg, const struct err *e, const char *result)
 {
 	struct invite_job *j = arg;
-	char when[32], message[160];
+	char when[32];
 	char *text;
 
 	(void)result;
 	if (e->code != ERR_OK && e->code == ERR_REFUSED) {
-		snprintf(message, sizeof message, "node \"%s\" is already a member of the cluster", j->token.node);
-		api_error(j->http, ERR_EXISTS, message, RENAME_HINT);
+		api_errorf(j->http, ERR_EXISTS, RENAME_HINT, "node \"%s\" is already a member of the cluster", j->token.node);
 	} else if (e->code != ERR_OK) {
 		api_error(j->http, e->code, e->text, NULL);
 	} else {
@@ -142,20 +138,16 @@ static int read_body(struct invite_job *j, const json_t *body, struct err *e)
 	return ERR_OK;
 }
 
-void api_invite(struct http_request *r)
+void api_invite(struct http_request *r, const json_t *body)
 {
 	struct invite_job *j;
 	struct err e = ERR_INIT;
-	json_t *body = api_body(r);
 	const struct config_node *n;
 	int rc;
 
-	if (body == NULL)
-		return;
 	j = mem_alloc(sizeof *j);
 	j->http = r;
 	rc = read_body(j, body, &e);
-	json_decref(body);
 	n = rc == ERR_OK ? config_find_node(this_node->config, j->token.node) : NULL;
 	if (n != NULL && !n->is_removed)
 		rc = err_set(&e, ERR_EXISTS, "node \"%s\" is already a member of the cluster, at %s", n->name, n->address);

@@ -6,13 +6,9 @@
 #include "core/api/request/audit.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
-#include "core/base/object.h"
 #include "core/crypto/digest.h"
 #include "core/host/nodes.h"
 #include "core/jobs/trust.h"
-#include "core/link/message.h"
-#include "core/node/node.h"
-#include "core/records/records.h"
 #include "core/records/txn.h"
 
 #include <arpa/inet.h>
@@ -240,21 +236,19 @@ static bool receive(struct join_job *j, const json_t *row)
 	return false;
 }
 
-static void invitation_read(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate,
-                            const char *message)
+static void invitation_read(void *arg, const struct store_answer *got)
 {
 	struct join_job *j = arg;
 	const char *fault;
 	json_t *row;
 
-	(void)sqlstate;
-	if (outcome != STORE_DONE || !node_is_controller()) {
-		api_error(j->http, ERR_NOQUORUM, message[0] != '\0' ? message : "this node is no longer the leader: try again",
-		          NULL);
+	if (got->outcome != STORE_DONE || !node_is_controller()) {
+		api_error(j->http, ERR_NOQUORUM,
+		          got->message[0] != '\0' ? got->message : "this node is no longer the leader: try again", NULL);
 		free_job(j);
 		return;
 	}
-	row = PQntuples(res) == 1 ? json_loads(PQgetvalue(res, 0, 0), 0, NULL) : NULL;
+	row = PQntuples(got->res) == 1 ? json_loads(PQgetvalue(got->res, 0, 0), 0, NULL) : NULL;
 	fault = find_fault(j, row);
 	str_copy(j->node, sizeof j->node, object_text(row, "node"));
 	if (fault != NULL)

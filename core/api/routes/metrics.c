@@ -3,7 +3,6 @@
 
 #include "core/base/clock.h"
 #include "core/jobs/history.h"
-#include "core/node/node.h"
 #include "core/records/records.h"
 #include "core/telemetry/metrics.h"
 
@@ -70,24 +69,19 @@ static void came(struct scrape *x)
 	free_scrape(x);
 }
 
-static void stats_came(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void stats_came(void *arg, const struct store_answer *got)
 {
 	struct scrape *x = arg;
 
-	(void)sqlstate;
-	(void)message;
-	x->stats = records_value(outcome, res);
+	x->stats = records_value(got);
 	came(x);
 }
 
-static void operations_came(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate,
-                            const char *message)
+static void operations_came(void *arg, const struct store_answer *got)
 {
 	struct scrape *x = arg;
 
-	(void)sqlstate;
-	(void)message;
-	x->operations = records_value(outcome, res);
+	x->operations = records_value(got);
 	came(x);
 }
 

@@ -7,8 +7,6 @@
 #include "core/host/nodes.h"
 #include "core/jobs/membership.h"
 #include "core/leader/leadership.h"
-#include "core/link/message.h"
-#include "core/node/node.h"
 #include "core/records/sql.h"
 
 #include <arpa/inet.h>
@@ -49,13 +47,13 @@ void api_node_remove(struct http_request *r, int node)
 	for (i = 0; (g = ctl_group(leader_view(), i)) != NULL; i++) {
 		if (g->primary != node && g->target != node)
 			continue;
-		snprintf(text, sizeof text, "node %s is the primary of group %s", n->name, g->name);
-		api_error(r, ERR_REFUSED, text, "switch over first: `mha-shell group switchover GROUP`");
+		api_errorf(r, ERR_REFUSED, "switch over first: `mha-shell group switchover GROUP`",
+		           "node %s is the primary of group %s", n->name, g->name);
 		return;
 	}
 	if (!keeps_majority(node)) {
-		snprintf(text, sizeof text, "without node %s the online voters would not form a quorum", n->name);
-		api_error(r, ERR_REFUSED, text, "first bring other nodes online, or add a node");
+		api_errorf(r, ERR_REFUSED, "first bring other nodes online, or add a node",
+		           "without node %s the online voters would not form a quorum", n->name);
 		return;
 	}
 	snprintf(text, sizeof text, "removing node %s from the cluster", n->name);
@@ -68,8 +66,7 @@ void api_node_keep(struct http_request *r, int node)
 	char text[128];
 
 	if (!membership_is_leaving(node)) {
-		snprintf(text, sizeof text, "node %s is not being removed", n->name);
-		api_error(r, ERR_REFUSED, text, NULL);
+		api_errorf(r, ERR_REFUSED, NULL, "node %s is not being removed", n->name);
 		return;
 	}
 	snprintf(text, sizeof text, "cancelled the removal of node %s", n->name);
@@ -106,13 +103,12 @@ void api_node_move(struct http_request *r, int node)
 	if (address == NULL || !is_address(address)) {
 		api_error(r, ERR_INVAL, "\"address\" must be a numeric IP address", NULL);
 	} else if (ctl_is_online(leader_view(), node, clock_now_ms())) {
-		snprintf(text, sizeof text, "node %s is online at %s", n->name, n->address);
-		api_error(r, ERR_REFUSED, text,
-		          "stop mhad there, change `address` in its node.yaml, repeat this command, then start mhad");
+		api_errorf(r, ERR_REFUSED,
+		           "stop mhad there, change `address` in its node.yaml, repeat this command, then start mhad",
+		           "node %s is online at %s", n->name, n->address);
 	} else if ((user = user_of_address(address, node)) != NULL &&
 	           n->peer_port == config_find_node(this_node->config, user)->peer_port) {
-		snprintf(text, sizeof text, "address %s is used by node %s", address, user);
-		api_error(r, ERR_REFUSED, text, NULL);
+		api_errorf(r, ERR_REFUSED, NULL, "address %s is used by node %s", address, user);
 	} else {
 		snprintf(text, sizeof text, "moved node %s from %s to %s", n->name, n->address, address);
 		commit_change(r, n, sql_bind("UPDATE roster SET address = ? WHERE name = ?;", address, n->name), text);
@@ -137,10 +133,9 @@ void api_node_maintain(struct http_request *r, int node)
 	for (i = 0; is_on && !is_forced && (g = ctl_group(leader_view(), i)) != NULL; i++) {
 		if (g->primary != node || ctl_can_hand_over(leader_view(), i, why, sizeof why))
 			continue;
-		snprintf(text, sizeof text, "node %s is the primary of group %s, and no replica can be promoted: %s", n->name,
-		         g->name, why);
-		api_error(r, ERR_REFUSED, text,
-		          "start a replica first, or use --force to enter maintenance while remaining the primary");
+		api_errorf(r, ERR_REFUSED,
+		           "start a replica first, or use --force to enter maintenance while remaining the primary",
+		           "node %s is the primary of group %s, and no replica can be promoted: %s", n->name, g->name, why);
 		return;
 	}
 	snprintf(text, sizeof text, is_on ? "node %s entered maintenance" : "node %s left maintenance", n->name);

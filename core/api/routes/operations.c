@@ -1,27 +1,23 @@
 /* A group's operations with their phases. */
 #include "core/api/routes/handlers.h"
 
-#include "core/link/message.h"
+#include "core/api/request/rows.h"
 #include "core/records/operations.h"
 #include "core/records/records.h"
-#include "core/records/sql.h"
 
 #define READ_MS       3000
 #define DEFAULT_LIMIT 20
 #define MAX_LIMIT     200
 
-static void read_cb(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void read_cb(void *arg, const struct store_answer *got)
 {
 	struct http_request *r = arg;
-	json_t *list = records_value(outcome, res), *one;
+	json_t *list = records_value(got), *one;
 	char id[33];
 	size_t i;
 
-	(void)sqlstate;
-	if (list == NULL) {
-		api_error(r, ERR_NOQUORUM, message[0] != '\0' ? message : "the store is not responding", NULL);
+	if (!api_has_answer(r, got))
 		return;
-	}
 	json_array_foreach(list, i, one)
 	{
 		operations_trace_id(one, id);

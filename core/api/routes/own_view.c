@@ -5,13 +5,10 @@
 #include "core/api/routes/status.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
-#include "core/base/object.h"
 #include "core/host/member.h"
 #include "core/leader/leadership.h"
 #include "core/leader/persist.h"
-#include "core/link/message.h"
 #include "core/node/heartbeats.h"
-#include "core/node/node.h"
 #include "core/records/records.h"
 
 #include <inttypes.h>
@@ -146,15 +143,14 @@ static void store_is_late(uv_timer_t *t)
 	end_look(l);
 }
 
-static void store_answered(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate,
-                           const char *message)
+static void store_answered(void *arg, const struct store_answer *got)
 {
 	struct look *l = arg;
 
 	l->is_store_due = false;
-	if (outcome != STORE_DONE)
-		log_debug("api", "could not read the local copy of the store: %s %s", sqlstate, message);
-	answer(l, outcome == STORE_DONE && PQntuples(res) == 1 ? PQgetvalue(res, 0, 0) : "{}");
+	if (got->outcome != STORE_DONE)
+		log_debug("api", "could not read the local copy of the store: %s %s", got->sqlstate, got->message);
+	answer(l, store_has_row(got) ? PQgetvalue(got->res, 0, 0) : "{}");
 	end_look(l);
 }
 

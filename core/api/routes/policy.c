@@ -1,13 +1,11 @@
 /* Policies of the whole cluster: what may be set, and to what. A missing row means the default. */
 #include "core/api/routes/handlers.h"
 
-#include "core/base/object.h"
+#include "core/api/request/rows.h"
 #include "core/jobs/disk.h"
 #include "core/jobs/membership.h"
 #include "core/jobs/trust.h"
-#include "core/link/message.h"
 #include "core/records/policy_rows.h"
-#include "core/records/records.h"
 #include "core/records/txn.h"
 
 #include <inttypes.h>
@@ -38,14 +36,6 @@ struct policy_job {
 	char name[64], value[32];
 };
 
-static struct policy_job *new_job(struct http_request *r)
-{
-	struct policy_job *j = mem_alloc(sizeof *j);
-
-	j->http = r;
-	return j;
-}
-
 static const char *value_of(const PGresult *res, const char *name)
 {
 	int row;
@@ -56,33 +46,28 @@ static const char *value_of(const PGresult *res, const char *name)
 	return NULL;
 }
 
-static void listed(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void listed(void *arg, const struct store_answer *got)
 {
-	struct policy_job *j = arg;
+	struct http_request *r = arg;
 	json_t *list;
 	size_t i;
 
-	(void)sqlstate;
-	if (outcome != STORE_DONE) {
-		api_error(j->http, ERR_NOQUORUM, message, NULL);
-		free(j);
+	if (!api_has_answer(r, got))
 		return;
-	}
 	list = json_array();
 	for (i = 0; i < POLICY_COUNT; i++) {
-		const char *value = value_of(res, policies[i].name);
+		const char *value = value_of(got->res, policies[i].name);
 
 		json_array_append_new(list, json_pack("{s:s,s:s,s:s,s:s}", "name", policies[i].name, "value",
 		                                      value != NULL ? value : policies[i].standard, "default",
 		                                      policies[i].standard, "help", policies[i].help));
 	}
-	api_json(j->http, 200, json_pack("{s:o}", "policies", list));
-	free(j);
+	api_json(r, 200, json_pack("{s:o}", "policies", list));
 }
 
 void api_policy(struct http_request *r)
 {
-	records_query("SELECT name, value FROM policy", READ_MS, listed, new_job(r));
+	records_query("SELECT name, value FROM policy", READ_MS, listed, r);
 }
 
 static const struct policy *find(const char *name)
@@ -132,30 +117,24 @@ static int read_value(const json_t *body, const struct policy **ret, char *value
 	return ERR_OK;
 }
 
-void api_policy_set(struct http_request *r)
+void api_policy_set(struct http_request *r, const json_t *body)
 {
 	struct buf sql = {0};
 	const struct policy *p = NULL;
 	struct err e = ERR_INIT;
 	struct policy_job *j;
 	char event[200], value[32];
-	const char *who;
-	json_t *body = api_body(r);
 
-	if (body == NULL)
-		return;
 	if (read_value(body, &p, value, sizeof value, &e) != ERR_OK) {
 		api_error(r, e.code, e.text, "`mha-shell cluster policy` lists the policies");
-		json_decref(body);
 		return;
 	}
-	json_decref(body);
-	j = new_job(r);
+	j = mem_alloc(sizeof *j);
+	j->http = r;
 	str_copy(j->name, sizeof j->name, p->name);
 	str_copy(j->value, sizeof j->value, value);
-	(void)http_who(r, &who);
 	txn_begin(&sql);
 	policy_put(&sql, p->name, "%s", value);
-	snprintf(event, sizeof event, "set policy %s to %s, requested by %.40s", p->name, value, who);
+	snprintf(event, sizeof event, "set policy %s to %s, requested by %.40s", p->name, value, http_name(r));
 	txn_submit(&sql, event, NULL, set_done, j);
 }

@@ -4,8 +4,6 @@
 #include "core/base/log.h"
 #include "core/leader/leadership.h"
 #include "core/link/codec.h"
-#include "core/link/message.h"
-#include "core/node/node.h"
 
 #include <stdio.h>
 

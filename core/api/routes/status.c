@@ -10,9 +10,7 @@
 #include "core/jobs/membership.h"
 #include "core/jobs/rolling_restart.h"
 #include "core/leader/leadership.h"
-#include "core/link/message.h"
 #include "core/node/heartbeats.h"
-#include "core/node/node.h"
 #include "core/telemetry/alerts.h"
 #include "core/telemetry/verdict.h"
 

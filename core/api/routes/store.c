@@ -3,14 +3,10 @@
 
 #include "core/api/routes/status.h"
 #include "core/base/clock.h"
-#include "core/base/object.h"
 #include "core/jobs/backups.h"
-#include "core/link/message.h"
 #include "core/node/heartbeats.h"
-#include "core/node/node.h"
 #include "core/records/records.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 #define READ_MS 5000
@@ -43,15 +39,14 @@ static json_t *disk_list(void)
 	return list;
 }
 
-static void read_cb(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void read_cb(void *arg, const struct store_answer *got)
 {
 	struct status_job *j = arg;
-	json_t *o = records_value(outcome, res);
-	char text[400];
+	json_t *o = records_value(got);
 
 	if (o == NULL) {
-		snprintf(text, sizeof text, "could not read the store: %s %s", sqlstate, message);
-		api_error(j->http, outcome == STORE_UNKNOWN ? ERR_NOQUORUM : store_error(outcome, sqlstate), text, NULL);
+		api_errorf(j->http, got->outcome == STORE_UNKNOWN ? ERR_NOQUORUM : store_error(got->outcome, got->sqlstate),
+		           NULL, "could not read the store: %s %s", got->sqlstate, got->message);
 		free(j);
 		return;
 	}
@@ -68,13 +63,11 @@ static void read_cb(void *arg, enum store_outcome outcome, const PGresult *res, 
 	free(j);
 }
 
-static void stats_cb(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void stats_cb(void *arg, const struct store_answer *got)
 {
 	struct status_job *j = arg;
-	json_t *o = records_value(outcome, res);
+	json_t *o = records_value(got);
 
-	(void)sqlstate;
-	(void)message;
 	j->bytes = object_number(o, "disk_bytes");
 	json_decref(o);
 	records_look("SELECT json_object('schema', (SELECT max(version) FROM schema_version), 'last_backup', (SELECT "
@@ -91,16 +84,11 @@ void api_store_status(struct http_request *r)
 	records_look("SHOW mha.stats", READ_MS, stats_cb, j);
 }
 
-void api_store_backup(struct http_request *r)
+void api_store_backup(struct http_request *r, const json_t *body)
 {
-	json_t *body = api_body(r);
-
-	if (body == NULL)
-		return;
 	/* The file holds the cluster's CA: who may only operate does not choose where it goes. */
 	if (object_text(body, "to")[0] != '\0' && http_who(r, NULL) != HTTP_ADMIN)
 		api_error(r, ERR_REFUSED, "only an administrator can choose the backup file", "omit \"to\"");
 	else
 		backups_begin(object_text(body, "to"), r);
-	json_decref(body);
 }

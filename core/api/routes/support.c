@@ -4,11 +4,8 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
-#include "core/base/object.h"
 #include "core/base/secret.h"
-#include "core/link/message.h"
 #include "core/node/heartbeats.h"
-#include "core/node/node.h"
 #include "core/node/notes.h"
 #include "core/node/restart.h"
 
@@ -103,18 +100,14 @@ void api_support(struct http_request *r)
 	                   link_list(), "log", log_list()));
 }
 
-void api_log_level(struct http_request *r)
+void api_log_level(struct http_request *r, const json_t *body)
 {
-	json_t *body = api_body(r);
-	const char *name = object_text(body, "level"), *who;
+	const char *name = object_text(body, "level");
 	enum log_level level;
 	char text[NOTE_SIZE];
 
-	if (body == NULL)
-		return;
-	(void)http_who(r, &who);
 	snprintf(text, sizeof text, "set the log level of node %s to %.8s until it restarts, requested by %.40s",
-	         this_node->config->node, name, who);
+	         this_node->config->node, name, http_name(r));
 	if (!log_parse_level(name, &level)) {
 		api_error(r, ERR_INVAL, "level must be debug, info, warn or error", NULL);
 	} else if (!restart_set_log_level(name)) {
@@ -124,5 +117,4 @@ void api_log_level(struct http_request *r)
 		notes_say(text, false);
 		api_json(r, 200, json_pack("{s:o}", "text", api_text(text)));
 	}
-	json_decref(body);
 }

@@ -4,11 +4,8 @@
 #include "core/api/request/known.h"
 #include "core/api/request/rows.h"
 #include "core/base/clock.h"
-#include "core/base/object.h"
 #include "core/base/random.h"
 #include "core/crypto/digest.h"
-#include "core/link/message.h"
-#include "core/records/records.h"
 #include "core/records/txn.h"
 
 #include <stdio.h>
@@ -39,12 +36,9 @@ static json_t *row_json(const PGresult *res, int row)
 	                 api_text(PQgetvalue(res, row, 3)), "expires_at", when(strtoll(PQgetvalue(res, row, 4), NULL, 10)));
 }
 
-static void listed(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void listed(void *arg, const struct store_answer *got)
 {
-	const struct api_answer a = {outcome, res, message};
-
-	(void)sqlstate;
-	api_rows(arg, &a, "tokens", row_json);
+	api_rows(arg, got, "tokens", row_json);
 }
 
 void api_tokens(struct http_request *r)
@@ -98,60 +92,47 @@ static int read_body(struct token_job *j, const json_t *body, struct err *e)
 }
 
 /* A newer token of the same name takes the place of the older. */
-void api_tokens_add(struct http_request *r)
+void api_tokens_add(struct http_request *r, const json_t *body)
 {
 	struct token_job *j = mem_alloc(sizeof *j);
-	json_t *body = api_body(r);
 	char hash[65], event[200];
 	struct err e = ERR_INIT;
 	struct buf sql = {0};
-	const char *who;
 
 	j->http = r;
-	if (body == NULL || read_body(j, body, &e) != ERR_OK) {
-		if (body != NULL)
-			api_error(r, e.code, e.text, NULL);
-		json_decref(body);
+	if (read_body(j, body, &e) != ERR_OK) {
+		api_error(r, e.code, e.text, NULL);
 		free(j);
 		return;
 	}
-	json_decref(body);
 	str_copy(j->token, sizeof j->token, "mha_");
 	random_hex(32, j->token + 4);
 	digest_hex(j->token, hash);
-	(void)http_who(r, &who);
 	txn_begin(&sql);
 	sql_add(&sql,
 	        "INSERT OR REPLACE INTO secret_token (name, role, hash, created_at, expires_at, created_by) VALUES "
 	        "(?, ?, ?, ?, ?, ?);",
-	        j->name, j->role, hash, clock_wall_ms(), j->expires_ms, who);
-	snprintf(event, sizeof event, "created API token %s with role %s, requested by %.40s", j->name, j->role, who);
+	        j->name, j->role, hash, clock_wall_ms(), j->expires_ms, http_name(r));
+	snprintf(event, sizeof event, "created API token %s with role %s, requested by %.40s", j->name, j->role, http_name(r));
 	txn_submit(&sql, event, NULL, changed, j);
 }
 
-void api_tokens_drop(struct http_request *r)
+void api_tokens_drop(struct http_request *r, const json_t *body)
 {
-	json_t *body = api_body(r);
 	struct buf sql = {0};
 	char event[160];
 	struct token_job *j;
-	const char *who;
 
-	if (body == NULL)
-		return;
 	if (!str_is_name(object_text(body, "name"))) {
 		api_error(r, ERR_INVAL, "name is required", "see `mha-shell token list`");
-		json_decref(body);
 		return;
 	}
 	j = mem_alloc(sizeof *j);
 	j->http = r;
 	str_copy(j->name, sizeof j->name, object_text(body, "name"));
-	json_decref(body);
-	(void)http_who(r, &who);
 	txn_begin(&sql);
 	txn_require(&sql, "EXISTS (SELECT 1 FROM secret_token WHERE name = ?)", j->name);
 	sql_add(&sql, "DELETE FROM secret_token WHERE name = ?;", j->name);
-	snprintf(event, sizeof event, "revoked API token %s, requested by %.40s", j->name, who);
+	snprintf(event, sizeof event, "revoked API token %s, requested by %.40s", j->name, http_name(r));
 	txn_submit(&sql, event, NULL, changed, j);
 }

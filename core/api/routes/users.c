@@ -3,10 +3,7 @@
 
 #include "core/api/request/rows.h"
 #include "core/base/clock.h"
-#include "core/base/object.h"
 #include "core/crypto/scram.h"
-#include "core/link/message.h"
-#include "core/records/records.h"
 #include "core/records/txn.h"
 
 #include <stdio.h>
@@ -22,14 +19,6 @@ struct users_job {
 	char name[USER_SIZE];
 	char event[200];
 };
-
-static struct users_job *new_job(struct http_request *r)
-{
-	struct users_job *j = mem_alloc(sizeof *j);
-
-	j->http = r;
-	return j;
-}
 
 /* --- listing --- */
 
@@ -48,12 +37,9 @@ static json_t *row_json(const PGresult *res, int row)
 	                 until_ms > 0 ? clock_format_wall(until_ms, when) : "");
 }
 
-static void listed(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void listed(void *arg, const struct store_answer *got)
 {
-	const struct api_answer a = {outcome, res, message};
-
-	(void)sqlstate;
-	api_rows(arg, &a, "users", row_json);
+	api_rows(arg, got, "users", row_json);
 }
 
 void api_users(struct http_request *r)
@@ -76,86 +62,79 @@ static void recorded(void *arg, const struct err *e, const char *result)
 	free(j);
 }
 
-static void changed(void *arg, enum store_outcome outcome, const PGresult *res, const char *sqlstate, const char *message)
+static void changed(void *arg, const struct store_answer *got)
 {
 	struct users_job *j = arg;
 	struct buf b = {0};
 
-	(void)res;
-	if (outcome == STORE_DONE) {
+	if (got->outcome == STORE_DONE) {
 		txn_begin(&b);
 		txn_submit(&b, j->event, NULL, recorded, j);
 		return;
 	}
-	api_error(j->http, store_error(outcome, sqlstate), message[0] != '\0' ? message : "no response from the store", NULL);
+	api_error(j->http, store_error(got->outcome, got->sqlstate),
+	          got->message[0] != '\0' ? got->message : "no response from the store", NULL);
 	free(j);
 }
 
-/* Run b, a statement about the user that the body names; both are taken. what: for the event, "was created". */
-static void change(struct http_request *r, json_t *body, struct buf *b, const char *what)
+/* Run b, a statement about the user that the body names; b is freed. what: for the event, "was created". */
+static void change(struct http_request *r, const json_t *body, struct buf *b, const char *what)
 {
-	struct users_job *j = new_job(r);
-	const char *who;
+	struct users_job *j = mem_alloc(sizeof *j);
 
-	(void)http_who(r, &who);
+	j->http = r;
 	str_copy(j->name, sizeof j->name, object_text(body, "name"));
-	snprintf(j->event, sizeof j->event, "user %s %s, requested by %.40s", j->name, what, who);
+	snprintf(j->event, sizeof j->event, "user %s %s, requested by %.40s", j->name, what, http_name(r));
 	records_query(b->data, WRITE_MS, changed, j);
 	buf_done(b);
-	json_decref(body);
 }
 
-/* The request's body with a name that can be one; NULL: the request has been answered. */
-static json_t *body_with_name(struct http_request *r)
+/* False: the request has been answered. */
+static bool has_name(struct http_request *r, const json_t *body)
 {
-	json_t *body = api_body(r);
 	const char *name = object_text(body, "name"), *p = name;
 
 	while ((unsigned char)*p >= ' ' && *p != 0x7f)
 		p++;
-	if (body == NULL || (*p == '\0' && p > name && p - name < USER_SIZE))
-		return body;
+	if (*p == '\0' && p > name && p - name < USER_SIZE)
+		return true;
 	api_error(r, ERR_INVAL, "name must be 1 to 63 bytes without control characters", NULL);
-	json_decref(body);
-	return NULL;
+	return false;
 }
 
 /* Only what a password has been made into comes here. */
-static void set_password(struct http_request *r, const char *sql, const char *what)
+static void set_password(struct http_request *r, const json_t *body, const char *sql, const char *what)
 {
-	json_t *body = body_with_name(r);
 	const char *verifier = object_text(body, "verifier");
 	struct scram_verifier v;
 	struct err e = ERR_INIT;
 	struct buf b = {0};
 
-	if (body == NULL)
+	if (!has_name(r, body))
 		return;
 	if (scram_verifier_parse(verifier, &v, &e) != ERR_OK) {
 		api_error(r, ERR_INVAL, e.text, "`mha-shell user` computes the verifier from the password");
-		json_decref(body);
 		return;
 	}
 	sql_add(&b, sql, SQL_IDENTIFIER(object_text(body, "name")), verifier);
 	change(r, body, &b, what);
 }
 
-void api_users_add(struct http_request *r)
+void api_users_add(struct http_request *r, const json_t *body)
 {
-	set_password(r, "CREATE USER ? PASSWORD ?", "was created");
+	set_password(r, body, "CREATE USER ? PASSWORD ?", "was created");
 }
 
-void api_users_passwd(struct http_request *r)
+void api_users_passwd(struct http_request *r, const json_t *body)
 {
-	set_password(r, "ALTER USER ? PASSWORD ?", "has a new password");
+	set_password(r, body, "ALTER USER ? PASSWORD ?", "has a new password");
 }
 
-void api_users_drop(struct http_request *r)
+void api_users_drop(struct http_request *r, const json_t *body)
 {
-	json_t *body = body_with_name(r);
 	struct buf b = {0};
 
-	if (body == NULL)
+	if (!has_name(r, body))
 		return;
 	sql_add(&b, "DROP USER ?", SQL_IDENTIFIER(object_text(body, "name")));
 	change(r, body, &b, "was dropped");
@@ -172,18 +151,16 @@ static bool is_right(const char *text)
 	return false;
 }
 
-static void set_right(struct http_request *r, bool is_grant)
+static void set_right(struct http_request *r, const json_t *body, bool is_grant)
 {
-	json_t *body = body_with_name(r);
 	const char *right = object_text(body, "right");
 	struct buf b = {0};
 	char what[120];
 
-	if (body == NULL)
+	if (!has_name(r, body))
 		return;
 	if (!is_right(right)) {
 		api_error(r, ERR_INVAL, "right must be readonly, readwrite, admin or superuser", NULL);
-		json_decref(body);
 		return;
 	}
 	if (strcmp(right, "superuser") == 0) {
@@ -200,12 +177,12 @@ static void set_right(struct http_request *r, bool is_grant)
 	change(r, body, &b, what);
 }
 
-void api_users_grant(struct http_request *r)
+void api_users_grant(struct http_request *r, const json_t *body)
 {
-	set_right(r, true);
+	set_right(r, body, true);
 }
 
-void api_users_revoke(struct http_request *r)
+void api_users_revoke(struct http_request *r, const json_t *body)
 {
-	set_right(r, false);
+	set_right(r, body, false);
 }
