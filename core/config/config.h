@@ -228,4 +228,7 @@ char *config_path_dbd(const struct config *c, const char *group, char *buf); /* 
 char *config_path_vipd(const struct config *c, char *buf);                   /* <run_dir>/vipd.sock */
 char *config_path_api(const struct config *c, char *buf);                    /* <run_dir>/api.sock */
 
+/* The member list holds only names as failure domains. A member whose node.yaml says something else still starts. */
+int config_check_domains(const struct config *c, struct err *e) MUST_USE;
+
 #endif

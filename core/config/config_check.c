@@ -105,6 +105,16 @@ static int check_name(const char *key, const char *name, struct err *e)
 
 static const char *const roles[] = {"data", "arbiter", NULL};
 
+int config_check_domains(const struct config *c, struct err *e)
+{
+	int rc = c->failure_domain[0] != '\0' ? check_name("failure_domain", c->failure_domain, e) : ERR_OK;
+
+	for (unsigned i = 0; rc == ERR_OK && i < c->nodes_count; i++)
+		if (c->nodes[i].failure_domain[0] != '\0')
+			rc = check_name("nodes: failure_domain", c->nodes[i].failure_domain, e);
+	return rc;
+}
+
 static int check_nodes(const struct config *c, int *ret_item, struct err *e)
 {
 	const struct config_node *self = config_find_node(c, c->node);

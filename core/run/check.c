@@ -66,8 +66,10 @@ static int ask_vipd(const struct config *c, const char *bin_dir, const char *con
 
 int check_host(struct config *c, const char *bin_dir, const char *config_path, struct err *e)
 {
-	int rc = check_servers(c, e);
+	int rc = config_check_domains(c, e);
 
+	if (rc == ERR_OK)
+		rc = check_servers(c, e);
 	if (rc == ERR_OK)
 		rc = supervise_find_users(c, e);
 	if (rc != ERR_OK || (c->vips_count == 0 && c->instances_count == 0))

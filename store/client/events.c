@@ -3,6 +3,7 @@
 #include "core/base/object.h"
 #include "store/client/subscription.h"
 
+#include <sqlite3.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -112,8 +113,8 @@ static int subscribe_by_name(struct mha_subscription *s, int64_t deadline_ms)
 	char sql[128];
 
 	pthread_mutex_lock(&s->lock);
-	snprintf(sql, sizeof sql, "CALL mha_subscribe('%s', %lld)", s->name,
-	         (long long)(s->prepare != 0 ? s->prepare - 1 : s->last));
+	sqlite3_snprintf(sizeof sql, sql, "CALL mha_subscribe(%Q, %lld)", s->name,
+	                 (long long)(s->prepare != 0 ? s->prepare - 1 : s->last));
 	pthread_mutex_unlock(&s->lock);
 	return subscription_do(s, sql, deadline_ms, NULL);
 }

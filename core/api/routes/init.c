@@ -248,12 +248,12 @@ static void init_fresh(struct init_job *j)
 {
 	const struct config *c = this_node->config;
 	struct err e = ERR_INIT;
-	int rc = ERR_OK;
+	int rc = config_check_domains(c, &e);
 
 	uuid_make(j->uuid);
-	if (trust_is_managed())
+	if (rc == ERR_OK && trust_is_managed())
 		rc = make_certificates(j, &e);
-	else if (!tls_is_off(c))
+	else if (rc == ERR_OK && !tls_is_off(c))
 		rc = check_own_files(c, &e);
 	if (rc == ERR_OK) {
 		bootstrap(j);

@@ -105,6 +105,7 @@ static void create_table(struct catalog *c, const struct catalog_table *t)
 	             {"int2s", "\"" CATALOG_TYPE_PREFIX "1005 TEXT\""}};
 	const char *at = t->columns, *schema = t->namespace_oid == NAMESPACE_PG ? "pg_catalog." : "information_schema.info_";
 	struct buf sql = {0};
+	char row[200];
 	size_t i;
 
 	buf_printf(&sql, "CREATE TABLE %s%s (", schema, t->name);
@@ -122,8 +123,8 @@ static void create_table(struct catalog *c, const struct catalog_table *t)
 		at += len;
 		at += strspn(at, " ");
 	}
-	buf_printf(&sql, "); INSERT INTO pg_catalog.mha_table VALUES (%u, %d, '%c', '%s')", t->oid, t->namespace_oid, t->kind,
-	           t->name);
+	buf_puts(&sql, sqlite3_snprintf(sizeof row, row, "); INSERT INTO pg_catalog.mha_table VALUES (%u, %d, char(%d), %Q)",
+	                                t->oid, t->namespace_oid, t->kind, t->name));
 	run(c, sql.data);
 	buf_done(&sql);
 }
