@@ -124,10 +124,13 @@ static void call_handler(struct http_request *r, const struct route_rule *rule, 
 	} else if (rule->with_node != NULL) {
 		if ((node = find_node(r, route->name)) != NODE_NONE)
 			rule->with_node(r, node);
-	} else if (rule->with_json == NULL) {
+	} else if (rule->with_json == NULL && rule->with_name == NULL) {
 		call_with_group(r, rule, route->name);
 	} else if ((body = api_body(r)) != NULL) {
-		rule->with_json(r, body);
+		if (rule->with_json != NULL)
+			rule->with_json(r, body);
+		else
+			rule->with_name(r, route, body);
 		json_decref(body);
 	}
 }

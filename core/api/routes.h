@@ -24,6 +24,7 @@ struct route_rule {
 	void (*serve)(struct http_request *r);
 	void (*with_json)(struct http_request *r, const json_t *body);
 	void (*with_path)(struct http_request *r, const struct api_route *route);
+	void (*with_name)(struct http_request *r, const struct api_route *route, const json_t *body);
 	void (*with_node)(struct http_request *r, int node);
 	void (*with_group)(struct http_request *r, const struct group_record *g);
 	void (*with_body)(struct http_request *r, const struct group_record *g, const json_t *body);

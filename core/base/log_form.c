@@ -9,11 +9,6 @@
 
 static const char *const level_names[] = {"debug", "info", "warn", "error"};
 
-const char *log_level_name(enum log_level level)
-{
-	return level_names[level];
-}
-
 bool log_parse_level(const char *name, enum log_level *ret)
 {
 	unsigned i;

@@ -16,6 +16,4 @@ size_t log_form_text(const struct log_record *r, char *buf, size_t size);    /* 
 size_t log_form_json(const struct log_record *r, char *buf, size_t size);    /* and a newline */
 size_t log_form_journal(const struct log_record *r, char *buf, size_t size); /* a datagram for systemd-journald */
 
-const char *log_level_name(enum log_level level);
-
 #endif

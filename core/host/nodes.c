@@ -284,12 +284,11 @@ static void refreshed(void *arg, const struct store_answer *got)
 	json_t *all;
 
 	(void)arg;
-	if (!store_has_row(got)) {
+	all = records_value(got);
+	if (all != NULL)
+		nodes_read(all);
+	else
 		log_warn("membership", "could not read the member list: %s %s", got->sqlstate, got->message);
-		return;
-	}
-	all = json_loads(PQgetvalue(got->res, 0, 0), 0, NULL);
-	nodes_read(all);
 	json_decref(all);
 }
 

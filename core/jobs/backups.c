@@ -9,7 +9,6 @@
 #include "core/records/txn.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define CALL_MS  5000
@@ -49,9 +48,8 @@ static void record(const PGresult *res, bool is_ok)
 		return;
 	txn_begin(&q);
 	sql_add(&q, "INSERT INTO backup (at, node, path, bytes, revision, result, reason) VALUES (?, ?, ?, ?, ?, ?, ?);",
-	        strtoll(PQgetvalue(res, 0, 4), NULL, 10), this_node->config->node, PQgetvalue(res, 0, 1),
-	        strtoll(PQgetvalue(res, 0, 2), NULL, 10), strtoll(PQgetvalue(res, 0, 3), NULL, 10), is_ok ? "ok" : "failed",
-	        PQgetvalue(res, 0, 7));
+	        records_number(res, 0, 4), this_node->config->node, PQgetvalue(res, 0, 1), records_number(res, 0, 2),
+	        records_number(res, 0, 3), is_ok ? "ok" : "failed", PQgetvalue(res, 0, 7));
 	buf_puts(&q, "DELETE FROM backup WHERE id <= (SELECT max(id) FROM backup) - " KEPT ";");
 	txn_event(&q, is_ok ? "info" : "warning", "", text);
 	txn_commit(&q, CALL_MS, NULL, NULL);
@@ -63,7 +61,7 @@ static void ended(const PGresult *res)
 
 	backups.is_running = false;
 	if (is_ok)
-		backups.last_wall_ms = strtoll(PQgetvalue(res, 0, 4), NULL, 10);
+		backups.last_wall_ms = records_number(res, 0, 4);
 	else
 		backups.retry_ms = clock_now_ms() + RETRY_MS;
 	record(res, is_ok);
@@ -74,9 +72,8 @@ static void ended(const PGresult *res)
 	if (backups.http != NULL)
 		api_json(backups.http, 200,
 		         json_pack("{s:s,s:s,s:I,s:I,s:I}", "node", this_node->config->node, "path", PQgetvalue(res, 0, 1),
-		                   "bytes", (json_int_t)strtoll(PQgetvalue(res, 0, 2), NULL, 10), "dump_ms",
-		                   (json_int_t)strtoll(PQgetvalue(res, 0, 5), NULL, 10), "took_ms",
-		                   (json_int_t)strtoll(PQgetvalue(res, 0, 6), NULL, 10)));
+		                   "bytes", (json_int_t)records_number(res, 0, 2), "dump_ms",
+		                   (json_int_t)records_number(res, 0, 5), "took_ms", (json_int_t)records_number(res, 0, 6)));
 	backups.http = NULL;
 }
 
@@ -95,7 +92,7 @@ static void polled(void *arg, const struct store_answer *got)
 		ended(got->res);
 	} else if (PQnfields(got->res) >= 10) {
 		str_copy(backups.phase, sizeof backups.phase, PQgetvalue(got->res, 0, 8));
-		backups.data_bytes = strtoull(PQgetvalue(got->res, 0, 9), NULL, 10);
+		backups.data_bytes = records_number(got->res, 0, 9);
 	}
 }
 
@@ -147,7 +144,7 @@ static void last_came(void *arg, const struct store_answer *got)
 		backups.poll_ms = clock_now_ms() + CALL_MS; /* the table is missing, say: the schema is still the old one */
 		return;
 	}
-	backups.last_wall_ms = strtoll(PQgetvalue(got->res, 0, 0), NULL, 10);
+	backups.last_wall_ms = records_number(got->res, 0, 0);
 	backups.generation = this_node->generation;
 }
 

@@ -66,7 +66,6 @@ static void end_try(struct try *t, const struct err *e)
 void group_configs_frame(int node, const char *type, const json_t *o)
 {
 	uint64_t id = (uint64_t)object_number(o, "id");
-	const char *text = json_string_value(json_object_get(o, "text"));
 	json_int_t code = object_number(o, "code");
 	struct err e = ERR_INIT;
 	unsigned i;
@@ -78,7 +77,7 @@ void group_configs_frame(int node, const char *type, const json_t *o)
 			continue;
 		if (code != ERR_OK)
 			(void)err_set(&e, code > 0 && code <= ERR_AMBIGUOUS ? (enum err_code)code : ERR_PROTOCOL, "%s",
-			              text != NULL ? text : "");
+			              object_text(o, "text"));
 		end_try(&group_configs.tries[i], &e);
 		return;
 	}
@@ -197,7 +196,7 @@ static void documents_read(void *arg, const struct store_answer *got)
 	group_configs.is_read = true;
 	for (row = 0; row < PQntuples(got->res); row++) {
 		json_t *doc = json_loads(PQgetvalue(got->res, row, 2), 0, NULL);
-		uint64_t version = strtoull(PQgetvalue(got->res, row, 1), NULL, 10);
+		uint64_t version = records_number(got->res, row, 1);
 
 		/* One that was committed while this answer was on its way is newer. */
 		if (doc != NULL && group_configs_version(PQgetvalue(got->res, row, 0)) < version)

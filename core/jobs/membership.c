@@ -66,15 +66,6 @@ void membership_policy(const char *name, const char *value)
 		membership.gone_ms = (int64_t)seconds * 1000;
 }
 
-static void read_policies(json_t *policies)
-{
-	const char *name;
-	json_t *value;
-
-	membership.gone_ms = VOTERS_GONE_DEFAULT_MS;
-	json_object_foreach(policies, name, value) membership_policy(name, json_string_value(value));
-}
-
 void membership_begin(const json_t *all)
 {
 	const json_t *voters = json_object_get(all, "voters");
@@ -82,7 +73,8 @@ void membership_begin(const json_t *all)
 	int64_t now = clock_now_ms();
 
 	read_members(all);
-	read_policies(json_object_get(all, "policies"));
+	membership.gone_ms = VOTERS_GONE_DEFAULT_MS;
+	membership_policy(MEMBERSHIP_GONE_POLICY, object_text(json_object_get(all, "policies"), MEMBERSHIP_GONE_POLICY));
 	if (membership.begun_ms == 0)
 		membership.begun_ms = now;
 	membership.voters.number = number;

@@ -70,9 +70,7 @@ static void put_dismissed(struct buf *b)
 
 static void put_moved(struct buf *b)
 {
-	sql_add(b,
-	        "UPDATE node SET raft_address = ?, address = (SELECT address FROM roster WHERE name = ?) WHERE name ="
-	        " ?;",
+	sql_add(b, "UPDATE node SET raft_address = ?, address = (SELECT address FROM roster WHERE name = ?) WHERE name = ?;",
 	        membership.job.address, job_node(), job_node());
 }
 

@@ -148,7 +148,7 @@ static void rows_read(void *arg, const struct store_answer *got)
 		if (s != NULL && !s->is_ended)
 			continue; /* begun or planned while this answer was on its way */
 		s = codec_set_parse(this_node->config, PQgetvalue(got->res, row, 2), &nodes)
-		            ? put(group, strtoll(PQgetvalue(got->res, row, 1), NULL, 10), nodes)
+		            ? put(group, records_number(got->res, row, 1), nodes)
 		            : NULL;
 		if (s == NULL)
 			continue;

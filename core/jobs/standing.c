@@ -28,8 +28,7 @@ static void say(const char *kind, const char *group, const char *node, const cha
 
 	sql_add(&b,
 	        "INSERT INTO event (at, generation, group_name, kind, node, must_ack, severity, text) SELECT ?, ?, ?, ?, ?, ?, "
-	        "?, ? "
-	        "WHERE EXISTS (SELECT 1 FROM controller WHERE generation = ?) AND NOT ",
+	        "?, ? WHERE EXISTS (SELECT 1 FROM controller WHERE generation = ?) AND NOT ",
 	        clock_wall_ms(), this_node->generation, group, kind, node, strcmp(kind, "recovered") == 0,
 	        strcmp(kind, "node_down") == 0 ? "warning" : "info", text, this_node->generation);
 	buf_puts(&b, is_said);
@@ -43,8 +42,8 @@ static void say_leader(void)
 
 	snprintf(text, sizeof text, "%s is the leader", this_node->config->node);
 	say("leader", "", this_node->config->node, text,
-	    sql_bind("coalesce((SELECT node = ? FROM event WHERE kind = 'leader' AND kind <> 'other' "
-	             "ORDER BY id DESC LIMIT 1), 0)",
+	    sql_bind("coalesce((SELECT node = ? FROM event WHERE kind = 'leader' AND kind <> 'other' ORDER BY id DESC LIMIT "
+	             "1), 0)",
 	             this_node->config->node));
 }
 

@@ -357,10 +357,9 @@ static void new_one_came(struct held *h, const json_t *o)
 
 static void refusal_came(struct held *h, const json_t *o)
 {
-	const char *text = json_string_value(json_object_get(o, "text"));
 	char line[300];
 
-	snprintf(line, sizeof line, "could not renew %s: %.200s", name_of(h), text != NULL ? text : "");
+	snprintf(line, sizeof line, "could not renew %s: %.200s", name_of(h), object_text(o, "text"));
 	complain(h, line);
 }
 

@@ -1,6 +1,7 @@
 /* The controller signs: read the CA, sign, and record certificate, event and whatever hangs on it in one guarded transaction. A
  * certificate is handed out only after that. */
 #include "core/base/clock.h"
+#include "core/base/object.h"
 #include "core/jobs/trust.h"
 #include "core/node/node.h"
 #include "core/records/txn.h"
@@ -71,11 +72,10 @@ static void record(struct issue_job *j)
 /* The policy's text, as far as it makes sense. */
 static int64_t lifetime_of(const json_t *o)
 {
-	const char *text = json_string_value(json_object_get(o, "lifetime"));
 	uint64_t n;
 
-	if (text == NULL ||
-	    str_to_u64(text, TRUST_LIFETIME_POLICY, TRUST_LIFETIME_MIN_S, TRUST_LIFETIME_MAX_S, &n, NULL) != ERR_OK)
+	if (str_to_u64(object_text(o, "lifetime"), TRUST_LIFETIME_POLICY, TRUST_LIFETIME_MIN_S, TRUST_LIFETIME_MAX_S, &n,
+	               NULL) != ERR_OK)
 		return TRUST_LIFETIME_DEFAULT_S;
 	return (int64_t)n;
 }
@@ -112,7 +112,6 @@ static void ca_read(void *arg, const struct store_answer *got)
 {
 	struct issue_job *j = arg;
 	struct err e = ERR_INIT;
-	const char *uuid;
 	json_t *o;
 
 	if (!store_has_row(got)) {
@@ -120,9 +119,8 @@ static void ca_read(void *arg, const struct store_answer *got)
 		end_job(j, &e, "");
 		return;
 	}
-	o = json_loads(PQgetvalue(got->res, 0, 0), 0, NULL);
-	uuid = json_string_value(json_object_get(o, "uuid"));
-	str_copy(j->uuid, sizeof j->uuid, uuid != NULL ? uuid : "");
+	o = records_value(got);
+	str_copy(j->uuid, sizeof j->uuid, object_text(o, "uuid"));
 	if (!node_is_controller())
 		(void)err_set(&e, ERR_NOQUORUM, "this node is no longer the leader: try again");
 	else if (j->issue.request != NULL)

@@ -40,7 +40,7 @@ static void known_came(void *arg, const struct store_answer *got)
 {
 	(void)arg;
 	if (store_has_row(got))
-		heartbeats_own()->schema = strtoull(PQgetvalue(got->res, 0, 0), NULL, 10);
+		heartbeats_own()->schema = records_number(got->res, 0, 0);
 }
 
 void upgrade_connected(void)

@@ -100,8 +100,8 @@ static void write_group(struct buf *b, const struct commit *k)
 	char names[MAX_NODES * NAME_SIZE];
 
 	sql_add(b,
-	        "UPDATE db_group SET state = ?, epoch = ?, step = ?, primary_node = ?, target_node = ?, sync_set = ?,"
-	        " paused = ?, early = ?, rule = ?, reason = ?, system_id = ?",
+	        "UPDATE db_group SET state = ?, epoch = ?, step = ?, primary_node = ?, target_node = ?, sync_set = ?, paused = "
+	        "?, early = ?, rule = ?, reason = ?, system_id = ?",
 	        group_state_name(r->state), r->epoch, r->step, node_name(r->primary), node_name(r->target),
 	        format_sync(r, names, sizeof names), r->is_paused, r->is_early, r->rule, r->reason, r->system_id);
 	if (k->is_op_begin)
@@ -163,7 +163,7 @@ static enum commit_outcome judge(enum store_outcome outcome, const char *sqlstat
 /* The last statement's one row: the operation of each group, then the newest event. */
 static uint64_t read_id(const PGresult *res, size_t column)
 {
-	return res != NULL && PQntuples(res) == 1 ? strtoull(PQgetvalue(res, 0, (int)column), NULL, 10) : 0;
+	return res != NULL && PQntuples(res) == 1 ? records_number(res, 0, (int)column) : 0;
 }
 
 static void committed(void *arg, const struct store_answer *got)

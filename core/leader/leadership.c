@@ -201,7 +201,7 @@ static void won(void *arg, const struct store_answer *got)
 	}
 	if (!this_node->is_leader)
 		return;
-	o = json_loads(PQgetvalue(got->res, 0, 0), 0, NULL);
+	o = records_value(got);
 	become_controller(o, (uint64_t)object_number(o, "generation"));
 	json_decref(o);
 }

@@ -67,6 +67,11 @@ void records_look_local(const char *sql, store_cb cb, void *arg)
 	records_look("SET mha.read_consistency = 'linearizable'", READ_MS, NULL, NULL);
 }
 
+int64_t records_number(const PGresult *res, int row, int column)
+{
+	return strtoll(PQgetvalue(res, row, column), NULL, 10);
+}
+
 json_t *records_value(const struct store_answer *got)
 {
 	return store_has_row(got) ? json_loads(PQgetvalue(got->res, 0, 0), 0, NULL) : NULL;

@@ -25,6 +25,7 @@ bool records_can_look(void);
 /* Reads this node's copy of the store, which needs no leader and may be stale. */
 void records_look_local(const char *sql, store_cb cb, void *arg);
 
+int64_t records_number(const PGresult *res, int row, int column);
 /* The JSON that an answer consists of; NULL: there is none. json_decref. */
 json_t *records_value(const struct store_answer *got);
 

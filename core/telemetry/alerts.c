@@ -153,9 +153,9 @@ static void open_alert(struct watch *w, const struct alert_rule *r, double value
 
 	w->is_open = true;
 	sql_add(&b,
-	        "INSERT INTO alert (rule, labels, severity, value, started_at) SELECT ?, ?, ?, ? + 0.0, ? WHERE NOT "
-	        "EXISTS (SELECT 1 FROM alert WHERE rule = ? AND labels = ? AND ended_at = 0);DELETE FROM alert WHERE "
-	        "id <= (SELECT max(id) FROM alert) - 1000 AND ended_at > 0",
+	        "INSERT INTO alert (rule, labels, severity, value, started_at) SELECT ?, ?, ?, ? + 0.0, ? WHERE NOT EXISTS "
+	        "(SELECT 1 FROM alert WHERE rule = ? AND labels = ? AND ended_at = 0);DELETE FROM alert WHERE id <= (SELECT "
+	        "max(id) FROM alert) - 1000 AND ended_at > 0",
 	        w->rule, w->labels, r->severity, value, clock_wall_ms(), w->rule, w->labels);
 	records_look(b.data, QUERY_MS, NULL, NULL);
 	buf_done(&b);

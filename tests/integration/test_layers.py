@@ -89,3 +89,17 @@ def test_the_table_cannot_allow_a_cycle(root):
     table.write_text(table.read_text().replace("shell/term:", "shell/term: client"))
     done = run(root, "include-rules", "vipd/a.c")
     assert done.returncode == 1 and "shell/term may not use shell/client" in done.stderr
+
+
+@pytest.mark.parametrize("source, call, is_allowed", [
+    ("core/jobs/a.c", 'sql_add(b, "DELETE FROM node WHERE name = ?;", f(x, y));', True),
+    ("core/jobs/a.c", 'sql_add(b, "DELETE FROM node WHERE name = ? OR name = ?;", name);', False),
+    ("core/jobs/a.c", 'buf_printf(b, "DELETE FROM node WHERE id = %d;", id);', False),
+    ("store/db/a.c", 'snprintf(s, n, "SELECT 1 FROM t "\n "WHERE name = \'x:%s\'", name);', False),
+    ("store/db/a.c", 'sqlite3_snprintf(n, s, "SELECT 1 FROM t WHERE name = %Q", name);', True),
+])
+def test_values_are_not_formatted_into_sql(root, source, call, is_allowed):
+    shutil.copy(Path(REPO, "contrib/sql-rules"), root / "contrib")
+    write(root / source, call)
+    done = run(root, "sql-rules", source)
+    assert (done.returncode, f"{source}:1: " in done.stdout) == (0 if is_allowed else 1, not is_allowed), done.stderr

@@ -293,3 +293,22 @@ def test_clients_that_take_every_connection_hinder_nobody(lab):
     lab.wait_redundant()
     for wire in held:
         wire.close()
+
+
+def test_settings_keep_the_generation_and_durability_does_not(lab):
+    def generation():
+        return lab.status()["generation"]
+
+    lab.wait_redundant()
+    wait_for("the leader to be with the primary", lambda: lab.status().get("leader") == lab.primary())
+    before, replica = generation(), next(h for h in lab.data_hosts if h != lab.primary())
+    for words in (("tag", "main", replica, "nosync=yes"), ("policy", "main", "restart_limit=2/10m"), ("unblock", "main"),
+                  ("switchover", "main", "--at", "+1h"), ("cancel", "main")):
+        shell(lab, "group", *words)
+        assert generation() == before, words
+    wait_sync(lab, set(lab.data_hosts) - {lab.primary(), replica})
+    shell(lab, "group", "tag", "main", replica, "nosync=no")
+    wait_sync(lab, set(lab.data_hosts) - {lab.primary()})
+    assert generation() == before
+    shell(lab, "group", "policy", "main", "durability=sync")
+    assert generation() > before

@@ -112,8 +112,8 @@ static void add_row(const struct entry *e, struct buf *sql)
 
 	buf_printf(&action, "%s %s", http_method(r), http_path(r));
 	sql_add(sql,
-	        "INSERT INTO audit (at, request, trace, who, origin, action, detail) SELECT ?, ?, ?, ?, ?, ?, ? WHERE"
-	        " NOT EXISTS (SELECT 1 FROM audit WHERE at = ? AND request = ?);",
+	        "INSERT INTO audit (at, request, trace, who, origin, action, detail) SELECT ?, ?, ?, ?, ?, ?, ? WHERE NOT "
+	        "EXISTS (SELECT 1 FROM audit WHERE at = ? AND request = ?);",
 	        e->at_ms, e->id, http_trace(r), http_name(r), http_from(r), action.data, detail != NULL ? detail : "", e->at_ms,
 	        e->id);
 	buf_done(&action);
@@ -248,14 +248,12 @@ static json_t *row_json(const PGresult *res, int row)
 	json_t *detail = json_loads(PQgetvalue(res, row, 6), 0, NULL);
 	char when[32];
 
-	return json_pack("{s:I,s:s,s:o,s:o,s:s,s:o,s:o,s:i,s:o,s:I,s:I}", "id",
-	                 (json_int_t)strtoll(PQgetvalue(res, row, 0), NULL, 10), "at",
-	                 clock_format_wall(strtoll(PQgetvalue(res, row, 1), NULL, 10), when), "who",
-	                 api_text(PQgetvalue(res, row, 2)), "from", api_text(PQgetvalue(res, row, 3)), "request",
-	                 PQgetvalue(res, row, 4), "action", api_text(PQgetvalue(res, row, 5)), "detail",
-	                 detail != NULL ? detail : json_object(), "status", atoi(PQgetvalue(res, row, 7)), "result",
-	                 api_text(PQgetvalue(res, row, 8)), "operation", (json_int_t)strtoll(PQgetvalue(res, row, 9), NULL, 10),
-	                 "took_ms", (json_int_t)strtoll(PQgetvalue(res, row, 10), NULL, 10));
+	return json_pack("{s:I,s:s,s:o,s:o,s:s,s:o,s:o,s:i,s:o,s:I,s:I}", "id", (json_int_t)records_number(res, row, 0), "at",
+	                 clock_format_wall(records_number(res, row, 1), when), "who", api_text(PQgetvalue(res, row, 2)), "from",
+	                 api_text(PQgetvalue(res, row, 3)), "request", PQgetvalue(res, row, 4), "action",
+	                 api_text(PQgetvalue(res, row, 5)), "detail", detail != NULL ? detail : json_object(), "status",
+	                 atoi(PQgetvalue(res, row, 7)), "result", api_text(PQgetvalue(res, row, 8)), "operation",
+	                 (json_int_t)records_number(res, row, 9), "took_ms", (json_int_t)records_number(res, row, 10));
 }
 
 static void read_cb(void *arg, const struct store_answer *got)

@@ -53,15 +53,23 @@ static const char *const who_names[] = {[HTTP_NOBODY] = "nobody",
 
 /* --- the node that forwards --- */
 
+static json_t *error_reply(int status, enum err_code code, const char *text)
+{
+	json_t *body = json_pack("{s:i,s:s,s:s}", "version", 1, "error", err_name(code), "message", text);
+	char *json = json_dumps(body, JSON_COMPACT);
+	json_t *o = json_pack("{s:i,s:s,s:s}", "status", status, "type", "application/json", "body", json);
+
+	free(json);
+	json_decref(body);
+	return o;
+}
+
 static void fail(struct forwarded *w, int status, enum err_code code, const char *text)
 {
-	json_t *o = json_pack("{s:i,s:s,s:s}", "version", 1, "error", err_name(code), "message", text);
-	char *json = json_dumps(o, JSON_COMPACT);
-	struct http_request *http = w->http;
+	json_t *o = error_reply(status, code, text);
 
 	w->id = 0;
-	http_reply(http, status, "application/json", json);
-	free(json);
+	http_reply(w->http, status, "application/json", object_text(o, "body"));
 	json_decref(o);
 }
 
@@ -208,17 +216,6 @@ static void send_reply(const char *node, json_int_t id, json_t *o)
 		(void)link_send(this_node->hub, node, json, strlen(json));
 	free(json);
 	json_decref(o);
-}
-
-static json_t *error_reply(int status, enum err_code code, const char *text)
-{
-	json_t *body = json_pack("{s:i,s:s,s:s}", "version", 1, "error", err_name(code), "message", text);
-	char *json = json_dumps(body, JSON_COMPACT);
-	json_t *o = json_pack("{s:i,s:s,s:s}", "status", status, "type", "application/json", "body", json);
-
-	free(json);
-	json_decref(body);
-	return o;
 }
 
 static void answered(void *arg, int status, const char *content_type, const char *body)

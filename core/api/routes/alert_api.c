@@ -126,8 +126,7 @@ static bool has_name(struct http_request *r, const json_t *body)
 {
 	if (str_is_name(object_text(body, "name")))
 		return true;
-	api_error(r, ERR_INVAL, "invalid name: use 1 to 32 characters from a-z, 0-9, - and _, starting with a letter or digit",
-	          NULL);
+	api_error(r, ERR_INVAL, "invalid name: " NAME_RULE, NULL);
 	return false;
 }
 

@@ -20,15 +20,6 @@ struct certs_job {
 	char name[96];
 };
 
-static struct certs_job *new_job(struct http_request *r, const char *name)
-{
-	struct certs_job *j = mem_alloc(sizeof *j);
-
-	j->http = r;
-	str_copy(j->name, sizeof j->name, name);
-	return j;
-}
-
 /* --- listing --- */
 
 static json_t *info_json(const struct pki_info *info)
@@ -41,12 +32,11 @@ static json_t *info_json(const struct pki_info *info)
 
 static json_t *row_json(const PGresult *res, int row)
 {
-	int64_t revoked_ms = strtoll(PQgetvalue(res, row, 4), NULL, 10);
+	int64_t revoked_ms = records_number(res, row, 4);
 	char until[32], when[32];
 
 	return json_pack("{s:s,s:s,s:s,s:s,s:s}", "name", PQgetvalue(res, row, 0), "kind", PQgetvalue(res, row, 1), "serial",
-	                 PQgetvalue(res, row, 2), "not_after",
-	                 clock_format_wall(strtoll(PQgetvalue(res, row, 3), NULL, 10), until), "revoked",
+	                 PQgetvalue(res, row, 2), "not_after", clock_format_wall(records_number(res, row, 3), until), "revoked",
 	                 revoked_ms > 0 ? clock_format_wall(revoked_ms, when) : "");
 }
 
@@ -128,8 +118,7 @@ void api_certs_issue(struct http_request *r, const json_t *body)
 	if (str_is_name(object_text(body, "name")))
 		issue(r, &s, body);
 	else
-		api_error(r, ERR_INVAL,
-		          "invalid name: use 1 to 32 characters from a-z, 0-9, - and _, starting with a letter or digit", NULL);
+		api_error(r, ERR_INVAL, "invalid name: " NAME_RULE, NULL);
 }
 
 void api_certs_renew(struct http_request *r)
@@ -189,7 +178,7 @@ static void revoked(void *arg, const struct err *e, const char *result)
 {
 	struct certs_job *j = arg;
 
-	if (e->code != ERR_OK && e->code == ERR_REFUSED) {
+	if (e->code == ERR_REFUSED) {
 		api_error(j->http, ERR_NOTFOUND, "the certificate does not exist or is already revoked",
 		          "see `mha-shell cert show`");
 	} else if (e->code != ERR_OK) {
@@ -206,9 +195,12 @@ static void revoked(void *arg, const struct err *e, const char *result)
 static void record_revocation(struct http_request *r, const char *serial)
 {
 	struct buf sql = {0};
+	struct certs_job *j = mem_alloc(sizeof *j);
 	int64_t now = clock_wall_ms();
 	char event[160];
 
+	j->http = r;
+	str_copy(j->name, sizeof j->name, serial);
 	txn_begin(&sql);
 	if (trust_is_managed())
 		txn_require(&sql, "EXISTS (SELECT 1 FROM certificate WHERE serial = ? AND revoked_at = 0)", serial);
@@ -219,7 +211,7 @@ static void record_revocation(struct http_request *r, const char *serial)
 		        serial, now, now + (int64_t)MAX_DAYS * 86400000);
 	sql_add(&sql, "UPDATE certificate SET revoked_at = ? WHERE serial = ?;", now, serial);
 	snprintf(event, sizeof event, "revoked certificate %s, requested by %.40s", serial, http_name(r));
-	txn_submit(&sql, event, sql_bind("SELECT name FROM certificate WHERE serial = ?", serial), revoked, new_job(r, serial));
+	txn_submit(&sql, event, sql_bind("SELECT name FROM certificate WHERE serial = ?", serial), revoked, j);
 }
 
 void api_certs_revoke(struct http_request *r, const json_t *body)

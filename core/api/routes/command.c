@@ -24,16 +24,13 @@ static void replied(void *arg, const struct action *a, const char *lost, int64_t
 		                   api_text(a->text)));
 }
 
-void api_group_command(struct http_request *r, const struct api_route *route)
+void api_group_command(struct http_request *r, const struct api_route *route, const json_t *body)
 {
 	static const char *const verbs[] =
 	        {[COMMAND_SWITCHOVER] = "switchover", [COMMAND_FAILOVER] = "failover", [COMMAND_PAUSE] = "pause"};
 	struct event e = {.type = EVENT_COMMAND, .now_ms = clock_now_ms(), .u.command.kind = COMMAND_SWITCHOVER};
-	json_t *body = api_body(r);
 	const char *to = json_string_value(json_object_get(body, "to"));
 
-	if (body == NULL)
-		return;
 	while (e.u.command.kind < COMMAND_RESUME && strcmp(route->verb, verbs[e.u.command.kind]) != 0)
 		e.u.command.kind++;
 	e.u.command.is_forced = json_is_true(json_object_get(body, "force"));
@@ -43,6 +40,4 @@ void api_group_command(struct http_request *r, const struct api_route *route)
 		api_errorf(r, ERR_NOTFOUND, "see `mha-shell node list`", "node \"%.40s\" does not exist", to);
 	else if (!commands_give(&e, replied, r))
 		api_error(r, ERR_REFUSED, "too many pending requests", NULL);
-
-	json_decref(body);
 }

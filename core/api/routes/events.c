@@ -38,13 +38,12 @@ static json_t *event_json(const PGresult *res, int row)
 {
 	char when[32];
 
-	return json_pack("{s:I,s:s,s:I,s:s,s:I,s:I,s:s,s:o,s:s,s:s}", "id",
-	                 (json_int_t)strtoll(PQgetvalue(res, row, 0), NULL, 10), "at",
-	                 clock_format_wall(strtoll(PQgetvalue(res, row, 1), NULL, 10), when), "generation",
-	                 (json_int_t)strtoll(PQgetvalue(res, row, 2), NULL, 10), "group", PQgetvalue(res, row, 3), "epoch",
-	                 (json_int_t)strtoll(PQgetvalue(res, row, 4), NULL, 10), "rule",
-	                 (json_int_t)strtoll(PQgetvalue(res, row, 5), NULL, 10), "severity", PQgetvalue(res, row, 6), "text",
-	                 api_text(PQgetvalue(res, row, 7)), "kind", PQgetvalue(res, row, 8), "node", PQgetvalue(res, row, 9));
+	return json_pack("{s:I,s:s,s:I,s:s,s:I,s:I,s:s,s:o,s:s,s:s}", "id", (json_int_t)records_number(res, row, 0), "at",
+	                 clock_format_wall(records_number(res, row, 1), when), "generation",
+	                 (json_int_t)records_number(res, row, 2), "group", PQgetvalue(res, row, 3), "epoch",
+	                 (json_int_t)records_number(res, row, 4), "rule", (json_int_t)records_number(res, row, 5), "severity",
+	                 PQgetvalue(res, row, 6), "text", api_text(PQgetvalue(res, row, 7)), "kind", PQgetvalue(res, row, 8),
+	                 "node", PQgetvalue(res, row, 9));
 }
 
 static void answered(void *arg, const struct store_answer *got)

@@ -91,8 +91,8 @@ static void commit(struct change *g)
 	txn_require(&sql, "(SELECT coalesce(max(version), 0) FROM group_config WHERE group_name = ?) = ?", g->group,
 	            g->old_version);
 	sql_add(&sql,
-	        "INSERT INTO group_config (group_name, version, at, who, summary, document) VALUES (?, ?, ?, ?, ?, "
-	        "?);DELETE FROM group_config WHERE group_name = ? AND version <= ?;",
+	        "INSERT INTO group_config (group_name, version, at, who, summary, document) VALUES (?, ?, ?, ?, ?, ?);DELETE "
+	        "FROM group_config WHERE group_name = ? AND version <= ?;",
 	        g->group, g->old_version + 1, clock_wall_ms(), g->who, g->summary, text, g->group,
 	        (int64_t)g->old_version + 1 - KEEP_VERSIONS);
 	add_policies(g, &sql);
@@ -198,7 +198,7 @@ static void current_read(void *arg, const struct store_answer *got)
 		refuse(g, &e, NULL);
 		return;
 	}
-	g->old_version = strtoull(PQgetvalue(got->res, 0, 0), NULL, 10);
+	g->old_version = records_number(got->res, 0, 0);
 	g->old = g->old_version > 0 ? json_loads(PQgetvalue(got->res, 0, 1), 0, NULL) : json_object();
 	if (check_base(g, &e) != ERR_OK || make_document(g, PQgetvalue(got->res, 0, 2), &e) != ERR_OK) {
 		refuse(g, &e,
@@ -232,38 +232,33 @@ static bool is_request_sound(struct change *g, bool is_rollback)
 	return false;
 }
 
-static void begin_change(struct http_request *r, const char *group, bool is_rollback)
+static void begin_change(struct http_request *r, const char *group, const json_t *body, bool is_rollback)
 {
-	json_t *body = api_body(r);
-	struct change *g;
+	struct change *g = mem_alloc(sizeof *g);
 
-	if (body == NULL)
-		return;
-	g = mem_alloc(sizeof *g);
 	g->http = r;
-	g->body = body;
+	g->body = json_deep_copy(body);
 	str_copy(g->group, sizeof g->group, group);
 	str_copy(g->who, sizeof g->who, http_name(r));
 	if (!is_request_sound(g, is_rollback)) {
 		free_change(g);
 		return;
 	}
-	records_query(
-	        sql_bind("SELECT coalesce(max(version), 0), (SELECT document FROM group_config WHERE group_name = ? ORDER BY "
-	                 "version DESC LIMIT 1), (SELECT document FROM group_config WHERE group_name = ? AND version = ?) FROM"
-	                 " group_config WHERE group_name = ?",
-	                 group, group, g->back_to, group),
-	        READ_MS, current_read, g);
+	records_query(sql_bind("SELECT coalesce(max(version), 0), (SELECT document FROM group_config WHERE group_name = ? "
+	                       "ORDER BY version DESC LIMIT 1), (SELECT document FROM group_config WHERE group_name = ? AND "
+	                       "version = ?) FROM group_config WHERE group_name = ?",
+	                       group, group, g->back_to, group),
+	              READ_MS, current_read, g);
 }
 
 /* The body {"base": N, "config": {..}} replaces the document, {"set": ["NAME=VALUE", ..]} changes parts of it. "base" names the
  * version it was made from: another newest one is a refusal. "check": true stops before the commit. */
-void api_group_change(struct http_request *r, const struct group_record *g)
+void api_group_change(struct http_request *r, const struct group_record *g, const json_t *body)
 {
-	begin_change(r, g->name, false);
+	begin_change(r, g->name, body, false);
 }
 
-void api_group_rollback(struct http_request *r, const struct group_record *g)
+void api_group_rollback(struct http_request *r, const struct group_record *g, const json_t *body)
 {
-	begin_change(r, g->name, true);
+	begin_change(r, g->name, body, true);
 }

@@ -30,19 +30,13 @@ static void begin_reading(struct http_request *r, const struct group_record *gro
 		free(g);
 }
 
-static json_t *when(const char *ms)
-{
-	char text[32];
-
-	clock_format_wall(strtoll(ms, NULL, 10), text);
-	return json_string(text);
-}
-
 /* A row of version, at, who, summary. */
 static json_t *version_json(const PGresult *res, int row)
 {
-	return json_pack("{s:I,s:o,s:o,s:o}", "number", (json_int_t)strtoll(PQgetvalue(res, row, 0), NULL, 10), "at",
-	                 when(PQgetvalue(res, row, 1)), "who", api_text(PQgetvalue(res, row, 2)), "text",
+	char when[32];
+
+	return json_pack("{s:I,s:s,s:o,s:o}", "number", (json_int_t)records_number(res, row, 0), "at",
+	                 clock_format_wall(records_number(res, row, 1), when), "who", api_text(PQgetvalue(res, row, 2)), "text",
 	                 api_text(PQgetvalue(res, row, 3)));
 }
 
@@ -77,8 +71,7 @@ static void config_read(void *arg, const struct store_answer *got)
 static void get_config(struct reading *g)
 {
 	records_query(sql_bind("SELECT version, at, who, summary, document FROM group_config WHERE group_name = ? AND (version "
-	                       "= ? "
-	                       "OR ? = 0) ORDER BY version DESC LIMIT 1",
+	                       "= ? OR ? = 0) ORDER BY version DESC LIMIT 1",
 	                       g->group, g->to, g->to),
 	              READ_MS, config_read, g);
 }
@@ -111,7 +104,7 @@ static json_t *document_of(const PGresult *res, uint64_t version)
 	int row;
 
 	for (row = 0; row < PQntuples(res); row++)
-		if (strtoull(PQgetvalue(res, row, 0), NULL, 10) == version)
+		if (records_number(res, row, 0) == version)
 			return json_loads(PQgetvalue(res, row, 1), 0, NULL);
 	return version == 0 ? json_object() : NULL;
 }

@@ -28,9 +28,9 @@ static bool has_instance(int node, const char *group)
 void api_group_add_rows(struct buf *b, const struct config_instance *inst, const char *node)
 {
 	sql_add(b,
-	        "INSERT INTO db_group (name, engine, state, epoch, step, primary_node, durability, on_failure) VALUES"
-	        " (?, ?, 'new', coalesce((SELECT number FROM number_floor WHERE name = 'epoch:' || ?), 0), 0, ?, ?, "
-	        "?);INSERT INTO db_instance (group_name, node) VALUES (?, ?);",
+	        "INSERT INTO db_group (name, engine, state, epoch, step, primary_node, durability, on_failure) VALUES (?, ?, "
+	        "'new', coalesce((SELECT number FROM number_floor WHERE name = 'epoch:' || ?), 0), 0, ?, ?, ?);INSERT INTO "
+	        "db_instance (group_name, node) VALUES (?, ?);",
 	        inst->group, inst->engine, inst->group, node, inst->durability, inst->on_failure, inst->group, node);
 	policy_put(b, policy_name(inst->group, NULL, "sync_count"), "auto");
 }
@@ -46,19 +46,16 @@ static void add_vips(struct buf *b, const struct config *c, const struct config_
 			sql_add(b, "INSERT OR IGNORE INTO vip (address, owner) VALUES (?, ?);", c->vips[i].address, owner);
 }
 
-void api_group_create(struct http_request *r, const struct api_route *route)
+void api_group_create(struct http_request *r, const struct api_route *route, const json_t *body)
 {
 	const char *group = route->name;
 	const struct config_instance *inst = config_find_instance(this_node->config, group);
-	json_t *body = api_body(r);
-	const char *named = body != NULL ? object_text(body, "node") : "";
+	const char *named = object_text(body, "node");
 	int node = named[0] != '\0' ? codec_node(this_node->config, named) : this_node->self;
-	char text[256], hint[160];
+	const char *hint = "add the instance to node.yaml on each node, and restart mhad there";
+	char text[256];
 	struct buf b = {0};
 
-	if (body == NULL)
-		return;
-	snprintf(hint, sizeof hint, "add the instance to node.yaml on each node, and restart mhad there");
 	if (ctl_find_group(leader_view(), group) != NULL) {
 		api_errorf(r, ERR_EXISTS, "see `mha-shell group list`", "group \"%s\" already exists", group);
 	} else if (ctl_group(leader_view(), MAX_GROUPS - 1) != NULL) {
@@ -75,5 +72,4 @@ void api_group_create(struct http_request *r, const struct api_route *route)
 		snprintf(text, sizeof text, "created group %s with first primary %s", group, node_name(node));
 		change_record(r, &b, text, CHANGE_NEW_GENERATION);
 	}
-	json_decref(body);
 }

@@ -52,26 +52,21 @@ static int choose(const char *group, const char *name, int64_t at, node_set *ret
 	return ERR_OK;
 }
 
-void api_group_restart(struct http_request *r, const struct group_record *g)
+void api_group_restart(struct http_request *r, const struct group_record *g, const json_t *body)
 {
 	const char *group = g->name;
 	char names[MAX_NODES * NAME_SIZE], event[MAX_NODES * NAME_SIZE + 200];
-	json_t *body = api_body(r);
 	struct err e = ERR_INIT;
 	struct buf sql = {0};
 	node_set nodes = 0;
 	struct begin *b;
 	int64_t at;
 
-	if (body == NULL)
-		return;
 	at = object_number(body, "at");
 	if (choose(group, object_text(body, "node"), at, &nodes, &e) != ERR_OK) {
 		api_error(r, e.code, e.text, NULL);
-		json_decref(body);
 		return;
 	}
-	json_decref(body);
 	b = mem_alloc(sizeof *b);
 	*b = (struct begin){.http = r, .at = at != 0 ? at : clock_wall_ms(), .nodes = nodes};
 	str_copy(b->group, sizeof b->group, group);

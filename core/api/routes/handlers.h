@@ -12,6 +12,8 @@
 
 #include <jansson.h>
 
+#define NAME_RULE "use 1 to 32 characters from a-z, 0-9, - and _, starting with a letter or digit"
+
 /* alert_api.c */
 void api_alerts(struct http_request *r);
 void api_alerts_rule(struct http_request *r, const json_t *body);
@@ -24,21 +26,21 @@ void api_certs_renew(struct http_request *r);
 void api_certs_rotate(struct http_request *r, const json_t *body);
 void api_certs_revoke(struct http_request *r, const json_t *body);
 /* command.c */
-void api_group_command(struct http_request *r, const struct api_route *route);
+void api_group_command(struct http_request *r, const struct api_route *route, const json_t *body);
 /* events.c */
 void api_events(struct http_request *r);
 /* group_change.c */
-void api_group_change(struct http_request *r, const struct group_record *g);
-void api_group_rollback(struct http_request *r, const struct group_record *g);
+void api_group_change(struct http_request *r, const struct group_record *g, const json_t *body);
+void api_group_rollback(struct http_request *r, const struct group_record *g, const json_t *body);
 /* group_config.c */
 void api_group_config(struct http_request *r, const struct group_record *g);
 void api_group_history(struct http_request *r, const struct group_record *g);
 void api_group_diff(struct http_request *r, const struct group_record *g);
 /* group_create.c */
 void api_group_add_rows(struct buf *b, const struct config_instance *inst, const char *node);
-void api_group_create(struct http_request *r, const struct api_route *route);
+void api_group_create(struct http_request *r, const struct api_route *route, const json_t *body);
 /* group_restart.c */
-void api_group_restart(struct http_request *r, const struct group_record *g);
+void api_group_restart(struct http_request *r, const struct group_record *g, const json_t *body);
 /* groups.c */
 void api_group_tag(struct http_request *r, const struct group_record *g, const json_t *body);
 void api_group_policy(struct http_request *r, const struct group_record *g, const json_t *body);
@@ -66,7 +68,7 @@ void api_without_controller(struct http_request *r, const struct api_route *rout
 void api_policy(struct http_request *r);
 void api_policy_set(struct http_request *r, const json_t *body);
 /* reinit.c */
-void api_reinit(struct http_request *r, const struct api_route *route);
+void api_reinit(struct http_request *r, const struct api_route *route, const json_t *body);
 /* status.c */
 void api_status(struct http_request *r);
 void api_nodes(struct http_request *r);

@@ -171,13 +171,11 @@ static void add_cluster(struct init_job *j, struct buf *b, int64_t now)
 
 	sql_add(b, "INSERT INTO cluster (id, name, uuid, profile, created_at) VALUES (1, ?, ?, ?, ?);", c->cluster, j->uuid,
 	        c->profile, now);
-	sql_add(b,
-	        "INSERT INTO node (name, raft_id, address, raft_address, role, joined_at) VALUES (?, ?, ?, ?, "
-	        "'voter', ?);",
+	sql_add(b, "INSERT INTO node (name, raft_id, address, raft_address, role, joined_at) VALUES (?, ?, ?, ?, 'voter', ?);",
 	        c->node, this_node->member.raft_id, c->address, this_node->member.raft_address, now);
 	sql_add(b,
-	        "INSERT INTO voter_set (number, members, committed_at) VALUES (coalesce((SELECT number FROM "
-	        "number_floor WHERE name = 'voter_set'), 0) + 1, ?, ?);",
+	        "INSERT INTO voter_set (number, members, committed_at) VALUES (coalesce((SELECT number FROM number_floor WHERE "
+	        "name = 'voter_set'), 0) + 1, ?, ?);",
 	        c->node, now);
 }
 
@@ -195,8 +193,8 @@ static void register_all(struct init_job *j)
 	for (i = 0; i < c->vips_count; i++)
 		sql_add(&b, "INSERT INTO vip (address, owner) VALUES (?, ?);", c->vips[i].address, c->vips[i].owner);
 	sql_add(&b,
-	        "INSERT INTO event (at, generation, severity, text) VALUES (?, 0, 'info', 'cluster ' || ? || ' was "
-	        "initialized on ' || ?);",
+	        "INSERT INTO event (at, generation, severity, text) VALUES (?, 0, 'info', 'cluster ' || ? || ' was initialized "
+	        "on ' || ?);",
 	        now, c->cluster, c->node);
 	audit_put(j->http, &b);
 	buf_puts(&b, "SELECT 1");

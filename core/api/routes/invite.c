@@ -39,7 +39,7 @@ static void invited(void *arg, const struct err *e, const char *result)
 	char *text;
 
 	(void)result;
-	if (e->code != ERR_OK && e->code == ERR_REFUSED) {
+	if (e->code == ERR_REFUSED) {
 		api_errorf(j->http, ERR_EXISTS, RENAME_HINT, "node \"%s\" is already a member of the cluster", j->token.node);
 	} else if (e->code != ERR_OK) {
 		api_error(j->http, e->code, e->text, NULL);
@@ -104,8 +104,8 @@ static void record(struct invite_job *j)
 	digest_hex(j->token.secret, hash);
 	txn_begin(&sql);
 	txn_require(&sql,
-	            "NOT EXISTS (SELECT 1 FROM roster WHERE name = ? AND removed_at = 0) "
-	            "AND NOT EXISTS (SELECT 1 FROM node WHERE name = ?)",
+	            "NOT EXISTS (SELECT 1 FROM roster WHERE name = ? AND removed_at = 0) AND NOT EXISTS (SELECT 1 FROM node "
+	            "WHERE name = ?)",
 	            j->token.node, j->token.node);
 	sql_add(&sql, "DELETE FROM secret_join WHERE node = ? OR expires_at < ?;", j->token.node, clock_wall_ms());
 	sql_add(&sql, "INSERT INTO secret_join (id, node, role, secret_hash, expires_at) VALUES (?, ?, ?, ?, ?);", j->token.id,
@@ -124,10 +124,7 @@ static int read_body(struct invite_job *j, const json_t *body, struct err *e)
 	if (role[0] == '\0')
 		role = "data";
 	if (!str_is_name(name))
-		return err_set(e, ERR_INVAL,
-		               "invalid name \"%.40s\": use 1 to 32 characters from a-z, 0-9, - and _, starting with a letter "
-		               "or digit",
-		               name);
+		return err_set(e, ERR_INVAL, "invalid name \"%.40s\": " NAME_RULE, name);
 	if (strcmp(role, "data") != 0 && strcmp(role, "arbiter") != 0)
 		return err_set(e, ERR_INVAL, "role must be data or arbiter, not \"%.20s\"", role);
 	if ((ttl != NULL && !json_is_integer(ttl)) || ttl_s < 1 || ttl_s > TTL_MAX_S)

@@ -147,8 +147,8 @@ static void record(struct join_job *j)
 	char event[160];
 
 	txn_require(&sql,
-	            "EXISTS (SELECT 1 FROM secret_join WHERE id = ? AND used_at = 0 AND expires_at > ?) "
-	            "AND NOT EXISTS (SELECT 1 FROM roster WHERE name = ? AND removed_at = 0)",
+	            "EXISTS (SELECT 1 FROM secret_join WHERE id = ? AND used_at = 0 AND expires_at > ?) AND NOT EXISTS (SELECT "
+	            "1 FROM roster WHERE name = ? AND removed_at = 0)",
 	            j->id, clock_wall_ms(), j->node);
 	sql_add(&sql, "UPDATE secret_join SET used_at = ? WHERE id = ?;", clock_wall_ms(), j->id);
 	nodes_add_row(&sql, "INSERT OR REPLACE " ROSTER_ROW ";",
@@ -248,7 +248,7 @@ static void invitation_read(void *arg, const struct store_answer *got)
 		free_job(j);
 		return;
 	}
-	row = PQntuples(got->res) == 1 ? json_loads(PQgetvalue(got->res, 0, 0), 0, NULL) : NULL;
+	row = PQntuples(got->res) == 1 ? records_value(got) : NULL;
 	fault = find_fault(j, row);
 	str_copy(j->node, sizeof j->node, object_text(row, "node"));
 	if (fault != NULL)
@@ -314,8 +314,7 @@ void api_join(struct http_request *r)
 		free_job(j);
 	} else {
 		records_query(sql_bind("SELECT json_object('node', node, 'role', role, 'hash', secret_hash, 'expires_at', "
-		                       "expires_at, "
-		                       "'used_at', used_at) FROM secret_join WHERE id = ?",
+		                       "expires_at, 'used_at', used_at) FROM secret_join WHERE id = ?",
 		                       j->id),
 		              READ_MS, invitation_read, j);
 	}

@@ -7,16 +7,13 @@
 
 #include <stdio.h>
 
-void api_reinit(struct http_request *r, const struct api_route *route)
+void api_reinit(struct http_request *r, const struct api_route *route, const json_t *body)
 {
 	const char *group = route->name;
-	json_t *body = api_body(r);
 	const char *name = json_string_value(json_object_get(body, "node"));
 	struct err e = ERR_INIT;
 	char text[200];
 
-	if (body == NULL)
-		return;
 	snprintf(text, sizeof text, "reinitializing the instance of group %s on node %.40s", group, name != NULL ? name : "");
 	if (name == NULL)
 		api_error(r, ERR_INVAL, "\"node\" is required", NULL);
@@ -28,5 +25,4 @@ void api_reinit(struct http_request *r, const struct api_route *route)
 		log_info("operator", "%s", text);
 		api_json(r, 200, json_pack("{s:s}", "text", text));
 	}
-	json_decref(body);
 }

@@ -24,17 +24,13 @@ static json_t *disk_list(void)
 
 	for (i = 0; i < count; i++) {
 		const struct config_node *n = &this_node->config->nodes[order[i]];
-		const struct hb_extra *x = &heartbeats_of(order[i])->extra;
-		bool is_self = order[i] == this_node->self;
+		const struct hb_extra *x = order[i] == this_node->self ? heartbeats_own() : &heartbeats_of(order[i])->extra;
 
 		if (n->is_removed)
 			continue;
-		json_array_append_new(list,
-		                      json_pack("{s:s,s:I,s:I,s:I}", "node", n->name, "free_mb",
-		                                (json_int_t)(is_self ? heartbeats_own()->disk_free_mb : x->disk_free_mb),
-		                                "free_percent",
-		                                (json_int_t)(is_self ? heartbeats_own()->disk_percent : x->disk_percent),
-		                                "schema_known", (json_int_t)(is_self ? heartbeats_own()->schema : x->schema)));
+		json_array_append_new(list, json_pack("{s:s,s:I,s:I,s:I}", "node", n->name, "free_mb",
+		                                      (json_int_t)x->disk_free_mb, "free_percent", (json_int_t)x->disk_percent,
+		                                      "schema_known", (json_int_t)x->schema));
 	}
 	return list;
 }

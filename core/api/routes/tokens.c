@@ -32,8 +32,8 @@ static json_t *when(int64_t ms)
 static json_t *row_json(const PGresult *res, int row)
 {
 	return json_pack("{s:s,s:s,s:o,s:o,s:o}", "name", PQgetvalue(res, row, 0), "role", PQgetvalue(res, row, 1),
-	                 "created_at", when(strtoll(PQgetvalue(res, row, 2), NULL, 10)), "created_by",
-	                 api_text(PQgetvalue(res, row, 3)), "expires_at", when(strtoll(PQgetvalue(res, row, 4), NULL, 10)));
+	                 "created_at", when(records_number(res, row, 2)), "created_by", api_text(PQgetvalue(res, row, 3)),
+	                 "expires_at", when(records_number(res, row, 4)));
 }
 
 static void listed(void *arg, const struct store_answer *got)
@@ -50,13 +50,12 @@ void api_tokens(struct http_request *r)
 static void changed(void *arg, const struct err *e, const char *result)
 {
 	struct token_job *j = arg;
-
-	(void)result;
 	char text[128];
 
+	(void)result;
 	known_forget();
 	snprintf(text, sizeof text, "API token \"%s\" does not exist, or the leader has just changed", j->name);
-	if (e->code != ERR_OK && j->token[0] == '\0' && e->code == ERR_REFUSED)
+	if (j->token[0] == '\0' && e->code == ERR_REFUSED)
 		api_error(j->http, ERR_NOTFOUND, text, "see `mha-shell token list`");
 	else if (e->code != ERR_OK)
 		api_error(j->http, e->code, e->text, "see `mha-shell token list`");
@@ -77,10 +76,7 @@ static int read_body(struct token_job *j, const json_t *body, struct err *e)
 	int64_t ttl_s = json_integer_value(ttl);
 
 	if (!str_is_name(name))
-		return err_set(e, ERR_INVAL,
-		               "invalid name \"%.40s\": use 1 to 32 characters from a-z, 0-9, - and _, starting with a letter "
-		               "or digit",
-		               name);
+		return err_set(e, ERR_INVAL, "invalid name \"%.40s\": " NAME_RULE, name);
 	if (strcmp(role, "read") != 0 && strcmp(role, "operate") != 0 && strcmp(role, "admin") != 0)
 		return err_set(e, ERR_INVAL, "role must be read, operate or admin, not \"%.20s\"", role);
 	if (ttl != NULL && (ttl_s < 1 || ttl_s > TTL_MAX_S))
@@ -110,8 +106,8 @@ void api_tokens_add(struct http_request *r, const json_t *body)
 	digest_hex(j->token, hash);
 	txn_begin(&sql);
 	sql_add(&sql,
-	        "INSERT OR REPLACE INTO secret_token (name, role, hash, created_at, expires_at, created_by) VALUES "
-	        "(?, ?, ?, ?, ?, ?);",
+	        "INSERT OR REPLACE INTO secret_token (name, role, hash, created_at, expires_at, created_by) VALUES (?, ?, ?, "
+	        "?, ?, ?);",
 	        j->name, j->role, hash, clock_wall_ms(), j->expires_ms, http_name(r));
 	snprintf(event, sizeof event, "created API token %s with role %s, requested by %.40s", j->name, j->role, http_name(r));
 	txn_submit(&sql, event, NULL, changed, j);

@@ -25,7 +25,7 @@ struct users_job {
 static json_t *row_json(const PGresult *res, int row)
 {
 	static const char *const rights[] = {"", "readonly", "readwrite", "admin"};
-	int64_t until_ms = strtoll(PQgetvalue(res, row, 6), NULL, 10);
+	int64_t until_ms = records_number(res, row, 6);
 	bool is_super = atoi(PQgetvalue(res, row, 2)) != 0;
 	char when[32];
 
@@ -33,7 +33,7 @@ static json_t *row_json(const PGresult *res, int row)
 	                 atoi(PQgetvalue(res, row, 1)) != 0, "superuser", is_super, "config",
 	                 is_super ? "admin" : rights[atoi(PQgetvalue(res, row, 3)) & 3], "mha",
 	                 is_super ? "readonly" : rights[atoi(PQgetvalue(res, row, 4)) & 3], "connection_limit",
-	                 (json_int_t)strtoll(PQgetvalue(res, row, 5), NULL, 10), "valid_until",
+	                 (json_int_t)records_number(res, row, 5), "valid_until",
 	                 until_ms > 0 ? clock_format_wall(until_ms, when) : "");
 }
 
