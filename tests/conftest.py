@@ -8,6 +8,8 @@ import sys
 import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
+# Integration tests import fixtures from the tests of these folders.
+sys.path += [os.path.join(os.path.dirname(os.path.abspath(__file__)), "integration", name) for name in ("api", "cluster", "library")]
 
 from lab import Lab, REPO  # noqa: E402
 

@@ -1,4 +1,4 @@
-# For distributions with RPM. `contrib/fetch-dqlite SOURCES` provides Source1. tests/integration/test_rpm.py builds this with Debian's rpmbuild,
+# For distributions with RPM. `contrib/fetch-dqlite SOURCES` provides Source1. tests/integration/packaging/test_rpm.py builds this with Debian's rpmbuild,
 # which lacks systemd's macros: hence the questions after %%{?.
 %{!?_unitdir: %global _unitdir %{_prefix}/lib/systemd/system}
 %{!?_sysusersdir: %global _sysusersdir %{_prefix}/lib/sysusers.d}

@@ -13,7 +13,7 @@ import time
 import psycopg2
 import pytest
 
-sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[1]), str(pathlib.Path(__file__).resolve().parents[2] / "lib")]
+sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[1] / "api"), str(pathlib.Path(__file__).resolve().parents[2] / "lib")]
 import nodecerts  # noqa: E402
 from lab import wait_for  # noqa: E402
 from test_api import programs, short_folder, status, three_hosts, voters  # noqa: E402,F401

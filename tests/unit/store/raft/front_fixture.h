@@ -3,7 +3,7 @@
 #define TESTS_FRONT_FIXTURE_H
 
 #include "store/raft/front.h"
-#include "tests/unit/tls_fixture.h"
+#include "tests/unit/core/crypto/tls_fixture.h"
 
 #include <pthread.h>
 #include <stdbool.h>

@@ -1,0 +1,198 @@
+"""libmha4rdb keeps a PostgreSQL server running beside its store, without root: killed, hung, unusable, and handed over to a cluster.
+
+Run: /usr/bin/python3 -m pytest tests/integration/library/test_supervised.py
+"""
+import os
+import pathlib
+import pwd
+import shutil
+import signal
+import subprocess
+import tempfile
+import threading
+import time
+
+import psycopg
+import pytest
+from lab import Lab
+from library import EXAMPLES, LIBRARY, load
+from serverdirs import PG_BIN
+from storenode import BIN, REPO, free_ports, wait_for
+from test_embedded import serve, shell_on
+
+pytestmark = [pytest.mark.skipif(not LIBRARY.exists(), reason=f"{LIBRARY} is not built (MHA_BIN)"),
+              pytest.mark.skipif(not os.access(f"{PG_BIN}/postgres", os.X_OK), reason="PostgreSQL 15 is not installed")]
+USER = "postgres" if os.geteuid() == 0 else None
+
+if LIBRARY.exists():
+    mha = load()
+
+
+class Appliance:
+    """docs/examples/supervised.c with a directory of its own; what it has said."""
+
+    def __init__(self, program, folder):
+        self.folder, self.port = folder, free_ports("127.0.0.1", 1)[0]
+        self.program, self.process, self.said, self.reader = program, None, [], None
+        (folder / "node.yaml").write_text(f"""cluster: appliance
+node: n1
+address: 127.0.0.1
+state_dir: {folder}/state
+run_dir: {folder}/run
+instances:
+  - group: main
+    engine: postgresql
+    bin_dir: {PG_BIN}
+    data_dir: {folder}/pg
+    port: {self.port}
+    hba: ["host all all 127.0.0.1/32 trust"]
+    settings: ["shared_buffers=16MB"]
+""")
+
+    def start(self, before=None):
+        """before: called in the program's process, before the program runs."""
+        self.said = []
+        self.process = subprocess.Popen([self.program, self.folder / "state", self.folder / "node.yaml", "main", f"dbd={self.folder}/mha-dbd timeout=60000"],
+                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, user=USER, cwd="/", preexec_fn=before)
+        self.reader = threading.Thread(target=lambda out: self.said.extend(line.strip() for line in out), args=(self.process.stdout,), daemon=True)
+        self.reader.start()
+        return self
+
+    def hears(self, *beginnings):
+        """Waits until exactly this has been said; not for more once all that the program wrote has been read."""
+        wait_for(lambda: len(self.said) >= len(beginnings) or not self.reader.is_alive(), f"{beginnings}, not {self.said}", 60)
+        assert len(self.said) == len(beginnings) and all(s.startswith(b) for s, b in zip(self.said, beginnings)), self.said
+
+    def up(self):
+        self.hears(f"main answers at 127.0.0.1, port {self.port}")
+
+    def sql(self, text):
+        with psycopg.connect(host="127.0.0.1", port=self.port, user="postgres", dbname="postgres", autocommit=True, connect_timeout=5) as c:
+            done = c.execute(text)
+            return done.fetchall() if done.description else None
+
+    def postmaster(self):
+        return int((self.folder / "pg/postmaster.pid").read_text().split()[0])
+
+    def end(self):
+        if self.process is not None and self.process.poll() is None:
+            self.process.stdin.close()
+            return self.process.wait(60)
+        return None
+
+
+def is_running(pid):
+    try:
+        return pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()[0] != "Z"
+    except OSError:
+        return False
+
+
+@pytest.fixture
+def appliance():
+    """All of it is the server's own user's: pytest's folders are closed to others."""
+    folder = pathlib.Path(tempfile.mkdtemp(prefix="mha-supervised-", dir="/tmp"))
+    for source in LIBRARY, BIN / "mha-dbd":
+        shutil.copy(source, folder)
+    program = folder / "supervised"
+    subprocess.run(["cc", "-Wall", "-Wextra", "-Werror", "-pedantic", f"-I{REPO}/store/client", EXAMPLES / "supervised.c", folder / LIBRARY.name,
+                    f"-Wl,-rpath,{folder}", "-o", program], check=True)
+    if USER:
+        subprocess.run(["chown", "-R", USER, folder], check=True)
+    a = Appliance(program, folder)
+    yield a
+    a.end()
+    shutil.rmtree(folder)
+
+
+def test_a_killed_server_is_back_and_ends_with_its_program(appliance):
+    appliance.start().up()
+    appliance.sql("CREATE TABLE t AS SELECT 7 AS n")
+    killed = time.monotonic()
+    os.kill(appliance.postmaster(), signal.SIGKILL)
+    appliance.hears("main answers", "down: the server exited unexpectedly (signal 9 (Killed))", "up")
+    print(f"up {time.monotonic() - killed:.2f} s after the kill")
+    assert appliance.sql("SELECT n FROM t") == [(7,)]
+    last = appliance.postmaster()
+    assert appliance.end() == 0 and not is_running(last)
+    control = subprocess.run([f"{PG_BIN}/pg_controldata", appliance.folder / "pg"], capture_output=True, text=True, check=True).stdout
+    assert "shut down\n" in control
+    appliance.start().up()
+    assert appliance.sql("SELECT n FROM t") == [(7,)]
+
+
+def test_a_program_may_ignore_its_children(appliance):
+    """PostgreSQL may not, and whoever starts it passes that on."""
+    appliance.start(lambda: signal.signal(signal.SIGCHLD, signal.SIG_IGN)).up()
+    os.kill(appliance.postmaster(), signal.SIGKILL)
+    appliance.hears("main answers", "down: the server exited unexpectedly", "up")
+    last = appliance.postmaster()
+    assert appliance.end() == 0 and not is_running(last)
+
+
+def test_a_killed_program_leaves_no_server_behind_and_finds_its_data(appliance):
+    appliance.start().up()
+    appliance.sql("CREATE TABLE t AS SELECT 7 AS n")
+    last = appliance.postmaster()
+    appliance.process.kill()
+    appliance.process.wait()
+    appliance.start().up()  # at once, while the old server may still be ending
+    assert not is_running(last) and appliance.sql("SELECT n FROM t") == [(7,)]
+
+
+def test_a_killed_mha_dbd_does_not_disturb_the_server(appliance):
+    appliance.start().up()
+    server = appliance.postmaster()
+    parent = int(pathlib.Path(f"/proc/{server}/stat").read_text().rsplit(")", 1)[1].split()[1])
+    os.kill(parent, signal.SIGKILL)
+    wait_for(lambda: subprocess.run(["pgrep", "-f", f"^{appliance.folder}/mha-dbd .*--group main$"], capture_output=True, check=False).returncode == 0,
+             "the next mha-dbd")
+    assert appliance.sql("SELECT 1") == [(1,)] and appliance.postmaster() == server
+    assert appliance.end() == 0 and not is_running(server)
+    appliance.hears("main answers")
+
+
+def test_a_hung_server_is_started_anew(appliance):
+    appliance.start().up()
+    hung = appliance.postmaster()
+    for pid in [hung, *map(int, subprocess.run(["pgrep", "-P", str(hung)], capture_output=True, text=True, check=True).stdout.split())]:
+        os.kill(pid, signal.SIGSTOP)
+    appliance.hears("main answers", "down: the server has not responded for 15 s", "up")
+    assert appliance.sql("SELECT 1") == [(1,)] and not is_running(hung)
+
+
+def test_a_server_that_dies_again_and_again_is_given_up(appliance):
+    appliance.start().up()
+    for number in range(5):
+        os.kill(appliance.postmaster(), signal.SIGKILL)
+        wait_for(lambda n=number: len(appliance.said) >= 3 + 2 * n or appliance.said[-1].startswith("given up"), "it to be up again", 60)
+    appliance.hears("main", *["down", "up"] * 4, "given up: the server exited unexpectedly (signal 9 (Killed)): see its server.log; the server will not be restarted")
+
+
+def test_what_cannot_work_is_said_at_once(appliance):
+    (appliance.folder / "pg").mkdir()
+    (appliance.folder / "pg/precious").touch()
+    appliance.start().hears(f'group main: create: data directory "{appliance.folder}/pg" is not empty and contains no database')
+    config = appliance.folder / "node.yaml"
+    whole = config.read_text()
+    config.write_text(whole.replace("/state", "/elsewhere"))
+    appliance.start().hears(f'{config}: state_dir "{appliance.folder}/elsewhere" does not match the opened directory')
+    config.write_text(whole + "user: nobody-of-that-name\n")
+    appliance.start().hears('group main: mha-dbd exited: cannot start: user: the OS user "nobody-of-that-name" does not exist')
+    (appliance.folder / "mha-dbd").unlink()
+    appliance.start().hears(f'group main: could not execute "{appliance.folder}/mha-dbd": No such file or directory')
+
+
+@pytest.mark.lab
+def test_a_cluster_takes_the_database_over():
+    """The same node.yaml, read by mhad."""
+    with Lab(nodes=1) as lab:
+        lab.crash("n1")
+        lab.wipe("n1")
+        with mha.open_store(f"{lab.dir}/n1/state", f"supervise={lab.dir}/n1/node.yaml dbd={BIN}/mha-dbd timeout=60000") as db:
+            db.execute("CREATE TABLE t (a)")
+            subprocess.run(["runuser", "-u", "postgres", "--", "psql", "-h", f"{lab.dir}/n1/run/main", "-p", lab.env["LAB_DB_PORT"], "-d", "postgres",
+                            "-c", "CREATE TABLE t AS SELECT 7 AS n"], check=True, capture_output=True)
+        serve(lab)
+        wait_for(lambda: shell_on(lab, "n1", "-y", "cluster", "init", check=False).returncode == 0, "the data to be taken in", 60)
+        wait_for(lambda: lab.psql("n1", "SELECT n FROM t", user="postgres", check=False) == "7", "the database to serve in the cluster", 60)

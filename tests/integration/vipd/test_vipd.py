@@ -1,0 +1,942 @@
+"""mha-vipd against real kernels' firewalls and addresses: two hosts and a client as network namespaces on one bridge.
+
+Needs root. The program is taken from MHA_BIN (a directory) or build/dev/bin. Measured times are printed (pytest -s).
+"""
+
+import ctypes
+import os
+import pathlib
+import re
+import secrets
+import select
+import shutil
+import signal
+import socket
+import struct
+import subprocess
+import sys
+import tempfile
+import time
+
+import pytest
+
+from stopwatch import Stopwatch
+
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+VIPD = pathlib.Path(os.environ.get("MHA_BIN", ROOT / "build/dev/bin")) / "mha-vipd"
+VIP, PORT, OTHER_PORT = "10.99.0.100", 5432, 7777
+ADDRESS = {"a": "10.99.0.11", "b": "10.99.0.12", "c": "10.99.0.20"}
+OWNER = "group:main"
+
+LEASE, RELEASE, PROBE, STATUS, REPLY, EVENT, PEERS = range(1, 8)
+VERSION = 2
+HELD, FENCE, CONFLICT = 1, 2, 4
+ERR_INVAL, ERR_IO, ERR_PROTOCOL, ERR_TIMEOUT, ERR_REFUSED = 1, 3, 4, 5, 8
+MESSAGE = struct.Struct("=HHIiIQq72sHH4H6s6x256s256s")
+CLONE_NEWNET = 0x40000000
+LIBC = ctypes.CDLL(None, use_errno=True)
+
+pytestmark = [
+    pytest.mark.skipif(os.geteuid() != 0, reason="needs root"),
+    pytest.mark.skipif(not VIPD.exists(), reason=f"{VIPD} is not built"),
+]
+
+
+def run(*argv, check=True):
+    done = subprocess.run(argv, capture_output=True, text=True, timeout=30)
+    if check and done.returncode != 0:
+        raise AssertionError(f"{' '.join(argv)}: {done.stderr}")
+    return done.stdout
+
+
+def boot_ns():
+    return time.clock_gettime_ns(time.CLOCK_BOOTTIME)
+
+
+def wait_for(condition, what, seconds=60.0):
+    end = time.monotonic() + seconds
+    while time.monotonic() < end:
+        value = condition()
+        if value:
+            return value
+        time.sleep(0.005)
+    raise AssertionError(f"not within {seconds} s: {what}")
+
+
+class Control:
+    """Speaks struct vip_msg as the control process does."""
+
+    def __init__(self, path):
+        self.sock = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
+        self.sock.settimeout(30)
+        self.sock.connect(str(path))
+        self.seq = 0
+        self.events = []
+
+    def _receive(self):
+        data = self.sock.recv(4096)
+        if not data:
+            raise ConnectionError("vipd closed the connection")
+        f = MESSAGE.unpack(data)
+        keys = ("version", "type", "seq", "rc", "flags", "epoch", "deadline", "owner", "addr_count", "port_count")
+        m = dict(zip(keys, f))
+        m["owner"] = m["owner"].rstrip(b"\0").decode()
+        m["ports"] = list(f[10:14])[: m["port_count"]]
+        m["mac"] = f[14].hex(":")
+        m["addrs"] = [socket.inet_ntoa(f[15][16 * i + 12 : 16 * i + 16]) for i in range(m["addr_count"])]
+        m["text"] = f[16].rstrip(b"\0").decode()
+        return m
+
+    def send(self, kind, epoch=1, deadline=0, owner=OWNER, addrs=(), ports=()):
+        self.seq += 1
+        packed = b"".join(bytes(10) + b"\xff\xff" + socket.inet_aton(a) for a in addrs)
+        four = (list(ports) + [0] * 4)[:4]
+        self.sock.send(
+            MESSAGE.pack(VERSION, kind, self.seq, 0, 0, epoch, deadline, owner.encode(), len(addrs), len(ports), *four, bytes(6), packed, b"")
+        )
+        return self.seq
+
+    def call(self, kind, **fields):
+        seq = self.send(kind, **fields)
+        while True:
+            m = self._receive()
+            if m["type"] == EVENT:
+                self.events.append(m)
+                continue
+            assert m["type"] == REPLY and m["seq"] == seq, m
+            return m
+
+    def lease(self, ms=800, addrs=(VIP,), ports=(PORT,), **fields):
+        return self.call(LEASE, deadline=boot_ns() + int(ms * 1e6), addrs=addrs, ports=ports, **fields)
+
+    def wait_event(self, pattern, seconds=60.0):
+        end = time.monotonic() + seconds
+        while True:
+            for m in self.events:
+                if re.search(pattern, m["text"]):
+                    return m
+            left = end - time.monotonic()
+            if left <= 0 or not select.select([self.sock], [], [], left)[0]:
+                raise AssertionError(f"no event like {pattern!r}: {[m['text'] for m in self.events]}")
+            m = self._receive()
+            assert m["type"] == EVENT, m
+            self.events.append(m)
+
+    def close(self):
+        self.sock.close()
+
+
+class Host:
+    """One network namespace with eth0 on the bridge."""
+
+    def __init__(self, net, name):
+        self.name, self.address = name, ADDRESS[name]
+        self.ns = f"{net.tag}{name}"
+        self.dir = net.dir / name
+        self.dir.mkdir()
+        self.vipd = None
+        self.helpers = []
+        run("ip", "netns", "add", self.ns)
+        run("ip", "link", "add", f"{self.ns}p", "type", "veth", "peer", "name", "eth0", "netns", self.ns)
+        run("ip", "link", "set", f"{self.ns}p", "master", net.bridge, "up")
+        self.ip("link", "set", "lo", "up")
+        self.ip("link", "set", "eth0", "up")
+        self.ip("address", "add", f"{self.address}/24", "dev", "eth0")
+        self.mac = re.search(r"link/ether (\S+)", self.ip("-o", "link", "show", "eth0")).group(1)
+        peers = "".join(f"peer {ADDRESS[p]}\n" for p in "ab")
+        (self.dir / "vip.allow").write_text(f"# test\nvip {VIP}/32 dev eth0\nport {PORT}\n{peers}")
+        (self.dir / "node.yaml").write_text(
+            f"cluster: lab\nnode: {name}\naddress: {self.address}\nstate_dir: {self.dir}\nrun_dir: {self.dir}\n"
+            f"vip_allow: {self.dir}/vip.allow\nnodes:\n  - {{name: {name}, address: {self.address}}}\n"
+        )
+
+    def ip(self, *argv, check=True):
+        return run("ip", "-n", self.ns, *argv, check=check)
+
+    def exec(self, *argv, check=True):
+        return run("ip", "netns", "exec", self.ns, *argv, check=check)
+
+    def nft(self, *argv, check=True):
+        return self.exec("nft", *argv, check=check)
+
+    def enter(self):
+        """For preexec_fn: ip netns exec would put a process between us and the child."""
+        fd = os.open(f"/run/netns/{self.ns}", os.O_RDONLY)
+        if LIBC.setns(fd, CLONE_NEWNET) != 0:
+            raise OSError(ctypes.get_errno(), "setns")
+        os.close(fd)
+
+    def socket(self, family, kind, protocol=0):
+        """A socket of this host for use by the test process: sockets keep the namespace they were made in."""
+        here = os.open("/proc/self/ns/net", os.O_RDONLY)
+        try:
+            self.enter()
+            return socket.socket(family, kind, protocol)
+        finally:
+            LIBC.setns(here, CLONE_NEWNET)
+            os.close(here)
+
+    def spawn(self, *argv, **options):
+        child = subprocess.Popen(argv, preexec_fn=self.enter, **options)
+        self.helpers.append(child)
+        return child
+
+    def start_vipd(self, *extra, prefix=()):
+        count = self.log().count('"ready: ')
+        with open(self.dir / "log", "a") as log:
+            self.vipd = self.spawn(*prefix, str(VIPD), "--config", str(self.dir / "node.yaml"), *extra, stderr=log)
+        wait_for(lambda: self.log().count('"ready: ') > count or self.vipd.poll() is not None, "vipd is ready")
+        assert self.vipd.poll() is None, self.log()
+
+    def control(self):
+        return Control(self.dir / "vipd.sock")
+
+    def log(self):
+        try:
+            return (self.dir / "log").read_text()
+        except FileNotFoundError:
+            return ""
+
+    def has_vip(self):
+        return VIP in self.ip("-4", "address", "show", "dev", "eth0")
+
+    def echo(self, port=PORT):
+        """An echo server: TCP on every address, UDP on the VIP (so that its answers come from there)."""
+        child = self.spawn(sys.executable, "-c", ECHO, str(port), VIP, stdout=subprocess.PIPE)
+        assert child.stdout.readline() == b"ready\n"
+        return child
+
+    def stop(self):
+        for child in self.helpers:
+            if child.poll() is None:
+                child.send_signal(signal.SIGCONT)
+                child.kill()
+                child.wait(60)
+            if child.stdout:
+                child.stdout.close()
+
+
+ECHO = """
+import selectors, socket, sys
+s = selectors.DefaultSelector()
+t = socket.create_server(("", int(sys.argv[1])), backlog=64)
+u = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+u.setsockopt(socket.IPPROTO_IP, 15, 1)  # IP_FREEBIND: the VIP comes later
+u.bind((sys.argv[2], int(sys.argv[1])))
+s.register(t, 1); s.register(u, 1)
+print("ready", flush=True)
+while True:
+    for key, _ in s.select():
+        f = key.fileobj
+        try:
+            if f is t:
+                s.register(f.accept()[0], 1)
+            elif f is u:
+                data, who = f.recvfrom(2048)
+                f.sendto(data, who)
+            else:
+                data = f.recv(2048)
+                if data:
+                    f.sendall(data)
+                else:
+                    s.unregister(f); f.close()
+        except OSError:
+            if f not in (t, u):
+                s.unregister(f); f.close()
+"""
+
+# Sends one numbered UDP packet per millisecond for argv[3] seconds; prints the CLOCK_BOOTTIME at which each answered packet was sent.
+# Unlike the time at which an answer is read, that does not grow on a busy machine.
+TICKER = """
+import socket, sys, time
+s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+s.connect((sys.argv[1], int(sys.argv[2])))
+s.setblocking(False)
+end = time.monotonic() + float(sys.argv[3])
+answers, next_send = [], time.monotonic()
+print("ready", flush=True)
+while time.monotonic() < end:
+    now = time.monotonic()
+    if now >= next_send:
+        next_send = max(next_send + 0.001, now)
+        try:
+            s.send(b"%d" % time.clock_gettime_ns(time.CLOCK_BOOTTIME))
+        except OSError:
+            pass
+    try:
+        while True:
+            answers.append(int(s.recv(32)))
+    except OSError:
+        pass
+    time.sleep(0.0003)
+print(*answers, flush=True)
+"""
+
+
+class Net:
+    def __init__(self, directory):
+        self.tag = "mv" + secrets.token_hex(3)
+        self.bridge = self.tag + "br"
+        self.dir = directory
+        self.hosts = {}
+        run("ip", "link", "add", self.bridge, "type", "bridge")
+        run("ip", "link", "set", self.bridge, "up")
+
+    def build(self):
+        for name in ADDRESS:
+            self.hosts[name] = Host(self, name)
+        self.a, self.b, self.c = (self.hosts[n] for n in "abc")
+
+    def down(self):
+        for host in self.hosts.values():
+            host.stop()
+        for name in ADDRESS:
+            run("ip", "netns", "del", f"{self.tag}{name}", check=False)
+            run("ip", "link", "del", f"{self.tag}{name}p", check=False)
+        run("ip", "link", "del", self.bridge, check=False)
+
+    # What the client sees.
+
+    def connect(self, address, port=PORT, timeout=30.0):
+        s = self.c.socket(socket.AF_INET, socket.SOCK_STREAM)
+        s.settimeout(timeout)
+        try:
+            s.connect((address, port))
+        except OSError:
+            s.close()
+            raise
+        return s
+
+    def is_refused(self, address, port=PORT):
+        try:
+            self.connect(address, port).close()
+        except ConnectionRefusedError:
+            return True
+        except OSError:
+            pass
+        return False
+
+    def answers(self, address=VIP, port=PORT, timeout=30.0):
+        try:
+            with self.connect(address, port, timeout) as s:
+                s.sendall(b"hello")
+                return s.recv(16) == b"hello"
+        except OSError:
+            return False
+
+    def arp_macs(self, address=VIP):
+        """MACs that answer an ARP question for the address from the client."""
+        out = self.c.exec("arping", "-c", "2", "-w", "1", "-I", "eth0", address, check=False)
+        return sorted({m.lower() for m in re.findall(r"\[([0-9A-Fa-f:]{17})\]", out)})
+
+    def ticker(self, seconds, address=VIP, port=PORT):
+        child = self.c.spawn(sys.executable, "-c", TICKER, address, str(port), str(seconds), stdout=subprocess.PIPE)
+        assert child.stdout.readline() == b"ready\n"
+        return child
+
+    @staticmethod
+    def ticks(child):
+        out = child.communicate(timeout=60)[0]
+        return [int(t) for t in out.split()]
+
+
+@pytest.fixture
+def net():
+    # Not tmp_path: another user must be able to get there.
+    directory = pathlib.Path(tempfile.mkdtemp(prefix="mha-vipd-"))
+    directory.chmod(0o755)
+    n = Net(directory)
+    try:
+        n.build()
+        yield n
+    finally:
+        n.down()
+        shutil.rmtree(directory)
+
+
+def keep(control, seconds, every=0.2, **fields):
+    """Renews as the agent does; returns the last deadline."""
+    end = time.monotonic() + seconds
+    deadline = 0
+    while time.monotonic() < end:
+        m = control.lease(**fields)
+        assert m["rc"] == 0, m
+        deadline = m["deadline"]
+        time.sleep(every)
+    return deadline
+
+
+def dropped(host, table="inet mha"):
+    family, name = table.split()
+    return sum(int(n) for n in re.findall(r"counter packets (\d+)", host.nft("list", "table", family, name)))
+
+
+# --- the lease as clients see it ---
+
+
+def test_a_leased_vip_serves_clients_and_a_released_one_does_not(net):
+    net.a.start_vipd()
+    net.a.echo()
+    control = net.a.control()
+    assert not net.answers(timeout=0.3)
+    m = control.lease(ms=20000)
+    assert m["rc"] == 0 and m["flags"] & HELD and m["flags"] & FENCE, m
+    assert net.answers()
+    assert net.arp_macs() == [net.a.mac]
+    net.c.exec("ping", "-c", "1", "-W", "2", VIP)
+    assert control.call(STATUS)["addrs"] == [VIP]
+    assert control.call(RELEASE)["rc"] == 0
+    assert not net.a.has_vip()
+    assert not net.answers(timeout=0.3)
+    assert net.arp_macs() == []
+    assert not control.call(STATUS)["flags"] & HELD
+
+
+@pytest.mark.parametrize("how", ["released", "frozen"])
+def test_who_dials_an_address_that_has_just_left_is_refused_and_need_not_wait_for_the_next_syn(net, how):
+    net.a.start_vipd()
+    net.a.echo()
+    control = net.a.control()
+    assert control.lease(ms=3000 if how == "frozen" else 20000)["rc"] == 0
+    assert net.answers()  # now the client knows the MAC
+    if how == "released":
+        assert control.call(RELEASE)["rc"] == 0
+    else:
+        net.a.vipd.send_signal(signal.SIGSTOP)
+    wait_for(lambda: net.is_refused(VIP) or not net.answers(timeout=5), "the lease's end")
+    assert net.is_refused(VIP)
+
+
+def test_what_a_host_bridges_to_the_holder_is_left_alone(net):
+    """A hypervisor: its guests reach the holder through its bridge, and with br_netfilter through its firewall."""
+    guest, hypervisor = net.c, net.b
+    hypervisor.ip("link", "add", "br0", "type", "bridge")
+    hypervisor.ip("address", "flush", "dev", "eth0")
+    hypervisor.ip("link", "set", "eth0", "master", "br0")
+    hypervisor.ip("link", "set", "br0", "up")
+    hypervisor.ip("address", "add", f"{hypervisor.address}/24", "dev", "br0")
+    run("ip", "link", "set", f"{guest.ns}p", "netns", hypervisor.ns)
+    hypervisor.ip("link", "set", f"{guest.ns}p", "master", "br0", "up")
+    allow = hypervisor.dir / "vip.allow"
+    allow.write_text(allow.read_text().replace("dev eth0", "dev br0"))
+    for host in (net.a, hypervisor):
+        host.start_vipd()
+    net.a.echo()
+    assert net.a.control().lease(ms=20000)["rc"] == 0
+    assert net.answers()
+    if hypervisor.exec("cat", "/proc/sys/net/bridge/bridge-nf-call-iptables", check=False).strip() != "1":
+        pytest.skip("br_netfilter is not loaded: bridges do not ask the firewall")
+    # The same rule without the MACs would cut the guests off.
+    hypervisor.nft("add rule inet mha gone ip daddr @vips ip daddr != @lease tcp flags & (syn | ack) == syn reject with tcp reset")
+    assert net.is_refused(VIP)
+
+
+def test_the_database_port_is_closed_with_a_reset_to_all_but_peers_and_the_host(net):
+    net.a.start_vipd()
+    net.a.echo()
+    net.a.echo(OTHER_PORT)
+    assert net.is_refused(net.a.address)
+    assert net.answers(net.a.address, OTHER_PORT), "a port that is not listed is nobody's business"
+    with net.b.socket(socket.AF_INET, socket.SOCK_STREAM) as s:
+        s.settimeout(30)
+        s.connect((net.a.address, PORT))
+    with net.a.socket(socket.AF_INET, socket.SOCK_STREAM) as s:
+        s.settimeout(30)
+        s.connect(("127.0.0.1", PORT))
+    control = net.a.control()
+    assert control.lease(ms=20000, addrs=())["rc"] == 0
+    assert net.answers(net.a.address)
+    assert control.call(RELEASE)["rc"] == 0
+    assert net.is_refused(net.a.address)
+
+
+def allow_net(host, *lines):
+    """Leave no `peer` line but the host's own, and add these."""
+    (host.dir / "vip.allow").write_text(f"vip {VIP}/32 dev eth0\nport {PORT}\npeer {host.address}\n" + "".join(f"{line}\n" for line in lines))
+
+
+def passes(net, host):
+    """Can this host connect to the closed database port of a?"""
+    with host.socket(socket.AF_INET, socket.SOCK_STREAM) as s:
+        s.settimeout(30)
+        try:
+            s.connect((net.a.address, PORT))
+        except ConnectionRefusedError:
+            return False
+    return True
+
+
+def test_hosts_that_the_cluster_names_pass_the_closed_port_inside_a_peer_net_only(net):
+    allow_net(net.a, "peer-net 10.99.0.0/28")
+    net.a.start_vipd()
+    net.a.echo()
+    control = net.a.control()
+    assert not passes(net, net.b), "nobody passes unnamed"
+    assert control.call(PEERS, owner="", addrs=(net.a.address, net.b.address))["rc"] == 0
+    assert passes(net, net.b) and not passes(net, net.c)
+    refused = control.call(PEERS, owner="", addrs=(net.c.address, net.b.address))
+    assert refused["rc"] == ERR_REFUSED and net.c.address in refused["text"] and "peer-net" in refused["text"]
+    assert passes(net, net.b) and not passes(net, net.c), "who fits is in force, who does not is not"
+    changes = len(re.findall("may connect to blocked ports", net.a.log()))
+    assert control.call(PEERS, owner="", addrs=(net.b.address,))["rc"] == 0
+    assert len(re.findall("may connect to blocked ports", net.a.log())) == changes, "the same list changes nothing"
+    assert control.call(PEERS, owner="", addrs=())["rc"] == 0
+    assert not passes(net, net.b), "who has been removed is shut out"
+    assert control.lease()["rc"] == 0 and net.a.vipd.poll() is None, "our own removals are not taken for somebody else's"
+
+
+def test_named_hosts_are_forgotten_by_a_restart_and_come_back_with_the_next_message(net):
+    allow_net(net.a, "peer-net 10.99.0.0/24")
+    net.a.start_vipd()
+    net.a.echo()
+    assert net.a.control().call(PEERS, owner="", addrs=(net.b.address,))["rc"] == 0
+    assert passes(net, net.b)
+    net.a.vipd.kill()
+    net.a.vipd.wait(60)
+    net.a.start_vipd()
+    assert not passes(net, net.b)
+    assert net.a.control().call(PEERS, owner="", addrs=(net.b.address,))["rc"] == 0
+    assert passes(net, net.b)
+
+
+def test_hosts_of_node_yaml_inside_a_peer_net_pass_from_the_start(net):
+    allow_net(net.a, "peer-net 10.99.0.0/24")
+    yaml = net.a.dir / "node.yaml"
+    yaml.write_text("tls: {mode: insecure-plaintext}\n" + yaml.read_text() + f"  - {{name: b, address: {net.b.address}}}\n")
+    net.a.start_vipd()
+    net.a.echo()
+    assert passes(net, net.b) and not passes(net, net.c)
+
+
+def test_a_peer_that_somebody_else_removes_from_the_firewall_is_noticed(net):
+    net.a.start_vipd()
+    control = net.a.control()
+    net.a.nft("delete", "element", "inet", "mha_db", "peers", f"{{ {net.b.address} }}")
+    control.wait_event("removed the firewall rules")
+    assert net.a.vipd.wait(60) == 1
+
+
+@pytest.mark.parametrize("how", [signal.SIGSTOP, signal.SIGKILL])
+def test_a_frozen_or_killed_vipd_loses_everything_at_the_deadline(net, how):
+    net.a.start_vipd()
+    net.a.echo()
+    control = net.a.control()
+    keep(control, 1.0, ms=4000)
+    ticker = net.ticker(7.0)
+    session = net.connect(net.a.address)
+    session.sendall(b"1")
+    assert session.recv(1) == b"1"
+    deadline = keep(control, 0.5, ms=4000)
+    net.a.vipd.send_signal(how)
+    last_reply = 0
+    with pytest.raises(ConnectionResetError):
+        while boot_ns() < deadline + int(3e9):
+            sent = boot_ns()
+            session.sendall(b"2")
+            assert session.recv(1) == b"2"
+            last_reply = sent
+            time.sleep(0.001)
+    reset_after_ms = (boot_ns() - deadline) / 1e6
+    assert net.is_refused(net.a.address)
+    assert net.arp_macs() == []
+    ticks = net.ticks(ticker)
+    last_ms = (ticks[-1] - deadline) / 1e6
+    print(f"\nlast VIP answer {last_ms:.1f} ms, last answer of the port {(last_reply - deadline) / 1e6:.1f} ms, "
+          f"reset {reset_after_ms:.1f} ms relative to the deadline")
+    assert last_ms < 20 and (last_reply - deadline) / 1e6 < 20
+    wait_for(lambda: not net.a.has_vip(), "the address goes by itself")
+
+
+def test_without_renewal_the_lease_really_ends_though_vipd_is_well(net):
+    net.a.start_vipd()
+    net.a.echo()
+    control = net.a.control()
+    ticker = net.ticker(3.0)
+    with Stopwatch() as watch:
+        m = control.lease(ms=2000)
+        ticks = net.ticks(ticker)
+    assert ticks, "it was open at first"
+    assert -300 - watch.stalled_ms < (ticks[-1] - m["deadline"]) / 1e6 < 20
+    assert control.wait_event("expired; VIP removed")["flags"] & HELD == 0
+    assert not net.a.has_vip()
+    assert not net.answers(timeout=0.3)
+    assert net.is_refused(net.a.address)
+
+
+def test_renewals_leave_no_hole(net):
+    net.a.start_vipd()
+    net.a.echo()
+    control = net.a.control()
+    assert control.lease(ms=4000)["rc"] == 0
+    assert net.answers()
+    before = dropped(net.a), dropped(net.a, "arp mha"), dropped(net.a, "inet mha_db")
+    ticker = net.ticker(6.0)
+    keep(control, 6.0, ms=4000)
+    ticks = net.ticks(ticker)
+    gaps = sorted(b - a for a, b in zip(ticks, ticks[1:]))
+    print(f"\n{len(ticks)} answers in 6 s; longest gaps {[round(g / 1e6, 1) for g in gaps[-3:]]} ms")
+    # Gaps depend on this machine's scheduling; what the fence itself dropped does not.
+    assert (dropped(net.a), dropped(net.a, "arp mha"), dropped(net.a, "inet mha_db")) == before
+    assert ticks
+
+
+def test_the_drop_counter_would_show_a_hole(net):
+    """The check above can fail: an interrupted lease is counted."""
+    net.a.start_vipd()
+    net.a.echo()
+    control = net.a.control()
+    assert control.lease(ms=3000)["rc"] == 0
+    assert net.answers()
+    net.a.vipd.send_signal(signal.SIGSTOP)  # it would take the address away
+    wait_for(lambda: not net.a.has_vip(), "the address goes by itself")
+    net.a.ip("address", "add", f"{VIP}/32", "dev", "eth0")
+    wait_for(lambda: net.ticks(net.ticker(0.2)) == [] and dropped(net.a) > 0, "a packet that is dropped and counted")
+
+
+def test_takeover_leaves_one_mac_and_no_answer_of_the_old_owner(net):
+    for host in (net.a, net.b):
+        host.start_vipd()
+        host.echo()
+    ca, cb = net.a.control(), net.b.control()
+    keep(ca, 0.6, ms=3000)
+    assert net.answers()
+    deadline = keep(ca, 0.3, ms=3000)
+    net.a.vipd.send_signal(signal.SIGSTOP)
+    while boot_ns() < deadline + int(50e6):
+        time.sleep(0.001)
+    net.a.ip("address", "replace", f"{VIP}/32", "dev", "eth0")  # as within the second or two before its lifetime ends
+    started = boot_ns()
+    assert cb.lease(ms=20000)["rc"] == 0
+    wait_for(lambda: net.b.mac in net.c.ip("neighbour", "show", VIP), "the announcement reaches the idle client")
+    net.connect(VIP).close()
+    took_ms = (boot_ns() - started) / 1e6
+    print(f"\nlease request to client connected: {took_ms:.1f} ms")
+    assert net.arp_macs() == [net.b.mac]
+    net.a.vipd.send_signal(signal.SIGCONT)
+    wait_for(lambda: not net.a.has_vip(), "the old owner gives the address up when it wakes")
+    assert net.answers()
+    assert net.arp_macs() == [net.b.mac]
+
+
+def test_clients_that_wait_for_an_answer_are_reset_by_a_release(net):
+    net.a.start_vipd()
+    net.a.echo()
+    control = net.a.control()
+    control.lease(ms=10000)
+    on_vip, on_host = net.connect(VIP), net.connect(net.a.address)
+    with net.b.socket(socket.AF_INET, socket.SOCK_STREAM) as peer:
+        peer.settimeout(30)
+        peer.connect((net.a.address, PORT))
+        started = time.monotonic()
+        assert control.call(RELEASE)["rc"] == 0
+        for s in (on_vip, on_host):
+            s.settimeout(30)
+            with pytest.raises(ConnectionResetError):
+                s.recv(1)
+        print(f"\nblocked clients were reset {1000 * (time.monotonic() - started):.1f} ms after the release was sent")
+        peer.sendall(b"p")
+        assert peer.recv(1) == b"p", "replication goes on"
+
+
+class ArpWatch:
+    """Every ARP packet about the VIP that reaches the client, as (time, operation, sender MAC)."""
+
+    def __init__(self, host):
+        self.sock = host.socket(socket.AF_PACKET, socket.SOCK_DGRAM, socket.htons(0x0806))
+        self.sock.bind(("eth0", 0x0806))
+        self.packets = []
+
+    def listen(self, seconds, count=None):
+        """For so long, or until there are `count` packets."""
+        end = time.monotonic() + seconds
+        while (left := end - time.monotonic()) > 0 and len(self.packets) != count:
+            if not select.select([self.sock], [], [], left)[0]:
+                break
+            p = self.sock.recv(64)
+            if p[14:18] == socket.inet_aton(VIP):
+                self.packets.append((time.monotonic(), p[7], p[8:14].hex(":")))
+        return self.packets
+
+
+def test_announcements_follow_the_schedule_and_end_with_the_lease(net):
+    net.a.start_vipd()
+    watch = ArpWatch(net.c)
+    control = net.a.control()
+    started = time.monotonic()
+    control.lease(ms=4000)
+    packets = watch.listen(30, count=12)
+    assert [op for _, op, _ in packets] == [1, 2] * 6, "three pairs at once, then after 0.1, 0.5 and 1.1 s"
+    assert {mac for _, _, mac in packets} == {net.a.mac}
+    times = [t - started for t, _, _ in packets[4::2]]
+    assert all(t > step - 0.01 for t, step in zip(times, [0, 0.1, 0.5, 1.1])), times
+    control.wait_event("expired; VIP removed")
+    watch.packets.clear()
+    assert watch.listen(2) == [], "the step at 5 s must not come: another host may hold the address by then"
+
+
+def test_a_link_that_comes_back_is_announced_on(net):
+    net.a.start_vipd()
+    net.a.echo()
+    control = net.a.control()
+    watch = ArpWatch(net.c)
+    control.lease(ms=25000)
+    assert len(watch.listen(10, count=12)) == 12
+    port = f"{net.a.ns}p"
+    run("ip", "link", "set", port, "down")
+    # The kernel reports a lost carrier up to a second later, and not at all if it is back by then.
+    wait_for(lambda: "NO-CARRIER" in net.a.ip("-o", "link", "show", "eth0"), "the link is reported down")
+    watch.packets.clear()
+    run("ip", "link", "set", port, "up")
+    assert len(watch.listen(4, count=6)) == 6, "the schedule alone has two more packets in this time"
+    assert net.answers(timeout=5)
+
+
+def test_an_interface_that_is_made_anew_gets_its_address_back(net):
+    net.a.start_vipd()
+    control = net.a.control()
+    control.lease(ms=25000)
+    net.a.ip("link", "del", "eth0")
+    control.wait_event("interface eth0 does not exist")
+    assert control.lease(ms=25000)["rc"] == 0, "the database port stays open for clients that come another way"
+    m = control.call(PROBE, addrs=(VIP,), owner="")
+    assert m["rc"] != 0 and "eth0" in m["text"], m
+    run("ip", "link", "add", f"{net.a.ns}p", "type", "veth", "peer", "name", "eth0", "netns", net.a.ns)
+    run("ip", "link", "set", f"{net.a.ns}p", "master", net.bridge, "up")
+    net.a.ip("link", "set", "eth0", "up")
+    net.a.ip("address", "add", f"{net.a.address}/24", "dev", "eth0")
+    wait_for(net.a.has_vip, "the address is there again")
+    net.a.echo()
+    wait_for(net.answers, "and it answers")
+    net.b.ip("address", "add", f"{VIP}/32", "dev", "eth0")
+    net.b.exec("arping", "-c", "1", "-w", "1", "-A", "-I", "eth0", "-s", VIP, VIP, check=False)
+    assert control.wait_event("claims")["mac"] == net.b.mac
+
+
+# --- refusals ---
+
+
+def test_a_stale_epoch_is_refused_and_changes_nothing(net):
+    net.a.start_vipd()
+    control = net.a.control()
+    assert control.lease(ms=20000, epoch=7)["rc"] == 0
+    m = control.lease(ms=20000, epoch=6)
+    assert m["rc"] == ERR_REFUSED and "epoch 6" in m["text"] and "7" in m["text"], m
+    assert control.call(RELEASE, epoch=6)["rc"] == ERR_REFUSED
+    assert control.call(STATUS)["flags"] & HELD and net.a.has_vip()
+    assert control.call(RELEASE, epoch=7)["rc"] == 0
+    assert control.lease(ms=20000, epoch=6)["rc"] == ERR_REFUSED, "the highest epoch outlives the lease"
+    assert control.lease(ms=20000, epoch=1, owner="leader")["rc"] == 0, "each owner has epochs of its own"
+
+
+def test_what_vip_allow_does_not_list_is_refused_by_name(net):
+    net.a.start_vipd()
+    control = net.a.control()
+    m = control.lease(addrs=("10.99.0.101",))
+    assert m["rc"] == ERR_REFUSED and "10.99.0.101" in m["text"] and "vip.allow" in m["text"], m
+    m = control.lease(ports=(22,))
+    assert m["rc"] == ERR_REFUSED and "port 22" in m["text"] and "vip.allow" in m["text"], m
+    assert not net.a.has_vip()
+
+
+def test_one_address_has_one_owner(net):
+    net.a.start_vipd()
+    control = net.a.control()
+    assert control.lease(ms=20000)["rc"] == 0
+    m = control.lease(ms=20000, owner="leader", ports=())
+    assert m["rc"] == ERR_REFUSED and OWNER in m["text"], m
+
+
+def test_a_deadline_in_the_past_or_far_away_opens_nothing(net):
+    net.a.start_vipd()
+    control = net.a.control()
+    assert control.lease(ms=-5)["rc"] == ERR_TIMEOUT
+    assert control.lease(ms=3600_000)["rc"] == ERR_INVAL
+    assert not net.a.has_vip()
+    assert VIP not in net.a.nft("list", "set", "inet", "mha", "lease")
+
+
+def test_a_message_of_another_length_or_version_is_refused_and_vipd_lives_on(net):
+    net.a.start_vipd()
+    control = net.a.control()
+    assert control.lease(ms=20000)["rc"] == 0
+    control.sock.send(b"hello")
+    m = control._receive()
+    assert m["rc"] == ERR_PROTOCOL and "5 bytes" in m["text"], m
+    control.sock.settimeout(30)
+    assert control.sock.recv(1) == b""
+    assert "5 bytes" in net.a.log()
+    again = net.a.control()
+    again.sock.send(bytes(4096))
+    assert again._receive()["rc"] == ERR_PROTOCOL
+    third = net.a.control()
+    third.sock.send(MESSAGE.pack(9, LEASE, 1, 0, 0, 1, 0, b"x", 0, 0, 0, 0, 0, 0, bytes(6), b"", b""))
+    m = third._receive()
+    assert m["rc"] == ERR_PROTOCOL and m["seq"] == 1 and "version 9" in m["text"], m
+    assert third.call(STATUS)["flags"] & HELD, "the lease outlives bad connections"
+    assert net.a.vipd.poll() is None
+
+
+def test_a_newer_control_connection_replaces_the_older(net):
+    net.a.start_vipd()
+    old = net.a.control()
+    assert old.call(STATUS)["rc"] == 0
+    new = net.a.control()
+    assert new.call(STATUS)["rc"] == 0
+    assert old.sock.recv(1) == b""
+
+
+# --- others who meddle ---
+
+
+def test_an_address_that_somebody_removes_comes_back(net):
+    net.a.start_vipd()
+    net.a.echo()
+    control = net.a.control()
+    control.lease(ms=20000)
+    net.a.ip("address", "del", f"{VIP}/32", "dev", "eth0")
+    m = control.wait_event("removed")
+    assert m["owner"] == OWNER and m["addrs"] == [VIP] and m["flags"] & HELD, m
+    assert net.a.has_vip() and net.answers()
+
+
+def test_an_address_lives_on_beyond_its_lifetime_while_the_lease_does(net):
+    net.a.start_vipd()
+    control = net.a.control()
+    end = time.monotonic() + 4.5
+    control.lease(ms=20000)
+    while time.monotonic() < end:
+        assert net.a.has_vip()
+        time.sleep(0.05)
+    shown = net.a.ip("-4", "address", "show", "dev", "eth0")
+    assert re.search(rf"{VIP}/32.*\n\s*valid_lft [12]sec preferred_lft 0sec", shown), shown
+    assert not select.select([control.sock], [], [], 0)[0], "and nothing is reported"
+
+
+def test_a_foreign_claim_is_reported_and_answered(net):
+    net.a.start_vipd()
+    net.a.echo()
+    control = net.a.control()
+    control.lease(ms=20000)
+    assert net.answers()
+    net.b.ip("address", "add", f"{VIP}/32", "dev", "eth0")
+    net.b.exec("arping", "-c", "1", "-w", "1", "-A", "-I", "eth0", "-s", VIP, VIP, check=False)
+    m = control.wait_event("claims")
+    assert m["flags"] & CONFLICT and m["flags"] & HELD and m["mac"] == net.b.mac and m["addrs"] == [VIP], m
+    net.b.ip("address", "del", f"{VIP}/32", "dev", "eth0")
+    wait_for(lambda: net.a.mac in net.c.ip("neighbour", "show", VIP), "the client's cache is right again")
+    assert net.answers()
+
+
+def test_a_probe_finds_another_owner_and_does_not_hold_up_others(net):
+    net.a.start_vipd()
+    control = net.a.control()
+    started = time.monotonic()
+    net.a.vipd.send_signal(signal.SIGSTOP)  # so that both are there when it reads
+    probe = control.send(PROBE, addrs=(VIP,), owner="")
+    status = control.send(STATUS)
+    net.a.vipd.send_signal(signal.SIGCONT)
+    assert control._receive()["seq"] == status, "the probe's reply does not block"
+    m = control._receive()
+    assert m["seq"] == probe and m["rc"] == 0 and not m["flags"] & CONFLICT, m
+    assert time.monotonic() - started > 0.14
+    net.b.ip("address", "add", f"{VIP}/32", "dev", "eth0")
+    m = control.call(PROBE, addrs=(VIP,), owner="")
+    assert m["flags"] & CONFLICT and m["mac"] == net.b.mac, m
+
+
+def test_left_overs_of_a_killed_vipd_are_removed_at_start(net):
+    net.a.start_vipd()
+    net.a.echo()
+    control = net.a.control()
+    control.lease(ms=20000)
+    net.a.vipd.kill()
+    net.a.vipd.wait(60)
+    assert net.a.has_vip() and VIP in net.a.nft("list", "set", "inet", "mha", "lease")
+    net.a.start_vipd()
+    assert not net.a.has_vip() and VIP not in net.a.nft("list", "set", "inet", "mha", "lease")
+    assert not net.answers(timeout=0.3) and net.is_refused(net.a.address)
+    assert "removed stale VIP" in net.a.log()
+    assert net.a.control().lease()["rc"] == 0
+
+
+def test_a_flushed_firewall_ends_everything_until_the_next_start(net):
+    net.a.start_vipd()
+    net.a.echo()
+    control = net.a.control()
+    control.lease(ms=20000)
+    net.a.nft("flush", "ruleset")
+    assert "firewall" in control.wait_event("removed the firewall rules")["text"]
+    assert net.a.vipd.wait(60) == 1
+    assert not net.a.has_vip()
+    net.a.start_vipd()
+    assert net.is_refused(net.a.address)
+
+
+# --- start and end ---
+
+
+def test_sigterm_releases_everything_and_leaves_the_fence_closed(net):
+    net.a.start_vipd()
+    net.a.echo()
+    net.a.control().lease(ms=20000)
+    net.a.vipd.terminate()
+    assert net.a.vipd.wait(60) == 0
+    assert not net.a.has_vip()
+    assert net.is_refused(net.a.address)
+    net.a.exec(str(VIPD), "--unload")
+    assert net.a.nft("list", "ruleset") == ""
+    assert net.answers(net.a.address)
+    net.a.exec(str(VIPD), "--unload")
+
+
+def test_it_works_as_an_ordinary_user_with_two_capabilities(net):
+    os.chown(net.a.dir, 65534, 65534)
+    caps = "+net_admin,+net_raw"
+    net.a.start_vipd(prefix=("setpriv", "--reuid", "65534", "--regid", "65534", "--clear-groups", "--inh-caps", caps,
+                             "--ambient-caps", caps))
+    assert "the fence is active" in net.a.log(), net.a.log()
+    net.a.echo()
+    status = pathlib.Path(f"/proc/{net.a.vipd.pid}/status").read_text()
+    assert re.search(r"NoNewPrivs:\s1", status) and re.search(r"CapEff:\s0000000000003000", status), status
+    if b"__asan_init" not in VIPD.read_bytes():  # sanitizers need calls that the filter forbids
+        assert re.search(r"Seccomp:\s2", status), status
+    control = net.a.control()
+    assert control.lease(ms=20000)["rc"] == 0 and net.answers()
+    session = net.connect(VIP)
+    assert control.call(RELEASE)["rc"] == 0 and not net.a.has_vip()
+    session.settimeout(30)
+    with pytest.raises(ConnectionResetError):
+        session.recv(1)
+
+
+def expect_exit(host, pattern, *argv, prefix=()):
+    done = subprocess.run([*prefix, str(VIPD), *argv], capture_output=True, text=True, timeout=20, preexec_fn=host.enter)
+    assert done.returncode != 0
+    assert re.search(pattern, done.stderr), done.stderr
+    assert len(done.stderr.splitlines()) == 1, done.stderr
+
+
+def test_wrong_configuration_ends_with_one_clear_message(net):
+    config, allow = str(net.a.dir / "node.yaml"), net.a.dir / "vip.allow"
+    expect_exit(net.a, "nowhere.yaml", "--config", "/nowhere.yaml")
+    expect_exit(net.a, "nowhere.allow.*does not exist", "--config", config, "--allow", "/nowhere.allow")
+    expect_exit(net.a, "VIP support needs CAP_NET_ADMIN", "--config", config,
+                prefix=("setpriv", "--inh-caps", "-all", "--bounding-set", "-net_admin,-net_raw"))
+    allow.write_text("vip 10.99.0.100/24 dev eth0\n")
+    expect_exit(net.a, "line 1.*/32", "--config", config)
+    allow.chmod(0o666)
+    expect_exit(net.a, "writable by group or others", "--config", config)
+
+
+def test_without_nftables_the_address_lifetime_remains(net):
+    """nft is hidden by an empty file over it: exec fails, as on a host without the package."""
+    script = "mount --bind /dev/null /usr/sbin/nft && exec \"$@\""
+    net.a.start_vipd(prefix=("unshare", "--mount", "sh", "-c", script, "sh"))
+    assert "the fence is missing" in net.a.log() and net.a.log().count("firewall fencing is unavailable") == 1, net.a.log()
+    net.a.echo()
+    control = net.a.control()
+    m = control.lease(ms=3000)
+    assert m["rc"] == 0 and m["flags"] & HELD and not m["flags"] & FENCE, m
+    assert net.answers()
+    net.a.vipd.kill()
+    wait_for(lambda: not net.a.has_vip(), "the address goes by itself")

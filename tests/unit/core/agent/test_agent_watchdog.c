@@ -1,0 +1,86 @@
+/* How the agent arms, feeds and disarms the host's watchdog around a primary. */
+#include "tests/unit/core/agent/agent_fixture.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+static void watchdog_answers(struct bench *b, const char *error)
+{
+	struct agent_event e = {.type = AGENT_WATCHDOG};
+
+	e.u.watchdog_error = error;
+	bench_step(b, &e);
+}
+
+static void without_a_required_watchdog_nobody_is_promoted(void **state)
+{
+	struct bench *b = *state;
+
+	bench_ask_to_promote(b);
+	assert_int_equal(b->arms, 1);
+	watchdog_answers(b, "watchdog: no such device");
+	bench_tick(b, 200);
+	assert_int_equal(b->dbd_verbs[DBD_PROMOTE], 0);
+	assert_string_equal(agent_heartbeat(b->agent)->reports[0].error, "watchdog: no such device");
+}
+
+static void a_watchdog_is_fed_while_the_lease_holds_and_disarmed_when_the_server_has_ended(void **state)
+{
+	struct bench *b = *state;
+	struct order o;
+	int feeds;
+
+	bench_ask_to_promote(b);
+	watchdog_answers(b, "");
+	assert_int_equal(b->dbd_verbs[DBD_PROMOTE], 1);
+	b->report.process = DBD_PROC_RUNNING;
+	b->report.role = DBD_ROLE_PRIMARY;
+	b->report.epoch = b->report.promoted_epoch = 2;
+	bench_reply(b, 0);
+	feeds = b->feeds;
+	bench_tick(b, 200);
+	assert_int_equal(b->feeds, feeds + 1);
+	bench_tick(b, 1000); /* no voter has answered */
+	assert_int_equal(b->feeds, feeds + 1);
+	assert_int_equal(b->closes, 0);
+	b->report.process = DBD_PROC_STOPPED;
+	b->report.role = DBD_ROLE_UNKNOWN;
+	o = bench_order(b, ORDER_STOP, 2, 8);
+	bench_give(b, &o);
+	bench_report(b);
+	assert_int_equal(b->closes, 1);
+}
+
+static void a_lease_that_comes_too_late_for_the_watchdog_does_not_begin(void **state)
+{
+	struct bench *b = *state;
+	struct order o = bench_order(b, ORDER_PRIMARY, 2, 7);
+
+	o.is_bring_up = o.is_early = true;
+	bench_give(b, &o);
+	watchdog_answers(b, "");
+	assert_int_equal(b->dbd_verbs[DBD_PROMOTE], 1);
+	bench_grant(b, N2);
+	b->now_ms += 700;
+	bench_grant(b, N3);
+	assert_false(agent_lease_is_valid(b->agent, "group:main", b->now_ms));
+	bench_tick(b, 200);
+	bench_grant(b, N2);
+	bench_grant(b, N3);
+	assert_true(agent_lease_is_valid(b->agent, "group:main", b->now_ms));
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	        WATCHDOG_TEST(without_a_required_watchdog_nobody_is_promoted),
+	        WATCHDOG_TEST(a_watchdog_is_fed_while_the_lease_holds_and_disarmed_when_the_server_has_ended),
+	        WATCHDOG_TEST(a_lease_that_comes_too_late_for_the_watchdog_does_not_begin),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,492 @@
+/* How the controller steps through failovers, switchovers and commands. */
+#include "core/control/rules.h"
+#include "tests/unit/core/control/control_fixture.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+static void a_healthy_group_is_left_alone(void **state)
+{
+	struct bench *b = *state;
+	int before = b->commits;
+
+	bench_run(b, 20000);
+	assert_int_equal(b->commits, before);
+	assert_int_equal(bench_record(b)->state, STATE_STEADY);
+	assert_string_equal(bench_record(b)->reason, "");
+}
+
+static void dead_primary_is_fenced_before_promotion(void **state)
+{
+	struct bench *b = *state;
+
+	b->reports[N1].process = PROC_STOPPED;
+	b->reports[N1].is_leased = false;
+	bench_beat(b, N1);
+	assert_int_equal(bench_record(b)->state, STATE_FENCING);
+	assert_int_equal(bench_record(b)->epoch, 1);
+	bench_run(b, 200);
+	assert_int_equal(b->orders[N1].role, ORDER_STOP);
+	assert_int_equal(b->orders[N2].role, ORDER_DETACH);
+	assert_int_equal(b->orders[N3].role, ORDER_DETACH);
+}
+
+static void every_member_of_the_set_must_have_detached(void **state)
+{
+	struct bench *b = *state;
+
+	bench_lose_primary(b);
+	bench_run(b, 1500);
+	assert_int_equal(bench_record(b)->state, STATE_FENCING);
+	bench_detach(b, N2, 1500);
+	bench_run(b, 2000);
+	assert_int_equal(bench_record(b)->state, STATE_FENCING);
+	assert_non_null(strstr(bench_record(b)->reason, "n3"));
+	bench_detach(b, N3, 1400);
+	bench_run(b, 200);
+	assert_int_equal(bench_record(b)->state, STATE_PROMOTING);
+	assert_int_equal(bench_record(b)->primary, N2);
+	assert_int_equal(bench_record(b)->epoch, 2);
+	assert_true(b->orders[N2].is_early);
+}
+
+static void the_most_advanced_member_wins(void **state)
+{
+	struct bench *b = *state;
+
+	bench_lose_primary(b);
+	bench_run(b, 1500);
+	bench_detach(b, N2, 1500);
+	bench_detach(b, N3, 1501);
+	bench_run(b, 200);
+	assert_int_equal(bench_record(b)->primary, N3);
+}
+
+static void a_silent_primary_that_replicas_still_hear_is_waited_for(void **state)
+{
+	struct bench *b = *state;
+
+	/* Heartbeats say that the newest message from the primary is 10 ms old, for as long as they come. */
+	b->is_cut[N1] = true;
+	bench_run(b, 5000);
+	assert_int_equal(bench_record(b)->state, STATE_STEADY);
+	assert_non_null(strstr(bench_record(b)->reason, "still streaming"));
+	b->reports[N2].received_age_ms = b->reports[N3].received_age_ms = 700;
+	bench_run(b, 400);
+	assert_int_equal(bench_record(b)->state, STATE_FENCING);
+}
+
+static void a_replica_that_hangs_holds_no_failover_up(void **state)
+{
+	struct bench *b = *state;
+	struct group_record r = *bench_record(b);
+
+	r.is_sync = false;
+	r.sync_set = 0;
+	bench_begin_again(b, 0, &r);
+	b->reports[N3].probe_age_ms = 4000;
+	bench_run(b, 2000);
+	bench_lose_primary(b);
+	bench_run(b, 1500);
+	assert_int_equal(bench_record(b)->state, STATE_FENCING);
+	bench_detach(b, N2, 900);
+	bench_run(b, 400);
+	assert_int_equal(bench_record(b)->state, STATE_PROMOTING);
+	assert_int_equal(bench_record(b)->primary, N2);
+}
+
+/* Its mha-dbd was replaced: nothing is known of it but its process and its epoch. */
+static void a_primary_that_answers_nobody_is_replaced_whoever_asks(void **state)
+{
+	struct bench *b = *state;
+
+	b->reports[N1].process = PROC_STARTING;
+	b->reports[N1].role = ROLE_UNKNOWN;
+	b->reports[N1].probe_age_ms = 1000;
+	bench_run(b, 1000);
+	assert_int_equal(bench_record(b)->state, STATE_STEADY);
+	b->reports[N1].probe_age_ms = 4000;
+	bench_run(b, 400);
+	assert_int_equal(bench_record(b)->state, STATE_FENCING);
+}
+
+static void a_stale_member_is_never_promoted(void **state)
+{
+	struct bench *b = *state;
+	struct group_record r = *bench_record(b);
+
+	ctl_free(b->ctl);
+	b->ctl = ctl_new(profile_find("fast"), N2, 10, b->now_ms);
+	ctl_add_node(b->ctl, &(struct ctl_node){.name = "n1"});
+	ctl_add_node(b->ctl, &(struct ctl_node){.name = "n2"});
+	ctl_add_node(b->ctl, &(struct ctl_node){.name = "n3"});
+	r.sync_set = 0; /* nobody is known to hold everything */
+	ctl_add_group(b->ctl, &r);
+	b->is_cut[N1] = true;
+	b->reports[N2].is_receiving = b->reports[N3].is_receiving = false;
+	bench_run(b, 20000);
+	assert_int_equal(bench_record(b)->epoch, 1);
+	assert_non_null(strstr(bench_record(b)->reason, "no replica is confirmed synchronous"));
+}
+
+static void switchover_goes_step_by_step_and_answers(void **state)
+{
+	struct bench *b = *state;
+	struct event e = {.type = EVENT_COMMAND};
+
+	e.u.command.request_id = 77;
+	e.u.command.kind = COMMAND_SWITCHOVER;
+	e.u.command.target = N3;
+	snprintf(e.u.command.group, NAME_SIZE, "main");
+	bench_feed(b, &e);
+	assert_int_equal(bench_record(b)->state, STATE_CHECKPOINT);
+	b->reports[N1].step = bench_record(b)->step;
+	b->reports[N1].is_checkpointed = true;
+	bench_beat(b, N1);
+	assert_int_equal(bench_record(b)->state, STATE_STOPPING);
+	b->reports[N1].step = bench_record(b)->step;
+	b->reports[N1].process = PROC_STOPPED;
+	b->reports[N1].is_clean = true;
+	b->reports[N1].is_leased = false;
+	b->reports[N1].position = 2000;
+	bench_beat(b, N1);
+	assert_int_equal(bench_record(b)->state, STATE_STOPPING); /* the target lacks the end */
+	b->reports[N3].position = 2000;
+	bench_beat(b, N3);
+	assert_int_equal(bench_record(b)->state, STATE_PROMOTING);
+	assert_int_equal(bench_record(b)->primary, N3);
+	b->reports[N3].role = ROLE_PRIMARY;
+	b->reports[N3].promoted_epoch = b->reports[N3].lease_epoch = 2;
+	b->reports[N3].is_leased = true;
+	bench_beat(b, N3);
+	assert_int_equal(bench_record(b)->state, STATE_STEADY);
+	assert_int_equal(b->reply_code, ERR_OK);
+}
+
+/* Its old primary has stopped already, or still waits for the target to take the rest. */
+static void a_switchover_whose_target_dies_is_abandoned_at_once(void **state)
+{
+	struct bench *b = *state;
+	struct event e = {.type = EVENT_COMMAND};
+	struct instance_report was = b->reports[N1];
+
+	e.u.command.request_id = 81;
+	e.u.command.kind = COMMAND_SWITCHOVER;
+	e.u.command.target = N3;
+	snprintf(e.u.command.group, NAME_SIZE, "main");
+	bench_feed(b, &e);
+	b->reports[N1].step = bench_record(b)->step;
+	b->reports[N1].is_checkpointed = true;
+	bench_beat(b, N1);
+	assert_int_equal(bench_record(b)->state, STATE_STOPPING);
+	b->reports[N1].process = PROC_STOPPING;
+	b->is_cut[N3] = true;
+	bench_run(b, 1000);
+	assert_int_equal(bench_record(b)->state, STATE_RESTARTING);
+	assert_int_equal(bench_record(b)->primary, N1);
+	assert_int_equal(bench_record(b)->epoch, 1);
+	assert_int_equal(b->reply_code, ERR_REFUSED);
+	assert_non_null(strstr(b->reply, "abandoned: n3"));
+	assert_true(b->orders[N1].is_bring_up);
+	b->reports[N1] = was;
+	bench_run(b, 400);
+	assert_int_equal(bench_record(b)->state, STATE_STEADY);
+}
+
+static void a_primary_on_a_full_disk_hands_over_to_one_with_room(void **state)
+{
+	struct bench *b = *state;
+
+	b->reports[N1].disk = b->reports[N2].disk = b->reports[N3].disk = DISK_FULL;
+	bench_run(b, 5000);
+	assert_int_equal(bench_record(b)->state, STATE_STEADY);
+	assert_non_null(strstr(bench_record(b)->reason, "no replica with free space"));
+	b->reports[N3].disk = DISK_FINE;
+	bench_run(b, 400);
+	assert_int_equal(bench_record(b)->state, STATE_CHECKPOINT);
+	assert_int_equal(bench_record(b)->target, N3);
+}
+
+static void switchover_to_an_unfit_node_is_refused_with_the_reason(void **state)
+{
+	struct bench *b = *state;
+	struct event e = {.type = EVENT_COMMAND};
+
+	b->reports[N3].process = PROC_STOPPED;
+	bench_run(b, 400);
+	e.u.command.request_id = 78;
+	e.u.command.kind = COMMAND_SWITCHOVER;
+	e.u.command.target = N3;
+	snprintf(e.u.command.group, NAME_SIZE, "main");
+	bench_feed(b, &e);
+	assert_int_equal(b->reply_code, ERR_REFUSED);
+	assert_non_null(strstr(b->reply, "n3"));
+	assert_int_equal(bench_record(b)->state, STATE_STEADY);
+}
+
+static void say(struct bench *b, enum command_kind kind)
+{
+	struct event e = {.type = EVENT_COMMAND};
+
+	e.u.command.request_id = 79;
+	e.u.command.kind = kind;
+	e.u.command.target = NODE_NONE;
+	snprintf(e.u.command.group, NAME_SIZE, "main");
+	bench_feed(b, &e);
+	assert_int_equal(b->reply_code, ERR_OK);
+}
+
+static void pause_stops_decisions_until_resume(void **state)
+{
+	struct bench *b = *state;
+
+	say(b, COMMAND_PAUSE);
+	bench_lose_primary(b);
+	bench_run(b, 5000);
+	assert_int_equal(bench_record(b)->state, STATE_STEADY);
+	say(b, COMMAND_RESUME);
+	bench_run(b, 1000);
+	assert_int_equal(bench_record(b)->state, STATE_FENCING);
+}
+
+static void commits_of_a_paused_group_do_not_wait_for_standbys_that_are_gone(void **state)
+{
+	struct bench *b = *state;
+
+	say(b, COMMAND_PAUSE);
+	bench_run(b, 1000);
+	assert_int_equal(b->orders[N2].role, ORDER_HOLD);
+	assert_true(b->orders[N2].is_bring_up);
+	b->is_cut[N2] = b->is_cut[N3] = true;
+	b->reports[N1].standby_count = 0;
+	bench_run(b, 3000);
+	assert_int_equal(bench_record(b)->sync_set, 0);
+	assert_int_equal(b->orders[N1].sync_members, 0);
+	assert_false(b->orders[N1].is_bring_up);
+	assert_non_null(strstr(bench_record(b)->reason, "paused by the operator"));
+}
+
+/* It has minutes of changes to replay, and its server gives up waiting for that now and then. */
+static void a_promotion_lasts_as_long_as_replay_goes_on(void **state)
+{
+	struct bench *b = *state;
+	struct instance_report *p = &b->reports[N2];
+	int i;
+
+	bench_lose_primary(b);
+	bench_run(b, 1500);
+	bench_detach(b, N2, 1500);
+	bench_detach(b, N3, 1500);
+	p->backlog = 60000;
+	bench_run(b, 200);
+	assert_int_equal(bench_record(b)->state, STATE_PROMOTING);
+	assert_int_equal(bench_record(b)->primary, N2);
+	p->step = bench_record(b)->step;
+	for (i = 0; i < 50; i++) {
+		p->backlog -= 1000;
+		bench_run(b, 1000);
+		snprintf(p->error, sizeof p->error, "still recovering");
+		assert_int_equal(bench_record(b)->state, STATE_PROMOTING);
+	}
+	bench_run(b, 6000);
+	assert_int_equal(bench_record(b)->state, STATE_FENCING);
+}
+
+static void a_fresh_copy_is_ordered_for_a_replica_only_and_for_a_moment(void **state)
+{
+	struct bench *b = *state;
+	struct err e = ERR_INIT;
+
+	bench_run(b, 1000);
+	assert_int_equal(ctl_reinit(b->ctl, "main", N1, b->now_ms, &e), ERR_REFUSED);
+	assert_non_null(strstr(e.text, "primary"));
+	assert_int_equal(ctl_reinit(b->ctl, "other", N2, b->now_ms, &e), ERR_NOTFOUND);
+	assert_int_equal(ctl_reinit(b->ctl, "main", N2, b->now_ms, &e), ERR_OK);
+	bench_run(b, 1000);
+	assert_true(b->orders[N2].is_reinit);
+	assert_false(b->orders[N3].is_reinit);
+	b->reports[N2].rebuilds++;
+	bench_run(b, 1000);
+	assert_false(b->orders[N2].is_reinit);
+	assert_int_equal(ctl_reinit(b->ctl, "main", N2, b->now_ms, &e), ERR_OK);
+	bench_run(b, 1000);
+	assert_true(b->orders[N2].is_reinit);
+	bench_run(b, 6000);
+	assert_false(b->orders[N2].is_reinit);
+	bench_lose_primary(b);
+	bench_run(b, 3000);
+	assert_int_equal(ctl_reinit(b->ctl, "main", N2, b->now_ms, &e), ERR_REFUSED);
+}
+
+/* The cluster may be told who is first before that node has ever started. */
+static void the_first_primary_is_created_when_its_node_has_reported(void **state)
+{
+	struct bench *b = *state;
+	struct group_record r = *bench_record(b);
+
+	r.state = STATE_NEW;
+	r.epoch = 0;
+	r.rule = 0;
+	b->reports[N1] = (struct instance_report){.group = "main", .upstream = NODE_NONE};
+	b->is_cut[N1] = true;
+	bench_begin_again(b, 0, &r);
+	bench_run(b, 5000);
+	assert_int_equal(bench_record(b)->state, STATE_NEW);
+	assert_string_equal(bench_record(b)->reason, "waiting for a report from n1, the first primary");
+	b->is_cut[N1] = false;
+	bench_run(b, 400);
+	assert_int_equal(bench_record(b)->epoch, 1);
+	assert_true(b->orders[N1].is_create);
+}
+
+static void a_command_for_an_unknown_group_names_the_way_out(void **state)
+{
+	struct bench *b = *state;
+	struct event e = {.type = EVENT_COMMAND};
+
+	e.u.command.request_id = 90;
+	e.u.command.kind = COMMAND_PAUSE;
+	e.u.command.target = NODE_NONE;
+	snprintf(e.u.command.group, NAME_SIZE, "mian");
+	bench_feed(b, &e);
+	assert_int_equal(b->reply_code, ERR_NOTFOUND);
+	assert_non_null(strstr(b->reply, "group list"));
+}
+
+static void status_pages_see_who_is_there_and_who_could_take_over(void **state)
+{
+	struct bench *b = *state;
+	char why[256];
+
+	assert_ptr_equal(ctl_find_group(b->ctl, "main"), bench_record(b));
+	assert_null(ctl_find_group(b->ctl, "other"));
+	assert_int_equal(ctl_instance(b->ctl, 0, N2)->position, 1000);
+	assert_null(ctl_instance(b->ctl, 1, N2));
+	assert_true(ctl_can_hand_over(b->ctl, 0, why, sizeof why));
+	b->is_cut[N2] = true;
+	b->reports[N3].process = PROC_STOPPED;
+	bench_run(b, 1000);
+	assert_false(ctl_can_hand_over(b->ctl, 0, why, sizeof why));
+	assert_string_equal(why, "n2 is not reachable; n3 has no running server");
+	assert_false(ctl_is_online(b->ctl, N2, b->now_ms));
+	assert_true(ctl_is_online(b->ctl, N3, b->now_ms));
+	assert_in_range(ctl_heartbeat_age(b->ctl, N2, b->now_ms), 1000, 1200);
+	assert_false(ctl_is_maintenance(b->ctl, N2));
+}
+
+static void lost_commit_silences_the_controller(void **state)
+{
+	struct bench *b = *state;
+	struct heartbeat hb = {.node = N1, .number = 9999, .incarnation = 1, .report_count = 1, .reports = &b->reports[N1]};
+	struct event e = {.type = EVENT_HEARTBEAT, .now_ms = b->now_ms};
+
+	b->reports[N1].process = PROC_STOPPED;
+	b->reports[N1].is_leased = false;
+	e.u.heartbeat = &hb;
+	ctl_step(b->ctl, &e, &b->u);
+	assert_int_equal(b->u.commit_count, 1);
+	e.type = EVENT_COMMITTED;
+	e.u.committed.commit_id = b->u.commits[0].id;
+	e.u.committed.outcome = COMMIT_LOST;
+	ctl_step(b->ctl, &e, &b->u);
+	assert_int_equal(b->u.action_count + b->u.commit_count, 0);
+	e.type = EVENT_TICK;
+	e.now_ms += 10000;
+	ctl_step(b->ctl, &e, &b->u);
+	assert_int_equal(b->u.action_count + b->u.commit_count, 0);
+}
+
+static void fenced(struct bench *b, const char *error)
+{
+	struct event e = {.type = EVENT_FENCED};
+
+	e.u.fenced.node = N1;
+	e.u.fenced.error = error;
+	bench_feed(b, &e);
+}
+
+static void a_required_fence_command_holds_the_failover_until_it_confirms(void **state)
+{
+	struct bench *b = *state;
+
+	b->fence = FENCE_REQUIRED;
+	bench_begin_again(b, 0, NULL);
+	bench_run(b, 1000);
+	assert_int_equal(b->fences, 0);
+	bench_lose_primary(b);
+	bench_run(b, 1000);
+	bench_detach(b, N2, 1000);
+	bench_detach(b, N3, 1000);
+	bench_run(b, 2000);
+	assert_int_equal(b->fences, 1);
+	assert_int_equal(bench_record(b)->rule, 505);
+	fenced(b, "no answer");
+	assert_int_equal(bench_record(b)->rule, 503);
+	assert_non_null(strstr(bench_record(b)->reason, "no answer"));
+	bench_run(b, 5500);
+	assert_int_equal(b->fences, 2);
+	assert_int_equal(bench_record(b)->epoch, 1);
+	fenced(b, "");
+	assert_int_equal(bench_record(b)->epoch, 2);
+}
+
+static void an_optional_fence_command_holds_nobody_up(void **state)
+{
+	struct bench *b = *state;
+
+	b->fence = FENCE_OPTIONAL;
+	bench_begin_again(b, 0, NULL);
+	bench_run(b, 1000);
+	bench_lose_primary(b);
+	bench_run(b, 1000);
+	bench_detach(b, N2, 1000);
+	bench_detach(b, N3, 1000);
+	bench_run(b, 400);
+	assert_int_equal(b->fences, 1);
+	assert_int_equal(bench_record(b)->epoch, 2);
+}
+
+static void the_rule_table_is_well_formed(void **state)
+{
+	struct err e = ERR_INIT;
+
+	(void)state;
+	if (rules_check(&e) != ERR_OK)
+		fail_msg("%s", e.text);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	        CTL_TEST(a_healthy_group_is_left_alone),
+	        CTL_TEST(dead_primary_is_fenced_before_promotion),
+	        CTL_TEST(every_member_of_the_set_must_have_detached),
+	        CTL_TEST(the_most_advanced_member_wins),
+	        CTL_TEST(a_silent_primary_that_replicas_still_hear_is_waited_for),
+	        CTL_TEST(a_replica_that_hangs_holds_no_failover_up),
+	        CTL_TEST(a_primary_that_answers_nobody_is_replaced_whoever_asks),
+	        CTL_TEST(a_stale_member_is_never_promoted),
+	        CTL_TEST(switchover_goes_step_by_step_and_answers),
+	        CTL_TEST(a_switchover_whose_target_dies_is_abandoned_at_once),
+	        CTL_TEST(a_primary_on_a_full_disk_hands_over_to_one_with_room),
+	        CTL_TEST(switchover_to_an_unfit_node_is_refused_with_the_reason),
+	        CTL_TEST(pause_stops_decisions_until_resume),
+	        CTL_TEST(commits_of_a_paused_group_do_not_wait_for_standbys_that_are_gone),
+	        CTL_TEST(a_promotion_lasts_as_long_as_replay_goes_on),
+	        CTL_TEST(a_fresh_copy_is_ordered_for_a_replica_only_and_for_a_moment),
+	        CTL_TEST(the_first_primary_is_created_when_its_node_has_reported),
+	        CTL_TEST(a_command_for_an_unknown_group_names_the_way_out),
+	        CTL_TEST(status_pages_see_who_is_there_and_who_could_take_over),
+	        CTL_TEST(lost_commit_silences_the_controller),
+	        CTL_TEST(a_required_fence_command_holds_the_failover_until_it_confirms),
+	        CTL_TEST(an_optional_fence_command_holds_nobody_up),
+	        cmocka_unit_test(the_rule_table_is_well_formed),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

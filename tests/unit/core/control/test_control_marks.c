@@ -1,0 +1,241 @@
+/* Rolled-back disks, faults that drivers report, and timeline numbers, on the controller's bench. */
+#include "tests/unit/core/control/control_fixture.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+static void store_marks(struct bench *b, uint64_t position)
+{
+	for (int node = 0; node < NODES; node++) {
+		b->boots[node] = 100 + (uint64_t)node;
+		b->reports[node].position = position;
+		b->reports[node].durable = (struct log_position){1, position};
+	}
+	bench_run(b, 400);
+}
+
+static void boot_stopped(struct bench *b, int node, uint64_t position)
+{
+	struct instance_report *r = &b->reports[node];
+
+	b->boots[node] += 10;
+	r->process = PROC_STOPPED;
+	r->role = ROLE_UNKNOWN;
+	r->is_leased = r->is_receiving = false;
+	r->position = position;
+	r->durable = (struct log_position){1, position};
+	r->is_log_end = true;
+}
+
+static void start_detached(struct bench *b, int node)
+{
+	struct instance_report *r = &b->reports[node];
+
+	r->process = PROC_RUNNING;
+	r->role = ROLE_REPLICA;
+	r->is_accepting = true;
+	r->is_log_end = false;
+	bench_detach(b, node, r->position);
+}
+
+/* Every host boots. The replicas start and detach as they are told. */
+static void boot_all(struct bench *b, uint64_t n1, uint64_t n2, uint64_t n3)
+{
+	const uint64_t positions[NODES] = {n1, n2, n3};
+
+	for (int node = NODES - 1; node >= 0; node--) {
+		boot_stopped(b, node, positions[node]);
+		bench_beat(b, node);
+	}
+	for (int round = 0; round < 3; round++) {
+		bench_run(b, 200);
+		for (int node = N2; node <= N3; node++)
+			if (b->orders[node].role == ORDER_DETACH && b->orders[node].is_bring_up)
+				start_detached(b, node);
+	}
+	bench_run(b, 200);
+}
+
+static void force(struct bench *b)
+{
+	struct event e = {.type = EVENT_COMMAND};
+
+	e.u.command.request_id = 1;
+	e.u.command.kind = COMMAND_FAILOVER;
+	e.u.command.target = NODE_NONE;
+	e.u.command.is_forced = true;
+	memcpy(e.u.command.group, "main", sizeof "main");
+	bench_feed(b, &e);
+	bench_detach(b, N2, b->reports[N2].position);
+	bench_detach(b, N3, b->reports[N3].position);
+	bench_run(b, 400);
+}
+
+static void marks_are_handed_out_only_when_they_have_moved(void **state)
+{
+	struct bench *b = *state;
+
+	store_marks(b, 2000);
+	assert_int_equal(ctl_take_marks(b->ctl, 0)[N2].high.position, 2000);
+	bench_run(b, 1000);
+	assert_null(ctl_take_marks(b->ctl, 0));
+	ctl_marks_failed(b->ctl);
+	assert_non_null(ctl_take_marks(b->ctl, 0));
+}
+
+static void rolled_back_primary_is_replaced_without_skipping_a_timeline(void **state)
+{
+	struct bench *b = *state;
+
+	store_marks(b, 2000);
+	boot_all(b, 1500, 2000, 2000);
+	assert_int_equal(bench_record(b)->primary, N2);
+	assert_true(ctl_is_rolled_back(b->ctl, 0, N1));
+	assert_int_equal(b->orders[N2].timeline, 2);
+	assert_false(bench_record(b)->is_skipping);
+}
+
+static void rebooted_primary_waits_for_its_replicas_and_yields_to_one_that_is_ahead(void **state)
+{
+	struct bench *b = *state;
+
+	store_marks(b, 2000);
+	for (int node = NODES - 1; node >= 0; node--) {
+		boot_stopped(b, node, 2000);
+		b->reports[node].is_log_end = node == N1;
+		bench_beat(b, node);
+	}
+	bench_run(b, 400);
+	assert_true(b->orders[N1].is_held);
+	assert_false(b->orders[N1].is_early);
+	boot_all(b, 2000, 2000, 2100);
+	assert_int_equal(bench_record(b)->primary, N3);
+}
+
+static void intact_primary_is_restarted_in_place_and_a_rolled_back_replica_is_reported(void **state)
+{
+	struct bench *b = *state;
+
+	store_marks(b, 2000);
+	boot_all(b, 2000, 1500, 2000);
+	assert_int_equal(bench_record(b)->state, STATE_RESTARTING);
+	assert_false(b->orders[N1].is_held);
+	assert_true(ctl_is_rolled_back(b->ctl, 0, N2));
+	assert_false(ctl_was_rolled_back(b->ctl, 0, N1) || ctl_was_rolled_back(b->ctl, 0, N3));
+}
+
+static void rolled_back_replica_does_not_count_as_an_answer(void **state)
+{
+	struct bench *b = *state;
+
+	store_marks(b, 2000);
+	bench_lose_primary(b);
+	boot_all(b, 2000, 1500, 2000);
+	bench_run(b, 1000);
+	bench_detach(b, N2, 1500);
+	bench_detach(b, N3, 2000);
+	bench_run(b, 20000);
+	assert_int_equal(bench_record(b)->state, STATE_FENCING);
+	assert_non_null(strstr(bench_record(b)->reason, "waiting for n2,"));
+}
+
+static void all_disks_rolled_back_wait_for_force_which_keeps_the_most_data(void **state)
+{
+	struct bench *b = *state;
+
+	store_marks(b, 2000);
+	boot_all(b, 1700, 1500, 1600);
+	bench_run(b, 30000);
+	assert_int_equal(bench_record(b)->epoch, 1);
+	assert_non_null(strstr(bench_record(b)->reason, "group failover --force"));
+	assert_int_equal(b->orders[N1].floor.position, 2000);
+	force(b);
+	assert_int_equal(bench_record(b)->epoch, 2);
+	assert_int_equal(bench_record(b)->primary, N1);
+	assert_true(b->orders[N1].floor.position <= 1700);
+}
+
+static void rewound_replica_is_not_taken_for_a_rolled_back_one(void **state)
+{
+	struct bench *b = *state;
+
+	store_marks(b, 2000);
+	boot_stopped(b, N2, 1500);
+	b->reports[N2].is_rejoining = true;
+	bench_run(b, 1000);
+	assert_false(ctl_was_rolled_back(b->ctl, 0, N2));
+}
+
+static void primary_without_durable_commits_degrades_the_group(void **state)
+{
+	struct bench *b = *state;
+
+	b->reports[N1].fault = FAULT_NOT_DURABLE;
+	memcpy(b->reports[N1].fault_text, "fsync is off", sizeof "fsync is off");
+	bench_run(b, 3000);
+	assert_int_equal(bench_record(b)->sync_set, 0);
+	assert_string_equal(bench_record(b)->reason, "degraded to asynchronous: fsync is off");
+	assert_int_equal(b->orders[N1].sync_members, 6);
+	b->reports[N1].fault = FAULT_NONE;
+	bench_run(b, 3000);
+	assert_int_equal(bench_record(b)->sync_set, 6);
+}
+
+static void incomplete_copy_is_not_promoted_even_by_force(void **state)
+{
+	struct bench *b = *state;
+
+	b->reports[N2].fault = FAULT_INCOMPLETE;
+	b->reports[N2].position = 5000;
+	bench_run(b, 200);
+	force(b);
+	bench_detach(b, N2, 5000);
+	bench_detach(b, N3, 1000);
+	bench_run(b, 400);
+	assert_int_equal(bench_record(b)->primary, N3);
+}
+
+static void timeline_is_skipped_after_a_promotion_that_may_have_gone_unseen(void **state)
+{
+	struct bench *b = *state;
+
+	store_marks(b, 1000);
+	bench_lose_primary(b);
+	for (int round = 0; round < 2; round++) {
+		bench_run(b, 1000);
+		bench_detach(b, N2, 1000);
+		bench_detach(b, N3, 1000);
+		bench_run(b, 200);
+		assert_int_equal(bench_record(b)->primary, N2 + round);
+		assert_int_equal(bench_record(b)->timeline, 2 + round);
+		assert_int_equal(bench_record(b)->is_skipping, round);
+		b->is_cut[N2] = true;
+	}
+	b->reports[N3].role = ROLE_PRIMARY;
+	b->reports[N3].timeline = 3;
+	b->reports[N3].promoted_epoch = b->reports[N3].lease_epoch = 3;
+	b->reports[N3].is_leased = true;
+	bench_run(b, 200);
+	assert_true(ctl_has_skipped_timeline(b->ctl, 0));
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	        CTL_TEST(marks_are_handed_out_only_when_they_have_moved),
+	        CTL_TEST(rolled_back_primary_is_replaced_without_skipping_a_timeline),
+	        CTL_TEST(rebooted_primary_waits_for_its_replicas_and_yields_to_one_that_is_ahead),
+	        CTL_TEST(intact_primary_is_restarted_in_place_and_a_rolled_back_replica_is_reported),
+	        CTL_TEST(rolled_back_replica_does_not_count_as_an_answer),
+	        CTL_TEST(all_disks_rolled_back_wait_for_force_which_keeps_the_most_data),
+	        CTL_TEST(rewound_replica_is_not_taken_for_a_rolled_back_one),
+	        CTL_TEST(primary_without_durable_commits_degrades_the_group),
+	        CTL_TEST(incomplete_copy_is_not_promoted_even_by_force),
+	        CTL_TEST(timeline_is_skipped_after_a_promotion_that_may_have_gone_unseen),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,169 @@
+/* Whom commits wait for: the synchronous set, and what the server is told of it. */
+#include "core/control/sync_plan.h"
+#include "tests/unit/core/control/control_fixture.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+/* The server waits for n2 alone, as told; but until its node has taken an order that left after the last change, an older one
+ * may undo that. */
+static void sync_set_shrinks_only_when_no_older_order_can_come(void **state)
+{
+	struct bench *b = *state;
+
+	b->reports[N1].standby_count = 1;
+	bench_run(b, 2000);
+	assert_int_equal(b->orders[N1].sync_members, 2);
+	assert_int_equal(bench_record(b)->sync_set, 6);
+	b->is_deaf[N1] = true;
+	b->reports[N1].answers = 0;
+	b->reports[N1].sync_members = 2;
+	bench_run(b, 20000);
+	assert_int_equal(bench_record(b)->sync_set, 6);
+	b->is_deaf[N1] = false;
+	bench_run(b, 3000);
+	assert_int_equal(bench_record(b)->sync_set, 2);
+}
+
+/* The server goes on calling a standby whose host is gone a streaming one, until its own timeout ends. */
+static void a_lost_standby_is_not_waited_for_until_the_server_notices(void **state)
+{
+	struct bench *b = *state;
+
+	b->is_cut[N3] = true;
+	bench_run(b, 3000);
+	assert_int_equal(b->orders[N1].sync_members, 6); /* it has everything: nobody waits for it */
+	b->reports[N1].position = 1500;
+	b->reports[N1].standbys[0].flushed = 1500;
+	bench_run(b, 1000);
+	assert_int_equal(b->orders[N1].sync_members, 2);
+}
+
+static void a_standby_whose_agent_is_silent_is_waited_for_while_it_receives(void **state)
+{
+	struct bench *b = *state;
+	int i;
+
+	b->is_cut[N3] = true;
+	for (i = 0; i < 20; i++) {
+		b->reports[N1].position += 100;
+		b->reports[N1].standbys[0].flushed = b->reports[N1].standbys[1].flushed = b->reports[N1].position - 50;
+		bench_run(b, 200);
+		assert_int_equal(b->orders[N1].sync_members, 6);
+	}
+}
+
+static void growing_commits_before_it_tells(void **state)
+{
+	struct sync_input in = {.committed = {2, 1}, .told = {2, 1}, .desired = {6, 1}, .is_settled = true, .caught_up = 1};
+	struct sync_step s = sync_plan(&in);
+
+	(void)state;
+	assert_true(s.is_commit);
+	assert_int_equal(s.set.of, 6);
+	assert_int_equal(s.tell.of, 2);
+}
+
+static void shrinking_tells_before_it_commits(void **state)
+{
+	struct sync_input in = {.committed = {6, 1}, .told = {6, 1}, .desired = {2, 1}, .is_settled = true, .caught_up = 1};
+	struct sync_step s = sync_plan(&in);
+
+	(void)state;
+	assert_false(s.is_commit);
+	assert_int_equal(s.tell.of, 2);
+	in.told = (struct quorum){2, 1};
+	in.is_settled = false;
+	assert_false(sync_plan(&in).is_commit);
+	in.is_settled = true;
+	s = sync_plan(&in);
+	assert_true(s.is_commit);
+	assert_int_equal(s.set.of, 2);
+}
+
+static void degrading_commits_before_the_server_stops_waiting(void **state)
+{
+	struct sync_input in = {.committed = {2, 1}, .told = {2, 1}, .desired = {0, 0}};
+	struct sync_step s = sync_plan(&in);
+
+	(void)state;
+	assert_true(s.is_commit);
+	assert_int_equal(s.set.of, 0);
+	assert_int_equal(s.tell.of, 2);
+	in.committed = (struct quorum){0, 0};
+	assert_int_equal(sync_plan(&in).tell.of, 0);
+}
+
+/* Somebody has changed the setting by hand: what is acknowledged from now on may be on the primary only. */
+static void a_server_that_waits_for_nobody_leaves_nobody_safe(void **state)
+{
+	struct sync_input in = {.committed = {6, 1}, .told = {0, 0}, .desired = {6, 1}, .is_settled = true, .caught_up = 2};
+	struct sync_step s = sync_plan(&in);
+
+	(void)state;
+	assert_true(s.is_commit);
+	assert_int_equal(s.set.of, 0);
+	assert_int_equal(s.tell.of, 6);
+}
+
+static void a_new_standby_counts_only_when_it_has_everything(void **state)
+{
+	struct sync_input in = {.committed = {0, 0}, .told = {2, 1}, .desired = {2, 1}, .is_settled = true, .caught_up = 0};
+
+	(void)state;
+	assert_false(sync_plan(&in).is_commit);
+	in.caught_up = 1;
+	assert_true(sync_plan(&in).is_commit);
+}
+
+static void a_stronger_claim_waits_for_its_proof(void **state)
+{
+	struct sync_input in = {.committed = {6, 1}, .told = {6, 1}, .desired = {6, 2}, .is_settled = true, .caught_up = 2};
+
+	(void)state;
+	assert_false(sync_plan(&in).is_commit);
+	assert_int_equal(sync_plan(&in).tell.need, 2);
+	in.told.need = 2;
+	in.caught_up = 1;
+	assert_false(sync_plan(&in).is_commit);
+	in.caught_up = 2;
+	assert_true(sync_plan(&in).is_commit);
+	assert_int_equal(sync_plan(&in).set.need, 2);
+}
+
+static void a_weaker_claim_is_committed_before_the_server_waits_for_fewer(void **state)
+{
+	struct sync_input in = {.committed = {6, 2}, .told = {6, 2}, .desired = {2, 1}, .is_settled = true, .caught_up = 1};
+	struct sync_step s = sync_plan(&in);
+
+	(void)state;
+	assert_true(s.is_commit);
+	assert_int_equal(s.set.of, 6);
+	assert_int_equal(s.set.need, 1);
+	assert_int_equal(s.tell.need, 2);
+	in.committed.need = 1;
+	s = sync_plan(&in);
+	assert_false(s.is_commit);
+	assert_int_equal(s.tell.of, 2);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	        CTL_TEST(sync_set_shrinks_only_when_no_older_order_can_come),
+	        CTL_TEST(a_lost_standby_is_not_waited_for_until_the_server_notices),
+	        CTL_TEST(a_standby_whose_agent_is_silent_is_waited_for_while_it_receives),
+	        cmocka_unit_test(growing_commits_before_it_tells),
+	        cmocka_unit_test(shrinking_tells_before_it_commits),
+	        cmocka_unit_test(degrading_commits_before_the_server_stops_waiting),
+	        cmocka_unit_test(a_stronger_claim_waits_for_its_proof),
+	        cmocka_unit_test(a_weaker_claim_is_committed_before_the_server_waits_for_fewer),
+	        cmocka_unit_test(a_server_that_waits_for_nobody_leaves_nobody_safe),
+	        cmocka_unit_test(a_new_standby_counts_only_when_it_has_everything),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,40 @@
+#include "tests/unit/core/node/node_fixture.h"
+
+#include "core/host/leader_lease.h"
+#include "core/host/member.h"
+#include "core/leader/leadership.h"
+
+struct fake_node fake;
+const struct node *const this_node = &fake.node;
+
+const struct last_heartbeat *heartbeats_of(int node)
+{
+	return &fake.last[node];
+}
+
+struct hb_extra *heartbeats_own(void)
+{
+	return &fake.own;
+}
+
+struct agent *host_agent(void)
+{
+	return fake.agent;
+}
+
+struct ctl *leader_view(void)
+{
+	return fake.ctl;
+}
+
+struct leader_steps leader_steps(void)
+{
+	return (struct leader_steps){0};
+}
+
+const struct leader_vips *leader_vips(void)
+{
+	static const struct leader_vips none;
+
+	return &none;
+}

@@ -1,0 +1,641 @@
+/* The health verdict from heartbeats to the default alerts, with the real controller view and the schema's rules. */
+#include "core/agent/agent.h"
+#include "core/base/clock.h"
+#include "core/leader/leadership.h"
+#include "core/link/message.h"
+#include "core/node/heartbeats.h"
+#include "core/node/node.h"
+#include "core/node/notes.h"
+#include "core/records/records.h"
+#include "core/telemetry/alerts.h"
+#include "core/telemetry/metrics.h"
+#include "core/telemetry/verdict.h"
+#include "tests/unit/core/node/node_fixture.h"
+
+#include <glob.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+enum { N1, N2, N3, N4, N5, NODES };
+
+#define VIP    "10.0.0.100"
+#define DAY_MS (INT64_C(24) * 3600 * 1000)
+
+/* n1 is the leader and the primary of the synchronous group main. */
+static struct {
+	struct config config;
+	struct config_node nodes[NODES];
+	struct voter_set voters;
+	struct group_record group;
+	struct instance_report reports[NODES];
+	struct vip_reports vips[NODES];
+	struct store_state stores[NODES];
+	node_set offline, without_dbd, released, cloned, maintenance;
+	bool is_leaderless;
+	int64_t now_ms;
+	json_t *store;      /* the answer to every SELECT */
+	struct buf written; /* all other statements */
+	json_t *sent;       /* to the sinks */
+} t;
+
+/* --- stubs --- */
+
+int64_t clock_now_ms(void)
+{
+	return t.now_ms;
+}
+
+int64_t clock_now_ns(void)
+{
+	return t.now_ms * CLOCK_NS_PER_MS;
+}
+
+int64_t clock_wall_ms(void)
+{
+	return t.now_ms;
+}
+
+char *clock_format_wall(int64_t wall_ms, char *buf)
+{
+	snprintf(buf, 32, "%d", (int)wall_ms);
+	return buf;
+}
+
+json_t *records_value(const struct store_answer *got)
+{
+	(void)got;
+	return json_incref(t.store);
+}
+
+json_t *api_text(const char *text)
+{
+	return json_string(text);
+}
+
+bool leader_is_known(void)
+{
+	return !t.is_leaderless;
+}
+
+void records_look_local(const char *sql, store_cb cb, void *arg)
+{
+	records_look(sql, 0, cb, arg);
+}
+
+void records_look(const char *sql, int limit_ms, store_cb cb, void *arg)
+{
+	(void)limit_ms;
+	if (strncmp(sql, "SELECT", 6) != 0)
+		buf_printf(&t.written, "%s\n", sql);
+	if (cb != NULL)
+		cb(arg, &(struct store_answer){STORE_DONE, NULL, "", ""});
+}
+
+const struct store_state *heartbeats_store(int node)
+{
+	return &t.stores[node];
+}
+
+int codec_node(const struct config *c, const char *name)
+{
+	(void)c;
+	return name[1] - '1';
+}
+
+const struct voter_set *agent_voters(const struct agent *a)
+{
+	(void)a;
+	return &t.voters;
+}
+
+bool agent_is_duplicated(const struct agent *a, int node, int64_t now_ms)
+{
+	(void)a;
+	(void)now_ms;
+	return (t.cloned & node_bit(node)) != 0;
+}
+
+bool agent_lease_is_valid(const struct agent *a, const char *resource, int64_t now_ms)
+{
+	(void)a;
+	(void)resource;
+	(void)now_ms;
+	return !t.is_leaderless;
+}
+
+int64_t agent_lease_left(const struct agent *a, const char *resource, int64_t now_ms)
+{
+	return agent_lease_is_valid(a, resource, now_ms);
+}
+
+void metrics_collect_node(const json_t *stats, struct samples *s)
+{
+	(void)stats;
+	(void)s;
+}
+
+json_t *alert_sinks_tell(const struct config_hook *command, const json_t *sinks, const json_t *alerts)
+{
+	(void)command;
+	(void)sinks;
+	json_array_append_new(t.sent, json_deep_copy(json_array_get(alerts, 0)));
+	return json_array();
+}
+
+void notes_say(const char *text, bool is_bad)
+{
+	(void)text;
+	(void)is_bad;
+}
+
+/* --- the cluster --- */
+
+static json_t *default_rules(void)
+{
+	json_t *rules = json_array();
+	char line[512], name[64], expression[256];
+	glob_t files;
+
+	assert_int_equal(glob(SCHEMA_DIR "/*.sql", 0, NULL, &files), 0);
+	for (size_t i = 0; i < files.gl_pathc; i++) {
+		FILE *f = fopen(files.gl_pathv[i], "re");
+
+		assert_non_null(f);
+		while (fgets(line, sizeof line, f) != NULL)
+			if (sscanf(line, " ('%63[^']', '%255[^']')", name, expression) == 2 &&
+			    strncmp(expression, "mha_", 4) == 0)
+				json_array_append_new(rules, json_pack("[s,s]", name, expression));
+		assert_int_equal(fclose(f), 0);
+	}
+	globfree(&files);
+	return rules;
+}
+
+static void set_sync(node_set members, int need)
+{
+	t.group.sync_set = t.reports[N1].sync_members = members;
+	t.group.sync_need = t.group.sync_count = t.reports[N1].sync_count = need;
+}
+
+static void add_node(int node)
+{
+	static char names[NODES][4] = {"n1", "n2", "n3", "n4", "n5"};
+	struct instance_report *primary = &t.reports[N1];
+
+	t.nodes[node].name = names[node];
+	t.config.nodes_count++;
+	t.voters.members |= node_bit(node);
+	t.group.instances |= node_bit(node);
+	t.stores[node] = (struct store_state){.name = "ok", .is_voting = true};
+	t.vips[node] = (struct vip_reports){.count = 1, .list = {{.address = VIP, .interface = "eth1", .probed = N1}}};
+	t.vips[node].list[0].reach = VIP_REACH_OPEN;
+	t.vips[node].list[0].is_held = node == N1;
+	t.reports[node] = (struct instance_report){.group = "main", .process = PROC_RUNNING, .timeline = 1, .position = 1000};
+	t.reports[node].role = node == N1 ? ROLE_PRIMARY : ROLE_REPLICA;
+	t.reports[node].is_receiving = node != N1;
+	if (node == N1)
+		return;
+	primary->standbys[primary->standby_count++] = (struct standby_report){node, true, 1000};
+	set_sync(t.group.sync_set | node_bit(node), 1);
+}
+
+static void begin(int nodes)
+{
+	memset(&t, 0, sizeof t);
+	memset(&fake, 0, sizeof fake);
+	t.now_ms = 1000000;
+	t.config = (struct config){.cluster = "lab", .node = "n1", .nodes = t.nodes};
+	t.group = (struct group_record){.name = "main",
+	                                .engine = "postgresql",
+	                                .state = STATE_STEADY,
+	                                .epoch = 1,
+	                                .is_sync = true,
+	                                .target = NODE_NONE,
+	                                .planned_target = NODE_NONE,
+	                                .vip_count = 1,
+	                                .vips = {VIP}};
+	for (int node = 0; node < nodes; node++)
+		add_node(node);
+	t.reports[N1].promoted_epoch = t.reports[N1].lease_epoch = 1;
+	t.reports[N1].is_leased = true;
+	t.store = json_pack("{s:o}", "rules", default_rules());
+	t.sent = json_array();
+	fake.node.config = &t.config;
+	fake.node.leadership = LEADERSHIP_ACTIVE;
+	fake.node.member.is_member = true;
+	fake.node.loop = uv_default_loop();
+	gauge_start();
+	alerts_start();
+}
+
+static void end(void)
+{
+	ctl_free(fake.ctl);
+	json_decref(t.store);
+	json_decref(t.sent);
+	buf_done(&t.written);
+}
+
+/* A controller that has run for a while and has received each heartbeat 9 s ago and again now. */
+static void observe(void)
+{
+	ctl_free(fake.ctl);
+	fake.ctl = ctl_new(profile_find("default"), N1, 1, t.now_ms - 10000);
+	for (int node = 0; node < (int)t.config.nodes_count; node++) {
+		struct ctl_node n = {.is_maintenance = (t.maintenance & node_bit(node)) != 0};
+
+		str_copy(n.name, sizeof n.name, t.nodes[node].name);
+		ctl_add_node(fake.ctl, &n);
+	}
+	ctl_add_group(fake.ctl, &t.group);
+	for (int node = 0; node < (int)t.config.nodes_count; node++) {
+		bool is_released = (t.released & node_bit(node)) != 0;
+		struct heartbeat hb = {.node = node, .boot = !is_released, .reports = &t.reports[node]};
+
+		hb.report_count = (t.without_dbd & node_bit(node)) == 0;
+		hb.vips = is_released ? NULL : &t.vips[node];
+		fake.last[node].heartbeat = hb;
+		ctl_heard(fake.ctl, &hb, t.now_ms - 9000);
+		if ((t.offline & node_bit(node)) == 0)
+			ctl_heard(fake.ctl, &hb, t.now_ms);
+	}
+}
+
+static void pass(int64_t ms)
+{
+	t.now_ms += ms;
+	observe();
+	alerts_tick();
+	uv_run(fake.node.loop, UV_RUN_DEFAULT);
+}
+
+/* "degraded 0 replica_down no_failover": status, failures tolerated, and the reason codes. */
+static void expect(enum health_kind kind, int index, const char *wanted)
+{
+	struct buf text = {0};
+	const json_t *reason;
+	struct health h;
+	json_t *o;
+	size_t i;
+
+	observe();
+	verdict_judge(fake.ctl, NULL, &h);
+	o = verdict_json(fake.ctl, &h, (struct health_subject){kind, index, 0});
+	buf_puts(&text, json_string_value(json_object_get(o, "status")));
+	if (kind != HEALTH_OF_NODE)
+		buf_printf(&text, " %d", (int)json_integer_value(json_object_get(o, "failures_tolerated")));
+	json_array_foreach(json_object_get(o, "reasons"), i, reason)
+	        buf_printf(&text, " %s", json_string_value(json_object_get(reason, "code")));
+	assert_string_equal(text.data, wanted);
+	buf_done(&text);
+	json_decref(o);
+	health_done(&h);
+}
+
+static void expect_text(const char *part)
+{
+	struct health h;
+
+	observe();
+	verdict_judge(fake.ctl, NULL, &h);
+	assert_int_equal(h.count, 1);
+	assert_non_null(strstr(h.findings[0].text, part));
+	health_done(&h);
+}
+
+static void expect_group(const char *wanted)
+{
+	expect(HEALTH_OF_GROUP, 0, wanted);
+}
+
+/* --- every reason has an alert --- */
+
+static void break_instance(enum health_reason reason)
+{
+	switch (reason) {
+	case HEALTH_NO_PRIMARY:
+		t.reports[N1].process = PROC_STOPPED;
+		break;
+	case HEALTH_COMMITS_BLOCKED:
+		t.reports[N1].standby_count = 0;
+		break;
+	case HEALTH_ROLLED_BACK:
+		t.group.marks[N2] = (struct mark){.high = {1, 2000}, .is_rolled_back = true};
+		break;
+	case HEALTH_DATA_DISK:
+		t.reports[N2].disk = DISK_FULL;
+		break;
+	case HEALTH_NOT_DURABLE:
+		t.reports[N1].fault = FAULT_NOT_DURABLE;
+		break;
+	case HEALTH_REPLICA_DOWN:
+		t.reports[N2].process = PROC_STOPPED;
+		break;
+	case HEALTH_REPLICATION_BROKEN:
+		t.reports[N2].replication = REPLICATION_APPLIER_STOPPED;
+		break;
+	case HEALTH_OPERATION_FAILED:
+		str_copy(t.reports[N2].failure, sizeof t.reports[N2].failure, "pg_rewind failed");
+		break;
+	case HEALTH_SYNC_DEGRADED:
+		set_sync(0, 0);
+		break;
+	case HEALTH_NO_FAILOVER:
+		t.group.tags.nofailover = node_bit(N2) | node_bit(N3);
+		break;
+	case HEALTH_PAUSED:
+		t.group.is_paused = true;
+		break;
+	default:
+		fail_msg("no fault causes the reason %s", health_reason_code(reason));
+	}
+}
+
+static void cause(enum health_reason reason)
+{
+	switch (reason) {
+	case HEALTH_NO_LEADER:
+		t.is_leaderless = true;
+		break;
+	case HEALTH_VIP_DOWN:
+	case HEALTH_VIP_UNAVAILABLE:
+		t.vips[reason == HEALTH_VIP_DOWN ? N1 : N2].list[0].fault = VIP_FAULT_NO_CARRIER;
+		break;
+	case HEALTH_NODE_OFFLINE:
+	case HEALTH_STORE_AT_RISK:
+		t.offline = node_bit(N3);
+		break;
+	case HEALTH_NODE_CLONED:
+		t.cloned = node_bit(N2);
+		break;
+	case HEALTH_STORE_DIVERGED:
+		t.stores[N2] = (struct store_state){.name = "diverged"};
+		break;
+	case HEALTH_STORE_FAILED:
+		t.stores[N2] = (struct store_state){.name = "down"};
+		break;
+	case HEALTH_HELPER_FAILED:
+		t.without_dbd = node_bit(N2);
+		break;
+	case HEALTH_MAINTENANCE:
+		t.maintenance = node_bit(N3);
+		break;
+	case HEALTH_UNKNOWN:
+		t.released = node_bit(N3);
+		break;
+	default:
+		break_instance(reason);
+	}
+}
+
+static bool has_finding(enum health_reason reason)
+{
+	bool is_found = false;
+	struct health h;
+
+	verdict_judge(fake.ctl, NULL, &h);
+	for (size_t i = 0; i < h.count; i++)
+		is_found = is_found || h.findings[i].reason == reason;
+	health_done(&h);
+	return is_found;
+}
+
+static void every_problem_fires_its_default_alert(void **state)
+{
+	static const struct {
+		enum health_level level;
+		const char *insert;
+	} reasons[] = {
+#define X(name, code, level, reach, alert) {level, "SELECT '" alert "', "},
+	        HEALTH_REASONS(X)
+#undef X
+	};
+
+	(void)state;
+	for (enum health_reason reason = 0; reason < HEALTH_REASON_COUNT; reason++) {
+		if (reasons[reason].level == HEALTH_OK)
+			continue;
+		begin(3);
+		pass(DAY_MS);
+		pass(DAY_MS);
+		assert_null(t.written.data);
+		cause(reason);
+		pass(DAY_MS);
+		pass(DAY_MS);
+		if (!has_finding(reason) || t.written.data == NULL || strstr(t.written.data, reasons[reason].insert) == NULL)
+			fail_msg("%s is not found or fires no alert", health_reason_code(reason));
+		end();
+	}
+}
+
+static void a_switchover_fires_no_alert(void **state)
+{
+	(void)state;
+	begin(3);
+	t.group.state = STATE_CHECKPOINT;
+	expect_group("ok 1");
+	for (int s = 0; s < 60; s += 2)
+		pass(2000);
+	t.group.state = STATE_STOPPING;
+	expect_group("down 0 no_primary");
+	for (int s = 0; s < 20; s += 2)
+		pass(2000);
+	t.group.state = STATE_STEADY;
+	set_sync(0, 0);
+	t.reports[N2].process = PROC_STARTING;
+	for (int s = 0; s < 50; s += 2)
+		pass(2000);
+	assert_null(t.written.data);
+	end();
+}
+
+static const char *sent_member(size_t i, const char *key)
+{
+	return json_string_value(json_object_get(json_array_get(t.sent, i), key));
+}
+
+static void a_node_without_a_leader_notifies_the_sinks_itself(void **state)
+{
+	(void)state;
+	begin(3);
+	fake.node.leadership = LEADERSHIP_NONE;
+	t.is_leaderless = true;
+	for (int s = 0; s < 28; s += 2)
+		pass(2000);
+	assert_int_equal(json_array_size(t.sent), 0);
+	for (int s = 0; s < 20; s += 2)
+		pass(2000);
+	assert_int_equal(json_array_size(t.sent), 1);
+	assert_string_equal(sent_member(0, "rule"), "no-leader");
+	assert_string_equal(sent_member(0, "labels"), "reason=no_leader,node=n1");
+	assert_string_equal(sent_member(0, "state"), "firing");
+	t.is_leaderless = false;
+	pass(2000);
+	pass(2000);
+	assert_int_equal(json_array_size(t.sent), 2);
+	assert_string_equal(sent_member(1, "state"), "over");
+	assert_null(t.written.data);
+	end();
+}
+
+/* --- levels and tolerance --- */
+
+static void a_primary_counts_only_while_it_is_leased_and_responds(void **state)
+{
+	(void)state;
+	begin(3);
+	expect(HEALTH_OF_CLUSTER, 0, "ok 1");
+	t.reports[N1].is_leased = false;
+	expect_group("down 0 no_primary");
+	expect(HEALTH_OF_VIP, 0, "down 0 no_primary");
+	expect(HEALTH_OF_STORE, 0, "ok 1");
+	t.reports[N1].is_leased = true;
+	t.reports[N1].probe_age_ms = STUCK_PROBE_MS + 1;
+	expect(HEALTH_OF_CLUSTER, 0, "down 0 no_primary");
+	t.reports[N1].probe_age_ms = 0;
+	t.without_dbd = node_bit(N1);
+	expect_group("down 0 no_primary");
+	t.offline = node_bit(N1);
+	expect_group("down 0 no_primary node_offline store_at_risk");
+	end();
+}
+
+static void a_failed_store_costs_the_groups_their_tolerance(void **state)
+{
+	(void)state;
+	begin(3);
+	t.stores[N3] = (struct store_state){.name = "down"};
+	expect(HEALTH_OF_NODE, N3, "degraded store_failed");
+	expect(HEALTH_OF_NODE, N2, "ok");
+	expect(HEALTH_OF_STORE, 0, "degraded 0 store_failed store_at_risk");
+	expect_group("degraded 0 store_at_risk");
+	t.stores[N3] = (struct store_state){.name = "ok", .is_voting = false};
+	expect(HEALTH_OF_STORE, 0, "degraded 0 store_failed store_at_risk");
+	t.stores[N3] = (struct store_state){.name = ""};
+	expect(HEALTH_OF_STORE, 0, "degraded 0 store_failed store_at_risk");
+	t.released = node_bit(N3);
+	expect(HEALTH_OF_CLUSTER, 0, "degraded 1 unknown");
+	end();
+}
+
+static void a_primary_that_outlives_the_leader_is_degraded(void **state)
+{
+	(void)state;
+	begin(3);
+	t.is_leaderless = true;
+	expect_group("degraded 0 no_leader");
+	expect(HEALTH_OF_STORE, 0, "down 0 no_leader");
+	expect(HEALTH_OF_CLUSTER, 0, "down 0 no_leader");
+	end();
+}
+
+static void five_nodes_tolerate_two_failures_only_with_two_confirmations(void **state)
+{
+	(void)state;
+	begin(5);
+	expect_group("ok 1 tolerance_limited");
+	expect(HEALTH_OF_STORE, 0, "ok 2");
+	expect_text("raise sync_count");
+	str_copy(t.group.engine, sizeof t.group.engine, "mariadb");
+	expect_text("this engine cannot");
+	str_copy(t.group.engine, sizeof t.group.engine, "mysql");
+	set_sync(t.group.sync_set, 2);
+	expect_group("ok 2");
+	t.offline = node_bit(N5);
+	expect_group("degraded 1 node_offline");
+	expect(HEALTH_OF_NODE, N5, "down node_offline");
+	t.offline = 0;
+	set_sync(0, 0);
+	t.group.is_sync = false;
+	expect_group("ok 2");
+	t.group.tags.nofailover = node_bit(N2) | node_bit(N3) | node_bit(N4);
+	expect_group("ok 1 tolerance_limited");
+	end();
+}
+
+static void a_failover_that_would_wait_is_not_promised(void **state)
+{
+	(void)state;
+	begin(3);
+	t.reports[N3].process = PROC_STOPPED; /* it may be the only one with the last commit */
+	expect_group("degraded 0 replica_down no_failover");
+	set_sync(node_bit(N2), 1);
+	expect_group("degraded 1 replica_down");
+	t.group.is_blocking = true; /* n2 would have no synchronous replica */
+	expect_group("degraded 0 replica_down no_failover");
+	t.reports[N3].process = PROC_RUNNING;
+	expect_group("ok 1");
+	t.group.failovers = (struct limit){.count = 1, .window_ms = 60000, .at_ms = {t.now_ms - 20000}};
+	expect_group("degraded 0 no_failover");
+	end();
+}
+
+static void a_replica_must_advance_while_it_is_behind(void **state)
+{
+	(void)state;
+	begin(3);
+	t.reports[N1].standbys[0].flushed = 900;
+	expect_group("degraded 1 replication_broken");
+	t.reports[N1].standbys[1].flushed = 900;
+	expect_group("down 0 commits_blocked replication_broken replication_broken");
+	t.reports[N1].standbys[0].flushed = t.reports[N1].standbys[1].flushed = 0;
+	expect_group("ok 1");
+	t.reports[N2].replication = REPLICATION_APPLIER_STOPPED;
+	expect_group("degraded 0 replication_broken no_failover");
+	end();
+}
+
+static void a_vip_fault_is_an_outage_only_on_the_holder(void **state)
+{
+	(void)state;
+	begin(3);
+	t.vips[N2].list[0].fault = VIP_FAULT_NO_INTERFACE;
+	expect(HEALTH_OF_VIP, 0, "degraded 1 vip_unavailable");
+	t.vips[N3].list[0].fault = VIP_FAULT_NO_CARRIER;
+	expect_group("degraded 0 vip_unavailable vip_unavailable no_failover");
+	t.vips[N2].list[0].fault = t.vips[N3].list[0].fault = VIP_FAULT_NONE;
+	t.vips[N1].list[0].fault = VIP_FAULT_NO_CARRIER;
+	expect_group("down 0 vip_down");
+	expect(HEALTH_OF_VIP, 0, "down 0 vip_down");
+	expect(HEALTH_OF_STORE, 0, "ok 1");
+	end();
+}
+
+static void one_node_is_ok_and_two_need_an_arbiter(void **state)
+{
+	(void)state;
+	begin(1);
+	expect(HEALTH_OF_CLUSTER, 0, "ok 0 tolerance_limited");
+	add_node(N2);
+	expect(HEALTH_OF_CLUSTER, 0, "degraded 0 store_at_risk");
+	add_node(N3);
+	t.group.instances &= ~node_bit(N3);
+	set_sync(node_bit(N2), 1);
+	expect(HEALTH_OF_CLUSTER, 0, "ok 1");
+	end();
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	        cmocka_unit_test(every_problem_fires_its_default_alert),
+	        cmocka_unit_test(a_switchover_fires_no_alert),
+	        cmocka_unit_test(a_node_without_a_leader_notifies_the_sinks_itself),
+	        cmocka_unit_test(a_primary_counts_only_while_it_is_leased_and_responds),
+	        cmocka_unit_test(a_failed_store_costs_the_groups_their_tolerance),
+	        cmocka_unit_test(a_primary_that_outlives_the_leader_is_degraded),
+	        cmocka_unit_test(five_nodes_tolerate_two_failures_only_with_two_confirmations),
+	        cmocka_unit_test(a_failover_that_would_wait_is_not_promised),
+	        cmocka_unit_test(a_replica_must_advance_while_it_is_behind),
+	        cmocka_unit_test(a_vip_fault_is_an_outage_only_on_the_holder),
+	        cmocka_unit_test(one_node_is_ok_and_two_need_an_arbiter),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
