@@ -27,7 +27,7 @@ mha_layer(records LIBS PkgConfig::PQ)
 mha_layer(host)
 mha_layer(leader)
 mha_layer(jobs)
-mha_layer(telemetry LIBS PkgConfig::CURL)
+mha_layer(telemetry LIBS PkgConfig::CURL m)
 mha_layer(api/request)
 mha_embed(page_files.c page api/ui/*.html api/ui/*.css api/ui/*.js api/ui/*.svg) # the status page is part of the program
 mha_layer(api/routes SOURCES page_files.c)

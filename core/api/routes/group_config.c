@@ -104,7 +104,7 @@ static json_t *document_of(const PGresult *res, uint64_t version)
 	int row;
 
 	for (row = 0; row < PQntuples(res); row++)
-		if (records_number(res, row, 0) == version)
+		if ((uint64_t)records_number(res, row, 0) == version)
 			return json_loads(PQgetvalue(res, row, 1), 0, NULL);
 	return version == 0 ? json_object() : NULL;
 }
