@@ -33,6 +33,14 @@ void records_query(const char *sql, int limit_ms, store_cb cb, void *arg)
 	migrations++;
 }
 
+int64_t records_number(const PGresult *res, int row, int column)
+{
+	(void)res;
+	(void)row;
+	(void)column;
+	return 0;
+}
+
 bool nodes_is_member(const char *name)
 {
 	return (members & node_bit(name[1] - '1')) != 0;
