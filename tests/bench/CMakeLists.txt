@@ -6,7 +6,7 @@ add_executable(pgload pgload.c)
 target_link_libraries(pgload PRIVATE bench_load PkgConfig::PQ)
 
 add_executable(instances instances.c)
-target_link_libraries(instances PRIVATE base)
+target_link_libraries(instances PRIVATE core_config core_ipc)
 
 add_executable(crowd crowd.c)
 target_link_libraries(crowd PRIVATE base PkgConfig::PQ)

@@ -12,7 +12,7 @@ add_dependencies(test_supervise mhad)
 mha_unit_test(test_codec SOURCES unit/core/link/test_codec.c LIBS core_link)
 mha_unit_test(test_watchdog SOURCES unit/core/host/test_watchdog.c ${CMAKE_SOURCE_DIR}/core/host/watchdog.c LIBS base)
 mha_unit_test(test_store_watch SOURCES unit/core/host/test_store_watch.c ${CMAKE_SOURCE_DIR}/core/host/store_watch.c
-  ${CMAKE_SOURCE_DIR}/core/host/process_state.c ${CMAKE_SOURCE_DIR}/core/node/restart.c LIBS base)
+  ${CMAKE_SOURCE_DIR}/core/host/process_state.c ${CMAKE_SOURCE_DIR}/core/node/restart.c LIBS core_ipc)
 mha_unit_test(test_save_later SOURCES unit/core/node/test_save_later.c ${CMAKE_SOURCE_DIR}/core/node/save_later.c LIBS base PkgConfig::UV)
 mha_unit_test(test_revoked SOURCES unit/core/host/test_revoked.c unit/core/node/node_fixture.c ${CMAKE_SOURCE_DIR}/core/host/revoked.c LIBS core_link PkgConfig::PQ)
 mha_unit_test(test_release SOURCES unit/core/host/test_release.c unit/core/node/node_fixture.c LIBS core_records)
