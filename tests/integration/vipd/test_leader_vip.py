@@ -33,7 +33,7 @@ def test_a_client_of_the_leaders_vip_stays_connected():
         generation = wait_for("the leader's VIP", settled)["generation"]
         client = connect(lab)
         client.autocommit = True
-        for words in (("node", "maintenance", "on", "n1"), ("node", "maintenance", "off", "n1"), ("cluster", "policy", "disk_warning_mb=100"),
+        for words in (("node", "maintenance", "on", "n1"), ("node", "maintenance", "off", "n1"), ("cluster", "set", "disk_warning_mb", "100"),
                       ("token", "add", "reader", "--role", "read"), ("node", "add", "n2"), ("cert", "rotate"), ("store", "backup")):
             shell(*words)
             status = json.loads(shell("-f", "json", "cluster", "status"))
