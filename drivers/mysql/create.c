@@ -80,7 +80,7 @@ static int add_admin(struct driver_ctx *ctx, bool is_new, struct err *e)
 }
 
 /* The database's name, which is also the domain or server id of its promotions (gtid.h). */
-static int draw_id(struct driver_ctx *ctx, struct my_id *ret, struct err *e)
+static void draw_id(struct driver_ctx *ctx, struct my_id *ret)
 {
 	uint32_t v[4];
 
@@ -91,7 +91,6 @@ static int draw_id(struct driver_ctx *ctx, struct my_id *ret, struct err *e)
 		snprintf(ret->system, sizeof ret->system, GTID_MARK_UUID "-%04x-4%03x-8%03x-%08x%04x", v[0] & 0xffff,
 		         v[0] >> 20, v[1] & 0xfff, v[2], v[3] & 0xffff);
 	ret->server = 1;
-	return ERR_OK;
 }
 
 /* The fence's mark is last: it says that all the rest is done. */
@@ -102,9 +101,9 @@ int my_create(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 	bool is_new;
 	int rc = driver_require_stopped(ctx, e);
 
-	if (rc != ERR_OK || (rc = my_find_program(ctx, my_of(ctx)->f->program, path, e)) != ERR_OK ||
-	    (rc = draw_id(ctx, &id, e)) != ERR_OK)
+	if (rc != ERR_OK || (rc = my_find_program(ctx, my_of(ctx)->f->program, path, e)) != ERR_OK)
 		return rc;
+	draw_id(ctx, &id);
 	if (ctx->inst->bootstrap.command != NULL)
 		return err_set(e, ERR_INVAL,
 		               "bootstrap.command is supported for postgresql only: put a database into \"%s\" yourself and it "

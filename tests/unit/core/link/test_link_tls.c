@@ -1,6 +1,6 @@
 /* The port with certificates: who may link, who may ask, and what strangers can do. */
 #include "link_fixture.h"
-#include "tls_fixture.h"
+#include "tests/unit/core/crypto/tls_fixture.h"
 
 #include "core/base/log.h"
 #include "core/base/str.h"
