@@ -131,6 +131,39 @@ static void an_instance_that_is_busy_is_not_repaired(void **state)
 }
 
 /* The disk was full, say: when there is room again, what is there may start. */
+static void a_replica_whose_rewind_is_denied_follows_again_before_it_is_copied(void **state)
+{
+	struct bench *b = *state;
+
+	rejoin_for(b, 20, ERR_SQL, "permission denied");
+	assert_int_equal(b->dbd_verbs[DBD_REWIND], 2);
+	assert_true(b->dbd_verbs[DBD_FOLLOW] >= 3);
+	assert_true(b->dbd_verbs[DBD_REBUILD] >= 1);
+}
+
+static void a_replica_whose_login_is_refused_keeps_running(void **state)
+{
+	struct bench *b = *state;
+
+	b->report.process = DBD_PROC_RUNNING;
+	b->report.role = DBD_ROLE_REPLICA;
+	b->report.replication = DBD_REPLICATION_RECEIVER_FAILED;
+	snprintf(b->report.upstream, sizeof b->report.upstream, "n2");
+	for (int i = 0; i < 200; i++) {
+		struct order o = bench_order(b, ORDER_REPLICA, 2, 9);
+
+		if (i <= 100)
+			assert_int_equal(b->dbd_verbs[DBD_STOP], 0);
+		snprintf(b->report.replication_text, sizeof b->report.replication_text, "%s n2: why",
+		         i < 100 ? "login refused by" : "not streaming from");
+		bench_report(b);
+		o.is_rejoin = true;
+		bench_give(b, &o);
+		bench_tick(b, 200);
+	}
+	assert_int_equal(b->dbd_verbs[DBD_STOP], 1);
+}
+
 static void what_cannot_be_cloned_is_started_again(void **state)
 {
 	struct bench *b = *state;
@@ -331,6 +364,8 @@ int main(void)
 	        AGENT_TEST(a_fresh_copy_that_is_asked_for_is_made_once),
 	        AGENT_TEST(a_replica_that_connects_in_vain_is_lost),
 	        AGENT_TEST(an_instance_that_is_busy_is_not_repaired),
+	        AGENT_TEST(a_replica_whose_rewind_is_denied_follows_again_before_it_is_copied),
+	        AGENT_TEST(a_replica_whose_login_is_refused_keeps_running),
 	        AGENT_TEST(what_cannot_be_cloned_is_started_again),
 	        AGENT_TEST(a_server_that_starts_for_another_primary_is_started_anew),
 	        AGENT_TEST(a_replica_that_starves_while_it_starts_is_cloned_in_the_end),
