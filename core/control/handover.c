@@ -147,16 +147,21 @@ node_set handover_forced_starts(const struct ctl *c, const struct group *g)
 
 /* A former primary stays stopped until it is rewound, which needs the primary. If that is lost first, it may be the only
  * candidate. */
-static node_set unrewound_sync_members(const struct ctl *c, const struct group *g)
+static node_set former_primaries(const struct ctl *c, const struct group *g)
 {
+	bool is_sync = group_is_sync(g);
 	node_set nodes = 0;
 
-	if (g->rec.state != STATE_STEADY || view_is_online(c, g->rec.primary))
+	if (g->rec.state != (is_sync ? STATE_STEADY : STATE_PROMOTING) || view_is_online(c, g->rec.primary))
 		return 0;
-	for (int node = 0; node < c->node_count; node++)
-		if (g->inst[node].r.promoted_epoch != 0 && g->inst[node].r.verb[0] == '\0' && can_start(c, g, node))
+	for (int node = 0; node < c->node_count; node++) {
+		const struct instance_report *r = &g->inst[node].r;
+		bool is_rejoining = strcmp(r->verb, "rewind") == 0 || strcmp(r->verb, "rebuild") == 0;
+
+		if (r->promoted_epoch != 0 && !is_rejoining && can_start(c, g, node))
 			nodes |= node_bit(node);
-	return nodes & g->rec.sync_set;
+	}
+	return is_sync ? nodes & g->rec.sync_set : nodes;
 }
 
 node_set handover_starts(const struct ctl *c, const struct group *g)
@@ -166,7 +171,7 @@ node_set handover_starts(const struct ctl *c, const struct group *g)
 	                 (g->rec.state == STATE_FENCING || g->trouble_ms != 0) &&
 	                 (handover_may_return(g, origin) || is_unpromoted(c, g));
 
-	return (is_needed ? node_bit(origin) : 0) | handover_forced_starts(c, g) | unrewound_sync_members(c, g);
+	return (is_needed ? node_bit(origin) : 0) | handover_forced_starts(c, g) | former_primaries(c, g);
 }
 
 static fact_set return_facts(const struct ctl *c, const struct group *g)
