@@ -2,25 +2,22 @@
 
 #include "core/base/log.h"
 #include "core/ipc/seqsock.h"
+#include "drivers/common/periodic.h"
 #include "drivers/common/work_msg.h"
 
 #include <dirent.h>
-#include <errno.h>
-#include <poll.h>
-#include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/eventfd.h>
 #include <unistd.h>
 
 #define EVERY_MS  1000
 #define MIN_BYTES (64 << 10) /* more than an idle tool logs in minutes */
 
 static struct {
-	pthread_t thread;
-	int stop_fd;
+	struct periodic reporter;
+	uint64_t reported; /* bytes */
 	atomic_bool is_assumed;
 } progress;
 
@@ -89,44 +86,28 @@ static struct sample take_sample(void)
 	return s;
 }
 
-static void *run(void *arg)
+static void report(void)
 {
 	const struct work_msg m = {.type = WORK_PROGRESS};
-	struct pollfd stop = {progress.stop_fd, POLLIN, 0};
-	uint64_t reported = 0;
+	struct sample s = take_sample();
 
-	while (poll(&stop, 1, EVERY_MS) <= 0) {
-		struct sample s = take_sample();
-
-		/* The sum falls when a program exits. */
-		if (!s.is_busy && s.bytes >= reported && s.bytes - reported < MIN_BYTES)
-			continue;
-		reported = s.bytes;
-		if (seq_send(WORK_FD, &m, sizeof m, NULL) != ERR_OK)
-			log_debug("progress", "could not report progress to the guard");
-	}
-	return arg;
+	/* The sum falls when a program exits. */
+	if (!s.is_busy && s.bytes >= progress.reported && s.bytes - progress.reported < MIN_BYTES)
+		return;
+	progress.reported = s.bytes;
+	if (seq_send(WORK_FD, &m, sizeof m, NULL) != ERR_OK)
+		log_debug("progress", "could not report progress to the guard");
 }
 
 int progress_start(struct err *e)
 {
-	int error;
-
-	progress.stop_fd = eventfd(0, EFD_CLOEXEC);
-	if (progress.stop_fd < 0)
-		return err_sys(e, errno, "eventfd");
-	error = pthread_create(&progress.thread, NULL, run, NULL);
-	if (error == 0)
-		return ERR_OK;
-	close(progress.stop_fd);
-	return err_sys(e, error, "could not start a thread");
+	progress.reported = 0;
+	return periodic_start(&progress.reporter, EVERY_MS, report, e);
 }
 
 void progress_stop(void)
 {
-	eventfd_write(progress.stop_fd, 1);
-	pthread_join(progress.thread, NULL);
-	close(progress.stop_fd);
+	periodic_stop(&progress.reporter);
 }
 
 void progress_assume(bool is_assumed)

@@ -3,15 +3,13 @@
 #include "core/base/log.h"
 #include "core/ipc/seqsock.h"
 #include "drivers/common/file.h"
+#include "drivers/common/periodic.h"
 #include "drivers/common/work_msg.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
-#include <pthread.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/eventfd.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -21,8 +19,7 @@
 static struct {
 	const struct driver_ctx *ctx;
 	uint32_t seq;
-	pthread_t thread;
-	int stop_fd;
+	struct periodic repeater;
 } probe;
 
 /* A write that is forced out: reads and plain writes are answered from memory while a disk hangs. What else is wrong with it
@@ -73,14 +70,10 @@ static int report(enum dbd_disk disk, struct err *e)
 	return seq_send(WORK_FD, &m, sizeof m, e);
 }
 
-static void *repeat(void *arg)
+static void repeat(void)
 {
-	struct pollfd stop = {probe.stop_fd, POLLIN, 0};
-
-	while (poll(&stop, 1, DISK_PROBE_EVERY_MS) <= 0)
-		if (report(test_disks(probe.ctx), NULL) != ERR_OK)
-			break;
-	return arg;
+	if (report(test_disks(probe.ctx), NULL) != ERR_OK)
+		log_debug(probe.ctx->obj, "could not report the disk test to the guard");
 }
 
 int disk_probe_start(const struct driver_ctx *ctx, uint32_t seq, enum dbd_disk *ret, struct err *e)
@@ -91,21 +84,10 @@ int disk_probe_start(const struct driver_ctx *ctx, uint32_t seq, enum dbd_disk *
 	probe.seq = seq;
 	*ret = test_disks(ctx);
 	rc = report(*ret, e);
-	if (rc != ERR_OK)
-		return rc;
-	probe.stop_fd = eventfd(0, EFD_CLOEXEC);
-	if (probe.stop_fd < 0)
-		return err_sys(e, errno, "eventfd");
-	rc = pthread_create(&probe.thread, NULL, repeat, NULL);
-	if (rc == 0)
-		return ERR_OK;
-	close(probe.stop_fd);
-	return err_sys(e, rc, "could not start a thread");
+	return rc == ERR_OK ? periodic_start(&probe.repeater, DISK_PROBE_EVERY_MS, repeat, e) : rc;
 }
 
 void disk_probe_stop(void)
 {
-	eventfd_write(probe.stop_fd, 1);
-	pthread_join(probe.thread, NULL);
-	close(probe.stop_fd);
+	periodic_stop(&probe.repeater);
 }
