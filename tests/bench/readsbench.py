@@ -1,5 +1,6 @@
 """`contrib/bench reads`: the host that holds the read-only VIP dies. How long until a client reads through the VIP again?"""
 
+import itertools
 import statistics
 import time
 
@@ -13,16 +14,15 @@ FAULT = "the holder's host dies"
 
 
 def trial(lab, address):
-    """Seconds from the last read before the crash to the first one that another replica answers."""
+    """The longest gap between two reads, in seconds. Reads may have resumed by the time lab.crash returns."""
     lab.wait_redundant()
     holder = wait_holder(lab, address)
     with Reader(lab, address) as reader:
         reader.wait_read(time.monotonic())
         lab.crash(holder)
-        crashed = time.monotonic()
-        resumed = reader.wait_read(crashed)
+        reader.wait_read(time.monotonic())
     lab.start(holder)
-    return resumed - max(ended for begun, ended in reader.reads if begun <= crashed)
+    return max(later[1] - earlier[1] for earlier, later in itertools.pairwise(reader.reads))
 
 
 def run(args):

@@ -28,15 +28,15 @@ def pooled(pooler, operations, args):
     """Each operation gets a new pgbench, because a client of pgbench exits at its first error."""
     lab, seen = pooler.lab, types.SimpleNamespace(operations=len(operations), failed=0, transactions=0, aborted=0, slowest_s=0)
     query = ("client", "psql", "-X", "%s dbname=%s" % (pooler.login, lab.env["LAB_DATABASE"]), "-c", "SELECT 1")
-    for operation in operations:
+    for number, operation in enumerate(operations, 1):
         wait_for("PgBouncer to reach the primary", lambda: lab.run(*query, check=False).returncode == 0, every=POLL_S)
         errors, count, slowest_s = pooler.under_pgbench(lambda _, run=operation: (run(), lab.wait_redundant()), args.clients, args.rate)
         seen.failed += bool(errors)
         seen.aborted += len(set(re.findall(r"client (\d+) .*aborted", "\n".join(errors))))
         seen.transactions += count
         seen.slowest_s = max(seen.slowest_s, slowest_s)
-        if errors:
-            print("  " + errors[0], file=sys.stderr, flush=True)
+        print("  operation %d of %d: slowest transaction %.2f s%s" % (number, len(operations), slowest_s, "; " + errors[0] if errors else ""),
+              file=sys.stderr, flush=True)
     return seen
 
 
