@@ -60,6 +60,12 @@ def end_hold_down(lab):
     lab.shell("n1", "-y", "group", "unblock", "main")
 
 
+def last_move_ms(lab, host):
+    """The leader's wall-clock time when it last decided to move the primary because of the VIP."""
+    sql = "SELECT value FROM policy WHERE name = 'group:main:vip_moves'"
+    return int(lab.psql(host, sql, database="mha", port=lab.env["LAB_SQL_PORT"]).split()[0])
+
+
 def assert_stays(lab, primary):
     time.sleep(SETTLE_S)
     assert lab.wait_primary() == primary
@@ -124,12 +130,11 @@ def test_a_dead_switch_port_moves_the_primary_and_the_hold_down_delays_the_next_
     lab.wait_primary(not_this=first)
     lab.cable(first, "plug")
     lab.wait_redundant()
+    first_move_ms = last_move_ms(lab, first)
     lab.cable(second, "pull")
     assert_moves(lab, second)
     wait_event(lab, "VIP %s on %s (interface eth1) is not reachable from" % (lab.vip, first))
-    # An operation starts with its failure, so the hold-down lies within the second one.
-    sql = "SELECT max(ended_at) - min(started_at) FROM (SELECT * FROM operation WHERE kind = 'switchover' ORDER BY id DESC LIMIT 2)"
-    wait_for("both moves to span the hold-down", lambda: int(lab.psql(first, sql, database="mha", port=lab.env["LAB_SQL_PORT"])) >= 15000, 20)
+    assert last_move_ms(lab, first) - first_move_ms >= 15000
 
 
 @pytest.mark.long
