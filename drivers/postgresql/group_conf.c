@@ -231,20 +231,23 @@ static int apply(struct driver_ctx *ctx, const char *mark, struct err *e)
 static int configure_running(struct driver_ctx *ctx, struct dbd_report *ret, struct err *e)
 {
 	char mark[64], now[64] = "";
-	bool is_standby, is_edited = pg_hba_is_modified(ctx);
+	bool is_standby, is_edited;
 	int rc = pg_is_standby(ctx, &is_standby, e);
 
 	if (rc == ERR_OK)
 		rc = group_conf_write(ctx, !is_standby, mark, e);
 	if (rc == ERR_OK)
 		rc = pg_query_text(ctx, "SELECT current_setting('mha.config', true)", now, sizeof now, e);
+	is_edited = pg_hba_is_modified(ctx);
+	if (is_edited) /* the reload is due even if this call fails after it has restored the file */
+		pg_of(ctx)->applied[0] = '\0';
 	/* A reload for another reason can pick up the mark before the other files are written, so the mode is remembered too.
 	 */
-	if (rc == ERR_OK && (strcmp(now, mark) != 0 || is_edited || strcmp(pg_of(ctx)->applied, mark) != 0))
+	if (rc == ERR_OK && (strcmp(now, mark) != 0 || strcmp(pg_of(ctx)->applied, mark) != 0))
 		rc = apply(ctx, mark, e);
 	if (rc == ERR_OK)
 		str_copy(pg_of(ctx)->applied, sizeof pg_of(ctx)->applied, mark);
-	if (rc == ERR_OK && is_edited)
+	if (is_edited && !pg_hba_is_modified(ctx))
 		driver_note(ctx, ERR_REFUSED,
 		            "restored " PG_HBA ", which was changed by hand: put rules under hba in node.yaml or in "
 		            "the group configuration");
