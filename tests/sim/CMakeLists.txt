@@ -67,7 +67,7 @@ set_tests_properties(sim_lease_broken_every_is_caught PROPERTIES PASS_REGULAR_EX
 
 sim_program(sim_cluster)
 if(CMAKE_C_FLAGS MATCHES "fsanitize|coverage")
-  add_test(NAME sim_thirty_hours COMMAND sim_cluster --seed 1 --hours 30 --jobs 2)
+  add_test(NAME sim_thirty_hours COMMAND sim_cluster --seed 20812000000 --hours 30 --jobs 2)
   set_tests_properties(sim_thirty_hours PROPERTIES TIMEOUT 900 PROCESSORS 2 LABELS decisions)
 else()
   add_test(NAME sim_two_hundred_hours COMMAND sim_cluster --seed 20812000000 --hours 200 --jobs 2 --every-rule)
