@@ -154,8 +154,11 @@ int mha_open(const char *path, const char *options, mha **ret)
 	char directory[PATH_MAX];
 	struct err e = ERR_INIT;
 	struct mha *m = NULL;
-	int rc = sqlite_version_check(&e) == ERR_OK ? handle_new(&m) : fail_err(&e);
+	int rc;
 
+	if (sqlite_version_check(&e) != ERR_OK)
+		return fail_err(&e);
+	rc = handle_new(&m);
 	if (rc != MHA_OK)
 		return rc;
 	rc = options_read(options, FOR_OPEN, &m->options);
