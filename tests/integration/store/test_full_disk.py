@@ -14,6 +14,7 @@ from volume import Volume
 pytestmark = pytest.mark.lab
 
 SIZE = "448M"  # the alarm is due below 200 MB
+RESERVED_ROWS = 70  # of write_big: more than fit into the three 8 MB segments that dqlite has already allocated
 
 
 @pytest.fixture
@@ -113,7 +114,7 @@ def test_a_full_disk_costs_its_node_the_leadership_and_nobody_a_row(small):
 
         # full: the others go on; it holds what it has, and needs no restart to come back
         volumes["n1"].eat()
-        write_big(lab, 40)
+        write_big(lab, RESERVED_ROWS)
         stuck = files_of(volumes["n1"])
         probe.wait_writing()
         write_big(lab, 20)
@@ -124,7 +125,7 @@ def test_a_full_disk_costs_its_node_the_leadership_and_nobody_a_row(small):
 
         # full while it restarts: it waits, and says so once
         volumes["n1"].eat()
-        write_big(lab, 40)
+        write_big(lab, RESERVED_ROWS)
         stuck = files_of(volumes["n1"])
         lab.crash("n1")
         lab.start("n1")
