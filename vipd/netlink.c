@@ -48,7 +48,11 @@ const struct netlink_link *netlink_find(const struct netlink *n, const char *nam
 
 static void tell_link(struct netlink *n, const struct netlink_link *link, const struct netlink_link *was)
 {
-	if (n->events != NULL && memcmp(link, was, sizeof *link) != 0)
+	bool is_same = link->index == was->index && memcmp(link->mac, was->mac, sizeof link->mac) == 0 &&
+	               link->is_ethernet == was->is_ethernet && link->is_up == was->is_up &&
+	               link->is_running == was->is_running;
+
+	if (n->events != NULL && !is_same)
 		n->events->link_changed(n->ctx, link, was);
 }
 

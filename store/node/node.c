@@ -88,7 +88,7 @@ static bool told_cb(void *arg, uint64_t id, const char *address)
 		return true; /* it is only slow: the leader has not changed */
 	if (id == 0)
 		id = node_hint_poll(n->hint, &address);
-	set_leader(n, id, id != 0 ? address : "");
+	set_leader(n, id, id != 0 && address != NULL ? address : "");
 	return id != 0;
 }
 
