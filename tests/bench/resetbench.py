@@ -6,6 +6,7 @@ import os
 import re
 import resource
 import shutil
+import signal
 import statistics
 import subprocess
 import sys
@@ -80,7 +81,16 @@ def reset_log(lab):
     times += {pair: float(at) for at, pair in reversed(re.findall(r"^(\S+) IP6? (\S+ > \S+) Flags \[R", text(), re.M))}.values()
 
 
-def crash(lab, primary, total, moved_at=None):
+def cut_and_freeze(lab, host):
+    """To the other hosts this is a power loss. Killing 1,000 processes would stall them too, since all share this machine's processors."""
+    pids = lab.run("pids", host).stdout.split()
+    lab.run("cut", host)
+    for pid in pids:
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(int(pid), signal.SIGSTOP)
+
+
+def crash(lab, primary, total, power_off, moved_at=None):
     """Returns wall-clock times: of the crash, of each client's error by kind, of the resets, and of the VIP's move if there is a VIP."""
     from waitingclients import WaitingClients  # it needs psycopg, which the other benchmarks do not
     with WaitingClients(lab) as clients:
@@ -90,7 +100,7 @@ def crash(lab, primary, total, moved_at=None):
             raise RuntimeError("the VIP moved or a client failed before the crash; the machine may be overloaded")
         with reset_log(lab) as resets:
             crashed = time.time()
-            lab.crash(primary)
+            power_off(primary)
             moved = moved_at and wait_for("the VIP to move", moved_at)
             with contextlib.suppress(Timeout):
                 wait_for("every client's error", lambda: not clients.waiting(), GIVE_UP_S)
@@ -102,12 +112,12 @@ def measure_ours(engine, args):
     with Lab(engine=engine, profile=args.profile, vip=args.vip, max_connections=args.connections + 50) as lab:
         primary = lab.group(lab.wait_redundant())["primary"]
         with address_log(lab, [host for host in lab.data_hosts if host != primary]) as moved_at:
-            return crash(lab, primary, args.connections, moved_at)
+            return crash(lab, primary, args.connections, lambda host: cut_and_freeze(lab, host), moved_at)
 
 
 def measure_patroni(args):
     with PatroniLab(max_connections=args.connections + 50) as lab:
-        return crash(lab, lab.primary(), args.connections)
+        return crash(lab, lab.primary(), args.connections, lab.crash)
 
 
 def all_errors(seen):
