@@ -139,7 +139,7 @@ class WaitingClients:
         env, kind = self.lab.env, "mariadb, awaiting an answer"
         # The copies share a pipe, and each prints "ERROR" and the rest of the message in separate writes.
         self._start(kind, b"(HY000)", ["mariadb", "--no-defaults", "-h", address, "-P", env["LAB_DB_PORT"], "-u", env["LAB_USER"],
-                                        "-e", "SELECT SLEEP(3600)"], count)
+                                       "-e", "SELECT SLEEP(3600)"], count)
         self._count(kind, address, count, True)
 
     def wait_quiet(self, primary):
