@@ -172,15 +172,18 @@ int pg_timelines_set_parent(const struct driver_ctx *ctx, uint32_t parent, struc
 	return rc;
 }
 
+/* Maintenance runs beside a promotion, so the role and the timeline must come from one query. */
 int pg_timelines_tell(struct driver_ctx *ctx, struct err *e)
 {
-	uint32_t newest = pg_timelines_newest(ctx);
+	char text[16] = "";
 	struct pg_fork fork;
-	bool is_due;
-	int rc = pg_query_true(ctx, "SELECT NOT pg_is_in_recovery() AND coalesce(current_setting('mha.parent', true), '') = ''",
-	                       &is_due, e);
+	int rc = pg_query_text(ctx,
+	                       "SELECT substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8) WHERE NOT pg_is_in_recovery() "
+	                       "AND coalesce(current_setting('mha.parent', true), '') = ''",
+	                       text, sizeof text, e);
+	uint32_t timeline = (uint32_t)strtoul(text, NULL, 16);
 
-	if (rc != ERR_OK || !is_due || newest == 0 || (rc = pg_timelines_fork(ctx, newest, &fork, e)) != ERR_OK ||
+	if (rc != ERR_OK || timeline <= 1 || (rc = pg_timelines_fork(ctx, timeline, &fork, e)) != ERR_OK ||
 	    (rc = pg_timelines_set_parent(ctx, fork.timeline, e)) != ERR_OK)
 		return rc;
 	return pg_query(ctx, "SELECT pg_reload_conf()", 2000, NULL, e);

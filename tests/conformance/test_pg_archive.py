@@ -229,11 +229,14 @@ def test_a_promoted_server_names_the_timeline_that_it_left(user, node):  # noqa:
     while value(user, n, setting) != "%08X" % left:
         assert time.monotonic() < end, value(user, n, setting)
     told = next(os.path.join(d, "fork.conf") for d, _, files in os.walk(n.dir) if "fork.conf" in files)
+    newer = os.path.join(n.data, "pg_wal", "%08X.history" % (left + 3))  # the newest history need not be the server's
+    as_postgres("sh", "-c", r'printf "%d\t0/9000000\tother\n" "$1" >"$0"', newer, str(left + 2))
     os.remove(told)
     value(user, n, "SELECT pg_reload_conf()")  # as if the order to promote had ended before it said so
     wait_for_file(told, "mha.parent = '%08X'\n" % left)
     while value(user, n, setting) != "%08X" % left:
         assert time.monotonic() < end + 10, value(user, n, setting)
+    os.remove(newer)
     n.do(STOP, mode=FAST)
     n.do(START)
     assert value(user, n, setting) in (None, "")
