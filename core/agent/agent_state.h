@@ -62,6 +62,8 @@ struct instance {
 
 	uint64_t detached_step; /* DETACH was answered for this step */
 	uint64_t checkpointed_step;
+	uint64_t primary_step; /* the server has run as the primary under this step, on primary_timeline */
+	uint32_t primary_timeline;
 	uint64_t created_epoch; /* CREATE was answered for this epoch */
 	bool is_sync_settled;   /* the verb that set the server's sync members has ended well: sync_since is theirs */
 	enum rejoin rejoin;

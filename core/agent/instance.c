@@ -302,10 +302,12 @@ static enum dbd_promote_mode promote_mode(const struct instance *in)
 	return in->order.is_return ? DBD_PROMOTE_RETURN : DBD_PROMOTE_PLAIN;
 }
 
-/* The order for a first primary names no timeline. If its server crashes, it must not begin one that the controller, which
- * may have moved on, gives to another node. */
+/* A first primary and a cleanly restarted one come up without a new timeline. The controller may have seen that, and may give
+ * the next number to another node. So a server that crashes under the same order continues on its own timeline. */
 static uint32_t ordered_timeline(const struct instance *in)
 {
+	if (in->primary_step == in->order.step && in->primary_timeline != 0)
+		return in->primary_timeline;
 	return in->order.is_create && in->report.promoted_epoch == in->order.epoch ? in->report.timeline : in->order.timeline;
 }
 
@@ -548,6 +550,10 @@ void instance_drive(struct agent *a, struct instance *in, struct agent_update *u
 
 	if (!in->is_dbd_up || !in->is_report_known)
 		return;
+	if (in->is_ordered && instance_is_primary(in)) {
+		in->primary_step = in->order.step;
+		in->primary_timeline = in->report.timeline;
+	}
 	if (is_ending || is_stop) {
 		/* The one verb that may interrupt another. */
 		stop_server(a, in, is_ending || in->order.is_fast ? DBD_STOP_FAST : DBD_STOP_IMMEDIATE, u);

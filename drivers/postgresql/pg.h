@@ -125,7 +125,7 @@ struct pg_role {
 	uint16_t port;
 	char sync_members[DBD_MAX_STANDBYS * DBD_NAME_SIZE]; /* comma separated */
 	uint16_t sync_count;
-	uint32_t timeline; /* that this server was last told to begin; 0: none, or it has had an upstream since */
+	uint32_t timeline; /* that this server was last told to begin or continue; 0: none, or it has had an upstream since */
 };
 
 static inline struct pg *pg_of(struct driver_ctx *ctx)

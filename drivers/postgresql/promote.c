@@ -22,7 +22,9 @@ static int set_role(struct driver_ctx *ctx, const struct dbd_msg *order, bool is
 	if ((rc = pg_role_read(ctx, role, e)) != ERR_OK || (rc = pg_role_set_sync(role, order, e)) != ERR_OK)
 		return rc;
 	role->upstream[0] = '\0';
-	if (is_standby && order->report.timeline > pg_timelines_newest_begun(ctx))
+	if (!is_standby)
+		role->timeline = pg_timelines_newest_begun(ctx);
+	else if (order->report.timeline > pg_timelines_newest_begun(ctx))
 		role->timeline = order->report.timeline;
 	if ((rc = pg_durability_reset(ctx, role->sync_members[0] != '\0', e)) != ERR_OK ||
 	    (rc = pg_role_write(ctx, role, &has_changed, e)) != ERR_OK || (rc = pg_role_reload(ctx, role, e)) != ERR_OK)

@@ -310,8 +310,10 @@ int pg_start_primary(struct driver_ctx *ctx, const struct dbd_msg *order, uint32
 	struct pg_role role;
 	int rc;
 
-	if ((rc = prepare(ctx, order, false, e)) != ERR_OK || (rc = pg_role_read(ctx, &role, e)) != ERR_OK ||
-	    (rc = pg_role_set_sync(&role, order, e)) != ERR_OK || (rc = pg_role_write(ctx, &role, NULL, e)) != ERR_OK ||
+	if ((rc = prepare(ctx, order, false, e)) != ERR_OK || (rc = pg_role_read(ctx, &role, e)) != ERR_OK)
+		return rc;
+	role.timeline = timeline;
+	if ((rc = pg_role_set_sync(&role, order, e)) != ERR_OK || (rc = pg_role_write(ctx, &role, NULL, e)) != ERR_OK ||
 	    (rc = group_conf_write(ctx, true, NULL, e)) != ERR_OK || (rc = pg_timelines_set_parent(ctx, timeline, e)) != ERR_OK)
 		return rc;
 	ctx->is_committed = true;

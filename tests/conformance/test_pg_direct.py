@@ -38,6 +38,15 @@ def test_a_clean_restart_keeps_the_timeline_and_unlogged_rows(user, node):  # no
     assert r.report.timeline == 3, "so does a cleanly stopped replica"
 
 
+def test_a_primary_that_began_no_timeline_can_continue_on_its_own_after_a_crash(user, node):  # noqa: F811
+    p = first_primary(node)
+    user.write(p)
+    rows = user.holds(p)
+    p.do(STOP, mode=IMMEDIATE)
+    assert p.promote(1, timeline=1, mode=PROMOTE_CONTINUE).report.timeline == 1
+    assert user.holds(p) == rows
+
+
 def test_a_second_attempt_continues_on_the_ordered_timeline(user, node):  # noqa: F811
     old = first_primary(node)
     p = replica(node, old, 2)

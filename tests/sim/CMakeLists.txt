@@ -84,6 +84,8 @@ add_test(NAME sim_failsafe_while_stopping COMMAND sim_cluster --one --seed 20813
 add_test(NAME sim_restored_before_promotion COMMAND sim_cluster --one --seed 50487)
 # A synchronous replica stalls and then disconnects: the two grace periods must not add up to a late verdict.
 add_test(NAME sim_stall_then_disconnect COMMAND sim_cluster --one --seed 60533)
+# A cleanly restarted primary crashes while it is cut off: its order names a timeline that the controller has given to its successor.
+add_test(NAME sim_crash_after_a_clean_restart COMMAND sim_cluster --one --seed 1798307739001939)
 
 # sim_caught(NAME HOW SEED INVARIANT): the simulator must notice when a safety measure is missing. HOW is a define that removes it from the
 # product, or "model" if `--broken NAME` removes it from the models. The search starts at a seed that is known to show it.

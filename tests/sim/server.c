@@ -313,7 +313,7 @@ void server_promoted(struct world *w, int node, int group, node_set sync, int ne
 	w->promotions++;
 	w->dirty = 1;
 	LOG(w, node, "the server of g%d becomes a primary at %llu on timeline %d", group + 1, (unsigned long long)s->has.pos,
-	    s->has.tl);
+	    w->timelines[s->has.tl].number);
 }
 
 void server_follow(struct world *w, int node, int group, int upstream)

@@ -41,6 +41,40 @@ static void an_early_promotion_needs_an_active_fence(void **state)
 	assert_int_equal(b->vip_deadline_ms, 0); /* and nothing is opened by it */
 }
 
+static void a_crash_after_a_clean_restart_begins_no_timeline(void **state)
+{
+	struct bench *b = *state;
+	struct order o = bench_order(b, ORDER_PRIMARY, 2, 7);
+
+	b->report.process = DBD_PROC_STOPPED;
+	b->report.role = DBD_ROLE_UNKNOWN;
+	b->report.epoch = b->report.promoted_epoch = 2;
+	b->report.timeline = 4;
+	bench_report(b);
+	bench_vip_reply(b, VIP_F_FENCE_ACTIVE);
+	o.is_bring_up = o.is_early = true;
+	o.timeline = 5;
+	bench_give(b, &o);
+	assert_int_equal(b->last_dbd.report.timeline, 5);
+
+	b->report.process = DBD_PROC_RUNNING;
+	b->report.role = DBD_ROLE_PRIMARY;
+	bench_report(b);
+	b->report.process = DBD_PROC_STOPPED;
+	b->report.role = DBD_ROLE_UNKNOWN;
+	bench_reply(b, 0);
+	assert_int_equal(b->dbd_verbs[DBD_PROMOTE], 2);
+	assert_int_equal(b->last_dbd.report.timeline, 4);
+
+	o = bench_order(b, ORDER_PRIMARY, 2, 9);
+	o.is_bring_up = o.is_early = true;
+	o.timeline = 5;
+	bench_give(b, &o);
+	bench_reply(b, 0);
+	assert_int_equal(b->dbd_verbs[DBD_PROMOTE], 3);
+	assert_int_equal(b->last_dbd.report.timeline, 5);
+}
+
 static void the_door_opens_when_promoted_and_leased(void **state)
 {
 	struct bench *b = *state;
@@ -433,6 +467,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	        AGENT_TEST(a_primary_is_promoted_only_with_the_lease),
 	        AGENT_TEST(an_early_promotion_needs_an_active_fence),
+	        AGENT_TEST(a_crash_after_a_clean_restart_begins_no_timeline),
 	        AGENT_TEST(the_door_opens_when_promoted_and_leased),
 	        AGENT_TEST(a_new_guard_closes_no_door),
 	        AGENT_TEST(grants_go_back_only_after_the_door_is_closed),
