@@ -90,8 +90,8 @@ class PatroniLab(Lab):
     def wait_redundant(self, seconds: float = START_S) -> None:
         self.cluster.wait_whole(seconds)
 
-    def crash(self, host: str) -> None:
-        self.cluster.strike("host-crash", host)
+    def cut(self, host: str) -> None:
+        self.cluster.net.cut(host)
 
     def switch_over(self) -> None:
         old = self.primary()

@@ -83,14 +83,12 @@ def reset_log(lab):
 
 def cut_and_freeze(lab, host):
     """To the other hosts this is a power loss. Killing 1,000 processes would stall them too, since all share this machine's processors."""
-    pids = lab.run("pids", host).stdout.split()
-    lab.run("cut", host)
-    for pid in pids:
-        with contextlib.suppress(ProcessLookupError):
-            os.kill(int(pid), signal.SIGSTOP)
+    pids = lab.all_pids(host)
+    lab.cut(host)
+    lab.signal(pids, signal.SIGSTOP)
 
 
-def crash(lab, primary, total, power_off, moved_at=None):
+def crash(lab, primary, total, moved_at=None):
     """Returns wall-clock times: of the crash, of each client's error by kind, of the resets, and of the VIP's move if there is a VIP."""
     from waitingclients import WaitingClients  # it needs psycopg, which the other benchmarks do not
     with WaitingClients(lab) as clients:
@@ -100,7 +98,7 @@ def crash(lab, primary, total, power_off, moved_at=None):
             raise RuntimeError("the VIP moved or a client failed before the crash; the machine may be overloaded")
         with reset_log(lab) as resets:
             crashed = time.time()
-            power_off(primary)
+            cut_and_freeze(lab, primary)
             moved = moved_at and wait_for("the VIP to move", moved_at)
             with contextlib.suppress(Timeout):
                 wait_for("every client's error", lambda: not clients.waiting(), GIVE_UP_S)
@@ -112,12 +110,12 @@ def measure_ours(engine, args):
     with Lab(engine=engine, profile=args.profile, vip=args.vip, max_connections=args.connections + 50) as lab:
         primary = lab.group(lab.wait_redundant())["primary"]
         with address_log(lab, [host for host in lab.data_hosts if host != primary]) as moved_at:
-            return crash(lab, primary, args.connections, lambda host: cut_and_freeze(lab, host), moved_at)
+            return crash(lab, primary, args.connections, moved_at)
 
 
 def measure_patroni(args):
     with PatroniLab(max_connections=args.connections + 50) as lab:
-        return crash(lab, lab.primary(), args.connections, lab.crash)
+        return crash(lab, lab.primary(), args.connections)
 
 
 def all_errors(seen):
