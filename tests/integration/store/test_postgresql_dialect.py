@@ -75,6 +75,7 @@ def test_random_statements(store, reference):  # noqa: F811
 
 
 @pytest.mark.long
+@pytest.mark.seconds(7200)
 def test_a_million_random_statements(store, reference):  # noqa: F811
     first = int(os.environ.get("MHA_TEST_SEED", 5))
     compare(store, reference, range(first, first + int(os.environ.get("MHA_STATEMENTS", 1_000_000)) // PER_SEED))
