@@ -65,16 +65,38 @@ bool pg_durability_is_overridden(const struct driver_ctx *ctx, bool is_sync)
 	return is_overridden;
 }
 
-int pg_durability_reset(const struct driver_ctx *ctx, bool is_sync, struct err *e)
+/* For a server that refuses ALTER SYSTEM. This takes no lock, so it can undo a concurrent change of another setting. */
+static int remove_weak_lines(const struct driver_ctx *ctx, bool is_sync, struct err *e)
 {
 	struct buf kept = {0}, weak = {0};
-	char path[DRIVER_PATH_SIZE], *rest;
+	char path[DRIVER_PATH_SIZE];
 	int rc = split_auto_conf(ctx, is_sync, &kept, &weak, e);
 
-	if (rc == ERR_OK && weak.len > 0) {
+	if (rc == ERR_OK && weak.len > 0)
 		rc = file_write(pg_data_path(ctx, "postgresql.auto.conf", path), kept.len > 0 ? kept.data : "", kept.len, e);
-		for (char *line = strtok_r(weak.data, "\n", &rest); rc == ERR_OK && line != NULL;
-		     line = strtok_r(NULL, "\n", &rest))
+	buf_done(&kept);
+	buf_done(&weak);
+	return rc;
+}
+
+static bool reset_by_sql(struct driver_ctx *ctx, const char *line)
+{
+	char sql[96];
+
+	line += strspn(line, " \t");
+	snprintf(sql, sizeof sql, "ALTER SYSTEM RESET %.*s", (int)strcspn(line, " \t='"), line); /* a name from is_weak */
+	return pg_query(ctx, sql, RELOAD_LIMIT_MS, NULL, NULL) == ERR_OK;
+}
+
+int pg_durability_reset(struct driver_ctx *ctx, bool is_sync, struct err *e)
+{
+	struct buf kept = {0}, weak = {0};
+	char *rest;
+	int rc = split_auto_conf(ctx, is_sync, &kept, &weak, e);
+
+	for (char *line = weak.len > 0 ? strtok_r(weak.data, "\n", &rest) : NULL; rc == ERR_OK && line != NULL;
+	     line = strtok_r(NULL, "\n", &rest)) {
+		if (reset_by_sql(ctx, line) || (rc = remove_weak_lines(ctx, is_sync, e)) == ERR_OK)
 			driver_note(ctx, ERR_REFUSED, "reverted ALTER SYSTEM SET %.80s: acknowledged commits could be lost",
 			            line);
 	}

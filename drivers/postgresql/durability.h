@@ -26,7 +26,7 @@ void pg_durability_report(struct driver_ctx *ctx, const char *weak, struct dbd_r
 bool pg_durability_is_overridden(const struct driver_ctx *ctx, bool is_sync);
 
 /* Remove these lines, with an event for each. The caller reloads. */
-int pg_durability_reset(const struct driver_ctx *ctx, bool is_sync, struct err *e) MUST_USE;
+int pg_durability_reset(struct driver_ctx *ctx, bool is_sync, struct err *e) MUST_USE;
 
 /* The driver's repair, for PostgreSQL. */
 int pg_repair(struct driver_ctx *ctx, struct err *e);

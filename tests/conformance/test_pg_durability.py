@@ -1,5 +1,7 @@
 """The settings that acknowledged commits depend on are enforced on running servers."""
 
+import os
+
 import pytest
 
 from conftest import USERS, why_not
@@ -42,6 +44,39 @@ def test_alter_system_is_reverted_with_an_event(user, node):
         wait_value(user, n, name, wanted)
         with open(n.data + "/postgresql.auto.conf", encoding="utf-8") as f:
             assert name not in f.read()
+
+
+@pytest.mark.parametrize("user", ["postgresql"], indirect=True)
+def test_reverting_a_setting_keeps_concurrent_changes_of_others(user, node):
+    p, names = primary(node), []
+
+    def settings():
+        with open(p.data + "/postgresql.auto.conf", encoding="utf-8") as f:
+            return {line.split()[0] for line in f}
+
+    def add_a_setting():
+        names.append("app.setting%d" % len(names))
+        conn.execute("SET %s = 1" % names[-1])  # ALTER SYSTEM accepts only names that the session knows
+        conn.execute("ALTER SYSTEM SET %s = 1" % names[-1])
+        return "fsync" not in settings()
+    with user.connect(p) as conn:
+        for _ in range(5):
+            conn.execute("ALTER SYSTEM SET fsync = off")
+            wait_for("the setting to be reverted", add_a_setting, every=0)
+    assert not set(names) - settings()
+
+
+def test_a_setting_is_reverted_although_alter_system_fails(user, node):
+    p = primary(node)
+    path = p.data + "/postgresql.auto.conf"
+    if user.engine == "postgresql":
+        os.mkdir(path + ".tmp")  # the server cannot write its temporary file
+    with open(path, "a", encoding="utf-8") as f:
+        f.write("work_mem = '5MB'\n  FSync=off\n")
+    run(user, p, "SELECT pg_reload_conf()")
+    p.wait_note("FSync")
+    with open(path, encoding="utf-8") as f:
+        assert f.read().endswith("work_mem = '5MB'\n")
 
 
 @pytest.mark.parametrize("user", ["postgresql"], indirect=True)
