@@ -169,7 +169,8 @@ def test_a_restarted_replica_that_is_detached_knows_all_it_has(user, node):
     user.write(p)
     n = replica_of(p, node, 2)
     wait_holds(user, n, user.holds(p))
-    had = n.fresh().position
+    report = n.fresh()
+    had = report.position if report.position % 8192 else report.durable_position  # a page of WAL may end inside a record
     n.do(STOP, mode=IMMEDIATE)
     n.do(START)
     assert n.do(DETACH).report.position >= had
