@@ -63,6 +63,8 @@ void net_send(struct world *w, int from, int to, struct msg *m, int64_t stall_us
 	if (at < w->arrival[from][to])
 		at = w->arrival[from][to];
 	w->arrival[from][to] = at;
+	if (to == w->store.leader && at - w->q.now_us > w->profile->silence_ms * MS / 2)
+		w->unheard_us[from] = at;
 	m->boot = w->hosts[from].boot;
 	sim_post(&w->q, at,
 	         (struct sim_event){.fn = control_message,

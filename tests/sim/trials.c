@@ -53,7 +53,7 @@ static void on_outcome(void *world, const struct sim_event *e)
 	liveness_check(w, 0);
 	if (!is_reached(w) && trial.promise != NULL)
 		violate(w, "%s, but g1 is %s: %s", trial.promise, group_state_name(rec->state), rec->reason);
-	if (trial.must_return && rec->primary != trial.primary)
+	if (trial.must_return && rec->primary != trial.primary && w->unheard_us[trial.primary] < trial.since_us)
 		violate(w, "a failed switchover has not returned to %s", w->hosts[trial.primary].name);
 	trial = (struct trial){0};
 	liveness_repair(w);

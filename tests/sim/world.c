@@ -28,6 +28,7 @@ static void forget(struct world *w)
 	memset(w->hosts, 0, sizeof w->hosts);
 	memset(w->cut, 0, sizeof w->cut);
 	memset(w->arrival, 0, sizeof w->arrival);
+	memset(w->unheard_us, 0, sizeof w->unheard_us);
 	w->violation[0] = '\0';
 	w->timeline_count = w->program_count = 0;
 	w->is_calm = w->is_slow_disk = false;

@@ -255,6 +255,7 @@ struct world {
 	struct host hosts[SIM_HOSTS];
 	int cut[SIM_HOSTS][SIM_HOSTS]; /* reasons why a is not heard by b */
 	int64_t arrival[SIM_HOSTS][SIM_HOSTS];
+	int64_t unheard_us[SIM_HOSTS]; /* until then the network has delayed the host so long that the leader may miss it */
 	struct store store;
 	struct timeline timelines[SIM_TIMELINES];
 	int timeline_count;
