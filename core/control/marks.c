@@ -122,6 +122,9 @@ static void update_mark(const struct ctl *c, struct group *g, int node)
 	const struct instance_report *r = &g->inst[node].r;
 	struct mark *m = &g->marks[node], before = *m;
 
+	/* This controller was deposed and does not know yet. The position may come from a later primary. */
+	if (r->generation > c->generation)
+		return;
 	if (fault_voids_position(r->fault) || (r->system_id[0] != '\0' && strcmp(r->system_id, g->rec.system_id) != 0))
 		return;
 	lower_mark(c, g, node);
