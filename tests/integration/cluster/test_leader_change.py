@@ -34,9 +34,10 @@ def reinits(lab, host):
 def test_a_reinit_is_carried_out_if_the_leader_changes_right_after_it_or_during_it():
     with Lab(nodes=3) as lab:
         status, replica, successor = roles(lab)
+        before = reinits(lab, replica)  # the replica's first copy counts too
         lab.run("exec", status["leader"], "sh", "-c", "mha-shell --node %s -y group reinit main %s --no-wait && %s" % (
             lab.url(status["leader"]), replica, transfer_command(lab, status, successor)))
-        wait_for("the reinitialization", lambda: reinits(lab, replica) == 1, every=0.5)
+        wait_for("the reinitialization", lambda: reinits(lab, replica) == before + 1, every=0.5)
 
         status, replica, successor = roles(lab)
         log = pathlib.Path(lab.dir, status["leader"], "log/mhad.log")
