@@ -142,9 +142,11 @@ def leader_of(nodes):
 
 def move(nodes, to, generation=1):
     """Make another node the leader and give it the lease."""
-    leader_of(nodes).do("CALL mha_transfer(%s)", to.info()["id"])
+    old = leader_of(nodes)
+    old.do("CALL mha_transfer(%s)", to.info()["id"])
     wait_for(lambda: to.info()["is_leader"] == "t", f"{to.name} to lead")
     to.grant(generation=generation)
+    wait_for(lambda: old is to or old.info()["is_leader"] != "t", f"{old.name} to learn that it no longer leads")
 
 
 class Pulse(threading.Thread):
