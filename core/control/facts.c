@@ -100,6 +100,8 @@ static fact_set primary_facts(const struct ctl *c, const struct group *g)
 	if (!v->is_known)
 		return f;
 	is_up = r->process == PROC_RUNNING && r->role == ROLE_PRIMARY && r->promoted_epoch == g->rec.epoch;
+	/* A restart keeps the epoch, and a new controller may hold a report from before the server stopped. */
+	is_up = is_up && (g->rec.state != STATE_RESTARTING || took_step(g, g->rec.primary));
 	f |= when(is_up, F_UP);
 	f |= when(r->is_leased && r->lease_epoch == g->rec.epoch, F_LEASED);
 	f |= when(r->process == PROC_STOPPED || r->process == PROC_ABSENT, F_DOWN);

@@ -86,6 +86,8 @@ add_test(NAME sim_restored_before_promotion COMMAND sim_cluster --one --seed 504
 add_test(NAME sim_stall_then_disconnect COMMAND sim_cluster --one --seed 60533)
 # A cleanly restarted primary crashes while it is cut off: its order names a timeline that the controller has given to its successor.
 add_test(NAME sim_crash_after_a_clean_restart COMMAND sim_cluster --one --seed 1798307739001939)
+# A new leader takes over during a restart, and its last report of the primary is from before the crash.
+add_test(NAME sim_restart_with_an_old_report COMMAND sim_cluster --one --seed 1798311585003681)
 # The network delays the old primary's heartbeats while a switchover fails, so another replica takes over.
 add_test(NAME sim_failed_switchover_with_a_silent_origin COMMAND sim_cluster --one --seed 1798311585000250)
 # A frozen leader thaws and hears the next primary's position: that is no sign of a rolled-back disk.

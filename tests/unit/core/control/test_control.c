@@ -195,6 +195,9 @@ static void a_switchover_whose_target_dies_is_abandoned_at_once(void **state)
 	assert_true(b->orders[N1].is_bring_up);
 	b->reports[N1] = was;
 	bench_run(b, 400);
+	assert_int_equal(bench_record(b)->state, STATE_RESTARTING); /* that report is older than the order */
+	b->reports[N1].step = bench_record(b)->step;
+	bench_run(b, 400);
 	assert_int_equal(bench_record(b)->state, STATE_STEADY);
 }
 

@@ -70,6 +70,7 @@ static void a_hand_over_that_failed_waits_before_it_is_tried_again(void **state)
 	bench_run(b, 1200);
 	assert_int_equal(bench_record(b)->state, STATE_RESTARTING);
 	b->reports[N1] = was;
+	b->reports[N1].step = bench_record(b)->step;
 	bench_run(b, 50000);
 	assert_int_equal(bench_record(b)->state, STATE_STEADY);
 	assert_non_null(strstr(bench_record(b)->reason, "will be retried later"));
