@@ -75,22 +75,32 @@ static struct expr in_list(struct translator *t, struct expr *items, size_t coun
 	                                    sql_take(t, &sql)));
 }
 
-/* PostgreSQL gives the values of the list one type, and compares with columns one by one. */
+/* PostgreSQL gives one type to the items that use no column of this query, if there are several. It compares with the others
+ * one by one, each in its own type. */
 static struct expr translate_in(struct translator *t, const struct term *term)
 {
-	struct expr *items = translate_terms(t, &term->args), left = items[0];
-	size_t count = term->args.count, fixed = 1, i;
+	struct expr *fixed = arena_alloc(&t->arena, term->args.count * sizeof(*fixed));
+	struct expr left = translate_term(t, term_arg(term, 0));
 	struct buf sql = {0};
+	size_t count = 1, i;
 
-	for (i = 1; i < count; i++)
-		fixed += term_arg(term, i)->kind != TERM_COLUMN;
-	if (fixed == count && count > 2) {
-		coerce_all(t, items, count, "IN");
-		items[0] = left.type.oid == OID_UNKNOWN ? items[0] : left;
-		return in_list(t, items, count);
+	for (i = 1; i < term->args.count; i++) {
+		unsigned uses = t->scope->column_uses;
+		struct expr item = translate_term(t, term_arg(term, i));
+
+		if (t->scope->column_uses == uses)
+			fixed[count++] = item;
+		else
+			buf_printf(&sql, "%s%s", sql.len > 0 ? " OR " : "", operator_compare(t, "=", left, item).sql);
 	}
-	for (i = 1; i < count; i++)
-		buf_printf(&sql, "%s%s", i > 1 ? " OR " : "", operator_compare(t, "=", left, items[i]).sql);
+	if (count == 2)
+		buf_printf(&sql, "%s%s", sql.len > 0 ? " OR " : "", operator_compare(t, "=", left, fixed[1]).sql);
+	if (count > 2) {
+		fixed[0] = left;
+		coerce_all(t, fixed, count, "IN");
+		fixed[0] = left.type.oid == OID_UNKNOWN ? fixed[0] : left;
+		buf_printf(&sql, "%s%s", sql.len > 0 ? " OR " : "", in_list(t, fixed, count).sql);
+	}
 	return expr_of(OID_BOOL, sql_format(t, "(%s)", sql_take(t, &sql)));
 }
 

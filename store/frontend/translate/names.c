@@ -132,6 +132,7 @@ struct expr names_column(struct translator *t, const struct term *reference)
 			continue;
 		c = names_find(t, s != NULL ? &s->columns : &scope->columns, name, reference->is_quoted);
 		if (c != NULL) {
+			scope->column_uses++;
 			names_note_use(scope, c);
 			return c->expr;
 		}

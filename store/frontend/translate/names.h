@@ -31,8 +31,9 @@ struct named_query {
 struct name_scope {
 	struct name_scope *outer;
 	struct list sources, queries;
-	struct list columns; /* that can be named without a table */
-	bool may_bind;       /* in the VALUES of an INSERT, where every assignment is sure to run */
+	struct list columns;  /* that can be named without a table */
+	unsigned column_uses; /* references to its columns so far, also from subqueries */
+	bool may_bind;        /* in the VALUES of an INSERT, where every assignment is sure to run */
 
 	/* While the select list, HAVING and ORDER BY are translated. */
 	bool is_output, allows_sets, is_in_aggregate;

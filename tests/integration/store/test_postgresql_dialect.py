@@ -39,12 +39,23 @@ def rolled_back(connection, sql):
     return result
 
 
+def loses_negative_zero(sql):
+    """A known difference in docs/sql-dialects.md."""
+    return not sql.startswith(("SELECT", "WITH")) or "sum(" in sql
+
+
+def unsigned_zeros(result):
+    return result._replace(rows=[[b"0" if value == b"-0" else value for value in row] for row in result.rows])
+
+
 def verdict(sql, ours, theirs):
     if ours.sqlstate:
         return "both failed" if theirs.sqlstate else "refused"
     if theirs.sqlstate:
         return "not evaluated" if theirs.sqlstate.startswith(("22", "0A")) and sqlrandom.LAZY.search(sql) else "wrong"
-    return "same" if ours == theirs else "wrong"
+    if ours == theirs:
+        return "same"
+    return "negative zero" if loses_negative_zero(sql) and unsigned_zeros(ours) == unsigned_zeros(theirs) else "wrong"
 
 
 def compare(store, reference, seeds):  # noqa: F811
@@ -116,6 +127,9 @@ SELECT s, e.* FROM generate_series(1, 2) s, jsonb_each_text('{"a": null, "b": [1
 SELECT id FROM vm WHERE at = '2024-01-01 00:00' AND at < now() - interval '1 day' AND (tags -> 'n') = '10' AND tags ->> 'n' = '10'
 SELECT now() = CURRENT_TIMESTAMP, now() <= statement_timestamp(), EXTRACT('year' FROM at AT TIME ZONE 'UTC') FROM vm ORDER BY id
 SELECT CASE WHEN price > 2 THEN '10' ELSE '9' END < '9', price + 0 > 2 FROM vm ORDER BY id
+SELECT id, id + 16777216 IN (id + 16777216.0, id::real), id + 16777216 NOT IN (id + 16777216, 0.5::real, 1::real) FROM vm ORDER BY id
+SELECT id, 16777217 IN (16777217, 0.5::real, id), 16777217 IN (id, 16777217, (SELECT id::real)), '2' IN (id, NULL, 5) FROM vm ORDER BY id
+SELECT id, (SELECT 16777217 IN (16777217, r)) FROM (SELECT id, id::real AS r FROM vm) v ORDER BY id
 DELETE FROM "vm" WHERE "nmae" <> 'keep'
 DELETE FROM vm v USING host h WHERE h.id = v.host_id AND h.name = 'h1' RETURNING v.id
 INSERT INTO host VALUES (4, 'too long a name')
@@ -170,6 +184,12 @@ def test_nesting_is_bounded(store, sql):
 def test_what_postgresql_rejects_is_rejected(store, reference, sql, sqlstate):  # noqa: F811
     run_on_both(store, reference, SCHEMA)
     assert [rolled_back(c, sql).sqlstate for c in (store, reference)] == [sqlstate] * 2
+
+
+def test_negative_zero_is_kept_except_in_a_column_and_a_sum(store):
+    store.execute("CREATE TABLE zero (x float8)")
+    assert answer(store, "INSERT INTO zero VALUES (0::float8 * -1) RETURNING x, x * -1").rows == [[b"0", b"-0"]]
+    assert answer(store, "SELECT sum(x * -1), min(x * -1) FROM zero").rows == [[b"0", b"-0"]]
 
 
 def test_parameters_have_postgresqls_types(store, reference):  # noqa: F811
