@@ -86,6 +86,21 @@ static void marks_are_handed_out_only_when_they_have_moved(void **state)
 	assert_non_null(ctl_take_marks(b->ctl, 0));
 }
 
+static void report_that_answers_a_later_controller_moves_no_mark(void **state)
+{
+	struct bench *b = *state;
+
+	store_marks(b, 2000);
+	assert_non_null(ctl_take_marks(b->ctl, 0));
+	b->is_deaf[N2] = true;
+	b->reports[N2].generation++;
+	b->reports[N2].position = 3000;
+	b->reports[N2].durable = (struct log_position){2, 3000};
+	bench_run(b, 400);
+	assert_null(ctl_take_marks(b->ctl, 0));
+	assert_false(ctl_is_rolled_back(b->ctl, 0, N1));
+}
+
 static void rolled_back_primary_is_replaced_without_skipping_a_timeline(void **state)
 {
 	struct bench *b = *state;
@@ -274,6 +289,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	        CTL_TEST(marks_are_handed_out_only_when_they_have_moved),
+	        CTL_TEST(report_that_answers_a_later_controller_moves_no_mark),
 	        CTL_TEST(rolled_back_primary_is_replaced_without_skipping_a_timeline),
 	        CTL_TEST(rebooted_primary_waits_for_its_replicas_and_yields_to_one_that_is_ahead),
 	        CTL_TEST(intact_primary_is_restarted_in_place_and_a_rolled_back_replica_is_reported),
