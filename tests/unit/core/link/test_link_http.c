@@ -395,10 +395,9 @@ static void silent_connections_do_not_keep_others_out(void **state)
 		/* Without blocking: the loop that accepts them is on this very thread. */
 		fds[i] = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 		assert_true(connect(fds[i], (struct sockaddr *)&sa, sizeof sa) == 0 || errno == EINPROGRESS);
-		if (i % 64 == 63)
-			fixture_run_for(&loop, 20);
+		if (i % 60 == 59) /* the answer also shows that the listen queue is empty again */
+			assert_answer("GET /now HTTP/1.1\r\n" CLOSE "\r\n", "200", "GET|/now|-|");
 	}
-	assert_answer("GET /now HTTP/1.1\r\n" CLOSE "\r\n", "200", "GET|/now|-|");
 	assert_true(fixture_run(&loop, are_closed, fds)); /* given up after 3 s */
 	for (i = 0; i < SILENT; i++)
 		close(fds[i]);
