@@ -5,6 +5,9 @@
 
 #include <string.h>
 
+/* After a power cut the hosts boot together, and a replica that is silent now may only be a little slower. */
+#define SILENT_WAIT_MS 5000
+
 bool reboot_is_checked(const struct ctl *c, const struct group *g)
 {
 #ifdef REBOOT_BREAK_CHECK /* the simulator's self-test must notice */
@@ -38,7 +41,7 @@ static bool may_still_answer(const struct ctl *c, const struct group *g, int nod
 	bool is_late = c->now_ms - g->since_ms > facts_state_limit(STATE_RESTARTING);
 
 	if (!view_is_fresh(c, g, node))
-		return view_is_online(c, node) && !is_late;
+		return view_is_online(c, node) ? !is_late : c->now_ms - g->since_ms < SILENT_WAIT_MS;
 	if (!g->inst[node].is_known)
 		return true;
 	if (r->process == PROC_RUNNING)

@@ -90,6 +90,8 @@ add_test(NAME sim_crash_after_a_clean_restart COMMAND sim_cluster --one --seed 1
 add_test(NAME sim_restart_with_an_old_report COMMAND sim_cluster --one --seed 1798311585003681)
 # The network delays the old primary's heartbeats while a switchover fails, so another replica takes over.
 add_test(NAME sim_failed_switchover_with_a_silent_origin COMMAND sim_cluster --one --seed 1798311585000250)
+# All hosts boot, the primary on a recent snapshot, and the only replica with its last commits is silent for a moment.
+add_test(NAME sim_blackout_with_a_silent_replica COMMAND sim_cluster --one --seed 1798311585005946)
 # A frozen leader thaws and hears the next primary's position: that is no sign of a rolled-back disk.
 add_test(NAME sim_deposed_leader_hears_a_later_position COMMAND sim_cluster --one --seed 1798311585000641)
 

@@ -130,6 +130,25 @@ static void rebooted_primary_waits_for_its_replicas_and_yields_to_one_that_is_ah
 	assert_int_equal(bench_record(b)->primary, N3);
 }
 
+static void rebooted_primary_waits_five_seconds_for_a_silent_replica(void **state)
+{
+	struct bench *b = *state;
+
+	store_marks(b, 2000);
+	for (int node = NODES - 1; node >= 0; node--) {
+		boot_stopped(b, node, 2000);
+		bench_beat(b, node);
+	}
+	b->is_cut[N3] = true;
+	bench_run(b, 400);
+	start_detached(b, N2);
+	bench_run(b, 3600);
+	assert_true(b->orders[N1].is_held);
+	bench_run(b, 2000);
+	assert_int_equal(bench_record(b)->state, STATE_RESTARTING);
+	assert_false(b->orders[N1].is_held);
+}
+
 static void intact_primary_is_restarted_in_place_and_a_rolled_back_replica_is_reported(void **state)
 {
 	struct bench *b = *state;
@@ -292,6 +311,7 @@ int main(void)
 	        CTL_TEST(report_that_answers_a_later_controller_moves_no_mark),
 	        CTL_TEST(rolled_back_primary_is_replaced_without_skipping_a_timeline),
 	        CTL_TEST(rebooted_primary_waits_for_its_replicas_and_yields_to_one_that_is_ahead),
+	        CTL_TEST(rebooted_primary_waits_five_seconds_for_a_silent_replica),
 	        CTL_TEST(intact_primary_is_restarted_in_place_and_a_rolled_back_replica_is_reported),
 	        CTL_TEST(rolled_back_replica_does_not_count_as_an_answer),
 	        CTL_TEST(all_disks_rolled_back_wait_for_force_which_keeps_the_most_data),
