@@ -121,7 +121,7 @@ sim_caught(plan_ask SYNC_BREAK_ASK 474 ${LOST})
 sim_caught(plan_proof SYNC_BREAK_PROOF 672 ${LOST})
 sim_caught(plan_lower SYNC_BREAK_LOWER 1955 ${LOST})
 # Restored disks, clones and the faults that drivers report.
-sim_caught(replica_mark MARKS_BREAK_REPLICA 25616 ${LOST})
+sim_caught(replica_mark MARKS_BREAK_REPLICA 33155 ${LOST})
 sim_caught(primary_mark MARKS_BREAK_PRIMARY 20009 ${LOST})
 sim_caught(replica_ahead MARKS_BREAK_FLOOR 20016 ${LOST})
 sim_caught(reboot REBOOT_BREAK_CHECK 20156 "(${LOST}|.* was rolled back and no replica)")
