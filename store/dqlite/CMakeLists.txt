@@ -1,4 +1,4 @@
-# The pinned dqlite, compiled from its source archive (docs/adr/0024-dqlite-is-pinned-and-private.md).
+# The pinned dqlite, compiled from its source archive and patches/ (docs/adr/0024-dqlite-is-pinned-and-private.md).
 #
 #   dqlite_plain    a static library of dqlite without hooks, for benchmarks and tests
 #   DQLITE_PRIVATE  the same code as one object file, with its calls renamed to the functions of store/shim/dqlite_hooks.h
@@ -27,20 +27,35 @@ else()
   endif()
 endif()
 
-# A directory per archive: extracted files keep their old times, so a build tool would not notice a change in place.
-file(SHA256 "${ARCHIVE}" SUM)
-string(SUBSTRING ${SUM} 0 12 SUM)
-set(SOURCE ${CMAKE_CURRENT_BINARY_DIR}/${SUM})
-if(NOT EXISTS ${SOURCE})
-  file(REMOVE_RECURSE ${SOURCE}.partial)
-  file(ARCHIVE_EXTRACT INPUT "${ARCHIVE}" DESTINATION ${SOURCE}.partial)
-  file(GLOB TOP ${SOURCE}.partial/*)
-  if(NOT EXISTS "${TOP}/include/dqlite.h")
-    message(FATAL_ERROR "${ARCHIVE} does not contain a source tree of dqlite")
-  endif()
-  file(RENAME ${TOP} ${SOURCE})
-  file(REMOVE_RECURSE ${SOURCE}.partial)
+set(STAGE ${CMAKE_CURRENT_BINARY_DIR}/stage)
+file(REMOVE_RECURSE ${STAGE})
+file(ARCHIVE_EXTRACT INPUT "${ARCHIVE}" DESTINATION ${STAGE})
+file(GLOB TOP ${STAGE}/*)
+if(NOT EXISTS "${TOP}/include/dqlite.h")
+  message(FATAL_ERROR "${ARCHIVE} does not contain a source tree of dqlite")
 endif()
+
+# Our fixes, in the order of their numbers. Each file starts with its reason and names its test.
+find_program(PATCH_PROGRAM patch REQUIRED)
+file(GLOB PATCHES CONFIGURE_DEPENDS patches/*.patch)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PATCHES})
+foreach(PATCH IN LISTS PATCHES)
+  execute_process(COMMAND ${PATCH_PROGRAM} -p1 --force --fuzz=0 --no-backup-if-mismatch --input=${PATCH}
+    WORKING_DIRECTORY ${TOP} OUTPUT_VARIABLE OUTPUT ERROR_VARIABLE OUTPUT RESULT_VARIABLE FAILED)
+  if(FAILED)
+    message(FATAL_ERROR "${PATCH} does not apply to ${ARCHIVE}:\n${OUTPUT}")
+  endif()
+endforeach()
+
+# Only the files that have changed get a new modification time, so only they are compiled again.
+set(SOURCE ${CMAKE_CURRENT_BINARY_DIR}/source)
+file(GLOB_RECURSE FILES RELATIVE ${TOP} ${TOP}/src/* ${TOP}/include/*)
+foreach(FILE IN LISTS FILES ITEMS LICENSE Makefile.am)
+  get_filename_component(PARENT ${SOURCE}/${FILE} DIRECTORY)
+  file(MAKE_DIRECTORY ${PARENT})
+  file(COPY_FILE ${TOP}/${FILE} ${SOURCE}/${FILE} ONLY_IF_DIFFERENT)
+endforeach()
+file(REMOVE_RECURSE ${STAGE})
 
 # --- raft_hook: our code, but it calls functions that are local to DQLITE_PRIVATE, so it becomes part of that object ---
 
@@ -58,19 +73,6 @@ string(REGEX MATCHALL "src/[a-z0-9_/]+\\.c" FILES "${MAKEFILE}")
 list(REMOVE_DUPLICATES FILES)
 list(REMOVE_ITEM FILES src/raft/fixture.c) # only for dqlite's own tests
 list(TRANSFORM FILES PREPEND ${SOURCE}/)
-
-# The one change to dqlite. After a VACUUM and until the next checkpoint, the file has more pages than the database, and
-# VfsAcquireSnapshot would copy them all into an array that is sized for the database.
-set(UNBOUNDED "for (unsigned i = 0; i < f->database->n_pages; i++) {")
-file(READ ${SOURCE}/src/vfs.c VFS)
-string(FIND "${VFS}" "${UNBOUNDED}" FOUND)
-if(FOUND EQUAL -1 AND NOT MHA_DQLITE_UNPINNED)
-  message(FATAL_ERROR "dqlite's VfsAcquireSnapshot has changed: review the patch in store/dqlite/CMakeLists.txt")
-endif()
-string(REPLACE "${UNBOUNDED}" "for (unsigned i = 0; i < f->database->n_pages && i < page_count; i++) {" VFS "${VFS}")
-file(WRITE ${SOURCE}/src/vfs_patched.new "${VFS}")
-configure_file(${SOURCE}/src/vfs_patched.new ${SOURCE}/src/vfs_patched.c COPYONLY)
-list(TRANSFORM FILES REPLACE "/src/vfs\\.c$" "/src/vfs_patched.c")
 
 set_directory_properties(PROPERTIES COMPILE_OPTIONS "" INCLUDE_DIRECTORIES "") # our warnings are for our code
 add_library(dqlite_plain STATIC ${FILES})

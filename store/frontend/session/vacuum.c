@@ -48,7 +48,7 @@ static void checked_cb(void *arg, const struct work_result *r)
 	}
 }
 
-/* A node without the patch in store/dqlite/CMakeLists.txt crashes after the database has shrunk. Such a node does not know
+/* A node without patch 0001 of store/dqlite/patches crashes after the database has shrunk. Such a node does not know
  * schema version 10, which is applied only when all nodes do. */
 void vacuum_start(struct session *s)
 {
