@@ -1,5 +1,11 @@
 cmake_minimum_required(VERSION 3.21)
-project(mha4rdb VERSION 0.1.0 LANGUAGES C)
+
+# The library's header is the source of the version.
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS store/client/mha4rdb.h)
+file(STRINGS store/client/mha4rdb.h RELEASE REGEX "^#define MHA_VERSION_(MAJOR|MINOR|PATCH) ")
+string(REGEX MATCHALL "[0-9]+" RELEASE "${RELEASE}")
+list(JOIN RELEASE . RELEASE)
+project(mha4rdb VERSION ${RELEASE} LANGUAGES C)
 
 set(CMAKE_C_STANDARD 11)
 set(CMAKE_C_EXTENSIONS ON)
@@ -30,6 +36,7 @@ endmacro()
 
 mha_require(SQLITE SQLite sqlite3 3.38)
 mha_require(LIBSSL OpenSSL libssl 3.0)
+mha_require(CURL libcurl libcurl 7.85) # CURLOPT_PROTOCOLS_STR
 pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv>=1.34)
 pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET jansson)
 pkg_check_modules(CYAML REQUIRED IMPORTED_TARGET libcyaml)

@@ -1,7 +1,6 @@
 # mhad, the supervisor and the control process, and the libraries that all programs share. contrib/layers.txt lists the layers.
 pkg_check_modules(OPENSSL REQUIRED IMPORTED_TARGET libssl>=3.0 libcrypto>=3.0)
 pkg_check_modules(LWS REQUIRED IMPORTED_TARGET libwebsockets)
-pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl)
 
 file(GLOB BASE_SOURCES CONFIGURE_DEPENDS base/*.c)
 add_library(base STATIC ${BASE_SOURCES})

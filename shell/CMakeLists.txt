@@ -1,4 +1,3 @@
-pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl)
 pkg_check_modules(EDIT REQUIRED IMPORTED_TARGET libedit)
 add_compile_definitions(MHA_VERSION="${PROJECT_VERSION}")
 

@@ -5,7 +5,7 @@
 %{!?_tmpfilesdir: %global _tmpfilesdir %{_prefix}/lib/tmpfiles.d}
 
 Name:           mha4rdb
-Version:        0.1.0
+Version:        0.2.0
 Release:        1%{?dist}
 Summary:        High availability for databases, with a replicated SQL store
 # dqlite is linked statically; its licence has an exception that permits this.
@@ -15,7 +15,7 @@ Source1:        dqlite_1.18.7.orig.tar.gz
 
 BuildRequires:  cmake >= 3.21, ninja-build, gcc, systemd-rpm-macros
 BuildRequires:  pkgconfig(sqlite3) >= 3.38, pkgconfig(libuv), pkgconfig(liblz4), pkgconfig(libzstd), pkgconfig(openssl) >= 3.0
-BuildRequires:  pkgconfig(libwebsockets), pkgconfig(libcurl), pkgconfig(jansson), pkgconfig(libcyaml), pkgconfig(libcap)
+BuildRequires:  pkgconfig(libwebsockets), pkgconfig(libcurl) >= 7.85, pkgconfig(jansson), pkgconfig(libcyaml), pkgconfig(libcap)
 BuildRequires:  pkgconfig(libpq), pkgconfig(libmariadb), pkgconfig(libmnl), pkgconfig(libseccomp), pkgconfig(libedit), uthash-devel
 Requires:       nftables
 Requires:       tzdata
@@ -128,5 +128,8 @@ fi
 %{_libdir}/cmake/mha4rdb
 
 %changelog
+* Sun Dec 27 2026 mha4rdb maintainers <maintainers@mha4rdb.example> - 0.2.0-1
+- CHANGELOG.md says what is new.
+
 * Thu Dec 17 2026 mha4rdb maintainers <maintainers@mha4rdb.example> - 0.1.0-1
 - CHANGELOG.md says what is new.

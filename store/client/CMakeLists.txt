@@ -42,7 +42,7 @@ add_dependencies(mha4rdb_archive mha4rdb_static)
 string(REPLACE ";" " " STATIC_LIBS_TEXT "${STATIC_LIBS}")
 configure_file(mha4rdb.pc.in mha4rdb.pc @ONLY)
 configure_file(mha4rdbConfig.cmake.in mha4rdbConfig.cmake @ONLY)
-write_basic_package_version_file(mha4rdbConfigVersion.cmake COMPATIBILITY SameMinorVersion)
+write_basic_package_version_file(mha4rdbConfigVersion.cmake COMPATIBILITY SameMajorVersion)
 
 set(PACKAGE_DIR ${CMAKE_INSTALL_LIBDIR}/cmake/mha4rdb)
 install(TARGETS mha4rdb EXPORT mha4rdb LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT library)

@@ -31,10 +31,10 @@ extern "C" {
 #endif
 
 #define MHA_VERSION_MAJOR 0
-#define MHA_VERSION_MINOR 1
+#define MHA_VERSION_MINOR 2
 #define MHA_VERSION_PATCH 0
 
-/* The library's version, as 10000 * major + 100 * minor + patch, and as "0.1.0" (static). */
+/* The library's version, as 10000 * major + 100 * minor + patch, and as "major.minor.patch" (static). */
 MHA_API int mha_version_number(void);
 MHA_API const char *mha_version(void);
 

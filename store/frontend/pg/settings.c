@@ -35,7 +35,7 @@ static const struct {
         {"in_hot_standby", "off", REPORTED | FIXED},
         {"default_transaction_read_only", "off", REPORTED | SWITCH},
         {"application_name", "", REPORTED},
-        {"mha_version", "0.1.0", REPORTED | FIXED},
+        {"mha_version", MHA_VERSION, REPORTED | FIXED},
         {SETTING_VALUE_TYPES, "on", REPORTED | FIXED},
         {"server_version_num", "150000", FIXED},
         {"extra_float_digits", "1", 0},
