@@ -134,6 +134,9 @@ class Handle:
     def transaction(self):
         return Transaction(self.m)
 
+    def backup(self, file):
+        check(lib.mha_backup(self.m, os.fsencode(file)))
+
     def close(self):
         m, self.m = self.m, None
         lib.mha_close(m)
@@ -151,3 +154,7 @@ def connect(options):
 
 def open_store(directory, options=None):
     return Handle(lib.mha_open, os.fsencode(directory), options.encode() if options else None)
+
+
+def restore(file, directory):
+    check(lib.mha_restore(os.fsencode(file), os.fsencode(directory)))

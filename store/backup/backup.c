@@ -5,6 +5,7 @@
 #include "core/base/str.h"
 #include "store/backup/backup_job.h"
 #include "store/dq/dq.h"
+#include "store/dq/dq_sync.h"
 
 #include <fcntl.h>
 #include <inttypes.h>
@@ -282,15 +283,15 @@ static void dumped_cb(void *arg, const struct dq_result *r)
 	uv_queue_work(b->loop, &b->work, work_cb, worked_cb);
 }
 
-static struct backup_job *job_new(const struct backup *b, uint64_t revision)
+static struct backup_job *job_new(const struct config *c, const struct node *n, uint64_t revision)
 {
 	struct backup_job *j = mem_alloc(sizeof *j);
 	struct backup_info *i = &j->info;
 
-	j->config = b->config;
-	str_copy(i->cluster, sizeof i->cluster, b->config->cluster);
-	str_copy(i->uuid, sizeof i->uuid, node_cluster_uuid(b->node));
-	str_copy(i->node, sizeof i->node, node_name(b->node));
+	j->config = c;
+	str_copy(i->cluster, sizeof i->cluster, c->cluster);
+	str_copy(i->uuid, sizeof i->uuid, node_cluster_uuid(n));
+	str_copy(i->node, sizeof i->node, node_name(n));
 	str_copy(i->program, sizeof i->program, MHA_VERSION);
 	str_copy(i->parts[0].name, sizeof i->parts[0].name, "config");
 	str_copy(i->parts[1].name, sizeof i->parts[1].name, "mha");
@@ -309,7 +310,7 @@ int backup_start(struct backup *b, const char *to, uint64_t revision, struct err
 		               "a backup is already in progress: wait for it to finish (mha-shell store status)");
 	if (b->is_valid != NULL && !b->is_valid(b->judge_arg))
 		return err_set(e, ERR_REFUSED, "this node does not hold the leader lease: run the backup on the leader");
-	j = job_new(b, revision);
+	j = job_new(b->config, b->node, revision);
 	rc = backup_job_place(j, to, e);
 	if (rc != 0) {
 		free(j);
@@ -324,6 +325,32 @@ int backup_start(struct backup *b, const char *to, uint64_t revision, struct err
 	                                   .at_ms = j->info.at_ms};
 	dq_dump(b->dq, j->info.parts[0].name, dumped_cb, b);
 	return 0;
+}
+
+int backup_alone(const struct config *c, const struct node *n, const char *path, struct err *e)
+{
+	struct backup_job *j = job_new(c, n, 0);
+	struct dq_sync *s = dq_sync_new(node_local_address(n), NULL);
+	int rc = backup_job_place(j, path, e);
+
+	if (rc == ERR_EXISTS)
+		rc = e->code = ERR_INVAL;
+	for (unsigned i = 0; rc == 0 && i < BACKUP_PARTS; i++) {
+		size_t size = 0;
+
+		rc = dq_sync_dump(s, j->info.parts[i].name, &j->data[i], &size, e);
+		j->info.parts[i].bytes = size;
+	}
+	dq_sync_free(s);
+	if (rc == 0) {
+		backup_job_run(j);
+		*e = j->e;
+		rc = (int)e->code;
+	}
+	for (unsigned i = 0; i < BACKUP_PARTS; i++)
+		free(j->data[i]);
+	free(j);
+	return rc;
 }
 
 /* --- life --- */

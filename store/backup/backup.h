@@ -35,6 +35,9 @@ void backup_close(struct backup *b, void (*done)(void *arg), void *arg); /* wait
 int backup_start(struct backup *b, const char *to, uint64_t revision, struct err *e) MUST_USE;
 void backup_set_judge(struct backup *b, bool (*is_valid)(void *arg), void *arg);
 
+/* A blocking backup of a node that has no peers, to an absolute path; for any thread. ERR_INVAL: the file exists. */
+int backup_alone(const struct config *c, const struct node *n, const char *path, struct err *e) MUST_USE;
+
 const struct backup_status *backup_status(const struct backup *b);
 const char *backup_state_name(enum backup_state s);
 

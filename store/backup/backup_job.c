@@ -21,7 +21,7 @@
 int backup_job_place(struct backup_job *j, const char *to, struct err *e)
 {
 	const char *dir = j->config->backup.dir;
-	char name[NAME_MAX], when[24];
+	char name[PATH_MAX], when[24];
 	time_t at = (time_t)(j->info.at_ms / 1000);
 	struct tm tm;
 	bool is_absolute = to != NULL && to[0] == '/';
@@ -119,7 +119,9 @@ static int finish(struct backup_job *j, const char *beside, struct err *e)
 	if (stat(j->path, &st) == 0)
 		j->bytes = (uint64_t)st.st_size;
 	rc = save_sync_parent(j->path, e);
-	if (rc == 0 && j->is_in_dir)
+	if (rc != 0)
+		(void)unlink(j->path); /* so that the backup can be repeated */
+	else if (j->is_in_dir)
 		remove_old(j);
 	return rc;
 }

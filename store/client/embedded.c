@@ -3,11 +3,15 @@
 #include "core/base/clock.h"
 #include "core/base/str.h"
 #include "store/admin/admin.h"
+#include "store/backup/backup.h"
+#include "store/backup/restore.h"
 #include "store/client/embedded.h"
 #include "store/client/internal.h"
 #include "store/dq/dq_sync.h"
 #include "store/frontend/frontend.h"
+#include "store/frontend/function/function.h"
 #include "store/node/node.h"
+#include "store/node/node_identity.h"
 
 #include <inttypes.h>
 #include <pthread.h>
@@ -175,4 +179,79 @@ void embedded_stop(struct embedded *m)
 	uv_async_send(&m->stop);
 	pthread_join(m->thread, NULL);
 	embedded_free(m);
+}
+
+/* --- backup and restore --- */
+
+/* Runs on a thread of the library, so that the caller's signals, locale and stack size do not matter. */
+struct task {
+	int (*run)(struct task *t);
+	const struct config *config;
+	const struct node *node;
+	const char *path;
+	struct err *e;
+	int rc;
+};
+
+static void *task_main(void *arg)
+{
+	struct task *t = arg;
+	locale_t before = plain_begin();
+
+	t->rc = t->run(t);
+	plain_end(before);
+	return NULL;
+}
+
+static int run_task(struct task *t)
+{
+	pthread_t thread;
+	int rc = thread_start(&thread, task_main, t);
+
+	if (rc != 0)
+		return err_sys(t->e, rc, "could not start a thread");
+	pthread_join(thread, NULL);
+	return t->rc;
+}
+
+static int back_up(struct task *t)
+{
+	return backup_alone(t->config, t->node, t->path, t->e);
+}
+
+int embedded_backup(struct embedded *m, const char *path, struct err *e)
+{
+	struct task t = {.run = back_up, .config = m->config, .node = m->node, .path = path, .e = e};
+	int rc;
+
+	pthread_mutex_lock(&m->lock); /* two backups may have the same path */
+	rc = run_task(&t);
+	pthread_mutex_unlock(&m->lock);
+	return rc;
+}
+
+static int fill_cb(void *arg, const struct identity *id, const char *dir, struct err *e)
+{
+	const struct task *t = arg;
+	struct restore r = {.config = t->config, .id = id->id};
+
+	str_copy(r.path, sizeof r.path, t->path);
+	str_copy(r.dir, sizeof r.dir, dir);
+	str_copy(r.address, sizeof r.address, id->address);
+	restore_run(&r);
+	*e = r.e;
+	return (int)e->code;
+}
+
+static int restore(struct task *t)
+{
+	function_install(); /* a schema may use the front end's collations */
+	return node_create_alone(t->config, fill_cb, t, t->e);
+}
+
+int embedded_restore(const struct config *c, const char *path, struct err *e)
+{
+	struct task t = {.run = restore, .config = c, .path = path, .e = e};
+
+	return run_task(&t);
 }

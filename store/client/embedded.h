@@ -14,4 +14,8 @@ int embedded_start(struct config *c, struct embedded **ret, struct err *e) MUST_
 /* Blocking: when it returns, everything acknowledged is on the disk and the directory is free. NULL is fine. */
 void embedded_stop(struct embedded *e);
 
+/* Both block. A backup's path is absolute; a restore creates the store of c->state_dir. */
+int embedded_backup(struct embedded *m, const char *path, struct err *e) MUST_USE;
+int embedded_restore(const struct config *c, const char *path, struct err *e) MUST_USE;
+
 #endif

@@ -105,6 +105,18 @@ MHA_API void mha_shutdown(mha *m);
  * the disk. A supervised database is stopped cleanly first, which may take as long as its node.yaml allows. NULL is fine. */
 MHA_API void mha_close(mha *m);
 
+/* --- backups of an embedded store --- */
+
+/* Writes a consistent backup of a store from mha_open while other threads keep using it. It contains every commit that was
+ * acknowledged before the call. On MHA_OK the file (mode 0600) is synced and verified; otherwise none is created. The handle's
+ * timeout does not apply. MHA_EINVAL: the file exists, or the handle is from mha_connect. */
+MHA_API int mha_backup(mha *m, const char *file);
+
+/* Creates a store from a backup, for mha_open. The directory is created if it is missing (its parent must exist). After a
+ * failure or a crash it contains the complete store or none. MHA_EINVAL: it already contains a store, or the file is damaged or
+ * not a backup. MHA_ENOTFOUND: there is no such file. MHA_EBUSY: as for mha_open. */
+MHA_API int mha_restore(const char *file, const char *directory);
+
 /* --- values and results --- */
 
 enum mha_type { MHA_NULL = 0, MHA_INTEGER = 1, MHA_REAL = 2, MHA_TEXT = 3, MHA_BLOB = 4 };

@@ -2,7 +2,9 @@
 #include "core/base/listen.h"
 #include "core/base/log.h"
 #include "core/config/roster.h"
+#include "core/base/save.h"
 #include "core/base/str.h"
+#include "store/backup/backup_file.h"
 #include "store/client/embedded.h"
 #include "store/client/internal.h"
 #include "store/client/supervise.h"
@@ -31,6 +33,13 @@
 
 /* Any name will do: the store knows its own process. */
 #define LOCAL_USER "mha"
+
+static atomic_bool is_logging; /* the option log of the last mha_open */
+
+static void apply_log_option(void)
+{
+	log_limit(is_logging ? LOG_LEVEL_INFO : LOG_LEVEL_NONE);
+}
 
 /* The identity on the disk, or that of a directory to be filled. */
 static int read_identity(const char *directory, struct identity *ret, struct err *e)
@@ -70,10 +79,9 @@ static int split_address(const char *text, struct endpoint *ret, struct err *e)
 }
 
 /* What node.yaml would say, as JSON, which is YAML and quotes any path. */
-static int make_config(const struct mha *m, const char *directory, const char *socket_dir, struct config **ret, struct err *e)
+static int make_config(const char *listen, const char *directory, const char *socket_dir, struct config **ret, struct err *e)
 {
 	struct endpoint raft, sql = {"127.0.0.1", atoi(STANDARD_PORT)};
-	const char *listen = m->options.listen;
 	struct identity id;
 	json_t *o;
 	char *text;
@@ -122,6 +130,9 @@ static int name_socket_dir(struct mha *m, const char *directory, char *ret, size
 
 static int find_directory(const char *path, char *ret)
 {
+	char parent[PATH_MAX + 4];
+	struct err e = ERR_INIT;
+
 	if (path == NULL || path[0] == '\0')
 		return fail(MHA_EINVAL, "the directory name is empty");
 	if (mkdir(path, DIR_MODE) != 0 && errno != EEXIST)
@@ -129,6 +140,10 @@ static int find_directory(const char *path, char *ret)
 		            strerror(errno));
 	if (realpath(path, ret) == NULL)
 		return fail(MHA_ESYSTEM, "could not resolve path %s: %s", path, strerror(errno));
+	/* A new directory must survive a power cut with its first commit. */
+	snprintf(parent, sizeof parent, "%s/..", ret);
+	if (eaccess(parent, R_OK | W_OK) == 0 && save_sync_parent(ret, &e) != 0)
+		return fail_err(&e);
 	return MHA_OK;
 }
 
@@ -141,8 +156,9 @@ static int start_store(struct mha *m, const char *directory)
 
 	if (rc != MHA_OK)
 		return rc;
-	log_limit(m->options.log != NULL ? LOG_LEVEL_INFO : LOG_LEVEL_NONE);
-	if (make_config(m, directory, h->name, &c, &e) != 0)
+	is_logging = m->options.log != NULL;
+	apply_log_option();
+	if (make_config(m->options.listen, directory, h->name, &c, &e) != 0)
 		return fail_err(&e);
 	snprintf(h->port, sizeof h->port, "%u", c->ports.sql);
 	m->host_count = 1;
@@ -178,4 +194,61 @@ int mha_open(const char *path, const char *options, mha **ret)
 	}
 	*ret = m;
 	return MHA_OK;
+}
+
+/* --- backup and restore --- */
+
+/* ret holds PATH_MAX bytes. */
+static int make_absolute(const char *file, char *ret)
+{
+	char cwd[PATH_MAX] = "";
+
+	if (file == NULL || file[0] == '\0')
+		return fail(MHA_EINVAL, "the file name is empty");
+	if (file[0] != '/' && getcwd(cwd, sizeof cwd) == NULL)
+		return fail(MHA_ESYSTEM, "could not resolve path %s: %s", file, strerror(errno));
+	if (snprintf(ret, PATH_MAX, "%s%s%s", cwd, cwd[0] != '\0' ? "/" : "", file) >= PATH_MAX)
+		return fail(MHA_EINVAL, "path \"%.200s...\" is too long", file);
+	return MHA_OK;
+}
+
+int mha_backup(mha *m, const char *file)
+{
+	char path[PATH_MAX];
+	struct err e = ERR_INIT;
+	int rc = call_begin(m);
+
+	if (rc != MHA_OK)
+		return rc;
+	rc = make_absolute(file, path);
+	if (rc == MHA_OK && m->embedded == NULL)
+		rc = fail(MHA_EINVAL, "mha_backup requires a handle from mha_open: for a cluster, run mha-shell store backup");
+	if (rc == MHA_OK && embedded_backup(m->embedded, path, &e) != 0)
+		rc = fail_err(&e);
+	call_end(m);
+	return rc;
+}
+
+int mha_restore(const char *file, const char *directory)
+{
+	char path[PATH_MAX], state_dir[PATH_MAX];
+	struct backup_info info;
+	struct config *c = NULL;
+	struct err e = ERR_INIT;
+	int rc = make_absolute(file, path);
+
+	if (rc != MHA_OK)
+		return rc;
+	apply_log_option();
+	if (sqlite_version_check(&e) != 0 || backup_file_read(path, &info, &e) != 0)
+		return fail_err(&e);
+	rc = find_directory(directory, state_dir);
+	if (rc != MHA_OK)
+		return rc;
+	if (make_config(NULL, state_dir, "/unused", &c, &e) != 0) /* a restore has no SQL socket */
+		return fail_err(&e);
+	if (embedded_restore(c, path, &e) != 0)
+		rc = fail_err(&e);
+	config_free(c);
+	return rc;
 }

@@ -1,5 +1,7 @@
 #include "core/base/boot_id.h"
 #include "core/base/log.h"
+#include "core/base/random.h"
+#include "core/base/save.h"
 #include "core/base/str.h"
 #include "core/crypto/tls.h"
 #include "core/base/uuid.h"
@@ -114,6 +116,7 @@ static int start_dqlite(struct node *n, struct err *e)
 	                               .dir = n->disk.data_dir,
 	                               .marks_path = n->disk.marks_path,
 	                               .has_had_log = id->state == IDENTITY_MEMBER,
+	                               .local = n->local,
 	                               .sql = n->sql,
 	                               .config = n->disk.config,
 	                               .is_small = n->is_alone};
@@ -143,31 +146,67 @@ static int start_dqlite(struct node *n, struct err *e)
 	return 0;
 }
 
+static int create_alone(struct node_disk *d, node_fill_fn fill, void *arg, struct err *e)
+{
+	struct identity *id = &d->identity;
+	char dir[PATH_MAX];
+	int rc = save_sync_parent(d->dir, e);
+
+	id->state = IDENTITY_INITIALISING;
+	id->cluster[0] = '\0';
+	str_copy(id->profile, sizeof id->profile, d->config->profile);
+	uuid_make(id->cluster_uuid);
+	if (rc == 0)
+		rc = node_disk_save(d, e);
+	if (rc != 0)
+		return rc;
+	rc = node_disk_bootstrap_beside(d, dir, e);
+	if (rc == 0 && fill != NULL)
+		rc = fill(arg, id, dir, e);
+	if (rc != 0) {
+		node_disk_drop_copy(dir);
+		return rc;
+	}
+	rc = node_disk_adopt(d, e);
+	id->state = IDENTITY_EMBEDDED;
+	return rc == 0 ? node_disk_save(d, e) : rc;
+}
+
+int node_create_alone(const struct config *c, node_fill_fn fill, void *arg, struct err *e)
+{
+	struct node_disk d = {0};
+	int rc = node_disk_open(&d, c, e);
+
+	if (rc == 0 && d.identity.state != IDENTITY_FRESH)
+		rc = err_set(e, ERR_INVAL, "%s already contains a store: move %s away, or choose another directory",
+		             c->state_dir, d.dir);
+	if (rc == 0)
+		rc = create_alone(&d, fill, arg, e);
+	node_disk_close(&d);
+	return rc;
+}
+
 /* A store for this application alone: what is there, or a new one. */
 static int settle_alone(struct node *n, struct err *e)
 {
-	const struct config *c = n->disk.config;
-	struct identity *id = &n->disk.identity;
-	char dir[PATH_MAX];
-	int rc;
+	const struct identity *id = &n->disk.identity;
 
 	if (id->state == IDENTITY_JOINING || (id->state == IDENTITY_MEMBER && node_disk_has_peers(&n->disk)))
 		return err_set(e, ERR_INVAL,
 		               "%s belongs to a member of cluster \"%s\", which has other nodes: access it through mhad",
 		               n->disk.dir, id->cluster);
-	if (id->state != IDENTITY_FRESH)
-		return 0;
-	id->state = IDENTITY_INITIALISING;
-	id->cluster[0] = '\0';
-	str_copy(id->profile, sizeof id->profile, c->profile);
-	uuid_make(id->cluster_uuid);
-	rc = node_disk_save(&n->disk, e);
-	if (rc == 0)
-		rc = node_disk_bootstrap_beside(&n->disk, dir, e);
-	if (rc == 0)
-		rc = node_disk_adopt(&n->disk, e);
-	id->state = IDENTITY_EMBEDDED;
-	return rc == 0 ? node_disk_save(&n->disk, e) : rc;
+	return id->state == IDENTITY_FRESH ? create_alone(&n->disk, NULL, NULL, e) : 0;
+}
+
+/* Abstract socket names are shared by the whole host, and a copy of an embedded store has the ID of its original. */
+static void name_sockets(struct node *n)
+{
+	uint64_t number = n->disk.identity.id;
+
+	if (n->is_alone)
+		random_fill(&number, sizeof number);
+	node_dqlite_local_address(number, n->local);
+	snprintf(n->sql, sizeof n->sql, "@mha-sql-%016" PRIx64, number);
 }
 
 static int start_node(struct node *n, uv_loop_t *loop, const struct config *c, struct node **ret, struct err *e)
@@ -179,8 +218,7 @@ static int start_node(struct node *n, uv_loop_t *loop, const struct config *c, s
 	if (rc == 0 && n->is_alone)
 		rc = settle_alone(n, e);
 	if (rc == 0) {
-		node_dqlite_local_address(n->disk.identity.id, n->local);
-		snprintf(n->sql, sizeof n->sql, "@mha-sql-%016" PRIx64, n->disk.identity.id);
+		name_sockets(n);
 		if (node_is_member(n))
 			rc = start_dqlite(n, e);
 		else

@@ -10,6 +10,7 @@
 #include <stdint.h>
 #include <uv.h>
 
+struct identity;
 struct node;
 
 /* <state_dir>/store/node.json: {"name","id" (decimal text),"cluster_uuid" ("" until init or the first
@@ -20,6 +21,12 @@ int node_start(uv_loop_t *loop, const struct config *c, struct node **ret, struc
 /* The same for a store that is alone in its application: no port, nobody else is asked for a vote. A fresh directory becomes a
  * store of its own, outside of any cluster. ERR_INVAL: the node is a member of a cluster of several. */
 int node_start_alone(uv_loop_t *loop, const struct config *c, struct node **ret, struct err *e) MUST_USE;
+
+/* Creates the store that node_start_alone would, without starting it. fill (may be NULL) loads data into the Raft directory
+ * before that takes its place, so a failure or a crash leaves no store. ERR_INVAL: there is one already. */
+typedef int (*node_fill_fn)(void *arg, const struct identity *id, const char *dir, struct err *e);
+int node_create_alone(const struct config *c, node_fill_fn fill, void *arg, struct err *e) MUST_USE;
+
 void node_stop(struct node *n); /* blocking; frees (its libuv handles close in the next turns of the loop); NULL is fine */
 
 /* Has this node been initialised or joined? A fresh node has not: no dqlite runs, node_local_address() answers nobody, no

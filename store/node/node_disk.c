@@ -82,11 +82,17 @@ int node_disk_save(struct node_disk *d, struct err *e)
 
 /* --- who am I --- */
 
+/* An embedded store, or one whose creation was interrupted. No other node knows its name or address. */
+static bool is_embedded(const struct identity *id)
+{
+	return id->state == IDENTITY_EMBEDDED || (id->state == IDENTITY_INITIALISING && id->cluster[0] == '\0');
+}
+
 static int check_names(struct node_disk *d, struct err *e)
 {
 	const struct identity *id = &d->identity;
 
-	if (id->state == IDENTITY_EMBEDDED) { /* nobody knows it by name */
+	if (is_embedded(id)) {
 		str_copy(d->identity.name, sizeof d->identity.name, d->config->node);
 		return 0;
 	}
@@ -125,7 +131,7 @@ static int check_address(struct node_disk *d, const char *address, struct err *e
 
 	if (strcmp(id->address, address) == 0)
 		return 0;
-	if (id->state == IDENTITY_FRESH || id->state == IDENTITY_EMBEDDED || is_moved(d, address)) {
+	if (id->state == IDENTITY_FRESH || is_embedded(id) || is_moved(d, address)) {
 		str_copy(id->address, sizeof id->address, address);
 		return node_disk_save(d, e);
 	}

@@ -235,8 +235,7 @@ int node_dqlite_start_private(const struct node_dqlite_params *p, struct node_dq
 	char local[DQLITE_LOCAL_CAP];
 	int rc;
 
-	node_dqlite_local_address(p->id, local);
-	rc = start_dqlite(d, p, local, e);
+	rc = start_dqlite(d, p, p->local != NULL ? p->local : node_dqlite_local_address(p->id, local), e);
 	if (rc != 0) {
 		free(d);
 		return rc;

@@ -22,6 +22,7 @@ struct node_dqlite_params {
 	const char *marks_path; /* for node_dqlite_start (raft_voter.h); NULL: no checks for rollbacks */
 	bool has_had_log;       /* same */
 	uint64_t boot_id;       /* same */
+	const char *local;      /* for node_dqlite_start_private; NULL: node_dqlite_local_address of id */
 	unsigned latency_ms;
 	struct tls *tls;             /* borrowed; NULL: plaintext */
 	const char *sql;             /* "@name": where relayed sessions are served (front.h) */
