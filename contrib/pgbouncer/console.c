@@ -46,6 +46,9 @@ static int read_answer(PGconn *conn, int64_t until_ms, const char *harmless, str
 	if (PQresultStatus(r) != PGRES_COMMAND_OK && PQresultStatus(r) != PGRES_TUPLES_OK &&
 	    (harmless == NULL || strstr(PQresultErrorMessage(r), harmless) == NULL))
 		rc = fail(e, ERR_REFUSED, PQresultErrorMessage(r));
+	/* PgBouncer gives all errors of its console the same SQLSTATE. */
+	if (rc != ERR_OK && strstr(PQresultErrorMessage(r), "no such database") != NULL)
+		rc = ERR_NOTFOUND;
 	PQclear(r);
 	return rc;
 }
@@ -56,6 +59,24 @@ static void add_name(struct buf *b, const char *name)
 	for (; *name != '\0'; name++)
 		buf_printf(b, "%s%c", *name == '"' ? "\"" : "", *name);
 	buf_puts(b, "\"");
+}
+
+/* RESUME does not know a database of the wildcard entry until it is used. ENABLE registers it, and still refuses a name that
+ * no entry covers. An unregistered database is neither paused nor disabled. */
+static int register_database(const struct console *c, const char *name, struct err *e)
+{
+	struct buf command = {0};
+	PGconn *conn;
+	int rc;
+
+	buf_puts(&command, "ENABLE");
+	add_name(&command, name);
+	rc = send_command(c, command.data, &conn, e);
+	if (rc == ERR_OK)
+		rc = read_answer(conn, clock_now_ms() + ANSWER_LIMIT_MS, NULL, e);
+	PQfinish(conn);
+	buf_done(&command);
+	return rc == ERR_NOTFOUND ? ERR_REFUSED : rc;
 }
 
 /* All databases get the command before any answer is awaited, and one that fails does not hold up the others. */
@@ -79,9 +100,13 @@ static int run(const struct console *c, const char *verb, int limit_ms, const ch
 	}
 	until_ms = clock_now_ms() + limit_ms;
 	for (size_t i = 0; i < count; i++) {
-		int answer = is_sent[i] ? read_answer(conns[i], until_ms, harmless, e) : ERR_OK;
+		struct err why = ERR_INIT;
+		int answer = is_sent[i] ? read_answer(conns[i], until_ms, harmless, &why) : ERR_OK;
 
-		rc = answer != ERR_OK ? answer : rc;
+		if (answer == ERR_NOTFOUND && c->database_count > 0)
+			answer = register_database(c, c->databases[i], &why);
+		if (answer != ERR_OK)
+			rc = err_set(e, (enum err_code)answer, "%s", why.text);
 		PQfinish(conns[i]);
 	}
 	return rc;

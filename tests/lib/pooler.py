@@ -75,7 +75,9 @@ def running(lab, log, *command):
 class Pooler:
     """PgBouncer in transaction mode, in front of the VIP. A context manager."""
 
-    def __init__(self, lab):
+    def __init__(self, lab, entry=None):
+        """entry: the name under [databases], instead of the lab's database."""
+        self.entry = entry or lab.env["LAB_DATABASE"]
         self.lab, self.stack = lab, contextlib.ExitStack()
         self.login = "host=127.0.0.1 port=6432 user=%s" % lab.env["LAB_USER"]
         self.hosts = ",".join(lab.env["LAB_ADDRESS_" + host] for host in lab.data_hosts)
@@ -86,7 +88,7 @@ class Pooler:
         with contextlib.ExitStack() as stack:
             self.folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="pooler-")))
             (self.folder / "users").write_text('"%s" "%s"\n' % (env["LAB_USER"], env["LAB_PASSWORD"]))
-            (self.folder / "ini").write_text(INI.format(database=env["LAB_DATABASE"], vip=self.lab.vip, port=env["LAB_DB_PORT"], folder=self.folder,
+            (self.folder / "ini").write_text(INI.format(database=self.entry, vip=self.lab.vip, port=env["LAB_DB_PORT"], folder=self.folder,
                                                         user=env["LAB_USER"]))
             for path in (self.folder, *self.folder.iterdir()):
                 shutil.chown(path, "nobody")
