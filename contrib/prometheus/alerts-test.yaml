@@ -44,3 +44,64 @@ tests:
             exp_annotations:
               summary: "n1 could not renew the lease group:main in time: check for packet loss or a stalled host"
               runbook: docs/runbooks/alerts.md#mhaleaselapsed
+  # All nodes are down. The job "db" is recognized by what it reported before.
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="mha4rdb", instance="n1"}', values: '0x20'}
+      - {series: 'up{job="mha4rdb", instance="n2"}', values: '1x5 0x15'}
+      - {series: 'up{job="db", instance="n3"}', values: '1x5 0x15'}
+      - {series: 'mha_info{job="db", instance="n3"}', values: '1x5 stale'}
+      - {series: 'up{job="web", instance="w1"}', values: '0x20'}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: MhaClusterUnreachable, exp_alerts: []}
+      - eval_time: 20m
+        alertname: MhaClusterUnreachable
+        exp_alerts:
+          - exp_labels: {severity: critical, job: mha4rdb}
+            exp_annotations:
+              summary: "no node of job mha4rdb responds"
+              runbook: docs/runbooks/alerts.md#mhaclusterunreachable
+          - exp_labels: {severity: critical, job: db}
+            exp_annotations:
+              summary: "no node of job db responds"
+              runbook: docs/runbooks/alerts.md#mhaclusterunreachable
+  # The leader changes, and one scrape finds none.
+  - interval: 15s
+    input_series:
+      - {series: 'mha_group_sync_standbys{group="main", instance="n1"}', values: '0x12 stale'}
+      - {series: 'mha_group_sync_standbys{group="main", instance="n2"}', values: '_x14 0x12 1x10'}
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: MhaNoSynchronousStandby
+        exp_alerts:
+          - exp_labels: {severity: warning, group: main}
+            exp_annotations:
+              summary: "group main has no synchronous replica"
+              runbook: docs/runbooks/alerts.md#mhanosynchronousstandby-sync-degraded
+      - {eval_time: 7m, alertname: MhaNoSynchronousStandby, exp_alerts: []}
+  # Each failover also changes the leader. The group "new" has had none before, and "calm" has none now.
+  - interval: 5m
+    input_series:
+      - {series: 'mha_group_epoch{group="new", instance="n1"}', values: '1x12 stale'}
+      - {series: 'mha_group_epoch{group="calm", instance="n1"}', values: '9x12 stale'}
+      - {series: 'mha_operations_total{group="main", kind="failover", instance="n1"}', values: '4x12 stale'}
+      - {series: 'mha_operations_total{group="main", kind="failover", instance="n2"}', values: '_x13 5 stale 7x14'}
+      - {series: 'mha_operations_total{group="main", kind="failover", instance="n3"}', values: '_x14 6 stale'}
+      - {series: 'mha_operations_total{group="new", kind="failover", instance="n2"}', values: '_x13 1 stale 3x14'}
+      - {series: 'mha_operations_total{group="new", kind="failover", instance="n3"}', values: '_x14 2 stale'}
+      - {series: 'mha_operations_total{group="calm", kind="failover", instance="n1"}', values: '8x12 stale'}
+      - {series: 'mha_operations_total{group="calm", kind="failover", instance="n2"}', values: '_x13 8x16'}
+    alert_rule_test:
+      - {eval_time: 71m, alertname: MhaFailovers, exp_alerts: []}
+      - eval_time: 76m
+        alertname: MhaFailovers
+        exp_alerts:
+          - exp_labels: {severity: warning, kind: failover, group: main}
+            exp_annotations:
+              summary: "group main has failed over three or more times within an hour"
+              runbook: docs/runbooks/alerts.md#mhafailovers
+          - exp_labels: {severity: warning, kind: failover, group: new}
+            exp_annotations:
+              summary: "group new has failed over three or more times within an hour"
+              runbook: docs/runbooks/alerts.md#mhafailovers
+      - {eval_time: 140m, alertname: MhaFailovers, exp_alerts: []}

@@ -1,8 +1,18 @@
 # Alert rules for Prometheus. Scrape /metrics of every node, as shown in docs/metrics.md. Each `runbook` annotation points into the
 # manual, which the Debian package installs in /usr/share/doc/mha4rdb.
+#
+# Only the leader reports the series of groups and nodes. Their rules drop `instance`, so that an alert outlasts a change of leader,
+# and those that wait 5 minutes or more also bridge the scrapes that an election misses.
 groups:
   - name: mha4rdb
     rules:
+      - alert: MhaClusterUnreachable
+        expr: max by (job) (up{job=~"mha4rdb.*"} or (up and on (job, instance) last_over_time(mha_info[1d]))) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "no node of job {{ $labels.job }} responds"
+          runbook: docs/runbooks/alerts.md#mhaclusterunreachable
       - alert: MhaNoController
         expr: sum by (cluster) (mha_controller * on (instance) group_left (cluster) mha_info) < 1
         for: 30s
@@ -11,67 +21,67 @@ groups:
           summary: "cluster {{ $labels.cluster }} has no leader: there is no quorum, and failover is impossible"
           runbook: docs/runbooks/alerts.md#mhanocontroller-no-leader
       - alert: MhaNodeOffline
-        expr: mha_node_online == 0 unless mha_node_maintenance == 1
+        expr: max without (instance) (mha_node_online == 0 unless mha_node_maintenance == 1)
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "node {{ $labels.node }} is unreachable"
           runbook: docs/runbooks/alerts.md#mhanodeoffline-node-offline
       - alert: MhaGroupWithoutPrimary
-        expr: mha_group_steady == 0 unless mha_group_health < 2
+        expr: max without (instance) (mha_group_steady == 0 unless mha_group_health < 2)
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "group {{ $labels.group }} has no primary that serves clients: see mha-shell cluster status"
           runbook: docs/runbooks/alerts.md#mhagroupwithoutprimary-no-primary
       - alert: MhaGroupPaused
-        expr: mha_group_paused == 1
+        expr: max without (instance) (last_over_time(mha_group_paused[1m]) == 1)
         for: 1h
         labels: {severity: warning}
         annotations:
           summary: "group {{ $labels.group }} has been paused for an hour: automatic failover is disabled"
           runbook: docs/runbooks/alerts.md#mhagrouppaused-group-paused
       - alert: MhaNoSynchronousStandby
-        expr: mha_group_sync_standbys == 0
+        expr: max without (instance) (last_over_time(mha_group_sync_standbys[1m]) == 0)
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "group {{ $labels.group }} has no synchronous replica"
           runbook: docs/runbooks/alerts.md#mhanosynchronousstandby-sync-degraded
       - alert: MhaReplicaBehind
-        expr: mha_replica_lag_seconds > 60
+        expr: max without (instance) (last_over_time(mha_replica_lag_seconds[1m]) > 60)
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "the replica of group {{ $labels.group }} on {{ $labels.node }} is {{ $value | humanizeDuration }} behind"
           runbook: docs/runbooks/alerts.md#mhareplicabehind-replica-behind
       - alert: MhaReplicaNotReceiving
-        expr: mha_replica_receiving == 0
+        expr: max without (instance) (last_over_time(mha_replica_receiving[1m]) == 0)
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "the replica of group {{ $labels.group }} on {{ $labels.node }} is not streaming"
           runbook: docs/runbooks/alerts.md#mhareplicanotreceiving
       - alert: MhaDiskRolledBack
-        expr: mha_group_instance_rolled_back == 1
+        expr: max without (instance) (mha_group_instance_rolled_back == 1)
         labels: {severity: warning}
         annotations:
           summary: "the disk of group {{ $labels.group }} on {{ $labels.node }} was rolled back"
           runbook: docs/runbooks/alerts.md#mhadiskrolledback-disk-rolled-back
       - alert: MhaNodeCloned
-        expr: mha_node_cloned == 1
+        expr: max without (instance) (mha_node_cloned == 1)
         labels: {severity: critical}
         annotations:
           summary: "two hosts are running as node {{ $labels.node }}: shut down the clone"
           runbook: docs/runbooks/alerts.md#mhanodecloned-node-cloned
       - alert: MhaStoreDiverged
-        expr: mha_node_store_diverged == 1
+        expr: max without (instance) (mha_node_store_diverged == 1)
         labels: {severity: critical}
         annotations:
           summary: "the store on {{ $labels.node }} contradicts the cluster's and may have writes that the cluster has lost"
           runbook: docs/runbooks/alerts.md#mhastorediverged-store-diverged
       - alert: MhaTimelineSkipped
-        expr: mha_group_timeline_skipped == 1
+        expr: max without (instance) (mha_group_timeline_skipped == 1)
         labels: {severity: warning}
         annotations:
           summary: "group {{ $labels.group }} has skipped a timeline number: take a new base backup"
@@ -83,7 +93,15 @@ groups:
           summary: "{{ $labels.instance }} could not renew the lease {{ $labels.lease }} in time: check for packet loss or a stalled host"
           runbook: docs/runbooks/alerts.md#mhaleaselapsed
       - alert: MhaFailovers
-        expr: increase(mha_operations_total{kind="failover"}[1h]) > 2
+        # The counter does not exist before a group's first failover, which the second part covers.
+        expr: |
+          max without (instance) (mha_operations_total{kind="failover"})
+            - min without (instance) (min_over_time(mha_operations_total{kind="failover"}[1h])) > 2
+          or (
+            max without (instance) (mha_operations_total{kind="failover"}) > 2
+              unless ignoring (instance) last_over_time(mha_operations_total[10m] offset 1h)
+              and ignoring (instance, kind, result) last_over_time(mha_group_epoch[10m] offset 1h)
+          )
         labels: {severity: warning}
         annotations:
           summary: "group {{ $labels.group }} has failed over three or more times within an hour"
@@ -103,98 +121,98 @@ groups:
           summary: "store commits take {{ $value | humanizeDuration }} on {{ $labels.instance }}: check the disks and the network"
           runbook: docs/runbooks/alerts.md#mhastoreslow
       - alert: MhaVipDown
-        expr: mha_health_reason{reason="vip_down"} > 0
+        expr: max without (instance) (mha_health_reason{reason="vip_down"} > 0)
         for: 30s
         labels: {severity: critical}
         annotations:
           summary: "clients cannot reach a VIP on {{ $labels.node }}"
           runbook: docs/runbooks/alerts.md#mhavipdown-vip-down
       - alert: MhaReadVipDown
-        expr: mha_health_reason{reason="read_vip_down"} > 0
+        expr: max without (instance) (mha_health_reason{reason="read_vip_down"} > 0)
         for: 30s
         labels: {severity: critical}
         annotations:
           summary: "clients cannot reach the read-only VIP of group {{ $labels.group }}"
           runbook: docs/runbooks/alerts.md#mhareadvipdown-read-vip-down
       - alert: MhaVipUnavailable
-        expr: mha_health_reason{reason="vip_unavailable"} > 0
+        expr: max without (instance) (mha_health_reason{reason="vip_unavailable"} > 0)
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.node }} cannot serve a VIP, or other nodes no longer reach it there"
+          summary: "{{ $labels.node }} cannot serve a VIP, other nodes no longer reach it there, or another machine answers for it"
           runbook: docs/runbooks/alerts.md#mhavipunavailable-vip-unavailable
       - alert: MhaStoreFailed
-        expr: mha_health_reason{reason="store_failed"} > 0
+        expr: max without (instance) (mha_health_reason{reason="store_failed"} > 0)
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "the store on {{ $labels.node }} is not working"
           runbook: docs/runbooks/alerts.md#mhastorefailed-store-failed
       - alert: MhaStoreAtRisk
-        expr: mha_health_reason{reason="store_at_risk"} > 0
+        expr: max without (instance) (last_over_time(mha_health_reason{reason="store_at_risk"}[1m]) > 0)
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "one more voter failure stops the store and automatic failover"
           runbook: docs/runbooks/alerts.md#mhastoreatrisk-store-at-risk
       - alert: MhaHelperFailed
-        expr: mha_health_reason{reason="helper_failed"} > 0
+        expr: max without (instance) (mha_health_reason{reason="helper_failed"} > 0)
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "mha-dbd or mha-vipd on {{ $labels.node }} is not running"
           runbook: docs/runbooks/alerts.md#mhahelperfailed-helper-failed
       - alert: MhaDataDisk
-        expr: mha_health_reason{reason="data_disk"} > 0
+        expr: max without (instance) (mha_health_reason{reason="data_disk"} > 0)
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "the data disk of group {{ $labels.group }} on {{ $labels.node }} is full or not responding"
           runbook: docs/runbooks/alerts.md#mhadatadisk-data-disk
       - alert: MhaNotDurable
-        expr: mha_health_reason{reason="not_durable"} > 0
+        expr: max without (instance) (mha_health_reason{reason="not_durable"} > 0)
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "commits of group {{ $labels.group }} on {{ $labels.node }} are not durable"
           runbook: docs/runbooks/alerts.md#mhanotdurable-not-durable
       - alert: MhaReplicaDown
-        expr: mha_health_reason{reason="replica_down"} > 0
+        expr: max without (instance) (mha_health_reason{reason="replica_down"} > 0)
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: "the replica of group {{ $labels.group }} on {{ $labels.node }} is not running"
           runbook: docs/runbooks/alerts.md#mhareplicadown-replica-down
       - alert: MhaReplicationBroken
-        expr: mha_health_reason{reason="replication_broken"} > 0
+        expr: max without (instance) (mha_health_reason{reason="replication_broken"} > 0)
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "replication of group {{ $labels.group }} to {{ $labels.node }} is broken"
           runbook: docs/runbooks/alerts.md#mhareplicationbroken-replication-broken
       - alert: MhaOperationFailed
-        expr: mha_health_reason{reason="operation_failed"} > 0
+        expr: max without (instance) (mha_health_reason{reason="operation_failed"} > 0)
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "an operation on the instance of group {{ $labels.group }} on {{ $labels.node }} keeps failing"
           runbook: docs/runbooks/alerts.md#mhaoperationfailed-operation-failed
       - alert: MhaNoFailover
-        expr: mha_health_reason{reason="no_failover"} > 0
+        expr: max without (instance) (mha_health_reason{reason="no_failover"} > 0)
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: "group {{ $labels.group }} would not fail over automatically"
           runbook: docs/runbooks/alerts.md#mhanofailover-no-failover
       - alert: MhaNodeInMaintenance
-        expr: mha_health_reason{reason="maintenance"} > 0
+        expr: max without (instance) (last_over_time(mha_health_reason{reason="maintenance"}[1m]) > 0)
         for: 24h
         labels: {severity: info}
         annotations:
           summary: "node {{ $labels.node }} has been in maintenance for a day"
           runbook: docs/runbooks/alerts.md#mhanodeinmaintenance-node-maintenance
       - alert: MhaHealthUnknown
-        expr: mha_health_reason{reason="unknown"} > 0
+        expr: max without (instance) (last_over_time(mha_health_reason{reason="unknown"}[1m]) > 0)
         for: 1h
         labels: {severity: warning}
         annotations:
