@@ -12,7 +12,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define BURST      16          /* messages in a row, so that the other side wakes up once for them */
 #define BUNDLE_MAX (64 * 1024) /* bytes of several frames */
 #define PING_MS    5000
 #define SEPARATOR  '\x1e'      /* of RFC 7464: no JSON text has it */
@@ -165,16 +164,18 @@ static int write_one(struct conn *c)
 	return n < 0 ? -1 : 0;
 }
 
+static bool is_ping_due(const struct conn *c)
+{
+	return c->peer != NULL && c->peer->up == c &&
+	       (c->ping_ns == 0 || clock_now_ns() - c->ping_ns >= PING_MS * CLOCK_NS_PER_MS);
+}
+
 /* A WebSocket ping, which every version answers. TCP's own estimate is of no use here: it includes delayed ACKs. */
 static int write_ping(struct conn *c)
 {
 	unsigned char payload[LWS_PRE + sizeof c->ping_ns];
-	int64_t now_ns = clock_now_ns();
 
-	if (c->peer == NULL || c->peer->up != c || (c->ping_ns != 0 && now_ns - c->ping_ns < PING_MS * CLOCK_NS_PER_MS) ||
-	    lws_send_pipe_choked(c->wsi) != 0)
-		return 0;
-	c->ping_ns = now_ns;
+	c->ping_ns = clock_now_ns();
 	memcpy(payload + LWS_PRE, &c->ping_ns, sizeof c->ping_ns);
 	return lws_write(c->wsi, payload + LWS_PRE, sizeof c->ping_ns, LWS_WRITE_PING) < 0 ? -1 : 0;
 }
@@ -185,12 +186,16 @@ void conn_pong(struct conn *c, const void *payload, size_t len)
 		c->round_trip_ns = clock_now_ns() - c->ping_ns;
 }
 
+/* libwebsockets allows one write for each callback. */
 int conn_write(struct conn *c)
 {
-	for (int i = 0; i < BURST && c->first != NULL && (i == 0 || lws_send_pipe_choked(c->wsi) == 0); i++)
-		if (write_one(c) != 0)
-			return -1;
+	int rc = 0;
+
 	if (c->first != NULL)
+		rc = write_one(c);
+	else if (is_ping_due(c))
+		rc = write_ping(c);
+	if (rc == 0 && (c->first != NULL || is_ping_due(c)))
 		lws_callback_on_writable(c->wsi);
-	return write_ping(c);
+	return rc;
 }

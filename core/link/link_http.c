@@ -200,36 +200,48 @@ static bool has_body(const struct http_request *r)
 	return r->method == NULL || (strcmp(r->method, "HEAD") != 0 && strcmp(r->method, "OPTIONS") != 0);
 }
 
+static int write_head(const struct http_request *r, size_t len)
+{
+	unsigned char *head = mem_alloc(LWS_PRE + HEAD_MAX), *p = head + LWS_PRE, *end = p + HEAD_MAX;
+	int rc = add_headers(r, len, &p, end);
+
+	if (rc == 0)
+		rc = lws_finalize_write_http_header(r->wsi, head + LWS_PRE, &p, end);
+	free(head);
+	return rc;
+}
+
+static int write_body(const struct http_request *r, size_t len)
+{
+	unsigned char *body = mem_alloc(LWS_PRE + len);
+	int n;
+
+	memcpy(body + LWS_PRE, r->reply, len);
+	n = lws_write(r->wsi, body + LWS_PRE, len, LWS_WRITE_HTTP_FINAL);
+	free(body);
+	return n < 0 ? -1 : 0;
+}
+
+/* libwebsockets allows one write for each callback, so the body waits for the next one. */
 static int write_reply(struct lws *wsi, struct http_session *s)
 {
 	struct http_request *r = s->request;
-	size_t len;
-	unsigned char *head, *p, *end;
+	size_t len = strlen(r->reply);
 	bool must_close = r->must_close;
-	int rc = -1;
+	int rc;
 
-	len = strlen(r->reply);
 	if (r->method != NULL && strcmp(r->method, "OPTIONS") == 0)
 		len = 0;
-	head = mem_alloc(LWS_PRE + HEAD_MAX);
-	p = head + LWS_PRE;
-	end = p + HEAD_MAX;
-	if (add_headers(r, len, &p, end) != 0)
-		goto done;
-	if (lws_finalize_write_http_header(wsi, head + LWS_PRE, &p, end) != 0)
-		goto done;
-	if (len > 0 && has_body(r)) {
-		unsigned char *body = mem_alloc(LWS_PRE + len);
-
-		memcpy(body + LWS_PRE, r->reply, len);
-		rc = lws_write(wsi, body + LWS_PRE, len, LWS_WRITE_HTTP_FINAL);
-		free(body);
-		if (rc < 0)
-			goto done;
+	if (r->is_head_sent) {
+		rc = write_body(r, len);
+	} else {
+		rc = write_head(r, len);
+		r->is_head_sent = true;
+		if (rc == 0 && len > 0 && has_body(r)) {
+			lws_callback_on_writable(wsi);
+			return 0;
+		}
 	}
-	rc = 0;
-done:
-	free(head);
 	detach_request(s);
 	if (rc != 0 || must_close)
 		return -1;

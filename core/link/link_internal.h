@@ -4,6 +4,7 @@
 #ifndef RUN_LINK_INTERNAL_H
 #define RUN_LINK_INTERNAL_H
 
+#include "core/config/catalog.h"
 #include "core/base/str.h"
 #include "core/crypto/tls.h"
 #include "core/link/link.h"
@@ -90,6 +91,7 @@ struct listener {
 	int fd; /* -1: not open */
 	bool is_polled;
 	bool is_local; /* the unix socket */
+	char vip[48];  /* of a VIP's listener, also if it could not be opened; "": the slot is unused */
 	struct link_hub *hub;
 };
 
@@ -122,6 +124,7 @@ struct link_hub {
 	char problem[512];        /* last one logged that keeps the port closed */
 	char alert[256];          /* why the TLS handshake that has just failed did so; "" not known */
 	struct listener listeners[3];
+	struct listener vip_listeners[CATALOG_VIPS_MAX];
 	struct refusals refusals;
 	uv_timer_t tick;
 	int64_t ticked_ms;
@@ -149,6 +152,7 @@ struct http_request {
 	bool is_with_owner; /* handed over, not answered yet: the owner's pointer must stay good */
 	bool is_answered;
 	bool must_close;
+	bool is_head_sent;
 	int status;
 	char *content_type, *reply;
 	enum http_who who;
@@ -180,6 +184,7 @@ void link_tls_failed(struct conn *c); /* it ends and its handshake was not done:
 /* link_listen.c */
 int link_listen(struct link_hub *l, struct err *e) MUST_USE;
 int link_listen_local(struct link_hub *l, struct err *e) MUST_USE; /* the unix socket */
+void link_listen_vips(struct link_hub *l); /* follows the VIPs of the configuration; at most once in a turn of the loop */
 void link_unlisten(struct link_hub *l);
 void link_set_socket_options(int fd);
 

@@ -142,6 +142,48 @@ static void on_listener_closed(uv_handle_t *handle)
 	ln->hub->open_handles--;
 }
 
+static void stop_listener(struct listener *ln)
+{
+	ln->vip[0] = '\0';
+	if (!ln->is_polled)
+		return;
+	ln->is_polled = false;
+	uv_poll_stop(&ln->poll);
+	uv_close((uv_handle_t *)&ln->poll, on_listener_closed);
+	close(ln->fd);
+	ln->fd = -1;
+}
+
+static struct listener *find_vip_listener(struct link_hub *l, const char *vip)
+{
+	for (unsigned i = 0; i < CATALOG_VIPS_MAX; i++)
+		if (strcmp(l->vip_listeners[i].vip, vip) == 0)
+			return &l->vip_listeners[i];
+	return NULL;
+}
+
+/* A socket is bound before the address arrives. Without TLS nobody is authenticated, so the port stays off the clients'
+ * network. Listeners are stopped last, because libuv needs a closed one's slot until the end of this turn. */
+void link_listen_vips(struct link_hub *l)
+{
+	const struct config *c = l->config;
+	struct err e = ERR_INIT;
+	struct listener *ln;
+
+	if (!l->is_open || l->is_tls_off || l->is_stopping)
+		return;
+	for (unsigned i = 0; i < c->vips_count; i++) {
+		if (find_vip_listener(l, c->vips[i].address) != NULL || (ln = find_vip_listener(l, "")) == NULL)
+			continue;
+		str_copy(ln->vip, sizeof ln->vip, c->vips[i].address);
+		if (start_listener(l, ln, ln->vip, &e) != ERR_OK)
+			log_info("link", "the status page is not served at VIP %s: %s", ln->vip, e.text);
+	}
+	for (ln = l->vip_listeners; ln < l->vip_listeners + CATALOG_VIPS_MAX; ln++)
+		if (ln->vip[0] != '\0' && catalog_find_vip(c->vips, c->vips_count, ln->vip) == NULL)
+			stop_listener(ln);
+}
+
 void link_unlisten(struct link_hub *l)
 {
 	char path[108];
@@ -149,15 +191,8 @@ void link_unlisten(struct link_hub *l)
 
 	if (l->listeners[2].is_polled)
 		(void)unlink(config_path_api(l->config, path));
-	for (i = 0; i < 3; i++) {
-		struct listener *ln = &l->listeners[i];
-
-		if (!ln->is_polled)
-			continue;
-		ln->is_polled = false;
-		uv_poll_stop(&ln->poll);
-		uv_close((uv_handle_t *)&ln->poll, on_listener_closed);
-		close(ln->fd);
-		ln->fd = -1;
-	}
+	for (i = 0; i < 3; i++)
+		stop_listener(&l->listeners[i]);
+	for (i = 0; i < CATALOG_VIPS_MAX; i++)
+		stop_listener(&l->vip_listeners[i]);
 }
