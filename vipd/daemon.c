@@ -26,6 +26,7 @@
 #define OBJ             "vipd"
 #define ADDRESS_TICK_MS 1000
 #define CONFLICT_SAY_MS 1000
+#define OWN_MAC_CHECKS  64 /* per tick: a flood of ARP must not keep the loop from its timers */
 
 static struct {
 	struct allow allow;
@@ -43,6 +44,8 @@ static struct {
 	struct loop_io net_io, nft_io, signal_io;
 	struct loop_timer deadline, tick;
 	int64_t conflict_said_ns[ALLOW_MAX_VIPS];
+	int64_t probe_ns;
+	unsigned own_mac_checks;
 } d;
 
 /* --- saying it: the log and the control process hear the same words --- */
@@ -334,6 +337,9 @@ static void conflict_seen(void *ctx, unsigned vip, const uint8_t mac[6])
 	(void)ctx;
 	if (l == NULL)
 		return;
+	/* Linux answers ARP on every interface that is on the network, and clients reach this host by any of them. */
+	if (d.own_mac_checks++ < OWN_MAC_CHECKS && netlink_has_mac(&d.net, mac))
+		return;
 	announce_again(&d.announce, vip);
 	if (d.conflict_said_ns[vip] != 0 && now - d.conflict_said_ns[vip] < CONFLICT_SAY_MS * CLOCK_NS_PER_MS)
 		return;
@@ -412,8 +418,21 @@ static void deadline_cb(struct loop_timer *t)
 	settle();
 }
 
+/* A machine that has our address may send nothing until it is asked. Its answer arrives in conflict_seen. */
+static void probe_held(void)
+{
+	if (clock_now_ns() < d.probe_ns)
+		return;
+	d.probe_ns = clock_now_ns() + VIP_CONFLICT_PROBE_MS * CLOCK_NS_PER_MS;
+	for (unsigned vip = 0; vip < d.allow.vip_count; vip++)
+		if (is_ours(NULL, vip))
+			(void)!announce_probe(&d.announce, vip, NULL); /* a link that is down is reported as such */
+}
+
 static void tick_cb(struct loop_timer *t)
 {
+	d.own_mac_checks = 0;
+	probe_held();
 	lease_refresh_addresses(&d.leases);
 	loop_set_timer(t, clock_now_ns() + ADDRESS_TICK_MS * CLOCK_NS_PER_MS);
 	settle();

@@ -142,7 +142,7 @@ static int hear(const struct nlmsghdr *h, void *ctx)
 	return MNL_CB_OK;
 }
 
-static int ask_links(struct netlink *n, struct err *e)
+static int ask_links(struct netlink *n, mnl_cb_t cb, void *ctx, struct err *e)
 {
 	char *buf = mem_alloc(BUF_SIZE);
 	struct nlmsghdr *h = mnl_nlmsg_put_header(buf);
@@ -159,12 +159,35 @@ static int ask_links(struct netlink *n, struct err *e)
 		rc = err_sys(e, errno, "could not list interfaces");
 	for (i = 0; rc == ERR_OK && more > MNL_CB_STOP && i < MAX_READS * MAX_READS; i++) {
 		len = mnl_socket_recvfrom(n->request, buf, BUF_SIZE);
-		more = len < 0 ? -1 : mnl_cb_run(buf, (size_t)len, n->seq, mnl_socket_get_portid(n->request), hear, n);
+		more = len < 0 ? -1 : mnl_cb_run(buf, (size_t)len, n->seq, mnl_socket_get_portid(n->request), cb, ctx);
 		if (more < 0)
 			rc = err_sys(e, errno, "could not list interfaces");
 	}
 	free(buf);
 	return rc;
+}
+
+struct mac_search {
+	const uint8_t *mac;
+	bool is_found;
+};
+
+static int compare_mac(const struct nlmsghdr *h, void *ctx)
+{
+	struct link_attrs attrs = {NULL, NULL};
+	struct mac_search *search = ctx;
+
+	mnl_attr_parse(h, sizeof(struct ifinfomsg), read_link_attr, &attrs);
+	if (attrs.mac != NULL && memcmp(attrs.mac, search->mac, 6) == 0)
+		search->is_found = true;
+	return MNL_CB_OK;
+}
+
+bool netlink_has_mac(struct netlink *n, const uint8_t mac[6])
+{
+	struct mac_search search = {mac, false};
+
+	return ask_links(n, compare_mac, &search, NULL) == ERR_OK && search.is_found;
 }
 
 int netlink_open(struct netlink *n, const struct allow *allow, struct err *e)
@@ -184,7 +207,7 @@ int netlink_open(struct netlink *n, const struct allow *allow, struct err *e)
 	if (rc == ERR_OK)
 		rc = nlsock_open(NETLINK_ROUTE, RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR, &n->watch, e);
 	if (rc == ERR_OK)
-		rc = ask_links(n, e);
+		rc = ask_links(n, hear, n, e);
 	if (rc != ERR_OK)
 		netlink_close(n);
 	return rc;
@@ -212,7 +235,7 @@ void netlink_read(struct netlink *n)
 		len = mnl_socket_recvfrom(n->watch, buf, sizeof buf);
 		if (len < 0 && errno == ENOBUFS) {
 			/* A failing list is caught by the next renewal, which names the interface. */
-			if (ask_links(n, &e) == ERR_OK && n->events != NULL)
+			if (ask_links(n, hear, n, &e) == ERR_OK && n->events != NULL)
 				n->events->overrun(n->ctx);
 			continue;
 		}

@@ -48,6 +48,9 @@ void netlink_read(struct netlink *n);
 /* Borrowed; NULL when vip.allow does not name it. */
 const struct netlink_link *netlink_find(const struct netlink *n, const char *name);
 
+/* Whether any interface of this host has this MAC address. Asks the kernel. */
+bool netlink_has_mac(struct netlink *n, const uint8_t mac[6]);
+
 /* Add the address (/32 or /128) with the lifetime above, or renew it. ERR_NOTFOUND: no such interface. */
 int netlink_set_address(struct netlink *n, const struct allow_vip *vip, struct err *e) MUST_USE;
 

@@ -9,6 +9,19 @@ static const struct group *group_at(const struct ctl *c, int group)
 	return group != HEALTH_NO_INDEX ? &c->groups[group] : NULL;
 }
 
+/* Some clients may reach the other machine even though every node's probe reaches the holder. */
+static void judge_conflict(const struct ctl *c, int group, int vip, const char *address, int holder, struct health *h)
+{
+	const char *mac = vip_conflict(c, address, holder);
+	struct health_finding *f;
+
+	if (mac == NULL)
+		return;
+	f = health_add(h, HEALTH_VIP_UNAVAILABLE, group, holder,
+	               "another machine (%s) answers for VIP %s: remove the address from that machine", mac, address);
+	f->vip = vip;
+}
+
 bool health_judge_vips(const struct ctl *c, int group, struct health *h)
 {
 	const struct group *g = group_at(c, group);
@@ -23,9 +36,11 @@ bool health_judge_vips(const struct ctl *c, int group, struct health *h)
 		return status.state != VIP_STATE_FAULTY;
 	}
 	for (int i = 0; i < count; i++) {
+		const char *address = g != NULL ? g->rec.vips[i] : c->leader_vips[i];
 		bool is_down;
 
-		vip_status(c, g != NULL ? g->rec.vips[i] : c->leader_vips[i], holder, &status);
+		judge_conflict(c, group, i, address, holder, h);
+		vip_status(c, address, holder, &status);
 		/* A firewall between the nodes or a single node leaves a VIP unverified permanently. The holder has still
 		 * checked the address and the carrier. */
 		if (status.state == VIP_STATE_REACHABLE || status.state == VIP_STATE_UNVERIFIED)
@@ -64,6 +79,7 @@ static bool judge_read_vip(const struct ctl *c, int group, int i, struct health 
 	char why[256];
 
 	vip_status(c, address, holder, &status);
+	judge_conflict(c, group, HEALTH_READ_VIPS + i, address, holder, h);
 	read_vip_explain(c, g, why, sizeof why);
 	if (holder == NODE_NONE)
 		f = health_add(h, HEALTH_READ_VIP_DOWN, group, NODE_NONE, "no node holds read-only VIP %s: %s", address, why);

@@ -170,6 +170,15 @@ void vip_status(const struct ctl *c, const char *address, int holder, struct vip
 	}
 }
 
+const char *vip_conflict(const struct ctl *c, const char *address, int holder)
+{
+	const struct vip_report *own = report_of(c, holder, address);
+
+	if (own == NULL || own->conflict[0] == '\0')
+		return NULL;
+	return own->conflict;
+}
+
 /* Its ARP requests go unanswered while the VIP answers another node. Switch ports that are isolated from each other look the
  * same if that node is an arbiter behind a router, but then the arbiter reaches this node too. */
 static bool is_cut_off(const struct ctl *c, const char *address, int node)

@@ -28,6 +28,9 @@ struct vip_status {
 /* holder: the node that should hold it, or NODE_NONE. */
 void vip_status(const struct ctl *c, const char *address, int holder, struct vip_status *ret);
 
+/* The MAC address of another machine that answers for the holder's VIP, or NULL. Borrowed. */
+const char *vip_conflict(const struct ctl *c, const char *address, int holder);
+
 /* False if the node has a fault or is known to be cut off from the client network. why (may be NULL) then reads "n2 cannot
  * serve VIP 10.0.0.1: interface eth1 has no carrier". */
 bool vip_can_serve(const struct ctl *c, const struct group *g, int node, char *why, size_t size);

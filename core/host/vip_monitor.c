@@ -25,11 +25,16 @@
 #define ADDRESSES_MS    10000
 #define REPEAT_MS       60000 /* between events of the same text */
 
+/* The previous holder may answer briefly after a move if it has no firewall fence. A conflict outlasts two lost probes. */
+#define CONFLICT_BEGIN_MS 3000
+#define CONFLICT_END_MS   (3 * VIP_CONFLICT_PROBE_MS + 1000)
+
 struct watched {
 	struct vip_probe probe;
 	enum vip_fault fault; /* as mha-vipd reports it */
 	int64_t refused_until_ms, recovered_ms;
 	enum vip_fault announced;
+	int64_t first_claim_ms, last_claim_ms; /* by another machine; first_claim_ms is 0 if there is none */
 };
 
 static struct {
@@ -174,6 +179,33 @@ static void record_event(const char *what)
 	notes_say(text, true);
 }
 
+/* Returns whether it is the first of a series. */
+static bool take_claim(const struct vip_msg *msg)
+{
+	int i = index_of(&msg->addrs[0]);
+	const uint8_t *mac = msg->mac;
+	struct watched *w;
+
+	if (i < 0)
+		return true;
+	w = &monitor.vips[i];
+	w->last_claim_ms = clock_now_ms();
+	if (w->first_claim_ms == 0)
+		w->first_claim_ms = w->last_claim_ms;
+	if (w->last_claim_ms - w->first_claim_ms >= CONFLICT_BEGIN_MS)
+		snprintf(monitor.reports.list[i].conflict, sizeof monitor.reports.list[i].conflict,
+		         "%02x:%02x:%02x:%02x:%02x:%02x", mac[0], mac[1], mac[2], mac[3], mac[4], mac[5]);
+	return w->first_claim_ms == w->last_claim_ms;
+}
+
+static void expire_conflict(size_t i, int64_t now_ms)
+{
+	if (monitor.reports.list[i].is_held && now_ms - monitor.vips[i].last_claim_ms < CONFLICT_END_MS)
+		return;
+	monitor.vips[i].first_claim_ms = 0;
+	monitor.reports.list[i].conflict[0] = '\0';
+}
+
 /* A mha-vipd of the first release refuses the request; nothing is reported then. */
 static void take_list_end(const struct vip_msg *msg)
 {
@@ -209,6 +241,8 @@ bool vip_monitor_take(const struct vip_msg *msg)
 		return true;
 	}
 	if (msg->type == VIP_EVENT) {
+		if ((msg->flags & VIP_F_CONFLICT) != 0 && !take_claim(msg))
+			return true;
 		if ((msg->flags & VIP_F_FAILED) != 0)
 			str_copy(monitor.reports.error, sizeof monitor.reports.error, msg->text);
 		if ((msg->flags & VIP_F_FAILED) != 0 || msg->addr_count > 0)
@@ -354,6 +388,7 @@ void vip_monitor_tick(void)
 		watch_vipd(now_ms);
 	for (size_t i = 0; i < monitor.reports.count; i++) {
 		update_fault((int)i);
+		expire_conflict(i, now_ms);
 		monitor.reports.list[i].untracked = vip_clients_untracked(monitor.reports.list[i].address);
 	}
 	if (now_ms - monitor.round_ms < ROUND_MS)

@@ -13,6 +13,9 @@
 #define VIP_MSG_PORTS   4
 #define VIP_MSG_CONNECTIONS 12
 
+/* How often mha-vipd asks who else has the addresses that it holds. An answer causes a VIP_EVENT with VIP_F_CONFLICT. */
+#define VIP_CONFLICT_PROBE_MS 2000
+
 enum vip_msg_type {
 	VIP_LEASE =
 	        1, /* hold `addrs` and `ports` for `owner` under `epoch` until `deadline_ns`; acquires or renews, idempotent */

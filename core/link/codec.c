@@ -259,6 +259,7 @@ static json_t *vips_json(const struct config *c, const struct vip_reports *vips)
 		put_str(o, "address", r->address);
 		put_str(o, "interface", r->interface);
 		put_str(o, "link_address", r->link_address);
+		put_str(o, "conflict", r->conflict);
 		put_u64(o, "fault", r->fault);
 		put_bool(o, "recovering", r->is_recovering);
 		put_bool(o, "held", r->is_held);

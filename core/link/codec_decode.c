@@ -306,6 +306,8 @@ static void read_vip(struct cursor *k, const json_t *o, struct vip_report *r)
 	get_words(k, o, "interface", r->interface, sizeof r->interface);
 	get_str(k, o, "link_address", r->link_address, sizeof r->link_address);
 	check_chars(k, "link_address", r->link_address, DIGITS ".:abcdef");
+	get_str(k, o, "conflict", r->conflict, sizeof r->conflict);
+	check_chars(k, "conflict", r->conflict, DIGITS ":abcdef");
 	r->fault = (enum vip_fault)get_enum(k, o, "fault", VIP_FAULT_VIPD_OFF + 1);
 	r->is_recovering = get_bool(k, o, "recovering");
 	r->is_held = get_bool(k, o, "held");
