@@ -13,6 +13,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib
 sys.path += [os.path.join(os.path.dirname(os.path.abspath(__file__)), "integration", name) for name in ("api", "cluster", "library")]
 
 from lab import Lab, REPO  # noqa: E402
+from parts import part_of  # noqa: E402
 
 TEST_SECONDS = int(os.environ.get("MHA_TEST_SECONDS", "600"))
 # Parallel workers take whole files in order. These go first, so that none of them is left to run alone at the end.
@@ -20,10 +21,15 @@ SLOWEST = ("test_sqllogictest.py", "test_clients.py", "test_membership.py", "tes
            "test_group_config.py", "test_fencing.py", "test_mysql_rejoin.py", "test_postgresql_dialect.py", "test_events.py")
 
 
+def pytest_addoption(parser):
+    parser.addoption("--part", help="run the tests of this part of contrib/parts.txt; a test that cannot run fails")
+
+
 def pytest_configure(config):
     config.addinivalue_line("markers", "lab: needs root, network namespaces and the built programs")
     config.addinivalue_line("markers", "parallel: needs no lab and no fixed address or port, so contrib/check runs it while labs wait")
-    config.addinivalue_line("markers", "long: run by contrib/check --all only; its subject has a shorter test as well")
+    config.addinivalue_line("markers", "long: run only by its part of contrib/check; its subject has a shorter test as well")
+    config.addinivalue_line("markers", "may_skip: its subject does not exist on every host, so a skip does not fail its part")
     config.addinivalue_line("markers", "seconds(n): the time limit of this test, instead of %d" % TEST_SECONDS)
 
 
@@ -40,12 +46,30 @@ def why_no_lab():
     return None
 
 
-def pytest_collection_modifyitems(items):
+def pytest_collection_modifyitems(config, items):
+    if config.getoption("part"):
+        items[:] = [item for item in items if part_of(item.path, item.name) == config.getoption("part")]
     items.sort(key=lambda item: item.path.name not in SLOWEST)
     marked = [i for i in items if i.get_closest_marker("lab")]
     reason = why_no_lab() if marked else None
     for item in marked if reason else []:
         item.add_marker(pytest.mark.skip(reason=reason))
+
+
+def refuse_skip(node, report):
+    if report.skipped and node.config.getoption("part") and not hasattr(report, "wasxfail") and not node.get_closest_marker("may_skip"):
+        report.outcome = "failed"
+        report.longrepr = "cannot run: " + report.longrepr[2].removeprefix("Skipped: ")
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_makereport(item):
+    refuse_skip(item, (yield).get_result())
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_make_collect_report(collector):
+    refuse_skip(collector, (yield).get_result())
 
 
 def pytest_runtest_logreport(report):

@@ -92,6 +92,7 @@ def test_a_change_of_role_is_told_and_nobody_waits_for_it(user, node, file):
     assert file.read_text() == "none replica\nreplica primary\n"
 
 
+@pytest.mark.may_skip
 def test_servers_workers_and_hooks_do_not_inherit_the_priority_of_the_guard(user, node, file):
     n = standby(node, before_promote=("nice >$MHA_TEST", 15))
     assert promote(n, 1).rc == OK

@@ -811,6 +811,7 @@ def test_the_server_judges_a_document_before_it_counts(user, node):
     assert value(user, p, "SHOW work_mem") == "4MB"
 
 
+@pytest.mark.may_skip
 def test_a_stopped_server_misses_a_library_too(user, node):
     if pg_major() < 15:
         pytest.skip("before PostgreSQL 15 only a running server can look for libraries (docs/drivers.md)")

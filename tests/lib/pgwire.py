@@ -7,6 +7,8 @@ import struct
 import subprocess
 import tempfile
 
+from serverdirs import PG_BIN
+
 LIMIT_S = 30
 
 
@@ -161,9 +163,9 @@ class Wire:
 
 
 class Reference:
-    """A PostgreSQL 15 of its own, on a unix socket in a temporary directory."""
+    """A PostgreSQL of its own, on a unix socket in a temporary directory."""
 
-    BIN = pathlib.Path("/usr/lib/postgresql/15/bin")
+    BIN = pathlib.Path(PG_BIN)
 
     def __init__(self):
         self.dir = pathlib.Path(tempfile.mkdtemp(prefix="pgref-"))

@@ -1,6 +1,6 @@
 # The simulator: virtual time, seeded, the real lease, agent and controller. Optimised in every preset, else a thousand hours take too long.
 # Tests name their seeds, so that their result depends on the code alone. Those called *_fresh are long and take MHA_SIM_SEED, which
-# `contrib/check --all` draws anew for each run.
+# `contrib/check sim` draws for each run.
 set(SIM_DIR ${CMAKE_BINARY_DIR}/tests)
 set(SIM_OPTION -O2)
 if(CMAKE_C_FLAGS MATCHES coverage)

@@ -4,7 +4,8 @@ set -euo pipefail
 
 # shellcheck disable=SC2034 # the programs use it
 HERE=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")
-PG=${DOUBLE_PG:-/usr/lib/postgresql/15/bin}
+servers=(/usr/lib/postgresql/*/bin/postgres)
+PG=${DOUBLE_PG:-${servers[-1]%/*}}
 DATA=${PGDATA:-}
 
 # $DATA.fault holds the faults to act out, one a line; beside the data directory, so that a build does not remove it.

@@ -27,6 +27,7 @@ class Upgrader(Operator):
 
 
 @pytest.mark.skipif(not os.path.isdir(NEW_PG), reason="PostgreSQL 17 is not installed: contrib/setup --all")
+@pytest.mark.may_skip
 def test_a_group_is_upgraded_with_pg_upgrade(monkeypatch):
     paths = {"/srv/pg/main": "{dir}/{host}/pg/data", "/srv/pg/17": "{dir}/{host}/pg/17",
              "/usr/lib/postgresql/17/bin": NEW_PG + "/bin", "/usr/lib/postgresql/15/bin": PG_BIN}

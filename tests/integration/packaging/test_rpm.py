@@ -1,6 +1,5 @@
 """contrib/rpm: the packages are built with Debian's rpmbuild, if it is there, and hold what is installed. Build requirements are Debian's own."""
 
-import pathlib
 import re
 import shutil
 import subprocess
@@ -8,9 +7,9 @@ import subprocess
 import pytest
 
 from lab import REPO
+from test_version import VERSION
 
-NAME = re.search(r"project\((\w+) VERSION ([\d.]+)", pathlib.Path(REPO, "CMakeLists.txt").read_text())
-FOLDER = "%s-%s" % NAME.groups()
+FOLDER = "mha4rdb-" + VERSION
 SPEC = REPO + "/contrib/rpm/mha4rdb.spec"
 pytestmark = pytest.mark.skipif(not shutil.which("rpmbuild"), reason="rpmbuild is not installed")
 

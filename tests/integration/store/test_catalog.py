@@ -18,9 +18,10 @@ import warnings
 import psycopg2
 import pytest
 
+import serverdirs
 from storenode import NEEDS_STORED, Node, free_ports, init, wait_for
 
-PG_BIN = pathlib.Path("/usr/lib/postgresql/15/bin")
+PG_BIN = pathlib.Path(serverdirs.PG_BIN)
 LIMIT_S = 60
 
 pytestmark = NEEDS_STORED
@@ -112,7 +113,7 @@ def node():
 def postgres():
     """psql(*args) of a PostgreSQL with the same schema."""
     if not (PG_BIN / "postgres").exists():
-        pytest.skip("PostgreSQL 15 is not installed")
+        pytest.skip("PostgreSQL is not installed")
     base = pathlib.Path(tempfile.mkdtemp(prefix="mha-catalog-pg-"))
     own = ["runuser", "-u", "postgres", "--"] if os.geteuid() == 0 else []
     if own:

@@ -86,10 +86,11 @@ def test_random_statements(store, reference):  # noqa: F811
 
 
 @pytest.mark.long
-@pytest.mark.seconds(7200)
-def test_a_million_random_statements(store, reference):  # noqa: F811
+@pytest.mark.seconds(3600)
+@pytest.mark.parametrize("quarter", range(4))
+def test_a_million_random_statements(store, reference, quarter):  # noqa: F811
     first = int(os.environ.get("MHA_TEST_SEED", 5))
-    compare(store, reference, range(first, first + int(os.environ.get("MHA_STATEMENTS", 1_000_000)) // PER_SEED))
+    compare(store, reference, range(first + quarter, first + int(os.environ.get("MHA_STATEMENTS", 1_000_000)) // PER_SEED, 4))
 
 
 SCHEMA = """DROP TABLE IF EXISTS vm; DROP TABLE IF EXISTS host;

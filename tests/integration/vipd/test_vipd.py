@@ -411,6 +411,7 @@ def test_who_dials_an_address_that_has_just_left_is_refused_and_need_not_wait_fo
     assert net.is_refused(VIP)
 
 
+@pytest.mark.may_skip
 def test_what_a_host_bridges_to_the_holder_is_left_alone(net):
     """A hypervisor: its guests reach the holder through its bridge, and with br_netfilter through its firewall."""
     guest, hypervisor = net.c, net.b
