@@ -12,6 +12,7 @@ add_custom_target(decision_tests DEPENDS ${DECISION_TESTS} sim_cluster fsm-docum
 add_subdirectory(conformance)
 add_subdirectory(bench)
 add_subdirectory(fuzz)
+add_subdirectory(disk)
 
 # Variants of mha-stored. Their own objects come before the libraries', which the linker then leaves out.
 # Without the lease: for the test that shows what the lease protects against.
