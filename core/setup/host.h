@@ -8,7 +8,7 @@
 #include <limits.h>
 #include <stdbool.h>
 
-#define HOST_ARGS_MAX 8
+#define HOST_ARGS_MAX 12
 
 /* Runs a command from PATH or the system's directories; argv ends with NULL. out may be NULL. */
 int host_run(const char *const *argv, struct buf *out, struct err *e) MUST_USE;

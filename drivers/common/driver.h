@@ -105,6 +105,11 @@ struct driver {
 	 * guard keeps reporting DBD_FAULT_NOT_DURABLE until this has succeeded, and moves sync_since when that fault ends. */
 	int (*repair)(struct driver_ctx *ctx, struct err *e);
 
+	/* For `mhad unmanage`, in a process of its own: turn a stopped primary into a standalone server. The user's settings
+	 * and access rules go into the data directory; our slots, accounts and settings are removed. Can be repeated after a
+	 * failure. Standard output is shown to the operator. NULL: not supported. */
+	int (*unmanage)(struct driver_ctx *ctx, struct err *e);
+
 	/* Could `create` adopt the database in the data directory? Its server keeps running. ERR_REFUSED and ERR_INVAL make
 	 * `cluster init` and `group create` fail before they change anything. run is NULL: no check. */
 	struct driver_verb check_adoption;

@@ -7,6 +7,7 @@
 #include "drivers/dbd/doctor.h"
 #include "drivers/dbd/guard.h"
 #include "drivers/dbd/registry.h"
+#include "drivers/dbd/unmanage.h"
 #include "drivers/dbd/worker.h"
 
 #include <getopt.h>
@@ -20,12 +21,13 @@ static const char usage[] = "usage: mha-dbd --config FILE --group NAME [--doctor
                             "  --config FILE   the node's node.yaml\n"
                             "  --group NAME    the group whose instance to run\n"
                             "  --doctor        only check the server and print a report\n"
+                            "  --unmanage      internal: run by `mhad unmanage`\n"
                             "  --worker TASK   internal: run as a worker on file descriptor 3\n"
                             "  --version, --help\n";
 
 struct options {
 	const char *config, *group, *worker;
-	bool is_doctor;
+	bool is_unmanage, is_doctor;
 };
 
 static int parse_options(int argc, char **argv, struct options *ret)
@@ -37,6 +39,7 @@ static int parse_options(int argc, char **argv, struct options *ret)
 	        {"version", no_argument, NULL, 'V'},
 	        {"help", no_argument, NULL, 'h'},
 	        {"doctor", no_argument, NULL, 'd'},
+	        {"unmanage", no_argument, NULL, 'u'},
 	        {NULL, 0, NULL, 0},
 	};
 	int opt;
@@ -50,6 +53,8 @@ static int parse_options(int argc, char **argv, struct options *ret)
 			ret->worker = optarg;
 		else if (opt == 'd')
 			ret->is_doctor = true;
+		else if (opt == 'u')
+			ret->is_unmanage = true;
 		else if (opt == 'V')
 			return puts("mha-dbd " MHA_VERSION) >= 0 ? 0 : 1;
 		else
@@ -97,6 +102,11 @@ int main(int argc, char **argv)
 	log_init("mha-dbd", cfg->node);
 	if (roster_apply(cfg, &e) != ERR_OK)
 		log_warn("config", "could not load the member list: %s", e.text);
+	if (o.is_unmanage) {
+		rc = unmanage_run(cfg, o.group);
+		config_free(cfg);
+		return rc;
+	}
 	is_listed = config_find_instance(cfg, o.group) != NULL;
 	if (catalog_apply(cfg, NULL, &e) != ERR_OK)
 		log_warn("config", "%s", e.text);

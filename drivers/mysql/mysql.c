@@ -5,6 +5,7 @@
 #include "drivers/mysql/drain.h"
 #include "drivers/mysql/hazards.h"
 #include "drivers/mysql/my.h"
+#include "drivers/mysql/unmanage.h"
 
 #include <errno.h>
 #include <pwd.h>
@@ -68,6 +69,7 @@ static void close_driver(struct driver_ctx *ctx)
 		.rebuild = {my_rebuild, DRIVER_STALL_MS}, .examine = hazards_examine,                                          \
 		.check_adoption = {my_check_create, 30000}, .configure = configure_apply,                                      \
 		.config_try = {configure_try, 30000}, .restart = {my_restart, 24 * HOURS},                                     \
+		.unmanage = my_unmanage,                                                                                       \
 	}
 
 const struct driver driver_mariadb = DRIVER("mariadb", "mariadbd");

@@ -363,6 +363,38 @@ int options_write(struct driver_ctx *ctx, unsigned server_id, struct err *e)
 	return rc;
 }
 
+/* The binary log and its GTIDs go on for the user's own readers and backups. */
+int options_add_standalone(const struct driver_ctx *ctx, struct buf *b, struct err *e)
+{
+	static const char *const kept[] = {"binlog_expire_logs_seconds", "binlog_format", "skip_name_resolve", "socket",
+	                                   "server_id"};
+	char value[OPTION_VALUE_SIZE];
+	struct buf document = {0};
+	json_t *settings;
+	int rc = document_read(ctx, "current", &document, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	buf_puts(b, "[mysqld]\n");
+	for (size_t i = 0; i < COUNT(kept); i++)
+		if (options_get(ctx, kept[i], value))
+			buf_printf(b, "%s=%s\n", kept[i], value);
+	if (!is_mariadb(ctx) && !file_exists(MYSQL_FILES))
+		buf_puts(b, "secure_file_priv=NULL\n");
+	add_settings(ctx, false, b);
+	settings = options_of_role(ctx, document.data, true);
+	add_quoted(settings, "loose_", b);
+	if (!is_mariadb(ctx))
+		buf_puts(b, "plugin_load_add=auth_socket.so\ngtid_mode=ON\nenforce_gtid_consistency=ON\nsuper_read_only=OFF\n");
+	buf_printf(b, "log_bin=%s\nlog_bin_index=binlog.index\n", layout_binlog(ctx, value));
+	if (!options_get(ctx, "bind_address", value) || !is_wildcard(value))
+		str_copy(value, sizeof value, "*");
+	buf_printf(b, "read_only=OFF\nbind_address=%s\nport=%u\ndatadir=%s\n", value, ctx->inst->port, ctx->inst->data_dir);
+	json_decref(settings);
+	buf_done(&document);
+	return ERR_OK;
+}
+
 int options_write_scratch(struct driver_ctx *ctx, const char *path, const json_t *more, struct err *e)
 {
 	struct buf b = {0};

@@ -39,4 +39,7 @@ int options_write_scratch(struct driver_ctx *ctx, const char *path, const json_t
 /* Have the server's program check `settings` together with `more`. ERR_INVAL has its complaint. */
 int options_validate(struct driver_ctx *ctx, const json_t *more, struct err *e) MUST_USE;
 
+/* Append the option file of a standalone server: the user's settings for a primary, and what its files and clients need. */
+int options_add_standalone(const struct driver_ctx *ctx, struct buf *b, struct err *e) MUST_USE;
+
 #endif

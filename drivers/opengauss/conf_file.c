@@ -78,20 +78,32 @@ static bool is_final(const struct og_conf *c, const char *name)
 	return is_last;
 }
 
+static void remove_lines(struct og_conf *c, const char *name)
+{
+	struct buf text = {0};
+
+	for (const char *line = first_line(c); *line != '\0'; line = next_line(line))
+		if (!og_conf_line_sets(line, name))
+			buf_printf(&text, "%.*s\n", (int)strcspn(line, "\n"), line);
+	buf_done(&c->text);
+	c->text = text;
+}
+
+void og_conf_remove(struct og_conf *c, const char *name)
+{
+	remove_lines(c, name);
+	buf_printf(&c->changes, "%s: removed\n", name);
+}
+
 static void set(struct og_conf *c, const char *name, const char *value, const char *literal)
 {
 	char old[OG_VALUE_SIZE];
 	bool is_set = og_conf_get(c, name, old);
-	struct buf text = {0};
 
 	if (is_final(c, name) && strcmp(old, value) == 0)
 		return;
-	for (const char *line = first_line(c); *line != '\0'; line = next_line(line))
-		if (!og_conf_line_sets(line, name))
-			buf_printf(&text, "%.*s\n", (int)strcspn(line, "\n"), line);
-	buf_printf(&text, "%s = %s\n", name, literal);
-	buf_done(&c->text);
-	c->text = text;
+	remove_lines(c, name);
+	buf_printf(&c->text, "%s = %s\n", name, literal);
 	buf_printf(&c->changes, "%s: %s -> %s\n", name, is_set ? old : "(not set)", literal);
 }
 

@@ -38,4 +38,7 @@ void og_conf_set_text(struct og_conf *c, const char *name, const char *text);
 /* Set word only if the file has no value, and so that included files override it. */
 void og_conf_default(struct og_conf *c, const char *name, const char *word);
 
+/* Remove the lines that set name. */
+void og_conf_remove(struct og_conf *c, const char *name);
+
 #endif

@@ -112,4 +112,7 @@ int og_checkpoint(struct driver_ctx *ctx, const struct dbd_msg *order, struct er
 int og_rewind(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e);
 int og_rebuild(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e);
 
+/* Remove the rules for the cluster's nodes from pg_hba.conf, and make those of node.yaml ordinary lines. */
+int og_hba_release(struct driver_ctx *ctx, struct err *e) MUST_USE;
+
 #endif

@@ -3,6 +3,7 @@
 #include "drivers/common/file.h"
 #include "drivers/opengauss/og.h"
 #include "drivers/opengauss/slots.h"
+#include "drivers/opengauss/unmanage.h"
 #include "drivers/postgresql/activity.h"
 #include "drivers/postgresql/drain.h"
 
@@ -102,7 +103,7 @@ static int report_trust(struct driver_ctx *ctx, struct dbd_report *ret, struct e
 	.probe = og_probe,                                                   \
 	.peers = og_peers,                                                   \
 	.configure = report_trust,                                           \
-	.repair = og_repair,                                                 \
+	.repair = og_repair, .unmanage = og_unmanage,                                                 \
 	.knock = og_knock,                                                   \
 	.upkeep = og_slots_upkeep,                                           \
 	.activity = count_activity,                                          \

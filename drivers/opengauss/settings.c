@@ -154,6 +154,24 @@ static int write_hba(struct driver_ctx *ctx, bool *ret_changed, struct err *e)
 	return rc;
 }
 
+int og_hba_release(struct driver_ctx *ctx, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE], *end;
+	struct buf text = {0};
+	int rc;
+
+	ctx->peers.count = 0;
+	if ((rc = write_hba(ctx, NULL, e)) != ERR_OK)
+		return rc;
+	rc = file_read_tail(pg_data_path(ctx, "pg_hba.conf", path), CONF_MAX, &text, e);
+	if (rc == ERR_OK && (end = strstr(text.data, HBA_END)) != NULL) {
+		memmove(end, end + strlen(HBA_END), strlen(end + strlen(HBA_END)) + 1);
+		rc = file_update(path, text.data + strlen(HBA_BEGIN), NULL, e);
+	}
+	buf_done(&text);
+	return rc;
+}
+
 /* Of the user's settings, a build needs those with which it logs in. */
 static int edit_for_build(struct driver_ctx *ctx, struct og_conf *c, const void *arg, struct err *e)
 {

@@ -74,3 +74,22 @@ int og_slots_upkeep(struct driver_ctx *ctx, struct err *e)
 	buf_done(&names);
 	return rc;
 }
+
+int og_slots_remove(struct driver_ctx *ctx, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE], *rest, *name;
+	struct buf names = {0};
+	int rc = ERR_OK;
+
+	if (file_exists(driver_path(ctx, NAMES_FILE, path)))
+		rc = file_read_tail(path, NAMES_MAX, &names, e);
+	for (unsigned i = 0; i < ctx->cfg->nodes_count; i++)
+		buf_printf(&names, "\n%s\n", ctx->cfg->nodes[i].name);
+	for (rest = names.data; rc == ERR_OK && (name = strsep(&rest, "\n")) != NULL;) {
+		snprintf(path, sizeof path, "%s/pg_replslot/%s", ctx->inst->data_dir, name);
+		if (str_is_name(name) && file_exists(path))
+			rc = file_remove_tree(path, true, e);
+	}
+	buf_done(&names);
+	return rc;
+}

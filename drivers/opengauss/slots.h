@@ -8,4 +8,7 @@
 /* The driver's upkeep: a primary drops the unused slots of nodes that keep more WAL than that limit. Other slots stay. */
 int og_slots_upkeep(struct driver_ctx *ctx, struct err *e);
 
+/* Remove the slots of the cluster's nodes from a stopped server. */
+int og_slots_remove(struct driver_ctx *ctx, struct err *e) MUST_USE;
+
 #endif

@@ -76,6 +76,26 @@ void pg_login_add_statements(struct driver_ctx *ctx, unsigned major, struct buf 
 	buf_done(&user);
 }
 
+/* A role that has a password, or anything outside the system catalogs, is also the user's and stays. A line is one
+ * transaction, which the division by zero then aborts. */
+void pg_login_add_removal(const struct driver_ctx *ctx, struct buf *b)
+{
+	struct buf name = {0}, user = {0};
+
+	add_quoted(&name, '\'', ctx->inst->replication_user);
+	add_quoted(&user, '"', ctx->inst->replication_user);
+	buf_printf(b,
+	           "SELECT 1 / count(*) FROM pg_authid r WHERE rolname = %s AND rolpassword IS NULL AND NOT rolsuper AND NOT "
+	           "EXISTS (SELECT FROM pg_shdepend WHERE refobjid = r.oid AND (deptype <> 'a' OR dbid <> 0 AND objid >= "
+	           "16384)); "
+	           "DROP OWNED BY %s; DROP ROLE %s;\n",
+	           name.data, user.data, user.data);
+	buf_printf(b, "REVOKE EXECUTE ON FUNCTION " FILE_FUNCTIONS(", ") " FROM %s;\n", user.data);
+	buf_printf(b, "REVOKE pg_checkpoint FROM %s;\n", user.data);
+	buf_done(&name);
+	buf_done(&user);
+}
+
 /* A query for the statements that the roles lack. Most of the privileges are PUBLIC's unless a DBA has revoked them. */
 static void add_missing_query(const struct driver_ctx *ctx, unsigned major, struct buf *b)
 {

@@ -14,4 +14,7 @@ void pg_login_report(const struct driver_ctx *ctx, struct dbd_report *r);
 /* For pg_single_run: create the superuser role of the OS user and the replication role. */
 void pg_login_add_statements(struct driver_ctx *ctx, unsigned major, struct buf *b);
 
+/* Append statements for single-user mode that drop replication_user, or else revoke what we granted. They may fail. */
+void pg_login_add_removal(const struct driver_ctx *ctx, struct buf *b);
+
 #endif

@@ -8,6 +8,7 @@
 #include "drivers/postgresql/group_conf.h"
 #include "drivers/postgresql/hba.h"
 #include "drivers/postgresql/pg.h"
+#include "drivers/postgresql/unmanage.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -56,6 +57,7 @@ const struct driver driver_postgresql = {
         .upkeep = pg_upkeep,
         .configure = pg_configure,
         .repair = pg_repair,
+        .unmanage = pg_unmanage,
         .check_adoption = {pg_check_adoption, 30000},
         .create = {pg_create, 24 * HOURS},
         .start = {pg_start, 1 * MINUTES},

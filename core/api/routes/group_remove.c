@@ -6,9 +6,25 @@
 #include "core/base/clock.h"
 #include "core/host/own_catalog.h"
 #include "core/jobs/catalog_records.h"
+#include "core/leader/leadership.h"
 #include "core/records/sql.h"
+#include "core/telemetry/verdict.h"
 
 #include <stdio.h>
+
+/* Only a primary that is serving is known to have every acknowledged commit. */
+static bool has_primary(const struct group_record *g)
+{
+	bool is_serving = true;
+	struct health h;
+
+	verdict_judge(leader_view(), NULL, &h);
+	for (size_t i = 0; i < h.count; i++)
+		if (h.findings[i].reason == HEALTH_NO_PRIMARY && ctl_group(leader_view(), (size_t)h.findings[i].group) == g)
+			is_serving = false;
+	health_done(&h);
+	return is_serving;
+}
 
 static void put_removed(struct buf *b, const struct group_record *g)
 {
@@ -17,6 +33,7 @@ static void put_removed(struct buf *b, const struct group_record *g)
 	json_object_update_new(entry, json_pack("{s:b,s:s,s:s,s:s}", "removed", true, "node", node_name(g->primary),
 	                                        "durability", g->is_sync ? "sync" : "async", "on_failure",
 	                                        g->is_restart_first ? "restart" : "failover"));
+	json_object_set_new(entry, "had_primary", json_boolean(has_primary(g)));
 	catalog_records_put_group(b, entry);
 	json_decref(entry);
 }

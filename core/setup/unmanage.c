@@ -1,0 +1,134 @@
+#include "core/setup/unmanage.h"
+
+#include "core/base/clock.h"
+#include "core/base/object.h"
+#include "core/base/tool.h"
+#include "core/config/catalog_removed.h"
+#include "core/setup/dialog.h"
+#include "core/setup/distro_service.h"
+#include "core/setup/host.h"
+#include "core/setup/local_api.h"
+
+#include <getopt.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#define EX_USAGE   2
+#define REMOVAL_MS 15000 /* for this node to save the catalog, and for an election */
+#define POLL_MS    200
+
+static const char usage[] = "usage: mhad unmanage GROUP [--service] [--config FILE]\n"
+                            "Turns the last primary of a removed group into a standalone server.\n"
+                            "  --service       also enable and start it as the distribution's service\n"
+                            "  --config FILE   the node's configuration (default: " CONFIG_DEFAULT_PATH ")\n";
+
+struct job {
+	const char *config_path, *group;
+	bool wants_service;
+	struct config *config;
+	struct config_instance *inst;
+};
+
+/* This node's copy of the catalog may be outdated, so the leader is asked. */
+static int check_removed(const struct job *j, struct err *e)
+{
+	json_t *answer = NULL;
+	int rc = local_api_call(j->config, "/v1/groups", NULL, &answer, e);
+
+	if (rc != ERR_OK)
+		return err_wrap(e, "the cluster must be running to confirm that group %s was removed", j->group);
+	if (object_find(json_object_get(answer, "groups"), "name", j->group) != NULL)
+		rc = err_set(e, ERR_REFUSED, "group %s is still managed: run `mha-shell group remove %s` first", j->group,
+		             j->group);
+	json_decref(answer);
+	return rc;
+}
+
+static int find_instance(struct job *j, struct err *e)
+{
+	int64_t until_ms = clock_now_ms() + REMOVAL_MS;
+	long long id;
+	int rc;
+
+	for (;;) {
+		if ((rc = config_load(j->config_path, &j->config, e)) != ERR_OK)
+			return rc;
+		rc = check_removed(j, e);
+		if (rc == ERR_OK)
+			rc = catalog_removed_take(j->config, j->group, &j->inst, &id, e);
+		if ((rc != ERR_TIMEOUT && rc != ERR_NOQUORUM) || clock_now_ms() >= until_ms)
+			return rc;
+		config_free(j->config);
+		j->config = NULL;
+		usleep(POLL_MS * 1000);
+	}
+}
+
+static int convert(const struct job *j, struct err *e)
+{
+	char program[PATH_MAX];
+	const char *argv[] =
+	        {host_program("mha-dbd", program), "--config", j->config_path, "--group", j->group, "--unmanage", NULL};
+	const struct tool t = {.argv = argv, .limit_ms = INT32_MAX, .name = "mha-dbd"};
+	struct buf output = {0};
+	int rc = tool_run(&t, &output, e);
+
+	if (rc == ERR_OK && output.len > 0)
+		fputs(output.data, stdout);
+	buf_done(&output);
+	return rc;
+}
+
+static int run(struct job *j, struct err *e)
+{
+	struct distro_service service;
+	int rc = find_instance(j, e);
+
+	if (rc == ERR_OK && j->wants_service)
+		rc = distro_service_plan(j->inst, &service, e);
+	if (rc != ERR_OK || (rc = convert(j, e)) != ERR_OK)
+		return rc;
+	printf("The database of group %s is now a standalone server on %s (%s, port %u), in %s.\n", j->group, j->config->node,
+	       j->config->address, j->inst->port, j->inst->data_dir);
+	if (j->wants_service)
+		return distro_service_start(j->inst, &service, e);
+	if (config_counts_transactions(j->inst->engine))
+		printf("Start it with --defaults-file=%s/" STANDALONE_OPTIONS ".\n", j->inst->data_dir);
+	else
+		printf("Start it with -D %s.\n", j->inst->data_dir);
+	return ERR_OK;
+}
+
+int unmanage_main(int argc, char **argv)
+{
+	static const struct option options[] = {
+	        {"config", required_argument, NULL, 'c'},
+	        {"service", no_argument, NULL, 's'},
+	        {"help", no_argument, NULL, 'h'},
+	        {NULL, 0, NULL, 0},
+	};
+	struct job j = {.config_path = CONFIG_DEFAULT_PATH};
+	struct err e = ERR_INIT;
+	int option, rc;
+
+	while ((option = getopt_long(argc, argv, "c:h", options, NULL)) == 'c' || option == 's') {
+		if (option == 'c')
+			j.config_path = optarg;
+		else
+			j.wants_service = true;
+	}
+	if (option == 'h') {
+		fputs(usage, stdout);
+		return 0;
+	}
+	if (option != -1 || optind != argc - 1 || !str_is_name(argv[optind])) {
+		fputs(usage, stderr);
+		return EX_USAGE;
+	}
+	j.group = argv[optind];
+	rc = run(&j, &e);
+	if (rc != ERR_OK)
+		dialog_say("%s", e.text);
+	config_free(j.config);
+	return dialog_exit_code(rc);
+}

@@ -1,0 +1,10 @@
+/* `mha-dbd --unmanage`: the part of `mhad unmanage` that runs as the OS user of the server. */
+#ifndef DRIVERS_DBD_UNMANAGE_H
+#define DRIVERS_DBD_UNMANAGE_H
+
+#include "core/config/config.h"
+
+/* cfg must be freshly loaded. Returns the exit status. */
+int unmanage_run(struct config *cfg, const char *group);
+
+#endif
