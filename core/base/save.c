@@ -5,10 +5,13 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+static atomic_bool has_sync_failed;
 
 int save_write(int fd, const void *data, size_t len)
 {
@@ -40,11 +43,26 @@ int save_sync_parent(const char *path, struct err *e)
 		slash[slash == dir ? 1 : 0] = '\0';
 	fd = open(slash != NULL ? dir : ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (fd < 0)
-		return err_sys(e, errno, "could not open directory \"%s\"", dir);
-	if (fsync(fd) != 0)
+		rc = err_sys(e, errno, "could not open directory \"%s\"", dir);
+	else if (fsync(fd) != 0)
 		rc = err_sys(e, errno, "could not sync directory \"%s\"", dir);
-	close(fd);
+	if (fd >= 0)
+		close(fd);
+	if (rc != ERR_OK)
+		has_sync_failed = true;
 	return rc;
+}
+
+int save_confirm(const char *path, struct err *e)
+{
+	if (!has_sync_failed)
+		return ERR_OK;
+	return save_sync_parent(path, e);
+}
+
+bool save_is_absent(const char *path)
+{
+	return access(path, F_OK) != 0 && errno == ENOENT;
 }
 
 int save_file(const char *path, const void *data, size_t len, mode_t mode, struct err *e)

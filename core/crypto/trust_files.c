@@ -268,11 +268,11 @@ int trust_read_file(const char *path, char **ret, struct err *e)
 bool trust_files_has(const struct config *c, const char *name)
 {
 	bool is_there;
-	int dir;
+	int dir, rc = open_dir(c, &dir, NULL);
 
-	if (open_dir(c, &dir, NULL) != ERR_OK)
-		return false;
-	is_there = faccessat(dir, name, F_OK, 0) == 0;
+	if (rc != ERR_OK)
+		return rc != ERR_NOTFOUND;
+	is_there = faccessat(dir, name, F_OK, 0) == 0 || errno != ENOENT;
 	close(dir);
 	return is_there;
 }

@@ -4,6 +4,7 @@
 #include "core/base/log.h"
 #include "core/base/object.h"
 #include "core/base/random.h"
+#include "core/base/save.h"
 #include "core/host/effects.h"
 #include "core/host/helpers.h"
 #include "core/host/nodes.h"
@@ -94,7 +95,10 @@ bool member_load(struct err *e)
 	snprintf(path, sizeof path, "%s/store/node.json", this_node->config->state_dir);
 	o = json_load_file(path, 0, NULL);
 	if (o == NULL) {
-		(void)err_set(e, ERR_NOTFOUND, "%s does not exist yet", path);
+		if (save_is_absent(path))
+			(void)err_set(e, ERR_NOTFOUND, "%s does not exist yet", path);
+		else
+			(void)err_set(e, ERR_IO, "%s is unreadable or damaged", path);
 		return false;
 	}
 	uuid = json_string_value(json_object_get(o, "cluster_uuid"));
@@ -131,8 +135,7 @@ void member_tick(void)
 {
 	if (this_node->member.is_member) {
 		effects_agent(&(struct agent_event){.type = AGENT_TICK, .now_ms = clock_now_ms()});
-		if (!saved_voters_are_current())
-			saved_voters_save();
+		saved_state_retry();
 	} else if (!member_load(NULL)) {
 		effects_heartbeat(
 		        &(struct heartbeat){.node = this_node->self, .is_arbiter = config_is_arbiter(this_node->config)});

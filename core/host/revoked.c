@@ -9,10 +9,10 @@
 #include "core/node/node.h"
 #include "core/node/notes.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #define REVOKED_MAX 16384 /* serials: the link's frames and the readers of the file take 1 MiB */
 
@@ -21,8 +21,10 @@ static bool is_serial(const char *s)
 	return s != NULL && s[0] != '\0' && strlen(s) < 48 && strspn(s, "0123456789abcdef") == strlen(s);
 }
 
-static void save(const json_t *list)
+void revoked_save(struct revoked *r)
 {
+	json_t *list = json_loads(r->list, 0, NULL);
+	bool was_unsaved = r->is_unsaved;
 	char dir[512], path[528];
 	struct err e = ERR_INIT;
 	struct buf b = {0};
@@ -32,8 +34,10 @@ static void save(const json_t *list)
 	snprintf(dir, sizeof dir, "%s/tls", this_node->config->state_dir);
 	snprintf(path, sizeof path, "%s/revoked", dir);
 	json_array_foreach(list, i, o) buf_printf(&b, "%s\n", json_string_value(o));
-	if (access(dir, X_OK) == 0 && save_file(path, b.data != NULL ? b.data : "", b.len, 0640, &e) != ERR_OK)
-		log_error("trust", "%s", e.text);
+	r->is_unsaved = !save_is_absent(dir) && save_file(path, b.data != NULL ? b.data : "", b.len, 0640, &e) != ERR_OK;
+	if (r->is_unsaved && !was_unsaved)
+		log_error("trust", "could not save the revoked certificates: %s -> retrying", e.text);
+	json_decref(list);
 	buf_done(&b);
 }
 
@@ -86,7 +90,7 @@ bool revoked_take(struct revoked *r, const json_t *heard)
 	if (is_new) {
 		free(r->list);
 		r->list = json_dumps(known, JSON_COMPACT);
-		save(known);
+		revoked_save(r);
 	}
 	json_decref(known);
 	return is_new;
@@ -96,14 +100,22 @@ void revoked_load(struct revoked *r)
 {
 	char path[512], line[64];
 	json_t *list = json_array();
+	bool is_damaged = false;
 	FILE *f;
 
 	snprintf(path, sizeof path, "%s/tls/revoked", this_node->config->state_dir);
 	f = fopen(path, "re");
 	while (f != NULL && fgets(line, sizeof line, f) != NULL) {
 		line[strcspn(line, "\n")] = '\0';
-		json_array_append_new(list, json_string(line));
+		for (char *c = line; *c != '\0'; c++)
+			*c = (char)tolower((unsigned char)*c);
+		if (is_serial(line)) /* the peers would ignore a list with anything else */
+			json_array_append_new(list, json_string(line));
+		else if (line[0] != '\0')
+			is_damaged = true;
 	}
+	if (is_damaged || (f != NULL && ferror(f)) || (f == NULL && !save_is_absent(path)))
+		log_error("trust", "%s is unreadable or damaged: copy it from another node", path);
 	if (f != NULL)
 		fclose(f);
 	r->list = json_dumps(list, JSON_COMPACT);

@@ -8,9 +8,11 @@
 struct revoked {
 	char *list;   /* JSON; owned */
 	bool is_full; /* some did not fit: said once */
+	bool is_unsaved; /* TLS reads the file, so call revoked_save until this is false */
 };
 
 void revoked_load(struct revoked *r);
+void revoked_save(struct revoked *r);
 /* heard: a list of serials; anything else is ignored. True: some are new. */
 bool revoked_take(struct revoked *r, const json_t *heard);
 

@@ -4,13 +4,18 @@
 #include "core/base/save.h"
 #include "core/host/member.h"
 #include "core/link/codec.h"
+#include "core/node/heartbeats.h"
 #include "core/node/node.h"
 
+#include <errno.h>
 #include <inttypes.h>
+#include <jansson.h>
 #include <stdio.h>
 #include <string.h>
 
 static bool is_set_saved = true;
+static bool is_set_lost;          /* the file is damaged, and stays so until a current set is known */
+static json_t *unsaved_failsafes; /* by group */
 
 static void voters_path(char *buf, size_t size)
 {
@@ -25,13 +30,29 @@ void saved_voters_load(void)
 
 	voters_path(path, sizeof path);
 	f = fopen(path, "re");
-	if (f == NULL)
+	if (f == NULL && errno == ENOENT)
 		return;
-	if (fgets(line, sizeof line, f) != NULL && sscanf(line, "%" SCNu64 " %899s", &v.number, names) == 2) {
-		if (codec_set_parse(this_node->config, names, &v.members))
-			agent_set_voters(host_agent(), &v);
-	}
-	(void)fclose(f);
+	is_set_lost = f == NULL || fgets(line, sizeof line, f) == NULL || strchr(line, '\n') == NULL ||
+	              sscanf(line, "%" SCNu64 " %899s", &v.number, names) != 2 ||
+	              !codec_set_parse(this_node->config, names, &v.members);
+	if (f != NULL)
+		(void)fclose(f);
+	is_set_saved = !is_set_lost;
+	if (is_set_lost)
+		log_error("membership", "%s is unreadable or damaged -> this node grants no leases until it has the leader's voter set",
+		          path);
+	else
+		agent_set_voters(host_agent(), &v);
+}
+
+/* Any node may tell of an older set than this one has voted under. A controller has read its set from the store. */
+static bool has_current_set(void)
+{
+	int controller = heartbeats_controller();
+
+	if (node_is_controller())
+		return true;
+	return controller != NODE_NONE && heartbeats_of(controller)->heartbeat.voters.number <= agent_voters(host_agent())->number;
 }
 
 void saved_voters_save(void)
@@ -39,8 +60,11 @@ void saved_voters_save(void)
 	const struct voter_set *v = agent_voters(host_agent());
 	char names[900], line[960], path[512];
 	struct err e = ERR_INIT;
-	bool was_saved = is_set_saved;
+	bool was_saved = is_set_saved || is_set_lost;
 
+	if (is_set_lost && !has_current_set())
+		return;
+	is_set_lost = false;
 	voters_path(path, sizeof path);
 	snprintf(line, sizeof line, "%" PRIu64 " %s\n", v->number,
 	         codec_set_format(this_node->config, v->members, names, sizeof names));
@@ -64,18 +88,22 @@ static char *failsafe_path(const char *group, char *buf, size_t size)
 
 enum failsafe saved_failsafe_load(const char *group)
 {
-	enum failsafe f = FAILSAFE_DEFAULT;
+	enum failsafe f = FAILSAFE_COUNT;
 	char path[512], line[32] = "";
 	FILE *file = fopen(failsafe_path(group, path, sizeof path), "re");
 
-	if (file == NULL)
-		return f;
-	if (fgets(line, sizeof line, file) != NULL) {
+	if (file == NULL && errno == ENOENT)
+		return FAILSAFE_DEFAULT;
+	if (file != NULL && fgets(line, sizeof line, file) != NULL) {
 		line[strcspn(line, "\n")] = '\0';
 		f = failsafe_parse(line);
 	}
-	(void)fclose(file);
-	return f == FAILSAFE_COUNT ? FAILSAFE_OFF : f;
+	if (file != NULL)
+		(void)fclose(file);
+	if (f != FAILSAFE_COUNT)
+		return f;
+	log_error("node", "%s is unreadable or damaged -> failsafe is off until the leader sends the setting", path);
+	return FAILSAFE_OFF;
 }
 
 void saved_failsafe_save(const char *group, enum failsafe f)
@@ -83,8 +111,24 @@ void saved_failsafe_save(const char *group, enum failsafe f)
 	char path[512], line[32];
 	struct err e = ERR_INIT;
 
+	if (unsaved_failsafes == NULL)
+		unsaved_failsafes = json_object();
 	snprintf(line, sizeof line, "%s\n", failsafe_name(f));
-	if (save_file(failsafe_path(group, path, sizeof path), line, strlen(line), 0640, &e) != ERR_OK)
-		log_error("node", "could not save the failsafe setting: %s; it will be stale after a restart without the store",
-		          e.text);
+	if (save_file(failsafe_path(group, path, sizeof path), line, strlen(line), 0640, &e) == ERR_OK) {
+		json_object_del(unsaved_failsafes, group);
+		return;
+	}
+	if (json_object_get(unsaved_failsafes, group) == NULL)
+		log_error("node", "could not save the failsafe setting: %s -> retrying", e.text);
+	json_object_set_new(unsaved_failsafes, group, json_integer(f));
+}
+
+void saved_state_retry(void)
+{
+	void *first = json_object_iter(unsaved_failsafes);
+
+	if (!is_set_saved)
+		saved_voters_save();
+	if (first != NULL)
+		saved_failsafe_save(json_object_iter_key(first), (enum failsafe)json_integer_value(json_object_iter_value(first)));
 }

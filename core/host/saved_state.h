@@ -10,5 +10,6 @@ void saved_voters_save(void);        /* the agent's; a failure is logged */
 bool saved_voters_are_current(void); /* otherwise this node does not vote */
 enum failsafe saved_failsafe_load(const char *group);
 void saved_failsafe_save(const char *group, enum failsafe f);
+void saved_state_retry(void); /* repeats the writes that failed */
 
 #endif

@@ -35,7 +35,9 @@ static void save(uv_work_t *work)
 {
 	struct saving *s = work->data;
 
-	if (!has_text(s->path, s->text))
+	if (has_text(s->path, s->text))
+		s->e.code = (enum err_code)save_confirm(s->path, &s->e);
+	else
 		s->e.code = (enum err_code)save_file(s->path, s->text, strlen(s->text), s->mode, &s->e);
 }
 

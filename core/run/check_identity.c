@@ -7,6 +7,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 static int compare_name(const struct config *c, const char *key, const char *recorded, const char *given, struct err *e)
 {
@@ -51,6 +52,8 @@ int check_identity(const struct config *c, struct err *e)
 
 	snprintf(path, sizeof path, "%s/store/node.json", c->state_dir);
 	identity = json_load_file(path, 0, NULL);
+	if (identity == NULL && access(path, R_OK) == 0)
+		return err_set(e, ERR_INVAL, "%s is damaged: restore it, or replace the node", path);
 	state = object_text(identity, "state");
 	/* An application's embedded store takes the name that node.yaml gives it. */
 	rc = strcmp(state, "embedded") == 0 ? ERR_OK : compare_name(c, "node", object_text(identity, "name"), c->node, e);

@@ -1,5 +1,6 @@
 #include "core/setup/admit.h"
 
+#include "core/base/save.h"
 #include "core/config/config_conflicts.h"
 #include "core/config/roster.h"
 #include "core/crypto/pki.h"
@@ -27,11 +28,16 @@ static int check_fresh(const struct config *c, struct err *e)
 	struct roster *r = mem_alloc(sizeof *r);
 	char path[PATH_MAX];
 	const char *uuid, *state;
-	bool has_roster = roster_load(c, r, NULL) == ERR_OK, is_member, is_embedded;
+	bool has_roster = roster_load(c, r, NULL) != ERR_NOTFOUND, is_member, is_embedded;
 	json_t *o;
 
 	snprintf(path, sizeof path, "%s/store/node.json", c->state_dir);
 	o = json_load_file(path, 0, NULL);
+	if (o == NULL && !save_is_absent(path)) {
+		free(r);
+		return err_set(e, ERR_IO, "%s is unreadable or damaged: restore it, or empty %s to join as a new node", path,
+		               c->state_dir);
+	}
 	uuid = json_string_value(json_object_get(o, "cluster_uuid"));
 	state = json_string_value(json_object_get(o, "state"));
 	is_embedded = state != NULL && strcmp(state, "embedded") == 0;

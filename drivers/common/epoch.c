@@ -1,5 +1,6 @@
 #include "drivers/common/epoch.h"
 
+#include "core/base/save.h"
 #include "drivers/common/file.h"
 
 #include <errno.h>
@@ -45,8 +46,10 @@ int epoch_forget_promotion(const char *path, struct err *e)
 	struct epochs have;
 	int rc = epoch_read(path, &have, e);
 
-	if (rc != ERR_OK || have.promoted == 0)
+	if (rc != ERR_OK)
 		return rc;
+	if (have.promoted == 0)
+		return save_confirm(path, e);
 	have.promoted = 0;
 	return write_epochs(path, have, e);
 }
@@ -60,7 +63,7 @@ int epoch_raise(const char *path, struct epochs v, struct err *e)
 	if (rc != ERR_OK)
 		return rc;
 	if (v.seen <= have.seen && v.promoted <= have.promoted)
-		return ERR_OK;
+		return save_confirm(path, e);
 	if (v.seen < have.seen)
 		v.seen = have.seen;
 	if (v.promoted < have.promoted)

@@ -1,5 +1,6 @@
 #include "drivers/common/file.h"
 
+#include "core/base/log.h"
 #include "core/base/save.h"
 #include "core/base/tool.h"
 
@@ -16,6 +17,42 @@
 #define PATH_SIZE      1024
 #define OPEN_DIRS      16
 #define REMOVE_SOME_MS 1000
+
+static bool is_strict;
+
+void file_set_strict(bool is_on)
+{
+	is_strict = is_on;
+}
+
+/* After a failed call. A file that is missing or belongs to another user is an answer, which callers handle. */
+static void check_lookup(const char *what)
+{
+	if (!is_strict || errno == ENOENT || errno == ENOTDIR || errno == EACCES || errno == ELOOP || errno == ENAMETOOLONG)
+		return;
+	log_error("disk", "could not read %s: %s -> aborting the operation", what, strerror(errno));
+	_exit(EXIT_FAILURE);
+}
+
+DIR *file_open_dir(const char *path)
+{
+	DIR *dir = opendir(path);
+
+	if (dir == NULL)
+		check_lookup(path);
+	return dir;
+}
+
+struct dirent *file_next_entry(DIR *dir)
+{
+	struct dirent *entry;
+
+	errno = 0;
+	entry = readdir(dir);
+	if (entry == NULL && errno != 0)
+		check_lookup("a directory");
+	return entry;
+}
 
 bool file_is_group_dir(const char *path)
 {
@@ -67,12 +104,15 @@ int file_update(const char *path, const char *text, bool *ret_changed, struct er
 	buf_done(&old);
 	if (ret_changed != NULL)
 		*ret_changed = !is_same;
-	return is_same ? ERR_OK : file_write(path, text, len, e);
+	return is_same ? save_confirm(path, e) : file_write(path, text, len, e);
 }
 
 bool file_exists(const char *path)
 {
-	return access(path, F_OK) == 0;
+	if (access(path, F_OK) == 0)
+		return true;
+	check_lookup(path);
+	return false;
 }
 
 int file_remove(const char *path, struct err *e)
@@ -113,8 +153,9 @@ bool file_is_empty_dir(const char *path)
 
 	if (dir == NULL)
 		return errno == ENOENT;
-	while (is_empty && (d = readdir(dir)) != NULL)
+	while (is_empty && (d = file_next_entry(dir)) != NULL)
 		is_empty = strcmp(d->d_name, ".") == 0 || strcmp(d->d_name, "..") == 0 || strcmp(d->d_name, "lost+found") == 0;
+	is_empty = is_empty && errno == 0;
 	closedir(dir);
 	return is_empty;
 }

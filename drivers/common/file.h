@@ -5,6 +5,7 @@
 #include "core/base/err.h"
 #include "core/base/str.h"
 
+#include <dirent.h>
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -20,7 +21,12 @@ int file_update(const char *path, const char *text, bool *ret_changed, struct er
 /* Append up to max bytes of the end of the file to out. ERR_NOTFOUND when there is none. */
 int file_read_tail(const char *path, size_t max, struct buf *out, struct err *e) MUST_USE;
 
+/* These three cannot return an I/O error, and their callers take it for a missing file. While strict, the process logs the
+ * error and exits instead. Every operation can be repeated after a crash; acting on a marker that was not seen cannot. */
+void file_set_strict(bool is_on);
 bool file_exists(const char *path);
+DIR *file_open_dir(const char *path);
+struct dirent *file_next_entry(DIR *dir);
 
 /* Remove a file durably; a missing one is fine. */
 int file_remove(const char *path, struct err *e) MUST_USE;

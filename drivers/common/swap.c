@@ -44,14 +44,14 @@ typedef int entry_fn(const char *path, const char *name, const char *arg, struct
 /* Except for lost+found. A missing directory has no entries. */
 static int each_entry(const char *root, entry_fn *fn, const char *arg, struct err *e)
 {
-	DIR *dir = opendir(root);
+	DIR *dir = file_open_dir(root);
 	const struct dirent *d;
 	char path[PATH_SIZE];
 	int rc = ERR_OK;
 
 	if (dir == NULL)
 		return errno == ENOENT ? ERR_OK : err_sys(e, errno, "open \"%s\"", root);
-	while (rc == ERR_OK && (d = readdir(dir)) != NULL) {
+	while (rc == ERR_OK && (d = file_next_entry(dir)) != NULL) {
 		snprintf(path, sizeof path, "%s/%s", root, d->d_name);
 		if (strcmp(d->d_name, ".") != 0 && strcmp(d->d_name, "..") != 0 && strcmp(d->d_name, "lost+found") != 0)
 			rc = fn(path, d->d_name, arg, e);
@@ -100,13 +100,13 @@ static int fill_mount_point(const char *path, const char *name, const char *copy
 static int move_entries(const char *from, const char *to, struct err *e)
 {
 	char old_path[PATH_SIZE], new_path[PATH_SIZE] = "";
-	DIR *dir = opendir(from);
+	DIR *dir = file_open_dir(from);
 	struct dirent *d;
 	int rc = ERR_OK;
 
 	if (dir == NULL)
 		return err_sys(e, errno, "open \"%s\"", from);
-	while (rc == ERR_OK && (d = readdir(dir)) != NULL) {
+	while (rc == ERR_OK && (d = file_next_entry(dir)) != NULL) {
 		if (stays(d->d_name))
 			continue;
 		snprintf(old_path, sizeof old_path, "%s/%s", from, d->d_name);

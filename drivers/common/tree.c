@@ -1,5 +1,6 @@
 #include "drivers/common/tree.h"
 
+#include "drivers/common/file.h"
 #include "drivers/common/swap.h"
 
 #include <dirent.h>
@@ -58,14 +59,14 @@ static int examine(const char *path, int flags, struct statx *ret)
 static int walk_dir(struct walk *w, struct err *e)
 {
 	size_t len = strlen(w->path);
-	DIR *dir = opendir(w->path);
+	DIR *dir = file_open_dir(w->path);
 	const struct dirent *d;
 	struct statx st;
 	int rc = ERR_OK;
 
 	if (dir == NULL)
 		return err_sys(e, errno, "open \"%s\"", w->path);
-	for (errno = 0; rc == ERR_OK && (d = readdir(dir)) != NULL; errno = 0) {
+	for (errno = 0; rc == ERR_OK && (d = file_next_entry(dir)) != NULL; errno = 0) {
 		if (is_skipped(d->d_name))
 			continue;
 		if ((size_t)snprintf(w->path + len, sizeof w->path - len, "/%s", d->d_name) >= sizeof w->path - len)

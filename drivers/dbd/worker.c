@@ -7,6 +7,7 @@
 #include "drivers/common/auth.h"
 #include "drivers/common/driver.h"
 #include "drivers/common/epoch.h"
+#include "drivers/common/file.h"
 #include "drivers/common/procs.h"
 #include "drivers/dbd/disk_probe.h"
 #include "drivers/dbd/hook.h"
@@ -150,7 +151,9 @@ static void answer_verb(struct worker *w, const struct work_msg *ask, struct wor
 	w->ctx.sync_since = 0;
 	w->ctx.note[0] = '\0';
 	ret->type = WORK_DONE;
+	file_set_strict(true);
 	ret->rc = run_verb(w, ask, ret, &e);
+	file_set_strict(false);
 	ret->is_committed = w->ctx.is_committed;
 	ret->sync_since = w->ctx.sync_since;
 	str_copy(ret->order.text, sizeof ret->order.text, ret->rc != ERR_OK ? e.text : w->ctx.note);

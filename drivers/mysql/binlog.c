@@ -419,14 +419,14 @@ static int scan_file(const char *path, struct binlog_state *state, struct err *e
 
 static int check_no_files(const char *dir, const char *name, struct err *e)
 {
-	DIR *files = opendir(dir);
+	DIR *files = file_open_dir(dir);
 	size_t len = strlen(name);
 	const struct dirent *d;
 	int rc = ERR_OK;
 
 	if (files == NULL)
 		return err_sys(e, errno, "cannot read \"%s\"", dir);
-	while (rc == ERR_OK && (d = readdir(files)) != NULL)
+	while (rc == ERR_OK && (d = file_next_entry(files)) != NULL)
 		if (strncmp(d->d_name, name, len) == 0 && d->d_name[len] == '.' &&
 		    strspn(d->d_name + len + 1, "0123456789") > 0)
 			rc = err_set(e, ERR_PROTOCOL, "%s exists, but %s.index is missing or empty", d->d_name, name);

@@ -59,12 +59,14 @@ static bool is_new_since_start(const struct driver_ctx *ctx, const char *key)
 }
 
 /* With a newline before and after each key. */
-static void read_record(const struct driver_ctx *ctx, struct buf *ret)
+static int read_record(const struct driver_ctx *ctx, struct buf *ret, struct err *e)
 {
 	char path[MY_PATH_SIZE];
+	int rc = file_read_tail(data_path(ctx, RECORD, path), RECORD_MAX, ret, e);
 
-	if (file_read_tail(data_path(ctx, RECORD, path), RECORD_MAX, ret, NULL) != ERR_OK || ret->len == 0)
+	if (ret->len == 0)
 		buf_puts(ret, "\n");
+	return rc == ERR_NOTFOUND ? ERR_OK : rc;
 }
 
 static bool is_recorded(const struct buf *record, const char *key)
@@ -82,7 +84,7 @@ void errant_split(const struct driver_ctx *ctx, struct gtid_set *set, struct gti
 	size_t kept = 0;
 
 	read_identity(ctx, identity);
-	read_record(ctx, &record);
+	(void)read_record(ctx, &record, NULL); /* errant_keep reports a failure */
 	for (size_t i = 0; i < set->count; i++) {
 		const struct gtid_range r = set->ranges[i];
 
@@ -114,8 +116,9 @@ static int find_new(struct driver_ctx *ctx, struct buf *record, bool *ret_is_new
 
 	*ret_is_new = false;
 	buf_clear(record);
-	read_record(ctx, record);
-	for (size_t i = 0; i < errant.count; i++) {
+	if (rc == ERR_OK)
+		rc = read_record(ctx, record, e);
+	for (size_t i = 0; rc == ERR_OK && i < errant.count; i++) {
 		if (!is_recorded(record, errant.ranges[i].key)) {
 			buf_printf(record, "%s\n", errant.ranges[i].key);
 			*ret_is_new = true;

@@ -131,13 +131,13 @@ static bool matches(const struct place *p, const char *name)
 
 static int visit_dir(const struct driver_ctx *ctx, const struct place *p, const char *dir, visit_fn *visit, struct err *e)
 {
-	DIR *files = opendir(dir);
+	DIR *files = file_open_dir(dir);
 	const struct dirent *d;
 	int rc = ERR_OK;
 
 	if (files == NULL)
 		return err_sys(e, errno, "cannot read \"%s\"", dir);
-	while (rc == ERR_OK && (d = readdir(files)) != NULL)
+	while (rc == ERR_OK && (d = file_next_entry(files)) != NULL)
 		if (matches(p, d->d_name))
 			rc = visit(ctx, p, d->d_name, e);
 	closedir(files);

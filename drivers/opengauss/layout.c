@@ -68,13 +68,13 @@ static bool stays(const char *name, const char *wal)
 static int move_entries(const char *from, const char *to, const char *wal, struct err *e)
 {
 	char old_path[PATH_MAX], new_path[PATH_MAX] = "";
-	DIR *dir = opendir(from);
+	DIR *dir = file_open_dir(from);
 	const struct dirent *d;
 	int rc = ERR_OK;
 
 	if (dir == NULL)
 		return err_sys(e, errno, "open \"%s\"", from);
-	while (rc == ERR_OK && (d = readdir(dir)) != NULL) {
+	while (rc == ERR_OK && (d = file_next_entry(dir)) != NULL) {
 		if (stays(d->d_name, wal))
 			continue;
 		snprintf(old_path, sizeof old_path, "%s/%s", from, d->d_name);
@@ -96,10 +96,10 @@ static int move_tablespace_links(const char *from, const char *to, struct err *e
 	DIR *dir;
 
 	snprintf(path, sizeof path, "%s/pg_tblspc", to);
-	dir = opendir(path);
+	dir = file_open_dir(path);
 	if (dir == NULL)
 		return errno == ENOENT ? ERR_OK : err_sys(e, errno, "open \"%s\"", path);
-	while (rc == ERR_OK && (d = readdir(dir)) != NULL) {
+	while (rc == ERR_OK && (d = file_next_entry(dir)) != NULL) {
 		ssize_t len = readlinkat(dirfd(dir), d->d_name, target, sizeof target - 1);
 
 		target[len > 0 ? len : 0] = '\0';
@@ -152,11 +152,11 @@ int og_layout_unstage(const struct driver_ctx *ctx, struct err *e)
 
 static bool has_only_empty_wal(const struct driver_ctx *ctx, const char *wal)
 {
-	DIR *dir = opendir(ctx->inst->data_dir);
+	DIR *dir = file_open_dir(ctx->inst->data_dir);
 	bool is_empty = dir != NULL && file_is_empty_dir(wal);
 	const struct dirent *d;
 
-	while (is_empty && (d = readdir(dir)) != NULL)
+	while (is_empty && (d = file_next_entry(dir)) != NULL)
 		is_empty = stays(d->d_name, wal_name(ctx));
 	if (dir != NULL)
 		closedir(dir);

@@ -33,13 +33,13 @@ struct wal {
 
 static void read_dir(struct wal *w, uint32_t *ret_newest)
 {
-	DIR *d = opendir(w->dir);
+	DIR *d = file_open_dir(w->dir);
 	const struct dirent *entry;
 	struct stat st;
 
 	*ret_newest = 0;
 	w->size = 0;
-	while (d != NULL && (entry = readdir(d)) != NULL) {
+	while (d != NULL && (entry = file_next_entry(d)) != NULL) {
 		uint32_t t = (uint32_t)strtoul(entry->d_name, NULL, 16);
 
 		if (strlen(entry->d_name) == 24 && w->size == 0 && fstatat(dirfd(d), entry->d_name, &st, 0) == 0)

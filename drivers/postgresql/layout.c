@@ -40,10 +40,10 @@ static bool is_node_link(const char *name)
 static void read_dir(const char *root, bool is_data_dir, struct pg_layout *l)
 {
 	char path[PATH_MAX], target[PATH_MAX];
-	DIR *dir = opendir(root);
+	DIR *dir = file_open_dir(root);
 	const struct dirent *d;
 
-	while (dir != NULL && (d = readdir(dir)) != NULL) {
+	while (dir != NULL && (d = file_next_entry(dir)) != NULL) {
 		ssize_t len;
 
 		if (d->d_name[0] == '.' || d->d_type == DT_REG)
@@ -97,11 +97,11 @@ static int refuse_unreadable(const char *path, struct err *e)
 static int check_entries(const char *root, struct err *e)
 {
 	char path[PATH_MAX];
-	DIR *dir = opendir(root);
+	DIR *dir = file_open_dir(root);
 	const struct dirent *d;
 	int rc = ERR_OK;
 
-	while (rc == ERR_OK && dir != NULL && (d = readdir(dir)) != NULL) {
+	while (rc == ERR_OK && dir != NULL && (d = file_next_entry(dir)) != NULL) {
 		if ((d->d_type != DT_REG && d->d_type != DT_DIR) || strcmp(d->d_name, "..") == 0 ||
 		    strcmp(d->d_name, LOST) == 0)
 			continue;

@@ -74,8 +74,8 @@ static bool has_wal(const struct driver_ctx *ctx, const char *file)
 	DIR *dir;
 
 	snprintf(path, sizeof path, "%s/pg_wal", ctx->inst->data_dir);
-	dir = opendir(path);
-	while (dir != NULL && !is_found && (d = readdir(dir)) != NULL)
+	dir = file_open_dir(path);
+	while (dir != NULL && !is_found && (d = file_next_entry(dir)) != NULL)
 		is_found = strlen(d->d_name) == 24 && strcmp(d->d_name + 8, file) == 0;
 	if (dir != NULL)
 		closedir(dir);

@@ -41,13 +41,13 @@ static void add_line(struct buf *b, const char *name, const char *value)
 static long count_slots(const struct driver_ctx *ctx)
 {
 	char path[DRIVER_PATH_SIZE];
-	DIR *dir = opendir(pg_data_path(ctx, "pg_replslot", path));
+	DIR *dir = file_open_dir(pg_data_path(ctx, "pg_replslot", path));
 	const struct dirent *d;
 	long count = 0;
 
 	if (dir == NULL)
 		return 0;
-	while ((d = readdir(dir)) != NULL)
+	while ((d = file_next_entry(dir)) != NULL)
 		count += d->d_name[0] != '.';
 	closedir(dir);
 	return count;

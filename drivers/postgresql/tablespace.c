@@ -31,13 +31,13 @@ static int check_space(const char *path, unsigned index, struct err *e)
 int pg_spaces_check(const struct driver_ctx *ctx, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE], target[PATH_MAX];
-	DIR *dir = opendir(pg_data_path(ctx, "pg_tblspc", path));
+	DIR *dir = file_open_dir(pg_data_path(ctx, "pg_tblspc", path));
 	size_t len = strlen(ctx->inst->data_dir);
 	const struct dirent *d;
 	unsigned count = 0;
 	int rc = ERR_OK;
 
-	while (rc == ERR_OK && dir != NULL && (d = readdir(dir)) != NULL) {
+	while (rc == ERR_OK && dir != NULL && (d = file_next_entry(dir)) != NULL) {
 		ssize_t n = readlinkat(dirfd(dir), d->d_name, target, sizeof target - 1);
 
 		if (n <= 0)
@@ -84,8 +84,8 @@ static bool is_used_here(const struct driver_ctx *ctx, const char *space)
 	DIR *dir;
 
 	snprintf(path, sizeof path, "%s/pg_tblspc", ctx->inst->data_dir);
-	dir = opendir(path);
-	while (!is_found && dir != NULL && (d = readdir(dir)) != NULL) {
+	dir = file_open_dir(path);
+	while (!is_found && dir != NULL && (d = file_next_entry(dir)) != NULL) {
 		ssize_t n;
 
 		snprintf(path, sizeof path, "%s/pg_tblspc/%s", ctx->inst->data_dir, d->d_name);
@@ -172,10 +172,10 @@ static int exchange_space(const char *space, struct err *e)
 	snprintf(old_dir, sizeof old_dir, "%s/" OLD_DIR, space);
 	if ((rc = file_remove_tree(old_dir, true, e)) != ERR_OK || (rc = file_make_dirs(old_dir, 0700, e)) != ERR_OK)
 		return rc;
-	dir = opendir(new_dir);
+	dir = file_open_dir(new_dir);
 	if (dir == NULL)
 		return err_sys(e, errno, "open \"%s\"", new_dir);
-	while (rc == ERR_OK && (d = readdir(dir)) != NULL)
+	while (rc == ERR_OK && (d = file_next_entry(dir)) != NULL)
 		if (d->d_name[0] != '.')
 			rc = exchange_version(space, d->d_name, e);
 	closedir(dir);
@@ -203,8 +203,8 @@ int pg_spaces_exchange(const char *clone, struct err *e)
 	DIR *dir;
 
 	snprintf(folder, sizeof folder, "%s/pg_tblspc", clone);
-	dir = opendir(folder);
-	while (rc == ERR_OK && dir != NULL && (d = readdir(dir)) != NULL) {
+	dir = file_open_dir(folder);
+	while (rc == ERR_OK && dir != NULL && (d = file_next_entry(dir)) != NULL) {
 		size_t tail = strlen("/" NEW_DIR);
 		ssize_t n;
 

@@ -64,8 +64,8 @@ uint32_t pg_timelines_newest(const struct driver_ctx *ctx)
 	DIR *d;
 
 	snprintf(dir, sizeof dir, "%.480s/pg_wal", ctx->inst->data_dir);
-	d = opendir(dir);
-	while (d != NULL && (entry = readdir(d)) != NULL) {
+	d = file_open_dir(dir);
+	while (d != NULL && (entry = file_next_entry(d)) != NULL) {
 		t = (uint32_t)strtoul(entry->d_name, NULL, 16);
 		if (strlen(entry->d_name) == 16 && strcmp(entry->d_name + 8, ".history") == 0 && t > newest)
 			newest = t;
@@ -101,14 +101,14 @@ uint32_t pg_timelines_newest_begun(const struct driver_ctx *ctx)
 int pg_timelines_discard(const struct driver_ctx *ctx, uint32_t timeline, struct err *e)
 {
 	char dir[DRIVER_PATH_SIZE], prefix[16], path[2 * DRIVER_PATH_SIZE];
-	DIR *d = opendir(pg_data_path(ctx, "pg_wal", dir));
+	DIR *d = file_open_dir(pg_data_path(ctx, "pg_wal", dir));
 	const struct dirent *entry;
 	int rc = ERR_OK;
 
 	if (d == NULL)
 		return err_sys(e, errno, "open \"%s\"", dir);
 	snprintf(prefix, sizeof prefix, "%08X", timeline);
-	while (rc == ERR_OK && (entry = readdir(d)) != NULL) {
+	while (rc == ERR_OK && (entry = file_next_entry(d)) != NULL) {
 		snprintf(path, sizeof path, "%s/%s", dir, entry->d_name);
 		if (strlen(entry->d_name) == 24 && strncmp(entry->d_name, prefix, 8) == 0)
 			rc = file_remove(path, e);

@@ -262,13 +262,17 @@ void node_stop(struct node *n)
 
 static int set_cluster(struct node *n, const char *uuid, const char *profile, enum identity_state state, struct err *e)
 {
-	struct identity *id = &n->disk.identity;
+	struct identity *id = &n->disk.identity, before = *id;
+	int rc;
 
 	id->state = state;
 	str_copy(id->cluster, sizeof id->cluster, n->disk.config->cluster);
 	str_copy(id->cluster_uuid, sizeof id->cluster_uuid, uuid);
 	str_copy(id->profile, sizeof id->profile, profile);
-	return node_disk_save(&n->disk, e);
+	rc = node_disk_save(&n->disk, e);
+	if (rc != 0)
+		*id = before;
+	return rc;
 }
 
 /* Nothing has been acknowledged under the new cluster: the node may as well be fresh again. */
@@ -351,7 +355,8 @@ int node_init_end(struct node *n, bool is_ok, struct err *e)
 	int rc = is_ok ? node_disk_adopt(&n->disk, e) : 0;
 
 	if (rc != 0 || !is_ok) {
-		forget_cluster(n);
+		if (!node_disk_has_data(&n->disk)) /* else only the last sync failed, and the next start settles it */
+			forget_cluster(n);
 		return rc;
 	}
 	str_copy(uuid, sizeof uuid, n->disk.identity.cluster_uuid);

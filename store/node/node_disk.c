@@ -51,18 +51,21 @@ static int lock_dir(struct node_disk *d, struct err *e)
 }
 
 /* Anything that raft wrote; its lock file alone is no data. */
-static bool has_data(const char *dir)
+static int find_data(const char *dir, bool *ret, struct err *e)
 {
 	DIR *handle = opendir(dir);
 	struct dirent *entry;
-	bool found = false;
+	int rc = 0;
 
+	*ret = false;
 	if (handle == NULL)
-		return false;
-	while (!found && (entry = readdir(handle)) != NULL)
-		found = entry->d_name[0] != '.' && strcmp(entry->d_name, "dqlite-lock") != 0;
+		return errno == ENOENT || errno == ENOTDIR ? 0 : err_sys(e, errno, "cannot read %s", dir);
+	for (errno = 0; !*ret && (entry = readdir(handle)) != NULL; errno = 0)
+		*ret = entry->d_name[0] != '.' && strcmp(entry->d_name, "dqlite-lock") != 0;
+	if (errno != 0)
+		rc = err_sys(e, errno, "cannot read %s", dir);
 	closedir(handle);
-	return found;
+	return rc;
 }
 
 bool node_disk_has_peers(const struct node_disk *d)
@@ -146,8 +149,11 @@ static int check_address(struct node_disk *d, const char *address, struct err *e
 static int check_data(struct node_disk *d, struct err *e)
 {
 	struct identity *id = &d->identity;
-	bool is_data_there = has_data(d->data_dir);
+	bool is_data_there;
+	int rc = find_data(d->data_dir, &is_data_there, e);
 
+	if (rc != 0)
+		return rc;
 	switch (id->state) {
 	case IDENTITY_EMBEDDED:
 		if (!is_data_there)
@@ -186,9 +192,12 @@ static int check_data(struct node_disk *d, struct err *e)
 
 static int create_identity(struct node_disk *d, const char *address, struct err *e)
 {
-	int rc;
+	bool is_data_there;
+	int rc = find_data(d->data_dir, &is_data_there, e);
 
-	if (has_data(d->data_dir))
+	if (rc != 0)
+		return rc;
+	if (is_data_there)
 		return err_set(e, ERR_REFUSED,
 		               "%s contains a store, but %s is missing: restore that file, or move the data away to start as a "
 		               "new node",
@@ -220,7 +229,9 @@ static int read_identity(struct node_disk *d, struct err *e)
 
 bool node_disk_has_data(const struct node_disk *d)
 {
-	return has_data(d->data_dir);
+	bool is_data_there;
+
+	return find_data(d->data_dir, &is_data_there, NULL) == 0 && is_data_there;
 }
 
 /* --- opening --- */
@@ -245,6 +256,8 @@ int node_disk_open(struct node_disk *d, const struct config *c, struct err *e)
 		rc = read_identity(d, e);
 	if (rc == 0)
 		rc = make_dir(d->data_dir, true, e);
+	if (rc == 0) /* it may be new, and an earlier run may have failed to sync */
+		rc = save_sync_parent(d->data_dir, e);
 	return rc;
 }
 

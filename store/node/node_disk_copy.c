@@ -2,6 +2,7 @@
 #include "store/node/node_disk.h"
 
 #include "core/base/log.h"
+#include "core/base/save.h"
 #include "core/base/str.h"
 
 #include <dirent.h>
@@ -42,18 +43,21 @@ static int empty_dir(const char *path, struct err *e)
 	char file[PATH_MAX];
 	struct dirent *entry;
 	DIR *dir;
+	int rc = 0;
 
 	if (mkdir(path, 0700) != 0 && errno != EEXIST)
 		return err_sys(e, errno, "cannot create %s", path);
 	dir = opendir(path);
 	if (dir == NULL)
 		return err_sys(e, errno, "cannot read %s", path);
-	while ((entry = readdir(dir)) != NULL)
+	for (errno = 0; rc == 0 && (entry = readdir(dir)) != NULL; errno = 0)
 		if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0 &&
-		    snprintf(file, sizeof file, "%s/%s", path, entry->d_name) < (int)sizeof file)
-			(void)unlink(file);
+		    snprintf(file, sizeof file, "%s/%s", path, entry->d_name) < (int)sizeof file && unlink(file) != 0)
+			rc = err_sys(e, errno, "cannot remove %s", file);
+	if (rc == 0 && errno != 0)
+		rc = err_sys(e, errno, "cannot read %s", path);
 	closedir(dir);
-	return 0;
+	return rc;
 }
 
 int node_disk_copy_data(struct node_disk *d, char *ret_dir, struct err *e)
@@ -70,13 +74,15 @@ int node_disk_copy_data(struct node_disk *d, char *ret_dir, struct err *e)
 	dir = opendir(d->data_dir);
 	if (dir == NULL)
 		return err_sys(e, errno, "cannot read %s", d->data_dir);
-	while (rc == 0 && (entry = readdir(dir)) != NULL) {
+	for (errno = 0; rc == 0 && (entry = readdir(dir)) != NULL; errno = 0) {
 		if (entry->d_name[0] == '.' || strcmp(entry->d_name, "dqlite-lock") == 0)
 			continue;
 		if (snprintf(from, sizeof from, "%s/%s", d->data_dir, entry->d_name) < (int)sizeof from &&
 		    snprintf(to, sizeof to, "%s/%s", ret_dir, entry->d_name) < (int)sizeof to)
 			rc = copy_file(from, to, e);
 	}
+	if (rc == 0 && errno != 0)
+		rc = err_sys(e, errno, "cannot read %s", d->data_dir);
 	closedir(dir);
 	return rc;
 }
@@ -96,14 +102,16 @@ int node_disk_settle_swap(struct node_disk *d, struct err *e)
 	int rc;
 
 	snprintf(marker, sizeof marker, "%s/" MARKER, d->data_dir);
-	if (access(marker, F_OK) != 0)
+	if (save_is_absent(marker))
 		return 0;
 	rc = identity_load(marker, &id, e);
+	if (rc == ERR_NOTFOUND)
+		return 0;
 	if (rc == 0)
 		rc = identity_save(d->identity_path, &id, e);
 	if (rc == 0 && unlink(marker) != 0)
 		rc = err_sys(e, errno, "cannot remove %s", marker);
-	return rc;
+	return rc == 0 ? save_sync_parent(marker, e) : rc;
 }
 
 /* The identity travels in the directory that is exchanged: there is no instant at which the two do not belong together. */

@@ -117,13 +117,19 @@ int identity_load(const char *path, struct identity *ret, struct err *e)
 	struct identity id = {0};
 	json_error_t je;
 	json_t *root;
+	FILE *f;
 	int rc;
 
 	if (access(path, F_OK) != 0 && errno == ENOENT)
 		return err_set(e, ERR_NOTFOUND, "%s does not exist", path);
-	if (access(path, R_OK) != 0)
+	f = fopen(path, "re");
+	if (f == NULL)
 		return err_sys(e, errno, "cannot read %s", path);
-	root = json_load_file(path, 0, &je);
+	root = json_loadf(f, 0, &je);
+	rc = root == NULL && ferror(f) ? err_sys(e, errno, "cannot read %s", path) : 0;
+	(void)fclose(f);
+	if (rc != 0)
+		return rc;
 	if (root == NULL)
 		return err_set(e, ERR_INVAL, "%s, line %d: %s; restore it from a backup", path, je.line, je.text);
 	rc = take_all(root, &id, e);

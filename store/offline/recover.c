@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/object.h"
 #include "core/config/roster.h"
+#include "core/base/save.h"
 #include "core/base/str.h"
 #include "store/backup/restore.h"
 #include "store/dq/dq_sync.h"
@@ -170,12 +171,14 @@ static int save_roster(const struct config *c, const struct identity *id, int64_
 }
 
 /* The control process would begin with the set of before; without the file it takes the one of the store. */
-static void remove_voters(const struct node_disk *d)
+static int remove_voters(const struct node_disk *d, struct err *e)
 {
 	char path[PATH_MAX];
 
 	snprintf(path, sizeof path, "%s/voters", d->dir);
-	(void)unlink(path);
+	if (unlink(path) != 0 && errno != ENOENT)
+		return err_sys(e, errno, "recovery succeeded, but %s must be deleted before mhad starts", path);
+	return save_sync_parent(path, e);
 }
 
 int recover_apply(struct node_disk *d, struct err *e)
@@ -200,6 +203,5 @@ int recover_apply(struct node_disk *d, struct err *e)
 	snprintf(old, sizeof old, "%s/raft.before-%" PRId64, d->dir, clock_wall_ms() / 1000);
 	if (rename(copy, old) != 0)
 		return err_sys(e, errno, "recovery succeeded, but %s could not be renamed", copy);
-	remove_voters(d);
-	return 0;
+	return remove_voters(d, e);
 }

@@ -15,7 +15,8 @@ struct marks_file {
 	char *path;
 	pthread_mutex_t lock; /* of what follows; held during a write */
 	char *text;           /* the newest state */
-	bool is_written, is_failing;
+	bool is_written;
+	_Atomic bool is_failing; /* read without the lock */
 };
 
 struct marks_file *marks_file_new(const char *path)
@@ -50,6 +51,7 @@ static int write_text(struct marks_file *f, struct err *e)
 	int rc = f->is_written ? 0 : save_file(f->path, f->text, strlen(f->text), FILE_MODE, e);
 
 	f->is_written = rc == 0;
+	f->is_failing = rc != 0;
 	return rc;
 }
 
@@ -68,12 +70,17 @@ static void write_cb(void *arg)
 {
 	struct marks_file *f = arg;
 	struct err e = ERR_INIT;
+	bool was_failing = f->is_failing;
 
 	pthread_mutex_lock(&f->lock);
-	if (write_text(f, &e) != 0 && !f->is_failing)
+	if (write_text(f, &e) != 0 && !was_failing)
 		log_warn("store", "could not save the peers' high-water marks: %s", e.text);
-	f->is_failing = !f->is_written;
 	pthread_mutex_unlock(&f->lock);
+}
+
+bool marks_file_is_failing(const struct marks_file *f)
+{
+	return f->is_failing;
 }
 
 bool marks_file_save_later(struct marks_file *f, const struct raft_marks *m, struct raft_hook *h)

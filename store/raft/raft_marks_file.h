@@ -19,4 +19,7 @@ int marks_file_save(struct marks_file *f, const struct raft_marks *m, struct err
 /* Starts a write. False: another is in progress, so call it again later. A failed write is logged, once until one succeeds. */
 bool marks_file_save_later(struct marks_file *f, const struct raft_marks *m, struct raft_hook *h);
 
+/* The last write failed and must be repeated. */
+bool marks_file_is_failing(const struct marks_file *f);
+
 #endif

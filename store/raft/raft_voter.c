@@ -511,7 +511,7 @@ static bool tick_cb(void *arg)
 	if (v->self.is_behind)
 		catch_up(v);
 	send_reports(v);
-	if (v->is_unsaved && v->now_ms - v->save_ms >= SAVE_MS) {
+	if ((v->is_unsaved || marks_file_is_failing(v->file)) && v->now_ms - v->save_ms >= SAVE_MS) {
 		struct raft_marks m = marks_of(v);
 
 		v->is_unsaved = !marks_file_save_later(v->file, &m, v->hook);

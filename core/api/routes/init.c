@@ -245,7 +245,7 @@ static void bootstrapped(void *arg, const struct store_answer *got)
 		           got->outcome == STORE_UNKNOWN ? "run `mha-shell cluster init` again to resume" : NULL,
 		           "could not initialize the store: %s %s", got->sqlstate, got->message);
 		/* After a refusal this node is as fresh as before. Otherwise the store may live: its certificates stay. */
-		if (got->outcome == STORE_FAILED && j->ca != NULL && !member_load(&e))
+		if (got->outcome == STORE_FAILED && j->ca != NULL && !member_load(&e) && e.code != ERR_IO)
 			remove_files(this_node->config);
 		free_job(j);
 		return;

@@ -7,10 +7,13 @@
 
 #include <cmocka.h>
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 static char dir[] = "/tmp/mha-test-file-XXXXXX";
@@ -106,6 +109,53 @@ static void an_error_names_the_file(void **state)
 	assert_non_null(strstr(e.text, "/nonexistent/x"));
 }
 
+static bool is_dir_sync_failing;
+
+/* In place of the C library's. */
+int fsync(int fd)
+{
+	struct stat st;
+
+	if (!is_dir_sync_failing || fstat(fd, &st) != 0 || !S_ISDIR(st.st_mode))
+		return 0;
+	errno = EIO;
+	return -1;
+}
+
+static void a_file_that_was_renamed_but_not_synced_is_not_taken_for_saved(void **state)
+{
+	(void)state;
+	is_dir_sync_failing = true;
+	assert_int_equal(file_update(in("unsynced"), "text", NULL, NULL), ERR_IO);
+	assert_int_equal(file_update(in("unsynced"), "text", NULL, NULL), ERR_IO);
+	is_dir_sync_failing = false;
+	assert_int_equal(file_update(in("unsynced"), "text", NULL, NULL), ERR_OK);
+}
+
+static int exit_code_of_lookup(const char *path, rlim_t open_files)
+{
+	pid_t pid = fork();
+	struct rlimit limit;
+	int status;
+
+	if (pid == 0) {
+		file_set_strict(true);
+		getrlimit(RLIMIT_NOFILE, &limit);
+		limit.rlim_cur = open_files;
+		setrlimit(RLIMIT_NOFILE, &limit);
+		_exit(file_open_dir(path) == NULL ? 0 : 2);
+	}
+	assert_int_equal(waitpid(pid, &status, 0), pid);
+	return WEXITSTATUS(status);
+}
+
+static void a_failed_lookup_aborts_an_operation_and_a_missing_file_does_not(void **state)
+{
+	(void)state;
+	assert_int_equal(exit_code_of_lookup(in("missing"), 256), 0);
+	assert_int_equal(exit_code_of_lookup(dir, 0), 1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -115,6 +165,8 @@ int main(void)
 	        cmocka_unit_test(a_tree_is_removed_without_following_links),
 	        cmocka_unit_test(a_missing_file_is_removed_without_complaint),
 	        cmocka_unit_test(an_error_names_the_file),
+	        cmocka_unit_test(a_file_that_was_renamed_but_not_synced_is_not_taken_for_saved),
+	        cmocka_unit_test(a_failed_lookup_aborts_an_operation_and_a_missing_file_does_not),
 	};
 
 	return cmocka_run_group_tests(tests, make_dir, remove_dir);
