@@ -6,6 +6,7 @@
 #include "store/backup/backup_job.h"
 #include "store/dq/dq.h"
 #include "store/dq/dq_sync.h"
+#include "store/shim/workers.h"
 
 #include <fcntl.h>
 #include <inttypes.h>
@@ -280,7 +281,7 @@ static void dumped_cb(void *arg, const struct dq_result *r)
 	}
 	b->status.phase = "writing";
 	b->work.data = b;
-	uv_queue_work(b->loop, &b->work, work_cb, worked_cb);
+	workers_queue(b->loop, &b->work, work_cb, worked_cb);
 }
 
 static struct backup_job *job_new(const struct config *c, const struct node *n, uint64_t revision)

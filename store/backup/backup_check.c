@@ -1,6 +1,7 @@
 #include "store/backup/backup_check.h"
 
 #include "core/base/str.h"
+#include "store/shim/connection.h"
 
 #include <openssl/evp.h>
 #include <stdio.h>
@@ -17,7 +18,7 @@ int backup_db_open(void *data, size_t size, struct backup_db *ret, struct err *e
 {
 	sqlite3 *db = NULL;
 	unsigned char *bytes = data;
-	int rc = sqlite3_open_v2(":memory:", &db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, NULL);
+	int rc = connection_open(":memory:", &db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, NULL);
 
 	if (rc == SQLITE_OK && size >= HEAD_BYTES) {
 		bytes[WRITE_VERSION_AT] = bytes[READ_VERSION_AT] = LEGACY_VERSION;

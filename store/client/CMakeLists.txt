@@ -9,8 +9,8 @@ target_compile_definitions(client PRIVATE MHA_VERSION="${PROJECT_VERSION}" MHA_D
 
 add_library(mha4rdb SHARED $<TARGET_OBJECTS:client>)
 target_link_libraries(mha4rdb PRIVATE client)
-# nodelete: a thread that looks up a host's name may outlive a plugin that was closed.
-target_link_options(mha4rdb PRIVATE -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/mha4rdb.map -Wl,-z,nodelete)
+# nodelete: a thread that looks up a host's name may outlive a plugin that was closed. wrap: see process.c.
+target_link_options(mha4rdb PRIVATE -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/mha4rdb.map -Wl,-z,nodelete -Wl,--wrap=json_dumps)
 target_include_directories(mha4rdb INTERFACE $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
 set_target_properties(mha4rdb PROPERTIES VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR} LINKER_LANGUAGE C
   LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib)
@@ -24,7 +24,7 @@ list(APPEND INSIDE core_crypto core_config core_ipc base)
 list(TRANSFORM INSIDE REPLACE "(.+)" "$<TARGET_FILE:\\1>" OUTPUT_VARIABLE ARCHIVES)
 add_custom_command(
   OUTPUT ${STATIC}
-  COMMAND ${CMAKE_LINKER} -r -o ${WHOLE} --whole-archive $<TARGET_FILE:client> --no-whole-archive --start-group ${ARCHIVES} --end-group
+  COMMAND ${CMAKE_LINKER} -r --wrap=json_dumps -o ${WHOLE} --whole-archive $<TARGET_FILE:client> --no-whole-archive --start-group ${ARCHIVES} --end-group
   COMMAND ${CMAKE_OBJCOPY} --localize-hidden --wildcard --localize-symbol=dqlite_* ${WHOLE}
   COMMAND ${CMAKE_COMMAND} -E rm -f ${STATIC}
   COMMAND ${CMAKE_AR} rcs ${STATIC} ${WHOLE}

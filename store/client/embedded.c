@@ -12,11 +12,15 @@
 #include "store/frontend/function/function.h"
 #include "store/node/node.h"
 #include "store/node/node_identity.h"
+#include "store/shim/workers.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #define LEADER_MS 10000 /* a lone voter elects itself at once; its log may be long to read */
 
@@ -109,15 +113,18 @@ static void stop_cb(uv_async_t *async)
 
 /* --- the thread --- */
 
-/* In the application's language the decimal point may be a comma, and "limit" another word than "LIMIT". dqlite's and libuv's
- * own threads go on in it: what they do for us depends on neither. */
+/* In the application's language the decimal point may be a comma, and "limit" another word than "LIMIT". dqlite's own thread
+ * goes on in it: what it does for us depends on neither. */
 static void *run(void *arg)
 {
 	struct embedded *m = arg;
 	struct err e = ERR_INIT;
 	locale_t before = plain_begin();
-	int rc = start(m, &e);
+	int rc = workers_hold(&e);
+	bool has_workers = rc == 0;
 
+	if (rc == 0)
+		rc = start(m, &e);
 	pthread_mutex_lock(&m->lock);
 	m->e = e;
 	m->e.code = rc;
@@ -127,6 +134,8 @@ static void *run(void *arg)
 	if (rc != 0)
 		stop_cb(&m->stop);
 	uv_run(&m->loop, UV_RUN_DEFAULT);
+	if (has_workers)
+		workers_release();
 	plain_end(before);
 	return NULL;
 }
@@ -143,12 +152,16 @@ static void embedded_free(struct embedded *m)
 int embedded_start(struct config *c, struct embedded **ret, struct err *e)
 {
 	struct embedded *m = mem_alloc(sizeof *m);
-	int rc;
+	int rc = uv_loop_init(&m->loop);
 
+	if (rc != 0) {
+		config_free(c);
+		free(m);
+		return err_sys(e, -rc, "could not create the store's event loop");
+	}
 	m->config = c;
 	pthread_mutex_init(&m->lock, NULL);
 	pthread_cond_init(&m->changed, NULL);
-	uv_loop_init(&m->loop);
 	uv_async_init(&m->loop, &m->stop, stop_cb);
 	m->stop.data = m;
 	rc = thread_start(&m->thread, run, m); /* those that it starts take no signals either */
@@ -198,7 +211,11 @@ static void *task_main(void *arg)
 	struct task *t = arg;
 	locale_t before = plain_begin();
 
-	t->rc = t->run(t);
+	t->rc = workers_hold(t->e);
+	if (t->rc == 0) {
+		t->rc = t->run(t);
+		workers_release();
+	}
 	plain_end(before);
 	return NULL;
 }
@@ -234,11 +251,16 @@ static int fill_cb(void *arg, const struct identity *id, const char *dir, struct
 {
 	const struct task *t = arg;
 	struct restore r = {.config = t->config, .id = id->id};
+	char keys[PATH_MAX];
 
+	snprintf(keys, sizeof keys, "%s/tls", t->config->state_dir); /* a cluster's backup has keys */
+	if (mkdir(keys, S_IRWXU) != 0 && errno != EEXIST)
+		return err_sys(e, errno, "could not create directory %s", keys);
 	str_copy(r.path, sizeof r.path, t->path);
 	str_copy(r.dir, sizeof r.dir, dir);
 	str_copy(r.address, sizeof r.address, id->address);
 	restore_run(&r);
+	(void)rmdir(keys); /* if it is empty */
 	*e = r.e;
 	return (int)e->code;
 }

@@ -2,6 +2,7 @@
 #include "core/base/str.h"
 #include "store/client/embedded.h"
 #include "store/client/internal.h"
+#include "store/client/process.h"
 #include "store/client/supervise.h"
 
 #include <errno.h>
@@ -13,6 +14,8 @@
 #include <sys/eventfd.h>
 #include <time.h>
 #include <unistd.h>
+
+#define STACK_BYTES ((size_t)8 << 20)
 
 /* --- waiting --- */
 
@@ -73,10 +76,52 @@ int64_t call_deadline(const struct mha *m)
 
 /* --- life --- */
 
-int call_begin(struct mha *m)
+/* The part of a handle that belongs to one process. */
+static int attach_process(struct mha *m)
 {
+	pthread_condattr_t attr;
+	int fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+
+	if (fd < 0)
+		return fail(MHA_ESYSTEM, "eventfd failed: %s", strerror(errno));
+	pthread_mutex_init(&m->lock, NULL);
+	pthread_condattr_init(&attr);
+	pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
+	pthread_cond_init(&m->changed, &attr);
+	pthread_condattr_destroy(&attr);
+	m->closing_fd = fd;
+	m->calls = 0;
+	m->lookups = NULL;
+	m->idle = NULL;
+	m->open_count = 0;
+	m->pid = getpid();
+	return MHA_OK;
+}
+
+/* A forked child leaves the inherited connections to its parent and opens its own. */
+static int follow_fork(struct mha *m)
+{
+	static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 	int rc = MHA_OK;
 
+	if (m->embedded != NULL)
+		return fail(MHA_EINVAL, "the store runs in process %d: call mha_open after fork, or use mha_connect",
+		            (int)m->pid);
+	pthread_mutex_lock(&lock);
+	if (m->pid != getpid())
+		rc = attach_process(m);
+	pthread_mutex_unlock(&lock);
+	return rc;
+}
+
+int call_begin(struct mha *m)
+{
+	int rc = process_reserve_stdio();
+
+	if (rc == MHA_OK && m->pid != getpid())
+		rc = follow_fork(m);
+	if (rc != MHA_OK)
+		return rc;
 	pthread_mutex_lock(&m->lock);
 	if (m->is_closing)
 		rc = MHA_ECLOSED;
@@ -107,13 +152,20 @@ int call_code(struct mha *m, int rc)
 
 int thread_start(pthread_t *ret, void *(*run)(void *), void *arg)
 {
+	pthread_attr_t attr;
 	sigset_t all, before;
+	size_t bytes = 0;
 	int rc;
 
+	pthread_attr_init(&attr);
+	pthread_attr_getstacksize(&attr, &bytes);
+	if (bytes < STACK_BYTES)
+		pthread_attr_setstacksize(&attr, STACK_BYTES);
 	sigfillset(&all);
 	pthread_sigmask(SIG_SETMASK, &all, &before);
-	rc = pthread_create(ret, NULL, run, arg);
+	rc = pthread_create(ret, &attr, run, arg);
 	pthread_sigmask(SIG_SETMASK, &before, NULL);
+	pthread_attr_destroy(&attr);
 	return rc;
 }
 
@@ -147,21 +199,16 @@ void handle_release(struct mha *m)
 int handle_new(struct mha **ret)
 {
 	struct mha *m = mem_alloc(sizeof *m);
-	pthread_condattr_t attr;
+	int rc = process_reserve_stdio();
 
-	pthread_mutex_init(&m->lock, NULL);
-	pthread_condattr_init(&attr);
-	pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
-	pthread_cond_init(&m->changed, &attr);
-	pthread_condattr_destroy(&attr);
+	if (rc == MHA_OK)
+		rc = attach_process(m);
+	if (rc != MHA_OK) {
+		free(m);
+		return rc;
+	}
 	m->references = 1;
 	m->directory_fd = -1;
-	m->closing_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-	if (m->closing_fd < 0) {
-		(void)fail(MHA_ESYSTEM, "eventfd failed: %s", strerror(errno));
-		handle_release(m);
-		return MHA_ESYSTEM;
-	}
 	*ret = m;
 	return MHA_OK;
 }
@@ -202,7 +249,7 @@ void mha_shutdown(mha *m)
 {
 	uint64_t one = 1;
 
-	if (m == NULL)
+	if (m == NULL || m->pid != getpid())
 		return;
 	pthread_mutex_lock(&m->lock);
 	m->is_closing = true;
@@ -213,7 +260,7 @@ void mha_shutdown(mha *m)
 
 void mha_close(mha *m)
 {
-	if (m == NULL)
+	if (m == NULL || m->pid != getpid()) /* a child's exit handlers must not close its parent's handle */
 		return;
 	mha_shutdown(m);
 	pthread_mutex_lock(&m->lock);

@@ -69,6 +69,7 @@ struct session;
 struct supervisor;
 
 struct mha {
+	_Atomic pid_t pid; /* of the process that owns the lock and the sessions */
 	pthread_mutex_t lock;
 	pthread_cond_t changed; /* CLOCK_MONOTONIC */
 	unsigned references;    /* the handle itself and each transaction or subscription */

@@ -7,10 +7,10 @@
 #include "store/backup/backup_file.h"
 #include "store/client/embedded.h"
 #include "store/client/internal.h"
+#include "store/client/process.h"
 #include "store/client/supervise.h"
 #include "store/dq/net.h"
 #include "store/node/node_identity.h"
-#include "store/shim/sqlite_version.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -168,13 +168,11 @@ static int start_store(struct mha *m, const char *directory)
 int mha_open(const char *path, const char *options, mha **ret)
 {
 	char directory[PATH_MAX];
-	struct err e = ERR_INIT;
 	struct mha *m = NULL;
-	int rc;
+	int rc = process_check_for_store();
 
-	if (sqlite_version_check(&e) != ERR_OK)
-		return fail_err(&e);
-	rc = handle_new(&m);
+	if (rc == MHA_OK)
+		rc = handle_new(&m);
 	if (rc != MHA_OK)
 		return rc;
 	rc = options_read(options, FOR_OPEN, &m->options);
@@ -235,12 +233,14 @@ int mha_restore(const char *file, const char *directory)
 	struct backup_info info;
 	struct config *c = NULL;
 	struct err e = ERR_INIT;
-	int rc = make_absolute(file, path);
+	int rc = process_check_for_store();
 
+	if (rc == MHA_OK)
+		rc = make_absolute(file, path);
 	if (rc != MHA_OK)
 		return rc;
 	apply_log_option();
-	if (sqlite_version_check(&e) != 0 || backup_file_read(path, &info, &e) != 0)
+	if (backup_file_read(path, &info, &e) != 0)
 		return fail_err(&e);
 	rc = find_directory(directory, state_dir);
 	if (rc != MHA_OK)

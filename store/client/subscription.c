@@ -255,6 +255,7 @@ int subscription_start(struct mha_subscription *s, struct mha *m, mha_subscripti
 	int rc;
 
 	s->mha = m;
+	s->pid = getpid();
 	handle_hold(m);
 	pthread_mutex_init(&s->lock, NULL);
 	s->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
@@ -281,7 +282,7 @@ void mha_unsubscribe(mha_subscription *s)
 {
 	uint64_t one = 1;
 
-	if (s == NULL)
+	if (s == NULL || s->pid != getpid())
 		return;
 	pthread_mutex_lock(&s->lock);
 	s->is_ending = true;

@@ -29,6 +29,7 @@ struct mha_subscription {
 	unsigned kinds; /* bits; 0: all */
 	char table[256];
 
+	pid_t pid; /* of the process that has the thread */
 	pthread_t thread;
 	int wake_fd;             /* readable: look again */
 	pthread_mutex_t lock;    /* of what follows; never held while the application runs */

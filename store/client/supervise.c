@@ -35,7 +35,7 @@ struct supervisor {
 	struct mha *mha;
 	struct config *config;
 	const struct config_instance *inst; /* in config */
-	char file[PATH_MAX];
+	char file[PATH_MAX], program[PATH_MAX]; /* absolute, because the application may change its directory */
 
 	pthread_t thread;
 	int wake_fd; /* readable: look at is_ending */
@@ -163,7 +163,7 @@ static void lose_dbd(struct supervisor *s, const struct err *why, bool is_final)
 /* Its death signal comes when this thread ends, and the thread ends with the process at the latest. */
 static int start_dbd(struct supervisor *s, struct err *e)
 {
-	const char *const argv[] = {s->mha->options.dbd, "--config", s->file, "--group", s->inst->group, NULL};
+	const char *const argv[] = {s->program, "--config", s->file, "--group", s->inst->group, NULL};
 	struct spawn_opts o = SPAWN_INIT;
 	int fds[2], rc;
 
@@ -316,11 +316,14 @@ static void *run(void *arg)
 
 static int load_config(struct supervisor *s, const char *state_dir)
 {
+	const char *dbd = s->mha->options.dbd;
 	struct err e = ERR_INIT;
 	char path[PATH_MAX];
 
 	if (realpath(s->mha->options.supervise, s->file) == NULL)
 		return fail(MHA_ENOTFOUND, "supervise: could not read %s: %s", s->mha->options.supervise, strerror(errno));
+	if (strchr(dbd, '/') == NULL || dbd[0] == '/' || realpath(dbd, s->program) == NULL)
+		str_copy(s->program, sizeof s->program, dbd);
 	if (kernel_check(&e) != ERR_OK || config_load(s->file, &s->config, &e) != ERR_OK)
 		return fail_err(&e);
 	if (s->config->instances_count != 1)

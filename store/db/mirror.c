@@ -7,6 +7,7 @@
 #include "store/dq/sqlite_value.h"
 #include "store/shim/memory_limit.h"
 #include "store/shim/row_limit.h"
+#include "store/shim/workers.h"
 
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -228,7 +229,7 @@ static void advance(struct mirror *m)
 	TAILQ_REMOVE(&m->waiting, j, link);
 	m->running = j;
 	m->work.data = m;
-	uv_queue_work(m->loop, &m->work, run_cb, ran_cb);
+	workers_queue(m->loop, &m->work, run_cb, ran_cb);
 }
 
 /* --- for others --- */

@@ -11,6 +11,7 @@
 
 struct dq_sync {
 	uv_loop_t loop;
+	int loop_rc; /* of uv_loop_init: every request fails with it */
 	struct dq *dq;
 	bool is_done;
 	struct err e;
@@ -25,8 +26,9 @@ struct dq_sync *dq_sync_new(const char *address, const char *database)
 {
 	struct dq_sync *s = mem_alloc(sizeof *s);
 
-	uv_loop_init(&s->loop);
-	s->dq = dq_new(&s->loop, address, database);
+	s->loop_rc = uv_loop_init(&s->loop);
+	if (s->loop_rc == 0)
+		s->dq = dq_new(&s->loop, address, database);
 	return s;
 }
 
@@ -34,9 +36,11 @@ void dq_sync_free(struct dq_sync *s)
 {
 	if (s == NULL)
 		return;
-	dq_close(s->dq, NULL, NULL);
-	uv_run(&s->loop, UV_RUN_DEFAULT);
-	uv_loop_close(&s->loop);
+	if (s->loop_rc == 0) {
+		dq_close(s->dq, NULL, NULL);
+		uv_run(&s->loop, UV_RUN_DEFAULT);
+		uv_loop_close(&s->loop);
+	}
 	free(s);
 }
 
@@ -69,12 +73,15 @@ static void answer_cb(void *arg, const struct dq_result *r)
 	s->is_done = r->is_last;
 }
 
-static void begin(struct dq_sync *s)
+static int begin(struct dq_sync *s, struct err *e)
 {
 	s->e = (struct err)ERR_INIT;
 	s->number = 0;
 	s->text = NULL;
 	s->is_done = false;
+	if (s->loop_rc != 0)
+		return err_set(e, ERR_IO, "could not create an event loop: %s", uv_strerror(s->loop_rc));
+	return 0;
 }
 
 struct dq_value dq_param_text(const char *text)
@@ -89,7 +96,8 @@ struct dq_value dq_param_integer(int64_t number)
 
 int dq_sync_exec(struct dq_sync *s, const char *sql, const struct dq_value *params, size_t count, struct err *e)
 {
-	begin(s);
+	if (begin(s, e) != 0)
+		return ERR_IO;
 	dq_exec(s->dq, sql, params, count, answer_cb, s);
 	return wait_done(s, e);
 }
@@ -104,7 +112,8 @@ int dq_sync_number_for(struct dq_sync *s, const char *sql, const char *param, in
 	struct dq_value value = dq_param_text(param != NULL ? param : "");
 	int rc;
 
-	begin(s);
+	if (begin(s, e) != 0)
+		return ERR_IO;
 	dq_query(s->dq, sql, &value, param != NULL ? 1 : 0, answer_cb, s);
 	rc = wait_done(s, e);
 	if (rc == 0)
@@ -114,7 +123,8 @@ int dq_sync_number_for(struct dq_sync *s, const char *sql, const char *param, in
 
 int dq_sync_text(struct dq_sync *s, const char *sql, char *buf, size_t cap, struct err *e)
 {
-	begin(s);
+	if (begin(s, e) != 0)
+		return ERR_IO;
 	buf[0] = '\0';
 	s->text = buf;
 	s->cap = cap;
@@ -143,7 +153,8 @@ int dq_sync_dump(struct dq_sync *s, const char *database, void **ret, size_t *re
 {
 	int rc;
 
-	begin(s);
+	if (begin(s, e) != 0)
+		return ERR_IO;
 	dq_dump(s->dq, database, dump_cb, s);
 	rc = wait_done(s, e);
 	if (rc == 0) {
@@ -164,7 +175,8 @@ static void migrated_cb(void *arg, const struct err *e, unsigned applied)
 
 int dq_sync_migrate(struct dq_sync *s, const struct migration *list, struct err *e)
 {
-	begin(s);
+	if (begin(s, e) != 0)
+		return ERR_IO;
 	migrate_run(s->dq, list, migrated_cb, s);
 	return wait_done(s, e);
 }
@@ -174,7 +186,8 @@ int dq_sync_wait_leader(struct dq_sync *s, uint64_t id, int64_t limit_ms, struct
 	int64_t end_ms = clock_now_ms() + limit_ms;
 
 	do {
-		begin(s);
+		if (begin(s, e) != 0)
+			return ERR_IO;
 		dq_leader(s->dq, answer_cb, s);
 		if (wait_done(s, NULL) == 0 && (uint64_t)s->number == id)
 			return 0;

@@ -90,7 +90,7 @@ set_target_properties(dqlite_plain PROPERTIES POSITION_INDEPENDENT_CODE ON C_VIS
 set(HOOKS_H ${CMAKE_SOURCE_DIR}/store/shim/dqlite_hooks.h)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS pin ${HOOKS_H})
 file(READ ${HOOKS_H} HOOKS)
-string(REGEX MATCHALL "hook_sqlite3_[a-z0-9_]+" HOOKS "${HOOKS}")
+string(REGEX MATCHALL "hook_(sqlite3|uv)_[a-z0-9_]+" HOOKS "${HOOKS}")
 list(TRANSFORM HOOKS REPLACE "^hook_(.+)$" "--redefine-sym=\\1=hook_\\1")
 
 set(PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/dqlite_private.o)

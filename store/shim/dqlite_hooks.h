@@ -1,14 +1,22 @@
-/* The functions of SQLite that the private dqlite calls through us. For each prototype here, the build renames dqlite's
- * references to SQLite's function of that name (store/dqlite/CMakeLists.txt). All other code in the process, an application's
- * own dqlite included, calls SQLite directly. docs/adr/0024 lists what each hook is for and which test covers it. */
+/* The functions of SQLite and libuv that the private dqlite calls through us. For each prototype here, the build renames its
+ * references to the function of that name (store/dqlite/CMakeLists.txt). All other code in the process, an application's
+ * own dqlite included, calls them directly. docs/adr/0024 lists what each hook is for and which test covers it. */
 #ifndef STORE_DQLITE_HOOKS_H
 #define STORE_DQLITE_HOOKS_H
 
 #include <sqlite3.h>
+#include <uv.h>
 
 /* column.c */
 __typeof__(sqlite3_column_decltype) hook_sqlite3_column_decltype;
 __typeof__(sqlite3_column_name) hook_sqlite3_column_name;
+
+/* connection.c */
+__typeof__(sqlite3_auto_extension) hook_sqlite3_auto_extension;
+__typeof__(sqlite3_open_v2) hook_sqlite3_open_v2;
+
+/* workers.c */
+__typeof__(uv_queue_work) hook_uv_queue_work;
 
 /* interrupt.c */
 __typeof__(sqlite3_progress_handler) hook_sqlite3_progress_handler;

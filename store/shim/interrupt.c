@@ -1,5 +1,6 @@
 #include "store/shim/interrupt.h"
 
+#include "store/shim/connection.h"
 #include "store/shim/dqlite_hooks.h"
 #include "store/shim/effect.h"
 #include "store/shim/row_limit.h"
@@ -180,7 +181,7 @@ static int extension_init(sqlite3 *db, const char **message, const struct sqlite
 
 void interrupt_install(void)
 {
-	(void)sqlite3_auto_extension((void (*)(void))extension_init); /* it fails without memory only */
+	connection_add_extension((void (*)(void))extension_init);
 }
 
 uint64_t interrupt_next_id(void)

@@ -4,6 +4,7 @@
 #include "store/frontend/pg/sqlstate.h"
 #include "store/frontend/text/ddl.h"
 #include "store/frontend/text/token.h"
+#include "store/shim/connection.h"
 #include "store/shim/vfs_name.h"
 
 #include <jansson.h>
@@ -247,5 +248,5 @@ static int extension_init(sqlite3 *db, const char **message, const struct sqlite
 
 void script_install(void)
 {
-	(void)sqlite3_auto_extension((void (*)(void))extension_init); /* it fails only without memory */
+	connection_add_extension((void (*)(void))extension_init);
 }

@@ -1,6 +1,7 @@
 #include "store/frontend/function/function.h"
 
 #include "store/frontend/function/call.h"
+#include "store/shim/connection.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -163,5 +164,5 @@ static int register_cb(sqlite3 *db, const char **message, const struct sqlite3_a
 
 void function_install(void)
 {
-	(void)sqlite3_auto_extension((void (*)(void))register_cb); /* it fails only without memory; repeating it does nothing */
+	connection_add_extension((void (*)(void))register_cb);
 }

@@ -13,6 +13,7 @@
 #include "store/frontend/text/ddl.h"
 #include "store/frontend/text/token_step.h"
 #include "store/shim/column.h"
+#include "store/shim/connection.h"
 
 #include <jansson.h>
 #include <sqlite3.h>
@@ -300,7 +301,7 @@ static sqlite3 *open_memory(void)
 {
 	sqlite3 *db = NULL;
 
-	if (sqlite3_open_v2(":memory:", &db,
+	if (connection_open(":memory:", &db,
 	                    SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_MEMORY,
 	                    NULL) != SQLITE_OK)
 		abort(); /* out of memory */

@@ -1,0 +1,66 @@
+#include "store/shim/connection.h"
+
+#include "store/shim/dqlite_hooks.h"
+
+#include <assert.h>
+#include <stdatomic.h>
+#include <stddef.h>
+
+#define EXTENSIONS_MAX 8
+
+typedef void (*extension_fn)(void);
+
+static _Atomic(extension_fn) extensions[EXTENSIONS_MAX];
+
+void connection_add_extension(extension_fn init)
+{
+	for (size_t i = 0; i < EXTENSIONS_MAX; i++) {
+		extension_fn found = NULL;
+
+		if (atomic_compare_exchange_strong(&extensions[i], &found, init) || found == init) {
+			(void)sqlite3_auto_extension(init); /* connection_open reports a failure */
+			return;
+		}
+	}
+	assert(!"too many extensions");
+}
+
+int connection_open(const char *name, sqlite3 **ret, int flags, const char *vfs)
+{
+	*ret = NULL;
+	for (size_t i = 0; i < EXTENSIONS_MAX && extensions[i] != NULL; i++) {
+		int rc = sqlite3_auto_extension(extensions[i]);
+
+		if (rc != SQLITE_OK)
+			return rc;
+	}
+	if ((flags & SQLITE_OPEN_NOMUTEX) == 0)
+		flags |= SQLITE_OPEN_FULLMUTEX;
+	return sqlite3_open_v2(name, ret, flags | SQLITE_OPEN_PRIVATECACHE, vfs);
+}
+
+int connection_check(struct err *e)
+{
+	sqlite3 *db;
+	int rc = ERR_OK;
+
+	if (connection_open(":memory:", &db, SQLITE_OPEN_READWRITE, NULL) != SQLITE_OK)
+		rc = err_set(e, ERR_INVAL, "SQLite cannot open a connection in this process: %s", sqlite3_errmsg(db));
+	else if (sqlite3_db_mutex(db) == NULL)
+		rc = err_set(e, ERR_INVAL, "the store uses SQLite from several threads: remove SQLITE_CONFIG_SINGLETHREAD");
+	else if (sqlite3_vfs_find("unix") == NULL)
+		rc = err_set(e, ERR_INVAL, "the store needs SQLite's VFS \"unix\", which was unregistered");
+	sqlite3_close(db);
+	return rc;
+}
+
+int hook_sqlite3_auto_extension(extension_fn init)
+{
+	connection_add_extension(init);
+	return SQLITE_OK;
+}
+
+int hook_sqlite3_open_v2(const char *name, sqlite3 **ret, int flags, const char *vfs)
+{
+	return connection_open(name, ret, flags, vfs);
+}
