@@ -20,6 +20,7 @@
 #include <unistd.h>
 
 #define LINE_BYTES     4096
+#define PREFIX_BYTES   3
 #define KEPT_BYTES     (64 * 1024)
 #define JOURNAL_SOCKET "/run/systemd/journal/socket"
 
@@ -29,7 +30,8 @@ static struct {
 	_Atomic enum log_level level;
 	size_t (*form)(const struct log_record *r, char *buf, size_t size);
 	int journal_fd;
-} logger = {"mha", "", LOG_LEVEL_INFO, log_form_json, -1};
+	bool is_journal_stream;
+} logger = {"mha", "", LOG_LEVEL_INFO, log_form_json, -1, false};
 
 static _Thread_local char request[65];
 
@@ -59,6 +61,19 @@ static int open_journal(void)
 	if (fd >= 0)
 		close(fd);
 	return -1;
+}
+
+/* systemd.exec(5): JOURNAL_STREAM holds the device and inode of the journal's stream. Standard error may have been redirected. */
+static bool is_stderr_the_journal(void)
+{
+	const char *stream = getenv("JOURNAL_STREAM");
+	struct stat st;
+	char own[48];
+
+	if (stream == NULL || fstat(STDERR_FILENO, &st) != 0)
+		return false;
+	snprintf(own, sizeof own, "%llu:%llu", (unsigned long long)st.st_dev, (unsigned long long)st.st_ino);
+	return strcmp(own, stream) == 0;
 }
 
 static void choose_form(void)
@@ -95,6 +110,7 @@ void log_init(const char *prog, const char *node)
 	if (wanted != NULL && log_parse_level(wanted, &level))
 		logger.level = level;
 	choose_form();
+	logger.is_journal_stream = is_stderr_the_journal();
 	append_always();
 	log_level_find();
 	last_error_attach();
@@ -144,7 +160,8 @@ void log_recent(char *buf, size_t size)
 
 static void write_line(enum log_level level, const char *obj, const char *msg, bool is_locked)
 {
-	char line[LINE_BYTES], when[32];
+	static const char *const priorities[] = {"<7>", "<6>", "<4>", "<3>"}; /* sd-daemon(3); the journal strips them */
+	char prefixed[PREFIX_BYTES + LINE_BYTES], *line = prefixed + PREFIX_BYTES, when[32];
 	struct log_record r = {.level = level,
 	                       .when = clock_format_wall(clock_wall_ms(), when),
 	                       .prog = logger.prog,
@@ -152,7 +169,7 @@ static void write_line(enum log_level level, const char *obj, const char *msg, b
 	                       .obj = obj,
 	                       .msg = msg,
 	                       .request = request};
-	size_t len = logger.form(&r, line, sizeof line);
+	size_t len = logger.form(&r, line, LINE_BYTES);
 
 	if (is_locked)
 		keep(line, len);
@@ -161,6 +178,10 @@ static void write_line(enum log_level level, const char *obj, const char *msg, b
 
 		if (send(logger.journal_fd, entry, log_form_journal(&r, entry, sizeof entry), MSG_NOSIGNAL | MSG_DONTWAIT) > 0)
 			return;
+	}
+	if (logger.is_journal_stream) {
+		line = memcpy(prefixed, priorities[level], PREFIX_BYTES);
+		len += PREFIX_BYTES;
 	}
 	log_writer_put(line, len);
 }
