@@ -1,6 +1,7 @@
 # mhad, the supervisor and the control process, and the libraries that all programs share. contrib/layers.txt lists the layers.
 pkg_check_modules(OPENSSL REQUIRED IMPORTED_TARGET libssl>=3.0 libcrypto>=3.0)
 pkg_check_modules(LWS REQUIRED IMPORTED_TARGET libwebsockets)
+pkg_check_modules(SECCOMP REQUIRED IMPORTED_TARGET libseccomp)
 
 file(GLOB BASE_SOURCES CONFIGURE_DEPENDS base/*.c)
 add_library(base STATIC ${BASE_SOURCES})
@@ -19,7 +20,7 @@ add_subdirectory(agent)
 add_library(core_control ALIAS control)
 add_library(core_agent ALIAS agent)
 
-mha_layer(supervisor)
+mha_layer(supervisor LIBS PkgConfig::SECCOMP)
 mha_layer(setup LIBS PkgConfig::CURL)
 mha_layer(link LIBS PkgConfig::LWS PkgConfig::UV)
 mha_layer(node)

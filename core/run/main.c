@@ -12,8 +12,10 @@
 #include "core/run/control_main.h"
 #include "core/setup/init.h"
 #include "core/setup/join.h"
+#include "core/supervisor/launcher.h"
 #include "core/supervisor/privileges.h"
 #include "core/supervisor/supervise.h"
+#include "core/supervisor/unit.h"
 
 #include <errno.h>
 #include <getopt.h>
@@ -159,6 +161,7 @@ static int run_parent(struct config *c, const struct options *o)
 	char buf[PATH_MAX], config_path[PATH_MAX];
 	const char *bin_dir = bin_dir_of(o, buf, sizeof buf);
 	struct err e = ERR_INIT;
+	bool has_servers = c->instances_count + c->engines_count > 0;
 	int lock_fd, code;
 
 	if (bin_dir == NULL)
@@ -168,6 +171,8 @@ static int run_parent(struct config *c, const struct options *o)
 		log_error("node", "configuration file \"%s\" no longer exists", o->config_path);
 		return EXIT_CONFIG;
 	}
+	if (has_servers && unit_enter_host_mounts(&e) != ERR_OK)
+		log_warn("node", "%s -> database servers can write only to the ReadWritePaths= of mhad.service", e.text);
 	/* Said before anything is started or changed: a server that is not installed would be missed in the middle of a
 	 * failover. */
 	if (check_servers(c, &e) != ERR_OK || supervise_make_dirs(c, &e) != ERR_OK) {
@@ -183,7 +188,8 @@ static int run_parent(struct config *c, const struct options *o)
 	if (log_level_share(c->run_dir, &e) != ERR_OK)
 		log_warn("node", "the log level cannot be changed at run time: %s", e.text);
 	priority_permit();
-	if (privileges_reduce(c->engines_count > 0, &e) != ERR_OK) {
+	if ((has_servers && launcher_start(&e) != ERR_OK) || unit_confine(&e) != ERR_OK ||
+	    privileges_reduce(c->engines_count > 0, &e) != ERR_OK) {
 		log_error("node", "%s", e.text);
 		close(lock_fd);
 		return EX_FAILED;

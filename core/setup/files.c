@@ -20,7 +20,6 @@
 
 #define HEADER    "# Written by `mhad init` or `mhad join`. You may edit this file.\n"
 #define LOCK_PATH "/run/mhad-setup.lock"
-#define DROP_IN   "/etc/systemd/system/mhad.service.d/data.conf"
 #define PLAIN     "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_./"
 
 bool files_is_generated(const char *config_path)
@@ -229,44 +228,6 @@ static int write_permits(const struct plan *p, char ret_path[PATH_MAX], struct e
 	return write_file(ret_path, &b, e);
 }
 
-static bool is_in_home(const char *path)
-{
-	return strncmp(path, "/home/", strlen("/home/")) == 0 || strncmp(path, "/root/", strlen("/root/")) == 0;
-}
-
-static void add_unit_paths(struct buf *b, const json_t *servers, const char *key)
-{
-	const json_t *server;
-	char dir[PATH_MAX], copy[PATH_MAX];
-	size_t i;
-
-	json_array_foreach(servers, i, server)
-	{
-		const char *parent;
-
-		str_copy(dir, sizeof dir, object_text(server, key));
-		str_copy(copy, sizeof copy, dir);
-		parent = dirname(copy);
-		buf_printf(b, "ReadWritePaths=\"-%s\"\n",
-		           strcmp(key, "data_dir") == 0 && strcmp(parent, "/") != 0 ? parent : dir);
-		if (is_in_home(dir) || is_in_home(object_text(server, "bin_dir")))
-			buf_puts(b, "ProtectHome=no\n");
-	}
-}
-
-static int write_drop_in(const struct plan *p, struct err *e)
-{
-	struct buf b = {0};
-
-	if (json_array_size(p->engines) + json_array_size(p->instances) == 0 || !service_uses_systemd(p->options->config))
-		return ERR_OK;
-	buf_puts(&b, HEADER "[Service]\n");
-	add_unit_paths(&b, p->engines, "data_root");
-	add_unit_paths(&b, p->instances, "data_dir");
-	UNDO_COMMAND("systemctl", "daemon-reload");
-	return write_file(DROP_IN, &b, e) == ERR_OK ? HOST_RUN(e, "systemctl", "daemon-reload") : ERR_IO;
-}
-
 /* node.yaml comes last: once it exists, a second run only continues. */
 int files_install(const struct plan *p, struct err *e)
 {
@@ -277,8 +238,6 @@ int files_install(const struct plan *p, struct err *e)
 	umask(022);
 	dialog_catch_interrupts();
 	rc = make_data_dirs(p, e);
-	if (rc == ERR_OK)
-		rc = write_drop_in(p, e);
 	if (rc == ERR_OK && has_permits)
 		rc = write_permits(p, allow_path, e);
 	for (size_t i = 0; rc == ERR_OK && i < p->packaged_count; i++)

@@ -3,25 +3,20 @@
 #include <errno.h>
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 #include <sys/capability.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 
-static const cap_value_t kept[] = {CAP_SETUID, CAP_SETGID, CAP_KILL, CAP_NET_ADMIN, CAP_NET_RAW};
-#define KEPT_COUNT (sizeof kept / sizeof kept[0])
+#define BIT(cap) (UINT64_C(1) << (cap))
 
-static bool is_kept(cap_value_t cap, bool may_chown)
+static bool is_kept(cap_value_t cap, uint64_t kept)
 {
-	size_t i;
-
-	for (i = 0; i < KEPT_COUNT; i++)
-		if (kept[i] == cap)
-			return true;
-	return may_chown && cap == CAP_CHOWN;
+	return (kept & BIT(cap)) != 0;
 }
 
 /* Permitted, effective and inheritable: what we have and keep. Ambient capabilities beyond them end by themselves. */
-static int keep(bool may_chown, struct err *e)
+static int keep(uint64_t kept, struct err *e)
 {
 	cap_t caps = cap_get_proc();
 	cap_value_t cap;
@@ -30,9 +25,9 @@ static int keep(bool may_chown, struct err *e)
 	if (caps == NULL)
 		return err_sys(e, errno, "capabilities");
 	for (cap = 0; cap <= CAP_LAST_CAP; cap++)
-		if (!is_kept(cap, may_chown) && (cap_set_flag(caps, CAP_EFFECTIVE, 1, &cap, CAP_CLEAR) != 0 ||
-		                                 cap_set_flag(caps, CAP_PERMITTED, 1, &cap, CAP_CLEAR) != 0 ||
-		                                 cap_set_flag(caps, CAP_INHERITABLE, 1, &cap, CAP_CLEAR) != 0))
+		if (!is_kept(cap, kept) && (cap_set_flag(caps, CAP_EFFECTIVE, 1, &cap, CAP_CLEAR) != 0 ||
+		                            cap_set_flag(caps, CAP_PERMITTED, 1, &cap, CAP_CLEAR) != 0 ||
+		                            cap_set_flag(caps, CAP_INHERITABLE, 1, &cap, CAP_CLEAR) != 0))
 			break;
 	if (cap <= CAP_LAST_CAP || cap_set_proc(caps) != 0)
 		rc = err_sys(e, errno, "could not drop capabilities");
@@ -40,17 +35,26 @@ static int keep(bool may_chown, struct err *e)
 	return rc;
 }
 
+int privileges_reduce_launcher(struct err *e)
+{
+	umask(077);
+	return keep(BIT(CAP_SETUID) | BIT(CAP_SETGID) | BIT(CAP_IPC_LOCK), e);
+}
+
 int privileges_reduce(bool may_chown, struct err *e)
 {
+	uint64_t kept = BIT(CAP_SETUID) | BIT(CAP_SETGID) | BIT(CAP_KILL) | BIT(CAP_NET_ADMIN) | BIT(CAP_NET_RAW);
 	cap_value_t cap;
 	int rc;
 
+	if (may_chown)
+		kept |= BIT(CAP_CHOWN);
 	/* Shrinking the bounding set takes CAP_SETPCAP, so it goes first; who has none cannot gain anything through it either.
 	 */
 	for (cap = 0; cap_get_bound(cap) >= 0; cap++)
-		if (!is_kept(cap, may_chown) && cap_drop_bound(cap) != 0)
+		if (!is_kept(cap, kept) && cap_drop_bound(cap) != 0)
 			break;
-	rc = keep(may_chown, e);
+	rc = keep(kept, e);
 	if (rc != ERR_OK)
 		return rc;
 	if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0)

@@ -13,4 +13,8 @@
  * that are added at run time. */
 int privileges_reduce(bool may_chown, struct err *e) MUST_USE;
 
+/* For the thread of launcher.h, which privileges_reduce does not affect: keep SETUID, SETGID and IPC_LOCK. The bounding set
+ * stays, so that a database server can run a set-user-ID program such as sudo. */
+int privileges_reduce_launcher(struct err *e) MUST_USE;
+
 #endif

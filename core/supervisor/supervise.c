@@ -8,6 +8,8 @@
 #include "core/base/spawn.h"
 #include "core/base/str.h"
 #include "core/ipc/restart_msg.h"
+#include "core/supervisor/launcher.h"
+#include "core/supervisor/unit.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -100,7 +102,7 @@ static bool plan_vipd(struct supervisor *s, const char *bin_dir, const char *con
 	return true;
 }
 
-static void plan_dbd(struct supervisor *s, const char *group, const char *os_user)
+static void plan_dbd(struct supervisor *s, const char *group, const struct config_instance *source)
 {
 	char name[SUPERVISE_NAME_SIZE];
 	struct child *child;
@@ -108,7 +110,9 @@ static void plan_dbd(struct supervisor *s, const char *group, const char *os_use
 	snprintf(name, sizeof name, "dbd %s", group);
 	child = add_child(s, name, s->bin_dir, "mha-dbd");
 	add_args(child, (const char *const[]){"--config", s->config_path, "--group", group, NULL});
-	child->user = os_user;
+	child->user = source->os_user;
+	child->ambient_caps = unit_server_caps(source->engine);
+	child->is_server = source->os_user != NULL || geteuid() != 0; /* one that stays root stays confined */
 }
 
 static void drop_child(struct supervisor *s, struct child *c)
@@ -137,7 +141,7 @@ int supervise_plan(struct supervisor *s, const struct config *c, const char *bin
 	child->user = c->user;
 	child->stops_last = true;
 	for (i = 0; i < c->instances_count; i++)
-		plan_dbd(s, c->instances[i].group, c->instances[i].os_user);
+		plan_dbd(s, c->instances[i].group, &c->instances[i]);
 	has_vipd = plan_vipd(s, bin_dir, config_path);
 	child = add_child(s, "control", bin_dir, "mhad");
 	add_args(child, (const char *const[]){"--control", "--config", config_path, has_vipd ? NULL : "--no-vipd", NULL});
@@ -180,7 +184,10 @@ static int start_child(const struct supervisor *s, struct child *c, struct err *
 	c->is_killed = false;
 	o.new_session = true; /* Ctrl-C is for the parent, which stops the children in their order */
 	c->started_ms = clock_now_ms();
-	rc = spawn_start(&o, &spawned, e);
+	if (c->is_server)
+		rc = launcher_spawn(&o, &spawned, e);
+	else
+		rc = spawn_start(&o, &spawned, e);
 	if (rc != ERR_OK) {
 		if (c->error_fd >= 0)
 			close(c->error_fd);
@@ -335,7 +342,7 @@ static void run_dbd(struct supervisor *s, const char *words)
 	else if (engine != NULL && supervise_make_group_dirs(s->config, group, source->os_user, &e) != ERR_OK)
 		log_error("node", "cannot start group %s: %s", group, e.text);
 	else
-		plan_dbd(s, group, source->os_user);
+		plan_dbd(s, group, source);
 }
 
 static void end_dbd(struct supervisor *s, const char *group)

@@ -19,6 +19,7 @@ struct child {
 	char *argv[SUPERVISE_MAX_ARGS];
 	const char *user; /* borrowed; NULL: as the caller */
 	uint64_t ambient_caps;
+	bool is_server;  /* mha-dbd: started by the launcher thread */
 	bool is_asking;  /* the control process: gets control_fd, and is never restarted on request */
 	bool stops_last; /* the store: the others need it to say goodbye */
 	pid_t pid;       /* 0: not running */

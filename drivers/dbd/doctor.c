@@ -63,6 +63,8 @@ int doctor_run(const struct config *cfg, const char *group)
 		return 2;
 	}
 	ctx.server_pid = procs_find_main(procs_real_dir(inst->data_dir, real), driver->program);
+	if (ctx.server_pid == 0) /* /proc hides the directory of a server that has a capability */
+		ctx.server_pid = procs_find_locker(real, driver->program);
 	printf("Group %s on node %s, %s in %s.\n"
 	       "This check changes nothing. The report contains addresses, versions and settings, but no data or passwords.\n"
 	       "\n",

@@ -9,6 +9,7 @@
 #include <grp.h>
 #include <pwd.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
@@ -75,11 +76,26 @@ static int make_all(const struct config *cfg, const struct config_instance *inst
 	return ERR_OK;
 }
 
+/* What systemd's User= gives a server. Commands that it runs look for their keys and settings in HOME. */
+static void set_environment(const char *user)
+{
+	const struct passwd *pw;
+
+	unsetenv("NOTIFY_SOCKET"); /* mhad's; a server would report its own state there */
+	if (user == NULL || (pw = getpwnam(user)) == NULL)
+		return;
+	setenv("HOME", pw->pw_dir, 1);
+	setenv("USER", pw->pw_name, 1);
+	setenv("LOGNAME", pw->pw_name, 1);
+}
+
 int setup_become(const struct config_instance *inst, struct err *e)
 {
 	struct passwd *pw;
-	int death_signal = 0, rc = find_user(inst, &pw, e);
+	int death_signal = 0, rc;
 
+	set_environment(inst->os_user);
+	rc = find_user(inst, &pw, e);
 	if (rc != ERR_OK || pw == NULL)
 		return rc;
 	/* Whoever started us may want us to end with him; the kernel forgets that when the user changes. */

@@ -45,8 +45,11 @@ def test_every_process_has_the_capabilities_it_needs_and_no_other(lab):
         for pid in pids:
             for kind in ("CapEff", "CapPrm"):
                 assert int(field(pid, kind), 16) == wanted[role], "%s of %s (pid %d)" % (kind, role, pid)
-            assert int(field(pid, "CapBnd"), 16) & ~PARENT == 0, "the bounding set of " + role
-            assert field(pid, "NoNewPrivs") == "1", role
+            if role in ("mha-dbd", "postgres"):  # as without mha4rdb, so that an archive_command can use sudo
+                assert all(field(pid, name) == field(os.getpid(), name) for name in ("CapBnd", "NoNewPrivs")), role
+            else:
+                assert int(field(pid, "CapBnd"), 16) & ~PARENT == 0, "the bounding set of " + role
+                assert field(pid, "NoNewPrivs") == "1", role
             assert (field(pid, "Uid").split()[1] == "0") == (role == "parent"), role
 
 

@@ -23,7 +23,6 @@ from test_library_package import CMAKE
 from test_runbooks import LOOKS
 
 UNIT = pathlib.Path(REPO, "contrib/systemd/mhad.service")
-EXPOSURE = 35  # tenths; systemd calls up to 4.9 "ok", a unit without any sandbox has 9.6
 
 NETWORK = """
 ip link add eth0 type veth peer name wire
@@ -42,12 +41,12 @@ ELSEWHERE = "/var/log /var/cache /var/lib/dpkg /var/lib/apt /var/lib/systemd /va
 
 
 @pytest.mark.skipif(not os.path.exists("/usr/bin/systemd-analyze"), reason="systemd is not installed")
-def test_unit_is_sound_and_locked_up(tmp_path):
+def test_unit_is_sound(tmp_path):
+    """test_unit.py checks the confinement on the running processes."""
     unit = tmp_path / "mhad.service"
     unit.write_text(UNIT.read_text().replace("/usr/bin/mhad", "/bin/true"))
     said = subprocess.run(["systemd-analyze", "verify", "--man=no", unit], capture_output=True, text=True, check=False)
     assert (said.returncode, said.stderr) == (0, "")
-    subprocess.run(["systemd-analyze", "security", "--offline=yes", "--threshold=%d" % EXPOSURE, "--no-pager", unit], check=True, capture_output=True)
 
 
 @pytest.fixture(name="packages", scope="module")
