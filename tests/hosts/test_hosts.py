@@ -1,0 +1,245 @@
+"""The life of a cluster on three Debian hosts with systemd, from the packages, while a client writes through the VIP."""
+
+import contextlib
+import itertools
+import json
+import os
+import re
+import subprocess
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+import debian_images
+from barehost import Switch
+from guide import TOKEN
+from lab import enter_namespace, incomplete, wait_for
+from packaged_servers import SERVERS, MariaDB
+from systemdhost import SystemdHost
+
+pytestmark = [pytest.mark.long, pytest.mark.seconds(3600)]
+
+RELEASED = "d676ee5"
+VIP = "10.77.0.100"
+
+
+class Client:
+    """An application on the hosts' network."""
+
+    def __init__(self, switch, server):
+        network = f"/proc/{switch.process.pid}/ns/net"
+        subprocess.run(["nsenter", "--net=" + network, "ip", "address", "add", "10.77.0.2/24", "dev", "br0"], check=True)
+        subprocess.run(["nsenter", "--net=" + network, "ip", "link", "set", "br0", "address", "02:00:00:00:00:02"], check=True)
+        self.threads = ThreadPoolExecutor(2, initializer=enter_namespace, initargs=[network])
+        self.server, self.address = server, None
+        self.acknowledged, self.stopped, self.last_error = [], threading.Event(), None
+
+    def start(self, address):
+        self.address = address
+        self.threads.submit(self.write)
+        self.check()
+
+    def close(self):
+        self.stopped.set()
+        self.threads.shutdown()
+        print(f"{len(self.acknowledged)} rows acknowledged; the client's last error: {self.last_error}")
+
+    def write(self):
+        keys = itertools.count()
+        while not self.stopped.wait(0.3):
+            address = self.address
+            try:
+                with contextlib.closing(self.server.connect(address)) as connection:
+                    while address == self.address and not self.stopped.wait(0.03):
+                        key = next(keys)
+                        connection.cursor().execute("INSERT INTO Ledger VALUES (%s)", [key])
+                        self.acknowledged.append(key)
+            except self.server.error as error:
+                self.last_error = error
+
+    def query(self, *statements):
+        """The rows of the last statement."""
+        def run():
+            with contextlib.closing(self.server.connect(self.address)) as connection:
+                cursor = connection.cursor()
+                for statement in statements:
+                    cursor.execute(statement)
+                return list(cursor) if cursor.description else []
+        return self.threads.submit(run).result()
+
+    def check(self):
+        """Writes succeed, and every row that was ever acknowledged is there."""
+        goal = len(self.acknowledged) + 20
+        wait_for("commits at " + self.address, lambda: len(self.acknowledged) >= goal, 240)
+        acknowledged = set(self.acknowledged)
+        assert acknowledged - {key for key, in self.query("SELECT id FROM Ledger")} == set()
+
+
+class Site:
+    def __init__(self, server, hosts, client):
+        self.server, self.hosts, self.client = server, hosts, client
+        self.has_own_options = True
+
+    def on_all(self, function):
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(function, self.hosts.values()))
+
+    def status(self):
+        host = next(host for host in self.hosts.values() if host.init)
+        said = host.run("mha-shell", "-f", "json", "cluster", "status", check=False)
+        return json.loads(said.splitlines()[0]) if said.startswith("{") else {}
+
+    def primary(self):
+        return self.hosts[self.status()["groups"][0]["primary"]]
+
+    def wait_healthy(self):
+        def is_healthy():
+            return not incomplete(self.status()) and self.hosts["n1"].sh("mha-shell cluster check &>/dev/null || echo failed") == ""
+        try:
+            wait_for("a healthy cluster", is_healthy, 300, 1)
+        finally:
+            print(self.hosts["n1"].run("mha-shell", "cluster", "status", check=False))
+
+    def check(self, step, host=None):
+        """The server on this host, by default the primary, behaves as it did before the adoption."""
+        print(time.strftime("%T"), "checking after:", step)
+        self.client.check()
+        host = host or self.primary()
+        self.client.query(self.server.export % f"/tmp/{step}")
+        assert host.run("cat", f"/tmp/{step}") == "42"
+        if self.has_own_options:
+            statement, values = self.server.options
+            assert self.client.query(statement) == [values]
+            log = self.client.query(*self.server.close_log)[0][0]
+            wait_for(log + " in the archive", lambda: log in host.run("ls", "/data/archive"), every=0.5)
+
+    def install(self, directory):
+        self.on_all(lambda host: host.sh(f"NEEDRESTART_MODE=a apt-get -y install {directory}/mha4rdb_*.deb"))
+
+    def start_packaged_servers(self):
+        self.on_all(lambda host: host.sh(self.server.prepare_host))
+        if self.has_own_options:
+            self.hosts["n1"].sh(self.server.configure)
+        self.on_all(lambda host: host.sh("systemctl start " + self.server.name))
+
+    def adopt(self):
+        said = self.hosts["n1"].sh(f"mhad init --vip {VIP} --engine {self.server.name} --profile relaxed --stop-existing "
+                                   f"--data-dir {self.server.data_dir}")
+        print(said)
+        self.client.address = VIP
+        for name in "n2", "n3":
+            said = self.hosts[name].sh(f"mhad join {TOKEN.search(said)[1]} --stop-existing")
+        self.wait_healthy()
+
+    def switch_over(self):
+        old = self.primary()
+        new = next(host for host in self.hosts.values() if host is not old)
+        old.sh("mha-shell -y group switchover main --to " + new.name)
+        self.wait_healthy()
+        self.check("switchover", new)
+
+    def fail_primary(self):
+        """The host returns without its address at first, as with a late DHCP server."""
+        old = self.primary()
+        old.fail()
+        self.check("failover")
+        old.boot()
+        old.wait_active("mhad")
+        self.client.check()
+        old.connect()
+        self.wait_healthy()
+
+    def reboot_all(self):
+        self.on_all(SystemdHost.shut_down)
+        self.on_all(SystemdHost.boot)
+        self.on_all(SystemdHost.connect)
+        self.wait_healthy()
+        self.check("reboot")
+
+    def upgrade(self):
+        """As in docs/runbooks/upgrade.md."""
+        def parents():
+            return [host.sh("systemctl show -p MainPID mhad") for host in self.hosts.values()]
+        before = parents()
+        self.install("/packages")
+        for host in self.hosts.values():
+            assert "mhad.service" in host.sh("needrestart -l -r a"), "needrestart has noticed the old programs"
+        assert parents() == before, "an upgrade restarts nothing"
+        leader = self.status()["leader"]
+        for host in sorted(self.hosts.values(), key=lambda host: host.name == leader):
+            host.sh("mhad --check; systemctl restart mhad")
+            self.wait_healthy()
+            self.client.check()
+        self.check("upgrade")
+
+    def leave(self):
+        """As in docs/runbooks/leave.md."""
+        said = self.hosts["n1"].sh("mha-shell -y group remove main")
+        last = self.hosts[re.search(r"last primary was (n\d)", said)[1]]
+        print(last.sh("mhad unmanage main --service"))
+        self.client.address = last.address
+        self.on_all(lambda host: host.sh("apt-get -y purge mha4rdb"))
+        self.check("leaving", last)
+        for host in self.hosts.values():
+            assert "mha" not in host.sh("nft list tables; ps -eo comm") and VIP not in host.sh("ip address")
+        last.shut_down()
+        last.boot()
+        last.connect()
+        self.check("reboot-of-the-plain-server", last)
+        assert self.client.query(self.server.leftovers) == []
+
+    def operate_and_leave(self):
+        self.on_all(SystemdHost.check_confinement)
+        self.switch_over()
+        self.fail_primary()
+        self.reboot_all()
+        self.leave()
+        assert [line for host in self.hosts.values() for line in host.crashes()] == []
+
+
+@contextlib.contextmanager
+def new_site(release, engine, shared):
+    assert os.geteuid() == 0, "the hosts need root"
+    with contextlib.ExitStack() as stack:
+        switch, root = stack.enter_context(Switch()), debian_images.image(release)
+        hosts = {f"n{n}": stack.enter_context(SystemdHost(f"n{n}", f"10.77.0.1{n}", switch, root, shared)) for n in (1, 2, 3)}
+        client = stack.enter_context(contextlib.closing(Client(switch, SERVERS[engine])))
+        yield Site(SERVERS[engine], hosts, client)
+
+
+@pytest.mark.parametrize("engine", SERVERS)
+@pytest.mark.parametrize("release", debian_images.SUITES)
+def test_adoption(release, engine):
+    with new_site(release, engine, {"/packages": debian_images.packages(release)}) as site:
+        n1, server = site.hosts["n1"], site.server
+        site.start_packaged_servers()
+        n1.sh(server.create)
+        site.client.start(n1.address)
+        site.check("setup", n1)
+        view = n1.view_of(server.program)
+        site.install("/packages")
+        site.adopt()
+        site.check("adoption", n1)
+        n1.check_server_view(server.program, view)
+        n1.sh("mha-shell doctor main")
+        site.operate_and_leave()
+
+
+@pytest.mark.parametrize("engine", SERVERS)
+@pytest.mark.parametrize("release", debian_images.SUITES)
+def test_upgrade(release, engine):
+    shared = {"/packages": debian_images.packages(release), "/released": debian_images.packages(release, RELEASED)}
+    with new_site(release, engine, shared) as site:
+        # The released version drops MariaDB's options, and needs a drop-in for /data.
+        site.has_own_options = site.server is not MariaDB
+        site.on_all(lambda host: host.run("install", "-D", "-m644", "/dev/stdin", "/etc/systemd/system/mhad.service.d/override.conf",
+                                          text="[Service]\nReadWritePaths=/data\n"))
+        site.start_packaged_servers()
+        site.hosts["n1"].sh(site.server.create)
+        site.install("/released")
+        site.adopt()
+        site.client.start(VIP)
+        site.upgrade()
+        site.operate_and_leave()
