@@ -12,6 +12,7 @@
 #include "core/run/control_main.h"
 #include "core/setup/init.h"
 #include "core/setup/join.h"
+#include "core/setup/unmanage.h"
 #include "core/supervisor/launcher.h"
 #include "core/supervisor/privileges.h"
 #include "core/supervisor/supervise.h"
@@ -48,6 +49,7 @@ static const char usage[] = "usage: mhad --config FILE [--check | --control [--n
                             "       mhad renew [--config FILE]\n"
                             "       mhad init --vip ADDRESS --engine NAME [OPTION...]   set up a cluster's first host\n"
                             "       mhad join TOKEN | - [OPTION...]                     set up another host\n"
+                            "       mhad unmanage GROUP [--service] [--config FILE]     keep a removed group's server\n"
                             "  --config FILE   the node's configuration (node.yaml)\n"
                             "  --check         check the configuration and exit\n"
                             "  --control       run as the control process (used by the supervisor)\n"
@@ -233,6 +235,8 @@ int main(int argc, char **argv)
 		return init_main(argc - 1, argv + 1);
 	if (argc > 1 && strcmp(argv[1], "join") == 0)
 		return join_main(argc - 1, argv + 1);
+	if (argc > 1 && strcmp(argv[1], "unmanage") == 0)
+		return unmanage_main(argc - 1, argv + 1);
 	if (argc > 1 && (strcmp(argv[1], "recover") == 0 || strcmp(argv[1], "renew") == 0))
 		return exec_store(argv);
 	code = parse(argc, argv, &o);
