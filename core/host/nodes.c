@@ -37,6 +37,7 @@ static void fill_peers(struct dbd_msg *d, struct vip_msg *v)
 		if (n->is_removed || strcmp(n->role, "arbiter") == 0)
 			continue;
 		str_copy(d->peers[d->peer_count++], sizeof d->peers[0], n->address);
+		dbd_msg_add_name(d->sync_members, sizeof d->sync_members, n->name);
 		vip_addr_fill(&v->addrs[v->addr_count++], n->address);
 	}
 }

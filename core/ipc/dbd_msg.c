@@ -39,3 +39,14 @@ bool dbd_msg_is_sound(const struct dbd_msg *m)
 	return IS_ENDED(m->peer_node) && IS_ENDED(m->peer_host) && IS_ENDED(m->system_id) && IS_ENDED(m->sync_members) &&
 	       IS_ENDED(m->text) && is_report_sound(&m->report);
 }
+
+void dbd_msg_add_name(char *list, size_t cap, const char *name)
+{
+	size_t len = strlen(list), size = strlen(name) + 1;
+
+	if (len + 1 + size > cap)
+		return;
+	if (len > 0)
+		list[len++] = ',';
+	memcpy(list + len, name, size);
+}

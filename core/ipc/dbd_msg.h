@@ -8,6 +8,7 @@
 #define BASE_DBD_MSG_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #define DBD_MSG_VERSION  3
@@ -46,7 +47,7 @@ enum dbd_msg_type {
 	   the roster count. The server's rules are written and reloaded as soon as no verb is in progress; that is tried again
 	   until it works, whatever the reply said. generation and epoch are not looked at. Send it at every connect and
 	   whenever the roster changes; the same list again does nothing. ERR_INVAL: more than DBD_MAX_PEERS, or no numeric
-	   address (named). */
+	   address (named). sync_members has the names of these nodes, as many as fit; version 0.1 sends none. */
 	DBD_PEERS,
 	/* answered at once: the group's configuration document (<state_dir>/config/GROUP/current) or its
 	   replication_auth is new. It is put into force
@@ -220,5 +221,8 @@ bool dbd_msg_is_busy(const struct dbd_msg *m);
 /* Every text ends within its field, and the report's counts and choices are ones there are. The programs trust each other with
  * the database, not with their memory: whoever receives a message asks this first. */
 bool dbd_msg_is_sound(const struct dbd_msg *m);
+
+/* Append a name to a comma-separated list, unless it does not fit. */
+void dbd_msg_add_name(char *list, size_t cap, const char *name);
 
 #endif

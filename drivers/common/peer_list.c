@@ -6,7 +6,8 @@
 #include <arpa/inet.h>
 #include <string.h>
 
-#define FILE_MAX (DBD_MAX_PEERS * (DBD_ADDRESS_SIZE + 1))
+#define FILE_MAX (2 * sizeof(struct peer_list))
+#define NAMES    "names "
 
 static bool is_numeric(const char *address)
 {
@@ -26,11 +27,25 @@ static int add(struct peer_list *l, const char *address, struct err *e)
 	return ERR_OK;
 }
 
+/* The names become part of account names. */
+static int add_names(struct peer_list *l, const char *names, struct err *e)
+{
+	char copy[sizeof l->names], *save = NULL;
+
+	str_copy(copy, sizeof copy, names);
+	for (char *name = strtok_r(copy, ",", &save); name != NULL; name = strtok_r(NULL, ",", &save)) {
+		if (!str_is_name(name))
+			return err_set(e, ERR_INVAL, "invalid node name \"%.60s\"", name);
+		dbd_msg_add_name(l->names, sizeof l->names, name);
+	}
+	return ERR_OK;
+}
+
 int peer_list_take(const struct dbd_msg *m, struct peer_list *ret, struct err *e)
 {
 	struct peer_list l = {0};
 	unsigned i;
-	int rc = ERR_OK;
+	int rc = add_names(&l, m->sync_members, e);
 
 	if (m->peer_count > DBD_MAX_PEERS)
 		return err_set(e, ERR_INVAL, "%u peers; the maximum is %d", m->peer_count, DBD_MAX_PEERS);
@@ -48,7 +63,7 @@ bool peer_list_is_same(const struct peer_list *a, const struct peer_list *b)
 {
 	unsigned i;
 
-	if (a->count != b->count)
+	if (a->count != b->count || strcmp(a->names, b->names) != 0)
 		return false;
 	for (i = 0; i < a->count; i++)
 		if (strcmp(a->address[i], b->address[i]) != 0)
@@ -63,8 +78,8 @@ void peer_list_from_config(const struct config *cfg, struct peer_list *ret)
 	memset(ret, 0, sizeof *ret);
 	for (i = 0; i < cfg->nodes_count; i++)
 		if (!cfg->nodes[i].is_removed && strcmp(cfg->nodes[i].role, "arbiter") != 0 &&
-		    add(ret, cfg->nodes[i].address, NULL) != ERR_OK)
-			continue; /* the configuration has checked its addresses */
+		    add(ret, cfg->nodes[i].address, NULL) == ERR_OK)
+			dbd_msg_add_name(ret->names, sizeof ret->names, cfg->nodes[i].name);
 }
 
 int peer_list_load(const char *path, struct peer_list *ret, struct err *e)
@@ -75,8 +90,12 @@ int peer_list_load(const char *path, struct peer_list *ret, struct err *e)
 	int rc = file_read_tail(path, FILE_MAX, &text, e);
 
 	if (rc == ERR_OK && text.data != NULL)
-		for (line = strtok_r(text.data, "\n", &save); rc == ERR_OK && line != NULL; line = strtok_r(NULL, "\n", &save))
-			rc = add(&l, line, e);
+		for (line = strtok_r(text.data, "\n", &save); rc == ERR_OK && line != NULL; line = strtok_r(NULL, "\n", &save)) {
+			if (strncmp(line, NAMES, strlen(NAMES)) == 0)
+				rc = add_names(&l, line + strlen(NAMES), e);
+			else
+				rc = add(&l, line, e);
+		}
 	buf_done(&text);
 	if (rc == ERR_OK)
 		*ret = l;
@@ -91,6 +110,8 @@ int peer_list_save(const char *path, const struct peer_list *l, struct err *e)
 
 	for (i = 0; i < l->count; i++)
 		buf_printf(&text, "%s\n", l->address[i]);
+	if (l->names[0] != '\0')
+		buf_printf(&text, NAMES "%s\n", l->names);
 	rc = file_update(path, text.data != NULL ? text.data : "", NULL, e);
 	buf_done(&text);
 	return rc;

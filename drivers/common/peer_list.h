@@ -14,6 +14,7 @@
 struct peer_list {
 	unsigned count;
 	char address[DBD_MAX_PEERS][DBD_ADDRESS_SIZE]; /* numeric */
+	char names[DBD_MAX_STANDBYS * DBD_NAME_SIZE];  /* comma separated; may be incomplete */
 };
 
 /* ERR_INVAL names what is no address, or the number that is too high; *ret is untouched then. */
@@ -23,7 +24,7 @@ bool peer_list_is_same(const struct peer_list *a, const struct peer_list *b);
 /* The data nodes that have not been removed. */
 void peer_list_from_config(const struct config *cfg, struct peer_list *ret);
 
-/* One address a line. ERR_NOTFOUND: nobody has named any yet. ERR_INVAL: the file is damaged. */
+/* One address a line, then the names. ERR_NOTFOUND: nobody has named any yet. ERR_INVAL: the file is damaged. */
 int peer_list_load(const char *path, struct peer_list *ret, struct err *e) MUST_USE;
 int peer_list_save(const char *path, const struct peer_list *l, struct err *e) MUST_USE;
 

@@ -309,6 +309,7 @@ static void send_peers(struct guard *g, int64_t now_ns)
 		return;
 	m.order.peer_count = (uint16_t)g->peers.count;
 	memcpy(m.order.peers, g->peers.address, sizeof m.order.peers);
+	memcpy(m.order.sync_members, g->peers.names, sizeof m.order.sync_members);
 	g->peers_at_ns = now_ns + PEERS_AGAIN_MS * MS;
 	g->has_peers_due = false;
 	helper_ask(g, &g->worker, &m, PEERS_LIMIT_MS);

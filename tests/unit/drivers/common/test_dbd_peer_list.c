@@ -15,7 +15,7 @@
 
 static struct dbd_msg a_message(const char *first, const char *second)
 {
-	struct dbd_msg m = {.type = DBD_PEERS, .peer_count = 2};
+	struct dbd_msg m = {.type = DBD_PEERS, .peer_count = 2, .sync_members = "n1,n2"};
 
 	assert_true(str_copy(m.peers[0], sizeof m.peers[0], first));
 	assert_true(str_copy(m.peers[1], sizeof m.peers[1], second));
@@ -32,6 +32,9 @@ static void numeric_addresses_of_both_families_are_taken(void **state)
 	assert_int_equal(peer_list_take(&m, &l, &e), ERR_OK);
 	assert_int_equal(l.count, 2);
 	assert_string_equal(l.address[1], "fd00::12");
+	assert_string_equal(l.names, "n1,n2");
+	assert_true(str_copy(m.sync_members, sizeof m.sync_members, "n1,n'2"));
+	assert_int_equal(peer_list_take(&m, &l, &e), ERR_INVAL);
 }
 
 /* Each of them would change the meaning of a line in a server's access rules. */
