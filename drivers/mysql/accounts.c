@@ -5,13 +5,14 @@
  * set, through which its replica offers acknowledgements. A server that is no member any more finds that door closed, also
  * after a time when nobody could reach it. (Promise 2: what is acknowledged is on members only.)
  *
- * Accounts are local: they are no transactions, which might wait for the very replicas that they let in. */
+ * Accounts are local: they are no transactions, which might wait for the very replicas that they let in. An
+ * administrator's statements about them do replicate, so every server has the same ones, and a closed door is a locked
+ * account. */
 #include "core/base/clock.h"
-#include "core/base/log.h"
 #include "drivers/common/auth.h"
+#include "drivers/mysql/admin.h"
 #include "drivers/mysql/my.h"
 #include "drivers/mysql/tls.h"
-#include "drivers/mysql/reserve.h"
 
 #include <mysqld_error.h>
 #include <stdio.h>
@@ -20,8 +21,6 @@
 #include <unistd.h>
 
 #define GONE_LIMIT_MS 3000
-#define OWN_LIMIT     " WITH MAX_USER_CONNECTIONS " RESERVE_ACCOUNT_LIMIT
-#define NO_EXPIRY     " PASSWORD EXPIRE NEVER"
 #define SYNC_PREFIX   "mha_sync_"
 
 /* Names that are too long for MySQL are told apart by their hash. */
@@ -36,43 +35,64 @@ char *my_sync_user(const char *node, char *buf)
 	return buf;
 }
 
-static void add_user(const struct driver_ctx *ctx, const char *user, struct buf *wanted)
-{
-	unsigned i;
-
-	for (i = 0; i < ctx->peers.count; i++)
-		buf_printf(wanted, "'%s'@'%s',", user, ctx->peers.address[i]);
-}
-
-/* Each as 'user'@'host' with a comma behind it. Nobody acknowledges to a replica. */
-static void list_wanted(const struct driver_ctx *ctx, const struct my_role *role, bool is_primary, struct buf *wanted)
-{
-	char members[sizeof role->sync_members], user[MY_USER_SIZE], *save = NULL, *name;
-
-	add_user(ctx, ctx->inst->replication_user, wanted);
-	str_copy(members, sizeof members, is_primary ? role->sync_members : "");
-	for (name = strtok_r(members, ",", &save); name != NULL; name = strtok_r(NULL, ",", &save))
-		add_user(ctx, my_sync_user(name, user), wanted);
-}
-
 static bool has(const struct buf *list, const char *account)
 {
 	return list->data != NULL && strstr(list->data, account) != NULL;
 }
 
+static void add_user(const struct driver_ctx *ctx, const char *user, struct buf *list)
+{
+	char account[384];
+
+	for (unsigned i = 0; i < ctx->peers.count; i++) {
+		snprintf(account, sizeof account, "'%s'@'%s',", user, ctx->peers.address[i]);
+		if (!has(list, account))
+			buf_puts(list, account);
+	}
+}
+
+static void add_nodes(const struct driver_ctx *ctx, const char *names, struct buf *list)
+{
+	char user[MY_USER_SIZE], *copy = mem_strdup(names), *save = NULL;
+
+	for (char *name = strtok_r(copy, ",", &save); name != NULL; name = strtok_r(NULL, ",", &save))
+		add_user(ctx, my_sync_user(name, user), list);
+	free(copy);
+}
+
 /* The accounts as 'user'@'host', each with a comma behind it. */
 struct accounts {
 	struct buf wanted;
+	struct buf open;    /* wanted, and unlocked */
 	struct buf missing; /* wanted, and not there as it should be */
-	struct buf extra;   /* ours, and not wanted as it is */
-	bool has_namesake;  /* the operator has an account of their own with the name of replication_user */
+	struct buf extra;   /* ours, and not wanted */
+	struct buf to_lock, to_unlock;
+	bool has_namesake; /* the operator has an account of their own with the name of replication_user */
 };
 
 static void accounts_done(struct accounts *a)
 {
 	buf_done(&a->wanted);
+	buf_done(&a->open);
 	buf_done(&a->missing);
 	buf_done(&a->extra);
+	buf_done(&a->to_lock);
+	buf_done(&a->to_unlock);
+}
+
+static bool is_damaged(const struct accounts *a)
+{
+	return a->missing.len > 0 || a->to_lock.len > 0 || a->to_unlock.len > 0;
+}
+
+/* Nobody acknowledges to a replica. */
+static void list_wanted(const struct driver_ctx *ctx, const struct my_role *role, bool is_primary, struct accounts *a)
+{
+	add_user(ctx, ctx->inst->replication_user, &a->open);
+	if (is_primary)
+		add_nodes(ctx, role->sync_members, &a->open);
+	buf_puts(&a->wanted, a->open.len > 0 ? a->open.data : "");
+	add_nodes(ctx, ctx->peers.names, &a->wanted);
 }
 
 static bool is_sync_user(const char *user)
@@ -80,32 +100,45 @@ static bool is_sync_user(const char *user)
 	return strncmp(user, SYNC_PREFIX, strlen(SYNC_PREFIX)) == 0;
 }
 
-/* Ours have no password. The connection limit is set last, and version 0.1, which granted less, set none. */
-static int compare(struct driver_ctx *ctx, struct accounts *a, struct err *e)
+enum column { C_USER, C_HOST, C_SSL_TYPE, C_HAS_PASSWORD, C_IS_LOCKED, C_IS_COMPLETE };
+
+static bool is_true(const char *field)
 {
-	char sql[512], account[384], *copy, *save = NULL, *one;
+	return field != NULL && field[0] == '1';
+}
+
+/* Ours have no password. A missing account is created locked. */
+static int compare(struct driver_ctx *ctx, const struct my_role *role, bool is_primary, struct accounts *a, struct err *e)
+{
+	char account[384], *copy, *save = NULL, *one;
 	const char *ssl_type;
-	struct buf there = {0};
+	struct buf sql = {0}, there = {0}, unlocked = {0};
 	MYSQL_RES *r = NULL;
 	MYSQL_ROW row;
-	int rc;
+	int rc = tls_requirement(ctx, &ssl_type, NULL, e);
 
-	snprintf(sql, sizeof sql,
-	         "SELECT user, host, ssl_type, max_user_connections, LENGTH(COALESCE(authentication_string, '')) FROM "
-	         "mysql.user "
-	         "WHERE user = '%s' OR user LIKE 'mha\\_sync\\_%%'",
-	         ctx->inst->replication_user);
-	if ((rc = tls_requirement(ctx, &ssl_type, NULL, e)) != ERR_OK ||
-	    (rc = my_query(ctx, sql, MY_QUERY_MS, &r, e)) != ERR_OK)
+	buf_printf(&sql, "%s WHERE user = '%s' OR user LIKE 'mha\\_sync\\_%%'", my_of(ctx)->f->accounts,
+	           ctx->inst->replication_user);
+	if (rc == ERR_OK)
+		rc = my_query(ctx, sql.data, MY_QUERY_MS, &r, e);
+	buf_done(&sql);
+	if (rc != ERR_OK)
 		return rc;
+	list_wanted(ctx, role, is_primary, a);
 	while ((row = mysql_fetch_row(r)) != NULL) {
-		snprintf(account, sizeof account, "'%s'@'%s',", row[0], row[1]);
-		if (has(&a->wanted, account) && row[3][0] != '0' && row[4][0] == '0' && strcmp(row[2], ssl_type) == 0)
+		bool has_password = is_true(row[C_HAS_PASSWORD]);
+
+		snprintf(account, sizeof account, "'%s'@'%s',", row[C_USER], row[C_HOST]);
+		if (!has(&a->wanted, account)) {
+			if (is_sync_user(row[C_USER]) || !has_password)
+				buf_puts(&a->extra, account);
+			else
+				a->has_namesake = true;
+		} else if (is_true(row[C_IS_COMPLETE]) && !has_password && strcmp(row[C_SSL_TYPE], ssl_type) == 0) {
 			buf_puts(&there, account);
-		else if (has(&a->wanted, account) || is_sync_user(row[0]) || row[4][0] == '0')
-			buf_puts(&a->extra, account);
-		else
-			a->has_namesake = true;
+			if (!is_true(row[C_IS_LOCKED]))
+				buf_puts(&unlocked, account);
+		}
 	}
 	mysql_free_result(r);
 	copy = mem_strdup(a->wanted.data != NULL ? a->wanted.data : "");
@@ -113,9 +146,14 @@ static int compare(struct driver_ctx *ctx, struct accounts *a, struct err *e)
 		snprintf(account, sizeof account, "%s,", one);
 		if (!has(&there, account))
 			buf_puts(&a->missing, account);
+		if (has(&a->open, account) && !has(&unlocked, account))
+			buf_puts(&a->to_unlock, account);
+		if (!has(&a->open, account) && has(&unlocked, account))
+			buf_puts(&a->to_lock, account);
 	}
 	free(copy);
 	buf_done(&there);
+	buf_done(&unlocked);
 	return ERR_OK;
 }
 
@@ -167,6 +205,7 @@ static int create(struct driver_ctx *ctx, MYSQL *conn, const struct buf *account
 	char grant[128];
 	int rc = tls_requirement(ctx, &ssl_type, &require, e);
 
+	buf_puts(&require, " ACCOUNT LOCK");
 	snprintf(grant, sizeof grant, "GRANT %s ON *.* TO", f->grants);
 	if (rc == ERR_OK && (rc = change(conn, "CREATE USER IF NOT EXISTS", accounts, require.data, e)) == ERR_SQL &&
 	    mysql_errno(conn) == ER_NOT_VALID_PASSWORD)
@@ -178,31 +217,25 @@ static int create(struct driver_ctx *ctx, MYSQL *conn, const struct buf *account
 	if (f->event_grant != NULL && auth_mode(ctx) == AUTH_REQUIRED &&
 	    (rc = change(conn, f->event_grant, accounts, "", e)) != ERR_OK)
 		return rc;
-	return change(conn, "ALTER USER", accounts, OWN_LIMIT NO_EXPIRY, e);
+	return change(conn, "ALTER USER", accounts, ADMIN_ACCOUNT_OPTIONS, e);
 }
 
-/* In a session of its own, so that nothing else of ours stays out of the log. A primary keeps an administrator's
- * super_read_only. */
-static int change_all(struct driver_ctx *ctx, const struct accounts *a, bool is_primary, struct err *e)
+/* An account that a dump has removed from the tables is still in the server's memory, so the missing ones are dropped too.
+ * Version 0.1 has not set the options of our own account. */
+static int change_all(struct driver_ctx *ctx, MYSQL *conn, const void *accounts, struct err *e)
 {
-	const struct my_flavour *f = my_of(ctx)->f;
-	long long was_shut = !is_primary;
-	MYSQL *conn = NULL;
-	int rc = ERR_OK, shut;
+	const struct accounts *a = accounts;
+	int rc;
 
-	if (a->missing.len == 0 && a->extra.len == 0)
-		return ERR_OK;
-	if (is_primary && !f->is_mariadb)
-		rc = my_query_number(ctx, "SELECT @@global.super_read_only", &was_shut, e);
-	if (rc == ERR_OK && (rc = my_open_own(ctx, MY_QUERY_MS, &conn, e)) == ERR_OK &&
-	    (rc = my_run(conn, "SET SESSION sql_log_bin=0", MY_QUERY_MS, NULL, e)) == ERR_OK &&
-	    (rc = my_run(conn, f->let_admin, MY_QUERY_MS, NULL, e)) == ERR_OK &&
-	    (rc = change(conn, "DROP USER IF EXISTS", &a->extra, "", e)) == ERR_OK &&
-	    (rc = my_run(conn, "ALTER USER CURRENT_USER()" OWN_LIMIT NO_EXPIRY, MY_QUERY_MS * 2, NULL, e)) == ERR_OK)
-		rc = create(ctx, conn, &a->missing, e);
-	mysql_close(conn);
-	shut = was_shut != 0 ? my_query(ctx, f->shut_admin, MY_QUERY_MS, NULL, rc == ERR_OK ? e : NULL) : ERR_OK;
-	return rc == ERR_OK ? shut : rc;
+	if ((rc = change(conn, "ALTER USER", &a->to_lock, " ACCOUNT LOCK", e)) != ERR_OK ||
+	    (rc = change(conn, "DROP USER IF EXISTS", &a->extra, "", e)) != ERR_OK)
+		return rc;
+	if (a->missing.len > 0 &&
+	    ((rc = my_run(conn, "ALTER USER CURRENT_USER()" ADMIN_ACCOUNT_OPTIONS, MY_QUERY_MS * 2, NULL, e)) != ERR_OK ||
+	     (rc = change(conn, "DROP USER IF EXISTS", &a->missing, "", e)) != ERR_OK ||
+	     (rc = create(ctx, conn, &a->missing, e)) != ERR_OK))
+		return rc;
+	return change(conn, "ALTER USER", &a->to_unlock, " ACCOUNT UNLOCK", e);
 }
 
 /* Readers with accounts of their own, such as change data capture, are never touched. Unless skip_name_resolve is on, the
@@ -219,7 +252,7 @@ static bool is_stranger(const struct driver_ctx *ctx, const struct accounts *a, 
 		snprintf(account, sizeof account, "'%s'@'%.*s',", user, len, host);
 	else
 		snprintf(account, sizeof account, "'%s'@", user);
-	return !has(&a->wanted, account);
+	return !has(&a->open, account);
 }
 
 /* *ret_count: how many receive from here through a door that is closed now. They are told to go. */
@@ -251,10 +284,11 @@ int my_accounts(struct driver_ctx *ctx, const struct my_role *role, bool is_prim
 	unsigned left = 1;
 	int rc;
 
-	list_wanted(ctx, role, is_primary, &a.wanted);
-	rc = compare(ctx, &a, e);
-	if (rc == ERR_OK)
-		rc = change_all(ctx, &a, is_primary, e);
+	if (admin_check(ctx, MY_QUERY_MS, NULL) == ERR_REFUSED && (rc = admin_restore(ctx, e)) != ERR_OK)
+		return rc;
+	rc = compare(ctx, role, is_primary, &a, e);
+	if (rc == ERR_OK && (is_damaged(&a) || a.extra.len > 0))
+		rc = admin_run_unlogged(ctx, change_all, &a, e);
 	while (rc == ERR_OK && (rc = end_strangers(ctx, &a, &left, e)) == ERR_OK && left > 0) {
 		if (clock_now_ms() >= until_ms)
 			rc = err_set(e, ERR_TIMEOUT,
@@ -266,12 +300,34 @@ int my_accounts(struct driver_ctx *ctx, const struct my_role *role, bool is_prim
 	return rc;
 }
 
-/* The list of peers may be newer than this process. Changes other than a missing account are left to my_accounts. */
-static int add_missing(struct driver_ctx *ctx, bool is_locked, bool *ret_is_due, struct err *e)
+/* The list of peers may be newer than this process. */
+static int find_damage(struct driver_ctx *ctx, const struct my_role *role, bool is_primary, bool *ret, struct err *e)
 {
 	struct accounts a = {0};
 	char path[DRIVER_PATH_SIZE];
 	struct peer_list peers;
+	int rc;
+
+	if (peer_list_load(driver_path(ctx, PEER_LIST_FILE, path), &peers, NULL) == ERR_OK)
+		ctx->peers = peers;
+	rc = compare(ctx, role, is_primary, &a, e);
+	*ret = is_damaged(&a);
+	accounts_done(&a);
+	return rc;
+}
+
+static int restore(struct driver_ctx *ctx, const struct my_role *role, bool is_primary, struct err *e)
+{
+	int rc = my_accounts(ctx, role, is_primary, e);
+
+	if (rc == ERR_OK)
+		driver_note(ctx, ERR_REFUSED, "restored the replication accounts: they were missing or had been changed");
+	return rc;
+}
+
+/* A server that is neither the primary nor has an upstream may be in the middle of its promotion. */
+static int check_or_restore(struct driver_ctx *ctx, bool is_locked, bool *ret_is_due, struct err *e)
+{
 	struct my_role role;
 	bool is_primary;
 	int rc;
@@ -280,29 +336,35 @@ static int add_missing(struct driver_ctx *ctx, bool is_locked, bool *ret_is_due,
 	if ((rc = my_role_read(ctx, &role, e)) != ERR_OK || (rc = my_is_primary(ctx, &is_primary, e)) != ERR_OK ||
 	    (!is_primary && role.upstream[0] == '\0'))
 		return rc;
-	if (peer_list_load(driver_path(ctx, PEER_LIST_FILE, path), &peers, NULL) == ERR_OK)
-		ctx->peers = peers;
-	list_wanted(ctx, &role, is_primary, &a.wanted);
-	rc = compare(ctx, &a, e);
-	*ret_is_due = rc == ERR_OK && a.missing.len > 0 && a.extra.len == 0;
-	if (*ret_is_due && is_locked)
-		rc = change_all(ctx, &a, is_primary, e);
-	accounts_done(&a);
-	return rc;
+	if ((rc = find_damage(ctx, &role, is_primary, ret_is_due, e)) != ERR_OK || !*ret_is_due || !is_locked)
+		return rc;
+	return restore(ctx, &role, is_primary, e);
 }
 
 int my_restore_accounts(struct driver_ctx *ctx, struct err *e)
 {
 	bool is_due;
-	int fd, rc = add_missing(ctx, false, &is_due, e);
+	int fd, rc = check_or_restore(ctx, false, &is_due, e);
 
-	if (rc != ERR_OK || !is_due || (rc = my_lock(ctx, &fd, e)) != ERR_OK)
+	if (rc != ERR_OK || !is_due)
 		return rc;
-	rc = add_missing(ctx, true, &is_due, e);
+	usleep(MY_SETTLE_MS * 1000);
+	if ((rc = my_lock(ctx, &fd, e)) != ERR_OK)
+		return rc;
+	rc = check_or_restore(ctx, true, &is_due, e);
 	close(fd);
-	if (rc == ERR_OK && is_due)
-		log_warn(ctx->obj, "created the missing replication accounts");
 	return rc;
+}
+
+bool my_restore_replica_accounts(struct driver_ctx *ctx)
+{
+	struct my_role nobody = {0};
+	struct err why = ERR_INIT;
+	bool is_due = false;
+
+	if (find_damage(ctx, &nobody, false, &is_due, &why) == ERR_OK && is_due)
+		return restore(ctx, &nobody, false, &why) == ERR_OK;
+	return admin_check(ctx, MY_QUERY_MS, &why) == ERR_REFUSED && admin_restore(ctx, &why) == ERR_OK;
 }
 
 int my_renew_accounts(struct driver_ctx *ctx, struct err *e)

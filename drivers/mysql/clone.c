@@ -5,6 +5,7 @@
 #include "drivers/mysql/completeness.h"
 #include "drivers/mysql/my.h"
 #include "drivers/mysql/tls.h"
+#include "drivers/mysql/version.h"
 #include "drivers/common/tree.h"
 
 #include <arpa/inet.h>
@@ -85,7 +86,7 @@ static char *info_path(const char *dir, const char *name, char *buf)
 static int prepare(struct driver_ctx *ctx, const char *dir, struct err *e)
 {
 	char program[MY_PATH_SIZE], target[MY_PATH_SIZE + 16], path[MY_PATH_SIZE];
-	const char *argv[] = {program, "--prepare", target, NULL};
+	const char *argv[] = {program, "--no-defaults", "--prepare", target, NULL};
 	struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS};
 	int rc = my_find_program(ctx, "mariadb-backup", program, e);
 
@@ -133,7 +134,8 @@ static int check_donor(struct driver_ctx *ctx, const struct dbd_msg *order, stru
 
 	if (rc != ERR_OK)
 		return rc;
-	rc = completeness_check_donor(donor, e);
+	if ((rc = version_check_donor(ctx, mysql_get_server_version(donor), e)) == ERR_OK)
+		rc = completeness_check_donor(donor, e);
 	mysql_close(donor);
 	return rc;
 }
@@ -175,7 +177,7 @@ int my_clone(struct driver_ctx *ctx, const struct dbd_msg *order, const char *di
 	if (rc != ERR_OK)
 		return rc;
 	if ((rc = my_history(peer, my_of(ctx)->f, MY_QUERY_MS, &all, e)) == ERR_OK) {
-		gtid_system(&all, system, sizeof system);
+		gtid_system(&all, order->system_id, system, sizeof system);
 		rc = check_system(order, system, e);
 	}
 	if (rc == ERR_OK)

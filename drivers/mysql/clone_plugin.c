@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/spawn.h"
 #include "core/base/tool.h"
+#include "drivers/common/document.h"
 #include "drivers/common/file.h"
 #include "drivers/common/progress.h"
 #include "drivers/mysql/my.h"
@@ -21,7 +22,63 @@
 #define INSTALL_LIMIT_MS 120000
 #define START_LIMIT_MS   120000
 
-static int make_empty(struct driver_ctx *ctx, const char *dir, struct err *e)
+/* As for a start, without what refers to the instance's own data or log. */
+static int add_group_settings(struct driver_ctx *ctx, json_t *settings, struct err *e)
+{
+	char loose[OPTION_NAME_SIZE + 8];
+	struct buf document = {0};
+	json_t *group, *value;
+	const char *name;
+	int rc = document_read(ctx, "current", &document, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	group = options_of_role(ctx, document.data, false);
+	json_object_del(group, "init_file");
+	json_object_del(group, "log_error");
+	json_object_foreach(group, name, value)
+	{
+		snprintf(loose, sizeof loose, "loose_%s", name);
+		json_object_set(settings, loose, value);
+	}
+	json_decref(group);
+	buf_done(&document);
+	return ERR_OK;
+}
+
+/* CLONE requires the donor's values of these, which may come from SET GLOBAL or from settings for that node only. */
+static int add_donor_settings(struct driver_ctx *ctx, const struct dbd_msg *order, json_t *settings, struct err *e)
+{
+	static const char sql[] = "SHOW GLOBAL VARIABLES WHERE variable_name IN ('character_set_server', 'collation_server', "
+	                          "'character_set_filesystem')";
+	MYSQL_RES *r = NULL;
+	MYSQL_ROW row;
+	MYSQL *donor;
+	int rc = my_connect_peer(ctx, order->peer_node, order->peer_host, order->peer_port, &donor, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	rc = my_run(donor, sql, MY_QUERY_MS, &r, e);
+	while (rc == ERR_OK && (row = mysql_fetch_row(r)) != NULL)
+		json_object_set_new(settings, row[0], json_string(row[1]));
+	mysql_free_result(r);
+	mysql_close(donor);
+	return rc;
+}
+
+static int write_options(struct driver_ctx *ctx, const struct dbd_msg *order, const char *path, struct err *e)
+{
+	json_t *settings = json_object();
+	int rc;
+
+	if ((rc = add_group_settings(ctx, settings, e)) == ERR_OK &&
+	    (rc = add_donor_settings(ctx, order, settings, e)) == ERR_OK)
+		rc = options_write_scratch(ctx, path, settings, e);
+	json_decref(settings);
+	return rc;
+}
+
+static int make_empty(struct driver_ctx *ctx, const struct dbd_msg *order, const char *dir, struct err *e)
 {
 	char program[MY_PATH_SIZE], conf[MY_PATH_SIZE], path[DRIVER_PATH_SIZE], option[MY_PATH_SIZE + 16];
 	const char *argv[] = {program, conf, option, MY_PLAIN_SESSIONS, "--skip-log-bin", "--initialize-insecure", NULL};
@@ -30,7 +87,7 @@ static int make_empty(struct driver_ctx *ctx, const char *dir, struct err *e)
 
 	snprintf(conf, sizeof conf, "--defaults-file=%s", driver_path(ctx, RECIPIENT_CONF, path));
 	snprintf(option, sizeof option, "--datadir=%s", dir);
-	if (rc != ERR_OK || (rc = options_write_scratch(ctx, path, NULL, e)) != ERR_OK ||
+	if (rc != ERR_OK || (rc = write_options(ctx, order, path, e)) != ERR_OK ||
 	    (rc = file_remove_tree(dir, true, e)) != ERR_OK || (rc = file_make_dirs(dir, 0700, e)) != ERR_OK)
 		return rc;
 	return tool_run(&t, NULL, e);
@@ -120,7 +177,7 @@ int my_clone_by_plugin(struct driver_ctx *ctx, const struct dbd_msg *order, cons
 
 	snprintf(socket, sizeof socket, "%.90s/clone.sock", ctx->socket_dir);
 	driver_path(ctx, "recipient", empty);
-	if ((rc = make_empty(ctx, empty, e)) == ERR_OK && (rc = start_empty(ctx, empty, socket, &server, e)) == ERR_OK) {
+	if ((rc = make_empty(ctx, order, empty, e)) == ERR_OK && (rc = start_empty(ctx, empty, socket, &server, e)) == ERR_OK) {
 		rc = clone(ctx, order, dir, socket, e);
 		kill(server.pid, SIGKILL); /* what is of worth lies in dir, complete */
 		waitpid(server.pid, NULL, 0);

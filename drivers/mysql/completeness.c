@@ -90,15 +90,15 @@ int completeness_check_filters(struct driver_ctx *ctx, struct err *e)
 {
 	const struct my_flavour *f = my_of(ctx)->f;
 	const char *filter = NULL;
-	long long skips_errors = 0;
+	struct buf variable = {0};
 	MYSQL_RES *r = NULL;
 	MYSQL_ROW row;
 	char text[192];
 	int rc = my_query(ctx, f->receiver, MY_QUERY_MS, &r, e);
 
 	if (rc == ERR_OK && r != NULL && (row = mysql_fetch_row(r)) != NULL && (filter = find_filter(r, row)) == NULL &&
-	    (rc = my_query_number(ctx, f->skips_errors, &skips_errors, e)) == ERR_OK && skips_errors != 0)
-		filter = f->is_mariadb ? "slave_skip_errors" : "replica_skip_errors";
+	    (rc = my_keep(ctx, my_text(my_of(ctx)->conn, f->skips_errors, MY_QUERY_MS, &variable, e))) == ERR_OK)
+		filter = variable.data;
 	if (filter != NULL) {
 		snprintf(text, sizeof text,
 		         "%.40s made this replica skip changes: remove the setting, then reinitialize the replica", filter);
@@ -107,6 +107,7 @@ int completeness_check_filters(struct driver_ctx *ctx, struct err *e)
 		rc = fault_set(ctx, MY_FAULT_INCOMPLETE, text, e);
 	}
 	mysql_free_result(r);
+	buf_done(&variable);
 	return rc;
 }
 

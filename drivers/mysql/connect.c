@@ -17,12 +17,27 @@
 	"time_zone='+00:00', sql_select_limit=18446744073709551615, sql_big_selects=1, sql_safe_updates=0, "                   \
 	"group_concat_max_len=65536, wait_timeout=31536000, lock_wait_timeout=31536000, "
 
+/* Each server's headers lack the other's code. */
+#define ACCOUNT_LOCKED_MYSQL   3118
+#define ACCOUNT_LOCKED_MARIADB 4151
+
+#define ADMIN_PRIVILEGES \
+	"'SELECT','INSERT','UPDATE','DELETE','DROP','RELOAD','PROCESS','REFERENCES','SUPER','LOCK TABLES','CREATE USER'," \
+	"'EVENT','REPLICATION SLAVE',"
+
 static int say_error(MYSQL *conn, struct err *e)
 {
 	switch (mysql_errno(conn)) {
 	case ER_ACCESS_DENIED_ERROR:
 	case ER_ACCESS_DENIED_NO_PASSWORD_ERROR:
 	case ER_HOST_NOT_PRIVILEGED:
+	case ER_MUST_CHANGE_PASSWORD:
+	case ER_MUST_CHANGE_PASSWORD_LOGIN:
+	case ER_USER_LIMIT_REACHED:
+	case ER_PLUGIN_IS_NOT_LOADED:
+	case CR_AUTH_PLUGIN_CANNOT_LOAD:
+	case ACCOUNT_LOCKED_MYSQL:
+	case ACCOUNT_LOCKED_MARIADB:
 		return err_set(e, ERR_REFUSED, "%s", mysql_error(conn));
 	case ER_CON_COUNT_ERROR:
 	case ER_TOO_MANY_USER_CONNECTIONS:
@@ -94,6 +109,34 @@ int my_open_own(struct driver_ctx *ctx, int limit_ms, MYSQL **ret, struct err *e
 	return my_open(&own, limit_ms, ret, e);
 }
 
+/* A session keeps the global privileges that it has logged in with, so one that lacks some must not be kept. */
+int my_open_admin(struct driver_ctx *ctx, int limit_ms, MYSQL **ret, struct err *e)
+{
+	struct buf sql = {0}, found = {0};
+	long needed = 1;
+	MYSQL *conn = NULL;
+	int rc = my_open_own(ctx, limit_ms, &conn, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	buf_printf(&sql,
+	           "SELECT COUNT(*) FROM information_schema.user_privileges WHERE grantee = \"'%s'@'localhost'\" AND "
+	           "is_grantable = 'YES' AND privilege_type IN (" ADMIN_PRIVILEGES "%s)",
+	           my_of(ctx)->user, my_of(ctx)->f->admin_privileges);
+	for (const char *at = sql.data; (at = strchr(at, ',')) != NULL; at++)
+		needed++;
+	rc = my_text(conn, sql.data, limit_ms, &found, e);
+	if (rc == ERR_OK && found.len > 0 && strtol(found.data, NULL, 10) < needed)
+		rc = err_set(e, ERR_REFUSED, "the account '%s'@'localhost' has lost privileges", my_of(ctx)->user);
+	buf_done(&sql);
+	buf_done(&found);
+	if (rc == ERR_OK)
+		*ret = conn;
+	else
+		mysql_close(conn);
+	return rc;
+}
+
 int my_run(MYSQL *conn, const char *sql, int limit_ms, MYSQL_RES **ret, struct err *e)
 {
 	int64_t until_ms = clock_now_ms() + limit_ms;
@@ -144,7 +187,7 @@ int my_connect(struct driver_ctx *ctx, int limit_ms, struct err *e)
 	if (my->conn != NULL && my->conn_pid == ctx->server_pid && !my_is_closed(my->conn))
 		return ERR_OK;
 	my_disconnect(my);
-	rc = my_open_own(ctx, limit_ms, &my->conn, e);
+	rc = my_open_admin(ctx, limit_ms, &my->conn, e);
 	if (rc != ERR_OK)
 		return rc;
 	my->conn_pid = ctx->server_pid;

@@ -1,6 +1,7 @@
 #include "core/base/tool.h"
 #include "core/base/random.h"
 #include "drivers/common/file.h"
+#include "drivers/mysql/admin.h"
 #include "drivers/mysql/hazards.h"
 #include "drivers/mysql/layout.h"
 #include "drivers/mysql/my.h"
@@ -81,17 +82,17 @@ static int run_statements(struct driver_ctx *ctx, const char *sql, struct err *e
 }
 
 /* The OS user administers the server through its socket. In a new database root does so too, and has no password to lose. */
-static int add_admin(struct driver_ctx *ctx, bool is_new, struct err *e)
+int my_add_admin(struct driver_ctx *ctx, bool is_new, struct err *e)
 {
-	const char *user = my_of(ctx)->user, *by = my_of(ctx)->f->by_socket;
-	char sql[768];
+	const char *user = my_of(ctx)->user;
+	struct buf sql = {0};
 	int rc;
 
-	snprintf(sql, sizeof sql,
-	         "CREATE USER IF NOT EXISTS '%s'@'localhost' %s;\nALTER USER '%s'@'localhost' %s;\n"
-	         "GRANT ALL ON *.* TO '%s'@'localhost' WITH GRANT OPTION;\n%s%s%s",
-	         user, by, user, by, user, is_new ? "ALTER USER root@localhost " : "", is_new ? by : "", is_new ? ";\n" : "");
-	rc = run_statements(ctx, sql, e);
+	admin_add_statements(ctx, &sql);
+	if (is_new)
+		buf_printf(&sql, "ALTER USER root@localhost %s;\n", my_of(ctx)->f->by_socket);
+	rc = run_statements(ctx, sql.data, e);
+	buf_done(&sql);
 	return rc == ERR_OK ? rc : err_wrap(e, "cannot create the account for OS user \"%s\"", user);
 }
 
@@ -171,7 +172,7 @@ int my_create(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 	if (rc != ERR_OK || (rc = my_id_read(ctx->inst->data_dir, &id, e)) != ERR_OK ||
 	    (rc = my_check_system_id(ctx, order, e)) != ERR_OK || file_exists(path))
 		return rc;
-	if ((rc = options_write(ctx, id.server, e)) != ERR_OK || (rc = add_admin(ctx, is_new, e)) != ERR_OK)
+	if ((rc = options_write(ctx, id.server, e)) != ERR_OK || (rc = my_add_admin(ctx, is_new, e)) != ERR_OK)
 		return rc;
 	return my_set_fenced(ctx, e);
 }

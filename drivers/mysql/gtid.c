@@ -142,17 +142,46 @@ uint32_t gtid_timeline(const struct gtid_set *s)
 	return (uint32_t)last;
 }
 
-void gtid_system(const struct gtid_set *s, char *buf, size_t cap)
+static bool is_mark_of(const struct gtid_range *r, const char *system)
 {
-	size_t i;
+	size_t len = strlen(system);
 
-	buf[0] = '\0';
-	for (i = 0; i < s->count; i++)
-		if (is_mark(&s->ranges[i])) {
-			str_copy(buf, cap, s->ranges[i].key);
-			if (!is_uuid(buf))
-				buf[strcspn(buf, "-")] = '\0';
+	return is_mark(r) && strncmp(r->key, system, len) == 0 && (r->key[len] == '\0' || r->key[len] == '-');
+}
+
+uint64_t gtid_mark_number(const struct gtid_set *s, const char *system, uint64_t epoch)
+{
+	uint64_t foreign = 0;
+
+	for (size_t i = 0; i < s->count; i++)
+		if (is_mark(&s->ranges[i]) && !is_mark_of(&s->ranges[i], system) && s->ranges[i].last > foreign)
+			foreign = s->ranges[i].last;
+	return foreign + epoch;
+}
+
+void gtid_system(const struct gtid_set *s, const char *expected, char *buf, size_t cap)
+{
+	const struct gtid_range *last = NULL;
+
+	for (const struct gtid_range *r = s->ranges; r != NULL && r < s->ranges + s->count; r++) {
+		if (is_mark_of(r, expected)) {
+			last = r;
+			break;
 		}
+		if (is_mark(r) && (last == NULL || r->last > last->last))
+			last = r;
+	}
+	str_copy(buf, cap, last != NULL ? last->key : "");
+	if (!is_uuid(buf))
+		buf[strcspn(buf, "-")] = '\0';
+}
+
+void gtid_position_text(const struct gtid_set *s, char *buf, size_t cap)
+{
+	if (s->count > 0 && is_uuid(s->ranges[0].key))
+		snprintf(buf, cap, "%" PRIu64, gtid_position(s));
+	else
+		gtid_text(s, buf, cap);
 }
 
 void gtid_text(const struct gtid_set *s, char *buf, size_t cap)

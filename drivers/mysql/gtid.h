@@ -44,14 +44,19 @@ void gtid_done(struct gtid_set *s);
 uint64_t gtid_position(const struct gtid_set *s);
 /* The epoch of the last mark, 0: none. */
 uint32_t gtid_timeline(const struct gtid_set *s);
-/* The database's name, "" before its first promotion. */
-void gtid_system(const struct gtid_set *s, char *buf, size_t cap);
+/* The number of the mark of an epoch. A backup or a dump can bring another database's marks, and ours must be higher. */
+uint64_t gtid_mark_number(const struct gtid_set *s, const char *system, uint64_t epoch);
+/* The database's name: `expected` if there is a mark of it, else that of the last mark; "" before the first promotion. */
+void gtid_system(const struct gtid_set *s, const char *expected, char *buf, size_t cap);
 
 /* For MariaDB: the last transaction of each domain, as it writes positions; with_all: before them those of other servers. */
 void gtid_list(const struct gtid_set *s, bool with_all, struct buf *out);
 
 /* The last transaction that is no mark, for people: "0-1841-77". */
 void gtid_text(const struct gtid_set *s, char *buf, size_t cap);
+
+/* The position for people. MySQL's sets do not say which transaction is the last, so it is their number there. */
+void gtid_position_text(const struct gtid_set *s, char *buf, size_t cap);
 
 /* Has `other` every transaction of s? If not, *ret_extra (borrowed from s) is one that it lacks. */
 bool gtid_is_within(const struct gtid_set *s, const struct gtid_set *other, const struct gtid_range **ret_extra);

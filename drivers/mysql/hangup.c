@@ -8,55 +8,37 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 #define CONNECTING 2 /* TCP_SYN_SENT, as /proc writes it */
 #define LINE_SIZE  256
 
-/* Inode of the server's connection to `port` that nobody has answered yet, 0: there is none. */
-static unsigned long find_call(pid_t server, const char *table, unsigned port)
-{
-	unsigned long inode = 0, found = 0;
-	char path[64], line[LINE_SIZE];
-	unsigned to, state;
-	FILE *f;
-
-	snprintf(path, sizeof path, "/proc/%d/net/%s", (int)server, table);
-	f = fopen(path, "re");
-	while (f != NULL && found == 0 && fgets(line, sizeof line, f) != NULL)
-		if (sscanf(line, " %*u: %*[^:]:%*x %*[^:]:%x %x %*s %*s %*s %*u %*u %lu", &to, &state, &inode) == 3 &&
-		    to == port && state == CONNECTING)
-			found = inode;
-	if (f != NULL)
-		fclose(f);
-	return found;
-}
-
-static void shut(pid_t server, int fd)
+static void shut(pid_t server, int fd, unsigned long inode)
 {
 	int pidfd = (int)syscall(SYS_pidfd_open, server, 0);
 	int own = pidfd >= 0 ? (int)syscall(SYS_pidfd_getfd, pidfd, fd, 0) : -1;
+	struct stat st;
 
 	if (own >= 0) {
-		shutdown(own, SHUT_RDWR);
+		if (fstat(own, &st) == 0 && st.st_ino == inode) /* the server may have reused the descriptor */
+			shutdown(own, SHUT_RDWR);
 		close(own);
 	}
 	if (pidfd >= 0)
 		close(pidfd);
 }
 
-void my_hang_up(pid_t server, unsigned port)
+/* Nothing happens if the socket is another process's. */
+static void shut_if_owned(pid_t server, unsigned long inode)
 {
-	unsigned long inode = find_call(server, "tcp", port);
 	char path[64], link[64], wanted[64];
 	struct dirent *d;
 	DIR *dir;
 
-	if (inode == 0)
-		inode = find_call(server, "tcp6", port);
 	snprintf(path, sizeof path, "/proc/%d/fd", (int)server);
-	dir = inode != 0 ? opendir(path) : NULL;
+	dir = opendir(path);
 	if (dir == NULL)
 		return;
 	snprintf(wanted, sizeof wanted, "socket:[%lu]", inode);
@@ -65,7 +47,32 @@ void my_hang_up(pid_t server, unsigned port)
 
 		link[n > 0 ? n : 0] = '\0';
 		if (strcmp(link, wanted) == 0)
-			shut(server, atoi(d->d_name));
+			shut(server, atoi(d->d_name), inode);
 	}
 	closedir(dir);
+}
+
+/* The table has the sockets of the whole network namespace, where others are trying to reach the same host. */
+static void shut_calls(pid_t server, const char *table, unsigned port)
+{
+	char path[64], line[LINE_SIZE];
+	unsigned long inode;
+	unsigned to, state;
+	FILE *f;
+
+	snprintf(path, sizeof path, "/proc/%d/net/%s", (int)server, table);
+	f = fopen(path, "re");
+	if (f == NULL)
+		return;
+	while (fgets(line, sizeof line, f) != NULL)
+		if (sscanf(line, " %*u: %*[^:]:%*x %*[^:]:%x %x %*s %*s %*s %*u %*u %lu", &to, &state, &inode) == 3 &&
+		    to == port && state == CONNECTING)
+			shut_if_owned(server, inode);
+	fclose(f);
+}
+
+void my_hang_up(pid_t server, unsigned port)
+{
+	shut_calls(server, "tcp", port);
+	shut_calls(server, "tcp6", port);
 }

@@ -40,6 +40,7 @@
 #define MY_QUERY_MS      2000
 #define MY_STATEMENT_MS  10000 /* for those that wait for threads or the disk */
 #define MY_PEER_LIMIT_MS 3000
+#define MY_SETTLE_MS     300 /* before an account is restored: a script may be about to create it again */
 #define MY_USER_SIZE     33 /* MySQL's longest user name */
 #define MY_PATH_SIZE     (DRIVER_PATH_SIZE + 64)
 
@@ -74,11 +75,15 @@ struct my_flavour {
 	const char *ack_is_on;
 	const char *connections;   /* max_connections, max_user_connections, and how many there are */
 	const char *applier_error; /* the cause, where the receiver's status has only a summary; NULL: it has the cause */
-	const char *skips_errors;         /* the applier is set to ignore errors */
+	const char *skips_errors;         /* the variable that makes the applier ignore errors; "": none */
 	const char *committed;            /* the part of `executed` that is on disk; NULL: see flushed.h */
 	const char *install[3];           /* program and options that make a database, after the option file */
 	const char *by_socket;            /* an account that an OS user has through the socket */
 	const char *grants, *table_grant;
+	/* From the grant tables, for an appended condition. `admins` counts those that can log in through the socket.
+	 * `accounts` has user, host, ssl_type, has a password, is locked, and is otherwise as accounts.c creates it. */
+	const char *admins, *accounts;
+	const char *admin_privileges; /* comma separated, quoted: what mha-dbd needs besides those that both servers have */
 	const char *event_grant;   /* lets an account read `events`; may be NULL */
 	const char *events;        /* key and status of each scheduled event (events.c) */
 	const char *drop_password; /* of the accounts that match an appended condition, which become ordinary ones */
@@ -146,6 +151,8 @@ const struct my_flavour *my_flavour_of(const char *engine);
  * ERR_REFUSED: this user may not log in; ERR_NOMEM: the server has too many connections. */
 int my_open(const struct call_address *to, int limit_ms, MYSQL **ret, struct err *e) MUST_USE;
 int my_open_own(struct driver_ctx *ctx, int limit_ms, MYSQL **ret, struct err *e) MUST_USE; /* by its socket */
+/* The same, but ERR_REFUSED also if the account lacks privileges. */
+int my_open_admin(struct driver_ctx *ctx, int limit_ms, MYSQL **ret, struct err *e) MUST_USE;
 /* Another server, with the encryption and the certificate that the group's settings call for. */
 int my_open_peer(struct driver_ctx *ctx, const struct call_address *to, int limit_ms, MYSQL **ret, struct err *e) MUST_USE;
 int my_run(MYSQL *conn, const char *sql, int limit_ms, MYSQL_RES **ret, struct err *e) MUST_USE;
@@ -301,8 +308,12 @@ int my_sow_seed(struct driver_ctx *ctx, struct err *e) MUST_USE;
 
 /* my_accounts for the role that the server has now. */
 int my_renew_accounts(struct driver_ctx *ctx, struct err *e) MUST_USE;
-/* Create the accounts that an administrator has dropped. A DROP USER on the primary reaches the replicas too. */
+/* For the keeper: restore the replication accounts that an administrator has dropped or changed. */
 int my_restore_accounts(struct driver_ctx *ctx, struct err *e) MUST_USE;
+/* The same at once and with our own account, on a replica, during a start or under my_lock. True: some were restored. */
+bool my_restore_replica_accounts(struct driver_ctx *ctx);
+/* create.c: create or restore our own account while the server is stopped. is_new: root gets socket authentication too. */
+int my_add_admin(struct driver_ctx *ctx, bool is_new, struct err *e) MUST_USE;
 int my_peers(struct driver_ctx *ctx, struct err *e);
 int my_knock(struct driver_ctx *ctx, struct err *e);
 int my_activity(struct driver_ctx *ctx, struct dbd_report *ret, struct err *e);

@@ -25,7 +25,7 @@ static void take_history(const struct gtid_set *all, struct dbd_report *ret)
 {
 	ret->position = gtid_position(all);
 	ret->timeline = gtid_timeline(all);
-	gtid_text(all, ret->position_text, sizeof ret->position_text);
+	gtid_position_text(all, ret->position_text, sizeof ret->position_text);
 }
 
 /* The server does not stamp what it hears. Each message changes one of these; the first look proves nothing. */

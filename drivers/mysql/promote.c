@@ -98,13 +98,16 @@ static int write_mark(struct driver_ctx *ctx, uint64_t epoch, struct err *e)
 	struct gtid_set all = {0};
 	struct my_id id;
 	char sql[160];
+	uint64_t number = 0;
 	size_t i;
 	int rc = my_id_read(ctx->inst->data_dir, &id, e);
 
 	if (rc == ERR_OK)
 		rc = my_own_history(ctx, &all, e);
-	for (i = 0; rc == ERR_OK && gtid_timeline(&all) < epoch && i < 4 && f->mark[i] != NULL; i++) {
-		snprintf(sql, sizeof sql, f->mark[i], id.system, (unsigned)epoch);
+	if (rc == ERR_OK)
+		number = gtid_mark_number(&all, id.system, epoch);
+	for (i = 0; rc == ERR_OK && gtid_timeline(&all) < number && i < 4 && f->mark[i] != NULL; i++) {
+		snprintf(sql, sizeof sql, f->mark[i], id.system, (unsigned)number);
 		rc = my_query(ctx, sql, MY_STATEMENT_MS, NULL, e);
 	}
 	gtid_done(&all);

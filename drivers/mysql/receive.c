@@ -21,6 +21,7 @@
 #define WAIT_MS         1000
 #define NEAR_MS         4000 /* half of what the agent waits for a replica that receives nothing */
 #define QUIET_LOOKS     2
+#define ACCOUNT_RETRIES 20
 
 static bool has_column(MYSQL_RES *r, const char *name)
 {
@@ -134,7 +135,7 @@ int my_stop_receiver(struct driver_ctx *ctx, int limit_ms, struct err *e)
 }
 
 /* One that was stopped in the middle of something goes on where it was. */
-static int start_applier(struct driver_ctx *ctx, struct err *e)
+static int start_applier(struct driver_ctx *ctx, bool has_backlog, struct err *e)
 {
 	const struct my_flavour *f = my_of(ctx)->f;
 	MYSQL_RES *r = NULL;
@@ -142,8 +143,8 @@ static int start_applier(struct driver_ctx *ctx, struct err *e)
 	bool is_idle, is_deaf;
 	int rc = my_query(ctx, f->receiver, MY_QUERY_MS, &r, e);
 
-	is_idle = rc == ERR_OK && r != NULL && (row = mysql_fetch_row(r)) != NULL && my_field(r, row, f->received)[0] != '\0' &&
-	          strcmp(my_field(r, row, f->sql_running), "No") == 0;
+	is_idle = rc == ERR_OK && r != NULL && (row = mysql_fetch_row(r)) != NULL &&
+	          (has_backlog || my_field(r, row, f->received)[0] != '\0') && strcmp(my_field(r, row, f->sql_running), "No") == 0;
 	is_deaf = is_idle && strcmp(my_field(r, row, f->io_running), "No") == 0;
 	mysql_free_result(r);
 	if (is_deaf)
@@ -152,7 +153,7 @@ static int start_applier(struct driver_ctx *ctx, struct err *e)
 }
 
 /* ret_received: "" when nothing was, and then the applier need not run. NULL: it has to. */
-static int check_applier(struct driver_ctx *ctx, struct buf *ret_received, struct err *e)
+static int read_applier(struct driver_ctx *ctx, struct buf *ret_received, struct err *e)
 {
 	const struct my_flavour *f = my_of(ctx)->f;
 	char text[MY_APPLIER_ERROR_SIZE];
@@ -168,6 +169,17 @@ static int check_applier(struct driver_ctx *ctx, struct buf *ret_received, struc
 			buf_puts(ret_received, my_field(r, row, f->received));
 	}
 	mysql_free_result(r);
+	return rc;
+}
+
+/* An administrator's statement about our accounts fails here if the primary had restored them and this server has not yet. */
+static int check_applier(struct driver_ctx *ctx, struct buf *ret_received, struct err *e)
+{
+	int rc = read_applier(ctx, ret_received, e);
+
+	for (int i = 0; rc == ERR_SQL && i < ACCOUNT_RETRIES && my_restore_replica_accounts(ctx); i++)
+		if ((rc = start_applier(ctx, true, e)) == ERR_OK)
+			rc = read_applier(ctx, ret_received, e);
 	return rc;
 }
 
@@ -201,7 +213,7 @@ int my_wait_applied(struct driver_ctx *ctx, const char *aim, int limit_ms, struc
 static int drain_to(struct driver_ctx *ctx, struct buf *aim, int limit_ms, struct err *e)
 {
 	struct buf received = {0};
-	int rc = start_applier(ctx, e);
+	int rc = start_applier(ctx, false, e);
 
 	if (rc == ERR_OK)
 		rc = check_applier(ctx, &received, e);

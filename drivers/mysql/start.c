@@ -247,6 +247,18 @@ int my_complete_start(struct driver_ctx *ctx, struct err *e)
 	return rc;
 }
 
+/* The stop is a clean one: the account is restored without the binary log, which crash recovery needs. */
+static int start_with_new_account(struct driver_ctx *ctx, const char *const *extra, struct err *e)
+{
+	int rc;
+
+	driver_note(ctx, ERR_REFUSED, "restoring the account '%s'@'localhost': %s", my_of(ctx)->user, e->text);
+	if ((rc = my_stop_and_wait(ctx, e)) != ERR_OK || (rc = my_add_admin(ctx, false, e)) != ERR_OK ||
+	    (rc = run_server(ctx, extra, e)) != ERR_OK)
+		return rc;
+	return wait_answer(ctx, e);
+}
+
 /* A database that already belongs to a group is started with any version: refusing it would take the group down. */
 static int start_anew(struct driver_ctx *ctx, int mark, const char *const *extra, struct err *e)
 {
@@ -263,7 +275,11 @@ static int start_anew(struct driver_ctx *ctx, int mark, const char *const *extra
 		return rc;
 	if (ftruncate(mark, 0) != 0)
 		return err_sys(e, errno, "cannot truncate \"" MY_STARTING "\"");
-	if ((rc = run_server(ctx, extra, e)) != ERR_OK || (rc = wait_answer(ctx, e)) != ERR_OK)
+	if ((rc = run_server(ctx, extra, e)) != ERR_OK)
+		return rc;
+	if ((rc = wait_answer(ctx, e)) == ERR_REFUSED)
+		rc = start_with_new_account(ctx, extra, e);
+	if (rc != ERR_OK)
 		return rc;
 	return my_complete_start(ctx, e);
 }
@@ -275,7 +291,8 @@ static int go_on(struct driver_ctx *ctx, int mark, const char *const *extra, str
 	int rc;
 
 	my_disconnect(my_of(ctx));
-	rc = wait_answer(ctx, &why);
+	if ((rc = wait_answer(ctx, &why)) == ERR_REFUSED)
+		rc = my_kill_and_wait(ctx, &why);
 	if (ctx->server_pid == 0)
 		return start_anew(ctx, mark, extra, e);
 	if (rc != ERR_OK)

@@ -1,5 +1,7 @@
 /* The keeper's part: it looks again and again at what may hang, and puts right what verbs had to leave. */
 #include "core/base/clock.h"
+#include "core/base/log.h"
+#include "drivers/mysql/admin.h"
 #include "drivers/mysql/drain.h"
 #include "drivers/mysql/completeness.h"
 #include "drivers/mysql/durability.h"
@@ -21,15 +23,35 @@
 #define IDLE_MS    3000
 #define FULL_LOOKS 3
 
-/* A session is made by a thread that the server starts for it. */
+static int restore_admin(struct driver_ctx *ctx, struct err *e)
+{
+	int fd, rc;
+
+	usleep(MY_SETTLE_MS * 1000);
+	if ((rc = my_lock(ctx, &fd, e)) != ERR_OK)
+		return rc;
+	if (admin_check(ctx, MY_QUERY_MS, NULL) == ERR_REFUSED)
+		rc = admin_restore(ctx, e);
+	close(fd);
+	return rc;
+}
+
+/* A session is made by a thread that the server starts for it, so an error from the server is an answer. The exception is a
+ * lockout that no open session can end: only a restart restores the account then. */
 int my_knock(struct driver_ctx *ctx, struct err *e)
 {
-	MYSQL *conn;
-	int rc = my_open_own(ctx, KNOCK_MS, &conn, e);
+	struct err why = ERR_INIT;
+	MYSQL *conn = NULL;
+	int rc = admin_check(ctx, KNOCK_MS, e);
 
-	if (rc == ERR_OK)
+	if (rc == ERR_REFUSED && my_has_started(ctx)) {
+		if ((rc = restore_admin(ctx, &why)) == ERR_OK || rc == ERR_TIMEOUT)
+			return ERR_OK;
+		log_warn(ctx->obj, "%s", why.text);
+		rc = my_open_admin(ctx, MY_QUERY_MS, &conn, e);
 		mysql_close(conn);
-	return rc == ERR_SQL || rc == ERR_NOMEM ? ERR_OK : rc; /* an error from the server is an answer */
+	}
+	return rc == ERR_SQL || rc == ERR_NOMEM ? ERR_OK : rc;
 }
 
 /* A lock that nobody waits for, or only briefly, does no harm. In MySQL a backup lock blocks only DDL. MariaDB shows who holds
@@ -162,7 +184,7 @@ int my_upkeep(struct driver_ctx *ctx, struct err *e)
 		rc = keep_once(ctx, &pause_ms, &checks, e);
 		usleep((unsigned)pause_ms * 1000);
 	} while (rc == ERR_OK && clock_now_ms() < until_ms);
-	if (rc == ERR_OK && my_has_started(ctx) && my_restore_accounts(ctx, &checks) != ERR_OK)
+	if (rc != ERR_TIMEOUT && my_has_started(ctx) && my_restore_accounts(ctx, &checks) != ERR_OK)
 		err_wrap(&checks, "cannot restore the replication accounts");
 	if (rc == ERR_OK && my_has_started(ctx) && tls_keep(ctx, &checks) != ERR_OK)
 		err_wrap(&checks, "cannot load the renewed certificate");

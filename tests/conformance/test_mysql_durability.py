@@ -13,6 +13,7 @@ from dbd import (CREATE, DETACH, ENGINES, FAST, FAULT_INCOMPLETE, FAULT_NO_POSIT
                  REFUSED, REWIND, START, STOP, STOPPED, SYNC_SET, now_ns)
 from test_contract import primary, replica_of, wait_holds
 from test_mysql import admin, crash_with_backlog, pymysql, run, set_aside
+from test_mysql_accounts import without_repairs
 from test_mysql import user  # noqa: F401  (the fixture)
 
 mariadb_only = pytest.mark.parametrize("user", ["mariadb"], indirect=True)
@@ -161,8 +162,9 @@ def test_tagged_gtids_are_read_from_the_logs(user, node):  # noqa: F811
     had += 3
     r = p.do(STOP, mode=IMMEDIATE).report
     assert (r.position, r.fault) == (had, FAULT_NONE), r.fault_text
-    assert r.position_text == FOREIGN.encode() + b":green_2:70000"
+    assert r.position_text == b"%d" % had
     assert p.do(START).report.position == had
+    assert p.do(STOP, mode=IMMEDIATE).report.position == had  # a GTID that the logs and the server spell differently would count twice
 
 
 def test_a_relay_log_without_its_index_is_not_empty(user, node):  # noqa: F811
@@ -289,11 +291,12 @@ def test_a_table_that_clone_would_leave_empty_is_named(user, node):  # noqa: F81
     n.epoch = 1
     m = n.ask(REBUILD, **p.peer())
     assert m.rc == REFUSED and b"MyISAM table app.old" in m.text, m.text
-    for account in run(p, "SELECT user, host FROM mysql.user WHERE user = 'replicator'"):  # as version 0.1 has created them
-        with admin(p) as conn, conn.cursor() as c:
-            c.execute("SET sql_log_bin=0")
-            c.execute("REVOKE REFERENCES ON *.* FROM %s@%s", account)
-            c.execute("REVOKE SELECT ON performance_schema.variables_by_thread FROM %s@%s", account)
-    n.do(REBUILD, **p.peer())
+    with without_repairs(p):
+        for account in run(p, "SELECT user, host FROM mysql.user WHERE user = 'replicator'"):  # as version 0.1 has created them
+            with admin(p) as conn, conn.cursor() as c:
+                c.execute("SET sql_log_bin=0")
+                c.execute("REVOKE REFERENCES ON *.* FROM %s@%s", account)
+                c.execute("REVOKE SELECT ON performance_schema.variables_by_thread FROM %s@%s", account)
+        n.do(REBUILD, **p.peer())
     r = n.follow(p).report
     assert r.fault == FAULT_INCOMPLETE and b"app.old" in r.fault_text

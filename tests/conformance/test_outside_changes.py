@@ -11,6 +11,7 @@ import pytest
 from dbd import CREATE, DETACH, FAST, IMMEDIATE, RECEIVER_FAILED, REPLICATION_OK, REWIND, STOP, STOPPED
 from test_contract import primary, replica_of
 from test_mysql import admin
+from test_mysql_accounts import without_repairs
 from test_pg_durability import run
 
 
@@ -66,7 +67,7 @@ def test_a_login_that_postgresql_refuses_is_named(user, node, method, reason):
 def test_a_login_that_mysql_refuses_is_named(user, node):
     p = primary(node)
     n = replica_of(p, node, 2)
-    with admin(p) as conn, conn.cursor() as c:
+    with without_repairs(p), admin(p) as conn, conn.cursor() as c:
         c.execute("SET SESSION sql_log_bin = 0")
         c.execute("SELECT user, host FROM mysql.user WHERE user = 'replicator'")
         for account in c.fetchall():
@@ -74,7 +75,8 @@ def test_a_login_that_mysql_refuses_is_named(user, node):
         c.execute("SELECT id FROM information_schema.processlist WHERE command LIKE 'Binlog Dump%'")
         for session in c.fetchall():
             c.execute("KILL %s", session)
-    n.wait(lambda r: is_refused(r, b"replicator"))
+        n.wait(lambda r: is_refused(r, b"replicator"))
+    n.wait(lambda r: r.is_receiving)
 
 
 @pytest.mark.long
@@ -87,7 +89,7 @@ def test_a_replica_restores_accounts_whose_drop_was_replicated(user, node):
         c.execute(accounts)
         before = c.fetchall()
         c.execute("DROP USER " + ", ".join("'%s'@'%s'" % account for account in before))
-    n.wait(lambda r: "created the missing replication accounts" in n.log(), 30)
+    n.wait(lambda r: "restored the replication accounts" in n.log(), 30)
     with admin(n) as conn, conn.cursor() as c:
         c.execute(accounts)
         assert sorted(c.fetchall()) == sorted(before)

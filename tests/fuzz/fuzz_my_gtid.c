@@ -8,7 +8,7 @@ static void check_set(const struct gtid_set *s)
 	struct buf list = {0};
 	char text[40];
 
-	gtid_system(s, text, sizeof text);
+	gtid_system(s, "", text, sizeof text);
 	gtid_text(s, text, sizeof text);
 	gtid_list(s, true, &list);
 	FUZZ_CHECK(gtid_is_within(s, s, NULL));

@@ -19,6 +19,7 @@
 #define U1   "1f1b0a5e-0000-4000-8000-0242ac110002"
 #define U2   "2f1b0a5e-0000-4000-8000-0242ac110002"
 #define MARK "6d686134-1111-4222-8333-000000000001"
+#define OTHER "6d686134-1111-4222-8333-000000000002"
 
 static struct gtid_set set_of(const char *text)
 {
@@ -43,7 +44,7 @@ static void check_place(const char *text, uint32_t timeline, uint64_t position, 
 	struct gtid_set s = set_of(text);
 	char name[40];
 
-	gtid_system(&s, name, sizeof name);
+	gtid_system(&s, "", name, sizeof name);
 	assert_int_equal(gtid_timeline(&s), timeline);
 	assert_int_equal(gtid_position(&s), position);
 	assert_string_equal(name, system);
@@ -59,6 +60,38 @@ static void a_set_tells_database_epoch_and_how_much(void **state)
 	check_place(U1 ":1-70," U1 ":60-80:81", 0, 81, "");
 	check_place(U1 ":1-3:blue:1-2", 0, 5, "");
 	check_place(U1 ":1-3," U1 ":4#23:5#24", 0, 5, ""); /* owned by threads */
+}
+
+static void check_foreign_marks(const char *text, const char *own, const char *foreign)
+{
+	struct gtid_set s = set_of(text);
+	char name[40];
+
+	gtid_system(&s, own, name, sizeof name);
+	assert_string_equal(name, own);
+	gtid_system(&s, "", name, sizeof name);
+	assert_string_equal(name, foreign);
+	assert_int_equal(gtid_mark_number(&s, own, 3), 10);
+	gtid_done(&s);
+}
+
+static void marks_of_another_database_neither_name_nor_outrank_ours(void **state)
+{
+	(void)state;
+	check_foreign_marks("4026531900-11-2,4026531999-12-7", "4026531900", "4026531999");
+	check_foreign_marks(MARK ":1-2," OTHER ":7", MARK, OTHER);
+	check_foreign_marks(OTHER ":7," MARK ":1-2", MARK, OTHER);
+}
+
+static void the_shown_position_counts_every_server(void **state)
+{
+	struct gtid_set s = set_of(U1 ":1-70," U2 ":1-5");
+	char text[64];
+
+	(void)state;
+	gtid_position_text(&s, text, sizeof text);
+	assert_string_equal(text, "75");
+	gtid_done(&s);
 }
 
 static void a_transaction_that_the_other_lacks_is_found(void **state)
@@ -373,6 +406,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	        cmocka_unit_test(a_set_tells_database_epoch_and_how_much),
+	        cmocka_unit_test(marks_of_another_database_neither_name_nor_outrank_ours),
+	        cmocka_unit_test(the_shown_position_counts_every_server),
 	        cmocka_unit_test(a_transaction_that_the_other_lacks_is_found),
 	        cmocka_unit_test(nonsense_is_refused),
 	        cmocka_unit_test(a_transaction_that_was_cut_short_does_not_count),
