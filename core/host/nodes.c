@@ -22,6 +22,7 @@
 #define FAREWELL_MS  500
 
 static struct roster taken; /* last; number 0: none yet */
+static bool is_unsaved;
 static struct revoked revoked;
 static int64_t relink_ms; /* when the links are brought in line with the roster; 0: they are */
 
@@ -177,6 +178,18 @@ static void leave_if_removed(void)
 	node_stop(EXIT_CONFIG);
 }
 
+static void save_roster(void)
+{
+	struct err e = ERR_INIT;
+	bool was_unsaved = is_unsaved;
+
+	is_unsaved = taken.number > 0 && roster_save(this_node->config, &taken, &e) != ERR_OK;
+	if (is_unsaved && !was_unsaved)
+		log_error("membership", "could not save the member list: %s -> retrying", e.text);
+	if (was_unsaved && !is_unsaved)
+		nodes_tell_store(); /* it reads the file */
+}
+
 static void apply(const struct roster *r)
 {
 	struct agent_node nodes[MAX_NODES];
@@ -188,8 +201,7 @@ static void apply(const struct roster *r)
 		return;
 	}
 	taken = *r;
-	if (roster_save(this_node->config, r, &e) != ERR_OK)
-		log_error("membership", "could not save the member list: %s; it will be stale after a restart", e.text);
+	save_roster();
 	nodes_fill_agent(nodes);
 	if (host_agent() != NULL)
 		agent_set_nodes(host_agent(), nodes, (int)this_node->config->nodes_count);
@@ -207,6 +219,10 @@ static bool is_removed_linked(void)
 
 void nodes_tick(void)
 {
+	if (is_unsaved)
+		save_roster();
+	if (revoked.is_unsaved)
+		revoked_save(&revoked);
 	if (relink_ms == 0 || clock_now_ms() < relink_ms || this_node->hub == NULL)
 		return;
 	relink_ms = 0;
