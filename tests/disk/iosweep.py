@@ -47,13 +47,13 @@ class Sweep:
         return trial
 
     def operations(self):
-        """Embedded: all of them. Three nodes: the first at each call site, separately for a leader and a follower."""
+        """Embedded: all of them. Three nodes: the first at each call site, separately for leading, following and installing a snapshot."""
         seen = set()
         for stage, trace in self.traces.items():
             for site, count in collections.Counter(trace).items():
                 if self.workload is Embedded:
                     yield from ((stage, site, nth) for nth in range(1, count + 1))
-                elif site not in seen or stage == "follower":
+                elif site not in seen or stage in ("follower", "install"):
                     yield stage, site, 1
             seen.update(trace)
 

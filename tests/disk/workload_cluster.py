@@ -176,15 +176,13 @@ class Cluster(Workload):
         self.write(6)
         self.check()
         node.kill()
-        self.write(20)
-        node.start()
-        self.check()
+        self.write(14)
 
     def stage_install(self):
-        self.leave_behind(self.victim)
+        self.nodes[2].start()
+        self.check()
 
-    def stage_send(self):
-        self.leave_behind(self.others[1])
+    stage_send = stage_install
 
     def stage_truncate(self):
         """The leader stores an entry that the next leader replaces."""
@@ -207,6 +205,8 @@ class Cluster(Workload):
         pulse.start()
         try:
             for stage in dict.fromkeys(("init", "join", self.stage)):
+                if stage in ("install", "send"):
+                    self.leave_behind(self.nodes[2])
                 if stage == self.stage:
                     self.run_stage()
                 else:

@@ -161,6 +161,27 @@ TWICE = [wide("twice/%s-back" % back, "the primary fails, then its successor; th
 # Nothing on the host is left that could stop the old primary but the kernel's deadline; then it is connected again, and goes on.
 HEADLESS = both(both(one("primary", "mha-dbd-freeze"), one("primary", "mhad-freeze"), 0), one("primary", "cut"), 0)
 
+# --- full disks, in a lab with disks ---
+
+
+def full_disk(role, hold_s, is_power_cut=False):
+    """is_power_cut: the host then loses power, and boots with its disk still full."""
+    def strike(lab, primary, _leader):
+        host = host_of(lab, role, primary)
+        lab.run("disk", host, "fill")
+        if is_power_cut:
+            time.sleep(hold_s / 2)
+            lab.crash(host)
+            lab.start(host)
+        return host
+
+    def undo(lab, primary, host):
+        lab.run("disk", host, "free")
+        restore(lab, primary, [host])
+    name = "%s/disk-full%s" % (role, "-power" if is_power_cut else "")
+    return Fault(name, name, strike, undo=undo, is_cut=True, hold_s=hold_s)
+
+
 # --- restored disks and cloned machines ---
 
 DISKS = ("data", "state", "both")

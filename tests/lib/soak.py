@@ -8,13 +8,13 @@ import random
 import sys
 import time
 
-from chaos import ACTIONS, ARBITER_LACKS, BLACKOUT, DISKS, HEADLESS, STEPS, TWICE, both, cloned, one, restored
+from chaos import ACTIONS, ARBITER_LACKS, BLACKOUT, DISKS, HEADLESS, STEPS, TWICE, both, cloned, full_disk, one, restored
 from faults import CONNECTIONS, trial
 from ledger import Ledger, describe
 
 # Kinds of fault and their shares in percent: one action on one host, two at once, power lost in a step of a failover or switchover,
-# several hosts, a restored disk, a cloned machine.
-KINDS = {"single": 50, "double": 15, "step": 12, "wide": 5, "restore": 13, "clone": 5}
+# several hosts, a restored disk, a cloned machine, a power cut on one or all hosts, a full disk.
+KINDS = {"single": 40, "double": 12, "step": 12, "wide": 5, "restore": 11, "clone": 4, "power": 8, "full": 8}
 SWITCH_BACK = 0.2  # the share of faults after which a replaced primary gets its role back
 
 
@@ -46,6 +46,10 @@ def draw(rng, has_arbiter, kinds):
         return both(draw_one(rng, roles, None), draw_one(rng, roles, None), round(rng.uniform(0, 2), 2), hold_s)
     if kind == "restore":
         return restored(role, "state" if role == "arbiter" else rng.choice(DISKS), rng.random() < 0.4, may_reuse)
+    if kind == "power":
+        return rng.choice([BLACKOUT, one(role, "power", hold_s)])
+    if kind == "full":
+        return full_disk(role, 5 + 3 * hold_s, rng.random() < 0.4)  # preallocated log files last a few seconds
     if kind == "clone":
         return cloned(role, may_reuse)
     return draw_one(rng, roles, hold_s)
@@ -81,7 +85,7 @@ def say(text):
 
 
 def soak(lab, count, seed, emit=None, kinds=tuple(KINDS)):
-    """`emit` gets what is known of each fault. NotWhole ends it.
+    """The lab needs disks. `emit` gets what is known of each fault. NotWhole ends it.
 
     Every host is compared with a fault's rows after that fault, and with all rows at the end: a later fault may lose earlier rows.
     """
