@@ -10,6 +10,7 @@ struct conn *conn_new(struct link_hub *l, struct lws *wsi)
 	struct conn *c = mem_alloc(sizeof *c);
 
 	c->hub = l;
+	c->id = ++l->last_conn_id;
 	c->wsi = wsi;
 	c->next = l->conns;
 	if (c->next != NULL)
@@ -93,9 +94,23 @@ void conn_free(struct conn *c)
 	free(c);
 }
 
+struct conn *conn_of(struct lws *wsi)
+{
+	uintptr_t id = (uintptr_t)lws_get_opaque_user_data(wsi);
+	const struct link_hub *l;
+
+	if (id == 0)
+		return NULL;
+	l = lws_context_user(lws_get_context(wsi));
+	for (struct conn *c = l->conns; c != NULL; c = c->next)
+		if (c->id == id)
+			return c;
+	return NULL;
+}
+
 void link_wsi_gone(struct lws *wsi)
 {
-	struct conn *c = lws_get_opaque_user_data(wsi);
+	struct conn *c = conn_of(wsi);
 
 	lws_set_opaque_user_data(wsi, NULL);
 	if (c != NULL)

@@ -110,7 +110,7 @@ void guest_accept(struct link_hub *l, int fd, bool is_local)
 	c->is_local = is_local;
 	str_copy(c->from, sizeof c->from, from);
 	c->deadline_ms = clock_now_ms() + LINK_GREETING_MS;
-	lws_set_opaque_user_data(wsi, c);
+	lws_set_opaque_user_data(wsi, (void *)c->id);
 }
 
 /* As this host's own file has it, else the number. Not by getpwuid: a directory in the network that does not answer would hold

@@ -152,7 +152,7 @@ static void set_sender(struct http_request *r, struct conn *c)
 
 static int start_request(struct link_hub *l, struct lws *wsi, struct http_session *s, const char *path)
 {
-	struct conn *c = lws_get_opaque_user_data(wsi);
+	struct conn *c = conn_of(wsi);
 	struct http_request *r;
 	long long length = read_body_length(wsi);
 

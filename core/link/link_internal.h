@@ -44,6 +44,7 @@ struct frame {
 struct conn {
 	struct conn *prev, *next;
 	struct link_hub *hub;
+	uintptr_t id; /* the opaque user data of its wsi; see conn_of */
 	struct lws *wsi;
 	struct peer *peer; /* NULL until an accepted connection has said its name, and after conn_drop */
 	char from[64];     /* the other end's address, or "the unix socket" */
@@ -129,6 +130,7 @@ struct link_hub {
 	uv_timer_t tick;
 	int64_t ticked_ms;
 	struct peer peers[CONFIG_NODES_MAX];
+	uintptr_t last_conn_id;
 	struct conn *conns; /* the newest first */
 	unsigned conns_count, guests_count;
 	struct http_request *requests;
@@ -210,6 +212,9 @@ void conn_kill(struct conn *c); /* from the tick or a listener only: may free c 
 void conn_know(struct conn *c); /* no longer a guest */
 /* The wsi ends: its conn, if it has one, is freed. Called at every sign of it, since a dial can end without any but the last.
  */
+/* NULL if the wsi has no connection, or it has been freed. A wsi holds an id, not a pointer, because it can outlive its
+ * connection: when connect() fails immediately, libwebsockets 4.3 returns NULL and destroys the wsi later. */
+struct conn *conn_of(struct lws *wsi);
 void link_wsi_gone(struct lws *wsi);
 
 /* link_peer.c */

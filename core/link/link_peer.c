@@ -64,7 +64,7 @@ static void dial(struct link_hub *l, struct peer *p, int64_t now)
 	        .local_protocol_name = LINK_PROTOCOL,
 	        .ietf_version_or_minus_one = -1,
 	        .iface = l->config->address, /* else the kernel may take a virtual address, and the link would leave with it */
-	        .opaque_user_data = c,
+	        .opaque_user_data = (void *)c->id,
 	};
 
 	if (l->secure != NULL) {
@@ -301,7 +301,7 @@ static int check_dialled(struct conn *c, struct lws *wsi)
 int link_peer_callback(struct lws *wsi, enum lws_callback_reasons reason, void *user, void *in, size_t len)
 {
 	struct link_hub *l = lws_context_user(lws_get_context(wsi));
-	struct conn *c = lws_get_opaque_user_data(wsi);
+	struct conn *c = conn_of(wsi);
 
 	(void)user;
 	switch (reason) {

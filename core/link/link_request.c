@@ -141,7 +141,7 @@ const char *http_bearer(const struct http_request *r)
 
 void http_set_who(struct http_request *r, enum http_who who, const char *name)
 {
-	struct conn *c = r->wsi != NULL ? lws_get_opaque_user_data(r->wsi) : NULL;
+	struct conn *c = r->wsi != NULL ? conn_of(r->wsi) : NULL;
 
 	r->who = who;
 	str_copy(r->name, sizeof r->name, name);

@@ -148,6 +148,7 @@ class Site:
         old.boot()
         old.wait_active("mhad")
         self.client.check()
+        assert old.crashes() == []
         old.connect()
         self.wait_healthy()
 
