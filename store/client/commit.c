@@ -162,13 +162,15 @@ static struct list make_list(const struct session *s, const struct run *r, bool 
                              int *ret_first)
 {
 	bool has_key = s->mha->options.is_certain && s->mha->options.group == NULL;
-	struct list l = {mem_alloc(((size_t)r->count + 4) * sizeof *l.items), 0};
+	struct list l = {mem_alloc(((size_t)r->count + 5) * sizeof *l.items), 0};
 
 	if (!has_begun)
 		add(&l, "BEGIN", NULL, 0);
 	*ret_first = l.count;
 	for (int i = 0; i < r->count; i++)
 		l.items[l.count++] = r->statements[i];
+	if (has_key && s->mha->has_dialect)
+		add(&l, "SET LOCAL mha.dialect = 'sqlite'", NULL, 0);
 	if (has_key)
 		add(&l, APPLY_SQL, &keys[0], 1);
 	if (has_key && s->last_key[0] != '\0')

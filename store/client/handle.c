@@ -92,7 +92,7 @@ static int attach_process(struct mha *m)
 	m->closing_fd = fd;
 	m->calls = 0;
 	m->lookups = NULL;
-	m->idle = NULL;
+	m->idle = m->pinned = NULL;
 	m->open_count = 0;
 	m->pid = getpid();
 	return MHA_OK;
@@ -192,6 +192,7 @@ void handle_release(struct mha *m)
 	pthread_cond_destroy(&m->changed);
 	pthread_mutex_destroy(&m->lock);
 	lookups_forget(m);
+	json_decref(m->settings);
 	options_done(&m->options);
 	free(m);
 }

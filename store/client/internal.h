@@ -90,6 +90,11 @@ struct mha {
 	bool has_opened;      /* the pool has had a session to the store */
 	struct session *idle; /* newest first */
 	int open_count;       /* sessions of the pool, idle or lent */
+	struct session *pinned; /* outside the pool, idle or lent; oldest first */
+
+	json_t *settings; /* state.c: name -> value; NULL: none */
+	_Atomic uint64_t settings_version;
+	_Atomic bool is_read_only, has_dialect; /* by one of them */
 
 	/* What the primary had written at some time: a replica that has it is at most so old. */
 	char mark[32];
@@ -184,6 +189,14 @@ void params_done(struct params *p);
 
 /* --- sessions (session.c, dial.c, pool.c) --- */
 
+/* State that exists only on one session. */
+enum holds {
+	HOLDS_NAMES = 1,   /* perhaps prepared statements or cursors on the store; using a lost one is an error anyway */
+	HOLDS_OBJECTS = 2, /* those or temporary objects on PostgreSQL */
+	HOLDS_LOCK = 4,
+	HOLDS_UNKNOWN = 8
+};
+
 struct session {
 	struct session *next;
 	struct mha *mha;
@@ -195,6 +208,18 @@ struct session {
 	pthread_t thread;  /* that used it last */
 	bool is_foreign;   /* last_insert_rowid() and its like would not be that thread's */
 	char last_key[40]; /* commit.c: to be tidied up by the next transaction */
+
+	unsigned holds; /* enum holds; pool_give pins a session that has any */
+	struct {
+		pid_t thread; /* 0: not pinned */
+		bool is_lent, is_private;
+	} pin;                     /* under the handle's lock */
+	uint64_t settings_version; /* of the handle's settings that it has */
+	struct {
+		json_t *settings; /* names, as keys */
+		unsigned holds;
+		bool needs_probe, is_discarded;
+	} noted; /* since state_take */
 };
 
 /* Log in to the first host that answers and is what the target asks for; tries until the deadline. A session of one's own (for
@@ -217,6 +242,10 @@ const char *session_basis(const struct mha *m) MUST_USE;
 int pool_take(struct mha *m, enum target target, int64_t deadline_ms, struct session **ret) MUST_USE;
 void pool_give(struct session *s); /* NULL is fine */
 void pool_close(struct mha *m);    /* the idle ones */
+
+/* Lends the calling thread's pinned session; *ret stays NULL if it has none. MHA_ESQL, once: it was lost with its state. */
+int pool_take_pinned(struct mha *m, enum target target, int64_t deadline_ms, struct session **ret) MUST_USE;
+bool pool_has_pinned(struct mha *m) MUST_USE;
 
 /* Send the statements together and wait for all answers. *ret (may be NULL; returned: PQclear) is the result of statement
  * number `keep`. Codes say what is known of the effect:

@@ -51,6 +51,8 @@ static int fail_result(struct session *s, const PGresult *r)
 		            (int)strcspn(PQresultErrorMessage(r), "\n"), PQresultErrorMessage(r));
 	}
 	code = code_of(sqlstate);
+	if (s->mha->is_read_only && strcmp(sqlstate, "25006") == 0)
+		code = MHA_ESQL;
 	if (severity != NULL && strcmp(severity, "FATAL") == 0) {
 		s->is_broken = true;
 		code = code == MHA_ESQL ? MHA_EAMBIGUOUS : code;
@@ -204,6 +206,11 @@ static int receive(struct session *s, const struct run *r, bool is_pipeline, str
 	return a->code;
 }
 
+static bool must_discard(const struct session *s)
+{
+	return s->is_foreign && s->target == TO_STORE;
+}
+
 static int send_all(struct session *s, const struct run *r, bool is_pipeline)
 {
 	static const mha_statement discard = {"DISCARD SEQUENCES", NULL, 0};
@@ -211,7 +218,7 @@ static int send_all(struct session *s, const struct run *r, bool is_pipeline)
 
 	if (is_pipeline && PQenterPipelineMode(s->pg) != 1)
 		return lose(s, MHA_OK);
-	if (s->is_foreign)
+	if (must_discard(s))
 		rc = send_one(s, &discard, false);
 	s->is_foreign = false;
 	for (int i = 0; rc == MHA_OK && i < r->count; i++)
@@ -225,8 +232,8 @@ static int send_all(struct session *s, const struct run *r, bool is_pipeline)
 
 int session_run(struct session *s, const struct run *r, PGresult **ret, int *ret_failed)
 {
-	bool is_pipeline = r->count > 1 || s->is_foreign;
-	struct answers a = {.number = s->is_foreign ? -1 : 0, .failed = -1};
+	bool is_pipeline = r->count > 1 || must_discard(s);
+	struct answers a = {.number = must_discard(s) ? -1 : 0, .failed = -1};
 	int rc = send_all(s, r, is_pipeline);
 
 	if (rc == MHA_OK)

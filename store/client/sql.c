@@ -1,8 +1,9 @@
 /* Statements outside of a transaction by hand: sent again when they surely had no effect. */
 #include "core/base/clock.h"
 #include "core/base/str.h"
+#include "store/client/classify.h"
 #include "store/client/internal.h"
-#include "store/frontend/text/token.h"
+#include "store/client/state.h"
 
 #include <string.h>
 
@@ -13,6 +14,7 @@
 struct call {
 	struct run run;
 	enum target target;
+	enum sql_class class; /* of a single statement */
 	bool is_read;        /* twice does no harm */
 	bool is_transaction; /* BEGIN and COMMIT around it */
 	bool may_commit;     /* part of it, if there is no transaction around it */
@@ -20,35 +22,33 @@ struct call {
 	int failed;
 };
 
-/* words: up to a NULL. */
-static bool begins_with(const char *sql, const char *const words[])
+static bool ends_transaction(enum sql_class class)
 {
-	const char *end = sql + strlen(sql);
-	struct token t = token_next_solid(sql, end);
-	locale_t before = plain_begin();
-
-	while (token_is_symbol(&t, '('))
-		t = token_next_solid(t.at + t.len, end);
-	while (*words != NULL && !token_is_word(&t, *words))
-		words++;
-	plain_end(before);
-	return *words != NULL;
+	return class == CLASS_COMMIT || class == CLASS_COMMIT_OTHER || class == CLASS_ROLLBACK;
 }
 
-/* On the store nothing that begins so can write. PostgreSQL's functions may do anything. */
-static bool is_plain_read(const struct mha *m, const char *sql)
+static bool is_setting(enum sql_class class)
 {
-	static const char *const words[] = {"SELECT", "VALUES", "SHOW", "EXPLAIN", NULL};
-
-	return m->options.group == NULL && begins_with(sql, words);
+	return class == CLASS_SET || class == CLASS_RESET_ALL || class == CLASS_DISCARD_ALL;
 }
 
-/* PostgreSQL's procedures may commit on their way, when no transaction is around them. */
-static bool may_commit(const struct mha *m, const char *sql)
+static int refuse_transaction(void)
 {
-	static const char *const words[] = {"CALL", "DO", NULL};
+	return fail(MHA_EINVAL, "mha_exec and mha_read commit each statement separately: for a transaction, use mha_begin, "
+	                        "mha_tx_exec and mha_commit or mha_rollback");
+}
 
-	return m->options.group != NULL && begins_with(sql, words);
+/* The statement of a call that has only one. */
+static int check_single(const struct mha *m, struct call *c)
+{
+	int rc = statement_check(m, c->run.statements);
+
+	if (rc != MHA_OK)
+		return rc;
+	c->class = classify(c->run.statements->sql);
+	if (c->class == CLASS_BEGIN || c->class == CLASS_LOCAL || ends_transaction(c->class))
+		return refuse_transaction();
+	return MHA_OK;
 }
 
 /* It cannot stand in a transaction, or its own COMMIT cannot. */
@@ -57,19 +57,35 @@ static bool must_stand_alone(const char *sqlstate)
 	return strcmp(sqlstate, "25001") == 0 || strcmp(sqlstate, "2D000") == 0;
 }
 
+static int run_on(struct session *s, struct call *c)
+{
+	int rc;
+
+	if (s->target == TO_PRIMARY && s->is_foreign && c->class != CLASS_DEFINITION &&
+	    classify_reads_sequence(c->run.statements->sql))
+		return fail_sql(MHA_ESQL, "55000",
+		                "lastval and currval are not known, because another thread has used the connection: use "
+		                "RETURNING or mha_begin");
+	for (int i = 0; i < c->run.count; i++)
+		state_note(s, &c->run.statements[i]);
+	if (c->is_transaction)
+		return commit_run(s, &c->run, false, &c->result, &c->failed);
+	rc = session_run(s, &c->run, &c->result, &c->failed);
+	if (rc == MHA_OK && PQtransactionStatus(s->pg) == PQTRANS_INTRANS) /* a BEGIN that check_single did not recognize */
+		return refuse_transaction();
+	return rc;
+}
+
 static int try_once(struct mha *m, struct call *c)
 {
 	struct session *s = NULL;
-	int rc = pool_take(m, c->target, c->run.deadline_ms, &s);
+	int rc = state_take(m, c->target, is_setting(c->class), c->run.deadline_ms, &s);
 
 	c->failed = -1;
 	if (rc != MHA_OK)
 		return rc;
-	if (c->is_transaction)
-		rc = commit_run(s, &c->run, false, &c->result, &c->failed);
-	else
-		rc = session_run(s, &c->run, &c->result, &c->failed);
-	pool_give(s);
+	rc = run_on(s, c);
+	state_give(s, rc == MHA_OK);
 	if (c->may_commit && !c->is_transaction && (rc == MHA_ECONFLICT || rc == MHA_ENOLEADER))
 		rc = fail_wrap(MHA_EAMBIGUOUS, "the statement may have been partially applied");
 	return rc;
@@ -100,15 +116,15 @@ int mha_exec(mha *m, const char *sql, const mha_value *values, int count, mha_re
 {
 	const mha_statement statement = {sql, values, count};
 	struct call c = {.run = {&statement, 1, 0, call_deadline(m), true}, .target = target_of(m)};
-	int rc = statement_check(m, &statement);
+	int rc = check_single(m, &c);
 
 	if (rc == MHA_OK)
 		rc = call_begin(m);
 	if (rc != MHA_OK)
 		return rc;
-	c.is_read = is_plain_read(m, sql);
+	c.is_read = is_setting(c.class) || (m->options.group == NULL && c.class == CLASS_QUERY);
 	c.is_transaction = m->options.is_certain && !c.is_read;
-	c.may_commit = may_commit(m, sql);
+	c.may_commit = m->options.group != NULL && c.class == CLASS_PROCEDURE;
 	rc = run_call(m, &c);
 	if (rc == MHA_ESQL && c.is_transaction && must_stand_alone(mha_sqlstate())) {
 		c.is_transaction = false;
@@ -183,7 +199,7 @@ static bool read_replica(struct mha *m, unsigned max_lag_ms, struct call *c)
 		limit = c->run.deadline_ms;
 	if (now < m->replica_after_ms || renew_mark(m, max_lag_ms, limit) != MHA_OK)
 		return false;
-	if (pool_take(m, TO_REPLICA, limit, &s) != MHA_OK) {
+	if (state_take(m, TO_REPLICA, false, limit, &s) != MHA_OK) {
 		m->replica_after_ms = clock_now_ms() + REPLICA_PAUSE_MS;
 		return false;
 	}
@@ -192,16 +208,36 @@ static bool read_replica(struct mha *m, unsigned max_lag_ms, struct call *c)
 	return rc == MHA_OK;
 }
 
+static void note_setting_cb(void *arg, const char *name)
+{
+	(void)name;
+	*(bool *)arg = true;
+}
+
+/* Session state is created and kept on the connections that mha_exec uses. */
+static bool needs_session(struct mha *m, const struct call *c)
+{
+	const char *sql = c->run.statements->sql;
+	bool is_needed = c->class != CLASS_QUERY && c->class != CLASS_OTHER;
+
+	classify_settings(c->run.statements, note_setting_cb, &is_needed);
+	if (is_needed || (m->options.group == NULL && c->class == CLASS_QUERY))
+		return is_needed;
+	return classify_uses_session_lock(sql) || pool_has_pinned(m);
+}
+
 int mha_read(mha *m, unsigned max_lag_ms, const char *sql, const mha_value *values, int count, mha_result **ret)
 {
 	const mha_statement statement = {sql, values, count};
 	struct call c = {.run = {&statement, 1, 0, call_deadline(m), true}, .target = target_of(m), .is_read = true};
-	int rc = statement_check(m, &statement);
+	int rc = check_single(m, &c);
 
 	if (rc == MHA_OK)
 		rc = call_begin(m);
 	if (rc != MHA_OK)
 		return rc;
+	if (max_lag_ms != 0 && needs_session(m, &c))
+		max_lag_ms = 0;
 	if (m->options.group == NULL && max_lag_ms == MHA_ANY_AGE)
 		c.target = TO_COPY;
 	if (m->options.group == NULL || max_lag_ms == 0 || !read_replica(m, max_lag_ms, &c))
@@ -222,6 +258,10 @@ int mha_batch(mha *m, const mha_statement *statements, int count)
 
 	for (int i = 0; rc == MHA_OK && i < count; i++) {
 		rc = statement_check(m, &statements[i]);
+		if (rc == MHA_OK && i > 0 && i == count - 1 && classify(statements[i].sql) == CLASS_COMMIT)
+			c.run.count--; /* commit_run sends it */
+		else if (rc == MHA_OK && ends_transaction(classify(statements[i].sql)))
+			rc = fail(MHA_EINVAL, "a batch is one transaction: to end one yourself, use mha_begin and mha_commit or mha_rollback");
 		if (rc != MHA_OK)
 			return fail_wrap(rc, "statement %d", i + 1);
 	}

@@ -1,9 +1,12 @@
 /* Transactions by hand. */
 #include "core/base/clock.h"
 #include "core/base/str.h"
+#include "store/client/classify.h"
 #include "store/client/internal.h"
+#include "store/client/state.h"
 
 #include <stdlib.h>
+#include <unistd.h>
 
 #define AGAIN_MS 20
 
@@ -11,6 +14,11 @@ struct mha_tx {
 	struct mha *mha;
 	struct session *session;
 	int code; /* of the statement that failed: nothing but a rollback is left */
+	pid_t pid;
+
+	/* The application may end the transaction with a statement, and begin another. */
+	bool has_committed;
+	enum sql_class last; /* of the last statement */
 };
 
 static const mha_statement begin = {"BEGIN", NULL, 0};
@@ -23,9 +31,11 @@ static int open_transaction(struct mha *m, int64_t deadline_ms, struct session *
 	int rc;
 
 	do {
-		rc = pool_take(m, target_of(m), deadline_ms, &s);
-		if (rc != MHA_OK)
+		rc = state_take(m, target_of(m), false, deadline_ms, &s);
+		if (rc != MHA_OK && (m->settings_version == 0 || rc == MHA_ECLOSED))
 			break;
+		if (rc != MHA_OK) /* the connection may have been lost while it received the settings */
+			continue;
 		rc = session_run(s, &r, NULL, NULL);
 		if (rc == MHA_OK) {
 			*ret = s;
@@ -49,6 +59,7 @@ int mha_begin(mha *m, mha_tx **ret)
 		tx = mem_alloc(sizeof *tx);
 		tx->mha = m;
 		tx->session = s;
+		tx->pid = m->pid;
 		handle_hold(m);
 		*ret = tx;
 	}
@@ -58,9 +69,48 @@ int mha_begin(mha *m, mha_tx **ret)
 
 static void tx_free(mha_tx *tx)
 {
-	pool_give(tx->session);
+	state_give(tx->session, tx->has_committed);
 	handle_release(tx->mha);
 	free(tx);
+}
+
+static int refuse_child(void)
+{
+	return fail(MHA_EINVAL, "the transaction belongs to the parent process");
+}
+
+static bool has_ended(const mha_tx *tx)
+{
+	return PQtransactionStatus(tx->session->pg) == PQTRANS_IDLE;
+}
+
+static bool is_commit(enum sql_class class)
+{
+	return class == CLASS_COMMIT || class == CLASS_COMMIT_OTHER;
+}
+
+/* After a COMMIT statement, running everything again would apply some of it twice. */
+static int tx_code(const mha_tx *tx, int rc)
+{
+	if (tx->has_committed && (rc == MHA_ECONFLICT || rc == MHA_ENOLEADER))
+		rc = fail_wrap(MHA_EAMBIGUOUS, "only the statements before COMMIT were applied");
+	return call_code(tx->mha, rc);
+}
+
+static int run_statement(mha_tx *tx, const struct run *r, PGresult **ret)
+{
+	int rc;
+
+	tx->last = classify(r->statements->sql);
+	if (has_ended(tx) && tx->last != CLASS_BEGIN)
+		return fail(MHA_EINVAL, "COMMIT or ROLLBACK has ended the transaction: start another with mha_begin");
+	state_note(tx->session, r->statements);
+	rc = session_run(tx->session, r, ret, NULL);
+	if (is_commit(tx->last) && (rc == MHA_OK || rc == MHA_EAMBIGUOUS))
+		tx->has_committed = true;
+	else if (rc == MHA_EAMBIGUOUS || rc == MHA_ENOLEADER || rc == MHA_EUNREACHABLE) /* no COMMIT was sent */
+		rc = fail_sql(MHA_ECONFLICT, "40001", "%s; the transaction was rolled back", mha_errmsg());
+	return tx_code(tx, rc);
 }
 
 int mha_tx_exec(mha_tx *tx, const char *sql, const mha_value *values, int count, mha_result **ret)
@@ -70,19 +120,18 @@ int mha_tx_exec(mha_tx *tx, const char *sql, const mha_value *values, int count,
 	PGresult *res = NULL;
 	int rc;
 
+	if (tx->pid != getpid())
+		return refuse_child();
 	if (tx->code != MHA_OK)
 		return fail(tx->code, "the transaction is aborted because a statement failed: call mha_rollback");
 	tx->code = statement_check(tx->mha, &statement);
 	if (tx->code != MHA_OK)
 		return tx->code;
 	rc = call_begin(tx->mha);
-	if (rc != MHA_OK)
-		return rc;
-	rc = session_run(tx->session, &r, &res, NULL);
-	if (rc == MHA_EAMBIGUOUS || rc == MHA_ENOLEADER || rc == MHA_EUNREACHABLE) /* no COMMIT was sent */
-		rc = fail_sql(MHA_ECONFLICT, "40001", "%s; the transaction was rolled back", mha_errmsg());
-	rc = call_code(tx->mha, rc);
-	call_end(tx->mha);
+	if (rc == MHA_OK) {
+		rc = run_statement(tx, &r, &res);
+		call_end(tx->mha);
+	}
 	tx->code = rc;
 	if (rc == MHA_OK && ret != NULL)
 		*ret = result_new(res);
@@ -97,8 +146,18 @@ int mha_commit(mha_tx *tx)
 	mha *m = tx->mha;
 	int rc = tx->code;
 
-	if (rc != MHA_OK) {
+	if (tx->pid != getpid())
+		return refuse_child();
+	if (rc != MHA_OK || has_ended(tx)) {
+		bool is_committed = rc == MHA_OK && is_commit(tx->last), has_committed = tx->has_committed;
+
 		mha_rollback(tx);
+		if (is_committed)
+			return MHA_OK;
+		if (rc == MHA_OK)
+			return fail(MHA_EINVAL, "a ROLLBACK statement has ended the transaction: use mha_rollback instead");
+		if (has_committed)
+			return fail(rc, "a statement failed after COMMIT was sent");
 		return fail(rc, "the transaction was rolled back because a statement failed");
 	}
 	rc = call_begin(m);
@@ -107,7 +166,8 @@ int mha_commit(mha_tx *tx)
 		tx_free(tx);
 		return rc;
 	}
-	rc = call_code(m, commit_run(tx->session, &r, true, NULL, NULL));
+	rc = tx_code(tx, commit_run(tx->session, &r, true, NULL, NULL));
+	tx->has_committed |= rc == MHA_OK;
 	tx_free(tx); /* its connection may be the only one */
 	if (rc == MHA_OK)
 		hosts_refresh(m);
@@ -119,13 +179,13 @@ void mha_rollback(mha_tx *tx)
 {
 	struct session *s = NULL;
 
-	if (tx == NULL)
+	if (tx == NULL || tx->pid != getpid())
 		return;
 	s = tx->session;
 	if (call_begin(tx->mha) != MHA_OK) {
 		s->is_broken = true;
 	} else {
-		if (!s->is_broken && session_do(s, "ROLLBACK", call_deadline(tx->mha), NULL) != MHA_OK)
+		if (!s->is_broken && !has_ended(tx) && session_do(s, "ROLLBACK", call_deadline(tx->mha), NULL) != MHA_OK)
 			s->is_broken = true;
 		call_end(tx->mha);
 	}

@@ -1,5 +1,6 @@
 /* An application's statements and values, in the form that libpq takes. */
 #include "core/base/str.h"
+#include "store/client/classify.h"
 #include "store/client/internal.h"
 #include "store/frontend/pg/messages.h"
 #include "store/frontend/pg/types.h"
@@ -64,6 +65,8 @@ int statement_check(const struct mha *m, const mha_statement *s)
 		return fail(MHA_EINVAL, "the statement exceeds the limit of %zu MB", max >> 20);
 	if (m->options.group == NULL && takes_session_lock(s->sql))
 		return fail(MHA_EINVAL, "a handle pools its sessions: use pg_advisory_xact_lock() in a transaction");
+	if (classify(s->sql) == CLASS_LISTEN)
+		return fail(MHA_EINVAL, "the library does not deliver notifications of LISTEN: use mha_watch_table or mha_subscribe");
 	for (int i = 0; rc == MHA_OK && i < s->count; i++) {
 		const mha_value *v = &s->values[i];
 		size_t bytes = v->type == MHA_TEXT || v->type == MHA_BLOB ? v->size : 0;

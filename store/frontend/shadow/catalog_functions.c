@@ -419,7 +419,7 @@ static void setting_function(sqlite3_context *ctx, int n, sqlite3_value **args)
 	}
 }
 
-/* set_config(name, value, for this transaction only: here as for the session) */
+/* set_config(name, value, for this transaction only) */
 static void set_config_function(sqlite3_context *ctx, int n, sqlite3_value **args)
 {
 	const struct catalog *c = sqlite3_user_data(ctx);
@@ -429,7 +429,8 @@ static void set_config_function(sqlite3_context *ctx, int n, sqlite3_value **arg
 	(void)n;
 	if (c->session == NULL)
 		return;
-	if (settings_set(c->session->settings, text_of(args[0]), text_of(args[1]), &is_reported, &e) != ERR_OK) {
+	if (settings_change(c->session->settings, text_of(args[0]), text_of(args[1]), sqlite3_value_int(args[2]) != 0,
+	                    &is_reported, &e) != ERR_OK) {
 		sqlite3_result_error(ctx, e.text, -1);
 		return;
 	}

@@ -1,0 +1,127 @@
+"""mha_backup, mha_restore and copies of an embedded store's directory.
+
+Run: /usr/bin/python3 -m pytest tests/integration/library/test_embedded_backup.py
+"""
+import hashlib
+import json
+import shutil
+import subprocess
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+from lab import wait_for
+from library import LIBRARY, crash, load
+from storenode import BIN
+
+pytestmark = pytest.mark.skipif(not LIBRARY.exists(), reason=f"{LIBRARY} is not built (MHA_BIN)")
+
+if LIBRARY.exists():
+    mha = load()
+
+
+@pytest.fixture
+def db(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    with mha.open_store("live", "timeout=60000") as handle:
+        handle.execute("CREATE TABLE t (id INTEGER PRIMARY KEY, v)")
+        yield handle
+
+
+def code_of(call, *args):
+    with pytest.raises(mha.Error) as error:
+        call(*args)
+    return error.value.code
+
+
+def test_a_backup_during_writes_has_every_acknowledged_commit(db, tmp_path):
+    stop, acknowledged = threading.Event(), []
+
+    def write():
+        while not stop.is_set():
+            db.batch(("INSERT INTO t (v) VALUES (1)",), ("INSERT INTO t (v) VALUES (-1)",))
+            acknowledged.append(2)
+
+    with ThreadPoolExecutor() as pool:
+        writer = pool.submit(write)
+        try:
+            wait_for("some writes", lambda: len(acknowledged) > 20)
+            before = sum(acknowledged)
+            db.backup("it's a backup")
+        finally:
+            stop.set()
+        writer.result()
+    assert (tmp_path / "it's a backup").stat().st_mode & 0o777 == 0o600
+    subprocess.run([BIN / "mha-stored", "--verify", "it's a backup"], check=True, capture_output=True)
+    mha.restore("it's a backup", "restored")
+    with mha.open_store("restored") as restored:
+        (count, total), = restored.execute("SELECT count(*), sum(v) FROM t")
+        assert count >= before and total == 0
+
+
+def test_a_new_process_restores_schema_and_users_but_no_open_transaction(db, capfd):
+    db.execute("CREATE USER joe PASSWORD 'a long secret'")
+    db.execute("CREATE VIRTUAL TABLE words USING fts5(text)")
+    db.execute("INSERT INTO words VALUES ('two words')")
+    db.execute("SET mha.dialect = 'postgresql'")
+    db.execute("CREATE TABLE price (id serial PRIMARY KEY, n numeric(8, 2) UNIQUE CHECK (n > 0))")
+    db.execute("INSERT INTO price (n) VALUES (1.5)")
+    with db.transaction() as tx:
+        tx.execute("DELETE FROM price")
+        db.backup("backup")
+    assert crash("restored", "mha4rdb.restore('backup', sys.argv[1])").wait() == 0 and capfd.readouterr().err == ""
+    with mha.open_store("restored") as restored:
+        restored.execute("INSERT INTO price (n) VALUES (2)")
+        assert restored.execute("SELECT id FROM price ORDER BY id") == [(1,), (2,)]
+        assert restored.execute("SELECT text FROM words WHERE words MATCH 'two'") == [("two words",)]
+        restored.execute("DROP USER joe")
+
+
+def test_the_keys_in_a_backup_of_a_cluster_are_restored(db, tmp_path):
+    db.backup("backup")
+    data, key = (tmp_path / "backup").read_bytes(), "ab" * 32 + "\n"
+    head = (data[:8] + json.dumps({**json.loads(data[8:4064].rstrip(b"\0")), "keys": key}).encode()).ljust(4064, b"\0")
+    (tmp_path / "backup").write_bytes(head + hashlib.sha256(head).digest() + data[4096:])
+    mha.restore("backup", "restored")
+    assert [file.read_text() for file in (tmp_path / "restored/tls").iterdir()] == [key]
+
+
+def test_a_store_without_tables_is_restored(tmp_path):
+    with mha.open_store(tmp_path / "empty") as empty:
+        empty.backup(tmp_path / "backup")
+    mha.restore(tmp_path / "backup", tmp_path / "restored")
+    with mha.open_store(tmp_path / "restored") as restored:
+        assert restored.execute("SELECT name FROM sqlite_master") == []
+
+
+def test_nothing_is_overwritten(db, tmp_path):
+    db.backup("backup")
+    saved = (tmp_path / "backup").read_bytes()
+    db.execute("INSERT INTO t (v) VALUES ('later')")
+    assert [code_of(db.backup, file) for file in ("backup", "live", "")] == [mha.INVAL] * 3
+    assert code_of(mha.restore, "backup", "live") == mha.BUSY
+    with mha.connect("hosts=/proc/self/cwd/live user=mha") as client:
+        assert code_of(client.backup, "other") == mha.INVAL
+    db.close()
+    assert code_of(mha.restore, "backup", "live") == mha.INVAL
+    with mha.open_store("live") as again:
+        assert again.execute("SELECT v FROM t") == [("later",)] and (tmp_path / "backup").read_bytes() == saved
+
+
+def test_a_bad_backup_leaves_no_store(db, tmp_path):
+    db.backup("backup")
+    good = (tmp_path / "backup").read_bytes()
+    assert code_of(mha.restore, "missing", "restored") == mha.NOTFOUND and not (tmp_path / "restored").exists()
+    for bad in b"", b"text" * 2000, good[:-1], good[:-200] + bytes(100) + good[-100:]:
+        (tmp_path / "bad").write_bytes(bad)
+        assert code_of(mha.restore, "bad", "restored") == mha.INVAL
+    mha.restore("backup", "restored")
+
+
+def test_a_copy_opens_beside_its_original(db):
+    db.close()
+    shutil.copytree("live", "copy")
+    with mha.open_store("live") as live, mha.open_store("copy") as copy:
+        live.execute("INSERT INTO t (v) VALUES ('live')")
+        copy.execute("INSERT INTO t (v) VALUES ('copy')")
+        assert live.execute("SELECT v FROM t") + copy.execute("SELECT v FROM t") == [("live",), ("copy",)]
