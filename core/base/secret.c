@@ -23,7 +23,8 @@ bool secret_is_name(const char *name, size_t len)
 
 bool secret_is_setting(const char *name, size_t len)
 {
-	static const char *const words[] = {"command", "conninfo", "pwd", "apikey", "api_key", "access_key", "sst_auth", NULL};
+	static const char *const words[] = {"command",  "conninfo", "pwd",       "apikey",      "api_key", "access_key",
+	                                    "sst_auth", "filekey",  "repl_uuid", "environment", NULL};
 
 	return secret_is_name(name, len) || has_word(name, len, words);
 }

@@ -169,6 +169,9 @@ static _Noreturn void run_child(const struct spawn_opts *o, const struct identit
 		goto fail;
 	if (o->parent_death_signal != 0 && getppid() != parent)
 		_exit(127);
+	for (size_t i = 0; i < o->variable_count; i++)
+		if (putenv(o->variables[i]) != 0)
+			goto fail;
 	execv(program_of(o), (char *const *)(uintptr_t)o->argv);
 fail:
 	saved = errno;

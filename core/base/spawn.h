@@ -20,6 +20,8 @@ struct spawn_opts {
 	uint64_t ambient_caps;   /* mask of capabilities (1 << CAP_x) that are passed on; unless root stays root, no other */
 	int keep_fds[SPAWN_MAX_FDS]; /* passed on as descriptors 3, 4, ... in this order */
 	size_t keep_fd_count;
+	char *const *variables; /* NAME=VALUE, added to the environment */
+	size_t variable_count;
 	int stdin_fd, stdout_fd, stderr_fd; /* -1: inherit */
 	int parent_death_signal;            /* sent to the child when this process dies; 0: none */
 	bool new_session;                   /* setsid(), so that a terminal's signals do not reach it */

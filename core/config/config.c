@@ -104,6 +104,10 @@ static const cyaml_schema_field_t command_fields[] = {
 	                                   hba_count, &line_schema, 0, CYAML_UNLIMITED),                                       \
 	        CYAML_FIELD_SEQUENCE_COUNT("settings", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct config_instance,       \
 	                                   settings, settings_count, &line_schema, 0, CYAML_UNLIMITED),                        \
+	        CYAML_FIELD_SEQUENCE("environment", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct config_instance,          \
+	                             environment, &line_schema, 0, CYAML_UNLIMITED),                                           \
+	        CYAML_FIELD_SEQUENCE("required_paths", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct config_instance,       \
+	                             required_paths, &line_schema, 0, CYAML_UNLIMITED),                                        \
 	        CYAML_FIELD_SEQUENCE_COUNT("slots", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct config_instance, slots,   \
 	                                   slots_count, &line_schema, 0, 16),                                                  \
 	        CYAML_FIELD_MAPPING("bootstrap", CYAML_FLAG_OPTIONAL, struct config_instance, bootstrap, command_fields),      \

@@ -158,6 +158,10 @@ struct config_instance {
 	unsigned hba_count;
 	char **settings;
 	unsigned settings_count;
+	char **environment; /* NAME=VALUE, for the server and its tools */
+	unsigned environment_count;
+	char **required_paths; /* checked by `mhad join` (core/setup/required.h) */
+	unsigned required_paths_count;
 	char **slots; /* permanent physical replication slots */
 	unsigned slots_count;
 	struct config_command bootstrap, clone;

@@ -109,5 +109,11 @@ int config_check_instance(const struct config_instance *inst, struct err *e)
 		               "node");
 	if (check_replication_tls(inst, e) != ERR_OK || check_set_aside_dir(inst, e) != ERR_OK)
 		return ERR_INVAL;
+	for (unsigned i = 0; i < inst->environment_count; i++) {
+		size_t len = strcspn(inst->environment[i], "= \t");
+
+		if (len == 0 || inst->environment[i][len] != '=')
+			return err_set(e, ERR_INVAL, "environment: entry %u must have the form NAME=VALUE", i + 1);
+	}
 	return check_slots(inst, e);
 }

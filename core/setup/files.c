@@ -2,8 +2,11 @@
 
 #include "core/base/object.h"
 #include "core/base/save.h"
+#include "core/setup/adoption.h"
 #include "core/setup/dialog.h"
 #include "core/setup/host.h"
+#include "core/setup/readers.h"
+#include "core/setup/required.h"
 #include "core/setup/service.h"
 #include "core/setup/undo.h"
 
@@ -125,14 +128,14 @@ static int make_data_dirs(const struct plan *p, struct err *e)
 
 /* --- files --- */
 
-static int write_file(const char *path, struct buf *text, struct err *e)
+static int write_file(const char *path, struct buf *text, mode_t mode, struct err *e)
 {
 	int rc = make_parents(path, e);
 
 	if (rc == ERR_OK) {
 		dialog_say("writing %s", path);
 		undo_content(path);
-		rc = save_file(path, text->data, text->len, 0644, e);
+		rc = save_file(path, text->data, text->len, mode, e);
 	}
 	buf_done(text);
 	return rc;
@@ -161,6 +164,15 @@ static void add_text(struct buf *b, const char *key, const char *text)
 	json_decref(value);
 }
 
+static void add_lines(struct buf *b, const json_t *lines)
+{
+	buf_puts(b, "\n");
+	for (size_t i = 0; i < json_array_size(lines); i++) {
+		buf_puts(b, "      -");
+		add_value(b, json_array_get(lines, i));
+	}
+}
+
 static void add_list(struct buf *b, const char *name, const json_t *list)
 {
 	json_t *entry, *value;
@@ -176,7 +188,10 @@ static void add_list(struct buf *b, const char *name, const json_t *list)
 		json_object_foreach(entry, key, value)
 		{
 			buf_printf(b, "  %c %s:", mark, key);
-			add_value(b, value);
+			if (json_array_size(value) > 1)
+				add_lines(b, value);
+			else
+				add_value(b, value);
 			mark = ' ';
 		}
 	}
@@ -200,7 +215,11 @@ static int write_config(const struct plan *p, const char *allow_path, struct err
 	add_list(&b, "engines", p->engines);
 	add_list(&b, "instances", p->instances);
 	add_list(&b, "vips", p->vips);
-	return write_file(p->options->config, &b, e);
+	if (!readers_are_limited(p))
+		return write_file(p->options->config, &b, 0644, e);
+	if (write_file(p->options->config, &b, 0600, e) != ERR_OK)
+		return ERR_IO;
+	return readers_admit(p, e);
 }
 
 /* A file that somebody has prepared is root's decision, and is kept. */
@@ -225,7 +244,7 @@ static int write_permits(const struct plan *p, char ret_path[PATH_MAX], struct e
 	{
 		buf_printf(&b, "%s\n", line);
 	}
-	return write_file(ret_path, &b, e);
+	return write_file(ret_path, &b, 0644, e);
 }
 
 /* node.yaml comes last: once it exists, a second run only continues. */
@@ -238,6 +257,12 @@ int files_install(const struct plan *p, struct err *e)
 	umask(022);
 	dialog_catch_interrupts();
 	rc = make_data_dirs(p, e);
+	if (rc == ERR_OK)
+		rc = required_provide(p->engines, e);
+	if (rc == ERR_OK)
+		rc = required_provide(p->instances, e);
+	if (rc == ERR_OK)
+		rc = adoption_write_files(p, e);
 	if (rc == ERR_OK && has_permits)
 		rc = write_permits(p, allow_path, e);
 	for (size_t i = 0; rc == ERR_OK && i < p->packaged_count; i++)

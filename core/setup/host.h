@@ -13,6 +13,7 @@
 /* Runs a command from PATH or the system's directories; argv ends with NULL. out may be NULL. */
 int host_run(const char *const *argv, struct buf *out, struct err *e) MUST_USE;
 #define HOST_RUN(e, ...) host_run((const char *const[]){__VA_ARGS__, NULL}, NULL, (e))
+#define HOST_AS(user)    "runuser", "-u", (user), "--" /* begins a command that this OS user runs */
 
 /* The path of one of our programs, which are beside this one. Returns ret. */
 char *host_program(const char *name, char ret[PATH_MAX]);

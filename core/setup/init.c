@@ -5,6 +5,7 @@
 #include "core/base/kernel.h"
 #include "core/base/object.h"
 #include "core/config/config_spelling.h"
+#include "core/setup/adoption.h"
 #include "core/setup/dialog.h"
 #include "core/setup/files.h"
 #include "core/setup/init_plan.h"
@@ -20,21 +21,11 @@
 struct init {
 	struct setup_options options;
 	struct first_group group;
+	struct plan *plan;
 	struct config *config;
 	bool is_fresh; /* this run has written the configuration */
 	bool is_kept;  /* a failure leaves the node running */
 };
-
-static int install(struct init *n, struct err *e)
-{
-	struct plan *p = plan_new(&n->options);
-	int rc = init_plan(p, &n->group, e);
-
-	if (rc == ERR_OK)
-		rc = files_install(p, e);
-	plan_free(p);
-	return rc;
-}
 
 /* The group that an interrupted run was about to create. */
 static int use_existing(struct init *n, struct err *e)
@@ -134,8 +125,14 @@ static int run(struct init *n, struct err *e)
 	    (rc = files_lock(e)) != ERR_OK)
 		return rc;
 	n->is_fresh = access(o->config, F_OK) != 0;
-	if ((n->is_fresh && (rc = install(n, e)) != ERR_OK) || (rc = config_load(o->config, &n->config, e)) != ERR_OK ||
-	    (!n->is_fresh && (rc = use_existing(n, e)) != ERR_OK))
+	if (n->is_fresh && (rc = init_plan(n->plan, &n->group, e)) != ERR_OK)
+		return rc;
+	if (o->dry_run != NULL) {
+		dialog_say("%snothing was changed", n->is_fresh ? "" : "this host is already set up; ");
+		return ERR_OK;
+	}
+	if ((n->is_fresh && (rc = files_install(n->plan, e)) != ERR_OK) ||
+	    (rc = config_load(o->config, &n->config, e)) != ERR_OK || (!n->is_fresh && (rc = use_existing(n, e)) != ERR_OK))
 		return rc;
 	progress.config = n->config;
 	if ((rc = service_start(n->config, o->config, n->is_fresh, e)) != ERR_OK ||
@@ -143,7 +140,7 @@ static int run(struct init *n, struct err *e)
 		return rc;
 	if (n->group.is_adopted || !n->is_fresh)
 		keep(n);
-	if ((rc = create_cluster(n, &progress, e)) != ERR_OK)
+	if ((rc = adoption_stop_server(n->plan, e)) != ERR_OK || (rc = create_cluster(n, &progress, e)) != ERR_OK)
 		return rc;
 	progress.group = n->group.engine != NULL && n->is_fresh ? n->group.name : NULL;
 	if ((rc = progress_wait(&progress, PROGRESS_SERVERS, NULL, e)) != ERR_OK)
@@ -160,6 +157,7 @@ int init_main(int argc, char **argv)
 
 	if (rc >= 0)
 		return rc;
+	n.plan = plan_new(&n.options);
 	rc = run(&n, &e);
 	if (rc != ERR_OK) {
 		dialog_say("mhad: %s", e.text);
@@ -168,6 +166,7 @@ int init_main(int argc, char **argv)
 	if (rc != ERR_OK && n.is_kept)
 		dialog_say("hint: the node keeps running; see `mha-shell cluster status` and %s, then run this command again",
 		           service_log());
+	plan_free(n.plan);
 	config_free(n.config);
 	return dialog_exit_code(rc);
 }

@@ -4,10 +4,12 @@
 #include "core/base/resolve.h"
 #include "core/config/bin_dir.h"
 #include "core/config/config_conflicts.h"
+#include "core/setup/adoption.h"
 #include "core/setup/dialog.h"
 #include "core/setup/host.h"
 #include "core/setup/server.h"
 
+#include <glob.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,7 +17,6 @@
 #include <unistd.h>
 
 #define SCRAM_DEFAULT_SINCE 14 /* older servers store md5 passwords, and the method md5 accepts both kinds */
-#define HBA_LINE_BYTES      4096
 
 /* A prefix length, as in 10.0.0.9/24, says nothing that the interface does not. */
 static int read_vip(const char *text, char ret[INET6_ADDRSTRLEN], struct err *e)
@@ -82,37 +83,8 @@ static int add_client_rules(json_t *hba, const char *nets, const char *method, s
 	return rc;
 }
 
-/* An adopted server's pg_hba.conf is no longer read, so its rules for the network are carried over. */
-static void import_rules(json_t *hba, const char *data_dir)
-{
-	char path[PATH_MAX], line[HBA_LINE_BYTES];
-	struct packaged service;
-	FILE *f;
-
-	if (packaged_find_by_dir(data_dir, &service))
-		snprintf(path, sizeof path, "/etc/postgresql/%s/%s/pg_hba.conf", service.version, service.cluster);
-	else
-		snprintf(path, sizeof path, "%s/pg_hba.conf", data_dir);
-	f = fopen(path, "re");
-	if (f == NULL) {
-		dialog_say("warning: could not read %s; add its rules to `hba` in node.yaml", path);
-		return;
-	}
-	while (fgets(line, sizeof line, f) != NULL) {
-		char *rule = line + strspn(line, " \t");
-
-		rule[strcspn(rule, strchr(rule, '"') != NULL ? "\r\n" : "#\r\n")] = '\0';
-		if (strncmp(rule, "include", strlen("include")) == 0 || (rule[0] != '\0' && rule[strlen(rule) - 1] == '\\'))
-			dialog_say("warning: this line of %s is not carried over: %s", path, rule);
-		else if (strncmp(rule, "host", strlen("host")) == 0)
-			json_array_append_new(hba, json_string(rule));
-	}
-	fclose(f);
-	dialog_say("taking over the host rules of %s", path);
-}
-
 /* An adopted database admits the clients that it admitted before, and no others. */
-static int add_rules(const struct plan *p, json_t *server, const char *adopted, const char *net, struct err *e)
+static int add_rules(const struct plan *p, json_t *server, json_t *adopted, const char *net, struct err *e)
 {
 	const char *engine = object_text(server, "engine"), *method = "sha256";
 	json_t *hba;
@@ -128,10 +100,11 @@ static int add_rules(const struct plan *p, json_t *server, const char *adopted, 
 		                 : "scram-sha-256";
 	hba = json_array();
 	json_object_set_new(server, "hba", hba);
-	if (adopted != NULL)
-		import_rules(hba, adopted);
-	else if (add_client_rules(hba, net, method, e) != ERR_OK)
+	if (adopted != NULL) {
+		json_array_extend(hba, json_object_get(adopted, "hba"));
+	} else if (add_client_rules(hba, net, method, e) != ERR_OK) {
 		return ERR_INVAL;
+	}
 	return p->options->clients != NULL ? add_client_rules(hba, p->options->clients, method, e) : ERR_OK;
 }
 
@@ -177,9 +150,37 @@ int init_compare(const struct setup_options *o, const struct config *c, const st
 
 /* --- the database --- */
 
+static int refuse_dir(const struct plan *p, const char *engine, const char *dir, struct err *e)
+{
+	char path[PATH_MAX];
+	struct packaged service;
+	glob_t children;
+	int rc;
+
+	if (p->options->data_dir == NULL)
+		return err_set(e, ERR_REFUSED,
+		               "%s is not empty and holds no %s database: move it away, or choose another place with "
+		               "--data-root",
+		               dir, engine);
+	if (packaged_find_by_dir(dir, &service) && server_has_database(engine, service.data_dir))
+		return err_set(e, ERR_REFUSED, "%s holds the configuration of %s: to adopt it, give --data-dir %s", dir,
+		               service.description, service.data_dir);
+	rc = err_set(e, ERR_REFUSED,
+	             "%s is not empty and holds no %s database: give --data-dir an empty directory, or the one that `%s` shows",
+	             dir, engine, config_counts_transactions(engine) ? "SELECT @@datadir" : "SHOW data_directory");
+	snprintf(path, sizeof path, "%s/{*,*/*}", dir);
+	if (glob(path, GLOB_BRACE | GLOB_ONLYDIR, NULL, &children) == 0)
+		for (size_t i = children.gl_pathc; i-- > 0;)
+			if (server_has_database(engine, children.gl_pathv[i]))
+				rc = err_set(e, ERR_REFUSED,
+				             "%s is not a data directory: to adopt the database below it, give --data-dir %s",
+				             dir, children.gl_pathv[i]);
+	globfree(&children);
+	return rc;
+}
+
 static int examine_data(struct plan *p, struct first_group *g, const char *dir, struct err *e)
 {
-	struct packaged service;
 	int rc;
 
 	g->is_adopted = !host_is_empty(dir, NULL);
@@ -188,53 +189,29 @@ static int examine_data(struct plan *p, struct first_group *g, const char *dir, 
 		return ERR_OK;
 	}
 	if (!server_has_database(g->engine, dir))
-		return err_set(e, ERR_REFUSED,
-		               "%s is not empty and holds no %s database: move it away, or choose another place with %s", dir,
-		               g->engine, p->options->data_dir != NULL ? "--data-dir" : "--data-root");
+		return refuse_dir(p, g->engine, dir, e);
 	rc = err_set(e, ERR_REFUSED, "%s already holds a database: give --data-dir %s to adopt it, or move it away", dir, dir);
 	if (p->options->data_dir == NULL && !dialog_confirm(e, "adopt it?"))
 		return rc;
-	if (packaged_find_by_dir(dir, &service))
-		plan_disable(p, &service);
 	return ERR_OK;
 }
 
-/* The fourth line of postmaster.pid is the port. */
-static bool is_running_on(const char *dir, unsigned port)
+static int claim_ports(struct plan *p, const struct first_group *g, uint16_t port, struct err *e)
 {
-	char path[PATH_MAX], found[8] = "", wanted[8];
-	FILE *f;
-
-	snprintf(path, sizeof path, "%s/postmaster.pid", dir);
-	snprintf(wanted, sizeof wanted, "%u", port % (UINT16_MAX + 1));
-	f = fopen(path, "re");
-	if (f == NULL)
-		return false;
-	if (fscanf(f, "%*[^\n]\n%*[^\n]\n%*[^\n]\n%7s", found) != 1)
-		found[0] = '\0';
-	fclose(f);
-	return strcmp(found, wanted) == 0;
-}
-
-/* The driver takes over a PostgreSQL server that was started by hand. */
-static int claim_ports(struct plan *p, const struct first_group *g, const char *dir, uint16_t port, struct err *e)
-{
-	struct packaged service;
 	int rc = ERR_OK;
 
 	plan_permit_port(p, port);
-	if (strcmp(g->engine, "postgresql") == 0 && is_running_on(dir, port) && !packaged_find_by_port(port, &service))
-		return ERR_OK;
 	for (unsigned next = port; rc == ERR_OK && next < port + config_port_span(g->engine); next++) {
 		if (next == p->ports.peer || next == p->ports.raft || next == p->ports.sql)
 			return err_set(e, ERR_INVAL, "port %u is one of the node's own: change --port or --ports", next);
-		rc = plan_claim_port(p, (uint16_t)next, "--port", e);
+		if (!adoption_frees_port(p, port))
+			rc = plan_claim_port(p, (uint16_t)next, "--port", e);
 	}
 	return rc;
 }
 
-/* The group is created from `engines`. A data directory outside the data root needs an entry of `instances` as well, which
- * `cluster init` registers together with `vips`. */
+/* The group is created from `engines`. An adopted database, whose settings are not for later groups, and a data directory
+ * outside the data root need an entry of `instances` as well, which `cluster init` registers together with `vips`. */
 static int plan_database(struct plan *p, struct first_group *g, const char *net, struct err *e)
 {
 	const struct setup_options *o = p->options;
@@ -242,22 +219,28 @@ static int plan_database(struct plan *p, struct first_group *g, const char *net,
 	uint16_t port = o->port != 0 ? o->port : server_default_port(g->engine);
 	char standard[PATH_MAX / 2];
 	const char *dir = o->data_dir != NULL ? o->data_dir : standard;
-	json_t *server, *instance;
+	json_t *server, *instance = NULL;
 	int rc;
 
 	snprintf(standard, sizeof standard, "%s/%s", root, g->name);
 	if ((rc = examine_data(p, g, dir, e)) != ERR_OK || (rc = server_find(o, g->engine, NULL, &server, e)) != ERR_OK)
 		return rc;
 	json_array_append_new(p->engines, server);
-	if ((rc = add_rules(p, server, g->is_adopted ? dir : NULL, net, e)) != ERR_OK ||
-	    (rc = claim_ports(p, g, dir, port, e)) != ERR_OK)
-		return rc;
-	if (strcmp(dir, standard) != 0 && !host_is_same_file(dir, standard)) {
+	if (g->is_adopted || (strcmp(dir, standard) != 0 && !host_is_same_file(dir, standard))) {
 		instance = json_pack("{s:s,s:s,s:i,s:s}", "group", g->name, "data_dir", dir, "port", port, "durability",
 		                     g->durability);
 		json_object_update(instance, server);
 		json_array_append_new(p->instances, instance);
 	}
+	if (g->is_adopted) {
+		if ((rc = adoption_plan(p, instance, e)) != ERR_OK)
+			return rc;
+		port = (uint16_t)object_number(instance, "port");
+	}
+	if ((rc = add_rules(p, server, g->is_adopted ? instance : NULL, net, e)) != ERR_OK ||
+	    (rc = claim_ports(p, g, port, e)) != ERR_OK)
+		return rc;
+	json_object_update(instance, server);
 	json_object_set_new(server, "data_root", json_string(root));
 	dialog_say("%s: programs in %s, port %u, %s %s", g->engine, object_text(server, "bin_dir"), port,
 	           g->is_adopted ? "existing database in" : "new database in", dir);

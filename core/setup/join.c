@@ -37,12 +37,15 @@ struct join {
 static int parse_pasted(char *text, struct token *ret, struct err *e)
 {
 	static const char *const leaders[] = {"\xef\xbb\xbf", "sudo", "mhadjoin"};
+	static const char trailer[] = "--stop-existing";
 	char *to = text;
 
 	for (const char *from = text; *from != '\0'; from++)
 		if (strchr(" \t\r\n", *from) == NULL)
 			*to++ = *from;
 	*to = '\0';
+	if (strlen(text) > strlen(trailer) && strcmp(to - strlen(trailer), trailer) == 0)
+		*(to - strlen(trailer)) = '\0';
 	for (size_t i = 0; i < sizeof leaders / sizeof leaders[0]; i++)
 		if (strncmp(text, leaders[i], strlen(leaders[i])) == 0)
 			text += strlen(leaders[i]);

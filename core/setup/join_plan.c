@@ -130,8 +130,20 @@ static int examine_data(struct plan *p, const char *dir, struct err *e)
 	return p->options->reuse_data != NULL || dialog_confirm(e, "reuse it?") ? ERR_OK : rc;
 }
 
-/* A group that is listed under the leader's `instances` is listed here too, unless `engines` has an entry named after its
- * engine, with which it was recorded. */
+/* A group that is listed under the leader's `instances` is listed here too, unless `engines` has an entry with the same
+ * settings that is named after its engine, with which it was recorded. */
+static bool has_template(const json_t *layout, const json_t *listed)
+{
+	static const char *const keys[] = {"settings", "hba", "environment", "required_paths"};
+	const json_t *template = object_find(json_object_get(layout, "engines"), "name", object_text(listed, "engine"));
+
+	for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
+		if (json_object_get(listed, keys[i]) != NULL &&
+		    !json_equal(json_object_get(listed, keys[i]), json_object_get(template, keys[i])))
+			return false;
+	return template != NULL;
+}
+
 static int add_group(struct plan *p, const json_t *layout, const json_t *group, struct err *e)
 {
 	const char *name = object_text(group, "name"), *engine;
@@ -143,7 +155,7 @@ static int add_group(struct plan *p, const json_t *layout, const json_t *group, 
 	if (rc != ERR_OK)
 		return rc;
 	server = object_find(p->engines, "engine", engine);
-	if (server != NULL && (listed == NULL || object_find(p->engines, "name", engine) != NULL)) {
+	if (server != NULL && (listed == NULL || has_template(layout, listed))) {
 		snprintf(dir, sizeof dir, "%s/%s", object_text(server, "data_root"), name);
 	} else if (listed != NULL) {
 		if ((rc = add_instance(p, listed, e)) != ERR_OK)

@@ -35,6 +35,7 @@ static const struct row {
         {SETUP_INIT, "clients", "NET,...", AT(clients), "PostgreSQL: networks that may log in, besides that of the VIP"},
         {SETUP_INIT, "durability", "MODE", AT(durability), "sync (default) or async"},
         {SETUP_INIT, "profile", "NAME", AT(profile), "timing profile: fast, default or relaxed"},
+        {SETUP_INIT, "dry-run", NULL, AT(dry_run), "check the host and show what an adoption would change, then exit"},
         {SETUP_JOIN, "role", "ROLE", AT(role), "data or arbiter (default: that of the token)"},
         {SETUP_JOIN, "reuse-data", NULL, AT(reuse_data), "accept data directories that this host already has"},
         {BOTH, "name", "NAME", AT(name), "this node's name (default: the host name)"},

@@ -4,8 +4,10 @@
 
 #include "core/base/err.h"
 
+#include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 #define PACKAGED_NAME_BYTES 64
 
@@ -20,8 +22,14 @@ struct packaged {
 /* Finds the server that uses this port now, or would after a boot. */
 bool packaged_find_by_port(uint16_t port, struct packaged *ret);
 
-/* Finds the Debian cluster that has this data directory. */
+/* Finds the Debian cluster that has this data or configuration directory, or the service for MySQL's usual directory. */
 bool packaged_find_by_dir(const char *data_dir, struct packaged *ret);
+
+/* Finds the systemd service whose purpose is to run this process. */
+bool packaged_find_by_pid(pid_t pid, struct packaged *ret);
+
+/* Appends the variables, as NAME=VALUE, with which the server would be started. */
+void packaged_add_environment(const struct packaged *p, json_t *variables);
 
 /* Stops it, and keeps it from starting at boot. Its data is kept. Records how to undo both. */
 int packaged_disable(const struct packaged *p, struct err *e) MUST_USE;

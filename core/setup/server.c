@@ -211,6 +211,8 @@ static void copy_settings(json_t *to, const json_t *model)
 	                                      {"replication_tls", "auto"},
 	                                      {"hba", ""},
 	                                      {"settings", ""},
+	                                      {"environment", ""},
+	                                      {"required_paths", ""},
 	                                      {"slots", ""}};
 
 	for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {

@@ -119,7 +119,8 @@ static void add_next_host(struct buf *b, const struct config *c, const json_t *s
 		buf_printf(b,
 		           "\nOn the next host, run this as root; add --role arbiter for a host without a database. The token "
 		           "is a "
-		           "secret, admits one host, and expires in an hour.\n\n  mhad join %s\n",
+		           "secret, admits one host, and expires in an hour. --stop-existing stops and disables a packaged "
+		           "database service that uses the port; its data is kept.\n\n  mhad join %s --stop-existing\n",
 		           object_text(reply, "token"));
 	buf_puts(b, "\n`mha-shell node add` prints a join token for another host, and `mha-shell cluster status` shows the "
 	            "cluster.\n");

@@ -12,6 +12,7 @@
 #include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -81,6 +82,20 @@ char *driver_path(const struct driver_ctx *ctx, const char *name, char *buf)
 	if (snprintf(buf, DRIVER_PATH_SIZE, "%s/%s", ctx->state_dir, name) >= DRIVER_PATH_SIZE)
 		buf[0] = '\0';
 	return buf;
+}
+
+/* libpq's variables would redirect the driver's own connections. */
+int driver_open(struct driver_ctx *ctx, struct err *e)
+{
+	for (unsigned i = 0; i < ctx->inst->environment_count; i++) {
+		char *name = mem_strdup(ctx->inst->environment[i]), *value = name;
+		bool is_set = strncmp(strsep(&value, "="), "PG", 2) == 0 || setenv(name, value, 1) == 0;
+
+		free(name);
+		if (!is_set)
+			return err_set(e, ERR_NOMEM, "out of memory for the environment");
+	}
+	return ctx->driver->open(ctx, e);
 }
 
 void driver_note(const struct driver_ctx *ctx, int rc, const char *format, ...)

@@ -24,6 +24,7 @@
 
 struct doctor;
 struct driver;
+struct survey;
 
 struct driver_ctx {
 	const struct driver *driver;
@@ -90,6 +91,10 @@ struct driver {
 	 * doctor_note for each. The server may be one that mha-dbd has never managed. NULL: the probe tells enough. */
 	void (*examine)(struct driver_ctx *ctx, struct doctor *d);
 
+	/* For `mhad init` (survey.h), in a process of its own: fill in s, call survey_apply, and run the checks of an adoption.
+	 * Writes only to ctx->state_dir, which is temporary. */
+	int (*survey)(struct driver_ctx *ctx, struct survey *s, struct err *e);
+
 	/* Asked every few seconds while the server runs, in a process of its own that nobody waits for: at most 10 s. Never
 	 * writes what verbs write. NULL: there is nothing to do. */
 	int (*upkeep)(struct driver_ctx *ctx, struct err *e);
@@ -151,6 +156,9 @@ struct driver {
 	 * stopped server stays so. run NULL: not supported. */
 	struct driver_verb restart;
 };
+
+/* Give this process, and so the server's tools, the instance's environment; then open the driver. */
+int driver_open(struct driver_ctx *ctx, struct err *e) MUST_USE;
 
 /* The verb of an order; NULL for a type that no driver handles (the guard's own: stop, lease, report). */
 const struct driver_verb *driver_verb_of(const struct driver *d, enum dbd_msg_type type);

@@ -58,7 +58,7 @@ int doctor_run(const struct config *cfg, const char *group)
 	snprintf(ctx.state_dir, sizeof ctx.state_dir, "%s/dbd/%s", cfg->state_dir, group);
 	snprintf(ctx.socket_dir, sizeof ctx.socket_dir, "%s/%s", cfg->run_dir, group);
 	peer_list_from_config(cfg, &ctx.peers);
-	if (setup_become(inst, &e) != ERR_OK || driver->open(&ctx, &e) != ERR_OK) {
+	if (setup_become(inst, &e) != ERR_OK || driver_open(&ctx, &e) != ERR_OK) {
 		fprintf(stderr, "mha-dbd: %s\n", e.text);
 		return 2;
 	}

@@ -199,6 +199,8 @@ static void spawn_server(struct guard *g)
 	log_fd = open(g->log_path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
 	procs_real_dir(g->inst->data_dir, g->real_dir);
 	o.argv = argv;
+	o.variables = g->inst->environment;
+	o.variable_count = g->inst->environment_count;
 	o.cwd = g->real_dir;
 	o.stdout_fd = o.stderr_fd = log_fd;
 	o.new_session = true;

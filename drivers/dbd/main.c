@@ -8,6 +8,7 @@
 #include "drivers/dbd/guard.h"
 #include "drivers/dbd/registry.h"
 #include "drivers/dbd/unmanage.h"
+#include "drivers/dbd/survey_run.h"
 #include "drivers/dbd/worker.h"
 
 #include <getopt.h>
@@ -23,10 +24,11 @@ static const char usage[] = "usage: mha-dbd --config FILE --group NAME [--doctor
                             "  --doctor        only check the server and print a report\n"
                             "  --unmanage      internal: run by `mhad unmanage`\n"
                             "  --worker TASK   internal: run as a worker on file descriptor 3\n"
+                            "  --survey FILE   internal: examine a database for `mhad init`\n"
                             "  --version, --help\n";
 
 struct options {
-	const char *config, *group, *worker;
+	const char *config, *group, *worker, *survey;
 	bool is_unmanage, is_doctor;
 };
 
@@ -36,6 +38,7 @@ static int parse_options(int argc, char **argv, struct options *ret)
 	        {"config", required_argument, NULL, 'c'},
 	        {"group", required_argument, NULL, 'g'},
 	        {"worker", required_argument, NULL, 'w'},
+	        {"survey", required_argument, NULL, 's'},
 	        {"version", no_argument, NULL, 'V'},
 	        {"help", no_argument, NULL, 'h'},
 	        {"doctor", no_argument, NULL, 'd'},
@@ -51,6 +54,8 @@ static int parse_options(int argc, char **argv, struct options *ret)
 			ret->group = optarg;
 		else if (opt == 'w')
 			ret->worker = optarg;
+		else if (opt == 's')
+			ret->survey = optarg;
 		else if (opt == 'd')
 			ret->is_doctor = true;
 		else if (opt == 'u')
@@ -60,7 +65,7 @@ static int parse_options(int argc, char **argv, struct options *ret)
 		else
 			return fputs(usage, opt == 'h' ? stdout : stderr) >= 0 && opt == 'h' ? 0 : 2;
 	}
-	if (ret->config == NULL || ret->group == NULL || optind != argc) {
+	if ((ret->survey == NULL && (ret->config == NULL || ret->group == NULL)) || optind != argc) {
 		fputs(usage, stderr);
 		return 2;
 	}
@@ -95,6 +100,8 @@ int main(int argc, char **argv)
 	if (rc >= 0)
 		return rc;
 	log_init("mha-dbd", NULL);
+	if (o.survey != NULL)
+		return survey_run(o.survey);
 	if (kernel_check(&e) != ERR_OK || config_load(o.config, &cfg, &e) != ERR_OK) {
 		log_error("config", "%s", e.text);
 		return 2;

@@ -316,7 +316,7 @@ int worker_run(const struct config *cfg, const char *group, const char *task)
 	if (strcmp(task, "verb") == 0) /* it runs the users' commands and the copies */
 		procs_reset_oom_score(getpid());
 	load_peers(&w);
-	rc = w.driver->open(&w.ctx, &e);
+	rc = driver_open(&w.ctx, &e);
 	while (rc == ERR_OK && (rc = wait_packet(&m, -1, &e)) == ERR_OK)
 		rc = answer(&w, &m, &e);
 	if (rc != ERR_UNREACHABLE)

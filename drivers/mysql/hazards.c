@@ -3,6 +3,7 @@
 #include "drivers/common/doctor_note.h"
 #include "drivers/common/file.h"
 #include "drivers/common/procs.h"
+#include "drivers/common/survey.h"
 #include "drivers/mysql/my.h"
 #include "drivers/mysql/options.h"
 #include "drivers/mysql/version.h"
@@ -10,6 +11,7 @@
 #include <glob.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #define CATALOG_LIMIT_MS 60000
@@ -107,6 +109,20 @@ static int find(const struct driver_ctx *ctx, MYSQL *conn, size_t i, struct buf 
 		buf_printf(found, "%s (%.500s)", hazards[i].advice, objects.data);
 	buf_done(&objects);
 	return rc;
+}
+
+void hazards_survey(const struct driver_ctx *ctx, MYSQL *conn, struct survey *s)
+{
+	struct buf text = {0};
+
+	for (size_t i = 0; i < sizeof hazards / sizeof hazards[0] && find(ctx, conn, i, &text, NULL) != ERR_TIMEOUT; i++)
+		if (text.len > 0) {
+			char *valid = str_utf8(text.data);
+
+			survey_add(s, s->differences, "%s", valid);
+			free(valid);
+		}
+	buf_done(&text);
 }
 
 void hazards_note(struct driver_ctx *ctx)

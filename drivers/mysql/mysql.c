@@ -5,6 +5,7 @@
 #include "drivers/mysql/drain.h"
 #include "drivers/mysql/hazards.h"
 #include "drivers/mysql/my.h"
+#include "drivers/mysql/survey.h"
 #include "drivers/mysql/unmanage.h"
 
 #include <errno.h>
@@ -66,10 +67,9 @@ static void close_driver(struct driver_ctx *ctx)
 		.start = {my_start, 24 * HOURS}, .promote = {my_promote, 24 * HOURS}, .follow = {my_follow, 24 * HOURS},       \
 		.detach = {my_detach, 30000}, .sync_set = {my_sync_set, 60000}, .checkpoint = {my_checkpoint, 10 * MINUTES},   \
 		.halt = {my_halt, 2500}, .drain = {drain_transactions, 2000}, .rewind = {my_rewind, DRIVER_STALL_MS},          \
-		.rebuild = {my_rebuild, DRIVER_STALL_MS}, .examine = hazards_examine,                                          \
+		.rebuild = {my_rebuild, DRIVER_STALL_MS}, .examine = hazards_examine, .survey = my_survey,                     \
 		.check_adoption = {my_check_create, 30000}, .configure = configure_apply,                                      \
-		.config_try = {configure_try, 30000}, .restart = {my_restart, 24 * HOURS},                                     \
-		.unmanage = my_unmanage,                                                                                       \
+		.config_try = {configure_try, 30000}, .restart = {my_restart, 24 * HOURS}, .unmanage = my_unmanage,            \
 	}
 
 const struct driver driver_mariadb = DRIVER("mariadb", "mariadbd");

@@ -5,6 +5,7 @@
 #include "drivers/opengauss/hazards.h"
 #include "drivers/opengauss/layout.h"
 #include "drivers/opengauss/og.h"
+#include "drivers/opengauss/survey.h"
 #include "drivers/common/set_aside.h"
 #include "drivers/common/swap.h"
 #include "drivers/common/tree.h"
@@ -64,6 +65,8 @@ static int build(struct driver_ctx *ctx, const struct dbd_msg *order, const char
 		return rc;
 	rc = og_ctl(ctx, args, DRIVER_COPY_MS, NULL, e);
 	if (rc != ERR_OK || (rc = og_layout_unstage(ctx, e)) != ERR_OK || (rc = pg_check_system_id(ctx, order, e)) != ERR_OK)
+		return rc;
+	if (strcmp(kind, "full") == 0 && (rc = og_survey_inherit(ctx, e)) != ERR_OK)
 		return rc;
 	snprintf(fenced, sizeof fenced, "%s/" OG_FENCED, ctx->inst->data_dir);
 	if ((rc = file_write(fenced, "", 0, e)) != ERR_OK)

@@ -3,6 +3,7 @@
 #include "drivers/common/file.h"
 #include "drivers/opengauss/og.h"
 #include "drivers/opengauss/slots.h"
+#include "drivers/opengauss/survey.h"
 #include "drivers/opengauss/unmanage.h"
 #include "drivers/postgresql/activity.h"
 #include "drivers/postgresql/drain.h"
@@ -108,6 +109,7 @@ static int report_trust(struct driver_ctx *ctx, struct dbd_report *ret, struct e
 	.upkeep = og_slots_upkeep,                                           \
 	.activity = count_activity,                                          \
 	.examine = og_examine,                                               \
+	.survey = og_survey,                                                 \
 	.create = {og_create, 1 * HOURS},                                    \
 	.start = {og_start, 2 * MINUTES},                                    \
 	.promote = {og_promote, 3 * MINUTES},                                \

@@ -14,8 +14,13 @@
 #define FILE_MAX  (1 << 20)
 #define DEPTH_MAX 10 /* the server's own limit */
 
+struct visitor {
+	pg_conf_visit_fn *visit;
+	void *arg;
+};
+
 /* NOLINTBEGIN(misc-no-recursion): DEPTH_MAX limits it */
-static void add_file(struct buf *conf, const char *path, int depth);
+static void add_file(const struct visitor *v, const char *path, int depth);
 
 static void read_value(const char *at, struct buf *value)
 {
@@ -38,7 +43,7 @@ static int is_conf_name(const struct dirent *d)
 	return d->d_name[0] != '.' && len > 5 && strcmp(d->d_name + len - 5, ".conf") == 0;
 }
 
-static void add_dir(struct buf *conf, const char *dir, int depth)
+static void add_dir(const struct visitor *v, const char *dir, int depth)
 {
 	char path[PATH_MAX + NAME_MAX + 2];
 	struct dirent **names = NULL;
@@ -46,69 +51,85 @@ static void add_dir(struct buf *conf, const char *dir, int depth)
 
 	for (int i = 0; i < count; i++) {
 		snprintf(path, sizeof path, "%s/%s", dir, names[i]->d_name);
-		add_file(conf, path, depth);
+		add_file(v, path, depth);
 		free(names[i]);
 	}
 	free(names);
 }
 
 /* Relative paths start at the directory of `file`. */
-static void add_line(struct buf *conf, const char *line, const char *file, int depth)
+static void add_line(const struct visitor *v, const char *line, const char *file, int depth)
 {
 	const char *slash = strrchr(file, '/');
-	char name[64] = "", path[PATH_MAX];
+	char name[128] = "", path[PATH_MAX];
+	struct pg_conf_line seen = {.file = file, .text = line, .name = name};
 	struct buf value = {0};
 	size_t len = 0;
 
 	line += strspn(line, " \t");
 	for (; len + 1 < sizeof name && (isalnum((unsigned char)*line) || *line == '_' || *line == '.'); line++)
 		name[len++] = (char)tolower((unsigned char)*line);
-	if (len == 0)
-		return;
 	read_value(line + strspn(line, " \t="), &value);
 	snprintf(path, sizeof path, "%.*s%s", value.data[0] == '/' || slash == NULL ? 0 : (int)(slash + 1 - file), file,
 	         value.data);
-	if (strcmp(name, "include_dir") == 0) {
-		add_dir(conf, path, depth + 1);
-	} else if (strcmp(name, "include") == 0 || strcmp(name, "include_if_exists") == 0) {
-		add_file(conf, path, depth + 1);
-	} else {
-		buf_add(conf, name, len + 1);
-		buf_add(conf, value.data, value.len + 1);
-	}
+	seen.value = value.data;
+	seen.is_include =
+	        strcmp(name, "include") == 0 || strcmp(name, "include_if_exists") == 0 || strcmp(name, "include_dir") == 0;
+	v->visit(v->arg, &seen);
+	if (strcmp(name, "include_dir") == 0)
+		add_dir(v, path, depth + 1);
+	else if (seen.is_include)
+		add_file(v, path, depth + 1);
 	buf_done(&value);
 }
 
-static void add_file(struct buf *conf, const char *path, int depth)
+static void add_file(const struct visitor *v, const char *path, int depth)
 {
 	struct buf text = {0};
 	const char *at = depth <= DEPTH_MAX && file_read_tail(path, FILE_MAX, &text, NULL) == ERR_OK ? text.data : NULL;
 
-	for (; at != NULL; at = (at = strchr(at, '\n')) != NULL ? at + 1 : NULL)
-		add_line(conf, at, path, depth);
+	for (; at != NULL && *at != '\0'; at = (at = strchr(at, '\n')) != NULL ? at + 1 : NULL)
+		add_line(v, at, path, depth);
 	buf_done(&text);
 }
 /* NOLINTEND(misc-no-recursion) */
 
+void pg_conf_visit(const char *path, pg_conf_visit_fn *visit, void *arg)
+{
+	add_file(&(struct visitor){visit, arg}, path, 0);
+}
+
+void pg_conf_add(struct buf *conf, const char *name, const char *value)
+{
+	buf_add(conf, name, strlen(name) + 1);
+	buf_add(conf, value, strlen(value) + 1);
+}
+
+static void collect(void *conf, const struct pg_conf_line *line)
+{
+	if (line->name[0] != '\0' && !line->is_include)
+		pg_conf_add(conf, line->name, line->value);
+}
+
 void pg_conf_add_file(struct buf *conf, const char *path)
 {
-	add_file(conf, path, 0);
+	pg_conf_visit(path, collect, conf);
 }
 
 void pg_conf_add_user(struct buf *conf, const struct driver_ctx *ctx)
 {
 	char path[DRIVER_PATH_SIZE];
 
-	add_file(conf, pg_data_path(ctx, "postgresql.conf", path), 0);
+	pg_conf_add_file(conf, pg_data_path(ctx, "postgresql.conf", path));
 	for (unsigned i = 0; i < ctx->inst->settings_count; i++)
-		add_line(conf, ctx->inst->settings[i], driver_path(ctx, PG_CONF, path), 0);
+		add_line(&(struct visitor){collect, conf}, ctx->inst->settings[i], driver_path(ctx, PG_CONF, path), 0);
 }
 
 void pg_conf_add_auto(struct buf *conf, const struct driver_ctx *ctx)
 {
 	char path[DRIVER_PATH_SIZE];
 
-	add_file(conf, pg_data_path(ctx, "postgresql.auto.conf", path), 0);
+	pg_conf_add_file(conf, pg_data_path(ctx, "postgresql.auto.conf", path));
 }
 
 const char *pg_conf_get(const struct buf *conf, const char *name)
@@ -123,6 +144,18 @@ const char *pg_conf_get(const struct buf *conf, const char *name)
 		at = (size_t)(value - conf->data) + strlen(value) + 1;
 	}
 	return found;
+}
+
+const char *pg_conf_next(const struct buf *conf, const char *previous)
+{
+	for (size_t at = previous != NULL ? (size_t)(previous - conf->data) : 0; at < conf->len;) {
+		const char *name = conf->data + at, *value = name + strlen(name) + 1;
+
+		if (name != previous && pg_conf_get(conf, name) == value)
+			return name;
+		at = (size_t)(value - conf->data) + strlen(value) + 1;
+	}
+	return NULL;
 }
 
 bool pg_conf_is(const struct buf *conf, const char *name, const char *value)

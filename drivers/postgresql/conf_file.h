@@ -7,6 +7,21 @@
 
 #include "core/base/str.h"
 
+struct pg_conf_line {
+	const char *file, *text;  /* text ends at a newline */
+	const char *name, *value; /* name is in lower case; "" if the line sets nothing */
+	bool is_include;          /* the included lines follow */
+};
+typedef void pg_conf_visit_fn(void *arg, const struct pg_conf_line *line);
+
+/* Call visit for each line of a file and of those that it includes. */
+void pg_conf_visit(const char *path, pg_conf_visit_fn *visit, void *arg);
+
+void pg_conf_add(struct buf *conf, const char *name, const char *value);
+
+/* Walk through the names, each one once, starting with NULL. NULL at the end. */
+const char *pg_conf_next(const struct buf *conf, const char *previous);
+
 /* Append the settings of a file and of those that it includes. A missing file has none. */
 void pg_conf_add_file(struct buf *conf, const char *path);
 

@@ -8,6 +8,7 @@
 #include "drivers/postgresql/group_conf.h"
 #include "drivers/postgresql/hba.h"
 #include "drivers/postgresql/pg.h"
+#include "drivers/postgresql/survey.h"
 #include "drivers/postgresql/unmanage.h"
 
 #include <errno.h>
@@ -54,6 +55,7 @@ const struct driver driver_postgresql = {
         .knock = pg_knock,
         .activity = pg_activity,
         .examine = pg_examine,
+        .survey = pg_survey,
         .upkeep = pg_upkeep,
         .configure = pg_configure,
         .repair = pg_repair,

@@ -11,7 +11,8 @@ static void explain(const json_t *reply)
 	char node[40], role[32], until[40], iso[40];
 	const char *name = api_text(reply, "node", node);
 
-	shell_say("run as root on the new host:  mhad join TOKEN   (`mhad join -` reads it from standard input)");
+	shell_say("run as root on the new host:  mhad join TOKEN --stop-existing   (`mhad join -` reads TOKEN from standard "
+	          "input)");
 	shell_say("this single-use join token admits %s%s (%s) and expires at %s; protect it like a password",
 	          name != NULL ? "node " : "one host", name != NULL ? name : "", api_text(reply, "role", role),
 	          text_local_time(api_text(reply, "expires_at", iso), until));

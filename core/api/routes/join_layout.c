@@ -19,12 +19,14 @@ static json_t *servers_json(const struct config_instance *servers, unsigned coun
 
 	for (const struct config_instance *s = servers; s < servers + count; s++)
 		json_array_append_new(list,
-		                      json_pack("{s:s,s:s,s:i,s:s,s:s,s:s?,s:s,s:s,s:o,s:o,s:o}", "name", s->group, "engine",
-		                                s->engine, "port", s->port, "bin_dir", s->bin_dir, "data_dir", s->data_dir,
-		                                "os_user", s->os_user, "replication_user", s->replication_user,
+		                      json_pack("{s:s,s:s,s:i,s:s,s:s,s:s?,s:s,s:s,s:o,s:o,s:o,s:o,s:o}", "name", s->group,
+		                                "engine", s->engine, "port", s->port, "bin_dir", s->bin_dir, "data_dir",
+		                                s->data_dir, "os_user", s->os_user, "replication_user", s->replication_user,
 		                                "replication_tls", s->replication_tls, "hba", lines_json(s->hba, s->hba_count),
 		                                "settings", lines_json(s->settings, s->settings_count), "slots",
-		                                lines_json(s->slots, s->slots_count)));
+		                                lines_json(s->slots, s->slots_count), "environment",
+		                                lines_json(s->environment, s->environment_count), "required_paths",
+		                                lines_json(s->required_paths, s->required_paths_count)));
 	return list;
 }
 

@@ -1,0 +1,201 @@
+#include "core/setup/adoption.h"
+
+#include "core/base/object.h"
+#include "core/base/save.h"
+#include "core/setup/dialog.h"
+#include "core/setup/host.h"
+#include "core/setup/undo.h"
+
+#include <errno.h>
+#include <openssl/crypto.h>
+#include <poll.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#define ORIGINAL_SUFFIX ".before-mha"
+
+static json_t *make_request(const struct plan *p, json_t *instance, json_t *variables)
+{
+	json_t *config =
+	        json_pack("{s:s,s:s,s:s,s:{s:i,s:i,s:i},s:[O]}", "cluster", p->cluster, "node", p->node, "address", p->address,
+	                  "ports", "peer", p->ports.peer, "raft", p->ports.raft, "sql", p->ports.sql, "instances", instance);
+	char *text = json_dumps(config, 0);
+	json_t *request = json_pack("{s:s,s:b,s:O}", "config", text, "has_port", p->options->port != 0, "variables", variables);
+
+	free(text);
+	json_decref(config);
+	return request;
+}
+
+/* The answer may have passwords, so it is kept in memory. */
+static int run_survey(const json_t *request, json_t **ret, struct err *e)
+{
+	char dbd[PATH_MAX], path[DIALOG_ANSWER_BYTES];
+	int fd = memfd_create("survey", MFD_CLOEXEC), rc;
+
+	if (fd < 0)
+		return err_sys(e, errno, "memfd_create");
+	snprintf(path, sizeof path, "/proc/%d/fd/%d", (int)getpid(), fd);
+	if (json_dumpfd(request, fd, 0) != 0)
+		rc = err_sys(e, errno, "could not write the request for mha-dbd");
+	else
+		rc = HOST_RUN(e, host_program("mha-dbd", dbd), "--survey", path);
+	if (rc == ERR_OK && (*ret = json_loadfd(fd, 0, NULL)) == NULL)
+		rc = err_set(e, ERR_PROTOCOL, "invalid response from mha-dbd");
+	close(fd);
+	if (rc == ERR_OK && json_object_get(*ret, "error") != NULL)
+		return err_set(e, ERR_REFUSED, "%s", object_text(*ret, "error"));
+	return rc;
+}
+
+/* Values may be secret. */
+static void show_names(const char *title, const json_t *lines)
+{
+	if (json_array_size(lines) > 0)
+		dialog_say("%s:", title);
+	for (size_t i = 0; i < json_array_size(lines); i++) {
+		const char *line = json_string_value(json_array_get(lines, i));
+
+		dialog_say("  %.*s", (int)strcspn(line, "="), line);
+	}
+}
+
+static void show(const json_t *survey, json_int_t port)
+{
+	const json_t *differences = json_object_get(survey, "differences");
+
+	show_names("options that are carried over", json_object_get(survey, "settings"));
+	show_names("environment variables that are carried over", json_object_get(survey, "environment"));
+	show_names("paths that every other data node needs too", json_object_get(survey, "required_paths"));
+	dialog_say("what will differ after the adoption:");
+	if (port != object_number(survey, "port"))
+		dialog_say("  the port is %d instead of %d", (int)port, (int)object_number(survey, "port"));
+	for (size_t i = 0; i < json_array_size(differences); i++)
+		dialog_say("  %s", json_string_value(json_array_get(differences, i)));
+}
+
+/* The PostgreSQL driver stops such a server itself. */
+static int plan_stop(struct plan *p, const char *engine, pid_t pid, struct err *e)
+{
+	int rc;
+
+	dialog_say("warning: no known service runs the server (process %d): make sure that nothing starts it again", (int)pid);
+	if (strcmp(engine, "postgresql") == 0)
+		return ERR_OK;
+	rc = err_set(e, ERR_REFUSED, "the server is running: give --stop-existing to have it restarted as the group's primary");
+	if (p->options->stop_existing == NULL && p->options->dry_run == NULL && !dialog_confirm(e, "restart it?"))
+		return rc;
+	p->server_pidfd = (int)syscall(SYS_pidfd_open, pid, 0);
+	return p->server_pidfd >= 0 ? ERR_OK : err_sys(e, errno, "the server's process %d", (int)pid);
+}
+
+int adoption_plan(struct plan *p, json_t *instance, struct err *e)
+{
+	static const char *const lists[] = {"hba", "settings", "environment", "required_paths"};
+	const char *dir = object_text(instance, "data_dir");
+	json_t *variables = json_array(), *request;
+	struct packaged service;
+	bool has_service = packaged_find_by_dir(dir, &service);
+	pid_t pid;
+	int rc;
+
+	if (has_service)
+		packaged_add_environment(&service, variables);
+	request = make_request(p, instance, variables);
+	rc = run_survey(request, &p->survey, e);
+	json_decref(request);
+	json_decref(variables);
+	if (rc != ERR_OK)
+		return err_wrap(e, "cannot adopt the database in %s", dir);
+	for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
+		if (json_array_size(json_object_get(p->survey, lists[i])) > 0)
+			json_object_set(instance, lists[i], json_object_get(p->survey, lists[i]));
+	if (p->options->port == 0)
+		json_object_set(instance, "port", json_object_get(p->survey, "port"));
+	show(p->survey, object_number(instance, "port"));
+	pid = (pid_t)object_number(p->survey, "pid");
+	if (has_service && (service.unit[0] == '\0' || !service.is_running))
+		plan_disable(p, &service);
+	if (pid == 0 || (has_service && service.unit[0] == '\0'))
+		return ERR_OK;
+	if (!packaged_find_by_pid(pid, &service))
+		return plan_stop(p, object_text(instance, "engine"), pid, e);
+	plan_disable(p, &service);
+	return ERR_OK;
+}
+
+bool adoption_frees_port(const struct plan *p, uint16_t port)
+{
+	return object_number(p->survey, "pid") != 0 && object_number(p->survey, "port") == port;
+}
+
+/* Numbered backups keep what an interrupted run has saved. */
+static int replace_file(const char *user, const char *path, const char *hex, mode_t mode, struct err *e)
+{
+	char original[PATH_MAX + sizeof ORIGINAL_SUFFIX + 16];
+	unsigned char *content;
+	long len = 0;
+	int rc;
+
+	dialog_say("writing %s", path);
+	snprintf(original, sizeof original, "%s" ORIGINAL_SUFFIX, path);
+	for (unsigned number = 2; access(original, F_OK) == 0; number++)
+		snprintf(original, sizeof original, "%s" ORIGINAL_SUFFIX ".%u", path, number);
+	if (rename(path, original) == 0)
+		UNDO_COMMAND(HOST_AS(user), "mv", original, path);
+	else if (errno == ENOENT)
+		UNDO_COMMAND(HOST_AS(user), "rm", "-f", path);
+	else
+		return err_sys(e, errno, "could not rename %s", path);
+	content = OPENSSL_hexstr2buf(hex, &len);
+	rc = save_file(path, content, (size_t)len, mode, e);
+	OPENSSL_free(content);
+	return rc;
+}
+
+/* As the directory's owner, who could otherwise direct root's writes with links. */
+int adoption_write_files(const struct plan *p, struct err *e)
+{
+	const json_t *instance = json_array_get(p->instances, 0);
+	const char *dir = object_text(instance, "data_dir"), *user = object_text(instance, "os_user"), *name;
+	json_t *files = json_object_get(p->survey, "files"), *hex;
+	const struct passwd *pw = getpwnam(user);
+	char path[PATH_MAX];
+	struct stat st = {0};
+	int rc = ERR_OK;
+
+	if (json_object_size(files) == 0)
+		return ERR_OK;
+	if (pw == NULL || stat(dir, &st) != 0 || setegid(pw->pw_gid) != 0 || seteuid(pw->pw_uid) != 0)
+		rc = err_sys(e, errno, "could not write to %s as \"%s\"", dir, user);
+	json_object_foreach(files, name, hex)
+	{
+		snprintf(path, sizeof path, "%s/%s", dir, name);
+		if (rc == ERR_OK)
+			rc = replace_file(user, path, json_string_value(hex), st.st_mode & 0640, e);
+	}
+	if (seteuid(0) != 0 || setegid(getgid()) != 0)
+		abort();
+	return rc;
+}
+
+int adoption_stop_server(const struct plan *p, struct err *e)
+{
+	struct pollfd exited = {.fd = p->server_pidfd, .events = POLLIN};
+
+	if (p->server_pidfd < 0)
+		return ERR_OK;
+	dialog_say("stopping the existing server");
+	if (syscall(SYS_pidfd_send_signal, exited.fd, (int)object_number(p->survey, "stop_signal"), NULL, 0) != 0 &&
+	    errno != ESRCH)
+		return err_sys(e, errno, "could not stop the existing server");
+	if (poll(&exited, 1, p->options->timeout_ms < INT_MAX ? (int)p->options->timeout_ms : -1) != 1)
+		return err_set(e, ERR_TIMEOUT, "the existing server is still shutting down");
+	return ERR_OK;
+}

@@ -1,0 +1,20 @@
+/* `mhad init` takes over an existing database. What that needs is found by the engine's driver (drivers/common/survey.h). */
+#ifndef SETUP_ADOPTION_H
+#define SETUP_ADOPTION_H
+
+#include "core/setup/plan.h"
+
+/* Checks the database, and shows what will differ. instance, an entry of `instances`, gets the settings and, without --port,
+ * the server's port. p gets the survey and the service to disable. Changes nothing on the host. */
+int adoption_plan(struct plan *p, json_t *instance, struct err *e) MUST_USE;
+
+/* Whether the adopted server runs on this port. */
+bool adoption_frees_port(const struct plan *p, uint16_t port);
+
+/* Writes the survey's files to the data directory. Records how to undo that. */
+int adoption_write_files(const struct plan *p, struct err *e) MUST_USE;
+
+/* Stops a server that no service runs, which cannot be undone. */
+int adoption_stop_server(const struct plan *p, struct err *e) MUST_USE;
+
+#endif

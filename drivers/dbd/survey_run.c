@@ -1,0 +1,137 @@
+#include "drivers/dbd/survey_run.h"
+
+#include "core/base/object.h"
+#include "drivers/common/file.h"
+#include "drivers/common/procs.h"
+#include "drivers/common/survey.h"
+#include "drivers/dbd/registry.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <grp.h>
+#include <limits.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+static bool read_proc(pid_t pid, const char *name, struct buf *out)
+{
+	char chunk[PATH_MAX];
+	ssize_t n;
+	int fd;
+
+	snprintf(chunk, sizeof chunk, "/proc/%d/%s", (int)pid, name);
+	fd = open(chunk, O_RDONLY | O_CLOEXEC);
+	if (fd < 0)
+		return false;
+	while ((n = read(fd, chunk, sizeof chunk)) > 0)
+		buf_add(out, chunk, (size_t)n);
+	close(fd);
+	return n == 0;
+}
+
+static int read_process(const struct driver_ctx *ctx, const json_t *variables, struct survey *s, struct err *e)
+{
+	char real[PATH_MAX];
+
+	s->pid = procs_find_main(procs_real_dir(ctx->inst->data_dir, real), ctx->driver->program);
+	if (s->pid == 0)
+		s->pid = procs_find_locker(real, NULL);
+	if (s->pid != 0 && !read_proc(s->pid, "cmdline", &s->arguments))
+		return err_set(e, ERR_REFUSED, "a process that is not visible here is using it: stop that process");
+	if (s->pid == 0 || !read_proc(s->pid, "environ", &s->variables)) {
+		survey_add(s, s->differences, "the server is %s, so anything that a start script gives it is not carried over",
+		           s->pid == 0 ? "not running" : "hidden in /proc");
+		for (size_t i = 0; i < json_array_size(variables); i++) {
+			const json_t *variable = json_array_get(variables, i);
+
+			if (json_is_string(variable))
+				buf_add(&s->variables, json_string_value(variable), json_string_length(variable) + 1);
+		}
+	}
+	for (const char *v = NULL; (v = survey_next(&s->variables, v)) != NULL;)
+		survey_add_variable(s, v);
+	return ERR_OK;
+}
+
+static int become_owner(const char *user, struct err *e)
+{
+	const struct passwd *pw = user != NULL ? getpwnam(user) : NULL;
+
+	if (pw == NULL)
+		return err_set(e, ERR_NOTFOUND, "the server's OS user does not exist");
+	if (setenv("HOME", pw->pw_dir, 1) != 0 || chdir("/") != 0 || initgroups(user, pw->pw_gid) != 0 ||
+	    setgid(pw->pw_gid) != 0 || setresuid(pw->pw_uid, pw->pw_uid, (uid_t)-1) != 0)
+		return err_sys(e, errno, "could not switch to the OS user \"%s\"", user);
+	return ERR_OK;
+}
+
+/* The driver's checks write their files to a temporary state directory. */
+static int ask_driver(struct driver_ctx *ctx, struct survey *s, struct err *e)
+{
+	int rc;
+
+	if (access(ctx->inst->data_dir, R_OK | W_OK | X_OK) != 0)
+		return err_sys(e, errno, "the OS user \"%s\" cannot use it", ctx->inst->os_user);
+	str_copy(ctx->state_dir, sizeof ctx->state_dir, "/tmp/mha-survey-XXXXXX");
+	if (mkdtemp(ctx->state_dir) == NULL)
+		return err_sys(e, errno, "could not create a directory in /tmp");
+	snprintf(ctx->socket_dir, sizeof ctx->socket_dir, "%s/%s", ctx->cfg->run_dir, ctx->inst->group);
+	peer_list_from_config(ctx->cfg, &ctx->peers);
+	rc = driver_open(ctx, e);
+	if (rc == ERR_OK) {
+		rc = ctx->driver->survey(ctx, s, e);
+		ctx->driver->close(ctx);
+	}
+	(void)!file_remove_tree(ctx->state_dir, true, NULL);
+	return rc;
+}
+
+static int answer(struct config *cfg, const json_t *request, json_t **ret, struct err *e)
+{
+	struct driver_ctx ctx = {.cfg = cfg, .inst = cfg->instances, .obj = "survey"};
+	struct survey s;
+	int rc;
+
+	if (cfg->instances_count != 1 || (ctx.driver = driver_find(ctx.inst->engine)) == NULL || ctx.driver->survey == NULL)
+		return err_set(e, ERR_INVAL, "the request must have one instance of an engine that can be adopted");
+	survey_init(&s);
+	s.port = ctx.inst->port;
+	if (!json_is_true(json_object_get(request, "has_port")))
+		cfg->instances->port = 0;
+	if ((rc = read_process(&ctx, json_object_get(request, "variables"), &s, e)) == ERR_OK &&
+	    (rc = become_owner(ctx.inst->os_user, e)) == ERR_OK && (rc = ask_driver(&ctx, &s, e)) == ERR_OK)
+		*ret = json_pack("{s:i,s:i,s:i,s:O,s:O,s:O,s:O,s:O,s:O}", "pid", s.pid, "stop_signal", ctx.driver->fast_signal,
+		                 "port", s.port, "settings", s.settings, "hba", s.hba, "environment", s.environment,
+		                 "required_paths", s.required_paths, "differences", s.differences, "files", s.files);
+	survey_done(&s);
+	return rc;
+}
+
+int survey_run(const char *path)
+{
+	int fd = open(path, O_RDWR | O_CLOEXEC), rc;
+	json_t *request = json_loadfd(fd, 0, NULL), *reply = NULL;
+	struct config *cfg = NULL;
+	struct err e = ERR_INIT;
+
+	if (request == NULL) {
+		fprintf(stderr, "mha-dbd: could not read a request from %s\n", path);
+		return 2;
+	}
+	if (config_parse(object_text(request, "config"), "node.yaml", &cfg, &e) != ERR_OK ||
+	    answer(cfg, request, &reply, &e) != ERR_OK) {
+		char *text = str_utf8(e.text);
+
+		reply = json_pack("{s:s}", "error", text);
+		free(text);
+	}
+	rc = json_dumpfd(reply, fd, JSON_COMPACT);
+	json_decref(request);
+	json_decref(reply);
+	config_free(cfg);
+	close(fd);
+	return rc != 0;
+}
