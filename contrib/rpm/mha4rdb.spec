@@ -62,6 +62,7 @@ DESTDIR=%{buildroot} cmake --install build
 mv %{buildroot}%{_datadir}/licenses/mha4rdb/LICENSE.dqlite .
 install -d -m 755 %{buildroot}%{_sysconfdir}/mha4rdb
 install -D -m 644 debian/mha4rdb.logrotate %{buildroot}%{_sysconfdir}/logrotate.d/mha4rdb
+install -D -m 644 -t %{buildroot}%{_sysconfdir}/needrestart/conf.d contrib/needrestart/mha4rdb.conf
 
 %pre
 getent passwd mha >/dev/null || useradd --system --user-group --no-create-home --shell /sbin/nologin mha
@@ -91,6 +92,7 @@ fi
 %doc README.md CHANGELOG.md docs contrib/examples contrib/prometheus contrib/grafana
 %dir %{_sysconfdir}/mha4rdb
 %config(noreplace) %{_sysconfdir}/logrotate.d/mha4rdb
+%config(noreplace) %{_sysconfdir}/needrestart/conf.d/mha4rdb.conf
 %{_bindir}/mhad
 %{_bindir}/mha-dbd
 %{_bindir}/mha-shell
