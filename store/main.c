@@ -16,6 +16,7 @@
 #include "store/node/stepdown.h"
 #include "store/offline/recover.h"
 #include "store/offline/renew.h"
+#include "store/offline/repair.h"
 #include "store/shim/memory_limit.h"
 #include "store/shim/sqlite_version.h"
 
@@ -211,6 +212,8 @@ int main(int argc, char **argv)
 		return recover_main(argc - 1, argv + 1);
 	if (argc > 1 && strcmp(argv[1], "renew") == 0)
 		return renew_main(argc - 1, argv + 1);
+	if (argc > 1 && strcmp(argv[1], "repair") == 0)
+		return repair_main(argc - 1, argv + 1);
 	path = parse_options(argc, argv, &rc);
 	if (path == NULL)
 		return rc;

@@ -47,6 +47,7 @@ static const struct option long_options[] = {
 static const char usage[] = "usage: mhad --config FILE [--check | --control [--no-vipd]] [--bin-dir DIR]\n"
                             "       mhad recover [--config FILE] [--compare] [--with FILE]\n"
                             "       mhad renew [--config FILE]\n"
+                            "       mhad repair [--config FILE | --directory DIR] [--apply]\n"
                             "       mhad init --vip ADDRESS --engine NAME [OPTION...]   set up a cluster's first host\n"
                             "       mhad join TOKEN | - [OPTION...]                     set up another host\n"
                             "       mhad unmanage GROUP [--service] [--config FILE]     keep a removed group's server\n"
@@ -237,7 +238,7 @@ int main(int argc, char **argv)
 		return join_main(argc - 1, argv + 1);
 	if (argc > 1 && strcmp(argv[1], "unmanage") == 0)
 		return unmanage_main(argc - 1, argv + 1);
-	if (argc > 1 && (strcmp(argv[1], "recover") == 0 || strcmp(argv[1], "renew") == 0))
+	if (argc > 1 && (strcmp(argv[1], "recover") == 0 || strcmp(argv[1], "renew") == 0 || strcmp(argv[1], "repair") == 0))
 		return exec_store(argv);
 	code = parse(argc, argv, &o);
 	if (code >= 0)

@@ -11,6 +11,7 @@
 #include "store/frontend/frontend.h"
 #include "store/frontend/function/function.h"
 #include "store/node/node.h"
+#include "store/node/node_damage.h"
 #include "store/node/node_identity.h"
 #include "store/shim/workers.h"
 
@@ -202,6 +203,8 @@ struct task {
 	const struct config *config;
 	const struct node *node;
 	const char *path;
+	bool is_applied; /* of a repair */
+	struct buf *report;
 	struct err *e;
 	int rc;
 };
@@ -274,6 +277,26 @@ static int restore(struct task *t)
 int embedded_restore(const struct config *c, const char *path, struct err *e)
 {
 	struct task t = {.run = restore, .config = c, .path = path, .e = e};
+
+	return run_task(&t);
+}
+
+static int repair(struct task *t)
+{
+	struct node_disk d = {0};
+	int rc = node_disk_open(&d, t->config, t->e);
+
+	if (rc == 0 && node_disk_has_peers(&d))
+		rc = err_set(t->e, ERR_INVAL, "%s belongs to a cluster of several nodes: use `mhad repair`", d.dir);
+	if (rc == 0)
+		rc = node_damage_repair(&d, t->is_applied, t->report, t->e);
+	node_disk_close(&d);
+	return rc;
+}
+
+int embedded_repair(const struct config *c, bool is_applied, struct buf *report, struct err *e)
+{
+	struct task t = {.run = repair, .config = c, .is_applied = is_applied, .report = report, .e = e};
 
 	return run_task(&t);
 }

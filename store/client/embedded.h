@@ -18,4 +18,8 @@ void embedded_stop(struct embedded *e);
 int embedded_backup(struct embedded *m, const char *path, struct err *e) MUST_USE;
 int embedded_restore(const struct config *c, const char *path, struct err *e) MUST_USE;
 
+/* node_damage_repair for the store of c->state_dir. */
+struct buf;
+int embedded_repair(const struct config *c, bool is_applied, struct buf *report, struct err *e) MUST_USE;
+
 #endif

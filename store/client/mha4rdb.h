@@ -117,6 +117,12 @@ MHA_API int mha_backup(mha *m, const char *file);
  * not a backup. MHA_ENOTFOUND: there is no such file. MHA_EBUSY: as for mha_open. */
 MHA_API int mha_restore(const char *file, const char *directory);
 
+/* Checks the files of a store that is not open. *ret_report is NULL if it needs no repair. Otherwise it says what is damaged
+ * and which commits a repair drops; it is returned, free it with free(). Nothing is changed unless apply is nonzero, and then
+ * the original files are kept. MHA_ESYSTEM: also if no data can be saved. MHA_ENOTFOUND: there is no store. MHA_EBUSY and
+ * MHA_EINVAL: as for mha_open. */
+MHA_API int mha_repair(const char *directory, int apply, char **ret_report);
+
 /* --- values and results --- */
 
 enum mha_type { MHA_NULL = 0, MHA_INTEGER = 1, MHA_REAL = 2, MHA_TEXT = 3, MHA_BLOB = 4 };

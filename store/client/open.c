@@ -252,3 +252,34 @@ int mha_restore(const char *file, const char *directory)
 	config_free(c);
 	return rc;
 }
+
+int mha_repair(const char *directory, int apply, char **ret_report)
+{
+	char path[PATH_MAX], state_dir[PATH_MAX];
+	struct buf report = {0};
+	struct config *c = NULL;
+	struct err e = ERR_INIT;
+	int rc = process_check_for_store();
+
+	if (rc != MHA_OK)
+		return rc;
+	if (directory == NULL || ret_report == NULL)
+		return fail(MHA_EINVAL, "mha_repair requires a directory and a place for its report");
+	snprintf(path, sizeof path, "%s/store/node.json", directory);
+	if (eaccess(path, F_OK) != 0 && errno == ENOENT)
+		return fail(MHA_ENOTFOUND, "%s contains no store", directory);
+	rc = find_directory(directory, state_dir);
+	if (rc != MHA_OK)
+		return rc;
+	apply_log_option();
+	if (make_config(NULL, state_dir, "/unused", &c, &e) != 0)
+		return fail_err(&e);
+	rc = embedded_repair(c, apply != 0, &report, &e);
+	config_free(c);
+	if (rc != 0) {
+		buf_done(&report);
+		return fail_err(&e);
+	}
+	*ret_report = report.data;
+	return MHA_OK;
+}

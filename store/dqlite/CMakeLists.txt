@@ -59,9 +59,9 @@ file(REMOVE_RECURSE ${STAGE})
 
 # --- raft_hook: our code, but it calls functions that are local to DQLITE_PRIVATE, so it becomes part of that object ---
 
-add_library(raft_hook OBJECT raft_hook.c raft_snapshot.c)
+add_library(raft_hook OBJECT raft_file.c raft_hook.c raft_snapshot.c)
 target_include_directories(raft_hook SYSTEM PRIVATE ${SOURCE})
-target_link_libraries(raft_hook PRIVATE PkgConfig::SQLITE PkgConfig::UV)
+target_link_libraries(raft_hook PRIVATE PkgConfig::LZ4 PkgConfig::SQLITE PkgConfig::UV)
 target_compile_definitions(raft_hook PRIVATE _FILE_OFFSET_BITS=64 RAFT_API=)
 target_compile_options(raft_hook PRIVATE -fno-lto)
 set_target_properties(raft_hook PROPERTIES POSITION_INDEPENDENT_CODE ON C_VISIBILITY_PRESET hidden)
@@ -98,7 +98,7 @@ add_custom_command(
   OUTPUT ${PRIVATE}
   COMMAND ${CMAKE_LINKER} -r -o ${PRIVATE}.plain $<TARGET_OBJECTS:raft_hook> --whole-archive $<TARGET_FILE:dqlite_plain>
   COMMAND ${CMAKE_OBJCOPY} --wildcard --keep-global-symbol=dqlite_* --keep-global-symbol=raft_hook_*
-    --keep-global-symbol=raft_snapshot_policy_* ${HOOKS} ${PRIVATE}.plain ${PRIVATE}
+    --keep-global-symbol=raft_file_* --keep-global-symbol=raft_snapshot_policy_* ${HOOKS} ${PRIVATE}.plain ${PRIVATE}
   DEPENDS dqlite_plain raft_hook $<TARGET_OBJECTS:raft_hook>
   COMMAND_EXPAND_LISTS VERBATIM)
 add_custom_target(dqlite_private DEPENDS ${PRIVATE})

@@ -1,5 +1,6 @@
 #include "store/shim/raft_hook.h"
 
+#include "core/base/log.h"
 #include "core/base/str.h"
 #include "store/shim/size_limit.h"
 
@@ -240,18 +241,6 @@ static int send_filtered(struct raft_io *io, struct raft_io_send *req, const str
 	return h->p.send(h->p.arg, &v) ? h->io.send(io, req, m, cb) : RAFT_NOCONNECTION;
 }
 
-/* dqlite would abort on a log that has lost its beginning. This process exits, so what was loaded is not freed. */
-static int load_checked(struct raft_io *io, raft_term *term, raft_id *vote, struct raft_snapshot **snapshot, raft_index *first,
-                        struct raft_entry **entries, size_t *count)
-{
-	int rc = starting->io.load(io, term, vote, snapshot, first, entries, count);
-
-	if (rc != 0 || *snapshot != NULL || *count == 0 || (*first == 1 && (*entries)[0].type == RAFT_CHANGE))
-		return rc;
-	str_copy(io->errmsg, sizeof io->errmsg, "the beginning of the log is missing");
-	return RAFT_CORRUPT;
-}
-
 static int start_filtered(struct raft_io *io, unsigned tick_ms, raft_io_tick_cb tick, raft_io_recv_cb recv)
 {
 	struct raft_hook *h = current = starting;
@@ -272,7 +261,6 @@ int raft_hook_start(struct dqlite_node *n, const struct raft_hook_params *p, str
 
 	*h = (struct raft_hook){.p = *p, .raft = &n->raft, .io = n->raft_io, .loop = &n->loop};
 	*ret = h;
-	n->raft_io.load = load_checked;
 	n->raft_io.start = start_filtered;
 	n->raft_io.send = send_filtered;
 	n->raft_io.append = append_noted;
@@ -287,6 +275,19 @@ int raft_hook_start(struct dqlite_node *n, const struct raft_hook_params *p, str
 void raft_hook_free(struct raft_hook *h)
 {
 	free(h);
+}
+
+static void disk_cb(const char *dir, const char *operation, int errnum)
+{
+	if (errnum != 0)
+		log_warn("store", "cannot %s in %s: %s -> trying again", operation, dir, strerror(errnum));
+	else
+		log_info("store", "can %s in %s again", operation, dir);
+}
+
+void raft_hook_log_disk_errors(struct dqlite_node *n)
+{
+	n->raft_io.disk_cb = disk_cb;
 }
 
 /* --- reading Raft's state --- */

@@ -116,6 +116,7 @@ static int start_dqlite(struct node *n, struct err *e)
 	                               .dir = n->disk.data_dir,
 	                               .marks_path = n->disk.marks_path,
 	                               .has_had_log = id->state == IDENTITY_MEMBER,
+	                               .has_peers = id->state == IDENTITY_JOINING || node_disk_has_peers(&n->disk),
 	                               .local = n->local,
 	                               .sql = n->sql,
 	                               .config = n->disk.config,

@@ -2,8 +2,10 @@
 
 #include "core/base/save.h"
 #include "core/base/str.h"
+#include "store/node/node_check.h"
+#include "store/node/node_dqlite.h"
+#include "store/raft/raft_marks_file.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -12,21 +14,9 @@
 
 #define KEPT_MAX 3 /* they are never deleted automatically, and a failing disk must not fill up with them */
 
-/* A file that belongs to another user is intact. */
-static int check_access(const char *dir, struct err *e)
+static bool is_only_copy(const struct node_disk *d)
 {
-	const struct dirent *entry;
-	DIR *handle = opendir(dir);
-	int rc = ERR_OK;
-
-	if (handle == NULL)
-		return err_sys(e, errno, "cannot read %s", dir);
-	while (rc == ERR_OK && (entry = readdir(handle)) != NULL)
-		if (entry->d_name[0] != '.' && faccessat(dirfd(handle), entry->d_name, R_OK | W_OK, 0) != 0)
-			rc = err_sys(e, errno, "%s/%s is not accessible to user id %u: make that user its owner", dir,
-			             entry->d_name, (unsigned)geteuid());
-	closedir(handle);
-	return rc;
+	return d->identity.state == IDENTITY_EMBEDDED || !node_disk_has_peers(d);
 }
 
 static bool find_free_name(const struct node_disk *d, char *ret_path)
@@ -45,11 +35,12 @@ int node_damage_set_aside(const struct node_disk *d, struct err *e)
 	int rc;
 
 	str_copy(cause, sizeof cause, e->text);
-	rc = check_access(d->data_dir, e);
-	if (rc != ERR_OK)
-		return rc;
-	if (d->identity.state == IDENTITY_EMBEDDED || !node_disk_has_peers(d))
-		return err_set(e, ERR_IO, "the store is damaged and no other node has a copy: restore it from a backup; %s",
+	if (is_only_copy(d))
+		return err_set(e, ERR_IO,
+		               "the store is damaged and no other node has a copy: restore it from a backup, or see what %s "
+		               "can save; %s",
+		               d->identity.state == IDENTITY_EMBEDDED ? "mha_repair() or `mhad repair --directory`"
+		                                                      : "`mhad repair`",
 		               cause);
 	if (!find_free_name(d, aside))
 		return err_set(e, ERR_IO,
@@ -59,6 +50,85 @@ int node_damage_set_aside(const struct node_disk *d, struct err *e)
 		return err_sys(e, errno, "the store is damaged, and %s cannot be renamed", d->data_dir);
 	rc = save_sync_parent(aside, e);
 	return rc != ERR_OK ? rc : err_set(e, ERR_IO, "its files are damaged and were moved to %s; %s", aside, cause);
+}
+
+/* The node may have acknowledged what a repair drops, so it must vote like one that was restored from a backup. */
+static int mark_rolled_back(const struct node_disk *d, struct err *e)
+{
+	struct marks_file *file = marks_file_new(d->marks_path);
+	struct raft_marks marks = {0};
+	int rc;
+
+	if (raft_marks_load(d->marks_path, &marks, e) != 0 || marks.id != d->identity.id)
+		marks = (struct raft_marks){.id = d->identity.id};
+	marks.self.is_behind = true;
+	rc = marks_file_save(file, &marks, e);
+	marks_file_free(file);
+	return rc;
+}
+
+static int repair_copy(const struct node_disk *d, const struct node_check *c, const char *copy, struct err *e)
+{
+	struct node_dqlite_params p = {.id = d->identity.id, .address = d->identity.address, .dir = copy};
+	int rc = node_check_apply(c, copy, e);
+
+	if (rc != 0)
+		return rc;
+	if (!is_only_copy(d))
+		return mark_rolled_back(d, e);
+	rc = node_dqlite_take_over(&p, e); /* the entry that made it the only member may have been dropped */
+	if (rc == 0 && unlink(d->marks_path) != 0 && errno != ENOENT)
+		return err_sys(e, errno, "cannot remove %s", d->marks_path);
+	return rc;
+}
+
+/* The copy gets its name before the exchange, so the original is never in a directory that is reused. */
+static int replace_data(struct node_disk *d, const struct node_check *c, const char *aside, struct err *e)
+{
+	char copy[PATH_MAX];
+	int rc = node_disk_copy_data(d, copy, e);
+
+	if (rc == 0)
+		rc = repair_copy(d, c, copy, e);
+	if (rc == 0 && rename(copy, aside) != 0)
+		rc = err_sys(e, errno, "cannot rename %s", copy);
+	if (rc != 0) {
+		node_disk_drop_copy(copy);
+		return rc;
+	}
+	if (renameat2(AT_FDCWD, aside, AT_FDCWD, d->data_dir, RENAME_EXCHANGE) != 0) {
+		rc = err_sys(e, errno, "cannot exchange %s and %s", aside, d->data_dir);
+		node_disk_drop_copy(aside);
+		return rc;
+	}
+	return save_sync_parent(aside, e);
+}
+
+static int repair(struct node_disk *d, const struct node_check *c, bool is_applied, struct buf *report, struct err *e)
+{
+	char aside[PATH_MAX];
+
+	buf_printf(report, "%s is damaged: %s.\n", d->data_dir, node_check_damage(c));
+	if (!node_check_describe(c, report))
+		return err_set(e, ERR_IO, "no data in %s can be saved: restore the store from a backup; %s", d->data_dir,
+		               node_check_damage(c));
+	if (!find_free_name(d, aside))
+		return err_set(e, ERR_IO, "the store is damaged again: check the disk, then move %s/raft.damaged.* away", d->dir);
+	buf_printf(report, "It keeps the original files in %s.\n", aside);
+	return is_applied ? replace_data(d, c, aside, e) : 0;
+}
+
+int node_damage_repair(struct node_disk *d, bool is_applied, struct buf *report, struct err *e)
+{
+	struct node_check *c;
+	int rc = node_check_new(d->data_dir, !is_only_copy(d), &c, e);
+
+	if (rc != 0)
+		return rc;
+	if (node_check_damage(c) != NULL)
+		rc = repair(d, c, is_applied, report, e);
+	node_check_free(c);
+	return rc;
 }
 
 bool node_damage_is_deleted(const struct node_disk *d)

@@ -1,14 +1,19 @@
-/* Sets damaged Raft files aside, so that the next start copies the store from the other nodes (docs/adr/0034). */
+/* Sets damaged Raft files aside, so that the next start copies the store from the other nodes (docs/adr/0034), or
+ * repairs them on request (docs/adr/0051). */
 #ifndef STORE_NODE_DAMAGE_H
 #define STORE_NODE_DAMAGE_H
 
 #include "core/base/err.h"
+#include "core/base/str.h"
 #include "store/node/node_disk.h"
 
-/* After dqlite has failed to load d's data; e holds its error. If the files are at fault and another node has a copy, renames
- * the directory. Either way e then says what happened and what to do. Returns e's code: this process must still exit, because
- * dqlite does not clean up after a failed start. */
+/* e says how d's data is damaged. If another node has a copy, renames the directory. Either way e then says what happened and
+ * what to do. Returns e's code. */
 int node_damage_set_aside(const struct node_disk *d, struct err *e);
+
+/* Of a stopped node. Appends to report what is damaged and what a repair drops, or nothing if no repair is needed. With
+ * is_applied, a repaired copy then replaces the data in one step, and the original becomes raft.damaged.N. */
+int node_damage_repair(struct node_disk *d, bool is_applied, struct buf *report, struct err *e) MUST_USE;
 
 /* True if both of Raft's metadata files are gone. Looks up names only, so a stalled disk does not block it. */
 bool node_damage_is_deleted(const struct node_disk *d);

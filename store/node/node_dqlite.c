@@ -1,5 +1,6 @@
 #include "core/base/log.h"
 #include "core/base/str.h"
+#include "store/node/node_check.h"
 #include "store/node/node_dqlite.h"
 #include "store/raft/front.h"
 #include "store/raft/raft_voter.h"
@@ -55,16 +56,6 @@ static unsigned at_least(unsigned value, unsigned min)
 	return value > min ? value : min;
 }
 
-/* dqlite has one error code for everything. Its version is pinned, and with it these texts: raft_init reads the metadata files,
- * raft_start the snapshot and the log. */
-static bool is_damage(const char *text)
-{
-	if (strstr(text, "out of memory") != NULL || strstr(text, "too many open files") != NULL)
-		return false;
-	return strstr(text, "raft_start()") != NULL ||
-	       (strstr(text, "raft_init()") != NULL && strstr(text, " metadata") != NULL);
-}
-
 /* dqlite's own text, and what an operator can do about the usual reason. */
 static int fail(dqlite_node *n, const struct node_dqlite_params *p, const char *what, struct err *e)
 {
@@ -78,7 +69,23 @@ static int fail(dqlite_node *n, const struct node_dqlite_params *p, const char *
 		               p->dir, (uint64_t)fs.f_bavail * fs.f_frsize >> 20, DISK_NEEDED_BYTES >> 20);
 	if (text == NULL || *text == '\0')
 		text = "unknown reason";
-	return err_set(e, is_damage(text) ? NODE_DQLITE_DAMAGED : ERR_IO, "dqlite cannot %s in %s: %s", what, p->dir, text);
+	return err_set(e, ERR_IO, "dqlite cannot %s in %s: %s", what, p->dir, text);
+}
+
+/* Before dqlite sees the directory. Only this decides that a store is damaged. */
+static int check_files(const struct node_dqlite_params *p, struct err *e)
+{
+	struct node_check *c;
+	int rc = node_check_new(p->dir, p->has_peers, &c, e);
+
+	if (rc != 0)
+		return rc;
+	if (node_check_damage(c) != NULL)
+		rc = err_set(e, NODE_DQLITE_DAMAGED, "%s: %s", p->dir, node_check_damage(c));
+	else
+		rc = node_check_apply(c, p->dir, e);
+	node_check_free(c);
+	return rc;
 }
 
 /* Start and stop without a port, with `self` as the configuration or, without it, with dqlite's own idea of one. (A node that
@@ -118,15 +125,18 @@ int node_dqlite_take_over(const struct node_dqlite_params *p, struct err *e)
 	struct dqlite_node_info_ext self = {
 	        .size = sizeof self, .id = p->id, .address = (uint64_t)(uintptr_t)p->address, .dqlite_role = 0, /* voter */
 	};
+	int rc = check_files(p, e);
 
-	return run_once(p->id, p, &self, e);
+	return rc == 0 ? run_once(p->id, p, &self, e) : rc;
 }
 
 int node_dqlite_last_entry(const struct node_dqlite_params *p, uint64_t *ret_index, uint64_t *ret_term, struct err *e)
 {
 	dqlite_node *n = NULL;
-	int rc = 0;
+	int rc = check_files(p, e);
 
+	if (rc != 0)
+		return rc;
 	if (dqlite_node_create(p->id, p->address, p->dir, &n) != 0)
 		rc = fail(n, p, "open its directory", e);
 	else if (dqlite_node_describe_last_entry(n, ret_index, ret_term) != 0)
@@ -160,6 +170,7 @@ static int run_dqlite(struct node_dqlite *d, const struct node_dqlite_params *p,
 	const struct err *cause;
 
 	d->snapshots = raft_snapshot_policy_new(d->node);
+	raft_hook_log_disk_errors(d->node);
 	if (d->voter == NULL)
 		return dqlite_node_start(d->node) == 0 ? 0 : fail(d->node, p, "start", e);
 	hooks = voter_hooks(d->voter);
@@ -171,8 +182,10 @@ static int run_dqlite(struct node_dqlite *d, const struct node_dqlite_params *p,
 
 static int start_dqlite(struct node_dqlite *d, const struct node_dqlite_params *p, const char *local, struct err *e)
 {
-	int rc = 0;
+	int rc = check_files(p, e);
 
+	if (rc != 0)
+		return rc;
 	if (dqlite_node_create(p->id, p->address, p->dir, &d->node) != 0)
 		rc = fail(d->node, p, "open its directory", e);
 	else if (configure(d, p, local) != 0)

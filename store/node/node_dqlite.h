@@ -29,6 +29,7 @@ struct node_dqlite_params {
 	const struct config *config; /* borrowed: the nodes; front_set_nodes when they change */
 	void (*on_election)(void *); /* as front.h says; NULL: nobody wants to know */
 	void *arg;
+	bool has_peers; /* as in node_check.h */
 	bool is_small; /* keeps and replays less of the log, for slower commits now and then */
 };
 

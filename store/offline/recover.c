@@ -25,7 +25,7 @@
 int recover_describe(const struct node_disk *d, struct recover_entry *ret, struct err *e)
 {
 	const struct identity *id = &d->identity;
-	struct node_dqlite_params p = {.id = id->id, .address = id->address, .dir = d->data_dir};
+	struct node_dqlite_params p = {.id = id->id, .address = id->address, .dir = d->data_dir, .has_peers = node_disk_has_peers(d)};
 	int rc;
 
 	if (id->state != IDENTITY_MEMBER)

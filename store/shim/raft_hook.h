@@ -70,6 +70,9 @@ struct raft_hook_params {
 int raft_hook_start(struct dqlite_node *n, const struct raft_hook_params *p, struct raft_hook **ret);
 void raft_hook_free(struct raft_hook *h);
 
+/* Logs when a disk operation starts to fail and when it works again. Call it before the start; it needs no filter. */
+void raft_hook_log_disk_errors(struct dqlite_node *n);
+
 /* A large entry is under way, so dqlite's thread may be slow to answer. Any thread. */
 bool raft_hook_is_busy(const struct raft_hook *h);
 

@@ -1,0 +1,163 @@
+#include "store/offline/repair.h"
+
+#include "core/base/log.h"
+#include "store/node/node_damage.h"
+#include "store/offline/offline.h"
+
+#include <errno.h>
+#include <getopt.h>
+#include <grp.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+struct request {
+	const char *config, *directory;
+	bool is_applied;
+};
+
+static const struct option longs[] = {
+        {"config", required_argument, NULL, 'c'},
+        {"directory", required_argument, NULL, 'd'},
+        {"apply", no_argument, NULL, 'a'},
+        {"help", no_argument, NULL, 'h'},
+        {NULL, 0, NULL, 0},
+};
+
+static const char usage[] = "usage: mhad repair [--config FILE | --directory DIR] [--apply]\n"
+                            "Check the files of a stopped store, and show what a repair would drop.\n"
+                            "  --config FILE    the node's configuration (" CONFIG_DEFAULT_PATH ")\n"
+                            "  --directory DIR  an application's embedded store, as passed to mha_open\n"
+                            "  --apply          repair the store; the original files are kept\n";
+
+/* Returns -1 to go on, else the exit code. */
+static int parse(int argc, char **argv, struct request *r)
+{
+	int c;
+
+	while ((c = getopt_long(argc, argv, "", longs, NULL)) != -1) {
+		if (c == 'c')
+			r->config = optarg;
+		else if (c == 'd')
+			r->directory = optarg;
+		else if (c == 'a')
+			r->is_applied = true;
+		else
+			return c == 'h' ? 0 : OFFLINE_EX_USAGE;
+	}
+	if (optind != argc || (r->config != NULL && r->directory != NULL))
+		return OFFLINE_EX_USAGE;
+	if (r->config == NULL)
+		r->config = CONFIG_DEFAULT_PATH;
+	return -1;
+}
+
+/* Opening a directory would create a store in it. */
+static int find_store(const char *state_dir, struct identity *ret, struct err *e)
+{
+	char path[PATH_MAX + 32];
+	int rc;
+
+	snprintf(path, sizeof path, "%s/store/node.json", state_dir);
+	rc = identity_load(path, ret, e);
+	if (rc == ERR_NOTFOUND)
+		return err_set(e, ERR_NOTFOUND, "%s contains no store", state_dir);
+	return rc;
+}
+
+/* The application must be able to open the repaired files. */
+static int become_owner(const char *state_dir, struct err *e)
+{
+	char path[PATH_MAX + 32];
+	struct stat st;
+
+	snprintf(path, sizeof path, "%s/store", state_dir);
+	if (lstat(path, &st) != 0)
+		return err_sys(e, errno, "cannot read %s", path);
+	if (st.st_uid != geteuid() && (setgroups(0, NULL) != 0 || setgid(st.st_gid) != 0 || setuid(st.st_uid) != 0))
+		return err_sys(e, errno, "cannot switch to the owner of %s", path);
+	return 0;
+}
+
+static int open_embedded(const char *directory, struct config **ret_config, struct node_disk *d, struct err *e)
+{
+	char state_dir[PATH_MAX], *text;
+	struct identity id;
+	json_t *yaml;
+	int rc;
+
+	if (realpath(directory, state_dir) == NULL)
+		return err_sys(e, errno, "cannot open %s", directory);
+	rc = find_store(state_dir, &id, e);
+	if (rc != 0)
+		return rc;
+	if (id.state != IDENTITY_EMBEDDED)
+		return err_set(e, ERR_REFUSED, "%s belongs to node \"%s\": pass its node.yaml with --config", state_dir, id.name);
+	yaml = json_pack("{s:s, s:s, s:s, s:s}", "cluster", "embedded", "node", id.name, "address", "127.0.0.1", "state_dir",
+	                 state_dir);
+	text = json_dumps(yaml, 0);
+	json_decref(yaml);
+	if (text == NULL)
+		return err_set(e, ERR_INVAL, "path \"%s\" is not valid UTF-8", state_dir);
+	rc = config_parse(text, state_dir, ret_config, e);
+	free(text);
+	if (rc == 0)
+		rc = become_owner(state_dir, e);
+	return rc == 0 ? node_disk_open(d, *ret_config, e) : rc;
+}
+
+static int open_node(const char *path, struct config **ret_config, struct node_disk *d, struct err *e)
+{
+	struct identity id;
+	int rc = config_load(path, ret_config, e);
+
+	if (rc == 0)
+		rc = find_store((*ret_config)->state_dir, &id, e);
+	return rc == 0 ? offline_open(d, *ret_config, e) : rc;
+}
+
+static int run(const struct request *r, struct node_disk *d, struct err *e)
+{
+	struct buf report = {0};
+	int rc = node_damage_repair(d, r->is_applied, &report, e);
+
+	if (rc == 0 && report.len == 0) {
+		printf("%s needs no repair.\n", d->data_dir);
+	} else if (rc == 0 && r->is_applied) {
+		printf("%sThe store has been repaired.\n", report.data);
+	} else if (rc == 0) {
+		fputs(report.data, stdout);
+		if (node_disk_has_peers(d))
+			puts("If the other nodes are intact, start mhad instead: it copies the store from them.");
+		fflush(stdout);
+		rc = err_set(e, ERR_REFUSED, "nothing was changed: pass --apply to repair the store");
+	}
+	buf_done(&report);
+	return rc;
+}
+
+int repair_main(int argc, char **argv)
+{
+	struct request r = {0};
+	struct node_disk d = {.lock_fd = -1};
+	struct config *c = NULL;
+	struct err e = ERR_INIT;
+	int rc = parse(argc, argv, &r);
+
+	if (rc >= 0) {
+		fputs(usage, rc == 0 ? stdout : stderr);
+		return rc;
+	}
+	log_init("mhad repair", "");
+	if (r.directory != NULL)
+		rc = open_embedded(r.directory, &c, &d, &e);
+	else
+		rc = open_node(r.config, &c, &d, &e);
+	if (rc == 0)
+		rc = run(&r, &d, &e);
+	node_disk_close(&d);
+	config_free(c);
+	return offline_end(rc, &e);
+}
