@@ -9,7 +9,7 @@ import yaml
 from lab import wait_for
 from released import run
 
-HELP = ("mhad", "mhad join", "mhad recover", "mhad renew", "mha-stored", "mha-dbd", "mha-vipd", "mha-shell")
+HELP = ("mhad", "mhad init", "mhad join", "mhad recover", "mhad renew", "mha-stored", "mha-dbd", "mha-vipd", "mha-shell", "mha-pgbouncer")
 JSON_TYPES = {str: "string", int: "number", float: "number", bool: "boolean", dict: "object", list: "array"}
 
 
@@ -26,6 +26,8 @@ def commands(programs):
     names = set()
     for command in HELP:
         program, *words = command.split()
+        if not (programs / program).exists():  # not in every release
+            continue
         said = subprocess.run([programs / program, *words, "--help"], capture_output=True, text=True, check=False)
         own = "\n".join(re.findall(rf"^(?: +-.*|(?:usage:)? +{command} [^a-z].*)", said.stdout + said.stderr, re.M))  # options and usage lines
         names |= {f"flag {command} {flag}" for flag in re.findall(r"(?<![\w-])(--[a-z][a-z-]*|-[a-zA-Z](?=,))", own)}

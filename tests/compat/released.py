@@ -1,6 +1,9 @@
-"""The released version: its fixtures, and a build of its programs."""
+"""The released versions: their fixtures, and builds of their programs."""
 
 import contextlib
+import dataclasses
+import fcntl
+import json
 import os
 import pathlib
 import shutil
@@ -10,11 +13,29 @@ from unittest import mock
 from lab import REPO, Lab
 from serverdirs import PG_BIN
 
-COMMIT = "662fc44"
-FIXTURES = pathlib.Path(__file__).resolve().parent / "0.1.0"
+
+@dataclasses.dataclass
+class Release:
+    commit: str
+    directory: str
+    schema: int
+
+    def __str__(self):
+        return self.commit
+
+    @property
+    def fixtures(self):
+        return pathlib.Path(__file__).resolve().parent / self.directory
+
+    @property
+    def expected(self):
+        return json.loads((self.fixtures / "expected.json").read_text())
+
+
+FIRST, SECOND = RELEASES = Release("662fc44", "0.1.0", 9), Release("d676ee5", "d676ee5", 10)
 TARGETS = ("mhad", "mha-stored", "mha-dbd", "mha-vipd", "mha-shell", "mha4rdb")
 
-# The release needs dqlite as a shared library, and finds it through pkg-config.
+# The first release needs dqlite as a shared library, and finds it through pkg-config.
 DQLITE_PC = """Name: dqlite
 Description: the pinned dqlite
 Version: {version}
@@ -29,34 +50,45 @@ def run(*command, **more):
     return done.stdout.strip()
 
 
-def build_shared_dqlite(current_build, prefix):
-    """Links the unmodified dqlite objects of the current build as a shared library."""
-    archive = pathlib.Path(run(REPO + "/contrib/fetch-dqlite"))
+def build_shared_dqlite(prefix):
+    """Links the dqlite objects of the second release, which lack the later patches, as a shared library."""
+    second = source_tree(SECOND)
+    archive = pathlib.Path(run(second / "contrib/fetch-dqlite"))
     prefix.mkdir()
     run("tar", "-xf", archive, "-C", prefix, "--strip-components=1", "--no-same-owner", "--wildcards", "*/include/dqlite.h")
     libraries = run("pkg-config", "--libs", "sqlite3", "libuv", "liblz4").split()
     run("cc", "-shared", "-o", prefix / "libdqlite.so", "-Wl,-soname,libdqlite.so", "-Wl,--whole-archive",
-        current_build / "store/dqlite/libdqlite_plain.a", "-Wl,--no-whole-archive", *libraries)
+        second / "build/release/store/dqlite/libdqlite_plain.a", "-Wl,--no-whole-archive", *libraries)
     version = archive.name.removeprefix("dqlite_").removesuffix(".orig.tar.gz")
     (prefix / "dqlite.pc").write_text(DQLITE_PC.format(version=version, prefix=prefix))
 
 
-def source_tree(current_build):
+def source_tree(release):
     """The release's sources, built in their build/release."""
-    if os.environ.get("MHA_RELEASED"):
+    if release is FIRST and os.environ.get("MHA_RELEASED"):
         return pathlib.Path(os.environ["MHA_RELEASED"]).resolve()
-    tree = pathlib.Path(REPO, "build/released")
-    if (tree / "built").exists():
-        return tree
+    tree = pathlib.Path(REPO, "build/released-" + release.commit)
+    with open(tree.with_suffix(".lock"), "w", encoding="ascii") as lock:  # tests run side by side
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not (tree / "built").exists():
+            build(release, tree)
+    return tree.resolve()
+
+
+def programs_of(release):
+    return source_tree(release) / "build/release/bin"
+
+
+def build(release, tree):
     shutil.rmtree(tree, ignore_errors=True)
     tree.mkdir(parents=True)
-    run("git", "-c", "safe.directory=" + REPO, "-C", REPO, "archive", "-o", tree / "source.tar", COMMIT)
+    run("git", "-c", "safe.directory=" + REPO, "-C", REPO, "archive", "-o", tree / "source.tar", release.commit)
     run("tar", "-xf", "source.tar", cwd=tree)
-    build_shared_dqlite(current_build, tree / "dqlite")
+    if release is FIRST:
+        build_shared_dqlite(tree / "dqlite")
     run("cmake", "--preset", "release", "-DMHA_TESTS=OFF", cwd=tree, env={**os.environ, "PKG_CONFIG_PATH": str(tree / "dqlite")})
-    run("cmake", "--build", "--preset", "release", "--target", *TARGETS, cwd=tree)
+    run("cmake", "--build", "--preset", "release", "--target", *(TARGETS if release is FIRST else ["all"]), cwd=tree)
     (tree / "built").touch()
-    return tree
 
 
 @contextlib.contextmanager
@@ -68,21 +100,21 @@ def lab_of(programs, **options):
         yield lab
 
 
-def unpack(name, directory, *members):
-    run("tar", "-xpf", FIXTURES / name, "-C", directory, *members)
+def unpack(release, name, directory, *members):
+    run("tar", "-xpf", release.fixtures / name, "-C", directory, *members)
 
 
-def install_config(name, target):
+def install_config(release, name, target):
     """Copies a configuration file, with the paths of this machine in place of its placeholders."""
-    target.write_text((FIXTURES / name).read_text().replace("@DIR@", str(target.parent)).replace("@PG_BIN@", PG_BIN))
+    target.write_text((release.fixtures / name).read_text().replace("@DIR@", str(target.parent)).replace("@PG_BIN@", PG_BIN))
     target.chmod(0o644)
 
 
-def check_config(programs, name, directory):
+def check_config(release, programs, name, directory):
     """Runs `mhad --check` on a node.yaml of the fixtures."""
     directory.chmod(0o755)  # the check runs as the configured user
-    unpack("state.tar.xz", directory, "state/tls")
-    run("install", "-d", "-o", "postgres", directory / "data", directory / "pg")
-    install_config("vip.allow", directory / "vip.allow")
-    install_config(name, directory / "node.yaml")
+    unpack(release, "state.tar.xz", directory, "state/tls")
+    run("install", "-d", "-o", "postgres", directory / "data", directory / "pg", directory / "pg/aside", directory / "pg/groups")
+    install_config(release, "vip.allow", directory / "vip.allow")
+    install_config(release, name, directory / "node.yaml")
     run(programs / "mhad", "--config", directory / "node.yaml", "--check")

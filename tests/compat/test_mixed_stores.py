@@ -4,14 +4,15 @@ import pytest
 
 import released
 from storecluster import store_cluster
-from storenode import BIN, STORED
+from storenode import STORED
 
 
 @pytest.mark.long
 @pytest.mark.seconds(3600)
 @pytest.mark.parametrize("tls", [False, True])
-def test_each_node_leads_and_is_succeeded_in_every_mix(tls):
-    old = [released.source_tree(BIN.resolve().parent) / "build/release/bin/mha-stored"]
+@pytest.mark.parametrize("release", released.RELEASES, ids=str)
+def test_each_node_leads_and_is_succeeded_in_every_mix(release, tls):
+    old = [released.programs_of(release) / "mha-stored"]
     with store_cluster(3, tls) as cluster:
         for n in cluster.nodes[1:]:
             n.command = old

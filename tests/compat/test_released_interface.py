@@ -1,4 +1,4 @@
-"""Every name that the released version offered still exists. New names may be added freely."""
+"""Every name that a released version offered still exists. New names may be added freely."""
 
 import pathlib
 import time
@@ -7,12 +7,12 @@ import pytest
 
 import interface
 from lab import REPO, Lab
-from released import FIXTURES
+from released import RELEASES
 from storenode import BIN, NEEDS_STORED
 
 
 def released_names(name):
-    names = set((FIXTURES / name).read_text().splitlines())
+    names = {line for release in RELEASES for line in (release.fixtures / name).read_text().splitlines()}
     assert len(names) > 100
     return names
 

@@ -69,9 +69,10 @@ class Cluster:
 
 
 @pytest.mark.seconds(3600)
-def test_no_acknowledged_row_is_lost():
+@pytest.mark.parametrize("release", released.RELEASES, ids=str)
+def test_no_acknowledged_row_is_lost(release):
     new = BIN.resolve()
-    old = released.source_tree(new.parent) / "build/release/bin"
+    old = released.programs_of(release)
     with released.lab_of(old, nodes=3, profile="default") as lab, lab.probe("upgrade") as probe:
         cluster = Cluster(lab, probe, old)
         cluster.settle()
@@ -79,9 +80,11 @@ def test_no_acknowledged_row_is_lost():
         cluster.restart_with("n2", new)
         cluster.switch_over("n2")  # old to new
         wait_for("a leader of the new version", lambda: lab.status().get("leader") == "n2", SECONDS, 0.5)
-        for command in ("vip add 10.77.0.110 replica:main", "group policy main replica_reads=on"):
-            refused = lab.run("exec", "n2", str(new / "mha-shell"), "--node", lab.url("n2"), *command.split(), check=False)
-            assert "until all nodes are upgraded" in refused.stderr
+        if release is released.FIRST:
+            for command in ("vip add 10.77.0.110 replica:main", "group policy main replica_reads=on"):
+                refused = lab.run("exec", "n2", str(new / "mha-shell"), "--node", lab.url("n2"), *command.split(), check=False)
+                assert "until all nodes are upgraded" in refused.stderr
+        lab.shell("n2", "-y", "group", "edit-config", "main", "--set", "work_mem=5MB")  # validated by both versions
         cluster.switch_over("n3")  # new to old
         cluster.fail_over("n2")  # only old nodes remain
         cluster.restart_with("n2", old)  # the upgrade can still be undone
@@ -91,7 +94,7 @@ def test_no_acknowledged_row_is_lost():
         cluster.restart_with("n3", new)  # an old primary hands over as it stops
         cluster.fail_over("n1")  # only new nodes remain, and the old one rejoins
         cluster.fail_over("n2")  # one of each remains
-        assert wait_for("the schema's version", cluster.schema) == 9
+        assert wait_for("the schema's version", cluster.schema) == release.schema
 
         cluster.restart_with("n1", new)
         newest = len(list(pathlib.Path(REPO, "schema/mha").glob("*.sql")))

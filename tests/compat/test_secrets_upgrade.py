@@ -30,7 +30,7 @@ def upgrade(lab, host):
 
 @pytest.mark.seconds(1800)
 def test_old_secrets_are_encrypted_after_the_last_node_is_upgraded():
-    with released.lab_of(released.source_tree(BIN.resolve().parent) / "build/release/bin", nodes=2, arbiter=True) as lab:
+    with released.lab_of(released.programs_of(released.FIRST), nodes=2, arbiter=True) as lab:
         keys = [pathlib.Path(lab.dir, host, "state/tls/secrets.key") for host in ("n1", "n2", "arb")]
         for version in range(1, VERSIONS):
             shell(lab, "group", "edit-config", "main", "--set", f"archive_command=/bin/true hidden-{version}")
