@@ -48,12 +48,14 @@ static bool is_unheard(const struct group *g, const struct instance_report *r)
 	       r->verb[0] == '\0';
 }
 
-/* What was received is replayed before a replica becomes a primary: an order that was not carried out in time meanwhile has not
- * failed. */
+/* What was received is replayed before a replica becomes a primary, and a crashed primary recovers: an order that was not
+ * carried out in time meanwhile has not failed. */
 static bool is_replaying(const struct ctl *c, const struct group *g)
 {
 	const struct view_instance *v = &g->inst[g->rec.primary];
 
+	if (g->rec.state == STATE_RESTARTING)
+		return v->r.process == PROC_STARTING;
 	return g->rec.state == STATE_PROMOTING && v->r.backlog > 0 && c->now_ms - v->replayed_ms <= REPLAY_FRESH_MS;
 }
 

@@ -201,6 +201,26 @@ static void a_switchover_whose_target_dies_is_abandoned_at_once(void **state)
 	assert_int_equal(bench_record(b)->state, STATE_STEADY);
 }
 
+static void a_long_crash_recovery_is_no_failed_restart(void **state)
+{
+	struct bench *b = *state;
+
+	b->reports[N1].process = b->reports[N2].process = b->reports[N3].process = PROC_STOPPED;
+	b->reports[N1].is_accepting = false;
+	bench_beat(b, N2);
+	bench_beat(b, N3);
+	bench_run(b, 3000);
+	assert_int_equal(bench_record(b)->state, STATE_RESTARTING);
+	b->reports[N1].step = bench_record(b)->step;
+	b->reports[N1].process = PROC_STARTING;
+	snprintf(b->reports[N1].error, sizeof b->reports[N1].error, "it does not accept queries yet");
+	bench_run(b, 40000);
+	assert_string_equal(bench_record(b)->reason, "n1 is being restarted");
+	b->reports[N1].process = PROC_STOPPED;
+	bench_run(b, 400);
+	assert_non_null(strstr(bench_record(b)->reason, "n1 cannot be restarted"));
+}
+
 static void a_primary_on_a_full_disk_hands_over_to_one_with_room(void **state)
 {
 	struct bench *b = *state;
@@ -476,6 +496,7 @@ int main(void)
 	        CTL_TEST(a_stale_member_is_never_promoted),
 	        CTL_TEST(switchover_goes_step_by_step_and_answers),
 	        CTL_TEST(a_switchover_whose_target_dies_is_abandoned_at_once),
+	        CTL_TEST(a_long_crash_recovery_is_no_failed_restart),
 	        CTL_TEST(a_primary_on_a_full_disk_hands_over_to_one_with_room),
 	        CTL_TEST(switchover_to_an_unfit_node_is_refused_with_the_reason),
 	        CTL_TEST(pause_stops_decisions_until_resume),
