@@ -7,6 +7,7 @@
 #define SENT_RING        64   /* heartbeats whose sending time is remembered */
 #define INSTANCES_A_MS   4    /* whose news may wait together for a heartbeat */
 #define RETRY_MS         1000 /* after a verb failed */
+#define CONFIG_RETRY_MS  5000 /* after a start failed for the settings or the host */
 #define RETRY_DOUBLINGS  6    /* a clone costs its source a checkpoint and a lot of reading: tried again after up to a minute */
 #define NOT_RECEIVING_MS 8000 /* a replica that follows a living primary and receives nothing for so long is diverged */
 #define MAX_REWINDS      2    /* in vain, before a clone */

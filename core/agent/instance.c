@@ -183,6 +183,10 @@ static void verb_failed(struct agent *a, struct instance *in, const struct dbd_m
 	in->retry_ms = a->now_ms + retry_after(in);
 	in->error_step = in->verb_step;
 	str_copy(in->error, sizeof in->error, m->text);
+	if (m->rc == ERR_CONFIG && (in->verb == DBD_FOLLOW || in->verb == DBD_REWIND)) { /* other data would not help */
+		in->retry_ms = a->now_ms + CONFIG_RETRY_MS;
+		return;
+	}
 	/* A rewind that cannot reach the primary says nothing of the data; where no clone can be made, what is there may do. */
 	if (in->verb == DBD_REWIND && m->rc != ERR_UNREACHABLE)
 		in->rejoin = after_failed_rewind(in, m->rc);

@@ -81,6 +81,7 @@ const char *err_name(enum err_code code)
 	        [ERR_EXISTS] = "exists",
 	        [ERR_SQL] = "sql",
 	        [ERR_AMBIGUOUS] = "ambiguous",
+	        [ERR_CONFIG] = "config",
 	};
 
 	if ((unsigned)code >= sizeof names / sizeof names[0])

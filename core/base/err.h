@@ -14,8 +14,9 @@ enum err_code {
 	ERR_REFUSED,     /* a precondition does not hold */
 	ERR_NOTFOUND,
 	ERR_EXISTS,
-	ERR_SQL,      /* the store or a database refused a statement */
-	ERR_AMBIGUOUS /* a commit whose outcome is not known: read again */
+	ERR_SQL,       /* the store or a database refused a statement */
+	ERR_AMBIGUOUS, /* a commit whose outcome is not known: read again */
+	ERR_CONFIG     /* from mha-dbd only: a server's settings or host keep it from starting, whatever its data */
 };
 
 /* Exit code of every program: the configuration is wrong, so a restart would not help (EX_CONFIG of sysexits.h). */

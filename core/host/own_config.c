@@ -164,6 +164,8 @@ static void end_turn(struct own_config *own, int code, const char *text)
 {
 	const struct question *q = STAILQ_FIRST(&own->questions);
 
+	if (code == ERR_CONFIG) /* not part of the peer protocol */
+		code = ERR_IO;
 	if (q->cb == NULL)
 		answer(q->from, q->id, code, text);
 	drop_first(own, code, text);

@@ -12,6 +12,7 @@
 #include "core/node/outbox.h"
 #include "core/records/txn.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -19,6 +20,8 @@
 #define REREAD_MS 5000
 #define RESEND_MS 2000
 #define TRIES_MAX 8
+
+#define REPLICAS_MS 5000 /* how much longer than the primary the replicas may take to validate */
 
 /* The newest document of a group. */
 struct document {
@@ -34,6 +37,8 @@ try {
 	uint64_t id; /* 0: free */
 	int64_t until_ms;
 	char node[NAME_SIZE];
+	bool is_accepted;  /* by that node */
+	node_set replicas; /* asked too, and have not answered */
 	group_try_cb cb;
 	void *arg;
 };
@@ -48,6 +53,8 @@ static struct {
 	struct try tries[TRIES_MAX];
 	int64_t auth_sent_ms[MAX_GROUPS][MAX_NODES];
 } group_configs;
+
+static const struct err accepted = ERR_INIT;
 
 static void forget(void)
 {
@@ -67,6 +74,27 @@ static void end_try(struct try *t, const struct err *e)
 	done.cb(done.arg, e, done.node);
 }
 
+/* A replica can object to a value. If it is unable to validate, that does not hold up the change. */
+static void take_answer(struct try *t, int node, const struct err *e)
+{
+	bool is_judge = strcmp(t->node, node_name(node)) == 0;
+
+	if (!is_judge && (t->replicas & node_bit(node)) == 0)
+		return;
+	if (e->code == ERR_INVAL || (is_judge && e->code != ERR_OK)) {
+		str_copy(t->node, sizeof t->node, node_name(node));
+		end_try(t, e);
+		return;
+	}
+	t->replicas &= (node_set)~node_bit(node);
+	if (is_judge) {
+		t->is_accepted = true;
+		t->until_ms = clock_now_ms() + REPLICAS_MS;
+	}
+	if (t->is_accepted && t->replicas == 0)
+		end_try(t, &accepted);
+}
+
 void group_configs_frame(int node, const char *type, const json_t *o)
 {
 	uint64_t id = (uint64_t)object_number(o, "id");
@@ -76,13 +104,12 @@ void group_configs_frame(int node, const char *type, const json_t *o)
 
 	(void)type;
 	for (i = 0; i < TRIES_MAX; i++) {
-		if (group_configs.tries[i].id == 0 || group_configs.tries[i].id != id ||
-		    strcmp(group_configs.tries[i].node, node_name(node)) != 0)
+		if (group_configs.tries[i].id == 0 || group_configs.tries[i].id != id)
 			continue;
 		if (code != ERR_OK)
 			(void)err_set(&e, code > 0 && code <= ERR_AMBIGUOUS ? (enum err_code)code : ERR_PROTOCOL, "%s",
 			              object_text(o, "text"));
-		end_try(&group_configs.tries[i], &e);
+		take_answer(&group_configs.tries[i], node, &e);
 		return;
 	}
 }
@@ -118,6 +145,49 @@ static struct try *new_try(int node, int64_t limit_ms, group_try_cb cb, void *ar
 	return NULL;
 }
 
+static void ask(const struct try *t, int node, const char *group, const char *text)
+{
+	outbox_send_object(node, json_pack("{s:s,s:I,s:s,s:s}", "t", "config-try", "id", (json_int_t)t->id, "group", group,
+	                                   "text", text));
+}
+
+/* Append the document without the sections of other nodes. */
+static void pick_for_node(const char *text, int node, struct buf *out)
+{
+	char own[NAME_SIZE + 8];
+	size_t len;
+
+	snprintf(own, sizeof own, "node:%s ", node_name(node));
+	for (; *text != '\0'; text += len) {
+		len = strcspn(text, "\n");
+		len += text[len] == '\n';
+		if (strncmp(text, "node:", 5) != 0 || strncmp(text, own, strlen(own)) == 0)
+			buf_add(out, text, len);
+	}
+}
+
+/* Libraries, files and memory differ from host to host. */
+static void ask_replicas(struct try *t, const struct group_record *r, int judge, const char *text)
+{
+	struct buf own = {0};
+	size_t index = 0;
+
+	while (ctl_group(leader_view(), index) != r)
+		index++;
+	for (int node = 0; node < (int)this_node->config->nodes_count; node++) {
+		const struct instance_report *report = ctl_instance(leader_view(), index, node);
+
+		if (node == judge || (r->instances & node_bit(node)) == 0 || report == NULL ||
+		    report->process != PROC_RUNNING || !ctl_is_online(leader_view(), node, clock_now_ms()))
+			continue;
+		t->replicas |= node_bit(node);
+		buf_clear(&own);
+		pick_for_node(text, node, &own);
+		ask(t, node, r->name, own.data);
+	}
+	buf_done(&own);
+}
+
 void group_configs_try(const char *group, const json_t *doc, group_try_cb cb, void *arg)
 {
 	const struct group_record *r = leader_view() != NULL ? ctl_find_group(leader_view(), group) : NULL;
@@ -134,8 +204,8 @@ void group_configs_try(const char *group, const json_t *doc, group_try_cb cb, vo
 		return;
 	}
 	group_doc_render(doc, 0, &text);
-	outbox_send_object(node, json_pack("{s:s,s:I,s:s,s:s}", "t", "config-try", "id", (json_int_t)t->id, "group", group,
-	                                   "text", text.data));
+	ask_replicas(t, r, node, text.data);
+	ask(t, node, group, text.data);
 	buf_done(&text);
 }
 
@@ -286,7 +356,7 @@ static void end_late_tries(int64_t now)
 	(void)err_set(&e, ERR_TIMEOUT, "the node validating the settings is not responding");
 	for (i = 0; i < TRIES_MAX; i++)
 		if (group_configs.tries[i].id != 0 && now > group_configs.tries[i].until_ms)
-			end_try(&group_configs.tries[i], &e);
+			end_try(&group_configs.tries[i], group_configs.tries[i].is_accepted ? &accepted : &e);
 }
 
 void group_configs_tick(void)

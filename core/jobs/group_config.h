@@ -29,7 +29,8 @@ uint64_t group_configs_version(const char *group);
 /* node: who tried it, borrowed. e->code: ERR_OK, or why it is not taken. */
 typedef void (*group_try_cb)(void *arg, const struct err *e, const char *node);
 
-/* Ask the primary's node, else one that hears us. cb comes exactly once, maybe before this returns. */
+/* Ask the primary's node, else one that is online, and the running replicas. cb comes exactly once,
+ * maybe before this returns. */
 void group_configs_try(const char *group, const json_t *doc, group_try_cb cb, void *arg);
 
 /* Restart a node's replica, or stop a primary that nobody can replace: it is brought up again. False: too much is going on, and

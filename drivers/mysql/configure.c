@@ -7,6 +7,7 @@
 #include "drivers/mysql/layout.h"
 #include "drivers/mysql/my.h"
 #include "drivers/mysql/options.h"
+#include "drivers/mysql/startable.h"
 #include "drivers/mysql/tls.h"
 
 #include <ctype.h>
@@ -227,6 +228,12 @@ int configure_try(struct driver_ctx *ctx, const struct dbd_msg *order, struct er
 	unsigned count = rc == ERR_OK ? document_scopes(document.data, scopes) : 0;
 
 	(void)order;
+	if (rc == ERR_OK) {
+		json_t *at_start = options_of_role(ctx, document.data, false);
+
+		rc = startable_check(ctx, at_start, e);
+		json_decref(at_start);
+	}
 	for (unsigned i = 0; rc == ERR_OK && i < count; i++)
 		rc = try_scope(ctx, document.data, scopes[i], e);
 	buf_done(&document);

@@ -11,6 +11,7 @@
 #include "drivers/mysql/my.h"
 #include "drivers/mysql/options.h"
 #include "drivers/mysql/persisted.h"
+#include "drivers/mysql/startable.h"
 #include "drivers/mysql/version.h"
 #include "drivers/common/procs.h"
 
@@ -84,7 +85,7 @@ static int wait_answer(struct driver_ctx *ctx, struct err *e)
 	while (my_connect(ctx, CONNECT_LIMIT_MS, &why) != ERR_OK) {
 		if (!procs_is_server(ctx->server_pid, real, my_of(ctx)->f->program) && kill(ctx->server_pid, 0) != 0) {
 			ctx->server_pid = 0;
-			return driver_explain_death(ctx, MY_LOG, "[ERROR]", e);
+			return startable_explain(ctx, e);
 		}
 		if (why.code == ERR_REFUSED)
 			return err_set(e, ERR_REFUSED, "the server refuses its OS user on the Unix socket: %.200s", why.text);
@@ -107,6 +108,7 @@ static int run_server(struct driver_ctx *ctx, const char *const *extra, struct e
 	while (extra != NULL && *extra != NULL && n + 1 < ARGS_MAX)
 		argv[n++] = *extra++;
 	argv[n] = NULL;
+	startable_mark_log(ctx);
 	return rc == ERR_OK ? ctx->run_server(ctx, argv, e) : rc;
 }
 

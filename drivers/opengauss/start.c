@@ -1,5 +1,6 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "drivers/common/failed_start.h"
 #include "drivers/common/file.h"
 #include "drivers/opengauss/hazards.h"
 #include "drivers/opengauss/layout.h"
@@ -17,6 +18,20 @@
 #define ROLE_MS         10000
 #define AGAIN_MS        1000
 #define STOP_MS         60000
+#define OPTIONS_FILE    "postmaster.opts"
+
+/* The server writes OPTIONS_FILE when it has its settings, libraries, sockets and shared memory. Of the data it has read only
+ * the control file by then. */
+static int explain_death(struct driver_ctx *ctx, struct err *e)
+{
+	struct err why = ERR_INIT;
+	struct pg_control control;
+
+	if (failed_start_explain(ctx, e) == ERR_IO && !pg_data_has(ctx, OPTIONS_FILE) && pg_data_has(ctx, "PG_VERSION") &&
+	    pg_read_control(ctx, ctx->inst->data_dir, &control, &why) == ERR_OK)
+		e->code = ERR_CONFIG;
+	return (int)e->code;
+}
 
 static int wait_answer(struct driver_ctx *ctx, int limit_ms, struct err *e)
 {
@@ -33,7 +48,7 @@ static int wait_answer(struct driver_ctx *ctx, int limit_ms, struct err *e)
 			return err_set(e, why.code, "%s", why.text);
 		if (kill(ctx->server_pid, 0) != 0 && errno == ESRCH) {
 			ctx->server_pid = 0;
-			return driver_explain_death(ctx, PG_LOG, "FATAL:", e);
+			return explain_death(ctx, e);
 		}
 		if (clock_now_ms() >= until_ms)
 			return err_set(e, ERR_TIMEOUT, "the server is running but does not accept queries yet: %.200s",
@@ -45,12 +60,15 @@ static int wait_answer(struct driver_ctx *ctx, int limit_ms, struct err *e)
 /* The program itself and not `gs_ctl start`: the guard is its parent, sees its end at once and can end it. */
 static int run_server(struct driver_ctx *ctx, const char *mode, struct err *e)
 {
-	char program[DRIVER_PATH_SIZE], home[DRIVER_PATH_SIZE], libraries[DRIVER_PATH_SIZE];
+	char program[DRIVER_PATH_SIZE], home[DRIVER_PATH_SIZE], libraries[DRIVER_PATH_SIZE], path[DRIVER_PATH_SIZE];
 	const char *argv[] = {"/usr/bin/env",      home, libraries, "LC_ALL=C", program, "-D",
 	                      ctx->inst->data_dir, "-M", mode,      NULL};
 	int rc = og_find_server(ctx, program, e);
 
 	og_environment(ctx, home, libraries);
+	failed_start_mark(driver_path(ctx, PG_LOG, path));
+	if (rc == ERR_OK)
+		rc = file_remove(pg_data_path(ctx, OPTIONS_FILE, path), e);
 	return rc == ERR_OK ? ctx->run_server(ctx, argv, e) : rc;
 }
 

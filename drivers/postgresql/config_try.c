@@ -7,6 +7,7 @@
 #include "drivers/postgresql/group_conf.h"
 #include "drivers/postgresql/hba.h"
 #include "drivers/postgresql/pg.h"
+#include "drivers/postgresql/trial.h"
 
 #include <libpq-fe.h>
 #include <stdio.h>
@@ -139,27 +140,31 @@ static int refuse_ours(const struct driver_ctx *ctx, const char *settings, struc
 	return ERR_OK;
 }
 
-static int try_settings(struct driver_ctx *ctx, const char *text, const char *scope, struct err *e)
+static int write_candidate(struct driver_ctx *ctx, const char *text, const char *scope, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
-	struct buf all = {0}, own = {0}, conf = {0};
+	struct buf conf = {0};
 	int rc;
 
-	document_pick(text, "all", "set", &all);
+	buf_printf(&conf, "include_if_exists '%s'\n", driver_path(ctx, PG_CONF, path));
+	document_pick(text, "all", "set", &conf);
 	if (strcmp(scope, "all") != 0)
-		document_pick(text, scope, "set", &own);
-	buf_printf(&conf, "include_if_exists '%s'\n%s%s", driver_path(ctx, PG_CONF, path), all.data != NULL ? all.data : "",
-	           own.data != NULL ? own.data : "");
-	rc = refuse_ours(ctx,
-	                 strcmp(scope, "all") == 0 ? (all.data != NULL ? all.data : "") : (own.data != NULL ? own.data : ""),
-	                 e);
-	if (rc == ERR_OK)
-		rc = file_update(driver_path(ctx, CANDIDATE, path), conf.data, NULL, e);
-	if (rc == ERR_OK)
-		rc = try_values(ctx, e);
-	buf_done(&all);
-	buf_done(&own);
+		document_pick(text, scope, "set", &conf);
+	rc = file_update(driver_path(ctx, CANDIDATE, path), conf.data, NULL, e);
 	buf_done(&conf);
+	return rc;
+}
+
+static int try_settings(struct driver_ctx *ctx, const char *text, const char *scope, struct err *e)
+{
+	struct buf own = {0};
+	int rc;
+
+	document_pick(text, scope, "set", &own);
+	if ((rc = refuse_ours(ctx, own.data != NULL ? own.data : "", e)) == ERR_OK &&
+	    (rc = write_candidate(ctx, text, scope, e)) == ERR_OK)
+		rc = try_values(ctx, e);
+	buf_done(&own);
 	return rc;
 }
 
@@ -272,6 +277,22 @@ static int try_hba(struct driver_ctx *ctx, const char *rules, struct err *e)
 	return error[0] != '\0' ? err_set(e, ERR_INVAL, "hba: %s", error) : ERR_OK;
 }
 
+/* A failure that the current settings have too, such as for huge pages that the running server holds, says nothing. */
+static int try_start(struct driver_ctx *ctx, const char *text, struct err *e)
+{
+	struct err why = ERR_INIT, current = ERR_INIT;
+	char scope[DOCUMENT_SCOPE_SIZE];
+	int rc;
+
+	snprintf(scope, sizeof scope, "node:%s", ctx->cfg->node);
+	rc = write_candidate(ctx, text, scope, e);
+	if (rc != ERR_OK || pg_trial(ctx, CANDIDATE, &why) != ERR_CONFIG)
+		return rc;
+	if (pg_trial(ctx, PG_CONF, &current) == ERR_CONFIG && strcmp(why.text, current.text) == 0)
+		return ERR_OK;
+	return err_set(e, ERR_INVAL, "the server would not start: %.300s", why.text);
+}
+
 static int try_on_server(struct driver_ctx *ctx, const char *text, const struct buf *rules, struct err *e)
 {
 	int rc;
@@ -304,6 +325,8 @@ int pg_config_try(struct driver_ctx *ctx, const struct dbd_msg *order, struct er
 		rc = refuse_lowering(ctx, text.data, scopes[i], e);
 	if (rc == ERR_OK)
 		rc = try_on_server(ctx, text.data, &rules, e);
+	if (rc == ERR_OK && count > 0 && file_exists(driver_path(ctx, PG_CONF, path)))
+		rc = try_start(ctx, text.data, e);
 	if (rc == ERR_OK)
 		rc = file_remove(driver_path(ctx, CANDIDATE, path), e);
 	buf_done(&text);

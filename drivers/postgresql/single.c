@@ -2,6 +2,7 @@
 
 #include "core/base/tool.h"
 #include "drivers/postgresql/pg.h"
+#include "drivers/postgresql/trial.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -45,6 +46,8 @@ static int run_in(struct driver_ctx *ctx, const char *database, const char *stat
 	rc = tool_run(&t, &said, e);
 	if (rc == ERR_IO && said.data != NULL && strstr(said.data, NO_SUCH_DATABASE) != NULL)
 		rc = ERR_EXISTS;
+	else if (rc == ERR_IO)
+		rc = pg_trial_classify(ctx, e);
 	buf_done(&said);
 	return rc;
 }

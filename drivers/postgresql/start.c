@@ -1,11 +1,13 @@
 #include "core/base/clock.h"
 #include "core/base/save.h"
+#include "drivers/common/failed_start.h"
 #include "drivers/common/file.h"
 #include "drivers/common/procs.h"
 #include "drivers/common/swap.h"
 #include "drivers/postgresql/conf_file.h"
 #include "drivers/postgresql/group_conf.h"
 #include "drivers/postgresql/pg.h"
+#include "drivers/postgresql/trial.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -132,13 +134,13 @@ char *pg_server_log_path(const struct driver_ctx *ctx, char *buf)
 	return buf;
 }
 
-/* What the server wrote to its log since it was started. */
-static void read_log(const struct driver_ctx *ctx, struct buf *text)
+/* What the logging collector wrote since the server was started. */
+static void read_collected(const char *path, struct buf *text)
 {
-	char path[DRIVER_PATH_SIZE];
 	char *at, *start;
 
-	if (file_read_tail(pg_server_log_path(ctx, path), LOG_TAIL, text, NULL) != ERR_OK || text->data == NULL)
+	buf_clear(text);
+	if (file_read_tail(path, LOG_TAIL, text, NULL) != ERR_OK || text->data == NULL)
 		return;
 	start = text->data;
 	for (at = text->data; (at = strstr(at, "starting PostgreSQL")) != NULL; at++)
@@ -147,44 +149,23 @@ static void read_log(const struct driver_ctx *ctx, struct buf *text)
 	memmove(text->data, start, text->len + 1);
 }
 
-/* For a log in another language. Its last line only says that the server has shut down. */
-static const char *line_before_last(const struct buf *text)
-{
-	const char *end = text->len > 1 ? memrchr(text->data, '\n', text->len - 1) : NULL;
-	const char *start = end != NULL ? memrchr(text->data, '\n', (size_t)(end - text->data)) : NULL;
-
-	return start != NULL ? start + 1 : text->len > 0 ? text->data : "no reason found in its log";
-}
-
-/* The wording is used for display only. */
-static int explain_death(const struct driver_ctx *ctx, const struct buf *text, struct err *e)
-{
-	static const char too_early[] = "FATAL:  the database system is "; /* said to a session, ours most likely */
-	const char *at = text->data != NULL ? strstr(text->data, "FATAL:") : NULL;
-	char path[DRIVER_PATH_SIZE];
-
-	while (at != NULL && strncmp(at, too_early, strlen(too_early)) == 0)
-		at = strstr(at + 1, "FATAL:");
-	if (at == NULL && text->data != NULL)
-		at = strstr(text->data, "PANIC:");
-	if (at == NULL)
-		at = line_before_last(text);
-	return err_set(e, ERR_IO, "the server exited during startup: %.*s (%s)", (int)strcspn(at, "\n"), at,
-	               pg_server_log_path(ctx, path));
-}
-
 /* ERR_AMBIGUOUS: another start will go better. */
 static int on_death(struct driver_ctx *ctx, struct err *e)
 {
+	char own[DRIVER_PATH_SIZE], collected[DRIVER_PATH_SIZE];
+	const char *path = driver_path(ctx, PG_LOG, own);
 	struct buf text = {0};
-	int rc;
 
-	read_log(ctx, &text);
-	rc = explain_death(ctx, &text, e);
-	if (pg_learn_needed(ctx))
-		rc = e->code = ERR_AMBIGUOUS;
+	failed_start_read(&text);
+	if (failed_start_cause(text.data) == NULL && strcmp(pg_server_log_path(ctx, collected), own) != 0) {
+		path = collected;
+		read_collected(path, &text);
+	}
+	failed_start_describe(ctx, &text, path, e);
 	buf_done(&text);
-	return rc;
+	if (pg_learn_needed(ctx))
+		e->code = ERR_AMBIGUOUS;
+	return pg_trial_classify(ctx, e);
 }
 
 /* Recovery that has nobody to receive from and asks in vain for WAL will not become consistent any more. */
@@ -285,6 +266,7 @@ static int run_server(struct driver_ctx *ctx, struct err *e)
 
 	snprintf(conf, sizeof conf, "config_file=%s", driver_path(ctx, PG_CONF, path));
 	add_needed_arguments(ctx, argv + 8, needed);
+	failed_start_mark(driver_path(ctx, PG_LOG, path));
 	return rc == ERR_OK ? ctx->run_server(ctx, argv, e) : rc;
 }
 

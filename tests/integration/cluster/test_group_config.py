@@ -4,6 +4,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import signal
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -11,6 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from lab import Lab, wait_for
+from serverdirs import PG_BIN
 
 pytestmark = pytest.mark.lab
 
@@ -207,17 +209,31 @@ def test_a_replica_alone_is_restarted_without_touching_the_primary(lab):
 
 
 def test_a_server_that_cannot_start_ends_a_rolling_restart_at_the_first_replica(lab):
-    """More memory than there is: no trial of the values shows it. The primary is never touched, and a rollback heals the replica."""
+    """A library is removed after the validation. The primary is never touched, no copy is taken, and a rollback heals the replica."""
     lab.wait_redundant()
     primary, good = lab.primary(), newest(lab)
     before = started(lab, primary)
-    group(lab, "edit-config", "main", "--set", "shared_buffers=8000GB")
+    log = pathlib.Path(lab.dir, next(h for h in lab.data_hosts if h != primary), "log/mhad.log")
+    offset = len(log.read_text())
+    library = shutil.copy(next(pathlib.Path(PG_BIN).parent.glob("lib/**/auto_explain.so")), lab.dir + "/gone.so")
+    group(lab, "edit-config", "main", "--set", "shared_preload_libraries=" + library)
+    os.unlink(library)
     wait_for("restart pending", lambda: all(i["restart_pending"] for i in instances(lab).values()))
     failed = group(lab, "restart", "main", "-y", check=False, timeout=120)
     assert failed.returncode != 0 and "rolling restart stopped" in failed.stderr
     assert lab.primary() == primary and started(lab, primary) == before
+    wait_for("the cause in the verdict", lambda: "gone.so" in str(lab.status().get("health")))
+    wait_for("a second attempt", lambda: log.read_text()[offset:].count("follow requested") >= 2)
     group(lab, "rollback", "main", str(good))
     lab.wait_redundant()
+    assert "rejoining by" not in log.read_text()[offset:]
+
+
+def test_a_replica_refuses_what_its_server_cannot_start_with(lab):
+    lab.wait_redundant()
+    replica = next(h for h in lab.data_hosts if h != lab.primary())
+    refused = group(lab, "edit-config", "main", "--set", replica + ":shared_buffers=8000GB", check=False)
+    assert f"validation failed on node {replica}: the server would not start" in refused.stderr
 
 
 def test_a_node_that_was_away_gets_the_newest_version(lab):

@@ -1,0 +1,252 @@
+#include "drivers/mysql/startable.h"
+
+#include "drivers/common/failed_start.h"
+#include "drivers/common/file.h"
+#include "drivers/mysql/my.h"
+#include "drivers/mysql/options.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <libgen.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <strings.h>
+#include <sys/stat.h>
+#include <sys/sysinfo.h>
+#include <unistd.h>
+
+typedef int check_fn(struct driver_ctx *ctx, const char *name, const char *value, struct err *e);
+
+/* ret: OPTION_VALUE_SIZE. */
+static bool get_setting(const struct driver_ctx *ctx, const json_t *settings, const char *name, char *ret)
+{
+	const char *value = json_string_value(json_object_get(settings, name));
+
+	if (value != NULL)
+		return str_copy(ret, OPTION_VALUE_SIZE, value);
+	return options_get(ctx, name, ret);
+}
+
+static double read_size(const char *value)
+{
+	static const char suffixes[] = "KMGTPE";
+	char *end;
+	double size = strtod(value, &end);
+	const char *suffix = strchr(suffixes, toupper((unsigned char)*end));
+
+	if (*end != '\0' && suffix != NULL)
+		size *= (double)(1ULL << (10 * (suffix - suffixes + 1)));
+	return size;
+}
+
+static char *resolve(const struct driver_ctx *ctx, const char *value, char *buf)
+{
+	if (value[0] == '/')
+		str_copy(buf, MY_PATH_SIZE, value);
+	else
+		snprintf(buf, MY_PATH_SIZE, "%s/%s", ctx->inst->data_dir, value);
+	return buf;
+}
+
+static int check_access(const char *path, int mode, struct err *e)
+{
+	if (access(path, mode) == 0)
+		return ERR_OK;
+	return err_set(e, ERR_INVAL, "the server cannot use \"%s\": %s", path, strerror(errno));
+}
+
+static int check_readable(struct driver_ctx *ctx, const char *name, const char *value, struct err *e)
+{
+	char path[MY_PATH_SIZE];
+
+	(void)name;
+	return check_access(resolve(ctx, value, path), R_OK, e);
+}
+
+static int check_writable(struct driver_ctx *ctx, const char *name, const char *value, struct err *e)
+{
+	char path[MY_PATH_SIZE];
+
+	(void)name;
+	if (file_exists(resolve(ctx, value, path)))
+		return check_access(path, W_OK, e);
+	return check_access(dirname(path), W_OK | X_OK, e);
+}
+
+static int check_directories(struct driver_ctx *ctx, const char *name, const char *value, struct err *e)
+{
+	char list[OPTION_VALUE_SIZE], path[MY_PATH_SIZE], *save = NULL;
+	int rc = ERR_OK;
+
+	(void)name;
+	str_copy(list, sizeof list, value);
+	for (char *dir = strtok_r(list, ":", &save); rc == ERR_OK && dir != NULL; dir = strtok_r(NULL, ":", &save))
+		rc = check_access(resolve(ctx, dir, path), W_OK | X_OK, e);
+	return rc;
+}
+
+static int check_memory(struct driver_ctx *ctx, const char *name, const char *value, struct err *e)
+{
+	struct sysinfo host;
+	double bytes;
+
+	(void)ctx, (void)name;
+	if (sysinfo(&host) != 0)
+		return ERR_OK;
+	bytes = (double)(host.totalram + host.totalswap) * host.mem_unit;
+	if (read_size(value) > bytes)
+		return err_set(e, ERR_INVAL, "this host has only %.0f MiB of memory and swap", bytes / (1 << 20));
+	return ERR_OK;
+}
+
+static int check_off(struct driver_ctx *ctx, const char *name, const char *value, struct err *e)
+{
+	(void)ctx, (void)name;
+	if (strcmp(value, "0") == 0 || strcasecmp(value, "off") == 0 || strcasecmp(value, "false") == 0)
+		return ERR_OK;
+	return err_set(e, ERR_INVAL, "a server of a group must be able to write to InnoDB tables");
+}
+
+static int check_on(struct driver_ctx *ctx, const char *name, const char *value, struct err *e)
+{
+	if (check_off(ctx, name, value, NULL) == ERR_OK)
+		return err_set(e, ERR_INVAL, "a server of a group needs it");
+	return ERR_OK;
+}
+
+static int check_unchanged(struct driver_ctx *ctx, const char *name, const char *value, struct err *e)
+{
+	char sql[OPTION_NAME_SIZE + 32];
+	long long current = 0;
+	int rc;
+
+	if (!my_has_started(ctx))
+		return ERR_OK;
+	snprintf(sql, sizeof sql, "SELECT @@global.%s", name);
+	rc = my_query_number(ctx, sql, &current, e);
+	if (rc == ERR_OK && read_size(value) != (double)current)
+		return err_set(e, ERR_INVAL, "the database was created with %lld, which cannot be changed", current);
+	return rc;
+}
+
+/* MariaDB has no data dictionary that would record it. */
+static int check_name_case(struct driver_ctx *ctx, const char *name, const char *value, struct err *e)
+{
+	if (my_of(ctx)->f->is_mariadb)
+		return ERR_OK;
+	return check_unchanged(ctx, name, strcmp(value, "ON") == 0 ? "1" : value, e);
+}
+
+/* Each file of the system tablespace is written NAME:SIZE. InnoDB refuses a first file of another size, unless it may grow. */
+static int check_data_file(struct driver_ctx *ctx, const char *name, const char *value, struct err *e)
+{
+	static const char first[] = "ibdata1:";
+	char path[MY_PATH_SIZE];
+	bool may_grow = strchr(value, ';') == NULL && strcasestr(value, "autoextend") != NULL;
+	struct stat st;
+	double missing;
+
+	(void)name;
+	if (strncmp(value, first, strlen(first)) != 0)
+		return err_set(e, ERR_INVAL, "it must begin with \"%s\"", first);
+	if (stat(resolve(ctx, "ibdata1", path), &st) != 0)
+		return ERR_OK;
+	missing = read_size(value + strlen(first)) - (double)st.st_size;
+	if (missing > 0 || (missing <= -(1 << 20) && !may_grow))
+		return err_set(e, ERR_INVAL, "ibdata1 has %lld MiB", (long long)st.st_size >> 20);
+	return ERR_OK;
+}
+
+/* Time zones and storage engines are installed in the database. The session is not used again. */
+static int check_in_session(struct driver_ctx *ctx, const char *name, const char *value, struct err *e)
+{
+	struct buf sql = {0};
+	int rc;
+
+	if (!my_has_started(ctx))
+		return ERR_OK;
+	buf_printf(&sql, "SET SESSION %s = ", strcmp(name, "default_time_zone") == 0 ? "time_zone" : name);
+	my_add_literal(&sql, value);
+	rc = my_query(ctx, sql.data, MY_QUERY_MS, NULL, e);
+	my_disconnect(my_of(ctx));
+	buf_done(&sql);
+	if (rc == ERR_SQL)
+		rc = e->code = ERR_INVAL;
+	return rc;
+}
+
+static const struct {
+	const char *name;
+	check_fn *check;
+	const char *fallback; /* the server's default, where removing the setting is a change too */
+} checks[] = {
+        {"lower_case_table_names", check_name_case, "0"},
+        {"innodb_page_size", check_unchanged, "16384"},
+        {"innodb_data_file_path", check_data_file, NULL},
+        {"default_time_zone", check_in_session, NULL},
+        {"default_storage_engine", check_in_session, NULL},
+        {"default_tmp_storage_engine", check_in_session, NULL},
+        {"enforce_storage_engine", check_in_session, NULL},
+        {"innodb_buffer_pool_size", check_memory, NULL},
+        {"innodb_log_buffer_size", check_memory, NULL},
+        {"innodb", check_on, NULL},
+        {"skip_innodb", check_off, NULL},
+        {"innodb_read_only", check_off, NULL},
+        {"innodb_force_recovery", check_off, NULL},
+        {"init_file", check_readable, NULL},
+        {"log_error", check_writable, NULL},
+        {"tmpdir", check_directories, NULL},
+        {"innodb_temp_tablespaces_dir", check_directories, NULL},
+};
+
+int startable_check(struct driver_ctx *ctx, const json_t *settings, struct err *e)
+{
+	char found[OPTION_VALUE_SIZE];
+
+	for (size_t i = 0; i < sizeof checks / sizeof checks[0]; i++) {
+		const char *value = get_setting(ctx, settings, checks[i].name, found) ? found : checks[i].fallback;
+
+		if (value != NULL && value[0] != '\0' && checks[i].check(ctx, checks[i].name, value, e) != ERR_OK)
+			return err_wrap(e, "%s=%s", checks[i].name, value);
+	}
+	return ERR_OK;
+}
+
+/* Returned: json_decref. NULL stands for no settings. */
+static json_t *read_start_settings(const struct driver_ctx *ctx)
+{
+	char path[MY_PATH_SIZE];
+
+	return json_load_file(my_run_path(ctx, MY_APPLIED, path), 0, NULL);
+}
+
+/* The servers add ".err" to a name without an extension. */
+void startable_mark_log(struct driver_ctx *ctx)
+{
+	char value[OPTION_VALUE_SIZE], path[MY_PATH_SIZE + sizeof ".err"];
+	json_t *settings = read_start_settings(ctx);
+	bool is_named = get_setting(ctx, settings, "log_error", value) && value[0] != '\0' && strcmp(value, "ON") != 0 &&
+	                strcmp(value, "stderr") != 0;
+
+	if (!is_named || check_writable(ctx, NULL, value, NULL) != ERR_OK)
+		driver_path(ctx, MY_LOG, path);
+	else if (strchr(strrchr(resolve(ctx, value, path), '/'), '.') == NULL)
+		str_copy(path + strlen(path), sizeof ".err", ".err");
+	failed_start_mark(path);
+	json_decref(settings);
+}
+
+/* The validation does not know installed plugins, so its complaint counts only if the server made the same one. */
+int startable_explain(struct driver_ctx *ctx, struct err *e)
+{
+	json_t *settings = read_start_settings(ctx);
+	struct err why = ERR_INIT;
+	int rc = failed_start_explain(ctx, e);
+
+	if (rc == ERR_IO && startable_check(ctx, settings, &why) == ERR_INVAL)
+		rc = err_set(e, ERR_CONFIG, "the server exited during startup: %.400s", why.text);
+	else if (rc == ERR_IO && options_validate(ctx, settings, &why) == ERR_INVAL && strstr(e->text, why.text) != NULL)
+		rc = e->code = ERR_CONFIG;
+	json_decref(settings);
+	return rc;
+}
