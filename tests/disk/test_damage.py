@@ -163,6 +163,7 @@ def test_a_bad_snapshot_is_kept_and_logged(raft, capfd):
     assert (raft / f"damaged-{path.name}").exists() and f"{path.name} is corrupt" in capfd.readouterr().err
 
 
+@pytest.mark.long
 def test_the_log_reaches_back_to_the_older_snapshot(tmp_path):
     """With much data, snapshots are further apart than the entries that Raft keeps for slow followers."""
     raft = tmp_path / "store/raft"
@@ -191,6 +192,21 @@ def test_a_file_that_cannot_be_read_is_not_damage(raft):
     (raft / "open-99").mkdir()
     with Application(raft.parents[1]) as app, pytest.raises(Failed, match="^cannot read .*open-99: Is a directory"):
         app.do("open")
+
+
+def test_a_crash_during_a_truncation_leaves_a_segment_twice(raft):
+    path = closed_segments(raft)[-2]
+    longer = raft / f"{path.name[:17]}{int(path.name[17:]) + 1:016}"
+    start, end, _ = batches(path)[0]
+    longer.write_bytes(path.read_bytes() + path.read_bytes()[start:end])
+    assert outcome(raft) == ROWS and not longer.exists()
+
+
+def test_a_crash_during_the_installation_of_a_snapshot_leaves_the_old_log(raft):
+    covered = covered_segment(raft)
+    for path in [raft / "committed", open_segments(raft)[0], *(path for path in closed_segments(raft) if path >= covered)]:
+        path.unlink(missing_ok=True)
+    assert closed_segments(raft) and outcome(raft) in range(350, 400)
 
 
 def leave_open(raft, path):

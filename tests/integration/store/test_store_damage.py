@@ -95,7 +95,7 @@ def test_files_deleted_under_a_running_node_are_reported(cluster):
 
 
 @pytest.mark.long
-def test_a_node_with_a_damaged_snapshot_rejoins(cluster):
+def test_a_node_with_a_damaged_snapshot_uses_its_log_or_rejoins(cluster):
     def has_snapshots():
         leader = leader_of(cluster.nodes)
         leader.grant()
@@ -107,7 +107,16 @@ def test_a_node_with_a_damaged_snapshot_rejoins(cluster):
 
     wait_for(has_snapshots, "every node to take a snapshot", 300)
     for node, damage in zip(cluster.nodes, SNAPSHOT_DAMAGES.values()):
-        assert_rejoins(cluster, node, damage)
+        node.kill()
+        node.snapshot()
+        damage(node.store / "raft")
+        node.start()
+        cluster.wait_same()
+        assert list((node.store / "raft").glob("damaged-snapshot-*")) and not list(node.store.glob("raft.damaged*"))
+        node.kill()
+        node.restore()
+        node.start()
+        assert_rejoins(cluster, node, lambda raft: (damage(raft), segments(raft)[0].unlink()))
 
 
 def test_a_node_without_its_files_elects_no_leader_that_lacks_a_write(cluster):
@@ -142,3 +151,23 @@ def test_the_only_copy_stays_in_place():
         overwrite(segments(node.store / "raft")[0])
         assert "no other node has a copy: restore it from a backup" in refusal(node)
         assert segments(node.store / "raft") and not list(node.store.glob("raft.damaged*"))
+
+
+@pytest.mark.parametrize("count", [1, 3])
+def test_nodes_that_are_all_damaged_are_repaired(count):
+    """Each loses another part of its log, and the longest remainder wins."""
+    with store_cluster(count) as cluster:
+        cluster.form()
+        for node in cluster.nodes:
+            cluster.write(f"bad on {node.name}")
+        cluster.write("lost")
+        cluster.wait_same()
+        cluster.kill()
+        for node in cluster.nodes:
+            text = f"bad on {node.name}".encode()
+            path = next(p for p in sorted((node.store / "raft").iterdir()) if text in p.read_bytes())
+            overwrite(path, path.read_bytes().index(text))
+            subprocess.run([STORED, "repair", "--config", node.dir / "node.yaml", "--apply"], check=True)
+            node.start()
+        del cluster.written[-2:]
+        cluster.assert_recovers()
