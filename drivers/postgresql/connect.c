@@ -137,12 +137,15 @@ static bool is_database_unusable(const PGconn *conn)
 	return has_state(conn, "3D000") || has_state(conn, "55000");
 }
 
-/* With SET: so that the probe can still read the server's own values, and because older servers reject unknown options. */
+/* With SET: so that the probe can still read the server's own values, and because older servers reject unknown options.
+ * The bootstrap superuser cannot be dropped, so a session in its role outlives the loss of the OS user's (login.c). */
 static int set_up_session(PGconn *conn, int limit_ms, struct err *e)
 {
-	char sql[256];
+	char sql[384];
 
-	snprintf(sql, sizeof sql, "%s%sSET ROLE NONE; SET synchronous_commit = local; SET default_transaction_read_only = off",
+	snprintf(sql, sizeof sql,
+	         "%s%sSET ROLE NONE; SET synchronous_commit = local; SET default_transaction_read_only = off; "
+	         "SELECT set_config('role', rolname, false) FROM pg_authid WHERE oid = 10 AND rolsuper AND rolname <> user",
 	         PQserverVersion(conn) >= 170000 ? "SET transaction_timeout = 0; " : "",
 	         PQserverVersion(conn) >= 140000 ? "SET idle_session_timeout = 0; " : "");
 	return pg_run(conn, sql, limit_ms, NULL, e);

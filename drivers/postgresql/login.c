@@ -99,11 +99,9 @@ void pg_login_add_removal(const struct driver_ctx *ctx, struct buf *b)
 /* A query for the statements that the roles lack. Most of the privileges are PUBLIC's unless a DBA has revoked them. */
 static void add_missing_query(const struct driver_ctx *ctx, unsigned major, struct buf *b)
 {
-	buf_puts(b, "SELECT coalesce((SELECT concat_ws(';', CASE WHEN NOT (rolcanlogin AND rolreplication) THEN "
-	            "format('ALTER ROLE %I LOGIN REPLICATION', name) END, "
+	buf_puts(b, "SELECT coalesce((SELECT concat_ws(';', CASE WHEN NOT (rolcanlogin AND rolreplication AND rolinherit) THEN "
+	            "format('ALTER ROLE %I LOGIN REPLICATION INHERIT', name) END, "
 	            "CASE WHEN rolconnlimit = 0 THEN format('ALTER ROLE %I CONNECTION LIMIT -1', name) END, "
-	            "(SELECT format('ALTER ROLE %I LOGIN', rolname) FROM pg_roles WHERE rolname = session_user AND NOT "
-	            "rolcanlogin), "
 	            "(SELECT string_agg(format('GRANT SELECT ON %s TO %I', t, name), ';') FROM unnest('{pg_replication_slots, "
 	            "pg_tablespace, pg_database, pg_stat_wal_receiver}'::text[]) t WHERE NOT has_table_privilege(r.oid, t, "
 	            "'select')), "
@@ -178,6 +176,31 @@ static int keep_role(struct driver_ctx *ctx, struct err *e)
 	return ERR_OK;
 }
 
+/* Before PostgreSQL 16 even the bootstrap superuser can be demoted. A session that began as a superuser's may then still act as
+ * another one. The statements form one transaction. */
+static int keep_owner(struct driver_ctx *ctx, struct err *e)
+{
+	const char *name = pg_of(ctx)->user;
+	struct buf sql = {0};
+	char statements[512];
+	int rc;
+
+	buf_puts(&sql, "SELECT concat((SELECT format('SET LOCAL SESSION AUTHORIZATION %I;', rolname) FROM pg_roles WHERE "
+	               "rolsuper AND NOT (SELECT rolsuper FROM pg_roles WHERE rolname = current_user) ORDER BY oid LIMIT 1), "
+	               "CASE WHEN oid IS NULL THEN 'CREATE' ELSE 'ALTER' END, format(' ROLE %I LOGIN SUPERUSER', name)) "
+	               "FROM (SELECT ");
+	add_quoted(&sql, '\'', name);
+	buf_puts(&sql, "::name AS name) wanted LEFT JOIN pg_roles ON rolname = name WHERE (rolsuper AND rolcanlogin) IS NOT TRUE");
+	rc = pg_query_text(ctx, sql.data, statements, sizeof statements, e);
+	buf_done(&sql);
+	if (rc != ERR_OK || statements[0] == '\0')
+		return rc;
+	if (pg_query(ctx, statements, LIMIT_MS, NULL, e) != ERR_OK)
+		return err_wrap(e, "cannot restore the superuser role \"%s\"", name);
+	driver_note(ctx, ERR_REFUSED, "restored the superuser role \"%s\", which mha-dbd needs", name);
+	return ERR_OK;
+}
+
 int pg_login_keep(struct driver_ctx *ctx, struct err *e)
 {
 	bool is_standby;
@@ -185,7 +208,11 @@ int pg_login_keep(struct driver_ctx *ctx, struct err *e)
 
 	if (rc != ERR_OK)
 		return rc;
-	return is_standby ? check_upstream(ctx, e) : keep_role(ctx, e);
+	if (is_standby)
+		return check_upstream(ctx, e);
+	if ((rc = keep_owner(ctx, e)) != ERR_OK)
+		return rc;
+	return keep_role(ctx, e);
 }
 
 void pg_login_report(const struct driver_ctx *ctx, struct dbd_report *r)

@@ -337,7 +337,7 @@ int pg_upkeep(struct driver_ctx *ctx, struct err *e)
 {
 	static int (*const tasks[])(struct driver_ctx *,
 	                            struct err *) = {check_hba,        pg_archive_keep, pg_timelines_tell,
-	                                             pg_database_keep, pg_login_keep,   pg_certificate_keep,
+	                                             pg_login_keep,    pg_database_keep, pg_certificate_keep,
 	                                             keep_slots,       keep_layout,     pg_local_slots_warn};
 	int rc = ERR_OK;
 	size_t i;
