@@ -153,7 +153,7 @@ def test_a_start_restores_our_account(user, node, change):  # noqa: F811
 def test_full_dumps_are_loaded(user, node):  # noqa: F811
     other = node(3)
     socket = other.data + "/own.sock"
-    with unmanaged_server(other, ["socket=" + socket, "skip-networking"] + other.instance["settings"]) as c:
+    with unmanaged_server(other, ["socket=" + socket, "skip-networking", "loose-mysqlx=OFF", "secure-file-priv="] + other.instance["settings"]) as c:
         c.execute("DROP USER IF EXISTS " + OWN)
         c.execute("CREATE DATABASE shop")
         c.execute("CREATE TABLE shop.orders (i int PRIMARY KEY)")
