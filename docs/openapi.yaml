@@ -1134,7 +1134,7 @@ components:
         reinit:
           type: object
           nullable: true
-          description: null if the node runs version 0.1.0
+          description: null if the node runs the first release
           properties:
             count: {type: integer, description: reinitializations that have succeeded or failed since mha-dbd started}
             error: {type: string, description: "why the last one failed; empty if it succeeded"}

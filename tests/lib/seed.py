@@ -1,4 +1,4 @@
-"""The seed of every randomised test: fixed, so that CI's result depends on the code alone. `contrib/check --all` draws a new one."""
+"""The seed of every randomised test: fixed, so that CI's result depends on the code alone. `contrib/check PART` draws a new one."""
 
 import os
 

@@ -339,7 +339,6 @@ def test_readonly_cannot_write(server, user):
 
 
 def test_a_missing_right_keeps_one_out(server, user):
-    assert "has" not in refusal(server.connect, user=user(right=None)) or True
     assert "GRANT" in refusal(server.connect, user=user(right=None))
     assert "GRANT" in refusal(server.connect, dbname="mha")
 
