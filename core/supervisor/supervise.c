@@ -37,6 +37,8 @@
 #define MAX_ASKS         8     /* a turn */
 #define READY_MS         10000 /* then the service manager is told all the same */
 #define READY_POLL_MS    20
+#define LOCK_POLL_MS     1000
+#define RUN_AGAIN        (-1) /* instead of an exit code */
 #define VIPD_CAPS        (UINT64_C(1) << CAP_NET_ADMIN | UINT64_C(1) << CAP_NET_RAW)
 
 int64_t supervise_backoff_ms(unsigned quick_deaths)
@@ -410,6 +412,8 @@ static void wait_signal(struct supervisor *s, int64_t until_ms, int *ret_signal)
 		read_asks(s);
 	if (p[0].revents != 0 && read(s->signal_fd, &info, sizeof info) == (ssize_t)sizeof info)
 		*ret_signal = (int)info.ssi_signo;
+	if (*ret_signal != 0 && *ret_signal != SIGCHLD)
+		s->is_terminating = true;
 }
 
 static struct child *find_asking(struct supervisor *s)
@@ -532,7 +536,7 @@ static bool start_all(struct supervisor *s)
 
 static int64_t next_restart(const struct supervisor *s)
 {
-	int64_t soonest = clock_now_ms() + 60000;
+	int64_t soonest = clock_now_ms() + LOCK_POLL_MS;
 	unsigned i;
 
 	for (i = 0; i < s->count; i++)
@@ -563,7 +567,7 @@ static int open_fds(struct supervisor *s, struct err *e)
 	return ERR_OK;
 }
 
-int supervise_run(struct supervisor *s)
+static int run_children(struct supervisor *s)
 {
 	struct err e = ERR_INIT;
 	int64_t begun_ms = clock_now_ms(), look_ms, restart_ms;
@@ -588,6 +592,11 @@ int supervise_run(struct supervisor *s)
 			log_info("node", "%s -> stopping", strsignal(got));
 			break;
 		}
+		if (supervise_is_run_dir_emptied(s->config)) {
+			log_warn("node", "the files in \"%s\" were deleted -> restarting this node", s->config->run_dir);
+			code = RUN_AGAIN;
+			break;
+		}
 		if (reap(s, false))
 			code = EXIT_CONFIG;
 		else
@@ -595,5 +604,29 @@ int supervise_run(struct supervisor *s)
 	}
 	stop_all(s);
 	log_info("node", "stopped");
+	if (code == RUN_AGAIN && s->is_terminating)
+		return 0;
+	return code;
+}
+
+/* An emptied run_dir has lost all sockets, and a database server creates its own only when it starts. Open connections still
+ * work, so the primaries can be switched over before their servers count as unresponsive. */
+int supervise_run(struct supervisor *s)
+{
+	struct err e = ERR_INIT;
+	int lock_fd = -1, code;
+
+	while ((code = run_children(s)) == RUN_AGAIN) {
+		if (supervise_refill_run_dir(s->config, &lock_fd, &e) != ERR_OK) {
+			log_error("node", "%s -> exiting; the next start of mhad creates the directory", e.text);
+			code = 1;
+			break;
+		}
+		close(s->signal_fd);
+		close(s->control_fd);
+		s->signal_fd = s->control_fd = -1;
+	}
+	if (lock_fd >= 0)
+		close(lock_fd);
 	return code;
 }

@@ -39,6 +39,7 @@ struct supervisor {
 	unsigned count;
 	int ask_fd, control_fd; /* the two ends of the socketpair with the control process (core/ipc/restart_msg.h) */
 	int signal_fd;
+	bool is_terminating; /* a signal has told the node to stop */
 };
 
 /* List the children; bin_dir holds the programs, config_path is passed on. Nothing is started. */
@@ -47,7 +48,7 @@ int supervise_plan(struct supervisor *s, const struct config *c, const char *bin
 void supervise_done(struct supervisor *s);
 bool supervise_has_vipd_caps(void); /* mha-vipd can run; else a node does without */
 
-/* Run until SIGTERM, SIGINT or SIGHUP; returns the exit code. */
+/* Run until SIGTERM, SIGINT or SIGHUP; returns the exit code. Restarts all children if run_dir is emptied. */
 int supervise_run(struct supervisor *s);
 
 /* How long a child that has just died waits: 0 the first time, then 20 ms doubling to 5 s. */
@@ -59,5 +60,8 @@ int supervise_make_dirs(const struct config *c, struct err *e) MUST_USE;
 int supervise_make_group_dirs(const struct config *c, const char *group, const char *os_user, struct err *e) MUST_USE;
 int supervise_find_users(const struct config *c, struct err *e) MUST_USE; /* all that the configuration names exist */
 int supervise_lock(const struct config *c, int *ret_fd, struct err *e) MUST_USE;
+bool supervise_is_run_dir_emptied(const struct config *c); /* the lock file is missing */
+/* Create the supervisor's files again. Closes and replaces *lock_fd, which may be -1. Needs only CAP_SETUID. */
+int supervise_refill_run_dir(const struct config *c, int *lock_fd, struct err *e) MUST_USE;
 
 #endif

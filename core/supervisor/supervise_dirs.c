@@ -1,5 +1,6 @@
 #include "core/supervisor/supervise.h"
 
+#include "core/base/log_level.h"
 #include "core/base/str.h"
 
 #include <errno.h>
@@ -9,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/fsuid.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -219,4 +221,31 @@ int supervise_lock(const struct config *c, int *ret_fd, struct err *e)
 	}
 	*ret_fd = fd;
 	return ERR_OK;
+}
+
+bool supervise_is_run_dir_emptied(const struct config *c)
+{
+	char path[512];
+
+	snprintf(path, sizeof path, "%s/mhad.lock", c->run_dir);
+	return access(path, F_OK) != 0 && errno == ENOENT;
+}
+
+int supervise_refill_run_dir(const struct config *c, int *lock_fd, struct err *e)
+{
+	int old_fd = *lock_fd, rc;
+	uid_t uid;
+	gid_t gid;
+
+	if ((rc = find_ids(c->user, &uid, &gid, e)) != ERR_OK)
+		return rc;
+	setfsuid(uid);
+	rc = supervise_lock(c, lock_fd, e);
+	if (rc == ERR_OK) {
+		if (old_fd >= 0)
+			close(old_fd);
+		rc = log_level_share(c->run_dir, e);
+	}
+	setfsuid(geteuid());
+	return rc;
 }

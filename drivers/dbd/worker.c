@@ -117,6 +117,8 @@ static int run_verb(struct worker *w, const struct work_msg *ask, struct work_ms
 	if (order->epoch > seen.seen)
 		seen.seen = order->epoch;
 	rc = epoch_raise(w->epoch_path, seen, e);
+	if (rc == ERR_OK) /* if it was deleted, no server starts, and the replica would be reinitialized in vain */
+		rc = file_make_dirs(w->ctx.socket_dir, 0700, e);
 	if (rc == ERR_OK)
 		rc = check_promotion(w, ask, e);
 	if (rc == ERR_OK && (order->type == DBD_CREATE || order->type == DBD_REWIND || order->type == DBD_REBUILD))
