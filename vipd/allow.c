@@ -371,7 +371,7 @@ void allow_defer_port(struct allow *a, uint16_t port)
 {
 	int slot = allow_find_port(a, port);
 
-	if (slot < 0 || a->port_range_count == ALLOW_MAX_NETS)
+	if (slot < 0)
 		return;
 	a->port_ranges[a->port_range_count++] = (struct allow_range){port, port};
 	a->listed_ports = --a->port_count;

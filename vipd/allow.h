@@ -54,7 +54,7 @@ struct allow {
 	unsigned listed_vips, listed_ports;
 	struct allow_net vip_nets[ALLOW_MAX_NETS];
 	unsigned vip_net_count;
-	struct allow_range port_ranges[ALLOW_MAX_NETS];
+	struct allow_range port_ranges[ALLOW_MAX_NETS + ALLOW_MAX_PORTS]; /* also the deferred ports */
 	unsigned port_range_count;
 	struct vip_addr peers[ALLOW_MAX_PEERS];
 	unsigned peer_count;
@@ -84,7 +84,7 @@ int allow_refuse_vip(const struct allow *a, struct vip_addr addr, struct err *e)
 /* Gives the address or port a slot, unless it has one. ERR_REFUSED: the file does not permit it, or all slots are in use. */
 int allow_claim_vip(struct allow *a, struct vip_addr addr, struct err *e) MUST_USE;
 int allow_claim_port(struct allow *a, uint16_t port, struct err *e) MUST_USE;
-/* Makes a `port` line a permission that must be claimed, unless all ranges are in use. Only before the first claim. */
+/* Makes a `port` line a permission that must be claimed. Only before the first claim. */
 void allow_defer_port(struct allow *a, uint16_t port);
 struct vip_set allow_claimed(const struct allow *a);
 void allow_unclaim(struct allow *a, const struct vip_set *what); /* what is part of allow_claimed() */

@@ -110,9 +110,11 @@ static int claim_ports(const struct config *c, const json_t *catalog, struct all
 {
 	struct allow trial;
 
-	for (unsigned i = 0; i < c->instances_count; i++)
-		if (catalog_awaits_creation(catalog, c->instances[i].group))
-			allow_defer_port(allow, c->instances[i].port);
+	/* A port that a group may have is fenced only while it is claimed, so that it opens when the group is removed. */
+	for (unsigned i = 0; i < c->listed.instances_count; i++)
+		allow_defer_port(allow, c->listed.instances[i].port);
+	while (c->engines_count > 0 && allow->port_count > 0)
+		allow_defer_port(allow, allow->ports[0]);
 	trial = *allow;
 	for (unsigned i = 0; i < c->instances_count; i++) {
 		const struct config_instance *inst = &c->instances[i];
