@@ -9,22 +9,25 @@
 #include <string.h>
 #include <unistd.h>
 
-#define BY_HAND     ": omit --service, and start the server yourself"
-#define OPTION_FILE "zz-server.cnf" /* read last */
+#define BY_HAND          ": omit --service, and start the server yourself"
+#define OPTION_FILE      "zz-server.cnf" /* read last */
+#define ENVIRONMENT_FILE "/etc/mysql/zz-server.env"
 
 /* Arguments: the data directory, the configuration directory and the PID file. Not pg_createcluster: if one of its steps
  * fails, it runs pg_dropcluster, which deletes the data directory. */
-static const char move_settings[] = "umask 022; cd \"$1\"; conf=$2/postgresql.conf\n"
+static const char move_settings[] = "umask 022; cd \"$1\"; mode=644\n"
                                     "[ -e postgresql.conf ] || exit 0\n"
                                     "mkdir -p \"$2\"\n"
                                     "install --backup=numbered -m 640 pg_hba.conf \"$2\"\n"
                                     "pg_conftool \"$1/postgresql.conf\" set data_directory \"$1\"\n"
                                     "pg_conftool \"$1/postgresql.conf\" set hba_file \"$2/pg_hba.conf\"\n"
                                     "pg_conftool \"$1/postgresql.conf\" set external_pid_file \"$3\"\n"
-                                    "install --backup=numbered -m 644 postgresql.conf \"$conf\"\n"
+                                    "! grep -qiE '=.*(pass|secret|token)' postgresql.conf || mode=640\n"
+                                    "install --backup=numbered -m $mode postgresql.conf \"$2\"\n"
+                                    "[ ! -e environment ] || install --backup=numbered -m 640 environment \"$2\"\n"
                                     "echo auto >\"$2/start.conf\"\n"
                                     "sync -f \"$2\"\n"
-                                    "rm postgresql.conf pg_hba.conf\n";
+                                    "rm -f postgresql.conf pg_hba.conf environment\n";
 
 static bool has_owner(const struct config_instance *inst, const char *user)
 {
@@ -126,6 +129,32 @@ static int start_cluster(const struct config_instance *inst, const struct distro
 	return rc;
 }
 
+/* Not Environment=, whose values every user can ask systemd for. */
+static int write_environment(const struct config_instance *inst, const struct distro_service *s, struct err *e)
+{
+	static const char drop_in[] = "[Service]\nEnvironmentFile=" ENVIRONMENT_FILE "\n";
+	char dir[sizeof s->path], path[PATH_MAX];
+	struct buf text = {0};
+	int rc;
+
+	for (unsigned i = 0; i < inst->environment_count; i++) {
+		for (const char *at = inst->environment[i]; *at != '\0'; at++) {
+			if (strchr("\\\"' \t", *at) != NULL)
+				buf_puts(&text, "\\");
+			buf_add(&text, at, 1);
+		}
+		buf_puts(&text, "\n");
+	}
+	rc = save_file(ENVIRONMENT_FILE, text.data, text.len, 0600, e);
+	buf_done(&text);
+	snprintf(dir, sizeof dir, "/etc/systemd/system/%s.service.d", s->server.unit);
+	snprintf(path, sizeof path, "%s/zz-server.conf", dir);
+	if (rc != ERR_OK || (rc = HOST_RUN(e, "install", "-d", dir)) != ERR_OK ||
+	    (rc = save_file(path, drop_in, strlen(drop_in), 0644, e)) != ERR_OK)
+		return rc;
+	return HOST_RUN(e, "systemctl", "daemon-reload");
+}
+
 static int start_unit(const struct config_instance *inst, const struct distro_service *s, struct err *e)
 {
 	struct buf options = {0};
@@ -136,7 +165,11 @@ static int start_unit(const struct config_instance *inst, const struct distro_se
 	if (access(path, F_OK) == 0 || access(s->path, F_OK) != 0) {
 		rc = read_data_file(inst, STANDALONE_OPTIONS, &options, e);
 		if (rc == ERR_OK)
-			rc = save_file(s->path, options.data, options.len, 0644, e);
+			rc = save_file(s->path, options.data, options.len, 0640, e);
+		if (rc == ERR_OK)
+			rc = HOST_RUN(e, "chgrp", inst->os_user, s->path);
+		if (rc == ERR_OK && inst->environment_count > 0)
+			rc = write_environment(inst, s, e);
 		if (rc == ERR_OK && unlink(path) != 0)
 			rc = err_sys(e, errno, "could not remove \"%s\"", path);
 		buf_done(&options);

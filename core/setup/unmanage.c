@@ -92,6 +92,8 @@ static int run(struct job *j, struct err *e)
 	       j->config->address, j->inst->port, j->inst->data_dir);
 	if (j->wants_service)
 		return distro_service_start(j->inst, &service, e);
+	if (j->inst->environment_count > 0)
+		printf("It needs the variables under `environment` in %s.\n", j->config_path);
 	if (config_counts_transactions(j->inst->engine))
 		printf("Start it with --defaults-file=%s/" STANDALONE_OPTIONS ".\n", j->inst->data_dir);
 	else

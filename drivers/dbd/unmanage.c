@@ -19,7 +19,7 @@ static int convert_once(struct driver_ctx *ctx, long long id, struct err *e)
 	snprintf(name, sizeof name, "unmanaged.%lld", id);
 	if (file_exists(driver_path(ctx, name, marker)))
 		return ERR_OK;
-	if ((rc = driver_require_stopped(ctx, e)) != ERR_OK || (rc = ctx->driver->open(ctx, e)) != ERR_OK)
+	if ((rc = driver_require_stopped(ctx, e)) != ERR_OK || (rc = driver_open(ctx, e)) != ERR_OK)
 		return rc;
 	rc = ctx->driver->unmanage(ctx, e);
 	ctx->driver->close(ctx);

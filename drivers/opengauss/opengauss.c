@@ -104,7 +104,8 @@ static int report_trust(struct driver_ctx *ctx, struct dbd_report *ret, struct e
 	.probe = og_probe,                                                   \
 	.peers = og_peers,                                                   \
 	.configure = report_trust,                                           \
-	.repair = og_repair, .unmanage = og_unmanage,                                                 \
+	.repair = og_repair,                                                 \
+	.unmanage = og_unmanage,                                             \
 	.knock = og_knock,                                                   \
 	.upkeep = og_slots_upkeep,                                           \
 	.activity = count_activity,                                          \

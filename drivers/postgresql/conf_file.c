@@ -22,6 +22,26 @@ struct visitor {
 /* NOLINTBEGIN(misc-no-recursion): DEPTH_MAX limits it */
 static void add_file(const struct visitor *v, const char *path, int depth);
 
+/* `at` follows a backslash. Returns the last character of the escape sequence. */
+static const char *read_escape(const char *at, char *ret)
+{
+	static const char letters[] = "bfnrt", controls[] = "\b\f\n\r\t";
+	const char *letter = strchr(letters, *at);
+	unsigned code = 0;
+	int digits = 0;
+
+	for (; digits < 3 && at[digits] >= '0' && at[digits] <= '7'; digits++)
+		code = code * 8 + (unsigned)(at[digits] - '0');
+	if (digits > 0) {
+		*ret = (char)code;
+		return at + digits - 1;
+	}
+	*ret = *at;
+	if (letter != NULL)
+		*ret = controls[letter - letters];
+	return at;
+}
+
 static void read_value(const char *at, struct buf *value)
 {
 	buf_puts(value, "");
@@ -30,9 +50,13 @@ static void read_value(const char *at, struct buf *value)
 		return;
 	}
 	for (at++; *at != '\0' && *at != '\n' && (*at != '\'' || at[1] == '\''); at++) {
-		if ((*at == '\'' || *at == '\\') && at[1] != '\0')
+		char c = *at;
+
+		if (c == '\'')
 			at++;
-		buf_add(value, at, 1);
+		else if (c == '\\' && at[1] != '\0')
+			at = read_escape(at + 1, &c);
+		buf_add(value, &c, 1);
 	}
 }
 

@@ -22,7 +22,10 @@ void pg_add_setting(struct buf *b, const char *text)
 	for (; *text != '\0'; text++) {
 		if (*text == '\'' || *text == '\\')
 			buf_add(b, text, 1);
-		buf_add(b, text, 1);
+		if (*text == '\n')
+			buf_puts(b, "\\n");
+		else
+			buf_add(b, text, 1);
 	}
 	buf_puts(b, "'");
 }

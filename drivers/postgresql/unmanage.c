@@ -37,12 +37,6 @@ static int drop_objects(struct driver_ctx *ctx, struct err *e)
 	return rc;
 }
 
-static void set(struct buf *conf, const char *name, const char *value)
-{
-	buf_add(conf, name, strlen(name) + 1);
-	buf_add(conf, value, strlen(value) + 1);
-}
-
 static int carry_over(const struct driver_ctx *ctx, struct buf *conf, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE], copy[DRIVER_PATH_SIZE];
@@ -52,11 +46,11 @@ static int carry_over(const struct driver_ctx *ctx, struct buf *conf, struct err
 	pg_conf_add_file(&managed, driver_path(ctx, PG_CONF, path));
 	for (size_t i = 0; i < sizeof carried / sizeof carried[0]; i++)
 		if (pg_conf_get(&managed, carried[i]) != NULL)
-			set(conf, carried[i], pg_conf_get(&managed, carried[i]));
+			pg_conf_add(conf, carried[i], pg_conf_get(&managed, carried[i]));
 	if (pg_conf_is(&managed, "ssl_cert_file", driver_path(ctx, PG_CERT, path))) {
 		rc = standalone_keep_certificate(ctx, path, copy, e);
-		set(conf, "ssl_cert_file", copy);
-		set(conf, "ssl_key_file", copy);
+		pg_conf_add(conf, "ssl_cert_file", copy);
+		pg_conf_add(conf, "ssl_key_file", copy);
 	}
 	buf_done(&managed);
 	return rc;
@@ -83,14 +77,11 @@ static int write_settings(struct driver_ctx *ctx, struct err *e)
 	pg_conf_add_file(&conf, driver_path(ctx, PG_GROUP_CONF, path));
 	rc = carry_over(ctx, &conf, e);
 	buf_puts(&text, "# The previous file, with its comments, is postgresql.conf.managed in the data directory.\n");
-	for (size_t at = 0; at < conf.len;) {
-		const char *name = conf.data + at, *value = name + strlen(name) + 1;
-
-		at = (size_t)(value - conf.data) + strlen(value) + 1;
-		if (value != pg_conf_get(&conf, name) || is_dropped(name))
+	for (const char *name = NULL; (name = pg_conf_next(&conf, name)) != NULL;) {
+		if (is_dropped(name))
 			continue;
 		buf_printf(&text, "%s = ", name);
-		pg_add_setting(&text, value);
+		pg_add_setting(&text, pg_conf_get(&conf, name));
 		buf_puts(&text, "\n");
 	}
 	if (rc == ERR_OK)
@@ -115,6 +106,26 @@ static int write_hba(struct driver_ctx *ctx, struct err *e)
 	return rc;
 }
 
+/* In the format of Debian's pg_ctlcluster. */
+static int write_environment(const struct driver_ctx *ctx, struct err *e)
+{
+	struct buf text = {0};
+	int rc = ERR_OK;
+
+	for (unsigned i = 0; i < ctx->inst->environment_count; i++) {
+		const char *variable = ctx->inst->environment[i];
+		size_t len = strcspn(variable, "=");
+
+		buf_printf(&text, "%.*s = ", (int)len, variable);
+		pg_add_setting(&text, variable + len + 1);
+		buf_puts(&text, "\n");
+	}
+	if (text.len > 0)
+		rc = standalone_write(ctx, "environment", text.data, e);
+	buf_done(&text);
+	return rc;
+}
+
 int pg_unmanage(struct driver_ctx *ctx, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
@@ -124,7 +135,7 @@ int pg_unmanage(struct driver_ctx *ctx, struct err *e)
 	if ((rc = pg_check_version(ctx, &major, e)) != ERR_OK || (rc = pg_check_whole(ctx, e)) != ERR_OK ||
 	    (rc = file_remove(pg_data_path(ctx, "standby.signal", path), e)) != ERR_OK ||
 	    (rc = drop_objects(ctx, e)) != ERR_OK || (rc = write_settings(ctx, e)) != ERR_OK ||
-	    (rc = write_hba(ctx, e)) != ERR_OK)
+	    (rc = write_hba(ctx, e)) != ERR_OK || (rc = write_environment(ctx, e)) != ERR_OK)
 		return rc;
 	/* `pg_ctl restart` would repeat our command line. */
 	if ((rc = file_remove(pg_data_path(ctx, "postmaster.opts", path), e)) != ERR_OK)
