@@ -7,6 +7,7 @@
 #include "store/frontend/session/sql_tls.h"
 #include "store/frontend/tcp_listener.h"
 #include "store/frontend/work/link.h"
+#include "store/shim/stream_listen.h"
 
 #include <errno.h>
 #include <stddef.h>
@@ -62,7 +63,7 @@ static int listen_nodes(struct listener *l, struct err *e)
 			close(fd);
 		return ERR_IO;
 	}
-	if (uv_listen((uv_stream_t *)&l->nodes, BACKLOG, connection_cb) != 0)
+	if (stream_listen((uv_stream_t *)&l->nodes, BACKLOG, connection_cb) != 0)
 		return err_set(e, ERR_IO, "could not listen on socket %s for forwarded SQL", name);
 	return ERR_OK;
 }
@@ -87,7 +88,7 @@ static int listen_unix(struct listener *l, const struct config *c, struct err *e
 	if (rc == 0)
 		rc = chmod(l->path, 0666) == 0 ? 0 : -errno; /* who may do what is decided by the peer's uid */
 	if (rc == 0)
-		rc = uv_listen((uv_stream_t *)&l->pipe, BACKLOG, connection_cb);
+		rc = stream_listen((uv_stream_t *)&l->pipe, BACKLOG, connection_cb);
 	if (rc != 0)
 		return err_set(e, ERR_IO, "could not listen on SQL socket \"%s\": %s; check that run_dir is writable", l->path,
 		               uv_strerror(rc));

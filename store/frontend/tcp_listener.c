@@ -6,6 +6,7 @@
 #include "core/base/str.h"
 #include "core/config/catalog.h"
 #include "store/frontend/session/session.h"
+#include "store/shim/stream_listen.h"
 
 #include <limits.h>
 #include <stdlib.h>
@@ -111,7 +112,7 @@ static int open_port(struct tcp_listener *l, const char *address, struct err *e)
 	if (fd >= 0 && (rc = uv_tcp_open(&p->tcp, fd)) != 0)
 		close(fd);
 	if (rc == 0)
-		rc = uv_listen((uv_stream_t *)&p->tcp, BACKLOG, connection_cb);
+		rc = stream_listen((uv_stream_t *)&p->tcp, BACKLOG, connection_cb);
 	if (rc == 0)
 		return ERR_OK;
 	close_port(&l->ports);

@@ -7,6 +7,8 @@
 #include <stddef.h>
 
 #define EXTENSIONS_MAX 8
+#define RESERVE_BYTES  ((size_t)16 << 20)
+#define COMMIT_COPIES  3
 
 typedef void (*extension_fn)(void);
 
@@ -39,11 +41,20 @@ int connection_open(const char *name, sqlite3 **ret, int flags, const char *vfs)
 	return sqlite3_open_v2(name, ret, flags | SQLITE_OPEN_PRIVATECACHE, vfs);
 }
 
+bool connection_has_heap(size_t commit_bytes)
+{
+	sqlite3_int64 limit = sqlite3_hard_heap_limit64(-1);
+
+	return limit <= 0 || limit - sqlite3_memory_used() >= (sqlite3_int64)(RESERVE_BYTES + COMMIT_COPIES * commit_bytes);
+}
+
 int connection_check(struct err *e)
 {
 	sqlite3 *db;
 	int rc = ERR_OK;
 
+	if (!connection_has_heap(0))
+		return err_set(e, ERR_INVAL, CONNECTION_HEAP_TEXT);
 	if (connection_open(":memory:", &db, SQLITE_OPEN_READWRITE, NULL) != SQLITE_OK)
 		rc = err_set(e, ERR_INVAL, "SQLite cannot open a connection in this process: %s", sqlite3_errmsg(db));
 	else if (sqlite3_db_mutex(db) == NULL)

@@ -15,6 +15,9 @@ __typeof__(sqlite3_column_name) hook_sqlite3_column_name;
 __typeof__(sqlite3_auto_extension) hook_sqlite3_auto_extension;
 __typeof__(sqlite3_open_v2) hook_sqlite3_open_v2;
 
+/* stream_listen.c */
+__typeof__(uv_listen) hook_uv_listen;
+
 /* workers.c */
 __typeof__(uv_queue_work) hook_uv_queue_work;
 

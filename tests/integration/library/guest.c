@@ -21,6 +21,7 @@
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/time.h>
+#include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #include <uv.h>
@@ -128,10 +129,19 @@ static bool is_due(enum fault kind)
 	return fault == kind && ++uses >= number;
 }
 
+static void end_shortage(int signal_number)
+{
+	(void)signal_number;
+	setrlimit(RLIMIT_NOFILE, &usual);
+}
+
 static void use_descriptor(void)
 {
-	if (is_due(DESCRIPTORS) && uses == number)
-		setrlimit(RLIMIT_NOFILE, &(struct rlimit){4, usual.rlim_max});
+	if (fault != DESCRIPTORS || ++uses != number)
+		return;
+	setrlimit(RLIMIT_NOFILE, &(struct rlimit){4, usual.rlim_max});
+	sigaction(SIGALRM, &(struct sigaction){.sa_handler = end_shortage}, NULL);
+	alarm(2);
 }
 
 int epoll_create1(int flags)
@@ -232,6 +242,19 @@ static void few_descriptors(void)
 	}
 	setrlimit(RLIMIT_NOFILE, &usual);
 	open_and_work();
+}
+
+static void client_without_descriptor(void)
+{
+	const struct sockaddr_un address = {AF_UNIX, "d/.s.PGSQL.5433"};
+	int fd = socket(AF_UNIX, SOCK_STREAM, 0);
+
+	open_store("d");
+	CHECK(rows() == 0);
+	setrlimit(RLIMIT_NOFILE, &(struct rlimit){4, usual.rlim_max});
+	CHECK(connect(fd, (const struct sockaddr *)&address, sizeof address) == 0);
+	CHECK(run("SHOW timezone") == MHA_OK && run("SHOW timezone") == MHA_OK);
+	mha_close(m);
 }
 
 static void open_until_killed(void)
@@ -448,15 +471,18 @@ static void sqlite_hard_heap_limit(void)
 {
 	int count = 0;
 
-	sqlite3_hard_heap_limit64((sqlite3_int64)number * 100000);
-	if (mha_open("d", "timeout=1000", &m) == MHA_OK && run(CREATE) == MHA_OK)
-		while (count < 2000 && run("INSERT INTO t (v) VALUES (randomblob(100000))") == MHA_OK)
-			count++;
-	puts(mha_errmsg());
-	mha_close(m);
-	sqlite3_hard_heap_limit64(0);
+	sqlite3_hard_heap_limit64(1 << 20);
+	CHECK(mha_open("d", PATIENT, &m) == MHA_EINVAL && strstr(mha_errmsg(), "heap_limit") != NULL);
+	sqlite3_hard_heap_limit64(28 << 20);
 	open_store("d");
-	CHECK(rows() >= count);
+	while (count < 300 && run("INSERT INTO t (v) VALUES (zeroblob(300000))") == MHA_OK)
+		count++;
+	CHECK(count > 0 && strstr(mha_errmsg(), "heap_limit") != NULL);
+	sqlite3_hard_heap_limit64(0);
+	CHECK(run(INSERT) == MHA_OK);
+	mha_close(m);
+	open_store("d");
+	CHECK(rows() == count + 1);
 }
 
 static void sqlite_single_thread(void)
@@ -482,6 +508,7 @@ int main(int argc, char **argv)
 		void (*run)(void);
 	} scenarios[] = {
 	        {"few_descriptors", few_descriptors},
+	        {"client_without_descriptor", client_without_descriptor},
 	        {"closed_stdio", closed_stdio},
 	        {"signals", signals},
 	        {"file_size_limit", file_size_limit},
