@@ -9,7 +9,8 @@
  *	mha_exec(m, "INSERT INTO vm(id, name) VALUES (?, ?)", (mha_value[]){mha_int(7), mha_text("web")}, 2, NULL);
  *
  * Threads: every function may be called from any thread, and one handle from several at once; a transaction, a result and a
- * subscription belong to one thread at a time. No function may be called in a child after fork.
+ * subscription belong to one thread at a time. In a child after fork, an inherited embedded store, transaction or subscription
+ * cannot be used, and closing it does nothing.
  * Errors: functions that return int return MHA_OK (0) or one of enum mha_code; outputs are untouched unless it is MHA_OK.
  * Text is UTF-8. Times are microseconds since 1970 (UTC), time-outs are milliseconds.
  * Ownership: "returned" is the caller's, and the comment says what frees it; "borrowed" is valid as long as the comment says.
@@ -211,7 +212,9 @@ MHA_API void mha_result_free(mha_result *r); /* NULL is fine */
 /* One statement, in a transaction of its own; parameters are $1, $2..., on the store also ?. `ret` may be NULL; *ret: returned,
  * free with mha_result_free. The library finds the leader or the primary and sends the statement again when it surely had no
  * effect, until the handle's time is up. MHA_EAMBIGUOUS: a write may have been applied. What a group's CALL or DO has
- * committed on its way lasts, whatever is returned. */
+ * committed on its way lasts, whatever is returned.
+ * MHA_EINVAL: BEGIN, COMMIT, ROLLBACK, SAVEPOINT, SET LOCAL and the like (use mha_begin), and LISTEN. SET applies to the whole
+ * handle; other session state belongs to the calling thread (docs/library.md). */
 MHA_API int mha_exec(mha *m, const char *sql, const mha_value *values, int count, mha_result **ret);
 
 /* A read, sent again after whatever loss. On a group's database a replica may answer whose data is at most max_lag_ms old (it
@@ -227,7 +230,8 @@ typedef struct mha_statement {
 	int count;
 } mha_statement;
 
-/* All of them or none, in one transaction; on the store also in one round trip. The error names the statement that failed. */
+/* All of them or none, in one transaction; on the store also in one round trip. The error names the statement that failed.
+ * MHA_EINVAL: it contains ROLLBACK, or COMMIT before its end. */
 MHA_API int mha_batch(mha *m, const mha_statement *statements, int count);
 
 typedef struct mha_tx mha_tx;
