@@ -33,7 +33,7 @@ touch /etc/machine-id
 mkdir /build /ccache
 """
 BUILD = """
-export PATH=/usr/lib/ccache:$PATH CCACHE_DIR=/ccache MHA_CACHE=/build DEB_BUILD_OPTIONS=noautodbgsym DEB_CFLAGS_STRIP=-g
+export CMAKE_C_COMPILER_LAUNCHER=ccache CCACHE_DIR=/ccache MHA_CACHE=/build DEB_BUILD_OPTIONS=noautodbgsym DEB_CFLAGS_STRIP=-g
 cd /build/src
 dpkg-buildpackage -b -uc -us
 """
