@@ -204,9 +204,12 @@ def test_a_crash_during_a_truncation_leaves_a_segment_twice(raft):
 
 def test_a_crash_during_the_installation_of_a_snapshot_leaves_the_old_log(raft):
     covered = covered_segment(raft)
-    for path in [raft / "committed", open_segments(raft)[0], *(path for path in closed_segments(raft) if path >= covered)]:
+    for path in [raft / "committed", open_segments(raft)[0], *(path for path in closed_segments(raft) if path > covered)]:
         path.unlink(missing_ok=True)
-    assert closed_segments(raft) and outcome(raft) in range(350, 400)
+    start, _, count = batches(covered)[-1]
+    os.truncate(covered, start)
+    covered.rename(raft / f"{covered.name[:17]}{int(covered.name[17:]) - count:016}")
+    assert outcome(raft) in range(350, 400)
 
 
 def leave_open(raft, path):
