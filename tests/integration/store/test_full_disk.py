@@ -55,11 +55,21 @@ def lead(lab, host):
 
 
 def write_big(lab, rows):
-    """Enough for new segments and snapshots. A row that fails is nobody's promise; one that hangs is given up."""
+    """Enough for new segments and snapshots. A row that fails is nobody's promise; one that hangs is given up. Returns how many were
+    acknowledged."""
+    written = 0
     for i in range(rows):
-        lab.run("client", "timeout", "5", "psql", "-XqAt", "host=%s port=%s user=app dbname=config connect_timeout=3" % (
+        done = lab.run("client", "timeout", "5", "psql", "-XqAt", "host=%s port=%s user=app dbname=config connect_timeout=3" % (
             lab.env["LAB_ADDRESS_n3"], lab.env["LAB_SQL_PORT"]),
             "-c", "INSERT OR REPLACE INTO big VALUES (%d, randomblob(400000))" % (i % 5), check=False)
+        written += done.returncode == 0
+    return written
+
+
+def use_up_reserve(lab):
+    """Only acknowledged rows count: on a busy machine some time out."""
+    for _ in range(RESERVED_ROWS):
+        wait_for("a row to be written", lambda: write_big(lab, 1))
 
 
 def log_of(lab, host):
@@ -72,13 +82,13 @@ def events(lab):
 
 
 def files_of(volume):
-    return sorted(os.listdir(volume.path + "/raft"))
+    """The finished ones. Each attempt to allocate a segment or to write a snapshot creates a file for a moment, also on a full disk."""
+    return sorted(n for n in os.listdir(volume.path + "/raft") if n[0].isdigit() or (n.startswith("snapshot-") and not n.endswith(".meta")))
 
 
 def newest(volume):
     """The last entry that lies in a closed segment or a snapshot."""
-    names = [n for n in files_of(volume) if n[0].isdigit() or (n.startswith("snapshot-") and not n.endswith(".meta"))]
-    return max(int(n.split("-")[1] if n[0].isdigit() else n.split("-")[2]) for n in names)
+    return max(int(n.split("-")[1] if n[0].isdigit() else n.split("-")[2]) for n in files_of(volume))
 
 
 def stores_its_part(lab, volume):
@@ -114,18 +124,19 @@ def test_a_full_disk_costs_its_node_the_leadership_and_nobody_a_row(small):
 
         # full: the others go on; it holds what it has, and needs no restart to come back
         volumes["n1"].eat()
-        write_big(lab, RESERVED_ROWS)
+        use_up_reserve(lab)
         stuck = files_of(volumes["n1"])
         probe.wait_writing()
         write_big(lab, 20)
         assert files_of(volumes["n1"]) == stuck and volumes["n1"].free_mb() == 0
+        wait_for("the verdict", lambda: "node n1: its store's disk is full" in json.dumps(lab.status().get("health")), every=0.5)
         volumes["n1"].clear()
         stores_its_part(lab, volumes["n1"])
         wait_for("the end of the alarm", lambda: "free for the store again" in events(lab), every=0.5)
 
         # full while it restarts: it waits, and says so once
         volumes["n1"].eat()
-        write_big(lab, RESERVED_ROWS)
+        use_up_reserve(lab)
         stuck = files_of(volumes["n1"])
         lab.crash("n1")
         lab.start("n1")
