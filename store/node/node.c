@@ -1,4 +1,5 @@
 #include "core/base/boot_id.h"
+#include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/random.h"
 #include "core/base/save.h"
@@ -12,6 +13,7 @@
 #include "store/node/node_dqlite.h"
 #include "store/node/node_hint.h"
 #include "store/node/node_poll.h"
+#include "store/node/node_scrub.h"
 #include "store/raft/front.h"
 
 #include <errno.h>
@@ -19,9 +21,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define LISTENERS_MAX 8
 #define NODE_SQL_CAP  32
+#define OUTVOTED_MS   2000 /* for the verdict to show it, and the others to take a snapshot */
 
 #define EMBEDDED_TEXT                                                                                                          \
 	"%s contains an application's embedded store: `mha-shell cluster init` turns it into a cluster; to discard "           \
@@ -40,7 +44,9 @@ struct node {
 	struct node_dqlite *dqlite; /* NULL: not initialised or joined */
 	struct node_poll *poll;
 	struct node_hint *hint;
-	bool is_alone; /* in its application: no port */
+	struct node_scrub *scrub;
+	int64_t outvoted_ms; /* since when; 0: its copy is not known to be wrong */
+	bool is_alone;       /* in its application: no port */
 	struct node_leader leader;
 	struct listener listeners[LISTENERS_MAX];
 	unsigned listener_count;
@@ -78,7 +84,27 @@ static void note_membership(struct node *n)
 	if (node_disk_save(&n->disk, &e) != 0) {
 		n->disk.identity.state = IDENTITY_JOINING; /* tried again with the next poll */
 		log_error("store", "%s", e.text);
+	} else {
+		node_scrub_add_identity(n->scrub);
 	}
+}
+
+/* The node has left Raft already. The next start finds no files and copies the store. Without room for the old files it stays
+ * as it is, because a start would load them again. An embedded store has no peers, and never gets here. */
+static void replace_wrong_copy(struct node *n)
+{
+	struct err e = ERR_INIT;
+
+	if (n->outvoted_ms == 0 && node_dqlite_status(n->dqlite).is_outvoted)
+		n->outvoted_ms = clock_now_ms();
+	if (n->outvoted_ms == 0 || clock_now_ms() - n->outvoted_ms < OUTVOTED_MS || !node_damage_has_room(&n->disk))
+		return;
+	(void)err_set(&e, ERR_IO, "its data differed from that of the majority");
+	(void)node_damage_set_aside(&n->disk, &e);
+	log_error("store", "%s", e.text);
+	if (save_is_absent(n->disk.data_dir))
+		_exit(EXIT_FAILURE);
+	n->outvoted_ms = clock_now_ms();
 }
 
 static bool told_cb(void *arg, uint64_t id, const char *address)
@@ -86,6 +112,7 @@ static bool told_cb(void *arg, uint64_t id, const char *address)
 	struct node *n = arg;
 
 	note_membership(n);
+	replace_wrong_copy(n);
 	if (address == NULL && node_dqlite_is_busy(n->dqlite))
 		return true; /* it is only slow: the leader has not changed */
 	if (id == 0)
@@ -144,6 +171,9 @@ static int start_dqlite(struct node *n, struct err *e)
 	n->hint = node_hint_new(n->loop, n->disk.config, n);
 	log_info("store", "node %llu of cluster \"%s\" at %s, profile %s", (unsigned long long)id->id, id->cluster, id->address,
 	         id->profile);
+	n->scrub = node_scrub_start(node_dqlite_node(n->dqlite), &n->disk);
+	if (id->state != IDENTITY_JOINING)
+		node_scrub_add_identity(n->scrub);
 	return 0;
 }
 
@@ -251,6 +281,8 @@ void node_stop(struct node *n)
 {
 	if (n == NULL)
 		return;
+	if (n->scrub != NULL)
+		node_scrub_stop(n->scrub, n->is_alone || !node_disk_has_peers(&n->disk));
 	node_dqlite_stop(n->dqlite); /* its threads tell the others news until now */
 	node_poll_close(n->poll);
 	node_hint_close(n->hint);
@@ -469,6 +501,11 @@ struct raft_status node_status(const struct node *n)
 {
 	struct raft_status status = node_dqlite_status(n->dqlite);
 
+	if (status.is_outvoted && !node_damage_has_room(&n->disk))
+		str_copy(status.detail, sizeof status.detail,
+		         "its store's data differs from that of the majority again: check the disk and the memory, then delete "
+		         "raft.damaged.* under state_dir to continue");
+	node_scrub_report(n->scrub, &status);
 	/* The process goes on, because its memory may hold the last copy. A node that votes has stored its term. */
 	return status.is_voting && node_damage_is_deleted(&n->disk) ? raft_status_deleted() : status;
 }

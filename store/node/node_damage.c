@@ -5,11 +5,14 @@
 #include "store/node/node_check.h"
 #include "store/node/node_dqlite.h"
 #include "store/raft/raft_marks_file.h"
+#include "store/shim/raft_file.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define KEPT_MAX 3 /* they are never deleted automatically, and a failing disk must not fill up with them */
@@ -23,7 +26,7 @@ static bool find_free_name(const struct node_disk *d, char *ret_path)
 {
 	for (int i = 1; i <= KEPT_MAX; i++) {
 		snprintf(ret_path, PATH_MAX, "%s/raft.damaged.%d", d->dir, i);
-		if (access(ret_path, F_OK) != 0)
+		if (save_is_absent(ret_path))
 			return true;
 	}
 	return false;
@@ -113,7 +116,8 @@ static int repair(struct node_disk *d, const struct node_check *c, bool is_appli
 		return err_set(e, ERR_IO, "no data in %s can be saved: restore the store from a backup; %s", d->data_dir,
 		               node_check_damage(c));
 	if (!find_free_name(d, aside))
-		return err_set(e, ERR_IO, "the store is damaged again: check the disk, then move %s/raft.damaged.* away", d->dir);
+		return err_set(e, ERR_IO, "the store is damaged again: check the disk, then move %s/raft.damaged.* away",
+		               d->dir);
 	buf_printf(report, "It keeps the original files in %s.\n", aside);
 	return is_applied ? replace_data(d, c, aside, e) : 0;
 }
@@ -129,6 +133,45 @@ int node_damage_repair(struct node_disk *d, bool is_applied, struct buf *report,
 		rc = repair(d, c, is_applied, report, e);
 	node_check_free(c);
 	return rc;
+}
+
+bool node_damage_has_room(const struct node_disk *d)
+{
+	char aside[PATH_MAX];
+
+	return find_free_name(d, aside);
+}
+
+int node_damage_keep(const struct node_disk *d, struct err *e)
+{
+	char aside[PATH_MAX], path[PATH_MAX + NAME_MAX + 2];
+	const struct dirent *entry;
+	DIR *dir;
+	int rc = ERR_OK;
+
+	if (!find_free_name(d, aside))
+		return err_set(e, ERR_EXISTS, "%s and the earlier ones have not been deleted", aside);
+	if (mkdir(aside, 0700) != 0)
+		return err_sys(e, errno, "cannot create %s", aside);
+	dir = opendir(d->data_dir);
+	if (dir == NULL)
+		return err_sys(e, errno, "cannot read %s", d->data_dir);
+	for (errno = 0; (entry = readdir(dir)) != NULL; errno = 0) {
+		struct raft_file f;
+
+		if (!raft_file_parse(entry->d_name, &f) || f.kind == RAFT_FILE_METADATA || f.kind == RAFT_FILE_COMMITTED)
+			continue; /* these two are overwritten in place */
+		snprintf(path, sizeof path, "%s/%s", aside, entry->d_name);
+		if (linkat(dirfd(dir), entry->d_name, AT_FDCWD, path, 0) != 0 && errno != ENOENT)
+			rc = err_sys(e, errno, "cannot create %s", path);
+	}
+	if (errno != 0)
+		rc = err_sys(e, errno, "cannot read %s", d->data_dir);
+	closedir(dir);
+	snprintf(path, sizeof path, "%s/.", aside);
+	if (rc == ERR_OK)
+		rc = save_sync_parent(path, e);
+	return rc == ERR_OK ? save_sync_parent(aside, e) : rc;
 }
 
 bool node_damage_is_deleted(const struct node_disk *d)

@@ -173,7 +173,7 @@ static int run_dqlite(struct node_dqlite *d, const struct node_dqlite_params *p,
 	raft_hook_log_disk_errors(d->node);
 	if (d->voter == NULL)
 		return dqlite_node_start(d->node) == 0 ? 0 : fail(d->node, p, "start", e);
-	hooks = voter_hooks(d->voter);
+	hooks = voter_hooks(d->voter, d->node);
 	if (raft_hook_start(d->node, &hooks, &d->hook) == 0)
 		return 0;
 	cause = voter_start_error(d->voter);
@@ -272,6 +272,11 @@ void node_dqlite_stop(struct node_dqlite *d)
 	raft_hook_free(d->hook);
 	front_free(d->front); /* dqlite's threads dialled through it until now */
 	free(d);
+}
+
+struct dqlite_node *node_dqlite_node(struct node_dqlite *d)
+{
+	return d->node;
 }
 
 struct front *node_dqlite_front(struct node_dqlite *d)

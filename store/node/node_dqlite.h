@@ -30,10 +30,11 @@ struct node_dqlite_params {
 	void (*on_election)(void *); /* as front.h says; NULL: nobody wants to know */
 	void *arg;
 	bool has_peers; /* as in node_check.h */
-	bool is_small; /* keeps and replays less of the log, for slower commits now and then */
+	bool is_small;  /* keeps and replays less of the log, for slower commits now and then */
 };
 
 struct node_dqlite;
+struct dqlite_node;
 struct front;
 
 /* The abstract unix name on which this process reaches its node; buf holds DQLITE_LOCAL_CAP. Returns buf. */
@@ -56,8 +57,9 @@ int node_dqlite_start(const struct node_dqlite_params *p, struct node_dqlite **r
 int node_dqlite_start_private(const struct node_dqlite_params *p, struct node_dqlite **ret, struct err *e) MUST_USE;
 void node_dqlite_stop(struct node_dqlite *d); /* NULL is fine */
 
+struct dqlite_node *node_dqlite_node(struct node_dqlite *d);  /* borrowed */
 struct front *node_dqlite_front(struct node_dqlite *d);       /* borrowed */
 struct raft_status node_dqlite_status(struct node_dqlite *d); /* NULL is fine */
-bool node_dqlite_is_busy(const struct node_dqlite *d); /* with a large commit; NULL is fine */
+bool node_dqlite_is_busy(const struct node_dqlite *d);        /* with a large commit; NULL is fine */
 
 #endif

@@ -69,6 +69,7 @@ bool peer_take_report(struct raft_peer *p, const struct raft_report *r, const st
 	p->last_term = r->sender.last_term;
 	p->committed_index = r->sender.committed_index;
 	p->configured_id = r->configured_id;
+	p->storage = r->storage;
 	p->is_leader = r->is_leader;
 	p->is_best = r->is_best;
 	p->is_accepting = r->accepted_run == self->run;

@@ -17,6 +17,7 @@ struct raft_peer {
 	int64_t heard_ms;
 	uint64_t boot_id, run, last_index, last_term, committed_index;
 	uint64_t configured_id;
+	struct raft_storage_facts storage;
 	bool is_leader, is_best;
 	bool is_accepting; /* the peer takes our run for this member */
 	bool is_legacy;    /* its release has no reports: nothing is checked */

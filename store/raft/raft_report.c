@@ -109,6 +109,17 @@ static void sighting_fields(struct codec *c, json_t *o, struct raft_report *r)
 	}
 }
 
+static void storage_fields(struct codec *c, json_t *o, struct raft_storage_facts *s)
+{
+	s->is_known = o != NULL;
+	if (!s->is_known)
+		return;
+	number(c, o, "digest_index", &s->digest.index);
+	number(c, o, "digest", &s->digest.value);
+	flag(c, o, "failing", &s->is_failing);
+	flag(c, o, "full", &s->is_full);
+}
+
 static void report_fields(struct codec *c, json_t *o, struct raft_report *r)
 {
 	number(c, o, "boot_id", &r->boot_id);
@@ -120,6 +131,7 @@ static void report_fields(struct codec *c, json_t *o, struct raft_report *r)
 	flag(c, o, "leader", &r->is_leader);
 	flag(c, o, "best", &r->is_best);
 	sighting_fields(c, o, r);
+	storage_fields(c, object(c, o, "storage"), &r->storage);
 	number(c, o, "to_id", &r->to_id);
 	number(c, o, "configured_id", &r->configured_id);
 	number(c, o, "accepted_run", &r->accepted_run);

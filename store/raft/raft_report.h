@@ -7,6 +7,7 @@
 
 #include "core/base/err.h"
 #include "store/raft/raft_history.h"
+#include "store/shim/raft_digest.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -36,11 +37,20 @@ struct raft_sighting {
 	uint64_t id, boot_id, age_ms;
 };
 
+/* A member's copy and disk (raft_storage.h). */
+struct raft_storage_facts {
+	bool is_known; /* version 0.1 does not report them */
+	struct raft_digest digest;
+	bool is_failing; /* its log cannot be written, or soon cannot */
+	bool is_full;    /* for lack of space */
+};
+
 struct raft_report {
 	uint64_t boot_id; /* of the sender's host */
 	struct raft_self sender;
 	bool is_leader;
 	bool is_best; /* the sender hears from all its voters, and no member it hears from has a newer log */
+	struct raft_storage_facts storage;
 	unsigned sighting_count;
 	struct raft_sighting sightings[RAFT_PEERS_MAX];
 

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
 
 #define ROLLED_BACK "its store was restored to an older state and does not vote until it has caught up"
 #define DAMAGED     "its store's files were damaged or missing"
@@ -43,6 +44,14 @@ static struct raft_status rolled_back(const struct raft_findings *f)
 
 static struct raft_status working(const struct raft_findings *f)
 {
+	if (f->differing != NULL)
+		return status("disputed",
+		              "its store's data differs from that of %s, and no majority agrees on one copy. Start all voters, "
+		              "or see \"A node's store is damaged\" in the manual",
+		              f->differing);
+	if (f->are_marks_unsaved)
+		return status("disk_error",
+		              "its store cannot write marks.json: check the disk under state_dir and its free space");
 	if (f->diverged != NULL)
 		return status("peer_diverged",
 		              "it ignores the store of %s, which contradicts its own from log entry %" PRIu64 " on",
@@ -65,6 +74,11 @@ struct raft_status raft_status_of(const struct raft_findings *f)
 {
 	struct raft_status s;
 
+	if (f->is_outvoted) {
+		s = status("damaged", "its store's data differs from that of the majority, and will be copied from the leader");
+		s.is_outvoted = true;
+		return s;
+	}
 	if (f->foreign != NULL)
 		return status("diverged",
 		              "the leader %s knows another store at this address. This one is ignored and its files are "
@@ -75,6 +89,10 @@ struct raft_status raft_status_of(const struct raft_findings *f)
 		              "its store contradicts that of %s from log entry %" PRIu64
 		              " on. Its files are kept and may hold writes that %s lacks. " SEE_DOCS,
 		              f->diverged, f->fork_index, f->diverged);
+	if (f->is_disk_full)
+		return status("disk_full", "its store's disk is full: free some space under state_dir");
+	if (f->disk_errnum != 0)
+		return status("disk_error", "its store cannot write to the disk under state_dir: %s", strerror(f->disk_errnum));
 	if (f->is_behind)
 		return rolled_back(f);
 	if (f->is_leaderless && f->diverged == NULL && f->cloned == NULL)

@@ -9,9 +9,10 @@
 
 struct raft_status {
 	/* Static. The store works: "ok", "peer_diverged", "peer_cloned". It does not: "no_leader", "lagging", "rolled_back",
-	 * "damaged", "diverged". */
+	 * "damaged", "diverged", "disk_full", "disk_error". It takes part, but may be wrong: "disputed". */
 	const char *state;
 	bool is_voting;               /* it works and is a voter */
+	bool is_outvoted;             /* its copy is wrong, and must be replaced */
 	char detail[RAFT_DETAIL_CAP]; /* "" when there is nothing to tell */
 	uint64_t committed_index;     /* the last entry of its log that this node knows to be committed */
 };
@@ -29,6 +30,10 @@ struct raft_findings {
 	const char *foreign;  /* a leader whose configuration has another id for this node's address */
 	const char *diverged; /* a member whose log differs at fork_index */
 	uint64_t fork_index;
+	const char *differing; /* a member with the same log and other data */
+	bool is_outvoted;      /* that member belongs to a majority */
+	int disk_errnum;
+	bool is_disk_full, are_marks_unsaved;
 };
 
 struct raft_status raft_status_of(const struct raft_findings *f);

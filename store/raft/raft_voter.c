@@ -7,6 +7,8 @@
 #include "store/raft/front.h"
 #include "store/raft/raft_marks_file.h"
 #include "store/raft/raft_peer.h"
+#include "store/raft/raft_storage.h"
+#include "store/shim/raft_disk.h"
 
 #include <inttypes.h>
 #include <pthread.h>
@@ -23,6 +25,7 @@ struct voter {
 	struct marks_file *file;
 	struct err start_error;
 	struct raft_self self;
+	struct raft_storage storage;
 	struct raft_view view; /* as of the last refresh */
 	int64_t now_ms;        /* same */
 	int64_t start_ms, save_ms;
@@ -115,6 +118,12 @@ static bool expects_other(const struct voter *v, const struct raft_peer *p)
 
 /* --- who may vote --- */
 
+/* Commits are replicated as pages, so a leader with a wrong copy would spread it. */
+static bool is_outvoted(const struct voter *v)
+{
+	return v->storage.verdict == COPY_OUTVOTED;
+}
+
 /* A peer that is up gets one election timeout to show that this node was rolled back. No election is held earlier after a
  * start of all nodes anyway. */
 static bool is_waiting_for_peers(struct voter *v)
@@ -134,7 +143,7 @@ static bool is_waiting_for_peers(struct voter *v)
  * the newest log of all voters has every write that survives, which lets a cluster start with most of its disks restored. */
 static bool may_elect(struct voter *v, bool is_candidate_best)
 {
-	return !is_waiting_for_peers(v) && (!v->self.is_behind || is_candidate_best);
+	return !is_outvoted(v) && !is_waiting_for_peers(v) && (!v->self.is_behind || is_candidate_best);
 }
 
 /* --- the marks on disk --- */
@@ -181,6 +190,7 @@ static void send_report(struct voter *v, struct raft_peer *p)
 	        .sender = v->self,
 	        .is_leader = v->view.is_leader,
 	        .is_best = v->is_best,
+	        .storage = v->storage.facts,
 	        .to_id = p->record.id,
 	        .accepted_run = p->run,
 	        .mark = p->record.mark,
@@ -317,7 +327,7 @@ static void track_progress(struct voter *v)
 static void publish_status(struct voter *v)
 {
 	const struct raft_peer *diverged = find_diverged(v), *cloned = NULL, *foreign = NULL;
-	char names[5][FRONT_NAME_CAP];
+	char names[6][FRONT_NAME_CAP];
 	struct raft_status s;
 
 	for (const struct raft_peer *p = v->peers; p < v->peers + v->peer_count; p++) {
@@ -338,6 +348,11 @@ static void publish_status(struct voter *v)
 	        .cloned = name_of(v, cloned, names[2]),
 	        .foreign = name_of(v, foreign, names[3]),
 	        .diverged = name_of(v, diverged, names[4]),
+	        .differing = name_of(v, v->storage.other, names[5]),
+	        .is_outvoted = is_outvoted(v),
+	        .disk_errnum = v->storage.disk_errnum,
+	        .is_disk_full = raft_disk_is_full_error(v->storage.disk_errnum),
+	        .are_marks_unsaved = marks_file_is_failing(v->file),
 	        .fork_index = diverged != NULL ? diverged->record.fork_index : 0,
 	});
 	s.committed_index = history_last(&v->self.history);
@@ -466,10 +481,11 @@ static bool receive_cb(void *arg, const struct raft_envelope *m)
 		return false;
 	case RAFT_KIND_REPORT_REJECTED:
 		p->is_legacy = true;
+		p->storage = (struct raft_storage_facts){0};
 		p->run = 0; /* so that its first report is answered at once */
 		return false;
 	case RAFT_KIND_LOG:
-		return peer_is_admitted(p, v->now_ms) && may_take_log(v, p, m);
+		return !is_outvoted(v) && peer_is_admitted(p, v->now_ms) && may_take_log(v, p, m);
 	case RAFT_KIND_ACK:
 		return peer_is_admitted(p, v->now_ms);
 	case RAFT_KIND_VOTE_REQUEST:
@@ -501,6 +517,9 @@ static bool tick_cb(void *arg)
 
 	refresh(v);
 	update_best(v);
+	if (storage_tick(&v->storage, v->hook, v->peers, v->peer_count, v->now_ms))
+		report_soon(v);
+	refresh(v);
 	is_electable = may_elect(v, v->is_best);
 	if (v->view.is_leader &&
 	    !is_electable) { /* it has learnt of its rollback late, or dqlite made it leader at the start */
@@ -542,6 +561,7 @@ static bool loaded_cb(void *arg, struct raft_hook *h)
 		return false;
 	refresh(v);
 	v->start_ms = v->now_ms;
+	storage_start(&v->storage, view.last_index, v->now_ms);
 	publish_status(v);
 	return save(v, &v->start_error) == 0;
 }
@@ -579,12 +599,14 @@ void voter_free(struct voter *v)
 	if (v->hook != NULL)
 		save_or_warn(v);
 	marks_file_free(v->file);
+	storage_done(&v->storage);
 	pthread_mutex_destroy(&v->lock);
 	free(v);
 }
 
-struct raft_hook_params voter_hooks(struct voter *v)
+struct raft_hook_params voter_hooks(struct voter *v, struct dqlite_node *n)
 {
+	storage_init(&v->storage, n);
 	return (struct raft_hook_params){
 	        .redial_ms = v->p.election_ms / 3, /* a peer that starts is reached before it stops waiting for us */
 	        .arg = v,

@@ -29,8 +29,8 @@ struct voter *voter_new(const struct voter_params *p);
 /* After dqlite has stopped: saves the marks. NULL is fine. */
 void voter_free(struct voter *v);
 
-/* For raft_hook_start. */
-struct raft_hook_params voter_hooks(struct voter *v);
+/* For raft_hook_start of n. Once. */
+struct raft_hook_params voter_hooks(struct voter *v, struct dqlite_node *n);
 
 /* After dqlite has failed to start: the reason if it lies here, else NULL. Borrowed. */
 const struct err *voter_start_error(const struct voter *v);

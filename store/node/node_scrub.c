@@ -1,0 +1,202 @@
+#include "store/node/node_scrub.h"
+
+#include "core/base/clock.h"
+#include "core/base/log.h"
+#include "core/base/str.h"
+#include "store/node/node_damage.h"
+#include "store/shim/raft_scrub.h"
+
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#define PAUSE_MS       10000 /* between passes, plus a time that limits the average rate to BYTES_PER_MS */
+#define BYTES_PER_MS   256
+#define REPAIRS        3 /* per pass: under load the damaged segment may end after the first snapshot */
+#define LAST_PASS_MS   3000
+#define LAST_REPAIR_MS 20000
+#define NEWS_MS        60000 /* how long the status tells of a repair */
+
+struct node_scrub {
+	struct raft_scrub files;
+	const struct node_disk *disk;
+	pthread_t thread;
+	atomic_bool has_identity, is_damaged;
+
+	pthread_mutex_t lock; /* of what follows */
+	pthread_cond_t changed;
+	bool is_stopping, is_done;
+	char cause[128];
+	int64_t repaired_ms; /* 0: never */
+};
+
+/* Returns *flag, when it is set or after limit_ms. */
+static bool wait_for(struct node_scrub *s, const bool *flag, uint64_t limit_ms)
+{
+	struct timespec until;
+	bool is_set;
+	int rc = 0;
+
+	clock_gettime(CLOCK_MONOTONIC, &until);
+	until.tv_sec += (time_t)(limit_ms / 1000);
+	pthread_mutex_lock(&s->lock);
+	while (!*flag && rc == 0)
+		rc = pthread_cond_timedwait(&s->changed, &s->lock, &until);
+	is_set = *flag;
+	pthread_mutex_unlock(&s->lock);
+	return is_set;
+}
+
+static void raise_flag(struct node_scrub *s, bool *flag)
+{
+	pthread_mutex_lock(&s->lock);
+	*flag = true;
+	pthread_cond_broadcast(&s->changed);
+	pthread_mutex_unlock(&s->lock);
+}
+
+static void note_damage(struct node_scrub *s, const char *cause)
+{
+	log_error("store", "damage in %s: %s -> rewriting the files from memory", s->disk->dir, cause);
+	pthread_mutex_lock(&s->lock);
+	s->is_damaged = true;
+	str_copy(s->cause, sizeof s->cause, cause);
+	pthread_mutex_unlock(&s->lock);
+}
+
+static void note_repair(struct node_scrub *s)
+{
+	log_warn("store", "the files in %s are intact again: check the disk", s->disk->dir);
+	pthread_mutex_lock(&s->lock);
+	s->is_damaged = false;
+	s->repaired_ms = clock_now_ms();
+	pthread_mutex_unlock(&s->lock);
+}
+
+static int scrub_raft(struct node_scrub *s, struct err *e)
+{
+	int rc = raft_scrub_check(&s->files, e);
+
+	if (rc != ERR_OK) /* one failed read is no damage */
+		rc = raft_scrub_check(&s->files, e);
+	if (rc == RAFT_FILE_DAMAGED && !s->is_damaged) {
+		note_damage(s, e->text);
+		if (node_damage_keep(s->disk, e) != ERR_OK) /* the repair matters more: memory has all that they had */
+			log_warn("store", "the damaged files are not kept: %s", e->text);
+	}
+	for (int i = 0; rc == RAFT_FILE_DAMAGED && i < REPAIRS; i++)
+		if (raft_scrub_rewrite(&s->files, e) == ERR_OK)
+			rc = raft_scrub_check(&s->files, e);
+	return rc;
+}
+
+static int scrub_identity(struct node_scrub *s, struct err *e)
+{
+	const struct node_disk *d = s->disk;
+	const struct identity *id = &d->identity;
+	struct identity found;
+	int rc = identity_load(d->identity_path, &found, e);
+
+	if (rc == ERR_IO)
+		return rc;
+	if (rc == ERR_OK && found.id == id->id && found.state == id->state && strcmp(found.cluster, id->cluster) == 0 &&
+	    strcmp(found.cluster_uuid, id->cluster_uuid) == 0 && strcmp(found.address, id->address) == 0 &&
+	    (id->state == IDENTITY_EMBEDDED || strcmp(found.name, id->name) == 0))
+		return ERR_OK;
+	note_damage(s, "node.json differs from what was written");
+	return identity_save(d->identity_path, id, e);
+}
+
+static void run_pass(struct node_scrub *s)
+{
+	struct err e = ERR_INIT;
+	int rc = scrub_raft(s, &e);
+
+	if (rc == ERR_OK && s->has_identity)
+		rc = scrub_identity(s, &e);
+	if (s->is_damaged && rc == ERR_OK)
+		note_repair(s);
+	else if (s->is_damaged)
+		log_error("store", "could not repair the files in %s: %s", s->disk->dir, e.text);
+	else if (rc == ERR_IO)
+		log_warn("store", "could not check the files in %s: %s", s->disk->dir, e.text);
+}
+
+static void *run(void *arg)
+{
+	struct node_scrub *s = arg;
+	bool is_last = false;
+
+	while (!is_last) {
+		is_last = wait_for(s, &s->is_stopping, PAUSE_MS + (s->is_damaged ? 0 : s->files.bytes / BYTES_PER_MS));
+		if (!s->files.is_canceled)
+			run_pass(s);
+	}
+	raise_flag(s, &s->is_done);
+	return NULL;
+}
+
+static void scrub_free(struct node_scrub *s)
+{
+	pthread_cond_destroy(&s->changed);
+	pthread_mutex_destroy(&s->lock);
+	free(s);
+}
+
+struct node_scrub *node_scrub_start(struct dqlite_node *n, const struct node_disk *d)
+{
+	struct node_scrub *s = mem_alloc(sizeof *s);
+	pthread_condattr_t attr;
+	int rc;
+
+	s->files.node = n;
+	s->disk = d;
+	pthread_mutex_init(&s->lock, NULL);
+	pthread_condattr_init(&attr);
+	pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
+	pthread_cond_init(&s->changed, &attr);
+	pthread_condattr_destroy(&attr);
+	rc = pthread_create(&s->thread, NULL, run, s);
+	if (rc == 0)
+		return s;
+	log_error("store", "could not start the thread that checks the store's files: %s", strerror(rc));
+	scrub_free(s);
+	return NULL;
+}
+
+void node_scrub_add_identity(struct node_scrub *s)
+{
+	if (s != NULL)
+		s->has_identity = true;
+}
+
+void node_scrub_stop(struct node_scrub *s, bool is_only_copy)
+{
+	if (s == NULL)
+		return;
+	s->files.is_canceled = !is_only_copy;
+	raise_flag(s, &s->is_stopping);
+	if (!wait_for(s, &s->is_done, LAST_PASS_MS) && s->is_damaged)
+		(void)wait_for(s, &s->is_done, LAST_REPAIR_MS);
+	s->files.is_canceled = true;
+	pthread_join(s->thread, NULL);
+	scrub_free(s);
+}
+
+void node_scrub_report(struct node_scrub *s, struct raft_status *status)
+{
+	if (s == NULL)
+		return;
+	pthread_mutex_lock(&s->lock);
+	if (s->is_damaged) {
+		status->state = "damaged";
+		snprintf(status->detail, sizeof status->detail,
+		         "its store's files are damaged and are being rewritten from memory: %s", s->cause);
+	} else if (s->repaired_ms != 0 && clock_now_ms() - s->repaired_ms < NEWS_MS && strcmp(status->state, "ok") == 0) {
+		snprintf(status->detail, sizeof status->detail,
+		         "its store's files were damaged and have been rewritten from memory, so check the disk: %s", s->cause);
+	}
+	pthread_mutex_unlock(&s->lock);
+}

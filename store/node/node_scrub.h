@@ -1,0 +1,27 @@
+/* A thread that rereads the store's files now and then. If they are damaged, it keeps them in raft.damaged.N and writes them
+ * again from memory (docs/adr/0053). */
+#ifndef STORE_NODE_SCRUB_H
+#define STORE_NODE_SCRUB_H
+
+#include "store/raft/raft_status.h"
+
+#include <stdbool.h>
+
+struct dqlite_node;
+struct node_disk;
+struct node_scrub;
+
+/* n runs; d is borrowed. Returned: node_scrub_stop, before n stops. NULL, which all calls accept: there is no thread, and the
+ * reason is logged. */
+struct node_scrub *node_scrub_start(struct dqlite_node *n, const struct node_disk *d);
+
+/* d's identity is saved and no longer changes, so node.json is checked too. */
+void node_scrub_add_identity(struct node_scrub *s);
+
+/* With is_only_copy it first spends up to some seconds on a last check and repair. */
+void node_scrub_stop(struct node_scrub *s, bool is_only_copy);
+
+/* Adds what was found to *status. */
+void node_scrub_report(struct node_scrub *s, struct raft_status *status);
+
+#endif
