@@ -257,6 +257,35 @@ static void client_without_descriptor(void)
 	mha_close(m);
 }
 
+/* Long enough for a snapshot and a new log file. */
+static void descriptors_used_up(void)
+{
+	int fds[128], count = 0, acknowledged = 0;
+
+	open_store("d");
+	mha_close(m);
+	CHECK(mha_open("d", "timeout=2000", &m) == MHA_OK || mha_open("d", PATIENT, &m) == MHA_OK);
+	acknowledged += run(INSERT) == MHA_OK;
+	setrlimit(RLIMIT_NOFILE, &(struct rlimit){128, usual.rlim_max});
+	do {
+		while ((fds[count] = fcntl(report_fd, F_DUPFD_CLOEXEC, 0)) >= 0)
+			count++;
+	} while (run(INSERT) == MHA_OK && ++acknowledged < 600);
+	puts(mha_errmsg());
+	if (number > 0)
+		mha_close(m);
+	while (count > 0)
+		close(fds[--count]);
+	for (int i = 0; number == 0 && run(INSERT) != MHA_OK; i++) {
+		CHECK(i < 60);
+		sleep(1);
+	}
+	if (number == 0)
+		mha_close(m);
+	open_store("d");
+	CHECK(rows() >= acknowledged);
+}
+
 static void open_until_killed(void)
 {
 	fault = RENAMES;
@@ -411,6 +440,33 @@ static void reopened_in_child(void)
 	CHECK(in_child(open_and_work) == 0);
 }
 
+static void *write_forever(void *count)
+{
+	while (run(INSERT) == MHA_OK)
+		++*(atomic_int *)count;
+	CHECK(false);
+	return NULL;
+}
+
+static atomic_int written;
+
+static void wait_for_writes(void)
+{
+	for (written = 0; written < 200;)
+		usleep(1000);
+}
+
+/* The store outlives the exit handlers that other libraries register later. */
+static void exit_without_close(void)
+{
+	pthread_t thread;
+
+	CHECK(atexit(wait_for_writes) == 0);
+	open_store("d");
+	CHECK(run("CREATE USER joe PASSWORD 'a long secret'") == MHA_OK);
+	CHECK(pthread_create(&thread, NULL, write_forever, &written) == 0);
+}
+
 /* --- the application's own libraries --- */
 
 static void work_cb(uv_work_t *w)
@@ -431,7 +487,9 @@ static void full_libuv_pool(void)
 /* An allocator whose blocks cannot be passed to free. */
 static void *own_malloc(size_t size)
 {
-	return (char *)calloc(1, size + HEADER) + HEADER;
+	char *block = calloc(1, size + HEADER);
+
+	return block + HEADER;
 }
 
 static void own_free(void *p)
@@ -509,6 +567,8 @@ int main(int argc, char **argv)
 	} scenarios[] = {
 	        {"few_descriptors", few_descriptors},
 	        {"client_without_descriptor", client_without_descriptor},
+	        {"descriptors_used_up", descriptors_used_up},
+	        {"exit_without_close", exit_without_close},
 	        {"closed_stdio", closed_stdio},
 	        {"signals", signals},
 	        {"file_size_limit", file_size_limit},

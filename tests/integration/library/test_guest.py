@@ -35,7 +35,7 @@ def guest(tmp_path_factory):
 @pytest.mark.parametrize("scenario", [
     "few_descriptors", "closed_stdio", "signals", "file_size_limit", "changed_directory", "small_stacks", "nothing_is_left", "forked_child",
     "reopened_in_child", "full_libuv_pool", "jansson_allocator", "sqlite_shared_cache", "sqlite_tuned", "sqlite_soft_heap_limit",
-    "sqlite_single_thread", "sqlite_extensions_reset", "sqlite_hard_heap_limit", "client_without_descriptor"])
+    "sqlite_single_thread", "sqlite_extensions_reset", "sqlite_hard_heap_limit", "client_without_descriptor", "exit_without_close"])
 def test_the_application_and_its_store_work(guest, scenario):
     assert guest(scenario)
 
@@ -48,3 +48,8 @@ def test_a_fault_at_every_step_is_survived(guest, scenario):
 
 def test_an_open_that_ran_out_of_descriptors_can_be_repeated(guest):
     assert all(guest("no_descriptors", number) for number in range(1, 9))
+
+
+@pytest.mark.parametrize("closed_meanwhile", [0, 1])
+def test_writes_without_a_free_descriptor(guest, closed_meanwhile):
+    assert guest("descriptors_used_up", closed_meanwhile)

@@ -61,8 +61,8 @@ def disconnect_all(group):
 
 
 def test_transaction_control_outside_a_transaction_names_the_right_call(db):
-    for sql in ("BEGIN", "begin immediate;", "/* sync */ start transaction", "; -- x\nBEGIN", "COMMIT", "END", "COMMIT AND CHAIN", "ROLLBACK", "ABORT",
-                "SAVEPOINT a", "RELEASE a", "ROLLBACK TO a", "SET LOCAL statement_timeout = 1", "SET TRANSACTION READ ONLY", "LOCK t",
+    for sql in ("BEGIN", "begin immediate;", "/* sync */ start transaction", "; -- x\nBEGIN", "COMMIT", "END", "COMMIT AND CHAIN", "ROLLBACK",
+                "ABORT", "SAVEPOINT a", "RELEASE a", "ROLLBACK TO a", "SET LOCAL statement_timeout = 1", "SET TRANSACTION READ ONLY", "LOCK t",
                 "SET CONSTRAINTS ALL DEFERRED", "PRAGMA defer_foreign_keys = ON", "DECLARE c CURSOR FOR SELECT 1", "PREPARE TRANSACTION 'a'"):
         for call in db.execute, lambda text: db.read(mha.ANY_AGE, text):
             with pytest.raises(mha.Error, match="mha_begin") as error:
