@@ -419,7 +419,8 @@ static void check_metadata(struct node_check *c)
 
 	for (struct file *f = c->files; f < c->files + c->count; f++) {
 		raise_to(&term, f->r.term);
-		if (f->r.kind == RAFT_FILE_METADATA && f->fault[0] == '\0' && (newest == NULL || f->r.number > newest->r.number))
+		if (f->r.kind == RAFT_FILE_METADATA && f->fault[0] == '\0' &&
+		    (newest == NULL || f->r.number > newest->r.number))
 			newest = f;
 	}
 	for (struct file *f = c->files; f < c->files + c->count; f++) {
@@ -483,7 +484,8 @@ bool node_check_describe(const struct node_check *c, struct buf *text)
 {
 	buf_printf(text, "A repair keeps the data as of log entry %" PRIu64 ".\n", c->end_index);
 	if (c->known_index > c->end_index)
-		buf_printf(text, "It drops all later entries, at least %" PRIu64 ". An entry contains one or more transactions.\n",
+		buf_printf(text,
+		           "It drops all later entries, at least %" PRIu64 ". An entry contains one or more transactions.\n",
 		           c->known_index - c->end_index);
 	for (struct file *f = c->files; f < c->files + c->count; f++) {
 		bool is_covered = f->r.first != 0 && f->r.last <= c->snapshot_index;
@@ -521,8 +523,8 @@ static int apply_file(const struct node_check *c, int dir_fd, const struct file 
 		         f->r.good_bytes);
 	if (f->is_dropped && f->fault[0] != '\0' && !is_repair) {
 		snprintf(name, sizeof name, "damaged-%s", f->r.name);
-		log_warn("store", "%s, but the other files contain all data -> moved to %s/%s; check the disk", f->fault, c->dir,
-		         name);
+		log_warn("store", "%s, but the other files contain all data -> moved to %s/%s; check the disk", f->fault,
+		         c->dir, name);
 		return renameat(dir_fd, f->r.name, dir_fd, name) == 0 ? 0 : errno;
 	}
 	if (f->is_dropped || (f->r.kind == RAFT_FILE_COMMITTED && is_repair))

@@ -94,7 +94,8 @@ static int open_embedded(const char *directory, struct config **ret_config, stru
 	if (rc != 0)
 		return rc;
 	if (id.state != IDENTITY_EMBEDDED)
-		return err_set(e, ERR_REFUSED, "%s belongs to node \"%s\": pass its node.yaml with --config", state_dir, id.name);
+		return err_set(e, ERR_REFUSED, "%s belongs to node \"%s\": pass its node.yaml with --config", state_dir,
+		               id.name);
 	yaml = json_pack("{s:s, s:s, s:s, s:s}", "cluster", "embedded", "node", id.name, "address", "127.0.0.1", "state_dir",
 	                 state_dir);
 	text = json_dumps(yaml, 0);

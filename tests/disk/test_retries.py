@@ -19,7 +19,8 @@ def limited(process, which, value):
     resource.prlimit(process.pid, which, before)
 
 
-@pytest.mark.parametrize("which, cause", [(resource.RLIMIT_FSIZE, "full"), (resource.RLIMIT_NOFILE, "Too many open files")], ids=["space", "descriptors"])
+@pytest.mark.parametrize("which, cause", [(resource.RLIMIT_FSIZE, "full"), (resource.RLIMIT_NOFILE, "Too many open files")],
+                         ids=["space", "descriptors"])
 def test_the_only_node_refuses_writes_serves_reads_and_resumes(tmp_path, which, cause):
     def is_written():
         with contextlib.suppress(Failed):
