@@ -117,4 +117,4 @@ def run(args):
         with rounds.optional(title):
             results[title] = measure(engine, args)
         misses += missed(title, results.get(title))
-    return Result("Median (minimum-maximum).", [rows(results)] if results else [], misses, None)
+    return Result("One trial." if args.trials == 1 else "Median (minimum-maximum).", [rows(results)] if results else [], misses, None)
