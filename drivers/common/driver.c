@@ -4,8 +4,6 @@
 #include "core/base/log.h"
 #include "core/ipc/seqsock.h"
 #include "core/base/str.h"
-#include "drivers/common/error_text.h"
-#include "drivers/common/file.h"
 #include "drivers/common/procs.h"
 #include "drivers/common/work_msg.h"
 
@@ -16,7 +14,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#define LOG_TAIL  8192
 #define ENDING_MS 2500 /* the guard ends a stranger's server, but not at once */
 
 const struct driver_verb *driver_verb_of(const struct driver *d, enum dbd_msg_type type)
@@ -156,21 +153,4 @@ int driver_require_stopped(const struct driver_ctx *ctx, struct err *e)
 	return pid == 0 ? ERR_OK
 	                : err_set(e, ERR_REFUSED, "a server that mha-dbd did not start is running in \"%s\": stop it first",
 	                          ctx->inst->data_dir);
-}
-
-int driver_explain_death(const struct driver_ctx *ctx, const char *log, const char *word, struct err *e)
-{
-	char path[DRIVER_PATH_SIZE], line[sizeof e->text];
-	const char *at = NULL, *next;
-	struct buf text = {0};
-
-	if (file_read_tail(driver_path(ctx, log, path), LOG_TAIL, &text, NULL) == ERR_OK && text.data != NULL)
-		for (next = text.data; (next = strstr(next, word)) != NULL; next++)
-			at = next;
-	if (at == NULL)
-		at = "no reason found in its log";
-	snprintf(line, sizeof line, "%.*s", (int)strcspn(at, "\n"), at);
-	err_set(e, ERR_IO, "the server exited during startup: %.*s (%s)", error_text_length(line), line, path);
-	buf_done(&text);
-	return ERR_IO;
 }

@@ -184,8 +184,4 @@ void driver_replication(struct dbd_report *r, enum dbd_replication state, const 
  * for one that is ending. */
 int driver_require_stopped(const struct driver_ctx *ctx, struct err *e) MUST_USE;
 
-/* Always ERR_IO: the server ended while it was starting, and the line from the last `word` ("FATAL:") on in its log says why.
- */
-int driver_explain_death(const struct driver_ctx *ctx, const char *log, const char *word, struct err *e);
-
 #endif
