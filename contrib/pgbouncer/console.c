@@ -61,15 +61,15 @@ static void add_name(struct buf *b, const char *name)
 	buf_puts(b, "\"");
 }
 
-/* RESUME does not know a database of the wildcard entry until it is used. ENABLE registers it, and still refuses a name that
- * no entry covers. An unregistered database is neither paused nor disabled. */
+/* RESUME does not know a database of the wildcard entry until it is used. RECONNECT registers it, and still refuses a name that
+ * no entry covers. An unregistered database is not paused and has no connections. */
 static int register_database(const struct console *c, const char *name, struct err *e)
 {
 	struct buf command = {0};
 	PGconn *conn;
 	int rc;
 
-	buf_puts(&command, "ENABLE");
+	buf_puts(&command, "RECONNECT");
 	add_name(&command, name);
 	rc = send_command(c, command.data, &conn, e);
 	if (rc == ERR_OK)
