@@ -62,7 +62,7 @@ write_conf() {
   read -r host port <<<"$(upstream)" || true
   {
     grep -Ev '^ *(replconninfo[0-9]+|most_available_sync|remote_read_mode|application_name|unix_socket_directory|password_encryption_type|max_size_for_xlog_prune|sync_config_strategy|recovery_parse_workers|repl_auth_mode|repl_uuid) *=' "$DATA/postgresql.conf" || true
-    echo "unix_socket_directories = '$sockets'"
+    echo "unix_socket_directories = '${sockets:-${PGHOST:-/tmp}}'"
     echo "double.max_size_for_xlog_prune = '${CONF[max_size_for_xlog_prune]:-2147483647kB}'" # guc_storage.cpp:3243
     printf '%s\n' "wal_log_hints = on" "logging_collector = off" "wal_retrieve_retry_interval = 100ms" \
       "wal_receiver_status_interval = 1s" "wal_receiver_timeout = 3s" "wal_sender_timeout = 5s" "wal_keep_size = 256MB" "recovery_target_timeline = latest"

@@ -192,7 +192,7 @@ def test_an_opengauss_group():
         leaver.unmanage("n1")
         assert not re.search(r"^replconninfo|/n1/run", (leaver.data / "postgresql.conf").read_text(), re.M)
         assert not re.search(r"mha-dbd|10\.77\.0\.12", (leaver.data / "pg_hba.conf").read_text())
-        leaver.run("GAUSSHOME={0}/double LD_LIBRARY_PATH={0}/double/lib setsid -f runuser -u postgres -- {0}/double/bin/gaussdb -D {1} "
+        leaver.run("PGHOST={1} GAUSSHOME={0}/double LD_LIBRARY_PATH={0}/double/lib setsid -f runuser -u postgres -- {0}/double/bin/gaussdb -D {1} "
                    "</dev/null >{0}/n1/log/service.log 2>&1".format(lab.dir, leaver.data))
         leaver.wait_serving()
         assert lab.psql("n1", "INSERT INTO kept VALUES (21); SELECT count(*) FROM kept") == "21"
