@@ -3,6 +3,7 @@
 #include "drivers/common/file.h"
 #include "drivers/mysql/fault.h"
 #include "drivers/mysql/my.h"
+#include "drivers/mysql/options.h"
 
 #include <mysqld_error.h>
 #include <stdio.h>
@@ -79,6 +80,8 @@ static const char *find_filter(MYSQL_RES *r, MYSQL_ROW row)
 	for (i = 0; i < mysql_num_fields(r); i++) {
 		const char *name = mysql_fetch_field_direct(r, i)->name;
 
+		if (strcmp(name, "Replicate_Ignore_Table") == 0 && row[i] != NULL && strcmp(row[i], OPTION_APPLIER_TABLE) == 0)
+			continue;
 		if (strncasecmp(name, "Replicate_", strlen("Replicate_")) == 0 && row[i] != NULL && row[i][0] != '\0')
 			return name;
 	}

@@ -128,6 +128,7 @@ struct my {
 	struct peer peers[PEER_COUNT];
 	bool has_certificate; /* my_open_peer: the last connection was made with this node's certificate */
 	unsigned full;        /* how often in a row all client connections were in use */
+	unsigned lockouts;    /* how often in a row our account could not be restored */
 	/* What a stopped server's files said, and when MY_ID, which every start replaces, had last changed by then. */
 	struct dbd_report stopped;
 	struct timespec stopped_ctime;

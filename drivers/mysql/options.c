@@ -76,6 +76,7 @@ static const struct {
         {"skip_name_resolve", "ON", "ON"},
         {"log_bin", "binlog", "binlog"},
         {"mysqlx", NULL, "OFF"},
+        {"replicate_ignore_table", NULL, OPTION_APPLIER_TABLE},
 };
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))

@@ -10,6 +10,9 @@
 #define OPTION_NAME_SIZE  80
 #define OPTION_VALUE_SIZE 384
 
+/* A full dump drops and creates this table, and MySQL's applier, which keeps its own state there, fails on that. */
+#define OPTION_APPLIER_TABLE "mysql.slave_worker_info"
+
 /* Whether our defaults or `settings` have the option; ret (OPTION_VALUE_SIZE) gets its last value, "ON" if it has none. Names
  * are compared as the servers do, and "master" and "slave" count as "source" and "replica". */
 bool options_get(const struct driver_ctx *ctx, const char *name, char *ret);

@@ -12,6 +12,7 @@
 #include "drivers/mysql/tls.h"
 #include "drivers/mysql/reserve.h"
 
+#include <signal.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -22,6 +23,8 @@
 #define DRAIN_MS   1000
 #define IDLE_MS    3000
 #define FULL_LOOKS 3
+
+#define LOCKOUT_LOOKS 3
 
 static int restore_admin(struct driver_ctx *ctx, struct err *e)
 {
@@ -36,21 +39,35 @@ static int restore_admin(struct driver_ctx *ctx, struct err *e)
 	return rc;
 }
 
-/* A session is made by a thread that the server starts for it, so an error from the server is an answer. The exception is a
- * lockout that no open session can end: only a restart restores the account then. */
-int my_knock(struct driver_ctx *ctx, struct err *e)
+/* ERR_REFUSED: no open session can restore the account, so only a restart will. The controller deals with such a primary, as
+ * with any that does not respond. A replica is stopped here, and the agent starts it again. */
+static int end_lockout(struct driver_ctx *ctx, struct err *e)
 {
 	struct err why = ERR_INIT;
 	MYSQL *conn = NULL;
+	int rc = restore_admin(ctx, &why);
+
+	if (rc == ERR_OK || rc == ERR_TIMEOUT)
+		return ERR_OK;
+	log_warn(ctx->obj, "%s", why.text);
+	rc = my_open_admin(ctx, MY_QUERY_MS, &conn, e);
+	mysql_close(conn);
+	if (rc == ERR_REFUSED && ++my_of(ctx)->lockouts >= LOCKOUT_LOOKS && ctx->driver->is_fenced(ctx->inst)) {
+		driver_note(ctx, rc, "mha-dbd cannot log in to this replica -> stopping it; its next start restores the account");
+		kill(ctx->server_pid, SIGTERM);
+	}
+	return rc;
+}
+
+/* A session is made by a thread that the server starts for it, so an error from the server is an answer. */
+int my_knock(struct driver_ctx *ctx, struct err *e)
+{
 	int rc = admin_check(ctx, KNOCK_MS, e);
 
-	if (rc == ERR_REFUSED && my_has_started(ctx)) {
-		if ((rc = restore_admin(ctx, &why)) == ERR_OK || rc == ERR_TIMEOUT)
-			return ERR_OK;
-		log_warn(ctx->obj, "%s", why.text);
-		rc = my_open_admin(ctx, MY_QUERY_MS, &conn, e);
-		mysql_close(conn);
-	}
+	if (rc == ERR_REFUSED && my_has_started(ctx))
+		rc = end_lockout(ctx, e);
+	if (rc != ERR_REFUSED)
+		my_of(ctx)->lockouts = 0;
 	return rc == ERR_SQL || rc == ERR_NOMEM ? ERR_OK : rc;
 }
 

@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from dbd import DETACH, IMMEDIATE, REPLICATION_OK, START, STOP, SYNC_SET
+from dbd import DETACH, FAULT_NONE, IMMEDIATE, REPLICATION_OK, START, STOP, STOPPED, SYNC_SET
 from test_contract import primary, replica_of, wait_holds
 from test_mysql import admin, pymysql, run, user  # noqa: F401
 from test_mysql_managed import as_root, unmanaged_server
@@ -58,9 +58,11 @@ class Pair:
     def check(self):
         self.wait_restored(self.p)
         run(self.p, "INSERT INTO app.t (node) VALUES ('after')")
-        wait_holds(self.client, self.n, self.client.holds(self.p))
+        position = self.p.fresh().position
+        self.n.wait(lambda r: r.position == position and r.backlog == 0)
+        assert self.client.holds(self.n) == self.client.holds(self.p)
         self.wait_restored(self.n)
-        self.n.wait(lambda r: r.is_receiving and r.replication == REPLICATION_OK)
+        self.n.wait(lambda r: r.is_receiving and r.replication == REPLICATION_OK and r.fault == FAULT_NONE)
 
     def fail_over(self, held):
         self.n.do(DETACH)
@@ -150,6 +152,20 @@ def test_a_start_restores_our_account(user, node, change):  # noqa: F811
     assert user.holds(p) == 2
 
 
+def test_a_replica_that_has_ended_our_sessions_too_is_restarted(user, node):  # noqa: F811
+    pair = Pair(user, node)
+    with without_repairs(pair.n):
+        run(pair.p, "DROP USER " + OWN)
+        pair.n.wait(lambda r: accounts(pair.n) is None)
+        for session in run(pair.n, "SELECT id FROM information_schema.processlist WHERE user = 'mysql'"):
+            with contextlib.suppress(pymysql.Error):  # it may have ended by itself
+                run(pair.n, "KILL %d" % session)
+    pair.n.wait(lambda r: r.process == STOPPED)
+    pair.n.follow(pair.p)
+    user.write(pair.p)
+    wait_holds(user, pair.n, 2)
+
+
 def test_full_dumps_are_loaded(user, node):  # noqa: F811
     other = node(3)
     socket = other.data + "/own.sock"
@@ -158,13 +174,17 @@ def test_full_dumps_are_loaded(user, node):  # noqa: F811
         c.execute("CREATE DATABASE shop")
         c.execute("CREATE TABLE shop.orders (i int PRIMARY KEY)")
         c.execute("INSERT INTO shop.orders VALUES (7)")
+        c.execute("CREATE VIEW shop.recent AS SELECT * FROM shop.orders")
+        c.execute("CREATE TRIGGER shop.twice BEFORE INSERT ON shop.orders FOR EACH ROW SET NEW.i = 2 * NEW.i")
         foreign = dump(other, socket)
     pair = Pair(user, node)
     for script in (dump(pair.p), dump(pair.n), foreign, foreign + b"FLUSH PRIVILEGES;"):
+        pair.p.lease(50000)
         tool(pair.p, user.engine, "-uroot", input=script)
         pair.check()
     pair.fail_over(pair.crash())
-    assert run(pair.n, "SELECT * FROM shop.orders") == ((7,),)
+    run(pair.n, "INSERT INTO shop.orders VALUES (4)")
+    assert run(pair.n, "SELECT * FROM shop.recent ORDER BY i") == ((7,), (8,))
 
 
 @pytest.mark.parametrize("user", ["mariadb"], indirect=True)
