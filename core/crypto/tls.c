@@ -2,6 +2,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/config/roster.h"
 #include "core/crypto/pki_read.h"
 #include "core/base/str.h"
 #include "core/crypto/tls_creds.h"
@@ -110,7 +111,7 @@ static void look(struct tls *t)
 	creds_look(t->config, &stamp);
 	if (memcmp(&stamp, &t->stamp, sizeof stamp) == 0)
 		return;
-	if (creds_load(t->config, &k, &e) != ERR_OK) {
+	if (creds_load(t->config, true, &k, &e) != ERR_OK) {
 		refuse(t, &stamp, &e);
 		return;
 	}
@@ -218,7 +219,7 @@ int tls_peer(struct tls *t, SSL *ssl, const char *expected, struct pki_info *ret
 		return err_set(e, ERR_REFUSED, "the peer presented no certificate");
 	if (SSL_get_verify_result(ssl) != X509_V_OK)
 		return err_set(e, ERR_REFUSED, "the peer certificate was rejected: %s",
-		               X509_verify_cert_error_string(SSL_get_verify_result(ssl)));
+		               tls_verify_text(SSL_get_verify_result(ssl)));
 	k = creds_now(t);
 	rc = check_peer(k, cert, &info, e);
 	creds_unref(k);
@@ -310,6 +311,19 @@ static int make_contexts(struct tls *t, struct err *e)
 	return rc;
 }
 
+/* A cluster's only node has no peer that would reject its certificate for its dates. It starts, and renews it as the leader. */
+static bool is_only_member(const struct config *c)
+{
+	struct roster roster;
+
+	if (roster_load(c, &roster, NULL) != ERR_OK)
+		return false;
+	for (unsigned i = 0; i < roster.count; i++)
+		if (roster.nodes[i].is_removed == (strcmp(roster.nodes[i].name, c->node) == 0))
+			return false;
+	return true;
+}
+
 int tls_open(const struct config *c, struct tls **ret, struct err *e)
 {
 	struct tls *t = mem_alloc(sizeof *t);
@@ -320,7 +334,7 @@ int tls_open(const struct config *c, struct tls **ret, struct err *e)
 	t->number = 1;
 	t->looked_ms = clock_now_ms();
 	creds_look(c, &t->stamp); /* before they are read: what changes meanwhile is seen by the next look */
-	rc = creds_load(c, &t->creds, e);
+	rc = creds_load(c, !is_only_member(c), &t->creds, e);
 	if (rc == ERR_OK)
 		rc = make_contexts(t, e);
 	if (rc != ERR_OK) {
@@ -367,6 +381,23 @@ SSL *tls_new_client(struct tls *t)
 
 /* --- words --- */
 
+const char *tls_verify_text(long result)
+{
+	if (result == X509_V_ERR_CERT_NOT_YET_VALID)
+		return "certificate is not yet valid: check whether this host's clock is behind";
+	if (result == X509_V_ERR_CERT_HAS_EXPIRED)
+		return "certificate has expired: check whether this host's clock is ahead";
+	return X509_verify_cert_error_string(result);
+}
+
+/* OpenSSL sends "bad certificate" for one that is not valid yet. */
+const char *tls_alert_hint(int alert)
+{
+	if (alert == SSL_AD_BAD_CERTIFICATE || alert == SSL_AD_CERTIFICATE_EXPIRED)
+		return ": compare the clocks of both hosts";
+	return "";
+}
+
 const char *tls_error(SSL *ssl, int ssl_result, char *buf, size_t size)
 {
 	int system = errno, kind = SSL_get_error(ssl, ssl_result);
@@ -383,9 +414,10 @@ const char *tls_error(SSL *ssl, int ssl_result, char *buf, size_t size)
 	else if (ERR_GET_REASON(code) == SSL_R_CERTIFICATE_VERIFY_FAILED)
 		snprintf(buf, size, "the peer certificate was rejected: %s",
 		         verified == X509_V_ERR_APPLICATION_VERIFICATION ? "it does not belong to this cluster"
-		                                                         : X509_verify_cert_error_string(verified));
+		                                                         : tls_verify_text(verified));
 	else if (ERR_GET_REASON(code) >= ALERT_REASONS)
-		snprintf(buf, size, "the peer rejected the connection: %s", reason != NULL ? reason : "unknown reason");
+		snprintf(buf, size, "the peer rejected the connection: %s%s", reason != NULL ? reason : "unknown reason",
+		         tls_alert_hint(ERR_GET_REASON(code) - ALERT_REASONS));
 	else
 		snprintf(buf, size, "TLS handshake failed: %s", reason != NULL ? reason : "unknown reason");
 	return buf;

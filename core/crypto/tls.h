@@ -56,6 +56,12 @@ bool tls_is_revoked(struct tls *t, const char *serial);
 /* This node's own certificate as now in use. */
 void tls_own(struct tls *t, struct pki_info *ret);
 
+/* Why a certificate was rejected, for one of OpenSSL's X509_V_ERR codes. Static. */
+const char *tls_verify_text(long result);
+
+/* What to append to the description of an alert that the peer has sent; may be "". Static. */
+const char *tls_alert_hint(int alert);
+
 /* The newest OpenSSL error of this thread as a sentence for a log line, queue cleared; buf of size bytes. Returns buf. */
 const char *tls_error(SSL *ssl, int ssl_result, char *buf, size_t size);
 

@@ -221,7 +221,7 @@ static int check_owner(const struct config *c, const struct creds *k, struct err
 	return ERR_OK;
 }
 
-static int check_cert(const struct config *c, const struct creds *k, struct err *e)
+static int check_dates(const struct creds *k, struct err *e)
 {
 	int64_t now_s = clock_wall_ms() / 1000;
 	const char *way_out = k->is_managed ? "stop mhad, run `mhad renew`, start mhad" : "replace the file";
@@ -236,6 +236,11 @@ static int check_cert(const struct config *c, const struct creds *k, struct err 
 		return err_set(e, ERR_REFUSED,
 		               "the certificate is not valid before %s: if this host's clock is correct, %s (docs/trust.md)",
 		               clock_format_wall(k->own.not_before_s * 1000, day), way_out);
+	return ERR_OK;
+}
+
+static int check_cert(const struct config *c, const struct creds *k, struct err *e)
+{
 	/* Every node is server and client. */
 	if (X509_check_purpose(k->cert, X509_PURPOSE_SSL_SERVER, 0) != 1 ||
 	    X509_check_purpose(k->cert, X509_PURPOSE_SSL_CLIENT, 0) != 1)
@@ -245,7 +250,7 @@ static int check_cert(const struct config *c, const struct creds *k, struct err 
 	return check_owner(c, k, e);
 }
 
-static int check_all(const struct config *c, struct creds *k, struct err *e)
+static int check_all(const struct config *c, bool needs_valid_dates, struct creds *k, struct err *e)
 {
 	char path[PATH_CAP], other[PATH_CAP];
 	int rc;
@@ -256,6 +261,8 @@ static int check_all(const struct config *c, struct creds *k, struct err *e)
 		               creds_path(c, CREDS_CERT, other));
 	}
 	rc = pki_describe_x509(k->cert, &k->own, e);
+	if (rc == ERR_OK && needs_valid_dates)
+		rc = check_dates(k, e);
 	if (rc == ERR_OK)
 		rc = check_cert(c, k, e);
 	if (rc == ERR_OK) {
@@ -289,7 +296,7 @@ static int load_files(const struct config *c, struct creds *k, struct err *e)
 	return rc == ERR_NOTFOUND ? ERR_INVAL : rc;
 }
 
-int creds_load(const struct config *c, struct creds **ret, struct err *e)
+int creds_load(const struct config *c, bool needs_valid_dates, struct creds **ret, struct err *e)
 {
 	struct creds *k = creds_new(strcmp(c->tls.mode, "managed") == 0);
 	int rc = load_files(c, k, e);
@@ -297,7 +304,7 @@ int creds_load(const struct config *c, struct creds **ret, struct err *e)
 	if (rc == ERR_OK) {
 		k->cert = sk_X509_value(k->chain, 0);
 		X509_up_ref(k->cert);
-		rc = check_all(c, k, e);
+		rc = check_all(c, needs_valid_dates, k, e);
 	}
 	if (rc != ERR_OK) {
 		creds_unref(k);

@@ -40,7 +40,7 @@ char *creds_path(const struct config *c, int file, char *buf);
 void creds_look(const struct config *c, struct creds_stamp *ret); /* missing files are all zero */
 
 /* Errors as tls_open. *ret is returned with one reference: creds_unref. */
-int creds_load(const struct config *c, struct creds **ret, struct err *e) MUST_USE;
+int creds_load(const struct config *c, bool needs_valid_dates, struct creds **ret, struct err *e) MUST_USE;
 
 /* The same certificates with `revoked` read again: it counts also while the other files do not fit each other. */
 int creds_reload_revoked(const struct config *c, const struct creds *old, struct creds **ret, struct err *e) MUST_USE;

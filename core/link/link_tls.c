@@ -36,11 +36,11 @@ static void on_info(const SSL *ssl, int where, int value)
 	if ((where & SSL_CB_ALERT) == 0 || (value & 0xff) == SSL_AD_CLOSE_NOTIFY)
 		return;
 	if ((where & SSL_CB_READ) != 0)
-		snprintf(l->alert, sizeof l->alert, "the peer rejected this node's certificate or TLS settings (%s)",
-		         SSL_alert_desc_string_long(value));
+		snprintf(l->alert, sizeof l->alert, "the peer rejected this node's certificate or TLS settings (%s)%s",
+		         SSL_alert_desc_string_long(value), tls_alert_hint(value & 0xff));
 	else
 		snprintf(l->alert, sizeof l->alert, "the TLS handshake failed: %s",
-		         verified != X509_V_OK ? X509_verify_cert_error_string(verified) : SSL_alert_desc_string_long(value));
+		         verified != X509_V_OK ? tls_verify_text(verified) : SSL_alert_desc_string_long(value));
 }
 
 int link_tls_server_context(struct link_hub *l, SSL_CTX *ctx)

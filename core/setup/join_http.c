@@ -63,33 +63,50 @@ static X509 *find_ca(const struct contact *k, STACK_OF(X509) * sent)
 	return NULL;
 }
 
-static bool is_signed_by(X509 *leaf, X509 *ca)
+/* Returns X509_V_OK or the reason. */
+static int verify_leaf(X509 *leaf, X509 *ca)
 {
 	X509_STORE *store = X509_STORE_new();
 	X509_STORE_CTX *x = X509_STORE_CTX_new();
-	bool is_good = store != NULL && x != NULL && X509_STORE_add_cert(store, ca) == 1 &&
-	               X509_STORE_CTX_init(x, store, leaf, NULL) == 1 && X509_STORE_CTX_set_default(x, "ssl_server") == 1 &&
-	               X509_verify_cert(x) == 1;
+	int result = X509_V_ERR_UNSPECIFIED;
 
+	if (store != NULL && x != NULL && X509_STORE_add_cert(store, ca) == 1 &&
+	    X509_STORE_CTX_init(x, store, leaf, NULL) == 1 && X509_STORE_CTX_set_default(x, "ssl_server") == 1) {
+		if (X509_verify_cert(x) == 1)
+			result = X509_V_OK;
+		else if (X509_STORE_CTX_get_error(x) != X509_V_OK)
+			result = X509_STORE_CTX_get_error(x);
+	}
 	X509_STORE_CTX_free(x);
 	X509_STORE_free(store);
-	return is_good;
+	return result;
+}
+
+static void explain_dates(struct contact *k, long result)
+{
+	char now[32];
+
+	if (result == X509_V_ERR_CERT_NOT_YET_VALID || result == X509_V_ERR_CERT_HAS_EXPIRED)
+		snprintf(k->fault, sizeof k->fault, "its %s; it shows %s", tls_verify_text(result),
+		         clock_format_wall(clock_wall_ms(), now));
 }
 
 static int verify_cb(X509_STORE_CTX *x, void *arg)
 {
 	struct contact *k = arg;
 	X509 *leaf = X509_STORE_CTX_get0_cert(x), *ca = find_ca(k, X509_STORE_CTX_get0_untrusted(x));
+	int result = ca != NULL ? verify_leaf(leaf, ca) : X509_V_ERR_UNSPECIFIED;
 	struct pki_info info;
 
 	if (ca == NULL)
 		snprintf(k->fault, sizeof k->fault,
 		         "it did not present the CA named in the join token: it belongs to another cluster, or the connection "
 		         "is intercepted");
-	else if (!is_signed_by(leaf, ca))
-		snprintf(k->fault, sizeof k->fault, "its certificate is not signed by the cluster's CA, or has expired");
+	else if (result != X509_V_OK)
+		snprintf(k->fault, sizeof k->fault, "its certificate is not signed by the cluster's CA");
 	else if (!describe(leaf, &info) || info.subject.kind != PKI_NODE || strcmp(info.subject.uuid, k->token->uuid) != 0)
 		snprintf(k->fault, sizeof k->fault, "its certificate is not a node certificate of the cluster");
+	explain_dates(k, result);
 	if (k->fault[0] == '\0')
 		return 1;
 	X509_STORE_CTX_set_error(x, X509_V_ERR_APPLICATION_VERIFICATION);
@@ -147,6 +164,7 @@ static int send_one(struct contact *k, const char *address, const char *body, lo
 	CURL *curl = curl_easy_init();
 	struct curl_slist *headers = curl_slist_append(NULL, "Content-Type: application/json");
 	curl_off_t sending_us = 0;
+	long verified = X509_V_OK;
 	char url[128];
 	CURLcode code;
 	int rc = ERR_OK;
@@ -162,6 +180,8 @@ static int send_one(struct contact *k, const char *address, const char *body, lo
 	code = curl_easy_perform(curl);
 	curl_easy_getinfo(curl, CURLINFO_PRETRANSFER_TIME_T, &sending_us);
 	curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, ret_status);
+	curl_easy_getinfo(curl, CURLINFO_SSL_VERIFYRESULT, &verified);
+	explain_dates(k, verified);
 	if (code != CURLE_OK && k->fault[0] != '\0')
 		rc = err_set(e, ERR_REFUSED, "%s is not trusted: %s", address, k->fault);
 	else if (code != CURLE_OK)

@@ -1,8 +1,11 @@
 #include "core/api/routes/join_layout.h"
 
 #include "core/api/routes/handlers.h"
+#include "core/base/clock.h"
 #include "core/host/leader_lease.h"
 #include "core/leader/leadership.h"
+
+#include <string.h>
 
 static json_t *lines_json(char *const *lines, unsigned count)
 {
@@ -71,6 +74,8 @@ json_t *join_layout(bool has_servers)
 	for (const struct config_node *n = c->nodes; n < c->nodes + c->nodes_count; n++)
 		if (!n->is_removed)
 			json_array_append_new(nodes, json_pack("{s:s,s:s}", "name", n->name, "address", n->address));
+	if (strcmp(c->tls.mode, "managed") == 0)
+		json_object_set_new(layout, "now", json_integer(clock_wall_ms() / 1000));
 	add_groups(layout);
 	if (has_servers) {
 		json_object_set_new(layout, "engines", servers_json(c->engines, c->engines_count));

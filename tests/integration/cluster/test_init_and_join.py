@@ -8,7 +8,7 @@ import pytest
 
 from barehost import BareHost, Switch
 from guide import TOKEN, status
-from lab import incomplete, wait_for, why_not
+from lab import REPO, incomplete, wait_for, why_not
 from serverdirs import PG_BIN
 from terminal import Terminal
 
@@ -125,6 +125,30 @@ def test_questions_host_names_an_arbiter_and_second_runs(boot):
     said = arbiter.run("mhad", "join", "-", text=n2.call("mha-shell", "node", "add").stdout)
     assert "db1 (voter), db2 (voter), witness (arbiter)" in said and "Host failures tolerated: 1" in said
     assert_fails(arbiter, ("mhad", "recover", "--yes-i-know-the-cluster", "site-a"), REFUSED, "is an arbiter")
+
+
+def test_a_wrong_clock_is_named(boot):
+    n1, n2 = boot(1), boot(2)
+    shifted = ("env", "LD_PRELOAD=/srv/clock.so", "WALLCLOCK=/srv/clock")
+
+    def set_clock(host, hours):
+        host.run("dd", "of=/srv/clock", "conv=notrunc", text=f"{hours * 3600:<31}")
+
+    for host in (n1, n2):
+        with open(REPO + "/tests/lib/wallclock.c", encoding="utf-8") as source:
+            host.run("cc", "-shared", "-fPIC", "-D_GNU_SOURCE", "-o", "/srv/clock.so", "-xc", "-", text=source.read())
+    set_clock(n1, -24)
+    n1.run(*shifted, *INIT, "--vip", "none", "--engine", "none")
+    set_clock(n1, 0)
+    join = ("mhad", "join", n1.call("mha-shell", "node", "add").stdout.strip())
+    for hours in (400 * 24, -27, -3):  # after, before and within the dates of n1's certificate
+        set_clock(n2, hours)
+        assert_fails(n2, (*shifted, *join), REFUSED, "this host's clock")
+    n2.run(*join)
+    stop(n2)
+    assert "this host's clock" in n2.run(*shifted, "mha-shell", "cluster", "status", check=False)
+    for user in ("root", "nobody"):
+        assert "check that mhad is running" in n2.run("runuser", "-u", user, "mha-shell", "cluster", "status", check=False)
 
 
 @pytest.mark.long

@@ -295,6 +295,26 @@ def test_nodes_that_were_off_for_longer_than_their_certificates_come_back(make, 
     assert "or its certificate was revoked" in refusal_of(n2.renew())
 
 
+@pytest.mark.parametrize("days", [400, -3 / 24])
+def test_a_single_node_serves_with_a_certificate_that_is_out_of_date(n1, clock, days):
+    before = serial_of(n1)
+    n1.with_clock(clock, days)
+    wait_for("the node", lambda: n1.online() == ["n1"])
+    wait_for("a new certificate", lambda: serial_of(n1) != before)
+
+
+def test_a_clock_that_is_behind_is_named_on_both_sides(make, n1, clock):
+    n2 = make(2)
+    n2.with_clock(clock)
+    assert n2.join(n1.invite("n2")).returncode == 0
+    wait_for("both nodes", lambda: n1.online() == ["n1", "n2"])
+    n1.stop()
+    n2.set_clock(-3 / 24)
+    n1.start()
+    wait_for("n2's reason", lambda: "this host's clock is behind" in n2.log.read_text())
+    wait_for("n1's reason", lambda: "compare the clocks" in n1.log.read_text())
+
+
 def test_certificates_outlive_a_clock_that_jumps(make, n1, clock):
     n2 = make(2)
     assert n2.join(n1.invite("n2")).returncode == 0
