@@ -265,6 +265,8 @@ int files_install(const struct plan *p, struct err *e)
 		rc = adoption_write_files(p, e);
 	if (rc == ERR_OK && has_permits)
 		rc = write_permits(p, allow_path, e);
+	if (rc == ERR_OK)
+		rc = dialog_check_interrupt(e);
 	for (size_t i = 0; rc == ERR_OK && i < p->packaged_count; i++)
 		rc = packaged_disable(&p->packaged[i], e);
 	if (rc == ERR_OK)

@@ -5,6 +5,7 @@
 #include "core/base/kernel.h"
 #include "core/base/object.h"
 #include "core/config/config_spelling.h"
+#include "core/config/roster.h"
 #include "core/setup/adoption.h"
 #include "core/setup/dialog.h"
 #include "core/setup/files.h"
@@ -89,6 +90,20 @@ static int compare_cluster(const struct init *n, const json_t *status, struct er
 	return ERR_OK;
 }
 
+static void keep(struct init *n)
+{
+	undo_commit();
+	n->is_kept = true;
+}
+
+/* A refusal that has created no cluster has not touched the database, so its own service can have it back. */
+static bool is_untouched(const struct init *n, int rc)
+{
+	struct roster roster;
+
+	return rc == ERR_REFUSED && roster_load(n->config, &roster, NULL) == ERR_NOTFOUND;
+}
+
 static int create_cluster(struct init *n, const struct progress *progress, struct err *e)
 {
 	json_t *body = json_object(), *status;
@@ -98,6 +113,8 @@ static int create_cluster(struct init *n, const struct progress *progress, struc
 		dialog_say("creating cluster %s", n->config->cluster);
 	rc = progress_post(progress, "/v1/cluster/init", body, e);
 	json_decref(body);
+	if (n->group.is_adopted && !is_untouched(n, rc))
+		keep(n);
 	if (rc != ERR_OK || (rc = progress_wait(progress, PROGRESS_LEADER, &status, e)) != ERR_OK)
 		return rc;
 	if (n->group.engine != NULL && n->config->instances_count == 0 &&
@@ -107,12 +124,6 @@ static int create_cluster(struct init *n, const struct progress *progress, struc
 		n->is_kept = false;
 	json_decref(status);
 	return rc;
-}
-
-static void keep(struct init *n)
-{
-	undo_commit();
-	n->is_kept = true;
 }
 
 static int run(struct init *n, struct err *e)
@@ -138,7 +149,7 @@ static int run(struct init *n, struct err *e)
 	if ((rc = service_start(n->config, o->config, n->is_fresh, e)) != ERR_OK ||
 	    (rc = progress_wait_for_node(&progress, e)) != ERR_OK || (rc = dialog_check_interrupt(e)) != ERR_OK)
 		return rc;
-	if (n->group.is_adopted || !n->is_fresh)
+	if (n->plan->server_pidfd >= 0 || !n->is_fresh)
 		keep(n);
 	if ((rc = adoption_stop_server(n->plan, e)) != ERR_OK || (rc = create_cluster(n, &progress, e)) != ERR_OK)
 		return rc;

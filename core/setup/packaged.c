@@ -128,8 +128,6 @@ bool packaged_find_by_dir(const char *data_dir, struct packaged *ret)
 	for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
 		if (HOST_RUN(NULL, "systemctl", "cat", units[i]) == ERR_OK) {
 			read_unit(units[i], ret);
-			if (!ret->is_running)
-				str_copy(ret->data_dir, sizeof ret->data_dir, MYSQL_DIR);
 			return true;
 		}
 	}

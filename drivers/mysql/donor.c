@@ -1,5 +1,6 @@
 /* The other half of clone.c: a copy of this server for each node that asks for one. */
 #include "core/base/log.h"
+#include "core/base/resolve.h"
 #include "core/base/tool.h"
 #include "drivers/mysql/my.h"
 #include "drivers/mysql/tls.h"
@@ -51,6 +52,17 @@ static int send_copy(struct driver_ctx *ctx, const char *host, unsigned port, bo
 	return rc == ERR_OK ? tool_run(&t, NULL, e) : rc;
 }
 
+/* Unless skip_name_resolve is on, the server lists a client by its DNS name, which its certificate does not have. */
+static void read_address(const char *client, char ret[DBD_ADDRESS_SIZE])
+{
+	char *name = mem_strdup(client);
+
+	name[strcspn(name, ":")] = '\0';
+	if (resolve_address(name, ret, NULL) != ERR_OK)
+		str_copy(ret, DBD_ADDRESS_SIZE, name);
+	free(name);
+}
+
 /* The copy goes to the host that the question came from. Ending the question answers it. */
 int my_serve_clones(struct driver_ctx *ctx, struct err *e)
 {
@@ -69,8 +81,7 @@ int my_serve_clones(struct driver_ctx *ctx, struct err *e)
 	while (rc == ERR_OK && (row = mysql_fetch_row(r)) != NULL) {
 		const char *port = strstr(row[2], ASKED);
 
-		str_copy(host, sizeof host, row[1]);
-		host[strcspn(host, ":")] = '\0';
+		read_address(row[1], host);
 		snprintf(sql, sizeof sql, "KILL %s", row[0]);
 		if (port == NULL || my_query(ctx, sql, MY_QUERY_MS, NULL, NULL) != ERR_OK)
 			continue; /* it has given up */

@@ -20,13 +20,15 @@
 #define LIMIT_MS 60000
 #define OFF      "@(0|off|false)"
 #define REFUSED                                                                                                                \
-	"@(wsrep_on|group_replication_group_name|skip_grant_tables|innodb_force_recovery|innodb_read_only|chroot|ndbcluster)"
+	"@(wsrep_on|group_replication_group_name|skip_grant_tables|innodb_force_recovery|innodb_read_only|chroot|ndbcluster|"  \
+	"ssl_crl?(path))"
 /* They belong to the service that is replaced, or are covered by the general differences. */
 #define UNNEEDED "@(user|daemonize|wsrep_start_position|wsrep_new_cluster|datadir|port|socket|pid_file)"
 /* Replicas would be unreachable or incomplete. */
-#define DROPPED         "@(skip_networking|@(skip|disable)_log_bin|binlog_@(do|ignore)_db|*replicate_*_@(db|table)|*_skip_errors)"
+#define DROPPED                                                                                                                \
+	"@(skip_networking|@(skip|disable)_@(log_bin|ssl)|binlog_@(do|ignore)_db|*replicate_*_@(db|table)|*_skip_errors)"
 #define CREATED_FILES   "@(log_bin|log_bin_index|log_error|*_log_file|log_slow_query_file|*_file_path|*_socket|log_tc)"
-#define COPIED_BY_HAND  "@(ssl_@(ca|capath|cert|key|crl|crlpath)|file_key_management_filename|init_file)"
+#define COPIED_BY_HAND  "@(ssl_@(ca|capath|cert|key)|file_key_management_filename|init_file)"
 #define MANAGED_PLUGINS "?(*=)@(semisync_*|mysql_clone.so|auth_socket.so)"
 
 struct import {
@@ -231,9 +233,13 @@ static int carry(const struct import *m, const struct found_option *o, struct er
 		return err_set(e, ERR_REFUSED, "a server with the option %s cannot be managed: remove the option", o->name);
 	if (matches(o->name, UNNEEDED) || (is_off && matches(o->name, "@(max_user_connections|log_bin)")))
 		return ERR_OK;
-	if (matches(o->name, DROPPED)) {
+	if (matches(o->name, "init_file") && is_last && !is_off)
+		survey_add(s, s->differences, "init_file also runs on the replicas, so it must not write to the binary log");
+	if (matches(o->name, "@(ssl|tls_version)") && is_off) {
+		survey_add(s, s->differences, "%s is not carried over: replication uses TLS", o->name);
+	} else if (matches(o->name, DROPPED)) {
 		if (is_last && !is_off)
-			survey_add(s, s->differences, "%s is not carried over: replicas must get all changes", o->name);
+			survey_add(s, s->differences, "%s is not carried over: replicas would not get all changes", o->name);
 	} else if (options_reason(m->ctx, o->name) != NULL &&
 	           (!matches(o->name, "log_bin_index") || is_standard_index(m, o->value))) {
 		if (is_last)
