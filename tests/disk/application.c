@@ -1,5 +1,6 @@
-/* An application with an embedded store. Reads one command per line: "open DIRECTORY", "close" or an SQL statement. Answers
- * each with a line: the return code, then the error message or the first value of the result. */
+/* An application with an embedded store. Reads one command per line: "open DIRECTORY", "close", "backup FILE",
+ * "restore FILE<tab>DIRECTORY" or an SQL statement. Answers each with a line: the return code, then the error message or the
+ * first value of the result. */
 #include "store/client/mha4rdb.h"
 
 #include <stdio.h>
@@ -9,6 +10,13 @@ static mha *store;
 
 static int run(char *line, mha_result **ret)
 {
+	char *second = line;
+
+	strsep(&second, "\t");
+	if (strncmp(line, "backup ", 7) == 0)
+		return mha_backup(store, line + 7);
+	if (strncmp(line, "restore ", 8) == 0)
+		return mha_restore(line + 8, second);
 	if (strncmp(line, "open ", 5) == 0)
 		return mha_open(line + 5, "log=stderr timeout=60000", &store);
 	if (strcmp(line, "close") != 0)

@@ -10,12 +10,12 @@ from injector import Injector
 from storenode import BIN
 from workload import SELECT, Refused, Workload
 
-MHA_EAMBIGUOUS = 6
+MHA_EINVAL, MHA_EAMBIGUOUS = 1, 6
 
 
 class Embedded(Workload):
     PROGRAM = BIN.parent / "tests/sweep-embedded"
-    STAGES = ("first_open", "commits", "backup", "reopen", "crash")
+    STAGES = ("first_open", "commits", "backup", "restore", "reopen", "crash")
 
     def __init__(self, base, stage, fault):
         super().__init__(base, stage, fault)
@@ -34,13 +34,13 @@ class Embedded(Workload):
         self.process.kill()
         self.process.wait()
 
-    def sql(self, line):
+    def sql(self, line, accepted=(0,)):
         with contextlib.suppress(BrokenPipeError):
             os.write(self.process.stdin.fileno(), line.encode() + b"\n")
         code, _, text = self.process.stdout.readline().decode(errors="replace").strip().partition(" ")
         self.assert_in_time()
         assert code, f"the application ended with status {self.process.wait()}"
-        if code != "0":
+        if int(code) not in accepted:
             assert self.injector.has_struck(), f"an error without a fault: {text}"
             raise Refused(text, int(code) == MHA_EAMBIGUOUS)
         return text
@@ -61,11 +61,7 @@ class Embedded(Workload):
 
     def back_up(self):
         path = self.disk / f"backup-{time.monotonic_ns()}"
-        self.sql(f"CALL mha_backup('{path}')")
-        while (state := self.sql("SHOW mha.backup")) == "running":
-            time.sleep(0.02)
-        if state != "ok":
-            raise Refused(state)
+        self.sql(f"backup {path}")
         return path
 
     def stage_first_open(self):
@@ -75,6 +71,15 @@ class Embedded(Workload):
     def stage_commits(self):
         """Enough for three snapshots, so that the oldest one and its log files are deleted."""
         self.write(20)
+
+    def stage_restore(self):
+        self.directory = self.disk / "restored"
+        command = f"restore {self.backup}\t{self.directory}"
+        try:
+            self.sql(command)
+        except Refused:
+            self.injector.wait_out()
+            self.sql(command, accepted=(0, MHA_EINVAL))  # a failure may leave the complete store
 
     def stage_reopen(self):
         self.sql("close")
@@ -97,7 +102,12 @@ class Embedded(Workload):
             self.stage_first_open()
         if self.stage not in ("first_open", "commits"):
             self.write(7)
+        if self.stage == "restore":
+            self.backup = self.back_up()
+            self.sql("close")
         self.run_stage()
+        if self.stage == "restore":
+            self.open()
         self.write(6)
         self.sql("close")
         self.injector.disarm()

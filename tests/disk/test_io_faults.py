@@ -1,0 +1,46 @@
+"""The sweep of I/O faults (iosweep.py): a seeded sample by default, and all of it as long tests."""
+import functools
+
+import pytest
+
+from iosweep import WORKLOADS, Sweep
+
+pytestmark = pytest.mark.skipif(not all(w.PROGRAM.exists() for w in WORKLOADS.values()), reason="the sweep's programs are not built (MHA_BIN)")
+
+ROTATION = "rename<.*uvFinalize"
+
+
+@functools.cache
+def sweep_of(name):
+    return Sweep(WORKLOADS[name])
+
+
+def assert_survives(sweep, faults, share_reached):
+    """Some operations occur only with a certain timing."""
+    counts = sweep.run(faults)
+    assert counts["failed"] == 0
+    assert counts["passed"] > share_reached * len(faults)
+
+
+@pytest.mark.parametrize("name, patterns", [
+    ("embedded", [ROTATION, "async_write<.*UvWriterSubmit", "async_write<.*uvWriterWork", "write<.*uvSnapshotPut", "unlink<.*uvSegmentKeepTrailing",
+                  "^backup sync<", "^restore rename<", "^crash read<", "^first_open mkdir<"]),
+    ("cluster", [ROTATION, "^install write<.*uvSnapshotPut", "uvSnapshotGet", "^backup "]),
+], ids=list(WORKLOADS))
+def test_the_workload_reaches_every_kind_of_operation(name, patterns):
+    assert [pattern for pattern in patterns if not sweep_of(name).faults(pattern)] == []
+
+
+@pytest.mark.parametrize("name, count", [("embedded", 50), ("cluster", 7)])
+def test_a_sample_of_faults_loses_no_row(name, count):
+    sweep = sweep_of(name)
+    assert_survives(sweep, sweep.faults()[:count] + sweep.faults(ROTATION + ".* ENOSPC once")[:1], 0.25)
+
+
+@pytest.mark.long
+@pytest.mark.seconds(1800)
+@pytest.mark.parametrize("duration", ["once", "lasting"])
+@pytest.mark.parametrize("name", WORKLOADS)
+def test_no_fault_loses_a_row(name, duration):
+    sweep = sweep_of(name)
+    assert_survives(sweep, sweep.faults(f" {duration}$"), 0.9)
