@@ -56,12 +56,20 @@ static void initialised(struct call *call)
 	wait_for_leader_cb(&call->timer);
 }
 
+static void fail_init(struct call *call, const struct err *e)
+{
+	if (node_needs_restart(call->admin->node))
+		call_fail(call, e->code, "08007", e->text); /* the outcome is unknown */
+	else
+		call_fail_err(call, e);
+}
+
 void admin_run_init(struct call *call)
 {
 	struct err e = ERR_INIT;
 
 	if (node_init(call->admin->node, call->args[0], call->args[1], call->args[2], &e) != 0)
-		call_fail_err(call, &e);
+		fail_init(call, &e);
 	else
 		initialised(call);
 }
@@ -91,7 +99,7 @@ static void restored_cb(uv_work_t *work, int status)
 	call->is_in_dq = false;
 	call->admin->restore = NULL;
 	if (node_init_end(call->admin->node, is_ok && !call->admin->is_closing, &e) != 0 || !is_ok)
-		call_fail_err(call, &e);
+		fail_init(call, &e);
 	else if (call->admin->is_closing)
 		call_fail(call, ERR_REFUSED, "57P03", "the store is stopping");
 	else

@@ -7,6 +7,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define LOOK_MS 200 /* while another node leads */
 
@@ -80,6 +81,10 @@ static void look_cb(uv_timer_t *timer)
 	struct watch *w = timer->data;
 	int64_t next_ms = look(w);
 
+	if (node_needs_restart(w->node)) {
+		log_error("store", "the initialization was interrupted by an error -> restarting");
+		_exit(EXIT_FAILURE);
+	}
 	if (!w->is_stopped)
 		uv_timer_start(timer, look_cb, (uint64_t)next_ms, 0);
 }

@@ -46,6 +46,7 @@ struct node {
 	struct node_hint *hint;
 	struct node_scrub *scrub;
 	int64_t outvoted_ms; /* since when; 0: its copy is not known to be wrong */
+	bool needs_restart;
 	bool is_alone;       /* in its application: no port */
 	struct node_leader leader;
 	struct listener listeners[LISTENERS_MAX];
@@ -352,7 +353,11 @@ static int take_in(struct node *n, const char *cluster, const char *uuid, const 
 		rc = node_dqlite_take_over(&p, e);
 	if (rc == 0)
 		rc = set_cluster(n, uuid, profile, IDENTITY_MEMBER, e);
-	return rc == 0 ? start_dqlite(n, e) : rc;
+	if (rc != 0)
+		return rc;
+	rc = start_dqlite(n, e);
+	n->needs_restart = rc != 0;
+	return rc;
 }
 
 int node_init_begin(struct node *n, const char *cluster, const char *uuid, const char *profile, char *ret_dir, struct err *e)
@@ -385,17 +390,26 @@ int node_init_begin(struct node *n, const char *cluster, const char *uuid, const
 int node_init_end(struct node *n, bool is_ok, struct err *e)
 {
 	char uuid[sizeof n->disk.identity.cluster_uuid], profile[sizeof n->disk.identity.profile];
-	int rc = is_ok ? node_disk_adopt(&n->disk, e) : 0;
+	int rc;
 
-	if (rc != 0 || !is_ok) {
-		if (!node_disk_has_data(&n->disk)) /* else only the last sync failed, and the next start settles it */
-			forget_cluster(n);
-		return rc;
+	if (!is_ok) {
+		forget_cluster(n);
+		return 0;
 	}
 	str_copy(uuid, sizeof uuid, n->disk.identity.cluster_uuid);
 	str_copy(profile, sizeof profile, n->disk.identity.profile);
-	rc = set_cluster(n, uuid, profile, IDENTITY_MEMBER, e);
-	return rc == 0 ? start_dqlite(n, e) : rc;
+	rc = node_disk_adopt(&n->disk, e);
+	if (rc == 0)
+		rc = set_cluster(n, uuid, profile, IDENTITY_MEMBER, e);
+	if (rc == 0)
+		rc = start_dqlite(n, e);
+	n->needs_restart = rc != 0;
+	return rc;
+}
+
+bool node_needs_restart(const struct node *n)
+{
+	return n->needs_restart;
 }
 
 int node_init(struct node *n, const char *cluster, const char *uuid, const char *profile, struct err *e)

@@ -45,9 +45,11 @@ static int lock_dir(struct node_disk *d, struct err *e)
 	d->lock_fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, LOCK_MODE);
 	if (d->lock_fd < 0)
 		return err_sys(e, errno, "cannot open %s", path);
-	if (flock(d->lock_fd, LOCK_EX | LOCK_NB) != 0)
-		return err_set(e, ERR_EXISTS, "%s is in use by another process: stop that process first", d->dir);
-	return 0;
+	if (flock(d->lock_fd, LOCK_EX | LOCK_NB) == 0)
+		return 0;
+	if (errno != EWOULDBLOCK)
+		return err_sys(e, errno, "cannot lock %s", path);
+	return err_set(e, ERR_EXISTS, "%s is in use by another process: stop that process first", d->dir);
 }
 
 /* Anything that raft wrote; its lock file alone is no data. */

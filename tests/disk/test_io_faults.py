@@ -1,9 +1,15 @@
 """The sweep of I/O faults (iosweep.py): a seeded sample by default, and all of it as long tests."""
 import functools
+import pathlib
+import shutil
+import tempfile
 
 import pytest
 
+from injector import Injector
 from iosweep import WORKLOADS, Sweep
+from lab import Lab
+from storenode import BIN
 
 pytestmark = pytest.mark.skipif(not all(w.PROGRAM.exists() for w in WORKLOADS.values()), reason="the sweep's programs are not built (MHA_BIN)")
 
@@ -35,6 +41,33 @@ def test_the_workload_reaches_every_kind_of_operation(name, patterns):
 def test_a_sample_of_faults_loses_no_row(name, count):
     sweep = sweep_of(name)
     assert_survives(sweep, sweep.faults()[:count] + sweep.faults(ROTATION + ".* ENOSPC once")[:1], 0.25)
+
+
+@pytest.mark.parametrize("name, pattern", [("embedded", "^reopen scandir<UvList<uvLoad.* EIO once"),
+                                           ("cluster", "^init rename<.*node_init_end.* EIO once")])
+def test_a_failed_start_can_be_repeated(name, pattern):
+    assert_survives(sweep_of(name), sweep_of(name).faults(pattern), 0.9)
+
+
+@pytest.mark.lab
+@pytest.mark.long
+@pytest.mark.parametrize("pattern", ["rename<save_file.*node_init_end.* EIO once", "async_write<.*UvWriterSubmit.* ENOSPC lasting"],
+                         ids=["identity", "schema"])
+def test_cluster_init_resumes_after_a_disk_error(pattern, monkeypatch):
+    """The lab repeats `cluster init` until it succeeds."""
+    fault = Sweep(WORKLOADS["cluster"], ["init"]).faults(pattern)[0]
+    with tempfile.TemporaryDirectory() as directory:
+        programs = pathlib.Path(shutil.copytree(BIN, directory, dirs_exist_ok=True))
+        shutil.copy(WORKLOADS["cluster"].PROGRAM, programs / "mha-stored")
+        lab = Lab(nodes=1, engine="none", programs=directory)
+        injector = Injector(lab.dir + "/n1/state", programs / "plan")
+        shutil.chown(programs / "plan", "mha")
+        injector.arm(fault)
+        for name, value in injector.env.items():
+            monkeypatch.setenv(name, value)
+        with lab:
+            assert injector.has_struck()
+            assert lab.store_sql("SELECT 1") == "1"
 
 
 @pytest.mark.long

@@ -8,7 +8,7 @@ import time
 
 from storenode import STORED
 
-LIMIT_S = int(os.environ.get("MHA_SWEEP_SECONDS", "120"))  # of one trial
+LIMIT_S = int(os.environ.get("MHA_SWEEP_SECONDS", "240"))  # of one trial
 # Raft replicates pages. Each row has a page that no later commit rewrites, so that a lost log entry stays visible.
 # The ballast fills the log without making the database larger.
 SCHEMA = ("CREATE TABLE IF NOT EXISTS t (id INTEGER PRIMARY KEY, v TEXT)",

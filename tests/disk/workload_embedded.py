@@ -72,9 +72,20 @@ class Embedded(Workload):
         """Enough for three snapshots, so that the oldest one and its log files are deleted."""
         self.write(20)
 
+    def provide_backup(self):
+        """The run without faults takes it for all trials."""
+        if self.fault is None:
+            self.stage_first_open()
+            self.write(7)
+            Embedded.backup = self.back_up().read_bytes(), frozenset(self.acknowledged)
+            self.sql("close")
+        data, rows = Embedded.backup
+        (self.disk / "backup").write_bytes(data)
+        self.acknowledged, self.last_id = set(rows), max(rows)
+
     def stage_restore(self):
         self.directory = self.disk / "restored"
-        command = f"restore {self.backup}\t{self.directory}"
+        command = f"restore {self.disk}/backup\t{self.directory}"
         try:
             self.sql(command)
         except Refused:
@@ -98,13 +109,12 @@ class Embedded(Workload):
         self.sql("close")
 
     def run(self):
-        if self.stage != "first_open":
-            self.stage_first_open()
-        if self.stage not in ("first_open", "commits"):
-            self.write(7)
         if self.stage == "restore":
-            self.backup = self.back_up()
-            self.sql("close")
+            self.provide_backup()
+        elif self.stage != "first_open":
+            self.stage_first_open()
+        if self.stage in ("backup", "reopen", "crash"):
+            self.write(7)
         self.run_stage()
         if self.stage == "restore":
             self.open()

@@ -311,17 +311,18 @@ static void counted(void *arg, const struct store_answer *got)
 {
 	struct init_job *j = arg;
 	struct err e = ERR_INIT;
+	bool has_schema = got->outcome != STORE_FAILED || strcmp(got->sqlstate, "42P01") != 0;
 	int rc = ERR_OK;
 
-	if (got->outcome != STORE_DONE)
+	if (has_schema && got->outcome != STORE_DONE)
 		rc = err_set(&e, ERR_NOQUORUM,
 		             "this node is already a member of a cluster, and its store is not responding: %s", got->message);
-	else if (strcmp(PQgetvalue(got->res, 0, 0), "0") != 0)
+	else if (has_schema && strcmp(PQgetvalue(got->res, 0, 0), "0") != 0)
 		rc = err_set(&e, ERR_EXISTS, "this node is already a member of a cluster");
 	else if (trust_is_managed())
 		rc = reload_certificates(j, &e);
 	if (rc == ERR_OK) {
-		register_all(j);
+		records_query("CALL mha_migrate()", INIT_MS, bootstrapped, j);
 		return;
 	}
 	api_error(j->http, rc, e.text, "see `mha-shell cluster status`");
