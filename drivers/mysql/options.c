@@ -255,6 +255,15 @@ bool options_defer_scheduler(const struct driver_ctx *ctx)
 	return is_mariadb(ctx) && strcasecmp(normal_boolean(value), "ON") == 0;
 }
 
+/* Once MySQL has read skip_name_resolve, a later OFF does not turn name resolution on again. */
+static bool is_omitted(const struct driver_ctx *ctx, const char *name)
+{
+	char value[OPTION_VALUE_SIZE];
+
+	return strcmp(name, "skip_name_resolve") == 0 && options_get(ctx, name, value) &&
+	       strcasecmp(normal_boolean(value), "OFF") == 0;
+}
+
 static void add_defaults(const struct driver_ctx *ctx, const char *tmp, struct buf *b)
 {
 	char mode[OPTION_VALUE_SIZE];
@@ -263,7 +272,7 @@ static void add_defaults(const struct driver_ctx *ctx, const char *tmp, struct b
 	for (size_t i = 0; i < COUNT(defaults); i++) {
 		const char *value = is_mariadb(ctx) ? defaults[i].mariadb : defaults[i].mysql;
 
-		if (value != NULL)
+		if (value != NULL && !is_omitted(ctx, defaults[i].name))
 			buf_printf(b, "%s=%s\n", defaults[i].name, value);
 	}
 	if (!is_mariadb(ctx) && !file_exists(MYSQL_FILES))
@@ -281,7 +290,7 @@ static void add_settings(const struct driver_ctx *ctx, bool is_scratch, struct b
 	for (unsigned i = 0; i < ctx->inst->settings_count; i++) {
 		const char *line = ctx->inst->settings[i], *rest = read_name(line, name);
 
-		if (options_reason(ctx, name) != NULL ||
+		if (options_reason(ctx, name) != NULL || is_omitted(ctx, name) ||
 		    (is_scratch && (layout_is_option(name) || strcmp(name, "log_error") == 0)))
 			continue;
 		for (; line < rest; line++)

@@ -233,13 +233,16 @@ static int carry(const struct import *m, const struct found_option *o, struct er
 		return err_set(e, ERR_REFUSED, "a server with the option %s cannot be managed: remove the option", o->name);
 	if (matches(o->name, UNNEEDED) || (is_off && matches(o->name, "@(max_user_connections|log_bin)")))
 		return ERR_OK;
+	if (matches(o->name, "basedir") && matches(o->value, "/usr?(/)"))
+		return ERR_OK;
 	if (matches(o->name, "init_file") && is_last && !is_off)
 		survey_add(s, s->differences, "init_file also runs on the replicas, so it must not write to the binary log");
 	if (matches(o->name, "@(ssl|tls_version)") && is_off) {
 		survey_add(s, s->differences, "%s is not carried over: replication uses TLS", o->name);
 	} else if (matches(o->name, DROPPED)) {
 		if (is_last && !is_off)
-			survey_add(s, s->differences, "%s is not carried over: replicas would not get all changes", o->name);
+			survey_add(s, s->differences, "%s is not carried over: replication would be incomplete or impossible",
+			           o->name);
 	} else if (options_reason(m->ctx, o->name) != NULL &&
 	           (!matches(o->name, "log_bin_index") || is_standard_index(m, o->value))) {
 		if (is_last)
@@ -312,6 +315,8 @@ static void keep_defaults(const struct import *m)
 	if (matches(found_get(f, "log_bin"), "?(on)"))
 		keep_binlog_name(m);
 	keep_time_zone(m);
+	if (found_get(f, "tmpdir") == NULL)
+		survey_add(s, s->differences, "tmpdir is below %s", m->ctx->cfg->state_dir);
 	for (size_t i = 0; i < sizeof reported / sizeof reported[0]; i++)
 		if (found_get(f, reported[i]) == NULL && options_get(m->ctx, reported[i], value))
 			survey_add(s, s->differences, "%s is %s", reported[i], value);
