@@ -67,7 +67,8 @@ struct accounts {
 	struct buf missing; /* wanted, and not there as it should be */
 	struct buf extra;   /* ours, and not wanted */
 	struct buf to_lock, to_unlock;
-	bool has_namesake; /* the operator has an account of their own with the name of replication_user */
+	bool needs_certificate; /* one of those that are there does */
+	bool has_namesake;      /* the operator has an account of their own with the name of replication_user */
 };
 
 static void accounts_done(struct accounts *a)
@@ -129,6 +130,8 @@ static int compare(struct driver_ctx *ctx, const struct my_role *role, bool is_p
 		bool has_password = is_true(row[C_HAS_PASSWORD]);
 
 		snprintf(account, sizeof account, "'%s'@'%s',", row[C_USER], row[C_HOST]);
+		if (has(&a->wanted, account) && row[C_SSL_TYPE][0] != '\0' && strcmp(row[C_SSL_TYPE], "ANY") != 0)
+			a->needs_certificate = true;
 		if (!has(&a->wanted, account)) {
 			if (is_sync_user(row[C_USER]) || !has_password)
 				buf_puts(&a->extra, account);
@@ -311,7 +314,8 @@ static int find_damage(struct driver_ctx *ctx, const struct my_role *role, bool 
 	if (peer_list_load(driver_path(ctx, PEER_LIST_FILE, path), &peers, NULL) == ERR_OK)
 		ctx->peers = peers;
 	rc = compare(ctx, role, is_primary, &a, e);
-	*ret = is_damaged(&a);
+	/* A policy that cannot be read is no reason to stop asking for certificates. */
+	*ret = is_damaged(&a) && !(a.needs_certificate && auth_mode(ctx) == AUTH_UNKNOWN);
 	accounts_done(&a);
 	return rc;
 }

@@ -7,8 +7,8 @@
 #include "drivers/mysql/call.h"
 #include "drivers/mysql/reserve.h"
 
-#define ADMIN_ACCOUNT_OPTIONS \
-	" WITH MAX_USER_CONNECTIONS " RESERVE_ACCOUNT_LIMIT " MAX_CONNECTIONS_PER_HOUR 0 MAX_QUERIES_PER_HOUR 0 " \
+#define ADMIN_ACCOUNT_OPTIONS                                                                                                  \
+	" WITH MAX_USER_CONNECTIONS " RESERVE_ACCOUNT_LIMIT " MAX_CONNECTIONS_PER_HOUR 0 MAX_QUERIES_PER_HOUR 0 "              \
 	"MAX_UPDATES_PER_HOUR 0 PASSWORD EXPIRE NEVER"
 
 /* Append the statements that create or restore the account, one a line. */

@@ -21,8 +21,8 @@
 #define ACCOUNT_LOCKED_MYSQL   3118
 #define ACCOUNT_LOCKED_MARIADB 4151
 
-#define ADMIN_PRIVILEGES \
-	"'SELECT','INSERT','UPDATE','DELETE','DROP','RELOAD','PROCESS','REFERENCES','SUPER','LOCK TABLES','CREATE USER'," \
+#define ADMIN_PRIVILEGES                                                                                                       \
+	"'SELECT','INSERT','UPDATE','DELETE','DROP','RELOAD','PROCESS','REFERENCES','SUPER','LOCK TABLES','CREATE USER',"      \
 	"'EVENT','REPLICATION SLAVE',"
 
 static int say_error(MYSQL *conn, struct err *e)

@@ -144,7 +144,8 @@ static int start_applier(struct driver_ctx *ctx, bool has_backlog, struct err *e
 	int rc = my_query(ctx, f->receiver, MY_QUERY_MS, &r, e);
 
 	is_idle = rc == ERR_OK && r != NULL && (row = mysql_fetch_row(r)) != NULL &&
-	          (has_backlog || my_field(r, row, f->received)[0] != '\0') && strcmp(my_field(r, row, f->sql_running), "No") == 0;
+	          (has_backlog || my_field(r, row, f->received)[0] != '\0') &&
+	          strcmp(my_field(r, row, f->sql_running), "No") == 0;
 	is_deaf = is_idle && strcmp(my_field(r, row, f->io_running), "No") == 0;
 	mysql_free_result(r);
 	if (is_deaf)

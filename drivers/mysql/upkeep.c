@@ -53,7 +53,8 @@ static int end_lockout(struct driver_ctx *ctx, struct err *e)
 	rc = my_open_admin(ctx, MY_QUERY_MS, &conn, e);
 	mysql_close(conn);
 	if (rc == ERR_REFUSED && ++my_of(ctx)->lockouts >= LOCKOUT_LOOKS && ctx->driver->is_fenced(ctx->inst)) {
-		driver_note(ctx, rc, "mha-dbd cannot log in to this replica -> stopping it; its next start restores the account");
+		driver_note(ctx, rc,
+		            "mha-dbd cannot log in to this replica -> stopping it; its next start restores the account");
 		kill(ctx->server_pid, SIGTERM);
 	}
 	return rc;

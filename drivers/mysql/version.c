@@ -70,6 +70,7 @@ int version_check_donor(const struct driver_ctx *ctx, unsigned long donor, struc
 	own = v[0] * 10000 + v[1] * 100 + v[2];
 	if (own == donor || (own / 100 == donor / 100 && own >= 80037 && donor >= 80037))
 		return ERR_OK;
-	return err_set(e, ERR_REFUSED, "MySQL %lu.%lu.%lu cannot clone MySQL %lu.%lu.%lu: install the same version on both nodes",
-	               v[0], v[1], v[2], donor / 10000, donor / 100 % 100, donor % 100);
+	return err_set(e, ERR_REFUSED,
+	               "MySQL %lu.%lu.%lu cannot clone MySQL %lu.%lu.%lu: install the same version on both nodes", v[0], v[1],
+	               v[2], donor / 10000, donor / 100 % 100, donor % 100);
 }

@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-#define SPARE_FILE      "spare-database" /* the name of one of the user's */
+#define SPARE_FILE      "spare-database"  /* the name of one of the user's */
 #define LOCKED_FILE     "locked-database" /* the name of the one of ours that is being dropped, renamed or copied */
 #define PEERS_FILE      "peers-use-own-database"
 #define QUERY_LIMIT_MS  2000
@@ -20,8 +20,8 @@ static const char survey_sql[] =
         "pg_database WHERE datname NOT IN ('postgres', '" PG_OWN_DATABASE "'))) FROM (SELECT datname, datistemplate, datname "
         "IN ('postgres', '" PG_OWN_DATABASE "') is_ours, datallowconn AND datconnlimit <> -2 is_open FROM pg_database) d";
 
-#define LOCKED_SQL \
-	"SELECT datname FROM pg_locks JOIN pg_database d ON d.oid = objid WHERE classid = 'pg_database'::regclass AND " \
+#define LOCKED_SQL                                                                                                             \
+	"SELECT datname FROM pg_locks JOIN pg_database d ON d.oid = objid WHERE classid = 'pg_database'::regclass AND "        \
 	"mode IN ('AccessExclusiveLock', 'ShareLock') AND datname IN ('postgres', '" PG_OWN_DATABASE "')"
 
 enum column { C_BEST, C_SPARE, C_HAS_OWN, C_IS_STANDBY };

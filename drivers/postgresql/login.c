@@ -190,7 +190,8 @@ static int keep_owner(struct driver_ctx *ctx, struct err *e)
 	               "CASE WHEN oid IS NULL THEN 'CREATE' ELSE 'ALTER' END, format(' ROLE %I LOGIN SUPERUSER', name)) "
 	               "FROM (SELECT ");
 	add_quoted(&sql, '\'', name);
-	buf_puts(&sql, "::name AS name) wanted LEFT JOIN pg_roles ON rolname = name WHERE (rolsuper AND rolcanlogin) IS NOT TRUE");
+	buf_puts(&sql,
+	         "::name AS name) wanted LEFT JOIN pg_roles ON rolname = name WHERE (rolsuper AND rolcanlogin) IS NOT TRUE");
 	rc = pg_query_text(ctx, sql.data, statements, sizeof statements, e);
 	buf_done(&sql);
 	if (rc != ERR_OK || statements[0] == '\0')

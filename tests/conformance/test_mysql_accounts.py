@@ -104,7 +104,7 @@ def test_changed_accounts_are_restored(user, node):  # noqa: F811
     is_mariadb = user.engine == "mariadb"
     password = "IDENTIFIED BY 'Secret-123'" if is_mariadb else "IDENTIFIED WITH caching_sha2_password BY 'Secret-123'"
     changes = [["ALTER USER %s %s" % (account, change) for account in OURS]
-               for change in ("ACCOUNT LOCK", "ACCOUNT UNLOCK", password, "REQUIRE X509", "WITH MAX_USER_CONNECTIONS 1")]
+               for change in ("ACCOUNT LOCK", "ACCOUNT UNLOCK", password, "REQUIRE SSL", "WITH MAX_USER_CONNECTIONS 1")]
     changes += [["ALTER USER %s PASSWORD EXPIRE" % account for account in REPLICATION],
                 ["REVOKE ALL PRIVILEGES, GRANT OPTION FROM " + ", ".join(OURS)],
                 ["REVOKE REPLICATION SLAVE ON *.* FROM " + ", ".join(OURS)],

@@ -48,7 +48,8 @@ def test_a_clean_dump_replaces_the_database_that_we_use(user, node):  # noqa: F8
         user.write(p)
         errors = client(p, "psql", "-X", "-d", "postgres", script=dump).stderr
         assert user.holds(p) == 1, errors
-    p.wait(lambda r: client(p, "psql", "-XAtc", "SELECT has_function_privilege('replicator', 'pg_read_binary_file(text)', 'execute')").stdout == "t\n")
+    can_rewind = "SELECT has_function_privilege('replicator', 'pg_read_binary_file(text)', 'execute')"
+    p.wait(lambda r: client(p, "psql", "-XAtc", can_rewind).stdout == "t\n")
     fail_over_and_rejoin(user, p, n)
 
 
