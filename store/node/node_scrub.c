@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <time.h>
 
 #define PAUSE_MS       10000 /* between passes, plus a time that limits the average rate to BYTES_PER_MS */
@@ -124,6 +125,17 @@ static void run_pass(struct node_scrub *s)
 		log_warn("store", "could not check the files in %s: %s", s->disk->dir, e.text);
 }
 
+/* Another store's directory has taken the place of ours, as when a copy is put back too early. It must not be "repaired". */
+static bool is_replaced(const struct node_disk *d)
+{
+	char path[PATH_MAX];
+	struct stat ours, found;
+
+	snprintf(path, sizeof path, "%s/lock", d->dir);
+	return fstat(d->lock_fd, &ours) == 0 && stat(path, &found) == 0 &&
+	       (ours.st_dev != found.st_dev || ours.st_ino != found.st_ino);
+}
+
 static void *run(void *arg)
 {
 	struct node_scrub *s = arg;
@@ -131,7 +143,7 @@ static void *run(void *arg)
 
 	while (!is_last) {
 		is_last = wait_for(s, &s->is_stopping, PAUSE_MS + (s->is_damaged ? 0 : s->files.bytes / BYTES_PER_MS));
-		if (!s->files.is_canceled)
+		if (!s->files.is_canceled && !is_replaced(s->disk))
 			run_pass(s);
 	}
 	raise_flag(s, &s->is_done);

@@ -180,6 +180,13 @@ def test_an_embedded_store_saves_itself_when_it_is_closed(app, damage):
     assert not list(app.directory.glob("store/raft/damaged-*")) and not (app.directory / "store/raft.damaged.2").exists()
 
 
+def test_a_directory_that_has_taken_the_place_of_an_open_one_is_not_repaired(app, template):
+    app.directory.rename(app.directory.with_name("b"))
+    shutil.copytree(template, app.directory)
+    app.do("close")
+    assert not list(app.directory.glob("store/raft.damaged.*"))
+
+
 def test_the_identity_is_saved_too(app):
     (app.directory / "store/node.json").write_text("")
     app.do("close")

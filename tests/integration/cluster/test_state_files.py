@@ -22,15 +22,15 @@ def log_of(lab, host):
 def test_damaged_voter_sets_are_reported_and_restored_from_the_store(lab):
     files = {host: pathlib.Path(lab.dir, host, "state/store/voters") for host in lab.hosts}
     wait_for("the same set everywhere", lambda: all(path.read_text().count(",") == 2 for path in files.values()))
-    intact = files["n1"].read_text()
+    intact = {host: path.read_text() for host, path in files.items()}
     for host in files:
         lab.crash(host)
-    for host, content in ("n1", ""), ("n2", intact[:intact.index(",")]):
+    for host, content in ("n1", ""), ("n2", intact["n2"].split(",")[0]):
         files[host].write_text(content)
         lab.start(host)
     wait_for("a write", lambda: lab.store_sql("CREATE TABLE IF NOT EXISTS t (v INTEGER); SELECT 1", "n1", check=False) == "1")
     for host in "n1", "n2":
-        assert files[host].read_text() == intact
+        assert files[host].read_text() == intact[host]
         assert "voters is unreadable or damaged" in log_of(lab, host)
 
 
