@@ -51,7 +51,7 @@ def test_pgbench_sees_no_error(lab, pooler):
 
 
 @contextlib.contextmanager
-def held_switchover(lab, pooler):
+def held_switchover(lab, pooler, is_paused=None):
     """One that has paused PgBouncer, and waits for another subscriber until the block ends."""
     dsn = "host=%s port=%s user=app dbname=config" % (lab.env["LAB_ADDRESS_n1"], lab.env["LAB_SQL_PORT"])
     with subprocess.Popen(lab.command("exec", "client", "psql", "-XqAt", dsn), stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as holder:
@@ -59,7 +59,7 @@ def held_switchover(lab, pooler):
         assert any("ready" in line for line in holder.stdout)
         with subprocess.Popen(lab.command("exec", "n1", "mha-shell", "--node", lab.url("n1"), "-y", "group", "switchover", "main")):
             try:
-                wait_for("the pause", pooler.is_paused)
+                wait_for("the pause", is_paused or pooler.is_paused)
                 yield
             finally:
                 holder.stdin.close()
@@ -75,8 +75,12 @@ def test_pgbouncer_resumes_when_the_subscriber_is_killed(lab, pooler):
 def test_unused_databases_of_the_wildcard_entry_are_paused_and_resumed(lab):
     lab.wait_redundant()
     with Pooler(lab, "*") as pooler, pooler.subscriber("--database", lab.env["LAB_DATABASE"], "--database", "unused"):
-        with held_switchover(lab, pooler):
-            assert pooler.is_paused()
+        # SHOW DATABASES lists such a database only when it has a client.
+        with held_switchover(lab, pooler, lambda: "-> paused" in pooler.said()):
+            dsn = "%s dbname=%s connect_timeout=90" % (pooler.login, lab.env["LAB_DATABASE"])
+            client = subprocess.Popen(lab.command("client", "psql", "-XqAt", dsn, "-c", "SELECT 1"), stdout=subprocess.PIPE, text=True)
+            wait_for("the client to be held", pooler.is_paused)
+        assert client.communicate(timeout=120)[0] == "1\n"
         wait_for("the resumption", lambda: "the group has a primary -> resumed" in pooler.said())
         assert not pooler.is_paused()
 
