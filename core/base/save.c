@@ -62,7 +62,7 @@ int save_confirm(const char *path, struct err *e)
 
 bool save_is_absent(const char *path)
 {
-	return access(path, F_OK) != 0 && errno == ENOENT;
+	return access(path, F_OK) != 0 && (errno == ENOENT || errno == ENOTDIR);
 }
 
 int save_file(const char *path, const void *data, size_t len, mode_t mode, struct err *e)

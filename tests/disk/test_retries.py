@@ -32,7 +32,7 @@ def test_the_only_node_refuses_writes_serves_reads_and_resumes(tmp_path, which, 
         app.create()
         app.insert(1)
         rows = app.count()
-        with limited(app.process, which, 3):
+        with limited(app.process, which, 3 if which == resource.RLIMIT_NOFILE else 0):
             with pytest.raises(Failed, match=cause):
                 for _ in range(40):
                     app.insert(1, 1 << 20)
