@@ -39,7 +39,8 @@ void saved_voters_load(void)
 		(void)fclose(f);
 	is_set_saved = !is_set_lost;
 	if (is_set_lost)
-		log_error("membership", "%s is unreadable or damaged -> this node grants no leases until it has the leader's voter set",
+		log_error("membership",
+		          "%s is unreadable or damaged -> this node grants no leases until it has the leader's voter set",
 		          path);
 	else
 		agent_set_voters(host_agent(), &v);
@@ -52,7 +53,8 @@ static bool has_current_set(void)
 
 	if (node_is_controller())
 		return true;
-	return controller != NODE_NONE && heartbeats_of(controller)->heartbeat.voters.number <= agent_voters(host_agent())->number;
+	return controller != NODE_NONE &&
+	       heartbeats_of(controller)->heartbeat.voters.number <= agent_voters(host_agent())->number;
 }
 
 void saved_voters_save(void)
@@ -130,5 +132,6 @@ void saved_state_retry(void)
 	if (!is_set_saved)
 		saved_voters_save();
 	if (first != NULL)
-		saved_failsafe_save(json_object_iter_key(first), (enum failsafe)json_integer_value(json_object_iter_value(first)));
+		saved_failsafe_save(json_object_iter_key(first),
+		                    (enum failsafe)json_integer_value(json_object_iter_value(first)));
 }

@@ -75,7 +75,7 @@ static void answer_failure(struct work *w, const struct dq_result *r)
 		sqlerr_set(&e, "57P03", "a leader change is in progress: retry shortly");
 		work_answer_error(w, &e, false, true);
 	} else {
-		answer_unknown(w, "leadership was lost during commit: the outcome is unknown");
+		answer_unknown(w, "a leader change or a disk error interrupted the commit: the outcome is unknown");
 	}
 }
 
