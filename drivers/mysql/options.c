@@ -387,7 +387,7 @@ int options_add_standalone(const struct driver_ctx *ctx, struct buf *b, struct e
 		return rc;
 	buf_puts(b, "[mysqld]\n");
 	for (size_t i = 0; i < COUNT(kept); i++)
-		if (options_get(ctx, kept[i], value))
+		if (options_get(ctx, kept[i], value) && !is_omitted(ctx, kept[i]))
 			buf_printf(b, "%s=%s\n", kept[i], value);
 	if (!is_mariadb(ctx) && !file_exists(MYSQL_FILES))
 		buf_puts(b, "secure_file_priv=NULL\n");

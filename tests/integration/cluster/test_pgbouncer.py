@@ -75,14 +75,13 @@ def test_pgbouncer_resumes_when_the_subscriber_is_killed(lab, pooler):
 def test_unused_databases_of_the_wildcard_entry_are_paused_and_resumed(lab):
     lab.wait_redundant()
     with Pooler(lab, "*") as pooler, pooler.subscriber("--database", lab.env["LAB_DATABASE"], "--database", "unused"):
-        # SHOW DATABASES lists such a database only when it has a client.
+        # SHOW DATABASES omits such a database once PgBouncer has found it idle.
         with held_switchover(lab, pooler, lambda: "-> paused" in pooler.said()):
             dsn = "%s dbname=%s connect_timeout=90" % (pooler.login, lab.env["LAB_DATABASE"])
             client = subprocess.Popen(lab.command("client", "psql", "-XqAt", dsn, "-c", "SELECT 1"), stdout=subprocess.PIPE, text=True)
-            wait_for("the client to be held", pooler.is_paused)
+            wait_for("the client to be held", lambda: "|waiting|" in pooler.console("SHOW CLIENTS"))
         assert client.communicate(timeout=120)[0] == "1\n"
         wait_for("the resumption", lambda: "the group has a primary -> resumed" in pooler.said())
-        assert not pooler.is_paused()
 
 
 @pytest.mark.long
