@@ -89,8 +89,15 @@ static void read_unit(const char *unit, struct packaged *ret)
 /* A unit's port is not known: one that runs while the port is free uses another. */
 static bool find_unit(const char *unit, uint16_t port, struct packaged *ret)
 {
+	char socket_unit[PACKAGED_NAME_BYTES + sizeof ".socket"];
+
 	read_unit(unit, ret);
-	return network_is_port_used(port) ? ret->is_running : ret->is_enabled && !ret->is_running;
+	if (!network_is_port_used(port))
+		return ret->is_enabled && !ret->is_running;
+	snprintf(socket_unit, sizeof socket_unit, "%s.socket", unit);
+	if (HOST_RUN(NULL, "systemctl", "is-active", socket_unit) == ERR_OK)
+		ret->is_running = true; /* for its clients */
+	return ret->is_running;
 }
 
 /* On Debian the unit "postgresql" stands for all clusters. */
@@ -261,14 +268,40 @@ static int disable_cluster(const struct packaged *p, struct err *e)
 	return host_has_systemd() ? HOST_RUN(e, "systemctl", "daemon-reload") : ERR_OK;
 }
 
+static void prepare_undo(const struct packaged *p)
+{
+	if (p->is_running)
+		UNDO_COMMAND("systemctl", "start", p->unit);
+	if (p->is_enabled)
+		UNDO_COMMAND("systemctl", "enable", p->unit);
+}
+
+/* A socket unit, such as Debian 12's mariadb.socket, would keep the port and start the server for the next client. */
+static int disable_triggers(const char *unit, struct err *e)
+{
+	struct packaged trigger;
+	struct buf names = {0};
+	char *name, *rest;
+	int rc = ERR_OK;
+
+	read_property(unit, "TriggeredBy", &names);
+	for (rest = names.data; rc == ERR_OK && (name = strsep(&rest, " ")) != NULL && name[0] != '\0';) {
+		read_unit(name, &trigger);
+		prepare_undo(&trigger);
+		rc = HOST_RUN(e, "systemctl", "disable", "--now", name);
+	}
+	buf_done(&names);
+	return rc;
+}
+
 int packaged_disable(const struct packaged *p, struct err *e)
 {
 	dialog_say("stopping and disabling %s; its data is kept", p->description);
 	if (p->unit[0] == '\0')
 		return disable_cluster(p, e);
-	if (p->is_running)
-		UNDO_COMMAND("systemctl", "start", p->unit);
-	if (p->is_enabled)
-		UNDO_COMMAND("systemctl", "enable", p->unit);
+	/* The undo runs backwards, and systemd starts a socket only while its service is stopped. */
+	prepare_undo(p);
+	if (disable_triggers(p->unit, e) != ERR_OK)
+		return ERR_IO;
 	return HOST_RUN(e, "systemctl", "disable", "--now", p->unit);
 }

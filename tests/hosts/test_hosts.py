@@ -216,6 +216,7 @@ def test_adoption(release, engine):
     with new_site(release, engine, {"/packages": debian_images.packages(release)}) as site:
         n1, server = site.hosts["n1"], site.server
         site.start_packaged_servers()
+        site.hosts["n3"].sh("systemctl stop " + server.name)  # a boot or a socket unit would still start it
         n1.sh(server.create)
         site.client.start(n1.address)
         site.check("setup", n1)
@@ -233,8 +234,9 @@ def test_adoption(release, engine):
 def test_upgrade(release, engine):
     shared = {"/packages": debian_images.packages(release), "/released": debian_images.packages(release, RELEASED)}
     with new_site(release, engine, shared) as site:
-        # The released version drops MariaDB's options, and needs a drop-in for /data.
+        # The released version drops MariaDB's options, overlooks its socket unit, and needs a drop-in for /data.
         site.has_own_options = site.server is not MariaDB
+        site.on_all(lambda host: host.sh("systemctl disable --now mariadb.socket"))
         site.on_all(lambda host: host.run("install", "-D", "-m644", "/dev/stdin", "/etc/systemd/system/mhad.service.d/override.conf",
                                           text="[Service]\nReadWritePaths=/data\n"))
         site.start_packaged_servers()

@@ -15,7 +15,7 @@ from machine import Machine
 BOOT = """
 cd "$1"
 mkdir -p upper work root
-mount -t overlay host -o "lowerdir=$2,upperdir=upper,workdir=work" root
+mount -t overlay host -o "lowerdir=$2,upperdir=upper,workdir=work,xino=on" root
 echo "$3" >root/etc/hostname
 echo "127.0.0.1 localhost $3" >root/etc/hosts
 mount -t tmpfs run /run
