@@ -182,6 +182,8 @@ static int check_data(struct node_disk *d, struct err *e)
 	case IDENTITY_INITIALISING:
 		/* The data appears whole (renamed) or not at all, and nothing was acknowledged before it did. */
 		id->state = !is_data_there ? IDENTITY_FRESH : id->cluster[0] != '\0' ? IDENTITY_MEMBER : IDENTITY_EMBEDDED;
+		if (id->state == IDENTITY_FRESH)
+			id->cluster[0] = id->cluster_uuid[0] = id->profile[0] = '\0';
 		return node_disk_save(d, e);
 	case IDENTITY_JOINING:
 		if (!is_data_there)
