@@ -24,7 +24,7 @@ from workload_cluster import Cluster  # noqa: E402
 from workload_embedded import Embedded  # noqa: E402
 
 WORKLOADS = {"embedded": Embedded, "cluster": Cluster}
-JOBS = 8  # a trial mostly waits
+JOBS = 12  # a trial mostly waits
 ATTEMPTS = 3  # to reach an operation that depends on timing; a failed trial is never repeated
 
 

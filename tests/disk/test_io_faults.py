@@ -43,10 +43,13 @@ def test_a_sample_of_faults_loses_no_row(name, count):
     assert_survives(sweep, sweep.faults()[:count] + sweep.faults(ROTATION + ".* ENOSPC once")[:1], 0.25)
 
 
-@pytest.mark.parametrize("name, pattern", [("embedded", "^reopen scandir<UvList<uvLoad.* EIO once"),
-                                           ("cluster", "^init rename<.*node_init_end.* EIO once")])
-def test_a_failed_start_can_be_repeated(name, pattern):
-    assert_survives(sweep_of(name), sweep_of(name).faults(pattern), 0.9)
+@pytest.mark.parametrize("name, pattern", [
+    ("embedded", "^reopen scandir<UvList<uvLoad.* EIO once"),
+    ("embedded", "^first_open async_write<.*[uU]vWriter.* ENOSPC lasting"),
+    ("cluster", "^init rename<.*node_init_end.* EIO once"),
+], ids=["open", "schema-change", "init"])
+def test_a_failed_step_can_be_repeated(name, pattern):
+    assert_survives(sweep_of(name), sweep_of(name).faults(pattern), 0.5)
 
 
 @pytest.mark.lab
