@@ -63,7 +63,8 @@ static int open_journal(void)
 	return -1;
 }
 
-/* systemd.exec(5): JOURNAL_STREAM holds the device and inode of the journal's stream. Standard error may have been redirected. */
+/* systemd.exec(5): JOURNAL_STREAM holds the device and inode of the journal's stream. Standard error may have been redirected.
+ */
 static bool is_stderr_the_journal(void)
 {
 	const char *stream = getenv("JOURNAL_STREAM");

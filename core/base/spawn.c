@@ -82,8 +82,8 @@ static int become_user(const struct identity *id, uint64_t ambient_caps)
 {
 	if (!id->is_set && geteuid() == 0)
 		return 0;
-	/* Our own ambient capabilities were meant for us, not for every program that is started from here. CAP_IPC_LOCK is meant
-	 * for the database server, and the workers of mha-dbd need it to see that server in /proc. */
+	/* Our own ambient capabilities were meant for us, not for every program that is started from here. CAP_IPC_LOCK is
+	 * meant for the database server, and the workers of mha-dbd need it to see that server in /proc. */
 	if (!id->is_set && prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_IS_SET, CAP_IPC_LOCK, 0, 0) == 1)
 		ambient_caps |= UINT64_C(1) << CAP_IPC_LOCK;
 	if (!id->is_set)
