@@ -274,7 +274,7 @@ void node_disk_close(struct node_disk *d)
 
 /* --- a new cluster --- */
 
-/* What a crashed attempt left behind. Only flat files can be in it. */
+/* What a crashed attempt left behind. Only flat files can be in it, including dqlite's hidden probe files. */
 static int remove_dir(const char *path, struct err *e)
 {
 	char file[PATH_MAX];
@@ -284,7 +284,7 @@ static int remove_dir(const char *path, struct err *e)
 	if (handle == NULL)
 		return errno == ENOENT ? 0 : err_sys(e, errno, "cannot read %s", path);
 	while ((entry = readdir(handle)) != NULL)
-		if (entry->d_name[0] != '.' && snprintf(file, sizeof file, "%s/%s", path, entry->d_name) < (int)sizeof file)
+		if (snprintf(file, sizeof file, "%s/%s", path, entry->d_name) < (int)sizeof file)
 			(void)unlink(file);
 	closedir(handle);
 	if (rmdir(path) != 0)
