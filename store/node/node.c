@@ -47,7 +47,7 @@ struct node {
 	struct node_scrub *scrub;
 	int64_t outvoted_ms; /* since when; 0: its copy is not known to be wrong */
 	bool needs_restart;
-	bool is_alone;       /* in its application: no port */
+	bool is_alone; /* in its application: no port */
 	struct node_leader leader;
 	struct listener listeners[LISTENERS_MAX];
 	unsigned listener_count;
