@@ -107,8 +107,8 @@ static void vip_reports_come_back_as_they_were(void **state)
 	static const struct vip_reports vips = {VIPD_DOWN,
 	                                        "exit status 1",
 	                                        2,
-	                                        {{"10.0.1.100", "eth1", "10.0.1.2", VIP_FAULT_NO_CARRIER, true, true, 5432, 17, 0,
-	                                          VIP_REACH_NO_ARP, true, 4, 1},
+	                                        {{"10.0.1.100", "eth1", "10.0.1.2", "02:00:00:00:00:01", VIP_FAULT_NO_CARRIER,
+	                                          true, true, 5432, 17, 0, VIP_REACH_NO_ARP, true, 4, 1},
 	                                         {.address = "fd00:1234:5678:9abc:def0:1234:5678:9abc", .probed = NODE_NONE}}};
 	struct heartbeat hb = {.number = 1};
 	struct err e = ERR_INIT;

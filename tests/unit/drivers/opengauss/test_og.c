@@ -162,7 +162,7 @@ static void replconninfo_entries_keep_their_numbers(void **state)
 
 	(void)state;
 	og_replconninfo_set(&ctx, &c, &role, true);
-	ctx.peers = (struct peer_list){3, {"10.0.0.1", "10.0.0.2", "10.0.0.3"}};
+	ctx.peers = (struct peer_list){.count = 3, .address = {"10.0.0.1", "10.0.0.2", "10.0.0.3"}};
 	og_replconninfo_set(&ctx, &c, &role, true);
 	expect_entry(&c, "replconninfo1", "remotehost=10.0.0.3 ");
 	expect_entry(&c, "replconninfo2", "remotehost=10.0.0.2 ");
