@@ -321,3 +321,17 @@ def test_it_grows_to_a_cluster_while_a_client_writes(tmp_path):
         with_zero = int(out) + 1
         rows = lab.psql("n2", "SELECT count(*), count(DISTINCT number), max(number) FROM job", database="config", port=lab.env["LAB_SQL_PORT"])
         assert rows == f"{with_zero}|{with_zero}|{with_zero - 1}"
+
+
+@pytest.mark.parametrize("statement", ["INSERT OR FAIL INTO u VALUES (7), (1)", "UPDATE OR FAIL u SET a = 7",
+                                       "INSERT OR FAIL INTO u VALUES (7), (1) RETURNING a"])
+def test_a_statement_that_fails_half_way_changes_nothing(tmp_path, statement):
+    with mha.open_store(str(tmp_path / "store")) as db:
+        db.execute("CREATE TABLE u (a INTEGER PRIMARY KEY)")
+        db.execute("INSERT INTO u VALUES (1), (2)")
+        with pytest.raises(mha.Error) as caught:
+            db.execute(statement)
+        assert caught.value.sqlstate == "23505"
+        db.execute("INSERT INTO u VALUES (3)")
+    with mha.open_store(str(tmp_path / "store")) as db:
+        assert db.execute("SELECT a FROM u ORDER BY a") == [(1,), (2,), (3,)]
