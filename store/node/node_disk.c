@@ -31,6 +31,8 @@ static int make_dir(const char *path, bool is_writable, struct err *e)
 		return err_sys(e, errno, "cannot stat %s", path);
 	if (!S_ISDIR(st.st_mode))
 		return err_set(e, ERR_IO, "%s is not a directory: move it away (see state_dir in node.yaml)", path);
+	if (is_writable && access(path, W_OK) != 0 && errno == EROFS)
+		return err_sys(e, errno, "cannot write to %s", path);
 	if (access(path, is_writable ? R_OK | W_OK | X_OK : X_OK) != 0)
 		return err_sys(e, errno, "%s is not accessible to user id %u: make that user its owner", path,
 		               (unsigned)geteuid());
