@@ -66,6 +66,7 @@ def output_of(command):
     return subprocess.run(command.split(), capture_output=True, text=True, check=False).stdout.strip()
 
 
+@pytest.mark.may_skip
 @pytest.mark.skipif(output_of("nice -n -10 nice") != "-10", reason="runs under nice, or without CAP_SYS_NICE")
 def test_only_the_threads_that_keep_deadlines_have_priority(lab):
     found = processes(lab)
