@@ -6,6 +6,7 @@
 
 #include <setjmp.h>
 #include <signal.h>
+#include <sqlite3.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
@@ -184,8 +185,8 @@ static void statement_after_a_lost_transaction_is_not_run(void **state)
 	assert_string_equal(bench_query("SELECT count(*) FROM l"), "0");
 }
 
-/* Followers may have got the entry before. */
-static void a_log_that_cannot_be_written_leaves_it_open_whether_a_write_is_applied(void **state)
+/* No other node has the entry, so its outcome is known. */
+static void the_only_node_refuses_a_write_that_its_log_cannot_take(void **state)
 {
 	int64_t limit_ms = clock_now_ms() + 10000;
 	struct rlimit all, few;
@@ -197,11 +198,11 @@ static void a_log_that_cannot_be_written_leaves_it_open_whether_a_write_is_appli
 	few = all;
 	few.rlim_cur = 4096; /* the log fails, the term's file does not */
 	assert_int_equal(setrlimit(RLIMIT_FSIZE, &few), 0);
-	assert_int_equal(fixture_exec(&t.loop, t.dq, "INSERT INTO f VALUES (1)", &t.answer), DQ_LEADERSHIP_LOST);
+	assert_int_equal(fixture_exec(&t.loop, t.dq, "INSERT INTO f VALUES (1)", &t.answer), SQLITE_FULL);
 	assert_int_equal(setrlimit(RLIMIT_FSIZE, &all), 0);
-	while (fixture_exec(&t.loop, t.dq, "INSERT INTO f VALUES (2)", &t.answer) != 0) /* it has to lead again */
+	while (fixture_exec(&t.loop, t.dq, "INSERT INTO f VALUES (2)", &t.answer) != 0) /* until the log is writable */
 		assert_true(clock_now_ms() < limit_ms);
-	assert_string_equal(bench_query("SELECT max(i) FROM f"), "2");
+	assert_string_equal(bench_query("SELECT group_concat(i) FROM f"), "2");
 }
 
 static void network_front_serves_the_same_node(void **state)
@@ -326,7 +327,7 @@ int main(void)
 	        MEMBER(reset_rolls_the_transaction_back),
 	        MEMBER(closing_completes_what_waits),
 	        MEMBER(statement_after_a_lost_transaction_is_not_run),
-	        MEMBER(a_log_that_cannot_be_written_leaves_it_open_whether_a_write_is_applied),
+	        MEMBER(the_only_node_refuses_a_write_that_its_log_cannot_take),
 	        MEMBER(network_front_serves_the_same_node),
 	        MEMBER(nobody_at_the_address_is_told_within_the_deadline),
 	        MEMBER(failing_migration_leaves_nothing_behind),
