@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -264,13 +265,15 @@ static int read_snapshot(int fd, struct raft_file *f, struct err *e)
 	return 0;
 }
 
-/* Open segments are mostly zeros. Skipping those leaves their pages of the buffer untouched. */
+/* Open segments are mostly zeros. Skipping those leaves their pages of the buffer untouched. malloc would keep the
+ * buffer resident after it is freed. */
 static int read_whole(int fd, struct raft_file *f, struct err *e)
 {
-	uint8_t *data = calloc(1, f->bytes + CHUNK_BYTES), *chunk;
+	size_t size = f->bytes + CHUNK_BYTES;
+	uint8_t *data = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0), *chunk;
 	int rc;
 
-	if (data == NULL)
+	if (data == MAP_FAILED)
 		return err_set(e, ERR_NOMEM, "out of memory for %s", f->name);
 	chunk = data + f->bytes;
 	for (uint64_t offset = 0; offset < f->bytes; offset += CHUNK_BYTES) {
@@ -280,7 +283,7 @@ static int read_whole(int fd, struct raft_file *f, struct err *e)
 			memmove(data + offset, chunk, len);
 	}
 	rc = check_contents(f, data, e);
-	free(data);
+	munmap(data, size);
 	return rc;
 }
 

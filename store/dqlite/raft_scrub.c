@@ -18,7 +18,7 @@
 #include <src/raft/uv_encoding.h>
 #include <src/server.h>
 
-#define WINDOW_BYTES ((size_t)256 << 10) /* of an open segment at a time, unless a batch is larger */
+#define WINDOW_BYTES ((size_t)64 << 10) /* of an open segment at a time, unless a batch is larger */
 #define POLL_US      10000
 
 /* dqlite declares it in no header. */

@@ -91,7 +91,7 @@ static int restore(struct raft_fsm *fsm, struct raft_buffer *buf)
 	return p->inner->restore(p->inner, buf);
 }
 
-struct raft_snapshot_policy *raft_snapshot_policy_new(struct dqlite_node *n)
+struct raft_snapshot_policy *raft_snapshot_policy_new(struct dqlite_node *n, bool is_embedded)
 {
 	struct raft_snapshot_policy *p = mem_alloc(sizeof *p);
 
@@ -100,6 +100,8 @@ struct raft_snapshot_policy *raft_snapshot_policy_new(struct dqlite_node *n)
 	                                   .raft = &n->raft,
 	                                   .threshold = n->raft.snapshot.threshold,
 	                                   .trailing = n->raft.snapshot.trailing};
+	if (is_embedded) /* no follower needs the entries before a snapshot */
+		p->trailing = TRAILING_MIN;
 	p->fsm.apply = apply;
 	p->fsm.snapshot = take;
 	p->fsm.restore = restore;
