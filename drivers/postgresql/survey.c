@@ -7,6 +7,7 @@
 #include "drivers/postgresql/pg.h"
 #include "drivers/postgresql/server_conf.h"
 #include "drivers/postgresql/survey_conf.h"
+#include "drivers/postgresql/trial.h"
 
 #include <glob.h>
 #include <stdio.h>
@@ -182,6 +183,22 @@ static int carry_ident(const struct driver_ctx *ctx, struct survey *s, const str
 	return rc;
 }
 
+/* The files may have been edited since the server was started. A running server holds the huge pages that a trial needs. */
+static int check_start(struct driver_ctx *ctx, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+	struct err why = ERR_INIT;
+	struct buf conf = {0};
+	int rc = ERR_OK;
+
+	pg_conf_add_file(&conf, driver_path(ctx, PG_CONF, path));
+	pg_conf_add_auto(&conf, ctx);
+	if (!pg_conf_is(&conf, "huge_pages", "on") && pg_trial(ctx, PG_CONF, &why) == ERR_CONFIG)
+		rc = err_set(e, ERR_REFUSED, "the server would not start with its current settings: %.300s", why.text);
+	buf_done(&conf);
+	return rc;
+}
+
 /* The checks of an adoption. A temporary entry of `settings` includes the new postgresql.conf. */
 static int check(struct driver_ctx *ctx, struct survey *s, const struct survey_conf *c, struct err *e)
 {
@@ -192,7 +209,7 @@ static int check(struct driver_ctx *ctx, struct survey *s, const struct survey_c
 	survey_add(s, s->settings, "include '%s'", c->staged);
 	if ((rc = survey_apply(s, ctx, e)) != ERR_OK || (rc = pg_check_version(ctx, &major, e)) != ERR_OK ||
 	    (rc = pg_check_hazards(ctx, false, e)) != ERR_OK || (rc = pg_conf_write(ctx, e)) != ERR_OK ||
-	    (rc = pg_config_try(ctx, NULL, e)) != ERR_OK)
+	    (rc = pg_config_try(ctx, NULL, e)) != ERR_OK || (rc = check_start(ctx, e)) != ERR_OK)
 		return rc;
 	pg_server_conf_list_replaced(ctx, &replaced);
 	if (replaced.len > 0)

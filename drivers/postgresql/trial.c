@@ -55,7 +55,7 @@ static int write_settings(const struct driver_ctx *ctx, const char *conf_name, s
 	pg_conf_add_auto(&conf, ctx);
 	add_line(&b, "include_if_exists", pg_data_path(ctx, "postgresql.auto.conf", path));
 	add_paths(ctx, &conf, &b);
-	add_line(&b, "unix_socket_directories", ctx->socket_dir);
+	add_line(&b, "unix_socket_directories", ".");
 	buf_puts(&b, "listen_addresses = ''\nport = 1\nlog_destination = stderr\n");
 	add_line(&b, "external_pid_file", driver_path(ctx, TRIAL "/pid", path));
 	rc = file_write(driver_path(ctx, TRIAL_CONF, path), b.data, b.len, e);

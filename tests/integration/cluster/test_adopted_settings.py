@@ -99,6 +99,9 @@ def test_postgresql_that_was_started_by_hand(boot, is_running):
         {PG_BIN}/pg_ctl -D data -l log -o "-p 5440 -c search_path='\\"a b\\", public'" start""", "postgres")
     if not is_running:
         sh(n1, f"{PG_BIN}/pg_ctl -D /srv/pg/data stop", "postgres")
+    sh(n1, "echo 'shared_preload_libraries = nope' >/srv/pg/data/postgresql.auto.conf", "postgres")
+    assert "would not start with its current settings" in n1.run(*POSTGRESQL, "--data-dir", "/srv/pg/data", check=False)
+    sh(n1, ": >/srv/pg/data/postgresql.auto.conf", "postgres")
     n2.run("mhad", "join", TOKEN.search(n1.run(*POSTGRESQL, "--data-dir", "/srv/pg/data"))[1])
     for host in (n1, n2):
         assert sql(host, "SELECT current_setting('work_mem'), current_setting('search_path')", *MANAGED) == '7MB|"a b", public'
