@@ -29,6 +29,13 @@ static const char move_settings[] = "umask 022; cd \"$1\"; mode=644\n"
                                     "sync -f \"$2\"\n"
                                     "rm -f postgresql.conf pg_hba.conf environment\n";
 
+/* Arguments: the port and VERSION/CLUSTER. At a boot, a stopped cluster with the same port could take it first. */
+static const char disable_rivals[] = "pg_lsclusters --no-header | while read -r version name port state rest; do\n"
+                                     "[ \"$port $state\" = \"$1 down\" ] && [ \"$version/$name\" != \"$2\" ] || continue\n"
+                                     "conf=/etc/postgresql/$version/$name/start.conf\n"
+                                     "grep -qsE '^(manual|disabled)' \"$conf\" || echo manual >\"$conf\"\n"
+                                     "done\n";
+
 static bool has_owner(const struct config_instance *inst, const char *user)
 {
 	return inst->os_user != NULL && strcmp(inst->os_user, user) == 0;
@@ -113,13 +120,17 @@ int distro_service_plan(const struct config_instance *inst, struct distro_servic
 static int start_cluster(const struct config_instance *inst, const struct distro_service *s, struct err *e)
 {
 	const struct packaged *p = &s->server;
-	char pid_file[PATH_MAX];
+	char pid_file[PATH_MAX], port[16], name[2 * PACKAGED_NAME_BYTES];
 	int rc = ERR_OK;
 
 	snprintf(pid_file, sizeof pid_file, "/var/run/postgresql/%s-%s.pid", p->version, p->cluster);
 	if (HOST_RUN(e, "runuser", "-u", inst->os_user, "--", "sh", "-ec", move_settings, "sh", inst->data_dir, s->path,
 	             pid_file) != ERR_OK)
 		return err_wrap(e, "could not move the settings to %s", s->path);
+	snprintf(port, sizeof port, "%u", inst->port);
+	snprintf(name, sizeof name, "%s/%s", p->version, p->cluster);
+	if (HOST_RUN(e, "runuser", "-u", inst->os_user, "--", "sh", "-ec", disable_rivals, "sh", port, name) != ERR_OK)
+		return err_wrap(e, "could not keep other clusters with port %s from starting at boot", port);
 	if (host_has_systemd() && (rc = HOST_RUN(e, "systemctl", "daemon-reload")) == ERR_OK)
 		rc = HOST_RUN(e, "systemctl", "enable", "postgresql");
 	if (rc == ERR_OK && !p->is_running)

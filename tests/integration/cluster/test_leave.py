@@ -112,7 +112,8 @@ def test_a_created_postgresql_group():
     with Lab(nodes=2, arbiter=True) as lab:
         leaver = Leaver(lab, "n2")
         version = (leaver.data / "PG_VERSION").read_text().strip()
-        leaver.run("runuser -u postgres -- mkdir -p /etc/postgresql/%s/main" % version)  # the package's own cluster
+        leaver.run(f"pg_createcluster {version} main -d {leaver.data.parent}/packaged -p 5432 -- --no-sync")  # the package's own cluster
+        etc = leaver.root / "etc/postgresql" / version
         lab.shell("n1", "group", "edit-config", "main", "--set", "work_mem=7MB")
         lab.hand_over("n2")
         admin_sql(lab, "n2", "ALTER SYSTEM SET temp_buffers = '9MB'")
@@ -120,6 +121,7 @@ def test_a_created_postgresql_group():
         with open(leaver.data / "postgresql.conf", "a", encoding="utf-8") as conf:
             conf.write("my.text = 'it''s\\ta \\\\ # 表'  # a comment\n")
         leaver.leave_while_writing("pg_ctlcluster %s main2 restart" % version)
+        assert [(etc / name / "start.conf").read_text() for name in ("main", "main2")] == ["manual\n", "auto\n"]
         for name, value in {"work_mem": "7MB", "shared_buffers": "64MB", "temp_buffers": "9MB", "my.text": "it's\ta \\ # 表", "ssl": "on",
                             "synchronous_standby_names": "", "restart_after_crash": "on", "wal_keep_size": "0"}.items():
             assert admin_sql(lab, "n2", "SHOW " + name) == value
