@@ -111,7 +111,7 @@ static void compare_disks(struct raft_storage *s, const struct members *m)
 			working[count++] = m->peers[i]->record.id;
 	}
 	s->is_quorum_full = is_any_full && count + (s->facts.is_failing ? 0 : 1) < quorum;
-	if (!m->view.is_leader || !s->facts.is_failing || count < quorum) {
+	if (!m->view.is_leader || !s->facts.is_failing || count == 0 || count < quorum) {
 		s->transferred_ms = m->now_ms;
 	} else if (m->now_ms - s->transferred_ms >= TRANSFER_MS) {
 		log_warn("store", "cannot write to the disk: %s -> transferring leadership",
