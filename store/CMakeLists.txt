@@ -1,5 +1,6 @@
 # mha-stored: the dqlite node, its network front, and the SQL front end.
 pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
+pkg_check_modules(PCRE2 REQUIRED IMPORTED_TARGET libpcre2-8>=10.32)
 add_subdirectory(dqlite)
 
 # Every layer is part of libmha4rdb too, which shows nothing but its own calls.
@@ -31,7 +32,7 @@ mha_layer(frontend/pg)
 target_compile_definitions(store_frontend_pg PRIVATE MHA_VERSION="${PROJECT_VERSION}")
 mha_layer(frontend/text)
 mha_layer(frontend/value LIBS m)
-mha_layer(frontend/function)
+mha_layer(frontend/function LIBS PkgConfig::PCRE2)
 mha_layer(frontend/parse)
 mha_layer(frontend/shadow SOURCES catalog_sql.c)
 mha_layer(frontend/translate)

@@ -19,6 +19,7 @@
 #include "store/offline/repair.h"
 #include "store/shim/memory_limit.h"
 #include "store/shim/sqlite_version.h"
+#include "store/shim/workers.h"
 
 #include <getopt.h>
 #include <signal.h>
@@ -30,8 +31,6 @@
 
 #define EXIT_USAGE   2
 #define FILES_WANTED 32768
-#define THREADPOOL_SIZE                                                                                                        \
-	"8" /* raft's disk work, SQL and dialling share libuv's pool; its default of 4 lets dialling starve the disk */
 
 static const struct {
 	const char *name, *arg, *help;
@@ -217,7 +216,6 @@ int main(int argc, char **argv)
 	path = parse_options(argc, argv, &rc);
 	if (path == NULL)
 		return rc;
-	setenv("UV_THREADPOOL_SIZE", THREADPOOL_SIZE, 0);
 	signal(SIGPIPE, SIG_IGN);
 	signal(SIGXFSZ, SIG_IGN); /* a limit for files is a full disk, not an end */
 	secrecy_begin();
@@ -230,11 +228,14 @@ int main(int argc, char **argv)
 		node_disk_wait_for_room(p.config);
 	if (rc == 0)
 		rc = roster_apply(p.config, &e);
+	if (rc == 0)
+		rc = workers_hold(&e);
 	if (rc == 0) {
 		log_init("mha-stored", p.config->node);
 		uv_loop_init(&p.loop);
 		rc = run(&p, &e);
 		uv_loop_close(&p.loop);
+		workers_release();
 	}
 	if (rc != 0)
 		log_error("store", "%s", e.text);

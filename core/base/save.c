@@ -65,6 +65,14 @@ bool save_is_absent(const char *path)
 	return access(path, F_OK) != 0 && (errno == ENOENT || errno == ENOTDIR);
 }
 
+static int fail(struct err *e, int errnum, const char *path)
+{
+	int rc = err_sys(e, errnum, "cannot write \"%s\"", path);
+
+	errno = errnum;
+	return rc;
+}
+
 int save_file(const char *path, const void *data, size_t len, mode_t mode, struct err *e)
 {
 	char beside[PATH_MAX];
@@ -75,7 +83,7 @@ int save_file(const char *path, const void *data, size_t len, mode_t mode, struc
 	(void)unlink(beside); /* what a crash left; a new file cannot be somebody's link */
 	fd = open(beside, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, mode);
 	if (fd < 0)
-		return err_sys(e, errno, "cannot write \"%s\"", beside);
+		return fail(e, errno, beside);
 	saved = fchmod(fd, mode) == 0 ? save_write(fd, data, len) : errno;
 	close(fd);
 	if (saved == 0 && rename(beside, path) != 0)
@@ -83,5 +91,5 @@ int save_file(const char *path, const void *data, size_t len, mode_t mode, struc
 	if (saved == 0)
 		return save_sync_parent(path, e);
 	(void)unlink(beside);
-	return err_sys(e, saved, "cannot write \"%s\"", path);
+	return fail(e, saved, path);
 }

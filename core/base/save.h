@@ -10,7 +10,7 @@
 #include <sys/types.h>
 
 /* Replace path by data[len] with exactly this mode, whatever the umask. ERR_IO names the file; the old one stays,
- * unless only the sync of the directory failed. */
+ * unless only the sync of the directory failed. After a failed write, errno has the cause. */
 int save_file(const char *path, const void *data, size_t len, mode_t mode, struct err *e) MUST_USE;
 
 /* Write all of it and sync. 0 or an errno. */

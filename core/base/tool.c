@@ -41,6 +41,7 @@ static int start(const struct tool *t, int out_fd, struct spawned *ret, struct e
 	o.cwd = "/"; /* never the data directory: its processes are known by that */
 	o.stdout_fd = o.stderr_fd = out_fd;
 	o.parent_death_signal = SIGKILL;
+	o.ambient_caps = t->ambient_caps;
 	o.new_session = t->is_session;
 	if (t->input != NULL)
 		rc = open_input(t->input, &o.stdin_fd, e);
@@ -51,15 +52,21 @@ static int start(const struct tool *t, int out_fd, struct spawned *ret, struct e
 	return rc;
 }
 
-/* Reads until the tool has ended or until_ms. The end is the pidfd's: something the tool left behind may hold the pipe open. */
-static bool collect(int fd, int pidfd, int64_t until_ms, struct buf *out)
+static bool has_said_enough(const struct tool *t, const struct buf *out)
 {
+	return t->stop_at != NULL && out->len > 0 && strstr(out->data, t->stop_at) != NULL;
+}
+
+/* Reads until the tool has ended or until_ms. The end is the pidfd's: something the tool left behind may hold the pipe open. */
+static bool collect(const struct tool *t, int fd, int pidfd, int64_t until_ms, struct buf *out)
+{
+	size_t max = t->output_max != 0 ? t->output_max : OUTPUT_MAX;
 	struct pollfd p[2] = {{fd, POLLIN, 0}, {pidfd, POLLIN, 0}};
 	char chunk[4096];
 	bool has_ended = false;
 	ssize_t n = 1;
 
-	while (!has_ended) {
+	while (!has_ended && !has_said_enough(t, out)) {
 		int64_t left = until_ms - clock_now_ms();
 
 		if (left <= 0)
@@ -68,7 +75,7 @@ static bool collect(int fd, int pidfd, int64_t until_ms, struct buf *out)
 			return false;
 		has_ended = (p[1].revents & POLLIN) != 0;
 		while ((n = read(fd, chunk, sizeof chunk)) > 0)
-			if (out->len < OUTPUT_MAX)
+			if (out->len < max)
 				buf_add(out, chunk, (size_t)n);
 		if (n == 0)
 			p[0].fd = -1;
@@ -91,7 +98,7 @@ static const char *last_line(struct buf *b)
 /* The first line that says error: what follows it is hints and details. */
 static const char *telling_line(struct buf *b)
 {
-	static const char *const marks[] = {"FATAL:", "PANIC:", "error:", "ERROR:"};
+	static const char *const marks[] = {"FATAL:", "PANIC:", "error:", "ERROR:", "[ERROR]"};
 	const char *last = last_line(b);
 	char *at = NULL;
 	size_t i;
@@ -121,16 +128,18 @@ int tool_run(const struct tool *t, struct buf *out, struct err *e)
 		close(fds[0]);
 		return rc;
 	}
-	if (!collect(fds[0], proc.pidfd, until_ms, b)) {
+	if (!collect(t, fds[0], proc.pidfd, until_ms, b)) {
 		kill(proc.pid, SIGKILL);
 		rc = err_set(e, ERR_TIMEOUT, "%s timed out after %d ms", t->name != NULL ? t->name : t->argv[0], t->limit_ms);
 	}
+	if (has_said_enough(t, b))
+		kill(proc.pid, SIGKILL);
 	if (t->is_session)
 		kill(-proc.pid, SIGKILL); /* before it is reaped: the number is still its own */
 	waitpid(proc.pid, &status, 0);
 	close(proc.pidfd);
 	close(fds[0]);
-	if (rc == ERR_OK && status != 0)
+	if (rc == ERR_OK && status != 0 && !has_said_enough(t, b))
 		rc = err_set(e, ERR_IO, "%s: %s: %.300s", t->name != NULL ? t->name : t->argv[0],
 		             spawn_describe_status(status, how), t->name != NULL ? last_line(b) : telling_line(b));
 	buf_done(&own);

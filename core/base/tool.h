@@ -6,6 +6,7 @@
 #include "core/base/str.h"
 
 #include <stdbool.h>
+#include <stdint.h>
 
 struct tool {
 	const char *const *argv; /* NULL-terminated, argv[0] a path */
@@ -13,6 +14,9 @@ struct tool {
 	int limit_ms;            /* SIGKILL and ERR_TIMEOUT then */
 	const char *name;        /* of an operator's command: errors name it so and end in its very last line; NULL: argv[0] */
 	bool is_session;         /* it gets a session of its own, and all that it leaves running there is killed when it ends */
+	uint64_t ambient_caps;   /* as in struct spawn_opts */
+	size_t output_max;       /* about so many bytes of output are kept; 0: 256 kB */
+	const char *stop_at;     /* once its output contains this, it is killed and has succeeded; NULL: never */
 };
 
 /* out (may be NULL) gets standard output and standard error. A failure's error ends in the last line the tool wrote;

@@ -62,4 +62,7 @@ bool admin_lease_seen_since_leader(struct admin *a);
 /* Called on the loop after each admin_set_lease, for those who wait for a lease. One listener; NULL removes it. */
 void admin_on_lease(struct admin *a, void (*cb)(void *arg), void *arg);
 
+/* For SHOW mha.node: cb names the session that has been blocking writers for long, or leaves the text empty. */
+void admin_set_blocker_source(struct admin *a, void (*cb)(void *arg, char *text, size_t size), void *arg);
+
 #endif

@@ -49,6 +49,8 @@ struct admin {
 	uint64_t lease_seen_change; /* change_count under which the lease was last seen valid here as leader; 0: never */
 	void (*on_lease)(void *arg);
 	void *on_lease_arg;
+	void (*describe_blocker)(void *arg, char *text, size_t size);
+	void *blocker_arg;
 	bool is_closing;
 	unsigned parts_open; /* connections and calls */
 	void (*done)(void *arg);

@@ -6,16 +6,22 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+void admin_set_blocker_source(struct admin *a, void (*cb)(void *arg, char *text, size_t size), void *arg)
+{
+	a->describe_blocker = cb;
+	a->blocker_arg = arg;
+}
+
 void admin_show_node(struct call *call)
 {
-	static const char *const columns[] = {"name",     "id",        "address",        "cluster_uuid",
-	                                      "profile",  "leader_id", "leader_address", "is_leader",
-	                                      "revision", "state",     "detail",         "committed_index",
-	                                      "is_voting"};
+	static const char *const columns[] = {"name",      "id",        "address",        "cluster_uuid",
+	                                      "profile",   "leader_id", "leader_address", "is_leader",
+	                                      "revision",  "state",     "detail",         "committed_index",
+	                                      "is_voting", "blocker"};
 	struct admin *a = call->admin;
 	const struct node_leader *l = node_leader(a->node);
 	struct raft_status status = node_status(a->node);
-	char id[24], leader_id[24], revision[24], committed_index[24];
+	char id[24], leader_id[24], revision[24], committed_index[24], blocker[160] = "";
 	const char *row[] = {node_name(a->node),
 	                     id,
 	                     node_raft_address(a->node),
@@ -28,7 +34,8 @@ void admin_show_node(struct call *call)
 	                     status.state,
 	                     status.detail,
 	                     committed_index,
-	                     status.is_voting ? "t" : "f"};
+	                     status.is_voting ? "t" : "f",
+	                     blocker};
 	struct admin_result r = {
 	        .sqlstate = "00000",
 	        .message = "",
@@ -42,6 +49,8 @@ void admin_show_node(struct call *call)
 	snprintf(leader_id, sizeof leader_id, "%llu", (unsigned long long)l->id);
 	snprintf(revision, sizeof revision, "%llu", (unsigned long long)a->revision);
 	snprintf(committed_index, sizeof committed_index, "%llu", (unsigned long long)status.committed_index);
+	if (a->describe_blocker != NULL)
+		a->describe_blocker(a->blocker_arg, blocker, sizeof blocker);
 	call_finish(call, &r);
 }
 

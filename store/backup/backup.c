@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/str.h"
+#include "core/crypto/repository.h"
 #include "store/backup/backup_job.h"
 #include "store/dq/dq.h"
 #include "store/dq/dq_sync.h"
@@ -213,7 +214,8 @@ static void worked_cb(uv_work_t *w, int status)
 		b->status.bytes = b->job->bytes;
 		str_copy(b->status.path, sizeof b->status.path, b->job->path);
 	}
-	if (e.code == 0 && b->config->backup.command != NULL && !b->is_closing)
+	if (e.code == 0 && b->config->backup.command != NULL && !b->is_closing &&
+	    strstr(b->job->path, REPOSITORY_STAGING) == NULL)
 		run_command(b);
 	else
 		end(b, &e);

@@ -24,6 +24,8 @@ static const char *const settle[] = {
         "INSERT OR REPLACE INTO number_floor (name, number) SELECT 'voter_set', coalesce(max(number), 0) + " NUMBER_STEP
         " FROM voter_set",
         "UPDATE roster_number SET number = number + " NUMBER_STEP,
+        "INSERT OR REPLACE INTO policy (name, value) SELECT 'group:' || name || ':restored', epoch + 1 + " NUMBER_STEP
+        " FROM db_group WHERE system_id <> ''",
         "DELETE FROM cluster",
         "DELETE FROM node",
         "DELETE FROM voter_set",

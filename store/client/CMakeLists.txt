@@ -20,7 +20,7 @@ set(STATIC ${CMAKE_BINARY_DIR}/lib/libmha4rdb.a)
 set(WHOLE ${CMAKE_CURRENT_BINARY_DIR}/mha4rdb.o)
 get_directory_property(INSIDE DIRECTORY .. BUILDSYSTEM_TARGETS)
 list(FILTER INSIDE INCLUDE REGEX "^store_")
-list(APPEND INSIDE core_crypto core_config core_ipc base)
+list(APPEND INSIDE core_crypto core_config core_ipc core_sql base)
 list(TRANSFORM INSIDE REPLACE "(.+)" "$<TARGET_FILE:\\1>" OUTPUT_VARIABLE ARCHIVES)
 add_custom_command(
   OUTPUT ${STATIC}
@@ -35,7 +35,7 @@ add_custom_target(mha4rdb_static ALL DEPENDS ${STATIC})
 # --- for others: cmake --install build/release --component library ---
 
 # What the store inside needs, for those who link statically.
-set(STATIC_LIBS -lpq -lsqlite3 -luv -ljansson -lcyaml -lyaml -llz4 -lzstd -lssl -lcrypto -lcap -lm -lpthread)
+set(STATIC_LIBS -lpq -lsqlite3 -luv -ljansson -lcyaml -lyaml -llz4 -lzstd -lpcre2-8 -lssl -lcrypto -lcap -lm -lpthread)
 add_library(mha4rdb_archive INTERFACE) # to link the static library in this tree
 target_link_libraries(mha4rdb_archive INTERFACE ${STATIC} ${STATIC_LIBS})
 add_dependencies(mha4rdb_archive mha4rdb_static)

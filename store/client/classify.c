@@ -2,6 +2,7 @@
 
 #include "store/client/internal.h"
 #include "store/frontend/text/token_step.h"
+#include "store/frontend/text/words.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -74,36 +75,25 @@ static const struct {
         {"CHARACTERISTICS", "default_transaction_deferrable"},
 };
 
-struct scan {
-	struct token t;
-	const char *end;
-};
-
-static void advance(struct scan *s)
+static struct words scan_start(const char *sql)
 {
-	s->t = token_after(&s->t, s->end);
-}
+	struct words s = words_start(sql, 0);
 
-static struct scan scan_start(const char *sql)
-{
-	struct scan s = {.end = sql + strlen(sql)};
-
-	s.t = token_next_solid(sql, s.end);
 	while (token_is_symbol(&s.t, '(') || token_is_symbol(&s.t, ';'))
-		advance(&s);
+		words_next(&s);
 	return s;
 }
 
 /* Advances past the words if they match. */
-static bool match(struct scan *s, const char *words)
+static bool match(struct words *s, const char *words)
 {
-	struct scan at = *s;
+	struct words at = *s;
 
 	while (*words != '\0') {
 		size_t len = strcspn(words, " ?");
 
 		if ((at.t.len == len && strncasecmp(at.t.at, words, len) == 0) || (*words == ';' && at.t.kind == TOKEN_END))
-			advance(&at);
+			words_next(&at);
 		else if (words[len] != '?')
 			return false;
 		words += len + strspn(words + len, " ?");
@@ -116,10 +106,10 @@ static bool match(struct scan *s, const char *words)
 static bool contains(const char *sql, const char *hint, const char *const *phrases, size_t count)
 {
 	locale_t before = plain_begin();
-	struct scan s = scan_start(strcasestr(sql, hint) != NULL ? sql : "");
+	struct words s = scan_start(strcasestr(sql, hint) != NULL ? sql : "");
 	bool is_found = false;
 
-	for (; !is_found && s.t.kind != TOKEN_END; advance(&s))
+	for (; !is_found && s.t.kind != TOKEN_END; words_next(&s))
 		for (size_t i = 0; !is_found && i < count; i++)
 			is_found = match(&s, phrases[i]);
 	plain_end(before);
@@ -130,7 +120,7 @@ enum sql_class classify(const char *sql)
 {
 	static const char *const hold[] = {"CURSOR WITH HOLD"};
 	locale_t before = plain_begin();
-	struct scan s = scan_start(sql);
+	struct words s = scan_start(sql);
 	size_t i = 0;
 
 	while (i < COUNT(classes) && !match(&s, classes[i].words))
@@ -182,11 +172,11 @@ static void report(char *name, classify_setting_cb cb, void *arg)
 }
 
 /* s is after SET or RESET. */
-static void read_set(struct scan s, classify_setting_cb cb, void *arg)
+static void read_set(struct words s, classify_setting_cb cb, void *arg)
 {
 	char part[NAME_SIZE];
 	struct buf name = {0};
-	struct scan rest = s;
+	struct words rest = s;
 	bool is_alias = false;
 
 	if (!match(&rest, "SESSION ."))
@@ -200,7 +190,7 @@ static void read_set(struct scan s, classify_setting_cb cb, void *arg)
 	}
 	while (!is_alias && token_value(&s.t, part, sizeof part)) {
 		buf_puts(&name, part);
-		advance(&s);
+		words_next(&s);
 		if (!match(&s, "."))
 			break;
 		buf_puts(&name, ".");
@@ -211,12 +201,12 @@ static void read_set(struct scan s, classify_setting_cb cb, void *arg)
 }
 
 /* A string or a text parameter. anonymous: the number of ? before it. */
-static bool read_argument(struct scan *s, const mha_statement *st, long anonymous, char ret[NAME_SIZE])
+static bool read_argument(struct words *s, const mha_statement *st, long anonymous, char ret[NAME_SIZE])
 {
 	struct token t = s->t;
 	long i = anonymous;
 
-	advance(s);
+	words_next(s);
 	if (t.kind == TOKEN_STRING)
 		return token_value(&t, ret, NAME_SIZE);
 	if (t.kind != TOKEN_PARAM && !token_is_symbol(&t, '?'))
@@ -224,7 +214,7 @@ static bool read_argument(struct scan *s, const mha_statement *st, long anonymou
 	if (isdigit((unsigned char)t.at[1]))
 		i = strtol(t.at + 1, NULL, 10) - 1;
 	if (s->t.kind == TOKEN_NUMBER)
-		advance(s);
+		words_next(s);
 	if (i < 0 || i >= st->count || st->values[i].type != MHA_TEXT || st->values[i].size >= NAME_SIZE)
 		return false;
 	memcpy(ret, st->values[i].as.text, st->values[i].size);
@@ -233,9 +223,9 @@ static bool read_argument(struct scan *s, const mha_statement *st, long anonymou
 }
 
 /* s is at the first argument of set_config. */
-static bool is_local_call(struct scan s)
+static bool is_local_call(struct words s)
 {
-	for (int depth = 0; depth >= 0 && s.t.kind != TOKEN_END; advance(&s)) {
+	for (int depth = 0; depth >= 0 && s.t.kind != TOKEN_END; words_next(&s)) {
 		if (depth == 0 && match(&s, ", true )"))
 			return true;
 		depth += token_depth(&s.t);
@@ -248,8 +238,8 @@ static void read_calls(const mha_statement *st, classify_setting_cb cb, void *ar
 	char name[NAME_SIZE];
 	long anonymous = 0;
 
-	for (struct scan s = scan_start(st->sql); s.t.kind != TOKEN_END; advance(&s)) {
-		struct scan call = s;
+	for (struct words s = scan_start(st->sql); s.t.kind != TOKEN_END; words_next(&s)) {
+		struct words call = s;
 
 		anonymous += token_is_symbol(&s.t, '?');
 		if (!match(&call, "set_config (") || is_local_call(call))
@@ -264,7 +254,7 @@ static void read_calls(const mha_statement *st, classify_setting_cb cb, void *ar
 void classify_settings(const mha_statement *s, classify_setting_cb cb, void *arg)
 {
 	locale_t before = plain_begin();
-	struct scan scan = scan_start(s->sql);
+	struct words scan = scan_start(s->sql);
 
 	if (match(&scan, "SET") || match(&scan, "RESET"))
 		read_set(scan, cb, arg);

@@ -40,6 +40,18 @@ struct race {
 	char reason[512];
 };
 
+/* libpq has no call for the SQLSTATE of a failed login, but a verbose message has it after the severity, in any language:
+ * "FATAL:  28P01: ...". NULL if no server has sent an error. */
+static const char *find_sqlstate(const char *text)
+{
+	while ((text = strstr(text, ":  ")) != NULL) {
+		text += strlen(":  ");
+		if (strspn(text, "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ") == 5 && text[5] == ':' && text[6] == ' ')
+			return text;
+	}
+	return NULL;
+}
+
 static void note_reason(struct race *r, unsigned host, const char *text)
 {
 	const struct host *h = &r->mha->hosts[host];
@@ -48,17 +60,22 @@ static void note_reason(struct race *r, unsigned host, const char *text)
 	snprintf(r->reason, sizeof r->reason, "%s: %.*s", h->name, (int)len, text);
 }
 
-static bool is_refusal(const char *text)
+static bool is_refusal(const PGconn *pg)
 {
-	static const char *const signs[] = {"authentication failed", "no pg_hba.conf entry", "does not exist",
-	                                    "permission denied",     "no password supplied", "not permitted",
-	                                    "does not support SSL",  "certificate",          "invalid ",
-	                                    "channel binding"};
+	/* Authorization, an unknown database, a missing privilege or object, an invalid parameter. */
+	static const char *const classes[] = {"28", "3D", "42", "22"};
+	/* libpq's own objections have no code. */
+	static const char *const objections[] = {"does not support SSL", "certificate", "channel binding", "invalid "};
+	const char *text = PQerrorMessage(pg), *first = find_sqlstate(text);
 
-	for (size_t i = 0; i < sizeof signs / sizeof *signs; i++)
-		if (strstr(text, signs[i]) != NULL)
+	for (const char *code = first; code != NULL; code = find_sqlstate(code))
+		for (size_t i = 0; i < sizeof classes / sizeof *classes; i++)
+			if (strncmp(code, classes[i], 2) == 0)
+				return true;
+	for (size_t i = 0; first == NULL && i < sizeof objections / sizeof *objections; i++)
+		if (strstr(text, objections[i]) != NULL)
 			return true;
-	return false;
+	return PQconnectionNeedsPassword(pg);
 }
 
 /* --- one attempt --- */
@@ -129,8 +146,10 @@ static PGconn *start(const struct mha *m, enum target target, const struct host 
 	                              NULL};
 	PGconn *pg = PQconnectStartParams(names, values, 1);
 
-	if (pg != NULL)
+	if (pg != NULL) {
 		PQsetNoticeProcessor(pg, ignore_notice, NULL);
+		PQsetErrorVerbosity(pg, PQERRORS_VERBOSE);
+	}
 	return pg;
 }
 
@@ -221,7 +240,7 @@ static void judge(struct race *r, unsigned host)
 /* It has refused us, or it has let us in, which its version tells, and is not the primary or the replica that we look for. */
 static bool has_answered(const PGconn *pg)
 {
-	return strstr(PQerrorMessage(pg), "FATAL") != NULL || PQparameterStatus(pg, "server_version") != NULL;
+	return find_sqlstate(PQerrorMessage(pg)) != NULL || PQparameterStatus(pg, "server_version") != NULL;
 }
 
 /* True: this one is it. */
@@ -237,7 +256,7 @@ static bool advance(struct race *r, unsigned host)
 	if (a->wants == PGRES_POLLING_FAILED) {
 		note_reason(r, host, PQerrorMessage(a->pg));
 		r->has_answered |= has_answered(a->pg);
-		r->is_refused |= r->mha->hosts[host].is_named && is_refusal(PQerrorMessage(a->pg));
+		r->is_refused |= r->mha->hosts[host].is_named && is_refusal(a->pg);
 		end_attempt(r, host, AGAIN_MS);
 		return false;
 	}
@@ -352,6 +371,7 @@ static struct session *session_of(const struct race *r, unsigned winner)
 	s->pg = r->attempts[winner].pg;
 	s->target = r->target;
 	s->host = winner;
+	PQsetErrorVerbosity(s->pg, PQERRORS_DEFAULT);
 	PQsetnonblocking(s->pg, 1);
 	return s;
 }

@@ -267,7 +267,7 @@ int mha_repair(const char *directory, int apply, char **ret_report)
 		return fail(MHA_EINVAL, "mha_repair requires a directory and a place for its report");
 	snprintf(path, sizeof path, "%s/store/node.json", directory);
 	if (eaccess(path, F_OK) != 0 && errno == ENOENT)
-		return fail(MHA_ENOTFOUND, "%s contains no store", directory);
+		return fail(MHA_ENOTFOUND, "%s contains no store: store/node.json is missing", directory);
 	rc = find_directory(directory, state_dir);
 	if (rc != MHA_OK)
 		return rc;

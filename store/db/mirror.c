@@ -5,6 +5,8 @@
 #include "store/backup/backup_check.h"
 #include "store/dq/kept_rows.h"
 #include "store/dq/sqlite_value.h"
+#include "store/shim/connection.h"
+#include "store/shim/interrupt.h"
 #include "store/shim/memory_limit.h"
 #include "store/shim/row_limit.h"
 #include "store/shim/workers.h"
@@ -19,11 +21,24 @@
 #define MAX_BYTES     ((size_t)64 << 20)
 #define LOOK_STEPS    1000 /* of SQLite's machine between two looks whether anybody still waits */
 #define NOT_AVAILABLE 5    /* SQLITE_BUSY */
+#define WAIT_MS       10
+#define RUNNING_MAX   32
+#define OLD_MAX_BYTES ((size_t)512 << 20) /* of outdated copies that long reads still use */
+
+struct copy {
+	struct backup_db image; /* its connection serves one job at a time; the others open their own on the same pages */
+	size_t bytes;
+	unsigned refs;
+	bool is_in_use;
+};
 
 /* What a statement is run with and what it gives. Owned by the job, since the worker thread may outlive who asked. */
 struct mirror_job {
 	TAILQ_ENTRY(mirror_job) link;
 	struct mirror *m;
+	struct copy *copy; /* NULL: it waits */
+	bool has_own_connection;
+	uv_work_t work;
 	dq_cb cb;
 	void *arg;
 	char *sql;
@@ -39,40 +54,32 @@ struct mirror {
 	uv_loop_t *loop;
 	char *database;
 	struct dq *dq;
-	struct backup_db copy;
-	bool has_copy, is_copying, is_closing;
+	struct copy *copy; /* the latest; NULL: none */
+	size_t bytes;      /* of all copies */
+	bool is_copying, is_closing;
 	int64_t copied_ms, took_ms; /* when copying began, and how long it took */
 	TAILQ_HEAD(, mirror_job) waiting;
-	struct mirror_job *running;
-	uv_work_t work;
+	unsigned running;
+	uv_timer_t timer;
 	void (*done_cb)(void *arg);
 	void *done_arg;
 };
 
 static void advance(struct mirror *m);
 
-/* --- values that last --- */
-
-/* Returned: the values and their bytes in one piece of memory. */
-static struct dq_value *copy_values(const struct dq_value *from, size_t count)
+static void copy_unref(struct mirror *m, struct copy *copy)
 {
-	size_t bytes = 0, i;
-	struct dq_value *values;
-	char *at;
+	if (copy == NULL || --copy->refs > 0)
+		return;
+	m->bytes -= copy->bytes;
+	backup_db_close(&copy->image);
+	free(copy);
+}
 
-	for (i = 0; i < count; i++)
-		bytes += dq_has_bytes(&from[i]) ? from[i].u.s.len + 1 : 0;
-	values = mem_alloc(count * sizeof(*values) + bytes + 1);
-	at = (char *)(values + count);
-	for (i = 0; i < count; i++) {
-		values[i] = from[i];
-		if (!dq_has_bytes(&from[i]))
-			continue;
-		memcpy(at, from[i].u.s.data, from[i].u.s.len);
-		values[i].u.s.data = at;
-		at += from[i].u.s.len + 1;
-	}
-	return values;
+static void set_limits(sqlite3 *db)
+{
+	row_limit_set(db);
+	(void)sqlite3_exec(db, "PRAGMA temp_store = MEMORY", NULL, NULL, NULL); /* so that the memory limit covers it */
 }
 
 static void job_free(struct mirror_job *j)
@@ -92,16 +99,15 @@ static int is_abandoned(void *arg)
 	return atomic_load(&j->is_abandoned);
 }
 
-static void run_cb(uv_work_t *work)
+static void run_on(sqlite3 *db, struct mirror_job *j)
 {
-	struct mirror *m = work->data;
-	struct mirror_job *j = m->running;
 	sqlite3_stmt *stmt = NULL;
 	int rc;
 
-	sqlite3_progress_handler(m->copy.db, LOOK_STEPS, is_abandoned, j);
-	memory_limit_begin();
-	rc = sqlite3_prepare_v2(m->copy.db, j->sql, -1, &stmt, NULL);
+	sqlite3_progress_handler(db, LOOK_STEPS, is_abandoned, j);
+	interrupt_set_check(is_abandoned, j);
+	memory_limit_begin(true);
+	rc = sqlite3_prepare_v2(db, j->sql, -1, &stmt, NULL);
 	if (rc == SQLITE_OK) {
 		sqlite_value_bind(stmt, j->params, j->param_count);
 		kept_rows_begin(&j->rows, stmt);
@@ -109,14 +115,37 @@ static void run_cb(uv_work_t *work)
 		       row_limit_size(stmt) <= ROW_MAX_BYTES)
 			kept_rows_add(&j->rows, stmt);
 	}
-	j->code = rc == SQLITE_DONE ? 0 : rc == SQLITE_ROW ? SQLITE_TOOBIG : sqlite3_extended_errcode(m->copy.db);
+	j->code = rc == SQLITE_DONE ? 0 : rc == SQLITE_ROW ? SQLITE_TOOBIG : sqlite3_extended_errcode(db);
 	str_copy(j->message, sizeof(j->message),
-	         rc == SQLITE_ROW ? "the result of a stale read is larger than 64 MB" : sqlite3_errmsg(m->copy.db));
+	         rc == SQLITE_ROW ? "the result of a stale read is larger than 64 MB" : sqlite3_errmsg(db));
 	sqlite3_finalize(stmt);
+	interrupt_set_check(NULL, NULL);
 	if (memory_limit_end() && j->code != 0) {
 		j->code = SQLITE_TOOBIG;
 		str_copy(j->message, sizeof(j->message), memory_limit_text);
 	}
+}
+
+static void run_cb(uv_work_t *work)
+{
+	struct mirror_job *j = work->data;
+	sqlite3_int64 bytes = (sqlite3_int64)j->copy->bytes;
+	sqlite3 *db;
+
+	if (!j->has_own_connection) {
+		run_on(j->copy->image.db, j);
+		return;
+	}
+	j->code = connection_open(":memory:", &db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, NULL);
+	if (j->code == SQLITE_OK && bytes > 0)
+		j->code = sqlite3_deserialize(db, "main", j->copy->image.data, bytes, bytes, SQLITE_DESERIALIZE_READONLY);
+	if (j->code == SQLITE_OK) {
+		set_limits(db);
+		run_on(db, j);
+	} else {
+		str_copy(j->message, sizeof(j->message), sqlite3_errstr(j->code));
+	}
+	sqlite3_close(db);
 }
 
 /* --- answers --- */
@@ -136,16 +165,19 @@ static void close_dq(struct mirror *m);
 
 static void ran_cb(uv_work_t *work, int status)
 {
-	struct mirror *m = work->data;
-	struct mirror_job *j = m->running;
+	struct mirror_job *j = work->data;
+	struct mirror *m = j->m;
 
 	(void)status;
-	m->running = NULL;
+	if (!j->has_own_connection)
+		j->copy->is_in_use = false;
+	copy_unref(m, j->copy);
+	m->running--;
 	answer(j);
-	if (m->is_closing)
-		close_dq(m);
-	else
+	if (!m->is_closing)
 		advance(m);
+	else if (m->running == 0)
+		close_dq(m);
 }
 
 /* --- the copy --- */
@@ -181,12 +213,11 @@ static int take_copy(struct mirror *m, const struct dq_result *r, struct err *e)
 		memcpy(data, r->values[1].u.s.data, size);
 	if (backup_db_open(data, size, &copy, e) != 0)
 		return e->code;
-	if (m->has_copy)
-		backup_db_close(&m->copy);
-	row_limit_set(copy.db);
-	(void)sqlite3_exec(copy.db, "PRAGMA temp_store = MEMORY", NULL, NULL, NULL); /* so that the memory limit covers it */
-	m->copy = copy;
-	m->has_copy = true;
+	set_limits(copy.db);
+	copy_unref(m, m->copy);
+	m->copy = mem_alloc(sizeof(*m->copy));
+	*m->copy = (struct copy){.image = copy, .bytes = size, .refs = 1};
+	m->bytes += size;
 	return ERR_OK;
 }
 
@@ -211,25 +242,52 @@ static bool is_fresh(const struct mirror *m)
 {
 	int64_t allowed_ms = m->took_ms * SHARE > MIN_AGE_MS ? m->took_ms * SHARE : MIN_AGE_MS;
 
-	return m->has_copy && clock_now_ms() - m->copied_ms < allowed_ms;
+	return m->copy != NULL && clock_now_ms() - m->copied_ms < allowed_ms;
+}
+
+static void start(struct mirror *m, struct mirror_job *j)
+{
+	TAILQ_REMOVE(&m->waiting, j, link);
+	m->running++;
+	j->copy = m->copy;
+	j->copy->refs++;
+	j->has_own_connection = j->copy->is_in_use;
+	j->copy->is_in_use = true;
+	j->work.data = j;
+	workers_queue(m->loop, &j->work, run_cb, ran_cb);
+}
+
+static void waited_cb(uv_timer_t *timer);
+
+/* Opening a connection costs more than a short read, so a job first waits a moment for the copy's own. */
+static void start_jobs(struct mirror *m, bool has_waited)
+{
+	while (!TAILQ_EMPTY(&m->waiting) && m->running < RUNNING_MAX && !m->is_copying) {
+		if (!is_fresh(m)) {
+			if (m->running > 0 && m->bytes > OLD_MAX_BYTES)
+				return;
+			m->is_copying = true;
+			m->copied_ms = clock_now_ms();
+			dq_dump(m->dq, m->database, dumped_cb, m);
+		} else if (m->copy->is_in_use && !has_waited) {
+			if (!uv_is_active((uv_handle_t *)&m->timer))
+				uv_timer_start(&m->timer, waited_cb, WAIT_MS, 0);
+			return;
+		} else {
+			uv_timer_stop(&m->timer);
+			start(m, TAILQ_FIRST(&m->waiting));
+		}
+	}
+}
+
+static void waited_cb(uv_timer_t *timer)
+{
+	start_jobs(timer->data, true);
 }
 
 static void advance(struct mirror *m)
 {
-	struct mirror_job *j = TAILQ_FIRST(&m->waiting);
-
-	if (j == NULL || m->running != NULL || m->is_copying)
-		return;
-	if (!is_fresh(m)) {
-		m->is_copying = true;
-		m->copied_ms = clock_now_ms();
-		dq_dump(m->dq, m->database, dumped_cb, m);
-		return;
-	}
-	TAILQ_REMOVE(&m->waiting, j, link);
-	m->running = j;
-	m->work.data = m;
-	workers_queue(m->loop, &m->work, run_cb, ran_cb);
+	start_jobs(m, false);
 }
 
 /* --- for others --- */
@@ -243,7 +301,7 @@ struct mirror_job *mirror_run(struct mirror *m, const char *sql, const struct dq
 	j->cb = cb;
 	j->arg = arg;
 	j->sql = mem_strdup(sql);
-	j->params = copy_values(params, param_count);
+	j->params = kept_values_copy(params, param_count);
 	j->param_count = param_count;
 	TAILQ_INSERT_TAIL(&m->waiting, j, link);
 	advance(m);
@@ -253,7 +311,7 @@ struct mirror_job *mirror_run(struct mirror *m, const char *sql, const struct dq
 void mirror_abandon(struct mirror_job *j)
 {
 	atomic_store(&j->is_abandoned, true);
-	if (j->m->running == j)
+	if (j->copy != NULL)
 		return;
 	TAILQ_REMOVE(&j->m->waiting, j, link);
 	job_free(j);
@@ -267,6 +325,8 @@ struct mirror *mirror_new(uv_loop_t *loop, const char *address, const char *data
 	m->database = mem_strdup(database);
 	m->dq = dq_new(loop, address, NULL);
 	TAILQ_INIT(&m->waiting);
+	uv_timer_init(loop, &m->timer);
+	m->timer.data = m;
 	return m;
 }
 
@@ -274,16 +334,22 @@ static void closed_cb(void *arg)
 {
 	struct mirror *m = arg;
 
-	if (m->has_copy)
-		backup_db_close(&m->copy);
+	copy_unref(m, m->copy);
 	m->done_cb(m->done_arg);
 	free(m->database);
 	free(m);
 }
 
+static void timer_closed_cb(uv_handle_t *timer)
+{
+	struct mirror *m = timer->data;
+
+	dq_close(m->dq, closed_cb, m);
+}
+
 static void close_dq(struct mirror *m)
 {
-	dq_close(m->dq, closed_cb, m);
+	uv_close((uv_handle_t *)&m->timer, timer_closed_cb);
 }
 
 void mirror_close(struct mirror *m, void (*done_cb)(void *arg), void *arg)
@@ -291,6 +357,6 @@ void mirror_close(struct mirror *m, void (*done_cb)(void *arg), void *arg)
 	m->is_closing = true;
 	m->done_cb = done_cb;
 	m->done_arg = arg;
-	if (m->running == NULL)
+	if (m->running == 0)
 		close_dq(m);
 }

@@ -1,6 +1,6 @@
 /* The node's own copy of a database, for readers who would rather have an old answer than none: it needs no leader and no
  * lease. dqlite answers SQL on the leader only, so the copy is taken whole (DUMP) and kept in memory for a second, or for as
- * long as copying is a small part of the time. Statements run in a worker thread, one at a time. All calls on the one loop. */
+ * long as copying is a small part of the time. Statements run in worker threads. All calls on the one loop. */
 #ifndef STORE_MIRROR_H
 #define STORE_MIRROR_H
 

@@ -6,36 +6,24 @@
 #include "store/shim/interrupt.h"
 
 #include <sqlite3.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
-#include <time.h>
 
 #define STATEMENTS_MAX 32   /* prepared, per connection */
-#define TEXT_MAX       4096 /* bytes */
+#define PATTERN_MAX    100  /* bytes */
 #define STEPS_MAX      4000 /* of SQLite's machine: some tenths of a millisecond */
+#define STEPS_PER_LOOK 100
+#define BUDGET_MS      10 /* of CPU time, for steps that are expensive */
 #define RESULT_MAX     ((size_t)64 << 10)
-#define SLOW_NS        (2 * CLOCK_NS_PER_MS) /* the loop has others to serve */
+#define SLOW_MS        2 /* the loop has others to serve */
 #define SLOW_FOR_NS    (30000 * CLOCK_NS_PER_MS)
-
-/* What one step can do: values, and patterns, over which a single function may work for long. */
-static const struct {
-	int id, value;
-} limits[] = {{SQLITE_LIMIT_LENGTH, 64 << 10}, {SQLITE_LIMIT_LIKE_PATTERN_LENGTH, 100}};
-#define LIMIT_COUNT (sizeof(limits) / sizeof(limits[0]))
-
-#define SLOW_MAX 64
 
 struct quick {
 	struct dq *dq;
 	uint64_t id; /* of the statement by which dqlite's side of dq is known; 0: it is not */
 	bool is_asking;
-	struct { /* what took too long lately */
-		uint32_t hash;
-		int64_t until_ns;
-	} slow[SLOW_MAX];
-	unsigned next_slow;
+	struct quick_history history;
 	void (*done_cb)(void *arg);
 	void *done_arg;
 };
@@ -79,27 +67,41 @@ static sqlite3 *borrow(struct quick *q)
 
 /* --- what has taken too long --- */
 
-static bool is_slow(const struct quick *q, uint32_t hash, int64_t now_ns)
+static bool is_slow(const struct quick_history *h, uint32_t hash, int64_t now_ns)
 {
-	for (size_t i = 0; i < SLOW_MAX; i++)
-		if (q->slow[i].hash == hash && now_ns < q->slow[i].until_ns)
+	for (size_t i = 0; i < QUICK_SLOW_MAX; i++)
+		if (h->slow[i].hash == hash && now_ns < h->slow[i].until_ns)
 			return true;
 	return false;
 }
 
 /* Not for ever: the same text may do with other parameters. */
-static void note_slow(struct quick *q, uint32_t hash, int64_t now_ns)
+void quick_note_slow(struct quick_history *h, const char *sql)
 {
-	unsigned at = q->next_slow++ % SLOW_MAX;
+	unsigned at = h->next_slow++ % QUICK_SLOW_MAX;
 
-	q->slow[at].hash = hash;
-	q->slow[at].until_ns = now_ns + SLOW_FOR_NS;
+	h->slow[at].hash = str_hash(sql, strlen(sql));
+	h->slow[at].until_ns = clock_now_ns() + SLOW_FOR_NS;
+}
+
+bool quick_mentions_printf(const char *text)
+{
+	return strcasestr(text, "printf") != NULL || strcasestr(text, "format(") != NULL;
+}
+
+/* Beyond the lowered length limit, a parameter and the result of printf() become NULL without an error. */
+bool quick_may_try(const struct quick_history *h, const char *sql, const struct dq_value *params, size_t param_count)
+{
+	size_t len = strnlen(sql, QUICK_TEXT_MAX);
+
+	return len < QUICK_TEXT_MAX && !is_slow(h, str_hash(sql, len), clock_now_ns()) &&
+	       kept_values_size(params, param_count) < RESULT_MAX && !quick_mentions_printf(sql);
 }
 
 /* --- statements --- */
 
 /* The connection itself knows what is prepared on it; the newest comes first. */
-static sqlite3_stmt *find_prepared(sqlite3 *db, const char *sql)
+sqlite3_stmt *quick_find(sqlite3 *db, const char *sql)
 {
 	sqlite3_stmt *stmt = NULL, *oldest = NULL;
 	size_t count = 0, prefix = strlen(INTERRUPT_GUEST);
@@ -119,39 +121,29 @@ static sqlite3_stmt *find_prepared(sqlite3 *db, const char *sql)
 	return NULL;
 }
 
-static sqlite3_stmt *prepare(sqlite3 *db, const char *sql)
+sqlite3_stmt *quick_prepare(sqlite3 *db, const char *sql)
 {
-	char text[sizeof(INTERRUPT_GUEST) + TEXT_MAX];
-	sqlite3_stmt *stmt = find_prepared(db, sql);
+	struct buf text = {0};
+	sqlite3_stmt *stmt;
 	const char *tail = "";
 
-	if (stmt != NULL)
-		return stmt;
-	snprintf(text, sizeof(text), INTERRUPT_GUEST "%s", sql);
-	if (sqlite3_prepare_v3(db, text, -1, SQLITE_PREPARE_PERSISTENT, &stmt, &tail) != SQLITE_OK)
-		return NULL;
-	if (stmt != NULL && (*tail != '\0' || !sqlite3_stmt_readonly(stmt))) {
+	buf_printf(&text, INTERRUPT_GUEST "%s", sql);
+	if (sqlite3_prepare_v3(db, text.data, -1, SQLITE_PREPARE_PERSISTENT, &stmt, &tail) != SQLITE_OK || *tail != '\0') {
 		sqlite3_finalize(stmt);
-		return NULL;
+		stmt = NULL;
 	}
+	buf_done(&text);
 	return stmt;
 }
 
 /* --- running --- */
 
-/* Time that this thread has worked: a busy machine does not make a read slow. */
-static int64_t worked_ns(void)
-{
-	struct timespec ts;
-
-	clock_gettime(CLOCK_THREAD_CPUTIME_ID, &ts);
-	return ts.tv_sec * 1000 * CLOCK_NS_PER_MS + ts.tv_nsec;
-}
-
 static int stop(void *arg)
 {
-	(void)arg;
-	return 1;
+	int *steps = arg;
+
+	*steps += STEPS_PER_LOOK;
+	return *steps >= STEPS_MAX || interrupt_is_over_budget(NULL);
 }
 
 static int step(sqlite3_stmt *stmt, struct kept_rows *ret)
@@ -172,11 +164,10 @@ static int run(sqlite3 *db, const char *sql, const struct dq_value *params, size
 	sqlite3_stmt *stmt;
 	int rc;
 
-	/* An open transaction would show what was there when it began. */
-	if (sqlite3_txn_state(db, NULL) != SQLITE_TXN_NONE)
-		return SQLITE_BUSY;
-	stmt = prepare(db, sql);
+	stmt = quick_find(db, sql);
 	if (stmt == NULL)
+		stmt = quick_prepare(db, sql);
+	if (stmt == NULL || !sqlite3_stmt_readonly(stmt))
 		return SQLITE_ERROR;
 	(void)sqlite3_stmt_status(stmt, SQLITE_STMTSTATUS_VM_STEP, true); /* STEPS_MAX counts from zero */
 	sqlite_value_bind(stmt, params, param_count);
@@ -186,18 +177,19 @@ static int run(sqlite3 *db, const char *sql, const struct dq_value *params, size
 	return rc;
 }
 
-static int run_limited(sqlite3 *db, const char *sql, const struct dq_value *params, size_t param_count, struct kept_rows *ret)
+/* What one step can do: values, and patterns, over which a single function may work for long. */
+struct quick_limits quick_limit(sqlite3 *db)
 {
-	int before[LIMIT_COUNT], rc;
+	interrupt_begin_budget(BUDGET_MS);
+	return (struct quick_limits){sqlite3_limit(db, SQLITE_LIMIT_LENGTH, RESULT_MAX),
+	                             sqlite3_limit(db, SQLITE_LIMIT_LIKE_PATTERN_LENGTH, PATTERN_MAX)};
+}
 
-	for (size_t i = 0; i < LIMIT_COUNT; i++)
-		before[i] = sqlite3_limit(db, limits[i].id, limits[i].value);
-	sqlite3_progress_handler(db, STEPS_MAX, stop, NULL);
-	rc = run(db, sql, params, param_count, ret);
-	sqlite3_progress_handler(db, 0, NULL, NULL);
-	for (size_t i = 0; i < LIMIT_COUNT; i++)
-		sqlite3_limit(db, limits[i].id, before[i]);
-	return rc;
+bool quick_unlimit(sqlite3 *db, struct quick_limits before)
+{
+	sqlite3_limit(db, SQLITE_LIMIT_LENGTH, before.length);
+	sqlite3_limit(db, SQLITE_LIMIT_LIKE_PATTERN_LENGTH, before.pattern_length);
+	return interrupt_end_budget() <= SLOW_MS;
 }
 
 /* Somebody else had a lock. */
@@ -213,27 +205,50 @@ static bool is_select(const char *sql)
 	return strncasecmp(sql, "SELECT", 6) == 0 || strncasecmp(sql, "WITH", 4) == 0;
 }
 
-bool quick_run(struct quick *q, const char *sql, const struct dq_value *params, size_t param_count, struct kept_rows *ret)
+bool quick_read(struct quick_history *h, sqlite3 *db, const char *sql, const struct dq_value *params, size_t param_count,
+                struct kept_rows *ret)
 {
-	size_t len = strnlen(sql, TEXT_MAX);
-	uint32_t hash = str_hash(sql, len);
-	int64_t now_ns = clock_now_ns(), start_ns;
-	sqlite3 *db;
-	int rc;
+	struct quick_limits before;
+	int steps = 0, rc;
 
-	if (len == TEXT_MAX || !is_select(sql) || is_slow(q, hash, now_ns))
+	if (!is_select(sql) || !quick_may_try(h, sql, params, param_count))
 		return false;
-	db = borrow(q);
-	if (db == NULL)
-		return false;
-	start_ns = worked_ns();
-	rc = run_limited(db, sql, params, param_count, ret);
-	interrupt_give_back(db);
-	if (worked_ns() - start_ns > SLOW_NS || (rc != SQLITE_DONE && !is_passing(rc)))
-		note_slow(q, hash, now_ns);
+	before = quick_limit(db);
+	sqlite3_progress_handler(db, STEPS_PER_LOOK, stop, &steps);
+	rc = run(db, sql, params, param_count, ret);
+	sqlite3_progress_handler(db, 0, NULL, NULL);
+	if (!quick_unlimit(db, before) || (rc != SQLITE_DONE && !is_passing(rc)))
+		quick_note_slow(h, sql);
 	if (rc != SQLITE_DONE)
 		kept_rows_done(ret);
 	return rc == SQLITE_DONE;
+}
+
+bool quick_run(struct quick *q, const char *sql, const struct dq_value *params, size_t param_count, struct kept_rows *ret)
+{
+	sqlite3 *db = borrow(q);
+	bool is_done;
+
+	if (db == NULL)
+		return false;
+	/* An open transaction would show what was there when it began. */
+	is_done = sqlite3_txn_state(db, NULL) == SQLITE_TXN_NONE && quick_read(&q->history, db, sql, params, param_count, ret);
+	interrupt_give_back(db);
+	return is_done;
+}
+
+int64_t quick_wal_bytes(struct quick *q)
+{
+	sqlite3 *db = borrow(q);
+	sqlite3_file *file = NULL;
+	sqlite3_int64 bytes = -1;
+
+	if (db == NULL)
+		return -1;
+	if (sqlite3_file_control(db, NULL, SQLITE_FCNTL_JOURNAL_POINTER, &file) == SQLITE_OK && file->pMethods != NULL)
+		(void)file->pMethods->xFileSize(file, &bytes);
+	interrupt_give_back(db);
+	return bytes;
 }
 
 /* --- life --- */

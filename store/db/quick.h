@@ -15,10 +15,46 @@
 
 struct quick;
 
+/* The statements that took too long lately. Zero-initialized is empty. */
+#define QUICK_SLOW_MAX 64
+struct quick_history {
+	struct {
+		uint32_t hash;
+		int64_t until_ns;
+	} slow[QUICK_SLOW_MAX];
+	unsigned next_slow;
+};
+
 struct quick *quick_new(uv_loop_t *loop, const char *address, const char *database);
 void quick_close(struct quick *q, void (*done_cb)(void *arg), void *arg);
 
 /* Never blocks for long. False: ask dqlite; ret is empty then. */
 bool quick_run(struct quick *q, const char *sql, const struct dq_value *params, size_t param_count, struct kept_rows *ret);
+
+/* The same on a connection that the caller has borrowed. */
+bool quick_read(struct quick_history *h, sqlite3 *db, const char *sql, const struct dq_value *params, size_t param_count,
+                struct kept_rows *ret);
+
+/* The size of the database's write-ahead log; -1: not known at the moment. */
+int64_t quick_wal_bytes(struct quick *q);
+
+/* --- for quick_write.c --- */
+
+#define QUICK_TEXT_MAX 4096 /* bytes */
+
+bool quick_may_try(const struct quick_history *h, const char *sql, const struct dq_value *params, size_t param_count);
+void quick_note_slow(struct quick_history *h, const char *sql);
+bool quick_mentions_printf(const char *text);
+
+/* The connection's cache of statements. NULL: it is not there, or it is not one valid statement. */
+sqlite3_stmt *quick_find(sqlite3 *db, const char *sql);
+sqlite3_stmt *quick_prepare(sqlite3 *db, const char *sql);
+
+/* Between these two, large values and long functions fail. False: the time was too long for the loop. */
+struct quick_limits {
+	int length, pattern_length;
+};
+struct quick_limits quick_limit(sqlite3 *db);
+bool quick_unlimit(sqlite3 *db, struct quick_limits before);
 
 #endif

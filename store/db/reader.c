@@ -1,49 +1,80 @@
 #include "store/db/reader.h"
 
+#include "core/base/clock.h"
 #include "core/base/str.h"
 #include "store/db/quick.h"
 #include "store/shim/interrupt.h"
 
+#include <limits.h>
 #include <stdlib.h>
 #include <sys/queue.h>
 
-#define POOL_SIZE  4 /* more would only wait for dqlite's threads */
-#define PAUSED_MAX 2 /* the others are for those who take what they asked for */
+#define YOUNG_MAX   4 /* jobs that began within the last tick; more would only compete for the CPU */
+#define RUNNING_MAX 64
+#define PAUSED_MAX  32 /* the others are for those who take what they asked for */
+#define TICK_MS     25
+#define REST_MS     200  /* the tick while no job waits */
+#define SPARE_MS    2000 /* after which an unused connection beyond YOUNG_MAX is closed */
+
+#define SNAPSHOTS_MAX   256
+#define AGE_MAX_MS      (3600 * 1000)
+#define WAL_DRAIN_BYTES ((int64_t)128 << 20)
+#define WAL_MAX_BYTES   ((int64_t)192 << 20)
+#define GRACE_MS        1000
+
+#define PIN_QUERY "SELECT 1 FROM sqlite_schema LIMIT 1"
 
 struct reader_conn {
+	TAILQ_ENTRY(reader_conn) link;
 	struct reader *reader;
 	struct dq *dq;
-	struct reader_job *job; /* NULL: free */
+	struct reader_job *job;
+	struct reader_snapshot *snapshot;
+	uint64_t id; /* the mark of the job, or of all jobs of the snapshot */
+	bool is_rolling_back;
+	bool needs_reset;          /* before it is used again */
+	int64_t taken_ms, used_ms; /* when it was last free; when its last job began */
+};
+
+struct reader_snapshot {
+	struct reader_conn *conn; /* NULL: not yet, or no longer */
+	int code;                 /* why it has ended; 0: it has not */
 };
 
 struct reader_job {
 	TAILQ_ENTRY(reader_job) link; /* in waiting, while conn is NULL */
 	struct reader *reader;
 	struct reader_conn *conn;
+	struct reader_snapshot *snapshot; /* NULL: it reads the latest data */
 	char *sql;
-	uint64_t id;                   /* of its mark, once dqlite has it */
 	const struct dq_value *params; /* borrowed until it is sent */
 	size_t param_count;
 	dq_cb cb; /* NULL: abandoned */
 	void *arg;
-	bool is_paused, is_canceled;
+	bool is_paused, is_canceled, is_expired, is_urgent, is_command;
 };
 
 struct reader {
-	struct reader_conn conns[POOL_SIZE];
+	uv_loop_t *loop;
+	char *address, *database;
+	TAILQ_HEAD(, reader_conn) conns;
 	TAILQ_HEAD(, reader_job) waiting;
 	struct reader_job *fresh; /* of those that wait, the first that may be a short one; NULL: none */
 	struct quick *quick;
-	uv_check_t soon;  /* new jobs begin at the end of this round of the loop, */
-	uv_idle_t hurry;  /* which does not wait for anything else then */
-	unsigned paused;  /* jobs */
-	unsigned closing; /* connections and handles still to close */
+	uv_check_t soon; /* new jobs begin at the end of this round of the loop, */
+	uv_idle_t hurry; /* which does not wait for anything else then */
+	uv_timer_t timer;
+	int64_t drain_ms;      /* since when new readers wait for a checkpoint; 0: they do not */
+	int64_t drained_bytes; /* of the write-ahead log, when the last drain ended */
+	unsigned paused;       /* jobs */
+	unsigned closing;      /* connections and handles still to close */
 	bool is_closing;
 	void (*done_cb)(void *arg);
 	void *done_arg;
 };
 
 static void advance(struct reader *r);
+static void closed_cb(void *arg);
 
 static void job_free(struct reader_job *j)
 {
@@ -55,7 +86,7 @@ void reader_pause(struct reader_job *j, bool is_paused)
 {
 	struct reader *r = j->reader;
 
-	if (is_paused == j->is_paused || (is_paused && (r->paused == PAUSED_MAX || j->is_canceled)))
+	if (j->conn == NULL || is_paused == j->is_paused || (is_paused && (r->paused == PAUSED_MAX || j->is_canceled)))
 		return;
 	j->is_paused = is_paused;
 	r->paused += is_paused ? 1 : -1U;
@@ -67,28 +98,187 @@ static void stop(struct reader_job *j)
 {
 	j->is_canceled = true;
 	reader_pause(j, false);
-	interrupt_request(j->id);
+	interrupt_request(j->conn->id);
 }
+
+/* --- connections --- */
+
+static bool is_free(const struct reader_conn *c)
+{
+	return c->job == NULL && c->snapshot == NULL && !c->is_rolling_back;
+}
+
+static struct reader_conn *take_conn(struct reader *r)
+{
+	struct reader_conn *c = TAILQ_FIRST(&r->conns);
+
+	while (c != NULL && !is_free(c))
+		c = TAILQ_NEXT(c, link);
+	if (c == NULL) {
+		c = mem_alloc(sizeof(*c));
+		c->reader = r;
+		c->dq = dq_new(r->loop, r->address, r->database);
+		dq_set_timeout(c->dq, UINT_MAX); /* AGE_MAX_MS applies */
+		TAILQ_INSERT_TAIL(&r->conns, c, link);
+	}
+	c->id = interrupt_next_id();
+	c->taken_ms = clock_now_ms();
+	return c;
+}
+
+static void conn_closed_cb(void *arg)
+{
+	struct reader_conn *c = arg;
+
+	closed_cb(c->reader);
+	free(c);
+}
+
+static void close_conn(struct reader_conn *c)
+{
+	TAILQ_REMOVE(&c->reader->conns, c, link);
+	c->reader->closing++;
+	dq_close(c->dq, conn_closed_cb, c);
+}
+
+/* --- snapshots --- */
+
+static void rolled_back_cb(void *arg, const struct dq_result *result)
+{
+	struct reader_conn *c = arg;
+
+	if ((result->code != 0 || c->needs_reset) && !c->reader->is_closing)
+		dq_reset(c->dq);
+	c->is_rolling_back = c->needs_reset = false;
+}
+
+static void end_snapshot(struct reader_snapshot *s, int code)
+{
+	struct reader_conn *c = s->conn;
+
+	if (c == NULL)
+		return;
+	s->code = code;
+	s->conn = NULL;
+	c->snapshot = NULL;
+	c->is_rolling_back = true;
+	dq_exec(c->dq, "ROLLBACK", NULL, 0, rolled_back_cb, c);
+}
+
+static void expire(struct reader_conn *c)
+{
+	if (c->job != NULL && !c->job->is_canceled) {
+		c->job->is_expired = true;
+		stop(c->job);
+	}
+	if (c->snapshot != NULL)
+		end_snapshot(c->snapshot, READER_TOO_OLD);
+}
+
+static void make_room_for_snapshot(struct reader *r)
+{
+	struct reader_conn *c, *idlest = NULL;
+	unsigned count = 0;
+
+	for (c = TAILQ_FIRST(&r->conns); c != NULL; c = TAILQ_NEXT(c, link)) {
+		if (c->snapshot == NULL)
+			continue;
+		count++;
+		if (c->job == NULL && (idlest == NULL || c->used_ms < idlest->used_ms))
+			idlest = c;
+	}
+	if (count >= SNAPSHOTS_MAX && idlest != NULL)
+		expire(idlest);
+}
+
+sqlite3 *reader_snapshot_borrow(struct reader_snapshot *s)
+{
+	if (s->conn == NULL)
+		return NULL;
+	s->conn->used_ms = clock_now_ms();
+	return interrupt_borrow_in_tx(s->conn->id, SQLITE_TXN_READ);
+}
+
+/* A result counts only if the transaction is still open: dq reconnects after a leader change. */
+static void check_snapshot(struct reader_snapshot *s)
+{
+	sqlite3 *db = reader_snapshot_borrow(s);
+
+	if (db == NULL) {
+		end_snapshot(s, DQ_NOT_LEADER);
+		return;
+	}
+	sqlite3_db_release_memory(db); /* it may now be idle for long */
+	interrupt_give_back(db);
+}
+
+/* SQLite would take the quoted name of a new column for a string. */
+void reader_snapshot_outdate(struct reader_snapshot *s)
+{
+	sqlite3 *db = reader_snapshot_borrow(s);
+
+	if (db == NULL) {
+		end_snapshot(s, DQ_NOT_LEADER);
+		return;
+	}
+	sqlite3_db_config(db, SQLITE_DBCONFIG_DQS_DML, 0, NULL);
+	s->conn->needs_reset = true;
+	interrupt_give_back(db);
+}
+
+struct reader_snapshot *reader_snapshot_new(struct reader *r, dq_cb cb, void *arg, struct reader_job **ret_job)
+{
+	struct reader_snapshot *s = mem_alloc(sizeof(*s));
+
+	*ret_job = reader_run(r, PIN_QUERY, NULL, 0, cb, arg);
+	reader_use_snapshot(*ret_job, s, true);
+	return s;
+}
+
+void reader_use_snapshot(struct reader_job *j, struct reader_snapshot *s, bool returns_rows)
+{
+	j->snapshot = s;
+	j->is_command = !returns_rows;
+}
+
+void reader_snapshot_free(struct reader_snapshot *s)
+{
+	if (s != NULL)
+		end_snapshot(s, 0);
+	free(s);
+}
+
+/* --- jobs --- */
 
 static void query_cb(void *arg, const struct dq_result *result)
 {
 	struct reader_conn *c = arg;
 	struct reader_job *j = c->job;
-	bool is_last = result->is_last;
+	struct dq_result failed = {.message = "snapshot too old", .is_last = true};
 
-	if (is_last) {
-		reader_pause(j, false);
-		c->job = NULL;
-		j->conn = NULL;
-	}
-	if (j->cb != NULL)
-		j->cb(j->arg, result); /* may abandon j, when there is more to come */
-	if (!is_last)
+	if (!result->is_last) {
+		if (j->cb != NULL)
+			j->cb(j->arg, result); /* may abandon j */
 		return;
+	}
+	reader_pause(j, false);
+	c->job = NULL;
+	j->conn = NULL;
 	if (result->code == DQ_DISCONNECTED)
-		interrupt_request(j->id); /* nobody waits for what may still run */
+		interrupt_request(c->id); /* nobody waits for what may still run */
 	else
-		interrupt_forget(j->id);
+		interrupt_forget(c->id);
+	if (j->cb != NULL && j->snapshot != NULL) {
+		if (result->code == DQ_DISCONNECTED)
+			end_snapshot(j->snapshot, DQ_NOT_LEADER);
+		check_snapshot(j->snapshot);
+		if (result->code == 0)
+			failed.code = j->snapshot->code;
+	}
+	if (j->is_expired && result->code != 0)
+		failed.code = READER_TOO_OLD;
+	if (j->cb != NULL)
+		j->cb(j->arg, failed.code != 0 ? &failed : result);
 	job_free(j);
 	advance(c->reader);
 }
@@ -98,7 +288,7 @@ static bool answer_quickly(struct reader *r, struct reader_job *j)
 	struct kept_rows rows = {0};
 	struct dq_result result;
 
-	if (!quick_run(r->quick, j->sql, j->params, j->param_count, &rows))
+	if (j->snapshot != NULL || !quick_run(r->quick, j->sql, j->params, j->param_count, &rows))
 		return false;
 	TAILQ_REMOVE(&r->waiting, j, link);
 	kept_rows_show(&rows, &result);
@@ -124,31 +314,131 @@ static void answer_short_ones(struct reader *r)
 	}
 }
 
-static void send_job(struct reader_conn *c, struct reader_job *j)
+static void begun_cb(void *arg, const struct dq_result *result)
 {
+	(void)arg;
+	(void)result; /* check_snapshot notices a failure */
+}
+
+static struct reader_conn *conn_for(struct reader_job *j)
+{
+	struct reader_snapshot *s = j->snapshot;
+
+	if (s == NULL)
+		return take_conn(j->reader);
+	if (s->conn == NULL) {
+		make_room_for_snapshot(j->reader);
+		s->conn = take_conn(j->reader);
+		s->conn->snapshot = s;
+		dq_exec(s->conn->dq, "BEGIN", NULL, 0, begun_cb, NULL); /* alone: dqlite queues a script behind the writer */
+	}
+	return s->conn;
+}
+
+static void send_job(struct reader_job *j)
+{
+	struct reader_conn *c;
 	struct buf marked = {0};
 
-	j->conn = c;
+	if (j->snapshot != NULL && j->snapshot->code != 0) {
+		j->cb(j->arg, &(struct dq_result){.code = j->snapshot->code, .message = "", .is_last = true});
+		job_free(j);
+		return;
+	}
+	c = j->conn = conn_for(j);
 	c->job = j;
-	j->id = interrupt_next_id();
-	interrupt_put_mark(&marked, j->id);
+	c->used_ms = clock_now_ms();
+	interrupt_put_mark(&marked, c->id);
 	buf_puts(&marked, j->sql);
-	dq_query(c->dq, marked.data, j->params, j->param_count, query_cb, c);
+	if (j->is_command)
+		dq_exec(c->dq, marked.data, j->params, j->param_count, query_cb, c);
+	else
+		dq_query(c->dq, marked.data, j->params, j->param_count, query_cb, c);
 	buf_done(&marked);
+}
+
+/* NULL: none may begin now. */
+static struct reader_job *next_job(const struct reader *r)
+{
+	struct reader_job *j = TAILQ_FIRST(&r->waiting);
+	unsigned running = 0, young = 0;
+	int64_t now_ms;
+
+	if (j == r->fresh)
+		return NULL;
+	now_ms = clock_now_ms();
+	for (const struct reader_conn *c = TAILQ_FIRST(&r->conns); c != NULL; c = TAILQ_NEXT(c, link)) {
+		running += c->job != NULL;
+		young += c->job != NULL && now_ms - c->used_ms < TICK_MS;
+	}
+	for (; j != r->fresh; j = TAILQ_NEXT(j, link)) {
+		bool is_held_back = r->drain_ms != 0 && (j->snapshot == NULL || j->snapshot->conn == NULL);
+
+		if (j->is_urgent || (running < RUNNING_MAX && young < YOUNG_MAX && !is_held_back))
+			return j;
+	}
+	return NULL;
+}
+
+/* --- limits --- */
+
+/* dqlite keeps the write-ahead log in memory, and can empty it only at a moment without readers. So new readers wait while
+ * the others get GRACE_MS to finish. True: that time is over. */
+static bool drain(struct reader *r, int64_t now_ms)
+{
+	int64_t bytes = quick_wal_bytes(r->quick);
+
+	if (r->drain_ms == 0 && bytes > WAL_DRAIN_BYTES && bytes != r->drained_bytes)
+		r->drain_ms = now_ms;
+	if (r->drain_ms == 0)
+		return false;
+	if ((bytes >= 0 && bytes <= WAL_DRAIN_BYTES) || now_ms - r->drain_ms > 2 * GRACE_MS) {
+		r->drain_ms = 0;
+		r->drained_bytes = bytes;
+		return false;
+	}
+	return bytes > WAL_MAX_BYTES || now_ms - r->drain_ms > GRACE_MS;
+}
+
+static void tick_cb(uv_timer_t *timer)
+{
+	struct reader *r = timer->data;
+	struct reader_conn *c, *next;
+	int64_t now_ms = clock_now_ms();
+	bool is_overdue = drain(r, now_ms), is_needed = r->drain_ms != 0 || !TAILQ_EMPTY(&r->waiting);
+	unsigned spare = 0;
+
+	for (c = TAILQ_FIRST(&r->conns); c != NULL; c = next) {
+		next = TAILQ_NEXT(c, link);
+		if (is_free(c) && ++spare <= YOUNG_MAX)
+			continue;
+		is_needed = true;
+		if (is_free(c) && now_ms - c->used_ms > SPARE_MS)
+			close_conn(c);
+		else if (now_ms - c->taken_ms > (is_overdue ? REST_MS : AGE_MAX_MS))
+			expire(c);
+	}
+	uv_timer_set_repeat(timer, REST_MS);
+	if (!is_needed)
+		uv_timer_stop(timer);
+	advance(r);
 }
 
 static void advance(struct reader *r)
 {
 	struct reader_job *j;
-	unsigned i;
 
-	for (i = 0; i < POOL_SIZE && !r->is_closing && (j = TAILQ_FIRST(&r->waiting)) != r->fresh; i++) {
-		if (r->conns[i].job != NULL)
-			continue;
+	while (!r->is_closing && (j = next_job(r)) != NULL) {
+		if (!uv_is_active((uv_handle_t *)&r->timer))
+			uv_timer_start(&r->timer, tick_cb, REST_MS, REST_MS);
 		TAILQ_REMOVE(&r->waiting, j, link);
-		send_job(&r->conns[i], j);
+		send_job(j);
 	}
+	if (!r->is_closing && TAILQ_FIRST(&r->waiting) != r->fresh && uv_timer_get_repeat(&r->timer) != TICK_MS)
+		uv_timer_start(&r->timer, tick_cb, TICK_MS, TICK_MS);
 }
+
+/* --- for others --- */
 
 static void soon_cb(uv_check_t *soon)
 {
@@ -196,6 +486,11 @@ void reader_abandon(struct reader_job *j)
 	job_free(j);
 }
 
+void reader_expedite(struct reader_job *j)
+{
+	j->is_urgent = true;
+}
+
 bool reader_cancel(struct reader_job *j)
 {
 	if (j->conn == NULL)
@@ -207,17 +502,18 @@ bool reader_cancel(struct reader_job *j)
 struct reader *reader_new(uv_loop_t *loop, const char *address, const char *database)
 {
 	struct reader *r = mem_alloc(sizeof(*r));
-	unsigned i;
 
+	r->loop = loop;
+	r->address = mem_strdup(address);
+	r->database = mem_strdup(database);
+	TAILQ_INIT(&r->conns);
 	TAILQ_INIT(&r->waiting);
 	r->quick = quick_new(loop, address, database);
 	uv_check_init(loop, &r->soon);
 	uv_idle_init(loop, &r->hurry);
-	r->soon.data = r->hurry.data = r;
-	for (i = 0; i < POOL_SIZE; i++) {
-		r->conns[i].reader = r;
-		r->conns[i].dq = dq_new(loop, address, database);
-	}
+	uv_timer_init(loop, &r->timer);
+	r->soon.data = r->hurry.data = r->timer.data = r;
+	r->closing = 4; /* quick and the three handles */
 	return r;
 }
 
@@ -229,6 +525,8 @@ static void closed_cb(void *arg)
 		return;
 	if (r->done_cb != NULL)
 		r->done_cb(r->done_arg);
+	free(r->address);
+	free(r->database);
 	free(r);
 }
 
@@ -239,14 +537,12 @@ static void handle_closed_cb(uv_handle_t *h)
 
 void reader_close(struct reader *r, void (*done_cb)(void *arg), void *arg)
 {
-	unsigned i;
-
 	r->is_closing = true;
-	r->closing = POOL_SIZE + 3;
 	r->done_cb = done_cb;
 	r->done_arg = arg;
-	for (i = 0; i < POOL_SIZE; i++)
-		dq_close(r->conns[i].dq, closed_cb, r);
+	while (!TAILQ_EMPTY(&r->conns))
+		close_conn(TAILQ_FIRST(&r->conns));
+	uv_close((uv_handle_t *)&r->timer, handle_closed_cb);
 	quick_close(r->quick, closed_cb, r);
 	uv_close((uv_handle_t *)&r->soon, handle_closed_cb);
 	uv_close((uv_handle_t *)&r->hurry, handle_closed_cb);

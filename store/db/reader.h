@@ -1,16 +1,20 @@
-/* The reader: a small pool of connections for SELECTs outside transactions. First in, first out when all are busy. Short ones
- * are read on the loop itself (quick.h). All on one loop. */
+/* The reader: a pool of connections for SELECTs and for the snapshots of transactions. It grows when reads take long, and ends
+ * those that exceed the limits of docs/sql.md. Short ones are read on the loop itself (quick.h). All on one loop. */
 #ifndef STORE_READER_H
 #define STORE_READER_H
 
 #include "store/dq/dq.h"
 
+#include <sqlite3.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <uv.h>
 
+#define READER_TOO_OLD (-2) /* a code of struct dq_result: the snapshot has exceeded a limit */
+
 struct reader;
 struct reader_job;
+struct reader_snapshot;
 
 struct reader *reader_new(uv_loop_t *loop, const char *address, const char *database);
 
@@ -22,6 +26,9 @@ void reader_close(struct reader *r, void (*done_cb)(void *arg), void *arg);
 struct reader_job *reader_run(struct reader *r, const char *sql, const struct dq_value *params, size_t param_count, dq_cb cb,
                               void *arg);
 
+/* A new job begins without waiting for others. */
+void reader_expedite(struct reader_job *j);
+
 /* Its rows are not wanted for the moment, or again. Only a part of the pool may stand still: a job beyond it goes on. */
 void reader_pause(struct reader_job *j, bool is_paused);
 
@@ -31,5 +38,19 @@ bool reader_cancel(struct reader_job *j);
 
 /* Nobody waits for it any more: no callback comes after this, and a query that runs is stopped. */
 void reader_abandon(struct reader_job *j);
+
+/* The snapshot is taken by *ret_job, and can be used once cb has reported its success. Returned: reader_snapshot_free, after
+ * its job has ended or was abandoned. */
+struct reader_snapshot *reader_snapshot_new(struct reader *r, dq_cb cb, void *arg, struct reader_job **ret_job);
+void reader_snapshot_free(struct reader_snapshot *s);
+
+/* A new job reads the snapshot, not the latest data. One job at a time. */
+void reader_use_snapshot(struct reader_job *j, struct reader_snapshot *s, bool returns_rows);
+
+/* Between two jobs: its connection, for interrupt_give_back. NULL: the snapshot has ended. */
+sqlite3 *reader_snapshot_borrow(struct reader_snapshot *s);
+
+/* Between two jobs: the following statements were written for a later schema. */
+void reader_snapshot_outdate(struct reader_snapshot *s);
 
 #endif

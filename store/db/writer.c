@@ -16,6 +16,37 @@
 #define BUSY_RETRY_MS 5 /* another connection writes (a migration, a dying one): it ends soon */
 #define BUSY_LIMIT_MS 10000
 
+/* --- states --- */
+
+#define TO(state) (1U << WRITER_##state)
+
+/* A state leads to itself when its request is repeated. Every failure of dqlite takes one of these edges too. */
+static const unsigned transitions[] = {
+        [WRITER_IDLE] = TO(IDLE) | TO(LEARN) | TO(SINGLE) | TO(JOINED) | TO(GROUP) | TO(TX_BEGIN),
+        [WRITER_LEARN] = TO(LEARN) | TO(IDLE),
+        [WRITER_SINGLE] = TO(SINGLE) | TO(IDLE),
+        [WRITER_JOINED] = TO(JOINED) | TO(GROUP) | TO(IDLE),
+        [WRITER_GROUP] = TO(GROUP) | TO(IDLE),
+        [WRITER_TX_BEGIN] = TO(TX_HELD) | TO(TX_END) | TO(IDLE),
+        [WRITER_TX_HELD] = TO(TX_RUN) | TO(TX_END),
+        [WRITER_TX_RUN] = TO(TX_HELD) | TO(TX_END),
+        [WRITER_TX_END] = TO(TX_END) | TO(IDLE),
+};
+
+void writer_set_state(struct writer *w, enum writer_state state)
+{
+	bool has_group = state == WRITER_SINGLE || state == WRITER_JOINED || state == WRITER_GROUP;
+
+	assert((transitions[w->state] & (1U << state)) != 0);
+	/* The slot belongs to one transaction, to one group, or to neither. */
+	assert((w->tx != NULL) == (state >= WRITER_TX_BEGIN));
+	assert(TAILQ_EMPTY(&w->group) != has_group);
+	assert(state != WRITER_SINGLE || w->group_count == 1);
+	assert(state != WRITER_TX_HELD || !w->tx->is_abandoned); /* it would never release the slot */
+	assert(!w->is_delivering);
+	w->state = state;
+}
+
 /* --- BUSY --- */
 
 static void retry_cb(uv_timer_t *timer)
@@ -79,7 +110,7 @@ bool writer_start_over(struct writer *w, const struct dq_result *r)
 	if (w->tx != NULL)
 		put_back(w, w->tx);
 	w->tx = NULL;
-	w->state = WRITER_IDLE;
+	writer_set_state(w, WRITER_IDLE);
 	writer_advance(w);
 	return true;
 }
@@ -95,6 +126,7 @@ bool writer_log_is_due(const struct writer *w)
 
 bool writer_take_revision(struct writer *w)
 {
+	w->commit_attempts++;
 	w->revision = w->events.next_revision != NULL ? w->events.next_revision(w->events.arg) : 0;
 	return w->revision != 0 || !writer_log_is_due(w);
 }
@@ -103,6 +135,8 @@ void writer_send_commit(struct writer *w, dq_cb cb)
 {
 	struct writer_text t = {0};
 
+	assert(w->state == WRITER_GROUP || w->state == WRITER_TX_END);
+	assert(w->revision != 0 || !writer_log_is_due(w));
 	if (writer_log_is_due(w))
 		writer_log_put(&w->log, &t, w->revision, w->tables.data);
 	buf_puts(&t.sql, "COMMIT");
@@ -136,7 +170,7 @@ static void learn_cb(void *arg, const struct dq_result *r)
 		w->log.state = WRITER_LOG_ON;
 	if (!r->is_last || writer_retry_when_busy(w, r, learn))
 		return;
-	w->state = WRITER_IDLE;
+	writer_set_state(w, WRITER_IDLE);
 	if (r->code == SQLITE_ERROR || (r->code == 0 && w->log.state == WRITER_LOG_UNKNOWN)) {
 		w->log.state = WRITER_LOG_OFF; /* no such table, or nothing in it */
 	} else if (r->code != 0 && u != NULL) {
@@ -152,7 +186,7 @@ static void learn_cb(void *arg, const struct dq_result *r)
 
 static void learn(struct writer *w)
 {
-	w->state = WRITER_LEARN;
+	writer_set_state(w, WRITER_LEARN);
 	dq_reopen(w->dq);
 	dq_query(w->dq, WRITER_LOG_LEARN, NULL, 0, learn_cb, w);
 }
@@ -209,7 +243,7 @@ void writer_advance(struct writer *w)
 		TAILQ_REMOVE(&w->waiting, u, link);
 		w->tx = u;
 		stats_waited(clock_now_ns() - u->queued_ns);
-		w->state = WRITER_TX_BEGIN;
+		writer_set_state(w, WRITER_TX_BEGIN);
 		writer_tx_begin(w);
 	} else {
 		take_group(w);
@@ -230,6 +264,8 @@ struct writer_unit *writer_submit(struct writer *w, const struct writer_stmt *st
 	struct writer_unit *u = writer_unit_new(w, cb, arg);
 
 	writer_unit_set_stmt(u, stmt);
+	if (stmt->client != NULL)
+		u->client = *stmt->client;
 	u->schema_changes = w->schema_changes;
 	return enqueue(w, u);
 }
@@ -247,11 +283,51 @@ bool writer_is_wanted(const struct writer *w)
 	return !TAILQ_EMPTY(&w->waiting);
 }
 
-static bool is_waiting(const struct writer *w, const struct writer_unit *u)
+int64_t writer_waited_ms(const struct writer *w)
+{
+	if (TAILQ_EMPTY(&w->waiting))
+		return 0;
+	return (clock_now_ns() - TAILQ_FIRST(&w->waiting)->queued_ns) / CLOCK_NS_PER_MS + 1;
+}
+
+const struct writer_client *writer_holder(const struct writer *w)
+{
+	if (w->tx != NULL)
+		return &w->tx->client;
+	for (const struct writer_unit *u = TAILQ_FIRST(&w->group); u != NULL; u = TAILQ_NEXT(u, link))
+		if (interrupt_is_running(u->run_id))
+			return &u->client;
+	return NULL;
+}
+
+void writer_list_waiting(const struct writer *w, void (*cb)(void *arg, int32_t pid, int32_t blocker), void *arg)
+{
+	const struct writer_client *holder = writer_holder(w);
+
+	for (const struct writer_unit *u = TAILQ_FIRST(&w->waiting); u != NULL; u = TAILQ_NEXT(u, link))
+		cb(arg, u->client.pid, holder != NULL ? holder->pid : 0);
+}
+
+uint64_t writer_commit_attempts(const struct writer *w)
+{
+	return w->commit_attempts;
+}
+
+uint64_t writer_schema_changes(const struct writer *w)
+{
+	return w->schema_changes;
+}
+
+void writer_set_client(struct writer_unit *u, const struct writer_client *client)
+{
+	u->client = *client;
+}
+
+bool writer_is_waiting(const struct writer_unit *u)
 {
 	const struct writer_unit *other;
 
-	TAILQ_FOREACH(other, &w->waiting, link)
+	TAILQ_FOREACH(other, &u->w->waiting, link)
 	if (other == u)
 		return true;
 	return false;
@@ -262,7 +338,7 @@ void writer_abandon(struct writer_unit *u)
 	struct writer *w = u->w;
 
 	u->is_abandoned = true;
-	if (is_waiting(w, u)) {
+	if (writer_is_waiting(u)) {
 		TAILQ_REMOVE(&w->waiting, u, link);
 		writer_unit_free(u);
 	} else if (u == w->tx && w->state == WRITER_TX_HELD) {
@@ -277,14 +353,16 @@ void writer_cancel(struct writer_unit *u)
 	static const struct dq_result interrupted = {.code = SQLITE_INTERRUPT, .message = "interrupted", .is_last = true};
 	struct writer *w = u->w;
 
-	if (is_waiting(w, u)) {
+	if (writer_is_waiting(u)) {
 		TAILQ_REMOVE(&w->waiting, u, link);
 		writer_unit_complete(u, &interrupted);
 		return;
 	}
 	if (u == w->tx && w->state != WRITER_TX_RUN)
 		return;
-	u->is_to_stop = true;
+	u->is_to_stop = u->is_canceled = true;
+	if (u != w->tx)
+		writer_group_split_soon(w);
 	interrupt_request(u->id);                 /* also when its turn in the group has not come yet */
 	if (u->run_id != 0 && u->run_id != u->id) /* merged with others: they start over without it */
 		interrupt_request(u->run_id);
@@ -299,7 +377,8 @@ struct writer *writer_new(uv_loop_t *loop, const char *address, const char *data
 	w->log.state = WRITER_LOG_OFF;
 	w->dq = dq_new(loop, address, database);
 	uv_timer_init(loop, &w->timer);
-	w->timer.data = w;
+	uv_timer_init(loop, &w->split_timer);
+	w->timer.data = w->split_timer.data = w;
 	return w;
 }
 
@@ -351,5 +430,6 @@ void writer_close(struct writer *w, void (*done_cb)(void *arg), void *arg)
 		writer_unit_complete(u, &r);
 	}
 	uv_timer_stop(&w->timer);
+	uv_close((uv_handle_t *)&w->split_timer, NULL); /* done before w is freed, which takes two rounds of the loop */
 	dq_close(w->dq, dq_closed_cb, w);
 }

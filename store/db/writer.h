@@ -19,14 +19,22 @@ struct writer_stmt {
 	const char *sql;
 	const struct dq_value *params;
 	size_t param_count;
-	const char *tables; /* that it writes, triggers included (store/dq/names.h); NULL: none, as of VACUUM */
-	bool returns_rows;  /* RETURNING: goes through dqlite's QUERY. SQLITE_SCHEMA, and nothing has run, when the schema has
-	                       changed since it was queued */
-	bool is_alone;      /* may not share a transaction with others: DDL, PRAGMA, VACUUM */
-	bool is_ddl;        /* changes the schema, or could */
+	const char *tables;  /* that it writes, triggers included (store/dq/names.h); NULL: none, as of VACUUM */
+	bool returns_rows;   /* RETURNING: goes through dqlite's QUERY. SQLITE_SCHEMA, and nothing has run, when the schema has
+	                        changed since it was queued */
+	bool is_alone;       /* may not share a transaction with others: DDL, PRAGMA, VACUUM */
+	bool is_ddl;         /* changes the schema, or could */
+	bool is_readonly;    /* and locks nothing */
 	bool is_unmergeable; /* its effect could not be told from that of the other rows of a merged INSERT */
 	int64_t last_id;     /* what last_insert_rowid() returns when it starts */
+	const struct writer_client *client;                                                 /* of writer_submit; NULL: none */
 	enum writer_log_act { WRITER_LOG_KEEP, WRITER_LOG_START, WRITER_LOG_STOP } log_act; /* writer_log.h */
+};
+
+/* The session that a unit works for. */
+struct writer_client {
+	int32_t pid;     /* 0: not known */
+	char label[128]; /* for an operator; may be empty */
 };
 
 /* What the owner of a writer is asked and told. */
@@ -51,6 +59,17 @@ void writer_close(struct writer *w, void (*done_cb)(void *arg), void *arg);
 /* Does anybody wait for the slot? */
 bool writer_is_wanted(const struct writer *w);
 
+/* How long the head of the queue has been waiting, rounded up; 0: the queue is empty. */
+int64_t writer_waited_ms(const struct writer *w);
+
+/* The client that has the slot; of a group, the one whose statement runs. NULL: there is none. */
+const struct writer_client *writer_holder(const struct writer *w);
+void writer_list_waiting(const struct writer *w, void (*cb)(void *arg, int32_t pid, int32_t blocker), void *arg);
+
+/* Counters. An attempt is counted before it is made, whatever its outcome. */
+uint64_t writer_commit_attempts(const struct writer *w);
+uint64_t writer_schema_changes(const struct writer *w);
+
 /* Are changes being logged? False also when that is not known yet. */
 bool writer_is_logging(const struct writer *w);
 
@@ -62,6 +81,14 @@ struct writer_unit *writer_submit(struct writer *w, const struct writer_stmt *st
 /* Queue an interactive transaction. cb comes once: code 0 when BEGIN IMMEDIATE is done and the slot held; on an error the unit
  * is gone. */
 struct writer_unit *writer_begin(struct writer *w, dq_cb cb, void *arg);
+
+void writer_set_client(struct writer_unit *u, const struct writer_client *client); /* copied */
+bool writer_is_waiting(const struct writer_unit *u);                               /* in the queue */
+
+/* Between two statements of a transaction: its connection, for interrupt_give_back. NULL if the transaction is no longer open
+ * or has changed the schema, and after some errors. */
+sqlite3 *writer_borrow(const struct writer_unit *u);
+void writer_note_tables(struct writer_unit *u, const char *tables); /* that the borrower has written */
 
 /* One statement inside a transaction that holds the slot; one at a time. */
 void writer_run(struct writer_unit *u, const struct writer_stmt *stmt, dq_cb cb, void *arg);

@@ -10,6 +10,7 @@
 #include <sqlite3.h>
 #include <stdlib.h>
 
+#define SPLIT_MS     100
 #define PLAIN_GROUPS 32 /* after a merged one that failed: where one row is refused, others will be */
 
 static const struct dq_result lost = {.code = DQ_NOT_LEADER, .message = "the store leader changed", .is_last = true};
@@ -31,8 +32,9 @@ static void deliver(struct writer *w, const struct dq_result *r)
 			writer_unit_keep(u, r);
 		writer_unit_complete_kept(u);
 	}
+	uv_timer_stop(&w->split_timer);
 	w->is_delivering = false;
-	w->state = WRITER_IDLE;
+	writer_set_state(w, WRITER_IDLE);
 	writer_advance(w);
 }
 
@@ -58,12 +60,34 @@ static void split(struct writer *w)
 
 	for (u = TAILQ_LAST(&w->group, unit_list); u != NULL; u = before) {
 		before = TAILQ_PREV(u, unit_list, link);
+		if (u->code == 0 && u->is_canceled)
+			writer_unit_keep(u, &(struct dq_result){.code = SQLITE_INTERRUPT, .message = "interrupted"});
 		if (u->code != 0)
 			continue;
+		interrupt_forget(u->id);
 		u->stmt.is_alone = true;
 		TAILQ_REMOVE(&w->group, u, link);
 		TAILQ_INSERT_HEAD(&w->waiting, u, link);
 	}
+}
+
+static void split_cb(uv_timer_t *timer)
+{
+	struct writer *w = timer->data;
+
+	w->is_splitting = true;
+	for (struct writer_unit *u = TAILQ_FIRST(&w->group); u != NULL; u = TAILQ_NEXT(u, link)) {
+		u->is_to_stop = true;
+		interrupt_request(u->id);
+		if (u->run_id != 0)
+			interrupt_request(u->run_id);
+	}
+}
+
+void writer_group_split_soon(struct writer *w)
+{
+	if (w->group_count > 1 && !w->is_closing && !uv_is_active((uv_handle_t *)&w->split_timer))
+		uv_timer_start(&w->split_timer, split_cb, SPLIT_MS, 0);
 }
 
 static void rollback_cb(void *arg, const struct dq_result *r)
@@ -168,6 +192,10 @@ static void stmt_cb(void *arg, const struct dq_result *r)
 		deliver(w, &lost);
 		return;
 	}
+	if (w->is_splitting) {
+		roll_back(w, rollback_cb);
+		return;
+	}
 	writer_unit_keep(u, r);
 	if (r->code != 0)
 		dq_exec(w->dq, "BEGIN", NULL, 0, probe_cb, w);
@@ -208,7 +236,7 @@ static void run_begin(struct writer *w)
 {
 	struct writer_unit *u;
 
-	w->state = WRITER_GROUP;
+	writer_set_state(w, WRITER_GROUP);
 	w->current = TAILQ_FIRST(&w->group);
 	TAILQ_FOREACH(u, &w->group, link)
 	u->code = 0;
@@ -221,8 +249,9 @@ static void failed_cb(void *arg, const struct dq_result *r)
 {
 	struct writer *w = arg;
 
-	(void)r; /* as in rollback_cb */
-	if (w->is_merged) {
+	if (w->is_splitting) {
+		rollback_cb(w, r);
+	} else if (w->is_merged) {
 		w->plain_groups = PLAIN_GROUPS;
 		run_joined(w);
 	} else {
@@ -248,7 +277,7 @@ static void joined_cb(void *arg, const struct dq_result *r)
 static void run_joined(struct writer *w)
 {
 
-	w->state = WRITER_JOINED;
+	writer_set_state(w, WRITER_JOINED);
 	if (writer_take_revision(w))
 		w->is_merged = writer_join_send(w, w->plain_groups == 0, joined_cb);
 	else
@@ -261,7 +290,7 @@ static void single_cb(void *arg, const struct dq_result *r);
 
 static void run_single(struct writer *w)
 {
-	w->state = WRITER_SINGLE;
+	writer_set_state(w, WRITER_SINGLE);
 	(void)writer_take_revision(w);
 	send_unit(w, w->current, single_cb);
 }
@@ -288,7 +317,7 @@ static void single_cb(void *arg, const struct dq_result *r)
 		answer.revision = w->revision;
 		writer_tell_committed(w);
 	}
-	w->state = WRITER_IDLE;
+	writer_set_state(w, WRITER_IDLE);
 	writer_unit_complete(u, &answer);
 	writer_advance(w);
 }
@@ -303,6 +332,8 @@ void writer_group_start(struct writer *w)
 
 	w->begun_ns = clock_now_ns();
 	w->current = TAILQ_FIRST(&w->group);
+	w->is_splitting = false;
+	uv_timer_stop(&w->split_timer);
 	w->plain_groups -= w->plain_groups > 0 ? 1 : 0;
 	buf_clear(&w->tables);
 	TAILQ_FOREACH(u, &w->group, link)

@@ -38,11 +38,13 @@ struct writer {
 	struct writer_unit *current; /* of the group */
 	unsigned plain_groups;       /* this many are not merged: the last one that was had to start over */
 	bool is_merged;
+	bool is_splitting; /* the group was interrupted so that a canceled member can leave it */
+	uv_timer_t split_timer;
 	struct writer_unit *tx;
 	struct writer_log log;
 	struct buf tables; /* that the group or the transaction writes */
 	bool has_ddl;      /* likewise */
-	uint64_t schema_changes;
+	uint64_t schema_changes, commit_attempts;
 	uint64_t revision;  /* of the commit that is being made; 0: none */
 	uint64_t commit_id; /* the mark of a joined request's COMMIT */
 	bool is_delivering, is_closing;
@@ -55,7 +57,8 @@ struct writer {
 };
 
 /* writer.c */
-void writer_advance(struct writer *w); /* the slot is free, or something waits: begin the next */
+void writer_set_state(struct writer *w, enum writer_state state); /* asserts the transition and the invariants */
+void writer_advance(struct writer *w);                            /* the slot is free, or something waits: begin the next */
 
 /* True when the answer was BUSY and `again` will be called a little later. */
 bool writer_retry_when_busy(struct writer *w, const struct dq_result *r, void (*again)(struct writer *w));
@@ -77,6 +80,7 @@ void writer_tell_committed(struct writer *w);
 
 /* writer_group.c: the group has been taken out of the queue. */
 void writer_group_start(struct writer *w);
+void writer_group_split_soon(struct writer *w); /* a member was canceled, and another one may run for long */
 
 /* writer_tx.c */
 void writer_tx_begin(struct writer *w);    /* w->tx gets the slot */

@@ -15,14 +15,14 @@ static void tx_rollback_cb(void *arg, const struct dq_result *r)
 
 	(void)r;
 	w->tx = NULL;
-	w->state = WRITER_IDLE;
+	writer_set_state(w, WRITER_IDLE);
 	writer_unit_complete_kept(u);
 	writer_advance(w);
 }
 
 void writer_tx_rollback(struct writer *w)
 {
-	w->state = WRITER_TX_END;
+	writer_set_state(w, WRITER_TX_END);
 	if (w->is_closing)
 		tx_rollback_cb(w, NULL);
 	else
@@ -44,30 +44,49 @@ static void tx_begin_cb(void *arg, const struct dq_result *r)
 	(void)writer_note_lost(w, r);
 	if (r->code != 0) {
 		w->tx = NULL;
-		w->state = WRITER_IDLE;
+		writer_set_state(w, WRITER_IDLE);
 		writer_unit_complete(u, r);
 		writer_advance(w);
 	} else if (u->is_abandoned) {
 		writer_tx_rollback(w);
 	} else {
-		w->state = WRITER_TX_HELD;
+		writer_set_state(w, WRITER_TX_HELD);
 		u->cb(u->arg, r);
 	}
 }
 
 void writer_tx_begin(struct writer *w)
 {
+	struct buf sql = {0};
+
 	if (w->tx->is_abandoned) { /* while it waited for another try */
 		struct dq_result none = {.message = "", .is_last = true};
 		struct writer_unit *u = w->tx;
 
 		w->tx = NULL;
-		w->state = WRITER_IDLE;
+		writer_set_state(w, WRITER_IDLE);
 		writer_unit_complete(u, &none);
 		writer_advance(w);
 		return;
 	}
-	dq_exec(w->dq, "BEGIN IMMEDIATE", NULL, 0, tx_begin_cb, w);
+	interrupt_put_mark(&sql, w->tx->id); /* for writer_borrow */
+	buf_puts(&sql, "BEGIN IMMEDIATE");
+	dq_exec(w->dq, sql.data, NULL, 0, tx_begin_cb, w);
+	buf_done(&sql);
+}
+
+sqlite3 *writer_borrow(const struct writer_unit *u)
+{
+	assert(u->w->tx == u && u->w->state == WRITER_TX_HELD);
+	if (u->w->has_ddl)
+		return NULL;
+	return interrupt_borrow_in_tx(u->id, SQLITE_TXN_WRITE);
+}
+
+void writer_note_tables(struct writer_unit *u, const char *tables)
+{
+	assert(u->w->tx == u);
+	names_add_all(&u->w->tables, tables);
 }
 
 static void tx_run_cb(void *arg, const struct dq_result *r)
@@ -85,7 +104,7 @@ static void tx_run_cb(void *arg, const struct dq_result *r)
 		return;
 	}
 	if (r->is_last)
-		w->state = WRITER_TX_HELD;
+		writer_set_state(w, WRITER_TX_HELD);
 	u->cb(u->arg, r);
 }
 
@@ -97,7 +116,7 @@ void writer_run(struct writer_unit *u, const struct writer_stmt *stmt, dq_cb cb,
 	assert(w->tx == u && w->state == WRITER_TX_HELD);
 	u->cb = cb;
 	u->arg = arg;
-	w->state = WRITER_TX_RUN;
+	writer_set_state(w, WRITER_TX_RUN);
 	names_add_all(&w->tables, stmt->tables);
 	w->has_ddl = w->has_ddl || stmt->is_ddl;
 	u->id = interrupt_next_id(); /* of this statement; the last one's has had its answer */
@@ -148,7 +167,7 @@ void writer_finish(struct writer_unit *u, bool is_commit, dq_cb cb, void *arg)
 	assert(w->tx == u && w->state == WRITER_TX_HELD);
 	u->cb = cb;
 	u->arg = arg;
-	w->state = WRITER_TX_END;
+	writer_set_state(w, WRITER_TX_END);
 	if (is_commit)
 		tx_commit(w);
 	else

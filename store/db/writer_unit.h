@@ -13,7 +13,8 @@
 struct writer_unit {
 	TAILQ_ENTRY(writer_unit) link; /* in waiting, or in group */
 	struct writer *w;
-	bool is_tx, is_abandoned;
+	struct writer_client client;
+	bool is_tx, is_abandoned, is_canceled;
 	int64_t queued_ns;
 	struct writer_stmt stmt; /* one piece of memory, at params */
 	size_t bytes;            /* of its text and its values */

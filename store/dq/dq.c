@@ -381,7 +381,7 @@ static enum tx_effect tx_effect_of(const char *sql)
 		return TX_END;
 	if (starts_with(sql, "rollback") && strcasestr(sql, " to ") == NULL)
 		return TX_END;
-	if (starts_with(sql, "begin") || starts_with(sql, "savepoint"))
+	if (starts_with(sql, "begin") || starts_with(sql, "savepoint") || ends_with(sql, "*/begin immediate"))
 		return TX_BEGIN;
 	return TX_NONE;
 }

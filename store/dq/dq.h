@@ -11,7 +11,7 @@
 #include <stdint.h>
 #include <uv.h>
 
-/* Codes of dqlite beside SQLite's own (facts: facts/dqlite.md, section 3). */
+/* Codes of dqlite beside SQLite's own. */
 #define DQ_NOT_LEADER      10250
 #define DQ_LEADERSHIP_LOST 10506 /* ambiguous: it may have been applied */
 #define DQ_NOT_OPEN        12

@@ -75,3 +75,30 @@ void kept_rows_done(struct kept_rows *k)
 	free(k->columns);
 	*k = (struct kept_rows){0};
 }
+
+size_t kept_values_size(const struct dq_value *values, size_t count)
+{
+	size_t bytes = count * sizeof(*values) + 1;
+
+	for (size_t i = 0; i < count; i++)
+		if (dq_has_bytes(&values[i]))
+			bytes += values[i].u.s.len + 1;
+	return bytes;
+}
+
+struct dq_value *kept_values_copy(const struct dq_value *from, size_t count)
+{
+	struct dq_value *values = mem_alloc(kept_values_size(from, count));
+	char *at = (char *)(values + count);
+
+	for (size_t i = 0; i < count; i++) {
+		values[i] = from[i];
+		if (!dq_has_bytes(&from[i]))
+			continue;
+		if (from[i].u.s.len > 0)
+			memcpy(at, from[i].u.s.data, from[i].u.s.len);
+		values[i].u.s.data = at;
+		at += from[i].u.s.len + 1;
+	}
+	return values;
+}

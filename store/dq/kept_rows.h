@@ -25,4 +25,8 @@ void kept_rows_show(struct kept_rows *k, struct dq_result *ret);
 
 void kept_rows_done(struct kept_rows *k);
 
+/* Returned: the values and their bytes in one piece of memory, of kept_values_size bytes. */
+struct dq_value *kept_values_copy(const struct dq_value *from, size_t count);
+size_t kept_values_size(const struct dq_value *values, size_t count);
+
 #endif

@@ -15,8 +15,11 @@
 #include "store/shim/interrupt.h"
 
 #include <stddef.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#define BLOCKED_MS 5000 /* writers that have waited so long are reported */
 
 /* --- what changes --- */
 
@@ -41,6 +44,28 @@ static void lease_changed(void *arg)
 	notify_source_poll(f->works.notify);
 }
 
+static void describe_blocker(void *arg, char *text, size_t size)
+{
+	const struct frontend *f = arg;
+
+	for (size_t i = 0; i < FRONTEND_DATABASES; i++) {
+		const struct writer *w = f->works.databases[i].writer;
+		const struct writer_client *holder = writer_holder(w);
+
+		if (holder == NULL || writer_waited_ms(w) < BLOCKED_MS)
+			continue;
+		if (holder->label[0] != '\0')
+			snprintf(text, size, "%d (%s)", holder->pid, holder->label);
+		else if (holder->pid != 0)
+			snprintf(text, size, "%d", holder->pid);
+		else
+			snprintf(text, size, "?"); /* of a released node */
+	}
+	for (; *text != '\0'; text++) /* a client has chosen the name; PostgreSQL does the same */
+		if ((unsigned char)*text < ' ' || (unsigned char)*text > '~')
+			*text = '?';
+}
+
 /* --- start --- */
 
 static void open_database(struct frontend *f, struct database *db, const char *name, bool is_system)
@@ -51,6 +76,7 @@ static void open_database(struct frontend *f, struct database *db, const char *n
 	db->is_system = is_system;
 	db->writer = writer_new(f->loop, address, name);
 	db->reader = reader_new(f->loop, address, name);
+	db->transactions = tx_source_new(f->loop, db->writer, db->reader);
 	db->mirror = mirror_new(f->loop, address, name);
 	db->shadow = shadow_new(name);
 	db->statements = statement_cache_new(db->shadow);
@@ -68,7 +94,8 @@ int frontend_start(uv_loop_t *loop, const struct config *c, struct node *n, stru
 	f->admin = a;
 	TAILQ_INIT(&f->sessions);
 	TAILQ_INIT(&f->status_asks);
-	works_init(&f->works, loop, n, a, &(struct works_listeners){notify_tell, notify_is_watching, notify_has_listeners, f});
+	works_init(&f->works, loop, n, a,
+	           &(struct works_listeners){notify_tell, notify_is_watching, notify_has_listeners, activity_answer, f});
 	interrupt_install();
 	script_install();
 	rc = listener_start(f, &f->listener, e);
@@ -84,6 +111,7 @@ int frontend_start(uv_loop_t *loop, const struct config *c, struct node *n, stru
 	f->works.news = news_new(&f->works);
 	node_on_leader_change(n, leader_changed, f);
 	admin_on_lease(a, lease_changed, f);
+	admin_set_blocker_source(a, describe_blocker, f);
 	*ret = f;
 	return ERR_OK;
 }
@@ -98,6 +126,7 @@ static void part_closed(void *arg)
 	if (--f->closing > 0)
 		return;
 	for (i = 0; i < FRONTEND_DATABASES; i++) {
+		tx_source_free(f->works.databases[i].transactions);
 		statement_cache_free(f->works.databases[i].statements);
 		shadow_free(f->works.databases[i].shadow);
 	}
@@ -158,6 +187,7 @@ void frontend_stop(struct frontend *f, void (*done)(void *arg), void *arg)
 	f->done_cb = done;
 	f->done_arg = arg;
 	admin_on_lease(f->admin, NULL, NULL);
+	admin_set_blocker_source(f->admin, NULL, NULL);
 	node_forget_leader_change(f->node, f);
 	news_stop(f->works.news);
 	cluster_stop(f);

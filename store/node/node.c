@@ -521,7 +521,9 @@ struct raft_status node_status(const struct node *n)
 		         "raft.damaged.* under state_dir to continue");
 	node_scrub_report(n->scrub, &status);
 	/* The process goes on, because its memory may hold the last copy. A node that votes has stored its term. */
-	return status.is_voting && node_damage_is_deleted(&n->disk) ? raft_status_deleted() : status;
+	if ((status.is_voting || strcmp(status.state, "disk_error") == 0) && node_damage_is_deleted(&n->disk))
+		return raft_status_deleted();
+	return status;
 }
 
 const struct node_leader *node_leader(const struct node *n)

@@ -1,4 +1,5 @@
 #include "core/config/roster.h"
+#include "core/base/file.h"
 #include "core/base/save.h"
 #include "core/base/str.h"
 #include "store/dq/net.h"
@@ -51,7 +52,7 @@ static int lock_dir(struct node_disk *d, struct err *e)
 		return 0;
 	if (errno != EWOULDBLOCK)
 		return err_sys(e, errno, "cannot lock %s", path);
-	return err_set(e, ERR_EXISTS, "%s is in use by another process: stop that process first", d->dir);
+	return err_set(e, ERR_EXISTS, "%s is in use by another process or handle: stop or close it first", d->dir);
 }
 
 /* Anything that raft wrote; its lock file alone is no data. */
@@ -276,24 +277,6 @@ void node_disk_close(struct node_disk *d)
 
 /* --- a new cluster --- */
 
-/* What a crashed attempt left behind. Only flat files can be in it, including dqlite's hidden probe files. */
-static int remove_dir(const char *path, struct err *e)
-{
-	char file[PATH_MAX];
-	DIR *handle = opendir(path);
-	struct dirent *entry;
-
-	if (handle == NULL)
-		return errno == ENOENT ? 0 : err_sys(e, errno, "cannot read %s", path);
-	while ((entry = readdir(handle)) != NULL)
-		if (snprintf(file, sizeof file, "%s/%s", path, entry->d_name) < (int)sizeof file)
-			(void)unlink(file);
-	closedir(handle);
-	if (rmdir(path) != 0)
-		return err_sys(e, errno, "cannot remove %s", path);
-	return 0;
-}
-
 static void path_beside(const struct node_disk *d, char *buf)
 {
 	snprintf(buf, PATH_MAX, "%s/raft.new", d->dir);
@@ -305,7 +288,7 @@ int node_disk_bootstrap_beside(struct node_disk *d, char *ret_dir, struct err *e
 	int rc;
 
 	path_beside(d, ret_dir);
-	rc = remove_dir(ret_dir, e);
+	rc = file_remove_tree(ret_dir, true, e);
 	if (rc == 0)
 		rc = make_dir(ret_dir, true, e);
 	return rc == 0 ? node_dqlite_bootstrap(&p, e) : rc;
@@ -320,7 +303,7 @@ int node_disk_adopt(struct node_disk *d, struct err *e)
 	snprintf(inside, sizeof inside, "%s/.", beside);
 	rc = save_sync_parent(inside, e);
 	if (rc == 0)
-		rc = remove_dir(d->data_dir, e); /* it holds a lock file at most: the state was fresh */
+		rc = file_remove_tree(d->data_dir, true, e); /* it holds a lock file at most: the state was fresh */
 	if (rc == 0 && rename(beside, d->data_dir) != 0)
 		rc = err_sys(e, errno, "cannot rename %s", beside);
 	if (rc == 0)

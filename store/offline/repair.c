@@ -63,7 +63,7 @@ static int find_store(const char *state_dir, struct identity *ret, struct err *e
 	snprintf(path, sizeof path, "%s/store/node.json", state_dir);
 	rc = identity_load(path, ret, e);
 	if (rc == ERR_NOTFOUND)
-		return err_set(e, ERR_NOTFOUND, "%s contains no store", state_dir);
+		return err_set(e, ERR_NOTFOUND, "%s contains no store: store/node.json is missing", state_dir);
 	return rc;
 }
 

@@ -5,6 +5,7 @@
 #include "core/base/str.h"
 #include "store/shim/raft_hook.h"
 
+#include <errno.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,7 +17,7 @@ struct marks_file {
 	pthread_mutex_t lock; /* of what follows; held during a write */
 	char *text;           /* the newest state */
 	bool is_written;
-	_Atomic bool is_failing; /* read without the lock */
+	_Atomic bool is_failing, is_disk_full; /* read without the lock */
 };
 
 struct marks_file *marks_file_new(const char *path)
@@ -50,6 +51,7 @@ static int write_text(struct marks_file *f, struct err *e)
 {
 	int rc = f->is_written ? 0 : save_file(f->path, f->text, strlen(f->text), FILE_MODE, e);
 
+	f->is_disk_full = rc != 0 && (errno == ENOSPC || errno == EDQUOT);
 	f->is_written = rc == 0;
 	f->is_failing = rc != 0;
 	return rc;
@@ -81,6 +83,11 @@ static void write_cb(void *arg)
 bool marks_file_is_failing(const struct marks_file *f)
 {
 	return f->is_failing;
+}
+
+bool marks_file_lacks_space(const struct marks_file *f)
+{
+	return f->is_disk_full;
 }
 
 bool marks_file_save_later(struct marks_file *f, const struct raft_marks *m, struct raft_hook *h)

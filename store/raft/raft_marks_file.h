@@ -22,4 +22,7 @@ bool marks_file_save_later(struct marks_file *f, const struct raft_marks *m, str
 /* The last write failed and must be repeated. */
 bool marks_file_is_failing(const struct marks_file *f);
 
+/* It failed because the disk is full. */
+bool marks_file_lacks_space(const struct marks_file *f);
+
 #endif

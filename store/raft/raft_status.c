@@ -6,6 +6,7 @@
 #include <string.h>
 
 #define ROLLED_BACK "its store was restored to an older state and does not vote until it has caught up"
+#define DISK_FULL   "its store's disk is full: free some space under state_dir"
 #define DAMAGED     "its store's files were damaged or missing"
 #define SEE_DOCS    "See \"Restored and cloned nodes\" in the manual"
 
@@ -23,9 +24,9 @@ __attribute__((format(printf, 2, 3))) static struct raft_status status(const cha
 static struct raft_status rolled_back(const struct raft_findings *f)
 {
 	if (f->was_emptied && f->is_leaderless)
-		return status("damaged",
-		              DAMAGED ", and there is no leader to copy them from. Start all voters; if no majority of "
-		                      "them is intact, run `mhad recover` on an intact node");
+		return status("damaged", DAMAGED
+		              ", and there is no leader to copy them from. Start all voters; if no majority of "
+		              "them is intact, run `mhad recover` on an intact node, or `mhad repair` if there is none");
 	if (f->was_emptied)
 		return status("damaged", DAMAGED "; it does not vote until it has copied the store from the leader");
 	if (!f->has_leader && f->missing != NULL)
@@ -49,6 +50,8 @@ static struct raft_status working(const struct raft_findings *f)
 		              "its store's data differs from that of %s, and no majority agrees on one copy. Start all voters, "
 		              "or see \"A node's store is damaged\" in the manual",
 		              f->differing);
+	if (f->do_marks_lack_space)
+		return status("disk_full", DISK_FULL);
 	if (f->are_marks_unsaved)
 		return status("disk_error",
 		              "its store cannot write marks.json: check the disk under state_dir and its free space");
@@ -90,7 +93,7 @@ struct raft_status raft_status_of(const struct raft_findings *f)
 		              " on. Its files are kept and may hold writes that %s lacks. " SEE_DOCS,
 		              f->diverged, f->fork_index, f->diverged);
 	if (f->is_disk_full)
-		return status("disk_full", "its store's disk is full: free some space under state_dir");
+		return status("disk_full", DISK_FULL);
 	if (f->disk_errnum != 0)
 		return status("disk_error", "its store cannot write to the disk under state_dir: %s", strerror(f->disk_errnum));
 	if (f->is_behind)

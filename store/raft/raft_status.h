@@ -33,7 +33,7 @@ struct raft_findings {
 	const char *differing; /* a member with the same log and other data */
 	bool is_outvoted;      /* that member belongs to a majority */
 	int disk_errnum;
-	bool is_disk_full, are_marks_unsaved;
+	bool is_disk_full, are_marks_unsaved, do_marks_lack_space;
 };
 
 struct raft_status raft_status_of(const struct raft_findings *f);

@@ -353,6 +353,7 @@ static void publish_status(struct voter *v)
 	        .disk_errnum = v->storage.disk_errnum,
 	        .is_disk_full = raft_disk_is_full_error(v->storage.disk_errnum),
 	        .are_marks_unsaved = marks_file_is_failing(v->file),
+	        .do_marks_lack_space = marks_file_lacks_space(v->file),
 	        .fork_index = diverged != NULL ? diverged->record.fork_index : 0,
 	});
 	s.committed_index = history_last(&v->self.history);

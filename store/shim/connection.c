@@ -1,6 +1,9 @@
 #include "store/shim/connection.h"
 
+#include "store/shim/bounded.h"
 #include "store/shim/dqlite_hooks.h"
+#include "store/shim/like.h"
+#include "store/shim/search.h"
 
 #include <assert.h>
 #include <stdatomic.h>
@@ -29,16 +32,24 @@ void connection_add_extension(extension_fn init)
 
 int connection_open(const char *name, sqlite3 **ret, int flags, const char *vfs)
 {
+	int rc;
+
 	*ret = NULL;
 	for (size_t i = 0; i < EXTENSIONS_MAX && extensions[i] != NULL; i++) {
-		int rc = sqlite3_auto_extension(extensions[i]);
-
+		rc = sqlite3_auto_extension(extensions[i]);
 		if (rc != SQLITE_OK)
 			return rc;
 	}
 	if ((flags & SQLITE_OPEN_NOMUTEX) == 0)
 		flags |= SQLITE_OPEN_FULLMUTEX;
-	return sqlite3_open_v2(name, ret, flags | SQLITE_OPEN_PRIVATECACHE, vfs);
+	rc = sqlite3_open_v2(name, ret, flags | SQLITE_OPEN_PRIVATECACHE, vfs);
+	if (rc != SQLITE_OK)
+		return rc;
+	/* Not as an extension, which the application's connections would get too. */
+	rc = search_register(*ret);
+	if (rc == SQLITE_OK)
+		rc = like_register(*ret);
+	return rc == SQLITE_OK ? bounded_register(*ret) : rc;
 }
 
 bool connection_has_heap(size_t commit_bytes)

@@ -13,11 +13,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #define MARK_PREFIX "/*mha:"
 #define MARK_DIGITS 16
 #define ABORT_US    200 /* between two attempts to stop a statement */
+#define LOAN_TRIES  5000
 
 struct running {
 	sqlite3 *db; /* of dqlite */
@@ -39,6 +41,8 @@ static struct {
 	struct counted *counted; /* whose changes somebody will ask for; in the order in which they run */
 	size_t counted_count, counted_cap;
 } registry = {.lock = PTHREAD_MUTEX_INITIALIZER};
+
+static _Thread_local bool is_borrower;
 
 /* Room for one more. */
 static void *grow(void *items, size_t count, size_t *cap, size_t size)
@@ -133,6 +137,8 @@ static void finalize_guests(sqlite3 *db)
 static int trace_cb(unsigned event, void *context, void *p, void *x)
 {
 	(void)context;
+	if (is_borrower) /* a guest, or what a virtual table runs for it */
+		return 0;
 	pthread_mutex_lock(&registry.lock);
 	if (event == SQLITE_TRACE_STMT)
 		note_start(sqlite3_db_handle(p), x);
@@ -149,7 +155,6 @@ static int trace_cb(unsigned event, void *context, void *p, void *x)
 /* SQLite waits for other connections' locks by sleeping, up to ten seconds in all. A borrower is in a hurry, and dqlite may
  * wait for the very connection that he holds: his tries come at once, and after a hundred he is told. */
 static int (*dqlite_sleep)(sqlite3_vfs *vfs, int us);
-static _Thread_local bool is_borrower;
 
 static int sleep_cb(sqlite3_vfs *vfs, int us)
 {
@@ -249,6 +254,17 @@ void interrupt_count(uint64_t id)
 	pthread_mutex_unlock(&registry.lock);
 }
 
+bool interrupt_is_running(uint64_t id)
+{
+	bool is_running = false;
+
+	pthread_mutex_lock(&registry.lock);
+	for (size_t i = 0; i < registry.running_count; i++)
+		is_running = is_running || registry.running[i].id == id;
+	pthread_mutex_unlock(&registry.lock);
+	return is_running;
+}
+
 bool interrupt_has_started(uint64_t id)
 {
 	const struct counted *c;
@@ -280,7 +296,7 @@ bool interrupt_take_count(uint64_t id, uint64_t *ret)
 /* --- loans --- */
 
 /* Whoever holds the registry's lock must not wait for a connection's: dqlite takes them the other way round. */
-sqlite3 *interrupt_borrow(uint64_t id)
+static sqlite3 *try_borrow(uint64_t id, bool *ret_exists)
 {
 	sqlite3 *db = NULL;
 	size_t i;
@@ -289,6 +305,7 @@ sqlite3 *interrupt_borrow(uint64_t id)
 	for (i = 0; i < registry.running_count && db == NULL; i++)
 		if (registry.running[i].id == id)
 			db = registry.running[i].db;
+	*ret_exists = db != NULL;
 	if (db != NULL && (sqlite3_db_mutex(db) == NULL || sqlite3_mutex_try(sqlite3_db_mutex(db)) != SQLITE_OK))
 		db = NULL;
 	pthread_mutex_unlock(&registry.lock);
@@ -296,8 +313,89 @@ sqlite3 *interrupt_borrow(uint64_t id)
 	return db;
 }
 
+sqlite3 *interrupt_borrow(uint64_t id)
+{
+	bool exists;
+
+	return try_borrow(id, &exists);
+}
+
+sqlite3 *interrupt_borrow_in_tx(uint64_t id, int txn_state)
+{
+	bool exists;
+	sqlite3 *db;
+
+	for (int i = 0; (db = try_borrow(id, &exists)) == NULL && exists && i < LOAN_TRIES; i++)
+		(void)usleep(ABORT_US);
+	if (db == NULL || (!sqlite3_get_autocommit(db) && sqlite3_txn_state(db, NULL) == txn_state))
+		return db;
+	interrupt_give_back(db);
+	return NULL;
+}
+
 void interrupt_give_back(sqlite3 *db)
 {
 	is_borrower = false;
 	sqlite3_mutex_leave(sqlite3_db_mutex(db));
+}
+
+/* --- inside functions --- */
+
+static _Thread_local struct {
+	int (*check)(void *arg);
+	void *arg;
+	int64_t looked_ms, begun_ms, budget_ms;
+} inside;
+
+static int64_t read_clock_ms(clockid_t clock)
+{
+	struct timespec ts;
+
+	clock_gettime(clock, &ts);
+	return (int64_t)ts.tv_sec * 1000 + ts.tv_nsec / 1000000;
+}
+
+void interrupt_set_check(int (*check)(void *arg), void *arg)
+{
+	inside.check = check;
+	inside.arg = arg;
+}
+
+int interrupt_is_over_budget(void *unused)
+{
+	(void)unused;
+	return read_clock_ms(CLOCK_THREAD_CPUTIME_ID) - inside.begun_ms > inside.budget_ms;
+}
+
+void interrupt_begin_budget(int64_t ms)
+{
+	inside.begun_ms = read_clock_ms(CLOCK_THREAD_CPUTIME_ID);
+	inside.budget_ms = ms;
+	interrupt_set_check(interrupt_is_over_budget, NULL);
+}
+
+int64_t interrupt_end_budget(void)
+{
+	interrupt_set_check(NULL, NULL);
+	return read_clock_ms(CLOCK_THREAD_CPUTIME_ID) - inside.begun_ms;
+}
+
+/* sqlite3_is_interrupted needs SQLite 3.41. The parser looks at the same flag. */
+bool interrupt_is_due(sqlite3 *db)
+{
+	int64_t now_ms = read_clock_ms(CLOCK_MONOTONIC_COARSE);
+	sqlite3_stmt *none;
+
+	if (now_ms == inside.looked_ms)
+		return false;
+	inside.looked_ms = now_ms;
+	if (inside.check != NULL)
+		return inside.check(inside.arg) != 0;
+	return sqlite3_prepare_v2(db, " ", -1, &none, NULL) == SQLITE_INTERRUPT;
+}
+
+/* SQLITE_INTERRUPT in a write rolls back the transaction. A borrower only wants to run the statement elsewhere. */
+void interrupt_fail(sqlite3_context *ctx)
+{
+	sqlite3_result_error_code(ctx, is_borrower ? SQLITE_TOOBIG : SQLITE_INTERRUPT);
 }

@@ -27,6 +27,9 @@ void interrupt_forget(uint64_t id);
 /* The same ear hears how statements end: note how many rows this one changes, for one that shares a request with others. */
 void interrupt_count(uint64_t id);
 
+/* Is it the statement that started last on its connection? */
+bool interrupt_is_running(uint64_t id);
+
 /* Has a counted one been reached? */
 bool interrupt_has_started(uint64_t id);
 
@@ -40,5 +43,21 @@ bool interrupt_take_count(uint64_t id, uint64_t *ret);
 #define INTERRUPT_GUEST "--mha:guest\n"
 sqlite3 *interrupt_borrow(uint64_t id);
 void interrupt_give_back(sqlite3 *db);
+
+/* The same for a connection whose last request has been answered: it waits if dqlite is still cleaning up. NULL also unless
+ * an explicit transaction is open there, in this state of sqlite3_txn_state. */
+sqlite3 *interrupt_borrow_in_tx(uint64_t id, int txn_state);
+
+/* SQLite looks for an interrupt only between two instructions, so a function that can take long asks here, as often as it
+ * likes. True after sqlite3_interrupt, or when this thread's check says so. */
+bool interrupt_is_due(sqlite3 *db);
+void interrupt_fail(sqlite3_context *ctx);                    /* the function's result then */
+void interrupt_set_check(int (*check)(void *arg), void *arg); /* NULL: none */
+
+/* A check for statements on the event loop: this thread has used so much more CPU time, which a busy machine does not
+ * affect. The end returns the milliseconds that were used. */
+void interrupt_begin_budget(int64_t ms);
+int64_t interrupt_end_budget(void);
+int interrupt_is_over_budget(void *unused);
 
 #endif

@@ -11,8 +11,9 @@ extern const char memory_limit_text[]; /* the message for the client */
  * and the other two functions have no effect. */
 void memory_limit_install(void);
 
-/* Between these two, SQLite's allocations on this thread fail beyond the limit. True: one did. */
-void memory_limit_begin(void);
+/* Between these two, SQLite's allocations on this thread fail beyond the limit. True: one did.
+ * Large reads also share one limit. */
+void memory_limit_begin(bool is_read);
 bool memory_limit_end(void);
 
 #endif

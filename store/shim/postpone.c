@@ -105,7 +105,16 @@ int hook_sqlite3_wal_checkpoint_v2(sqlite3 *db, const char *name, int mode, int 
 {
 	int rc = catch_up(db);
 
-	return rc != SQLITE_OK ? rc : sqlite3_wal_checkpoint_v2(db, name, mode, log_frames, checkpointed);
+	if (rc != SQLITE_OK)
+		return rc;
+	/* A client may have canceled its write during the commit. dqlite aborts if the checkpoint fails, which clears the flag.
+	 */
+	for (int tries = 0; tries < 3; tries++) {
+		rc = sqlite3_wal_checkpoint_v2(db, name, mode, log_frames, checkpointed);
+		if (rc != SQLITE_INTERRUPT)
+			break;
+	}
+	return rc;
 }
 
 int hook_sqlite3_set_authorizer(sqlite3 *db, authorizer_fn authorizer, void *arg)

@@ -165,6 +165,8 @@ static int start_statement(struct wrapper *w, sqlite3_stmt *stmt)
 	const char *sql = sqlite3_sql(stmt), *mark_end = begins_with(sql, MARK) ? strstr(sql, "*/") : NULL;
 	int rc = w->db == NULL && mark_end != NULL ? start_limiting(w, sqlite3_db_handle(stmt)) : SQLITE_OK;
 
+	if (begins_with(sql, INTERRUPT_GUEST))
+		sql += strlen(INTERRUPT_GUEST);
 	w->result_bytes = 0;
 	w->refusal = NULL;
 	return w->db != NULL ? limit_pages(w, mark_end != NULL ? mark_end + 2 : sql) : rc;
@@ -214,7 +216,7 @@ int hook_sqlite3_step(sqlite3_stmt *stmt)
 		return rc;
 	write_refusal = NULL;
 	written = 0;
-	memory_limit_begin();
+	memory_limit_begin(sqlite3_stmt_readonly(stmt) && sqlite3_txn_state(db, NULL) != SQLITE_TXN_WRITE && !is_system(db));
 	rc = sqlite3_step(stmt);
 	is_out_of_memory = memory_limit_end();
 	if (w == NULL || rc == SQLITE_DONE)

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <sys/queue.h>
 
-#define THREADS_MAX 32
+#define THREADS_MAX 256 /* more than all readers can occupy, so Raft and the writers always get one */
 #define STACK_BYTES ((size_t)8 << 20)
 
 struct job {

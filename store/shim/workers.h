@@ -1,5 +1,5 @@
-/* The worker threads of embedded stores. libuv has one pool per process: the application's jobs can fill it while they wait for
- * the store, it aborts if it cannot start a thread, and exit() in a forked child joins threads that the child does not have. */
+/* The store's worker threads, one for each job. libuv has one pool of a fixed size per process: long reads or an application's
+ * jobs can fill it, it aborts if it cannot start a thread, and exit() in a forked child joins threads that the child lacks. */
 #ifndef STORE_WORKERS_H
 #define STORE_WORKERS_H
 
@@ -12,7 +12,7 @@
 int workers_hold(struct err *e) MUST_USE;
 void workers_release(void);
 
-/* uv_queue_work without cancellation. While nothing holds the threads, as in mha-stored, it uses libuv's pool. */
+/* uv_queue_work without cancellation. While nothing holds the threads, it uses libuv's pool. */
 int workers_queue(uv_loop_t *loop, uv_work_t *req, uv_work_cb work_cb, uv_after_work_cb after_cb);
 
 #endif

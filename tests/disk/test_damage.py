@@ -256,4 +256,4 @@ def test_the_repair_command(raft):
         app.do("open")
         assert app.count() == ROWS - 5
         assert "is in use" in mhad_repair(directory, "--apply")[1]
-    assert mhad_repair(raft) == (1, f"mhad: {raft} contains no store\n")
+    assert mhad_repair(raft) == (1, f"mhad: {raft} contains no store: store/node.json is missing\n")

@@ -123,6 +123,17 @@ def test_a_failed_write_is_reported_until_the_disk_works_even_without_another_co
         wait_for(lambda: node.state() == "ok", "the end of the report")
 
 
+def test_a_full_disk_is_named_while_the_log_still_has_allocated_space():
+    with small_cluster(1) as cluster:
+        node, = cluster.nodes
+
+        def state_after_a_write():
+            fill(node.store)
+            attempt(cluster, "INSERT INTO big (v) VALUES (x'00')")
+            return node.state() != "ok" and node.state()
+        assert wait_for(state_after_a_write, "the report") == "disk_full"
+
+
 def test_an_embedded_store_reports_53100_and_resumes(tmp_path):
     mha4rdb = library.load()
     with own_disk(tmp_path / "a") as disk:

@@ -4,7 +4,7 @@ import resource
 
 import pytest
 
-from raftfiles import Application, Failed, flip, snapshots
+from raftfiles import Application, Failed, flip, open_segments, snapshots
 from storecluster import store_cluster
 from storenode import NEEDS_STORED, leader_of, wait_for
 
@@ -45,6 +45,19 @@ def test_the_only_node_refuses_writes_serves_reads_and_resumes(tmp_path, which, 
     with Application(tmp_path) as app:
         app.do("open")
         assert app.count() == rows + 1
+
+
+def test_a_commit_to_a_deleted_log_file_fails(tmp_path):
+    with Application(tmp_path) as app:
+        app.create()
+        app.insert(3)
+        for segment in open_segments(tmp_path / "store/raft"):
+            segment.unlink()
+        for _ in range(3):
+            with pytest.raises(Failed):
+                app.insert(1)
+        assert app.count() == 3
+        app.do("close")
 
 
 def test_a_leader_that_cannot_write_steps_down_and_comes_back():

@@ -22,7 +22,8 @@ static uv_pipe_t server;
 static struct sockaddr_un address;
 static socklen_t address_len = sizeof address;
 static struct frontend frontend;
-static struct config config = {.sql = {.auth = trust, .tls = offered, .max_connections = 10}};
+static char own_name[] = "n1";
+static struct config config = {.node = own_name, .sql = {.auth = trust, .tls = offered, .max_connections = 10}};
 static bool is_unix;
 
 static void connected_cb(uv_stream_t *s, int status)
@@ -50,7 +51,8 @@ static void init(void)
 	frontend.config = &config;
 	frontend.roles = roles_new(&frontend);
 	TAILQ_INIT(&frontend.sessions);
-	works_init(&frontend.works, &loop, NULL, NULL, &(struct works_listeners){0});
+	works_init(&frontend.works, &loop, NULL, NULL,
+	           &(struct works_listeners){.answer_survey = activity_answer, .arg = &frontend});
 	gate_init(&frontend.works.gate, &frontend.works);
 	service_init(&frontend.works.service, &frontend.works);
 	open_database(&frontend.works.databases[0], "config", false);

@@ -1,9 +1,10 @@
 /* SQL as a client writes it: tokens, the rewriting or translation for SQLite, and the description of each statement by the
  * shadow. */
+#include "core/sql/token.h"
 #include "store/frontend/shadow/shadow.h"
 #include "store/frontend/statement/statement.h"
 #include "store/frontend/text/copy_spec.h"
-#include "store/frontend/text/token.h"
+#include "store/frontend/text/rewrite.h"
 #include "store/frontend/text/words.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -25,6 +26,13 @@ static struct shadow *shadow(void)
 	                "CREATE TABLE t(n NUMERIC(6,2), at TIMESTAMPTZ DEFAULT CURRENT_TIMESTAMP, j JSONB, u UUID, a INT "
 	                "ARRAY)");
 	shadow_load_add(l, "v", "CREATE VIEW v AS SELECT name FROM vm");
+	shadow_load_add(l, "_mha_enum_1879048192",
+	                "CREATE VIEW _mha_enum_1879048192 "
+	                "/*mha{\"enum\":\"size\",\"oid\":1879048192,\"labels\":[\"s\",\"l\"]}*/ AS SELECT NULL");
+	shadow_load_add(l, "_mha_sequence_q", "CREATE VIEW _mha_sequence_q AS SELECT NULL");
+	shadow_load_add(l, "nic",
+	                "CREATE TABLE nic(id INT NOT NULL UNIQUE REFERENCES nic(id) ON DELETE CASCADE, s enum_1879048192 TEXT, "
+	                "ip INET TEXT)");
 	shadow_load_finish(l, sh);
 	return sh;
 }
@@ -133,13 +141,14 @@ static void describe(const struct statement_context *cx, const char *sql, size_t
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	char *before = fuzz_text(data, size), *after;
+	char *sent = fuzz_text(data, size), *before = token_copy_text(sent), *after;
 	size_t len = strlen(before); /* a protocol string ends at its NUL */
 	struct token_params params;
 	struct sqlerr e = SQLERR_INIT;
 
 	after = fuzz_text((const uint8_t *)before, len);
-	check_tiling(before, len);
+	check_tiling(sent, strlen(sent));
+	free(sent);
 	if (token_rewrite(after, len, &params, &e) == ERR_OK) {
 		FUZZ_CHECK(strlen(after) == len && params.count <= TOKEN_MAX_PARAMS);
 		check_estrings(before, after, len);

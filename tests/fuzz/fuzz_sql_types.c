@@ -1,6 +1,8 @@
 /* Values between PostgreSQL and SQLite. Input: type, format, value. What was taken as a parameter and is sent back in the same
  * format is taken again, as the same value. */
 #include "store/frontend/pg/types.h"
+#include "store/frontend/value/param.h"
+#include "store/frontend/value/result.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <string.h>
@@ -8,7 +10,7 @@
 static const uint32_t oids[] = {0,           OID_BOOL,    OID_BYTEA, OID_CHAR, OID_NAME,      OID_INT8,        OID_INT2,
                                 OID_INT4,    OID_TEXT,    OID_OID,   OID_JSON, OID_FLOAT4,    OID_FLOAT8,      OID_UNKNOWN,
                                 OID_BPCHAR,  OID_VARCHAR, OID_DATE,  OID_TIME, OID_TIMESTAMP, OID_TIMESTAMPTZ, OID_INTERVAL,
-                                OID_NUMERIC, OID_UUID,    OID_JSONB, 3};
+                                OID_NUMERIC, OID_UUID,    OID_JSONB, 3,        OID_INET,      OID_CIDR,        OID_MACADDR};
 
 static bool is_same(const struct dq_value *a, const struct dq_value *b)
 {
@@ -31,6 +33,9 @@ static bool comes_back(uint32_t oid, int format)
 	case OID_TEXT:
 	case OID_JSON:
 	case OID_UUID:
+	case OID_INET:
+	case OID_CIDR:
+	case OID_MACADDR:
 		return true;
 	case OID_TIMESTAMP:
 	case OID_TIME:

@@ -215,11 +215,15 @@ struct writer_unit *__wrap_writer_submit(struct writer *w, const struct writer_s
 	return submit(JOB_WRITE, stmt->returns_rows ? stmt->sql : "", cb, arg); /* params are copied */
 }
 
-struct writer_unit *__wrap_writer_begin(struct writer *w, dq_cb cb, void *arg);
-struct writer_unit *__wrap_writer_begin(struct writer *w, dq_cb cb, void *arg)
+/* A transaction is another unit, seen from here. */
+__typeof__(tx_begin) __wrap_tx_begin;
+struct tx *__wrap_tx_begin(struct tx_source *source, enum tx_intent intent, const struct writer_client *client, dq_cb cb,
+                           void *arg)
 {
-	(void)w;
-	return submit(JOB_BEGIN, "", cb, arg);
+	(void)source;
+	(void)client;
+	FUZZ_CHECK(intent != TX_INTENT_RELEASED);
+	return (struct tx *)submit(JOB_BEGIN, "", cb, arg);
 }
 
 static struct reader_job *run_in(struct writer_unit *u, enum job_kind kind, const char *sql, dq_cb cb, void *arg)
@@ -239,17 +243,18 @@ struct effect __wrap_writer_effect(struct writer_unit *u)
 	return (struct effect){.is_known = true, .has_inserted = true, .last_id = 1, .total_changes = 1};
 }
 
-void __wrap_writer_run(struct writer_unit *u, const struct writer_stmt *stmt, dq_cb cb, void *arg);
-void __wrap_writer_run(struct writer_unit *u, const struct writer_stmt *stmt, dq_cb cb, void *arg)
+void __wrap_tx_execute(struct tx *t, const struct writer_stmt *stmt, dq_cb cb, void *arg);
+void __wrap_tx_execute(struct tx *t, const struct writer_stmt *stmt, dq_cb cb, void *arg)
 {
-	set_params(run_in(u, JOB_RUN, stmt->returns_rows ? stmt->sql : "", cb, arg), stmt->params, stmt->param_count);
+	set_params(run_in((struct writer_unit *)t, JOB_RUN, stmt->returns_rows ? stmt->sql : "", cb, arg), stmt->params,
+	           stmt->param_count);
 }
 
-void __wrap_writer_finish(struct writer_unit *u, bool is_commit, dq_cb cb, void *arg);
-void __wrap_writer_finish(struct writer_unit *u, bool is_commit, dq_cb cb, void *arg)
+void __wrap_tx_finish(struct tx *t, bool is_commit, dq_cb cb, void *arg);
+void __wrap_tx_finish(struct tx *t, bool is_commit, dq_cb cb, void *arg)
 {
 	(void)is_commit;
-	(void)run_in(u, JOB_FINISH, "", cb, arg);
+	(void)run_in((struct writer_unit *)t, JOB_FINISH, "", cb, arg);
 }
 
 static struct reader_job *job_of(const struct writer_unit *u)
@@ -278,6 +283,49 @@ void __wrap_writer_abandon(struct writer_unit *u)
 	if (j != NULL)
 		end_job(j);
 	end_unit(u);
+}
+
+__typeof__(tx_cancel) __wrap_tx_cancel;
+void __wrap_tx_cancel(struct tx *t)
+{
+	__wrap_writer_cancel((struct writer_unit *)t);
+}
+
+__typeof__(tx_abandon) __wrap_tx_abandon;
+void __wrap_tx_abandon(struct tx *t)
+{
+	__wrap_writer_abandon((struct writer_unit *)t);
+}
+
+__typeof__(tx_effect) __wrap_tx_effect;
+struct effect __wrap_tx_effect(const struct tx *t)
+{
+	return __wrap_writer_effect((struct writer_unit *)t);
+}
+
+__typeof__(writer_is_waiting) __wrap_writer_is_waiting;
+bool __wrap_writer_is_waiting(const struct writer_unit *u)
+{
+	return u->is_running;
+}
+
+__typeof__(tx_is_waiting) __wrap_tx_is_waiting;
+bool __wrap_tx_is_waiting(const struct tx *t)
+{
+	return __wrap_writer_is_waiting((const struct writer_unit *)t);
+}
+
+__typeof__(reader_expedite) __wrap_reader_expedite;
+void __wrap_reader_expedite(struct reader_job *j)
+{
+	FUZZ_CHECK(j->kind == JOB_READ);
+}
+
+__typeof__(writer_list_waiting) __wrap_writer_list_waiting;
+void __wrap_writer_list_waiting(const struct writer *w, void (*cb)(void *arg, int32_t pid, int32_t blocker), void *arg)
+{
+	(void)w;
+	cb(arg, 1, 2);
 }
 
 void __wrap_admin_show(struct admin *a, const char *what, admin_cb cb, void *arg);

@@ -4,6 +4,8 @@
 #include "store/frontend/ddl/define.h"
 #include "store/frontend/ddl/depend.h"
 #include "store/frontend/ddl/identity.h"
+#include "store/frontend/ddl/rebuild.h"
+#include "store/frontend/ddl/sequence.h"
 #include "store/frontend/function/function.h"
 #include "store/frontend/text/note.h"
 #include "store/frontend/text/token_step.h"
@@ -11,11 +13,6 @@
 #include "store/frontend/translate/translator.h"
 
 #include <string.h>
-
-static void skip_rest(struct planner *p)
-{
-	p->w.t = token_next(p->w.end, p->w.end);
-}
 
 /* --- ADD --- */
 
@@ -53,23 +50,36 @@ static const char *first_value(struct planner *p, const json_t *table, const jso
 	                      type.oid, type.precision, type.scale, p->in->zone != NULL ? p->in->zone : "UTC");
 }
 
-static int add_item(struct planner *p, json_t *table)
+/* The sqlite dialect leaves types and expressions to SQLite, which gets to see none in a rehearsal. */
+static int check_sqlites_syntax(struct planner *p, json_t *table)
+{
+	struct shadow_info info;
+	const char *sql;
+
+	if (p->in->is_postgresql || !p->is_rehearsal || planner_require_column(p, table, "mha_any") == NULL)
+		return ERR_OK;
+	sql = planner_format(p, "CREATE TABLE %s", rebuild_table_text(p, table));
+	if (shadow_prepare(p->in->shadow, sql, strlen(sql), &info, p->e) != ERR_OK) {
+		p->e->position = 0; /* it would be one in the new text */
+		return ERR_SQL;
+	}
+	shadow_info_done(&info);
+	return ERR_OK;
+}
+
+static int add_definition(struct planner *p, json_t *table)
 {
 	const json_t *columns = json_object_get(table, "columns"), *parts = json_object_get(table, "parts");
 	size_t first_column = json_array_size(columns), first_part = json_array_size(parts), i;
 	json_t *column;
 
-	(void)planner_eat(p, "COLUMN");
-	if (planner_eat(p, "IF NOT EXISTS") &&
-	    table_def_column(table, json_string_value(planner_keep(p, def_name(&p->w.t, p->in->is_postgresql)))) != NULL)
-		return planner_expression(p, NULL) != NULL ? ERR_OK : ERR_SQL;
 	if (!token_is_name(&p->w.t))
 		return planner_syntax_error(p);
 	table_def_read_item(table, &p->w, p->in->is_postgresql);
 	column = json_array_get(columns, first_column);
 	if (column == NULL && json_array_size(parts) == first_part)
 		return planner_syntax_error(p);
-	if (define_items(p, table, first_column, first_part) != ERR_OK)
+	if (define_items(p, table, first_column, first_part) != ERR_OK || check_sqlites_syntax(p, table) != ERR_OK)
 		return ERR_SQL;
 	if (column != NULL)
 		def_set(column, "source", first_value(p, table, column));
@@ -78,6 +88,15 @@ static int add_item(struct planner *p, json_t *table)
 		if (!is_satisfied(table, json_array_get(parts, i)))
 			planner_change(table, CHANGE_ROWS);
 	return ERR_OK;
+}
+
+static int add_item(struct planner *p, json_t *table)
+{
+	(void)planner_eat(p, "COLUMN");
+	if (planner_eat(p, "IF NOT EXISTS") &&
+	    table_def_column(table, json_string_value(planner_keep(p, def_name(&p->w.t, p->in->is_postgresql)))) != NULL)
+		return planner_rehearse(p, add_definition);
+	return add_definition(p, table);
 }
 
 /* --- DROP --- */
@@ -110,9 +129,11 @@ static int drop_constraint(struct planner *p, json_t *table)
 
 	if (part == NULL)
 		return name == NULL ? ERR_SQL : is_optional ? ERR_OK : fail_no_constraint(p, table, name);
-	is_key = def_is(part, "type", "p") || def_is(part, "type", "u");
-	if (def_is(part, "type", "p") && rowid != NULL)
+	is_key = depend_is_key(part);
+	if (def_is(part, "type", "p") && rowid != NULL) {
 		define_not_null(table, def_text(rowid, "name"));
+		identity_allow_other_key(p, table, rowid);
+	}
 	depend_remove_part(table, part);
 	planner_change(table, is_key ? CHANGE_ROWS : CHANGE_DEFINITION);
 	d.what = planner_format(p, "constraint %s on table %s", name, def_text(table, "name"));
@@ -171,8 +192,35 @@ static int rename_item(struct planner *p, json_t *table)
 
 /* --- the statements --- */
 
+/* These concern logical replication and the command CLUSTER, which the store lacks. */
+static bool eat_marking(struct planner *p)
+{
+	return planner_eat(p, "REPLICA IDENTITY FULL") || planner_eat(p, "REPLICA IDENTITY DEFAULT") ||
+	       planner_eat(p, "REPLICA IDENTITY NOTHING") || planner_eat(p, "SET WITHOUT CLUSTER");
+}
+
+static int read_marked_index(struct planner *p, const json_t *table)
+{
+	const char *name = planner_name(p);
+	const json_t *index;
+
+	if (name == NULL)
+		return ERR_SQL;
+	index = planner_find(p, name);
+	if (depend_is_key(table_def_constraint(table, name)) ||
+	    (def_is(index, "type", "index") && def_is(index, "table", def_text(table, "name"))))
+		return ERR_OK;
+	if (index != NULL || depend_table_of_key(p, name) != NULL)
+		return sqlerr_set(p->e, "42809", "\"%s\" is not an index for table \"%s\"", name, def_text(table, "name"));
+	return sqlerr_set(p->e, "42704", "index \"%s\" for table \"%s\" does not exist", name, def_text(table, "name"));
+}
+
 static int run_action(struct planner *p, json_t *table, const json_t *before)
 {
+	if (planner_eat_owner(p) || eat_marking(p))
+		return ERR_OK;
+	if (planner_eat(p, "CLUSTER ON") || planner_eat(p, "REPLICA IDENTITY USING INDEX"))
+		return read_marked_index(p, table);
 	if (planner_eat(p, "DROP CONSTRAINT"))
 		return drop_constraint(p, table);
 	if (planner_eat(p, "DROP"))
@@ -198,59 +246,58 @@ static bool is_drop(struct words w)
 static int run_actions(struct planner *p, json_t *table, const json_t *before, bool are_drops)
 {
 	do {
-		if (is_drop(p->w) != are_drops ? planner_expression(p, NULL) == NULL : run_action(p, table, before) != ERR_OK)
+		if (is_drop(p->w) != are_drops ? planner_expression(p, NULL) == NULL
+		                               : planner_forgive(p, run_action(p, table, before)) != ERR_OK)
 			return ERR_SQL;
 	} while (planner_eat_symbol(p, ','));
 	return planner_expect_end(p);
 }
 
-int alter_table(struct planner *p)
+static int change_table(struct planner *p, json_t *table)
 {
-	bool is_optional = planner_eat(p, "IF EXISTS");
-	const char *name;
-	struct words actions;
-	json_t *table, *before;
+	const struct words actions = p->w;
+	const json_t *before;
 
-	(void)planner_eat(p, "ONLY"); /* no table inherits from another */
-	name = planner_object_name(p);
-	if (name != NULL && is_optional && planner_find(p, name) == NULL) {
-		skip_rest(p);
-		return ERR_OK;
-	}
-	table = name != NULL ? planner_def(planner_require(p, name, "table")) : NULL;
-	if (table == NULL)
-		return ERR_SQL;
 	if (planner_eat(p, "RENAME"))
 		return rename_item(p, table);
 	if (p->in->is_postgresql)
 		def_set(json_object_get(table, "note"), "dialect", "postgresql");
 	before = planner_keep(p, json_deep_copy(table));
-	actions = p->w;
 	if (run_actions(p, table, before, true) != ERR_OK)
 		return ERR_SQL;
 	p->w = actions;
 	return run_actions(p, table, before, false);
 }
 
-/* The index of a primary key or a unique constraint has the constraint's name. */
-static json_t *table_of_key(struct planner *p, const char *name)
+int alter_table(struct planner *p)
 {
-	json_t *object, *part;
-	size_t i;
+	const struct words start = p->w;
+	bool is_optional = planner_eat(p, "IF EXISTS");
+	const char *name;
+	struct words actions;
+	json_t *table;
 
-	for (i = 0; (object = json_array_get(p->objects, i)) != NULL; i++) {
-		part = def_is(object, "type", "table") ? table_def_constraint(planner_def(object), name) : NULL;
-		if (def_is(part, "type", "p") || def_is(part, "type", "u"))
-			break;
+	(void)planner_eat(p, "ONLY"); /* no table inherits from another */
+	name = planner_object_name(p);
+	if (name != NULL && planner_find(p, name) == NULL && sequence_exists(p, name)) {
+		p->w = start;
+		return sequence_alter(p);
 	}
-	return object;
+	if (name != NULL && is_optional && planner_find(p, name) == NULL)
+		return planner_rehearse(p, change_table);
+	actions = p->w;
+	if (name != NULL && planner_eat_owner(p) && p->w.t.kind == TOKEN_END && planner_find(p, name) != NULL)
+		return ERR_OK;
+	p->w = actions;
+	table = name != NULL ? planner_def(planner_require(p, name, "table")) : NULL;
+	return table != NULL ? change_table(p, table) : ERR_SQL;
 }
 
 int alter_index(struct planner *p)
 {
 	bool is_optional = planner_eat(p, "IF EXISTS");
 	const char *name = planner_object_name(p), *to = "", *sql;
-	json_t *object = name != NULL && planner_find(p, name) == NULL ? table_of_key(p, name) : NULL;
+	json_t *object = name != NULL && planner_find(p, name) == NULL ? depend_table_of_key(p, name) : NULL;
 	struct token old;
 
 	if (name == NULL)
@@ -275,32 +322,21 @@ int alter_index(struct planner *p)
 	return ERR_OK;
 }
 
-int alter_sequence(struct planner *p)
+int alter_view(struct planner *p)
 {
-	bool is_optional = planner_eat(p, "IF EXISTS");
-	const char *name = planner_object_name(p), *to = "";
-	json_t *object, *sequence, *table;
-	size_t i;
+	const char *name = planner_object_name(p);
 
-	for (i = 0; name != NULL && (object = json_array_get(p->objects, i)) != NULL; i++) {
-		table = def_is(object, "type", "table") ? planner_def(object) : NULL;
-		sequence = planner_keep(p, table_def_sequence_name(table));
-		if (sequence == NULL || strcmp(json_string_value(sequence), name) != 0)
-			continue;
-		if (planner_require(p, def_text(object, "name"), "table") == NULL)
-			return ERR_SQL;
-		if (planner_eat(p, "RESTART"))
-			return identity_read_restart(p, table);
-		if (!planner_eat(p, "RENAME"))
-			return planner_refuse(p, "ALTER SEQUENCE other than RESTART and RENAME",
-			                      "A sequence counts upward by 1.");
-		if (read_new_name(p, &to) != ERR_OK)
-			return ERR_SQL;
-		def_set(json_object_get(table_def_rowid_column(table), "note"), "sequence", to);
-		planner_change(table, CHANGE_DEFINITION);
-		p->out->is_ddl = true;
+	if (name == NULL || planner_require(p, name, "view") == NULL)
+		return ERR_SQL;
+	return planner_eat_owner(p) ? ERR_OK
+	                            : planner_refuse(p, "ALTER VIEW other than OWNER TO", "Use CREATE OR REPLACE VIEW.");
+}
+
+int alter_schema(struct planner *p)
+{
+	const char *name = planner_name(p);
+
+	if (name != NULL && strcmp(name, "public") == 0 && planner_eat_owner(p))
 		return ERR_OK;
-	}
-	skip_rest(p);
-	return name == NULL ? ERR_SQL : is_optional ? ERR_OK : sqlerr_set(p->e, "42P01", "no such sequence: %s", name);
+	return planner_refuse(p, "this ALTER SCHEMA", "All tables are in the schema \"public\".");
 }

@@ -6,6 +6,7 @@
 
 int alter_table(struct planner *p) MUST_USE;
 int alter_index(struct planner *p) MUST_USE;
-int alter_sequence(struct planner *p) MUST_USE;
+int alter_view(struct planner *p) MUST_USE;
+int alter_schema(struct planner *p) MUST_USE;
 
 #endif

@@ -4,6 +4,7 @@
 #include "store/frontend/ddl/depend.h"
 #include "store/frontend/ddl/foreign_key.h"
 #include "store/frontend/ddl/identity.h"
+#include "store/frontend/ddl/sequence.h"
 #include "store/frontend/text/ddl.h"
 #include "store/frontend/text/table_part.h"
 #include "store/frontend/text/token_step.h"
@@ -193,6 +194,8 @@ static int alter_type(struct planner *p, json_t *table, json_t *column, const js
 	}
 	if (p->in->is_postgresql && check_translations(p, table, name, is_same_family(old.oid, type.oid)) != ERR_OK)
 		return ERR_SQL;
+	if (p->in->is_postgresql && old.oid == OID_BPCHAR && type.oid != OID_BPCHAR)
+		(void)define_trimming(table, name, false);
 	/* SQLite would replace NULL in a rowid by the next number. */
 	text = conversion(p, before, name, expr, type);
 	if (text != NULL && expr != NULL && json_object_get(column, "is_rowid") != NULL)
@@ -215,6 +218,8 @@ static int alter_default(struct planner *p, json_t *table, json_t *column, bool 
 	if (def_is(note, "auto", "always") || def_is(note, "auto", "default") ||
 	    table_def_part(table, "g", def_text(column, "name")) != NULL)
 		return sqlerr_set(p->e, "42601", "column \"%s\" is an identity or generated column", def_text(column, "name"));
+	if (is_set && !def_is(note, "auto", "") && def_is(note, "sequence", sequence_of_default(p, expr)))
+		return ERR_OK;
 	identity_remove(p, table, column);
 	return define_default(p, table, column, expr);
 }
@@ -223,6 +228,8 @@ static int drop_not_null(struct planner *p, json_t *table, const char *name)
 {
 	const json_t *part;
 
+	if (def_has_name(json_object_get(table_def_part(table, "s", NULL), "columns"), name))
+		return planner_refuse(p, "NULL in a serial column", "Drop its default first.");
 	if (def_has_name(json_object_get(table_def_part(table, "p", NULL), "columns"), name))
 		return sqlerr_set(p->e, "42P16", "column \"%s\" is in a primary key", name);
 	while ((part = table_def_part(table, "n", name)) != NULL)
@@ -240,7 +247,10 @@ static int add_identity(struct planner *p, json_t *table, json_t *column)
 	if (table_def_part(table, "n", def_text(column, "name")) == NULL && json_object_get(column, "is_rowid") == NULL)
 		return sqlerr_set(p->e, "55000", "column \"%s\" must be declared NOT NULL before identity can be added",
 		                  def_text(column, "name"));
-	return identity_add(p, table, column, def_text(part, "auto"), def_text(part, "expr"));
+	if (identity_add(p, table, column, def_text(part, "auto"), def_text(part, "expr")) != ERR_OK)
+		return ERR_SQL;
+	identity_allow_other_key(p, table, column);
+	return ERR_OK;
 }
 
 static int alter_identity(struct planner *p, json_t *table, json_t *column)
@@ -267,6 +277,22 @@ static int alter_identity(struct planner *p, json_t *table, json_t *column)
 	return sqlerr_set(p->e, "55000", "column \"%s\" is not an identity column", def_text(column, "name"));
 }
 
+/* These tune PostgreSQL's planner and storage, and cannot affect a result. */
+static bool eat_tuning(struct planner *p)
+{
+	struct words w = p->w;
+
+	if (!words_eat(&w, "SET STATISTICS"))
+		return planner_eat(p, "SET STORAGE PLAIN") || planner_eat(p, "SET STORAGE MAIN") ||
+		       planner_eat(p, "SET STORAGE EXTERNAL") || planner_eat(p, "SET STORAGE EXTENDED");
+	(void)words_eat_symbol(&w, '-');
+	if (w.t.kind != TOKEN_NUMBER)
+		return false;
+	words_next(&w);
+	p->w = w;
+	return true;
+}
+
 int alter_column(struct planner *p, json_t *table, const json_t *before)
 {
 	json_t *column;
@@ -275,6 +301,8 @@ int alter_column(struct planner *p, json_t *table, const json_t *before)
 	column = planner_require_column(p, table, planner_name(p));
 	if (column == NULL)
 		return ERR_SQL;
+	if (eat_tuning(p))
+		return ERR_OK;
 	if (planner_eat(p, "DROP NOT NULL"))
 		return drop_not_null(p, table, def_text(column, "name"));
 	/* A default needs this too: rows that are older than their column are read with its current default. */

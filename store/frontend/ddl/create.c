@@ -3,7 +3,9 @@
 #include "store/frontend/ddl/define.h"
 #include "store/frontend/ddl/identity.h"
 #include "store/frontend/ddl/rebuild.h"
+#include "store/frontend/text/note.h"
 #include "store/frontend/text/quote.h"
+#include "store/frontend/text/table_part.h"
 #include "store/frontend/text/token_step.h"
 #include "store/frontend/translate/translate.h"
 
@@ -23,6 +25,7 @@ static int read_table(struct planner *p, json_t *table)
 		def_set(table, "options", planner_format(p, "%.*s", (int)(p->w.end - p->w.t.at), p->w.t.at));
 		p->w.t = token_next(p->w.end, p->w.end);
 	}
+	table_part_eat_storage(&p->w);
 	if (planner_expect_end(p) != ERR_OK || define_items(p, table, 0, 0) != ERR_OK)
 		return ERR_SQL;
 	if (json_array_size(json_object_get(table, "columns")) == 0)
@@ -42,13 +45,15 @@ int create_table(struct planner *p)
 	if (name == NULL || read_table(p, table) != ERR_OK)
 		return ERR_SQL;
 	sql = planner_format(p, "CREATE TABLE %s%s", is_optional ? "IF NOT EXISTS " : "", rebuild_table_text(p, table));
-	if (json_object_get(table, "restart") == NULL) {
+	if (json_object_get(table, "restart") == NULL && json_array_size(p->steps) == 0 && !planner_has_changes(p)) {
 		p->out->form = DDL_PLAIN;
 		buf_puts(&p->out->sql, sql);
 	} else if (!is_optional || planner_find(p, name) == NULL) {
 		planner_step(p, "native", sql, NULL);
 		planner_note_written(p, name);
 		identity_add_steps(p, table);
+	} else {
+		json_array_clear(p->steps);
 	}
 	return ERR_OK;
 }
@@ -77,7 +82,7 @@ static int read_index_keys(struct planner *p, const json_t *table, json_t *names
 	const char *key;
 	bool is_descending;
 
-	if (planner_eat(p, "USING") && !planner_eat(p, "btree"))
+	if (planner_eat(p, "USING") && !words_eat_name(&p->w, "btree"))
 		return planner_refuse(p, planner_format(p, "index method \"%.*s\"", (int)p->w.t.len, p->w.t.at), "Use btree.");
 	if (!planner_eat_symbol(p, '('))
 		return planner_syntax_error(p);
@@ -85,11 +90,13 @@ static int read_index_keys(struct planner *p, const json_t *table, json_t *names
 		key = read_index_key(p, table, names);
 		if (key == NULL)
 			return ERR_SQL;
+		if (planner_eat(p, "COLLATE") && define_read_collation(p) != ERR_OK)
+			return ERR_SQL;
 		/* These operator classes order by bytes, as every index here does. */
-		(void)(planner_eat(p, "text_pattern_ops") || planner_eat(p, "varchar_pattern_ops") ||
-		       planner_eat(p, "bpchar_pattern_ops"));
+		(void)(words_eat_name(&p->w, "text_pattern_ops") || words_eat_name(&p->w, "varchar_pattern_ops") ||
+		       words_eat_name(&p->w, "bpchar_pattern_ops"));
 		is_descending = !planner_eat(p, "ASC") && planner_eat(p, "DESC");
-		(void)planner_eat(p, is_descending ? "NULLS FIRST" : "NULLS LAST"); /* PostgreSQL's default */
+		(void)(planner_eat(p, "NULLS FIRST") || planner_eat(p, "NULLS LAST")); /* no result depends on it */
 		buf_printf(out, "%s%s%s", out->len > 0 ? ", " : "", key, is_descending ? " DESC" : "");
 	} while (planner_eat_symbol(p, ','));
 	if (planner_eat_symbol(p, ')'))
@@ -125,6 +132,7 @@ static int create_any_index(struct planner *p, const char *unique)
 	target = planner_object_name(p);
 	table = target != NULL ? planner_def(planner_require(p, target, "table")) : NULL;
 	rc = table != NULL ? read_index_keys(p, table, names, &keys) : ERR_SQL;
+	table_part_eat_storage(&p->w);
 	if (rc == ERR_OK && planner_eat(p, "WHERE")) {
 		where = planner_expression(p, NULL);
 		where = where != NULL ? define_translate(p, table, where, sqltype_of(OID_BOOL), true) : NULL;
@@ -163,7 +171,9 @@ static int write_view(struct planner *p, const json_t *view, const json_t *old, 
 		return sqlerr_set(p->e, "42601", "CREATE VIEW specifies more column names than columns");
 	if (json_array_size(before) > t->column_count)
 		return sqlerr_set(p->e, "42P16", "cannot drop columns from view");
-	buf_puts(out, planner_format(p, "CREATE VIEW \"%w\" (", def_text(view, "name")));
+	buf_puts(out, planner_format(p, "CREATE VIEW \"%w\"", def_text(view, "name")));
+	note_write(out, json_object_get(old, "note"));
+	buf_puts(out, " (");
 	for (i = 0; i < t->column_count; i++) {
 		const char *name = i < json_array_size(given) ? def_text(json_array_get(given, i), "name") : t->columns[i].name;
 		const json_t *was = json_array_get(before, i);
@@ -176,10 +186,23 @@ static int write_view(struct planner *p, const json_t *view, const json_t *old, 
 		json_array_append_new(names, json_string_nocheck(name));
 		buf_puts(out, i > 0 ? ", " : "");
 		quote_name(out, name);
+		note_write(out, json_object_get(was, "note"));
 		sqltype_annotate(out, t->columns[i].type);
 	}
 	buf_printf(out, ") AS %s", t->sql.data);
 	return ERR_OK;
+}
+
+static int read_view_columns(struct planner *p, json_t *view)
+{
+	do {
+		const char *name = planner_name(p);
+
+		if (name == NULL)
+			return ERR_SQL;
+		json_array_append_new(json_object_get(view, "columns"), json_pack("{s:o}", "name", json_string_nocheck(name)));
+	} while (planner_eat_symbol(p, ','));
+	return planner_eat_symbol(p, ')') ? ERR_OK : planner_syntax_error(p);
 }
 
 static int read_view(struct planner *p, const char *name, const json_t *old, struct buf *out)
@@ -189,8 +212,8 @@ static int read_view(struct planner *p, const char *name, const json_t *old, str
 	struct translation t = {0};
 	int rc;
 
-	if (token_is_symbol(&p->w.t, '(') && !table_def_read_list(view, &p->w, true))
-		return planner_syntax_error(p);
+	if (planner_eat_symbol(p, '(') && read_view_columns(p, view) != ERR_OK)
+		return ERR_SQL;
 	if (!planner_eat(p, "AS"))
 		return p->w.t.kind == TOKEN_END ? planner_syntax_error(p) : planner_expect_end(p);
 	if (!token_is_select(&p->w.t) && !token_is_symbol(&p->w.t, '('))

@@ -5,9 +5,12 @@
 #include "store/frontend/ddl/create.h"
 #include "store/frontend/ddl/define.h"
 #include "store/frontend/ddl/drop.h"
+#include "store/frontend/ddl/enums.h"
 #include "store/frontend/ddl/planner.h"
 #include "store/frontend/ddl/rebuild.h"
+#include "store/frontend/ddl/sequence.h"
 #include "store/frontend/ddl/transactional.h"
+#include "store/frontend/ddl/trigger_function.h"
 #include "store/frontend/shadow/objects.h"
 #include "store/frontend/text/quote.h"
 #include "store/frontend/text/token_step.h"
@@ -15,6 +18,30 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+
+/* [ANALYZE] [table, ...]. SQLite leaves no dead rows, so only the statistics remain to be done. */
+static int vacuum_tables(struct planner *p)
+{
+	bool analyzes = planner_eat(p, "ANALYZE");
+	const json_t *names;
+
+	if (p->w.t.kind == TOKEN_END) {
+		planner_step(p, "native", "ANALYZE", NULL);
+		return ERR_OK;
+	}
+	if (!token_is_name(&p->w.t) || planner_eat(p, "FULL") || planner_eat(p, "FREEZE") || planner_eat(p, "VERBOSE"))
+		return planner_refuse(p, "this option of VACUUM", "VACUUM without arguments releases free pages.");
+	names = planner_object_names(p);
+	for (size_t i = 0; i < json_array_size(names); i++) {
+		const char *name = json_string_value(json_array_get(names, i));
+
+		if (planner_require(p, name, "table") == NULL)
+			return ERR_SQL;
+		if (analyzes)
+			planner_step(p, "native", planner_format(p, "ANALYZE main.\"%w\"", name), NULL);
+	}
+	return names != NULL ? ERR_OK : ERR_SQL;
+}
 
 static const struct {
 	const char *words, *tag;
@@ -29,7 +56,19 @@ static const struct {
         {"CREATE SCHEMA", "CREATE SCHEMA", create_schema, false},
         {"ALTER TABLE", "ALTER TABLE", alter_table, true},
         {"ALTER INDEX", "ALTER INDEX", alter_index, true},
-        {"ALTER SEQUENCE", "ALTER SEQUENCE", alter_sequence, false},
+        {"ALTER SEQUENCE", "ALTER SEQUENCE", sequence_alter, false},
+        {"ALTER VIEW", "ALTER VIEW", alter_view, false},
+        {"ALTER SCHEMA", "ALTER SCHEMA", alter_schema, false},
+        {"CREATE SEQUENCE", "CREATE SEQUENCE", sequence_create, true},
+        {"DROP SEQUENCE", "DROP SEQUENCE", sequence_drop, true},
+        {"CREATE TYPE", "CREATE TYPE", enums_create, true},
+        {"ALTER TYPE", "ALTER TYPE", enums_alter, true},
+        {"DROP TYPE", "DROP TYPE", enums_drop, true},
+        {"CREATE FUNCTION", "CREATE FUNCTION", trigger_function_create, true},
+        {"CREATE OR REPLACE FUNCTION", "CREATE FUNCTION", trigger_function_replace, true},
+        {"ALTER FUNCTION", "ALTER FUNCTION", trigger_function_alter, false},
+        {"DROP FUNCTION", "DROP FUNCTION", trigger_function_drop, true},
+        {"VACUUM", "VACUUM", vacuum_tables, true},
         {"DROP TABLE", "DROP TABLE", drop_table, true},
         {"DROP VIEW", "DROP VIEW", drop_view, true},
         {"DROP INDEX", "DROP INDEX", drop_index, true},
@@ -66,12 +105,9 @@ static bool has_auto_column(struct words w, bool is_table)
 
 static bool has_outer(struct words w, const char *const *words, size_t count)
 {
-	for (; w.t.kind != TOKEN_END; words_next(&w)) {
+	for (; w.t.kind != TOKEN_END; words_skip(&w))
 		if (token_is_symbol(&w.t, ',') || token_is_one_of(&w.t, words, count))
 			return true;
-		if (token_depth(&w.t) > 0)
-			w.t = token_closing(w.t, w.end);
-	}
 	return false;
 }
 
@@ -100,11 +136,8 @@ static bool is_sqlites_create(struct words w, bool is_postgresql)
 {
 	static const char *const always[] = {"VIRTUAL", "TEMP", "TEMPORARY"}, *const own[] = {"INDEX", "UNIQUE", "VIEW"};
 
-	if (token_is_word(&w.t, "TRIGGER")) {
-		while (w.t.kind != TOKEN_END && !token_is_word(&w.t, "BEGIN"))
-			words_next(&w);
-		return w.t.kind != TOKEN_END || !is_postgresql;
-	}
+	if (token_is_word(&w.t, "TRIGGER"))
+		return words_seek(&w, "BEGIN") || !is_postgresql;
 	if (token_is_one_of(&w.t, always, 3))
 		return true;
 	return !is_postgresql && (token_is_one_of(&w.t, own, 3) || (token_is_word(&w.t, "TABLE") && !has_auto_column(w, true)));
@@ -117,6 +150,8 @@ bool ddl_plan_is_wanted(const char *sql, size_t len, bool is_postgresql)
 	static const char *const droppable[] = {"INDEX", "VIEW", "TRIGGER"}, *const for_drop[] = {"CASCADE", "RESTRICT", "ON"};
 	struct words w = {token_next_solid(sql, sql + len), sql + len};
 
+	if (is_postgresql && words_eat(&w, "VACUUM"))
+		return w.t.kind != TOKEN_END && !token_is_symbol(&w.t, ';');
 	if (!token_is_one_of(&w.t, verbs, 3))
 		return token_is_one_of(&w.t, always, 4);
 	w.end = token_statement_end(sql, w.end);
@@ -132,11 +167,26 @@ bool ddl_plan_is_wanted(const char *sql, size_t len, bool is_postgresql)
 
 /* --- planning --- */
 
+/* An expression can become part of a step, where the functions of script.h exist and no authorizer is asked. */
+static bool calls_script_function(struct planner *p, struct words w)
+{
+	static const char *const names[] = {"mha_script", "mha_delete", "mha_nextval", "mha_setval"};
+	struct token next = token_after(&w.t, w.end);
+	const char *name;
+
+	if (!token_is_name(&w.t) || !token_is_symbol(&next, '('))
+		return false;
+	name = json_string_value(planner_keep(p, def_name(&w.t, false)));
+	return token_is_one_of(&(struct token){TOKEN_WORD, name, strlen(name)}, names, sizeof(names) / sizeof(names[0]));
+}
+
 static int check_tokens(struct planner *p)
 {
 	struct words w;
 
 	for (w = p->w; w.t.kind != TOKEN_END; words_next(&w)) {
+		if (calls_script_function(p, w))
+			return sqlerr_set(p->e, "42501", "%.*s is reserved for the store", (int)w.t.len, w.t.at);
 		if (w.t.kind == TOKEN_BAD)
 			return sqlerr_set(p->e, "42601", "syntax error: unterminated quoted string or name");
 		if (token_is_symbol(&w.t, '?') && token_next(w.t.at + 1, w.end).kind == TOKEN_NUMBER)
@@ -153,12 +203,12 @@ static int refuse_statement(struct planner *p)
 	(void)planner_eat(p, "OR REPLACE");
 	if (p->w.t.kind != TOKEN_WORD)
 		return planner_syntax_error(p);
+	if (planner_eat(p, "DEFAULT PRIVILEGES"))
+		return planner_refuse(p, "ALTER DEFAULT PRIVILEGES",
+		                      "Privileges apply to a whole database. pg_dump --no-privileges leaves them out.");
 	sqlerr_set(p->e, "0A000", "%.*s %.*s is not supported", (int)verb.len, verb.at, (int)p->w.t.len, p->w.t.at);
-	sqlerr_hint(p->e, "%s",
-	            token_is_word(&p->w.t, "SEQUENCE") ? "Use a SERIAL or identity primary key."
-	            : token_is_word(&p->w.t, "TYPE")
-	                    ? "For an enum, use a text column with a CHECK constraint."
-	                    : "The store has tables, indexes, views, and triggers in SQLite's syntax.");
+	sqlerr_hint(p->e, "The store has tables, indexes, views, enums, and triggers in SQLite's syntax. For more, use a "
+	                  "PostgreSQL group.");
 	return ERR_SQL;
 }
 
@@ -183,6 +233,9 @@ static int plan_statement(struct planner *p)
 		i++;
 	if (i == count)
 		return refuse_statement(p);
+	if (!p->in->is_postgresql && (statements[i].plan == sequence_create || statements[i].plan == enums_create))
+		return planner_refuse(p, planner_format(p, "%s in the sqlite dialect", statements[i].tag),
+		                      "Run ALTER DATABASE config SET mha.dialect = 'postgresql' before creating the tables.");
 	p->out->tag = statements[i].tag;
 	p->out->is_ddl = statements[i].is_ddl;
 	if (check_tokens(p) != ERR_OK || statements[i].plan(p) != ERR_OK || planner_expect_end(p) != ERR_OK)

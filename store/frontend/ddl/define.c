@@ -3,7 +3,9 @@
 #include "store/frontend/ddl/depend.h"
 #include "store/frontend/ddl/foreign_key.h"
 #include "store/frontend/ddl/identity.h"
+#include "store/frontend/ddl/sequence.h"
 #include "store/frontend/pg/types_array.h"
+#include "store/frontend/shadow/objects.h"
 #include "store/frontend/text/quote.h"
 #include "store/frontend/text/token_step.h"
 #include "store/frontend/text/type_name.h"
@@ -12,6 +14,8 @@
 
 #include <stdlib.h>
 #include <string.h>
+
+#define TRIMMING "COLLATE RTRIM"
 
 static const char *keep_buffer(struct planner *p, struct buf *b, int rc)
 {
@@ -97,7 +101,7 @@ int define_type(struct planner *p, json_t *column, const char *text, struct sqlt
 	struct buf declared = {0};
 
 	json_object_del(column, "annotation");
-	if (!type_name_read(&w.t, w.end, ret) || w.t.kind != TOKEN_END)
+	if (!type_name_read_in(objects_enums(p->in->shadow), &w.t, w.end, ret) || w.t.kind != TOKEN_END)
 		*ret = sqltype_of(0);
 	if (ret->oid == 0 && p->in->is_postgresql) {
 		if (text[0] == '\0')
@@ -131,6 +135,16 @@ static int define_column(struct planner *p, json_t *table, json_t *column)
 
 /* --- defaults --- */
 
+static const char *shown_type(struct planner *p, uint32_t oid)
+{
+	const char *name;
+
+	if (enum_of(oid) == 0)
+		return oid == OID_BPCHAR ? "bpchar" : sqltype_title(oid);
+	name = enum_name(enum_find(objects_enums(p->in->shadow), oid));
+	return name[strspn(name, "abcdefghijklmnopqrstuvwxyz_0123456789")] == '\0' ? name : planner_format(p, "\"%w\"", name);
+}
+
 /* What tools find in the catalog, and compare with their models. */
 static const char *shown_default(struct planner *p, const char *expr, const char *stored, struct sqltype type)
 {
@@ -144,8 +158,7 @@ static const char *shown_default(struct planner *p, const char *expr, const char
 		return planner_format(p, "%.*s", (int)source.len - 2, source.at + 1);
 	if (is_one_token(stored, &t) && t.kind == TOKEN_STRING && !sqltype_is_timestamp(type.oid))
 		expr = stored;
-	return planner_format(p, "%s::%s%s", expr, type.oid == OID_BPCHAR ? "bpchar" : sqltype_title(type.oid),
-	                      array_element(type.oid) != 0 ? "[]" : "");
+	return planner_format(p, "%s::%s%s", expr, shown_type(p, type.oid), array_element(type.oid) != 0 ? "[]" : "");
 }
 
 /* A string gets the canonical form of the column's type, as in any other statement of the sqlite dialect. */
@@ -168,11 +181,19 @@ static const char *sqlite_default(struct planner *p, const char *expr, struct sq
 	return expr;
 }
 
-static int define_default_part(struct planner *p, json_t *column, json_t *part)
+static int define_default_part(struct planner *p, json_t *table, json_t *column, json_t *part)
 {
 	const char *expr = planner_format(p, "%s", def_text(part, "expr")), *stored;
 	struct sqltype type = table_def_type(column);
 
+	if (sequence_of_default(p, expr)[0] != '\0') {
+		def_set(part, "type", "i");
+		def_set(part, "text", "");
+		return sequence_attach(p, table, column, sequence_of_default(p, expr));
+	}
+	if (!p->in->is_postgresql && def_mentions(expr, "nextval") && strchr(expr, '(') != NULL)
+		return planner_refuse(p, "a default with nextval() in the sqlite dialect",
+		                      "Use SERIAL, or the postgresql dialect.");
 	stored = p->in->is_postgresql ? define_translate(p, NULL, expr, type, true) : sqlite_default(p, expr, type);
 	if (stored == NULL)
 		return ERR_SQL;
@@ -203,7 +224,7 @@ int define_default(struct planner *p, json_t *table, json_t *column, const char 
 		return ERR_OK;
 	part = add_part(table, "d", def_text(column, "name"));
 	def_set(part, "expr", expr);
-	return define_default_part(p, column, part);
+	return define_default_part(p, table, column, part);
 }
 
 /* --- constraints --- */
@@ -212,6 +233,16 @@ void define_not_null(json_t *table, const char *column)
 {
 	if (table_def_part(table, "n", column) == NULL)
 		def_set(add_part(table, "n", column), "text", "NOT NULL");
+}
+
+bool define_trimming(json_t *table, const char *column, bool trims)
+{
+	json_t *part = table_def_part(table, "l", column);
+
+	if (def_is(part, "text", TRIMMING) == trims)
+		return false;
+	def_set(part != NULL ? part : add_part(table, "l", column), "text", trims ? TRIMMING : "");
+	return true;
 }
 
 static int define_key(struct planner *p, json_t *table, json_t *part)
@@ -256,20 +287,33 @@ static int define_expression(struct planner *p, json_t *table, json_t *part, str
 }
 
 /* The store orders text by its bytes, as these collations do. */
+int define_read_collation(struct planner *p)
+{
+	static const char *const names[] = {"C", "POSIX", "default", "ucs_basic"};
+	const char *name = planner_name(p);
+
+	if (name != NULL && strcmp(name, "pg_catalog") == 0 && planner_eat_symbol(p, '.'))
+		name = planner_name(p);
+	if (name == NULL)
+		return ERR_SQL;
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+		if (strcasecmp(name, names[i]) == 0)
+			return ERR_OK;
+	return planner_refuse(p, planner_format(p, "COLLATE \"%w\"", name), "Text is ordered by its bytes: use COLLATE \"C\".");
+}
+
 static int define_collation(struct planner *p, json_t *part)
 {
-	static const char *const names[] = {"\"C\"", "\"POSIX\"", "\"default\"", "pg_catalog.\"default\"", "ucs_basic"};
-	size_t i;
+	struct words position = p->w;
 
-	for (i = 0; p->in->is_postgresql && i < sizeof(names) / sizeof(names[0]); i++) {
-		if (def_is(part, "expr", names[i])) {
-			def_set(part, "text", "COLLATE BINARY");
-			return ERR_OK;
-		}
-	}
-	return p->in->is_postgresql
-	               ? planner_refuse(p, def_text(part, "text"), "Text is ordered by its bytes: use COLLATE \"C\".")
-	               : ERR_OK;
+	if (!p->in->is_postgresql)
+		return ERR_OK;
+	p->w = words_start(def_text(part, "expr"), 0);
+	if (define_read_collation(p) != ERR_OK || planner_expect_end(p) != ERR_OK)
+		return ERR_SQL;
+	p->w = position;
+	def_set(part, "text", "COLLATE BINARY");
+	return ERR_OK;
 }
 
 static int check_part(struct planner *p, const json_t *table, const json_t *part)
@@ -314,7 +358,7 @@ static int define_part(struct planner *p, json_t *table, json_t *part)
 	case 'g':
 		return define_expression(p, table, part, table_def_type(column));
 	case 'd':
-		return define_default_part(p, column, part);
+		return define_default_part(p, table, column, part);
 	case 'l':
 		return define_collation(p, part);
 	case 'i':

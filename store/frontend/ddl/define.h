@@ -16,6 +16,7 @@ int define_type(struct planner *p, json_t *column, const char *text, struct sqlt
 /* Replace the column's default; expr NULL removes it. */
 int define_default(struct planner *p, json_t *table, json_t *column, const char *expr) MUST_USE;
 
+int define_read_collation(struct planner *p) MUST_USE; /* behind COLLATE */
 void define_not_null(json_t *table, const char *column);
 
 /* An expression of the postgresql dialect over the table's columns (table may be NULL), assigned to the type. NULL: an error.
@@ -27,5 +28,8 @@ const char *define_rewrite(struct planner *p, const char *expr);
 
 /* ("a", "b") */
 const char *define_name_list(struct planner *p, const json_t *names);
+
+/* Whether SQLite disregards trailing blanks when it compares the column. False: that is so already. */
+bool define_trimming(json_t *table, const char *column, bool trims);
 
 #endif

@@ -6,14 +6,20 @@
 
 #include <string.h>
 
+/* Without reading its definition, which is slow. A quote in a name is doubled in the text. */
+static bool may_mention(const json_t *object, const char *name)
+{
+	return json_object_get(object, "def") != NULL || strpbrk(name, "\"'`") != NULL ||
+	       strcasestr(def_text(object, "sql"), name) != NULL;
+}
+
 json_t *depend_referrers(struct planner *p, const char *table)
 {
 	json_t *pairs = planner_keep(p, json_array()), *object, *part;
 	size_t i, k;
 
 	for (i = 0; (object = json_array_get(p->objects, i)) != NULL; i++) {
-		if (!def_is(object, "type", "table") ||
-		    (json_object_get(object, "def") == NULL && strcasestr(def_text(object, "sql"), "REFERENCES") == NULL))
+		if (!def_is(object, "type", "table") || !may_mention(object, table))
 			continue;
 		for (k = 0; (part = json_array_get(json_object_get(planner_def(object), "parts"), k)) != NULL; k++)
 			if (def_is(part, "type", "f") && def_is(part, "table", table))
@@ -58,6 +64,21 @@ static json_t *unique_columns(struct planner *p, const char *sql)
 	return names;
 }
 
+bool depend_is_key(const json_t *part)
+{
+	return def_is(part, "type", "p") || def_is(part, "type", "u");
+}
+
+json_t *depend_table_of_key(struct planner *p, const char *name)
+{
+	json_t *object;
+
+	for (size_t i = 0; (object = json_array_get(p->objects, i)) != NULL; i++)
+		if (def_is(object, "type", "table") && depend_is_key(table_def_constraint(planner_def(object), name)))
+			break;
+	return object;
+}
+
 bool depend_has_unique_key(struct planner *p, const json_t *table, const json_t *columns)
 {
 	const json_t *item;
@@ -66,8 +87,7 @@ bool depend_has_unique_key(struct planner *p, const json_t *table, const json_t 
 	if (json_array_size(columns) == 0)
 		return false;
 	for (i = 0; (item = json_array_get(json_object_get(table, "parts"), i)) != NULL; i++)
-		if ((def_is(item, "type", "p") || def_is(item, "type", "u")) &&
-		    is_same_set(columns, json_object_get(item, "columns")))
+		if (depend_is_key(item) && is_same_set(columns, json_object_get(item, "columns")))
 			return true;
 	for (i = 0; (item = json_array_get(p->objects, i)) != NULL; i++)
 		if (def_is(item, "type", "index") && def_is(item, "table", def_text(table, "name")) &&

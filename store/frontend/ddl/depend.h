@@ -31,4 +31,9 @@ int depend_drop_orphans(struct planner *p, const struct dropping *d, const json_
 
 void depend_remove_part(json_t *table, const json_t *part);
 
+bool depend_is_key(const json_t *part); /* a primary key or a unique constraint */
+
+/* The index of a key has the constraint's name. Returns the object of its table; NULL: there is none. */
+json_t *depend_table_of_key(struct planner *p, const char *name);
+
 #endif

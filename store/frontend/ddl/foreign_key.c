@@ -27,10 +27,27 @@ static int check_types(struct planner *p, const json_t *table, const json_t *par
 	return ERR_OK;
 }
 
-static int check_parent(struct planner *p, const json_t *table, json_t *part)
+/* SQLite compares a foreign key by the collation of the referenced column. A character(n) is stored with its padding, which a
+ * column of another type or length lacks. */
+static void disregard_padding(struct planner *p, const json_t *table, json_t *parent, const json_t *part)
+{
+	const json_t *names = json_object_get(part, "columns"), *refs = json_object_get(part, "refs");
+
+	for (size_t i = 0; p->in->is_postgresql && i < json_array_size(names); i++) {
+		const char *name = json_string_value(json_array_get(refs, i));
+		struct sqltype own = table_def_type(table_def_column(table, json_string_value(json_array_get(names, i))));
+		struct sqltype type = table_def_type(table_def_column(parent, name));
+
+		if (type.oid == OID_BPCHAR && (own.oid != type.oid || own.precision != type.precision) &&
+		    define_trimming(parent, name, true))
+			planner_change(parent, CHANGE_ROWS);
+	}
+}
+
+static int check_parent(struct planner *p, json_t *table, json_t *part)
 {
 	const char *name = def_text(part, "table");
-	const json_t *parent = def_is(table, "name", name) ? table : planner_def(planner_require(p, name, "table"));
+	json_t *parent = def_is(table, "name", name) ? table : planner_def(planner_require(p, name, "table"));
 	const json_t *names = json_object_get(part, "columns");
 	json_t *refs = depend_referenced_columns(parent, part);
 	size_t i;
@@ -48,6 +65,7 @@ static int check_parent(struct planner *p, const json_t *table, json_t *part)
 	if (json_array_size(refs) != json_array_size(names))
 		return sqlerr_set(p->e, "42830", "number of referencing and referenced columns for foreign key disagree");
 	json_object_set(part, "refs", refs);
+	disregard_padding(p, table, parent, part);
 	return ERR_OK;
 }
 

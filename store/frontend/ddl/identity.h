@@ -1,5 +1,5 @@
-/* SERIAL and identity columns. Such a column is SQLite's INTEGER PRIMARY KEY AUTOINCREMENT, so it must be its table's only key
- * column, and its sequence is a row of sqlite_sequence. */
+/* SERIAL and identity columns. Such a column is SQLite's INTEGER PRIMARY KEY AUTOINCREMENT, so a table has at most one, and its
+ * sequence is a row of sqlite_sequence. */
 #ifndef STORE_FRONTEND_IDENTITY_H
 #define STORE_FRONTEND_IDENTITY_H
 
@@ -10,6 +10,8 @@ int identity_add_serial(struct planner *p, json_t *table, json_t *column, uint32
 /* kind is "always" or "default"; options is what stood in its parentheses. */
 int identity_add(struct planner *p, json_t *table, json_t *column, const char *kind, const char *options) MUST_USE;
 
+/* The column need not be the table's key: pg_dump adds keys last. */
+void identity_allow_other_key(struct planner *p, json_t *table, const json_t *column);
 /* Make it an ordinary column. Harmless for one that is. */
 void identity_remove(struct planner *p, json_t *table, json_t *column);
 

@@ -1,6 +1,7 @@
 #include "store/frontend/ddl/planner.h"
 
 #include "store/dq/names.h"
+#include "store/frontend/text/note.h"
 #include "store/frontend/text/token_step.h"
 
 #include <sqlite3.h>
@@ -35,21 +36,12 @@ const char *planner_format(struct planner *p, const char *format, ...)
 
 bool planner_eat(struct planner *p, const char *words)
 {
-	struct words want = words_start(words, 0), w = p->w;
-
-	for (; want.t.kind != TOKEN_END; words_next(&want), words_next(&w))
-		if (w.t.kind != TOKEN_WORD || w.t.len != want.t.len || strncasecmp(w.t.at, want.t.at, w.t.len) != 0)
-			return false;
-	p->w = w;
-	return true;
+	return words_eat(&p->w, words);
 }
 
 bool planner_eat_symbol(struct planner *p, char symbol)
 {
-	if (!token_is_symbol(&p->w.t, symbol))
-		return false;
-	words_next(&p->w);
-	return true;
+	return words_eat_symbol(&p->w, symbol);
 }
 
 static int locate(struct planner *p)
@@ -156,13 +148,8 @@ const char *planner_expression(struct planner *p, const char *stop)
 {
 	struct token first = p->w.t, last = {.at = first.at};
 
-	for (; p->w.t.kind != TOKEN_END && !token_is_symbol(&p->w.t, ',') && token_depth(&p->w.t) >= 0 &&
-	       (stop == NULL || !token_is_word(&p->w.t, stop));
-	     words_next(&p->w)) {
-		if (token_depth(&p->w.t) > 0)
-			p->w.t = token_closing(p->w.t, p->w.end);
-		last = p->w.t;
-	}
+	while (!words_at_item_end(&p->w) && (stop == NULL || !token_is_word(&p->w.t, stop)))
+		last = words_skip(&p->w);
 	if (last.len == 0) {
 		planner_syntax_error(p);
 		return NULL;
@@ -173,6 +160,40 @@ const char *planner_expression(struct planner *p, const char *stop)
 bool planner_eat_cascade(struct planner *p)
 {
 	return !planner_eat(p, "RESTRICT") && planner_eat(p, "CASCADE");
+}
+
+bool planner_eat_owner(struct planner *p)
+{
+	struct words w = p->w;
+
+	if (!words_eat(&w, "OWNER TO") || !token_is_name(&w.t))
+		return false;
+	p->w.t = token_after(&w.t, w.end);
+	return true;
+}
+
+int planner_forgive(struct planner *p, int rc)
+{
+	if (rc == ERR_OK || !p->is_rehearsal || strcmp(p->e->sqlstate, "42601") == 0 || strcmp(p->e->sqlstate, "0A000") == 0)
+		return rc;
+	*p->e = (struct sqlerr)SQLERR_INIT;
+	return ERR_OK;
+}
+
+int planner_rehearse(struct planner *p, int (*read)(struct planner *p, json_t *table))
+{
+	struct ddl_plan plan = {.tag = p->out->tag};
+	struct planner trial = *p;
+	int rc;
+
+	trial.is_rehearsal = true;
+	trial.out = &plan;
+	trial.objects = planner_keep(p, json_array());
+	trial.steps = planner_keep(p, json_array());
+	rc = planner_forgive(&trial, read(&trial, planner_keep(p, table_def_new("absent"))));
+	p->w = trial.w;
+	buf_done(&plan.tables);
+	return rc;
 }
 
 /* --- the schema --- */
@@ -223,15 +244,47 @@ json_t *planner_require_column(struct planner *p, const json_t *table, const cha
 {
 	json_t *column = name != NULL ? table_def_column(table, name) : NULL;
 
+	if (column == NULL && name != NULL && p->is_rehearsal) {
+		column = json_pack("{s:o, s:s, s:{}, s:b}", "name", json_string_nocheck(name), "type", "INTEGER", "note",
+		                   "is_rowid", 1);
+		json_array_append_new(json_object_get(table, "columns"), column);
+	}
 	if (column == NULL && name != NULL)
 		sqlerr_set(p->e, "42703", "column \"%s\" of relation \"%s\" does not exist", name, def_text(table, "name"));
 	return column;
+}
+
+json_t *planner_read_column(struct planner *p, json_t **ret_table)
+{
+	struct token dot = token_after(&p->w.t, p->w.end), second = token_after(&dot, p->w.end);
+	struct token third = token_after(&second, p->w.end);
+	const char *name = token_is_symbol(&third, '.') ? planner_object_name(p) : planner_name(p), *column;
+
+	if (name == NULL)
+		return NULL;
+	if (!planner_eat_symbol(p, '.')) {
+		planner_syntax_error(p);
+		return NULL;
+	}
+	column = planner_name(p);
+	if (column == NULL)
+		return NULL;
+	*ret_table = planner_def(planner_require(p, name, def_is(planner_find(p, name), "type", "view") ? "view" : "table"));
+	return *ret_table != NULL ? planner_require_column(p, *ret_table, column) : NULL;
 }
 
 void planner_change(json_t *table, enum planner_change change)
 {
 	if (json_integer_value(json_object_get(table, "change")) < change)
 		json_object_set_new(table, "change", json_integer(change));
+}
+
+bool planner_has_changes(const struct planner *p)
+{
+	for (size_t i = 0; i < json_array_size(p->objects); i++)
+		if (json_object_get(json_object_get(json_array_get(p->objects, i), "def"), "change") != NULL)
+			return true;
+	return false;
 }
 
 /* --- steps --- */
@@ -260,6 +313,20 @@ void planner_note_written(struct planner *p, const char *table)
 {
 	names_add(&p->out->tables, table);
 	p->out->is_secret = p->out->is_secret || strncasecmp(table, "secret_", 7) == 0;
+}
+
+void planner_store_note(struct planner *p, const char *view, const json_t *note)
+{
+	struct buf sql = {0};
+
+	buf_puts(&sql, planner_format(p, "CREATE VIEW \"%w\"", view));
+	note_write(&sql, note);
+	buf_puts(&sql, " AS SELECT NULL");
+	if (planner_find(p, view) != NULL)
+		planner_drop(p, planner_find(p, view));
+	planner_step(p, "native", sql.data, NULL);
+	p->out->is_ddl = true;
+	buf_done(&sql);
 }
 
 void planner_drop(struct planner *p, json_t *object)

@@ -15,6 +15,7 @@ struct planner {
 	json_t *objects; /* objects_list(); one that is dropped loses its type, and a table that is used gains "def" */
 	json_t *steps;   /* script.h */
 	json_t *kept;    /* what planner_keep() owns */
+	bool is_rehearsal;
 };
 
 /* Takes value and frees it when the planning ends. */
@@ -41,6 +42,13 @@ const char *planner_expression(struct planner *p, const char *stop);
 
 /* An optional CASCADE (true) or RESTRICT. */
 bool planner_eat_cascade(struct planner *p);
+/* OWNER TO role changes nothing: privileges apply to the whole database. */
+bool planner_eat_owner(struct planner *p);
+
+/* Read what IF [NOT] EXISTS leaves undone. `read` plans it for a table that has every column, and the plan is discarded. Only
+ * wrong or unsupported syntax fails, so `read` must have consumed its words before it reports anything else. */
+int planner_rehearse(struct planner *p, int (*read)(struct planner *p, json_t *table)) MUST_USE;
+int planner_forgive(struct planner *p, int rc) MUST_USE; /* ERR_OK for an error that a rehearsal disregards */
 
 /* --- the schema --- */
 
@@ -54,16 +62,22 @@ json_t *planner_require(struct planner *p, const char *name, const char *type);
 json_t *planner_def(json_t *object);
 json_t *planner_require_column(struct planner *p, const json_t *table, const char *name);
 
+/* Read [public.]table.column, also of a view; NULL: an error. */
+json_t *planner_read_column(struct planner *p, json_t **ret_table);
+
 enum planner_change {
 	CHANGE_DEFINITION = 1, /* the rows stay as they are on disk, and are valid */
 	CHANGE_ROWS = 2,       /* the table is rebuilt */
 };
 void planner_change(json_t *table, enum planner_change change);
+bool planner_has_changes(const struct planner *p);
 
 /* --- steps --- */
 
 void planner_step(struct planner *p, const char *kind, const char *first, const char *second);
 void planner_check(struct planner *p, const char *query, const char *sqlstate, const char *text, const char *hint);
+/* Create or change a view that only holds a note, for an object that SQLite lacks. */
+void planner_store_note(struct planner *p, const char *view, const json_t *note);
 void planner_drop(struct planner *p, json_t *object);
 void planner_note_written(struct planner *p, const char *table);
 

@@ -24,6 +24,7 @@ static void put_parts(struct buf *out, const json_t *table, const json_t *column
 		if (json_object_get(part, "name") != NULL) {
 			buf_puts(out, "CONSTRAINT ");
 			quote_name(out, def_text(part, "name"));
+			note_write(out, json_object_get(part, "note"));
 			buf_puts(out, " ");
 		}
 		buf_puts(out, def_text(part, "text"));

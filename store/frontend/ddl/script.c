@@ -1,9 +1,10 @@
 #include "store/frontend/ddl/script.h"
 
+#include "core/sql/token.h"
 #include "store/frontend/function/call.h"
 #include "store/frontend/pg/sqlstate.h"
 #include "store/frontend/text/ddl.h"
-#include "store/frontend/text/token.h"
+#include "store/frontend/text/table_def.h"
 #include "store/shim/connection.h"
 #include "store/shim/vfs_name.h"
 
@@ -160,18 +161,48 @@ static void script_function(sqlite3_context *ctx, int n, sqlite3_value **args)
 	json_decref(steps);
 }
 
+static void delete_function(sqlite3_context *ctx, int n, sqlite3_value **args)
+{
+	struct answer none;
+
+	(void)n;
+	if (is_in_transaction(ctx) &&
+	    query_taken(ctx,
+	                sqlite3_mprintf("DELETE FROM \"%w\" WHERE _rowid_ IN (SELECT value FROM json_each(%Q))",
+	                                sqlite3_value_text(args[0]), sqlite3_value_text(args[1])),
+	                &none))
+		sqlite3_result_int(ctx, 1);
+}
+
 /* --- sequences: the counters of AUTOINCREMENT --- */
 
 static bool read_highest_key(sqlite3_context *ctx, const unsigned char *table, struct answer *ret)
 {
 	int is_counted = 0;
 
+	if (table != NULL && strncmp((const char *)table, SEQUENCE_VIEW, strlen(SEQUENCE_VIEW)) == 0)
+		return fail(ctx, "0A000", "a sequence that no column uses is not supported",
+		            "Make it the default of a column: DEFAULT nextval('name').");
 	sqlite3_table_column_metadata(sqlite3_context_db_handle(ctx), "main", (const char *)table, "_rowid_", NULL, NULL, NULL,
 	                              NULL, &is_counted);
 	if (!is_counted)
 		return fail(ctx, "0A000", "the key of this table has no stored sequence",
 		            "Declare it SERIAL, as an identity or with AUTOINCREMENT.");
 	return is_in_transaction(ctx) && query_taken(ctx, sqlite3_mprintf("SELECT max(_rowid_) FROM \"%w\"", table), ret);
+}
+
+static bool is_within_maximum(sqlite3_context *ctx, const unsigned char *table, int64_t value, const char *sqlstate)
+{
+	static const char check[] = "CONSTRAINT \"" TABLE_DEF_MAXVALUE "\" CHECK (";
+	struct answer max;
+
+	if (!query_taken(ctx,
+	                 sqlite3_mprintf("SELECT CAST(substr(sql, instr(sql, %Q) + %d) AS INTEGER) FROM sqlite_master"
+	                                 " WHERE name = %Q AND instr(sql, %Q)",
+	                                 check, (int)strlen(check), table, check),
+	                 &max))
+		return false;
+	return !max.has_row || value <= max.value || fail(ctx, sqlstate, "the value exceeds the sequence's MAXVALUE", "");
 }
 
 /* The session reads the result from the statement's effect (effect.h). */
@@ -200,8 +231,26 @@ static void nextval_function(sqlite3_context *ctx, int n, sqlite3_value **args)
 	last = highest.value > counter.value ? highest.value : counter.value;
 	if (last == INT64_MAX)
 		(void)fail(ctx, "2200H", "nextval: the sequence has reached its maximum value", "");
-	else
+	else if (is_within_maximum(ctx, table, last + 1, "2200H"))
 		store_counter(ctx, table, last + 1, last + 1);
+}
+
+/* pg_dump sets the sequence before it adds the key, also where rows with explicit keys have overtaken it. The load goes on, and
+ * the sequence continues behind them. */
+static void set_behind(sqlite3_context *ctx, const unsigned char *table, int64_t highest)
+{
+	struct answer keyless;
+
+	if (!query_taken(ctx,
+	                 sqlite3_mprintf("SELECT 1 FROM sqlite_master WHERE name = %Q AND instr(sql, %Q) AND NOT instr(sql, "
+	                                 "%Q)",
+	                                 table, TABLE_DEF_COUNTER, TABLE_DEF_UNIQUE_KEY),
+	                 &keyless))
+		return;
+	if (keyless.has_row)
+		store_counter(ctx, table, highest, highest);
+	else
+		(void)fail(ctx, "0A000", "a sequence cannot be set below the highest key of its table", "");
 }
 
 static void setval_function(sqlite3_context *ctx, int n, sqlite3_value **args)
@@ -216,10 +265,10 @@ static void setval_function(sqlite3_context *ctx, int n, sqlite3_value **args)
 		(void)fail(ctx, "22P02", "setval: the third argument must be true or false", "");
 	else if (sqlite3_value_numeric_type(args[1]) != SQLITE_INTEGER || value < 1)
 		(void)fail(ctx, "22003", "setval: the value must be a positive integer", "");
-	else if (!read_highest_key(ctx, table, &highest))
+	else if (!read_highest_key(ctx, table, &highest) || !is_within_maximum(ctx, table, value, "22003"))
 		return;
 	else if (value - unused < highest.value)
-		(void)fail(ctx, "0A000", "a sequence cannot be set below the highest key of its table", "");
+		set_behind(ctx, table, highest.value);
 	else
 		store_counter(ctx, table, value - unused, value);
 }
@@ -229,6 +278,7 @@ void script_add_functions(sqlite3 *db)
 	const int flags = SQLITE_UTF8 | SQLITE_DIRECTONLY;
 
 	sqlite3_create_function(db, "mha_script", 2, flags, NULL, script_function, NULL, NULL);
+	sqlite3_create_function(db, "mha_delete", 2, flags, NULL, delete_function, NULL, NULL);
 	sqlite3_create_function(db, "mha_nextval", 1, flags, NULL, nextval_function, NULL, NULL);
 	sqlite3_create_function(db, "mha_setval", 2, flags, NULL, setval_function, NULL, NULL);
 	sqlite3_create_function(db, "mha_setval", 3, flags, NULL, setval_function, NULL, NULL);

@@ -8,6 +8,7 @@
  *     ["edit", name, sql]                  replace an object's definition by one with the same rows on disk
  *     ["deferred"]                         fails if a deferred foreign key is violated
  *   mha_nextval(table), mha_setval(table, value [, is_called])
+ *   mha_delete(table, rowids) rowids is a JSON array
  *
  * A failed script is half done: the caller must roll back. */
 #ifndef STORE_FRONTEND_SCRIPT_H

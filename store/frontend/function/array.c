@@ -104,7 +104,7 @@ static int contains(struct call *c)
 	int rc = split(c, 0, &a) != ERR_OK ? ERR_SQL : split(c, 1, &b);
 	size_t i;
 
-	for (i = 0; result == needs_all && i < b.count; i++)
+	for (i = 0; result == needs_all && i < b.count && !call_is_interrupted(c); i++)
 		result = b.items[i] != NULL && find(&a, (uint32_t)call_int(c, 2), b.items[i]) < a.count;
 	array_items_done(&a);
 	array_items_done(&b);
@@ -184,7 +184,7 @@ static int series(struct call *c)
 
 	if (step == 0)
 		return sqlerr_set(c->e, "22023", "step size cannot equal zero");
-	while (step > 0 ? n <= last : n >= last) {
+	while ((step > 0 ? n <= last : n >= last) && !call_is_interrupted(c)) {
 		if (++count > SERIES_MAX)
 			return sqlerr_set(c->e, "54000", "generate_series returns at most %d rows", SERIES_MAX);
 		snprintf(text, sizeof(text), "%" PRId64, n);

@@ -1,7 +1,10 @@
 #include "store/frontend/function/call.h"
 
+#include "store/shim/interrupt.h"
+
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 const char *call_text(struct call *c, int i)
 {
@@ -48,6 +51,12 @@ int call_too_large(struct call *c)
 	return sqlerr_set(c->e, "54000", "the result of a function exceeds %d MB", CALL_RESULT_MAX_BYTES / 1024 / 1024);
 }
 
+bool call_is_interrupted(struct call *c)
+{
+	c->is_interrupted = c->is_interrupted || interrupt_is_due(sqlite3_context_db_handle(c->ctx));
+	return c->is_interrupted;
+}
+
 void call_import(sqlite3_value *v, struct value *ret)
 {
 	*ret = (struct value){.v.type = (enum dq_type)sqlite3_value_type(v)}; /* SQLite's numbers are dqlite's */
@@ -67,7 +76,9 @@ void call_export(sqlite3_context *ctx, int rc, const struct value *v, const stru
 {
 	char message[sizeof(e->text) + sizeof(e->hint) + 32];
 
-	if (rc != ERR_OK) {
+	if (rc != ERR_OK && strcmp(e->sqlstate, "57014") == 0) {
+		interrupt_fail(ctx);
+	} else if (rc != ERR_OK) {
 		snprintf(message, sizeof(message), SQLERR_ENCODED "%s%s\1%s", e->sqlstate, e->text, e->hint);
 		sqlite3_result_error(ctx, message, -1);
 	} else if (v->v.type == DQ_INTEGER) {

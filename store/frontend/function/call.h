@@ -10,11 +10,13 @@
 #define CALL_RESULT_MAX_BYTES (64 * 1024 * 1024)
 
 struct call {
+	sqlite3_context *ctx;
 	struct value *args;
 	int count;
 	struct buf text;     /* the result, if it is not NULL afterwards and the function has set no other */
 	struct value result; /* NULL at first */
 	struct sqlerr *e;
+	bool is_interrupted;
 };
 
 enum function_flags {
@@ -29,7 +31,7 @@ struct function {
 	unsigned flags;
 };
 extern const struct function number_functions[], string_functions[], pattern_functions[], time_functions[], json_functions[],
-        array_functions[];
+        array_functions[], inet_functions[];
 
 int aggregate_register(sqlite3 *db);
 
@@ -46,6 +48,9 @@ int call_return_text(struct call *c, const char *s, size_t len);
 int call_return_arg(struct call *c, int i);
 
 int call_too_large(struct call *c); /* 54000 */
+
+/* For loops that can take long. Once it is true, the call fails whatever the function returns. */
+bool call_is_interrupted(struct call *c);
 
 /* Between SQLite's values and ours. *ret borrows from v. */
 void call_import(sqlite3_value *v, struct value *ret);

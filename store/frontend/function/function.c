@@ -1,6 +1,7 @@
 #include "store/frontend/function/function.h"
 
 #include "store/frontend/function/call.h"
+#include "store/frontend/value/input.h"
 #include "store/shim/connection.h"
 
 #include <stdio.h>
@@ -19,14 +20,16 @@ static int cast(struct call *c)
 	return call_return_arg(c, 0);
 }
 
-/* convert(value, to, precision, scale, is a float) for the sqlite dialect, where only the storage class tells a value's type.
- */
+/* convert(value, to, precision, scale, is a float [, enum date_order]) for the sqlite dialect, where only the storage class
+ * tells a value's type. */
 static int convert(struct call *c)
 {
 	struct cast to = {.to = {(uint32_t)call_int(c, 1), (int)call_int(c, 2), (int)call_int(c, 3)}, .is_explicit = true};
 	struct value *v = &c->args[0];
 	uint32_t from = v->v.type == DQ_TEXT ? OID_UNKNOWN : to.to.oid;
 
+	if (c->count > 5)
+		to.zone.date_order = (enum date_order)call_int(c, 5);
 	if (!dq_has_bytes(&v->v) && (type_is_number(from) || from == OID_BOOL))
 		from = v->v.type == DQ_INTEGER ? OID_INT8 : call_int(c, 4) != 0 ? OID_FLOAT8 : OID_NUMERIC;
 	if (value_cast(v, from, &to, c->e) != ERR_OK || value_store(v, to.to.oid, c->e) != ERR_OK)
@@ -39,6 +42,16 @@ static int normalize(struct call *c)
 {
 	(void)value_normalize(&c->args[0], sqltype_canonical_oid(call_text(c, 1)));
 	return call_return_arg(c, 0);
+}
+
+/* enum(value, type, its definition) */
+static int check_enum(struct call *c)
+{
+	json_t *type = json_loads(call_text(c, 2), 0, NULL);
+	int rc = input_check_enum(&c->args[0], (uint32_t)call_int(c, 1), type, c->e);
+
+	json_decref(type);
+	return rc != ERR_OK ? rc : call_return_arg(c, 0);
 }
 
 static int store(struct call *c)
@@ -88,14 +101,11 @@ static int limit(struct call *c)
 }
 
 static const struct function value_functions[] = {
-        {"cast", 7, cast, 0},
-        {"convert", 5, convert, 0},
-        {"store", 1, store, 0},
-        {"output", 3, output, 0},
-        {"not_null", 2, not_null, FUNCTION_TAKES_NULL},
-        {"once", 1, once, 0},
-        {"limit", 2, limit, FUNCTION_TAKES_NULL},
-        {NULL, 0, NULL, 0},
+        {"cast", 7, cast, 0},       {"convert", 5, convert, 0},
+        {"enum", 3, check_enum, 0}, {"store", 1, store, 0},
+        {"output", 3, output, 0},   {"not_null", 2, not_null, FUNCTION_TAKES_NULL},
+        {"once", 1, once, 0},       {"limit", 2, limit, FUNCTION_TAKES_NULL},
+        {"convert", 6, convert, 0}, {NULL, 0, NULL, 0},
 };
 
 static void scalar_cb(sqlite3_context *ctx, int count, sqlite3_value **values)
@@ -103,16 +113,19 @@ static void scalar_cb(sqlite3_context *ctx, int count, sqlite3_value **values)
 	const struct function *f = sqlite3_user_data(ctx);
 	struct value few[STACK_ARGS];
 	struct sqlerr e;
-	struct call c = {.count = count, .result.v.type = DQ_NULL, .e = &e};
+	struct call c = {.ctx = ctx, .count = count, .result.v.type = DQ_NULL, .e = &e};
 	bool has_null = false;
-	int i, rc;
+	int i, rc = ERR_OK;
 
 	c.args = count <= STACK_ARGS ? few : mem_alloc((size_t)count * sizeof(*c.args));
 	for (i = 0; i < count; i++) {
 		call_import(values[i], &c.args[i]);
 		has_null = has_null || c.args[i].v.type == DQ_NULL;
 	}
-	rc = has_null && (f->flags & FUNCTION_TAKES_NULL) == 0 ? ERR_OK : f->run(&c);
+	if (!call_is_interrupted(&c) && (!has_null || (f->flags & FUNCTION_TAKES_NULL) != 0))
+		rc = f->run(&c);
+	if (c.is_interrupted)
+		rc = sqlerr_set(&e, "57014", "interrupted");
 	if (c.text.data != NULL && c.result.v.type == DQ_NULL)
 		value_take_text(&c.result, &c.text);
 	call_export(ctx, rc, &c.result, &e);
@@ -134,8 +147,8 @@ static int collate_cb(void *oid, int a_len, const void *a, int b_len, const void
 static int register_cb(sqlite3 *db, const char **message, const struct sqlite3_api_routines *api)
 {
 	static const struct function *const tables[] = {value_functions, number_functions, string_functions, pattern_functions,
-	                                                time_functions,  json_functions,   array_functions};
-	static const uint32_t collated[] = {OID_NUMERIC, OID_INTERVAL, OID_JSONB};
+	                                                time_functions,  json_functions,   array_functions,  inet_functions};
+	static const uint32_t collated[] = {OID_NUMERIC, OID_INTERVAL, OID_JSONB, OID_INET};
 	static const struct function public = {"mha_normalize", 2, normalize, 0};
 	int rc = aggregate_register(db);
 	const struct function *f;

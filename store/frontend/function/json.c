@@ -122,26 +122,26 @@ static bool is_equal(struct json_span a, struct json_span b)
 	return value_compare(OID_JSONB, &x, &y) == 0;
 }
 
-static bool contains(struct json_span a, struct json_span b);
+static bool contains(struct call *c, struct json_span a, struct json_span b);
 
-static bool has_member(struct json_span a, const struct json_member *wanted)
+static bool has_member(struct call *c, struct json_span a, const struct json_member *wanted)
 {
 	struct json_member m = {0};
 
 	while (json_text_next(a, &m))
-		if ((a.at[0] == '[' || is_equal(m.key, wanted->key)) && contains(m.value, wanted->value))
+		if ((a.at[0] == '[' || is_equal(m.key, wanted->key)) && contains(c, m.value, wanted->value))
 			return true;
 	return false;
 }
 
-static bool contains(struct json_span a, struct json_span b)
+static bool contains(struct call *c, struct json_span a, struct json_span b)
 {
 	struct json_member wanted = {0};
 
 	if (!is_container(a) || a.at[0] != b.at[0])
 		return !is_container(a) && is_equal(a, b);
 	while (json_text_next(b, &wanted))
-		if (!has_member(a, &wanted))
+		if (call_is_interrupted(c) || !has_member(c, a, &wanted))
 			return false;
 	return true;
 }
@@ -153,8 +153,8 @@ static int contains_document(struct call *c)
 
 	if (get_document(c, 0, &a) != ERR_OK || get_document(c, 1, &scalar.value) != ERR_OK)
 		return ERR_SQL;
-	return call_return_int(c, a.at[0] == '[' && !is_container(scalar.value) ? has_member(a, &scalar)
-	                                                                        : contains(a, scalar.value));
+	return call_return_int(c, a.at[0] == '[' && !is_container(scalar.value) ? has_member(c, a, &scalar)
+	                                                                        : contains(c, a, scalar.value));
 }
 
 static bool has_key(struct json_span v, const char *key)
@@ -177,7 +177,7 @@ static int exists(struct call *c)
 	size_t i;
 
 	rc = rc == ERR_OK ? get_document(c, 0, &v) : rc;
-	for (i = 0; rc == ERR_OK && result == needs_all && i < keys.count; i++)
+	for (i = 0; rc == ERR_OK && result == needs_all && i < keys.count && !call_is_interrupted(c); i++)
 		result = keys.items[i] != NULL ? has_key(v, keys.items[i]) : result;
 	array_items_done(&keys);
 	return rc == ERR_OK ? call_return_int(c, result) : rc;
@@ -242,7 +242,7 @@ static int delete_members(struct call *c)
 		                  is_container(v) ? "object using integer index" : "scalar");
 	at_index = is_index ? find_index(v, call_int(c, 1)).at : NULL;
 	rc = is_index ? ERR_OK : array_split(call_text(c, 1), &keys, c->e);
-	for (buf_add(&c->text, v.at, 1); json_text_next(v, &m);) {
+	for (buf_add(&c->text, v.at, 1); !call_is_interrupted(c) && json_text_next(v, &m);) {
 		bool is_deleted = m.value.at == at_index;
 
 		for (size_t i = 0; i < keys.count && !is_deleted; i++)
@@ -361,7 +361,8 @@ static int put_scalar(struct call *c, struct value *v, uint32_t oid, const struc
 	if (oid == OID_TIMESTAMPTZ && datetime_get(oid, &v->v, &us, c->e) == ERR_OK) {
 		datetime_put_zoned(&text, us, zone, true);
 		value_take_text(v, &text);
-	} else if (!sqltype_is_string(oid) && value_cast(v, oid, &(struct cast){.to = sqltype_of(OID_TEXT)}, c->e) != ERR_OK) {
+	} else if (!sqltype_is_string(oid) && oid != OID_INET &&
+	           value_cast(v, oid, &(struct cast){.to = sqltype_of(OID_TEXT), .zone = *zone}, c->e) != ERR_OK) {
 		return ERR_SQL;
 	}
 	buf_puts(&text, value_text(v));

@@ -59,7 +59,7 @@ static int calculate_float(struct call *c, char op, uint32_t oid)
 }
 
 /* math(a, operator, b, type) */
-static int math(struct call *c)
+static int math_step(struct call *c)
 {
 	uint32_t oid = (uint32_t)call_int(c, 3);
 	char op = call_text(c, 1)[0];
@@ -69,6 +69,27 @@ static int math(struct call *c)
 	if (oid == OID_NUMERIC)
 		return decimal_calculate(op, call_text(c, 0), call_text(c, 2), &c->text, c->e);
 	return sqltype_is_float(oid) ? calculate_float(c, op, oid) : calculate_integer(c, op, oid);
+}
+
+/* The same with any number of further steps. Each result takes the place of its step's type, as the next left operand. */
+static int math(struct call *c)
+{
+	int i;
+
+	if (c->count % 3 != 1)
+		return sqlerr_set(c->e, "42883", "wrong number of arguments to an arithmetic function");
+	for (i = 0; i + 3 < c->count; i += 3) {
+		struct call step = {.args = c->args + i, .count = 4, .result.v.type = DQ_NULL, .e = c->e};
+		int rc = math_step(&step);
+
+		if (step.text.data != NULL)
+			value_take_text(&step.result, &step.text);
+		value_done(&c->args[i + 3]);
+		c->args[i + 3] = step.result;
+		if (rc != ERR_OK)
+			return rc;
+	}
+	return call_return_arg(c, i);
 }
 
 /* abs(number, type) */
@@ -129,6 +150,6 @@ static int float_function(struct call *c)
 }
 
 const struct function number_functions[] = {
-        {"math", 4, math, 0}, {"abs", 2, absolute, 0}, {"round", 3, round_numeric, 0}, {"float", 2, float_function, 0},
-        {NULL, 0, NULL, 0},
+        {"math", -1, math, 0},           {"abs", 2, absolute, 0}, {"round", 3, round_numeric, 0},
+        {"float", 2, float_function, 0}, {NULL, 0, NULL, 0},
 };

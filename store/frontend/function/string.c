@@ -50,7 +50,7 @@ static int pad(struct call *c)
 	if (missing > CALL_RESULT_MAX_BYTES / 4)
 		return call_too_large(c);
 	buf_puts(&c->text, call_int(c, 3) != 0 ? text : "");
-	for (; missing > 0 && c->text.len < CALL_RESULT_MAX_BYTES; missing--) {
+	for (; missing > 0 && c->text.len < CALL_RESULT_MAX_BYTES && !call_is_interrupted(c); missing--) {
 		const char *next = utf8_skip(at, 1);
 
 		buf_add(&c->text, at, (size_t)(next - at));
@@ -67,7 +67,7 @@ static int repeat(struct call *c)
 
 	if (count > 0 && strlen(text) > (size_t)(CALL_RESULT_MAX_BYTES / count))
 		return call_too_large(c);
-	for (buf_puts(&c->text, ""); count > 0; count--)
+	for (buf_puts(&c->text, ""); count > 0 && !call_is_interrupted(c); count--)
 		buf_puts(&c->text, text);
 	return ERR_OK;
 }

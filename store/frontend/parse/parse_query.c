@@ -59,7 +59,10 @@ struct list parse_order(struct parser *p)
 		struct sort_key *key = arena_alloc(p->arena, sizeof(*key));
 
 		key->term = parse_term(p);
-		key->is_descending = !parser_eat(p, "ASC") && parser_eat(p, "DESC");
+		if (parser_eat(p, "DESC") || parser_eat(p, "USING >") || parser_eat(p, "USING ~>~"))
+			key->is_descending = true;
+		else /* text is always ordered by its bytes, as ~<~ asks */
+			(void)(parser_eat(p, "ASC") || parser_eat(p, "USING <") || parser_eat(p, "USING ~<~"));
 		key->has_nulls_first = parser_eat(p, "NULLS FIRST") || (!parser_eat(p, "NULLS LAST") && key->is_descending);
 		list_add(p->arena, &keys, key);
 	} while (parser_eat(p, ","));
@@ -439,8 +442,8 @@ static void parse_insert(struct parser *p, struct query *q)
 {
 	if (parser_is(p, "(") && !parse_is_subquery(p))
 		q->columns = parser_names(p);
-	if (parser_is(p, "OVERRIDING"))
-		parser_refuse(p, "OVERRIDING");
+	if (!parser_eat(p, "OVERRIDING SYSTEM VALUE") && parser_is(p, "OVERRIDING")) /* session_needs.c reads it */
+		parser_refuse(p, "OVERRIDING USER VALUE");
 	if (q->columns.count > 0 || !parser_eat(p, "DEFAULT VALUES"))
 		q->source = parse_query(p);
 	if (parser_eat(p, "ON CONFLICT"))

@@ -67,6 +67,7 @@ struct term *term_cast(struct parser *p, struct term *arg, struct sqltype type)
 	struct term *t = term_new(p, TERM_CAST, NULL, arg, NULL);
 
 	t->type = type;
+	t->name = enum_of(type.oid) != 0 ? enum_name(enum_find(p->enums, type.oid)) : sqltype_name(type.oid);
 	return t;
 }
 
@@ -88,7 +89,7 @@ struct sqltype parse_type(struct parser *p)
 		parser_next(p);
 		return sqltype_of(sqltype_find_reg(text));
 	}
-	if (type_name_read(&t, p->end, &type)) {
+	if (type_name_read_in(p->enums, &t, p->end, &type)) {
 		parser_seek(p, t.at);
 	} else if (t.kind == TOKEN_WORD || t.kind == TOKEN_QUOTED) {
 		snprintf(text, sizeof(text), "the type %.*s, as it is written here,",
@@ -188,7 +189,7 @@ static struct term *parse_typed_literal(struct parser *p)
 	struct sqltype type;
 	struct term *literal;
 
-	if (!type_name_read(&t, p->end, &type) || t.kind != TOKEN_STRING)
+	if (!type_name_read_in(p->enums, &t, p->end, &type) || t.kind != TOKEN_STRING)
 		return NULL;
 	if (type.oid == OID_BPCHAR && memchr(p->t.at, '(', (size_t)(t.at - p->t.at)) == NULL)
 		type.precision = -1;

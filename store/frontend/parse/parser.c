@@ -220,10 +220,6 @@ void parser_fail(struct parser *p)
 {
 	if (p->has_failed)
 		return;
-	if (parser_is(p, "$")) {
-		parser_refuse(p, "dollar quoting");
-		return;
-	}
 	if (p->t.kind == TOKEN_END)
 		sqlerr_set(p->e, "42601", "syntax error at end of input");
 	else
@@ -274,6 +270,8 @@ char *parser_label(struct parser *p)
 		parser_fail(p);
 	for (c = name; p->t.kind == TOKEN_WORD && *c != '\0'; c++)
 		*c = *c >= 'A' && *c <= 'Z' ? (char)(*c | 0x20) : *c;
+	if (p->cuts_names && strlen(name) > PARSER_NAME_MAX)
+		name[str_border(name, PARSER_NAME_MAX)] = '\0';
 	parser_next(p);
 	return name;
 }

@@ -5,17 +5,22 @@
 #ifndef STORE_FRONTEND_PARSER_H
 #define STORE_FRONTEND_PARSER_H
 
+#include "core/sql/token.h"
 #include "store/frontend/parse/syntax.h"
-#include "store/frontend/text/token.h"
+#include "store/frontend/pg/enum_type.h"
+#include "store/frontend/pg/sqlstate.h"
 
+#define PARSER_NAME_MAX  63
 #define PARSER_DEPTH_MAX 300 /* bounds the stack of the parser, and of everything that walks the tree */
 
 struct parser {
 	struct arena *arena;
+	const json_t *enums; /* the types that the schema defines; may be NULL */
 	const char *sql, *end;
 	struct token t; /* the next one. An operator is one TOKEN_SYMBOL, and ?1 one TOKEN_PARAM */
 	unsigned depth;
 	struct list param_uses; /* each TERM_PARAM */
+	bool cuts_names;        /* to PostgreSQL's length */
 	bool has_failed;
 	struct sqlerr *e;
 };

@@ -20,7 +20,7 @@ enum term_kind {
 	TERM_DISTINCT,   /* args[0] IS DISTINCT FROM args[1] */
 	TERM_IN,         /* args[0] IN (the other args) */
 	TERM_QUANTIFIED, /* args[0] name ANY or ALL (args[1] or query) */
-	TERM_CAST,       /* args[0]::type */
+	TERM_CAST,       /* args[0]::type, which has the name */
 	TERM_CALL,       /* name(args) */
 	TERM_CASE,       /* args: condition and result in turns, then ELSE's result */
 	TERM_SUBQUERY,

@@ -10,12 +10,17 @@
 #include <string.h>
 #include <strings.h>
 
+#define DATE_STYLE "DateStyle"
+
 enum setting_flags {
 	REPORTED = 1,
 	FIXED = 2, /* can be set to what it is already, and to nothing else */
 	UTF8_ONLY = 4,
-	TIME = 8,   /* a number of ms, or with a unit */
-	SWITCH = 16 /* on or off */
+	TIME = 8,      /* a number of ms, or with a unit */
+	SWITCH = 16,   /* on or off */
+	IDENTITY = 32, /* set by the login */
+	LOCAL = 64,    /* lasts until the transaction ends */
+	INTEGER = 128
 };
 
 static const struct {
@@ -25,38 +30,62 @@ static const struct {
         {"server_version", "15.0", REPORTED | FIXED},
         {"client_encoding", "UTF8", REPORTED | UTF8_ONLY},
         {"server_encoding", "UTF8", REPORTED | FIXED},
-        {"DateStyle", "ISO, MDY", REPORTED},
+        {DATE_STYLE, "ISO, MDY", REPORTED},
         {"IntervalStyle", "postgres", REPORTED},
         {SETTING_TIME_ZONE, "UTC", REPORTED},
-        {"integer_datetimes", "on", REPORTED | FIXED},
-        {"standard_conforming_strings", "on", REPORTED | FIXED},
-        {"is_superuser", "off", REPORTED},
-        {"session_authorization", "", REPORTED},
-        {"in_hot_standby", "off", REPORTED | FIXED},
+        {"integer_datetimes", "on", REPORTED | FIXED | SWITCH},
+        {"standard_conforming_strings", "on", REPORTED | FIXED | SWITCH},
+        {"is_superuser", "off", REPORTED | IDENTITY},
+        {"session_authorization", "", REPORTED | IDENTITY},
+        {"in_hot_standby", "off", REPORTED | FIXED | SWITCH},
         {"default_transaction_read_only", "off", REPORTED | SWITCH},
         {"application_name", "", REPORTED},
         {"mha_version", MHA_VERSION, REPORTED | FIXED},
         {SETTING_VALUE_TYPES, "on", REPORTED | FIXED},
-        {"server_version_num", "150000", FIXED},
-        {"extra_float_digits", "1", 0},
+        {"server_version_num", "150000", FIXED | INTEGER},
+        {"extra_float_digits", "1", INTEGER},
         {"client_min_messages", "notice", 0},
         {SETTING_STATEMENT_TIMEOUT, "0", TIME},
-        {"lock_timeout", "0", TIME}, /* nothing locks but the writer, and its queue moves */
+        {"lock_timeout", "0", TIME},
         {SETTING_IDLE_TX_TIMEOUT, "1min", TIME},
         {SETTING_READ_CONSISTENCY, "linearizable", 0},
         {SETTING_DIALECT, "sqlite", 0},
         {SETTING_VERBATIM, "off", SWITCH},
         {"search_path", "public", 0},
         {"transaction_isolation", "serializable", FIXED},
-        {"transaction_read_only", "off", 0},
+        {SETTING_READ_ONLY, "off", SWITCH | LOCAL},
         {"default_transaction_isolation", "serializable", 0},
         {"password_encryption", "scram-sha-256", FIXED}, /* for psql's \password */
-        {"row_security", "off", 0},
         {"bytea_output", "hex", FIXED},
-        {"synchronous_commit", "on", FIXED},
-        {"jit", "off", 0},
-        {"geqo", "on", 0}, /* libpq sends what PGGEQO says */
+        {"synchronous_commit", "on", FIXED | SWITCH},
+        {"max_identifier_length", "63", FIXED | INTEGER},
+        {"max_index_keys", "32", FIXED | INTEGER},
+        {"default_tablespace", "", FIXED},
+        {"default_table_access_method", "heap", FIXED},
+        {"default_with_oids", "off", FIXED | SWITCH},
+        {"transaction_timeout", "0", FIXED | TIME},
+        /* These cannot affect a result: the store lacks what they control. */
+        {"check_function_bodies", "on", SWITCH},
+        {"escape_string_warning", "on", SWITCH},
+        {"xmloption", "content", 0},
+        {"row_security", "off", SWITCH},
+        {"jit", "off", SWITCH},
+        {"geqo", "on", SWITCH}, /* libpq sends what PGGEQO says */
 };
+/* The values that the store can honor. */
+static const struct {
+	const char *name, *values;
+} choices[] = {
+        {"IntervalStyle", "postgres, iso_8601"},
+        {"extra_float_digits", "1, 2, 3"}, /* all mean the shortest exact digits */
+        {"client_min_messages",
+         "debug5, debug4, debug3, debug2, debug1, debug, log, info, notice, warning, error, fatal, panic"},
+        {"default_transaction_isolation", "serializable, repeatable read, read committed, read uncommitted"},
+        {"xmloption", "content, document"},
+        {SETTING_READ_CONSISTENCY, "linearizable, stale"},
+        {SETTING_DIALECT, "sqlite, postgresql"},
+};
+
 #define KNOWN_COUNT (sizeof(known) / sizeof(known[0]))
 _Static_assert(KNOWN_COUNT <= SETTINGS_MAX, "a session has room for every setting");
 
@@ -72,6 +101,8 @@ static size_t find(const char *name)
 
 static const char *value_at(const struct settings *s, size_t i)
 {
+	if ((known[i].flags & LOCAL) != 0 && s->values[i] == NULL)
+		i = find("default_" SETTING_READ_ONLY);
 	return s->values[i] != NULL ? s->values[i] : s->first[i] != NULL ? s->first[i] : known[i].value;
 }
 
@@ -92,6 +123,15 @@ void settings_done(struct settings *s)
 static char *copy_or_null(const char *value)
 {
 	return value != NULL ? mem_strdup(value) : NULL;
+}
+
+void settings_copy(struct settings *ret, const struct settings *s)
+{
+	*ret = (struct settings){0};
+	for (size_t i = 0; i < KNOWN_COUNT; i++) {
+		ret->values[i] = copy_or_null(s->values[i]);
+		ret->first[i] = copy_or_null(s->first[i]);
+	}
 }
 
 void settings_begin(struct settings *s)
@@ -145,9 +185,12 @@ static bool is_encoding(const char *value, const char *name)
 	return *name == '\0';
 }
 
-static bool is_utf8(const char *value)
+/* SQL_ASCII asks for no conversion. libpq chooses it for "auto" in the C locale. NULL: another one. */
+static const char *parse_encoding(const char *value)
 {
-	return is_encoding(value, "utf8") || is_encoding(value, "unicode");
+	if (is_encoding(value, "utf8") || is_encoding(value, "unicode"))
+		return "UTF8";
+	return is_encoding(value, "sqlascii") ? "SQL_ASCII" : NULL;
 }
 
 /* PostgreSQL's words for on and off; NULL: neither. */
@@ -210,18 +253,92 @@ static int bad_value(size_t i, const char *value, const char *hint, struct sqler
 	return ERR_SQL;
 }
 
+/* Move to the next item of a list with commas, and return its length without blanks and quotes. */
+static size_t next_item(const char **at)
+{
+	size_t len;
+
+	*at += strspn(*at, ", \"");
+	len = strcspn(*at, ",\"");
+	while (len > 0 && (*at)[len - 1] == ' ')
+		len--;
+	return len;
+}
+
+static const char *find_item(const char *list, const char *item, size_t item_len)
+{
+	for (size_t len; (len = next_item(&list)) > 0; list += len)
+		if (len == item_len && strncasecmp(list, item, len) == 0)
+			return list;
+	return NULL;
+}
+
+static bool has_only(const char *list, const char *allowed)
+{
+	for (size_t len; (len = next_item(&list)) > 0; list += len)
+		if (find_item(allowed, list, len) == NULL)
+			return false;
+	return true;
+}
+
+static int check_choice(size_t i, char *value, struct sqlerr *e)
+{
+	for (size_t k = 0; k < sizeof(choices) / sizeof(choices[0]); k++) {
+		const char *found;
+
+		if (strcmp(choices[k].name, known[i].name) != 0)
+			continue;
+		found = find_item(choices[k].values, value, strlen(value));
+		if (found == NULL) {
+			(void)bad_value(i, value, "", e);
+			sqlerr_hint(e, "Available values: %s.", choices[k].values);
+			return ERR_SQL;
+		}
+		memmove(value, found, strlen(value));
+	}
+	return ERR_OK;
+}
+
+const char *settings_date_order(const struct settings *s)
+{
+	return settings_get(s, DATE_STYLE) + strlen("ISO, ");
+}
+
+/* A value that names no order keeps the session's. NULL: it names two, or an output format other than ISO. */
+static const char *parse_date_order(const struct settings *s, const char *value)
+{
+	static const char *const orders[][2] = {{"MDY", "ISO, default, MDY, US, NonEuro, NonEuropean"},
+	                                        {"DMY", "ISO, default, DMY, Euro, European"},
+	                                        {"YMD", "ISO, default, YMD"}};
+	const char *first = s->first[find(DATE_STYLE)];
+
+	if (has_only(value, "ISO"))
+		return settings_date_order(s);
+	if (has_only(value, "ISO, default") && first != NULL)
+		return first + strlen("ISO, ");
+	for (size_t i = 0; i < sizeof(orders) / sizeof(orders[0]); i++)
+		if (has_only(value, orders[i][1]))
+			return orders[i][0];
+	return NULL;
+}
+
 /* value as it is kept, in normal[cap]. *ret NULL: the default. */
-static int check(size_t i, const char *value, char *normal, size_t cap, const char **ret, struct sqlerr *e)
+static int check(const struct settings *s, size_t i, const char *value, char *normal, size_t cap, const char **ret,
+                 struct sqlerr *e)
 {
 	int64_t ms;
 
 	*ret = NULL;
 	if (value == NULL)
 		return ERR_OK;
-	if ((known[i].flags & UTF8_ONLY) != 0)
-		return is_utf8(value)
-		               ? ERR_OK
-		               : sqlerr_set(e, "22023", "unsupported encoding \"%.32s\": the store supports only UTF8", value);
+	if ((known[i].flags & UTF8_ONLY) != 0) {
+		*ret = parse_encoding(value);
+		if (*ret == NULL)
+			return sqlerr_set(e, "22023", "unsupported encoding \"%.32s\": the store supports only UTF8", value);
+		return ERR_OK;
+	}
+	if ((known[i].flags & SWITCH) != 0 && parse_switch(value) != NULL)
+		value = parse_switch(value);
 	if ((known[i].flags & FIXED) != 0 && strcasecmp(value, known[i].value) != 0)
 		return sqlerr_set(e, "55P02", "parameter \"%s\" cannot be changed from \"%s\"", known[i].name, known[i].value);
 	if (!str_copy(normal, cap, value))
@@ -237,15 +354,18 @@ static int check(size_t i, const char *value, char *normal, size_t cap, const ch
 	} else if ((known[i].flags & SWITCH) != 0) {
 		if (parse_switch(value) == NULL)
 			return bad_value(i, value, "Available values: on, off.", e);
-		str_copy(normal, cap, parse_switch(value));
-	} else if (strcmp(known[i].name, SETTING_READ_CONSISTENCY) == 0) {
-		if (strcasecmp(value, "linearizable") != 0 && strcasecmp(value, "stale") != 0)
-			return bad_value(i, value, "Available values: linearizable, stale.", e);
-		str_copy(normal, cap, strcasecmp(value, "stale") == 0 ? "stale" : "linearizable");
-	} else if (strcmp(known[i].name, SETTING_DIALECT) == 0) {
-		if (strcasecmp(value, "sqlite") != 0 && strcasecmp(value, "postgresql") != 0)
-			return bad_value(i, value, "Available values: sqlite, postgresql.", e);
-		str_copy(normal, cap, strcasecmp(value, "sqlite") == 0 ? "sqlite" : "postgresql");
+	} else if (strcmp(known[i].name, DATE_STYLE) == 0) {
+		const char *order = parse_date_order(s, value);
+
+		if (order == NULL)
+			return bad_value(i, value, "The store supports the format ISO, with one of MDY, DMY and YMD.", e);
+		snprintf(normal, cap, "ISO, %s", order);
+	} else if (strcmp(known[i].name, "search_path") == 0) {
+		/* PostgreSQL's own tools empty the path, and then qualify every name. */
+		if (find_item(value, "public", 6) == NULL && !has_only(value, "pg_catalog, pg_temp"))
+			return bad_value(i, value, "All tables are in the schema \"public\".", e);
+	} else if (check_choice(i, normal, e) != ERR_OK) {
+		return ERR_SQL;
 	}
 	*ret = normal;
 	return ERR_OK;
@@ -267,7 +387,7 @@ int settings_set(struct settings *s, const char *name, const char *value, bool *
 	const char *kept;
 	size_t i;
 
-	if (find_known(name, &i, e) != ERR_OK || check(i, value, normal, sizeof(normal), &kept, e) != ERR_OK)
+	if (find_known(name, &i, e) != ERR_OK || check(s, i, value, normal, sizeof(normal), &kept, e) != ERR_OK)
 		return ERR_SQL;
 	free(s->values[i]);
 	s->values[i] = copy_or_null(kept != NULL ? kept : value == NULL ? s->first[i] : NULL);
@@ -308,9 +428,11 @@ int settings_change(struct settings *s, const char *name, const char *value, boo
 	const char *kept;
 	size_t i;
 
-	if (find_known(name, &i, e) != ERR_OK || check(i, value, normal, sizeof(normal), &kept, e) != ERR_OK)
+	if (find_known(name, &i, e) != ERR_OK || check(s, i, value, normal, sizeof(normal), &kept, e) != ERR_OK)
 		return ERR_SQL;
-	log_change(s, i, is_local);
+	if ((known[i].flags & IDENTITY) != 0 && value != NULL && strcmp(value, value_at(s, i)) != 0)
+		return sqlerr_set(e, "55P02", "parameter \"%s\" cannot be changed", known[i].name);
+	log_change(s, i, is_local || (known[i].flags & LOCAL) != 0);
 	return settings_set(s, name, value, ret_reported, e);
 }
 
@@ -371,11 +493,31 @@ void settings_reset_all(struct settings *s, struct buf *out)
 	size_t i;
 
 	for (i = 0; i < KNOWN_COUNT; i++) {
-		if (is_same(s->values[i], s->first[i]))
+		if (is_same(s->values[i], s->first[i]) || (known[i].flags & LOCAL) != 0)
 			continue;
 		log_change(s, i, false);
 		go_back(s, i, copy_or_null(s->first[i]), out);
 	}
+}
+
+bool settings_is_readonly(const struct settings *s)
+{
+	return strcmp(settings_get(s, SETTING_READ_ONLY), "on") == 0;
+}
+
+void settings_set_readonly(struct settings *s, bool is_readonly)
+{
+	size_t i = find(SETTING_READ_ONLY);
+
+	log_change(s, i, true);
+	free(s->values[i]);
+	s->values[i] = mem_strdup(is_readonly ? "on" : "off");
+}
+
+void settings_warn(const struct settings *s, const struct sqlerr *warning, struct buf *out)
+{
+	if (!has_only(settings_get(s, "client_min_messages"), "error, fatal, panic"))
+		msg_put_error(out, "WARNING", warning);
 }
 
 void settings_report(const struct settings *s, struct buf *out)
@@ -385,6 +527,53 @@ void settings_report(const struct settings *s, struct buf *out)
 	for (i = 0; i < KNOWN_COUNT; i++)
 		if ((known[i].flags & REPORTED) != 0)
 			msg_put_parameter_status(out, known[i].name, value_at(s, i));
+}
+
+/* pg_settings gives a time as a number of its unit. */
+static json_t *describe_value(size_t i, const char *value)
+{
+	if ((known[i].flags & TIME) != 0)
+		return json_sprintf("%" PRId64, strcmp(value, "0") == 0 ? 0 : parse_ms(value));
+	return json_string(value);
+}
+
+static const char *type_of(size_t i)
+{
+	if ((known[i].flags & (TIME | INTEGER)) != 0)
+		return "integer";
+	if ((known[i].flags & SWITCH) != 0)
+		return "bool";
+	for (size_t k = 0; k < sizeof(choices) / sizeof(choices[0]); k++)
+		if (strcmp(choices[k].name, known[i].name) == 0)
+			return "enum";
+	return "string";
+}
+
+static const char *source_of(const struct settings *s, size_t i)
+{
+	if (s->values[i] != NULL && !is_same(s->values[i], s->first[i]))
+		return "session";
+	return s->first[i] != NULL ? "client" : "default";
+}
+
+json_t *settings_describe(const struct settings *s)
+{
+	json_t *rows = json_array();
+
+	for (size_t i = 0; i < KNOWN_COUNT; i++) {
+		json_t *row =
+		        json_pack("{s:s, s:s, s:s}", "name", known[i].name, "vartype", type_of(i), "source", source_of(s, i));
+
+		json_object_set_new(row, "context",
+		                    json_string((known[i].flags & (FIXED | IDENTITY)) != 0 ? "internal" : "user"));
+		json_object_set_new(row, "setting", describe_value(i, value_at(s, i)));
+		json_object_set_new(row, "boot_val", describe_value(i, known[i].value));
+		json_object_set_new(row, "reset_val", describe_value(i, s->first[i] != NULL ? s->first[i] : known[i].value));
+		if ((known[i].flags & TIME) != 0)
+			json_object_set_new(row, "unit", json_string("ms"));
+		json_array_append_new(rows, row);
+	}
+	return rows;
 }
 
 bool settings_at(const struct settings *s, size_t index, const char **ret_name, const char **ret_value)

@@ -6,6 +6,7 @@
 #include "core/base/str.h"
 #include "store/frontend/pg/sqlstate.h"
 
+#include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -20,8 +21,9 @@
 #define SETTING_READ_CONSISTENCY  "mha.read_consistency" /* "linearizable" or "stale" */
 #define SETTING_DIALECT           "mha.dialect"          /* "sqlite" or "postgresql" */
 #define SETTING_VERBATIM          "mha.verbatim"         /* the sqlite dialect rewrites nothing */
+#define SETTING_READ_ONLY         "transaction_read_only"
 #define SETTING_TIME_ZONE         "TimeZone"
-#define SETTING_VALUE_TYPES       "mha_value_types"      /* it is there: FORMAT_TAGGED is understood */
+#define SETTING_VALUE_TYPES       "mha_value_types" /* it is there: FORMAT_TAGGED is understood */
 #define SETTING_STATEMENT_TIMEOUT "statement_timeout"
 #define SETTING_IDLE_TX_TIMEOUT   "idle_in_transaction_session_timeout"
 
@@ -39,6 +41,9 @@ struct settings {
 };
 
 void settings_done(struct settings *s);
+
+/* The values, without the log of the transaction. End *ret with settings_done. */
+void settings_copy(struct settings *ret, const struct settings *s);
 
 /* The client has been let in with what it asked for. */
 void settings_begin(struct settings *s);
@@ -79,7 +84,20 @@ const char *settings_name(const char *name);
 /* ParameterStatus of everything that is reported. */
 void settings_report(const struct settings *s, struct buf *out);
 
+/* The rows of pg_settings, as objects with its columns' names. Returned. */
+json_t *settings_describe(const struct settings *s);
+
+/* Of DateStyle: "MDY", "DMY" or "YMD". */
+const char *settings_date_order(const struct settings *s);
+
 /* name, value, in order, until it returns false. For SHOW ALL. */
 bool settings_at(const struct settings *s, size_t index, const char **ret_name, const char **ret_value);
+
+/* The access mode of the current transaction; without one of its own, it has the session's default. */
+bool settings_is_readonly(const struct settings *s);
+void settings_set_readonly(struct settings *s, bool is_readonly);
+
+/* A NoticeResponse, unless client_min_messages hides it. */
+void settings_warn(const struct settings *s, const struct sqlerr *warning, struct buf *out);
 
 #endif

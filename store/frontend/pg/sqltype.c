@@ -1,5 +1,6 @@
 #include "store/frontend/pg/sqltype.h"
 
+#include "store/frontend/pg/enum_type.h"
 #include "store/frontend/pg/types_array.h"
 
 #include <string.h>
@@ -13,8 +14,8 @@ static const struct type_names {
         {OID_UNKNOWN, "unknown", "unknown", "TEXT"},
         {OID_BOOL, "bool", "boolean", "BOOLEAN"},
         {OID_BYTEA, "bytea", "bytea", "BYTEA"},
-        {OID_CHAR, "char", "\"char\"", "TEXT"},
-        {OID_NAME, "name", "name", "TEXT"},
+        {OID_CHAR, "char", "\"char\"", "ONECHAR TEXT"},
+        {OID_NAME, "name", "name", "NAME TEXT"},
         {OID_INT8, "int8", "bigint", "BIGINT"},
         {OID_INT2, "int2", "smallint", "SMALLINT"},
         {OID_INT4, "int4", "integer", "INT"},
@@ -33,6 +34,10 @@ static const struct type_names {
         {OID_INTERVAL, "interval", "interval", "INTERVAL"},
         {OID_NUMERIC, "numeric", "numeric", "NUMERIC"},
         {OID_UUID, "uuid", "uuid", "UUID"},
+        {OID_INET, "inet", "inet", "INET TEXT"},
+        {OID_CIDR, "cidr", "cidr", "CIDR TEXT"},
+        {OID_MACADDR, "macaddr", "macaddr", "MACADDR TEXT"},
+        {ENUM_FIRST_OID, "enum", "enum", "TEXT"},
         {OID_INT2VECTOR, "int2vector", "int2vector", "TEXT"},
         {OID_OIDVECTOR, "oidvector", "oidvector", "TEXT"},
         {OID_REGCLASS, "regclass", "regclass", "TEXT"},
@@ -48,6 +53,8 @@ static const struct type_names *find(uint32_t oid)
 
 	if (array_element(oid) != 0)
 		oid = array_element(oid);
+	if (enum_of(oid) != 0)
+		oid = ENUM_FIRST_OID;
 	for (i = 0; i < sizeof(types) / sizeof(types[0]); i++)
 		if (types[i].oid == oid)
 			return &types[i];
@@ -77,6 +84,16 @@ bool sqltype_is_json(uint32_t oid)
 bool sqltype_is_timestamp(uint32_t oid)
 {
 	return oid == OID_TIMESTAMP || oid == OID_TIMESTAMPTZ;
+}
+
+bool sqltype_is_ip(uint32_t oid)
+{
+	return oid == OID_INET || oid == OID_CIDR;
+}
+
+bool sqltype_is_network(uint32_t oid)
+{
+	return sqltype_is_ip(oid) || oid == OID_MACADDR;
 }
 
 bool sqltype_is_reg(uint32_t oid)
@@ -145,6 +162,8 @@ static void put_modifier(struct buf *out, struct sqltype t)
 
 void sqltype_declare(struct buf *out, struct sqltype t)
 {
+	if (enum_of(t.oid) != 0)
+		buf_printf(out, ENUM_WORD "%u ", enum_of(t.oid));
 	buf_puts(out, t.oid == OID_BPCHAR && t.precision < 0 ? "BPCHAR" : find(t.oid)->declared);
 	if (array_element(t.oid) != 0)
 		buf_puts(out, " ARRAY"); /* SQLite's grammar wants the modifier last */
@@ -153,7 +172,10 @@ void sqltype_declare(struct buf *out, struct sqltype t)
 
 void sqltype_annotate(struct buf *out, struct sqltype t)
 {
-	buf_printf(out, " " SQLTYPE_ANNOTATION "%s", sqltype_name(t.oid));
+	if (enum_of(t.oid) != 0)
+		buf_printf(out, " " SQLTYPE_ANNOTATION ENUM_WORD "%u", enum_of(t.oid));
+	else
+		buf_printf(out, " " SQLTYPE_ANNOTATION "%s", sqltype_name(t.oid));
 	put_modifier(out, t);
 	buf_puts(out, array_element(t.oid) != 0 ? " ARRAY*/" : "*/");
 }

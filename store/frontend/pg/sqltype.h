@@ -24,6 +24,8 @@ bool sqltype_is_float(uint32_t oid);
 bool sqltype_is_string(uint32_t oid);
 bool sqltype_is_json(uint32_t oid);
 bool sqltype_is_timestamp(uint32_t oid); /* with or without time zone */
+bool sqltype_is_ip(uint32_t oid);
+bool sqltype_is_network(uint32_t oid); /* those, or macaddr */
 
 /* regclass and its relatives. sqltype_find_reg() returns 0 for any other name. */
 bool sqltype_is_reg(uint32_t oid);

@@ -49,6 +49,7 @@ static const struct {
         {"boolean", OID_BOOL},
         {"bytea", OID_BYTEA},
         {"char", OID_CHAR},
+        {"onechar", OID_CHAR}, /* in the stored schema, where CHAR is character(1) */
         {"name", OID_NAME},
         {"int8", OID_INT8},
         {"bigint", OID_INT8},
@@ -78,6 +79,9 @@ static const struct {
         {"numeric", OID_NUMERIC},
         {"decimal", OID_NUMERIC},
         {"uuid", OID_UUID},
+        {"inet", OID_INET},
+        {"cidr", OID_CIDR},
+        {"macaddr", OID_MACADDR},
 };
 
 uint32_t type_oid_of_cast(const char *name)
@@ -145,6 +149,8 @@ int16_t type_size(uint32_t oid)
 		return 16;
 	case OID_NAME:
 		return 64;
+	case OID_MACADDR:
+		return 6;
 	case OID_UNKNOWN:
 		return -2; /* ends with a zero byte */
 	default:
@@ -182,4 +188,33 @@ bool type_is_number(uint32_t oid)
 	default:
 		return false;
 	}
+}
+
+int type_hex_value(char c)
+{
+	static const char hex_digits[] = "0123456789abcdef";
+	const char *p = c != '\0' ? strchr(hex_digits, c >= 'A' && c <= 'F' ? c | 0x20 : c) : NULL;
+
+	return p != NULL ? (int)(p - hex_digits) : -1;
+}
+
+bool type_read_uuid(const char *s, size_t len, char *ret_bytes)
+{
+	char bytes[16];
+	size_t i, n = 0;
+
+	for (i = 0; i < len && n < 32; i++) {
+		int digit = type_hex_value(s[i]);
+
+		if (s[i] == '-')
+			continue;
+		if (digit < 0)
+			return false;
+		bytes[n / 2] = (char)(n % 2 == 0 ? digit << 4 : (unsigned char)bytes[n / 2] | digit);
+		n++;
+	}
+	if (n != 32 || i != len)
+		return false;
+	memcpy(ret_bytes, bytes, sizeof(bytes));
+	return true;
 }

@@ -24,9 +24,12 @@ enum type_oid {
 	OID_OID = 26,
 	OID_OIDVECTOR = 30,
 	OID_JSON = 114,
+	OID_CIDR = 650,
 	OID_FLOAT4 = 700,
 	OID_FLOAT8 = 701,
 	OID_UNKNOWN = 705,
+	OID_MACADDR = 829,
+	OID_INET = 869,
 	OID_BPCHAR = 1042,
 	OID_VARCHAR = 1043,
 	OID_DATE = 1082,
@@ -72,24 +75,5 @@ bool type_holds(uint32_t oid, int64_t i);
 
 /* One of the types whose values are numbers for SQLite too. */
 bool type_is_number(uint32_t oid);
-
-/* A client's parameter as a value for dqlite. format 0: text, 1: binary. data is NULL for SQL's NULL. The value points into
- * data or scratch (what had to be decoded is appended there; it may move later values of the same scratch, so give each
- * parameter its own). Errors: 22P02, 22P03, 22003, 22021, 0A000. */
-int type_decode_param(uint32_t oid, int format, const char *data, size_t len, struct buf *scratch, struct dq_value *ret,
-                      struct sqlerr *e) MUST_USE;
-
-/* The same for a text parameter whose type is only inferred from the column that it meets: SQLite's columns take anything, so a
- * text that is no number (no bool, no bytes) stays one. */
-int type_decode_inferred(uint32_t oid, const char *data, size_t len, struct buf *scratch, struct dq_value *ret,
-                         struct sqlerr *e) MUST_USE;
-
-/* Append a number as SQLite shows it: the shortest digits that read back as the same one, "2.0" when it is integral. */
-void type_put_real(struct buf *out, double f);
-
-/* Append one column of a DataRow: its length word and bytes. In text format every value can be sent, in the tagged one as it is
- * stored; in binary format a value that does not fit its column's type is refused with 22P02 naming the column. */
-int type_encode(struct buf *out, uint32_t oid, int format, const struct dq_value *v, const char *column,
-                struct sqlerr *e) MUST_USE;
 
 #endif

@@ -19,29 +19,9 @@ void calendar_date(int64_t days, int64_t *year, int *month, int *day);
 
 int64_t floor_div(int64_t a, int64_t b); /* b > 0 */
 
-struct moment {
-	int infinity; /* -1, 1: the text "-infinity", "infinity"; the rest is not set */
-	bool has_date, has_time, has_zone;
-	int64_t days; /* in UTC */
-	int64_t us;   /* of that day; 24 hours only where there is no date */
-};
-
-/* What date(), time() and datetime() would make of a stored value: ISO text with a blank or a T, with or without a zone; an
- * integer is Unix seconds; a real is read as their modifier 'auto' does (a Julian day, beyond those Unix seconds). Also what
- * PostgreSQL writes: +02 and infinity. False: it is none of these. */
-bool moment_of_value(const struct dq_value *v, struct moment *ret);
-
-/* Append the value (its length word included) as a binary date, time, timestamp or timestamptz. False, with nothing appended:
- * it has no such part. */
-bool time_put_binary(struct buf *out, uint32_t oid, const struct dq_value *v);
-
 /* Append the text for a binary one: "2024-02-29", "12:30:00.5", "2024-02-29 12:30:00", and with "+00:00" for timestamptz, which
  * both SQLite and the clients read (many clients know no "Z"). False: outside the years -4713 to 9999 that SQLite's functions
  * know. raw is the number as it came. */
 bool time_put_text(struct buf *out, uint32_t oid, int64_t raw);
-
-/* How much of a date's or timestamp's text its type keeps: neither has a zone, and a date has no time. As in PostgreSQL the
- * rest is dropped, not calculated with. len where it is no such text, and for other types. */
-size_t time_kept_len(uint32_t oid, const char *s, size_t len);
 
 #endif

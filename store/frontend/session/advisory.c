@@ -105,6 +105,7 @@ bool advisory_wait(struct session *s, void (*again)(struct session *s))
 	l->params[SERVICE_NUMBER] = (struct dq_value){DQ_INTEGER, .u.i = flags};
 	l->params[SERVICE_ARGUMENT] = (struct dq_value){DQ_INTEGER, .u.i = settings_get_ms(&s->settings, "lock_timeout")};
 	st.params = l->params;
+	st.client.pid = s->pid;
 	who.is_stale = false;
 	s->advisory.again = again;
 	s->op.work = work_read(&who, &st, answer_cb, l);
@@ -121,7 +122,7 @@ static bool unlock(struct session *s, struct advisory_lock *l, const struct shad
 		return true;
 	}
 	sqlerr_set(&e, "01000", "you don't own a lock of type %s", call->is_shared ? "ShareLock" : "ExclusiveLock");
-	msg_put_error(&s->out, "WARNING", &e);
+	settings_warn(&s->settings, &e, &s->out);
 	return false;
 }
 

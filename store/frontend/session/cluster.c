@@ -1,10 +1,10 @@
 #include "store/frontend/session/cluster.h"
 
 #include "core/base/clock.h"
+#include "core/sql/token.h"
 #include "store/dq/names.h"
 #include "store/frontend/session/local.h"
 #include "store/frontend/session/session.h"
-#include "store/frontend/text/token.h"
 #include "store/frontend/text/words.h"
 #include "store/frontend/work/notify_replay.h"
 

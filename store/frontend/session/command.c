@@ -173,7 +173,7 @@ static void tx_done(struct session *s, const struct sqlerr *e)
 		command_end_tx(s, e == NULL && strcmp(s->op.tag, "COMMIT") == 0);
 	if (e == NULL && c->chains) {
 		s->tx = TX_EXPLICIT;
-		s->tx_is_readonly = c->was_readonly;
+		settings_set_readonly(&s->settings, c->was_readonly);
 	}
 	command_finish(s, NULL, e);
 }
@@ -192,7 +192,7 @@ static void start_tx_statement(struct session *s)
 	struct command *c = &s->command;
 	enum statement_kind kind = c->in.st->kind;
 
-	c->was_readonly = s->tx_is_readonly;
+	c->was_readonly = settings_is_readonly(&s->settings);
 	c->chains = (kind == STATEMENT_COMMIT || kind == STATEMENT_ROLLBACK) && has_chain(c->in.st->sql);
 	if (c->chains && s->tx != TX_EXPLICIT && s->tx != TX_FAILED)
 		command_fail(s, "25P01", "%s AND CHAIN can only be used in transaction blocks", c->in.st->tag);

@@ -4,6 +4,7 @@
 #include "store/frontend/session/copy_internal.h"
 #include "store/frontend/session/session.h"
 #include "store/frontend/text/copy_binary.h"
+#include "store/frontend/value/result.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -75,9 +76,14 @@ static int put_row(const struct exec_input *in, const struct dq_value *values, s
 	for (i = 0; i < count; i++) {
 		const struct shadow_column *column = &c->columns[i];
 		bool is_null = values[i].type == DQ_NULL;
+		int rc;
 
 		buf_clear(&c->cell);
-		if (bind_encode(in->st, i, FORMAT_TEXT, &values[i], &c->cell, e) != ERR_OK)
+		if (in->st->typing == NULL) /* in its stored spelling, which the keys of other rows may have */
+			rc = type_encode(&c->cell, column->oid, FORMAT_TEXT, &values[i], column->name, e);
+		else
+			rc = bind_encode(in->st, i, FORMAT_TEXT, &values[i], &c->cell, e);
+		if (rc != ERR_OK)
 			return ERR_SQL; /* what was put is cut off with the statement's rows */
 		if (i > 0)
 			buf_add(in->sink, &f->delimiter, 1);

@@ -3,10 +3,12 @@
 #include "store/frontend/session/copy.h"
 #include "store/frontend/session/copy_internal.h"
 #include "store/frontend/session/session.h"
+#include "store/frontend/shadow/objects.h"
 #include "store/frontend/shadow/relation.h"
 #include "store/frontend/statement/literal.h"
 #include "store/frontend/text/quote.h"
 #include "store/frontend/text/type_name.h"
+#include "store/frontend/text/words.h"
 #include "store/frontend/translate/stored.h"
 #include "store/frontend/value/datetime.h"
 
@@ -27,6 +29,7 @@ void copy_from_free(struct copy *c)
 	buf_done(&c->now_names);
 	buf_done(&c->now_values);
 	value_done(&c->value);
+	json_decref(c->enums);
 	free(c->types);
 	free(c->fields);
 	free(c->values);
@@ -50,13 +53,25 @@ static void fail(struct session *s, const struct sqlerr *e)
 
 static void go_on(struct session *s);
 
+/* In quotes: SQLite reserves words that PostgreSQL does not, such as "index". */
+static void put_names(struct buf *sql, const char *names)
+{
+	for (struct words w = words_start(names, 0); w.t.kind != TOKEN_END; words_next(&w)) {
+		const char *quote = w.t.kind == TOKEN_WORD ? "\"" : "";
+
+		buf_printf(sql, "%s%.*s%s ", quote, (int)w.t.len, w.t.at, quote);
+	}
+}
+
 static void put_insert(struct copy *c, struct buf *sql, size_t rows)
 {
 	size_t row, i;
 
-	buf_printf(sql, "INSERT INTO %s (", c->spec.table);
+	buf_puts(sql, "INSERT INTO ");
+	put_names(sql, c->spec.table);
+	buf_puts(sql, "(");
 	if (c->spec.columns != NULL)
-		buf_puts(sql, c->spec.columns);
+		put_names(sql, c->spec.columns);
 	for (i = 0; c->spec.columns == NULL && i < c->column_count; i++) {
 		const char *p;
 
@@ -315,6 +330,7 @@ static int find_types(struct session *s, struct sqlerr *e)
 
 	c->keeps_timestamps =
 	        !prepare_context(s).is_postgresql && relation_find(s->db->shadow, "public", RELATION_NORMALIZED) == NULL;
+	c->enums = json_incref(objects_enums(s->db->shadow));
 	c->types = mem_alloc(c->column_count * sizeof(*c->types));
 	for (size_t i = 0; i < c->column_count; i++)
 		c->types[i] = sqltype_of(c->columns[i].oid);

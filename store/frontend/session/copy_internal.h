@@ -3,6 +3,7 @@
 #define STORE_FRONTEND_COPY_INTERNAL_H
 
 #include "store/dq/dq.h"
+#include "store/frontend/pg/enum_type.h"
 #include "store/frontend/statement/statement.h"
 #include "store/frontend/text/copy_spec.h"
 #include "store/frontend/text/copy_text.h"
@@ -32,6 +33,7 @@ struct copy {
 	bool keeps_timestamps; /* as they are written: the sqlite dialect, in a database that is not normalized */
 	struct copy_field *fields;
 	struct sqltype *types; /* that the fields are read as */
+	json_t *enums;
 	struct zone zone;
 	struct value value;
 	struct buf now_names, now_values; /* ", a, b": the omitted columns whose default is the current time */

@@ -2,6 +2,9 @@
 #include "store/frontend/pg/types.h"
 #include "store/frontend/session/copy_internal.h"
 #include "store/frontend/text/copy_binary.h"
+#include "store/frontend/value/input.h"
+#include "store/frontend/value/param.h"
+#include "store/frontend/value/result.h"
 
 #include <fnmatch.h>
 #include <inttypes.h>
@@ -90,6 +93,9 @@ static int convert(struct copy *c, size_t column, struct dq_value *ret, struct s
 	          is_iso_timestamp(value_text(&c->value));
 	if (value_cast(&c->value, OID_UNKNOWN, &cast, e) != ERR_OK ||
 	    (value_store(&c->value, cast.to.oid, e) != ERR_OK && !is_exact_real(c)))
+		return ERR_SQL;
+	if (enum_of(cast.to.oid) != 0 &&
+	    input_check_enum(&c->value, cast.to.oid, enum_find(c->enums, cast.to.oid), e) != ERR_OK)
 		return ERR_SQL;
 	if (is_kept)
 		return type_decode_param(cast.to.oid, FORMAT_TEXT, ret->u.s.data, ret->u.s.len, &c->cell, ret, e);

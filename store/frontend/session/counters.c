@@ -248,7 +248,7 @@ static void note_write(struct counters *c, const struct op *op)
 
 	if (!is_insert && strcmp(st->tag, "UPDATE") != 0 && strcmp(st->tag, "DELETE") != 0)
 		return;
-	c->changes = statement_returns_rows(st) ? op->row_count : op->changes;
+	c->changes = statement_counts_rows(st) ? op->row_count : op->changes;
 	c->total_changes += effect->total_changes;
 	c->unknown &= ~(unsigned)(USES_CHANGES | (effect->has_inserted ? USES_LAST_ID : 0));
 	if (effect->is_known)

@@ -221,21 +221,17 @@ static void read_cb(struct session *s, const struct sqlerr *e)
 /* Up to the query; NULL when it is no DECLARE. */
 static const char *read_options(struct words *w, struct cursor *c)
 {
-	for (;; words_next(w)) {
-		if (token_is_word(&w->t, "BINARY"))
+	for (;;) {
+		if (words_eat(w, "BINARY"))
 			c->is_binary = true;
-		else if (words_eat(w, "NO"))
-			c->is_forward_only = true; /* SCROLL follows */
-		else if (!token_is_word(&w->t, "INSENSITIVE") && !token_is_word(&w->t, "ASENSITIVE") &&
-		         !token_is_word(&w->t, "SCROLL"))
+		else if (words_eat(w, "NO SCROLL"))
+			c->is_forward_only = true;
+		else if (!words_eat(w, "INSENSITIVE") && !words_eat(w, "ASENSITIVE") && !words_eat(w, "SCROLL"))
 			break;
 	}
 	if (!words_eat(w, "CURSOR"))
 		return NULL;
-	if (words_eat(w, "WITH"))
-		c->is_hold = words_eat(w, "HOLD");
-	else if (words_eat(w, "WITHOUT"))
-		words_eat(w, "HOLD");
+	c->is_hold = !words_eat(w, "WITHOUT HOLD") && words_eat(w, "WITH HOLD");
 	return words_eat(w, "FOR") ? w->t.at : NULL;
 }
 
@@ -282,7 +278,7 @@ static bool read_number(struct words *w, int64_t *ret)
 
 	if (sign < 0 || token_is_symbol(&w->t, '+'))
 		words_next(w);
-	if (w->t.kind != TOKEN_NUMBER)
+	if (w->t.kind != TOKEN_NUMBER || strspn(w->t.at, "0123456789") < w->t.len)
 		return false;
 	*ret = sign * strtoll(w->t.at, NULL, 10);
 	words_next(w);

@@ -101,7 +101,7 @@ static int read_target(struct words *w, struct dialect_query *q, struct sqlerr *
 	if (q->role[0] == '\0')
 		return sqlerr_set(e, "42601", "syntax error in ALTER ROLE: expected a role name");
 	words_next(w);
-	return words_eat(w, "IN") && words_eat(w, "DATABASE") ? read_database(w, e) : ERR_OK;
+	return words_eat(w, "IN DATABASE") ? read_database(w, e) : ERR_OK;
 }
 
 /* SET mha.dialect {TO | =} {value | DEFAULT}, RESET {mha.dialect | ALL} */

@@ -8,10 +8,12 @@
 #include "store/frontend/session/right.h"
 #include "store/frontend/session/schema.h"
 #include "store/frontend/session/session.h"
+#include "store/frontend/session/slow_query.h"
 #include "store/frontend/session/transaction.h"
 #include "store/frontend/session/vacuum.h"
 #include "store/frontend/value/datetime.h"
 
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
@@ -51,6 +53,16 @@ void exec_discard_rows(struct session *s)
 	cut_to(&s->op, s->op.rows_at);
 }
 
+static void end_statement(struct session *s)
+{
+	bound_done(&s->op.bound);
+	slow_query_abandon(s->op.slow_query);
+	s->op.slow_query = NULL;
+	json_decref(s->op.counters);
+	s->op.counters = NULL;
+	activity_end_statement(&s->activity);
+}
+
 void exec_finish(struct session *s, const struct sqlerr *e)
 {
 	void (*done)(struct session *, const struct sqlerr *) = s->op.done;
@@ -59,7 +71,7 @@ void exec_finish(struct session *s, const struct sqlerr *e)
 		cut_to(&s->op, s->op.is_outdated ? s->op.mark : s->op.rows_at);
 	if (s->op.is_outdated)
 		schema_outdate(s->db);
-	bound_done(&s->op.bound);
+	end_statement(s);
 	if (s->op.is_limited)
 		session_timer_stop(s);
 	if (e != NULL && strcmp(e->sqlstate, "08007") == 0)
@@ -100,7 +112,7 @@ void exec_succeed(struct session *s)
 	const struct statement *st = s->op.in.st;
 
 	counters_note(s);
-	statement_format_tag(st, statement_returns_rows(st) ? s->op.row_count : s->op.changes, s->op.tag, sizeof(s->op.tag));
+	statement_format_tag(st, statement_counts_rows(st) ? s->op.row_count : s->op.changes, s->op.tag, sizeof(s->op.tag));
 	exec_finish(s, NULL);
 }
 
@@ -144,6 +156,10 @@ static int put_rows(struct op *op, const struct work_result *r, struct sqlerr *e
 {
 	size_t i;
 
+	if (op->in.st->hides_rows) {
+		op->row_count += r->row_count;
+		return ERR_OK;
+	}
 	if (!has_same_columns(op, r))
 		return sqlerr_set(e, OUTDATED, "the schema has changed since this statement was prepared: retry the statement");
 	for (i = 0; i < r->row_count; i++) {
@@ -228,12 +244,15 @@ static struct work_stmt stmt_to_run(const struct session *s)
 	                         .param_count = op->in.param_count,
 	                         .tables = st->info.tables,
 	                         .is_readonly = st->info.is_readonly && !needs_slot(st),
-	                         .returns_rows = statement_returns_rows(st),
+	                         .returns_rows = statement_counts_rows(st),
 	                         .is_alone = st->info.is_alone,
 	                         .is_ddl = st->info.is_ddl,
 	                         .is_unmergeable = st->info.fires_triggers || st->info.uses != 0,
-	                         .last_id = st->info.is_readonly ? 0 : s->counters.last_id};
+	                         .last_id = st->info.is_readonly ? 0 : s->counters.last_id,
+	                         .client.pid = s->pid};
 
+	if (!stmt.is_readonly)
+		stmt.lock_timeout_ms = (int32_t)settings_get_ms(&s->settings, "lock_timeout");
 	return stmt;
 }
 
@@ -243,6 +262,67 @@ static void read_start(struct session *s)
 	struct work_stmt stmt = stmt_to_run(s);
 
 	s->op.work = work_read(&who, &stmt, read_cb, s);
+}
+
+/* --- beginning a transaction --- */
+
+static bool writes_or_locks(const struct statement *st)
+{
+	return st->kind == STATEMENT_SQL && (!st->info.is_readonly || st->info.is_ddl || needs_slot(st));
+}
+
+/* Only a write may keep the control process from the system database. */
+static enum tx_intent intent_of(const struct session *s)
+{
+	bool may_write = s->is_admin || (s->right >= RIGHT_READWRITE && !s->db->is_system);
+
+	if (writes_or_locks(s->op.in.st))
+		return TX_INTENT_WRITE;
+	if (!may_write || settings_is_readonly(&s->settings))
+		return TX_INTENT_READ;
+	if (s->tx_is_immediate)
+		return TX_INTENT_WRITE;
+	return s->db->is_system && !s->is_control ? TX_INTENT_READ : TX_INTENT_UNKNOWN;
+}
+
+static struct work *begin_work(struct session *s, work_cb cb)
+{
+	struct work_for who = exec_who(s);
+	struct work_stmt st = {.client.pid = s->pid, .intent = intent_of(s)};
+
+	snprintf(st.client.label, sizeof(st.client.label), "%.32s@%.32s, \"%.56s\"", s->user, s->f->config->node,
+	         settings_get(&s->settings, "application_name"));
+	return work_begin(&who, &st, cb, s);
+}
+
+static void timed_out_cb(struct session *s)
+{
+	s->op.has_timed_out = true;
+	exec_cancel(s);
+}
+
+/* The leader limits the wait of a transaction that has yielded the slot. */
+static void limit_wait(struct session *s)
+{
+	int64_t ms = 0;
+
+	if (!s->has_slot && intent_of(s) != TX_INTENT_READ)
+		ms = settings_get_ms(&s->settings, "lock_timeout");
+	if (s->op.in.st->info.slot == SLOT_NOWAIT && !s->tx_has_written)
+		ms = NOWAIT_MS;
+	s->op.is_limited = ms > 0;
+	if (ms > 0)
+		session_timer_start(s, ms, timed_out_cb);
+}
+
+/* The transaction has begun. False: the client has canceled the statement meanwhile. */
+static bool end_wait(struct session *s)
+{
+	if (s->op.has_timed_out) /* too late to stop it */
+		s->op.has_timed_out = s->op.is_canceled = false;
+	if (s->op.is_limited)
+		session_timer_stop(s);
+	return s->cancel_text == NULL;
 }
 
 /* --- writes --- */
@@ -302,11 +382,10 @@ static bool may_lack_form(const struct op *op)
 	return false;
 }
 
-/* Nothing of it lasts, and what went wrong is another leader, or an interrupt that was meant for somebody else. */
+/* Nothing of it lasts, and what went wrong is another leader. */
 static bool may_run_again(const struct op *op, const struct sqlerr *e)
 {
-	return (strcmp(e->sqlstate, "40001") == 0 || strcmp(e->sqlstate, "57014") == 0) && !op->is_canceled &&
-	       clock_now_ms() < op->deadline_ms;
+	return strcmp(e->sqlstate, "40001") == 0 && !op->is_canceled && clock_now_ms() < op->deadline_ms;
 }
 
 static void own_ended_cb(void *arg, const struct work_result *r)
@@ -353,19 +432,22 @@ static void own_begun_cb(void *arg, const struct work_result *r)
 	struct session *s = arg;
 	struct work_stmt stmt = stmt_to_run(s);
 
-	if (r->error == NULL) {
+	if (r->error != NULL) {
+		s->op.work = NULL;
+		exec_fail_work(s, r);
+	} else if (end_wait(s)) {
 		work_run(s->op.work, &stmt, own_ran_cb, s);
-		return;
+	} else {
+		work_abandon(s->op.work);
+		s->op.work = NULL;
+		fail(s, "57014", s->cancel_text);
 	}
-	s->op.work = NULL;
-	exec_fail_work(s, r);
 }
 
 static void own_start(struct session *s)
 {
-	struct work_for who = exec_who(s);
-
-	s->op.work = work_begin(&who, own_begun_cb, s);
+	limit_wait(s);
+	s->op.work = begin_work(s, own_begun_cb);
 }
 
 /* --- statements inside a transaction --- */
@@ -435,7 +517,7 @@ static void tx_run(struct session *s)
 {
 	struct work_stmt stmt = stmt_to_run(s);
 
-	s->tx_has_written = s->tx_has_written || !stmt.is_readonly;
+	s->tx_has_written = s->tx_has_written || writes_or_locks(s->op.in.st);
 	work_run(s->tx_work, &stmt, tx_cb, s);
 }
 
@@ -445,11 +527,11 @@ static void tx_begun_cb(void *arg, const struct work_result *r)
 
 	if (r->error == NULL) {
 		s->has_slot = true;
-		if (s->op.has_timed_out) /* too late to stop it */
-			s->op.has_timed_out = s->op.is_canceled = false;
-		if (s->op.is_limited)
-			session_timer_stop(s);
-		tx_run(s);
+		s->tx_has_written = intent_of(s) == TX_INTENT_WRITE;
+		if (end_wait(s))
+			tx_run(s);
+		else
+			fail(s, "57014", s->cancel_text);
 		return;
 	}
 	s->tx_work = NULL;
@@ -461,27 +543,8 @@ bool exec_has_lost_tx(const struct session *s)
 	return s->tx_work != NULL && work_is_lost(s->tx_work);
 }
 
-static void timed_out_cb(struct session *s)
-{
-	s->op.has_timed_out = true;
-	exec_cancel(s);
-}
-
-/* A transaction that has only read may have yielded the slot; its statement then waits for it too. */
-static void limit_wait(struct session *s)
-{
-	int64_t ms = s->has_slot ? 0 : settings_get_ms(&s->settings, "lock_timeout");
-
-	if (s->op.in.st->info.slot == SLOT_NOWAIT && !s->tx_has_written)
-		ms = NOWAIT_MS;
-	s->op.is_limited = ms > 0;
-	if (ms > 0)
-		session_timer_start(s, ms, timed_out_cb);
-}
-
 void exec_in_tx(struct session *s)
 {
-	struct work_for who = exec_who(s);
 	struct sqlerr e = SQLERR_INIT;
 
 	limit_wait(s);
@@ -491,16 +554,11 @@ void exec_in_tx(struct session *s)
 	} else if (s->has_slot) {
 		tx_run(s);
 	} else {
-		s->tx_work = work_begin(&who, tx_begun_cb, s);
+		s->tx_work = begin_work(s, tx_begun_cb);
 	}
 }
 
 /* --- the ways to run --- */
-
-static bool is_readonly(const struct session *s)
-{
-	return s->tx_is_readonly || strcasecmp(settings_get(&s->settings, "default_transaction_read_only"), "on") == 0;
-}
 
 int exec_check(const struct session *s, const struct statement *st, struct sqlerr *e)
 {
@@ -509,9 +567,29 @@ int exec_check(const struct session *s, const struct statement *st, struct sqler
 	/* Outside a transaction it would stay on a connection that sessions share. */
 	if (s->tx != TX_EXPLICIT && strcmp(st->tag, "PRAGMA") == 0 && strcasestr(st->sql, "defer_foreign_keys") != NULL)
 		return sqlerr_set(e, "25P01", "PRAGMA defer_foreign_keys can only be used in transaction blocks");
-	return (st->info.is_readonly && !needs_slot(st)) || !is_readonly(s)
+	return (st->info.is_readonly && !needs_slot(st)) || !settings_is_readonly(&s->settings)
 	               ? ERR_OK
 	               : sqlerr_set(e, "25006", "cannot write in a read-only transaction");
+}
+
+/* In the sqlite dialect, a parameter for a date or timestamp is read month first. */
+static bool misreads_date(const struct session *s)
+{
+	const struct exec_input *in = &s->op.in;
+
+	if (in->st->typing != NULL || in->st->param_oids == NULL)
+		return false;
+	for (size_t i = 0; i < in->param_count && i < in->st->info.param_count; i++) {
+		const struct dq_value *v = &in->params[i];
+		uint32_t oid = in->st->param_oids[i];
+
+		if (in->st->canonical_oids != NULL && in->st->canonical_oids[i] != 0)
+			oid = in->st->canonical_oids[i];
+		if (v->type == DQ_TEXT && (oid == OID_DATE || sqltype_is_timestamp(oid)) &&
+		    datetime_has_year_last(v->u.s.data, v->u.s.len))
+			return strcmp(settings_date_order(&s->settings), "MDY") != 0;
+	}
+	return false;
 }
 
 static int bind_input(struct session *s, struct sqlerr *e)
@@ -519,6 +597,8 @@ static int bind_input(struct session *s, struct sqlerr *e)
 	struct op *op = &s->op;
 	int rc;
 
+	if (misreads_date(s))
+		return datetime_refuse_year_last(e);
 	op->bound = (struct bound){.params = op->in.params, .count = op->in.param_count};
 	rc = bind_params(op->in.st, s->command.tx_start, &op->bound, e);
 	op->in.params = op->bound.params;
@@ -536,9 +616,11 @@ static void start_sql(struct session *s)
 		s->tx = TX_IMPLICIT;
 	if (exec_check(s, st, &e) != ERR_OK || bind_input(s, &e) != ERR_OK || counters_apply(s, &s->op.sql, &e) != ERR_OK)
 		exec_finish(s, &e);
+	else if (s->cancel_text != NULL) /* while the statement was being prepared */
+		fail(s, "57014", s->cancel_text);
 	else if (st->info.is_local)
 		local_run_sql(s);
-	else if (strcmp(st->tag, "VACUUM") == 0)
+	else if (strcmp(st->tag, "VACUUM") == 0 && !needs_slot(st))
 		vacuum_start(s);
 	else if (!writes && is_stale(s) && !s->has_slot)
 		read_start(s);
@@ -583,6 +665,10 @@ void exec_cancel(struct session *s)
 {
 	struct work *w = s->op.work != NULL ? s->op.work : s->tx_work;
 
+	if (s->activity.survey != NULL || s->op.slow_query != NULL) {
+		fail(s, "57014", LIMIT_CANCEL_USER);
+		return;
+	}
 	if (w == NULL || (s->op.done == NULL && s->op.load == NULL && s->prepare.dialect_loaded == NULL))
 		return;
 	s->op.is_canceled = true;
@@ -597,5 +683,5 @@ void exec_drop(struct session *s)
 	s->op.load = NULL;
 	s->op.done = NULL;
 	transaction_forget(s);
-	bound_done(&s->op.bound);
+	end_statement(s);
 }

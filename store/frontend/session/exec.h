@@ -47,11 +47,13 @@ struct op {
 	bool is_paused;   /* the client is slower than the store: rows wait there */
 	bool is_canceled;
 	bool is_limited, has_timed_out; /* its wait for the writer's slot */
-	bool is_outdated;         /* with an error: the schema was another one, and nothing has run. Prepare it again */
-	int64_t deadline_ms;      /* of trying again */
-	struct sqlerr row_error;  /* a row that could not be encoded, told when the statement has ended */
-	struct work *work;        /* a read or an autocommit write on its way */
-	struct shadow_load *load; /* a schema on its way */
+	bool is_outdated;               /* with an error: the schema was another one, and nothing has run. Prepare it again */
+	int64_t deadline_ms;            /* of trying again */
+	struct sqlerr row_error;        /* a row that could not be encoded, told when the statement has ended */
+	struct work *work;              /* a read or an autocommit write on its way */
+	struct slow_query *slow_query;
+	json_t *counters;                       /* for pg_sequences (shadow_session) */
+	struct shadow_load *load;               /* a schema on its way */
 	uint64_t load_changes, load_leadership; /* as they were when it began */
 	void (*loaded)(struct session *s, const struct sqlerr *e);
 	void (*ended)(struct session *s, const struct sqlerr *e); /* of exec_end_tx */
@@ -80,7 +82,7 @@ struct work_for exec_who(const struct session *s);
 void exec_finish(struct session *s, const struct sqlerr *e);
 void exec_fail_work(struct session *s, const struct work_result *r);
 void exec_discard_rows(struct session *s); /* the statement will run again */
-void exec_succeed(struct session *s); /* with the tag that the statement's rows or changes make */
+void exec_succeed(struct session *s);      /* with the tag that the statement's rows or changes make */
 
 /* Run s->op.in.st in the session's transaction; begin it when it has no slot yet. */
 void exec_in_tx(struct session *s);

@@ -3,9 +3,12 @@
 #include "store/frontend/pg/types.h"
 #include "store/frontend/pg/types_array.h"
 #include "store/frontend/session/session.h"
+#include "store/frontend/shadow/objects.h"
 #include "store/frontend/statement/portal.h"
 #include "store/frontend/statement/translated.h"
+#include "store/frontend/text/type_name.h"
 #include "store/frontend/text/words.h"
+#include "store/frontend/value/param.h"
 
 #include <ctype.h>
 #include <inttypes.h>
@@ -77,36 +80,25 @@ static void prepared_cb(struct session *s, const struct sqlerr *e)
 }
 
 /* (int, text, ...): their OIDs behind a count. */
-static bool put_types(struct words *w, struct buf *message, struct sqlerr *e)
+static bool put_types(const json_t *enums, struct words *w, struct buf *message, struct sqlerr *e)
 {
 	size_t start = message->len;
 	int16_t count = 0;
-	char name[64];
-	uint32_t oid;
+	struct sqltype type;
 
 	msg_put_i16(message, 0);
 	if (token_is_symbol(&w->t, '(')) {
 		do {
 			words_next(w);
-			statement_name(&w->t, name, sizeof(name));
-			oid = type_oid_of_cast(name);
-			if (oid == 0 || count == TOKEN_MAX_PARAMS) {
-				sqlerr_set(e, "42704", "type \"%s\" does not exist", name);
+			if (!type_name_read_in(enums, &w->t, w->end, &type) || count == TOKEN_MAX_PARAMS) {
+				sqlerr_set(e, "42704", "type \"%.*s\" does not exist", (int)w->t.len, w->t.at);
 				return false;
 			}
-			while (w->t.kind == TOKEN_WORD) /* double precision, timestamp with time zone */
-				words_next(w);
-			if (token_is_symbol(&w->t, '(')) /* varchar(10) */
-				while (w->t.kind != TOKEN_END && !token_is_symbol(&w->t, ',') && !token_is_symbol(&w->t, ')'))
-					words_next(w);
-			if (w->t.kind == TOKEN_QUOTED && w->t.at[0] == '[') {
-				oid = array_of(oid);
-				words_next(w);
-			}
-			msg_put_i32(message, (int32_t)oid);
+			msg_put_i32(message, (int32_t)type.oid);
 			count++;
 		} while (token_is_symbol(&w->t, ','));
-		words_next(w);
+		if (!words_eat_symbol(w, ')'))
+			return false;
 	}
 	message->data[start] = (char)(count >> 8);
 	message->data[start + 1] = (char)count;
@@ -140,7 +132,7 @@ void execute_prepare(struct session *s)
 
 	statement_name(&w.t, name, sizeof(name));
 	words_next(&w);
-	if (name[0] == '\0' || !put_types(&w, &types, &e) || !words_eat(&w, "AS")) {
+	if (name[0] == '\0' || !put_types(objects_enums(s->db->shadow), &w, &types, &e) || !words_eat(&w, "AS")) {
 		if (e.sqlstate[0] == '\0')
 			sqlerr_set(&e, "42601", "syntax error in PREPARE: expected PREPARE name [(types)] AS statement");
 	} else if (extended_find(s, name) != NULL) {

@@ -331,6 +331,7 @@ static void run(struct session *s)
 	                        .format_count = portal->format_count,
 	                        .sink = s->extended.limit > 0 ? &portal->rows : &s->out};
 
+	activity_note_query(s, portal->prepared->text);
 	open_implicit_tx(s, in.st);
 	command_start(s, &in, executed_cb);
 }

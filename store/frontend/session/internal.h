@@ -32,10 +32,11 @@ struct frontend {
 	struct tls_server *tls; /* the same */
 	struct session_list sessions;
 	unsigned session_count;
+	unsigned slow_query_count;            /* that are running */
 	TAILQ_HEAD(, status_ask) status_asks; /* sessions that wait for the control process' answer */
 	uint64_t last_status_ask;
 	bool is_stopping;
-	unsigned closing; /* databases' parts still to close */
+	unsigned closing;                         /* databases' parts still to close */
 	void (*session_gone)(struct frontend *f); /* called after a session is freed; NULL until the front end stops */
 	void (*done_cb)(void *arg);
 	void *done_arg;

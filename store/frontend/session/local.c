@@ -11,6 +11,7 @@
 #include "store/frontend/session/schema.h"
 #include "store/frontend/session/session.h"
 #include "store/frontend/session/set.h"
+#include "store/frontend/session/slow_query.h"
 #include "store/frontend/text/words.h"
 #include "store/frontend/work/news.h"
 
@@ -20,6 +21,7 @@
 #include <string.h>
 #include <strings.h>
 
+#define FIRST_TRY_MS  20
 #define CALL_MAX_ARGS 8
 #define CALL_ARG_SIZE 256
 
@@ -34,32 +36,77 @@ static int local_row_cb(void *arg, const struct dq_value *values, size_t count, 
 static void run_sql(struct session *s)
 {
 	struct op *op = &s->op;
+	json_t *cursors = strcasestr(op->sql, "pg_cursors") != NULL ? cursor_list(s->command.cursors) : NULL;
+	bool may_move = !op->in.st->info.has_effects;
 	struct shadow_session facts = {.user = s->user,
 	                               .pid = s->pid,
 	                               .settings = &s->settings,
-	                               .cursors = s->command.cursors,
-	                               .list_cursors = cursor_list,
+	                               .cursors = cursors,
 	                               .lock = advisory_call,
 	                               .notify = channel_notify,
+	                               .sessions = s->activity.sessions,
+	                               .counters = op->counters,
+	                               .signal = activity_signal,
 	                               .arg = s};
-	struct shadow_call call = {op->sql, strlen(op->sql), op->in.params, op->in.param_count, &facts};
+	struct shadow_call call = {op->sql,       strlen(op->sql),
+	                           op->in.params, op->in.param_count,
+	                           &facts,        may_move ? FIRST_TRY_MS : 0,
+	                           NULL};
 	struct sqlerr e = SQLERR_INIT;
 	int rc = shadow_run(s->db->shadow, &call, local_row_cb, op, &e);
 
 	if (facts.has_reported)
 		settings_report(&s->settings, &s->out);
-	if (rc == ERR_OK)
-		exec_succeed(s);
-	else if (advisory_wait(s, run_sql))
+	if (rc == ERR_OK) {
+		activity_succeed(s);
+	} else if (facts.is_over_budget && may_move) {
 		exec_discard_rows(s);
-	else
+		slow_query_start(s, &facts);
+	} else if (advisory_wait(s, run_sql)) {
+		exec_discard_rows(s);
+	} else {
 		exec_finish(s, &e);
+	}
+	json_decref(cursors);
 }
 
+static void counters_cb(void *arg, const struct work_result *r)
+{
+	struct session *s = arg;
+
+	for (size_t i = 0; r->error == NULL && r->column_count == 2 && i < r->row_count; i++) {
+		const struct dq_value *row = &r->values[2 * i];
+
+		if (row[0].type == DQ_TEXT && row[1].type == DQ_INTEGER)
+			json_object_set_new(s->op.counters, row[0].u.s.data, json_integer(row[1].u.i));
+	}
+	if (!r->is_last)
+		return;
+	s->op.work = NULL;
+	if (r->error != NULL && strcmp(r->error->sqlstate, "42P01") != 0) /* SQLite creates it with the first sequence */
+		exec_fail_work(s, r);
+	else
+		activity_prepare(s, run_sql);
+}
+
+/* The shadow has no rows, so pg_sequences gets the counters from the store. */
 void local_run_sql(struct session *s)
 {
+	static const struct work_stmt counters = {.sql = "SELECT name, seq FROM sqlite_sequence",
+	                                          .returns_rows = true,
+	                                          .is_readonly = true};
+	struct work_for who = exec_who(s);
+
 	advisory_begin_statement(s);
-	run_sql(s);
+	if (strcasestr(s->op.sql, "pg_sequences") == NULL) {
+		activity_prepare(s, run_sql);
+		return;
+	}
+	s->op.counters = json_object();
+	if (s->has_slot && s->tx_has_written)
+		work_run(s->tx_work, &counters, counters_cb, s);
+	else
+		s->op.work = work_read(&who, &counters, counters_cb, s);
 }
 
 void local_finish(struct session *s, const char *tag)

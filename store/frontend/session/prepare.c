@@ -6,14 +6,15 @@
 #include "store/frontend/statement/statement_cache.h"
 #include "store/frontend/text/words.h"
 
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
 /* What is unknown here may have been made a moment ago through another node. */
 static bool may_exist(const struct sqlerr *e)
 {
-	static const char *const unknown[] = {"42P01", "42703", "42P07", "42704", "42601",
-	                                      "42701", "42710", "42830", "42P16", "2BP01"};
+	static const char *const unknown[] = {"42P01", "42703", "42P07", "42704", "42601", "42701",
+	                                      "42710", "42830", "42P16", "2BP01", "22P02", "0A000"};
 	size_t i;
 
 	for (i = 0; i < sizeof(unknown) / sizeof(unknown[0]); i++)
@@ -25,11 +26,15 @@ static bool may_exist(const struct sqlerr *e)
 struct statement_context prepare_context(const struct session *s)
 {
 	struct statement_context cx = {.is_postgresql = dialect_is_postgresql(s), .zone = "UTC"};
+	const char *order = settings_date_order(&s->settings);
 
 	if (cx.is_postgresql)
-		cx.zone = settings_get(&s->settings, SETTING_TIME_ZONE);
+		snprintf(cx.zone, sizeof(cx.zone), "%s%s", settings_get(&s->settings, SETTING_TIME_ZONE),
+		         strcmp(settings_get(&s->settings, "IntervalStyle"), "iso_8601") == 0 ? ZONE_ISO_INTERVALS : "");
 	else
 		cx.is_verbatim = strcmp(settings_get(&s->settings, SETTING_VERBATIM), "on") == 0;
+	if (strcmp(order, "MDY") != 0)
+		snprintf(cx.zone + strlen(cx.zone), sizeof(cx.zone) - strlen(cx.zone), ";%s", order);
 	return cx;
 }
 
@@ -40,7 +45,7 @@ static void read_text(struct session *s, const struct sqlerr *e)
 	struct sqlerr why = SQLERR_INIT;
 
 	if (s->prepare.is_sqlite)
-		cx = (struct statement_context){.zone = "UTC"};
+		cx = (struct statement_context){.zone = "UTC", .is_copy = true};
 	if (s->prepare.declared != NULL) {
 		cx.param_oids = s->prepare.declared->oids;
 		cx.param_count = s->prepare.declared->param_count;

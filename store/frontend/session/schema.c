@@ -24,7 +24,7 @@ bool schema_is_current(const struct session *s)
 
 bool schema_may_lag(const struct session *s)
 {
-	return (!node_leader(s->f->node)->is_self || exec_who(s).is_stale) && !s->has_slot;
+	return (!node_leader(s->f->node)->is_self || exec_who(s).is_stale) && !s->tx_has_written;
 }
 
 static void add_rows(struct shadow_load *l, const struct work_result *r)
@@ -75,7 +75,7 @@ void schema_load(struct session *s, void (*cb)(struct session *s, const struct s
 	s->op.load = shadow_load_new();
 	s->op.load_changes = s->db->schema_changes;
 	s->op.load_leadership = node_leader(s->f->node)->change_count;
-	if (s->has_slot)
+	if (s->has_slot && s->tx_has_ddl) /* otherwise it may read an old snapshot, and all sessions share the shadow */
 		work_run(s->tx_work, &stmt, rows_cb, s);
 	else
 		s->op.work = work_read(&who, &stmt, rows_cb, s);

@@ -54,6 +54,7 @@ static void free_when_done(struct session *s)
 	counters_done(&s->counters);
 	notify_unlisten(s, NULL);
 	buf_done(&s->in);
+	buf_done(&s->activity.query);
 	buf_done(&s->out);
 	free(s);
 	stats.clients = --f->session_count;
@@ -160,7 +161,7 @@ static int64_t idle_limit_ms(const struct session *s)
 {
 	int64_t ms = settings_get_ms(&s->settings, SETTING_IDLE_TX_TIMEOUT);
 
-	return (s->has_slot && !exec_has_lost_tx(s)) ||
+	return ((s->tx_has_written || s->savepoints > 0) && s->has_slot && !exec_has_lost_tx(s)) ||
 	                       ((s->tx == TX_EXPLICIT || s->tx == TX_FAILED) && ms < SETTINGS_IDLE_TX_MAX_MS)
 	               ? ms
 	               : 0;
@@ -236,6 +237,26 @@ static void handle_message(struct session *s, struct msg_in *m)
 	}
 }
 
+/* A statement or its parameters, of a length that PostgreSQL would accept, fail without ending the session. */
+static bool refuse_long_message(struct session *s, const char *data)
+{
+	int32_t size = msg_get_i32(&(struct msg_in){.body = data + 1, .len = 4});
+	struct sqlerr e = SQLERR_INIT;
+
+	if ((data[0] != 'Q' && data[0] != 'P' && data[0] != 'B') || size <= MSG_MAX_BYTES || size >= 1 << 30 ||
+	    copy_is_reading(s))
+		return false;
+	s->in_excess = 1 + (size_t)size;
+	if (s->is_skipping)
+		return true;
+	session_timer_stop(s);
+	s->simple.is_active = data[0] == 'Q';
+	sqlerr_set(&e, "54000", "the statement or its parameters exceed the limit of %d MB", MSG_MAX_BYTES / 1024 / 1024);
+	sqlerr_hint(&e, "Use COPY, or split it into several statements.");
+	session_fail(s, &e);
+	return true;
+}
+
 /* False when no whole message is there. */
 static bool take_message(struct session *s)
 {
@@ -246,12 +267,20 @@ static bool take_message(struct session *s)
 
 	if (s->in.len == s->in_at)
 		return false;
+	if (s->in_excess > 0) {
+		size = s->in.len - s->in_at < s->in_excess ? s->in.len - s->in_at : s->in_excess;
+		s->in_at += size;
+		s->in_excess -= size;
+		return true;
+	}
 	switch (msg_next(data, s->in.len - s->in_at, is_startup, &m, &size, &why)) {
 	case FRAME_MORE:
 		if (s->phase == SESSION_LOGIN && s->in.len - s->in_at > STRANGER_BYTES)
 			protocol_error(s, "authentication message is too long");
 		return false;
 	case FRAME_BAD:
+		if (s->phase == SESSION_READY && refuse_long_message(s, data))
+			return true;
 		protocol_error(s, why);
 		return false;
 	default:

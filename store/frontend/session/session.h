@@ -5,6 +5,7 @@
 #include "core/base/str.h"
 #include "store/frontend/pg/settings.h"
 #include "store/frontend/pg/sqlstate.h"
+#include "store/frontend/session/activity.h"
 #include "store/frontend/session/advisory.h"
 #include "store/frontend/session/channel.h"
 #include "store/frontend/session/cluster.h"
@@ -77,10 +78,11 @@ struct session {
 	bool is_reading, is_writing, is_busy, is_pumping, wants_flush, is_skipping; /* is_skipping: to the next Sync */
 
 	enum session_tx tx;
-	bool tx_is_readonly, tx_has_ddl, tx_has_written;
+	size_t in_excess; /* bytes still to be dropped of a message that is too long */
+	bool tx_is_immediate, tx_has_ddl, tx_has_written;
 	unsigned savepoints;
-	struct work *tx_work; /* the writer's slot, held or asked for */
-	bool has_slot;
+	struct work *tx_work; /* the transaction on the leader, begun or asked for */
+	bool has_slot;        /* it has begun; only one that has written is sure to hold the writer's slot */
 
 	struct prepare prepare;
 	struct op op;
@@ -88,6 +90,7 @@ struct session {
 	struct extended extended;
 	struct command command;
 	struct counters counters;
+	struct activity activity;
 	struct advisory advisory;
 	struct channels channels;
 	struct listening listening;

@@ -105,6 +105,7 @@ void session_ready(struct session *s)
 	char status = s->tx == TX_FAILED ? 'E' : s->tx == TX_EXPLICIT ? 'T' : 'I';
 
 	limit_stop(s);
+	activity_note_ready(s);
 	if (status == 'I')
 		command_end_tx(s, true);
 	notify_deliver(s);

@@ -98,10 +98,6 @@ static int set_value(struct session *s, const char *name, const char *value, boo
 
 	if (strcasecmp(name, "mha.lease") == 0)
 		return set_lease(s, value != NULL ? value : "", e);
-	if (strcasecmp(name, "session_authorization") == 0 && value == NULL)
-		return ERR_OK; /* who one is has never changed */
-	if (strcasecmp(name, "session_authorization") == 0 || strcasecmp(name, "is_superuser") == 0)
-		return sqlerr_set(e, "55P02", "parameter \"%s\" cannot be changed", name);
 	if (strcasecmp(name, SETTING_TIME_ZONE) == 0 && value != NULL && dialect_is_postgresql(s) &&
 	    zone_find(value, &zone, e) != ERR_OK)
 		return ERR_SQL;
@@ -111,27 +107,17 @@ static int set_value(struct session *s, const char *name, const char *value, boo
 	return rc;
 }
 
-/* TRANSACTION ... and CHARACTERISTICS AS TRANSACTION ...: of the modes only READ ONLY and READ WRITE mean anything here. */
+/* TRANSACTION ... and CHARACTERISTICS AS TRANSACTION ... */
 static void set_transaction(struct session *s, struct words *c, bool is_default)
 {
+	const char *name = is_default ? "default_" SETTING_READ_ONLY : SETTING_READ_ONLY;
 	struct sqlerr e = SQLERR_INIT;
-	bool is_reported;
+	bool is_readonly;
+	int rc = ERR_OK;
 
-	for (; c->t.kind != TOKEN_END; words_next(c)) {
-		bool is_readonly;
-
-		if (!words_eat(c, "READ"))
-			continue;
-		is_readonly = token_is_word(&c->t, "ONLY");
-		if (!is_readonly && !token_is_word(&c->t, "WRITE"))
-			continue; /* READ COMMITTED: everything is serializable here */
-		if (!is_default)
-			s->tx_is_readonly = is_readonly && s->tx != TX_NONE;
-		else if (settings_change(&s->settings, "default_transaction_read_only", is_readonly ? "on" : "off", false,
-		                         &is_reported, &e) == ERR_OK)
-			msg_put_parameter_status(&s->out, "default_transaction_read_only", is_readonly ? "on" : "off");
-	}
-	finish(s, ERR_OK, NULL);
+	if (words_find_access_mode(*c, &is_readonly))
+		rc = set_value(s, name, is_readonly ? "on" : "off", false, &e);
+	finish(s, rc, &e);
 }
 
 static void reset(struct session *s, struct words *c)
@@ -153,7 +139,7 @@ static void warn_local(struct session *s)
 	struct sqlerr e = SQLERR_INIT;
 
 	sqlerr_set(&e, "25P01", "SET LOCAL can only be used in transaction blocks");
-	msg_put_error(&s->out, "WARNING", &e);
+	settings_warn(&s->settings, &e, &s->out);
 	s->op.mark = s->out.len;
 }
 

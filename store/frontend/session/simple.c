@@ -3,6 +3,7 @@
 #include "store/frontend/pg/types.h"
 #include "store/frontend/session/cursor.h"
 #include "store/frontend/session/session.h"
+#include "store/frontend/text/rewrite.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -44,9 +45,10 @@ void simple_query(struct session *s, struct msg_in *m)
 	struct sqlerr e = SQLERR_INIT;
 
 	(void)extended_deallocate(s, ""); /* the unnamed statement lasts until the next Query */
+	activity_note_query(s, text);
 	q->is_active = true;
-	q->text = mem_strdup(text);
-	q->len = strlen(text);
+	q->text = token_copy_text(text);
+	q->len = strlen(q->text);
 	if (m->is_bad)
 		sqlerr_set(&e, "08P01", "query string is not terminated");
 	if (m->is_bad || token_rewrite(q->text, q->len, &params, &e) != ERR_OK)

@@ -3,6 +3,7 @@
 #include "store/frontend/pg/messages.h"
 #include "store/frontend/session/schema.h"
 #include "store/frontend/session/session.h"
+#include "store/frontend/text/words.h"
 
 #include <string.h>
 
@@ -11,7 +12,7 @@ static void warn(struct session *s, const char *sqlstate, const char *text)
 	struct sqlerr e = SQLERR_INIT;
 
 	sqlerr_set(&e, sqlstate, "%s", text);
-	msg_put_error(&s->out, "WARNING", &e);
+	settings_warn(&s->settings, &e, &s->out);
 	s->op.mark = s->op.rows_at = s->out.len;
 }
 
@@ -53,7 +54,7 @@ void exec_lose_tx(struct session *s, struct sqlerr *e)
 static void reset(struct session *s)
 {
 	s->tx = TX_NONE;
-	s->tx_is_readonly = false;
+	s->tx_is_immediate = false;
 	s->savepoints = 0;
 	extended_forget_portals(s);
 }
@@ -86,27 +87,19 @@ void exec_end_tx(struct session *s, bool is_commit, void (*ended)(struct session
 
 /* --- the statements --- */
 
-static bool has_words(const char *sql, const char *first, const char *second)
-{
-	const char *end = sql + strlen(sql);
-	struct token t = token_next_solid(sql, end), next;
-
-	for (; t.kind != TOKEN_END; t = next) {
-		next = token_next_solid(t.at + t.len, end);
-		if (token_is_word(&t, first) && token_is_word(&next, second))
-			return true;
-	}
-	return false;
-}
-
 static void begin(struct session *s)
 {
-	if (s->tx == TX_EXPLICIT) {
+	struct token mode = words_start(s->op.in.st->sql, 1).t;
+	bool is_readonly;
+
+	if (s->tx == TX_EXPLICIT)
 		warn(s, "25001", "there is already a transaction in progress");
-	} else {
-		s->tx = TX_EXPLICIT;
-		s->tx_is_readonly = has_words(s->op.in.st->sql, "READ", "ONLY");
-	}
+	s->tx = TX_EXPLICIT;
+	if (token_is_word(&mode, "TRANSACTION"))
+		mode = words_start(s->op.in.st->sql, 2).t;
+	s->tx_is_immediate = token_is_word(&mode, "IMMEDIATE") || token_is_word(&mode, "EXCLUSIVE");
+	if (words_find_access_mode(words_start(s->op.in.st->sql, 1), &is_readonly))
+		settings_set_readonly(&s->settings, is_readonly);
 	finish_tag(s, s->op.in.st->tag);
 }
 

@@ -23,21 +23,28 @@ static const char roles_sql[] =
         "INSERT INTO pg_catalog.pg_user (usename, usesysid, usesuper, passwd)"
         " SELECT rolname, oid, rolsuper, '********' FROM pg_catalog.pg_authid;";
 
-/* What a session sees of itself; context "user": it can be changed with SET. */
+/* What a session sees of itself. */
 static const char session_sql[] =
         "DELETE FROM pg_catalog.pg_settings; DELETE FROM pg_catalog.pg_stat_activity; DELETE FROM pg_catalog.pg_cursors;"
         "INSERT INTO pg_catalog.pg_cursors SELECT value->>0, value->>1, value->>2, value->>3, value->>4,"
         " datetime(value->>5, 'unixepoch') || '+00' FROM json_each(mha_cursors());"
-        "INSERT INTO pg_catalog.pg_settings (name, setting, context, vartype, source, boot_val, reset_val)"
-        " SELECT value->>0, value->>1, 'user', 'string', 'default', value->>1, value->>1 FROM json_each(mha_settings());"
-        "INSERT INTO pg_catalog.pg_settings (name, setting, context, vartype, source, boot_val, reset_val) VALUES"
-        " ('max_index_keys', '32', 'internal', 'integer', 'default', '32', '32'),"
-        " ('max_identifier_length', '63', 'internal', 'integer', 'default', '63', '63');"
-        "INSERT INTO pg_catalog.pg_stat_activity (datid, datname, pid, usesysid, usename, application_name, state, "
-        "backend_type)"
-        " SELECT (SELECT oid FROM pg_catalog.pg_database WHERE datname = current_database()), current_database(), "
-        "pg_backend_pid(),"
-        " mha_role_oid(current_user()), current_user(), current_setting('application_name'), 'active', 'client backend';";
+        "INSERT INTO pg_catalog.pg_settings (name, setting, unit, context, vartype, source, boot_val, reset_val)"
+        " SELECT value->>'name', value->>'setting', value->>'unit', value->>'context', value->>'vartype', value->>'source',"
+        " value->>'boot_val', value->>'reset_val' FROM json_each(mha_settings());"
+        "INSERT INTO pg_catalog.pg_stat_activity"
+        " SELECT (SELECT oid FROM pg_catalog.pg_database WHERE datname = value->>'datname'), value->>'datname',"
+        " value->>'pid', NULL, mha_role_oid(value->>'usename'), value->>'usename', value->>'application_name',"
+        " value->>'client_addr', NULL, value->>'client_port', value->>'backend_start', value->>'xact_start',"
+        " value->>'query_start', value->>'state_change',"
+        " CASE value->>'wait_event' = 'ClientRead' WHEN 1 THEN 'Client' WHEN 0 THEN 'Lock' END, value->>'wait_event',"
+        " value->>'state', NULL, NULL, NULL, value->>'query', 'client backend', value->>'node'"
+        " FROM json_each(mha_sessions());";
+
+/* A counter below the start has not been used. */
+static const char counters_sql[] =
+        "UPDATE pg_catalog.pg_sequences SET last_value = NULL;"
+        "UPDATE pg_catalog.pg_sequences SET last_value = c.value FROM json_each(mha_counters()) c"
+        " JOIN pg_catalog.mha_sequence s ON s.tbl = c.key WHERE s.name = sequencename AND c.value >= start_value";
 
 /* Every statement is tried: what one object spoils shall not hide the others. */
 static void run(struct catalog *c, const char *sql)
@@ -59,13 +66,13 @@ static void run(struct catalog *c, const char *sql)
 	}
 }
 
-struct catalog *catalog_new(sqlite3 *db, const char *database, json_t *objects, const json_t *roles)
+struct catalog *catalog_new(sqlite3 *db, const char *database, const struct schema_rows *rows, const json_t *roles)
 {
 	struct catalog *c = mem_alloc(sizeof(*c));
 
 	c->db = db;
 	c->database = database;
-	c->objects = objects;
+	c->rows = rows;
 	c->roles = roles;
 	catalog_add_functions(c);
 	return c;
@@ -76,7 +83,6 @@ void catalog_free(struct catalog *c)
 	if (c == NULL)
 		return;
 	catalog_end_macros(c);
-	json_decref(c->objects);
 	free(c);
 }
 
@@ -160,12 +166,37 @@ static void make_images(struct catalog *c)
 		images[i].pages = sqlite3_serialize(c->db, images[i].schema, &images[i].size, 0);
 }
 
-static void load_all(struct catalog *c)
+static void attach(struct catalog *c)
 {
 	c->is_loaded = true;
 	sqlite3_limit(c->db, SQLITE_LIMIT_ATTACHED, 2);
 	run(c, "ATTACH ':memory:' AS pg_catalog; ATTACH ':memory:' AS information_schema");
 	sqlite3_limit(c->db, SQLITE_LIMIT_ATTACHED, 0);
+}
+
+static bool copy_schema(struct catalog *c, const struct catalog *from, const char *schema)
+{
+	sqlite3_int64 size;
+	unsigned char *pages = sqlite3_serialize(from->db, schema, &size, 0);
+
+	if (pages == NULL)
+		return size == 0;
+	return sqlite3_deserialize(c->db, schema, pages, size, size,
+	                           SQLITE_DESERIALIZE_FREEONCLOSE | SQLITE_DESERIALIZE_RESIZEABLE) == SQLITE_OK;
+}
+
+bool catalog_copy(struct catalog *c, const struct catalog *from)
+{
+	c->has_information = from->has_information;
+	if (from->is_loaded)
+		attach(c);
+	return copy_schema(c, from, "main") &&
+	       (!from->is_loaded || (copy_schema(c, from, images[0].schema) && copy_schema(c, from, images[1].schema)));
+}
+
+static void load_all(struct catalog *c)
+{
+	attach(c);
 	if (!copy_image(c, &images[0]) || !copy_image(c, &images[1]))
 		make_images(c);
 	run(c, "BEGIN");
@@ -240,4 +271,6 @@ void catalog_set_session(struct catalog *c, struct shadow_session *session, cons
 	if (session != NULL && c->is_loaded &&
 	    (mentions(sql, len, "pg_settings") || mentions(sql, len, "pg_stat_activity") || mentions(sql, len, "pg_cursors")))
 		run(c, session_sql);
+	if (session != NULL && c->is_loaded && session->counters != NULL)
+		run(c, counters_sql);
 }

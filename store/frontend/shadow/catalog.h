@@ -3,6 +3,7 @@
 #ifndef STORE_FRONTEND_CATALOG_H
 #define STORE_FRONTEND_CATALOG_H
 
+#include "store/frontend/shadow/schema_rows.h"
 #include "store/frontend/shadow/shadow.h"
 
 #include <jansson.h>
@@ -13,9 +14,9 @@
 
 struct catalog;
 
-/* For the connection db, whose schema is complete. objects is taken: [[is_trigger, name, rowid in the store], ...]. database
- * and roles ([[name, is_admin], ...]) are borrowed. The authorizer must let the catalogue through while it loads. */
-struct catalog *catalog_new(sqlite3 *db, const char *database, json_t *objects, const json_t *roles);
+/* For the connection db, whose schema is complete. database, rows and roles ([[name, is_admin], ...]) are borrowed. The
+ * authorizer must let the catalogue through while it loads. */
+struct catalog *catalog_new(sqlite3 *db, const char *database, const struct schema_rows *rows, const json_t *roles);
 void catalog_free(struct catalog *c); /* before the connection is closed */
 
 /* The text may need the tables. Errs on the side of yes. */
@@ -41,5 +42,8 @@ bool catalog_is_truth(const char *name, size_t len);
 
 /* A function that only the shadow has. */
 bool catalog_has_function(const char *name);
+
+/* Give a new catalog's connection the schema and the catalog of another. False: out of memory. */
+bool catalog_copy(struct catalog *c, const struct catalog *from);
 
 #endif

@@ -15,6 +15,22 @@ INSERT OR IGNORE INTO pg_catalog.mha_object
   FROM main.sqlite_schema s CROSS JOIN pg_catalog.mha_id i ON i.name = s.name AND i.is_trigger = (s.type = 'trigger')
   WHERE s.name NOT LIKE 'sqlite~_%' ESCAPE '~' OR s.name LIKE 'sqlite~_autoindex~_%' ESCAPE '~';
 
+-- An enum, a trigger function, and a sequence that no column uses yet, is the note of a view.
+DELETE FROM pg_catalog.mha_object WHERE kind = 'view' AND name GLOB '_mha_function_*';
+UPDATE pg_catalog.mha_object SET kind = 'enum' WHERE kind = 'view' AND name GLOB '_mha_enum_*';
+UPDATE pg_catalog.mha_object SET kind = 'sequence', name = substr(name, 15) WHERE kind = 'view' AND name GLOB '_mha_sequence_*';
+INSERT INTO pg_catalog.pg_class (oid, relname, relnamespace, relowner, relpersistence, relkind, relispopulated, relreplident)
+  SELECT oid, name, 2200, 10, 'p', 'S', 1, 'n' FROM pg_catalog.mha_object WHERE kind = 'sequence';
+WITH e (id, name) AS (SELECT notes->>'oid', notes->>'enum' FROM pg_catalog.mha_object WHERE kind = 'enum')
+INSERT INTO pg_catalog.mha_type
+  SELECT id, name, 4, 1, 'e', 'E', 0, 0, id + 1, 'enum_in', 'i', 'p', 0, quote_ident(name) FROM e
+  UNION ALL SELECT id + 1, '_' || name, -1, 0, 'b', 'A', 0, id, 0, 'array_in', 'i', 'x', 0, quote_ident(name) || '[]' FROM e;
+INSERT INTO pg_catalog.pg_type (oid, typname, typnamespace, typowner, typlen, typbyval, typtype, typcategory, typispreferred, typisdefined, typdelim, typelem,
+    typarray, typinput, typalign, typstorage, typtypmod, typcollation)
+  SELECT oid, name, iif(oid < 16384, 11, 2200), 10, len, byval, type, category, preferred, 1, ',', elem, array, input, align, storage, -1, collation FROM pg_catalog.mha_type;
+INSERT INTO pg_catalog.pg_enum (enumtypid, enumsortorder, enumlabel)
+  SELECT o.notes->>'oid', l.key + 1, l.value FROM pg_catalog.mha_object o, json_each(o.notes->'labels') l WHERE o.kind = 'enum';
+
 CREATE TABLE pg_catalog.mha_column (relid INTEGER, attnum INTEGER, name TEXT COLLATE NOCASE, decl, is_notnull, dflt, pk, generated, is_rowid, note,
   PRIMARY KEY (relid, attnum));
 INSERT INTO pg_catalog.mha_column
@@ -24,10 +40,10 @@ INSERT INTO pg_catalog.mha_column
 
 -- Every rowid column has a sequence. It is a relation, and a serial column has a default, only in a table of the postgresql dialect;
 -- elsewhere the column shows as an identity.
-CREATE TABLE pg_catalog.mha_sequence (oid INTEGER PRIMARY KEY, name, relid INTEGER, tbl, attnum, attname COLLATE NOCASE, type, start, is_relation, is_serial);
+CREATE TABLE pg_catalog.mha_sequence (oid INTEGER PRIMARY KEY, name, relid INTEGER, tbl, attnum, attname COLLATE NOCASE, type, start, is_relation, is_serial, note);
 INSERT INTO pg_catalog.mha_sequence
   SELECT 1610612736 + o.oid, o.notes->>'sequence', o.oid, o.name, c.attnum, c.name, coalesce(c.note->>'type', 20), coalesce(c.note->>'start', 1),
-    o.notes->>'dialect' IS NOT NULL, o.notes->>'dialect' IS NOT NULL AND c.note->>'auto' IS 'serial'
+    o.notes->>'dialect' IS NOT NULL, o.notes->>'dialect' IS NOT NULL AND c.note->>'auto' IS 'serial', c.note
   FROM pg_catalog.mha_object o JOIN pg_catalog.mha_column c ON c.relid = o.oid AND c.is_rowid WHERE o.kind = 'table' AND o.notes->>'sequence' IS NOT NULL;
 UPDATE pg_catalog.mha_column SET dflt = coalesce(note->>'default', dflt);
 UPDATE pg_catalog.mha_column AS c SET dflt = 'nextval(' || quote(quote_ident(s.name)) || '::regclass)'
@@ -102,17 +118,21 @@ INSERT INTO pg_catalog.pg_attrdef (oid, adrelid, adnum, adbin)
 INSERT INTO pg_catalog.pg_class (oid, relname, relnamespace, relowner, relfilenode, reltuples, relpersistence, relkind, relnatts, relispopulated, relreplident)
   SELECT oid, name, 2200, 10, oid, 1, 'p', 'S', 3, 1, 'n' FROM pg_catalog.mha_sequence WHERE is_relation;
 INSERT INTO pg_catalog.pg_sequence (seqrelid, seqtypid, seqstart, seqincrement, seqmax, seqmin, seqcache, seqcycle)
-  SELECT oid, type, start, 1, CASE type WHEN 21 THEN 32767 WHEN 23 THEN 2147483647 ELSE 9223372036854775807 END, 1, 1, 0 FROM pg_catalog.mha_sequence WHERE is_relation;
+  SELECT oid, type, start, 1, coalesce(note->>'max', CASE type WHEN 21 THEN 32767 WHEN 23 THEN 2147483647 ELSE 9223372036854775807 END), coalesce(note->>'min', 1), 1, 0
+  FROM pg_catalog.mha_sequence WHERE is_relation;
 INSERT INTO pg_catalog.pg_sequences (schemaname, sequencename, sequenceowner, data_type, start_value, min_value, max_value, increment_by, cycle, cache_size, last_value)
-  SELECT 'public', s.name, 'mha', format_type(s.type, NULL), s.start, 1, q.seqmax, 1, 0, 1, NULL
+  SELECT 'public', s.name, 'mha', format_type(s.type, NULL), s.start, q.seqmin, q.seqmax, 1, 0, 1, NULL
   FROM pg_catalog.mha_sequence s JOIN pg_catalog.pg_sequence q ON q.seqrelid = s.oid;
 INSERT INTO pg_catalog.pg_depend (classid, objid, objsubid, refclassid, refobjid, refobjsubid, deptype)
   SELECT 1259, oid, 0, 1259, relid, attnum, iif(is_serial, 'a', 'i') FROM pg_catalog.mha_sequence WHERE is_relation UNION ALL
   SELECT 2604, (relid - 16384) * 4096 + attnum, 0, 1259, oid, 0, 'n' FROM pg_catalog.mha_sequence WHERE is_serial;
 
 INSERT INTO pg_catalog.pg_description (objoid, classoid, objsubid, description)
-  SELECT oid, 1259, 0, notes->>'comment' FROM pg_catalog.mha_object WHERE notes->>'comment' IS NOT NULL UNION ALL
-  SELECT relid, 1259, attnum, note->>'comment' FROM pg_catalog.mha_column WHERE note->>'comment' IS NOT NULL;
+  SELECT iif(kind = 'enum', notes->>'oid', oid), iif(kind = 'enum', 1247, 1259), 0, notes->>'comment' FROM pg_catalog.mha_object WHERE notes->>'comment' IS NOT NULL UNION ALL
+  SELECT relid, 1259, attnum, note->>'comment' FROM pg_catalog.mha_column WHERE note->>'comment' IS NOT NULL UNION ALL
+  SELECT oid, 1259, 0, note->>'sequence_comment' FROM pg_catalog.mha_sequence WHERE note->>'sequence_comment' IS NOT NULL UNION ALL
+  SELECT oid, 2606, 0, info->>'$.note.comment' FROM pg_catalog.mha_constraint WHERE info->>'$.note.comment' IS NOT NULL UNION ALL
+  SELECT indexid, 1259, 0, info->>'$.note.index_comment' FROM pg_catalog.mha_constraint WHERE info->>'$.note.index_comment' IS NOT NULL;
 
 INSERT INTO pg_catalog.pg_constraint (oid, conname, connamespace, contype, condeferrable, condeferred, convalidated, conrelid, conindid, confrelid, confupdtype,
     confdeltype, confmatchtype, conislocal, connoinherit, conkey, confkey, conbin)

@@ -28,6 +28,12 @@ INSERT INTO pg_catalog.mha_type VALUES
   (30, 'oidvector', -1, 0, 'b', 'A', 0, 26, 1013, 'oidvectorin', 'i', 'p', 0, 'oidvector'),
   (114, 'json', -1, 0, 'b', 'U', 0, 0, 199, 'json_in', 'i', 'x', 0, 'json'),
   (199, '_json', -1, 0, 'b', 'A', 0, 114, 0, 'array_in', 'i', 'x', 0, 'json[]'),
+  (650, 'cidr', -1, 0, 'b', 'I', 0, 0, 651, 'cidr_in', 'i', 'm', 0, 'cidr'),
+  (651, '_cidr', -1, 0, 'b', 'A', 0, 650, 0, 'array_in', 'i', 'x', 0, 'cidr[]'),
+  (829, 'macaddr', 6, 0, 'b', 'U', 0, 0, 1040, 'macaddr_in', 'i', 'p', 0, 'macaddr'),
+  (1040, '_macaddr', -1, 0, 'b', 'A', 0, 829, 0, 'array_in', 'i', 'x', 0, 'macaddr[]'),
+  (869, 'inet', -1, 0, 'b', 'I', 1, 0, 1041, 'inet_in', 'i', 'm', 0, 'inet'),
+  (1041, '_inet', -1, 0, 'b', 'A', 0, 869, 0, 'array_in', 'i', 'x', 0, 'inet[]'),
   (700, 'float4', 4, 1, 'b', 'N', 0, 0, 1021, 'float4in', 'i', 'p', 0, 'real'),
   (701, 'float8', 8, 1, 'b', 'N', 1, 0, 1022, 'float8in', 'd', 'p', 0, 'double precision'),
   (705, 'unknown', -2, 0, 'p', 'X', 0, 0, 0, 'unknownin', 'c', 'p', 0, 'unknown'),
@@ -69,9 +75,6 @@ INSERT INTO pg_catalog.mha_type VALUES
   (3802, 'jsonb', -1, 0, 'b', 'U', 0, 0, 3807, 'jsonb_in', 'i', 'x', 0, 'jsonb'),
   (3807, '_jsonb', -1, 0, 'b', 'A', 0, 3802, 0, 'array_in', 'i', 'x', 0, 'jsonb[]'),
   (4089, 'regnamespace', 4, 1, 'b', 'N', 0, 0, 4090, 'regnamespacein', 'i', 'p', 0, 'regnamespace');
-INSERT INTO pg_catalog.pg_type (oid, typname, typnamespace, typowner, typlen, typbyval, typtype, typcategory, typispreferred, typisdefined, typdelim, typelem,
-    typarray, typinput, typalign, typstorage, typtypmod, typcollation)
-  SELECT oid, name, 11, 10, len, byval, type, category, preferred, 1, ',', elem, array, input, align, storage, -1, collation FROM pg_catalog.mha_type;
 
 -- An identity column's options, as json (type 114) for SQLAlchemy.
 CREATE TABLE pg_catalog.mha_identity (options "pg_type 114 TEXT");

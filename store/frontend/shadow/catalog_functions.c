@@ -1,6 +1,9 @@
 /* Functions that clients call beside the catalogue and SQLite has not, and those that catalog.sql is written with. The ones
  * that are a question to the catalogue's tables are in catalog_macros.c. */
 #include "core/base/str.h"
+#include "core/sql/token.h"
+#include "store/frontend/function/call.h"
+#include "store/frontend/function/regex.h"
 #include "store/frontend/pg/settings.h"
 #include "store/frontend/pg/types.h"
 #include "store/frontend/shadow/catalog.h"
@@ -8,17 +11,16 @@
 #include "store/frontend/shadow/catalog_notes.h"
 #include "store/frontend/shadow/session_functions.h"
 #include "store/frontend/text/ddl.h"
-#include "store/frontend/text/token.h"
+#include "store/frontend/text/type_name.h"
+#include "store/frontend/text/words.h"
 
 #include <ctype.h>
-#include <regex.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
-#define PATTERN_BYTES 1000
-#define NAME_SIZE     256
+#define NAME_SIZE 256
 
 /* --- texts --- */
 
@@ -41,7 +43,7 @@ static void ids_function(sqlite3_context *ctx, int n, sqlite3_value **args)
 
 	(void)n;
 	(void)args;
-	result_json(ctx, json_incref(c->objects));
+	result_json(ctx, schema_rows_ids(c->rows));
 }
 
 /* SQLite's: they are what a client has to quote here. */
@@ -254,6 +256,17 @@ static void type_function(sqlite3_context *ctx, int n, sqlite3_value **args)
 	sqlite3_result_int64(ctx, declared_type(text_of(args[0])));
 }
 
+/* The type that any of PostgreSQL's spellings names, such as decimal(8,2); else NULL. */
+static void named_type_function(sqlite3_context *ctx, int n, sqlite3_value **args)
+{
+	struct words w = words_start(text_of(args[0]), 0);
+	struct sqltype type;
+
+	(void)n;
+	if (type_name_read(&w.t, w.end, &type) && w.t.kind == TOKEN_END)
+		sqlite3_result_int64(ctx, type.oid);
+}
+
 static void typmod_function(sqlite3_context *ctx, int n, sqlite3_value **args)
 {
 	const char *decl = text_of(args[0]), *open = strchr(decl, '(');
@@ -308,44 +321,23 @@ static void array_function(sqlite3_context *ctx, int n, sqlite3_value **args)
 
 /* --- regular expressions --- */
 
-static void free_pattern(void *p)
-{
-	regfree(p);
-	free(p);
-}
-
-/* Counted repetitions and back references can cost any time and memory: a client's pattern must not. */
-static bool is_modest(const char *pattern)
-{
-	const char *p;
-
-	for (p = pattern; *p != '\0' && *p != '{' && !(*p == '\\' && isdigit((unsigned char)p[1])); p++)
-		p += *p == '\\' && p[1] != '\0';
-	return *p == '\0' && p - pattern <= PATTERN_BYTES;
-}
-
 /* regexp(pattern, text): what "text REGEXP pattern" calls; (?i) in front: without case. */
 static void match_function(sqlite3_context *ctx, int n, sqlite3_value **args)
 {
-	const char *pattern = text_of(args[0]);
-	regex_t *re = sqlite3_get_auxdata(ctx, 0);
-	bool is_new = re == NULL, has_case = strncmp(pattern, "(?i)", 4) != 0;
+	struct regex_search search = {.text = text_of(args[1]), .pattern = text_of(args[0])};
+	struct sqlerr e;
+	bool matches;
 
 	(void)n;
 	if (sqlite3_value_type(args[0]) == SQLITE_NULL || sqlite3_value_type(args[1]) == SQLITE_NULL)
 		return;
-	if (is_new) {
-		re = mem_alloc(sizeof(*re));
-		if (!is_modest(pattern) ||
-		    regcomp(re, pattern + (has_case ? 0 : 4), REG_EXTENDED | REG_NOSUB | (has_case ? 0 : REG_ICASE)) != 0) {
-			free(re);
-			sqlite3_result_error(ctx, "invalid or unsupported regular expression", -1);
-			return;
-		}
-	}
-	sqlite3_result_int(ctx, regexec(re, text_of(args[1]), 0, NULL, 0) == 0);
-	if (is_new)
-		sqlite3_set_auxdata(ctx, 0, re, free_pattern);
+	search.ignores_case = strncmp(search.pattern, "(?i)", 4) == 0;
+	if (search.ignores_case)
+		search.pattern += 4;
+	if (regex_match(ctx, &search, &matches, &e) == ERR_OK)
+		sqlite3_result_int(ctx, matches);
+	else
+		call_export(ctx, ERR_SQL, NULL, &e);
 }
 
 /* --- the session --- */
@@ -382,15 +374,20 @@ static void pid_function(sqlite3_context *ctx, int n, sqlite3_value **args)
 static void settings_function(sqlite3_context *ctx, int n, sqlite3_value **args)
 {
 	const struct catalog *c = sqlite3_user_data(ctx);
-	json_t *list = json_array();
-	const char *name, *value;
-	size_t i;
 
 	(void)n;
 	(void)args;
-	for (i = 0; c->session != NULL && settings_at(c->session->settings, i, &name, &value); i++)
-		json_array_append_new(list, json_pack("[s, s]", name, value));
-	result_json(ctx, list);
+	result_json(ctx, c->session != NULL ? settings_describe(c->session->settings) : json_array());
+}
+
+static void counters_function(sqlite3_context *ctx, int n, sqlite3_value **args)
+{
+	const struct catalog *c = sqlite3_user_data(ctx);
+
+	(void)n;
+	(void)args;
+	if (c->session != NULL && c->session->counters != NULL)
+		result_json(ctx, json_incref(c->session->counters));
 }
 
 static void cursors_function(sqlite3_context *ctx, int n, sqlite3_value **args)
@@ -400,7 +397,7 @@ static void cursors_function(sqlite3_context *ctx, int n, sqlite3_value **args)
 
 	(void)n;
 	(void)args;
-	result_json(ctx, s != NULL && s->list_cursors != NULL ? s->list_cursors(s->cursors) : json_array());
+	result_json(ctx, s != NULL && s->cursors != NULL ? json_incref((json_t *)s->cursors) : json_array());
 }
 
 /* current_setting(name [, missing is fine]) */
@@ -431,11 +428,12 @@ static void set_config_function(sqlite3_context *ctx, int n, sqlite3_value **arg
 		return;
 	if (settings_change(c->session->settings, text_of(args[0]), text_of(args[1]), sqlite3_value_int(args[2]) != 0,
 	                    &is_reported, &e) != ERR_OK) {
+		c->session->error = e;
 		sqlite3_result_error(ctx, e.text, -1);
 		return;
 	}
 	c->session->has_reported = c->session->has_reported || is_reported;
-	sqlite3_result_value(ctx, args[1]);
+	sqlite3_result_text(ctx, settings_get(c->session->settings, text_of(args[0])), -1, SQLITE_TRANSIENT);
 }
 
 static void concat_function(sqlite3_context *ctx, int n, sqlite3_value **args)
@@ -463,6 +461,7 @@ static const struct {
         {"mha_keywords", 0, keywords_function, NULL},
         {"mha_role_oid", 1, role_oid_function, NULL},
         {"mha_settings", 0, settings_function, NULL},
+        {"mha_counters", 0, counters_function, NULL},
         {"mha_cursors", 0, cursors_function, NULL},
         {"mha_constraints", 1, constraints_function, NULL},
         {"mha_notes", 1, notes_function, NULL},
@@ -474,6 +473,7 @@ static const struct {
         {"mha_name", 1, name_function, NULL},
         {"mha_no_relation", 1, no_relation_function, NULL},
         {"mha_type", 1, type_function, NULL},
+        {"mha_named_type", 1, named_type_function, NULL},
         {"mha_typmod", 1, typmod_function, NULL},
         {"mha_array", 1, array_function, NULL},
         {"quote_ident", 1, quote_ident_function, NULL},

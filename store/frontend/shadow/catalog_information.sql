@@ -12,14 +12,14 @@ INSERT INTO information_schema.info_columns (table_catalog, table_schema, table_
     dtd_identifier, is_self_referencing, is_identity, identity_generation, identity_start, identity_increment, identity_maximum, identity_minimum, identity_cycle,
     is_generated, generation_expression, is_updatable)
   SELECT current_database(), n.nspname, c.relname, a.attname, a.attnum, iif(a.attgenerated = '', d.adbin, NULL), iif(a.attnotnull, 'NO', 'YES'),
-    iif(t.category = 'A', 'ARRAY', t.format),
+    CASE t.category WHEN 'A' THEN 'ARRAY' WHEN 'E' THEN 'USER-DEFINED' ELSE t.format END,
     iif(t.oid IN (1042, 1043) AND a.atttypmod > 0, a.atttypmod - 4, NULL),
     CASE WHEN t.oid IN (1042, 1043) AND a.atttypmod > 0 THEN (a.atttypmod - 4) * 4 WHEN t.oid IN (25, 1042, 1043) THEN 1073741824 END,
     CASE t.oid WHEN 20 THEN 64 WHEN 23 THEN 32 WHEN 21 THEN 16 WHEN 701 THEN 53 WHEN 700 THEN 24 WHEN 1700 THEN iif(a.atttypmod > 0, (a.atttypmod - 4) >> 16, NULL) END,
     CASE WHEN t.oid IN (20, 21, 23, 700, 701) THEN 2 WHEN t.oid = 1700 THEN 10 END,
     CASE WHEN t.oid IN (20, 21, 23) THEN 0 WHEN t.oid = 1700 AND a.atttypmod > 0 THEN (a.atttypmod - 4) & 65535 END,
     CASE WHEN t.oid = 1082 THEN 0 WHEN t.oid IN (1083, 1114, 1184, 1186) THEN iif(a.atttypmod >= 0, a.atttypmod, 6) END,
-    current_database(), 'pg_catalog', t.name, a.attnum, 'NO', iif(a.attidentity = '', 'NO', 'YES'), CASE a.attidentity WHEN 'd' THEN 'BY DEFAULT' WHEN 'a' THEN 'ALWAYS' END,
+    current_database(), iif(t.oid < 16384, 'pg_catalog', 'public'), t.name, a.attnum, 'NO', iif(a.attidentity = '', 'NO', 'YES'), CASE a.attidentity WHEN 'd' THEN 'BY DEFAULT' WHEN 'a' THEN 'ALWAYS' END,
     iif(a.attidentity = '', NULL, '1'), iif(a.attidentity = '', NULL, '1'), iif(a.attidentity = '', NULL, '9223372036854775807'), iif(a.attidentity = '', NULL, '1'), 'NO',
     iif(a.attgenerated = '', 'NEVER', 'ALWAYS'), iif(a.attgenerated = '', NULL, d.adbin), iif(c.relkind = 'r' AND a.attgenerated = '' AND n.oid = 2200, 'YES', 'NO')
   FROM pg_catalog.pg_attribute a JOIN pg_catalog.pg_class c ON c.oid = a.attrelid AND c.relkind IN ('r', 'v') JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace

@@ -2,6 +2,7 @@
 #ifndef STORE_FRONTEND_CATALOG_INTERNAL_H
 #define STORE_FRONTEND_CATALOG_INTERNAL_H
 
+#include "store/frontend/shadow/schema_rows.h"
 #include "store/frontend/shadow/shadow.h"
 
 #include <jansson.h>
@@ -33,7 +34,7 @@ extern const char catalog_base_sql[], catalog_sql[], catalog_information_sql[]; 
 struct catalog {
 	sqlite3 *db;
 	const char *database;
-	json_t *objects;                /* [[is_trigger, name, rowid in the store], ...]; owned */
+	const struct schema_rows *rows; /* borrowed */
 	const json_t *roles;            /* [[name, is_admin], ...]; borrowed */
 	struct shadow_session *session; /* of the statement that runs; NULL: none */
 	sqlite3_stmt *macros[CATALOG_MACROS_MAX];

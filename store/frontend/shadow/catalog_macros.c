@@ -21,13 +21,13 @@ static const struct {
 	const char *name;
 	const char *sql;
 } macros[] = {
-        {"format_type", "SELECT iif(?1 = 0, '-', coalesce((SELECT CASE WHEN ?2 > 0 AND oid IN (1042, 1043) THEN format || '(' "
-                        "|| (?2 - 4) || ')'"
-                        " WHEN ?2 > 0 AND oid = 1700 THEN format || '(' || ((?2 - 4) >> 16) || ',' || ((?2 - 4) & 65535) || "
-                        "')' ELSE format END"
-                        " FROM pg_catalog.mha_type WHERE oid = ?1), '?"
-                        "?"
-                        "?')) WHERE ?1 IS NOT NULL"},
+        {"format_type",
+         "SELECT iif(?1 = 0, '-', coalesce((SELECT CASE WHEN coalesce(?2, -1) < 0 THEN format"
+         " WHEN ?2 > 0 AND base IN (1042, 1043) THEN title || '(' || (?2 - 4) || ')' || brackets"
+         " WHEN ?2 > 0 AND base = 1700 THEN title || '(' || ((?2 - 4) >> 16) || ',' || ((?2 - 4) & 65535) || ')' || brackets"
+         " WHEN base IN (1083, 1114, 1184) THEN replace(format, ' with', '(' || ?2 || ') with') ELSE format END"
+         " FROM (SELECT format, rtrim(format, '[]') AS title, iif(elem, elem, oid) AS base,"
+         " iif(elem, '[]', '') AS brackets FROM pg_catalog.mha_type WHERE oid = ?1)), '?\?\?')) WHERE ?1 IS NOT NULL"},
         {"pg_get_constraintdef",
          "SELECT CASE c.type WHEN 'c' THEN 'CHECK (' || mha_one_line(c.info->>'expr') || ')'"
          " WHEN 'p' THEN 'PRIMARY KEY (' || " COLUMN_LIST(
@@ -77,7 +77,7 @@ static const struct {
         {"regclassout", "SELECT coalesce((SELECT iif(relnamespace = 13207, 'information_schema.', '') || quote_ident(relname)"
                         " FROM pg_catalog.pg_class WHERE oid = ?1), ?1)"},
         {"regtype", "SELECT coalesce((SELECT oid FROM pg_catalog.mha_type WHERE name = mha_name(?1) OR format = lower(?1)),"
-                    " iif(?1 GLOB '[0-9]*', CAST(?1 AS INTEGER), NULL))"},
+                    " mha_named_type(?1), iif(?1 GLOB '[0-9]*', CAST(?1 AS INTEGER), NULL))"},
         {"regtypeout", "SELECT coalesce((SELECT format FROM pg_catalog.mha_type WHERE oid = ?1), ?1)"},
         {"regnamespace", "SELECT coalesce((SELECT oid FROM pg_catalog.pg_namespace WHERE nspname = mha_name(?1)),"
                          " iif(?1 GLOB '[0-9]*', CAST(?1 AS INTEGER), NULL))"},
@@ -88,12 +88,14 @@ static const struct {
         {"regproc", "SELECT mha_name(?1)"},
         {"regprocout", "SELECT ?1"},
         {"obj_description", "SELECT description FROM pg_catalog.pg_description WHERE objoid = ?1 AND objsubid = 0"
-                            " AND coalesce(?2, 'pg_class') = 'pg_class'"},
+                            " AND (?2 IS NULL OR ?2 = CASE classoid WHEN 1247 THEN 'pg_type' WHEN 2606 THEN 'pg_constraint'"
+                            " ELSE 'pg_class' END)"},
         {"col_description", "SELECT description FROM pg_catalog.pg_description WHERE objoid = ?1 AND objsubid = ?2"},
         {"pg_get_serial_sequence", "SELECT 'public.' || quote_ident(s.name) FROM (SELECT regclass(?1) AS oid) r"
                                    " JOIN pg_catalog.mha_sequence s ON s.relid = r.oid AND s.attname = ?2"},
         {"mha_sequence_table",
          "SELECT coalesce((SELECT tbl FROM pg_catalog.mha_sequence WHERE name = mha_name(?1) OR oid = ?1),"
+         " (SELECT '_mha_sequence_' || name FROM pg_catalog.mha_object WHERE kind = 'sequence' AND name = mha_name(?1)),"
          " mha_no_relation(?1)) WHERE ?1 IS NOT NULL"},
         /* Nothing has a partition, statistics or a size here. */
         {"shobj_description", "SELECT NULL"},

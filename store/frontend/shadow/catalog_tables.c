@@ -201,7 +201,7 @@ const struct catalog_table catalog_tables[] = {
          "datid:int datname:text pid:int leader_pid:int usesysid:int usename:text application_name:text "
          "client_addr:text client_hostname:text client_port:int backend_start:time xact_start:time query_start:time "
          "state_change:time wait_event_type:text wait_event:text state:text backend_xid:int backend_xmin:int "
-         "query_id:int query:text backend_type:text"},
+         "query_id:int query:text backend_type:text node:text"},
         {12192, 'v', NAMESPACE_PG, "pg_stat_user_indexes",
          "relid:int indexrelid:int schemaname:text relname:text indexrelname:text idx_scan:int idx_tup_read:int "
          "idx_tup_fetch:int"},

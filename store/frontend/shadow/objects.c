@@ -6,26 +6,56 @@
 #include <string.h>
 #include <strings.h>
 
+#define MEMBER_COUNT 4
+
+/* The last list's object with this text, unless a planner has changed it. The order of the objects stays, so the search goes on
+ * from *position. */
+static json_t *find_listed(const json_t *listing, size_t *position, const char *sql)
+{
+	for (size_t i = *position; i < json_array_size(listing); i++) {
+		json_t *object = json_array_get(listing, i);
+
+		if (strcmp(def_text(object, "sql"), sql) != 0)
+			continue;
+		*position = i + 1;
+		if (json_object_size(object) != MEMBER_COUNT || json_object_get(object, "type") == NULL)
+			return NULL;
+		return json_incref(object);
+	}
+	return NULL;
+}
+
 json_t *objects_list(struct shadow *sh)
 {
 	static const char sql[] =
 	        "SELECT type, name, tbl_name, sql FROM main.sqlite_master WHERE sql IS NOT NULL ORDER BY rowid";
-	static const char *const keys[] = {"type", "name", "table", "sql"};
-	json_t *list = json_array(), *object;
+	static const char *const keys[MEMBER_COUNT] = {"type", "name", "table", "sql"};
+	json_t *list = json_array();
 	sqlite3_stmt *stmt = NULL;
-	int i;
+	size_t position = 0;
 
 	sh->is_trusted = true;
 	(void)sqlite3_prepare_v2(sh->db, sql, -1, &stmt, NULL);
 	while (stmt != NULL && sqlite3_step(stmt) == SQLITE_ROW) {
-		object = json_object();
-		for (i = 0; i < 4; i++)
-			def_set(object, keys[i], (const char *)sqlite3_column_text(stmt, i));
+		json_t *object = find_listed(sh->listing, &position, (const char *)sqlite3_column_text(stmt, 3));
+
+		if (object == NULL) {
+			object = json_object();
+			for (int i = 0; i < MEMBER_COUNT; i++)
+				def_set(object, keys[i], (const char *)sqlite3_column_text(stmt, i));
+		}
 		json_array_append_new(list, object);
 	}
 	sqlite3_finalize(stmt);
 	sh->is_trusted = false;
-	return list;
+	json_decref(sh->listing);
+	sh->listing = list;
+	return json_incref(list);
+}
+
+json_t *objects_enums(const struct shadow *sh)
+{
+	return sh->facts.enums;
 }
 
 uint32_t objects_hash(const struct shadow *sh)
@@ -92,8 +122,12 @@ bool objects_auto_key(struct shadow *sh, const char *table, struct auto_key *ret
 {
 	json_t *key = json_object_get(sh->facts.keys, table);
 
-	if (json_is_string(key)) {
-		key = find_auto_key(json_string_value(key));
+	for (size_t i = 0; key == NULL && i < sh->rows.count; i++) {
+		const struct schema_row *row = &sh->rows.items[i];
+
+		if (strcmp(row->name, table) != 0 || strncasecmp(row->sql, "CREATE TABLE", 12) != 0)
+			continue;
+		key = find_auto_key(row->sql);
 		json_object_set_new_nocheck(sh->facts.keys, table, key);
 	}
 	*ret = (struct auto_key){json_string_value(json_array_get(key, 0)), (size_t)json_integer_value(json_array_get(key, 1)),

@@ -8,9 +8,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* The tables, indexes, views and triggers in the order of their creation: objects with type, name, table and sql. Returned. */
+/* The tables, indexes, views and triggers in the order of their creation: objects with type, name, table and sql. Returned.
+ * One list can be in use at a time; its user may add members to an object, or delete its type. */
 json_t *objects_list(struct shadow *sh);
 
+json_t *objects_enums(const struct shadow *sh); /* pg/enum_type.h; borrowed until the schema is loaded again */
 uint32_t objects_hash(const struct shadow *sh); /* the sum of ddl_hash() */
 
 /* False: an index or trigger of the store is missing here. */

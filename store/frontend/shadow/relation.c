@@ -37,6 +37,8 @@ static const struct {
 } catalog_scalars[] = {
         {OID_TEXT, OID_NAME, "@(?*name|*_schema|*_catalog|enumlabel)"},
         {OID_INT8, OID_OID, "*@(oid|relid|typid|reltype|basetype|subtype|rettype|namespace|owner|typelem|typarray)"},
+        {OID_INT8, OID_OID,
+         "@(relam|relfilenode|*tablespace|*collation|conindid|conparentid|datid|datdba|usesysid|?(ref)@(class|obj)id)"},
         {OID_INT8, OID_INT2, "@(attnum|adnum|attlen|typlen|relnatts|relchecks|indnatts|indnkeyatts)"},
         {OID_INT8, OID_INT8, "@(seqstart|seqincrement|seqm??|seqcache|*_value|increment_by|cache_size)"},
         {OID_INT8, OID_INT4, "*"},

@@ -51,7 +51,7 @@ static struct shadow_session *session_of(sqlite3_context *ctx, const struct cata
 {
 	if (c->session != NULL && c->session->lock != NULL)
 		return c->session;
-	sqlite3_result_error(ctx, "locks and notifications are not available in this statement", -1);
+	sqlite3_result_error(ctx, "locks, signals and notifications are not available in this statement", -1);
 	return NULL;
 }
 
@@ -104,6 +104,80 @@ static void notify_function(sqlite3_context *ctx, int n, sqlite3_value **args)
 		sqlite3_result_text(ctx, "", 0, SQLITE_STATIC);
 }
 
+static void send_signal(sqlite3_context *ctx, sqlite3_value *pid, bool terminates)
+{
+	struct shadow_session *s = session_of(ctx, sqlite3_user_data(ctx));
+	bool exists;
+
+	if (s == NULL || sqlite3_value_type(pid) == SQLITE_NULL)
+		return;
+	if (sqlite3_value_numeric_type(pid) != SQLITE_INTEGER) {
+		sqlerr_set(&s->error, "22023", "the pid of a session must be an integer");
+	} else if (s->signal(s->arg, sqlite3_value_int64(pid), terminates, &exists, &s->error) == ERR_OK) {
+		sqlite3_result_int(ctx, exists);
+		return;
+	}
+	sqlite3_result_error(ctx, s->error.text, -1);
+}
+
+static void cancel_function(sqlite3_context *ctx, int n, sqlite3_value **args)
+{
+	(void)n;
+	send_signal(ctx, args[0], false);
+}
+
+/* The statement always waits until the session has ended, so the optional timeout changes nothing. */
+static void terminate_function(sqlite3_context *ctx, int n, sqlite3_value **args)
+{
+	(void)n;
+	send_signal(ctx, args[0], true);
+}
+
+static const json_t *all_sessions(sqlite3_context *ctx)
+{
+	const struct catalog *c = sqlite3_user_data(ctx);
+
+	return c->session != NULL ? c->session->sessions : NULL;
+}
+
+static void sessions_function(sqlite3_context *ctx, int n, sqlite3_value **args)
+{
+	(void)n;
+	(void)args;
+	if (all_sessions(ctx) != NULL)
+		sqlite3_result_text(ctx, json_dumps(all_sessions(ctx), JSON_COMPACT), -1, free);
+}
+
+static void blocking_pids_function(sqlite3_context *ctx, int n, sqlite3_value **args)
+{
+	char text[32] = "{}";
+
+	(void)n;
+	if (sqlite3_value_type(args[0]) == SQLITE_NULL)
+		return;
+	for (size_t i = 0; i < json_array_size(all_sessions(ctx)); i++) {
+		const json_t *row = json_array_get(all_sessions(ctx), i), *blocker = json_object_get(row, "blocker");
+
+		if (blocker != NULL && json_integer_value(json_object_get(row, "pid")) == sqlite3_value_int64(args[0]))
+			snprintf(text, sizeof(text), "{%" JSON_INTEGER_FORMAT "}", json_integer_value(blocker));
+	}
+	sqlite3_result_text(ctx, text, -1, SQLITE_TRANSIENT);
+}
+
+static const struct {
+	const char *name;
+	int args;
+	void (*run)(sqlite3_context *ctx, int n, sqlite3_value **args);
+} others[] = {
+        {"pg_notify", 2, notify_function},
+        {"pg_cancel_backend", 1, cancel_function},
+        {"pg_terminate_backend", 1, terminate_function},
+        {"pg_terminate_backend", 2, terminate_function},
+        {"pg_blocking_pids", 1, blocking_pids_function},
+        {"mha_sessions", 0, sessions_function},
+};
+#define OTHER_COUNT (sizeof(others) / sizeof(others[0]))
+
 static void placeholder_function(sqlite3_context *ctx, int n, sqlite3_value **args)
 {
 	(void)n;
@@ -130,7 +204,8 @@ void session_functions_add(struct catalog *c)
 		if (locks[i].call.action != SHADOW_UNLOCK_ALL)
 			add_lock_function(c, i, 2);
 	}
-	sqlite3_create_function(c->db, "pg_notify", 2, flags, c, notify_function, NULL, NULL);
+	for (i = 0; i < OTHER_COUNT; i++)
+		sqlite3_create_function(c->db, others[i].name, others[i].args, flags, c, others[i].run, NULL, NULL);
 	for (i = 0; i < REPLACED_COUNT; i++)
 		if (replaced[i].args >= 0)
 			sqlite3_create_function(c->db, replaced[i].name, replaced[i].args, flags, NULL, placeholder_function,
@@ -144,7 +219,16 @@ bool session_functions_have(const char *name)
 	for (i = 0; i < LOCK_COUNT; i++)
 		if (strcasecmp(name, locks[i].name) == 0)
 			return true;
-	return strcasecmp(name, "pg_notify") == 0;
+	for (i = 0; i < OTHER_COUNT; i++)
+		if (strcasecmp(name, others[i].name) == 0)
+			return true;
+	return false;
+}
+
+bool session_functions_have_effect(const char *name)
+{
+	return strcasecmp(name, "set_config") == 0 ||
+	       (session_functions_have(name) && strcasecmp(name, "pg_blocking_pids") != 0);
 }
 
 unsigned session_functions_use(const char *name)

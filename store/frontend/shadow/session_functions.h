@@ -1,4 +1,4 @@
-/* The functions that act on the session: advisory locks, pg_notify(), and those of sequences. */
+/* The functions that act on the session: advisory locks, pg_notify(), signals, and those of sequences. */
 #ifndef STORE_FRONTEND_SESSION_FUNCTIONS_H
 #define STORE_FRONTEND_SESSION_FUNCTIONS_H
 
@@ -11,5 +11,8 @@ bool session_functions_have(const char *name);
 
 /* The enum shadow_use of a function whose call the session replaces (counters.h); 0: it is none of them. */
 unsigned session_functions_use(const char *name);
+
+/* It locks, signals, notifies or changes a setting. */
+bool session_functions_have_effect(const char *name);
 
 #endif

@@ -5,15 +5,20 @@
 #include "store/dq/names.h"
 #include "store/dq/sqlite_value.h"
 #include "store/frontend/function/function.h"
+#include "store/frontend/pg/enum_type.h"
 #include "store/frontend/pg/messages.h"
 #include "store/frontend/pg/types.h"
 #include "store/frontend/shadow/catalog.h"
 #include "store/frontend/shadow/relation.h"
 #include "store/frontend/shadow/shadow_internal.h"
 #include "store/frontend/text/ddl.h"
+#include "store/frontend/text/note.h"
+#include "store/frontend/text/quote.h"
 #include "store/frontend/text/token_step.h"
+#include "store/frontend/text/words.h"
 #include "store/shim/column.h"
 #include "store/shim/connection.h"
+#include "store/shim/interrupt.h"
 
 #include <jansson.h>
 #include <sqlite3.h>
@@ -22,15 +27,11 @@
 #include <string.h>
 #include <strings.h>
 
-#define RUN_STEPS  1000 /* virtual machine steps between two looks at the budget */
-#define RUN_BUDGET 5000 /* looks: some tenths of a second */
+#define RUN_STEPS 1000 /* virtual machine steps between two looks at the budget */
+#define LOOP_MS   200
 
 struct shadow_load {
-	sqlite3 *db;
-	json_t *objects;
-	int64_t last_rowid;
-	bool has_statistics;
-	struct schema_facts facts;
+	struct schema_rows rows;
 };
 
 /* --- preparing --- */
@@ -91,6 +92,7 @@ static void describe_columns(sqlite3_stmt *stmt, struct shadow_info *ret)
 		column_short_name(sqlite3_column_name(stmt, (int)i), ret->columns[i].short_name);
 		ret->columns[i].oid = catalog_type(decltype);
 		ret->columns[i].is_expression = decltype == NULL;
+		ret->columns[i].is_canonical = decltype != NULL && sqltype_canonical_oid(decltype) != 0;
 	}
 }
 
@@ -108,11 +110,12 @@ static int check_words(const char *sql, size_t len, struct sqlerr *e)
 
 static int compile(struct shadow *sh, const char *sql, size_t len, sqlite3_stmt **ret, size_t *ret_size, struct sqlerr *e)
 {
+	struct words w = words_in(sql, len);
 	const char *tail = NULL;
 
 	sh->is_ddl = sh->is_alone = sh->reads_tables = sh->reads_catalog = sh->uses_local = sh->is_secret = sh->is_refused =
 	        false;
-	sh->fires_triggers = false;
+	sh->has_effects = sh->fires_triggers = sh->revisits_table = false;
 	sh->uses = 0;
 	buf_clear(&sh->tables);
 	if (len > MSG_MAX_BYTES)
@@ -121,6 +124,11 @@ static int compile(struct shadow *sh, const char *sql, size_t len, sqlite3_stmt 
 		return ERR_SQL;
 	if (catalog_is_wanted(sql, len))
 		load_catalog(sh, sql, len);
+	if (words_eat(&w, "ANALYZE") && w.t.kind == TOKEN_END) { /* here it would include the attached catalog */
+		*ret_size = len;
+		return sqlite3_prepare_v2(sh->db, "ANALYZE main", -1, ret, NULL) == SQLITE_OK ? ERR_OK
+		                                                                              : prepare_error(sh, sql, e);
+	}
 	if (sqlite3_prepare_v2(sh->db, sql, (int)len, ret, &tail) != SQLITE_OK)
 		return prepare_error(sh, sql, e);
 	*ret_size = (size_t)(tail - sql);
@@ -135,7 +143,9 @@ static int decide_place(const struct shadow *sh, sqlite3_stmt *stmt, struct shad
 	ret->is_local = is_here || sqlite3_stmt_isexplain(stmt) != 0;
 	ret->uses = sqlite3_stmt_isexplain(stmt) == 0 ? sh->uses : 0;
 	ret->uses |= sh->facts.has_last_id_default && !ret->is_readonly && !ret->is_ddl ? USES_LAST_ID : 0;
+	ret->has_effects = sh->has_effects;
 	ret->fires_triggers = sh->fires_triggers;
+	ret->revisits_table = sh->revisits_table;
 	if ((ret->uses & USES_NEXTVAL) != 0 && (is_here || !ret->is_readonly)) {
 		sqlerr_set(e, "0A000",
 		           "nextval() and setval() are supported only in a SELECT that does not read the system catalog");
@@ -235,9 +245,9 @@ void shadow_info_done(struct shadow_info *info)
 
 static int progress_cb(void *arg)
 {
-	struct shadow *sh = arg;
+	const struct shadow_call *call = arg;
 
-	return sh->budget == 0 || --sh->budget == 0;
+	return (call->is_abandoned != NULL && atomic_load(call->is_abandoned)) || interrupt_is_over_budget(NULL);
 }
 
 static void set_session(struct shadow *sh, const struct shadow_call *call)
@@ -253,6 +263,7 @@ int shadow_run(struct shadow *sh, const struct shadow_call *call, shadow_row_cb 
 {
 	struct dq_value *values;
 	sqlite3_stmt *stmt = NULL;
+	int budget_ms = call->budget_ms > 0 ? call->budget_ms : LOOP_MS;
 	size_t size;
 	int step = SQLITE_DONE, count, rc = compile(sh, call->sql, call->len, &stmt, &size, e);
 
@@ -262,17 +273,24 @@ int shadow_run(struct shadow *sh, const struct shadow_call *call, shadow_row_cb 
 	sqlite_value_bind(stmt, call->params, call->param_count);
 	count = sqlite3_column_count(stmt);
 	values = mem_alloc((size_t)count * sizeof(*values));
-	sh->budget = RUN_BUDGET;
-	sqlite3_progress_handler(sh->db, RUN_STEPS, progress_cb, sh);
+	interrupt_begin_budget(budget_ms);
+	interrupt_set_check(progress_cb, (void *)call);
+	sqlite3_progress_handler(sh->db, RUN_STEPS, progress_cb, (void *)call);
 	while (rc == ERR_OK && (step = sqlite3_step(stmt)) == SQLITE_ROW) {
 		sqlite_value_read(stmt, values, count);
 		rc = row_cb(arg, values, (size_t)count, e);
 	}
 	if (rc == ERR_OK && step != SQLITE_DONE)
 		rc = sqlerr_from_code(e, sqlite3_extended_errcode(sh->db), sqlite3_errmsg(sh->db));
+	if (step == SQLITE_INTERRUPT) {
+		sqlerr_set(e, "57014", "canceling a query of the catalog or the session after %d ms of CPU time", budget_ms);
+		if (call->session != NULL)
+			call->session->is_over_budget = true;
+	}
 	if (call->session != NULL && call->session->error.sqlstate[0] != '\0')
 		*e = call->session->error;
 	sqlite3_progress_handler(sh->db, 0, NULL, NULL);
+	(void)interrupt_end_budget();
 	sqlite3_finalize(stmt);
 	catalog_set_session(sh->catalog, NULL, "", 0);
 	free(values);
@@ -314,25 +332,20 @@ static sqlite3 *open_memory(void)
 
 struct shadow_load *shadow_load_new(void)
 {
-	struct shadow_load *l = mem_alloc(sizeof(*l));
-
-	l->db = open_memory();
-	l->objects = json_array();
-	l->facts.keys = json_object();
-	return l;
+	return mem_alloc(sizeof(struct shadow_load));
 }
 
 void shadow_load_add(struct shadow_load *l, const char *name, const char *sql)
 {
-	shadow_load_add_row(l, l->last_rowid + 1, name, sql);
+	schema_rows_add(&l->rows, l->rows.count > 0 ? l->rows.items[l->rows.count - 1].rowid + 1 : 1, name, sql);
 }
 
 static bool calls_changes_first(const char *sql)
 {
-	const char *end = token_statement_end(sql, sql + strlen(sql));
+	const char *end = sql + strlen(sql);
 	struct token t = token_next_solid(sql, end), next;
 
-	for (; t.kind != TOKEN_END; t = next) {
+	for (; t.kind != TOKEN_END && !token_is_symbol(&t, ';'); t = next) {
 		next = token_after(&t, end);
 		if (token_is_word(&t, "changes") && token_is_symbol(&next, '(') && token_after(&next, end).at[0] == ')')
 			return true;
@@ -348,8 +361,11 @@ static void note_facts(struct schema_facts *f, const char *name, const char *sql
 	f->is_incomplete = f->is_incomplete || (!is_created && (is_trigger || strncasecmp(sql, "CREATE INDEX", 12) == 0 ||
 	                                                        strncasecmp(sql, "CREATE UNIQUE", 13) == 0));
 	f->has_last_id_default = f->has_last_id_default || (is_table && strcasestr(sql, "last_insert_rowid") != NULL);
-	if (is_table)
-		json_object_set_new_nocheck(f->keys, name, json_string_nocheck(sql));
+	if (strncmp(name, ENUM_VIEW, strlen(ENUM_VIEW)) == 0) {
+		struct token view = note_object_name(sql, strlen(sql));
+
+		json_array_append_new(f->enums, note_read(&view, sql + strlen(sql)));
+	}
 	if (is_trigger && calls_changes_first(sql))
 		names_add(&f->early_changes, name);
 }
@@ -357,58 +373,112 @@ static void note_facts(struct schema_facts *f, const char *name, const char *sql
 static void facts_done(struct schema_facts *f)
 {
 	json_decref(f->keys);
+	json_decref(f->enums);
 	buf_done(&f->early_changes);
 }
 
 void shadow_load_add_row(struct shadow_load *l, int64_t rowid, const char *name, const char *sql)
 {
-	/* SQLite begins every text so. */
-	int is_trigger = sql != NULL && strncasecmp(sql, "CREATE TRIGGER", 14) == 0;
-	json_t *object = json_pack("[i, s, I]", is_trigger, name, (json_int_t)rowid);
-	bool is_created;
-
-	l->last_rowid = rowid;
-	if (object != NULL) /* NULL: a name that is no UTF-8 */
-		json_array_append_new(l->objects, object);
-	if (strncmp(name, "sqlite_stat", 11) == 0)
-		l->has_statistics = true;
-	if (sql == NULL || strncmp(name, "sqlite_", 7) == 0)
-		return; /* made by SQLite itself along with what it belongs to */
-	is_created = sqlite3_exec(l->db, sql, NULL, NULL, NULL) == SQLITE_OK;
-	note_facts(&l->facts, name, sql, is_created);
-	if (!is_created)
-		log_debug("shadow", "skipped \"%s\" in the schema cache: %s", name, sqlite3_errmsg(l->db));
+	schema_rows_add(&l->rows, rowid, name, sql);
 }
 
 void shadow_load_free(struct shadow_load *l)
 {
 	if (l == NULL)
 		return;
-	sqlite3_close(l->db);
-	json_decref(l->objects);
-	facts_done(&l->facts);
+	schema_rows_done(&l->rows);
 	free(l);
 }
 
+/* Mark the rows that the connection has, and append a DROP for each of its other objects. False: it cannot be brought up to
+ * date that way, because a virtual table has tables of its own, or SQLite's statistics cannot be dropped. */
+static bool compare_objects(struct shadow *sh, struct buf *drops)
+{
+	static const char query[] = "SELECT sql, name, type FROM main.sqlite_master WHERE sql IS NOT NULL";
+	sqlite3_stmt *stmt = NULL;
+	bool has_virtual = false, ok = sqlite3_prepare_v2(sh->db, query, -1, &stmt, NULL) == SQLITE_OK;
+
+	for (size_t i = 0; i < sh->rows.count; i++)
+		sh->rows.items[i].is_present = false;
+	while (ok && sqlite3_step(stmt) == SQLITE_ROW) {
+		const char *sql = (const char *)sqlite3_column_text(stmt, 0), *name;
+		struct schema_row *row = schema_rows_find(&sh->rows, sql);
+
+		has_virtual = has_virtual || strncasecmp(sql, "CREATE VIRTUAL", 14) == 0;
+		if (row != NULL) {
+			row->is_present = true;
+			continue;
+		}
+		name = (const char *)sqlite3_column_text(stmt, 1);
+		if (strncmp(name, "sqlite_stat", 11) == 0)
+			ok = sh->rows.has_statistics;
+		if (strncmp(name, "sqlite_", 7) == 0)
+			continue;
+		buf_printf(drops, "DROP %s IF EXISTS main.", (const char *)sqlite3_column_text(stmt, 2));
+		quote_name(drops, name);
+		buf_puts(drops, ";");
+	}
+	sqlite3_finalize(stmt);
+	return ok && !(has_virtual && drops->len > 0);
+}
+
+/* A table takes its indexes and triggers along, so the objects are compared again. */
+static bool drop_outdated(struct shadow *sh)
+{
+	struct buf drops = {0};
+	bool ok = compare_objects(sh, &drops);
+
+	if (ok && drops.len > 0)
+		ok = sqlite3_exec(sh->db, drops.data, NULL, NULL, NULL) == SQLITE_OK && compare_objects(sh, &drops);
+	buf_done(&drops);
+	return ok;
+}
+
+static void create_missing(struct shadow *sh, bool is_empty)
+{
+	for (size_t i = 0; i < sh->rows.count; i++) {
+		const struct schema_row *row = &sh->rows.items[i];
+		bool is_created;
+
+		if (row->sql[0] == '\0')
+			continue;
+		is_created = (row->is_present && !is_empty) || sqlite3_exec(sh->db, row->sql, NULL, NULL, NULL) == SQLITE_OK;
+		note_facts(&sh->facts, row->name, row->sql, is_created);
+		if (!is_created)
+			log_debug("shadow", "skipped \"%s\" in the schema cache: %s", row->name, sqlite3_errmsg(sh->db));
+	}
+	if (sh->rows.has_statistics)
+		sqlite3_exec(sh->db, "ANALYZE sqlite_master", NULL, NULL, NULL); /* only creates the table of statistics */
+}
+
+/* Only the difference is applied: each CREATE reads all of sqlite_master, so creating everything takes quadratic time. */
 void shadow_load_finish(struct shadow_load *l, struct shadow *sh)
 {
-	if (l->has_statistics)
-		sqlite3_exec(l->db, "ANALYZE", NULL, NULL, NULL);
+	bool is_empty;
+
 	relation_forget_all(sh);
 	catalog_free(sh->catalog);
-	sqlite3_close(sh->db);
-	sh->db = l->db;
-	sh->objects = l->objects;
+	schema_rows_done(&sh->rows);
+	sh->rows = l->rows;
+	free(l);
+	schema_rows_index(&sh->rows);
 	facts_done(&sh->facts);
-	sh->facts = l->facts;
-	l->facts = (struct schema_facts){0};
+	sh->facts = (struct schema_facts){.enums = json_array(), .keys = json_object()};
+	if (sh->db != NULL) {
+		sqlite3_set_authorizer(sh->db, NULL, NULL);
+		sqlite3_db_config(sh->db, SQLITE_DBCONFIG_ENABLE_FKEY, 0, NULL);
+		sqlite3_exec(sh->db, "DETACH pg_catalog; DETACH information_schema", NULL, NULL, NULL);
+	}
+	is_empty = sh->db == NULL || sqlite3_db_filename(sh->db, "information_schema") != NULL || !drop_outdated(sh);
+	if (is_empty) {
+		sqlite3_close(sh->db);
+		sh->db = open_memory();
+	}
+	sh->catalog = catalog_new(sh->db, sh->database, &sh->rows, sh->roles);
+	create_missing(sh, is_empty);
 	sh->epoch++;
-	l->db = NULL;
-	l->objects = NULL;
-	shadow_load_free(l);
-	sqlite3_db_config(sh->db, SQLITE_DBCONFIG_ENABLE_FKEY, 1,
-	                  NULL); /* as in dqlite: what a foreign key writes is seen, too */
-	sh->catalog = catalog_new(sh->db, sh->database, sh->objects, sh->roles);
+	/* As in dqlite: what a foreign key writes is seen, too. */
+	sqlite3_db_config(sh->db, SQLITE_DBCONFIG_ENABLE_FKEY, 1, NULL);
 	sqlite3_set_authorizer(sh->db, shadow_authorize_cb, sh);
 }
 
@@ -423,6 +493,23 @@ struct shadow *shadow_new(const char *database)
 	return sh;
 }
 
+struct shadow *shadow_copy(struct shadow *sh)
+{
+	struct shadow *copy = mem_alloc(sizeof(*copy));
+
+	copy->database = sh->database;
+	copy->db = open_memory();
+	copy->roles = json_deep_copy(sh->roles);
+	copy->catalog = catalog_new(copy->db, copy->database, &copy->rows, copy->roles);
+	sh->is_trusted = true;
+	if (!catalog_copy(copy->catalog, sh->catalog)) {
+		shadow_free(copy);
+		copy = NULL;
+	}
+	sh->is_trusted = false;
+	return copy;
+}
+
 void shadow_free(struct shadow *sh)
 {
 	if (sh == NULL)
@@ -432,6 +519,8 @@ void shadow_free(struct shadow *sh)
 	sqlite3_close(sh->db);
 	buf_done(&sh->tables);
 	facts_done(&sh->facts);
+	schema_rows_done(&sh->rows);
+	json_decref(sh->listing);
 	json_decref(sh->roles);
 	free(sh);
 }

@@ -11,11 +11,11 @@
 #include "store/shim/column.h"
 
 #include <jansson.h>
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-struct cursor;
 struct shadow;
 
 /* A column of a result; name is returned memory. */
@@ -23,6 +23,7 @@ struct shadow_column {
 	char *name;
 	char short_name[COLUMN_SHORT_SIZE]; /* as dqlite tells it */
 	uint32_t oid;
+	bool is_canonical; /* declared with one of PostgreSQL's names */
 	bool has_modifier;
 	int32_t modifier;   /* PostgreSQL's atttypmod */
 	bool is_expression; /* has no declared type: oid is that of text */
@@ -47,8 +48,10 @@ struct shadow_info {
 	bool is_local;  /* runs on the shadow, not on dqlite */
 	bool is_secret; /* touches a table whose name begins with secret_: for the control process only */
 	char *tables;   /* that it writes, triggers and foreign keys included (store/dq/names.h); returned memory, NULL: none */
+	bool has_effects; /* of what is local: it locks, signals, notifies or changes a setting */
 	bool fires_triggers;
-	unsigned uses; /* enum shadow_use */
+	bool revisits_table; /* of a DELETE: the action of a foreign key leads back to its table */
+	unsigned uses;       /* enum shadow_use */
 	enum shadow_key key;
 	enum shadow_slot slot;
 	char *fallback; /* for a released leader, which cannot run the statement; returned memory, NULL: none */
@@ -62,6 +65,9 @@ void shadow_info_done(struct shadow_info *info);
 /* database is borrowed for the shadow's life. Empty at first: it needs a load. */
 struct shadow *shadow_new(const char *database);
 void shadow_free(struct shadow *sh);
+
+/* For shadow_run() in another thread, of statements that sh has prepared. It shares nothing. NULL: out of memory. */
+struct shadow *shadow_copy(struct shadow *sh);
 
 uint64_t shadow_epoch(const struct shadow *sh); /* changes with every load */
 
@@ -85,14 +91,17 @@ struct shadow_session {
 	const char *user;
 	int32_t pid;
 	struct settings *settings; /* set_config() sets them */
-	const struct cursor *cursors;
-	json_t *(*list_cursors)(const struct cursor *cursors); /* the rows of pg_cursors; NULL: none */
-	/* An error ends the run. Both NULL: the statement may not lock or notify. */
+	const json_t *cursors;     /* the rows of pg_cursors; NULL: none */
+	const json_t *sessions;    /* the rows of pg_stat_activity; NULL: none */
+	json_t *counters;          /* sqlite_sequence, by table; NULL: it was not read */
+	/* An error ends the run. All NULL: the statement may not signal, lock or notify. */
+	int (*signal)(void *arg, int64_t pid, bool terminates, bool *ret, struct sqlerr *e);
 	int (*lock)(void *arg, const struct shadow_lock *call, bool *ret, struct sqlerr *e);
 	int (*notify)(void *arg, const char *channel, const char *payload, struct sqlerr *e);
 	void *arg;
-	struct sqlerr error; /* of those two */
-	bool has_reported; /* out: one of those that the client is told of (settings_report) was set */
+	struct sqlerr error; /* of those three */
+	bool has_reported;   /* out: one of those that the client is told of (settings_report) was set */
+	bool is_over_budget; /* out */
 };
 
 struct shadow_call {
@@ -100,11 +109,13 @@ struct shadow_call {
 	size_t len;
 	const struct dq_value *params;
 	size_t param_count;
-	struct shadow_session *session; /* NULL: its functions are NULL */
+	struct shadow_session *session;  /* NULL: its functions are NULL */
+	int budget_ms;                   /* of CPU time; 0: as much as the event loop can spare */
+	const atomic_bool *is_abandoned; /* may be NULL */
 };
 
 /* Run a statement that is_local; row_cb gets each row (its strings are borrowed for the call) and stops the run by an error of
- * its own. It blocks, but is bounded: 57014 after a fraction of a second. */
+ * its own. It blocks, and fails with 57014 beyond its budget. */
 typedef int (*shadow_row_cb)(void *arg, const struct dq_value *values, size_t count, struct sqlerr *e);
 int shadow_run(struct shadow *sh, const struct shadow_call *call, shadow_row_cb row_cb, void *arg, struct sqlerr *e) MUST_USE;
 

@@ -4,6 +4,7 @@
 
 #include "core/base/str.h"
 #include "store/frontend/shadow/catalog.h"
+#include "store/frontend/shadow/schema_rows.h"
 #include "store/frontend/shadow/shadow.h"
 #include "store/frontend/text/guard.h"
 
@@ -17,7 +18,8 @@ struct schema_facts {
 	uint32_t hash;
 	bool is_incomplete;       /* an index or trigger could not be created */
 	bool has_last_id_default; /* the authorizer does not see the functions of a default */
-	json_t *keys;             /* by table: its text, until objects_auto_key() replaces that */
+	json_t *enums;            /* pg/enum_type.h */
+	json_t *keys;             /* by table: what objects_auto_key() has found */
 	struct buf early_changes; /* the triggers that call changes() before a statement of their own has run; a set of names */
 };
 
@@ -25,8 +27,8 @@ struct shadow {
 	const char *database;
 	sqlite3 *db;
 	uint64_t epoch;
-	unsigned budget;
-	json_t *objects; /* [[is_trigger, name, rowid in the store], ...]; the catalogue's */
+	struct schema_rows rows;
+	json_t *listing; /* the last objects_list() */
 	json_t *roles;   /* [[name, is_admin], ...] */
 	struct catalog *catalog;
 	struct relation_entry *relations; /* that have been looked up (relation.h) */
@@ -34,7 +36,7 @@ struct shadow {
 	bool is_trusted; /* what runs is the catalogue's own */
 	/* What the authorizer saw of the statement that is being prepared. */
 	bool is_ddl, is_alone, reads_tables, reads_catalog, uses_local, is_secret;
-	bool is_refused, fires_triggers;
+	bool is_refused, has_effects, fires_triggers, revisits_table;
 	unsigned uses;     /* enum shadow_use */
 	struct buf tables; /* written; a set of names */
 	char function[64]; /* one that only the shadow has */

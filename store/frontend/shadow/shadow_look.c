@@ -29,11 +29,9 @@ static bool is_catalog(const char *database)
 /* count(*) of a table names no database, nor does a WITH clause that looks like one. */
 static bool has_object(const struct shadow *sh, const char *name)
 {
-	const json_t *object;
-	size_t i;
-
-	json_array_foreach(sh->objects, i,
-	                   object) if (strcasecmp(json_string_value(json_array_get(object, 1)), name) == 0) return true;
+	for (size_t i = 0; i < sh->rows.count; i++)
+		if (strcasecmp(sh->rows.items[i].name, name) == 0)
+			return true;
 	return false;
 }
 
@@ -67,6 +65,7 @@ static void note_action(struct shadow *sh, int action, const char *a, const char
 			sh->uses |= session_functions_use(b);
 		} else if (b != NULL && catalog_has_function(b)) {
 			sh->uses_local = true;
+			sh->has_effects = sh->has_effects || session_functions_have_effect(b);
 			str_copy(sh->function, sizeof(sh->function), b);
 		}
 		break;
@@ -120,12 +119,8 @@ static bool allows_write(int action, const char *database, struct guard_refusal 
 
 static bool is_trigger(const struct shadow *sh, const char *name)
 {
-	const json_t *object;
-	size_t i;
-
-	for (i = 0; name != NULL && (object = json_array_get(sh->objects, i)) != NULL; i++)
-		if (json_integer_value(json_array_get(object, 0)) != 0 &&
-		    strcmp(json_string_value(json_array_get(object, 1)), name) == 0)
+	for (size_t i = 0; name != NULL && i < sh->rows.count; i++)
+		if (sh->rows.items[i].is_trigger && strcmp(sh->rows.items[i].name, name) == 0)
 			return true;
 	return false;
 }
@@ -167,6 +162,9 @@ int shadow_authorize_cb(void *arg, int action, const char *a, const char *b, con
 
 	if (sh->is_trusted)
 		return SQLITE_OK;
+	if ((action == SQLITE_DELETE || action == SQLITE_UPDATE) && trigger == NULL && sh->tables.len > 0 &&
+	    strcasecmp(a, names_first(sh->tables.data)) == 0)
+		sh->revisits_table = true;
 	note_action(sh, action, a, b, database);
 	if (action == SQLITE_INSERT || action == SQLITE_UPDATE || action == SQLITE_DELETE)
 		sh->fires_triggers = sh->fires_triggers || trigger != NULL;

@@ -7,6 +7,8 @@
 #include "store/frontend/value/array_text.h"
 #include "store/frontend/value/datetime.h"
 #include "store/frontend/value/interval.h"
+#include "store/frontend/value/param.h"
+#include "store/frontend/value/result.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -192,12 +194,17 @@ int bind_encode(const struct statement *st, size_t column, int format, const str
 	struct value shown = {.v = *v};
 	int rc;
 
-	if (st->typing == NULL || format == FORMAT_TAGGED)
-		return type_encode(out, c->oid, format, v, c->name, e);
-	if (format == FORMAT_TEXT && (v->type != DQ_INTEGER || sqltype_is_float(c->oid)))
-		value_output(&shown, c->oid, &st->typing->zone);
-	rc = format == FORMAT_TEXT ? type_encode(out, c->oid == OID_BOOL ? OID_BOOL : OID_TEXT, format, &shown.v, c->name, e)
-	                           : encode_binary(out, c->oid, &shown, c->name, e);
+	if (format == FORMAT_TEXT)
+		datetime_make_readable(&shown, c->oid, c->is_canonical || st->typing != NULL);
+	if (st->typing == NULL || format == FORMAT_TAGGED) {
+		rc = type_encode(out, c->oid, format, &shown.v, c->name, e);
+	} else if (format == FORMAT_BINARY) {
+		rc = encode_binary(out, c->oid, &shown, c->name, e);
+	} else {
+		if (v->type != DQ_INTEGER || sqltype_is_float(c->oid))
+			value_output(&shown, c->oid, &st->typing->zone);
+		rc = type_encode(out, c->oid == OID_BOOL ? OID_BOOL : OID_TEXT, format, &shown.v, c->name, e);
+	}
 	value_done(&shown);
 	return rc;
 }

@@ -5,6 +5,8 @@
 #include "store/frontend/shadow/relation.h"
 #include "store/frontend/statement/infer.h"
 #include "store/frontend/statement/literal.h"
+#include "store/frontend/text/glob_sql.h"
+#include "store/frontend/text/rewrite.h"
 #include "store/frontend/text/spelling.h"
 #include "store/frontend/text/time_sql.h"
 #include "store/frontend/text/token_step.h"
@@ -25,10 +27,12 @@ struct edit {
 /* Expressions are reported from the inside out, so the edits inside a new one are always the last. */
 struct editor {
 	const char *end;
+	const struct scope *scope;
 	struct edit *edits;
 	size_t count, capacity;
 	bool is_normalized;         /* the rows are in the canonical forms */
 	uint32_t *converted_params; /* if they are not: the types of the parameters to convert */
+	bool is_month_first;
 	int rc;
 	struct sqlerr *e;
 };
@@ -266,12 +270,34 @@ static void on_operator(struct editor *ed, const struct operand *a, const struct
 		refuse(ed, "this operator on jsonb", "json_remove() or json_patch()");
 }
 
+/* column GLOB 'literal' or parameter. The target of ON CONFLICT must stay as its index spells it. */
+static void on_glob(struct editor *ed, const struct operand *a, const struct operand *b)
+{
+	struct token first = token_next_solid(b->at, b->stop), name = {0}, behind = token_next_solid(b->stop, ed->end);
+	bool is_literal = first.kind == TOKEN_STRING && token_after(&first, b->stop).kind == TOKEN_END;
+	struct buf column = {0}, pattern = {0}, text = {0};
+
+	for (struct token t = token_next_solid(a->at, a->stop); t.kind != TOKEN_END; t = token_after(&t, a->stop))
+		name = t;
+	if (!a->is_column || !(is_literal || (b->param != 0 && may_repeat(b))) || token_is_word(&behind, "ESCAPE") ||
+	    !token_is_name(&name) || !scope_is_text(ed->scope, &name) || strcasestr(ed->scope->sql, "CONFLICT") != NULL)
+		return;
+	render(ed, a->at, a->stop, &column);
+	render(ed, b->at, b->stop, &pattern);
+	glob_sql_put(&text, column.data, pattern.data);
+	replace(ed, a->at, b->stop, &text);
+	buf_done(&column);
+	buf_done(&pattern);
+}
+
 /* ILIKE has become LIKE with a mark. The backslash is its escape character. */
 static void on_pattern(struct editor *ed, const struct operand *a, const struct operand *b)
 {
-	struct token next = token_next_solid(b->stop, ed->end);
+	struct token next = token_next_solid(b->stop, ed->end), op = token_next_solid(a->stop, ed->end);
 	struct buf text = {0};
 
+	if (token_is_word(&op, "GLOB"))
+		on_glob(ed, a, b);
 	if (memmem(a->stop, (size_t)(b->at - a->stop), SQLTYPE_ANNOTATION, strlen(SQLTYPE_ANNOTATION)) == NULL ||
 	    token_is_word(&next, "ESCAPE"))
 		return;
@@ -320,8 +346,11 @@ static void on_cast(struct editor *ed, const struct operand *whole, const struct
 	} else if (!sqlite_casts_exactly(inner->oid, to) && !(to.oid == OID_BOOL && inner->param != 0)) {
 		buf_puts(&text, FUNCTION_PREFIX "convert(");
 		render(ed, inner->at, inner->stop, &text);
-		buf_printf(&text, ", %u, %d, %d, %d)", to.oid, to.precision, to.scale,
+		buf_printf(&text, ", %u, %d, %d, %d", to.oid, to.precision, to.scale,
 		           inner->oid == OID_FLOAT8 && inner->is_column);
+		if (!ed->is_month_first && (to.oid == OID_DATE || sqltype_is_timestamp(to.oid)))
+			buf_printf(&text, ", %d", DATE_YEAR_FIRST);
+		buf_puts(&text, ")");
 	}
 	value_done(&v);
 	if (text.len > 0)
@@ -431,7 +460,7 @@ static int prepare_again(struct shadow *sh, struct buf *sql, struct statement *s
 static void observe(struct shadow *sh, const char *sql, size_t len, struct editor *ed, struct statement *st)
 {
 	bool has_notation = strcasestr(sql, "CAST") != NULL || strcasestr(sql, "CURRENT_") != NULL ||
-	                    strstr(sql, SQLTYPE_ANNOTATION) != NULL;
+	                    strstr(sql, SQLTYPE_ANNOTATION) != NULL || strcasestr(sql, "GLOB") != NULL;
 	struct scope sc;
 	struct expr x;
 	uint32_t *met;
@@ -440,6 +469,7 @@ static void observe(struct shadow *sh, const char *sql, size_t len, struct edito
 	if (has_notation || scope_has_canonical_types(&sc)) {
 		sc.observe_cb = observe_cb;
 		sc.observer = ed;
+		ed->scope = &sc;
 		sc.steps = (unsigned)len;
 		ed->is_normalized = scope_is_normalized(&sc);
 		ed->converted_params = mem_alloc((st->info.param_count + 1) * sizeof(*ed->converted_params));
@@ -449,12 +479,13 @@ static void observe(struct shadow *sh, const char *sql, size_t len, struct edito
 		st->canonical_oids = ed->is_normalized ? met : ed->converted_params;
 		free(ed->is_normalized ? ed->converted_params : met);
 	}
+	ed->scope = NULL;
 	scope_done(&sc);
 }
 
-int canonical_apply(struct shadow *sh, const char *sql, size_t len, struct statement *st, struct sqlerr *e)
+int canonical_apply(struct shadow *sh, const char *sql, size_t len, bool is_month_first, struct statement *st, struct sqlerr *e)
 {
-	struct editor ed = {.end = sql + len, .e = e};
+	struct editor ed = {.end = sql + len, .is_month_first = is_month_first, .e = e};
 	struct buf text = {0};
 
 	if (st->info.is_ddl) {

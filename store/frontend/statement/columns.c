@@ -42,39 +42,39 @@ static struct token next_union(struct token t, const char *end)
 	return t;
 }
 
-/* x->t begins an item. Its type, with x->t moved to the ',' behind it or to what ends the list. */
+/* x->w.t begins an item. Its type, with x->w.t moved to the ',' behind it or to what ends the list. */
 static struct operand read_item(struct expr *x)
 {
 	struct operand o = expr_read(x), text = {.oid = OID_TEXT};
 
-	if (token_is_word(&x->t, "AS"))
-		x->t = token_after(&x->t, x->end);
-	if (token_is_symbol(&x->t, ',') || x->t.kind == TOKEN_END)
+	if (token_is_word(&x->w.t, "AS"))
+		words_next(&x->w);
+	if (token_is_symbol(&x->w.t, ',') || x->w.t.kind == TOKEN_END)
 		return o;
-	if (token_is_name(&x->t) || x->t.kind == TOKEN_STRING) {
-		struct token next = token_after(&x->t, x->end);
+	if (token_is_name(&x->w.t) || x->w.t.kind == TOKEN_STRING) {
+		struct token next = token_after(&x->w.t, x->w.end);
 
 		if (token_is_symbol(&next, ',')) /* an alias */
-			x->t = next;
+			x->w.t = next;
 		return o;
 	}
 	return text;
 }
 
-/* '*' or t.*: x->t moves behind it. */
+/* '*' or t.*: x->w.t moves behind it. */
 static bool take_star(struct expr *x)
 {
-	struct token t = x->t, next;
+	struct token t = x->w.t, next;
 
 	while (token_is_name(&t)) {
-		next = token_after(&t, x->end);
+		next = token_after(&t, x->w.end);
 		if (!token_is_symbol(&next, '.'))
 			return false;
-		t = token_after(&next, x->end);
+		t = token_after(&next, x->w.end);
 	}
 	if (!token_is_symbol(&t, '*'))
 		return false;
-	x->t = token_after(&t, x->end);
+	x->w.t = token_after(&t, x->w.end);
 	return true;
 }
 
@@ -114,9 +114,9 @@ static bool read_list(struct lists *l, struct token start, struct operand *items
 			items[i] = read_item(&x);
 			l->sc.is_idle = false;
 		}
-		if (!token_is_symbol(&x.t, ','))
+		if (!token_is_symbol(&x.w.t, ','))
 			return star == SIZE_MAX ? i + 1 == count : spread(items, i + 1, star, count);
-		x.t = token_after(&x.t, x.end);
+		words_next(&x.w);
 	}
 	return false;
 }

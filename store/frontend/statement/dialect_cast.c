@@ -2,6 +2,7 @@
 
 #include "store/frontend/pg/types_array.h"
 #include "store/frontend/statement/literal.h"
+#include "store/frontend/text/rewrite.h"
 #include "store/frontend/text/type_name.h"
 #include "store/frontend/value/value.h"
 

@@ -2,8 +2,8 @@
 #ifndef STORE_FRONTEND_DIALECT_INTERNAL_H
 #define STORE_FRONTEND_DIALECT_INTERNAL_H
 
+#include "core/sql/token.h"
 #include "store/frontend/statement/dialect.h"
-#include "store/frontend/text/token.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,5 +1,6 @@
 /* The first look at a statement: where it ends, what it is about, and whether it needs any rewriting. Most need none. */
 #include "store/frontend/statement/dialect_internal.h"
+#include "store/frontend/text/token_step.h"
 
 #include <pthread.h>
 #include <stdbool.h>
@@ -67,34 +68,19 @@ static bool is_of_catalog(const struct token *t)
 	        (t->len >= 18 && strncasecmp(name, "information_schema", 18) == 0));
 }
 
-static void look_at_start(struct pass *p, const struct token *first, bool *ret_is_trigger)
-{
-	struct token t = pass_after(p, first);
-
-	p->is_query = token_is_word(first, "SELECT") || token_is_word(first, "WITH") || token_is_word(first, "VALUES");
-	p->is_ddl = token_is_word(first, "CREATE") || token_is_word(first, "ALTER") || token_is_word(first, "DROP");
-	if (!token_is_word(first, "CREATE"))
-		return;
-	if (token_is_word(&t, "TEMP") || token_is_word(&t, "TEMPORARY"))
-		t = pass_after(p, &t);
-	*ret_is_trigger = token_is_word(&t, "TRIGGER");
-}
-
-/* CREATE TRIGGER has statements of its own, and ends behind their END. */
 bool dialect_look(struct pass *p)
 {
-	struct token t = token_next_solid(p->base, p->end), last = {0}, before = {0};
+	struct token t = token_next_solid(p->base, p->end), last = {0};
 	static pthread_once_t once = PTHREAD_ONCE_INIT; /* an application may have several stores, each with a thread */
-	bool is_trigger = false, is_changing = false;
+	bool is_changing = false;
 
 	pthread_once(&once, fill_known);
-	look_at_start(p, &t, &is_trigger);
-	for (; t.kind != TOKEN_END; before = last, last = t, t = pass_after(p, &t)) {
-		if (token_is_symbol(&t, ';') && (!is_trigger || (token_is_word(&last, "END") && token_is_symbol(&before, ';'))))
-			break;
+	p->is_query = token_is_select(&t);
+	p->is_ddl = token_is_word(&t, "CREATE") || token_is_word(&t, "ALTER") || token_is_word(&t, "DROP");
+	p->end = token_statement_end(p->base, p->end);
+	for (; t.at < p->end; last = t, t = pass_after(p, &t)) {
 		p->is_catalog = p->is_catalog || is_of_catalog(&t);
 		is_changing = is_changing || may_change(&t, &last);
 	}
-	p->end = t.at;
 	return is_changing || p->is_catalog;
 }

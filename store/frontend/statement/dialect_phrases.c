@@ -1,4 +1,4 @@
-/* Pieces of PostgreSQL's SQL and what they are in SQLite's. A new client that stumbles usually needs a line here, no code. */
+/* Pieces of PostgreSQL's SQL and what they are in SQLite's. New notation belongs in the translator. */
 #include "store/frontend/statement/dialect.h"
 
 const struct phrase dialect_phrases[] = {
@@ -47,6 +47,10 @@ const struct phrase dialect_phrases[] = {
 
         {PHRASE_CATALOG, "array(select x from pg_catalog.unnest(evttags) as t(x))", "NULL"},
         {PHRASE_CATALOG, "trim(trailing ';' from pg_catalog.pg_get_ruledef(r.oid, true))", "NULL"},
+
+        /* DBD::Pg's last_insert_id: a sequence that its column does not own, which there is none of */
+        {PHRASE_CATALOG, "substring(pg_catalog.pg_get_expr(d.adbin, d.adrelid) from '^nextval\\(''(.+)''::[\\w\\s]+\\)$')",
+         "NULL"},
 
         /* SQLAlchemy 1.4: columns with their identity, primary key columns */
         {PHRASE_CATALOG,

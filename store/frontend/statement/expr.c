@@ -44,24 +44,11 @@ struct operator
 	struct token last;
 };
 
-static void step(struct expr *x)
-{
-	x->t = token_after(&x->t, x->end);
-}
-
-static bool take_word(struct expr *x, const char *word)
-{
-	if (!token_is_word(&x->t, word))
-		return false;
-	step(x);
-	return true;
-}
-
 void expr_init(struct expr *x, struct scope *sc, const char *at, const char *end, uint32_t *params)
 {
 	x->sc = sc;
-	x->end = end;
-	x->t = token_next_solid(at, end);
+	x->w.end = end;
+	x->w.t = token_next_solid(at, end);
 	x->params = params;
 }
 
@@ -132,37 +119,37 @@ static bool is_joined(const struct token *a, const struct token *b, char c)
 
 static struct operator symbol_operator(const struct expr *x)
 {
-	struct token next = token_after(&x->t, x->end);
-	struct operator op = {POWER_NONE, IS_COMPARISON, x->t};
+	struct token next = token_after(&x->w.t, x->w.end);
+	struct operator op = {POWER_NONE, IS_COMPARISON, x->w.t};
 
-	switch (x->t.kind == TOKEN_SYMBOL && x->t.len == 1 ? x->t.at[0] : '\0') {
+	switch (x->w.t.kind == TOKEN_SYMBOL && x->w.t.len == 1 ? x->w.t.at[0] : '\0') {
 	case '=':
 	case '!':
 		op.power = POWER_EQUAL;
-		if (is_joined(&x->t, &next, '='))
+		if (is_joined(&x->w.t, &next, '='))
 			op.last = next;
 		break;
 	case '<':
 	case '>':
 		op.power = POWER_ORDER;
-		if (is_joined(&x->t, &next, x->t.at[0]))
+		if (is_joined(&x->w.t, &next, x->w.t.at[0]))
 			op = (struct operator){POWER_BITS, IS_BITS, next};
-		else if (is_joined(&x->t, &next, '=') || is_joined(&x->t, &next, '>'))
+		else if (is_joined(&x->w.t, &next, '=') || is_joined(&x->w.t, &next, '>'))
 			op.last = next;
 		break;
 	case '|':
-		op = (struct operator){POWER_BITS, IS_BITS, x->t};
-		if (is_joined(&x->t, &next, '|'))
+		op = (struct operator){POWER_BITS, IS_BITS, x->w.t};
+		if (is_joined(&x->w.t, &next, '|'))
 			op = (struct operator){POWER_CONCAT, IS_TEXT, next};
 		break;
 	case '&':
-		op = (struct operator){POWER_BITS, IS_BITS, x->t};
+		op = (struct operator){POWER_BITS, IS_BITS, x->w.t};
 		break;
 	case '-':
 	case '+':
-		op = (struct operator){POWER_SUM, IS_ARITHMETIC, x->t};
-		if (x->t.at[0] == '-' && is_joined(&x->t, &next, '>')) { /* -> and ->> of JSON */
-			struct token third = token_after(&next, x->end);
+		op = (struct operator){POWER_SUM, IS_ARITHMETIC, x->w.t};
+		if (x->w.t.at[0] == '-' && is_joined(&x->w.t, &next, '>')) { /* -> and ->> of JSON */
+			struct token third = token_after(&next, x->w.end);
 
 			op = (struct operator){POWER_CONCAT, IS_TEXT, is_joined(&next, &third, '>') ? third : next};
 		}
@@ -170,7 +157,7 @@ static struct operator symbol_operator(const struct expr *x)
 	case '*':
 	case '/':
 	case '%':
-		op = (struct operator){POWER_PRODUCT, IS_ARITHMETIC, x->t};
+		op = (struct operator){POWER_PRODUCT, IS_ARITHMETIC, x->w.t};
 		break;
 	default:
 		break;
@@ -200,7 +187,7 @@ static const struct {
 
 static struct operator read_operator(const struct expr *x)
 {
-	struct token t = x->t;
+	struct token t = x->w.t;
 	struct operator op = {POWER_NONE, IS_LOGIC, t};
 	bool has_not = token_is_word(&t, "NOT");
 	size_t i;
@@ -208,7 +195,7 @@ static struct operator read_operator(const struct expr *x)
 	if (t.kind != TOKEN_WORD)
 		return symbol_operator(x);
 	if (has_not)
-		t = token_after(&t, x->end);
+		t = token_after(&t, x->w.end);
 	for (i = 0; i < sizeof(word_operators) / sizeof(word_operators[0]); i++) {
 		if (!token_is_word(&t, word_operators[i].word) || (!has_not && token_is_word(&t, "NULL")))
 			continue;
@@ -217,10 +204,10 @@ static struct operator read_operator(const struct expr *x)
 	}
 	if (!token_is_word(&t, "IS"))
 		return op;
-	t = token_after(&op.last, x->end);
+	t = token_after(&op.last, x->w.end);
 	while (token_is_word(&t, "NOT") || token_is_word(&t, "DISTINCT") || token_is_word(&t, "FROM")) {
 		op.last = t;
-		t = token_after(&t, x->end);
+		t = token_after(&t, x->w.end);
 	}
 	return op;
 }
@@ -230,14 +217,14 @@ static struct operand read_power(struct expr *x, enum power least);
 /* IN (a, b), IN (SELECT ...), IN table */
 static void read_in(struct expr *x, const struct operand *left)
 {
-	struct token close = token_closing(x->t, x->end), next = token_after(&x->t, x->end);
+	struct token close = token_closing(x->w.t, x->w.end), next = token_after(&x->w.t, x->w.end);
 	struct operand item;
 
-	if (!token_is_symbol(&x->t, '(')) {
-		step(x);
-		if (token_is_symbol(&x->t, '.')) {
-			step(x);
-			step(x);
+	if (!token_is_symbol(&x->w.t, '(')) {
+		words_next(&x->w);
+		if (token_is_symbol(&x->w.t, '.')) {
+			words_next(&x->w);
+			words_next(&x->w);
 		}
 		return;
 	}
@@ -248,13 +235,13 @@ static void read_in(struct expr *x, const struct operand *left)
 		return;
 	}
 	do {
-		step(x);
+		words_next(&x->w);
 		item = read_power(x, POWER_OR);
 		compare(x, left, &item);
 		expr_report(x, (struct expr_event){.kind = EXPR_MEMBER, .left = left, .right = &item});
-	} while (token_is_symbol(&x->t, ','));
-	x->t = close;
-	step(x);
+	} while (token_is_symbol(&x->w.t, ','));
+	x->w.t = close;
+	words_next(&x->w);
 }
 
 static struct operand read_right(struct expr *x, const struct operand *left, const struct operator* op)
@@ -264,7 +251,7 @@ static struct operand read_right(struct expr *x, const struct operand *left, con
 	if (op->kind == IS_NULL_TEST)
 		return result;
 	if (op->kind == IS_COLLATE) {
-		step(x);
+		words_next(&x->w);
 		return *left;
 	}
 	if (op->kind == IS_IN) {
@@ -274,7 +261,7 @@ static struct operand read_right(struct expr *x, const struct operand *left, con
 	right = read_power(x, op->power + 1);
 	if (op->kind == IS_COMPARISON || op->kind == IS_BETWEEN)
 		compare(x, left, &right);
-	if (op->kind == IS_BETWEEN && take_word(x, "AND")) {
+	if (op->kind == IS_BETWEEN && words_eat(&x->w, "AND")) {
 		struct operand high = read_power(x, POWER_ORDER);
 
 		compare(x, left, &high);
@@ -301,51 +288,51 @@ static struct operand read_right(struct expr *x, const struct operand *left, con
 
 static struct operand read_param(struct expr *x)
 {
-	struct token number = token_next(x->t.at + 1, x->end);
+	struct token number = token_next(x->w.t.at + 1, x->w.end);
 	struct operand o = {0};
 
-	step(x);
+	words_next(&x->w);
 	if (number.kind == TOKEN_NUMBER) {
 		o.param = (unsigned)strtoul(number.at, NULL, 10);
-		step(x);
+		words_next(&x->w);
 	}
 	return o;
 }
 
 static struct operand read_number(struct expr *x)
 {
-	bool is_hex = x->t.len > 1 && (x->t.at[1] | 0x20) == 'x', is_real = false;
+	bool is_hex = x->w.t.len > 1 && (x->w.t.at[1] | 0x20) == 'x', is_real = false;
 	struct operand o = {0};
 	size_t i;
 
-	for (i = 0; i < x->t.len && !is_hex; i++)
-		is_real = is_real || x->t.at[i] == '.' || (x->t.at[i] | 0x20) == 'e';
-	o.oid = is_real || x->t.len > 18 ? OID_FLOAT8 : OID_INT8; /* what is too long for an integer is a real */
-	step(x);
+	for (i = 0; i < x->w.t.len && !is_hex; i++)
+		is_real = is_real || x->w.t.at[i] == '.' || (x->w.t.at[i] | 0x20) == 'e';
+	o.oid = is_real || x->w.t.len > 18 ? OID_FLOAT8 : OID_INT8; /* what is too long for an integer is a real */
+	words_next(&x->w);
 	return o;
 }
 
 /* (a), (a, b), (SELECT ...) */
 static struct operand read_group(struct expr *x)
 {
-	struct token close = token_closing(x->t, x->end);
+	struct token close = token_closing(x->w.t, x->w.end);
 	struct operand o = {0};
 
-	step(x);
-	if (token_is_select(&x->t)) {
-		o.oid = columns_first(x->sc, x->t.at, close.at);
+	words_next(&x->w);
+	if (token_is_select(&x->w.t)) {
+		o.oid = columns_first(x->sc, x->w.t.at, close.at);
 		if (x->params != NULL)
-			infer_range(x, x->t.at, close.at);
+			infer_range(x, x->w.t.at, close.at);
 	} else {
 		o = read_power(x, POWER_OR);
-		while (token_is_symbol(&x->t, ',')) {
-			step(x);
+		while (token_is_symbol(&x->w.t, ',')) {
+			words_next(&x->w);
 			(void)read_power(x, POWER_OR);
 			o = (struct operand){0};
 		}
 	}
-	x->t = close;
-	step(x);
+	x->w.t = close;
+	words_next(&x->w);
 	return o;
 }
 
@@ -354,37 +341,37 @@ static struct operand read_case(struct expr *x)
 {
 	struct operand subject = {0}, result = {.is_null = true}, o;
 
-	step(x);
-	if (!token_is_word(&x->t, "WHEN"))
+	words_next(&x->w);
+	if (!token_is_word(&x->w.t, "WHEN"))
 		subject = read_power(x, POWER_OR);
-	while (take_word(x, "WHEN")) {
+	while (words_eat(&x->w, "WHEN")) {
 		o = read_power(x, POWER_OR);
 		compare(x, &subject, &o);
-		if (!take_word(x, "THEN"))
+		if (!words_eat(&x->w, "THEN"))
 			return (struct operand){0};
 		o = read_power(x, POWER_OR);
 		result = (struct operand){.oid = expr_unite(&result, &o), .is_null = result.is_null && o.is_null};
 	}
-	if (take_word(x, "ELSE")) {
+	if (words_eat(&x->w, "ELSE")) {
 		o = read_power(x, POWER_OR);
 		result = (struct operand){.oid = expr_unite(&result, &o)};
 	}
-	(void)take_word(x, "END");
+	(void)words_eat(&x->w, "END");
 	return result;
 }
 
 /* a, t.a, main.t.a */
 static struct operand read_column(struct expr *x)
 {
-	struct token of = {TOKEN_END, x->end, 0}, name = x->t;
+	struct token of = {TOKEN_END, x->w.end, 0}, name = x->w.t;
 	struct operand o = {0};
 
-	step(x);
-	while (token_is_symbol(&x->t, '.')) {
-		step(x);
+	words_next(&x->w);
+	while (token_is_symbol(&x->w.t, '.')) {
+		words_next(&x->w);
 		of = name;
-		name = x->t;
-		step(x);
+		name = x->w.t;
+		words_next(&x->w);
 	}
 	o.oid = scope_column(x->sc, &of, &name);
 	o.is_column = true;
@@ -404,28 +391,28 @@ static bool is_clause(const struct token *t)
 
 static struct operand read_word(struct expr *x)
 {
-	struct token next = token_after(&x->t, x->end);
+	struct token next = token_after(&x->w.t, x->w.end);
 	struct operand o = {0};
 
-	if (token_is_word(&x->t, "NOT")) {
-		step(x);
+	if (token_is_word(&x->w.t, "NOT")) {
+		words_next(&x->w);
 		o = read_power(x, POWER_NOT);
 		o = (struct operand){.oid = o.oid == OID_BOOL ? OID_BOOL : OID_INT8};
-	} else if (token_is_word(&x->t, "NULL")) {
-		step(x);
+	} else if (token_is_word(&x->w.t, "NULL")) {
+		words_next(&x->w);
 		o.is_null = true;
-	} else if (token_is_word(&x->t, "TRUE") || token_is_word(&x->t, "FALSE")) {
-		step(x);
+	} else if (token_is_word(&x->w.t, "TRUE") || token_is_word(&x->w.t, "FALSE")) {
+		words_next(&x->w);
 		o.oid = OID_BOOL;
-	} else if (token_is_word(&x->t, "CASE")) {
+	} else if (token_is_word(&x->w.t, "CASE")) {
 		o = read_case(x);
-	} else if (token_is_word(&x->t, "X") && next.kind == TOKEN_STRING) {
-		step(x);
-		step(x);
+	} else if (token_is_word(&x->w.t, "X") && next.kind == TOKEN_STRING) {
+		words_next(&x->w);
+		words_next(&x->w);
 		o.oid = OID_BYTEA;
-	} else if (token_is_symbol(&next, '(') && !is_clause(&x->t)) {
+	} else if (token_is_symbol(&next, '(') && !is_clause(&x->w.t)) {
 		o = expr_call(x);
-	} else if (!is_clause(&x->t)) {
+	} else if (!is_clause(&x->w.t)) {
 		o = read_column(x);
 	}
 	return o;
@@ -438,21 +425,21 @@ static struct operand read_one(struct expr *x)
 	if (x->sc->steps == 0)
 		return o;
 	x->sc->steps--;
-	if (x->t.kind == TOKEN_NUMBER)
+	if (x->w.t.kind == TOKEN_NUMBER)
 		return read_number(x);
-	if (x->t.kind == TOKEN_STRING) {
-		step(x);
+	if (x->w.t.kind == TOKEN_STRING) {
+		words_next(&x->w);
 		o.oid = OID_TEXT;
 		return o;
 	}
-	if (token_is_symbol(&x->t, '?'))
+	if (token_is_symbol(&x->w.t, '?'))
 		return read_param(x);
-	if (token_is_symbol(&x->t, '('))
+	if (token_is_symbol(&x->w.t, '('))
 		return read_group(x);
-	if (token_is_symbol(&x->t, '-') || token_is_symbol(&x->t, '+') || token_is_symbol(&x->t, '~')) {
-		bool is_bits = token_is_symbol(&x->t, '~'), keeps = token_is_symbol(&x->t, '+');
+	if (token_is_symbol(&x->w.t, '-') || token_is_symbol(&x->w.t, '+') || token_is_symbol(&x->w.t, '~')) {
+		bool is_bits = token_is_symbol(&x->w.t, '~'), keeps = token_is_symbol(&x->w.t, '+');
 
-		step(x);
+		words_next(&x->w);
 		o = read_power(x, POWER_SIGN);
 		if (!keeps)
 			o = (struct operand){.oid = is_bits || o.oid == OID_BOOL ? OID_INT8
@@ -460,27 +447,27 @@ static struct operand read_one(struct expr *x)
 			                                                         : OID_NUMERIC};
 		return o;
 	}
-	return token_is_name(&x->t) ? (x->t.kind == TOKEN_WORD ? read_word(x) : read_column(x)) : o;
+	return token_is_name(&x->w.t) ? (x->w.t.kind == TOKEN_WORD ? read_word(x) : read_column(x)) : o;
 }
 
 static struct operand read_power(struct expr *x, enum power least)
 {
-	const char *start = x->t.at;
+	const char *start = x->w.t.at;
 	struct operand left = read_one(x);
 
-	while (x->t.at != start && x->sc->steps > 0) {
+	while (x->w.t.at != start && x->sc->steps > 0) {
 		struct operator op = read_operator(x);
 
 		if (op.power == POWER_NONE || op.power < least)
 			break;
 		left.at = start;
-		left.stop = x->t.at;
-		x->t = op.last;
-		step(x);
+		left.stop = x->w.t.at;
+		x->w.t = op.last;
+		words_next(&x->w);
 		left = read_right(x, &left, &op);
 	}
-	left.at = x->t.at != start ? start : NULL;
-	left.stop = x->t.at;
+	left.at = x->w.t.at != start ? start : NULL;
+	left.stop = x->w.t.at;
 	return left;
 }
 

@@ -4,14 +4,14 @@
 #define STORE_FRONTEND_EXPR_H
 
 #include "store/frontend/statement/scope.h"
+#include "store/frontend/text/words.h"
 
 #include <stdbool.h>
 #include <stdint.h>
 
 struct expr {
 	struct scope *sc;
-	const char *end;
-	struct token t;   /* the next one */
+	struct words w;
 	uint32_t *params; /* of TOKEN_MAX_PARAMS: types of ?1, ?2 ... as far as they were met; NULL: not wanted */
 };
 
@@ -41,7 +41,7 @@ void expr_report(const struct expr *x, struct expr_event ev);
 
 void expr_init(struct expr *x, struct scope *sc, const char *at, const char *end, uint32_t *params);
 
-/* Reads the expression at x->t; behind it x->t is what follows. Where none begins, nothing is read. */
+/* Reads the expression at x->w; behind it x->w is what follows. Where none begins, nothing is read. */
 struct operand expr_read(struct expr *x);
 
 /* A parameter meets something of the type. Two different types make text of it, two different numbers numeric. An array stays

@@ -57,6 +57,8 @@ static const struct {
         {"julianday", ALWAYS, OID_FLOAT8},
         {"randomblob", ALWAYS, OID_BYTEA},
         {"zeroblob", ALWAYS, OID_BYTEA},
+        {"pg_cancel_backend", ALWAYS, OID_BOOL},
+        {"pg_terminate_backend", ALWAYS, OID_BOOL},
         {"pg_backend_pid", ALWAYS, OID_INT8},
         {"pg_is_in_recovery", ALWAYS, OID_BOOL},
         {"pg_table_is_visible", ALWAYS, OID_BOOL},
@@ -87,22 +89,17 @@ static const struct {
         {"iif", UNITED_2, 0},
 };
 
-static void step(struct expr *x)
-{
-	x->t = token_after(&x->t, x->end);
-}
-
 /* CAST(x AS type), whose text is `whole`. */
 static struct operand read_cast(struct expr *x, struct operand whole)
 {
 	struct operand inner = expr_read(x), o = {.oid = OID_TEXT};
 	bool is_marked;
-	uint32_t exact = type_name_of_cast(x->t.at, whole.stop, &is_marked).oid;
+	uint32_t exact = type_name_of_cast(x->w.t.at, whole.stop, &is_marked).oid;
 	char name[64];
 
-	if (token_is_word(&x->t, "AS"))
-		step(x);
-	if (x->t.kind == TOKEN_WORD && x->t.at < whole.stop && token_value(&x->t, name, sizeof(name)))
+	if (token_is_word(&x->w.t, "AS"))
+		words_next(&x->w);
+	if (x->w.t.kind == TOKEN_WORD && x->w.t.at < whole.stop && token_value(&x->w.t, name, sizeof(name)))
 		o.oid = type_oid_of_decltype(name);
 	if (exact == OID_TIMESTAMPTZ || (x->sc->observe_cb != NULL && (exact == OID_JSONB || exact == OID_INTERVAL)))
 		o.oid = exact;
@@ -117,7 +114,7 @@ static struct operand read_arguments(struct expr *x, bool is_united, unsigned sk
 	struct operand all = {.is_null = true}, waiting = {0}, o;
 	unsigned i;
 
-	for (i = 0;; i++, step(x)) {
+	for (i = 0;; i++, words_next(&x->w)) {
 		o = expr_read(x);
 		if (i == 0)
 			*ret_first = o;
@@ -128,7 +125,7 @@ static struct operand read_arguments(struct expr *x, bool is_united, unsigned sk
 			all = (struct operand){.oid = expr_unite(&all, &o),
 			                       .is_null = all.is_null && (o.is_null || o.param > 0)};
 		}
-		if (!token_is_symbol(&x->t, ','))
+		if (!token_is_symbol(&x->w.t, ','))
 			return all;
 	}
 }
@@ -159,40 +156,40 @@ static uint32_t type_of_call(const struct token *name, struct expr *x)
 /* FILTER (WHERE ...), OVER name, OVER (...) */
 static void read_tail(struct expr *x)
 {
-	while (token_is_word(&x->t, "FILTER") || token_is_word(&x->t, "OVER")) {
-		step(x);
-		if (token_is_symbol(&x->t, '(')) {
-			struct token close = token_closing(x->t, x->end);
+	while (token_is_word(&x->w.t, "FILTER") || token_is_word(&x->w.t, "OVER")) {
+		words_next(&x->w);
+		if (token_is_symbol(&x->w.t, '(')) {
+			struct token close = token_closing(x->w.t, x->w.end);
 
 			if (x->params != NULL)
-				infer_range(x, x->t.at + 1, close.at);
-			x->t = close;
+				infer_range(x, x->w.t.at + 1, close.at);
+			x->w.t = close;
 		}
-		step(x);
+		words_next(&x->w);
 	}
 }
 
 struct operand expr_call(struct expr *x)
 {
-	struct token name = x->t, close;
+	struct token name = x->w.t, close;
 	struct operand o = {0};
 
-	step(x);
-	close = token_closing(x->t, x->end);
-	step(x);
+	words_next(&x->w);
+	close = token_closing(x->w.t, x->w.end);
+	words_next(&x->w);
 	if (token_is_word(&name, "CAST")) {
 		o = read_cast(x, (struct operand){.at = name.at, .stop = close.at + close.len});
 	} else if (token_is_word(&name, "EXISTS")) {
 		if (x->params != NULL)
-			infer_range(x, x->t.at, close.at);
+			infer_range(x, x->w.t.at, close.at);
 		o.oid = OID_BOOL;
 	} else {
-		if (token_is_word(&x->t, "DISTINCT"))
-			step(x);
+		if (token_is_word(&x->w.t, "DISTINCT"))
+			words_next(&x->w);
 		o.oid = type_of_call(&name, x);
 	}
-	x->t = close;
-	step(x);
+	x->w.t = close;
+	words_next(&x->w);
 	read_tail(x);
 	return o;
 }

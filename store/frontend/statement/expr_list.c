@@ -13,17 +13,17 @@ static unsigned param_of_list(const struct expr *x, struct token t)
 	unsigned n;
 	size_t i;
 
-	for (i = 0; i < sizeof(words) / sizeof(words[0]); i++, t = token_after(&t, x->end))
+	for (i = 0; i < sizeof(words) / sizeof(words[0]); i++, t = token_after(&t, x->w.end))
 		if (!token_is_word(&t, words[i]))
 			return 0;
 	while (token_is_symbol(&t, '(') || token_is_word(&t, "mha_array"))
-		t = token_after(&t, x->end);
+		t = token_after(&t, x->w.end);
 	if (!token_is_symbol(&t, '?'))
 		return 0;
-	t = token_after(&t, x->end);
+	t = token_after(&t, x->w.end);
 	n = t.kind == TOKEN_NUMBER ? (unsigned)strtoul(t.at, NULL, 10) : 0;
 	do
-		t = token_after(&t, x->end);
+		t = token_after(&t, x->w.end);
 	while (token_is_symbol(&t, ')'));
 	return token_is_word(&t, "mha_any") && n <= TOKEN_MAX_PARAMS ? n : 0;
 }

@@ -7,36 +7,31 @@
 #define STEPS_PER_PARAM 3
 #define COLUMNS_MAX     2000 /* of a table, in SQLite */
 
-static void step(struct expr *x)
-{
-	x->t = token_after(&x->t, x->end);
-}
-
 /* --- INSERT --- */
 
 /* The types of the columns that the rows of an INSERT fill; their number, 0 when it cannot be told. */
 static size_t target_columns(struct expr *x, uint32_t *oids)
 {
 	static const struct token excluded = {TOKEN_WORD, "excluded", 8}; /* names the target wherever it stands */
-	struct token table = x->t;
+	struct token table = x->w.t;
 	struct shadow_info info;
 	size_t count = 0;
 
-	for (step(x); token_is_symbol(&x->t, '.'); step(x)) {
-		step(x);
-		table = x->t;
+	for (words_next(&x->w); token_is_symbol(&x->w.t, '.'); words_next(&x->w)) {
+		words_next(&x->w);
+		table = x->w.t;
 	}
-	if (token_is_word(&x->t, "AS")) {
-		step(x);
-		step(x);
+	if (token_is_word(&x->w.t, "AS")) {
+		words_next(&x->w);
+		words_next(&x->w);
 	}
-	if (token_is_symbol(&x->t, '(')) {
-		while (!token_is_symbol(&x->t, ')') && x->t.kind != TOKEN_END && count < COLUMNS_MAX) {
-			step(x);
-			oids[count++] = scope_column(x->sc, &excluded, &x->t);
-			step(x);
+	if (token_is_symbol(&x->w.t, '(')) {
+		while (!token_is_symbol(&x->w.t, ')') && x->w.t.kind != TOKEN_END && count < COLUMNS_MAX) {
+			words_next(&x->w);
+			oids[count++] = scope_column(x->sc, &excluded, &x->w.t);
+			words_next(&x->w);
 		}
-		step(x);
+		words_next(&x->w);
 	} else if (scope_table_columns(x->sc, &table, &info)) {
 		for (; count < info.column_count && count < COLUMNS_MAX; count++)
 			oids[count] = scope_observed_type(x->sc, &table, info.columns[count].name, info.columns[count].oid);
@@ -56,37 +51,37 @@ static void fill_columns(struct expr *x, const uint32_t *oids, size_t count)
 {
 	size_t i;
 
-	for (i = 0;; i++, step(x)) {
+	for (i = 0;; i++, words_next(&x->w)) {
 		struct operand o = expr_read(x);
 
 		if (i < count)
 			assign(x, &o, oids[i]);
-		if (!token_is_symbol(&x->t, ','))
+		if (!token_is_symbol(&x->w.t, ','))
 			return;
 	}
 }
 
-/* x->t is the table's name. */
+/* x->w.t is the table's name. */
 static void read_insert(struct expr *x)
 {
 	uint32_t oids[COLUMNS_MAX];
 	size_t count = target_columns(x, oids);
 
-	if (token_is_word(&x->t, "SELECT")) {
-		step(x);
+	if (token_is_word(&x->w.t, "SELECT")) {
+		words_next(&x->w);
 		fill_columns(x, oids, count);
 	}
-	if (!token_is_word(&x->t, "VALUES"))
+	if (!token_is_word(&x->w.t, "VALUES"))
 		return;
 	do {
-		step(x);
-		if (!token_is_symbol(&x->t, '('))
+		words_next(&x->w);
+		if (!token_is_symbol(&x->w.t, '('))
 			return;
-		step(x);
+		words_next(&x->w);
 		fill_columns(x, oids, count);
-		if (token_is_symbol(&x->t, ')'))
-			step(x);
-	} while (token_is_symbol(&x->t, ','));
+		if (token_is_symbol(&x->w.t, ')'))
+			words_next(&x->w);
+	} while (token_is_symbol(&x->w.t, ','));
 }
 
 /* --- the rest --- */
@@ -97,16 +92,16 @@ static void read_set(struct expr *x)
 	static const struct token alone = {TOKEN_END, "", 0};
 
 	do {
-		struct token name = token_after(&x->t, x->end), sign = token_after(&name, x->end);
+		struct token name = token_after(&x->w.t, x->w.end), sign = token_after(&name, x->w.end);
 		struct operand value;
 
-		x->t = name;
+		x->w.t = name;
 		if (!token_is_name(&name) || !token_is_symbol(&sign, '='))
 			return;
-		x->t = token_after(&sign, x->end);
+		x->w.t = token_after(&sign, x->w.end);
 		value = expr_read(x);
 		assign(x, &value, scope_column(x->sc, &alone, &name));
-	} while (token_is_symbol(&x->t, ','));
+	} while (token_is_symbol(&x->w.t, ','));
 }
 
 /* LIMIT a [OFFSET b], LIMIT b, a */
@@ -115,30 +110,30 @@ static void read_limit(struct expr *x)
 	do {
 		struct operand o;
 
-		step(x);
+		words_next(&x->w);
 		o = expr_read(x);
 		expr_tell(x, &o, OID_INT8);
-	} while (token_is_symbol(&x->t, ',') || token_is_word(&x->t, "OFFSET"));
+	} while (token_is_symbol(&x->w.t, ',') || token_is_word(&x->w.t, "OFFSET"));
 }
 
 /* Whatever is no expression is stepped over, token by token. */
 static void read_all(struct expr *x)
 {
-	while (x->t.kind != TOKEN_END && x->sc->steps > 0) {
-		const char *at = x->t.at;
+	while (x->w.t.kind != TOKEN_END && x->sc->steps > 0) {
+		const char *at = x->w.t.at;
 
-		if (token_is_word(&x->t, "INTO")) {
-			step(x);
+		if (token_is_word(&x->w.t, "INTO")) {
+			words_next(&x->w);
 			read_insert(x);
-		} else if (token_is_word(&x->t, "SET")) {
+		} else if (token_is_word(&x->w.t, "SET")) {
 			read_set(x);
-		} else if (token_is_word(&x->t, "LIMIT")) {
+		} else if (token_is_word(&x->w.t, "LIMIT")) {
 			read_limit(x);
 		} else {
 			(void)expr_read(x);
 		}
-		if (x->t.at == at)
-			step(x);
+		if (x->w.t.at == at)
+			words_next(&x->w);
 	}
 }
 

@@ -3,6 +3,8 @@
 #include "store/frontend/pg/types.h"
 #include "store/frontend/pg/types_array.h"
 #include "store/frontend/statement/bind.h"
+#include "store/frontend/text/rewrite.h"
+#include "store/frontend/value/param.h"
 
 #include <jansson.h>
 #include <stdlib.h>
@@ -50,7 +52,7 @@ struct prepared *prepared_new(struct msg_in *m, struct sqlerr *e)
 
 	p->refs = 1;
 	p->name = mem_strdup(msg_get_string(m));
-	p->text = mem_strdup(msg_get_string(m));
+	p->text = token_copy_text(msg_get_string(m));
 	if (read_parse(p, m, e) == ERR_OK)
 		return p;
 	prepared_unref(p);

@@ -1,6 +1,7 @@
 #include "store/frontend/statement/quoted_names.h"
 
 #include "store/frontend/function/function.h"
+#include "store/frontend/text/rewrite.h"
 #include "store/frontend/text/token_step.h"
 
 #include <stdlib.h>

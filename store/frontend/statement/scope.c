@@ -202,6 +202,33 @@ bool scope_has_canonical_types(const struct scope *sc)
 	return false;
 }
 
+static bool has_text_affinity(const char *decltype)
+{
+	return strcasestr(decltype, "INT") == NULL &&
+	       (strcasestr(decltype, "CHAR") != NULL || strcasestr(decltype, "CLOB") != NULL ||
+	        strcasestr(decltype, "TEXT") != NULL);
+}
+
+bool scope_is_text(const struct scope *sc, const struct token *name)
+{
+	char column[NAME_MAX_BYTES], table[NAME_MAX_BYTES];
+	bool is_found = false;
+	uint32_t oid;
+
+	if (!token_value(name, column, sizeof(column)))
+		return false;
+	for (size_t i = 0; i < sc->count; i++) {
+		const struct relation *r = sc->sources[i].body == NULL ? find_relation(sc, &sc->sources[i].table) : NULL;
+		const struct relation_column *c = r != NULL ? relation_column(r, column) : NULL;
+
+		if (r == NULL || !token_value(&sc->sources[i].table, table, sizeof(table)) ||
+		    shadow_column(sc->sh, table, column, &oid) < 0 || (c != NULL && !has_text_affinity(c->decltype)))
+			return false;
+		is_found = is_found || c != NULL;
+	}
+	return is_found;
+}
+
 bool scope_is_normalized(const struct scope *sc)
 {
 	for (size_t i = 0; i < sc->count; i++) {

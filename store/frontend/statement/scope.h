@@ -3,8 +3,8 @@
 #ifndef STORE_FRONTEND_SCOPE_H
 #define STORE_FRONTEND_SCOPE_H
 
+#include "core/sql/token.h"
 #include "store/frontend/shadow/shadow.h"
-#include "store/frontend/text/token.h"
 
 #include <stddef.h>
 #include <stdint.h>
@@ -48,6 +48,9 @@ uint32_t scope_observed_type(const struct scope *sc, const struct token *table, 
 
 /* One of its tables has a column of a type that SQLite lacks. */
 bool scope_has_canonical_types(const struct scope *sc);
+
+/* It reads only tables, and those of their columns that have this name have text affinity. */
+bool scope_is_text(const struct scope *sc, const struct token *name);
 
 /* Its tables are in a database that is marked as normalized (shadow/relation.h). */
 bool scope_is_normalized(const struct scope *sc);

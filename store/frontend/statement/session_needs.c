@@ -27,14 +27,6 @@ static enum shadow_slot read_locking_clause(struct words w)
 
 /* --- the key of an INSERT --- */
 
-/* To the comma or parenthesis behind an item of a list. */
-static void skip_item(struct words *w)
-{
-	for (; w->t.kind != TOKEN_END && !token_is_symbol(&w->t, ',') && token_depth(&w->t) >= 0; words_next(w))
-		if (token_depth(&w->t) > 0)
-			w->t = token_closing(w->t, w->end);
-}
-
 /* The key's position in the column list; SIZE_MAX: it is not listed. */
 static size_t read_columns(struct words *w, const char *key)
 {
@@ -48,7 +40,7 @@ static size_t read_columns(struct words *w, const char *key)
 		if (strcasecmp(json_string_value(name), key) == 0 || token_is_word(&w->t, "rowid"))
 			position = i;
 		json_decref(name);
-		skip_item(w);
+		words_skip_item(w);
 		i++;
 	} while (token_is_symbol(&w->t, ','));
 	words_next(w);
@@ -66,7 +58,7 @@ static enum shadow_key read_row(struct words *w, size_t position)
 			key = KEY_GENERATED;
 		else if (i - 1 == position && (w->t.kind == TOKEN_NUMBER || w->t.kind == TOKEN_STRING))
 			key = KEY_GIVEN;
-		skip_item(w);
+		words_skip_item(w);
 	} while (token_is_symbol(&w->t, ','));
 	words_next(w);
 	return key;
@@ -102,14 +94,15 @@ static enum shadow_key read_key(struct words w, const struct auto_key *key, bool
 	return first;
 }
 
-int session_needs_read(struct shadow *sh, const char *sql, size_t len, struct statement *st, struct sqlerr *e)
+int session_needs_read(struct shadow *sh, const struct statement_context *cx, const char *sql, size_t len, struct statement *st,
+                       struct sqlerr *e)
 {
 	struct words w = {token_next_solid(sql, sql + len), sql + len};
 	const char *table = names_first(st->info.tables);
 	struct auto_key key;
 	bool overrides;
 
-	if (st->info.is_local || st->info.is_ddl)
+	if (st->info.is_local || st->info.is_ddl || st->info.slot == SLOT_HELD)
 		return ERR_OK;
 	if (strcmp(st->tag, "INSERT 0") != 0) {
 		st->info.slot = read_locking_clause(w);
@@ -120,7 +113,7 @@ int session_needs_read(struct shadow *sh, const char *sql, size_t len, struct st
 	if (table == NULL || !objects_auto_key(sh, table, &key))
 		return ERR_OK;
 	st->info.key = read_key(w, &key, &overrides);
-	if (!key.is_always || overrides || st->info.key == KEY_GENERATED)
+	if (!key.is_always || overrides || cx->is_copy || st->info.key == KEY_GENERATED)
 		return ERR_OK;
 	sqlerr_set(e, "428C9", "cannot insert a non-DEFAULT value into column \"%s\"", key.column);
 	sqlerr_hint(e, "It is an identity column defined as GENERATED ALWAYS.");

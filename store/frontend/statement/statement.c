@@ -10,10 +10,14 @@
 #include "store/frontend/statement/quoted_names.h"
 #include "store/frontend/statement/schema_change.h"
 #include "store/frontend/statement/session_needs.h"
+#include "store/frontend/statement/session_syntax.h"
 #include "store/frontend/statement/statement_cache.h"
 #include "store/frontend/statement/translated.h"
+#include "store/frontend/text/rewrite.h"
 #include "store/frontend/text/role_parse.h"
+#include "store/frontend/text/token_step.h"
 #include "store/frontend/text/words.h"
+#include "store/frontend/value/datetime.h"
 
 #include <ctype.h>
 #include <inttypes.h>
@@ -53,50 +57,38 @@ static const struct {
         {"EXECUTE", STATEMENT_EXECUTE, "EXECUTE"},
 };
 
-static struct token next_of(const struct token *t, const char *end)
-{
-	return token_next_solid(t->at + t->len, end);
-}
-
 /* The first word that is not ';'. */
 static struct token first_token(const char *sql, const char *end)
 {
 	struct token t = token_next_solid(sql, end);
 
 	while (token_is_symbol(&t, ';'))
-		t = next_of(&t, end);
+		t = token_after(&t, end);
 	return t;
 }
 
 /* ROLLBACK [WORK|TRANSACTION] TO ... */
 static bool is_rollback_to(struct token t, const char *end)
 {
-	t = next_of(&t, end);
+	t = token_after(&t, end);
 	if (token_is_word(&t, "WORK") || token_is_word(&t, "TRANSACTION"))
-		t = next_of(&t, end);
+		t = token_after(&t, end);
 	return token_is_word(&t, "TO");
 }
 
 /* ALTER DATABASE ..., ALTER ROLE name {SET | RESET | IN DATABASE} ... */
 static bool alters_setting(struct token t, const char *end, const char **ret_tag)
 {
-	struct token object = token_is_word(&t, "ALTER") ? next_of(&t, end) : t;
+	struct token object = token_is_word(&t, "ALTER") ? token_after(&t, end) : t;
 
 	if (object.at == t.at)
 		return false;
 	*ret_tag = token_is_word(&object, "DATABASE") ? "ALTER DATABASE" : "ALTER ROLE";
 	if (!token_is_word(&object, "ROLE") && !token_is_word(&object, "USER"))
 		return token_is_word(&object, "DATABASE");
-	t = next_of(&object, end);
-	t = next_of(&t, end);
+	t = token_after(&object, end);
+	t = token_after(&t, end);
 	return token_is_word(&t, "SET") || token_is_word(&t, "RESET") || token_is_word(&t, "IN");
-}
-
-static bool is_set_constraints(const struct token *t, const char *end)
-{
-	struct token next = token_is_word(t, "SET") ? next_of(t, end) : *t;
-
-	return next.at != t->at && token_is_word(&next, "CONSTRAINTS");
 }
 
 static enum statement_kind kind_of(const struct token *t, const char *end, const char **ret_tag)
@@ -105,7 +97,7 @@ static enum statement_kind kind_of(const struct token *t, const char *end, const
 
 	if (t->kind == TOKEN_END)
 		return STATEMENT_EMPTY;
-	if (is_set_constraints(t, end))
+	if (words_eat(&(struct words){*t, end}, "SET CONSTRAINTS"))
 		return STATEMENT_SQL;
 	for (i = 0; i < sizeof(session_words) / sizeof(session_words[0]); i++) {
 		if (!token_is_word(t, session_words[i].word))
@@ -140,6 +132,11 @@ bool statement_returns_rows(const struct statement *st)
 	return st->info.column_count > 0;
 }
 
+bool statement_counts_rows(const struct statement *st)
+{
+	return st->hides_rows || statement_returns_rows(st);
+}
+
 /* --- tags --- */
 
 static void put_upper(char *dst, size_t cap, const struct token *t)
@@ -157,16 +154,11 @@ static void put_upper(char *dst, size_t cap, const struct token *t)
 static struct token main_verb(struct token t, const char *end)
 {
 	static const char *const verbs[] = {"SELECT", "VALUES", "INSERT", "REPLACE", "UPDATE", "DELETE"};
-	int depth = 0;
-	size_t i;
+	struct words w = {t, end};
 
-	for (; t.kind != TOKEN_END; t = next_of(&t, end)) {
-		depth += token_is_symbol(&t, '(') ? 1 : token_is_symbol(&t, ')') ? -1 : 0;
-		for (i = 0; depth == 0 && i < sizeof(verbs) / sizeof(verbs[0]); i++)
-			if (token_is_word(&t, verbs[i]))
-				return t;
-	}
-	return t;
+	while (w.t.kind != TOKEN_END && !token_is_one_of(&w.t, verbs, sizeof(verbs) / sizeof(verbs[0])))
+		words_skip(&w);
+	return w.t;
 }
 
 static void fill_tag(struct statement *st, struct token t, const char *end)
@@ -184,9 +176,9 @@ static void fill_tag(struct statement *st, struct token t, const char *end)
 		put_upper(st->tag, sizeof(st->tag), &t);
 		if (!token_is_word(&t, "CREATE") && !token_is_word(&t, "DROP") && !token_is_word(&t, "ALTER"))
 			return;
-		object = next_of(&t, end);
+		object = token_after(&t, end);
 		while (token_is_word(&object, "UNIQUE") || token_is_word(&object, "VIRTUAL"))
-			object = next_of(&object, end);
+			object = token_after(&object, end);
 		put_upper(st->tag, sizeof(st->tag), &object);
 	}
 }
@@ -225,11 +217,12 @@ static void describe_show(struct statement *st)
 {
 	static const char *const all[] = {"name", "setting"};
 	char name[64];
-	const char *names[1] = {name};
+	const char *names[1];
 
 	if (words_is_admin_show(st->sql, name, sizeof(name)))
 		return;
 	words_shown_name(st->sql, name, sizeof(name));
+	names[0] = settings_name(name);
 	if (strcasecmp(name, "all") == 0)
 		statement_set_columns(st, all, 2);
 	else
@@ -271,10 +264,20 @@ static void move_position(const char *sql, const struct dialect *d, const char *
 	e->position = token_position(sql, (size_t)(start - sql) + dialect_origin(d, offset));
 }
 
-/* With SQLite's meaning. */
-static int read_rewritten(struct shadow *sh, const char *sql, size_t len, const struct token *first, struct statement *st,
-                          struct sqlerr *e)
+static size_t count_year_last_dates(const char *sql, size_t len)
 {
+	size_t count = 0;
+
+	for (struct words w = words_in(sql, len); w.t.kind != TOKEN_END; words_next(&w))
+		count += w.t.kind == TOKEN_STRING && datetime_has_year_last(w.t.at + 1, w.t.len - 2);
+	return count;
+}
+
+/* With SQLite's meaning. */
+static int read_rewritten(struct shadow *sh, const struct statement_context *cx, const char *sql, size_t len,
+                          const struct token *first, struct statement *st, struct sqlerr *e)
+{
+	bool is_month_first = strstr(cx->zone, ZONE_DAY_FIRST) == NULL && strstr(cx->zone, ZONE_YEAR_FIRST) == NULL;
 	struct dialect d;
 	int rc = dialect_read(first->at, (size_t)(sql + len - first->at), &d, e);
 
@@ -296,8 +299,12 @@ static int read_rewritten(struct shadow *sh, const char *sql, size_t len, const 
 			infer_params(sh, d.sql.data, d.sql.len, st->param_oids);
 			st->param_oids = mem_resize(st->param_oids, st->info.param_count * sizeof(*st->param_oids));
 		}
-		rc = canonical_apply(sh, d.sql.data, d.sql.len, st, e);
+		rc = canonical_apply(sh, d.sql.data, d.sql.len, is_month_first, st, e);
 	}
+	/* A literal that is gone has been converted, month first. */
+	if (rc == ERR_OK && !is_month_first &&
+	    count_year_last_dates(st->sql, strlen(st->sql)) < count_year_last_dates(first->at, d.size))
+		rc = datetime_refuse_year_last(e);
 	if (rc != ERR_OK) {
 		move_position(sql, &d, first->at, e);
 		statement_done(st);
@@ -311,8 +318,7 @@ static int read_rewritten(struct shadow *sh, const char *sql, size_t len, const 
 static int read_verbatim(struct shadow *sh, const char *sql, size_t len, const struct token *first, struct statement *st,
                          struct sqlerr *e)
 {
-	/* Only SQLite knows where a trigger ends. */
-	const char *stop = token_is_word(first, "CREATE") ? sql + len : token_statement_end(first->at, sql + len);
+	const char *stop = token_statement_end(first->at, sql + len);
 	size_t size = (size_t)(stop - first->at);
 
 	st->sql = copy_text(first->at, size);
@@ -337,7 +343,7 @@ static int read_translated(struct shadow *sh, const struct statement_context *cx
 	if (translated_read(sh, cx, text, st, e) != ERR_OK)
 		return ERR_SQL;
 	while (token_is_symbol(&verb, '('))
-		verb = next_of(&verb, text->at + text->len);
+		verb = token_after(&verb, text->at + text->len);
 	fill_tag(st, verb, text->at + st->size);
 	if (st->info.is_readonly)
 		str_copy(st->tag, sizeof(st->tag), "SELECT");
@@ -349,7 +355,7 @@ static bool mentions(const struct token *first, const char *end, const char *a, 
 {
 	struct token t;
 
-	for (t = *first; t.kind != TOKEN_END && !token_is_symbol(&t, ';'); t = next_of(&t, end)) {
+	for (t = *first; t.kind != TOKEN_END && !token_is_symbol(&t, ';'); t = token_after(&t, end)) {
 		const char *name = t.at + (t.kind == TOKEN_QUOTED);
 
 		if ((t.kind == TOKEN_WORD || t.kind == TOKEN_QUOTED) &&
@@ -367,7 +373,7 @@ static int read_sql(struct shadow *sh, const struct statement_context *cx, const
 {
 	const struct token text = {TOKEN_BAD, first->at, (size_t)(sql + len - first->at)};
 	bool is_query = translate_is_wanted(text.at, text.len), is_translated = is_query && cx->is_postgresql;
-	int rc = is_translated ? read_translated(sh, cx, &text, first, st, e) : read_rewritten(sh, sql, len, first, st, e);
+	int rc = is_translated ? read_translated(sh, cx, &text, first, st, e) : read_rewritten(sh, cx, sql, len, first, st, e);
 	struct sqlerr ignored;
 
 	if (rc != ERR_OK && is_translated && e->position > 0)
@@ -376,7 +382,7 @@ static int read_sql(struct shadow *sh, const struct statement_context *cx, const
 		bool is_catalog = mentions(first, sql + len, "pg_", "information_"),
 		     is_own = is_translated && mentions(first, sql + len, "sqlite_", "pragma_");
 
-		if ((is_catalog || is_own) && (is_translated ? read_rewritten(sh, sql, len, first, st, &ignored)
+		if ((is_catalog || is_own) && (is_translated ? read_rewritten(sh, cx, sql, len, first, st, &ignored)
 		                                             : read_translated(sh, cx, &text, first, st, &ignored)) == ERR_OK)
 			rc = st->info.is_local || (is_own && st->info.is_readonly) ? ERR_OK : rc;
 	}
@@ -385,6 +391,20 @@ static int read_sql(struct shadow *sh, const struct statement_context *cx, const
 	else if (st->typing != NULL)
 		st->size += (size_t)(first->at - sql);
 	return rc;
+}
+
+/* Comments end as in SQLite. Where PostgreSQL's would go on, text that was commented out would run. */
+static int check_comments(const char *sql, const struct token *first, const char *end, struct sqlerr *e)
+{
+	for (struct token t = token_next(sql, end); t.kind != TOKEN_END; t = token_next(t.at + t.len, end)) {
+		if (t.at > first->at && token_is_symbol(&t, ';'))
+			break;
+		if (t.kind == TOKEN_SPACE && token_is_nested_comment(t.at, end))
+			return sqlerr_set(e, "0A000", "nested comments are not supported: use -- for the outer one");
+		if (t.kind == TOKEN_SPACE && token_is_open_comment(t.at, end))
+			return sqlerr_set(e, "42601", "unterminated /* comment");
+	}
+	return ERR_OK;
 }
 
 static int read_any_sql(struct shadow *sh, const struct statement_context *cx, const char *sql, size_t len,
@@ -404,7 +424,7 @@ static int read_any_sql(struct shadow *sh, const struct statement_context *cx, c
 	}
 	if (read_sql(sh, cx, sql, len, first, st, e) != ERR_OK)
 		return ERR_SQL;
-	rc = session_needs_read(sh, first->at, st->size - start, st, e);
+	rc = session_needs_read(sh, cx, first->at, st->size - start, st, e);
 	if (rc != ERR_OK)
 		statement_done(st);
 	return rc;
@@ -425,6 +445,8 @@ int statement_read_in(struct shadow *sh, const struct statement_context *cx, con
 	struct statement st = {0};
 	int rc;
 
+	if (cx->is_postgresql && check_comments(sql, &first, end, e) != ERR_OK)
+		return ERR_SQL;
 	st.kind = kind_of(&first, end, &tag);
 	if (st.kind == STATEMENT_SQL) {
 		rc = read_any_sql(sh, cx, sql, len, &first, &st, e);
@@ -435,6 +457,11 @@ int statement_read_in(struct shadow *sh, const struct statement_context *cx, con
 		st.sql = copy_text(first.at, (size_t)(stop - first.at));
 		st.size = (size_t)(stop - sql) + (stop < end ? 1 : 0);
 		str_copy(st.tag, sizeof(st.tag), tag);
+		if (session_syntax_check(&st, e) != ERR_OK) {
+			e->position += token_position(sql, (size_t)(first.at - sql)) - 1;
+			statement_done(&st);
+			return ERR_SQL;
+		}
 		if (st.kind == STATEMENT_SHOW)
 			describe_show(&st);
 	}

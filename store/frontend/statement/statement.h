@@ -2,9 +2,10 @@
 #ifndef STORE_FRONTEND_STATEMENT_H
 #define STORE_FRONTEND_STATEMENT_H
 
+#include "core/sql/token.h"
 #include "store/frontend/pg/sqlstate.h"
 #include "store/frontend/shadow/shadow.h"
-#include "store/frontend/text/token.h"
+#include "store/frontend/value/zone.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -47,6 +48,7 @@ struct statement {
 	size_t start;                /* of them, what stands before its first word */
 	char tag[32];                /* "INSERT 0", "SELECT", "CREATE TABLE": numbers are added where the protocol wants them */
 	struct shadow_info info;     /* of STATEMENT_SQL */
+	bool hides_rows;             /* they are only counted */
 	struct statement_typing *typing; /* of a translated one (translated.h); NULL: it has SQLite's meaning */
 	uint32_t *canonical_oids;    /* else the declared type that each parameter meets (canonical.h); NULL: none has one */
 	struct statement_kept *kept; /* NULL: what this points to is its own; else it is shared, and not to be changed */
@@ -56,10 +58,11 @@ struct statement {
 /* What the meaning of a statement depends on besides the schema. Everything is borrowed. */
 struct statement_context {
 	bool is_postgresql;         /* mha.dialect */
-	const char *zone;           /* TimeZone; the sqlite dialect is always in UTC */
+	char zone[ZONE_NAME_SIZE];  /* for zone_find(); the sqlite dialect is always in UTC */
 	const uint32_t *param_oids; /* as the client declared them; 0: not declared */
 	unsigned param_count;
 	bool is_verbatim; /* mha.verbatim, in the sqlite dialect */
+	bool is_copy;     /* it may give values to an identity column */
 };
 
 /* Kind of the first statement of sql[len] by its first words alone. */
@@ -77,6 +80,7 @@ void statement_done(struct statement *st);
 bool statement_follows(const char *sql, size_t len);
 
 bool statement_returns_rows(const struct statement *st);
+bool statement_counts_rows(const struct statement *st); /* its tag has the number of rows, not SQLite's count of changes */
 
 /* Columns of type text for a statement that the session answers itself. */
 void statement_set_columns(struct statement *st, const char *const *names, size_t count);

@@ -80,18 +80,17 @@ static void keep(struct statement_cache *c, struct statement *st)
 	TAILQ_INSERT_HEAD(&c->used, k, link);
 }
 
-/* A translation also depends on the time zone and the declared types. No text contains a zero byte. */
+/* A statement also depends on the zone with its styles, and a translation on the declared types. No text contains a zero byte.
+ */
 static void set_key(struct statement_cache *c, const struct statement_context *cx, const char *sql, size_t len)
 {
 	buf_clear(&c->key);
 	buf_add(&c->key, sql, len);
 	if (cx->is_verbatim)
 		buf_add(&c->key, "", 1);
-	if (!cx->is_postgresql)
-		return;
-	buf_add(&c->key, "", 1);
+	buf_add(&c->key, cx->is_postgresql ? "\0p" : "\0s", 2);
 	buf_add(&c->key, cx->zone, strlen(cx->zone) + 1);
-	if (cx->param_count > 0)
+	if (cx->is_postgresql && cx->param_count > 0)
 		buf_add(&c->key, cx->param_oids, cx->param_count * sizeof(*cx->param_oids));
 }
 
@@ -101,6 +100,8 @@ int statement_cache_read(struct statement_cache *c, const struct statement_conte
 	struct statement_kept *k = NULL;
 	int rc;
 
+	if (cx->is_copy)
+		return statement_read_in(c->shadow, cx, sql, len, ret, e);
 	if (c->epoch != shadow_epoch(c->shadow)) {
 		drop_all(c);
 		c->epoch = shadow_epoch(c->shadow);

@@ -1,5 +1,8 @@
 #include "store/frontend/statement/translated.h"
 
+#include "store/frontend/pg/enum_type.h"
+#include "store/frontend/text/rewrite.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,7 +15,7 @@ static void describe(const struct statement_context *cx, struct translation *t, 
 	for (i = 0; i < t->column_count && i < st->info.column_count; i++) {
 		free(st->info.columns[i].name);
 		st->info.columns[i].name = t->columns[i].name;
-		st->info.columns[i].oid = t->columns[i].type.oid;
+		st->info.columns[i].oid = enum_as_text(t->columns[i].type.oid);
 		st->info.columns[i].has_modifier = true;
 		st->info.columns[i].modifier = sqltype_modifier(t->columns[i].type);
 		t->columns[i].name = NULL;
@@ -26,8 +29,21 @@ static void describe(const struct statement_context *cx, struct translation *t, 
 	st->param_oids = t->param_count > 0 ? mem_alloc(t->param_count * sizeof(*st->param_oids)) : NULL;
 	for (i = 0; i < t->param_count; i++) {
 		typing->params[i] = t->params[i];
-		st->param_oids[i] = t->params[i].oid;
+		st->param_oids[i] = enum_as_text(t->params[i].oid);
 	}
+}
+
+/* The shadow has described the plain DELETE, which a released leader runs instead. */
+static void read_before_deleting(struct translation *t, struct statement *st)
+{
+	st->hides_rows = t->column_count == 0;
+	if (st->hides_rows)
+		buf_puts(&t->sql, " RETURNING 1");
+	st->info.fallback = t->sql.data;
+	st->info.slot = SLOT_HELD;
+	t->sql = t->read_first;
+	t->read_first = (struct buf){0};
+	token_unnumber_params(t->sql.data, t->sql.len);
 }
 
 int translated_read(struct shadow *sh, const struct statement_context *cx, const struct token *text, struct statement *st,
@@ -43,6 +59,8 @@ int translated_read(struct shadow *sh, const struct statement_context *cx, const
 		e->position = 0; /* it would be one in the translation */
 	}
 	if (rc == ERR_OK) {
+		if (st->info.revisits_table && t.read_first.len > 0)
+			read_before_deleting(&t, st);
 		describe(cx, &t, st);
 		st->size = t.size;
 		st->sql = t.sql.data;

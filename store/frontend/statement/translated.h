@@ -9,7 +9,7 @@
 /* What binding and encoding values need to know about such a statement. */
 struct statement_typing {
 	struct zone zone;
-	char zone_name[SETTING_SIZE];
+	char zone_name[ZONE_NAME_SIZE];
 	bool has_times;           /* TRANSLATE_TIMES parameters precede the client's */
 	unsigned sql_param_count; /* that SQLite sees */
 	struct translate_param params[];

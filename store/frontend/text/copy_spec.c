@@ -1,6 +1,6 @@
 #include "store/frontend/text/copy_spec.h"
 
-#include "store/frontend/text/token.h"
+#include "core/sql/token.h"
 #include "store/frontend/text/words.h"
 
 #include <stdio.h>
@@ -49,17 +49,8 @@ static int syntax_error(const struct words *w, struct sqlerr *e)
 /* Behind the ')' that closes the '(' at w; *ret is that ')'. */
 static bool skip_parentheses(struct words *w, const char **ret)
 {
-	int depth = 0;
-
-	for (; w->t.kind != TOKEN_END; words_next(w)) {
-		depth += token_is_symbol(&w->t, '(') ? 1 : token_is_symbol(&w->t, ')') ? -1 : 0;
-		if (depth == 0) {
-			*ret = w->t.at;
-			words_next(w);
-			return true;
-		}
-	}
-	return false;
+	*ret = words_skip(w).at;
+	return *ret < w->end;
 }
 
 static int read_source(struct words *w, struct copy_spec *spec, struct sqlerr *e)

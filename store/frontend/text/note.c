@@ -17,14 +17,25 @@ struct token note_object_name(const char *sql, size_t len)
 	return token_after(&t, sql + len);
 }
 
+const char *note_end(const struct token *name, const char *end)
+{
+	const char *start = name->at + name->len, *close;
+	size_t len = strlen(PREFIX "{");
+
+	if ((size_t)(end - start) < len || memcmp(start, PREFIX "{", len) != 0)
+		return start;
+	close = memmem(start, (size_t)(end - start), "*/", 2);
+	return close != NULL ? close + 2 : end;
+}
+
 json_t *note_read(const struct token *name, const char *end)
 {
-	struct token space = token_next(name->at + name->len, end);
+	const char *start = name->at + name->len, *stop = note_end(name, end);
 	size_t skip = strlen(PREFIX);
 	json_t *note = NULL;
 
-	if (space.kind == TOKEN_SPACE && space.len > skip && memcmp(space.at, PREFIX "{", skip + 1) == 0)
-		note = json_loadb(space.at + skip, space.len - skip, JSON_DISABLE_EOF_CHECK, NULL);
+	if (stop > start)
+		note = json_loadb(start + skip, (size_t)(stop - start) - skip, JSON_DISABLE_EOF_CHECK, NULL);
 	return note != NULL ? note : json_object();
 }
 

@@ -3,7 +3,7 @@
 #define STORE_FRONTEND_NOTE_H
 
 #include "core/base/str.h"
-#include "store/frontend/text/token.h"
+#include "core/sql/token.h"
 
 #include <jansson.h>
 
@@ -15,5 +15,8 @@ json_t *note_read(const struct token *name, const char *end);
 
 /* Append a blank and the comment, unless the note is empty. */
 void note_write(struct buf *out, const json_t *note);
+
+/* Where the text goes on behind the name and its note. */
+const char *note_end(const struct token *name, const char *end);
 
 #endif

@@ -1,5 +1,4 @@
-/* token_rewrite(): parameters and E'' strings, turned into SQLite's without moving a byte. */
-#include "store/frontend/text/token.h"
+#include "store/frontend/text/rewrite.h"
 
 #include "store/frontend/text/type_name.h"
 
@@ -25,14 +24,6 @@ static uint32_t read_cast(const char *at, const char *end)
 	return type_name_read(&t, end, &type) ? type.oid : 0;
 }
 
-/* SQLite's [name] is a list of expressions behind ARRAY. */
-static struct token next_token(const struct token *last_solid, const char *at, const char *end)
-{
-	if (at < end && *at == '[' && token_is_word(last_solid, "ARRAY"))
-		return (struct token){TOKEN_SYMBOL, at, 1};
-	return token_next(at, end);
-}
-
 /* E'a\'b\n' -> 'a''b<newline>', padded behind the quote: an escape is never shorter than what it stands for. */
 static bool rewrite_estring(char *s, size_t len)
 {
@@ -56,6 +47,41 @@ static bool rewrite_estring(char *s, size_t len)
 	*out++ = '\'';
 	memset(out, ' ', (size_t)(s + len - out));
 	return true;
+}
+
+/* The blank keeps it apart from a string in front of it. */
+static void put_dollar_string(struct buf *out, const struct token *t)
+{
+	size_t tag_len = strcspn(t->at + 1, "$") + 2, start = out->len;
+
+	buf_puts(out, " '");
+	for (size_t i = tag_len; i < t->len - tag_len; i++) {
+		if (t->at[i] == '\'')
+			buf_puts(out, "'");
+		buf_add(out, &t->at[i], 1);
+	}
+	buf_puts(out, "' ");
+	while (out->len - start < t->len)
+		buf_puts(out, " ");
+}
+
+char *token_copy_text(const char *sql)
+{
+	const char *end = sql + strlen(sql);
+	struct token t, last = {0};
+	struct buf out = {0};
+
+	if (strchr(sql, '$') == NULL)
+		return mem_strdup(sql);
+	for (t = token_next(sql, end); t.kind != TOKEN_END; t = token_next_behind(&last, t.at + t.len, end)) {
+		if (t.kind != TOKEN_SPACE)
+			last = t;
+		if (t.kind == TOKEN_DOLLAR)
+			put_dollar_string(&out, &t);
+		else
+			buf_add(&out, t.at, t.len);
+	}
+	return out.data;
 }
 
 static int rewrite_param(char *sql, const struct token *t, const char *end, struct token_params *params, struct sqlerr *e)
@@ -101,7 +127,7 @@ int token_rewrite(char *sql, size_t len, struct token_params *ret_params, struct
 
 	ret_params->count = 0;
 	/* Tokens are read from the same memory: whatever is changed lies before the place that is read next. */
-	for (t = token_next(sql, end); t.kind != TOKEN_END; t = next_token(&last, t.at + t.len, end)) {
+	for (t = token_next(sql, end); t.kind != TOKEN_END; t = token_next_behind(&last, t.at + t.len, end)) {
 		last = t.kind != TOKEN_SPACE ? t : last;
 		if (check_size(&t, &tokens, &depth, e) != ERR_OK)
 			return ERR_SQL;

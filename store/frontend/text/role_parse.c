@@ -1,5 +1,7 @@
 #include "store/frontend/text/role_parse.h"
 
+#include "store/frontend/text/words.h"
+
 #include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -8,8 +10,8 @@
 #include <time.h>
 
 struct parser {
-	const char *sql, *end;
-	struct token t; /* the one to be looked at */
+	const char *sql;
+	struct words w;
 	struct sqlerr *e;
 };
 
@@ -22,29 +24,16 @@ const char *right_name(enum right r)
 
 /* --- tokens --- */
 
-static void step(struct parser *p)
-{
-	p->t = token_next_solid(p->t.at + p->t.len, p->end);
-}
-
-static bool accept(struct parser *p, const char *word)
-{
-	if (!token_is_word(&p->t, word))
-		return false;
-	step(p);
-	return true;
-}
-
 static int fail(struct parser *p, const char *wanted)
 {
 	(void)sqlerr_set(p->e, "42601", "syntax error: expected %s", wanted);
-	p->e->position = token_position(p->sql, (size_t)(p->t.at - p->sql));
+	p->e->position = token_position(p->sql, (size_t)(p->w.t.at - p->sql));
 	return ERR_SQL;
 }
 
 static int expect(struct parser *p, const char *word)
 {
-	return accept(p, word) ? ERR_OK : fail(p, word);
+	return words_eat(&p->w, word) ? ERR_OK : fail(p, word);
 }
 
 /* Folded to lower case, unless it is quoted. */
@@ -52,16 +41,16 @@ static int take_name(struct parser *p, char *ret)
 {
 	char *c;
 
-	if ((p->t.kind != TOKEN_WORD && p->t.kind != TOKEN_QUOTED) || !token_value(&p->t, ret, ROLE_NAME_SIZE) ||
+	if ((p->w.t.kind != TOKEN_WORD && p->w.t.kind != TOKEN_QUOTED) || !token_value(&p->w.t, ret, ROLE_NAME_SIZE) ||
 	    ret[0] == '\0')
 		return fail(p, "a name of at most 63 bytes");
 	for (c = ret; *c != '\0'; c++) {
 		if (iscntrl((unsigned char)*c))
 			return fail(p, "a name without control characters");
-		if (p->t.kind == TOKEN_WORD)
+		if (p->w.t.kind == TOKEN_WORD)
 			*c = (char)tolower((unsigned char)*c);
 	}
-	step(p);
+	words_next(&p->w);
 	return ERR_OK;
 }
 
@@ -71,11 +60,11 @@ static int take_role(struct parser *p, char *ret)
 	size_t i;
 
 	for (i = 0; i < sizeof(selves) / sizeof(selves[0]); i++)
-		if (accept(p, selves[i]))
+		if (words_eat(&p->w, selves[i]))
 			return ERR_OK;
-	if (token_is_word(&p->t, "PUBLIC") || token_is_word(&p->t, "NONE"))
+	if (token_is_word(&p->w.t, "PUBLIC") || token_is_word(&p->w.t, "NONE"))
 		return sqlerr_set(p->e, "0A000", "privileges can be granted only to individual users, not to \"%.*s\"",
-		                  (int)p->t.len, p->t.at);
+		                  (int)p->w.t.len, p->w.t.at);
 	return take_name(p, ret);
 }
 
@@ -84,11 +73,11 @@ static int take_role(struct parser *p, char *ret)
 static int take_password(struct parser *p, struct role_command *c)
 {
 	c->given |= ROLE_PASSWORD;
-	if (accept(p, "NULL"))
+	if (words_eat(&p->w, "NULL"))
 		return ERR_OK;
-	if (p->t.kind != TOKEN_STRING || !token_value(&p->t, c->password, sizeof(c->password)) || c->password[0] == '\0')
+	if (p->w.t.kind != TOKEN_STRING || !token_value(&p->w.t, c->password, sizeof(c->password)) || c->password[0] == '\0')
 		return fail(p, "a password of 1 to 255 bytes in single quotes");
-	step(p);
+	words_next(&p->w);
 	return ERR_OK;
 }
 
@@ -99,15 +88,15 @@ static int take_limit(struct parser *p, struct role_command *c)
 
 	if (expect(p, "LIMIT") != ERR_OK)
 		return ERR_SQL;
-	is_negative = token_is_symbol(&p->t, '-');
+	is_negative = token_is_symbol(&p->w.t, '-');
 	if (is_negative)
-		step(p);
-	if (p->t.kind != TOKEN_NUMBER || !token_value(&p->t, digits, sizeof(digits)) ||
+		words_next(&p->w);
+	if (p->w.t.kind != TOKEN_NUMBER || !token_value(&p->w.t, digits, sizeof(digits)) ||
 	    strspn(digits, "0123456789") != strlen(digits) || (is_negative && strcmp(digits, "1") != 0))
 		return fail(p, "a connection limit, or -1 for no limit");
 	c->connection_limit = is_negative ? -1 : strtol(digits, NULL, 10);
 	c->given |= ROLE_LIMIT;
-	step(p);
+	words_next(&p->w);
 	return ERR_OK;
 }
 
@@ -156,10 +145,10 @@ static int take_until(struct parser *p, struct role_command *c)
 
 	if (expect(p, "UNTIL") != ERR_OK)
 		return ERR_SQL;
-	if (p->t.kind != TOKEN_STRING || !token_value(&p->t, text, sizeof(text)) || !parse_time(text, &c->valid_until_ms))
+	if (p->w.t.kind != TOKEN_STRING || !token_value(&p->w.t, text, sizeof(text)) || !parse_time(text, &c->valid_until_ms))
 		return fail(p, "a timestamp such as '2027-01-31 12:00:00+00', or 'infinity'");
 	c->given |= ROLE_UNTIL;
-	step(p);
+	words_next(&p->w);
 	return ERR_OK;
 }
 
@@ -171,11 +160,12 @@ static int take_foreign(struct parser *p)
 	size_t i;
 
 	for (i = 0; i < sizeof(never) / sizeof(never[0]); i++)
-		if (accept(p, never[i]))
+		if (words_eat(&p->w, never[i]))
 			return ERR_OK;
-	if (p->t.kind != TOKEN_WORD)
+	if (p->w.t.kind != TOKEN_WORD)
 		return fail(p, "a user option");
-	(void)sqlerr_set(p->e, "0A000", "user option \"%.*s\" is not supported", (int)(p->t.len < 40 ? p->t.len : 40), p->t.at);
+	(void)sqlerr_set(p->e, "0A000", "user option \"%.*s\" is not supported", (int)(p->w.t.len < 40 ? p->w.t.len : 40),
+	                 p->w.t.at);
 	sqlerr_hint(p->e, "Supported options are PASSWORD, LOGIN, SUPERUSER, CONNECTION LIMIT and VALID UNTIL. Use GRANT for "
 	                  "privileges.");
 	return ERR_SQL;
@@ -195,7 +185,7 @@ static int take_flag(struct parser *p, struct role_command *c, bool *ret_taken)
 
 	*ret_taken = false;
 	for (i = 0; i < sizeof(flags) / sizeof(flags[0]) && !*ret_taken; i++) {
-		if (!accept(p, flags[i].word))
+		if (!words_eat(&p->w, flags[i].word))
 			continue;
 		*(flags[i].bit == ROLE_LOGIN ? &c->can_login : &c->is_superuser) = flags[i].value;
 		c->given |= flags[i].bit;
@@ -209,18 +199,18 @@ static int take_options(struct parser *p, struct role_command *c)
 	bool is_flag = false;
 	int rc = ERR_OK;
 
-	(void)accept(p, "WITH");
-	while (rc == ERR_OK && p->t.kind != TOKEN_END) {
+	(void)words_eat(&p->w, "WITH");
+	while (rc == ERR_OK && p->w.t.kind != TOKEN_END) {
 		rc = take_flag(p, c, &is_flag);
 		if (is_flag)
 			continue;
-		if (accept(p, "ENCRYPTED") && !token_is_word(&p->t, "PASSWORD"))
+		if (words_eat(&p->w, "ENCRYPTED") && !token_is_word(&p->w.t, "PASSWORD"))
 			rc = fail(p, "PASSWORD");
-		else if (accept(p, "PASSWORD"))
+		else if (words_eat(&p->w, "PASSWORD"))
 			rc = take_password(p, c);
-		else if (accept(p, "CONNECTION"))
+		else if (words_eat(&p->w, "CONNECTION"))
 			rc = take_limit(p, c);
-		else if (accept(p, "VALID"))
+		else if (words_eat(&p->w, "VALID"))
 			rc = take_until(p, c);
 		else
 			rc = take_foreign(p);
@@ -232,7 +222,7 @@ static int take_options(struct parser *p, struct role_command *c)
 
 static int parse_condition(struct parser *p, struct role_command *c)
 {
-	if (!accept(p, "IF"))
+	if (!words_eat(&p->w, "IF"))
 		return ERR_OK;
 	c->is_lenient = true;
 	if (c->verb == ROLE_CREATE && expect(p, "NOT") != ERR_OK)
@@ -244,16 +234,16 @@ static int parse_role(struct parser *p, struct role_command *c)
 {
 	int rc;
 
-	c->can_login =
-	        c->verb == ROLE_CREATE && token_is_word(&p->t, "USER"); /* CREATE ROLE makes one that cannot, as PostgreSQL's */
+	c->can_login = c->verb == ROLE_CREATE &&
+	               token_is_word(&p->w.t, "USER"); /* CREATE ROLE makes one that cannot, as PostgreSQL's */
 	c->connection_limit = -1;
-	step(p);
+	words_next(&p->w);
 	rc = parse_condition(p, c);
 	if (rc == ERR_OK)
 		rc = c->verb == ROLE_ALTER ? take_role(p, c->name) : take_name(p, c->name);
 	if (rc == ERR_OK && c->verb != ROLE_DROP)
 		rc = take_options(p, c);
-	if (rc == ERR_OK && p->t.kind != TOKEN_END)
+	if (rc == ERR_OK && p->w.t.kind != TOKEN_END)
 		rc = fail(p, "the end of the statement");
 	return rc;
 }
@@ -271,13 +261,13 @@ static int take_right(struct parser *p, enum right *ret, bool is_grant)
 	size_t i;
 
 	for (i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
-		if (!accept(p, words[i].word))
+		if (!words_eat(&p->w, words[i].word))
 			continue;
 		*ret = words[i].right;
 		return ERR_OK;
 	}
-	if (accept(p, "ALL")) {
-		(void)accept(p, "PRIVILEGES");
+	if (words_eat(&p->w, "ALL")) {
+		(void)words_eat(&p->w, "PRIVILEGES");
 		*ret = is_grant ? RIGHT_ADMIN : RIGHT_READONLY; /* taking the least takes all */
 		return ERR_OK;
 	}
@@ -287,10 +277,22 @@ static int take_right(struct parser *p, enum right *ret, bool is_grant)
 	return ERR_SQL;
 }
 
+/* ... ON [TABLE] t, ON SCHEMA s, and the like */
+static bool has_other_object(struct words w)
+{
+	return words_seek(&w, "ON") && !words_eat(&w, "ON DATABASE") && words_eat(&w, "ON") && w.t.kind != TOKEN_END;
+}
+
 static int parse_right(struct parser *p, struct role_command *c)
 {
-	int rc = take_right(p, &c->right, c->verb == ROLE_GRANT);
+	int rc;
 
+	if (has_other_object(p->w)) {
+		(void)sqlerr_set(p->e, "0A000", "privileges on tables, sequences and schemas are not supported");
+		sqlerr_hint(p->e, "Use GRANT readwrite ON DATABASE config TO joe. pg_dump --no-privileges leaves them out.");
+		return ERR_SQL;
+	}
+	rc = take_right(p, &c->right, c->verb == ROLE_GRANT);
 	if (rc == ERR_OK)
 		rc = expect(p, "ON");
 	if (rc == ERR_OK)
@@ -301,7 +303,7 @@ static int parse_right(struct parser *p, struct role_command *c)
 		rc = expect(p, c->verb == ROLE_GRANT ? "TO" : "FROM");
 	if (rc == ERR_OK)
 		rc = take_role(p, c->name);
-	if (rc == ERR_OK && p->t.kind != TOKEN_END)
+	if (rc == ERR_OK && p->w.t.kind != TOKEN_END)
 		rc = fail(p, "the end of the statement (only one user can be named)");
 	return rc;
 }
@@ -333,13 +335,12 @@ bool role_is_statement(const struct token *first, const char *end, const char **
 
 int role_parse(const char *sql, struct role_command *ret, struct sqlerr *e)
 {
-	struct parser p = {.sql = sql, .end = sql + strlen(sql), .e = e};
+	struct parser p = {.sql = sql, .w = words_start(sql, 0), .e = e};
 	size_t i;
 
 	memset(ret, 0, sizeof(*ret));
-	p.t = token_next_solid(sql, p.end);
 	for (i = 0; i < VERB_COUNT; i++) {
-		if (!accept(&p, verbs[i].word))
+		if (!words_eat(&p.w, verbs[i].word))
 			continue;
 		ret->verb = verbs[i].verb;
 		return ret->verb >= ROLE_GRANT ? parse_right(&p, ret) : parse_role(&p, ret);

@@ -3,8 +3,8 @@
 #define STORE_FRONTEND_ROLE_PARSE_H
 
 #include "core/crypto/scram.h"
+#include "core/sql/token.h"
 #include "store/frontend/pg/sqlstate.h"
-#include "store/frontend/text/token.h"
 
 #include <stdbool.h>
 #include <stddef.h>

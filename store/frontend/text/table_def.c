@@ -91,7 +91,7 @@ void table_def_read_item(json_t *table, struct words *w, bool folds)
 	const char *start = w->t.at;
 	json_t *column = NULL, *part;
 
-	if (table_part_is_end(w))
+	if (words_at_item_end(w))
 		return;
 	if (!token_is_one_of(&w->t, table_words, 5)) {
 		column = json_pack("{s:o, s:o}", "name", def_name(&w->t, folds), "note", note_read(&w->t, w->end));
@@ -111,7 +111,7 @@ bool table_def_read_list(json_t *table, struct words *w, bool folds)
 		return false;
 	do {
 		words_next(w);
-		if (table_part_is_end(w))
+		if (words_at_item_end(w))
 			return false;
 		table_def_read_item(table, w, folds);
 	} while (token_is_symbol(&w->t, ','));
@@ -256,9 +256,14 @@ static bool has_word(const char *sql, const char *word)
 {
 	struct words w = words_start(sql, 0);
 
-	while (w.t.kind != TOKEN_END && !token_is_word(&w.t, word))
-		words_next(&w);
-	return w.t.kind != TOKEN_END;
+	return words_seek(&w, word);
+}
+
+static const json_t *sqlite_key(const json_t *table)
+{
+	const json_t *counter = table_def_part(table, "s", NULL);
+
+	return counter != NULL ? counter : table_def_part(table, "p", NULL);
 }
 
 bool table_def_has_rowid(const json_t *table)
@@ -268,7 +273,7 @@ bool table_def_has_rowid(const json_t *table)
 
 json_t *table_def_rowid_column(const json_t *table)
 {
-	const json_t *key = table_def_part(table, "p", NULL), *names = json_object_get(key, "columns");
+	const json_t *key = sqlite_key(table), *names = json_object_get(key, "columns");
 	json_t *column =
 	        json_array_size(names) == 1 ? table_def_column(table, json_string_value(json_array_get(names, 0))) : NULL;
 
@@ -281,7 +286,7 @@ json_t *table_def_rowid_column(const json_t *table)
 
 bool table_def_has_sequence(const json_t *table)
 {
-	return has_word(def_text(table_def_part(table, "p", NULL), "text"), "AUTOINCREMENT");
+	return has_word(def_text(sqlite_key(table), "text"), "AUTOINCREMENT");
 }
 
 json_t *table_def_sequence_name(const json_t *table)
@@ -291,8 +296,7 @@ json_t *table_def_sequence_name(const json_t *table)
 
 	if (column == NULL || json_is_string(name))
 		return json_incref(name);
-	return table_def_make_name(def_text(table, "name"), json_object_get(table_def_part(table, "p", NULL), "columns"), "seq",
-	                           0);
+	return table_def_make_name(def_text(table, "name"), json_object_get(sqlite_key(table), "columns"), "seq", 0);
 }
 
 struct sqltype table_def_type(const json_t *column)

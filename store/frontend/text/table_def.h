@@ -4,9 +4,9 @@
  * column  name, note, type (its text), annotation (the text of sqltype_annotate)
  * part    one constraint or clause:
  *           type      "p", "u", "f", "c" as in pg_constraint; "n" NOT NULL, "0" NULL, "d" DEFAULT, "l" COLLATE,
- *                     "g" a generated column, "i" an identity, "?" unknown
+ *                     "g" a generated column, "i" an identity, "s" TABLE_DEF_COUNTER, "?" unknown
  *           text      from its keyword to its end
- *           name      of the constraint
+ *           name      of the constraint, with its note
  *           column    the one that it stands behind; missing in a table constraint
  *           columns   of a key; of a check, those that it mentions
  *           expr      of "c", "d", "g" and "l"; of "i", its options
@@ -18,7 +18,9 @@
  *   comment   of COMMENT ON
  *   dialect   "postgresql" for a table whose declared types mean what they mean in PostgreSQL
  *   default   the default as PostgreSQL shows it
- *   auto      "serial", or an identity's "always" or "default"; with sequence (its name) and start */
+ *   auto      "serial", or an identity's "always" or "default"; with sequence (its name), sequence_comment,
+ *             start, min and max
+ *   index_comment   of a key */
 #ifndef STORE_FRONTEND_TABLE_DEF_H
 #define STORE_FRONTEND_TABLE_DEF_H
 
@@ -29,6 +31,13 @@
 #include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
+
+/* SQLite counts only in its primary key. For a serial column that is not the table's key, SQLite's is a hidden constraint of
+ * this name, and the table's own key begins with these words. */
+#define TABLE_DEF_COUNTER    "mha_counter"
+#define TABLE_DEF_UNIQUE_KEY "UNIQUE /*primary*/"
+#define TABLE_DEF_MAXVALUE   "mha_maxvalue"   /* the hidden check "CHECK (n >= column)" of a sequence with MAXVALUE n */
+#define SEQUENCE_VIEW        "_mha_sequence_" /* with its name, the view whose note has the options of an unused sequence */
 
 #define TABLE_DEF_NAME_MAX 63 /* bytes; PostgreSQL cuts longer names */
 

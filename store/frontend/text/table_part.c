@@ -1,7 +1,11 @@
 #include "store/frontend/text/table_part.h"
 
+#include "store/frontend/text/note.h"
 #include "store/frontend/text/table_def.h"
 #include "store/frontend/text/token_step.h"
+
+#include <fnmatch.h>
+#include <string.h>
 
 static json_t *span(const char *at, const char *stop)
 {
@@ -9,11 +13,6 @@ static json_t *span(const char *at, const char *stop)
 }
 
 /* --- where a clause ends --- */
-
-bool table_part_is_end(const struct words *w)
-{
-	return w->t.kind == TOKEN_END || token_is_symbol(&w->t, ',') || token_is_symbol(&w->t, ')');
-}
 
 static bool starts_part(const struct token *before, const struct words *w)
 {
@@ -39,10 +38,8 @@ static const char *skip_part(struct words *w, unsigned count)
 {
 	struct token before = {.at = w->t.at};
 
-	for (; !table_part_is_end(w) && (count > 0 || !starts_part(&before, w)); words_next(w)) {
-		if (token_depth(&w->t) > 0)
-			w->t = token_closing(w->t, w->end);
-		before = w->t;
+	while (!words_at_item_end(w) && (count > 0 || !starts_part(&before, w))) {
+		before = words_skip(w);
 		count -= count > 0 ? 1 : 0;
 	}
 	return before.at + before.len;
@@ -65,7 +62,7 @@ static void read_names(struct words *w, json_t *part, const char *key, bool fold
 	do {
 		words_next(w);
 		json_array_append_new(names, def_name(&w->t, folds));
-		for (words_next(w); !table_part_is_end(w); (void)skip_part(w, 1))
+		for (words_next(w); !words_at_item_end(w); (void)skip_part(w, 1))
 			json_object_set_new(part, "rest", span(w->t.at, w->t.at + w->t.len));
 	} while (token_is_symbol(&w->t, ','));
 	words_next(w);
@@ -84,43 +81,31 @@ static void read_group(struct words *w, json_t *part)
 	w->t = token_after(&close, w->end);
 }
 
-/* Both words, or neither. */
-static bool eat_pair(struct words *w, const char *first, const char *second)
-{
-	struct words after = *w;
-
-	if (!words_eat(&after, first) || !words_eat(&after, second))
-		return false;
-	*w = after;
-	return true;
-}
-
 static void read_action(struct words *w, json_t *part, const char *key)
 {
 	def_set(part, key,
-	        words_eat(w, "CASCADE")         ? "c"
-	        : words_eat(w, "RESTRICT")      ? "r"
-	        : eat_pair(w, "SET", "NULL")    ? "n"
-	        : eat_pair(w, "SET", "DEFAULT") ? "d"
-	        : eat_pair(w, "NO", "ACTION")   ? "a"
-	                                        : "?");
+	        words_eat(w, "CASCADE")       ? "c"
+	        : words_eat(w, "RESTRICT")    ? "r"
+	        : words_eat(w, "SET NULL")    ? "n"
+	        : words_eat(w, "SET DEFAULT") ? "d"
+	        : words_eat(w, "NO ACTION")   ? "a"
+	                                      : "?");
 }
 
 static bool read_reference_option(struct words *w, json_t *part)
 {
-	if (eat_pair(w, "ON", "DELETE"))
+	if (words_eat(w, "ON DELETE"))
 		read_action(w, part, "delete");
-	else if (eat_pair(w, "ON", "UPDATE"))
+	else if (words_eat(w, "ON UPDATE"))
 		read_action(w, part, "update");
-	else if (eat_pair(w, "MATCH", "FULL"))
+	else if (words_eat(w, "MATCH FULL"))
 		def_set(part, "match", "full");
 	else if (words_eat(w, "DEFERRABLE"))
 		json_object_set_new(part, "deferrable", json_integer(1));
-	else if (eat_pair(w, "INITIALLY", "DEFERRED"))
+	else if (words_eat(w, "INITIALLY DEFERRED"))
 		json_object_set_new(part, "deferred", json_integer(1));
 	else
-		return eat_pair(w, "MATCH", "SIMPLE") || eat_pair(w, "NOT", "DEFERRABLE") ||
-		       eat_pair(w, "INITIALLY", "IMMEDIATE");
+		return words_eat(w, "MATCH SIMPLE") || words_eat(w, "NOT DEFERRABLE") || words_eat(w, "INITIALLY IMMEDIATE");
 	return true;
 }
 
@@ -142,13 +127,33 @@ static void read_reference(struct words *w, json_t *part, bool folds)
 		;
 }
 
+void table_part_eat_storage(struct words *w)
+{
+	struct words after = *w;
+	char name[64];
+
+	if (!words_eat(&after, "WITH") || !words_eat_symbol(&after, '('))
+		return;
+	do {
+		words_read_setting(&after, name, sizeof(name));
+		if (fnmatch("@(fillfactor|deduplicate_items|parallel_workers|?(toast.)autovacuum_*)", name,
+		            FNM_EXTMATCH | FNM_CASEFOLD) != 0)
+			return;
+		if (words_eat_symbol(&after, '='))
+			words_next(&after);
+	} while (words_eat_symbol(&after, ','));
+	if (words_eat_symbol(&after, ')'))
+		*w = after;
+}
+
 static const char *read_key(struct words *w, json_t *part, const char *type, bool folds)
 {
 	if (token_is_symbol(&w->t, '(') && json_object_get(part, "column") == NULL)
 		read_names(w, part, "columns", folds);
 	if (type[0] != 'f') {
-		(void)eat_pair(w, "NOT", "DEFERRABLE");
-		(void)eat_pair(w, "INITIALLY", "IMMEDIATE");
+		table_part_eat_storage(w);
+		(void)words_eat(w, "NOT DEFERRABLE");
+		(void)words_eat(w, "INITIALLY IMMEDIATE");
 	} else if (json_object_get(part, "column") != NULL || words_eat(w, "REFERENCES")) {
 		read_reference(w, part, folds);
 	}
@@ -160,7 +165,7 @@ static const char *read_generated(struct words *w, json_t *part)
 	bool is_identity;
 
 	if (words_eat(w, "GENERATED"))
-		def_set(part, "auto", words_eat(w, "ALWAYS") ? "always" : eat_pair(w, "BY", "DEFAULT") ? "default" : "");
+		def_set(part, "auto", words_eat(w, "ALWAYS") ? "always" : words_eat(w, "BY DEFAULT") ? "default" : "");
 	if (!words_eat(w, "AS"))
 		return "?";
 	is_identity = words_eat(w, "IDENTITY");
@@ -173,11 +178,14 @@ static const char *read_clause(struct words *w, json_t *part, bool folds)
 {
 	bool is_default = token_is_word(&w->t, "DEFAULT"), is_column = json_object_get(part, "column") != NULL;
 
-	if (eat_pair(w, "PRIMARY", "KEY"))
+	if (words_eat(w, "PRIMARY KEY"))
+		return read_key(w, part, !folds && def_is(part, "name", TABLE_DEF_COUNTER) ? "s" : "p", folds);
+	if ((size_t)(w->end - w->t.at) > strlen(TABLE_DEF_UNIQUE_KEY) &&
+	    memcmp(w->t.at, TABLE_DEF_UNIQUE_KEY, strlen(TABLE_DEF_UNIQUE_KEY)) == 0 && words_eat(w, "UNIQUE"))
 		return read_key(w, part, "p", folds);
 	if (words_eat(w, "UNIQUE"))
 		return read_key(w, part, "u", folds);
-	if (is_column ? words_eat(w, "REFERENCES") : eat_pair(w, "FOREIGN", "KEY"))
+	if (is_column ? words_eat(w, "REFERENCES") : words_eat(w, "FOREIGN KEY"))
 		return read_key(w, part, "f", folds);
 	if (words_eat(w, "CHECK")) {
 		json_object_del(part, "columns");
@@ -191,7 +199,7 @@ static const char *read_clause(struct words *w, json_t *part, bool folds)
 		w->t = token_next(w->end, w->end);
 		return is_default ? "d" : "l";
 	}
-	return eat_pair(w, "NOT", "NULL") ? "n" : words_eat(w, "NULL") ? "0" : read_generated(w, part);
+	return words_eat(w, "NOT NULL") ? "n" : words_eat(w, "NULL") ? "0" : read_generated(w, part);
 }
 
 json_t *table_part_read(struct words *w, json_t *column, bool folds)
@@ -199,11 +207,12 @@ json_t *table_part_read(struct words *w, json_t *column, bool folds)
 	json_t *part = json_object();
 	struct words clause;
 
-	while (words_eat(w, "CONSTRAINT") && !table_part_is_end(w)) {
+	while (words_eat(w, "CONSTRAINT") && !words_at_item_end(w)) {
 		json_object_set_new(part, "name", def_name(&w->t, folds));
+		json_object_set_new(part, "note", note_read(&w->t, w->end));
 		words_next(w);
 	}
-	if (table_part_is_end(w)) {
+	if (words_at_item_end(w)) {
 		json_decref(part);
 		return NULL;
 	}

@@ -7,13 +7,13 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-/* The item of the list ends here. */
-bool table_part_is_end(const struct words *w);
-
 /* The text up to the first clause. Returned. */
 json_t *table_part_read_type(struct words *w);
 
 /* The next clause of the column (its name; NULL in a table constraint). Returned; NULL at the end of the item. */
 json_t *table_part_read(struct words *w, json_t *column, bool folds);
+
+/* Move past WITH (...), if it has only parameters that tune PostgreSQL's storage and change no result. */
+void table_part_eat_storage(struct words *w);
 
 #endif

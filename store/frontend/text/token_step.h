@@ -2,7 +2,7 @@
 #ifndef STORE_FRONTEND_TOKEN_STEP_H
 #define STORE_FRONTEND_TOKEN_STEP_H
 
-#include "store/frontend/text/token.h"
+#include "core/sql/token.h"
 
 static inline struct token token_after(const struct token *t, const char *end)
 {

@@ -3,19 +3,12 @@
 #include "store/frontend/pg/types_array.h"
 #include "store/frontend/text/words.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define LENGTH_MAX    10485760
 #define PRECISION_MAX 1000
-
-static bool eat_symbol(struct words *w, char c)
-{
-	if (!token_is_symbol(&w->t, c))
-		return false;
-	words_next(w);
-	return true;
-}
 
 static bool eat_number(struct words *w, int *ret)
 {
@@ -28,22 +21,19 @@ static bool eat_number(struct words *w, int *ret)
 
 static bool read_modifier(struct words *w, struct sqltype *t)
 {
-	if (!eat_symbol(w, '('))
+	if (!words_eat_symbol(w, '('))
 		return true;
-	return eat_number(w, &t->precision) && (!eat_symbol(w, ',') || eat_number(w, &t->scale)) && eat_symbol(w, ')');
+	return eat_number(w, &t->precision) && (!words_eat_symbol(w, ',') || eat_number(w, &t->scale)) &&
+	       words_eat_symbol(w, ')');
 }
 
 static bool read_zone(struct words *w, struct sqltype *t)
 {
-	struct words after = *w;
-	bool has_zone = words_eat(&after, "WITH");
-
-	if (!(has_zone || words_eat(&after, "WITHOUT")) || !words_eat(&after, "TIME") || !words_eat(&after, "ZONE"))
+	if (words_eat(w, "WITHOUT TIME ZONE") || !words_eat(w, "WITH TIME ZONE"))
 		return true;
-	*w = after;
-	if (has_zone && t->oid == OID_TIME)
+	if (t->oid == OID_TIME)
 		return false;
-	t->oid = has_zone ? OID_TIMESTAMPTZ : t->oid;
+	t->oid = OID_TIMESTAMPTZ;
 	return true;
 }
 
@@ -87,22 +77,51 @@ static bool is_brackets(const struct token *t)
 	return t->kind == TOKEN_QUOTED && t->at[0] == '[' && strspn(t->at + 1, "0123456789 ") == t->len - 2;
 }
 
-bool type_name_read(struct token *t, const char *end, struct sqltype *ret)
+/* By its name, or by its number as the stored schema has it. */
+static bool read_enum(const json_t *enums, struct words *w, struct sqltype *t)
+{
+	char name[64];
+
+	if (token_value(&w->t, name, sizeof(name)) && strcasecmp(name, "public") == 0) {
+		words_next(w);
+		if (!words_eat_symbol(w, '.'))
+			return false;
+	}
+	if ((w->t.kind != TOKEN_WORD && w->t.kind != TOKEN_QUOTED) || !token_value(&w->t, name, sizeof(name)))
+		return false;
+	for (char *c = name; w->t.kind == TOKEN_WORD && *c != '\0'; c++)
+		*c = (char)tolower((unsigned char)*c);
+	*t = sqltype_of(enum_oid(enum_find_name(enums, name)));
+	if (enums == NULL && strncmp(name, ENUM_WORD, strlen(ENUM_WORD)) == 0)
+		t->oid = enum_of((uint32_t)strtoul(name + strlen(ENUM_WORD), NULL, 10));
+	words_next(w);
+	return t->oid != 0;
+}
+
+bool type_name_read_in(const json_t *enums, struct token *t, const char *end, struct sqltype *ret)
 {
 	struct words w = {*t, end};
 	struct sqltype type;
 	bool is_array;
 
-	if (words_eat(&w, "pg_catalog") && !eat_symbol(&w, '.'))
+	if (words_eat(&w, "pg_catalog") && !words_eat_symbol(&w, '.'))
 		return false;
-	if (!read_element(&w, &type))
-		return false;
+	if (!read_element(&w, &type)) {
+		w.t = *t;
+		if (!read_enum(enums, &w, &type))
+			return false;
+	}
 	for (is_array = words_eat(&w, "ARRAY"); is_brackets(&w.t); words_next(&w))
 		is_array = true;
 	type.oid = is_array ? array_of(type.oid) : type.oid;
 	*t = w.t;
 	*ret = type;
 	return true;
+}
+
+bool type_name_read(struct token *t, const char *end, struct sqltype *ret)
+{
+	return type_name_read_in(NULL, t, end, ret);
 }
 
 struct sqltype type_name_of_decltype(const char *decltype)
@@ -115,6 +134,8 @@ struct sqltype type_name_of_decltype(const char *decltype)
 	w = words_start(decltype, 0);
 	if (!type_name_read(&w.t, w.end, &type))
 		return sqltype_of(token_is_word(&w.t, "ANY") ? 0 : type_oid_of_decltype(decltype));
+	if (sqltype_is_network(type.oid) && w.t.kind == TOKEN_END) /* of the sqlite dialect: its values have any spelling */
+		return sqltype_of(OID_TEXT);
 	if (words_eat(&w, "TEXT") && words_eat(&w, "ARRAY"))
 		type.oid = array_of(type.oid);
 	if (array_element(type.oid) != 0 && !read_modifier(&w, &type))

@@ -49,6 +49,8 @@ static struct expr call_sum(struct translator *t, const struct aggregation *a)
 		return no_such(t, a);
 	if (sqltype_is_float(oid) || (is_sum && (oid == OID_INT2 || oid == OID_INT4)))
 		return expr_of(sqltype_is_float(oid) ? OID_FLOAT8 : OID_INT8, apply(t, a, a->name, plain_arg(t, a)));
+	if (is_sum && oid == OID_INT8 && t->in->is_stored) /* SQLite's fails beyond 64 bits */
+		return coerce_to(t, expr_of(oid, apply(t, a, a->name, plain_arg(t, a))), OID_NUMERIC);
 	return expr_of(OID_NUMERIC, apply(t, a, is_sum ? FUNCTION_PREFIX "sum" : FUNCTION_PREFIX "avg", plain_arg(t, a)));
 }
 
@@ -57,8 +59,12 @@ static struct expr call_extreme(struct translator *t, const struct aggregation *
 	const struct expr *x = &a->args[0];
 	uint32_t oid = x->type.oid;
 
-	if (oid == OID_BOOL || oid == OID_UUID || oid == OID_BYTEA)
+	if (oid == OID_BOOL || oid == OID_UUID || oid == OID_BYTEA || oid == OID_MACADDR)
 		return no_such(t, a);
+	if (enum_is(oid))
+		return expr_of_rank(t, oid, apply(t, a, a->name, expr_rank(t, *x).sql));
+	if (oid == OID_CIDR)
+		return coerce_to(t, expr_of(oid, apply(t, a, a->name, expr_collated(t, x, true))), OID_INET);
 	if (oid == OID_NUMERIC && x->is_table_column)
 		return expr_of_column(t, apply(t, a, a->name, x->stored), x->type);
 	return expr_of(sqltype_is_string(oid) && oid != OID_BPCHAR ? OID_TEXT : oid,
@@ -74,6 +80,7 @@ static struct expr call_bool(struct translator *t, const struct aggregation *a)
 
 static void add_key(struct translator *t, struct buf *keys, struct expr x, const struct sort_key *key)
 {
+	x = expr_rank(t, x);
 	(void)expr_collated(t, &x, true); /* fails if the type has no order */
 	buf_printf(keys, ", %s, %u", x.sql,
 	           x.type.oid * COLLECT_TYPE + (key->is_descending ? COLLECT_DESCENDING : 0) +

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #define OID_NAME_ARRAY 1003
+#define OID_INT4_ARRAY 1007
 
 /* The first pattern that matches decides. Any other function of the catalog takes and returns text. */
 static const struct catalog_function {
@@ -40,6 +41,8 @@ static const struct catalog_function {
         {"*has_*", OID_BOOL, {0}, false},
         {"pg_*_size", OID_INT8, {0}, false},
         {"pg_size_pretty", OID_TEXT, {OID_INT8}, false},
+        {"pg_*_backend", OID_BOOL, {OID_INT4, OID_INT8}, false},
+        {"pg_blocking_pids", OID_INT4_ARRAY, {OID_INT4}, false},
         {"pg_backend_pid", OID_INT4, {0}, false},
         {"pg_char_to_encoding", OID_INT4, {0}, false},
         {"inet_*_port", OID_INT4, {0}, false},

@@ -2,16 +2,22 @@
 
 #include "store/frontend/function/function.h"
 #include "store/frontend/pg/types_array.h"
+#include "store/frontend/value/datetime.h"
+#include "store/frontend/value/input.h"
+
+#include <stdlib.h>
+#include <strings.h>
 
 /* A type converts implicitly to those with a higher rank in its family. 0: it has no family. */
 static int rank_of(uint32_t oid)
 {
 	static const uint32_t families[][8] = {{OID_INT2, OID_INT4, OID_INT8, OID_NUMERIC, OID_FLOAT4, OID_FLOAT8},
 	                                       {OID_DATE, OID_TIMESTAMP, OID_TIMESTAMPTZ},
-	                                       {OID_TIME, OID_INTERVAL}};
+	                                       {OID_TIME, OID_INTERVAL},
+	                                       {OID_CIDR, OID_INET}};
 	int family, i;
 
-	for (family = 0; family < 3; family++)
+	for (family = 0; family < 4; family++)
 		for (i = 0; families[family][i] != 0; i++)
 			if (families[family][i] == oid)
 				return 10 * (family + 1) + i;
@@ -60,7 +66,9 @@ static bool keeps_value(uint32_t from, struct sqltype to)
 	if (sqltype_is_string(from) && from != OID_BPCHAR)
 		return from == to.oid || to.oid == OID_TEXT || to.oid == OID_VARCHAR || to.oid == OID_BPCHAR;
 	return from == to.oid || (from == OID_FLOAT4 && to.oid == OID_FLOAT8) || (from == OID_BOOL && to.oid == OID_INT4) ||
-	       (from == OID_JSONB && to.oid == OID_JSON) || (from == OID_UUID && to.oid == OID_TEXT);
+	       (from == OID_JSONB && to.oid == OID_JSON) ||
+	       ((from == OID_UUID || from == OID_CIDR || from == OID_MACADDR || enum_is(from)) &&
+	        (to.oid == OID_TEXT || to.oid == OID_VARCHAR));
 }
 
 static struct expr convert_constant(struct translator *t, struct expr x, struct sqltype to, enum coercion how)
@@ -89,6 +97,11 @@ static const char *convert_plainly(struct translator *t, const struct expr *x, s
 		return NULL;
 	if (from == OID_BPCHAR && (to.oid == OID_TEXT || to.oid == OID_VARCHAR))
 		return sql_format(t, "rtrim(%s, ' ')", x->sql);
+	if (t->in->is_stored && from == OID_INET && (to.oid == OID_TEXT || to.oid == OID_VARCHAR))
+		return sql_format(t, "(%s || iif(instr(%s, '/'), '', iif(instr(%s, ':'), '/128', '/32')))", x->sql, x->sql,
+		                  x->sql);
+	if (t->in->is_stored && from == OID_CIDR && to.oid == OID_INET)
+		return sql_format(t, "replace(%s, iif(instr(%s, ':'), '/128', '/32'), '')", x->sql, x->sql);
 	if (!sqltype_is_integer(from))
 		return NULL;
 	if (to.oid == OID_FLOAT8)
@@ -96,6 +109,13 @@ static const char *convert_plainly(struct translator *t, const struct expr *x, s
 	if (to.oid == OID_TEXT || to.oid == OID_VARCHAR || to.oid == OID_NUMERIC)
 		return sql_format(t, "(%s || '')", x->sql);
 	return t->in->is_stored && sqltype_is_integer(to.oid) ? stored_range_check(t, x->sql, to.oid) : NULL;
+}
+
+static bool reads_date(uint32_t from, uint32_t to)
+{
+	if (array_element(to) != 0)
+		return reads_date(array_element(from) != 0 ? array_element(from) : from, array_element(to));
+	return (from == OID_UNKNOWN || sqltype_is_string(from)) && (to == OID_DATE || sqltype_is_timestamp(to));
 }
 
 static struct expr convert(struct translator *t, struct expr x, struct sqltype to, enum coercion how)
@@ -108,7 +128,8 @@ static struct expr convert(struct translator *t, struct expr x, struct sqltype t
 		y.stored = x.sql;
 	if (y.sql == NULL)
 		y.sql = sql_format(t, FUNCTION_PREFIX "cast(%s, %u, %u, %d, %d, %d, %s)", x.sql, x.type.oid, to.oid,
-		                   to.precision, to.scale, how == COERCE_EXPLICIT, t->zone_sql);
+		                   to.precision, to.scale, how == COERCE_EXPLICIT,
+		                   reads_date(x.type.oid, to.oid) ? t->input_zone_sql : t->zone_sql);
 	return y;
 }
 
@@ -120,6 +141,47 @@ static struct expr convert_name(struct translator *t, struct expr x, struct sqlt
 		return coerce(t, x, to, how);
 	}
 	return expr_of(to.oid, sql_format(t, "%s(%s)", sqltype_name(to.oid), coerce_to(t, x, OID_TEXT).sql));
+}
+
+static struct expr convert_to_enum(struct translator *t, struct expr x, uint32_t oid)
+{
+	const json_t *type = enum_find(t->enums, oid);
+	struct sqlerr e;
+	char *text;
+
+	x = coerce(t, x, sqltype_of(enum_as_text(oid)), COERCE_EXPLICIT);
+	if (x.constant != NULL) {
+		if (input_check_enum(&(struct value){.v = *x.constant}, oid, type, &e) != ERR_OK)
+			return translator_fail_as(t, &e);
+		return expr_constant(t, x.constant, sqltype_of(oid));
+	}
+	text = json_dumps(type, JSON_COMPACT);
+	x = expr_of(oid, sql_format(t, FUNCTION_PREFIX "enum(%s, %u, %s)", x.sql, oid,
+	                            sql_quote(t, text != NULL ? text : "", '\'')));
+	free(text);
+	return x;
+}
+
+static bool is_now_literal(const struct expr *x)
+{
+	return x->type.oid == OID_UNKNOWN && x->constant != NULL && x->constant->type == DQ_TEXT &&
+	       (strcasecmp(x->constant->u.s.data, "now") == 0 || strcasecmp(x->constant->u.s.data, "now()") == 0);
+}
+
+/* As in PostgreSQL, a stored definition keeps the time of its creation. */
+static struct expr now_literal(struct translator *t)
+{
+	struct value v = {0};
+	struct sqlerr e;
+	struct expr x;
+
+	if (!t->in->is_stored)
+		return expr_now(t);
+	if (datetime_set(&v, OID_TIMESTAMPTZ, datetime_now(), &e) != ERR_OK)
+		return translator_fail_as(t, &e);
+	x = expr_constant(t, &v.v, sqltype_of(OID_TIMESTAMPTZ));
+	value_done(&v);
+	return x;
 }
 
 struct expr coerce(struct translator *t, struct expr x, struct sqltype to, enum coercion how)
@@ -139,6 +201,12 @@ struct expr coerce(struct translator *t, struct expr x, struct sqltype to, enum 
 		                       how == COERCE_EXPLICIT ? "cannot cast type %s to %s"
 		                                              : "a value of type %s cannot be used as %s",
 		                       type_title(t, from), type_title(t, to.oid));
+	if ((from == OID_CHAR && type_is_number(to.oid)) || (to.oid == OID_CHAR && type_is_number(from)))
+		return translator_refuse(t, "a cast between \"char\" and a number");
+	if (enum_of(to.oid) != 0 && (from != to.oid || x.param != 0)) /* binding does not know the labels */
+		return convert_to_enum(t, x, to.oid);
+	if ((sqltype_is_timestamp(to.oid) || to.oid == OID_DATE) && is_now_literal(&x))
+		return coerce(t, now_literal(t), to, COERCE_EXPLICIT);
 	if (keeps_value(from, to) || (from == to.oid && x.type.precision == to.precision && x.type.scale == to.scale)) {
 		x.type = from == to.oid ? x.type : to;
 		return x;

@@ -50,9 +50,10 @@ static struct expr call_extreme(struct translator *t, const struct invocation *f
 		struct expr x =
 		        expr_of(oid, sql_format(t, "coalesce(%s)", join_args(t, f, f->name[0] == 'g' ? i : f->count - 1 - i)));
 
+		x = expr_rank(t, x);
 		buf_printf(&sql, "%s%s", i > 0 ? ", " : "", expr_collated(t, &x, true));
 	}
-	return expr_of(oid, sql_format(t, "%s(%s)", f->name[0] == 'g' ? "max" : "min", sql_take(t, &sql)));
+	return expr_of_rank(t, oid, sql_format(t, "%s(%s)", f->name[0] == 'g' ? "max" : "min", sql_take(t, &sql)));
 }
 
 /* The result has the type of the left operand of the = that PostgreSQL chooses. It has operators across the widths of integers,
@@ -63,6 +64,9 @@ static struct expr call_nullif(struct translator *t, const struct invocation *f)
 	bool keeps_type = sqltype_is_integer(oid) || sqltype_is_timestamp(oid) || own == OID_FLOAT4;
 	struct expr x = coerce_to(t, f->args[0], keeps_type && own != OID_UNKNOWN ? own : oid);
 
+	if (oid == OID_CIDR) /* it has only the operators of inet */
+		x = coerce_to(t, x, OID_INET);
+
 	return expr_of(x.type.oid, sql_format(t, "iif(%s, NULL, %s)", operator_compare(t, "=", x, f->args[1]).sql, x.sql));
 }
 
@@ -71,11 +75,32 @@ static struct expr call_mod(struct translator *t, const struct invocation *f)
 	return operator_apply(t, "%", f->args[0], f->args[1]);
 }
 
+/* With SQLite's own functions: each value that is not NULL follows a separator, and the first separator is cut off. NULL: the
+ * text of an argument needs the store's functions. */
+static const char *concat_plainly(struct translator *t, const struct invocation *f, bool has_separator)
+{
+	const char *separator = has_separator ? coerce_to(t, f->args[0], OID_TEXT).sql : "''", *sql = "''";
+
+	for (size_t i = has_separator; i < f->count; i++) {
+		struct expr x = coerce_known(t, f->args[i]);
+		uint32_t oid = x.type.oid;
+
+		if (!sqltype_is_string(oid) && !sqltype_is_integer(oid) && !enum_is(oid) && oid != OID_UUID &&
+		    oid != OID_INET && oid != OID_CIDR && oid != OID_MACADDR)
+			return NULL;
+		sql = sql_format(t, "%s || coalesce(%s || %s, '')", sql, separator, x.sql);
+	}
+	return sql_format(t, "substr(%s, 1 + length(%s))", sql, separator);
+}
+
 static struct expr call_concat(struct translator *t, const struct invocation *f)
 {
 	bool has_separator = strcmp(f->name, "concat_ws") == 0;
+	const char *plain = t->in->is_stored ? concat_plainly(t, f, has_separator) : NULL;
 	size_t i;
 
+	if (plain != NULL)
+		return expr_of(OID_TEXT, plain);
 	for (i = 0; i < f->count; i++) {
 		struct expr x = i == 0 && has_separator ? coerce_to(t, f->args[i], OID_TEXT) : coerce_known(t, f->args[i]);
 
@@ -113,6 +138,19 @@ static struct expr call_json_extract(struct translator *t, const struct invocati
 		f->args[i] = coerce_to(t, f->args[i], OID_TEXT);
 	return operator_apply(t, strstr(f->name, "_text") != NULL ? "#>>" : "#>",
 	                      coerce_to(t, f->args[0], json_type_of(f->name)), translate_array(t, f->args + 1, f->count - 1));
+}
+
+static struct expr call_enum_range(struct translator *t, const struct invocation *f)
+{
+	uint32_t oid = f->args[0].type.oid;
+	const json_t *type = enum_find(t->enums, oid);
+	struct buf labels = {0};
+
+	if (!enum_is(oid))
+		return signature_fail(t, f->name, f->args, f->count);
+	for (int i = 0; enum_label(type, i) != NULL; i++)
+		buf_printf(&labels, "%s%s", i > 0 ? ", " : "", sql_quote(t, enum_label(type, i), '\''));
+	return expr_of(array_of(oid), sql_format(t, FUNCTION_PREFIX "array(%s)", sql_take(t, &labels)));
 }
 
 static struct expr call_date(struct translator *t, const struct invocation *f)
@@ -175,6 +213,7 @@ static const struct {
         {"jsonb_extract_path", 2, ANY_COUNT, call_json_extract},
         {"json_extract_path_text", 2, ANY_COUNT, call_json_extract},
         {"jsonb_extract_path_text", 2, ANY_COUNT, call_json_extract},
+        {"enum_range", 1, 1, call_enum_range},
         {"date", 1, 1, call_date},
         {"now", 0, 0, call_now},
         {"current_timestamp", 0, 0, call_now},

@@ -27,6 +27,10 @@ static void pair(struct translator *t, struct buf *lefts, struct expr left, stru
 
 	left = coerce_to(t, left, oid);
 	*right = coerce_to(t, *right, oid);
+	if (needs_order) {
+		left = expr_rank(t, left);
+		*right = expr_rank(t, *right);
+	}
 	buf_printf(lefts, "%s%s", lefts->len > 0 ? ", " : "", expr_collated(t, &left, needs_order));
 }
 
@@ -164,12 +168,14 @@ static struct expr translate_quantified(struct translator *t, const struct term 
 }
 
 /* x = ANY (ARRAY[a, b]) is a list, which has no limit on its length and may stand in a stored schema. */
-static struct expr in_array_literal(struct translator *t, const struct term *term, const struct list *elements)
+static struct expr in_array_literal(struct translator *t, const struct term *term, const struct list *elements, uint32_t cast)
 {
 	struct expr *items = arena_alloc(&t->arena, (elements->count + 1) * sizeof(*items)), x;
 
 	items[0] = translate_term(t, term_arg(term, 0));
 	memcpy(items + 1, translate_terms(t, elements), elements->count * sizeof(*items));
+	for (size_t i = 1; cast != 0 && i <= elements->count; i++)
+		items[i] = coerce(t, items[i], sqltype_of(cast), COERCE_EXPLICIT);
 	coerce_all(t, items + 1, elements->count, "ARRAY");
 	x = in_list(t, items, elements->count + 1);
 	return term->is_all ? expr_of(OID_BOOL, sql_format(t, "(NOT %s)", x.sql)) : x;
@@ -178,10 +184,15 @@ static struct expr in_array_literal(struct translator *t, const struct term *ter
 struct expr membership_translate(struct translator *t, const struct term *term)
 {
 	const struct term *right = term->query == NULL ? term_arg(term, 1) : NULL;
+	uint32_t cast = 0;
 
 	if (term->kind == TERM_IN)
 		return term_arg(term, 0)->kind == TERM_ROW ? in_rows(t, term) : translate_in(t, term);
+	if (right != NULL && right->kind == TERM_CAST && array_element(right->type.oid) != 0 && right->type.precision < 0) {
+		cast = array_element(right->type.oid); /* as pg_dump writes IN */
+		right = term_arg(right, 0);
+	}
 	if (right != NULL && right->kind == TERM_ARRAY && right->args.count > 0 && is_in(term))
-		return in_array_literal(t, term, &right->args);
+		return in_array_literal(t, term, &right->args, cast);
 	return translate_quantified(t, term);
 }

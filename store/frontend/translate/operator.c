@@ -1,9 +1,11 @@
 #include "store/frontend/translate/operator.h"
 
 #include "store/frontend/function/function.h"
+#include "store/frontend/text/glob_sql.h"
 #include "store/frontend/text/time_sql.h"
 #include "store/frontend/translate/coerce.h"
 #include "store/frontend/translate/signature.h"
+#include "store/frontend/value/network.h"
 
 #include <string.h>
 
@@ -41,14 +43,28 @@ static bool is_fixed(const struct expr *x)
 	return x->constant != NULL || x->param != 0 || x->is_now;
 }
 
+/* name and "char" are compared as text, but they cut a literal first. */
+static struct expr cut_literal(struct translator *t, struct expr x, uint32_t other)
+{
+	if (x.type.oid == OID_UNKNOWN && x.constant != NULL && (other == OID_NAME || other == OID_CHAR))
+		return coerce_to(t, x, other);
+	return x;
+}
+
 struct expr operator_compare(struct translator *t, const char *op, struct expr a, struct expr b)
 {
 	uint32_t oid = operator_comparison_type(t, op[0] == 'I' ? "=" : op, &a, &b);
 	bool needs_order = (op[0] == '<' && op[1] != '>') || op[0] == '>';
 	struct buf sql = {0};
 
+	a = cut_literal(t, a, b.type.oid);
+	b = cut_literal(t, b, a.type.oid);
 	a = coerce_to(t, a, oid);
 	b = coerce_to(t, b, oid);
+	if (needs_order) {
+		a = expr_rank(t, a);
+		b = expr_rank(t, b);
+	}
 	if (oid == OID_NUMERIC && a.stored != NULL && b.stored != NULL)
 		return expr_of(OID_BOOL, sql_format(t, "(%s %s %s)", a.stored, op, b.stored));
 	/* The plus signs keep SQLite from joining by an automatic index, whose Bloom filter ignores the collation in 3.40. */
@@ -64,12 +80,27 @@ struct expr operator_compare(struct translator *t, const char *op, struct expr a
 	return expr_of(OID_BOOL, sql_take(t, &sql));
 }
 
+/* SQLite's parser nests about 30 calls, so a longer chain adds its steps to the last call. */
+#define NESTED_STEPS   16
+#define STEPS_PER_CALL 32
+
+static struct expr call_math(struct translator *t, const struct expr *a, const char *x, const char *step, uint32_t oid)
+{
+	struct expr result = {.type = sqltype_of(oid), .math_steps = x == a->sql ? a->math_steps + 1 : 1};
+
+	if (result.math_steps > NESTED_STEPS && result.math_steps % STEPS_PER_CALL != 0)
+		result.sql = sql_format(t, "%.*s, %s)", (int)strlen(x) - 1, x, step);
+	else
+		result.sql = sql_format(t, FUNCTION_PREFIX "math(%s, %s)", x, step);
+	return result;
+}
+
 static struct expr calculate(struct translator *t, char op, struct expr a, struct expr b, uint32_t oid)
 {
 	const char *x = coerce_to(t, a, oid).sql, *y = coerce_to(t, b, oid).sql, *sql;
 
 	if (!t->in->is_stored || oid == OID_NUMERIC || oid == OID_FLOAT4)
-		return expr_of(oid, sql_format(t, FUNCTION_PREFIX "math(%s, '%c', %s, %u)", x, op, y, oid));
+		return call_math(t, &a, x, sql_format(t, "'%c', %s, %u", op, y, oid), oid);
 	sql = sql_format(t, "(%s %c %s)", x, op, y);
 	sql = oid == OID_FLOAT8 ? sql : stored_range_check(t, sql, oid);
 	if (op == '/' || op == '%')
@@ -95,12 +126,68 @@ static const char *glob_of_like(struct translator *t, const char *pattern)
 	return sql_quote(t, sql_take(t, &glob), '\'');
 }
 
+static struct expr match_glob(struct translator *t, const struct expr *text, const char *glob)
+{
+	struct buf sql = {0};
+
+	if (t->in->is_stored || !text->is_table_column ||
+	    (text->type.oid != OID_TEXT && text->type.oid != OID_VARCHAR && text->type.oid != OID_BPCHAR))
+		buf_printf(&sql, "(%s GLOB %s)", text->sql, glob);
+	else
+		glob_sql_put(&sql, text->sql, glob);
+	return expr_of(OID_BOOL, sql_take(t, &sql));
+}
+
+/* The bits of an IPv4 network that lie within this netmask, which is SQL. */
+static const char *prefix_sql(struct translator *t, const char *address, const char *bits)
+{
+	return sql_format(t, "(%s >> (32 - %s))", address, bits);
+}
+
+/* A containment with SQLite's own functions, which can take an IPv4 address apart as a JSON array. NULL: it is another
+ * operator, or neither operand is a constant of that family. */
+static const char *contain_plainly(struct translator *t, const char *name, struct expr a, struct expr b)
+{
+	static const char *const forms[][3] = {{"<<", ">", "<"},
+	                                       {"<<=", ">=", "<="},
+	                                       {">>", "<", ">"},
+	                                       {">>=", "<=", ">="},
+	                                       {"&&", NULL, NULL}};
+	const char *const *form = NULL, *parts, *address = "0", *bits, *common, *sql;
+	struct expr fixed = b.constant != NULL ? b : a, other = b.constant != NULL ? a : b;
+	struct network n;
+
+	for (size_t i = 0; i < sizeof(forms) / sizeof(forms[0]); i++)
+		if (strcmp(name, forms[i][0]) == 0)
+			form = forms[i];
+	if (form == NULL || (other.type.oid != OID_INET && other.type.oid != OID_CIDR) || fixed.constant == NULL ||
+	    fixed.constant->type != DQ_TEXT || !coerce_is_allowed(fixed.type.oid, OID_INET, COERCE_IMPLICIT) ||
+	    !network_parse(OID_INET, fixed.constant->u.s.data, fixed.constant->u.s.len, &n) || n.size != 4)
+		return NULL;
+	parts = sql_format(t, "'[' || replace(replace(%s, '.', ','), '/', ',') || ',32]'", other.sql);
+	for (int i = 0; i < 4; i++)
+		address = sql_format(t, "%s + json_extract(%s, '$[%d]') * %d", address, parts, i, 1 << (24 - 8 * i));
+	bits = sql_format(t, "json_extract(%s, '$[4]')", parts);
+	common = sql_format(t, "min(%s, %d)", bits, n.bits);
+	sql = sql_format(t, "%s = %s", prefix_sql(t, sql_format(t, "(%s)", address), common),
+	                 prefix_sql(t,
+	                            sql_format(t, "%u",
+	                                       (unsigned)n.bytes[0] << 24 | (unsigned)n.bytes[1] << 16 |
+	                                               (unsigned)n.bytes[2] << 8 | n.bytes[3]),
+	                            common));
+	if (form[1] != NULL)
+		sql = sql_format(t, "%s AND %s %s %d", sql, bits, form[b.constant != NULL ? 1 : 2], n.bits);
+	return sql_format(t, "iif(instr(%s, ':'), 0, %s)", other.sql, sql);
+}
+
 struct expr operator_apply(struct translator *t, const char *name, struct expr a, struct expr b)
 {
 	uint32_t oid = promote(a.type.oid, b.type.oid);
 	struct expr args[] = {a, b}, result;
-	const char *glob;
+	const char *glob, *plain = t->in->is_stored ? contain_plainly(t, name, a, b) : NULL;
 
+	if (plain != NULL)
+		return expr_of(OID_BOOL, plain);
 	if (operator_is_comparison(name))
 		return operator_compare(t, name, a, b);
 	if (name[0] == '!' && name[1] == '~')
@@ -108,9 +195,9 @@ struct expr operator_apply(struct translator *t, const char *name, struct expr a
 	if (name[1] == '\0' && strchr("+-*/%", name[0]) != NULL && type_is_number(oid) &&
 	    !(name[0] == '%' && sqltype_is_float(oid)))
 		return calculate(t, name[0], a, b, oid);
-	if (strcmp(name, "~~") == 0 && sqltype_is_string(a.type.oid) && b.type.oid == OID_UNKNOWN && b.constant != NULL &&
-	    b.constant->type == DQ_TEXT && (glob = glob_of_like(t, b.constant->u.s.data)) != NULL)
-		return expr_of(OID_BOOL, sql_format(t, "(%s GLOB %s)", a.sql, glob));
+	if (strcmp(name, "~~") == 0 && sqltype_is_string(a.type.oid) && (b.type.oid == OID_UNKNOWN || b.type.oid == OID_TEXT) &&
+	    b.constant != NULL && b.constant->type == DQ_TEXT && (glob = glob_of_like(t, b.constant->u.s.data)) != NULL)
+		return match_glob(t, &a, glob);
 	return signature_call(t, name, args, 2, &result) ? result : signature_fail(t, name, args, 2);
 }
 

@@ -80,7 +80,7 @@ static const char *figure_name(const struct term *term, bool may_be_weak)
 	case TERM_CAST:
 	case TERM_CASE:
 		name = figure_name(term_arg(term, term->args.count - 1), false);
-		return name != NULL || !may_be_weak ? name : term->kind == TERM_CASE ? "case" : sqltype_name(term->type.oid);
+		return name != NULL || !may_be_weak ? name : term->kind == TERM_CASE ? "case" : term->name;
 	case TERM_EXISTS:
 		return "exists";
 	case TERM_ARRAY:

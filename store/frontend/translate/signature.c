@@ -12,10 +12,11 @@
 /* 0: it stands for several. */
 static uint32_t type_of_letter(char letter)
 {
-	static const char letters[] = "bsilnfdtcyDTSZIujJ";
-	static const uint32_t oids[] = {OID_BOOL,      OID_INT2,        OID_INT4,     OID_INT8,  OID_NUMERIC, OID_FLOAT4,
-	                                OID_FLOAT8,    OID_TEXT,        OID_BPCHAR,   OID_BYTEA, OID_DATE,    OID_TIME,
-	                                OID_TIMESTAMP, OID_TIMESTAMPTZ, OID_INTERVAL, OID_UUID,  OID_JSON,    OID_JSONB};
+	static const char letters[] = "bsilnfdtcyDTSZIujJNC";
+	static const uint32_t oids[] = {OID_BOOL,   OID_INT2,   OID_INT4,      OID_INT8,        OID_NUMERIC,
+	                                OID_FLOAT4, OID_FLOAT8, OID_TEXT,      OID_BPCHAR,      OID_BYTEA,
+	                                OID_DATE,   OID_TIME,   OID_TIMESTAMP, OID_TIMESTAMPTZ, OID_INTERVAL,
+	                                OID_UUID,   OID_JSON,   OID_JSONB,     OID_INET,        OID_CIDR};
 	const char *at = strchr(letters, letter);
 
 	return at != NULL ? oids[at - letters] : letter == 'A' ? array_of(OID_TEXT) : 0;

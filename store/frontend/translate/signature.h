@@ -6,7 +6,7 @@
 
 /* Types are letters:
  *   b boolean   s smallint  i integer  l bigint  n numeric  f real  d double precision  t text  c character  y bytea
- *   D date  T time  S timestamp  Z timestamptz  I interval  u uuid  j json  J jsonb  A text[]
+ *   D date  T time  S timestamp  Z timestamptz  I interval  u uuid  j json  J jsonb  A text[]  N inet  C cidr
  *   a any array  e its element, as text  v anything but an array, cast to text  X anything, as JSON text
  * In the SQL, $1 to $9 are the arguments, $z is the time zone, $e the element's type, and @ the prefix of our functions. */
 struct signature {

@@ -30,7 +30,17 @@ static const struct {
         {" regex ", "a regular expression"},
         {" like like_escape ", "this LIKE pattern"},
         {" math store round ", "calculating with numeric or real values"},
-        {" cast ", "this type conversion"},
+        {" inet_within ", "containment of networks, unless one is a constant IPv4 network,"},
+        {" inet inet_add broadcast netmask set_masklen ", "ordering network addresses or calculating with them"},
+        {" concat ", "concat() of values other than strings, integers, enums, UUIDs and addresses"},
+        {" pad ", "lpad() or rpad()"},
+        {" repeat ", "repeat()"},
+        {" reverse ", "reverse()"},
+        {" split_part ", "split_part()"},
+        {" md5 ", "md5()"},
+        {" array array_concat array_contains array_bound array_position array_remove array_to_string string_to_array ",
+         "an array operator or function"},
+        {" cast enum ", "this type conversion"},
 };
 
 bool stored_is_now(const char *sql, uint32_t oid)

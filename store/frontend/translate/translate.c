@@ -2,7 +2,9 @@
 
 #include "store/frontend/parse/parse_query.h"
 #include "store/frontend/parse/parse_term.h"
+#include "store/frontend/shadow/objects.h"
 #include "store/frontend/text/token_step.h"
+#include "store/frontend/text/words.h"
 #include "store/frontend/translate/coerce.h"
 #include "store/frontend/translate/select.h"
 #include "store/frontend/translate/stored.h"
@@ -30,6 +32,7 @@ void translation_done(struct translation *t)
 	free(t->columns);
 	free(t->params);
 	buf_done(&t->sql);
+	buf_done(&t->read_first);
 	memset(t, 0, sizeof(*t));
 }
 
@@ -42,9 +45,11 @@ static void begin(struct translator *t, const struct parser *p)
 	size_t i;
 
 	t->has_failed = p->has_failed;
-	t->zone_sql = sql_quote(t, zone, '\'');
+	t->zone_sql = t->input_zone_sql = sql_quote(t, zone, '\'');
 	if (zone_find(zone, &t->zone, &e) != ERR_OK)
 		translator_fail_as(t, &e);
+	else if (t->zone.date_order != DATE_MONTH_FIRST)
+		t->zone_sql = sql_quote(t, sql_format(t, "%.*s", (int)(strrchr(zone, ';') - zone), zone), '\'');
 	for (i = 0; !t->has_failed && i < p->param_uses.count; i++) {
 		unsigned n = ((const struct term *)p->param_uses.items[i])->number;
 
@@ -73,12 +78,25 @@ static void finish_columns(struct translator *t, const struct list *columns)
 	}
 }
 
+static void add_returning(struct translator *t, const struct list *columns, struct buf *sql)
+{
+	struct buf list = {0};
+
+	for (size_t i = 0; i < columns->count; i++)
+		buf_printf(&list, "%s%s AS c%zu", i > 0 ? ", " : "", ((struct column *)columns->items[i])->expr.sql, i + 1);
+	if (list.len > 0)
+		buf_printf(sql, " RETURNING %s", list.data);
+	if (t->deleted_from != NULL)
+		buf_printf(&t->out->read_first, "%s SELECT %s FROM %s", t->deleted_with, list.len > 0 ? list.data : "1",
+		           t->deleted_from);
+	buf_done(&list);
+}
+
 static const char *translate_whole(struct translator *t, const struct query *q, struct list *ret_columns)
 {
 	struct name_scope scope;
 	struct selection s;
 	struct buf sql = {0};
-	size_t i;
 
 	names_enter(t, &scope);
 	if (q->kind < QUERY_INSERT) {
@@ -89,15 +107,26 @@ static const char *translate_whole(struct translator *t, const struct query *q, 
 	} else {
 		buf_puts(&sql, write_translate(t, q, ret_columns));
 		finish_columns(t, ret_columns);
-		for (i = 0; i < ret_columns->count; i++)
-			buf_printf(&sql, "%s%s AS c%zu", i > 0 ? ", " : " RETURNING ",
-			           ((struct column *)ret_columns->items[i])->expr.sql, i + 1);
+		add_returning(t, ret_columns, &sql);
 	}
 	names_leave(t);
 	return sql_take(t, &sql);
 }
 
-static int translate_once(const struct translate_input *in, bool shifts_params, struct translation *ret, struct sqlerr *e)
+/* The postgresql dialect cuts the names that it creates, and the sqlite dialect does not. So a long name is tried whole first.
+ */
+static bool may_be_cut(const struct translate_input *in, const struct sqlerr *e)
+{
+	if (strcmp(e->sqlstate, "42P01") != 0 && strcmp(e->sqlstate, "42703") != 0)
+		return false;
+	for (struct words w = words_in(in->sql, in->len); w.t.kind != TOKEN_END && !token_is_symbol(&w.t, ';'); words_next(&w))
+		if (token_is_name(&w.t) && w.t.len > PARSER_NAME_MAX)
+			return true;
+	return false;
+}
+
+static int translate_once(const struct translate_input *in, bool cuts_names, bool shifts_params, struct translation *ret,
+                          struct sqlerr *e)
 {
 	struct translator t = {.in = in, .out = ret, .shifts_params = shifts_params, .e = e};
 	struct list columns = {0};
@@ -107,6 +136,8 @@ static int translate_once(const struct translate_input *in, bool shifts_params, 
 
 	memset(ret, 0, sizeof(*ret));
 	parser_init(&p, &t.arena, in->sql, in->len, e);
+	p.enums = t.enums = objects_enums(in->shadow);
+	p.cuts_names = cuts_names;
 	q = parse_statement(&p);
 	ret->size = (size_t)(p.t.at + p.t.len - in->sql);
 	begin(&t, &p);
@@ -128,12 +159,17 @@ static int translate_once(const struct translate_input *in, bool shifts_params, 
 
 int translate_statement(const struct translate_input *in, struct translation *ret, struct sqlerr *e)
 {
-	int rc = translate_once(in, false, ret, e);
+	int rc = translate_once(in, false, false, ret, e);
+	bool cuts_names = rc != ERR_OK && may_be_cut(in, e);
 
+	if (cuts_names) {
+		translation_done(ret);
+		rc = translate_once(in, true, false, ret, e);
+	}
 	if (rc != ERR_OK || !ret->has_now || ret->param_count == 0)
 		return rc;
 	translation_done(ret); /* the times come first: SQLite numbers parameters quickly only in ascending order */
-	return translate_once(in, true, ret, e);
+	return translate_once(in, cuts_names, true, ret, e);
 }
 
 int translate_expression(const struct translate_input *in, const struct translate_scope *scope, struct buf *out,
@@ -148,6 +184,10 @@ int translate_expression(const struct translate_input *in, const struct translat
 	size_t i;
 
 	parser_init(&p, &t.arena, in->sql, in->len, e);
+	p.enums = t.enums = objects_enums(in->shadow);
+	p.cuts_names = true;
+	for (i = 0; i < scope->column_count; i++)
+		p.cuts_names = p.cuts_names && strlen(scope->columns[i].name) <= PARSER_NAME_MAX;
 	term = parse_term(&p);
 	if (p.t.kind != TOKEN_END)
 		parser_fail(&p);

@@ -34,6 +34,9 @@ struct translate_param {
 
 struct translation {
 	struct buf sql;
+	/* Of a DELETE: a query that reads all its rows before it deletes them with mha_delete (ddl/script.h). SQLite's own
+	 * neither counts nor returns a row that the cascade of an earlier one has removed. */
+	struct buf read_first;
 	size_t size; /* bytes of the input that the statement took, its ';' included */
 	struct translate_column *columns;
 	size_t column_count;

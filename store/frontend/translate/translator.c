@@ -1,8 +1,8 @@
 #include "store/frontend/translate/translator.h"
 
+#include "core/sql/token.h"
 #include "store/frontend/function/function.h"
 #include "store/frontend/pg/types_array.h"
-#include "store/frontend/text/token.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -106,7 +106,9 @@ const char *sql_alias(struct translator *t)
 
 const char *type_title(struct translator *t, uint32_t oid)
 {
-	return sql_format(t, "%s%s", sqltype_title(oid), array_element(oid) != 0 ? "[]" : "");
+	const char *title = enum_of(oid) != 0 ? enum_name(enum_find(t->enums, oid)) : sqltype_title(oid);
+
+	return sql_format(t, "%s%s", title, array_element(oid) != 0 ? "[]" : "");
 }
 
 const char *stored_range_check(struct translator *t, const char *sql, uint32_t oid)
@@ -233,9 +235,14 @@ const char *expr_collated(struct translator *t, const struct expr *x, bool needs
 
 	if (oid == OID_JSON)
 		translator_fail(t, "42883", "values of type json cannot be compared: use jsonb");
-	if ((needs_order && (element != 0 || oid == OID_JSONB)) || (element != 0 && !has_one_text_per_value(element)))
+	if ((needs_order && (element != 0 || oid == OID_JSONB || enum_is(oid))) ||
+	    (element != 0 && !has_one_text_per_value(element)))
 		translator_refuse(t, sql_format(t, "%s values of type %s", needs_order ? "ordering" : "comparing",
 		                                type_title(t, oid)));
+	if (needs_order && sqltype_is_ip(oid)) {
+		t->has_collation = true;
+		return sql_format(t, "%s COLLATE " FUNCTION_PREFIX "inet", x->sql);
+	}
 	if (oid == OID_NUMERIC || oid == OID_INTERVAL || oid == OID_JSONB || oid == OID_BPCHAR) {
 		t->has_collation = true;
 		return oid == OID_BPCHAR ? sql_format(t, "%s COLLATE RTRIM", x->sql)
@@ -245,9 +252,38 @@ const char *expr_collated(struct translator *t, const struct expr *x, bool needs
 	                                                                   : x->sql;
 }
 
+static const char *map_labels(struct translator *t, uint32_t oid, const char *sql, bool is_to_rank)
+{
+	const json_t *type = enum_find(t->enums, oid);
+	struct buf cases = {0};
+
+	for (int i = 0; enum_label(type, i) != NULL; i++) {
+		const char *label = sql_quote(t, enum_label(type, i), '\'');
+
+		if (is_to_rank)
+			buf_printf(&cases, " WHEN %s THEN %d", label, i);
+		else
+			buf_printf(&cases, " WHEN %d THEN %s", i, label);
+	}
+	if (cases.len == 0)
+		buf_puts(&cases, " WHEN NULL THEN NULL");
+	return sql_format(t, "CASE " ENUM_ORDER_MARK " %s%s END", oid, sql, sql_take(t, &cases));
+}
+
+struct expr expr_rank(struct translator *t, struct expr x)
+{
+	return enum_is(x.type.oid) ? expr_of(OID_INT4, map_labels(t, x.type.oid, x.sql, true)) : x;
+}
+
+struct expr expr_of_rank(struct translator *t, uint32_t oid, const char *sql)
+{
+	return expr_of(oid, enum_is(oid) ? map_labels(t, oid, sql, false) : sql);
+}
+
 const char *expr_key(struct translator *t, const struct expr *x, bool needs_order)
 {
-	const char *key = x->type.oid == OID_NUMERIC && x->stored != NULL ? x->stored : expr_collated(t, x, needs_order);
+	struct expr y = needs_order ? expr_rank(t, *x) : *x;
+	const char *key = y.type.oid == OID_NUMERIC && y.stored != NULL ? y.stored : expr_collated(t, &y, needs_order);
 
 	return x->constant != NULL ? "(0 + 0)" : key; /* SQLite would take a plain integer for a column's position */
 }

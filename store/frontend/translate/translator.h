@@ -5,6 +5,7 @@
 #define STORE_FRONTEND_TRANSLATOR_H
 
 #include "store/frontend/parse/syntax.h"
+#include "store/frontend/pg/enum_type.h"
 #include "store/frontend/shadow/relation.h"
 #include "store/frontend/translate/translate.h"
 #include "store/frontend/value/value.h"
@@ -15,6 +16,7 @@ struct expr {
 	struct sqltype type; /* OID_UNKNOWN: a string, NULL or a parameter that the context has yet to give a type */
 	const struct dq_value *constant; /* its value, if it is a literal */
 	unsigned param;                  /* n, if it is $n alone */
+	unsigned math_steps;             /* the length of a + b - c ..., if it is such a chain */
 	bool is_now, is_table_column;
 };
 
@@ -26,10 +28,13 @@ struct translator {
 	struct translation *out;
 	struct zone zone;
 	const char *zone_sql;
+	const char *input_zone_sql; /* with the order of dates, which a released leader does not understand */
+	const json_t *enums;
 	struct name_scope *scope;
 	unsigned *param_uses; /* how often each occurs in the text */
 	bool shifts_params;   /* the times are the first parameters */
 	bool has_collation;
+	const char *deleted_with, *deleted_from; /* the clauses of translation.read_first */
 	unsigned alias_count;
 	const struct relation *hidden; /* cannot be read here */
 	const char *at;                /* the place that an error names */
@@ -64,6 +69,10 @@ struct expr expr_of_column(struct translator *t, const char *sql, struct sqltype
  * for a type that has no equality, or no order where one is needed. */
 const char *expr_collated(struct translator *t, const struct expr *x, bool needs_order);
 const char *expr_key(struct translator *t, const struct expr *x, bool needs_order);
+
+/* An enum is ordered by its label's position: to that, and back to the type oid. Both leave other types alone. */
+struct expr expr_rank(struct translator *t, struct expr x);
+struct expr expr_of_rank(struct translator *t, uint32_t oid, const char *sql);
 
 /* The current time in a stored schema, with milliseconds. An INSERT of this dialect recognises it in a default. */
 #define STORED_CLOCK "strftime('%Y-%m-%d %H:%M:%f'"

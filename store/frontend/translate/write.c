@@ -1,7 +1,7 @@
 #include "store/frontend/translate/write.h"
 
+#include "core/sql/token.h"
 #include "store/frontend/function/function.h"
-#include "store/frontend/text/token.h"
 #include "store/frontend/translate/coerce.h"
 #include "store/frontend/translate/from.h"
 #include "store/frontend/translate/select.h"
@@ -24,7 +24,8 @@ static const char *assign(struct translator *t, struct expr x, const struct rela
 	if (c->is_generated)
 		return translator_fail(t, "428C9", "cannot assign a value to the generated column \"%s\"", c->name).sql;
 	sql = coerce_for_column(t, x, c->type, c->name);
-	if (x.param != 0 && t->param_uses[x.param - 1] == 1 && c->type.oid != 0 && t->scope->may_bind) {
+	if (x.param != 0 && t->param_uses[x.param - 1] == 1 && c->type.oid != 0 && t->scope->may_bind &&
+	    enum_of(c->type.oid) == 0) {
 		t->out->params[x.param - 1].column = c->type;
 		t->out->params[x.param - 1].is_key = needs_null_check(c);
 		return x.sql;
@@ -296,13 +297,21 @@ static const char *translate_update(struct translator *t, const struct query *q,
 	return sql_format(t, "UPDATE %s SET %s%s%s%s", r->sql, set, from[0] != '\0' ? " FROM " : "", from, where);
 }
 
-static const char *translate_delete(struct translator *t, const struct query *q, const struct relation *r)
+static const char *translate_delete(struct translator *t, const struct query *q, const struct relation *r, const char *with)
 {
 	const char *from = from_translate(t, &q->from), *where = translate_clause(t, "WHERE", q->where);
+	uint32_t oid;
 
-	if (from[0] == '\0')
-		return sql_format(t, "DELETE FROM %s%s", r->sql, where);
-	return sql_format(t, "DELETE FROM %s WHERE EXISTS (SELECT 1 FROM %s%s)", r->sql, from, where);
+	if (from[0] != '\0')
+		where = sql_format(t, " WHERE EXISTS (SELECT 1 FROM %s%s)", from, where);
+	if (shadow_column(t->in->shadow, q->table->name, "_rowid_", &oid) == 1 && relation_column(r, "_rowid_") == NULL) {
+		t->deleted_with = sql_format(t, "%s%s mha_gone AS MATERIALIZED (SELECT _rowid_ AS mha_row, * FROM %s%s)", with,
+		                             with[0] != '\0' ? "," : "WITH", r->sql, where);
+		t->deleted_from =
+		        sql_format(t, "mha_gone AS %s WHERE (SELECT mha_delete(%s, json_group_array(mha_row)) FROM mha_gone)",
+		                   r->sql, sql_quote(t, q->table->name, '\''));
+	}
+	return sql_format(t, "DELETE FROM %s%s", r->sql, where);
 }
 
 /* The target keeps its own name, because RETURNING knows no alias. */
@@ -320,7 +329,7 @@ const char *write_translate(struct translator *t, const struct query *q, struct 
 	if (q->kind != QUERY_INSERT || q->conflict != NULL || q->targets.count > 0)
 		scope.columns = names_add_table(t, name, r, r->sql)->columns;
 	if (q->kind != QUERY_INSERT)
-		sql = q->kind == QUERY_UPDATE ? translate_update(t, q, r) : translate_delete(t, q, r);
+		sql = q->kind == QUERY_UPDATE ? translate_update(t, q, r) : translate_delete(t, q, r, with);
 	t->hidden = r; /* SQLite would show it half changed */
 	if (q->conflict != NULL)
 		sql = sql_format(t, "%s%s", sql, translate_conflict(t, q->conflict, r, name));

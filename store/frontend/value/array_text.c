@@ -15,14 +15,14 @@ static void add(struct array_items *a, char *item)
 }
 
 /* Returns the place of the delimiter behind the element; NULL: it is malformed. */
-static const char *read_item(const char *s, struct array_items *a)
+static const char *read_item(const char *s, const char *delimiters, struct array_items *a)
 {
 	bool is_quoted = *s == '"', is_plain = !is_quoted;
 	struct buf item = {0};
 	size_t kept = 0;
 
 	buf_puts(&item, "");
-	for (s += is_quoted; *s != '\0' && *s != '"' && (is_quoted || strchr(",{}", *s) == NULL); s++) {
+	for (s += is_quoted; *s != '\0' && strchr(is_quoted ? "\"" : delimiters, *s) == NULL; s++) {
 		bool is_escaped = *s == '\\' && s[1] != '\0';
 
 		s += is_escaped;
@@ -68,10 +68,25 @@ int array_split(const char *text, struct array_items *ret, struct sqlerr *e)
 		s = first;
 	else
 		do
-			s = read_item(s + 1 + strspn(s + 1, BLANKS), ret);
+			s = read_item(s + 1 + strspn(s + 1, BLANKS), ",{}\"", ret);
 		while (s != NULL && *s == ',');
 	if (s == NULL || *s != '}' || s[1 + strspn(s + 1, BLANKS)] != '\0')
 		return sqlerr_set(e, "22P02", "malformed array literal: \"%.64s\"", text);
+	return ERR_OK;
+}
+
+int array_flatten(const char *text, struct array_items *ret, struct sqlerr *e)
+{
+	const char *s = text[0] == '{' ? text + 1 : NULL;
+	int depth = 1;
+
+	*ret = (struct array_items){.lower = 1};
+	while (s != NULL && *s != '\0' && depth > 0) {
+		depth += (*s == '{') - (*s == '}');
+		s = strchr("{}," BLANKS, *s) != NULL ? s + 1 : read_item(s, ",}", ret);
+	}
+	if (s == NULL || *s != '\0' || depth > 0)
+		return sqlerr_set(e, "22P02", "malformed array literal");
 	return ERR_OK;
 }
 

@@ -5,6 +5,7 @@
 #include "store/frontend/value/decimal.h"
 #include "store/frontend/value/input.h"
 #include "store/frontend/value/interval.h"
+#include "store/frontend/value/network.h"
 #include "store/frontend/value/value.h"
 
 #include <float.h>
@@ -140,6 +141,21 @@ static int convert_time(struct value *v, uint32_t from, const struct cast *c, st
 	return datetime_set(v, to, to == OID_TIME && to != from ? us - floor_div(us, DAY_US) * DAY_US : us, e);
 }
 
+/* As a cidr or a string, an inet shows its netmask. A cidr has no bits to the right of it. */
+static void convert_inet(struct value *v, uint32_t to)
+{
+	const char *s = value_text(v);
+	struct buf out = {0};
+	struct network n;
+
+	if (!network_parse(OID_INET, s, strlen(s), &n))
+		return;
+	if (to == OID_CIDR)
+		n = network_fill(n, false);
+	network_put(&out, OID_CIDR, &n);
+	value_take_text(v, &out);
+}
+
 static void convert_to_string(struct value *v, uint32_t from, const struct cast *c)
 {
 	size_t len;
@@ -194,6 +210,11 @@ static int convert_array(struct value *v, uint32_t from, const struct cast *c, s
 	return rc;
 }
 
+static bool begins_with_ascii(const char *s)
+{
+	return (unsigned char)s[0] < 0x80 && !(s[0] == '\\' && strspn(s + 1, "01234567") == 3);
+}
+
 static bool is_temporal(uint32_t oid)
 {
 	return oid == OID_DATE || oid == OID_TIME || oid == OID_INTERVAL || sqltype_is_timestamp(oid);
@@ -213,6 +234,10 @@ int value_cast(struct value *v, uint32_t from, const struct cast *c, struct sqle
 		return ERR_OK;
 	if (array_element(to) != 0)
 		return convert_array(v, from, c, e);
+	if (to == OID_CHAR && (from == OID_UNKNOWN || sqltype_is_string(from)) && !begins_with_ascii(value_text(v)))
+		return sqlerr_set(e, "0A000", "the type \"char\" supports only ASCII characters, without escapes");
+	if (from == OID_INET && to != from)
+		convert_inet(v, to);
 	if (sqltype_is_string(to) && from == OID_UNKNOWN)
 		rc = input_read(v, to, &c->zone, e);
 	if (sqltype_is_string(to))

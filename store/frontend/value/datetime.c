@@ -1,7 +1,9 @@
 #include "store/frontend/value/datetime.h"
 
 #include <ctype.h>
+#include <fnmatch.h>
 #include <math.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -11,8 +13,15 @@
 #define FIRST_US (-730119 * DAY_US) /* 0001-01-01 */
 #define END_US   (2921940 * DAY_US) /* 10000-01-01 */
 
+#define JULIAN_MS  INT64_C(211813444800000) /* Julian day 2451544.5 = 2000-01-01 00:00, in milliseconds */
+#define JULIAN_MAX 5373484.5                /* SQLite's 'auto': a greater number is no Julian day */
+#define UNIX_MIN   INT64_C(-210866760000)   /* SQLite's limits: the years -4713 */
+#define UNIX_MAX   INT64_C(253402300799)    /* to 9999 */
+
 struct fields {
-	const char *at;
+	const char *at, *zone_at;
+	bool is_sqlite; /* it may have a year before 1, and its fraction is cut off, not rounded */
+	enum date_order order;
 	int year, month, day, hour, minute, second;
 	int64_t fraction_us;
 	bool has_date, has_time, has_zone;
@@ -42,7 +51,13 @@ static bool take_number(struct fields *f, int least, int most, int *ret)
 	return n >= least;
 }
 
-/* Y-M-D, Y/M/D, YYYYMMDD, or M/D/YYYY as DateStyle MDY has it. */
+static bool take_year_last(struct fields *f, int *ret_first, int *ret_second, char separator)
+{
+	return take_number(f, 1, 2, ret_first) && take(f, separator) && take_number(f, 1, 2, ret_second) &&
+	       take(f, separator) && take_number(f, 4, 4, &f->year) && strchr(BLANKS, *f->at) != NULL;
+}
+
+/* Y-M-D, Y/M/D, YYYYMMDD, or M/D/YYYY or D/M/YYYY as DateStyle has it. */
 static bool take_date(struct fields *f)
 {
 	size_t first = digits_at(f->at);
@@ -55,9 +70,30 @@ static bool take_date(struct fields *f)
 		return false;
 	if (first == 4)
 		return take_number(f, 4, 4, &f->year) && take(f, separator) && take_number(f, 1, 2, &f->month) &&
-		       take(f, separator) && take_number(f, 1, 2, &f->day) && strchr("Tt" BLANKS, *f->at) != NULL;
-	return take_number(f, 1, 2, &f->month) && take(f, separator) && take_number(f, 1, 2, &f->day) && take(f, separator) &&
-	       take_number(f, 4, 4, &f->year) && strchr(BLANKS, *f->at) != NULL;
+		       take(f, separator) && take_number(f, 1, 2, &f->day) &&
+		       (f->is_sqlite || strchr("Tt" BLANKS, *f->at) != NULL);
+	if (f->order == DATE_YEAR_FIRST)
+		return false;
+	if (f->order == DATE_DAY_FIRST)
+		return take_year_last(f, &f->day, &f->month, separator);
+	return take_year_last(f, &f->month, &f->day, separator);
+}
+
+bool datetime_has_year_last(const char *s, size_t len)
+{
+	char text[32];
+	struct fields f = {.at = text};
+
+	snprintf(text, sizeof(text), "%.*s", (int)(len < sizeof(text) ? len : sizeof(text)), s);
+	f.at += strspn(text, BLANKS);
+	return digits_at(f.at) <= 2 && take_date(&f);
+}
+
+int datetime_refuse_year_last(struct sqlerr *e)
+{
+	sqlerr_set(e, "22007", "with this DateStyle, the sqlite dialect reads only dates that begin with the year");
+	sqlerr_hint(e, "Write the date as 2024-02-29, or SET mha.dialect = 'postgresql'.");
+	return ERR_SQL;
 }
 
 static bool take_time(struct fields *f)
@@ -75,7 +111,7 @@ static bool take_time(struct fields *f)
 	len = *f->at == '.' ? 1 + digits_at(f->at + 1) : 0;
 	if (len + 2 > sizeof(fraction))
 		return false;
-	memcpy(fraction + 1, f->at, len);
+	memcpy(fraction + 1, f->at, f->is_sqlite && len > 7 ? 7 : len);
 	f->at += len;
 	f->fraction_us = (int64_t)rint(strtod(fraction, NULL) * 1e6);
 	return true;
@@ -122,6 +158,7 @@ static bool read_fields(struct fields *f)
 	f->at += (*f->at | 0x20) == 't' && isdigit((unsigned char)f->at[1]);
 	if (isdigit((unsigned char)*f->at) && !take_time(f))
 		return false;
+	f->zone_at = f->at;
 	f->at += strspn(f->at, BLANKS);
 	if (*f->at != '\0' && !take_zone(f))
 		return false;
@@ -137,7 +174,7 @@ static bool is_in_range(const struct fields *f)
 {
 	if (f->minute > 59 || f->second > 60 || time_of(f) > DAY_US)
 		return false;
-	return !f->has_date || (f->year >= 1 && f->month >= 1 && f->month <= 12 && f->day >= 1 &&
+	return !f->has_date || ((f->year >= 1 || f->is_sqlite) && f->month >= 1 && f->month <= 12 && f->day >= 1 &&
 	                        calendar_days(f->year, f->month, f->day) < calendar_days(f->year, f->month + 1, 1));
 }
 
@@ -154,7 +191,7 @@ static bool read_special(const char *s, int64_t *ret)
 
 int datetime_parse(uint32_t oid, const char *s, const struct zone *zone, int64_t *ret, struct sqlerr *e)
 {
-	struct fields f = {.at = s};
+	struct fields f = {.at = s, .order = zone->date_order};
 
 	if (oid != OID_TIME && read_special(s, ret))
 		return ERR_OK;
@@ -243,4 +280,132 @@ void datetime_put_zoned(struct buf *out, int64_t us, const struct zone *zone, bo
 		buf_printf(out, ":%02d", abs(offset) / 60 % 60);
 	if (offset % 60 != 0)
 		buf_printf(out, ":%02d", abs(offset) % 60);
+}
+
+/* --- as SQLite's date functions read them --- */
+
+#define SQLITE_TEXT_SIZE 96
+
+/* *f points into text. */
+static bool read_sqlite_fields(const char *s, size_t len, char text[SQLITE_TEXT_SIZE], struct fields *f)
+{
+	if (len == 0 || len >= SQLITE_TEXT_SIZE || memchr(s, '\0', len) != NULL)
+		return false;
+	memcpy(text, s, len);
+	text[len] = '\0';
+	*f = (struct fields){.at = text + (text[0] == '-'), .is_sqlite = true};
+	if (fnmatch("???[0-9]-[0-9][0-9]-[0-9][0-9]*", f->at, 0) != 0 && fnmatch("??:??*", text, 0) != 0)
+		return false;
+	if (!read_fields(f) || f->zone.rules != NULL)
+		return false;
+	if (text[0] == '-')
+		f->year = -f->year;
+	return is_in_range(f);
+}
+
+size_t time_kept_len(uint32_t oid, const char *s, size_t len)
+{
+	char text[SQLITE_TEXT_SIZE];
+	struct fields f;
+
+	if ((oid != OID_DATE && oid != OID_TIMESTAMP) || !read_sqlite_fields(s, len, text, &f) || !f.has_date)
+		return len;
+	if (oid == OID_DATE || !f.has_time)
+		return strlen("2024-02-29") + (s[0] == '-');
+	return (size_t)(f.zone_at - text);
+}
+
+static bool moment_of_text(const char *s, size_t len, struct moment *m)
+{
+	char text[SQLITE_TEXT_SIZE];
+	struct fields f;
+
+	if ((len == 8 && strncasecmp(s, "infinity", 8) == 0) || (len == 9 && strncasecmp(s, "-infinity", 9) == 0)) {
+		m->infinity = len == 8 ? 1 : -1;
+		return true;
+	}
+	if (!read_sqlite_fields(s, len, text, &f) || (f.has_zone && !f.has_time))
+		return false;
+	*m = (struct moment){.has_date = f.has_date, .has_time = f.has_time, .has_zone = f.has_zone};
+	m->days = f.has_date ? calendar_days(f.year, f.month, f.day) : 0;
+	m->us = time_of(&f) - f.zone.offset * SECOND_US;
+	return true;
+}
+
+static void set_us(struct moment *m, int64_t us)
+{
+	m->days = floor_div(us, DAY_US);
+	m->us = us - m->days * DAY_US;
+}
+
+static bool moment_of_unix(double seconds, int64_t whole, struct moment *m)
+{
+	if (!(seconds >= (double)UNIX_MIN && seconds <= (double)UNIX_MAX))
+		return false;
+	set_us(m, (whole - UNIX_DAYS * INT64_C(86400)) * SECOND_US);
+	return true;
+}
+
+static bool moment_of_real(double r, struct moment *m)
+{
+	if (r >= 0 && r < JULIAN_MAX) {
+		set_us(m, ((int64_t)(r * 86400000.0 + 0.5) - JULIAN_MS) * 1000);
+		return true;
+	}
+	if (!(r >= (double)UNIX_MIN && r <= (double)UNIX_MAX))
+		return false;
+	set_us(m, (int64_t)(r * 1000.0 + (r < 0 ? -0.5 : 0.5)) * 1000 - UNIX_DAYS * DAY_US);
+	return true;
+}
+
+bool moment_of_value(const struct dq_value *v, struct moment *ret)
+{
+	memset(ret, 0, sizeof(*ret));
+	switch (v->type) {
+	case DQ_INTEGER:
+	case DQ_UNIXTIME:
+		ret->has_date = ret->has_time = true;
+		return moment_of_unix((double)v->u.i, v->u.i, ret);
+	case DQ_FLOAT:
+		ret->has_date = ret->has_time = true;
+		return moment_of_real(v->u.f, ret);
+	case DQ_TEXT:
+	case DQ_ISO8601:
+		if (!moment_of_text(v->u.s.data, v->u.s.len, ret))
+			return false;
+		if (ret->has_date)
+			set_us(ret, ret->days * DAY_US + ret->us);
+		else if (ret->has_zone)
+			ret->us = (ret->us + DAY_US) % DAY_US;
+		return true;
+	default:
+		return false;
+	}
+}
+
+/* 2024-02-29 12:30:00, with any fraction, and with an offset such as +01 or +01:00 if the type has one. */
+static bool has_usual_layout(const char *s, size_t len, uint32_t oid)
+{
+	size_t at = strlen("2024-02-29 12:30:00");
+
+	if (len < at || s[4] != '-' || s[10] != ' ' || s[16] != ':')
+		return false;
+	while (at < len && (s[at] == '.' || isdigit((unsigned char)s[at])))
+		at++;
+	return at == len || (oid == OID_TIMESTAMPTZ && (s[at] == '+' || s[at] == '-') && (len - at == 3 || len - at == 6));
+}
+
+void datetime_make_readable(struct value *v, uint32_t oid, bool is_declared)
+{
+	const char *s = v->v.u.s.data;
+	struct moment m;
+
+	if (v->v.type != DQ_TEXT || !sqltype_is_timestamp(oid) || has_usual_layout(s, v->v.u.s.len, oid))
+		return;
+	if (!is_declared && oid == OID_TIMESTAMP && memchr(s, '.', v->v.u.s.len) == NULL)
+		return;
+	if (!moment_of_value(&v->v, &m) || !m.has_date || !m.has_time || value_normalize(v, oid) || s[10] != 'T')
+		return;
+	value_set_text(v, s, v->v.u.s.len); /* the canonical form would lose its offset or some digits */
+	v->bytes.data[10] = ' ';
 }

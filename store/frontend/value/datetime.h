@@ -15,6 +15,11 @@ static inline bool datetime_is_infinite(int64_t us)
 /* Read a literal. Errors: 22007, 22008, 22023. */
 int datetime_parse(uint32_t oid, const char *s, const struct zone *zone, int64_t *ret, struct sqlerr *e) MUST_USE;
 
+/* The text begins with a date such as 01/02/2024, whose meaning depends on DateStyle. The sqlite dialect reads it only under
+ * MDY, and else fails with the second function's error. */
+bool datetime_has_year_last(const char *s, size_t len);
+int datetime_refuse_year_last(struct sqlerr *e);
+
 /* Read a stored value, which need not be canonical. Errors: 22007. */
 int datetime_get(uint32_t oid, const struct dq_value *v, int64_t *ret, struct sqlerr *e) MUST_USE;
 
@@ -28,5 +33,26 @@ int64_t datetime_now(void);
 
 int64_t datetime_to_local(int64_t us, const struct zone *zone);
 int64_t datetime_to_utc(int64_t us, const struct zone *zone);
+
+struct moment {
+	int infinity; /* -1, 1: the text "-infinity", "infinity"; the rest is not set */
+	bool has_date, has_time, has_zone;
+	int64_t days; /* in UTC */
+	int64_t us;   /* of that day; 24 hours only where there is no date */
+};
+
+/* What date(), time() and datetime() would make of a stored value: ISO text with a blank or a T, with or without a zone; an
+ * integer is Unix seconds; a real is read as their modifier 'auto' does (a Julian day, beyond those Unix seconds). Also what
+ * PostgreSQL writes: +02 and infinity. False: it is none of these. */
+bool moment_of_value(const struct dq_value *v, struct moment *ret);
+
+/* How much of a date's or timestamp's text its type keeps: neither has a zone, and a date has no time. As in PostgreSQL the
+ * rest is dropped, not calculated with. len where it is no such text, and for other types. */
+size_t time_kept_len(uint32_t oid, const char *s, size_t len);
+
+/* Drivers read only PostgreSQL's layout, so a timestamp that was stored in another ISO spelling gets it. A column that is not
+ * declared as one of PostgreSQL's types, such as DATETIME, is compared as text: there it changes only what drivers write, which
+ * has a fraction. */
+void datetime_make_readable(struct value *v, uint32_t oid, bool is_declared);
 
 #endif

@@ -1,9 +1,11 @@
 #include "store/frontend/value/input.h"
 
+#include "store/frontend/value/array_text.h"
 #include "store/frontend/value/datetime.h"
 #include "store/frontend/value/decimal.h"
 #include "store/frontend/value/interval.h"
 #include "store/frontend/value/json_text.h"
+#include "store/frontend/value/network.h"
 
 #include <errno.h>
 #include <math.h>
@@ -132,7 +134,14 @@ static bool decode_escapes(const char *s, struct buf *out)
 static int read_into(struct buf *out, uint32_t oid, const char *s, struct sqlerr *e)
 {
 	struct json_span document;
+	struct network n;
 
+	if (sqltype_is_network(oid)) {
+		if (!network_parse(oid, s, strlen(s), &n))
+			return invalid(oid, s, e);
+		network_put(out, oid, &n);
+		return ERR_OK;
+	}
 	if (oid == OID_NUMERIC)
 		return decimal_parse(s, out, e);
 	if (oid == OID_BYTEA)
@@ -165,7 +174,7 @@ int input_read(struct value *v, uint32_t oid, const struct zone *zone, struct sq
 		return interval_parse(s, &interval, e) != ERR_OK ? ERR_SQL : interval_set(v, &interval, e);
 	if (oid == OID_JSON)
 		return json_text_check(s, &document, e);
-	if (oid != OID_NUMERIC && oid != OID_BYTEA && oid != OID_JSONB)
+	if (oid != OID_NUMERIC && oid != OID_BYTEA && oid != OID_JSONB && !sqltype_is_network(oid))
 		return ERR_OK;
 	if (read_into(&out, oid, s, e) != ERR_OK) {
 		buf_done(&out);
@@ -174,4 +183,28 @@ int input_read(struct value *v, uint32_t oid, const struct zone *zone, struct sq
 	value_take_text(v, &out);
 	v->v.type = oid == OID_BYTEA ? DQ_BLOB : DQ_TEXT;
 	return ERR_OK;
+}
+
+static int check_label(const json_t *type, const char *s, struct sqlerr *e)
+{
+	if (s == NULL || enum_position(type, s) >= 0)
+		return ERR_OK;
+	return sqlerr_set(e, "22P02", "invalid input value for enum %s: \"%.*s\"", enum_name(type),
+	                  (int)str_border(s, strnlen(s, 64)), s);
+}
+
+int input_check_enum(struct value *v, uint32_t oid, const json_t *type, struct sqlerr *e)
+{
+	struct array_items a;
+	int rc;
+
+	if (v->v.type == DQ_NULL)
+		return ERR_OK;
+	if (enum_is(oid))
+		return check_label(type, value_text(v), e);
+	rc = array_split(value_text(v), &a, e);
+	for (size_t i = 0; rc == ERR_OK && i < a.count; i++)
+		rc = check_label(type, a.items[i], e);
+	array_items_done(&a);
+	return rc;
 }

@@ -2,9 +2,13 @@
 #ifndef STORE_FRONTEND_INPUT_H
 #define STORE_FRONTEND_INPUT_H
 
+#include "store/frontend/pg/enum_type.h"
 #include "store/frontend/value/value.h"
 
 /* v is not NULL, and stays as it is on failure. Type modifiers are not applied. */
 int input_read(struct value *v, uint32_t oid, const struct zone *zone, struct sqlerr *e) MUST_USE;
+
+/* v is NULL, or has only labels of the type; oid is that of the type or of its array. Errors: 22P02. */
+int input_check_enum(struct value *v, uint32_t oid, const json_t *type, struct sqlerr *e) MUST_USE;
 
 #endif

@@ -229,3 +229,31 @@ int interval_compare(const struct interval *a, const struct interval *b)
 
 	return days < 0 ? -1 : days > 0 || us % DAY_US != 0;
 }
+
+static void put_iso_field(struct buf *out, int64_t n, char unit)
+{
+	if (n != 0)
+		buf_printf(out, "%" PRId64 "%c", n, unit);
+}
+
+void interval_put_iso(struct buf *out, const struct interval *i)
+{
+	int64_t minutes = i->us / (60 * SECOND_US), us = i->us % (60 * SECOND_US);
+
+	buf_puts(out, i->months == 0 && i->days == 0 && i->us == 0 ? "PT0S" : "P");
+	put_iso_field(out, i->months / 12, 'Y');
+	put_iso_field(out, i->months % 12, 'M');
+	put_iso_field(out, i->days, 'D');
+	if (i->us != 0)
+		buf_puts(out, "T");
+	put_iso_field(out, minutes / 60, 'H');
+	put_iso_field(out, minutes % 60, 'M');
+	if (us % SECOND_US == 0) {
+		put_iso_field(out, us / SECOND_US, 'S');
+		return;
+	}
+	buf_printf(out, "%s%d.%06d", us < 0 ? "-" : "", (int)(llabs(us) / SECOND_US), (int)(llabs(us) % SECOND_US));
+	while (out->data[out->len - 1] == '0')
+		out->len--;
+	buf_puts(out, "S");
+}

@@ -17,4 +17,7 @@ int interval_set(struct value *v, const struct interval *i, struct sqlerr *e) MU
 /* A month counts as 30 days, and a day as 24 hours. */
 int interval_compare(const struct interval *a, const struct interval *b);
 
+/* Append it as IntervalStyle iso_8601 shows it: "P1Y2M-3DT4H5M6.5S". */
+void interval_put_iso(struct buf *out, const struct interval *i);
+
 #endif

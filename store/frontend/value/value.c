@@ -7,6 +7,7 @@
 #include "store/frontend/value/input.h"
 #include "store/frontend/value/interval.h"
 #include "store/frontend/value/json_text.h"
+#include "store/frontend/value/network.h"
 
 #include <errno.h>
 #include <float.h>
@@ -200,7 +201,7 @@ static void put_hex(struct buf *out, const struct dq_value *v)
 		buf_add(out, str_hex(v->u.s.data + i, 1, pair), 2);
 }
 
-static void output_zoned_array(struct value *v, const struct zone *zone)
+static void output_zoned_array(struct value *v, uint32_t element, const struct zone *zone)
 {
 	struct array_items a;
 	struct value item = {0};
@@ -212,7 +213,7 @@ static void output_zoned_array(struct value *v, const struct zone *zone)
 		for (i = 0; i < a.count; i++) {
 			if (a.items[i] != NULL) {
 				value_set_text(&item, a.items[i], strlen(a.items[i]));
-				value_output(&item, OID_TIMESTAMPTZ, zone);
+				value_output(&item, element, zone);
 			}
 			array_append(&out, a.items[i] != NULL ? item.v.u.s.data : NULL);
 		}
@@ -225,6 +226,7 @@ static void output_zoned_array(struct value *v, const struct zone *zone)
 void value_output(struct value *v, uint32_t oid, const struct zone *zone)
 {
 	struct buf out = {0};
+	struct interval interval;
 	struct sqlerr ignored;
 	int64_t us;
 
@@ -240,8 +242,10 @@ void value_output(struct value *v, uint32_t oid, const struct zone *zone)
 		put_float(&out, v->v.u.f, true);
 	else if (oid == OID_TIMESTAMPTZ && datetime_get(oid, &v->v, &us, &ignored) == ERR_OK)
 		datetime_put_zoned(&out, us, zone, false);
-	else if (array_element(oid) == OID_TIMESTAMPTZ)
-		output_zoned_array(v, zone);
+	else if (oid == OID_INTERVAL && zone->has_iso_intervals && interval_parse(value_text(v), &interval, &ignored) == ERR_OK)
+		interval_put_iso(&out, &interval);
+	else if (array_element(oid) == OID_TIMESTAMPTZ || array_element(oid) == OID_INTERVAL)
+		output_zoned_array(v, array_element(oid), zone);
 	if (out.len > 0)
 		value_take_text(v, &out);
 	(void)value_text(v);
@@ -303,6 +307,8 @@ static int compare_parsed(uint32_t oid, const struct dq_value *a, const struct d
 
 int value_compare(uint32_t oid, const struct dq_value *a, const struct dq_value *b)
 {
+	struct network x, y;
+
 	if (a->type != b->type)
 		return a->type < b->type ? -1 : 1;
 	if (a->type == DQ_FLOAT)
@@ -311,6 +317,9 @@ int value_compare(uint32_t oid, const struct dq_value *a, const struct dq_value 
 		return (a->u.i > b->u.i) - (a->u.i < b->u.i);
 	if (oid == OID_NUMERIC)
 		return decimal_compare(a->u.s.data, a->u.s.len, b->u.s.data, b->u.s.len);
+	if (sqltype_is_ip(oid) && network_parse(oid, a->u.s.data, a->u.s.len, &x) &&
+	    network_parse(oid, b->u.s.data, b->u.s.len, &y))
+		return network_compare(&x, &y);
 	if (oid == OID_BPCHAR)
 		return compare_bytes(a->u.s.data, unpadded_len(a), b->u.s.data, unpadded_len(b));
 	if (oid == OID_INTERVAL || oid == OID_JSONB)

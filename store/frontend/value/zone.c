@@ -205,7 +205,7 @@ static bool read_fixed(const char *name, int32_t *ret)
 	return abs(*ret) <= OFFSET_MAX_S;
 }
 
-int zone_find(const char *name, struct zone *ret, struct sqlerr *e)
+static int find_zone(const char *name, struct zone *ret, struct sqlerr *e)
 {
 	struct zone z = {0};
 	bool is_utc = strcasecmp(name, "UTC") == 0 || strcasecmp(name, "Etc/UTC") == 0 || strcasecmp(name, "GMT") == 0;
@@ -216,6 +216,36 @@ int zone_find(const char *name, struct zone *ret, struct sqlerr *e)
 		return ERR_SQL;
 	}
 	*ret = z;
+	return ERR_OK;
+}
+
+static bool cut_suffix(char *name, const char *suffix)
+{
+	char *last = strrchr(name, suffix[0]);
+
+	if (last == NULL || strcmp(last, suffix) != 0)
+		return false;
+	*last = '\0';
+	return true;
+}
+
+int zone_find(const char *name, struct zone *ret, struct sqlerr *e)
+{
+	enum date_order order = DATE_MONTH_FIRST;
+	char plain[ZONE_NAME_SIZE];
+	bool has_iso_intervals;
+
+	if (strchr(name, ';') == NULL || !str_copy(plain, sizeof(plain), name))
+		return find_zone(name, ret, e);
+	if (cut_suffix(plain, ZONE_DAY_FIRST))
+		order = DATE_DAY_FIRST;
+	else if (cut_suffix(plain, ZONE_YEAR_FIRST))
+		order = DATE_YEAR_FIRST;
+	has_iso_intervals = cut_suffix(plain, ZONE_ISO_INTERVALS);
+	if (find_zone(plain, ret, e) != ERR_OK)
+		return ERR_SQL;
+	ret->has_iso_intervals = has_iso_intervals;
+	ret->date_order = order;
 	return ERR_OK;
 }
 

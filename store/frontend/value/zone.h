@@ -4,13 +4,25 @@
 
 #include "store/frontend/pg/sqlstate.h"
 
+#include <stdbool.h>
 #include <stdint.h>
 
+/* IntervalStyle and DateStyle are needed wherever TimeZone is, also on the leader, so they travel as suffixes of the zone's
+ * name, in this order. */
+#define ZONE_ISO_INTERVALS ";iso_8601"
+#define ZONE_DAY_FIRST     ";DMY"
+#define ZONE_YEAR_FIRST    ";YMD"
+#define ZONE_NAME_SIZE     160
+
 struct zone_rules;
+
+enum date_order { DATE_MONTH_FIRST, DATE_DAY_FIRST, DATE_YEAR_FIRST };
 
 /* A plain value; zero-initialised is UTC. */
 struct zone {
 	int32_t offset;
+	bool has_iso_intervals;
+	enum date_order date_order;
 	const struct zone_rules *rules; /* NULL: a fixed offset; else valid until the process exits */
 };
 

@@ -18,7 +18,6 @@ void schema_outdate(struct database *db)
 
 void database_committed(struct works *ws, struct database *db, bool is_ddl)
 {
-	db->commits++;
 	if (!is_ddl)
 		return;
 	schema_outdate(db);

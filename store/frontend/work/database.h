@@ -5,11 +5,13 @@
 #include "store/admin/admin.h"
 #include "store/db/mirror.h"
 #include "store/db/reader.h"
+#include "store/db/tx.h"
 #include "store/db/writer.h"
 #include "store/frontend/work/gate.h"
 #include "store/frontend/work/service.h"
 #include "store/node/node.h"
 
+#include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/queue.h>
@@ -35,13 +37,13 @@ struct database {
 	bool is_system; /* the cluster's own: only an admin writes */
 	struct writer *writer;
 	struct reader *reader;
+	struct tx_source *transactions;
 	struct mirror *mirror;
 	struct shadow *shadow;
 	struct statement_cache *statements;
 	uint64_t schema_changes;     /* heard of */
 	uint64_t loaded_changes;     /* heard of when the shadow was loaded: fewer than schema_changes, and it is outdated */
 	uint64_t loaded_leadership;  /* (change_count) under which it was loaded; 0: never */
-	uint64_t commits;            /* on this node, while it leads */
 	const struct session *owner; /* whose open transaction's schema the shadow shows; NULL: the committed one */
 };
 
@@ -53,11 +55,12 @@ struct change {
 	bool is_lost;        /* up to this revision changes were missed: everybody reads again */
 };
 
-/* The sessions of this node that LISTEN. */
+/* The sessions of this node. */
 struct works_listeners {
 	void (*tell)(void *arg, const struct change *c);
-	bool (*is_watching)(const void *arg);   /* one of them listens to a table */
-	bool (*has_listeners)(const void *arg); /* one of them listens to a table or to events */
+	bool (*is_watching)(const void *arg);                       /* one of them listens to a table */
+	bool (*has_listeners)(const void *arg);                     /* one of them listens to a table or to events */
+	json_t *(*answer_survey)(void *arg, const json_t *request); /* returned; survey.h */
 	void *arg;
 };
 
@@ -71,7 +74,7 @@ struct works {
 	struct news *news;
 	struct gate gate;
 	struct service service;
-	TAILQ_HEAD(, work) held;    /* transactions that hold or held a writer's slot of this node */
+	TAILQ_HEAD(, work) held;    /* transactions that have begun on this node */
 	TAILQ_HEAD(, link) links;   /* to nodes that lead or led */
 	TAILQ_HEAD(, guest) guests; /* nodes whose work is done here */
 	TAILQ_HEAD(, feed) feeds;   /* those of them that are told of changes */

@@ -3,6 +3,7 @@
 #include "store/frontend/work/database.h"
 #include "store/frontend/work/feed.h"
 #include "store/frontend/work/link.h"
+#include "store/frontend/work/survey.h"
 #include "store/frontend/work/wire.h"
 #include "store/frontend/work/work_frame.h"
 
@@ -215,6 +216,8 @@ static void frame_cb(void *arg, struct msg_in *m)
 			leave(gw);
 	} else if (m->type == FRAME_WATCH || m->type == FRAME_IGNORE) {
 		ok = watch(g, m);
+	} else if (m->type == FRAME_SURVEY) {
+		ok = survey_answer(g->ws, m, g->wire);
 	}
 	if (!ok) {
 		log_warn("sql", "invalid forwarded request from another node; closing the connection");

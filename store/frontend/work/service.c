@@ -130,6 +130,19 @@ static void serve_lock(struct service *sv, struct work *w)
 	}
 }
 
+void service_list_waiting(const struct service *sv, void (*cb)(void *arg, int32_t pid, int32_t blocker), void *arg)
+{
+	for (const struct work *w = TAILQ_FIRST(&sv->requests); w != NULL; w = TAILQ_NEXT(w, request.link)) {
+		const struct work *blocker;
+
+		if (w->request.kind != REQUEST_LOCK || w->request.is_granted)
+			continue;
+		blocker = next_blocker(sv, w, NULL);
+		if (blocker != NULL)
+			cb(arg, w->st.client.pid, blocker->st.client.pid);
+	}
+}
+
 /* --- notifications --- */
 
 static void serve_notify(struct service *sv, struct work *w)

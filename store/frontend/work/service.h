@@ -58,6 +58,9 @@ bool service_is_request(const struct work *w);
 void service_start(struct work *w);
 void service_leave(struct work *w); /* harmless for other work */
 
+/* The sessions that wait for an advisory lock, each with one that it waits for. */
+void service_list_waiting(const struct service *sv, void (*cb)(void *arg, int32_t pid, int32_t blocker), void *arg);
+
 /* Answer the requests that can be answered soon, or now. The latter is for a change of the leader. */
 void service_wake(struct service *sv);
 void service_poll(struct service *sv);

@@ -121,6 +121,10 @@ static void choose(struct work *w)
 {
 	struct works *ws = w->who.ws;
 
+	if (w->is_canceled) { /* while it had no place */
+		work_answer_canceled(w);
+		return;
+	}
 	if (w->who.is_stale && w->kind == WORK_READ)
 		w->place = &work_mirror;
 	else if (gate_is_open(ws, GATE_LEADER | GATE_CONTROL))
@@ -146,7 +150,7 @@ static void ask(struct work *w, enum work_kind kind, const struct work_stmt *st,
 	w->arg = arg;
 	w->until_ms = clock_now_ms() + (w->who.is_control ? CONTROL_WAIT_MS : FRONTEND_WAIT_MS);
 	w->is_busy = true;
-	w->has_answered = w->is_canceled = false;
+	w->has_answered = w->is_canceled = w->has_timed_out = false;
 }
 
 static struct work *work_new(const struct work_for *who, enum work_kind kind, const struct work_stmt *st, work_cb cb, void *arg)
@@ -186,9 +190,9 @@ struct work *work_write(const struct work_for *who, const struct work_stmt *st, 
 	return start(who, WORK_WRITE, st, cb, arg);
 }
 
-struct work *work_begin(const struct work_for *who, work_cb cb, void *arg)
+struct work *work_begin(const struct work_for *who, const struct work_stmt *st, work_cb cb, void *arg)
 {
-	return start(who, WORK_BEGIN, NULL, cb, arg);
+	return start(who, WORK_BEGIN, st, cb, arg);
 }
 
 void work_run(struct work *w, const struct work_stmt *st, work_cb cb, void *arg)

@@ -5,6 +5,7 @@
 #ifndef STORE_FRONTEND_WORK_H
 #define STORE_FRONTEND_WORK_H
 
+#include "store/db/tx.h"
 #include "store/dq/dq.h"
 #include "store/frontend/pg/sqlstate.h"
 #include "store/shim/effect.h"
@@ -23,12 +24,16 @@ struct work_stmt {
 	size_t param_count;
 	const char *tables; /* that it writes (store/dq/names.h); NULL: none */
 	bool is_readonly;
-	bool returns_rows; /* RETURNING, or a read */
-	bool is_alone;     /* may not share a transaction with others: DDL, PRAGMA, VACUUM */
-	bool is_ddl;       /* changes the schema, or could */
-	bool is_catch_up;  /* reads events for somebody who is told the later ones: those that it finds need no lease */
+	bool returns_rows;   /* RETURNING, or a read */
+	bool is_alone;       /* may not share a transaction with others: DDL, PRAGMA, VACUUM */
+	bool is_ddl;         /* changes the schema, or could */
+	bool is_catch_up;    /* reads events for somebody who is told the later ones: those that it finds need no lease */
 	bool is_unmergeable; /* it fires triggers or reads last_id */
 	int64_t last_id;     /* the session's last_insert_rowid() */
+	/* A released node neither sends nor reads the rest. */
+	struct writer_client client;
+	int32_t lock_timeout_ms; /* of the wait for the writer's slot; 0: none */
+	enum tx_intent intent;   /* of work_begin */
 };
 
 struct work_result {
@@ -59,14 +64,14 @@ struct work_for {
 struct work *work_read(const struct work_for *who, const struct work_stmt *st, work_cb cb, void *arg);
 struct work *work_write(const struct work_for *who, const struct work_stmt *st, work_cb cb, void *arg);
 
-/* A transaction. cb comes once: it holds the writer's slot now; with an error the work is gone. */
-struct work *work_begin(const struct work_for *who, work_cb cb, void *arg);
-/* One statement at a time, while it holds the slot. After an error with is_lost only work_abandon is left. */
+/* A transaction. Of st, only the client and the intent count. cb comes once; with an error the work is gone. */
+struct work *work_begin(const struct work_for *who, const struct work_stmt *st, work_cb cb, void *arg);
+/* One statement at a time. After an error with is_lost only work_abandon is left. */
 void work_run(struct work *w, const struct work_stmt *st, work_cb cb, void *arg);
 /* COMMIT or ROLLBACK; the work is gone with the answer. Errors of a COMMIT: what SQLite said, 40001 (not applied), 08007 (not
  * known). */
 void work_finish(struct work *w, bool is_commit, work_cb cb, void *arg);
-/* The transaction that holds the slot is gone (the leadership changed while nothing ran). */
+/* The transaction is gone (the leadership changed while nothing ran). */
 bool work_is_lost(const struct work *w);
 
 /* The rows of the read that runs are not wanted for the moment, or again: a hint, some may come all the same. Only reads of

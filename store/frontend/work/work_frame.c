@@ -96,6 +96,29 @@ static const char *get_names(struct msg_in *m)
 
 /* --- asking --- */
 
+static void put_client(struct buf *out, const struct work_stmt *st)
+{
+	msg_put_i32(out, st->client.pid);
+	msg_put_string(out, st->client.label);
+	msg_put_i32(out, st->lock_timeout_ms);
+	put_byte(out, st->intent);
+}
+
+/* The end of a request, unless a released node has sent it. False: the frame is broken. */
+static bool get_client(struct msg_in *m, struct work_stmt *st)
+{
+	const char *label;
+
+	if (m->len == 0)
+		return !m->is_bad;
+	st->client.pid = msg_get_i32(m);
+	label = msg_get_string(m);
+	str_copy(st->client.label, sizeof(st->client.label), label);
+	st->lock_timeout_ms = msg_get_i32(m);
+	st->intent = (enum tx_intent)(unsigned char)msg_get_byte(m);
+	return !m->is_bad && st->intent <= TX_INTENT_WRITE && strlen(label) < sizeof(st->client.label);
+}
+
 void work_frame_put_ask(struct buf *out, const struct work_ask *q)
 {
 	size_t start = msg_begin(out, FRAME_ASK), i;
@@ -117,6 +140,8 @@ void work_frame_put_ask(struct buf *out, const struct work_ask *q)
 		if (q->st.last_id != 0)
 			msg_put_i64(out, q->st.last_id);
 	}
+	if (q->st.client.pid != 0)
+		put_client(out, &q->st);
 	msg_end(out, start);
 }
 
@@ -133,7 +158,7 @@ bool work_frame_get_ask(struct msg_in *m, struct work_ask *q, struct dq_value **
 	if (q->kind > WORK_ROLLBACK)
 		return false;
 	if (q->kind == WORK_BEGIN || q->kind > WORK_RUN)
-		return !m->is_bad;
+		return get_client(m, &q->st);
 	flags = (unsigned char)msg_get_byte(m);
 	q->st.returns_rows = (flags & RETURNS_ROWS) != 0;
 	q->st.is_alone = (flags & IS_ALONE) != 0;
@@ -152,7 +177,7 @@ bool work_frame_get_ask(struct msg_in *m, struct work_ask *q, struct dq_value **
 	q->st.params = *ret_values;
 	if ((flags & HAS_LAST_ID) != 0)
 		q->st.last_id = get_i64(m);
-	return !m->is_bad;
+	return get_client(m, &q->st);
 }
 
 void work_frame_put_id(struct buf *out, enum work_frame_type type, uint32_t id)

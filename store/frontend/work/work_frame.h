@@ -16,6 +16,7 @@ enum work_frame_type {
 	FRAME_GO_ON = 'G',  /* id: they are again */
 	FRAME_ANSWER = 'R', /* id, struct work_result */
 	FRAME_SCHEMA = 'D', /* database: its schema has changed */
+	FRAME_SURVEY = 'S', /* JSON: a request of survey.h, or its answer */
 	FRAME_WATCH = 'W',  /* struct watch_ask */
 	FRAME_IGNORE = 'I', /* the end of a watch */
 	FRAME_CHANGE = 'C', /* struct change */

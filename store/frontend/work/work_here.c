@@ -37,7 +37,6 @@ static void answer_unknown(struct work *w, const char *text)
 {
 	struct sqlerr e = SQLERR_INIT;
 
-	w->who.db->commits++; /* maybe: who has given way does not go on as if nothing had happened */
 	sqlerr_set(&e, "08007", "%s", text);
 	sqlerr_hint(&e, "Check whether the transaction was applied before you retry it.");
 	work_answer_error(w, &e, true, false);
@@ -62,7 +61,19 @@ static void answer_failure(struct work *w, const struct dq_result *r)
 	     is_broken = is_unapplied || r->code == DQ_DISCONNECTED || r->code == DQ_LEADERSHIP_LOST;
 	struct sqlerr e = SQLERR_INIT;
 
-	if (!may_tell(w, r)) {
+	if (r->code == TX_CONFLICT) {
+		sqlerr_set(&e, "40001",
+		           "could not serialize access due to a concurrent write: the transaction was rolled back");
+		sqlerr_hint(&e, "Retry the transaction, or read with FOR UPDATE.");
+		work_answer_error(w, &e, true, false);
+	} else if (r->code == READER_TOO_OLD) {
+		sqlerr_set(&e, "72000", "snapshot too old");
+		sqlerr_hint(&e, "A snapshot lasts for one hour or 128 MB of changes, and 256 can be open. Retry.");
+		work_answer_error(w, &e, false, w->kind == WORK_BEGIN);
+	} else if (w->has_timed_out && r->code == SQLITE_INTERRUPT) {
+		sqlerr_set(&e, "55P03", "canceling statement due to lock timeout");
+		work_answer_error(w, &e, false, false);
+	} else if (!may_tell(w, r)) {
 		sqlerr_set(&e, "57P03",
 		           "could not confirm that the result is current because the leader holds no lease: retry shortly");
 		work_answer_error(w, &e, false, true);
@@ -106,7 +117,7 @@ static void admitted_cb(struct gate_waiter *g, bool is_open)
 	struct work *w = work_of(g);
 	struct sqlerr e = SQLERR_INIT;
 
-	if (is_open) {
+	if (is_open && !w->is_canceled) {
 		run(w);
 		return;
 	}
@@ -200,10 +211,31 @@ static struct writer_stmt to_write(const struct work *w)
 	                           .returns_rows = w->st.returns_rows,
 	                           .is_alone = w->st.is_alone,
 	                           .is_ddl = w->st.is_ddl,
+	                           .is_readonly = w->st.is_readonly,
 	                           .is_unmergeable = w->st.is_unmergeable,
+	                           .client = &w->st.client,
 	                           .last_id = w->st.last_id};
 
 	return stmt;
+}
+
+static void lock_timeout_cb(struct gate_waiter *g, bool is_open)
+{
+	struct work *w = work_of(g);
+
+	(void)is_open;
+	w->has_timed_out = w->tx != NULL ? tx_is_waiting(w->tx) : writer_is_waiting(w->unit);
+	if (w->has_timed_out)
+		work_cancel(w);
+}
+
+/* Until the statement's first answer. */
+static void start_lock_timeout(struct work *w)
+{
+	int64_t at_ms = clock_now_ms() + w->st.lock_timeout_ms;
+
+	if (w->st.lock_timeout_ms > 0)
+		gate_wait(w->who.ws, &w->waiter, GATE_NOTHING, at_ms, at_ms, lock_timeout_cb);
 }
 
 static void write_cb(void *arg, const struct dq_result *r)
@@ -211,6 +243,7 @@ static void write_cb(void *arg, const struct dq_result *r)
 	struct work *w = arg;
 	struct dq_result rows = *r;
 
+	gate_leave(w->who.ws, &w->waiter);
 	if (r->is_last) {
 		w->effect = writer_effect(w->unit);
 		w->unit = NULL;
@@ -227,49 +260,6 @@ static void write_cb(void *arg, const struct dq_result *r)
 		acknowledge(w);
 }
 
-/* --- transactions that have only read --- */
-
-/* Clients leave those open for long, and each holds the slot that others need. So one that waits for its client gives way after
- * a moment. It goes on when nothing has been committed since: then what it has read still holds. */
-
-#define REST_MS 500
-
-static void let_go(struct work *w);
-
-static void rest_cb(struct gate_waiter *g, bool is_open)
-{
-	struct work *w = work_of(g);
-
-	(void)is_open;
-	if (!writer_is_wanted(w->who.db->writer))
-		return;
-	w->is_resting = true;
-	w->commits = w->who.db->commits;
-	let_go(w);
-}
-
-static bool may_rest(const struct work *w)
-{
-	return w->is_tx && !w->is_busy && !w->has_written && !w->is_resting && !w->is_lost && !w->waiter.is_waiting;
-}
-
-static void rest_soon(struct work *w)
-{
-	int64_t at_ms = clock_now_ms() + REST_MS;
-
-	gate_wait(w->who.ws, &w->waiter, GATE_NOTHING, at_ms, at_ms, rest_cb);
-}
-
-/* Somebody wants the slot that may be held in vain. */
-static void ask_for_slot(const struct work *w)
-{
-	struct work *holder;
-
-	TAILQ_FOREACH(holder, &w->who.ws->held, held)
-	if (holder->who.db == w->who.db && may_rest(holder))
-		rest_soon(holder);
-}
-
 /* --- transactions --- */
 
 static void begun_cb(void *arg, const struct dq_result *r)
@@ -277,33 +267,13 @@ static void begun_cb(void *arg, const struct dq_result *r)
 	struct work *w = arg;
 
 	if (r->code != 0) {
-		w->unit = NULL;
+		w->tx = NULL;
 		answer_failure(w, r);
 		return;
 	}
 	w->change = node_leader(w->who.ws->node)->change_count;
 	TAILQ_INSERT_TAIL(&w->who.ws->held, w, held);
 	answer_done(w);
-}
-
-/* It had given way and has the slot again. */
-static void woken_cb(void *arg, const struct dq_result *r)
-{
-	struct work *w = arg;
-	struct sqlerr e = SQLERR_INIT;
-
-	if (r->code != 0) {
-		w->unit = NULL;
-		answer_failure(w, r);
-	} else if (w->commits == w->who.db->commits) {
-		w->is_resting = false;
-		run(w);
-	} else {
-		sqlerr_set(&e, "40001",
-		           "could not serialize access due to a concurrent write: the transaction was rolled back");
-		sqlerr_hint(&e, "Retry the transaction.");
-		work_answer_error(w, &e, true, false);
-	}
 }
 
 static bool has_lost_leadership(const struct work *w)
@@ -334,13 +304,14 @@ static void ran_cb(void *arg, const struct dq_result *r)
 	struct dq_result rows = *r;
 	bool is_read;
 
+	gate_leave(w->who.ws, &w->waiter);
 	if (r->code != 0) {
 		answer_failure(w, r);
 		return;
 	}
 	w->changes = r->changes;
 	if (r->is_last)
-		w->effect = writer_effect(w->unit);
+		w->effect = tx_effect(w->tx);
 	is_read = w->st.returns_rows || has_only_looked(w);
 	rows.is_last = false;
 	w->is_accepted = gate_is_open(w->who.ws, with_control(w, GATE_LEADER | GATE_LEASE)) && !has_lost_leadership(w);
@@ -352,8 +323,6 @@ static void ran_cb(void *arg, const struct dq_result *r)
 		gate_wait(w->who.ws, &w->waiter, GATE_LEASE, 0, w->until_ms, shown_cb);
 		return;
 	}
-	if (!w->has_written && writer_is_wanted(w->who.db->writer))
-		rest_soon(w);
 	answer_done(w);
 }
 
@@ -361,7 +330,7 @@ static void finished_cb(void *arg, const struct dq_result *r)
 {
 	struct work *w = arg;
 
-	w->unit = NULL;
+	w->tx = NULL;
 	if (w->kind == WORK_ROLLBACK)
 		answer_done(w);
 	else if (r->code != 0)
@@ -383,22 +352,23 @@ static void run(struct work *w)
 			service_start(w);
 		else
 			w->job = reader_run(w->who.db->reader, w->st.sql, w->st.params, w->st.param_count, read_cb, w);
+		if (w->job != NULL && w->who.is_control)
+			reader_expedite(w->job);
 		break;
 	case WORK_WRITE:
 		w->asked_change = node_leader(w->who.ws->node)->change_count;
+		start_lock_timeout(w);
 		w->unit = writer_submit(w->who.db->writer, &stmt, write_cb, w);
-		ask_for_slot(w);
 		break;
 	case WORK_BEGIN:
-		w->unit = writer_begin(w->who.db->writer, begun_cb, w);
-		ask_for_slot(w);
+		w->tx = tx_begin(w->who.db->transactions, w->st.intent, &w->st.client, begun_cb, w);
 		break;
 	case WORK_RUN:
-		w->has_written = w->has_written || !w->st.is_readonly;
-		writer_run(w->unit, &stmt, ran_cb, w);
+		start_lock_timeout(w);
+		tx_execute(w->tx, &stmt, ran_cb, w);
 		break;
 	default:
-		writer_finish(w->unit, w->kind == WORK_COMMIT, finished_cb, w);
+		tx_finish(w->tx, w->kind == WORK_COMMIT, finished_cb, w);
 	}
 }
 
@@ -413,25 +383,14 @@ static void lost_cb(struct gate_waiter *g, bool is_open)
 		answer_lost(w);
 }
 
-static void rested_cb(struct gate_waiter *g, bool is_open)
-{
-	(void)is_open;
-	answer_done(work_of(g));
-}
-
 static void here_start(struct work *w)
 {
-	gate_leave(w->who.ws, &w->waiter); /* rest_soon */
 	if (w->kind == WORK_READ)
 		admit(w, w->st.is_catch_up ? GATE_LEADER | GATE_EVENTS : READ_NEEDS);
 	else if (w->kind == WORK_WRITE || w->kind == WORK_BEGIN)
 		admit(w, WRITE_NEEDS);
 	else if (has_lost_leadership(w))
 		gate_wait(w->who.ws, &w->waiter, GATE_NOTHING, 0, 0, lost_cb);
-	else if (w->is_resting && w->kind == WORK_RUN)
-		w->unit = writer_begin(w->who.db->writer, woken_cb, w);
-	else if (w->is_resting) /* nothing to commit, nothing to roll back */
-		gate_wait(w->who.ws, &w->waiter, GATE_NOTHING, 0, 0, rested_cb);
 	else
 		run(w);
 }
@@ -443,6 +402,8 @@ static void here_cancel(struct work *w)
 		work_answer_canceled(w);
 	} else if (w->unit != NULL) {
 		writer_cancel(w->unit);
+	} else if (w->tx != NULL) {
+		tx_cancel(w->tx);
 	} else if (w->request.kind != REQUEST_NONE) {
 		service_wake(&w->who.ws->service);
 	}
@@ -460,6 +421,9 @@ static void let_go(struct work *w)
 	if (w->unit != NULL)
 		writer_abandon(w->unit);
 	w->unit = NULL;
+	if (w->tx != NULL)
+		tx_abandon(w->tx);
+	w->tx = NULL;
 }
 
 static void here_leave(struct work *w)

@@ -38,22 +38,21 @@ struct work {
 	struct gate_waiter waiter;
 	int64_t until_ms; /* of waiting and trying again */
 	bool is_busy;     /* an answer is owed */
-	bool is_tx;       /* begun: holds the slot */
+	bool is_tx;       /* begun */
 	bool is_lost, is_canceled;
 	bool has_answered; /* rows have been passed on: no other try */
 	bool is_guest;     /* another node's: it looks for another place itself */
 	/* here */
 	struct reader_job *job;
 	struct writer_unit *unit;
+	struct tx *tx;
 	uint64_t change;        /* leadership under which the slot was got */
 	uint64_t asked_change;  /* the same, when an autocommit write was given to the writer */
 	bool is_accepted;       /* the lease was valid after the first rows were read */
 	uint64_t changes;       /* of a committed write, while its acknowledgement waits for the lease */
 	struct effect effect;   /* likewise */
 	TAILQ_ENTRY(work) held; /* transactions that are begun here */
-	bool has_written;       /* the transaction: it may not give way any more */
-	bool is_resting;        /* it gave way; goes on when nothing has been committed since */
-	uint64_t commits;       /* of the database, when it did */
+	bool has_timed_out;     /* its wait for the writer's slot */
 	struct mirror_job *mirror_job;
 	struct service_request request;
 	/* there */
@@ -76,7 +75,7 @@ void work_answer_canceled(struct work *w);
 /* A piece of work of another node, for work_here only. */
 struct work *work_new_guest(const struct work_for *who, enum work_kind kind, const struct work_stmt *st, work_cb cb, void *arg);
 
-bool work_is_idle_tx(const struct work *w); /* it holds the slot, and nothing runs */
+bool work_is_idle_tx(const struct work *w); /* it has begun, and nothing runs */
 
 /* work_here: the leadership has changed. */
 void work_here_leader_changed(struct works *ws);

@@ -20,7 +20,7 @@ pytestmark = [NEEDS_STORED, pytest.mark.parallel]
 SOURCES = pathlib.Path(__file__).resolve().parent / "tools"
 STEPS = ["migrate", "alter", "crud", "bulk", "introspect"]
 IN_CI = ["alembic_tool.py", "asyncpg_tool.py"]
-LONG = ["django_tool.py", "pgcli_tool.py", "knex.js", "sequelize.js", "typeorm.js", "pdo.php", "sqlx.go"]
+LONG = ["django_tool.py", "pgcli_tool.py", "knex.js", "sequelize.js", "typeorm.js", "pdo.php", "sqlx.go", "activerecord.rb"]
 
 
 @pytest.fixture(scope="module")
@@ -31,7 +31,7 @@ def servers():
 
 def command(source):
     if source.suffix != ".go":
-        return [{".py": sys.executable, ".js": "node", ".php": "php"}[source.suffix], source]
+        return [{".py": sys.executable, ".js": "node", ".php": "php", ".rb": "ruby"}[source.suffix], source]
     target = programs.OUT / source.stem
     if programs.is_old(target, [source]):
         programs.run("go", "build", "-o", target, source, **programs.GO_ENV)

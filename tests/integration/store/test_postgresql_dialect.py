@@ -64,9 +64,12 @@ def compare(store, reference, seeds):  # noqa: F811
         generator = sqlrandom.Generator(seed)
         for sql in (f"SET TIME ZONE '{sqlrandom.ZONES[seed % len(sqlrandom.ZONES)]}'", "DROP TABLE IF EXISTS t", *generator.setup()):
             run_on_both(store, reference, sql)
+        as_text = dict(zip(reference.execute("SELECT oid, typarray FROM pg_type WHERE typname = 'mood'").fetchone(), (25, 1009)))
         for _ in range(PER_SEED):
             sql = generator.statement()
             ours, theirs = rolled_back(store, sql), rolled_back(reference, sql)
+            if theirs.columns:  # a known difference: clients are told that an enum is text
+                theirs = theirs._replace(columns=[(name, as_text.get(oid, oid)) for name, oid in theirs.columns])
             outcome = verdict(sql, ours, theirs)
             counts[outcome] += 1
             if outcome == "refused":
@@ -160,10 +163,11 @@ def test_examples(store, reference):  # noqa: F811
     assert not different, "\n".join(different)
 
 
-@pytest.mark.parametrize("sql", ["SELECT $$a$$", "SELECT vm FROM vm", "SELECT 1 FROM vm, LATERAL (SELECT vm.id) l", "SELECT 'a' SIMILAR TO 'a'",
+@pytest.mark.parametrize("sql", ["SELECT vm FROM vm", "SELECT 1 FROM vm, LATERAL (SELECT vm.id) l", "SELECT 'a' SIMILAR TO 'a'",
                                  "INSERT INTO vm (id, price) VALUES (9, 12345678901234567.89)",
                                  "WITH d AS (DELETE FROM vm RETURNING id) SELECT * FROM d",
-                                 "SELECT id FROM vm ORDER BY tags", "SELECT '1.2.3.4'::inet", "SELECT interval '1' day"])
+                                 "SELECT id FROM vm ORDER BY tags", "SELECT '(1,2)'::point",
+                                 'SELECT 65::"char"', "SELECT interval '1' day"])
 def test_what_is_not_understood_is_refused_with_a_hint(store, sql):
     store.execute(SCHEMA)
     with pytest.raises(psycopg.errors.FeatureNotSupported) as caught:

@@ -86,10 +86,11 @@ def test_a_writer_passes_a_transaction_that_has_only_read(node):  # noqa: F811
     writer, reader = session(node), session(node, autocommit=False)
     run(writer, "CREATE TABLE slot(a INTEGER)")
     for end in (reader.commit, reader.rollback):
-        run(reader, "SELECT count(*) FROM slot")
+        before = run(reader, "SELECT count(*) FROM slot")
         run(writer, "INSERT INTO slot VALUES (1)")
+        assert run(reader, "SELECT count(*) FROM slot") == before
         with pytest.raises(psycopg2.errors.SerializationFailure, match="concurrent write"):
-            run(reader, "SELECT count(*) FROM slot")
+            run(reader, "INSERT INTO slot VALUES (1)")
         reader.rollback()
         run(reader, "SELECT count(*) FROM slot")
         run(writer, "INSERT INTO slot VALUES (1)")

@@ -101,22 +101,25 @@ SAVEPOINT s; ALTER TABLE host ADD n int; ALTER TABLE disk DROP size; ROLLBACK TO
 """
 REFUSED = """
 CREATE UNLOGGED TABLE t (a int)
-CREATE TABLE t (a int) WITH (fillfactor = 50)
+CREATE TABLE t (a int) WITH (user_catalog_table = true)
 CREATE TABLE t (a int) PARTITION BY RANGE (a)
 CREATE TABLE t (a int UNIQUE DEFERRABLE)
 CREATE TABLE t (a int UNIQUE NULLS NOT DISTINCT)
 CREATE TABLE t (a text COLLATE "en_US")
 CREATE TABLE t (a point)
-CREATE TABLE t (a serial, b int)
+CREATE TABLE t (a serial, b serial)
 CREATE TABLE t (a int GENERATED ALWAYS AS IDENTITY (INCREMENT 2) PRIMARY KEY)
 CREATE TABLE t (LIKE host)
 CREATE INDEX ON host USING hash (rack)
 CREATE INDEX ON host (rack) INCLUDE (name)
-CREATE SEQUENCE s
-CREATE TYPE e AS ENUM ('a')
+CREATE SEQUENCE s CYCLE
+CREATE SEQUENCE s; SELECT nextval('s')
+CREATE TYPE e AS (a int)
+CREATE FUNCTION f() RETURNS int LANGUAGE sql AS $$SELECT 1$$
+CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN END$$; CREATE TRIGGER t AFTER INSERT ON host EXECUTE FUNCTION f()
 CREATE MATERIALIZED VIEW m AS SELECT 1
 ALTER TABLE host ADD CHECK (rack > 5) NOT VALID
-ALTER TABLE host ALTER rack SET STATISTICS 5
+ALTER TABLE host ALTER rack SET STATISTICS 5 DROP TABLE disk
 ALTER TABLE host ENABLE ROW LEVEL SECURITY
 ALTER SEQUENCE host_id_seq RESTART WITH 2
 COMMENT ON SCHEMA public IS 'x'
@@ -230,6 +233,9 @@ def test_a_rebuilt_table_keeps_all_that_belongs_to_it(c):
 @pytest.mark.parametrize("sql, sqlstate", [
     ("DROP TABLE pool", "2BP01"), ("DROP TABLE pool RESTRICT", "2BP01"), ("ALTER TABLE volume ALTER tag TYPE integer USING tag::integer", "22P02"),
     ("ALTER TABLE pool ADD x, ALTER n TYPE integer USING 1", "23505"), ("ALTER TABLE pool ALTER id TYPE bigint USING id + 5", "23503"),
+    ("ALTER TABLE pool ALTER name TYPE text USING mha_delete('log', '[1]')", "42501"),
+    ("ALTER TABLE pool ALTER name SET DEFAULT nextval('s')", "0A000"),
+    ("ALTER TABLE pool ADD IF NOT EXISTS x int DEFAULT ([MHA_nextval]('log'))", "42501"),
     ("ALTER TABLE pool ALTER name TYPE text USING (SELECT 1)", "0A000"), ("ALTER TABLE IF EXISTS log RENAME TO mha_log", "42501")])
 def test_a_change_that_fails_leaves_everything(c, sql, sqlstate):
     def state():
@@ -264,3 +270,16 @@ def test_concurrent_changes_of_one_table_all_take_effect(node, c):  # noqa: F811
     with concurrent.futures.ThreadPoolExecutor(8) as pool:
         list(pool.map(add, range(24)))
     assert rows(c, "SELECT count(*) FROM pragma_table_info('log')") == [["25"]]
+
+
+@pytest.mark.parametrize("other", ["TABLE other (a)", "VIRTUAL TABLE other USING fts5(a)"])
+def test_the_schema_cache_follows_each_change(node, other):  # noqa: F811
+    """It applies only the difference. With version() in it, a query is answered from the cache."""
+    schema = "SELECT name FROM sqlite_master WHERE name NOT LIKE 'sqlite%' AND name NOT LIKE 'mha%' AND {} ORDER BY 1"
+    with node.pg3() as c, c.transaction(force_rollback=True):
+        for sql in (f"CREATE {other}", "CREATE TABLE a (n int)", "CREATE INDEX a_n ON a (n)", "CREATE VIEW a_v AS SELECT n FROM a",
+                    "CREATE TRIGGER a AFTER INSERT ON a BEGIN SELECT 1; END", "SAVEPOINT s", "ALTER TABLE a ADD m int", "ALTER TABLE a RENAME TO b",
+                    "ALTER TABLE other RENAME TO o", "SELECT m, a FROM b, o", "ANALYZE", "SELECT * FROM sqlite_stat1", "ROLLBACK TO s",
+                    "SELECT * FROM a_v, other", "DROP TABLE other", "DROP TABLE a"):
+            c.execute(sql)
+            assert c.execute(schema.format("version() <> ''")).fetchall() == c.execute(schema.format("1")).fetchall(), sql

@@ -31,8 +31,8 @@ def together(node, sql, rows):
     threads = [threading.Thread(target=write, args=(i,)) for i in range(len(rows))]
     [t.start() for t in threads]
     with node.pg3() as holder:
-        holder.execute("BEGIN")
-        holder.execute("SELECT count(*) FROM m")  # has the slot
+        holder.execute("BEGIN IMMEDIATE")  # after a plain BEGIN, a reader yields the slot to those who wait
+        holder.execute("SELECT count(*) FROM m")
         before = int(node.info()["revision"])
         ready.wait()
         holder.execute("SELECT 1")

@@ -35,6 +35,18 @@ void interrupt_forget(uint64_t id)
 	ear.was_stopped[id] = false;
 }
 
+bool interrupt_is_running(uint64_t id)
+{
+	(void)id;
+	return false;
+}
+
+sqlite3 *interrupt_borrow_in_tx(uint64_t id, int state)
+{
+	(void)id, (void)state;
+	return NULL;
+}
+
 void interrupt_count(uint64_t id)
 {
 	ear.is_counted[id] = true;

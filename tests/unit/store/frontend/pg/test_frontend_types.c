@@ -13,6 +13,8 @@
 
 #include <cmocka.h>
 
+#include "store/frontend/value/param.h"
+#include "store/frontend/value/result.h"
 #include "tests/unit/store/frontend/pg/types_fixture.h"
 
 static void declared_types_have_the_oids_that_clients_know(void **state)

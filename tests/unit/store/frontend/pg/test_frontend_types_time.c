@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "store/frontend/value/result.h"
 #include "tests/unit/store/frontend/pg/types_fixture.h"
 
 /* A binary parameter becomes this text, and the text under a column of the type is sent back as the same bytes. */

@@ -3,6 +3,8 @@
 #define TESTS_TYPES_FIXTURE_H
 
 #include "store/frontend/pg/types.h"
+#include "store/frontend/value/param.h"
+#include "store/frontend/value/result.h"
 
 #include <string.h>
 

@@ -1,8 +1,9 @@
 /* What PostgreSQL's clients ask about the schema, as they ask it: every statement of the capture is run. */
 #include "core/base/str.h"
+#include "core/sql/token.h"
 #include "store/frontend/pg/types.h"
 #include "store/frontend/statement/statement.h"
-#include "store/frontend/text/token.h"
+#include "store/frontend/text/rewrite.h"
 
 #include <inttypes.h>
 #include <setjmp.h>
@@ -78,7 +79,10 @@ static bool run(struct shadow *sh, const char *sql, const char *param, struct bu
 	struct shadow_session session = {.user = "app", .pid = 4711, .settings = &settings};
 	struct dq_value value = {.type = DQ_TEXT,
 	                         .u.s = {.data = param != NULL ? param : "", .len = param != NULL ? strlen(param) : 0}};
-	struct shadow_call call = {.params = &value, .param_count = param != NULL ? 1 : 0, .session = &session};
+	struct shadow_call call = {.params = &value,
+	                           .param_count = param != NULL ? 1 : 0,
+	                           .session = &session,
+	                           .budget_ms = 1000};
 	struct token_params params;
 	struct statement st;
 	char *text = mem_strdup(sql);
@@ -247,8 +251,8 @@ static void the_catalogue_is_read_only_and_apart(void **state)
 static void no_question_takes_long(void **state)
 {
 	refuse(*state, "SELECT count(*) FROM pg_attribute a, pg_attribute b, pg_attribute c", "57014");
-	refuse(*state, "SELECT relname ~ '(a{1,1000}){1,1000}' FROM pg_class", "42000");
-	refuse(*state, "SELECT relname ~ '(a*)*\\1' FROM pg_class", "42000");
+	refuse(*state, "SELECT relname ~ '(a{1,1000}){1,1000}' FROM pg_class", "0A000");
+	refuse(*state, "SELECT relname ~ '(a*)*\\1' FROM pg_class", "0A000");
 }
 
 int main(void)

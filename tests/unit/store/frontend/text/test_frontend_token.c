@@ -1,7 +1,8 @@
-#include "store/frontend/text/token.h"
 
+#include "core/sql/token.h"
 #include "store/frontend/pg/types.h"
 #include "store/frontend/statement/statement.h"
+#include "store/frontend/text/rewrite.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,8 +1,9 @@
-/* Results: what SQLite stores, as values of the type that a column is said to have. */
+#include "store/frontend/value/result.h"
+
 #include "store/frontend/pg/messages.h"
-#include "store/frontend/pg/types.h"
 #include "store/frontend/pg/types_numeric.h"
-#include "store/frontend/pg/types_time.h"
+#include "store/frontend/value/datetime.h"
+#include "store/frontend/value/network.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -11,34 +12,6 @@
 #include <string.h>
 
 static const char hex_digits[] = "0123456789abcdef";
-
-int type_hex_value(char c)
-{
-	const char *p = c != '\0' ? strchr(hex_digits, c >= 'A' && c <= 'F' ? c | 0x20 : c) : NULL;
-
-	return p != NULL ? (int)(p - hex_digits) : -1;
-}
-
-bool type_read_uuid(const char *s, size_t len, char *ret_bytes)
-{
-	char bytes[16];
-	size_t i, n = 0;
-
-	for (i = 0; i < len && n < 32; i++) {
-		int digit = type_hex_value(s[i]);
-
-		if (s[i] == '-')
-			continue;
-		if (digit < 0)
-			return false;
-		bytes[n / 2] = (char)(n % 2 == 0 ? digit << 4 : (unsigned char)bytes[n / 2] | digit);
-		n++;
-	}
-	if (n != 32 || i != len)
-		return false;
-	memcpy(ret_bytes, bytes, sizeof(bytes));
-	return true;
-}
 
 void type_put_real(struct buf *out, double f)
 {
@@ -174,6 +147,16 @@ static bool put_uuid(struct buf *out, const struct dq_value *v)
 	return true;
 }
 
+static bool put_network(struct buf *out, uint32_t oid, const struct dq_value *v)
+{
+	struct network n;
+
+	if (!is_text(v) || !network_parse(oid, v->u.s.data, v->u.s.len, &n))
+		return false;
+	network_send(out, oid, &n);
+	return true;
+}
+
 static bool put_integer(struct buf *out, uint32_t oid, const struct dq_value *v)
 {
 	char byte = (char)(v->u.i & 1);
@@ -230,6 +213,24 @@ static bool put_numeric(struct buf *out, const struct dq_value *v)
 	return is_number;
 }
 
+static bool put_time(struct buf *out, uint32_t oid, const struct dq_value *v)
+{
+	struct moment m;
+	int64_t us;
+
+	if (!moment_of_value(v, &m) || (oid == OID_TIME ? !m.has_time : !m.has_date && m.infinity == 0))
+		return false;
+	if (oid == OID_DATE) {
+		msg_put_i32(out, 4);
+		msg_put_i32(out, m.infinity != 0 ? (m.infinity > 0 ? INT32_MAX : INT32_MIN) : (int32_t)m.days);
+		return true;
+	}
+	us = oid == OID_TIME ? m.us : m.days * DAY_US + m.us;
+	msg_put_i32(out, 8);
+	msg_put_i64(out, m.infinity != 0 ? (m.infinity > 0 ? INT64_MAX : INT64_MIN) : us);
+	return true;
+}
+
 static bool encode_binary(struct buf *out, uint32_t oid, const struct dq_value *v)
 {
 	switch (oid) {
@@ -248,9 +249,13 @@ static bool encode_binary(struct buf *out, uint32_t oid, const struct dq_value *
 	case OID_TIME:
 	case OID_TIMESTAMP:
 	case OID_TIMESTAMPTZ:
-		return time_put_binary(out, oid, v);
+		return put_time(out, oid, v);
 	case OID_UUID:
 		return put_uuid(out, v);
+	case OID_INET:
+	case OID_CIDR:
+	case OID_MACADDR:
+		return put_network(out, oid, v);
 	case OID_BYTEA:
 		if (!is_text(v) && v->type != DQ_BLOB)
 			return false;

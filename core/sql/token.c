@@ -1,4 +1,4 @@
-#include "store/frontend/text/token.h"
+#include "core/sql/token.h"
 
 #include <ctype.h>
 #include <string.h>
@@ -55,7 +55,11 @@ static struct token quoted(enum token_kind kind, const char *at, size_t skip, co
 	return make(TOKEN_BAD, at, end);
 }
 
-static struct token space(const char *at, const char *end)
+struct comments {
+	bool is_open, is_nested;
+};
+
+static struct token space(const char *at, const char *end, struct comments *seen)
 {
 	const char *p = at;
 
@@ -67,7 +71,9 @@ static struct token space(const char *at, const char *end)
 				p++;
 		} else if (*p == '/' && p + 1 < end && p[1] == '*') {
 			for (p += 2; p < end && !(p[0] == '*' && p + 1 < end && p[1] == '/'); p++)
-				;
+				if (p[0] == '/' && p + 1 < end && p[1] == '*')
+					seen->is_nested = true;
+			seen->is_open = p == end;
 			p = p < end ? p + 2 : end;
 		} else {
 			break;
@@ -97,6 +103,22 @@ static struct token word(const char *at, const char *end)
 	return make(TOKEN_WORD, at, p);
 }
 
+static struct token dollar(const char *at, const char *end)
+{
+	const char *p = at + 1, *close;
+	size_t tag_len;
+
+	while (p < end && *p != '$' && is_word_part(*p))
+		p++;
+	if (p == end || *p != '$')
+		return make(TOKEN_SYMBOL, at, at + 1);
+	tag_len = (size_t)(++p - at);
+	close = memmem(p, (size_t)(end - p), at, tag_len);
+	if (close == NULL)
+		return make(TOKEN_BAD, at, end);
+	return make(TOKEN_DOLLAR, at, close + tag_len);
+}
+
 struct token token_next(const char *at, const char *end)
 {
 	const char *p;
@@ -104,7 +126,7 @@ struct token token_next(const char *at, const char *end)
 	if (at >= end)
 		return make(TOKEN_END, end, end);
 	if (is_space(*at) || (*at == '-' && at + 1 < end && at[1] == '-') || (*at == '/' && at + 1 < end && at[1] == '*'))
-		return space(at, end);
+		return space(at, end, &(struct comments){0});
 	if (is_word_start(*at))
 		return word(at, end);
 	if (is_digit(*at) || (*at == '.' && at + 1 < end && is_digit(at[1])))
@@ -118,6 +140,8 @@ struct token token_next(const char *at, const char *end)
 			;
 		return make(TOKEN_PARAM, at, p);
 	}
+	if (*at == '$')
+		return dollar(at, end);
 	if (*at == ':' && at + 1 < end && at[1] == ':')
 		return make(TOKEN_SYMBOL, at, at + 2);
 	return make(TOKEN_SYMBOL, at, at + 1);
@@ -159,12 +183,56 @@ bool token_value(const struct token *t, char *dst, size_t cap)
 	return true;
 }
 
+struct token token_next_behind(const struct token *last, const char *at, const char *end)
+{
+	if (at < end && *at == '[' && token_is_word(last, "ARRAY"))
+		return (struct token){TOKEN_SYMBOL, at, 1};
+	return token_next(at, end);
+}
+
+bool token_is_open_comment(const char *at, const char *end)
+{
+	struct comments seen = {0};
+
+	(void)space(at, end, &seen);
+	return seen.is_open;
+}
+
+bool token_is_nested_comment(const char *at, const char *end)
+{
+	struct comments seen = {0};
+
+	(void)space(at, end, &seen);
+	return seen.is_nested;
+}
+
+static bool creates_trigger(const char *at, const char *end)
+{
+	static const char *const before[] = {"EXPLAIN", "QUERY", "PLAN", "CREATE", "TEMP", "TEMPORARY"};
+	struct token t = token_next_solid(at, end);
+
+	for (size_t i = 0; i < sizeof(before) / sizeof(before[0]); i++)
+		if (token_is_word(&t, before[i]))
+			t = token_next_solid(t.at + t.len, end);
+	return token_is_word(&t, "TRIGGER");
+}
+
 const char *token_statement_end(const char *at, const char *end)
 {
-	struct token t = token_next(at, end);
+	bool is_trigger = creates_trigger(at, end), is_body = false;
+	struct token t, last = {0};
 
-	while (t.kind != TOKEN_END && !token_is_symbol(&t, ';'))
-		t = token_next(t.at + t.len, end);
+	for (t = token_next(at, end); t.kind != TOKEN_END; t = token_next_behind(&last, t.at + t.len, end)) {
+		if (t.kind == TOKEN_SPACE)
+			continue;
+		if (!is_body && token_is_symbol(&t, ';'))
+			break;
+		if (is_trigger && token_is_word(&t, "BEGIN"))
+			is_body = true;
+		else if (is_body && token_is_word(&t, "END") && token_is_symbol(&last, ';'))
+			is_body = false;
+		last = t;
+	}
 	return t.at;
 }
 

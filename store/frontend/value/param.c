@@ -1,11 +1,18 @@
-/* Parameters: what a client sends, by its type and format, as values for dqlite. */
-#include "store/frontend/pg/types.h"
+#include "store/frontend/value/param.h"
 
+#include "store/frontend/pg/enum_type.h"
+#include "store/frontend/pg/messages.h"
+#include "store/frontend/pg/types_array.h"
 #include "store/frontend/pg/types_numeric.h"
-#include "store/frontend/pg/types_time.h"
+#include "store/frontend/value/array_text.h"
+#include "store/frontend/value/datetime.h"
+#include "store/frontend/value/input.h"
+#include "store/frontend/value/network.h"
+#include "store/frontend/value/result.h"
 
 #include <errno.h>
 #include <inttypes.h>
+#include <jansson.h>
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
@@ -30,53 +37,18 @@ static void set_bytes(struct dq_value *v, enum dq_type type, const char *data, s
 	v->u.s.len = len;
 }
 
-static int decode_hex(const char *data, size_t len, struct buf *scratch, struct dq_value *ret, struct sqlerr *e)
+/* By the type's input rules. data may be in scratch. */
+static int decode_input(uint32_t oid, const char *data, size_t len, struct buf *scratch, struct dq_value *ret, struct sqlerr *e)
 {
-	size_t i;
+	struct value v = {0};
+	int rc;
 
-	for (i = 2; i + 1 < len; i += 2) {
-		int high = type_hex_value(data[i]), low = type_hex_value(data[i + 1]);
-		char byte;
-
-		if (high < 0 || low < 0)
-			break;
-		byte = (char)(high << 4 | low);
-		buf_add(scratch, &byte, 1);
-	}
-	if (i != len)
-		return sqlerr_set(e, "22P02", "invalid hexadecimal digit in bytea parameter");
-	set_bytes(ret, DQ_BLOB, scratch->data != NULL ? scratch->data : "", scratch->len);
-	return ERR_OK;
-}
-
-static int decode_bool(const char *s, struct dq_value *ret, struct sqlerr *e)
-{
-	static const char *const words[][6] = {{"f", "false", "0", "off", "no", "n"}, {"t", "true", "1", "on", "yes", "y"}};
-	size_t i;
-	int is_true;
-
-	for (is_true = 0; is_true < 2; is_true++)
-		for (i = 0; i < sizeof(words[0]) / sizeof(words[0][0]); i++)
-			if (strcasecmp(s, words[is_true][i]) == 0) {
-				set_int(ret, is_true);
-				return ERR_OK;
-			}
-	return sqlerr_set(e, "22P02", "invalid input syntax for type boolean: \"%.64s\"", s);
-}
-
-static int decode_integer(uint32_t oid, const char *s, struct dq_value *ret, struct sqlerr *e)
-{
-	char *end;
-	long long i;
-
-	errno = 0;
-	i = strtoll(s, &end, 10);
-	if (s[0] == '\0' || *end != '\0')
-		return sqlerr_set(e, "22P02", "invalid input syntax for numeric parameter: \"%.64s\"", s);
-	if (errno == ERANGE || !type_holds(oid, i))
-		return sqlerr_set(e, "22003", "parameter value \"%.64s\" is out of range for its type", s);
-	set_int(ret, i);
-	return ERR_OK;
+	value_set_text(&v, data, len);
+	rc = input_read(&v, oid, &(struct zone){0}, e);
+	buf_done(scratch);
+	*scratch = v.bytes;
+	*ret = v.v;
+	return rc;
 }
 
 /* SQLite would store NULL for it without a word. */
@@ -87,42 +59,32 @@ static int refuse_nan(struct sqlerr *e)
 	return ERR_SQL;
 }
 
-static int decode_real(uint32_t oid, const char *s, struct dq_value *ret, struct sqlerr *e)
+/* The text is in scratch. */
+static int decode_real(uint32_t oid, struct buf *scratch, struct dq_value *ret, struct sqlerr *e)
 {
-	bool is_plain = s[0] != '\0' && strspn(s, "+-0123456789") == strlen(s);
+	const char *s = scratch->data;
+	bool is_whole = oid == OID_NUMERIC && strspn(s, "+-0123456789") == scratch->len;
 	char *end;
 	double f = strtod(s, &end);
+	long long whole;
 
+	if (strlen(s) != scratch->len)
+		return sqlerr_set(e, "22021", "text parameter contains a zero byte: send it as bytea");
 	if (s[0] == '\0' || *end != '\0' || strpbrk(s, "xX(") != NULL)
 		return sqlerr_set(e, "22P02", "invalid input syntax for numeric parameter: \"%.64s\"", s);
 	if (isnan(f))
 		return refuse_nan(e);
 	errno = 0;
-	if (oid == OID_NUMERIC && is_plain && (strtoll(s, NULL, 10) != 0 || f == 0) && errno == 0)
-		return decode_integer(oid, s, ret, e);
-	/* A number too long for a double keeps its digits: SQLite's affinity decides. */
-	if (oid == OID_NUMERIC && strspn(s, "-0123456789.") == strlen(s) && strlen(s) > 16) {
-		set_bytes(ret, DQ_TEXT, s, strlen(s));
-		return ERR_OK;
-	}
-	if (oid == OID_NUMERIC && is_plain)
-		return decode_integer(oid, s, ret, e);
-	if (isinf(f) && strpbrk(s, "0123456789") != NULL)
+	whole = strtoll(s, NULL, 10);
+	if (is_whole && errno == 0)
+		set_int(ret, whole);
+	else if (oid == OID_NUMERIC && strspn(s, "-0123456789.") == scratch->len && scratch->len > 16)
+		set_bytes(ret, DQ_TEXT, s, scratch->len); /* too long for a double: SQLite's affinity decides */
+	else if (is_whole || (isinf(f) && strpbrk(s, "0123456789") != NULL))
 		return sqlerr_set(e, "22003", "parameter value \"%.64s\" is out of range for its type", s);
-	set_float(ret, f);
+	else
+		set_float(ret, f);
 	return ERR_OK;
-}
-
-/* Numbers and bools; s[len] is terminated. */
-static int decode_text_number(uint32_t oid, const char *s, size_t len, struct dq_value *ret, struct sqlerr *e)
-{
-	if (strlen(s) != len)
-		return sqlerr_set(e, "22021", "text parameter contains a zero byte: send it as bytea");
-	if (oid == OID_BOOL)
-		return decode_bool(s, ret, e);
-	if (oid == OID_FLOAT4 || oid == OID_FLOAT8 || oid == OID_NUMERIC)
-		return decode_real(oid, s, ret, e);
-	return decode_integer(oid, s, ret, e);
 }
 
 static void decode_uuid(const char *data, struct buf *scratch, struct dq_value *ret)
@@ -150,7 +112,7 @@ static int decode_text(uint32_t oid, const char *data, size_t len, struct buf *s
 	switch (oid) {
 	case OID_BYTEA:
 		if (len >= 2 && data[0] == '\\' && data[1] == 'x')
-			return decode_hex(data, len, scratch, ret, e);
+			return decode_input(oid, data, len, scratch, ret, e);
 		set_bytes(ret, DQ_BLOB, data, len);
 		return ERR_OK;
 	case OID_UUID:
@@ -160,11 +122,12 @@ static int decode_text(uint32_t oid, const char *data, size_t len, struct buf *s
 	case OID_INT4:
 	case OID_INT8:
 	case OID_OID:
+		return decode_input(oid, data, len, scratch, ret, e);
 	case OID_FLOAT4:
 	case OID_FLOAT8:
 	case OID_NUMERIC:
 		buf_add(scratch, data, len);
-		return decode_text_number(oid, scratch->data, scratch->len, ret, e);
+		return decode_real(oid, scratch, ret, e);
 	case OID_DATE:
 	case OID_TIMESTAMP:
 		set_bytes(ret, DQ_TEXT, data, time_kept_len(oid, data, len));
@@ -203,7 +166,7 @@ static int decode_numeric(const char *data, size_t len, struct buf *scratch, str
 {
 	if (!numeric_put_text(scratch, data, len))
 		return sqlerr_set(e, "22P03", "malformed binary numeric parameter");
-	return decode_real(OID_NUMERIC, scratch->data, ret, e);
+	return decode_real(OID_NUMERIC, scratch, ret, e);
 }
 
 static int decode_time(uint32_t oid, const char *data, size_t len, struct buf *scratch, struct dq_value *ret, struct sqlerr *e)
@@ -231,6 +194,18 @@ static void decode_interval(const char *data, struct buf *scratch, struct dq_val
 	set_bytes(ret, DQ_TEXT, scratch->data, scratch->len);
 }
 
+static int decode_network(uint32_t oid, const char *data, size_t len, struct buf *scratch, struct dq_value *ret,
+                          struct sqlerr *e)
+{
+	struct network n;
+
+	if (!network_receive(oid, data, len, &n))
+		return sqlerr_set(e, "22P03", "malformed binary %s parameter", sqltype_name(oid));
+	network_put(scratch, oid, &n);
+	set_bytes(ret, DQ_TEXT, scratch->data, scratch->len);
+	return ERR_OK;
+}
+
 static int decode_jsonb(const char *data, size_t len, struct dq_value *ret, struct sqlerr *e)
 {
 	if (len < 1 || data[0] != 1)
@@ -255,7 +230,11 @@ static int decode_binary(uint32_t oid, const char *data, size_t len, struct buf 
 	if (!has_its_size(oid, len))
 		return sqlerr_set(e, "22P03", "binary parameter of type %" PRIu32 " has %zu bytes instead of %d", oid, len,
 		                  type_size(oid));
-	switch (oid) {
+	switch (enum_as_text(oid)) {
+	case OID_INET:
+	case OID_CIDR:
+	case OID_MACADDR:
+		return decode_network(oid, data, len, scratch, ret, e);
 	case OID_FLOAT4:
 	case OID_FLOAT8:
 		return decode_float(data, len, ret, e);
@@ -314,15 +293,17 @@ static int check_text(const struct dq_value *v, struct sqlerr *e)
 int type_decode_param(uint32_t oid, int format, const char *data, size_t len, struct buf *scratch, struct dq_value *ret,
                       struct sqlerr *e)
 {
-	int rc;
+	struct dq_value v = {.type = DQ_NULL};
+	int rc = ERR_OK;
 
-	if (data == NULL) {
-		memset(ret, 0, sizeof(*ret));
-		ret->type = DQ_NULL;
-		return ERR_OK;
-	}
-	rc = format == 0 ? decode_text(oid, data, len, scratch, ret, e) : decode_binary(oid, data, len, scratch, ret, e);
-	return rc == ERR_OK ? check_text(ret, e) : rc;
+	if (data != NULL && format == 0)
+		rc = decode_text(oid, data, len, scratch, &v, e);
+	else if (data != NULL)
+		rc = decode_binary(oid, data, len, scratch, &v, e);
+	if (rc != ERR_OK)
+		return rc;
+	*ret = v;
+	return check_text(ret, e);
 }
 
 int type_decode_inferred(uint32_t oid, const char *data, size_t len, struct buf *scratch, struct dq_value *ret,
@@ -336,4 +317,116 @@ int type_decode_inferred(uint32_t oid, const char *data, size_t len, struct buf 
 		return ERR_OK;
 	set_bytes(ret, DQ_TEXT, data, len);
 	return check_text(ret, e);
+}
+
+/* --- arrays, as JSON lists --- */
+
+/* The shortest digits; an infinity is what SQLite's JSON reads as one. */
+static void put_real(struct buf *out, double f)
+{
+	if (isinf(f))
+		buf_puts(out, f < 0 ? "-9e999" : "9e999");
+	else
+		type_put_real(out, f);
+}
+
+static int put_text(struct buf *out, const struct dq_value *v, struct sqlerr *e)
+{
+	json_t *text = json_stringn(v->u.s.len > 0 ? v->u.s.data : "", v->u.s.len);
+	char *quoted = text != NULL ? json_dumps(text, JSON_ENCODE_ANY) : NULL;
+
+	json_decref(text);
+	if (quoted == NULL)
+		return sqlerr_set(e, "22021", "array parameter contains invalid UTF-8");
+	buf_puts(out, quoted);
+	free(quoted);
+	return ERR_OK;
+}
+
+/* One element as the client sent it; data NULL: NULL. */
+static int put_element(struct buf *out, uint32_t oid, int format, const char *data, size_t len, struct sqlerr *e)
+{
+	struct buf scratch = {0};
+	struct dq_value v;
+	int rc = type_decode_param(oid, format, data, len, &scratch, &v, e);
+
+	if (out->len > 1)
+		buf_puts(out, ",");
+	if (rc == ERR_OK && v.type == DQ_NULL)
+		buf_puts(out, "null");
+	else if (rc == ERR_OK && v.type == DQ_INTEGER)
+		buf_printf(out, "%" PRId64, v.u.i);
+	else if (rc == ERR_OK && v.type == DQ_FLOAT)
+		put_real(out, v.u.f);
+	else if (rc == ERR_OK && v.type == DQ_TEXT)
+		rc = put_text(out, &v, e);
+	else if (rc == ERR_OK)
+		rc = sqlerr_set(e, "0A000", "arrays of bytea are not supported: send each value as a separate parameter");
+	buf_done(&scratch);
+	return rc;
+}
+
+static int read_text(uint32_t element, const char *s, const char *end, struct buf *out, struct sqlerr *e)
+{
+	struct array_items a;
+	struct buf text = {0};
+	int rc;
+
+	if (memchr(s, '\0', (size_t)(end - s)) != NULL)
+		return sqlerr_set(e, "22021", "array parameter contains a zero byte");
+	buf_add(&text, s, (size_t)(end - s));
+	rc = array_flatten(text.data, &a, e);
+	for (size_t i = 0; rc == ERR_OK && i < a.count; i++)
+		rc = put_element(out, element, FORMAT_TEXT, a.items[i], a.items[i] != NULL ? strlen(a.items[i]) : 0, e);
+	array_items_done(&a);
+	buf_done(&text);
+	return rc;
+}
+
+/* --- binary: dimensions, whether there are NULLs, the element's type; per dimension its size and first index; the elements ---
+ */
+
+static int read_binary(const char *data, size_t len, struct buf *out, struct sqlerr *e)
+{
+	struct msg_in m = {.body = data, .len = len};
+	int32_t dimensions = msg_get_i32(&m), i;
+	uint64_t count = dimensions > 0 ? 1 : 0;
+	uint32_t element;
+	int rc = ERR_OK;
+
+	(void)msg_get_i32(&m);
+	element = (uint32_t)msg_get_i32(&m);
+	for (i = 0; i < dimensions && !m.is_bad; i++) {
+		count *= (uint32_t)msg_get_i32(&m);
+		(void)msg_get_i32(&m);
+		m.is_bad = m.is_bad || count > len; /* each element takes four bytes at the least */
+	}
+	for (; count > 0 && rc == ERR_OK && !m.is_bad; count--) {
+		int32_t size = msg_get_i32(&m);
+		const char *item = size == -1 ? NULL : msg_get_bytes(&m, size >= 0 ? (size_t)size : SIZE_MAX);
+
+		if (!m.is_bad)
+			rc = put_element(out, element, 1, item, item != NULL ? (size_t)size : 0, e);
+	}
+	return rc == ERR_OK && m.is_bad ? sqlerr_set(e, "22P03", "malformed binary array parameter") : rc;
+}
+
+int array_decode_param(uint32_t oid, int format, const char *data, size_t len, struct buf *scratch, struct dq_value *ret,
+                       struct sqlerr *e)
+{
+	bool is_json = format == 0 && len > 0 && data[0] == '[';
+	int rc = ERR_OK;
+
+	if (!is_json) {
+		buf_puts(scratch, "[");
+		rc = format == 0 ? read_text(array_element(oid), data, data + len, scratch, e)
+		                 : read_binary(data, len, scratch, e);
+		buf_puts(scratch, "]");
+		data = scratch->data;
+		len = scratch->len;
+	}
+	ret->type = DQ_TEXT;
+	ret->u.s.data = data;
+	ret->u.s.len = len;
+	return rc;
 }

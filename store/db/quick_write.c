@@ -1,0 +1,128 @@
+#include "store/db/quick_write.h"
+
+#include "store/dq/names.h"
+#include "store/dq/sqlite_value.h"
+#include "store/shim/dqlite_hooks.h"
+#include "store/shim/interrupt.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+enum explain_column { EXPLAIN_OPCODE = 1, EXPLAIN_P4 = 5 };
+
+static bool is_row_change(const char *sql)
+{
+	return strncasecmp(sql, "INSERT", 6) == 0 || strncasecmp(sql, "UPDATE", 6) == 0 || strncasecmp(sql, "DELETE", 6) == 0;
+}
+
+/* Loops, triggers and cascades, virtual tables, and operations on a whole table. */
+static bool is_unbounded(sqlite3_stmt *explain)
+{
+	static const char *const opcodes[] = {"Next",    "Prev",    "Rewind",  "SorterNext", "RowSetRead", "InitCoroutine",
+	                                      "Program", "VFilter", "VUpdate", "Clear",      "Count"};
+	const char *opcode = (const char *)sqlite3_column_text(explain, EXPLAIN_OPCODE);
+	const char *operand = (const char *)sqlite3_column_text(explain, EXPLAIN_P4);
+
+	for (size_t i = 0; i < sizeof(opcodes) / sizeof(opcodes[0]); i++)
+		if (opcode == NULL || strcmp(opcode, opcodes[i]) == 0)
+			return true;
+	return operand != NULL && quick_mentions_printf(operand); /* in a constraint, an index or a default */
+}
+
+static bool is_bounded(sqlite3 *db, const char *sql)
+{
+	char text[QUICK_TEXT_MAX + 8];
+	sqlite3_stmt *explain;
+	int rc;
+
+	snprintf(text, sizeof(text), "EXPLAIN %s", sql);
+	if (sqlite3_prepare_v2(db, text, -1, &explain, NULL) != SQLITE_OK)
+		return false;
+	do
+		rc = sqlite3_step(explain);
+	while (rc == SQLITE_ROW && !is_unbounded(explain));
+	sqlite3_finalize(explain);
+	return rc == SQLITE_DONE;
+}
+
+/* A new trigger or a dropped index changes the program, so the version is part of the cached text. */
+static sqlite3_stmt *prepare_bounded(sqlite3 *db, uint64_t schema_version, const char *sql)
+{
+	char text[QUICK_TEXT_MAX + 32];
+	sqlite3_stmt *prepared;
+
+	snprintf(text, sizeof(text), "%s\n--%" PRIu64, sql, schema_version);
+	prepared = quick_find(db, text);
+	if (prepared == NULL && is_bounded(db, sql))
+		prepared = quick_prepare(db, text);
+	return prepared;
+}
+
+/* The hooks apply the size limits, as they do for dqlite. */
+static void note_error(sqlite3 *db, struct quick_written *ret)
+{
+	if (ret->code != 0)
+		return;
+	ret->code = hook_sqlite3_extended_errcode(db);
+	if (ret->code == SQLITE_OK)
+		ret->code = SQLITE_ERROR;
+	str_copy(ret->message, sizeof(ret->message), hook_sqlite3_errmsg(db));
+}
+
+static bool execute(sqlite3 *db, const char *sql, struct quick_written *ret)
+{
+	if (sqlite3_exec(db, sql, NULL, NULL, NULL) == SQLITE_OK)
+		return true;
+	note_error(db, ret);
+	return false;
+}
+
+static void step(sqlite3_stmt *prepared, const struct writer_stmt *stmt, struct quick_written *ret)
+{
+	sqlite3 *db = sqlite3_db_handle(prepared);
+	uint64_t id = interrupt_next_id();
+	struct effect_watch watch = {0};
+
+	sqlite_value_bind(prepared, stmt->params, stmt->param_count);
+	effect_watch(&watch, id, names_first(stmt->tables), stmt->last_id);
+	effect_note_start(db, id);
+	if (hook_sqlite3_step(prepared) != SQLITE_DONE)
+		note_error(db, ret);
+	effect_note_end(db, id);
+	ret->effect = effect_take(&watch);
+	ret->changes = (uint64_t)sqlite3_changes64(db);
+	sqlite3_reset(prepared);
+	sqlite3_clear_bindings(prepared); /* borrowed values */
+}
+
+bool quick_write(struct quick_history *h, sqlite3 *db, uint64_t schema_version, const struct writer_stmt *stmt,
+                 struct quick_written *ret)
+{
+	struct quick_limits before;
+	sqlite3_stmt *prepared;
+
+	assert(!sqlite3_get_autocommit(db)); /* a commit here would bypass Raft */
+	if (stmt->returns_rows || stmt->is_alone || stmt->is_ddl || stmt->is_unmergeable || !is_row_change(stmt->sql) ||
+	    !quick_may_try(h, stmt->sql, stmt->params, stmt->param_count))
+		return false;
+	prepared = prepare_bounded(db, schema_version, stmt->sql);
+	if (prepared == NULL) {
+		quick_note_slow(h, stmt->sql);
+		return false;
+	}
+	ret->code = 0;
+	ret->message[0] = '\0';
+	if (!execute(db, "SAVEPOINT mha_quick", ret))
+		return true;
+	before = quick_limit(db);
+	step(prepared, stmt, ret);
+	if (!quick_unlimit(db, before) || ret->code != 0)
+		quick_note_slow(h, stmt->sql);
+	if (ret->code != 0)
+		return !execute(db, "ROLLBACK TO mha_quick; RELEASE mha_quick", ret);
+	(void)execute(db, "RELEASE mha_quick", ret);
+	return true;
+}

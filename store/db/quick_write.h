@@ -1,0 +1,21 @@
+/* Short writes of an open transaction, on the loop (docs/adr/0060). They change only SQLite's cache; the COMMIT goes through
+ * dqlite. An interrupt would roll the transaction back, so only a statement whose program has no loop is tried. If it fails, it
+ * is undone, and dqlite runs it. */
+#ifndef STORE_QUICK_WRITE_H
+#define STORE_QUICK_WRITE_H
+
+#include "store/db/quick.h"
+#include "store/db/writer.h"
+
+struct quick_written {
+	int code; /* not 0: it failed, and the transaction cannot go on */
+	char message[1024];
+	uint64_t changes;
+	struct effect effect;
+};
+
+/* db is from writer_borrow; schema_version differs after every change of the schema. False: nothing has changed; ask dqlite. */
+bool quick_write(struct quick_history *h, sqlite3 *db, uint64_t schema_version, const struct writer_stmt *stmt,
+                 struct quick_written *ret);
+
+#endif

@@ -1,0 +1,159 @@
+#include "store/frontend/session/slow_query.h"
+
+#include "store/dq/kept_rows.h"
+#include "store/frontend/session/session.h"
+#include "store/shim/memory_limit.h"
+#include "store/shim/workers.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define RUNNING_MAX 16    /* on a node; more wait */
+#define BUDGET_MS   10000 /* so that the wait ends */
+#define RESULT_MAX  ((size_t)64 << 20)
+
+/* While it runs, the worker thread owns everything but session and is_abandoned. */
+struct slow_query {
+	uv_work_t work;
+	struct session *session;
+	atomic_bool is_abandoned;
+	bool is_running;
+	struct shadow *shadow;
+	struct settings settings;
+	struct shadow_session facts;
+	struct shadow_call call;
+	struct dq_value **rows;
+	size_t row_count, column_count, bytes;
+	int rc;
+	struct sqlerr error;
+};
+
+static void query_free(struct slow_query *q)
+{
+	for (size_t i = 0; i < q->row_count; i++)
+		free(q->rows[i]);
+	free((void *)q->rows);
+	free((void *)q->call.sql);
+	free((void *)q->call.params);
+	free((void *)q->facts.user);
+	json_decref((json_t *)q->facts.cursors);
+	json_decref((json_t *)q->facts.sessions);
+	json_decref(q->facts.counters);
+	settings_done(&q->settings);
+	shadow_free(q->shadow);
+	free(q);
+}
+
+/* --- in the worker thread --- */
+
+static int keep_row_cb(void *arg, const struct dq_value *values, size_t count, struct sqlerr *e)
+{
+	struct slow_query *q = arg;
+
+	q->bytes += kept_values_size(values, count);
+	if (q->bytes > RESULT_MAX)
+		return sqlerr_set(e, "54000", "the result of a catalog query is larger than 64 MB");
+	if ((q->row_count & (q->row_count - 1)) == 0)
+		q->rows = mem_resize(q->rows, (2 * q->row_count + 1) * sizeof(struct dq_value *));
+	q->rows[q->row_count++] = kept_values_copy(values, count);
+	q->column_count = count;
+	return ERR_OK;
+}
+
+static void run_cb(uv_work_t *work)
+{
+	struct slow_query *q = work->data;
+
+	memory_limit_begin(true);
+	q->rc = shadow_run(q->shadow, &q->call, keep_row_cb, q, &q->error);
+	if (memory_limit_end() && q->rc != ERR_OK)
+		sqlerr_set(&q->error, "54000", "%s", memory_limit_text);
+}
+
+/* --- on the loop --- */
+
+static void answer(struct slow_query *q)
+{
+	struct session *s = q->session;
+
+	s->op.slow_query = NULL;
+	for (size_t i = 0; q->rc == ERR_OK && i < q->row_count; i++, s->op.row_count++)
+		q->rc = s->op.in.put_row(&s->op.in, q->rows[i], q->column_count, &q->error);
+	if (q->rc == ERR_OK)
+		exec_succeed(s);
+	else
+		exec_finish(s, &q->error);
+}
+
+static void start_waiting(struct frontend *f);
+
+static void ran_cb(uv_work_t *work, int status)
+{
+	struct slow_query *q = work->data;
+	struct session *s = q->session;
+
+	(void)status;
+	s->f->slow_query_count--;
+	start_waiting(s->f);
+	if (!atomic_load(&q->is_abandoned))
+		answer(q);
+	query_free(q);
+	session_unref(s);
+}
+
+static void start_waiting(struct frontend *f)
+{
+	while (f->slow_query_count < RUNNING_MAX) {
+		struct session *first = NULL;
+
+		for (struct session *s = TAILQ_FIRST(&f->sessions); s != NULL; s = TAILQ_NEXT(s, link))
+			if (s->op.slow_query != NULL && !s->op.slow_query->is_running &&
+			    (first == NULL || s->op.deadline_ms < first->op.deadline_ms))
+				first = s;
+		if (first == NULL)
+			return;
+		f->slow_query_count++;
+		first->refs++;
+		first->op.slow_query->is_running = true;
+		(void)workers_queue(f->loop, &first->op.slow_query->work, run_cb, ran_cb); /* fails only without a callback */
+	}
+}
+
+void slow_query_start(struct session *s, const struct shadow_session *facts)
+{
+	struct slow_query *q = mem_alloc(sizeof(*q));
+	struct op *op = &s->op;
+
+	q->shadow = shadow_copy(s->db->shadow);
+	if (q->shadow == NULL) {
+		free(q);
+		exec_finish(s, &(struct sqlerr){.sqlstate = "53200", .text = "out of memory"});
+		return;
+	}
+	q->work.data = q;
+	q->session = s;
+	settings_copy(&q->settings, facts->settings);
+	q->facts = (struct shadow_session){.user = mem_strdup(facts->user),
+	                                   .pid = facts->pid,
+	                                   .settings = &q->settings,
+	                                   .cursors = json_deep_copy(facts->cursors),
+	                                   .sessions = json_deep_copy(facts->sessions),
+	                                   .counters = json_deep_copy(facts->counters)};
+	q->call = (struct shadow_call){.sql = mem_strdup(op->sql),
+	                               .len = strlen(op->sql),
+	                               .params = kept_values_copy(op->in.params, op->in.param_count),
+	                               .param_count = op->in.param_count,
+	                               .session = &q->facts,
+	                               .budget_ms = BUDGET_MS,
+	                               .is_abandoned = &q->is_abandoned};
+	op->slow_query = q;
+	start_waiting(s->f);
+}
+
+void slow_query_abandon(struct slow_query *q)
+{
+	if (q != NULL && q->is_running)
+		atomic_store(&q->is_abandoned, true);
+	else if (q != NULL)
+		query_free(q);
+}

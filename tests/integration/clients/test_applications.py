@@ -1,0 +1,81 @@
+"""The schemas and migrations of Debian's applications leave the store as they leave PostgreSQL. `contrib/setup orms` unpacks them."""
+import os
+import subprocess
+import sys
+
+import programs
+import pytest
+from storenode import NEEDS_STORED
+from test_tools import drop_tables, servers  # noqa: F401
+
+pytestmark = [NEEDS_STORED, pytest.mark.parallel]
+
+ROOT = programs.OUT / "debian"
+RADIUS = ROOT / "etc/freeradius/3.0/mods-config/sql"
+SCHEMA = """SELECT table_name, column_name, udt_name, character_maximum_length, is_nullable FROM information_schema.columns
+  WHERE table_schema = 'public' ORDER BY 1, 2;
+SELECT conname, contype FROM pg_constraint c WHERE connamespace = 'public'::regnamespace
+  -- PostgreSQL leaves out a unique constraint that repeats the primary key, and the store keeps it.
+  AND NOT EXISTS (SELECT 1 FROM pg_constraint p WHERE c.contype = 'u' AND p.contype = 'p' AND p.conrelid = c.conrelid AND p.conkey = c.conkey)
+  ORDER BY 1, 2;"""
+
+
+def run(environment, *command, text=None):
+    done = subprocess.run(command, env=dict(os.environ, **environment), input=text, capture_output=True, text=True, timeout=400, check=False)
+    assert done.returncode == 0, f"{environment['PGDATABASE']}: {done.stdout[-3000:]}\n{done.stderr[-3000:]}"
+    return done.stdout
+
+
+def compare(servers, sql, prepare=None):  # noqa: F811
+    found = []
+    for environment in servers:
+        drop_tables(environment)
+        if prepare:
+            prepare(environment)
+        found.append(run(environment, "psql", "-XAt", "-v", "ON_ERROR_STOP=1", text=sql + SCHEMA).splitlines())
+    assert found[1] == found[0]
+
+
+def test_pgbench(servers):  # noqa: F811
+    def prepare(environment):
+        run(environment, "pgbench", "-i", "--foreign-keys")
+        run(environment, "pgbench", "-t", "20", "--random-seed=1")
+    compare(servers, "SELECT count(*), sum(abalance) FROM pgbench_accounts;", prepare)
+
+
+@pytest.mark.long
+def test_powerdns(servers):  # noqa: F811
+    compare(servers, (ROOT / "usr/share/pdns-backend-pgsql/schema/schema.pgsql.sql").read_text() + """
+        INSERT INTO domains (name, type) VALUES ('example.test', 'NATIVE'); INSERT INTO supermasters VALUES ('2001:DB8::1', 'ns', 'a');
+        INSERT INTO records (domain_id, ordername) VALUES (1, 'a'), (1, 'b c'), (1, 'z');
+        PREPARE before AS SELECT ordername, auth::int FROM records WHERE ordername ~<=~ $1 ORDER BY 1 USING ~>~ LIMIT 1; EXECUTE before ('m');
+        PREPARE master AS SELECT * FROM supermasters WHERE ip = $1; EXECUTE master ('2001:db8:0::1');""")
+
+
+@pytest.mark.long
+def test_freeradius(servers):  # noqa: F811
+    """Its module cui needs CREATE RULE."""
+    modules = "main", "dhcp", "ippool", "ippool-dhcp", "moonshot-targeted-ids"
+    compare(servers, "".join((RADIUS / name / "postgresql/schema.sql").read_text() for name in modules) + """
+        INSERT INTO radacct (AcctSessionId, AcctUniqueId, NASIPAddress, AcctStartTime, FramedIPAddress)
+          VALUES ('s', 'u', '192.0.2.1', TO_TIMESTAMP(1700000000), NULLIF('', '')::inet) RETURNING *;
+        INSERT INTO dhcpippool (pool_name, FramedIPAddress) SELECT 'p', '192.0.2.0'::inet + n FROM generate_series(8, 11) n;
+        SELECT FramedIPAddress, status FROM dhcpippool WHERE expiry_time < 'now'::timestamp(0) + '1 hour'::interval ORDER BY 1;""")
+
+
+@pytest.mark.long
+def test_keystone(servers, tmp_path):  # noqa: F811
+    (tmp_path / "keystone.conf").write_text("[DEFAULT]\nuse_stderr = true\n[database]\nconnection = postgresql://\n")
+
+    def prepare(environment):
+        run(dict(environment, PYTHONPATH=str(ROOT / "usr/lib/python3/dist-packages")), sys.executable, ROOT / "usr/bin/keystone-manage",
+            "--config-file", tmp_path / "keystone.conf", "db_sync")
+    compare(servers, "SELECT * FROM project;", prepare)
+
+
+@pytest.mark.long
+def test_perl_finds_the_last_id(servers):  # noqa: F811
+    compare(servers, "SELECT * FROM vm;", lambda environment: run(environment, "perl", "-MDBI", "-e", """
+        $d = DBI->connect('dbi:Pg:', undef, undef, {RaiseError => 1});
+        $d->do('CREATE TABLE vm (id serial PRIMARY KEY, n int); INSERT INTO vm (n) VALUES (0), (0)');
+        $d->do('UPDATE vm SET n = ?', undef, $d->last_insert_id(undef, undef, 'vm', undef))"""))
