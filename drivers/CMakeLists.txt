@@ -1,4 +1,5 @@
 mha_layer(common LIBS PkgConfig::PQ Threads::Threads)
+mha_layer(backup)
 mha_layer(postgresql)
 if(MYSQL_CLIENT_IS_MARIADB)
   mha_layer(mysql EXCLUDE call_mysql.c LIBS PkgConfig::MYSQL_CLIENT)

@@ -8,6 +8,7 @@
 #include "core/config/config.h"
 #include "core/ipc/dbd_msg.h"
 #include "core/base/err.h"
+#include "drivers/common/observed.h"
 #include "drivers/common/peer_list.h"
 
 #include <stdbool.h>
@@ -18,12 +19,16 @@
 #define DRIVER_COPY_MS   INT32_MAX /* the timeout of a copy's tools: the guard ends them when they make no progress */
 #define DRIVER_STALL_MS  60000     /* the usual limit_ms of rewind and rebuild */
 
-/* The format of replication_text when the upstream refuses the login: its name and its reason. The agent recognizes the first
- * two words, and leaves such a replica running. */
-#define DRIVER_LOGIN_REFUSED "login refused by %s: %s"
+/* For each login and statement of a probe. A busy server needs long, and a new session would cost it more still; but after a
+ * session that hangs there must be time for another before the controller gives the server up (STUCK_PROBE_MS). */
+#define DRIVER_PROBE_MS 2000
 
+struct backup_steps;
 struct doctor;
 struct driver;
+struct driver_inspect;
+struct sessions;
+struct scan_steps;
 struct survey;
 
 struct driver_ctx {
@@ -40,7 +45,7 @@ struct driver_ctx {
 	struct peer_list peers; /* who may replicate from this server; kept up to date by the worker */
 	char note[192];         /* what a verb that succeeded wants to say; "" for nothing */
 	bool needs_repair;      /* set by a probe that finds a durability setting which `repair` can restore */
-	uint64_t applied; /* set by a replica's probe: the position that it has applied; 0: unknown, or delayed on purpose */
+	struct observed_replica replica; /* set by a replica's probe */
 	/* Ask the guard to start the server (argv, NULL-terminated); sets server_pid. Returns when it has been exec'ed. */
 	int (*run_server)(struct driver_ctx *ctx, const char *const *argv, struct err *e);
 	void *own; /* the driver's */
@@ -48,6 +53,12 @@ struct driver_ctx {
 
 /* ctx and order are borrowed. Every verb is idempotent: the same order again is success without a second effect. */
 typedef int driver_verb_fn(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e);
+
+enum log_relation {
+	LOG_UNKNOWN,   /* the logs cannot be compared, or the peer has left this one's timeline */
+	LOG_CONTAINED, /* the peer has all of this log */
+	LOG_DIVERGED
+};
 
 struct driver_verb {
 	driver_verb_fn *run;
@@ -70,7 +81,7 @@ struct driver {
 	int (*open)(struct driver_ctx *ctx, struct err *e);
 	void (*close)(struct driver_ctx *ctx);
 
-	/* Fill in what can be seen now, at most 800 ms (the guard waits 1 s). A stopped server: position, timeline, is_clean,
+	/* Fill in what can be seen now, and ctx->replica; see DRIVER_PROBE_MS. A stopped server: position, timeline, is_clean,
 	 * system_id from its files, and process (ABSENT or STOPPED). A running one: is_accepting says whether it answered; role
 	 * and everything else only when it did. Always: upstream, as it is set. Fields that belong to the guard (process of a
 	 * running server, verb, epochs, sync_since, last_error, probe_age_ms) are left alone. */
@@ -83,9 +94,20 @@ struct driver {
 	/* Does the server answer somebody new? At most 5 s, in the same process as upkeep and before it. NULL: always. */
 	int (*knock)(struct driver_ctx *ctx, struct err *e);
 
-	/* Fill in ret's sessions, commits and transactions, at most 4 s, in the same process as upkeep; and ret's failure if
-	 * this is a primary on which no client can write. NULL: the engine does not count. */
-	int (*activity)(struct driver_ctx *ctx, struct dbd_report *ret, struct err *e);
+	/* At most 8 s, in the same process as upkeep. NULL: the engine has no clients, and lacks the next two as well. */
+	int (*observe_service)(struct driver_ctx *ctx, struct observed_service *ret, struct err *e);
+	/* Call sessions_add for each session except the caller's, the server's own and those of replication; at most 2 s. */
+	int (*list_sessions)(struct driver_ctx *ctx, struct sessions *ret, struct err *e);
+	/* ids: numbers with commas between them. A session that has ended by itself is no error. */
+	int (*end_sessions)(struct driver_ctx *ctx, const char *ids, struct err *e);
+	int sessions_every_ms; /* how often list_sessions has news */
+	/* Refuse new sessions until the server stops. The two steps above keep working. NULL: the engine cannot. */
+	void (*refuse_sessions)(struct driver_ctx *ctx);
+	/* Resume a running replica's replay if it is paused. NULL: `promote` does that by itself. */
+	int (*resume_replay)(struct driver_ctx *ctx, struct err *e);
+
+	/* The background checks (inspect.h), in the same process as upkeep. NULL: there are none. */
+	const struct driver_inspect *inspect;
 
 	/* For `mha-dbd --doctor` (doctor_note.h), in a process of its own: try the statements and commands that change nothing, a
 	 * doctor_note for each. The server may be one that mha-dbd has never managed. NULL: the probe tells enough. */
@@ -110,10 +132,20 @@ struct driver {
 	 * guard keeps reporting DBD_FAULT_NOT_DURABLE until this has succeeded, and moves sync_since when that fault ends. */
 	int (*repair)(struct driver_ctx *ctx, struct err *e);
 
+	/* For `group verify` (scan.h). NULL: not supported. */
+	const struct scan_steps *scan;
+
+	/* For backups and restores (backup.h). NULL: not supported. */
+	const struct backup_steps *backup;
+
 	/* For `mhad unmanage`, in a process of its own: turn a stopped primary into a standalone server. The user's settings
 	 * and access rules go into the data directory; our slots, accounts and settings are removed. Can be repeated after a
 	 * failure. Standard output is shown to the operator. NULL: not supported. */
 	int (*unmanage)(struct driver_ctx *ctx, struct err *e);
+
+	/* Compare the stopped server's log with that of the primary peer_*. Equal positions prove nothing: a restored backup
+	 * uses them again. *ret is LOG_UNKNOWN on entry. NULL: the engine cannot tell. */
+	int (*compare_log)(struct driver_ctx *ctx, const struct dbd_msg *order, enum log_relation *ret, struct err *e);
 
 	/* Could `create` adopt the database in the data directory? Its server keeps running. ERR_REFUSED and ERR_INVAL make
 	 * `cluster init` and `group create` fail before they change anything. run is NULL: no check. */
@@ -129,17 +161,14 @@ struct driver {
 	struct driver_verb promote;
 	/* Receive from peer_*; started when stopped, without a restart when running. A running primary is ERR_REFUSED. */
 	struct driver_verb follow;
-	/* Receive from nobody; returns when nothing more can arrive and the position is final. Keeps running. */
+	/* Receive from nobody; returns when nothing more can arrive and the position is final, without waiting for
+	 * replay if the position is known. Keeps running. ERR_TIMEOUT after order->grace_ms. */
 	struct driver_verb detach;
 	/* Commits wait for sync_count of sync_members; returns when that is in force in every server process; sets
 	 * ctx->sync_since. */
 	struct driver_verb sync_set;
 	/* Write everything dirty, so that a fast stop after it is short. */
 	struct driver_verb checkpoint;
-	/* Before the planned stop of a primary, which follows in any case: return when the transactions that are open now have
-	 * ended, at once if there are none, and keep new ones from running meanwhile. ERR_TIMEOUT after order->drain_ms. run
-	 * NULL: the engine cannot. limit_ms is what it may take beyond drain_ms. */
-	struct driver_verb drain;
 	/* Before the clean stop of a primary: nobody writes any more, every replica has everything, and the files will say
 	 * is_clean. immediate_signal ends the server then. After a failure fast_signal does, as always when run is NULL. */
 	struct driver_verb halt;

@@ -6,8 +6,6 @@
 
 #include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
-#include <ftw.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,7 +13,6 @@
 #include <unistd.h>
 
 #define PATH_SIZE      1024
-#define OPEN_DIRS      16
 #define REMOVE_SOME_MS 1000
 
 static bool is_strict;
@@ -70,29 +67,6 @@ int file_write(const char *path, const void *data, size_t len, struct err *e)
 	return save_file(path, data, len, file_is_group_dir(dir) ? 0640 : 0600, e);
 }
 
-int file_read_tail(const char *path, size_t max, struct buf *out, struct err *e)
-{
-	char chunk[4096];
-	struct stat st;
-	ssize_t n = 0;
-	int fd, rc;
-
-	fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (fd < 0 && errno == ENOENT)
-		return err_set(e, ERR_NOTFOUND, "\"%s\" does not exist", path);
-	if (fd < 0)
-		return err_sys(e, errno, "open \"%s\"", path);
-	if (fstat(fd, &st) == 0 && (size_t)st.st_size > max)
-		lseek(fd, -(off_t)max, SEEK_END);
-	while (max > 0 && (n = read(fd, chunk, max < sizeof chunk ? max : sizeof chunk)) > 0) {
-		buf_add(out, chunk, (size_t)n);
-		max -= (size_t)n;
-	}
-	rc = n < 0 ? err_sys(e, errno, "read \"%s\"", path) : ERR_OK;
-	close(fd);
-	return rc;
-}
-
 int file_update(const char *path, const char *text, bool *ret_changed, struct err *e)
 {
 	struct buf old = {0};
@@ -115,36 +89,6 @@ bool file_exists(const char *path)
 	return false;
 }
 
-int file_remove(const char *path, struct err *e)
-{
-	if (unlink(path) != 0) {
-		if (errno == ENOENT)
-			return ERR_OK;
-		return err_sys(e, errno, "remove \"%s\"", path);
-	}
-	return save_sync_parent(path, e);
-}
-
-int file_make_dirs(const char *path, unsigned mode, struct err *e)
-{
-	char dir[PATH_SIZE];
-	char *p;
-
-	if (!str_copy(dir, sizeof dir, path))
-		return err_set(e, ERR_INVAL, "path \"%s\" is longer than %d bytes", path, PATH_SIZE - 1);
-	for (p = dir + 1; *p != '\0'; p++) {
-		if (*p != '/')
-			continue;
-		*p = '\0';
-		if (mkdir(dir, 0755) != 0 && errno != EEXIST)
-			return err_sys(e, errno, "create directory \"%s\"", dir);
-		*p = '/';
-	}
-	if (mkdir(dir, (mode_t)mode) != 0 && errno != EEXIST)
-		return err_sys(e, errno, "create directory \"%s\"", dir);
-	return ERR_OK;
-}
-
 bool file_is_empty_dir(const char *path)
 {
 	struct dirent *d;
@@ -158,24 +102,6 @@ bool file_is_empty_dir(const char *path)
 	is_empty = is_empty && errno == 0;
 	closedir(dir);
 	return is_empty;
-}
-
-static int remove_below(const char *path, const struct stat *st, int type, struct FTW *ftw)
-{
-	(void)st;
-	(void)type;
-	return ftw->level == 0 ? 0 : remove(path);
-}
-
-int file_remove_tree(const char *path, bool with_itself, struct err *e)
-{
-	if (!file_exists(path))
-		return ERR_OK;
-	if (nftw(path, remove_below, OPEN_DIRS, FTW_DEPTH | FTW_PHYS | FTW_MOUNT) != 0)
-		return err_sys(e, errno, "remove the files below \"%s\"", path);
-	if (with_itself && rmdir(path) != 0)
-		return err_sys(e, errno, "remove \"%s\"", path);
-	return ERR_OK;
 }
 
 int file_remove_some(const char *path, struct err *e)

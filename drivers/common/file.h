@@ -1,8 +1,9 @@
-/* Small files that must be whole and durable. */
+/* Files of a database server: adds their modes and strict lookups to core/base/file.h. */
 #ifndef DRIVERS_FILE_H
 #define DRIVERS_FILE_H
 
 #include "core/base/err.h"
+#include "core/base/file.h"
 #include "core/base/str.h"
 
 #include <dirent.h>
@@ -18,9 +19,6 @@ int file_write(const char *path, const void *data, size_t len, struct err *e) MU
 /* Like file_write, but an unchanged file is left alone; *ret_changed (may be NULL) says whether it was written. */
 int file_update(const char *path, const char *text, bool *ret_changed, struct err *e) MUST_USE;
 
-/* Append up to max bytes of the end of the file to out. ERR_NOTFOUND when there is none. */
-int file_read_tail(const char *path, size_t max, struct buf *out, struct err *e) MUST_USE;
-
 /* These three cannot return an I/O error, and their callers take it for a missing file. While strict, the process logs the
  * error and exits instead. Every operation can be repeated after a crash; acting on a marker that was not seen cannot. */
 void file_set_strict(bool is_on);
@@ -28,17 +26,8 @@ bool file_exists(const char *path);
 DIR *file_open_dir(const char *path);
 struct dirent *file_next_entry(DIR *dir);
 
-/* Remove a file durably; a missing one is fine. */
-int file_remove(const char *path, struct err *e) MUST_USE;
-
-/* mkdir -p with this mode; an existing directory is fine. */
-int file_make_dirs(const char *path, unsigned mode, struct err *e) MUST_USE;
-
 /* True for a missing directory as well. */
 bool file_is_empty_dir(const char *path);
-
-/* Remove everything below path; with_itself: the directory too. Does not cross file systems, does not follow links. */
-int file_remove_tree(const char *path, bool with_itself, struct err *e) MUST_USE;
 
 /* Spend at most a second on removing the directory. ERR_OK may mean that a later call has to continue. */
 int file_remove_some(const char *path, struct err *e) MUST_USE;

@@ -7,6 +7,8 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
+#include <fnmatch.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
@@ -58,14 +60,50 @@ static uint64_t megabytes(uint64_t bytes)
 	return (bytes + (1 << 20) - 1) >> 20;
 }
 
-static int check_space(const char *root, uint64_t bytes, struct err *e)
+/* "GROUP-20261225T...", which a group named "GROUP-2" does not match. */
+static bool is_own_entry(const struct driver_ctx *ctx, const char *name)
+{
+	size_t len = strlen(ctx->inst->group);
+
+	return strncmp(name, ctx->inst->group, len) == 0 && name[len] == '-' && strspn(name + len + 1, "0123456789") == 8 &&
+	       name[len + 9] == 'T';
+}
+
+static uint64_t bytes_on_data_disk(const struct driver_ctx *ctx, const char *root)
+{
+	char path[DRIVER_PATH_SIZE + NAME_MAX + 2];
+	const struct tree entry = {path, NULL};
+	const struct dirent *d;
+	struct stat here, data;
+	uint64_t total = 0, bytes;
+	DIR *dir;
+
+	if (stat(root, &here) != 0 || stat(ctx->inst->data_dir, &data) != 0 || here.st_dev != data.st_dev ||
+	    (dir = opendir(root)) == NULL)
+		return 0;
+	while ((d = readdir(dir)) != NULL) {
+		snprintf(path, sizeof path, "%s/%s", root, d->d_name);
+		if (is_own_entry(ctx, d->d_name) && tree_measure(&entry, NULL, &bytes, NULL) == ERR_OK)
+			total += bytes;
+	}
+	closedir(dir);
+	return total;
+}
+
+/* Entries may be the only copy, so none is removed for space. Instead the reserve grows with them, up to a tenth of the data
+ * disk: a series of rejoins stops before the server runs out of space, and the first one needs no more than it takes. */
+static int check_space(const struct driver_ctx *ctx, const char *root, uint64_t bytes, struct err *e)
 {
 	struct statvfs fs;
-	uint64_t available;
+	uint64_t available, tenth, kept = 0;
 
 	if (statvfs(root, &fs) != 0)
 		return err_sys(e, errno, "statvfs \"%s\"", root);
 	available = (uint64_t)fs.f_bavail * fs.f_frsize;
+	tenth = (uint64_t)fs.f_blocks * fs.f_frsize / 10;
+	if (available < bytes + RESERVE_BYTES + tenth)
+		kept = bytes_on_data_disk(ctx, root);
+	bytes += kept < tenth ? kept : tenth;
 	if (bytes == 0 || available >= bytes + RESERVE_BYTES)
 		return ERR_OK;
 	return err_set(e, ERR_UNREACHABLE,
@@ -91,7 +129,7 @@ int set_aside_begin(const struct driver_ctx *ctx, const struct dbd_msg *order, c
 	struct tm tm;
 	int rc;
 
-	if ((rc = prepare_root(ctx, root, e)) != ERR_OK || (rc = check_space(root, bytes, e)) != ERR_OK)
+	if ((rc = prepare_root(ctx, root, e)) != ERR_OK || (rc = check_space(ctx, root, bytes, e)) != ERR_OK)
 		return rc;
 	strftime(stamp, sizeof stamp, "%Y%m%dT%H%M%SZ", gmtime_r(&now, &tm));
 	snprintf(ret->name, sizeof ret->name, "%s-%s-epoch%" PRIu64 "-%s", ctx->inst->group, stamp, order->epoch, kind);
@@ -104,7 +142,7 @@ int set_aside_copy(const struct set_aside *s, const char *path, struct err *e)
 	char to[PATH_MAX];
 
 	snprintf(to, sizeof to, "%s/%s", s->dir, slash != NULL ? slash + 1 : path);
-	return tree_copy_file(path, to, e);
+	return file_copy(path, to, e);
 }
 
 static int write_info(const struct driver_ctx *ctx, const struct set_aside *s, const char *what, struct err *e)
@@ -159,7 +197,45 @@ int set_aside_check_space(const struct driver_ctx *ctx, const char *const *follo
 
 	if ((rc = prepare_root(ctx, root, e)) != ERR_OK || (rc = tree_measure(&data, root, &bytes, e)) != ERR_OK)
 		return rc;
-	return check_space(root, bytes, e);
+	return check_space(ctx, root, bytes, e);
+}
+
+static bool has_entry(const struct driver_ctx *ctx, const char *root, uint64_t epoch, const char *kind)
+{
+	char pattern[160];
+	const struct dirent *entry;
+	bool is_found = false;
+	DIR *dir = opendir(root);
+
+	if (dir == NULL)
+		return false;
+	snprintf(pattern, sizeof pattern, "%s-????????T??????Z-epoch%" PRIu64 "-%s", ctx->inst->group, epoch, kind);
+	while (!is_found && (entry = readdir(dir)) != NULL)
+		is_found = fnmatch(pattern, entry->d_name, 0) == 0;
+	closedir(dir);
+	return is_found;
+}
+
+int set_aside_before_rewind(const struct driver_ctx *ctx, const struct dbd_msg *order, const char *const *follow, struct err *e)
+{
+	const struct tree data = {ctx->inst->data_dir, follow};
+	char root[DRIVER_PATH_SIZE];
+	struct set_aside s;
+	uint64_t bytes;
+	int rc;
+
+	if (order->mode != DBD_REJOIN_KEEP)
+		return ERR_OK;
+	rc = make_root(ctx, root, e);
+	if (rc != ERR_OK || has_entry(ctx, root, order->epoch, "data"))
+		return rc;
+	if ((rc = tree_measure(&data, NULL, &bytes, e)) != ERR_OK ||
+	    (rc = set_aside_begin(ctx, order, "data", bytes, &s, e)) != ERR_OK)
+		return rc;
+	if ((rc = tree_copy(&data, s.dir, e)) != ERR_OK ||
+	    (rc = set_aside_commit(ctx, &s, "the data directory from before an unfit replica took over", e)) != ERR_OK)
+		set_aside_abort(&s);
+	return rc;
 }
 
 int set_aside_data_dir(const struct driver_ctx *ctx, const struct dbd_msg *order, const char *const *follow, struct err *e)
@@ -174,6 +250,68 @@ int set_aside_data_dir(const struct driver_ctx *ctx, const struct dbd_msg *order
 	if ((rc = tree_link(&data, s.dir, e)) != ERR_OK ||
 	    (rc = set_aside_commit(ctx, &s, "the old data directory", e)) != ERR_OK)
 		set_aside_abort(&s);
+	return rc;
+}
+
+static int add_file(const struct driver_ctx *ctx, const struct set_aside *s, const char *dir, const char *relative,
+                    bool may_link, struct err *e)
+{
+	char from[PATH_MAX], to[PATH_MAX], *slash;
+	struct stat st;
+	int rc;
+
+	snprintf(from, sizeof from, "%s/%s", dir, relative);
+	snprintf(to, sizeof to, "%s/%s", s->dir, relative);
+	slash = strrchr(to, '/');
+	*slash = '\0';
+	rc = file_make_dirs(to, 0700, e);
+	*slash = '/';
+	if (rc != ERR_OK || (may_link && linkat(AT_FDCWD, from, AT_FDCWD, to, AT_SYMLINK_FOLLOW) == 0))
+		return rc;
+	if (stat(from, &st) != 0)
+		return err_sys(e, errno, "stat \"%s\"", from);
+	rc = check_space(ctx, s->dir, (uint64_t)st.st_size, e);
+	return rc == ERR_OK ? file_copy(from, to, e) : rc;
+}
+
+static int add_files(const struct driver_ctx *ctx, const struct set_aside *s, const char *dir, const struct buf *list,
+                     bool may_link, struct err *e)
+{
+	int rc = ERR_OK;
+
+	for (size_t at = 0; rc == ERR_OK && at < list->len; at += strlen(list->data + at) + 1)
+		rc = add_file(ctx, s, dir, list->data + at, may_link, e);
+	return rc;
+}
+
+int set_aside_files(const struct driver_ctx *ctx, const struct dbd_msg *order, const char *dir,
+                    const struct set_aside_files *files, struct err *e)
+{
+	const char *first = files->removed.len > 0 ? files->removed.data : files->changed.data;
+	struct set_aside s;
+	char what[160];
+	int rc;
+
+	if (first == NULL)
+		return ERR_OK;
+	rc = set_aside_begin(ctx, order, "files", 0, &s, e);
+	if (rc != ERR_OK)
+		return rc;
+	snprintf(what, sizeof what, "files that %s lacks, such as %.80s", order->peer_node, first);
+	if ((rc = add_files(ctx, &s, dir, &files->removed, true, e)) != ERR_OK ||
+	    (rc = add_files(ctx, &s, dir, &files->changed, false, e)) != ERR_OK ||
+	    (rc = set_aside_commit(ctx, &s, what, e)) != ERR_OK)
+		set_aside_abort(&s);
+	return rc;
+}
+
+int set_aside_work_dir(const struct driver_ctx *ctx, const char *purpose, char *buf, size_t size, struct err *e)
+{
+	char root[DRIVER_PATH_SIZE];
+	int rc = make_root(ctx, root, e);
+
+	if (rc == ERR_OK)
+		work_path(ctx, root, purpose, buf, size);
 	return rc;
 }
 
@@ -215,36 +353,6 @@ static int expire_entry(const struct driver_ctx *ctx, const char *entry, const c
 		return err_sys(e, errno, "remove \"%s\"", entry);
 	driver_note(ctx, ERR_EXISTS, "set-aside data expired after %" PRId64 " days: removed %s", days, entry);
 	return ERR_OK;
-}
-
-/* "GROUP-20261225T...", which a group named "GROUP-2" does not match. */
-static bool is_own_entry(const struct driver_ctx *ctx, const char *name)
-{
-	size_t len = strlen(ctx->inst->group);
-
-	return strncmp(name, ctx->inst->group, len) == 0 && name[len] == '-' && strspn(name + len + 1, "0123456789") == 8 &&
-	       name[len + 9] == 'T';
-}
-
-static uint64_t bytes_on_data_disk(const struct driver_ctx *ctx, const char *root)
-{
-	char path[DRIVER_PATH_SIZE + NAME_MAX + 2];
-	const struct tree entry = {path, NULL};
-	const struct dirent *d;
-	struct stat here, data;
-	uint64_t total = 0, bytes;
-	DIR *dir;
-
-	if (stat(root, &here) != 0 || stat(ctx->inst->data_dir, &data) != 0 || here.st_dev != data.st_dev ||
-	    (dir = opendir(root)) == NULL)
-		return 0;
-	while ((d = readdir(dir)) != NULL) {
-		snprintf(path, sizeof path, "%s/%s", root, d->d_name);
-		if (is_own_entry(ctx, d->d_name) && tree_measure(&entry, NULL, &bytes, NULL) == ERR_OK)
-			total += bytes;
-	}
-	closedir(dir);
-	return total;
 }
 
 void set_aside_describe_usage(const struct driver_ctx *ctx, char *buf, size_t size)

@@ -5,6 +5,7 @@
 #ifndef DRIVERS_SET_ASIDE_H
 #define DRIVERS_SET_ASIDE_H
 
+#include "core/base/str.h"
 #include "drivers/common/driver.h"
 
 #include <stdint.h>
@@ -39,6 +40,23 @@ void set_aside_abort(const struct set_aside *s);
  * to. */
 int set_aside_data_dir(const struct driver_ctx *ctx, const struct dbd_msg *order, const char *const *follow,
                        struct err *e) MUST_USE;
+
+/* If the order has the mode DBD_REJOIN_KEEP: the same with copies, before a rewind. A repeated order keeps the first entry. */
+int set_aside_before_rewind(const struct driver_ctx *ctx, const struct dbd_msg *order, const char *const *follow,
+                            struct err *e) MUST_USE;
+
+/* Paths relative to one directory, each followed by a NUL. */
+struct set_aside_files {
+	struct buf removed; /* about to be unlinked, so a hard link keeps them */
+	struct buf changed; /* about to be modified in place */
+};
+
+/* A complete entry with these files of dir, which the order's peer lacks; none if both lists are empty. */
+int set_aside_files(const struct driver_ctx *ctx, const struct dbd_msg *order, const char *dir,
+                    const struct set_aside_files *files, struct err *e) MUST_USE;
+
+/* The path of a hidden directory beside the entries, which the caller creates and removes. purpose: one word. */
+int set_aside_work_dir(const struct driver_ctx *ctx, const char *purpose, char *buf, size_t size, struct err *e) MUST_USE;
 
 /* Check before a long copy that set_aside_data_dir will have the space it needs. Fails like set_aside_begin. */
 int set_aside_check_space(const struct driver_ctx *ctx, const char *const *follow, struct err *e) MUST_USE;

@@ -10,11 +10,8 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <unistd.h>
-
-#define COPY_CHUNK (64 << 20)
 
 struct walk {
 	const struct tree *tree;
@@ -117,23 +114,6 @@ int tree_measure(const struct tree *t, const char *target, uint64_t *ret_bytes, 
 	return rc;
 }
 
-int tree_copy_file(const char *from, const char *to, struct err *e)
-{
-	int in = open(from, O_RDONLY | O_CLOEXEC);
-	int out = in >= 0 ? open(to, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600) : -1;
-	ssize_t n = out >= 0 ? 1 : -1;
-	int rc;
-
-	while (n > 0)
-		n = sendfile(out, in, NULL, COPY_CHUNK);
-	rc = n == 0 ? ERR_OK : err_sys(e, errno, "copy \"%s\" to \"%s\"", from, to);
-	if (in >= 0)
-		close(in);
-	if (out >= 0)
-		close(out);
-	return rc;
-}
-
 static int copy_symlink(const char *from, const char *to, struct err *e)
 {
 	char text[PATH_MAX] = "";
@@ -155,7 +135,7 @@ static int duplicate(struct walk *w, const struct statx *st, struct err *e)
 		return copy_symlink(w->path, to, e);
 	if (!S_ISREG(st->stx_mode) || (w->may_link && linkat(AT_FDCWD, w->path, AT_FDCWD, to, AT_SYMLINK_FOLLOW) == 0))
 		return ERR_OK;
-	return tree_copy_file(w->path, to, e);
+	return file_copy(w->path, to, e);
 }
 
 int tree_link(const struct tree *t, const char *target, struct err *e)
@@ -172,19 +152,9 @@ int tree_copy(const struct tree *t, const char *target, struct err *e)
 	return walk(&w, e);
 }
 
-static int sync_path(const char *path, struct err *e)
-{
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
-	int rc = fd >= 0 && fsync(fd) == 0 ? ERR_OK : err_sys(e, errno, "fsync \"%s\"", path);
-
-	if (fd >= 0)
-		close(fd);
-	return rc;
-}
-
 static int sync_file(struct walk *w, const struct statx *st, struct err *e)
 {
-	return S_ISREG(st->stx_mode) || S_ISDIR(st->stx_mode) ? sync_path(w->path, e) : ERR_OK;
+	return S_ISREG(st->stx_mode) || S_ISDIR(st->stx_mode) ? file_sync(w->path, e) : ERR_OK;
 }
 
 int tree_sync(const struct tree *t, struct err *e)
@@ -192,5 +162,5 @@ int tree_sync(const struct tree *t, struct err *e)
 	struct walk w = {.tree = t, .visit = sync_file};
 	int rc = walk(&w, e);
 
-	return rc == ERR_OK ? sync_path(t->root, e) : rc;
+	return rc == ERR_OK ? file_sync(t->root, e) : rc;
 }

@@ -22,9 +22,6 @@ int tree_link(const struct tree *t, const char *target, struct err *e) MUST_USE;
 /* The same with copies only, for files that will be modified. */
 int tree_copy(const struct tree *t, const char *target, struct err *e) MUST_USE;
 
-/* Copy one file to a path that does not exist. */
-int tree_copy_file(const char *from, const char *to, struct err *e) MUST_USE;
-
 /* fsync every file and directory. */
 int tree_sync(const struct tree *t, struct err *e) MUST_USE;
 

@@ -4,6 +4,7 @@
 #define DRIVERS_WORK_MSG_H
 
 #include "core/ipc/dbd_msg.h"
+#include "drivers/common/observed.h"
 
 #include <stdint.h>
 
@@ -11,7 +12,7 @@
 #define WORK_FD        3 /* the worker's end of the socketpair */
 
 enum work_type {
-	WORK_PROBE = 1, /* guard: look at the server; answered by WORK_PROBED within 1 s */
+	WORK_PROBE = 1, /* guard: look at the server; answered by WORK_PROBED */
 	WORK_PROBED,
 	WORK_VERB, /* guard: run order; answered by WORK_DONE within the verb's limit */
 	WORK_DONE,
@@ -32,7 +33,7 @@ enum work_type {
 	              by WORK_HOOKED */
 	WORK_HOOKED,
 	WORK_HALT,  /* guard: the driver's halt; answered by WORK_HALTED */
-	WORK_DRAIN, /* guard: the driver's drain, for order.drain_ms; answered by WORK_HALTED */
+	WORK_DRAIN, /* guard: sessions_drain, for order.drain_ms; answered by WORK_HALTED */
 	WORK_HALTED,
 	WORK_NOTE,   /* any worker, at any time: an event, in rc and order.text; no answer */
 	WORK_REPAIR, /* guard, never during a verb: the driver's repair; answered by WORK_REPAIRED */
@@ -53,7 +54,7 @@ struct work_msg {
 	uint64_t seen_epoch;
 	uint64_t promoted_epoch;
 	uint64_t sync_since;       /* DONE: set by the verb, 0: unchanged */
-	uint64_t applied;          /* DONE, PROBED: as in driver_ctx */
+	struct observed_replica replica; /* DONE, PROBED: as in driver_ctx */
 	struct dbd_msg order;      /* VERB: the order; DONE, PROBED: text and report */
 	char argv[WORK_ARGV_SIZE]; /* each argument ends with NUL */
 };

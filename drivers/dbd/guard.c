@@ -6,6 +6,7 @@
 #include "core/base/priority.h"
 #include "core/ipc/seqsock.h"
 #include "core/base/str.h"
+#include "core/ipc/task_msg.h"
 #include "drivers/common/file.h"
 #include "drivers/common/procs.h"
 #include "drivers/dbd/registry.h"
@@ -131,7 +132,15 @@ static int open_state(struct guard *g, struct err *e)
 	is_first = rc == ERR_OK && g->lease.map->seen_epoch == 0;
 	server_adopt(g, is_first);
 	if (rc == ERR_OK)
-		rc = setup_listen(g->cfg, g->inst, g->control_uid, &g->listen_fd, e);
+		rc = setup_listen(g->socket_path, g->control_uid, &g->listen_fd, e);
+	if (rc == ERR_OK)
+		rc = setup_listen(g->task_path, g->control_uid, &g->task_listen_fd, e);
+	if (rc == ERR_OK)
+		rc = guard_watch(g, g->task_listen_fd, GUARD_TASK, e);
+	if (rc == ERR_OK)
+		rc = setup_listen(g->backup_path, g->control_uid, &g->backup_listen_fd, e);
+	if (rc == ERR_OK)
+		rc = guard_watch(g, g->backup_listen_fd, GUARD_BACKUP, e);
 	/* A stopped server's first report carries its position. A running one may need a lease, which must not wait. */
 	g->listen_at_ns = g->server.pid == 0 ? clock_now_ns() + FIRST_PROBE_MS * MS : 0;
 	if (rc == ERR_OK)
@@ -178,6 +187,8 @@ static void reap_children(struct guard *g)
 	while ((pid = waitpid(-1, &status, WNOHANG | WUNTRACED)) > 0) {
 		if (pid == g->server.pid && !WIFSTOPPED(status))
 			spawn_describe_status(status, g->server.ended);
+		else if (pid == g->task_pid)
+			guard_task_on_child(g, WIFSTOPPED(status));
 		else
 			helper_on_child(g, pid, WIFSTOPPED(status));
 	}
@@ -206,6 +217,12 @@ static void dispatch(struct guard *g, unsigned kind)
 	switch (kind) {
 	case GUARD_LISTEN:
 		control_accept(g);
+		break;
+	case GUARD_BACKUP:
+		guard_task_accept_backup(g);
+		break;
+	case GUARD_TASK:
+		guard_task_accept(g);
 		break;
 	case GUARD_CONTROL:
 		control_on_readable(g);
@@ -283,6 +300,8 @@ int guard_run(const struct config *cfg, const char *config_path, const char *gro
 	snprintf(g.log_path, sizeof g.log_path, "%s/dbd/%s/server.log", cfg->state_dir, group);
 	snprintf(g.unused_path, sizeof g.unused_path, "%s/dbd/%s/unused", cfg->state_dir, group);
 	config_path_dbd(cfg, group, g.socket_path);
+	snprintf(g.task_path, sizeof g.task_path, TASK_SOCKET, cfg->run_dir, group);
+	snprintf(g.backup_path, sizeof g.backup_path, BACKUP_SOCKET, cfg->run_dir, group);
 	procs_real_dir(g.inst->data_dir, g.real_dir);
 	g.server.pidfd = -1;
 	g.server.phase = DBD_PROC_STOPPED;
@@ -305,6 +324,8 @@ int guard_run(const struct config *cfg, const char *config_path, const char *gro
 	run_loop(&g);
 	/* The workers go with their sockets. */
 	unlink(g.socket_path);
+	unlink(g.task_path);
+	unlink(g.backup_path);
 	lease_close(&g.lease);
 	log_info(g.obj, "ended");
 	return 0;

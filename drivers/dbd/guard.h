@@ -71,7 +71,7 @@ struct configured {
 	uint64_t version;
 	bool is_restart_pending;
 	uint8_t auth, is_address_trusted; /* as in reports */
-	char text[192]; /* settings that wait for a restart, or why it is not in force */
+	char text[192];                   /* settings that wait for a restart, or why it is not in force */
 };
 
 /* The driver's repair of durability settings. */
@@ -96,7 +96,7 @@ struct guard {
 	char self[PATH_MAX];     /* this program */
 	char real_dir[PATH_MAX]; /* data directory, for finding its processes */
 	char obj[64];            /* "group main", for logs */
-	char socket_path[108];
+	char socket_path[108], task_path[108], backup_path[108];
 	char unused_path[DRIVER_PATH_SIZE]; /* a mark: mha-dbd has not started a server here yet */
 	bool is_unused;                     /* the mark is there */
 	int64_t look_at_ns;                 /* for a server that somebody else has started */
@@ -105,6 +105,9 @@ struct guard {
 	char log_path[DRIVER_PATH_SIZE];
 	uid_t control_uid; /* of the configured user */
 	int epoll_fd, listen_fd, control_fd, signal_fd, lease_timer_fd, tick_fd;
+	int task_listen_fd, backup_listen_fd;
+	pid_t task_pid; /* 0: no task runs */
+	int task_fd; /* the connection of its worker */
 	struct lease_file lease;
 	struct server server;
 	struct helper prober, worker, keeper, hooker;
@@ -141,9 +144,15 @@ struct guard {
 		uint64_t commits;
 		struct dbd_transaction transactions[DBD_TRANSACTIONS];
 	} activity;
+	struct {
+		pid_t pid; /* of the server whose databases have all been checked */
+		struct defects defects;
+		bool is_stopgap;
+	} inspected;
 	unsigned stalls;   /* rewinds and rebuilds in a row that were ended for lack of progress */
 	uint32_t rebuilds; /* as in reports */
 	char rebuild_error[192];
+	bool is_probe_stale;  /* a verb has ended since the last probe began */
 	bool is_probe_final;  /* no process of the server has run since the last probe began */
 	int64_t listen_at_ns; /* connections wait until then, or until the first probe is answered; GUARD_NEVER: accepting */
 	struct work_msg run;  /* a start that waits for leftovers to go; run.type 0: none */
@@ -157,6 +166,8 @@ int guard_run(const struct config *cfg, const char *config_path, const char *gro
 int guard_watch(struct guard *g, int fd, unsigned kind, struct err *e) MUST_USE;
 enum guard_kind {
 	GUARD_LISTEN,
+	GUARD_TASK,
+	GUARD_BACKUP,
 	GUARD_CONTROL,
 	GUARD_SIGNAL,
 	GUARD_LEASE,
@@ -192,6 +203,14 @@ void helper_on_child(struct guard *g, pid_t pid, bool is_stopped);
 void helper_tick(struct guard *g, int64_t now_ns);
 int64_t helper_due_ns(const struct guard *g);
 
+/* guard_task.c */
+void guard_task_on_child(struct guard *g, bool is_stopped);
+/* Start a worker for a connection to the task socket (core/ipc/task_msg.h), in place of the previous one. */
+void guard_task_accept(struct guard *g);
+void guard_task_accept_backup(struct guard *g);
+/* The worker cancels its statements and exits. Nothing waits for that. */
+void guard_task_end(struct guard *g);
+
 /* guard_upkeep.c: the keeper's work, and what its silence says about the disk */
 void upkeep_tick(struct guard *g, int64_t now_ns);
 void upkeep_on_disk_ok(struct guard *g, const struct work_msg *m);
@@ -217,6 +236,8 @@ void control_halted(struct guard *g, int rc, const char *text);
 void control_note(struct guard *g, int rc, const char *text);
 /* Record that `what` has failed, for the status and the events. cause "": the source works. */
 void control_failure(struct guard *g, enum failure_source source, const char *what, const char *cause);
+/* A connection of the control process' user; -1: none. */
+int control_accept_from(struct guard *g, int listen_fd, pid_t *ret_pid);
 void control_accept(struct guard *g);
 void control_on_readable(struct guard *g);
 void control_report(struct guard *g);

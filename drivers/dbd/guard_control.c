@@ -1,3 +1,4 @@
+#include "drivers/common/sessions.h"
 #include "drivers/dbd/guard.h"
 
 #include "core/base/clock.h"
@@ -34,26 +35,38 @@ static void close_control(struct guard *g, const char *why)
 		g->verb.seq = 0; /* the verb goes on; nobody is there to be told */
 }
 
-void control_accept(struct guard *g)
+int control_accept_from(struct guard *g, int listen_fd, pid_t *ret_pid)
 {
 	struct err e = ERR_INIT;
 	struct seq_peer peer;
 	int fd;
 
-	if (seq_accept(g->listen_fd, &fd, &peer, &e) != ERR_OK || fd < 0)
-		return;
+	if (seq_accept(listen_fd, &fd, &peer, &e) != ERR_OK || fd < 0)
+		return -1;
 	if (peer.uid != 0 && peer.uid != geteuid() && peer.uid != g->control_uid) {
 		log_warn(g->obj, "rejected connection from process %d: uid %d is not allowed", (int)peer.pid, (int)peer.uid);
 		close(fd);
-		return;
+		return -1;
 	}
+	*ret_pid = peer.pid;
+	return fd;
+}
+
+void control_accept(struct guard *g)
+{
+	struct err e = ERR_INIT;
+	pid_t pid;
+	int fd = control_accept_from(g, g->listen_fd, &pid);
+
+	if (fd < 0)
+		return;
 	close_control(g, "replaced by a new connection");
 	if (guard_watch(g, fd, GUARD_CONTROL, &e) != ERR_OK) {
 		close(fd);
 		return;
 	}
 	g->control_fd = fd;
-	log_info(g->obj, "control process %d connected", (int)peer.pid);
+	log_info(g->obj, "control process %d connected", (int)pid);
 	control_report(g);
 }
 
@@ -67,6 +80,9 @@ static int32_t age_ms(int64_t since_ns, int64_t now_ns)
 static void fill_health(const struct guard *g, struct dbd_report *r)
 {
 	str_copy(r->failure, sizeof r->failure, failures_current(&g->failures, clock_now_ms()));
+	r->defects = g->inspected.defects;
+	r->is_inspected = g->server.pid != 0 && g->inspected.pid == g->server.pid;
+	r->is_stopgap = g->inspected.is_stopgap;
 	r->rebuilds = g->rebuilds;
 	str_copy(r->rebuild_error, sizeof r->rebuild_error, g->rebuild_error);
 	r->has_activity = g->server.pid != 0 && g->activity.pid == g->server.pid;
@@ -267,6 +283,8 @@ static void on_peers(struct guard *g, const struct dbd_msg *m)
 
 static void begin_verb(struct guard *g, const struct dbd_msg *m)
 {
+	if (m->type == DBD_STOP || m->type == DBD_DETACH || m->type == DBD_PROMOTE || m->type == DBD_RESTART)
+		guard_task_end(g);
 	g->verb = (struct pending){.type = m->type, .seq = m->seq, .since_ns = clock_now_ns(), .grace_ms = m->grace_ms};
 }
 
@@ -307,9 +325,9 @@ void control_stop_server(struct guard *g, bool is_fast)
 	struct work_msg ask = {.type = WORK_DRAIN, .order.drain_ms = g->verb.drain_ms};
 
 	g->verb.is_waiting_hook = false;
-	if (is_fast && g->verb.drain_ms > 0 && g->driver->drain.run != NULL && server_is_primary(g)) {
+	if (is_fast && g->verb.drain_ms > 0 && g->driver->list_sessions != NULL && server_is_primary(g)) {
 		g->verb.is_waiting_drain = true;
-		if (helper_ask(g, &g->worker, &ask, g->verb.drain_ms + g->driver->drain.limit_ms) || !g->verb.is_waiting_drain)
+		if (helper_ask(g, &g->worker, &ask, g->verb.drain_ms + SESSIONS_DRAIN_EXTRA_MS) || !g->verb.is_waiting_drain)
 			return;
 		g->verb.is_waiting_drain = false;
 	}
@@ -392,11 +410,13 @@ static void on_verb(struct guard *g, const struct dbd_msg *m)
 	struct work_msg ask = {.type = WORK_VERB};
 	int limit_ms = v->limit_ms;
 	struct err e = ERR_INIT;
-	char text[128];
 
 	if (g->verb.type != 0) {
-		snprintf(text, sizeof text, "busy with %s", driver_verb_name(g->verb.type));
-		reply(g, m->seq, ERR_REFUSED, text);
+		struct dbd_msg busy = {.type = DBD_REPLY, .seq = m->seq, .rc = ERR_REFUSED, .mode = DBD_REPLY_BUSY};
+
+		snprintf(busy.text, sizeof busy.text, "busy with %s", driver_verb_name(g->verb.type));
+		if (m->seq != 0)
+			send_msg(g, &busy);
 		return;
 	}
 	if (g->is_exiting) {

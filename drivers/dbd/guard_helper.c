@@ -19,8 +19,9 @@
 #define PROBE_EVERY_CALM_MS     250
 #define CALM_AFTER_MS           5000
 #define PROBE_EVERY_STARTING_MS 20
+#define QUICK_START_MS          1000 /* a longer start is a recovery, which frequent probes slow down */
 #define PROBE_EVERY_STOPPED_MS  500
-#define PROBE_LIMIT_MS          1000
+#define PROBE_LIMIT_MS          5000
 #define PEERS_LIMIT_MS          10000
 #define PEERS_AGAIN_MS          1000
 #define CONFIG_LIMIT_MS         10000
@@ -206,6 +207,7 @@ static void take_facts(struct guard *g, const struct work_msg *m)
 	if (g->server.pid != 0 && !seen->is_accepting) {
 		r->is_accepting = 0;
 		r->is_starved = seen->is_starved;
+		r->history = seen->history;
 		str_copy(r->upstream, sizeof r->upstream, seen->upstream); /* its files say it */
 		return;
 	}
@@ -225,7 +227,7 @@ static void take_facts(struct guard *g, const struct work_msg *m)
 	}
 	g->repair.is_due = g->repair.is_due || (m->needs_repair && g->driver->repair != NULL);
 	track_durability(g, &kept);
-	applier_judge(&g->applier, m->applied, clock_now_ms(), r);
+	applier_judge(&g->applier, &m->replica, clock_now_ms(), r);
 	failures_set(&g->failures, FAILURE_SERVER, "", clock_now_ms());
 	g->probed_at_ns = clock_now_ns();
 	g->received_age_ms = seen->received_age_ms;
@@ -260,6 +262,11 @@ static void on_probed(struct guard *g, const struct work_msg *m)
 		return;
 	g->prober.seq = g->prober.failures = 0;
 	g->probe_us = (uint32_t)((clock_now_ns() - g->asked_at_ns) / 1000);
+	/* It may have seen the role from before the verb, and must not replace what the verb has reported. */
+	if (g->is_probe_stale && m->server_pid != 0) {
+		g->next_probe_ns = 0;
+		return;
+	}
 	take_facts(g, m);
 	if (g->listen_at_ns != GUARD_NEVER)
 		g->listen_at_ns = 0;
@@ -292,6 +299,7 @@ static void on_done(struct guard *g, const struct work_msg *m)
 	 * make it a primary. */
 	if (g->verb.type == DBD_PROMOTE)
 		l->may_write = g->server.pid != 0 && (m->rc == ERR_OK || m->is_committed != 0 || g->verb.was_writable) ? 1 : 0;
+	g->is_probe_stale = m->order.report.is_accepting != 0;
 	take_facts(g, m);
 	if (g->verb.type == DBD_CREATE && m->rc == ERR_OK && m->order.text[0] != '\0')
 		control_note(g, ERR_OK, m->order.text); /* somebody's database was taken over */
@@ -456,11 +464,14 @@ static void on_copied(struct guard *g, const struct dbd_report *r)
 	g->verb.copy_bytes = r->copy_bytes;
 }
 
+#define IS_ENDED(text) (memchr(text, '\0', sizeof(text)) != NULL)
+
 /* A worker reads what a database says, so it may be made to say anything. */
 static bool is_sound(const struct work_msg *m)
 {
 	return m->argv_len <= sizeof m->argv && (m->argv_len == 0 || m->argv[m->argv_len - 1] == '\0') &&
-	       dbd_msg_is_sound(&m->order);
+	       IS_ENDED(m->replica.resume_call) && IS_ENDED(m->replica.applier_wait) && IS_ENDED(m->replica.applier_error) &&
+	       IS_ENDED(m->replica.receiver_error) && dbd_msg_is_sound(&m->order);
 }
 
 void helper_on_readable(struct guard *g, struct helper *h)
@@ -526,13 +537,15 @@ static void send_probe(struct guard *g, int64_t now_ns)
 {
 	struct work_msg m = {.type = WORK_PROBE};
 	bool is_calm = g->verb.type == 0 && now_ns - g->changed_ns >= CALM_AFTER_MS * MS;
-	int every_ms = g->server.pid == 0                     ? PROBE_EVERY_STOPPED_MS
-	               : g->server.phase == DBD_PROC_STARTING ? PROBE_EVERY_STARTING_MS
-	               : is_calm                              ? PROBE_EVERY_CALM_MS
-	                                                      : PROBE_EVERY_MS;
+	bool is_quick_start = g->server.phase == DBD_PROC_STARTING && now_ns - g->server.since_ns < QUICK_START_MS * MS;
+	int every_ms = g->server.pid == 0 ? PROBE_EVERY_STOPPED_MS
+	               : is_quick_start   ? PROBE_EVERY_STARTING_MS
+	               : is_calm          ? PROBE_EVERY_CALM_MS
+	                                  : PROBE_EVERY_MS;
 
 	g->next_probe_ns = now_ns + every_ms * MS;
 	g->asked_at_ns = now_ns;
+	g->is_probe_stale = false;
 	g->is_probe_final = is_quiet(g);
 	helper_ask(g, &g->prober, &m, PROBE_LIMIT_MS);
 }
@@ -556,7 +569,7 @@ static void end_stalled(struct guard *g)
 
 static void time_out(struct guard *g, struct helper *h)
 {
-	static const char no_probe[] = "it did not answer a probe within 1 s";
+	static const char no_probe[] = "it did not answer a probe within 5 s";
 
 	if (h == &g->worker && g->verb.stall_ms > 0)
 		end_stalled(g);

@@ -63,13 +63,28 @@ void upkeep_on_door_ok(struct guard *g, const struct work_msg *m)
 		forgive(g, &g->door_since_ns, clock_now_ns());
 }
 
+/* Only a complete inspection proves that earlier defects are gone. */
+static void take_defects(struct guard *g, const struct work_msg *m)
+{
+	const struct dbd_report *r = &m->order.report;
+
+	if (m->server_pid != g->server.pid || (!r->is_inspected && r->defects.count == 0))
+		return;
+	g->inspected.defects = r->defects;
+	if (r->is_inspected)
+		g->inspected.pid = m->server_pid;
+	if (r->defects.count == 0 || g->report.role == DBD_ROLE_REPLICA)
+		g->inspected.is_stopgap = r->defects.count > 0;
+}
+
 void upkeep_on_kept(struct guard *g, const struct work_msg *m)
 {
 	if (m->seq != g->keeper.seq)
 		return;
 	g->keeper.seq = g->keeper.failures = 0;
 	if (m->rc != ERR_OK && strcmp(g->upkeep_error, m->order.text) != 0) {
-		log_warn(g->obj, "maintenance: %s -> retrying", m->order.text);
+		if (g->report.is_accepting) /* libpq takes a starting or stopping openGauss for a crashed one */
+			log_warn(g->obj, "maintenance: %s -> retrying", m->order.text);
 		g->config.is_due = g->driver->configure != NULL; /* a slot may be lost, which the status has to say */
 	}
 	str_copy(g->upkeep_error, sizeof g->upkeep_error, m->order.text);
@@ -79,6 +94,7 @@ void upkeep_on_kept(struct guard *g, const struct work_msg *m)
 	failures_set(&g->failures, FAILURE_WRITES, m->server_pid == g->server.pid ? m->order.report.failure : "",
 	             clock_now_ms());
 	failures_set(&g->failures, FAILURE_DISK, m->order.report.fault_text, clock_now_ms());
+	take_defects(g, m);
 	g->activity.pid = m->order.report.has_activity ? m->server_pid : 0;
 	g->activity.sessions = m->order.report.sessions;
 	g->activity.commits = m->order.report.commits;

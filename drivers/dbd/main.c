@@ -4,6 +4,7 @@
 #include "core/base/log.h"
 #include "core/config/roster.h"
 #include "core/ipc/restart_msg.h"
+#include "drivers/backup/serve.h"
 #include "drivers/dbd/doctor.h"
 #include "drivers/dbd/guard.h"
 #include "drivers/dbd/registry.h"
@@ -25,11 +26,12 @@ static const char usage[] = "usage: mha-dbd --config FILE --group NAME [--doctor
                             "  --unmanage      internal: run by `mhad unmanage`\n"
                             "  --worker TASK   internal: run as a worker on file descriptor 3\n"
                             "  --survey FILE   internal: examine a database for `mhad init`\n"
+                            "  --store-task    internal: run a backup task of the store on file descriptor 3\n"
                             "  --version, --help\n";
 
 struct options {
 	const char *config, *group, *worker, *survey;
-	bool is_unmanage, is_doctor;
+	bool is_unmanage, is_doctor, is_store_task;
 };
 
 static int parse_options(int argc, char **argv, struct options *ret)
@@ -43,6 +45,7 @@ static int parse_options(int argc, char **argv, struct options *ret)
 	        {"help", no_argument, NULL, 'h'},
 	        {"doctor", no_argument, NULL, 'd'},
 	        {"unmanage", no_argument, NULL, 'u'},
+	        {"store-task", no_argument, NULL, 't'},
 	        {NULL, 0, NULL, 0},
 	};
 	int opt;
@@ -60,12 +63,14 @@ static int parse_options(int argc, char **argv, struct options *ret)
 			ret->is_doctor = true;
 		else if (opt == 'u')
 			ret->is_unmanage = true;
+		else if (opt == 't')
+			ret->is_store_task = true;
 		else if (opt == 'V')
 			return puts("mha-dbd " MHA_VERSION) >= 0 ? 0 : 1;
 		else
 			return fputs(usage, opt == 'h' ? stdout : stderr) >= 0 && opt == 'h' ? 0 : 2;
 	}
-	if ((ret->survey == NULL && (ret->config == NULL || ret->group == NULL)) || optind != argc) {
+	if ((ret->survey == NULL && !ret->is_store_task && (ret->config == NULL || ret->group == NULL)) || optind != argc) {
 		fputs(usage, stderr);
 		return 2;
 	}
@@ -102,6 +107,10 @@ int main(int argc, char **argv)
 	log_init("mha-dbd", NULL);
 	if (o.survey != NULL)
 		return survey_run(o.survey);
+	if (o.is_store_task) {
+		backup_serve(NULL);
+		return 0;
+	}
 	if (kernel_check(&e) != ERR_OK || config_load(o.config, &cfg, &e) != ERR_OK) {
 		log_error("config", "%s", e.text);
 		return 2;

@@ -107,12 +107,10 @@ int setup_become(const struct config_instance *inst, struct err *e)
 
 /* The socket's mode is a first gate only; who may give orders is decided by the uid that the kernel reports for each
  * connection. So where the socket cannot be given to the control process' user, everybody may knock. */
-int setup_listen(const struct config *cfg, const struct config_instance *inst, uid_t control_uid, int *ret_fd, struct err *e)
+int setup_listen(const char *path, uid_t control_uid, int *ret_fd, struct err *e)
 {
-	char path[108];
 	int fd, rc;
 
-	config_path_dbd(cfg, inst->group, path);
 	rc = seq_listen(path, &fd, e);
 	if (rc != ERR_OK)
 		return rc;

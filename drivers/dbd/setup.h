@@ -11,9 +11,8 @@
  * Started as another user than root, everything must be creatable by that user. */
 int setup_dirs(const struct config *cfg, const struct config_instance *inst, struct err *e) MUST_USE;
 
-/* Listen at the instance's socket for control_uid. Replaces another guard's socket: lock the lease file first. */
-int setup_listen(const struct config *cfg, const struct config_instance *inst, uid_t control_uid, int *ret_fd,
-                 struct err *e) MUST_USE;
+/* Listen at a socket of the instance for control_uid. Replaces another guard's socket: lock the lease file first. */
+int setup_listen(const char *path, uid_t control_uid, int *ret_fd, struct err *e) MUST_USE;
 
 /* Become os_user, for good. */
 int setup_become(const struct config_instance *inst, struct err *e) MUST_USE;

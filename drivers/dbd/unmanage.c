@@ -3,6 +3,7 @@
 #include "core/config/bin_dir.h"
 #include "core/config/catalog_removed.h"
 #include "drivers/common/file.h"
+#include "drivers/common/history_id.h"
 #include "drivers/dbd/registry.h"
 #include "drivers/dbd/setup.h"
 
@@ -13,7 +14,7 @@
 /* A second run must not overwrite settings that the operator has edited since the first. */
 static int convert_once(struct driver_ctx *ctx, long long id, struct err *e)
 {
-	char name[48], marker[DRIVER_PATH_SIZE];
+	char name[48], marker[DRIVER_PATH_SIZE], history[DRIVER_PATH_SIZE];
 	int rc;
 
 	snprintf(name, sizeof name, "unmanaged.%lld", id);
@@ -23,6 +24,9 @@ static int convert_once(struct driver_ctx *ctx, long long id, struct err *e)
 		return rc;
 	rc = ctx->driver->unmanage(ctx, e);
 	ctx->driver->close(ctx);
+	snprintf(history, sizeof history, "%s/" HISTORY_ID_FILE, ctx->inst->data_dir);
+	if (rc == ERR_OK)
+		rc = file_remove(history, e);
 	if (rc != ERR_OK)
 		return rc;
 	return file_write(marker, "", 0, e);

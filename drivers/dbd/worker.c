@@ -4,18 +4,26 @@
 #include "core/base/log.h"
 #include "core/ipc/seqsock.h"
 #include "core/base/str.h"
+#include "drivers/backup/restore.h"
+#include "drivers/backup/serve.h"
 #include "drivers/common/auth.h"
 #include "drivers/common/driver.h"
 #include "drivers/common/epoch.h"
 #include "drivers/common/file.h"
+#include "drivers/common/history_id.h"
+#include "drivers/common/inspect.h"
 #include "drivers/common/procs.h"
+#include "drivers/common/sessions.h"
 #include "drivers/dbd/disk_probe.h"
 #include "drivers/dbd/hook.h"
+#include "drivers/dbd/inspection.h"
 #include "drivers/dbd/registry.h"
+#include "drivers/dbd/service.h"
 #include "drivers/common/progress.h"
 #include "drivers/common/set_aside.h"
 #include "drivers/common/swap.h"
 #include "drivers/common/work_msg.h"
+#include "drivers/dbd/verify.h"
 
 #include <fcntl.h>
 #include <poll.h>
@@ -25,11 +33,15 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-#define RUN_LIMIT_MS 10000
+#define RUN_LIMIT_MS       10000
+#define DETACH_PATIENCE_MS 2000
+#define DETACH_LIMIT_MS    6000
 
 struct worker {
 	struct driver_ctx ctx;
 	const struct driver *driver;
+	struct service service;
+	struct inspection inspection;
 	char obj[64];
 	char epoch_path[DRIVER_PATH_SIZE];
 };
@@ -93,13 +105,45 @@ static int check_promotion(struct worker *w, const struct work_msg *ask, struct 
 /* A rewind or rebuild. */
 static int run_copy(struct worker *w, const struct driver_verb *v, const struct dbd_msg *order, struct err *e)
 {
+	char path[DRIVER_PATH_SIZE];
 	int rc = progress_start(e);
 
 	if (rc != ERR_OK)
 		return rc;
 	rc = v->run(&w->ctx, order, e);
 	progress_stop();
+	if (rc == ERR_OK)
+		rc = history_id_write(&w->ctx, order->history, e);
+	if (rc == ERR_OK && order->type == DBD_REBUILD)
+		rc = file_remove(driver_path(&w->ctx, INSPECT_DAMAGE_FILE, path), e);
 	return rc == ERR_OK ? epoch_forget_promotion(w->epoch_path, e) : rc;
+}
+
+/* Readers would hold up the replay, and then keep their locks and connection slots on the primary. */
+static void prepare_promotion(struct worker *w)
+{
+	struct err e = ERR_INIT;
+
+	if (w->ctx.server_pid == 0 || !w->driver->is_fenced(w->ctx.inst))
+		return;
+	sessions_end_readers(&w->ctx);
+	if (w->driver->resume_replay != NULL && w->driver->resume_replay(&w->ctx, &e) != ERR_OK)
+		log_warn(w->obj, "could not resume replay: %s", e.text);
+}
+
+/* A failover waits for every replica to detach. Readers stay unless that takes long, as it may behind their locks. */
+static int detach(struct worker *w, const struct dbd_msg *order, struct err *e)
+{
+	struct dbd_msg attempt = *order;
+	int rc;
+
+	attempt.grace_ms = DETACH_PATIENCE_MS;
+	rc = w->driver->detach.run(&w->ctx, &attempt, e);
+	if (rc != ERR_TIMEOUT)
+		return rc;
+	sessions_end_readers(&w->ctx);
+	attempt.grace_ms = DETACH_LIMIT_MS;
+	return w->driver->detach.run(&w->ctx, &attempt, e);
 }
 
 /* The epoch is on disk before anything is done in its name: after a crash in the middle an older order finds it there. */
@@ -123,14 +167,24 @@ static int run_verb(struct worker *w, const struct work_msg *ask, struct work_ms
 		rc = check_promotion(w, ask, e);
 	if (rc == ERR_OK && (order->type == DBD_CREATE || order->type == DBD_REWIND || order->type == DBD_REBUILD))
 		auth_wait(&w->ctx);
+	if (rc == ERR_OK && (order->type == DBD_FOLLOW || order->type == DBD_REWIND))
+		rc = history_id_admit(&w->ctx, order, ask->promoted_epoch != 0, e);
+	if (rc == ERR_OK && order->type == DBD_CREATE)
+		rc = restore_install(&w->ctx, order, e);
 	if (rc == ERR_OK && (order->type == DBD_REWIND || order->type == DBD_REBUILD))
 		return run_copy(w, v, order, e);
+	if (rc == ERR_OK && order->type == DBD_DETACH)
+		return detach(w, order, e);
+	if (rc == ERR_OK && order->type == DBD_PROMOTE)
+		prepare_promotion(w);
 	if (rc == ERR_OK)
 		rc = v->run(&w->ctx, order, e);
 	if (rc != ERR_OK || order->type != DBD_PROMOTE)
 		return rc;
 	seen.promoted = order->epoch;
-	rc = epoch_raise(w->epoch_path, seen, e);
+	rc = history_id_write(&w->ctx, order->history, e);
+	if (rc == ERR_OK)
+		rc = epoch_raise(w->epoch_path, seen, e);
 	if (rc == ERR_OK)
 		ret->promoted_epoch = order->epoch;
 	return rc;
@@ -139,10 +193,11 @@ static int run_verb(struct worker *w, const struct work_msg *ask, struct work_ms
 static void probe(struct worker *w, struct work_msg *ret)
 {
 	ret->order.report.received_age_ms = -1;
-	w->ctx.applied = 0;
+	w->ctx.replica = (struct observed_replica){0};
 	w->ctx.needs_repair = false;
 	w->driver->probe(&w->ctx, &ret->order.report);
-	ret->applied = w->ctx.applied;
+	ret->order.report.history = history_id_read(w->ctx.inst->data_dir);
+	ret->replica = w->ctx.replica;
 }
 
 static void answer_verb(struct worker *w, const struct work_msg *ask, struct work_msg *ret)
@@ -185,6 +240,16 @@ static void load_peers(struct worker *w)
 		log_warn(w->obj, "%s -> allowing replication from the nodes in the configuration", e.text);
 }
 
+static void observe_clients(struct worker *w, struct dbd_report *ret)
+{
+	struct observed_service seen = {0};
+
+	if (w->driver->observe_service == NULL || w->driver->observe_service(&w->ctx, &seen, NULL) != ERR_OK)
+		return;
+	service_judge(&w->service, &seen, ret);
+	ret->has_activity = sessions_report(&w->ctx, ret, NULL) == ERR_OK;
+}
+
 static int maintain(struct worker *w, struct work_msg *ret, struct err *e)
 {
 	struct err why = ERR_INIT;
@@ -205,8 +270,9 @@ static int maintain(struct worker *w, struct work_msg *ret, struct err *e)
 		ret->rc = set_aside_expire(&w->ctx, &why);
 	if (ret->order.report.disk == DBD_DISK_FULL)
 		set_aside_describe_usage(&w->ctx, ret->order.report.fault_text, sizeof ret->order.report.fault_text);
-	ret->order.report.has_activity =
-	        w->driver->activity != NULL && w->driver->activity(&w->ctx, &ret->order.report, NULL) == ERR_OK;
+	observe_clients(w, &ret->order.report);
+	if (ret->order.report.has_activity || w->driver->observe_service == NULL)
+		inspection_run(&w->inspection, &w->ctx, clock_now_ms(), &ret->order.report);
 	str_copy(ret->order.text, sizeof ret->order.text, ret->rc != ERR_OK ? why.text : "");
 	return ERR_OK;
 }
@@ -266,7 +332,7 @@ static int answer(struct worker *w, const struct work_msg *ask, struct err *e)
 		break;
 	case WORK_DRAIN:
 		ret.type = WORK_HALTED;
-		ret.rc = w->driver->drain.run(&w->ctx, &ask->order, e);
+		ret.rc = sessions_drain(&w->ctx, ask->order.drain_ms, e);
 		break;
 	case WORK_HALT:
 		ret.type = WORK_HALTED;
@@ -319,10 +385,20 @@ int worker_run(const struct config *cfg, const char *group, const char *task)
 		procs_reset_oom_score(getpid());
 	load_peers(&w);
 	rc = driver_open(&w.ctx, &e);
+	if (rc == ERR_OK && strcmp(task, "task") == 0) {
+		procs_reset_oom_score(getpid());
+		verify_serve(&w.ctx);
+		rc = ERR_UNREACHABLE;
+	}
+	if (rc == ERR_OK && strcmp(task, "backup") == 0) {
+		backup_serve(&w.ctx);
+		rc = ERR_UNREACHABLE;
+	}
 	while (rc == ERR_OK && (rc = wait_packet(&m, -1, &e)) == ERR_OK)
 		rc = answer(&w, &m, &e);
 	if (rc != ERR_UNREACHABLE)
 		log_error(w.obj, "worker \"%s\": %s", task, e.text);
+	inspection_done(&w.inspection);
 	w.driver->close(&w.ctx);
 	return rc == ERR_UNREACHABLE ? 0 : 1;
 }

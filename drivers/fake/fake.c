@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/random.h"
 #include "drivers/common/file.h"
+#include "drivers/common/history_id.h"
 #include "drivers/common/procs.h"
 #include "drivers/common/set_aside.h"
 
@@ -372,7 +373,8 @@ static int set_aside_diverged(struct driver_ctx *ctx, const struct dbd_msg *orde
 
 	if (!file_exists(data_path(ctx, "fake_control", path)))
 		return ERR_OK;
-	if (read_control(ctx, &own, &is_clean, NULL) == ERR_OK && strcmp(own.system_id, peer->system_id) == 0) {
+	if (read_control(ctx, &own, &is_clean, NULL) == ERR_OK && strcmp(own.system_id, peer->system_id) == 0 &&
+	    !history_id_differs(ctx->inst->data_dir, order)) {
 		if ((rc = ask(order->peer_host, order->peer_port, "FORK", line, e)) != ERR_OK)
 			return rc;
 		if ((own.timeline == peer->timeline || sscanf(line, "%u %" SCNu64, &fork.timeline, &fork.position) == 2) &&

@@ -25,6 +25,8 @@
 #define RELAY_MAX_MB      128 /* more cannot be read within the time limit of a probe */
 #define PATH_SIZE         1024
 #define UUID_SIZE         16
+#define COMMIT_TIME_AT    42 /* in the body of MySQL's GTID event */
+#define COMMIT_TIME_SIZE  7
 #define TAG_MAX           32
 #define SET_TAGGED        1 /* the version of a GTID set's encoding, in the highest byte of its count */
 
@@ -338,6 +340,14 @@ int binlog_scan(const unsigned char *data, size_t size, struct binlog_state *sta
 	return ERR_OK;
 }
 
+static bool is_known_transaction(const struct binlog_state *s, const struct gtid_set *known)
+{
+	struct gtid_range one = {.first = first_number(s), .last = s->number};
+
+	str_copy(one.key, sizeof one.key, s->key);
+	return gtid_is_within(&(struct gtid_set){&one, 1, 1}, known, NULL);
+}
+
 int binlog_find(const unsigned char *data, size_t size, const struct gtid_set *known, size_t *ret_offset, struct err *e)
 {
 	struct binlog_state s = {0};
@@ -346,17 +356,11 @@ int binlog_find(const unsigned char *data, size_t size, const struct gtid_set *k
 
 	*ret_offset = 0;
 	for (; rc == ERR_OK && *ret_offset == 0 && (len = event_size(data, size, at)) != 0; at += len) {
-		struct gtid_range one;
-		struct gtid_set set = {&one, 1, 1};
-
 		rc = check_event(data + at, len, e);
 		if (rc != ERR_OK || !is_gtid(data + at))
 			continue;
 		begin_transaction(data + at, len, &s);
-		str_copy(one.key, sizeof one.key, s.key);
-		one.first = first_number(&s);
-		one.last = s.number;
-		if (!gtid_is_within(&set, known, NULL))
+		if (!is_known_transaction(&s, known))
 			*ret_offset = at;
 	}
 	return rc;
@@ -579,4 +583,141 @@ int binlog_rest(const char *dir, const struct gtid_set *known, struct buf *ret_f
 	buf_done(&files);
 	*ret_offset = at;
 	return rc;
+}
+
+/* The file was open at a crash, and has only InnoDB transactions from `offset` on. */
+static bool is_revocable(const unsigned char *data, size_t size, size_t offset)
+{
+	struct binlog_state s = {0};
+	size_t len;
+
+	if (event_size(data, size, MAGIC_SIZE) == 0 || (little(data + MAGIC_SIZE + 17, 2) & FLAG_IN_USE) == 0)
+		return false;
+	for (size_t at = offset; (len = event_size(data, size, at)) != 0; at += len) {
+		const unsigned char *event = data + at;
+
+		if (check_event(event, len, NULL) != ERR_OK || event[4] == EVENT_XA_PREPARE || event[4] == EVENT_PAYLOAD_MYSQL)
+			return false;
+		if (is_gtid(event))
+			begin_transaction(event, len, &s);
+		/* DDL and changes of other engines end with a statement instead of an XID. */
+		if (event[4] == EVENT_QUERY && take_query(event, len, &s))
+			return false;
+	}
+	return true;
+}
+
+int binlog_revoke(const char *dir, const struct gtid_set *known, bool *ret_is_cut, struct err *e)
+{
+	const unsigned char *data;
+	struct buf files = {0};
+	size_t offset = 0, size;
+	int rc = binlog_rest(dir, known, &files, &offset, e);
+
+	*ret_is_cut = false;
+	if (rc == ERR_OK && offset > 0 && strchr(files.data, '\n') == NULL &&
+	    (rc = map_file(files.data, &data, &size, e)) == ERR_OK) {
+		*ret_is_cut = is_revocable(data, size, offset);
+		unmap_file(data, size);
+	}
+	if (*ret_is_cut && truncate(files.data, (off_t)offset) != 0)
+		rc = err_sys(e, errno, "cannot truncate \"%s\"", files.data);
+	else if (*ret_is_cut)
+		rc = file_sync(files.data, e);
+	buf_done(&files);
+	return rc;
+}
+
+int binlog_read_prefix(const char *path, size_t offset, struct binlog_state *state, struct err *e)
+{
+	const unsigned char *data;
+	size_t size;
+	int rc = map_file(path, &data, &size, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	if (offset == 0)
+		rc = binlog_find(data, size, &(struct gtid_set){0}, &offset, e);
+	if (offset == 0 || offset > size)
+		offset = size;
+	if (rc == ERR_OK)
+		rc = binlog_scan(data, offset, state, e);
+	unmap_file(data, size);
+	return name_file(rc, path, e);
+}
+
+/* The latest time at which a GTID event's transaction can have been committed. MariaDB logs whole seconds. MySQL logs the
+ * microsecond on this server and then, if it differs, the one on the primary. */
+static int64_t commit_ms(const unsigned char *event, size_t size)
+{
+	struct reader r = body_of(event, size);
+	struct binlog_state unused;
+	const unsigned char *at;
+	uint64_t microseconds = 0;
+
+	if (event[4] == EVENT_GTID_TAGGED_MYSQL) {
+		take_tagged(&r, &unused);
+		while (take_number(&r) <= 7 && !r.is_bad) /* the times are the fields 6 and 7 */
+			microseconds = take_number(&r);
+	} else if (event[4] == EVENT_GTID_MYSQL) {
+		take_bytes(&r, COMMIT_TIME_AT);
+		at = take_bytes(&r, COMMIT_TIME_SIZE);
+		if (at != NULL && (at[COMMIT_TIME_SIZE - 1] & 0x80) != 0)
+			at = take_bytes(&r, COMMIT_TIME_SIZE);
+		if (at != NULL)
+			microseconds = little(at, COMMIT_TIME_SIZE);
+	}
+	if (microseconds == 0)
+		return (int64_t)little(event, 4) * 1000 + 999;
+	return (int64_t)(microseconds / 1000);
+}
+
+static int select_events(const unsigned char *data, size_t size, struct binlog_selection *sel, struct err *e)
+{
+	size_t at = MAGIC_SIZE + event_size(data, size, MAGIC_SIZE), len, begin = 0; /* begin: of a wanted transaction */
+	size_t skip = ftell(sel->out) > 0 ? MAGIC_SIZE : 0;
+	struct binlog_state s = {.set = sel->set};
+	int rc = ERR_OK;
+
+	fwrite(data + skip, 1, at - skip, sel->out); /* the format description */
+	sel->is_reached = gtid_is_within(&sel->until, &s.set, NULL);
+	for (; !sel->is_reached && (len = event_size(data, size, at)) != 0; at += len) {
+		if ((rc = check_event(data + at, len, e)) != ERR_OK)
+			break;
+		take_event(data + at, len, &s);
+		if (is_gtid(data + at) && !is_known_transaction(&s, &s.set)) {
+			if (begin != 0) {
+				rc = err_set(e, ERR_PROTOCOL, "the log has a transaction without an end");
+				break;
+			}
+			begin = at;
+			sel->is_reached = sel->until_ms != 0 && commit_ms(data + at, len) > sel->until_ms &&
+			                  commit_ms(data + at, len) <= sel->plausible_ms;
+		} else if (begin != 0 && s.key[0] == '\0') {
+			fwrite(data + begin, 1, at + len - begin, sel->out);
+			begin = 0;
+			sel->is_reached = gtid_is_within(&sel->until, &s.set, NULL);
+		}
+	}
+	sel->set = s.set;
+	if (rc == ERR_OK && ferror(sel->out))
+		return err_sys(e, errno, "write the selected transactions");
+	return rc;
+}
+
+int binlog_select(const char *path, struct binlog_selection *selection, struct err *e)
+{
+	struct binlog_state header = {0};
+	const unsigned char *data;
+	size_t size;
+	int rc = binlog_read_prefix(path, 0, &header, e);
+
+	if (rc == ERR_OK && !gtid_is_within(&header.set, &selection->set, NULL))
+		rc = name_file(err_set(e, ERR_PROTOCOL, "transactions are missing before a binary log"), path, e);
+	gtid_done(&header.set);
+	if (rc != ERR_OK || (rc = map_file(path, &data, &size, e)) != ERR_OK)
+		return rc;
+	rc = select_events(data, size, selection, e);
+	unmap_file(data, size);
+	return name_file(rc, path, e);
 }

@@ -7,6 +7,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdio.h>
 
 /* What has been read of a series of log files. Zero-initialised is empty; gtid_done(&set) frees. */
 struct binlog_state {
@@ -45,5 +46,24 @@ int binlog_rest(const char *dir, const struct gtid_set *known, struct buf *ret_f
 /* The same for one file's bytes. */
 int binlog_find(const unsigned char *data, size_t size, const struct gtid_set *known, size_t *ret_offset,
                 struct err *e) MUST_USE;
+
+/* Cut the transactions that `known` lacks off a crashed MySQL's binary log, if they are InnoDB's and in its last file. */
+int binlog_revoke(const char *dir, const struct gtid_set *known, bool *ret_is_cut, struct err *e) MUST_USE;
+
+/* Add what one file has before this offset. 0: only its header. The server may be writing to it. */
+int binlog_read_prefix(const char *path, size_t offset, struct binlog_state *state, struct err *e) MUST_USE;
+
+/* Transactions of several files that are collected into one. */
+struct binlog_selection {
+	FILE *out;
+	struct gtid_set set;   /* these are skipped; the selected ones are added */
+	struct gtid_set until; /* stop as soon as set has these */
+	int64_t until_ms;      /* or before the first one that may have been committed later; 0: no such limit */
+	int64_t plausible_ms;  /* times after this do not count */
+	bool is_reached;
+};
+
+/* Continue with the next file. ERR_PROTOCOL also if transactions before it are missing. */
+int binlog_select(const char *path, struct binlog_selection *selection, struct err *e) MUST_USE;
 
 #endif

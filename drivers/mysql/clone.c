@@ -75,7 +75,7 @@ static int receive(struct driver_ctx *ctx, MYSQL *peer, const char *dir, struct 
 }
 
 /* MariaDB 11.1 renamed the files in which a copy describes itself. */
-static char *info_path(const char *dir, const char *name, char *buf)
+char *my_copy_info_path(const char *dir, const char *name, char *buf)
 {
 	snprintf(buf, MY_PATH_SIZE, "%s/mariadb_backup_%s", dir, name);
 	if (!file_exists(buf))
@@ -83,14 +83,14 @@ static char *info_path(const char *dir, const char *name, char *buf)
 	return buf;
 }
 
-static int prepare(struct driver_ctx *ctx, const char *dir, struct err *e)
+int my_prepare_copy(struct driver_ctx *ctx, const char *dir, struct err *e)
 {
 	char program[MY_PATH_SIZE], target[MY_PATH_SIZE + 16], path[MY_PATH_SIZE];
 	const char *argv[] = {program, "--no-defaults", "--prepare", target, NULL};
 	struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS};
 	int rc = my_find_program(ctx, "mariadb-backup", program, e);
 
-	if (rc == ERR_OK && !file_exists(info_path(dir, "info", path))) /* the last file of a copy */
+	if (rc == ERR_OK && !file_exists(my_copy_info_path(dir, "info", path))) /* the last file of a copy */
 		return err_set(e, ERR_IO, "the copy is incomplete: see clone.log on the source node");
 	snprintf(target, sizeof target, "--target-dir=%s", dir);
 	return rc == ERR_OK ? tool_run(&t, NULL, e) : rc;
@@ -104,7 +104,7 @@ static int write_seed(const char *dir, struct gtid_set *all, struct err *e)
 	const char *last;
 	int rc;
 
-	rc = file_read_tail(info_path(dir, "binlog_info", path), 65536, &notes, e);
+	rc = file_read_tail(my_copy_info_path(dir, "binlog_info", path), 65536, &notes, e);
 	if (rc != ERR_OK)
 		return rc;
 	last = notes.data != NULL ? strrchr(notes.data, '\t') : NULL;
@@ -122,7 +122,7 @@ static int copy_files(struct driver_ctx *ctx, MYSQL *peer, const char *dir, stru
 {
 	int rc = file_make_dirs(dir, 0700, e);
 
-	if (rc != ERR_OK || (rc = receive(ctx, peer, dir, e)) != ERR_OK || (rc = prepare(ctx, dir, e)) != ERR_OK)
+	if (rc != ERR_OK || (rc = receive(ctx, peer, dir, e)) != ERR_OK || (rc = my_prepare_copy(ctx, dir, e)) != ERR_OK)
 		return rc;
 	return (rc = write_seed(dir, all, e)) == ERR_OK ? tree_sync(&(struct tree){dir, NULL}, e) : rc;
 }

@@ -23,7 +23,7 @@
 #define START_LIMIT_MS   120000
 
 /* As for a start, without what refers to the instance's own data or log. */
-static int add_group_settings(struct driver_ctx *ctx, json_t *settings, struct err *e)
+int my_add_group_settings(struct driver_ctx *ctx, json_t *settings, struct err *e)
 {
 	char loose[OPTION_NAME_SIZE + 8];
 	struct buf document = {0};
@@ -71,7 +71,7 @@ static int write_options(struct driver_ctx *ctx, const struct dbd_msg *order, co
 	json_t *settings = json_object();
 	int rc;
 
-	if ((rc = add_group_settings(ctx, settings, e)) == ERR_OK &&
+	if ((rc = my_add_group_settings(ctx, settings, e)) == ERR_OK &&
 	    (rc = add_donor_settings(ctx, order, settings, e)) == ERR_OK)
 		rc = options_write_scratch(ctx, path, settings, e);
 	json_decref(settings);

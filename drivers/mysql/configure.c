@@ -9,6 +9,7 @@
 #include "drivers/mysql/options.h"
 #include "drivers/mysql/startable.h"
 #include "drivers/mysql/tls.h"
+#include "drivers/mysql/trial.h"
 
 #include <ctype.h>
 #include <mysqld_error.h>
@@ -220,22 +221,61 @@ static int try_scope(struct driver_ctx *ctx, const char *document, const char *s
 	return rc;
 }
 
+/* MySQL's trial takes seconds, so it is kept for changes that only a start applies. */
+static bool needs_trial(struct driver_ctx *ctx, json_t *settings, const json_t *applied)
+{
+	const char *name;
+	json_t *value;
+
+	if (my_of(ctx)->f->is_mariadb)
+		return !json_equal(settings, applied);
+	json_object_foreach(settings, name, value)
+	{
+		if (!json_equal(value, json_object_get(applied, name)) && needs_restart(ctx, name))
+			return true;
+	}
+	return false;
+}
+
+/* A failure that the settings in effect have too says nothing. */
+static int try_start(struct driver_ctx *ctx, MYSQL *server, json_t *settings, struct err *e)
+{
+	char path[MY_PATH_SIZE];
+	json_t *applied = json_load_file(my_run_path(ctx, MY_APPLIED, path), 0, NULL);
+	struct err why = ERR_INIT, current = ERR_INIT;
+	int rc = ERR_OK;
+
+	if (needs_trial(ctx, settings, applied) && my_trial(ctx, server, settings, &why) == ERR_INVAL &&
+	    (my_trial(ctx, server, applied, &current) != ERR_INVAL || strcmp(why.text, current.text) != 0))
+		rc = err_set(e, ERR_INVAL, "the server would not start: %.300s", why.text);
+	json_decref(applied);
+	return rc;
+}
+
 int configure_try(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	char scopes[DOCUMENT_SCOPES_MAX][DOCUMENT_SCOPE_SIZE];
 	struct buf document = {0};
+	MYSQL *server = NULL;
+	json_t *at_start;
+	unsigned count;
 	int rc = document_read(ctx, "candidate", &document, e);
-	unsigned count = rc == ERR_OK ? document_scopes(document.data, scopes) : 0;
 
 	(void)order;
-	if (rc == ERR_OK) {
-		json_t *at_start = options_of_role(ctx, document.data, false);
-
-		rc = startable_check(ctx, at_start, e);
-		json_decref(at_start);
-	}
+	if (rc != ERR_OK)
+		return rc;
+	count = document_scopes(document.data, scopes);
+	at_start = options_of_role(ctx, document.data, false);
+	if (my_has_started(ctx))
+		rc = my_open_own(ctx, MY_QUERY_MS, &server, e);
+	if (rc == ERR_OK)
+		rc = startable_check(ctx, server, at_start, e);
 	for (unsigned i = 0; rc == ERR_OK && i < count; i++)
 		rc = try_scope(ctx, document.data, scopes[i], e);
+	if (rc == ERR_OK && server != NULL)
+		rc = try_start(ctx, server, at_start, e);
+	mysql_close(server);
+	json_decref(at_start);
 	buf_done(&document);
 	return rc;
 }

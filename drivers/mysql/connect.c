@@ -1,4 +1,5 @@
 #include "core/base/clock.h"
+#include "drivers/common/abandoned.h"
 #include "drivers/common/auth.h"
 #include "drivers/mysql/my.h"
 #include "drivers/mysql/tls.h"
@@ -65,9 +66,13 @@ static int set_session(MYSQL *conn, int64_t until_ms)
 int my_open(const struct call_address *to, int limit_ms, MYSQL **ret, struct err *e)
 {
 	int64_t until_ms = clock_now_ms() + limit_ms;
-	MYSQL *conn = mysql_init(NULL);
-	int rc;
+	const char *server = to->socket != NULL ? to->socket : to->host;
+	MYSQL *conn;
+	int rc = abandoned_wait(server, limit_ms, e);
 
+	if (rc != ERR_OK)
+		return rc;
+	conn = mysql_init(NULL);
 	if (conn == NULL)
 		return err_set(e, ERR_NOMEM, "out of memory for a connection");
 	if ((rc = call_connect(conn, to, until_ms)) == ERR_OK &&
@@ -75,8 +80,12 @@ int my_open(const struct call_address *to, int limit_ms, MYSQL **ret, struct err
 		*ret = conn;
 		return ERR_OK;
 	}
-	rc = rc == ERR_TIMEOUT ? err_set(e, ERR_TIMEOUT, "the server did not accept a connection within %d ms", limit_ms)
-	                       : say_error(conn, e);
+	if (rc == ERR_TIMEOUT) {
+		abandoned_add(server, call_socket(conn));
+		err_set(e, ERR_TIMEOUT, "the server did not accept a connection within %d ms", limit_ms);
+	} else {
+		rc = say_error(conn, e);
+	}
 	mysql_close(conn);
 	return rc;
 }
@@ -145,8 +154,10 @@ int my_run(MYSQL *conn, const char *sql, int limit_ms, MYSQL_RES **ret, struct e
 
 	if (rc == ERR_OK)
 		rc = call_result(conn, &r, until_ms);
-	if (rc == ERR_TIMEOUT)
+	if (rc == ERR_TIMEOUT) {
+		abandoned_add(conn->unix_socket != NULL ? conn->unix_socket : conn->host, call_socket(conn));
 		return err_set(e, ERR_TIMEOUT, "the server did not answer \"%.60s\" within %d ms", sql, limit_ms);
+	}
 	if (rc != ERR_OK)
 		return say_error(conn, e);
 	if (ret != NULL)

@@ -97,7 +97,7 @@ int my_add_admin(struct driver_ctx *ctx, bool is_new, struct err *e)
 }
 
 /* The database's name, which is also the domain or server id of its promotions (gtid.h). */
-static void draw_id(struct driver_ctx *ctx, struct my_id *ret)
+void my_draw_id(struct driver_ctx *ctx, struct my_id *ret)
 {
 	uint32_t v[4];
 
@@ -161,7 +161,7 @@ int my_create(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 
 	if (rc != ERR_OK)
 		return rc;
-	draw_id(ctx, &id);
+	my_draw_id(ctx, &id);
 	if (is_new)
 		rc = make_database(ctx, e);
 	else if (is_foreign(ctx))

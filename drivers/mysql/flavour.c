@@ -25,6 +25,7 @@ static const struct my_flavour flavours[] = {
         {
                 .engine = "mariadb",
                 .program = "mariadbd",
+                .log_reader = "mariadb-binlog",
                 .is_mariadb = true,
                 .max_acks = 1,
                 .io_running = "Slave_IO_Running",
@@ -102,6 +103,7 @@ static const struct my_flavour flavours[] = {
         {
                 .engine = "mysql",
                 .program = "mysqld",
+                .log_reader = "mysqlbinlog",
                 .is_mariadb = false,
                 .max_acks = 65535,
                 .io_running = "Replica_IO_Running",

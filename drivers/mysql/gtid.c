@@ -90,6 +90,17 @@ int gtid_parse(struct gtid_set *s, const char *text, struct err *e)
 	return rc;
 }
 
+void gtid_format(const struct gtid_set *s, struct buf *out)
+{
+	buf_puts(out, "");
+	for (size_t i = 0; i < s->count; i++) {
+		buf_printf(out, "%s%s", i > 0 ? "," : "", s->ranges[i].key);
+		if (is_uuid(s->ranges[i].key))
+			buf_printf(out, ":%" PRIu64, s->ranges[i].first);
+		buf_printf(out, "-%" PRIu64, s->ranges[i].last);
+	}
+}
+
 static bool is_mark(const struct gtid_range *r)
 {
 	if (is_uuid(r->key))

@@ -38,6 +38,8 @@ struct gtid_set {
 void gtid_add(struct gtid_set *s, const char *key, uint64_t first, uint64_t last);
 /* Add what text names. ERR_PROTOCOL: it is no such set; some of it may have been added. */
 int gtid_parse(struct gtid_set *s, const char *text, struct err *e) MUST_USE;
+/* Append a text that gtid_parse reads back. */
+void gtid_format(const struct gtid_set *s, struct buf *out);
 void gtid_done(struct gtid_set *s);
 
 /* How many transactions, marks included: grows with each one and is the same on all who have the same ones. */

@@ -1,9 +1,9 @@
 /* Told to stop receiving, MariaDB calls its upstream once more to say goodbye, and waits for seconds when that host is gone.
  * The call is cut short here: a failover waits for it. This needs what a debugger needs; where that is forbidden, it takes
  * those seconds. */
+#include "drivers/common/sockets.h"
 #include "drivers/mysql/my.h"
 
-#include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -33,23 +33,10 @@ static void shut(pid_t server, int fd, unsigned long inode)
 /* Nothing happens if the socket is another process's. */
 static void shut_if_owned(pid_t server, unsigned long inode)
 {
-	char path[64], link[64], wanted[64];
-	struct dirent *d;
-	DIR *dir;
+	int fd = sockets_find_fd(server, inode);
 
-	snprintf(path, sizeof path, "/proc/%d/fd", (int)server);
-	dir = opendir(path);
-	if (dir == NULL)
-		return;
-	snprintf(wanted, sizeof wanted, "socket:[%lu]", inode);
-	while ((d = readdir(dir)) != NULL) {
-		ssize_t n = readlinkat(dirfd(dir), d->d_name, link, sizeof link - 1);
-
-		link[n > 0 ? n : 0] = '\0';
-		if (strcmp(link, wanted) == 0)
-			shut(server, atoi(d->d_name), inode);
-	}
-	closedir(dir);
+	if (fd >= 0)
+		shut(server, fd, inode);
 }
 
 /* The table has the sockets of the whole network namespace, where others are trying to reach the same host. */

@@ -4,6 +4,7 @@
 #include "drivers/common/file.h"
 #include "drivers/common/set_aside.h"
 #include "drivers/common/swap.h"
+#include "drivers/mysql/external_tables.h"
 #include "drivers/mysql/my.h"
 #include "drivers/mysql/options.h"
 
@@ -260,7 +261,7 @@ int layout_clear(const struct driver_ctx *ctx, struct err *e)
 
 /* The outside files are linked into the data directory meanwhile, so that the entry is a database that runs by itself. Its
  * index must not name the live server's files. order NULL: only check the space. */
-int layout_set_aside(const struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+static int set_aside(const struct driver_ctx *ctx, const struct dbd_msg *order, bool is_rewind, struct err *e)
 {
 	const char *follow[PLACE_COUNT * PATTERNS + 1] = {NULL};
 	struct place *places = mem_alloc(PLACE_COUNT * sizeof *places);
@@ -275,11 +276,23 @@ int layout_set_aside(const struct driver_ctx *ctx, const struct dbd_msg *order, 
 	rc = visit_outside(ctx, false, add_link, e);
 	if (rc == ERR_OK && order != NULL && places[0].is_outside)
 		rc = rewrite_index(ctx, join(ctx->inst->data_dir, "binlog.index", index), NULL, e);
-	if (rc == ERR_OK)
+	if (rc == ERR_OK && is_rewind)
+		rc = set_aside_before_rewind(ctx, order, follow, e);
+	else if (rc == ERR_OK)
 		rc = order != NULL ? set_aside_data_dir(ctx, order, follow, e) : set_aside_check_space(ctx, follow, e);
 	restored = layout_prepare(ctx, rc == ERR_OK ? e : NULL);
 	free(places);
 	return rc == ERR_OK ? restored : rc;
+}
+
+int layout_set_aside(const struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	return set_aside(ctx, order, false, e);
+}
+
+int layout_keep(const struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	return set_aside(ctx, order, true, e);
 }
 
 int layout_check_space(const struct driver_ctx *ctx, struct err *e)
@@ -323,5 +336,5 @@ int layout_swap(const struct driver_ctx *ctx, const char *copy, struct err *e)
 	for (size_t i = 1; rc == ERR_OK && i < PLACE_COUNT; i++) /* a copy has no binary logs */
 		if (find_place(ctx, i, &p))
 			rc = visit_dir(ctx, &p, ctx->inst->data_dir, move_out, e);
-	return rc;
+	return rc == ERR_OK ? external_tables_place(ctx, e) : rc;
 }

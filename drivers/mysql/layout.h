@@ -29,4 +29,7 @@ int layout_set_aside(const struct driver_ctx *ctx, const struct dbd_msg *order, 
 /* swap_data_dir, with every file in its configured place afterwards. */
 int layout_swap(const struct driver_ctx *ctx, const char *copy, struct err *e) MUST_USE;
 
+/* set_aside_before_rewind, with the files outside the data directory. */
+int layout_keep(const struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e) MUST_USE;
+
 #endif

@@ -41,12 +41,12 @@
 #define MY_STATEMENT_MS  10000 /* for those that wait for threads or the disk */
 #define MY_PEER_LIMIT_MS 3000
 #define MY_SETTLE_MS     300 /* before an account is restored: a script may be about to create it again */
-#define MY_USER_SIZE     33 /* MySQL's longest user name */
+#define MY_USER_SIZE     33  /* MySQL's longest user name */
 #define MY_PATH_SIZE     (DRIVER_PATH_SIZE + 64)
 
 /* What differs between the flavours: names and statements. flavour.c has them in this order. */
 struct my_flavour {
-	const char *engine, *program;
+	const char *engine, *program, *log_reader; /* engine is also the name of the client program */
 	bool is_mariadb;
 	unsigned max_acks; /* commits can wait for so many replicas */
 	/* columns of the receiver's status */
@@ -75,19 +75,19 @@ struct my_flavour {
 	const char *ack_is_on;
 	const char *connections;   /* max_connections, max_user_connections, and how many there are */
 	const char *applier_error; /* the cause, where the receiver's status has only a summary; NULL: it has the cause */
-	const char *skips_errors;         /* the variable that makes the applier ignore errors; "": none */
-	const char *committed;            /* the part of `executed` that is on disk; NULL: see flushed.h */
-	const char *install[3];           /* program and options that make a database, after the option file */
-	const char *by_socket;            /* an account that an OS user has through the socket */
+	const char *skips_errors;  /* the variable that makes the applier ignore errors; "": none */
+	const char *committed;     /* the part of `executed` that is on disk; NULL: see flushed.h */
+	const char *install[3];    /* program and options that make a database, after the option file */
+	const char *by_socket;     /* an account that an OS user has through the socket */
 	const char *grants, *table_grant;
 	/* From the grant tables, for an appended condition. `admins` counts those that can log in through the socket.
 	 * `accounts` has user, host, ssl_type, has a password, is locked, and is otherwise as accounts.c creates it. */
 	const char *admins, *accounts;
 	const char *admin_privileges; /* comma separated, quoted: what mha-dbd needs besides those that both servers have */
-	const char *event_grant;   /* lets an account read `events`; may be NULL */
-	const char *events;        /* key and status of each scheduled event (events.c) */
-	const char *drop_password; /* of the accounts that match an appended condition, which become ordinary ones */
-	const char *session;       /* completes the settings of our sessions */
+	const char *event_grant;      /* lets an account read `events`; may be NULL */
+	const char *events;           /* key and status of each scheduled event (events.c) */
+	const char *drop_password;    /* of the accounts that match an appended condition, which become ordinary ones */
+	const char *session;          /* completes the settings of our sessions */
 	const char *reload_tls;
 	const char *refusal; /* the variable that makes this server refuse writes; "": none */
 };
@@ -119,15 +119,16 @@ struct my {
 	unsigned stuck; /* how often in a row commits were seen to wait in vain */
 	unsigned quiet; /* how often in a row nothing came from an upstream that takes no sessions, at which position */
 	uint64_t quiet_at;
+	bool was_attached;     /* the keeper last saw the receiver and the applier running */
+	unsigned source_waits; /* how often in a row the upstream's promotion was waited for in vain */
 	/* durability.c */
 	uint64_t replicated;  /* position that enough synchronous replicas have */
 	uint64_t catch_up_to; /* position that they need before a fault ends; 0: not set */
 	unsigned strangers;   /* how often in a row a replica that is not synchronous was acknowledging */
 	struct flushed flushed;
-	MYSQL *fence;    /* halt.c: holds the lock that stops commits */
+	MYSQL *fence; /* halt.c: holds the lock that stops commits */
 	struct peer peers[PEER_COUNT];
 	bool has_certificate; /* my_open_peer: the last connection was made with this node's certificate */
-	unsigned full;        /* how often in a row all client connections were in use */
 	unsigned lockouts;    /* how often in a row our account could not be restored */
 	/* What a stopped server's files said, and when MY_ID, which every start replaces, had last changed by then. */
 	struct dbd_report stopped;
@@ -304,6 +305,15 @@ int my_serve_clones(struct driver_ctx *ctx, struct err *e) MUST_USE;
 int my_clone(struct driver_ctx *ctx, const struct dbd_msg *order, const char *dir, struct err *e) MUST_USE;
 /* clone_plugin.c: the same by MySQL's own means, without MY_ID; a copy made so knows what it has. */
 int my_clone_by_plugin(struct driver_ctx *ctx, const struct dbd_msg *order, const char *dir, struct err *e) MUST_USE;
+/* clone_plugin.c: add the group's settings, as a temporary server needs them, to the object `settings`. */
+int my_add_group_settings(struct driver_ctx *ctx, json_t *settings, struct err *e) MUST_USE;
+/* clone.c: make mariadb-backup's copy consistent; the path of one of its notes (buf: MY_PATH_SIZE, returned). */
+int my_prepare_copy(struct driver_ctx *ctx, const char *dir, struct err *e) MUST_USE;
+char *my_copy_info_path(const char *dir, const char *name, char *buf);
+/* rebuild.c: the copy at <data_dir>/SWAP_NEW becomes the data directory. */
+int my_exchange(struct driver_ctx *ctx, const char *copy, const struct my_role *role, struct err *e) MUST_USE;
+/* create.c: the id of a new database. */
+void my_draw_id(struct driver_ctx *ctx, struct my_id *ret);
 /* Tell a clone at its first start which transactions it has. */
 int my_sow_seed(struct driver_ctx *ctx, struct err *e) MUST_USE;
 
@@ -317,7 +327,6 @@ bool my_restore_replica_accounts(struct driver_ctx *ctx);
 int my_add_admin(struct driver_ctx *ctx, bool is_new, struct err *e) MUST_USE;
 int my_peers(struct driver_ctx *ctx, struct err *e);
 int my_knock(struct driver_ctx *ctx, struct err *e);
-int my_activity(struct driver_ctx *ctx, struct dbd_report *ret, struct err *e);
 int my_upkeep(struct driver_ctx *ctx, struct err *e);
 void my_probe(struct driver_ctx *ctx, struct dbd_report *ret);
 int my_check_create(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e);
@@ -330,6 +339,7 @@ int my_detach(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 int my_sync_set(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e);
 int my_checkpoint(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e);
 int my_halt(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e);
+int my_compare_log(struct driver_ctx *ctx, const struct dbd_msg *order, enum log_relation *ret, struct err *e);
 int my_rewind(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e);
 int my_rebuild(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e);
 

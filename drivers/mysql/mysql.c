@@ -1,10 +1,13 @@
 #include "drivers/mysql/mysql.h"
 
 #include "drivers/common/file.h"
+#include "drivers/mysql/backup.h"
+#include "drivers/mysql/clients.h"
 #include "drivers/mysql/configure.h"
-#include "drivers/mysql/drain.h"
 #include "drivers/mysql/hazards.h"
+#include "drivers/mysql/inspect.h"
 #include "drivers/mysql/my.h"
+#include "drivers/mysql/scan.h"
 #include "drivers/mysql/survey.h"
 #include "drivers/mysql/unmanage.h"
 
@@ -63,13 +66,17 @@ static void close_driver(struct driver_ctx *ctx)
 	{                                                                                                                      \
 		.name = (engine_name), .fast_signal = SIGTERM, .immediate_signal = SIGKILL, .program = (program_name),         \
 		.is_fenced = is_fenced, .open = open_driver, .close = close_driver, .probe = my_probe, .peers = my_peers,      \
-		.knock = my_knock, .upkeep = my_upkeep, .activity = my_activity, .create = {my_create, 24 * HOURS},            \
+		.scan = &my_scan_steps, .backup = &my_backup_steps,                                                            \
+		.knock = my_knock, .upkeep = my_upkeep, .observe_service = clients_observe, .list_sessions = clients_list,     \
+		.end_sessions = clients_end, .sessions_every_ms = CLIENTS_EVERY_MS, .create = {my_create, 24 * HOURS},         \
 		.start = {my_start, 24 * HOURS}, .promote = {my_promote, 24 * HOURS}, .follow = {my_follow, 24 * HOURS},       \
 		.detach = {my_detach, 30000}, .sync_set = {my_sync_set, 60000}, .checkpoint = {my_checkpoint, 10 * MINUTES},   \
-		.halt = {my_halt, 2500}, .drain = {drain_transactions, 2000}, .rewind = {my_rewind, DRIVER_STALL_MS},          \
-		.rebuild = {my_rebuild, DRIVER_STALL_MS}, .examine = hazards_examine, .survey = my_survey,                     \
-		.check_adoption = {my_check_create, 30000}, .configure = configure_apply,                                      \
-		.config_try = {configure_try, 30000}, .restart = {my_restart, 24 * HOURS}, .unmanage = my_unmanage,            \
+		.compare_log = my_compare_log,                                                                                 \
+		.halt = {my_halt, 2500}, .rewind = {my_rewind, DRIVER_STALL_MS}, .rebuild = {my_rebuild, DRIVER_STALL_MS},     \
+		.examine = hazards_examine, .survey = my_survey, .check_adoption = {my_check_create, 30000},                   \
+		.configure = configure_apply, .config_try = {configure_try, 30000}, .restart = {my_restart, 24 * HOURS},       \
+		.unmanage = my_unmanage,                                                                                       \
+		.inspect = &my_inspect,                                                                                        \
 	}
 
 const struct driver driver_mariadb = DRIVER("mariadb", "mariadbd");

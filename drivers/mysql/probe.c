@@ -11,16 +11,6 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#define LIMIT_MS       300 /* each statement */
-#define PROBE_LIMIT_MS 700 /* all of them */
-
-static int left_ms(int64_t until_ms)
-{
-	int64_t left = until_ms - clock_now_ms();
-
-	return left > LIMIT_MS ? LIMIT_MS : left > 1 ? (int)left : 1;
-}
-
 static void take_history(const struct gtid_set *all, struct dbd_report *ret)
 {
 	ret->position = gtid_position(all);
@@ -29,14 +19,14 @@ static void take_history(const struct gtid_set *all, struct dbd_report *ret)
 }
 
 /* The server does not stamp what it hears. Each message changes one of these; the first look proves nothing. */
-static int32_t measure_age(struct driver_ctx *ctx, const char *received, const char *log_position, int limit_ms)
+static int32_t measure_age(struct driver_ctx *ctx, const char *received, const char *log_position)
 {
 	struct my *my = my_of(ctx);
 	struct buf beats = {0};
 	char heard[sizeof my->heard];
 	int64_t now_ms = clock_now_ms();
 
-	if (my_text(my->conn, my->f->heartbeats, limit_ms, &beats, NULL) == ERR_OK) {
+	if (my_text(my->conn, my->f->heartbeats, DRIVER_PROBE_MS, &beats, NULL) == ERR_OK) {
 		snprintf(heard, sizeof heard, "%.20s %.20s %08x", beats.data != NULL ? beats.data : "", log_position,
 		         str_hash(received, strlen(received)));
 		if (strcmp(heard, my->heard) != 0)
@@ -49,24 +39,23 @@ static int32_t measure_age(struct driver_ctx *ctx, const char *received, const c
 	return my->heard_ms != 0 ? (int32_t)(now_ms - my->heard_ms) : -1;
 }
 
-static void take_applier(struct driver_ctx *ctx, MYSQL_RES *r, MYSQL_ROW row, int limit_ms, struct dbd_report *ret)
+static void take_applier(struct driver_ctx *ctx, MYSQL_RES *r, MYSQL_ROW row)
 {
+	struct observed_replica *seen = &ctx->replica;
 	struct my *my = my_of(ctx);
 	char text[MY_APPLIER_ERROR_SIZE];
 	struct buf cause = {0};
 
-	if (strtol(my_field(r, row, "SQL_Delay"), NULL, 10) != 0)
-		ctx->applied = 0;
-	if (ret->replication == DBD_REPLICATION_OK)
-		str_copy(ret->replication_text, sizeof ret->replication_text,
-		         my_field(r, row, my->f->is_mariadb ? "Slave_SQL_Running_State" : "Replica_SQL_Running_State"));
+	seen->is_delayed = strtol(my_field(r, row, "SQL_Delay"), NULL, 10) != 0;
+	str_copy(seen->applier_wait, sizeof seen->applier_wait,
+	         my_field(r, row, my->f->is_mariadb ? "Slave_SQL_Running_State" : "Replica_SQL_Running_State"));
 	if (!my_has_applier_error(my->f, r, row))
 		return;
 	if (my->f->applier_error != NULL && my->conn != NULL &&
-	    my_keep(ctx, my_text(my->conn, my->f->applier_error, limit_ms, &cause, NULL)) != ERR_OK)
+	    my_keep(ctx, my_text(my->conn, my->f->applier_error, DRIVER_PROBE_MS, &cause, NULL)) != ERR_OK)
 		buf_clear(&cause);
-	driver_replication(ret, DBD_REPLICATION_APPLIER_STOPPED, "the applier has stopped: %s",
-	                   my_applier_error(r, row, cause.len > 0 ? cause.data + strspn(cause.data, " ") : NULL, text));
+	str_copy(seen->applier_error, sizeof seen->applier_error,
+	         my_applier_error(r, row, cause.len > 0 ? cause.data + strspn(cause.data, " ") : NULL, text));
 	buf_done(&cause);
 }
 
@@ -76,19 +65,17 @@ static bool is_login_error(long code)
 	return code == 1045 || code == 1698 || code == 1130 || code == 3118 || code == 4151;
 }
 
-static void take_replication(struct driver_ctx *ctx, MYSQL_RES *r, int limit_ms, struct dbd_report *ret)
+static void take_replication(struct driver_ctx *ctx, MYSQL_RES *r, struct dbd_report *ret)
 {
 	char diverged[sizeof ret->replication_text];
-	const char *error = "";
-	long code = 0;
 	MYSQL_ROW row;
 
 	if (r != NULL && mysql_num_rows(r) > 0) {
 		mysql_data_seek(r, 0);
 		row = mysql_fetch_row(r);
-		take_applier(ctx, r, row, limit_ms, ret);
-		error = my_field(r, row, "Last_IO_Error");
-		code = strtol(my_field(r, row, "Last_IO_Errno"), NULL, 10);
+		take_applier(ctx, r, row);
+		str_copy(ctx->replica.receiver_error, sizeof ctx->replica.receiver_error, my_field(r, row, "Last_IO_Error"));
+		ctx->replica.is_login_refused = is_login_error(strtol(my_field(r, row, "Last_IO_Errno"), NULL, 10));
 	}
 	if (ret->is_receiving || ret->upstream[0] == '\0')
 		return;
@@ -96,14 +83,9 @@ static void take_replication(struct driver_ctx *ctx, MYSQL_RES *r, int limit_ms,
 	if (fault_get(ctx, MY_FAULT_RESET, diverged, sizeof diverged) ||
 	    fault_get(ctx, MY_FAULT_DIVERGED, diverged, sizeof diverged))
 		driver_replication(ret, DBD_REPLICATION_ERRANT, "%s", diverged);
-	if (is_login_error(code))
-		driver_replication(ret, DBD_REPLICATION_RECEIVER_FAILED, DRIVER_LOGIN_REFUSED, ret->upstream, error);
-	driver_replication(ret, DBD_REPLICATION_RECEIVER_FAILED, "not streaming from %s: %s", ret->upstream,
-	                   error[0] != '\0' ? error : "no connection");
 }
 
-static void take_receiver(struct driver_ctx *ctx, const struct my_role *role, MYSQL_RES *r, int limit_ms,
-                          struct dbd_report *ret)
+static void take_receiver(struct driver_ctx *ctx, const struct my_role *role, MYSQL_RES *r, struct dbd_report *ret)
 {
 	const struct my_flavour *f = my_of(ctx)->f;
 	MYSQL_ROW row = r != NULL ? mysql_fetch_row(r) : NULL;
@@ -118,9 +100,8 @@ static void take_receiver(struct driver_ctx *ctx, const struct my_role *role, MY
 	ret->is_receiving = role->upstream[0] != '\0' && strcmp(my_field(r, row, f->source_host), role->host) == 0 &&
 	                    strtoul(my_field(r, row, f->source_port), NULL, 10) == role->port;
 	ret->is_async = strcmp(my_field(r, row, f->source_user), ctx->inst->replication_user) == 0;
-	ret->received_age_ms =
-	        measure_age(ctx, my_field(r, row, f->received),
-	                    my_field(r, row, f->is_mariadb ? "Read_Master_Log_Pos" : "Read_Source_Log_Pos"), limit_ms);
+	ret->received_age_ms = measure_age(ctx, my_field(r, row, f->received),
+	                                   my_field(r, row, f->is_mariadb ? "Read_Master_Log_Pos" : "Read_Source_Log_Pos"));
 }
 
 /* Errant transactions count neither as received nor as applied. */
@@ -132,13 +113,13 @@ static void take_replica_history(struct driver_ctx *ctx, struct gtid_set *all, c
 
 	errant_split(ctx, all, &errant);
 	take_history(all, ret);
-	ctx->applied = ret->position;
+	ctx->replica.received = ctx->replica.applied = ret->position;
 	if (gtid_parse(&applied, executed, NULL) == ERR_OK) {
 		if (errant.count > 0)
 			errant_split(ctx, &applied, NULL);
-		ctx->applied = gtid_position(&applied);
+		ctx->replica.applied = gtid_position(&applied);
 	}
-	backlog = ret->position > ctx->applied ? ret->position - ctx->applied : 0;
+	backlog = ret->position > ctx->replica.applied ? ret->position - ctx->replica.applied : 0;
 	ret->backlog = backlog > UINT32_MAX ? UINT32_MAX : (uint32_t)backlog;
 	gtid_text(&errant, last, sizeof last);
 	if (errant.count > 0)
@@ -150,7 +131,7 @@ static void take_replica_history(struct driver_ctx *ctx, struct gtid_set *all, c
 
 /* What a replica has received is in its relay log, which is flushed after each event. A primary lists commits that are still
  * being written. */
-static void take_durable(struct driver_ctx *ctx, int limit_ms, struct dbd_report *ret)
+static void take_durable(struct driver_ctx *ctx, struct dbd_report *ret)
 {
 	struct flushed_point durable = {ret->position, ret->timeline};
 	struct my *my = my_of(ctx);
@@ -158,10 +139,10 @@ static void take_durable(struct driver_ctx *ctx, int limit_ms, struct dbd_report
 	struct buf text = {0};
 
 	if (ret->role == DBD_ROLE_PRIMARY && my->f->committed == NULL) {
-		flushed_update(ctx, &my->flushed, durable, limit_ms);
+		flushed_update(ctx, &my->flushed, durable, DRIVER_PROBE_MS);
 		durable = my->flushed.known;
 	} else if (ret->role == DBD_ROLE_PRIMARY) {
-		if (my_keep(ctx, my_text(my->conn, my->f->committed, limit_ms, &text, NULL)) != ERR_OK ||
+		if (my_keep(ctx, my_text(my->conn, my->f->committed, DRIVER_PROBE_MS, &text, NULL)) != ERR_OK ||
 		    gtid_parse(&committed, text.data != NULL ? text.data : "", NULL) != ERR_OK)
 			gtid_done(&committed);
 		durable = (struct flushed_point){gtid_position(&committed), gtid_timeline(&committed)};
@@ -191,18 +172,17 @@ static void take_running(struct driver_ctx *ctx, const struct buf *executed, MYS
 
 static void probe_running(struct driver_ctx *ctx, const struct my_role *role, struct dbd_report *ret)
 {
-	int64_t until_ms = clock_now_ms() + PROBE_LIMIT_MS;
 	struct my *my = my_of(ctx);
 	struct buf fenced = {0}, waits = {0}, executed = {0};
 	MYSQL_RES *r = NULL;
 	struct my_id id = {0};
 
-	if (my_connect(ctx, left_ms(until_ms), NULL) != ERR_OK)
+	if (my_connect(ctx, DRIVER_PROBE_MS, NULL) != ERR_OK)
 		return;
-	if (my_text(my->conn, my->f->is_fenced, left_ms(until_ms), &fenced, NULL) == ERR_OK && fenced.data != NULL &&
-	    my_text(my->conn, my->f->executed, left_ms(until_ms), &executed, NULL) == ERR_OK &&
-	    my_run(my->conn, my->f->receiver, left_ms(until_ms), &r, NULL) == ERR_OK &&
-	    my_text(my->conn, my->f->semi_is_on, left_ms(until_ms), &waits, NULL) == ERR_OK &&
+	if (my_text(my->conn, my->f->is_fenced, DRIVER_PROBE_MS, &fenced, NULL) == ERR_OK && fenced.data != NULL &&
+	    my_text(my->conn, my->f->executed, DRIVER_PROBE_MS, &executed, NULL) == ERR_OK &&
+	    my_run(my->conn, my->f->receiver, DRIVER_PROBE_MS, &r, NULL) == ERR_OK &&
+	    my_text(my->conn, my->f->semi_is_on, DRIVER_PROBE_MS, &waits, NULL) == ERR_OK &&
 	    my_id_read(ctx->inst->data_dir, &id, NULL) == ERR_OK) {
 		ret->is_accepting = 1;
 		ret->role = my_counts_as_primary(ctx, fenced.data[0] == '1') ? DBD_ROLE_PRIMARY : DBD_ROLE_REPLICA;
@@ -212,17 +192,17 @@ static void probe_running(struct driver_ctx *ctx, const struct my_role *role, st
 		my_disconnect(my); /* a late answer must not be taken for another one's */
 	}
 	if (ret->is_accepting && ret->role == DBD_ROLE_REPLICA) {
-		take_receiver(ctx, role, r, left_ms(until_ms), ret);
-		take_replication(ctx, r, left_ms(until_ms), ret);
+		take_receiver(ctx, role, r, ret);
+		take_replication(ctx, r, ret);
 	} else if (ret->is_accepting) {
 		if (waits.data != NULL && waits.data[0] == '1') {
 			str_copy(ret->sync_members, sizeof ret->sync_members, role->sync_members);
 			ret->sync_count = (uint16_t)role->sync_count;
 		}
-		my_read_standbys(ctx, left_ms(until_ms), ret);
+		my_read_standbys(ctx, DRIVER_PROBE_MS, ret);
 	}
 	if (ret->is_accepting && my->conn != NULL)
-		take_durable(ctx, left_ms(until_ms), ret);
+		take_durable(ctx, ret);
 	mysql_free_result(r);
 	buf_done(&fenced);
 	buf_done(&waits);

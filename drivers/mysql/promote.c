@@ -2,13 +2,13 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "drivers/common/file.h"
+#include "drivers/common/sessions.h"
 #include "drivers/mysql/completeness.h"
 #include "drivers/mysql/durability.h"
 #include "drivers/mysql/errant.h"
 #include "drivers/mysql/fault.h"
 #include "drivers/mysql/history.h"
 #include "drivers/mysql/memory_tables.h"
-#include "drivers/mysql/clients.h"
 #include "drivers/mysql/my.h"
 
 #include <stdio.h>
@@ -133,17 +133,12 @@ static int stop_applier(struct driver_ctx *ctx, const struct dbd_msg *order, str
 /* A dump or a report on this replica must not hold up its promotion. */
 static int drain(struct driver_ctx *ctx, const void *unused, struct err *e)
 {
-	static const char blocked_sql[] = "SELECT COUNT(*) FROM information_schema.processlist WHERE user = 'system user' AND "
-	                                  "state LIKE 'Waiting for % lock'";
 	int64_t until_ms = clock_now_ms() + DRAIN_LIMIT_MS;
-	long long blocked = 0;
 	int rc;
 
 	(void)unused;
 	while ((rc = my_drain(ctx, DRAIN_STEP_MS, e)) == ERR_TIMEOUT && clock_now_ms() < until_ms)
-		if (my_query_number(ctx, blocked_sql, &blocked, NULL) == ERR_OK && blocked > 0 &&
-		    (rc = clients_disconnect(ctx, 0, e)) != ERR_OK)
-			return rc;
+		sessions_end_readers(ctx);
 	return rc == ERR_TIMEOUT ? err_set(e, rc, "the relay log was not applied within %d ms", DRAIN_LIMIT_MS) : rc;
 }
 
@@ -159,6 +154,9 @@ static int take_over(struct driver_ctx *ctx, const struct my_role *role, const s
 	    (rc = errant_apply(ctx, drain, NULL, e)) != ERR_OK || (rc = stop_applier(ctx, order, e)) != ERR_OK ||
 	    (rc = my_query(ctx, f->forget, MY_STATEMENT_MS, NULL, e)) != ERR_OK ||
 	    (rc = my_query(ctx, f->ack_off, MY_STATEMENT_MS, NULL, e)) != ERR_OK)
+		return rc;
+	/* mariadb-backup records gtid_current_pos, which would omit what was written under an earlier server id. */
+	if ((rc = my_query(ctx, f->resume, MY_STATEMENT_MS, NULL, e)) != ERR_OK)
 		return rc;
 	ctx->is_committed = true;
 	snprintf(path, sizeof path, "%s/" MY_FENCED, ctx->inst->data_dir);

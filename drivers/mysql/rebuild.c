@@ -3,6 +3,7 @@
 #include "core/base/log.h"
 #include "drivers/common/meter.h"
 #include "drivers/mysql/binlog.h"
+#include "drivers/mysql/external_tables.h"
 #include "drivers/mysql/fault.h"
 #include "drivers/mysql/layout.h"
 #include "drivers/mysql/my.h"
@@ -63,6 +64,8 @@ static int prepare_dir(struct driver_ctx *ctx, const char *copy, bool *ret_has_d
 		return rc;
 	if (!is_ours && layout_require_unused(ctx, NULL) != ERR_OK)
 		*ret_has_data = true; /* the logs have outlived the data disk */
+	if (is_ours && !my_of(ctx)->f->is_mariadb && (rc = external_tables_gather(ctx, e)) != ERR_OK)
+		return rc; /* CLONE overwrites no file */
 	return *ret_has_data ? layout_check_space(ctx, e) : ERR_OK;
 }
 
@@ -73,18 +76,33 @@ static int set_aside(struct driver_ctx *ctx, const struct dbd_msg *order, struct
 	bool is_saved;
 	int rc = salvage(ctx, order, &is_saved, e);
 
+	if (rc == ERR_OK && my_of(ctx)->f->is_mariadb)
+		rc = external_tables_gather(ctx, e);
 	return rc == ERR_OK ? layout_set_aside(ctx, order, e) : rc;
+}
+
+int my_exchange(struct driver_ctx *ctx, const char *copy, const struct my_role *role, struct err *e)
+{
+	char marker[DRIVER_PATH_SIZE], other[DRIVER_PATH_SIZE];
+	int rc;
+
+	driver_path(ctx, MY_REBUILDING, marker);
+	if ((rc = file_write(marker, "", 0, e)) != ERR_OK || (rc = layout_swap(ctx, copy, e)) != ERR_OK ||
+	    (rc = file_remove(marker, e)) != ERR_OK || (rc = swap_remove_old(ctx->inst->data_dir, e)) != ERR_OK ||
+	    (rc = file_remove(driver_path(ctx, MY_CREATING, other), e)) != ERR_OK ||
+	    (rc = fault_clear(ctx, MY_FAULT_SETTING, e)) != ERR_OK)
+		return rc;
+	return my_role_write(ctx, role, e);
 }
 
 int my_rebuild(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
-	char copy[MY_PATH_SIZE], marker[DRIVER_PATH_SIZE], other[DRIVER_PATH_SIZE];
+	char copy[MY_PATH_SIZE];
 	struct my_role role;
 	bool has_data;
 	int rc;
 
 	snprintf(copy, sizeof copy, "%s/" SWAP_NEW, ctx->inst->data_dir);
-	driver_path(ctx, MY_REBUILDING, marker);
 	if ((rc = driver_require_stopped(ctx, e)) != ERR_OK || (rc = my_role_read(ctx, &role, e)) != ERR_OK ||
 	    (rc = my_role_set_upstream(&role, order, e)) != ERR_OK || (rc = tls_fetch(ctx, e)) != ERR_OK ||
 	    (rc = prepare_dir(ctx, copy, &has_data, e)) != ERR_OK)
@@ -97,16 +115,13 @@ int my_rebuild(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *
 	if (rc == ERR_OK)
 		rc = persisted_keep(ctx, copy, e);
 	if (rc != ERR_OK) {
+		if (!my_of(ctx)->f->is_mariadb && has_data && driver_require_stopped(ctx, NULL) == ERR_OK)
+			(void)!external_tables_gather(ctx, NULL); /* the old data does not start beside the copy's files */
 		if (file_remove_tree(copy, true, NULL) != ERR_OK)
 			return err_wrap(e, "(\"%s\" could not be removed)", copy);
 		return rc;
 	}
-	if ((rc = file_write(marker, "", 0, e)) != ERR_OK || (rc = layout_swap(ctx, copy, e)) != ERR_OK ||
-	    (rc = file_remove(marker, e)) != ERR_OK || (rc = swap_remove_old(ctx->inst->data_dir, e)) != ERR_OK ||
-	    (rc = file_remove(driver_path(ctx, MY_CREATING, other), e)) != ERR_OK ||
-	    (rc = fault_clear(ctx, MY_FAULT_SETTING, e)) != ERR_OK)
-		return rc;
-	return my_role_write(ctx, &role, e);
+	return my_exchange(ctx, copy, &role, e);
 }
 
 /* Started as a replica that acknowledges, MariaDB truncates its log at the first transaction that the crash left uncommitted in
@@ -135,7 +150,20 @@ static int compare_running(struct driver_ctx *ctx, const struct dbd_msg *order, 
 	return my_stop_and_wait(ctx, rc == ERR_OK ? e : NULL) != ERR_OK && rc == ERR_OK ? (int)e->code : rc;
 }
 
-/* The server is started only if its logs cannot be read, or if MariaDB's recovery may remove what is too much. GTIDs that MySQL
+/* A commit that waits for a replica is in the binary log and only prepared in InnoDB. MySQL's recovery rolls it back if the log
+ * lacks it. One that was committed after all keeps its GTID, which InnoDB stores too, so the comparison still finds it. */
+static int revoke_waiting(struct driver_ctx *ctx, const struct dbd_msg *order, const struct gtid_set *theirs, bool *ret_is_cut,
+                          struct err *e)
+{
+	bool is_saved;
+	int rc = salvage(ctx, order, &is_saved, e);
+
+	if (rc != ERR_OK || !is_saved)
+		return rc;
+	return binlog_revoke(ctx->inst->data_dir, theirs, ret_is_cut, e);
+}
+
+/* The server is started only if its logs cannot be read, or if crash recovery may remove what is too much. GTIDs that MySQL
  * has in no file are found before it is attached, and are in MY_BASE for the next rewind. */
 static int compare(struct driver_ctx *ctx, const struct dbd_msg *order, const struct my_role *role, bool *ret_has_parted,
                    struct err *e)
@@ -145,14 +173,32 @@ static int compare(struct driver_ctx *ctx, const struct dbd_msg *order, const st
 	struct gtid_set theirs = {0};
 	bool is_read = my_read_base(ctx, &log.set, NULL) == ERR_OK && binlog_read(dir, &log, NULL) == ERR_OK &&
 	               binlog_read_relay(dir, &log, NULL) == ERR_OK;
+	bool must_start = !is_read || my_of(ctx)->f->is_mariadb;
 	int rc = peer_history(ctx, order, &theirs, e);
 
 	*ret_has_parted = !is_read || !gtid_is_within(&log.set, &theirs, NULL);
-	if (rc == ERR_OK && *ret_has_parted && (!is_read || my_of(ctx)->f->is_mariadb))
+	if (rc == ERR_OK && *ret_has_parted && !must_start && role->sync_count > 0 && !ctx->driver->is_fenced(ctx->inst))
+		rc = revoke_waiting(ctx, order, &theirs, &must_start, e);
+	if (rc == ERR_OK && *ret_has_parted && must_start)
 		rc = compare_running(ctx, order, role, &theirs, ret_has_parted, e);
 	gtid_done(&log.set);
 	gtid_done(&theirs);
 	return rc;
+}
+
+/* GTIDs identify their transactions, because every start takes a new identity (identity.h). */
+int my_compare_log(struct driver_ctx *ctx, const struct dbd_msg *order, enum log_relation *ret, struct err *e)
+{
+	const struct my_role no_truncation = {0};
+	bool has_parted = true;
+	int rc;
+
+	if ((rc = driver_require_stopped(ctx, e)) != ERR_OK || (rc = my_check_system_id(ctx, order, e)) != ERR_OK ||
+	    (rc = my_check_whole(ctx, e)) != ERR_OK || (rc = tls_fetch(ctx, e)) != ERR_OK ||
+	    (rc = compare(ctx, order, &no_truncation, &has_parted, e)) != ERR_OK)
+		return rc;
+	*ret = has_parted ? LOG_DIVERGED : LOG_CONTAINED;
+	return ERR_OK;
 }
 
 /* These servers cannot take a commit back, so a former primary that has one too many becomes a copy of the peer. */
@@ -175,6 +221,8 @@ int my_rewind(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 	if (fault_get(ctx, MY_FAULT_PURGED, NULL, 0) || fault_get(ctx, MY_FAULT_RESET, NULL, 0))
 		return my_rebuild(ctx, order, e); /* replication cannot bring it up to date */
 	if ((rc = compare(ctx, order, &role, &has_parted, e)) != ERR_OK)
+		return rc;
+	if (!has_parted && order->mode == DBD_REJOIN_KEEP && (rc = layout_keep(ctx, order, e)) != ERR_OK)
 		return rc;
 	return has_parted ? replace(ctx, order, e) : my_role_write(ctx, &role, e);
 }

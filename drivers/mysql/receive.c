@@ -16,8 +16,8 @@
 #include <unistd.h>
 
 #define DRAIN_LIMIT_MS  40000
-#define DETACH_LIMIT_MS 8000
 #define SOURCE_WAIT_MS  500
+#define SOURCE_WAITS    3
 #define WAIT_MS         1000
 #define NEAR_MS         4000 /* half of what the agent waits for a replica that receives nothing */
 #define QUIET_LOOKS     2
@@ -318,6 +318,12 @@ static bool choose_user(struct driver_ctx *ctx, const struct my_role *role, MYSQ
 	return rc != ERR_NOMEM && rc != ERR_TIMEOUT;
 }
 
+static bool is_pointed_at(const struct my_flavour *f, MYSQL_RES *r, MYSQL_ROW row, const struct my_role *role)
+{
+	return strcmp(my_field(r, row, "Using_Gtid"), "No") != 0 && strcmp(my_field(r, row, f->source_host), role->host) == 0 &&
+	       strtoul(my_field(r, row, f->source_port), NULL, 10) == role->port;
+}
+
 /* As which user does it receive from there already? With is_any: or did, and would go on with what it has. "": it does not.
  * While MariaDB does not go by ids it only applies (my_keep_relay), and would go on receiving in the wrong place. */
 static int find_user(struct driver_ctx *ctx, const struct my_role *role, bool is_any, char user[MY_USER_SIZE], struct err *e)
@@ -330,9 +336,7 @@ static int find_user(struct driver_ctx *ctx, const struct my_role *role, bool is
 	user[0] = '\0';
 	if (rc == ERR_OK && r != NULL && (row = mysql_fetch_row(r)) != NULL &&
 	    (is_any || strcmp(my_field(r, row, f->io_running), "Yes") == 0) &&
-	    strcmp(my_field(r, row, f->sql_running), "Yes") == 0 && strcmp(my_field(r, row, "Using_Gtid"), "No") != 0 &&
-	    strcmp(my_field(r, row, f->source_host), role->host) == 0 &&
-	    strtoul(my_field(r, row, f->source_port), NULL, 10) == role->port)
+	    strcmp(my_field(r, row, f->sql_running), "Yes") == 0 && is_pointed_at(f, r, row, role))
 		str_copy(user, MY_USER_SIZE, my_field(r, row, f->source_user));
 	mysql_free_result(r);
 	return rc;
@@ -514,6 +518,21 @@ static bool wait_source(struct driver_ctx *ctx, MYSQL *upstream)
 	return true;
 }
 
+/* The upstream's promotion does not come about. This replica can take its place only after catching up from it, which is worth
+ * a later change of doors. */
+static bool must_catch_up(struct driver_ctx *ctx, MYSQL *upstream)
+{
+	struct gtid_set own = {0}, theirs = {0};
+	struct my *my = my_of(ctx);
+	bool is_behind = my->is_keeper && ++my->source_waits >= SOURCE_WAITS && my_own_history(ctx, &own, NULL) == ERR_OK &&
+	                 my_history(upstream, my->f, MY_QUERY_MS, &theirs, NULL) == ERR_OK &&
+	                 gtid_position(&own) < gtid_position(&theirs);
+
+	gtid_done(&own);
+	gtid_done(&theirs);
+	return is_behind;
+}
+
 /* Whether the upstream says that commits wait for no replica. */
 static bool is_upstream_async(struct driver_ctx *ctx, const struct my_role *role)
 {
@@ -529,6 +548,20 @@ static bool is_upstream_async(struct driver_ctx *ctx, const struct my_role *role
 	return is;
 }
 
+/* Backup tools stop the applier while they hold their locks. Starting it would wait for those locks and hang the backup. */
+static bool is_paused(struct driver_ctx *ctx, const struct my_role *role)
+{
+	const struct my_flavour *f = my_of(ctx)->f;
+	MYSQL_RES *r = NULL;
+	MYSQL_ROW row;
+	bool is = my_query(ctx, f->receiver, MY_QUERY_MS, &r, NULL) == ERR_OK && r != NULL &&
+	          (row = mysql_fetch_row(r)) != NULL && strcmp(my_field(r, row, f->io_running), "Yes") == 0 &&
+	          !my_has_applier_error(f, r, row) && is_pointed_at(f, r, row, role);
+
+	mysql_free_result(r);
+	return is;
+}
+
 int my_attach(struct driver_ctx *ctx, int drain_ms, struct err *e)
 {
 	char is[MY_USER_SIZE], user[MY_USER_SIZE], path[DRIVER_PATH_SIZE];
@@ -539,13 +572,18 @@ int my_attach(struct driver_ctx *ctx, int drain_ms, struct err *e)
 
 	if (rc != ERR_OK || role.upstream[0] == '\0' || (rc = find_user(ctx, &role, false, is, e)) != ERR_OK)
 		return rc;
+	if (is[0] == '\0' && my_of(ctx)->was_attached && is_paused(ctx, &role))
+		return ERR_OK;
+	my_of(ctx)->was_attached = my_of(ctx)->is_keeper && is[0] != '\0';
+	if (is[0] != '\0')
+		my_of(ctx)->source_waits = 0;
 	lacks_certificate = tls_certificate(ctx, path) != NULL && !presents_certificate(ctx);
 	if (!lacks_certificate && is[0] != '\0' &&
 	    (strcmp(is, my_sync_user(ctx->cfg->node, user)) == 0 || is_upstream_async(ctx, &role)))
 		return ERR_OK;
 	if (my_connect_peer(ctx, role.upstream, role.host, role.port, &upstream, NULL) != ERR_OK)
 		return ERR_OK; /* reports show that nothing is received; the keeper tries again */
-	if (wait_source(ctx, upstream) && choose_user(ctx, &role, upstream, user) &&
+	if ((wait_source(ctx, upstream) || must_catch_up(ctx, upstream)) && choose_user(ctx, &role, upstream, user) &&
 	    (strcmp(is, user) != 0 || (lacks_certificate && my_of(ctx)->has_certificate)))
 		rc = change_source(ctx, &role, upstream, user, drain_ms, e);
 	mysql_close(upstream);
@@ -643,7 +681,6 @@ int my_detach(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 	struct my_role role;
 	int fd, rc;
 
-	(void)order;
 	if (!my_has_started(ctx))
 		return err_set(e, ERR_REFUSED, "the server is stopped or starting, so there is no replication to stop");
 	if ((rc = require_replica(ctx, "there is no replication to stop", e)) != ERR_OK ||
@@ -655,7 +692,7 @@ int my_detach(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 	}
 	/* Returns when the receiver has ended; what it was in the middle of does not count as received. */
 	if (rc == ERR_OK)
-		rc = my_stop_receiver(ctx, DETACH_LIMIT_MS, e);
+		rc = my_stop_receiver(ctx, order->grace_ms, e);
 	close(fd);
 	return rc;
 }

@@ -13,6 +13,7 @@
 #define APPLY_LIMIT_MS (23 * 60 * 60000) /* as long as the replica was behind */
 #define READ_LIMIT_MS  (10 * 60000)
 #define NAME_SIZE      64
+#define PACKET_MAX     (1 << 30)
 
 /* What the relay log has and the server has not applied. */
 struct backlog {
@@ -60,7 +61,30 @@ static bool is_last_event(const struct backlog *b, const char *type, const char 
 	return strcmp(type, "Xid") == 0 || strcmp(type, "XA_prepare") == 0;
 }
 
-static int read_file(struct driver_ctx *ctx, const char *file, struct backlog *b, struct err *e)
+static int set_packet_limit(struct driver_ctx *ctx, long long bytes, struct err *e)
+{
+	char sql[64];
+
+	snprintf(sql, sizeof sql, "SET GLOBAL max_allowed_packet = %lld", bytes);
+	return my_query(ctx, sql, MY_STATEMENT_MS, NULL, e);
+}
+
+/* A session cannot list an event that exceeds its max_allowed_packet, and a row event may. A session's limit is the global one
+ * at the time of its login. The caller closes *ret, also after a failure. */
+static int open_reader(struct driver_ctx *ctx, MYSQL **ret, struct err *e)
+{
+	long long configured;
+	int restored, rc = my_query_number(ctx, "SELECT @@global.max_allowed_packet", &configured, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	if ((rc = set_packet_limit(ctx, PACKET_MAX, e)) == ERR_OK)
+		rc = my_open_own(ctx, MY_STATEMENT_MS, ret, e);
+	restored = set_packet_limit(ctx, configured, rc == ERR_OK ? e : NULL);
+	return rc == ERR_OK ? restored : rc;
+}
+
+static int read_file(MYSQL *reader, const char *file, struct backlog *b, struct err *e)
 {
 	char sql[NAME_SIZE + 32];
 	MYSQL_RES *r = NULL;
@@ -68,7 +92,7 @@ static int read_file(struct driver_ctx *ctx, const char *file, struct backlog *b
 	int rc;
 
 	snprintf(sql, sizeof sql, "SHOW RELAYLOG EVENTS IN '%.63s'", file);
-	rc = my_query(ctx, sql, READ_LIMIT_MS, &r, e);
+	rc = my_run(reader, sql, READ_LIMIT_MS, &r, e);
 	if (rc == ERR_OK && (r == NULL || mysql_num_rows(r) == 0))
 		rc = err_set(e, ERR_PROTOCOL, "the server lists no events");
 	while (rc == ERR_OK && (row = mysql_fetch_row(r)) != NULL) {
@@ -89,10 +113,14 @@ static int read_file(struct driver_ctx *ctx, const char *file, struct backlog *b
 static int find_backlog(struct driver_ctx *ctx, struct buf *files, bool is_start_enough, struct backlog *b, struct err *e)
 {
 	char *save = NULL, *path = strtok_r(files->data, "\n", &save);
+	MYSQL *reader = NULL;
 	int rc = my_executed(ctx, &b->applied, e);
 
+	if (rc == ERR_OK)
+		rc = open_reader(ctx, &reader, e);
 	for (; rc == ERR_OK && path != NULL && !(is_start_enough && b->file[0] != '\0'); path = strtok_r(NULL, "\n", &save))
-		rc = read_file(ctx, strrchr(path, '/') + 1, b, e);
+		rc = read_file(reader, strrchr(path, '/') + 1, b, e);
+	mysql_close(reader);
 	return rc;
 }
 

@@ -5,7 +5,6 @@
 #include "drivers/mysql/my.h"
 #include "drivers/common/set_aside.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 
 #define SALVAGE_LIMIT_MS (30 * 60000)
@@ -15,16 +14,6 @@
 static const char script[] = "set -o pipefail; IFS=$'\\n'; \"$1\" --no-defaults \"$2\" $4 |"
                              " sed -E '\\,^/\\*!100001 SET @@session\\.(gtid_seq_no|gtid_domain_id|server_id)=,d' >\"$3\"";
 
-/* As MySQL writes them; MariaDB looks for the place in the files. */
-static void write_set(const struct gtid_set *s, struct buf *out)
-{
-	size_t i;
-
-	for (i = 0; i < s->count; i++)
-		buf_printf(out, "%s%s:%" PRIu64 "-%" PRIu64, i > 0 ? "," : "", s->ranges[i].key, s->ranges[i].first,
-		           s->ranges[i].last);
-}
-
 static int write_script(struct driver_ctx *ctx, const struct dbd_msg *order, const char *option, const char *files,
                         struct err *e)
 {
@@ -32,7 +21,7 @@ static int write_script(struct driver_ctx *ctx, const struct dbd_msg *order, con
 	char program[MY_PATH_SIZE], path[sizeof entry.dir + 32], what[128];
 	const char *argv[] = {"/bin/bash", "-c", script, "mha-dbd", program, option, path, files, NULL};
 	struct tool t = {.argv = argv, .limit_ms = SALVAGE_LIMIT_MS};
-	int rc = my_find_program(ctx, my_of(ctx)->f->is_mariadb ? "mariadb-binlog" : "mysqlbinlog", program, e);
+	int rc = my_find_program(ctx, my_of(ctx)->f->log_reader, program, e);
 
 	if (rc != ERR_OK || (rc = set_aside_begin(ctx, order, "transactions", 0, &entry, e)) != ERR_OK)
 		return rc;
@@ -54,7 +43,7 @@ int my_salvage(struct driver_ctx *ctx, const struct dbd_msg *order, const struct
 		buf_printf(&option, "--start-position=%zu", offset);
 	} else {
 		buf_puts(&option, "--exclude-gtids=");
-		write_set(theirs, &option);
+		gtid_format(theirs, &option);
 	}
 	if (rc == ERR_OK && offset > 0)
 		rc = write_script(ctx, order, option.data, files.data, e);

@@ -4,6 +4,7 @@
 #include "drivers/common/file.h"
 #include "drivers/mysql/my.h"
 #include "drivers/mysql/options.h"
+#include "drivers/mysql/trial.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -15,7 +16,13 @@
 #include <sys/sysinfo.h>
 #include <unistd.h>
 
-typedef int check_fn(struct driver_ctx *ctx, const char *name, const char *value, struct err *e);
+struct setting {
+	const struct driver_ctx *ctx;
+	MYSQL *server; /* may be NULL */
+	const char *name, *value;
+};
+
+typedef int check_fn(const struct setting *s, struct err *e);
 
 /* ret: OPTION_VALUE_SIZE. */
 static bool get_setting(const struct driver_ctx *ctx, const json_t *settings, const char *name, char *ret)
@@ -55,120 +62,115 @@ static int check_access(const char *path, int mode, struct err *e)
 	return err_set(e, ERR_INVAL, "the server cannot use \"%s\": %s", path, strerror(errno));
 }
 
-static int check_readable(struct driver_ctx *ctx, const char *name, const char *value, struct err *e)
+static int check_readable(const struct setting *s, struct err *e)
 {
 	char path[MY_PATH_SIZE];
 
-	(void)name;
-	return check_access(resolve(ctx, value, path), R_OK, e);
+	return check_access(resolve(s->ctx, s->value, path), R_OK, e);
 }
 
-static int check_writable(struct driver_ctx *ctx, const char *name, const char *value, struct err *e)
+static int check_writable(const struct setting *s, struct err *e)
 {
 	char path[MY_PATH_SIZE];
 
-	(void)name;
-	if (file_exists(resolve(ctx, value, path)))
+	if (file_exists(resolve(s->ctx, s->value, path)))
 		return check_access(path, W_OK, e);
 	return check_access(dirname(path), W_OK | X_OK, e);
 }
 
-static int check_directories(struct driver_ctx *ctx, const char *name, const char *value, struct err *e)
+static int check_directories(const struct setting *s, struct err *e)
 {
 	char list[OPTION_VALUE_SIZE], path[MY_PATH_SIZE], *save = NULL;
 	int rc = ERR_OK;
 
-	(void)name;
-	str_copy(list, sizeof list, value);
+	str_copy(list, sizeof list, s->value);
 	for (char *dir = strtok_r(list, ":", &save); rc == ERR_OK && dir != NULL; dir = strtok_r(NULL, ":", &save))
-		rc = check_access(resolve(ctx, dir, path), W_OK | X_OK, e);
+		rc = check_access(resolve(s->ctx, dir, path), W_OK | X_OK, e);
 	return rc;
 }
 
-static int check_memory(struct driver_ctx *ctx, const char *name, const char *value, struct err *e)
+static int check_memory(const struct setting *s, struct err *e)
 {
 	struct sysinfo host;
 	double bytes;
 
-	(void)ctx, (void)name;
 	if (sysinfo(&host) != 0)
 		return ERR_OK;
 	bytes = (double)(host.totalram + host.totalswap) * host.mem_unit;
-	if (read_size(value) > bytes)
+	if (read_size(s->value) > bytes)
 		return err_set(e, ERR_INVAL, "this host has only %.0f MiB of memory and swap", bytes / (1 << 20));
 	return ERR_OK;
 }
 
-static int check_off(struct driver_ctx *ctx, const char *name, const char *value, struct err *e)
+static int check_off(const struct setting *s, struct err *e)
 {
-	(void)ctx, (void)name;
-	if (strcmp(value, "0") == 0 || strcasecmp(value, "off") == 0 || strcasecmp(value, "false") == 0)
+	if (strcmp(s->value, "0") == 0 || strcasecmp(s->value, "off") == 0 || strcasecmp(s->value, "false") == 0)
 		return ERR_OK;
 	return err_set(e, ERR_INVAL, "a server of a group must be able to write to InnoDB tables");
 }
 
-static int check_on(struct driver_ctx *ctx, const char *name, const char *value, struct err *e)
+static int check_on(const struct setting *s, struct err *e)
 {
-	if (check_off(ctx, name, value, NULL) == ERR_OK)
+	if (check_off(s, NULL) == ERR_OK)
 		return err_set(e, ERR_INVAL, "a server of a group needs it");
 	return ERR_OK;
 }
 
-static int check_unchanged(struct driver_ctx *ctx, const char *name, const char *value, struct err *e)
+static int check_unchanged(const struct setting *s, struct err *e)
 {
 	char sql[OPTION_NAME_SIZE + 32];
-	long long current = 0;
+	struct buf current = {0};
+	double wanted = strcmp(s->value, "ON") == 0 ? 1 : read_size(s->value);
 	int rc;
 
-	if (!my_has_started(ctx))
+	if (s->server == NULL)
 		return ERR_OK;
-	snprintf(sql, sizeof sql, "SELECT @@global.%s", name);
-	rc = my_query_number(ctx, sql, &current, e);
-	if (rc == ERR_OK && read_size(value) != (double)current)
-		return err_set(e, ERR_INVAL, "the database was created with %lld, which cannot be changed", current);
+	snprintf(sql, sizeof sql, "SELECT @@global.%s", s->name);
+	rc = my_text(s->server, sql, MY_QUERY_MS, &current, e);
+	if (current.len > 0 && wanted != read_size(current.data))
+		rc = err_set(e, ERR_INVAL, "the database was created with %s, which cannot be changed", current.data);
+	buf_done(&current);
 	return rc;
 }
 
 /* MariaDB has no data dictionary that would record it. */
-static int check_name_case(struct driver_ctx *ctx, const char *name, const char *value, struct err *e)
+static int check_name_case(const struct setting *s, struct err *e)
 {
-	if (my_of(ctx)->f->is_mariadb)
+	if (my_flavour_of(s->ctx->inst->engine)->is_mariadb)
 		return ERR_OK;
-	return check_unchanged(ctx, name, strcmp(value, "ON") == 0 ? "1" : value, e);
+	return check_unchanged(s, e);
 }
 
 /* Each file of the system tablespace is written NAME:SIZE. InnoDB refuses a first file of another size, unless it may grow. */
-static int check_data_file(struct driver_ctx *ctx, const char *name, const char *value, struct err *e)
+static int check_data_file(const struct setting *s, struct err *e)
 {
 	static const char first[] = "ibdata1:";
 	char path[MY_PATH_SIZE];
-	bool may_grow = strchr(value, ';') == NULL && strcasestr(value, "autoextend") != NULL;
+	bool may_grow = strchr(s->value, ';') == NULL && strcasestr(s->value, "autoextend") != NULL;
 	struct stat st;
 	double missing;
 
-	(void)name;
-	if (strncmp(value, first, strlen(first)) != 0)
+	if (strncmp(s->value, first, strlen(first)) != 0)
 		return err_set(e, ERR_INVAL, "it must begin with \"%s\"", first);
-	if (stat(resolve(ctx, "ibdata1", path), &st) != 0)
+	if (stat(resolve(s->ctx, "ibdata1", path), &st) != 0)
 		return ERR_OK;
-	missing = read_size(value + strlen(first)) - (double)st.st_size;
+	missing = read_size(s->value + strlen(first)) - (double)st.st_size;
 	if (missing > 0 || (missing <= -(1 << 20) && !may_grow))
 		return err_set(e, ERR_INVAL, "ibdata1 has %lld MiB", (long long)st.st_size >> 20);
 	return ERR_OK;
 }
 
-/* Time zones and storage engines are installed in the database. The session is not used again. */
-static int check_in_session(struct driver_ctx *ctx, const char *name, const char *value, struct err *e)
+/* Time zones and storage engines are installed in the database. */
+static int check_in_session(const struct setting *s, struct err *e)
 {
 	struct buf sql = {0};
 	int rc;
 
-	if (!my_has_started(ctx))
+	if (s->server == NULL)
 		return ERR_OK;
-	buf_printf(&sql, "SET SESSION %s = ", strcmp(name, "default_time_zone") == 0 ? "time_zone" : name);
-	my_add_literal(&sql, value);
-	rc = my_query(ctx, sql.data, MY_QUERY_MS, NULL, e);
-	my_disconnect(my_of(ctx));
+	buf_printf(&sql, "SET SESSION %s = ", strcmp(s->name, "default_time_zone") == 0 ? "time_zone" : s->name);
+	my_add_literal(&sql, s->value);
+	rc = my_run(s->server, sql.data, MY_QUERY_MS, NULL, e);
 	buf_done(&sql);
 	if (rc == ERR_SQL)
 		rc = e->code = ERR_INVAL;
@@ -199,14 +201,15 @@ static const struct {
         {"innodb_temp_tablespaces_dir", check_directories, NULL},
 };
 
-int startable_check(struct driver_ctx *ctx, const json_t *settings, struct err *e)
+int startable_check(const struct driver_ctx *ctx, MYSQL *server, const json_t *settings, struct err *e)
 {
 	char found[OPTION_VALUE_SIZE];
 
 	for (size_t i = 0; i < sizeof checks / sizeof checks[0]; i++) {
 		const char *value = get_setting(ctx, settings, checks[i].name, found) ? found : checks[i].fallback;
+		const struct setting s = {ctx, server, checks[i].name, value};
 
-		if (value != NULL && value[0] != '\0' && checks[i].check(ctx, checks[i].name, value, e) != ERR_OK)
+		if (value != NULL && value[0] != '\0' && checks[i].check(&s, e) != ERR_OK)
 			return err_wrap(e, "%s=%s", checks[i].name, value);
 	}
 	return ERR_OK;
@@ -221,19 +224,37 @@ static json_t *read_start_settings(const struct driver_ctx *ctx)
 }
 
 /* The servers add ".err" to a name without an extension. */
-void startable_mark_log(struct driver_ctx *ctx)
+char *startable_log_path(struct driver_ctx *ctx, char path[STARTABLE_LOG_SIZE])
 {
-	char value[OPTION_VALUE_SIZE], path[MY_PATH_SIZE + sizeof ".err"];
+	char value[OPTION_VALUE_SIZE];
 	json_t *settings = read_start_settings(ctx);
 	bool is_named = get_setting(ctx, settings, "log_error", value) && value[0] != '\0' && strcmp(value, "ON") != 0 &&
 	                strcmp(value, "stderr") != 0;
 
-	if (!is_named || check_writable(ctx, NULL, value, NULL) != ERR_OK)
+	if (!is_named || check_writable(&(struct setting){.ctx = ctx, .value = value}, NULL) != ERR_OK)
 		driver_path(ctx, MY_LOG, path);
 	else if (strchr(strrchr(resolve(ctx, value, path), '/'), '.') == NULL)
 		str_copy(path + strlen(path), sizeof ".err", ".err");
-	failed_start_mark(path);
 	json_decref(settings);
+	return path;
+}
+
+void startable_mark_log(struct driver_ctx *ctx)
+{
+	char path[STARTABLE_LOG_SIZE];
+
+	failed_start_mark(startable_log_path(ctx, path));
+}
+
+static bool fails_without_data(struct driver_ctx *ctx, json_t *settings, struct err *why)
+{
+	struct buf log = {0};
+	bool is_same;
+
+	failed_start_read(&log);
+	is_same = log.len > 0 && my_trial(ctx, NULL, settings, why) == ERR_INVAL && strstr(log.data, why->text) != NULL;
+	buf_done(&log);
+	return is_same;
 }
 
 /* The validation does not know installed plugins, so its complaint counts only if the server made the same one. */
@@ -243,10 +264,12 @@ int startable_explain(struct driver_ctx *ctx, struct err *e)
 	struct err why = ERR_INIT;
 	int rc = failed_start_explain(ctx, e);
 
-	if (rc == ERR_IO && startable_check(ctx, settings, &why) == ERR_INVAL)
+	if (rc == ERR_IO && startable_check(ctx, NULL, settings, &why) == ERR_INVAL)
 		rc = err_set(e, ERR_CONFIG, "the server exited during startup: %.400s", why.text);
 	else if (rc == ERR_IO && options_validate(ctx, settings, &why) == ERR_INVAL && strstr(e->text, why.text) != NULL)
 		rc = e->code = ERR_CONFIG;
+	else if (rc == ERR_IO && my_of(ctx)->f->is_mariadb && fails_without_data(ctx, settings, &why))
+		rc = err_set(e, ERR_CONFIG, "the server exited during startup: %.400s", why.text);
 	json_decref(settings);
 	return rc;
 }

@@ -5,10 +5,15 @@
 #include "drivers/common/driver.h"
 
 #include <jansson.h>
+#include <mysql.h>
 
 /* settings: those of a document for this node; node.yaml supplies the others. ERR_INVAL names the setting and the reason. What
- * depends on the database is checked only while the server runs. */
-int startable_check(struct driver_ctx *ctx, const json_t *settings, struct err *e) MUST_USE;
+ * depends on the database is checked only with a session on the server, which is of no use afterwards. */
+int startable_check(const struct driver_ctx *ctx, MYSQL *server, const json_t *settings, struct err *e) MUST_USE;
+
+/* The server's error log. Returns path. */
+#define STARTABLE_LOG_SIZE (DRIVER_PATH_SIZE + 80)
+char *startable_log_path(struct driver_ctx *ctx, char path[STARTABLE_LOG_SIZE]);
 
 /* failed_start_mark for the log that the next start will write. */
 void startable_mark_log(struct driver_ctx *ctx);

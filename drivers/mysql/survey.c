@@ -3,10 +3,13 @@
 
 #include "core/base/tool.h"
 #include "drivers/common/file.h"
+#include "drivers/mysql/external_tables.h"
 #include "drivers/mysql/hazards.h"
 #include "drivers/mysql/layout.h"
 #include "drivers/mysql/my.h"
+#include "drivers/mysql/startable.h"
 #include "drivers/mysql/survey_options.h"
+#include "drivers/mysql/trial.h"
 #include "drivers/mysql/version.h"
 
 #include <errno.h>
@@ -35,6 +38,7 @@ struct import {
 	struct driver_ctx *ctx;
 	struct survey *survey;
 	struct found_options found;
+	MYSQL *server;      /* NULL: it is stopped, or refuses the login */
 	struct buf help;    /* lists the options that the program knows without plugins */
 	bool has_own_files; /* the option files are this database's, and not only this host's */
 };
@@ -90,11 +94,12 @@ static int ask_server(struct import *m, struct err *e)
 	    found_add_running(m->ctx, conn, &m->found, &why) == ERR_OK) {
 		rc = refuse_replica(m, conn, e);
 		hazards_survey(m->ctx, conn, s);
+		m->server = conn;
 	} else {
 		survey_add(s, s->differences, "changes made with SET GLOBAL are lost, because they could not be read: %s",
 		           why.text);
+		mysql_close(conn);
 	}
-	mysql_close(conn);
 	buf_done(&dir);
 	return rc;
 }
@@ -121,6 +126,8 @@ static bool is_built_in(const struct import *m, const char *name)
 {
 	char word[OPTION_NAME_SIZE + 4];
 
+	if (matches(name, "*.key_@(buffer|cache)_*"))
+		return true; /* of a named key cache */
 	snprintf(word, sizeof word, " __%s", name);
 	return strstr(m->help.data, word) != NULL;
 }
@@ -347,7 +354,18 @@ static int import_options(struct import *m, struct err *e)
 	for (size_t i = 0; rc == ERR_OK && i < m->found.count; i++)
 		rc = carry(m, &m->found.list[i], e);
 	keep_defaults(m);
+	external_tables_survey(m->ctx, s);
 	return rc;
+}
+
+/* The option files may have been edited since the server was started. */
+static int check_start(const struct import *m, struct err *e)
+{
+	struct err why = ERR_INIT;
+
+	if (startable_check(m->ctx, m->server, NULL, &why) == ERR_INVAL || my_trial(m->ctx, m->server, NULL, &why) == ERR_INVAL)
+		return err_set(e, ERR_REFUSED, "the server would not start with its current options: %.300s", why.text);
+	return ERR_OK;
 }
 
 int my_survey(struct driver_ctx *ctx, struct survey *s, struct err *e)
@@ -357,6 +375,9 @@ int my_survey(struct driver_ctx *ctx, struct survey *s, struct err *e)
 
 	if ((rc = import_options(&m, e)) == ERR_OK && (rc = survey_apply(s, ctx, e)) == ERR_OK)
 		rc = hazards_check_adoption(ctx, e);
+	if (rc == ERR_OK)
+		rc = check_start(&m, e);
+	mysql_close(m.server);
 	found_done(&m.found);
 	buf_done(&m.help);
 	return rc;

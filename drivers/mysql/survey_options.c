@@ -199,6 +199,22 @@ int found_add_startup(struct driver_ctx *ctx, struct survey *s, struct found_opt
 	return ERR_OK;
 }
 
+/* MariaDB lists its named key caches apart from the variables. */
+static int add_key_caches(MYSQL *conn, struct found_options *f, struct err *e)
+{
+	static const char sql[] =
+	        "SELECT CONCAT(key_cache_name, '.key_buffer_size'), full_size FROM information_schema.key_caches "
+	        "WHERE key_cache_name <> 'default' AND segment_number IS NULL";
+	MYSQL_RES *r = NULL;
+	MYSQL_ROW row;
+	int rc = my_run(conn, sql, LIMIT_MS, &r, e);
+
+	while (rc == ERR_OK && (row = mysql_fetch_row(r)) != NULL)
+		add(f, row[0], row[1]);
+	mysql_free_result(r);
+	return rc;
+}
+
 int found_add_running(struct driver_ctx *ctx, MYSQL *conn, struct found_options *f, struct err *e)
 {
 	static const char mariadb[] = "SELECT LOWER(variable_name), global_value, global_value_origin = 'SQL' FROM "
@@ -220,5 +236,7 @@ int found_add_running(struct driver_ctx *ctx, MYSQL *conn, struct found_options 
 			add(f, name, row[1])->is_variable = true;
 	}
 	mysql_free_result(r);
+	if (rc == ERR_OK && my_of(ctx)->f->is_mariadb)
+		rc = add_key_caches(conn, f, e);
 	return rc;
 }

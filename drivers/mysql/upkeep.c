@@ -2,7 +2,6 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "drivers/mysql/admin.h"
-#include "drivers/mysql/drain.h"
 #include "drivers/mysql/completeness.h"
 #include "drivers/mysql/durability.h"
 #include "drivers/mysql/errant.h"
@@ -22,7 +21,6 @@
 #define KNOCK_MS   5000
 #define DRAIN_MS   1000
 #define IDLE_MS    3000
-#define FULL_LOOKS 3
 
 #define LOCKOUT_LOOKS 3
 
@@ -70,78 +68,6 @@ int my_knock(struct driver_ctx *ctx, struct err *e)
 	if (rc != ERR_REFUSED)
 		my_of(ctx)->lockouts = 0;
 	return rc == ERR_SQL || rc == ERR_NOMEM ? ERR_OK : rc;
-}
-
-/* A lock that nobody waits for, or only briefly, does no harm. In MySQL a backup lock blocks only DDL. MariaDB shows who holds
- * a lock only with a plugin. */
-static void check_locks(struct driver_ctx *ctx, struct dbd_report *ret)
-{
-	static const char holder_sql[] =
-	        "SELECT processlist_id FROM performance_schema.metadata_locks JOIN "
-	        "performance_schema.threads ON thread_id = owner_thread_id WHERE object_type = 'GLOBAL' "
-	        "AND lock_type = 'SHARED' AND lock_status = 'GRANTED'";
-	bool is_mariadb = my_of(ctx)->f->is_mariadb;
-	long long waiting = 0, holder = 0;
-	char sql[256], by[48] = "";
-
-	snprintf(sql, sizeof sql,
-	         "SELECT COUNT(*) FROM information_schema.processlist WHERE time >= 2 AND state IN "
-	         "('Waiting for global read lock', 'Waiting for commit lock'%s)",
-	         is_mariadb ? ", 'Waiting for backup lock'" : "");
-	if (my_query_number(ctx, sql, &waiting, NULL) != ERR_OK || waiting == 0)
-		return;
-	if (my_query_number(ctx,
-	                    is_mariadb ? "SELECT thread_id FROM information_schema.metadata_lock_info WHERE lock_mode REGEXP "
-	                                 "'FTWRL|WAIT_COMMIT'"
-	                               : holder_sql,
-	                    &holder, NULL) == ERR_OK &&
-	    holder != 0)
-		snprintf(by, sizeof by, " of connection %lld", holder);
-	snprintf(ret->failure, sizeof ret->failure,
-	         "writes on the primary are waiting for a global lock%s (FLUSH TABLES WITH READ LOCK or a backup)", by);
-}
-
-static void check_writable(struct driver_ctx *ctx, struct dbd_report *ret)
-{
-	struct my *my = my_of(ctx);
-	struct buf variable = {0};
-	long limit = reserve_full_limit(ctx);
-	bool is_primary = false;
-
-	my->full = limit > 0 ? my->full + 1 : 0;
-	if (my_is_primary(ctx, &is_primary, NULL) != ERR_OK || !is_primary)
-		return;
-	if (my_keep(ctx, my_text(my->conn, my->f->refusal, MY_QUERY_MS, &variable, NULL)) == ERR_OK && variable.len > 0)
-		snprintf(ret->failure, sizeof ret->failure, "the primary refuses writes: %.40s is on for the whole server",
-		         variable.data);
-	else if (my->full >= FULL_LOOKS)
-		snprintf(ret->failure, sizeof ret->failure, "all %ld client connections are in use on the primary", limit);
-	else
-		check_locks(ctx, ret);
-	buf_done(&variable);
-}
-
-/* A commit is a GTID: a transaction that wrote, here or upstream. */
-int my_activity(struct driver_ctx *ctx, struct dbd_report *ret, struct err *e)
-{
-	struct gtid_set executed = {0};
-	long long sessions = 0;
-	char sql[512];
-	int rc;
-
-	snprintf(sql, sizeof sql,
-	         "SELECT COUNT(*) FROM information_schema.processlist WHERE command NOT LIKE 'Binlog Dump%%' AND user NOT LIKE "
-	         "'mha\\_sync\\_%%' AND user NOT IN ('system user', 'event_scheduler', 'unauthenticated user', '%s', '%s')",
-	         my_of(ctx)->user, ctx->inst->replication_user);
-	if ((rc = my_query_number(ctx, sql, &sessions, e)) == ERR_OK && (rc = my_executed(ctx, &executed, e)) == ERR_OK) {
-		ret->sessions = (uint32_t)sessions;
-		ret->commits = gtid_position(&executed);
-		check_writable(ctx, ret);
-		if (sessions > 0)
-			drain_list(ctx, ret);
-	}
-	gtid_done(&executed);
-	return rc;
 }
 
 /* Another door may be open, or the upstream may be reached again, or be about to stop. */

@@ -2,6 +2,7 @@
 
 #include "core/base/clock.h"
 #include "drivers/common/file.h"
+#include "drivers/postgresql/conf_file.h"
 #include "drivers/postgresql/pg.h"
 
 #include <errno.h>
@@ -25,41 +26,19 @@ static const char *first_line(const struct og_conf *c)
 	return c->text.data != NULL ? c->text.data : "";
 }
 
-bool og_conf_line_sets(const char *line, const char *name)
-{
-	size_t len = strlen(name);
-
-	line += strspn(line, " \t");
-	return strncasecmp(line, name, len) == 0 && line[len] != '\0' && strchr(" \t='", line[len]) != NULL;
-}
-
-static void parse_value(const char *line, char ret[OG_VALUE_SIZE])
-{
-	size_t len = 0;
-	bool is_quoted;
-
-	line += strspn(line, " \t");
-	line += strcspn(line, " \t='");
-	line += strspn(line, " \t=");
-	is_quoted = *line == '\'';
-	for (line += is_quoted; *line != '\0' && *line != '\n' && len + 1 < OG_VALUE_SIZE; line++) {
-		if (is_quoted && (*line == '\'' || *line == '\\') && line[1] == *line)
-			line++;
-		else if (strchr(is_quoted ? "'" : " \t\r#", *line) != NULL)
-			break;
-		ret[len++] = *line;
-	}
-	ret[len] = '\0';
-}
-
 bool og_conf_get(const struct og_conf *c, const char *name, char ret[OG_VALUE_SIZE])
 {
 	bool is_found = false;
 
 	ret[0] = '\0';
 	for (const char *line = first_line(c); *line != '\0'; line = next_line(line))
-		if (og_conf_line_sets(line, name)) {
-			parse_value(line, ret);
+		if (pg_conf_line_sets(line, name)) {
+			char found[PG_CONF_NAME_SIZE];
+			struct buf value = {0};
+
+			pg_conf_parse(line, found, &value);
+			str_copy(ret, OG_VALUE_SIZE, value.data);
+			buf_done(&value);
 			is_found = true;
 		}
 	return is_found;
@@ -71,7 +50,7 @@ static bool is_final(const struct og_conf *c, const char *name)
 	bool is_last = false;
 
 	for (const char *line = first_line(c); *line != '\0'; line = next_line(line))
-		if (og_conf_line_sets(line, name))
+		if (pg_conf_line_sets(line, name))
 			is_last = true;
 		else if (strncasecmp(line + strspn(line, " \t"), "include", strlen("include")) == 0)
 			is_last = false;
@@ -83,7 +62,7 @@ static void remove_lines(struct og_conf *c, const char *name)
 	struct buf text = {0};
 
 	for (const char *line = first_line(c); *line != '\0'; line = next_line(line))
-		if (!og_conf_line_sets(line, name))
+		if (!pg_conf_line_sets(line, name))
 			buf_printf(&text, "%.*s\n", (int)strcspn(line, "\n"), line);
 	buf_done(&c->text);
 	c->text = text;

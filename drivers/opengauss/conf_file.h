@@ -23,9 +23,6 @@ void og_conf_done(struct og_conf *c);
 /* Read, edit and replace the file under the lock that the server and gs_guc use. ret_changed may be NULL. */
 int og_conf_update(struct driver_ctx *ctx, og_conf_edit_fn *edit, const void *arg, bool *ret_changed, struct err *e) MUST_USE;
 
-/* Whether the line sets name. Names are case-insensitive. */
-bool og_conf_line_sets(const char *line, const char *name);
-
 /* The last value, without quotes. False and "" if the file has none. */
 bool og_conf_get(const struct og_conf *c, const char *name, char ret[OG_VALUE_SIZE]);
 

@@ -3,15 +3,19 @@
 #include "core/base/log.h"
 #include "core/base/random.h"
 #include "drivers/common/file.h"
+#include "drivers/opengauss/conf_file.h"
 #include "drivers/opengauss/hazards.h"
+#include "drivers/opengauss/hba.h"
 #include "drivers/opengauss/layout.h"
 #include "drivers/opengauss/og.h"
+#include "drivers/postgresql/certificate.h"
 
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #define INITDB_MS 600000
+#define SECRET_BYTES 16
 
 /* The initial user logs in by its uid over the unix socket, never by this password: nobody has to know it. The product wants
  * capitals, digits and a sign in it. */
@@ -38,6 +42,23 @@ static int run_initdb(struct driver_ctx *ctx, const char *program, const char *d
 	return rc;
 }
 
+/* With the server's default for passwords, no client of PostgreSQL can log in. Replicas get the secret before their build. */
+static int set_logins(struct driver_ctx *ctx, struct og_conf *c, const void *arg, struct err *e)
+{
+	char secret[2 * SECRET_BYTES + 1];
+
+	(void)arg;
+	(void)e;
+	og_conf_set(c, "password_encryption_type", "1");
+	/* Vastbase is not known to have these settings. */
+	if (pg_auth(ctx) != AUTH_REQUIRED || strcmp(ctx->inst->engine, "opengauss") != 0)
+		return ERR_OK;
+	random_hex(SECRET_BYTES, secret);
+	og_conf_set_text(c, "repl_auth_mode", "uuid");
+	og_conf_set_text(c, "repl_uuid", secret);
+	return ERR_OK;
+}
+
 int og_initdb(struct driver_ctx *ctx, struct err *e)
 {
 	char program[DRIVER_PATH_SIZE], marker[DRIVER_PATH_SIZE], dir[DRIVER_PATH_SIZE], wal[DRIVER_PATH_SIZE];
@@ -46,7 +67,8 @@ int og_initdb(struct driver_ctx *ctx, struct err *e)
 	driver_path(ctx, PG_CREATING, marker);
 	if ((rc = pg_find_program(ctx, og_flavour(ctx)->initdb, program, e)) != ERR_OK ||
 	    (rc = og_layout_claim(ctx, marker, dir, wal, e)) != ERR_OK ||
-	    (rc = run_initdb(ctx, program, dir, wal, e)) != ERR_OK || (rc = og_layout_unstage(ctx, e)) != ERR_OK)
+	    (rc = run_initdb(ctx, program, dir, wal, e)) != ERR_OK || (rc = og_layout_unstage(ctx, e)) != ERR_OK ||
+	    (rc = og_conf_update(ctx, set_logins, NULL, NULL, e)) != ERR_OK)
 		return rc;
 	return file_remove(marker, e);
 }
@@ -65,6 +87,16 @@ static int announce_adoption(struct driver_ctx *ctx, struct err *e)
 	return rc;
 }
 
+int og_check_create(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	int rc;
+
+	(void)order;
+	if ((rc = og_check_alone(ctx, e)) != ERR_OK || (rc = og_hazards_check(ctx, e)) != ERR_OK)
+		return rc;
+	return og_hba_check(ctx, e);
+}
+
 int og_create(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
@@ -76,8 +108,8 @@ int og_create(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 		               "instances: bootstrap is not supported for %s: put the database in data_dir to have it adopted",
 		               og_flavour(ctx)->title);
 	/* The checks come first, so that nobody stops a server for an adoption that cannot work. */
-	if ((rc = og_check_alone(ctx, e)) != ERR_OK || (rc = og_hazards_check(ctx, e)) != ERR_OK ||
-	    (rc = og_layout_remove_lost_found(ctx, e)) != ERR_OK || (rc = driver_require_stopped(ctx, e)) != ERR_OK)
+	if ((rc = og_check_create(ctx, order, e)) != ERR_OK || (rc = og_layout_remove_lost_found(ctx, e)) != ERR_OK ||
+	    (rc = driver_require_stopped(ctx, e)) != ERR_OK)
 		return rc;
 	if (pg_has_cluster(ctx) && !file_exists(driver_path(ctx, PG_CREATING, path)))
 		rc = pg_data_has(ctx, OG_FENCED) ? ERR_OK : announce_adoption(ctx, e);

@@ -1,6 +1,5 @@
 #include "drivers/opengauss/layout.h"
 
-#include "core/base/save.h"
 #include "drivers/common/file.h"
 #include "drivers/common/swap.h"
 #include "drivers/postgresql/pg.h"
@@ -65,25 +64,22 @@ static bool stays(const char *name, const char *wal)
 	       strncmp(name, ".mha-", strlen(".mha-")) == 0;
 }
 
+struct move {
+	const char *to, *wal;
+};
+
+static int move_entry(const char *path, const char *name, const void *arg, struct err *e)
+{
+	const struct move *m = arg;
+
+	return stays(name, m->wal) ? ERR_OK : file_move_into(path, m->to, name, e);
+}
+
 static int move_entries(const char *from, const char *to, const char *wal, struct err *e)
 {
-	char old_path[PATH_MAX], new_path[PATH_MAX] = "";
-	DIR *dir = file_open_dir(from);
-	const struct dirent *d;
-	int rc = ERR_OK;
+	int rc = file_each_entry(from, move_entry, &(struct move){to, wal}, e);
 
-	if (dir == NULL)
-		return err_sys(e, errno, "open \"%s\"", from);
-	while (rc == ERR_OK && (d = file_next_entry(dir)) != NULL) {
-		if (stays(d->d_name, wal))
-			continue;
-		snprintf(old_path, sizeof old_path, "%s/%s", from, d->d_name);
-		snprintf(new_path, sizeof new_path, "%s/%s", to, d->d_name);
-		if (rename(old_path, new_path) != 0)
-			rc = err_sys(e, errno, "move \"%s\" to \"%s\"", old_path, to);
-	}
-	closedir(dir);
-	return rc == ERR_OK && new_path[0] != '\0' ? save_sync_parent(new_path, e) : rc;
+	return rc == ERR_OK ? file_sync(to, e) : rc;
 }
 
 /* The links to relative tablespaces contain the data directory's absolute path. */

@@ -12,6 +12,7 @@
 #define OG_PEERS_MAX     8 /* replconninfo1 to replconninfo8 */
 #define OG_POLL_MS       10
 #define OG_SQL_MS        2000
+#define OG_PEER_MS       5000
 #define OG_COMMAND_MS    20000
 #define OG_HA_PORT(port) ((uint16_t)((port) + 1)) /* replication has a listener of its own */
 
@@ -35,6 +36,10 @@ const char *og_rival_of(const char *cmdline, size_t len);
 
 /* session.c: ERR_REFUSED when the server asks for a password that PostgreSQL's libpq cannot give, with the way out. */
 int og_connect(struct driver_ctx *ctx, int limit_ms, struct err *e) MUST_USE;
+/* Another session. *ret is returned: PQfinish. */
+int og_connect_database(struct driver_ctx *ctx, const char *database, int limit_ms, PGconn **ret, struct err *e) MUST_USE;
+/* A session on the order's peer, as an incremental build opens it. *ret is returned: PQfinish. */
+int og_connect_peer(struct driver_ctx *ctx, const struct dbd_msg *order, PGconn **ret, struct err *e) MUST_USE;
 int og_query(struct driver_ctx *ctx, const char *sql, int limit_ms, PGresult **ret, struct err *e) MUST_USE;
 int og_query_text(struct driver_ctx *ctx, const char *sql, char *buf, size_t cap, struct err *e) MUST_USE;
 /* pg_knock on the socket that og_connect uses. */
@@ -74,8 +79,6 @@ int og_settings_write_for_build(struct driver_ctx *ctx, const struct pg_role *ro
 int og_settings_preview(struct driver_ctx *ctx, struct buf *out, struct err *e) MUST_USE;
 /* A running one takes over whom commits wait for. */
 int og_reload_sync(struct driver_ctx *ctx, const struct pg_role *role, struct err *e) MUST_USE;
-/* text with our block of rules first, and without an older one. */
-void og_hba_merge(const char *text, const char *rules, struct buf *out);
 int og_repair(struct driver_ctx *ctx, struct err *e);
 int og_peers(struct driver_ctx *ctx, struct err *e);
 
@@ -101,6 +104,7 @@ void og_standby_name(const char *application_name, char *ret, size_t cap);
 bool og_channel_is_from(const char *channel, const char *host, uint16_t port);
 
 void og_examine(struct driver_ctx *ctx, struct doctor *d);
+int og_check_create(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e);
 int og_create(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e);
 int og_start(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e);
 int og_restart(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e);
@@ -111,8 +115,5 @@ int og_sync_set(struct driver_ctx *ctx, const struct dbd_msg *order, struct err 
 int og_checkpoint(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e);
 int og_rewind(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e);
 int og_rebuild(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e);
-
-/* Remove the rules for the cluster's nodes from pg_hba.conf, and make those of node.yaml ordinary lines. */
-int og_hba_release(struct driver_ctx *ctx, struct err *e) MUST_USE;
 
 #endif

@@ -1,12 +1,16 @@
 #include "drivers/opengauss/opengauss.h"
 
 #include "drivers/common/file.h"
+#include "drivers/opengauss/inspect.h"
 #include "drivers/opengauss/og.h"
 #include "drivers/opengauss/slots.h"
 #include "drivers/opengauss/survey.h"
+#include "drivers/opengauss/tls.h"
 #include "drivers/opengauss/unmanage.h"
+#include "drivers/opengauss/wal.h"
 #include "drivers/postgresql/activity.h"
-#include "drivers/postgresql/drain.h"
+#include "drivers/postgresql/certificate.h"
+#include "drivers/postgresql/scan.h"
 
 #include <errno.h>
 #include <pwd.h>
@@ -53,25 +57,40 @@ static int set_environment(struct driver_ctx *ctx, struct err *e)
 	return ERR_OK;
 }
 
+static const struct pg_scan_dialect scan_dialect = {
+        .connect_database = og_connect_database,
+        .flushed = "SELECT pg_current_xlog_location()",
+        .replayed = "SELECT lsn FROM pg_last_xlog_replay_location()",
+        .hash = "('x' || substr(md5(r), 1, 16))::bit(64)::bigint",
+};
+
 static int open_driver(struct driver_ctx *ctx, struct err *e)
 {
 	int rc = pg_open_session(ctx, e);
 
-	return rc == ERR_OK ? set_environment(ctx, e) : rc;
+	if (rc != ERR_OK)
+		return rc;
+	pg_of(ctx)->connect = og_connect;
+	pg_of(ctx)->scan_dialect = &scan_dialect;
+	return set_environment(ctx, e);
 }
 
-static int count_activity(struct driver_ctx *ctx, struct dbd_report *ret, struct err *e)
+/* The reserved connections come on top of max_connections. Only the clients' port goes through the thread pool. */
+static int observe_service(struct driver_ctx *ctx, struct observed_service *ret, struct err *e)
 {
-	int rc = og_connect(ctx, OG_SQL_MS, e);
+	static const char sql[] = "SELECT count(*), (SELECT setting FROM pg_settings WHERE name = 'max_connections')"
+	                          " FROM pg_stat_activity WHERE client_port IS NOT NULL AND datid <> 0";
+	struct err why = ERR_INIT;
+	int rc = pg_observe_clients(ctx, sql, ret, e);
 
-	return rc == ERR_OK ? pg_activity(ctx, ret, e) : rc;
+	if (rc == ERR_OK && ret->is_primary && pg_knock(ctx, &why) != ERR_OK)
+		str_copy(ret->login_error, sizeof ret->login_error, why.text);
+	return rc;
 }
 
-static int drain(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+static int resume_replay(struct driver_ctx *ctx, struct err *e)
 {
-	int rc = og_connect(ctx, OG_SQL_MS, e);
-
-	return rc == ERR_OK ? pg_drain_sessions(ctx, order, e) : rc;
+	return og_query(ctx, "SELECT pg_xlog_replay_resume()", OG_SQL_MS, NULL, e);
 }
 
 static int refuse_document(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
@@ -83,13 +102,27 @@ static int refuse_document(struct driver_ctx *ctx, const struct dbd_msg *order, 
 	               og_flavour(ctx)->title);
 }
 
-/* The server ignores the authentication method of pg_hba.conf for the hosts in replconninfo. */
-static int report_trust(struct driver_ctx *ctx, struct dbd_report *ret, struct err *e)
+/* A paused replica starts no receiver. It would be taken for diverged, and get a build that ends the pause as well. */
+static void resume_to_reconnect(struct driver_ctx *ctx)
 {
-	(void)ctx;
-	(void)e;
-	ret->is_address_trusted = 1;
-	return ERR_OK;
+	static const char sql[] = "SELECT CASE WHEN pg_is_in_recovery() THEN pg_is_xlog_replay_paused() END"
+	                          " WHERE NOT EXISTS (SELECT 1 FROM pg_stat_get_wal_receiver() WHERE channel IS NOT NULL)";
+	struct err why = ERR_INIT;
+	struct pg_role role;
+	char value[8];
+
+	if (pg_role_read(ctx, &role, &why) == ERR_OK && role.upstream[0] != '\0' &&
+	    og_query_text(ctx, sql, value, sizeof value, &why) == ERR_OK && value[0] == 't' &&
+	    resume_replay(ctx, &why) == ERR_OK)
+		driver_note(ctx, ERR_OK, "resumed WAL replay, because a paused replica cannot connect to %s", role.upstream);
+}
+
+static int upkeep(struct driver_ctx *ctx, struct err *e)
+{
+	int rc = pg_certificate_take(ctx, e), slots_rc = og_slots_upkeep(ctx, e);
+
+	resume_to_reconnect(ctx);
+	return slots_rc != ERR_OK ? slots_rc : rc;
 }
 
 /* clang-format off */
@@ -103,14 +136,22 @@ static int report_trust(struct driver_ctx *ctx, struct dbd_report *ret, struct e
 	.close = pg_close_session,                                               \
 	.probe = og_probe,                                                   \
 	.peers = og_peers,                                                   \
-	.configure = report_trust,                                           \
+	.configure = og_tls_configure,                                       \
+	.compare_log = og_wal_compare,                                       \
 	.repair = og_repair,                                                 \
 	.unmanage = og_unmanage,                                             \
+	.scan = &pg_scan_steps,                                              \
 	.knock = og_knock,                                                   \
-	.upkeep = og_slots_upkeep,                                           \
-	.activity = count_activity,                                          \
+	.upkeep = upkeep,                                                    \
+	.observe_service = observe_service,                                  \
+	.list_sessions = pg_list_sessions,                                   \
+	.end_sessions = pg_end_sessions,                                     \
+	.sessions_every_ms = PG_SESSIONS_EVERY_MS,                           \
+	.resume_replay = resume_replay,                                      \
+	.inspect = &og_inspect,                                              \
 	.examine = og_examine,                                               \
 	.survey = og_survey,                                                 \
+	.check_adoption = {og_check_create, 30000},                          \
 	.create = {og_create, 1 * HOURS},                                    \
 	.start = {og_start, 2 * MINUTES},                                    \
 	.promote = {og_promote, 3 * MINUTES},                                \
@@ -118,7 +159,6 @@ static int report_trust(struct driver_ctx *ctx, struct dbd_report *ret, struct e
 	.detach = {og_detach, 15000},                                        \
 	.sync_set = {og_sync_set, 30000},                                    \
 	.checkpoint = {og_checkpoint, 10 * MINUTES},                         \
-	.drain = {drain, 2000},                                              \
 	.rewind = {og_rewind, DRIVER_STALL_MS},                              \
 	.rebuild = {og_rebuild, DRIVER_STALL_MS},                            \
 	.config_try = {refuse_document, 1000},                               \

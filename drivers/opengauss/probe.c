@@ -8,7 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define PROBE_MS       250
 #define WAL_PAGE_BYTES 8192
 
 /* clang-format off */
@@ -20,26 +19,25 @@ const char og_probe_sql[] =
 const char og_lock_sql[] =
 	"SELECT disconn_mode, redo_finished FROM read_disable_conn_file()";
 /* Not PG_WEAK_SETTING_SQL: in the default compatibility mode, || skips a NULL. */
-const char og_weak_sql[] =
-	"SELECT CASE WHEN current_setting('fsync') <> 'on' THEN 'fsync = off'"
-	" WHEN current_setting('full_page_writes') <> 'on' THEN 'full_page_writes = off'"
-	" WHEN current_setting('synchronous_commit') NOT IN ('on', 'remote_apply')"
-	" THEN 'synchronous_commit = ' || current_setting('synchronous_commit') END,"
-	" (SELECT setting FROM pg_settings WHERE NOT pg_is_in_recovery() AND name = 'most_available_sync'),"
-	" EXISTS (SELECT 1 FROM pg_db_role_setting WHERE " PG_WEAK_OVERRIDE_SQL ")";
+#define WEAK_SQL(settings) \
+	"SELECT CASE WHEN current_setting('fsync') <> 'on' THEN 'fsync = off'" \
+	" WHEN current_setting('full_page_writes') <> 'on' THEN 'full_page_writes = off'" \
+	" WHEN current_setting('synchronous_commit') NOT IN ('on', 'remote_apply')" \
+	" THEN 'synchronous_commit = ' || current_setting('synchronous_commit') END," \
+	" (SELECT min(name || ' = ' || setting) FROM " settings " WHERE NOT pg_is_in_recovery()" \
+	"  AND (name = 'most_available_sync' AND setting = 'on' OR name = 'enable_stream_replication' AND setting = 'off'))," \
+	" EXISTS (SELECT 1 FROM pg_db_role_setting WHERE " PG_WEAK_OVERRIDE_SQL ")"
+const char og_weak_sql[] = WEAK_SQL("pg_settings");
+static const char quick_weak_sql[] = WEAK_SQL(
+	"(SELECT n AS name, current_setting(n) AS setting"
+	" FROM (VALUES ('most_available_sync'), ('enable_stream_replication')) v (n)) s");
 const char og_standbys_sql[] =
-	"SELECT application_name, receiver_flush_location, state, sync_state, receiver_replay_location FROM pg_stat_replication"
+	"SELECT application_name, CASE current_setting('synchronous_commit') WHEN 'remote_apply' THEN receiver_replay_location"
+	" ELSE receiver_flush_location END, state, sync_state, receiver_replay_location FROM pg_stat_replication"
 	" WHERE application_name LIKE 'WalSender to Standby[%'";
 /* clang-format on */
 
 enum column { C_ROLE, C_POSITION, C_REPLAYED, C_TERM, C_PEER_ROLE, C_CHANNEL, C_SYNC };
-
-static uint64_t parse_lsn(const char *text)
-{
-	unsigned high, low;
-
-	return sscanf(text, "%X/%X", &high, &low) == 2 ? (uint64_t)high << 32 | low : 0;
-}
 
 void og_standby_name(const char *application_name, char *ret, size_t cap)
 {
@@ -60,23 +58,6 @@ bool og_channel_is_from(const char *channel, const char *host, uint16_t port)
 	return at != NULL && strcmp(at + 3, wanted) == 0;
 }
 
-/* The names between double quotes, with commas between them. */
-static void take_sync_names(const char *text, struct dbd_report *ret)
-{
-	size_t len = 0, cap = sizeof ret->sync_members;
-
-	ret->sync_members[0] = '\0';
-	if (sscanf(text, "ANY %hu (", &ret->sync_count) != 1)
-		ret->sync_count = 0;
-	while ((text = strchr(text, '"')) != NULL && len + DBD_NAME_SIZE < cap) {
-		int n = (int)strcspn(++text, "\"");
-
-		len += (size_t)snprintf(ret->sync_members + len, cap - len, "%s%.*s", len > 0 ? "," : "",
-		                        n < DBD_NAME_SIZE ? n : 0, text);
-		text += n + (text[n] == '"');
-	}
-}
-
 /* What a standby has replayed ends with a record that was flushed here. */
 static bool take_standbys(struct driver_ctx *ctx, struct dbd_report *ret)
 {
@@ -84,15 +65,15 @@ static bool take_standbys(struct driver_ctx *ctx, struct dbd_report *ret)
 	int i;
 
 	ret->standby_count = 0;
-	if (og_query(ctx, og_standbys_sql, PROBE_MS, &r, NULL) != ERR_OK)
+	if (og_query(ctx, og_standbys_sql, DRIVER_PROBE_MS, &r, NULL) != ERR_OK)
 		return false;
 	for (i = 0; i < PQntuples(r) && i < DBD_MAX_STANDBYS; i++) {
 		struct dbd_standby *s = &ret->standbys[ret->standby_count++];
 		const char *sync = PQgetvalue(r, i, 3);
-		uint64_t replayed = parse_lsn(PQgetvalue(r, i, 4));
+		uint64_t replayed = pg_parse_lsn(PQgetvalue(r, i, 4));
 
 		og_standby_name(PQgetvalue(r, i, 0), s->name, sizeof s->name);
-		s->flushed = parse_lsn(PQgetvalue(r, i, 1));
+		s->flushed = pg_parse_lsn(PQgetvalue(r, i, 1));
 		s->is_streaming = strcmp(PQgetvalue(r, i, 2), "Streaming") == 0;
 		s->is_sync = strcmp(sync, "Sync") == 0 || strcmp(sync, "Quorum") == 0;
 		if (replayed > ret->durable_position && replayed <= ret->position)
@@ -108,15 +89,31 @@ static void take_flushed(struct driver_ctx *ctx, struct dbd_report *ret)
 	struct pg *pg = pg_of(ctx);
 	uint64_t flushed;
 	PGresult *r;
-	int rc = pg->lacks_flush_lsn ? ERR_SQL : og_query(ctx, "SELECT pg_get_flush_lsn()", PROBE_MS, &r, NULL);
+	int rc = pg->lacks_flush_lsn ? ERR_SQL : og_query(ctx, "SELECT pg_get_flush_lsn()", DRIVER_PROBE_MS, &r, NULL);
 
 	pg->lacks_flush_lsn = rc == ERR_SQL;
 	if (rc != ERR_OK)
 		return;
-	flushed = parse_lsn(PQgetvalue(r, 0, 0));
+	flushed = pg_parse_lsn(PQgetvalue(r, 0, 0));
 	if (flushed % WAL_PAGE_BYTES != 0 && flushed > ret->durable_position)
 		ret->durable_position = flushed;
 	PQclear(r);
+}
+
+/* pg_settings costs more than the rest of the probe, which a busy server must still answer in time. It is read only on a
+ * derivative that lacks one of the settings. */
+static int query_weak(struct driver_ctx *ctx, PGresult **ret)
+{
+	static pid_t lacking_pid;
+
+	if (lacking_pid != ctx->server_pid) {
+		int rc = og_query(ctx, quick_weak_sql, DRIVER_PROBE_MS, ret, NULL);
+
+		if (rc != ERR_SQL)
+			return rc;
+		lacking_pid = ctx->server_pid;
+	}
+	return og_query(ctx, og_weak_sql, DRIVER_PROBE_MS, ret, NULL);
 }
 
 static bool take_durability(struct driver_ctx *ctx, const struct pg_role *role, struct dbd_report *ret)
@@ -125,15 +122,15 @@ static bool take_durability(struct driver_ctx *ctx, const struct pg_role *role, 
 	const char *weak;
 	PGresult *r;
 
-	if (og_query(ctx, og_weak_sql, PROBE_MS, &r, NULL) != ERR_OK)
+	if (query_weak(ctx, &r) != ERR_OK)
 		return false;
 	weak = PQgetvalue(r, 0, 0);
 	if (strncmp(weak, "fsync", strlen("fsync")) == 0)
 		ret->durable_position = 0;
 	if (!is_sync && weak[0] == 's')
 		weak = "";
-	else if (is_sync && strcmp(PQgetvalue(r, 0, 1), "on") == 0)
-		weak = "most_available_sync = on";
+	else if (is_sync && !PQgetisnull(r, 0, 1))
+		weak = PQgetvalue(r, 0, 1);
 	else if (is_sync && (ret->sync_members[0] == '\0' || ret->sync_count == 0))
 		weak = "another value of synchronous_standby_names";
 	if (is_sync)
@@ -147,7 +144,7 @@ static void take_lock(struct driver_ctx *ctx, struct dbd_report *ret)
 {
 	PGresult *r;
 
-	if (ret->is_receiving || og_query(ctx, og_lock_sql, PROBE_MS, &r, NULL) != ERR_OK)
+	if (ret->is_receiving || og_query(ctx, og_lock_sql, DRIVER_PROBE_MS, &r, NULL) != ERR_OK)
 		return;
 	ret->is_detached = PQntuples(r) == 1 && strcmp(PQgetvalue(r, 0, 0), "prohibit_connection") == 0 &&
 	                   strcmp(PQgetvalue(r, 0, 1), "true") == 0;
@@ -158,22 +155,26 @@ static void take_lock(struct driver_ctx *ctx, struct dbd_report *ret)
 static void take_replay(struct driver_ctx *ctx, uint64_t replayed, struct dbd_report *ret)
 {
 	static const char sql[] = "SELECT pg_is_xlog_replay_paused(), current_setting('recovery_min_apply_delay') <> '0'";
+	struct observed_replica *seen = &ctx->replica;
 	struct pg *pg = pg_of(ctx);
 	PGresult *r;
 	int rc;
 
 	pg_receiver_report(ctx, ret);
-	if (!ret->is_receiving || pg->lacks_replay_state)
+	if (pg->lacks_replay_state)
 		return;
-	rc = og_query(ctx, sql, PROBE_MS, &r, NULL);
+	rc = og_query(ctx, sql, DRIVER_PROBE_MS, &r, NULL);
 	pg->lacks_replay_state = rc == ERR_SQL;
 	if (rc != ERR_OK)
 		return;
 	if (PQgetvalue(r, 0, 0)[0] == 't')
-		driver_replication(ret, DBD_REPLICATION_APPLIER_PAUSED,
-		                   "WAL replay is paused: resume it with pg_xlog_replay_resume()");
-	if (PQgetvalue(r, 0, 1)[0] != 't')
-		ctx->applied = replayed;
+		str_copy(seen->resume_call, sizeof seen->resume_call, "pg_xlog_replay_resume()");
+	seen->is_delayed = PQgetvalue(r, 0, 1)[0] == 't';
+	seen->applied = replayed;
+	seen->received = ret->position;
+	/* A position at the end of a page may lie inside a record that began on it or on the page before. */
+	if (ret->position % WAL_PAGE_BYTES == 0 && (ret->position - replayed) / WAL_PAGE_BYTES < 2)
+		seen->received = replayed;
 	PQclear(r);
 }
 
@@ -187,7 +188,7 @@ static void take_position(struct dbd_report *ret, uint64_t position)
 static void take_row(struct driver_ctx *ctx, PGresult *r, const struct pg_role *role, struct dbd_report *ret)
 {
 	enum og_role is = og_role_of(PQgetvalue(r, 0, C_ROLE));
-	uint64_t position = parse_lsn(PQgetvalue(r, 0, C_POSITION)), replayed = parse_lsn(PQgetvalue(r, 0, C_REPLAYED));
+	uint64_t position = pg_parse_lsn(PQgetvalue(r, 0, C_POSITION)), replayed = pg_parse_lsn(PQgetvalue(r, 0, C_REPLAYED));
 
 	ret->is_accepting = 1;
 	ret->role = is == OG_STANDBY || is == OG_PENDING ? DBD_ROLE_REPLICA : DBD_ROLE_PRIMARY;
@@ -199,15 +200,18 @@ static void take_row(struct driver_ctx *ctx, PGresult *r, const struct pg_role *
 		/* The server reports term 0 if it has replayed nothing since its start. */
 		if (og_read_term(ctx, &term, NULL) == ERR_OK && term > ret->timeline)
 			ret->timeline = term;
-		take_sync_names(PQgetvalue(r, 0, C_SYNC), ret);
+		pg_parse_sync_names(PQgetvalue(r, 0, C_SYNC), ret);
 		take_flushed(ctx, ret);
 		ret->is_accepting = take_standbys(ctx, ret);
 		return;
 	}
 	ret->durable_position = replayed;
+	ret->backlog = (uint32_t)((ret->position - replayed) / 1024);
 	ret->is_receiving = role->upstream[0] != '\0' && strcmp(PQgetvalue(r, 0, C_PEER_ROLE), "Primary") == 0 &&
 	                    og_channel_is_from(PQgetvalue(r, 0, C_CHANNEL), role->host, OG_HA_PORT(role->port));
-	take_lock(ctx, ret);
+	ret->is_detached = role->upstream[0] == '\0' && PQgetisnull(r, 0, C_CHANNEL) && position > replayed;
+	if (!ret->is_detached)
+		take_lock(ctx, ret);
 	take_replay(ctx, replayed, ret);
 }
 
@@ -257,7 +261,7 @@ void og_probe(struct driver_ctx *ctx, struct dbd_report *ret)
 		probe_files(ctx, ret);
 		return;
 	}
-	if (og_query(ctx, og_probe_sql, PROBE_MS, &r, NULL) != ERR_OK)
+	if (og_query(ctx, og_probe_sql, DRIVER_PROBE_MS, &r, NULL) != ERR_OK)
 		return;
 	if (PQntuples(r) == 1)
 		take_row(ctx, r, &role, ret);

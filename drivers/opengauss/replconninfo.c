@@ -1,6 +1,7 @@
 #include "drivers/opengauss/replconninfo.h"
 
 #include "drivers/opengauss/og.h"
+#include "drivers/postgresql/certificate.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -24,12 +25,12 @@ static void add_text(struct entries *l, const char *text)
 		str_copy(l->text[l->count++], OG_VALUE_SIZE, text);
 }
 
-static void add_server(const struct driver_ctx *ctx, struct entries *l, const char *host, uint16_t port)
+static void add_server(const struct driver_ctx *ctx, struct entries *l, const char *host, uint16_t port, const char *options)
 {
 	char text[OG_VALUE_SIZE];
 
-	snprintf(text, sizeof text, "localhost=%s localport=%u localservice=%u remotehost=%s remoteport=%u remoteservice=%u",
-	         ctx->cfg->address, OG_HA_PORT(ctx->inst->port), ctx->inst->port, host, OG_HA_PORT(port), port);
+	snprintf(text, sizeof text, "localhost=%s localport=%u localservice=%u remotehost=%s remoteport=%u remoteservice=%u%s",
+	         ctx->cfg->address, OG_HA_PORT(ctx->inst->port), ctx->inst->port, host, OG_HA_PORT(port), port, options);
 	add_text(l, text);
 }
 
@@ -54,12 +55,12 @@ void og_replconninfo_set(const struct driver_ctx *ctx, struct og_conf *c, const 
 	char name[32], old[OG_VALUE_SIZE];
 
 	if (!is_primary && role->host[0] != '\0')
-		add_server(ctx, &wanted, role->host, role->port);
+		add_server(ctx, &wanted, role->host, role->port, pg_auth(ctx) == AUTH_REQUIRED ? " sslmode=require" : "");
 	for (unsigned i = 0; is_primary && i < ctx->peers.count; i++)
 		if (strcmp(ctx->peers.address[i], ctx->cfg->address) != 0)
-			add_server(ctx, &wanted, ctx->peers.address[i], ctx->inst->port);
+			add_server(ctx, &wanted, ctx->peers.address[i], ctx->inst->port, "");
 	if (wanted.count == 0)
-		add_server(ctx, &wanted, ctx->cfg->address, ctx->inst->port);
+		add_server(ctx, &wanted, ctx->cfg->address, ctx->inst->port, "");
 	for (unsigned i = 0; i < OG_PEERS_MAX; i++)
 		if (og_conf_get(c, name_of(i, name), old) && has(&wanted, old))
 			add_text(&result, old);

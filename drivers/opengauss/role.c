@@ -14,10 +14,12 @@
 #define PROMOTE_MS      60000
 #define AGAIN_MS        1000
 #define FOLLOW_MS       10000
-#define DETACH_MS       7000
 #define QUIET_POLLS     3
 #define SETTLE_MS       300
 #define SETTLE_LIMIT_MS 10000
+#define BACKLOG_POLLS   20
+
+#define NO_RECEIVER "NOT EXISTS (SELECT 1 FROM pg_stat_get_wal_receiver() WHERE channel IS NOT NULL)"
 
 static int wait_true(struct driver_ctx *ctx, const char *sql, int limit_ms, int times, const char *failure, struct err *e)
 {
@@ -58,28 +60,46 @@ int og_follow(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 	return wait_true(ctx, sql, FOLLOW_MS, 1, "the server is still streaming from its previous upstream", e);
 }
 
-/* The server refuses the lock until its receiver has ended and all WAL is replayed. */
-static int prohibit_connections(struct driver_ctx *ctx, struct err *e)
+/* Unlike prohibit_connection, this needs no replay. It matters when a promotion puts the other nodes into replconninfo. */
+static int allow_only_self(struct driver_ctx *ctx, struct err *e)
 {
-	static const char sql[] = "SELECT pg_catalog.disable_conn('prohibit_connection', '', 0) FROM read_disable_conn_file()"
-	                          " WHERE redo_finished = 'true'";
-	int64_t until_ms = clock_now_ms() + DETACH_MS;
+	char sql[160];
+
+	snprintf(sql, sizeof sql, "SELECT * FROM pg_catalog.disable_conn('specify_connection', '%s', %u)", ctx->cfg->address,
+	         OG_HA_PORT(ctx->inst->port));
+	return og_query(ctx, sql, OG_SQL_MS, NULL, e);
+}
+
+/* The server refuses the lock until its receiver has ended and all WAL is replayed. With a backlog, the position at which the
+ * receiver has ended is final without that. */
+static int prohibit_connections(struct driver_ctx *ctx, int limit_ms, struct err *e)
+{
+	static const char lock_sql[] = "SELECT 1, pg_catalog.disable_conn('prohibit_connection', '', 0)"
+	                               " FROM read_disable_conn_file() WHERE redo_finished = 'true'";
+	static const char final_sql[] = "SELECT redo_finished = 'true' AND " NO_RECEIVER " FROM read_disable_conn_file()";
+	static const char backlog_sql[] =
+	        "SELECT pg_xlog_location_diff(pg_last_xlog_receive_location(), lsn) > 0 AND " NO_RECEIVER
+	        " FROM pg_last_xlog_replay_location()";
+	static const char failure[] = "the server has not finished replaying the received WAL";
+	int64_t until_ms = clock_now_ms() + limit_ms;
 	struct err why = ERR_INIT;
+	int behind = 0;
 
 	while (clock_now_ms() < until_ms) {
-		PGresult *r = NULL;
-		int rc = og_query(ctx, sql, OG_SQL_MS, &r, &why);
-		bool is_locked = rc == ERR_OK && PQntuples(r) == 1;
+		char value[8];
+		int rc = og_query_text(ctx, lock_sql, value, sizeof value, &why);
 
-		PQclear(r);
-		if (is_locked)
-			return ERR_OK;
+		if (rc == ERR_OK && value[0] == '1')
+			return wait_true(ctx, final_sql, limit_ms, QUIET_POLLS, failure, e);
 		if (rc != ERR_OK && rc != ERR_SQL)
 			return err_set(e, why.code, "%s", why.text);
+		if (og_query_text(ctx, backlog_sql, value, sizeof value, NULL) != ERR_OK || value[0] != 't')
+			behind = 0;
+		else if (++behind == BACKLOG_POLLS)
+			return allow_only_self(ctx, e);
 		usleep(OG_POLL_MS * 1000);
 	}
-	return err_set(e, ERR_TIMEOUT, "the server has not finished replaying the received WAL%s%.200s",
-	               why.text[0] != '\0' ? ": " : "", why.text);
+	return err_set(e, ERR_TIMEOUT, "%s%s%.200s", failure, why.text[0] != '\0' ? ": " : "", why.text);
 }
 
 /* As the product's own cluster manager locks a standby before it chooses a primary. The lock does not end a receiver; removing
@@ -90,21 +110,15 @@ int og_detach(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 	enum og_role is;
 	int rc;
 
-	(void)order;
 	if (ctx->server_pid == 0)
 		return err_set(e, ERR_REFUSED, "the server is stopped and is not streaming");
 	if ((rc = og_require_standby(ctx, "it has no upstream", &is, e)) != ERR_OK ||
 	    (rc = pg_role_read(ctx, &role, e)) != ERR_OK)
 		return rc;
 	role.upstream[0] = role.host[0] = '\0';
-	if ((rc = og_role_write(ctx, &role, e)) != ERR_OK || (rc = og_replconninfo_reload(ctx, e)) != ERR_OK ||
-	    (rc = prohibit_connections(ctx, e)) != ERR_OK)
+	if ((rc = og_role_write(ctx, &role, e)) != ERR_OK || (rc = og_replconninfo_reload(ctx, e)) != ERR_OK)
 		return rc;
-	return wait_true(ctx,
-	                 "SELECT redo_finished = 'true' AND NOT EXISTS (SELECT 1 FROM pg_stat_get_wal_receiver() WHERE channel "
-	                 "IS "
-	                 "NOT NULL) FROM read_disable_conn_file()",
-	                 DETACH_MS, QUIET_POLLS, "the server has not finished replaying the received WAL", e);
+	return prohibit_connections(ctx, order->grace_ms, e);
 }
 
 /* Each sender decides for itself whether its standby counts; that commits wait at all is switched by a thread that shows

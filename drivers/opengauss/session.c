@@ -1,4 +1,5 @@
 #include "core/base/clock.h"
+#include "drivers/common/abandoned.h"
 #include "drivers/common/file.h"
 #include "drivers/opengauss/og.h"
 
@@ -42,26 +43,58 @@ int og_knock(struct driver_ctx *ctx, struct err *e)
 	return pg_knock(&target, e);
 }
 
-/* As its tools do: a server in pending mode admits nobody else. Nothing of ours may wait for a standby or for a user's lock. */
-int og_connect(struct driver_ctx *ctx, int limit_ms, struct err *e)
+/* The server's errors have fields of their own, which libpq shows as the names of a column and a type. */
+static int open_session(const char *const *keys, const char *const *values, int limit_ms, PGconn **ret, struct err *e)
 {
+	int rc = pg_open(keys, values, limit_ms, ret, e);
+	char *fields;
+
+	if (rc != ERR_OK && e != NULL && (fields = strstr(e->text, " COLUMN NAME:")) != NULL)
+		*fields = '\0';
+	return rc;
+}
+
+/* As its tools do: a server in pending mode admits nobody else. Nothing of ours may wait for a standby or for a user's lock. */
+int og_connect_database(struct driver_ctx *ctx, const char *database, int limit_ms, PGconn **ret, struct err *e)
+{
+	char port[8];
 	const char *const keys[] = {"host",    "port",    "user",       "dbname", "application_name",
 	                            "options", "sslmode", "gssencmode", NULL};
+	const char *const values[] = {ctx->socket_dir, port,      pg_of(ctx)->user, database, "gs_ctl",
+	                              OPTIONS,         "disable", "disable",        NULL};
+
+	snprintf(port, sizeof port, "%u", socket_port(ctx));
+	return open_session(keys, values, limit_ms, ret, e);
+}
+
+int og_connect_peer(struct driver_ctx *ctx, const struct dbd_msg *order, PGconn **ret, struct err *e)
+{
+	char port[8];
+	const char *const keys[] = {"host", "port", "user", "dbname", "application_name", "options", "gssencmode", NULL};
+	const char *const values[] = {order->peer_host, port,    pg_of(ctx)->user, "postgres",
+	                              "gs_rewind",      OPTIONS, "disable",        NULL};
+	int rc;
+
+	snprintf(port, sizeof port, "%u", order->peer_port);
+	rc = open_session(keys, values, OG_PEER_MS, ret, e);
+	if (rc == ERR_OK)
+		return rc;
+	snprintf(port, sizeof port, "%u", OG_HA_PORT(order->peer_port)); /* past the thread pool */
+	return open_session(keys, values, OG_PEER_MS, ret, e);
+}
+
+int og_connect(struct driver_ctx *ctx, int limit_ms, struct err *e)
+{
 	struct pg *pg = pg_of(ctx);
 	struct err why = ERR_INIT;
-	char port[8];
 	int rc;
 
 	if (pg_is_connected(ctx))
 		return ERR_OK;
 	pg_disconnect(pg);
-	snprintf(port, sizeof port, "%u", socket_port(ctx));
-	{
-		const char *const values[] = {ctx->socket_dir, port,      pg->user,  "postgres", "gs_ctl",
-		                              OPTIONS,         "disable", "disable", NULL};
-
-		rc = pg_open(keys, values, limit_ms, &pg->conn, &why);
-	}
+	if ((rc = abandoned_wait(ctx->socket_dir, limit_ms, e)) != ERR_OK)
+		return rc;
+	rc = og_connect_database(ctx, "postgres", limit_ms, &pg->conn, &why);
 	if (rc == ERR_OK)
 		rc = pg_run(pg->conn, SETUP_SQL, limit_ms, NULL, &why);
 	if (rc != ERR_OK) {
@@ -71,6 +104,7 @@ int og_connect(struct driver_ctx *ctx, int limit_ms, struct err *e)
 	}
 	pg->conn_pid = ctx->server_pid;
 	pg->has_control = false;
+	pg->lacks_replay_state = pg->lacks_flush_lsn = false; /* those calls also fail when a change of role overtakes them */
 	return ERR_OK;
 }
 

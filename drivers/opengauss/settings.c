@@ -3,8 +3,10 @@
 #include "core/base/clock.h"
 #include "drivers/common/file.h"
 #include "drivers/opengauss/conf_file.h"
+#include "drivers/opengauss/hba.h"
 #include "drivers/opengauss/og.h"
 #include "drivers/opengauss/replconninfo.h"
+#include "drivers/postgresql/conf_file.h"
 #include "drivers/postgresql/durability.h"
 
 #include <stdio.h>
@@ -13,13 +15,10 @@
 #include <strings.h>
 #include <unistd.h>
 
-#define CONF_MAX    (1 << 20)
 #define RELOAD_MS   5000
 #define TOLD_MS     100
 #define SETTLE_MS   300
 #define WAL_SENDERS "16" /* two for the build of each possible standby; the sample configuration has 4 */
-#define HBA_BEGIN   "# mha-dbd begins: rewritten when the cluster's nodes change\n"
-#define HBA_END     "# mha-dbd ends\n"
 
 struct managed {
 	const struct pg_role *role;
@@ -65,6 +64,10 @@ static int edit_sync(struct driver_ctx *ctx, struct og_conf *c, const void *arg,
 /* arg: the role of a synchronous primary, or NULL. */
 static int edit_durability(struct driver_ctx *ctx, struct og_conf *c, const void *arg, struct err *e)
 {
+	char value[OG_VALUE_SIZE];
+
+	if (og_conf_get(c, "enable_stream_replication", value)) /* on by default; a derivative may lack it */
+		og_conf_set(c, "enable_stream_replication", "on");
 	og_conf_set(c, "fsync", "on");
 	og_conf_set(c, "full_page_writes", "on");
 	return arg != NULL ? edit_sync(ctx, c, arg, e) : ERR_OK;
@@ -73,7 +76,7 @@ static int edit_durability(struct driver_ctx *ctx, struct og_conf *c, const void
 static bool is_in_node_settings(const struct driver_ctx *ctx, const char *name)
 {
 	for (unsigned i = 0; i < ctx->inst->settings_count; i++)
-		if (og_conf_line_sets(ctx->inst->settings[i], name))
+		if (pg_conf_line_sets(ctx->inst->settings[i], name))
 			return true;
 	return false;
 }
@@ -110,68 +113,6 @@ static int edit_managed(struct driver_ctx *ctx, struct og_conf *c, const void *a
 	return edit_durability(ctx, c, m->role, e);
 }
 
-void og_hba_merge(const char *text, const char *rules, struct buf *out)
-{
-	const char *begin = strstr(text, HBA_BEGIN), *end = begin != NULL ? strstr(begin, HBA_END) : NULL;
-
-	buf_printf(out, HBA_BEGIN "%s" HBA_END, rules);
-	if (end == NULL) {
-		buf_puts(out, text);
-		return;
-	}
-	buf_add(out, text, (size_t)(begin - text));
-	buf_puts(out, end + strlen(HBA_END));
-}
-
-/* The initial user replicates, from the cluster's data nodes only; it can log in over the network in no other way. */
-static int write_hba(struct driver_ctx *ctx, bool *ret_changed, struct err *e)
-{
-	struct buf text = {0}, rules = {0}, merged = {0};
-	const char *user = pg_of(ctx)->user;
-	char path[DRIVER_PATH_SIZE];
-	unsigned i;
-	int rc;
-
-	buf_printf(&rules, "local all \"%s\" trust\n", user);
-	for (i = 0; i < ctx->peers.count; i++) {
-		const char *address = ctx->peers.address[i];
-		int bits = strchr(address, ':') != NULL ? 128 : 32;
-
-		buf_printf(&rules, "host replication \"%s\" %s/%d trust\nhost all \"%s\" %s/%d trust\n", user, address, bits,
-		           user, address, bits);
-	}
-	for (i = 0; i < ctx->inst->hba_count; i++)
-		buf_printf(&rules, "%s\n", ctx->inst->hba[i]);
-	snprintf(path, sizeof path, "%s/pg_hba.conf", ctx->inst->data_dir);
-	rc = file_read_tail(path, CONF_MAX, &text, e);
-	if (rc == ERR_OK) {
-		og_hba_merge(text.data != NULL ? text.data : "", rules.data, &merged);
-		rc = file_update(path, merged.data, ret_changed, e);
-	}
-	buf_done(&text);
-	buf_done(&rules);
-	buf_done(&merged);
-	return rc;
-}
-
-int og_hba_release(struct driver_ctx *ctx, struct err *e)
-{
-	char path[DRIVER_PATH_SIZE], *end;
-	struct buf text = {0};
-	int rc;
-
-	ctx->peers.count = 0;
-	if ((rc = write_hba(ctx, NULL, e)) != ERR_OK)
-		return rc;
-	rc = file_read_tail(pg_data_path(ctx, "pg_hba.conf", path), CONF_MAX, &text, e);
-	if (rc == ERR_OK && (end = strstr(text.data, HBA_END)) != NULL) {
-		memmove(end, end + strlen(HBA_END), strlen(end + strlen(HBA_END)) + 1);
-		rc = file_update(path, text.data + strlen(HBA_BEGIN), NULL, e);
-	}
-	buf_done(&text);
-	return rc;
-}
-
 /* Of the user's settings, a build needs those with which it logs in. */
 static int edit_for_build(struct driver_ctx *ctx, struct og_conf *c, const void *arg, struct err *e)
 {
@@ -204,7 +145,7 @@ int og_settings_write(struct driver_ctx *ctx, const struct pg_role *role, bool i
 
 	if (rc == ERR_OK)
 		rc = og_conf_update(ctx, edit_managed, &m, NULL, e);
-	return rc == ERR_OK ? write_hba(ctx, NULL, e) : rc;
+	return rc == ERR_OK ? og_hba_write(ctx, NULL, e) : rc;
 }
 
 int og_settings_preview(struct driver_ctx *ctx, struct buf *out, struct err *e)
@@ -288,6 +229,6 @@ int og_peers(struct driver_ctx *ctx, struct err *e)
 
 	if (!pg_has_cluster(ctx) || pg_data_has(ctx, OG_BUILDING))
 		return ERR_OK;
-	rc = write_hba(ctx, NULL, e);
+	rc = og_hba_write(ctx, NULL, e);
 	return rc == ERR_OK && ctx->server_pid != 0 ? og_replconninfo_reload(ctx, e) : rc;
 }

@@ -3,9 +3,11 @@
 #include "drivers/common/failed_start.h"
 #include "drivers/common/file.h"
 #include "drivers/opengauss/hazards.h"
+#include "drivers/opengauss/hba.h"
 #include "drivers/opengauss/layout.h"
 #include "drivers/opengauss/og.h"
 #include "drivers/opengauss/replconninfo.h"
+#include "drivers/opengauss/tls.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -13,7 +15,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#define CONNECT_MS      300
+#define ARGS_MAX        24
+#define START_POLL_MS   100 /* a starting server logs each connection that it closes */
 #define START_ANSWER_MS 15000
 #define ROLE_MS         10000
 #define AGAIN_MS        1000
@@ -41,7 +44,7 @@ static int wait_answer(struct driver_ctx *ctx, int limit_ms, struct err *e)
 	int rc;
 
 	for (;;) {
-		rc = og_connect(ctx, CONNECT_MS, &why);
+		rc = og_connect(ctx, DRIVER_PROBE_MS, &why);
 		if (rc == ERR_OK || strstr(why.text, "in pending mode") != NULL)
 			return og_read_role(ctx, &role, e);
 		if (rc == ERR_REFUSED)
@@ -53,7 +56,7 @@ static int wait_answer(struct driver_ctx *ctx, int limit_ms, struct err *e)
 		if (clock_now_ms() >= until_ms)
 			return err_set(e, ERR_TIMEOUT, "the server is running but does not accept queries yet: %.200s",
 			               why.text);
-		usleep(OG_POLL_MS * 1000);
+		usleep(START_POLL_MS * 1000);
 	}
 }
 
@@ -61,15 +64,23 @@ static int wait_answer(struct driver_ctx *ctx, int limit_ms, struct err *e)
 static int run_server(struct driver_ctx *ctx, const char *mode, struct err *e)
 {
 	char program[DRIVER_PATH_SIZE], home[DRIVER_PATH_SIZE], libraries[DRIVER_PATH_SIZE], path[DRIVER_PATH_SIZE];
-	const char *argv[] = {"/usr/bin/env",      home, libraries, "LC_ALL=C", program, "-D",
-	                      ctx->inst->data_dir, "-M", mode,      NULL};
-	int rc = og_find_server(ctx, program, e);
+	const char *argv[ARGS_MAX] = {"/usr/bin/env",      home, libraries, "LC_ALL=C", program, "-D",
+	                              ctx->inst->data_dir, "-M", mode};
+	struct buf args = {0};
+	size_t n = 0;
+	int rc = og_tls_prepare(ctx, &args, e);
 
+	while (argv[n] != NULL)
+		n++;
+	for (size_t at = 0; at < args.len && n + 1 < ARGS_MAX; at += strlen(args.data + at) + 1)
+		argv[n++] = args.data + at;
 	og_environment(ctx, home, libraries);
 	failed_start_mark(driver_path(ctx, PG_LOG, path));
-	if (rc == ERR_OK)
-		rc = file_remove(pg_data_path(ctx, OPTIONS_FILE, path), e);
-	return rc == ERR_OK ? ctx->run_server(ctx, argv, e) : rc;
+	if (rc == ERR_OK && (rc = og_find_server(ctx, program, e)) == ERR_OK && (rc = og_hba_write(ctx, NULL, e)) == ERR_OK &&
+	    (rc = file_remove(pg_data_path(ctx, OPTIONS_FILE, path), e)) == ERR_OK)
+		rc = ctx->run_server(ctx, argv, e);
+	buf_done(&args);
+	return rc;
 }
 
 /* The guard knows that no server runs here; the number in a dead one's file may be somebody else's by now. What was locked for
@@ -96,6 +107,8 @@ static int start_server(struct driver_ctx *ctx, const struct dbd_msg *order, boo
 	    (rc = pg_check_system_id(ctx, order, e)) != ERR_OK || (rc = pg_role_read(ctx, &role, e)) != ERR_OK ||
 	    (rc = og_hazards_check(ctx, e)) != ERR_OK || (rc = og_settings_write(ctx, &role, is_primary, e)) != ERR_OK)
 		return rc;
+	if (og_hba_check(ctx, &why) != ERR_OK) /* an existing group must still start */
+		driver_note(ctx, ERR_REFUSED, "%s", why.text);
 	if (og_layout_remove_lost_found(ctx, &why) != ERR_OK) /* this server can run, but not be copied */
 		driver_note(ctx, ERR_REFUSED, "%s", why.text);
 	snprintf(path, sizeof path, "%s/" OG_FENCED, ctx->inst->data_dir);

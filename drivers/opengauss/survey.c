@@ -2,6 +2,7 @@
  * of their own. As `settings` of node.yaml, they would undo the DBA's later changes at every start. */
 #include "drivers/opengauss/survey.h"
 
+#include "drivers/common/file.h"
 #include "drivers/opengauss/conf_file.h"
 #include "drivers/opengauss/hazards.h"
 #include "drivers/opengauss/og.h"
@@ -108,4 +109,26 @@ int og_survey_inherit(struct driver_ctx *ctx, struct err *e)
 	if (!pg_data_has(ctx, ADOPTED))
 		return ERR_OK;
 	return og_conf_update(ctx, add_adopted, NULL, NULL, e);
+}
+
+int og_survey_write_shared(const struct driver_ctx *ctx, const char *text, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+	struct buf shared = {0};
+	int rc;
+
+	while (*text != '\0') {
+		char name[PG_CONF_NAME_SIZE] = "";
+		size_t len = strcspn(text, "\n");
+		struct buf value = {0};
+
+		pg_conf_parse(text, name, &value);
+		buf_done(&value);
+		if (fnmatch(OF_ONE_NODE, name, FNM_EXTMATCH | FNM_CASEFOLD) != 0 && strcmp(name, "ident_file") != 0)
+			buf_printf(&shared, "%.*s\n", (int)len, text);
+		text += len + (text[len] == '\n');
+	}
+	rc = file_write(pg_data_path(ctx, "postgresql.conf", path), shared.data, shared.len, e);
+	buf_done(&shared);
+	return rc;
 }

@@ -10,4 +10,7 @@ int og_survey(struct driver_ctx *ctx, struct survey *s, struct err *e);
 /* After a full build, which keeps the local postgresql.conf: add the adopted settings to it, unless it has had them. */
 int og_survey_inherit(struct driver_ctx *ctx, struct err *e) MUST_USE;
 
+/* Create postgresql.conf from the text of another node's, without the settings that belong to that node. */
+int og_survey_write_shared(const struct driver_ctx *ctx, const char *text, struct err *e) MUST_USE;
+
 #endif

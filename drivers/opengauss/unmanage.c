@@ -3,8 +3,10 @@
 #include "drivers/common/file.h"
 #include "drivers/common/standalone.h"
 #include "drivers/opengauss/conf_file.h"
+#include "drivers/opengauss/hba.h"
 #include "drivers/opengauss/og.h"
 #include "drivers/opengauss/slots.h"
+#include "drivers/postgresql/conf_file.h"
 
 #include <stdio.h>
 
@@ -22,7 +24,7 @@ static int edit(struct driver_ctx *ctx, struct og_conf *c, const void *arg, stru
 	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
 		og_conf_remove(c, names[i]);
 		for (unsigned k = 0; k < ctx->inst->settings_count; k++)
-			if (og_conf_line_sets(ctx->inst->settings[k], names[i]))
+			if (pg_conf_line_sets(ctx->inst->settings[k], names[i]))
 				buf_printf(&c->text, "%s\n", ctx->inst->settings[k]);
 	}
 	og_conf_set_text(c, "synchronous_standby_names", "");

@@ -1,10 +1,19 @@
-/* Session and commit counts of PostgreSQL and its derivatives. */
+/* The clients of PostgreSQL and its derivatives. */
 #ifndef DRIVERS_POSTGRESQL_ACTIVITY_H
 #define DRIVERS_POSTGRESQL_ACTIVITY_H
 
 #include "drivers/common/driver.h"
 
-/* The driver's `activity`. Sessions with this session's application_name are not counted. */
-int pg_activity(struct driver_ctx *ctx, struct dbd_report *ret, struct err *e) MUST_USE;
+#define PG_SESSIONS_EVERY_MS 2
+
+/* All of observe_service but login_error. connections_sql gives the connections in use and their limit. */
+int pg_observe_clients(struct driver_ctx *ctx, const char *connections_sql, struct observed_service *ret,
+                       struct err *e) MUST_USE;
+
+/* As in struct driver. */
+int pg_observe_service(struct driver_ctx *ctx, struct observed_service *ret, struct err *e) MUST_USE;
+int pg_list_sessions(struct driver_ctx *ctx, struct sessions *ret, struct err *e) MUST_USE;
+int pg_end_sessions(struct driver_ctx *ctx, const char *ids, struct err *e) MUST_USE;
+void pg_refuse_sessions(struct driver_ctx *ctx);
 
 #endif

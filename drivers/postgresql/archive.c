@@ -4,8 +4,8 @@
  * so whatever can be reached leads to a timeline that somebody has written on.
  *
  * The archive may have a file of that name, from another primary. PostgreSQL would try one that is refused for ever, and
- * archive nothing else until the disk is full. Such a history or .partial is set aside, whoever offered it; WAL never is.
- * Nobody can tell a refusal from an archive that was away for a moment: a history is offered again, after longer and longer
+ * archive nothing else until the disk is full. Such a history or .partial is set aside, whoever offered it; its own WAL never
+ * is. Nobody can tell a refusal from an archive that was away for a moment: a history is offered again, after longer and longer
  * pauses, and only when the archive has taken something since. A .partial is not: all that counts of it is in the new
  * timeline's first file.
  *
@@ -13,6 +13,7 @@
  * which they are told from those of files that came from the upstream: nobody knows whether the archive has these. */
 #include "core/base/log.h"
 #include "drivers/common/file.h"
+#include "drivers/postgresql/archive_backlog.h"
 #include "drivers/postgresql/pg.h"
 #include "drivers/common/procs.h"
 
@@ -31,7 +32,8 @@
 #define DOUBLED_MAX    13 /* 18 hours */
 
 struct archiver {
-	bool is_on, is_standby;
+	bool is_on, is_standby, is_always;
+	bool is_stuck;    /* WAL waits, and nothing is archived */
 	bool is_failing;  /* nothing was archived since it has failed */
 	pid_t pid;        /* 0: PostgreSQL 13 does not tell */
 	char refused[48]; /* to be set aside; "": none */
@@ -51,7 +53,10 @@ static const char archiver_sql[] =
         "(SELECT left(name, -6) FROM pg_ls_archive_statusdir() WHERE name ~ '[.](history|partial)[.]ready$' AND "
         "((name = last_failed_wal || '.ready' AND modification <= last_failed_time) OR "
         "(modification < now() - interval '5 min' AND modification > coalesce(greatest(last_failed_time, last_archived_time), "
-        "'-infinity'))) LIMIT 1) "
+        "'-infinity'))) LIMIT 1), current_setting('archive_mode') = 'always', "
+        "(SELECT greatest(modification, last_archived_time) < now() - CASE WHEN last_failed_wal = left(name, 24) THEN interval "
+        "'30 s' "
+        "ELSE interval '2 min' END FROM pg_ls_archive_statusdir() WHERE name ~ '^[0-9A-F]{24}[.]ready$' ORDER BY name LIMIT 1) "
         "FROM pg_stat_archiver WHERE current_setting('archive_mode') = 'always' "
         "OR (current_setting('archive_mode') = 'on' AND NOT pg_is_in_recovery())";
 
@@ -69,6 +74,8 @@ static int ask_archiver(struct driver_ctx *ctx, struct archiver *ret, struct err
 		ret->is_failing = PQgetvalue(r, 0, 1)[0] == 't';
 		ret->pid = (pid_t)atoi(PQgetvalue(r, 0, 2));
 		str_copy(ret->refused, sizeof ret->refused, PQgetvalue(r, 0, 3));
+		ret->is_always = PQgetvalue(r, 0, 4)[0] == 't';
+		ret->is_stuck = PQgetvalue(r, 0, 5)[0] == 't';
 	}
 	PQclear(r);
 	return ERR_OK;
@@ -171,11 +178,20 @@ static int offer_next(struct driver_ctx *ctx, const struct archiver *a, struct e
 int pg_archive_keep(struct driver_ctx *ctx, struct err *e)
 {
 	struct archiver a;
+	bool has_changed = false;
 	int rc = ask_archiver(ctx, &a, e);
 
 	if (rc != ERR_OK || !a.is_on)
 		return rc;
 	if (a.refused[0] != '\0')
-		return set_aside(ctx, &a, e);
-	return a.is_failing ? ERR_OK : offer_next(ctx, &a, e);
+		rc = set_aside(ctx, &a, e);
+	else if (!a.is_failing)
+		rc = offer_next(ctx, &a, e);
+	if (rc == ERR_OK && !a.is_always)
+		rc = pg_backlog_keep(ctx, &has_changed, e);
+	if (has_changed)
+		wake(ctx, &a);
+	if (a.is_stuck)
+		return err_set(e, ERR_IO, "WAL is not being archived: see the errors of archive_command in the server's log");
+	return rc;
 }

@@ -4,6 +4,7 @@
 #include "core/base/log.h"
 #include "core/base/tool.h"
 #include "drivers/common/file.h"
+#include "drivers/common/history_id.h"
 #include "drivers/postgresql/pg.h"
 
 #include <stdio.h>
@@ -100,6 +101,8 @@ static int clone_by_command(struct driver_ctx *ctx, const struct dbd_msg *order,
 	    (rc = pg_run_command(ctx, &ctx->inst->clone, dir, order, e)) != ERR_OK ||
 	    (rc = pg_check_clone(ctx, order, dir, e)) != ERR_OK)
 		return rc;
+	if (history_id_differs(dir, order))
+		return err_set(e, ERR_REFUSED, "its backup is from another history of the group: take a new backup");
 	return file_write(marker, "", 0, e);
 }
 

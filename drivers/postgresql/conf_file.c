@@ -60,6 +60,26 @@ static void read_value(const char *at, struct buf *value)
 	}
 }
 
+void pg_conf_parse(const char *line, char ret_name[PG_CONF_NAME_SIZE], struct buf *value)
+{
+	size_t len = 0;
+
+	line += strspn(line, " \t\r");
+	for (; len + 1 < PG_CONF_NAME_SIZE && (isalnum((unsigned char)*line) || *line == '_' || *line == '.'); line++)
+		ret_name[len++] = (char)tolower((unsigned char)*line);
+	ret_name[len] = '\0';
+	if (value != NULL)
+		read_value(line + strspn(line, " \t="), value);
+}
+
+bool pg_conf_line_sets(const char *line, const char *name)
+{
+	char found[PG_CONF_NAME_SIZE];
+
+	pg_conf_parse(line, found, NULL);
+	return strcasecmp(found, name) == 0;
+}
+
 static int is_conf_name(const struct dirent *d)
 {
 	size_t len = strlen(d->d_name);
@@ -85,15 +105,11 @@ static void add_dir(const struct visitor *v, const char *dir, int depth)
 static void add_line(const struct visitor *v, const char *line, const char *file, int depth)
 {
 	const char *slash = strrchr(file, '/');
-	char name[128] = "", path[PATH_MAX];
+	char name[PG_CONF_NAME_SIZE] = "", path[PATH_MAX];
 	struct pg_conf_line seen = {.file = file, .text = line, .name = name};
 	struct buf value = {0};
-	size_t len = 0;
 
-	line += strspn(line, " \t");
-	for (; len + 1 < sizeof name && (isalnum((unsigned char)*line) || *line == '_' || *line == '.'); line++)
-		name[len++] = (char)tolower((unsigned char)*line);
-	read_value(line + strspn(line, " \t="), &value);
+	pg_conf_parse(line, name, &value);
 	snprintf(path, sizeof path, "%.*s%s", value.data[0] == '/' || slash == NULL ? 0 : (int)(slash + 1 - file), file,
 	         value.data);
 	seen.value = value.data;

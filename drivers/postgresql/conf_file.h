@@ -14,6 +14,15 @@ struct pg_conf_line {
 };
 typedef void pg_conf_visit_fn(void *arg, const struct pg_conf_line *line);
 
+#define PG_CONF_NAME_SIZE 128
+
+/* Parse one line, which ends at a newline. ret_name is in lower case, and "" if the line sets nothing. The unquoted value is
+ * appended to `value`, which may be NULL. */
+void pg_conf_parse(const char *line, char ret_name[PG_CONF_NAME_SIZE], struct buf *value);
+
+/* Whether the line sets name. Names are case-insensitive. */
+bool pg_conf_line_sets(const char *line, const char *name);
+
 /* Call visit for each line of a file and of those that it includes. */
 void pg_conf_visit(const char *path, pg_conf_visit_fn *visit, void *arg);
 

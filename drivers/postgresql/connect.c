@@ -1,4 +1,5 @@
 #include "core/base/clock.h"
+#include "drivers/common/abandoned.h"
 #include "drivers/common/error_text.h"
 #include "drivers/postgresql/certificate.h"
 #include "drivers/postgresql/database.h"
@@ -66,13 +67,16 @@ static void copy_message(char *buf, size_t cap, const char *message)
 			buf[i] = ' ';
 }
 
-/* Returns false when until_ms has passed. */
+/* Returns false when until_ms has passed, and the session is abandoned. */
 static bool wait_socket(PGconn *conn, short events, int64_t until_ms)
 {
 	struct pollfd p = {PQsocket(conn), events, 0};
 	int64_t left = until_ms - clock_now_ms();
 
-	return left > 0 && poll(&p, 1, (int)left) > 0;
+	if (left > 0 && poll(&p, 1, (int)left) > 0)
+		return true;
+	abandoned_add(PQhost(conn), p.fd);
+	return false;
 }
 
 /* connect_timeout of libpq is 2 s at least, so the handshake is driven here. */
@@ -155,9 +159,12 @@ static int set_up_session(PGconn *conn, int limit_ms, struct err *e)
  * statements. ERR_NOTFOUND: another database may work. */
 static int open_local(struct driver_ctx *ctx, const char *database, int limit_ms, PGconn **ret, struct err *e)
 {
-	PGconn *conn = begin_session(ctx, database, "false");
-	int rc;
+	PGconn *conn;
+	int rc = abandoned_wait(ctx->socket_dir, limit_ms, e);
 
+	if (rc != ERR_OK)
+		return rc;
+	conn = begin_session(ctx, database, "false");
 	PQsetErrorVerbosity(conn, PQERRORS_VERBOSE);
 	rc = drive_connect(conn, limit_ms, e);
 	if (rc == ERR_UNREACHABLE && has_state(conn, "53300")) {
@@ -202,6 +209,8 @@ int pg_connect(struct driver_ctx *ctx, int limit_ms, struct err *e)
 	struct pg *pg = pg_of(ctx);
 	int rc = ERR_NOTFOUND;
 
+	if (pg->connect != NULL)
+		return pg->connect(ctx, limit_ms, e);
 	if (pg_is_connected(ctx))
 		return ERR_OK;
 	pg_disconnect(pg);
@@ -416,5 +425,12 @@ bool pg_is_login_refused(const struct driver_ctx *ctx, const struct pg_role *rol
 
 int pg_open(const char *const *keys, const char *const *values, int limit_ms, PGconn **ret, struct err *e)
 {
-	return finish_open(PQconnectStartParams(keys, values, 0), limit_ms, ret, e);
+	PGconn *conn = PQconnectStartParams(keys, values, 0);
+	int rc;
+
+	PQsetErrorVerbosity(conn, PQERRORS_VERBOSE);
+	rc = finish_open(conn, limit_ms, ret, e);
+	if (rc == ERR_OK)
+		PQsetErrorVerbosity(*ret, PQERRORS_DEFAULT);
+	return rc;
 }

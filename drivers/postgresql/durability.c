@@ -6,6 +6,7 @@
 
 #include "core/base/clock.h"
 #include "drivers/common/file.h"
+#include "drivers/postgresql/conf_file.h"
 #include "drivers/postgresql/server_conf.h"
 
 #include <stdio.h>
@@ -19,24 +20,21 @@
 #define RELOAD_LIMIT_MS 2000
 #define SETTLE_MS       300
 
-static bool sets(const char *line, const char *name)
+static bool is_weak(const char *line, bool is_sync)
 {
-	size_t len = strlen(name);
+	char name[PG_CONF_NAME_SIZE];
+	struct buf value = {0};
+	bool is_on, is_applied;
 
-	line += strspn(line, " \t");
-	return strncasecmp(line, name, len) == 0 && line[len] != '\0' && strchr(" \t='", line[len]) != NULL;
-}
-
-/* line: as ALTER SYSTEM writes it, or as somebody has typed it. */
-static bool is_weak(const char *line, size_t len, bool is_sync)
-{
-	bool is_on = memmem(line, len, "'on'", 4) != NULL;
-
-	if (sets(line, "fsync") || sets(line, "full_page_writes"))
+	pg_conf_parse(line, name, &value);
+	is_on = strcasecmp(value.data, "on") == 0;
+	is_applied = strcasecmp(value.data, "remote_apply") == 0;
+	buf_done(&value);
+	if (strcmp(name, "fsync") == 0 || strcmp(name, "full_page_writes") == 0)
 		return !is_on;
-	if (sets(line, "synchronous_commit"))
-		return is_sync && !is_on && memmem(line, len, "remote_apply", 12) == NULL;
-	return is_sync && sets(line, "synchronous_standby_names");
+	if (strcmp(name, "synchronous_commit") == 0)
+		return is_sync && !is_on && !is_applied;
+	return is_sync && strcmp(name, "synchronous_standby_names") == 0;
 }
 
 static int split_auto_conf(const struct driver_ctx *ctx, bool is_sync, struct buf *kept, struct buf *weak, struct err *e)
@@ -49,7 +47,7 @@ static int split_auto_conf(const struct driver_ctx *ctx, bool is_sync, struct bu
 	for (const char *line = text.data; rc == ERR_OK && line != NULL && *line != '\0'; line += len) {
 		len = strcspn(line, "\n");
 		len += line[len] == '\n';
-		buf_add(is_weak(line, len, is_sync) ? weak : kept, line, len);
+		buf_add(is_weak(line, is_sync) ? weak : kept, line, len);
 	}
 	buf_done(&text);
 	return rc == ERR_NOTFOUND ? ERR_OK : rc;
@@ -81,10 +79,10 @@ static int remove_weak_lines(const struct driver_ctx *ctx, bool is_sync, struct 
 
 static bool reset_by_sql(struct driver_ctx *ctx, const char *line)
 {
-	char sql[96];
+	char name[PG_CONF_NAME_SIZE], sql[PG_CONF_NAME_SIZE + 32];
 
-	line += strspn(line, " \t");
-	snprintf(sql, sizeof sql, "ALTER SYSTEM RESET %.*s", (int)strcspn(line, " \t='"), line); /* a name from is_weak */
+	pg_conf_parse(line, name, NULL);
+	snprintf(sql, sizeof sql, "ALTER SYSTEM RESET %s", name);
 	return pg_query(ctx, sql, RELOAD_LIMIT_MS, NULL, NULL) == ERR_OK;
 }
 

@@ -2,12 +2,13 @@
 #include "drivers/postgresql/pg.h"
 
 #include <inttypes.h>
+#include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #define FOLLOW_LIMIT_MS 5000
-#define DETACH_LIMIT_MS 8000
 #define QUIET_POLLS     3
 #define QUIET_POLL_MS   10
 
@@ -62,13 +63,13 @@ int pg_follow(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 /* Nothing more can arrive: no receiver, seen several times in a row because recovery may have been about to start one when it
  * was told. And everything that was received before this start of the server has been found: either a receiver of this start
  * has counted it, or recovery has read all files and waits for more. */
-static int wait_final(struct driver_ctx *ctx, struct err *e)
+static int wait_final(struct driver_ctx *ctx, int limit_ms, struct err *e)
 {
 	static const char sql[] = "SELECT NOT EXISTS (SELECT FROM pg_stat_wal_receiver) AND (pg_last_wal_receive_lsn() IS NOT "
 	                          "NULL OR EXISTS (SELECT FROM "
 	                          "pg_stat_activity WHERE backend_type = 'startup' AND wait_event IN "
 	                          "('RecoveryRetrieveRetryInterval', 'RecoveryWalStream')))";
-	int64_t until_ms = clock_now_ms() + DETACH_LIMIT_MS;
+	int64_t until_ms = clock_now_ms() + limit_ms;
 	int quiet = 0, rc;
 	bool is_quiet;
 
@@ -85,12 +86,23 @@ static int wait_final(struct driver_ctx *ctx, struct err *e)
 	return ERR_OK;
 }
 
+/* Recovery would end the receiver only when it has replayed its backlog. The receiver flushes what it has when it exits. */
+static int end_receiver(struct driver_ctx *ctx, struct err *e)
+{
+	char text[16] = "";
+	int rc = pg_query_text(ctx, "SELECT pid FROM pg_stat_wal_receiver", text, sizeof text, e);
+	pid_t pid = (pid_t)strtol(text, NULL, 10);
+
+	if (pid > 0)
+		kill(pid, SIGTERM);
+	return rc;
+}
+
 int pg_detach(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	struct pg_role role;
 	int rc;
 
-	(void)order;
 	if (ctx->server_pid == 0)
 		return err_set(e, ERR_REFUSED, "the server is stopped and is not streaming");
 	if ((rc = require_standby(ctx, "it has no upstream", e)) != ERR_OK || (rc = pg_role_read(ctx, &role, e)) != ERR_OK)
@@ -98,5 +110,7 @@ int pg_detach(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 	role.upstream[0] = '\0';
 	if ((rc = pg_role_write(ctx, &role, NULL, e)) != ERR_OK || (rc = pg_role_reload(ctx, &role, e)) != ERR_OK)
 		return rc;
-	return wait_final(ctx, e);
+	if ((rc = end_receiver(ctx, e)) != ERR_OK)
+		return rc;
+	return wait_final(ctx, order->grace_ms, e);
 }

@@ -251,10 +251,11 @@ static int configure_running(struct driver_ctx *ctx, struct dbd_report *ret, str
 		driver_note(ctx, ERR_REFUSED,
 		            "restored " PG_HBA ", which was changed by hand: put rules under hba in node.yaml or in "
 		            "the group configuration");
-	if (rc == ERR_OK)
+	if (rc == ERR_OK) /* the flag stays set when a setting is removed before its restart */
 		rc = pg_query_text(ctx,
 		                   "SELECT coalesce(string_agg(name, ', ' ORDER BY name), '') FROM pg_settings WHERE "
-		                   "pending_restart",
+		                   "pending_restart AND (source <> 'default' OR name IN (SELECT lower(name) FROM "
+		                   "pg_file_settings))",
 		                   ret->config_text, sizeof ret->config_text, e);
 	if (rc != ERR_OK)
 		return rc;

@@ -93,8 +93,7 @@ int pg_hba_check(const struct driver_ctx *ctx, struct err *e)
 {
 	for (unsigned i = 0; i < ctx->inst->hba_count; i++)
 		if (!is_plausible(ctx->inst->hba[i]))
-			return err_set(e, ERR_INVAL,
-			               "invalid hba rule in node.yaml: \"%.100s\": expected TYPE DATABASE USER ADDRESS METHOD",
+			return err_set(e, ERR_INVAL, "invalid hba rule \"%.100s\": expected TYPE DATABASE USER ADDRESS METHOD",
 			               ctx->inst->hba[i]);
 	return ERR_OK;
 }

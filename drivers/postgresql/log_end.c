@@ -1,13 +1,19 @@
 #include "drivers/postgresql/log_end.h"
 
 #include "drivers/common/file.h"
+#include "drivers/common/history_id.h"
 #include "drivers/common/set_aside.h"
 
+#include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
+
+#define RECORD_HEADER_BYTES 24
+#define COMPARED_BYTES      32768
 
 int pg_log_open(struct driver_ctx *ctx, const struct pg_control *control, struct pg_log *ret, struct err *e)
 {
@@ -77,10 +83,32 @@ static int read_peer_history(PGconn *conn, const char *system_id, struct pg_hist
 	return rc;
 }
 
+static int peer_failed(const struct dbd_msg *order, struct err *e)
+{
+	if (e->code == ERR_TIMEOUT)
+		e->code = ERR_UNREACHABLE;
+	return err_wrap(e, "timeline history of node \"%s\"", order->peer_node);
+}
+
+static bool find_fork(const struct pg_log *log, const struct pg_history *peer, struct pg_fork *ret)
+{
+	const struct pg_history *own = &log->wal.history;
+
+	for (int i = pg_history_find(own, log->scan.timeline); i >= 0; i--) {
+		int k = pg_history_find(peer, own->part[i].timeline);
+		uint64_t end = own->part[i].timeline == log->scan.timeline ? log->scan.end : own->part[i].end;
+
+		if (k >= 0 && peer->part[k].begin == own->part[i].begin) {
+			*ret = (struct pg_fork){own->part[i].timeline, end < peer->part[k].end ? end : peer->part[k].end};
+			return true;
+		}
+	}
+	return false;
+}
+
 int pg_log_fork(struct driver_ctx *ctx, const struct dbd_msg *order, const struct pg_log *log, struct pg_fork *ret,
                 struct err *e)
 {
-	const struct pg_history *own = &log->wal.history;
 	struct pg_history peer;
 	PGconn *conn;
 	int rc = pg_connect_peer(ctx, order, PG_PEER_LIMIT_MS, &conn, e);
@@ -89,30 +117,85 @@ int pg_log_fork(struct driver_ctx *ctx, const struct dbd_msg *order, const struc
 		return rc;
 	rc = read_peer_history(conn, log->control.system_id, &peer, e);
 	PQfinish(conn);
-	if (rc == ERR_TIMEOUT)
-		e->code = ERR_UNREACHABLE;
 	if (rc != ERR_OK)
-		return err_wrap(e, "timeline history of node \"%s\"", order->peer_node);
-	for (int i = pg_history_find(own, log->scan.timeline); i >= 0; i--) {
-		int k = pg_history_find(&peer, own->part[i].timeline);
-		uint64_t end = own->part[i].timeline == log->scan.timeline ? log->scan.end : own->part[i].end;
+		return peer_failed(order, e);
+	if (!find_fork(log, &peer, ret))
+		return err_set(e, ERR_REFUSED, "no timeline in common with node \"%s\"", order->peer_node);
+	return ERR_OK;
+}
 
-		if (k >= 0 && peer.part[k].begin == own->part[i].begin) {
-			*ret = (struct pg_fork){own->part[i].timeline, end < peer.part[k].end ? end : peer.part[k].end};
-			return ERR_OK;
-		}
-	}
-	return err_set(e, ERR_REFUSED, "no timeline in common with node \"%s\"", order->peer_node);
+/* Compares the WAL up to the header of the last record, which has its checksum. *ret stays if either side lacks the file. */
+static int compare_tail(PGconn *conn, const struct pg_log *log, const struct pg_history *peer, enum log_relation *ret,
+                        struct err *e)
+{
+	const struct pg_wal *w = &log->wal;
+	uint64_t last = log->scan.last, segment = last - last % w->segment_bytes;
+	uint32_t timeline = peer->part[pg_history_at(peer, segment + w->segment_bytes - 1)].timeline;
+	size_t end = (size_t)(last - segment) + RECORD_HEADER_BYTES, len = COMPARED_BYTES, their_len = 0;
+	unsigned char own[COMPARED_BYTES], *theirs;
+	char path[PG_WAL_PATH_SIZE], sql[160];
+	PGresult *r;
+	int fd, rc;
+
+	if (end > w->segment_bytes)
+		end = w->segment_bytes;
+	if (len > end)
+		len = end;
+	snprintf(sql, sizeof sql, "SELECT pg_read_binary_file('pg_wal/%.24s', %zu, %zu, true)",
+	         strrchr(pg_wal_path(w, timeline, last, path), '/') + 1, end - len, len);
+	rc = pg_run(conn, sql, PG_PEER_LIMIT_MS, &r, e);
+	if (rc != ERR_OK)
+		return rc;
+	theirs = PQunescapeBytea((const unsigned char *)PQgetvalue(r, 0, 0), &their_len);
+	fd = open(pg_wal_path(w, log->scan.timeline, last, path), O_RDONLY | O_CLOEXEC);
+	if (fd >= 0 && their_len == len && pread(fd, own, len, (off_t)(end - len)) == (ssize_t)len)
+		*ret = memcmp(own, theirs, len) == 0 ? LOG_CONTAINED : LOG_DIVERGED;
+	if (fd >= 0)
+		close(fd);
+	PQfreemem(theirs);
+	PQclear(r);
+	return ERR_OK;
+}
+
+int pg_log_compare(struct driver_ctx *ctx, const struct dbd_msg *order, enum log_relation *ret, struct err *e)
+{
+	struct err unreadable = ERR_INIT;
+	struct pg_history peer;
+	struct pg_fork fork;
+	struct pg_log log;
+	PGconn *conn;
+	int rc = pg_check_system_id(ctx, order, e);
+
+	if (rc != ERR_OK || pg_log_read(ctx, &log, &unreadable) != ERR_OK || pg_log_is_short(&log))
+		return rc;
+	rc = pg_connect_peer(ctx, order, PG_PEER_LIMIT_MS, &conn, e);
+	if (rc != ERR_OK)
+		return rc;
+	rc = read_peer_history(conn, log.control.system_id, &peer, e);
+	if (rc == ERR_OK && find_fork(&log, &peer, &fork) && fork.position == log.scan.end)
+		rc = compare_tail(conn, &log, &peer, ret, e);
+	else if (rc == ERR_OK && peer.part[peer.count - 1].timeline <= log.scan.timeline)
+		*ret = LOG_DIVERGED;
+	PQfinish(conn);
+	return rc == ERR_OK ? rc : peer_failed(order, e);
+}
+
+bool pg_log_read_if_on_peer(struct driver_ctx *ctx, const struct dbd_msg *order, struct pg_log *ret)
+{
+	struct err e = ERR_INIT;
+	struct pg_fork fork;
+
+	if (history_id_differs(ctx->inst->data_dir, order))
+		return false;
+	return pg_log_read(ctx, ret, &e) == ERR_OK && !pg_log_is_short(ret) &&
+	       pg_log_fork(ctx, order, ret, &fork, &e) == ERR_OK && fork.position == ret->scan.end;
 }
 
 bool pg_log_is_on_peer(struct driver_ctx *ctx, const struct dbd_msg *order)
 {
-	struct err e = ERR_INIT;
-	struct pg_fork fork;
 	struct pg_log log;
 
-	return pg_log_read(ctx, &log, &e) == ERR_OK && !pg_log_is_short(&log) &&
-	       pg_log_fork(ctx, order, &log, &fork, &e) == ERR_OK && fork.position == log.scan.end;
+	return pg_log_read_if_on_peer(ctx, order, &log);
 }
 
 /* The segments from the fork to the end of the log, and the histories that a recovery needs to follow them. */

@@ -30,6 +30,11 @@ int pg_log_fork(struct driver_ctx *ctx, const struct dbd_msg *order, const struc
 
 /* True only if it is proven that the order's peer has every record of this server. */
 bool pg_log_is_on_peer(struct driver_ctx *ctx, const struct dbd_msg *order);
+/* The same; if true, *ret is the log. */
+bool pg_log_read_if_on_peer(struct driver_ctx *ctx, const struct dbd_msg *order, struct pg_log *ret);
+
+/* The driver's compare_log. */
+int pg_log_compare(struct driver_ctx *ctx, const struct dbd_msg *order, enum log_relation *ret, struct err *e) MUST_USE;
 
 /* Set aside the WAL that the order's peer lacks, if there is any. */
 int pg_log_set_aside(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e) MUST_USE;

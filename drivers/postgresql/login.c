@@ -216,13 +216,15 @@ int pg_login_keep(struct driver_ctx *ctx, struct err *e)
 	return keep_role(ctx, e);
 }
 
-void pg_login_report(const struct driver_ctx *ctx, struct dbd_report *r)
+void pg_login_report(struct driver_ctx *ctx, const struct dbd_report *r)
 {
 	char path[DRIVER_PATH_SIZE + 64];
 	struct buf reason = {0};
 
 	if (file_read_tail(refusal_path(ctx, r->upstream, path, sizeof path), REASON_SIZE, &reason, NULL) == ERR_OK &&
-	    reason.data != NULL)
-		driver_replication(r, DBD_REPLICATION_RECEIVER_FAILED, DRIVER_LOGIN_REFUSED, r->upstream, reason.data);
+	    reason.data != NULL) {
+		ctx->replica.is_login_refused = true;
+		str_copy(ctx->replica.receiver_error, sizeof ctx->replica.receiver_error, reason.data);
+	}
 	buf_done(&reason);
 }

@@ -9,7 +9,7 @@
 int pg_login_keep(struct driver_ctx *ctx, struct err *e) MUST_USE;
 
 /* Of the probe of a replica that does not stream: report the refusal that pg_login_keep has found, if any. */
-void pg_login_report(const struct driver_ctx *ctx, struct dbd_report *r);
+void pg_login_report(struct driver_ctx *ctx, const struct dbd_report *r);
 
 /* For pg_single_run: create the superuser role of the OS user and the replication role. */
 void pg_login_add_statements(struct driver_ctx *ctx, unsigned major, struct buf *b);

@@ -81,6 +81,8 @@ struct pg_goal {
 };
 
 struct pg {
+	int (*connect)(struct driver_ctx *ctx, int limit_ms, struct err *e); /* a derivative's pg_connect; NULL: ours */
+	const struct pg_scan_dialect *scan_dialect; /* NULL: PostgreSQL's */
 	PGconn *conn;
 	pid_t conn_pid;            /* the server it belongs to */
 	int64_t conn_until_ms;     /* when it has to be closed; 0: never */
@@ -109,7 +111,7 @@ struct pg {
 	struct pg_permanent permanent;           /* pg_upkeep: as read last */
 	struct pg_goal goals[PG_SLOTS_MAX];      /* pg_upkeep: of goals_since */
 	char goals_since[48];
-	int64_t login_due_ms; /* pg_activity: when to try a new session again */
+	int64_t login_due_ms; /* pg_observe_service: when to try a new session again */
 	struct {
 		pid_t pid;
 		char file[PG_WAL_NAME]; /* without its timeline; "": it does not wait */
@@ -302,6 +304,8 @@ int pg_check_clone(struct driver_ctx *ctx, const struct dbd_msg *order, const ch
 /* rebuild.c: the copy at <data_dir>/SWAP_NEW becomes the data directory, with this node's links. */
 struct pg_layout;
 int pg_take_copy(const struct driver_ctx *ctx, const struct pg_layout *layout, const char *copy, struct err *e) MUST_USE;
+/* The same for a directory that may hold a database, after pg_auto_conf_save. */
+int pg_exchange(struct driver_ctx *ctx, const char *clone, struct err *e) MUST_USE;
 
 /* tablespace.c */
 /* The symbolic links in a data directory that lead to more of its data, for set_aside.h. */
@@ -323,6 +327,8 @@ int pg_spaces_exchange(const char *clone, struct err *e) MUST_USE;
 /* slots.c */
 /* buf: PG_SLOT_SIZE. Returns buf. */
 char *pg_slot_name(const char *node, char *buf);
+/* Append the statements that create a physical slot unless it exists. */
+void pg_slot_add_create(struct buf *sql, const char *slot);
 /* This node's slot at the order's peer; sets role->slot. */
 void pg_slot_claim(struct driver_ctx *ctx, const struct dbd_msg *order, struct pg_role *role);
 int pg_upkeep(struct driver_ctx *ctx, struct err *e);
@@ -377,6 +383,9 @@ void pg_logical_leap(struct driver_ctx *ctx, uint64_t epoch);
 void pg_use_own_socket(struct driver_ctx *ctx);
 void pg_examine(struct driver_ctx *ctx, struct doctor *d);
 int pg_knock(struct driver_ctx *ctx, struct err *e);
+uint64_t pg_parse_lsn(const char *text); /* 0: it is none */
+/* Set ret's sync_members and sync_count from a value of synchronous_standby_names. */
+void pg_parse_sync_names(const char *text, struct dbd_report *ret);
 void pg_probe(struct driver_ctx *ctx, struct dbd_report *ret);
 int pg_create(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e);
 int pg_start(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e);

@@ -3,11 +3,14 @@
 #include "drivers/common/file.h"
 #include "drivers/postgresql/activity.h"
 #include "drivers/postgresql/adopt.h"
-#include "drivers/postgresql/drain.h"
+#include "drivers/postgresql/backup.h"
 #include "drivers/postgresql/durability.h"
 #include "drivers/postgresql/group_conf.h"
 #include "drivers/postgresql/hba.h"
+#include "drivers/postgresql/inspect.h"
+#include "drivers/postgresql/log_end.h"
 #include "drivers/postgresql/pg.h"
+#include "drivers/postgresql/scan.h"
 #include "drivers/postgresql/survey.h"
 #include "drivers/postgresql/unmanage.h"
 
@@ -52,8 +55,15 @@ const struct driver driver_postgresql = {
         .close = pg_close_session,
         .probe = pg_probe,
         .peers = pg_peers,
+        .scan = &pg_scan_steps,
+        .backup = &pg_backup_steps,
         .knock = pg_knock,
-        .activity = pg_activity,
+        .observe_service = pg_observe_service,
+        .list_sessions = pg_list_sessions,
+        .end_sessions = pg_end_sessions,
+        .sessions_every_ms = PG_SESSIONS_EVERY_MS,
+        .refuse_sessions = pg_refuse_sessions,
+        .inspect = &pg_inspect,
         .examine = pg_examine,
         .survey = pg_survey,
         .upkeep = pg_upkeep,
@@ -65,10 +75,10 @@ const struct driver driver_postgresql = {
         .start = {pg_start, 1 * MINUTES},
         .promote = {pg_promote, 1 * MINUTES},
         .follow = {pg_follow, 1 * MINUTES},
-        .detach = {pg_detach, 10000},
+        .detach = {pg_detach, 15000},
         .sync_set = {pg_sync_set, 15000},
         .checkpoint = {pg_checkpoint, 10 * MINUTES},
-        .drain = {pg_drain, 2000},
+        .compare_log = pg_log_compare,
         .rewind = {pg_rewind, DRIVER_STALL_MS},
         .rebuild = {pg_rebuild, DRIVER_STALL_MS},
         .config_try = {pg_config_try, 30000},

@@ -9,14 +9,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define PROBE_LIMIT_MS   300
-#define SESSION_LIMIT_MS 200 /* to connect, and to prepare */
-
 /* clang-format off */
 /* Prepared once per session, because planning it costs far more than running it. One row. The CASEs keep functions from being called in
  * the role in which they are errors. A standby has everything it can get when its receiver is gone and it knows what that one received,
  * or recovery has come to wait for more. The timeline of what it has is in the names of its WAL files then: the control file says it only
- * after the next restartpoint, and a replica that seems to be on an older timeline than it is loses an election that it must win. */
+ * after the next restartpoint, and a replica that seems to be on an older timeline than it is loses an election that it must win.
+ * With remote_apply, a standby has confirmed only what it has replayed. */
 static const char prepare_sql[] =
 	"PREPARE mha_probe AS SELECT pg_is_in_recovery(),"
 	" CASE WHEN pg_is_in_recovery()"
@@ -35,7 +33,9 @@ static const char prepare_sql[] =
 	"   AND wait_event IN ('RecoveryRetrieveRetryInterval', 'RecoveryWalStream'))),"
 	" (greatest(pg_last_wal_receive_lsn() - pg_last_wal_replay_lsn(), 0) / 1024)::int8,"
 	" current_setting('synchronous_standby_names'),"
-	" (SELECT string_agg(format('%s %s %s %s', application_name, coalesce(flush_lsn, '0/0') - '0/0', (state = 'streaming')::int,"
+	" (SELECT string_agg(format('%s %s %s %s', application_name,"
+	"   coalesce(CASE set_config('synchronous_commit', NULL, true) WHEN 'remote_apply' THEN replay_lsn ELSE flush_lsn END, '0/0') - '0/0',"
+	"   (state = 'streaming')::int,"
 	"   (sync_state IN ('sync', 'quorum'))::int), ',')"
 	"  FROM (SELECT DISTINCT ON (application_name) a.application_name, s.* FROM pg_stat_get_wal_senders() s"
 	"   JOIN pg_stat_get_activity(NULL) a USING (pid) WHERE s.state IN ('streaming', 'catchup')"
@@ -75,7 +75,7 @@ enum column {
 	C_REPLAY_WAIT
 };
 
-static uint64_t parse_lsn(const char *text)
+uint64_t pg_parse_lsn(const char *text)
 {
 	unsigned high, low;
 
@@ -100,16 +100,18 @@ static void parse_standbys(const char *text, struct dbd_report *ret)
 }
 
 /* The names between double quotes, with commas between them. */
-static void parse_sync_names(const char *text, char *ret, size_t cap)
+void pg_parse_sync_names(const char *text, struct dbd_report *ret)
 {
-	size_t len = 0;
+	size_t len = 0, cap = sizeof ret->sync_members;
 
-	ret[0] = '\0';
+	ret->sync_members[0] = '\0';
+	if (sscanf(text, "ANY %hu (", &ret->sync_count) != 1)
+		ret->sync_count = 0;
 	while ((text = strchr(text, '"')) != NULL && len + DBD_NAME_SIZE < cap) {
-		size_t n = strcspn(++text, "\"");
+		int n = (int)strcspn(++text, "\"");
 
-		len += (size_t)snprintf(ret + len, cap - len, "%s%.*s", len > 0 ? "," : "", n < DBD_NAME_SIZE ? (int)n : 0,
-		                        text);
+		len += (size_t)snprintf(ret->sync_members + len, cap - len, "%s%.*s", len > 0 ? "," : "",
+		                        n < DBD_NAME_SIZE ? n : 0, text);
 		text += n + (text[n] == '"');
 	}
 }
@@ -146,12 +148,14 @@ static void take_receiver(struct driver_ctx *ctx, PGresult *r, const struct pg_r
 
 static void take_replay(struct driver_ctx *ctx, PGresult *r, struct dbd_report *ret)
 {
-	if (PQgetvalue(r, 0, C_IS_DELAYED)[0] != 't')
-		ctx->applied = parse_lsn(PQgetvalue(r, 0, C_REPLAYED));
-	str_copy(ret->replication_text, sizeof ret->replication_text, PQgetvalue(r, 0, C_REPLAY_WAIT));
+	struct observed_replica *seen = &ctx->replica;
+
+	seen->received = ret->durable_position;
+	seen->applied = pg_parse_lsn(PQgetvalue(r, 0, C_REPLAYED));
+	seen->is_delayed = PQgetvalue(r, 0, C_IS_DELAYED)[0] == 't';
+	str_copy(seen->applier_wait, sizeof seen->applier_wait, PQgetvalue(r, 0, C_REPLAY_WAIT));
 	if (PQgetvalue(r, 0, C_IS_PAUSED)[0] == 't')
-		driver_replication(ret, DBD_REPLICATION_APPLIER_PAUSED,
-		                   "WAL replay is paused: resume it with pg_wal_replay_resume()");
+		str_copy(seen->resume_call, sizeof seen->resume_call, "pg_wal_replay_resume()");
 	pg_receiver_report(ctx, ret);
 }
 
@@ -159,7 +163,7 @@ static void take_replay(struct driver_ctx *ctx, PGresult *r, struct dbd_report *
  * replica knows may begin after its last record. */
 static void take_durable(struct driver_ctx *ctx, PGresult *r, struct dbd_report *ret)
 {
-	uint64_t flushed = parse_lsn(PQgetvalue(r, 0, C_FLUSHED)), replayed = parse_lsn(PQgetvalue(r, 0, C_REPLAYED));
+	uint64_t flushed = pg_parse_lsn(PQgetvalue(r, 0, C_FLUSHED)), replayed = pg_parse_lsn(PQgetvalue(r, 0, C_REPLAYED));
 	struct pg_wal w = {.data_dir = ctx->inst->data_dir};
 	struct pg *pg = pg_of(ctx);
 
@@ -201,31 +205,29 @@ static void take_row(struct driver_ctx *ctx, PGresult *r, const struct pg_role *
 {
 	ret->is_accepting = 1;
 	ret->role = PQgetvalue(r, 0, C_RECOVERY)[0] == 't' ? DBD_ROLE_REPLICA : DBD_ROLE_PRIMARY;
-	ret->position = parse_lsn(PQgetvalue(r, 0, C_POSITION));
+	ret->position = pg_parse_lsn(PQgetvalue(r, 0, C_POSITION));
 	str_copy(ret->position_text, sizeof ret->position_text, PQgetvalue(r, 0, C_POSITION));
 	ret->timeline = (uint32_t)strtoul(PQgetvalue(r, 0, C_TIMELINE), NULL, 10);
 	str_copy(ret->system_id, sizeof ret->system_id, PQgetvalue(r, 0, C_SYSTEM_ID));
+	take_durability(ctx, r, role, ret);
 	if (ret->role == DBD_ROLE_REPLICA) {
 		ret->is_detached = PQgetvalue(r, 0, C_DETACHED)[0] == 't';
 		ret->backlog = (uint32_t)strtoul(PQgetvalue(r, 0, C_BACKLOG), NULL, 10);
 		take_receiver(ctx, r, role, ret);
 		take_replay(ctx, r, ret);
 	} else {
-		parse_sync_names(PQgetvalue(r, 0, C_SYNC), ret->sync_members, sizeof ret->sync_members);
-		if (sscanf(PQgetvalue(r, 0, C_SYNC), "ANY %hu (", &ret->sync_count) != 1)
-			ret->sync_count = 0;
+		pg_parse_sync_names(PQgetvalue(r, 0, C_SYNC), ret);
 		parse_standbys(PQgetvalue(r, 0, C_STANDBYS), ret);
 	}
-	take_durability(ctx, r, role, ret);
 }
 
 static int prepare(struct driver_ctx *ctx)
 {
 	struct pg *pg = pg_of(ctx);
-	int rc = pg_connect(ctx, SESSION_LIMIT_MS, NULL);
+	int rc = pg_connect(ctx, DRIVER_PROBE_MS, NULL);
 
 	if (rc == ERR_OK && !pg->is_prepared) {
-		rc = pg_query(ctx, prepare_sql, SESSION_LIMIT_MS, NULL, NULL);
+		rc = pg_query(ctx, prepare_sql, DRIVER_PROBE_MS, NULL, NULL);
 		pg->is_prepared = rc == ERR_OK;
 	}
 	return rc;
@@ -245,7 +247,7 @@ void pg_probe(struct driver_ctx *ctx, struct dbd_report *ret)
 		return;
 	}
 	pg_of(ctx)->has_control = false;
-	if (prepare(ctx) != ERR_OK || pg_query(ctx, "EXECUTE mha_probe", PROBE_LIMIT_MS, &r, NULL) != ERR_OK) {
+	if (prepare(ctx) != ERR_OK || pg_query(ctx, "EXECUTE mha_probe", DRIVER_PROBE_MS, &r, NULL) != ERR_OK) {
 		ret->is_starved = pg_is_starved(ctx);
 		return;
 	}

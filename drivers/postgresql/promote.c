@@ -1,7 +1,9 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "drivers/common/sessions.h"
 #include "drivers/postgresql/direct.h"
 #include "drivers/postgresql/durability.h"
+#include "drivers/postgresql/archive_backlog.h"
 #include "drivers/postgresql/pg.h"
 
 #include <stdio.h>
@@ -36,25 +38,6 @@ static int set_role(struct driver_ctx *ctx, const struct dbd_msg *order, bool is
 	return pg_wait_checkpointer(ctx, ANSWER_LIMIT_MS, e);
 }
 
-/* What was received has to be replayed first, and a query here may hold that up for max_standby_streaming_delay. Writes matter
- * more: whoever has a transaction open is sent away, once replay is seen to wait for somebody. */
-static int end_blockers(struct driver_ctx *ctx, struct err *e)
-{
-	char count[16];
-	int rc = pg_query_text(ctx,
-	                       "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE backend_type = 'client "
-	                       "backend' "
-	                       "AND application_name <> 'mha-dbd' AND xact_start IS NOT NULL AND EXISTS (SELECT FROM "
-	                       "pg_stat_activity "
-	                       "WHERE backend_type = 'startup' AND (wait_event LIKE 'RecoveryConflict%' OR wait_event_type IN "
-	                       "('Lock', 'BufferPin')))",
-	                       count, sizeof count, e);
-
-	if (rc == ERR_OK && strcmp(count, "0") != 0)
-		log_warn(ctx->obj, "queries blocked replay -> terminated %s sessions for the promotion", count);
-	return rc;
-}
-
 static int say_behind(struct driver_ctx *ctx, struct err *e)
 {
 	char left[32];
@@ -83,7 +66,7 @@ static int promote_standby(struct driver_ctx *ctx, struct err *e)
 		if (now_ms >= until_ms)
 			return say_behind(ctx, e);
 		if (now_ms >= look_ms) {
-			rc = end_blockers(ctx, e);
+			sessions_end_readers(ctx);
 			look_ms = now_ms + BLOCKERS_MS;
 		}
 	}
@@ -116,8 +99,11 @@ int pg_promote(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *
 		rc = pg_check_system_id(ctx, order, e);
 	if (rc != ERR_OK || (rc = pg_is_standby(ctx, &is_standby, e)) != ERR_OK ||
 	    (is_standby && (rc = pg_logical_judge(ctx, order->epoch, e)) != ERR_OK) ||
-	    (is_standby && (rc = make_whole(ctx, order, e)) != ERR_OK) ||
-	    (rc = set_role(ctx, order, is_standby, &role, e)) != ERR_OK)
+	    (is_standby && (rc = make_whole(ctx, order, e)) != ERR_OK))
+		return rc;
+	if (is_standby)
+		pg_backlog_inherit(ctx);
+	if ((rc = set_role(ctx, order, is_standby, &role, e)) != ERR_OK)
 		return rc;
 	if (is_standby &&
 	    ((rc = pg_timelines_take(ctx, order->report.timeline, e)) != ERR_OK || (rc = promote_standby(ctx, e)) != ERR_OK))

@@ -3,6 +3,7 @@
 #include "drivers/postgresql/auto_conf.h"
 #include "drivers/postgresql/layout.h"
 #include "drivers/postgresql/log_end.h"
+#include "drivers/postgresql/only_copy.h"
 #include "drivers/postgresql/pg.h"
 #include "drivers/common/set_aside.h"
 #include "drivers/common/swap.h"
@@ -89,7 +90,7 @@ int pg_take_copy(const struct driver_ctx *ctx, const struct pg_layout *layout, c
 }
 
 /* The marker makes a half-done exchange known; rebuilding again is the way out of it. */
-static int exchange(struct driver_ctx *ctx, const char *clone, struct err *e)
+int pg_exchange(struct driver_ctx *ctx, const char *clone, struct err *e)
 {
 	char marker[DRIVER_PATH_SIZE], inner[DRIVER_PATH_SIZE], other[DRIVER_PATH_SIZE];
 	struct pg_layout layout;
@@ -149,7 +150,9 @@ static bool must_set_aside(struct driver_ctx *ctx, const struct dbd_msg *order)
 	const struct tree data = {ctx->inst->data_dir, NULL};
 	uint64_t bytes;
 
-	return (tree_measure(&data, NULL, &bytes, NULL) != ERR_OK || bytes > 0) && !pg_log_is_on_peer(ctx, order);
+	if (tree_measure(&data, NULL, &bytes, NULL) == ERR_OK && bytes == 0)
+		return false;
+	return order->mode == DBD_REJOIN_KEEP || !pg_log_is_on_peer(ctx, order);
 }
 
 int pg_rebuild(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
@@ -176,12 +179,14 @@ int pg_rebuild(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *
 		rc = pg_auto_conf_save(ctx, e);
 	if (rc == ERR_OK && must_set_aside(ctx, order))
 		rc = set_aside_data_dir(ctx, order, pg_linked_dirs, e);
+	else if (rc == ERR_OK && pg_has_cluster(ctx))
+		rc = pg_only_copy_set_aside(ctx, order, e);
 	if (rc != ERR_OK) {
 		if (file_remove_tree(clone, true, NULL) != ERR_OK)
 			return err_wrap(e, "(could not remove \"%s\")", clone);
 		return rc;
 	}
-	if ((rc = exchange(ctx, clone, e)) != ERR_OK || (rc = pg_role_write(ctx, &role, NULL, e)) != ERR_OK)
+	if ((rc = pg_exchange(ctx, clone, e)) != ERR_OK || (rc = pg_role_write(ctx, &role, NULL, e)) != ERR_OK)
 		return rc;
 	return pg_settings_write(ctx, e);
 }

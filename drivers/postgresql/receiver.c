@@ -5,6 +5,7 @@
 #include "drivers/postgresql/login.h"
 #include "drivers/postgresql/pg.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #define LOG_TAIL 2048
@@ -22,7 +23,7 @@ static const char *find_last_error(const char *log)
 	return last;
 }
 
-void pg_receiver_report(const struct driver_ctx *ctx, struct dbd_report *r)
+void pg_receiver_report(struct driver_ctx *ctx, const struct dbd_report *r)
 {
 	char path[DRIVER_PATH_SIZE];
 	const char *error = NULL;
@@ -31,11 +32,12 @@ void pg_receiver_report(const struct driver_ctx *ctx, struct dbd_report *r)
 	if (r->is_receiving || r->upstream[0] == '\0')
 		return;
 	pg_login_report(ctx, r);
+	if (ctx->replica.is_login_refused)
+		return;
 	if (file_read_tail(pg_server_log_path(ctx, path), LOG_TAIL, &log, NULL) == ERR_OK && log.data != NULL)
 		error = find_last_error(log.data);
-	if (error == NULL)
-		error = "see the server's log";
-	driver_replication(r, DBD_REPLICATION_RECEIVER_FAILED, "not streaming from %s: %.*s", r->upstream,
-	                   (int)strcspn(error, "\n"), error);
+	if (error != NULL)
+		snprintf(ctx->replica.receiver_error, sizeof ctx->replica.receiver_error, "%.*s", (int)strcspn(error, "\n"),
+		         error);
 	buf_done(&log);
 }

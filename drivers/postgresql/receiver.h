@@ -4,7 +4,7 @@
 
 #include "drivers/common/driver.h"
 
-/* For the report of a running standby: DBD_REPLICATION_RECEIVER_FAILED if it has an upstream and does not stream from it. */
-void pg_receiver_report(const struct driver_ctx *ctx, struct dbd_report *r);
+/* For the probe of a standby that has an upstream and does not stream from it: the cause, in ctx->replica. */
+void pg_receiver_report(struct driver_ctx *ctx, const struct dbd_report *r);
 
 #endif

@@ -3,7 +3,9 @@
 #include "drivers/postgresql/auto_conf.h"
 #include "drivers/postgresql/layout.h"
 #include "drivers/postgresql/log_end.h"
+#include "drivers/postgresql/only_copy.h"
 #include "drivers/postgresql/pg.h"
+#include "drivers/common/set_aside.h"
 #include "drivers/common/swap.h"
 #include "drivers/postgresql/single.h"
 
@@ -74,9 +76,13 @@ static int run_pg_rewind(struct driver_ctx *ctx, const struct dbd_msg *order, bo
 		                      source.data,
 		                      "--no-ensure-shutdown",
 		                      is_rehearsal ? "--dry-run" : NULL,
+		                      "--progress",
 		                      NULL};
 		struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS};
 
+		/* After its checks a dry run would fetch every file, the peer's whole pg_wal included, and discard it. */
+		if (is_rehearsal)
+			t.stop_at = "need to copy";
 		rc = tool_run(&t, out, e);
 	}
 	buf_done(&source);
@@ -131,6 +137,24 @@ static int check_wal(struct driver_ctx *ctx, const struct dbd_msg *order, uint64
 	return rc;
 }
 
+/* A file that the peer cannot open would fail the rewind midway. */
+static int check_readable(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	static const char sql[] =
+	        "WITH RECURSIVE f(path, isdir) AS (SELECT '.'::text, true UNION ALL SELECT path || '/' || n, "
+	        "(pg_stat_file(path || '/' || n, true)).isdir FROM f, pg_ls_dir(CASE WHEN isdir THEN path END, true, false) n) "
+	        "SELECT count(pg_read_binary_file(path, 0, 0, true)) FROM f WHERE CASE WHEN NOT isdir THEN "
+	        "(pg_stat_file(path, true)).size > 0 END";
+	PGconn *conn;
+	int rc = pg_connect_peer(ctx, order, PG_PEER_LIMIT_MS, &conn, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	rc = pg_run(conn, sql, DRIVER_COPY_MS, NULL, e);
+	PQfinish(conn);
+	return rc == ERR_OK ? rc : peer_failed(order, "files of", e);
+}
+
 /* pg_rewind could not ask the peer, or not to the end: that says nothing of the data here. */
 static bool is_cut_off(const char *text)
 {
@@ -158,12 +182,13 @@ static int check_not_ahead(struct driver_ctx *ctx, const struct dbd_msg *order, 
 	return rc;
 }
 
-/* is_on_peer: nothing that a rewind discards needs to be kept. */
+/* is_on_peer: no WAL that a rewind discards needs to be kept. */
 static int rehearse(struct driver_ctx *ctx, const struct dbd_msg *order, bool is_on_peer, struct err *e)
 {
 	struct buf said = {0};
 	uint64_t need = 0;
 	int rc = run_pg_rewind(ctx, order, true, &said, e);
+	bool is_required = said.data == NULL || strstr(said.data, "no rewind required") == NULL;
 
 	if (rc == ERR_IO && is_cut_off(e->text))
 		rc = e->code = ERR_UNREACHABLE;
@@ -171,10 +196,13 @@ static int rehearse(struct driver_ctx *ctx, const struct dbd_msg *order, bool is
 		rc = find_need(ctx, &said, &need, e);
 	if (rc == ERR_OK)
 		rc = check_wal(ctx, order, need, e);
+	if (rc == ERR_OK && is_required)
+		rc = check_readable(ctx, order, e);
+	/* The files come first: if they have to wait for space, the WAL is not set aside again at each attempt. */
+	if (rc == ERR_OK && is_required)
+		rc = pg_only_copy_set_aside(ctx, order, e);
 	if (rc == ERR_OK && !is_on_peer)
-		rc = said.data != NULL && strstr(said.data, "no rewind required") != NULL
-		             ? check_not_ahead(ctx, order, &said, e)
-		             : pg_log_set_aside(ctx, order, e);
+		rc = is_required ? pg_log_set_aside(ctx, order, e) : check_not_ahead(ctx, order, &said, e);
 	buf_done(&said);
 	return rc;
 }
@@ -211,32 +239,26 @@ static int rewind_files(struct driver_ctx *ctx, const struct dbd_msg *order, boo
 /* A primary that crashed, or whose disk was restored, and has nothing that the peer lacks. It recovers as a standby and goes
  * on with the peer's WAL. Crash recovery would append a checkpoint before the point where the timelines fork, and pg_rewind
  * would not see that as a divergence. A newer timeline that was begun here and has no records would mislead recovery. */
-static bool can_follow(struct driver_ctx *ctx, uint64_t *ret_end)
+static bool can_follow(struct driver_ctx *ctx, const struct pg_log *log)
 {
-	struct err e = ERR_INIT;
-	struct pg_log log;
-
-	if (pg_data_has(ctx, "standby.signal") || pg_log_read(ctx, &log, &e) != ERR_OK || log.control.is_clean ||
-	    pg_timelines_newest_begun(ctx) > log.scan.timeline)
-		return false;
-	*ret_end = log.scan.end;
-	return true;
+	return !pg_data_has(ctx, "standby.signal") && !log->control.is_clean &&
+	       pg_timelines_newest_begun(ctx) <= log->scan.timeline;
 }
 
 static int undo(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
-	bool is_on_peer = pg_log_is_on_peer(ctx, order); /* before crash recovery appends a checkpoint */
 	struct pg_layout layout;
-	uint64_t end;
+	struct pg_log log;
+	bool is_on_peer = pg_log_read_if_on_peer(ctx, order, &log); /* before crash recovery appends a checkpoint */
 	int rc;
 
-	if (is_on_peer && can_follow(ctx, &end)) {
-		rc = check_wal(ctx, order, end, e);
+	if (is_on_peer && can_follow(ctx, &log)) {
+		rc = check_wal(ctx, order, log.scan.end, e);
 		if (rc == ERR_REFUSED)
 			return err_wrap(e, "cannot be rewound, reinitialize it");
 		return rc == ERR_OK ? pg_mark_standby(ctx->inst->data_dir, e) : rc;
 	}
-	if ((rc = make_clean(ctx, order, e)) != ERR_OK)
+	if ((rc = checkpoint_peer(ctx, order, e)) != ERR_OK || (rc = make_clean(ctx, order, e)) != ERR_OK)
 		return rc;
 	pg_layout_read(ctx, &layout);
 	rc = rewind_files(ctx, order, is_on_peer, &layout, e);
@@ -253,7 +275,7 @@ int pg_rewind(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 	if ((rc = driver_require_stopped(ctx, e)) != ERR_OK || (rc = pg_check_version(ctx, &major, e)) != ERR_OK ||
 	    (rc = pg_check_whole(ctx, e)) != ERR_OK || (rc = pg_check_system_id(ctx, order, e)) != ERR_OK ||
 	    (rc = pg_role_read(ctx, &role, e)) != ERR_OK || (rc = pg_role_set_upstream(&role, order, e)) != ERR_OK ||
-	    (rc = checkpoint_peer(ctx, order, e)) != ERR_OK || (rc = undo(ctx, order, e)) != ERR_OK)
+	    (rc = set_aside_before_rewind(ctx, order, pg_linked_dirs, e)) != ERR_OK || (rc = undo(ctx, order, e)) != ERR_OK)
 		return rc;
 	return pg_role_write(ctx, &role, NULL, e);
 }

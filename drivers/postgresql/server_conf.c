@@ -4,6 +4,7 @@
 #include "drivers/postgresql/conf_file.h"
 #include "drivers/postgresql/group_conf.h"
 #include "drivers/postgresql/pg.h"
+#include "drivers/postgresql/restore_command.h"
 
 #include <dirent.h>
 #include <stdio.h>
@@ -90,6 +91,7 @@ static void add_managed(const struct driver_ctx *ctx, const struct buf *user, st
 	add_line(b, "include", driver_path(ctx, PG_ROLE_CONF, path));
 	add_line(b, "include_if_exists", driver_path(ctx, PG_TLS_CONF, path));
 	add_line(b, "include_if_exists", driver_path(ctx, PG_FORK_CONF, path));
+	add_line(b, "include_if_exists", driver_path(ctx, PG_RESTORE_CONF, path));
 	add_line(b, "include_if_exists", driver_path(ctx, PG_NEEDED, path));
 }
 

@@ -1,6 +1,7 @@
 #include "core/base/log.h"
 #include "drivers/common/file.h"
 #include "drivers/postgresql/certificate.h"
+#include "drivers/postgresql/conf_file.h"
 #include "drivers/postgresql/database.h"
 #include "drivers/postgresql/group_conf.h"
 #include "drivers/postgresql/hba.h"
@@ -171,12 +172,10 @@ int pg_role_set_sync(struct pg_role *role, const struct dbd_msg *order, struct e
 static bool is_owned(const struct driver_ctx *ctx, const char *line)
 {
 	static const char logical[] = "wal_level = 'logical'\n", apply[] = "synchronous_commit = 'remote_apply'\n";
-	char name[64] = "";
-	size_t i;
+	char name[PG_CONF_NAME_SIZE];
 
 	line += strspn(line, " \t");
-	for (i = 0; i + 1 < sizeof name && line[i] != '\0' && strchr(" \t=\n", line[i]) == NULL; i++)
-		name[i] = (char)tolower((unsigned char)line[i]);
+	pg_conf_parse(line, name, NULL);
 	return group_conf_refusal(ctx, name) != NULL && strncmp(line, logical, sizeof logical - 1) != 0 &&
 	       strncmp(line, apply, sizeof apply - 1) != 0;
 }

@@ -2,6 +2,7 @@
 
 #include "core/base/tool.h"
 #include "drivers/postgresql/pg.h"
+#include "drivers/postgresql/restore_command.h"
 #include "drivers/postgresql/trial.h"
 
 #include <stdio.h>
@@ -41,7 +42,7 @@ static int run_in(struct driver_ctx *ctx, const char *database, const char *stat
 
 	snprintf(conf, sizeof conf, "config_file=%s", driver_path(ctx, PG_CONF, path));
 	if ((rc = pg_find_program(ctx, "postgres", program, e)) != ERR_OK || (rc = pg_settings_write(ctx, e)) != ERR_OK ||
-	    (rc = pg_remove_stale_pid_file(ctx, e)) != ERR_OK)
+	    (rc = pg_restore_command_prepare(ctx, false, e)) != ERR_OK || (rc = pg_remove_stale_pid_file(ctx, e)) != ERR_OK)
 		return rc;
 	rc = tool_run(&t, &said, e);
 	if (rc == ERR_IO && said.data != NULL && strstr(said.data, NO_SUCH_DATABASE) != NULL)
@@ -49,6 +50,8 @@ static int run_in(struct driver_ctx *ctx, const char *database, const char *stat
 	else if (rc == ERR_IO)
 		rc = pg_trial_classify(ctx, e);
 	buf_done(&said);
+	if (rc == ERR_OK || rc == ERR_EXISTS) /* the recovery is complete */
+		(void)remove(driver_path(ctx, PG_RESTORE_CONF, path));
 	return rc;
 }
 

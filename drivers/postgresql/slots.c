@@ -4,13 +4,16 @@
  * dropped, because it holds WAL back until the disk is full. */
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "drivers/postgresql/backup.h"
 #include "drivers/postgresql/certificate.h"
 #include "drivers/postgresql/database.h"
 #include "drivers/postgresql/hba.h"
 #include "drivers/postgresql/layout.h"
 #include "drivers/postgresql/local_slots.h"
 #include "drivers/postgresql/login.h"
+#include "drivers/postgresql/archive_backlog.h"
 #include "drivers/postgresql/pg.h"
+#include "drivers/postgresql/restore_command.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -50,7 +53,7 @@ static bool is_permanent(struct driver_ctx *ctx, const char *slot)
 }
 
 /* One that has lost its WAL is of no use: it is made anew. */
-static void add_create(struct buf *sql, const char *slot)
+void pg_slot_add_create(struct buf *sql, const char *slot)
 {
 	buf_printf(
 	        sql,
@@ -65,7 +68,7 @@ static int create_at(PGconn *conn, const char *slot, struct err *e)
 	struct buf sql = {0};
 	int rc, tries = 2; /* two of our processes may create it at once: the second time it is there */
 
-	add_create(&sql, slot);
+	pg_slot_add_create(&sql, slot);
 	do
 		rc = pg_run(conn, sql.data, CLAIM_LIMIT_MS, NULL, e);
 	while (rc == ERR_SQL && --tries > 0);
@@ -96,7 +99,7 @@ void pg_slot_claim(struct driver_ctx *ctx, const struct dbd_msg *order, struct p
 /* Create slot here if need be, and let go of WAL before until, an SQL expression. */
 static void add_mirror(struct buf *sql, const char *slot, const char *until)
 {
-	add_create(sql, slot);
+	pg_slot_add_create(sql, slot);
 	buf_printf(sql,
 	           "SELECT pg_replication_slot_advance(slot_name, x.lsn) FROM pg_replication_slots, (SELECT least(%s, "
 	           "pg_last_wal_replay_lsn()) AS lsn) x WHERE slot_name = '%s' AND NOT active AND restart_lsn < x.lsn;",
@@ -130,6 +133,8 @@ static int mirror_one(struct driver_ctx *ctx, const char *slot, const char *unti
 	rc = pg_query(ctx, sql.data, QUERY_LIMIT_MS, NULL, e);
 	buf_done(&sql);
 	find_seen(pg_of(ctx), slot)->used_ms = clock_now_ms();
+	if (rc == ERR_OK && strcmp(slot, PG_ARCHIVE_SLOT) == 0)
+		rc = pg_backlog_compare(ctx, until, e);
 	return rc;
 }
 
@@ -232,7 +237,7 @@ static int keep_permanent(struct driver_ctx *ctx, struct err *e)
 
 	for (i = 0; i < p->count; i++)
 		if (is_permanent(ctx, p->slot[i].name))
-			add_create(&sql, p->slot[i].name);
+			pg_slot_add_create(&sql, p->slot[i].name);
 	rc = sql.len > 0 ? pg_query(ctx, sql.data, QUERY_LIMIT_MS, NULL, e) : ERR_OK;
 	buf_done(&sql);
 	return rc;
@@ -262,7 +267,8 @@ static int drop_unused(struct driver_ctx *ctx, int64_t orphan_ms, struct err *e)
 	int i, rc;
 
 	rc = pg_query(ctx,
-	              "SELECT slot_name, active, current_setting('max_slot_wal_keep_size') = '-1' AND CASE WHEN "
+	              "SELECT slot_name, active OR (slot_name = '" PG_ARCHIVE_SLOT "' AND NOT pg_is_in_recovery() AND "
+	              "current_setting('archive_mode') = 'on'), current_setting('max_slot_wal_keep_size') = '-1' AND CASE WHEN "
 	              "pg_is_in_recovery() "
 	              "THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END - restart_lsn > " RETAINED_MAX
 	              " FROM pg_replication_slots WHERE slot_type = 'physical' AND slot_name ^@ 'mha_'",
@@ -302,6 +308,8 @@ static int keep_slots(struct driver_ctx *ctx, struct err *e)
 	rc = pg_is_standby(ctx, &is_standby, e);
 	if (rc == ERR_OK && is_standby)
 		rc = pg_replay_keep(ctx, e);
+	if (rc == ERR_OK && !is_standby) /* it is never active, so only its size limits it */
+		find_seen(pg_of(ctx), PG_BACKUP_SLOT)->used_ms = clock_now_ms();
 	if (rc == ERR_OK && !is_standby)
 		rc = keep_permanent(ctx, e);
 	else if (rc == ERR_OK && theirs != NULL)
@@ -335,10 +343,11 @@ static int check_hba(struct driver_ctx *ctx, struct err *e)
 /* An error may last, and must not keep the others from their work. Most urgent first: an archive that blocks fills the disk. */
 int pg_upkeep(struct driver_ctx *ctx, struct err *e)
 {
-	static int (*const tasks[])(struct driver_ctx *,
-	                            struct err *) = {check_hba,        pg_archive_keep, pg_timelines_tell,
-	                                             pg_login_keep,    pg_database_keep, pg_certificate_keep,
-	                                             keep_slots,       keep_layout,     pg_local_slots_warn};
+	static int (*const tasks[])(struct driver_ctx *, struct err *) = {check_hba,           pg_archive_keep,
+	                                                                  pg_timelines_tell,   pg_login_keep,
+	                                                                  pg_database_keep,    pg_certificate_keep,
+	                                                                  keep_slots,          keep_layout,
+	                                                                  pg_local_slots_warn, pg_restore_command_keep};
 	int rc = ERR_OK;
 	size_t i;
 

@@ -7,6 +7,7 @@
 #include "drivers/postgresql/conf_file.h"
 #include "drivers/postgresql/group_conf.h"
 #include "drivers/postgresql/pg.h"
+#include "drivers/postgresql/restore_command.h"
 #include "drivers/postgresql/trial.h"
 
 #include <errno.h>
@@ -21,6 +22,7 @@
 
 #define CONNECT_LIMIT_MS 300
 #define START_ANSWER_MS  5000
+#define QUICK_START_MS   500
 #define RESTART_STOP_MS  60000
 #define LOG_TAIL         8192
 #define ARGUMENT_SIZE    96
@@ -178,13 +180,14 @@ static bool is_in_vain(struct driver_ctx *ctx)
 
 static int wait_answer(struct driver_ctx *ctx, int limit_ms, struct err *e)
 {
-	int64_t until_ms = clock_now_ms() + limit_ms;
+	int64_t since_ms = clock_now_ms(), until_ms = since_ms + limit_ms;
 	struct err why = ERR_INIT;
 
 	for (;;) {
 		if (pg_connect(ctx, CONNECT_LIMIT_MS, &why) == ERR_OK)
 			return ERR_OK;
-		if (!is_alive(ctx->server_pid, 5)) {
+		/* Each refused connection costs a recovering server a new process. */
+		if (!is_alive(ctx->server_pid, clock_now_ms() - since_ms < QUICK_START_MS ? 5 : 50)) {
 			ctx->server_pid = 0;
 			return on_death(ctx, e);
 		}
@@ -225,6 +228,7 @@ static int prepare(struct driver_ctx *ctx, const struct dbd_msg *order, bool has
 		pg_slot_claim(ctx, order, &role);
 	if ((rc = pg_role_write(ctx, &role, NULL, e)) != ERR_OK || (rc = pg_settings_write(ctx, e)) != ERR_OK ||
 	    (rc = file_remove(driver_path(ctx, PG_FORK_CONF, path), e)) != ERR_OK ||
+	    (rc = pg_restore_command_prepare(ctx, has_peer, e)) != ERR_OK ||
 	    (rc = pg_mark_standby(ctx->inst->data_dir, e)) != ERR_OK || (rc = pg_timelines_release(ctx, e)) != ERR_OK ||
 	    (rc = pg_drop_half_wal(ctx, e)) != ERR_OK || (rc = pg_logical_load(ctx, has_peer ? order : NULL, e)) != ERR_OK)
 		return rc;
@@ -259,13 +263,16 @@ static int run_server(struct driver_ctx *ctx, struct err *e)
 	char program[DRIVER_PATH_SIZE], conf[DRIVER_PATH_SIZE + 16], path[DRIVER_PATH_SIZE];
 	char needed[NEEDED_SETTINGS][ARGUMENT_SIZE];
 	/* The command line overrides every configuration file, ALTER SYSTEM's included. */
-	const char *argv[8 + NEEDED_SETTINGS + 1] =
+	const char *argv[9 + NEEDED_SETTINGS + 1] =
 	        {program, "-D",         ctx->inst->data_dir,     "-c",
 	         conf,    "--fsync=on", "--full_page_writes=on", "--restart_after_crash=off"};
+	size_t count = 8;
 	int rc = pg_find_program(ctx, "postgres", program, e);
 
 	snprintf(conf, sizeof conf, "config_file=%s", driver_path(ctx, PG_CONF, path));
-	add_needed_arguments(ctx, argv + 8, needed);
+	if (!pg_restore_command_is_needed(ctx))
+		argv[count++] = "--restore_command=";
+	add_needed_arguments(ctx, argv + count, needed);
 	failed_start_mark(driver_path(ctx, PG_LOG, path));
 	return rc == ERR_OK ? ctx->run_server(ctx, argv, e) : rc;
 }

@@ -183,8 +183,24 @@ static int carry_ident(const struct driver_ctx *ctx, struct survey *s, const str
 	return rc;
 }
 
-/* The files may have been edited since the server was started. A running server holds the huge pages that a trial needs. */
-static int check_start(struct driver_ctx *ctx, struct err *e)
+static bool holds_huge_pages(pid_t pid)
+{
+	static const char key[] = "HugetlbPages:";
+	char text[128];
+	bool holds = false;
+	FILE *f;
+
+	snprintf(text, sizeof text, "/proc/%d/status", (int)pid);
+	if ((f = fopen(text, "re")) == NULL)
+		return false;
+	while (!holds && fgets(text, sizeof text, f) != NULL)
+		holds = strncmp(text, key, strlen(key)) == 0 && strpbrk(text, "123456789") != NULL;
+	fclose(f);
+	return holds;
+}
+
+/* The files may have been edited since the server was started. A running server may hold the huge pages that a trial needs. */
+static int check_start(struct driver_ctx *ctx, const struct survey *s, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
 	struct err why = ERR_INIT;
@@ -193,7 +209,7 @@ static int check_start(struct driver_ctx *ctx, struct err *e)
 
 	pg_conf_add_file(&conf, driver_path(ctx, PG_CONF, path));
 	pg_conf_add_auto(&conf, ctx);
-	if (!pg_conf_is(&conf, "huge_pages", "on") && pg_trial(ctx, PG_CONF, &why) == ERR_CONFIG)
+	if (!(pg_conf_is(&conf, "huge_pages", "on") && holds_huge_pages(s->pid)) && pg_trial(ctx, PG_CONF, &why) == ERR_CONFIG)
 		rc = err_set(e, ERR_REFUSED, "the server would not start with its current settings: %.300s", why.text);
 	buf_done(&conf);
 	return rc;
@@ -209,7 +225,7 @@ static int check(struct driver_ctx *ctx, struct survey *s, const struct survey_c
 	survey_add(s, s->settings, "include '%s'", c->staged);
 	if ((rc = survey_apply(s, ctx, e)) != ERR_OK || (rc = pg_check_version(ctx, &major, e)) != ERR_OK ||
 	    (rc = pg_check_hazards(ctx, false, e)) != ERR_OK || (rc = pg_conf_write(ctx, e)) != ERR_OK ||
-	    (rc = pg_config_try(ctx, NULL, e)) != ERR_OK || (rc = check_start(ctx, e)) != ERR_OK)
+	    (rc = pg_config_try(ctx, NULL, e)) != ERR_OK || (rc = check_start(ctx, s, e)) != ERR_OK)
 		return rc;
 	pg_server_conf_list_replaced(ctx, &replaced);
 	if (replaced.len > 0)

@@ -75,18 +75,18 @@ static int prepare(struct driver_ctx *ctx, const char *conf, struct err *e)
 	for (size_t i = 0; rc == ERR_OK && i < sizeof dirs / sizeof dirs[0]; i++)
 		rc = file_make_dirs(driver_path(ctx, dirs[i], to), 0700, e);
 	for (size_t i = 0; rc == ERR_OK && i < sizeof files / sizeof files[0]; i++)
-		rc = tree_copy_file(pg_data_path(ctx, files[i] + strlen(TRIAL "/"), from), driver_path(ctx, files[i], to), e);
+		rc = file_copy(pg_data_path(ctx, files[i] + strlen(TRIAL "/"), from), driver_path(ctx, files[i], to), e);
 	if (rc == ERR_OK)
 		rc = file_write(driver_path(ctx, TRIAL "/recovery.conf", to), "", 0, e);
 	return rc == ERR_OK ? write_settings(ctx, conf, e) : rc;
 }
 
 /* The startup process begins by creating pg_wal/archive_status. */
-static int run(struct driver_ctx *ctx, const char *conf_name, const char *verbosity, struct err *e)
+static int run(struct driver_ctx *ctx, const char *conf_name, const char *verbosity, const char *more, struct err *e)
 {
 	char program[DRIVER_PATH_SIZE], dir[DRIVER_PATH_SIZE], path[DRIVER_PATH_SIZE];
 	char conf[DRIVER_PATH_SIZE + 32], data[DRIVER_PATH_SIZE + 32];
-	const char *argv[] = {program, "-D", dir, conf, data, verbosity, NULL};
+	const char *argv[] = {program, "-D", dir, conf, data, verbosity, more, NULL};
 	struct tool t = {.argv = argv, .limit_ms = TRIAL_LIMIT_MS, .is_session = true};
 	struct buf said = {0};
 	const char *cause;
@@ -106,7 +106,8 @@ static int run(struct driver_ctx *ctx, const char *conf_name, const char *verbos
 	return rc;
 }
 
-/* The first run is silent, so that a trial that succeeds leaves no errors in the user's log directory. */
+/* The first run is silent, so that a trial that succeeds leaves no errors in the user's log directory. The logging
+ * collector would hide the cause, so it runs again only if it is the cause. */
 int pg_trial(struct driver_ctx *ctx, const char *conf, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
@@ -114,8 +115,10 @@ int pg_trial(struct driver_ctx *ctx, const char *conf, struct err *e)
 	int rc;
 
 	if ((rc = pg_read_control(ctx, ctx->inst->data_dir, &control, e)) == ERR_OK && (rc = prepare(ctx, conf, e)) == ERR_OK &&
-	    (rc = run(ctx, conf, "--log_min_messages=panic", e)) == ERR_CONFIG)
-		rc = run(ctx, conf, "--log_min_messages=fatal", e);
+	    (rc = run(ctx, conf, "--log_min_messages=panic", NULL, e)) == ERR_CONFIG &&
+	    (rc = run(ctx, conf, "--log_min_messages=fatal", "--logging_collector=off", e)) == ERR_OK &&
+	    (rc = prepare(ctx, conf, e)) == ERR_OK)
+		rc = run(ctx, conf, "--log_min_messages=fatal", NULL, e);
 	(void)!file_remove_tree(driver_path(ctx, TRIAL, path), true, NULL); /* the next trial removes what is left */
 	return rc;
 }

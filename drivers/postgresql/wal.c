@@ -21,10 +21,18 @@
 
 #define MANAGER_XLOG         0
 #define MANAGER_XACT         1
+#define MANAGER_TABLESPACE   5
 #define XLOG_SWITCH          0x40
 #define XACT_OPERATION       0x70
 #define XACT_COMMIT          0x00
 #define XACT_COMMIT_PREPARED 0x30
+
+/* The headers that follow a record's own. */
+#define ID_DATA_SHORT   255
+#define ID_ORIGIN       253
+#define ID_TOPLEVEL_XID 252
+
+#define EPOCH_2000_MS INT64_C(946684800000)
 
 struct page_header {
 	uint16_t magic, flags;
@@ -54,6 +62,7 @@ struct reader {
 struct record {
 	struct record_header header;
 	uint64_t start, end;
+	unsigned char data[24]; /* the first bytes after the header */
 };
 
 char *pg_wal_path(const struct pg_wal *w, uint32_t timeline, uint64_t position, char *buf)
@@ -131,6 +140,8 @@ static bool read_body(struct reader *r, uint32_t length, struct record *ret)
 		head = head < n ? head : n;
 		if (head > 0)
 			memcpy((unsigned char *)&ret->header + done, at, head);
+		for (uint32_t i = head; i < n && done + i < sizeof ret->header + sizeof ret->data; i++)
+			ret->data[done + i - sizeof ret->header] = at[i];
 		crc = crc32c_add(crc, at + head, n - head);
 		done += n;
 		ret->end += n;
@@ -179,18 +190,47 @@ static bool read_next(struct reader *r, const struct pg_scan *scan, struct recor
 	return false;
 }
 
+static bool is_commit(const struct record *record)
+{
+	unsigned operation = record->header.info & XACT_OPERATION;
+
+	return record->header.manager == MANAGER_XACT && (operation == XACT_COMMIT || operation == XACT_COMMIT_PREPARED);
+}
+
+/* A commit refers to no block, and its data begins with its time. */
+static int64_t commit_ms(const struct record *record)
+{
+	const unsigned char *at = record->data;
+	int64_t microseconds;
+
+	if (*at == ID_ORIGIN)
+		at += 1 + sizeof(uint16_t);
+	if (*at == ID_TOPLEVEL_XID)
+		at += 1 + sizeof(uint32_t);
+	at += 1 + (*at == ID_DATA_SHORT ? sizeof(uint8_t) : sizeof(uint32_t));
+	memcpy(&microseconds, at, sizeof microseconds);
+	return EPOCH_2000_MS + microseconds / 1000;
+}
+
+static bool is_past_limit(const struct record *record, const struct pg_scan *scan)
+{
+	if (scan->until != 0 && record->end > scan->until)
+		return true;
+	return scan->until_ms != 0 && is_commit(record) && commit_ms(record) > scan->until_ms;
+}
+
 static void take_record(struct reader *r, const struct record *record, struct pg_scan *scan)
 {
 	int index = pg_history_at(&r->wal->history, record->start);
-	unsigned operation = record->header.info & XACT_OPERATION;
 
 	if (index > r->oldest)
 		r->oldest = index < r->file_index ? index : r->file_index;
 	scan->timeline = r->wal->history.part[r->oldest].timeline;
 	scan->last = record->start;
 	scan->end = record->end;
-	scan->commits +=
-	        record->header.manager == MANAGER_XACT && (operation == XACT_COMMIT || operation == XACT_COMMIT_PREPARED);
+	scan->commits += is_commit(record);
+	if (record->header.manager == MANAGER_TABLESPACE)
+		scan->has_tablespace = true;
 }
 
 static bool is_supported(const struct pg_wal *w)
@@ -203,11 +243,13 @@ int pg_wal_scan(const struct pg_wal *w, int limit_ms, struct pg_scan *scan, stru
 	struct reader r = {.wal = w, .fd = -1, .oldest = pg_history_find(&w->history, scan->timeline)};
 	int64_t until_ms = clock_now_ms() + limit_ms;
 	uint64_t begin = scan->end;
-	struct record record;
+	struct record record = {0};
 
 	if (!is_supported(w) || r.oldest < 0 || begin % _Alignof(uint64_t) != 0)
 		return err_set(e, ERR_INVAL, "unexpected WAL layout on timeline %u", scan->timeline);
 	for (unsigned count = 1; !(scan->is_complete = !read_next(&r, scan, &record)); count++) {
+		if (is_past_limit(&record, scan))
+			break;
 		take_record(&r, &record, scan);
 		if (count % 64 == 0 && clock_now_ms() >= until_ms)
 			break;

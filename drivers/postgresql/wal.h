@@ -18,11 +18,15 @@ struct pg_wal {
 
 /* The progress of a scan. To begin one, set `end` to the start of a record, and `timeline`. */
 struct pg_scan {
-	uint64_t last;     /* start of the last valid record; 0: none yet */
-	uint64_t end;      /* its end, as pg_last_wal_replay_lsn() would report it */
-	uint32_t timeline; /* of that record */
-	uint64_t commits;  /* commit records seen */
-	bool is_complete;  /* no valid record follows */
+	uint64_t last;       /* start of the last valid record; 0: none yet */
+	uint64_t end;        /* its end, as pg_last_wal_replay_lsn() would report it */
+	uint32_t timeline;   /* of that record */
+	uint64_t commits;    /* commit records seen */
+	bool is_complete;    /* no valid record follows */
+	bool has_tablespace; /* a record that creates or drops one was seen */
+	/* Optional: stop before a record that ends after this position, or before a commit after this time. */
+	uint64_t until;
+	int64_t until_ms;
 };
 
 /* The file of this timeline that holds the position. buf: PG_WAL_PATH_SIZE. Returns buf. */

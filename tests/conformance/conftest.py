@@ -18,9 +18,12 @@ import dbd  # noqa: E402
 TIMES = []
 DOUBLES = {}  # engine: folder of its programs
 DOUBLED = ("opengauss", "vastbase")
+# These run on a real server if MHA_OPENGAUSS or MHA_VASTBASE names one. The other files use the simulator's faults and internals.
+PORTABLE = ("test_contract.py", "test_restart.py", "test_set_aside.py")
 # These engines run all scenarios with `-m long`, else only these: some have but a double, others need seconds to make a database.
 SHORT = {"opengauss": ["test_create_then_start_is_fenced_and_not_writable", "test_detach_stops_receiving_and_reports_a_final_position",
                        "test_a_promotion_that_is_only_claimed_is_no_success", "test_a_document_of_settings_is_refused_with_the_way_out",
+                       "test_a_replica_needs_no_initdb_and_a_clean_switchover_no_build",
                        "test_the_database_of_a_stopped_server_is_adopted",
                        "test_a_synchronous_pair_of_a_gs_install_installation_fails_over_while_it_streams"],
          "vastbase": [],
@@ -95,7 +98,7 @@ class PostgreSQL:
 
     def holds(self, node):
         with self.connect(node) as conn:
-            has_table = conn.execute("SELECT to_regclass('t') IS NOT NULL").fetchone()[0]  # it may still be on its way to a replica
+            has_table = conn.execute("SELECT count(*) FROM pg_class WHERE relname = 't'").fetchone()[0]  # it may still be on its way to a replica
             return conn.execute("SELECT count(*) FROM t").fetchone()[0] if has_table else 0
 
 
@@ -136,9 +139,23 @@ class MySQL(MariaDB):
 
 class OpenGauss(PostgreSQL):
     engine = "opengauss"
+    is_real = False
+
+    def connect(self, node, seconds=30):
+        """A real server admits its initial user only on the socket, by the client's UID."""
+        if not self.is_real:
+            return super().connect(node, seconds)
+        import psycopg
+        own = os.geteuid()
+        os.seteuid(os.stat(node.data).st_uid)
+        try:
+            return psycopg.connect(host=node.dir + "/run/main", port=node.port, dbname="postgres", autocommit=True, connect_timeout=seconds,
+                                   options="-c statement_timeout=%d" % (seconds * 1000))
+        finally:
+            os.seteuid(own)
 
 
-class Vastbase(PostgreSQL):
+class Vastbase(OpenGauss):
     engine = "vastbase"
 
 
@@ -179,7 +196,11 @@ def node(user, request):
     made = {}
 
     def make(number, **instance):
-        if user.engine in DOUBLED:
+        if dbd.gauss_home(user.engine) and request.path.name in PORTABLE:
+            user.is_real = True
+            instance.setdefault("bin_dir", dbd.gauss_home(user.engine) + "/bin")
+            instance.setdefault("settings", ["shared_buffers=64MB", "cstore_buffers=16MB"])
+        elif user.engine in DOUBLED:
             instance.setdefault("bin_dir", double_of(user.engine))
         if number not in made:
             made[number] = dbd.Dbd(folder, "n%d" % number, user.engine, **instance)

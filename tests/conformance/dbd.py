@@ -8,16 +8,17 @@ import socket
 import subprocess
 import time
 
+from lab import gauss_home
 from ports import free_ports
 from serverdirs import MARIADB_PREFIX, MYSQL_PREFIX, PG_BIN
 
-NAME, HOST, STANDBYS, PEERS_MAX, ADDRESS, VERSION = 40, 64, 8, 16, 48, 3
+NAME, HOST, STANDBYS, PEERS_MAX, ADDRESS, VERSION = 40, 64, 8, 16, 48, 4
 (LEASE, REPORT_NOW, CREATE, START, STOP, PROMOTE, FOLLOW, DETACH, SYNC_SET, CHECKPOINT, REWIND, REBUILD, REPLY, REPORT,
  PEERS, CONFIG, CONFIG_TRY, RESTART, NOTE, CHECK_ADOPTION) = range(1, 21)
 FAST, IMMEDIATE = 1, 2
 PROMOTE_PLAIN, PROMOTE_CONTINUE = range(2)
 FAULT_NONE, FAULT_INCOMPLETE, FAULT_NO_POSITION, FAULT_RESET, FAULT_NOT_DURABLE = range(5)
-REPLICATION_OK, ERRANT, APPLIER_STOPPED, APPLIER_PAUSED, APPLIER_STUCK, RECEIVER_FAILED = range(6)
+REPLICATION_OK, ERRANT, APPLIER_STOPPED, APPLIER_PAUSED, APPLIER_STUCK, RECEIVER_FAILED, LOGIN_REFUSED = range(7)
 ABSENT, STOPPED, STARTING, RUNNING, STOPPING = range(5)
 UNKNOWN, PRIMARY, REPLICA = range(3)
 DISK_FINE, DISK_FULL, DISK_HANGS = range(3)
@@ -35,11 +36,15 @@ class Transaction(c.Structure):
     _fields_ = [("age_s", c.c_uint32), ("session", c.c_char * 92)]
 
 
+class Defect(c.Structure):
+    _fields_ = [("kind", c.c_uint32), ("key", c.c_uint32), ("text", c.c_char * 160)]
+
+
 class Report(c.Structure):
     _fields_ = [(n, c.c_uint8) for n in ("process", "role", "is_accepting", "is_receiving", "is_detached", "is_clean", "verb",
                                          "standby_count")] + [
         ("probe_age_ms", c.c_int32), ("received_age_ms", c.c_int32), ("timeline", c.c_uint32), ("verb_seconds", c.c_uint32),
-        ("position", c.c_uint64), ("sync_since", c.c_uint64), ("epoch", c.c_uint64), ("promoted_epoch", c.c_uint64),
+        ("position", c.c_uint64), ("sync_since", c.c_uint64), ("epoch", c.c_uint64), ("promoted_epoch", c.c_uint64), ("history", c.c_uint64),
         ("system_id", c.c_char * NAME), ("upstream", c.c_char * NAME), ("sync_members", c.c_char * (STANDBYS * NAME)),
         ("standbys", Standby * STANDBYS), ("position_text", c.c_char * 64), ("last_error", c.c_char * 192),
         ("config_version", c.c_uint64), ("is_restart_pending", c.c_uint8), ("disk", c.c_uint8), ("is_starved", c.c_uint8), ("may_write", c.c_uint8),
@@ -48,8 +53,10 @@ class Report(c.Structure):
         ("durable_position", c.c_uint64), ("durable_timeline", c.c_uint32), ("is_log_end", c.c_uint8), ("fault", c.c_uint8),
         ("fault_text", c.c_char * 192), ("replication", c.c_uint8), ("has_activity", c.c_uint8), ("sessions", c.c_uint32),
         ("commits", c.c_uint64), ("replication_text", c.c_char * 192), ("failure", c.c_char * 192),
-        ("rebuild_error", c.c_char * 192), ("rebuilds", c.c_uint32), ("is_lease_expired", c.c_uint8), ("disk_age_ms", c.c_int32),
-        ("auth", c.c_uint8), ("is_address_trusted", c.c_uint8), ("is_async", c.c_uint8), ("transactions", Transaction * 3)]
+        ("rebuild_error", c.c_char * 192), ("rebuilds", c.c_uint32), ("is_lease_expired", c.c_uint8), ("apply_delay_s", c.c_uint16),
+        ("disk_age_ms", c.c_int32), ("auth", c.c_uint8), ("is_address_trusted", c.c_uint8), ("is_async", c.c_uint8),
+        ("transactions", Transaction * 3), ("defect_count", c.c_uint32), ("defects", Defect * 4), ("is_inspected", c.c_uint8),
+        ("is_stopgap", c.c_uint8)]
 
     def standby(self, name):
         return next((s for s in self.standbys[:self.standby_count] if s.name.decode() == name), None)
@@ -63,7 +70,8 @@ class Msg(c.Structure):
                 ("generation", c.c_uint64), ("epoch", c.c_uint64), ("deadline_ns", c.c_int64), ("mode", c.c_uint16),
                 ("peer_port", c.c_uint16), ("sync_count", c.c_uint16), ("peer_count", c.c_uint16), ("peer_node", c.c_char * NAME),
                 ("peer_host", c.c_char * HOST), ("system_id", c.c_char * NAME), ("sync_members", c.c_char * (STANDBYS * NAME)),
-                ("peers", c.c_char * ADDRESS * PEERS_MAX), ("text", c.c_char * 256), ("report", Report), ("drain_ms", c.c_int32)]
+                ("peers", c.c_char * ADDRESS * PEERS_MAX), ("text", c.c_char * 256), ("report", Report), ("drain_ms", c.c_int32),
+                ("history", c.c_uint64)]
 
 
 def now_ns():
@@ -125,6 +133,10 @@ class Dbd:
 
     def __init__(self, folder, name, engine, **instance):
         self.name, self.engine, self.dir, self.port = name, engine, os.path.join(folder, name), free_ports("127.0.0.1", 1)[0]
+        while gauss_home(engine):  # a real server needs the next port too
+            above, self.port = self.port, free_ports("127.0.0.1", 1)[0]
+            if above == self.port + 1:
+                break
         self.data = self.dir + "/data"
         self.proc = self.sock = None
         self.seq, self.epoch, self.replies, self.notes, self.report = 0, 0, {}, [], None

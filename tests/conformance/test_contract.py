@@ -170,7 +170,9 @@ def test_a_restarted_replica_that_is_detached_knows_all_it_has(user, node):
     n = replica_of(p, node, 2)
     wait_holds(user, n, user.holds(p))
     report = n.fresh()
-    had = report.position if report.position % 8192 else report.durable_position  # a page of WAL may end inside a record
+    had = report.position
+    if user.engine in ("postgresql", "opengauss", "vastbase") and had % 8192 == 0:
+        had = report.durable_position  # a page of WAL may end inside a record
     n.do(STOP, mode=IMMEDIATE)
     n.do(START)
     assert n.do(DETACH).report.position >= had
@@ -392,7 +394,7 @@ def test_a_stop_interrupts_a_verb(user, node):
     os.kill(p.server_pid(), signal.SIGSTOP)
     first = n.send(REBUILD, **other)
     busy = n.ask(DETACH)
-    assert busy.rc == REFUSED and b"busy with rebuild" in busy.text
+    assert busy.rc == REFUSED and busy.mode == 1 and b"busy with rebuild" in busy.text
     n.do(STOP, mode=IMMEDIATE)
     assert n.reply(first, 1).rc != OK
     os.kill(p.server_pid(), signal.SIGCONT)

@@ -12,11 +12,14 @@ from test_mysql_managed import try_document
 IO, CONFIG_ERROR = 3, 13
 MYSQL = {"innodb_page_size = '4K'": "created with 16384", "innodb_data_file_path = 'ibdata1:1G:autoextend'": "ibdata1 has",
          "default_time_zone = 'Nowhere'": "Nowhere", "default_storage_engine = 'nothing'": "nothing", "innodb_buffer_pool_size = '100T'": "memory",
-         "innodb_read_only = 'ON'": "write", "log_error = '/nowhere/log'": "/nowhere", "tmpdir = '/nowhere'": "/nowhere"}
+         "innodb_read_only = 'ON'": "write", "log_error = '/nowhere/log'": "/nowhere", "tmpdir = '/nowhere'": "/nowhere",
+         "innodb_temp_data_file_path = 'x'": "InnoDB"}
 REFUSED = {"postgresql": {"shared_buffers = '8000GB'": "shared memory", "ssl = 'on'; ssl_cert_file = 'nothing.crt'": "nothing.crt",
                           "logging_collector = 'on'; log_directory = '/nowhere/log'": "/nowhere/log",
+                          "logging_collector = 'on'; unix_socket_group = 'nothing'": "Unix-domain",
                           "shared_preload_libraries = '/etc/passwd'": "could not load library"},
-           "mariadb": MYSQL, "mysql": {**MYSQL, "lower_case_table_names = '1'": "created with 0"}}
+           "mariadb": {**MYSQL, "innodb_encrypt_log = 'ON'": "encryption", "ssl_cipher = 'nothing'": "SSL"},
+           "mysql": {**MYSQL, "lower_case_table_names = '1'": "created with 0"}}
 ACCEPTED = {"postgresql": "shared_preload_libraries = 'pg_stat_statements'; logging_collector = 'on'; shared_buffers = '20MB'",
             "mariadb": "innodb_page_size = '16K'; default_time_zone = '+08:00'; log_error = 'own'; default_storage_engine = 'InnoDB'"}
 ACCEPTED["mysql"] = ACCEPTED["mariadb"]

@@ -230,15 +230,16 @@ def test_what_was_received_and_not_applied_survives_a_crash(user, node):
     p = primary(node)
     user.write(p)
     n = replica_of(p, node, 2)
-    run(p, "CREATE TABLE app.large (s longtext)")
+    run(p, "CREATE TABLE app.large (s longtext, t longtext)")
     limit = run(p, "SELECT @@global.max_allowed_packet")
     wait_holds(user, n, user.holds(p))
-    had, held = crash_with_backlog(user, p, n, "INSERT INTO app.large VALUES (repeat('a', 14000000))")
+    # The row's event exceeds MariaDB's max_allowed_packet.
+    had, held = crash_with_backlog(user, p, n, "INSERT INTO app.large VALUES (repeat('a', 14000000), repeat('b', 4000000))")
     assert n.ask(START).rc == OK
     assert n.do(DETACH).report.position == had
     n.promote(2)
     assert user.holds(n) == held
-    assert run(n, "SELECT length(s) FROM app.large") == ((14000000,),)
+    assert run(n, "SELECT length(s), length(t) FROM app.large") == ((14000000, 4000000),)
     assert run(n, "SELECT @@global.max_allowed_packet") == limit
 
 

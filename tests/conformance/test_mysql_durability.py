@@ -1,5 +1,6 @@
 """MariaDB and MySQL after restored disks, changed settings, unreadable logs and incomplete copies."""
 
+import concurrent.futures
 import fcntl
 import os
 import shutil
@@ -300,3 +301,31 @@ def test_a_table_that_clone_would_leave_empty_is_named(user, node):  # noqa: F81
         n.do(REBUILD, **p.peer())
     r = n.follow(p).report
     assert r.fault == FAULT_INCOMPLETE and b"app.old" in r.fault_text
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("is_committed", [False, True])
+def test_only_a_commit_that_was_still_waiting_is_undone_without_a_copy(user, node, is_committed):  # noqa: F811
+    p, n = synchronous_pair(user, node)
+    p.lease(50000)
+    n.do(DETACH)
+    if is_committed:
+        p.do(SYNC_SET, sync_members="")
+        run(p, "INSERT INTO app.t (i, node) VALUES (100, 'committed')")
+        p.do(SYNC_SET, sync_members="n2", sync_count=1)
+    before = p.fresh().position
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        pool.submit(run, p, "INSERT INTO app.t (i, node) VALUES (101, 'waiting')")
+        try:
+            p.wait(lambda r: r.position > before and run(p, "SHOW STATUS LIKE 'Rpl_semi_sync_%_wait_sessions'")[0][1] == "1")
+        finally:
+            os.kill(p.server_pid(), signal.SIGKILL)
+    p.wait(lambda r: r.process == STOPPED)
+    n.promote(2)
+    p.epoch = 2
+    assert (b"copy" in p.do(REWIND, **n.peer()).text) == is_committed
+    assert set_aside(p, "*-transactions/transactions.sql")
+    p.follow(n)
+    user.write(n)
+    wait_holds(user, p, 2, 60)
+    assert run(p, "SELECT * FROM app.t") == run(n, "SELECT * FROM app.t")

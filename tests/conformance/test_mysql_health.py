@@ -164,3 +164,13 @@ def test_a_replica_logs_in_although_waiting_commits_fill_the_primary(user, node)
             n.follow(p)
             p.wait(lambda r: ask("SELECT COUNT(*) FROM app.t")[0] > held + 36)
         p.wait(lambda r: ask(limits) == configured)
+
+
+def test_a_restarted_primary_shows_backups_its_whole_position(user, node):  # noqa: F811
+    p = primary(node)
+    user.write(p)
+    recorded = "SELECT @@global.gtid_current_pos" if p.engine == "mariadb" else "SELECT @@global.gtid_executed"
+    before = run(p, recorded)
+    p.do(STOP, mode=FAST)
+    p.promote(1)
+    assert run(p, recorded) == before

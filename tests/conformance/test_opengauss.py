@@ -128,7 +128,7 @@ def test_the_doctor_finds_what_the_double_lacks_and_nothing_else(user, node):
     p = primary(node)
     wrong, said = wrong_of(p)
     assert len(wrong) == 1 and "parameters" in wrong[0], said
-    assert "most_available_sync, sync_config_strategy, unix_socket_directory, replconninfo1, replconninfo8" in said
+    assert "sync_config_strategy, unix_socket_directory, replconninfo1, replconninfo8" in said
     assert "local_role=Primary" in said and "role=primary" in said
     fault(p, "stale-query")
     wrong, said = wrong_of(p)

@@ -1,5 +1,6 @@
 """Behaviours taken from the source of openGauss, against the simulator (tests/doubles/opengauss), which cites the lines."""
 
+import glob
 import os
 import subprocess
 
@@ -116,6 +117,7 @@ def test_a_full_thread_pool_does_not_hide_the_server(user, node):
     assert n.promote(1).report.role == PRIMARY
     with user.connect(n):
         assert n.wait(lambda r: r.has_activity and r.sessions > 0).is_accepting
+    n.wait(lambda r: b"the primary refuses new sessions" in r.failure)
 
 
 def test_a_lone_server_is_detached_and_keeps_its_term_over_a_clean_restart(user, node):
@@ -222,3 +224,65 @@ def test_wal_on_another_disk_survives_create_clone_and_rewind(user, node, layout
             n.end()
         for disk in mounts:
             subprocess.run(["umount", "-l", disk], check=False, timeout=30)
+
+
+@pytest.mark.parametrize("setting", ["enable_stream_replication = off", "most_available_sync = on"])
+def test_a_setting_with_which_commits_do_not_wait_is_set_back(user, node, setting):
+    p = primary(node)
+    replica_of(p, node, 2)
+    p.do(SYNC_SET, sync_members="n2", sync_count=1)
+    subprocess.run([p.instance["bin_dir"] + "/gs_guc", "reload", "-D", p.data, "-c", setting.replace(" ", "")], cwd="/", check=True,
+                   user=os.stat(p.data).st_uid, group=os.stat(p.data).st_gid)
+    assert setting in p.wait_note("reloaded the required durability settings")
+    p.wait(lambda r: r.fault == FAULT_NONE)
+
+
+def test_a_replica_needs_no_initdb_and_a_clean_switchover_no_build(user, node):
+    old = primary(node)
+    append(old.data + "/postgresql.conf", "temp_buffers = 9MB", "repl_auth_mode = 'uuid'", "repl_uuid = 'abc123'")
+    os.remove(own_installation(node(2)) + "/bin/gs_initdb")
+    new = replica_of(old, node, 2)
+    assert value(user, new, "SHOW temp_buffers") == "9MB"
+    user.write(old)
+    wait_holds(user, new, 1)
+    old.do(STOP, mode=FAST)
+    new.do(DETACH)
+    new.promote(2)
+    user.write(new)
+    old.epoch = 2
+    fault(old, "lock")  # a build would fail
+    old.do(REWIND, **new.peer())
+    old.follow(new)
+    wait_holds(user, old, 2)
+    assert glob.glob(old.data + ".set-aside/*") == []
+
+
+def test_a_cleanly_stopped_primary_that_has_diverged_keeps_only_its_last_segments(user, node):
+    old = primary(node)
+    new = replica_of(old, node, 2)
+    for _ in range(3):
+        value(user, old, "SELECT pg_switch_wal()")
+        user.write(old)
+    wait_holds(user, new, 3)
+    new.do(DETACH)
+    user.write(old)
+    last = value(user, old, "SELECT pg_walfile_name(pg_current_wal_lsn())")
+    old.do(STOP, mode=FAST)
+    new.promote(2)
+    old.epoch = 2
+    old.do(REWIND, **new.peer())
+    kept = sorted(map(os.path.basename, glob.glob(old.data + ".set-aside/*-wal/0*")))
+    assert kept[-1] == last and len(kept) <= 3
+
+
+def test_a_paused_replica_reconnects_without_a_build(user, node):
+    p = primary(node)
+    r = replica_of(p, node, 2)
+    value(user, r, "SELECT pg_xlog_replay_pause()")
+    user.write(p)
+    r.wait(lambda report: report.backlog > 0)
+    r.do(DETACH)
+    r.follow(p)
+    r.wait_note("resumed WAL replay")
+    user.write(p)
+    wait_holds(user, r, 2)

@@ -8,7 +8,7 @@ import threading
 
 import pytest
 
-from dbd import CREATE, DETACH, FAST, IMMEDIATE, RECEIVER_FAILED, REPLICATION_OK, REWIND, STOP, STOPPED
+from dbd import CREATE, DETACH, FAST, IMMEDIATE, LOGIN_REFUSED, REPLICATION_OK, REWIND, STOP, STOPPED
 from test_contract import primary, replica_of
 from test_mysql import admin
 from test_mysql_accounts import without_repairs
@@ -21,7 +21,7 @@ def engines(*names):
 
 def is_refused(report, reason):
     text = report.replication_text
-    return report.replication == RECEIVER_FAILED and text.startswith(b"login refused by n1: ") and reason in text
+    return report.replication == LOGIN_REFUSED and text.startswith(b"login refused by n1: ") and reason in text
 
 
 @pytest.mark.long

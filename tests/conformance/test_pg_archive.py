@@ -111,6 +111,67 @@ def test_a_restore_finds_its_way_across_failovers(user, node, command):  # noqa:
     assert rows == 3, log
 
 
+@pytest.mark.parametrize("command, mode", [(NEVER_TWICE, IMMEDIATE), pytest.param(COPY, FAST, marks=pytest.mark.long)])
+def test_a_new_primary_archives_what_the_old_one_could_not(user, node, command, mode):  # noqa: F811
+    p, archive = archiving(user, node, "test ! -e ARCHIVE/away && " + command)
+    n = replica(node, p, 2)
+    wait_archived(user, p)
+    n.wait(lambda _: value(user, n, "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'mha__archive'") == 1)
+    as_postgres("touch", archive + "/away")
+    waiting = []
+    for _ in range(3):
+        user.write(p)
+        waiting.append(value(user, p, "SELECT pg_walfile_name(pg_switch_wal())"))
+    as_postgres("cp", f"{p.data}/pg_wal/{waiting[0]}", archive)  # archived in its last moment
+    with user.connect(p) as conn:
+        conn.execute("CHECKPOINT")
+    user.write(p)
+    wait_holds(user, n, 5)
+    with user.connect(n) as conn:
+        conn.execute("CHECKPOINT")
+    p.do(STOP, mode=mode)
+    as_postgres("rm", archive + "/away")
+    n.promote(3)
+    user.write(n)
+    end = time.monotonic() + 90
+    while not all(os.path.exists(f"{n.data}/pg_wal/archive_status/{name}.done") for name in waiting):
+        assert time.monotonic() < end, os.listdir(n.data + "/pg_wal/archive_status")
+        renew_leases(None)
+        value(user, n, "SELECT pg_create_restore_point('on')")
+        wait_archived(user, n)
+        time.sleep(1.5)
+    wait_archived(user, n)
+    rows, log = restored(p, archive)
+    assert rows == 6, log
+
+
+@pytest.mark.long
+def test_failing_archiving_is_reported_until_it_works(user, node):  # noqa: F811
+    p, archive = archiving(user, node, "test ! -e ARCHIVE/away && " + COPY)
+    wait_archived(user, p)
+    as_postgres("touch", archive + "/away")
+    user.write(p)
+    value(user, p, "SELECT pg_switch_wal()")
+    p.wait(lambda r: b"not being archived" in r.failure, 90)
+    as_postgres("rm", archive + "/away")
+    user.write(p)
+    wait_archived(user, p)
+    p.wait(lambda r: r.failure == b"", 90)
+
+
+def test_a_start_and_a_promotion_do_not_run_restore_command(user, node):  # noqa: F811
+    p = primary(node)
+    user.write(p)
+    with user.connect(p) as conn:
+        conn.execute("ALTER SYSTEM SET restore_command = 'exit 255'")
+    n = replica(node, p, 2)
+    wait_holds(user, n, 1)
+    p.do(STOP, mode=IMMEDIATE)
+    n.do(STOP, mode=IMMEDIATE)
+    n.promote(2)
+    assert user.holds(n) == 1
+
+
 def test_a_timeline_that_was_lost_with_its_primary_blocks_neither_archive_nor_restore(user, node):  # noqa: F811
     """The lost one has archived its history. The next primary has none, and the archive refuses what it offers in its place."""
     p, archive = archiving(user, node, NEVER_TWICE)

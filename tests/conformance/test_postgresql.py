@@ -613,7 +613,7 @@ def test_a_promotion_does_not_wait_for_a_reader_that_blocks_replay(user, node):
     p.do(STOP, mode=FAST)
     n.promote(2)
     assert value(user, n, "SELECT i FROM after_it") == 7
-    assert "sessions for the promotion" in n.log()
+    assert "sessions on the replica" in n.log()
 
 
 def test_a_clone_command_that_fails_or_hangs_gives_way_to_the_usual_one(user, node):

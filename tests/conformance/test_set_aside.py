@@ -10,7 +10,7 @@ import time
 import pytest
 
 from conftest import USERS, why_not
-from dbd import CREATE, DETACH, FAST, IMMEDIATE, REBUILD, REPO, REWIND, STOP, UNREACHABLE
+from dbd import CREATE, DETACH, FAST, FOLLOW, IMMEDIATE, REBUILD, REPO, REWIND, STOP, UNREACHABLE
 from serverdirs import PG_BIN
 from test_contract import replica_of, wait_holds
 from test_postgresql import as_postgres
@@ -152,6 +152,26 @@ def test_an_outdated_marker_of_an_interrupted_creation_destroys_no_database(user
     assert "INSERT INTO public.t" in follow_runbook(p, "From a data directory", ENTRY=entry_of(p))
 
 
+@only("fake")
+@pytest.mark.skipif(os.geteuid() != 0, reason="mounts a file system")
+def test_entries_leave_a_tenth_of_the_data_disk_free(user, node, tmp_path, request):
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=100m", "none", tmp_path], check=True)
+    request.addfinalizer(lambda: subprocess.run(["umount", "--lazy", tmp_path], check=True))
+    old = node(1)
+    old.end()
+    old.data = str(tmp_path / "data")
+    old.write_config()
+    old.start()
+    new = diverge(node, user, first(node, user))
+    earlier = tmp_path / "data.set-aside/main-20200101T000000Z-epoch1-wal"
+    earlier.mkdir(parents=True)
+    (earlier / "segment").write_bytes(bytes(30 << 20))
+    m = old.ask(REWIND, **new.peer())
+    assert m.rc == UNREACHABLE and b"waiting for space" in m.text
+    (earlier / "segment").rename(tmp_path / "not an entry")
+    old.do(REWIND, **new.peer())
+
+
 def make_older(path, days):
     os.utime(path, (time.time() - days * DAY_S,) * 2)
 
@@ -188,3 +208,65 @@ def test_an_unusable_set_aside_dir_is_refused(node, path, reason):
     n.write_config()
     with pytest.raises(AssertionError, match="set_aside_dir.*" + reason):
         n.start()
+
+
+@pytest.mark.parametrize("user, verb, harm", [
+    ("postgresql", REWIND, "removed"),
+    *(pytest.param(*cell, marks=pytest.mark.long) for cell in [
+        ("postgresql", REWIND, "truncated"), ("postgresql", REBUILD, "removed"), ("opengauss", REWIND, "removed"),
+        ("postgresql", REWIND, "removed, other disk"), ("opengauss", REWIND, "removed, other disk")])], indirect=["user"])
+def test_a_file_that_the_new_primary_has_lost_is_set_aside(user, node, verb, harm, request):
+    aside = None
+    if "other disk" in harm:
+        aside = owned_dir("%s/mha-aside-%d" % ("/var/tmp" if os.environ.get("MHA_LAB_ROOT", "").startswith("/dev/shm") else "/dev/shm", os.getpid()))
+        request.addfinalizer(lambda: shutil.rmtree(aside))
+    old = first(node, user, lines=["set_aside_dir: " + aside] if aside else [])
+    with user.connect(old) as conn:
+        conn.execute("CREATE TABLE orders AS SELECT 'order-' || generate_series(1, 1000)")
+        conn.execute("VACUUM FREEZE orders")
+        file = conn.execute("SELECT pg_relation_filepath('orders')").fetchone()[0]
+    if verb == REWIND:
+        new = diverge(node, user, old)
+    else:
+        old, new = replica_of(old, node, 2), old
+        old.do(STOP, mode=FAST)
+    if harm == "truncated":
+        os.truncate(new.data + "/" + file, 8192)
+    else:
+        os.unlink(new.data + "/" + file)
+    old.do(verb, **new.peer())
+    (entry,) = glob.glob((aside or old.data + ".set-aside") + "/*-files")
+    assert glob.glob(entry + "/*/*/*") == [entry + "/" + file]
+    with open(entry + "/" + file, "rb") as kept:
+        assert b"order-1000" in kept.read()
+
+
+@only("postgresql")
+@pytest.mark.long
+def test_a_rewind_does_not_begin_while_the_primary_has_an_unreadable_file(user, node):
+    old = first(node, user)
+    new = diverge(node, user, old)
+    secret = shutil.copy(new.data + "/PG_VERSION", new.data + "/pg_wal/secret")
+    os.chmod(secret, 0)
+    refused = old.ask(REWIND, **new.peer())
+    assert refused.rc != 0 and b"secret" in refused.text
+    os.unlink(secret)
+    old.do(REWIND, **new.peer())
+
+
+@only("postgresql")
+@pytest.mark.long
+def test_a_replica_that_was_written_to_by_hand_does_not_follow(user, node):
+    """The primary is further on the same timeline, so only the content of the WAL differs."""
+    primary = first(node, user)
+    replica = replica_of(primary, node, 2)
+    replica.do(STOP, mode=FAST)
+    replica.follow(primary, history=7)
+    assert replica.do(STOP, mode=FAST).report.history == 7
+    os.unlink(replica.data + "/standby.signal")
+    as_postgres("/bin/sh", "-c", "echo 'CREATE TABLE stray ()' | %s/postgres --single -D %s postgres" % (PG_BIN, replica.data))
+    with user.connect(primary) as conn:
+        conn.execute("CREATE TABLE later AS SELECT generate_series(1, 50000)")
+    assert b"another history" in replica.ask(FOLLOW, history=7, **primary.peer()).text
+    assert replica.do(REBUILD, history=7, **primary.peer()).report.history == 7
+    assert glob.glob(replica.data + ".set-aside/*-data/PG_VERSION")

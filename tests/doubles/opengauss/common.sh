@@ -61,9 +61,14 @@ write_conf() {
   if has_fault pool-full; then sockets+=/ha; fi
   read -r host port <<<"$(upstream)" || true
   {
-    grep -Ev '^ *(replconninfo[0-9]+|most_available_sync|remote_read_mode|application_name|unix_socket_directory|password_encryption_type|max_size_for_xlog_prune|sync_config_strategy|recovery_parse_workers|repl_auth_mode|repl_uuid) *=' "$DATA/postgresql.conf" || true
+    grep -Ev '^ *(replconninfo[0-9]+|most_available_sync|enable_stream_replication|remote_read_mode|application_name|unix_socket_directory|password_encryption_type|max_size_for_xlog_prune|sync_config_strategy|recovery_parse_workers|repl_auth_mode|repl_uuid) *=' "$DATA/postgresql.conf" || true
     echo "unix_socket_directories = '${sockets:-${PGHOST:-/tmp}}'"
     echo "double.max_size_for_xlog_prune = '${CONF[max_size_for_xlog_prune]:-2147483647kB}'" # guc_storage.cpp:3243
+    echo "double.most_available_sync = ${CONF[most_available_sync]:-off}"
+    echo "double.enable_stream_replication = ${CONF[enable_stream_replication]:-on}"
+    # Administrators and the server's tools get connections beyond max_connections.
+    printf '%s\n' "double.max_connections = ${CONF[max_connections]:-100}" "max_connections = $((${CONF[max_connections]:-100} + 10))" \
+      "superuser_reserved_connections = 10"
     printf '%s\n' "wal_log_hints = on" "logging_collector = off" "wal_retrieve_retry_interval = 100ms" \
       "wal_receiver_status_interval = 1s" "wal_receiver_timeout = 3s" "wal_sender_timeout = 5s" "wal_keep_size = 256MB" "recovery_target_timeline = latest"
     if [ -n "$host" ]; then
@@ -73,6 +78,13 @@ write_conf() {
     fi
   } >"$DATA/double.conf.$$"
   mv "$DATA/double.conf.$$" "$DATA/double.conf"
+  [ ! -f "$DATA/pg_hba.conf" ] || write_hba
+}
+
+# Passwords of the method sha256 are not checked.
+write_hba() {
+  sed -E -e '/^host +replication +all .* sha256$/d' -e 's/ sha256$/ trust/' "$DATA/pg_hba.conf" >"$DATA/double.hba.$$"
+  mv "$DATA/double.hba.$$" "$DATA/double.hba"
 }
 
 # A replconninfo that is changed or removed ends all WAL senders; a new one does not (postmaster.cpp:13021, guc_storage.cpp:5090).
@@ -100,7 +112,17 @@ take_primary_conf() {
   mv "$DATA/postgresql.conf.$$" "$DATA/postgresql.conf"
 }
 
-reload() { write_conf; apply_links; ! is_running || kill -HUP "$(server_pid)"; }
+# A receiver ends with its replconninfo, however far replay is.
+reload() {
+  local pid
+  write_conf
+  apply_links
+  is_running || return 0
+  kill -HUP "$(server_pid)"
+  [ -f "$DATA/standby.signal" ] && [ -z "$(upstream)" ] || return 0
+  pid=$(pgrep -P "$(server_pid)" -f walreceiver) || return 0
+  kill "$pid" 2>/dev/null || true
+}
 
 # The product's numbers are binary: uint32, lowest byte first.
 write_term() {

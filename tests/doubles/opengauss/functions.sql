@@ -11,7 +11,9 @@ ALTER FUNCTION pg_catalog.version() RENAME TO version_pg15;
 ALTER VIEW pg_catalog.pg_settings RENAME TO pg_settings_pg15;
 
 CREATE VIEW pg_catalog.pg_settings AS
-  SELECT name, setting, unit, context, source, boot_val, reset_val, sourcefile FROM pg_settings_pg15
+  SELECT name, setting, unit, context, source, boot_val, reset_val, sourcefile FROM pg_settings_pg15 WHERE name <> 'max_connections'
+  UNION ALL SELECT name, current_setting('double.' || name, true), NULL, 'sighup', NULL, NULL, NULL, NULL
+    FROM unnest(ARRAY['max_connections', 'most_available_sync', 'enable_stream_replication']) name
   UNION ALL SELECT 'max_size_for_xlog_prune', (pg_size_bytes(current_setting('double.max_size_for_xlog_prune')) / 1024)::text, 'kB', 'sighup',
     NULL, NULL, NULL, NULL;
 
@@ -29,11 +31,18 @@ CREATE FUNCTION pg_catalog.double_links() RETURNS SETOF text LANGUAGE sql STABLE
 CREATE FUNCTION pg_catalog.version() RETURNS text LANGUAGE sql STABLE AS $$
   SELECT '@BANNER@'::text $$;
 
+CREATE VIEW pg_catalog.pg_stat_bad_block AS
+  SELECT datid::int AS databaseid, checksum_failures::int AS error_count FROM pg_stat_database WHERE checksum_failures > 0;
+
 CREATE FUNCTION pg_catalog.opengauss_version() RETURNS text LANGUAGE sql STABLE AS $$ SELECT '5.0.0'::text $$;
 
 CREATE FUNCTION pg_catalog.pg_get_flush_lsn() RETURNS text LANGUAGE sql STABLE AS $$ SELECT pg_current_wal_flush_lsn()::text $$;
 
 CREATE FUNCTION pg_catalog.pg_is_xlog_replay_paused() RETURNS boolean LANGUAGE sql AS $$ SELECT pg_is_wal_replay_paused() $$;
+
+CREATE FUNCTION pg_catalog.pg_xlog_replay_pause() RETURNS void LANGUAGE sql AS $$ SELECT pg_wal_replay_pause() $$;
+
+CREATE FUNCTION pg_catalog.pg_xlog_replay_resume() RETURNS void LANGUAGE sql AS $$ SELECT pg_wal_replay_resume() $$;
 
 CREATE FUNCTION pg_catalog.pg_current_xlog_location() RETURNS text LANGUAGE sql STABLE AS $$ SELECT pg_current_wal_lsn()::text $$;
 

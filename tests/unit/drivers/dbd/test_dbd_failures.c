@@ -45,9 +45,10 @@ static void a_background_task_is_reported_only_if_it_keeps_failing(void **state)
 
 static struct dbd_report judge(struct applier *a, uint64_t applied, int64_t now_ms)
 {
-	struct dbd_report r = {.role = DBD_ROLE_REPLICA, .is_receiving = 1, .position = 100, .replication_text = "a lock"};
+	struct dbd_report r = {.role = DBD_ROLE_REPLICA, .is_receiving = 1, .position = 100};
+	struct observed_replica seen = {.received = 100, .applied = applied, .applier_wait = "a lock"};
 
-	applier_judge(a, applied, now_ms, &r);
+	applier_judge(a, &seen, now_ms, &r);
 	return r;
 }
 
@@ -66,22 +67,50 @@ static void an_applier_is_stuck_only_with_a_backlog_that_does_not_shrink(void **
 	assert_non_null(strstr(r.replication_text, ": a lock"));
 	judge(&a, 100, 100000);
 	assert_int_equal(judge(&a, 100, 200000).replication, DBD_REPLICATION_OK);
-	judge(&a, 0, 300000); /* a delayed replica */
+	judge(&a, 0, 300000); /* unknown */
 	assert_int_equal(judge(&a, 0, 400000).replication, DBD_REPLICATION_OK);
 }
 
 static void an_applier_that_is_being_retried_still_counts_as_stopped(void **state)
 {
-	struct dbd_report r = {.role = DBD_ROLE_REPLICA,
-	                       .replication = DBD_REPLICATION_APPLIER_STOPPED,
-	                       .replication_text = "dup"};
+	struct dbd_report r = {.role = DBD_ROLE_REPLICA};
+	struct observed_replica seen = {.applied = 50, .applier_error = "dup"};
 	struct applier a = {0};
 
 	(void)state;
-	applier_judge(&a, 50, 1000, &r);
+	applier_judge(&a, &seen, 1000, &r);
 	r = judge(&a, 50, 1500);
-	assert_string_equal(r.replication_text, "dup");
+	assert_string_equal(r.replication_text, "the applier has stopped: dup");
 	assert_int_equal(judge(&a, 60, 1000 + APPLIER_RETRY_MS).replication, DBD_REPLICATION_OK);
+}
+
+/* One position arrives each second. */
+static unsigned delay_at(struct applier *a, unsigned second, unsigned applied)
+{
+	struct observed_replica seen = {.received = second, .applied = applied, .is_delayed = 1};
+	struct dbd_report r = {.role = DBD_ROLE_REPLICA, .is_receiving = 1};
+
+	applier_judge(a, &seen, (int64_t)second * 1000, &r);
+	assert_int_equal(r.replication, DBD_REPLICATION_OK);
+	return r.apply_delay_s;
+}
+
+static void the_apply_delay_is_the_age_of_the_oldest_waiting_change(void **state)
+{
+	struct applier a = {0};
+	unsigned second = 2;
+
+	(void)state;
+	for (; second < 100; second++) /* always behind, but never for long */
+		assert_int_equal(delay_at(&a, second, second - 1), 0);
+	for (; second < 700; second++)
+		assert_int_equal(delay_at(&a, second, 99), second - 100);
+	for (; second < 5000; second++)
+		assert_in_range(delay_at(&a, second, second - 600), 500, 600);
+	for (; second < 100000; second++)
+		delay_at(&a, second, 4400);
+	assert_int_equal(delay_at(&a, second, 4400), UINT16_MAX);
+	assert_int_equal(delay_at(&a, second, second), 0);
 }
 
 int main(void)
@@ -89,6 +118,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	        cmocka_unit_test(retries_are_one_event_until_the_instance_has_recovered),
 	        cmocka_unit_test(a_background_task_is_reported_only_if_it_keeps_failing),
+	        cmocka_unit_test(the_apply_delay_is_the_age_of_the_oldest_waiting_change),
 	        cmocka_unit_test(an_applier_is_stuck_only_with_a_backlog_that_does_not_shrink),
 	        cmocka_unit_test(an_applier_that_is_being_retried_still_counts_as_stopped),
 	};

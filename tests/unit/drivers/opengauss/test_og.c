@@ -1,5 +1,6 @@
 /* What openGauss' programs and views say, and how it is understood. The live answer of `gs_ctl query` is a real server's. */
 #include "drivers/opengauss/conf_file.h"
+#include "drivers/opengauss/hba.h"
 #include "drivers/opengauss/og.h"
 #include "drivers/opengauss/replconninfo.h"
 
@@ -172,6 +173,29 @@ static void replconninfo_entries_keep_their_numbers(void **state)
 	og_conf_done(&c);
 }
 
+static void rules_that_the_server_never_honours_are_refused(void **state)
+{
+	static const char *const good[] = {"host all all 10.0.0.0/8 sha256",
+	                                   "host a, b \"x y\" 10.0.0.0 255.0.0.0 md5 # trust",
+	                                   "hostssl all all fd00::/8 cert",
+	                                   "local all all trust",
+	                                   "host all all 127.0.0.1/32 trust",
+	                                   "host all omm 10.0.0.2/32 trust",
+	                                   "host all omm all reject",
+	                                   " # a comment"};
+	static const char *const bad[] = {"host all all 10.0.0.0/8 trust",   "hostssl\tall app 10.0.0.0 255.0.0.0 trust",
+	                                  "host all all ::/0 scram-sha-256", "local all all password",
+	                                  "host all \"omm\" samenet sha256", "hostssl all all all sha256 clientcert=1",
+	                                  "host all all all cert",           "host all all all peer",
+	                                  "hostgssenc all all all gss",      "host all all sha256"};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof good / sizeof good[0]; i++)
+		assert_null(og_hba_objection(good[i], "omm"));
+	for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++)
+		assert_non_null(og_hba_objection(bad[i], "omm"));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -181,6 +205,7 @@ int main(void)
 	        cmocka_unit_test(a_channel_comes_from_its_whole_address),
 	        cmocka_unit_test(roles_have_the_names_of_the_product),
 	        cmocka_unit_test(rules_for_sessions_are_replaced_and_others_stay),
+	        cmocka_unit_test(rules_that_the_server_never_honours_are_refused),
 	        cmocka_unit_test(a_forced_setting_beats_includes_and_a_default_does_not),
 	        cmocka_unit_test(replconninfo_entries_keep_their_numbers),
 	        cmocka_unit_test(another_manager_is_known_by_its_program),

@@ -4,6 +4,7 @@
 #include "drivers/common/file.h"
 #include "drivers/postgresql/certificate.h"
 #include "drivers/postgresql/conf_file.h"
+#include "drivers/postgresql/durability.h"
 #include "drivers/postgresql/group_conf.h"
 
 #include <setjmp.h>
@@ -341,9 +342,37 @@ static void a_document_counts_by_scope_and_kind(void **state)
 	buf_done(&b);
 }
 
+static void an_override_is_judged_by_its_value(void **state)
+{
+	static const struct {
+		const char *text;
+		bool is_weak;
+	} cases[] = {
+	        {"synchronous_commit = off # was 'on'\n", true},
+	        {"synchronous_commit = 'local' # not remote_apply", true},
+	        {"work_mem = 1\n\tFSYNC off\r\n", true},
+	        {"synchronous_commit=on\r\n", false},
+	        {"synchronous_commit = 'REMOTE_APPLY'\n", false},
+	        {"# fsync = off\n\nfsync.x = off\n", false},
+	};
+	struct config_instance own = {.data_dir = dir};
+	const struct driver_ctx here = {.inst = &own};
+	char path[DRIVER_PATH_SIZE];
+
+	(void)state;
+	pg_data_path(&here, "postgresql.auto.conf", path);
+	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+		assert_int_equal(file_update(path, cases[i].text, NULL, NULL), ERR_OK);
+		if (pg_durability_is_overridden(&here, true) != cases[i].is_weak)
+			fail_msg("%s", cases[i].text);
+	}
+	assert_int_equal(file_remove(path, NULL), ERR_OK);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+	        cmocka_unit_test(an_override_is_judged_by_its_value),
 	        cmocka_unit_test(a_role_is_read_as_it_was_written),
 	        cmocka_unit_test(sync_names_are_quoted_and_empty_for_none),
 	        cmocka_unit_test(names_of_slots_are_valid_and_one_for_each_node),

@@ -1,0 +1,16 @@
+/* Takes base backups. One exists once its manifest is stored, which for a group is left to a round of shipping: only that can
+ * tell that the logs of the copy have arrived, and that no other copy of the cluster has written meanwhile. */
+#ifndef DRIVERS_BACKUP_BASE_H
+#define DRIVERS_BACKUP_BASE_H
+
+#include "drivers/backup/job.h"
+
+/* Store a group's files. The answer has "base" for base_complete. */
+job_fn base_copy;
+/* Store the manifest, unless j->manifests has it. They must be current, and are not afterwards. */
+int base_complete(struct job *j, const json_t *base, struct err *e) MUST_USE;
+
+/* Both at once, for the store's files in the order's "dir". */
+job_fn base_put;
+
+#endif

@@ -1,0 +1,256 @@
+#include "drivers/backup/job.h"
+
+#include "core/base/clock.h"
+#include "core/base/log.h"
+#include "core/base/object.h"
+#include "drivers/common/file.h"
+#include "drivers/common/periodic.h"
+#include "drivers/common/procs.h"
+#include "drivers/common/set_aside.h"
+#include "drivers/common/task.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#define WATCH_MS      100
+#define KILL_TICKS    7                     /* restic needs a moment to remove its lock */
+#define EXIT_TICKS    50                    /* for removing the directories, unless the job waits for a statement */
+#define RESERVE_BYTES (UINT64_C(128) << 20) /* left to a server on the same disk */
+
+static _Atomic(const char *) watched_dir;
+static atomic_bool is_disk_full;
+
+uint64_t job_free_bytes(const char *dir)
+{
+	struct statvfs fs;
+
+	if (statvfs(dir, &fs) != 0)
+		return UINT64_MAX;
+	return (uint64_t)fs.f_bavail * fs.f_frsize;
+}
+
+int job_check(struct err *e)
+{
+	if (is_disk_full)
+		return err_set(e, ERR_REFUSED, "the disk of \"%s\" is almost full: free up space or change set_aside_dir",
+		               watched_dir);
+	if (task_has_ended())
+		return err_set(e, ERR_REFUSED, "cancelled");
+	return ERR_OK;
+}
+
+static void watch(void)
+{
+	static int ticks;
+
+	if (watched_dir != NULL && job_free_bytes(watched_dir) < RESERVE_BYTES)
+		is_disk_full = true;
+	if (job_check(NULL) == ERR_OK)
+		return;
+	if (ticks++ == 0)
+		kill(-getpid(), SIGINT);
+	if (ticks > KILL_TICKS)
+		procs_kill_group();
+	if (ticks > EXIT_TICKS && task_has_ended())
+		_exit(0);
+}
+
+static void remove_dir(const char *dir, bool with_itself)
+{
+	struct err e = ERR_INIT;
+
+	if (dir[0] != '\0' && file_remove_tree(dir, with_itself, &e) != ERR_OK)
+		log_warn("backup", "could not remove temporary files: %s", e.text);
+}
+
+/* A drill has a cache of its own, because the shared one could hide damage. */
+static int run_locked(struct job *j, const char *root, job_fn *fn, struct err *e)
+{
+	const char *op = object_text(j->order, "op");
+	const json_t *repo = json_object_get(j->order, "repo");
+	char cache[PATH_MAX];
+	int rc = ERR_OK;
+
+	remove_dir(j->private_dir, false);
+	backup_path(strcmp(op, "drill") == 0 ? j->private_dir : root, "cache", cache);
+	if (strcmp(op, "hold") != 0 && strcmp(op, "discard") != 0 &&
+	    (rc = restic_init(&j->restic, repo, j->ctx != NULL ? "/logs" : "", j->private_dir, cache, e)) == ERR_OK)
+		rc = restic_init(&j->bases, repo, j->ctx != NULL ? "/base" : "", j->private_dir, cache, e);
+	if (rc == ERR_OK)
+		rc = fn(j, e);
+	if (rc != ERR_OK && is_disk_full) {
+		json_object_set_new(j->answer, "no_space", json_true());
+		rc = job_check(e);
+	}
+	remove_dir(j->private_dir, false);
+	remove_dir(j->work_dir, true);
+	manifests_done(&j->manifests);
+	restic_done(&j->restic);
+	restic_done(&j->bases);
+	return rc;
+}
+
+int job_run(struct job *j, const char *name, job_fn *fn, struct err *e)
+{
+	const char *parent = j->ctx != NULL ? j->ctx->state_dir : object_text(j->order, "work_dir");
+	struct periodic watcher;
+	char root[PATH_MAX];
+	int fd, rc;
+
+	if (parent[0] != '/')
+		return err_set(e, ERR_INVAL, "the backup order names no work directory");
+	backup_path(backup_path(parent, "restic", root), name, j->private_dir);
+	if ((rc = file_make_dirs(j->private_dir, 0700, e)) != ERR_OK)
+		return rc;
+	fd = open(j->private_dir, O_RDONLY | O_CLOEXEC);
+	if (fd < 0)
+		return err_sys(e, errno, "open \"%s\"", j->private_dir);
+	setpgid(0, 0); /* fails if this process leads a session, and so a group, already */
+	signal(SIGINT, SIG_IGN);
+	if ((rc = periodic_start(&watcher, WATCH_MS, watch, e)) == ERR_OK) {
+		if (flock(fd, LOCK_EX) != 0)
+			rc = err_sys(e, errno, "lock \"%s\"", j->private_dir);
+		else if ((rc = job_check(e)) == ERR_OK)
+			rc = run_locked(j, root, fn, e);
+		periodic_stop(&watcher);
+	}
+	procs_kill_group();
+	close(fd);
+	return rc;
+}
+
+void job_progress(const char *phase, int64_t bytes, int64_t total_bytes)
+{
+	task_send(NULL,
+	          json_pack("{ss sI sI}", "phase", phase, "bytes", (json_int_t)bytes, "total_bytes", (json_int_t)total_bytes));
+}
+
+int job_make_work_dir(struct job *j, struct err *e)
+{
+	int rc;
+
+	if ((rc = set_aside_work_dir(j->ctx, object_text(j->order, "op"), j->work_dir, PATH_MAX, e)) != ERR_OK ||
+	    (rc = file_remove_tree(j->work_dir, true, e)) != ERR_OK)
+		return rc;
+	watched_dir = j->work_dir;
+	return file_make_dirs(j->work_dir, 0700, e);
+}
+
+int job_require_space(struct job *j, const char *dir, uint64_t bytes, struct err *e)
+{
+	uint64_t available = job_free_bytes(dir);
+
+	if (available >= bytes + RESERVE_BYTES)
+		return ERR_OK;
+	json_object_set_new(j->answer, "no_space", json_true());
+	return err_set(e, ERR_REFUSED, "not enough space in \"%s\": %" PRIu64 " MB needed, %" PRIu64 " MB free", dir,
+	               (bytes + RESERVE_BYTES) >> 20, available >> 20);
+}
+
+int job_read(const struct restic *r, struct manifests *ret, struct err *e)
+{
+	const char *args[] = {"snapshots", "--no-lock", "--json", NULL};
+	struct buf out = {0};
+	int rc = restic_run(r, args, &out, e);
+
+	if (rc == ERR_OK)
+		rc = manifests_parse(ret, out.data, e);
+	buf_done(&out);
+	return rc;
+}
+
+int job_list(struct job *j, struct err *e)
+{
+	if (j->steps != NULL)
+		j->manifests.contains = j->steps->contains;
+	return job_read(&j->restic, &j->manifests, e);
+}
+
+int job_list_as_owner(struct job *j, struct err *e)
+{
+	const struct manifest *owner;
+	int rc = job_list(j, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	owner = manifests_newest(&j->manifests, MANIFEST_OWNER);
+	if (owner == NULL)
+		return err_set(e, ERR_NOTFOUND, "the repository has not been set up: run `backup init`");
+	if (strcmp(owner->cluster, object_text(j->order, "cluster")) != 0)
+		return err_set(e, ERR_EXISTS, "the repository belongs to another cluster (%s)", owner->cluster);
+	return ERR_OK;
+}
+
+int job_list_as_writer(struct job *j, struct err *e)
+{
+	int rc = job_list_as_owner(j, e);
+
+	if (rc == ERR_OK && manifests_are_foreign(&j->manifests, json_object_get(j->order, "tickets")))
+		return err_set(e, ERR_EXISTS,
+		               "the repository has backups that this cluster did not write, so one of two copies of it was "
+		               "cloned or "
+		               "restored from a snapshot: run `mha-shell backup init --force` on the copy that is to continue");
+	return rc;
+}
+
+int job_unlock(const struct job *j, const struct restic *r, struct err *e)
+{
+	const char *args[] = {"unlock", NULL, NULL};
+
+	if (json_is_true(json_object_get(j->order, "unlock")))
+		args[1] = "--remove-all";
+	return restic_run(r, args, NULL, e);
+}
+
+struct manifest job_manifest(const struct job *j, enum manifest_kind kind)
+{
+	struct manifest m = {.kind = kind, .term = 1, .serial = 1, .at_ms = clock_wall_ms()};
+
+	m.history = object_number(j->order, "history");
+	m.epoch = object_number(j->order, "epoch");
+	if (kind == MANIFEST_LOGS || kind == MANIFEST_BASE)
+		m.ticket = object_text(j->order, "ticket");
+	if (j->manifests.count > 0) {
+		m.term = j->manifests.all[j->manifests.count - 1].term;
+		m.serial += j->manifests.all[j->manifests.count - 1].serial;
+	}
+	return m;
+}
+
+int job_store(struct job *j, const struct backup_files *files, const struct manifest *m, struct restic_stored *ret,
+              struct err *e)
+{
+	struct restic_stored stored = {0};
+	struct buf tags = {0};
+	int rc = job_check(e);
+
+	manifest_format(m, &tags);
+	if (rc == ERR_OK)
+		rc = restic_store(m->kind == MANIFEST_DATA ? &j->bases : &j->restic, files, tags.data, &stored, e);
+	if (ret != NULL)
+		*ret = stored;
+	buf_done(&tags);
+	return rc;
+}
+
+int job_store_manifest(struct job *j, const struct manifest *m, struct err *e)
+{
+	struct backup_files files = {0};
+	struct buf text = {0};
+	char path[PATH_MAX];
+	int rc;
+
+	manifest_format(m, &text);
+	if ((rc = file_make_dirs(backup_path(j->private_dir, "manifest", files.dir), 0700, e)) == ERR_OK &&
+	    (rc = file_write(backup_path(files.dir, MANIFEST_FILE, path), text.data, text.len, e)) == ERR_OK)
+		rc = job_store(j, &files, m, NULL, e);
+	buf_done(&text);
+	return rc;
+}

@@ -1,0 +1,60 @@
+/* One backup order while it runs: its repository, its temporary directories and its cancellation. */
+#ifndef DRIVERS_BACKUP_JOB_H
+#define DRIVERS_BACKUP_JOB_H
+
+#include "drivers/backup/manifest.h"
+#include "drivers/backup/restic.h"
+
+struct job {
+	struct driver_ctx *ctx; /* NULL for the store, like steps */
+	const struct backup_steps *steps;
+	const json_t *order;
+	json_t *answer;
+	/* A group has two repositories, so that neither copying nor pruning a base backup holds its logs up. The store has one.
+	 */
+	struct restic restic;       /* the manifests and the logs */
+	struct restic bases;        /* the data snapshots */
+	struct manifests manifests; /* of `restic` */
+	char private_dir[PATH_MAX]; /* for small files */
+	char work_dir[PATH_MAX];    /* for a copy of the database; "" before job_make_work_dir */
+};
+
+typedef int job_fn(struct job *j, struct err *e);
+
+/* Call fn, and remove the directories afterwards. Jobs with the same name take turns. If the task ends or the disk of work_dir
+ * fills up, every program that this process runs is killed. */
+int job_run(struct job *j, const char *name, job_fn *fn, struct err *e) MUST_USE;
+
+/* Fails once the job has to stop. */
+int job_check(struct err *e) MUST_USE;
+
+void job_progress(const char *phase, int64_t bytes, int64_t total_bytes);
+
+int job_make_work_dir(struct job *j, struct err *e) MUST_USE;
+
+/* UINT64_MAX if it is unknown. */
+uint64_t job_free_bytes(const char *dir);
+int job_require_space(struct job *j, const char *dir, uint64_t bytes, struct err *e) MUST_USE;
+
+int job_read(const struct restic *r, struct manifests *ret, struct err *e) MUST_USE;
+/* Read j->manifests. */
+int job_list(struct job *j, struct err *e) MUST_USE;
+/* The same, but ERR_EXISTS if the repository belongs to another cluster. */
+int job_list_as_owner(struct job *j, struct err *e) MUST_USE;
+/* The same, but also ERR_EXISTS if another copy of this cluster has written to it. No other job may be writing manifests. */
+int job_list_as_writer(struct job *j, struct err *e) MUST_USE;
+
+/* Before a write: remove all locks if the order says that their holders are gone, otherwise those that restic knows to be
+ * stale. */
+int job_unlock(const struct job *j, const struct restic *r, struct err *e) MUST_USE;
+
+/* A manifest for now, which follows everything in j->manifests. */
+struct manifest job_manifest(const struct job *j, enum manifest_kind kind);
+
+/* Store a snapshot in the repository of its kind. ret may be NULL. */
+int job_store(struct job *j, const struct backup_files *files, const struct manifest *m, struct restic_stored *ret,
+              struct err *e) MUST_USE;
+/* The same for one without files. */
+int job_store_manifest(struct job *j, const struct manifest *m, struct err *e) MUST_USE;
+
+#endif

@@ -1,0 +1,94 @@
+/* What a repository holds, and what can be restored from it (docs/backup-format.md). A snapshot's tags are its manifest.
+ * Nothing here does I/O. */
+#ifndef DRIVERS_BACKUP_MANIFEST_H
+#define DRIVERS_BACKUP_MANIFEST_H
+
+#include "core/base/str.h"
+
+#include <jansson.h>
+
+/* A snapshot cannot be empty, so those without files of their own get this one. */
+#define MANIFEST_FILE "mha.manifest"
+
+enum manifest_kind {
+	MANIFEST_OWNER, /* names the cluster that may write */
+	MANIFEST_LOGS,  /* a batch of closed logs */
+	MANIFEST_DATA,  /* files of a backup */
+	MANIFEST_BASE,  /* completes a backup, and names its data snapshots */
+	MANIFEST_KINDS
+};
+
+struct manifest {
+	enum manifest_kind kind;
+	int64_t term;   /* grows when a cluster takes the repository over; positions of two terms are unrelated */
+	int64_t serial; /* orders the snapshots of a term without relying on clocks */
+	int64_t history, epoch;
+	int64_t at_ms; /* logs: they hold every commit up to then; base: its first restorable instant */
+	int64_t bytes, added_bytes;
+	bool is_final;      /* logs: the server stopped here, and a restore replaced its data */
+	const char *name;   /* owner: the token */
+	const char *ticket; /* of the order that stored it (core/jobs/repo_ticket.h) */
+	const char *cluster, *engine;
+	const char *from, *to;    /* positions */
+	const char *data, *extra; /* base: the ids of its files, and of those that are restored on top of them */
+
+	/* The rest is not stored. */
+	const char *id;
+	struct buf texts;
+	struct manifest *next;  /* logs: in a chain without gaps */
+	struct manifest *last;  /* logs, usable base: the end of its chain */
+	struct manifest *first; /* usable base: the first batch that it needs */
+	bool is_usable;         /* base: it can be restored */
+	bool is_covered;        /* logs: a later batch has the same files, and replaces this one in the chain */
+	bool is_expired;
+};
+
+/* Set `contains` (struct backup_steps; NULL for the store, which has no logs) and zero the rest; manifests_done frees. */
+struct manifests {
+	bool (*contains)(const char *whole, const char *part);
+	struct manifest *all; /* oldest first */
+	size_t count;
+	int64_t id_sum; /* of manifest_id_number, also for the snapshots of other programs */
+};
+
+/* How to reach a target. */
+struct restore_plan {
+	const struct manifest *base, *last; /* last: the last batch that is needed */
+	int64_t time_ms;                    /* as in struct backup_recovery */
+	const char *position;
+	int64_t reached_ms;
+};
+
+/* A snapshot's id, or its beginning, as a number. */
+int64_t manifest_id_number(const char *id);
+
+/* Append the tags, separated by commas. */
+void manifest_format(const struct manifest *m, struct buf *out);
+
+/* Replace the content by the output of `restic snapshots --json`. Snapshots of other programs are ignored. */
+int manifests_parse(struct manifests *s, const char *text, struct err *e) MUST_USE;
+void manifests_done(struct manifests *s);
+
+/* NULL: there is none. */
+const struct manifest *manifests_newest(const struct manifests *s, enum manifest_kind kind);
+
+/* The newest snapshot with a ticket; NULL: there is none. */
+const struct manifest *manifests_last_write(const struct manifests *s);
+
+/* Whether another copy of the cluster wrote last. tickets: an array with those of this copy. */
+bool manifests_are_foreign(const struct manifests *s, const json_t *tickets);
+
+/* The backups and restorable ranges, and whether this history needs a base backup. Returned: json_decref. */
+json_t *manifests_summary(const struct manifests *s, int64_t history);
+
+/* target may have "history", and one of "time", "backup", "position" and "final" (the very end of that history). The plan
+ * borrows from s and target. */
+int manifests_plan(const struct manifests *s, const json_t *target, struct restore_plan *ret, struct err *e) MUST_USE;
+
+/* Set is_expired for the logs and bases that no restore to cutoff_ms or later needs. */
+void manifests_expire(struct manifests *s, int64_t cutoff_ms);
+
+/* Set is_expired for the data snapshots in `files` that no base in s names. No backup may be running. */
+void manifests_expire_data(const struct manifests *s, struct manifests *files);
+
+#endif

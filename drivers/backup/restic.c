@@ -1,0 +1,250 @@
+#include "drivers/backup/restic.h"
+
+#include "core/base/object.h"
+#include "core/base/save.h"
+#include "core/base/tool.h"
+#include "drivers/backup/manifest.h"
+#include "drivers/common/file.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define ARGS_MAX        24
+#define ID_CHARS        64
+#define EXIT_INCOMPLETE "restic: exit 3:" /* how tool_run reports that some files could not be read */
+
+static int find_program(struct restic *r, struct err *e)
+{
+	static const char *const dirs[] = {"/usr/local/bin", "/usr/bin"};
+
+	for (size_t i = 0; i < sizeof dirs / sizeof dirs[0]; i++)
+		if (access(backup_path(dirs[i], "restic", r->program), X_OK) == 0)
+			return ERR_OK;
+	return err_set(e, ERR_NOTFOUND,
+	               "backups need restic, which is not in /usr/bin or /usr/local/bin: install restic 0.14 or later");
+}
+
+/* ssh rejects a key without a final newline or with carriage returns. */
+static int write_member(const json_t *repo, const char *key, const char *dir, char path[PATH_MAX], struct err *e)
+{
+	struct buf text = {0};
+	int rc;
+
+	for (const char *at = object_text(repo, key); *at != '\0'; at++)
+		if (*at != '\r')
+			buf_add(&text, at, 1);
+	buf_puts(&text, "\n");
+	rc = file_write(backup_path(dir, key, path), text.data, text.len, e);
+	buf_done(&text);
+	return rc;
+}
+
+/* address: "USER@HOST:PATH" or "//USER@HOST:PORT/PATH". restic 0.14 can only replace the whole ssh command. */
+static int set_ssh(struct restic *r, const json_t *repo, const char *address, const char *dir, struct err *e)
+{
+	static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789@.-_:[]";
+	size_t len = strcspn(address, ":");
+	char path[PATH_MAX];
+	int rc = ERR_OK;
+
+	if (strncmp(address, "//", 2) == 0) {
+		address += 2;
+		len = strcspn(address, "/");
+	}
+	if (len == 0 || strspn(address, allowed) < len || address[0] == '-')
+		return err_set(e, ERR_INVAL, "invalid SFTP address: use sftp:USER@HOST:/PATH or sftp://USER@HOST:PORT//PATH");
+	buf_puts(&r->ssh_option, "--option=sftp.command=ssh -oBatchMode=yes -oConnectTimeout=10 -oServerAliveInterval=10");
+	if (object_text(repo, "ssh_key")[0] != '\0') {
+		rc = write_member(repo, "ssh_key", dir, path, e);
+		buf_printf(&r->ssh_option, " -oIdentitiesOnly=yes -i '%s'", path);
+	}
+	if (rc == ERR_OK && object_text(repo, "known_hosts")[0] != '\0') {
+		rc = write_member(repo, "known_hosts", dir, path, e);
+		buf_printf(&r->ssh_option, " -oStrictHostKeyChecking=yes '-oUserKnownHostsFile=%s'", path);
+	}
+	buf_printf(&r->ssh_option, " -s ssh://%.*s sftp", (int)len, address);
+	return rc;
+}
+
+/* The order comes from the store, which must not be able to name a program: so no rclone, and no arbitrary variables. */
+static int set_environment(const json_t *repo, const char *private_dir, const char *cache_dir, struct err *e)
+{
+	static const char *const passed[] = {"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN",
+	                                     "AWS_DEFAULT_REGION"};
+	const char *address = object_text(repo, "address");
+
+	if (address[0] != '/' && strncmp(address, "sftp:", 5) != 0 && strncmp(address, "s3:", 3) != 0)
+		return err_set(e, ERR_INVAL, "a repository must be an absolute path, or begin with sftp: or s3:");
+	for (size_t i = 0; i < sizeof passed / sizeof passed[0]; i++)
+		if (setenv(passed[i], object_text(json_object_get(repo, "env"), passed[i]), 1) != 0)
+			return err_sys(e, errno, "environment");
+	if (unsetenv("RESTIC_REPOSITORY") != 0 || setenv("RESTIC_PASSWORD", object_text(repo, "password"), 1) != 0 ||
+	    setenv("RESTIC_CACHE_DIR", cache_dir, 1) != 0 || setenv("TMPDIR", private_dir, 1) != 0 ||
+	    unsetenv("RESTIC_REPOSITORY_FILE") != 0 || unsetenv("RESTIC_PASSWORD_FILE") != 0 ||
+	    unsetenv("RESTIC_PASSWORD_COMMAND") != 0)
+		return err_sys(e, errno, "environment");
+	return ERR_OK;
+}
+
+int restic_init(struct restic *r, const json_t *repo, const char *suffix, const char *private_dir, const char *cache_dir,
+                struct err *e)
+{
+	const char *address = object_text(repo, "address");
+	char path[PATH_MAX];
+	int rc;
+
+	if ((rc = find_program(r, e)) != ERR_OK || (rc = set_environment(repo, private_dir, cache_dir, e)) != ERR_OK)
+		return rc;
+	buf_printf(&r->repo_option, "--repo=%s%s", address, suffix);
+	if (strncmp(address, "sftp:", 5) == 0)
+		return set_ssh(r, repo, address + 5, private_dir, e);
+	if (object_text(repo, "ca")[0] != '\0') {
+		rc = write_member(repo, "ca", private_dir, path, e);
+		buf_printf(&r->ca_option, "--cacert=%s", path);
+	}
+	return rc;
+}
+
+void restic_done(struct restic *r)
+{
+	buf_done(&r->repo_option);
+	buf_done(&r->ssh_option);
+	buf_done(&r->ca_option);
+}
+
+/* The cause is in restic's first lines. */
+static int explain(const char *command, const struct buf *out, struct err *e)
+{
+	if (out->len == 0)
+		return ERR_IO;
+	err_set(e, ERR_IO, "restic %s: %.*s", command, (int)str_border(out->data, strnlen(out->data, 300)), out->data);
+	for (char *at = e->text; (at = strchr(at, '\n')) != NULL;)
+		*at = ' ';
+	return ERR_IO;
+}
+
+static int run_in(const struct restic *r, const char *dir, const char *const *args, const char *input, struct buf *out,
+                  struct err *e)
+{
+	const char *head[] =
+	        {"/usr/bin/env",   "-C", dir, "nice", r->program, "--quiet", r->repo_option.data, r->ssh_option.data,
+	         r->ca_option.data};
+	struct tool t = {.input = input, .limit_ms = DRIVER_COPY_MS, .name = "restic", .output_max = SIZE_MAX};
+	size_t count = 0, used = 0;
+	const char **argv;
+	int rc;
+
+	while (args[count] != NULL)
+		count++;
+	argv = (const char **)mem_alloc(sizeof head + (count + 1) * sizeof *argv);
+	for (size_t i = 0; i < sizeof head / sizeof head[0]; i++)
+		if (head[i] != NULL)
+			argv[used++] = head[i];
+	for (size_t i = 0; i < count; i++)
+		argv[used++] = args[i];
+	t.argv = argv;
+	buf_puts(out, "");
+	rc = tool_run(&t, out, e);
+	free((void *)argv);
+	return rc;
+}
+
+int restic_run(const struct restic *r, const char *const *args, struct buf *out, struct err *e)
+{
+	struct buf own = {0};
+	int rc;
+
+	if (out == NULL)
+		out = &own;
+	rc = run_in(r, "/", args, NULL, out, e);
+	if (rc != ERR_OK)
+		rc = explain(args[0], out, e);
+	buf_done(&own);
+	return rc;
+}
+
+static bool has_vanished(const struct backup_files *files, const char *item)
+{
+	char path[PATH_MAX];
+
+	if (item[0] != '/')
+		item = backup_path(files->dir, item, path);
+	return save_is_absent(item);
+}
+
+static int read_messages(const struct backup_files *files, char *lines, struct restic_stored *ret, struct err *e)
+{
+	bool has_summary = false;
+	const char *line;
+	int rc = ERR_OK;
+
+	while (rc == ERR_OK && (line = strsep(&lines, "\n")) != NULL) {
+		json_t *m = json_loads(line + strcspn(line, "{"), 0, NULL);
+		const char *type = object_text(m, "message_type"), *item = object_text(m, "item");
+
+		if (strcmp(type, "error") == 0 && !(files->may_vanish && has_vanished(files, item)))
+			rc = err_set(e, ERR_IO, "restic could not read \"%s\": check its permissions and its disk", item);
+		if (strcmp(type, "summary") == 0) {
+			ret->bytes = object_number(m, "total_bytes_processed");
+			ret->added_bytes = object_number(m, "data_added");
+			str_copy(ret->id, sizeof ret->id, object_text(m, "snapshot_id"));
+			has_summary = ret->id[0] != '\0';
+		}
+		json_decref(m);
+	}
+	if (rc == ERR_OK && !has_summary)
+		return err_set(e, ERR_PROTOCOL, "restic did not confirm the snapshot");
+	return rc;
+}
+
+/* With --force restic neither lists the snapshots nor trusts modification times. */
+int restic_store(const struct restic *r, const struct backup_files *files, const char *tags, struct restic_stored *ret,
+                 struct err *e)
+{
+	const char *args[ARGS_MAX] = {"backup", "--json", "--force", "--tag", tags, "."};
+	struct buf out = {0};
+	size_t count = 6;
+	int rc;
+
+	if (files->names.len > 0)
+		args[count - 1] = "--files-from-verbatim=-";
+	for (const char *const *pattern = files->excluded; pattern != NULL && *pattern != NULL; pattern++) {
+		assert(count + 2 < ARGS_MAX);
+		args[count++] = "--exclude";
+		args[count++] = *pattern;
+	}
+	rc = run_in(r, files->dir, args, files->names.data, &out, e);
+	if (rc == ERR_OK || strncmp(e->text, EXIT_INCOMPLETE, strlen(EXIT_INCOMPLETE)) == 0)
+		rc = read_messages(files, out.data, ret, e);
+	else
+		rc = explain(args[0], &out, e);
+	buf_done(&out);
+	return rc;
+}
+
+int restic_sum_snapshots(const struct restic *r, int64_t *ret, struct err *e)
+{
+	const char *args[] = {"list", "--no-lock", "snapshots", NULL}, *line;
+	struct buf out = {0};
+	int rc = restic_run(r, args, &out, e);
+
+	*ret = 0;
+	for (char *rest = out.data; rc == ERR_OK && (line = strsep(&rest, "\n")) != NULL;)
+		if (strspn(line, "0123456789abcdef") == ID_CHARS)
+			*ret += manifest_id_number(line);
+	buf_done(&out);
+	return rc;
+}
+
+int restic_fetch(const struct restic *r, const char *id, const char *dir, struct err *e)
+{
+	const char *args[] = {"restore", "--no-lock", "--target", dir, id, NULL};
+	int rc = file_make_dirs(dir, 0700, e);
+
+	if (rc == ERR_OK && (rc = restic_run(r, args, NULL, e)) != ERR_OK)
+		err_wrap(e, "snapshot %.8s is damaged or unreachable", id);
+	return rc;
+}

@@ -1,0 +1,156 @@
+#include "drivers/backup/serve.h"
+
+#include "core/base/object.h"
+#include "drivers/backup/base.h"
+#include "drivers/backup/expire.h"
+#include "drivers/backup/restore.h"
+#include "drivers/backup/ship.h"
+#include "drivers/common/procs.h"
+#include "drivers/common/task.h"
+#include "drivers/common/work_msg.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+/* restic 0.14 has one exit status for a missing repository and for any other failure. It never overwrites a repository. */
+static int create_repository(const struct restic *r, struct err *e)
+{
+	const char *args[] = {"init", NULL};
+	struct err opening = *e, creating = ERR_INIT;
+
+	if (restic_run(r, args, NULL, &creating) == ERR_OK)
+		return ERR_OK;
+	return err_set(e, ERR_IO, "could not open the repository (%.200s) or create it (%.240s)", opening.text, creating.text);
+}
+
+/* Listed backups whose files are gone must not come back to life in an empty repository. */
+static int open_bases(struct job *j, struct err *e)
+{
+	int64_t sum;
+
+	if (j->ctx == NULL || restic_sum_snapshots(&j->bases, &sum, e) == ERR_OK)
+		return ERR_OK;
+	if (manifests_newest(&j->manifests, MANIFEST_BASE) != NULL)
+		return err_wrap(e, "the files of the listed base backups are missing: bring them back, or choose another "
+		                   "repository");
+	return create_repository(&j->bases, e);
+}
+
+static int run_init(struct job *j, struct err *e)
+{
+	struct manifest owner;
+	bool is_taking_over;
+	int rc;
+
+	if (j->steps != NULL && j->steps->admit(j->ctx, e) == ERR_REFUSED)
+		return ERR_REFUSED;
+	rc = job_list_as_writer(j, e);
+	is_taking_over = rc == ERR_EXISTS && json_is_true(json_object_get(j->order, "take_over"));
+	if (rc == ERR_IO)
+		rc = create_repository(&j->restic, e);
+	else if (rc == ERR_OK || rc == ERR_NOTFOUND || is_taking_over)
+		rc = job_unlock(j, &j->restic, e);
+	if (rc != ERR_OK || (rc = open_bases(j, e)) != ERR_OK)
+		return rc;
+	owner = job_manifest(j, MANIFEST_OWNER);
+	owner.cluster = object_text(j->order, "cluster");
+	owner.name = object_text(j->order, "token");
+	if (is_taking_over) {
+		owner.term++;
+		owner.ticket = owner.name;
+	}
+	return job_store_manifest(j, &owner, e);
+}
+
+static int run_check(struct job *j, struct err *e)
+{
+	const struct manifest *owner;
+
+	if (job_list(j, e) != ERR_OK)
+		return err_wrap(e, "every node must reach the same repository");
+	owner = manifests_newest(&j->manifests, MANIFEST_OWNER);
+	if (owner == NULL || strcmp(owner->name, object_text(j->order, "token")) != 0)
+		return err_set(e, ERR_REFUSED,
+		               "every node must reach the same repository, but this node has another one there");
+	return ERR_OK;
+}
+
+static int run_list(struct job *j, struct err *e)
+{
+	int rc = job_list(j, e);
+
+	if (rc == ERR_OK)
+		json_object_set_new(j->answer, "summary", manifests_summary(&j->manifests, object_number(j->order, "history")));
+	return rc;
+}
+
+static int run_put(struct job *j, struct err *e)
+{
+	int rc = base_put(j, e);
+
+	if (rc != ERR_OK || (rc = run_list(j, e)) != ERR_OK)
+		return rc;
+	json_object_set(j->answer, "ticket", json_object_get(j->order, "ticket"));
+	return ERR_OK;
+}
+
+static int dispatch(struct job *j, struct err *e)
+{
+	enum { STORE = 1, GROUP = 2 };
+	static const struct {
+		const char *op, *job;
+		job_fn *run;
+		int subjects;
+	} ops[] = {
+	        {"init", "logs", run_init, STORE | GROUP},    {"check", "check", run_check, STORE | GROUP},
+	        {"list", "list", run_list, STORE | GROUP},    {"expire", "logs", expire_store, STORE},
+	        {"expire", "base", expire_bases, GROUP},      {"put", "logs", run_put, STORE},
+	        {"get", "get", restore_store, STORE},         {"drill", "drill", restore_drill_store, STORE},
+	        {"logs", "logs", ship_logs, GROUP},           {"hold", "logs", ship_hold, GROUP},
+	        {"base", "base", base_copy, GROUP},           {"drill", "drill", restore_drill, GROUP},
+	        {"restore", "restore", restore_stage, GROUP}, {"discard", "restore", restore_discard, GROUP},
+	};
+	const char *op = object_text(j->order, "op");
+	int subject = STORE;
+
+	if (j->ctx != NULL) {
+		subject = GROUP;
+		j->steps = j->ctx->driver->backup;
+		if (j->steps == NULL)
+			return err_set(e, ERR_REFUSED, "built-in backups do not support %s: use the engine's own backup tools",
+			               j->ctx->inst->engine);
+	}
+	for (size_t i = 0; i < sizeof ops / sizeof ops[0]; i++)
+		if (strcmp(op, ops[i].op) == 0 && (ops[i].subjects & subject) != 0)
+			return job_run(j, ops[i].job, ops[i].run, e);
+	return err_set(e, ERR_PROTOCOL, "unknown backup operation \"%s\"", op);
+}
+
+static void serve_order(struct driver_ctx *ctx, const json_t *order)
+{
+	struct job j = {.ctx = ctx, .order = order, .answer = json_pack("{sb}", "done", true)};
+	struct err e = ERR_INIT;
+	int rc = dispatch(&j, &e);
+
+	if (rc != ERR_OK) {
+		char *text = str_utf8(e.text);
+
+		json_object_set_new(j.answer, "error", json_string(text));
+		json_object_set_new(j.answer, "code", json_integer(rc));
+		free(text);
+	}
+	task_send(NULL, j.answer);
+}
+
+void backup_serve(struct driver_ctx *ctx)
+{
+	json_t *order = NULL;
+
+	procs_reset_oom_score(getpid());
+	if (task_poll(WORK_FD, -1))
+		order = task_receive();
+	if (order != NULL)
+		serve_order(ctx, order);
+	json_decref(order);
+}

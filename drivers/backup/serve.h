@@ -1,0 +1,10 @@
+/* The worker of a backup task: runs one order and sends one final answer. */
+#ifndef DRIVERS_BACKUP_SERVE_H
+#define DRIVERS_BACKUP_SERVE_H
+
+#include "drivers/common/driver.h"
+
+/* ctx is NULL for the store's repository. */
+void backup_serve(struct driver_ctx *ctx);
+
+#endif

@@ -1,0 +1,293 @@
+/* The cursor in a summary describes the last stored batch, so that a routine round does not have to read the manifests.
+ *
+ * A restore runs restic once for each batch. So the server keeps the logs after the cursor's "anchor", and from time to time
+ * one batch has all of them again. That adds no data to the repository, and the small batches expire. */
+#include "drivers/backup/ship.h"
+
+#include "core/base/log.h"
+#include "core/base/object.h"
+#include "drivers/backup/base.h"
+#include "drivers/backup/expire.h"
+#include "drivers/backup/tail.h"
+#include "drivers/common/file.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define HELD_MAX_BYTES (UINT64_C(16) << 30)
+#define MERGE_BATCHES  32
+#define MERGE_BYTES    (INT64_C(240) << 20)
+#define LARGE_BYTES    (INT64_C(64) << 20) /* a batch that gains nothing from being merged */
+#define MERGE_SHARE    8                   /* logs that wait to be merged take at most this fraction of the free space */
+
+struct round {
+	struct job *job;
+	json_t *cursor; /* is brought up to date */
+	bool is_listed; /* the manifests were read, so the order's summary may be outdated */
+	struct manifest batch;
+	struct backup_files files;
+};
+
+/* NULL: there is none for this history. */
+static const json_t *cursor_of(const struct job *j)
+{
+	const json_t *cursor = json_object_get(json_object_get(j->order, "summary"), "cursor");
+
+	if (object_number(cursor, "history") != object_number(j->order, "history"))
+		return NULL;
+	return cursor;
+}
+
+static const char *position_of(const json_t *cursor, const char *key)
+{
+	return json_string_value(json_object_get(cursor, key));
+}
+
+static void set_number(json_t *cursor, const char *key, int64_t value)
+{
+	json_object_set_new(cursor, key, json_integer(value));
+}
+
+static uint64_t free_bytes(const struct job *j)
+{
+	const char *log_dir = j->ctx->driver->log_dir;
+	char dir[PATH_MAX];
+
+	return job_free_bytes(backup_path(j->ctx->inst->data_dir, log_dir != NULL ? log_dir : ".", dir));
+}
+
+/* The database matters more than its backups: logs may take half of the space that would be free without them. */
+static int hold(struct job *j, const json_t *cursor, struct err *e)
+{
+	uint64_t bytes = 0;
+	int rc = j->steps->hold_logs(j->ctx, position_of(cursor, "anchor"), &bytes, e);
+
+	if (rc != ERR_OK || (bytes <= HELD_MAX_BYTES && bytes <= free_bytes(j)))
+		return rc;
+	log_warn(j->ctx->obj, "%" PRIu64 " MB of logs are waiting for the backup repository -> no longer keeping them",
+	         bytes >> 20);
+	return j->steps->release_logs(j->ctx, e);
+}
+
+int ship_hold(struct job *j, struct err *e)
+{
+	if (json_is_true(json_object_get(j->order, "release")))
+		return j->steps->release_logs(j->ctx, e);
+	return hold(j, cursor_of(j), e);
+}
+
+/* The end of the newest batch in this server's past. A former primary may have stored more than its successor received. */
+static const char *find_stored(const struct job *j, const struct manifest *batch)
+{
+	for (size_t i = j->manifests.count; i-- > 0;) {
+		const struct manifest *m = &j->manifests.all[i];
+
+		if (m->kind == MANIFEST_LOGS && m->term == batch->term && m->history == batch->history &&
+		    j->steps->contains(batch->to, m->to))
+			return m->to;
+	}
+	return NULL;
+}
+
+/* restic skips a missing file without an error, and the server may have reused one while it was being read. */
+static int check_files(const struct backup_files *files, struct err *e)
+{
+	char name[NAME_MAX + 1], path[PATH_MAX];
+
+	if (files->names.len == 0)
+		return err_set(e, ERR_NOTFOUND, "the log that was just closed is missing from \"%s\"", files->dir);
+	for (const char *at = files->names.data; *at != '\0'; at += strcspn(at, "\n") + 1) {
+		snprintf(name, sizeof name, "%.*s", (int)strcspn(at, "\n"), at);
+		if (!file_exists(backup_path(files->dir, name, path)))
+			return err_set(e, ERR_NOTFOUND, "\"%s\" was removed before it was stored", path);
+	}
+	return ERR_OK;
+}
+
+/* restic also saves a snapshot of which it could not read every file. */
+static void withdraw(struct job *j, const struct manifest *batch)
+{
+	const char *args[] = {"forget", NULL, NULL};
+	const struct manifest *m;
+	struct err e = ERR_INIT;
+
+	if (job_check(&e) != ERR_OK || job_list(j, &e) != ERR_OK)
+		return;
+	m = manifests_newest(&j->manifests, MANIFEST_LOGS);
+	if (m == NULL || m->at_ms != batch->at_ms)
+		return;
+	args[1] = m->id;
+	if (restic_run(&j->restic, args, NULL, &e) != ERR_OK)
+		log_error(j->ctx->obj, "could not remove the incomplete snapshot %.8s: %s", m->id, e.text);
+}
+
+static void set_anchor(json_t *cursor, const char *position)
+{
+	json_object_set_new(cursor, "anchor", json_string(position));
+	set_number(cursor, "batches", 0);
+	set_number(cursor, "bytes", 0);
+}
+
+static bool is_merge_due(const struct round *r)
+{
+	int64_t bytes = object_number(r->cursor, "bytes");
+
+	return object_number(r->cursor, "batches") + 1 >= MERGE_BATCHES || bytes >= MERGE_BYTES ||
+	       (uint64_t)bytes > free_bytes(r->job) / MERGE_SHARE;
+}
+
+static int store_batch(struct round *r, const char *after, struct err *e)
+{
+	int64_t batches = object_number(r->cursor, "batches");
+	bool is_merging = is_merge_due(r);
+	struct restic_stored stored;
+	struct job *j = r->job;
+	int rc;
+
+	if (is_merging)
+		after = position_of(r->cursor, "anchor");
+	if ((rc = j->steps->list_logs(j->ctx, after, &r->files, e)) != ERR_OK || (rc = check_files(&r->files, e)) != ERR_OK)
+		return rc;
+	r->batch.from = r->files.from.data;
+	if ((rc = job_store(j, &r->files, &r->batch, &stored, e)) != ERR_OK || (rc = check_files(&r->files, e)) != ERR_OK) {
+		withdraw(j, &r->batch);
+		return rc;
+	}
+	if (is_merging || after == NULL || (batches == 0 && stored.bytes >= LARGE_BYTES)) {
+		set_anchor(r->cursor, r->batch.to);
+	} else {
+		set_number(r->cursor, "batches", batches + 1);
+		set_number(r->cursor, "bytes", object_number(r->cursor, "bytes") + stored.bytes);
+	}
+	set_number(r->cursor, "serial", r->batch.serial);
+	set_number(r->cursor, "sum", object_number(r->cursor, "sum") + manifest_id_number(stored.id));
+	json_object_set_new(j->answer, "ticket", json_string(r->batch.ticket));
+	return ERR_OK;
+}
+
+/* Read the manifests, and describe them in the cursor. */
+static int list(struct round *r, struct err *e)
+{
+	const struct manifests *s = &r->job->manifests;
+	int rc = job_list_as_writer(r->job, e);
+	struct manifest next;
+
+	if (rc != ERR_OK)
+		return rc;
+	next = job_manifest(r->job, MANIFEST_LOGS);
+	set_number(r->cursor, "history", next.history);
+	set_number(r->cursor, "term", next.term);
+	set_number(r->cursor, "serial", next.serial - 1);
+	set_number(r->cursor, "sum", s->id_sum);
+	if (manifests_last_write(s) != NULL)
+		json_object_set_new(r->job->answer, "ticket", json_string(manifests_last_write(s)->ticket));
+	r->is_listed = true;
+	return ERR_OK;
+}
+
+/* Even an idle round asks the repository, and a cursor counts only while no snapshot has come or gone without it. */
+static int begin(struct round *r, struct err *e)
+{
+	struct job *j = r->job;
+	bool was_stored;
+	int64_t sum;
+	int rc;
+
+	if (position_of(r->cursor, "position") != NULL) {
+		if ((rc = restic_sum_snapshots(&j->restic, &sum, e)) != ERR_OK || sum == object_number(r->cursor, "sum"))
+			return rc;
+		json_object_clear(r->cursor);
+	}
+	if ((rc = list(r, e)) != ERR_OK || (rc = job_unlock(j, &j->restic, e)) != ERR_OK ||
+	    (rc = tail_store(j, &was_stored, e)) != ERR_OK || !was_stored)
+		return rc;
+	return list(r, e);
+}
+
+static int ship(struct round *r, struct err *e)
+{
+	const char *after = position_of(r->cursor, "position");
+	struct job *j = r->job;
+	char mark[BACKUP_MARK_SIZE] = "";
+	int rc;
+
+	r->batch = job_manifest(j, MANIFEST_LOGS);
+	r->batch.term = object_number(r->cursor, "term");
+	r->batch.serial = object_number(r->cursor, "serial") + 1;
+	if (!json_is_true(json_object_get(j->order, "requested")))
+		str_copy(mark, sizeof mark, object_text(r->cursor, "mark"));
+	if ((rc = j->steps->admit(j->ctx, e)) != ERR_OK ||
+	    (rc = j->steps->close_log(j->ctx, after, mark, &r->files.to, e)) != ERR_OK)
+		return rc;
+	r->batch.from = r->batch.to = r->files.to.data;
+	if (after != NULL && !j->steps->contains(r->batch.to, after))
+		return err_set(e, ERR_REFUSED, "the server's log does not continue the stored one");
+	if (after == NULL && (after = find_stored(j, &r->batch)) != NULL)
+		set_anchor(r->cursor, after);
+	if (after == NULL || !j->steps->contains(after, r->batch.to)) {
+		rc = store_batch(r, after, e);
+		if (rc == ERR_OK && (r->is_listed || !j->steps->contains(position_of(r->cursor, "position"), r->batch.from)))
+			rc = list(r, e);
+	}
+	json_object_update_new(r->cursor, json_pack("{ss ss}", "position", r->batch.to, "mark", mark));
+	return rc;
+}
+
+/* The logs are stored by now, so a failure to remove old ones is reported separately. */
+static int tidy(struct round *r, struct err *e)
+{
+	const json_t *base = json_object_get(r->job->order, "base");
+	bool is_expiring = json_object_get(r->job->order, "keep_ms") != NULL;
+	struct err expiry = ERR_INIT;
+	int rc;
+
+	if ((base != NULL || is_expiring) && !r->is_listed && (rc = list(r, e)) != ERR_OK)
+		return rc;
+	if (base != NULL && ((rc = base_complete(r->job, base, e)) != ERR_OK || (rc = list(r, e)) != ERR_OK))
+		return rc;
+	if (!is_expiring)
+		return ERR_OK;
+	if (expire_logs(r->job, &expiry) != ERR_OK) {
+		char *text = str_utf8(expiry.text);
+
+		json_object_set_new(r->job->answer, "expiry_error", json_string(text));
+		free(text);
+	}
+	return list(r, e);
+}
+
+/* Nothing was committed between the last batch and this round, so the range reaches up to the round. */
+static json_t *summarize(const struct round *r)
+{
+	json_t *summary = r->is_listed ? manifests_summary(&r->job->manifests, r->batch.history)
+	                               : json_deep_copy(json_object_get(r->job->order, "summary"));
+	const json_t *ranges = json_object_get(summary, "ranges");
+
+	for (size_t i = json_array_size(ranges); json_is_false(json_object_get(summary, "needs_base")) && i-- > 0;) {
+		json_t *range = json_array_get(ranges, i);
+
+		if (object_number(range, "history") != r->batch.history)
+			continue;
+		if (object_number(range, "to") < r->batch.at_ms)
+			set_number(range, "to", r->batch.at_ms);
+		break;
+	}
+	json_object_set(summary, "cursor", r->cursor);
+	return summary;
+}
+
+/* No log is closed while the repository is unreachable. */
+int ship_logs(struct job *j, struct err *e)
+{
+	struct round r = {.job = j, .cursor = cursor_of(j) != NULL ? json_deep_copy(cursor_of(j)) : json_object()};
+	int rc;
+
+	if ((rc = hold(j, r.cursor, e)) == ERR_OK && (rc = begin(&r, e)) == ERR_OK && (rc = ship(&r, e)) == ERR_OK &&
+	    (rc = hold(j, r.cursor, e)) == ERR_OK && (rc = tidy(&r, e)) == ERR_OK)
+		json_object_set_new(j->answer, "summary", summarize(&r));
+	backup_files_done(&r.files);
+	json_decref(r.cursor);
+	return rc;
+}

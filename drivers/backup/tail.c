@@ -1,0 +1,140 @@
+#include "drivers/backup/tail.h"
+
+#include "core/base/clock.h"
+#include "core/base/log.h"
+#include "core/base/object.h"
+#include "drivers/common/file.h"
+#include "drivers/common/history_id.h"
+#include "drivers/common/set_aside.h"
+#include "drivers/common/tree.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define CURSOR_FILE "restore.cursor" /* in state_dir */
+#define TAIL_FILE   "restore.tail"   /* in state_dir: the cursor with "from", "to" and "at"; TAIL_DIR is complete */
+#define TAIL_DIR    "tail"           /* a work directory (set_aside.h) */
+
+static json_t *load(const struct driver_ctx *ctx, const char *name)
+{
+	char path[DRIVER_PATH_SIZE];
+
+	return json_load_file(driver_path(ctx, name, path), 0, NULL);
+}
+
+static int save(const struct driver_ctx *ctx, const char *name, const json_t *value, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE], *text = json_dumps(value, JSON_COMPACT);
+	int rc = file_write(driver_path(ctx, name, path), text, strlen(text), e);
+
+	free(text);
+	return rc;
+}
+
+static int clear(const struct driver_ctx *ctx, char dir[PATH_MAX], struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+	int rc;
+
+	if ((rc = file_remove(driver_path(ctx, TAIL_FILE, path), e)) != ERR_OK ||
+	    (rc = set_aside_work_dir(ctx, TAIL_DIR, dir, PATH_MAX, e)) != ERR_OK)
+		return rc;
+	return file_remove_tree(dir, true, e);
+}
+
+int tail_prepare(struct job *j, struct err *e)
+{
+	const json_t *cursor = json_object_get(j->order, "cursor");
+	char path[DRIVER_PATH_SIZE];
+
+	if (json_is_object(cursor))
+		return save(j->ctx, CURSOR_FILE, cursor, e);
+	return file_remove(driver_path(j->ctx, CURSOR_FILE, path), e);
+}
+
+static int link_files(const struct backup_files *files, const char *dir, struct err *e)
+{
+	char name[NAME_MAX + 1], from[PATH_MAX], to[PATH_MAX];
+	int rc = file_make_dirs(dir, 0700, e);
+
+	for (const char *at = files->names.data; rc == ERR_OK && *at != '\0'; at += strcspn(at, "\n") + 1) {
+		snprintf(name, sizeof name, "%.*s", (int)strcspn(at, "\n"), at);
+		if (link(backup_path(files->dir, name, from), backup_path(dir, name, to)) != 0)
+			rc = file_copy(from, to, e);
+	}
+	if (rc != ERR_OK)
+		return rc;
+	return tree_sync(&(struct tree){dir, NULL}, e);
+}
+
+static int keep(struct driver_ctx *ctx, json_t *cursor, struct backup_files *files, struct err *e)
+{
+	const struct backup_steps *steps = ctx->driver->backup;
+	const char *after = object_text(cursor, "position");
+	char dir[PATH_MAX];
+	int rc = steps->last_logs(ctx, after, files, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	if (history_id_read(ctx->inst->data_dir) != (uint64_t)object_number(cursor, "history") || files->names.len == 0 ||
+	    !steps->contains(files->to.data, after))
+		return err_set(e, ERR_REFUSED, "they do not continue the stored ones");
+	if ((rc = clear(ctx, dir, e)) != ERR_OK || (rc = link_files(files, dir, e)) != ERR_OK)
+		return rc;
+	json_object_update_new(cursor, json_pack("{ss ss sI}", "from", files->from.data, "to", files->to.data, "at",
+	                                         (json_int_t)clock_wall_ms()));
+	return save(ctx, TAIL_FILE, cursor, e);
+}
+
+void tail_keep(struct driver_ctx *ctx)
+{
+	json_t *cursor = load(ctx, CURSOR_FILE);
+	struct backup_files files = {0};
+	struct err e = ERR_INIT;
+
+	if (cursor != NULL && keep(ctx, cursor, &files, &e) != ERR_OK)
+		log_warn(ctx->obj, "could not keep the last logs of the replaced data for an undo: %s", e.text);
+	backup_files_done(&files);
+	json_decref(cursor);
+}
+
+/* Whether it continues the newest batch of its history, in the present term. */
+static bool is_current(const struct job *j, const json_t *tail, const struct manifest *batch)
+{
+	for (size_t i = j->manifests.count; i-- > 0;) {
+		const struct manifest *m = &j->manifests.all[i];
+
+		if (m->kind == MANIFEST_LOGS && m->history == batch->history)
+			return m->term == batch->term && object_number(tail, "term") == m->term &&
+			       j->steps->contains(batch->to, m->to);
+	}
+	return false;
+}
+
+int tail_store(struct job *j, bool *ret_was_stored, struct err *e)
+{
+	struct manifest batch = job_manifest(j, MANIFEST_LOGS);
+	json_t *tail = load(j->ctx, TAIL_FILE);
+	struct backup_files files = {0};
+	int rc;
+
+	*ret_was_stored = false;
+	if (tail == NULL)
+		return ERR_OK;
+	rc = set_aside_work_dir(j->ctx, TAIL_DIR, files.dir, PATH_MAX, e);
+	batch.is_final = true;
+	batch.history = object_number(tail, "history");
+	batch.at_ms = object_number(tail, "at");
+	batch.from = object_text(tail, "from");
+	batch.to = object_text(tail, "to");
+	if (rc == ERR_OK && !file_is_empty_dir(files.dir))
+		*ret_was_stored = is_current(j, tail, &batch);
+	if (*ret_was_stored)
+		rc = job_store(j, &files, &batch, NULL, e);
+	if (rc == ERR_OK)
+		rc = clear(j->ctx, files.dir, e);
+	json_decref(tail);
+	return rc;
+}

@@ -1,0 +1,17 @@
+/* The last logs of data that a restore replaces. They are complete only when its server has stopped, and then the switch must
+ * not wait for the repository. So they are kept on the node, and the restored primary's first round of shipping stores them. */
+#ifndef DRIVERS_BACKUP_TAIL_H
+#define DRIVERS_BACKUP_TAIL_H
+
+#include "drivers/backup/job.h"
+
+/* While a restore is staged: note the order's "cursor", from which logs are needed. Without one, none will be kept. */
+job_fn tail_prepare;
+
+/* Before the stopped server's data is replaced. Only logs a failure, because damaged data is a reason to restore. */
+void tail_keep(struct driver_ctx *ctx);
+
+/* Store what was kept, if anything. j->manifests must be current. */
+int tail_store(struct job *j, bool *ret_was_stored, struct err *e) MUST_USE;
+
+#endif

@@ -1,0 +1,82 @@
+/* The steps that a driver offers for backups. drivers/backup decides when they run, and owns the repository.
+ *
+ * A position is a text in the driver's own format that stands for everything written up to one point, across changes of
+ * primary. It contains no semicolon. Steps may block: when a task is cancelled, the programs that they run are killed. */
+#ifndef DRIVERS_COMMON_BACKUP_H
+#define DRIVERS_COMMON_BACKUP_H
+
+#include "core/base/str.h"
+#include "drivers/common/driver.h"
+
+#include <limits.h>
+
+#define BACKUP_MARK_SIZE 64
+#define BACKUP_SQL_MS    20000
+
+/* Files to store. */
+struct backup_files {
+	char dir[PATH_MAX];
+	struct buf names;            /* entries of dir, each followed by a newline; empty: all */
+	const char *const *excluded; /* patterns of names at any depth, NULL-terminated; may be NULL */
+	bool may_vanish;             /* the server removes files meanwhile */
+	struct buf from, to;         /* the positions that logs span, or between which a base copy was taken */
+};
+
+struct backup_recovery {
+	const char *name;                /* one word that no concurrent recovery of this instance has */
+	const char *work_dir;            /* for the driver's temporary files */
+	char data_dir[PATH_MAX];         /* holds the base copy */
+	const char *base_from, *base_to; /* its positions */
+	size_t batch_count;              /* of logs, see backup_batch_dir; they may overlap */
+	const char *end;                 /* the position at which the last batch ends */
+	int64_t end_ms;                  /* and when it was closed */
+	/* The target. With neither of these it is `end`. */
+	int64_t time_ms;
+	const char *position;
+	bool must_check; /* read all recovered data */
+	bool is_copy;    /* the source may still be running, so the result must not write to its archive */
+};
+
+struct backup_steps {
+	/* Whether everything up to `part` is in the past of `whole`. part may also be a position as a user types it. */
+	bool (*contains)(const char *whole, const char *part);
+	/* ERR_REFUSED names what keeps the running server from being backed up. */
+	int (*admit)(struct driver_ctx *ctx, struct err *e);
+
+	/* Keep the logs after `position` (NULL: those that are kept already, or else from now on), and report the space that
+	 * this takes. */
+	int (*hold_logs)(struct driver_ctx *ctx, const char *position, uint64_t *ret_bytes, struct err *e);
+	int (*release_logs)(struct driver_ctx *ctx, struct err *e);
+	/* Close the primary's current log and report its end. If nothing was committed since the call that reported `last`
+	 * (may be NULL) and left `mark`, report `last` again. */
+	int (*close_log)(struct driver_ctx *ctx, const char *last, char mark[BACKUP_MARK_SIZE], struct buf *ret_end,
+	                 struct err *e);
+	/* The unbroken series of closed logs that ends at files->to and reaches back to `after`, or as far as there are files.
+	 * after NULL: only the last one. */
+	int (*list_logs)(struct driver_ctx *ctx, const char *after, struct backup_files *files, struct err *e);
+	/* The same for a stopped primary, up to its last commit. Sets files->to. */
+	int (*last_logs)(struct driver_ctx *ctx, const char *after, struct backup_files *files, struct err *e);
+
+	/* Name the files of a base copy. work_dir is empty, and may be used to stage them. */
+	int (*begin_base)(struct driver_ctx *ctx, const char *work_dir, struct backup_files *ret, struct err *e);
+	/* They are stored. What this writes to extra_dir is restored on top of them. NULL: begin_base has set files->to. */
+	int (*end_base)(struct driver_ctx *ctx, const char *extra_dir, struct backup_files *files, struct err *e);
+
+	/* Recover in a scratch server that no client can reach and that touches nothing of the instance. Succeeds only if the
+	 * target was reached, and leaves a cleanly stopped database without replication state. */
+	int (*recover)(struct driver_ctx *ctx, const struct backup_recovery *r, struct err *e);
+	/* Set the stopped server's data aside. With order NULL, only check that there is space for that. */
+	int (*set_aside)(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e);
+	/* Replace the data by the recovered copy at <data_dir>/SWAP_NEW, ready for `create`. */
+	int (*install)(struct driver_ctx *ctx, const char *copy, struct err *e);
+};
+
+/* dir/name, or "" if that is too long. Returns buf. */
+char *backup_path(const char *dir, const char *name, char buf[PATH_MAX]);
+
+/* The directory with the files of one batch of logs, oldest first. Returns buf. */
+char *backup_batch_dir(const struct backup_recovery *r, size_t index, char buf[PATH_MAX]);
+
+void backup_files_done(struct backup_files *files);
+
+#endif

@@ -1,0 +1,71 @@
+#include "drivers/common/history_id.h"
+
+#include "drivers/common/auth.h"
+#include "drivers/common/file.h"
+
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define TEXT_SIZE 24
+
+uint64_t history_id_read(const char *dir)
+{
+	char path[PATH_MAX];
+	struct buf text = {0};
+	uint64_t id = 0;
+
+	snprintf(path, sizeof path, "%s/" HISTORY_ID_FILE, dir);
+	if (file_read_tail(path, TEXT_SIZE, &text, NULL) == ERR_OK && text.data != NULL)
+		id = strtoull(text.data, NULL, 10);
+	buf_done(&text);
+	return id <= INT64_MAX ? id : 0;
+}
+
+bool history_id_differs(const char *dir, const struct dbd_msg *order)
+{
+	uint64_t id = history_id_read(dir);
+
+	return id != 0 && order->history != 0 && id != order->history;
+}
+
+int history_id_write(const struct driver_ctx *ctx, uint64_t id, struct err *e)
+{
+	char path[PATH_MAX], text[TEXT_SIZE];
+
+	if (id == 0 || id == history_id_read(ctx->inst->data_dir))
+		return ERR_OK;
+	snprintf(path, sizeof path, "%s/" HISTORY_ID_FILE, ctx->inst->data_dir);
+	snprintf(text, sizeof text, "%" PRIu64 "\n", id);
+	return file_write(path, text, strlen(text), e);
+}
+
+int history_id_admit(struct driver_ctx *ctx, const struct dbd_msg *order, bool was_promoted, struct err *e)
+{
+	const char *dir = ctx->inst->data_dir;
+	enum log_relation relation = LOG_UNKNOWN;
+	bool has_id = history_id_read(dir) == order->history;
+	int rc = ERR_OK;
+
+	if (order->history == 0 || ctx->server_pid != 0)
+		return ERR_OK;
+	/* A replica that is no longer fenced may have been started by hand and written to. */
+	if (has_id && (was_promoted || ctx->driver->is_fenced(ctx->inst)))
+		return ERR_OK;
+	if (ctx->driver->compare_log != NULL) {
+		auth_wait(ctx);
+		rc = ctx->driver->compare_log(ctx, order, &relation, e);
+	}
+	/* With the group's id it starts even if there is no primary to ask, because a failover may need it. */
+	if (rc != ERR_OK)
+		return has_id ? ERR_OK : rc;
+	if (relation == LOG_CONTAINED || (relation == LOG_UNKNOWN && !history_id_differs(dir, order)))
+		return history_id_write(ctx, order->history, e);
+	rc = history_id_write(ctx, DBD_HISTORY_DIVERGED, e);
+	if (rc != ERR_OK)
+		return rc;
+	return err_set(e, ERR_REFUSED, "its data has another history than node \"%s\": it will be set aside and copied again",
+	               order->peer_node);
+}

@@ -1,0 +1,22 @@
+/* The history id of a data directory (ADR 0057). It is a file in that directory, so backups and snapshots carry it. */
+#ifndef DRIVERS_HISTORY_ID_H
+#define DRIVERS_HISTORY_ID_H
+
+#include "drivers/common/driver.h"
+
+#define HISTORY_ID_FILE "mha.history"
+
+/* 0 if the directory has none, or it cannot be read. */
+uint64_t history_id_read(const char *dir);
+
+/* Both the directory and the order have an id, and they differ. */
+bool history_id_differs(const char *dir, const struct dbd_msg *order);
+
+/* Does nothing for id 0. */
+int history_id_write(const struct driver_ctx *ctx, uint64_t id, struct err *e) MUST_USE;
+
+/* Call before a stopped server follows the order's peer or is rewound to it. A directory without the order's id is compared
+ * with the peer. It gets that id, or else DBD_HISTORY_DIVERGED and ERR_REFUSED. was_promoted: it is a former primary. */
+int history_id_admit(struct driver_ctx *ctx, const struct dbd_msg *order, bool was_promoted, struct err *e) MUST_USE;
+
+#endif

@@ -1,0 +1,30 @@
+/* A driver's part in the background checks of a running server. drivers/dbd/inspection.c schedules them and weighs the results.
+ */
+#ifndef DRIVERS_INSPECT_H
+#define DRIVERS_INSPECT_H
+
+#include "core/base/defects.h"
+#include "core/base/str.h"
+#include "drivers/common/driver.h"
+
+#define INSPECT_LIMIT_MS 1500 /* of a connection attempt or a statement */
+
+/* In the state directory: the driver's record of damage, which servers forget when they restart. A rebuild removes it. */
+#define INSPECT_DAMAGE_FILE "damage"
+
+/* An error means that nothing was found out. No session or lock in a user's database outlasts a call. */
+struct driver_inspect {
+	/* Check what belongs to no single database, and append the name of each database, with its NUL, to `databases`. */
+	int (*server)(struct driver_ctx *ctx, struct buf *databases, struct defects *found, struct err *e);
+	/* *cursor starts at 0 and is kept, for a database that takes several calls. It must not move past a defect. */
+	int (*database)(struct driver_ctx *ctx, const char *name, unsigned *cursor, struct defects *found, struct err *e);
+};
+
+/* object names what is defective, in the same way on every server of the group. */
+void inspect_report(struct defects *found, enum defect_kind kind, const char *object, const char *format, ...)
+        __attribute__((format(printf, 4, 5)));
+
+/* Whether the server cannot read this file. A relative path is in the data directory. */
+bool inspect_is_missing(const struct driver_ctx *ctx, const char *path);
+
+#endif

@@ -1,0 +1,268 @@
+#include "drivers/backup/manifest.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+static struct buf listing;
+static int64_t serial, term;
+static const char *ticket;
+static bool is_final;
+
+/* A position has one letter for each transaction. */
+static bool contains(const char *whole, const char *part)
+{
+	return strncmp(whole, part, strlen(part)) == 0;
+}
+
+static struct manifests found = {.contains = contains};
+
+static void add(enum manifest_kind kind, const char *name, int64_t at_ms, const char *from, const char *to)
+{
+	struct manifest m = {.kind = kind, .serial = ++serial, .name = name, .at_ms = at_ms, .from = from, .to = to};
+	struct buf tags = {0};
+
+	m.term = term;
+	m.ticket = ticket;
+	m.is_final = is_final;
+	manifest_format(&m, &tags);
+	if (listing.len > 0)
+		listing.data[listing.len - 1] = ',';
+	else
+		buf_puts(&listing, "[");
+	buf_puts(&listing, "{\"tags\":[\"other\"");
+	for (char *rest = tags.data; rest != NULL;)
+		buf_printf(&listing, ",\"%s\"", strsep(&rest, ","));
+	buf_puts(&listing, "]}]");
+	buf_done(&tags);
+	assert_int_equal(manifests_parse(&found, listing.data, NULL), ERR_OK);
+}
+
+static void add_logs(int64_t at_ms, const char *from, const char *to)
+{
+	add(MANIFEST_LOGS, NULL, at_ms, from, to);
+}
+
+static void add_base(const char *name, int64_t at_ms, const char *from, const char *to)
+{
+	add(MANIFEST_BASE, name, at_ms, from, to);
+}
+
+/* expected: the base and the end of each batch, or "" for a refusal. */
+static void assert_plan(int time_ms, const char *expected)
+{
+	json_t *target = json_pack("{si}", "time", time_ms);
+	struct restore_plan plan;
+	struct buf text = {0};
+
+	buf_puts(&text, "");
+	if (manifests_plan(&found, target, &plan, NULL) == ERR_OK) {
+		buf_puts(&text, plan.base->name);
+		for (const struct manifest *m = plan.base->first; m != plan.last->next; m = m->next)
+			buf_printf(&text, " %s", m->to);
+	}
+	assert_string_equal(text.data, expected);
+	buf_done(&text);
+	json_decref(target);
+}
+
+static int clear(void **state)
+{
+	(void)state;
+	buf_done(&listing);
+	manifests_done(&found);
+	term = 0;
+	ticket = NULL;
+	is_final = false;
+	return 0;
+}
+
+/* expected: a letter for each snapshot that is kept. */
+static void assert_kept(int64_t cutoff_ms, const char *expected)
+{
+	char kept[32] = "";
+
+	manifests_expire(&found, cutoff_ms);
+	for (size_t i = 0; i < found.count; i++)
+		kept[i] = found.all[i].is_expired ? '-' : 'k';
+	assert_string_equal(kept, expected);
+}
+
+static void a_base_counts_once_its_logs_are_stored(void **state)
+{
+	(void)state;
+	add_logs(10, "", "a");
+	add_base("one", 15, "a", "a,b");
+	assert_plan(15, "");
+	add_logs(20, "a", "a,b");
+	assert_plan(15, "one a,b");
+	assert_plan(14, "");
+}
+
+static void what_the_next_primary_lacks_is_not_restored(void **state)
+{
+	(void)state;
+	add_base("one", 5, "a", "a");
+	add_logs(10, "a", "ab");
+	add_base("lost", 15, "ab", "abx");
+	add_logs(20, "ab", "abx");
+	add_logs(30, "ab", "abc");
+	assert_plan(25, "one ab abc");
+}
+
+static void a_gap_is_refused(void **state)
+{
+	(void)state;
+	add_base("one", 5, "a", "a");
+	add_logs(10, "a", "ab");
+	add_logs(30, "abc", "abcd");
+	assert_plan(10, "one ab");
+	assert_plan(11, "");
+	add_base("two", 35, "abcd", "abcd");
+	assert_plan(34, "");
+	assert_plan(99, "two abcd");
+}
+
+static void retention_keeps_the_base_before_the_cutoff(void **state)
+{
+	(void)state;
+	add(MANIFEST_OWNER, "token", 1, NULL, NULL);
+	add_base("one", 5, "a", "a");
+	add_logs(10, "a", "ab");
+	add_logs(20, "ab", "abc");
+	add_base("two", 25, "ab", "abc");
+	add_logs(40, "abc", "abcd");
+	add_base("without logs", 45, "abcd", "abcde");
+	assert_kept(50, "k--kkkk");
+}
+
+static void a_merged_batch_replaces_its_parts(void **state)
+{
+	(void)state;
+	add_logs(10, "", "a");
+	add_logs(20, "a", "ab");
+	add_base("one", 25, "ab", "ab");
+	add_logs(30, "ab", "abc");
+	add_logs(40, "a", "abcd");
+	add_logs(50, "abcd", "abcde");
+	assert_plan(26, "one abcd");
+	assert_plan(45, "one abcd abcde");
+	assert_kept(0, "k-k-kk");
+}
+
+static void the_parts_remain_if_the_next_primary_lacks_the_merged_batch(void **state)
+{
+	(void)state;
+	add_base("one", 5, "a", "a");
+	add_logs(10, "a", "ab");
+	add_logs(20, "a", "abx");
+	add_logs(30, "ab", "abc");
+	assert_plan(25, "one ab abc");
+	assert_kept(0, "kkkk");
+}
+
+static void equal_positions_of_two_terms_do_not_mix(void **state)
+{
+	(void)state;
+	add_base("one", 5, "a", "a");
+	add_logs(10, "a", "ab");
+	term++;
+	add_logs(20, "ab", "abc");
+	assert_plan(15, "");
+	add_base("two", 25, "abc", "abc");
+	term--; /* an upload that was under way during the takeover */
+	add_logs(30, "abc", "abcd");
+	assert_plan(99, "two abc");
+}
+
+static void a_write_of_another_copy_is_noticed(void **state)
+{
+	json_t *ours = json_pack("[s]", "ours"), *theirs = json_pack("[ss]", "ours", "theirs");
+
+	(void)state;
+	assert_false(manifests_are_foreign(&found, ours));
+	ticket = "ours";
+	add_logs(10, "", "a");
+	assert_false(manifests_are_foreign(&found, ours));
+	ticket = "theirs";
+	add_logs(20, "a", "ab");
+	ticket = NULL;
+	add(MANIFEST_OWNER, "token", 21, NULL, NULL);
+	assert_true(manifests_are_foreign(&found, ours));
+	assert_false(manifests_are_foreign(&found, theirs));
+	serial -= 2; /* both wrote at the same moment */
+	ticket = "ours";
+	add_logs(22, "a", "ab");
+	assert_true(manifests_are_foreign(&found, ours));
+	json_decref(ours);
+	json_decref(theirs);
+}
+
+static void an_undo_needs_the_final_logs(void **state)
+{
+	json_t *target = json_pack("{sb}", "final", true);
+	struct restore_plan plan;
+
+	(void)state;
+	add_base("one", 5, "a", "a");
+	add_logs(10, "a", "ab");
+	assert_int_equal(manifests_plan(&found, target, &plan, NULL), ERR_REFUSED);
+	is_final = true;
+	add_logs(20, "ab", "abc");
+	assert_int_equal(manifests_plan(&found, target, &plan, NULL), ERR_OK);
+	assert_string_equal(plan.last->to, "abc");
+	json_decref(target);
+}
+
+static void the_older_backups_of_the_store_are_thinned_out(void **state)
+{
+	static const int minutes[] = {0, 100, 200, 1500, 1501, 4000, 4001, 4100, 4101};
+
+	(void)state;
+	found.contains = NULL;
+	for (size_t i = 0; i < sizeof minutes / sizeof minutes[0]; i++)
+		add_base("old", minutes[i] * INT64_C(60000), NULL, NULL);
+	for (int i = 0; i < 10; i++)
+		add_base("recent", (4102 + i) * INT64_C(60000), NULL, NULL);
+	assert_kept(0, "k-k-k-k--kkkkkkkkkk");
+	found.contains = contains;
+}
+
+static void a_newer_format_is_refused(void **state)
+{
+	(void)state;
+	assert_int_equal(manifests_parse(&found, "[{\"tags\":[\"mha=new\",\"format=2\"]}]", NULL), ERR_REFUSED);
+}
+
+static void a_truncated_list_is_an_error(void **state)
+{
+	(void)state;
+	add_logs(10, "", "a");
+	while (listing.len > 0) {
+		listing.data[--listing.len] = '\0';
+		assert_int_equal(manifests_parse(&found, listing.data, NULL), ERR_PROTOCOL);
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	        cmocka_unit_test_teardown(a_base_counts_once_its_logs_are_stored, clear),
+	        cmocka_unit_test_teardown(what_the_next_primary_lacks_is_not_restored, clear),
+	        cmocka_unit_test_teardown(a_gap_is_refused, clear),
+	        cmocka_unit_test_teardown(retention_keeps_the_base_before_the_cutoff, clear),
+	        cmocka_unit_test_teardown(a_merged_batch_replaces_its_parts, clear),
+	        cmocka_unit_test_teardown(the_parts_remain_if_the_next_primary_lacks_the_merged_batch, clear),
+	        cmocka_unit_test_teardown(equal_positions_of_two_terms_do_not_mix, clear),
+	        cmocka_unit_test_teardown(a_write_of_another_copy_is_noticed, clear),
+	        cmocka_unit_test_teardown(an_undo_needs_the_final_logs, clear),
+	        cmocka_unit_test_teardown(the_older_backups_of_the_store_are_thinned_out, clear),
+	        cmocka_unit_test_teardown(a_newer_format_is_refused, clear),
+	        cmocka_unit_test_teardown(a_truncated_list_is_an_error, clear),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
