@@ -166,6 +166,7 @@ void instance_take_dbd(struct agent *a, struct instance *in, const struct dbd_ms
 /* Its data was a primary's of an older epoch, so it may hold what nobody else has; unless it was rewound or cloned since, or
  * receives from the new primary, which proves one history. */
 bool instance_needs_rewind(const struct instance *in);
+bool instance_has_other_history(const struct instance *in);
 /* The server is the primary of the epoch that was ordered. */
 bool instance_is_primary(const struct instance *in);
 bool instance_is_running(const struct instance *in);

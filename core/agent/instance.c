@@ -5,6 +5,7 @@
 #include "core/base/clock.h"
 #include "core/base/str.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -88,12 +89,13 @@ void instance_take_order(struct agent *a, const struct order *o, struct agent_up
 		x->index = (int)(in - a->instances);
 		x->value = o->failsafe;
 	}
+	assert(o->generation >= in->generation && o->epoch >= in->epoch);
 	in->order = *o;
 	in->is_ordered = true;
 	in->failsafe = o->failsafe;
 	in->ordered_ms = a->now_ms;
 	in->generation = o->generation;
-	in->epoch = o->epoch > in->epoch ? o->epoch : in->epoch;
+	in->epoch = o->epoch;
 }
 
 /* Changes that the controller should hear of at once. */
@@ -244,6 +246,19 @@ static int source_of(const struct order *o)
 	return o->follow != 0 ? __builtin_ctz(o->follow) : o->primary;
 }
 
+/* Only a stop needs no order and may interrupt another operation. Promises 3 and 4: the order's role permits the rest. */
+static void assert_verb(const struct agent *a, const struct instance *in, enum dbd_msg_type type)
+{
+	if (type == DBD_STOP)
+		return;
+	assert(in->is_ordered && in->verb == 0 && !a->is_stopping && in->retirement == RETIRE_NO);
+	assert(in->epoch >= in->order.epoch);
+	if (type == DBD_PROMOTE || type == DBD_CREATE)
+		assert(in->order.role == ORDER_PRIMARY && in->order.is_bring_up);
+	if (type == DBD_REWIND || type == DBD_REBUILD)
+		assert(in->order.role == ORDER_REPLICA && in->order.is_rejoin && !instance_is_running(in));
+}
+
 static struct dbd_msg *send_verb(struct agent *a, struct instance *in, enum dbd_msg_type type, struct agent_update *u)
 {
 	struct agent_action *x = agent_add(u, AGENT_SEND_DBD);
@@ -251,6 +266,7 @@ static struct dbd_msg *send_verb(struct agent *a, struct instance *in, enum dbd_
 	const struct order *o = &in->order;
 	int peer = type == DBD_FOLLOW ? source_of(o) : type == DBD_START ? NODE_NONE : o->primary;
 
+	assert_verb(a, in, type);
 	x->index = (int)(in - a->instances);
 	memset(m, 0, sizeof *m);
 	m->version = DBD_MSG_VERSION;
@@ -258,6 +274,7 @@ static struct dbd_msg *send_verb(struct agent *a, struct instance *in, enum dbd_
 	m->seq = ++a->seq;
 	m->generation = o->generation;
 	m->epoch = in->epoch;
+	m->history = o->history;
 	str_copy(m->system_id, sizeof m->system_id, o->system_id);
 	if (peer != NODE_NONE) {
 		str_copy(m->peer_node, sizeof m->peer_node, a->nodes[peer].name);
@@ -349,6 +366,8 @@ static bool has_reached_floor(const struct instance *in)
 {
 	const struct dbd_report *r = &in->report;
 
+	if (instance_has_other_history(in))
+		return in->order.floor.position == 0;
 	return log_position_reaches((struct log_position){r->durable_timeline, r->durable_position}, in->order.floor) ||
 	       log_position_reaches((struct log_position){r->timeline, r->position}, in->order.floor);
 }
@@ -384,7 +403,11 @@ static void drive_primary(struct agent *a, struct instance *in, struct agent_upd
 			stop_server(a, in, DBD_STOP_FAST, u);
 		return;
 	}
-	if (in->order.is_create && in->created_epoch != in->order.epoch && !instance_is_running(in))
+	/* A fenced server with the data that a restore replaces must not be promoted in its place. */
+	if (in->order.is_create && in->created_epoch != in->order.epoch && instance_is_running(in) &&
+	    in->report.promoted_epoch != in->order.epoch)
+		stop_server(a, in, DBD_STOP_FAST, u);
+	else if (in->order.is_create && in->created_epoch != in->order.epoch && !instance_is_running(in))
 		send_verb(a, in, DBD_CREATE, u);
 	else if (in->report.process == DBD_PROC_ABSENT)
 		say_absent(in);
@@ -411,6 +434,8 @@ static bool may_rejoin(const struct agent *a, const struct instance *in)
 
 static void rejoin(struct agent *a, struct instance *in, enum rejoin way, struct agent_update *u)
 {
+	struct dbd_msg *m;
+
 	if (!may_rejoin(a, in))
 		return;
 	if (instance_is_running(in)) {
@@ -419,16 +444,15 @@ static void rejoin(struct agent *a, struct instance *in, enum rejoin way, struct
 	}
 	agent_log(u, in, "rejoining by %s", way == REJOIN_REWIND ? "rewind" : "reinitialization");
 	in->is_rejoining = true;
-	send_verb(a, in, way == REJOIN_REWIND ? DBD_REWIND : DBD_REBUILD, u);
+	m = send_verb(a, in, way == REJOIN_REWIND ? DBD_REWIND : DBD_REBUILD, u);
+	if (in->report.promoted_epoch != 0 && in->report.promoted_epoch < in->order.keep_epoch)
+		m->mode = DBD_REJOIN_KEEP;
 }
 
-/* The upstream answers but denies access. That says nothing about the data, and a rewind or a copy could not log in either. The
- * drivers begin their text with these words (DRIVER_LOGIN_REFUSED). */
+/* The upstream answers but denies access. That says nothing about the data, and a rewind or a copy could not log in either. */
 static bool is_login_refused(const struct dbd_report *r)
 {
-	static const char words[] = "login refused";
-
-	return r->replication == DBD_REPLICATION_RECEIVER_FAILED && strncmp(r->replication_text, words, sizeof words - 1) == 0;
+	return r->replication == DBD_REPLICATION_LOGIN_REFUSED;
 }
 
 /* It follows the right node and yet receives nothing for long: histories have parted. */
@@ -468,11 +492,46 @@ static bool is_lost(struct agent *a, struct instance *in, struct agent_update *u
 	return true;
 }
 
+static bool has_other_system_id(const struct instance *in)
+{
+	return in->order.system_id[0] != '\0' && in->report.system_id[0] != '\0' &&
+	       strcmp(in->order.system_id, in->report.system_id) != 0;
+}
+
+/* The directory is this group's, but only a new copy makes it a replica. A restored MySQL has a new system identifier. */
+static bool is_superseded(const struct instance *in)
+{
+	if (!instance_has_other_history(in))
+		return false;
+	if (has_other_system_id(in))
+		return in->report.history == in->order.replaced_history;
+	return in->report.history == DBD_HISTORY_DIVERGED;
+}
+
+/* Before a directory without the group's history id follows, mha-dbd compares it with the primary. That needs a stopped server
+ * and a running primary. Returns true until both hold. */
+static bool await_comparison(struct agent *a, struct instance *in, bool is_elsewhere, struct agent_update *u)
+{
+	bool has_id = in->report.history != 0;
+
+	if (in->order.history == 0 || in->report.history == in->order.history)
+		return false;
+	if (instance_is_running(in) && !has_id && !is_elsewhere)
+		return false;
+	if (may_rejoin(a, in)) {
+		stop_server(a, in, DBD_STOP_FAST, u);
+		return instance_is_running(in);
+	}
+	/* It may have been a synchronous replica under an earlier release, and then a failover needs it. */
+	if (!has_id && !in->order.is_rejoin && in->report.process == DBD_PROC_STOPPED)
+		send_verb(a, in, DBD_START, u);
+	return true;
+}
+
 /* Another system's data is somebody's: it is neither rewound nor replaced by a clone. */
 static bool is_foreign(struct instance *in)
 {
-	if (in->order.system_id[0] == '\0' || in->report.system_id[0] == '\0' ||
-	    strcmp(in->order.system_id, in->report.system_id) == 0)
+	if (!has_other_system_id(in))
 		return false;
 	snprintf(in->error, sizeof in->error, DBD_FOREIGN_DATA, in->report.system_id, in->order.system_id);
 	in->error_step = in->order.step;
@@ -495,7 +554,7 @@ static void drive_replica(struct agent *a, struct instance *in, struct agent_upd
 		stop_server(a, in, DBD_STOP_IMMEDIATE, u);
 		return;
 	}
-	if (in->report.process == DBD_PROC_ABSENT) {
+	if (in->report.process == DBD_PROC_ABSENT || is_superseded(in)) {
 		rejoin(a, in, REJOIN_REBUILD, u);
 		return;
 	}
@@ -512,6 +571,8 @@ static void drive_replica(struct agent *a, struct instance *in, struct agent_upd
 		return;
 	}
 	is_elsewhere = strcmp(in->report.upstream, upstream) != 0;
+	if (await_comparison(a, in, is_elsewhere, u))
+		return;
 	/* While it starts it cannot be told to follow another one, only be started anew. */
 	if (is_elsewhere && in->report.process == DBD_PROC_STARTING)
 		stop_server(a, in, DBD_STOP_FAST, u);
@@ -536,7 +597,7 @@ static void drive_hold(struct agent *a, struct instance *in, struct agent_update
 	if (instance_may_write(in) && in->report.promoted_epoch < in->order.epoch)
 		stop_server(a, in, DBD_STOP_IMMEDIATE, u);
 	else if (in->order.is_bring_up && in->report.process == DBD_PROC_STOPPED && !in->is_left &&
-	         !instance_needs_rewind(in) && !is_foreign(in))
+	         !instance_needs_rewind(in) && !instance_has_other_history(in) && !is_foreign(in))
 		send_verb(a, in, DBD_FOLLOW, u);
 }
 

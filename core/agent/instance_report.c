@@ -36,6 +36,11 @@ bool instance_needs_rewind(const struct instance *in)
 	return !(in->report.process == DBD_PROC_RUNNING && in->report.is_receiving);
 }
 
+bool instance_has_other_history(const struct instance *in)
+{
+	return in->order.history != 0 && in->report.history != 0 && in->report.history != in->order.history;
+}
+
 static const char *verb_name(enum dbd_msg_type v)
 {
 	switch (v) {
@@ -102,8 +107,13 @@ static void fill_health(const struct dbd_report *d, struct instance_report *r)
 	r->fault = (enum inst_fault)d->fault;
 	str_copy(r->fault_text, sizeof r->fault_text, d->fault_text);
 	r->replication = (enum inst_replication)d->replication;
+	if (d->replication == DBD_REPLICATION_LOGIN_REFUSED) /* released nodes reject a value that they do not know */
+		r->replication = REPLICATION_RECEIVER_FAILED;
 	str_copy(r->replication_text, sizeof r->replication_text, d->replication_text);
 	str_copy(r->failure, sizeof r->failure, d->failure);
+	r->defects = d->defects;
+	r->is_inspected = d->is_inspected != 0;
+	r->is_stopgap = d->is_stopgap != 0;
 	r->rebuilds = d->rebuilds;
 	str_copy(r->rebuild_error, sizeof r->rebuild_error, d->rebuild_error);
 	r->is_lease_expired = d->is_lease_expired != 0;
@@ -149,8 +159,10 @@ void instance_report_fill(const struct agent *a, const struct instance *in, stru
 	r->is_log_end = d->is_log_end != 0;
 	r->is_rejoining = in->is_rejoining || d->verb == DBD_REWIND || d->verb == DBD_REBUILD;
 	r->backlog = d->backlog;
+	r->apply_delay_s = d->apply_delay_s;
 	r->epoch = in->epoch;
 	r->promoted_epoch = d->promoted_epoch;
+	r->history = d->history;
 	r->step = in->is_ordered ? in->order.step : 0;
 	r->generation = in->is_ordered ? in->order.generation : 0;
 	r->answers = in->is_ordered ? in->order.answers : 0;

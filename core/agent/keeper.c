@@ -7,6 +7,7 @@
 #include "core/base/str.h"
 #include "core/ipc/vip_msg.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -126,6 +127,7 @@ static struct agent_action *open_port(struct agent *a, struct instance *in, uint
 {
 	struct agent_action *x = keeper_ask_vipd(a, AGENT_SEND_VIP_LEASE, in->resource, epoch, u);
 
+	assert(until_ms > a->now_ms && until_ms > in->vip_until_ms);
 	x->deadline_ms = in->vip_until_ms = until_ms;
 	x->u.vip.addr_count = 0;
 	x->u.vip.port_count = 1;
@@ -139,6 +141,7 @@ static void open_for_reads(struct agent *a, struct instance *in, struct agent_up
 {
 	int64_t until_ms = a->now_ms + a->profile->lease_ms;
 
+	assert(in->lease.value == 0 && in->order.role != ORDER_PRIMARY);
 	if (!a->is_vipd_up || until_ms - in->vip_until_ms < a->profile->heartbeat_ms / 2)
 		return;
 	if (!is_open(a, in))
@@ -153,6 +156,7 @@ static void open_vip(struct agent *a, struct instance *in, struct agent_update *
 	struct agent_action *x;
 	int i;
 
+	assert(lease_is_valid(&in->lease, a->now_ms) && in->lease.value == in->order.epoch && instance_is_primary(in));
 	if (!a->is_vipd_up || in->lease.until_ms <= in->vip_until_ms)
 		return;
 	if (in->vip_until_ms <= a->now_ms)

@@ -54,6 +54,7 @@ static const struct route_rule rules[] = {
         {"POST", "/v1/groups/{group}/resume", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_name = api_group_command},
         {"POST", "/v1/groups/{group}/unblock", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_body = api_group_unblock},
         {"POST", "/v1/groups/{group}/restart", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_body = api_group_restart},
+        {"POST", "/v1/groups/{group}/verify", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_body = api_group_verify},
         {"POST", "/v1/groups/{group}/reinit", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_name = api_reinit},
         {"POST", "/v1/groups/{group}/tag", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_body = api_group_tag},
         {"POST", "/v1/groups/{group}/create", HTTP_ADMIN, ROUTE_CONTROLLER, .with_name = api_group_create},
@@ -72,6 +73,15 @@ static const struct route_rule rules[] = {
 
         {"POST", "/v1/vips/add", HTTP_ADMIN, ROUTE_CONTROLLER, .with_json = api_vips_add},
         {"POST", "/v1/vips/remove", HTTP_ADMIN, ROUTE_CONTROLLER, .with_json = api_vips_remove},
+
+        {"GET", "/v1/backup", HTTP_READER, ROUTE_CONTROLLER, .serve = api_backup},
+        {"POST", "/v1/backup/init", HTTP_ADMIN, ROUTE_CONTROLLER, .with_json = api_backup_init},
+        {"POST", "/v1/backup/set", HTTP_ADMIN, ROUTE_CONTROLLER, .with_json = api_backup_set},
+        {"POST", "/v1/backup/stop", HTTP_ADMIN, ROUTE_CONTROLLER, .with_json = api_backup_stop},
+        {"POST", "/v1/backup/create", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_json = api_backup_create},
+        {"POST", "/v1/backup/drill", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_json = api_backup_drill},
+        {"POST", "/v1/backup/cancel", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_json = api_backup_cancel},
+        {"POST", "/v1/groups/{group}/restore", HTTP_ADMIN, ROUTE_CONTROLLER, .with_body = api_group_restore},
 
         {"POST", "/v1/store/backup", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_json = api_store_backup},
         {"POST", "/v1/cluster/init", HTTP_ADMIN, ROUTE_HERE, .serve = api_init},

@@ -3,7 +3,7 @@
 #include <string.h>
 
 static const char *const names[] = {"off", "off", "preferred", "required"};
-static const char *const engines[] = {"postgresql", "mariadb", "mysql"};
+static const char *const engines[] = {"postgresql", "mariadb", "mysql", "opengauss", "vastbase"};
 
 const char *replication_auth_name(enum replication_auth mode)
 {

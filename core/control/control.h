@@ -87,6 +87,8 @@ struct reader {
 	uint64_t lease; /* its lease value; every choice has a higher one. 0: no replica's port was ever opened */
 };
 
+#define RULE_HEALTHY 370 /* the rule of a steady group that has nothing to report */
+
 /* What the store keeps of a group: read at the start of a generation, written by every decision. */
 struct group_record {
 	char name[NAME_SIZE];
@@ -135,6 +137,11 @@ struct group_record {
 	int64_t vip_moved_ms;         /* the last switchover that a VIP caused, by the wall clock */
 	int vip_moves;                /* how many followed each other closely; 0: none */
 	struct handover handover;
+	uint64_t history;          /* history_id.h; 0: an earlier release created the group */
+	uint64_t replaced_history; /* its directories are reinitialized even if their system identifier differs; 0: none */
+	uint64_t unfit_epoch;      /* the last epoch whose primary was unfit to serve when it was chosen; 0: none */
+	uint64_t keep_epoch;       /* the same, but only by a failover: the primaries before it keep their files whole */
+	uint64_t restored_epoch;   /* its first epoch after a restore of the store, if it had a database before */
 
 	struct read_vips read_vips;
 	struct read_policy reads;

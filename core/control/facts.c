@@ -1,5 +1,8 @@
 #include "core/control/facts.h"
 
+#include "core/config/config.h"
+#include "core/control/fitness.h"
+#include "core/control/force.h"
 #include "core/control/handover.h"
 #include "core/control/rank.h"
 #include "core/control/reboot.h"
@@ -105,6 +108,7 @@ static fact_set primary_facts(const struct ctl *c, const struct group *g)
 	/* A restart keeps the epoch, and a new controller may hold a report from before the server stopped. */
 	is_up = is_up && (g->rec.state != STATE_RESTARTING || took_step(g, g->rec.primary));
 	f |= when(is_up, F_UP);
+	f |= when(r->process == PROC_ABSENT && g->rec.epoch < g->rec.restored_epoch, F_DATA_MISSING);
 	f |= when(r->is_leased && r->lease_epoch == g->rec.epoch, F_LEASED);
 	f |= when(r->process == PROC_STOPPED || r->process == PROC_ABSENT, F_DOWN);
 	f |= when((is_up || is_unheard(g, r)) && r->probe_age_ms > STUCK_PROBE_MS, F_STUCK);
@@ -113,7 +117,7 @@ static fact_set primary_facts(const struct ctl *c, const struct group *g)
 	f |= when(fence_is_released(c, g), F_FENCED);
 	f |= when(r->fault == FAULT_RESET, F_RESET);
 	f |= when(v->is_rolled_back, F_ROLLED_BACK);
-	f |= when(v->is_rolled_back && rank_is_primary_best(c, g), F_PRIMARY_BEST);
+	f |= when(v->is_rolled_back && force_keeps_primary(c, g), F_PRIMARY_BEST);
 	f |= when(reboot_awaited(c, g) != 0, F_COMPARING);
 	f |= when(is_up && r->disk == DISK_FULL, F_FULL);
 	f |= when(r->process == PROC_STOPPED && r->is_clean && took_step(g, g->rec.primary), F_STOPPED_CLEAN);
@@ -185,7 +189,9 @@ static bool is_collected(const struct ctl *c, const struct group *g)
 	for (node = 0; node < c->node_count; node++) {
 		if (node == g->rec.primary || (g->rec.instances & node_bit(node)) == 0 || !view_is_fresh(c, g, node))
 			continue;
-		if (!rank_is_working(g, node) || c->nodes[node].id.is_maintenance || rank_is_delayed(g, node))
+		if (!rank_is_working(g, node) || rank_is_delayed(g, node))
+			continue;
+		if (c->nodes[node].id.is_maintenance && !g->cmd.is_forced)
 			continue;
 		if (!view_is_detached(c, g, node))
 			return false;
@@ -239,6 +245,8 @@ static fact_set target_facts(const struct ctl *c, const struct group *g)
 	p = &g->inst[g->rec.primary].r;
 	f |= when(upstream_reaches(c, g, target, NODE_NONE), F_TARGET_READY);
 	f |= when(vip_is_out(c, g) && vip_may_move(c, g, target, NULL, 0), F_VIP_MOVABLE);
+	f |= when(fitness_delays_switchover(c, g), F_TARGET_BUSY);
+	f |= when(fitness_can_relieve(c, g, target) && c->now_ms - g->since_ms >= UPKEEP_PAUSE_MS, F_RELIEF);
 	/* The stopped primary's position is where its shutdown record begins: whoever has that much has every commit. */
 	f |= when(p->process == PROC_STOPPED && p->is_clean && p->position > 0 && t->position >= p->position, F_TARGET_HAS_ALL);
 	return f;
@@ -269,7 +277,7 @@ static bool is_lost(const struct ctl *c, const struct group *g, int node)
 static bool is_streaming(const struct ctl *c, const struct group *g, int node)
 {
 	return g->inst[node].streamed_ms > 0 && c->now_ms - g->inst[node].streamed_ms <= c->profile->silence_ms &&
-	       !is_lost(c, g, node);
+	       !is_lost(c, g, node) && !stall_is_unconfirmed(c, g, node);
 }
 
 /* Standbys that stream and live. */
@@ -286,15 +294,29 @@ static node_set desired_sync(const struct ctl *c, const struct group *g)
 		if (is_streaming(c, g, node))
 			s |= node_bit(node);
 	}
-	return s;
+	return fitness_choose_sync(c, g, s);
 }
 
-static int count_caught_up(const struct instance_report *p)
+/* A MariaDB or MySQL primary has to ask its replica, which a firewall may prevent. Then the replica's own report counts. */
+static uint64_t flushed_of(const struct ctl *c, const struct group *g, const struct standby_report *s)
 {
+	const struct instance_report *r;
+
+	if (s->flushed != 0 || !config_counts_transactions(g->rec.engine) || !view_is_fresh(c, g, s->node))
+		return s->flushed;
+	r = &g->inst[s->node].r;
+	if (r->step != g->rec.step || !r->is_receiving || r->is_async || r->upstream != g->rec.primary)
+		return 0;
+	return r->position;
+}
+
+static int count_caught_up(const struct ctl *c, const struct group *g)
+{
+	const struct instance_report *p = &g->inst[g->rec.primary].r;
 	int i, count = 0;
 
 	for (i = 0; i < p->standby_count && p->sync_since > 0; i++)
-		count += p->standbys[i].is_streaming && p->standbys[i].flushed >= p->sync_since &&
+		count += p->standbys[i].is_streaming && flushed_of(c, g, &p->standbys[i]) >= p->sync_since &&
 		         (node_bit(p->standbys[i].node) & p->sync_members) != 0;
 	return count;
 }
@@ -327,7 +349,7 @@ struct sync_step facts_sync_step(const struct ctl *c, const struct group *g)
 	        .told = {p->sync_members, p->sync_count},
 	        .desired = facts_sync_quorum(g, desired_sync(c, g)),
 	        .is_settled = g->sync_seen_ms > 0 && c->now_ms - g->sync_seen_ms >= SYNC_SETTLE_MS,
-	        .caught_up = count_caught_up(p),
+	        .caught_up = count_caught_up(c, g),
 	};
 
 #ifndef SYNC_BREAK_DURABLE /* the simulator's self-test must notice */
@@ -400,6 +422,7 @@ fact_set facts_of(const struct ctl *c, const struct group *g)
 	f |= when(g->rec.primary != NODE_NONE && c->nodes[g->rec.primary].is_leaving, F_LEAVING);
 	f |= when(has_room(c, g), F_ROOM);
 	f |= when(is_vain(c, g), F_VAIN);
+	f |= when((f & (F_UP | F_TARGET_READY | F_VAIN)) == (F_UP | F_TARGET_READY), F_CAN_SWITCH);
 	f |= when(prepare_look(c, g) == PREPARE_AWAITED, F_AWAITED);
 	f |= when(prepare_look(c, g) == PREPARE_LATE, F_UNPREPARED);
 	f |= when(is_planned(c, g, 0), F_PLANNED);

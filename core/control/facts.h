@@ -9,6 +9,7 @@
 #define FACTS(X)                                                                                                               \
 	X(F_PAUSED, "paused")                                                                                                  \
 	X(F_KNOWN, "primary's instance is known")                                                                              \
+	X(F_DATA_MISSING, "the store was restored without the database")                                                       \
 	X(F_FRESH, "primary's node is reachable")                                                                              \
 	X(F_UP, "primary is up")                                                                                               \
 	X(F_LEASED, "primary holds the lease")                                                                                 \
@@ -49,6 +50,7 @@
 	X(F_TARGET_LOST, "target can no longer take over")                                                                     \
 	X(F_FULL, "primary's disk is full")                                                                                    \
 	X(F_VAIN, "a switchover has failed recently")                                                                          \
+	X(F_CAN_SWITCH, "primary is up, a target can take over, and no switchover has failed recently")                        \
 	X(F_ROOM, "target's disk has free space")                                                                              \
 	X(F_AWAITED, "a subscriber has not acknowledged yet")                                                                  \
 	X(F_UNPREPARED, "a subscriber did not acknowledge in time")                                                            \
@@ -65,6 +67,8 @@
 	X(F_ALL_STALLED, "the disks of the primary and all candidates are stalled")                                            \
 	X(F_RESUMING, "the hosts were paused together")                                                                        \
 	X(F_EXPIRED, "primary's server was stopped because its lease expired")                                                 \
+	X(F_TARGET_BUSY, "target is still applying older changes")                                                             \
+	X(F_RELIEF, "primary was promoted with defects, and the target has none")                                              \
 	X(F_RESET, "primary's GTID history was erased")                                                                        \
 	X(F_NOT_DURABLE, "primary's commits are not durable")
 
@@ -75,7 +79,8 @@ enum fact_index {
 	        FACT_COUNT
 };
 
-typedef uint64_t fact_set;
+__extension__ typedef unsigned __int128 fact_set;
+_Static_assert(FACT_COUNT <= sizeof(fact_set) * 8, "every fact needs a bit");
 #define X(bit, words) static const fact_set bit = (fact_set)1 << bit##_INDEX;
 FACTS(X)
 #undef X

@@ -55,16 +55,12 @@ void fence_emit(struct ctl *c, const struct group *g, struct update *u)
 {
 	int node = find_target(c, g);
 	struct view_fence *f = &c->nodes[node == NODE_NONE ? 0 : node].fence;
-	struct action *a;
 
 	if (node == NODE_NONE || f->is_running || f->is_confirmed || c->now_ms < f->retry_ms || !is_time(c, g, node) ||
 	    u->action_count == UPDATE_MAX_ACTIONS)
 		return;
 	f->is_running = true;
-	a = &u->actions[u->action_count++];
-	a->type = ACTION_FENCE;
-	a->node = node;
-	a->group = g->rec.name;
+	update_add(u, ACTION_FENCE, node, g->rec.name);
 }
 
 void fence_outcome(struct ctl *c, int node, const char *error)

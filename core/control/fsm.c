@@ -1,5 +1,7 @@
 /* One group's machine: find the rule that holds, turn it into a commit, and go on when the store has it. */
+#include "core/control/fitness.h"
 #include "core/control/handover.h"
+#include "core/control/history_id.h"
 #include "core/control/marks.h"
 #include "core/control/outage.h"
 #include "core/control/rank.h"
@@ -78,9 +80,15 @@ static void new_epoch(const struct ctl *c, struct group *g, struct group_record 
 	if (is_clean && g->rec.is_sync && equals == 0)
 		equals = node_bit(g->rec.primary) | running_replicas(c, g, primary);
 #endif
+	assert(primary != NODE_NONE && (equals & node_bit(primary)) == 0);
 	next->epoch = g->rec.epoch + 1;
 	next->primary = primary;
 	handover_begin(c, g, is_clean, next);
+	if ((fitness_of(c, g, primary) & UNFIT_TO_SERVE) != 0) {
+		next->unfit_epoch = next->epoch;
+		if (!is_clean)
+			next->keep_epoch = next->epoch;
+	}
 	memset(next->restarts.at_ms, 0, sizeof next->restarts.at_ms);
 	next->target = NODE_NONE;
 	next->sync_set = equals;
@@ -131,11 +139,13 @@ static void end_plan(struct group *g)
 static void begin_switchover(const struct ctl *c, struct group *g, const struct rule *rule)
 {
 	g->next.target = facts_target(c, g);
+	assert(g->next.target != NODE_NONE && g->next.target != g->rec.primary);
 	g->asked_for = g->cmd.request_id != 0 ? node_bit(g->cmd.target) : 0;
 	if (g->cmd.request_id == 0 && g->rec.planned_ms != 0 && g->rec.planned_ms <= c->now_ms + c->wall_ahead_ms) {
 		g->asked_for = node_bit(g->rec.planned_target);
 		end_plan(g);
 	}
+	g->next.prepare_ms = rule->action == DO_CHECKPOINT ? c->now_ms + c->wall_ahead_ms : 0;
 	if ((rule->need & F_VIP_MOVABLE) != 0)
 		vip_note_move(c, &g->next);
 	begin_op(c, g, OP_SWITCHOVER);
@@ -164,6 +174,7 @@ static void apply_action(struct ctl *c, struct group *g, const struct rule *rule
 	case DO_CREATE:
 		next->epoch = g->rec.epoch + 1;
 		g->is_marks_reset = true;
+		history_id_begin(c, g, next);
 		begin_op(c, g, OP_CREATE);
 		break;
 	case DO_RESTART:
@@ -181,12 +192,15 @@ static void apply_action(struct ctl *c, struct group *g, const struct rule *rule
 		break;
 	case DO_PROMOTE_SAME:
 		new_epoch(c, g, next, g->rec.primary);
+		if (history_id_is_other(g, g->rec.primary))
+			history_id_begin(c, g, next);
 		break;
 	case DO_CHECKPOINT:
+	case DO_CHECKPOINT_NOW:
 		begin_switchover(c, g, rule);
 		break;
 	case DO_PROMOTE_TARGET:
-		new_epoch(c, g, next, g->rec.target);
+		new_epoch(c, g, next, facts_target(c, g));
 		break;
 	case DO_SYNC_SET:
 		next->sync_set = facts_sync_step(c, g).set.of;
@@ -227,6 +241,25 @@ static int node_of_notice(const struct group *g)
 	}
 }
 
+/* These relate a decision to the record before it, so they hold whatever the store or a peer has supplied. */
+static void assert_transition(const struct group *g, const struct rule *rule)
+{
+	const struct group_record *before = &g->rec, *next = &g->next;
+
+	assert(!g->is_committing && rule->state == before->state);
+	assert(next->state == before->state || next->step == before->step + 1);
+	assert(!g->pending.is_op_begin || !g->pending.is_op_end);
+	if (next->epoch == before->epoch) {
+		assert(next->primary == before->primary);
+		assert(next->sync_set == before->sync_set || rule->action == DO_SYNC_SET);
+		assert(!g->is_marks_reset);
+	} else {
+		assert(next->epoch == before->epoch + 1);
+		assert(before->state == STATE_NEW || before->state == STATE_FENCING || before->state == STATE_STOPPING);
+		assert(next->state == STATE_CREATING || next->state == STATE_PROMOTING);
+	}
+}
+
 static void make_commit(struct ctl *c, struct group *g, const struct rule *rule, const char *reason)
 {
 	memset(&g->pending, 0, sizeof g->pending);
@@ -241,15 +274,14 @@ static void make_commit(struct ctl *c, struct group *g, const struct rule *rule,
 		g->next.step = g->rec.step + 1;
 	g->is_marks_reset = false;
 	if (rule->action == DO_FENCE && g->rec.op == OP_SWITCHOVER)
-		handover_note_setback(g, reason);
+		handover_note_setback(c, g, rule->reason);
 	apply_action(c, g, rule);
 	if (g->is_moved && (rule->next == STATE_PROMOTING || rule->next == STATE_RESTARTING || rule->next == STATE_CREATING))
 		timeline_assign(c, g, &g->next);
 	memcpy(g->next.marks, g->marks, sizeof g->marks);
 	if (g->is_marks_reset)
 		marks_reset(g->next.marks);
-	if (rule->action == DO_CHECKPOINT)
-		g->next.prepare_ms = rule_notice(rule) == NOTICE_PREPARE ? c->now_ms + c->wall_ahead_ms : 0;
+	assert_transition(g, rule);
 	g->pending.id = ++c->last_commit;
 	g->pending.record = g->next;
 	g->pending.old_epoch = g->rec.epoch;
@@ -328,6 +360,7 @@ void fsm_run(struct ctl *c, struct group *g)
 	int moves;
 
 	marks_update(c, g);
+	history_id_watch(c, g);
 	plan_detach(c, g);
 	for (moves = 0; moves < MAX_MOVES && !g->is_committing && c->now_ms >= g->retry_ms; moves++) {
 		fact_set facts = facts_of(c, g);
@@ -384,9 +417,13 @@ static void await_standbys(const struct ctl *c, struct group *g, node_set among)
 {
 	node_set running = running_replicas(c, g, g->rec.primary) & among;
 
-	for (int node = 0; node < c->node_count; node++)
-		if ((running & node_bit(node)) != 0)
-			g->inst[node].streamed_ms = c->now_ms;
+	for (int node = 0; node < c->node_count; node++) {
+		if ((running & node_bit(node)) == 0)
+			continue;
+		g->inst[node].streamed_ms = c->now_ms;
+		g->inst[node].awaited_ms = 0;
+		g->inst[node].is_unconfirmed = false;
+	}
 }
 
 static void begin_epoch(const struct ctl *c, struct group *g)
@@ -424,6 +461,7 @@ void fsm_committed(struct ctl *c, struct group *g, const struct event *e)
 	struct commit *p = &g->pending;
 	bool is_promoted = g->rec.state == STATE_PROMOTING && g->next.state == STATE_STEADY;
 
+	assert(g->is_committing && p->old_epoch == g->rec.epoch);
 	g->is_committing = false;
 	if (e->u.committed.outcome != COMMIT_DONE) {
 		g->retry_ms = c->now_ms + COMMIT_RETRY_MS;

@@ -1,6 +1,8 @@
 #include "core/control/handover.h"
 
+#include "core/control/force.h"
 #include "core/control/rank.h"
+#include "core/control/reason.h"
 #include "core/control/timeline.h"
 
 #include <stdio.h>
@@ -26,6 +28,32 @@ static bool is_unpromoted(const struct ctl *c, const struct group *g)
 	       timeline_newest(c, g) <= timeline;
 }
 
+/* The new primary could not replay all that it had received, and no replica has confirmed anything for it. After a reboot an
+ * old position proves nothing: it may have served before its disk was restored. */
+static bool has_ended_short(const struct ctl *c, const struct group *g)
+{
+	const struct view_instance *p = &g->inst[g->rec.primary];
+	const struct log_position *start = &g->rec.handover.start;
+	bool is_same_boot = g->ordered_boot != 0 && c->nodes[g->rec.primary].boot == g->ordered_boot;
+
+#ifdef HANDOVER_BREAK_SHORT /* the simulator's self-test must notice */
+	return false;
+#endif
+	if (g->rec.state != STATE_FENCING || !p->is_rolled_back || p->r.position >= start->position)
+		return false;
+	if (p->r.timeline <= start->timeline && !is_same_boot)
+		return false;
+	for (int node = 0; node < c->node_count; node++) {
+		if (g->marks[node].high.timeline > start->timeline)
+			return false;
+		if (node == g->rec.primary || (g->rec.instances & node_bit(node)) == 0)
+			continue;
+		if (g->inst[node].r.timeline > start->timeline || (node != origin_of(g) && !view_is_detached(c, g, node)))
+			return false;
+	}
+	return true;
+}
+
 void handover_begin(const struct ctl *c, const struct group *g, bool is_clean, struct group_record *next)
 {
 	const struct instance_report *r = &g->inst[next->primary].r;
@@ -42,20 +70,22 @@ void handover_begin(const struct ctl *c, const struct group *g, bool is_clean, s
 	next->handover.is_clean = is_clean || stays_clean;
 }
 
-void handover_note_setback(struct group *g, const char *text)
+void handover_note_setback(const struct ctl *c, struct group *g, const char *reason)
 {
-	const char *arrow = strstr(text, " -> ");
+	char cause[256], *arrow;
 
-	if (g->setback[0] == '\0')
-		snprintf(g->setback, sizeof g->setback, "%.*s", (int)(arrow != NULL ? (size_t)(arrow - text) : strlen(text)),
-		         text);
+	if (g->setback[0] != '\0')
+		return;
+	snprintf(cause, sizeof cause, "%s", reason);
+	arrow = strstr(cause, " -> ");
+	if (arrow != NULL)
+		*arrow = '\0';
+	reason_fill(c, g, cause, g->setback, sizeof g->setback);
 }
 
 bool handover_watch(const struct ctl *c, struct group *g, fact_set facts)
 {
-	const char *name = view_node_name(c, g->rec.primary);
 	bool is_serving = (facts & F_UP) != 0 && (facts & F_LEASED) != 0;
-	char text[256];
 
 	if ((g->rec.state != STATE_PROMOTING && g->rec.state != STATE_RESTARTING) || is_serving ||
 	    ((facts & F_FRESH) != 0 && (facts & (F_FAILED | F_LATE)) == 0))
@@ -65,14 +95,14 @@ bool handover_watch(const struct ctl *c, struct group *g, fact_set facts)
 	if (g->trouble_ms != 0)
 		return false;
 	g->trouble_ms = c->now_ms;
+	if (g->rec.handover.origin == 0)
+		return true;
 	if ((facts & F_FRESH) == 0)
-		snprintf(text, sizeof text, "%s became unreachable during its promotion", name);
+		handover_note_setback(c, g, "{primary} became unreachable during its promotion");
 	else if ((facts & F_FAILED) != 0)
-		snprintf(text, sizeof text, "%s cannot be promoted (%s)", name, g->inst[g->rec.primary].r.error);
+		handover_note_setback(c, g, "{primary} cannot be promoted ({error})");
 	else
-		snprintf(text, sizeof text, "%s was not promoted in time", name);
-	if (g->rec.handover.origin != 0)
-		handover_note_setback(g, text);
+		handover_note_setback(c, g, "{primary} was not promoted in time");
 	return true;
 }
 
@@ -99,7 +129,7 @@ bool handover_has_caught_up(const struct ctl *c, const struct group *g, int node
 #ifdef HANDOVER_BREAK_ALL
 	return false;
 #endif
-	if (!is_unpromoted(c, g))
+	if (!is_unpromoted(c, g) && !has_ended_short(c, g))
 		return false;
 	/* A primary that does not stop proves nothing, and must not keep the synchronous replicas waiting. */
 	if (g->rec.state == STATE_FENCING && c->now_ms - g->since_ms > facts_state_limit(STATE_FENCING) &&
@@ -127,23 +157,37 @@ static bool can_start(const struct ctl *c, const struct group *g, int node)
 	       c->nodes[node].boot != 0;
 }
 
+bool handover_is_primary_lost(const struct ctl *c, const struct group *g)
+{
+	if (g->rec.state == STATE_STEADY)
+		return !view_is_fresh(c, g, g->rec.primary);
+	if (g->rec.state == STATE_RESTARTING && g->inst[g->rec.primary].is_rolled_back)
+		return true;
+	return g->rec.state == STATE_FENCING || g->trouble_ms != 0;
+}
+
 bool handover_starts_by_force(const struct ctl *c, const struct group *g, const struct command *cmd, int node)
 {
-	bool is_primary_lost = g->rec.state == STATE_STEADY ? !view_is_fresh(c, g, g->rec.primary)
-	                                                    : g->rec.state == STATE_FENCING || g->trouble_ms != 0;
-
 	return cmd->kind == COMMAND_FAILOVER && cmd->is_forced && (cmd->target == NODE_NONE || cmd->target == node) &&
-	       is_primary_lost && can_start(c, g, node);
+	       handover_is_primary_lost(c, g) && can_start(c, g, node);
 }
 
 node_set handover_forced_starts(const struct ctl *c, const struct group *g)
 {
+	int best = NODE_NONE;
 	node_set nodes = 0;
 
-	if (g->cmd.request_id == 0 || (g->cmd.target == NODE_NONE && rank_best(c, g, true) != NODE_NONE))
+	if (g->cmd.request_id == 0)
 		return 0;
+	if (g->cmd.target == NODE_NONE)
+		best = rank_best(c, g, true);
+#ifdef HANDOVER_BREAK_FORCE
+	if (best != NODE_NONE)
+		return 0;
+#endif
 	for (int node = 0; node < c->node_count; node++)
-		nodes |= handover_starts_by_force(c, g, &g->cmd, node) ? node_bit(node) : 0;
+		if (handover_starts_by_force(c, g, &g->cmd, node) && (best == NODE_NONE || force_may_have_more(g, node, best)))
+			nodes |= node_bit(node);
 	return nodes;
 }
 
@@ -166,14 +210,29 @@ static node_set former_primaries(const struct ctl *c, const struct group *g)
 	return is_sync ? nodes & g->rec.sync_set : nodes;
 }
 
+/* A primary that fell silent during its promotion is not the origin, but may have been promoted all the same. */
+static node_set unnoticed_primaries(const struct ctl *c, const struct group *g)
+{
+	node_set nodes = 0;
+
+	if (g->rec.state != STATE_FENCING && g->trouble_ms == 0)
+		return 0;
+	for (int node = 0; node < c->node_count; node++)
+		if (node != g->rec.primary && g->inst[node].r.promoted_epoch != 0 &&
+		    g->inst[node].r.timeline == g->rec.handover.start.timeline && is_unpromoted(c, g))
+			nodes |= node_bit(node);
+	return nodes;
+}
+
 node_set handover_starts(const struct ctl *c, const struct group *g)
 {
 	int origin = origin_of(g);
 	bool is_needed = origin != NODE_NONE && origin != g->rec.primary &&
 	                 (g->rec.state == STATE_FENCING || g->trouble_ms != 0) &&
-	                 (handover_may_return(g, origin) || is_unpromoted(c, g));
+	                 (handover_may_return(g, origin) || is_unpromoted(c, g) || has_ended_short(c, g));
 
-	return (is_needed ? node_bit(origin) : 0) | handover_forced_starts(c, g) | former_primaries(c, g);
+	return (is_needed ? node_bit(origin) : 0) | handover_forced_starts(c, g) | former_primaries(c, g) |
+	       unnoticed_primaries(c, g);
 }
 
 static fact_set return_facts(const struct ctl *c, const struct group *g)

@@ -12,8 +12,8 @@ void handover_begin(const struct ctl *c, const struct group *g, bool is_clean, s
 /* Notes that the primary does not come up. True if that is new. */
 bool handover_watch(const struct ctl *c, struct group *g, fact_set facts);
 
-/* Keeps the first thing that went wrong in this operation: `text` up to its arrow. */
-void handover_note_setback(struct group *g, const char *text);
+/* Keeps the first thing that went wrong in this operation. reason is a template (reason.h); its cause precedes the arrow. */
+void handover_note_setback(const struct ctl *c, struct group *g, const char *reason);
 
 /* F_RETURNING, F_RETURNED, F_MISSED and F_STARTABLE. */
 fact_set handover_facts(const struct ctl *c, const struct group *g);
@@ -21,7 +21,7 @@ fact_set handover_facts(const struct ctl *c, const struct group *g);
 /* The node was the primary until it stopped cleanly for this switchover. */
 bool handover_may_return(const struct group *g, int node);
 
-/* By their last reports, the primary was never promoted and the node has everything that it has. */
+/* By their last reports, the primary was never promoted, or its promotion ended short, and the node has everything. */
 bool handover_has_caught_up(const struct ctl *c, const struct group *g, int node);
 
 /* The primary has stopped under the order to stop, so its last report is final. */
@@ -29,6 +29,9 @@ bool handover_is_final(const struct ctl *c, const struct group *g);
 
 /* The node did not come up as the primary a moment ago, so the others get their turn first. */
 bool handover_is_held_down(const struct ctl *c, const struct group *g, int node);
+
+/* The primary is unreachable, is being fenced or does not come up. */
+bool handover_is_primary_lost(const struct ctl *c, const struct group *g);
 
 /* The command is a forced failover that would start the node's stopped server. */
 bool handover_starts_by_force(const struct ctl *c, const struct group *g, const struct command *cmd, int node);

@@ -60,10 +60,17 @@ static void judge_store(const struct health_input *in, int working, struct healt
 		health_add(h, HEALTH_NO_LEADER, HEALTH_NO_INDEX, NODE_NONE, "%s", in->no_leader);
 		return;
 	}
+	if (in->blocker != NULL && in->blocker[0] != '\0')
+		health_add(h, HEALTH_STORE_BLOCKED, HEALTH_NO_INDEX, NODE_NONE,
+		           "writes to the store are waiting for session %s: see `store sessions`", in->blocker);
 	h->store_tolerance = spare > 0 ? spare : 0;
 	if (spare > 0 || node_set_count(in->members) == 1)
 		return;
-	if (working < voters)
+	if (spare < 0)
+		health_add(h, HEALTH_STORE_AT_RISK, HEALTH_NO_INDEX, NODE_NONE,
+		           "the stores of %d of %d voters have problems: writes and automatic failover may stop at any time",
+		           voters - working, voters);
+	else if (working < voters)
 		health_add(h, HEALTH_STORE_AT_RISK, HEALTH_NO_INDEX, NODE_NONE,
 		           "only %d of %d voters are working: one more failure stops the store and automatic failover", working,
 		           voters);

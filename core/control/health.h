@@ -35,6 +35,7 @@ enum health_reach {
 	X(HEALTH_STORE_DIVERGED, "store_diverged", HEALTH_DEGRADED, REACH_STORE, "store-diverged")                             \
 	X(HEALTH_STORE_FAILED, "store_failed", HEALTH_DEGRADED, REACH_STORE, "store-failed")                                   \
 	X(HEALTH_STORE_AT_RISK, "store_at_risk", HEALTH_DEGRADED, REACH_STORE | REACH_GROUPS, "store-at-risk")                 \
+	X(HEALTH_STORE_BLOCKED, "store_blocked", HEALTH_DEGRADED, REACH_STORE, "store-blocked")                                \
 	X(HEALTH_HELPER_FAILED, "helper_failed", HEALTH_DEGRADED, REACH_GROUPS, "helper-failed")                               \
 	X(HEALTH_VIP_UNAVAILABLE, "vip_unavailable", HEALTH_DEGRADED, REACH_NONE, "vip-unavailable")                           \
 	X(HEALTH_ROLLED_BACK, "disk_rolled_back", HEALTH_DEGRADED, REACH_NONE, "disk-rolled-back")                             \
@@ -42,6 +43,8 @@ enum health_reach {
 	X(HEALTH_NOT_DURABLE, "not_durable", HEALTH_DEGRADED, REACH_NONE, "not-durable")                                       \
 	X(HEALTH_REPLICA_DOWN, "replica_down", HEALTH_DEGRADED, REACH_NONE, "replica-down")                                    \
 	X(HEALTH_REPLICATION_BROKEN, "replication_broken", HEALTH_DEGRADED, REACH_NONE, "replication-broken")                  \
+	X(HEALTH_PRIMARY_IMPAIRED, "primary_impaired", HEALTH_DEGRADED, REACH_NONE, "primary-impaired")                        \
+	X(HEALTH_REPLICA_UNFIT, "replica_unfit", HEALTH_DEGRADED, REACH_NONE, "replica-unfit")                                 \
 	X(HEALTH_OPERATION_FAILED, "operation_failed", HEALTH_DEGRADED, REACH_NONE, "operation-failed")                        \
 	X(HEALTH_SYNC_DEGRADED, "sync_degraded", HEALTH_DEGRADED, REACH_NONE, "sync-degraded")                                 \
 	X(HEALTH_NO_FAILOVER, "no_failover", HEALTH_DEGRADED, REACH_NONE, "no-failover")                                       \
@@ -50,7 +53,8 @@ enum health_reach {
 	X(HEALTH_UNKNOWN, "unknown", HEALTH_DEGRADED, REACH_STORE | REACH_GROUPS, "health-unknown")                            \
 	X(HEALTH_TOLERANCE_LIMITED, "tolerance_limited", HEALTH_OK, REACH_NONE, "")                                            \
 	X(HEALTH_READ_FALLBACK, "read_vip_on_primary", HEALTH_OK, REACH_NONE, "")                                              \
-	X(HEALTH_UNAUTHENTICATED, "replication_unauthenticated", HEALTH_OK, REACH_NONE, "")
+	X(HEALTH_UNAUTHENTICATED, "replication_unauthenticated", HEALTH_OK, REACH_NONE, "")                                    \
+	X(HEALTH_BACKUP_FAILING, "backup_failing", HEALTH_DEGRADED, REACH_STORE, "backup-failing")
 
 enum health_reason {
 #define X(name, code, level, reach, alert) name,
@@ -102,6 +106,7 @@ struct health_input {
 	node_set members;      /* nodes that were not removed */
 	node_set voters;       /* those whose votes count for leases and in Raft */
 	const char *no_leader; /* borrowed: why no leader holds a quorum's lease; NULL: this node is that leader */
+	const char *blocker;   /* borrowed: the session that blocks the store's writers; NULL or "": none */
 	struct health_node_input nodes[MAX_NODES];
 };
 

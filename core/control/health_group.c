@@ -1,13 +1,14 @@
 #include "core/control/health_group.h"
 
+#include "core/config/replication_auth.h"
 #include "core/control/facts.h"
+#include "core/control/fitness.h"
 #include "core/control/health_finding.h"
 #include "core/control/health_tolerance.h"
 #include "core/control/health_vip.h"
 #include "core/control/rank.h"
+#include "core/control/stall.h"
 #include "core/control/upstream.h"
-
-#define STALL_MS 4000 /* a replica that is behind confirms something sooner, even on a busy host */
 
 /* A group that is being judged. */
 struct subject {
@@ -22,22 +23,13 @@ static bool has_report(const struct subject *s, int node)
 	return view_is_online(s->c, node) && view_is_fresh(s->c, s->g, node) && s->g->inst[node].is_known;
 }
 
-/* The primary has lately reported it as streaming, but what it confirms does not advance. A position of 0 is unknown. */
-static bool is_stalled(const struct subject *s, int node)
-{
-	const struct view_instance *v = &s->g->inst[node];
-
-	return s->c->now_ms - v->streamed_ms <= s->c->profile->silence_ms && v->flushed != 0 &&
-	       s->c->now_ms - v->moved_ms > STALL_MS;
-}
-
 static bool are_commits_stalled(const struct subject *s)
 {
 	const struct instance_report *primary = &s->g->inst[s->g->rec.primary].r;
 	int advancing = 0;
 
 	for (int node = 0; node < s->c->node_count; node++)
-		advancing += (primary->sync_members & node_bit(node)) != 0 && !is_stalled(s, node);
+		advancing += (primary->sync_members & node_bit(node)) != 0 && !stall_is_unconfirmed(s->c, s->g, node);
 	return advancing < primary->sync_count;
 }
 
@@ -102,12 +94,29 @@ static void judge_replica(const struct subject *s, int node, bool has_primary)
 	else if (r->replication != REPLICATION_OK && (has_primary || r->replication != REPLICATION_RECEIVER_FAILED))
 		health_add(s->h, HEALTH_REPLICATION_BROKEN, s->index, node, "replication to %s is broken: %s", name,
 		           r->replication_text);
-	else if (has_primary && is_stalled(s, node))
+	else if (has_primary && stall_is_unconfirmed(s->c, s->g, node))
 		health_add(s->h, HEALTH_REPLICATION_BROKEN, s->index, node,
 		           "the replica on %s is connected and behind, but its position does not advance", name);
 	else if (has_primary && !upstream_reaches(s->c, s->g, node, NODE_NONE))
 		health_add(s->h, HEALTH_REPLICATION_BROKEN, s->index, node,
 		           "the replica on %s is not streaming from the primary", name);
+}
+
+/* judge_replica reports broken replication, which also explains an apply delay. */
+static void judge_fitness(const struct subject *s, int node)
+{
+	const char *name = view_node_name(s->c, node);
+	unfit_set reasons = UNFIT_TO_SERVE;
+	char why[FITNESS_TEXT_SIZE];
+
+	if (!rank_is_working(s->g, node))
+		return;
+	if (s->g->inst[node].r.replication == REPLICATION_OK)
+		reasons |= UNFIT_BIT(UNFIT_APPLY_DELAY);
+	if (node == s->g->rec.primary && fitness_explain_primary(s->c, s->g, why)[0] != '\0')
+		health_add(s->h, HEALTH_PRIMARY_IMPAIRED, s->index, node, "the primary on %s is impaired: %s", name, why);
+	else if (fitness_explain(s->c, s->g, node, reasons, why)[0] != '\0')
+		health_add(s->h, HEALTH_REPLICA_UNFIT, s->index, node, "%s is unfit to take over: %s", name, why);
 }
 
 /* What a primary and a replica have in common. */
@@ -116,6 +125,7 @@ static void judge_instance(const struct subject *s, int node)
 	const struct instance_report *r = &s->g->inst[node].r;
 	const char *name = view_node_name(s->c, node);
 
+	judge_fitness(s, node);
 	if (r->failure[0] != '\0')
 		health_add(s->h, HEALTH_OPERATION_FAILED, s->index, node, "on %s, %s", name, r->failure);
 	else if (r->error[0] != '\0')
@@ -125,6 +135,9 @@ static void judge_instance(const struct subject *s, int node)
 	else if (r->fault != FAULT_NONE)
 		health_add(s->h, HEALTH_REPLICATION_BROKEN, s->index, node, "the copy on %s is unusable: %s", name,
 		           r->fault_text);
+	if (node == s->g->rec.primary && (s->g->failed_verify & node_bit(node)) != 0)
+		health_add(s->h, HEALTH_OPERATION_FAILED, s->index, node, "the data of the primary on %s failed verification",
+		           name);
 	if (r->disk != DISK_FINE)
 		health_add(s->h, HEALTH_DATA_DISK, s->index, node, "the data disk on %s is %s", name,
 		           r->disk == DISK_FULL ? "full" : "not responding");
@@ -162,6 +175,12 @@ static void judge_authentication(const struct subject *s)
 		if ((s->g->rec.instances & node_bit(node)) == 0 || !has_report(s, node) ||
 		    !s->g->inst[node].r.is_address_trusted)
 			continue;
+		if (s->g->inst[node].r.auth == AUTH_REQUIRED) {
+			health_add(s->h, HEALTH_UNAUTHENTICATED, s->index, NODE_NONE,
+			           "streaming is encrypted, but the server trusts the data nodes by address for builds: "
+			           "restrict logins to the data nodes");
+			return;
+		}
 		health_add(s->h, HEALTH_UNAUTHENTICATED, s->index, NODE_NONE,
 		           "replication is authenticated by IP address only, so any user of a data node can read the database: "
 		           "see the group policy replication_auth");

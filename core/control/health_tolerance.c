@@ -3,6 +3,7 @@
 #include "core/control/health_tolerance.h"
 
 #include "core/config/config.h"
+#include "core/control/fitness.h"
 #include "core/control/rank.h"
 #include "core/control/sync_plan.h"
 #include "core/control/upstream.h"
@@ -19,12 +20,14 @@ static bool lower_to(struct tolerance *t, int failures)
 	return true;
 }
 
-/* The ranking may choose such a replica as a last resort, but its promotion cannot be promised. */
-static bool is_broken(const struct group *g, int node)
+/* The ranking may choose an unfit replica as a last resort, but that promises clients nothing. */
+static enum rank_reject check_candidate(const struct ctl *c, const struct group *g, int node)
 {
-	enum inst_replication state = g->inst[node].r.replication;
+	enum rank_reject why = rank_check(c, g, node, false);
 
-	return state == REPLICATION_ERRANT || state == REPLICATION_APPLIER_STOPPED || state == REPLICATION_APPLIER_STUCK;
+	if ((why == RANK_OK || why == RANK_NO_VIP || why == RANK_NOT_SYNC) && fitness_of(c, g, node) != 0)
+		return RANK_UNFIT;
+	return why;
 }
 
 static void limit_by_candidates(const struct ctl *c, const struct group *g, struct tolerance *t)
@@ -34,18 +37,15 @@ static void limit_by_candidates(const struct ctl *c, const struct group *g, stru
 	char text[256];
 
 	for (int node = 0; node < c->node_count; node++)
-		count += rank_check(c, g, node, false) == RANK_OK && !is_broken(g, node);
+		count += check_candidate(c, g, node) == RANK_OK;
 	if (!lower_to(t, count))
 		return;
 	for (int node = 0; node < c->node_count && len < sizeof t->why; node++) {
-		enum rank_reject why = rank_check(c, g, node, false);
+		enum rank_reject why = check_candidate(c, g, node);
 
-		if (why == RANK_OK && is_broken(g, node))
-			snprintf(text, sizeof text, "replication to %s is broken", view_node_name(c, node));
-		else if (why != RANK_OK && why != RANK_NO_INSTANCE && why != RANK_IS_PRIMARY)
-			rank_describe(c, g, node, why, text, sizeof text);
-		else
+		if (why == RANK_OK || why == RANK_NO_INSTANCE || why == RANK_IS_PRIMARY)
 			continue;
+		rank_describe(c, g, node, why, text, sizeof text);
 		len += (size_t)snprintf(t->why + len, sizeof t->why - len, "%s%s", len > 0 ? "; " : "", text);
 	}
 }
@@ -70,12 +70,14 @@ static void limit_by_sync_set(const struct ctl *c, const struct group *g, struct
 
 		if ((committed.of & node_bit(node)) == 0 || !view_is_fresh(c, g, node) || !rank_is_working(g, node))
 			continue;
-		why = rank_check(c, g, node, false);
+		why = check_candidate(c, g, node);
 		if (why == RANK_NO_VIP) /* it is promoted if it is ahead, and a switchover follows */
 			why = RANK_OK;
-		able += why == RANK_OK && !is_broken(g, node);
+		if (why == RANK_UNFIT && (fitness_of(c, g, node) & (UNFIT_TO_SERVE | UNFIT_BIT(UNFIT_REPLICATION))) == 0)
+			why = RANK_OK; /* a slow replica still reports its position */
+		able += why == RANK_OK;
 		/* See rank_ahead(): it may be the only replica that has the last commit. */
-		if (why != RANK_OK && rank_is_reliable(g, node) && lower_to(t, 0))
+		if (why != RANK_OK && why != RANK_UNFIT && rank_is_reliable(g, node) && lower_to(t, 0))
 			snprintf(t->why, sizeof t->why, "a synchronous replica cannot be promoted: %s",
 			         rank_describe(c, g, node, why, text, sizeof text));
 	}

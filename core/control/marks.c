@@ -1,5 +1,7 @@
 #include "core/control/marks.h"
 
+#include "core/control/history_id.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -18,8 +20,12 @@ static struct log_position nearest(struct log_position a, struct log_position b)
 	                             a.position < b.position ? a.position : b.position};
 }
 
-static bool has_reached(const struct instance_report *r, struct log_position goal)
+static bool has_reached(const struct group *g, int node, struct log_position goal)
 {
+	const struct instance_report *r = &g->inst[node].r;
+
+	if (history_id_is_other(g, node))
+		return goal.position == 0;
 	return log_position_reaches(furthest(r->durable, (struct log_position){r->timeline, r->position}), goal);
 }
 
@@ -28,7 +34,7 @@ bool marks_is_behind(const struct group *g, int node)
 #ifdef MARKS_BREAK_REPLICA /* the simulator's self-test must notice */
 	return false;
 #endif
-	return !has_reached(&g->inst[node].r, g->marks[node].high);
+	return !has_reached(g, node, g->marks[node].high);
 }
 
 struct log_position marks_floor(const struct group *g)
@@ -81,7 +87,7 @@ static void detect_rollback(const struct ctl *c, struct group *g, int node)
 	struct mark *m = &g->marks[node];
 	struct log_position goal = node == g->rec.primary ? marks_floor(g) : m->high;
 
-	if (has_reached(&v->r, goal)) {
+	if (has_reached(g, node, goal)) {
 		v->is_rolled_back = m->is_rolled_back = false;
 		return;
 	}
@@ -129,7 +135,7 @@ static void update_mark(const struct ctl *c, struct group *g, int node)
 		return;
 	lower_mark(c, g, node);
 	detect_rollback(c, g, node);
-	if (r->durable.position != 0 && log_position_reaches(r->durable, m->high))
+	if (r->durable.position != 0 && !history_id_is_other(g, node) && log_position_reaches(r->durable, m->high))
 		m->high = r->durable;
 	g->has_new_marks = g->has_new_marks || !is_same_mark(m, &before);
 }
@@ -146,11 +152,8 @@ void marks_update(const struct ctl *c, struct group *g)
 void marks_emit(const struct ctl *c, struct group *g, struct update *u)
 {
 	while (g->rollbacks_due != 0 && u->action_count < UPDATE_MAX_ACTIONS) {
-		struct action *a = &u->actions[u->action_count++];
+		struct action *a = update_add(u, ACTION_WARN, __builtin_ctz(g->rollbacks_due), g->rec.name);
 
-		a->type = ACTION_WARN;
-		a->node = __builtin_ctz(g->rollbacks_due);
-		a->group = g->rec.name;
 		snprintf(a->text, sizeof a->text,
 		         "the disk of %s was rolled back (restored from a snapshot?): it lacks data that it had stored, and "
 		         "cannot become the primary until it has caught up",

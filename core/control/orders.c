@@ -101,6 +101,9 @@ void order_make(const struct ctl *c, const struct group *g, int node, struct ord
 	str_copy(ret->system_id, sizeof ret->system_id, g->rec.system_id);
 	ret->generation = c->generation;
 	ret->epoch = g->rec.epoch;
+	ret->history = g->rec.history;
+	ret->replaced_history = g->rec.replaced_history;
+	ret->keep_epoch = g->rec.keep_epoch;
 	ret->answers = c->nodes[node].heartbeat;
 	ret->answers_incarnation = c->nodes[node].incarnation;
 	ret->step = g->rec.step;

@@ -1,7 +1,9 @@
 #include "core/control/rank.h"
 
 #include "core/config/config.h"
+#include "core/control/fitness.h"
 #include "core/control/handover.h"
+#include "core/control/history_id.h"
 #include "core/control/marks.h"
 #include "core/control/upstream.h"
 #include "core/control/vip.h"
@@ -31,7 +33,9 @@ static const char *reject_text(enum rank_reject r)
 	        [RANK_DELAYED] = "is a delayed replica",
 	        [RANK_FAILED] = "failed to come up as the primary a moment ago",
 	        [RANK_NO_VIP] = "cannot serve the VIP",
+	        [RANK_UNFIT] = "is unfit to take over",
 	        [RANK_FAULT] = "has an unusable copy",
+	        [RANK_HISTORY] = "has data of another history",
 	        [RANK_ROLLED_BACK] = "lacks data that it had stored (disk rolled back, or still replaying)",
 	        [RANK_TIMELINE] = "is on a diverged timeline",
 	        [RANK_BEHIND] = "is too far behind",
@@ -71,7 +75,7 @@ static bool is_unusable(const struct instance_report *r)
 
 bool rank_is_reliable(const struct group *g, int node)
 {
-	return !is_unusable(&g->inst[node].r) && !marks_is_behind(g, node);
+	return !is_unusable(&g->inst[node].r) && !history_id_is_other(g, node) && !marks_is_behind(g, node);
 }
 
 /* Bytes that the primary had written when it was heard last, and node lacks; -1: not known. */
@@ -130,12 +134,15 @@ const char *rank_lag_text(const struct group *g, int64_t n, char *buf, size_t si
 
 char *rank_describe(const struct ctl *c, const struct group *g, int node, enum rank_reject why, char *buf, size_t size)
 {
-	char lag[40], max[40];
+	char lag[40], max[40], unfit[FITNESS_TEXT_SIZE];
 
 	if (why == RANK_NO_VIP && !vip_can_serve(c, g, node, buf, size))
 		return buf;
 	if (why == RANK_FAULT)
 		snprintf(buf, size, "%s %s: %s", view_node_name(c, node), reject_text(why), g->inst[node].r.fault_text);
+	else if (why == RANK_UNFIT)
+		snprintf(buf, size, "%s %s: %s", view_node_name(c, node), reject_text(why),
+		         fitness_explain(c, g, node, UNFIT_ANY, unfit));
 	else if (why != RANK_BEHIND)
 		snprintf(buf, size, "%s %s", view_node_name(c, node), reject_text(why));
 	else if (lag_of(g, node) < 0)
@@ -155,6 +162,8 @@ static enum rank_reject check_server(const struct ctl *c, const struct group *g,
 		return RANK_UNREACHABLE;
 	if (is_unusable(r))
 		return RANK_FAULT;
+	if (history_id_is_other(g, node))
+		return RANK_HISTORY;
 	if (r->process != PROC_RUNNING)
 		return RANK_NOT_RUNNING;
 	if (!rank_is_working(g, node))
@@ -177,6 +186,19 @@ static bool can_keep_primary(const struct ctl *c, const struct group *g)
 	return g->inst[primary].r.process == PROC_STOPPED || (rank_is_working(g, primary) && g->inst[primary].r.is_leased);
 }
 
+/* An unfit replica is passed over only for a primary that serves, or has stopped and has not failed to restart. */
+static bool is_primary_preferred(const struct ctl *c, const struct group *g)
+{
+	int primary = g->rec.primary;
+
+	if (primary == NODE_NONE || g->inst[primary].r.disk != DISK_FINE || c->nodes[primary].is_leaving)
+		return false;
+	if (g->rec.state != STATE_FENCING)
+		return can_keep_primary(c, g);
+	return fence_is_released(c, g) && view_is_online(c, primary) && g->inst[primary].r.process == PROC_STOPPED &&
+	       !g->inst[primary].is_rolled_back && g->failed == 0 && g->rec.handover.origin == 0;
+}
+
 /* Promise 2: only a member of the committed set can hold every acknowledged commit, unless the primary has not come up. */
 static enum rank_reject check_membership(const struct ctl *c, const struct group *g, int node)
 {
@@ -197,7 +219,7 @@ enum rank_reject rank_check(const struct ctl *c, const struct group *g, int node
 		return RANK_NO_INSTANCE;
 	if (node == g->rec.primary)
 		return RANK_IS_PRIMARY;
-	if (c->nodes[node].id.is_maintenance && !may_return)
+	if (c->nodes[node].id.is_maintenance && !may_return && !(is_forced && handover_is_primary_lost(c, g)))
 		return RANK_MAINTENANCE;
 	if (c->nodes[node].is_leaving)
 		return RANK_LEAVING;
@@ -214,16 +236,40 @@ enum rank_reject rank_check(const struct ctl *c, const struct group *g, int node
 		return RANK_ROLLED_BACK;
 	if (why == RANK_OK && !is_forced && vip_bars_switchover(c, g, node) && can_keep_primary(c, g))
 		return RANK_NO_VIP;
+	if (why == RANK_OK && !is_forced && fitness_of(c, g, node) != 0 && is_primary_preferred(c, g))
+		return RANK_UNFIT;
 	if (why != RANK_OK || is_sync || is_forced)
 		return why;
 	return is_astray(g, node) ? RANK_TIMELINE : is_behind(g, node) ? RANK_BEHIND : RANK_OK;
+}
+
+bool rank_is_emergency(const struct ctl *c, const struct group *g)
+{
+	int primary = g->rec.primary;
+
+	if (primary == NODE_NONE)
+		return false;
+	return c->nodes[primary].is_leaving || g->inst[primary].r.disk == DISK_FULL || vip_is_out(c, g) ||
+	       (g->rec.state == STATE_CHECKPOINT && g->rec.prepare_ms == 0);
+}
+
+/* The reasons for which a switchover is refused or abandoned now. */
+static unfit_set switchover_bars(const struct ctl *c, const struct group *g)
+{
+	if (rank_is_emergency(c, g) || g->rec.state == STATE_STOPPING)
+		return UNFIT_BIT(UNFIT_HISTORY) | UNFIT_BIT(UNFIT_PORT);
+	return UNFIT_ANY;
 }
 
 enum rank_reject rank_check_target(const struct ctl *c, const struct group *g, int node)
 {
 	enum rank_reject why = rank_check(c, g, node, true);
 
-	return why == RANK_OK && vip_bars_switchover(c, g, node) ? RANK_NO_VIP : why;
+	if (why == RANK_OK && vip_bars_switchover(c, g, node))
+		return RANK_NO_VIP;
+	if (why == RANK_OK && (fitness_of(c, g, node) & switchover_bars(c, g)) != 0)
+		return RANK_UNFIT;
+	return why;
 }
 
 static bool has_broken_applier(const struct group *g, int node)
@@ -235,6 +281,8 @@ static bool has_broken_applier(const struct group *g, int node)
 
 bool rank_may_sync(const struct ctl *c, const struct group *g, int node)
 {
+	if (history_id_is_other(g, node))
+		return false;
 	return (g->rec.instances & node_bit(node)) != 0 && !c->nodes[node].id.is_maintenance && !rank_is_delayed(g, node) &&
 	       ((g->rec.tags.nofailover | g->rec.tags.nosync) & node_bit(node)) == 0 && g->inst[node].r.fault == FAULT_NONE &&
 	       !has_broken_applier(g, node);
@@ -243,7 +291,7 @@ bool rank_may_sync(const struct ctl *c, const struct group *g, int node)
 /* It would be a primary minutes later: what it has received is replayed first. */
 static bool has_backlog(const struct group *g, int node)
 {
-	return g->inst[node].r.backlog >= LONG_BACKLOG;
+	return g->inst[node].r.backlog >= LONG_BACKLOG || fitness_is_busy(g, node);
 }
 
 /* Is node to be preferred to best? */
@@ -252,17 +300,25 @@ static bool is_better(const struct ctl *c, const struct group *g, bool is_forced
 	int order = rank_compare_position(&g->inst[node].r, &g->inst[best].r);
 	enum inst_disk disk = g->inst[node].r.disk, best_disk = g->inst[best].r.disk;
 	const int *priority = g->rec.tags.priority;
+	unfit_set unfit = fitness_of(c, g, node), best_unfit = fitness_of(c, g, best);
 
 	if (disk != best_disk && (order == 0 || is_forced || !group_is_sync(g)))
 		return disk < best_disk;
+	/* Other unfit replicas are promoted for the data that only they have. No replica could catch up from this one. */
+	if (!is_forced && !group_is_sync(g) && ((unfit ^ best_unfit) & UNFIT_BIT(UNFIT_PORT)) != 0)
+		return (best_unfit & UNFIT_BIT(UNFIT_PORT)) != 0;
 	if (order != 0)
 		return order > 0;
 	if (handover_may_return(g, node) || handover_may_return(g, best))
 		return handover_may_return(g, node);
-	if (has_broken_applier(g, node) != has_broken_applier(g, best))
-		return has_broken_applier(g, best);
+	if (c->nodes[node].id.is_maintenance != c->nodes[best].id.is_maintenance)
+		return c->nodes[best].id.is_maintenance;
 	if (((node_bit(node) | node_bit(best)) & g->failed) != 0)
 		return g->inst[node].failed_ms < g->inst[best].failed_ms;
+	if (unfit != best_unfit)
+		return unfit < best_unfit;
+	if (g->inst[node].r.defects.count != g->inst[best].r.defects.count)
+		return g->inst[node].r.defects.count < g->inst[best].r.defects.count;
 	if (vip_can_serve(c, g, node, NULL, 0) != vip_can_serve(c, g, best, NULL, 0))
 		return vip_can_serve(c, g, node, NULL, 0);
 	if (c->nodes[node].is_store_diverged != c->nodes[best].is_store_diverged)
@@ -298,7 +354,13 @@ int rank_best(const struct ctl *c, const struct group *g, bool is_forced)
 /* Lower is better. */
 static int drawback_of(const struct ctl *c, const struct group *g, int node)
 {
-	return 2 * (int)vip_placement(c, g, node) + c->nodes[node].is_store_diverged;
+	int drawback = rank_check_target(c, g, node) != RANK_OK;
+
+	drawback = 2 * drawback + (fitness_of(c, g, node) != 0);
+	drawback = 3 * drawback + (int)vip_placement(c, g, node);
+	drawback = 2 * drawback + (g->inst[node].r.defects.count > 0);
+	drawback = 2 * drawback + c->nodes[node].is_store_diverged;
+	return 2 * drawback + fitness_is_busy(g, node);
 }
 
 int rank_target(const struct ctl *c, const struct group *g)
@@ -314,40 +376,6 @@ int rank_target(const struct ctl *c, const struct group *g)
 	return best;
 }
 
-bool rank_is_primary_best(const struct ctl *c, const struct group *g)
-{
-	const struct instance_report *p = &g->inst[g->rec.primary].r;
-	struct log_position has = {p->timeline, p->durable.position > p->position ? p->durable.position : p->position};
-	int best = rank_best(c, g, true);
-
-	if (g->cmd.request_id != 0 && g->cmd.target != NODE_NONE)
-		return g->cmd.target == g->rec.primary;
-	if (best == NODE_NONE || has.timeline != g->inst[best].r.timeline)
-		return best == NODE_NONE || has.timeline > g->inst[best].r.timeline;
-	return has.position > g->inst[best].r.position;
-}
-
-int64_t rank_risk(const struct ctl *c, const struct group *g, int node)
-{
-	const struct instance_report *r = &g->inst[node].r;
-	uint64_t most = r->position;
-	int i;
-
-	/* Of another timeline nothing can be said by subtracting. */
-	if (g->rec.primary == NODE_NONE || !g->inst[g->rec.primary].is_known)
-		return -1;
-	for (i = 0; i < c->node_count; i++) {
-		if (g->marks[i].is_rolled_back && g->marks[i].high.position > most)
-			most = g->marks[i].high.position;
-		if (!g->inst[i].is_known || g->inst[i].r.position == 0)
-			continue;
-		if (g->inst[i].r.timeline != r->timeline)
-			return -1;
-		most = g->inst[i].r.position > most ? g->inst[i].r.position : most;
-	}
-	return (int64_t)(most - r->position);
-}
-
 node_set rank_ahead(const struct ctl *c, const struct group *g, bool is_forced)
 {
 	int best = rank_best(c, g, is_forced), node;
@@ -357,7 +385,7 @@ node_set rank_ahead(const struct ctl *c, const struct group *g, bool is_forced)
 	return 0;
 #endif
 	for (node = 0; node < c->node_count && best != NODE_NONE; node++)
-		if ((g->rec.sync_set & node_bit(node)) != 0 && view_is_detached(c, g, node) &&
+		if ((g->rec.sync_set & node_bit(node)) != 0 && view_is_detached(c, g, node) && !history_id_is_other(g, node) &&
 		    rank_compare_position(&g->inst[node].r, &g->inst[best].r) > 0)
 			ahead |= node_bit(node);
 	return ahead;

@@ -23,7 +23,9 @@ enum rank_reject {
 	RANK_DELAYED,
 	RANK_FAILED,      /* it did not come up as the primary a moment ago */
 	RANK_NO_VIP,      /* clients would not reach it; a failover takes it only if the primary cannot be kept */
+	RANK_UNFIT,       /* see fitness.h; the same applies */
 	RANK_FAULT,       /* its copy is incomplete or its position cannot be read */
+	RANK_HISTORY,     /* its history id is not the group's */
 	RANK_ROLLED_BACK, /* it is behind its high-water mark */
 	RANK_TIMELINE,    /* an asynchronous group, and it has another history */
 	RANK_BEHIND       /* the same, and it lacks more than max_lag */
@@ -43,9 +45,6 @@ bool rank_is_working(const struct group *g, int node);
 /* Its position can be trusted, and it still has every commit that it has confirmed. */
 bool rank_is_reliable(const struct group *g, int node);
 
-/* A forced failover should keep the rolled-back primary: the operator names it, or no candidate has more. */
-bool rank_is_primary_best(const struct ctl *c, const struct group *g);
-
 /* It applies changes later than it receives them. */
 bool rank_is_delayed(const struct group *g, int node);
 
@@ -56,24 +55,24 @@ bool rank_has_caught_up(const struct ctl *c, const struct group *g, int node);
  * asked. */
 enum rank_reject rank_check(const struct ctl *c, const struct group *g, int node, bool is_forced);
 
+/* The primary has to go, so a switchover to an unfit replica is better than none. */
+bool rank_is_emergency(const struct ctl *c, const struct group *g);
+
 /* May a switchover go to this node? It is promoted only when it has everything, so the synchronous set is not asked. */
 enum rank_reject rank_check_target(const struct ctl *c, const struct group *g, int node);
 
-/* The target of a switchover that names none, or NODE_NONE: the best candidate, unless clients would reach another one better
- * or its store has diverged. */
+/* The target of a switchover that names none, or NODE_NONE: the best candidate, unless it is unfit, clients would reach
+ * another one better, or its store has diverged. */
 int rank_target(const struct ctl *c, const struct group *g);
 
 /* May commits wait for this node's instance? What a standby alone has must be something that can be promoted. */
 bool rank_may_sync(const struct ctl *c, const struct group *g, int node);
 
-/* The best candidate or NODE_NONE: most advanced, then the one with the better disk, then one without a long backlog, then the
+/* The best candidate or NODE_NONE: most advanced, then by disk, fitness and length of the backlog, then the
  * highest priority, then this controller's own node, then the lowest index. Where loss is accepted, the disk goes first: a
  * server that cannot write is of no use. The one that an operator's failover names is preferred where he may choose: with loss
  * accepted, without synchronous standbys, among equals. */
 int rank_best(const struct ctl *c, const struct group *g, bool is_forced);
-
-/* Bytes that some instance had when it was heard last, the old primary's included, and node lacks; -1: not known. */
-int64_t rank_risk(const struct ctl *c, const struct group *g, int node);
 
 /* Detached members of the committed set with more than the best candidate, though they may not take over themselves: what they
  * have beyond it may have been acknowledged. */

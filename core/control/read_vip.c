@@ -1,6 +1,7 @@
 #include "core/control/read_vip.h"
 
 #include "core/base/str.h"
+#include "core/control/fitness.h"
 #include "core/control/health.h"
 #include "core/control/rank.h"
 #include "core/control/read_lag.h"
@@ -46,6 +47,8 @@ static const char *find_obstacle(const struct ctl *c, const struct group *g, int
 		return "has a server that is not responding";
 	if (!r->is_readable)
 		return "is not running as a replica of the current primary";
+	if ((fitness_of(c, g, node) & UNFIT_TO_SERVE) != 0)
+		return "is unfit to serve clients";
 	return health_is_applying(r) ? NULL : "does not apply changes";
 }
 

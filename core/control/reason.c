@@ -1,6 +1,7 @@
 #include "core/control/reason.h"
 
 #include "core/control/facts.h"
+#include "core/control/force.h"
 #include "core/control/rank.h"
 #include "core/control/reboot.h"
 #include "core/control/vip.h"
@@ -50,7 +51,7 @@ static void explain_vip_stay(const struct ctl *c, const struct group *g, char *b
 static void explain_risk(const struct ctl *c, const struct group *g, char *buf, size_t size)
 {
 	int best = rank_best(c, g, g->cmd.request_id != 0 && g->cmd.is_forced);
-	int64_t bytes = best != NODE_NONE ? rank_risk(c, g, best) : -1;
+	int64_t bytes = best != NODE_NONE ? force_loss_of(c, g, best).amount : -1;
 	char lag[40];
 
 	if (bytes < 0)

@@ -3,6 +3,7 @@
 #ifndef CONTROL_REPORT_H
 #define CONTROL_REPORT_H
 
+#include "core/base/defects.h"
 #include "core/control/names.h"
 #include "core/control/quorum_lease.h"
 #include "core/control/vip_report.h"
@@ -85,9 +86,11 @@ struct instance_report {
 	int received_age_ms;  /* -1: never */
 	uint32_t timeline;
 	uint32_t backlog; /* received and not replayed yet, in kB or transactions; 0: nothing, or not known */
+	uint32_t apply_delay_s; /* how long the oldest change of the backlog has waited; 0: none, or not known */
 	uint64_t position;
 	uint64_t epoch;          /* highest seen */
 	uint64_t promoted_epoch; /* of the last completed promotion */
+	uint64_t history;        /* the id in its data directory; 0: none, or an earlier release */
 	uint64_t lease_epoch;
 	uint64_t detach_epoch; /* epoch of the order under which it detached */
 	uint64_t step;         /* of the last order it took */
@@ -132,6 +135,11 @@ struct instance_report {
 	bool is_async;                     /* a replica whose connection cannot acknowledge commits */
 
 	struct transaction_report transactions[MAX_TRANSACTIONS]; /* the oldest first */
+
+	node_set ports_reached, ports_missed; /* the group's other servers, as this node's probes find their ports */
+	struct defects defects;
+	bool is_inspected; /* every database has been checked since the server started */
+	bool is_stopgap;   /* it has had defects ever since it was a replica */
 
 	bool is_readable;         /* a read-only replica with the group's history */
 	bool is_read_port_closed; /* it should admit clients, but does not; not sent to other nodes */
@@ -249,6 +257,8 @@ struct order {
 	bool is_readable;          /* admit clients while the server is a read-only replica; PRIMARY: it may have */
 	uint64_t read_lease;       /* hold read_vips under this lease value; 0: do not */
 	struct read_vips read_vips;
+	uint64_t history, replaced_history; /* as in the group's record */
+	uint64_t keep_epoch;                /* same */
 	char system_id[NAME_SIZE]; /* "" while the group has none */
 	int vip_count;
 	char vips[MAX_VIPS][48]; /* addresses that go with the primary */

@@ -4,8 +4,10 @@
  * row, one line. */
 /* clang-format off */
 const struct rule rules[] = {
-    /* new: no primary was ever made */
-    {110, STATE_NEW, F_KNOWN | F_FRESH, 0, STATE_CREATING, DO_CREATE, 0, "{primary} becomes the first primary"},
+    /* new: no primary was ever made; a paused one waits for its data to be restored */
+    {105, STATE_NEW, F_DATA_MISSING, F_PAUSED, STATE_NEW, DO_STAY, 2,
+     "the store was restored, but {primary} lacks the database: restore its data directory, or create one with `group unblock`"},
+    {110, STATE_NEW, F_KNOWN | F_FRESH, F_PAUSED, STATE_CREATING, DO_CREATE, 0, "{primary} becomes the first primary"},
     {190, STATE_NEW, 0, 0, STATE_NEW, DO_STAY, 0, "waiting for a report from {primary}, the first primary"},
 
     /* creating: the first primary comes up */
@@ -57,22 +59,19 @@ const struct rule rules[] = {
     {340, STATE_STEADY, F_SWITCHOVER_ASKED | F_TARGET_READY | F_UP, 0, STATE_CHECKPOINT, DO_CHECKPOINT, 0,
      "switchover from {primary} to {target} requested by the operator"},
     {342, STATE_STEADY, F_SWITCHOVER_ASKED, 0, STATE_STEADY, DO_REFUSE, 0, "cannot switch over: {unfit}"},
-    {343, STATE_STEADY, F_VIP_MOVABLE | F_UP | F_TARGET_READY, F_VAIN | F_FAILOVER_ASKED, STATE_CHECKPOINT, DO_CHECKPOINT, 2,
-     "{vip} -> switchover to {target}"},
+    {343, STATE_STEADY, F_CAN_SWITCH | F_VIP_MOVABLE, F_FAILOVER_ASKED, STATE_CHECKPOINT, DO_CHECKPOINT_NOW, 2, "{vip} -> switchover to {target}"},
     {344, STATE_STEADY, F_FAILOVER_ASKED | F_CANDIDATE, 0, STATE_FENCING, DO_FENCE, 1, "failover requested by the operator"},
-    {345, STATE_STEADY, F_LEAVING | F_UP | F_TARGET_READY, F_VAIN, STATE_CHECKPOINT, DO_CHECKPOINT, 0,
-     "{primary} is shutting down -> switchover to {target}"},
+    {345, STATE_STEADY, F_CAN_SWITCH | F_LEAVING, 0, STATE_CHECKPOINT, DO_CHECKPOINT, 0, "{primary} is shutting down -> switchover to {target}"},
     {346, STATE_STEADY, F_FAILOVER_ASKED, 0, STATE_STEADY, DO_REFUSE, 0, "no failover candidate: {why}"},
     {347, STATE_STEADY, F_PLANNED | F_UP | F_TARGET_READY, F_PLAN_LATE, STATE_CHECKPOINT, DO_CHECKPOINT, 0,
      "scheduled switchover from {primary} to {target}"},
-    {348, STATE_STEADY, F_AWAY | F_UP | F_TARGET_READY, F_VAIN, STATE_CHECKPOINT, DO_CHECKPOINT, 0,
-     "{primary} is in maintenance -> switchover to {target}"},
+    {348, STATE_STEADY, F_CAN_SWITCH | F_AWAY, 0, STATE_CHECKPOINT, DO_CHECKPOINT, 0, "{primary} is in maintenance -> switchover to {target}"},
     {349, STATE_STEADY, F_PLANNED | F_PLAN_LATE, 0, STATE_STEADY, DO_DROP_PLAN, 1, "the scheduled switchover was cancelled: {unfit}"},
     {350, STATE_STEADY, F_UP | F_SYNC_MOVES, 0, STATE_STEADY, DO_SYNC_SET, 0, "synchronous replicas: {set}"},
     {351, STATE_STEADY, F_AWAY | F_VAIN | F_UP | F_LEASED, 0, STATE_STEADY, DO_STAY, 1,
      "{primary} is in maintenance but remains the primary: a switchover failed and will be retried later"},
-    {352, STATE_STEADY, F_FULL | F_UP | F_TARGET_READY | F_ROOM, F_VAIN, STATE_CHECKPOINT, DO_CHECKPOINT, 2,
-     "the data disk on {primary} is full -> switchover to {target}"},
+    {352, STATE_STEADY, F_CAN_SWITCH | F_FULL | F_ROOM, 0, STATE_CHECKPOINT, DO_CHECKPOINT_NOW, 2, "the data disk on {primary} is full -> switchover to {target}"},
+    {366, STATE_STEADY, F_CAN_SWITCH | F_RELIEF, 0, STATE_CHECKPOINT, DO_CHECKPOINT, 1, "{primary} was unfit when it was promoted -> switchover to {target}"},
     {353, STATE_STEADY, F_FULL | F_UP | F_LEASED, 0, STATE_STEADY, DO_STAY, 2,
      "the data disk on {primary} is full and no replica with free space can take over: free some space"},
     {354, STATE_STEADY, F_BLOCK | F_HELD | F_UP | F_LEASED, 0, STATE_STEADY, DO_STAY, 2,
@@ -87,7 +86,7 @@ const struct rule rules[] = {
      "commits wait for replicas that are not confirmed synchronous yet: automatic failover is not possible"},
     {360, STATE_STEADY, F_UP | F_LEASED | F_UNPROTECTED, 0, STATE_STEADY, DO_STAY, 1,
      "degraded to asynchronous: no replica is confirmed synchronous"},
-    {370, STATE_STEADY, F_UP | F_LEASED, 0, STATE_STEADY, DO_STAY, 0, ""},
+    {RULE_HEALTHY, STATE_STEADY, F_UP | F_LEASED, 0, STATE_STEADY, DO_STAY, 0, ""},
     {380, STATE_STEADY, F_UP, 0, STATE_STEADY, DO_STAY, 1, "{primary} does not hold the lease yet: clients cannot reach it"},
     {390, STATE_STEADY, 0, 0, STATE_STEADY, DO_STAY, 1, "{primary} is not running as the primary of this epoch"},
 
@@ -160,6 +159,7 @@ const struct rule rules[] = {
     {690, STATE_PROMOTING, 0, 0, STATE_PROMOTING, DO_STAY, 0, "{primary} is being promoted"},
 
     /* checkpoint: a switchover writes out what it can while clients still work */
+    {702, STATE_CHECKPOINT, F_UP | F_TARGET_READY | F_TARGET_BUSY, 0, STATE_CHECKPOINT, DO_STAY, 0, "waiting for {target} to apply its backlog before writes stop"},
     {705, STATE_CHECKPOINT, F_CHECKPOINTED | F_TARGET_READY | F_UNPREPARED, 0, STATE_STOPPING, DO_STOP_OLD, 1,
      "{unprepared} did not acknowledge the switchover in time -> {primary} stops writes for {target}"},
     {710, STATE_CHECKPOINT, F_CHECKPOINTED | F_TARGET_READY, F_AWAITED, STATE_STOPPING, DO_STOP_OLD, 0, "{primary} stops writes for {target}"},
@@ -196,6 +196,7 @@ const char *rule_action_words(enum rule_action a)
 	        [DO_PROMOTE_BEST] = "commit a new epoch for the best candidate, promote it",
 	        [DO_PROMOTE_SAME] = "commit a new epoch for the same primary, promote it",
 	        [DO_CHECKPOINT] = "checkpoint on the primary",
+	        [DO_CHECKPOINT_NOW] = "checkpoint on the primary, do not wait for subscribers",
 	        [DO_STOP_OLD] = "stop the old primary cleanly",
 	        [DO_PROMOTE_TARGET] = "commit a new epoch for the target, promote it",
 	        [DO_FINISH] = "close the operation: ok",
@@ -213,7 +214,7 @@ enum notice rule_notice(const struct rule *r)
 {
 	if (r->action == DO_FENCE)
 		return NOTICE_FAILOVER;
-	if (r->action == DO_CHECKPOINT && r->severity < 2) /* a full disk or an unreachable VIP does not wait */
+	if (r->action == DO_CHECKPOINT)
 		return NOTICE_PREPARE;
 	if ((r->action == DO_FINISH || r->action == DO_ABANDON) && r->next == STATE_STEADY)
 		return NOTICE_PRIMARY;
@@ -261,8 +262,9 @@ int rules_check(struct err *e)
 		for (j = 0; j < sizeof asked / sizeof asked[0]; j++)
 			if (is_waiting(&rules[i], asked[j]))
 				return err_set(e, ERR_INVAL, "rule %d lets a command wait", rules[i].number);
-		if (i > 0 && rules[i].number <= rules[i - 1].number)
-			return err_set(e, ERR_INVAL, "rule %d: numbers must grow", rules[i].number);
+		for (j = 0; j < i; j++)
+			if (rules[j].number == rules[i].number)
+				return err_set(e, ERR_INVAL, "two rules have the number %d", rules[i].number);
 		if ((rules[i].need & rules[i].bar) != 0)
 			return err_set(e, ERR_INVAL, "rule %d needs and bars the same fact", rules[i].number);
 		if (is_last != (rules[i].need == 0 && rules[i].bar == 0))

@@ -14,6 +14,7 @@ enum rule_action {
 	DO_PROMOTE_BEST,   /* new epoch for the best candidate */
 	DO_PROMOTE_SAME,   /* new epoch for the same primary, on its rolled-back disk */
 	DO_CHECKPOINT,     /* begin a switchover */
+	DO_CHECKPOINT_NOW, /* begin a switchover that does not wait for subscribers */
 	DO_STOP_OLD,       /* switchover: stop writes */
 	DO_PROMOTE_TARGET, /* new epoch for the target */
 	DO_FINISH,         /* the operation has succeeded */
@@ -27,7 +28,7 @@ enum rule_action {
 const char *rule_action_words(enum rule_action a);
 
 struct rule {
-	int number; /* stable, with gaps; event rows carry it */
+	int number; /* unique, in any order, and never changed: event rows carry it */
 	enum group_state state;
 	fact_set need; /* all of these hold (0: don't care) */
 	fact_set bar;  /* none of these holds */
@@ -47,7 +48,7 @@ enum notice rule_notice(const struct rule *r);
 /* The first rule of the state whose guards hold; never NULL (each state ends in a row without guards). */
 const struct rule *rules_find(enum group_state state, fact_set facts);
 
-/* Check the table: numbers grow, no row is shadowed by an earlier one of its state, each state ends in a row without guards,
+/* Check the table: numbers are unique, no row is shadowed by an earlier one of its state, each state ends in a row without guards,
  * no command waits in the steady state. ERR_INVAL names the rule. */
 int rules_check(struct err *e) MUST_USE;
 

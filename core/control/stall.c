@@ -1,9 +1,13 @@
 #include "core/control/stall.h"
 
+#include "core/config/config.h"
 #include "core/control/rank.h"
 
 /* Replicas whose disks stall again and again must not keep a dead primary in place for ever. */
 #define LIMIT_MS 300000
+
+#define CONFIRM_MS 4000 /* a replica that is behind confirms something sooner, even on a busy host */
+#define RECENT_MS  1500
 
 /* A report that was sent just before the stall shows nothing yet, so its own age counts too. */
 static bool is_stalled(const struct ctl *c, const struct view_instance *v)
@@ -42,4 +46,54 @@ bool stall_is_resuming(const struct ctl *c, const struct group *g)
 		if ((node != primary || node == c->self) && view_is_fresh(c, g, node) && g->inst[node].r.was_paused)
 			return true;
 	return false;
+}
+
+/* It receives through a connection that does not acknowledge, and may have to apply its backlog before it can change that. */
+static bool cannot_acknowledge(const struct group *g, int node)
+{
+	const struct view_instance *v = &g->inst[node];
+	bool is_member = (g->inst[g->rec.primary].r.sync_members & node_bit(node)) != 0;
+
+	return (is_member || v->is_unconfirmed) && v->r.is_async && v->r.apply_delay_s > CONFIRM_MS / 1000;
+}
+
+/* A position in transactions does not move while a large one is being sent, and the primary may not know it (0). Then the
+ * replica's own report decides. */
+static bool is_confirming(const struct group *g, const struct standby_report *s, int64_t now_ms)
+{
+	const struct view_instance *v = &g->inst[s->node];
+
+	if (s->flushed >= g->inst[g->rec.primary].r.position ||
+	    (s->flushed != 0 && v->flushed != 0 && s->flushed != v->flushed))
+		return true;
+	if (config_counts_transactions(g->rec.engine))
+		return v->r.received_age_ms >= 0 && v->r.received_age_ms + (now_ms - v->seen_ms) <= RECENT_MS;
+	return s->flushed == 0;
+}
+
+/* A primary that hangs sends nothing. Blaming its replicas would empty the synchronous set just before a failover needs it. */
+void stall_note_standby(struct group *g, const struct standby_report *s, int64_t now_ms)
+{
+	const struct instance_report *primary = &g->inst[g->rec.primary].r;
+	struct view_instance *v = &g->inst[s->node];
+
+	if (is_confirming(g, s, now_ms) && !cannot_acknowledge(g, s->node)) {
+		v->awaited_ms = 0;
+		v->is_unconfirmed = false;
+	} else if (v->awaited_ms == 0 || primary->probe_age_ms > RECENT_MS || primary->disk_age_ms > DISK_STALL_MS ||
+	           primary->was_paused) {
+		v->awaited_ms = now_ms;
+	} else if (now_ms - v->awaited_ms > CONFIRM_MS) {
+		v->is_unconfirmed = true;
+	}
+}
+
+bool stall_is_unconfirmed(const struct ctl *c, const struct group *g, int node)
+{
+	const struct view_instance *v = &g->inst[node];
+	/* The wait goes on after a disconnect, so that the two grace periods do not add up. */
+	bool is_disconnected = g->rec.primary != NODE_NONE && v->streamed_ms < g->inst[g->rec.primary].seen_ms;
+	bool is_overdue = is_disconnected && v->awaited_ms != 0 && c->now_ms - v->awaited_ms > CONFIRM_MS;
+
+	return (v->is_unconfirmed || is_overdue) && c->now_ms - v->streamed_ms <= c->profile->silence_ms;
 }

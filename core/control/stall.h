@@ -1,5 +1,5 @@
-/* Recognizes stalls that the primary shares with its replicas: shared storage, or virtual machines that were paused together.
- * A failover would not help then (docs/adr/0034). Pure: reads the view. */
+/* Tells whose stall it is. A replica's own takes it out of the synchronous set. One that the primary shares with its replicas,
+ * as with shared storage or virtual machines that were paused together, is no reason for a failover (docs/adr/0034). */
 #ifndef CONTROL_STALL_H
 #define CONTROL_STALL_H
 
@@ -10,5 +10,11 @@ bool stall_is_shared(const struct ctl *c, const struct group *g);
 
 /* Another host was paused a moment ago, and the primary's was too or has not been heard since. */
 bool stall_is_resuming(const struct ctl *c, const struct group *g);
+
+/* For each streaming standby in a new report of the primary, before the view takes the standby's position. */
+void stall_note_standby(struct group *g, const struct standby_report *s, int64_t now_ms);
+
+/* The replica is connected to a working primary, and is behind but confirms nothing. */
+bool stall_is_unconfirmed(const struct ctl *c, const struct group *g, int node);
 
 #endif

@@ -41,12 +41,23 @@ struct view_node {
 	struct vip_reports vips;
 };
 
+/* A replica's position beyond the primary's, and the wait for a newer report of the primary (history_id.c). */
+struct lead {
+	uint64_t position; /* 0: none */
+	int64_t seen_ms;
+	uint64_t step, incarnation, heartbeat; /* of the group and of the primary's node */
+	uint32_t rebuilds;                     /* of the replica */
+	bool is_proved;
+};
+
 struct view_instance {
 	bool is_known;           /* reported at least once */
 	int64_t seen_ms;         /* when; before the first report the start of this leadership */
 	int64_t streamed_ms;     /* when its primary last reported it streaming */
 	uint64_t flushed;        /* what it has on disk, as its primary last reported */
 	int64_t moved_ms;        /* when that last grew, or was all there is */
+	int64_t awaited_ms;      /* since when the primary has waited for its next confirmation; 0: it does not */
+	bool is_unconfirmed;     /* that has lasted too long (stall.h) */
 	int64_t replayed_ms;     /* when its backlog last shrank */
 	int64_t reinit_until_ms; /* an operator wants a fresh copy of it: said in orders until then */
 	uint32_t reinit_after; /* or until it has finished more rebuilds than these, so that the next request is seen as new */
@@ -57,6 +68,7 @@ struct view_instance {
 	bool is_rolled_back;     /* proved by this run of its node; a restarted node may have another disk */
 	int64_t working_ms;      /* when it was last known to work as the primary; 0: never */
 	int64_t failed_ms;       /* when it last failed to come up as the primary; 0: never */
+	struct lead lead;
 	struct instance_report r;
 };
 
@@ -120,6 +132,7 @@ struct group {
 	char setback[192];     /* what first went wrong in this operation; "" */
 	int64_t vip_outage_ms; /* since when clients cannot reach the primary (vip.h); 0: they can */
 	struct read_view reads;
+	node_set failed_verify; /* `group verify` found their data different or damaged */
 };
 
 struct reply_due {
@@ -207,6 +220,9 @@ void fsm_committed(struct ctl *c, struct group *g, const struct event *e);
 /* Take an operator's command (or queue the reply that refuses it). */
 void fsm_command(struct ctl *c, struct group *g, const struct command *cmd);
 void fsm_reply(struct ctl *c, const struct reply_due *r);
+
+/* Appends an action, for which u must have room. group is borrowed. */
+struct action *update_add(struct update *u, enum action_type type, int node, const char *group);
 
 /* What node's instance shall be now, by the committed record. */
 /* The primary runs and can be copied. */

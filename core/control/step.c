@@ -161,6 +161,17 @@ void ctl_heard(struct ctl *c, const struct heartbeat *hb, int64_t at_ms)
 	c->now_ms = c->start_ms;
 }
 
+struct action *update_add(struct update *u, enum action_type type, int node, const char *group)
+{
+	struct action *a = &u->actions[u->action_count++];
+
+	assert(u->action_count <= UPDATE_MAX_ACTIONS);
+	a->type = type;
+	a->node = node;
+	a->group = group;
+	return a;
+}
+
 static void emit_commits(struct ctl *c, struct update *u)
 {
 	size_t i;
@@ -179,10 +190,8 @@ static void emit_replies(struct ctl *c, struct update *u)
 
 	for (i = 0; i < c->reply_count && u->action_count < UPDATE_MAX_ACTIONS; i++) {
 		const struct group_record *g = ctl_find_group(c, c->replies[i].group);
-		struct action *a = &u->actions[u->action_count++];
+		struct action *a = update_add(u, ACTION_REPLY, NODE_NONE, g != NULL ? g->name : NULL);
 
-		a->type = ACTION_REPLY;
-		a->group = g != NULL ? g->name : NULL;
 		a->request_id = c->replies[i].request_id;
 		a->op_id = c->replies[i].op_id;
 		a->code = c->replies[i].code;
@@ -198,17 +207,11 @@ static void emit_orders(struct ctl *c, struct group *g, struct update *u)
 	int node;
 
 	for (node = 0; node < c->node_count && u->action_count < UPDATE_MAX_ACTIONS; node++) {
-		struct action *a;
-
 		if ((g->due & g->rec.instances & node_bit(node)) == 0 || !c->nodes[node].is_heard)
 			continue;
 		g->due &= ~node_bit(node);
 		g->ordered_ms[node] = c->now_ms;
-		a = &u->actions[u->action_count++];
-		a->type = ACTION_ORDER;
-		a->node = node;
-		a->group = g->rec.name;
-		order_make(c, g, node, &a->order);
+		order_make(c, g, node, &update_add(u, ACTION_ORDER, node, g->rec.name)->order);
 	}
 }
 
@@ -218,18 +221,14 @@ static void emit_transfer(struct ctl *c, struct update *u)
 	const struct group *g = c->groups;
 	struct action *a;
 
-	if (c->group_count == 0 || g->rec.state != STATE_STEADY || g->rec.reason[0] != '\0' || g->is_committing ||
-	    g->cmd.request_id != 0)
+	if (c->group_count == 0 || g->rec.rule != RULE_HEALTHY || g->is_committing || g->cmd.request_id != 0)
 		return;
 	if (g->rec.primary == c->self || !view_is_online(c, g->rec.primary) || c->now_ms - c->transfer_ms < TRANSFER_PAUSE_MS)
 		return;
 	if (u->action_count == UPDATE_MAX_ACTIONS || vip_placement(c, NULL, g->rec.primary) > vip_placement(c, NULL, c->self))
 		return;
 	c->transfer_ms = c->now_ms;
-	a = &u->actions[u->action_count++];
-	a->type = ACTION_TRANSFER;
-	a->node = g->rec.primary;
-	a->group = g->rec.name;
+	a = update_add(u, ACTION_TRANSFER, g->rec.primary, g->rec.name);
 	str_copy(a->text, sizeof a->text, "the primary runs on that node");
 }
 
@@ -316,9 +315,14 @@ const struct instance_report *ctl_instance(const struct ctl *c, size_t group, in
 bool ctl_can_hand_over(const struct ctl *c, size_t group, char *why, size_t size)
 {
 	const struct group *g = &c->groups[group];
+	int target = rank_target(c, g);
 
+	if (target != NODE_NONE && rank_check_target(c, g, target) == RANK_UNFIT) {
+		rank_describe(c, g, target, RANK_UNFIT, why, size);
+		return false;
+	}
 	rank_explain(c, g, true, why, size);
-	return rank_best(c, g, true) != NODE_NONE;
+	return target != NODE_NONE;
 }
 
 bool ctl_is_blocked(const struct ctl *c, size_t group, char *text, size_t size)

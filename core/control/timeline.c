@@ -67,10 +67,7 @@ void timeline_emit(const struct ctl *c, struct group *g, struct update *u)
 	if (!g->is_skip_due || u->action_count == UPDATE_MAX_ACTIONS)
 		return;
 	g->is_skip_due = false;
-	a = &u->actions[u->action_count++];
-	a->type = ACTION_WARN;
-	a->node = g->rec.primary;
-	a->group = g->rec.name;
+	a = update_add(u, ACTION_WARN, g->rec.primary, g->rec.name);
 	snprintf(a->text, sizeof a->text,
 	         "%s skipped to timeline %u, because an earlier primary may have used the previous number: take a new base "
 	         "backup, since a restore from streamed WAL stops at the gap",

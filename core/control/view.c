@@ -1,4 +1,5 @@
 /* What the controller sees: who was heard when, what each instance reported last. */
+#include "core/control/stall.h"
 #include "core/control/state.h"
 
 #include "core/control/outage.h"
@@ -89,6 +90,7 @@ static void note_streaming(struct group *g, const struct instance_report *r, int
 		if (!s->is_streaming || s->node < 0 || s->node >= MAX_NODES)
 			continue;
 		v = &g->inst[s->node];
+		stall_note_standby(g, s, now_ms);
 		v->streamed_ms = now_ms;
 		if (s->flushed != v->flushed || s->flushed >= r->position)
 			v->moved_ms = now_ms;

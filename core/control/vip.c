@@ -413,10 +413,8 @@ void vip_emit_transfer(struct ctl *c, struct update *u)
 		return;
 	c->transfer_ms = c->now_ms;
 	vip_explain_outage(c, NULL, outage, sizeof outage);
-	warn = &u->actions[u->action_count++];
-	*warn = (struct action){.type = ACTION_WARN, .node = c->self, .group = ""};
+	warn = update_add(u, ACTION_WARN, c->self, "");
 	snprintf(warn->text, sizeof warn->text, "%s -> leadership moves to %.39s", outage, view_node_name(c, node));
-	transfer = &u->actions[u->action_count++];
-	*transfer = (struct action){.type = ACTION_TRANSFER, .node = node, .group = ""};
+	transfer = update_add(u, ACTION_TRANSFER, node, "");
 	snprintf(transfer->text, sizeof transfer->text, "%s", outage);
 }

@@ -1,5 +1,6 @@
 #include "core/crypto/trust_files.h"
 
+#include "core/base/file.h"
 #include "core/base/log.h"
 #include "core/config/replication_auth.h"
 #include "core/crypto/pki.h"
@@ -50,25 +51,6 @@ static int make_dir(const char *path, const struct passwd *owner, mode_t mode, s
 	return rc;
 }
 
-/* Of state_dir, mode 0755, as far as they are missing. */
-static int make_parents(const char *dir, struct err *e)
-{
-	char *copy = mem_strdup(dir), *slash = copy;
-	int rc = ERR_OK;
-
-	while (rc == ERR_OK && slash != NULL) {
-		slash = strchr(slash + 1, '/');
-		if (slash != NULL)
-			*slash = '\0';
-		if (mkdir(copy, 0755) != 0 && errno != EEXIST)
-			rc = err_sys(e, errno, "could not create directory %s", copy);
-		if (slash != NULL)
-			*slash = '/';
-	}
-	free(copy);
-	return rc;
-}
-
 int trust_files_make_dirs(const struct config *c, struct err *e)
 {
 	const struct passwd *owner = NULL;
@@ -78,7 +60,7 @@ int trust_files_make_dirs(const struct config *c, struct err *e)
 	if (geteuid() == 0 && c->user != NULL && (owner = getpwnam(c->user)) == NULL)
 		return err_set(e, ERR_NOTFOUND, "user: the OS user \"%s\" does not exist: create it or specify another user",
 		               c->user);
-	rc = make_parents(c->state_dir, e);
+	rc = file_make_dirs(c->state_dir, 0755, e);
 	snprintf(path, sizeof path, "%s/tls", c->state_dir);
 	if (rc == ERR_OK)
 		rc = make_dir(path, owner, 0700, e);

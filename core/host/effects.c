@@ -8,6 +8,7 @@
 #include "core/host/leader_lease.h"
 #include "core/host/member.h"
 #include "core/host/own_catalog.h"
+#include "core/host/port_probe.h"
 #include "core/host/saved_state.h"
 #include "core/host/vip_monitor.h"
 #include "core/host/watchdog_run.h"
@@ -45,6 +46,8 @@ void effects_heartbeat(const struct heartbeat *hb)
 	char *json;
 
 	fill_extra(&x);
+	for (size_t i = 0; i < hb->report_count; i++)
+		port_probe_fill(&hb->reports[i]);
 	json = codec_heartbeat(this_node->config, hb, &x);
 	outbox_send_peers(json);
 	free(json);

@@ -11,13 +11,16 @@ static bool is_report_sound(const struct dbd_report *r)
 	size_t i;
 
 	if (r->process > DBD_PROC_STOPPING || r->role > DBD_ROLE_REPLICA || r->standby_count > DBD_MAX_STANDBYS ||
-	    r->disk > DBD_DISK_HANGS || r->fault > DBD_FAULT_NOT_DURABLE || r->replication > DBD_REPLICATION_RECEIVER_FAILED)
+	    r->disk > DBD_DISK_HANGS || r->fault > DBD_FAULT_NOT_DURABLE || r->replication > DBD_REPLICATION_LOGIN_REFUSED)
 		return false;
 	for (i = 0; i < r->standby_count; i++)
 		if (!IS_ENDED(r->standbys[i].name))
 			return false;
 	for (i = 0; i < DBD_TRANSACTIONS; i++)
 		if (!IS_ENDED(r->transactions[i].session))
+			return false;
+	for (i = 0; i < r->defects.count; i++)
+		if (i == DEFECTS_MAX || !IS_ENDED(r->defects.list[i].text))
 			return false;
 	return IS_ENDED(r->system_id) && IS_ENDED(r->upstream) && IS_ENDED(r->sync_members) && IS_ENDED(r->position_text) &&
 	       IS_ENDED(r->last_error) && IS_ENDED(r->config_text) && IS_ENDED(r->fault_text) &&
@@ -26,7 +29,7 @@ static bool is_report_sound(const struct dbd_report *r)
 
 bool dbd_msg_is_busy(const struct dbd_msg *m)
 {
-	return m->type == DBD_REPLY && m->rc == ERR_REFUSED && strncmp(m->text, "busy with ", 10) == 0;
+	return m->type == DBD_REPLY && m->rc == ERR_REFUSED && m->mode == DBD_REPLY_BUSY;
 }
 
 bool dbd_msg_is_sound(const struct dbd_msg *m)

@@ -2,16 +2,18 @@
  * control sends requests (seq > 0); the guard answers each exactly once with DBD_REPLY of the same seq, verbs when they have
  * ended. DBD_REPORT (seq 0) comes unasked: at once when the process, role or running verb changes, else every report interval.
  * Replies carry the report as well, as it is after the verb.
- * At most one verb is in progress; another one meanwhile is answered ERR_REFUSED "busy with ...". DBD_STOP interrupts any verb.
- */
+ * At most one verb is in progress; another one meanwhile is answered ERR_REFUSED with mode DBD_REPLY_BUSY.
+ * DBD_STOP interrupts any verb. */
 #ifndef BASE_DBD_MSG_H
 #define BASE_DBD_MSG_H
+
+#include "core/base/defects.h"
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#define DBD_MSG_VERSION  3
+#define DBD_MSG_VERSION  4
 #define DBD_NAME_SIZE    40
 #define DBD_HOST_SIZE    64
 #define DBD_MAX_STANDBYS 8
@@ -67,6 +69,9 @@ enum dbd_msg_type {
 
 /* The mode of DBD_PROMOTE. In every mode the server ends up on the ordered timeline (0: the next free one) or, where it has
  * begun that timeline already, continues on it: one order never begins two timelines. */
+/* The mode of a REWIND or REBUILD that keeps the old files whole, because the peer's may be damaged. */
+#define DBD_REJOIN_KEEP 1
+
 enum dbd_promote_mode {
 	DBD_PROMOTE_PLAIN = 0,
 	/* A server that was shut down cleanly as a primary starts directly as a primary, on its own timeline and without
@@ -94,7 +99,8 @@ enum dbd_replication {
 	DBD_REPLICATION_APPLIER_STOPPED, /* by an error or by an administrator */
 	DBD_REPLICATION_APPLIER_PAUSED,  /* replay is paused; a promotion resumes it */
 	DBD_REPLICATION_APPLIER_STUCK,   /* it runs and has a backlog, but has applied nothing for a long time */
-	DBD_REPLICATION_RECEIVER_FAILED  /* it does not stream from its upstream, and the server says why */
+	DBD_REPLICATION_RECEIVER_FAILED, /* it does not stream from its upstream, and the server says why */
+	DBD_REPLICATION_LOGIN_REFUSED    /* the same, because the upstream denies access */
 };
 
 enum dbd_stop_mode { DBD_STOP_FAST = 1, DBD_STOP_IMMEDIATE };
@@ -113,6 +119,9 @@ enum dbd_role { DBD_ROLE_UNKNOWN = 0, DBD_ROLE_PRIMARY, DBD_ROLE_REPLICA };
 #define DBD_FOREIGN_DATA                                                                                                       \
 	"the data directory belongs to system identifier %.39s, but the group's is %.39s: move it away to have it "            \
 	"reinitialized"
+
+/* The history id of a directory that was found to have diverged. No group has it. */
+#define DBD_HISTORY_DIVERGED 1
 
 /* A standby as its primary sees it. */
 struct dbd_standby {
@@ -147,6 +156,7 @@ struct dbd_report {
 	uint64_t epoch;          /* highest epoch seen, from disk */
 	uint64_t promoted_epoch; /* epoch of the last completed promotion here, from disk; 0: never, or undone by REWIND or
 	                            REBUILD */
+	uint64_t history;        /* the id in the data directory; 0: none */
 	char system_id[DBD_NAME_SIZE];
 	char upstream[DBD_NAME_SIZE];                        /* node it is set to receive from; "": nobody */
 	char sync_members[DBD_MAX_STANDBYS * DBD_NAME_SIZE]; /* comma separated, as in force in the server */
@@ -183,13 +193,20 @@ struct dbd_report {
 	char rebuild_error[192];    /* why the last of `rebuilds` failed; "": it succeeded */
 	uint32_t rebuilds;          /* that have succeeded or failed since mha-dbd started; interrupted ones do not count */
 	uint8_t is_lease_expired;   /* that is why the guard has stopped the server; until the next start */
+	uint16_t apply_delay_s;     /* replica: how long the oldest change that it has received has waited to be applied */
 	int32_t disk_age_ms;        /* since a synchronous write to the data directory last completed; 0: no server runs */
 	uint8_t auth;               /* enum replication_auth: the group's mode, once it is in force here */
 	uint8_t is_address_trusted; /* a peer's address is enough to replicate from this server */
 	uint8_t is_async;           /* a replica whose connection cannot acknowledge commits, even if it is in sync_members */
 
 	struct dbd_transaction transactions[DBD_TRANSACTIONS]; /* the oldest first */
+
+	struct defects defects; /* as last found; they outlast a stop */
+	uint8_t is_inspected;   /* every database has been checked since the server started */
+	uint8_t is_stopgap;     /* it has had defects ever since it was a replica */
 };
+
+#define DBD_REPLY_BUSY 1 /* the mode of a reply: another verb is in progress */
 
 struct dbd_msg {
 	uint16_t version;
@@ -213,6 +230,7 @@ struct dbd_msg {
 	struct dbd_report report;                            /* PROMOTE: only its timeline, the one to begin; 0: any */
 
 	int32_t drain_ms; /* a fast STOP of a primary: open transactions get this long to finish first */
+	uint64_t history; /* the group's history id; 0: none */
 };
 
 /* A reply that says nothing of the verb: another one is in progress. */

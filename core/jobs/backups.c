@@ -20,6 +20,7 @@ static struct {
 	struct http_request *http; /* who waits for the end, NULL */
 	bool is_running;           /* mha_backup was asked for, its end was not seen */
 	bool is_asking;
+	backups_dump_cb *dumped;   /* NULL: the running one is an ordinary backup */
 	int64_t poll_ms, retry_ms; /* CLOCK_BOOTTIME */
 	uint64_t generation;       /* under which last_wall_ms was read */
 	int64_t last_wall_ms;      /* begin of the newest good one, of any node */
@@ -28,8 +29,18 @@ static struct {
 	uint64_t data_bytes;       /* same: of the databases in it */
 } backups;
 
+static bool end_dump(const char *error, int64_t dump_ms)
+{
+	if (backups.dumped == NULL)
+		return false;
+	backups.dumped(error, dump_ms);
+	backups.dumped = NULL;
+	return true;
+}
+
 static void answer_error(enum err_code code, const char *text)
 {
+	end_dump(text[0] != '\0' ? text : "the store did not respond", 0);
 	if (backups.http != NULL)
 		api_error(backups.http, code, text, "see the log of this node and `mha-shell store status`");
 	backups.http = NULL;
@@ -60,6 +71,8 @@ static void ended(const PGresult *res)
 	bool is_ok = strcmp(PQgetvalue(res, 0, 0), "ok") == 0;
 
 	backups.is_running = false;
+	if (end_dump(PQgetvalue(res, 0, 7), records_number(res, 0, 5)))
+		return;
 	if (is_ok)
 		backups.last_wall_ms = records_number(res, 0, 4);
 	else
@@ -132,6 +145,22 @@ void backups_begin(const char *to, struct http_request *r)
 	backups.phase[0] = '\0';
 	backups.data_bytes = 0;
 	records_query(sql_bind("CALL mha_backup(?)", to), CALL_MS, begun, NULL);
+}
+
+void backups_dump(const char *path, backups_dump_cb *cb)
+{
+	backups.dumped = cb;
+	backups_begin(path, NULL);
+}
+
+bool backups_is_busy(void)
+{
+	return backups.is_running || backups.is_asking;
+}
+
+bool backups_is_dumping(void)
+{
+	return backups.dumped != NULL;
 }
 
 /* --- schedule --- */

@@ -179,7 +179,7 @@ static void look(size_t index, struct rolling_view *v)
 	unsigned i;
 
 	*v = (struct rolling_view){.primary = g->primary,
-	                           .is_healthy = g->state == STATE_STEADY && g->reason[0] == '\0' && g->op == OP_NONE,
+	                           .is_healthy = g->rule == RULE_HEALTHY && g->op == OP_NONE,
 	                           .is_paused = g->is_paused,
 	                           .instances = g->instances};
 	for (i = 0; i < this_node->config->nodes_count; i++) {

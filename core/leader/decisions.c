@@ -4,13 +4,12 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/leader/leadership.h"
-#include "core/leader/stored_marks.h"
+#include "core/leader/state_rows.h"
 #include "core/link/codec.h"
 #include "core/node/node.h"
 #include "core/records/policy_rows.h"
 #include "core/records/txn.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -84,16 +83,6 @@ static const char *format_sync(const struct group_record *r, char *buf, size_t s
 	return buf;
 }
 
-static void write_handover(struct buf *b, const struct group_record *r)
-{
-	const struct handover *h = &r->handover;
-
-	if (h->origin == 0)
-		return;
-	policy_put(b, policy_name(r->name, NULL, "handover"), "%" PRIu64 " %" PRIu64 " %" PRIu32 " %" PRIu64 " %d %s", r->epoch,
-	           r->step, h->start.timeline, h->start.position, h->is_clean, node_name(__builtin_ctz(h->origin)));
-}
-
 static void write_group(struct buf *b, const struct commit *k)
 {
 	const struct group_record *r = &k->record;
@@ -109,20 +98,19 @@ static void write_group(struct buf *b, const struct commit *k)
 	else if (k->is_op_end)
 		buf_puts(b, ", operation = 0");
 	sql_add(b, " WHERE name = ?;", r->name);
-	policy_put(b, policy_name(r->name, NULL, "timeline"), "%" PRIu32, r->timeline);
-	policy_put(b, policy_name(r->name, NULL, "promotion"), "%" PRIu64 " %" PRId64 " %d", r->boot, r->skipped_ms,
-	           r->is_skipping);
+	state_rows_write(b, r, ROW_TIMELINE);
+	state_rows_write(b, r, ROW_PROMOTION);
+	state_rows_write_marks(b, r->name, r->marks);
+	if (r->epoch != k->old_epoch)
+		state_rows_write(b, r, ROW_HISTORY);
+	if (r->epoch != k->old_epoch && r->unfit_epoch != 0)
+		state_rows_write(b, r, ROW_LAST_RESORT);
+	if (r->handover.origin != 0)
+		state_rows_write(b, r, ROW_HANDOVER);
 	if (r->vip_moves > 0)
-		policy_put(b, policy_name(r->name, NULL, "vip_moves"), "%" PRId64 " %d", r->vip_moved_ms, r->vip_moves);
-	stored_marks_write(b, this_node->config, r->name, r->marks);
+		state_rows_write(b, r, ROW_VIP_MOVES);
 	if (k->is_op_end)
-		policy_put(b, policy_name(r->name, NULL, "fork"), "%" PRIu32 " %" PRIu64, r->fork.timeline, r->fork.position);
-}
-
-static void write_reader(struct buf *b, const struct group_record *r)
-{
-	policy_put(b, policy_name(r->name, NULL, "reader"), "%" PRIu64 " %s", r->reader.lease,
-	           r->reader.node != 0 ? node_name(__builtin_ctz(r->reader.node)) : "");
+		state_rows_write(b, r, ROW_FORK);
 }
 
 static void write_event(struct buf *b, const struct commit *k)
@@ -206,11 +194,10 @@ static void write_decision(struct buf *b, const struct commit *k)
 	txn_require(b, "EXISTS (SELECT 1 FROM db_group WHERE name = ? AND epoch = ?)", k->record.name, k->old_epoch);
 	write_event(b, k);
 	if (k->is_reader) {
-		write_reader(b, &k->record);
+		state_rows_write(b, &k->record, ROW_READER);
 	} else {
 		write_operation(b, k, now);
 		write_phase(b, k, now);
-		write_handover(b, &k->record);
 		write_group(b, k);
 	}
 	log_decision(k);

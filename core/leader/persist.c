@@ -4,15 +4,15 @@
 #include "core/base/log.h"
 #include "core/base/object.h"
 #include "core/config/replication_auth.h"
+#include "core/control/fitness.h"
 #include "core/host/leader_lease.h"
 #include "core/host/nodes.h"
 #include "core/leader/fencing.h"
-#include "core/leader/stored_marks.h"
+#include "core/leader/state_rows.h"
 #include "core/link/codec.h"
 #include "core/node/node.h"
 #include "core/records/policy_rows.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -85,6 +85,7 @@ static void read_record(const json_t *o, struct group_record *r)
 	r->step = object_number(o, "step");
 	r->primary = codec_node(this_node->config, object_text(o, "primary"));
 	r->target = codec_node(this_node->config, object_text(o, "target"));
+	r->planned_target = NODE_NONE;
 	/* Nobody can be trusted with acknowledged commits when somebody in the set is unknown. */
 	if (!parse_sync(object_text(o, "sync_set"), r))
 		log_error("controller", "group \"%s\": its synchronous set names an unknown node: %s", r->name,
@@ -140,6 +141,18 @@ static const char *group_policy(const json_t *all, const struct group_record *r,
 	return object_text(json_object_get(all, "policies"), policy_name(r->name, NULL, key));
 }
 
+static node_set read_failed_verify(const json_t *all, const struct group_record *r)
+{
+	json_t *state = json_loads(group_policy(all, r, VERIFY_ROW), 0, NULL);
+	node_set nodes = 0;
+
+	for (int node = 0; node < (int)this_node->config->nodes_count; node++)
+		if (json_object_get(json_object_get(state, "failed"), node_name(node)) != NULL)
+			nodes |= node_bit(node);
+	json_decref(state);
+	return nodes;
+}
+
 /* "COUNT/SECONDS", and what has happened since an operator lifted the limits last. */
 static void read_limit(const char *value, const json_t *times, int64_t since_ms, struct limit *l)
 {
@@ -180,73 +193,22 @@ static void read_failsafe(const json_t *all, struct group_record *r)
 		r->failsafe = FAILSAFE_OFF;
 }
 
-/* "MS" or "MS NODE" */
-static void read_plan(const json_t *all, struct group_record *r)
-{
-	const char *value = group_policy(all, r, "switchover_at"), *node = strchr(value, ' ');
-
-	r->planned_ms = strtoll(value, NULL, 10);
-	r->planned_target = node != NULL ? codec_node(this_node->config, node + 1) : NODE_NONE;
-}
-
-/* How long a switchover waits for subscribers and for transactions; and "ID MS", the event that told them of the last one. */
+/* How long a switchover waits for subscribers and for transactions. */
 static void read_prepare(const json_t *all, struct group_record *r)
 {
-	const char *limit = group_policy(all, r, "prepare_limit"), *told = group_policy(all, r, "prepare");
+	const char *limit = group_policy(all, r, "prepare_limit");
 	const char *drain = group_policy(all, r, "drain_limit");
 
 	r->drain_limit_ms = drain[0] != '\0' ? strtoll(drain, NULL, 10) : DRAIN_LIMIT_MS;
 	r->prepare_limit_ms = limit[0] != '\0' ? strtoll(limit, NULL, 10) : PREPARE_LIMIT_MS;
-	if (sscanf(told, "%" SCNu64 " %" SCNd64, &r->prepare_id, &r->prepare_ms) != 2)
-		r->prepare_id = 0;
 }
 
-/* "TIMELINE POSITION" */
-static void read_fork(const json_t *all, struct group_record *r)
-{
-	if (sscanf(group_policy(all, r, "fork"), "%" SCNu32 " %" SCNu64, &r->fork.timeline, &r->fork.position) != 2)
-		r->fork = (struct fork_point){0, 0};
-}
-
-/* "BOOT SKIPPED_MS IS_SKIPPING" */
-static void read_promotion(const json_t *all, struct group_record *r)
-{
-	char *at;
-
-	r->boot = strtoull(group_policy(all, r, "promotion"), &at, 10);
-	r->skipped_ms = strtoll(at, &at, 10);
-	r->is_skipping = strtol(at, NULL, 10) != 0;
-}
-
-/* "MS COUNT"; `group unblock` ends the hold-down. */
-static void read_vip_moves(const json_t *all, int64_t unblocked_ms, struct group_record *r)
-{
-	char *at;
-
-	r->vip_moved_ms = strtoll(group_policy(all, r, "vip_moves"), &at, 10);
-	r->vip_moves = r->vip_moved_ms > unblocked_ms ? (int)strtol(at, NULL, 10) : 0;
-}
-
-/* "EPOCH STEP TIMELINE POSITION IS_CLEAN ORIGIN". It holds only for the step that wrote it: the first release ignores it. */
-static void read_handover(const json_t *all, struct group_record *r)
-{
-	char *at;
-	uint64_t epoch = strtoull(group_policy(all, r, "handover"), &at, 10), step = strtoull(at, &at, 10);
-
-	if (epoch != r->epoch || step != r->step || at[0] == '\0')
-		return;
-	r->handover.start.timeline = (uint32_t)strtoul(at, &at, 10);
-	r->handover.start.position = strtoull(at, &at, 10);
-	r->handover.is_clean = strtol(at, &at, 10) != 0;
-	r->handover.origin = node_bit(codec_node(this_node->config, at + strspn(at, " ")));
-}
-
-/* The read-only VIPs, their policies, and "LEASE NODE" or "LEASE", their holder. */
+/* The read-only VIPs and their policies. */
 static void read_replica_reads(const json_t *all, struct group_record *r)
 {
 	const json_t *vips = json_object_get(all, "vips");
 	const char *limit = group_policy(all, r, "read_lag_limit");
-	char owner[NAME_SIZE + 8], *at;
+	char owner[NAME_SIZE + 8];
 
 	snprintf(owner, sizeof owner, "replica:%s", r->name);
 	for (size_t i = 0; i < json_array_size(vips) && r->read_vips.count < MAX_READ_VIPS; i++)
@@ -256,15 +218,14 @@ static void read_replica_reads(const json_t *all, struct group_record *r)
 	r->reads.is_on = strcmp(group_policy(all, r, "replica_reads"), "on") == 0;
 	r->reads.has_fallback = strcmp(group_policy(all, r, "read_fallback"), "primary") == 0;
 	r->reads.lag_limit_ms = limit[0] != '\0' ? strtoll(limit, NULL, 10) : READ_LAG_MS;
-	r->reader.lease = strtoull(group_policy(all, r, "reader"), &at, 10);
-	r->reader.node = node_bit(codec_node(this_node->config, at + strspn(at, " ")));
 }
 
 static void read_limits(const json_t *all, const json_t *o, struct group_record *r)
 {
 	int64_t since_ms = strtoll(group_policy(all, r, "unblocked_at"), NULL, 10);
 
-	read_vip_moves(all, since_ms, r);
+	if (r->vip_moved_ms <= since_ms) /* `group unblock` ends the hold-down */
+		r->vip_moves = 0;
 	read_limit(RESTART_LIMIT, NULL, 0, &r->restarts);
 	read_limit(group_policy(all, r, "restart_limit"), json_object_get(o, "restarts"), since_ms, &r->restarts);
 	read_limit(group_policy(all, r, "failover_limit"), json_object_get(o, "failovers"), since_ms, &r->failovers);
@@ -317,8 +278,12 @@ int persist_view(const json_t *all, struct ctl *ctl, struct err *e)
 	json_array_foreach(list, i, o)
 	{
 		struct group_record r;
+		struct err why = ERR_INIT;
 
 		read_record(o, &r);
+		/* Only a controller can write these rows, so refusing to start would stop the cluster for good. */
+		if (state_rows_read(json_object_get(all, "policies"), &r, &why) != ERR_OK)
+			log_error("controller", "%s -> continuing without that row", why.text);
 		read_members_of(all, &r);
 		read_tags(all, &r);
 		read_limits(all, o, &r);
@@ -327,18 +292,13 @@ int persist_view(const json_t *all, struct ctl *ctl, struct err *e)
 		r.is_blocking = strcmp(group_policy(all, &r, "on_standby_loss"), "block") == 0;
 		r.auth = (int)replication_auth_parse(group_policy(all, &r, REPLICATION_AUTH_POLICY));
 		r.max_lag = strtoull(group_policy(all, &r, "max_lag"), NULL, 10);
-		r.timeline = (uint32_t)strtoul(group_policy(all, &r, "timeline"), NULL, 10);
-		read_plan(all, &r);
 		read_prepare(all, &r);
-		read_fork(all, &r);
-		read_promotion(all, &r);
-		read_handover(all, &r);
 		read_replica_reads(all, &r);
-		stored_marks_read(this_node->config, group_policy(all, &r, "marks"), r.marks);
 		if (r.state == STATE_COUNT)
 			return err_set(e, ERR_PROTOCOL, "group \"%s\" is in a state unknown to this version: \"%s\"", r.name,
 			               object_text(o, "state"));
 		ctl_add_group(ctl, &r);
+		fitness_set_failed_verify(ctl, r.name, read_failed_verify(all, &r));
 	}
 	return ERR_OK;
 }

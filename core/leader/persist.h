@@ -6,6 +6,8 @@
 
 #include <jansson.h>
 
+#define VERIFY_ROW "verify" /* of a group in the table policy; core/jobs/verification.c writes it */
+
 /* SQL that reads everything a controller starts from, as one JSON value. Borrowed, static. */
 const char *persist_load_sql(void);
 /* Fills ctl and the leader's VIPs from what that SQL gave. After an error ctl lacks groups. */

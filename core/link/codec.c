@@ -1,11 +1,316 @@
 #include "core/link/codec.h"
 
 #include "core/base/str.h"
+#include "core/config/replication_auth.h"
+#include "core/link/fields.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#define DIGITS "0123456789"
+
+/* NOLINTBEGIN(bugprone-macro-parentheses,bugprone-sizeof-expression): the macros take member names, also of pointers */
+
+/* The start of a row for a member of RECORD. */
+#define SIZE_OF(member) sizeof(((RECORD *)0)->member)
+#define FIELD(name, member, kind)                                                                                              \
+	.key = (name), .offset = offsetof(RECORD, member), .size = SIZE_OF(member), .type = FIELD_##kind
+#define ELEMENTS(name, member, kind, count)                                                                                    \
+	FIELD(name, member, kind), .element_size = SIZE_OF(member[0]), .count_offset = offsetof(RECORD, count),                \
+	                           .count_size = SIZE_OF(count)
+
+/* The first release waits for one standby and sends no count. */
+static int sync_count(int sent, node_set members)
+{
+	if (members == 0)
+		return 0;
+	if (sent < 1 || sent > MAX_NODES)
+		return 1;
+	return sent;
+}
+
+/* A node that has just joined may be unknown here. */
+static bool accept_standby(void *object)
+{
+	const struct standby_report *s = object;
+
+	return s->node != NODE_NONE;
+}
+
+static bool accept_sighting(void *object)
+{
+	const struct sighting *s = object;
+
+	return s->node != NODE_NONE && s->boot != 0 && s->age_ms >= 0;
+}
+
+static bool accept_report(void *object)
+{
+	struct instance_report *r = object;
+
+	r->sync_count = sync_count(r->sync_count, r->sync_members);
+	return true;
+}
+
+#define RECORD struct standby_report
+static const struct field standby_fields[] = {
+        {FIELD("node", node, NODE)},
+        {FIELD("streaming", is_streaming, BOOL)},
+        {FIELD("flushed", flushed, UINT)},
+        {0},
+};
+#undef RECORD
+
+#define RECORD struct defect
+static const struct field defect_fields[] = {
+        {FIELD("kind", kind, UINT)},
+        {FIELD("key", key, UINT)},
+        {FIELD("text", text, TEXT)},
+        {0},
+};
+#undef RECORD
+
+#define RECORD struct instance_report
+static const struct field report_fields[] = {
+        {FIELD("group", group, STRING)},
+        {FIELD("port", port, UINT)},
+        {FIELD("process", process, UINT), .max = PROC_STOPPING},
+        {FIELD("role", role, UINT), .max = ROLE_REPLICA},
+        {FIELD("accepting", is_accepting, BOOL)},
+        {FIELD("receiving", is_receiving, BOOL)},
+        {FIELD("detached", is_detached, BOOL)},
+        {FIELD("clean", is_clean, BOOL)},
+        {FIELD("leased", is_leased, BOOL)},
+        {FIELD("checkpointed", is_checkpointed, BOOL)},
+        {FIELD("upstream", upstream, NODE)},
+        {FIELD("disk", disk, UINT), .max = DISK_HANGS},
+        {FIELD("probe_age", probe_age_ms, AGE)},
+        {FIELD("received_age", received_age_ms, AGE)},
+        {FIELD("timeline", timeline, UINT)},
+        {FIELD("position", position, UINT)},
+        {FIELD("backlog", backlog, UINT)},
+        {FIELD("apply_delay_s", apply_delay_s, UINT)},
+        {FIELD("epoch", epoch, UINT)},
+        {FIELD("promoted", promoted_epoch, UINT)},
+        {FIELD("history", history, UINT)},
+        {FIELD("lease_epoch", lease_epoch, UINT)},
+        {FIELD("detach_epoch", detach_epoch, UINT)},
+        {FIELD("step", step, UINT)},
+        {FIELD("generation", generation, UINT)},
+        {FIELD("answers", answers, UINT)},
+        {FIELD("sync_since", sync_since, UINT)},
+        {FIELD("sync", sync_members, SET)},
+        {FIELD("sync_count", sync_count, UINT)},
+        {FIELD("verb", verb, TEXT)},
+        {FIELD("copied", copied_bytes, UINT)},
+        {FIELD("copy", copy_bytes, UINT)},
+        {FIELD("position_text", position_text, TEXT)},
+        {FIELD("system_id", system_id, STRING)},
+        {FIELD("error", error, TEXT)},
+        {FIELD("config", config_version, UINT)},
+        {FIELD("restart_pending", is_restart_pending, BOOL)},
+        {FIELD("config_text", config_text, TEXT)},
+        {FIELD("durable", durable.position, UINT)},
+        {FIELD("durable_timeline", durable.timeline, UINT)},
+        {FIELD("readable", is_readable, BOOL)},
+        {FIELD("read_lease", read_lease, UINT)},
+        {FIELD("log_end", is_log_end, BOOL)},
+        {FIELD("rejoining", is_rejoining, BOOL)},
+        {ELEMENTS("standbys", standbys, ARRAY, standby_count), .fields = standby_fields, .accept = accept_standby},
+        {FIELD("fault", fault, UINT), .max = FAULT_NOT_DURABLE},
+        {FIELD("reached", ports_reached, KNOWN_SET)},
+        {FIELD("missed", ports_missed, KNOWN_SET)},
+        {ELEMENTS("defects", defects.list, ARRAY, defects.count), .fields = defect_fields},
+        {FIELD("inspected", is_inspected, BOOL)},
+        {FIELD("stopgap", is_stopgap, BOOL)},
+        {FIELD("fault_text", fault_text, TEXT)},
+        {FIELD("replication", replication, UINT), .max = REPLICATION_RECEIVER_FAILED},
+        {FIELD("replication_text", replication_text, TEXT)},
+        {FIELD("failure", failure, TEXT)},
+        {FIELD("rebuilds", rebuilds, UINT)},
+        {FIELD("rebuild_error", rebuild_error, TEXT)},
+        {FIELD("disk_age", disk_age_ms, UINT), .max = INT32_MAX},
+        {FIELD("disk_stalled", was_disk_stalled, BOOL)},
+        {FIELD("was_paused", was_paused, BOOL)},
+        {FIELD("lease_expired", is_lease_expired, BOOL)},
+        {FIELD("auth", auth, UINT), .max = AUTH_REQUIRED},
+        {FIELD("address_trusted", is_address_trusted, BOOL)},
+        {FIELD("async", is_async, BOOL)},
+        {FIELD("activity", has_activity, BOOL)},
+        {FIELD("sessions", sessions, UINT)},
+        {FIELD("commits", commits, UINT)},
+        {FIELD("xact0_age", transactions[0].age_s, UINT)},
+        {FIELD("xact0", transactions[0].session, TEXT)},
+        {FIELD("xact1_age", transactions[1].age_s, UINT)},
+        {FIELD("xact1", transactions[1].session, TEXT)},
+        {FIELD("xact2_age", transactions[2].age_s, UINT)},
+        {FIELD("xact2", transactions[2].session, TEXT)},
+        {0},
+};
+#undef RECORD
+
+#define RECORD struct lease_ask
+static const struct field ask_fields[] = {
+        {FIELD("r", resource, STRING)},
+        {FIELD("v", value, UINT)},
+        {FIELD("all", is_for_all, BOOL)},
+        {0},
+};
+#undef RECORD
+
+#define RECORD struct subscriber
+static const struct field subscriber_fields[] = {
+        {FIELD("name", name, STRING)},
+        {FIELD("acked", acked, UINT)},
+        {0},
+};
+#undef RECORD
+
+#define RECORD struct sighting
+static const struct field sighting_fields[] = {
+        {FIELD("node", node, NODE)},
+        {FIELD("boot", boot, UINT)},
+        {FIELD("age", age_ms, AGE)},
+        {0},
+};
+#undef RECORD
+
+#define RECORD struct vip_report
+static const struct field vip_fields[] = {
+        {FIELD("address", address, STRING), .chars = DIGITS ".:abcdef"},
+        {FIELD("interface", interface, TEXT)},
+        {FIELD("link_address", link_address, STRING), .chars = DIGITS ".:abcdef"},
+        {FIELD("conflict", conflict, STRING), .chars = DIGITS ":abcdef"},
+        {FIELD("fault", fault, UINT), .max = VIP_FAULT_VIPD_OFF},
+        {FIELD("recovering", is_recovering, BOOL)},
+        {FIELD("held", is_held, BOOL)},
+        {FIELD("port", port, UINT)},
+        {FIELD("untracked", untracked, UINT)},
+        {FIELD("probed", probed, NODE)},
+        {FIELD("reach", reach, UINT), .max = VIP_REACH_NO_ARP},
+        {FIELD("was_open", was_open, BOOL)},
+        {FIELD("links", links, KNOWN_SET)},
+        {FIELD("missed_links", missed_links, KNOWN_SET)},
+        {0},
+};
+#undef RECORD
+
+#define RECORD struct vip_reports
+static const struct field vips_fields[] = {
+        {FIELD("vipd", vipd, UINT), .max = VIPD_OFF},
+        {FIELD("error", error, TEXT)},
+        {ELEMENTS("list", list, ARRAY, count), .fields = vip_fields},
+        {0},
+};
+#undef RECORD
+
+/* A voter set's number counts even if a member is unknown here; nobody adopts a set without members. */
+#define RECORD struct heartbeat
+static const struct field heartbeat_fields[] = {
+        {FIELD("number", number, UINT)},
+        {FIELD("incarnation", incarnation, UINT)},
+        {FIELD("boot", boot, UINT)},
+        {FIELD("arbiter", is_arbiter, BOOL)},
+        {FIELD("leaving", is_leaving, BOOL)},
+        {FIELD("stopping", is_stopping, BOOL)},
+        {FIELD("generation", generation, UINT)},
+        {FIELD("set", voters.number, UINT)},
+        {FIELD("voters", voters.members, KNOWN_SET)},
+        {ELEMENTS("sightings", sightings, ARRAY, sighting_count), .fields = sighting_fields, .accept = accept_sighting},
+        {ELEMENTS("asks", asks, LIST, ask_count), .fields = ask_fields, .max = MAX_ASKS},
+        {ELEMENTS("reports", reports, LIST, report_count), .fields = report_fields, .max = MAX_GROUPS, .accept = accept_report},
+        {ELEMENTS("subscribers", subscribers, LIST, subscriber_count), .fields = subscriber_fields, .max = MAX_SUBSCRIBERS},
+        {FIELD("vips", vips, OBJECT), .fields = vips_fields, .element_size = sizeof(struct vip_reports)},
+        {0},
+};
+#undef RECORD
+
+/* These share the heartbeat's object. The Raft id and address go into SQL unescaped. */
+#define RECORD struct hb_extra
+static const struct field extra_fields[] = {
+        {FIELD("uuid", cluster_uuid, STRING)},
+        {FIELD("raft_id", raft_id, STRING), .chars = DIGITS},
+        {FIELD("raft_address", raft_address, STRING), .chars = DIGITS "abcdefABCDEF.:[]"},
+        {FIELD("profile", profile, STRING)},
+        {FIELD("schema", schema, UINT)},
+        {FIELD("schema_store", schema_store, UINT)},
+        {FIELD("disk_free_mb", disk_free_mb, UINT)},
+        {FIELD("disk_percent", disk_percent, UINT)},
+        {FIELD("store_state", store.name, TEXT)},
+        {FIELD("store_detail", store.detail, TEXT)},
+        {FIELD("store_voting", store.is_voting, BOOL)},
+        {FIELD("catalog", catalog_applied, UINT)},
+        {FIELD("catalog_conflict", catalog_conflict, TEXT)},
+        {FIELD("note", note, UINT)},
+        {FIELD("note_bad", is_note_bad, BOOL)},
+        {FIELD("note_text", note_text, TEXT)},
+        {0},
+};
+#undef RECORD
+
+#define RECORD struct lease_reply
+static const struct field reply_fields[] = {
+        {FIELD("number", number, UINT)},
+        {FIELD("resource", resource, STRING)},
+        {FIELD("value", value, UINT)},
+        {FIELD("answer", answer, UINT), .max = LEASE_OLD_SET},
+        {FIELD("busy", busy_ms, AGE)},
+        {FIELD("set", voters.number, UINT)},
+        {FIELD("voters", voters.members, KNOWN_SET)},
+        {0},
+};
+#undef RECORD
+
+#define RECORD struct order
+static const struct field order_fields[] = {
+        {FIELD("group", group, STRING)},
+        {FIELD("generation", generation, UINT)},
+        {FIELD("epoch", epoch, UINT)},
+        {FIELD("answers", answers, UINT)},
+        {FIELD("incarnation", answers_incarnation, UINT)},
+        {FIELD("step", step, UINT)},
+        {FIELD("timeline", timeline, UINT)},
+        {FIELD("role", role, UINT), .max = ORDER_STOP},
+        {FIELD("bring_up", is_bring_up, BOOL)},
+        {FIELD("rejoin", is_rejoin, BOOL)},
+        {FIELD("reinit", is_reinit, BOOL)},
+        {FIELD("create", is_create, BOOL)},
+        {FIELD("early", is_early, BOOL)},
+        {FIELD("checkpoint", is_checkpoint, BOOL)},
+        {FIELD("fast", is_fast, BOOL)},
+        {FIELD("drain", drain_ms, UINT)},
+        {FIELD("sync", is_sync, BOOL)},
+        {FIELD("held", is_held, BOOL)},
+        {FIELD("return", is_return, BOOL)},
+        {FIELD("history", history, UINT)},
+        {FIELD("replaced_history", replaced_history, UINT)},
+        {FIELD("keep_epoch", keep_epoch, UINT)},
+        {FIELD("floor", floor.position, UINT)},
+        {FIELD("floor_timeline", floor.timeline, UINT)},
+        {FIELD("failsafe", failsafe, UINT), .max = FAILSAFE_COUNT - 1},
+        {FIELD("primary", primary, NODE)},
+        {FIELD("follow", follow, KNOWN_SET)},
+        {FIELD("sync_members", sync_members, SET)},
+        {FIELD("sync_count", sync_count, UINT)},
+        {FIELD("system_id", system_id, STRING)},
+        {FIELD("readable", is_readable, BOOL)},
+        {FIELD("read_lease", read_lease, UINT)},
+        {ELEMENTS("vips", vips, ARRAY, vip_count)},
+        {ELEMENTS("read_vips", read_vips.list, ARRAY, read_vips.count)},
+        {0},
+};
+#undef RECORD
+
+#define RECORD struct frame
+static const struct field release_fields[] = {
+        {FIELD("resource", release.resource, STRING)},
+        {FIELD("value", release.value, UINT)},
+        {0},
+};
+#undef RECORD
+
+/* NOLINTEND(bugprone-macro-parentheses,bugprone-sizeof-expression) */
 
 int codec_node(const struct config *c, const char *name)
 {
@@ -49,157 +354,6 @@ bool codec_set_parse(const struct config *c, const char *names, node_set *ret)
 	return true;
 }
 
-static const char *node_name(const struct config *c, int node)
-{
-	return node < 0 || (unsigned)node >= c->nodes_count ? "" : c->nodes[node].name;
-}
-
-/* The keys are ours, and whoever reads takes a missing one for zero. Hundreds of groups are told of several times a second, so
- * none is checked, and no zero sent. */
-static void put(json_t *o, const char *key, json_t *value)
-{
-	json_object_set_new_nocheck(o, key, value);
-}
-
-/* Numbers of 64 bits: JSON's integers are signed. Epochs, positions and generations stay below 2^63 for ever. */
-static void put_u64(json_t *o, const char *key, uint64_t v)
-{
-	if (v != 0)
-		put(o, key, json_integer((json_int_t)v));
-}
-
-static void put_str(json_t *o, const char *key, const char *s)
-{
-	json_t *value;
-	char *utf8;
-
-	if (s[0] == '\0')
-		return;
-	value = json_string(s);
-	if (value == NULL) { /* a server may speak otherwise */
-		utf8 = str_utf8(s);
-		value = json_string(utf8);
-		free(utf8);
-	}
-	put(o, key, value);
-}
-
-static void put_bool(json_t *o, const char *key, bool b)
-{
-	if (b)
-		put(o, key, json_true());
-}
-
-static void put_set(json_t *o, const char *key, const struct config *c, node_set s)
-{
-	char names[MAX_NODES * NAME_SIZE];
-
-	put_str(o, key, codec_set_format(c, s, names, sizeof names));
-}
-
-static void put_voters(json_t *o, const struct config *c, const struct voter_set *v)
-{
-	put_u64(o, "set", v->number);
-	put_set(o, "voters", c, v->members);
-}
-
-static json_t *standbys_json(const struct config *c, const struct instance_report *r)
-{
-	json_t *list = json_array();
-	int i;
-
-	for (i = 0; i < r->standby_count; i++) {
-		json_t *o = json_object();
-
-		put_str(o, "node", node_name(c, r->standbys[i].node));
-		put_bool(o, "streaming", r->standbys[i].is_streaming);
-		put_u64(o, "flushed", r->standbys[i].flushed);
-		json_array_append_new(list, o);
-	}
-	return list;
-}
-
-static void put_instance_health(json_t *o, const struct instance_report *r)
-{
-	put_u64(o, "fault", r->fault);
-	put_str(o, "fault_text", r->fault_text);
-	put_u64(o, "replication", r->replication);
-	put_str(o, "replication_text", r->replication_text);
-	put_str(o, "failure", r->failure);
-	put_u64(o, "rebuilds", r->rebuilds);
-	put_str(o, "rebuild_error", r->rebuild_error);
-	put_u64(o, "disk_age", (uint64_t)r->disk_age_ms);
-	put_bool(o, "disk_stalled", r->was_disk_stalled);
-	put_bool(o, "was_paused", r->was_paused);
-	put_bool(o, "lease_expired", r->is_lease_expired);
-	put_u64(o, "auth", (uint64_t)r->auth);
-	put_bool(o, "address_trusted", r->is_address_trusted);
-	put_bool(o, "async", r->is_async);
-	put_bool(o, "activity", r->has_activity);
-	put_u64(o, "sessions", r->sessions);
-	put_u64(o, "commits", r->commits);
-	for (size_t i = 0; i < MAX_TRANSACTIONS && r->transactions[i].age_s > 0; i++) {
-		char key[32];
-
-		snprintf(key, sizeof key, "xact%zu_age", i);
-		put_u64(o, key, r->transactions[i].age_s);
-		snprintf(key, sizeof key, "xact%zu", i);
-		put_str(o, key, r->transactions[i].session);
-	}
-}
-
-static json_t *report_json(const struct config *c, const struct instance_report *r)
-{
-	json_t *o = json_object();
-
-	put_str(o, "group", r->group);
-	put_u64(o, "port", r->port);
-	put_u64(o, "process", r->process);
-	put_u64(o, "role", r->role);
-	put_bool(o, "accepting", r->is_accepting);
-	put_bool(o, "receiving", r->is_receiving);
-	put_bool(o, "detached", r->is_detached);
-	put_bool(o, "clean", r->is_clean);
-	put_bool(o, "leased", r->is_leased);
-	put_bool(o, "checkpointed", r->is_checkpointed);
-	put_str(o, "upstream", node_name(c, r->upstream));
-	put_u64(o, "disk", r->disk);
-	put(o, "probe_age", json_integer(r->probe_age_ms));
-	put(o, "received_age", json_integer(r->received_age_ms));
-	put_u64(o, "timeline", r->timeline);
-	put_u64(o, "position", r->position);
-	put_u64(o, "backlog", r->backlog);
-	put_u64(o, "epoch", r->epoch);
-	put_u64(o, "promoted", r->promoted_epoch);
-	put_u64(o, "lease_epoch", r->lease_epoch);
-	put_u64(o, "detach_epoch", r->detach_epoch);
-	put_u64(o, "step", r->step);
-	put_u64(o, "generation", r->generation);
-	put_u64(o, "answers", r->answers);
-	put_u64(o, "sync_since", r->sync_since);
-	put_set(o, "sync", c, r->sync_members);
-	put_u64(o, "sync_count", (uint64_t)r->sync_count);
-	if (r->standby_count > 0)
-		put(o, "standbys", standbys_json(c, r));
-	put_str(o, "verb", r->verb);
-	put_u64(o, "copied", r->copied_bytes);
-	put_u64(o, "copy", r->copy_bytes);
-	put_str(o, "position_text", r->position_text);
-	put_str(o, "system_id", r->system_id);
-	put_str(o, "error", r->error);
-	put_u64(o, "config", r->config_version);
-	put_bool(o, "restart_pending", r->is_restart_pending);
-	put_str(o, "config_text", r->config_text);
-	put_u64(o, "durable", r->durable.position);
-	put_u64(o, "durable_timeline", r->durable.timeline);
-	put_bool(o, "log_end", r->is_log_end);
-	put_bool(o, "rejoining", r->is_rejoining);
-	put_bool(o, "readable", r->is_readable);
-	put_u64(o, "read_lease", r->read_lease);
-	put_instance_health(o, r);
-	return o;
-}
-
 static char *dump(json_t *o)
 {
 	char *text = json_dumps(o, JSON_COMPACT);
@@ -210,199 +364,43 @@ static char *dump(json_t *o)
 	return text;
 }
 
-static json_t *ask_json(const struct lease_ask *a)
+static json_t *encode(const struct config *c, const char *type, const struct field *table, const void *object)
 {
-	json_t *o = json_pack("{s:s,s:I}", "r", a->resource, "v", (json_int_t)a->value);
+	json_t *o = json_pack("{s:s}", "t", type);
 
-	put_bool(o, "all", a->is_for_all);
+	fields_write(c, table, object, o);
 	return o;
-}
-
-static json_t *subscribers_json(const struct hb_extra *x)
-{
-	json_t *list = json_array();
-	size_t i;
-
-	for (i = 0; i < x->subscriber_count; i++) {
-		json_t *o = json_object();
-
-		put_str(o, "name", x->subscribers[i].name);
-		put_u64(o, "acked", x->subscribers[i].acked);
-		json_array_append_new(list, o);
-	}
-	return list;
-}
-
-static json_t *sightings_json(const struct config *c, const struct heartbeat *hb)
-{
-	json_t *list = json_array();
-
-	for (size_t i = 0; i < hb->sighting_count; i++) {
-		json_t *o = json_object();
-
-		put_str(o, "node", node_name(c, hb->sightings[i].node));
-		put_u64(o, "boot", hb->sightings[i].boot);
-		put(o, "age", json_integer(hb->sightings[i].age_ms));
-		json_array_append_new(list, o);
-	}
-	return list;
-}
-
-static json_t *vips_json(const struct config *c, const struct vip_reports *vips)
-{
-	json_t *all = json_object(), *list = json_array();
-
-	for (size_t i = 0; i < vips->count; i++) {
-		const struct vip_report *r = &vips->list[i];
-		json_t *o = json_object();
-
-		put_str(o, "address", r->address);
-		put_str(o, "interface", r->interface);
-		put_str(o, "link_address", r->link_address);
-		put_str(o, "conflict", r->conflict);
-		put_u64(o, "fault", r->fault);
-		put_bool(o, "recovering", r->is_recovering);
-		put_bool(o, "held", r->is_held);
-		put_u64(o, "port", r->port);
-		put_u64(o, "untracked", r->untracked);
-		put_str(o, "probed", node_name(c, r->probed));
-		put_u64(o, "reach", r->reach);
-		put_bool(o, "was_open", r->was_open);
-		put_set(o, "links", c, r->links);
-		put_set(o, "missed_links", c, r->missed_links);
-		json_array_append_new(list, o);
-	}
-	put_u64(all, "vipd", vips->vipd);
-	put_str(all, "error", vips->error);
-	put(all, "list", list);
-	return all;
 }
 
 char *codec_heartbeat(const struct config *c, const struct heartbeat *hb, const struct hb_extra *x)
 {
-	json_t *o = json_object(), *asks = json_array(), *reports = json_array();
-	size_t i;
+	struct heartbeat whole = *hb;
+	json_t *o;
 
-	put_str(o, "t", "hb");
-	put_u64(o, "number", hb->number);
-	put_u64(o, "incarnation", hb->incarnation);
-	put_u64(o, "boot", hb->boot);
-	if (hb->sighting_count > 0)
-		put(o, "sightings", sightings_json(c, hb));
-	put_voters(o, c, &hb->voters);
-	put_bool(o, "arbiter", hb->is_arbiter);
-	put_bool(o, "leaving", hb->is_leaving);
-	put_bool(o, "stopping", hb->is_stopping);
-	put_u64(o, "generation", hb->generation);
-	for (i = 0; i < hb->ask_count; i++)
-		json_array_append_new(asks, ask_json(&hb->asks[i]));
-	put(o, "asks", asks);
-	for (i = 0; i < hb->report_count; i++)
-		json_array_append_new(reports, report_json(c, &hb->reports[i]));
-	put(o, "reports", reports);
-	put_str(o, "uuid", x->cluster_uuid);
-	put_str(o, "raft_id", x->raft_id);
-	put_str(o, "raft_address", x->raft_address);
-	put_str(o, "profile", x->profile);
-	put_u64(o, "schema", x->schema);
-	put_u64(o, "schema_store", x->schema_store);
-	put_u64(o, "disk_free_mb", x->disk_free_mb);
-	put_u64(o, "disk_percent", x->disk_percent);
-	put_str(o, "store_state", x->store.name);
-	put_str(o, "store_detail", x->store.detail);
-	put_bool(o, "store_voting", x->store.is_voting);
-	if (x->catalog_applied != 0)
-		put_u64(o, "catalog", x->catalog_applied);
-	if (x->catalog_conflict[0] != '\0')
-		put_str(o, "catalog_conflict", x->catalog_conflict);
-	if (x->note != 0) {
-		put_u64(o, "note", x->note);
-		put_bool(o, "note_bad", x->is_note_bad);
-		put_str(o, "note_text", x->note_text);
-	}
-	if (x->vips != NULL)
-		put(o, "vips", vips_json(c, x->vips));
-	if (x->subscriber_count > 0)
-		put(o, "subscribers", subscribers_json(x));
+	whole.subscriber_count = x->subscriber_count;
+	whole.subscribers = (struct subscriber *)x->subscribers;
+	whole.vips = (struct vip_reports *)x->vips;
+	o = encode(c, "hb", heartbeat_fields, &whole);
+	fields_write(c, extra_fields, x, o);
 	return dump(o);
 }
 
 char *codec_reply(const struct config *c, const struct lease_reply *r)
 {
-	json_t *o = json_object();
-
-	put_str(o, "t", "reply");
-	put_u64(o, "number", r->number);
-	put_str(o, "resource", r->resource);
-	put_u64(o, "value", r->value);
-	put_u64(o, "answer", r->answer);
-	put(o, "busy", json_integer(r->busy_ms));
-	put_voters(o, c, &r->voters);
-	return dump(o);
+	return dump(encode(c, "reply", reply_fields, r));
 }
 
-static void put_reads(json_t *o, const struct order *r)
+char *codec_order(const struct config *c, const struct order *o)
 {
-	json_t *vips;
-
-	put_bool(o, "readable", r->is_readable);
-	put_u64(o, "read_lease", r->read_lease);
-	if (r->read_vips.count == 0)
-		return;
-	vips = json_array();
-	for (int i = 0; i < r->read_vips.count; i++)
-		json_array_append_new(vips, json_string(r->read_vips.list[i]));
-	put(o, "read_vips", vips);
-}
-
-char *codec_order(const struct config *c, const struct order *r)
-{
-	json_t *o = json_object(), *vips = json_array();
-	int i;
-
-	put_str(o, "t", "order");
-	put_str(o, "group", r->group);
-	put_u64(o, "generation", r->generation);
-	put_u64(o, "epoch", r->epoch);
-	put_u64(o, "answers", r->answers);
-	put_u64(o, "incarnation", r->answers_incarnation);
-	put_u64(o, "step", r->step);
-	put_u64(o, "timeline", r->timeline);
-	put_u64(o, "role", r->role);
-	put_bool(o, "bring_up", r->is_bring_up);
-	put_bool(o, "rejoin", r->is_rejoin);
-	put_bool(o, "reinit", r->is_reinit);
-	put_bool(o, "create", r->is_create);
-	put_bool(o, "early", r->is_early);
-	put_bool(o, "checkpoint", r->is_checkpoint);
-	put_bool(o, "fast", r->is_fast);
-	put_u64(o, "drain", r->drain_ms);
-	put_bool(o, "sync", r->is_sync);
-	put_bool(o, "held", r->is_held);
-	put_bool(o, "return", r->is_return);
-	put_u64(o, "floor", r->floor.position);
-	put_u64(o, "floor_timeline", r->floor.timeline);
-	put_u64(o, "failsafe", r->failsafe);
-	put_str(o, "primary", node_name(c, r->primary));
-	put_set(o, "follow", c, r->follow);
-	put_set(o, "sync_members", c, r->sync_members);
-	put_u64(o, "sync_count", (uint64_t)r->sync_count);
-	put_str(o, "system_id", r->system_id);
-	for (i = 0; i < r->vip_count; i++)
-		json_array_append_new(vips, json_string(r->vips[i]));
-	put(o, "vips", vips);
-	put_reads(o, r);
-	return dump(o);
+	return dump(encode(c, "order", order_fields, o));
 }
 
 char *codec_release(const char *resource, uint64_t value)
 {
-	json_t *o = json_object();
+	struct frame f = {.release.value = value};
 
-	put_str(o, "t", "release");
-	put_str(o, "resource", resource);
-	put_u64(o, "value", value);
-	return dump(o);
+	str_copy(f.release.resource, sizeof f.release.resource, resource);
+	return dump(encode(NULL, "release", release_fields, &f));
 }
 
 char *codec_frame(const struct config *c, const struct frame *f)
@@ -418,4 +416,98 @@ char *codec_frame(const struct config *c, const struct frame *f)
 		return codec_release(f->release.resource, f->release.value);
 	}
 	abort();
+}
+
+int codec_read(const struct config *c, const char *peer, const json_t *o, struct frame *ret, struct err *e)
+{
+	const char *type = json_string_value(json_object_get(o, "t"));
+	int rc;
+
+	memset(ret, 0, sizeof *ret);
+	if (type == NULL)
+		return err_set(e, ERR_PROTOCOL, "a frame is not a JSON object with a type: t");
+	if (strcmp(type, "hb") == 0) {
+		ret->type = FRAME_HEARTBEAT;
+		ret->heartbeat.node = codec_node(c, peer);
+		rc = fields_read(c, heartbeat_fields, o, &ret->heartbeat, e);
+		if (rc == ERR_OK)
+			rc = fields_read(c, extra_fields, o, &ret->extra, e);
+	} else if (strcmp(type, "reply") == 0) {
+		ret->type = FRAME_REPLY;
+		ret->reply.voter = codec_node(c, peer);
+		rc = fields_read(c, reply_fields, o, &ret->reply, e);
+	} else if (strcmp(type, "order") == 0) {
+		ret->type = FRAME_ORDER;
+		rc = fields_read(c, order_fields, o, &ret->order, e);
+		ret->order.sync_count = sync_count(ret->order.sync_count, ret->order.sync_members);
+	} else if (strcmp(type, "release") == 0) {
+		ret->type = FRAME_RELEASE;
+		rc = fields_read(c, release_fields, o, ret, e);
+	} else {
+		rc = err_set(e, ERR_PROTOCOL, "unknown frame type \"%s\"", type);
+	}
+	if (rc != ERR_OK)
+		frame_done(ret);
+	return rc;
+}
+
+int codec_decode(const struct config *c, const char *peer, const char *json, size_t len, struct frame *ret, struct err *e)
+{
+	json_error_t je;
+	json_t *o = json_loadb(json, len, JSON_REJECT_DUPLICATES, &je);
+	int rc = codec_read(c, peer, o, ret, e);
+
+	if (o == NULL)
+		rc = err_set(e, ERR_PROTOCOL, "a frame of %zu bytes is not a JSON object with a type: %s", len, je.text);
+	json_decref(o);
+	return rc;
+}
+
+static void *copy(const void *list, size_t count, size_t size)
+{
+	void *to = mem_alloc((count + 1) * size);
+
+	if (count > 0)
+		memcpy(to, list, count * size);
+	return to;
+}
+
+void codec_copy(const struct heartbeat *hb, const struct hb_extra *x, struct frame *ret)
+{
+	struct heartbeat *to = &ret->heartbeat;
+	size_t i;
+
+	memset(ret, 0, sizeof *ret);
+	ret->type = FRAME_HEARTBEAT;
+	*to = *hb;
+	to->asks = copy(hb->asks, hb->ask_count, sizeof *hb->asks);
+	to->reports = copy(hb->reports, hb->report_count, sizeof *hb->reports);
+	for (i = 0; i < hb->report_count; i++)
+		fields_make_utf8(report_fields, &to->reports[i]);
+	to->subscriber_count = x->subscriber_count;
+	to->subscribers = copy(x->subscribers, x->subscriber_count, sizeof *x->subscribers);
+	to->vips = x->vips != NULL ? copy(x->vips, 1, sizeof *x->vips) : NULL;
+	if (to->vips != NULL)
+		fields_make_utf8(vips_fields, to->vips);
+	ret->extra = *x;
+	ret->extra.vips = NULL;
+	ret->extra.subscriber_count = 0;
+	ret->extra.subscribers = NULL;
+	fields_make_utf8(extra_fields, &ret->extra);
+}
+
+void heartbeat_done(struct heartbeat *hb)
+{
+	free(hb->asks);
+	free(hb->reports);
+	free(hb->subscribers);
+	free(hb->vips);
+	memset(hb, 0, sizeof *hb);
+}
+
+void frame_done(struct frame *f)
+{
+	if (f->type == FRAME_HEARTBEAT)
+		heartbeat_done(&f->heartbeat);
+	memset(f, 0, sizeof *f);
 }

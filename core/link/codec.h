@@ -17,7 +17,8 @@ enum frame_type { FRAME_HEARTBEAT, FRAME_REPLY, FRAME_ORDER, FRAME_RELEASE };
 struct store_state {
 	char name[16];
 	char detail[NOTE_SIZE];
-	bool is_voting; /* the process answers, is caught up and is a Raft voter */
+	bool is_voting;    /* the process answers, is caught up and is a Raft voter */
+	char blocker[160]; /* the session that blocks its writers, or ""; not sent, since only the leader has one */
 };
 
 /* A heartbeat and what its sender says about itself as a store member. */
@@ -37,7 +38,7 @@ struct hb_extra {
 	struct store_state store;
 	uint64_t catalog_applied;         /* 1 + the number of the catalog that it has carried out; 0: none */
 	char catalog_conflict[NOTE_SIZE]; /* where its files disagree with the catalog */
-	const struct vip_reports *vips; /* like the subscribers; NULL: none */
+	const struct vip_reports *vips;   /* like the subscribers; NULL: none */
 };
 
 struct frame {

@@ -1,6 +1,7 @@
 #include "core/link/message.h"
 
 #include "core/base/str.h"
+#include "core/link/message_id.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -57,6 +58,7 @@ void api_error(struct http_request *r, enum err_code code, const char *message, 
 {
 	json_t *o = json_pack("{s:s,s:o}", "error", err_name(code), "message", api_text(message));
 
+	message_id_add(o, "message");
 	if (hint != NULL)
 		json_object_set_new(o, "hint", api_text(hint));
 	json_object_set_new(o, "request", json_string(http_id(r)));

@@ -16,8 +16,9 @@ struct child_sock {
 	struct child_handlers h;
 	char path[108];
 	size_t msg_size;
-	void *msg; /* the one being received */
-	int fd;    /* -1: down */
+	void *msg;    /* the one being received */
+	int fd;       /* -1: down */
+	int given_fd; /* until the timer takes it; -1: none */
 	pid_t peer_pid;
 	uv_poll_t *poll;  /* of fd; its own memory, because libuv needs it until it has closed */
 	uv_timer_t timer; /* the next attempt, or the news of a failed send */
@@ -84,9 +85,11 @@ static void on_readable(uv_poll_t *poll, int status, int events)
 
 static bool open_fd(struct child_sock *s)
 {
-	struct seq_peer peer;
+	struct seq_peer peer = {0};
 
-	if (seq_connect(s->path, &s->fd, &peer, NULL) != ERR_OK)
+	s->fd = s->given_fd;
+	s->given_fd = -1;
+	if (s->fd < 0 && (s->path[0] == '\0' || seq_connect(s->path, &s->fd, &peer, NULL) != ERR_OK))
 		return false;
 	s->poll = mem_alloc(sizeof *s->poll);
 	if (uv_poll_init(s->loop, s->poll, s->fd) != 0) {
@@ -129,12 +132,20 @@ struct child_sock *child_sock_new(uv_loop_t *loop, const char *path, size_t msg_
 	s->h = *h;
 	s->msg_size = msg_size;
 	s->msg = mem_alloc(msg_size);
-	s->fd = -1;
+	s->fd = s->given_fd = -1;
 	s->retry_ms = RETRY_FIRST_MS;
 	str_copy(s->path, sizeof s->path, path);
 	uv_timer_init(loop, &s->timer);
 	s->timer.data = s;
 	uv_timer_start(&s->timer, on_timer, 0, 0);
+	return s;
+}
+
+struct child_sock *child_sock_adopt(uv_loop_t *loop, int fd, size_t msg_size, const struct child_handlers *h)
+{
+	struct child_sock *s = child_sock_new(loop, "", msg_size, h);
+
+	s->given_fd = fd;
 	return s;
 }
 
@@ -151,6 +162,8 @@ void child_sock_close(struct child_sock *s)
 	if (s == NULL || s->is_closed)
 		return;
 	s->is_closed = true;
+	if (s->given_fd >= 0)
+		close(s->given_fd);
 	close_fd(s);
 	uv_close((uv_handle_t *)&s->timer, on_timer_closed);
 }

@@ -18,6 +18,8 @@ struct child_handlers {
 };
 
 struct child_sock *child_sock_new(uv_loop_t *loop, const char *path, size_t msg_size, const struct child_handlers *h);
+/* For a connected, non-blocking socket, which is taken. It is not connected again. */
+struct child_sock *child_sock_adopt(uv_loop_t *loop, int fd, size_t msg_size, const struct child_handlers *h);
 void child_sock_close(struct child_sock *s); /* frees */
 bool child_sock_is_up(const struct child_sock *s);
 pid_t child_sock_peer(const struct child_sock *s); /* 0 while down */

@@ -13,10 +13,12 @@
 #include "core/host/nodes.h"
 #include "core/host/peers.h"
 #include "core/host/release.h"
+#include "core/host/task_relay.h"
 #include "core/host/watchdog_run.h"
 #include "core/jobs/upgrade.h"
 #include "core/leader/decisions.h"
 #include "core/leader/leadership.h"
+#include "core/link/codec.h"
 #include "core/node/node.h"
 #include "core/node/restart.h"
 #include "core/records/records.h"
@@ -51,6 +53,7 @@ static void peer_down(void *arg, const char *peer, const char *reason)
 	(void)arg;
 	log_info("peer", "lost the connection to %s: %s", peer, reason);
 	forward_link_down(peer);
+	task_relay_link_down(codec_node(this_node->config, peer));
 }
 
 /* --- store --- */

@@ -14,8 +14,10 @@
 #include "core/host/own_catalog.h"
 #include "core/host/own_config.h"
 #include "core/host/own_instances.h"
+#include "core/host/port_probe.h"
 #include "core/host/peers.h"
 #include "core/host/proposal_check.h"
+#include "core/host/task_relay.h"
 #include "core/host/vip_claims.h"
 #include "core/host/vip_clients.h"
 #include "core/host/vip_monitor.h"
@@ -30,11 +32,15 @@
 #include "core/jobs/key_sharing.h"
 #include "core/jobs/membership.h"
 #include "core/jobs/proposals.h"
+#include "core/jobs/repo_init.h"
+#include "core/jobs/repo_jobs.h"
 #include "core/jobs/rolling_restart.h"
 #include "core/jobs/standing.h"
 #include "core/jobs/store_state.h"
+#include "core/jobs/tasks.h"
 #include "core/jobs/trust.h"
 #include "core/jobs/upgrade.h"
+#include "core/jobs/verification.h"
 #include "core/leader/fencing.h"
 #include "core/leader/leadership.h"
 #include "core/leader/stored_marks.h"
@@ -89,12 +95,19 @@ static const struct part parts[] = {
          .begin = group_configs_begin,
          .end = group_configs_end},
         {.tick = restarts_tick, .begin = restarts_begin},
+        {.tick = verification_tick, .begin = verification_begin},
+        {.tick = repo_init_tick},
+        {.tick = repo_jobs_tick},
+        {.tick = repo_tick, .begin = repo_begin},
+        {.tick = tasks_tick, .frames = "worker", .frame = tasks_frame},
+        {.tick = task_relay_tick, .frames = "task-", .frame = task_relay_frame},
         {.tick = upgrade_tick, .begin = upgrade_begin},
         {.tick = encryption_tick, .begin = encryption_begin},
         {.tick = disk_tick, .begin = disk_begin},
         {.tick = address_tick},
         {.start = vip_clients_start, .tick = vip_clients_tick, .frames = "vip-clients", .frame = vip_clients_frame},
         {.start = vip_monitor_start, .tick = vip_monitor_tick},
+        {.tick = port_probe_tick},
         {.tick = backups_tick},
         {.tick = standing_tick},
         {.tick = stored_marks_tick},

@@ -10,6 +10,7 @@
 #include "core/setup/dialog.h"
 #include "core/setup/files.h"
 #include "core/setup/init_plan.h"
+#include "core/setup/rebuild.h"
 #include "core/setup/server.h"
 #include "core/setup/service.h"
 #include "core/setup/summary.h"
@@ -22,6 +23,7 @@
 struct init {
 	struct setup_options options;
 	struct first_group group;
+	struct rebuild rebuild;
 	struct plan *plan;
 	struct config *config;
 	bool is_fresh; /* this run has written the configuration */
@@ -104,6 +106,16 @@ static bool is_untouched(const struct init *n, int rc)
 	return rc == ERR_REFUSED && roster_load(n->config, &roster, NULL) == ERR_NOTFOUND;
 }
 
+static int rebuild_cluster(struct init *n, const struct progress *progress, struct err *e)
+{
+	int rc = rebuild_store(&n->rebuild, progress, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	keep(n);
+	return rebuild_groups(&n->rebuild, progress, e);
+}
+
 static int create_cluster(struct init *n, const struct progress *progress, struct err *e)
 {
 	json_t *body = json_object(), *status;
@@ -126,6 +138,20 @@ static int create_cluster(struct init *n, const struct progress *progress, struc
 	return rc;
 }
 
+static int make_plan(struct init *n, struct err *e)
+{
+	int rc;
+
+	if (n->options.from == NULL && (n->options.credentials != NULL || n->options.backup != NULL))
+		return err_set(e, ERR_INVAL, "--credentials and --backup are valid only with --from");
+	if (n->options.from == NULL)
+		return n->is_fresh ? init_plan(n->plan, &n->group, e) : ERR_OK;
+	rc = rebuild_fetch(&n->rebuild, &n->options, e);
+	if (rc != ERR_OK || !n->is_fresh)
+		return rc;
+	return rebuild_plan(&n->rebuild, n->plan, e);
+}
+
 static int run(struct init *n, struct err *e)
 {
 	const struct setup_options *o = &n->options;
@@ -136,7 +162,7 @@ static int run(struct init *n, struct err *e)
 	    (rc = files_lock(e)) != ERR_OK)
 		return rc;
 	n->is_fresh = access(o->config, F_OK) != 0;
-	if (n->is_fresh && (rc = init_plan(n->plan, &n->group, e)) != ERR_OK)
+	if ((rc = make_plan(n, e)) != ERR_OK)
 		return rc;
 	if (o->dry_run != NULL) {
 		dialog_say("%snothing was changed", n->is_fresh ? "" : "this host is already set up; ");
@@ -151,7 +177,11 @@ static int run(struct init *n, struct err *e)
 		return rc;
 	if (n->plan->server_pidfd >= 0 || !n->is_fresh)
 		keep(n);
-	if ((rc = adoption_stop_server(n->plan, e)) != ERR_OK || (rc = create_cluster(n, &progress, e)) != ERR_OK)
+	if (o->from != NULL)
+		rc = rebuild_cluster(n, &progress, e);
+	else if ((rc = adoption_stop_server(n->plan, e)) == ERR_OK)
+		rc = create_cluster(n, &progress, e);
+	if (rc != ERR_OK)
 		return rc;
 	progress.group = n->group.engine != NULL && n->is_fresh ? n->group.name : NULL;
 	if ((rc = progress_wait(&progress, PROGRESS_SERVERS, NULL, e)) != ERR_OK)
@@ -178,6 +208,7 @@ int init_main(int argc, char **argv)
 		dialog_say("hint: the node keeps running; see `mha-shell cluster status` and %s, then run this command again",
 		           service_log());
 	plan_free(n.plan);
+	rebuild_done(&n.rebuild);
 	config_free(n.config);
 	return dialog_exit_code(rc);
 }

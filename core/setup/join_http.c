@@ -5,6 +5,7 @@
 #include "core/crypto/pki.h"
 #include "core/base/str.h"
 #include "core/crypto/tls.h"
+#include "core/http/transfer.h"
 
 #include <curl/curl.h>
 #include <jansson.h>
@@ -126,26 +127,9 @@ static CURLcode set_context(CURL *curl, void *ctx, void *arg)
 
 /* --- one request --- */
 
-static size_t take_answer(char *data, size_t size, size_t count, void *arg)
+static void set_options(CURL *curl, struct contact *k)
 {
-	struct contact *k = arg;
-
-	if (k->answer.len + size * count > ANSWER_MAX)
-		return 0;
-	buf_add(&k->answer, data, size * count);
-	return size * count;
-}
-
-static void set_options(CURL *curl, struct contact *k, const char *body)
-{
-	curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
-	curl_easy_setopt(curl, CURLOPT_PROXY, "");
-	curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
 	curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS, CONNECT_MS);
-	curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, CONNECT_MS + ANSWER_MS);
-	curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, take_answer);
-	curl_easy_setopt(curl, CURLOPT_WRITEDATA, k);
-	curl_easy_setopt(curl, CURLOPT_POSTFIELDS, body);
 	/* Whom to believe is verify_cb's or core/crypto/tls.h's business; names are checked there, no bundle of public CAs
 	 * counts. */
 	curl_easy_setopt(curl, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_3);
@@ -162,24 +146,24 @@ static int send_one(struct contact *k, const char *address, const char *body, lo
 {
 	bool is_plain = strcmp(k->token->mode, "insecure-plaintext") == 0;
 	CURL *curl = curl_easy_init();
-	struct curl_slist *headers = curl_slist_append(NULL, "Content-Type: application/json");
 	curl_off_t sending_us = 0;
 	long verified = X509_V_OK;
 	char url[128];
+	struct transfer t = {.url = url,
+	                     .body = body,
+	                     .timeout_ms = CONNECT_MS + ANSWER_MS,
+	                     .max_bytes = ANSWER_MAX,
+	                     .response = &k->answer};
 	CURLcode code;
 	int rc = ERR_OK;
 
-	if (curl == NULL || headers == NULL)
+	if (curl == NULL)
 		return err_set(e, ERR_NOMEM, "could not initialize libcurl");
 	snprintf(url, sizeof url, "%s://%s/v1/join", is_plain ? "http" : "https", address);
 	k->fault[0] = '\0';
-	buf_clear(&k->answer);
-	curl_easy_setopt(curl, CURLOPT_URL, url);
-	curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
-	set_options(curl, k, body);
-	code = curl_easy_perform(curl);
+	set_options(curl, k);
+	code = transfer_run(curl, &t, ret_status);
 	curl_easy_getinfo(curl, CURLINFO_PRETRANSFER_TIME_T, &sending_us);
-	curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, ret_status);
 	curl_easy_getinfo(curl, CURLINFO_SSL_VERIFYRESULT, &verified);
 	explain_dates(k, verified);
 	if (code != CURLE_OK && k->fault[0] != '\0')
@@ -187,7 +171,6 @@ static int send_one(struct contact *k, const char *address, const char *body, lo
 	else if (code != CURLE_OK)
 		rc = err_set(e, sending_us == 0 ? ERR_UNREACHABLE : ERR_AMBIGUOUS, "%s: %s", address, curl_easy_strerror(code));
 	curl_easy_cleanup(curl);
-	curl_slist_free_all(headers);
 	return rc;
 }
 

@@ -29,16 +29,23 @@ static int choose_role(struct plan *p, const struct token *t, struct err *e)
 	return ERR_OK;
 }
 
+void join_plan_ports(struct plan *p, const json_t *layout)
+{
+	const json_t *ports = json_object_get(layout, "ports");
+
+	if (p->options->ports.peer == 0)
+		p->ports = (struct config_ports){(uint16_t)object_number(ports, "peer"), (uint16_t)object_number(ports, "raft"),
+		                                 (uint16_t)object_number(ports, "sql")};
+}
+
 static int choose_identity(struct plan *p, const struct token *t, const json_t *layout, struct err *e)
 {
-	const json_t *members = json_object_get(layout, "nodes"), *ports = json_object_get(layout, "ports");
+	const json_t *members = json_object_get(layout, "nodes");
 	int rc = ERR_OK;
 
 	str_copy(p->cluster, sizeof p->cluster, t->cluster);
 	p->tls_mode = t->mode;
-	if (p->options->ports.peer == 0)
-		p->ports = (struct config_ports){(uint16_t)object_number(ports, "peer"), (uint16_t)object_number(ports, "raft"),
-		                                 (uint16_t)object_number(ports, "sql")};
+	join_plan_ports(p, layout);
 	if (t->node[0] == '\0' || p->options->name != NULL)
 		rc = plan_choose_name(p, members, e);
 	if (rc == ERR_OK && t->node[0] != '\0' && p->options->name != NULL && strcmp(p->node, t->node) != 0)
@@ -188,14 +195,12 @@ static int add_vip(struct plan *p, json_t *vip, struct err *e)
 	return plan_permit_vip(p, address, &net, e);
 }
 
-int join_plan(struct plan *p, const struct token *t, const json_t *layout, struct err *e)
+int join_plan_servers(struct plan *p, const json_t *layout, struct err *e)
 {
 	const json_t *engines = json_object_get(layout, "engines"), *groups = json_object_get(layout, "groups");
 	const json_t *vips = json_object_get(layout, "vips");
-	int rc = choose_identity(p, t, layout, e);
+	int rc = ERR_OK;
 
-	if (rc != ERR_OK || strcmp(p->role, "arbiter") == 0)
-		return rc == ERR_OK ? plan_claim_node_ports(p, e) : rc;
 	for (size_t i = 0; rc == ERR_OK && i < json_array_size(engines); i++)
 		rc = add_engine(p, json_array_get(engines, i), groups, e);
 	for (size_t i = 0; rc == ERR_OK && i < json_array_size(groups); i++)
@@ -205,4 +210,15 @@ int join_plan(struct plan *p, const struct token *t, const json_t *layout, struc
 	if (json_object_size(p->permits) > 0)
 		plan_permit_peers(p, json_object_get(layout, "nodes"));
 	return rc == ERR_OK ? plan_claim_node_ports(p, e) : rc;
+}
+
+int join_plan(struct plan *p, const struct token *t, const json_t *layout, struct err *e)
+{
+	int rc = choose_identity(p, t, layout, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	if (strcmp(p->role, "arbiter") == 0)
+		return plan_claim_node_ports(p, e);
+	return join_plan_servers(p, layout, e);
 }

@@ -15,7 +15,7 @@ struct setup_options {
 	const char *config, *name, *address, *interface, *failure_domain, *ports_text, *timeout;
 	const char *bin_dir, *os_user, *data_root, *stop_existing;
 	const char *vip, *engine, *cluster, *group, *port_text, *data_dir, *clients, *profile, *durability; /* init */
-	const char *dry_run;                                                                                /* init */
+	const char *dry_run, *from, *credentials, *backup;                                                  /* init */
 	const char *role, *reuse_data;                                                                      /* join */
 	char **token;              /* its pieces, up to a NULL */
 	struct config_ports ports; /* 0: not given */

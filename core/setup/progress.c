@@ -156,7 +156,8 @@ static int check_sync(const json_t *group, struct err *why)
 		if (json_is_true(json_object_get(instance, "sync")))
 			return ERR_OK;
 		if (has_text(instance, "role", "replica") && has_text(instance, "state", "running") &&
-		    has_text(instance, "tags", ""))
+		    has_text(instance, "tags", "") &&
+		    !json_is_false(json_object_get(json_object_get(instance, "fitness"), "fit")))
 			has_candidate = true;
 	}
 	if (!has_candidate || !has_text(group, "durability", "sync") || json_is_true(json_object_get(group, "paused")))
@@ -205,11 +206,26 @@ static int check_goal(const struct progress *p, const json_t *status, enum progr
 	return goal == PROGRESS_SETTLED ? check_settled(status, why) : ERR_OK;
 }
 
+static bool has_unchecked_replica(const struct config *c, const json_t *status)
+{
+	const json_t *groups = json_object_get(status, "groups");
+
+	for (size_t i = 0; i < json_array_size(groups); i++) {
+		const json_t *own = object_find(json_object_get(json_array_get(groups, i), "instances"), "node", c->node);
+
+		if (json_is_false(json_object_get(json_object_get(own, "fitness"), "checked")))
+			return true;
+	}
+	return false;
+}
+
 /* Fewer than three nodes are never redundant. */
-static bool is_verdict_due(const json_t *status)
+static bool is_verdict_due(const struct config *c, const json_t *status)
 {
 	const json_t *health = json_object_get(status, "health");
 
+	if (has_unchecked_replica(c, status))
+		return true;
 	return has_text(health, "status", "down") ||
 	       (has_text(health, "status", "degraded") && json_array_size(json_object_get(status, "nodes")) >= 3);
 }
@@ -231,8 +247,8 @@ int progress_wait(const struct progress *p, enum progress_goal goal, json_t **re
 			              p->config->address, p->config->ports.peer, p->config->ports.raft);
 		if (rc == ERR_OK && reached_ms == 0)
 			reached_ms = clock_now_ms();
-		if (rc == ERR_OK &&
-		    (goal != PROGRESS_SETTLED || !is_verdict_due(status) || clock_now_ms() - reached_ms > VERDICT_MS))
+		if (rc == ERR_OK && (goal != PROGRESS_SETTLED || !is_verdict_due(p->config, status) ||
+		                     clock_now_ms() - reached_ms > VERDICT_MS))
 			break;
 		json_decref(status);
 		status = NULL;

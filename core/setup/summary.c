@@ -77,10 +77,24 @@ static void add_connect(struct buf *b, const struct config *c, const json_t *sta
 		buf_printf(b, "  Connect:  %s -h %s -P %d -u USER -p\n", engine, address_of(status, group), port);
 		return;
 	}
-	if (server != NULL && server->os_user != NULL)
+	if (server != NULL && server->os_user != NULL && server->bin_dir != NULL && strcmp(engine, "postgresql") != 0)
+		buf_printf(b,
+		           "  Create users on %s:  runuser -u %s -- env LD_LIBRARY_PATH=%s/../lib %s/%s -h %s/%s -p %d -d "
+		           "postgres\n",
+		           primary, server->os_user, server->bin_dir, server->bin_dir, client, c->run_dir, name, port);
+	else if (server != NULL && server->os_user != NULL)
 		buf_printf(b, "  Create users on %s:  runuser -u %s -- %s -h %s/%s -p %d -d postgres\n", primary,
 		           server->os_user, client, c->run_dir, name, port);
 	buf_printf(b, "  Connect:  %s -h %s -p %d -U USER -d postgres\n", client, address_of(status, group), port);
+}
+
+static void add_fitness(struct buf *b, const json_t *instance)
+{
+	const json_t *reasons = json_object_get(json_object_get(instance, "fitness"), "reasons");
+
+	for (size_t i = 0; i < json_array_size(reasons); i++)
+		buf_printf(b, "  Warning: %s is unfit to take over: %s\n", object_text(instance, "node"),
+		           object_text(json_array_get(reasons, i), "text"));
 }
 
 static void add_group(struct buf *b, const struct config *c, const json_t *status, const json_t *group)
@@ -97,6 +111,10 @@ static void add_group(struct buf *b, const struct config *c, const json_t *statu
 			           object_text(instance, "node"));
 	}
 	buf_puts(b, ".\n");
+	json_array_foreach(json_object_get(group, "instances"), i, instance)
+	{
+		add_fitness(b, instance);
+	}
 	add_connect(b, c, status, group);
 }
 

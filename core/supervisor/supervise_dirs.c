@@ -1,5 +1,6 @@
 #include "core/supervisor/supervise.h"
 
+#include "core/base/file.h"
 #include "core/base/log_level.h"
 #include "core/base/str.h"
 
@@ -46,22 +47,6 @@ int supervise_find_users(const struct config *c, struct err *e)
 	return ERR_OK;
 }
 
-/* Parents are made too, mode 0755. */
-static int make_parents(const char *path, struct err *e)
-{
-	char *copy = mem_strdup(path), *slash;
-	int rc = ERR_OK;
-
-	for (slash = strchr(copy + 1, '/'); rc == ERR_OK && slash != NULL; slash = strchr(slash + 1, '/')) {
-		*slash = '\0';
-		if (mkdir(copy, 0755) != 0 && errno != EEXIST)
-			rc = err_sys(e, errno, "could not create directory \"%s\"", copy);
-		*slash = '/';
-	}
-	free(copy);
-	return rc;
-}
-
 /* The directory itself is opened before its owner is changed: a link put in its place must not redirect us. */
 static int make_dir(const char *path, uid_t uid, gid_t gid, mode_t mode, struct err *e)
 {
@@ -71,11 +56,9 @@ static int make_dir(const char *path, uid_t uid, gid_t gid, mode_t mode, struct 
 	/* With reduced privileges another user's directory cannot be opened. */
 	if (lstat(path, &st) == 0 && st.st_mode == (S_IFDIR | mode) && st.st_uid == uid && st.st_gid == gid)
 		return ERR_OK;
-	rc = make_parents(path, e);
+	rc = file_make_dirs(path, 0755, e);
 	if (rc != ERR_OK)
 		return rc;
-	if (mkdir(path, 0755) != 0 && errno != EEXIST)
-		return err_sys(e, errno, "could not create directory \"%s\"", path);
 	fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 	if (fd < 0)
 		return err_sys(e, errno, "directory \"%s\"", path);

@@ -1,12 +1,17 @@
 /* What the controller sees of everybody. */
 #include "core/base/clock.h"
+#include "core/base/object.h"
+#include "core/control/fitness.h"
 #include "core/host/leader_lease.h"
 #include "core/host/member.h"
+#include "core/jobs/repo_status.h"
+#include "core/jobs/verification.h"
 #include "core/leader/leadership.h"
 #include "core/node/heartbeats.h"
 #include "core/telemetry/metrics.h"
 #include "core/telemetry/verdict.h"
 
+#include <math.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -64,6 +69,8 @@ static void add_verdict(const struct health *h, struct samples *s)
 		add_level(h, (struct health_subject){HEALTH_OF_VIP, HEALTH_NO_INDEX, k}, METRIC_VIP_HEALTH,
 		          METRIC_LABELS("address", leader_vips()->list[k], "owner", "leader"), s);
 	add_reasons(h, s);
+	for (enum unfit_reason reason = 0; reason < UNFIT_COUNT; reason++)
+		samples_add(s, METRIC_REPLICA_UNFIT, 0, METRIC_LABELS("reason", fitness_code(reason)));
 }
 
 static void add_group_verdict(const struct group_record *g, const struct health *h, int index, struct samples *s)
@@ -109,6 +116,31 @@ static void add_nodes(const struct health *h, struct samples *s)
 	}
 }
 
+static bool is_found_unfit(const struct health *h, size_t index, int node)
+{
+	for (size_t i = 0; i < h->count; i++)
+		if (h->findings[i].reason == HEALTH_REPLICA_UNFIT && h->findings[i].group == (int)index &&
+		    h->findings[i].node == node)
+			return true;
+	return false;
+}
+
+static void add_fitness(const struct health *h, size_t index, int node, struct samples *s)
+{
+	const struct instance_report *r = ctl_instance(leader_view(), index, node);
+	const char *group = ctl_group(leader_view(), index)->name;
+	const char *const *labels = METRIC_LABELS("group", group, "node", node_name(node));
+	bool is_running = r != NULL && (h->reporting[index] & node_bit(node)) != 0 && r->process == PROC_RUNNING;
+	unfit_set reasons = fitness_of(leader_view(), fitness_group(leader_view(), index), node);
+
+	samples_add(s, METRIC_REPLICA_APPLY_DELAY, is_running ? r->apply_delay_s : 0, labels)->is_least = !is_running;
+	samples_add(s, METRIC_REPLICA_FIT, is_running && reasons == 0, labels);
+	for (enum unfit_reason reason = 0; reason < UNFIT_COUNT; reason++)
+		if (is_running && (reasons & UNFIT_BIT(reason)) != 0 && is_found_unfit(h, index, node))
+			samples_add(s, METRIC_REPLICA_UNFIT, reason == UNFIT_APPLY_DELAY ? r->apply_delay_s : 1,
+			            METRIC_LABELS("group", group, "node", node_name(node), "reason", fitness_code(reason)));
+}
+
 static void add_replica(const struct health *h, size_t index, int node, struct samples *s)
 {
 	const struct group_record *g = ctl_group(leader_view(), index);
@@ -125,9 +157,50 @@ static void add_replica(const struct health *h, size_t index, int node, struct s
 		return;
 	samples_add(s, METRIC_REPLICA_RECEIVING, r != NULL && r->is_receiving && (h->reporting[index] & node_bit(node)) != 0,
 	            labels);
+	add_fitness(h, index, node, s);
 	samples_add(s, METRIC_REPLICA_LAG, lag, labels)->is_least = !is_known;
 	lag = is_known ? gauge_lag(index, r->position, clock_now_ms(), &is_least) : 0;
 	samples_add(s, METRIC_REPLICA_LAG_TIME, lag, labels)->is_least = is_least;
+}
+
+static void add_verification(const char *name, struct samples *s)
+{
+	json_t *all = verification_json(name);
+	const json_t *verify = json_object_get(all, "verify"), *last = json_object_get(verify, "last");
+	const char *const *group = METRIC_LABELS("group", name);
+
+	samples_add(s, METRIC_VERIFY_FAILED, (double)json_array_size(json_object_get(verify, "failed_nodes")), group);
+	if (last != NULL) {
+		samples_add(s, METRIC_VERIFY_OK, strcmp(object_text(last, "result"), "ok") == 0, group);
+		samples_add(s, METRIC_VERIFY_AGE, (double)object_number(last, "age_s"), group);
+	}
+	json_decref(all);
+}
+
+/* name: "" for the store. */
+static void add_backups(const char *name, struct samples *s)
+{
+	json_t *backup = repo_status_json(name, false), *ranges = json_object_get(backup, "ranges"), *job;
+	const char *kind;
+
+	if (json_array_size(ranges) > 0) {
+		const json_t *range = json_array_get(ranges, json_array_size(ranges) - 1);
+
+		samples_add(s, METRIC_BACKUP_FROM, floor((double)object_number(range, "from") / 1000),
+		            METRIC_LABELS("group", name));
+		samples_add(s, METRIC_BACKUP_TO, floor((double)object_number(range, "to") / 1000),
+		            METRIC_LABELS("group", name));
+	}
+	json_object_foreach(json_object_get(backup, "last"), kind, job)
+	{
+		const char *const *labels = METRIC_LABELS("group", name, "kind", kind);
+		json_int_t ended_at = object_number(job, "ended_at");
+
+		samples_add(s, METRIC_BACKUP_OK, strcmp(object_text(job, "result"), "ok") == 0, labels);
+		samples_add(s, METRIC_BACKUP_ENDED, floor((double)ended_at / 1000), labels);
+		samples_add(s, METRIC_BACKUP_TOOK, (double)(ended_at - object_number(job, "started_at")) / 1000, labels);
+	}
+	json_decref(backup);
 }
 
 static void add_groups(const struct health *h, struct samples *s)
@@ -140,6 +213,8 @@ static void add_groups(const struct health *h, struct samples *s)
 		const char *const *group = METRIC_LABELS("group", g->name);
 
 		add_group_verdict(g, h, (int)i, s);
+		add_verification(g->name, s);
+		add_backups(g->name, s);
 		samples_add(s, METRIC_GROUP_EPOCH, (double)g->epoch, group);
 		samples_add(s, METRIC_GROUP_PAUSED, g->is_paused, group);
 		samples_add(s, METRIC_GROUP_SKIPPED, ctl_has_skipped_timeline(leader_view(), i), group);
@@ -192,6 +267,7 @@ void metrics_collect_cluster(const json_t *operations, struct samples *s)
 	add_verdict(&h, s);
 	add_nodes(&h, s);
 	add_groups(&h, s);
+	add_backups("", s);
 	add_operations(operations, s);
 	health_done(&h);
 }

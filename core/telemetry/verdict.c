@@ -1,8 +1,10 @@
 #include "core/telemetry/verdict.h"
 
 #include "core/base/clock.h"
+#include "core/control/health_finding.h"
 #include "core/host/member.h"
 #include "core/jobs/membership.h"
+#include "core/jobs/repo_status.h"
 #include "core/link/message.h"
 #include "core/node/heartbeats.h"
 
@@ -34,10 +36,22 @@ static struct health_node_input node_input(int node, bool is_voter, int64_t now_
 	return in;
 }
 
+/* Its reason is the last one, so the findings stay in order. */
+static void judge_backups(int group, const char *name, struct health *h)
+{
+	struct buf problem = {0};
+
+	repo_status_problem(name, &problem);
+	if (problem.len > 0)
+		health_add(h, HEALTH_BACKUP_FAILING, group, NODE_NONE, "%s", problem.data);
+	buf_done(&problem);
+}
+
 void verdict_judge(const struct ctl *ctl, const char *no_leader, struct health *ret)
 {
 	struct health_input in = {.now_ms = clock_now_ms(),
 	                          .voters = agent_voters(host_agent())->members,
+	                          .blocker = heartbeats_store(this_node->self)->blocker,
 	                          .no_leader = no_leader};
 
 	if (no_leader == NULL && !agent_lease_is_valid(host_agent(), "controller", in.now_ms))
@@ -49,6 +63,9 @@ void verdict_judge(const struct ctl *ctl, const char *no_leader, struct health *
 		in.nodes[node] = node_input(node, (in.voters & node_bit(node)) != 0, in.now_ms);
 	}
 	health_judge(ctl, &in, ret);
+	judge_backups(HEALTH_NO_INDEX, "", ret);
+	for (size_t i = 0; i < ret->group_count; i++)
+		judge_backups((int)i, ctl_group(ctl, i)->name, ret);
 }
 
 static json_t *reason_json(const struct ctl *ctl, const struct health_finding *f, enum health_level level)

@@ -239,6 +239,7 @@ void faults_heal(struct world *w)
 {
 	w->is_calm = true;
 	w->leaving = 0;
+	w->store.down_until = 0;
 	upkeep_heal(w);
 	trace_line(&w->trace, "world", "no more faults from now on");
 }

@@ -87,6 +87,7 @@ static void probe(struct world *w, int node, int group)
 	struct dbd_report *r = &gu->report;
 
 	str_copy(r->upstream, sizeof r->upstream, s->upstream == NODE_NONE ? "" : w->hosts[s->upstream].name);
+	r->history = s->history;
 	r->is_accepting = s->run != 0 && s->phase == DBD_PROC_RUNNING && s->frozen_until <= w->q.now_us;
 	if (s->run != 0 && !r->is_accepting)
 		return;
@@ -148,6 +149,8 @@ static void fill(struct world *w, int node, int group, struct dbd_report *r)
 	str_copy(r->last_error, sizeof r->last_error, gu->last_error);
 }
 
+static const char busy[] = "busy with another verb";
+
 static void send(struct world *w, int node, int group, enum dbd_msg_type type, uint32_t seq, int rc, const char *text)
 {
 	struct guard *gu = &w->hosts[node].guards[group];
@@ -159,6 +162,8 @@ static void send(struct world *w, int node, int group, enum dbd_msg_type type, u
 	m->u.dbd.type = (uint16_t)type;
 	m->u.dbd.seq = seq;
 	m->u.dbd.rc = rc;
+	if (text == busy)
+		m->u.dbd.mode = DBD_REPLY_BUSY;
 	str_copy(m->u.dbd.text, sizeof m->u.dbd.text, text);
 	fill(w, node, group, &m->u.dbd.report);
 	notice(w, node, group, NOTICE_MSG, m);
@@ -329,7 +334,7 @@ static void take_request(struct world *w, int node, int group, const struct dbd_
 		return;
 	}
 	if (gu->verb != 0 && m->type != DBD_STOP) {
-		send(w, node, group, DBD_REPLY, m->seq, ERR_REFUSED, "busy with another verb");
+		send(w, node, group, DBD_REPLY, m->seq, ERR_REFUSED, busy);
 		return;
 	}
 	if (gu->verb == DBD_REWIND && rng_one_in(&w->rng, 2))

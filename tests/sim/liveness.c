@@ -27,6 +27,11 @@ static node_set usable_instances(const struct world *w, int group)
 	return usable & hosts_up(w);
 }
 
+bool liveness_has_data(const struct world *w, int group)
+{
+	return usable_instances(w, group) != 0;
+}
+
 /* The instances that have nothing that the primary lacks. */
 static node_set undiverged(const struct world *w, int group)
 {

@@ -22,4 +22,7 @@ void liveness_lose_host(struct world *w, int node);
 /* Boots the hosts that stayed down, and ends the lasting faults of hooks and operations. */
 void liveness_repair(struct world *w);
 
+/* A running host has a data directory that starts. */
+bool liveness_has_data(const struct world *w, int group);
+
 #endif

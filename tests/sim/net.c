@@ -52,7 +52,8 @@ void net_send(struct world *w, int from, int to, struct msg *m, int64_t stall_us
 	bool is_noisy = !w->is_calm && w->scenario != SCENARIO_STALLS;
 
 	to = clone_route(w, from, to);
-	if (net_is_cut(w, from, to) || (from != to && is_noisy && rng_one_in(&w->rng, 300))) {
+	if (net_is_cut(w, from, to) || (w->unlinked[from] & node_bit(to)) != 0 ||
+	    (from != to && is_noisy && rng_one_in(&w->rng, 300))) {
 		msg_drop(w, m);
 		return;
 	}
@@ -63,8 +64,6 @@ void net_send(struct world *w, int from, int to, struct msg *m, int64_t stall_us
 	if (at < w->arrival[from][to])
 		at = w->arrival[from][to];
 	w->arrival[from][to] = at;
-	if (to == w->store.leader && at - w->q.now_us > w->profile->silence_ms * MS / 2)
-		w->unheard_us[from] = at;
 	m->boot = w->hosts[from].boot;
 	sim_post(&w->q, at,
 	         (struct sim_event){.fn = control_message,

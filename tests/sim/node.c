@@ -4,6 +4,7 @@
 
 #include "core/base/str.h"
 #include "tests/sim/client_net.h"
+#include "tests/sim/unfit.h"
 
 #include "tests/sim/trials.h"
 
@@ -39,6 +40,7 @@ static void send_heartbeat(struct world *w, int node, int64_t stall_us)
 	memcpy(m->u.beat.reports, hb->reports, hb->report_count * sizeof hb->reports[0]);
 	m->u.beat.hb.asks = m->u.beat.asks;
 	m->u.beat.hb.reports = m->u.beat.reports;
+	unfit_fill(w, node, &m->u.beat.hb);
 	m->u.beat.hb.vips = client_net_report(w, node, &m->u.beat.vips);
 	m->u.beat.hb.is_store_voting = true;
 	m->u.beat.hb.subscribers = m->u.beat.subscribers;
@@ -231,6 +233,8 @@ static void run_ctl_action(struct world *w, int node, const struct action *a)
 			violate(w, "false alarm: %s", a->text);
 		break;
 	case ACTION_TRANSFER:
+		if (w->store.is_pinned)
+			break;
 		LOG(w, node, "hands the lead over to %s", w->hosts[a->node].name);
 		drop_ctl(w, node);
 		raft_transfer(w, node, a->node);
@@ -244,8 +248,10 @@ void control_ctl_event(struct world *w, int node, struct event *e)
 
 	e->now_ms = local_ms(w, node);
 	(void)ctl_step(h->ctl, e, &w->update);
-	for (size_t i = 0; i < w->update.commit_count; i++)
+	for (size_t i = 0; i < w->update.commit_count; i++) {
+		trials_decided(w, node, &w->update.commits[i]);
 		raft_commit(w, node, &w->update.commits[i]);
+	}
 	for (size_t i = 0; i < w->update.action_count && h->ctl != NULL; i++)
 		run_ctl_action(w, node, &w->update.actions[i]);
 	if (h->ctl == NULL)

@@ -47,7 +47,7 @@ static bool has_majority(const struct world *w, int node)
 
 	if (!is_alive(w, node) || (w->voters.members & node_bit(node)) == 0)
 		return false;
-	if (!w->is_calm && w->q.now_us < w->store.down_until)
+	if (w->q.now_us < w->store.down_until)
 		return false;
 	for (int i = 0; i < w->node_count; i++)
 		if ((w->voters.members & node_bit(i)) != 0)
@@ -336,21 +336,27 @@ void raft_node_died(struct world *w, int node)
 }
 
 /* The stores of most nodes are gone while their hosts live. Its leader notices within an election's time. */
-static void on_outage(void *world, const struct sim_event *e)
+void raft_lose_quorum(struct world *w, int64_t length)
 {
-	struct world *w = world;
 	struct store *s = &w->store;
 	int old = s->leader;
 
-	if (w->is_calm)
-		return;
-	s->down_until = w->q.now_us + rng_range(&w->rng, 5 * SECOND, 60 * SECOND);
+	s->down_until = w->q.now_us + length;
 	s->leader = NODE_NONE;
 	trace_line(&w->trace, "world", "the store has no quorum for %lld ms", (long long)((s->down_until - w->q.now_us) / MS));
 	if (old != NODE_NONE && w->hosts[old].is_up)
 		sim_post(&w->q, w->q.now_us + rng_range(&w->rng, 1 * MS, 15 * MS * (int)w->profile->raft_latency_ms),
 		         (struct sim_event){.fn = on_deposed, .a = old, .u = w->hosts[old].boot});
-	sim_post(&w->q, s->down_until + rng_range(&w->rng, 1 * SECOND, 60 * SECOND), *e);
+}
+
+static void on_outage(void *world, const struct sim_event *e)
+{
+	struct world *w = world;
+
+	if (w->is_calm)
+		return;
+	raft_lose_quorum(w, rng_range(&w->rng, 5 * SECOND, 60 * SECOND));
+	sim_post(&w->q, w->store.down_until + rng_range(&w->rng, 1 * SECOND, 60 * SECOND), *e);
 }
 
 static int pick_leader(struct world *w)

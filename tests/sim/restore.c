@@ -30,6 +30,7 @@ void restore_disks(struct world *w, int node, const struct snapshot *from, unsig
 
 		if ((disks & DISK_DATA) != 0) {
 			s->has = from->servers[g].has;
+			s->history = from->servers[g].history;
 			s->is_clean = from->servers[g].is_clean;
 			s->was_primary = from->servers[g].was_primary;
 			s->is_broken = false;

@@ -154,7 +154,7 @@ static void send_wal(struct world *w, int node, int group)
 			s->standby[i].is_streaming = false;
 			continue;
 		}
-		if (net_is_cut(w, node, to))
+		if (net_is_cut(w, node, to) || (w->starved & node_bit(to)) != 0)
 			continue; /* TCP sends it again: the next message carries everything */
 		m = wal_new();
 		*m = (struct wal){.session = s->standby[i].session,

@@ -1,7 +1,8 @@
 /* sim_cluster: whole clusters in virtual time. `sim_cluster --hours 1000 --jobs 2 --seed S` runs S, S+1, ... until 1000 hours
  * of cluster time have passed; a seed that breaks an invariant is run again with its trace. --broken NAME takes a safety
- * measure away: then the violation is what is expected. --every-rule fails when a rule of the controller has never fired. */
-#include "tests/sim/world.h"
+ * measure away: then the violation is what is expected. --every-rule fails when a rule of the controller has never fired.
+ * --script NAME, or `all`, plays scripts.c instead of random faults. */
+#include "tests/sim/scripts.h"
 
 #include <getopt.h>
 #include <signal.h>
@@ -13,6 +14,7 @@
 
 #define RUN_LENGTH (600 * SECOND)
 #define MAX_JOBS   64
+#define TIMINGS    20 /* seeds for each script */
 
 static const struct {
 	const char *name;
@@ -28,6 +30,7 @@ struct options {
 	uint64_t seed, hours, jobs;
 	bool is_traced, is_single, is_every_rule;
 	const char *broken;
+	const char *script;
 	const char *program;
 };
 
@@ -40,6 +43,34 @@ static void print_violation(struct world *w, const struct options *o, uint64_t s
 	printf("violation in seed %llu: %s\nreplay: %s --one --trace%s%s --seed %llu\n", (unsigned long long)seed, w->violation,
 	       o->program, o->broken != NULL ? " --broken " : "", o->broken != NULL ? o->broken : "", (unsigned long long)seed);
 	fflush(stdout);
+}
+
+/* Returns 1 when a script has failed, or none has that name. */
+static int run_scripts(struct world *w, const struct options *o, const char *name)
+{
+	uint64_t count = o->is_single ? 1 : TIMINGS;
+	int played = 0, status = 0;
+
+	w->trace.is_on = w->trace.is_all = o->is_traced;
+	for (const struct script *s = scripts; s->name != NULL; s++) {
+		int failures = 0;
+
+		if (strcmp(name, "all") != 0 && strcmp(name, s->name) != 0)
+			continue;
+		for (uint64_t seed = o->seed; seed < o->seed + count; seed++) {
+			script_run(w, s, seed);
+			fired_note_run();
+			if (w->violation[0] != '\0' && failures++ == 0)
+				printf("INVARIANT > %s\nreplay with: --one --trace --script %s --seed %llu\n", w->violation,
+				       s->name, (unsigned long long)seed);
+		}
+		printf("%s: %d of %d runs failed\n", s->name, failures, (int)count);
+		status |= failures > 0;
+		played++;
+	}
+	if (played == 0)
+		fprintf(stderr, "there is no script \"%s\"\n", name);
+	return status != 0 || played == 0;
 }
 
 /* Every jobs-th seed. Returns 1 when an invariant was broken. */
@@ -112,7 +143,9 @@ static int run_jobs(const struct options *o, unsigned broken)
 			if (w == NULL)
 				exit(3);
 			w->broken = broken;
-			status = run_seeds(w, o, job);
+			status = o->script != NULL ? run_scripts(w, o, o->script) : run_seeds(w, o, job);
+			if (status == 0 && o->is_every_rule && job == 0)
+				status = run_scripts(w, o, "all");
 			world_done(w);
 			free(w);
 			exit(status);
@@ -127,7 +160,7 @@ static int run_jobs(const struct options *o, unsigned broken)
 
 static int usage(const char *program)
 {
-	fprintf(stderr, "usage: %s [--seed S] [--hours H] [--jobs J] [--one] [--trace] [--every-rule] [--broken", program);
+	fprintf(stderr, "usage: %s [--seed S] [--hours H] [--jobs J] [--script NAME] [--one] [--trace] [--every-rule] [--broken", program);
 	for (size_t i = 0; i < sizeof measures / sizeof measures[0]; i++)
 		fprintf(stderr, "%s%s", i > 0 ? "|" : " ", measures[i].name);
 	fprintf(stderr, "]\n");
@@ -140,7 +173,8 @@ int main(int argc, char **argv)
 	        {"seed", required_argument, NULL, 's'}, {"hours", required_argument, NULL, 'h'},
 	        {"jobs", required_argument, NULL, 'j'}, {"one", no_argument, NULL, '1'},
 	        {"trace", no_argument, NULL, 't'},      {"broken", required_argument, NULL, 'b'},
-	        {"every-rule", no_argument, NULL, 'e'}, {NULL, 0, NULL, 0},
+	        {"every-rule", no_argument, NULL, 'e'}, {"script", required_argument, NULL, 'c'},
+	        {NULL, 0, NULL, 0},
 	};
 	struct options o = {.seed = sim_default_seed(), .hours = 10, .jobs = 2, .program = argv[0]};
 	unsigned broken = 0;
@@ -159,12 +193,14 @@ int main(int argc, char **argv)
 			o.is_traced = true;
 		else if (c == 'b')
 			o.broken = optarg;
+		else if (c == 'c')
+			o.script = optarg;
 		else if (c == 'e')
 			o.is_every_rule = true;
 		else
 			return usage(argv[0]);
 	}
-	if (o.is_single)
+	if (o.is_single || o.script != NULL)
 		o.jobs = 1;
 	for (size_t i = 0; o.broken != NULL && i < sizeof measures / sizeof measures[0]; i++)
 		if (strcmp(measures[i].name, o.broken) == 0)

@@ -53,7 +53,7 @@ static void on_outcome(void *world, const struct sim_event *e)
 	liveness_check(w, 0);
 	if (!is_reached(w) && trial.promise != NULL)
 		violate(w, "%s, but g1 is %s: %s", trial.promise, group_state_name(rec->state), rec->reason);
-	if (trial.must_return && rec->primary != trial.primary && w->unheard_us[trial.primary] < trial.since_us)
+	if (trial.must_return && rec->primary != trial.primary)
 		violate(w, "a failed switchover has not returned to %s", w->hosts[trial.primary].name);
 	trial = (struct trial){0};
 	liveness_repair(w);
@@ -130,6 +130,18 @@ static void on_strike(void *world, const struct sim_event *e)
 		fault_hang(world, trial.replica, 0);
 }
 
+/* A switchover need not return to a node that the leader finds unreachable when it gives up on the target or replaces it. */
+void trials_decided(struct world *w, int node, const struct commit *c)
+{
+	const struct ctl *ctl = w->hosts[node].ctl;
+	const struct group_record *before = ctl_group(ctl, 0);
+
+	if (ctl_find_group(ctl, c->record.name) == before &&
+	    (before->state == STATE_FENCING) != (c->record.state == STATE_FENCING) &&
+	    !ctl_is_online(ctl, trial.primary, local_ms(w, node)))
+		trial.must_return = false;
+}
+
 void trials_committed(struct world *w, const struct commit *c)
 {
 	if (!trial.is_switchover)
@@ -196,6 +208,8 @@ static void on_force(void *world, const struct sim_event *e)
 
 	if (trial.since_us != (int64_t)e->u || liveness_is_served(w, 0))
 		return;
+	if (!liveness_has_data(w, 0)) /* the primary was lost in the middle of every other rewind */
+		trial.promise = NULL;
 	operator_force(w, 0);
 	sim_post(&w->q, w->q.now_us + SETTLE, *e);
 }

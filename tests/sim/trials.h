@@ -13,4 +13,7 @@ void trials_committed(struct world *w, const struct commit *c);
 /* The controller has answered an operator's command. */
 void trials_answered(struct world *w, const struct action *reply);
 
+/* The controller on node has made a decision, which is not committed yet. */
+void trials_decided(struct world *w, int node, const struct commit *c);
+
 #endif

@@ -87,6 +87,7 @@ static void on_promote_done(void *world, const struct sim_event *e)
 	}
 	if (w->hosts[e->a].servers[e->b].fault == DBD_FAULT_RESET && gu->order.mode != DBD_PROMOTE_CONTINUE)
 		w->hosts[e->a].servers[e->b].fault = DBD_FAULT_NONE;
+	s->history = gu->order.history;
 	gu->promoted_epoch = gu->order.epoch;
 	gu->disk_epoch = gu->order.epoch;
 	check_promoted(w, e->a, e->b, gu->order.epoch);
@@ -310,6 +311,7 @@ static void on_copied(void *world, const struct sim_event *e)
 		return;
 	}
 	h->servers[e->b].has = w->hosts[peer].servers[e->b].has;
+	h->servers[e->b].history = gu->order.history;
 	h->servers[e->b].is_broken = false;
 	h->servers[e->b].is_clean = false;
 	h->servers[e->b].is_copied = true;
@@ -425,10 +427,27 @@ static void follow(struct world *w, int node, int group, const struct dbd_msg *m
 		after(w, node, group, 3 * MS, 100 * MS, on_follow);
 }
 
+/* As history_id_admit() in drivers/common. */
+static bool admit(struct world *w, int node, int group, const struct dbd_msg *m)
+{
+	struct server *s = &w->hosts[node].servers[group];
+
+	if (s->run != 0 || s->has.tl < 0 || s->history == m->history)
+		return true;
+	s->history = DBD_HISTORY_DIVERGED;
+	if (content_has(w, &w->hosts[find_peer(w, m->peer_node)].servers[group].has, s->has.tl, s->has.pos))
+		s->history = m->history;
+	return s->history == m->history;
+}
+
 bool verb_begin(struct world *w, int node, int group, const struct dbd_msg *m)
 {
 	struct server *s = &w->hosts[node].servers[group];
 
+	if ((m->type == DBD_FOLLOW || m->type == DBD_REWIND) && !admit(w, node, group, m)) {
+		fail(w, node, group, "its data has another history");
+		return true;
+	}
 	switch ((enum dbd_msg_type)m->type) {
 	case DBD_CREATE:
 		after_exactly(w, node, group, work_length(w, 100 * MS, 2 * SECOND, 121 * SECOND), on_create);

@@ -2,11 +2,13 @@
 
 #include "tests/sim/client_net.h"
 #include "tests/sim/reads.h"
+#include "tests/sim/scripts.h"
 #include "tests/sim/stalls.h"
 
 #include "tests/sim/liveness.h"
 #include "tests/sim/trials.h"
 #include "tests/sim/truth.h"
+#include "tests/sim/unfit.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,7 +30,8 @@ static void forget(struct world *w)
 	memset(w->hosts, 0, sizeof w->hosts);
 	memset(w->cut, 0, sizeof w->cut);
 	memset(w->arrival, 0, sizeof w->arrival);
-	memset(w->unheard_us, 0, sizeof w->unheard_us);
+	memset(w->unlinked, 0, sizeof w->unlinked);
+	w->starved = 0;
 	w->violation[0] = '\0';
 	w->timeline_count = w->program_count = 0;
 	w->is_calm = w->is_slow_disk = false;
@@ -39,6 +42,26 @@ static void forget(struct world *w)
 	memset(w->reaches_clone, 0, sizeof w->reaches_clone);
 	for (int g = 0; g < SIM_GROUPS; g++)
 		w->newest_tl[g] = -1;
+}
+
+static void add_hosts(struct world *w, bool has_arbiter)
+{
+	for (int i = 0; i < w->node_count; i++) {
+		struct host *h = &w->hosts[i];
+
+		snprintf(h->name, sizeof h->name, "n%d", i + 1);
+		h->node = i;
+		h->is_arbiter = has_arbiter && i == 2;
+		h->clock = drift_random(&w->rng);
+		h->disk_voters = (w->voters.members & node_bit(i)) != 0 ? w->voters : (struct voter_set){0};
+		for (int g = 0; g < SIM_GROUPS; g++) {
+			h->servers[g].has.tl = -1;
+			h->servers[g].upstream = NODE_NONE;
+			h->servers[g].served_tl = -1;
+		}
+	}
+	if (has_arbiter)
+		snprintf(w->hosts[2].name, sizeof w->hosts[2].name, "arb");
 }
 
 static void choose(struct world *w)
@@ -63,22 +86,7 @@ static void choose(struct world *w)
 	w->fence = w->seed % 8 != 6 || w->scenario == SCENARIO_CLONES ? FENCE_NONE
 	           : w->seed / 8 % 4 == 0                             ? FENCE_OPTIONAL
 	                                                              : FENCE_REQUIRED;
-	for (int i = 0; i < w->node_count; i++) {
-		struct host *h = &w->hosts[i];
-
-		snprintf(h->name, sizeof h->name, "n%d", i + 1);
-		h->node = i;
-		h->is_arbiter = shape >= 2 && shape < 5 && i == 2;
-		h->clock = drift_random(&w->rng);
-		h->disk_voters = (w->voters.members & node_bit(i)) != 0 ? w->voters : (struct voter_set){0};
-		for (int g = 0; g < SIM_GROUPS; g++) {
-			h->servers[g].has.tl = -1;
-			h->servers[g].upstream = NODE_NONE;
-			h->servers[g].served_tl = -1;
-		}
-	}
-	if (shape >= 2 && shape < 5)
-		snprintf(w->hosts[2].name, sizeof w->hosts[2].name, "arb");
+	add_hosts(w, shape >= 2 && shape < 5);
 }
 
 static enum scenario choose_scenario(uint64_t seed)
@@ -109,10 +117,58 @@ static void start_trouble(struct world *w)
 	stalls_start(w);
 }
 
-void world_run(struct world *w, uint64_t seed, int64_t length_us)
+bool world_step(struct world *w, int64_t end_us)
 {
 	struct sim_event e;
 
+	if (w->violation[0] != '\0' || !sim_next(&w->q, end_us, &e))
+		return false;
+	w->trace.now_us = w->q.now_us;
+	if (!w->is_calm && w->q.now_us >= w->calm_us)
+		faults_heal(w);
+	e.fn(w, &e);
+	w->events++;
+	if (w->dirty)
+		check_instant(w);
+	return true;
+}
+
+void world_start_script(struct world *w, const struct script *script, uint64_t seed)
+{
+	struct group_record *rec = &w->store.rec[0];
+
+	forget(w);
+	sim_queue_reset(&w->q);
+	msg_reset(w);
+	w->seed = 1; /* selects none of the optional features */
+	w->rng.state = seed;
+	w->scenario = SCENARIO_NONE;
+	w->is_calm = w->has_vipd = true;
+	w->is_drawn_out = w->is_rewired = false;
+	w->node_count = script->node_count;
+	w->group_count = 1;
+	w->watchdog = script->watchdog;
+	w->profile = profile_find(w->watchdog == WATCHDOG_OFF ? "default" : "relaxed");
+	w->fence = FENCE_NONE;
+	w->voters = (struct voter_set){1, (node_set)(1u << w->node_count) - 1};
+	w->leaving = 0;
+	add_hosts(w, false);
+	raft_start(w);
+	rec->is_sync = true;
+	rec->sync_count = 1;
+	rec->is_restart_first = false;
+	rec->restarts = rec->failovers = (struct limit){0};
+	reads_start(w);
+	client_net_start(w);
+	trials_start(w);
+	unfit_start(w);
+	truth_start(w);
+	for (int i = 0; i < w->node_count; i++)
+		host_boot(w, i);
+}
+
+void world_run(struct world *w, uint64_t seed, int64_t length_us)
+{
 	forget(w);
 	sim_queue_reset(&w->q);
 	msg_reset(w);
@@ -126,6 +182,7 @@ void world_run(struct world *w, uint64_t seed, int64_t length_us)
 	trace_line(&w->trace, "world", "seed %llu: %d nodes%s, %d groups, profile %s, %s", (unsigned long long)seed,
 	           w->node_count, w->hosts[2].is_arbiter ? " (one an arbiter)" : "", w->group_count, w->profile->name,
 	           w->has_vipd ? "with port fence" : "no vipd");
+	unfit_start(w); /* first, so that flaws outlast the liveness check */
 	liveness_start(w);
 	raft_start(w);
 	reads_start(w);
@@ -133,15 +190,8 @@ void world_run(struct world *w, uint64_t seed, int64_t length_us)
 	for (int i = 0; i < w->node_count; i++)
 		host_boot(w, i);
 	start_trouble(w);
-	while (w->violation[0] == '\0' && sim_next(&w->q, length_us, &e)) {
-		w->trace.now_us = w->q.now_us;
-		if (!w->is_calm && w->q.now_us >= w->calm_us)
-			faults_heal(w);
-		e.fn(w, &e);
-		w->events++;
-		if (w->dirty)
-			check_instant(w);
-	}
+	while (world_step(w, length_us))
+		continue;
 	if (w->violation[0] == '\0')
 		check_live(w);
 }

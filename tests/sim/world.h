@@ -101,6 +101,7 @@ struct server {
 	bool is_lax;       /* acknowledges without waiting for replicas */
 	enum dbd_fault fault;
 	struct content has;
+	uint64_t history; /* the id in its data directory */
 	int upstream;     /* node, NODE_NONE */
 	uint64_t session; /* of the replication stream it receives, grows */
 	bool is_connected;
@@ -149,11 +150,16 @@ struct snapshot {
 	struct server servers[SIM_GROUPS];
 };
 
+enum flaw { FLAW_NONE, FLAW_PORT, FLAW_DATABASE, FLAW_DAMAGE, FLAW_REPLAY };
+
 struct host {
 	char name[16];
 	int node; /* which member it is: its own index, except for a clone */
 	struct snapshot snapshot;
 	int64_t marks_us; /* when its controller stored the marks last */
+	enum flaw flaw;   /* of its servers (unfit.h) */
+	int64_t flaw_us;
+	bool is_stopgap[SIM_GROUPS];
 	struct drift clock;
 	bool is_up, is_arbiter;
 	int64_t frozen_until; /* the whole host; its processes have the same then */
@@ -214,6 +220,7 @@ struct program {
 
 struct store {
 	int leader; /* NODE_NONE */
+	bool is_pinned; /* the controller's requests to move the leadership are ignored */
 	uint64_t term;
 	int64_t bad_since, patience;
 	int64_t down_until; /* no quorum, though the hosts live */
@@ -255,7 +262,8 @@ struct world {
 	struct host hosts[SIM_HOSTS];
 	int cut[SIM_HOSTS][SIM_HOSTS]; /* reasons why a is not heard by b */
 	int64_t arrival[SIM_HOSTS][SIM_HOSTS];
-	int64_t unheard_us[SIM_HOSTS]; /* until then the network has delayed the host so long that the leader may miss it */
+	node_set unlinked[SIM_HOSTS]; /* whose control processes do not hear that of this host */
+	node_set starved;             /* replicas that are sent no log */
 	struct store store;
 	struct timeline timelines[SIM_TIMELINES];
 	int timeline_count;
@@ -316,6 +324,7 @@ void raft_commit(struct world *w, int node, const struct commit *c);
 void raft_change_voters(struct world *w, int node, const struct voter_set *next);
 void raft_win_generation(struct world *w, int node);
 void raft_transfer(struct world *w, int from, int to);
+void raft_lose_quorum(struct world *w, int64_t length);
 void raft_node_died(struct world *w, int node);
 
 /* members.c */
@@ -436,6 +445,10 @@ void fired_note_run(void);
 bool fired_print(void);
 
 /* world.c */
+struct script;
+void world_start_script(struct world *w, const struct script *script, uint64_t seed);
+/* Runs the next event. False after a violation, or if there is none until end_us. */
+bool world_step(struct world *w, int64_t end_us);
 void world_run(struct world *w, uint64_t seed, int64_t length_us);
 void world_done(struct world *w);
 

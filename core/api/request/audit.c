@@ -86,9 +86,9 @@ static struct entry *add_entry(struct http_request *r)
 /* Of the body what says what was asked. A list of what is harmless, so that a secret of a later route cannot get here. */
 static char *read_detail(const struct http_request *r)
 {
-	static const char *const harmless[] = {"name",    "role",  "node",  "to",    "force", "at",     "on",
-	                                       "address", "key",   "value", "right", "ttl_s", "days",   "database",
-	                                       "serial",  "check", "base",  "id",    "level", "restore"};
+	static const char *const harmless[] = {"name",    "role",  "node",  "to",    "force", "at",      "on",
+	                                       "address", "key",   "value", "right", "ttl_s", "days",    "database",
+	                                       "serial",  "check", "base",  "id",    "level", "restore", "group"};
 	json_t *body = json_loads(http_body(r), 0, NULL), *kept = json_object(), *v;
 	char *text;
 	size_t i;

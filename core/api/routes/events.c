@@ -3,6 +3,7 @@
 
 #include "core/api/request/rows.h"
 #include "core/base/clock.h"
+#include "core/link/message_id.h"
 #include "core/records/records.h"
 
 #include <stdlib.h>
@@ -37,13 +38,17 @@ static void poll_again(uv_timer_t *t)
 static json_t *event_json(const PGresult *res, int row)
 {
 	char when[32];
+	json_t *event;
 
-	return json_pack("{s:I,s:s,s:I,s:s,s:I,s:I,s:s,s:o,s:s,s:s}", "id", (json_int_t)records_number(res, row, 0), "at",
-	                 clock_format_wall(records_number(res, row, 1), when), "generation",
-	                 (json_int_t)records_number(res, row, 2), "group", PQgetvalue(res, row, 3), "epoch",
-	                 (json_int_t)records_number(res, row, 4), "rule", (json_int_t)records_number(res, row, 5), "severity",
-	                 PQgetvalue(res, row, 6), "text", api_text(PQgetvalue(res, row, 7)), "kind", PQgetvalue(res, row, 8),
-	                 "node", PQgetvalue(res, row, 9));
+	event = json_pack("{s:I,s:s,s:I,s:s,s:I,s:I,s:s,s:o,s:s,s:s}", "id", (json_int_t)records_number(res, row, 0), "at",
+	                  clock_format_wall(records_number(res, row, 1), when), "generation",
+	                  (json_int_t)records_number(res, row, 2), "group", PQgetvalue(res, row, 3), "epoch",
+	                  (json_int_t)records_number(res, row, 4), "rule", (json_int_t)records_number(res, row, 5), "severity",
+	                  PQgetvalue(res, row, 6), "text", api_text(PQgetvalue(res, row, 7)), "kind", PQgetvalue(res, row, 8),
+	                  "node", PQgetvalue(res, row, 9));
+	if (records_number(res, row, 5) != 0)
+		message_id_add(event, "text");
+	return event;
 }
 
 static void answered(void *arg, const struct store_answer *got)

@@ -5,9 +5,11 @@
 #include "core/api/routes/catalog_change.h"
 #include "core/api/routes/group_auth.h"
 #include "core/config/catalog.h"
+#include "core/config/config_conflicts.h"
 #include "core/config/vip_owner.h"
 #include "core/host/own_catalog.h"
 #include "core/jobs/catalog_records.h"
+#include "core/jobs/repo_restore.h"
 #include "core/leader/leadership.h"
 #include "core/node/heartbeats.h"
 #include "core/records/policy_rows.h"
@@ -18,10 +20,6 @@
 
 #define LISTING_HINT                                                                                                           \
 	"give an entry of `engines` with --engine, or add the instance to node.yaml on each node and restart mhad there"
-
-/* What the controller recorded about the servers of an earlier group of this name. */
-static const char *const stale_keys[] = {"marks",    "timeline",  "fork",    "promotion",
-                                         "handover", "vip_moves", "prepare", "switchover_at"};
 
 static const json_t *find_removed(const char *name)
 {
@@ -52,8 +50,7 @@ static void put_group(struct buf *b, const json_t *group, const struct config_in
 		group_auth_add_default(b, &inst);
 		return;
 	}
-	for (size_t i = 0; i < sizeof stale_keys / sizeof stale_keys[0]; i++)
-		policy_drop(b, policy_name(name, NULL, stale_keys[i]));
+	catalog_records_forget_servers(b, name);
 }
 
 void api_group_add_rows(struct buf *b, const struct config_instance *inst, const char *node, bool is_everywhere)
@@ -141,6 +138,8 @@ static void accepted(struct http_request *r, const json_t *proposal, node_set ru
 {
 	const json_t *group = json_object_get(proposal, "group");
 	const char *name = object_text(group, "name"), *first = object_text(group, "node");
+	const json_t *restore = json_object_get(proposal, "restore");
+	bool has_policies = find_removed(name) != NULL || strcmp(object_text(restore, "source"), name) == 0;
 	struct buf b = {0};
 
 	if ((running & node_bit(codec_node(this_node->config, first))) == 0) {
@@ -149,11 +148,13 @@ static void accepted(struct http_request *r, const json_t *proposal, node_set ru
 		           "the first primary, node \"%.40s\", is offline or has no instance of group \"%s\"", first, name);
 		return;
 	}
-	put_group(&b, group, find_removed(name) != NULL ? NULL : catalog_source(this_node->config, group));
+	put_group(&b, group, has_policies ? NULL : catalog_source(this_node->config, group));
 	for (int node = 0; node < MAX_NODES; node++)
 		if ((running & node_bit(node)) != 0)
 			sql_add(&b, "INSERT OR IGNORE INTO db_instance (group_name, node) VALUES (?, ?);", name,
 			        node_name(node));
+	if (restore != NULL)
+		repo_restore_put_new(&b, name, restore);
 	catalog_change_put_vips(&b, proposal);
 	commit(r, &b, name, first);
 }
@@ -258,6 +259,48 @@ static int take_vips(json_t *vips, const json_t *given, const char *owner, struc
 	return rc;
 }
 
+/* The lowest port above the source group's that no instance of this node has. */
+static json_int_t next_port(const struct config_instance *source)
+{
+	const struct config *c = this_node->config;
+	int span = (int)config_port_span(source->engine);
+
+	for (int port = source->port + span;; port++) {
+		bool is_free = c->ports.sql < port || c->ports.sql >= port + span;
+
+		for (const struct config_instance *i = c->instances; i < c->instances + c->instances_count; i++)
+			if (port < i->port + (int)config_port_span(i->engine) && i->port < port + span)
+				is_free = false;
+		if (is_free)
+			return port;
+	}
+}
+
+/* A group that is restored from another one has that one's engine. It is its own source when a cluster is rebuilt. */
+static int take_restore(json_t *group, const json_t *restore, struct err *e)
+{
+	const char *name = object_text(group, "name"), *from = object_text(restore, "source");
+	const struct config_instance *inst = config_find_instance(this_node->config, from);
+	const json_t *source = object_find(json_object_get(own_catalog(), "groups"), "name", from);
+	const char *engine = object_text(source, "engine_name");
+
+	if (restore == NULL)
+		return ERR_OK;
+	if (strcmp(from, name) != 0 && source == NULL) /* the catalog also has removed groups */
+		return err_set(e, ERR_NOTFOUND, "group \"%.40s\" does not exist", from);
+	if (repo_require(e) != ERR_OK ||
+	    repo_restore_check(repo_subject(from), json_object_get(restore, "target"), e) != ERR_OK)
+		return e->code;
+	if (strcmp(from, name) == 0)
+		return ERR_OK;
+	if (find_removed(name) != NULL)
+		return err_set(e, ERR_REFUSED, "the data of a removed group named %s is still kept: choose another name", name);
+	json_object_set_new(group, "engine_name", json_string(engine[0] != '\0' ? engine : object_text(source, "engine")));
+	if (inst != NULL)
+		json_object_set_new(group, "port", json_integer(next_port(inst)));
+	return ERR_OK;
+}
+
 static void propose(struct http_request *r, const char *name, const json_t *body, const char *owner)
 {
 	json_t *group = find_removed(name) != NULL ? json_deep_copy(find_removed(name)) : json_pack("{s:s}", "name", name);
@@ -265,7 +308,9 @@ static void propose(struct http_request *r, const char *name, const json_t *body
 	       *proposal = json_pack("{s:o,s:O,s:s,s:o}", "group", group, "adopt", group, "owner", owner, "vips", vips);
 	struct err e = ERR_INIT;
 
-	if (take_group(group, body, &e) == ERR_OK && take_vips(vips, json_object_get(body, "vips"), owner, &e) == ERR_OK) {
+	json_object_set(proposal, "restore", json_object_get(body, "restore"));
+	if (take_restore(group, json_object_get(body, "restore"), &e) == ERR_OK && take_group(group, body, &e) == ERR_OK &&
+	    take_vips(vips, json_object_get(body, "vips"), owner, &e) == ERR_OK) {
 		catalog_change_propose(r, proposal, accepted);
 		return;
 	}
@@ -275,7 +320,7 @@ static void propose(struct http_request *r, const char *name, const json_t *body
 
 static bool has_options(const json_t *body)
 {
-	static const char *const keys[] = {"engine", "port", "vips", "durability", "on_failure"};
+	static const char *const keys[] = {"engine", "port", "vips", "durability", "on_failure", "restore"};
 
 	for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
 		if (json_object_get(body, keys[i]) != NULL)

@@ -6,7 +6,10 @@
 #include "core/base/clock.h"
 #include "core/host/own_catalog.h"
 #include "core/jobs/catalog_records.h"
+#include "core/jobs/repo.h"
 #include "core/leader/leadership.h"
+#include "core/leader/persist.h"
+#include "core/records/policy_rows.h"
 #include "core/records/sql.h"
 #include "core/telemetry/verdict.h"
 
@@ -57,6 +60,8 @@ void api_group_remove(struct http_request *r, const struct group_record *g, cons
 	        "AND result = '';",
 	        clock_wall_ms(), g->name);
 	sql_add(&b, "DELETE FROM vip WHERE owner IN ('group:' || ?, 'replica:' || ?);", g->name, g->name);
+	policy_drop(&b, policy_name(g->name, NULL, VERIFY_ROW));
+	policy_drop(&b, policy_name(g->name, NULL, REPO_ROW));
 	sql_add(&b, "DELETE FROM group_restart WHERE group_name = ?;", g->name);
 	sql_add(&b, "DELETE FROM db_instance WHERE group_name = ?;", g->name);
 	sql_add(&b, "DELETE FROM db_group WHERE name = ?;", g->name);

@@ -9,6 +9,7 @@
 #include "core/base/units.h"
 #include "core/config/replication_auth.h"
 #include "core/jobs/rolling_restart.h"
+#include "core/jobs/verification.h"
 #include "core/link/codec.h"
 #include "core/records/policy_rows.h"
 #include "core/records/txn.h"
@@ -166,6 +167,18 @@ static int read_reads_policy(const char *key, const char *value, char *ret, size
 	return ERR_OK;
 }
 
+/* Stored as it was written. */
+static int read_verify_policy(const char *key, const char *value, char *ret, size_t size, struct err *e)
+{
+	uint64_t number;
+
+	if (!str_copy(ret, size, value))
+		return err_set(e, ERR_INVAL, "%s: the value is too long", key);
+	if (strcmp(key, "verify_rate") == 0)
+		return verification_parse_rate(value, &number, e);
+	return verification_parse_interval(value, &number, e);
+}
+
 /* Only in the steady state, so that no failover relies on the old setting (ADR 0015). quorum: sync on most of the instances. */
 static int write_durability(const struct group_record *g, const char *value, struct buf *b, struct err *e)
 {
@@ -219,13 +232,15 @@ void api_group_policy(struct http_request *r, const struct group_record *g, cons
 		rc = read_failsafe(value, stored, sizeof stored, &e);
 	else if (strcmp(key, REPLICATION_AUTH_POLICY) == 0)
 		rc = read_auth(g, value, stored, sizeof stored, &e);
+	else if (strcmp(key, "verify_interval") == 0 || strcmp(key, "verify_rate") == 0)
+		rc = read_verify_policy(key, value, stored, sizeof stored, &e);
 	else if (is_reads_policy(key))
 		rc = read_reads_policy(key, value, stored, sizeof stored, &e);
 	else
 		rc = err_set(&e, ERR_NOTFOUND,
 		             "unknown policy \"%.40s\": valid policies are durability, sync_count, on_standby_loss, "
 		             "on_failure, failsafe, restart_limit, failover_limit, prepare_limit, drain_limit, "
-		             "replication_auth, replica_reads, read_lag_limit, read_fallback",
+		             "replication_auth, replica_reads, read_lag_limit, read_fallback, verify_interval, verify_rate",
 		             key);
 	if (rc != ERR_OK) {
 		api_error(r, e.code, e.text, NULL);
@@ -271,7 +286,11 @@ void api_group_cancel(struct http_request *r, const struct group_record *g, cons
 
 	(void)body;
 	if (g->planned_ms == 0 && restarts_planned_ms(g->name) == 0) {
-		api_errorf(r, ERR_REFUSED, NULL, "nothing is scheduled for group %s", g->name);
+		snprintf(text, sizeof text, "group %s: cancelled the verification", g->name);
+		if (verification_cancel(g->name, &b))
+			change_record(r, &b, text, 0);
+		else
+			api_errorf(r, ERR_REFUSED, NULL, "nothing is scheduled for group %s", g->name);
 		return;
 	}
 	snprintf(text, sizeof text, "group %s: cancelled the scheduled %s", g->name,
@@ -291,6 +310,9 @@ void api_group_unblock(struct http_request *r, const struct group_record *g, con
 
 	(void)body;
 	policy_put(&b, policy_name(g->name, NULL, "unblocked_at"), "%" PRId64, clock_wall_ms());
+	policy_drop(&b, policy_name(g->name, NULL, "restored"));
 	snprintf(text, sizeof text, "group %s: reset the failover and restart counters", g->name);
+	if (verification_dismiss(g->name, &b))
+		snprintf(text, sizeof text, "group %s: reset the counters and dismissed the failed verification", g->name);
 	change_record(r, &b, text, CHANGE_REPEATABLE);
 }

@@ -44,6 +44,8 @@ void api_group_create(struct http_request *r, const struct api_route *route, con
 void api_group_remove(struct http_request *r, const struct group_record *g, const json_t *body);
 /* group_restart.c */
 void api_group_restart(struct http_request *r, const struct group_record *g, const json_t *body);
+/* group_verify.c */
+void api_group_verify(struct http_request *r, const struct group_record *g, const json_t *body);
 /* groups.c */
 void api_group_tag(struct http_request *r, const struct group_record *g, const json_t *body);
 void api_group_policy(struct http_request *r, const struct group_record *g, const json_t *body);
@@ -97,5 +99,15 @@ void api_users_revoke(struct http_request *r, const json_t *body);
 /* vips.c */
 void api_vips_add(struct http_request *r, const json_t *body);
 void api_vips_remove(struct http_request *r, const json_t *body);
+
+/* backup.c */
+void api_backup(struct http_request *r);
+void api_backup_init(struct http_request *r, const json_t *body);
+void api_backup_set(struct http_request *r, const json_t *body);
+void api_backup_stop(struct http_request *r, const json_t *body);
+void api_backup_create(struct http_request *r, const json_t *body);
+void api_backup_drill(struct http_request *r, const json_t *body);
+void api_backup_cancel(struct http_request *r, const json_t *body);
+void api_group_restore(struct http_request *r, const struct group_record *g, const json_t *body);
 
 #endif

@@ -147,12 +147,17 @@ static bool has_tags(struct question *q, const struct instance_report *r)
 
 static bool is_replica(struct question *q, const struct instance_report *r)
 {
+	const struct instance_report *p = find_primary(r->group);
+
 	if (r->process != PROC_RUNNING || r->role != ROLE_REPLICA)
 		return say_no(q, r->group, "the local instance is not a running replica");
 	if (!is_up(q, r))
 		return false;
 	if (r->fault == FAULT_INCOMPLETE)
 		return say_no(q, r->group, r->fault_text);
+	for (uint32_t i = 0; i < r->defects.count; i++)
+		if (p == NULL || !defects_have(&p->defects, &r->defects.list[i]))
+			return say_no(q, r->group, r->defects.list[i].text);
 	/* An operator who pauses replay wants to read the old state. */
 	if (!health_is_applying(r) && r->replication != REPLICATION_APPLIER_PAUSED)
 		return say_no(q, r->group, r->replication_text);

@@ -199,12 +199,23 @@ static int add_key(struct init_job *j, struct buf *b, struct err *e)
 	return ERR_OK;
 }
 
+/* `mhad init --from` creates the groups and VIPs itself, because the groups must wait for their data. */
+static bool wants_groups(const struct http_request *r)
+{
+	json_t *body = json_loads(http_body(r), 0, NULL);
+	bool is_wanted = !json_is_false(json_object_get(body, "groups"));
+
+	json_decref(body);
+	return is_wanted;
+}
+
 static void register_all(struct init_job *j)
 {
 	const struct config *c = this_node->config;
 	int64_t now = clock_wall_ms();
 	struct buf b = {0};
 	struct err e = ERR_INIT;
+	bool has_groups = wants_groups(j->http);
 	unsigned i;
 
 	if (add_key(j, &b, &e) != ERR_OK) {
@@ -215,12 +226,12 @@ static void register_all(struct init_job *j)
 	}
 	add_cluster(j, &b, now);
 	add_trust(j, &b);
-	for (i = 0; i < c->instances_count; i++) {
+	for (i = 0; has_groups && i < c->instances_count; i++) {
 		const struct config_instance *inst = &c->instances[i], *engine = config_find_engine(c, inst->engine);
 
 		api_group_add_rows(&b, inst, c->node, engine != NULL && strcmp(engine->engine, inst->engine) == 0);
 	}
-	for (i = 0; i < c->vips_count; i++)
+	for (i = 0; has_groups && i < c->vips_count; i++)
 		sql_add(&b, "INSERT INTO vip (address, owner) VALUES (?, ?);", c->vips[i].address, c->vips[i].owner);
 	sql_add(&b,
 	        "INSERT INTO event (at, generation, severity, text) VALUES (?, 0, 'info', 'cluster ' || ? || ' was initialized "

@@ -4,11 +4,11 @@
 #include "core/api/routes/handlers.h"
 
 #include "core/api/request/audit.h"
-#include "core/api/routes/join_layout.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/crypto/token.h"
 #include "core/host/nodes.h"
+#include "core/jobs/join_layout.h"
 #include "core/jobs/trust.h"
 #include "core/records/txn.h"
 

@@ -2,6 +2,7 @@
 #include "core/api/routes/handlers.h"
 
 #include "core/api/request/rows.h"
+#include "core/link/message_id.h"
 #include "core/records/operations.h"
 #include "core/records/records.h"
 
@@ -20,6 +21,11 @@ static void read_cb(void *arg, const struct store_answer *got)
 		return;
 	json_array_foreach(list, i, one)
 	{
+		json_t *phases = json_object_get(one, "phases");
+
+		message_id_add(one, "reason");
+		for (size_t k = 0; k < json_array_size(phases); k++)
+			message_id_add(json_array_get(phases, k), "reason");
 		operations_trace_id(one, id);
 		json_object_set_new(one, "trace", json_string(id));
 	}

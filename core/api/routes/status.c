@@ -4,14 +4,20 @@
 #include "core/api/routes/handlers.h"
 #include "core/base/clock.h"
 #include "core/config/replication_auth.h"
+#include "core/control/fitness.h"
+#include "core/control/force.h"
 #include "core/control/vip.h"
 #include "core/host/leader_lease.h"
 #include "core/host/member.h"
 #include "core/host/own_catalog.h"
 #include "core/jobs/group_config.h"
 #include "core/jobs/membership.h"
+#include "core/jobs/repo_restore.h"
+#include "core/jobs/repo_status.h"
 #include "core/jobs/rolling_restart.h"
+#include "core/jobs/verification.h"
 #include "core/leader/leadership.h"
+#include "core/link/message_id.h"
 #include "core/node/heartbeats.h"
 #include "core/telemetry/alerts.h"
 #include "core/telemetry/verdict.h"
@@ -250,6 +256,25 @@ static const char *instance_error(const struct ctl *ctl, size_t group, int node)
 	return ctl_is_rolled_back(ctl, group, node) ? "its disk was rolled back and it has not caught up" : "";
 }
 
+/* null unless it is a running replica. */
+static json_t *fitness_json(const struct ctl *ctl, size_t index, int node)
+{
+	const struct group *g = fitness_group(ctl, index);
+	const struct instance_report *r = ctl_instance(ctl, index, node);
+	char why[FITNESS_TEXT_SIZE];
+	json_t *reasons;
+
+	if (node == g->rec.primary || r->process != PROC_RUNNING || r->role != ROLE_REPLICA)
+		return json_null();
+	reasons = json_array();
+	for (enum unfit_reason reason = 0; reason < UNFIT_COUNT; reason++)
+		if (fitness_explain(ctl, g, node, UNFIT_BIT(reason), why)[0] != '\0')
+			json_array_append_new(reasons,
+			                      json_pack("{s:s,s:o}", "code", fitness_code(reason), "text", api_text(why)));
+	return json_pack("{s:b,s:b,s:o}", "fit", json_array_size(reasons) == 0, "checked", fitness_is_checked(ctl, g, node),
+	                 "reasons", reasons);
+}
+
 static json_t *instance_json(const struct ctl *ctl, const struct health *h, const struct group_record *g, int node)
 {
 	size_t index = group_index(ctl, g);
@@ -271,6 +296,8 @@ static json_t *instance_json(const struct ctl *ctl, const struct health *h, cons
 	              instance_state(r), "position", r->position_text, "lag_bytes", lag, "sync",
 	              health_is_synchronous(ctl, index, node), "error", api_text(instance_error(ctl, index, node)));
 	json_object_set_new(o, "copy", copy_json(r));
+	json_object_set_new(o, "fitness", fitness_json(ctl, index, node));
+	json_object_set_new(o, "apply_delay_seconds", json_integer(r->apply_delay_s));
 	json_object_set_new(o, "port", json_integer(r->port));
 	json_object_set_new(o, "upstream", json_string(r->role == ROLE_REPLICA ? node_name(r->upstream) : ""));
 	json_object_set_new(o, "tags", json_string(tags_text(g, node, tags, sizeof tags)));
@@ -331,6 +358,34 @@ static json_t *long_transactions_json(const struct ctl *ctl, const struct group_
 	return list;
 }
 
+static json_t *node_names(node_set nodes)
+{
+	json_t *list = json_array();
+
+	for (int node = 0; node < MAX_NODES; node++)
+		if ((nodes & node_bit(node)) != 0)
+			json_array_append_new(list, json_string(node_name(node)));
+	return list;
+}
+
+static json_t *forced_failover_json(const struct ctl *ctl, const struct group_record *g)
+{
+	json_t *candidates = json_array();
+	struct force_preview p;
+
+	force_preview(ctl, group_index(ctl, g), &p);
+	for (int node = 0; node < MAX_NODES; node++) {
+		const struct force_loss *loss = &p.loss[node];
+
+		if ((p.candidates & node_bit(node)) != 0)
+			json_array_append_new(candidates, json_pack("{s:s,s:o,s:o}", "node", node_name(node), "loss",
+			                                            loss->amount < 0 ? json_null() : json_integer(loss->amount),
+			                                            "ahead", node_names(loss->ahead)));
+	}
+	return json_pack("{s:s,s:o,s:o}", "choice", node_name(p.choice), "candidates", candidates, "not_compared",
+	                 node_names(p.unknown));
+}
+
 static json_t *group_json(const struct ctl *ctl, const struct health *h, const struct group_record *g)
 {
 	char planned[128], blocked[160], restarts[48], failovers[48], prepare[24];
@@ -352,6 +407,11 @@ static json_t *group_json(const struct ctl *ctl, const struct health *h, const s
 	              g->is_sync ? (g->sync_count > 1 ? g->sync_count : 1) : 0, "failsafe", failsafe_name(g->failsafe),
 	              "max_lag", (json_int_t)g->max_lag, "config", (json_int_t)group_configs_version(g->name), "restart",
 	              restarts_json(g->name));
+	if (repo_restore_is_awaited(g))
+		json_object_set_new(o, "reason", json_string("waiting for its data to be restored"));
+	json_object_set_new(o, "backup", repo_status_json(g->name, false));
+	message_id_add(o, "reason");
+	json_object_update_new(o, verification_json(g->name));
 	json_object_set_new(o, "sync_majority", json_boolean(g->is_sync && g->is_majority));
 	json_object_set_new(o, "on_standby_loss", json_string(g->is_blocking ? "block" : "degrade"));
 	json_object_set_new(o, "replication_auth", json_string(replication_auth_name((enum replication_auth)g->auth)));
@@ -360,6 +420,7 @@ static json_t *group_json(const struct ctl *ctl, const struct health *h, const s
 	json_object_set_new(o, "replica_reads", json_string(g->reads.is_on ? "on" : "off"));
 	json_object_set_new(o, "read_lag_limit", json_string(wait_text(g->reads.lag_limit_ms, prepare, sizeof prepare)));
 	json_object_set_new(o, "read_fallback", json_string(g->reads.has_fallback ? "primary" : "none"));
+	json_object_set_new(o, "forced_failover", forced_failover_json(ctl, g));
 	json_object_set_new(o, "long_transactions", long_transactions_json(ctl, g));
 	json_object_set_new(o, "lease", json_string(node_name(holder_of(ctl, h, g))));
 	json_object_set_new(o, "health",

@@ -1,9 +1,11 @@
 /* The store: backups and their state. */
 #include "core/api/routes/handlers.h"
 
+#include "core/api/request/postpone.h"
 #include "core/api/routes/status.h"
 #include "core/base/clock.h"
 #include "core/jobs/backups.h"
+#include "core/jobs/repo_status.h"
 #include "core/node/heartbeats.h"
 #include "core/records/records.h"
 
@@ -53,6 +55,7 @@ static void read_cb(void *arg, const struct store_answer *got)
 	json_object_set_new(o, "backup_every_s", json_integer(this_node->config->backup.every_s));
 	json_object_set_new(o, "backup_keep", json_integer(this_node->config->backup.keep));
 	json_object_set_new(o, "backup", backups_progress());
+	json_object_set_new(o, "repository", repo_status_json("", false));
 	json_object_set_new(o, "now_ms", json_integer(clock_wall_ms()));
 	json_object_set_new(o, "nodes", disk_list());
 	api_json(j->http, 200, o);
@@ -85,6 +88,6 @@ void api_store_backup(struct http_request *r, const json_t *body)
 	/* The file holds the cluster's CA: who may only operate does not choose where it goes. */
 	if (object_text(body, "to")[0] != '\0' && http_who(r, NULL) != HTTP_ADMIN)
 		api_error(r, ERR_REFUSED, "only an administrator can choose the backup file", "omit \"to\"");
-	else
+	else if (!backups_is_dumping() || !postpone(r))
 		backups_begin(object_text(body, "to"), r);
 }

@@ -71,7 +71,8 @@ async function carryOut(dialog, action, subject, body, onDone) {
     confirm.remove();
     cancel.textContent = t('close');
   } catch (failure) {
-    said.replaceChildren(icon('critical', t('failed')), el('span', {}, message(failure.message) || t('unknownOutcome'), failure.hint ? el('small', {}, failure.hint) : null));
+    const text = message(failure.message, failure.answer) || t('unknownOutcome');
+    said.replaceChildren(icon('critical', t('failed')), el('span', {}, text, failure.hint ? el('small', {}, failure.hint) : null));
     confirm.disabled = false;
   }
   onDone();

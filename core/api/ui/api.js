@@ -12,6 +12,7 @@ export class Failure extends Error {
   constructor(status, answer = {}) {
     super(answer.message || '');
     this.status = status;
+    this.answer = answer;
     this.hint = answer.hint || '';
     this.ownView = answer.seen_by ? answer : null; /* of the status: what the node sees while no controller is known */
   }

@@ -1,9 +1,10 @@
 /* The status page: asks the API again and again, and shows what it said. */
 import { begin, menu } from '/ui/actions.js';
 import { ask, token } from '/ui/api.js';
+import { backups } from '/ui/backups.js';
 import { el, icon, patch } from '/ui/dom.js';
 import { alertList, eventList, nodeTable, tiles } from '/ui/panels.js';
-import { t, word, message, time, languageName, otherLanguage } from '/ui/text.js';
+import { age, t, word, message, time, languageName, otherLanguage } from '/ui/text.js';
 import { timeline } from '/ui/timeline.js';
 import { topology } from '/ui/topology.js';
 import { findings, healthOf, levelOf, tolerance } from '/ui/verdict.js';
@@ -81,6 +82,14 @@ function summary(status) {
 
 const engines = { postgresql: 'PostgreSQL', mariadb: 'MariaDB', mysql: 'MySQL', opengauss: 'openGauss', vastbase: 'Vastbase' };
 
+function verification({ last, running } = {}) {
+  const lines = [];
+  if (running) lines.push(t('verifying', { n: Math.floor(100 * running.bytes / (running.total_bytes || 1)) }));
+  if (last) lines.push(t(`verify:${last.result}`, { age: age(1000 * last.age_s) }));
+  if (last && last.result !== 'ok') lines.push(...last.findings.slice(0, 3).map(f => `${f.node} ${f.table}: ${message(f.text)}`));
+  return lines.length ? el('p', { class: 'faint verify' }, lines.join(' · ')) : null;
+}
+
 function groupCard(group, width) {
   const { status, me, operations } = data, health = healthOf(group);
   const activity = group.paused ? t('paused') : group.state !== 'steady' ? word(group.state) : null;
@@ -90,8 +99,8 @@ function groupCard(group, width) {
     el('header', {}, el('h2', {}, group.name), el('span', { class: `pill ${levelOf(health)}` }, word(health, 'health:')),
       activity ? el('span', { class: 'pill busy' }, activity) : null,
       el('span', { class: 'faint' }, facts.join(' · ')), menu(me, 'group', group)),
-    group.reason ? el('p', { class: 'reason' }, message(group.reason)) : null,
-    topology(group, status.vips, width), timeline(operations[group.name], Date.now()));
+    group.reason ? el('p', { class: 'reason' }, message(group.reason, group)) : null,
+    topology(group, status.vips, width), verification(group.verify), backups(group.backup, Date.now()), timeline(operations[group.name], Date.now()));
 }
 
 function content() {

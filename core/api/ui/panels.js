@@ -26,9 +26,11 @@ function addressTiles(vips) {
 
 function storeTiles(store, me) {
   const last = store.last_backup, room = store.nodes.find(n => n.node === store.leader);
+  const shipped = store.repository?.last.backup, isShipped = shipped?.result === 'ok' && shipped.started_at > (store.last_good_ms || 0);
   const rhythm = store.backup_every_s ? t('backupEvery', { age: age(store.backup_every_s * 1000) }) : t('backupByHand');
   return [
     tile('store', store.bytes ? bytes(store.bytes) : '?', room ? t('storeRoom', { n: room.free_percent }) : ''),
+    isShipped ? tile('backup', t('ago', { age: age(store.now_ms - shipped.started_at) }), t('backupShipped'), button(me, 'backup')) :
     tile('backup', store.last_good_ms ? t('ago', { age: age(store.now_ms - store.last_good_ms) }) : t('never'),
       last && last.result === 'ok' ? t('backupBytes', { size: bytes(last.bytes), node: last.node }) : rhythm, button(me, 'backup')),
   ];
@@ -81,7 +83,7 @@ export function alertList({ status, me }) {
 /* Newest first; those after `seen` are new to the reader. The tooltip has the text as it is in the logs. */
 export function eventList(events, seen) {
   const row = e => el('li', { 'data-key': e.id, class: e.id > seen ? 'fresh' : '' }, icon(e.severity, word(e.severity)),
-    el('time', { datetime: e.at }, time(e.at)), el('span', { title: e.text }, e.group ? el('b', {}, `${e.group} `) : null, message(e.text)));
+    el('time', { datetime: e.at }, time(e.at)), el('span', { title: e.text }, e.group ? el('b', {}, `${e.group} `) : null, message(e.text, e)));
   return el('section', { class: 'card events' }, el('h2', {}, t('events')), events.length === 0 ? el('p', { class: 'faint' }, t('eventsNone'))
     : el('ol', { tabindex: 0, 'aria-label': t('events') }, events.map(row)));
 }

@@ -54,9 +54,9 @@ const texts = {
   leaseNot: ['no lease', '未持有租约'],
   address: ['VIP', 'VIP'], readAddress: ['Read-only VIP', '只读 VIP'], heldBy: ['held by {node}', '由 {node} 持有'], heldByNone: ['not assigned', '未分配'],
   store: ['Store', '内置存储'], storeRoom: ['{n} % of the disk free', '磁盘剩余 {n}%'],
-  backup: ['Store backup (no database groups)', '内置存储备份（不含数据库组）'],
+  backup: ['Store backup', '内置存储备份'],
   never: ['none', '无'], ago: ['{age} ago', '{age}前'], backupBytes: ['{size} on {node}', '{size}，位于 {node}'],
-  backupEvery: ['every {age}', '每 {age} 一次'], backupByHand: ['manual only', '仅手动'],
+  backupEvery: ['every {age}', '每 {age} 一次'], backupByHand: ['manual only', '仅手动'], backupShipped: ['in the repository', '位于备份仓库'],
   certificates: ['Certificates', '证书'], certFirst: ['{name} expires first', '{name} 最先到期'], certLeft: ['{age} left', '还有 {age}'],
   certOff: ['not encrypted', '未加密'],
   /* groups */
@@ -65,6 +65,7 @@ const texts = {
   behind: ['{size} behind', '落后 {size}'], upToDate: ['up to date', '已同步至最新'], lagUnknown: ['lag unknown', '延迟未知'],
   transactions: ['{n} transactions', '{n} 个事务'], transactionsOne: ['1 transaction', '1 个事务'],
   sync: ['sync', '同步'], async: ['async', '异步'],
+  unfit: ['unfit', '不宜接管'], applyDelay: ['{seconds} s delay', '回放延迟 {seconds} 秒'],
   receivesNothing: ['not streaming', '未在复制'],
   topology: ['Replication topology', '复制拓扑'],
   changes: ['Failovers, switchovers, restarts', '故障切换、主备切换与重启'], changesNone: ['The primary has never changed.', '主库从未变更。'],
@@ -72,6 +73,14 @@ const texts = {
   failed: ['failed', '失败'], running: ['running', '进行中'],
   steady: ['no operation in progress', '无进行中的操作'], new: ['new', '新建'], creating: ['creating', '创建'], restarting: ['restarting', '重启'], fencing: ['fencing', '隔离'],
   promoting: ['promoting', '提升'], checkpoint: ['checkpoint', '检查点'], stopping: ['stopping', '停止'],
+  backups: ['Backups', '备份'], noBackup: ['No backup yet', '尚无备份'], restorable: ['Restorable from {from} to {to}', '可恢复范围：{from} 至 {to}'],
+  'job:backup': ['Base backup', '基础备份'], 'job:drill': ['Drill', '恢复演练'], 'job:restore': ['Restore', '恢复'],
+  'job:ok': ['succeeded', '成功'], 'job:failed': ['failed', '失败'], 'job:cancelled': ['cancelled', '已取消'], 'job:skipped': ['skipped', '已跳过'],
+  verifying: ['Verifying: {n}%', '正在校验：{n}%'],
+  'verify:ok': ['Verified {age} ago', '{age}前校验通过'],
+  'verify:failed': ['Verification failed {age} ago', '{age}前校验未通过'],
+  'verify:incomplete': ['Verification incomplete {age} ago', '{age}前的校验不完整'],
+  'verify:cancelled': ['Verification cancelled {age} ago', '{age}前校验已取消'],
   paused: ['paused', '已暂停'],
   /* states of instances */
   'state:running': ['running', '运行中'], 'state:starting': ['starting', '正在启动'], 'state:stopping': ['stopping', '正在停止'],
@@ -169,7 +178,7 @@ export const word = (key, prefix = '') => texts[prefix + key] ? t(prefix + key) 
 const isChinese = () => languageName() === 'zh-CN';
 
 /* A reason or an event of the API. */
-export const message = text => isChinese() ? toChinese(text) : text;
+export const message = (text, source) => isChinese() ? toChinese(text, source) : text;
 
 /* What an alert rule's name means, for a reader who may not read English. */
 export const alertTitle = rule => isChinese() && alertTitles.has(rule) ? `${alertTitles.get(rule)} ` : '';

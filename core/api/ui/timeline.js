@@ -7,20 +7,20 @@ const phases = ['fencing', 'checkpoint', 'stopping', 'promoting', 'restarting'];
 
 function phaseBar(phase, end, whole) {
   const ms = Math.max(0, (phase.ended_ms || end) - phase.started_ms), name = word(phase.phase);
-  return el('span', { class: `phase ${phase.phase}`, title: `${name}: ${duration(ms)}\n${message(phase.reason)}`, style: { width: `${100 * ms / whole}%` } });
+  return el('span', { class: `phase ${phase.phase}`, title: `${name}: ${duration(ms)}\n${message(phase.reason, phase)}`, style: { width: `${100 * ms / whole}%` } });
 }
 
 function row(operation, whole, now_ms) {
   const end = operation.ended_ms || now_ms, took = end - operation.started_ms, isGood = operation.result === 'ok', isRunning = operation.result === '';
   const label = operation.phases.map(p => `${word(p.phase)} ${duration((p.ended_ms || end) - p.started_ms)}`).join(', ');
-  const why = isGood && operation.phases.length ? operation.phases[0].reason : operation.reason;
+  const why = isGood && operation.phases.length ? operation.phases[0] : operation;
   return el('li', { 'data-key': operation.id },
     el('div', { class: 'what' }, icon(isRunning ? 'info' : isGood ? 'ok' : 'critical', isRunning ? t('running') : isGood ? t('ok') : t('failed')),
       el('b', {}, word(operation.kind)), el('span', {}, operation.from === operation.to ? operation.from : `${operation.from} → ${operation.to || '?'}`),
       el('time', {}, time(operation.started_ms))),
     el('div', { class: 'bar', role: 'img', 'aria-label': label }, operation.phases.map(p => phaseBar(p, end, whole)),
       el('span', { class: 'took' }, isRunning ? t('running') : duration(took))),
-    el('div', { class: 'why' }, message(why)));
+    el('div', { class: 'why' }, message(why.reason, why)));
 }
 
 /* operations: as the API lists them, oldest first; undefined: not known yet. */

@@ -53,8 +53,9 @@ function line(from, to, isNarrow, kind) {
 function lineLabel(from, to, isNarrow, engine) {
   const { instance, isFed } = to;
   const lag = instance.lag_bytes === null ? '?' : lagText(engine, instance.lag_bytes);
-  const text = isFed ? `${t(instance.sync ? 'sync' : 'async')} · ${lag}` : t('receivesNothing');
-  const title = !isFed ? text : { null: t('lagUnknown'), 0: t('upToDate') }[instance.lag_bytes] || t('behind', { size: lag });
+  const delay = instance.apply_delay_seconds > 0 ? t('applyDelay', { seconds: instance.apply_delay_seconds }) : '';
+  const text = isFed ? `${t(instance.sync ? 'sync' : 'async')} · ${delay || lag}` : t('receivesNothing');
+  const title = !isFed || delay ? text : { null: t('lagUnknown'), 0: t('upToDate') }[instance.lag_bytes] || t('behind', { size: lag });
   const at = isNarrow ? { x: to.x, y: to.y - 18 } : { x: (from.x + from.w + to.x) / 2, y: (from.y + to.y + BOX.h) / 2 };
   return el('span', { class: `lag ${isNarrow ? 'narrow' : ''} ${kindOf(to)}`, title, style: { left: `${at.x}px`, top: `${at.y}px` } }, text);
 }
@@ -62,7 +63,8 @@ function lineLabel(from, to, isNarrow, engine) {
 const stand = ({ x, y, w, h }) => ({ left: `${x}px`, top: `${y}px`, width: `${w}px`, height: `${h}px` });
 
 function box(place) {
-  const { instance } = place, isGood = instance.state === 'running', state = word(instance.state, 'state:');
+  const { instance } = place, isUnfit = instance.state === 'running' && instance.fitness?.fit === false;
+  const isGood = instance.state === 'running' && !isUnfit, state = isUnfit ? t('unfit') : word(instance.state, 'state:');
   return el('div', { class: `box ${instance.role} ${isGood ? '' : 'bad'}`, 'data-key': instance.node, style: stand(place) },
     el('div', { class: 'line1' }, icon(isGood ? 'ok' : instance.role === 'down' ? 'critical' : 'warning', state),
       el('b', { title: instance.node }, instance.node), el('span', { class: 'badge' }, word(instance.role))),

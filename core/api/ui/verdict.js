@@ -16,10 +16,10 @@ export function tolerance({ health }) {
   return t(['toleratesNone', 'toleratesOne'][n] || 'tolerates', { n });
 }
 
-function reasons({ health }) {
+function reasons({ health, groups }) {
   const all = health ? health.reasons : [];
   const lines = all.slice(0, REASONS_SHOWN).map(r => {
-    const text = message(r.text);
+    const text = message(r.text, groups.find(g => g.name === r.group));
     return [r.status === 'ok' ? 'info' : levelOf(r.status), r.group ? t('groupSaid', { group: r.group, text }) : text];
   });
   return all.length > REASONS_SHOWN ? [...lines, ['info', t('moreReasons', { n: all.length - REASONS_SHOWN })]] : lines;

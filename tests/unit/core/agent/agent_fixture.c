@@ -86,6 +86,7 @@ void bench_reply_with(struct bench *b, int rc, const char *text)
 	struct agent_event e = {.type = AGENT_DBD};
 
 	snprintf(m.text, sizeof m.text, "%s", text);
+	m.mode = b->reply_mode;
 	m.report = b->report;
 	e.u.dbd.msg = &m;
 	bench_step(b, &e);

@@ -11,6 +11,7 @@ struct bench {
 	struct agent_update u;
 	int64_t now_ms;
 	struct dbd_report report;
+	uint16_t reply_mode;
 	/* what the last steps did */
 	int dbd_verbs[DBD_REPORT + 1];
 	struct dbd_msg last_dbd;

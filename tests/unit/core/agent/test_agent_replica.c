@@ -125,7 +125,8 @@ static void an_instance_that_is_busy_is_not_repaired(void **state)
 {
 	struct bench *b = *state;
 
-	rejoin_for(b, 10, ERR_REFUSED, "busy with restart");
+	b->reply_mode = DBD_REPLY_BUSY;
+	rejoin_for(b, 10, ERR_REFUSED, "a restart is in progress");
 	assert_true(b->dbd_verbs[DBD_FOLLOW] > 3);
 	assert_int_equal(b->dbd_verbs[DBD_REWIND] + b->dbd_verbs[DBD_REBUILD], 0);
 }
@@ -147,15 +148,13 @@ static void a_replica_whose_login_is_refused_keeps_running(void **state)
 
 	b->report.process = DBD_PROC_RUNNING;
 	b->report.role = DBD_ROLE_REPLICA;
-	b->report.replication = DBD_REPLICATION_RECEIVER_FAILED;
 	snprintf(b->report.upstream, sizeof b->report.upstream, "n2");
 	for (int i = 0; i < 200; i++) {
 		struct order o = bench_order(b, ORDER_REPLICA, 2, 9);
 
 		if (i <= 100)
 			assert_int_equal(b->dbd_verbs[DBD_STOP], 0);
-		snprintf(b->report.replication_text, sizeof b->report.replication_text, "%s n2: why",
-		         i < 100 ? "login refused by" : "not streaming from");
+		b->report.replication = i < 100 ? DBD_REPLICATION_LOGIN_REFUSED : DBD_REPLICATION_RECEIVER_FAILED;
 		bench_report(b);
 		o.is_rejoin = true;
 		bench_give(b, &o);

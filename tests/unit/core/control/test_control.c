@@ -1,4 +1,5 @@
 /* How the controller steps through failovers, switchovers and commands. */
+#include "core/control/fitness.h"
 #include "core/control/rules.h"
 #include "tests/unit/core/control/control_fixture.h"
 
@@ -320,6 +321,61 @@ static void a_promotion_lasts_as_long_as_replay_goes_on(void **state)
 	assert_int_equal(bench_record(b)->state, STATE_FENCING);
 }
 
+static void a_replica_ahead_of_its_primary_is_unfit_until_it_is_copied(void **state)
+{
+	struct bench *b = *state;
+	const struct group *g = fitness_group(b->ctl, 0);
+
+	b->reports[N1].is_accepting = true;
+	b->reports[N2].position = 2000;
+	bench_run(b, 6000);
+	assert_int_equal(b->orders[N1].sync_members, node_bit(N3));
+	assert_true(b->orders[N2].is_reinit);
+	b->reports[N1].position = 3000;
+	bench_run(b, 1000);
+	assert_int_equal(fitness_of(b->ctl, g, N2), UNFIT_BIT(UNFIT_HISTORY));
+	b->reports[N2].rebuilds++;
+	bench_run(b, 1000);
+	assert_int_equal(fitness_of(b->ctl, g, N2), 0);
+}
+
+static void old_reports_of_the_primary_put_no_replica_ahead(void **state)
+{
+	struct bench *b = *state;
+
+	b->reports[N1].is_accepting = true;
+	for (int i = 0; i < 10; i++) {
+		b->reports[N1].position = b->reports[N2].position++;
+		b->reports[N1].standbys[0].flushed = b->reports[N1].standbys[1].flushed = b->reports[N1].position;
+		bench_run(b, 1000);
+	}
+	b->is_deaf[N1] = true; /* like heartbeats that were held up */
+	bench_run(b, 10000);
+	b->is_deaf[N1] = false;
+	b->reports[N1].probe_age_ms = 1500;
+	bench_run(b, 10000);
+	assert_int_equal(fitness_of(b->ctl, fitness_group(b->ctl, 0), N2), 0);
+}
+
+static void a_failed_verification_moves_only_a_last_resort(void **state)
+{
+	struct bench *b = *state;
+	struct group_record rec = *bench_record(b);
+
+	b->reports[N1].ports_reached = node_bit(N2) | node_bit(N3);
+	b->reports[N2].is_inspected = b->reports[N3].is_inspected = true;
+	fitness_set_failed_verify(b->ctl, "main", node_bit(N1));
+	bench_run(b, 5000);
+	assert_int_equal(bench_record(b)->state, STATE_STEADY);
+	rec.unfit_epoch = rec.epoch;
+	bench_begin_again(b, 0, &rec);
+	bench_run(b, 5000);
+	assert_int_equal(bench_record(b)->state, STATE_STEADY);
+	fitness_set_failed_verify(b->ctl, "main", node_bit(N1));
+	bench_run(b, 1000);
+	assert_int_equal(bench_record(b)->state, STATE_CHECKPOINT);
+}
+
 static void a_fresh_copy_is_ordered_for_a_replica_only_and_for_a_moment(void **state)
 {
 	struct bench *b = *state;
@@ -483,9 +539,47 @@ static void the_rule_table_is_well_formed(void **state)
 		fail_msg("%s", e.text);
 }
 
+static void a_stop_that_precedes_the_failover_does_not_replace_the_fence(void **state)
+{
+	struct bench *b = *state;
+
+	b->fence = FENCE_REQUIRED;
+	bench_begin_again(b, 0, NULL);
+	bench_run(b, 1000);
+	b->reports[N1].process = PROC_STOPPED;
+	b->reports[N1].is_leased = false;
+	b->reports[N1].lease_epoch = 0;
+	bench_run(b, 200);
+	bench_detach(b, N2, 1000);
+	bench_detach(b, N3, 1000);
+	bench_run(b, 400);
+	assert_int_equal(bench_record(b)->rule, 505); /* an earlier order may still start the server */
+	b->reports[N1].step = bench_record(b)->step;
+	bench_run(b, 200);
+	assert_int_equal(bench_record(b)->epoch, 2);
+}
+
+static void a_switchover_whose_target_was_removed_promotes_a_complete_replica(void **state)
+{
+	struct bench *b = *state;
+	struct group_record stored = *bench_record(b);
+
+	stored.state = STATE_STOPPING;
+	stored.op = OP_SWITCHOVER;
+	b->reports[N1].process = PROC_STOPPED;
+	b->reports[N1].is_clean = true;
+	b->reports[N1].is_leased = false;
+	b->reports[N1].lease_epoch = 0;
+	bench_begin_again(b, 0, &stored);
+	bench_run(b, 400);
+	assert_int_equal(bench_record(b)->primary, N2);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+	        CTL_TEST(a_switchover_whose_target_was_removed_promotes_a_complete_replica),
+	        CTL_TEST(a_stop_that_precedes_the_failover_does_not_replace_the_fence),
 	        CTL_TEST(a_healthy_group_is_left_alone),
 	        CTL_TEST(dead_primary_is_fenced_before_promotion),
 	        CTL_TEST(every_member_of_the_set_must_have_detached),
@@ -502,6 +596,9 @@ int main(void)
 	        CTL_TEST(pause_stops_decisions_until_resume),
 	        CTL_TEST(commits_of_a_paused_group_do_not_wait_for_standbys_that_are_gone),
 	        CTL_TEST(a_promotion_lasts_as_long_as_replay_goes_on),
+	        CTL_TEST(a_replica_ahead_of_its_primary_is_unfit_until_it_is_copied),
+	        CTL_TEST(old_reports_of_the_primary_put_no_replica_ahead),
+	        CTL_TEST(a_failed_verification_moves_only_a_last_resort),
 	        CTL_TEST(a_fresh_copy_is_ordered_for_a_replica_only_and_for_a_moment),
 	        CTL_TEST(the_first_primary_is_created_when_its_node_has_reported),
 	        CTL_TEST(a_command_for_an_unknown_group_names_the_way_out),

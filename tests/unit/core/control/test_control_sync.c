@@ -1,11 +1,13 @@
 /* Whom commits wait for: the synchronous set, and what the server is told of it. */
 #include "core/control/health.h"
 #include "core/control/sync_plan.h"
+#include "core/control/health.h"
 #include "tests/unit/core/control/control_fixture.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
+#include <stdio.h>
 
 #include <cmocka.h>
 
@@ -55,6 +57,59 @@ static void a_standby_whose_agent_is_silent_is_waited_for_while_it_receives(void
 		bench_run(b, 200);
 		assert_int_equal(b->orders[N1].sync_members, 6);
 	}
+}
+
+static void a_replica_that_stops_confirming_leaves_until_it_confirms_again(void **state)
+{
+	struct bench *b = *state;
+
+	b->reports[N1].position = b->reports[N1].standbys[0].flushed = 1500;
+	bench_run(b, 3000);
+	assert_int_equal(b->orders[N1].sync_members, 6);
+	bench_run(b, 2000);
+	assert_int_equal(b->orders[N1].sync_members, 2);
+	b->reports[N1].standbys[1].flushed = 1400;
+	bench_run(b, 1000);
+	assert_int_equal(b->orders[N1].sync_members, 6);
+}
+
+static void replicas_are_not_blamed_for_the_disk_of_the_primary(void **state)
+{
+	struct bench *b = *state;
+
+	b->reports[N1].position = 1500;
+	b->reports[N1].disk_age_ms = DISK_STALL_MS + 1;
+	bench_run(b, 10000);
+	assert_int_equal(bench_record(b)->sync_set, 6);
+}
+
+static void a_large_transaction_may_take_long_to_arrive(void **state)
+{
+	struct bench *b = *state;
+	struct group_record rec = *bench_record(b);
+
+	snprintf(rec.engine, sizeof rec.engine, "mariadb");
+	bench_begin_again(b, 0, &rec);
+	b->reports[N1].position++;
+	b->reports[N2].received_age_ms = 100;
+	b->reports[N3].received_age_ms = 5000;
+	bench_run(b, 10000);
+	assert_int_equal(b->orders[N1].sync_members, 2);
+}
+
+static void a_replica_whose_backlog_keeps_it_from_acknowledging_stays_out(void **state)
+{
+	struct bench *b = *state;
+
+	b->reports[N3].is_async = true;
+	b->reports[N3].apply_delay_s = 5;
+	bench_run(b, 5000);
+	b->reports[N1].sync_members = 2;
+	bench_run(b, 2000);
+	assert_int_equal(b->orders[N1].sync_members, 2);
+	b->reports[N3].apply_delay_s = 0;
+	bench_run(b, 2000);
+	assert_int_equal(b->orders[N1].sync_members, 6);
 }
 
 static bool is_shown_synchronous(struct bench *b, int node)
@@ -184,10 +239,31 @@ static void a_weaker_claim_is_committed_before_the_server_waits_for_fewer(void *
 	assert_int_equal(s.tell.of, 2);
 }
 
+static void a_stalled_replica_gets_no_second_grace_period_by_disconnecting(void **state)
+{
+	struct bench *b = *state;
+	struct health_input in = {.members = 7, .voters = 7};
+	struct health health;
+
+	b->reports[N1].position = 2000;
+	bench_run(b, 4200);
+	b->reports[N1].standby_count = 0;
+	bench_run(b, 200);
+	in.now_ms = b->now_ms;
+	health_judge(b->ctl, &in, &health);
+	assert_true(health_level_of(&health, (struct health_subject){HEALTH_OF_GROUP, 0, 0}) != HEALTH_OK);
+	health_done(&health);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+	        CTL_TEST(a_stalled_replica_gets_no_second_grace_period_by_disconnecting),
 	        CTL_TEST(sync_set_shrinks_only_when_no_older_order_can_come),
+	        CTL_TEST(a_replica_that_stops_confirming_leaves_until_it_confirms_again),
+	        CTL_TEST(replicas_are_not_blamed_for_the_disk_of_the_primary),
+	        CTL_TEST(a_large_transaction_may_take_long_to_arrive),
+	        CTL_TEST(a_replica_whose_backlog_keeps_it_from_acknowledging_stays_out),
 	        CTL_TEST(a_lost_standby_is_not_waited_for_until_the_server_notices),
 	        CTL_TEST(a_standby_whose_agent_is_silent_is_waited_for_while_it_receives),
 	        CTL_TEST(a_member_is_shown_as_synchronous_only_while_it_can_acknowledge),

@@ -2,6 +2,8 @@
 
 #include "core/host/leader_lease.h"
 #include "core/host/member.h"
+#include "core/jobs/repo_status.h"
+#include "core/jobs/verification.h"
 #include "core/leader/leadership.h"
 
 struct fake_node fake;
@@ -37,4 +39,23 @@ const struct leader_vips *leader_vips(void)
 	static const struct leader_vips none;
 
 	return &none;
+}
+
+json_t *verification_json(const char *group)
+{
+	(void)group;
+	return json_object();
+}
+
+void repo_status_problem(const char *name, struct buf *ret)
+{
+	if (fake.is_backup_failing && name[0] != '\0')
+		buf_puts(ret, "logs are not reaching the repository");
+}
+
+json_t *repo_status_json(const char *name, bool has_list)
+{
+	(void)name;
+	(void)has_list;
+	return NULL;
 }

@@ -1,4 +1,5 @@
 /* Alerts from rule to store and sinks. The store, the controller's view and the clock are the test's. */
+#include "core/control/fitness.h"
 #include "core/agent/agent.h"
 #include "core/base/clock.h"
 #include "core/leader/leadership.h"
@@ -111,6 +112,27 @@ const struct instance_report *ctl_instance(const struct ctl *c, size_t group, in
 	(void)c;
 	(void)group;
 	return &t.reports[node];
+}
+
+const struct group *fitness_group(const struct ctl *c, size_t index)
+{
+	(void)c;
+	(void)index;
+	return NULL;
+}
+
+unfit_set fitness_of(const struct ctl *c, const struct group *g, int node)
+{
+	(void)c;
+	(void)g;
+	(void)node;
+	return 0;
+}
+
+const char *fitness_code(enum unfit_reason reason)
+{
+	(void)reason;
+	return "port";
 }
 
 bool ctl_was_rolled_back(const struct ctl *c, size_t group, int node)

@@ -346,6 +346,15 @@ static void break_instance(enum health_reason reason)
 	case HEALTH_REPLICATION_BROKEN:
 		t.reports[N2].replication = REPLICATION_APPLIER_STOPPED;
 		break;
+	case HEALTH_PRIMARY_IMPAIRED:
+		t.reports[N1].defects = (struct defects){1, {{DEFECT_DAMAGE, 1, "a page is damaged"}}};
+		break;
+	case HEALTH_BACKUP_FAILING:
+		fake.is_backup_failing = true;
+		break;
+	case HEALTH_REPLICA_UNFIT:
+		t.reports[N1].ports_missed = node_bit(N2);
+		break;
 	case HEALTH_OPERATION_FAILED:
 		str_copy(t.reports[N2].failure, sizeof t.reports[N2].failure, "pg_rewind failed");
 		break;
@@ -382,6 +391,9 @@ static void cause(enum health_reason reason)
 		break;
 	case HEALTH_NODE_CLONED:
 		t.cloned = node_bit(N2);
+		break;
+	case HEALTH_STORE_BLOCKED:
+		str_copy(t.stores[N1].blocker, sizeof t.stores[N1].blocker, "4711");
 		break;
 	case HEALTH_STORE_DIVERGED:
 		t.stores[N2] = (struct store_state){.name = "diverged"};
@@ -515,6 +527,20 @@ static void a_primary_counts_only_while_it_is_leased_and_responds(void **state)
 	end();
 }
 
+static void a_majority_of_full_disks_is_not_called_one_failure_away(void **state)
+{
+	struct health h;
+
+	(void)state;
+	begin(3);
+	t.stores[N2] = t.stores[N3] = (struct store_state){.name = "disk_full"};
+	observe();
+	verdict_judge(fake.ctl, NULL, &h);
+	assert_int_equal(h.count, 3);
+	assert_non_null(strstr(h.findings[2].text, "the stores of 2 of 3 voters have problems"));
+	health_done(&h);
+}
+
 static void a_failed_store_costs_the_groups_their_tolerance(void **state)
 {
 	(void)state;
@@ -641,6 +667,7 @@ int main(void)
 	        cmocka_unit_test(a_switchover_fires_no_alert),
 	        cmocka_unit_test(a_node_without_a_leader_notifies_the_sinks_itself),
 	        cmocka_unit_test(a_primary_counts_only_while_it_is_leased_and_responds),
+	        cmocka_unit_test(a_majority_of_full_disks_is_not_called_one_failure_away),
 	        cmocka_unit_test(a_failed_store_costs_the_groups_their_tolerance),
 	        cmocka_unit_test(a_primary_that_outlives_the_leader_is_degraded),
 	        cmocka_unit_test(five_nodes_tolerate_two_failures_only_with_two_confirmations),

@@ -1,9 +1,9 @@
-#include "core/api/routes/join_layout.h"
+#include "core/jobs/join_layout.h"
 
-#include "core/api/routes/handlers.h"
 #include "core/base/clock.h"
 #include "core/host/leader_lease.h"
 #include "core/leader/leadership.h"
+#include "core/node/node.h"
 
 #include <string.h>
 

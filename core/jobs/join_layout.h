@@ -1,7 +1,7 @@
 /* What a host must know to write its files before it joins: the cluster's groups and VIPs, and the leader's own servers as a
  * model. Read by core/setup/join_plan.c. */
-#ifndef API_ROUTES_JOIN_LAYOUT_H
-#define API_ROUTES_JOIN_LAYOUT_H
+#ifndef JOBS_JOIN_LAYOUT_H
+#define JOBS_JOIN_LAYOUT_H
 
 #include <jansson.h>
 #include <stdbool.h>

@@ -1,0 +1,234 @@
+/* /v1/backup and POST /v1/groups/GROUP/restore. */
+#include "core/api/routes/handlers.h"
+
+#include "core/api/request/change.h"
+#include "core/jobs/repo_init.h"
+#include "core/jobs/repo_jobs.h"
+#include "core/jobs/repo_logs.h"
+#include "core/jobs/repo_restore.h"
+#include "core/jobs/repo_status.h"
+#include "core/leader/leadership.h"
+#include "core/records/txn.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+struct request {
+	struct http_request *http;
+	json_t *jobs;
+};
+
+static bool is_set_up(struct http_request *r)
+{
+	struct err e = ERR_INIT;
+
+	if (repo_require(&e) != ERR_OK)
+		api_error(r, e.code, e.text, NULL);
+	return e.code == ERR_OK;
+}
+
+void api_backup(struct http_request *r)
+{
+	json_t *groups = json_array();
+	const struct group_record *g;
+
+	for (size_t i = 0; (g = ctl_group(leader_view(), i)) != NULL; i++)
+		json_array_append_new(groups, repo_status_json(g->name, true));
+	api_json(r, 200,
+	         json_pack("{s:s,s:s,s:o,s:o*,s:o}", "repository", object_text(repo_settings(), "repository"), "mode",
+	                   repo_settings() != NULL ? object_text(repo_settings(), "mode") : "none", "settings",
+	                   repo_durations(), "store", repo_status_json("", true), "groups", groups));
+}
+
+/* --- settings --- */
+
+static void record_settings(struct http_request *r, json_t *settings, const char *text)
+{
+	struct err e = ERR_INIT;
+	struct buf sql = {0};
+
+	if (repo_put_settings(&sql, settings, &e) == ERR_OK)
+		change_record(r, &sql, text, CHANGE_BARRIER);
+	else
+		api_error(r, e.code, e.text, NULL);
+}
+
+static void checked(void *arg, json_t *settings, struct err *e)
+{
+	if (e->code == ERR_EXISTS)
+		api_error(arg, ERR_REFUSED, e->text, "choose another repository, or pass --force to take this one over");
+	else if (e->code != ERR_OK)
+		api_error(arg, e->code, e->text, "the backup settings were not changed");
+	else
+		record_settings(arg, settings, "set up the backup repository");
+}
+
+void api_backup_init(struct http_request *r, const json_t *body)
+{
+	struct err e = ERR_INIT;
+
+	if (repo_init_start(body, checked, r, &e) != ERR_OK)
+		api_error(r, e.code, e.text, NULL);
+}
+
+void api_backup_set(struct http_request *r, const json_t *body)
+{
+	struct err e = ERR_INIT;
+	json_t *settings;
+
+	if (!is_set_up(r))
+		return;
+	settings = json_copy(repo_settings());
+	if (repo_init_set(settings, json_object_get(body, "settings"), &e) == ERR_OK)
+		record_settings(r, settings, "changed the backup settings");
+	else
+		api_error(r, e.code, e.text, NULL);
+	json_decref(settings);
+}
+
+void api_backup_stop(struct http_request *r, const json_t *body)
+{
+	json_t *settings;
+
+	(void)body;
+	if (!is_set_up(r))
+		return;
+	settings = json_copy(repo_settings());
+	json_object_set_new(settings, "mode", json_string("stopped"));
+	record_settings(r, settings, "stopped the backups; the repository is kept");
+	json_decref(settings);
+}
+
+/* --- jobs --- */
+
+static void recorded(void *arg, const struct err *e, const char *result)
+{
+	struct request *q = arg;
+
+	(void)result;
+	if (e->code != ERR_OK)
+		api_error(q->http, e->code, e->text, "`mha-shell backup list` shows what is running");
+	else
+		api_json(q->http, 200, json_pack("{s:O}", "jobs", q->jobs));
+	json_decref(q->jobs);
+	free(q);
+}
+
+/* jobs is taken. */
+static void record_jobs(struct http_request *r, json_t *jobs, const char *what)
+{
+	struct request *q = mem_alloc(sizeof *q);
+	struct buf sql = {0};
+	char event[120];
+
+	*q = (struct request){r, jobs};
+	txn_begin(&sql);
+	for (size_t i = 0; i < json_array_size(jobs); i++) {
+		const char *name = object_text(json_array_get(jobs, i), "group");
+
+		repo_put_state(&sql, name, repo_subject(name)->state);
+	}
+	snprintf(event, sizeof event, "%s requested by %.40s", what, http_name(r));
+	txn_submit(&sql, event, NULL, recorded, q);
+}
+
+static json_t *job_json(const struct repo_subject *s, json_int_t id)
+{
+	return json_pack("{s:s,s:I}", "group", s->name, "id", id);
+}
+
+static bool is_chosen(const struct repo_subject *s, const json_t *body)
+{
+	return json_object_get(body, "group") == NULL || strcmp(object_text(body, "group"), s->name) == 0;
+}
+
+static int check_choice(const json_t *body, struct err *e)
+{
+	if (json_object_get(body, "group") != NULL && ctl_find_group(leader_view(), object_text(body, "group")) == NULL)
+		return err_set(e, ERR_NOTFOUND, "group \"%.40s\" does not exist", object_text(body, "group"));
+	return repo_require(e);
+}
+
+static void begin_jobs(struct http_request *r, const json_t *body, const char *kind)
+{
+	struct err e = ERR_INIT;
+	int rc = check_choice(body, &e);
+	struct repo_subject *s;
+	json_t *jobs;
+
+	for (size_t i = 0; rc == ERR_OK && (s = repo_subject_at(i)) != NULL; i++)
+		if (is_chosen(s, body))
+			rc = repo_jobs_check(s, kind, &e);
+	if (rc != ERR_OK) {
+		api_error(r, e.code, e.text, NULL);
+		return;
+	}
+	jobs = json_array();
+	for (size_t i = 0; (s = repo_subject_at(i)) != NULL; i++)
+		if (is_chosen(s, body))
+			json_array_append_new(jobs, job_json(s, repo_jobs_add(s, json_pack("{s:s}", "kind", kind))));
+	record_jobs(r, jobs, kind);
+}
+
+void api_backup_create(struct http_request *r, const json_t *body)
+{
+	begin_jobs(r, body, "backup");
+}
+
+void api_backup_drill(struct http_request *r, const json_t *body)
+{
+	begin_jobs(r, body, "drill");
+}
+
+void api_backup_cancel(struct http_request *r, const json_t *body)
+{
+	struct err e = ERR_INIT;
+	int rc = check_choice(body, &e);
+	json_t *jobs = json_array();
+	struct repo_subject *s;
+
+	for (size_t i = 0; rc == ERR_OK && (s = repo_subject_at(i)) != NULL; i++)
+		if (is_chosen(s, body) && repo_job(s) != NULL && (rc = repo_jobs_cancel(s, &e)) == ERR_OK)
+			json_array_append_new(jobs, job_json(s, object_number(s->state, "id")));
+	if (rc == ERR_OK && json_array_size(jobs) == 0)
+		rc = err_set(&e, ERR_REFUSED, "no backup, drill or restore is in progress");
+	if (rc == ERR_OK)
+		record_jobs(r, json_incref(jobs), "cancellation");
+	else
+		api_error(r, e.code, e.text, NULL);
+	json_decref(jobs);
+}
+
+static int check_in_place(const struct group_record *g, struct err *e)
+{
+	if (g->is_paused && !repo_restore_is_awaited(g))
+		return err_set(e, ERR_REFUSED, "group %s is paused: resume it first", g->name);
+	if ((repo_nodes(g->name) & node_bit(g->primary)) == 0)
+		return err_set(e, ERR_REFUSED, "the node of the primary, %s, is offline: fail over first, or restore with --as",
+		               node_name(g->primary));
+	return repo_jobs_check(repo_subject(g->name), "restore", e);
+}
+
+void api_group_restore(struct http_request *r, const struct group_record *g, const json_t *body)
+{
+	json_t *target = json_object_get(body, "target"), *job;
+	struct repo_subject *s = repo_subject(g->name);
+	const json_t *last = json_object_get(json_object_get(s->state, "last"), "restore");
+	const char *source = g->name;
+	struct err e = ERR_INIT;
+
+	if (repo_restore_is_awaited(g) && last != NULL) /* another attempt after `--as` has failed */
+		source = object_text(last, "source");
+	if (repo_require(&e) != ERR_OK || repo_restore_check(repo_subject(source), target, &e) != ERR_OK ||
+	    check_in_place(g, &e) != ERR_OK) {
+		api_error(r, e.code, e.text, "nothing was changed; see `mha-shell backup list`");
+		return;
+	}
+	if (json_object_get(body, "check") != NULL && !json_is_false(json_object_get(body, "check"))) {
+		api_json(r, 200, json_pack("{s:[]}", "jobs"));
+		return;
+	}
+	job = json_pack("{s:s,s:s,s:O}", "kind", "restore", "source", source, "target", target);
+	record_jobs(r, json_pack("[o]", job_json(s, repo_jobs_add(s, job))), "restore");
+}

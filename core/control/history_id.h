@@ -1,0 +1,17 @@
+/* A group's history id changes whenever its data may have gone back. Positions of different histories cannot be compared
+ * (ADR 0057). */
+#ifndef CONTROL_HISTORY_ID_H
+#define CONTROL_HISTORY_ID_H
+
+#include "core/control/state.h"
+
+/* Begins a new history with the data of next->primary. The same commit must reset the marks. */
+void history_id_begin(const struct ctl *c, const struct group *g, struct group_record *next);
+
+/* False if the group or the instance has no id, as with an earlier release. */
+bool history_id_is_other(const struct group *g, int node);
+
+/* Finds replicas that are ahead of their running primary. Whatever their id, they have another history until they rejoin. */
+void history_id_watch(struct ctl *c, struct group *g);
+
+#endif

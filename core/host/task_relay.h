@@ -1,0 +1,23 @@
+/* Connects this node's task workers (core/ipc/task_msg.h) with the controller and with each other. Every frame has "group",
+ * "lane" and the task's "id". The group "" is the store, which has only backups.
+ *
+ *   task-run     controller: start a worker, or keep it; repeated, because the worker is ended without it
+ *   task-end     controller: end the worker
+ *   task-send    any node: "body" is for the worker
+ *   worker       to the controller: the "state" is "up" or "lost"; "body" is from the worker */
+#ifndef HOST_TASK_RELAY_H
+#define HOST_TASK_RELAY_H
+
+#include <jansson.h>
+
+#define TASK_SILENCE_MS 15000 /* after which either side gives the other up */
+
+/* A group has one task at a time in each lane. */
+enum task_lane { LANE_VERIFY, LANE_BACKUP_LOGS, LANE_BACKUP_HOLD, LANE_BACKUP_JOB, LANE_BACKUP_INIT, LANE_COUNT };
+
+void task_relay_frame(int node, const char *type, const json_t *frame);
+/* Frames to or from this node may have been lost, so the workers that talk to it are ended. */
+void task_relay_link_down(int node);
+void task_relay_tick(void);
+
+#endif

@@ -1,0 +1,36 @@
+/* The controller's side of a task: a worker on each of some nodes of a group (core/host/task_relay.h). No message is
+ * lost unless a worker is lost too. */
+#ifndef JOBS_TASKS_H
+#define JOBS_TASKS_H
+
+#include "core/control/names.h"
+#include "core/host/task_relay.h"
+
+#include <jansson.h>
+#include <stdint.h>
+
+/* Its owner only reads it. */
+struct task {
+	char group[NAME_SIZE];
+	enum task_lane lane;
+	json_int_t id;
+	node_set nodes;
+	node_set started;           /* their workers have come up */
+	node_set lost;              /* their workers have ended, or they do not respond */
+	json_t *report;             /* the last message of a worker; NULL: none yet */
+	json_t *reports[MAX_NODES]; /* the same for each node */
+	int64_t sent_ms, heard_ms[MAX_NODES];
+	struct task *next;
+};
+
+/* Returned: tasks_end, which ends the workers and accepts NULL. */
+struct task *tasks_start(const char *group, enum task_lane lane, node_set nodes);
+void tasks_end(struct task *t);
+
+/* body is taken. */
+void tasks_send(const struct task *t, int node, json_t *body);
+
+void tasks_frame(int node, const char *type, const json_t *frame);
+void tasks_tick(void);
+
+#endif

@@ -1,0 +1,34 @@
+/* The parts of a group's record that are stored in the table policy, as "group:NAME:KEY" with fields separated by spaces.
+ * Releases ignore the rows and the trailing fields that they do not know. New state gets a new row. */
+#ifndef LEADER_STATE_ROWS_H
+#define LEADER_STATE_ROWS_H
+
+#include "core/base/str.h"
+#include "core/control/control.h"
+
+#include <jansson.h>
+
+enum state_row {
+	ROW_TIMELINE,
+	ROW_PROMOTION,
+	ROW_VIP_MOVES,
+	ROW_FORK,
+	ROW_HISTORY,
+	ROW_LAST_RESORT,
+	ROW_RESTORED,
+	ROW_HANDOVER,
+	ROW_READER,
+	ROW_PREPARE,
+	ROW_PLAN,
+	STATE_ROW_COUNT
+};
+
+/* Append the statement that stores one row. */
+void state_rows_write(struct buf *sql, const struct group_record *r, enum state_row row);
+void state_rows_write_marks(struct buf *sql, const char *group, const struct mark *marks);
+
+/* Reads every row and the marks from policies, an object of names and values, into r, which has its name, epoch and step.
+ * A missing or malformed row leaves all its fields as they are. ERR_INVAL names a malformed row; the others are still read. */
+int state_rows_read(const json_t *policies, struct group_record *r, struct err *e) MUST_USE;
+
+#endif

@@ -1,0 +1,258 @@
+#include "core/link/fields.h"
+
+#include "core/base/str.h"
+#include "core/link/codec.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+union integer {
+	uint16_t u16;
+	uint32_t u32;
+	uint64_t u64;
+};
+
+static uint64_t load(const void *member, size_t size)
+{
+	union integer n;
+
+	assert(size == 2 || size == 4 || size == 8);
+	memcpy(&n, member, size);
+	if (size == 2)
+		return n.u16;
+	if (size == 4)
+		return n.u32;
+	return n.u64;
+}
+
+static void store(void *member, size_t size, uint64_t value)
+{
+	union integer n = {.u64 = value};
+
+	assert(size == 2 || size == 4 || size == 8);
+	if (size == 2)
+		n.u16 = (uint16_t)value;
+	if (size == 4)
+		n.u32 = (uint32_t)value;
+	memcpy(member, &n, size);
+}
+
+static json_t *write_string(const char *text)
+{
+	json_t *value;
+	char *utf8;
+
+	if (text[0] == '\0')
+		return NULL;
+	value = json_string(text);
+	if (value == NULL) { /* a server's message can be in any encoding */
+		utf8 = str_utf8(text);
+		value = json_string(utf8);
+		free(utf8);
+	}
+	return value;
+}
+
+static json_t *write_element(const struct config *c, const struct field *f, const void *element)
+{
+	json_t *o;
+
+	if (f->fields == NULL)
+		return json_string(element);
+	o = json_object();
+	fields_write(c, f->fields, element, o);
+	return o;
+}
+
+static json_t *write_elements(const struct config *c, const struct field *f, const char *object)
+{
+	const char *elements = object + f->offset;
+	uint64_t count;
+	json_t *list;
+
+	if (f->type != FIELD_ARRAY)
+		memcpy(&elements, object + f->offset, sizeof elements);
+	if (elements == NULL)
+		return NULL;
+	if (f->type == FIELD_OBJECT)
+		return write_element(c, f, elements);
+	count = load(object + f->count_offset, f->count_size);
+	if (count == 0)
+		return NULL;
+	list = json_array();
+	for (size_t i = 0; i < count; i++)
+		json_array_append_new(list, write_element(c, f, elements + i * f->element_size));
+	return list;
+}
+
+/* NULL if the key is to be omitted. */
+static json_t *write_field(const struct config *c, const struct field *f, const char *object)
+{
+	const void *member = object + f->offset;
+	char names[MAX_NODES * NAME_SIZE];
+	uint64_t n;
+
+	switch (f->type) {
+	case FIELD_BOOL:
+		return *(const bool *)member ? json_true() : NULL;
+	case FIELD_UINT:
+		n = load(member, f->size);
+		return n != 0 ? json_integer((json_int_t)n) : NULL;
+	case FIELD_AGE:
+		if (f->size == sizeof(int))
+			return json_integer(*(const int *)member);
+		return json_integer(*(const int64_t *)member);
+	case FIELD_STRING:
+	case FIELD_TEXT:
+		return write_string(member);
+	case FIELD_NODE:
+		n = load(member, f->size);
+		return n < c->nodes_count ? write_string(c->nodes[n].name) : NULL;
+	case FIELD_SET:
+	case FIELD_KNOWN_SET:
+		return write_string(codec_set_format(c, *(const node_set *)member, names, sizeof names));
+	case FIELD_ARRAY:
+	case FIELD_LIST:
+	case FIELD_OBJECT:
+		return write_elements(c, f, object);
+	}
+	abort();
+}
+
+void fields_write(const struct config *c, const struct field *table, const void *object, json_t *o)
+{
+	for (const struct field *f = table; f->key != NULL; f++) {
+		json_t *value = write_field(c, f, object);
+
+		if (value != NULL)
+			json_object_set_new_nocheck(o, f->key, value);
+	}
+}
+
+static int invalid(const struct field *f, struct err *e)
+{
+	return err_set(e, ERR_PROTOCOL, "invalid field \"%s\"", f->key);
+}
+
+static bool read_scalar(const struct config *c, const struct field *f, const json_t *value, void *member)
+{
+	const char *text = json_string_value(value);
+	json_int_t n = json_integer_value(value);
+
+	switch (f->type) {
+	case FIELD_BOOL:
+		*(bool *)member = json_is_true(value);
+		return json_is_boolean(value);
+	case FIELD_UINT:
+		if (!json_is_integer(value) || n < 0 || (f->max != 0 && (uint64_t)n > f->max))
+			return false;
+		store(member, f->size, (uint64_t)n);
+		return load(member, f->size) == (uint64_t)n;
+	case FIELD_AGE:
+		if (n > INT32_MAX)
+			n = INT32_MAX;
+		store(member, f->size, (uint64_t)n);
+		return json_is_integer(value) && n >= -1;
+	case FIELD_STRING:
+		if (text == NULL || !str_copy(member, f->size, text))
+			return false;
+		return f->chars == NULL || text[strspn(text, f->chars)] == '\0';
+	case FIELD_TEXT:
+		if (text != NULL)
+			(void)str_copy(member, f->size, text);
+		return text != NULL;
+	case FIELD_NODE:
+		if (text != NULL && text[0] != '\0')
+			*(int *)member = codec_node(c, text);
+		return text != NULL;
+	case FIELD_SET:
+	case FIELD_KNOWN_SET:
+		return text != NULL && (codec_set_parse(c, text, member) || f->type == FIELD_KNOWN_SET);
+	default:
+		abort();
+	}
+}
+
+static int read_element(const struct config *c, const struct field *f, const json_t *value, void *element, struct err *e)
+{
+	if (f->fields != NULL)
+		return fields_read(c, f->fields, value, element, e);
+	if (!json_is_string(value) || !str_copy(element, f->element_size, json_string_value(value)))
+		return invalid(f, e);
+	return ERR_OK;
+}
+
+static void *allocate(const struct field *f, char *object, size_t count)
+{
+	void *elements = mem_alloc(count * f->element_size);
+
+	memcpy(object + f->offset, &elements, sizeof elements);
+	return elements;
+}
+
+static int read_elements(const struct config *c, const struct field *f, const json_t *list, char *object, struct err *e)
+{
+	size_t length = json_array_size(list), room = f->size / f->element_size, count = 0;
+	char *elements = object + f->offset;
+
+	if (f->type == FIELD_LIST) {
+		room = length < f->max ? length : (size_t)f->max;
+		elements = allocate(f, object, room + 1);
+	}
+	for (size_t i = 0; i < length && count < room; i++) {
+		char *element = elements + count * f->element_size;
+		int rc = read_element(c, f, json_array_get(list, i), element, e);
+
+		if (rc != ERR_OK)
+			return rc;
+		if (f->accept == NULL || f->accept(element))
+			count++;
+		else
+			memset(element, 0, f->element_size);
+	}
+	store(object + f->count_offset, f->count_size, count);
+	return ERR_OK;
+}
+
+static int read_field(const struct config *c, const struct field *f, const json_t *value, char *object, struct err *e)
+{
+	void *member = object + f->offset;
+
+	if (f->type == FIELD_ARRAY || f->type == FIELD_LIST)
+		return read_elements(c, f, value, object, e);
+	if (f->type == FIELD_NODE)
+		*(int *)member = NODE_NONE;
+	if (value == NULL && f->type != FIELD_AGE)
+		return ERR_OK;
+	if (f->type == FIELD_OBJECT) {
+		if (!json_is_object(value))
+			return ERR_OK;
+		return read_element(c, f, value, allocate(f, object, 1), e);
+	}
+	if (!read_scalar(c, f, value, member))
+		return invalid(f, e);
+	return ERR_OK;
+}
+
+int fields_read(const struct config *c, const struct field *table, const json_t *o, void *object, struct err *e)
+{
+	int rc = ERR_OK;
+
+	for (const struct field *f = table; f->key != NULL && rc == ERR_OK; f++)
+		rc = read_field(c, f, json_object_get(o, f->key), object, e);
+	return rc;
+}
+
+void fields_make_utf8(const struct field *table, void *object)
+{
+	for (const struct field *f = table; f->key != NULL; f++) {
+		char *text = (char *)object + f->offset, *utf8;
+
+		if (f->type != FIELD_TEXT || text[0] == '\0')
+			continue;
+		utf8 = str_utf8(text);
+		str_copy(text, f->size, utf8);
+		free(utf8);
+	}
+}

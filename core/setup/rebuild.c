@@ -1,0 +1,298 @@
+#include "core/setup/rebuild.h"
+
+#include "core/base/clock.h"
+#include "core/base/file.h"
+#include "core/base/object.h"
+#include "core/base/save.h"
+#include "core/base/spawn.h"
+#include "core/config/catalog.h"
+#include "core/config/roster.h"
+#include "core/ipc/task_msg.h"
+#include "core/setup/dialog.h"
+#include "core/setup/host.h"
+#include "core/setup/join_plan.h"
+#include "core/setup/local_api.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <pwd.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define STORE_COPY "%s/rebuild.mhabackup" /* in state_dir, until the rebuild has finished */
+#define POLL_US    500000
+
+/* --- the repository --- */
+
+static json_t *exchange(int fd, const json_t *order)
+{
+	struct task_msg m = {0};
+
+	if (json_dumpb(order, m.json, sizeof m.json, JSON_COMPACT) >= sizeof m.json || send(fd, &m, sizeof m, MSG_NOSIGNAL) < 0)
+		return NULL;
+	while (recv(fd, &m, sizeof m, 0) > 0) {
+		json_t *answer = json_loadb(m.json, strnlen(m.json, sizeof m.json), 0, NULL);
+
+		if (json_is_true(json_object_get(answer, "done")))
+			return answer;
+		json_decref(answer);
+	}
+	return NULL;
+}
+
+static int ask_worker(const json_t *order, json_t **ret, struct err *e)
+{
+	char program[PATH_MAX];
+	const char *argv[] = {host_program("mha-dbd", program), "--store-task", NULL};
+	struct spawn_opts o = SPAWN_INIT;
+	struct spawned worker;
+	int pair[2], rc;
+
+	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) != 0)
+		return err_sys(e, errno, "could not create a socket");
+	fcntl(pair[1], F_SETFL, O_NONBLOCK);
+	o.argv = argv;
+	o.keep_fds[o.keep_fd_count++] = pair[1];
+	o.new_session = true;
+	rc = spawn_start(&o, &worker, e);
+	close(pair[1]);
+	if (rc == ERR_OK)
+		*ret = exchange(pair[0], order);
+	close(pair[0]);
+	if (rc != ERR_OK)
+		return rc;
+	close(worker.pidfd);
+	waitpid(worker.pid, NULL, 0);
+	if (*ret == NULL)
+		return err_set(e, ERR_IO, "mha-dbd exited before it had read the repository");
+	if (object_text(*ret, "error")[0] != '\0')
+		return err_set(e, ERR_REFUSED, "%s", object_text(*ret, "error"));
+	return ERR_OK;
+}
+
+int rebuild_fetch(struct rebuild *r, struct setup_options *o, struct err *e)
+{
+	char dir[] = "/var/tmp/mha4rdb-rebuild-XXXXXX", path[PATH_MAX], at[32];
+	json_t *order, *answer = NULL;
+	int rc;
+
+	if (o->engine != NULL || o->cluster != NULL || o->group != NULL || o->port_text != NULL || o->data_dir != NULL ||
+	    o->clients != NULL || o->durability != NULL || (o->vip != NULL && strcasecmp(o->vip, "none") != 0))
+		return err_set(e, ERR_INVAL,
+		               "--from takes the cluster's name, groups and VIPs from the backup: of those options, only --vip "
+		               "none is valid");
+	r->credentials = json_object();
+	if ((rc = repository_read_credentials(o->credentials, r->credentials, e)) != ERR_OK ||
+	    (rc = repository_check(o->from, r->credentials, r->address, e)) != ERR_OK)
+		return rc;
+	if (mkdtemp(dir) == NULL)
+		return err_sys(e, errno, "could not create a directory in /var/tmp");
+	str_copy(r->dir, sizeof r->dir, dir);
+	order = json_pack("{s:s,s:o,s:s,s:s+}", "op", "get", "repo", repository_of(r->address, r->credentials, ""), "work_dir",
+	                  dir, "dir", dir, "/files");
+	if (o->backup != NULL && json_object_set_new(order, "name", json_string(o->backup)) != 0)
+		rc = err_set(e, ERR_INVAL, "the name of the backup is not valid UTF-8");
+	else
+		rc = ask_worker(order, &answer, e);
+	clock_format_wall(object_number(answer, "at"), at);
+	json_decref(order);
+	json_decref(answer);
+	if (rc != ERR_OK)
+		return rc;
+	snprintf(path, sizeof path, "%s/files/" REPOSITORY_LAYOUT_FILE, dir);
+	r->layout = json_load_file(path, 0, NULL);
+	if (!str_is_name(object_text(r->layout, "cluster")))
+		return err_set(e, ERR_REFUSED, "the backup of the store has no valid " REPOSITORY_LAYOUT_FILE);
+	dialog_say("cluster %s, from the store's backup of %s", object_text(r->layout, "cluster"), at);
+	if (o->vip != NULL)
+		json_array_clear(json_object_get(r->layout, "vips"));
+	if (o->profile == NULL && access(o->config, F_OK) != 0)
+		o->profile = object_text(r->layout, "profile");
+	return ERR_OK;
+}
+
+void rebuild_done(struct rebuild *r)
+{
+	struct err e = ERR_INIT;
+
+	if (r->dir[0] != '\0' && file_remove_tree(r->dir, true, &e) != ERR_OK)
+		dialog_say("warning: %s", e.text);
+	json_decref(r->credentials);
+	json_decref(r->layout);
+}
+
+/* --- the host --- */
+
+static int check_vips(const struct rebuild *r, uint16_t peer_port, struct err *e)
+{
+	const json_t *vips = json_object_get(r->layout, "vips");
+
+	for (size_t i = 0; i < json_array_size(vips); i++)
+		if (network_is_answering(object_text(json_array_get(vips, i), "address"), peer_port))
+			return err_set(e, ERR_REFUSED,
+			               "another host answers at the VIP %s: stop the old cluster, or give --vip none",
+			               object_text(json_array_get(vips, i), "address"));
+	return ERR_OK;
+}
+
+int rebuild_plan(const struct rebuild *r, struct plan *p, struct err *e)
+{
+	const json_t *vip = json_object_get(json_array_get(json_object_get(r->layout, "vips"), 0), "address");
+	int rc;
+
+	str_copy(p->cluster, sizeof p->cluster, object_text(r->layout, "cluster"));
+	join_plan_ports(p, r->layout);
+	if ((rc = plan_check_host(e)) != ERR_OK || (rc = plan_choose_name(p, NULL, e)) != ERR_OK ||
+	    (rc = plan_choose_address(p, NULL, json_string_value(vip), e)) != ERR_OK)
+		return rc;
+	dialog_say("node %s at %s", p->node, p->address);
+	return join_plan_servers(p, r->layout, e);
+}
+
+/* --- the cluster --- */
+
+/* body is taken. */
+static int post(const struct progress *p, const char *path, json_t *body, struct err *e)
+{
+	int rc = progress_post(p, path, body, e);
+
+	json_decref(body);
+	return rc;
+}
+
+/* restic creates private files, and a new host may give its users other IDs. The old cluster may still need those files. */
+static int check_owners(const struct rebuild *r, const struct config *c, struct err *e)
+{
+	const json_t *groups = json_object_get(r->layout, "groups");
+	char path[PATH_MAX];
+	struct buf commands = {0};
+	int rc = ERR_OK;
+
+	for (size_t i = 0; r->address[0] == '/' && i <= json_array_size(groups); i++) {
+		const json_t *group = json_array_get(groups, i);
+		const struct config_instance *inst = group != NULL ? catalog_source(c, group) : NULL;
+		const char *name = group == NULL ? c->user : NULL;
+		const struct passwd *user;
+		struct stat st;
+
+		if (inst != NULL)
+			name = inst->os_user;
+		snprintf(path, sizeof path, "%s/%s%.64s", r->address, group != NULL ? "group-" : "store",
+		         object_text(group, "name"));
+		if (name != NULL && (user = getpwnam(name)) != NULL && stat(path, &st) == 0 && st.st_uid != user->pw_uid &&
+		    (st.st_mode & S_IRWXG) == 0)
+			buf_printf(&commands, "%s\"%s\" to %s", commands.len > 0 ? ", " : "", path, name);
+	}
+	if (commands.len > 0)
+		rc = err_set(e, ERR_REFUSED,
+		             "this host's users have other IDs than the old cluster's: use `chown -R` to give %s (in a copy, "
+		             "if the old cluster "
+		             "still runs), and repeat this command",
+		             commands.data);
+	buf_done(&commands);
+	return rc;
+}
+
+int rebuild_store(const struct rebuild *r, const struct progress *p, struct err *e)
+{
+	const struct config *c = p->config;
+	char from[PATH_MAX], copy[PATH_MAX];
+	const struct passwd *user;
+	struct roster roster;
+	bool is_member = roster_load(c, &roster, NULL) != ERR_NOTFOUND;
+	int rc;
+
+	snprintf(from, sizeof from, "%s/files/" REPOSITORY_STORE_FILE, r->dir);
+	snprintf(copy, sizeof copy, STORE_COPY, c->state_dir);
+	if (is_member && save_is_absent(copy))
+		return err_set(e, ERR_REFUSED, "this host already belongs to a cluster: use `mha-shell group restore`");
+	if ((rc = check_owners(r, c, e)) != ERR_OK || (!is_member && (rc = check_vips(r, c->ports.peer, e)) != ERR_OK) ||
+	    (rc = file_remove(copy, e)) != ERR_OK || (rc = file_copy(from, copy, e)) != ERR_OK)
+		return rc;
+	if (c->user != NULL && (user = getpwnam(c->user)) != NULL && lchown(copy, user->pw_uid, user->pw_gid) != 0)
+		return err_sys(e, errno, "could not change the owner of %s", copy);
+	dialog_say("restoring the store");
+	rc = post(p, "/v1/cluster/init", json_pack("{s:s,s:b}", "restore", copy, "groups", false), e);
+	if (rc != ERR_OK)
+		return rc;
+	return progress_wait(p, PROGRESS_LEADER, NULL, e);
+}
+
+static int await_restore(const struct progress *p, const char *name, struct err *e)
+{
+	int64_t progress_ms = clock_now_ms();
+	int rc = ERR_TIMEOUT;
+
+	while (rc == ERR_TIMEOUT && clock_now_ms() - progress_ms < p->timeout_ms) {
+		const json_t *group, *last, *running;
+		struct err ignored = ERR_INIT;
+		json_t *status;
+
+		usleep(POLL_US);
+		if (dialog_check_interrupt(e) != ERR_OK)
+			return e->code;
+		if (local_api_call(p->config, "/v1/backup", NULL, &status, &ignored) != ERR_OK)
+			continue;
+		group = object_find(json_object_get(status, "groups"), "name", name);
+		last = json_object_get(json_object_get(group, "last"), "restore");
+		running = json_object_get(group, "running");
+		if (running != NULL && json_object_get(running, "switched") == NULL)
+			progress_ms = clock_now_ms();
+		else if (running == NULL && strcmp(object_text(last, "result"), "ok") == 0)
+			rc = ERR_OK;
+		else if (running == NULL && last != NULL)
+			rc = err_set(e, ERR_REFUSED,
+			             "group %s was not restored (%s): continue with `mha-shell group restore %s`", name,
+			             object_text(last, "error"), name);
+		json_decref(status);
+	}
+	if (rc == ERR_TIMEOUT)
+		return err_set(e, rc, "the restored group %s has not started", name);
+	return rc;
+}
+
+static int create_group(const struct progress *p, const json_t *group, struct err *e)
+{
+	const char *name = object_text(group, "name");
+	json_t *body = json_pack("{s:s,s:s,s:[],s:{s:s,s:{}}}", "durability", object_text(group, "durability"), "on_failure",
+	                         object_text(group, "on_failure"), "vips", "restore", "source", name, "target");
+	char path[128];
+
+	if (object_text(group, "engine_name")[0] != '\0')
+		json_object_set(body, "engine", json_object_get(group, "engine_name"));
+	else if (config_find_instance(p->config, name) == NULL)
+		json_object_set(body, "engine", json_object_get(group, "engine"));
+	if (json_object_get(body, "engine") != NULL && object_number(group, "port") != 0)
+		json_object_set(body, "port", json_object_get(group, "port"));
+	dialog_say("restoring group %s", name);
+	snprintf(path, sizeof path, "/v1/groups/%.64s/create", name);
+	return post(p, path, body, e);
+}
+
+int rebuild_groups(const struct rebuild *r, const struct progress *p, struct err *e)
+{
+	const json_t *groups = json_object_get(r->layout, "groups"), *vips = json_object_get(r->layout, "vips");
+	int rc = post(p, "/v1/backup/init",
+	              json_pack("{s:s,s:O,s:O*,s:b}", "repository", r->address, "credentials", r->credentials, "settings",
+	                        json_object_get(r->layout, "settings"), "read_only", true),
+	              e);
+	char copy[PATH_MAX];
+
+	for (size_t i = 0; rc == ERR_OK && i < json_array_size(groups); i++)
+		rc = create_group(p, json_array_get(groups, i), e);
+	for (size_t i = 0; rc == ERR_OK && i < json_array_size(vips); i++)
+		rc = progress_post(p, "/v1/vips/add", json_array_get(vips, i), e);
+	for (size_t i = 0; rc == ERR_OK && i < json_array_size(groups); i++)
+		rc = await_restore(p, object_text(json_array_get(groups, i), "name"), e);
+	if (rc != ERR_OK)
+		return rc;
+	dialog_say("backups are off; if the old cluster is gone for good, continue them with `mha-shell backup init %s "
+	           "--force`",
+	           r->address);
+	snprintf(copy, sizeof copy, STORE_COPY, p->config->state_dir);
+	return file_remove(copy, e);
+}

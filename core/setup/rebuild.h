@@ -1,0 +1,24 @@
+/* `mhad init --from`: sets the first node up from a backup repository. The new cluster only reads that repository. */
+#ifndef SETUP_REBUILD_H
+#define SETUP_REBUILD_H
+
+#include "core/crypto/repository.h"
+#include "core/setup/plan.h"
+#include "core/setup/progress.h"
+
+struct rebuild {
+	char address[REPOSITORY_ADDRESS_SIZE];
+	char dir[64]; /* temporary */
+	json_t *credentials;
+	json_t *layout; /* of the old cluster (core/jobs/repo_store.c) */
+};
+
+/* Downloads the newest backup of the store. Changes nothing on the host. */
+int rebuild_fetch(struct rebuild *r, struct setup_options *o, struct err *e) MUST_USE;
+int rebuild_plan(const struct rebuild *r, struct plan *p, struct err *e) MUST_USE;
+/* On the started node. Both can be repeated after a failure. */
+int rebuild_store(const struct rebuild *r, const struct progress *p, struct err *e) MUST_USE;
+int rebuild_groups(const struct rebuild *r, const struct progress *p, struct err *e) MUST_USE;
+void rebuild_done(struct rebuild *r);
+
+#endif

@@ -1,0 +1,595 @@
+#include "tests/sim/scripts.h"
+
+#include "tests/sim/liveness.h"
+#include "tests/sim/unfit.h"
+
+#include <stdio.h>
+#include <string.h>
+
+enum { N1, N2, N3, N4, N5 };
+
+#define PATIENCE (60 * SECOND)
+#define REACTION (15 * SECOND) /* enough for a wrong decision to show */
+#define ALL      ((node_set)((1U << SIM_NODES) - 1))
+
+/* A script that does not reach its situation fails. */
+#define UNTIL(w, condition)                                                                                                    \
+	for (int64_t end_us = (w)->q.now_us + PATIENCE; !(condition) && step(w, end_us, #condition);)                          \
+	continue
+
+static bool step(struct world *w, int64_t end_us, const char *condition)
+{
+	if (world_step(w, end_us))
+		return true;
+	violate(w, "timed out waiting for %s", condition);
+	return false;
+}
+
+static void run(struct world *w, int64_t length_us)
+{
+	int64_t end_us = w->q.now_us + length_us;
+
+	while (world_step(w, end_us))
+		continue;
+}
+
+static struct group_record *group(struct world *w)
+{
+	return &w->store.rec[0];
+}
+
+static struct server *server(struct world *w, int node)
+{
+	return &w->hosts[node].servers[0];
+}
+
+static void apply_policies(struct world *w)
+{
+	w->store.wishes++;
+	run(w, 5 * SECOND);
+}
+
+static void lead_from(struct world *w, int node)
+{
+	w->store.is_pinned = true;
+	while (w->store.leader != node && w->violation[0] == '\0' && step(w, 10 * PATIENCE, "the leadership"))
+		raft_transfer(w, w->store.leader, node);
+	run(w, 5 * SECOND);
+}
+
+/* Only the control processes are separated: the store and replication still work. */
+static void cut_links(struct world *w, node_set a, node_set b)
+{
+	for (int node = 0; node < w->node_count; node++) {
+		if ((a & node_bit(node)) != 0)
+			w->unlinked[node] |= b;
+		if ((b & node_bit(node)) != 0)
+			w->unlinked[node] |= a;
+	}
+}
+
+/* n1 acknowledges a commit that only these replicas receive. */
+static void commit_only_on(struct world *w, node_set replicas)
+{
+	struct content before = server(w, N1)->has;
+
+	w->starved = ALL & ~replicas;
+	UNTIL(w, w->timelines[before.tl].acked > before.pos);
+}
+
+static void restore(struct world *w, int node)
+{
+	w->scenario = SCENARIO_SINGLE_FAULTS; /* warnings of a rolled-back disk are now expected */
+	restore_disks(w, node, &w->hosts[node].snapshot, DISK_DATA);
+}
+
+static void lose_the_last_commit(struct world *w)
+{
+	liveness_lose_host(w, N1);
+	liveness_lose_host(w, N2);
+	run(w, REACTION);
+}
+
+static void primary_dies_ahead_of_its_replicas(struct world *w)
+{
+	w->starved = ALL;
+	run(w, 200 * MS);
+	liveness_lose_host(w, N1);
+	UNTIL(w, group(w)->primary != N1);
+}
+
+static void freshest_replica_dies(struct world *w)
+{
+	commit_only_on(w, node_bit(N2));
+	lose_the_last_commit(w);
+}
+
+static void freshest_replica_is_ineligible(struct world *w)
+{
+	commit_only_on(w, node_bit(N2));
+	group(w)->tags.nofailover = node_bit(N2);
+	liveness_lose_host(w, N1);
+	run(w, REACTION);
+}
+
+static void freshest_replica_refuses(struct world *w)
+{
+	w->refusing = node_bit(N2);
+	commit_only_on(w, node_bit(N2));
+	liveness_lose_host(w, N1);
+	UNTIL(w, group(w)->primary == N2);
+	run(w, REACTION);
+	w->starved = 0; /* n3 catches up from n2 */
+	UNTIL(w, group(w)->primary == N3);
+}
+
+static void freshest_replica_reports_late(struct world *w)
+{
+	w->hosts[N2].guards[0].proc.frozen_until = w->q.now_us + 2 * SECOND;
+	run(w, 300 * MS);
+	commit_only_on(w, node_bit(N2));
+	server_end(w, N1, 0, false);
+	run(w, REACTION);
+}
+
+static void freshest_replica_is_restored(struct world *w)
+{
+	restore_snapshot(w, N2, &w->hosts[N2].snapshot);
+	UNTIL(w, group(w)->marks[N2].high.position > w->hosts[N2].snapshot.servers[0].has.pos);
+	commit_only_on(w, node_bit(N2));
+	liveness_lose_host(w, N1);
+	host_crash(w, N2);
+	restore(w, N2);
+	host_boot(w, N2);
+	run(w, REACTION);
+}
+
+static void sync_count_is_raised(struct world *w)
+{
+	commit_only_on(w, node_bit(N2));
+	group(w)->sync_count = 2;
+	w->store.wishes++;
+	UNTIL(w, server(w, N1)->need == 2);
+	run(w, 1500 * MS);
+	lose_the_last_commit(w);
+}
+
+static void sync_count_is_lowered(struct world *w)
+{
+	group(w)->sync_count = 2;
+	apply_policies(w);
+	UNTIL(w, group(w)->sync_need == 2);
+	group(w)->sync_count = 1;
+	w->store.wishes++;
+	UNTIL(w, server(w, N1)->need == 1);
+	freshest_replica_dies(w);
+}
+
+static void durability_goes_off_and_on(struct world *w)
+{
+	group(w)->is_sync = false;
+	apply_policies(w);
+	commit_only_on(w, 0);
+	liveness_lose_host(w, N1);
+	group(w)->is_sync = true;
+	run(w, REACTION);
+}
+
+static void copies_are_incomplete(struct world *w)
+{
+	for (int node = N2; node <= N3; node++) {
+		server(w, node)->fault = DBD_FAULT_INCOMPLETE;
+		guard_report(w, node, 0);
+	}
+	server_end(w, N1, 0, false);
+	run(w, REACTION);
+	server(w, N2)->fault = server(w, N3)->fault = DBD_FAULT_NONE;
+}
+
+/* The primary boots on a snapshot that is newer than its mark. The only replica with its last commit boots later. */
+static void blackout_with_a_late_replica(struct world *w)
+{
+	restore_snapshot(w, N1, &w->hosts[N1].snapshot);
+	commit_only_on(w, node_bit(N2));
+	for (int node = N1; node <= N3; node++)
+		liveness_lose_host(w, node);
+	restore(w, N1);
+	w->starved = 0;
+	host_boot(w, N1);
+	host_boot(w, N3);
+	UNTIL(w, group(w)->state == STATE_RESTARTING);
+	run(w, 4 * SECOND);
+	host_boot(w, N2);
+	run(w, REACTION);
+}
+
+static void new_primary_dies_unseen(struct world *w)
+{
+	liveness_lose_host(w, N1);
+	UNTIL(w, server(w, group(w)->primary)->is_primary);
+	liveness_lose_host(w, group(w)->primary);
+	run(w, REACTION);
+}
+
+/* The switchover cannot return to n1, so the third node takes over. */
+static void switchover_fails_with_a_silent_origin(struct world *w)
+{
+	lead_from(w, N3);
+	w->refusing = node_bit(N2);
+	operator_switch_over(w, 0, N2);
+	UNTIL(w, group(w)->primary == N2);
+	cut_links(w, node_bit(N1), node_bit(N2) | node_bit(N3));
+	UNTIL(w, group(w)->primary == N3 && group(w)->state == STATE_STEADY);
+}
+
+/* Only the leader hears n1, whose server goes on running behind its closed port. */
+static void primary_cannot_renew_its_lease(struct world *w)
+{
+	lead_from(w, N2);
+	cut_links(w, node_bit(N1), ALL & ~node_bit(N1) & ~node_bit(N2));
+	UNTIL(w, !port_is_open(w, N1, 0));
+	w->hosts[N1].guards[0].expires_us += REACTION;
+	UNTIL(w, group(w)->rule == 334);
+	UNTIL(w, group(w)->primary != N1);
+}
+
+static void primary_is_restored_while_a_replica_is_down(struct world *w)
+{
+	lead_from(w, N3);
+	restore_snapshot(w, N1, &w->hosts[N1].snapshot);
+	UNTIL(w, group(w)->marks[N1].high.position > w->hosts[N1].snapshot.servers[0].has.pos);
+	liveness_lose_host(w, N2);
+	host_crash(w, N1);
+	restore(w, N1);
+	server(w, N1)->is_clean = true; /* its files show where its log ends */
+	host_boot(w, N1);
+	UNTIL(w, group(w)->rule == 533);
+}
+
+static void replica_gets_no_order_to_detach(struct world *w)
+{
+	w->unlinked[N1] = node_bit(N3);
+	server_end(w, N1, 0, false);
+	UNTIL(w, group(w)->rule == 540);
+}
+
+static void failover_is_forced_without_a_candidate(struct world *w)
+{
+	lose_the_last_commit(w);
+	group(w)->tags.nofailover = ALL;
+	apply_policies(w);
+	operator_force(w, 0);
+	run(w, REACTION);
+	UNTIL(w, group(w)->rule == 590 && group(w)->primary == N1);
+}
+
+static void supervisor_hangs_as_the_lease_expires(struct world *w)
+{
+	cut_links(w, node_bit(N1), node_bit(N2) | node_bit(N3));
+	UNTIL(w, !w->hosts[N1].is_up || agent_lease_left(w->hosts[N1].agent, "group:g1", local_ms(w, N1)) < 700);
+	w->hosts[N1].guards[0].proc.frozen_until = w->q.now_us + REACTION;
+	run(w, REACTION);
+}
+
+static void lose_the_store_under_failsafe(struct world *w)
+{
+	group(w)->failsafe = FAILSAFE_ON;
+	apply_policies(w);
+	raft_lose_quorum(w, 10 * PATIENCE);
+	run(w, 20 * SECOND);
+}
+
+static void member_dies_under_failsafe(struct world *w)
+{
+	lose_the_store_under_failsafe(w);
+	liveness_lose_host(w, N3);
+	UNTIL(w, !port_is_open(w, N1, 0));
+}
+
+static void member_dies_while_the_primary_stops(struct world *w)
+{
+	lose_the_store_under_failsafe(w);
+	server(w, N1)->frozen_until = w->q.now_us + 2 * REACTION;
+	control_begin_stop(w, N1);
+	UNTIL(w, w->hosts[N1].is_stopping);
+	liveness_lose_host(w, N3);
+	UNTIL(w, !w->hosts[N1].is_up);
+}
+
+/* n1 is replaced without learning of it, and renews its leases through n3. */
+static void replace_the_primary_unnoticed(struct world *w)
+{
+	lead_from(w, N2);
+	cut_links(w, node_bit(N1), node_bit(N2));
+	run(w, 2 * w->profile->lease_ms * MS);
+	w->starved = ALL;
+	UNTIL(w, group(w)->primary != N1);
+	w->starved = 0;
+}
+
+static void voter_restarts_during_a_failover(struct world *w)
+{
+	replace_the_primary_unnoticed(w);
+	cut_links(w, node_bit(N1), node_bit(N3));
+	control_crash(w, N3);
+	control_start(w, N3);
+	run(w, REACTION);
+}
+
+/* n1 and n2 are a majority of the three old voters, and the others would be a majority of five. */
+static void voters_join_during_a_partition(struct world *w)
+{
+	node_set old = node_bit(N1) | node_bit(N2);
+
+	group(w)->tags.nosync = node_bit(N2);
+	w->leaving = node_bit(N4) | node_bit(N5);
+	UNTIL(w, w->voters.members == (ALL & ~w->leaving));
+	lead_from(w, N3);
+	cut_links(w, old, ALL & ~old);
+	w->starved = ALL & ~old;
+	w->leaving = 0;
+	run(w, REACTION);
+}
+
+static void serve_reads_on(struct world *w, int node)
+{
+	group(w)->reads = (struct read_policy){.is_on = true, .has_fallback = true, .lag_limit_ms = 10000};
+	group(w)->read_vips.count = 1;
+	snprintf(group(w)->read_vips.list[0], sizeof group(w)->read_vips.list[0], "10.0.1.1");
+	group(w)->tags.noloadbalance = ALL & ~node_bit(node);
+	w->store.wishes++;
+	UNTIL(w, read_vip_is_open(w, node, 0));
+	run(w, 5 * SECOND);
+}
+
+static void primary_with_the_read_vip_is_replaced(struct world *w)
+{
+	serve_reads_on(w, N1);
+	replace_the_primary_unnoticed(w);
+	run(w, REACTION);
+}
+
+static void read_vip_leaves_a_hung_vipd(struct world *w)
+{
+	serve_reads_on(w, N2);
+	w->hosts[N2].vipd.frozen_until = w->q.now_us + 5 * SECOND;
+	serve_reads_on(w, N3);
+}
+
+static void reader_with_a_hung_vipd_is_promoted(struct world *w)
+{
+	serve_reads_on(w, N2);
+	commit_only_on(w, node_bit(N2));
+	server_end(w, N1, 0, false);
+	UNTIL(w, group(w)->primary == N2);
+	w->hosts[N2].vipd.frozen_until = w->q.now_us + 5 * SECOND;
+	run(w, REACTION);
+}
+
+static void require_primary(struct world *w, int node, uint64_t epoch)
+{
+	run(w, REACTION);
+	UNTIL(w, group(w)->primary == node && group(w)->epoch == epoch && liveness_is_served(w, 0));
+}
+
+static void unfit_replica_is_passed_over(struct world *w)
+{
+	unfit_set_flaw(w, N2, FLAW_PORT);
+	UNTIL(w, group(w)->sync_set == node_bit(N3));
+	operator_switch_over(w, 0, N2);
+	require_primary(w, N1, 1);
+	liveness_lose_host(w, N1);
+	require_primary(w, N3, 2);
+}
+
+static void unfit_replica_is_ahead(struct world *w)
+{
+	commit_only_on(w, node_bit(N2));
+	unfit_set_flaw(w, N2, FLAW_DAMAGE);
+	liveness_lose_host(w, N1);
+	UNTIL(w, group(w)->primary == N2);
+	w->starved = 0;
+	require_primary(w, N3, 3);
+}
+
+/* Only new connections to n2 fail, so n3 can catch up. Another leader must know why n2 has to go. */
+static void last_resort_has_a_closed_port(struct world *w)
+{
+	unfit_set_flaw(w, N2, FLAW_PORT);
+	unfit_set_flaw(w, N3, FLAW_PORT);
+	run(w, 2 * SECOND);
+	commit_only_on(w, node_bit(N2));
+	liveness_lose_host(w, N1);
+	UNTIL(w, group(w)->primary == N2 && group(w)->keep_epoch == 2 && group(w)->state == STATE_STEADY);
+	unfit_set_flaw(w, N3, FLAW_NONE);
+	w->starved = 0;
+	lead_from(w, N3);
+	require_primary(w, N3, 3);
+}
+
+/* The leader does not hear that n2 was promoted, and every other node refuses. */
+static void only_willing_node_was_promoted_unnoticed(struct world *w)
+{
+	lead_from(w, N3);
+	w->refusing = ALL & ~node_bit(N2);
+	group(w)->tags.priority[N2] = 200;
+	apply_policies(w);
+	w->starved = ALL;
+	run(w, 300 * MS);
+	liveness_lose_host(w, N1);
+	w->starved = 0;
+	UNTIL(w, server(w, N2)->order_epoch != 0);
+	cut_links(w, node_bit(N2), ALL & ~node_bit(N2));
+	UNTIL(w, group(w)->primary != N2);
+	memset(w->unlinked, 0, sizeof w->unlinked);
+	UNTIL(w, group(w)->primary == N2 && liveness_is_served(w, 0));
+}
+
+static void all_replicas_are_unfit(struct world *w)
+{
+	unfit_set_flaw(w, N2, FLAW_DATABASE);
+	unfit_set_flaw(w, N3, FLAW_DAMAGE);
+	run(w, 2 * REACTION);
+	server_end(w, N1, 0, false);
+	require_primary(w, N1, 1);
+	UNTIL(w, restore_is_redundant(w));
+	liveness_lose_host(w, N1);
+	UNTIL(w, group(w)->primary != N1 && liveness_is_served(w, 0));
+}
+
+static void switchover_to_a_busy_replica(struct world *w)
+{
+	unfit_set_flaw(w, N2, FLAW_REPLAY);
+	run(w, 4 * SECOND);
+	operator_switch_over(w, 0, N2);
+	UNTIL(w, group(w)->state == STATE_CHECKPOINT);
+	require_primary(w, N1, 1);
+	unfit_set_flaw(w, N2, FLAW_REPLAY);
+	run(w, 4 * SECOND);
+	operator_switch_over(w, 0, N2);
+	run(w, 3 * SECOND);
+	unfit_repair(w);
+	require_primary(w, N2, 2);
+}
+
+/* The disk of n2 comes back with data from before a restore, at a position beyond the primary's. */
+static void replica_has_another_history(struct world *w)
+{
+	struct server *s = server(w, N2);
+
+	liveness_lose_host(w, N2);
+	UNTIL(w, group(w)->sync_set == node_bit(N3));
+	w->scenario = SCENARIO_SINGLE_FAULTS;
+	w->timelines[w->timeline_count] = (struct timeline){.parent = -1, .number = w->timelines[s->has.tl].number};
+	s->has = (struct content){w->timeline_count++, 1000 * s->has.pos};
+	s->history++;
+	w->stalling = node_bit(N2);
+	host_boot(w, N2);
+	UNTIL(w, s->history == DBD_HISTORY_DIVERGED);
+	w->stalling = 0;
+	operator_force(w, 0);
+	UNTIL(w, group(w)->primary == N3);
+}
+
+static void primary_has_another_history(struct world *w)
+{
+	for (int node = N1; node <= N3; node++)
+		liveness_lose_host(w, node);
+	w->scenario = SCENARIO_SINGLE_FAULTS;
+	w->timelines[w->timeline_count] = (struct timeline){.parent = -1, .number = w->timelines[server(w, N1)->has.tl].number};
+	server(w, N1)->has = (struct content){w->timeline_count++, 1000 * server(w, N1)->has.pos};
+	server(w, N1)->history++;
+	liveness_repair(w);
+	UNTIL(w, group(w)->primary != N1);
+}
+
+/* n2 cannot replay the end of its log, which n3 never received. */
+static void promotion_ends_short(struct world *w)
+{
+	uint64_t readable;
+
+	commit_only_on(w, node_bit(N2));
+	readable = server(w, N2)->has.pos;
+	UNTIL(w, group(w)->marks[N2].high.position > readable + 20);
+	w->starved = ALL;
+	liveness_lose_host(w, N1);
+	UNTIL(w, server(w, N2)->order_epoch != 0);
+	w->scenario = SCENARIO_SINGLE_FAULTS;
+	server(w, N2)->has.pos = readable;
+	server_end(w, N2, 0, true);
+	UNTIL(w, group(w)->rule == 534);
+	host_boot(w, N1);
+	UNTIL(w, group(w)->primary == N1 && group(w)->state == STATE_STEADY);
+}
+
+/* Only the stopped former primary, which is in maintenance, has the last commit. */
+static void force_finds_a_stopped_disk(struct world *w)
+{
+	lead_from(w, N3);
+	w->hanging = node_bit(N2);
+	commit_only_on(w, node_bit(N2));
+	liveness_lose_host(w, N1);
+	UNTIL(w, group(w)->primary == N2);
+	liveness_lose_host(w, N2);
+	w->store.maintenance = node_bit(N1);
+	apply_policies(w);
+	host_boot(w, N1);
+	run(w, REACTION);
+	operator_force(w, 0);
+	UNTIL(w, group(w)->primary == N1);
+}
+
+static void store_is_restored_without_the_database(struct world *w)
+{
+	group(w)->restored_epoch = 1;
+	run(w, REACTION);
+	if (group(w)->state != STATE_NEW)
+		violate(w, "an empty database was created in place of one that had data");
+	group(w)->restored_epoch = 0;
+	apply_policies(w);
+	UNTIL(w, restore_is_redundant(w));
+}
+
+#define SCRIPT(function, nodes) .name = #function, .play = (function), .node_count = (nodes)
+
+const struct script scripts[] = {
+        {SCRIPT(primary_dies_ahead_of_its_replicas, 3)},
+        {SCRIPT(freshest_replica_dies, 5)},
+        {SCRIPT(freshest_replica_is_ineligible, 3)},
+        {SCRIPT(freshest_replica_refuses, 3)},
+        {SCRIPT(freshest_replica_reports_late, 3)},
+        {SCRIPT(freshest_replica_is_restored, 3)},
+        {SCRIPT(sync_count_is_raised, 5)},
+        {SCRIPT(sync_count_is_lowered, 5)},
+        {SCRIPT(durability_goes_off_and_on, 3)},
+        {SCRIPT(copies_are_incomplete, 3)},
+        {SCRIPT(blackout_with_a_late_replica, 3)},
+        {SCRIPT(new_primary_dies_unseen, 5)},
+        {SCRIPT(switchover_fails_with_a_silent_origin, 3)},
+        {SCRIPT(primary_cannot_renew_its_lease, 5)},
+        {SCRIPT(primary_is_restored_while_a_replica_is_down, 3)},
+        {SCRIPT(replica_gets_no_order_to_detach, 3)},
+        {SCRIPT(failover_is_forced_without_a_candidate, 5)},
+        {SCRIPT(supervisor_hangs_as_the_lease_expires, 3), .watchdog = WATCHDOG_REQUIRED},
+        {SCRIPT(member_dies_under_failsafe, 3)},
+        {SCRIPT(member_dies_while_the_primary_stops, 3)},
+        {SCRIPT(voter_restarts_during_a_failover, 3)},
+        {SCRIPT(voters_join_during_a_partition, 5)},
+        {SCRIPT(primary_with_the_read_vip_is_replaced, 3)},
+        {SCRIPT(read_vip_leaves_a_hung_vipd, 3)},
+        {SCRIPT(reader_with_a_hung_vipd_is_promoted, 3)},
+        {SCRIPT(unfit_replica_is_passed_over, 3)},
+        {SCRIPT(unfit_replica_is_ahead, 3)},
+        {SCRIPT(last_resort_has_a_closed_port, 3)},
+        {SCRIPT(only_willing_node_was_promoted_unnoticed, 5)},
+        {SCRIPT(all_replicas_are_unfit, 3)},
+        {SCRIPT(switchover_to_a_busy_replica, 3)},
+        {SCRIPT(replica_has_another_history, 3)},
+        {SCRIPT(primary_has_another_history, 3)},
+        {SCRIPT(promotion_ends_short, 3)},
+        {SCRIPT(force_finds_a_stopped_disk, 5)},
+        {SCRIPT(store_is_restored_without_the_database, 3), .is_before_creation = true},
+        {.name = NULL},
+};
+
+void script_run(struct world *w, const struct script *script, uint64_t seed)
+{
+	world_start_script(w, script, seed);
+	if (!script->is_before_creation) {
+		UNTIL(w, restore_is_redundant(w) && w->store.leader == N1);
+		run(w, 5 * SECOND);
+	}
+	if (w->violation[0] != '\0')
+		return;
+	script->play(w);
+	if (w->violation[0] != '\0')
+		return;
+	w->starved = 0;
+	w->store.down_until = 0;
+	memset(w->unlinked, 0, sizeof w->unlinked);
+	unfit_repair(w);
+	liveness_repair(w);
+	upkeep_heal(w);
+	run(w, PATIENCE);
+	check_live(w);
+}
