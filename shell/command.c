@@ -1,11 +1,13 @@
 #include "shell/command.h"
 
 #include "core/base/clock.h"
+#include "shell/commands/backup.h"
 #include "shell/commands/check.h"
 #include "shell/commands/commands.h"
 #include "shell/commands/store_export.h"
 #include "shell/commands/store_import.h"
 #include "shell/commands/store_normalize.h"
+#include "shell/commands/store_sessions.h"
 #include "shell/term/interrupt.h"
 #include "shell/term/spelling.h"
 #include "shell/term/text.h"
@@ -50,6 +52,8 @@ static const struct command commands[] = {
         {"group", "pause", "GROUP", "suspend automatic failover and other automatic actions", 1, 1, 0, group_pause},
         {"group", "resume", "GROUP", "resume automatic failover and other automatic actions", 1, 1, 0, group_resume},
         {"group", "restart", "GROUP [NODE]", "rolling restart: replicas first, the primary last", 1, 2, OPT_AT, group_restart},
+        {"group", "verify", "GROUP", "compare the rows of all instances, and check their pages and indexes", 1, 1,
+         OPT_AT | OPT_RATE | OPT_NO_WAIT, group_verify},
         {"group", "show-config", "GROUP [VERSION]", "show the group's settings and access rules", 1, 2, 0, group_show_config},
         {"group", "edit-config", "GROUP", "edit the configuration in $EDITOR, or with --set or --file; it is validated first",
          1, 1, OPT_SET | OPT_FILE | OPT_NO_WAIT, group_edit_config},
@@ -68,11 +72,27 @@ static const struct command commands[] = {
          "on_failure=restart|failover, failsafe=on|off|majority, prepare_limit=2s|none, drain_limit=2s|none, "
          "restart_limit=3/10m, "
          "failover_limit=3/1h|none, replication_auth=off|preferred|required, replica_reads=on|off, read_lag_limit=10s, "
-         "read_fallback=none|primary",
+         "read_fallback=none|primary, verify_interval=7d|none, verify_rate=50MB|none",
          1, 2, 0, group_policy},
-        {"group", "cancel", "GROUP", "cancel a switchover or restart scheduled with --at", 1, 1, 0, group_cancel},
-        {"group", "unblock", "GROUP", "reset the counters of failover_limit and restart_limit", 1, 1, 0, group_unblock},
+        {"group", "cancel", "GROUP", "cancel a scheduled switchover or restart, or else a verification", 1, 1, 0, group_cancel},
+        {"group", "unblock", "GROUP", "reset the counters of failover_limit and restart_limit, and dismiss a failed verify", 1,
+         1, 0, group_unblock},
+        {"group", "restore", "GROUP", "restore from the backups, in place or into a new group", 1, 1,
+         OPT_TIME | OPT_BACKUP | OPT_POSITION | OPT_LATEST | OPT_UNDO | OPT_AS | OPT_ENGINE | OPT_PORT | OPT_VIP | OPT_NO_WAIT,
+         group_restore},
+        {"backup", "init", "REPOSITORY", "back up all groups and the store to a directory, SFTP or S3", 1, 1,
+         OPT_CREDENTIALS | OPT_SET | OPT_FORCE | OPT_NO_WAIT, backup_init},
+        {"backup", "list", "[GROUP]", "list the backups and the restorable ranges", 0, 1, OPT_WATCH, backup_list},
+        {"backup", "create", "[GROUP]", "take a base backup now", 0, 1, OPT_NO_WAIT, backup_create},
+        {"backup", "drill", "[GROUP]", "restore into a scratch server and check it", 0, 1, OPT_NO_WAIT, backup_drill},
+        {"backup", "cancel", "[GROUP]", "cancel a running backup, drill or restore", 0, 1, 0, backup_cancel},
+        {"backup", "set", "KEY=VALUE", "set keep=7d, interval=1d|none, log_interval=30s, drill_interval=7d|none", 1, 4, 0,
+         backup_set},
+        {"backup", "stop", "", "stop all backups and keep the repository", 0, 0, 0, backup_stop},
         {"store", "status", "", "show the schema version, last backup and free space per node", 0, 0, OPT_WATCH, store_status},
+        {"store", "sessions", "", "list the SQL sessions of all nodes, and what blocks them", 0, 0, 0, store_sessions},
+        {"store", "cancel", "PID", "cancel the running statement of an SQL session", 1, 1, 0, store_cancel},
+        {"store", "terminate", "PID", "end an SQL session and roll back its transaction", 1, 1, 0, store_terminate},
         {"store", "backup", "", "back up the store on the leader and verify the backup", 0, 0, OPT_TO, store_backup},
         {"store", "normalize", "[apply]", "list stored values that are not in their type's canonical form, or rewrite them", 0,
          1, 0, store_normalize},
@@ -203,7 +223,7 @@ static int find_named(const char *noun, const char *verb, const struct command *
 
 static int check_use(const struct command *c, const struct options *o, unsigned arg_count, struct err *e)
 {
-	unsigned foreign = o->given & ~(c->options | OPT_GLOBAL);
+	uint64_t foreign = o->given & ~(c->options | OPT_GLOBAL);
 	const char *verb = c->verb != NULL ? c->verb : "", *blank = c->verb != NULL ? " " : "";
 
 	if (arg_count < c->arg_min)
@@ -294,7 +314,7 @@ static void help_all(struct buf *b)
 int command_help(struct buf *b, const char *noun, const char *verb, struct err *e)
 {
 	const struct command *c;
-	unsigned options = 0;
+	uint64_t options = 0;
 	size_t i;
 	int rc;
 

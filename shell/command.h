@@ -12,7 +12,7 @@ struct command {
 	const char *args; /* as shown in help: "GROUP" */
 	const char *help; /* one line, in the words of operators */
 	unsigned arg_min, arg_max;
-	unsigned options; /* enum option_bit, besides OPT_GLOBAL */
+	uint64_t options; /* enum option_bit, besides OPT_GLOBAL */
 	/* args: the words after noun and verb, ended by NULL. Errors go to the caller, who prints them and picks the exit code.
 	 */
 	int (*run)(struct shell *sh, const struct options *o, const char *const *args, struct err *e);

@@ -52,7 +52,7 @@ static const struct command *find(const char *noun, const char *verb)
 
 static void offer_options(struct list *l, const struct command *c)
 {
-	unsigned bits = c->options | OPT_FORMAT | OPT_YES, bit;
+	uint64_t bits = c->options | OPT_FORMAT | OPT_YES, bit;
 
 	for (bit = 1; bit <= bits; bit <<= 1)
 		if ((bits & bit) != 0)

@@ -228,10 +228,14 @@ static enum shell_exit run_complete(struct prompt *p)
 
 static enum shell_exit run_line(struct prompt *p, const char *line)
 {
-	const char *start = line + strspn(line, " \t");
+	static const char bom[] = "\xef\xbb\xbf";
+	const char *start;
 	char word[32];
 
-	if (p->sql.len == 0 && start[0] == '\0')
+	if (p->sql.len == 0 && strncmp(line, bom, strlen(bom)) == 0)
+		line += strlen(bom);
+	start = line + strspn(line, " \t");
+	if (p->sql.len == 0 && (start[0] == '\0' || start[0] == '#'))
 		return SHELL_OK;
 	if (p->sql.len > 0 || prompt_is_sql(start)) {
 		buf_puts(&p->sql, line);

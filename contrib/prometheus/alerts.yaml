@@ -155,6 +155,13 @@ groups:
         annotations:
           summary: "one more voter failure stops the store and automatic failover"
           runbook: docs/runbooks/alerts.md#mhastoreatrisk-store-at-risk
+      - alert: MhaStoreBlocked
+        expr: max without (instance) (mha_health_reason{reason="store_blocked"} > 0)
+        for: 30s
+        labels: {severity: warning}
+        annotations:
+          summary: "a session blocks the writes to the store"
+          runbook: docs/runbooks/alerts.md#mhastoreblocked-store-blocked
       - alert: MhaHelperFailed
         expr: max without (instance) (mha_health_reason{reason="helper_failed"} > 0)
         for: 1m
@@ -190,6 +197,27 @@ groups:
         annotations:
           summary: "replication of group {{ $labels.group }} to {{ $labels.node }} is broken"
           runbook: docs/runbooks/alerts.md#mhareplicationbroken-replication-broken
+      - alert: MhaBackupFailing
+        expr: max without (instance) (mha_health_reason{reason="backup_failing"} > 0)
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "backups are failing: see mha-shell backup list"
+          runbook: docs/runbooks/alerts.md#mhabackupfailing-backup-failing
+      - alert: MhaReplicaUnfit
+        expr: max without (instance) (mha_replica_unfit > 0)
+        for: 30s
+        labels: {severity: warning}
+        annotations:
+          summary: "the replica of group {{ $labels.group }} on {{ $labels.node }} is unfit to take over: {{ $labels.reason }}"
+          runbook: docs/runbooks/alerts.md#mhareplicaunfit-replica-unfit
+      - alert: MhaPrimaryImpaired
+        expr: max without (instance) (mha_health_reason{reason="primary_impaired"} > 0)
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "the primary of group {{ $labels.group }} on {{ $labels.node }} is impaired"
+          runbook: docs/runbooks/alerts.md#mhaprimaryimpaired-primary-impaired
       - alert: MhaOperationFailed
         expr: max without (instance) (mha_health_reason{reason="operation_failed"} > 0)
         for: 1m

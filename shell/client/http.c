@@ -1,5 +1,6 @@
 #include "shell/client/http.h"
 
+#include "core/http/transfer.h"
 #include "shell/term/interrupt.h"
 
 #include <curl/curl.h>
@@ -28,7 +29,7 @@ struct base {
 
 struct http {
 	CURL *curl;
-	struct curl_slist *headers;
+	struct buf authorization; /* the header */
 	struct base bases[MAX_NODES];
 	unsigned base_count;
 	unsigned preferred; /* the one that answered last */
@@ -130,15 +131,10 @@ static int add_bases(struct http *h, const char *nodes, struct err *e)
 static void add_token(struct http *h)
 {
 	const char *token = getenv("MHA_TOKEN");
-	struct buf header = {0};
 
 	h->has_token = token != NULL && token[0] != '\0';
-	if (!h->has_token)
-		return;
-	buf_printf(&header, "Authorization: Bearer %s", token);
-	h->headers = curl_slist_append(h->headers, header.data);
-	explicit_bzero(header.data, header.len);
-	buf_done(&header);
+	if (h->has_token)
+		buf_printf(&h->authorization, "Authorization: Bearer %s", token);
 }
 
 int http_new(const char *nodes, const char *tls_dir, struct http **ret, struct err *e)
@@ -147,13 +143,12 @@ int http_new(const char *nodes, const char *tls_dir, struct http **ret, struct e
 	int rc;
 
 	h->curl = curl_easy_init();
-	h->headers = curl_slist_append(NULL, "Content-Type: application/json");
 	add_token(h);
 	snprintf(h->ca, sizeof h->ca, "%s/ca.pem", tls_dir);
 	snprintf(h->cert, sizeof h->cert, "%s/admin.pem", tls_dir);
 	snprintf(h->key, sizeof h->key, "%s/admin.key", tls_dir);
 	rc = add_bases(h, nodes, e);
-	if (rc == ERR_OK && (h->curl == NULL || h->headers == NULL))
+	if (rc == ERR_OK && h->curl == NULL)
 		rc = err_set(e, ERR_NOMEM, "could not initialize libcurl");
 	if (rc != ERR_OK) {
 		http_free(h);
@@ -168,7 +163,7 @@ void http_free(struct http *h)
 	if (h == NULL)
 		return;
 	curl_easy_cleanup(h->curl);
-	curl_slist_free_all(h->headers);
+	buf_done(&h->authorization);
 	buf_done(&h->hosts);
 	free(h);
 }
@@ -176,16 +171,6 @@ void http_free(struct http *h)
 const char *http_hosts(const struct http *h)
 {
 	return h->hosts.data;
-}
-
-static size_t take_body(char *data, size_t size, size_t count, void *arg)
-{
-	struct buf *b = arg;
-
-	if (b->len + size * count > MAX_BODY_BYTES)
-		return 0;
-	buf_add(b, data, size * count);
-	return size * count;
 }
 
 /* A node that dies while we wait for its answer is noticed by the kernel: by missing acknowledgements, or by keep-alive probes.
@@ -219,9 +204,6 @@ static void set_connection(struct http *h, const struct base *b)
 {
 	CURL *c = h->curl;
 
-	curl_easy_setopt(c, CURLOPT_PROTOCOLS_STR, "http,https");
-	curl_easy_setopt(c, CURLOPT_PROXY, ""); /* nodes are asked directly, whatever $http_proxy says */
-	curl_easy_setopt(c, CURLOPT_NOSIGNAL, 1L);
 	curl_easy_setopt(c, CURLOPT_CONNECTTIMEOUT_MS, CONNECT_TIMEOUT_MS);
 	h->problem[0] = '\0';
 	curl_easy_setopt(c, CURLOPT_ERRORBUFFER, h->problem);
@@ -239,26 +221,6 @@ static void set_connection(struct http *h, const struct base *b)
 		return;
 	curl_easy_setopt(c, CURLOPT_SSLCERT, h->cert);
 	curl_easy_setopt(c, CURLOPT_SSLKEY, h->key);
-}
-
-static void set_request(struct http *h, const char *url, const struct http_request *r, struct buf *body)
-{
-	CURL *c = h->curl;
-
-	curl_easy_setopt(c, CURLOPT_URL, url);
-	curl_easy_setopt(c, CURLOPT_TIMEOUT_MS, CONNECT_TIMEOUT_MS + r->timeout_ms);
-	curl_easy_setopt(c, CURLOPT_WRITEFUNCTION, take_body);
-	curl_easy_setopt(c, CURLOPT_WRITEDATA, body);
-	curl_easy_setopt(c, CURLOPT_HTTPHEADER, h->headers);
-	curl_easy_setopt(c, CURLOPT_NOPROGRESS, 0L);
-	curl_easy_setopt(c, CURLOPT_XFERINFOFUNCTION, look_at_interrupt);
-	curl_easy_setopt(c, CURLOPT_XFERINFODATA, r);
-	if (r->body != NULL) {
-		/* A kept connection that the node has closed meanwhile would make libcurl send the POST twice: take a new one.
-		 */
-		curl_easy_setopt(c, CURLOPT_FRESH_CONNECT, 1L);
-		curl_easy_setopt(c, CURLOPT_POSTFIELDS, r->body);
-	}
 }
 
 static int check_files(const struct http *h, const struct base *b, struct err *e)
@@ -345,19 +307,25 @@ static enum hop send_node(struct http *h, const struct base *b, const struct htt
                           struct err *e)
 {
 	char url[2 * HTTP_URL_SIZE];
+	struct transfer t = {.url = url,
+	                     .body = r->body,
+	                     .header = h->authorization.data,
+	                     .timeout_ms = CONNECT_TIMEOUT_MS + r->timeout_ms,
+	                     .max_bytes = MAX_BODY_BYTES,
+	                     .response = &reply->body};
 	CURLcode code;
 
-	buf_clear(&reply->body);
 	if (check_files(h, b, e) != ERR_OK)
 		return HOP_NOT_SENT;
 	snprintf(url, sizeof url, "%s%s", b->url, r->path);
 	curl_easy_reset(h->curl); /* keeps the connections */
 	set_connection(h, b);
-	set_request(h, url, r, &reply->body);
-	code = curl_easy_perform(h->curl);
+	curl_easy_setopt(h->curl, CURLOPT_NOPROGRESS, 0L);
+	curl_easy_setopt(h->curl, CURLOPT_XFERINFOFUNCTION, look_at_interrupt);
+	curl_easy_setopt(h->curl, CURLOPT_XFERINFODATA, r);
+	code = transfer_run(h->curl, &t, &reply->status);
 	if (code != CURLE_OK)
 		return explain(h, b, code, r, e);
-	curl_easy_getinfo(h->curl, CURLINFO_RESPONSE_CODE, &reply->status);
 	str_copy(reply->url, sizeof reply->url, b->name);
 	return HOP_ANSWERED;
 }

@@ -1,4 +1,4 @@
-/* Where a SQL statement ends: SQLite's rule, for text that comes line by line. */
+/* Where a SQL statement ends: the store's rule, for text that comes line by line. */
 #ifndef SHELL_SQL_SPLIT_H
 #define SHELL_SQL_SPLIT_H
 

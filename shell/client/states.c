@@ -84,6 +84,16 @@ static bool has_cascade(const json_t *group)
 	return false;
 }
 
+static bool has_apply_delay(const json_t *group)
+{
+	const json_t *instances = json_object_get(group, "instances");
+
+	for (size_t i = 0; i < json_array_size(instances); i++)
+		if (api_int(json_array_get(instances, i), "apply_delay_seconds", 0) > 0)
+			return true;
+	return false;
+}
+
 /* "rebuild 42%" while a copy is made that becomes this instance. */
 static const char *state_text(const json_t *instance, char buf[48])
 {
@@ -94,6 +104,8 @@ static const char *state_text(const json_t *instance, char buf[48])
 
 	if (state == NULL)
 		return NULL;
+	if (strcmp(state, "running") == 0 && json_is_false(json_object_get(json_object_get(instance, "fitness"), "fit")))
+		state = "unfit";
 	if (total > 0)
 		snprintf(buf, 48, "%.30s %.0f%%", state, bytes < total ? (double)bytes * 100 / (double)total : 100);
 	else
@@ -106,7 +118,7 @@ void states_instances(struct table *t, const json_t *group)
 	const json_t *instance;
 	char text[32], lag[TEXT_LAG_SIZE], state[48];
 	int64_t lag_bytes;
-	bool has_tags, is_cascade = has_cascade(group);
+	bool has_tags, is_cascade = has_cascade(group), has_delay = has_apply_delay(group);
 	size_t i;
 
 	table_column(t, "instance", false, 0);
@@ -115,6 +127,8 @@ void states_instances(struct table *t, const json_t *group)
 	table_column(t, "position", false, 0);
 	table_column(t, "lag", true, 0);
 	table_column(t, "sync", false, 0);
+	if (has_delay)
+		table_column(t, "apply delay", true, 0);
 	if (is_cascade)
 		table_column(t, "upstream", false, 0);
 	has_tags = has_member(json_object_get(group, "instances"), "tags");
@@ -129,6 +143,10 @@ void states_instances(struct table *t, const json_t *group)
 		lag_bytes = api_int(instance, "lag_bytes", -1);
 		table_cell(t, lag_bytes >= 0 ? text_lag(api_text(group, "engine", text), (uint64_t)lag_bytes, lag) : NULL);
 		table_cell(t, api_text(instance, "sync", text));
+		if (has_delay) {
+			snprintf(text, sizeof text, "%lld s", (long long)api_int(instance, "apply_delay_seconds", 0));
+			table_cell(t, text);
+		}
 		if (is_cascade)
 			table_cell(t, api_text(instance, "upstream", text));
 		if (has_tags)

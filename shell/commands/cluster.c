@@ -1,5 +1,7 @@
 #include "core/base/clock.h"
 #include "shell/client/api.h"
+#include "shell/commands/backup.h"
+#include "shell/commands/group_verify.h"
 #include "shell/term/interrupt.h"
 #include "shell/commands/commands.h"
 #include "shell/client/states.h"
@@ -185,6 +187,8 @@ static void print_group(const struct out *o, const json_t *group)
 		table_print(&t, o, TABLE_PLAIN, 2);
 	table_done(&t);
 	print_errors(o, group);
+	group_verify_print_status(o, group);
+	backup_print_status(o, json_object_get(group, "backup"));
 }
 
 static void print_status(const struct out *o, const json_t *status)

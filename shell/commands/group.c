@@ -254,13 +254,54 @@ static void describe_loss(struct buf *b, const json_t *group, const char *to)
 		           api_text(successor, "node", node), from);
 }
 
+/* The leader's own comparison of the disks. */
+static void describe_forced_loss(struct buf *b, const json_t *group, const json_t *preview, const json_t *candidate)
+{
+	const char *node = api_string(candidate, "node");
+	int64_t loss = api_int(candidate, "loss", -1);
+	char amount[TEXT_LAG_SIZE];
+	const json_t *name;
+	size_t i;
+
+	if (loss < 0)
+		buf_printf(b, "  data at risk: unknown, the position of %s cannot be compared with all others\n", node);
+	else
+		buf_printf(b, "  data at risk: %s by which %s lags the furthest known position, plus any later writes\n",
+		           text_lag(api_string(group, "engine"), (uint64_t)loss, amount), node);
+	json_array_foreach(json_object_get(candidate, "ahead"), i, name)
+	{
+		if (json_is_string(name))
+			buf_printf(b, "  %s has data that %s lacks\n", json_string_value(name), node);
+	}
+	json_array_foreach(json_object_get(preview, "not_compared"), i, name)
+	{
+		if (json_is_string(name) && strcmp(json_string_value(name), node) != 0)
+			buf_printf(b, "  %s may have more: it is unreachable, or its log has not been read to the end\n",
+			           json_string_value(name));
+	}
+}
+
+static void describe_unfitness(struct buf *b, const json_t *group, const char *node)
+{
+	const json_t *instance = object_find(json_object_get(group, "instances"), "node", node), *reason;
+	size_t i;
+
+	json_array_foreach(json_object_get(json_object_get(instance, "fitness"), "reasons"), i, reason)
+	{
+		buf_printf(b, "  %s is unfit to take over: %s\n", node, api_string(reason, "text"));
+	}
+}
+
 static void describe_failover(struct buf *b, const json_t *group, const struct options *o)
 {
 	char primary[32], name[32], durability[32];
 	const char *from = api_text(group, "primary", primary), *sync = api_text(group, "durability", durability);
+	const json_t *preview = o->force ? json_object_get(group, "forced_failover") : NULL;
+	const char *to = o->to != NULL ? o->to : api_string(preview, "choice");
+	const json_t *candidate = object_find(json_object_get(preview, "candidates"), "node", to);
 
 	buf_printf(b, "failover of group %s: %s is fenced, then %s is promoted\n", api_text(group, "name", name),
-	           from != NULL ? from : "the old primary", o->to != NULL ? o->to : "the best replica");
+	           from != NULL ? from : "the old primary", to[0] != '\0' ? to : "the best replica");
 	buf_puts(b, "  clients are disconnected; open transactions are rolled back\n");
 	if (o->force)
 		buf_puts(b, "  FORCED: the promoted replica may lack acknowledged transactions, which are then permanently "
@@ -269,8 +310,11 @@ static void describe_failover(struct buf *b, const json_t *group, const struct o
 		buf_puts(b, "  only a replica that has every acknowledged transaction can be promoted\n");
 	else
 		buf_puts(b, "  the group is asynchronous: transactions that the new primary has not received are LOST\n");
-	if (o->force || sync == NULL || strcmp(sync, "sync") != 0)
+	if (candidate != NULL)
+		describe_forced_loss(b, group, preview, candidate);
+	else if (o->force || sync == NULL || strcmp(sync, "sync") != 0)
 		describe_loss(b, group, o->to);
+	describe_unfitness(b, group, to);
 }
 
 static void print_done(struct shell *sh, const char *group, const json_t *reply)

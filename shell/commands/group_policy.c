@@ -80,6 +80,8 @@ static int show_policy(struct shell *sh, const char *name, struct err *e)
 	                                   "replica_reads",
 	                                   "read_lag_limit",
 	                                   "read_fallback",
+                                   "verify_interval",
+                                   "verify_rate",
 	                                   NULL};
 	const json_t *found;
 	json_t *reply;

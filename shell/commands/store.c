@@ -102,6 +102,8 @@ static void print_backup(const struct out *out, const json_t *status)
 	struct buf line = {0};
 	char text[32];
 
+	if (json_object_get(status, "repository") != NULL)
+		fprintf(out->stream, "backups in the repository: see `mha-shell backup list`\n");
 	fprintf(out->stream, "last backup: ");
 	if (good == 0)
 		fprintf(out->stream, "never");

@@ -77,7 +77,7 @@ static int normalize_column(struct normalization *n, const PGresult *columns, in
 static int normalize_all(struct normalization *n, struct err *e)
 {
 	PGresult *columns;
-	int rc = n->applies ? run(n, "BEGIN; PRAGMA defer_foreign_keys = ON", e) : ERR_OK, i;
+	int rc = n->applies ? run(n, "BEGIN IMMEDIATE; PRAGMA defer_foreign_keys = ON", e) : ERR_OK, i;
 
 	if (rc != ERR_OK || (rc = query(n, list_columns, &columns, e)) != ERR_OK)
 		return rc;

@@ -2,26 +2,31 @@
  * something is wrong. */
 #include "core/base/clock.h"
 #include "core/config/catalog.h"
-#include "core/base/spawn.h"
+#include "core/base/tool.h"
 #include "shell/client/api.h"
 #include "shell/term/redact.h"
 #include "shell/commands/commands.h"
+#include "shell/commands/server_logs.h"
 #include "shell/term/tar.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <pwd.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
+#include <sys/fsuid.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
 #define MAX_FILE_BYTES (4 << 20) /* of a log its end, of an answer its beginning */
+#define COMMAND_MS     20000
 
 struct bundle {
 	FILE *f;
 	int64_t now_s;
 	unsigned count;
+	uid_t owner; /* of the files that may be added; 0: anybody */
 };
 
 static const struct {
@@ -33,20 +38,19 @@ static const struct {
         {"cluster/certs.json", "/v1/certs"},           {"cluster/events.json", "/v1/events?limit=500"},
 };
 
-/* timeout, so that nothing that hangs holds up the rest. */
 static const struct {
 	const char *name, *argv[10];
 } commands[] = {
         {"host/journal.txt",
-         {"/usr/bin/timeout", "20", "journalctl", "--no-pager", "--output=short-iso", "--unit=mhad", "--lines=20000",
+         {"/usr/bin/env", "journalctl", "--no-pager", "--output=short-iso", "--unit=mhad", "--lines=20000",
           "--reverse"}}, /* the newest first: what is too long loses its end */
-        {"host/addresses.txt", {"/usr/bin/timeout", "5", "ip", "address"}},
-        {"host/routes.txt", {"/usr/bin/timeout", "5", "ip", "route"}},
-        {"host/packet-filter.txt", {"/usr/bin/timeout", "5", "nft", "list", "ruleset"}},
-        {"host/disks.txt", {"/usr/bin/timeout", "5", "df", "-h"}},
-        {"host/memory.txt", {"/usr/bin/timeout", "5", "free", "-m"}},
-        {"host/processes.txt", {"/usr/bin/timeout", "5", "ps", "-eo", "pid,ppid,user,stat,lstart,rss,comm"}},
-        {"host/system.txt", {"/usr/bin/timeout", "5", "uname", "-a"}},
+        {"host/addresses.txt", {"/usr/bin/env", "ip", "address"}},
+        {"host/routes.txt", {"/usr/bin/env", "ip", "route"}},
+        {"host/packet-filter.txt", {"/usr/bin/env", "nft", "list", "ruleset"}},
+        {"host/disks.txt", {"/usr/bin/env", "df", "-h"}},
+        {"host/memory.txt", {"/usr/bin/env", "free", "-m"}},
+        {"host/processes.txt", {"/usr/bin/env", "ps", "-eo", "pid,ppid,user,stat,lstart,rss,comm"}},
+        {"host/system.txt", {"/usr/bin/env", "uname", "-a"}},
 };
 
 static void add(struct bundle *b, const char *name, const char *text, size_t len, bool is_config)
@@ -120,26 +124,12 @@ static void read_all(int fd, struct buf *text)
 
 static void add_command(struct bundle *b, const char *name, const char *const *argv)
 {
-	struct spawn_opts s = SPAWN_INIT;
+	struct tool t = {.argv = argv, .name = argv[1], .limit_ms = COMMAND_MS, .output_max = MAX_FILE_BYTES};
 	struct buf text = {0};
-	struct spawned child;
 	struct err e = ERR_INIT;
-	int fds[2];
 
-	if (pipe2(fds, O_CLOEXEC) != 0)
-		return;
-	s.argv = argv;
-	s.stdout_fd = s.stderr_fd = fds[1];
-	if (spawn_start(&s, &child, &e) != ERR_OK) {
-		close(fds[1]);
-		buf_puts(&text, e.text);
-	} else {
-		close(fds[1]);
-		read_all(fds[0], &text);
-		(void)waitpid(child.pid, NULL, 0);
-		close(child.pidfd);
-	}
-	close(fds[0]);
+	if (tool_run(&t, &text, &e) != ERR_OK)
+		buf_printf(&text, "\n%s\n", e.text);
 	add(b, name, text.data != NULL ? text.data : "", text.len, false);
 	buf_done(&text);
 }
@@ -149,12 +139,16 @@ static void add_file(struct bundle *b, const char *name, const char *path, bool 
 {
 	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
 	struct buf text = {0};
+	struct stat st;
 	off_t size;
 
 	if (fd < 0 && errno == ENOENT)
 		return;
 	if (fd < 0) {
 		buf_printf(&text, "%s: %s\n", path, strerror(errno));
+	} else if (b->owner != 0 && (fstat(fd, &st) != 0 || !S_ISREG(st.st_mode) || st.st_uid != b->owner)) {
+		buf_printf(&text, "%s: not a file of the database's user\n", path);
+		close(fd);
 	} else {
 		size = lseek(fd, 0, SEEK_END);
 		(void)lseek(fd, size > MAX_FILE_BYTES ? size - MAX_FILE_BYTES : 0, SEEK_SET);
@@ -165,17 +159,48 @@ static void add_file(struct bundle *b, const char *name, const char *path, bool 
 	buf_done(&text);
 }
 
-static void add_instance(struct bundle *b, const struct config *c, const char *group)
+static void add_instance_files(struct bundle *b, const struct config *c, const struct config_instance *inst)
 {
 	static const char *const names[] = {"server.log", "command.log", "clone.log", "server.conf", "role.conf", "server.cnf"};
-	char path[512], name[100];
-	size_t i;
+	char dir[512], path[sizeof dir + 16], name[100];
+	struct buf logs = {0};
 
-	for (i = 0; i < sizeof names / sizeof names[0]; i++) {
-		snprintf(path, sizeof path, "%s/dbd/%s/%s", c->state_dir, group, names[i]);
-		snprintf(name, sizeof name, "databases/%.40s/%s", group, names[i]);
+	snprintf(dir, sizeof dir, "%s/dbd/%s", c->state_dir, inst->group);
+	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+		snprintf(path, sizeof path, "%s/%s", dir, names[i]);
+		snprintf(name, sizeof name, "databases/%.40s/%s", inst->group, names[i]);
 		add_file(b, name, path, strstr(names[i], ".log") == NULL);
 	}
+	server_logs_find(inst, dir, &logs);
+	for (size_t at = 0; at < logs.len; at += strlen(logs.data + at) + 1) {
+		snprintf(name, sizeof name, "databases/%.40s/log/%.40s", inst->group, strrchr(logs.data + at, '/') + 1);
+		add_file(b, name, logs.data + at, false);
+	}
+	buf_done(&logs);
+}
+
+/* The database's user can point links and settings anywhere. Root therefore opens these files with that user's ID, and takes
+ * only those that the user owns, which rules out what root's groups and this process's entries in /proc would allow. */
+static void add_instance(struct bundle *b, const struct config *c, const struct config_instance *inst)
+{
+	const struct passwd *user;
+
+	if (geteuid() != 0 || inst->os_user == NULL) {
+		add_instance_files(b, c, inst);
+		return;
+	}
+	user = getpwnam(inst->os_user);
+	if (user == NULL) {
+		shell_say("left out the files of group %s: the user \"%s\" does not exist", inst->group, inst->os_user);
+		return;
+	}
+	b->owner = user->pw_uid;
+	setfsgid(user->pw_gid);
+	setfsuid(user->pw_uid);
+	add_instance_files(b, c, inst);
+	setfsuid(0);
+	setfsgid(getegid());
+	b->owner = 0;
 }
 
 /* Of this host; without a configuration there is only what the cluster and the system say. */
@@ -196,7 +221,7 @@ static void add_host(struct bundle *b, const char *config_path)
 	if (catalog_apply(c, NULL, &e) != ERR_OK)
 		add(b, "host/configuration-error.txt", e.text, strlen(e.text), false);
 	for (i = 0; i < c->instances_count; i++)
-		add_instance(b, c, c->instances[i].group);
+		add_instance(b, c, &c->instances[i]);
 	config_free(c);
 }
 

@@ -21,7 +21,7 @@ static json_t *branches(const json_t *instances, const char *parent, unsigned de
 
 static json_t *branch(const json_t *instances, const json_t *instance, unsigned depth)
 {
-	static const char *const keys[] = {"node", "role", "state", "position", "lag_bytes", "sync", NULL};
+	static const char *const keys[] = {"node", "role", "state", "position", "lag_bytes", "sync", "fitness", NULL};
 	const char *node = json_string_value(json_object_get(instance, "node"));
 	json_t *o = json_object();
 	size_t i;
@@ -55,6 +55,8 @@ static void print_instance(const struct out *o, const char *engine, const json_t
 
 	fprintf(o->stream, "%s  %s, ", api_text(instance, "node", node), is != NULL ? is : "role unknown");
 	states_print(o, how != NULL ? how : "unknown");
+	if (json_is_false(json_object_get(json_object_get(instance, "fitness"), "fit")))
+		fprintf(o->stream, ", unfit");
 	if (is_replica && api_bool(instance, "sync"))
 		fprintf(o->stream, ", synchronous");
 	if (is_replica && lag_bytes >= 0)

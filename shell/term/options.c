@@ -24,7 +24,7 @@
 #define CHECKED      .flag = 0, .text = 0
 
 struct option_row {
-	unsigned bit;
+	uint64_t bit;
 	int letter; /* 0: none */
 	int has_arg;
 	const char *name, *arg, *help;
@@ -43,10 +43,22 @@ static const struct option_row rows[] = {
          "node to promote (default: the best candidate); for a backup: its name, or an absolute path on the leader", TEXT(to)},
         {OPT_RESTORE, 0, 1, "--restore", "FILE", "restore this backup (a file on the node) into the new cluster",
          TEXT(restore)},
-        {OPT_FORCE, 0, 0, "--force", "", "proceed even if acknowledged transactions may be lost", FLAG(force)},
+        {OPT_FORCE, 0, 0, "--force", "",
+         "proceed even if acknowledged transactions may be lost; for backup init: take the repository over", FLAG(force)},
         {OPT_CONFIRM, 0, 1, "--confirm", "GROUP",
          "confirm --force in scripts by giving the group name; --yes is not sufficient", TEXT(confirm)},
         {OPT_AT, 0, 1, "--at", "TIME", "schedule for a later time: 23:30, \"2030-01-31 23:30\" (local time) or +90m", TEXT(at)},
+        {OPT_RATE, 0, 1, "--rate", "SIZE", "read at most this much per second, such as 50MB (default: the policy verify_rate)",
+         TEXT(rate)},
+        {OPT_CREDENTIALS, 0, 1, "--credentials", "FILE", "NAME=VALUE lines, such as RESTIC_PASSWORD (default: the environment)",
+         TEXT(credentials)},
+        {OPT_TIME, 0, 1, "--time", "TIME", "restore to 14:30, \"2030-01-31 14:30:05 +08:00\" or \"10 minutes ago\"",
+         TEXT(time)},
+        {OPT_BACKUP, 0, 1, "--backup", "NAME", "restore to the end of this base backup", TEXT(backup)},
+        {OPT_POSITION, 0, 1, "--position", "POSITION", "restore to this LSN or GTID", TEXT(position)},
+        {OPT_LATEST, 0, 0, "--latest", "", "restore the latest state", FLAG(latest)},
+        {OPT_UNDO, 0, 0, "--undo", "", "return to the state before the last restore", FLAG(undo)},
+        {OPT_AS, 0, 1, "--as", "NAME", "restore into a new group of this name", TEXT(as)},
         {OPT_NO_WAIT, 0, 0, "--no-wait", "", "return once the request is accepted, without its outcome", FLAG(no_wait)},
         {OPT_ENGINE, 0, 1, "--engine", "NAME", "an entry of `engines` in node.yaml (default: the group's entry of `instances`)",
          TEXT(engine)},
@@ -105,7 +117,7 @@ const char *const *options_names(void)
 	return names;
 }
 
-const char *options_name(unsigned bits)
+const char *options_name(uint64_t bits)
 {
 	size_t i;
 
@@ -125,7 +137,7 @@ bool options_takes_value(const char *word)
 	return false;
 }
 
-void options_help(struct buf *b, unsigned bits)
+void options_help(struct buf *b, uint64_t bits)
 {
 	const struct option_row *r;
 	char left[64];
@@ -165,7 +177,7 @@ static void describe(struct option *longs, char *shorts)
 	longs[ROW_COUNT] = (struct option){0};
 }
 
-static const struct option_row *find_row_of_bit(unsigned bit)
+static const struct option_row *find_row_of_bit(uint64_t bit)
 {
 	size_t i;
 

@@ -42,8 +42,18 @@ enum option_bit {
 	OPT_NO_WAIT = 1 << 26,
 	OPT_ENGINE = 1 << 27,
 	OPT_PORT = 1 << 28,
-	OPT_VIP = 1 << 29
+	OPT_VIP = 1 << 29,
+	OPT_RATE = 1 << 30
 };
+
+/* An enum has no room for these. */
+#define OPT_CREDENTIALS (UINT64_C(1) << 31)
+#define OPT_TIME        (UINT64_C(1) << 32)
+#define OPT_BACKUP      (UINT64_C(1) << 33)
+#define OPT_POSITION    (UINT64_C(1) << 34)
+#define OPT_LATEST      (UINT64_C(1) << 35)
+#define OPT_UNDO        (UINT64_C(1) << 36)
+#define OPT_AS          (UINT64_C(1) << 37)
 
 /* Taken by every command. */
 #define OPT_GLOBAL                                                                                                             \
@@ -52,18 +62,19 @@ enum option_bit {
 
 /* All strings are borrowed from argv or the environment. */
 struct options {
-	unsigned given;      /* enum option_bit */
+	uint64_t given;      /* enum option_bit */
 	const char *nodes;   /* comma-separated URLs */
 	const char *tls_dir; /* ca.pem, admin.pem, admin.key */
 	enum out_format format;
-	bool yes, force, follow, no_wait;
+	bool yes, force, follow, no_wait, latest, undo;
 	unsigned watch_seconds; /* 0: run once */
 	const char *to;
-	const char *at;
+	const char *at, *rate;
 	const char *confirm; /* the name that a forced failover asks for */
 	const char *role, *ttl, *out_dir;
 	unsigned days; /* 0: not said */
 	const char *restore;
+	const char *credentials, *time, *backup, *position, *as;
 	const char *engine, *port, *vip;
 	const char *sets[OPTIONS_MAX_SETS]; /* NAME=VALUE */
 	unsigned set_count;
@@ -83,13 +94,13 @@ void options_init(struct options *o);
 int options_parse(struct options *o, int argc, char *const *argv, struct err *e) MUST_USE;
 
 /* Name of the lowest option in bits, as typed ("--to"). Borrowed, static. */
-const char *options_name(unsigned bits);
+const char *options_name(uint64_t bits);
 
 /* Does an option, as typed ("--to", "-n"), take the next word? */
 bool options_takes_value(const char *word);
 
 /* Append help lines for the options in bits. */
-void options_help(struct buf *b, unsigned bits);
+void options_help(struct buf *b, uint64_t bits);
 
 /* Long option names for completion and suggestions: with "--", ended by NULL. Borrowed, static. */
 const char *const *options_names(void);

@@ -10,8 +10,11 @@ import sys
 import time
 import traceback
 
+import benchsummary
+
 CORES = os.cpu_count()
 ENGINES = {"postgresql": "PostgreSQL", "mariadb": "MariaDB", "mysql": "MySQL", "opengauss": "openGauss (double)", "vastbase": "Vastbase (double)"}
+ENGINES.update({engine: ENGINES[engine].split()[0] for engine in ("opengauss", "vastbase") if os.environ.get("MHA_" + engine.upper())})
 OUTPUT = ("bench", "run", "write", "svg", "json", "saved", "dir", "bin")  # options that change nothing of what is measured
 
 # notes: how to read the tables, "" for nothing; tables: lists of rows; missed: in words, None when there was nothing to judge;
@@ -67,6 +70,24 @@ def write(paths, name, text):
             f.write(before + begin + text.rstrip("\n") + "\n" + end + rest.partition(end)[2])
 
 
+def publish(path, name, text, missed):
+    """Write a section and refresh the summary. Missed targets go to the document's list of them, or else below the section."""
+    with open(path, encoding="utf-8") as f:
+        document = f.read()
+    begin, end = marks("missed")
+    if begin in document:
+        prefix = "- `%s`: " % name
+        others = [line for line in document.partition(begin)[2].partition(end)[0].splitlines() if line and not line.startswith(prefix)]
+        write([path], "missed", "\n".join(sorted(others + [prefix + what for what in missed])))
+    elif missed:
+        text += "\n\n" + verdict(missed)
+    write([path], name, text)
+    if marks("summary")[0] in document:
+        with open(path, encoding="utf-8") as f:
+            summary = benchsummary.table(f.read())
+        write([path], "summary", summary)
+
+
 def run(measure, args):
     """Measure, print, draw and write. Returns what missed its target, in words."""
     check(args.write, args.bench)
@@ -76,14 +97,14 @@ def run(measure, args):
     result = measure(args)
     if all(len(rows) == 1 for rows in result.tables):
         sys.exit("bench: %s: nobody has a result" % args.bench)
-    text = "\n\n".join(["`%s`: %s.%s" % (args.command, args.machine, result.notes and " " + result.notes), *map(table, result.tables),
-                        *([verdict(result.missed)] if result.missed else [])])
-    print(text + ("\n\n" + verdict([]) if result.missed == [] else ""), flush=True)
+    text = "\n\n".join(["`%s`: %s.%s" % (args.command, args.machine, result.notes and " " + result.notes), *map(table, result.tables)])
+    print(text + ("\n\n" + verdict(result.missed) if result.missed is not None else ""), flush=True)
     if args.svg and result.draw:
         picture = result.draw(args.machine)  # who has measured nothing fails here, and leaves what was there
         with open(args.svg, "w", encoding="utf-8") as f:
             f.write(picture)
-    write(args.write, args.bench, text)
+    for path in args.write:
+        publish(path, args.bench, text, result.missed or [])
     return result.missed or []
 
 

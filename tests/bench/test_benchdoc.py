@@ -131,6 +131,17 @@ def options(tmp_path):
     return argparse.Namespace(bench="idle", run=None, write=[str(document)], svg=str(tmp_path / "img" / "idle.svg"), seconds=2, only=None, at_once=3)
 
 
+def test_a_new_result_reaches_the_summary_and_the_list_of_missed_targets(tmp_path):
+    args, page = options(tmp_path), tmp_path / "doc.md"
+    missed = "- `idle`: old\n- `scale`: kept\n"
+    page.write_text("\n\n".join(["".join(benchdoc.marks("summary")), DOCUMENT, missed.join(benchdoc.marks("missed"))]))
+    rows = [["", "Patroni 4", "mha4rdb `default`"], ["the primary's node, CPU, % of a core", "1.5", "2.5 (2-3)"]]
+    benchdoc.run(lambda _: benchdoc.Result("", [rows], ["new"], None), args)
+    text = page.read_text()
+    assert "% of a core](#idle-resource-use) | 2.5 | 1.5 | Patroni |" in text and "MiB](#idle-resource-use) | - | - |" in text
+    assert missed.replace("old", "new").join(benchdoc.marks("missed")) in text and "Missed" not in text
+
+
 def test_a_section_says_what_was_run_and_what_was_missed(tmp_path):
     args = options(tmp_path)
     result = benchdoc.Result("Medians.", [[["", "a"], ["b", 1]]], ["b: 1 instead of 0"], lambda about: "<svg>%s</svg>" % about)

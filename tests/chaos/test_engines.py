@@ -1,9 +1,9 @@
-"""The rough faults for MariaDB and MySQL: killed and frozen processes, partitions, power lost in each step of a failover and a switchover."""
+"""The rough faults for the other engines: killed and frozen processes, partitions, power lost in each step of a failover and a switchover."""
 
 import pytest
 
 from chaos import BLACKOUT, HEADLESS, STEPS, TWICE, one
-from lab import Lab, why_not
+from lab import GAUSS, Lab, gauss_home, why_not
 from test_faults import COPIES, assert_survived, each
 
 pytestmark = pytest.mark.lab
@@ -40,3 +40,13 @@ def test_mariadb_survives(mariadb, fault):
 @pytest.mark.parametrize("fault", each(SELECTION))
 def test_mysql_survives(mysql, fault):
     assert_survived(mysql, fault)
+
+
+if REAL := [engine for engine in GAUSS if gauss_home(engine)]:
+    @pytest.fixture(scope="module", name="gauss", params=REAL)
+    def gauss_lab(request):
+        yield from lab_of(request.param)
+
+    @pytest.mark.parametrize("fault", each(SELECTION))
+    def test_a_real_gauss_server_survives(gauss, fault):
+        assert_survived(gauss, fault)

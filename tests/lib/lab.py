@@ -21,6 +21,7 @@ REPO = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 LAB = os.path.join(REPO, "contrib", "lab")
 # Engines that speak MySQL's protocol, and their servers.
 MYSQL = {"mariadb": MARIADB_PREFIX + "/sbin/mariadbd", "mysql": MYSQL_PREFIX + "/sbin/mysqld"}
+GAUSS = {"opengauss": "gaussdb", "vastbase": "vastbase"}
 PROBER = os.path.join(REPO, "tests", "lib", "prober.py")
 
 
@@ -34,7 +35,12 @@ LIBC = ctypes.CDLL(None, use_errno=True)
 
 def server_name(engine):
     """As ps shows it."""
-    return os.path.basename(MYSQL.get(engine, "postgres"))
+    return os.path.basename({**MYSQL, **GAUSS}.get(engine, "postgres"))
+
+
+def gauss_home(engine):
+    """The real installation that replaces the simulator of this engine, or None."""
+    return engine in GAUSS and os.environ.get("MHA_" + engine.upper()) or None
 
 
 def why_not(engine):
@@ -165,7 +171,7 @@ class Lab:
         options += ["--vip", self.vip_family]
         options += ["--max-connections", str(self.max_connections)] if self.max_connections else []
         os.chmod(self.dir, 0o755)
-        self.run("up", *options, *(["--arbiter"] if self.arbiter else []), timeout=400,
+        self.run("up", *options, *(["--arbiter"] if self.arbiter else []), timeout=700,
                  env=dict(os.environ, MHA_BIN=self.programs) if self.programs else None)
         self.load_env()
         return time.monotonic() - start
@@ -436,6 +442,8 @@ class Probe:
         command, env = lab.shortcut(["exec", host, "/usr/bin/python3", PROBER, "--run", name, "--out", self.out, "--connections", connections])
         for kind in targets:  # the database's target keeps its name whatever the engine
             engine = lab.engine if kind == "postgresql" and lab.engine in MYSQL else kind
+            if kind == "postgresql" and gauss_home(lab.engine):
+                engine = "opengauss"
             command += ["--target", ",".join([engine, kind, address, ports[kind][0], lab.env["LAB_USER"], ports[kind][1]])]
         command += ["--arp", address] if arp else []
         command += [] if create else ["--no-create"]

@@ -43,11 +43,14 @@ TABLE = {
     "mysql": "CREATE TABLE IF NOT EXISTS probe (run varchar(100) NOT NULL, id bigint NOT NULL, PRIMARY KEY (run, id))",
 }
 TABLE["mariadb"] = TABLE["mysql"]
+TABLE["opengauss"] = TABLE["postgresql"]
 # The server says in the acknowledged statement itself who it is: its name, and its timeline, which every promotion changes.
 # The store has one queue wherever one connects, so there is nothing to ask.
 INSERT = {
     "postgresql": "INSERT INTO probe VALUES ('{run}', {id})"
     " RETURNING current_setting('cluster_name'), substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8)",
+    # A session has the node's name by default. There are no timelines, but a server is promoted at most once after its start.
+    "opengauss": "INSERT INTO probe VALUES ('{run}', {id}) RETURNING current_setting('application_name'), pg_postmaster_start_time()::text",
     "store": "INSERT INTO probe VALUES ('{run}', {id})",
     "mysql": "INSERT INTO probe VALUES ('{run}', {id})",
     "mariadb": "INSERT INTO probe VALUES ('{run}', {id})",
@@ -237,9 +240,11 @@ class Writer:
         self.next_attempt = now + self.slowdown * (PATIENT_EVERY_S if is_patient else ATTEMPT_EVERY_S * len(self.dsns))
         if connecting >= MAX_CONNECTING:
             return
+        if self.kind == "opengauss" and sum(not x.is_ready for x in self.links) >= MAX_SLOW and any(x.is_slow for x in self.links):
+            return  # it works through abandoned logins too, and would never catch up
         try:
             self.attempts += 1
-            link = (Link if self.kind in ("postgresql", "store") else MysqlLink)(self.dsns[self.attempts % len(self.dsns)], now)
+            link = (Link if self.kind in ("postgresql", "opengauss", "store") else MysqlLink)(self.dsns[self.attempts % len(self.dsns)], now)
         except psycopg2.Error as e:
             self.note(e)
             return
@@ -403,6 +408,8 @@ def parse_target(text):
     dsn = "host=%s port=%s user=%s dbname=%s connect_timeout=2 tcp_user_timeout=5000 sslmode=disable gssencmode=disable application_name=prober"
     hosts = host.split("+")
     orders = [",".join(hosts[i:] + hosts[:i]) for i in range(len(hosts))]
+    if kind == "opengauss":
+        dsn = dsn.replace(" application_name=prober", "")
     return kind, name, [dsn % (order, port, user, database) + (" target_session_attrs=read-write" if len(hosts) > 1 else "") for order in orders]
 
 

@@ -24,6 +24,11 @@ TYPES = {
     "interval": ("interval", ["1 day", "24:00:00", "1 mon", "-1 days +02:03:04.5", "1.5 years", "90 min", "P1Y2M3DT4H", "0", "1.75 months ago",
                               "1 days 0.000000 seconds", "2 weeks -1.5 s"]),
     "uuid": ("uuid", ["550e8400-e29b-41d4-a716-446655440000", "550E8400E29B41D4A716446655440000", "{12345678-1234-1234-1234-123456789012}"]),
+    "inet": ("inet", ["10.0.0.9", "10.0.0.10/32", "10.0.0.9/8", "9.255.255.255/31", "0.0.0.0/0", "FE80:0::1/64", "::ffff:10.0.0.9",
+                      "1:0:0:2:0:0:0:3"]),
+    "cidr": ("cidr", ["10/8", "10.0.0.0/29", "10.0.0.9", "9.128/9", "fe80::/10", "::/0"]),
+    "macaddr": ("macaddr", ["08:00:2b:01:02:03", "0800.2B01.0203", "8-0-2b-1-2-f", "ffffff:000000", "000000000001"]),
+    "mood": ("mood", ["sad", "it's ok", "Happy", "", "a"]),
     "jsonb": ("jsonb", ['{"b":1,"a":[1,2.0,{"c":null}],"b":"x"}', '[1, "a", true, [2]]', '"a"', "1.50", "1.5", "null", "{}", "[]", "true",
                         '{"a": {"b": "\\u00e9\\n"}, "aa": 1e2}']),
     "json": ("json", ['{"a": 1 , "a" : [ 2,"x" ] }', " [1.0, null]", '"a\\tb"', "10"]),
@@ -35,7 +40,8 @@ NUMBERS = ["int2", "int4", "int8", "numeric", "float4", "float8"]
 STRINGS = ["text", "varchar", "bpchar"]
 MOMENTS = ["date", "timestamp", "timestamptz"]
 ORDERED = [t for t in TYPES if t not in ("json", "jsonb", "int4[]", "text[]")]
-EXACT_KEYS = ["bool", "int2", "int4", "int8", "text", "varchar", "bytea", "date", "time", "timestamp", "timestamptz", "uuid"]  # equal means same text
+EXACT_KEYS = ["bool", "int2", "int4", "int8", "text", "varchar", "bytea", "date", "time", "timestamp", "timestamptz", "uuid",
+              "inet", "cidr", "macaddr", "mood"]  # equal means same text
 ZONES = ["UTC", "Europe/Berlin", "Asia/Kolkata", "America/New_York", "-3"]
 WORDS = {
     "unit": ["year", "month", "day", "hour", "minute", "second", "quarter", "week", "milliseconds"],
@@ -46,6 +52,7 @@ WORDS = {
     "regex": ["'^a'", "'\\d+$'", "'(b|c){1,2}'", "'^[A-Z]\\w*?'", "'É'", "'\\.'"],
     "key": ["'a'", "'b'", "0", "-1", "1"],
     "cmp": ["=", "<>", "<", "<=", ">", ">="],
+    "net": ["<<", "<<=", ">>", ">>=", "&&"],
     "op": ["+", "-", "*", "/"],
     "sign": ["+", "-"],
 }
@@ -54,7 +61,7 @@ RULES = {
     "bool": ["<T> <cmp> <T>", "<number> <cmp> <number>", "<string> <cmp> <string>", "<moment> <cmp> <moment>", "<jsonb> = <jsonb>", "<any> IS NULL",
              "<any> IS NOT NULL", "<T> IS DISTINCT FROM <T>", "<bool> AND <bool>", "<bool> OR NOT <bool>", "<bool> IS NOT TRUE", "<T> IN (<T>, <T>)",
              "<number> NOT IN (<number>, <number>)", "<T> BETWEEN <T> AND <T>", "<string> LIKE <like>", "<string> NOT ILIKE <like>",
-             "<text> LIKE <text>",
+             "<text> LIKE <text>", "<inet> <net> <cidr>", "<inet> <net> <inet>", "<cidr> <cmp> <inet>", "<text> ~>=~ <text>",
              "<string> ~ <regex>", "<text> !~* <regex>", "<int4> <cmp> ANY (<int4[]>)", "<int4> <cmp> ALL (<int4[]>)", "<text> = ANY (<text[]>)",
              "<jsonb> @> <jsonb>", "<jsonb> ? <text>", "<jsonb> ?| <text[]>", "<int4[]> @> <int4[]>", "<text[]> && <text[]>", "<int4[]> = <int4[]>",
              "<int4>::bool", "<text>::bool", "(<T>, <U>) <cmp> (<T>, <U>)", "<T> IN (SELECT <T> FROM t WHERE id < 5)",
@@ -64,7 +71,7 @@ RULES = {
     "int4": ["<int4> <op> <int4>", "<int2> % <int4>", "<number>::int", "<string>::int", "length(<string>)", "<date> - <date>", "<bool>::int",
              "<jsonb>::int",
              "position(<text> IN <text>)", "(<int4[]>)[<small>]", "cardinality(<text[]>)", "array_length(<int4[]>, 1)", "<int4> & <int4>",
-             "ascii(<text>)",
+             "ascii(<text>)", "masklen(<inet>)", "family(<cidr>)",
              "jsonb_array_length(<jsonb>)", "array_position(<int4[]>, <int4>)", "octet_length(<bytea>)"],
     "int8": ["<int8> <op> <int4>", "<int8> % <int8>", "<number>::bigint", "(SELECT count(DISTINCT c_numeric) FROM t)", "abs(<int8>)"],
     "numeric": ["<numeric> <op> <numeric>", "<int8> <op> <numeric>", "<numeric> % <numeric>", "<number>::numeric", "<number>::numeric(8,2)",
@@ -77,11 +84,14 @@ RULES = {
                "date_part('<field>', <timestamptz>)", "abs(<float8>)"],
     "text": ["<any>::text", "<string> || <string>", "<text> || <T>", "upper(<string>)", "lower(<text>)", "substr(<text>, <small>, <small>)",
              "substring(<text> FROM <small>)", "left(<text>, <small>)", "right(<text>, <small>)", "lpad(<text>, <small>, <text>)",
-             "rpad(<text>, <small>)",
+             "rpad(<text>, <small>)", "host(<inet>)",
              "trim(<string>)", "trim(LEADING <text> FROM <text>)", "replace(<text>, <text>, <text>)", "concat(<any>, <any>)",
              "concat_ws(<text>, <any>, <any>)",
              "split_part(<text>, ',', <small>)", "reverse(<text>)", "repeat(<text>, <small>)", "md5(<text>)", "<jsonb> ->> <key>", "<json> ->> <key>",
              "<jsonb> #>> <text[]>", "jsonb_typeof(<jsonb>)", "array_to_string(<int4[]>, <text>)", "encode(<bytea>, 'hex')"],
+    "inet": ["<cidr>::inet", "broadcast(<inet>)", "netmask(<cidr>)", "set_masklen(<inet>, <small>)", "<inet> <sign> <int4>"],
+    "cidr": ["<inet>::cidr", "network(<inet>)", "set_masklen(<cidr>, <small>)"],
+    "mood": ["<text>::mood", "(SELECT min(c_mood) FROM t)"],
     "varchar": ["<any>::varchar(3)"],
     "bpchar": ["<string>::char(3)"],
     "bytea": ["<bytea> || <bytea>", "<text>::bytea"],
@@ -136,6 +146,7 @@ class Generator:
         self.random = random.Random(seed)
 
     def setup(self):
+        yield f"DROP TYPE IF EXISTS mood; CREATE TYPE mood AS ENUM ({', '.join(map(quoted, TYPES['mood'][1]))})"
         yield "CREATE TABLE t (id integer PRIMARY KEY, " + ", ".join(f"{COLUMNS[t]} {TYPES[t][0]}" for t in TYPES) + ")"
         for row in range(8):
             values = ("NULL" if self.random.random() < 0.15 else quoted(self.random.choice(TYPES[t][1])) for t in TYPES)

@@ -34,14 +34,19 @@ def the_translator(tmp_path_factory):
         shutil.copy(TOP / "core/api/ui" / name, folder)
 
     def evaluate(expression):
-        script = "import { messages, alertTitles } from './chinese.js'; import { toChinese } from './translate.js'; console.log(JSON.stringify(%s))"
+        script = ("import { messages, messagesById, alertTitles } from './chinese.js'; import { toChinese } from './translate.js';"
+                  "console.log(JSON.stringify(%s))")
         return json.loads(subprocess.check_output(["node", "--input-type=module"], input=script % expression, cwd=folder, encoding="utf-8"))
 
     return evaluate
 
 
 def translate(evaluate, texts):
-    return evaluate("%s.map(toChinese)" % json.dumps(list(texts)))
+    return evaluate("%s.map(text => toChinese(text))" % json.dumps(list(texts)))
+
+
+def identified(number, text, **args):
+    return {"reason": text, "message_id": "rule.%d" % number, "message_args": args}
 
 
 def strings(source):
@@ -54,9 +59,28 @@ def strings(source):
 
 def test_every_reason_of_the_rule_table_is_translated(evaluate):
     table = (CONTROL / "rules.c").read_text().split("clang-format off */")[1].split("/* clang-format on")[0]
-    reasons = [re.sub(r"\{(\w+)\}", lambda word: WORDS.get(word[1], "n1"), reason) for reason in strings(table) if reason]
-    assert len(reasons) > 90
-    assert not [text for text in translate(evaluate, reasons) if re.search("[a-z]{2}", UNTRANSLATED.sub("", text))], ADVICE
+    rows = sorted((int(number), reason) for number, reason in re.findall(r'\{(\d+), STATE[^"]*"(.*)"\}', table))
+    assert len(rows) == len([reason for reason in strings(table) if reason]) > 90
+    numbers = {reason: number for number, reason in reversed(rows)}
+    sources = [identified(number, reason, **{word: WORDS.get(word, "n1") for word in re.findall(r"\{(\w+)\}", reason)})
+               for reason, number in numbers.items()]
+    words = {key: set(re.findall(r"\{(\w+)\}", chinese)) for key, chinese in evaluate("messagesById").items()}
+    assert words == {source["message_id"]: set(source["message_args"]) for source in sources}, ADVICE
+    texts = evaluate("%s.map(source => toChinese(source.reason, source))" % json.dumps(sources))
+    assert not [text for text in texts if re.search("[a-z]{2}", UNTRANSLATED.sub("", text))], ADVICE
+
+
+@pytest.mark.parametrize("text,source,expected", [
+    ("no primary is serving clients: x", identified(323, "x", why="n2 is 3 MB behind, max_lag is 100 bytes; n3 is not reachable"),
+     "没有主库对外提供服务：没有可接管的备库：n2 落后 3 MB，而 max_lag 为 100 字节；n3 失联"),
+    ("x", identified(342, "x", unfit="a cause from a later version"), "无法主备切换：a cause from a later version"),
+    ("x", identified(430, "x", primary="healthy", error="{primary} $&"), "healthy 重启失败（{primary} $&）→ 故障切换"),
+    ("x", identified(304, "x", set="n2,n3, of which 2 must confirm each commit"), "同步备库：n2,n3，每次提交须经其中 2 个确认"),
+    ("n2 is unreachable", identified(323, "x", why=""), "n2 失联"),
+    ("x", identified(99999, "x"), "x"),
+], ids=["nested", "unknown-cause", "verbatim", "quorum", "other-text", "unknown-id"])
+def test_a_message_id_is_translated_whatever_its_english_wording(evaluate, text, source, expected):
+    assert evaluate("toChinese(...%s)" % json.dumps([text, source])) == expected
 
 
 def test_every_health_text_and_cause_has_a_template(evaluate):
@@ -87,8 +111,6 @@ def test_no_template_is_hidden_by_another_or_drops_a_value(evaluate):
 
 def test_assembled_texts_are_translated_in_all_parts(evaluate):
     expected = {
-        "no primary is serving clients: no failover candidate: n2 is 3 MB behind, max_lag is 100 bytes; n3 is not reachable":
-            "没有主库对外提供服务：没有可接管的备库：n2 落后 3 MB，而 max_lag 为 100 字节；n3 失联",
         "no leader: n1 can reach 1 of 3 voters, n2 has been unreachable for 42 s, n3 for 5 min":
             "没有 Leader：3 个投票节点中，n1 能连通 1 个，n2 已失联 42 秒，n3 已失联 5 分钟",
         "node n2: its store's files were damaged or missing; it does not vote until it has copied the store from the leader":
@@ -104,7 +126,6 @@ def test_names_and_error_messages_stay_as_they_are(evaluate):
         "user x was created, requested by y was dropped, requested by root": "已删除用户 x was created, requested by y，操作人 root",
         "healthy is unreachable": "healthy 失联",
         "an operation failed on n2: n3 is unreachable; FATAL:\nno (such) file": "n2 上有操作失败：n3 is unreachable; FATAL:\nno (such) file",
-        "cannot switch over: a cause from a later version": "无法主备切换：a cause from a later version",
     }
     assert translate(evaluate, expected) == list(expected.values())
 

@@ -129,7 +129,7 @@ max_connections = 55
 log_bin = /srv/logs/own-bin
 slow_query_log_file = /srv/db/data/slow.log
 sync_binlog = 0
-loose_innodb_directories = /srv/space
+{"innodb_directories = /srv/space" if is_mysql else ""}
 binlog_ignore_db = d
 !include /srv/more.cnf
 END
@@ -146,7 +146,7 @@ END
     wait_for("the server", lambda: n1.call("mariadb", "-e", "DO 1").returncode == 0)
     n1.run("mariadb", "-e", "CREATE USER joe@two.test IDENTIFIED BY 'pw'; CREATE DATABASE d; GRANT ALL ON d.* TO joe@two.test; "
            "CREATE TABLE d.Orders (i int PRIMARY KEY) DATA DIRECTORY '/srv/space'; INSERT INTO d.Orders VALUES (1); "
-           "SET GLOBAL group_concat_max_len = 4444; "
+           "SET GLOBAL group_concat_max_len = 4444 /*M! , GLOBAL hot.key_buffer_size = 1048576 */; "
            f"SET {'PERSIST' if is_mysql else 'GLOBAL'} default_week_format = 3")
 
     def ask(address):
@@ -158,9 +158,11 @@ END
 
     init = (*INIT, "--vip", VIP, "--engine", engine, "--bin-dir", server.rpartition("/")[0], "--data-dir", "/srv/db/data")
     assert_fails(n1, init, REFUSED, "--stop-existing")
-    n1.run("sed", "-i", "$a innodb_force_recovery = 1", "/srv/more.cnf")
-    assert_fails(n1, (*init, "--stop-existing"), REFUSED, "innodb_force_recovery")
-    n1.run("sed", "-i", "$d", "/srv/more.cnf")
+    for option, cause in (("innodb_force_recovery = 1", "innodb_force_recovery"), ("default_storage_engine = nothing", "nothing"),
+                          ("innodb_page_size = 8k", "16384"), ("innodb_temp_data_file_path = x", "InnoDB")):
+        n1.run("sed", "-i", f"$a {option}", "/srv/more.cnf")
+        assert_fails(n1, (*init, "--stop-existing"), REFUSED, cause)
+        n1.run("sed", "-i", "$d", "/srv/more.cnf")
     assert ask("n1") == answer
 
     said = n1.run(*init, "--stop-existing")
@@ -169,10 +171,22 @@ END
     assert "own-bin.000001" in n1.run("cat", "/srv/db/data/binlog.index")
     join = ("mhad", "join", TOKEN.search(said)[1], "--timeout", "90s")
     assert_fails(n2, join, REFUSED, "/srv/logs")
-    n2.run("install", "-d", "-o", "mysql", "/srv/logs", "/srv/space")
+    n2.run("install", "-d", "-o", "mysql", "/srv/logs")
+    assert_fails(n2, join, REFUSED, "/srv/space")
+    n2.run("install", "-d", "-o", "mysql", "/srv/space")
     assert "synchronous replica n2" in n2.run(*join)
     n2.run("mha-shell", "-y", "group", "switchover", "main", "--to", "n2")
     assert ask("n2") == answer
+
+    if not is_mysql:
+        assert n2.run("mariadb", "-hn2", "-P3310", "-ujoe", "-ppw", "-Ne", "SELECT @@hot.key_buffer_size") == "1048576"
+
+    n2.run("mha-shell", "-y", "group", "reinit", "main", "n1")
+    wait_for("the new copy", lambda: n2.call("bash", "-c", ": </dev/tcp/n1/3310").returncode == 0)
+    assert ask("n1") == answer
+    for host in (n1, n2):
+        assert host.run("find", "/srv/space", "-type", "f") == "/srv/space/d/orders.ibd"
+    assert n1.run("find", "/srv/db", "/var/lib/mha4rdb", "-name", "orders.ibd").count("orders.ibd") == 1, "set aside with the old data"
 
 
 @pytest.mark.long
@@ -194,4 +208,4 @@ def test_opengauss_replicas_get_the_adopted_settings(boot):
     assert "max_wal_senders" in differences(said)
     n2.run("mhad", "join", TOKEN.search(said)[1], "--timeout", "90s")
     for host in (n1, n2):
-        assert sql(host, "SELECT current_setting('work_mem'), current_setting('max_connections')", *MANAGED) == "7MB|150"
+        assert sql(host, "SELECT current_setting('work_mem'), setting FROM pg_settings WHERE name = 'max_connections'", *MANAGED) == "7MB|150"

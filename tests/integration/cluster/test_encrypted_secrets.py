@@ -113,3 +113,6 @@ def test_a_backup_is_enough_to_restore_the_secrets(lab):
     wait_for("the group", lambda: shell(lab, "group", "show-config", "main", check=False).returncode == 0)
     assert document(lab) == DOCUMENT
     shell(lab, "cert", "issue", "carol", "--out", lab.dir + "/carol")
+    wait_for("the group to wait for its data", lambda: "n1 lacks the database" in shell(lab, "cluster", "status", check=False).stdout)
+    shell(lab, "group", "unblock", "main")
+    wait_for("a new database", lambda: "steady" in shell(lab, "cluster", "status", check=False).stdout, 90)

@@ -96,6 +96,15 @@ def test_a_failure_gives_the_port_back_to_the_packaged_server(boot):
     assert sql(n1, "SELECT 42") == "42"
 
 
+@pytest.mark.long
+def test_join_reports_a_replica_behind_a_firewall(boot):
+    n1, n2 = boot(1), boot(2)
+    n2.run("nft", "add table inet site; add chain inet site in { type filter hook input priority 0; }; "
+                  "add rule inet site in iifname eth0 tcp dport 5432 drop")
+    said = n2.run("mhad", "join", TOKEN.search(n1.run(*POSTGRESQL))[1])
+    assert "n2 is unfit to take over: its database port 5432 is not reachable from n1" in said
+
+
 def test_questions_host_names_an_arbiter_and_second_runs(boot):
     n1, n2, arbiter = boot(1, "DB1.Example.com"), boot(2, "db1"), boot(3, "witness")
     n1.run("ip", "address", "add", "10.77.0.51/24", "dev", "eth0")

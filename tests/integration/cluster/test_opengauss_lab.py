@@ -1,9 +1,14 @@
-"""Whole clusters with the double of openGauss or Vastbase: the promises of failover are the same as with PostgreSQL."""
+"""Whole clusters of openGauss or Vastbase, simulated or real: the promises of failover are the same as with PostgreSQL."""
+
+import pathlib
+import re
 
 import pytest
 
 from faults import BY_NAME, trial
-from lab import Lab
+from guide import TOKEN
+from lab import GAUSS, Lab, gauss_home, wait_for
+from test_init_and_join import INIT, VIP, bare_hosts  # noqa: F401
 
 pytestmark = [pytest.mark.lab, pytest.mark.long]
 
@@ -15,3 +20,59 @@ def test_no_acknowledged_row_is_lost_and_nothing_has_two_owners(engine, faults):
             result = trial(lab, BY_NAME[name])
             assert result.violations == [], name
             print(engine, name, result.outage_s)
+
+
+def test_opengauss_replication_is_protected_and_a_switchover_sets_nothing_aside():
+    with Lab(nodes=2, arbiter=True, engine="opengauss") as lab:
+        secrets = set()
+        for host in lab.data_hosts:
+            data = pathlib.Path(lab.dir, host, "pg/data")
+            secrets.add(re.search(r"^repl_uuid = '(\w{32})'", (data / "postgresql.conf").read_text(), re.M)[1])
+            assert re.search(r"^host\w* +replication .*", (data / "pg_hba.conf").read_text(), re.M)[0].endswith(" reject")
+            assert 'host all "postgres" %s/32 trust' % lab.env["LAB_ADDRESS_" + host] in (data / "pg_hba.conf").read_text(), "for gs_ctl"
+        assert len(secrets) == 1
+        assert "sslmode=require" in pathlib.Path(lab.dir, "n2/pg/data/postgresql.conf").read_text()
+        assert lab.psql(lab.vip, "SHOW ssl") == "on"
+        assert trial(lab, BY_NAME["switchover"]).violations == []
+        assert list(pathlib.Path(lab.dir).glob("*/pg/data.set-aside/main-*")) == []
+
+
+@pytest.mark.parametrize("engine", GAUSS)
+def test_init_and_join_lead_to_a_login(boot, engine):
+    home = gauss_home(engine) or pytest.skip("needs a real server: the simulator checks no passwords")
+    n1, n2 = boot(1), boot(2)
+    for host in (n1, n2):
+        host.run("useradd", "--system", {"opengauss": "omm", "vastbase": "vastbase"}[engine])
+    said = n1.run(*INIT, "--vip", VIP, "--engine", engine, "--bin-dir", home + "/bin")
+    n2.run("mhad", "join", TOKEN.search(said)[1])
+    n1.run(*re.search(r"Create users on n1: +(.*)", said)[1].split(), "-c", "CREATE USER app PASSWORD 'Example@123'")
+    client, *login = re.search(r"Connect: +(.*)", said)[1].replace("USER", "app").split()
+    login += ["-XAt", "-c", "SELECT current_user"]
+    assert n2.run("env", "PGPASSWORD=Example@123", "PGSSLMODE=require", "psql", *login) == "app"
+    assert n2.run("env", f"LD_LIBRARY_PATH={home}/lib", f"{home}/bin/{client}", "-W", "Example@123", *login) == "app"
+
+
+@pytest.mark.seconds(1500)
+@pytest.mark.parametrize("engine", GAUSS)
+def test_ten_minutes_of_overload_cause_no_failover(engine):
+    if not gauss_home(engine):
+        pytest.skip("needs a real server")
+    with Lab(engine=engine, profile="default") as lab:
+        before = lab.group()
+        lab.run("client", "pgbench", "-n", "-c", "60", "-T", "600", "-f", "-", "-h", lab.vip, "-p", lab.env["LAB_DB_PORT"], "-U", "app", "postgres",
+                input="SELECT count(*) FROM generate_series(1, 20000);", timeout=800)
+        assert (lab.group()["primary"], lab.group()["epoch"]) == (before["primary"], before["epoch"])
+
+
+def test_an_existing_opengauss_group_is_encrypted_step_by_step():
+    with Lab(nodes=2, arbiter=True, engine="opengauss", replication_tls="off") as lab:
+        def change(mode):
+            return lab.shell("n1", "-y", "group", "policy", "main", "replication_auth=" + mode, check=False).returncode == 0
+        wait_for("the first step", lambda: change("preferred"), every=1)
+        wait_for("the pending restarts", lambda: all(i["restart_pending"] for i in lab.group()["instances"]), every=0.5)
+        assert not change("required")
+        lab.shell("n1", "-y", "group", "restart", "main", timeout=300)
+        wait_for("the second step", lambda: change("required"), every=1)
+        (replica,) = set(lab.data_hosts) - {lab.primary()}
+        wait_for("the replica to require TLS", lambda: "sslmode=require" in pathlib.Path(lab.dir, replica, "pg/data/postgresql.conf").read_text())
+        assert trial(lab, BY_NAME["switchover"]).violations == []

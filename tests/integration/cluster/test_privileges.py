@@ -89,7 +89,7 @@ def test_nobody_looks_into_the_memory_of_those_who_hold_secrets(lab):
     assert field(found["mha-vipd"][0], "Seccomp") == "2"
 
 
-OPEN_ON_PURPOSE = re.compile(r"/run/log-level$|/run/(main/)?(\.s\.PGSQL\.\d+|api\.sock|dbd-\w+\.sock)$|/state/roster/(nodes|catalog)\.json$")
+OPEN_ON_PURPOSE = re.compile(r"/run/log-level$|/run/(main/)?(\.s\.PGSQL\.\d+|api\.sock|(dbd|job|bak)-\w+\.sock)$|/state/roster/(nodes|catalog)\.json$")
 
 
 def test_nothing_that_a_node_writes_is_open_to_others(lab):
@@ -106,6 +106,20 @@ def test_nothing_that_a_node_writes_is_open_to_others(lab):
     state = os.path.join(lab.dir, "n1", "state")
     for name, mode in (("store", 0o700), ("tls", 0o700), ("backup", 0o700), ("roster", 0o755)):
         assert stat.S_IMODE(os.stat(os.path.join(state, name)).st_mode) == mode, name
+
+
+@pytest.mark.parametrize("name", ["dbd", "job", "bak"])
+def test_the_open_sockets_of_an_instance_reject_other_users(lab, name):
+    """The socket is opened through a descriptor, so that no directory's mode keeps the other user out."""
+    script = ("import socket, sys; s = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET); s.settimeout(60);"
+              "s.connect('/proc/self/fd/' + sys.argv[1]); print(len(s.recv(1)))")
+    fd = os.open(os.path.join(lab.dir, "n1", "run", name + "-main.sock"), os.O_PATH)
+    try:
+        done = subprocess.run(["/usr/bin/python3", "-c", script, str(fd)], user="nobody", pass_fds=[fd], cwd="/",
+                              capture_output=True, text=True, check=False)
+    finally:
+        os.close(fd)
+    assert done.stdout == "0\n", done.stderr
 
 
 def replaced(lab, program, log_says):

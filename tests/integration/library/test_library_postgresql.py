@@ -125,3 +125,17 @@ def test_a_write_under_way_when_the_handle_is_closed_may_last(table, proxy):
         table.execute(f"SELECT pg_terminate_backend(pid) {sleepers}")
         wait_for("the statement to end", lambda: table.execute(f"SELECT count(*) {sleepers}") == [(0,)])
     assert codes == {"execute": (mha.CLOSED, "08007"), "read": (mha.CLOSED, "")}
+
+
+@pytest.mark.parametrize("login, is_final", [("user=rejected", True), ("user=asked", True), ("user=nobody", True), ("user=postgres dbname=none", True),
+                                             ("user=certificate", False)])
+def test_a_refused_login_is_known_by_its_sqlstate(server, table, login, is_final):
+    """The role "certificate" is only out of connections, whatever its name suggests."""
+    table.execute("DROP ROLE IF EXISTS certificate")
+    table.execute("CREATE ROLE certificate LOGIN CONNECTION LIMIT 0")
+    (server.dir / "data/pg_hba.conf").write_text("local all rejected reject\nlocal all asked password\nlocal all all trust\n")
+    loaded = table.execute("SELECT pg_conf_load_time()::text, pg_reload_conf()")[0][0]
+    wait_for("the reload", lambda: table.execute("SELECT pg_conf_load_time()::text") != [(loaded,)])
+    with pytest.raises(mha.Error, match="could not connect to any host" if is_final else "hosts are reachable"):
+        with mha.connect(f"hosts={server.dir} group=main timeout=4000 {login}") as db:
+            db.execute("SELECT 1")

@@ -448,6 +448,20 @@ def test_a_forced_failover_says_so(node):
     assert node.requests[-1] == ("POST", "/v1/groups/main/failover", {"to": "n2", "force": True})
 
 
+def test_an_unfit_replica_is_named_in_the_topology_and_before_a_failover(node):
+    forced = ("group", "failover", "main", "--force", "--to", "n2")
+    assert "unfit" not in at(node, *forced).stderr + at(node, "cluster", "topology").stdout
+    node.status["groups"][0]["instances"][1]["fitness"] = {"fit": False, "checked": True, "reasons": [{"code": "damage", "text": "a bad page"}]}
+    assert "n2 is unfit to take over: a bad page" in at(node, *forced).stderr
+    assert "n2  replica, running, unfit" in at(node, "cluster", "topology").stdout
+
+
+@pytest.mark.parametrize("script", ["\ufeffgroup list\r\n", "# it's a comment\n  # too\ngroup list\n"])
+def test_a_script_may_have_a_byte_order_mark_and_comments(node, script):
+    done = at(node, stdin=script)
+    assert (done.returncode, done.stdout) == (0, at(node, "group", "list").stdout), done.stderr
+
+
 def test_data_at_risk_never_compares_the_primary_with_itself(node):
     forced = ("group", "failover", "main", "--force")
     node.status["groups"][0]["instances"][0]["role"] = "replica"  # as while it restarts

@@ -37,6 +37,10 @@ static void a_semicolon_in_quotes_or_comments_ends_nothing(void **state)
 	never_ends("select 1 /* never ends;");
 	never_ends("select 1 -- the line may go on;");
 	never_ends("select [a;");
+	ends_before("select $$a;'$$, $t$;$$;$t$, a$$b;x", "x");
+	never_ends("select $t$;$$;");
+	ends_before("select E'Bob\\'s rack; row 2', e'\\\\', '\\';x", "x");
+	ends_before("select ARRAY['a];', 'b'];x", "x");
 }
 
 static void a_trigger_ends_after_its_end(void **state)
@@ -47,6 +51,7 @@ static void a_trigger_ends_after_its_end(void **state)
 	ends_before("create temp trigger t before delete on a begin select 1; end ; x", " x");
 	ends_before("explain query plan create trigger t after insert on a begin select 1; end;x", "x");
 	never_ends("CREATE TRIGGER t AFTER INSERT ON a BEGIN UPDATE b SET x=1;");
+	ends_before("create trigger t after insert on a execute function f();x", "x");
 	ends_before("create table trigger_log (x);y", "y");
 	ends_before("create table t (trigger); y", " y");
 }

@@ -1,0 +1,424 @@
+#include "shell/commands/backup.h"
+
+#include "core/base/clock.h"
+#include "core/crypto/repository.h"
+#include "shell/client/api.h"
+#include "shell/client/confirm.h"
+#include "shell/client/poll.h"
+#include "shell/client/progress.h"
+#include "shell/term/past_time.h"
+#include "shell/term/text.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define INIT_MS     175000
+#define LIMIT_MS    120000 /* without an answer */
+#define STORE_SHOWN 5
+
+static int require_text(const json_t *value, struct err *e)
+{
+	return value != NULL ? ERR_OK : err_set(e, ERR_INVAL, "an argument is not valid UTF-8");
+}
+
+static const json_t *subject_of(const json_t *reply, const char *group)
+{
+	return group[0] != '\0' ? poll_group(reply, group) : json_object_get(reply, "store");
+}
+
+/* --- showing --- */
+
+static void describe_job(const json_t *job, struct buf *ret)
+{
+	int64_t took_ms = api_int(job, "restore_ms", api_int(job, "ended_at", 0) - api_int(job, "started_at", 0));
+	char when[PAST_TIME_SIZE];
+
+	buf_puts(ret, api_string(job, "result"));
+	if (api_string(job, "error")[0] != '\0')
+		buf_printf(ret, ": %s", api_string(job, "error"));
+	if (strcmp(api_string(job, "result"), "ok") != 0)
+		return;
+	buf_printf(ret, " in %.1f s, backup %s", (double)took_ms / 1000, api_string(job, "backup"));
+	if (api_int(job, "reached_at", 0) != 0)
+		buf_printf(ret, ", recovered to %s", past_time_format(api_int(job, "reached_at", 0), when));
+}
+
+void backup_print_status(const struct out *o, const json_t *subject)
+{
+	const json_t *ranges = json_object_get(subject, "ranges"), *running = json_object_get(subject, "running");
+	char from[PAST_TIME_SIZE], to[PAST_TIME_SIZE], text[80];
+
+	for (size_t i = 0; i < json_array_size(ranges); i++)
+		fprintf(o->stream, "  restorable from %s to %s\n",
+		        past_time_format(api_int(json_array_get(ranges, i), "from", 0), from),
+		        past_time_format(api_int(json_array_get(ranges, i), "to", 0), to));
+	snprintf(text, sizeof text, "%.20s (%.20s)", api_string(running, "kind"), api_string(running, "phase"));
+	if (running != NULL)
+		out_wrapped(o, "  in progress: ", text);
+}
+
+static void print_subject(const struct out *o, const json_t *subject)
+{
+	struct buf text = {0};
+	char when[PAST_TIME_SIZE];
+	const char *kind;
+	json_t *job;
+
+	if (api_string(subject, "name")[0] != '\0')
+		out_wrapped(o, "group ", api_string(subject, "name"));
+	else
+		fputs("store\n", o->stream);
+	if (api_string(subject, "problem")[0] != '\0')
+		out_wrapped(o, "  problem: ", api_string(subject, "problem"));
+	if (!api_bool(subject, "listed"))
+		fputs("  the repository has not been read yet\n", o->stream);
+	backup_print_status(o, subject);
+	json_object_foreach(json_object_get(subject, "last"), kind, job)
+	{
+		buf_clear(&text);
+		buf_printf(&text, "%s, %.16s: ", kind, past_time_format(api_int(job, "started_at", 0), when));
+		describe_job(job, &text);
+		out_wrapped(o, "  last ", text.data);
+	}
+	buf_done(&text);
+}
+
+static void add_subject(const struct out *o, const json_t *subject, struct table *t)
+{
+	const json_t *backups = json_object_get(subject, "backups");
+	const char *name = api_string(subject, "name");
+	size_t count = json_array_size(backups), first = 0;
+	char text[PAST_TIME_SIZE];
+
+	if (o->format == OUT_TABLE)
+		print_subject(o, subject);
+	if (o->format == OUT_TABLE && name[0] == '\0' && count > STORE_SHOWN)
+		first = count - STORE_SHOWN;
+	for (size_t i = first; i < count; i++) {
+		const json_t *backup = json_array_get(backups, i);
+
+		table_cell(t, name[0] != '\0' ? name : "(store)");
+		table_cell(t, api_string(backup, "name"));
+		table_cell(t, past_time_format(api_int(backup, "at", 0), text));
+		table_cell(t, text_bytes((uint64_t)api_int(backup, "bytes", 0), text));
+		table_cell(t, text_bytes((uint64_t)api_int(backup, "added_bytes", 0), text));
+	}
+}
+
+static void print_list(const struct out *o, const json_t *reply)
+{
+	static const char *const titles[] = {"group", "backup", "time", "size", "added"};
+	const json_t *groups = json_object_get(reply, "groups"), *settings = json_object_get(reply, "settings");
+	struct buf text = {0};
+	struct table t;
+
+	buf_printf(&text, "%s (%s; keep=%s interval=%s log_interval=%s drill_interval=%s)", api_string(reply, "repository"),
+	           api_string(reply, "mode"), api_string(settings, "keep"), api_string(settings, "interval"),
+	           api_string(settings, "log_interval"), api_string(settings, "drill_interval"));
+	if (o->format == OUT_TABLE)
+		out_wrapped(o, "repository ", text.data);
+	buf_done(&text);
+	table_init(&t);
+	for (size_t i = 0; i < sizeof titles / sizeof titles[0]; i++)
+		table_column(&t, titles[i], i >= 3, 0);
+	for (size_t i = 0; i < json_array_size(groups); i++)
+		add_subject(o, json_array_get(groups, i), &t);
+	if (subject_of(reply, "") != NULL)
+		add_subject(o, subject_of(reply, ""), &t);
+	if (o->format == OUT_CSV) {
+		table_print_csv(&t, o, true);
+	} else {
+		fputc('\n', o->stream);
+		table_print(&t, o, TABLE_PLAIN, 0);
+	}
+	table_done(&t);
+}
+
+int backup_list(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
+{
+	json_t *reply = NULL;
+	int rc = api_get(sh, "/v1/backup", &reply, e);
+
+	(void)o;
+	if (rc == ERR_OK && api_string(reply, "repository")[0] == '\0')
+		rc = err_set(e, ERR_REFUSED, "backups are not set up: run `mha-shell backup init REPOSITORY`");
+	if (rc == ERR_OK && args[0] != NULL) {
+		json_object_del(reply, "store");
+		if (json_object_set_new(reply, "groups", json_pack("[O]", poll_group(reply, args[0]))) != 0)
+			rc = err_set(e, ERR_NOTFOUND, "group \"%.40s\" does not exist", args[0]);
+	}
+	if (rc == ERR_OK && sh->out.format == OUT_JSON)
+		out_json(&sh->out, reply);
+	else if (rc == ERR_OK)
+		print_list(&sh->out, reply);
+	json_decref(reply);
+	return rc;
+}
+
+/* --- waiting for jobs --- */
+
+struct watch {
+	struct shell *sh;
+	const char *kind;
+	json_t *job; /* {"group", "id"}; it gets the members of the result */
+	char label[80], phase[24];
+	struct progress progress;
+};
+
+static enum poll_state look(const json_t *reply, void *arg, struct err *e)
+{
+	struct watch *w = arg;
+	const json_t *subject = subject_of(reply, api_string(w->job, "group")), *running = json_object_get(subject, "running");
+	json_t *last = json_object_get(json_object_get(subject, "last"), w->kind);
+	const char *phase = api_string(running, "phase");
+
+	(void)e;
+	if (api_int(last, "id", 0) >= api_int(w->job, "id", 0)) {
+		json_object_update(w->job, last);
+		return POLL_FINISHED;
+	}
+	if (running == NULL)
+		return POLL_WAITING;
+	if (progress_is_wanted(w->sh) && api_int(running, "total_bytes", 0) > 0)
+		progress_draw(&w->progress, (uint64_t)api_int(running, "bytes", 0),
+		              (uint64_t)api_int(running, "total_bytes", 0));
+	else if (progress_is_wanted(w->sh))
+		progress_say(&w->progress, phase);
+	else if (w->sh->out.format == OUT_TABLE && strcmp(phase, w->phase) != 0)
+		shell_say("%s: %s", w->label, phase);
+	str_copy(w->phase, sizeof w->phase, phase);
+	/* The cluster retries a primary that does not start, without end. */
+	return api_bool(running, "switched") ? POLL_WAITING : POLL_PROGRESS;
+}
+
+static int wait_for_job(struct shell *sh, const char *kind, json_t *job, struct err *e)
+{
+	struct watch w = {.sh = sh, .kind = kind, .job = job, .progress.what = w.label};
+	struct poll p = {.path = "/v1/backup", .limit_ms = LIMIT_MS, .look = look, .arg = &w, .what = w.label};
+	const char *group = api_string(job, "group");
+	struct buf text = {0};
+	int rc;
+
+	snprintf(w.label, sizeof w.label, "%s of %s%.40s", kind, group[0] != '\0' ? "group " : "the store", group);
+	rc = poll_until_finished(sh, &p, e);
+	progress_clear(&w.progress);
+	if (rc != ERR_OK)
+		return rc;
+	buf_printf(&text, "%s: ", w.label);
+	describe_job(job, &text);
+	if (strcmp(api_string(job, "result"), "ok") != 0)
+		rc = err_set(e, ERR_REFUSED, "%s", text.data);
+	else if (sh->out.format != OUT_JSON)
+		out_wrapped(&sh->out, "", text.data);
+	buf_done(&text);
+	return rc;
+}
+
+static int wait_for_jobs(struct shell *sh, const struct options *o, const char *kind, const json_t *reply, struct err *e)
+{
+	const json_t *jobs = json_object_get(reply, "jobs");
+	int rc = ERR_OK;
+
+	for (size_t i = 0; rc == ERR_OK && !o->no_wait && i < json_array_size(jobs); i++)
+		rc = wait_for_job(sh, kind, json_array_get(jobs, i), e);
+	if (rc == ERR_OK && sh->out.format == OUT_JSON)
+		out_json(&sh->out, reply);
+	else if (o->no_wait)
+		fprintf(sh->out.stream, "started the %s; see `mha-shell backup list`\n", kind);
+	return rc;
+}
+
+/* body is taken. ret may be NULL. */
+static int post(struct shell *sh, const char *path, json_t *body, json_t **ret, struct err *e)
+{
+	struct api_call c = {.path = path, .body = body, .timeout_ms = INIT_MS};
+	json_t *reply = NULL;
+	int rc = require_text(body, e);
+
+	if (rc == ERR_OK)
+		rc = api_call(sh, &c, ret != NULL ? ret : &reply, e);
+	json_decref(reply);
+	json_decref(body);
+	return rc;
+}
+
+static int run_jobs(struct shell *sh, const struct options *o, const char *kind, const char *path, json_t *body, struct err *e)
+{
+	json_t *reply = NULL;
+	int rc = post(sh, path, body, &reply, e);
+
+	if (rc == ERR_OK)
+		rc = wait_for_jobs(sh, o, kind, reply, e);
+	json_decref(reply);
+	return rc;
+}
+
+int backup_create(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
+{
+	return run_jobs(sh, o, "backup", "/v1/backup/create", json_pack("{s:s*}", "group", args[0]), e);
+}
+
+int backup_drill(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
+{
+	return run_jobs(sh, o, "drill", "/v1/backup/drill", json_pack("{s:s*}", "group", args[0]), e);
+}
+
+int backup_cancel(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
+{
+	json_t *body = json_pack("{s:s*}", "group", args[0]);
+
+	(void)o;
+	if (require_text(body, e) != ERR_OK)
+		return ERR_INVAL;
+	return api_post(sh, "/v1/backup/cancel", body, "cancelled", e);
+}
+
+/* --- settings --- */
+
+static int add_setting(json_t *settings, const char *text, struct err *e)
+{
+	const char *equals = strchr(text, '=');
+
+	if (equals == NULL || json_object_setn_new(settings, text, (size_t)(equals - text), json_string(equals + 1)) != 0)
+		return err_set(e, ERR_INVAL, "expected NAME=VALUE, such as keep=14d, not \"%.40s\"", text);
+	return ERR_OK;
+}
+
+int backup_init(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
+{
+	json_t *credentials = json_object(), *settings = json_object();
+	int rc = repository_read_credentials(o->credentials, credentials, e);
+	const char *const all[] = {NULL};
+
+	for (unsigned i = 0; rc == ERR_OK && i < o->set_count; i++)
+		rc = add_setting(settings, o->sets[i], e);
+	if (rc == ERR_OK)
+		rc = post(sh, "/v1/backup/init",
+		          json_pack("{s:s,s:O,s:O,s:b}", "repository", args[0], "credentials", credentials, "settings",
+		                    settings, "force", o->force),
+		          NULL, e);
+	json_decref(credentials);
+	json_decref(settings);
+	if (rc != ERR_OK)
+		return rc;
+	shell_say(
+	        "backups are set up. Keep the repository's address and credentials outside the cluster: a rebuild needs them.");
+	return backup_create(sh, o, all, e);
+}
+
+int backup_set(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
+{
+	json_t *settings = json_object();
+	int rc = ERR_OK;
+
+	(void)o;
+	for (size_t i = 0; rc == ERR_OK && args[i] != NULL; i++)
+		rc = add_setting(settings, args[i], e);
+	if (rc == ERR_OK)
+		rc = api_post(sh, "/v1/backup/set", json_pack("{s:O}", "settings", settings), NULL, e);
+	json_decref(settings);
+	return rc;
+}
+
+int backup_stop(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
+{
+	int rc = confirm(sh, o, "Later writes will not be backed up. The repository is kept.\n", NULL, e);
+
+	(void)args;
+	if (rc != ERR_OK)
+		return rc;
+	return api_post(sh, "/v1/backup/stop", json_object(), NULL, e);
+}
+
+/* --- group restore --- */
+
+static int read_target(const struct options *o, json_t **ret, struct buf *text, struct err *e)
+{
+	char local[PAST_TIME_SIZE], utc[32];
+	int64_t at_ms = 0;
+
+	if ((o->time != NULL) + (o->backup != NULL) + (o->position != NULL) + o->latest + o->undo != 1)
+		return err_set(e, ERR_INVAL, "give exactly one of --time, --backup, --position, --latest and --undo");
+	if (o->time != NULL) {
+		if (past_time_parse(o->time, clock_wall_ms(), &at_ms, e) != ERR_OK)
+			return ERR_INVAL;
+		*ret = json_pack("{s:I}", "time", (json_int_t)at_ms);
+		buf_printf(text, "%s (%s)", past_time_format(at_ms, local), clock_format_wall(at_ms, utc));
+	} else if (o->backup != NULL) {
+		*ret = json_pack("{s:s}", "backup", o->backup);
+		buf_printf(text, "backup %s", o->backup);
+	} else if (o->position != NULL) {
+		*ret = json_pack("{s:s}", "position", o->position);
+		buf_printf(text, "position %s", o->position);
+	} else if (o->undo) {
+		*ret = json_pack("{s:b}", "undo", true);
+		buf_puts(text, "its state before the last restore");
+	} else {
+		*ret = json_object();
+		buf_puts(text, "the latest state in the repository");
+	}
+	return require_text(*ret, e);
+}
+
+static int restore_in_place(struct shell *sh, const struct options *o, const char *group, json_t *target, struct err *e)
+{
+	static const char effect[] = "Later changes will be removed from the group, and its present data set aside.\n"
+	                             "Clients will be disconnected, and the replicas reinitialized.\n";
+	char path[128];
+	int rc;
+
+	if (o->port != NULL || o->vip != NULL || o->engine != NULL)
+		return err_set(e, ERR_INVAL, "--port, --vip and --engine are valid only with --as");
+	snprintf(path, sizeof path, "/v1/groups/%s/restore", group);
+	if ((rc = post(sh, path, json_pack("{s:O,s:b}", "target", target, "check", true), NULL, e)) != ERR_OK ||
+	    (rc = confirm(sh, o, effect, NULL, e)) != ERR_OK)
+		return rc;
+	return run_jobs(sh, o, "restore", path, json_pack("{s:O}", "target", target), e);
+}
+
+static int restore_beside(struct shell *sh, const struct options *o, const char *group, json_t *target, struct err *e)
+{
+	json_t *body, *jobs;
+	uint64_t port = 0;
+	char path[128];
+	int rc;
+
+	if (!str_is_name(o->as))
+		return err_set(e, ERR_INVAL, "invalid group name \"%.40s\"", o->as);
+	if (o->port != NULL && str_to_u64(o->port, "--port", 1, UINT16_MAX, &port, e) != ERR_OK)
+		return ERR_INVAL;
+	body = json_pack("{s:s*,s:[s*],s:{s:s,s:O}}", "engine", o->engine, "vips", o->vip, "restore", "source", group, "target",
+	                 target);
+	if (port != 0)
+		json_object_set_new(body, "port", json_integer((json_int_t)port));
+	snprintf(path, sizeof path, "/v1/groups/%s/create", o->as);
+	rc = post(sh, path, body, NULL, e);
+	if (rc != ERR_OK)
+		return rc;
+	jobs = json_pack("{s:i,s:[{s:s,s:i}]}", "version", 1, "jobs", "group", o->as, "id", 1);
+	rc = wait_for_jobs(sh, o, "restore", jobs, e);
+	json_decref(jobs);
+	if (rc == ERR_REFUSED)
+		shell_hint(sh, "try again with `mha-shell group restore %s`, or run `mha-shell group remove %s`", o->as, o->as);
+	return rc;
+}
+
+int group_restore(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
+{
+	struct buf text = {0};
+	json_t *target = NULL;
+	int rc;
+
+	if (!str_is_name(args[0]))
+		return err_set(e, ERR_INVAL, "invalid group name \"%.40s\"", args[0]);
+	rc = read_target(o, &target, &text, e);
+	if (rc == ERR_OK)
+		shell_say("restore group %s to %s", args[0], text.data);
+	if (rc == ERR_OK && o->as != NULL)
+		rc = restore_beside(sh, o, args[0], target, e);
+	else if (rc == ERR_OK)
+		rc = restore_in_place(sh, o, args[0], target, e);
+	buf_done(&text);
+	json_decref(target);
+	return rc;
+}

@@ -1,0 +1,91 @@
+#include "shell/commands/store_sessions.h"
+
+#include "shell/client/sql_connection.h"
+#include "shell/client/sql_print.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define PID_DIGITS 10
+
+static const char list_sessions[] =
+        "SELECT pid, node, usename AS \"user\", application_name AS application, client_addr AS client, state,"
+        " CAST(unixepoch() - unixepoch(substr(xact_start, 1, 19)) AS INTEGER) AS transaction_s,"
+        " CAST(nullif(trim(pg_blocking_pids(pid), '{}'), '') AS INTEGER) AS blocked_by, query"
+        " FROM pg_stat_activity WHERE pid <> pg_backend_pid() ORDER BY xact_start IS NULL, xact_start, node, pid";
+
+/* param may be NULL. *ret is returned on success: PQclear. */
+static int query(struct shell *sh, const struct options *o, const char *sql, const char *param, PGresult **ret, struct err *e)
+{
+	PGconn *conn = NULL;
+	int rc = sql_connection_open_sqlite(sh, o, &conn, e);
+
+	if (rc == ERR_OK) {
+		*ret = PQexecParams(conn, sql, param != NULL, NULL, &param, NULL, NULL, 0);
+		if (PQresultStatus(*ret) != PGRES_TUPLES_OK)
+			rc = sql_connection_check(sh, *ret, sql, e);
+	}
+	PQfinish(conn);
+	return rc;
+}
+
+/* Other clients have chosen these texts. */
+static void print_csv(const struct shell *sh, const PGresult *res)
+{
+	struct table table;
+
+	table_init(&table);
+	table.csv = CSV_NO_FORMULA;
+	for (int column = 0; column < PQnfields(res); column++)
+		table_column(&table, PQfname(res, column), false, 0);
+	for (int row = 0; row < PQntuples(res); row++)
+		for (int column = 0; column < PQnfields(res); column++)
+			table_cell(&table, PQgetvalue(res, row, column));
+	table_print_csv(&table, &sh->out, true);
+	table_done(&table);
+}
+
+int store_sessions(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
+{
+	PGresult *res = NULL;
+	int rc = query(sh, o, list_sessions, NULL, &res, e);
+
+	(void)args;
+	if (rc != ERR_OK)
+		return rc;
+	if (sh->out.format == OUT_CSV)
+		print_csv(sh, res);
+	else
+		sql_print_result(&sh->out, res, false);
+	PQclear(res);
+	return ERR_OK;
+}
+
+static int send_signal(struct shell *sh, const struct options *o, const char *sql, const char *pid, struct err *e)
+{
+	size_t digits = strspn(pid, "0123456789");
+	PGresult *res = NULL;
+	int rc;
+
+	if (digits == 0 || digits > PID_DIGITS || pid[digits] != '\0')
+		return err_set(e, ERR_INVAL, "invalid pid \"%s\": use a number from `store sessions`", pid);
+	rc = query(sh, o, sql, pid, &res, e);
+	if (rc != ERR_OK)
+		return rc;
+	if (strcmp(PQgetvalue(res, 0, 0), "t") == 0)
+		sql_print_result(&sh->out, res, false);
+	else
+		rc = err_set(e, ERR_SQL, "there is no session with pid %s: see `store sessions`", pid);
+	PQclear(res);
+	return rc;
+}
+
+int store_cancel(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
+{
+	return send_signal(sh, o, "SELECT pg_cancel_backend($1) AS canceled", args[0], e);
+}
+
+int store_terminate(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
+{
+	return send_signal(sh, o, "SELECT pg_terminate_backend($1) AS terminated", args[0], e);
+}

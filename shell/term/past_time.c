@@ -1,0 +1,200 @@
+#include "shell/term/past_time.h"
+
+#include "core/base/str.h"
+#include "core/base/units.h"
+
+#include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <time.h>
+
+/* Each reader advances *at if it matches. */
+static bool read_word(const char **at, const char *word)
+{
+	*at += strspn(*at, " ");
+	if (strncasecmp(*at, word, strlen(word)) != 0)
+		return false;
+	*at += strlen(word);
+	return true;
+}
+
+static bool read_format(const char **at, const char *format, struct tm *tm)
+{
+	struct tm copy = *tm;
+	const char *end = strptime(*at, format, &copy);
+
+	if (end == NULL)
+		return false;
+	*tm = copy;
+	*at = end;
+	return true;
+}
+
+static int read_fraction_ms(const char **at)
+{
+	int ms = 0;
+
+	if (**at != '.' && **at != ',')
+		return 0;
+	for (int weight = 100; isdigit((unsigned char)*++*at); weight /= 10)
+		ms += (**at - '0') * weight;
+	return ms;
+}
+
+static bool read_ago(const char *text, uint64_t *ret_ms)
+{
+	size_t len = strlen(text);
+	char span[64];
+
+	if (text[0] == '-')
+		str_copy(span, sizeof span, text + 1);
+	else if (len > 4 && strcasecmp(text + len - 4, " ago") == 0)
+		snprintf(span, sizeof span, "%.*s", (int)len - 4, text);
+	else
+		return false;
+	return span[strspn(span, "0123456789. ")] != '\0' && units_ms(span, ret_ms);
+}
+
+static bool read_clock(const char **at, struct tm *tm, int *ret_ms)
+{
+	bool is_pm;
+
+	if (!read_format(at, "%H:%M", tm))
+		return false;
+	if (read_format(at, ":%S", tm))
+		*ret_ms = read_fraction_ms(at);
+	is_pm = read_word(at, "pm");
+	if (!is_pm && !read_word(at, "am"))
+		return true;
+	if (tm->tm_hour < 1 || tm->tm_hour > 12)
+		return false;
+	tm->tm_hour = tm->tm_hour % 12 + (is_pm ? 12 : 0);
+	return true;
+}
+
+/* False: no offset is given. */
+static bool read_offset(const char **at, long *ret_s)
+{
+	bool is_utc = read_word(at, "UTC") || read_word(at, "GMT") || read_word(at, "Z");
+	const char *p = *at;
+	struct tm tm = {0};
+
+	if ((p[0] == '+' || p[0] == '-') && isdigit((unsigned char)p[1]) && p[2] == '\0') {
+		*ret_s = strtol(p, NULL, 10) * 3600;
+		*at += 2;
+		return true;
+	}
+	if (!read_format(at, "%z", &tm))
+		return is_utc;
+	*ret_s = tm.tm_gmtoff;
+	return true;
+}
+
+/* wall: the local time, read as UTC. zone: "" or the local zone's abbreviation. Returns how many instants fit. */
+static int find_local(time_t wall, const char *zone, time_t *ret)
+{
+	int count = 0;
+
+	for (time_t near = wall - 86400; near <= wall + 86400; near += 86400) {
+		struct tm tm;
+		time_t at = wall - localtime_r(&near, &tm)->tm_gmtoff;
+
+		localtime_r(&at, &tm);
+		if (at + tm.tm_gmtoff != wall || (zone[0] != '\0' && strcasecmp(zone, tm.tm_zone) != 0) ||
+		    (count > 0 && at == *ret))
+			continue;
+		*ret = at;
+		count++;
+	}
+	return count;
+}
+
+static int refuse(const char *text, struct err *e)
+{
+	return err_set(e, ERR_INVAL,
+	               "invalid time \"%.60s\": expected a value such as 14:30, \"2030-01-31 14:30:05\", \"2030-01-31 14:30 "
+	               "+08:00\" or \"10 minutes ago\"",
+	               text);
+}
+
+static int parse_calendar(const char *text, time_t now, int64_t *ret_ms, struct err *e)
+{
+	const char *at = text;
+	struct tm tm = {0}, today;
+	bool has_date =
+	        read_format(&at, "%Y-%m-%d", &tm) || read_format(&at, "%Y/%m/%d", &tm) || read_format(&at, "%Y年%m月%d日", &tm);
+	bool is_yesterday = !has_date && read_word(&at, "yesterday"), has_offset;
+	int ms = 0, day = tm.tm_mday, count;
+	time_t wall, instant = 0;
+	long offset_s = 0;
+
+	(void)read_word(&at, has_date ? "T" : "today");
+	if (!read_clock(&at, &tm, &ms))
+		return refuse(text, e);
+	has_offset = read_offset(&at, &offset_s);
+	if (!has_date) {
+		now += has_offset ? offset_s : localtime_r(&now, &today)->tm_gmtoff;
+		gmtime_r(&now, &today);
+		tm.tm_year = today.tm_year;
+		tm.tm_mon = today.tm_mon;
+		tm.tm_mday = today.tm_mday - is_yesterday;
+	}
+	wall = timegm(&tm);
+	if (wall < 0 || (has_date && tm.tm_mday != day) || (has_offset && *at != '\0'))
+		return refuse(text, e);
+	if (has_offset) {
+		*ret_ms = (int64_t)(wall - offset_s) * 1000 + ms;
+		return ERR_OK;
+	}
+	count = find_local(wall, at, &instant);
+	if (count == 0 && *at != '\0')
+		return err_set(e, ERR_INVAL, "\"%.40s\" is not this host's time zone: give an offset such as +08:00", at);
+	if (count != 1)
+		return err_set(e, ERR_INVAL,
+		               "a change of the clocks skipped or repeated \"%.60s\": add an offset such as +01:00", text);
+	*ret_ms = (int64_t)instant * 1000 + ms;
+	return ERR_OK;
+}
+
+int past_time_parse(const char *text, int64_t now_ms, int64_t *ret_ms, struct err *e)
+{
+	char copy[PAST_TIME_SIZE];
+	const char *at = copy + 1;
+	uint64_t ago_ms = 0;
+	size_t digits;
+	int ms;
+
+	if (!str_copy(copy, sizeof copy, text + strspn(text, " \t")))
+		return refuse(text, e);
+	for (size_t len = strlen(copy); len > 0 && isspace((unsigned char)copy[len - 1]); len--)
+		copy[len - 1] = '\0';
+	if (strcasecmp(copy, "now") == 0 || (read_ago(copy, &ago_ms) && ago_ms <= (uint64_t)now_ms)) {
+		*ret_ms = now_ms - (int64_t)ago_ms;
+		return ERR_OK;
+	}
+	if (copy[0] != '@')
+		return parse_calendar(copy, (time_t)(now_ms / 1000), ret_ms, e);
+	digits = strspn(at, "0123456789");
+	at += digits;
+	ms = read_fraction_ms(&at);
+	if (digits == 0 || digits > 11 || *at != '\0')
+		return refuse(text, e);
+	*ret_ms = strtoll(copy + 1, NULL, 10) * 1000 + ms;
+	return ERR_OK;
+}
+
+char *past_time_format(int64_t at_ms, char buf[PAST_TIME_SIZE])
+{
+	time_t at = (time_t)(at_ms / 1000);
+	char clock[32] = "", zone[8] = "";
+	struct tm tm;
+
+	if (localtime_r(&at, &tm) != NULL) {
+		strftime(clock, sizeof clock, "%F %T", &tm);
+		strftime(zone, sizeof zone, "%z", &tm);
+	}
+	snprintf(buf, PAST_TIME_SIZE, "%s.%03d %.3s:%s", clock, (int)(at_ms % 1000), zone, zone + 3);
+	return buf;
+}

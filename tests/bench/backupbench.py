@@ -1,0 +1,149 @@
+"""`contrib/bench backup`: base backups and restores of PostgreSQL beside pgBackRest, and restic with a month of shipped logs."""
+
+import concurrent.futures
+import contextlib
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import time
+
+from backups import WAIT_S, init, listing, start_job, wait_job
+from benchdoc import Result
+from scenario import Cell, Group
+from verification import shell
+
+ROW_BYTES = 1000
+TIME_TARGET = 2  # times pgBackRest's
+ADDED_TARGET = 0.1  # of the first backup, after appending 1 %
+MEMORY_TARGET_MB = 300
+FAILOVER_TARGET = 1.2  # times that without a backup
+
+
+def append(group, megabytes):
+    """Hexadecimal digits, which compress to about half."""
+    text = "(SELECT string_agg(md5(random()::text || i), '') FROM generate_series(1, %d))" % ((ROW_BYTES - 40) // 32)
+    while megabytes > 0:
+        rows = min(megabytes, 50) * 2**20 // ROW_BYTES
+        group.database_sql(group.vip, "INSERT INTO big SELECT i, %s FROM generate_series(1, %d) i" % (text, rows))
+        megabytes -= 50
+    group.admin_sql(group.primary(), "VACUUM FREEZE big; CHECKPOINT")
+
+
+def resident_mb(group, program):
+    total = 0
+    for pid in group.pids(group.first, program):
+        with contextlib.suppress(OSError):
+            total += sum(map(int, re.findall(r"VmRSS:\s*(\d+)", pathlib.Path("/proc/%d/status" % pid).read_text(encoding="ascii"))))
+    return total / 1024
+
+
+def timed(group, program, action, *args):
+    """Seconds, and the peak memory of all the program's processes together."""
+    memory, begun = 0, time.monotonic()
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        running = pool.submit(action, *args)
+        while concurrent.futures.wait([running], timeout=0.2).not_done:
+            memory = max(memory, resident_mb(group, program))
+        running.result()
+    return time.monotonic() - begun, memory
+
+
+def size_mb(directory):
+    return sum(path.stat().st_size for path in pathlib.Path(directory).rglob("*") if path.is_file()) / 2**20
+
+
+class PgBackRest:
+    """With zstd, encryption and one process per core, as restic works. It archives nothing, so a restore only writes the files."""
+
+    def __init__(self, group):
+        self.group, self.dir = group, pathlib.Path(group.dir, "pgbackrest")
+        self.dir.mkdir()
+        shutil.chown(self.dir, "postgres")
+        (self.dir / "conf").write_text("\n".join([
+            "[global]", "repo1-path=%s/repository" % self.dir, "repo1-cipher-type=aes-256-cbc", "repo1-cipher-pass=secret", "compress-type=zst",
+            "process-max=%d" % os.cpu_count(), "start-fast=y", "archive-check=n", "log-level-file=off", "lock-path=%s" % self.dir, "[main]",
+            "pg1-path=" + group.data_dir(group.first), "pg1-port=" + group.env["LAB_DB_PORT"],
+            "pg1-socket-path=%s/%s/run/main" % (group.dir, group.first), ""]))
+        self.run("stanza-create")
+
+    def run(self, *words):
+        self.group.run("exec", self.group.first, "runuser", "-u", "postgres", "--", "pgbackrest", "--config=%s/conf" % self.dir, "--stanza=main",
+                       *words, timeout=3 * WAIT_S)
+
+    def restore(self):
+        self.run("restore", "--pg1-path=%s/restored" % self.dir)
+
+
+def job_seconds(group, kind):
+    job = listing(group)["last"][kind]
+    return job.get("restore_ms", job["ended_at"] - job["started_at"]) / 1000
+
+
+def failover_seconds(group, is_backing_up):
+    old = group.group(group.wait_redundant(WAIT_S))["primary"]
+    if group.status()["leader"] == old:  # both trials lose only the primary
+        group.hand_over(next(host for host in group.data_hosts if host != old))
+        old = group.group(group.wait_redundant(WAIT_S))["primary"]
+    number = start_job(group, "backup", "create", "main") if is_backing_up else None
+    while is_backing_up and listing(group).get("running", {"phase": "copying"})["phase"] != "copying":
+        time.sleep(0.05)
+    begun = time.monotonic()
+    group.crash(old)
+    while not group.write(seconds=0.5):
+        assert time.monotonic() - begun < WAIT_S
+    seconds = time.monotonic() - begun
+    group.start(old)
+    assert number is None or wait_job(group, "backup", number)["result"] == "ok"
+    return seconds
+
+
+def measure(group, megabytes):
+    """{figure: (ours, pgBackRest's)}"""
+    group.database_sql(group.vip, "CREATE TABLE big (id int, v text)")
+    append(group, megabytes)
+    peer = PgBackRest(group)
+    peer_backup = timed(group, "pgbackrest", peer.run, "backup", "--type=full")
+    peer_first = size_mb(peer.dir / "repository")
+    peer_restore = timed(group, "pgbackrest", peer.restore)
+    shutil.rmtree(peer.dir / "restored")
+    _, backup_mb = timed(group, "restic", init, group)
+    backup_s = job_seconds(group, "backup")
+    _, restore_mb = timed(group, "restic", shell, group, "backup", "drill", "main")
+    append(group, megabytes // 100)
+    shell(group, "backup", "create", "main")
+    peer.run("backup", "--type=incr")
+    first, second = (backup["added_bytes"] for backup in listing(group)["backups"][-2:])
+    return {"backup, s": (backup_s, peer_backup[0]), "restore, s": (job_seconds(group, "drill"), peer_restore[0]),
+            "second backup, % of the first": (100 * second / first, 100 * (size_mb(peer.dir / "repository") / peer_first - 1)),
+            "memory, MB": (max(backup_mb, restore_mb), max(peer_backup[1], peer_restore[1]))}
+
+
+def misses(figures):
+    limits = {"backup, s": TIME_TARGET * figures["backup, s"][1], "restore, s": TIME_TARGET * figures["restore, s"][1],
+              "second backup, % of the first": 100 * ADDED_TARGET, "memory, MB": MEMORY_TARGET_MB}
+    return ["%s: %.1f, above %.1f" % (name, figures[name][0], limit) for name, limit in limits.items() if figures[name][0] > limit]
+
+
+def run(args):
+    tables, missed = [], []
+    rows = [["MB", "figure", "mha4rdb", "pgBackRest"]]
+    for size in sorted(int(size) for size in args.megabytes.split(",") if size):
+        with Group(Cell("postgresql", "arbiter", (), True)) as group:
+            group.begin_row()
+            figures = measure(group, size)
+            rows += [[str(size), name, "%.1f" % ours, "%.1f" % theirs] for name, (ours, theirs) in figures.items()]
+            missed += ["%d MB, %s" % (size, miss) for miss in misses(figures)]
+            if not args.no_failover:
+                plain, during = failover_seconds(group, False), failover_seconds(group, True)
+                rows += [[str(size), "failover, s", "%.1f" % plain, ""], [str(size), "failover during a backup, s", "%.1f" % during, ""]]
+                if during > FAILOVER_TARGET * plain:
+                    missed.append("%d MB: a failover during a backup is slower" % size)
+        tables = [rows]
+    if args.days > 0:
+        import syntheticlogs  # only this needs python3-cryptography
+        tables.append(syntheticlogs.measure(args.days))
+    version = subprocess.run(["restic", "version"], capture_output=True, text=True, check=True).stdout.split()[1]
+    return Result("restic %s, to a directory. One table with rows of 1 kB that compress to half. The restore of mha4rdb is a drill, which includes "
+                  "the recovery and a check of every page; that of pgBackRest only writes the files." % version, tables, missed, None)

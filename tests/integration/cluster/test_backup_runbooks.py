@@ -1,0 +1,102 @@
+"""Types docs/backup.md and its two runbooks on fresh hosts."""
+
+import contextlib
+import json
+import pathlib
+import time
+
+import pytest
+
+from backups import WAIT_S, instant
+from barehost import BareHost, Switch
+from guide import Guide, status
+from lab import REPO, wait_for
+from test_runbooks import blocks_of
+
+pytestmark = pytest.mark.lab
+
+
+@contextlib.contextmanager
+def fresh_hosts(repository, *names):
+    with contextlib.ExitStack() as stack:
+        switch = stack.enter_context(Switch())
+        hosts = {name: stack.enter_context(BareHost(name)) for name in names}
+        for number, host in enumerate(hosts.values(), 11):
+            switch.plug(host, host.name, "10.77.0.%d" % number)
+            host.run("mount", "--mkdir", "--bind", str(repository), "/srv/backup")
+        yield Guide(hosts)
+
+
+def page(name):
+    return blocks_of(pathlib.Path(REPO, "docs", name).read_text(encoding="utf-8"), name)
+
+
+def follow(guide, *blocks, at=""):
+    for block in blocks:
+        for host in block.place.split(" and "):
+            for command in block.commands:
+                print(guide.type(host, command.replace("2030-01-31 14:30:00", at)))
+
+
+def sql(host, text, group="main", port=5432):
+    return host.run("runuser", "-u", "postgres", "--", "psql", "-XqAt", "-h", "/run/mha4rdb/" + group, "-p", str(port), "-c", text).split()
+
+
+def set_up(guide):
+    guide.follow("Create the cluster")
+    follow(guide, *page("backup.md"))
+    sql(guide.hosts["n1"], "CREATE TABLE t AS SELECT 1 AS v")
+    return guide.hosts["n1"]
+
+
+def test_restore_to_a_time(tmp_path):
+    with fresh_hosts(tmp_path, "n1") as guide:
+        n1 = set_up(guide)
+        before = instant()
+        sql(n1, "DROP TABLE t")
+        follow(guide, page("runbooks/undo-mistake.md")[2], at=before)
+        assert sql(n1, "TABLE t") == ["1"]
+
+
+@pytest.mark.long
+def test_rebuild_after_losing_every_host(tmp_path):
+    with fresh_hosts(tmp_path, "n1") as guide:
+        n1 = set_up(guide)
+        n1.run("mha-shell", "sql", "-c", "CREATE TABLE kept (v int); INSERT INTO kept VALUES (42)")
+        credentials, written = n1.run("cat", "/etc/backup.env"), time.time()
+
+        def is_stored():
+            listed = json.loads(n1.run("mha-shell", "-f", "json", "backup", "list"))
+            return min(listed["groups"][0]["ranges"][-1]["to"], listed["store"]["last"]["backup"]["started_at"]) > written * 1000
+        wait_for("the writes to reach the repository by themselves", is_stored, WAIT_S, every=1)
+        print("stored after %.0f s" % (time.time() - written))
+
+    files = set(tmp_path.rglob("*"))
+    with fresh_hosts(tmp_path, "n1", "n2", "n3") as guide:
+        n1, (first, others, take_over) = guide.hosts["n1"], page("runbooks/rebuild.md")
+        assert "password" in n1.run("env", "RESTIC_PASSWORD=wrong", "mhad", "init", "--from", "/srv/backup", check=False)
+        n1.run("test", "!", "-e", "/etc/mha4rdb/node.yaml")
+        n1.run("tee", "/etc/backup.env", text=credentials)
+        follow(guide, first, others)
+        assert [sql(host, "TABLE t") for host in guide.hosts.values()] == [["1"]] * 3
+        assert "42" in n1.run("mha-shell", "sql", "-c", "SELECT v FROM kept")
+        assert [(vip["address"], vip["holder"]) for vip in status(n1)["vips"]] == [("10.77.0.100", "n1")]
+        assert "already belongs to a cluster" in n1.run(*first.commands[0].split(), check=False)
+        assert "--force" in n1.run(*take_over.commands[0].split()[:-1], check=False)
+        assert set(tmp_path.rglob("*")) == files and "backup_failing" in str(status(n1))
+        follow(guide, take_over)
+        assert "backup_failing" not in str(status(n1))
+
+
+@pytest.mark.long
+def test_undo_a_mistake(tmp_path):
+    with fresh_hosts(tmp_path, "n1") as guide:
+        n1, (beside, remove, in_place, undo) = set_up(guide), page("runbooks/undo-mistake.md")
+        before = instant()
+        sql(n1, "UPDATE t SET v = 2")
+        follow(guide, beside, at=before)
+        assert sql(n1, "TABLE t", "earlier", 5434) == ["1"] and sql(n1, "TABLE t") == ["2"]
+        follow(guide, remove, in_place, at=before)
+        assert sql(n1, "TABLE t") == ["1"]
+        follow(guide, undo)
+        assert sql(n1, "TABLE t") == ["2"]

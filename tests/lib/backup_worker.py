@@ -1,0 +1,114 @@
+"""Gives orders to mha-dbd's backup workers, as the controller does."""
+
+import contextlib
+import json
+import os
+import pathlib
+import shutil
+import socket
+import subprocess
+import tempfile
+import time
+
+from lab import wait_for
+
+PACKET = 48 * 1024
+
+
+def now_ms():
+    return time.time_ns() // 1000000
+
+
+def send(sock, order):
+    sock.settimeout(300)
+    sock.send(json.dumps(order).encode().ljust(PACKET, b"\0"))
+
+
+def receive(sock):
+    return json.loads(sock.recv(PACKET).rstrip(b"\0"))
+
+
+def final_answer(sock):
+    while not (answer := receive(sock)).get("done"):
+        pass
+    return answer
+
+
+class Repository:
+    """A new repository for a scenario's group. Orders go to `host`."""
+
+    def __init__(self, group):
+        self.group, self.host, self.epoch, self.summary = group, group.first, 1, None
+        self.dir = pathlib.Path(group.cleanup.enter_context(tempfile.TemporaryDirectory(dir=group.dir)))
+        self.user = pathlib.Path(group.data_dir(self.host)).owner()
+        shutil.chown(self.dir, self.user)
+        self.repo = {"address": str(self.dir / "repository"), "password": "a secret"}
+        self.tickets = ["first"]
+        self.run("init", token="token")
+
+    def begin(self, op, host=None, **more):
+        sock = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
+        sock.connect(os.path.join(self.group.dir, host or self.host, "run/bak-main.sock"))
+        send(sock, {"op": op, "repo": self.repo, "cluster": "ours", "history": 1, "epoch": self.epoch, "ticket": self.tickets[-1],
+                    "tickets": self.tickets, **more})
+        return sock
+
+    def ask(self, op, **more):
+        with self.begin(op, **more) as sock:
+            return final_answer(sock)
+
+    def run(self, op, **more):
+        answer = self.ask(op, **more)
+        assert "error" not in answer, answer["error"]
+        return answer
+
+    def ship(self, **more):
+        answer = self.run("logs", summary=self.summary, **more)
+        assert "expiry_error" not in answer, answer
+        self.summary = answer["summary"]
+        return self.summary
+
+    def expire(self, keep_ms=0):
+        self.ship(keep_ms=keep_ms)
+        self.run("expire")
+
+    def back_up(self):
+        self.ship()
+        base = self.run("base")["base"]
+        self.ship(base=base, requested=True)
+        return base["name"]
+
+    def follow(self, host):
+        self.host, self.epoch, self.summary = host, self.epoch + 1, None
+
+    def snapshots(self, part="logs"):
+        return set((self.dir / "repository" / part / "snapshots").iterdir())
+
+    def work_dirs(self):
+        return list(pathlib.Path(self.group.data_dir(self.host) + ".set-aside").glob(".*-main"))
+
+    def restored(self, sql="SELECT v FROM t WHERE v <> 0 ORDER BY v", **target):
+        """The numbers that a plain server answers on the restored files."""
+        self.run("restore", target=target, create_epoch=0)
+        group, (staged,) = self.group, self.work_dirs()
+        data = staged.rename(self.dir / "data")  # InnoDB finds no files in a hidden directory
+        program, database = os.readlink("/proc/%d/exe" % group.postmaster(self.host)), group.env["LAB_DATABASE"]
+        if group.is_mysql:
+            door = "--socket=%s/sock" % self.dir
+            server = [program, "--no-defaults", "--datadir=%s" % data, door, "--skip-networking", "--skip-grant-tables",
+                      "--loose-mysqlx=OFF", "--secure-file-priv=", "--tmpdir=%s" % self.dir]
+            client = ["mariadb", "--no-defaults", door, "-NB", database, "-e", sql]
+        else:
+            server = [program, "-D", data, "-k", self.dir, "-h", "", "-p", "5432"]
+            client = ["psql", "-XAt", "-h", self.dir, "-p", "5432", database, "-c", sql]
+        with contextlib.ExitStack() as stack:
+            stack.callback(self.run, "discard")
+            stack.callback(shutil.rmtree, data)
+            process = stack.enter_context(subprocess.Popen(server, user=self.user, cwd="/"))
+            stack.callback(process.terminate)
+
+            def query():
+                assert process.poll() is None, "the restored server has exited"
+                done = subprocess.run(client, user=self.user, cwd="/", capture_output=True, check=False)
+                return done.returncode == 0 and done
+            return [int(v) for v in wait_for("the restored server", query, 120, 0.5).stdout.split()]

@@ -1,0 +1,132 @@
+"""The host's side of backups: what is stored, and what a recovery from it contains."""
+
+import pathlib
+import time
+
+from backup_worker import Repository, now_ms, receive
+from lab import wait_for
+from scenario import SIMULATED, scenario
+
+ROW = {"layouts": ["three"], "empty": {SIMULATED: "built-in backups refuse these engines"}}
+
+
+def instant_after(group, value):
+    """MariaDB logs whole seconds."""
+    assert group.write(value)
+    time.sleep(group.pick(mariadb=1, mysql=0, postgresql=0))
+    return now_ms()
+
+
+def purge_logs(group):
+    """The server removes every log that it does not have to keep."""
+    if not group.is_mysql:
+        group.admin_sql(group.first, "SELECT pg_switch_wal(); CHECKPOINT; SELECT pg_switch_wal(); CHECKPOINT")
+        return
+    group.admin_sql(group.first, "FLUSH LOCAL BINARY LOGS")
+
+    def purge():
+        names = [line.split()[0] for line in group.admin_sql(group.first, "SHOW BINARY LOGS").splitlines()]
+        group.admin_sql(group.first, "PURGE BINARY LOGS TO '%s'" % names[-1])
+        return len(names) == 1
+    wait_for("the server to purge its logs", purge)
+
+
+@scenario(**ROW)
+def test_logs_outlast_a_purge_and_are_merged(group):
+    repo = Repository(group)
+    repo.back_up()
+    assert group.write(1)
+    purge_logs(group)
+    assert not repo.ship()["needs_base"]
+    before = instant_after(group, 2)
+    repo.ship()
+    repo.summary["cursor"]["batches"] = 1000
+    assert group.write(3)
+    stored = repo.snapshots()
+    repo.expire(keep_ms=3600000)
+    assert len(stored - repo.snapshots()) >= 2 and len(repo.summary["ranges"]) == 1
+    assert repo.restored(time=before) == [1, 2]
+    assert repo.restored() == [1, 2, 3]
+    repo.run("hold", release=True)
+    assert not list(pathlib.Path(group.data_dir(group.first)).glob("mha.held.*"))
+
+
+@scenario(**ROW)
+def test_every_kind_of_target_is_reached_across_a_failover(group):
+    repo = Repository(group)
+    assert group.write(1)
+    assert repo.ship()["needs_base"]
+    name = repo.back_up()
+    assert group.write(2)
+    position = group.admin_sql(group.first, group.pick(postgresql="SELECT pg_current_wal_lsn()", mariadb="SELECT @@gtid_binlog_pos",
+                                                       mysql="SELECT REPLACE(@@gtid_executed, '\\n', '')"))
+    repo.ship()
+    before = instant_after(group, 3)
+    assert group.write(4)
+    group.crash(group.first)
+    group.wait_writable(90)
+    repo.follow(group.primary())
+    after = instant_after(group, 5)
+    assert group.write(6)
+    summary = repo.ship()
+    assert not summary["needs_base"] and len(summary["ranges"]) == 1
+    assert repo.restored(time=before) == [1, 2, 3]
+    assert repo.restored(time=after) == [1, 2, 3, 4, 5]
+    assert repo.restored(time=now_ms()) == [1, 2, 3, 4, 5, 6]
+    assert repo.restored(backup=name) == [1]
+    assert repo.restored(position=position) == [1, 2]
+    stored = repo.snapshots()
+    assert repo.run("drill")["backup"] == name
+    assert repo.snapshots() == stored and not repo.work_dirs()
+    for target in ({"time": summary["ranges"][0]["from"] - 1}, {"position": "nonsense"}, {"position": ""}):
+        assert "outside the restorable range" in repo.ask("restore", target=target)["error"]
+
+
+@scenario(**ROW)
+def test_a_gap_ends_the_range_and_retention_keeps_the_last_backup(group):
+    repo = Repository(group)
+    repo.back_up()
+
+    def is_idle():
+        stored, end = repo.snapshots(), repo.summary["ranges"][0]["to"]
+        return repo.ship()["ranges"][0]["to"] > end and repo.snapshots() == stored
+    wait_for("a run that stores nothing", is_idle)
+    repository = repo.dir / "repository"
+    away = repository.rename(repo.dir / "away")
+    assert "error" in repo.ask("logs", summary=repo.summary), "an idle round asks the repository too"
+    away.rename(repository)
+
+    stored, lost = repo.snapshots(), instant_after(group, 1)
+    repo.ship()
+    (batch,) = repo.snapshots() - stored
+    assert group.write(2)
+    repo.ship()
+    batch.unlink()
+    summary = repo.ship()
+    assert summary["needs_base"] and summary["ranges"][0]["to"] < lost
+    assert "outside the restorable range" in repo.ask("restore", target={"time": lost})["error"]
+    name = repo.back_up()
+    assert len(repo.summary["ranges"]) == 2
+    assert "another cluster" in repo.ask("expire", cluster="theirs")["error"]
+    repo.expire()
+    assert len(repo.snapshots("base")) == group.pick(postgresql=2, mysql=1)
+    assert [backup["name"] for backup in repo.run("list")["summary"]["backups"]] == [name]
+    assert repo.restored() == [1, 2]
+
+
+@scenario(**ROW)
+def test_cancelled_and_failed_jobs_leave_nothing(group):
+    repo = Repository(group)
+    name = repo.back_up()
+    for op, phase in (("base", "copying"), ("drill", "replaying")):
+        with repo.begin(op) as sock:
+            while receive(sock)["phase"] != phase:
+                pass
+        wait_for("the work directory to go", lambda: not repo.work_dirs())
+    repo.expire()
+    assert [backup["name"] for backup in repo.run("list")["summary"]["backups"]] == [name]
+    assert "wrong password" in repo.ask("drill", repo={**repo.repo, "password": "another"})["error"]
+    pack = max(repo.dir.glob("repository/base/data/*/*"), key=lambda path: path.stat().st_size)
+    pack.write_bytes(bytes(pack.stat().st_size))
+    assert "damaged" in repo.ask("drill")["error"]
+    assert not repo.work_dirs() and group.write(1)

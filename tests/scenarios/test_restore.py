@@ -1,0 +1,194 @@
+"""Backups and point-in-time restores."""
+
+import contextlib
+import json
+import os
+import pathlib
+import select
+import time
+
+from backups import (PASSWORD, WAIT_S, assert_everywhere, init, instant, listing, prepare, refused, restore, start_job, wait_job, wait_restic,
+                     wait_restorable)
+from lab import wait_for
+from openapi import Description
+from scenario import SIMULATED, scenario
+from verification import shell
+
+UNSUPPORTED = {SIMULATED: "built-in backups do not support it"}
+SAME_CODE = {("mariadb", "mysql", *SIMULATED): "no driver is involved"}
+
+
+def write_until_the_switch(group):
+    """Returns the values that were acknowledged before the session ended."""
+    client, values = group.session(group.vip), set()
+    with contextlib.suppress(BrokenPipeError):
+        for value in range(WAIT_S * 50):
+            client.stdin.write(b"INSERT INTO late VALUES (%d); SELECT %d;\n" % (value, value))
+            if not select.select([client.stdout], [], [], 20)[0] or not client.stdout.readline():
+                break
+            values.add(value)
+            time.sleep(0.02)
+    assert values
+    return values
+
+
+@scenario(layouts=("arbiter",), empty=UNSUPPORTED, spoils=True)
+def test_restore_and_undo(group):
+    assert "backup" not in group.group()
+    refused(group, "not set up", "group", "restore", "main", "--latest")
+    assert group.write(1)
+    init(group)
+    assert group.write(2)
+    before = instant()
+    group.database_sql(group.vip, "DELETE FROM t")
+    assert group.write(3)
+    group.database_sql(group.vip, "CREATE TABLE late (v int PRIMARY KEY)")
+    refused(group, "outside the restorable range", "group", "restore", "main", "--time", "2 hours ago")
+    refused(group, "in the future", "group", "restore", "main", "--time", "2999-01-01 00:00")
+    refused(group, "no restore to undo", "group", "restore", "main", "--undo")
+    job = start_job(group, "group", "restore", "main", "--time", before)
+    late = write_until_the_switch(group)
+    assert wait_job(group, "restore", job)["result"] == "ok"
+    group.wait_writable(WAIT_S)
+    assert group.write(4)
+    shell(group, "-y", "group", "restore", "main", "--undo")
+    assert_everywhere(group, [3])
+    assert late <= {int(v) for v in group.database_sql(group.vip, "SELECT v FROM late").split()}, "an undo brings back every commit"
+    restore(group, [1, 2, 4], "--undo")
+    Description().check("GET", "/v1/backup", 200, json.loads(shell(group, "-f", "json", "backup", "list").stdout))
+
+
+@scenario(layouts=("arbiter",), empty=UNSUPPORTED, spoils=True)
+def test_other_targets(group):
+    assert group.write(1)
+    init(group)
+    name = listing(group)["backups"][-1]["name"]
+    assert group.write(2)
+    query = group.pick(postgresql="pg_current_wal_lsn()", mariadb="@@gtid_binlog_pos", mysql="replace(@@gtid_executed, '\\n', '')")
+    position = group.admin_sql(group.first, "SELECT " + query)
+    assert group.write(3)
+    assert shell(group, "backup", "drill").stdout.count("ok in") == 2, "the group and the store"
+    setting, value = group.pick(postgresql=("lock_timeout", "77s"), mysql=("lock_wait_timeout", "77"))
+    archive = group.pick(postgresql=["--set", "archive_timeout=1h"], mysql=[])
+    shell(group, "-y", "group", "edit-config", "main", "--set", "%s=%s" % (setting, value), *archive)
+    refused(group, "nonesuch", "group", "restore", "main", "--backup", "nonesuch", "--as", "other", "--port", "5440", "--vip", "10.77.0.101")
+    assert [g["state"] for g in group.status()["groups"] if g["name"] == "other"] == ["new"], "it must not serve an empty database"
+    shell(group, "-y", "group", "restore", "other", "--position", position)
+    client = [word.replace(group.env["LAB_DB_PORT"], "5440") for word in group.client_command("10.77.0.101", False)]
+    assert group.run("client", *client, input="SELECT v FROM t ORDER BY v").stdout.split() == ["1", "2"]
+    show = group.pick(postgresql="SHOW lock_timeout; SHOW archive_timeout", mysql="SELECT @@lock_wait_timeout, 0")
+    assert group.run("client", *client, input=show).stdout.split() == [value, "0"]
+    assert group.values() == [1, 2, 3]
+    wait_for("the new group's own backup", lambda: "restorable" in shell(group, "backup", "list", "other").stdout, WAIT_S, every=1)
+    shell(group, "-y", "group", "remove", "other")
+    shell(group, "-y", "group", "restore", "other", "--latest", "--as", "third", "--port", "5440", "--vip", "10.77.0.101")
+    assert group.run("client", *client, input="SELECT v FROM t ORDER BY v").stdout.split() == ["1", "2"], "a removed group can be restored"
+    shell(group, "-y", "group", "remove", "third")
+    restore(group, [1], "--backup", name)
+
+
+@scenario(layouts=("arbiter",), empty=SAME_CODE, spoils=True)
+def test_a_cluster_that_was_rolled_back_does_not_continue_the_backups(group):
+    """For the repository, this is the same as a clone that starts beside the original."""
+    init(group, "log_interval=2s")
+    for action in (group.crash, group.snapshot, group.start):
+        for host in group.hosts:
+            action(host)
+    group.wait_writable(WAIT_S)
+    assert group.write(1)
+    before = instant()
+    wait_restorable(group)
+    for host in group.hosts:
+        group.crash(host)
+    repository = pathlib.Path(prepare(group)[0])
+    stored = set(repository.glob("**/snapshots/*"))
+    for action in (group.restore, group.start):
+        for host in group.hosts:
+            action(host)
+    group.wait_writable(WAIT_S)
+    assert group.write(2)
+    group.wait_health("degraded", "did not write")
+    refused(group, "did not write", "backup", "create")
+    refused(group, "did not write", "backup", "init", *prepare(group))
+    assert set(repository.glob("**/snapshots/*")) == stored
+    shell(group, "backup", "init", *prepare(group), "--force")
+    after = instant()
+    restore(group, [1], "--time", before)
+    restore(group, [2], "--time", after)
+
+
+def kill_with_lock(group, verb, repository):
+    restic = wait_restic(group, group.first, verb, repository.name)
+    wait_for("its lock", lambda: any((repository / "locks").iterdir()) or not os.path.exists("/proc/%d" % restic), every=0.005)
+    group.signal([restic])
+
+
+@scenario(layouts=("three",), empty=UNSUPPORTED, spoils=True)
+def test_interruptions_need_no_operator(group):
+    init(group, "log_interval=2s")
+    repository = pathlib.Path(prepare(group)[0], "group-main")
+    job = start_job(group, "backup", "create", "main")
+    kill_with_lock(group, "backup", repository / "base")
+    assert wait_job(group, "backup", job)["result"] == "ok"
+    shell(group, "backup", "set", "keep=1s")
+    for value, part in enumerate(("logs", "base"), 1):
+        assert group.write(value)
+        job = start_job(group, "backup", "create", "main")
+        kill_with_lock(group, "prune", repository / part)
+        assert wait_job(group, "backup", job)["result"] == "ok"
+    shell(group, "backup", "create", "main")
+    wait_for("retention to remove every backup but the last", lambda: len(listing(group)["backups"]) == 1 and not listing(group)["problem"]
+             and len(list(repository.glob("base/snapshots/*"))) == group.pick(postgresql=2, mysql=1), WAIT_S, every=1)
+    shell(group, "backup", "set", "keep=7d")
+    before = instant()
+    assert group.write(3)
+
+    job = start_job(group, "group", "restore", "main", "--time", before)
+    shell(group, "backup", "cancel", "main")
+    assert wait_job(group, "restore", job)["result"] == "cancelled" and group.values() == [1, 2, 3]
+
+    leader = group.status()["leader"]
+    group.hand_over(leader)
+    job = start_job(group, "group", "restore", "main", "--time", before)
+    wait_restic(group, leader, "restore")
+    group.crash(leader)
+    group.wait_primary(not_this=leader)
+    assert wait_job(group, "restore", job)["result"] == "ok"
+    group.start(leader)
+    assert_everywhere(group, [1, 2])
+
+
+@scenario(layouts=("arbiter",), empty=SAME_CODE, spoils=True)
+def test_a_bad_repository_is_reported_while_the_group_serves(group):
+    address, *credentials = prepare(group)
+    repository = pathlib.Path(address)
+    refused(group, "absolute path", "backup", "init", "backups", *credentials)
+    refused(group, "needs a password", "backup", "init", address)
+    refused(group, "with a unit", "backup", "init", address, *credentials, "--set", "keep=7")
+    refused(group, "not set up", "backup", "list")
+    init(group, "log_interval=5s")
+    refused(group, "password", "backup", "init", *prepare(group, "wrong"))
+    stored = group.psql("n1", "SELECT value FROM policy", database="mha", port=group.env["LAB_SQL_PORT"])
+    assert address in stored and PASSWORD not in stored
+
+    away = repository.rename(repository.with_name("away"))
+    assert group.write(1)
+    group.wait_health("degraded", "backup_failing")
+    refused(group, "latest logs are not in the repository", "group", "restore", "main", "--latest")
+    away.rename(repository)
+    wait_restorable(group)
+    group.wait_health("ok")
+    assert len(listing(group)["ranges"]) == 1
+
+    pack = max(repository.glob("group-main/base/data/*/*"), key=lambda path: path.stat().st_size)
+    pack.write_bytes(bytes(pack.stat().st_size))
+    refused(group, "failed", "group", "restore", "main", "--backup", listing(group)["backups"][0]["name"])
+    refused(group, "failed", "backup", "drill")
+    group.wait_health("degraded", "drill failed")
+    assert group.write(2) and group.values() == [1, 2]
+
+    slots = "SELECT count(*) FROM pg_replication_slots WHERE slot_name LIKE '%backup%'"
+    assert [group.admin_sql(host, slots) for host in group.data_hosts] == ["1", "1"]
+    shell(group, "-y", "backup", "stop")
+    wait_for("the logs to be released", lambda: all(group.admin_sql(host, slots) == "0" for host in group.data_hosts), every=1)
+    group.wait_health("ok")

@@ -1,0 +1,62 @@
+#include "shell/term/past_time.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdlib.h>
+#include <time.h>
+
+#include <cmocka.h>
+
+#define NOW_MS INT64_C(1896102000000) /* 2030-01-31 16:00 CET */
+
+static void one_instant_has_many_spellings(void **state)
+{
+	static const char *const texts[] = {"14:30",
+	                                    " today 2:30 PM ",
+	                                    "2030-01-31 14:30:00",
+	                                    "2030/1/31 14:30 CET",
+	                                    "2030-01-31T13:30:00Z",
+	                                    "13:30 utc",
+	                                    "21:30 UTC+8",
+	                                    "2030-01-31 21:30:00.000123+08",
+	                                    "2030-01-31 14:30:00.000 +01:00",
+	                                    "2030年1月31日 14:30",
+	                                    "90 minutes ago",
+	                                    "-1h30m",
+	                                    "@1896096600"};
+	char text[PAST_TIME_SIZE];
+	int64_t at_ms = 0;
+
+	(void)state;
+	for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
+		if (past_time_parse(texts[i], NOW_MS, &at_ms, NULL) != ERR_OK || at_ms != NOW_MS - 5400000)
+			fail_msg("\"%s\" was not read correctly", texts[i]);
+	assert_int_equal(past_time_parse("yesterday 12:05:06.78 am", NOW_MS, &at_ms, NULL), ERR_OK);
+	assert_string_equal(past_time_format(at_ms, text), "2030-01-30 00:05:06.780 +01:00");
+	assert_int_equal(past_time_parse("2029-10-28 02:30 CEST", NOW_MS, &at_ms, NULL), ERR_OK);
+	assert_string_equal(past_time_format(at_ms, text), "2029-10-28 02:30:00.000 +02:00");
+}
+
+static void a_time_that_needs_a_guess_is_refused(void **state)
+{
+	static const char *const texts[] =
+	        {"",         "@",         "10 ago",      "2030-01-31",       "2029-02-30 10:00", "01/02/2030 10:00",
+	         "14:30 pm", "14:30 CST", "14:30 +01 x", "2029-10-28 02:30", "2029-03-25 02:30"};
+	int64_t at_ms;
+
+	(void)state;
+	for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
+		if (past_time_parse(texts[i], NOW_MS, &at_ms, NULL) != ERR_INVAL)
+			fail_msg("\"%s\" was accepted", texts[i]);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {cmocka_unit_test(one_instant_has_many_spellings),
+	                                   cmocka_unit_test(a_time_that_needs_a_guess_is_refused)};
+
+	setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3", 1);
+	tzset();
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
