@@ -213,7 +213,7 @@ paths:
           description: success
           content:
             application/json:
-              schema: {type: object, required: [version, schema, bytes, leader, nodes], properties: {version: {type: integer}, schema: {type: integer}, bytes: {type: integer, description: size of the store on the leader's disk}, leader: {type: string}, nodes: {type: array}, backup: {type: object, nullable: true, description: "the backup in progress", properties: {phase: {type: string, description: "reading, writing, command, or nothing yet"}, data_bytes: {type: integer}, running_ms: {type: integer}}}}}
+              schema: {type: object, required: [version, schema, bytes, leader, nodes], properties: {version: {type: integer}, schema: {type: integer}, bytes: {type: integer, description: size of the store on the leader's disk}, leader: {type: string}, nodes: {type: array}, repository: {$ref: "#/components/schemas/Backups"}, backup: {type: object, nullable: true, description: "the backup in progress", properties: {phase: {type: string, description: "reading, writing, command, or nothing yet"}, data_bytes: {type: integer}, running_ms: {type: integer}}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/store/backup:
     post:
@@ -837,6 +837,126 @@ paths:
             application/json:
               schema: {type: object, required: [version, group, started_at, nodes], properties: {version: {type: integer}, group: {type: string}, started_at: {type: integer}, nodes: {type: string}}}
         default: {$ref: "#/components/responses/Error"}
+  /v1/backup:
+    get:
+      summary: The backups, the restorable ranges and the running jobs
+      x-role: read
+      responses:
+        "200": {description: success, content: {application/json: {schema: {$ref: "#/components/schemas/Repository"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/backup/init:
+    post:
+      summary: Check a repository from every data node and start backups
+      x-role: admin
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                repository: {type: string}
+                credentials: {type: object, description: "texts: RESTIC_PASSWORD, the AWS_ variables, SSH_KEY, SSH_KNOWN_HOSTS, CA_CERT"}
+                force: {type: boolean, description: take over another cluster's repository}
+                read_only: {type: boolean, description: only restore from it}
+                settings: {$ref: "#/components/schemas/BackupSettings"}
+      responses:
+        "200": {description: success, content: {application/json: {schema: {type: object, properties: {version: {type: integer}, text: {type: string}}}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/backup/set:
+    post:
+      summary: Change the schedule or the retention
+      x-role: admin
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                settings: {$ref: "#/components/schemas/BackupSettings"}
+      responses:
+        "200": {description: success, content: {application/json: {schema: {type: object, properties: {version: {type: integer}, text: {type: string}}}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/backup/stop:
+    post:
+      summary: Stop all backups
+      x-role: admin
+      responses:
+        "200": {description: success, content: {application/json: {schema: {type: object, properties: {version: {type: integer}, text: {type: string}}}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/backup/create:
+    post:
+      summary: Start base backups
+      x-role: operate
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                group: {type: string, description: "default: all"}
+      responses:
+        "200": {description: success, content: {application/json: {schema: {$ref: "#/components/schemas/BackupJobs"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/backup/drill:
+    post:
+      summary: Start restore drills
+      x-role: operate
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                group: {type: string, description: "default: all"}
+      responses:
+        "200": {description: success, content: {application/json: {schema: {$ref: "#/components/schemas/BackupJobs"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/backup/cancel:
+    post:
+      summary: Cancel running backups, drills and restores
+      x-role: operate
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                group: {type: string, description: "default: all"}
+      responses:
+        "200": {description: success, content: {application/json: {schema: {$ref: "#/components/schemas/BackupJobs"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/groups/{group}/restore:
+    parameters: [{$ref: "#/components/parameters/group"}]
+    post:
+      summary: Start a restore in place; for a new group, give `create` the member `restore` with `source` and `target`
+      x-role: admin
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                target: {$ref: "#/components/schemas/RestoreTarget"}
+                check: {type: boolean, description: only validate the request}
+      responses:
+        "200": {description: success, content: {application/json: {schema: {$ref: "#/components/schemas/BackupJobs"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/groups/{group}/verify:
+    parameters: [{$ref: "#/components/parameters/group"}]
+    post:
+      summary: Start or schedule a verification; the group's member `verify` shows its progress and result
+      x-role: operate
+      requestBody:
+        content:
+          application/json:
+            schema: {type: object, properties: {at: {type: integer, description: ms since 1970}, rate: {type: string, description: "per second, such as 50MB, or none"}}}
+      responses:
+        "200":
+          description: success
+          content:
+            application/json:
+              schema: {type: object, required: [version, id], properties: {version: {type: integer}, id: {type: integer}}}
+        default: {$ref: "#/components/responses/Error"}
   /v1/groups/{group}/reinit:
     parameters: [{$ref: "#/components/parameters/group"}]
     post:
@@ -983,6 +1103,82 @@ components:
     "No": {description: the check failed; message gives the reason, content: {application/json: {schema: {$ref: "#/components/schemas/Health"}}}}
     Error: {description: the request had no effect unless error is ambiguous or timeout, content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}}
   schemas:
+    BackupSettings:
+      type: object
+      properties: {keep: {type: string}, interval: {type: string}, log_interval: {type: string}, drill_interval: {type: string}}
+    RestoreTarget:
+      type: object
+      description: at most one member; none for the latest state
+      properties: {time: {type: integer, description: ms since 1970}, backup: {type: string}, position: {type: string}, undo: {type: boolean}}
+    BackupJobs:
+      type: object
+      properties:
+        version: {type: integer}
+        jobs: {type: array, items: {type: object, properties: {group: {type: string, description: empty for the store}, id: {type: integer}}}}
+    BackupJob:
+      type: object
+      properties:
+        kind: {type: string, enum: [backup, drill, restore]}
+        result: {type: string, enum: [ok, failed, cancelled, skipped]}
+        target: {$ref: "#/components/schemas/RestoreTarget"}
+        id: {type: integer}
+        started_at: {type: integer}
+        ended_at: {type: integer}
+        reached_at: {type: integer}
+        restore_ms: {type: integer}
+        bytes: {type: integer}
+        total_bytes: {type: integer}
+        phase: {type: string}
+        error: {type: string}
+        backup: {type: string}
+        source: {type: string}
+        scheduled: {type: boolean}
+        switched: {type: boolean}
+        no_space: {type: boolean}
+    Backups:
+      type: object
+      properties:
+        name: {type: string}
+        listed: {type: boolean, description: false until the repository has been read}
+        problem: {type: string}
+        ranges: {type: array, items: {type: object, properties: {history: {type: integer}, from: {type: integer}, to: {type: integer}}}}
+        backups:
+          type: array
+          items: {type: object, properties: {name: {type: string}, at: {type: integer}, history: {type: integer}, bytes: {type: integer}, added_bytes: {type: integer}}}
+        running: {$ref: "#/components/schemas/BackupJob"}
+        last:
+          type: object
+          properties:
+            backup: {$ref: "#/components/schemas/BackupJob"}
+            drill: {$ref: "#/components/schemas/BackupJob"}
+            restore: {$ref: "#/components/schemas/BackupJob"}
+    Repository:
+      type: object
+      properties:
+        version: {type: integer}
+        repository: {type: string}
+        mode: {type: string, enum: [none, "on", stopped, read_only]}
+        settings: {$ref: "#/components/schemas/BackupSettings"}
+        store: {$ref: "#/components/schemas/Backups"}
+        groups: {type: array, items: {$ref: "#/components/schemas/Backups"}}
+    Verification:
+      type: object
+      properties:
+        id: {type: integer}
+        result: {type: string, enum: [ok, failed, incomplete, cancelled]}
+        started_at: {type: integer}
+        ended_at: {type: integer}
+        age_s: {type: integer}
+        nodes: {type: array, items: {type: string}}
+        table: {type: string, description: the one that is being read}
+        tables: {type: integer}
+        rows: {type: integer}
+        bytes: {type: integer}
+        total_bytes: {type: integer, description: an estimate}
+        omitted: {type: integer, description: findings beyond those listed}
+        findings:
+          type: array
+          items: {type: object, properties: {node: {type: string}, table: {type: string}, kind: {type: string, enum: [different, damaged, unchecked, note]}, text: {type: string}}}
     Health:
       type: object
       required: [ok, node, message]
@@ -997,6 +1193,8 @@ components:
         error: {type: string, description: "a machine-readable code"}
         message: {type: string}
         hint: {type: string, description: a suggested fix}
+        message_id: {type: string}
+        message_args: {type: object}
         request: {type: string, description: "the X-Request-Id, also in the logs"}
         operation: {type: integer}
     Status:
@@ -1091,6 +1289,8 @@ components:
         engine: {type: string}
         state: {type: string}
         reason: {type: string}
+        message_id: {type: string}
+        message_args: {type: object}
         epoch: {type: integer}
         primary: {type: string}
         lease: {type: string, description: "the primary's node while it holds the group's lease"}
@@ -1100,8 +1300,33 @@ components:
         replication_auth: {type: string, enum: ["off", preferred, required], description: whether servers need a certificate to replicate}
         drain_limit: {type: string, description: "how long a switchover waits for open transactions, such as 2s, or none"}
         replica_reads: {type: string, enum: ["off", "on"], description: whether every replica admits clients from any host}
+        backup: {$ref: "#/components/schemas/Backups"}
+        verify_interval: {type: string, description: "such as 7d, or none"}
+        verify_rate: {type: string, description: "per second, such as 50MB, or none"}
+        verify:
+          type: object
+          properties:
+            last: {$ref: "#/components/schemas/Verification"}
+            running: {$ref: "#/components/schemas/Verification"}
+            scheduled_at: {type: integer, description: "ms since 1970; 0: none"}
+            ok_at: {type: integer, description: "when a verification last succeeded; 0: never"}
+            failed_nodes: {type: array, items: {type: string}, description: not reinitialized or verified since they failed}
         read_lag_limit: {type: string, description: "how far the holder of the read-only VIPs may be behind, such as 10s"}
         read_fallback: {type: string, enum: [none, primary], description: who holds the read-only VIPs while no replica can}
+        forced_failover:
+          type: object
+          description: what a forced failover would do now, by the last reported positions
+          properties:
+            choice: {type: string, description: the node that it would promote; empty if there is none}
+            not_compared: {type: array, items: {type: string}, description: nodes that are unreachable or whose position is not final}
+            candidates:
+              type: array
+              items:
+                type: object
+                properties:
+                  node: {type: string}
+                  loss: {type: integer, nullable: true, description: the least that would be lost in bytes or transactions}
+                  ahead: {type: array, items: {type: string}, description: reachable nodes that have more}
         long_transactions:
           type: array
           description: the oldest transactions on the primary that have been open for longer than drain_limit
@@ -1123,6 +1348,23 @@ components:
         state: {type: string}
         position: {type: string}
         lag_bytes: {type: integer, nullable: true}
+        apply_delay_seconds: {type: integer, description: "how long the oldest received change has waited to be applied"}
+        fitness:
+          type: object
+          nullable: true
+          description: Whether this replica could take over now. null unless it is a running replica.
+          required: [fit, checked, reasons]
+          properties:
+            fit: {type: boolean}
+            checked: {type: boolean, description: "its port and all its databases have been checked since the server started"}
+            reasons:
+              type: array
+              items:
+                type: object
+                required: [code, text]
+                properties:
+                  code: {type: string, enum: [history, port, database, damage, verify, replication, unconfirmed, apply_delay]}
+                  text: {type: string}
         sync:
           type: boolean
           description: The replica is streaming, and the primary's commits wait for it. While there is no primary, it is one that a failover relies on.
@@ -1154,6 +1396,8 @@ components:
         to: {type: string}
         result: {type: string, description: "ok or failed; empty while in progress"}
         reason: {type: string}
+        message_id: {type: string}
+        message_args: {type: object}
         started_ms: {type: integer}
         ended_ms: {type: integer}
         trace: {type: string}
@@ -1178,6 +1422,8 @@ components:
         group: {type: string}
         epoch: {type: integer}
         rule: {type: integer}
+        message_id: {type: string}
+        message_args: {type: object}
         severity: {type: string, enum: [info, warning, critical]}
         text: {type: string}
     Request:
