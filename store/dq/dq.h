@@ -90,7 +90,7 @@ void dq_reopen(struct dq *d);
 void dq_set_timeout(struct dq *d, unsigned timeout_ms);
 
 /* Values are copied. The callback comes exactly once for exec, once or more (last: is_last) for query.
- * Never send RETURNING through dq_exec: dqlite wedges (facts: dqlite.md, section 5). dq_query is fine for it. */
+ * Never send RETURNING through dq_exec: dqlite wedges. dq_query is fine for it. */
 void dq_exec(struct dq *d, const char *sql, const struct dq_value *params, size_t param_count, dq_cb cb, void *arg);
 void dq_query(struct dq *d, const char *sql, const struct dq_value *params, size_t param_count, dq_cb cb, void *arg);
 

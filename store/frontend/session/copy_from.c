@@ -102,7 +102,8 @@ static void make_insert(struct session *s, size_t rows)
 	free(c->insert.sql);
 	c->insert = s->command.inner;
 	c->insert.sql = sql.data;
-	c->insert.canonical_oids = NULL; /* they are those of one row, and the values are canonical already */
+	/* These have the length of one row, and the values are canonical already. */
+	c->insert.canonical_oids = c->insert.param_oids = NULL;
 	c->insert.info.param_count = (unsigned)(rows * c->column_count);
 	c->insert_rows = rows;
 }
