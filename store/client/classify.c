@@ -133,6 +133,15 @@ enum sql_class classify(const char *sql)
 	return classes[i].class;
 }
 
+bool classify_writes(const char *sql, enum sql_class class)
+{
+	static const char *const phrases[] = {"INTO", "SET", "DELETE FROM", "TRUNCATE"};
+
+	if (class == CLASS_PROCEDURE || class == CLASS_DEFINITION || class == CLASS_REMOVAL)
+		return true;
+	return class == CLASS_OTHER && contains(sql, "", phrases, COUNT(phrases));
+}
+
 bool classify_uses_temporary(const char *sql)
 {
 	static const char *const phrases[] = {"CREATE OR? REPLACE? LOCAL? GLOBAL? TEMP",

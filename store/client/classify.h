@@ -28,6 +28,7 @@ enum sql_class {
 enum sql_class classify(const char *sql);
 
 /* These may be true in error: the server decides. */
+bool classify_writes(const char *sql, enum sql_class class);
 bool classify_uses_temporary(const char *sql);
 bool classify_uses_session_lock(const char *sql);
 bool classify_reads_sequence(const char *sql);

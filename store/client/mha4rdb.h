@@ -220,7 +220,8 @@ MHA_API int mha_exec(mha *m, const char *sql, const mha_value *values, int count
 /* A read, sent again after whatever loss. On a group's database a replica may answer whose data is at most max_lag_ms old (it
  * has what the primary had written by then), if the group has replica_reads=on or this host is a data node. Else the
  * primary does. The store's leader answers always up to date; with MHA_ANY_AGE any node does from its own copy, usually a
- * second old, also when there is no leader. Errors as mha_exec, but for MHA_EAMBIGUOUS. */
+ * second old, also when there is no leader. Errors as mha_exec. MHA_EAMBIGUOUS occurs only for a statement that
+ * writes, which is not sent again. A write inside a function or a prepared statement is not recognized: use mha_exec. */
 #define MHA_ANY_AGE 0xffffffffu
 MHA_API int mha_read(mha *m, unsigned max_lag_ms, const char *sql, const mha_value *values, int count, mha_result **ret);
 

@@ -236,6 +236,10 @@ int mha_read(mha *m, unsigned max_lag_ms, const char *sql, const mha_value *valu
 		rc = call_begin(m);
 	if (rc != MHA_OK)
 		return rc;
+	if (classify_writes(sql, c.class)) {
+		c.is_read = false;
+		c.may_commit = m->options.group != NULL && c.class == CLASS_PROCEDURE;
+	}
 	if (max_lag_ms != 0 && needs_session(m, &c))
 		max_lag_ms = 0;
 	if (m->options.group == NULL && max_lag_ms == MHA_ANY_AGE)

@@ -16,8 +16,8 @@ class LosingProxy:
         self.port = self.listener.getsockname()[1]
         threading.Thread(target=self.accept, daemon=True).start()
 
-    def lose(self, what):
-        self.what = what
+    def lose(self, what, at=b"COMMIT\0"):
+        self.at, self.what = at, what
 
     def accept(self):
         while True:
@@ -28,7 +28,7 @@ class LosingProxy:
             threading.Thread(target=self.serve, args=(client,), daemon=True).start()
 
     def must_lose(self, data):
-        if self.what is None or b"COMMIT\0" not in data:
+        if self.what is None or self.at not in data:
             return None
         what, self.what = self.what, None
         self.lost += 1

@@ -186,6 +186,20 @@ def test_a_lost_commit_is_ambiguous_or_found_out(node, table):
     proxy.close()
 
 
+@pytest.mark.parametrize("sql", ["INSERT INTO thing (name) VALUES ('lost')", "WITH v(n) AS (VALUES ('lost')) INSERT INTO thing (name) SELECT n FROM v"])
+def test_a_write_through_read_is_not_repeated(node, table, sql):
+    proxy = LosingProxy(("127.0.0.1", node.port))
+    with connect(node, port=proxy.port) as db:
+        proxy.lose(ANSWER, at=b"'lost'")
+        with pytest.raises(mha.Error) as error:
+            db.read(0, sql)
+        assert error.value.code == mha.AMBIGUOUS
+        proxy.lose(ANSWER, at=b"'lost'")
+        assert db.read(0, "WITH t AS (SELECT * FROM thing WHERE name = 'lost') SELECT count(*) FROM t") == [(1,)]
+        assert proxy.lost == 2
+    proxy.close()
+
+
 def test_a_lost_commit_by_hand_is_told_exactly(node, table):
     proxy = LosingProxy(("127.0.0.1", node.port))
     with connect(node, "commit=certain", port=proxy.port) as db:
