@@ -102,11 +102,11 @@ static void add_dir(const struct visitor *v, const char *dir, int depth)
 }
 
 /* Relative paths start at the directory of `file`. */
-static void add_line(const struct visitor *v, const char *line, const char *file, int depth)
+static void add_line(const struct visitor *v, const char *line, const char *file, unsigned number, int depth)
 {
 	const char *slash = strrchr(file, '/');
 	char name[PG_CONF_NAME_SIZE] = "", path[PATH_MAX];
-	struct pg_conf_line seen = {.file = file, .text = line, .name = name};
+	struct pg_conf_line seen = {.file = file, .text = line, .name = name, .number = number};
 	struct buf value = {0};
 
 	pg_conf_parse(line, name, &value);
@@ -128,8 +128,8 @@ static void add_file(const struct visitor *v, const char *path, int depth)
 	struct buf text = {0};
 	const char *at = depth <= DEPTH_MAX && file_read_tail(path, FILE_MAX, &text, NULL) == ERR_OK ? text.data : NULL;
 
-	for (; at != NULL && *at != '\0'; at = (at = strchr(at, '\n')) != NULL ? at + 1 : NULL)
-		add_line(v, at, path, depth);
+	for (unsigned number = 1; at != NULL && *at != '\0'; at = (at = strchr(at, '\n')) != NULL ? at + 1 : NULL)
+		add_line(v, at, path, number++, depth);
 	buf_done(&text);
 }
 /* NOLINTEND(misc-no-recursion) */
@@ -162,7 +162,7 @@ void pg_conf_add_user(struct buf *conf, const struct driver_ctx *ctx)
 
 	pg_conf_add_file(conf, pg_data_path(ctx, "postgresql.conf", path));
 	for (unsigned i = 0; i < ctx->inst->settings_count; i++)
-		add_line(&(struct visitor){collect, conf}, ctx->inst->settings[i], driver_path(ctx, PG_CONF, path), 0);
+		add_line(&(struct visitor){collect, conf}, ctx->inst->settings[i], driver_path(ctx, PG_CONF, path), 0, 0);
 }
 
 void pg_conf_add_auto(struct buf *conf, const struct driver_ctx *ctx)

@@ -10,6 +10,7 @@
 struct pg_conf_line {
 	const char *file, *text;  /* text ends at a newline */
 	const char *name, *value; /* name is in lower case; "" if the line sets nothing */
+	unsigned number;          /* in the file, from 1 */
 	bool is_include;          /* the included lines follow */
 };
 typedef void pg_conf_visit_fn(void *arg, const struct pg_conf_line *line);

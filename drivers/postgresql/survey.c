@@ -224,9 +224,10 @@ static int check(struct driver_ctx *ctx, struct survey *s, const struct survey_c
 
 	survey_add(s, s->settings, "include '%s'", c->staged);
 	if ((rc = survey_apply(s, ctx, e)) != ERR_OK || (rc = pg_check_version(ctx, &major, e)) != ERR_OK ||
-	    (rc = pg_check_hazards(ctx, false, e)) != ERR_OK || (rc = pg_conf_write(ctx, e)) != ERR_OK ||
-	    (rc = pg_config_try(ctx, NULL, e)) != ERR_OK || (rc = check_start(ctx, s, e)) != ERR_OK)
+	    (rc = pg_check_hazards(ctx, false, e)) != ERR_OK || (rc = pg_conf_write(ctx, e)) != ERR_OK)
 		return rc;
+	if (pg_config_try(ctx, NULL, e) != ERR_OK || check_start(ctx, s, e) != ERR_OK)
+		return survey_conf_locate(c, e);
 	pg_server_conf_list_replaced(ctx, &replaced);
 	if (replaced.len > 0)
 		survey_add(s, s->differences, "managed values replace your %s", replaced.data);

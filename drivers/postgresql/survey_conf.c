@@ -303,7 +303,7 @@ static void require_tablespaces(const struct driver_ctx *ctx, struct survey *s)
 
 int survey_conf_read(const struct driver_ctx *ctx, struct survey *s, struct survey_conf *c, struct err *e)
 {
-	char file[PATH_MAX];
+	char *file = c->file;
 	struct buf options = {0};
 
 	read_command_line(ctx, s, c->dir, &options);
@@ -329,6 +329,38 @@ int survey_conf_read(const struct driver_ctx *ctx, struct survey *s, struct surv
 	survey_add(s, s->differences, "the Unix socket moves to %s, which only %s can use; other local clients need TCP",
 	           ctx->socket_dir, ctx->inst->os_user);
 	return file_write(driver_path(ctx, MAIN_CONF, c->staged), c->text.data, c->text.len, e);
+}
+
+struct origin {
+	unsigned long lines_left;
+	struct buf place;
+};
+
+/* copy_line writes one line for each that it visits. */
+static void find_origin(void *arg, const struct pg_conf_line *line)
+{
+	struct origin *o = arg;
+
+	if (o->lines_left > 0 && --o->lines_left == 0)
+		buf_printf(&o->place, "%s\" line %u", line->file, line->number);
+}
+
+int survey_conf_locate(const struct survey_conf *c, struct err *e)
+{
+	char mark[DRIVER_PATH_SIZE + 8], *at, *rest;
+	struct origin o = {0};
+	struct err said = *e;
+
+	snprintf(mark, sizeof mark, "%s\" line ", c->staged);
+	at = strstr(said.text, mark);
+	if (at == NULL)
+		return (int)e->code;
+	o.lines_left = strtoul(at + strlen(mark), &rest, 10);
+	pg_conf_visit(c->file, find_origin, &o);
+	if (o.place.len > 0)
+		(void)err_set(e, said.code, "%.*s%s%s", (int)(at - said.text), said.text, o.place.data, rest);
+	buf_done(&o.place);
+	return (int)e->code;
 }
 
 void survey_conf_done(struct survey_conf *c)

@@ -9,6 +9,7 @@
 
 struct survey_conf {
 	char dir[PATH_MAX];            /* where pg_hba.conf and pg_ident.conf are by default */
+	char file[PATH_MAX];           /* the server's own postgresql.conf */
 	char staged[DRIVER_PATH_SIZE]; /* a temporary file with `text` */
 	struct buf text;               /* the new postgresql.conf */
 	struct buf values;             /* the settings in effect, for pg_conf_get */
@@ -18,5 +19,8 @@ struct survey_conf {
  */
 int survey_conf_read(const struct driver_ctx *ctx, struct survey *s, struct survey_conf *c, struct err *e) MUST_USE;
 void survey_conf_done(struct survey_conf *c);
+
+/* Where the server's error names a line of `staged`, name the user's file and line instead. Returns the error's code. */
+int survey_conf_locate(const struct survey_conf *c, struct err *e) MUST_USE;
 
 #endif

@@ -102,6 +102,10 @@ def test_postgresql_that_was_started_by_hand(boot, is_running):
     sh(n1, "echo 'shared_preload_libraries = nope' >/srv/pg/data/postgresql.auto.conf", "postgres")
     assert "would not start with its current settings" in n1.run(*POSTGRESQL, "--data-dir", "/srv/pg/data", check=False)
     sh(n1, ": >/srv/pg/data/postgresql.auto.conf", "postgres")
+    for slip in ("work_mem = 7 MB", "wrok_mem = 7MB"):
+        sh(n1, f"echo '{slip}' >>/srv/pg/data/more.conf", "postgres")
+        assert '"/srv/pg/data/more.conf" line 2' in n1.run(*POSTGRESQL, "--data-dir", "/srv/pg/data", check=False)
+        sh(n1, "sed -i 2d /srv/pg/data/more.conf", "postgres")
     n2.run("mhad", "join", TOKEN.search(n1.run(*POSTGRESQL, "--data-dir", "/srv/pg/data"))[1])
     for host in (n1, n2):
         assert sql(host, "SELECT current_setting('work_mem'), current_setting('search_path')", *MANAGED) == '7MB|"a b", public'
