@@ -132,10 +132,21 @@ static void finish(struct err *e)
 	init.settings = NULL;
 }
 
+/* The store comes last. Its backups change rarely, so it may be only a group that shows this cluster to be a copy. */
+static struct repo_subject *subject_in_turn(size_t turn)
+{
+	struct repo_subject *group;
+
+	if (repo_subject_at(turn) == NULL)
+		return NULL;
+	group = repo_subject_at(turn + 1);
+	return group != NULL ? group : repo_subject("");
+}
+
 /* False: no step is left. */
 static bool start_step(void)
 {
-	struct repo_subject *s = repo_subject_at(init.step / 2);
+	struct repo_subject *s = subject_in_turn(init.step / 2);
 	json_t *order;
 
 	if (s == NULL || strcmp(object_text(init.settings, "mode"), "on") != 0)
