@@ -34,7 +34,7 @@ int save_sync_parent(const char *path, struct err *e)
 {
 	char dir[PATH_MAX];
 	char *slash;
-	int fd, rc = ERR_OK;
+	int fd, saved = 0, rc = ERR_OK;
 
 	if (!str_copy(dir, sizeof dir, path))
 		return err_set(e, ERR_INVAL, "path \"%.200s...\" is too long", path);
@@ -42,14 +42,14 @@ int save_sync_parent(const char *path, struct err *e)
 	if (slash != NULL)
 		slash[slash == dir ? 1 : 0] = '\0';
 	fd = open(slash != NULL ? dir : ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (fd < 0)
-		rc = err_sys(e, errno, "could not open directory \"%s\"", dir);
-	else if (fsync(fd) != 0)
-		rc = err_sys(e, errno, "could not sync directory \"%s\"", dir);
+	if (fd < 0 || fsync(fd) != 0) {
+		saved = errno;
+		rc = err_sys(e, saved, "could not %s directory \"%s\"", fd < 0 ? "open" : "sync", dir);
+		has_sync_failed = true;
+	}
 	if (fd >= 0)
 		close(fd);
-	if (rc != ERR_OK)
-		has_sync_failed = true;
+	errno = saved;
 	return rc;
 }
 

@@ -3,6 +3,7 @@
 #include "core/base/log.h"
 #include "core/base/save.h"
 #include "core/base/str.h"
+#include "store/shim/raft_disk.h"
 #include "store/shim/raft_hook.h"
 
 #include <errno.h>
@@ -51,7 +52,7 @@ static int write_text(struct marks_file *f, struct err *e)
 {
 	int rc = f->is_written ? 0 : save_file(f->path, f->text, strlen(f->text), FILE_MODE, e);
 
-	f->is_disk_full = rc != 0 && (errno == ENOSPC || errno == EDQUOT);
+	f->is_disk_full = rc != 0 && raft_disk_is_full_error(errno);
 	f->is_written = rc == 0;
 	f->is_failing = rc != 0;
 	return rc;
