@@ -301,6 +301,7 @@ static void stop_server(struct agent *a, struct instance *in, enum dbd_stop_mode
 	m->mode = (uint16_t)mode;
 	m->grace_ms = in->is_ordered && in->order.role == ORDER_STOP ? FAST_STOP_MS : 0;
 	m->drain_ms = in->is_ordered && mode == DBD_STOP_FAST ? (int32_t)in->order.drain_ms : 0;
+	agent_format_set(a, in->is_ordered ? in->order.successor : 0, m->peer_node, sizeof m->peer_node);
 }
 
 static void drive_sync_set(struct agent *a, struct instance *in, struct agent_update *u)

@@ -41,6 +41,8 @@ static void order_old_primary(const struct ctl *c, const struct group *g, struct
 	if (g->rec.state == STATE_FENCING || g->rec.state == STATE_STOPPING) {
 		o->role = ORDER_STOP;
 		o->is_fast = g->rec.state == STATE_STOPPING;
+		if (o->is_fast && g->rec.target != NODE_NONE)
+			o->successor = node_bit(g->rec.target);
 		/* A switchover that does not wait for subscribers is an emergency, and does not drain either. */
 		o->drain_ms = o->is_fast && g->rec.prepare_ms != 0 ? (uint32_t)g->rec.drain_limit_ms : 0;
 		if (o->drain_ms > 0)

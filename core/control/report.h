@@ -247,6 +247,7 @@ struct order {
 	bool is_held;       /* PRIMARY: do not promote yet */
 	bool is_return;     /* PRIMARY: it takes the role back from a successor that did not come up */
 	uint32_t drain_ms;  /* STOP, with is_fast: open transactions get this long to finish, and keep their VIPs */
+	node_set successor; /* STOP, with is_fast: the one replica that must receive everything; 0: all */
 	enum failsafe failsafe;
 	struct log_position floor; /* PRIMARY: promote only a server that has reached this position */
 	int primary;               /* REPLICA: node to follow; NODE_NONE: start without upstream */

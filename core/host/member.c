@@ -17,6 +17,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+_Static_assert(CONFIG_NODES_MAX <= MAX_NODES, "a node_set can hold every node of node.yaml");
 _Static_assert(CONFIG_INSTANCES_MAX <= AGENT_MAX_INSTANCES, "the agent has room for every instance of node.yaml");
 
 static struct agent *agent;

@@ -280,6 +280,7 @@ static const struct field order_fields[] = {
         {FIELD("checkpoint", is_checkpoint, BOOL)},
         {FIELD("fast", is_fast, BOOL)},
         {FIELD("drain", drain_ms, UINT)},
+        {FIELD("successor", successor, KNOWN_SET)},
         {FIELD("sync", is_sync, BOOL)},
         {FIELD("held", is_held, BOOL)},
         {FIELD("return", is_return, BOOL)},

@@ -55,6 +55,7 @@ struct pending {
 	bool is_waiting_halt;              /* stop only: the driver's halt is under way */
 	bool is_waiting_drain;             /* stop only: the same for its drain, which comes first */
 	int32_t drain_ms;                  /* stop only, as ordered */
+	char successor[DBD_NAME_SIZE];     /* stop only, as ordered */
 	bool was_writable;                 /* promote only: may_write before it */
 	bool is_interrupted;               /* by a stop command, which is no failure */
 	int stall_ms;                      /* rewind, rebuild: how long it may go without progress; else 0 */

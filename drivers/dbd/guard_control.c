@@ -310,6 +310,7 @@ static void halt_server(struct guard *g, bool is_fast)
 {
 	struct work_msg ask = {.type = WORK_HALT};
 
+	str_copy(ask.order.peer_node, sizeof ask.order.peer_node, g->verb.successor);
 	if (is_fast && g->driver->halt.run != NULL && server_is_primary(g)) {
 		g->verb.is_waiting_halt = true;
 		if (helper_ask(g, &g->worker, &ask, g->driver->halt.limit_ms) || !g->verb.is_waiting_halt)
@@ -381,6 +382,7 @@ static void on_stop(struct guard *g, const struct dbd_msg *m)
 	begin_verb(g, m);
 	g->verb.until_ns = GUARD_NEVER;
 	g->verb.drain_ms = m->drain_ms < DRAIN_MAX_MS ? m->drain_ms : DRAIN_MAX_MS;
+	str_copy(g->verb.successor, sizeof g->verb.successor, m->peer_node);
 	g->verb.is_waiting_hook = is_fast && hook_before_stop(g);
 	if (!g->verb.is_waiting_hook)
 		control_stop_server(g, is_fast);

@@ -110,14 +110,13 @@ int my_halt(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 	uint64_t position;
 	int rc = fence(ctx, e);
 
-	(void)order;
 	fenced_ms = clock_now_ms();
 	if (rc == ERR_OK)
 		rc = my_own_history(ctx, &all, e);
 	position = gtid_position(&all);
 	gtid_done(&all);
 	if (rc != ERR_OK || (rc = my_write_base(ctx, e)) != ERR_OK ||
-	    (rc = my_wait_standbys(ctx, position, STANDBYS_LIMIT_MS, e)) != ERR_OK)
+	    (rc = my_wait_standbys(ctx, order->peer_node, position, STANDBYS_LIMIT_MS, e)) != ERR_OK)
 		return rc;
 	log_info(ctx->obj, "writes stopped after %lld ms, the replicas caught up after %lld ms",
 	         (long long)(fenced_ms - since_ms), (long long)(clock_now_ms() - since_ms));

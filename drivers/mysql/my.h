@@ -291,8 +291,8 @@ int my_mend_relay(struct driver_ctx *ctx, struct err *e) MUST_USE; /* before the
 /* standbys.c: the keeper notes what the replicas have, the prober reads it. */
 int my_note_standbys(struct driver_ctx *ctx, const struct my_role *role, struct err *e) MUST_USE;
 void my_read_standbys(struct driver_ctx *ctx, int limit_ms, struct dbd_report *ret);
-/* Until each replica that answers has as much as this. ERR_TIMEOUT names one that has not. */
-int my_wait_standbys(struct driver_ctx *ctx, uint64_t position, int limit_ms, struct err *e) MUST_USE;
+/* Until the replica `only` ("": each one that answers) has as much as this. ERR_TIMEOUT names one that has not. */
+int my_wait_standbys(struct driver_ctx *ctx, const char *only, uint64_t position, int limit_ms, struct err *e) MUST_USE;
 
 /* halt.c */
 /* Did my_halt leave the stopped server at this position? */

@@ -176,7 +176,7 @@ static bool lacks(struct driver_ctx *ctx, MYSQL_RES *r, MYSQL_ROW row, uint64_t 
 	return rc != ERR_UNREACHABLE && (rc != ERR_OK || has < position);
 }
 
-int my_wait_standbys(struct driver_ctx *ctx, uint64_t position, int limit_ms, struct err *e)
+int my_wait_standbys(struct driver_ctx *ctx, const char *only, uint64_t position, int limit_ms, struct err *e)
 {
 	int64_t until_ms = clock_now_ms() + limit_ms;
 	MYSQL_RES *r = NULL;
@@ -186,6 +186,8 @@ int my_wait_standbys(struct driver_ctx *ctx, uint64_t position, int limit_ms, st
 	while (rc == ERR_OK && (row = mysql_fetch_row(r)) != NULL) {
 		const char *node = my_field(r, row, "User");
 
+		if (only[0] != '\0' && strcmp(node, only) != 0)
+			continue;
 		while (rc == ERR_OK && str_is_name(node) && lacks(ctx, r, row, position)) {
 			if (clock_now_ms() >= until_ms)
 				rc = err_set(e, ERR_TIMEOUT, "node \"%s\" did not receive all transactions within %d ms", node,

@@ -92,3 +92,29 @@ def test_a_failover_waits_for_no_replay_but_the_chosen_one(group):
     group.crash(group.first)
     group.wait_writable(PATIENCE_S)
     assert group.values() == [1, 2]
+
+
+@scenario(layouts=["three"])
+def test_a_switchover_does_not_depend_on_another_replica_that_lags(group):
+    target, slow = group.replicas
+    group.run("exec", slow, "nft", "add table inet slow; add chain inet slow in { type filter hook input priority 0; }; "
+              "add rule inet slow in tcp sport %s limit rate over 20 kbytes/second burst 128 kbytes drop" % group.env["LAB_DB_PORT"])
+    group.cleanup.callback(group.run, "exec", slow, "nft", "delete table inet slow")
+    group.database_sql(group.vip, "CREATE TABLE wide (v text); INSERT INTO wide VALUES " + ",".join(["(REPEAT('x', 1000))"] * 3000))
+    assert group.write(1)
+    group.shell(target, "-y", "group", "switchover", "main", "--to", target)
+    assert group.primary() == target
+    group.cleanup.close()
+    group.wait_replayed()
+    assert group.values(slow) == [1]
+
+
+@scenario(layouts=["three"])
+def test_a_replica_that_is_shown_as_synchronous_can_take_over(group):
+    """A replica that rejoins may stream first, and connect again to become synchronous."""
+    for _ in range(3):
+        group.wait_redundant()
+        wait_for("both replicas to be synchronous", lambda: all(group.instance(host).get("sync") for host in group.replicas))
+        group.shell(group.first, "-y", "group", "switchover", "main")
+        wait_for("%s to be synchronous" % group.first, lambda: group.instance(group.first).get("sync"), every=0.01)
+        group.shell(group.first, "-y", "group", "switchover", "main", "--to", group.first)

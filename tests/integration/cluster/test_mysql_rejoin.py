@@ -127,25 +127,6 @@ def test_every_node_has_every_acknowledged_row(engine, rounds):
                 print("%s round %d: redundant after %.1f s, %d rows acknowledged" % (engine, number, seconds, len(writers.acknowledged)), flush=True)
 
 
-@pytest.mark.long
-@pytest.mark.parametrize("engine", MYSQL)
-def test_a_replica_that_is_shown_as_synchronous_can_take_over(engine):
-    """A replica that rejoins streams first, and connects again to become synchronous."""
-    if why_not(engine):
-        pytest.skip(why_not(engine))
-    with Lab(nodes=3, engine=engine) as lab:
-        old = lab.wait_primary()
-
-        def synchronous():
-            return [i["node"] for i in lab.group().get("instances", []) if i["sync"]]
-        for _ in range(3):
-            lab.wait_redundant(PATIENCE_S)
-            wait_for("both replicas to be synchronous", lambda: len(synchronous()) == 2, PATIENCE_S)
-            lab.shell(old, "group", "switchover", "main", "-y", timeout=PATIENCE_S)
-            wait_for("%s to be synchronous" % old, lambda: old in synchronous(), PATIENCE_S, 0.01)
-            lab.shell(old, "group", "switchover", "main", "--to", old, "-y", timeout=PATIENCE_S)
-
-
 def erase_history(lab, host):
     with connect_root(lab, host) as conn, conn.cursor() as cursor:
         is_old = "MariaDB" in conn.get_server_info() or conn.get_server_info().startswith("8.0")
