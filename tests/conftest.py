@@ -17,7 +17,7 @@ from parts import part_of  # noqa: E402
 
 TEST_SECONDS = int(os.environ.get("MHA_TEST_SECONDS", "600"))
 # Parallel workers take whole files in order. These go first, so that none of them is left to run alone at the end.
-SLOWEST = ("test_sqllogictest.py", "test_clients.py", "test_membership.py", "test_failover.py", "test_upkeep.py", "test_runbooks.py",
+SLOWEST = ("test_sqllogictest.py", "test_clients.py", "test_bad_input.py", "test_membership.py", "test_failover.py", "test_upkeep.py", "test_runbooks.py",
            "test_group_config.py", "test_fencing.py", "test_mysql_rejoin.py", "test_postgresql_dialect.py", "test_events.py")
 
 
@@ -28,6 +28,7 @@ def pytest_addoption(parser):
 def pytest_configure(config):
     config.addinivalue_line("markers", "lab: needs root, network namespaces and the built programs")
     config.addinivalue_line("markers", "parallel: needs no lab and no fixed address or port, so contrib/check runs it while labs wait")
+    config.addinivalue_line("markers", "timing: a lab with a short lease, which contrib/check runs before the other labs load the machine")
     config.addinivalue_line("markers", "long: run only by its part of contrib/check; its subject has a shorter test as well")
     config.addinivalue_line("markers", "may_skip: its subject does not exist on every host, so a skip does not fail its part")
     config.addinivalue_line("markers", "seconds(n): the time limit of this test, instead of %d" % TEST_SECONDS)

@@ -6,7 +6,7 @@ from chaos import BLACKOUT, HEADLESS, STEPS, TWICE, one
 from lab import GAUSS, Lab, gauss_home, why_not
 from test_faults import COPIES, assert_survived, each
 
-pytestmark = pytest.mark.lab
+pytestmark = [pytest.mark.lab, pytest.mark.timing]
 
 SHORT = ("primary/cut",)  # runs always, with MariaDB
 ACTIONS = ("cut", "cut-in", "cut-out", "power", "freeze", "postmaster-kill", "postmaster-freeze", "mha-dbd-kill", "mha-dbd-freeze", "mhad-kill",

@@ -8,7 +8,7 @@ from chaos import ACTIONS, ARBITER_LACKS, BLACKOUT, DISKS, HEADLESS, STEPS, TWIC
 from faults import CONNECTIONS, trial
 from lab import Lab
 
-pytestmark = pytest.mark.lab
+pytestmark = [pytest.mark.lab, pytest.mark.timing]
 
 SHORT = ("primary/freeze", "failover/promoting/new")  # these run always
 SINGLE = [one(role, action, hold_s=4, may_stop=action == "loss-20") for role in ("primary", "replica") for action in ACTIONS]

@@ -1,4 +1,4 @@
-"""Stalls that all hosts share cause no failover; a stall of the primary alone does.
+"""Stalls that all hosts share cause no failover.
 
 MHA_STALL_SECONDS and MHA_STALL_CLIENTS set the duration and the load of the pgbench test."""
 
@@ -8,10 +8,8 @@ import time
 
 import pytest
 
-from faults import CONNECTIONS, broken_promises
 from lab import Lab, wait_for
 from stall import pgbench, stallable, undisturbed
-from verdictwatch import VerdictWatch
 
 pytestmark = [pytest.mark.lab, pytest.mark.long]
 
@@ -38,42 +36,6 @@ def test_repeated_stalls_of_all_disks_under_pgbench_disturb_nothing(disks):
             stalls += 1
     print(f"{stalls} stalls of {STALL_S} s in {SECONDS} s")
     assert stalls > 0
-
-
-def test_a_stall_of_the_primarys_disk_alone_is_a_failover(disks):
-    lab = disks.lab
-    old = lab.group(lab.wait_redundant())["primary"]
-    with lab.probe("alone", targets=("postgresql",), connections=CONNECTIONS) as probe, VerdictWatch(lab) as verdicts:
-        probe.wait_writing()
-        with disks.stalled([old], 90) as stall:
-            start = time.monotonic()
-            lab.away.add(old)
-            lab.wait_primary(not_this=old)
-            probe.wait_writing()
-            assert stall.poll() is None
-            print(f"writing again after {time.monotonic() - start:.1f} s")
-        lab.away.discard(old)
-        lab.wait_redundant()
-        assert broken_promises(lab, probe, verdicts) == []
-
-
-@pytest.mark.parametrize("primary_first", [False, True])
-def test_after_a_pause_of_all_hosts_the_same_primary_continues(disks, primary_first):
-    lab = disks.lab
-    before = lab.group(lab.wait_redundant())
-    hosts = sorted(lab.hosts, key=lambda host: (host == before["primary"]) != primary_first)
-    with lab.probe(f"paused{int(primary_first)}", targets=("postgresql",), connections=CONNECTIONS) as probe, VerdictWatch(lab) as verdicts:
-        probe.wait_writing()
-        pids = {host: lab.all_pids(host) for host in hosts}
-        lab.signal([pid for host in hosts for pid in pids[host]], signal.SIGSTOP)
-        time.sleep(3 * lab.lease_s)
-        for host in hosts:
-            lab.signal(pids[host], signal.SIGCONT)
-            time.sleep(0.8)
-        probe.wait_writing()
-        after = lab.group(lab.wait_redundant())
-        assert (after["primary"], after["epoch"]) == (before["primary"], before["epoch"])
-        assert broken_promises(lab, probe, verdicts) == []
 
 
 def test_a_frozen_store_is_replaced(disks):

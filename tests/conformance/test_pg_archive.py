@@ -84,6 +84,7 @@ def restored(p, archive):
 
 
 @pytest.mark.parametrize("command", [COPY, NEVER_TWICE])
+@pytest.mark.long
 def test_a_restore_finds_its_way_across_failovers(user, node, command):  # noqa: F811
     p, archive = archiving(user, node, command)
     began = p.fresh().timeline
@@ -200,6 +201,7 @@ def test_a_timeline_that_was_lost_with_its_primary_blocks_neither_archive_nor_re
     assert rows == 6, log
 
 
+@pytest.mark.long
 def test_a_history_that_the_archive_did_not_take_at_first_is_offered_again(user, node):  # noqa: F811
     """What looked like a refusal was an archive that could not be reached. Meanwhile it gets everything else."""
     p, archive = archiving(user, node, "case %f in 00000004.history) test -e ARCHIVE/open ;; esac && cp %p ARCHIVE/%f")
@@ -221,6 +223,7 @@ def test_a_history_that_the_archive_did_not_take_at_first_is_offered_again(user,
 
 
 @pytest.mark.parametrize("kind", [".history", ".partial"])
+@pytest.mark.long
 def test_what_a_former_primary_has_left_to_archive_does_not_block_wal(user, node, kind):  # noqa: F811
     """Its archive was away, and another primary has given it a file of that name since."""
     p, archive = archiving(user, node, NEVER_TWICE)

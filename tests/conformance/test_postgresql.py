@@ -606,7 +606,9 @@ def test_a_promotion_does_not_wait_for_a_reader_that_blocks_replay(user, node):
     reader.execute("SELECT count(*) FROM t")
     with user.connect(p) as conn:
         conn.execute("DELETE FROM t")
-        conn.execute("VACUUM t")
+        while conn.execute("SELECT pg_relation_size('t')").fetchone()[0] > 0:  # any other session's snapshot keeps the row for a moment
+            assert time.monotonic() < end
+            conn.execute("VACUUM t")
         conn.execute("CREATE TABLE after_it AS SELECT 7 AS i")
     n.wait(lambda r: r.backlog > 0)
     time.sleep(1)

@@ -4,6 +4,8 @@ import json
 import os
 import time
 
+import pytest
+
 from lab import wait_for
 from scenario import scenario
 from verification import Writer, assert_verified, change_row, fill, found, shell, state, updates, verify
@@ -23,6 +25,7 @@ def test_one_changed_row_among_a_million(group):
     assert found(result) == {(group.replicas[1], "big", "different")} and result["rows"] >= 1000000
 
 
+@pytest.mark.seconds(SOAK_S + 600)
 @scenario(layouts=("three",), empty=SAME_CODE, spoils=True)
 def test_no_false_alarm(group):
     use = group.pick(postgresql="\\c %s\n", mysql="USE %s;\n")

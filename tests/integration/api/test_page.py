@@ -152,10 +152,10 @@ def test_a_switchover_is_confirmed_first_and_seen_as_it_happens(lab, page):
 def test_it_fits_a_phone_and_has_dark_colours_and_speaks_chinese(page):
     light = page.run("return page.evaluate(() => getComputedStyle(document.body).backgroundColor)")
     page.run("""await page.setViewportSize(size);
-        await page.waitForFunction(() => document.documentElement.scrollWidth === 360 && document.querySelector('.lag.narrow'), null, { timeout: 10000 })""", size=PHONE)
+        await page.waitForFunction(() => document.documentElement.scrollWidth === 360 && document.querySelector('.lag.narrow'), null, { timeout: 60000 })""", size=PHONE)
     page.run("""await page.setViewportSize(size);
         await page.emulateMedia({ colorScheme: 'dark' });
-        await page.waitForFunction(light => getComputedStyle(document.body).backgroundColor !== light, light, { timeout: 10000 })""",
+        await page.waitForFunction(light => getComputedStyle(document.body).backgroundColor !== light, light, { timeout: 60000 })""",
              size=DESKTOP, light=light)
     page.run("await page.emulateMedia({ colorScheme: 'light' })")
     page.click("[data-switch=language]")

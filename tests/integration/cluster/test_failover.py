@@ -17,7 +17,7 @@ from ledger import Ledger, describe
 from serverdirs import PG_BIN
 from verdictwatch import read_health
 
-pytestmark = pytest.mark.lab
+pytestmark = [pytest.mark.lab, pytest.mark.timing]
 
 
 @pytest.fixture(scope="module", name="lab", params=["ipv4", pytest.param("ipv6", marks=pytest.mark.long)])

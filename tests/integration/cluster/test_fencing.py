@@ -90,6 +90,7 @@ def test_a_candidate_whose_check_fails_is_passed_over(lab):
         pass  # for the tests that follow
 
 
+@pytest.mark.long
 def test_words_in_another_encoding_cost_no_lease():
     """They ride on the heartbeats that ask for the lease of the new primary, whose hook fails with a sentence in GBK."""
     with Lab(nodes=3) as lab:

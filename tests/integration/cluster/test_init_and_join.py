@@ -83,6 +83,7 @@ def test_what_cannot_work_is_refused_with_the_flag_to_give(boot):
         assert_fails(n1, words, code, reason)
 
 
+@pytest.mark.long
 def test_a_failure_gives_the_port_back_to_the_packaged_server(boot):
     n1 = boot(1)
     n1.start_packaged_postgresql()

@@ -70,6 +70,7 @@ class Writer:
             assert not missing, "%d acknowledged rows of %s are missing" % (len(missing), target)
 
 
+@pytest.mark.long
 def test_one_node_grows_to_three_and_five_and_shrinks_to_three():
     with Lab(nodes=1, engine="postgresql") as lab:
         with Writer(lab, "grow", targets=("store", "postgresql")):
@@ -151,6 +152,7 @@ def test_a_wiped_node_never_comes_back_under_its_old_name_by_itself():
             wait_roles(lab, {"n1": "voter", "n2": "voter", "n3": "voter"})
 
 
+@pytest.mark.long
 def test_a_standby_takes_the_place_of_a_voter_that_is_gone_for_good():
     with Lab(nodes=4, engine="none") as lab:
         assert sorted(roles(lab).values()) == ["standby", "voter", "voter", "voter"]
@@ -176,6 +178,7 @@ def test_an_arbiter_comes_and_goes():
             wait_roles(lab, {"n1": "voter", "n2": "voter"})
 
 
+@pytest.mark.long
 def test_a_node_moves_to_another_address():
     with Lab(nodes=3, engine="none") as lab:
         with Writer(lab, "move"):
@@ -209,6 +212,7 @@ def test_a_rename_is_refused_with_the_way_out():
         assert set(roles(lab)) == {"n1", "n2", "n3"}
 
 
+@pytest.mark.long
 def test_changes_go_on_when_the_leader_dies_in_the_middle():
     with Lab(nodes=3, engine="none") as lab:
         with Writer(lab, "middle"):

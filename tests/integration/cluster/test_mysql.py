@@ -7,7 +7,7 @@ import pytest
 from faults import BY_NAME, CONNECTIONS, trial
 from lab import MYSQL, Lab, why_not
 
-pytestmark = pytest.mark.lab
+pytestmark = [pytest.mark.lab, pytest.mark.timing]
 
 
 @pytest.fixture(scope="module", name="lab")

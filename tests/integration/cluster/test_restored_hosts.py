@@ -92,6 +92,7 @@ def test_a_restored_primary_is_replaced_and_reported(engine):
 
 
 @pytest.mark.parametrize("engine", ENGINES)
+@pytest.mark.long
 def test_a_restored_replica_is_not_promoted_and_rolled_back_disks_wait_for_force(engine):
     with cluster(engine, nodes=2, arbiter=True) as lab:
         for host in lab.data_hosts:

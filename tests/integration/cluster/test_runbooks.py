@@ -200,6 +200,7 @@ def test_while_applications_write():
             nothing_is_missing(lab, probe)
 
 
+@pytest.mark.long
 def test_upgrade_loss_of_the_majority_and_of_everything():
     with Lab(nodes=5, engine="none") as lab:
         operator = Operator(lab)

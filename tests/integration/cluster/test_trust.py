@@ -241,6 +241,7 @@ def test_without_a_certificate_there_is_only_the_door(n1):
     assert https_json(n1, "POST", "/v1/join", "[]")[0] in (400, 429)
 
 
+@pytest.mark.long
 def test_certificates_are_renewed_while_everything_goes_on(make, n1):
     n2 = make(2)
     assert n2.join(n1.invite("n2")).returncode == 0

@@ -60,6 +60,7 @@ def test_two_labs_do_not_see_each_other():
         assert two.status()["quorum"] is True
 
 
+@pytest.mark.long
 def test_a_lab_replaces_what_a_crashed_one_left():
     with Lab(nodes=2, arbiter=True, engine="none") as lab:
         lab.crash("n1")
@@ -85,6 +86,7 @@ def test_down_cleans_up_after_an_up_that_failed(tmp_path):
     assert not os.path.exists(lab.dir)
 
 
+@pytest.mark.long
 def test_a_crashed_host_comes_back_as_a_member():
     with Lab(nodes=3, engine="none") as lab:
         lab.crash("n3")
@@ -111,6 +113,7 @@ def test_without_a_majority_nothing_is_written_and_status_says_so():
         assert lab.store_sql("SELECT count(*) FROM t") in ("0", "1")  # refused or unknown, never acknowledged
 
 
+@pytest.mark.long
 def test_a_snapshot_is_restored_and_cloned():
     with Lab(nodes=1, engine="none", profile="default") as lab:
         def rows(host):

@@ -152,6 +152,7 @@ def test_a_killed_mha_dbd_does_not_disturb_the_server(appliance):
     appliance.hears("main answers")
 
 
+@pytest.mark.long
 def test_a_hung_server_is_started_anew(appliance):
     appliance.start().up()
     hung = appliance.postmaster()
@@ -161,6 +162,7 @@ def test_a_hung_server_is_started_anew(appliance):
     assert appliance.sql("SELECT 1") == [(1,)] and not is_running(hung)
 
 
+@pytest.mark.long
 def test_a_server_that_dies_again_and_again_is_given_up(appliance):
     appliance.start().up()
     for number in range(5):

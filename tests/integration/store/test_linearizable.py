@@ -29,7 +29,7 @@ STRUCK_S = 3.0      # longer than an election takes
 SLOW_ROUNDS = 4     # with two leaders
 HUNT_ROUNDS = 30    # at most: the store without the lease usually shows it in the first one
 
-pytestmark = pytest.mark.lab
+pytestmark = [pytest.mark.lab, pytest.mark.timing]
 
 
 class Recorders:

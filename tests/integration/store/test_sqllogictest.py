@@ -153,6 +153,7 @@ class Comparison:
 
 
 @pytest.mark.seconds(MAY_TAKE_S)
+@pytest.mark.long
 def test_the_corpus_gives_what_sqlite_gives(nodes, capsys):
     total, wrong = 0, []
     for path in FILES:
