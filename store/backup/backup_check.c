@@ -24,8 +24,10 @@ int backup_db_open(void *data, size_t size, struct backup_db *ret, struct err *e
 		bytes[WRITE_VERSION_AT] = bytes[READ_VERSION_AT] = LEGACY_VERSION;
 		rc = sqlite3_deserialize(db, "main", data, (sqlite3_int64)size, (sqlite3_int64)size,
 		                         SQLITE_DESERIALIZE_READONLY);
+		/* A CHECK that reads the clock held when its row was written, and need not hold now. */
 		if (rc == SQLITE_OK)
-			rc = sqlite3_exec(db, "SELECT count(*) FROM sqlite_schema", NULL, NULL, NULL);
+			rc = sqlite3_exec(db, "PRAGMA ignore_check_constraints = ON; SELECT count(*) FROM sqlite_schema", NULL,
+			                  NULL, NULL);
 	} else if (rc == SQLITE_OK && size != 0) {
 		rc = SQLITE_NOTADB;
 	}

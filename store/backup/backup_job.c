@@ -1,5 +1,6 @@
 #include "store/backup/backup_job.h"
 
+#include "core/base/random.h"
 #include "core/base/save.h"
 #include "core/base/str.h"
 #include "store/backup/backup_check.h"
@@ -17,6 +18,7 @@
 
 #define SUFFIX    ".mhabackup"
 #define NAMES_MAX 20000
+#define EXISTS    "%s already exists: choose another name, or move the file"
 
 int backup_job_place(struct backup_job *j, const char *to, struct err *e)
 {
@@ -34,14 +36,14 @@ int backup_job_place(struct backup_job *j, const char *to, struct err *e)
 	if (!is_absolute && strchr(name, '/') != NULL)
 		return err_set(e, ERR_INVAL, "\"%s\": expected an absolute path, or a file name in %s", name, dir);
 	if ((size_t)snprintf(j->path, sizeof j->path, "%s%s%s", is_absolute ? "" : dir, is_absolute ? "" : "/", name) >=
-	    sizeof j->path - 8)
+	    sizeof j->path - 16)
 		return err_set(e, ERR_INVAL, "the path of the backup is too long");
 	j->is_in_dir = !is_absolute;
 	if (j->is_in_dir && mkdir(dir, 0700) != 0 && errno != EEXIST)
 		return err_sys(e, errno, "cannot create %s: create it with the node's user as owner (see backup in node.yaml)",
 		               dir);
 	if (access(j->path, F_OK) == 0)
-		return err_set(e, ERR_EXISTS, "%s already exists: choose another name, or move the file", j->path);
+		return err_set(e, ERR_EXISTS, EXISTS, j->path);
 	return 0;
 }
 
@@ -105,13 +107,26 @@ static void remove_old(struct backup_job *j)
 	free(names);
 }
 
+/* Another store may have taken the name meanwhile. NFS has no RENAME_NOREPLACE. */
+static int publish(const char *beside, const char *path, struct err *e)
+{
+	int rc = renameat2(AT_FDCWD, beside, AT_FDCWD, path, RENAME_NOREPLACE);
+
+	if (rc != 0 && errno == EINVAL && save_is_absent(path))
+		rc = rename(beside, path);
+	if (rc == 0)
+		return ERR_OK;
+	rc = err_sys(e, errno, "cannot rename %s", beside);
+	return access(path, F_OK) == 0 ? err_set(e, ERR_EXISTS, EXISTS, path) : rc;
+}
+
 static int finish(struct backup_job *j, const char *beside, struct err *e)
 {
 	struct stat st;
 	int rc = check_written(beside, e);
 
-	if (rc == 0 && rename(beside, j->path) != 0)
-		rc = err_sys(e, errno, "cannot rename %s", beside);
+	if (rc == 0)
+		rc = publish(beside, j->path, e);
 	if (rc != 0) {
 		(void)unlink(beside);
 		return rc;
@@ -147,11 +162,12 @@ static int64_t schema_of(const struct backup_job *j)
 void backup_job_run(struct backup_job *j)
 {
 	const void *const data[BACKUP_PARTS] = {j->data[0], j->data[1]};
-	char beside[PATH_MAX + 8];
+	char beside[PATH_MAX + 16];
+	unsigned number;
 	int rc;
 
-	snprintf(beside, sizeof beside, "%s.part", j->path);
-	(void)unlink(beside); /* of an attempt that was cut off */
+	random_fill(&number, sizeof number);
+	snprintf(beside, sizeof beside, "%s.part%u", j->path, number);
 	j->info.schema_version = schema_of(j);
 	rc = backup_keys_load(j->config, &j->info, &j->e);
 	if (rc == 0)

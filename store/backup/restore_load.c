@@ -343,6 +343,8 @@ int restore_load(const struct backup_db *from, struct dq_sync *to, struct restor
 	count_rows(&l);
 	rc = dq_sync_exec(to, "PRAGMA foreign_keys = OFF", NULL, 0, e);
 	if (rc == 0)
+		rc = dq_sync_exec(to, "PRAGMA ignore_check_constraints = ON", NULL, 0, e);
+	if (rc == 0)
 		rc = load_all(&l);
 	if (rc == 0)
 		rc = set_pragma(&l, "user_version");

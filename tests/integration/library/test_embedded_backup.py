@@ -108,6 +108,30 @@ def test_nothing_is_overwritten(db, tmp_path):
         assert again.execute("SELECT v FROM t") == [("later",)] and (tmp_path / "backup").read_bytes() == saved
 
 
+def test_of_two_stores_that_back_up_to_one_name_one_succeeds(db, tmp_path):
+    with mha.open_store("other") as other, ThreadPoolExecutor() as pool:
+        for number, store in enumerate((db, other)):
+            store.execute(f"CREATE TABLE own AS SELECT {number} AS number, randomblob(3000000)")
+        (tmp_path / "backup.part").write_text("the user's")
+        errors = [future.exception() for future in [pool.submit(store.backup, "backup") for store in (db, other)]]
+    assert sorted("already exists" in str(error) for error in errors) == [False, True]
+    mha.restore("backup", "restored")
+    with mha.open_store("restored") as restored:
+        assert restored.execute("SELECT number FROM own") == [(errors.index(None),)]
+    assert [path.read_text() for path in tmp_path.glob("backup.*")] == ["the user's"]
+
+
+def test_a_row_that_has_outlived_its_check_is_restored(db):
+    db.execute("CREATE TABLE lease (until CHECK (until > current_timestamp))")
+    db.execute("INSERT INTO lease VALUES (datetime('now', '+1 second'))")
+    wait_for("the row to expire", lambda: db.execute("SELECT 1 FROM lease WHERE until < current_timestamp"))
+    db.backup("backup")
+    mha.restore("backup", "restored")
+    with mha.open_store("restored") as restored:
+        assert restored.execute("SELECT * FROM lease") == db.execute("SELECT * FROM lease")
+        assert code_of(restored.execute, "INSERT INTO lease SELECT * FROM lease") == mha.SQL
+
+
 def test_a_bad_backup_leaves_no_store(db, tmp_path):
     db.backup("backup")
     good = (tmp_path / "backup").read_bytes()
