@@ -244,7 +244,7 @@ int embedded_backup(struct embedded *m, const char *path, struct err *e)
 	struct task t = {.run = back_up, .config = m->config, .node = m->node, .path = path, .e = e};
 	int rc;
 
-	pthread_mutex_lock(&m->lock); /* two backups may have the same path */
+	pthread_mutex_lock(&m->lock); /* each backup holds a copy of the store in memory */
 	rc = run_task(&t);
 	pthread_mutex_unlock(&m->lock);
 	return rc;
@@ -283,7 +283,7 @@ int embedded_restore(const struct config *c, const char *path, struct err *e)
 
 static int repair(struct task *t)
 {
-	struct node_disk d = {0};
+	struct node_disk d = {.may_renew_identity = true};
 	int rc = node_disk_open(&d, t->config, t->e);
 
 	if (rc == 0 && node_disk_has_peers(&d))

@@ -10,7 +10,7 @@
 #include "store/client/process.h"
 #include "store/client/supervise.h"
 #include "store/dq/net.h"
-#include "store/node/node_identity.h"
+#include "store/node/node_disk.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -41,7 +41,7 @@ static void apply_log_option(void)
 	log_limit(is_logging ? LOG_LEVEL_INFO : LOG_LEVEL_NONE);
 }
 
-/* The identity on the disk, or that of a directory to be filled. */
+/* The identity on the disk, or that of a directory to be filled or repaired. Opening the store reports a damaged one. */
 static int read_identity(const char *directory, struct identity *ret, struct err *e)
 {
 	char path[PATH_MAX + 32];
@@ -49,7 +49,7 @@ static int read_identity(const char *directory, struct identity *ret, struct err
 
 	snprintf(path, sizeof path, "%s/store/node.json", directory);
 	rc = identity_load(path, ret, e);
-	if (rc != ERR_NOTFOUND)
+	if (rc != ERR_NOTFOUND && rc != ERR_INVAL)
 		return rc;
 	memset(ret, 0, sizeof *ret);
 	str_copy(ret->name, sizeof ret->name, STANDARD_NAME);
@@ -255,7 +255,7 @@ int mha_restore(const char *file, const char *directory)
 
 int mha_repair(const char *directory, int apply, char **ret_report)
 {
-	char path[PATH_MAX], state_dir[PATH_MAX];
+	char state_dir[PATH_MAX];
 	struct buf report = {0};
 	struct config *c = NULL;
 	struct err e = ERR_INIT;
@@ -265,9 +265,8 @@ int mha_repair(const char *directory, int apply, char **ret_report)
 		return rc;
 	if (directory == NULL || ret_report == NULL)
 		return fail(MHA_EINVAL, "mha_repair requires a directory and a place for its report");
-	snprintf(path, sizeof path, "%s/store/node.json", directory);
-	if (eaccess(path, F_OK) != 0 && errno == ENOENT)
-		return fail(MHA_ENOTFOUND, "%s contains no store: store/node.json is missing", directory);
+	if (node_disk_require_store(directory, &e) != 0)
+		return fail_err(&e);
 	rc = find_directory(directory, state_dir);
 	if (rc != MHA_OK)
 		return rc;

@@ -247,6 +247,8 @@ static int start_node(struct node *n, uv_loop_t *loop, const struct config *c, s
 
 	n->loop = loop;
 	rc = node_disk_open(&n->disk, c, e);
+	if (n->is_alone && (rc == ERR_INVAL || rc == ERR_REFUSED) && n->disk.identity.id == 0 && node_disk_has_data(&n->disk))
+		(void)err_wrap(e, "the store is damaged; mha_repair() or `mhad repair --directory` can keep its rows");
 	if (rc == 0 && n->is_alone)
 		rc = settle_alone(n, e);
 	if (rc == 0) {

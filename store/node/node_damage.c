@@ -104,17 +104,21 @@ static int replace_data(struct node_disk *d, const struct node_check *c, const c
 		node_disk_drop_copy(aside);
 		return rc;
 	}
-	return save_sync_parent(aside, e);
+	rc = save_sync_parent(aside, e);
+	return rc == 0 && d->is_identity_lost ? node_disk_save(d, e) : rc;
 }
 
 static int repair(struct node_disk *d, const struct node_check *c, bool is_applied, struct buf *report, struct err *e)
 {
+	const char *damage = node_check_damage(c);
 	char aside[PATH_MAX];
 
-	buf_printf(report, "%s is damaged: %s.\n", d->data_dir, node_check_damage(c));
+	if (damage == NULL)
+		damage = "its node.json is missing or invalid, and is created again";
+	buf_printf(report, "%s is damaged: %s.\n", d->data_dir, damage);
 	if (!node_check_describe(c, report))
 		return err_set(e, ERR_IO, "no data in %s can be saved: restore the store from a backup; %s", d->data_dir,
-		               node_check_damage(c));
+		               damage);
 	if (!find_free_name(d, aside))
 		return err_set(e, ERR_IO, "the store is damaged again: check the disk, then move %s/raft.damaged.* away",
 		               d->dir);
@@ -129,7 +133,7 @@ int node_damage_repair(struct node_disk *d, bool is_applied, struct buf *report,
 
 	if (rc != 0)
 		return rc;
-	if (node_check_damage(c) != NULL)
+	if (node_check_damage(c) != NULL || d->is_identity_lost)
 		rc = repair(d, c, is_applied, report, e);
 	node_check_free(c);
 	return rc;

@@ -2,6 +2,7 @@
 #include "core/base/file.h"
 #include "core/base/save.h"
 #include "core/base/str.h"
+#include "core/base/uuid.h"
 #include "store/dq/net.h"
 #include "store/node/node_disk.h"
 #include "store/node/node_dqlite.h"
@@ -215,6 +216,27 @@ static int create_identity(struct node_disk *d, const char *address, struct err 
 	return rc;
 }
 
+static bool has_roster(const struct config *c)
+{
+	struct roster *r = mem_alloc(sizeof *r);
+	int rc = roster_load(c, r, NULL);
+
+	free(r);
+	return rc != ERR_NOTFOUND;
+}
+
+/* No other node knows an embedded store's identity, so any will do. */
+static int renew_identity(struct node_disk *d, const char *address, struct err *e)
+{
+	int rc = identity_create(d->config->node, address, &d->identity, e);
+
+	d->identity.state = IDENTITY_EMBEDDED;
+	str_copy(d->identity.profile, sizeof d->identity.profile, d->config->profile);
+	uuid_make(d->identity.cluster_uuid);
+	d->is_identity_lost = true;
+	return rc;
+}
+
 static int read_identity(struct node_disk *d, struct err *e)
 {
 	char address[NET_ADDRESS_CAP];
@@ -223,6 +245,8 @@ static int read_identity(struct node_disk *d, struct err *e)
 	if (rc == 0)
 		rc = identity_load(d->identity_path, &d->identity, e);
 	net_format(d->config->address, d->config->ports.raft, address);
+	if ((rc == ERR_NOTFOUND || rc == ERR_INVAL) && d->may_renew_identity && node_disk_has_data(d) && !has_roster(d->config))
+		return renew_identity(d, address, e);
 	if (rc == ERR_NOTFOUND)
 		return create_identity(d, address, e);
 	if (rc == 0)
@@ -242,6 +266,20 @@ bool node_disk_has_data(const struct node_disk *d)
 }
 
 /* --- opening --- */
+
+int node_disk_require_store(const char *state_dir, struct err *e)
+{
+	char path[PATH_MAX + 32];
+	bool is_data_there;
+
+	snprintf(path, sizeof path, "%s/store/raft", state_dir);
+	if (find_data(path, &is_data_there, e) != 0)
+		return ERR_IO;
+	snprintf(path, sizeof path, "%s/store/node.json", state_dir);
+	if (!is_data_there && save_is_absent(path))
+		return err_set(e, ERR_NOTFOUND, "%s contains no store: store/node.json is missing", state_dir);
+	return 0;
+}
 
 int node_disk_open(struct node_disk *d, const struct config *c, struct err *e)
 {

@@ -15,12 +15,17 @@ struct node_disk {
 	struct identity identity;
 	char dir[PATH_MAX - 64], data_dir[PATH_MAX], identity_path[PATH_MAX], marks_path[PATH_MAX];
 	int lock_fd;
+	bool may_renew_identity; /* input: this is the repair of an embedded store */
+	bool is_identity_lost;   /* node.json is missing or damaged, and `identity` is a new one that is not saved yet */
 };
 
 /* Creates directories and identity where they are missing, takes the lock, settles what an interrupted start left behind. After
  * a failure node_disk_close is still due. Each error names the file and the way out (node.h lists them). */
 int node_disk_open(struct node_disk *d, const struct config *c, struct err *e) MUST_USE;
 void node_disk_close(struct node_disk *d);
+
+/* ERR_NOTFOUND if node_disk_open would create a new store in state_dir. */
+int node_disk_require_store(const char *state_dir, struct err *e) MUST_USE;
 
 int node_disk_save(struct node_disk *d, struct err *e) MUST_USE; /* the identity, as it stands in d */
 bool node_disk_has_data(const struct node_disk *d);

@@ -85,6 +85,16 @@ static int take_state(json_t *root, struct identity *id, struct err *e)
 	return err_set(e, ERR_INVAL, "\"state\" is not one of fresh, initialising, joining, member, embedded");
 }
 
+/* Version 0.1 wrote no checksum. */
+static int check_id_sum(const json_t *root, const char *id_text, struct err *e)
+{
+	const json_t *sum = json_object_get(root, "id_checksum");
+
+	if (sum == NULL || json_integer_value(sum) == str_hash(id_text, strlen(id_text)))
+		return 0;
+	return err_set(e, ERR_INVAL, "\"id\" does not match its checksum");
+}
+
 static int take_all(json_t *root, struct identity *id, struct err *e)
 {
 	char id_text[24];
@@ -95,6 +105,8 @@ static int take_all(json_t *root, struct identity *id, struct err *e)
 		rc = object_copy(root, "id", id_text, sizeof id_text, e);
 	if (rc == 0)
 		rc = check_id(id_text, &id->id, e);
+	if (rc == 0)
+		rc = check_id_sum(root, id_text, e);
 	if (rc == 0)
 		rc = object_copy(root, "cluster", id->cluster, sizeof id->cluster, e);
 	if (rc == 0)
@@ -152,6 +164,7 @@ static char *render(const struct identity *id)
 	root = json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s}", "name", id->name, "id", id_text, "cluster", id->cluster,
 	                 "cluster_uuid", id->cluster_uuid, "profile", id->profile, "address", id->address, "state",
 	                 state_names[id->state]);
+	json_object_set_new(root, "id_checksum", json_integer(str_hash(id_text, strlen(id_text))));
 	text = root != NULL ? json_dumps(root, JSON_INDENT(1)) : NULL;
 	json_decref(root);
 	return text;

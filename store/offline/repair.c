@@ -54,19 +54,6 @@ static int parse(int argc, char **argv, struct request *r)
 	return -1;
 }
 
-/* Opening a directory would create a store in it. */
-static int find_store(const char *state_dir, struct identity *ret, struct err *e)
-{
-	char path[PATH_MAX + 32];
-	int rc;
-
-	snprintf(path, sizeof path, "%s/store/node.json", state_dir);
-	rc = identity_load(path, ret, e);
-	if (rc == ERR_NOTFOUND)
-		return err_set(e, ERR_NOTFOUND, "%s contains no store: store/node.json is missing", state_dir);
-	return rc;
-}
-
 /* The application must be able to open the repaired files. */
 static int become_owner(const char *state_dir, struct err *e)
 {
@@ -83,17 +70,18 @@ static int become_owner(const char *state_dir, struct err *e)
 
 static int open_embedded(const char *directory, struct config **ret_config, struct node_disk *d, struct err *e)
 {
-	char state_dir[PATH_MAX], *text;
-	struct identity id;
+	char state_dir[PATH_MAX], path[PATH_MAX + 32], *text;
+	struct identity id = {.name = "embedded"};
 	json_t *yaml;
 	int rc;
 
 	if (realpath(directory, state_dir) == NULL)
 		return err_sys(e, errno, "cannot open %s", directory);
-	rc = find_store(state_dir, &id, e);
+	rc = node_disk_require_store(state_dir, e);
 	if (rc != 0)
 		return rc;
-	if (id.state != IDENTITY_EMBEDDED)
+	snprintf(path, sizeof path, "%s/store/node.json", state_dir);
+	if (identity_load(path, &id, e) == 0 && id.state != IDENTITY_EMBEDDED)
 		return err_set(e, ERR_REFUSED, "%s belongs to node \"%s\": pass its node.yaml with --config", state_dir,
 		               id.name);
 	yaml = json_pack("{s:s, s:s, s:s, s:s}", "cluster", "embedded", "node", id.name, "address", "127.0.0.1", "state_dir",
@@ -106,16 +94,16 @@ static int open_embedded(const char *directory, struct config **ret_config, stru
 	free(text);
 	if (rc == 0)
 		rc = become_owner(state_dir, e);
+	d->may_renew_identity = true;
 	return rc == 0 ? node_disk_open(d, *ret_config, e) : rc;
 }
 
 static int open_node(const char *path, struct config **ret_config, struct node_disk *d, struct err *e)
 {
-	struct identity id;
 	int rc = config_load(path, ret_config, e);
 
 	if (rc == 0)
-		rc = find_store((*ret_config)->state_dir, &id, e);
+		rc = node_disk_require_store((*ret_config)->state_dir, e);
 	return rc == 0 ? offline_open(d, *ret_config, e) : rc;
 }
 

@@ -133,6 +133,21 @@ def test_sweep(original, raft, kind, sample):
     print(f"\n{kind}: {expected} after {dict(counts)}")
 
 
+@pytest.mark.parametrize("damage", ["id", "empty", "missing"])
+def test_a_repair_replaces_a_damaged_identity_and_keeps_all_rows(raft, damage):
+    path = raft.with_name("node.json")
+    if damage == "id":
+        text = bytearray(path.read_bytes())
+        text[text.index(b'"id"') + 12] ^= 1
+        path.write_bytes(text)
+    elif damage == "empty":
+        path.write_text("")
+    else:
+        path.unlink()
+    assert outcome(raft) == DAMAGED
+    assert repaired(raft) == ROWS
+
+
 def test_a_torn_write_is_dropped(raft):
     path = open_segments(raft)[0]
     start, end, _ = batches(path)[-1]
