@@ -72,8 +72,17 @@ static const char *explain(struct buf *b)
 		buf_printf(b, "; node %s: %s", node_name(i), store->detail);
 		return "no leader is elected while that could lose writes: start all voters";
 	}
-	return 2 * heard > all ? "a quorum is available and an election takes a few seconds: try again"
-	                       : "no quorum: start the unreachable nodes or fix the network";
+	if (2 * heard <= all)
+		return "no quorum: start the unreachable nodes or fix the network";
+	for (i = 0; i < (int)this_node->config->nodes_count; i++) {
+		const struct store_state *store = heartbeats_store(i);
+
+		if (!is_heard(i) || (strcmp(store->name, "down") != 0 && strncmp(store->name, "disk_", strlen("disk_")) != 0))
+			continue;
+		buf_printf(b, "; node %s: %s", node_name(i), store->detail);
+		return "an election needs a majority of working stores: `mha-shell cluster status` shows each node";
+	}
+	return "a quorum is available and an election takes a few seconds: try again";
 }
 
 /* --- what is known all the same --- */
