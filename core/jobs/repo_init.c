@@ -7,6 +7,7 @@
 #include "core/crypto/repository.h"
 #include "core/host/nodes.h"
 #include "core/jobs/repo.h"
+#include "core/jobs/repo_jobs.h"
 #include "core/jobs/repo_ticket.h"
 #include "core/leader/leadership.h"
 #include "core/node/node.h"
@@ -126,6 +127,12 @@ static void end_step(void)
 
 static void finish(struct err *e)
 {
+	struct repo_subject *s;
+
+	/* New backups follow, and those under the old settings would be in their way. */
+	for (size_t i = 0; e->code == ERR_OK && (s = repo_subject_at(i)) != NULL; i++)
+		if (strcmp(object_text(repo_job(s), "kind"), "backup") == 0)
+			(void)!repo_jobs_cancel(s, NULL);
 	end_step();
 	init.cb(init.arg, init.settings, e);
 	json_decref(init.settings);
