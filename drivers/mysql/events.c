@@ -171,6 +171,26 @@ static int resume_one(struct driver_ctx *ctx, MYSQL *conn, MYSQL_ROW event, cons
 	return rc == ERR_SQL ? ERR_OK : rc;
 }
 
+/* A dump of the mysql database reaches a MariaDB replica as rows of mysql.event, which its scheduler does not notice. */
+static int schedule_enabled(struct driver_ctx *ctx, struct err *e)
+{
+	MYSQL_RES *events = NULL;
+	MYSQL *conn = NULL;
+	MYSQL_ROW row;
+	int rc = open_list(ctx, "= 'ENABLED'", &conn, &events, e);
+
+	while (rc == ERR_OK && (row = mysql_fetch_row(events)) != NULL) {
+		rc = alter(conn, row, "ENABLE", e);
+		if (rc == ERR_SQL) {
+			driver_note(ctx, rc, "event %.60s stays disabled: %s", row[COLUMN_NAME], e->text);
+			rc = ERR_OK;
+		}
+	}
+	mysql_free_result(events);
+	mysql_close(conn);
+	return rc;
+}
+
 /* Not while read_only is set: MySQL would refuse it. */
 int events_resume(struct driver_ctx *ctx, struct err *e)
 {
@@ -185,6 +205,8 @@ int events_resume(struct driver_ctx *ctx, struct err *e)
 	if (!file_exists(record_path(ctx, path)))
 		return ERR_OK;
 	if ((rc = my_query_number(ctx, my_of(ctx)->f->is_fenced, &is_read_only, e)) != ERR_OK || is_read_only != 0)
+		return rc;
+	if (my_of(ctx)->f->is_mariadb && (rc = schedule_enabled(ctx, e)) != ERR_OK)
 		return rc;
 	if ((rc = file_read_tail(path, RECORD_MAX, &record, e)) == ERR_OK)
 		rc = open_list(ctx, "LIKE '%SIDE_DISABLED'", &conn, &events, e);

@@ -133,12 +133,31 @@ static int check_unchanged(const struct setting *s, struct err *e)
 	return rc;
 }
 
-/* MariaDB has no data dictionary that would record it. */
+/* MariaDB has no data dictionary that would record it. It starts, and no longer finds names with capitals. */
 static int check_name_case(const struct setting *s, struct err *e)
 {
-	if (my_flavour_of(s->ctx->inst->engine)->is_mariadb)
+	static const char sql[] = "SELECT CONCAT(table_schema, '.', table_name) AS n FROM information_schema.tables WHERE "
+	                          "@@lower_case_table_names = 0 AND table_schema <> 'information_schema' HAVING BINARY n <> "
+	                          "LOWER(n) LIMIT 1";
+	struct buf name = {0};
+	int rc;
+
+	if (!my_flavour_of(s->ctx->inst->engine)->is_mariadb)
+		return check_unchanged(s, e);
+	if (s->server == NULL || check_off(s, NULL) == ERR_OK)
 		return ERR_OK;
-	return check_unchanged(s, e);
+	rc = my_text(s->server, sql, MY_STATEMENT_MS, &name, e);
+	if (name.len > 0)
+		rc = err_set(e, ERR_INVAL, "the table %s would no longer be found: rename it to lower case first", name.data);
+	buf_done(&name);
+	return rc;
+}
+
+static int check_tls_version(const struct setting *s, struct err *e)
+{
+	if (strcasestr(s->value, "TLSv1.2") != NULL || strcasestr(s->value, "TLSv1.3") != NULL)
+		return ERR_OK;
+	return err_set(e, ERR_INVAL, "replication needs TLSv1.2 or TLSv1.3");
 }
 
 /* Each file of the system tablespace is written NAME:SIZE. InnoDB refuses a first file of another size, unless it may grow. */
@@ -195,6 +214,7 @@ static const struct {
         {"skip_innodb", check_off, NULL},
         {"innodb_read_only", check_off, NULL},
         {"innodb_force_recovery", check_off, NULL},
+        {"tls_version", check_tls_version, NULL},
         {"init_file", check_readable, NULL},
         {"log_error", check_writable, NULL},
         {"tmpdir", check_directories, NULL},

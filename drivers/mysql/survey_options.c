@@ -215,6 +215,21 @@ static int add_key_caches(MYSQL *conn, struct found_options *f, struct err *e)
 	return rc;
 }
 
+/* SET GLOBAL of either changes both, but only that one is reported as changed. */
+static int add_character_set(MYSQL *conn, struct found_options *f, struct err *e)
+{
+	MYSQL_RES *r = NULL;
+	MYSQL_ROW row;
+	int rc = my_run(conn, "SELECT @@global.character_set_server, @@global.collation_server", LIMIT_MS, &r, e);
+
+	if (rc == ERR_OK && (row = mysql_fetch_row(r)) != NULL) {
+		add(f, "character_set_server", row[0]);
+		add(f, "collation_server", row[1]);
+	}
+	mysql_free_result(r);
+	return rc;
+}
+
 int found_add_running(struct driver_ctx *ctx, MYSQL *conn, struct found_options *f, struct err *e)
 {
 	static const char mariadb[] = "SELECT LOWER(variable_name), global_value, global_value_origin = 'SQL' FROM "
@@ -232,7 +247,9 @@ int found_add_running(struct driver_ctx *ctx, MYSQL *conn, struct found_options 
 
 		if (row[1] == NULL || fnmatch(NOT_SETTINGS, name, FNM_EXTMATCH) == 0)
 			continue;
-		if (known == NULL || (row[2][0] == '1' && strcmp(known, row[1]) != 0))
+		if (row[2][0] == '1' && fnmatch("@(character_set|collation)_server", name, FNM_EXTMATCH) == 0)
+			rc = add_character_set(conn, f, e);
+		else if (known == NULL || (row[2][0] == '1' && strcmp(known, row[1]) != 0))
 			add(f, name, row[1])->is_variable = true;
 	}
 	mysql_free_result(r);

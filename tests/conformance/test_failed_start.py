@@ -13,7 +13,7 @@ IO, CONFIG_ERROR = 3, 13
 MYSQL = {"innodb_page_size = '4K'": "created with 16384", "innodb_data_file_path = 'ibdata1:1G:autoextend'": "ibdata1 has",
          "default_time_zone = 'Nowhere'": "Nowhere", "default_storage_engine = 'nothing'": "nothing", "innodb_buffer_pool_size = '100T'": "memory",
          "innodb_read_only = 'ON'": "write", "log_error = '/nowhere/log'": "/nowhere", "tmpdir = '/nowhere'": "/nowhere",
-         "innodb_temp_data_file_path = 'x'": "InnoDB"}
+         "innodb_temp_data_file_path = 'x'": "InnoDB", "tls_version = 'TLSv1.1'": "replication needs"}
 REFUSED = {"postgresql": {"shared_buffers = '8000GB'": "shared memory", "ssl = 'on'; ssl_cert_file = 'nothing.crt'": "nothing.crt",
                           "logging_collector = 'on'; log_directory = '/nowhere/log'": "/nowhere/log",
                           "logging_collector = 'on'; unix_socket_group = 'nothing'": "Unix-domain",

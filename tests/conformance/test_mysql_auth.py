@@ -119,3 +119,24 @@ def test_scheduled_events_run_on_the_primary_only_and_keep_their_status(user, no
     p.wait(lambda r: run(p, "SELECT DISTINCT node FROM app.t WHERE i > %d + 4 ORDER BY 1" % last) == (("cloned",), ("later",)))
     assert not any(event[2] == "ENABLED" for event in events_of(p)) and p.fresh().is_receiving
     assert not run(n, "SELECT 1 FROM app.t WHERE node = 'off'")
+
+
+@pytest.mark.parametrize("user", ["mariadb"], indirect=True)
+def test_an_event_that_arrived_with_a_dump_runs_after_a_promotion(user, node):  # noqa: F811
+    for number in (1, 2):
+        node(number, settings=ENGINES[user.engine]["settings"] + ["event_scheduler=ON"])
+    p = primary(node)
+    user.write(p)
+    n = replica_of(p, node, 2)
+    with admin(p) as conn, conn.cursor() as c:
+        c.execute("CREATE EVENT app.tick ON SCHEDULE EVERY 1 SECOND DO INSERT INTO app.t (node) VALUES ('tick')")
+        c.execute("SELECT * FROM mysql.event")
+        dumped = c.fetchone()
+        c.execute("DROP EVENT app.tick")
+        c.execute("INSERT INTO mysql.event VALUES %s", [dumped])
+    n.wait(lambda r: os.path.exists(n.data + "/mha.events") and [event[2] for event in events_of(n)] == ["ENABLED"])
+    p.do(STOP, mode=FAST)
+    n.do(DETACH)
+    n.promote(2)
+    before = run(n, "SELECT COUNT(*) FROM app.t")
+    n.wait(lambda r: run(n, "SELECT COUNT(*) FROM app.t") != before, seconds=30)

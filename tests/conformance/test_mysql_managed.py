@@ -187,3 +187,12 @@ def test_long_statements_and_locks_hold_up_no_switchover(user, node):  # noqa: F
         n.do(DETACH)
         n.promote(2)
     assert run(n, "SELECT node FROM app.t") == (("n1",), ("n1",))
+
+
+@pytest.mark.parametrize("user", ["mariadb"], indirect=True)
+def test_lower_case_table_names_is_refused_if_it_would_hide_a_table(user, node):  # noqa: F811
+    p = primary(node)
+    user.write(p)
+    assert try_document(p, "all set lower_case_table_names = '1'").rc == 0
+    run(p, "CREATE TABLE app.Orders (i int)")
+    assert b"app.Orders would no longer be found" in try_document(p, "all set lower_case_table_names = '1'").text
