@@ -3,6 +3,7 @@
 #include "drivers/common/document.h"
 #include "drivers/common/file.h"
 #include "drivers/postgresql/certificate.h"
+#include "drivers/postgresql/conf_file.h"
 #include "drivers/postgresql/hba.h"
 #include "drivers/postgresql/pg.h"
 
@@ -216,6 +217,21 @@ static void tell_needed(const struct driver_ctx *ctx, struct dbd_report *ret)
 	buf_done(&b);
 }
 
+static void report_override(const struct driver_ctx *ctx, struct dbd_report *ret)
+{
+	char path[DRIVER_PATH_SIZE];
+	struct buf group = {0}, altered = {0};
+
+	pg_conf_add_auto(&altered, ctx);
+	pg_conf_add_file(&group, driver_path(ctx, PG_GROUP_CONF, path));
+	for (const char *name = NULL; ret->config_text[0] == '\0' && (name = pg_conf_next(&altered, name)) != NULL;)
+		if (pg_conf_get(&group, name) != NULL && !pg_conf_is(&altered, name, pg_conf_get(&group, name)))
+			snprintf(ret->config_text, sizeof ret->config_text,
+			         "ALTER SYSTEM overrides the group's %.40s: reset it on this node", name);
+	buf_done(&group);
+	buf_done(&altered);
+}
+
 /* Everything that depends on the document or on replication_auth. */
 static int apply(struct driver_ctx *ctx, const char *mark, struct err *e)
 {
@@ -263,6 +279,7 @@ static int configure_running(struct driver_ctx *ctx, struct dbd_report *ret, str
 	ret->config_version = strtoull(mark, NULL, 10);
 	if (!ret->is_restart_pending)
 		tell_needed(ctx, ret);
+	report_override(ctx, ret);
 	return pg_logical_keep(ctx, is_standby, ret, e);
 }
 

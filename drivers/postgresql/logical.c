@@ -6,6 +6,7 @@
 #include "drivers/common/epoch.h"
 #include "drivers/common/file.h"
 #include "drivers/postgresql/group_conf.h"
+#include "drivers/postgresql/conf_file.h"
 #include "drivers/postgresql/pg.h"
 
 #include <inttypes.h>
@@ -233,6 +234,21 @@ static int try_one(struct driver_ctx *ctx, const struct pg_slot *s, struct err *
 	               strcmp(missing, "plugin") == 0 ? s->plugin : s->database);
 }
 
+static bool stays_logical(const struct driver_ctx *ctx, const char *document)
+{
+	struct buf own = {0};
+	bool is_logical;
+
+	if (strstr(document, " set wal_level = 'logical'\n") != NULL)
+		return true;
+	if (strstr(document, " set wal_level = ") == NULL)
+		pg_conf_add_user(&own, ctx);
+	pg_conf_add_auto(&own, ctx);
+	is_logical = pg_conf_is(&own, "wal_level", "logical");
+	buf_done(&own);
+	return is_logical;
+}
+
 int pg_logical_try(struct driver_ctx *ctx, const char *text, struct err *e)
 {
 	struct pg_slots wanted;
@@ -243,7 +259,7 @@ int pg_logical_try(struct driver_ctx *ctx, const char *text, struct err *e)
 	pg_logical_want(text, &wanted);
 	for (i = 0; rc == ERR_OK && i < wanted.count; i++)
 		rc = try_one(ctx, &wanted.slot[i], e);
-	if (rc != ERR_OK || strstr(text, " set wal_level = 'logical'\n") != NULL)
+	if (rc != ERR_OK || stays_logical(ctx, text))
 		return rc;
 	/* No server starts with such a slot and less than wal_level=logical. */
 	rc = pg_query_text(ctx, "SELECT coalesce(min(slot_name), '') FROM pg_replication_slots WHERE slot_type = 'logical'",

@@ -85,7 +85,11 @@ static void add_managed(const struct driver_ctx *ctx, const struct buf *user, st
 		add_line(b, fixed[i][0], fixed[i][1]);
 	add_line(b, "synchronous_commit", pg_conf_is(user, "synchronous_commit", "remote_apply") ? "remote_apply" : "on");
 	buf_printf(b, "port = %u\n", ctx->inst->port);
-	add_line(b, "data_directory", ctx->inst->data_dir); /* that of postgresql.conf may be another node's */
+	/* A reload compares the text with the server's own spelling, and would report a pending restart. */
+	str_copy(path, sizeof path, ctx->inst->data_dir);
+	for (size_t len = strlen(path); len > 1 && path[len - 1] == '/'; len--)
+		path[len - 1] = '\0';
+	add_line(b, "data_directory", path); /* that of postgresql.conf may be another node's */
 	add_line(b, "unix_socket_directories", ctx->socket_dir);
 	add_line(b, "hba_file", driver_path(ctx, PG_HBA, path));
 	add_line(b, "include", driver_path(ctx, PG_ROLE_CONF, path));
