@@ -105,6 +105,8 @@ int adoption_plan(struct plan *p, json_t *instance, struct err *e)
 	pid_t pid;
 	int rc;
 
+	/* The database may already have an account with the default name, whose password and privileges must not change. */
+	json_object_set_new(instance, "replication_user", json_string("mha_replicator"));
 	if (has_service)
 		packaged_add_environment(&service, variables);
 	request = make_request(p, instance, variables);

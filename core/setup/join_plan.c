@@ -141,7 +141,7 @@ static int examine_data(struct plan *p, const char *dir, struct err *e)
  * settings that is named after its engine, with which it was recorded. */
 static bool has_template(const json_t *layout, const json_t *listed)
 {
-	static const char *const keys[] = {"settings", "hba", "environment", "required_paths"};
+	static const char *const keys[] = {"settings", "hba", "environment", "required_paths", "replication_user"};
 	const json_t *template = object_find(json_object_get(layout, "engines"), "name", object_text(listed, "engine"));
 
 	for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)

@@ -29,7 +29,7 @@ END
     options = "SELECT current_setting('timezone'), current_setting('work_mem')", ("Asia/Shanghai", "7MB")
     close_log = ["SELECT pg_walfile_name(pg_switch_wal())"]
     export = "COPY (SELECT 42) TO '%s'"
-    leftovers = "SELECT slot_name FROM pg_replication_slots UNION SELECT rolname FROM pg_roles WHERE rolname = 'replicator'"
+    leftovers = "SELECT slot_name FROM pg_replication_slots UNION SELECT rolname FROM pg_roles WHERE rolname ~ 'replicator'"
 
     @staticmethod
     def connect(address):

@@ -33,6 +33,7 @@ def test_a_debian_cluster_keeps_its_settings_on_both_hosts(boot):
         cat >../site.conf <<'END'
 TimeZone 'Asia/Shanghai'
 full_page_writes = off
+wal_level = logical
 archive_mode = on
 archive_command = 'test "$VAULT" = "a b" && cp %p /var/lib/postgresql/archive/%f'
 END
@@ -44,6 +45,7 @@ END
         pg_ctlcluster $version main start""")
     etc, data = sh(n1, "echo /etc/postgresql/*/main /var/lib/postgresql/*/main").split()
     for statement in ("CREATE ROLE app LOGIN SUPERUSER", "CREATE TABLESPACE s LOCATION '/srv/space'", "CREATE TABLE t TABLESPACE s AS SELECT 42",
+                      "CREATE ROLE replicator LOGIN", "SELECT pg_create_logical_replication_slot('cdc', 'pgoutput')",
                       "ALTER SYSTEM SET temp_buffers = '5MB'", "ALTER SYSTEM SET lock_timeout = '77s'", "SELECT pg_reload_conf()"):
         sql(n1, statement)
     question = ("SELECT string_agg(current_setting(n), ' '), (TABLE t), (SELECT sys_name FROM pg_ident_file_mappings), "
@@ -61,7 +63,10 @@ END
     assert_fails(n1, (*POSTGRESQL, "--data-dir", data, "--dry-run"), 0, "full_page_writes", "Unix socket")
     assert sql(n1, "SELECT pg_postmaster_start_time()") == started
 
-    said = n1.run(*POSTGRESQL, "--data-dir", data)
+    said = n1.run(*POSTGRESQL, "--data-dir", data + "/")
+    n1.run("mha-shell", "-y", "group", "edit-config", "main", "--set", "lock_timeout=5s")
+    wait_for("the warning", lambda: "ALTER SYSTEM overrides the group's lock_timeout" in n1.run("mha-shell", "cluster", "status", check=False), every=0.5)
+    assert sql(n1, "SELECT rolreplication FROM pg_roles WHERE rolname = 'replicator'", *MANAGED) == "f"
     join = ("mhad", "join", TOKEN.search(said)[1], "--stop-existing")
     assert " ".join(join) in said and "a b" not in said
     assert n2.run("psql", "-XAtq", f"host={VIP} port=5440 user=app dbname=postgres", "-c", question) == answer
@@ -130,6 +135,8 @@ datadir = /srv/db/data
 socket = /run/mysqld/mysqld.sock
 lower-case-table-names = 1
 max_connections = 55
+collation_server = utf8mb4_bin
+character_set_server = utf8mb4
 log_bin = /srv/logs/own-bin
 slow_query_log_file = /srv/db/data/slow.log
 sync_binlog = 0
@@ -150,14 +157,14 @@ END
     wait_for("the server", lambda: n1.call("mariadb", "-e", "DO 1").returncode == 0)
     n1.run("mariadb", "-e", "CREATE USER joe@two.test IDENTIFIED BY 'pw'; CREATE DATABASE d; GRANT ALL ON d.* TO joe@two.test; "
            "CREATE TABLE d.Orders (i int PRIMARY KEY) DATA DIRECTORY '/srv/space'; INSERT INTO d.Orders VALUES (1); "
-           "SET GLOBAL group_concat_max_len = 4444 /*M! , GLOBAL hot.key_buffer_size = 1048576 */; "
+           "SET GLOBAL character_set_server = latin1; SET GLOBAL group_concat_max_len = 4444 /*M! , GLOBAL hot.key_buffer_size = 1048576 */; "
            f"SET {'PERSIST' if is_mysql else 'GLOBAL'} default_week_format = 3")
 
     def ask(address):
         return n2.run("mariadb", "--ssl" if is_mysql else "--skip-ssl", "-h", address, "-P3310", "-ujoe", "-ppw", "d", "-Ne",
                       "SELECT count(*), from_unixtime(86400), @a, @@max_connections, @@wait_timeout, @@div_precision_increment, "
-                      "@@group_concat_max_len, @@default_week_format, @@log_bin_basename FROM ORDERS").split("\t")
-    answer = ["1", "1970-01-02 08:00:00", 'x # "y', "66", "28800", "7", "4444", "3", "/srv/logs/own-bin"]
+                      "@@group_concat_max_len, @@default_week_format, @@log_bin_basename, @@collation_server FROM ORDERS").split("\t")
+    answer = ["1", "1970-01-02 08:00:00", 'x # "y', "66", "28800", "7", "4444", "3", "/srv/logs/own-bin", "latin1_swedish_ci"]
     assert ask("n1") == answer
 
     init = (*INIT, "--vip", VIP, "--engine", engine, "--bin-dir", server.rpartition("/")[0], "--data-dir", "/srv/db/data")
