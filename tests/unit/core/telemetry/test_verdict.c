@@ -539,6 +539,7 @@ static void a_majority_of_full_disks_is_not_called_one_failure_away(void **state
 	assert_int_equal(h.count, 3);
 	assert_non_null(strstr(h.findings[2].text, "the stores of 2 of 3 voters have problems"));
 	health_done(&h);
+	end();
 }
 
 static void a_failed_store_costs_the_groups_their_tolerance(void **state)
