@@ -2,10 +2,12 @@
 
 #include "core/base/clock.h"
 #include "core/base/str.h"
+#include "core/sql/token.h"
 #include "store/db/quick.h"
 #include "store/db/quick_write.h"
 #include "store/db/read_log.h"
 #include "store/db/yield.h"
+#include "store/dq/names.h"
 #include "store/shim/interrupt.h"
 
 #include <assert.h>
@@ -45,6 +47,7 @@ struct tx {
 	struct reader_job *pin, *job; /* that takes the snapshot; that runs the client's statement on it */
 	uint64_t schema_changes;      /* of the writer, at the beginning */
 	uint64_t commit_attempts;     /* likewise */
+	struct writer_redefinitions redefined;
 	struct read_log log;
 	const struct read_entry *repeated;
 	bool may_differ; /* the data, from what it has read */
@@ -126,6 +129,7 @@ void tx_abandon(struct tx *t)
 	drop_snapshot(t);
 	drop_slot(t);
 	set_state(t, STATE_ENDED);
+	writer_redefinitions_done(&t->redefined);
 	uv_close((uv_handle_t *)&t->timer, closed_cb);
 	uv_close((uv_handle_t *)&t->soon, closed_cb);
 }
@@ -313,6 +317,19 @@ static void read_cb(void *arg, const struct dq_result *r)
 	answer(t, r);
 }
 
+/* The statement was translated for the current schema, and would misread the snapshot's rows of such a table. */
+static bool names_redefined_table(const struct tx *t)
+{
+	const char *end = t->stmt.sql + strlen(t->stmt.sql);
+	char name[256];
+
+	for (struct token k = token_next(t->stmt.sql, end); k.kind != TOKEN_END; k = token_next(k.at + k.len, end))
+		if ((k.kind == TOKEN_WORD || k.kind == TOKEN_QUOTED) && token_value(&k, name, sizeof name) &&
+		    names_have(t->redefined.tables.data, name))
+			return true;
+	return false;
+}
+
 /* A long read runs on the snapshot even while the transaction holds the slot, so that it can yield meanwhile. */
 static void run_read(struct tx *t)
 {
@@ -321,7 +338,7 @@ static void run_read(struct tx *t)
 	if (t->shape == 0 && stmt->returns_rows)
 		t->shape = yield_shape(stmt->sql);
 	if (t->unit == NULL && t->schema_changes != writer_schema_changes(t->source->writer)) {
-		if (t->intent == TX_INTENT_RELEASED) {
+		if (t->intent == TX_INTENT_RELEASED || names_redefined_table(t)) {
 			fail(t, TX_CONFLICT);
 			answer_soon(t, t->failure);
 			return;
@@ -465,6 +482,7 @@ static void begun_cb(void *arg, const struct dq_result *r)
 	} else {
 		set_state(t, STATE_UNDECIDED);
 		t->held_since_ms = clock_now_ms();
+		buf_clear(&t->redefined.tables);
 		t->schema_changes = writer_schema_changes(t->source->writer);
 		t->commit_attempts = writer_commit_attempts(t->source->writer);
 		uv_timer_start(&t->timer, tick_cb, TICK_MS, TICK_MS);
@@ -480,6 +498,7 @@ struct tx *tx_begin(struct tx_source *source, enum tx_intent intent, const struc
 	t->intent = intent;
 	t->client = *client;
 	t->schema_changes = writer_schema_changes(source->writer);
+	writer_redefinitions_init(source->writer, &t->redefined);
 	uv_timer_init(source->loop, &t->timer);
 	uv_idle_init(source->loop, &t->soon);
 	t->timer.data = t->soon.data = t;

@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/str.h"
 #include "store/db/writer_join.h"
+#include "store/dq/names.h"
 #include "store/dq/stats.h"
 #include "store/shim/interrupt.h"
 
@@ -144,8 +145,35 @@ void writer_send_commit(struct writer *w, dq_cb cb)
 	writer_text_done(&t);
 }
 
+/* SQLite can change what a name means only by dropping or renaming, also inside a planned script. */
+void writer_note_ddl(struct writer *w, const struct writer_stmt *stmt)
+{
+	if (!w->has_ddl)
+		w->has_redefined = false;
+	if (!stmt->is_ddl)
+		return;
+	w->has_ddl = true;
+	if (strcasestr(stmt->sql, "DROP") != NULL || strcasestr(stmt->sql, "RENAME") != NULL)
+		w->has_redefined = true;
+}
+
+void writer_redefinitions_init(struct writer *w, struct writer_redefinitions *r)
+{
+	r->tables = (struct buf){0};
+	LIST_INSERT_HEAD(&w->redefinitions, r, link);
+}
+
+void writer_redefinitions_done(struct writer_redefinitions *r)
+{
+	LIST_REMOVE(r, link);
+	buf_done(&r->tables);
+}
+
 void writer_tell_committed(struct writer *w)
 {
+	if (w->has_ddl && w->has_redefined)
+		for (struct writer_redefinitions *r = LIST_FIRST(&w->redefinitions); r != NULL; r = LIST_NEXT(r, link))
+			names_add_all(&r->tables, w->tables.data);
 	w->has_started_over = false;
 	stats_committed(clock_now_ns() - w->begun_ns, w->tx != NULL ? 1 : w->group_count);
 	w->schema_changes += w->has_ddl ? 1 : 0;

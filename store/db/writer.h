@@ -5,11 +5,13 @@
 #ifndef STORE_WRITER_H
 #define STORE_WRITER_H
 
+#include "core/base/str.h"
 #include "store/dq/dq.h"
 #include "store/shim/effect.h"
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <sys/queue.h>
 #include <uv.h>
 
 struct writer;
@@ -69,6 +71,14 @@ void writer_list_waiting(const struct writer *w, void (*cb)(void *arg, int32_t p
 /* Counters. An attempt is counted before it is made, whatever its outcome. */
 uint64_t writer_commit_attempts(const struct writer *w);
 uint64_t writer_schema_changes(const struct writer *w);
+
+/* Collects the tables of each commit that may have given an existing name another meaning, as a new column type does. */
+struct writer_redefinitions {
+	struct buf tables; /* store/dq/names.h */
+	LIST_ENTRY(writer_redefinitions) link;
+};
+void writer_redefinitions_init(struct writer *w, struct writer_redefinitions *r);
+void writer_redefinitions_done(struct writer_redefinitions *r);
 
 /* Are changes being logged? False also when that is not known yet. */
 bool writer_is_logging(const struct writer *w);

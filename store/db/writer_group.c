@@ -338,7 +338,8 @@ void writer_group_start(struct writer *w)
 	buf_clear(&w->tables);
 	TAILQ_FOREACH(u, &w->group, link)
 	names_add_all(&w->tables, u->stmt.tables);
-	w->has_ddl = w->current->stmt.is_ddl; /* which stands alone */
+	w->has_ddl = false;
+	writer_note_ddl(w, &w->current->stmt); /* which stands alone */
 	if (w->current->stmt.returns_rows && w->current->schema_changes != w->schema_changes)
 		deliver(w, &outdated); /* nobody could tell its rows once it is committed */
 	else if (w->group_count > 1)

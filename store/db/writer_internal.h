@@ -45,6 +45,8 @@ struct writer {
 	struct buf tables; /* that the group or the transaction writes */
 	bool has_ddl;      /* likewise */
 	uint64_t schema_changes, commit_attempts;
+	bool has_redefined; /* with has_ddl */
+	LIST_HEAD(, writer_redefinitions) redefinitions;
 	uint64_t revision;  /* of the commit that is being made; 0: none */
 	uint64_t commit_id; /* the mark of a joined request's COMMIT */
 	bool is_delivering, is_closing;
@@ -77,6 +79,7 @@ bool writer_log_is_due(const struct writer *w);
 bool writer_take_revision(struct writer *w);
 void writer_send_commit(struct writer *w, dq_cb cb);
 void writer_tell_committed(struct writer *w);
+void writer_note_ddl(struct writer *w, const struct writer_stmt *stmt); /* adds to has_ddl */
 
 /* writer_group.c: the group has been taken out of the queue. */
 void writer_group_start(struct writer *w);

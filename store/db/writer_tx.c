@@ -118,7 +118,7 @@ void writer_run(struct writer_unit *u, const struct writer_stmt *stmt, dq_cb cb,
 	u->arg = arg;
 	writer_set_state(w, WRITER_TX_RUN);
 	names_add_all(&w->tables, stmt->tables);
-	w->has_ddl = w->has_ddl || stmt->is_ddl;
+	writer_note_ddl(w, stmt);
 	u->id = interrupt_next_id(); /* of this statement; the last one's has had its answer */
 	writer_unit_put_marked(u, &sql, stmt);
 	if (stmt->returns_rows)

@@ -103,6 +103,18 @@ def test_an_old_snapshot_neither_hides_nor_invents_a_new_column(connect):
     assert value(reader, 'SELECT "w" FROM a') == "42703"
 
 
+@pytest.mark.parametrize("change", ["ALTER TABLE price ALTER x TYPE numeric(10, 0)", "DROP TABLE price; CREATE TABLE price (x boolean)",
+                                    "ALTER TABLE price RENAME x TO y"])
+def test_an_old_snapshot_is_not_read_with_a_new_definition(connect, change):
+    other = connect(POSTGRESQL, "DROP TABLE IF EXISTS price", "CREATE TABLE price (x numeric(10, 2))", "INSERT INTO price VALUES (12.75)")
+    reader = connect(POSTGRESQL, "BEGIN READ ONLY", "SELECT x FROM price")
+    other.execute("CREATE INDEX ON price (x)")
+    assert value(reader, "SELECT x::text FROM price") == "12.75"
+    other.execute(change)
+    assert value(reader, "SELECT v FROM b") == 0
+    assert value(reader, "SELECT * FROM price") == "40001"
+
+
 def test_a_snapshot_ends_with_its_leader(trio):  # noqa: F811
     leader = leader_of(trio)
     with contextlib.closing(trio[1].pg3()) as c:
