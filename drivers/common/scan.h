@@ -21,6 +21,7 @@ struct scan {
 	char database[SCAN_NAME_SIZE], table[SCAN_NAME_SIZE]; /* as the driver identifies them */
 	char from[SCAN_BOUND_SIZE], to[SCAN_BOUND_SIZE];      /* a range of rows; "": the table's start or end */
 	uint32_t layout;      /* set by `open` or `bound`; when it changes, earlier bounds mean nothing */
+	uint64_t busy_table;  /* set by `check`: the table whose most thorough check had to give way */
 	bool lacks_snapshots; /* set by `bound`: `sum` reads the latest rows */
 	int64_t unlock_ms;    /* while writes are locked out: when every wait ends; else 0 */
 	int64_t look_ms;      /* when to call is_blocking next */

@@ -348,14 +348,42 @@ static void add_value(struct buf *sql, const char *column, const char *type)
 		buf_printf(sql, "CAST(%s AS BINARY)", column);
 }
 
+/* What decides which rows the table accepts and keeps. A replica may have further indexes that are not unique. */
+static int sum_definition(struct scan *s, unsigned long long *ret, struct err *e)
+{
+	struct session *own = s->own;
+	struct buf triggers = {0};
+	MYSQL_ROW row;
+	int rc;
+
+	my_add_literal(&triggers, s->database);
+	buf_puts(&triggers, " AND event_object_table = ");
+	my_add_literal(&triggers, s->table);
+	rc = run(s, own->conn, e,
+	         "SELECT CRC32(engine) FROM information_schema.tables WHERE %s UNION ALL "
+	         "SELECT CRC32(CONCAT_WS(',', ordinal_position, data_type, character_maximum_length, numeric_precision, "
+	         "numeric_scale)) FROM information_schema.columns WHERE %s UNION ALL "
+	         "SELECT CRC32(column_name) + seq_in_index FROM information_schema.statistics WHERE %s AND non_unique = 0 "
+	         "UNION ALL SELECT CRC32(trigger_name) FROM information_schema.triggers WHERE event_object_schema = %s",
+	         own->where.data, own->where.data, own->where.data, triggers.data);
+	while (rc == ERR_OK && (row = mysql_fetch_row(own->result)) != NULL)
+		if (row[0] != NULL)
+			*ret += strtoull(row[0], NULL, 10);
+	buf_done(&triggers);
+	return rc;
+}
+
 static int sum(struct scan *s, struct scan_sum *ret, struct err *e)
 {
 	struct buf values = {0}, lengths = {0}, range = {0};
 	struct session *own = s->own;
+	unsigned long long definition = 0;
 	unsigned measured = 0;
 	MYSQL_ROW row;
 	int rc = read_key(s, e);
 
+	if (rc == ERR_OK && s->from[0] == '\0')
+		rc = sum_definition(s, &definition, e);
 	if (rc == ERR_OK)
 		rc = run(s, own->conn, e,
 		         "SELECT " QUOTED_COLUMN ", data_type FROM information_schema.columns WHERE %s AND extra NOT LIKE "
@@ -378,7 +406,7 @@ static int sum(struct scan *s, struct scan_sum *ret, struct err *e)
 	if (rc == ERR_OK && (row = mysql_fetch_row(own->result)) != NULL) {
 		ret->rows = strtoll(row[0], NULL, 10);
 		ret->bytes = strtoll(row[2], NULL, 10) + ret->rows * ROW_OVERHEAD_BYTES;
-		snprintf(ret->digest, sizeof ret->digest, "%s %x", row[1], str_hash(values.data, values.len));
+		snprintf(ret->digest, sizeof ret->digest, "%s %x %llx", row[1], str_hash(values.data, values.len), definition);
 		rc = reset_session(s, e);
 	}
 	buf_done(&values);

@@ -14,7 +14,7 @@
 #define CONFLICT_MS    2000 /* how long replay may wait for our snapshot; no client waits behind it */
 
 #define DATABASES     "SELECT oid, datname FROM pg_database WHERE datallowconn AND datconnlimit <> -2"
-#define OUR_FUNCTIONS "FROM pg_proc WHERE probin = '$libdir/amcheck' AND pg_is_other_temp_schema(pronamespace) AND proname "
+#define OUR_FUNCTIONS "FROM pg_proc WHERE probin IS NOT NULL AND pg_is_other_temp_schema(pronamespace) AND proname "
 
 struct session {
 	PGconn *conn, *lock;
@@ -189,8 +189,8 @@ static int use_database(struct scan *s, unsigned long database, struct err *e)
 	return rc;
 }
 
-/* System catalogs are updated in place, outside any snapshot. pg_relation_size would wait for locks. Schema 100 has the
- * internal parts of openGauss' column tables. */
+/* System catalogs and sequences are updated in place, outside any snapshot. pg_relation_size would wait for locks. Schema 100
+ * has the internal parts of openGauss' column tables. */
 static int list_database(struct scan *s, const char *database, json_t *tables, struct err *e)
 {
 	struct session *own = s->own;
@@ -201,9 +201,9 @@ static int list_database(struct scan *s, const char *database, json_t *tables, s
 	rc = run(s, own->conn, e,
 	         "SELECT oid, quote_ident(current_database()) || '.' || oid::regclass::text, CASE WHEN oid < 16384 THEN 0 WHEN "
 	         "oid IN (SELECT relation FROM pg_locks WHERE mode = 'AccessExclusiveLock') THEN 0 ELSE pg_relation_size(oid) "
-	         "END, oid < 16384 AND NOT (relname = 'pg_largeobject' AND pg_relation_size('pg_largeobject') > 0) FROM "
-	         "pg_class "
-	         "WHERE relkind IN ('r', 'm') AND relpersistence = 'p' AND relnamespace <> 100 ORDER BY oid DESC");
+	         "END, relkind = 'S' OR oid < 16384 AND NOT (relname = 'pg_largeobject' AND "
+	         "pg_relation_size('pg_largeobject') > 0) FROM pg_class "
+	         "WHERE relkind IN ('r', 'm', 'S') AND relpersistence = 'p' AND relnamespace <> 100 ORDER BY oid DESC");
 	for (int i = 0; rc == ERR_OK && i < PQntuples(own->result); i++)
 		scan_add_table(tables, database, PQgetvalue(own->result, i, 0), PQgetvalue(own->result, i, 1),
 		               strtoll(PQgetvalue(own->result, i, 2), NULL, 10), PQgetvalue(own->result, i, 3)[0] == 't');
@@ -338,14 +338,16 @@ static int prepare_check(struct scan *s, struct err *e)
 		return ERR_OK;
 	rc = run(s, own->conn, e,
 	         "SELECT string_agg(oid::regprocedure::text, ', ') FROM (SELECT oid " OUR_FUNCTIONS
-	         "IN ('mha_check_index', 'mha_check_heap') LIMIT 10) orphans");
+	         "IN ('mha_check_index', 'mha_check_heap', 'mha_check_pages') LIMIT 10) orphans");
 	if (rc == ERR_OK && field(own, 0)[0] != '\0')
 		rc = run(s, own->conn, e, "DROP FUNCTION IF EXISTS %s", field(own, 0));
 	if (rc == ERR_OK)
 		rc = run(s, own->conn, e,
-		         "CREATE FUNCTION pg_temp.mha_check_index(regclass) RETURNS void LANGUAGE C STRICT AS "
-		         "'$libdir/amcheck', "
-		         "'bt_index_check'; REVOKE ALL ON FUNCTION pg_temp.mha_check_index FROM PUBLIC");
+		         "CREATE FUNCTION pg_temp.mha_check_index(regclass, bool) RETURNS void LANGUAGE C STRICT AS "
+		         "'$libdir/amcheck', 'bt_index_check'; "
+		         "CREATE FUNCTION pg_temp.mha_check_pages(regclass, text, text, int8, int8) RETURNS int8 "
+		         "LANGUAGE C AS '$libdir/pg_prewarm', 'pg_prewarm'; "
+		         "REVOKE ALL ON FUNCTION pg_temp.mha_check_index, pg_temp.mha_check_pages FROM PUBLIC");
 	if (has_state(own->result, "58P01"))
 		return err_set(e, ERR_CONFIG, "indexes were not checked: install PostgreSQL's contrib module amcheck");
 	if (rc == ERR_OK && has_version(s, 14))
@@ -366,7 +368,8 @@ static int find_functions(struct scan *s, char *schema, size_t size, struct err 
 	if (own->has_functions)
 		return ERR_OK;
 	rc = run(s, own->conn, e,
-	         "LOAD '$libdir/amcheck'; SELECT pronamespace::regnamespace " OUR_FUNCTIONS "= 'mha_check_index'");
+	         "LOAD '$libdir/amcheck'; LOAD '$libdir/pg_prewarm'; SELECT pronamespace::regnamespace " OUR_FUNCTIONS
+	         "= 'mha_check_index'");
 	if (has_state(own->result, "58P01"))
 		return err_set(e, ERR_CONFIG, "indexes were not checked: install PostgreSQL's contrib module amcheck");
 	if (rc == ERR_OK && PQntuples(own->result) == 0)
@@ -393,7 +396,22 @@ static int check_heap(struct scan *s, const char *schema, struct err *e)
 	return rc;
 }
 
-/* Access method 403 is btree, the one that every version of amcheck knows. */
+/* Looking up every row reads the whole table in one snapshot, for which replay may not wait. It would run the owner's
+ * functions unless the index is_plain. */
+static int check_btree(struct scan *s, const char *schema, const char *oid, bool is_plain, struct err *e)
+{
+	const struct session *own = s->own;
+	uint64_t table = (uint64_t)own->database << 32 | number(s->table);
+	int rc = run(s, own->conn, e, "SELECT %s.mha_check_index(%s::regclass, %d::bool)", schema, oid,
+	             is_plain && s->busy_table != table);
+
+	if (rc != ERR_OK && rc != ERR_IO)
+		s->busy_table = table;
+	return rc;
+}
+
+/* Access method 403 is btree, the one that every version of amcheck knows. Of other indexes and of sequences, the server checks
+ * each page as it reads it. */
 static int check(struct scan *s, struct err *e)
 {
 	struct session *own = s->own;
@@ -406,16 +424,25 @@ static int check(struct scan *s, struct err *e)
 	if (has_version(s, 14) && (rc = check_heap(s, schema, e)) != ERR_OK)
 		return rc;
 	rc = run(s, own->conn, e,
-	         "SELECT indexrelid, indexrelid::regclass FROM pg_index WHERE indrelid IN (%lu, (SELECT reltoastrelid FROM "
-	         "pg_class WHERE oid = %lu)) AND indisvalid AND indisready AND (SELECT relam FROM pg_class WHERE oid = "
-	         "indexrelid) = 403",
-	         number(s->table), number(s->table));
+	         "SELECT c.oid, CASE relkind WHEN 'S' THEN 'sequence ' ELSE 'index ' END || c.oid::regclass, relam = 403, "
+	         "is_plain FROM (SELECT indexrelid, indrelid >= 16384 AND indexprs IS NULL AND indpred IS NULL FROM pg_index "
+	         "WHERE indrelid IN (%lu, (SELECT reltoastrelid FROM pg_class WHERE oid = %lu)) AND indisvalid AND indisready "
+	         "UNION ALL SELECT seqrelid, false FROM pg_sequence WHERE seqrelid = %lu) r (id, is_plain) "
+	         "JOIN pg_class c ON c.oid = id",
+	         number(s->table), number(s->table), number(s->table));
 	indexes = own->result;
 	own->result = NULL;
-	for (int i = 0; rc == ERR_OK && i < PQntuples(indexes); i++)
-		if (run(s, own->conn, e, "SELECT %s.mha_check_index(%s::regclass)", schema, PQgetvalue(indexes, i, 0)) !=
-		    ERR_OK)
-			rc = err_wrap(e, "index %s", PQgetvalue(indexes, i, 1));
+	for (int i = 0; rc == ERR_OK && i < PQntuples(indexes); i++) {
+		const char *oid = PQgetvalue(indexes, i, 0);
+
+		if (PQgetvalue(indexes, i, 2)[0] == 't')
+			rc = check_btree(s, schema, oid, PQgetvalue(indexes, i, 3)[0] == 't', e);
+		else
+			rc = run(s, own->conn, e, "SELECT %s.mha_check_pages(%s::regclass, 'buffer', 'main', NULL, NULL)",
+			         schema, oid);
+		if (rc != ERR_OK)
+			rc = err_wrap(e, "%s", PQgetvalue(indexes, i, 1));
+	}
 	PQclear(indexes);
 	return rc;
 }

@@ -1,6 +1,7 @@
 """`mha-shell group verify`."""
 
 import os
+import pathlib
 import signal
 
 from lab import MYSQL, wait_for
@@ -87,6 +88,44 @@ def test_damaged_pages_and_indexes_are_named(group):
     assert found(result) == {(host, "big", "damaged") for host in group.replicas} and "big_v" in str(result)
     for host in group.replicas:
         shell(group, "-y", "group", "reinit", "main", host)
+
+
+@scenario(layouts=THREE, spoils=True, empty={tuple(MYSQL): "an index has no file of its own", SIMULATED: "no index check"})
+def test_lost_index_entries_and_bad_pages_outside_btrees_are_named(group):
+    def flush(sql):
+        group.admin_sql(group.first, sql + "; CHECKPOINT")
+        assert group.write()
+        group.wait_replayed()
+        group.admin_sql(bad, "CHECKPOINT")
+
+    bad = group.replicas[0]
+    flush("CREATE TABLE k (id int PRIMARY KEY); INSERT INTO k VALUES (1); CREATE SEQUENCE counter; "
+          "CREATE TABLE g AS SELECT ARRAY[1] a; CREATE INDEX g_a ON g USING gin (a)")
+    key, *others = (pathlib.Path(group.data_dir(bad), group.admin_sql(bad, f"SELECT pg_relation_filepath('{name}')"))
+                    for name in ("k_pkey", "g_a", "counter"))
+    old = key.read_bytes()
+    flush("INSERT INTO k VALUES (2)")
+    assert_verified(group)
+    group.crash(bad)
+    key.write_bytes(old)
+    for path in others:
+        path.write_bytes(path.read_bytes()[:-6] + b"damage")
+    group.recover()
+    assert found(verify(group)) == {(bad, name, "damaged") for name in ("k", "g", "counter")}
+
+
+@scenario(layouts=THREE, empty=PHYSICAL)
+def test_a_table_with_the_same_rows_and_another_definition_differs(group):
+    changes = {"keyed": "ALTER TABLE keyed DROP KEY v", "typed": "ALTER TABLE typed MODIFY v int", "kept": "ALTER TABLE kept ENGINE MyISAM",
+               "watched": "CREATE TRIGGER own BEFORE INSERT ON watched FOR EACH ROW SET NEW.v = 1", "tuned": "CREATE INDEX own ON tuned (v, id)"}
+    bad = group.replicas[0]
+    for name, change in changes.items():
+        group.database_sql(group.vip, f"CREATE TABLE {name} (id int PRIMARY KEY, v bigint UNIQUE); INSERT INTO {name} VALUES (1, 1)")
+        wait_rows(group, name, 1)
+        unlogged(group, bad, change)
+    assert found(verify(group)) == {(bad, name, "different") for name in changes if name != "tuned"}
+    group.database_sql(group.vip, "DROP TABLE " + ", ".join(changes))
+    assert_verified(group)
 
 
 @scenario(layouts=THREE, empty=PHYSICAL)

@@ -65,7 +65,8 @@ END
 
     said = n1.run(*POSTGRESQL, "--data-dir", data + "/")
     n1.run("mha-shell", "-y", "group", "edit-config", "main", "--set", "lock_timeout=5s")
-    wait_for("the warning", lambda: "ALTER SYSTEM overrides the group's lock_timeout" in n1.run("mha-shell", "cluster", "status", check=False), every=0.5)
+    warning = "ALTER SYSTEM overrides the group's lock_timeout"
+    wait_for("the warning", lambda: warning in n1.run("mha-shell", "cluster", "status", check=False), every=0.5)
     assert sql(n1, "SELECT rolreplication FROM pg_roles WHERE rolname = 'replicator'", *MANAGED) == "f"
     join = ("mhad", "join", TOKEN.search(said)[1], "--stop-existing")
     assert " ".join(join) in said and "a b" not in said
