@@ -63,7 +63,7 @@ static int classify(MYSQL *conn, struct err *e)
 {
 	unsigned code = mysql_errno(conn);
 
-	if (code == ER_NO_SUCH_TABLE || code == ER_BAD_DB_ERROR)
+	if (code == ER_NO_SUCH_TABLE || code == ER_BAD_DB_ERROR || code == ER_TABLESPACE_DISCARDED)
 		return err_set(e, ERR_NOTFOUND, "%s", mysql_error(conn));
 	if (code == ER_NOT_KEYFILE || my_is_table_defect(code))
 		return err_set(e, ERR_IO, "%s", mysql_error(conn));
@@ -172,7 +172,8 @@ static int open_table(struct scan *s, struct err *e)
 	my_add_literal(&own->where, s->table);
 	if (rc != ERR_OK)
 		return rc;
-	return run(s, own->conn, e, "SELECT 1 FROM %s LIMIT 0", own->table.data);
+	/* Only reading a row shows that the tablespace was discarded for an import. */
+	return run(s, own->conn, e, "SELECT 1 FROM %s LIMIT 1", own->table.data);
 }
 
 static int read_versioning(struct scan *s, struct err *e)

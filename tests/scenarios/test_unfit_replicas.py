@@ -248,6 +248,7 @@ def test_a_replica_with_a_damaged_page(group):
     assert group.admin_sql(host, "SELECT sum(length(v)) FROM big", check=False) == ""
     wait_unfit(group, host, "damage")
     group.crash(host)
+    wait_for("the status to show the crash", lambda: not (group.instance(host).get("fitness") or {}).get("checked"), every=0.5)
     group.start(host)
     wait_for("the checks", lambda: (group.instance(host).get("fitness") or {}).get("checked"), every=0.5)
     wait_unfit(group, host, "damage")

@@ -119,12 +119,13 @@ def test_a_table_with_the_same_rows_and_another_definition_differs(group):
     changes = {"keyed": "ALTER TABLE keyed DROP KEY v", "typed": "ALTER TABLE typed MODIFY v int", "kept": "ALTER TABLE kept ENGINE MyISAM",
                "watched": "CREATE TRIGGER own BEFORE INSERT ON watched FOR EACH ROW SET NEW.v = 1", "tuned": "CREATE INDEX own ON tuned (v, id)"}
     bad = group.replicas[0]
+    group.admin_sql(group.first, "CREATE TABLE importing (i int); ALTER TABLE importing DISCARD TABLESPACE")
     for name, change in changes.items():
         group.database_sql(group.vip, f"CREATE TABLE {name} (id int PRIMARY KEY, v bigint UNIQUE); INSERT INTO {name} VALUES (1, 1)")
         wait_rows(group, name, 1)
         unlogged(group, bad, change)
     assert found(verify(group)) == {(bad, name, "different") for name in changes if name != "tuned"}
-    group.database_sql(group.vip, "DROP TABLE " + ", ".join(changes))
+    group.database_sql(group.vip, "DROP TABLE importing, " + ", ".join(changes))
     assert_verified(group)
 
 
