@@ -273,7 +273,7 @@ static void ipv6_networks_permit_only_their_own_addresses(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	        cmocka_unit_test(ipv6_networks_permit_only_their_own_addresses),
+	        cmocka_unit_test_setup_teardown(ipv6_networks_permit_only_their_own_addresses, make_file, remove_file),
 	        cmocka_unit_test_setup_teardown(every_kind_of_line_is_understood, make_file, remove_file),
 	        cmocka_unit_test_setup_teardown(only_the_ranges_can_be_claimed, make_file, remove_file),
 	        cmocka_unit_test_setup_teardown(an_empty_file_allows_nothing, make_file, remove_file),
