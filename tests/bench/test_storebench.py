@@ -56,6 +56,12 @@ def test_targets_are_judged_at_their_number_of_clients_and_where_the_peer_took_p
     assert not [t for t, _ in judged if t.peer != "etcd"]
 
 
+def test_transactions_are_judged_against_synchronous_postgresql():
+    played = rounds((600, 1000), names=("plain", "pg-sync"))
+    judged = storetargets.judge({"update": {1: played, 16: played}})
+    assert [(t.clients, storetargets.in_words(t, value)[2]) for t, value in judged] == [(1, "MISSED"), (16, "met")]
+
+
 def test_what_tls_costs_is_judged_at_every_number_of_clients():
     judged = storetargets.judge({"insert": {1: rounds((1000, 840)), 16: rounds((1000, 860))}})
     assert [(t.clients, storetargets.in_words(t, value)[2]) for t, value in judged if t.key == "ops_per_s"] == [(1, "MISSED"), (16, "met")]
