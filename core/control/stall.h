@@ -1,5 +1,5 @@
 /* Tells whose stall it is. A replica's own takes it out of the synchronous set. One that the primary shares with its replicas,
- * as with shared storage or virtual machines that were paused together, is no reason for a failover (docs/adr/0034). */
+ * as with shared storage or virtual machines that were paused together, does not cause a failover (docs/adr/0034). */
 #ifndef CONTROL_STALL_H
 #define CONTROL_STALL_H
 

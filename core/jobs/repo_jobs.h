@@ -7,7 +7,7 @@
 
 void repo_jobs_tick(void);
 
-/* Whether a job of this kind ("backup", "drill" or "restore") can begin. A scheduled job is no obstacle. */
+/* Whether a job of this kind ("backup", "drill" or "restore") can begin. Scheduled jobs do not block it. */
 int repo_jobs_check(const struct repo_subject *s, const char *kind, struct err *e) MUST_USE;
 /* job is taken: {"kind"}, and for a restore "source" and "target". Returns its id. */
 int64_t repo_jobs_add(struct repo_subject *s, json_t *job);

@@ -98,7 +98,7 @@ struct driver {
 	int (*observe_service)(struct driver_ctx *ctx, struct observed_service *ret, struct err *e);
 	/* Call sessions_add for each session except the caller's, the server's own and those of replication; at most 2 s. */
 	int (*list_sessions)(struct driver_ctx *ctx, struct sessions *ret, struct err *e);
-	/* ids: numbers with commas between them. A session that has ended by itself is no error. */
+	/* ids: numbers with commas between them. A session that has ended by itself is not an error. */
 	int (*end_sessions)(struct driver_ctx *ctx, const char *ids, struct err *e);
 	int sessions_every_ms; /* how often list_sessions has news */
 	/* Refuse new sessions until the server stops. The two steps above keep working. NULL: the engine cannot. */

@@ -6,7 +6,7 @@
 void service_judge(struct service *s, const struct observed_service *seen, struct dbd_report *r)
 {
 	bool is_full = seen->connection_limit > 0 && seen->connections >= seen->connection_limit;
-	bool stays_full = is_full && s->was_full; /* a short burst is no failure */
+	bool stays_full = is_full && s->was_full; /* a short burst is not a failure */
 	size_t size = sizeof r->failure;
 	char holder[48] = "";
 
