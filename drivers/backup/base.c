@@ -58,7 +58,7 @@ int base_copy(struct job *j, struct err *e)
 	struct backup_files files = {0};
 	int rc;
 
-	if ((rc = j->steps->admit(j->ctx, e)) != ERR_OK || (rc = job_list_as_owner(j, e)) != ERR_OK ||
+	if ((rc = job_admit(j, e)) != ERR_OK || (rc = job_list_as_owner(j, e)) != ERR_OK ||
 	    (rc = job_unlock(j, &j->bases, e)) != ERR_OK || (rc = job_make_work_dir(j, e)) != ERR_OK)
 		return rc;
 	job_progress("copying", 0, 0);

@@ -132,6 +132,13 @@ void job_progress(const char *phase, int64_t bytes, int64_t total_bytes)
 	          json_pack("{ss sI sI}", "phase", phase, "bytes", (json_int_t)bytes, "total_bytes", (json_int_t)total_bytes));
 }
 
+int job_admit(const struct job *j, struct err *e)
+{
+	if (j->steps == NULL || j->steps->admit == NULL)
+		return ERR_OK;
+	return j->steps->admit(j->ctx, e);
+}
+
 int job_make_work_dir(struct job *j, struct err *e)
 {
 	int rc;

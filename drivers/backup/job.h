@@ -30,6 +30,9 @@ int job_check(struct err *e) MUST_USE;
 
 void job_progress(const char *phase, int64_t bytes, int64_t total_bytes);
 
+/* The driver's step `admit`, if there is one. */
+int job_admit(const struct job *j, struct err *e) MUST_USE;
+
 int job_make_work_dir(struct job *j, struct err *e) MUST_USE;
 
 /* UINT64_MAX if it is unknown. */

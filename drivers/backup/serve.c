@@ -43,7 +43,7 @@ static int run_init(struct job *j, struct err *e)
 	bool is_taking_over;
 	int rc;
 
-	if (j->steps != NULL && j->steps->admit(j->ctx, e) == ERR_REFUSED)
+	if (job_admit(j, e) == ERR_REFUSED)
 		return ERR_REFUSED;
 	rc = job_list_as_writer(j, e);
 	is_taking_over = rc == ERR_EXISTS && json_is_true(json_object_get(j->order, "take_over"));

@@ -218,8 +218,7 @@ static int ship(struct round *r, struct err *e)
 	r->batch.serial = object_number(r->cursor, "serial") + 1;
 	if (!json_is_true(json_object_get(j->order, "requested")))
 		str_copy(mark, sizeof mark, object_text(r->cursor, "mark"));
-	if ((rc = j->steps->admit(j->ctx, e)) != ERR_OK ||
-	    (rc = j->steps->close_log(j->ctx, after, mark, &r->files.to, e)) != ERR_OK)
+	if ((rc = job_admit(j, e)) != ERR_OK || (rc = j->steps->close_log(j->ctx, after, mark, &r->files.to, e)) != ERR_OK)
 		return rc;
 	r->batch.from = r->batch.to = r->files.to.data;
 	if (after != NULL && !j->steps->contains(r->batch.to, after))

@@ -33,14 +33,14 @@ struct backup_recovery {
 	/* The target. With neither of these it is `end`. */
 	int64_t time_ms;
 	const char *position;
-	bool must_check; /* read all recovered data */
+	bool must_check; /* a drill: read all recovered data, which will not be installed */
 	bool is_copy;    /* the source may still be running, so the result must not write to its archive */
 };
 
 struct backup_steps {
 	/* Whether everything up to `part` is in the past of `whole`. part may also be a position as a user types it. */
 	bool (*contains)(const char *whole, const char *part);
-	/* ERR_REFUSED names what keeps the running server from being backed up. */
+	/* ERR_REFUSED names what keeps the running server from being backed up. May be NULL. */
 	int (*admit)(struct driver_ctx *ctx, struct err *e);
 
 	/* Keep the logs after `position` (NULL: those that are kept already, or else from now on), and report the space that

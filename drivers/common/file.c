@@ -112,3 +112,22 @@ int file_remove_some(const char *path, struct err *e)
 
 	return rc == ERR_TIMEOUT ? ERR_OK : rc;
 }
+
+bool file_read_link(const char *path, char *target)
+{
+	ssize_t len = readlink(path, target, PATH_MAX - 1);
+
+	target[len > 0 ? len : 0] = '\0';
+	return len > 0;
+}
+
+int file_set_link(const char *path, const char *target, struct err *e)
+{
+	char old[PATH_MAX];
+
+	if (file_read_link(path, old) && strcmp(old, target) == 0)
+		return ERR_OK;
+	if ((old[0] != '\0' && unlink(path) != 0) || symlink(target, path) != 0)
+		return err_sys(e, errno, "link \"%s\" to \"%s\"", path, target);
+	return save_sync_parent(path, e);
+}

@@ -103,7 +103,7 @@ static int build(struct driver_ctx *ctx, const struct dbd_msg *order, const char
 	if (strcmp(kind, "full") == 0 && (rc = og_survey_inherit(ctx, e)) != ERR_OK)
 		return rc;
 	snprintf(fenced, sizeof fenced, "%s/" OG_FENCED, ctx->inst->data_dir);
-	if ((rc = file_write(fenced, "", 0, e)) != ERR_OK)
+	if ((rc = file_write(fenced, "", 0, e)) != ERR_OK || (rc = og_layout_sync(ctx, e)) != ERR_OK)
 		return rc;
 	return file_remove(path, e);
 }

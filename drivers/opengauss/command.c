@@ -1,12 +1,16 @@
 /* gs_ctl and gs_guc, or what the product calls them. */
+#include "core/base/clock.h"
 #include "core/base/tool.h"
 #include "drivers/opengauss/og.h"
 
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define ARGS_MAX 200
+#define ARGS_MAX  200
+#define WAKE_MS   150
+#define WAKES_MAX 10 /* every thread of the server reads the configuration each time */
 
 void og_environment(const struct driver_ctx *ctx, char home[DRIVER_PATH_SIZE], char libraries[DRIVER_PATH_SIZE])
 {
@@ -44,6 +48,15 @@ int og_reload(struct driver_ctx *ctx, struct err *e)
 	static const char *const args[] = {"reload", NULL};
 
 	return og_ctl(ctx, args, OG_COMMAND_MS, NULL, e);
+}
+
+void og_wake(const struct driver_ctx *ctx, struct og_waker *w)
+{
+	if (ctx->server_pid == 0 || w->count == WAKES_MAX || clock_now_ms() < w->next_ms)
+		return;
+	if (w->count++ > 0) /* what the caller waits for has only just been requested */
+		kill(ctx->server_pid, SIGHUP);
+	w->next_ms = clock_now_ms() + WAKE_MS;
 }
 
 int og_find_server(const struct driver_ctx *ctx, char *buf, struct err *e)

@@ -68,7 +68,7 @@ int og_initdb(struct driver_ctx *ctx, struct err *e)
 	if ((rc = pg_find_program(ctx, og_flavour(ctx)->initdb, program, e)) != ERR_OK ||
 	    (rc = og_layout_claim(ctx, marker, dir, wal, e)) != ERR_OK ||
 	    (rc = run_initdb(ctx, program, dir, wal, e)) != ERR_OK || (rc = og_layout_unstage(ctx, e)) != ERR_OK ||
-	    (rc = og_conf_update(ctx, set_logins, NULL, NULL, e)) != ERR_OK)
+	    (rc = og_conf_update(ctx, set_logins, NULL, NULL, e)) != ERR_OK || (rc = og_layout_sync(ctx, e)) != ERR_OK)
 		return rc;
 	return file_remove(marker, e);
 }

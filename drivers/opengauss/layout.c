@@ -2,6 +2,7 @@
 
 #include "drivers/common/file.h"
 #include "drivers/common/swap.h"
+#include "drivers/common/tree.h"
 #include "drivers/postgresql/pg.h"
 
 #include <dirent.h>
@@ -82,33 +83,32 @@ static int move_entries(const char *from, const char *to, const char *wal, struc
 	return rc == ERR_OK ? file_sync(to, e) : rc;
 }
 
-/* The links to relative tablespaces contain the data directory's absolute path. */
-static int move_tablespace_links(const char *from, const char *to, struct err *e)
+/* An absolute location may have the same word in its path, but then its files are not in this directory. */
+static int relink(const char *link, const char *oid, const void *arg, struct err *e)
 {
-	char path[PATH_MAX], target[DRIVER_PATH_SIZE * 2], moved[PATH_MAX];
-	size_t from_len = strlen(from);
-	const struct dirent *d;
-	int rc = ERR_OK;
-	DIR *dir;
+	const char *const *dirs = (const char *const *)arg;
+	char target[PATH_MAX], path[PATH_MAX];
+	const char *tail;
 
-	snprintf(path, sizeof path, "%s/pg_tblspc", to);
-	dir = file_open_dir(path);
-	if (dir == NULL)
-		return errno == ENOENT ? ERR_OK : err_sys(e, errno, "open \"%s\"", path);
-	while (rc == ERR_OK && (d = file_next_entry(dir)) != NULL) {
-		ssize_t len = readlinkat(dirfd(dir), d->d_name, target, sizeof target - 1);
+	(void)oid;
+	if (!file_read_link(link, target) || (tail = strstr(target, "/pg_location/")) == NULL)
+		return ERR_OK;
+	snprintf(path, sizeof path, "%s%s", dirs[0], tail);
+	if (!file_exists(path))
+		return ERR_OK;
+	snprintf(path, sizeof path, "%s%s", dirs[1], tail);
+	return file_set_link(link, path, e);
+}
 
-		target[len > 0 ? len : 0] = '\0';
-		if (strncmp(target, from, from_len) != 0 ||
-		    strncmp(target + from_len, "/pg_location/", strlen("/pg_location/")) != 0)
-			continue;
-		snprintf(moved, sizeof moved, "%s%s", to, target + from_len);
-		if (unlinkat(dirfd(dir), d->d_name, 0) != 0 || symlinkat(moved, dirfd(dir), d->d_name) != 0 ||
-		    fsync(dirfd(dir)) != 0)
-			rc = err_sys(e, errno, "link \"%s/%s\"", path, d->d_name);
-	}
-	closedir(dir);
-	return rc;
+int og_layout_relink(const char *dir, const char *final_dir, struct err *e)
+{
+	const char *const dirs[] = {dir, final_dir};
+	char path[PATH_MAX];
+
+	snprintf(path, sizeof path, "%s/pg_tblspc", dir);
+	if (!file_exists(path))
+		return ERR_OK;
+	return file_each_entry(path, relink, (const void *)dirs, e);
 }
 
 static int move_to_stage(const struct driver_ctx *ctx, char *ret_dir, struct err *e)
@@ -126,8 +126,7 @@ int og_layout_stage(const struct driver_ctx *ctx, char *ret_dir, struct err *e)
 	str_copy(ret_dir, DRIVER_PATH_SIZE, ctx->inst->data_dir);
 	if (!is_wal_mounted(ctx))
 		return ERR_OK;
-	if ((rc = move_to_stage(ctx, ret_dir, e)) != ERR_OK ||
-	    (rc = move_tablespace_links(ctx->inst->data_dir, ret_dir, e)) != ERR_OK)
+	if ((rc = move_to_stage(ctx, ret_dir, e)) != ERR_OK || (rc = og_layout_relink(ret_dir, ret_dir, e)) != ERR_OK)
 		return rc;
 	snprintf(link, sizeof link, "%s/%s", ret_dir, wal_name(ctx));
 	return symlink(og_layout_wal(ctx, wal), link) == 0 ? ERR_OK : err_sys(e, errno, "link \"%s\"", link);
@@ -141,9 +140,14 @@ int og_layout_unstage(const struct driver_ctx *ctx, struct err *e)
 	if (!file_exists(pg_data_path(ctx, STAGE, stage)))
 		return ERR_OK;
 	if ((rc = move_entries(stage, ctx->inst->data_dir, wal_name(ctx), e)) != ERR_OK ||
-	    (rc = move_tablespace_links(stage, ctx->inst->data_dir, e)) != ERR_OK)
+	    (rc = og_layout_relink(ctx->inst->data_dir, ctx->inst->data_dir, e)) != ERR_OK)
 		return rc;
 	return file_remove_tree(stage, true, e);
+}
+
+int og_layout_sync(const struct driver_ctx *ctx, struct err *e)
+{
+	return tree_sync(&(struct tree){ctx->inst->data_dir, pg_linked_dirs}, e);
 }
 
 static bool has_only_empty_wal(const struct driver_ctx *ctx, const char *wal)

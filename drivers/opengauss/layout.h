@@ -22,4 +22,10 @@ int og_layout_stage(const struct driver_ctx *ctx, char *ret_dir, struct err *e) 
 /* Move the files back, if there are any; also after an interruption. */
 int og_layout_unstage(const struct driver_ctx *ctx, struct err *e) MUST_USE;
 
+/* Flush the database's files. The tools do not flush all that they write. */
+int og_layout_sync(const struct driver_ctx *ctx, struct err *e) MUST_USE;
+
+/* The links to relative tablespaces contain the data directory's absolute path. Make those in dir right for final_dir. */
+int og_layout_relink(const char *dir, const char *final_dir, struct err *e) MUST_USE;
+
 #endif

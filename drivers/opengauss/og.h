@@ -20,7 +20,7 @@
 struct og_flavour {
 	const char *engine, *title;
 	const char *server[2]; /* in bin_dir; the first that exists */
-	const char *ctl, *guc, *initdb;
+	const char *ctl, *guc, *initdb, *basebackup;
 	const char *banner; /* in version() */
 };
 
@@ -40,6 +40,8 @@ int og_connect(struct driver_ctx *ctx, int limit_ms, struct err *e) MUST_USE;
 int og_connect_database(struct driver_ctx *ctx, const char *database, int limit_ms, PGconn **ret, struct err *e) MUST_USE;
 /* A session on the order's peer, as an incremental build opens it. *ret is returned: PQfinish. */
 int og_connect_peer(struct driver_ctx *ctx, const struct dbd_msg *order, PGconn **ret, struct err *e) MUST_USE;
+/* A replication connection to this server, with the environment's PGOPTIONS. *ret is returned: PQfinish. */
+int og_connect_sender(struct driver_ctx *ctx, PGconn **ret, struct err *e) MUST_USE;
 int og_query(struct driver_ctx *ctx, const char *sql, int limit_ms, PGresult **ret, struct err *e) MUST_USE;
 int og_query_text(struct driver_ctx *ctx, const char *sql, char *buf, size_t cap, struct err *e) MUST_USE;
 /* pg_knock on the socket that og_connect uses. */
@@ -58,6 +60,13 @@ bool og_explain_refusal(struct driver_ctx *ctx, struct err *e);
 int og_ctl(struct driver_ctx *ctx, const char *const *args, int limit_ms, struct buf *out, struct err *e) MUST_USE;
 /* The running server reads its configuration again, a moment later. */
 int og_reload(struct driver_ctx *ctx, struct err *e) MUST_USE;
+/* Recovery sleeps for up to a second before it notices that its receiver has ended, and before it starts another. A reload
+ * ends that sleep. Call this in each round of a wait, with a zero-initialised *w. */
+struct og_waker {
+	int64_t next_ms;
+	unsigned count;
+};
+void og_wake(const struct driver_ctx *ctx, struct og_waker *w);
 /* The server's executable. buf: DRIVER_PATH_SIZE. */
 int og_find_server(const struct driver_ctx *ctx, char *buf, struct err *e) MUST_USE;
 /* gs_guc set|check with these "name=value". */

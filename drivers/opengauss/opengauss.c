@@ -1,6 +1,7 @@
 #include "drivers/opengauss/opengauss.h"
 
 #include "drivers/common/file.h"
+#include "drivers/opengauss/backup.h"
 #include "drivers/opengauss/inspect.h"
 #include "drivers/opengauss/og.h"
 #include "drivers/opengauss/slots.h"
@@ -24,8 +25,8 @@
 #define HOURS   (60 * MINUTES)
 
 static const struct og_flavour flavours[] = {
-        {"opengauss", "openGauss", {"gaussdb", NULL}, "gs_ctl", "gs_guc", "gs_initdb", "openGauss"},
-        {"vastbase", "Vastbase", {"vastbase", "gaussdb"}, "vb_ctl", "vb_guc", "vb_initdb", "Vastbase G100"},
+        {"opengauss", "openGauss", {"gaussdb", NULL}, "gs_ctl", "gs_guc", "gs_initdb", "gs_basebackup", "openGauss"},
+        {"vastbase", "Vastbase", {"vastbase", "gaussdb"}, "vb_ctl", "vb_guc", "vb_initdb", "vb_basebackup", "Vastbase G100"},
 };
 
 const struct og_flavour *og_flavour(const struct driver_ctx *ctx)
@@ -141,6 +142,7 @@ static int upkeep(struct driver_ctx *ctx, struct err *e)
 	.repair = og_repair,                                                 \
 	.unmanage = og_unmanage,                                             \
 	.scan = &pg_scan_steps,                                              \
+	.backup = &og_backup_steps,                                          \
 	.knock = og_knock,                                                   \
 	.upkeep = upkeep,                                                    \
 	.observe_service = observe_service,                                  \

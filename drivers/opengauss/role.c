@@ -7,6 +7,7 @@
 #include "drivers/opengauss/replconninfo.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -83,6 +84,7 @@ static int prohibit_connections(struct driver_ctx *ctx, int limit_ms, struct err
 	static const char failure[] = "the server has not finished replaying the received WAL";
 	int64_t until_ms = clock_now_ms() + limit_ms;
 	struct err why = ERR_INIT;
+	struct og_waker waker = {0};
 	int behind = 0;
 
 	while (clock_now_ms() < until_ms) {
@@ -97,6 +99,7 @@ static int prohibit_connections(struct driver_ctx *ctx, int limit_ms, struct err
 			behind = 0;
 		else if (++behind == BACKLOG_POLLS)
 			return allow_only_self(ctx, e);
+		og_wake(ctx, &waker);
 		usleep(OG_POLL_MS * 1000);
 	}
 	return err_set(e, ERR_TIMEOUT, "%s%s%.200s", failure, why.text[0] != '\0' ? ": " : "", why.text);
@@ -229,10 +232,25 @@ static int apply_sync(struct driver_ctx *ctx, const struct dbd_msg *order, const
 	return og_start_fenced(ctx, order, ANSWER_MS, e);
 }
 
+/* An adopted or restored database may have a higher term than the group's epoch. A fork of its WAL still needs a new one. */
+static int choose_term(struct driver_ctx *ctx, const struct dbd_msg *order, uint64_t *ret, struct err *e)
+{
+	char term[16] = "";
+	int rc = ERR_OK;
+
+	if (order->mode != DBD_PROMOTE_CONTINUE)
+		rc = og_query_text(ctx, "SELECT term FROM pg_last_xlog_replay_location()", term, sizeof term, e);
+	*ret = order->epoch;
+	if (strtoull(term, NULL, 10) >= order->epoch)
+		*ret += strtoull(term, NULL, 10);
+	return rc != ERR_OK && strstr(e->text, "in pending mode") != NULL ? ERR_OK : rc;
+}
+
 int og_promote(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	struct pg_role role;
 	enum og_role is;
+	uint64_t term;
 	int rc;
 
 	if ((rc = og_check_alone(ctx, e)) != ERR_OK || (rc = pg_role_read(ctx, &role, e)) != ERR_OK ||
@@ -243,7 +261,8 @@ int og_promote(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *
 	    (order->mode == DBD_PROMOTE_CONTINUE && (rc = og_start_direct(ctx, order, ANSWER_MS, e)) != ERR_OK) ||
 	    (rc = apply_sync(ctx, order, &role, e)) != ERR_OK || (rc = og_read_role(ctx, &is, e)) != ERR_OK ||
 	    (is != OG_PRIMARY &&
-	     ((rc = remove_mark(ctx, e)) != ERR_OK || (rc = become_primary(ctx, order->epoch, e)) != ERR_OK)) ||
+	     ((rc = choose_term(ctx, order, &term, e)) != ERR_OK || (rc = remove_mark(ctx, e)) != ERR_OK ||
+	      (rc = become_primary(ctx, term, e)) != ERR_OK)) ||
 	    (rc = wait_true(ctx, "SELECT NOT pg_is_in_recovery()", PROMOTE_MS, 1, "the new primary is still recovering", e)) !=
 	            ERR_OK)
 		return rc;

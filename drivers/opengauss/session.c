@@ -67,6 +67,16 @@ int og_connect_database(struct driver_ctx *ctx, const char *database, int limit_
 	return open_session(keys, values, limit_ms, ret, e);
 }
 
+int og_connect_sender(struct driver_ctx *ctx, PGconn **ret, struct err *e)
+{
+	char port[8];
+	const char *const keys[] = {"host", "port", "user", "replication", "application_name", NULL};
+	const char *const values[] = {ctx->socket_dir, port, pg_of(ctx)->user, "true", "gs_basebackup", NULL};
+
+	snprintf(port, sizeof port, "%u", socket_port(ctx));
+	return open_session(keys, values, OG_PEER_MS, ret, e);
+}
+
 int og_connect_peer(struct driver_ctx *ctx, const struct dbd_msg *order, PGconn **ret, struct err *e)
 {
 	char port[8];

@@ -1,6 +1,7 @@
 #include "drivers/opengauss/slots.h"
 
 #include "drivers/common/file.h"
+#include "drivers/opengauss/backup.h"
 #include "drivers/opengauss/og.h"
 
 #include <stdio.h>
@@ -85,6 +86,7 @@ int og_slots_remove(struct driver_ctx *ctx, struct err *e)
 		rc = file_read_tail(path, NAMES_MAX, &names, e);
 	for (unsigned i = 0; i < ctx->cfg->nodes_count; i++)
 		buf_printf(&names, "\n%s\n", ctx->cfg->nodes[i].name);
+	buf_puts(&names, "\n" OG_BACKUP_SLOT "0\n" OG_BACKUP_SLOT "1");
 	for (rest = names.data; rc == ERR_OK && (name = strsep(&rest, "\n")) != NULL;) {
 		snprintf(path, sizeof path, "%s/pg_replslot/%s", ctx->inst->data_dir, name);
 		if (str_is_name(name) && file_exists(path))

@@ -20,8 +20,20 @@
 #define START_ANSWER_MS 15000
 #define ROLE_MS         10000
 #define AGAIN_MS        1000
+#define RECEIVER_MS     1500
 #define STOP_MS         60000
 #define OPTIONS_FILE    "postmaster.opts"
+
+static bool has_version(const struct driver_ctx *ctx)
+{
+	char path[DRIVER_PATH_SIZE];
+	struct buf text = {0};
+	bool has = file_read_tail(pg_data_path(ctx, "PG_VERSION", path), 16, &text, NULL) == ERR_OK && text.len > 0 &&
+	           strspn(text.data, "0123456789") > 0;
+
+	buf_done(&text);
+	return has;
+}
 
 /* The server writes OPTIONS_FILE when it has its settings, libraries, sockets and shared memory. Of the data it has read only
  * the control file by then. */
@@ -30,7 +42,7 @@ static int explain_death(struct driver_ctx *ctx, struct err *e)
 	struct err why = ERR_INIT;
 	struct pg_control control;
 
-	if (failed_start_explain(ctx, e) == ERR_IO && !pg_data_has(ctx, OPTIONS_FILE) && pg_data_has(ctx, "PG_VERSION") &&
+	if (failed_start_explain(ctx, e) == ERR_IO && !pg_data_has(ctx, OPTIONS_FILE) && has_version(ctx) &&
 	    pg_read_control(ctx, ctx->inst->data_dir, &control, &why) == ERR_OK)
 		e->code = ERR_CONFIG;
 	return (int)e->code;
@@ -170,6 +182,21 @@ static int become_standby(struct driver_ctx *ctx, struct err *e)
 	return rc;
 }
 
+/* The upstream may still be becoming a primary, and its first commits will wait for this replica. */
+static void hasten_receiver(struct driver_ctx *ctx, const struct pg_role *role)
+{
+	static const char sql[] = "SELECT channel FROM pg_stat_get_wal_receiver() WHERE peer_role = 'Primary'";
+	int64_t until_ms = clock_now_ms() + RECEIVER_MS;
+	struct og_waker waker = {0};
+	char channel[160];
+
+	while (clock_now_ms() < until_ms && og_query_text(ctx, sql, channel, sizeof channel, NULL) == ERR_OK &&
+	       !og_channel_is_from(channel, role->host, OG_HA_PORT(role->port))) {
+		og_wake(ctx, &waker);
+		usleep(OG_POLL_MS * 1000);
+	}
+}
+
 /* disable_conn lifts the lock of a detach. The new replconninfo ends a receiver that streams from another server. */
 int og_receive(struct driver_ctx *ctx, const struct pg_role *role, struct err *e)
 {
@@ -181,7 +208,9 @@ int og_receive(struct driver_ctx *ctx, const struct pg_role *role, struct err *e
 	rc = og_query(ctx, sql, OG_SQL_MS, NULL, e);
 	if (rc == ERR_OK)
 		rc = og_replconninfo_reload(ctx, e);
-	return rc == ERR_OK ? become_standby(ctx, e) : rc;
+	if (rc == ERR_OK && (rc = become_standby(ctx, e)) == ERR_OK)
+		hasten_receiver(ctx, role);
+	return rc;
 }
 
 int og_start(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)

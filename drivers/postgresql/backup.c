@@ -1,11 +1,11 @@
-/* A position is "SYSTEM_ID TIMELINE:LSN ...": the current timeline, then where each of its recent ancestors ended. */
 #include "drivers/postgresql/backup.h"
 
 #include "core/base/tool.h"
 #include "drivers/common/file.h"
 #include "drivers/common/set_aside.h"
 #include "drivers/postgresql/auto_conf.h"
-#include "drivers/postgresql/pg.h"
+#include "drivers/postgresql/backup_spaces.h"
+#include "drivers/postgresql/backup_wal.h"
 
 #include <errno.h>
 #include <fnmatch.h>
@@ -15,7 +15,6 @@
 #include <string.h>
 #include <sys/param.h>
 
-#define ANCESTORS_MAX      8
 #define SEGMENT_NAME_CHARS 24
 #define CONF_BYTES         (1 << 20)
 #define RECOVERY_CONF      "mha.recovery.conf" /* in a base copy: the source's settings that its recovery needs */
@@ -23,55 +22,14 @@
 
 /* As in pg_basebackup, and our own files. */
 static const char *const emptied[] = {"pg_wal",      "pg_replslot",  "pg_dynshmem", "pg_notify", "pg_serial",
-                                      "pg_subtrans", "pg_snapshots", "pg_stat_tmp", NULL};
+                                      "pg_subtrans", "pg_snapshots", "pg_stat_tmp", "pg_tblspc", NULL};
 static const char *const skipped[] = {"postmaster.*", "backup_label*", "backup_manifest", "tablespace_map*",
                                       "*.signal",     "mha.*",         ".mha-*",          NULL};
 static const char *const excluded[] = {"pgsql_tmp*", "pg_internal.init*", "lost+found", NULL};
 
-/* The timeline of a bare LSN is 0. */
-static struct pg_fork parse_position(const char *text)
+static int read_source(struct driver_ctx *ctx, struct pg_source *ret, struct err *e)
 {
-	struct pg_fork p = {0};
-	const char *at = strchr(text, ' ');
-	char *rest;
-
-	if (at != NULL) {
-		p.timeline = (uint32_t)strtoul(at, &rest, 10);
-		if (*rest == ':')
-			p.position = pg_parse_lsn(rest + 1);
-	} else if (text[strspn(text, "0123456789abcdefABCDEF/")] == '\0') {
-		p.position = pg_parse_lsn(text);
-	}
-	return p;
-}
-
-static bool contains(const char *whole, const char *part)
-{
-	struct pg_fork p = parse_position(part);
-
-	if (p.position == 0 || (p.timeline != 0 && strncmp(whole, part, strcspn(part, " ") + 1) != 0))
-		return false;
-	for (const char *at = strchr(whole, ' '); at != NULL; at = strchr(at + 1, ' ')) {
-		struct pg_fork end = parse_position(at);
-
-		if (p.timeline == 0 || p.timeline == end.timeline)
-			return p.position <= end.position;
-	}
-	return false;
-}
-
-/* A running primary. */
-struct source {
-	struct pg_wal wal;
-	char system_id[DBD_NAME_SIZE];
-	char snapshot[BACKUP_MARK_SIZE]; /* changes whenever a transaction that has written ends */
-	uint64_t flushed;
-};
-
-static int read_source(struct driver_ctx *ctx, struct source *ret, struct err *e)
-{
-	static const char sql[] = "SELECT system_identifier, encode(sha224(txid_current_snapshot()::text::bytea), 'hex'), "
-	                          "pg_current_wal_flush_lsn(), bytes_per_wal_segment, "
+	static const char sql[] = "SELECT system_identifier, pg_current_wal_flush_lsn(), bytes_per_wal_segment, "
 	                          "left(pg_walfile_name(pg_current_wal_lsn()), 8) FROM pg_control_system(), pg_control_init()";
 	PGresult *r;
 	int rc = pg_query(ctx, sql, BACKUP_SQL_MS, &r, e);
@@ -79,53 +37,12 @@ static int read_source(struct driver_ctx *ctx, struct source *ret, struct err *e
 	if (rc != ERR_OK)
 		return rc;
 	str_copy(ret->system_id, sizeof ret->system_id, PQgetvalue(r, 0, 0));
-	str_copy(ret->snapshot, sizeof ret->snapshot, PQgetvalue(r, 0, 1));
-	ret->flushed = pg_parse_lsn(PQgetvalue(r, 0, 2));
-	ret->wal.data_dir = ctx->inst->data_dir;
-	ret->wal.segment_bytes = (uint32_t)strtoul(PQgetvalue(r, 0, 3), NULL, 10);
-	rc = pg_history_read(ctx, (uint32_t)strtoul(PQgetvalue(r, 0, 4), NULL, 16), &ret->wal.history, e);
+	ret->flushed = pg_parse_lsn(PQgetvalue(r, 0, 1));
+	ret->wal = (struct pg_wal){.data_dir = ctx->inst->data_dir};
+	ret->wal.segment_bytes = (uint32_t)strtoul(PQgetvalue(r, 0, 2), NULL, 10);
+	rc = pg_history_read(ctx, (uint32_t)strtoul(PQgetvalue(r, 0, 3), NULL, 16), &ret->wal.history, e);
 	PQclear(r);
 	return rc;
-}
-
-static void format_position(const struct source *s, uint64_t lsn, struct buf *out)
-{
-	const struct pg_history *h = &s->wal.history;
-	int newest = pg_history_at(h, lsn - 1);
-
-	buf_puts(out, s->system_id);
-	for (int i = newest; i >= 0 && i >= newest - ANCESTORS_MAX; i--) {
-		buf_printf(out, " %u:" PG_LSN, h->part[i].timeline, PG_LSN_PARTS(lsn));
-		lsn = h->part[i].begin;
-	}
-}
-
-static int query_lsn(struct driver_ctx *ctx, const char *sql, int limit_ms, uint64_t *ret, struct err *e)
-{
-	PGresult *r;
-	int rc = pg_query(ctx, sql, limit_ms, &r, e);
-
-	if (rc != ERR_OK)
-		return rc;
-	*ret = pg_parse_lsn(PQgetvalue(r, 0, 0));
-	PQclear(r);
-	return ERR_OK;
-}
-
-/* WAL names a tablespace by its path, so a scratch server would write into the files of the running one. */
-static int refuse_tablespaces(const char *data_dir, struct err *e)
-{
-	char path[PATH_MAX];
-
-	if (file_is_empty_dir(backup_path(data_dir, "pg_tblspc", path)))
-		return ERR_OK;
-	return err_set(e, ERR_REFUSED,
-	               "built-in backups do not support tablespaces: drop them, or use a tool such as pgBackRest");
-}
-
-static int admit(struct driver_ctx *ctx, struct err *e)
-{
-	return refuse_tablespaces(ctx->inst->data_dir, e);
 }
 
 static int hold_logs(struct driver_ctx *ctx, const char *position, uint64_t *ret_bytes, struct err *e)
@@ -140,7 +57,7 @@ static int hold_logs(struct driver_ctx *ctx, const char *position, uint64_t *ret
 	if (!is_standby)
 		pg_slot_add_create(&sql, PG_BACKUP_SLOT);
 	if (!is_standby && position != NULL) {
-		uint64_t lsn = parse_position(position).position;
+		uint64_t lsn = pg_position_parse(position).position;
 
 		buf_printf(&sql,
 		           "SELECT pg_replication_slot_advance(slot_name, '" PG_LSN "')" OUR_SLOT " AND restart_lsn < '" PG_LSN
@@ -165,67 +82,40 @@ static int release_logs(struct driver_ctx *ctx, struct err *e)
 /* The position alone does not show an idle server: every switch is followed by a record of the background writer. */
 static int close_log(struct driver_ctx *ctx, const char *last, char mark[BACKUP_MARK_SIZE], struct buf *ret_end, struct err *e)
 {
-	struct source s;
+	struct pg_source s;
+	char snapshot[BACKUP_MARK_SIZE]; /* changes whenever a transaction that has written ends */
 	uint64_t end;
 	int rc = read_source(ctx, &s, e);
 
-	if (rc != ERR_OK)
+	if (rc != ERR_OK || (rc = pg_query_text(ctx, "SELECT encode(sha224(txid_current_snapshot()::text::bytea), 'hex')",
+	                                        snapshot, sizeof snapshot, e)) != ERR_OK)
 		return rc;
-	if (last != NULL && strcmp(mark, s.snapshot) == 0 && s.flushed < parse_position(last).position + s.wal.segment_bytes) {
+	if (last != NULL && strcmp(mark, snapshot) == 0 && s.flushed < pg_position_parse(last).position + s.wal.segment_bytes) {
 		buf_puts(ret_end, last);
 		return ERR_OK;
 	}
-	str_copy(mark, BACKUP_MARK_SIZE, s.snapshot);
-	if ((rc = query_lsn(ctx, "SELECT pg_switch_wal()", BACKUP_SQL_MS, &end, e)) != ERR_OK ||
+	str_copy(mark, BACKUP_MARK_SIZE, snapshot);
+	if ((rc = pg_backup_query_lsn(ctx, "SELECT pg_switch_wal()", BACKUP_SQL_MS, &end, e)) != ERR_OK ||
 	    (rc = read_source(ctx, &s, e)) != ERR_OK)
 		return rc;
-	end += s.wal.segment_bytes - 1;
-	if (end > s.flushed) /* a switch record that fills its segment is reported after the next one's header */
-		end = s.flushed;
-	format_position(&s, end - end % s.wal.segment_bytes, ret_end);
+	pg_position_format_switch(&s, end, ret_end);
 	return ERR_OK;
-}
-
-/* The segment in which timelines fork is complete only in the newest of them. */
-static char *segment_path(const struct pg_wal *w, uint64_t position, char *buf)
-{
-	int index = pg_history_at(&w->history, position | (w->segment_bytes - 1));
-
-	return pg_wal_path(w, w->history.part[index].timeline, position, buf);
-}
-
-static void list_segments(const struct driver_ctx *ctx, const struct source *s, const char *after, struct backup_files *files)
-{
-	uint64_t from = ((parse_position(files->to.data).position - 1) | (s->wal.segment_bytes - 1)) + 1, wanted = from - 1;
-	char path[PATH_MAX], name[32];
-
-	if (after != NULL)
-		wanted = parse_position(after).position;
-	pg_data_path(ctx, "pg_wal", files->dir);
-	for (; from > wanted && file_exists(segment_path(&s->wal, from - 1, path)); from -= s->wal.segment_bytes)
-		buf_printf(&files->names, "%s\n", strrchr(path, '/') + 1);
-	for (int i = pg_history_at(&s->wal.history, from); files->names.len > 0 && i < s->wal.history.count; i++) {
-		snprintf(name, sizeof name, "%08X.history", s->wal.history.part[i].timeline);
-		if (file_exists(backup_path(files->dir, name, path)))
-			buf_printf(&files->names, "%s\n", name);
-	}
-	format_position(s, from, &files->from);
 }
 
 static int list_logs(struct driver_ctx *ctx, const char *after, struct backup_files *files, struct err *e)
 {
-	struct source s;
+	struct pg_source s;
 	int rc = read_source(ctx, &s, e);
 
 	if (rc == ERR_OK)
-		list_segments(ctx, &s, after, files);
+		pg_backup_list_segments(&s, after, files);
 	return rc;
 }
 
 /* Right after a promotion, the checkpoint is on an earlier timeline than the stored logs. */
 static int last_logs(struct driver_ctx *ctx, const char *after, struct backup_files *files, struct err *e)
 {
-	struct source s = {.wal.data_dir = ctx->inst->data_dir};
+	struct pg_source s = {.wal.data_dir = ctx->inst->data_dir};
 	struct pg_control control;
 	struct pg_scan scan;
 	int rc = pg_read_control(ctx, s.wal.data_dir, &control, e);
@@ -236,11 +126,12 @@ static int last_logs(struct driver_ctx *ctx, const char *after, struct backup_fi
 	s.wal.segment_bytes = control.segment_bytes;
 	s.wal.page_bytes = control.page_bytes;
 	scan = (struct pg_scan){.end = control.checkpoint, .timeline = control.checkpoint_timeline};
-	if ((rc = pg_history_read(ctx, MAX(control.timeline, parse_position(after).timeline), &s.wal.history, e)) != ERR_OK ||
+	if ((rc = pg_history_read(ctx, MAX(control.timeline, pg_position_parse(after).timeline), &s.wal.history, e)) !=
+	            ERR_OK ||
 	    (rc = pg_wal_scan(&s.wal, DRIVER_COPY_MS, &scan, e)) != ERR_OK)
 		return rc;
-	format_position(&s, MAX(scan.end, parse_position(after).position), &files->to);
-	list_segments(ctx, &s, after, files);
+	pg_position_format(&s, MAX(scan.end, pg_position_parse(after).position), &files->to);
+	pg_backup_list_segments(&s, after, files);
 	return ERR_OK;
 }
 
@@ -267,7 +158,7 @@ static int begin_base(struct driver_ctx *ctx, const char *work_dir, struct backu
 {
 	const char *sql = "SELECT pg_backup_start('mha4rdb', true)";
 	struct buf *names = &ret->names;
-	struct source s;
+	struct pg_source s;
 	uint64_t start;
 	int rc = read_source(ctx, &s, e);
 
@@ -276,19 +167,21 @@ static int begin_base(struct driver_ctx *ctx, const char *work_dir, struct backu
 		return rc;
 	if (PQserverVersion(pg_of(ctx)->conn) < 150000)
 		sql = "SELECT pg_start_backup('mha4rdb', true, false)";
-	if ((rc = query_lsn(ctx, sql, DRIVER_COPY_MS, &start, e)) != ERR_OK)
+	if ((rc = pg_backup_query_lsn(ctx, sql, DRIVER_COPY_MS, &start, e)) != ERR_OK)
 		return rc;
-	format_position(&s, start, &ret->from);
+	pg_position_format(&s, start, &ret->from);
 	str_copy(ret->dir, sizeof ret->dir, ctx->inst->data_dir);
 	ret->excluded = excluded;
 	ret->may_vanish = true;
-	return file_each_entry(ret->dir, add_entry, (const void *)&names, e);
+	if ((rc = file_each_entry(ret->dir, add_entry, (const void *)&names, e)) != ERR_OK)
+		return rc;
+	return pg_backup_spaces_list(ctx, names, e);
 }
 
 static int end_base(struct driver_ctx *ctx, const char *extra_dir, struct backup_files *files, struct err *e)
 {
 	char sql[512], path[PATH_MAX];
-	struct source s;
+	struct pg_source s;
 	PGresult *r;
 	int rc;
 
@@ -298,64 +191,38 @@ static int end_base(struct driver_ctx *ctx, const char *extra_dir, struct backup
 	         "current_setting('archive_mode'), current_setting('track_commit_timestamp'), "
 	         "current_setting('max_prepared_transactions')::int + 1000) FROM %s",
 	         PQserverVersion(pg_of(ctx)->conn) < 150000 ? "pg_stop_backup(false, false)" : "pg_backup_stop(false)");
-	if ((rc = pg_run(pg_of(ctx)->conn, sql, BACKUP_SQL_MS, &r, e)) != ERR_OK)
+	if ((rc = pg_backup_spaces_record(ctx, extra_dir, e)) != ERR_OK ||
+	    (rc = pg_run(pg_of(ctx)->conn, sql, BACKUP_SQL_MS, &r, e)) != ERR_OK)
 		return rc;
 	if ((rc = file_update(backup_path(extra_dir, "backup_label", path), PQgetvalue(r, 0, 1), NULL, e)) == ERR_OK &&
 	    (rc = file_update(backup_path(extra_dir, RECOVERY_CONF, path), PQgetvalue(r, 0, 2), NULL, e)) == ERR_OK &&
-	    (rc = admit(ctx, e)) == ERR_OK && (rc = read_source(ctx, &s, e)) == ERR_OK)
-		format_position(&s, pg_parse_lsn(PQgetvalue(r, 0, 0)), &files->to);
+	    (rc = read_source(ctx, &s, e)) == ERR_OK)
+		pg_position_format(&s, pg_parse_lsn(PQgetvalue(r, 0, 0)), &files->to);
 	PQclear(r);
 	for (const char *const *name = emptied; rc == ERR_OK && *name != NULL; name++)
 		rc = file_make_dirs(backup_path(extra_dir, *name, path), 0700, e);
 	return rc;
 }
 
-static int move_entry(const char *path, const char *name, const void *dir, struct err *e)
-{
-	return file_move_into(path, dir, name, e);
-}
-
 /* PostgreSQL fails at a target time that no commit follows, and without a target it takes damaged WAL for the end. So the last
  * record to replay is found here. The server then fails unless it reaches that record. */
-static int find_target(const struct pg_wal *wal, const struct backup_recovery *r, struct pg_scan *scan, struct err *e)
-{
-	struct pg_fork start = parse_position(r->base_from);
-	int rc;
-
-	*scan = (struct pg_scan){.end = start.position, .timeline = start.timeline};
-	scan->until = parse_position(r->base_to).position;
-	if ((rc = pg_wal_scan(wal, DRIVER_COPY_MS, scan, e)) != ERR_OK)
-		return rc;
-	scan->until = parse_position(r->position != NULL ? r->position : r->end).position;
-	scan->until_ms = r->time_ms;
-	if ((rc = pg_wal_scan(wal, DRIVER_COPY_MS, scan, e)) != ERR_OK)
-		return rc;
-	if (scan->is_complete && scan->end < scan->until)
-		return err_set(e, ERR_IO, "the stored WAL is damaged or missing at " PG_LSN, PG_LSN_PARTS(scan->end));
-	if (scan->has_tablespace)
-		return err_set(e, ERR_REFUSED, "a tablespace was created before the target: choose an earlier target");
-	return ERR_OK;
-}
-
 static int prepare_wal(struct driver_ctx *scratch, const struct backup_recovery *r, struct pg_scan *scan, struct err *e)
 {
-	uint32_t newest = parse_position(r->end).timeline;
+	uint32_t newest = pg_position_parse(r->end).timeline;
 	struct pg_wal wal = {.data_dir = scratch->inst->data_dir};
 	char from[PATH_MAX], to[PATH_MAX];
 	struct pg_control control;
 	int rc = pg_read_control(scratch, r->data_dir, &control, e);
 
-	for (size_t i = 0; rc == ERR_OK && i < r->batch_count; i++)
-		rc = file_each_entry(backup_batch_dir(r, i, from), move_entry, pg_data_path(scratch, "pg_wal", to), e);
-	if (rc != ERR_OK)
+	if (rc != ERR_OK || (rc = pg_backup_gather_segments(&wal, r, e)) != ERR_OK)
 		return rc;
 	wal.segment_bytes = control.segment_bytes;
 	wal.page_bytes = control.page_bytes;
 	if ((rc = pg_history_read(scratch, newest, &wal.history, e)) != ERR_OK ||
-	    (rc = find_target(&wal, r, scan, e)) != ERR_OK)
+	    (rc = pg_backup_find_target(&wal, r, scan, e)) != ERR_OK)
 		return rc;
 	/* A target just before a fork is in the next timeline's file. */
-	if (rename(segment_path(&wal, scan->end - 1, from), pg_wal_path(&wal, scan->timeline, scan->end - 1, to)) != 0)
+	if (rename(pg_backup_segment(&wal, scan->end - 1, from), pg_wal_path(&wal, scan->timeline, scan->end - 1, to)) != 0)
 		return err_sys(e, errno, "rename \"%s\"", from);
 	return ERR_OK;
 }
@@ -364,30 +231,15 @@ static int prepare_wal(struct driver_ctx *scratch, const struct backup_recovery 
 static int replay(struct driver_ctx *ctx, const struct backup_recovery *r, const struct pg_scan *scan, struct err *e)
 {
 	char program[DRIVER_PATH_SIZE], path[PATH_MAX], conf[PATH_MAX + 16], lsn[64], timeline[64];
-	const char *argv[] = {program,
-	                      "--single",
-	                      "-D",
-	                      r->data_dir,
-	                      conf,
-	                      lsn,
-	                      timeline,
-	                      "--recovery_target_inclusive=on",
-	                      "--recovery_target_action=promote",
-	                      "--recovery_min_apply_delay=0",
-	                      "--restore_command=false",
-	                      "--recovery_end_command=",
-	                      "--archive_cleanup_command=",
-	                      "--archive_mode=off",
-	                      "--hot_standby=off",
-	                      "--shared_preload_libraries=",
-	                      "--shared_buffers=64MB",
-	                      "--huge_pages=off",
-	                      "--wal_recycle=off",
-	                      "--fsync=off",
-	                      "--log_destination=stderr",
-	                      "--log_min_messages=fatal",
-	                      "template0",
-	                      NULL};
+	bool has_spaces = !file_is_empty_dir(backup_path(r->data_dir, PG_LOCATIONS, path)) ||
+	                  !file_is_empty_dir(backup_path(r->data_dir, "pg_tblspc", path));
+	const char *argv[] = {program, "--single", "-D", r->data_dir, conf, lsn, timeline, "--recovery_target_inclusive=on",
+	                      "--recovery_target_action=promote", "--recovery_min_apply_delay=0", "--restore_command=false",
+	                      "--recovery_end_command=", "--archive_cleanup_command=", "--archive_mode=off",
+	                      "--hot_standby=off", "--shared_preload_libraries=", "--shared_buffers=64MB", "--huge_pages=off",
+	                      "--wal_recycle=off", "--fsync=off", "--log_destination=stderr", "--log_min_messages=fatal",
+	                      /* Releases before August 2022 lack this setting. */
+	                      has_spaces ? "--allow_in_place_tablespaces=on" : "-F", "template0", NULL};
 	struct tool t = {.argv = argv, .input = "", .limit_ms = DRIVER_COPY_MS};
 	int rc;
 
@@ -464,20 +316,21 @@ static int recover(struct driver_ctx *ctx, const struct backup_recovery *r, stru
 		return err_set(e, ERR_INVAL, "the path of set_aside_dir is too long");
 	inst.data_dir = dir;
 	scratch.inst = &inst;
-	if (used < parse_position(r->end).timeline)
-		used = parse_position(r->end).timeline;
-	if ((rc = pg_check_version(&scratch, &major, e)) != ERR_OK || (rc = refuse_tablespaces(dir, e)) != ERR_OK ||
+	if (used < pg_position_parse(r->end).timeline)
+		used = pg_position_parse(r->end).timeline;
+	if ((rc = pg_check_version(&scratch, &major, e)) != ERR_OK || (rc = pg_backup_spaces_check(dir, e)) != ERR_OK ||
 	    (rc = prepare_wal(&scratch, r, &scan, e)) != ERR_OK || (rc = pg_timelines_take(&scratch, used + 1, e)) != ERR_OK ||
 	    (r->is_copy && (rc = turn_archiving_off(r, e)) != ERR_OK) || (rc = replay(ctx, r, &scan, e)) != ERR_OK)
 		return rc;
 	used = pg_timelines_newest(&scratch);
-	if ((rc = file_each_entry(pg_data_path(&scratch, "pg_wal", wal_dir), remove_replayed, &used, e)) != ERR_OK ||
-	    !r->must_check)
+	if ((rc = file_each_entry(pg_data_path(&scratch, "pg_wal", wal_dir), remove_replayed, &used, e)) != ERR_OK)
 		return rc;
-	return check_pages(ctx, dir, e);
+	if (r->must_check)
+		return check_pages(ctx, dir, e);
+	return pg_backup_spaces_choose(ctx, dir, e);
 }
 
-static int set_aside(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+int pg_backup_set_aside(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	if (order == NULL)
 		return set_aside_check_space(ctx, pg_linked_dirs, e);
@@ -488,14 +341,14 @@ static int install(struct driver_ctx *ctx, const char *copy, struct err *e)
 {
 	int rc;
 
-	if ((rc = pg_auto_conf_save(ctx, e)) != ERR_OK || (rc = pg_exchange(ctx, copy, e)) != ERR_OK)
+	if ((rc = pg_auto_conf_save(ctx, e)) != ERR_OK || (rc = pg_backup_spaces_stage(copy, e)) != ERR_OK ||
+	    (rc = pg_exchange(ctx, copy, e)) != ERR_OK)
 		return rc;
 	return pg_role_write(ctx, &(struct pg_role){0}, NULL, e);
 }
 
 const struct backup_steps pg_backup_steps = {
-        .contains = contains,
-        .admit = admit,
+        .contains = pg_position_contains,
         .hold_logs = hold_logs,
         .release_logs = release_logs,
         .close_log = close_log,
@@ -504,6 +357,6 @@ const struct backup_steps pg_backup_steps = {
         .begin_base = begin_base,
         .end_base = end_base,
         .recover = recover,
-        .set_aside = set_aside,
+        .set_aside = pg_backup_set_aside,
         .install = install,
 };

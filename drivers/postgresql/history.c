@@ -20,6 +20,13 @@ static void append(struct pg_history *h, uint32_t timeline, uint64_t end)
 	h->part[h->count++].end = end;
 }
 
+void pg_history_fork(struct pg_history *h, uint32_t timeline, uint64_t position)
+{
+	if (h->count > 0)
+		h->part[h->count - 1].end = position;
+	append(h, timeline, UINT64_MAX);
+}
+
 /* Each line is "PARENT<tab>HIGH/LOW<tab>reason", a comment or empty. */
 void pg_history_parse(const char *text, uint32_t timeline, struct pg_history *ret)
 {

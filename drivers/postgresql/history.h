@@ -23,6 +23,9 @@ void pg_history_parse(const char *text, uint32_t timeline, struct pg_history *re
 /* From pg_wal. A timeline without a history file has no ancestors, as in PostgreSQL. */
 int pg_history_read(const struct driver_ctx *ctx, uint32_t timeline, struct pg_history *ret, struct err *e) MUST_USE;
 
+/* End the last timeline at `position`, and continue with this one. */
+void pg_history_fork(struct pg_history *h, uint32_t timeline, uint64_t position);
+
 /* The index of the timeline; -1 if it is not part of the history. */
 int pg_history_find(const struct pg_history *h, uint32_t timeline);
 

@@ -29,10 +29,15 @@ static void add_lost(const char *dir, struct pg_layout *l)
 		buf_add(&l->lost, path, len + 1);
 }
 
+static bool is_wal(const char *name)
+{
+	return strcmp(name, "pg_wal") == 0 || strcmp(name, "pg_xlog") == 0;
+}
+
 /* Of the server's own directories, only pg_wal can be a link: a base backup skips the others. */
 static bool is_node_link(const char *name)
 {
-	return strcmp(name, "pg_wal") == 0 || strcmp(name, "pg_log") == 0 ||
+	return is_wal(name) || strcmp(name, "pg_log") == 0 ||
 	       (strcmp(name, "base") != 0 && strcmp(name, "global") != 0 &&
 	        (strncmp(name, "pg_", 3) != 0 || strchr(name, '.') != NULL));
 }
@@ -50,7 +55,7 @@ static void read_dir(const char *root, bool is_data_dir, struct pg_layout *l)
 			continue;
 		snprintf(path, sizeof path, "%s/%s", root, d->d_name);
 		len = is_data_dir && d->d_type != DT_DIR ? readlink(path, target, sizeof target - 1) : -1;
-		if (len < 0 || strcmp(d->d_name, "pg_wal") == 0)
+		if (len < 0 || is_wal(d->d_name))
 			add_lost(path, l);
 		if (len > 0 && is_node_link(d->d_name)) {
 			target[len] = '\0';
@@ -210,7 +215,7 @@ static int transfer_link(const struct driver_ctx *ctx, const char *name, const c
 	snprintf(linked, sizeof linked, "%s/%s", target[0] == '/' ? "" : ctx->inst->data_dir, target);
 	if (lstat(path, &st) != 0 || S_ISLNK(st.st_mode))
 		return make_link(path, target, e);
-	if (strcmp(name, "pg_wal") == 0)
+	if (is_wal(name))
 		rc = swap_fill(path, linked, e);
 	else if (!file_exists(linked))
 		return ERR_OK;

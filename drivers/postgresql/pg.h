@@ -323,6 +323,10 @@ int pg_spaces_check(const struct driver_ctx *ctx, struct err *e) MUST_USE;
 void pg_spaces_discard(const struct pg_spaces *s);
 /* Put the copies that clone links to into their places. */
 int pg_spaces_exchange(const char *clone, struct err *e) MUST_USE;
+/* Then remove the instance's tablespaces that clone lacks, so that their locations can be used again. */
+int pg_spaces_release(const struct driver_ctx *ctx, const char *clone, struct err *e) MUST_USE;
+/* The location is missing, empty, or used by this instance. */
+bool pg_space_is_available(const struct driver_ctx *ctx, const char *space);
 
 /* slots.c */
 /* buf: PG_SLOT_SIZE. Returns buf. */

@@ -99,7 +99,7 @@ int pg_exchange(struct driver_ctx *ctx, const char *clone, struct err *e)
 	driver_path(ctx, PG_REBUILDING, marker);
 	pg_data_path(ctx, SWAP_INCOMPLETE, inner);
 	if ((rc = file_write(marker, "", 0, e)) != ERR_OK || (rc = file_write(inner, "", 0, e)) != ERR_OK ||
-	    (rc = pg_spaces_exchange(clone, e)) != ERR_OK)
+	    (rc = pg_spaces_exchange(clone, e)) != ERR_OK || (rc = pg_spaces_release(ctx, clone, e)) != ERR_OK)
 		return rc;
 	pg_layout_read(ctx, &layout);
 	rc = pg_take_copy(ctx, &layout, clone, e);

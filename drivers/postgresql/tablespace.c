@@ -11,10 +11,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define NEW_DIR ".mha-new"
 #define OLD_DIR ".mha-old"
+
+#define LOCATIONS(oids) "SELECT path FROM " oids ", pg_tablespace_location(oid::oid) path WHERE path LIKE '/%' ORDER BY 1"
 
 const char *const pg_linked_dirs[] = {"pg_wal", "pg_xlog", "pg_tblspc/*", NULL};
 
@@ -58,10 +61,10 @@ static int list_spaces(PGconn *conn, struct pg_spaces *ret, struct err *e)
 	PGresult *r;
 	int i, rc;
 
-	rc = pg_run(conn,
-	            "SELECT pg_tablespace_location(oid) FROM pg_tablespace WHERE pg_tablespace_location(oid) LIKE '/%' ORDER "
-	            "BY 1",
-	            PG_PEER_LIMIT_MS, &r, e);
+	/* A CREATE TABLESPACE that did not commit leaves a link, which a base backup follows too. */
+	rc = pg_run(conn, LOCATIONS("pg_ls_dir('pg_tblspc', true, false) oid"), PG_PEER_LIMIT_MS, &r, e);
+	if (rc == ERR_SQL)
+		rc = pg_run(conn, LOCATIONS("pg_tablespace"), PG_PEER_LIMIT_MS, &r, e);
 	if (rc != ERR_OK)
 		return rc;
 	ret->count = 0;
@@ -75,26 +78,27 @@ static int list_spaces(PGconn *conn, struct pg_spaces *ret, struct err *e)
 	return rc;
 }
 
-/* Does the database that is here now use it? */
-static bool is_used_here(const struct driver_ctx *ctx, const char *space)
+/* Does the database in data_dir use it, under any name? */
+static bool is_used_by(const char *data_dir, const char *space)
 {
-	char path[DRIVER_PATH_SIZE * 2], target[PATH_MAX];
+	char path[PATH_MAX];
+	struct stat wanted, st;
 	bool is_found = false;
 	struct dirent *d;
 	DIR *dir;
 
-	snprintf(path, sizeof path, "%s/pg_tblspc", ctx->inst->data_dir);
-	dir = file_open_dir(path);
-	while (!is_found && dir != NULL && (d = file_next_entry(dir)) != NULL) {
-		ssize_t n;
-
-		snprintf(path, sizeof path, "%s/pg_tblspc/%s", ctx->inst->data_dir, d->d_name);
-		n = readlink(path, target, sizeof target - 1);
-		is_found = n > 0 && (size_t)n == strlen(space) && memcmp(target, space, (size_t)n) == 0;
-	}
-	if (dir != NULL)
-		closedir(dir);
+	snprintf(path, sizeof path, "%s/pg_tblspc", data_dir);
+	if (stat(space, &wanted) != 0 || (dir = file_open_dir(path)) == NULL)
+		return false;
+	while (!is_found && (d = file_next_entry(dir)) != NULL)
+		is_found = fstatat(dirfd(dir), d->d_name, &st, 0) == 0 && st.st_dev == wanted.st_dev && st.st_ino == wanted.st_ino;
+	closedir(dir);
 	return is_found;
+}
+
+bool pg_space_is_available(const struct driver_ctx *ctx, const char *space)
+{
+	return file_is_empty_dir(space) || is_used_by(ctx->inst->data_dir, space);
 }
 
 /* Another server's files must not be taken for old ones of ours. */
@@ -108,7 +112,7 @@ static int prepare_space(const struct driver_ctx *ctx, const char *space, struct
 	snprintf(path, sizeof path, "%s/" NEW_DIR, space);
 	if ((rc = file_remove_tree(path, true, e)) != ERR_OK)
 		return rc;
-	if (!file_is_empty_dir(space) && !is_used_here(ctx, space) && !file_exists(driver_path(ctx, PG_REBUILDING, path)))
+	if (!pg_space_is_available(ctx, space) && !file_exists(driver_path(ctx, PG_REBUILDING, path)))
 		return err_set(e, ERR_REFUSED,
 		               "tablespace: \"%s\" contains files that do not belong to this instance: empty it", space);
 	return ERR_OK;
@@ -184,16 +188,6 @@ static int exchange_space(const char *space, struct err *e)
 	return file_remove_tree(old_dir, true, e);
 }
 
-static int replace_link(const char *link, const char *target, struct err *e)
-{
-	char temporary[PATH_MAX];
-
-	snprintf(temporary, sizeof temporary, "%.4000s.new", link);
-	if (symlink(target, temporary) != 0 || rename(temporary, link) != 0)
-		return err_sys(e, errno, "link \"%s\" to \"%s\"", link, target);
-	return ERR_OK;
-}
-
 /* Links that do not end in our folder were put there by a clone command, which has seen to their targets itself. */
 int pg_spaces_exchange(const char *clone, struct err *e)
 {
@@ -215,9 +209,36 @@ int pg_spaces_exchange(const char *clone, struct err *e)
 		target[(size_t)n - tail] = '\0';
 		rc = exchange_space(target, e);
 		if (rc == ERR_OK)
-			rc = replace_link(link, target, e);
+			rc = file_set_link(link, target, e);
 	}
 	if (dir != NULL)
 		closedir(dir);
 	return rc;
+}
+
+/* A location that several servers share stays as it is. */
+static int release_space(const char *link, const char *oid, const void *clone, struct err *e)
+{
+	char path[PATH_MAX];
+	const struct dirent *d;
+	unsigned versions = 0;
+	DIR *dir;
+
+	(void)oid;
+	if (is_used_by(clone, link) || (dir = file_open_dir(link)) == NULL)
+		return ERR_OK;
+	while ((d = file_next_entry(dir)) != NULL)
+		if (strncmp(d->d_name, "PG_", 3) == 0 && versions++ == 0)
+			snprintf(path, sizeof path, "%s/%s", link, d->d_name);
+	closedir(dir);
+	return versions == 1 ? file_remove_tree(path, true, e) : ERR_OK;
+}
+
+int pg_spaces_release(const struct driver_ctx *ctx, const char *clone, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+
+	if (!file_exists(pg_data_path(ctx, "pg_tblspc", path)))
+		return ERR_OK;
+	return file_each_entry(path, release_space, clone, e);
 }

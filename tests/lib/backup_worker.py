@@ -10,7 +10,7 @@ import subprocess
 import tempfile
 import time
 
-from lab import wait_for
+from lab import gauss_home, wait_for
 
 PACKET = 48 * 1024
 
@@ -87,12 +87,12 @@ class Repository:
     def work_dirs(self):
         return list(pathlib.Path(self.group.data_dir(self.host) + ".set-aside").glob(".*-main"))
 
-    def restored(self, sql="SELECT v FROM t WHERE v <> 0 ORDER BY v", **target):
+    def restored(self, sql="SELECT v FROM t WHERE v <> 0 ORDER BY v", database=None, **target):
         """The numbers that a plain server answers on the restored files."""
         self.run("restore", target=target, create_epoch=0)
         group, (staged,) = self.group, self.work_dirs()
         data = staged.rename(self.dir / "data")  # InnoDB finds no files in a hidden directory
-        program, database = os.readlink("/proc/%d/exe" % group.postmaster(self.host)), group.env["LAB_DATABASE"]
+        program, database = os.readlink("/proc/%d/exe" % group.postmaster(self.host)), database or group.env["LAB_DATABASE"]
         if group.is_mysql:
             door = "--socket=%s/sock" % self.dir
             server = [program, "--no-defaults", "--datadir=%s" % data, door, "--skip-networking", "--skip-grant-tables",
@@ -101,6 +101,8 @@ class Repository:
         else:
             server = [program, "-D", data, "-k", self.dir, "-h", "", "-p", "5432"]
             client = ["psql", "-XAt", "-h", self.dir, "-p", "5432", database, "-c", sql]
+        if home := gauss_home(group.engine):
+            server = ["env", "GAUSSHOME=" + home, "LD_LIBRARY_PATH=%s/lib" % home, *server, "-c", "synchronous_standby_names="]
         with contextlib.ExitStack() as stack:
             stack.callback(self.run, "discard")
             stack.callback(shutil.rmtree, data)

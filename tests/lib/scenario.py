@@ -13,6 +13,7 @@ from lab import DEADLINE_S, MYSQL, Lab, gauss_home, wait_for
 
 SIMULATED = ("opengauss", "vastbase")
 ENGINES = ("postgresql", *MYSQL, *SIMULATED)
+NO_BACKUPS = {engine: "needs a real server: the simulator writes PostgreSQL's WAL" for engine in SIMULATED if not gauss_home(engine)}
 LAYOUTS = {"three": {"nodes": 3}, "arbiter": {"nodes": 2, "arbiter": True}}
 
 
@@ -173,6 +174,11 @@ class Group(Lab):
     def values(self, host=None):
         """What write() has stored, except 0."""
         return [int(v) for v in self.database_sql(host or self.vip, "SELECT v FROM t WHERE v <> 0 ORDER BY v").split()]
+
+    def position(self):
+        """Of the first primary, as a user would name it in a restore."""
+        return self.admin_sql(self.first, "SELECT " + self.pick(postgresql="pg_current_wal_lsn()", opengauss="pg_current_xlog_location()",
+                                                                mariadb="@@gtid_binlog_pos", mysql="replace(@@gtid_executed, '\\n', '')"))
 
     def wait_replayed(self):
         """Until the replicas show as many rows of t as the primary."""

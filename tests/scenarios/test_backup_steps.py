@@ -5,9 +5,9 @@ import time
 
 from backup_worker import Repository, now_ms, receive
 from lab import wait_for
-from scenario import SIMULATED, scenario
+from scenario import NO_BACKUPS, scenario
 
-ROW = {"layouts": ["three"], "empty": {SIMULATED: "built-in backups refuse these engines"}}
+ROW = {"layouts": ["three"], "empty": NO_BACKUPS}
 
 
 def instant_after(group, value):
@@ -20,7 +20,7 @@ def instant_after(group, value):
 def purge_logs(group):
     """The server removes every log that it does not have to keep."""
     if not group.is_mysql:
-        group.admin_sql(group.first, "SELECT pg_switch_wal(); CHECKPOINT; SELECT pg_switch_wal(); CHECKPOINT")
+        group.admin_sql(group.first, group.pick(postgresql="SELECT pg_switch_wal(); CHECKPOINT;" * 2, opengauss="SELECT pg_switch_xlog();" * 20))
         return
     group.admin_sql(group.first, "FLUSH LOCAL BINARY LOGS")
 
@@ -58,8 +58,7 @@ def test_every_kind_of_target_is_reached_across_a_failover(group):
     assert repo.ship()["needs_base"]
     name = repo.back_up()
     assert group.write(2)
-    position = group.admin_sql(group.first, group.pick(postgresql="SELECT pg_current_wal_lsn()", mariadb="SELECT @@gtid_binlog_pos",
-                                                       mysql="SELECT REPLACE(@@gtid_executed, '\\n', '')"))
+    position = group.position()
     repo.ship()
     before = instant_after(group, 3)
     assert group.write(4)
@@ -80,6 +79,41 @@ def test_every_kind_of_target_is_reached_across_a_failover(group):
     assert repo.snapshots() == stored and not repo.work_dirs()
     for target in ({"time": summary["ranges"][0]["from"] - 1}, {"position": "nonsense"}, {"position": ""}):
         assert "outside the restorable range" in repo.ask("restore", target=target)["error"]
+
+
+@scenario(**ROW)
+def test_a_dropped_database_is_back_at_a_time_before_the_drop(group):
+    repo = Repository(group)
+    repo.back_up()
+    use = group.pick(postgresql="\\c shop\n", mysql="USE shop;")
+    group.admin_sql(group.first, "CREATE DATABASE shop;\n%s CREATE TABLE orders (v int PRIMARY KEY); INSERT INTO orders VALUES (7)" % use)
+    before = instant_after(group, 1)
+    group.admin_sql(group.first, "DROP DATABASE shop")
+    repo.ship()
+    assert repo.restored("SELECT v FROM orders", database="shop", time=before) == [7]
+
+
+@scenario(**ROW, spoils=True)
+def test_shipped_commits_that_a_failover_has_lost_stay_lost(group):
+    """The new primary writes at least as far as the old one had, so the positions alone do not show the fork."""
+    repo = Repository(group)
+    repo.back_up()
+    assert group.write(1)
+    group.wait_replayed()
+    port = int(group.env["LAB_DB_PORT"]) + group.pick(opengauss=1, postgresql=0, mysql=0)
+    rule = "ip saddr %s tcp sport %d drop" % (group.env["LAB_ADDRESS_" + group.first], port)
+    for host in group.replicas:
+        group.run("exec", host, "nft", "table inet test { chain cut { type filter hook input priority 0; %s; }; }" % rule)
+    assert group.write(2)
+    repo.ship()
+    group.crash(group.first)
+    force = ("-y", "group", "failover", "main", "--force", "--confirm", "main")
+    wait_for("the forced failover", lambda: group.shell(group.replicas[0], *force, check=False).returncode == 0, every=1)
+    group.wait_writable()
+    repo.follow(group.primary())
+    assert group.write(3)
+    assert not repo.ship()["needs_base"]
+    assert repo.restored() == [1, 3]
 
 
 @scenario(**ROW)
@@ -109,7 +143,7 @@ def test_a_gap_ends_the_range_and_retention_keeps_the_last_backup(group):
     assert len(repo.summary["ranges"]) == 2
     assert "another cluster" in repo.ask("expire", cluster="theirs")["error"]
     repo.expire()
-    assert len(repo.snapshots("base")) == group.pick(postgresql=2, mysql=1)
+    assert len(repo.snapshots("base")) == group.pick(postgresql=2, opengauss=1, mysql=1)
     assert [backup["name"] for backup in repo.run("list")["summary"]["backups"]] == [name]
     assert repo.restored() == [1, 2]
 

@@ -11,10 +11,9 @@ from backups import (PASSWORD, WAIT_S, assert_everywhere, init, instant, listing
                      wait_restorable)
 from lab import wait_for
 from openapi import Description
-from scenario import SIMULATED, scenario
+from scenario import NO_BACKUPS, SIMULATED, scenario
 from verification import shell
 
-UNSUPPORTED = {SIMULATED: "built-in backups do not support it"}
 SAME_CODE = {("mariadb", "mysql", *SIMULATED): "no driver is involved"}
 
 
@@ -32,7 +31,7 @@ def write_until_the_switch(group):
     return values
 
 
-@scenario(layouts=("arbiter",), empty=UNSUPPORTED, spoils=True)
+@scenario(layouts=("arbiter",), empty=NO_BACKUPS, spoils=True)
 def test_restore_and_undo(group):
     assert "backup" not in group.group()
     refused(group, "not set up", "group", "restore", "main", "--latest")
@@ -58,26 +57,27 @@ def test_restore_and_undo(group):
     Description().check("GET", "/v1/backup", 200, json.loads(shell(group, "-f", "json", "backup", "list").stdout))
 
 
-@scenario(layouts=("arbiter",), empty=UNSUPPORTED, spoils=True)
+@scenario(layouts=("arbiter",), empty=NO_BACKUPS, spoils=True)
 def test_other_targets(group):
     assert group.write(1)
     init(group)
     name = listing(group)["backups"][-1]["name"]
     assert group.write(2)
-    query = group.pick(postgresql="pg_current_wal_lsn()", mariadb="@@gtid_binlog_pos", mysql="replace(@@gtid_executed, '\\n', '')")
-    position = group.admin_sql(group.first, "SELECT " + query)
+    position = group.position()
     assert group.write(3)
     assert shell(group, "backup", "drill").stdout.count("ok in") == 2, "the group and the store"
     setting, value = group.pick(postgresql=("lock_timeout", "77s"), mysql=("lock_wait_timeout", "77"))
     archive = group.pick(postgresql=["--set", "archive_timeout=1h"], mysql=[])
-    shell(group, "-y", "group", "edit-config", "main", "--set", "%s=%s" % (setting, value), *archive)
-    refused(group, "nonesuch", "group", "restore", "main", "--backup", "nonesuch", "--as", "other", "--port", "5440", "--vip", "10.77.0.101")
+    has_document = group.engine not in SIMULATED
+    if has_document:
+        shell(group, "-y", "group", "edit-config", "main", "--set", "%s=%s" % (setting, value), *archive)
+    refused(group, "there is no backup", "group", "restore", "main", "--backup", "nonesuch", "--as", "other", "--port", "5440", "--vip", "10.77.0.101")
     assert [g["state"] for g in group.status()["groups"] if g["name"] == "other"] == ["new"], "it must not serve an empty database"
     shell(group, "-y", "group", "restore", "other", "--position", position)
     client = [word.replace(group.env["LAB_DB_PORT"], "5440") for word in group.client_command("10.77.0.101", False)]
     assert group.run("client", *client, input="SELECT v FROM t ORDER BY v").stdout.split() == ["1", "2"]
     show = group.pick(postgresql="SHOW lock_timeout; SHOW archive_timeout", mysql="SELECT @@lock_wait_timeout, 0")
-    assert group.run("client", *client, input=show).stdout.split() == [value, "0"]
+    assert not has_document or group.run("client", *client, input=show).stdout.split() == [value, "0"]
     assert group.values() == [1, 2, 3]
     wait_for("the new group's own backup", lambda: "restorable" in shell(group, "backup", "list", "other").stdout, WAIT_S, every=1)
     shell(group, "-y", "group", "remove", "other")
@@ -123,7 +123,7 @@ def kill_with_lock(group, verb, repository):
     group.signal([restic])
 
 
-@scenario(layouts=("three",), empty=UNSUPPORTED, spoils=True)
+@scenario(layouts=("three",), empty=NO_BACKUPS, spoils=True)
 def test_interruptions_need_no_operator(group):
     init(group, "log_interval=2s")
     repository = pathlib.Path(prepare(group)[0], "group-main")
@@ -138,7 +138,7 @@ def test_interruptions_need_no_operator(group):
         assert wait_job(group, "backup", job)["result"] == "ok"
     shell(group, "backup", "create", "main")
     wait_for("retention to remove every backup but the last", lambda: len(listing(group)["backups"]) == 1 and not listing(group)["problem"]
-             and len(list(repository.glob("base/snapshots/*"))) == group.pick(postgresql=2, mysql=1), WAIT_S, every=1)
+             and len(list(repository.glob("base/snapshots/*"))) == group.pick(postgresql=2, opengauss=1, mysql=1), WAIT_S, every=1)
     shell(group, "backup", "set", "keep=7d")
     before = instant()
     assert group.write(3)

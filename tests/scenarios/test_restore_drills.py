@@ -13,7 +13,7 @@ import pytest
 
 from backups import WAIT_S, assert_everywhere, init, instant, listing, prepare, start_job, wait_job, wait_restorable
 from lab import wait_for
-from scenario import ENGINES, SIMULATED, scenario
+from scenario import ENGINES, NO_BACKUPS, scenario
 from seed import SEED
 from verification import shell
 
@@ -56,7 +56,7 @@ def fail_over(group, writes):
     group.wait_redundant(WAIT_S)
 
 
-@scenario(layouts=("three",), empty={SIMULATED: "built-in backups do not support it"}, spoils=True)
+@scenario(layouts=("three",), empty=NO_BACKUPS, spoils=True)
 def test_random_instants_have_exactly_the_rows_committed_by_then(group):
     init(group, "log_interval=3s")
     with writer(group) as writes:
