@@ -9,6 +9,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#define WATCH_MS 1000
+
 /* Is the heartbeat that the order answers younger than L? An order that hung somewhere must not act. */
 static bool is_recent(const struct agent *a, const struct order *o)
 {
@@ -57,6 +59,15 @@ static bool ends_copy(const struct instance *in, const struct order *o)
 	return o->role == ORDER_DETACH && o->is_bring_up;
 }
 
+/* The primary may be about to stop. A switchover then waits for the report of this replica's last position. */
+static void watch_streaming(struct agent *a, const struct instance *in, struct agent_update *u)
+{
+	struct agent_action *x = agent_add(u, AGENT_SEND_DBD);
+
+	x->index = (int)(in - a->instances);
+	x->u.dbd = (struct dbd_msg){.version = DBD_MSG_VERSION, .type = DBD_REPORT_NOW, .seq = ++a->seq, .grace_ms = WATCH_MS};
+}
+
 void instance_take_order(struct agent *a, const struct order *o, struct agent_update *u)
 {
 	struct instance *in = agent_find_instance(a, o->group);
@@ -76,6 +87,8 @@ void instance_take_order(struct agent *a, const struct order *o, struct agent_up
 		in->not_receiving_since_ms = 0;
 		in->is_reinit = false;
 		a->is_beat_due = true;
+		if (o->role == ORDER_REPLICA && !o->is_rejoin && in->is_dbd_up && in->report.is_receiving)
+			watch_streaming(a, in, u);
 	}
 	/* The same wish comes with several orders. */
 	if (o->is_reinit && !(in->is_ordered && in->order.is_reinit)) {

@@ -26,7 +26,8 @@ enum dbd_msg_type {
 	DBD_LEASE = 1,  /* the primary of `epoch` may run until deadline_ns; then the guard stops it `immediate`, then SIGKILL.
 	                   grace_ms: wait so much longer before stopping (port fence is active and the group is synchronous).
 	                   deadline_ns <= now: fence now. Refused when epoch is lower than the stored one. */
-	DBD_REPORT_NOW, /* answered with a fresh probe's DBD_REPORT after at most 100 ms, then DBD_REPLY */
+	DBD_REPORT_NOW, /* answered with a fresh probe's DBD_REPORT after at most 100 ms, then DBD_REPLY. For grace_ms, a
+	                 * replica is probed often until it stops streaming */
 	/* verbs, answered when done */
 	DBD_CREATE,  /* make the group's first primary: initdb or adopt an existing data directory; left stopped */
 	DBD_START,   /* start fenced: as a standby (or stopped recovery), never writable; follows `peer_*` when set */

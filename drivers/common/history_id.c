@@ -11,17 +11,26 @@
 
 #define TEXT_SIZE 24
 
-uint64_t history_id_read(const char *dir)
+static int read_id(const char *dir, uint64_t *ret, struct err *e)
 {
 	char path[PATH_MAX];
 	struct buf text = {0};
-	uint64_t id = 0;
+	int rc;
 
 	snprintf(path, sizeof path, "%s/" HISTORY_ID_FILE, dir);
-	if (file_read_tail(path, TEXT_SIZE, &text, NULL) == ERR_OK && text.data != NULL)
-		id = strtoull(text.data, NULL, 10);
+	rc = file_read_tail(path, TEXT_SIZE, &text, e);
+	*ret = text.data != NULL ? strtoull(text.data, NULL, 10) : 0;
+	if (*ret > INT64_MAX)
+		*ret = 0;
 	buf_done(&text);
-	return id <= INT64_MAX ? id : 0;
+	return rc == ERR_NOTFOUND ? ERR_OK : rc;
+}
+
+uint64_t history_id_read(const char *dir)
+{
+	uint64_t id;
+
+	return read_id(dir, &id, NULL) == ERR_OK ? id : 0;
 }
 
 bool history_id_differs(const char *dir, const struct dbd_msg *order)
@@ -44,13 +53,16 @@ int history_id_write(const struct driver_ctx *ctx, uint64_t id, struct err *e)
 
 int history_id_admit(struct driver_ctx *ctx, const struct dbd_msg *order, bool was_promoted, struct err *e)
 {
-	const char *dir = ctx->inst->data_dir;
 	enum log_relation relation = LOG_UNKNOWN;
-	bool has_id = history_id_read(dir) == order->history;
-	int rc = ERR_OK;
+	bool has_id;
+	uint64_t id;
+	int rc;
 
 	if (order->history == 0 || ctx->server_pid != 0)
 		return ERR_OK;
+	if ((rc = read_id(ctx->inst->data_dir, &id, e)) != ERR_OK)
+		return rc;
+	has_id = id == order->history;
 	/* A replica that is no longer fenced may have been started by hand and written to. */
 	if (has_id && (was_promoted || ctx->driver->is_fenced(ctx->inst)))
 		return ERR_OK;
@@ -61,7 +73,7 @@ int history_id_admit(struct driver_ctx *ctx, const struct dbd_msg *order, bool w
 	/* With the group's id it starts even if there is no primary to ask, because a failover may need it. */
 	if (rc != ERR_OK)
 		return has_id ? ERR_OK : rc;
-	if (relation == LOG_CONTAINED || (relation == LOG_UNKNOWN && !history_id_differs(dir, order)))
+	if (relation == LOG_CONTAINED || (relation == LOG_UNKNOWN && (id == 0 || has_id)))
 		return history_id_write(ctx, order->history, e);
 	rc = history_id_write(ctx, DBD_HISTORY_DIVERGED, e);
 	if (rc != ERR_OK)

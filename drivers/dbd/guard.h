@@ -108,7 +108,7 @@ struct guard {
 	int epoll_fd, listen_fd, control_fd, signal_fd, lease_timer_fd, tick_fd;
 	int task_listen_fd, backup_listen_fd;
 	pid_t task_pid; /* 0: no task runs */
-	int task_fd; /* the connection of its worker */
+	int task_fd;    /* the connection of its worker */
 	struct lease_file lease;
 	struct server server;
 	struct helper prober, worker, keeper, hooker;
@@ -130,6 +130,7 @@ struct guard {
 	int64_t next_probe_ns, next_report_ns;
 	uint32_t report_now_seq; /* an unanswered REPORT_NOW, 0: none */
 	int64_t report_now_until_ns;
+	int64_t watch_until_ns; /* the end of streaming is expected */
 	struct peer_list peers; /* as named last by the control process */
 	bool has_peers;         /* it has named some since this guard started */
 	bool has_peers_due;     /* the worker has to be told */

@@ -264,6 +264,7 @@ static void on_report_now(struct guard *g, const struct dbd_msg *m)
 		reply(g, g->report_now_seq, ERR_OK, "");
 	g->report_now_seq = m->seq;
 	g->report_now_until_ns = clock_now_ns() + REPORT_NOW_LIMIT_MS * MS;
+	g->watch_until_ns = clock_now_ns() + m->grace_ms * MS;
 	g->next_probe_ns = 0;
 }
 

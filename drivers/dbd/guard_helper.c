@@ -19,6 +19,7 @@
 #define PROBE_EVERY_CALM_MS     250
 #define CALM_AFTER_MS           5000
 #define PROBE_EVERY_STARTING_MS 20
+#define PROBE_EVERY_WATCHING_MS 15
 #define QUICK_START_MS          1000 /* a longer start is a recovery, which frequent probes slow down */
 #define PROBE_EVERY_STOPPED_MS  500
 #define PROBE_LIMIT_MS          5000
@@ -194,6 +195,22 @@ static void track_durability(struct guard *g, const struct dbd_report *old)
 	}
 }
 
+/* The report that ends a verb may have been read before the prober's last one. The controller would take a primary whose
+ * position goes back for a restored disk. */
+static void keep_position(struct dbd_report *r, const struct dbd_report *newer)
+{
+	if (r->role != DBD_ROLE_PRIMARY || newer->role != DBD_ROLE_PRIMARY || r->timeline != newer->timeline)
+		return;
+	if (newer->position > r->position) {
+		r->position = newer->position;
+		memcpy(r->position_text, newer->position_text, sizeof r->position_text);
+	}
+	if (newer->durable_position > r->durable_position) {
+		r->durable_position = newer->durable_position;
+		r->durable_timeline = newer->durable_timeline;
+	}
+}
+
 /* Facts about the server come from the worker; what only the guard knows stays. */
 static void take_facts(struct guard *g, const struct work_msg *m)
 {
@@ -225,6 +242,8 @@ static void take_facts(struct guard *g, const struct work_msg *m)
 		g->server.phase = seen->process == DBD_PROC_ABSENT ? DBD_PROC_ABSENT : DBD_PROC_STOPPED;
 		return;
 	}
+	if (m->type != WORK_PROBED)
+		keep_position(r, &kept);
 	g->repair.is_due = g->repair.is_due || (m->needs_repair && g->driver->repair != NULL);
 	track_durability(g, &kept);
 	applier_judge(&g->applier, &m->replica, clock_now_ms(), r);
@@ -288,6 +307,7 @@ static void on_done(struct guard *g, const struct work_msg *m)
 	if (m->seq != g->worker.seq)
 		return;
 	g->worker.seq = g->worker.failures = 0;
+	g->watch_until_ns = 0;
 	if (m->sync_since != 0 && g->server.pid != 0)
 		l->sync_since = m->sync_since;
 	if (g->verb.type == DBD_PROMOTE && m->rc == ERR_OK && m->promoted_epoch > l->promoted_epoch)
@@ -543,6 +563,8 @@ static void send_probe(struct guard *g, int64_t now_ns)
 	               : is_calm          ? PROBE_EVERY_CALM_MS
 	                                  : PROBE_EVERY_MS;
 
+	if (now_ns < g->watch_until_ns && g->report.is_receiving)
+		every_ms = PROBE_EVERY_WATCHING_MS;
 	g->next_probe_ns = now_ns + every_ms * MS;
 	g->asked_at_ns = now_ns;
 	g->is_probe_stale = false;

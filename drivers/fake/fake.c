@@ -431,12 +431,26 @@ static void take_standbys(char *list, const char *sync_members, struct dbd_repor
 	}
 }
 
+/* A test makes one worker's probe slow with the file "slow-PID" in the state directory. */
+static void linger(const struct driver_ctx *ctx)
+{
+	char name[32], path[DRIVER_PATH_SIZE];
+
+	snprintf(name, sizeof name, "slow-%d", (int)getpid());
+	if (!file_exists(driver_path(ctx, name, path)))
+		return;
+	driver_note(ctx, ERR_OK, "the probe is slow");
+	while (file_exists(path))
+		usleep(10000);
+}
+
 static void probe_running(struct driver_ctx *ctx, const struct fake_role *r, struct dbd_report *ret)
 {
 	struct fake_status s;
 
 	if (read_status(ctx, &s, NULL) != ERR_OK)
 		return;
+	linger(ctx);
 	ret->is_accepting = 1;
 	ret->role = strcmp(s.role, "primary") == 0 ? DBD_ROLE_PRIMARY : DBD_ROLE_REPLICA;
 	ret->position = s.position;

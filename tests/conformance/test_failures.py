@@ -1,11 +1,12 @@
 """Failures of operations, hooks and workers reach the status and become one event each. The simulated server will do."""
 
 import os
+import pathlib
 import signal
 
 import pytest
 
-from dbd import CREATE, OK, PROMOTE, REBUILD, START, STOPPED, now_ns
+from dbd import CHECKPOINT, CREATE, OK, PROMOTE, REBUILD, START, STOPPED, now_ns
 from test_contract import primary
 from test_hooks import standby
 
@@ -26,6 +27,18 @@ def test_an_operation_that_fails_again_is_one_event(user, node):
     assert warnings(n) == [r.failure.decode()]
     r = n.do(REBUILD, **p.peer()).report
     assert (r.rebuilds, r.rebuild_error, r.failure) == (4, b"", b"")
+
+
+def test_a_slow_operation_does_not_take_the_primarys_position_back(user, node):
+    p = primary(node)
+    slow = pathlib.Path(p.dir, "state/dbd/main/slow-%d" % p.worker_pid("verb"))
+    slow.touch()
+    checkpoint = p.send(CHECKPOINT)
+    p.wait_note("the probe is slow")
+    user.write(p)
+    newest = p.fresh().durable_position
+    slow.unlink()
+    assert p.reply(checkpoint).report.position >= newest
 
 
 def test_hooks_that_fail_are_in_the_status(user, node):

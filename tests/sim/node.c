@@ -91,7 +91,8 @@ static void run_agent_action(struct world *w, int node, const struct agent_actio
 		send_release(w, node, x->resource, x->value, stall_us);
 		break;
 	case AGENT_SEND_DBD:
-		guard_request(w, node, x->index, &x->u.dbd, stall_us);
+		if (x->u.dbd.type != DBD_REPORT_NOW) /* the simulated guard has no probes to hasten */
+			guard_request(w, node, x->index, &x->u.dbd, stall_us);
 		break;
 	case AGENT_SEND_VIP_RELEASE:
 	case AGENT_SEND_VIP_LEASE:
