@@ -12,11 +12,11 @@
 #define KEY        "CONCAT(HEX(event_schema), '.', HEX(event_name))"
 #define LINE_SIZE  1024
 
-enum column { COLUMN_KEY, COLUMN_ALTERED, COLUMN_CHARSET, COLUMN_COLLATION, COLUMN_NAME };
+enum column { COLUMN_KEY, COLUMN_ALTERED, COLUMN_CHARSET, COLUMN_COLLATION, COLUMN_NAME, COLUMN_STATUS };
 
 static const char list_sql[] =
         "SELECT " KEY ", ROUND(UNIX_TIMESTAMP(last_altered)), character_set_client, collation_connection, "
-        "CONCAT(event_schema, '.', event_name) FROM information_schema.events WHERE status ";
+        "CONCAT(event_schema, '.', event_name), status FROM information_schema.events WHERE status ";
 
 /* Without DEFINER the event would become ours. A role has no host. */
 static const char alter_sql[] =
@@ -159,7 +159,8 @@ static int resume_one(struct driver_ctx *ctx, MYSQL *conn, MYSQL_ROW event, cons
 	const char *key = event[COLUMN_KEY];
 	int rc = ERR_SQL;
 
-	if (is_recorded(record, key, "@", event[COLUMN_ALTERED], "ENABLED") || is_recorded(record, key, "", "", "ENABLED"))
+	if (strcmp(event[COLUMN_STATUS], "ENABLED") == 0 || is_recorded(record, key, "@", event[COLUMN_ALTERED], "ENABLED") ||
+	    is_recorded(record, key, "", "", "ENABLED"))
 		rc = alter(conn, event, "ENABLE", e);
 	else if (is_recorded(record, key, "", "", "DISABLED"))
 		rc = alter(conn, event, "DISABLE", e);
@@ -169,26 +170,6 @@ static int resume_one(struct driver_ctx *ctx, MYSQL *conn, MYSQL_ROW event, cons
 	if (rc == ERR_SQL)
 		driver_note(ctx, rc, "event %.60s stays disabled: %s", event[COLUMN_NAME], e->text);
 	return rc == ERR_SQL ? ERR_OK : rc;
-}
-
-/* A dump of the mysql database reaches a MariaDB replica as rows of mysql.event, which its scheduler does not notice. */
-static int schedule_enabled(struct driver_ctx *ctx, struct err *e)
-{
-	MYSQL_RES *events = NULL;
-	MYSQL *conn = NULL;
-	MYSQL_ROW row;
-	int rc = open_list(ctx, "= 'ENABLED'", &conn, &events, e);
-
-	while (rc == ERR_OK && (row = mysql_fetch_row(events)) != NULL) {
-		rc = alter(conn, row, "ENABLE", e);
-		if (rc == ERR_SQL) {
-			driver_note(ctx, rc, "event %.60s stays disabled: %s", row[COLUMN_NAME], e->text);
-			rc = ERR_OK;
-		}
-	}
-	mysql_free_result(events);
-	mysql_close(conn);
-	return rc;
 }
 
 /* Not while read_only is set: MySQL would refuse it. */
@@ -206,10 +187,10 @@ int events_resume(struct driver_ctx *ctx, struct err *e)
 		return ERR_OK;
 	if ((rc = my_query_number(ctx, my_of(ctx)->f->is_fenced, &is_read_only, e)) != ERR_OK || is_read_only != 0)
 		return rc;
-	if (my_of(ctx)->f->is_mariadb && (rc = schedule_enabled(ctx, e)) != ERR_OK)
-		return rc;
+	/* A dump of the mysql database reaches a MariaDB replica as rows of mysql.event, which its scheduler does not notice.
+	 */
 	if ((rc = file_read_tail(path, RECORD_MAX, &record, e)) == ERR_OK)
-		rc = open_list(ctx, "LIKE '%SIDE_DISABLED'", &conn, &events, e);
+		rc = open_list(ctx, my_of(ctx)->f->is_mariadb ? "<> 'DISABLED'" : "LIKE '%SIDE_DISABLED'", &conn, &events, e);
 	while (rc == ERR_OK && (row = mysql_fetch_row(events)) != NULL)
 		rc = resume_one(ctx, conn, row, &record, e);
 	mysql_free_result(events);

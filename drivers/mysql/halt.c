@@ -102,7 +102,7 @@ static int fence(struct driver_ctx *ctx, struct err *e)
 }
 
 /* A commit that waits in vain for an acknowledgement holds up the fence: then the server is stopped as always. */
-int my_halt(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+static int halt(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	char path[MY_PATH_SIZE], number[NUMBER_MAX];
 	struct gtid_set all = {0};
@@ -122,4 +122,18 @@ int my_halt(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 	         (long long)(fenced_ms - since_ms), (long long)(clock_now_ms() - since_ms));
 	snprintf(number, sizeof number, "%" PRIu64 "\n", position);
 	return file_write(final_path(ctx, path), number, strlen(number), e);
+}
+
+/* The first wait ends at once. It opens the connections to the replicas while clients can still write. */
+int my_halt(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	int rc;
+
+	my_of(ctx)->is_halting = true;
+	if (my_wait_standbys(ctx, order->peer_node, 0, 0, NULL) != ERR_OK)
+		peer_close_idle(ctx, 0);
+	rc = halt(ctx, order, e);
+	my_of(ctx)->is_halting = false;
+	peer_close_idle(ctx, 0);
+	return rc;
 }

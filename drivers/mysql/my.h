@@ -112,6 +112,7 @@ struct my {
 	pid_t conn_pid;
 	char user[64];
 	bool is_keeper; /* it has seconds, verbs have hours */
+	bool is_halting; /* connections to replicas are kept, as the keeper keeps them */
 	struct buf aim; /* the keeper waits until this is applied, since when; for as long as the connection lasts */
 	int64_t aim_ms;
 	char heard[96]; /* what changes with each message from upstream, and when it was seen to */

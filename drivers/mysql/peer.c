@@ -26,7 +26,7 @@ static struct peer *find_peer(struct my *my, const char *host, unsigned port)
 int peer_acquire(struct driver_ctx *ctx, const char *host, unsigned port, int limit_ms, MYSQL **ret, struct err *e)
 {
 	struct call_address to = {.host = host, .port = port, .user = ctx->inst->replication_user};
-	struct peer *p = my_of(ctx)->is_keeper ? find_peer(my_of(ctx), host, port) : NULL;
+	struct peer *p = my_of(ctx)->is_keeper || my_of(ctx)->is_halting ? find_peer(my_of(ctx), host, port) : NULL;
 	int rc;
 
 	if (p == NULL)

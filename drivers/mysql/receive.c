@@ -21,6 +21,7 @@
 #define WAIT_MS         1000
 #define NEAR_MS         4000 /* half of what the agent waits for a replica that receives nothing */
 #define QUIET_LOOKS     2
+#define QUICK_LOOKS     4 /* a host that is up answers the call sooner than its socket can be found */
 #define ACCOUNT_RETRIES 20
 
 static bool has_column(MYSQL_RES *r, const char *name)
@@ -112,6 +113,7 @@ static int end_receiver_thread(struct driver_ctx *ctx, int limit_ms, struct err 
 	const struct my_flavour *f = my_of(ctx)->f;
 	int64_t until_ms = clock_now_ms() + limit_ms;
 	long long id = 0, was = 0;
+	unsigned looks = 0;
 	char kill[48];
 	int rc;
 
@@ -120,8 +122,9 @@ static int end_receiver_thread(struct driver_ctx *ctx, int limit_ms, struct err 
 		if (id != was && my_query(ctx, kill, MY_QUERY_MS, NULL, NULL) != ERR_OK)
 			return ERR_OK; /* it has ended by itself */
 		was = id;
-		my_hang_up(ctx->server_pid, ctx->inst->port);
-		usleep(MY_POLL_MS * 1000);
+		if (++looks > QUICK_LOOKS)
+			my_hang_up(ctx->server_pid, ctx->inst->port);
+		usleep(looks > QUICK_LOOKS ? MY_POLL_MS * 1000 : 1000);
 	}
 	return rc;
 }
@@ -513,7 +516,7 @@ static bool wait_source(struct driver_ctx *ctx, MYSQL *upstream)
 	while (!is_source(ctx, upstream)) {
 		if (clock_now_ms() >= until_ms)
 			return false;
-		usleep(4 * MY_POLL_MS * 1000);
+		usleep(MY_POLL_MS * 1000);
 	}
 	return true;
 }

@@ -16,6 +16,7 @@
 #include "drivers/common/procs.h"
 
 #include <errno.h>
+#include <glob.h>
 #include <limits.h>
 #include <poll.h>
 #include <signal.h>
@@ -27,7 +28,8 @@
 #define CONNECT_LIMIT_MS 500
 #define ANSWER_LIMIT_MS  (23 * 60 * 60000) /* crash recovery */
 #define STOP_LIMIT_MS    60000
-#define ARGS_MAX         8
+#define CA_DIR           "/etc/ssl/certs"
+#define ARGS_MAX         11
 #define BASE_MAX         (1 << 20)
 
 int my_find_program(const struct driver_ctx *ctx, const char *name, char *buf, struct err *e)
@@ -97,14 +99,31 @@ static int wait_answer(struct driver_ctx *ctx, struct err *e)
 	return ERR_OK;
 }
 
+/* For each connection to its upstream, the server parses the system's whole CA bundle, and commits wait meanwhile. Where the
+ * same CAs are in a hashed directory, OpenSSL loads them from there when it needs one. */
+static bool can_skip_ca_bundle(const struct driver_ctx *ctx)
+{
+	glob_t found;
+
+	for (unsigned i = 0; i < ctx->inst->environment_count; i++)
+		if (strncmp(ctx->inst->environment[i], "SSL_CERT_", strlen("SSL_CERT_")) == 0)
+			return false;
+	if (getenv("SSL_CERT_FILE") != NULL || getenv("SSL_CERT_DIR") != NULL || glob(CA_DIR "/*.0", GLOB_NOSORT, NULL, &found) != 0)
+		return false;
+	globfree(&found);
+	return true;
+}
+
 static int run_server(struct driver_ctx *ctx, const char *const *extra, struct err *e)
 {
 	char program[MY_PATH_SIZE], conf[MY_PATH_SIZE + 32], path[DRIVER_PATH_SIZE];
-	const char *argv[ARGS_MAX] = {program, conf};
-	size_t n = 2;
+	const char *argv[ARGS_MAX] = {"/usr/bin/env", "SSL_CERT_FILE=/dev/null", "SSL_CERT_DIR=" CA_DIR};
+	size_t n = can_skip_ca_bundle(ctx) ? 3 : 0;
 	int rc = my_find_program(ctx, my_of(ctx)->f->program, program, e);
 
 	snprintf(conf, sizeof conf, "--defaults-file=%s", driver_path(ctx, MY_CONF, path));
+	argv[n++] = program;
+	argv[n++] = conf;
 	while (extra != NULL && *extra != NULL && n + 1 < ARGS_MAX)
 		argv[n++] = *extra++;
 	argv[n] = NULL;
