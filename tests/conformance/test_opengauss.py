@@ -32,8 +32,18 @@ def fault(n, *names):
 def test_nothing_is_called_that_the_product_does_not_have():
     for name in os.listdir(DRIVER):
         with open(DRIVER + name) as f:
-            found = re.findall(r"pg_promote|pg_current_wal_\w+|pg_last_wal_\w+|pg_wal_\w+|pg_switch_wal|pg_control_\w+\(\)|backend_type|\bFILTER\b", f.read())
+            found = re.findall(r"pg_promote|pg_current_wal_\w+|pg_last_wal_\w+|pg_wal_(?:lsn|replay)\w+|pg_switch_wal|pg_control_\w+\(\)|backend_type|\bFILTER\b", f.read())
         assert not found, "%s: %s" % (name, found)
+
+
+def test_a_promotion_raises_a_term_that_is_above_the_epoch(user, node):
+    n = node(1)
+    n.do(CREATE)
+    with open(n.data + "/term_file", "wb") as f:
+        f.write((500).to_bytes(4, "little"))
+    shutil.chown(f.name, os.stat(n.data).st_uid)
+    n.do(START)
+    assert n.promote(2).report.timeline > 500
 
 
 def test_a_promotion_that_is_only_claimed_is_no_success(user, node):

@@ -102,11 +102,11 @@ class Repository:
             server = [program, "-D", data, "-k", self.dir, "-h", "", "-p", "5432"]
             client = ["psql", "-XAt", "-h", self.dir, "-p", "5432", database, "-c", sql]
         if home := gauss_home(group.engine):
-            server = ["env", "GAUSSHOME=" + home, "LD_LIBRARY_PATH=%s/lib" % home, *server, "-c", "synchronous_standby_names="]
+            server = ["env", "GAUSSHOME=" + home, "LD_LIBRARY_PATH=%s/lib" % home, *server, "-h", "localhost", "-c", "synchronous_standby_names="]
         with contextlib.ExitStack() as stack:
             stack.callback(self.run, "discard")
             stack.callback(shutil.rmtree, data)
-            process = stack.enter_context(subprocess.Popen(server, user=self.user, cwd="/"))
+            process = stack.enter_context(subprocess.Popen(group.command("client", "setpriv", "--reuid", self.user, *server), cwd="/"))
             stack.callback(process.terminate)
 
             def query():

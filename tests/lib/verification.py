@@ -4,13 +4,13 @@ import contextlib
 import itertools
 import json
 import os
+import re
 import subprocess
 import threading
 import time
 
-import pytest
-
 from lab import gauss_home, wait_for
+from serverdirs import PG_BIN
 
 RUN_S = 3600
 
@@ -78,12 +78,20 @@ def unlogged(group, host, sql):
     group.admin_sql(host, sql)
 
 
+def page_checksum(group, page, block):
+    """openGauss has PostgreSQL's checksum, but not the function."""
+    sql = "CREATE EXTENSION IF NOT EXISTS pageinspect; SELECT page_checksum('\\x%s', %d)" % (page.hex(), block)
+    if not gauss_home(group.engine):
+        return int(group.admin_sql(group.group()["primary"], sql))
+    script = 'dir=$(mktemp -d) && "$0/initdb" -N "$dir" && "$0/postgres" --single -F -D "$dir" postgres; rm -r "$dir"'
+    said = subprocess.run(["sh", "-c", script, PG_BIN], input=sql, user="postgres", cwd="/", capture_output=True, text=True, check=True).stdout
+    return int(re.search(r'page_checksum = "(-?\d+)"', said)[1])
+
+
 def edit_page(group, host, relation, old, new, with_checksum):
     """PostgreSQL: replace bytes in a replica's file, and restart it so that it reads them."""
-    if gauss_home(group.engine):
-        pytest.skip("a real server has no page_checksum()")
     primary = group.group()["primary"]
-    group.admin_sql(primary, "CREATE EXTENSION IF NOT EXISTS pageinspect; VACUUM (FREEZE, ANALYZE) big; CHECKPOINT")
+    group.admin_sql(primary, "VACUUM (FREEZE, ANALYZE) big; CHECKPOINT")
     assert group.write()
     group.wait_replayed()
     path = group.admin_sql(host, "CHECKPOINT; SELECT pg_relation_filepath('%s')" % relation)
@@ -92,8 +100,7 @@ def edit_page(group, host, relation, old, new, with_checksum):
         block = data.index(old) // 8192
         page = bytearray(data[block * 8192:(block + 1) * 8192].replace(old, new))
         if with_checksum:
-            checksum = int(group.admin_sql(primary, "SELECT page_checksum('\\x%s', %d)" % (page.hex(), block)))
-            page[8:10] = checksum.to_bytes(2, "little", signed=True)
+            page[8:10] = page_checksum(group, page, block).to_bytes(2, "little", signed=True)
         file.seek(block * 8192)
         file.write(page)
     shell(group, "-y", "group", "restart", "main", host)

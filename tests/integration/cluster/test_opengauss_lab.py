@@ -37,6 +37,16 @@ def test_opengauss_replication_is_protected_and_a_switchover_sets_nothing_aside(
         assert list(pathlib.Path(lab.dir).glob("*/pg/data.set-aside/main-*")) == []
 
 
+def test_a_new_opengauss_database_and_its_build_survive_a_power_cut():
+    with Lab(nodes=2, arbiter=True, engine="opengauss", disks=True) as lab:
+        for action in (lab.crash, lab.start):
+            for host in lab.data_hosts:
+                action(host)
+        for host in lab.data_hosts:
+            assert pathlib.Path(lab.dir, host, "pg/data/PG_VERSION").read_text(encoding="ascii")
+        lab.wait_redundant()
+
+
 @pytest.mark.parametrize("engine", GAUSS)
 def test_init_and_join_lead_to_a_login(boot, engine):
     home = gauss_home(engine) or pytest.skip("needs a real server: the simulator checks no passwords")
