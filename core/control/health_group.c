@@ -57,6 +57,11 @@ static bool judge_primary(const struct subject *s, fact_set facts)
 	const struct group_record *rec = &s->g->rec;
 	const char *name = view_node_name(s->c, rec->primary), *failure;
 
+	if (rec->state == STATE_NEW && rec->is_paused) {
+		health_add(s->h, HEALTH_NO_PRIMARY, s->index, NODE_NONE,
+		           "the new group is waiting for its data: see `backup list`");
+		return false;
+	}
 	if (rec->primary == NODE_NONE) {
 		health_add(s->h, HEALTH_NO_PRIMARY, s->index, NODE_NONE, "the group has no primary yet");
 		return false;

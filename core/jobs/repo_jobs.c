@@ -482,6 +482,7 @@ static bool has_passed(int64_t since_at, int64_t every_ms)
 static bool is_backup_due(const struct repo_subject *s)
 {
 	const json_t *last = json_object_get(json_object_get(s->state, "last"), "backup");
+	const json_t *last_drill = json_object_get(json_object_get(s->state, "last"), "drill");
 	int64_t retry_ms = repo_duration_ms("log_interval");
 	bool is_store = s->name[0] == '\0';
 
@@ -493,6 +494,10 @@ static bool is_backup_due(const struct repo_subject *s)
 		if (is_store || strcmp(object_text(last, "result"), "failed") == 0)
 			return true;
 	}
+	/* The drill may have failed at a log that a new base backup does not need. */
+	if (strcmp(object_text(last_drill, "result"), "failed") == 0 && has_flag(last_drill, "scheduled") &&
+	    object_number(last_drill, "id") > object_number(last, "id"))
+		return true;
 	if (is_store && repo_store_has_changed())
 		return true;
 	if (!repo_logs_is_initialized(s) || (!is_store && has_flag(s->summary, "needs_base")))
@@ -623,6 +628,8 @@ json_t *repo_jobs_progress(const struct repo_subject *s)
 
 	if (job == NULL)
 		return NULL;
+	if (is_switch_failing(s))
+		json_object_set_new(job, "error", json_string(repo_primary(s->name)->error));
 	if (has_flag(job, "switched"))
 		phase = "switching";
 	else if (phase[0] == '\0')

@@ -171,8 +171,6 @@ static int check_install_space(struct job *j, const struct tree *copy, struct er
 	uint64_t bytes;
 	int rc;
 
-	if (!file_exists(data_dir))
-		return ERR_OK;
 	if ((rc = tree_measure(copy, data_dir, &bytes, e)) != ERR_OK ||
 	    (rc = job_require_space(j, data_dir, bytes, e)) != ERR_OK)
 		return rc;
@@ -189,7 +187,8 @@ int restore_stage(struct job *j, struct err *e)
 	char path[PATH_MAX], epoch[24];
 	int rc;
 
-	if ((rc = discard(j->ctx, e)) != ERR_OK || (rc = recover(j, json_object_get(j->order, "target"), &r, e)) != ERR_OK ||
+	if ((rc = file_make_dirs(j->ctx->inst->data_dir, 0700, e)) != ERR_OK || (rc = discard(j->ctx, e)) != ERR_OK ||
+	    (rc = recover(j, json_object_get(j->order, "target"), &r, e)) != ERR_OK ||
 	    (rc = check_install_space(j, &copy, e)) != ERR_OK || (rc = tail_prepare(j, e)) != ERR_OK ||
 	    (rc = tree_sync(&copy, e)) != ERR_OK || (rc = set_aside_work_dir(j->ctx, STAGED, path, PATH_MAX, e)) != ERR_OK)
 		return rc;

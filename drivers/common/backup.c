@@ -1,6 +1,12 @@
 #include "drivers/common/backup.h"
 
+#include "core/base/file.h"
+#include "drivers/common/failed_start.h"
+
 #include <stdio.h>
+#include <string.h>
+
+#define LOG_TAIL 65536
 
 char *backup_path(const char *dir, const char *name, char buf[PATH_MAX])
 {
@@ -17,9 +23,28 @@ char *backup_batch_dir(const struct backup_recovery *r, size_t index, char buf[P
 	return backup_path(r->work_dir, name, buf);
 }
 
+int backup_move_entry(const char *path, const char *name, const void *dir, struct err *e)
+{
+	return file_move_into(path, dir, name, e);
+}
+
 void backup_files_done(struct backup_files *files)
 {
 	buf_done(&files->names);
 	buf_done(&files->from);
 	buf_done(&files->to);
+}
+
+int backup_explain_exit(const char *log_path, struct err *e)
+{
+	const char *cause = NULL;
+	struct buf log = {0};
+
+	if (file_read_tail(log_path, LOG_TAIL, &log, NULL) == ERR_OK && log.len > 0)
+		cause = failed_start_cause(log.data);
+	if (cause == NULL)
+		cause = "it logged no error";
+	err_set(e, ERR_IO, "the scratch server exited: %.*s", (int)strcspn(cause, "\n"), cause);
+	buf_done(&log);
+	return ERR_IO;
 }

@@ -77,6 +77,12 @@ char *backup_path(const char *dir, const char *name, char buf[PATH_MAX]);
 /* The directory with the files of one batch of logs, oldest first. Returns buf. */
 char *backup_batch_dir(const struct backup_recovery *r, size_t index, char buf[PATH_MAX]);
 
+/* For file_each_entry: moves the entry into dir. */
+int backup_move_entry(const char *path, const char *name, const void *dir, struct err *e);
+
+/* The error for a scratch server that has exited, with the cause from its log. */
+int backup_explain_exit(const char *log_path, struct err *e);
+
 void backup_files_done(struct backup_files *files);
 
 #endif

@@ -1,10 +1,9 @@
 /* The stored files come from several servers and overlap, and the servers' tools replay across a gap without an error. So the
- * transactions to replay are first selected into one file, and the server's GTIDs are compared with them afterwards. */
+ * transactions to replay are first selected into one file, and MySQL's GTIDs are compared with them afterwards. */
 #include "drivers/mysql/recover.h"
 
 #include "core/base/spawn.h"
 #include "core/base/tool.h"
-#include "drivers/common/failed_start.h"
 #include "drivers/common/file.h"
 #include "drivers/mysql/admin.h"
 #include "drivers/mysql/binlog.h"
@@ -22,8 +21,11 @@
 
 #define START_POLL_MS 100
 #define CLOSING_MS    60000
-#define LOG_TAIL      65536
 #define SELECTED      "selected.binlog"
+
+/* These engines would repeat their changes on another server. */
+#define WITHOUT_REMOTE_TABLES                                                                                                  \
+	"loose_plugin_federated=OFF\nloose_plugin_spider=OFF\nloose_plugin_connect=OFF\nloose_plugin_s3=OFF\n"
 
 struct scratch {
 	struct driver_ctx *ctx;
@@ -47,13 +49,14 @@ static int write_init_file(const struct scratch *s, struct err *e)
 }
 
 /* The instance's options, since some describe its files. Every path is the scratch server's own. Without symbolic links
- * MariaDB ignores DATA DIRECTORY. */
+ * MariaDB ignores DATA DIRECTORY. It logs a transaction that has advanced a sequence as two, which the strict mode refuses. */
 static int write_options(const struct scratch *s, const char *path, struct err *e)
 {
 	static const char fixed[] = "skip_networking=ON\nread_only=OFF\nloose_super_read_only=OFF\nevent_scheduler=OFF\n"
 	                            "sync_binlog=0\ninnodb_flush_log_at_trx_commit=0\ninnodb_buffer_pool_size=128M\n"
 	                            "performance_schema=OFF\ngeneral_log=OFF\nslow_query_log=OFF\nmax_allowed_packet=1G\n"
-	                            "loose_innodb_directories=\nloose_symbolic_links=0\nlog_bin_trust_function_creators=ON\n";
+	                            "loose_innodb_directories=\nloose_symbolic_links=0\nlog_bin_trust_function_creators=ON\n"
+	                            "loose_gtid_strict_mode=OFF\n" WITHOUT_REMOTE_TABLES;
 	static const char *const places[][2] = {{"tmpdir", "."},           {"pid_file", "pid"},
 	                                        {"log_bin", "binlog"},     {"log_bin_index", "binlog.index"},
 	                                        {"relay_log", "relay"},    {"relay_log_index", "relay.index"},
@@ -77,17 +80,9 @@ static int write_options(const struct scratch *s, const char *path, struct err *
 
 static int explain_exit(const struct scratch *s, struct err *e)
 {
-	const char *cause = NULL;
 	char path[PATH_MAX];
-	struct buf log = {0};
 
-	if (file_read_tail(backup_path(s->r->work_dir, MY_LOG, path), LOG_TAIL, &log, NULL) == ERR_OK && log.len > 0)
-		cause = failed_start_cause(log.data);
-	if (cause == NULL)
-		cause = "it logged no error";
-	err_set(e, ERR_IO, "the scratch server exited: %.*s", (int)strcspn(cause, "\n"), cause);
-	buf_done(&log);
-	return ERR_IO;
+	return backup_explain_exit(backup_path(s->r->work_dir, MY_LOG, path), e);
 }
 
 static int start(struct scratch *s, struct err *e)
@@ -195,6 +190,8 @@ static int apply(const struct scratch *s, struct err *e)
 	return tool_run(&t, NULL, e);
 }
 
+/* MariaDB records no GTID for a statement that changes nothing here, so only the exit statuses show that it has run them all.
+ */
 static int replay(const struct scratch *s, struct err *e)
 {
 	struct binlog_selection selection = {0};
@@ -203,7 +200,7 @@ static int replay(const struct scratch *s, struct err *e)
 	int rc;
 
 	if ((rc = read_executed(s, &selection.set, e)) == ERR_OK && (rc = select_all(s->r, &selection, e)) == ERR_OK &&
-	    (rc = apply(s, e)) == ERR_OK && (rc = read_executed(s, &executed, e)) == ERR_OK &&
+	    (rc = apply(s, e)) == ERR_OK && (rc = read_executed(s, &executed, e)) == ERR_OK && !my_of(s->ctx)->f->is_mariadb &&
 	    !gtid_is_within(&selection.set, &executed, &missing))
 		rc = err_set(e, ERR_IO, "some transactions of %s were not replayed", missing->key);
 	gtid_done(&selection.set);
@@ -217,7 +214,8 @@ static int check_tables(const struct scratch *s, struct err *e)
 	static const char sql[] =
 	        "SELECT CONCAT('CHECK TABLE `', REPLACE(table_schema, '`', '``'), '`.`', REPLACE(table_name, '`', '``'), '`') "
 	        "FROM information_schema.tables WHERE table_type IN ('BASE TABLE', 'SYSTEM VERSIONED') AND "
-	        "(engine IS NULL OR engine IN ('InnoDB', 'MyISAM', 'Aria'))";
+	        "(engine IS NULL AND table_comment NOT LIKE 'Unknown storage engine%' OR engine IN ('InnoDB', 'MyISAM', "
+	        "'Aria'))";
 	MYSQL_RES *tables = NULL;
 	MYSQL_ROW table, row;
 	int rc = my_run(s->conn, sql, DRIVER_COPY_MS, &tables, e);

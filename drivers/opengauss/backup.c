@@ -180,7 +180,7 @@ static int last_logs(struct driver_ctx *ctx, const char *after, struct backup_fi
 }
 
 struct mappings {
-	const char *copy;
+	const char *dir;
 	struct buf options; /* each followed by a NUL */
 };
 
@@ -191,11 +191,11 @@ static int add_mapping(const char *link, const char *oid, const void *arg, struc
 
 	if (!file_read_link(link, location))
 		return err_sys(e, errno, "read \"%s\"", link);
-	buf_printf(&m->options, "--tablespace-mapping=%s=%s/pg_location/mha.%s%c", location, m->copy, oid, '\0');
+	buf_printf(&m->options, "--tablespace-mapping=%s=%s/mha.%s%c", location, m->dir, oid, '\0');
 	return ERR_OK;
 }
 
-static int run_basebackup(struct driver_ctx *ctx, const char *locations, const char *copy, struct err *e)
+static int run_basebackup(struct driver_ctx *ctx, const char *locations, const char *spaces, const char *copy, struct err *e)
 {
 	char program[DRIVER_PATH_SIZE], port[8];
 	const char *argv[ARGS_MAX] = {program,
@@ -210,7 +210,7 @@ static int run_basebackup(struct driver_ctx *ctx, const char *locations, const c
 	                              "--xlog-method=fetch",
 	                              "--rw-timeout=3600"};
 	struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS};
-	struct mappings m = {.copy = copy}, *arg = &m;
+	struct mappings m = {.dir = spaces}, *arg = &m;
 	int rc = file_each_entry(locations, add_mapping, (const void *)&arg, e);
 	size_t n = 0;
 
@@ -244,10 +244,11 @@ static int read_label(const char *copy, uint64_t *ret_start, struct err *e)
 }
 
 /* With incremental checkpoints, backup mode logs no page images, so a plain copy of the files could have torn pages.
- * For gs_basebackup, the server checks each page and reads it again if necessary. */
+ * For gs_basebackup, the server checks each page and reads it again if necessary. The program refuses to map a tablespace into
+ * the copy, so those move there afterwards. */
 static int begin_base(struct driver_ctx *ctx, const char *work_dir, struct backup_files *ret, struct err *e)
 {
-	char locations[PATH_MAX], path[PATH_MAX];
+	char locations[PATH_MAX], spaces[PATH_MAX], path[PATH_MAX];
 	struct pg_source s;
 	uint64_t start = 0;
 	int rc;
@@ -255,7 +256,10 @@ static int begin_base(struct driver_ctx *ctx, const char *work_dir, struct backu
 	backup_path(work_dir, PG_LOCATIONS, locations);
 	if ((rc = file_make_dirs(backup_path(work_dir, "data", ret->dir), 0700, e)) != ERR_OK ||
 	    (rc = pg_backup_spaces_record(ctx, work_dir, e)) != ERR_OK ||
-	    (rc = run_basebackup(ctx, locations, ret->dir, e)) != ERR_OK || (rc = read_source(ctx, &s, e)) != ERR_OK ||
+	    (rc = file_make_dirs(backup_path(work_dir, "pg_location", spaces), 0700, e)) != ERR_OK ||
+	    (rc = run_basebackup(ctx, locations, spaces, ret->dir, e)) != ERR_OK ||
+	    (rc = file_make_dirs(backup_path(ret->dir, "pg_location", path), 0700, e)) != ERR_OK ||
+	    (rc = file_each_entry(spaces, backup_move_entry, path, e)) != ERR_OK || (rc = read_source(ctx, &s, e)) != ERR_OK ||
 	    (rc = read_label(ret->dir, &start, e)) != ERR_OK ||
 	    (rc = file_move_into(locations, ret->dir, PG_LOCATIONS, e)) != ERR_OK)
 		return rc;

@@ -1,10 +1,10 @@
 #include "drivers/opengauss/recover.h"
 
-#include "core/base/tool.h"
 #include "drivers/common/file.h"
 #include "drivers/opengauss/conf_file.h"
 #include "drivers/opengauss/layout.h"
 #include "drivers/opengauss/og.h"
+#include "drivers/opengauss/scratch.h"
 #include "drivers/opengauss/survey.h"
 #include "drivers/opengauss/terms.h"
 #include "drivers/postgresql/backup_spaces.h"
@@ -32,42 +32,8 @@ static int cut_wal(const struct pg_wal *w, uint64_t end, struct err *e)
 	return file_each_entry(pg_wal_dir(w, dir), remove_later, last, e);
 }
 
-/* The source's other settings may name its files, ports and archive, or need all of the host's memory. */
-static int write_scratch_conf(const struct driver_ctx *scratch, const struct og_conf *source, struct err *e)
-{
-	static const char *const kept[] = {"pgxc_node_name", "max_prepared_transactions", "wal_level", "enable_ustore"};
-	char path[DRIVER_PATH_SIZE], value[OG_VALUE_SIZE];
-	struct og_conf c = {0};
-	int rc;
-
-	buf_puts(&c.text, "shared_buffers = 64MB\ncstore_buffers = 16MB\nfsync = off\nenable_double_write = off\n"
-	                  "enable_incremental_checkpoint = off\nwal_file_init_num = 0\nlog_min_messages = fatal\n");
-	for (size_t i = 0; i < sizeof kept / sizeof kept[0]; i++)
-		if (og_conf_get(source, kept[i], value))
-			og_conf_set_text(&c, kept[i], value);
-	rc = file_write(pg_data_path(scratch, "postgresql.conf", path), c.text.data, c.text.len, e);
-	og_conf_done(&c);
-	return rc;
-}
-
-/* Single-user mode opens no socket and starts no archiver. */
-static int replay(struct driver_ctx *scratch, uint64_t end, struct err *e)
-{
-	char program[DRIVER_PATH_SIZE];
-	const char *argv[] = {program, "--single", "--localxid", "-D", scratch->inst->data_dir, "postgres", NULL};
-	struct tool t = {.argv = argv, .input = "", .limit_ms = DRIVER_COPY_MS};
-	struct pg_control control;
-	int rc;
-
-	if ((rc = og_find_server(scratch, program, e)) != ERR_OK || (rc = tool_run(&t, NULL, e)) != ERR_OK ||
-	    (rc = pg_read_control(scratch, scratch->inst->data_dir, &control, e)) != ERR_OK)
-		return rc;
-	if (strcmp(control.state, PG_SHUT_DOWN) != 0 || control.checkpoint < end)
-		return err_set(e, ERR_IO, "the recovery stopped before its target");
-	return ERR_OK;
-}
-
-static int recover_to_target(struct driver_ctx *scratch, const struct backup_recovery *r, struct err *e)
+static int recover_to_target(struct driver_ctx *scratch, const struct og_conf *source, const struct backup_recovery *r,
+                             struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
 	struct pg_control control;
@@ -82,8 +48,12 @@ static int recover_to_target(struct driver_ctx *scratch, const struct backup_rec
 	    (rc = pg_backup_gather_segments(&wal, r, e)) != ERR_OK ||
 	    (rc = pg_backup_find_target(&wal, r, &scan, e)) != ERR_OK || (rc = cut_wal(&wal, scan.end, e)) != ERR_OK ||
 	    (rc = file_remove_tree(pg_data_path(scratch, "pg_replslot", path), false, e)) != ERR_OK ||
-	    (rc = replay(scratch, scan.end, e)) != ERR_OK)
+	    (rc = og_scratch_run(scratch, source, r, e)) != ERR_OK ||
+	    (rc = pg_read_control(scratch, r->data_dir, &control, e)) != ERR_OK)
 		return rc;
+	if (strcmp(control.state, PG_SHUT_DOWN) != 0 || control.checkpoint < scan.end)
+		return err_set(e, ERR_IO, "the recovery to " PG_LSN " ended in the state \"%s\" at " PG_LSN,
+		               PG_LSN_PARTS(scan.end), control.state, PG_LSN_PARTS(control.checkpoint));
 	return file_remove_tree(path, false, e); /* the WAL may have created slots again */
 }
 
@@ -112,8 +82,8 @@ int og_recover(struct driver_ctx *ctx, const struct backup_recovery *r, struct e
 		return err_set(e, ERR_INVAL, "the path of set_aside_dir is too long");
 	inst.data_dir = dir;
 	scratch.inst = &inst;
-	if ((rc = og_conf_read(&scratch, &source, e)) == ERR_OK && (rc = write_scratch_conf(&scratch, &source, e)) == ERR_OK &&
-	    (rc = recover_to_target(&scratch, r, e)) == ERR_OK) {
+	if ((rc = og_conf_read(&scratch, &source, e)) == ERR_OK &&
+	    (rc = recover_to_target(&scratch, &source, r, e)) == ERR_OK) {
 		if (r->is_copy)
 			og_conf_set(&source, "archive_mode", "off");
 		rc = og_survey_write_shared(&scratch, source.text.data, e);

@@ -99,18 +99,13 @@ void pg_backup_list_segments(const struct pg_source *s, const char *after, struc
 	pg_position_format(s, from, &files->from);
 }
 
-static int move_entry(const char *path, const char *name, const void *dir, struct err *e)
-{
-	return file_move_into(path, dir, name, e);
-}
-
 int pg_backup_gather_segments(const struct pg_wal *w, const struct backup_recovery *r, struct err *e)
 {
 	char from[PATH_MAX], to[PG_WAL_PATH_SIZE];
 	int rc = ERR_OK;
 
 	for (size_t i = 0; rc == ERR_OK && i < r->batch_count; i++)
-		rc = file_each_entry(backup_batch_dir(r, i, from), move_entry, pg_wal_dir(w, to), e);
+		rc = file_each_entry(backup_batch_dir(r, i, from), backup_move_entry, pg_wal_dir(w, to), e);
 	return rc;
 }
 

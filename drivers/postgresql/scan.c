@@ -190,7 +190,7 @@ static int use_database(struct scan *s, unsigned long database, struct err *e)
 }
 
 /* System catalogs and sequences are updated in place, outside any snapshot. pg_relation_size would wait for locks. Schema 100
- * has the internal parts of openGauss' column tables. */
+ * has the internal parts of openGauss' column tables, and its replicas cannot read segment-page tables. */
 static int list_database(struct scan *s, const char *database, json_t *tables, struct err *e)
 {
 	struct session *own = s->own;
@@ -203,7 +203,8 @@ static int list_database(struct scan *s, const char *database, json_t *tables, s
 	         "oid IN (SELECT relation FROM pg_locks WHERE mode = 'AccessExclusiveLock') THEN 0 ELSE pg_relation_size(oid) "
 	         "END, relkind = 'S' OR oid < 16384 AND NOT (relname = 'pg_largeobject' AND "
 	         "pg_relation_size('pg_largeobject') > 0) FROM pg_class "
-	         "WHERE relkind IN ('r', 'm', 'S') AND relpersistence = 'p' AND relnamespace <> 100 ORDER BY oid DESC");
+	         "WHERE relkind IN ('r', 'm', 'S') AND relpersistence = 'p' AND relnamespace <> 100 AND "
+	         "coalesce(reloptions::text, '-') !~* 'segment=(on|true|yes|1)' ORDER BY oid DESC");
 	for (int i = 0; rc == ERR_OK && i < PQntuples(own->result); i++)
 		scan_add_table(tables, database, PQgetvalue(own->result, i, 0), PQgetvalue(own->result, i, 1),
 		               strtoll(PQgetvalue(own->result, i, 2), NULL, 10), PQgetvalue(own->result, i, 3)[0] == 't');

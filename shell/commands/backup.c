@@ -162,6 +162,7 @@ struct watch {
 	const char *kind;
 	json_t *job; /* {"group", "id"}; it gets the members of the result */
 	char label[80], phase[24];
+	unsigned errors;
 	struct progress progress;
 };
 
@@ -179,6 +180,10 @@ static enum poll_state look(const json_t *reply, void *arg, struct err *e)
 	}
 	if (running == NULL)
 		return POLL_WAITING;
+	if (api_string(running, "error")[0] != '\0' && ++w->errors == 1) {
+		progress_clear(&w->progress);
+		shell_say("%s: %s; retrying", w->label, api_string(running, "error"));
+	}
 	if (progress_is_wanted(w->sh) && api_int(running, "total_bytes", 0) > 0)
 		progress_draw(&w->progress, (uint64_t)api_int(running, "bytes", 0),
 		              (uint64_t)api_int(running, "total_bytes", 0));
@@ -399,7 +404,8 @@ static int restore_beside(struct shell *sh, const struct options *o, const char 
 	rc = wait_for_jobs(sh, o, "restore", jobs, e);
 	json_decref(jobs);
 	if (rc == ERR_REFUSED)
-		shell_hint(sh, "try again with `mha-shell group restore %s`, or run `mha-shell group remove %s`", o->as, o->as);
+		shell_hint(sh, "try again with `mha-shell group restore %s` and a target, or run `mha-shell group remove %s`",
+		           o->as, o->as);
 	return rc;
 }
 

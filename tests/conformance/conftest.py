@@ -79,11 +79,14 @@ class PostgreSQL:
         return psycopg.connect(host="127.0.0.1", port=node.port, user="postgres", dbname="postgres", autocommit=True, connect_timeout=seconds,
                                options="-c statement_timeout=%d" % (seconds * 1000))
 
+    def give_up(self, conn):
+        conn.cancel()
+
     def acknowledged(self, conn, statement, seconds):
         """Run one statement. A cancelled wait for a standby is a warning to PostgreSQL; for its user it was not acknowledged."""
         notices = []
         conn.add_notice_handler(lambda n: notices.append(n.message_primary))
-        timer = threading.Timer(seconds, conn.cancel)  # statement_timeout does not end the wait of a commit
+        timer = threading.Timer(seconds, self.give_up, [conn])  # statement_timeout does not end the wait of a commit
         timer.start()
         try:
             conn.execute(statement)
@@ -140,6 +143,13 @@ class MySQL(MariaDB):
 class OpenGauss(PostgreSQL):
     engine = "opengauss"
     is_real = False
+
+    def give_up(self, conn):
+        """A cancel request does not end a real server's wait for a replica."""
+        if not self.is_real:
+            return super().give_up(conn)
+        with socket.socket(fileno=os.dup(conn.fileno())) as sock:
+            return sock.shutdown(socket.SHUT_RDWR)
 
     def connect(self, node, seconds=30):
         """A real server admits its initial user only on the socket, by the client's UID."""

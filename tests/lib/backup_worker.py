@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import shutil
+import signal
 import socket
 import subprocess
 import tempfile
@@ -99,15 +100,15 @@ class Repository:
                       "--loose-mysqlx=OFF", "--secure-file-priv=", "--tmpdir=%s" % self.dir]
             client = ["mariadb", "--no-defaults", door, "-NB", database, "-e", sql]
         else:
-            server = [program, "-D", data, "-k", self.dir, "-h", "", "-p", "5432"]
+            server = [program, "-D", data, "-k", self.dir, "-h", " ", "-p", "5432"]
             client = ["psql", "-XAt", "-h", self.dir, "-p", "5432", database, "-c", sql]
         if home := gauss_home(group.engine):
-            server = ["env", "GAUSSHOME=" + home, "LD_LIBRARY_PATH=%s/lib" % home, *server, "-h", "localhost", "-c", "synchronous_standby_names="]
+            server = ["env", "GAUSSHOME=" + home, "LD_LIBRARY_PATH=%s/lib" % home, *server, "-c", "synchronous_standby_names="]
         with contextlib.ExitStack() as stack:
             stack.callback(self.run, "discard")
             stack.callback(shutil.rmtree, data)
             process = stack.enter_context(subprocess.Popen(group.command("client", "setpriv", "--reuid", self.user, *server), cwd="/"))
-            stack.callback(process.terminate)
+            stack.callback(process.send_signal, signal.SIGQUIT if home else signal.SIGTERM)
 
             def query():
                 assert process.poll() is None, "the restored server has exited"

@@ -4,8 +4,9 @@ import pathlib
 import time
 
 from backup_worker import Repository, now_ms, receive
-from lab import wait_for
-from scenario import NO_BACKUPS, scenario
+from lab import MYSQL, wait_for
+from scenario import ENGINES, NO_BACKUPS, scenario
+from verification import assert_verified
 
 ROW = {"layouts": ["three"], "empty": NO_BACKUPS}
 
@@ -91,6 +92,55 @@ def test_a_dropped_database_is_back_at_a_time_before_the_drop(group):
     group.admin_sql(group.first, "DROP DATABASE shop")
     repo.ship()
     assert repo.restored("SELECT v FROM orders", database="shop", time=before) == [7]
+
+
+@scenario(**ROW)
+def test_statements_with_effects_outside_their_transaction_are_replayed(group):
+    repo = Repository(group)
+    repo.back_up()
+    group.admin_sql(group.first, group.pick(
+        postgresql="CREATE SEQUENCE s; INSERT INTO t (v) VALUES (nextval('s'))",
+        opengauss="CREATE TABLESPACE s RELATIVE LOCATION 's'; DROP TABLESPACE s; BEGIN; INSERT INTO t (v) VALUES (1); "
+                  "PREPARE TRANSACTION 'p'; COMMIT PREPARED 'p'",
+        mariadb="CREATE SEQUENCE s NOCACHE; INSERT INTO t (v) VALUES (nextval(s))",
+        mysql="XA START 'p'; INSERT INTO t (v) VALUES (1); XA END 'p'; XA PREPARE 'p'; XA COMMIT 'p'"))
+    assert group.write(2)
+    group.admin_sql(group.first, group.pick(postgresql="", mysql="SET binlog_format = STATEMENT;") + "DELETE FROM t WHERE v = 3")
+    repo.ship()
+    assert repo.restored() == [1, 2]
+
+
+@scenario(layouts=["three"], empty={tuple(MYSQL): "the binary log does not depend on the storage", **NO_BACKUPS})
+def test_every_kind_of_storage_is_restored(group):
+    kinds = group.pick(postgresql=["fillfactor = 50"], opengauss=["storage_type = ustore", "orientation = column", "segment = on"])
+
+    def on_each(sql):
+        return "".join(sql.format(table="kind%d" % number, kind=kind) + ";" for number, kind in enumerate(kinds))
+
+    change = on_each("INSERT INTO {table} SELECT generate_series(1, 1000); UPDATE {table} SET v = v + 1; DELETE FROM {table} WHERE v < 500")
+    group.admin_sql(group.first, on_each("CREATE TABLE {table} (v int) WITH ({kind})") + change)
+    repo = Repository(group)
+    repo.back_up()
+    group.admin_sql(group.first, "CREATE TABLE gone AS SELECT 1; DROP TABLE gone")
+    group.admin_sql(group.first, change + group.pick(postgresql="", opengauss="BEGIN; INSERT INTO t (v) VALUES (1); PREPARE TRANSACTION 'open'"))
+    sums = on_each("SELECT sum(v) FROM {table}")
+    expected = [int(v) for v in group.admin_sql(group.first, sums).split()]
+    repo.ship()
+    group.admin_sql(group.first, group.pick(postgresql="", opengauss="ROLLBACK PREPARED 'open'"))
+    assert repo.restored(sums) == expected
+    assert_verified(group)
+
+
+@scenario(layouts=["three"], spoils=True, empty={tuple(set(ENGINES) - {"mariadb"}): "replays no changes of remote tables by default"})
+def test_a_drill_writes_nothing_to_a_remote_table(group):
+    address = "mysql://{LAB_USER}:{LAB_PASSWORD}@{LAB_VIP}:{LAB_DB_PORT}/{LAB_DATABASE}/t".format(**group.env)
+    group.admin_sql(group.first, "INSTALL SONAME 'ha_federatedx'; SET sql_log_bin = 0; CREATE TABLE far ENGINE = FEDERATED CONNECTION = '%s'" % address)
+    repo = Repository(group)
+    repo.back_up()
+    repo.run("drill")
+    group.admin_sql(group.first, "INSERT INTO far (v) VALUES (1); DELETE FROM t")
+    repo.ship()
+    assert "FEDERATED" in repo.ask("drill")["error"] and group.values() == []
 
 
 @scenario(**ROW, spoils=True)

@@ -256,6 +256,7 @@ const health = [
   ['the store has {} voter and needs 3 to tolerate a failure: add a node or an arbiter', '内置存储只有 {1} 个投票节点，至少 3 个才能容错，请添加数据节点或仲裁节点'],
   ['the store has {} voters and needs 3 to tolerate a failure: add a node or an arbiter', '内置存储只有 {1} 个投票节点，至少 3 个才能容错，请添加数据节点或仲裁节点'],
   ['the group has no primary yet', '该组还没有主库'],
+  ['the new group is waiting for its data: see `backup list`', '新组正在等待数据：参见 `backup list`'],
   ['no primary is serving clients: {+}', '没有主库对外提供服务：{1}'],
   ['{} has an mha-dbd that does not report the state of the server', '{1} 上的 mha-dbd 未上报实例状态'],
   ['{} is being stopped', '正在停止 {1} 上的实例'],
