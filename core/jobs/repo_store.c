@@ -52,21 +52,24 @@ static void compare(void *arg, const struct store_answer *got)
 
 	if (!store_has_row(got))
 		return;
-	text = PQgetvalue(got->res, 0, PQfnumber(got->res, "revision"));
+	text = PQgetvalue(got->res, 0, MAX(PQfnumber(got->res, "user_revision"), 0));
 	now = str_hash(text, strlen(text));
 	store.has_changed |= now != *seen;
 	*seen = now;
 }
 
-/* The database mha changes all the time. What users change there is audited, or is a role. */
+/* The database mha changes all the time. A change that matters is audited, has an event, or is a role. A new controller
+ * does not know what its predecessor had backed up. */
 bool repo_store_has_changed(void)
 {
 	if (clock_now_ms() >= store.check_ms && records_can_look()) {
 		store.check_ms = clock_now_ms() + repo_duration_ms("log_interval");
 		records_look("SHOW mha.node", QUERY_MS, compare, &store.revision);
-		records_look("SELECT max(id) AS revision FROM audit WHERE status = 200", QUERY_MS, compare, &store.audit);
+		records_look("SELECT json_array((SELECT max(id) FROM audit WHERE status = 200), (SELECT max(id) FROM event), "
+		             "(SELECT generation FROM controller))",
+		             QUERY_MS, compare, &store.audit);
 		records_look("SELECT json_group_array(json_array(name, verifier, can_login, is_superuser, connection_limit, "
-		             "valid_until, config_right, mha_right)) AS revision FROM secret_role",
+		             "valid_until, config_right, mha_right)) FROM secret_role",
 		             QUERY_MS, compare, &store.roles);
 	}
 	return store.has_changed;

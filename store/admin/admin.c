@@ -191,6 +191,11 @@ void admin_show(struct admin *a, const char *what, admin_cb cb, void *arg)
 	call_new(a, find_command(show_commands, what, 0), cb, arg);
 }
 
+void admin_set_user_revision(struct admin *a, uint64_t revision)
+{
+	a->user_revision = revision;
+}
+
 void admin_set_revision(struct admin *a, uint64_t revision)
 {
 	a->revision = revision;

@@ -43,6 +43,8 @@ void admin_show(struct admin *a, const char *what, admin_cb cb, void *arg);
 /* What SHOW mha.node and a backup tell as revision: the highest one that this node knows to be committed; what it holds is at
  * least that new. 0: it has heard of none. */
 void admin_set_revision(struct admin *a, uint64_t revision);
+/* The last commit that this node made, as the leader, to the users' database. */
+void admin_set_user_revision(struct admin *a, uint64_t revision);
 
 /* --- the controller's lease, as the control session last told it --- */
 

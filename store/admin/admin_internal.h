@@ -42,7 +42,7 @@ struct admin {
 	struct backup *backup;
 	struct restore *restore; /* the one that runs, NULL */
 	struct call *calls;
-	uint64_t revision;
+	uint64_t revision, user_revision;
 	uint64_t lease_generation;
 	int64_t control_ms;
 	int64_t lease_deadline_ns;

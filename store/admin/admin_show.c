@@ -17,11 +17,11 @@ void admin_show_node(struct call *call)
 	static const char *const columns[] = {"name",      "id",        "address",        "cluster_uuid",
 	                                      "profile",   "leader_id", "leader_address", "is_leader",
 	                                      "revision",  "state",     "detail",         "committed_index",
-	                                      "is_voting", "blocker"};
+	                                      "is_voting", "blocker",   "user_revision"};
 	struct admin *a = call->admin;
 	const struct node_leader *l = node_leader(a->node);
 	struct raft_status status = node_status(a->node);
-	char id[24], leader_id[24], revision[24], committed_index[24], blocker[160] = "";
+	char id[24], leader_id[24], revision[24], user_revision[24], committed_index[24], blocker[160] = "";
 	const char *row[] = {node_name(a->node),
 	                     id,
 	                     node_raft_address(a->node),
@@ -35,7 +35,8 @@ void admin_show_node(struct call *call)
 	                     status.detail,
 	                     committed_index,
 	                     status.is_voting ? "t" : "f",
-	                     blocker};
+	                     blocker,
+	                     user_revision};
 	struct admin_result r = {
 	        .sqlstate = "00000",
 	        .message = "",
@@ -48,6 +49,7 @@ void admin_show_node(struct call *call)
 	snprintf(id, sizeof id, "%llu", (unsigned long long)node_id(a->node));
 	snprintf(leader_id, sizeof leader_id, "%llu", (unsigned long long)l->id);
 	snprintf(revision, sizeof revision, "%llu", (unsigned long long)a->revision);
+	snprintf(user_revision, sizeof user_revision, "%llu", (unsigned long long)a->user_revision);
 	snprintf(committed_index, sizeof committed_index, "%llu", (unsigned long long)status.committed_index);
 	if (a->describe_blocker != NULL)
 		a->describe_blocker(a->blocker_arg, blocker, sizeof blocker);

@@ -192,3 +192,17 @@ def test_a_bad_repository_is_reported_while_the_group_serves(group):
     shell(group, "-y", "backup", "stop")
     wait_for("the logs to be released", lambda: all(group.admin_sql(host, slots) == "0" for host in group.data_hosts), every=1)
     group.wait_health("ok")
+
+
+@scenario(layouts=("three",), empty=SAME_CODE, spoils=True)
+def test_the_store_is_backed_up_when_it_changes_and_only_then(group):
+    def last_backup_ms():
+        return json.loads(shell(group, "-f", "json", "backup", "list").stdout)["store"]["last"]["backup"]["started_at"]
+
+    init(group, "log_interval=1s")
+    for sql in ("CREATE TABLE kept (v int)", "INSERT INTO kept VALUES (1)"):
+        wait_for("20 rounds of logs without a backup of the store",
+                 lambda: listing(group)["ranges"][-1]["to"] > last_backup_ms() + 20000, 150, every=2)
+        before = last_backup_ms()
+        group.store_sql(sql)
+        wait_for("a backup of the change", lambda before=before: last_backup_ms() > before, WAIT_S, every=1)

@@ -261,6 +261,7 @@ static void committed_cb(void *arg, uint64_t revision, const char *tables, bool 
 	struct held *h;
 
 	database_committed(n->ws, users_database(n), is_ddl);
+	admin_set_user_revision(n->ws->admin, revision);
 	if (names_first(tables) == NULL || revision == 0)
 		return;
 	note_revision(n, revision);
