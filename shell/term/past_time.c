@@ -158,6 +158,25 @@ static int parse_calendar(const char *text, time_t now, int64_t *ret_ms, struct 
 	return ERR_OK;
 }
 
+/* Rewrites "Thu Jan 31 14:30:00 CET 2030", as date prints it, and the journal's "Jan 31 14:30:00". */
+static void replace_month_name(char text[PAST_TIME_SIZE], time_t now)
+{
+	char rest[PAST_TIME_SIZE], *last_word;
+	const char *at = text;
+	struct tm today, tm = *localtime_r(&now, &today);
+	size_t len;
+
+	if (!read_format(&at, "%a %b %d", &tm) && !read_format(&at, "%b %d", &tm))
+		return;
+	str_copy(rest, sizeof rest, at);
+	tm.tm_year -= tm.tm_mon > today.tm_mon;
+	at = last_word = strrchr(rest, ' ');
+	if (at != NULL && strspn(at, " 0123456789") == 5 && at[5] == '\0' && read_format(&at, "%Y", &tm))
+		*last_word = '\0';
+	len = strftime(text, PAST_TIME_SIZE, "%F", &tm);
+	str_copy(text + len, PAST_TIME_SIZE - len, rest);
+}
+
 int past_time_parse(const char *text, int64_t now_ms, int64_t *ret_ms, struct err *e)
 {
 	char copy[PAST_TIME_SIZE];
@@ -174,6 +193,7 @@ int past_time_parse(const char *text, int64_t now_ms, int64_t *ret_ms, struct er
 		*ret_ms = now_ms - (int64_t)ago_ms;
 		return ERR_OK;
 	}
+	replace_month_name(copy, (time_t)(now_ms / 1000));
 	if (copy[0] != '@')
 		return parse_calendar(copy, (time_t)(now_ms / 1000), ret_ms, e);
 	digits = strspn(at, "0123456789");

@@ -22,6 +22,8 @@ static void one_instant_has_many_spellings(void **state)
 	                                    "2030-01-31 21:30:00.000123+08",
 	                                    "2030-01-31 14:30:00.000 +01:00",
 	                                    "2030年1月31日 14:30",
+	                                    "Thu Jan 31 02:30:00 PM CET 2030",
+	                                    "Jan 31 14:30:00",
 	                                    "90 minutes ago",
 	                                    "-1h30m",
 	                                    "@1896096600"};
