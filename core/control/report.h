@@ -56,6 +56,7 @@ struct standby_report {
 
 /* A running server that has answered no probe for so long does not work. A single one may fail on a busy host. */
 #define STUCK_PROBE_MS 3000
+#define LATE_PROBE_MS  1500
 
 /* mha-dbd writes to the data directory's disk every 2 s. Below STUCK_PROBE_MS, so that a stall shows before its effect. */
 #define DISK_STALL_MS 2700

@@ -22,6 +22,8 @@
 /* For each login and statement of a probe. A busy server needs long, and a new session would cost it more still; but after a
  * session that hangs there must be time for another before the controller gives the server up (STUCK_PROBE_MS). */
 #define DRIVER_PROBE_MS 2000
+/* How long a server that is waiting for CPU time may go without answering a probe. */
+#define DRIVER_OVERLOAD_MS 14000
 
 struct backup_steps;
 struct doctor;
@@ -40,16 +42,22 @@ struct driver_ctx {
 	                                    */
 	char socket_dir[DRIVER_PATH_SIZE]; /* <run_dir>/<group>: for a server's unix socket, mode 0700 */
 	pid_t server_pid;                  /* the running server, 0: stopped; kept up to date by the worker */
-	bool is_committed;      /* promote sets it right before the server is told: from here it may become writable */
-	uint64_t sync_since;    /* promote, sync_set: position at which the members took effect */
-	struct peer_list peers; /* who may replicate from this server; kept up to date by the worker */
-	char note[192];         /* what a verb that succeeded wants to say; "" for nothing */
-	bool needs_repair;      /* set by a probe that finds a durability setting which `repair` can restore */
+	bool is_committed;               /* promote sets it right before the server is told: from here it may become writable */
+	uint64_t sync_since;             /* promote, sync_set: position at which the members took effect */
+	struct peer_list peers;          /* who may replicate from this server; kept up to date by the worker */
+	char note[192];                  /* what a verb that succeeded wants to say; "" for nothing */
+	bool is_overloaded;              /* set for a probe */
+	bool needs_repair;               /* set by a probe that finds a durability setting which `repair` can restore */
 	struct observed_replica replica; /* set by a replica's probe */
 	/* Ask the guard to start the server (argv, NULL-terminated); sets server_pid. Returns when it has been exec'ed. */
 	int (*run_server)(struct driver_ctx *ctx, const char *const *argv, struct err *e);
 	void *own; /* the driver's */
 };
+
+static inline int driver_probe_ms(const struct driver_ctx *ctx)
+{
+	return ctx->is_overloaded ? DRIVER_OVERLOAD_MS : DRIVER_PROBE_MS;
+}
 
 /* ctx and order are borrowed. Every verb is idempotent: the same order again is success without a second effect. */
 typedef int driver_verb_fn(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e);
@@ -109,8 +117,8 @@ struct driver {
 	/* The background checks (inspect.h), in the same process as upkeep. NULL: there are none. */
 	const struct driver_inspect *inspect;
 
-	/* For `mha-dbd --doctor` (doctor_note.h), in a process of its own: try the statements and commands that change nothing, a
-	 * doctor_note for each. The server may be one that mha-dbd has never managed. NULL: the probe tells enough. */
+	/* For `mha-dbd --doctor` (doctor_note.h), in a process of its own: try the statements and commands that change nothing,
+	 * a doctor_note for each. The server may be one that mha-dbd has never managed. NULL: the probe tells enough. */
 	void (*examine)(struct driver_ctx *ctx, struct doctor *d);
 
 	/* For `mhad init` (survey.h), in a process of its own: fill in s, call survey_apply, and run the checks of an adoption.

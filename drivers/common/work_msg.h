@@ -47,16 +47,17 @@ struct work_msg {
 	uint16_t argv_len; /* bytes used of argv */
 	uint32_t seq;      /* of the question, repeated in the answer */
 	int32_t rc;
-	int32_t server_pid;   /* guard's messages: the running server, 0: none */
-	uint8_t is_committed; /* DONE of a promote: the server was told to become writable */
-	uint8_t needs_repair; /* PROBED: the probe asks for the driver's repair */
-	uint8_t pad[6];
+	int32_t server_pid;    /* guard's messages: the running server, 0: none */
+	uint8_t is_committed;  /* DONE of a promote: the server was told to become writable */
+	uint8_t needs_repair;  /* PROBED: the probe asks for the driver's repair */
+	uint8_t is_overloaded; /* PROBE: the server is waiting for CPU time */
+	uint8_t pad[5];
 	uint64_t seen_epoch;
 	uint64_t promoted_epoch;
-	uint64_t sync_since;       /* DONE: set by the verb, 0: unchanged */
+	uint64_t sync_since;             /* DONE: set by the verb, 0: unchanged */
 	struct observed_replica replica; /* DONE, PROBED: as in driver_ctx */
-	struct dbd_msg order;      /* VERB: the order; DONE, PROBED: text and report */
-	char argv[WORK_ARGV_SIZE]; /* each argument ends with NUL */
+	struct dbd_msg order;            /* VERB: the order; DONE, PROBED: text and report */
+	char argv[WORK_ARGV_SIZE];       /* each argument ends with NUL */
 };
 
 #endif

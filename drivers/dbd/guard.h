@@ -127,6 +127,9 @@ struct guard {
 	int64_t probed_at_ns;     /* of the last probe that succeeded, 0: none since the server started */
 	int64_t received_at_ns;   /* when its received_age was measured */
 	int32_t received_age_ms;
+	struct {
+		int64_t seen_ns, sample_ns;
+	} overload;
 	int64_t next_probe_ns, next_report_ns;
 	uint32_t report_now_seq; /* an unanswered REPORT_NOW, 0: none */
 	int64_t report_now_until_ns;
@@ -222,6 +225,12 @@ void upkeep_on_kept(struct guard *g, const struct work_msg *m);
 int64_t upkeep_hung_ms(const struct guard *g, int64_t now_ns, const char **ret_what);
 /* enum dbd_disk, as reports say it. */
 uint8_t upkeep_disk(const struct guard *g, int64_t now_ns);
+
+/* guard_overload.c */
+void overload_tick(struct guard *g, int64_t now_ns);
+bool overload_is_recent(const struct guard *g, int64_t now_ns);
+/* The age to report: it does not grow while the server is overloaded. */
+int32_t overload_excuse(const struct guard *g, int64_t now_ns, int32_t probe_age_ms);
 
 /* guard_hook.c */
 bool hook_is_wanted(const struct guard *g); /* there are hooks that the guard sends out */

@@ -104,7 +104,7 @@ static void fill_report(const struct guard *g, struct dbd_report *r)
 	r->process = g->server.phase;
 	r->verb = (uint8_t)g->verb.type;
 	r->verb_seconds = g->verb.type != 0 ? (uint32_t)((now_ns - g->verb.since_ns) / (1000 * MS)) : 0;
-	r->probe_age_ms = g->probed_at_ns != 0 ? age_ms(g->probed_at_ns, now_ns)
+	r->probe_age_ms = g->probed_at_ns != 0 ? overload_excuse(g, now_ns, age_ms(g->probed_at_ns, now_ns))
 	                  : g->server.pid != 0 ? age_ms(g->server.since_ns, now_ns)
 	                                       : -1;
 	if (hung_ms > 0) { /* sessions may still answer from memory; the database does not work */

@@ -555,7 +555,7 @@ void helper_on_child(struct guard *g, pid_t pid, bool is_stopped)
 
 static void send_probe(struct guard *g, int64_t now_ns)
 {
-	struct work_msg m = {.type = WORK_PROBE};
+	struct work_msg m = {.type = WORK_PROBE, .is_overloaded = overload_is_recent(g, now_ns)};
 	bool is_calm = g->verb.type == 0 && now_ns - g->changed_ns >= CALM_AFTER_MS * MS;
 	bool is_quick_start = g->server.phase == DBD_PROC_STARTING && now_ns - g->server.since_ns < QUICK_START_MS * MS;
 	int every_ms = g->server.pid == 0 ? PROBE_EVERY_STOPPED_MS
@@ -569,7 +569,7 @@ static void send_probe(struct guard *g, int64_t now_ns)
 	g->asked_at_ns = now_ns;
 	g->is_probe_stale = false;
 	g->is_probe_final = is_quiet(g);
-	helper_ask(g, &g->prober, &m, PROBE_LIMIT_MS);
+	helper_ask(g, &g->prober, &m, m.is_overloaded ? DRIVER_OVERLOAD_MS : PROBE_LIMIT_MS);
 }
 
 /* ERR_UNREACHABLE, because a stall says nothing about the local data: a rewind is retried, not replaced by a rebuild. A server
@@ -591,7 +591,7 @@ static void end_stalled(struct guard *g)
 
 static void time_out(struct guard *g, struct helper *h)
 {
-	static const char no_probe[] = "it did not answer a probe within 5 s";
+	static const char no_probe[] = "it did not answer a probe in time";
 
 	if (h == &g->worker && g->verb.stall_ms > 0)
 		end_stalled(g);
@@ -611,6 +611,7 @@ static void tick_one(struct guard *g, struct helper *h, int64_t now_ns)
 
 void helper_tick(struct guard *g, int64_t now_ns)
 {
+	overload_tick(g, now_ns);
 	tick_one(g, &g->prober, now_ns);
 	tick_one(g, &g->worker, now_ns);
 	tick_one(g, &g->keeper, now_ns);

@@ -306,6 +306,7 @@ static int answer(struct worker *w, const struct work_msg *ask, struct err *e)
 	switch (ask->type) {
 	case WORK_PROBE:
 		ret.type = WORK_PROBED;
+		w->ctx.is_overloaded = ask->is_overloaded != 0;
 		probe(w, &ret);
 		ret.needs_repair = w->ctx.needs_repair;
 		break;

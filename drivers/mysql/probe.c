@@ -26,7 +26,7 @@ static int32_t measure_age(struct driver_ctx *ctx, const char *received, const c
 	char heard[sizeof my->heard];
 	int64_t now_ms = clock_now_ms();
 
-	if (my_text(my->conn, my->f->heartbeats, DRIVER_PROBE_MS, &beats, NULL) == ERR_OK) {
+	if (my_text(my->conn, my->f->heartbeats, driver_probe_ms(ctx), &beats, NULL) == ERR_OK) {
 		snprintf(heard, sizeof heard, "%.20s %.20s %08x", beats.data != NULL ? beats.data : "", log_position,
 		         str_hash(received, strlen(received)));
 		if (strcmp(heard, my->heard) != 0)
@@ -52,7 +52,7 @@ static void take_applier(struct driver_ctx *ctx, MYSQL_RES *r, MYSQL_ROW row)
 	if (!my_has_applier_error(my->f, r, row))
 		return;
 	if (my->f->applier_error != NULL && my->conn != NULL &&
-	    my_keep(ctx, my_text(my->conn, my->f->applier_error, DRIVER_PROBE_MS, &cause, NULL)) != ERR_OK)
+	    my_keep(ctx, my_text(my->conn, my->f->applier_error, driver_probe_ms(ctx), &cause, NULL)) != ERR_OK)
 		buf_clear(&cause);
 	str_copy(seen->applier_error, sizeof seen->applier_error,
 	         my_applier_error(r, row, cause.len > 0 ? cause.data + strspn(cause.data, " ") : NULL, text));
@@ -139,10 +139,10 @@ static void take_durable(struct driver_ctx *ctx, struct dbd_report *ret)
 	struct buf text = {0};
 
 	if (ret->role == DBD_ROLE_PRIMARY && my->f->committed == NULL) {
-		flushed_update(ctx, &my->flushed, durable, DRIVER_PROBE_MS);
+		flushed_update(ctx, &my->flushed, durable, driver_probe_ms(ctx));
 		durable = my->flushed.known;
 	} else if (ret->role == DBD_ROLE_PRIMARY) {
-		if (my_keep(ctx, my_text(my->conn, my->f->committed, DRIVER_PROBE_MS, &text, NULL)) != ERR_OK ||
+		if (my_keep(ctx, my_text(my->conn, my->f->committed, driver_probe_ms(ctx), &text, NULL)) != ERR_OK ||
 		    gtid_parse(&committed, text.data != NULL ? text.data : "", NULL) != ERR_OK)
 			gtid_done(&committed);
 		durable = (struct flushed_point){gtid_position(&committed), gtid_timeline(&committed)};
@@ -177,12 +177,12 @@ static void probe_running(struct driver_ctx *ctx, const struct my_role *role, st
 	MYSQL_RES *r = NULL;
 	struct my_id id = {0};
 
-	if (my_connect(ctx, DRIVER_PROBE_MS, NULL) != ERR_OK)
+	if (my_connect(ctx, driver_probe_ms(ctx), NULL) != ERR_OK)
 		return;
-	if (my_text(my->conn, my->f->is_fenced, DRIVER_PROBE_MS, &fenced, NULL) == ERR_OK && fenced.data != NULL &&
-	    my_text(my->conn, my->f->executed, DRIVER_PROBE_MS, &executed, NULL) == ERR_OK &&
-	    my_run(my->conn, my->f->receiver, DRIVER_PROBE_MS, &r, NULL) == ERR_OK &&
-	    my_text(my->conn, my->f->semi_is_on, DRIVER_PROBE_MS, &waits, NULL) == ERR_OK &&
+	if (my_text(my->conn, my->f->is_fenced, driver_probe_ms(ctx), &fenced, NULL) == ERR_OK && fenced.data != NULL &&
+	    my_text(my->conn, my->f->executed, driver_probe_ms(ctx), &executed, NULL) == ERR_OK &&
+	    my_run(my->conn, my->f->receiver, driver_probe_ms(ctx), &r, NULL) == ERR_OK &&
+	    my_text(my->conn, my->f->semi_is_on, driver_probe_ms(ctx), &waits, NULL) == ERR_OK &&
 	    my_id_read(ctx->inst->data_dir, &id, NULL) == ERR_OK) {
 		ret->is_accepting = 1;
 		ret->role = my_counts_as_primary(ctx, fenced.data[0] == '1') ? DBD_ROLE_PRIMARY : DBD_ROLE_REPLICA;
@@ -199,7 +199,7 @@ static void probe_running(struct driver_ctx *ctx, const struct my_role *role, st
 			str_copy(ret->sync_members, sizeof ret->sync_members, role->sync_members);
 			ret->sync_count = (uint16_t)role->sync_count;
 		}
-		my_read_standbys(ctx, DRIVER_PROBE_MS, ret);
+		my_read_standbys(ctx, driver_probe_ms(ctx), ret);
 	}
 	if (ret->is_accepting && my->conn != NULL)
 		take_durable(ctx, ret);

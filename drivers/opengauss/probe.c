@@ -65,7 +65,7 @@ static bool take_standbys(struct driver_ctx *ctx, struct dbd_report *ret)
 	int i;
 
 	ret->standby_count = 0;
-	if (og_query(ctx, og_standbys_sql, DRIVER_PROBE_MS, &r, NULL) != ERR_OK)
+	if (og_query(ctx, og_standbys_sql, driver_probe_ms(ctx), &r, NULL) != ERR_OK)
 		return false;
 	for (i = 0; i < PQntuples(r) && i < DBD_MAX_STANDBYS; i++) {
 		struct dbd_standby *s = &ret->standbys[ret->standby_count++];
@@ -89,7 +89,7 @@ static void take_flushed(struct driver_ctx *ctx, struct dbd_report *ret)
 	struct pg *pg = pg_of(ctx);
 	uint64_t flushed;
 	PGresult *r;
-	int rc = pg->lacks_flush_lsn ? ERR_SQL : og_query(ctx, "SELECT pg_get_flush_lsn()", DRIVER_PROBE_MS, &r, NULL);
+	int rc = pg->lacks_flush_lsn ? ERR_SQL : og_query(ctx, "SELECT pg_get_flush_lsn()", driver_probe_ms(ctx), &r, NULL);
 
 	pg->lacks_flush_lsn = rc == ERR_SQL;
 	if (rc != ERR_OK)
@@ -107,13 +107,13 @@ static int query_weak(struct driver_ctx *ctx, PGresult **ret)
 	static pid_t lacking_pid;
 
 	if (lacking_pid != ctx->server_pid) {
-		int rc = og_query(ctx, quick_weak_sql, DRIVER_PROBE_MS, ret, NULL);
+		int rc = og_query(ctx, quick_weak_sql, driver_probe_ms(ctx), ret, NULL);
 
 		if (rc != ERR_SQL)
 			return rc;
 		lacking_pid = ctx->server_pid;
 	}
-	return og_query(ctx, og_weak_sql, DRIVER_PROBE_MS, ret, NULL);
+	return og_query(ctx, og_weak_sql, driver_probe_ms(ctx), ret, NULL);
 }
 
 static bool take_durability(struct driver_ctx *ctx, const struct pg_role *role, struct dbd_report *ret)
@@ -144,7 +144,7 @@ static void take_lock(struct driver_ctx *ctx, struct dbd_report *ret)
 {
 	PGresult *r;
 
-	if (ret->is_receiving || og_query(ctx, og_lock_sql, DRIVER_PROBE_MS, &r, NULL) != ERR_OK)
+	if (ret->is_receiving || og_query(ctx, og_lock_sql, driver_probe_ms(ctx), &r, NULL) != ERR_OK)
 		return;
 	ret->is_detached = PQntuples(r) == 1 && strcmp(PQgetvalue(r, 0, 0), "prohibit_connection") == 0 &&
 	                   strcmp(PQgetvalue(r, 0, 1), "true") == 0;
@@ -163,7 +163,7 @@ static void take_replay(struct driver_ctx *ctx, uint64_t replayed, struct dbd_re
 	pg_receiver_report(ctx, ret);
 	if (pg->lacks_replay_state)
 		return;
-	rc = og_query(ctx, sql, DRIVER_PROBE_MS, &r, NULL);
+	rc = og_query(ctx, sql, driver_probe_ms(ctx), &r, NULL);
 	pg->lacks_replay_state = rc == ERR_SQL;
 	if (rc != ERR_OK)
 		return;
@@ -261,7 +261,7 @@ void og_probe(struct driver_ctx *ctx, struct dbd_report *ret)
 		probe_files(ctx, ret);
 		return;
 	}
-	if (og_query(ctx, og_probe_sql, DRIVER_PROBE_MS, &r, NULL) != ERR_OK)
+	if (og_query(ctx, og_probe_sql, driver_probe_ms(ctx), &r, NULL) != ERR_OK)
 		return;
 	if (PQntuples(r) == 1)
 		take_row(ctx, r, &role, ret);

@@ -56,7 +56,7 @@ static int wait_answer(struct driver_ctx *ctx, int limit_ms, struct err *e)
 	int rc;
 
 	for (;;) {
-		rc = og_connect(ctx, DRIVER_PROBE_MS, &why);
+		rc = og_connect(ctx, driver_probe_ms(ctx), &why);
 		if (rc == ERR_OK || strstr(why.text, "in pending mode") != NULL)
 			return og_read_role(ctx, &role, e);
 		if (rc == ERR_REFUSED)

@@ -224,10 +224,10 @@ static void take_row(struct driver_ctx *ctx, PGresult *r, const struct pg_role *
 static int prepare(struct driver_ctx *ctx)
 {
 	struct pg *pg = pg_of(ctx);
-	int rc = pg_connect(ctx, DRIVER_PROBE_MS, NULL);
+	int rc = pg_connect(ctx, driver_probe_ms(ctx), NULL);
 
 	if (rc == ERR_OK && !pg->is_prepared) {
-		rc = pg_query(ctx, prepare_sql, DRIVER_PROBE_MS, NULL, NULL);
+		rc = pg_query(ctx, prepare_sql, driver_probe_ms(ctx), NULL, NULL);
 		pg->is_prepared = rc == ERR_OK;
 	}
 	return rc;
@@ -247,7 +247,7 @@ void pg_probe(struct driver_ctx *ctx, struct dbd_report *ret)
 		return;
 	}
 	pg_of(ctx)->has_control = false;
-	if (prepare(ctx) != ERR_OK || pg_query(ctx, "EXECUTE mha_probe", DRIVER_PROBE_MS, &r, NULL) != ERR_OK) {
+	if (prepare(ctx) != ERR_OK || pg_query(ctx, "EXECUTE mha_probe", driver_probe_ms(ctx), &r, NULL) != ERR_OK) {
 		ret->is_starved = pg_is_starved(ctx);
 		return;
 	}

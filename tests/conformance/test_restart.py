@@ -16,10 +16,10 @@ def user(request):
 
 def test_a_clean_restart_continues_and_the_durable_position_survives_a_crash(user, node):
     p = primary(node, mode=PROMOTE_CONTINUE)
-    user.write(p)
     if user.engine == "opengauss":
         with user.connect(p) as conn:
-            conn.execute("ALTER TABLE t SET UNLOGGED")
+            conn.execute("CREATE UNLOGGED TABLE t (node text)")
+    user.write(p)
     timeline = p.do(STOP, mode=FAST).report.timeline
     again = p.promote(1, timeline=timeline + 1, mode=PROMOTE_CONTINUE).report
     assert (again.role, again.timeline, user.holds(p)) == (PRIMARY, timeline, 1)

@@ -1,10 +1,11 @@
 """Servers that clients keep busy, fill or cannot use."""
 
+import os
 import signal
 import time
 
 from lab import wait_for
-from scenario import scenario
+from scenario import ENGINES, scenario
 
 CONNECTIONS = 20
 
@@ -64,3 +65,17 @@ def test_a_slow_primary_is_not_failed_over(group):
         group.signal(pids, signal.SIGCONT)
         time.sleep(0.002)
     assert group.write() and group.primary() == group.first
+
+
+@scenario(layouts=["arbiter"], spoils=True, empty={tuple(set(ENGINES) - {"postgresql"}): "one thread cannot be stopped without the others"})
+def test_an_overloaded_primary_gets_longer_to_answer(group):
+    """Only the clients' sessions get CPU time."""
+    others = group.freeze(group.first)
+    os.sched_setaffinity(others[0], {min(os.sched_getaffinity(0))})
+    group.signal(others, signal.SIGCONT)
+    for _ in range(6):
+        assert group.session(group.vip, then="DO $$ BEGIN WHILE clock_timestamp() < now() + '3 min' LOOP END LOOP; END $$;")
+    group.signal(others, signal.SIGSTOP)
+    begun = time.monotonic()
+    wait_for("the failover", lambda: group.primary() != group.first, 60, every=1)
+    assert time.monotonic() - begun > 13

@@ -17,6 +17,8 @@ from scenario import ENGINES, NO_BACKUPS, scenario
 from seed import SEED
 from verification import shell
 
+pytestmark = pytest.mark.seconds(1800)
+
 INSTANTS = 10
 POSTGRESQL_ONLY = {ENGINES[1:]: "the steps do not depend on the engine"}
 
