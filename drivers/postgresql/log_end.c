@@ -24,9 +24,9 @@ int pg_log_open(struct driver_ctx *ctx, const struct pg_control *control, struct
 	if (pg_data_has(ctx, "backup_label"))
 		return err_set(e, ERR_NOTFOUND, "the data directory is a copy that has not been started yet");
 	ret->control = *control;
-	ret->wal.data_dir = ctx->inst->data_dir;
-	ret->wal.segment_bytes = control->segment_bytes;
-	ret->wal.page_bytes = control->page_bytes;
+	ret->wal = (struct pg_wal){.data_dir = ctx->inst->data_dir,
+	                           .segment_bytes = control->segment_bytes,
+	                           .page_bytes = control->page_bytes};
 	ret->scan = (struct pg_scan){.end = control->checkpoint, .timeline = timeline};
 	rc = pg_history_read(ctx, pg_timelines_newest_begun(ctx), h, e);
 	/* Recovery does not follow a timeline that forked off before this server's position. */
