@@ -187,8 +187,7 @@ int events_resume(struct driver_ctx *ctx, struct err *e)
 		return ERR_OK;
 	if ((rc = my_query_number(ctx, my_of(ctx)->f->is_fenced, &is_read_only, e)) != ERR_OK || is_read_only != 0)
 		return rc;
-	/* A dump of the mysql database reaches a MariaDB replica as rows of mysql.event, which its scheduler does not notice.
-	 */
+	/* A dump of the mysql database reaches a MariaDB replica as rows of mysql.event, which its scheduler misses. */
 	if ((rc = file_read_tail(path, RECORD_MAX, &record, e)) == ERR_OK)
 		rc = open_list(ctx, my_of(ctx)->f->is_mariadb ? "<> 'DISABLED'" : "LIKE '%SIDE_DISABLED'", &conn, &events, e);
 	while (rc == ERR_OK && (row = mysql_fetch_row(events)) != NULL)

@@ -190,8 +190,7 @@ static int apply(const struct scratch *s, struct err *e)
 	return tool_run(&t, NULL, e);
 }
 
-/* MariaDB records no GTID for a statement that changes nothing here, so only the exit statuses show that it has run them all.
- */
+/* MariaDB records no GTID for a statement that changes nothing here, so only the exit statuses show that all have run. */
 static int replay(const struct scratch *s, struct err *e)
 {
 	struct binlog_selection selection = {0};

@@ -11,18 +11,21 @@ from lab import gauss_home, wait_for
 
 def control(lab, host, *words):
     home, program = gauss_home(lab.engine), {"opengauss": "gs_ctl", "vastbase": "vb_ctl"}[lab.engine]
-    lab.run("exec", host, "runuser", "-u", "postgres", "--", "env", "-C", "/", "-u", "PGPASSWORD", "GAUSSHOME=" + home, "LD_LIBRARY_PATH=%s/lib" % home,
-            "PGHOST=%s/%s/pg" % (lab.dir, host), "%s/bin/%s" % (home, program), *words, "-D", "%s/%s/pg/data" % (lab.dir, host))
+    lab.run("exec", host, "runuser", "-u", "postgres", "--", "env", "-C", "/", "-u", "PGPASSWORD", "GAUSSHOME=" + home,
+            "LD_LIBRARY_PATH=%s/lib" % home, "PGHOST=%s/%s/pg" % (lab.dir, host),
+            "%s/bin/%s" % (home, program), *words, "-D", "%s/%s/pg/data" % (lab.dir, host))
 
 
 def start_by_hand(lab, host, mode):
     data, port = "%s/%s/pg/data" % (lab.dir, host), int(lab.env["LAB_DB_PORT"]) + 1
     with open(data + "/postgresql.conf", "a", encoding="ascii") as conf:
         print("synchronous_standby_names = 'ANY 1 (*)'\nunix_socket_directory = '%s/%s/pg'" % (lab.dir, host), file=conf)
+        print("restart_after_crash = on", file=conf)  # otherwise the demoted server exits
         for number, peer in enumerate(sorted(set(lab.data_hosts) - {host}), 1):
             print("replconninfo%d = 'localhost=%s localport=%d remotehost=%s remoteport=%d'"
                   % (number, lab.env["LAB_ADDRESS_" + host], port, lab.env["LAB_ADDRESS_" + peer], port), file=conf)
-    lab.run("exec", host, "sh", "-c", 'nft flush ruleset; cd "$0" && rm -f disable_conn_file postmaster.pid && sed -i s/^hostssl/host/ pg_hba.conf', data)
+    lab.run("exec", host, "sh", "-c",
+            'nft flush ruleset; cd "$0" && rm -f disable_conn_file postmaster.pid && sed -i s/^hostssl/host/ pg_hba.conf', data)
     control(lab, host, "start", "-M", mode, "-l", data + "/bare.log")
 
 

@@ -134,7 +134,8 @@ def test_every_kind_of_storage_is_restored(group):
 @scenario(layouts=["three"], spoils=True, empty={tuple(set(ENGINES) - {"mariadb"}): "replays no changes of remote tables by default"})
 def test_a_drill_writes_nothing_to_a_remote_table(group):
     address = "mysql://{LAB_USER}:{LAB_PASSWORD}@{LAB_VIP}:{LAB_DB_PORT}/{LAB_DATABASE}/t".format(**group.env)
-    group.admin_sql(group.first, "INSTALL SONAME 'ha_federatedx'; SET sql_log_bin = 0; CREATE TABLE far ENGINE = FEDERATED CONNECTION = '%s'" % address)
+    group.admin_sql(group.first, "INSTALL SONAME 'ha_federatedx'; SET sql_log_bin = 0; "
+                                 "CREATE TABLE far ENGINE = FEDERATED CONNECTION = '%s'" % address)
     repo = Repository(group)
     repo.back_up()
     repo.run("drill")

@@ -71,7 +71,8 @@ def test_other_targets(group):
     has_document = group.engine not in SIMULATED
     if has_document:
         shell(group, "-y", "group", "edit-config", "main", "--set", "%s=%s" % (setting, value), *archive)
-    refused(group, "there is no backup", "group", "restore", "main", "--backup", "nonesuch", "--as", "other", "--port", "5440", "--vip", "10.77.0.101")
+    refused(group, "there is no backup", "group", "restore", "main", "--backup", "nonesuch",
+            "--as", "other", "--port", "5440", "--vip", "10.77.0.101")
     assert [g["state"] for g in group.status()["groups"] if g["name"] == "other"] == ["new"], "it must not serve an empty database"
     shell(group, "-y", "group", "restore", "other", "--position", position)
     client = [word.replace(group.env["LAB_DB_PORT"], "5440") for word in group.client_command("10.77.0.101", False)]

@@ -52,7 +52,8 @@ def test_tablespaces_are_restored_and_the_running_ones_stay_untouched(group):
     both = "SELECT v FROM in_old; SELECT v FROM in_new"
 
     def live_files():
-        return {path: (path.stat().st_ino, path.stat().st_mtime_ns) for path in pathlib.Path(group.dir, "disk-" + group.primary()).glob("???/PG_*/*/*")}
+        return {path: (path.stat().st_ino, path.stat().st_mtime_ns)
+                for path in pathlib.Path(group.dir, "disk-" + group.primary()).glob("???/PG_*/*/*")}
 
     before = live_files()
     shell(group, "backup", "drill", "main")
