@@ -63,15 +63,15 @@ bool order_is_primary_up(const struct ctl *c, const struct group *g)
 
 static void order_replica(const struct ctl *c, const struct group *g, int node, struct order *o)
 {
-	bool is_wanted = (handover_starts(c, g) & node_bit(node)) != 0;
+	bool is_wanted = (handover_starts(c, g) & node_bit(node)) != 0, is_primary_up = order_is_primary_up(c, g);
 
 	o->role = ORDER_REPLICA;
 	o->primary = g->rec.primary;
 	if (upstream_of(c, g, node) != o->primary)
 		o->follow = node_bit(upstream_of(c, g, node));
 	/* A replica that gets nothing from a primary that does not answer has not diverged, and may be needed for a failover. */
-	o->is_rejoin = order_is_primary_up(c, g) && g->inst[o->primary].r.probe_age_ms <= LATE_PROBE_MS;
-	o->is_reinit = order_is_primary_up(c, g) && c->now_ms < g->inst[node].reinit_until_ms &&
+	o->is_rejoin = is_primary_up && g->inst[o->primary].r.probe_age_ms <= LATE_PROBE_MS;
+	o->is_reinit = is_primary_up && c->now_ms < g->inst[node].reinit_until_ms &&
 	               g->inst[node].r.rebuilds <= g->inst[node].reinit_after;
 	if (g->rec.state == STATE_FENCING || is_wanted || (reboot_detached(c, g) & node_bit(node)) != 0) {
 		o->role = ORDER_DETACH;

@@ -123,11 +123,12 @@ bool file_read_link(const char *path, char *target)
 
 int file_set_link(const char *path, const char *target, struct err *e)
 {
-	char old[PATH_MAX];
+	char old[PATH_MAX], next[PATH_MAX];
 
 	if (file_read_link(path, old) && strcmp(old, target) == 0)
 		return ERR_OK;
-	if ((old[0] != '\0' && unlink(path) != 0) || symlink(target, path) != 0)
+	snprintf(next, sizeof next, "%s.new", path);
+	if ((unlink(next) != 0 && errno != ENOENT) || symlink(target, next) != 0 || rename(next, path) != 0)
 		return err_sys(e, errno, "link \"%s\" to \"%s\"", path, target);
 	return save_sync_parent(path, e);
 }

@@ -84,25 +84,43 @@ bool procs_is_server(pid_t pid, const char *real_dir, const char *program)
 	return pid > 0 && matches(pid, real_dir, program);
 }
 
-static pid_t parent_of(pid_t pid, pid_t *ret_group)
-{
-	char path[64], text[512];
-	const char *p;
-	int parent = 0, group = 0;
-	FILE *f;
+struct proc_stat {
+	char state;
+	int parent, group;
+};
 
-	snprintf(path, sizeof path, "/proc/%d/stat", (int)pid);
-	f = fopen(path, "re");
+static struct proc_stat read_stat(const char *path)
+{
+	FILE *f = fopen(path, "re");
+	struct proc_stat s = {0};
+	char text[512];
+	const char *p;
+
 	if (f == NULL)
-		return 0;
+		return s;
 	/* The program's name in parentheses may hold anything, a parenthesis too: the state follows the last one. */
 	if (fgets(text, sizeof text, f) != NULL && (p = strrchr(text, ')')) != NULL &&
-	    sscanf(p + 1, " %*c %d %d", &parent, &group) != 2)
-		parent = group = 0;
+	    sscanf(p + 1, " %c %d %d", &s.state, &s.parent, &s.group) != 3)
+		s = (struct proc_stat){0};
 	fclose(f);
+	return s;
+}
+
+char procs_state(const char *stat_path)
+{
+	return read_stat(stat_path).state;
+}
+
+static pid_t parent_of(pid_t pid, pid_t *ret_group)
+{
+	struct proc_stat s;
+	char path[64];
+
+	snprintf(path, sizeof path, "/proc/%d/stat", (int)pid);
+	s = read_stat(path);
 	if (ret_group != NULL)
-		*ret_group = group;
-	return parent;
+		*ret_group = s.group;
+	return s.parent;
 }
 
 bool procs_is_below(pid_t pid, pid_t ancestor)

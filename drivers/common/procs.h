@@ -19,6 +19,9 @@ bool procs_is_server(pid_t pid, const char *real_dir, const char *program);
 /* The one whose parent is not itself one of the server's, 0: none runs. */
 pid_t procs_find_main(const char *real_dir, const char *program);
 
+/* The state letter in this /proc/.../stat file of a process or thread; 0: it has ended. */
+char procs_state(const char *stat_path);
+
 /* Is pid a child of ancestor, or of one of its children, and so on? */
 bool procs_is_below(pid_t pid, pid_t ancestor);
 

@@ -3,6 +3,7 @@
 #include "core/base/log.h"
 #include "core/ipc/seqsock.h"
 #include "drivers/common/periodic.h"
+#include "drivers/common/procs.h"
 #include "drivers/common/work_msg.h"
 
 #include <dirent.h>
@@ -52,13 +53,13 @@ static uint64_t read_counter(const char *text, const char *name)
 /* Without I/O counters a process counts as busy: a copy must not be ended because it cannot be observed. */
 static void add_process(const char *dir, struct sample *s)
 {
-	char text[512];
-	const char *state;
+	char path[96], text[512], state;
 
-	if (!read_proc(dir, "stat", text, sizeof text) || (state = strrchr(text, ')')) == NULL || strlen(state) < 3 ||
-	    state[2] == 'Z')
+	snprintf(path, sizeof path, "%s/stat", dir);
+	state = procs_state(path);
+	if (state == 0 || state == 'Z')
 		return;
-	if (state[2] == 'R' || state[2] == 'D' || !read_proc(dir, "io", text, sizeof text))
+	if (state == 'R' || state == 'D' || !read_proc(dir, "io", text, sizeof text))
 		s->is_busy = true;
 	else
 		s->bytes += read_counter(text, "rchar: ") + read_counter(text, "wchar: ");

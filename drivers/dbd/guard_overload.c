@@ -1,12 +1,12 @@
 /* Tells a server that is waiting for CPU time from one that hangs. A failover would only move the load to another host. */
 #include "core/base/clock.h"
+#include "drivers/common/procs.h"
 #include "drivers/dbd/guard.h"
 
 #include <glob.h>
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/param.h>
 
 #define MS              CLOCK_NS_PER_MS
@@ -15,19 +15,6 @@
 #define SLOW_PROBE_MS   750
 #define EXCUSED_AGE_MS  1600 /* between the controller's LATE_PROBE_MS and STUCK_PROBE_MS */
 #define LASTS_MS        30000
-
-static bool is_runnable(const char *stat_path)
-{
-	FILE *f = fopen(stat_path, "re");
-	const char *name_end;
-	char text[64];
-
-	if (f == NULL)
-		return false;
-	name_end = fgets(text, sizeof text, f) != NULL ? strrchr(text, ')') : NULL;
-	fclose(f);
-	return name_end != NULL && strncmp(name_end, ") R", 3) == 0;
-}
 
 static int count_runnable(long pid, int enough)
 {
@@ -39,7 +26,7 @@ static int count_runnable(long pid, int enough)
 	if (glob(pattern, GLOB_NOSORT, NULL, &found) != 0)
 		return 0;
 	for (size_t i = 0; i < found.gl_pathc && count < enough; i++)
-		count += is_runnable(found.gl_pathv[i]);
+		count += procs_state(found.gl_pathv[i]) == 'R';
 	globfree(&found);
 	return count;
 }
