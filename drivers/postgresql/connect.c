@@ -19,7 +19,8 @@
 /* What our statements rely on, whatever the defaults of the server, the database and the role are. */
 #define SESSION_OPTIONS                                                                                                        \
 	"-c statement_timeout=0 -c idle_in_transaction_session_timeout=0 -c default_transaction_isolation=read\\ committed "   \
-	"-c search_path=pg_catalog -c standard_conforming_strings=on -c client_min_messages=error -c exit_on_error=off"
+	"-c search_path=pg_catalog -c standard_conforming_strings=on -c client_min_messages=error -c exit_on_error=off " \
+	"-c jit=off" /* compiling pg_rewind's list of files would take longer than running it */
 
 void pg_disconnect(struct pg *pg)
 {
@@ -113,7 +114,7 @@ static int finish_open(PGconn *conn, int limit_ms, PGconn **ret, struct err *e)
 static PGconn *begin_session(struct driver_ctx *ctx, const char *database, const char *replication)
 {
 	static const char options[] =
-	        SESSION_OPTIONS " -c lock_timeout=2000 -c lc_messages=C -c datestyle=ISO -c jit=off "
+	        SESSION_OPTIONS " -c lock_timeout=2000 -c lc_messages=C -c datestyle=ISO "
 	                        "-c log_statement=none -c log_duration=off -c log_min_duration_statement=-1 "
 	                        "-c session_replication_role=replica";
 	char port[8];

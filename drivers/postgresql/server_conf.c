@@ -94,7 +94,6 @@ static void add_managed(const struct driver_ctx *ctx, const struct buf *user, st
 	add_line(b, "hba_file", driver_path(ctx, PG_HBA, path));
 	add_line(b, "include", driver_path(ctx, PG_ROLE_CONF, path));
 	add_line(b, "include_if_exists", driver_path(ctx, PG_TLS_CONF, path));
-	add_line(b, "include_if_exists", driver_path(ctx, PG_FORK_CONF, path));
 	add_line(b, "include_if_exists", driver_path(ctx, PG_RESTORE_CONF, path));
 	add_line(b, "include_if_exists", driver_path(ctx, PG_NEEDED, path));
 }
@@ -112,6 +111,7 @@ int pg_server_conf_write(struct driver_ctx *ctx, struct err *e)
 	             "postgresql.conf.\n");
 	buf_printf(&b, "max_replication_slots = %d\nwal_keep_size = 256MB\nsuperuser_reserved_connections = 6\n", SLOTS);
 	buf_printf(&b, "cluster_name = '%s/%s'\n", inst->group, ctx->cfg->node);
+	add_line(&b, "include_if_exists", driver_path(ctx, PG_FORK_CONF, path));
 	add_line(&b, "include_if_exists", pg_data_path(ctx, "postgresql.conf", path));
 	add_corrections(ctx, &b);
 	for (unsigned i = 0; i < inst->settings_count; i++)

@@ -159,32 +159,52 @@ int pg_timelines_fork(const struct driver_ctx *ctx, uint32_t timeline, struct pg
 }
 
 /* Not synced: the next start forgets it. */
-int pg_timelines_set_parent(const struct driver_ctx *ctx, uint32_t parent, struct err *e)
+static int write_fork_conf(const struct driver_ctx *ctx, uint32_t parent, const char *more, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
 	FILE *f = fopen(driver_path(ctx, PG_FORK_CONF, path), "we");
 	int rc = ERR_OK;
 
-	if (f == NULL || fprintf(f, "mha.parent = '%08" PRIX32 "'\n", parent) < 0 || fflush(f) != 0)
+	if (f == NULL || fprintf(f, "mha.parent = '%08" PRIX32 "'\n%s", parent, more) < 0 || fflush(f) != 0)
 		rc = err_sys(e, errno, "%s", path);
 	if (f != NULL)
 		fclose(f);
 	return rc;
 }
 
-/* Maintenance runs beside a promotion, so the role and the timeline must come from one query. */
+int pg_timelines_set_parent(const struct driver_ctx *ctx, uint32_t parent, struct err *e)
+{
+	return write_fork_conf(ctx, parent, "", e);
+}
+
+/* pg_rewind copies all of pg_wal to the old primary, even the spare segments that a checkpoint has recycled. So the first
+ * checkpoint of a timeline removes old segments instead.
+ *
+ * Maintenance runs beside a promotion, so the role and the timeline must come from one query. */
 int pg_timelines_tell(struct driver_ctx *ctx, struct err *e)
 {
-	char text[16] = "";
+	static const char until_checkpoint[] = "mha.awaits_checkpoint = on\nwal_recycle = off\n";
+	static const char sql[] =
+	        "SELECT substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8), (pg_control_checkpoint()).timeline_id, parent "
+	        "FROM concat(current_setting('mha.parent', true)) parent WHERE CASE WHEN NOT pg_is_in_recovery() THEN "
+	        "(parent = '' OR current_setting('mha.awaits_checkpoint', true) = 'on') AND "
+	        "pg_walfile_name(pg_current_wal_lsn()) NOT LIKE '00000001%' END";
+	bool has_checkpoint = false, is_outdated = false;
+	uint32_t timeline = 0;
 	struct pg_fork fork;
-	int rc = pg_query_text(ctx,
-	                       "SELECT substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8) WHERE NOT pg_is_in_recovery() "
-	                       "AND coalesce(current_setting('mha.parent', true), '') = ''",
-	                       text, sizeof text, e);
-	uint32_t timeline = (uint32_t)strtoul(text, NULL, 16);
+	PGresult *r;
+	int rc = pg_query(ctx, sql, 2000, &r, e);
 
-	if (rc != ERR_OK || timeline <= 1 || (rc = pg_timelines_fork(ctx, timeline, &fork, e)) != ERR_OK ||
-	    (rc = pg_timelines_set_parent(ctx, fork.timeline, e)) != ERR_OK)
+	if (rc != ERR_OK)
+		return rc;
+	if (PQntuples(r) > 0) {
+		timeline = (uint32_t)strtoul(PQgetvalue(r, 0, 0), NULL, 16);
+		has_checkpoint = strtoul(PQgetvalue(r, 0, 1), NULL, 10) == timeline;
+		is_outdated = has_checkpoint || PQgetvalue(r, 0, 2)[0] == '\0';
+	}
+	PQclear(r);
+	if (!is_outdated || (rc = pg_timelines_fork(ctx, timeline, &fork, e)) != ERR_OK ||
+	    (rc = write_fork_conf(ctx, fork.timeline, has_checkpoint ? "" : until_checkpoint, e)) != ERR_OK)
 		return rc;
 	return pg_query(ctx, "SELECT pg_reload_conf()", 2000, NULL, e);
 }

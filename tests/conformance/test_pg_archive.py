@@ -293,6 +293,9 @@ def test_a_promoted_server_names_the_timeline_that_it_left(user, node):  # noqa:
     while value(user, n, setting) != "%08X" % left:
         assert time.monotonic() < end, value(user, n, setting)
     told = next(os.path.join(d, "fork.conf") for d, _, files in os.walk(n.dir) if "fork.conf" in files)
+    with user.connect(n) as conn:
+        conn.execute("CHECKPOINT")
+    wait_for_file(told, "mha.parent = '%08X'\n" % left)  # segments are recycled again
     newer = os.path.join(n.data, "pg_wal", "%08X.history" % (left + 3))  # the newest history need not be the server's
     as_postgres("sh", "-c", r'printf "%d\t0/9000000\tother\n" "$1" >"$0"', newer, str(left + 2))
     os.remove(told)
