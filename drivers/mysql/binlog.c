@@ -564,15 +564,30 @@ int binlog_mend(const char *dir, const char *name, struct err *e)
 	return rc;
 }
 
+/* A file's header lists the transactions of all files before it. */
+static bool is_known_before(const char *path, const struct gtid_set *known)
+{
+	struct binlog_state header = {0};
+	struct err e = ERR_INIT;
+	bool is_known = binlog_read_prefix(path, 0, &header, &e) == ERR_OK && header.count > 0 &&
+	                gtid_is_within(&header.set, known, NULL);
+
+	gtid_done(&header.set);
+	return is_known;
+}
+
 int binlog_rest(const char *dir, const struct gtid_set *known, struct buf *ret_files, size_t *ret_offset, struct err *e)
 {
 	const unsigned char *data;
 	struct buf files = {0};
-	char *path, *save = NULL;
+	char *path, *next, *save = NULL;
 	size_t size, at = 0;
 	int rc = list_binlog(dir, &files, e);
 
-	for (path = first_line(&files, &save); rc == ERR_OK && path != NULL; path = strtok_r(NULL, "\n", &save)) {
+	for (path = first_line(&files, &save); rc == ERR_OK && path != NULL; path = next) {
+		next = strtok_r(NULL, "\n", &save);
+		if (at == 0 && next != NULL && is_known_before(next, known))
+			continue;
 		if (at == 0 && (rc = map_file(path, &data, &size, e)) == ERR_OK) {
 			rc = name_file(binlog_find(data, size, known, &at, e), path, e);
 			unmap_file(data, size);

@@ -69,6 +69,7 @@ static const struct {
 } defaults[] = {
         {"max_binlog_size", "64M", "64M"},
         {"max_relay_log_size", "16M", "16M"},
+        {"binlog_row_event_max_size", "256K", "256K"}, /* a replica syncs its relay log after each event */
         {"binlog_expire_logs_seconds", "604800", NULL},
         {"binlog_format", "ROW", NULL},
         {"max_user_connections", "2147483647", NULL}, /* like 0, but reserve.c can change it */

@@ -147,6 +147,9 @@ static int compare_running(struct driver_ctx *ctx, const struct dbd_msg *order, 
 	if ((rc = my_own_history(ctx, &own, e)) == ERR_OK)
 		*ret_has_parted = !gtid_is_within(&own, theirs, NULL);
 	gtid_done(&own);
+	/* MySQL's clean stop takes seconds, longer than another recovery of a server that has just started. */
+	if (rc == ERR_OK && !*ret_has_parted && !my_of(ctx)->f->is_mariadb && role->sync_count > 0)
+		return my_kill_and_wait(ctx, e);
 	return my_stop_and_wait(ctx, rc == ERR_OK ? e : NULL) != ERR_OK && rc == ERR_OK ? (int)e->code : rc;
 }
 

@@ -68,7 +68,9 @@ def test_an_errant_transaction_is_reported_and_kept_when_the_replica_is_repaired
     p, n = pair(user, node)
     position = p.fresh().position
     with writing_admin(n) as c:
+        c.execute("FLUSH LOCAL BINARY LOGS")
         c.execute("CREATE DATABASE errant")
+        c.execute("FLUSH LOCAL BINARY LOGS")  # it is in neither the first nor the last file
     assert n.wait(lambda r: r.replication == ERRANT and not r.is_receiving).position == position
     n.wait_note("errant transaction")
     assert n.do(STOP, mode=FAST).report.position == position
