@@ -67,7 +67,7 @@
 	X(F_ALL_STALLED, "the disks of the primary and all candidates are stalled")                                            \
 	X(F_RESUMING, "the hosts were paused together")                                                                        \
 	X(F_EXPIRED, "primary's server was stopped because its lease expired")                                                 \
-	X(F_TARGET_BUSY, "target is still applying older changes")                                                             \
+	X(F_TARGET_BUSY, "target or a synchronous replica lags")                                                             \
 	X(F_RELIEF, "primary was promoted with defects, and the target has none")                                              \
 	X(F_RESET, "primary's GTID history was erased")                                                                        \
 	X(F_NOT_DURABLE, "primary's commits are not durable")

@@ -169,10 +169,14 @@ bool fitness_delays_switchover(const struct ctl *c, const struct group *g)
 {
 	int target = g->rec.target;
 
-	if (g->rec.state != STATE_CHECKPOINT || target == NODE_NONE || rank_is_emergency(c, g))
+	if (g->rec.state != STATE_CHECKPOINT || target == NODE_NONE || rank_is_emergency(c, g) ||
+	    c->now_ms - g->since_ms >= (APPLY_DELAY_LIMIT_S + BUSY_S) * INT64_C(1000))
 		return false;
-	return fitness_is_busy(g, target) && g->inst[target].r.replication != REPLICATION_APPLIER_PAUSED &&
-	       c->now_ms - g->since_ms < (APPLY_DELAY_LIMIT_S + BUSY_S) * INT64_C(1000);
+	/* The new primary's commits will wait for the other synchronous replicas. */
+	for (int node = 0; node < c->node_count; node++)
+		if ((node == target || (g->rec.sync_set & node_bit(node)) != 0) && stall_is_catching_up(c, g, node))
+			return true;
+	return fitness_is_busy(g, target) && g->inst[target].r.replication != REPLICATION_APPLIER_PAUSED;
 }
 
 /* The primary was unfit when it was promoted, and still is. */

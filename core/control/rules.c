@@ -159,7 +159,7 @@ const struct rule rules[] = {
     {690, STATE_PROMOTING, 0, 0, STATE_PROMOTING, DO_STAY, 0, "{primary} is being promoted"},
 
     /* checkpoint: a switchover writes out what it can while clients still work */
-    {702, STATE_CHECKPOINT, F_UP | F_TARGET_READY | F_TARGET_BUSY, 0, STATE_CHECKPOINT, DO_STAY, 0, "waiting for {target} to apply its backlog before writes stop"},
+    {702, STATE_CHECKPOINT, F_UP | F_TARGET_READY | F_TARGET_BUSY, 0, STATE_CHECKPOINT, DO_STAY, 0, "waiting for {target} and the synchronous replicas to catch up before writes stop"},
     {705, STATE_CHECKPOINT, F_CHECKPOINTED | F_TARGET_READY | F_UNPREPARED, 0, STATE_STOPPING, DO_STOP_OLD, 1,
      "{unprepared} did not acknowledge the switchover in time -> {primary} stops writes for {target}"},
     {710, STATE_CHECKPOINT, F_CHECKPOINTED | F_TARGET_READY, F_AWAITED, STATE_STOPPING, DO_STOP_OLD, 0, "{primary} stops writes for {target}"},

@@ -8,6 +8,7 @@
 
 #define CONFIRM_MS 4000 /* a replica that is behind confirms something sooner, even on a busy host */
 #define RECENT_MS  1500
+#define BEHIND_MS  1500
 
 /* A report that was sent just before the stall shows nothing yet, so its own age counts too. */
 static bool is_stalled(const struct ctl *c, const struct view_instance *v)
@@ -71,12 +72,32 @@ static bool is_confirming(const struct group *g, const struct standby_report *s,
 	return s->flushed == 0;
 }
 
+static void note_goal(struct view_instance *v, uint64_t flushed, uint64_t written, int64_t now_ms)
+{
+	bool is_level = flushed == 0 || flushed >= written;
+
+	if (!is_level && flushed < v->goal && v->goal <= written)
+		return;
+	v->last_goal_took_ms = is_level || v->goal == 0 ? 0 : now_ms - v->goal_ms;
+	v->goal = written;
+	v->goal_ms = now_ms;
+}
+
+bool stall_is_catching_up(const struct ctl *c, const struct group *g, int node)
+{
+	const struct view_instance *v = &g->inst[node];
+
+	return v->goal != 0 && c->now_ms - v->moved_ms <= RECENT_MS &&
+	       (v->last_goal_took_ms > BEHIND_MS || v->streamed_ms - v->goal_ms > BEHIND_MS);
+}
+
 /* A primary that hangs sends nothing. Blaming its replicas would empty the synchronous set just before a failover needs it. */
 void stall_note_standby(struct group *g, const struct standby_report *s, int64_t now_ms)
 {
 	const struct instance_report *primary = &g->inst[g->rec.primary].r;
 	struct view_instance *v = &g->inst[s->node];
 
+	note_goal(v, s->flushed, primary->position, now_ms);
 	if (is_confirming(g, s, now_ms) && !cannot_acknowledge(g, s->node)) {
 		v->awaited_ms = 0;
 		v->is_unconfirmed = false;

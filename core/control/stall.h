@@ -17,4 +17,7 @@ void stall_note_standby(struct group *g, const struct standby_report *s, int64_t
 /* The replica is connected to a working primary, and is behind but confirms nothing. */
 bool stall_is_unconfirmed(const struct ctl *c, const struct group *g, int node);
 
+/* The replica is receiving, but seconds later than the primary wrote. */
+bool stall_is_catching_up(const struct ctl *c, const struct group *g, int node);
+
 #endif

@@ -56,6 +56,9 @@ struct view_instance {
 	int64_t streamed_ms;     /* when its primary last reported it streaming */
 	uint64_t flushed;        /* what it has on disk, as its primary last reported */
 	int64_t moved_ms;        /* when that last grew, or was all there is */
+	uint64_t goal;    /* the primary's position at goal_ms; renewed when `flushed` reaches it */
+	int64_t goal_ms;
+	int64_t last_goal_took_ms;
 	int64_t awaited_ms;      /* since when the primary has waited for its next confirmation; 0: it does not */
 	bool is_unconfirmed;     /* that has lasted too long (stall.h) */
 	int64_t replayed_ms;     /* when its backlog last shrank */

@@ -98,7 +98,7 @@ export const messagesById = {
   'rule.650': '{primary} 提升失败（{error}），且没有其他可接管的备库：{why}',
   'rule.660': '{primary} 已提升，正在等待原主库的租约到期',
   'rule.690': '正在将 {primary} 提升为主库',
-  'rule.702': '正在等待 {target} 回放积压的变更，之后才停止写入',
+  'rule.702': '正在等待 {target} 和同步备库追上主库，之后才停止写入',
   'rule.705': '{unprepared} 未及时确认主备切换 → {primary} 停止写入，准备切换到 {target}',
   'rule.710': '{primary} 停止写入，准备切换到 {target}',
   'rule.720': '{primary} 上的实例在主备切换期间{stopped} → 故障切换',

@@ -73,6 +73,32 @@ static void a_replica_that_stops_confirming_leaves_until_it_confirms_again(void 
 	assert_int_equal(b->orders[N1].sync_members, 6);
 }
 
+static void write_with_lag(struct bench *b, int rounds, uint64_t lag)
+{
+	for (int i = 0; i < rounds; i++) {
+		b->reports[N1].position += 10;
+		b->reports[N2].position = b->reports[N1].standbys[0].flushed = b->reports[N1].position;
+		b->reports[N1].standbys[1].flushed = b->reports[N1].position - lag;
+		bench_run(b, 200);
+	}
+}
+
+static void writes_go_on_until_the_next_primarys_replica_has_caught_up(void **state)
+{
+	struct event e = {.type = EVENT_COMMAND,
+	                  .u.command = {.request_id = 1, .kind = COMMAND_SWITCHOVER, .target = N2, .group = "main"}};
+	struct bench *b = *state;
+
+	write_with_lag(b, 20, 150);
+	bench_feed(b, &e);
+	b->reports[N1].step = bench_record(b)->step;
+	b->reports[N1].is_checkpointed = true;
+	write_with_lag(b, 20, 150);
+	assert_int_equal(bench_record(b)->state, STATE_CHECKPOINT);
+	write_with_lag(b, 5, 5);
+	assert_int_equal(bench_record(b)->state, STATE_STOPPING);
+}
+
 static void replicas_are_not_blamed_for_the_disk_of_the_primary(void **state)
 {
 	struct bench *b = *state;
@@ -261,6 +287,7 @@ int main(void)
 	        CTL_TEST(a_stalled_replica_gets_no_second_grace_period_by_disconnecting),
 	        CTL_TEST(sync_set_shrinks_only_when_no_older_order_can_come),
 	        CTL_TEST(a_replica_that_stops_confirming_leaves_until_it_confirms_again),
+	        CTL_TEST(writes_go_on_until_the_next_primarys_replica_has_caught_up),
 	        CTL_TEST(replicas_are_not_blamed_for_the_disk_of_the_primary),
 	        CTL_TEST(a_large_transaction_may_take_long_to_arrive),
 	        CTL_TEST(a_replica_whose_backlog_keeps_it_from_acknowledging_stays_out),
