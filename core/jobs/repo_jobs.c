@@ -137,6 +137,14 @@ static enum repo_outcome ship(struct repo_subject *s, struct err *e)
 	return e->code == ERR_OK ? REPO_DONE : REPO_FAILED;
 }
 
+/* The server keeps the logs that a base backup needs once a round has succeeded on it. */
+static enum repo_outcome await_shipping(struct repo_subject *s, struct err *e)
+{
+	if (!s->is_summary_exact || s->round_epoch != s->epoch || s->round_ms == 0)
+		return ship(s, e);
+	return s->logs.task != NULL ? REPO_WAITING : REPO_DONE;
+}
+
 /* A repository that has become full or read-only can still be restored from. */
 static enum repo_outcome try_to_ship(struct repo_subject *s, struct err *e)
 {
@@ -315,7 +323,7 @@ static const struct step {
 static const struct step backup_steps[] = {{await_node, "waiting"},
                                            {create_repository, "preparing"},
                                            {check_repository, "preparing"},
-                                           {ship, "shipping"},
+                                           {await_shipping, "shipping"},
                                            {copy_base, "copying"},
                                            {confirm_base, "shipping"},
                                            {NULL, NULL}};
@@ -400,7 +408,8 @@ static void await_primary(struct repo_subject *s)
 		end_job(s, "ok", "");
 }
 
-static void run_job(struct repo_subject *s)
+/* Returns whether the next step can begin. */
+static bool run_step(struct repo_subject *s)
 {
 	enum repo_outcome outcome = REPO_LOST;
 	struct err e = ERR_INIT;
@@ -427,6 +436,14 @@ static void run_job(struct repo_subject *s)
 	} else if (outcome != REPO_WAITING) {
 		end_job(s, "failed", e.text);
 	}
+	return outcome == REPO_DONE && repo_job(s) != NULL;
+}
+
+static void run_job(struct repo_subject *s)
+{
+	while (run_step(s))
+		;
+	repo_logs_tick(s); /* a step may have requested a round */
 }
 
 /* After a restore that did not lead to a switch. */
