@@ -27,6 +27,7 @@ enum health_reach {
 #define HEALTH_REASONS(X)                                                                                                      \
 	X(HEALTH_NO_LEADER, "no_leader", HEALTH_DOWN, REACH_STORE | REACH_GROUPS | REACH_VIPS, "no-leader")                    \
 	X(HEALTH_NO_PRIMARY, "no_primary", HEALTH_DOWN, REACH_VIPS, "no-primary")                                              \
+	X(HEALTH_COPY_PENDING, "copy_pending", HEALTH_DOWN, REACH_VIPS, "group-paused")                                        \
 	X(HEALTH_COMMITS_BLOCKED, "commits_blocked", HEALTH_DOWN, REACH_NONE, "no-primary")                                    \
 	X(HEALTH_VIP_DOWN, "vip_down", HEALTH_DOWN, REACH_NONE, "vip-down")                                                    \
 	X(HEALTH_READ_VIP_DOWN, "read_vip_down", HEALTH_DOWN, REACH_NONE, "read-vip-down")                                     \
@@ -108,6 +109,7 @@ struct health_input {
 	const char *no_leader; /* borrowed: why no leader holds a quorum's lease; NULL: this node is that leader */
 	const char *blocker;   /* borrowed: the session that blocks the store's writers; NULL or "": none */
 	struct health_node_input nodes[MAX_NODES];
+	bool is_copy[MAX_GROUPS]; /* the group is restored from the backups of another one */
 };
 
 /* --- the result --- */

@@ -75,12 +75,14 @@ static bool is_about(const struct health *h, const struct health_finding *f, str
 	}
 }
 
-/* Only a node is down because it is offline, a primary can outlive the leader, and a group is written to without its
- * read-only VIPs. */
+/* Only a node is down because it is offline, a primary can outlive the leader, a group is written to without its
+ * read-only VIPs, and a copy that is being restored has no clients yet. */
 static bool can_bring_down(enum health_reason reason, enum health_kind kind)
 {
 	if (reason == HEALTH_READ_VIP_DOWN)
 		return kind == HEALTH_OF_VIP;
+	if (reason == HEALTH_COPY_PENDING)
+		return kind != HEALTH_OF_CLUSTER;
 	if (reason == HEALTH_NO_LEADER)
 		return kind != HEALTH_OF_GROUP;
 	return (reason == HEALTH_NODE_OFFLINE) == (kind == HEALTH_OF_NODE);

@@ -52,13 +52,13 @@ static const char *primary_failure(const struct subject *s, fact_set facts)
 }
 
 /* Returns whether clients can commit. */
-static bool judge_primary(const struct subject *s, fact_set facts)
+static bool judge_primary(const struct subject *s, fact_set facts, bool is_copy)
 {
 	const struct group_record *rec = &s->g->rec;
 	const char *name = view_node_name(s->c, rec->primary), *failure;
 
 	if (rec->state == STATE_NEW && rec->is_paused) {
-		health_add(s->h, HEALTH_NO_PRIMARY, s->index, NODE_NONE,
+		health_add(s->h, is_copy ? HEALTH_COPY_PENDING : HEALTH_NO_PRIMARY, s->index, NODE_NONE,
 		           "the new group is waiting for its data: see `backup list`");
 		return false;
 	}
@@ -228,11 +228,11 @@ bool health_is_synchronous(const struct ctl *c, size_t group, int node)
 	       (r->upstream == g->rec.primary && health_is_acknowledging(&g->inst[g->rec.primary].r, node, r));
 }
 
-void health_judge_group(const struct ctl *c, int group, struct health *h)
+void health_judge_group(const struct ctl *c, int group, bool is_copy, struct health *h)
 {
 	const struct subject s = {c, &c->groups[group], group, h};
 	fact_set facts = facts_of(c, s.g);
-	bool has_primary = primary_failure(&s, facts) == NULL, is_serving = judge_primary(&s, facts);
+	bool has_primary = primary_failure(&s, facts) == NULL, is_serving = judge_primary(&s, facts, is_copy);
 
 	h->instances[group] = s.g->rec.instances;
 	if (has_primary && !health_judge_vips(c, group, h))

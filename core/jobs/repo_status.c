@@ -64,6 +64,18 @@ void repo_status_problem(const char *name, struct buf *ret)
 		find_problem(repo_subject(name), ret);
 }
 
+bool repo_status_is_copy(const char *name)
+{
+	const json_t *job;
+
+	if (repo_settings() == NULL || leader_view() == NULL)
+		return false;
+	job = repo_job(repo_subject(name));
+	if (json_object_get(job, "source") == NULL)
+		job = json_object_get(json_object_get(repo_subject(name)->state, "last"), "restore");
+	return job != NULL && strcmp(object_text(job, "source"), name) != 0;
+}
+
 json_t *repo_status_json(const char *name, bool has_list)
 {
 	const struct repo_subject *s;

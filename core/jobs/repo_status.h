@@ -10,4 +10,7 @@ json_t *repo_status_json(const char *name, bool has_list);
 /* Appends what is wrong with the subject's backups, if anything. */
 void repo_status_problem(const char *name, struct buf *ret);
 
+/* Is the group's running or last restore from the backups of another group? */
+bool repo_status_is_copy(const char *name);
+
 #endif

@@ -62,6 +62,8 @@ void verdict_judge(const struct ctl *ctl, const char *no_leader, struct health *
 		in.members |= node_bit(node);
 		in.nodes[node] = node_input(node, (in.voters & node_bit(node)) != 0, in.now_ms);
 	}
+	for (size_t i = 0; i < MAX_GROUPS && ctl_group(ctl, i) != NULL; i++)
+		in.is_copy[i] = ctl_group(ctl, i)->is_paused && repo_status_is_copy(ctl_group(ctl, i)->name);
 	health_judge(ctl, &in, ret);
 	judge_backups(HEALTH_NO_INDEX, "", ret);
 	for (size_t i = 0; i < ret->group_count; i++)

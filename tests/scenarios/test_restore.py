@@ -74,6 +74,8 @@ def test_other_targets(group):
     refused(group, "there is no backup", "group", "restore", "main", "--backup", "nonesuch",
             "--as", "other", "--port", "5440", "--vip", "10.77.0.101")
     assert [g["state"] for g in group.status()["groups"] if g["name"] == "other"] == ["new"], "it must not serve an empty database"
+    health = group.status()["health"]
+    assert health["status"] == "degraded" and "copy_pending" in str(health) and "no_primary" not in str(health)
     shell(group, "-y", "group", "restore", "other", "--position", position)
     client = [word.replace(group.env["LAB_DB_PORT"], "5440") for word in group.client_command("10.77.0.101", False)]
     assert group.run("client", *client, input="SELECT v FROM t ORDER BY v").stdout.split() == ["1", "2"]

@@ -18,7 +18,7 @@
 /* Only a primary that is serving is known to have every acknowledged commit. */
 static bool has_primary(const struct group_record *g)
 {
-	bool is_serving = true;
+	bool is_serving = g->state != STATE_NEW;
 	struct health h;
 
 	verdict_judge(leader_view(), NULL, &h);

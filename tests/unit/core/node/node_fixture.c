@@ -53,6 +53,12 @@ void repo_status_problem(const char *name, struct buf *ret)
 		buf_puts(ret, "logs are not reaching the repository");
 }
 
+bool repo_status_is_copy(const char *name)
+{
+	(void)name;
+	return fake.is_copy;
+}
+
 json_t *repo_status_json(const char *name, bool has_list)
 {
 	(void)name;

@@ -11,7 +11,7 @@ extern struct fake_node {
 	struct hb_extra own;
 	struct agent *agent;
 	struct ctl *ctl;
-	bool is_backup_failing;
+	bool is_backup_failing, is_copy;
 } fake;
 
 #endif

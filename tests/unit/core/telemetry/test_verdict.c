@@ -364,6 +364,10 @@ static void break_instance(enum health_reason reason)
 	case HEALTH_NO_FAILOVER:
 		t.group.tags.nofailover = node_bit(N2) | node_bit(N3);
 		break;
+	case HEALTH_COPY_PENDING:
+		t.group.state = STATE_NEW;
+		t.group.is_paused = fake.is_copy = true;
+		break;
 	case HEALTH_PAUSED:
 		t.group.is_paused = true;
 		break;
