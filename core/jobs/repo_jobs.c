@@ -443,7 +443,9 @@ static void run_job(struct repo_subject *s)
 {
 	while (run_step(s))
 		;
-	repo_logs_tick(s); /* a step may have requested a round */
+	/* A step may have requested a round. The switch to restored data drops the view until it is reloaded. */
+	if (leader_view() != NULL)
+		repo_logs_tick(s);
 }
 
 /* After a restore that did not lead to a switch. */
