@@ -135,7 +135,7 @@ def test_a_pending_restart_shows_and_a_switchover_keeps_the_configuration(lab):
     new = lab.wait_primary(old)
     wait_for("the role's settings", lambda: show(lab, new, "SHOW log_statement") == "ddl")
     wait_for("the old primary, restarted", lambda: not instances(lab)[old].get("restart_pending", True))
-    assert show(lab, old, "SHOW max_connections") == "123"
+    assert wait_for("the old primary to accept connections", lambda: show(lab, old, "SHOW max_connections")) == "123"
     assert newest(lab) == number
 
 
