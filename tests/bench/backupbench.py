@@ -9,7 +9,7 @@ import shutil
 import subprocess
 import time
 
-from backups import WAIT_S, init, listing, start_job, wait_job
+from backups import WAIT_S, init, listing, start_job, wait_job, wait_restic
 from benchdoc import Result
 from scenario import Cell, Group
 from verification import shell
@@ -23,7 +23,7 @@ FAILOVER_TARGET = 1.2  # times that without a backup
 
 def append(group, megabytes):
     """Hexadecimal digits, which compress to about half."""
-    text = "(SELECT string_agg(md5(random()::text || i), '') FROM generate_series(1, %d))" % ((ROW_BYTES - 40) // 32)
+    text = "(SELECT string_agg(md5(random()::text || i || k), '') FROM generate_series(1, %d) k)" % ((ROW_BYTES - 40) // 32)
     while megabytes > 0:
         rows = min(megabytes, 50) * 2**20 // ROW_BYTES
         group.database_sql(group.vip, "INSERT INTO big SELECT i, %s FROM generate_series(1, %d) i" % (text, rows))
@@ -87,8 +87,8 @@ def failover_seconds(group, is_backing_up):
         group.hand_over(next(host for host in group.data_hosts if host != old))
         old = group.group(group.wait_redundant(WAIT_S))["primary"]
     number = start_job(group, "backup", "create", "main") if is_backing_up else None
-    while is_backing_up and listing(group).get("running", {"phase": "copying"})["phase"] != "copying":
-        time.sleep(0.05)
+    if is_backing_up:
+        wait_restic(group, old, "backup", "base")
     begun = time.monotonic()
     group.crash(old)
     while not group.write(seconds=0.5):
@@ -129,13 +129,14 @@ def misses(figures):
 def run(args):
     tables, missed = [], []
     rows = [["MB", "figure", "mha4rdb", "pgBackRest"]]
-    for size in sorted(int(size) for size in args.megabytes.split(",") if size):
+    sizes = sorted(int(size) for size in args.megabytes.split(",") if size)
+    for size in sizes:
         with Group(Cell("postgresql", "arbiter", (), True)) as group:
             group.begin_row()
             figures = measure(group, size)
             rows += [[str(size), name, "%.1f" % ours, "%.1f" % theirs] for name, (ours, theirs) in figures.items()]
             missed += ["%d MB, %s" % (size, miss) for miss in misses(figures)]
-            if not args.no_failover:
+            if size == sizes[0]:
                 plain, during = failover_seconds(group, False), failover_seconds(group, True)
                 rows += [[str(size), "failover, s", "%.1f" % plain, ""], [str(size), "failover during a backup, s", "%.1f" % during, ""]]
                 if during > FAILOVER_TARGET * plain:

@@ -16,6 +16,7 @@ from lab import MYSQL, Lab, wait_for
 # Wide rows load faster. PostgreSQL would compress rows that are much wider than these.
 ROW_BYTES, BATCH_ROWS, CLIENTS = 2048, 16384, 4
 SWITCHOVER_LIMIT_S = 1.0
+RETURN_TARGETS_S = {"PostgreSQL": 9, "MySQL": 8.6}
 RETURN_LIMIT_S = 1800
 MEASURES = ("switchover outage", "host death outage", "return of the old primary")
 
@@ -105,7 +106,9 @@ def missed(title, seen):
     if not seen:
         return ["%s: no result" % title]
     outage = statistics.median(t[0] for t in seen.trials)
+    back, target = statistics.median(t[2] for t in seen.trials), RETURN_TARGETS_S.get(title, RETURN_LIMIT_S)
     checks = ((outage >= SWITCHOVER_LIMIT_S, "switchover outage %.2f instead of %g s" % (outage, SWITCHOVER_LIMIT_S)),
+              (back > target, "return of the old primary %.1f instead of %g s" % (back, target)),
               (seen.lost, "%d acknowledged rows lost" % seen.lost))
     return ["%s: %s" % (title, text) for is_missed, text in checks if is_missed]
 

@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import contextlib
+import os
 import re
 import time
 
@@ -30,6 +31,10 @@ def measure(group, megabytes):
     rows, memory = megabytes * 2**20 // ROW_BYTES, 0
     fill(group, rows, ROW_BYTES - 50)
     group.admin_sql(group.first, group.pick(postgresql="VACUUM ANALYZE big; CHECKPOINT", mysql="ANALYZE TABLE big"))
+    group.wait_replayed()
+    for host in group.pick(postgresql=group.data_hosts, mysql=[]):
+        group.admin_sql(host, "CHECKPOINT")
+    os.sync()  # flushing the new rows would delay the writer too
     group.wait_health("ok")
     with Writer(group, updates(rows)) as during, concurrent.futures.ThreadPoolExecutor(1) as pool:
         running = pool.submit(assert_verified, group)

@@ -101,6 +101,7 @@ class Lab:
     """A lab in a folder of its own. Use as a context manager: it is taken down whatever happens; after a failure its logs stay."""
 
     keep_logs = False  # set once a test has failed
+    catch_up_s = None  # overrides how long a ledger waits for a host that lacks rows
 
     def __init__(self, directory=None, nodes=3, arbiter=False, engine="postgresql", profile="relaxed", durability="sync", tls=True, replication_tls="auto",
                  programs=None, client_net=False, more_groups=False, vip="ipv4", max_connections=None, disks=False):

@@ -48,7 +48,7 @@ class Ledger:
                 break
             before = applied
             with contextlib.suppress(Timeout):
-                wait_for(f"{host} to catch up", lambda: self.read_missing(target, host) <= excused, CATCH_UP_S, 0.2)
+                wait_for(f"{host} to catch up", lambda: self.read_missing(target, host) <= excused, self.lab.catch_up_s or CATCH_UP_S, 0.2)
         return rows
 
     def missing(self):
