@@ -9,6 +9,7 @@
 
 #define APPLY_DELAY_LIMIT_S 10
 #define BUSY_S              2
+#define BEHIND_MS           1500
 #define PORT_PROBES_MS      15000 /* a port that has opened is known to be open by then */
 
 /* Returns true. why may be NULL. */
@@ -169,12 +170,16 @@ bool fitness_delays_switchover(const struct ctl *c, const struct group *g)
 {
 	int target = g->rec.target;
 
-	if (g->rec.state != STATE_CHECKPOINT || target == NODE_NONE || rank_is_emergency(c, g) ||
-	    c->now_ms - g->since_ms >= (APPLY_DELAY_LIMIT_S + BUSY_S) * INT64_C(1000))
+	if (g->rec.state != STATE_CHECKPOINT || target == NODE_NONE || rank_is_emergency(c, g))
+		return false;
+	/* A stopping primary has no time to send that much. */
+	if (stall_receive_lag_ms(c, g, target) > BEHIND_MS)
+		return true;
+	if (c->now_ms - g->since_ms >= (APPLY_DELAY_LIMIT_S + BUSY_S) * INT64_C(1000))
 		return false;
 	/* The new primary's commits will wait for the other synchronous replicas. */
 	for (int node = 0; node < c->node_count; node++)
-		if ((node == target || (g->rec.sync_set & node_bit(node)) != 0) && stall_is_catching_up(c, g, node))
+		if ((g->rec.sync_set & node_bit(node)) != 0 && stall_receive_lag_ms(c, g, node) > BEHIND_MS)
 			return true;
 	return fitness_is_busy(g, target) && g->inst[target].r.replication != REPLICATION_APPLIER_PAUSED;
 }

@@ -159,15 +159,15 @@ const struct rule rules[] = {
     {690, STATE_PROMOTING, 0, 0, STATE_PROMOTING, DO_STAY, 0, "{primary} is being promoted"},
 
     /* checkpoint: a switchover writes out what it can while clients still work */
-    {702, STATE_CHECKPOINT, F_UP | F_TARGET_READY | F_TARGET_BUSY, 0, STATE_CHECKPOINT, DO_STAY, 0, "waiting for {target} and the synchronous replicas to catch up before writes stop"},
-    {705, STATE_CHECKPOINT, F_CHECKPOINTED | F_TARGET_READY | F_UNPREPARED, 0, STATE_STOPPING, DO_STOP_OLD, 1,
+    {702, STATE_CHECKPOINT, F_UP | F_TARGET_READY | F_TARGET_BUSY, F_LATE, STATE_CHECKPOINT, DO_STAY, 0, "waiting for {target} and the synchronous replicas to catch up before writes stop"},
+    {705, STATE_CHECKPOINT, F_CHECKPOINTED | F_TARGET_READY | F_UNPREPARED, F_TARGET_BUSY, STATE_STOPPING, DO_STOP_OLD, 1,
      "{unprepared} did not acknowledge the switchover in time -> {primary} stops writes for {target}"},
-    {710, STATE_CHECKPOINT, F_CHECKPOINTED | F_TARGET_READY, F_AWAITED, STATE_STOPPING, DO_STOP_OLD, 0, "{primary} stops writes for {target}"},
+    {710, STATE_CHECKPOINT, F_CHECKPOINTED | F_TARGET_READY, F_AWAITED | F_TARGET_BUSY, STATE_STOPPING, DO_STOP_OLD, 0, "{primary} stops writes for {target}"},
     {720, STATE_CHECKPOINT, F_DOWN | F_CANDIDATE, 0, STATE_FENCING, DO_FENCE, 1, "the server on {primary} {stopped} during the switchover -> fail over"},
     {722, STATE_CHECKPOINT, F_DOWN, 0, STATE_RESTARTING, DO_RESTART, 2, "the server on {primary} {stopped} and there is no failover candidate -> restart it in place"},
     {730, STATE_CHECKPOINT, F_CANDIDATE, F_FRESH | F_STREAMED, STATE_FENCING, DO_FENCE, 2, "{primary} became unreachable during the switchover -> fail over"},
     {740, STATE_CHECKPOINT, 0, F_TARGET_READY, STATE_STEADY, DO_ABANDON, 1, "switchover abandoned: {unfit}"},
-    {750, STATE_CHECKPOINT, F_LATE, 0, STATE_STEADY, DO_ABANDON, 1, "switchover abandoned: the checkpoint took over a minute"},
+    {750, STATE_CHECKPOINT, F_LATE, 0, STATE_STEADY, DO_ABANDON, 1, "switchover abandoned: the checkpoint took over a minute, or {target} does not keep up with the writes"},
     {780, STATE_CHECKPOINT, F_CHECKPOINTED | F_AWAITED, 0, STATE_CHECKPOINT, DO_STAY, 0, "waiting for {unprepared} to acknowledge the switchover"},
     {790, STATE_CHECKPOINT, 0, 0, STATE_CHECKPOINT, DO_STAY, 0, "checkpoint on {primary} before the switchover"},
 

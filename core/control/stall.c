@@ -6,9 +6,10 @@
 /* Replicas whose disks stall again and again must not keep a dead primary in place for ever. */
 #define LIMIT_MS 300000
 
+#include <sys/param.h>
+
 #define CONFIRM_MS 4000 /* a replica that is behind confirms something sooner, even on a busy host */
 #define RECENT_MS  1500
-#define BEHIND_MS  1500
 
 /* A report that was sent just before the stall shows nothing yet, so its own age counts too. */
 static bool is_stalled(const struct ctl *c, const struct view_instance *v)
@@ -83,12 +84,13 @@ static void note_goal(struct view_instance *v, uint64_t flushed, uint64_t writte
 	v->goal_ms = now_ms;
 }
 
-bool stall_is_catching_up(const struct ctl *c, const struct group *g, int node)
+int64_t stall_receive_lag_ms(const struct ctl *c, const struct group *g, int node)
 {
 	const struct view_instance *v = &g->inst[node];
 
-	return v->goal != 0 && c->now_ms - v->moved_ms <= RECENT_MS &&
-	       (v->last_goal_took_ms > BEHIND_MS || v->streamed_ms - v->goal_ms > BEHIND_MS);
+	if (v->goal == 0 || c->now_ms - v->moved_ms > RECENT_MS)
+		return 0;
+	return MAX(v->last_goal_took_ms, v->streamed_ms - v->goal_ms);
 }
 
 /* A primary that hangs sends nothing. Blaming its replicas would empty the synchronous set just before a failover needs it. */

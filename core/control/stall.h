@@ -17,7 +17,7 @@ void stall_note_standby(struct group *g, const struct standby_report *s, int64_t
 /* The replica is connected to a working primary, and is behind but confirms nothing. */
 bool stall_is_unconfirmed(const struct ctl *c, const struct group *g, int node);
 
-/* The replica is receiving, but seconds later than the primary wrote. */
-bool stall_is_catching_up(const struct ctl *c, const struct group *g, int node);
+/* How long after the primary's writes the replica receives them; 0 if it is not receiving. */
+int64_t stall_receive_lag_ms(const struct ctl *c, const struct group *g, int node);
 
 #endif

@@ -64,9 +64,8 @@ def outage_of(probe, action):
 def trial(lab, probe):
     """The seconds of each of MEASURES."""
     first = lab.group(lab.wait_redundant(RETURN_LIMIT_S))["primary"]
-    second = next(host for host in lab.data_hosts if host != first)
-    switchover = outage_of(probe, lambda: lab.shell(first, "-y", "group", "switchover", "main", "--to", second, timeout=RETURN_LIMIT_S))
-    lab.wait_redundant(RETURN_LIMIT_S)
+    switchover = outage_of(probe, lambda: lab.shell(first, "-y", "group", "switchover", "main", timeout=RETURN_LIMIT_S))
+    second = lab.group(lab.wait_redundant(RETURN_LIMIT_S))["primary"]
     death = outage_of(probe, lambda: (lab.crash(second), lab.wait_primary(second)))
     since = time.monotonic()
     lab.start(second)

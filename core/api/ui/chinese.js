@@ -105,7 +105,7 @@ export const messagesById = {
   'rule.722': '{primary} 上的实例{stopped}，且没有可接管的备库 → 原地重启',
   'rule.730': '{primary} 在主备切换期间失联 → 故障切换',
   'rule.740': '已放弃主备切换：{unfit}',
-  'rule.750': '已放弃主备切换：检查点耗时超过一分钟',
+  'rule.750': '已放弃主备切换：检查点耗时超过一分钟，或 {target} 跟不上写入',
   'rule.780': '正在等待 {unprepared} 确认主备切换',
   'rule.790': '主备切换前，在 {primary} 上执行检查点',
   'rule.810': '{target} 已追平 → 成为新主库',

@@ -83,16 +83,35 @@ static void write_with_lag(struct bench *b, int rounds, uint64_t lag)
 	}
 }
 
-static void writes_go_on_until_the_next_primarys_replica_has_caught_up(void **state)
+static void request_switchover(struct bench *b, int target)
 {
 	struct event e = {.type = EVENT_COMMAND,
-	                  .u.command = {.request_id = 1, .kind = COMMAND_SWITCHOVER, .target = N2, .group = "main"}};
-	struct bench *b = *state;
+	                  .u.command = {.request_id = 1, .kind = COMMAND_SWITCHOVER, .target = target, .group = "main"}};
 
-	write_with_lag(b, 20, 150);
 	bench_feed(b, &e);
 	b->reports[N1].step = bench_record(b)->step;
 	b->reports[N1].is_checkpointed = true;
+}
+
+static void writes_never_stop_for_a_target_that_does_not_keep_up(void **state)
+{
+	struct bench *b = *state;
+
+	write_with_lag(b, 80, 300);
+	request_switchover(b, N3);
+	write_with_lag(b, 290, 300);
+	assert_int_equal(bench_record(b)->state, STATE_CHECKPOINT);
+	write_with_lag(b, 20, 300);
+	assert_int_equal(bench_record(b)->state, STATE_STEADY);
+	assert_int_equal(bench_record(b)->primary, N1);
+}
+
+static void writes_go_on_until_the_next_primarys_replica_has_caught_up(void **state)
+{
+	struct bench *b = *state;
+
+	write_with_lag(b, 20, 150);
+	request_switchover(b, N2);
 	write_with_lag(b, 20, 150);
 	assert_int_equal(bench_record(b)->state, STATE_CHECKPOINT);
 	write_with_lag(b, 5, 5);
@@ -287,6 +306,7 @@ int main(void)
 	        CTL_TEST(a_stalled_replica_gets_no_second_grace_period_by_disconnecting),
 	        CTL_TEST(sync_set_shrinks_only_when_no_older_order_can_come),
 	        CTL_TEST(a_replica_that_stops_confirming_leaves_until_it_confirms_again),
+	        CTL_TEST(writes_never_stop_for_a_target_that_does_not_keep_up),
 	        CTL_TEST(writes_go_on_until_the_next_primarys_replica_has_caught_up),
 	        CTL_TEST(replicas_are_not_blamed_for_the_disk_of_the_primary),
 	        CTL_TEST(a_large_transaction_may_take_long_to_arrive),
