@@ -61,6 +61,7 @@ static int print_usage(enum setup_command command, FILE *to)
 
 	fputs(command == SETUP_INIT
 	              ? "usage: mhad init --vip ADDRESS --engine NAME [OPTION...]\n"
+	                "       mhad init --from REPOSITORY [OPTION...]\n"
 	                "Sets this host up as the first node of a new cluster.\n"
 	              : "usage: mhad join TOKEN | - [OPTION...]\n"
 	                "Sets this host up and adds it to a cluster. `mhad init` and `mha-shell node add` print a\n"

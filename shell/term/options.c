@@ -62,7 +62,7 @@ static const struct option_row rows[] = {
         {OPT_NO_WAIT, 0, 0, "--no-wait", "", "return once the request is accepted, without its outcome", FLAG(no_wait)},
         {OPT_ENGINE, 0, 1, "--engine", "NAME", "an entry of `engines` in node.yaml (default: the group's entry of `instances`)",
          TEXT(engine)},
-        {OPT_PORT, 0, 1, "--port", "PORT", "port of the group's servers (default: 5432, or 3306 for MySQL and MariaDB)",
+        {OPT_PORT, 0, 1, "--port", "PORT", "port of the group's servers (default: 5432 or 3306; with --as, the next free one)",
          TEXT(port)},
         {OPT_VIP, 0, 1, "--vip", "ADDRESS", "a VIP for the group's primary", TEXT(vip)},
         {OPT_FOLLOW, 0, 0, "--follow", "", "keep printing new events as they occur", FLAG(follow)},
