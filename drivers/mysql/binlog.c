@@ -2,6 +2,7 @@
 
 #include "core/base/str.h"
 #include "drivers/common/file.h"
+#include "drivers/mysql/invoker.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -687,6 +688,15 @@ static int64_t commit_ms(const unsigned char *event, size_t size)
 	return (int64_t)(microseconds / 1000);
 }
 
+static void write_transaction(const unsigned char *data, size_t size, FILE *out)
+{
+	for (size_t at = 0, len; (len = event_size(data, size, at)) != 0; at += len)
+		if (data[at + 4] == EVENT_QUERY)
+			invoker_write_query(data + at, len, data[4] == EVENT_GTID_MARIADB, out);
+		else
+			fwrite(data + at, 1, len, out);
+}
+
 static int select_events(const unsigned char *data, size_t size, struct binlog_selection *sel, struct err *e)
 {
 	size_t at = MAGIC_SIZE + event_size(data, size, MAGIC_SIZE), len, begin = 0; /* begin: of a wanted transaction */
@@ -709,7 +719,7 @@ static int select_events(const unsigned char *data, size_t size, struct binlog_s
 			sel->is_reached = sel->until_ms != 0 && commit_ms(data + at, len) > sel->until_ms &&
 			                  commit_ms(data + at, len) <= sel->plausible_ms;
 		} else if (begin != 0 && s.key[0] == '\0') {
-			fwrite(data + begin, 1, at + len - begin, sel->out);
+			write_transaction(data + begin, at + len - begin, sel->out);
 			begin = 0;
 			sel->is_reached = gtid_is_within(&sel->until, &s.set, NULL);
 		}
