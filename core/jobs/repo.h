@@ -84,6 +84,7 @@ struct repo_subject {
 	bool is_sweep_due;
 	json_t *base; /* of the job: what the next round is to record */
 	node_set released;
+	node_set copying; /* the replicas that are being reinitialized */
 
 	struct repo_run run; /* of the job */
 	unsigned step, attempts;

@@ -10,14 +10,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define STORE_MS 5000
-#define WHO      "restore"
+#define STORE_MS  5000
+#define SCHEDULER "event_scheduler"
+#define WHO       "restore"
 
 /* The outcome goes into the job, which may have ended meanwhile. */
 struct copy {
 	char source[NAME_SIZE], group[NAME_SIZE];
 	json_t *job, *doc;
 	uint64_t version;
+	bool has_scheduler;
 };
 
 static void finish(struct copy *c, const char *error)
@@ -28,7 +30,7 @@ static void finish(struct copy *c, const char *error)
 	free(c);
 }
 
-/* Replication from or to other systems, and the archive, belong to the source alone. */
+/* Replication from or to other systems, the archive and scheduled events belong to the source alone. */
 static json_t *copy_part(const json_t *part)
 {
 	json_t *copy = json_pack("{s:o*,s:O*}", "settings", json_copy(json_object_get(part, "settings")), "hba",
@@ -39,13 +41,13 @@ static json_t *copy_part(const json_t *part)
 
 	json_object_foreach_safe(settings, next, name, value)
 	{
-		if (strncasecmp(name, "archive_", strlen("archive_")) == 0)
+		if (strncasecmp(name, "archive_", strlen("archive_")) == 0 || strcasecmp(name, SCHEDULER) == 0)
 			json_object_del(settings, name);
 	}
 	return copy;
 }
 
-static json_t *copy_document(const json_t *doc)
+static json_t *copy_document(const json_t *doc, bool has_scheduler)
 {
 	static const char *const roles[] = {"primary", "replica"};
 	json_t *copy = copy_part(doc), *nodes = json_object_get(doc, "nodes"), *part;
@@ -59,6 +61,10 @@ static json_t *copy_document(const json_t *doc)
 	json_object_foreach(nodes, name, part)
 	{
 		json_object_set_new(json_object_get(copy, "nodes"), name, copy_part(part));
+	}
+	if (has_scheduler) {
+		json_object_update_missing_new(copy, json_pack("{s:{}}", "settings"));
+		json_object_set_new(json_object_get(copy, "settings"), SCHEDULER, json_string("OFF"));
 	}
 	return copy;
 }
@@ -80,13 +86,13 @@ static void was_read(void *arg, const struct store_answer *got)
 	json_t *doc = NULL;
 	char *text = NULL;
 
-	if (!store_has_row(got) || leader_view() == NULL) {
+	if (!store_has_row(got) || leader_view() == NULL || (PQgetisnull(got->res, 0, 0) && !c->has_scheduler)) {
 		finish(c, got->outcome == STORE_DONE && leader_view() != NULL ? "" : "the store did not answer");
 		return;
 	}
 	c->version = strtoull(PQgetvalue(got->res, 0, 1), NULL, 10) + 1;
-	if (group_secrets_decrypt(c->source, PQgetvalue(got->res, 0, 0), &doc, &e) == ERR_OK)
-		c->doc = copy_document(doc);
+	if (PQgetisnull(got->res, 0, 0) || group_secrets_decrypt(c->source, PQgetvalue(got->res, 0, 0), &doc, &e) == ERR_OK)
+		c->doc = copy_document(doc, c->has_scheduler);
 	json_decref(doc);
 	if (c->doc == NULL || group_secrets_encrypt(c->group, c->doc, &text, &e) != ERR_OK) {
 		finish(c, e.text);
@@ -110,12 +116,11 @@ static void begin(const struct repo_subject *s)
 	str_copy(c->group, sizeof c->group, s->name);
 	c->job = json_incref(repo_job(s));
 	json_object_del(c->job, "config_error");
-	records_query(sql_bind("SELECT document, (SELECT coalesce(max(version), 0) FROM group_config WHERE group_name = ?) "
-	                       "FROM group_config "
-	                       "WHERE group_name = ? AND NOT EXISTS (SELECT 1 FROM group_config WHERE group_name = ? AND who = "
-	                       "'" WHO "') "
-	                       "ORDER BY version DESC LIMIT 1",
-	                       c->group, c->source, c->group),
+	c->has_scheduler = config_counts_transactions(ctl_find_group(leader_view(), s->name)->engine); /* MariaDB and MySQL */
+	records_query(sql_bind("SELECT (SELECT document FROM group_config WHERE group_name = ? ORDER BY version DESC LIMIT 1), "
+	                       "(SELECT coalesce(max(version), 0) FROM group_config WHERE group_name = ?) "
+	                       "WHERE NOT EXISTS (SELECT 1 FROM group_config WHERE group_name = ? AND who = '" WHO "')",
+	                       c->source, c->group, c->group),
 	              STORE_MS, was_read, c);
 }
 

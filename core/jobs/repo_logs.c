@@ -173,6 +173,26 @@ static void follow_round(struct repo_subject *s, const struct group_record *g)
 	s->rounds++;
 }
 
+/* A new replica lacks the logs from before its copy, so they are shipped before it can become the primary. */
+static void follow_copies(struct repo_subject *s, const struct group_record *g)
+{
+	node_set copying = 0;
+	size_t index = 0;
+
+	while (ctl_group(leader_view(), index) != g)
+		index++;
+	for (int node = 0; node < MAX_NODES; node++) {
+		const struct instance_report *r =
+		        (g->instances & node_bit(node)) != 0 ? ctl_instance(leader_view(), index, node) : NULL;
+
+		if (r != NULL && strcmp(r->verb, "rebuild") == 0)
+			copying |= node_bit(node);
+	}
+	if ((s->copying & ~copying) != 0)
+		s->round_ms = 0;
+	s->copying = copying;
+}
+
 void repo_logs_tick(struct repo_subject *s)
 {
 	const struct group_record *g = ctl_find_group(leader_view(), s->name);
@@ -183,6 +203,8 @@ void repo_logs_tick(struct repo_subject *s)
 			s->released |= s->holds.task->nodes;
 		repo_run_end(&s->holds);
 	}
+	if (g != NULL)
+		follow_copies(s, g);
 	if (s->logs.task != NULL)
 		follow_round(s, g);
 	else if (s->round_error.code == ERR_OK || clock_now_ms() >= s->quiet_ms) /* so that it may unlock */

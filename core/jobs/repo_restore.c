@@ -37,6 +37,8 @@ static int find_history(const struct repo_subject *s, int64_t at, json_int_t *re
 		buf_printf(&text, "%sfrom %s to %s", text.len > 0 ? ", " : "",
 		           clock_format_wall(object_number(json_array_get(ranges, i), "from"), from),
 		           clock_format_wall(object_number(json_array_get(ranges, i), "to"), to));
+	if (count > RANGES_SHOWN)
+		buf_printf(&text, ", and %zu earlier: see `backup list`", count - RANGES_SHOWN);
 	rc = err_set(e, ERR_REFUSED, "%s is outside the restorable range of group %s: %s", clock_format_wall(at, from), s->name,
 	             text.data);
 	buf_done(&text);

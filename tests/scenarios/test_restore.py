@@ -67,7 +67,7 @@ def test_other_targets(group):
     assert group.write(3)
     assert shell(group, "backup", "drill").stdout.count("ok in") == 2, "the group and the store"
     setting, value = group.pick(postgresql=("lock_timeout", "77s"), mysql=("lock_wait_timeout", "77"))
-    archive = group.pick(postgresql=["--set", "archive_timeout=1h"], mysql=[])
+    archive = group.pick(postgresql=["--set", "archive_timeout=1h"], mariadb=["--set", "event_scheduler=ON"], mysql=[])
     has_document = group.engine not in SIMULATED
     if has_document:
         shell(group, "-y", "group", "edit-config", "main", "--set", "%s=%s" % (setting, value), *archive)
@@ -79,7 +79,7 @@ def test_other_targets(group):
     shell(group, "-y", "group", "restore", "other", "--position", position)
     client = [word.replace(group.env["LAB_DB_PORT"], "5440") for word in group.client_command("10.77.0.101", False)]
     assert group.run("client", *client, input="SELECT v FROM t ORDER BY v").stdout.split() == ["1", "2"]
-    show = group.pick(postgresql="SHOW lock_timeout; SHOW archive_timeout", mysql="SELECT @@lock_wait_timeout, 0")
+    show = group.pick(postgresql="SHOW lock_timeout; SHOW archive_timeout", mysql="SELECT @@lock_wait_timeout, @@event_scheduler = 'ON'")
     assert not has_document or group.run("client", *client, input=show).stdout.split() == [value, "0"]
     assert group.values() == [1, 2, 3]
     wait_for("the new group's own backup", lambda: "restorable" in shell(group, "backup", "list", "other").stdout, WAIT_S, every=1)
@@ -118,6 +118,28 @@ def test_a_cluster_that_was_rolled_back_does_not_continue_the_backups(group):
     after = instant()
     restore(group, [1], "--time", before)
     restore(group, [2], "--time", after)
+
+
+@scenario(layouts=("arbiter",), empty=NO_BACKUPS, spoils=True)
+def test_a_switchover_to_a_new_replica_leaves_no_gap(group):
+    init(group, "log_interval=1h")
+    assert group.write(1)
+    written_ms = time.time() * 1000
+    shell(group, "-y", "group", "reinit", "main", group.replicas[0])
+    wait_for("the logs from before the copy", lambda: listing(group)["ranges"][-1]["to"] > written_ms, WAIT_S, every=1)
+    group.wait_redundant(WAIT_S)
+    group.hand_over(group.replicas[0])
+    assert group.write(2)
+    shell(group, "backup", "create", "main")
+    assert len(listing(group)["ranges"]) == 1
+
+
+@scenario(layouts=("arbiter",), empty={("postgresql", "opengauss", "vastbase"): "has no scheduled events"}, spoils=True)
+def test_events_do_not_run_in_a_copy_of_a_group_without_a_configuration(group):
+    init(group)
+    shell(group, "-y", "group", "restore", "main", "--latest", "--as", "other", "--port", "5440", "--vip", "10.77.0.101")
+    client = [word.replace(group.env["LAB_DB_PORT"], "5440") for word in group.client_command("10.77.0.101", False)]
+    assert group.run("client", *client, input="SELECT @@event_scheduler").stdout.strip() == "OFF"
 
 
 def kill_with_lock(group, verb, repository):
