@@ -10,6 +10,7 @@
 #define APPLY_DELAY_LIMIT_S 10
 #define BUSY_S              2
 #define BEHIND_MS           1500
+#define SILENT_MS           500   /* twice the interval of a server's probes */
 #define PORT_PROBES_MS      15000 /* a port that has opened is known to be open by then */
 
 /* Returns true. why may be NULL. */
@@ -177,6 +178,8 @@ bool fitness_delays_switchover(const struct ctl *c, const struct group *g)
 		return true;
 	if (c->now_ms - g->since_ms >= (APPLY_DELAY_LIMIT_S + BUSY_S) * INT64_C(1000))
 		return false;
+	if (g->inst[target].r.probe_age_ms > SILENT_MS)
+		return true;
 	/* The new primary's commits will wait for the other synchronous replicas. */
 	for (int node = 0; node < c->node_count; node++)
 		if ((g->rec.sync_set & node_bit(node)) != 0 && stall_receive_lag_ms(c, g, node) > BEHIND_MS)

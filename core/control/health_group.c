@@ -206,7 +206,7 @@ static int judge_failover(const struct subject *s, fact_set facts)
 		           "is "
 		           "not possible");
 	else if (t.failures == 0 && t.why[0] != '\0' && !s->g->rec.is_paused)
-		health_add(s->h, HEALTH_NO_FAILOVER, s->index, NODE_NONE, "the loss of the primary would need an operator: %s",
+		health_add(s->h, HEALTH_NO_FAILOVER, s->index, NODE_NONE, "the loss of the primary may need an operator: %s",
 		           t.why);
 	else if (t.failures == 0 && t.why[0] == '\0')
 		health_add(s->h, HEALTH_TOLERANCE_LIMITED, s->index, NODE_NONE, "the group has no replica");

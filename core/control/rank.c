@@ -143,6 +143,8 @@ char *rank_describe(const struct ctl *c, const struct group *g, int node, enum r
 	else if (why == RANK_UNFIT)
 		snprintf(buf, size, "%s %s: %s", view_node_name(c, node), reject_text(why),
 		         fitness_explain(c, g, node, UNFIT_ANY, unfit));
+	else if (why == RANK_NO_SYNC_SET)
+		snprintf(buf, size, "%s", reject_text(why));
 	else if (why != RANK_BEHIND)
 		snprintf(buf, size, "%s %s", view_node_name(c, node), reject_text(why));
 	else if (lag_of(g, node) < 0)

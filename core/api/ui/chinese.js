@@ -286,7 +286,7 @@ const health = [
     '复制连接只按 IP 地址认证，数据节点上的任何用户都能读取数据库，请查看组策略 replication_auth'],
   ['no replica is confirmed synchronous: commits may exist only on the primary, and automatic failover is not possible',
     '没有已确认的同步备库：已提交的事务可能只存在于主库，无法自动故障切换'],
-  ['the loss of the primary would need an operator: {+}', '主库一旦故障就需要人工介入：{1}'],
+  ['the loss of the primary may need an operator: {+}', '主库一旦故障可能需要人工介入：{1}'],
   ['the group has no replica', '该组没有备库'],
   ['the store tolerates {} host failures, but this group only {}: {+}', '内置存储可容忍 {1} 台主机故障，而该组只能容忍 {2} 台：{3}'],
   ['it has too few replicas', '备库数量不足'],

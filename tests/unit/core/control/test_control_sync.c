@@ -106,6 +106,20 @@ static void writes_never_stop_for_a_target_that_does_not_keep_up(void **state)
 	assert_int_equal(bench_record(b)->primary, N1);
 }
 
+static void writes_never_stop_for_a_target_that_has_just_hung(void **state)
+{
+	struct bench *b = *state;
+
+	b->reports[N2].probe_age_ms = 800;
+	bench_run(b, 200);
+	request_switchover(b, N2);
+	bench_run(b, 1000);
+	assert_int_equal(bench_record(b)->state, STATE_CHECKPOINT);
+	b->reports[N2].probe_age_ms = STUCK_PROBE_MS + 1;
+	bench_run(b, 400);
+	assert_int_equal(bench_record(b)->state, STATE_STEADY);
+}
+
 static void writes_go_on_until_the_next_primarys_replica_has_caught_up(void **state)
 {
 	struct bench *b = *state;
@@ -307,6 +321,7 @@ int main(void)
 	        CTL_TEST(sync_set_shrinks_only_when_no_older_order_can_come),
 	        CTL_TEST(a_replica_that_stops_confirming_leaves_until_it_confirms_again),
 	        CTL_TEST(writes_never_stop_for_a_target_that_does_not_keep_up),
+	        CTL_TEST(writes_never_stop_for_a_target_that_has_just_hung),
 	        CTL_TEST(writes_go_on_until_the_next_primarys_replica_has_caught_up),
 	        CTL_TEST(replicas_are_not_blamed_for_the_disk_of_the_primary),
 	        CTL_TEST(a_large_transaction_may_take_long_to_arrive),
