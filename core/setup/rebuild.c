@@ -226,6 +226,7 @@ static int await_restore(const struct progress *p, const char *name, struct err 
 {
 	int64_t progress_ms = clock_now_ms();
 	int rc = ERR_TIMEOUT;
+	char at[32];
 
 	while (rc == ERR_TIMEOUT && clock_now_ms() - progress_ms < p->timeout_ms) {
 		const json_t *group, *last, *running;
@@ -248,6 +249,9 @@ static int await_restore(const struct progress *p, const char *name, struct err 
 			rc = err_set(e, ERR_REFUSED,
 			             "group %s was not restored (%s): continue with `mha-shell group restore %s`", name,
 			             object_text(last, "error"), name);
+		if (rc == ERR_OK)
+			dialog_say("group %s is restored to %s", name,
+			           clock_format_wall(object_number(last, "reached_at"), at));
 		json_decref(status);
 	}
 	if (rc == ERR_TIMEOUT)
@@ -291,7 +295,7 @@ int rebuild_groups(const struct rebuild *r, const struct progress *p, struct err
 	if (rc != ERR_OK)
 		return rc;
 	dialog_say("backups are off; if the old cluster is gone for good, continue them with `mha-shell backup init %s "
-	           "--force`",
+	           "--credentials FILE --force`",
 	           r->address);
 	snprintf(copy, sizeof copy, STORE_COPY, p->config->state_dir);
 	return file_remove(copy, e);

@@ -175,6 +175,22 @@ static bool attach_logs(const struct manifests *s, struct manifest *base)
 	return base->first != NULL;
 }
 
+/* The logs of an earlier base went on after those of an abandoned one had ended. */
+static void mark_abandoned(const struct manifests *s)
+{
+	const struct manifest *end = NULL;
+
+	for (size_t i = 0; i < s->count; i++) {
+		struct manifest *m = &s->all[i];
+
+		if (!m->is_usable || m->last == NULL)
+			continue;
+		m->is_abandoned = end != NULL && is_related(m, end) && m->last < end;
+		if (!m->is_abandoned)
+			end = m->last;
+	}
+}
+
 static void link_all(struct manifests *s)
 {
 	if (s->count > 0)
@@ -185,6 +201,7 @@ static void link_all(struct manifests *s)
 	for (size_t i = 0; i < s->count; i++)
 		if (s->all[i].kind == MANIFEST_BASE)
 			s->all[i].is_usable = s->contains == NULL || attach_logs(s, &s->all[i]);
+	mark_abandoned(s);
 }
 
 /* One snapshot at a time: a month of logs would take hundreds of megabytes as a single JSON value. Warnings may come first. */
@@ -302,6 +319,8 @@ json_t *manifests_summary(const struct manifests *s, int64_t history)
 		               json_pack("{ss sI sI sI sI}", "name", m->name, "at", (json_int_t)m->at_ms, "history",
 		                         (json_int_t)m->history, "bytes", (json_int_t)m->bytes, "added_bytes",
 		                         (json_int_t)m->added_bytes));
+		if (m->is_abandoned)
+			continue;
 		if (m->last == newest)
 			needs_base = false;
 		if (m->last != chain) {
@@ -376,6 +395,8 @@ int manifests_plan(const struct manifests *s, const json_t *target, struct resto
 
 		if (!base->is_usable || (has_history && base->history != history))
 			continue;
+		if (base->is_abandoned && json_object_get(target, "backup") == NULL)
+			continue;
 		/* A position means something else in an older history. */
 		if (newest != NULL && json_object_get(target, "position") != NULL && !is_related(base, newest))
 			continue;
@@ -430,7 +451,7 @@ void manifests_expire(struct manifests *s, int64_t cutoff_ms)
 	size_t oldest = 0; /* the newest usable base before the cutoff */
 
 	for (size_t i = 0; i < s->count; i++)
-		if (s->all[i].is_usable && s->all[i].at_ms <= cutoff_ms)
+		if (s->all[i].is_usable && !s->all[i].is_abandoned && s->all[i].at_ms <= cutoff_ms)
 			oldest = i;
 	for (size_t i = 0; i < s->count; i++) {
 		struct manifest *m = &s->all[i];

@@ -39,6 +39,7 @@ struct manifest {
 	struct manifest *last;  /* logs, usable base: the end of its chain */
 	struct manifest *first; /* usable base: the first batch that it needs */
 	bool is_usable;         /* base: it can be restored */
+	bool is_abandoned;      /* usable base: it has commits that a failover lost, and is restored only by name */
 	bool is_covered;        /* logs: a later batch has the same files, and replaces this one in the chain */
 	bool is_expired;
 };

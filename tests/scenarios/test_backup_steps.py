@@ -176,15 +176,19 @@ def test_shipped_commits_that_a_failover_has_lost_stay_lost(group):
     for host in group.replicas:
         group.run("exec", host, "nft", "table inet test { chain cut { type filter hook input priority 0; %s; }; }" % rule)
     assert group.write(2)
-    repo.ship()
+    lost = repo.back_up()
     group.crash(group.first)
     force = ("-y", "group", "failover", "main", "--force", "--confirm", "main")
     wait_for("the forced failover", lambda: group.shell(group.replicas[0], *force, check=False).returncode == 0, every=1)
     group.wait_writable()
     repo.follow(group.primary())
+    repo.ship()
+    assert repo.restored() == [1]
     assert group.write(3)
-    assert not repo.ship()["needs_base"]
+    assert not repo.ship()["needs_base"] and len(repo.summary["ranges"]) == 1
+    repo.expire()
     assert repo.restored() == [1, 3]
+    assert repo.restored(backup=lost) == [1, 2]
 
 
 @scenario(**ROW)

@@ -113,6 +113,31 @@ static void what_the_next_primary_lacks_is_not_restored(void **state)
 	assert_plan(25, "one ab abc");
 }
 
+static void a_base_with_lost_commits_is_restored_only_by_name(void **state)
+{
+	json_t *named = json_pack("{ss}", "backup", "lost"), *summary;
+	struct restore_plan plan;
+
+	(void)state;
+	add_base("one", 5, "a", "a");
+	add_logs(10, "a", "ab");
+	add_logs(20, "ab", "abx");
+	add_base("lost", 15, "abx", "abx");
+	add_logs(30, "ab", "abc");
+	assert_int_equal(manifests_plan(&found, NULL, &plan, NULL), ERR_OK);
+	assert_string_equal(plan.last->to, "abc");
+	assert_plan(18, "one ab abc");
+	assert_int_equal(manifests_plan(&found, named, &plan, NULL), ERR_OK);
+	assert_string_equal(plan.last->to, "abx");
+	assert_kept(99, "kkkkk");
+	add_base("two", 35, "abc", "abc");
+	summary = manifests_summary(&found, 0);
+	assert_int_equal(json_array_size(json_object_get(summary, "ranges")), 1);
+	assert_kept(99, "----kk");
+	json_decref(summary);
+	json_decref(named);
+}
+
 static void a_gap_is_refused(void **state)
 {
 	(void)state;
@@ -252,6 +277,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	        cmocka_unit_test_teardown(a_base_counts_once_its_logs_are_stored, clear),
 	        cmocka_unit_test_teardown(what_the_next_primary_lacks_is_not_restored, clear),
+	        cmocka_unit_test_teardown(a_base_with_lost_commits_is_restored_only_by_name, clear),
 	        cmocka_unit_test_teardown(a_gap_is_refused, clear),
 	        cmocka_unit_test_teardown(retention_keeps_the_base_before_the_cutoff, clear),
 	        cmocka_unit_test_teardown(a_merged_batch_replaces_its_parts, clear),
