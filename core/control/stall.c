@@ -6,8 +6,6 @@
 /* Replicas whose disks stall again and again must not keep a dead primary in place for ever. */
 #define LIMIT_MS 300000
 
-#include <sys/param.h>
-
 #define CONFIRM_MS 4000 /* a replica that is behind confirms something sooner, even on a busy host */
 #define RECENT_MS  1500
 
@@ -87,10 +85,11 @@ static void note_goal(struct view_instance *v, uint64_t flushed, uint64_t writte
 int64_t stall_receive_lag_ms(const struct ctl *c, const struct group *g, int node)
 {
 	const struct view_instance *v = &g->inst[node];
+	int64_t pending_ms = v->streamed_ms - v->goal_ms;
 
 	if (v->goal == 0 || c->now_ms - v->moved_ms > RECENT_MS)
 		return 0;
-	return MAX(v->last_goal_took_ms, v->streamed_ms - v->goal_ms);
+	return pending_ms > v->last_goal_took_ms ? pending_ms : v->last_goal_took_ms;
 }
 
 /* A primary that hangs sends nothing. Blaming its replicas would empty the synchronous set just before a failover needs it. */
