@@ -691,7 +691,7 @@ static int64_t commit_ms(const unsigned char *event, size_t size)
 static void write_transaction(const unsigned char *data, size_t size, FILE *out)
 {
 	for (size_t at = 0, len; (len = event_size(data, size, at)) != 0; at += len)
-		if (data[at + 4] == EVENT_QUERY)
+		if (data[at + 4] == EVENT_QUERY && at + len == size) /* DDL ends its transaction */
 			invoker_write_query(data + at, len, data[4] == EVENT_GTID_MARIADB, out);
 		else
 			fwrite(data + at, 1, len, out);

@@ -128,12 +128,20 @@ static bool take(struct statement *s, const char *word)
 	return is(s, word) && next_token(s);
 }
 
-/* Replaces the text from `from` to `to` with a clause that names the invoker. */
-static void put_invoker(struct statement *s, const char *from, const char *to, const char *clause)
+static void copy_until(struct statement *s, const char *end)
 {
-	buf_add(&s->out, s->copied, (size_t)(from - s->copied));
+	buf_add(&s->out, s->copied, (size_t)(end - s->copied));
+	s->copied = end;
+}
+
+/* Replaces the text from the current token's start to `end` with a clause that names the invoker. */
+static void put_invoker(struct statement *s, const char *end, const char *clause)
+{
+	if (s->invoker.len == 0)
+		return;
+	copy_until(s, s->token);
 	buf_printf(&s->out, " %s%s ", clause, s->invoker.data);
-	s->copied = to;
+	s->copied = end;
 }
 
 static void resolve_token(struct statement *s)
@@ -144,18 +152,24 @@ static void resolve_token(struct statement *s)
 		return;
 	if (next_token(&ahead) && take(&ahead, "("))
 		s->at = ahead.at;
-	put_invoker(s, s->token, s->at, "");
+	put_invoker(s, s->at, "");
 }
 
 /* Whoever creates a role in MariaDB becomes its administrator, unless the statement names one. */
-static void resolve_accounts(struct statement *s, bool needs_admin)
+static void resolve_accounts(struct statement *s, bool is_new_role)
 {
+	bool needs_admin = is_new_role;
+
 	while (next_token(s) && !is(s, ";")) {
 		needs_admin = needs_admin && !is(s, "WITH");
 		resolve_token(s);
 	}
 	if (needs_admin)
-		put_invoker(s, s->token, s->token, "\nWITH ADMIN ");
+		put_invoker(s, s->token, "\nWITH ADMIN ");
+	if (is_new_role) {
+		copy_until(s, s->token);
+		buf_puts(&s->out, "\n; " INVOKER_ADMINISTER_ROLES "; FLUSH PRIVILEGES");
+	}
 }
 
 /* Views and stored programs are logged with their definer, and CURRENT_USER in a body must stay. */
@@ -178,7 +192,7 @@ static void resolve(struct statement *s)
 	if (is(s, "USER") || is(s, "ROLE"))
 		resolve_accounts(s, s->is_mariadb && is_create && is(s, "ROLE"));
 	else if (is_alter && is(s, "EVENT"))
-		put_invoker(s, s->token, s->token, "DEFINER=");
+		put_invoker(s, s->token, "DEFINER=");
 	else if (take(s, "DEFINER") && take(s, "="))
 		resolve_token(s);
 }
@@ -205,7 +219,7 @@ static void rewrite(struct statement *s, const unsigned char *event, size_t size
 	s->token = s->at = s->copied + text_at;
 	s->end = s->copied + size - trailer;
 	resolve(s);
-	buf_add(&s->out, s->copied, (size_t)(s->end - s->copied));
+	copy_until(s, s->end);
 	new_size = htole32((uint32_t)(s->out.len + trailer));
 	memcpy(s->out.data + SIZE_AT, &new_size, sizeof new_size);
 	crc = checksum(s->out.data, s->out.len);
@@ -221,12 +235,11 @@ void invoker_write_query(const unsigned char *event, size_t size, bool is_mariad
 		variables_len = event[VARIABLES_LEN_AT] + ((size_t)event[VARIABLES_LEN_AT + 1] << 8);
 		text_at = VARIABLES_AT + variables_len + event[DATABASE_LEN_AT] + 1;
 	}
-	if (text_at + CHECKSUM_SIZE < size)
-		read_invoker(&s, event + VARIABLES_AT, variables_len);
-	if (s.invoker.len == 0) {
+	if (text_at + CHECKSUM_SIZE >= size) {
 		fwrite(event, 1, size, out);
 		return;
 	}
+	read_invoker(&s, event + VARIABLES_AT, variables_len);
 	rewrite(&s, event, size, text_at);
 	fwrite(s.out.data, 1, s.out.len, out);
 	buf_done(&s.out);

@@ -8,6 +8,7 @@
 #include "drivers/mysql/admin.h"
 #include "drivers/mysql/binlog.h"
 #include "drivers/mysql/held_logs.h"
+#include "drivers/mysql/invoker.h"
 #include "drivers/mysql/my.h"
 #include "drivers/mysql/options.h"
 
@@ -190,6 +191,35 @@ static int apply(const struct scratch *s, struct err *e)
 	return tool_run(&t, NULL, e);
 }
 
+static int run_all(const struct scratch *s, const char *const *statements, struct err *e)
+{
+	int rc = ERR_OK;
+
+	for (; rc == ERR_OK && *statements != NULL; statements++)
+		rc = my_run(s->conn, *statements, DRIVER_COPY_MS, NULL, e);
+	return rc;
+}
+
+/* ALL PRIVILEGES does not allow granting PROXY, or a role in MariaDB. */
+static int apply_as_any_grantor(const struct scratch *s, struct err *e)
+{
+	static const char add_proxy[] = "INSERT IGNORE INTO mysql.proxies_priv (host, user, with_grant, grantor) "
+	                                "VALUES ('localhost', SUBSTRING_INDEX(CURRENT_USER, '@', 1), 1, 'mha__replay')";
+	static const char administer_roles[] = INVOKER_ADMINISTER_ROLES;
+	const char *before[] = {"SET sql_log_bin=0", add_proxy, NULL, administer_roles, NULL};
+	const char *after[] = {"DELETE FROM mysql.proxies_priv WHERE grantor = 'mha__replay'", NULL, NULL};
+	int rc;
+
+	if (my_of(s->ctx)->f->is_mariadb) {
+		before[2] = "CREATE ROLE mha__replay";
+		after[1] = "DROP ROLE mha__replay";
+	}
+	if ((rc = run_all(s, before, e)) != ERR_OK ||
+	    (rc = my_run(s->conn, "FLUSH PRIVILEGES", BACKUP_SQL_MS, NULL, e)) != ERR_OK || (rc = apply(s, e)) != ERR_OK)
+		return rc;
+	return run_all(s, after, e);
+}
+
 /* MariaDB records no GTID for a statement that changes nothing here, so only the exit statuses show that all have run. */
 static int replay(const struct scratch *s, struct err *e)
 {
@@ -199,8 +229,8 @@ static int replay(const struct scratch *s, struct err *e)
 	int rc;
 
 	if ((rc = read_executed(s, &selection.set, e)) == ERR_OK && (rc = select_all(s->r, &selection, e)) == ERR_OK &&
-	    (rc = apply(s, e)) == ERR_OK && (rc = read_executed(s, &executed, e)) == ERR_OK && !my_of(s->ctx)->f->is_mariadb &&
-	    !gtid_is_within(&selection.set, &executed, &missing))
+	    (rc = apply_as_any_grantor(s, e)) == ERR_OK && (rc = read_executed(s, &executed, e)) == ERR_OK &&
+	    !my_of(s->ctx)->f->is_mariadb && !gtid_is_within(&selection.set, &executed, &missing))
 		rc = err_set(e, ERR_IO, "some transactions of %s were not replayed", missing->key);
 	gtid_done(&selection.set);
 	gtid_done(&selection.until);
@@ -237,15 +267,12 @@ static int erase_identity(const struct scratch *s, struct err *e)
 {
 	const struct my_flavour *f = my_of(s->ctx)->f;
 	const char *statements[] = {"RESET REPLICA ALL", "RESET MASTER", NULL, NULL};
-	int rc = ERR_OK;
 
 	if (f->is_mariadb)
 		statements[2] = "SET GLOBAL gtid_slave_pos=''";
 	else if (mysql_get_server_version(s->conn) >= 80200)
 		statements[1] = "RESET BINARY LOGS AND GTIDS";
-	for (size_t i = 0; rc == ERR_OK && statements[i] != NULL; i++)
-		rc = my_run(s->conn, statements[i], DRIVER_COPY_MS, NULL, e);
-	return rc;
+	return run_all(s, statements, e);
 }
 
 int my_recover(struct driver_ctx *ctx, const struct backup_recovery *r, struct err *e)

@@ -115,19 +115,24 @@ def test_the_current_user_of_a_replayed_statement_is_the_one_who_ran_it(group):
     user = group.database_sql(group.vip, "SELECT CURRENT_USER")
     name, host = user.split("@")
     group.admin_sql(group.first, "GRANT ALL ON *.* TO '%s'@'%s' WITH GRANT OPTION" % (name, host))
+    group.database_sql(group.vip, "CREATE ROLE early; CREATE USER ann")
     repo = Repository(group)
     repo.back_up()
     alters = ["ALTER EVENT", "/* GRANT */ alter -- x\n/*!50100 event */", "ALTER DEFINER = current_user ( ) EVENT", "ALTER /*!999999 x */ EVENT",
               group.pick(mariadb="SET STATEMENT time_zone = '+01:00' FOR /*M! ALTER */ EVENT", mysql="/*M! DROP */ ALTER EVENT")]
     sql = "".join("CREATE EVENT e%d ON SCHEDULE EVERY 1 DAY DO DO 1; %s e%d DO DO CURRENT_USER;" % (n, alter, n) for n, alter in enumerate(alters))
-    sql += "GRANT SELECT ON `current_user`.* TO CURRENT_USER(); CREATE ROLE r;" + group.pick(mariadb="", mysql="GRANT r TO CURRENT_USER")
+    sql += "GRANT SELECT ON `current_user`.* TO CURRENT_USER(); CREATE ROLE r;" + group.pick(
+        mariadb="CREATE ROLE s WITH ADMIN r;", mysql="CREATE ROLE s; GRANT early, r TO CURRENT_USER;")
+    sql += "GRANT early TO ann; GRANT r TO ann; GRANT s TO ann; REVOKE r FROM ann; GRANT PROXY ON '%s'@'%s' TO ann" % (name, host)
     group.run("client", *group.client_command(group.vip, False), "--comments", input=sql)
     repo.ship()
     events, roles = group.pick(mariadb=("mysql.event WHERE body", "mysql.roles_mapping WHERE user"),
                                mysql=("information_schema.events WHERE event_definition", "mysql.role_edges WHERE to_user"))
-    assert repo.restored("SELECT count(*) FROM %s = 'DO CURRENT_USER' AND definer = '%s'; SELECT count(*) FROM %s = '%s'; "
-                         "SELECT count(*) FROM mysql.db WHERE db = 'current_user' AND user = '%s'"
-                         % (events, user, roles, name, name)) == [len(alters), 1, 1]
+    counts = {"%s = 'DO CURRENT_USER' AND definer = '%s'" % (events, user): len(alters),
+              "%s = '%s'" % (roles, name): 2, "%s = 'ann'" % roles: 2, "%s IN ('mysql', 'mha__replay')" % roles: 0,
+              "mysql.db WHERE db = 'current_user' AND user = '%s'" % name: 1,
+              "mysql.proxies_priv WHERE user = 'ann'": 1, "mysql.proxies_priv WHERE grantor = 'mha__replay'": 0}
+    assert repo.restored("".join("SELECT count(*) FROM %s;" % rows for rows in counts)) == list(counts.values())
 
 
 @scenario(layouts=["three"], empty={tuple(MYSQL): "the binary log does not depend on the storage", **NO_BACKUPS})
