@@ -62,8 +62,8 @@ int repo_put_settings(struct buf *sql, json_t *settings, struct err *e) MUST_USE
 struct repo_subject {
 	char name[NAME_SIZE]; /* "" for the store */
 	/* Stored: "cluster", "token" (of the settings that it was initialized with), "id" (of the newest job), "job", "last":
-	 * {KIND: the job that ended last}, "ok_at": {KIND: time}, "undo" (a history id), "staged", "expired_at", "since" (the
-	 * first job). */
+	 * {KIND: the job that ended last}, "ok_at": {KIND: time}, "undo" (a history id), "staged", "staged_target", "origin"
+	 * (the target of the last completed restore), "expired_at", "since" (the first job). */
 	json_t *state;
 	bool is_unsaved;
 

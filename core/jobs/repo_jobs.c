@@ -283,8 +283,11 @@ static enum repo_outcome recover(struct repo_subject *s, struct err *e)
 	struct repo_subject *source = repo_subject(repo_source(s));
 	json_t *target, *order;
 
-	if (s->run.task != NULL)
+	if (s->run.task != NULL) {
+		if (source == s) /* the worker may have resolved "latest" to an earlier restore's target */
+			json_object_set(s->state, "staged_target", json_object_get(s->run.task->report, "origin"));
 		return follow(s, e);
+	}
 	if (source != s && repo_job(source) == NULL && strcmp(object_text(source->run.order, "op"), "expire") == 0)
 		repo_abandon(source, &source->run);
 	if (repo_restore_resolve(source, json_object_get(repo_job(s), "target"), &target, e) != ERR_OK)
@@ -292,8 +295,10 @@ static enum repo_outcome recover(struct repo_subject *s, struct err *e)
 	order = start(s, "restore");
 	json_object_update_new(order, json_pack("{s:o,s:I,s:b}", "target", target, "create_epoch", (json_int_t)s->epoch + 1,
 	                                        "copy", repo_restore_is_awaited(ctl_find_group(leader_view(), s->name))));
-	if (source == s)
+	if (source == s) {
 		json_object_set(order, "cursor", json_object_get(s->summary, "cursor"));
+		json_object_set(s->state, "staged_target", target);
+	}
 	json_object_set_new(s->state, "staged", json_true());
 	s->is_unsaved = true;
 	return REPO_WAITING;

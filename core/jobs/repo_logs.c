@@ -71,6 +71,15 @@ void repo_logs_request(struct repo_subject *s)
 		s->rounds_wanted++;
 }
 
+static void add_origin(const struct repo_subject *s, json_t *order)
+{
+	char *text = json_dumps(json_object_get(s->state, "origin"), JSON_COMPACT);
+
+	if (text != NULL && repo_logs_range(s) == NULL)
+		json_object_set_new(order, "origin", json_string(text));
+	free(text);
+}
+
 static void start_shipping(struct repo_subject *s, const struct group_record *g)
 {
 	json_t *order = repo_order(repo_settings(), s->name, "logs"), *hold = repo_order(repo_settings(), s->name, "hold");
@@ -84,6 +93,7 @@ static void start_shipping(struct repo_subject *s, const struct group_record *g)
 	else if (s->rounds >= s->rounds_wanted && repo_logs_is_expiry_due(s))
 		json_object_set_new(order, "keep_ms", json_integer(repo_duration_ms("keep")));
 	json_object_set(order, "base", s->base);
+	add_origin(s, order);
 	repo_ticket_add(s, order);
 	json_object_set(hold, "summary", s->summary);
 	repo_logs_add_unlock(s, order);

@@ -140,6 +140,7 @@ void repo_restore_switch(struct repo_subject *s)
 
 	*p = (struct pending_switch){s, json_deep_copy(s->state)};
 	json_object_set_new(json_object_get(p->state, "job"), "switched", json_true());
+	json_object_set(p->state, "origin", json_object_get(p->state, "staged_target"));
 	if (g->state != STATE_NEW && g->state != STATE_CREATING)
 		json_object_set_new(p->state, "undo", json_integer((json_int_t)g->history));
 	txn_begin(&sql);

@@ -53,6 +53,7 @@ void manifest_format(const struct manifest *m, struct buf *out)
 	add_text(out, "ticket", m->ticket);
 	add_text(out, "cluster", m->cluster);
 	add_text(out, "engine", m->engine);
+	add_text(out, "origin", m->origin);
 	add_text(out, "from", m->from);
 	add_text(out, "to", m->to);
 	add_text(out, "data", m->data);
@@ -103,6 +104,7 @@ static int add_snapshot(struct manifests *s, const json_t *snapshot, struct err 
 	m.name = tag(&m, "name=");
 	m.cluster = tag(&m, "cluster=");
 	m.engine = tag(&m, "engine=");
+	m.origin = tag(&m, "origin=");
 	m.from = tag(&m, "from=");
 	m.to = tag(&m, "to=");
 	if (s->count % 1024 == 0)
@@ -381,6 +383,18 @@ static bool plan_from(const struct manifests *s, const struct manifest *base, co
 		return false;
 	p->reached_ms = p->last->at_ms;
 	return true;
+}
+
+json_t *manifests_origin(const struct manifests *s)
+{
+	const struct manifest *batch = manifests_newest(s, MANIFEST_LOGS);
+
+	if (batch == NULL)
+		return NULL;
+	for (size_t i = 0; i < s->count; i++)
+		if (s->all[i].is_usable && is_related(&s->all[i], batch))
+			return NULL;
+	return json_loads(batch->origin, 0, NULL);
 }
 
 int manifests_plan(const struct manifests *s, const json_t *target, struct restore_plan *ret, struct err *e)

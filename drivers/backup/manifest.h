@@ -29,6 +29,7 @@ struct manifest {
 	const char *name;   /* owner: the token */
 	const char *ticket; /* of the order that stored it (core/jobs/repo_ticket.h) */
 	const char *cluster, *engine;
+	const char *origin;       /* logs of a history without a base: the target of the restore that began it, as JSON */
 	const char *from, *to;    /* positions */
 	const char *data, *extra; /* base: the ids of its files, and of those that are restored on top of them */
 
@@ -81,6 +82,9 @@ bool manifests_are_foreign(const struct manifests *s, const json_t *tickets);
 
 /* The backups and restorable ranges, and whether this history needs a base backup. Returned: json_decref. */
 json_t *manifests_summary(const struct manifests *s, int64_t history);
+
+/* The target for the latest state if that is a restore's result without a base backup yet; else NULL. Returned: json_decref. */
+json_t *manifests_origin(const struct manifests *s);
 
 /* target may have "history", and one of "time", "backup", "position" and "final" (the very end of that history). The plan
  * borrows from s and target. */

@@ -96,12 +96,24 @@ static int fetch_logs(struct job *j, const struct restore_plan *plan, struct bac
 	return rc;
 }
 
+/* The latest state is not the one that a restore has replaced, unless that restore's target has expired. */
+static int make_plan(struct job *j, const json_t *target, struct restore_plan *ret, struct err *e)
+{
+	json_t *origin = json_object_size(target) == 0 ? manifests_origin(&j->manifests) : NULL;
+	struct err expired = ERR_INIT;
+
+	json_object_set_new(j->answer, "origin", origin); /* the plan borrows from it */
+	if (origin != NULL && manifests_plan(&j->manifests, origin, ret, &expired) == ERR_OK)
+		return ERR_OK;
+	return manifests_plan(&j->manifests, target, ret, e);
+}
+
 static int recover(struct job *j, const json_t *target, struct backup_recovery *r, struct err *e)
 {
 	struct restore_plan plan;
 	int rc;
 
-	if ((rc = job_list(j, e)) != ERR_OK || (rc = manifests_plan(&j->manifests, target, &plan, e)) != ERR_OK)
+	if ((rc = job_list(j, e)) != ERR_OK || (rc = make_plan(j, target, &plan, e)) != ERR_OK)
 		return rc;
 	if (strcmp(plan.base->engine, j->ctx->inst->engine) != 0)
 		return err_set(e, ERR_REFUSED, "backup %s is of %s, but the group runs %s", plan.base->name, plan.base->engine,

@@ -214,6 +214,7 @@ static int ship(struct round *r, struct err *e)
 	int rc;
 
 	r->batch = job_manifest(j, MANIFEST_LOGS);
+	r->batch.origin = json_string_value(json_object_get(j->order, "origin"));
 	r->batch.term = object_number(r->cursor, "term");
 	r->batch.serial = object_number(r->cursor, "serial") + 1;
 	if (!json_is_true(json_object_get(j->order, "requested")))

@@ -142,6 +142,20 @@ def test_events_do_not_run_in_a_copy_of_a_group_without_a_configuration(group):
     assert group.run("client", *client, input="SELECT @@event_scheduler").stdout.strip() == "OFF"
 
 
+@scenario(layouts=("arbiter",), empty=SAME_CODE, spoils=True)
+def test_the_latest_state_is_a_restores_target_until_the_next_base_backup(group):
+    init(group, "log_interval=1h")
+    assert group.write(1)
+    before = instant()
+    assert group.write(2)
+    snapshots = pathlib.Path(prepare(group)[0], "group-main/base/snapshots")
+    snapshots.chmod(0o500)
+    restore(group, [1], "--time", before)
+    wait_for("the base backup to fail", lambda: listing(group)["last"]["backup"]["result"] == "failed", WAIT_S, every=1)
+    shell(group, "-y", "backup", "stop")
+    restore(group, [1], "--latest")
+
+
 def kill_with_lock(group, verb, repository):
     restic = wait_restic(group, group.first, verb, repository.name)
     wait_for("its lock", lambda: any((repository / "locks").iterdir()) or not os.path.exists("/proc/%d" % restic), every=0.005)

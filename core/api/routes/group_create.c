@@ -294,7 +294,8 @@ static int take_restore(json_t *group, const json_t *restore, struct err *e)
 	if (strcmp(from, name) == 0)
 		return ERR_OK;
 	if (find_removed(name) != NULL)
-		return err_set(e, ERR_REFUSED, "the data of a removed group named %s is still kept: choose another name", name);
+		return err_set(e, ERR_REFUSED,
+		               "%s is a removed group, whose data and backups may still be needed: choose another name", name);
 	json_object_set_new(group, "engine_name", json_string(engine[0] != '\0' ? engine : object_text(source, "engine")));
 	if (inst != NULL)
 		json_object_set_new(group, "port", json_integer(next_port(inst)));
