@@ -109,9 +109,9 @@ def test_each_error_at_a_switchover_is_a_missed_target(change, count):
 
 
 def test_a_large_database_must_switch_over_quickly_and_lose_nothing():
-    assert loadedbench.missed("MySQL", types.SimpleNamespace(trials=[(0.5, 2, 20)], lost=0)) == []
+    assert loadedbench.missed("MySQL", types.SimpleNamespace(trials=[(0.5, 2, 8)], lost=0)) == []
     assert loadedbench.missed("MySQL", types.SimpleNamespace(trials=[(1.5, 2, 20)], lost=3)) == [
-        "MySQL: switchover outage 1.50 instead of 1 s", "MySQL: 3 acknowledged rows lost"]
+        "MySQL: switchover outage 1.50 instead of 1 s", "MySQL: return of the old primary 20.0 instead of 8.6 s", "MySQL: 3 acknowledged rows lost"]
     assert loadedbench.missed("MySQL", None) == ["MySQL: no result"]
 
 
