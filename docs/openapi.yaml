@@ -1144,7 +1144,15 @@ components:
         ranges: {type: array, items: {type: object, properties: {history: {type: integer}, from: {type: integer}, to: {type: integer}}}}
         backups:
           type: array
-          items: {type: object, properties: {name: {type: string}, at: {type: integer}, history: {type: integer}, bytes: {type: integer}, added_bytes: {type: integer}}}
+          items:
+            type: object
+            properties:
+              name: {type: string}
+              at: {type: integer}
+              history: {type: integer}
+              bytes: {type: integer}
+              added_bytes: {type: integer}
+              abandoned: {type: boolean, description: The backup has commits that a failover lost. It is restored only by name.}
         running: {$ref: "#/components/schemas/BackupJob"}
         last:
           type: object

@@ -171,10 +171,11 @@ static enum repo_outcome confirm_base(struct repo_subject *s, struct err *e)
 	return REPO_LOST;
 }
 
-/* A restore can be undone only if the present data has a base backup, which it lacks right after another restore. */
+/* A drill and an undo need a base backup of the present data, which it lacks after a restore or a gap in the logs. */
 static bool is_unprotected(const struct repo_subject *s)
 {
-	return repo_is_on() && repo_logs_is_serving(s) && s->round_error.code == ERR_OK && has_flag(s->summary, "needs_base");
+	return s->name[0] != '\0' && repo_is_on() && repo_logs_is_serving(s) && s->round_error.code == ERR_OK &&
+	       has_flag(s->summary, "needs_base");
 }
 
 static enum repo_outcome protect(struct repo_subject *s, struct err *e)
@@ -184,7 +185,7 @@ static enum repo_outcome protect(struct repo_subject *s, struct err *e)
 	if (copy_base(s, e) == REPO_WAITING)
 		return REPO_WAITING;
 	if (e->code != ERR_OK) /* damaged data is a reason to restore */
-		log_warn("backup", "group %s: could not back up the data that the restore replaces: %s", s->name, e->text);
+		log_warn("backup", "group %s: could not back up the present data: %s", s->name, e->text);
 	return REPO_DONE;
 }
 
@@ -278,6 +279,16 @@ static enum repo_outcome drill(struct repo_subject *s, struct err *e)
 	return follow(s, e);
 }
 
+static enum repo_outcome confirm_drill(struct repo_subject *s, struct err *e)
+{
+	if (!is_unprotected(s))
+		return REPO_DONE;
+	(void)err_set(e, ERR_REFUSED,
+	              "only an earlier state could be restored, because the present data has no base backup: run `mha-shell "
+	              "backup create`");
+	return REPO_FAILED;
+}
+
 static enum repo_outcome recover(struct repo_subject *s, struct err *e)
 {
 	struct repo_subject *source = repo_subject(repo_source(s));
@@ -333,10 +344,9 @@ static const struct step backup_steps[] = {{await_node, "waiting"},
                                            {confirm_base, "shipping"},
                                            {NULL, NULL}};
 
-static const struct step drill_steps[] = {{await_node, "waiting"},
-                                          {try_to_ship, "shipping"},
-                                          {drill, "restoring"},
-                                          {NULL, NULL}};
+static const struct step drill_steps[] =
+        {{await_node, "waiting"}, {try_to_ship, "shipping"},    {protect, "copying"}, {confirm_protection, "shipping"},
+         {drill, "restoring"},    {confirm_drill, "restoring"}, {NULL, NULL}};
 
 /* The last round of shipping leaves little that an undo has to wait for (drivers/backup/tail.h). */
 static const struct step restore_steps[] = {{await_node, "waiting"},    {repo_config_copy, "preparing"},

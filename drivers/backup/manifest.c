@@ -318,9 +318,9 @@ json_t *manifests_summary(const struct manifests *s, int64_t history)
 		if (!m->is_usable)
 			continue;
 		append_bounded(s, backups,
-		               json_pack("{ss sI sI sI sI}", "name", m->name, "at", (json_int_t)m->at_ms, "history",
+		               json_pack("{ss sI sI sI sI so*}", "name", m->name, "at", (json_int_t)m->at_ms, "history",
 		                         (json_int_t)m->history, "bytes", (json_int_t)m->bytes, "added_bytes",
-		                         (json_int_t)m->added_bytes));
+		                         (json_int_t)m->added_bytes, "abandoned", m->is_abandoned ? json_true() : NULL));
 		if (m->is_abandoned)
 			continue;
 		if (m->last == newest)

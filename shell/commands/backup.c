@@ -97,6 +97,8 @@ static void add_subject(const struct out *o, const json_t *subject, struct table
 	for (size_t i = first; i < count; i++) {
 		const json_t *backup = json_array_get(backups, i);
 
+		if (o->format == OUT_TABLE && api_bool(backup, "abandoned"))
+			out_wrapped(o, "  backup with commits that a failover lost: ", api_string(backup, "name"));
 		table_cell(t, name[0] != '\0' ? name : "(store)");
 		table_cell(t, api_string(backup, "name"));
 		table_cell(t, past_time_format(api_int(backup, "at", 0), text));

@@ -192,6 +192,7 @@ def test_shipped_commits_that_a_failover_has_lost_stay_lost(group):
     assert group.write(3)
     assert not repo.ship()["needs_base"] and len(repo.summary["ranges"]) == 1
     repo.expire()
+    assert [backup["name"] for backup in repo.summary["backups"] if backup.get("abandoned")] == [lost]
     assert repo.restored() == [1, 3]
     assert repo.restored(backup=lost) == [1, 2]
 

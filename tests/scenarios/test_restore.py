@@ -156,6 +156,19 @@ def test_the_latest_state_is_a_restores_target_until_the_next_base_backup(group)
     restore(group, [1], "--latest")
 
 
+@scenario(layouts=("arbiter",), empty=SAME_CODE, spoils=True)
+def test_a_drill_passes_only_with_a_base_backup_of_the_present_data(group):
+    init(group, "log_interval=1h")
+    snapshots = pathlib.Path(prepare(group)[0], "group-main/base/snapshots")
+    snapshots.chmod(0o500)
+    restore(group, [], "--latest")
+    refused(group, "only an earlier state", "backup", "drill", "main")
+    snapshots.chmod(0o700)
+    shell(group, "backup", "drill", "main")
+    state = listing(group)
+    assert len(state["ranges"]) == 2 and state["last"]["drill"]["backup"] == state["backups"][-1]["name"]
+
+
 def kill_with_lock(group, verb, repository):
     restic = wait_restic(group, group.first, verb, repository.name)
     wait_for("its lock", lambda: any((repository / "locks").iterdir()) or not os.path.exists("/proc/%d" % restic), every=0.005)
