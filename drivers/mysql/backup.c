@@ -4,6 +4,7 @@
 #include "drivers/common/file.h"
 #include "drivers/mysql/binlog.h"
 #include "drivers/mysql/completeness.h"
+#include "drivers/mysql/events.h"
 #include "drivers/mysql/external_tables.h"
 #include "drivers/mysql/held_logs.h"
 #include "drivers/mysql/layout.h"
@@ -55,13 +56,13 @@ static int query_position(struct driver_ctx *ctx, const char *sql, struct buf *o
 	return rc;
 }
 
-/* A backup that cannot be restored for lack of a program must not be taken for one. */
+/* MySQL's base backup needs the client program. */
 static int admit(struct driver_ctx *ctx, struct err *e)
 {
 	const struct my_flavour *f = my_of(ctx)->f;
 	char program[MY_PATH_SIZE];
 
-	if (my_find_program(ctx, f->engine, program, e) != ERR_OK || my_find_program(ctx, f->log_reader, program, e) != ERR_OK)
+	if (!f->is_mariadb && my_find_program(ctx, f->engine, program, e) != ERR_OK)
 		return e->code = ERR_REFUSED;
 	return ERR_OK;
 }
@@ -284,6 +285,7 @@ static int copy_mysql(struct driver_ctx *ctx, struct backup_files *ret, struct e
 static int begin_base(struct driver_ctx *ctx, const char *work_dir, struct backup_files *ret, struct err *e)
 {
 	backup_path(work_dir, "data", ret->dir);
+	events_await_resume(ctx);
 	if (my_of(ctx)->f->is_mariadb)
 		return copy_mariadb(ctx, ret, e);
 	return copy_mysql(ctx, ret, e);

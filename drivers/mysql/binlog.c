@@ -2,9 +2,9 @@
 
 #include "core/base/str.h"
 #include "drivers/common/file.h"
-#include "drivers/mysql/invoker.h"
 
 #include <dirent.h>
+#include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -33,6 +33,7 @@
 
 enum event_type {
 	EVENT_QUERY = 2,
+	EVENT_ROTATE = 4,
 	EVENT_FORMAT = 15,
 	EVENT_XID = 16,
 	EVENT_GTID_MYSQL = 33,
@@ -688,25 +689,74 @@ static int64_t commit_ms(const unsigned char *event, size_t size)
 	return (int64_t)(microseconds / 1000);
 }
 
-static void write_transaction(const unsigned char *data, size_t size, FILE *out)
+/* CRC-32, in the log's byte order. */
+static uint32_t checksum(const void *data, size_t size)
 {
-	for (size_t at = 0, len; (len = event_size(data, size, at)) != 0; at += len)
-		if (data[at + 4] == EVENT_QUERY && at + len == size) /* DDL ends its transaction */
-			invoker_write_query(data + at, len, data[4] == EVENT_GTID_MARIADB, out);
-		else
-			fwrite(data + at, 1, len, out);
+	uint32_t crc = UINT32_MAX;
+
+	for (size_t i = 0; i < size; i++) {
+		crc ^= ((const unsigned char *)data)[i];
+		for (int bit = 0; bit < 8; bit++)
+			crc = crc >> 1 ^ (crc & 1) * 0xEDB88320U;
+	}
+	return htole32(~crc);
+}
+
+/* The size of the checksums in a file. Its format description ends with their kind and its own. */
+static size_t trailer_size(const unsigned char *data)
+{
+	return data[MAGIC_SIZE + little(data + MAGIC_SIZE + 9, 4) - CHECKSUM_SIZE - 1] != 0 ? CHECKSUM_SIZE : 0;
+}
+
+/* The header of a file that has transactions, and a rotation, without which MySQL's applier expects the logical clock to go on. */
+static void write_header(const unsigned char *data, FILE *out)
+{
+	unsigned char rotation[] = {[4] = EVENT_ROTATE, [HEADER_SIZE] = MAGIC_SIZE, [HEADER_SIZE + 8] = 'l', 'o', 'g', '.', '1'};
+	size_t end = MAGIC_SIZE + little(data + MAGIC_SIZE + 9, 4);
+	uint32_t crc;
+
+	if (data[end + 4] == EVENT_PREVIOUS_MYSQL)
+		end += little(data + end + 9, 4);
+	if (ftell(out) == 0)
+		fwrite(MAGIC, 1, MAGIC_SIZE, out);
+	fwrite(data + MAGIC_SIZE, 1, end - MAGIC_SIZE, out);
+	memcpy(rotation + 5, data + MAGIC_SIZE + 5, 4); /* the server id */
+	rotation[9] = (unsigned char)(sizeof rotation + trailer_size(data));
+	crc = checksum(rotation, sizeof rotation);
+	fwrite(rotation, 1, sizeof rotation, out);
+	fwrite(&crc, 1, trailer_size(data), out);
+}
+
+/* size: without the checksum. */
+static int report_statement(const unsigned char *event, size_t size, const struct binlog_selection *sel, struct err *e)
+{
+	struct binlog_statement s = {.is_compressed = event[4] == EVENT_QUERY_COMPRESSED_MARIADB};
+	const unsigned char *body = event + HEADER_SIZE;
+	size_t at = HEADER_SIZE + QUERY_HEADER_SIZE;
+
+	if ((event[4] != EVENT_QUERY && !s.is_compressed) || at > size || little(body + 9, 2) != 0) /* the error code */
+		return ERR_OK;
+	s.variables = event + at;
+	s.variables_len = little(body + 11, 2);
+	at += s.variables_len + body[8] + 1;
+	if (at > size || event[at - 1] != '\0')
+		return err_set(e, ERR_PROTOCOL, "the log has a damaged statement");
+	s.database = (const char *)s.variables + s.variables_len;
+	s.text = event + at;
+	s.text_len = size - at;
+	return sel->on_statement(sel->arg, &s, e);
 }
 
 static int select_events(const unsigned char *data, size_t size, struct binlog_selection *sel, struct err *e)
 {
 	size_t at = MAGIC_SIZE + event_size(data, size, MAGIC_SIZE), len, begin = 0; /* begin: of a wanted transaction */
-	size_t skip = ftell(sel->out) > 0 ? MAGIC_SIZE : 0;
 	struct binlog_state s = {.set = sel->set};
+	char gtid[sizeof sel->last] = "";
+	size_t count = 0;
 	int rc = ERR_OK;
 
-	fwrite(data + skip, 1, at - skip, sel->out); /* the format description */
 	sel->is_reached = gtid_is_within(&sel->until, &s.set, NULL);
-	for (; !sel->is_reached && (len = event_size(data, size, at)) != 0; at += len) {
+	for (; rc == ERR_OK && !sel->is_reached && (len = event_size(data, size, at)) != 0; at += len) {
 		if ((rc = check_event(data + at, len, e)) != ERR_OK)
 			break;
 		take_event(data + at, len, &s);
@@ -716,10 +766,15 @@ static int select_events(const unsigned char *data, size_t size, struct binlog_s
 				break;
 			}
 			begin = at;
+			snprintf(gtid, sizeof gtid, "%s%c%" PRIu64, s.key, data[at + 4] == EVENT_GTID_MARIADB ? '-' : ':', s.number);
 			sel->is_reached = sel->until_ms != 0 && commit_ms(data + at, len) > sel->until_ms &&
 			                  commit_ms(data + at, len) <= sel->plausible_ms;
 		} else if (begin != 0 && s.key[0] == '\0') {
-			write_transaction(data + begin, at + len - begin, sel->out);
+			if (count++ == 0)
+				write_header(data, sel->out);
+			fwrite(data + begin, 1, at + len - begin, sel->out);
+			str_copy(sel->last, sizeof sel->last, gtid);
+			rc = report_statement(data + at, len - trailer_size(data), sel, e);
 			begin = 0;
 			sel->is_reached = gtid_is_within(&sel->until, &s.set, NULL);
 		}

@@ -4,18 +4,19 @@
 #include "drivers/mysql/my.h"
 
 #include <stdio.h>
+#include <unistd.h>
 
 /* A line for each event: "KEY STATUS". A server's record of its own event has "KEY@TIME": it is void once the event has been
  * altered. */
 #define RECORD     "mha.events"
 #define RECORD_MAX (16 << 20)
-#define KEY        "CONCAT(HEX(event_schema), '.', HEX(event_name))"
+#define RESUME_MS  15000
 #define LINE_SIZE  1024
 
 enum column { COLUMN_KEY, COLUMN_ALTERED, COLUMN_CHARSET, COLUMN_COLLATION, COLUMN_NAME, COLUMN_STATUS };
 
 static const char list_sql[] =
-        "SELECT " KEY ", ROUND(UNIX_TIMESTAMP(last_altered)), character_set_client, collation_connection, "
+        "SELECT " EVENTS_KEY ", ROUND(UNIX_TIMESTAMP(last_altered)), character_set_client, collation_connection, "
         "CONCAT(event_schema, '.', event_name), status FROM information_schema.events WHERE status ";
 
 /* Without DEFINER the event would become ours. A role has no host. */
@@ -23,7 +24,7 @@ static const char alter_sql[] =
         "SELECT CONCAT('ALTER DEFINER=', QUOTE(LEFT(definer, CHAR_LENGTH(definer) - CHAR_LENGTH(SUBSTRING_INDEX(definer, '@', "
         "-1)) - 1)), IF(definer LIKE '%@', '', CONCAT('@', QUOTE(SUBSTRING_INDEX(definer, '@', -1)))), ' EVENT `', "
         "REPLACE(event_schema, '`', '``'), '`.`', REPLACE(event_name, '`', '``'), '` ') FROM information_schema.events "
-        "WHERE " KEY " = ";
+        "WHERE " EVENTS_KEY " = ";
 
 static char *record_path(const struct driver_ctx *ctx, char *buf)
 {
@@ -196,4 +197,20 @@ int events_resume(struct driver_ctx *ctx, struct err *e)
 	mysql_close(conn);
 	buf_done(&record);
 	return rc == ERR_OK ? file_remove(path, e) : rc;
+}
+
+void events_await_resume(const struct driver_ctx *ctx)
+{
+	char path[MY_PATH_SIZE];
+
+	for (int ms = 0; ms < RESUME_MS && file_exists(record_path(ctx, path)); ms += MY_POLL_MS)
+		usleep(MY_POLL_MS * 1000);
+}
+
+int events_write_record(const char *data_dir, const char *lines, struct err *e)
+{
+	char path[PATH_MAX];
+
+	snprintf(path, sizeof path, "%s/" RECORD, data_dir);
+	return file_update(path, lines, NULL, e);
 }

@@ -7,6 +7,8 @@
 
 #include "drivers/common/driver.h"
 
+#define EVENTS_KEY "CONCAT(HEX(event_schema), '.', HEX(event_name))"
+
 /* At a start: record and disable the enabled events of a former primary or a new copy. */
 int events_suspend(struct driver_ctx *ctx, struct err *e) MUST_USE;
 
@@ -15,5 +17,11 @@ int events_record(struct driver_ctx *ctx, struct err *e) MUST_USE;
 
 /* For the maintenance worker of a primary: restore what was recorded, once. Events that cannot be restored are reported. */
 int events_resume(struct driver_ctx *ctx, struct err *e) MUST_USE;
+
+/* Before a backup of a new primary, which would otherwise have its events disabled. Waits a limited time. */
+void events_await_resume(const struct driver_ctx *ctx);
+
+/* For a recovered copy. lines: for each event a newline, its EVENTS_KEY, a space and its status. */
+int events_write_record(const char *data_dir, const char *lines, struct err *e) MUST_USE;
 
 #endif

@@ -1,28 +1,20 @@
-/* The stored files come from several servers and overlap, and the servers' tools replay across a gap without an error. So the
- * transactions to replay are first selected into one file, and MySQL's GTIDs are compared with them afterwards. */
 #include "drivers/mysql/recover.h"
 
 #include "core/base/spawn.h"
-#include "core/base/tool.h"
 #include "drivers/common/file.h"
 #include "drivers/mysql/admin.h"
-#include "drivers/mysql/binlog.h"
-#include "drivers/mysql/held_logs.h"
-#include "drivers/mysql/invoker.h"
 #include "drivers/mysql/my.h"
 #include "drivers/mysql/options.h"
+#include "drivers/mysql/replay.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
-#include <stdlib.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #define START_POLL_MS 100
-#define CLOSING_MS    60000
-#define SELECTED      "selected.binlog"
 
 /* These engines would repeat their changes on another server. */
 #define WITHOUT_REMOTE_TABLES                                                                                                  \
@@ -50,14 +42,14 @@ static int write_init_file(const struct scratch *s, struct err *e)
 }
 
 /* The instance's options, since some describe its files. Every path is the scratch server's own. Without symbolic links
- * MariaDB ignores DATA DIRECTORY. It logs a transaction that has advanced a sequence as two, which the strict mode refuses. */
+ * MariaDB ignores DATA DIRECTORY. The applier works in order, on the changes of any server id. */
 static int write_options(const struct scratch *s, const char *path, struct err *e)
 {
 	static const char fixed[] = "skip_networking=ON\nread_only=OFF\nloose_super_read_only=OFF\nevent_scheduler=OFF\n"
 	                            "sync_binlog=0\ninnodb_flush_log_at_trx_commit=0\ninnodb_buffer_pool_size=128M\n"
 	                            "performance_schema=OFF\ngeneral_log=OFF\nslow_query_log=OFF\nmax_allowed_packet=1G\n"
 	                            "loose_innodb_directories=\nloose_symbolic_links=0\nlog_bin_trust_function_creators=ON\n"
-	                            "loose_gtid_strict_mode=OFF\n" WITHOUT_REMOTE_TABLES;
+	                            "loose_gtid_strict_mode=OFF\nreplicate_same_server_id=ON\n" WITHOUT_REMOTE_TABLES;
 	static const char *const places[][2] = {{"tmpdir", "."},           {"pid_file", "pid"},
 	                                        {"log_bin", "binlog"},     {"log_bin_index", "binlog.index"},
 	                                        {"relay_log", "relay"},    {"relay_log_index", "relay.index"},
@@ -70,6 +62,8 @@ static int write_options(const struct scratch *s, const char *path, struct err *
 	    (rc = options_write_scratch(s->ctx, path, settings, e)) == ERR_OK &&
 	    (rc = file_read_tail(path, 1 << 20, &text, e)) == ERR_OK) {
 		buf_printf(&text, "%ssocket=%s\n", fixed, s->socket);
+		buf_puts(&text, my_of(s->ctx)->f->is_mariadb ? "log_slave_updates=OFF\nslave_parallel_threads=0\n"
+		                                             : "log_replica_updates=OFF\nreplica_parallel_workers=1\n");
 		for (size_t i = 0; i < sizeof places / sizeof places[0]; i++)
 			buf_printf(&text, "%s=\"%s/%s\"\n", places[i][0], s->r->work_dir, places[i][1]);
 		rc = file_write(path, text.data, text.len, e);
@@ -115,126 +109,12 @@ static int start(struct scratch *s, struct err *e)
 	return rc;
 }
 
-/* A MariaDB copy does not know its position, but base_from is exact for it. */
-static int read_executed(const struct scratch *s, struct gtid_set *ret, struct err *e)
-{
-	const struct my_flavour *f = my_of(s->ctx)->f;
-	struct buf text = {0};
-	int rc;
-
-	buf_printf(&text, "%s,", f->is_mariadb ? s->r->base_from : "");
-	if ((rc = my_text(s->conn, f->executed, BACKUP_SQL_MS, &text, e)) == ERR_OK)
-		rc = gtid_parse(ret, text.data, e);
-	buf_done(&text);
-	return rc;
-}
-
-static int select_batch(const char *dir, struct binlog_selection *selection, struct err *e)
-{
-	char path[PATH_MAX];
-	struct dirent **names;
-	int count = scandir(dir, &names, NULL, held_logs_compare), rc = ERR_OK;
-
-	if (count < 0)
-		return err_sys(e, errno, "read \"%s\"", dir);
-	for (int i = 0; i < count; i++) {
-		if (rc == ERR_OK && names[i]->d_name[0] != '.' && !selection->is_reached)
-			rc = binlog_select(backup_path(dir, names[i]->d_name, path), selection, e);
-		free(names[i]);
-	}
-	free((void *)names);
-	if (rc != ERR_OK)
-		return rc;
-	return file_remove_tree(dir, true, e);
-}
-
-/* Only the last two batches can have commits after the target. Earlier ones may have times that a session has set, and a
- * time long after the last batch was closed must be such a one. */
-static int select_all(const struct backup_recovery *r, struct binlog_selection *selection, struct err *e)
-{
-	char path[PATH_MAX];
-	int rc = gtid_parse(&selection->until, r->position != NULL ? r->position : r->end, e);
-
-	if (rc != ERR_OK)
-		return rc;
-	selection->plausible_ms = r->end_ms + CLOSING_MS;
-	selection->out = fopen(backup_path(r->work_dir, SELECTED, path), "we");
-	if (selection->out == NULL)
-		return err_sys(e, errno, "create \"%s\"", path);
-	for (size_t i = 0; rc == ERR_OK && i < r->batch_count; i++) {
-		if (i + 2 >= r->batch_count)
-			selection->until_ms = r->time_ms;
-		rc = select_batch(backup_batch_dir(r, i, path), selection, e);
-	}
-	if (fclose(selection->out) != 0 && rc == ERR_OK)
-		return err_sys(e, errno, "write to \"%s\"", r->work_dir);
-	if (rc == ERR_OK && !selection->is_reached)
-		return err_set(e, ERR_IO, "the stored binary logs end before the target");
-	return rc;
-}
-
-static int apply(const struct scratch *s, struct err *e)
-{
-	static const char script[] =
-	        "set -o pipefail; \"$1\" --no-defaults --verify-binlog-checksum \"$2\" | \"$3\" --no-defaults --binary-mode "
-	        "--comments --local-infile --max-allowed-packet=1G -u \"$4\" -S \"$5\" >/dev/null";
-	const struct my *my = my_of(s->ctx);
-	char reader[MY_PATH_SIZE], client[MY_PATH_SIZE], path[PATH_MAX];
-	const char *argv[] = {"/bin/bash", "-c", script, "mha-dbd", reader, path, client, my->user, s->socket, NULL};
-	struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS, .name = "replaying the binary logs"};
-	int rc;
-
-	backup_path(s->r->work_dir, SELECTED, path);
-	if ((rc = my_find_program(s->ctx, my->f->log_reader, reader, e)) != ERR_OK ||
-	    (rc = my_find_program(s->ctx, my->f->engine, client, e)) != ERR_OK)
-		return rc;
-	return tool_run(&t, NULL, e);
-}
-
 static int run_all(const struct scratch *s, const char *const *statements, struct err *e)
 {
 	int rc = ERR_OK;
 
 	for (; rc == ERR_OK && *statements != NULL; statements++)
 		rc = my_run(s->conn, *statements, DRIVER_COPY_MS, NULL, e);
-	return rc;
-}
-
-/* ALL PRIVILEGES does not allow granting PROXY, or a role in MariaDB. */
-static int apply_as_any_grantor(const struct scratch *s, struct err *e)
-{
-	static const char add_proxy[] = "INSERT IGNORE INTO mysql.proxies_priv (host, user, with_grant, grantor) "
-	                                "VALUES ('localhost', SUBSTRING_INDEX(CURRENT_USER, '@', 1), 1, 'mha__replay')";
-	static const char administer_roles[] = INVOKER_ADMINISTER_ROLES;
-	const char *before[] = {"SET sql_log_bin=0", add_proxy, NULL, administer_roles, NULL};
-	const char *after[] = {"DELETE FROM mysql.proxies_priv WHERE grantor = 'mha__replay'", NULL, NULL};
-	int rc;
-
-	if (my_of(s->ctx)->f->is_mariadb) {
-		before[2] = "CREATE ROLE mha__replay";
-		after[1] = "DROP ROLE mha__replay";
-	}
-	if ((rc = run_all(s, before, e)) != ERR_OK ||
-	    (rc = my_run(s->conn, "FLUSH PRIVILEGES", BACKUP_SQL_MS, NULL, e)) != ERR_OK || (rc = apply(s, e)) != ERR_OK)
-		return rc;
-	return run_all(s, after, e);
-}
-
-/* MariaDB records no GTID for a statement that changes nothing here, so only the exit statuses show that all have run. */
-static int replay(const struct scratch *s, struct err *e)
-{
-	struct binlog_selection selection = {0};
-	const struct gtid_range *missing;
-	struct gtid_set executed = {0};
-	int rc;
-
-	if ((rc = read_executed(s, &selection.set, e)) == ERR_OK && (rc = select_all(s->r, &selection, e)) == ERR_OK &&
-	    (rc = apply_as_any_grantor(s, e)) == ERR_OK && (rc = read_executed(s, &executed, e)) == ERR_OK &&
-	    !my_of(s->ctx)->f->is_mariadb && !gtid_is_within(&selection.set, &executed, &missing))
-		rc = err_set(e, ERR_IO, "some transactions of %s were not replayed", missing->key);
-	gtid_done(&selection.set);
-	gtid_done(&selection.until);
-	gtid_done(&executed);
 	return rc;
 }
 
@@ -280,7 +160,7 @@ int my_recover(struct driver_ctx *ctx, const struct backup_recovery *r, struct e
 	struct scratch s = {.ctx = ctx, .r = r};
 	int rc, status = 0;
 
-	if ((rc = start(&s, e)) == ERR_OK && (rc = replay(&s, e)) == ERR_OK && r->must_check)
+	if ((rc = start(&s, e)) == ERR_OK && (rc = replay_logs(s.conn, my_of(ctx)->f, r, e)) == ERR_OK && r->must_check)
 		rc = check_tables(&s, e);
 	if (rc == ERR_OK)
 		rc = erase_identity(&s, e);

@@ -129,10 +129,33 @@ def test_the_current_user_of_a_replayed_statement_is_the_one_who_ran_it(group):
     events, roles = group.pick(mariadb=("mysql.event WHERE body", "mysql.roles_mapping WHERE user"),
                                mysql=("information_schema.events WHERE event_definition", "mysql.role_edges WHERE to_user"))
     counts = {"%s = 'DO CURRENT_USER' AND definer = '%s'" % (events, user): len(alters),
-              "%s = '%s'" % (roles, name): 2, "%s = 'ann'" % roles: 2, "%s IN ('mysql', 'mha__replay')" % roles: 0,
+              "%s = '%s'" % (roles, name): 2, "%s = 'ann'" % roles: 2, "%s = 'mysql'" % roles: 0,
               "mysql.db WHERE db = 'current_user' AND user = '%s'" % name: 1,
-              "mysql.proxies_priv WHERE user = 'ann'": 1, "mysql.proxies_priv WHERE grantor = 'mha__replay'": 0}
+              "mysql.proxies_priv WHERE user = 'ann'": 1}
     assert repo.restored("".join("SELECT count(*) FROM %s;" % rows for rows in counts)) == list(counts.values())
+
+
+@scenario(layouts=["three"], spoils=True, empty={tuple(set(ENGINES) - set(MYSQL)): "replays no statements"})
+def test_a_replay_has_the_effects_that_statements_had_on_the_primary(group):
+    repo = Repository(group)
+    repo.back_up()
+    account = "'%s'@'%s'" % tuple(group.database_sql(group.vip, "SELECT CURRENT_USER").split("@"))
+    group.admin_sql(group.first, "CREATE DATABASE shop; GRANT CREATE ROUTINE ON shop.* TO %s; CREATE USER ann; CREATE TABLE z (i int);"
+                                 "CREATE TABLE plain (i int PRIMARY KEY) ENGINE = MyISAM" % account)
+    group.database_sql(group.vip, "CREATE PROCEDURE shop.p() DO 1")
+    for sql in ("DROP TABLE z, typo", "CREATE USER bob, ann", "SET binlog_format = STATEMENT; INSERT INTO plain VALUES (1), (2), (1)"):
+        group.admin_sql(group.first, sql, check=False)
+        repo.ship()
+    counts = "".join("SELECT count(*) FROM %s;" % rows for rows in (
+        "plain", "mysql.procs_priv WHERE db = 'shop'", "mysql.user WHERE user = 'bob'", "information_schema.tables WHERE table_name = 'z'"))
+    expected = group.pick(mariadb=[2, 1, 1, 0], mysql=[2, 1, 0, 1])
+    assert repo.restored(counts) == [int(v) for v in group.admin_sql(group.first, counts).split()] == expected
+
+    group.admin_sql(group.first, "INSERT INTO t (v) VALUES (1); SET sql_log_bin = 0; CREATE TABLE unlogged (i int); SET sql_log_bin = 1;"
+                                 "INSERT INTO unlogged VALUES (1)")
+    repo.ship()
+    cause, position = repo.ask("drill")["error"].split(" after the position ")
+    assert "unlogged" in cause and repo.restored(position=position) == [1]
 
 
 @scenario(layouts=["three"], empty={tuple(MYSQL): "the binary log does not depend on the storage", **NO_BACKUPS})
