@@ -344,7 +344,17 @@ void repo_tick(void)
 	}
 }
 
-/* Within one generation, the subjects in memory are newer than the records. */
+static bool has_newer_job(const struct repo_subject *s)
+{
+	json_t *row = read_row(row_of(s->name));
+	bool is_newer = object_number(row, "id") > object_number(s->state, "id");
+
+	json_decref(row);
+	return is_newer;
+}
+
+/* Within one generation, the subjects in memory are newer than the records, except for the job that is stored with a new group.
+ */
 void repo_begin(const json_t *records)
 {
 	json_t *before = repo.settings;
@@ -353,9 +363,9 @@ void repo_begin(const json_t *records)
 	repo.policies = json_incref(json_object_get(records, "policies"));
 	repo.schema = object_number(records, "schema");
 	repo.settings = read_row(REPO_ROW);
-	if (this_node->leadership != LEADERSHIP_REFRESHING ||
-	    strcmp(object_text(before, "repository"), object_text(repo.settings, "repository")) != 0)
-		for (struct repo_subject *s = repo.subjects; s != NULL; s = s->next)
+	for (struct repo_subject *s = repo.subjects; s != NULL; s = s->next)
+		if (this_node->leadership != LEADERSHIP_REFRESHING || has_newer_job(s) ||
+		    strcmp(object_text(before, "repository"), object_text(repo.settings, "repository")) != 0)
 			forget(s);
 	json_decref(before);
 }

@@ -247,8 +247,9 @@ static int await_restore(const struct progress *p, const char *name, struct err 
 			rc = ERR_OK;
 		else if (running == NULL && last != NULL)
 			rc = err_set(e, ERR_REFUSED,
-			             "group %s was not restored (%s): continue with `mha-shell group restore %s`", name,
-			             object_text(last, "error"), name);
+			             "group %s was not restored (%s): continue with `mha-shell group restore %s` and a target, "
+			             "or remove the group",
+			             name, object_text(last, "error"), name);
 		if (rc == ERR_OK)
 			dialog_say("group %s is restored to %s", name,
 			           clock_format_wall(object_number(last, "reached_at"), at));
@@ -257,6 +258,24 @@ static int await_restore(const struct progress *p, const char *name, struct err 
 	if (rc == ERR_TIMEOUT)
 		return err_set(e, rc, "the restored group %s has not started", name);
 	return rc;
+}
+
+/* A group that cannot be restored does not keep the others from being reported. */
+static int await_restores(const struct progress *p, const json_t *groups, struct err *e)
+{
+	size_t failed = 0;
+
+	for (size_t i = 0; i < json_array_size(groups); i++) {
+		if (await_restore(p, object_text(json_array_get(groups, i), "name"), e) == ERR_OK)
+			continue;
+		if (e->code != ERR_REFUSED || dialog_check_interrupt(e) != ERR_OK)
+			return e->code;
+		dialog_say("%s", e->text);
+		failed++;
+	}
+	if (failed > 0)
+		return err_set(e, ERR_REFUSED, "could not restore %zu of %zu groups", failed, json_array_size(groups));
+	return ERR_OK;
 }
 
 static int create_group(const struct progress *p, const json_t *group, struct err *e)
@@ -290,9 +309,7 @@ int rebuild_groups(const struct rebuild *r, const struct progress *p, struct err
 		rc = create_group(p, json_array_get(groups, i), e);
 	for (size_t i = 0; rc == ERR_OK && i < json_array_size(vips); i++)
 		rc = progress_post(p, "/v1/vips/add", json_array_get(vips, i), e);
-	for (size_t i = 0; rc == ERR_OK && i < json_array_size(groups); i++)
-		rc = await_restore(p, object_text(json_array_get(groups, i), "name"), e);
-	if (rc != ERR_OK)
+	if (rc != ERR_OK || (rc = await_restores(p, groups, e)) != ERR_OK)
 		return rc;
 	dialog_say("backups are off; if the old cluster is gone for good, continue them with `mha-shell backup init %s "
 	           "--credentials FILE --force`",

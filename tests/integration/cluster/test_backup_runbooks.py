@@ -89,6 +89,23 @@ def test_rebuild_after_losing_every_host(tmp_path):
 
 
 @pytest.mark.long
+def test_a_rebuild_restores_every_group_that_has_a_backup(tmp_path):
+    with fresh_hosts(tmp_path, "n1") as guide:
+        n1 = set_up(guide)
+        for name in "abc":
+            n1.run("mha-shell", "group", "restore", "main", "--latest", "--as", name)
+        n1.run("mha-shell", "backup", "create")
+        credentials = n1.run("cat", "/etc/backup.env")
+    with fresh_hosts(tmp_path, "n1") as guide:
+        n1 = guide.hosts["n1"]
+        n1.run("mv", "/srv/backup/group-a", "/srv/backup/lost")
+        n1.run("tee", "/etc/backup.env", text=credentials)
+        output = n1.run(*page("runbooks/rebuild.md")[0].commands[0].split(), check=False)
+        assert "group a was not restored" in output and output.count("is restored to") == 3, output
+        assert sql(n1, "TABLE t") == sql(n1, "TABLE t", "c", 5436) == ["1"]
+
+
+@pytest.mark.long
 def test_undo_a_mistake(tmp_path):
     with fresh_hosts(tmp_path, "n1") as guide:
         n1, (beside, remove, in_place, undo) = set_up(guide), page("runbooks/undo-mistake.md")
