@@ -1125,6 +1125,7 @@ components:
         started_at: {type: integer}
         ended_at: {type: integer}
         reached_at: {type: integer}
+        earlier_error: {type: string, description: Of a cancelled or skipped job. The failure before it still stands.}
         restore_ms: {type: integer}
         bytes: {type: integer}
         total_bytes: {type: integer}

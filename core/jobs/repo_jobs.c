@@ -18,6 +18,7 @@
 
 #define COMMIT_MS    5000
 #define WAIT_MS      120000 /* for a primary, and for the logs that a restore can do without */
+#define RECORD_MS    60000  /* for the first logs after a restore */
 #define RETRY_ROUNDS 20     /* log intervals after a failed base backup */
 #define ATTEMPTS_MAX 5
 #define DAY_MS       86400000
@@ -281,6 +282,13 @@ static enum repo_outcome drill(struct repo_subject *s, struct err *e)
 
 static enum repo_outcome confirm_drill(struct repo_subject *s, struct err *e)
 {
+	/* A failure of the shipping has its own alert, which ends with it. A scheduled drill's would last until the next. */
+	if (repo_is_on() && s->round_error.code != ERR_OK && s->name[0] != '\0' && !has_flag(repo_job(s), "scheduled")) {
+		(void)err_set(e, ERR_REFUSED,
+		              "only an earlier state could be restored, because the latest logs are not in the repository: %s",
+		              s->round_error.text);
+		return REPO_FAILED;
+	}
 	if (!is_unprotected(s))
 		return REPO_DONE;
 	(void)err_set(e, ERR_REFUSED,
@@ -393,6 +401,14 @@ static void record_event(const struct repo_subject *s, const json_t *job, const 
 	buf_done(&text);
 }
 
+const char *repo_jobs_failure(const struct repo_subject *s, const char *kind)
+{
+	const json_t *job = json_object_get(json_object_get(s->state, "last"), kind);
+
+	return json_string_value(
+	        json_object_get(job, strcmp(object_text(job, "result"), "failed") == 0 ? "error" : "earlier_error"));
+}
+
 static void end_job(struct repo_subject *s, const char *result, const char *error)
 {
 	json_t *job = repo_job(s), *last = json_object_get(s->state, "last");
@@ -406,6 +422,8 @@ static void end_job(struct repo_subject *s, const char *result, const char *erro
 	free(text);
 	if (strcmp(result, "ok") == 0)
 		json_object_set(json_object_get(s->state, "ok_at"), kind, json_object_get(job, "started_at"));
+	else if (strcmp(result, "failed") != 0) /* it has disproved nothing */
+		json_object_set_new(job, "earlier_error", json_string(repo_jobs_failure(s, kind)));
 	record_event(s, job, json_object_get(last, kind));
 	json_object_set(last, kind, job);
 	json_object_del(s->state, "job");
@@ -415,12 +433,18 @@ static void end_job(struct repo_subject *s, const char *result, const char *erro
 		repo_store_remove_files();
 }
 
+/* Until the restored primary has shipped its first logs, a rebuild would bring the replaced data back. */
 static void await_primary(struct repo_subject *s)
 {
 	enum group_state state = ctl_find_group(leader_view(), s->name)->state;
+	bool has_round = s->round_epoch == epoch_of(s) && s->round_ms != 0 && s->logs.task == NULL;
 
-	if (state != STATE_NEW && state != STATE_CREATING)
+	if (state == STATE_NEW || state == STATE_CREATING || s->step_ms == 0)
+		s->step_ms = clock_now_ms();
+	else if (!repo_is_on() || !repo_logs_is_initialized(s) || (has_round && s->round_error.code == ERR_OK))
 		end_job(s, "ok", "");
+	else if (has_round || clock_now_ms() - s->step_ms > RECORD_MS)
+		end_job(s, "ok", "the repository has not recorded this restore yet, so a rebuild would undo it");
 }
 
 /* Returns whether the next step can begin. */

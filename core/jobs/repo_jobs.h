@@ -16,4 +16,7 @@ int repo_jobs_cancel(struct repo_subject *s, struct err *e) MUST_USE;
 /* The running job with its progress; NULL: none. Returned: json_decref. */
 json_t *repo_jobs_progress(const struct repo_subject *s);
 
+/* The error of the last job of this kind that succeeded or failed; NULL: there is none. */
+const char *repo_jobs_failure(const struct repo_subject *s, const char *kind);
+
 #endif

@@ -12,13 +12,6 @@
 #define LATE_MS      120000
 #define LATE_BASE_MS 3600000
 
-static const char *failure(const struct repo_subject *s, const char *kind)
-{
-	const json_t *job = json_object_get(json_object_get(s->state, "last"), kind);
-
-	return strcmp(object_text(job, "result"), "failed") == 0 ? object_text(job, "error") : NULL;
-}
-
 static bool is_overdue(const struct repo_subject *s)
 {
 	int64_t every_ms = repo_duration_ms("interval"), at = object_number(json_object_get(s->state, "ok_at"), "backup");
@@ -43,10 +36,10 @@ static void find_problem(const struct repo_subject *s, struct buf *ret)
 		buf_printf(ret, "logs are not reaching the repository: %s", s->round_error.text);
 	else if (is_shipping && clock_now_ms() - s->shipped_ms > repo_duration_ms("log_interval") + LATE_MS)
 		buf_puts(ret, "logs are not reaching the repository: it is slow or not responding");
-	else if (failure(s, "backup") != NULL)
-		buf_printf(ret, "the last backup of %s failed: %s", repo_label(s->name), failure(s, "backup"));
-	else if (failure(s, "drill") != NULL)
-		buf_printf(ret, "the last restore drill failed: %s", failure(s, "drill"));
+	else if (repo_jobs_failure(s, "backup") != NULL)
+		buf_printf(ret, "the last backup of %s failed: %s", repo_label(s->name), repo_jobs_failure(s, "backup"));
+	else if (repo_jobs_failure(s, "drill") != NULL)
+		buf_printf(ret, "the last restore drill failed: %s", repo_jobs_failure(s, "drill"));
 	else if (is_shipping && json_is_true(json_object_get(s->summary, "needs_base")) &&
 	         (repo_logs_range(s) != NULL || repo_job(s) == NULL))
 		buf_puts(ret, "new writes cannot be restored until a base backup has finished");

@@ -31,16 +31,16 @@ static const json_t *subject_of(const json_t *reply, const char *group)
 static void describe_job(const json_t *job, struct buf *ret)
 {
 	int64_t took_ms = api_int(job, "restore_ms", api_int(job, "ended_at", 0) - api_int(job, "started_at", 0));
+	bool is_ok = strcmp(api_string(job, "result"), "ok") == 0;
 	char when[PAST_TIME_SIZE];
 
 	buf_puts(ret, api_string(job, "result"));
-	if (api_string(job, "error")[0] != '\0')
-		buf_printf(ret, ": %s", api_string(job, "error"));
-	if (strcmp(api_string(job, "result"), "ok") != 0)
-		return;
-	buf_printf(ret, " in %.1f s, backup %s", (double)took_ms / 1000, api_string(job, "backup"));
-	if (api_int(job, "reached_at", 0) != 0)
+	if (is_ok)
+		buf_printf(ret, " in %.1f s, backup %s", (double)took_ms / 1000, api_string(job, "backup"));
+	if (is_ok && api_int(job, "reached_at", 0) != 0)
 		buf_printf(ret, ", recovered to %s", past_time_format(api_int(job, "reached_at", 0), when));
+	if (api_string(job, "error")[0] != '\0')
+		buf_printf(ret, "%s: %s", is_ok ? "; warning" : "", api_string(job, "error"));
 }
 
 void backup_print_status(const struct out *o, const json_t *subject)

@@ -142,6 +142,26 @@ def test_events_do_not_run_in_a_copy_of_a_group_without_a_configuration(group):
     assert group.run("client", *client, input="SELECT @@event_scheduler").stdout.strip() == "OFF"
 
 
+@scenario(layouts=("arbiter",), empty={("postgresql", "opengauss", "vastbase"): "has no scheduled events"}, spoils=True)
+def test_restored_events_have_the_status_that_they_had(group):
+    def run(sql):
+        return group.admin_sql(group.first, "SET NAMES utf8mb4;" + sql.replace("~", "ON SCHEDULE EVERY 1 DAY"))
+
+    run("CREATE DATABASE shop;" + "".join("CREATE EVENT %s ~ DO DO 1;" % name for name in ("a", "b", "c", "d", "shop.e", "é")))
+    init(group, "log_interval=1h")
+    run("""ALTER EVENT B DISABLE; ALTER EVENT c RENAME TO `x``y`; ALTER EVENT É COMMENT 'it''s DISABLE';
+        CREATE EVENT IF NOT EXISTS a ~ DISABLE DO DO 1; DROP EVENT d; CREATE EVENT IF NOT EXISTS d ~ DISABLE DO DO 1;
+        DROP DATABASE shop; CREATE DATABASE shop; CREATE EVENT IF NOT EXISTS `shop`.e ~ DISABLE DO DO 1;
+        CREATE EVENT f ~ DISABLE DO DO 1; ALTER EVENT f RENAME TO shop.f ENABLE; CREATE EVENT disable ~ DO SELECT 1 AS disable;
+        /*M! SET GLOBAL log_bin_compress = ON */; CREATE EVENT g ~ DO DO '%s'; SET NAMES latin1; CREATE EVENT `ü` ~ DO DO 1""" % ("x" * 300))
+    listed = "SELECT event_schema, HEX(event_name), status, definer FROM information_schema.events ORDER BY 1, 2"
+    expected = run(listed)
+    assert (expected.count("ENABLED"), expected.count("DISABLED")) == (7, 3)
+    for _ in range(2):  # the second time from the base backup that follows the first
+        restore(group, [], "--latest")
+        wait_for("the events to have their status", lambda: run(listed) == expected, 30, every=1)
+
+
 @scenario(layouts=("arbiter",), empty=SAME_CODE, spoils=True)
 def test_the_latest_state_is_a_restores_target_until_the_next_base_backup(group):
     init(group, "log_interval=1h")
@@ -150,9 +170,9 @@ def test_the_latest_state_is_a_restores_target_until_the_next_base_backup(group)
     assert group.write(2)
     snapshots = pathlib.Path(prepare(group)[0], "group-main/base/snapshots")
     snapshots.chmod(0o500)
-    restore(group, [1], "--time", before)
-    wait_for("the base backup to fail", lambda: listing(group)["last"]["backup"]["result"] == "failed", WAIT_S, every=1)
-    shell(group, "-y", "backup", "stop")
+    shell(group, "-y", "group", "restore", "main", "--time", before)
+    shell(group, "-y", "backup", "stop")  # nothing more reaches the repository, as after the loss of all hosts
+    assert_everywhere(group, [1])
     restore(group, [1], "--latest")
 
 
@@ -163,10 +183,18 @@ def test_a_drill_passes_only_with_a_base_backup_of_the_present_data(group):
     snapshots.chmod(0o500)
     restore(group, [], "--latest")
     refused(group, "only an earlier state", "backup", "drill", "main")
+    job = start_job(group, "backup", "drill", "main")
+    shell(group, "backup", "cancel", "main")
+    assert "only an earlier state" in wait_job(group, "drill", job)["earlier_error"]
     snapshots.chmod(0o700)
     shell(group, "backup", "drill", "main")
     state = listing(group)
     assert len(state["ranges"]) == 2 and state["last"]["drill"]["backup"] == state["backups"][-1]["name"]
+
+    (snapshots.parents[1] / "logs/snapshots").chmod(0o500)
+    assert group.write(1)
+    refused(group, "latest logs are not in the repository", "backup", "drill", "main")
+    assert "warning" in shell(group, "-y", "group", "restore", "main", "--backup", state["backups"][-1]["name"]).stdout
 
 
 def kill_with_lock(group, verb, repository):
