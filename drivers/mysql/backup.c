@@ -239,6 +239,21 @@ static int read_copy_position(struct driver_ctx *ctx, const char *dir, struct bu
 	return rc;
 }
 
+/* mariadb-backup takes a tablespace that was discarded and imported since the last checkpoint for dropped. */
+static int check_tablespaces(struct driver_ctx *ctx, const char *copy, struct err *e)
+{
+	static const char script[] =
+	        "cd \"$1\" && for f in */*.frm; do t=${f%.frm}.ibd; "
+	        "if [ -e \"$2/$t\" ] && [ ! -e \"$t\" ]; then echo \"$t is missing\" >&2; exit 1; fi; done";
+	const char *argv[] = {"/bin/sh", "-c", script, "mha-dbd", copy, ctx->inst->data_dir, NULL};
+	struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS, .name = "checking the copy"};
+	int rc = tool_run(&t, NULL, e);
+
+	if (rc != ERR_OK) /* for the next attempt; older servers lack the variable */
+		(void)!my_query(ctx, "SET GLOBAL innodb_log_checkpoint_now=ON", BACKUP_SQL_MS, NULL, NULL);
+	return rc;
+}
+
 /* The copy has the files of tables with DATA DIRECTORY. Their .isl files would lead to those of the running server. */
 static int copy_mariadb(struct driver_ctx *ctx, struct backup_files *ret, struct err *e)
 {
@@ -255,7 +270,8 @@ static int copy_mariadb(struct driver_ctx *ctx, struct backup_files *ret, struct
 	    (rc = read_copy_position(ctx, ret->dir, &ret->from, e)) != ERR_OK)
 		return rc;
 	buf_puts(&ret->to, ret->from.data);
-	return my_prepare_copy(ctx, ret->dir, e);
+	rc = my_prepare_copy(ctx, ret->dir, e);
+	return rc == ERR_OK ? check_tablespaces(ctx, ret->dir, e) : rc;
 }
 
 /* Through the client program, which stops the statement when the task is cancelled. */

@@ -774,6 +774,7 @@ static int select_events(const unsigned char *data, size_t size, struct binlog_s
 				write_header(data, sel->out);
 			fwrite(data + begin, 1, at + len - begin, sel->out);
 			str_copy(sel->last, sizeof sel->last, gtid);
+			sel->last_ms = commit_ms(data + begin, event_size(data, size, begin));
 			rc = report_statement(data + at, len - trailer_size(data), sel, e);
 			begin = 0;
 			sel->is_reached = gtid_is_within(&sel->until, &s.set, NULL);

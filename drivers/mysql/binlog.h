@@ -71,6 +71,7 @@ struct binlog_selection {
 	int (*on_statement)(void *arg, const struct binlog_statement *statement, struct err *e);
 	void *arg;
 	char last[GTID_KEY_SIZE + 24]; /* the GTID that was selected last; "": none */
+	int64_t last_ms; /* its commit time */
 	bool is_reached;
 };
 

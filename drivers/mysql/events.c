@@ -214,3 +214,22 @@ int events_write_record(const char *data_dir, const char *lines, struct err *e)
 	snprintf(path, sizeof path, "%s/" RECORD, data_dir);
 	return file_update(path, lines, NULL, e);
 }
+
+int events_disable_finished(MYSQL *conn, int64_t at_ms, struct err *e)
+{
+	MYSQL_RES *events = NULL;
+	struct buf sql = {0};
+	MYSQL_ROW row;
+	int rc;
+
+	buf_printf(&sql,
+	           "%s<> 'DISABLED' AND on_completion = 'PRESERVE' AND UNIX_TIMESTAMP(CONVERT_TZ(execute_at, time_zone, "
+	           "@@time_zone)) <= %lld",
+	           list_sql, (long long)(at_ms / 1000));
+	rc = my_run(conn, sql.data, MY_STATEMENT_MS, &events, e);
+	while (rc == ERR_OK && (row = mysql_fetch_row(events)) != NULL)
+		rc = alter(conn, row, "DISABLE", e);
+	mysql_free_result(events);
+	buf_done(&sql);
+	return rc == ERR_OK ? my_run(conn, "SET NAMES utf8mb4", MY_STATEMENT_MS, NULL, e) : rc;
+}

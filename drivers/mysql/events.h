@@ -5,7 +5,7 @@
 #ifndef DRIVERS_MYSQL_EVENTS_H
 #define DRIVERS_MYSQL_EVENTS_H
 
-#include "drivers/common/driver.h"
+#include "drivers/mysql/my.h"
 
 #define EVENTS_KEY "CONCAT(HEX(event_schema), '.', HEX(event_name))"
 
@@ -23,5 +23,8 @@ void events_await_resume(const struct driver_ctx *ctx);
 
 /* For a recovered copy. lines: for each event a newline, its EVENTS_KEY, a space and its status. */
 int events_write_record(const char *data_dir, const char *lines, struct err *e) MUST_USE;
+
+/* For a server that has replayed up to at_ms. The logs do not show that a one-time event was disabled after its run. */
+int events_disable_finished(MYSQL *conn, int64_t at_ms, struct err *e) MUST_USE;
 
 #endif

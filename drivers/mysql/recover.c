@@ -42,14 +42,16 @@ static int write_init_file(const struct scratch *s, struct err *e)
 }
 
 /* The instance's options, since some describe its files. Every path is the scratch server's own. Without symbolic links
- * MariaDB ignores DATA DIRECTORY. The applier works in order, on the changes of any server id. */
+ * MariaDB ignores DATA DIRECTORY. The applier works in order, on the changes of any server id. MySQL keeps a prepared XA
+ * transaction only if it has logged it. */
 static int write_options(const struct scratch *s, const char *path, struct err *e)
 {
-	static const char fixed[] = "skip_networking=ON\nread_only=OFF\nloose_super_read_only=OFF\nevent_scheduler=OFF\n"
-	                            "sync_binlog=0\ninnodb_flush_log_at_trx_commit=0\ninnodb_buffer_pool_size=128M\n"
-	                            "performance_schema=OFF\ngeneral_log=OFF\nslow_query_log=OFF\nmax_allowed_packet=1G\n"
-	                            "loose_innodb_directories=\nloose_symbolic_links=0\nlog_bin_trust_function_creators=ON\n"
-	                            "loose_gtid_strict_mode=OFF\nreplicate_same_server_id=ON\n" WITHOUT_REMOTE_TABLES;
+	static const char fixed[] =
+	        "skip_networking=ON\nread_only=OFF\nloose_super_read_only=OFF\nevent_scheduler=OFF\n"
+	        "sync_binlog=0\ninnodb_flush_log_at_trx_commit=0\ninnodb_buffer_pool_size=128M\n"
+	        "performance_schema=OFF\ngeneral_log=OFF\nslow_query_log=OFF\nmax_allowed_packet=1G\n"
+	        "loose_innodb_directories=\nloose_symbolic_links=0\nlog_bin_trust_function_creators=ON\n"
+	        "loose_gtid_strict_mode=OFF\nreplicate_same_server_id=ON\ninnodb_strict_mode=OFF\n" WITHOUT_REMOTE_TABLES;
 	static const char *const places[][2] = {{"tmpdir", "."},           {"pid_file", "pid"},
 	                                        {"log_bin", "binlog"},     {"log_bin_index", "binlog.index"},
 	                                        {"relay_log", "relay"},    {"relay_log_index", "relay.index"},
@@ -63,7 +65,7 @@ static int write_options(const struct scratch *s, const char *path, struct err *
 	    (rc = file_read_tail(path, 1 << 20, &text, e)) == ERR_OK) {
 		buf_printf(&text, "%ssocket=%s\n", fixed, s->socket);
 		buf_puts(&text, my_of(s->ctx)->f->is_mariadb ? "log_slave_updates=OFF\nslave_parallel_threads=0\n"
-		                                             : "log_replica_updates=OFF\nreplica_parallel_workers=1\n");
+		                                             : "replica_parallel_workers=1\n");
 		for (size_t i = 0; i < sizeof places / sizeof places[0]; i++)
 			buf_printf(&text, "%s=\"%s/%s\"\n", places[i][0], s->r->work_dir, places[i][1]);
 		rc = file_write(path, text.data, text.len, e);

@@ -4,11 +4,13 @@
 
 #include "drivers/common/file.h"
 #include "drivers/mysql/event_log.h"
+#include "drivers/mysql/events.h"
 #include "drivers/mysql/held_logs.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define CLOSING_MS 60000
 #define RELAY_LOG  "relay.000001"
@@ -28,7 +30,9 @@ static int run(const struct replay *p, const char *sql, struct err *e)
 static int read_position(const struct replay *p, struct buf *ret, struct err *e)
 {
 	buf_puts(ret, "");
-	return my_text(p->conn, p->f->is_mariadb ? "SELECT @@global.gtid_slave_pos" : p->f->committed, BACKUP_SQL_MS, ret, e);
+	return my_text(p->conn,
+	               p->f->is_mariadb ? "SELECT @@global.gtid_slave_pos" : "SELECT REPLACE(@@global.gtid_executed, '\n', '')",
+	               BACKUP_SQL_MS, ret, e);
 }
 
 /* A MySQL copy has the channels of its source. A MariaDB copy does not know its position, but base_from is exact for it. */
@@ -94,6 +98,20 @@ static int select_all(const struct backup_recovery *r, struct binlog_selection *
 	return rc;
 }
 
+/* A base backup has no rows of MEMORY tables, and the logs may change them. That of MySQL is refused with such a table. */
+static int allow_missing_rows(const struct replay *p, struct err *e)
+{
+	static const char sql[] =
+	        "SELECT 1 FROM information_schema.tables WHERE table_type = 'BASE TABLE' AND engine = 'MEMORY' LIMIT 1";
+	struct buf found = {0};
+	int rc = p->f->is_mariadb ? my_text(p->conn, sql, DRIVER_COPY_MS, &found, e) : ERR_OK;
+
+	if (found.len > 0)
+		rc = run(p, "SET GLOBAL slave_exec_mode=IDEMPOTENT", e);
+	buf_done(&found);
+	return rc;
+}
+
 /* The server opens its relay log once it has a source. The receiver is never started. */
 static int start_applier(const struct replay *p, struct err *e)
 {
@@ -105,7 +123,7 @@ static int start_applier(const struct replay *p, struct err *e)
 	buf_printf(&sql, "CHANGE %s_HOST='none.invalid', RELAY_LOG_POS=4, RELAY_LOG_FILE='" RELAY_LOG "'",
 	           p->f->is_mariadb ? "MASTER TO MASTER_USE_GTID=no, MASTER" : "REPLICATION SOURCE TO SOURCE");
 	if ((rc = file_write(backup_path(p->r->work_dir, "relay.index", index), line.data, line.len, e)) == ERR_OK &&
-	    (rc = run(p, sql.data, e)) == ERR_OK)
+	    (rc = run(p, sql.data, e)) == ERR_OK && (rc = allow_missing_rows(p, e)) == ERR_OK)
 		rc = run(p, p->f->start_sql, e);
 	buf_done(&line);
 	buf_done(&sql);
@@ -172,8 +190,8 @@ int replay_logs(MYSQL *conn, const struct my_flavour *f, const struct backup_rec
 
 	if ((rc = prepare(&p, e)) == ERR_OK && (rc = event_log_begin(&events, e)) == ERR_OK &&
 	    (rc = select_all(r, &p.selection, e)) == ERR_OK && p.selection.last[0] != '\0' && (rc = apply(&p, e)) == ERR_OK &&
-	    (rc = check_position(&p, e)) == ERR_OK)
-		rc = event_log_save(&events, r->data_dir, e);
+	    (rc = check_position(&p, e)) == ERR_OK && (rc = event_log_save(&events, r->data_dir, e)) == ERR_OK)
+		rc = events_disable_finished(conn, MIN(p.selection.last_ms, r->end_ms), e);
 	gtid_done(&p.selection.set);
 	gtid_done(&p.selection.until);
 	json_decref(events.statuses);

@@ -37,7 +37,7 @@ static void describe_job(const json_t *job, struct buf *ret)
 	buf_puts(ret, api_string(job, "result"));
 	if (is_ok)
 		buf_printf(ret, " in %.1f s, backup %s", (double)took_ms / 1000, api_string(job, "backup"));
-	if (is_ok && api_int(job, "reached_at", 0) != 0)
+	if (is_ok && api_int(job, "reached_at", 0) != 0 && api_string(json_object_get(job, "target"), "position")[0] == '\0')
 		buf_printf(ret, ", recovered to %s", past_time_format(api_int(job, "reached_at", 0), when));
 	if (api_string(job, "error")[0] != '\0')
 		buf_printf(ret, "%s: %s", is_ok ? "; warning" : "", api_string(job, "error"));

@@ -162,6 +162,34 @@ def test_restored_events_have_the_status_that_they_had(group):
         wait_for("the events to have their status", lambda: run(listed) == expected, 30, every=1)
 
 
+@scenario(layouts=("arbiter",), empty={("postgresql", "opengauss", "vastbase"): "its log has all of this"}, spoils=True)
+def test_finished_events_prepared_transactions_and_memory_tables_are_replayed(group):
+    def run(sql):
+        return group.admin_sql(group.first, sql)
+
+    event = "SET time_zone = '+08:00'; CREATE EVENT e{0} ON SCHEDULE AT NOW() + INTERVAL 2 {1} ON COMPLETION PRESERVE DO INSERT t (v) VALUES ({0});"
+    run("SET GLOBAL event_scheduler = OFF; CREATE TABLE m (i int) /*M! ENGINE = MEMORY */; INSERT m VALUES (1);" + event.format(1, "SECOND"))
+    init(group, "log_interval=1h")
+    run("SET GLOBAL event_scheduler = ON; UPDATE m SET i = 2;" + event.format(2, "SECOND") + event.format(3, "HOUR"))
+    wait_for("the events to run", lambda: group.values() == [1, 2])
+    run("XA START 'p'; INSERT t (v) VALUES (4); XA END 'p'; XA PREPARE 'p'")
+    shell(group, "-y", "group", "restore", "main", "--latest")
+    statuses = "SELECT status FROM information_schema.events ORDER BY event_name"
+    wait_for("the events to have their status", lambda: run(statuses).split() == ["DISABLED", "DISABLED", "ENABLED"], 30, every=1)
+    group.wait_redundant(WAIT_S)
+    run("XA COMMIT 'p'")
+    assert_everywhere(group, [1, 2, 4])
+
+
+@scenario(layouts=("arbiter",), empty={("postgresql", "mysql", *SIMULATED): "does not use mariadb-backup"}, spoils=True)
+def test_a_base_backup_has_an_imported_tablespace(group):
+    group.admin_sql(group.first, """SET sql_log_bin = 0; CREATE TABLE a (i int); INSERT a VALUES (1); CREATE TABLE b LIKE a;
+        ALTER TABLE b DISCARD TABLESPACE; FLUSH TABLES a FOR EXPORT;\nsystem cd %s/app && cp -p a.ibd b.ibd && cp -p a.cfg b.cfg
+        UNLOCK TABLES; ALTER TABLE b IMPORT TABLESPACE""" % group.data_dir(group.first))
+    init(group)
+    shell(group, "backup", "drill", "main")
+
+
 @scenario(layouts=("arbiter",), empty=SAME_CODE, spoils=True)
 def test_the_latest_state_is_a_restores_target_until_the_next_base_backup(group):
     init(group, "log_interval=1h")
