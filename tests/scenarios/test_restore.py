@@ -100,6 +100,7 @@ def test_a_cluster_that_was_rolled_back_does_not_continue_the_backups(group):
     group.wait_writable(WAIT_S)
     assert group.write(1)
     before = instant()
+    assert group.write(3)  # the repository has no record of idle time after the last commit
     wait_restorable(group)
     for host in group.hosts:
         group.crash(host)
