@@ -329,8 +329,8 @@ static int promote(struct driver_ctx *ctx, const struct dbd_msg *order, struct e
 	int rc;
 
 	snprintf(line, sizeof line, "PROMOTE %u", choose_timeline(ctx, order));
-	rc = ctx->server_pid == 0 ? start(ctx, order, e) : check_system_id(ctx, order, e);
-	if (rc != ERR_OK || (rc = set_sync(ctx, order, true, e)) != ERR_OK)
+	if ((rc = check_system_id(ctx, order, e)) != ERR_OK || (rc = set_sync(ctx, order, true, e)) != ERR_OK ||
+	    (ctx->server_pid == 0 && (rc = start(ctx, order, e)) != ERR_OK))
 		return rc;
 	ctx->is_committed = true;
 	rc = ask_own(ctx, line, answer, e);
