@@ -128,15 +128,15 @@ static bool is_system(sqlite3 *db)
 	return strcmp(sqlite3_db_filename(db, "main"), "mha") == 0;
 }
 
-/* With secure_delete, as Debian builds SQLite, DROP TABLE would write every page that it frees. The system database keeps it,
+/* With secure_delete, as Debian builds SQLite, DROP TABLE would write every page that it frees. The system database has it,
  * because it holds keys. */
 static int start_limiting(struct wrapper *w, sqlite3 *db)
 {
 	char sql[128];
 	int spills, unused, rc;
 
-	snprintf(sql, sizeof sql, INTERRUPT_GUEST "PRAGMA cache_spill = -%d%s", SIZE_LIMIT_TRANSACTION_MB * 1024,
-	         is_system(db) ? "" : "; PRAGMA secure_delete = FAST");
+	snprintf(sql, sizeof sql, INTERRUPT_GUEST "PRAGMA cache_spill = -%d; PRAGMA secure_delete = %s",
+	         SIZE_LIMIT_TRANSACTION_MB * 1024, is_system(db) ? "ON" : "FAST");
 	rc = sqlite3_exec(db, sql, NULL, NULL, NULL);
 	(void)sqlite3_db_status(db, SQLITE_DBSTATUS_CACHE_SPILL, &spills, &unused, true);
 	w->db = rc == SQLITE_OK ? db : NULL;

@@ -222,6 +222,72 @@ static bool can_borrow(void *id)
 	return db != NULL;
 }
 
+static void assert_pragma(sqlite3 *db, const char *name, const char *expected)
+{
+	char sql[64];
+	sqlite3_stmt *stmt;
+
+	snprintf(sql, sizeof sql, "PRAGMA %s", name);
+	assert_int_equal(sqlite3_prepare_v2(db, sql, -1, &stmt, NULL), SQLITE_OK);
+	assert_int_equal(sqlite3_step(stmt), SQLITE_ROW);
+	if (strcmp((const char *)sqlite3_column_text(stmt, 0), expected) != 0)
+		fail_msg("%s is %s, not %s", name, sqlite3_column_text(stmt, 0), expected);
+	sqlite3_finalize(stmt);
+}
+
+static int read_option(sqlite3 *db, int option)
+{
+	int value = -1;
+
+	assert_int_equal(sqlite3_db_config(db, option, -1, &value), SQLITE_OK);
+	return value;
+}
+
+static void assert_settings(bool is_system)
+{
+	static const char *const pragmas[][2] = {
+	        {"wal_autocheckpoint", "0"}, {"journal_mode", "wal"}, {"synchronous", "0"},      {"page_size", "4096"},
+	        {"locking_mode", "normal"},  {"foreign_keys", "1"},   {"read_uncommitted", "0"}, {"busy_timeout", "0"},
+	        {"recursive_triggers", "0"}, {"auto_vacuum", "0"},    {"encoding", "UTF-8"},     {"threads", "0"},
+	        {"cache_spill", "15857"}, /* 64 MB, with SQLite's overhead for each page */
+	};
+	uint64_t id = send_marked("SELECT count(*) FROM sqlite_schema");
+	sqlite3 *db;
+
+	assert_int_equal(wait_code(), 0);
+	assert_true(fixture_wait(&t.loop, can_borrow, &id, WAIT_MS));
+	db = interrupt_borrow(id);
+	assert_int_equal(sqlite3_exec(db, "PRAGMA wal_checkpoint", NULL, NULL, NULL), SQLITE_AUTH);
+	sqlite3_set_authorizer(db, NULL, NULL); /* it hides some of them */
+	interrupt_give_back(db);
+	for (size_t i = 0; i < sizeof pragmas / sizeof pragmas[0]; i++)
+		assert_pragma(db, pragmas[i][0], pragmas[i][1]);
+	assert_pragma(db, "secure_delete", is_system ? "1" : "2");
+	if (!is_system)
+		assert_pragma(db, "max_page_count", "131072");
+	assert_int_equal(read_option(db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE), 1);
+	assert_int_equal(read_option(db, SQLITE_DBCONFIG_ENABLE_TRIGGER), 1);
+	assert_int_equal(read_option(db, SQLITE_DBCONFIG_WRITABLE_SCHEMA), 0);
+	assert_int_equal(read_option(db, SQLITE_DBCONFIG_LEGACY_ALTER_TABLE), 0);
+	assert_int_equal(read_option(db, SQLITE_DBCONFIG_DEFENSIVE), 0);
+	assert_int_equal(sqlite3_limit(db, SQLITE_LIMIT_LENGTH, -1), ROW_MAX_BYTES);
+	assert_non_null(sqlite3_db_mutex(db));
+}
+
+/* The connection that creates a database is set up differently from later ones. */
+static void connections_have_their_settings(void **state)
+{
+	(void)state;
+	assert_settings(false);
+	dq_reset(t.dq);
+	assert_settings(false);
+	dq_close(t.dq, NULL, NULL);
+	t.dq = dq_new(&t.loop, t.first.address, "mha");
+	assert_settings(true);
+	dq_reset(t.dq);
+	assert_settings(true);
+}
+
 /* A short read on a former leader's connection would miss the new leader's commits. */
 static void a_former_leader_lends_no_connection(void **state)
 {
@@ -266,6 +332,7 @@ int main(int argc, char **argv)
 	        WITH_NODE(opening_a_connection_reads_no_page),
 	        WITH_NODE(a_running_statement_can_be_interrupted),
 	        WITH_NODE(changed_rows_are_counted),
+	        WITH_NODE(connections_have_their_settings),
 	        WITH_NODE(a_former_leader_lends_no_connection),
 	        WITH_NODE(a_lock_file_alone_is_not_data),
 	};
