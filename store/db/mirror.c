@@ -9,6 +9,7 @@
 #include "store/shim/interrupt.h"
 #include "store/shim/memory_limit.h"
 #include "store/shim/row_limit.h"
+#include "store/shim/schema_check.h"
 #include "store/shim/workers.h"
 
 #include <stdatomic.h>
@@ -42,6 +43,7 @@ struct mirror_job {
 	dq_cb cb;
 	void *arg;
 	char *sql;
+	uint32_t schema;
 	struct dq_value *params;
 	size_t param_count;
 	atomic_bool is_abandoned; /* a flag: sqlite3_interrupt() would be forgotten when the statement has not begun */
@@ -101,10 +103,16 @@ static int is_abandoned(void *arg)
 
 static void run_on(sqlite3 *db, struct mirror_job *j)
 {
-	sqlite3_stmt *stmt = NULL;
+	sqlite3_stmt *stmt = NULL, *pin;
 	int rc;
 
 	sqlite3_progress_handler(db, LOOK_STEPS, is_abandoned, j);
+	j->code = schema_check(db, j->schema, &pin);
+	sqlite3_finalize(pin);
+	if (j->code != SQLITE_OK) {
+		str_copy(j->message, sizeof(j->message), sqlite3_errstr(j->code));
+		return;
+	}
 	interrupt_set_check(is_abandoned, j);
 	memory_limit_begin(true);
 	rc = sqlite3_prepare_v2(db, j->sql, -1, &stmt, NULL);
@@ -292,12 +300,13 @@ static void advance(struct mirror *m)
 
 /* --- for others --- */
 
-struct mirror_job *mirror_run(struct mirror *m, const char *sql, const struct dq_value *params, size_t param_count, dq_cb cb,
-                              void *arg)
+struct mirror_job *mirror_run(struct mirror *m, uint32_t schema, const char *sql, const struct dq_value *params,
+                              size_t param_count, dq_cb cb, void *arg)
 {
 	struct mirror_job *j = mem_alloc(sizeof(*j));
 
 	j->m = m;
+	j->schema = schema;
 	j->cb = cb;
 	j->arg = arg;
 	j->sql = mem_strdup(sql);

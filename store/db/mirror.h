@@ -15,8 +15,8 @@ struct mirror *mirror_new(uv_loop_t *loop, const char *address, const char *data
 void mirror_close(struct mirror *m, void (*done_cb)(void *arg), void *arg); /* nobody may wait any more; waits for what runs */
 
 /* Run a SELECT. sql and params are borrowed until the answer, which comes in one call with all rows. */
-struct mirror_job *mirror_run(struct mirror *m, const char *sql, const struct dq_value *params, size_t param_count, dq_cb cb,
-                              void *arg);
+struct mirror_job *mirror_run(struct mirror *m, uint32_t schema, const char *sql, const struct dq_value *params,
+                              size_t param_count, dq_cb cb, void *arg);
 void mirror_abandon(struct mirror_job *j); /* cb will not come, and what runs is stopped */
 
 #endif

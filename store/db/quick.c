@@ -4,6 +4,7 @@
 #include "core/base/str.h"
 #include "store/dq/sqlite_value.h"
 #include "store/shim/interrupt.h"
+#include "store/shim/schema_check.h"
 
 #include <sqlite3.h>
 #include <stdlib.h>
@@ -159,9 +160,10 @@ static int step(sqlite3_stmt *stmt, struct kept_rows *ret)
 }
 
 /* SQLITE_DONE: ret has all rows. */
-static int run(sqlite3 *db, const char *sql, const struct dq_value *params, size_t param_count, struct kept_rows *ret)
+static int run(sqlite3 *db, uint32_t schema, const char *sql, const struct dq_value *params, size_t param_count,
+               struct kept_rows *ret)
 {
-	sqlite3_stmt *stmt;
+	sqlite3_stmt *stmt, *pin;
 	int rc;
 
 	stmt = quick_find(db, sql);
@@ -171,7 +173,10 @@ static int run(sqlite3 *db, const char *sql, const struct dq_value *params, size
 		return SQLITE_ERROR;
 	(void)sqlite3_stmt_status(stmt, SQLITE_STMTSTATUS_VM_STEP, true); /* STEPS_MAX counts from zero */
 	sqlite_value_bind(stmt, params, param_count);
-	rc = step(stmt, ret);
+	rc = schema_check(db, schema, &pin);
+	if (rc == SQLITE_OK)
+		rc = step(stmt, ret);
+	sqlite3_reset(pin);
 	sqlite3_reset(stmt);
 	sqlite3_clear_bindings(stmt); /* borrowed values */
 	return rc;
@@ -192,10 +197,10 @@ bool quick_unlimit(sqlite3 *db, struct quick_limits before)
 	return interrupt_end_budget() <= SLOW_MS;
 }
 
-/* Somebody else had a lock. */
+/* Another connection had a lock, or has changed the schema. */
 static bool is_passing(int rc)
 {
-	return (rc & 0xff) == SQLITE_BUSY || (rc & 0xff) == SQLITE_PROTOCOL;
+	return (rc & 0xff) == SQLITE_BUSY || (rc & 0xff) == SQLITE_PROTOCOL || rc == SQLITE_SCHEMA;
 }
 
 /* No PRAGMA, no EXPLAIN: they look at the connection. */
@@ -205,8 +210,8 @@ static bool is_select(const char *sql)
 	return strncasecmp(sql, "SELECT", 6) == 0 || strncasecmp(sql, "WITH", 4) == 0;
 }
 
-bool quick_read(struct quick_history *h, sqlite3 *db, const char *sql, const struct dq_value *params, size_t param_count,
-                struct kept_rows *ret)
+bool quick_read(struct quick_history *h, sqlite3 *db, uint32_t schema, const char *sql, const struct dq_value *params,
+                size_t param_count, struct kept_rows *ret)
 {
 	struct quick_limits before;
 	int steps = 0, rc;
@@ -215,7 +220,7 @@ bool quick_read(struct quick_history *h, sqlite3 *db, const char *sql, const str
 		return false;
 	before = quick_limit(db);
 	sqlite3_progress_handler(db, STEPS_PER_LOOK, stop, &steps);
-	rc = run(db, sql, params, param_count, ret);
+	rc = run(db, schema, sql, params, param_count, ret);
 	sqlite3_progress_handler(db, 0, NULL, NULL);
 	if (!quick_unlimit(db, before) || (rc != SQLITE_DONE && !is_passing(rc)))
 		quick_note_slow(h, sql);
@@ -224,7 +229,8 @@ bool quick_read(struct quick_history *h, sqlite3 *db, const char *sql, const str
 	return rc == SQLITE_DONE;
 }
 
-bool quick_run(struct quick *q, const char *sql, const struct dq_value *params, size_t param_count, struct kept_rows *ret)
+bool quick_run(struct quick *q, uint32_t schema, const char *sql, const struct dq_value *params, size_t param_count,
+               struct kept_rows *ret)
 {
 	sqlite3 *db = borrow(q);
 	bool is_done;
@@ -232,7 +238,8 @@ bool quick_run(struct quick *q, const char *sql, const struct dq_value *params, 
 	if (db == NULL)
 		return false;
 	/* An open transaction would show what was there when it began. */
-	is_done = sqlite3_txn_state(db, NULL) == SQLITE_TXN_NONE && quick_read(&q->history, db, sql, params, param_count, ret);
+	is_done = sqlite3_txn_state(db, NULL) == SQLITE_TXN_NONE &&
+	          quick_read(&q->history, db, schema, sql, params, param_count, ret);
 	interrupt_give_back(db);
 	return is_done;
 }

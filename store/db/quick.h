@@ -29,11 +29,12 @@ struct quick *quick_new(uv_loop_t *loop, const char *address, const char *databa
 void quick_close(struct quick *q, void (*done_cb)(void *arg), void *arg);
 
 /* Never blocks for long. False: ask dqlite; ret is empty then. */
-bool quick_run(struct quick *q, const char *sql, const struct dq_value *params, size_t param_count, struct kept_rows *ret);
+bool quick_run(struct quick *q, uint32_t schema, const char *sql, const struct dq_value *params, size_t param_count,
+               struct kept_rows *ret);
 
 /* The same on a connection that the caller has borrowed. */
-bool quick_read(struct quick_history *h, sqlite3 *db, const char *sql, const struct dq_value *params, size_t param_count,
-                struct kept_rows *ret);
+bool quick_read(struct quick_history *h, sqlite3 *db, uint32_t schema, const char *sql, const struct dq_value *params,
+                size_t param_count, struct kept_rows *ret);
 
 /* The size of the database's write-ahead log; -1: not known at the moment. */
 int64_t quick_wal_bytes(struct quick *q);

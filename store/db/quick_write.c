@@ -102,11 +102,16 @@ bool quick_write(struct quick_history *h, sqlite3 *db, uint64_t schema_version, 
                  struct quick_written *ret)
 {
 	struct quick_limits before;
-	sqlite3_stmt *prepared;
+	sqlite3_stmt *prepared, *pin;
+	int rc;
 
 	assert(!sqlite3_get_autocommit(db)); /* a commit here would bypass Raft */
 	if (stmt->returns_rows || stmt->is_alone || stmt->is_ddl || stmt->is_unmergeable || !is_row_change(stmt->sql) ||
 	    !quick_may_try(h, stmt->sql, stmt->params, stmt->param_count))
+		return false;
+	rc = schema_check(db, stmt->schema, &pin);
+	sqlite3_reset(pin);
+	if (rc != SQLITE_OK)
 		return false;
 	prepared = prepare_bounded(db, schema_version, stmt->sql);
 	if (prepared == NULL) {

@@ -51,6 +51,8 @@ void read_log_add(struct read_log *log, const struct writer_stmt *stmt, uint64_t
 	uint64_t key = HASH_COUNT(log->entries);
 	struct read_entry *entry;
 
+	if (stmt->is_unlogged)
+		return;
 	if (stmt->returns_rows) {
 		key = add_values(add_bytes(0, stmt->sql, len), stmt->params, stmt->param_count);
 		HASH_FIND(hh, log->entries, &key, sizeof(key), entry);

@@ -47,6 +47,7 @@ struct reader_job {
 	struct reader_conn *conn;
 	struct reader_snapshot *snapshot; /* NULL: it reads the latest data */
 	char *sql;
+	uint32_t schema;
 	const struct dq_value *params; /* borrowed until it is sent */
 	size_t param_count;
 	dq_cb cb; /* NULL: abandoned */
@@ -147,9 +148,9 @@ static void rolled_back_cb(void *arg, const struct dq_result *result)
 {
 	struct reader_conn *c = arg;
 
-	if ((result->code != 0 || c->needs_reset) && !c->reader->is_closing)
+	if (result->code != 0 && !c->reader->is_closing)
 		dq_reset(c->dq);
-	c->is_rolling_back = c->needs_reset = false;
+	c->is_rolling_back = false;
 }
 
 static void end_snapshot(struct reader_snapshot *s, int code)
@@ -209,20 +210,6 @@ static void check_snapshot(struct reader_snapshot *s)
 		return;
 	}
 	sqlite3_db_release_memory(db); /* it may now be idle for long */
-	interrupt_give_back(db);
-}
-
-/* SQLite would take the quoted name of a new column for a string. */
-void reader_snapshot_outdate(struct reader_snapshot *s)
-{
-	sqlite3 *db = reader_snapshot_borrow(s);
-
-	if (db == NULL) {
-		end_snapshot(s, DQ_NOT_LEADER);
-		return;
-	}
-	sqlite3_db_config(db, SQLITE_DBCONFIG_DQS_DML, 0, NULL);
-	s->conn->needs_reset = true;
 	interrupt_give_back(db);
 }
 
@@ -288,7 +275,7 @@ static bool answer_quickly(struct reader *r, struct reader_job *j)
 	struct kept_rows rows = {0};
 	struct dq_result result;
 
-	if (j->snapshot != NULL || !quick_run(r->quick, j->sql, j->params, j->param_count, &rows))
+	if (j->snapshot != NULL || !quick_run(r->quick, j->schema, j->sql, j->params, j->param_count, &rows))
 		return false;
 	TAILQ_REMOVE(&r->waiting, j, link);
 	kept_rows_show(&rows, &result);
@@ -348,7 +335,7 @@ static void send_job(struct reader_job *j)
 	c = j->conn = conn_for(j);
 	c->job = j;
 	c->used_ms = clock_now_ms();
-	interrupt_put_mark(&marked, c->id);
+	interrupt_put_mark_for(&marked, c->id, j->schema);
 	buf_puts(&marked, j->sql);
 	if (j->is_command)
 		dq_exec(c->dq, marked.data, j->params, j->param_count, query_cb, c);
@@ -484,6 +471,11 @@ void reader_abandon(struct reader_job *j)
 		j->reader->fresh = TAILQ_NEXT(j, link);
 	TAILQ_REMOVE(&j->reader->waiting, j, link);
 	job_free(j);
+}
+
+void reader_expect_schema(struct reader_job *j, uint32_t schema)
+{
+	j->schema = schema;
 }
 
 void reader_expedite(struct reader_job *j)

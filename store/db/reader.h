@@ -26,6 +26,9 @@ void reader_close(struct reader *r, void (*done_cb)(void *arg), void *arg);
 struct reader_job *reader_run(struct reader *r, const char *sql, const struct dq_value *params, size_t param_count, dq_cb cb,
                               void *arg);
 
+/* A new job fails with SQLITE_SCHEMA on another schema version (schema_check.h). */
+void reader_expect_schema(struct reader_job *j, uint32_t schema);
+
 /* A new job begins without waiting for others. */
 void reader_expedite(struct reader_job *j);
 
@@ -49,8 +52,5 @@ void reader_use_snapshot(struct reader_job *j, struct reader_snapshot *s, bool r
 
 /* Between two jobs: its connection, for interrupt_give_back. NULL: the snapshot has ended. */
 sqlite3 *reader_snapshot_borrow(struct reader_snapshot *s);
-
-/* Between two jobs: the following statements were written for a later schema. */
-void reader_snapshot_outdate(struct reader_snapshot *s);
 
 #endif

@@ -192,7 +192,7 @@ static bool read_quickly(struct tx *t)
 
 	if (db == NULL)
 		return false;
-	is_done = quick_read(&t->source->quick, db, stmt->sql, stmt->params, stmt->param_count, &t->rows);
+	is_done = quick_read(&t->source->quick, db, stmt->schema, stmt->sql, stmt->params, stmt->param_count, &t->rows);
 	if (!give_back(t, db))
 		return true;
 	if (is_done) {
@@ -311,23 +311,17 @@ static void read_cb(void *arg, const struct dq_result *r)
 		t->job = NULL;
 		if (r->code == 0)
 			read_log_add(&t->log, &t->stmt, t->digest);
-		else if (t->stmt.returns_rows)
+		else if (t->stmt.returns_rows && r->code != SQLITE_SCHEMA)
 			t->log.is_incomplete = true;
 	}
 	answer(t, r);
 }
 
-/* The statement was translated for the current schema, and would misread the snapshot's rows of such a table. */
-static bool names_redefined_table(const struct tx *t)
+/* A node before 0.3.0 sends no schema version, and translates for the latest schema instead of the snapshot's. */
+static bool may_misread_snapshot(const struct tx *t)
 {
-	const char *end = t->stmt.sql + strlen(t->stmt.sql);
-	char name[256];
-
-	for (struct token k = token_next(t->stmt.sql, end); k.kind != TOKEN_END; k = token_next(k.at + k.len, end))
-		if ((k.kind == TOKEN_WORD || k.kind == TOKEN_QUOTED) && token_value(&k, name, sizeof name) &&
-		    names_have(t->redefined.tables.data, name))
-			return true;
-	return false;
+	return t->stmt.schema == SCHEMA_ANY && t->stmt.returns_rows && !t->stmt.is_unlogged && t->unit == NULL &&
+	       t->schema_changes != writer_schema_changes(t->source->writer);
 }
 
 /* A long read runs on the snapshot even while the transaction holds the slot, so that it can yield meanwhile. */
@@ -337,13 +331,10 @@ static void run_read(struct tx *t)
 
 	if (t->shape == 0 && stmt->returns_rows)
 		t->shape = yield_shape(stmt->sql);
-	if (t->unit == NULL && t->schema_changes != writer_schema_changes(t->source->writer)) {
-		if (t->intent == TX_INTENT_RELEASED || names_redefined_table(t)) {
-			fail(t, TX_CONFLICT);
-			answer_soon(t, t->failure);
-			return;
-		}
-		reader_snapshot_outdate(t->snapshot);
+	if (may_misread_snapshot(t)) {
+		fail(t, TX_CONFLICT);
+		answer_soon(t, t->failure);
+		return;
 	}
 	if (read_quickly(t)) {
 		read_log_add(&t->log, stmt, read_log_digest(0, &t->result));
@@ -356,6 +347,7 @@ static void run_read(struct tx *t)
 		return;
 	t->digest = 0;
 	t->job = reader_run(t->source->reader, stmt->sql, stmt->params, stmt->param_count, read_cb, t);
+	reader_expect_schema(t->job, stmt->schema);
 	reader_use_snapshot(t->job, t->snapshot, stmt->returns_rows);
 }
 
@@ -411,9 +403,32 @@ static void repeat_from(struct tx *t, const struct read_entry *entry)
 	run_on_writer(t);
 }
 
+static bool names_one_of(const char *sql, const char *tables)
+{
+	const char *end = sql + strlen(sql);
+	char name[256];
+
+	for (struct token k = token_next(sql, end); k.kind != TOKEN_END; k = token_next(k.at + k.len, end))
+		if ((k.kind == TOKEN_WORD || k.kind == TOKEN_QUOTED) && token_value(&k, name, sizeof name) &&
+		    names_have(tables, name))
+			return true;
+	return false;
+}
+
+/* The reads were translated for the snapshot's schema, and mean something else on a table that has been redefined. */
+static bool can_repeat_reads(const struct tx *t)
+{
+	const struct buf *redefined = &t->redefined.tables;
+
+	for (const struct read_entry *entry = t->log.entries; entry != NULL && redefined->len > 0; entry = entry->hh.next)
+		if (entry->stmt.returns_rows && names_one_of(entry->stmt.sql, redefined->data))
+			return false;
+	return !t->log.is_incomplete;
+}
+
 static void start_writing(struct tx *t)
 {
-	if (t->may_differ && t->log.is_incomplete) {
+	if (t->may_differ && !can_repeat_reads(t)) {
 		fail(t, TX_CONFLICT);
 		answer_soon(t, t->failure);
 		return;

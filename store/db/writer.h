@@ -8,6 +8,7 @@
 #include "core/base/str.h"
 #include "store/dq/dq.h"
 #include "store/shim/effect.h"
+#include "store/shim/schema_check.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -22,8 +23,9 @@ struct writer_stmt {
 	const struct dq_value *params;
 	size_t param_count;
 	const char *tables;  /* that it writes, triggers included (store/dq/names.h); NULL: none, as of VACUUM */
-	bool returns_rows;   /* RETURNING: goes through dqlite's QUERY. SQLITE_SCHEMA, and nothing has run, when the schema has
-	                        changed since it was queued */
+	uint32_t schema;     /* that it was translated for. On another one it fails with SQLITE_SCHEMA, and nothing has run */
+	bool returns_rows;   /* RETURNING: goes through dqlite's QUERY */
+	bool is_unlogged;    /* a read whose result the client does not see, so that it cannot conflict (read_log.h) */
 	bool is_alone;       /* may not share a transaction with others: DDL, PRAGMA, VACUUM */
 	bool is_ddl;         /* changes the schema, or could */
 	bool is_readonly;    /* and locks nothing */

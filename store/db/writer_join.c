@@ -23,7 +23,7 @@ static void put_single(struct writer_text *t, struct writer_unit *u)
 	u->run_id = u->id;
 	interrupt_count(u->id);
 	writer_unit_watch(u, u->id, &u->stmt);
-	interrupt_put_mark(&t->sql, u->id);
+	interrupt_put_mark_for(&t->sql, u->id, u->stmt.schema);
 	put_statement(&t->sql, u->stmt.sql);
 	writer_text_add_params(t, u->stmt.params, u->stmt.param_count);
 }
@@ -36,7 +36,7 @@ static void put_merged(struct writer_text *t, struct writer_unit *first, const s
 	uint64_t id = interrupt_next_id();
 	unsigned i;
 
-	interrupt_put_mark(&t->sql, id);
+	interrupt_put_mark_for(&t->sql, id, first->stmt.schema);
 	merge_put(&t->sql, first->stmt.sql, m, count);
 	buf_printf(&t->sql, "\n;SELECT 1 WHERE abs(-9223372036854775807 - (changes() <> %u)) IS NULL;", count);
 	for (i = 0; i < count; i++, u = TAILQ_NEXT(u, link)) {

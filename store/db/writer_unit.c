@@ -34,7 +34,7 @@ void writer_unit_put_marked(struct writer_unit *u, struct buf *b, const struct w
 {
 	u->run_id = u->id;
 	writer_unit_watch(u, u->id, stmt);
-	interrupt_put_mark(b, u->id);
+	interrupt_put_mark_for(b, u->id, stmt->schema);
 	buf_puts(b, stmt->sql);
 }
 
@@ -94,7 +94,7 @@ void writer_unit_set_stmt(struct writer_unit *u, const struct writer_stmt *stmt)
 
 bool writer_unit_is_like(const struct writer_unit *u, const struct writer_unit *other)
 {
-	return u->hash == other->hash && strcmp(u->stmt.sql, other->stmt.sql) == 0;
+	return u->hash == other->hash && u->stmt.schema == other->stmt.schema && strcmp(u->stmt.sql, other->stmt.sql) == 0;
 }
 
 void writer_unit_free(struct writer_unit *u)

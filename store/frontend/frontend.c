@@ -129,6 +129,8 @@ static void part_closed(void *arg)
 		tx_source_free(f->works.databases[i].transactions);
 		statement_cache_free(f->works.databases[i].statements);
 		shadow_free(f->works.databases[i].shadow);
+		statement_cache_free(f->works.databases[i].past_statements);
+		shadow_free(f->works.databases[i].past);
 	}
 	notify_source_free(f->works.notify);
 	news_free(f->works.news);

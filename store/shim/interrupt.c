@@ -4,6 +4,7 @@
 #include "store/shim/dqlite_hooks.h"
 #include "store/shim/effect.h"
 #include "store/shim/row_limit.h"
+#include "store/shim/schema_check.h"
 #include "store/shim/vfs_name.h"
 
 #include <inttypes.h>
@@ -201,7 +202,19 @@ uint64_t interrupt_next_id(void)
 
 void interrupt_put_mark(struct buf *sql, uint64_t id)
 {
-	buf_printf(sql, MARK_PREFIX "%0*" PRIx64 "*/", MARK_DIGITS, id);
+	interrupt_put_mark_for(sql, id, SCHEMA_ANY);
+}
+
+void interrupt_put_mark_for(struct buf *sql, uint64_t id, uint32_t schema)
+{
+	buf_printf(sql, MARK_PREFIX "%0*" PRIx64 " %" PRIu32 "*/", MARK_DIGITS, id, schema);
+}
+
+uint32_t interrupt_schema_of(const char *sql)
+{
+	const char *blank = id_of(sql) != 0 ? strchr(sql, ' ') : NULL;
+
+	return blank != NULL ? (uint32_t)strtoul(blank, NULL, 10) : SCHEMA_ANY;
 }
 
 void interrupt_request(uint64_t id)

@@ -18,6 +18,10 @@ void interrupt_install(void);
 uint64_t interrupt_next_id(void);
 void interrupt_put_mark(struct buf *sql, uint64_t id);
 
+/* A mark that also carries a schema version (schema_check.h), and the version of a statement's text. */
+void interrupt_put_mark_for(struct buf *sql, uint64_t id, uint32_t schema);
+uint32_t interrupt_schema_of(const char *sql);
+
 /* Stop it: now, or as soon as it starts. Its answer will be SQLITE_INTERRUPT (9), unless it ended just before. */
 void interrupt_request(uint64_t id);
 

@@ -5,6 +5,7 @@
  *
  * So the statement waits until the connection is used for SQL. docs/adr/0014 says what that gains and why it is safe. */
 #include "store/shim/dqlite_hooks.h"
+#include "store/shim/size_limit.h"
 
 #include <sqlite3.h>
 #include <stdatomic.h>
@@ -98,7 +99,7 @@ int hook_sqlite3_prepare_v2(sqlite3 *db, const char *sql, int bytes, sqlite3_stm
 {
 	int rc = catch_up(db);
 
-	return rc != SQLITE_OK ? rc : sqlite3_prepare_v2(db, sql, bytes, ret, tail);
+	return rc != SQLITE_OK ? rc : size_limit_prepare(db, sql, bytes, ret, tail);
 }
 
 int hook_sqlite3_wal_checkpoint_v2(sqlite3 *db, const char *name, int mode, int *log_frames, int *checkpointed)

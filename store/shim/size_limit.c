@@ -5,6 +5,7 @@
 #include "store/shim/interrupt.h"
 #include "store/shim/memory_limit.h"
 #include "store/shim/row_limit.h"
+#include "store/shim/schema_check.h"
 
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -27,6 +28,7 @@ static const char database_text[] =
         "the database has reached its size limit of " IN_MB(SIZE_LIMIT_DATABASE_MB) ": delete rows or drop tables";
 static const char temporary_text[] = "the statement exceeds the limit of " IN_MB(SIZE_LIMIT_TEMPORARY_MB) " of temporary data";
 static const char result_text[] = "the result exceeds the limit of " IN_MB(SIZE_LIMIT_RESULT_MB);
+static const char outdated_text[] = SCHEMA_CHECK_TEXT;
 static const char row_text[] = "a row of the result exceeds the limit of " IN_MB(ROW_MAX_MB);
 
 /* Follows dqlite's part of a write-ahead log or temporary file. Every connection has a log file object of its own, so that one
@@ -205,7 +207,31 @@ static int check_row(struct wrapper *w, sqlite3_stmt *stmt)
 
 /* --- what dqlite is told --- */
 
-int hook_sqlite3_step(sqlite3_stmt *stmt)
+static int check_schema(sqlite3 *db, const char *sql, sqlite3_stmt **ret_pin)
+{
+	int rc = schema_check(db, interrupt_schema_of(sql), ret_pin);
+	struct wrapper *w = rc == SQLITE_SCHEMA ? state_of(db) : NULL;
+
+	if (w != NULL)
+		w->refusal = outdated_text;
+	return rc;
+}
+
+int size_limit_prepare(sqlite3 *db, const char *sql, int bytes, sqlite3_stmt **ret, const char **tail)
+{
+	int rc = sqlite3_prepare_v2(db, sql, bytes, ret, tail);
+	sqlite3_stmt *pin;
+
+	if (rc == SQLITE_OK)
+		return rc;
+	rc = check_schema(db, sql, &pin);
+	sqlite3_reset(pin);
+	if (rc != SQLITE_OK)
+		return rc;
+	return sqlite3_prepare_v2(db, sql, bytes, ret, tail); /* the check has cleared the error */
+}
+
+static int step_within_limits(sqlite3_stmt *stmt)
 {
 	sqlite3 *db = sqlite3_db_handle(stmt);
 	struct wrapper *w = state_of(db);
@@ -229,10 +255,35 @@ int hook_sqlite3_step(sqlite3_stmt *stmt)
 	return rc;
 }
 
+int hook_sqlite3_step(sqlite3_stmt *stmt)
+{
+	sqlite3 *db = sqlite3_db_handle(stmt);
+	sqlite3_stmt *pin;
+	int rc;
+
+	if (sqlite3_stmt_busy(stmt))
+		return step_within_limits(stmt);
+	rc = check_schema(db, sqlite3_sql(stmt), &pin);
+	/* The schema cannot change within a transaction, nor before a write, for which dqlite excludes other writers. */
+	if (rc != SQLITE_OK || !sqlite3_get_autocommit(db) || !sqlite3_stmt_readonly(stmt)) {
+		sqlite3_reset(pin);
+		return rc == SQLITE_OK ? step_within_limits(stmt) : rc;
+	}
+	rc = step_within_limits(stmt);
+	if (pin == NULL)
+		return rc;
+	sqlite3_reset(pin);
+	if (rc != SQLITE_ROW && rc != SQLITE_DONE)
+		sqlite3_reset(stmt); /* puts its error back on the connection, where dqlite reads it */
+	return rc;
+}
+
 int hook_sqlite3_extended_errcode(sqlite3 *db)
 {
 	const struct wrapper *w = state_of(db);
 
+	if (w != NULL && w->refusal == outdated_text)
+		return SQLITE_SCHEMA;
 	return w != NULL && w->refusal != NULL ? SQLITE_TOOBIG : sqlite3_extended_errcode(db);
 }
 

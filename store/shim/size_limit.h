@@ -18,4 +18,7 @@ void size_limit_wrap_vfs(sqlite3_vfs *vfs);
 /* How much a commit has written so far, if that has passed another megabyte since the last call; else 0. Any thread. */
 size_t size_limit_take_commit_bytes(void);
 
+/* sqlite3_prepare_v2 for dqlite. A statement that is invalid because the schema has changed fails with SQLITE_SCHEMA. */
+int size_limit_prepare(sqlite3 *db, const char *sql, int bytes, sqlite3_stmt **ret, const char **tail);
+
 #endif

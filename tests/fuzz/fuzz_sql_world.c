@@ -173,12 +173,12 @@ void __wrap_reader_abandon(struct reader_job *j)
 }
 
 /* The node's own copy: another reader, seen from here. */
-struct mirror_job *__wrap_mirror_run(struct mirror *m, const char *sql, const struct dq_value *params, size_t count, dq_cb cb,
-                                     void *arg);
-struct mirror_job *__wrap_mirror_run(struct mirror *m, const char *sql, const struct dq_value *params, size_t count, dq_cb cb,
-                                     void *arg)
+__typeof__(mirror_run) __wrap_mirror_run;
+struct mirror_job *__wrap_mirror_run(struct mirror *m, uint32_t schema_version, const char *sql, const struct dq_value *params,
+                                     size_t count, dq_cb cb, void *arg)
 {
 	(void)m;
+	(void)schema_version;
 	return (struct mirror_job *)__wrap_reader_run(NULL, sql, params, count, cb, arg);
 }
 
@@ -313,6 +313,13 @@ __typeof__(tx_is_waiting) __wrap_tx_is_waiting;
 bool __wrap_tx_is_waiting(const struct tx *t)
 {
 	return __wrap_writer_is_waiting((const struct writer_unit *)t);
+}
+
+__typeof__(reader_expect_schema) __wrap_reader_expect_schema;
+void __wrap_reader_expect_schema(struct reader_job *j, uint32_t schema_version)
+{
+	(void)schema_version;
+	FUZZ_CHECK(j->kind == JOB_READ);
 }
 
 __typeof__(reader_expedite) __wrap_reader_expedite;
@@ -509,6 +516,8 @@ static int code_of(const struct reader_job *j, uint8_t how)
 {
 	static const int codes[] = {0, 0, 0, 0, SQLITE_CONSTRAINT, DQ_NOT_LEADER, DQ_DISCONNECTED, DQ_LEADERSHIP_LOST};
 
+	if (how % 32 == 3 && strchr(j->sql, ' ') != NULL && strstr(j->sql, "sqlite_") == NULL)
+		return SQLITE_SCHEMA;
 	return j->is_canceled ? SQLITE_INTERRUPT : codes[how % 8];
 }
 

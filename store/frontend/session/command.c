@@ -76,7 +76,14 @@ void command_finish(struct session *s, const char *tag, const struct sqlerr *e)
 
 	c->done = NULL;
 	c->declared = NULL;
+	c->writes = false;
 	forget_inner(c);
+	if (s->schema.is_outdated && s->op.is_outdated) {
+		s->op.is_outdated = false; /* it may fail before it prepares anything */
+		command_start(s, &c->in, done);
+		return;
+	}
+	schema_end_statement(s);
 	if (tag != NULL)
 		str_copy(s->op.tag, sizeof(s->op.tag), tag);
 	done(s, e);

@@ -25,6 +25,7 @@ struct command {
 	void (*read)(struct session *s, const struct sqlerr *e);
 	const struct prepared *declared; /* of PREPARE and EXECUTE: the inner statement with its types; else NULL */
 	int64_t tx_start;                /* now() of the transaction (datetime.h); 0: none has begun */
+	bool writes;                     /* COPY FROM: its queries describe the table in the latest schema */
 	bool chains, was_readonly; /* AND CHAIN */
 	struct command_savepoint *savepoints;
 	size_t savepoint_count;

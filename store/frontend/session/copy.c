@@ -117,8 +117,13 @@ static void put_header(struct copy *c, struct buf *out)
 static void copied_cb(struct session *s, const struct sqlerr *e)
 {
 	const char *count = strrchr(s->op.tag, ' '); /* "SELECT 3", "INSERT 0 3" */
+	size_t preamble_bytes = s->command.copy->preamble_bytes;
 	char tag[64];
 
+	if (s->schema.is_outdated && s->out.len >= preamble_bytes)
+		s->out.len -= preamble_bytes;
+	else
+		schema_end_statement(s); /* the client has the preamble, so the command cannot start again */
 	if (e != NULL) {
 		copy_finish(s, NULL, e);
 		return;
@@ -144,10 +149,12 @@ static void start_to(struct session *s)
 	                        .sink = &s->out,
 	                        .put_row = put_row,
 	                        .arg = c};
+	size_t start = s->out.len;
 
 	copy_put_response(&s->out, 'H', c);
 	if (c->spec.format.has_header || c->spec.format.is_binary)
 		put_header(c, &s->out);
+	c->preamble_bytes = s->out.len - start;
 	exec_start(s, &in, copied_cb);
 }
 
@@ -286,7 +293,10 @@ void copy_start(struct session *s)
 
 	if (copy_spec_read(s->command.in.st->sql, &c->spec, &e) != ERR_OK) {
 		copy_finish(s, NULL, &e);
-	} else if (c->spec.table == NULL || c->spec.columns != NULL) {
+		return;
+	}
+	s->command.writes = c->spec.is_from;
+	if (c->spec.table == NULL || c->spec.columns != NULL) {
 		read_columns(s);
 	} else {
 		buf_printf(&sql, "SELECT * FROM %s", c->spec.table);

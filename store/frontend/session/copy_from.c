@@ -26,6 +26,7 @@ void copy_from_free(struct copy *c)
 {
 	buf_done(&c->in);
 	buf_done(&c->bytes);
+	buf_done(&c->definition);
 	buf_done(&c->now_names);
 	buf_done(&c->now_values);
 	value_done(&c->value);
@@ -46,6 +47,7 @@ static void fail(struct session *s, const struct sqlerr *e)
 {
 	struct sqlerr own = *e; /* it may lie in what is freed now */
 
+	schema_end_statement(s); /* the client does not send its data twice */
 	copy_finish(s, NULL, &own);
 }
 
@@ -144,6 +146,56 @@ static bool is_about_a_row(const struct sqlerr *e)
 	       strcmp(e->sqlstate, "P0001") == 0;
 }
 
+static int definition_cb(void *arg, const struct dq_value *values, size_t count, struct sqlerr *e)
+{
+	(void)count;
+	(void)e;
+	if (values[0].type == DQ_TEXT)
+		buf_add(arg, values[0].u.s.data, values[0].u.s.len);
+	return ERR_OK;
+}
+
+/* What the conversion of the values depends on. */
+static int read_definition(struct session *s, struct buf *out, struct sqlerr *e)
+{
+	buf_puts(out, relation_find(s->db->shadow, "public", RELATION_NORMALIZED) != NULL ? "normalized " : " ");
+	return copy_describe_table(s, "SELECT sql FROM sqlite_master WHERE name = ?1 COLLATE NOCASE", definition_cb, out, e);
+}
+
+static void prepare_insert(struct session *s, void (*cb)(struct session *s, const struct sqlerr *e))
+{
+	struct buf sql = {0};
+
+	put_insert(s->command.copy, &sql, 1);
+	command_read_sqlite(s, sql.data, sql.len, cb); /* copy_read() converts the values */
+	buf_done(&sql);
+}
+
+static void inserted_cb(struct session *s, const struct sqlerr *e);
+
+/* The schema changed before the first batch got the write slot, and its values are already converted. */
+static void prepared_again_cb(struct session *s, const struct sqlerr *e)
+{
+	struct copy *c = s->command.copy;
+	struct buf definition = {0};
+	struct sqlerr own = SQLERR_INIT;
+	int rc;
+
+	if (e != NULL) {
+		fail(s, e);
+		return;
+	}
+	rc = read_definition(s, &definition, &own);
+	if (rc == ERR_OK && strcmp(definition.data, c->definition.data) != 0)
+		rc = sqlerr_set(&own, "40001", "table %s was altered during COPY: retry the statement", c->spec.table);
+	buf_done(&definition);
+	c->insert_rows = 0;
+	if (rc == ERR_OK)
+		run_insert(s, 0, c->rows, inserted_cb);
+	else
+		fail(s, &own);
+}
+
 static void inserted_cb(struct session *s, const struct sqlerr *e)
 {
 	static char savepoint[] = "SAVEPOINT mha_copy";
@@ -156,6 +208,10 @@ static void inserted_cb(struct session *s, const struct sqlerr *e)
 		c->rows = 0;
 		buf_clear(&c->bytes);
 		go_on(s);
+		return;
+	}
+	if (s->schema.is_outdated) {
+		prepare_insert(s, prepared_again_cb);
 		return;
 	}
 	c->why = *e;
@@ -335,7 +391,7 @@ static int find_types(struct session *s, struct sqlerr *e)
 	c->types = mem_alloc(c->column_count * sizeof(*c->types));
 	for (size_t i = 0; i < c->column_count; i++)
 		c->types[i] = sqltype_of(c->columns[i].oid);
-	if (zone_find(prepare_context(s).zone, &c->zone, e) != ERR_OK)
+	if (zone_find(prepare_context(s).zone, &c->zone, e) != ERR_OK || read_definition(s, &c->definition, e) != ERR_OK)
 		return ERR_SQL;
 	return copy_describe_table(s, "SELECT name, type, dflt_value FROM pragma_table_xinfo(?1)", type_cb, s, e);
 }
@@ -364,10 +420,5 @@ static void checked_cb(struct session *s, const struct sqlerr *e)
 /* The INSERT is read before the client is asked for its data: most of what can be wrong with it is told now. */
 void copy_from_start(struct session *s)
 {
-	struct copy *c = s->command.copy;
-	struct buf sql = {0};
-
-	put_insert(c, &sql, 1);
-	command_read_sqlite(s, sql.data, sql.len, checked_cb); /* copy_read() converts the values */
-	buf_done(&sql);
+	prepare_insert(s, checked_cb);
 }

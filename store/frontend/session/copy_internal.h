@@ -20,6 +20,7 @@ struct copy {
 	struct shadow_column *columns; /* of the table or query */
 	size_t column_count;
 	struct buf cell;
+	size_t preamble_bytes; /* of TO: the messages before the first row */
 
 	/* FROM */
 	bool is_reading, is_last, has_ended; /* is_last: CopyDone came; has_ended: the end marker did */
@@ -33,6 +34,7 @@ struct copy {
 	bool keeps_timestamps; /* as they are written: the sqlite dialect, in a database that is not normalized */
 	struct copy_field *fields;
 	struct sqltype *types; /* that the fields are read as */
+	struct buf definition; /* of the table, when the types were found */
 	json_t *enums;
 	struct zone zone;
 	struct value value;

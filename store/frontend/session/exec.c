@@ -35,6 +35,11 @@ struct work_for exec_who(const struct session *s)
 	return who;
 }
 
+bool exec_reads_snapshot(const struct session *s)
+{
+	return s->has_slot && !s->tx_has_written;
+}
+
 /* --- the end of an operation --- */
 
 static void cut_to(struct op *op, size_t at)
@@ -66,11 +71,16 @@ static void end_statement(struct session *s)
 void exec_finish(struct session *s, const struct sqlerr *e)
 {
 	void (*done)(struct session *, const struct sqlerr *) = s->op.done;
+	struct sqlerr unstable;
 
 	if (e != NULL)
 		cut_to(&s->op, s->op.is_outdated ? s->op.mark : s->op.rows_at);
-	if (s->op.is_outdated)
-		schema_outdate(s->db);
+	if (!s->op.is_outdated) {
+		schema_end_statement(s);
+	} else if (!schema_retry(s, s->op.in.st)) {
+		sqlerr_set(&unstable, "40001", "the schema keeps changing: retry the statement");
+		e = &unstable;
+	}
 	end_statement(s);
 	if (s->op.is_limited)
 		session_timer_stop(s);
@@ -96,6 +106,8 @@ static bool is_leader_released(const struct sqlerr *e)
 
 void exec_fail_work(struct session *s, const struct work_result *r)
 {
+	if (r->is_outdated)
+		s->op.is_outdated = true;
 	/* An interrupted statement may word it as it likes. */
 	if (s->op.has_timed_out && !r->is_lost)
 		fail(s, "55P03", "could not obtain the lock: another transaction is writing or has locked rows");
@@ -230,11 +242,6 @@ void exec_written(struct session *s)
 		work_pause(s->op.work, false);
 }
 
-static bool needs_slot(const struct statement *st)
-{
-	return st->info.slot != SLOT_ANY || (st->info.uses & USES_NEXTVAL) != 0;
-}
-
 static struct work_stmt stmt_to_run(const struct session *s)
 {
 	const struct op *op = &s->op;
@@ -243,7 +250,8 @@ static struct work_stmt stmt_to_run(const struct session *s)
 	                         .params = op->in.params,
 	                         .param_count = op->in.param_count,
 	                         .tables = st->info.tables,
-	                         .is_readonly = st->info.is_readonly && !needs_slot(st),
+	                         .schema = st->info.schema,
+	                         .is_readonly = st->info.is_readonly && !statement_needs_slot(st),
 	                         .returns_rows = statement_counts_rows(st),
 	                         .is_alone = st->info.is_alone,
 	                         .is_ddl = st->info.is_ddl,
@@ -266,17 +274,12 @@ static void read_start(struct session *s)
 
 /* --- beginning a transaction --- */
 
-static bool writes_or_locks(const struct statement *st)
-{
-	return st->kind == STATEMENT_SQL && (!st->info.is_readonly || st->info.is_ddl || needs_slot(st));
-}
-
 /* Only a write may keep the control process from the system database. */
 static enum tx_intent intent_of(const struct session *s)
 {
 	bool may_write = s->is_admin || (s->right >= RIGHT_READWRITE && !s->db->is_system);
 
-	if (writes_or_locks(s->op.in.st))
+	if (statement_writes_or_locks(s->op.in.st))
 		return TX_INTENT_WRITE;
 	if (!may_write || settings_is_readonly(&s->settings))
 		return TX_INTENT_READ;
@@ -347,7 +350,8 @@ static void write_cb(void *arg, const struct work_result *r)
 	op->changes = r->changes;
 	op->effect = r->effect;
 	if (r->error != NULL) {
-		op->is_outdated = strcmp(r->error->sqlstate, OUTDATED) == 0;
+		/* A leader before 0.3.0 reports only the SQLSTATE, which other errors have too. */
+		op->is_outdated = s->schema.tries == 0 && strcmp(r->error->sqlstate, OUTDATED) == 0;
 		exec_fail_work(s, r);
 	} else if (op->row_error.sqlstate[0] != '\0') {
 		sqlerr_hint(&op->row_error,
@@ -416,7 +420,9 @@ static void own_ran_cb(void *arg, const struct work_result *r)
 	if (!r->is_last)
 		return;
 	op->effect = r->effect;
-	op->is_outdated = r->error == NULL && strcmp(op->row_error.sqlstate, OUTDATED) == 0;
+	op->is_outdated = r->is_outdated;
+	if (r->error == NULL && s->schema.tries == 0) /* under a leader before 0.3.0 */
+		op->is_outdated = strcmp(op->row_error.sqlstate, OUTDATED) == 0;
 	if (r->error != NULL)
 		op->row_error = *r->error;
 	if (r->is_lost) {
@@ -470,7 +476,9 @@ static void tx_failed(struct session *s, const struct work_result *r)
 		tx_run(s);
 		return;
 	}
-	/* The transaction holds the slot now, so the next plan cannot become outdated. */
+	if (op->is_first_write && (op->is_canceled || strcmp(r->error->sqlstate, "55P03") == 0))
+		s->tx_has_written = false; /* it may still be on its snapshot */
+	/* A leader before 0.3.0 checks only a planned schema change. */
 	op->is_outdated = strcmp(r->error->text, SCRIPT_OUTDATED) == 0;
 	exec_fail_work(s, r);
 }
@@ -503,6 +511,8 @@ static void tx_cb(void *arg, const struct work_result *r)
 		exec_finish(s, &op->row_error);
 	} else {
 		transaction_note(s);
+		if (op->in.st->info.schema != SCHEMA_ANY)
+			s->schema.snapshot = op->in.st->info.schema;
 		if (op->in.st->info.is_ddl) {
 			s->tx_has_ddl = true;
 			schema_outdate(s->db);
@@ -517,7 +527,9 @@ static void tx_run(struct session *s)
 {
 	struct work_stmt stmt = stmt_to_run(s);
 
-	s->tx_has_written = s->tx_has_written || writes_or_locks(s->op.in.st);
+	s->op.is_first_write = !s->tx_has_written && statement_writes_or_locks(s->op.in.st);
+	if (s->op.is_first_write)
+		s->tx_has_written = true;
 	work_run(s->tx_work, &stmt, tx_cb, s);
 }
 
@@ -567,7 +579,7 @@ int exec_check(const struct session *s, const struct statement *st, struct sqler
 	/* Outside a transaction it would stay on a connection that sessions share. */
 	if (s->tx != TX_EXPLICIT && strcmp(st->tag, "PRAGMA") == 0 && strcasestr(st->sql, "defer_foreign_keys") != NULL)
 		return sqlerr_set(e, "25P01", "PRAGMA defer_foreign_keys can only be used in transaction blocks");
-	return (st->info.is_readonly && !needs_slot(st)) || !settings_is_readonly(&s->settings)
+	return (st->info.is_readonly && !statement_needs_slot(st)) || !settings_is_readonly(&s->settings)
 	               ? ERR_OK
 	               : sqlerr_set(e, "25006", "cannot write in a read-only transaction");
 }
@@ -609,10 +621,11 @@ static int bind_input(struct session *s, struct sqlerr *e)
 static void start_sql(struct session *s)
 {
 	const struct statement *st = s->op.in.st;
-	bool writes = !st->info.is_readonly || needs_slot(st);
+	bool writes = !st->info.is_readonly || statement_needs_slot(st);
 	struct sqlerr e = SQLERR_INIT;
 
-	if (s->tx == TX_NONE && needs_slot(st))
+	/* A write could queue behind one migration after another. In a transaction it keeps the slot while it is translated. */
+	if (s->tx == TX_NONE && (statement_needs_slot(st) || (writes && s->schema.tries > 1)))
 		s->tx = TX_IMPLICIT;
 	if (exec_check(s, st, &e) != ERR_OK || bind_input(s, &e) != ERR_OK || counters_apply(s, &s->op.sql, &e) != ERR_OK)
 		exec_finish(s, &e);
@@ -620,7 +633,7 @@ static void start_sql(struct session *s)
 		fail(s, "57014", s->cancel_text);
 	else if (st->info.is_local)
 		local_run_sql(s);
-	else if (strcmp(st->tag, "VACUUM") == 0 && !needs_slot(st))
+	else if (strcmp(st->tag, "VACUUM") == 0 && !statement_needs_slot(st))
 		vacuum_start(s);
 	else if (!writes && is_stale(s) && !s->has_slot)
 		read_start(s);

@@ -46,6 +46,7 @@ struct op {
 	bool was_flushed; /* some of them have been */
 	bool is_paused;   /* the client is slower than the store: rows wait there */
 	bool is_canceled;
+	bool is_first_write;            /* of a transaction that began without the slot, or could yield it */
 	bool is_limited, has_timed_out; /* its wait for the writer's slot */
 	bool is_outdated;               /* with an error: the schema was another one, and nothing has run. Prepare it again */
 	int64_t deadline_ms;            /* of trying again */
@@ -72,6 +73,9 @@ bool exec_has_lost_tx(const struct session *s);
 
 /* ERR_SQL: the session may not run it, and e says why: no right, or a read-only transaction. */
 int exec_check(const struct session *s, const struct statement *st, struct sqlerr *e) MUST_USE;
+
+/* Its transaction has begun and has not written, so its reads see the data as they were then. */
+bool exec_reads_snapshot(const struct session *s);
 
 /* Who asks, for work.h. */
 struct work_for exec_who(const struct session *s);

@@ -111,8 +111,11 @@ int extended_complete(struct prepared *p, struct statement *st, struct sqlerr *e
 	p->st = *st;
 	memset(st, 0, sizeof(*st));
 	prepared_need_params(p, p->st.info.param_count);
-	if (p->st.typing != NULL && p->st.param_oids != NULL) /* they stay as described when it is translated again */
+	if (p->st.typing != NULL && p->st.param_oids != NULL) { /* they stay as described when it is translated again */
+		p->declared_oids = mem_resize(p->declared_oids, (p->param_count + 1) * sizeof(*p->oids));
+		memcpy(p->declared_oids, p->oids, p->param_count * sizeof(*p->oids));
 		memcpy(p->oids, p->st.param_oids, p->st.info.param_count * sizeof(*p->oids));
+	}
 	if (statement_follows(p->text + p->st.size, strlen(p->text) - p->st.size))
 		return sqlerr_set(e, "42601", "cannot insert multiple commands into a prepared statement");
 	return ERR_OK;
@@ -200,6 +203,30 @@ static void describe_rows(struct session *s, const struct statement *st, const i
 		msg_put_simple(&s->out, 'n', NULL);
 }
 
+/* Most drivers send Describe and Execute together. The columns are then described when the statement runs, so that a
+ * migration for which it waits can still change them. False: the next message is another one. */
+static bool describe_with_execute(struct session *s, const struct portal *portal)
+{
+	static const char execute[] = {'E', 0, 0, 0, 9, 0, 0, 0, 0, 0}; /* all rows of the unnamed portal */
+	const struct statement *st = &portal->prepared->st;
+
+	if (portal->name[0] != '\0' || portal->is_run || st->kind != STATEMENT_SQL || !statement_returns_rows(st))
+		return false;
+	if (s->in.len - s->in_at < sizeof(execute) || memcmp(s->in.data + s->in_at, execute, sizeof(execute)) != 0)
+		return false;
+	s->extended.describes = true;
+	return true;
+}
+
+static void describe_portal(struct session *s, struct portal *portal)
+{
+	if (describe_with_execute(s, portal))
+		return;
+	if (statement_returns_rows(&portal->prepared->st))
+		portal->prepared->is_described = true;
+	describe_rows(s, &portal->prepared->st, portal->formats, portal->format_count);
+}
+
 static void handle_describe(struct session *s, struct msg_in *m)
 {
 	char what = msg_get_byte(m);
@@ -216,6 +243,7 @@ static void handle_describe(struct session *s, struct msg_in *m)
 		} else if (s->tx == TX_FAILED && statement_returns_rows(&p->st)) {
 			fail_aborted(s);
 		} else {
+			p->is_described = true;
 			prepared_describe_params(p, &s->out);
 			describe_rows(s, &p->st, NULL, 0);
 		}
@@ -228,7 +256,7 @@ static void handle_describe(struct session *s, struct msg_in *m)
 	else if (s->tx == TX_FAILED && statement_returns_rows(portal != NULL ? &portal->prepared->st : cursor))
 		fail_aborted(s);
 	else if (portal != NULL)
-		describe_rows(s, &portal->prepared->st, portal->formats, portal->format_count);
+		describe_portal(s, portal);
 	else
 		describe_rows(s, cursor, &format, 1);
 }
@@ -281,15 +309,14 @@ static void send_rows(struct session *s)
 	session_resume(s);
 }
 
-static void prepared_again_cb(struct session *s, struct statement *st, const struct sqlerr *e);
+static void prepare_again(struct session *s);
 
 static void executed_cb(struct session *s, const struct sqlerr *e)
 {
 	struct portal *portal = s->extended.running;
 
-	if (e != NULL && s->op.is_outdated && !s->extended.is_repeated) {
-		s->extended.is_repeated = true;
-		prepare_declared(s, portal->prepared, prepared_again_cb);
+	if (s->schema.is_outdated) {
+		prepare_again(s);
 		return;
 	}
 	if (e != NULL) {
@@ -298,6 +325,9 @@ static void executed_cb(struct session *s, const struct sqlerr *e)
 		return;
 	}
 	portal->is_run = true;
+	if (s->extended.describes)
+		portal->prepared->is_described = true;
+	s->extended.describes = false;
 	str_copy(portal->tag, sizeof(portal->tag), s->op.tag);
 	if (s->extended.limit > 0) {
 		send_rows(s);
@@ -329,6 +359,7 @@ static void run(struct session *s)
 	                        .param_count = portal->prepared->param_count,
 	                        .formats = portal->formats,
 	                        .format_count = portal->format_count,
+	                        .describes = s->extended.describes,
 	                        .sink = s->extended.limit > 0 ? &portal->rows : &s->out};
 
 	activity_note_query(s, portal->prepared->text);
@@ -357,9 +388,44 @@ static void prepared_again_cb(struct session *s, struct statement *st, const str
 	}
 }
 
+static void parsed_again_cb(struct session *s, struct statement *st, const struct sqlerr *e)
+{
+	struct portal *portal = s->extended.running;
+	struct sqlerr own = SQLERR_INIT;
+
+	if (e == NULL) {
+		statement_done(&portal->prepared->st);
+		if (extended_complete(portal->prepared, st, &own) == ERR_OK && portal_decode(portal, &own) == ERR_OK) {
+			run(s);
+			return;
+		}
+		e = &own;
+	}
+	s->extended.running = NULL;
+	portal_remove(&s->extended.portals, portal);
+	session_fail(s, e);
+}
+
+/* In PostgreSQL it is Parse that waits for a migration. So an unnamed statement gets the types of the new schema, unless the
+ * client or another portal relies on the old ones. */
+static void prepare_again(struct session *s)
+{
+	struct prepared *p = s->extended.running->prepared;
+
+	if (p != extended_find(s, "") || p->is_described || p->refs > 2) {
+		prepare_declared(s, p, prepared_again_cb);
+		return;
+	}
+	if (p->declared_oids != NULL)
+		memcpy(p->oids, p->declared_oids, p->param_count * sizeof(*p->oids));
+	prepare_declared(s, p, parsed_again_cb);
+}
+
 static bool is_outdated(const struct session *s, const struct statement *st)
 {
 	if (st->typing != NULL && strcmp(st->typing->zone_name, prepare_context(s).zone) != 0)
+		return true;
+	if (st->kind == STATEMENT_SQL && schema_is_past(s))
 		return true;
 	return st->kind == STATEMENT_SQL && (st->info.epoch != shadow_epoch(s->db->shadow) || !schema_is_current(s));
 }
@@ -395,7 +461,6 @@ static void handle_execute(struct session *s, struct msg_in *m)
 	}
 	s->is_busy = true;
 	s->extended.running = portal;
-	s->extended.is_repeated = false;
 	s->extended.limit = limit > 0 && statement_returns_rows(&portal->prepared->st) ? limit : 0;
 	if (is_aborted(s, &portal->prepared->st)) {
 		s->extended.running = NULL;
@@ -406,7 +471,7 @@ static void handle_execute(struct session *s, struct msg_in *m)
 		s->extended.running = NULL;
 		fail(s, "55000", "portal \"%.64s\" cannot be run", name);
 	} else if (is_outdated(s, &portal->prepared->st)) {
-		prepare_declared(s, portal->prepared, prepared_again_cb);
+		prepare_again(s);
 	} else {
 		run(s);
 	}
@@ -429,6 +494,7 @@ static void committed_cb(struct session *s, const struct sqlerr *e)
 
 void extended_sync(struct session *s)
 {
+	s->extended.describes = false; /* after an error */
 	if (s->tx == TX_IMPLICIT) {
 		s->is_busy = true;
 		exec_end_tx(s, true, committed_cb);

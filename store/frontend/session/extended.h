@@ -16,8 +16,8 @@ struct extended {
 	struct portal *portals;
 	struct prepared *parsing; /* on its way through the shadow */
 	struct portal *running;
-	int limit;        /* rows that the running Execute may send; 0: all */
-	bool is_repeated; /* the running one: the schema had changed under it */
+	int limit;      /* rows that the running Execute may send; 0: all */
+	bool describes; /* it also answers the Describe before it */
 };
 
 /* P B D E C; true when the message was one of them. */

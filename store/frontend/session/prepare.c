@@ -38,11 +38,9 @@ struct statement_context prepare_context(const struct session *s)
 	return cx;
 }
 
-static void read_text(struct session *s, const struct sqlerr *e)
+static int translate(struct session *s, struct statement_cache *cache, struct statement *ret, struct sqlerr *e)
 {
 	struct statement_context cx = prepare_context(s);
-	struct statement st;
-	struct sqlerr why = SQLERR_INIT;
 
 	if (s->prepare.is_sqlite)
 		cx = (struct statement_context){.zone = "UTC", .is_copy = true};
@@ -50,13 +48,47 @@ static void read_text(struct session *s, const struct sqlerr *e)
 		cx.param_oids = s->prepare.declared->oids;
 		cx.param_count = s->prepare.declared->param_count;
 	}
+	return statement_cache_read(cache, &cx, s->prepare.text, s->prepare.len, ret, e);
+}
+
+static void read_past(struct session *s, const struct sqlerr *e)
+{
+	struct statement st;
+	struct sqlerr why = SQLERR_INIT;
+
 	if (e != NULL) {
 		s->prepare.cb(s, NULL, e);
-	} else if (statement_cache_read(s->db->statements, &cx, s->prepare.text, s->prepare.len, &st, &why) == ERR_OK) {
+	} else if (translate(s, s->db->past_statements, &st, &why) == ERR_OK) {
 		s->prepare.cb(s, &st, NULL);
+	} else {
+		if (why.hint[0] == '\0')
+			sqlerr_hint(&why, "The schema has changed since this transaction began. End the transaction to see the change.");
+		s->prepare.cb(s, NULL, &why);
+	}
+}
+
+/* Writes always run on the latest schema, so only that translation shows whether the statement needs the snapshot's. */
+static void read_text(struct session *s, const struct sqlerr *e)
+{
+	bool is_past = schema_is_past(s) && !s->command.writes &&
+	               statement_kind_of(s->prepare.text, s->prepare.len) == STATEMENT_SQL;
+	struct statement st;
+	struct sqlerr why = SQLERR_INIT;
+
+	if (e != NULL) {
+		s->prepare.cb(s, NULL, e);
+	} else if (translate(s, s->db->statements, &st, &why) == ERR_OK) {
+		if (is_past && !st.info.is_local && !statement_writes_or_locks(&st)) {
+			statement_done(&st);
+			schema_load_past(s, read_past);
+		} else {
+			s->prepare.cb(s, &st, NULL);
+		}
 	} else if (schema_may_lag(s) && !s->prepare.is_fresh && may_exist(&why)) {
 		s->prepare.is_fresh = true;
 		schema_load(s, read_text);
+	} else if (is_past) {
+		schema_load_past(s, read_past);
 	} else {
 		s->prepare.cb(s, NULL, &why);
 	}
@@ -78,6 +110,7 @@ static void start(struct session *s, const struct sqlerr *failure)
 	struct sqlerr e = SQLERR_INIT;
 
 	s->prepare.is_fresh = needs_schema && !schema_is_current(s);
+	s->schema.is_outdated = false;
 	if (failure != NULL) {
 		cb(s, NULL, failure);
 	} else if (needs_schema && s->tx == TX_FAILED) {

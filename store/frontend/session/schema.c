@@ -1,10 +1,19 @@
 #include "store/frontend/session/schema.h"
 
 #include "store/frontend/session/session.h"
+#include "store/frontend/statement/statement_cache.h"
 
 #include <string.h>
 
-#define SCHEMA_QUERY "SELECT name, sql, rowid FROM sqlite_master ORDER BY rowid"
+#define TRIES_MAX    100
+#define SCHEMA_OTHER UINT32_MAX /* of a snapshot that is only known to differ from the shadow */
+
+/* The row without a name has the version. */
+static const struct work_stmt query = {.sql = "SELECT name, sql, rowid FROM sqlite_master UNION ALL "
+                                              "SELECT NULL, NULL, schema_version + 1 FROM pragma_schema_version ORDER BY rowid",
+                                       .returns_rows = true,
+                                       .is_readonly = true,
+                                       .is_unlogged = true};
 
 static const struct session *owner_for(const struct session *s)
 {
@@ -15,6 +24,8 @@ bool schema_is_current(const struct session *s)
 {
 	const struct database *db = s->db;
 
+	if (s->schema.is_outdated)
+		return false;
 	/* Who reads what is old may know an old schema, and does not wait for a leader to tell it a newer one. */
 	if (exec_who(s).is_stale && !s->has_slot && shadow_epoch(db->shadow) > 1 && db->owner == NULL)
 		return true;
@@ -27,6 +38,31 @@ bool schema_may_lag(const struct session *s)
 	return (!node_leader(s->f->node)->is_self || exec_who(s).is_stale) && !s->tx_has_written;
 }
 
+bool schema_is_past(const struct session *s)
+{
+	return exec_reads_snapshot(s) && s->schema.snapshot != SCHEMA_ANY &&
+	       s->schema.snapshot != shadow_version(s->db->shadow);
+}
+
+bool schema_retry(struct session *s, const struct statement *st)
+{
+	struct schema_view *view = &s->schema;
+
+	if (view->tries == TRIES_MAX)
+		return false;
+	if (view->tries > 0 && exec_reads_snapshot(s)) /* the latest schema did not fit either */
+		view->snapshot = SCHEMA_OTHER;
+	view->tries++;
+	view->is_outdated = true;
+	view->needs_leader = statement_writes_or_locks(st);
+	return true;
+}
+
+void schema_end_statement(struct session *s)
+{
+	s->schema = (struct schema_view){.snapshot = s->schema.snapshot};
+}
+
 static void add_rows(struct shadow_load *l, const struct work_result *r)
 {
 	size_t i;
@@ -36,47 +72,85 @@ static void add_rows(struct shadow_load *l, const struct work_result *r)
 
 		if (r->column_count == 3 && v[0].type == DQ_TEXT)
 			shadow_load_add_row(l, v[2].u.i, v[0].u.s.data, v[1].type == DQ_TEXT ? v[1].u.s.data : NULL);
+		else if (r->column_count == 3)
+			shadow_load_set_version(l, (uint32_t)v[2].u.i);
 	}
+}
+
+/* True: the last row has come, and sh shows the schema. */
+static bool take_rows(struct session *s, const struct work_result *r, struct shadow *sh)
+{
+	struct op *op = &s->op;
+	struct shadow_load *load = op->load;
+
+	if (r->error == NULL)
+		add_rows(load, r);
+	if (!r->is_last)
+		return false;
+	op->work = NULL;
+	op->load = NULL;
+	if (r->error == NULL)
+		shadow_load_finish(load, sh);
+	else
+		shadow_load_free(load);
+	return r->error == NULL;
 }
 
 static void rows_cb(void *arg, const struct work_result *r)
 {
 	struct session *s = arg;
-	struct op *op = &s->op;
 
-	if (r->is_last)
-		op->work = NULL;
-	if (r->error == NULL)
-		add_rows(op->load, r);
-	if (!r->is_last)
-		return;
-	if (r->error != NULL) {
-		shadow_load_free(op->load);
-		op->load = NULL;
-		op->loaded(s, r->error);
-		return;
+	if (take_rows(s, r, s->db->shadow)) {
+		s->db->loaded_changes = s->op.load_changes;
+		s->db->loaded_leadership = s->op.load_leadership;
+		s->db->owner = owner_for(s);
 	}
-	shadow_load_finish(op->load, s->db->shadow);
-	op->load = NULL;
-	s->db->loaded_changes = op->load_changes;
-	s->db->loaded_leadership = op->load_leadership;
-	if (exec_who(s).is_stale) /* old: enough for this session */
-		s->db->loaded_changes = s->db->schema_changes - 1;
-	s->db->owner = owner_for(s);
-	op->loaded(s, NULL);
+	if (r->is_last)
+		s->op.loaded(s, r->error);
 }
 
 void schema_load(struct session *s, void (*cb)(struct session *s, const struct sqlerr *e))
 {
-	static const struct work_stmt stmt = {.sql = SCHEMA_QUERY, .returns_rows = true, .is_readonly = true};
 	struct work_for who = exec_who(s);
 
+	who.is_stale = who.is_stale && !s->has_slot && !s->schema.needs_leader;
 	s->op.loaded = cb;
 	s->op.load = shadow_load_new();
 	s->op.load_changes = s->db->schema_changes;
+	if (who.is_stale) /* old: enough for this session */
+		s->op.load_changes--;
 	s->op.load_leadership = node_leader(s->f->node)->change_count;
 	if (s->has_slot && s->tx_has_ddl) /* otherwise it may read an old snapshot, and all sessions share the shadow */
-		work_run(s->tx_work, &stmt, rows_cb, s);
+		work_run(s->tx_work, &query, rows_cb, s);
 	else
-		s->op.work = work_read(&who, &stmt, rows_cb, s);
+		s->op.work = work_read(&who, &query, rows_cb, s);
+}
+
+static void past_rows_cb(void *arg, const struct work_result *r)
+{
+	struct session *s = arg;
+
+	if (take_rows(s, r, s->db->past)) {
+		s->schema.snapshot = shadow_version(s->db->past);
+		shadow_refuse_quoted_strings(s->db->past); /* the client may know a newer column */
+	}
+	if (r->is_last)
+		s->op.loaded(s, r->error);
+}
+
+void schema_load_past(struct session *s, void (*cb)(struct session *s, const struct sqlerr *e))
+{
+	struct database *db = s->db;
+
+	if (db->past == NULL) {
+		db->past = shadow_new(db->name);
+		db->past_statements = statement_cache_new(db->past);
+	}
+	if (shadow_version(db->past) == s->schema.snapshot) {
+		cb(s, NULL);
+		return;
+	}
+	s->op.loaded = cb;
+	s->op.load = shadow_load_new();
+	work_run(s->tx_work, &query, past_rows_cb, s);
 }

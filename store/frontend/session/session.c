@@ -141,6 +141,7 @@ void session_fail(struct session *s, const struct sqlerr *e)
 		return;
 	msg_put_error(&s->out, "ERROR", limit_explain(s, e, &canceled));
 	limit_stop(s);
+	schema_end_statement(s);
 	if (s->tx == TX_NONE || s->tx == TX_IMPLICIT)
 		command_end_tx(s, false);
 	if (s->simple.is_active)

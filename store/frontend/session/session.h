@@ -18,6 +18,7 @@
 #include "store/frontend/session/notify.h"
 #include "store/frontend/session/prepare.h"
 #include "store/frontend/session/role.h"
+#include "store/frontend/session/schema.h"
 #include "store/frontend/session/simple.h"
 
 #include <stdbool.h>
@@ -84,6 +85,7 @@ struct session {
 	struct work *tx_work; /* the transaction on the leader, begun or asked for */
 	bool has_slot;        /* it has begun; only one that has written is sure to hold the writer's slot */
 
+	struct schema_view schema;
 	struct prepare prepare;
 	struct op op;
 	struct simple simple;

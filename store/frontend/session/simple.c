@@ -89,10 +89,9 @@ static void fail_at(struct session *s, const struct sqlerr *e, size_t offset)
 static void executed_cb(struct session *s, const struct sqlerr *e)
 {
 	struct simple *q = &s->simple;
-	bool is_outdated = e != NULL && s->op.is_outdated && q->st.kind == STATEMENT_SQL && !q->is_repeated;
+	bool is_outdated = s->schema.is_outdated;
 	size_t offset = q->at - q->st.size + q->st.start;
 
-	q->is_repeated = is_outdated;
 	if (is_outdated) { /* from the same text again */
 		q->at -= q->st.size;
 		q->run--;
@@ -162,8 +161,10 @@ void simple_next(struct session *s)
 
 	if (!q->is_failed && statement_follows(q->text + q->at, q->len - q->at)) {
 		s->is_busy = true;
-		limit_stop(s); /* each statement has its own */
-		limit_start(s);
+		if (!s->schema.is_outdated) {
+			limit_stop(s); /* each statement has its own */
+			limit_start(s);
+		}
 		prepare_start(s, q->text + q->at, q->len - q->at, prepared_cb);
 	} else if (s->tx == TX_IMPLICIT) {
 		s->is_busy = true;

@@ -14,8 +14,7 @@ struct simple {
 	bool is_active, is_failed;
 	char *text;
 	size_t len, at;
-	unsigned run;     /* statements so far */
-	bool is_repeated; /* this one: the schema had changed under it */
+	unsigned run; /* statements so far */
 	struct statement st;
 	int16_t format;      /* of its rows: 1 for FETCH from a BINARY cursor */
 	size_t described_at; /* where its RowDescription stands in the session's out */

@@ -32,6 +32,7 @@ static void forget_schema(struct session *s)
 		s->db->owner = NULL;
 	}
 	s->tx_has_ddl = s->tx_has_written = false;
+	s->schema.snapshot = SCHEMA_ANY;
 }
 
 void transaction_forget(struct session *s)

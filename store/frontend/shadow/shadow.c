@@ -32,6 +32,7 @@
 
 struct shadow_load {
 	struct schema_rows rows;
+	uint32_t version;
 };
 
 /* --- preparing --- */
@@ -335,6 +336,11 @@ struct shadow_load *shadow_load_new(void)
 	return mem_alloc(sizeof(struct shadow_load));
 }
 
+void shadow_load_set_version(struct shadow_load *l, uint32_t version)
+{
+	l->version = version;
+}
+
 void shadow_load_add(struct shadow_load *l, const char *name, const char *sql)
 {
 	schema_rows_add(&l->rows, l->rows.count > 0 ? l->rows.items[l->rows.count - 1].rowid + 1 : 1, name, sql);
@@ -460,6 +466,7 @@ void shadow_load_finish(struct shadow_load *l, struct shadow *sh)
 	catalog_free(sh->catalog);
 	schema_rows_done(&sh->rows);
 	sh->rows = l->rows;
+	sh->version = l->version;
 	free(l);
 	schema_rows_index(&sh->rows);
 	facts_done(&sh->facts);
@@ -528,4 +535,14 @@ void shadow_free(struct shadow *sh)
 uint64_t shadow_epoch(const struct shadow *sh)
 {
 	return sh->epoch;
+}
+
+uint32_t shadow_version(const struct shadow *sh)
+{
+	return sh->version;
+}
+
+void shadow_refuse_quoted_strings(struct shadow *sh)
+{
+	sqlite3_db_config(sh->db, SQLITE_DBCONFIG_DQS_DML, 0, NULL);
 }

@@ -58,7 +58,8 @@ struct shadow_info {
 	unsigned param_count;
 	struct shadow_column *columns;
 	size_t column_count;
-	uint64_t epoch; /* of the schema it was prepared against */
+	uint64_t epoch;  /* of the schema it was prepared against */
+	uint32_t schema; /* its version in the store (schema_check.h) */
 };
 void shadow_info_done(struct shadow_info *info);
 
@@ -70,6 +71,10 @@ void shadow_free(struct shadow *sh);
 struct shadow *shadow_copy(struct shadow *sh);
 
 uint64_t shadow_epoch(const struct shadow *sh); /* changes with every load */
+uint32_t shadow_version(const struct shadow *sh);
+
+/* A name in double quotes that is not a column becomes an error instead of a string. Repeat it after each load. */
+void shadow_refuse_quoted_strings(struct shadow *sh);
 
 /* Describe the first statement of sql[len] (SQLite's syntax). Errors carry SQLSTATE and, where SQLite tells it, the position in
  * sql. */
@@ -131,6 +136,7 @@ void shadow_set_roles(struct shadow *sh, const struct shadow_role *roles, size_t
  * cannot be made again (a module that is not here) is left out: statements about it will say that it does not exist. */
 struct shadow_load;
 struct shadow_load *shadow_load_new(void);
+void shadow_load_set_version(struct shadow_load *l, uint32_t version);
 void shadow_load_add(struct shadow_load *l, const char *name, const char *sql);
 void shadow_load_add_row(struct shadow_load *l, int64_t rowid, const char *name,
                          const char *sql);                         /* rowid: numbers the object */

@@ -27,6 +27,7 @@ struct shadow {
 	const char *database;
 	sqlite3 *db;
 	uint64_t epoch;
+	uint32_t version;
 	struct schema_rows rows;
 	json_t *listing; /* the last objects_list() */
 	json_t *roles;   /* [[name, is_admin], ...] */

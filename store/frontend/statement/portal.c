@@ -65,6 +65,7 @@ void prepared_unref(struct prepared *p)
 		return;
 	statement_done(&p->st);
 	free(p->oids);
+	free(p->declared_oids);
 	free(p->name);
 	free(p->text);
 	free(p);
@@ -259,7 +260,7 @@ static int read_bind(struct portal *portal, struct msg_in *m, struct sqlerr *e)
 	return ERR_OK;
 }
 
-static void portal_free(struct portal *portal)
+static void free_values(struct portal *portal)
 {
 	unsigned i;
 
@@ -268,6 +269,20 @@ static void portal_free(struct portal *portal)
 	free(portal->scratch);
 	free(portal->values);
 	free(portal->formats);
+	portal->scratch = NULL;
+	portal->values = NULL;
+	portal->formats = NULL;
+}
+
+int portal_decode(struct portal *portal, struct sqlerr *e)
+{
+	free_values(portal);
+	return read_bind(portal, &(struct msg_in){.body = portal->data, .len = portal->data_len}, e);
+}
+
+static void portal_free(struct portal *portal)
+{
+	free_values(portal);
 	free(portal->data);
 	free(portal->name);
 	buf_done(&portal->rows);
@@ -278,7 +293,6 @@ static void portal_free(struct portal *portal)
 struct portal *portal_new(const char *name, struct prepared *p, struct msg_in *m, struct sqlerr *e)
 {
 	struct portal *portal = mem_alloc(sizeof(*portal));
-	struct msg_in copy = *m;
 
 	portal->name = mem_strdup(name);
 	portal->prepared = p;
@@ -286,8 +300,8 @@ struct portal *portal_new(const char *name, struct prepared *p, struct msg_in *m
 	portal->data = mem_alloc(m->len);
 	if (m->len > 0)
 		memcpy(portal->data, m->body, m->len);
-	copy.body = portal->data;
-	if (read_bind(portal, &copy, e) == ERR_OK)
+	portal->data_len = m->is_bad ? 0 : m->len;
+	if (portal_decode(portal, e) == ERR_OK)
 		return portal;
 	portal_free(portal);
 	return NULL;

@@ -20,6 +20,8 @@ struct prepared {
 	struct statement st;
 	unsigned param_count;
 	uint32_t *oids; /* of param_count: the client's, else the cast's, else 0 */
+	uint32_t *declared_oids; /* oids before the statement's own types replaced the zeros; NULL: they did not */
+	bool is_described;       /* the client was told its types */
 };
 
 struct portal {
@@ -27,6 +29,7 @@ struct portal {
 	char *name;
 	struct prepared *prepared;
 	char *data;          /* the Bind message: values point into it */
+	size_t data_len;
 	struct buf *scratch; /* per parameter: what had to be decoded */
 	struct dq_value *values;
 	int16_t *formats;
@@ -55,6 +58,7 @@ void prepared_describe_params(const struct prepared *p, struct buf *out); /* Par
 
 /* From the rest of a Bind message, behind the two names. NULL with e. */
 struct portal *portal_new(const char *name, struct prepared *p, struct msg_in *m, struct sqlerr *e);
+int portal_decode(struct portal *portal, struct sqlerr *e) MUST_USE; /* again, after the types have changed */
 void portal_remove(struct portal **table, struct portal *portal);
 
 /* Move at most limit (0: all) of the stored rows to out. Returns how many. */

@@ -137,6 +137,16 @@ bool statement_counts_rows(const struct statement *st)
 	return st->hides_rows || statement_returns_rows(st);
 }
 
+bool statement_needs_slot(const struct statement *st)
+{
+	return st->info.slot != SLOT_ANY || (st->info.uses & USES_NEXTVAL) != 0;
+}
+
+bool statement_writes_or_locks(const struct statement *st)
+{
+	return st->kind == STATEMENT_SQL && (!st->info.is_readonly || st->info.is_ddl || statement_needs_slot(st));
+}
+
 /* --- tags --- */
 
 static void put_upper(char *dst, size_t cap, const struct token *t)
@@ -452,6 +462,7 @@ int statement_read_in(struct shadow *sh, const struct statement_context *cx, con
 		rc = read_any_sql(sh, cx, sql, len, &first, &st, e);
 		if (rc != ERR_OK)
 			return rc;
+		st.info.schema = shadow_version(sh);
 	} else {
 		stop = token_statement_end(first.at, end);
 		st.sql = copy_text(first.at, (size_t)(stop - first.at));

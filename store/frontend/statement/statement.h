@@ -81,6 +81,8 @@ bool statement_follows(const char *sql, size_t len);
 
 bool statement_returns_rows(const struct statement *st);
 bool statement_counts_rows(const struct statement *st); /* its tag has the number of rows, not SQLite's count of changes */
+bool statement_needs_slot(const struct statement *st);  /* it runs only in a transaction that holds the write slot */
+bool statement_writes_or_locks(const struct statement *st);
 
 /* Columns of type text for a statement that the session answers itself. */
 void statement_set_columns(struct statement *st, const char *const *names, size_t count);

@@ -41,6 +41,8 @@ struct database {
 	struct mirror *mirror;
 	struct shadow *shadow;
 	struct statement_cache *statements;
+	struct shadow *past; /* the schema of the last snapshot that did not have the latest; NULL: there was none */
+	struct statement_cache *past_statements;
 	uint64_t schema_changes;     /* heard of */
 	uint64_t loaded_changes;     /* heard of when the shadow was loaded: fewer than schema_changes, and it is outdated */
 	uint64_t loaded_leadership;  /* (change_count) under which it was loaded; 0: never */

@@ -87,6 +87,14 @@ void work_answer_error(struct work *w, const struct sqlerr *e, bool is_lost, boo
 	work_answer(w, &r);
 }
 
+void work_answer_code(struct work *w, const struct dq_result *r)
+{
+	struct sqlerr e = SQLERR_INIT;
+
+	sqlerr_from_code(&e, r->code, r->message);
+	work_answer(w, &(struct work_result){.error = &e, .is_outdated = r->code == SQLITE_SCHEMA, .is_last = true});
+}
+
 static void canceled_cb(struct gate_waiter *g, bool is_open)
 {
 	struct work *w = work_of(g);

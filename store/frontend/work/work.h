@@ -34,12 +34,16 @@ struct work_stmt {
 	struct writer_client client;
 	int32_t lock_timeout_ms; /* of the wait for the writer's slot; 0: none */
 	enum tx_intent intent;   /* of work_begin */
+	/* Since 0.3.0; see struct writer_stmt. */
+	uint32_t schema;
+	bool is_unlogged;
 };
 
 struct work_result {
 	const struct sqlerr *error; /* NULL: no complaint (so far) */
 	bool is_lost;               /* with an error: the whole transaction is gone */
 	bool can_repeat;            /* with an error: surely nothing was applied, and it may go well another time */
+	bool is_outdated;           /* with an error: it was translated for another schema, and nothing has run */
 	bool is_last;
 	bool may_show; /* these rows may be shown at once */
 	uint64_t changes;

@@ -13,9 +13,19 @@ enum flag {
 	IS_READONLY = 8,
 	IS_CATCH_UP = 16,
 	IS_UNMERGEABLE = 32,
-	HAS_LAST_ID = 64
+	HAS_LAST_ID = 64,
+	IS_UNLOGGED = 128
 };
-enum answer_flag { IS_LAST = 1, IS_LOST = 2, CAN_REPEAT = 4, IS_ERROR = 8, MAY_SHOW = 16, HAS_EFFECT = 32, HAS_INSERTED = 64 };
+enum answer_flag {
+	IS_LAST = 1,
+	IS_LOST = 2,
+	CAN_REPEAT = 4,
+	IS_ERROR = 8,
+	MAY_SHOW = 16,
+	HAS_EFFECT = 32,
+	HAS_INSERTED = 64,
+	IS_OUTDATED = 128
+};
 
 static void put_byte(struct buf *out, unsigned v)
 {
@@ -102,6 +112,7 @@ static void put_client(struct buf *out, const struct work_stmt *st)
 	msg_put_string(out, st->client.label);
 	msg_put_i32(out, st->lock_timeout_ms);
 	put_byte(out, st->intent);
+	msg_put_i32(out, (int32_t)st->schema);
 }
 
 /* The end of a request, unless a released node has sent it. False: the frame is broken. */
@@ -116,6 +127,8 @@ static bool get_client(struct msg_in *m, struct work_stmt *st)
 	str_copy(st->client.label, sizeof(st->client.label), label);
 	st->lock_timeout_ms = msg_get_i32(m);
 	st->intent = (enum tx_intent)(unsigned char)msg_get_byte(m);
+	if (m->len > 0)
+		st->schema = (uint32_t)msg_get_i32(m);
 	return !m->is_bad && st->intent <= TX_INTENT_WRITE && strlen(label) < sizeof(st->client.label);
 }
 
@@ -131,7 +144,7 @@ void work_frame_put_ask(struct buf *out, const struct work_ask *q)
 		put_byte(out, (q->st.returns_rows ? RETURNS_ROWS : 0) | (q->st.is_alone ? IS_ALONE : 0) |
 		                      (q->st.is_ddl ? IS_DDL : 0) | (q->st.is_readonly ? IS_READONLY : 0) |
 		                      (q->st.is_catch_up ? IS_CATCH_UP : 0) | (q->st.is_unmergeable ? IS_UNMERGEABLE : 0) |
-		                      (q->st.last_id != 0 ? HAS_LAST_ID : 0));
+		                      (q->st.last_id != 0 ? HAS_LAST_ID : 0) | (q->st.is_unlogged ? IS_UNLOGGED : 0));
 		msg_put_string(out, q->st.sql);
 		put_names(out, q->st.tables);
 		msg_put_i32(out, (int32_t)q->st.param_count);
@@ -140,7 +153,7 @@ void work_frame_put_ask(struct buf *out, const struct work_ask *q)
 		if (q->st.last_id != 0)
 			msg_put_i64(out, q->st.last_id);
 	}
-	if (q->st.client.pid != 0)
+	if (q->st.client.pid != 0 || q->st.schema != SCHEMA_ANY)
 		put_client(out, &q->st);
 	msg_end(out, start);
 }
@@ -166,6 +179,7 @@ bool work_frame_get_ask(struct msg_in *m, struct work_ask *q, struct dq_value **
 	q->st.is_readonly = (flags & IS_READONLY) != 0;
 	q->st.is_catch_up = (flags & IS_CATCH_UP) != 0;
 	q->st.is_unmergeable = (flags & IS_UNMERGEABLE) != 0;
+	q->st.is_unlogged = (flags & IS_UNLOGGED) != 0;
 	q->st.sql = msg_get_string(m);
 	q->st.tables = get_names(m);
 	q->st.param_count = (uint32_t)msg_get_i32(m);
@@ -218,7 +232,8 @@ void work_frame_put_answer(struct buf *out, uint32_t id, const struct work_resul
 	msg_put_i32(out, (int32_t)id);
 	put_byte(out, (r->is_last ? IS_LAST : 0) | (r->is_lost ? IS_LOST : 0) | (r->can_repeat ? CAN_REPEAT : 0) |
 	                      (r->may_show ? MAY_SHOW : 0) | (r->error != NULL ? IS_ERROR : 0) |
-	                      (r->effect.is_known ? HAS_EFFECT : 0) | (r->effect.has_inserted ? HAS_INSERTED : 0));
+	                      (r->effect.is_known ? HAS_EFFECT : 0) | (r->effect.has_inserted ? HAS_INSERTED : 0) |
+	                      (r->is_outdated ? IS_OUTDATED : 0));
 	if (r->error != NULL) {
 		put_error(out, r->error);
 	} else {
@@ -272,6 +287,7 @@ bool work_frame_get_answer(struct msg_in *m, uint32_t *ret_id, struct work_resul
 	r->is_last = (flags & IS_LAST) != 0;
 	r->is_lost = (flags & IS_LOST) != 0;
 	r->can_repeat = (flags & CAN_REPEAT) != 0;
+	r->is_outdated = (flags & IS_OUTDATED) != 0;
 	r->may_show = (flags & MAY_SHOW) != 0;
 	if ((flags & IS_ERROR) != 0) {
 		get_error(m, e);

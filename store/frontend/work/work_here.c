@@ -78,8 +78,7 @@ static void answer_failure(struct work *w, const struct dq_result *r)
 		           "could not confirm that the result is current because the leader holds no lease: retry shortly");
 		work_answer_error(w, &e, false, true);
 	} else if (!is_broken) {
-		sqlerr_from_code(&e, r->code, r->message);
-		work_answer_error(w, &e, false, false);
+		work_answer_code(w, r);
 	} else if (w->kind == WORK_RUN || (w->kind == WORK_COMMIT && is_unapplied)) {
 		answer_lost(w);
 	} else if (w->kind == WORK_READ || w->kind == WORK_BEGIN || is_unapplied) {
@@ -208,6 +207,8 @@ static struct writer_stmt to_write(const struct work *w)
 	                           .params = w->st.params,
 	                           .param_count = w->st.param_count,
 	                           .tables = w->st.tables,
+	                           .schema = w->st.schema,
+	                           .is_unlogged = w->st.is_unlogged,
 	                           .returns_rows = w->st.returns_rows,
 	                           .is_alone = w->st.is_alone,
 	                           .is_ddl = w->st.is_ddl,
@@ -348,11 +349,13 @@ static void run(struct work *w)
 	switch (w->kind) {
 	case WORK_READ:
 		w->is_accepted = false;
-		if (service_is_request(w))
+		if (service_is_request(w)) {
 			service_start(w);
-		else
-			w->job = reader_run(w->who.db->reader, w->st.sql, w->st.params, w->st.param_count, read_cb, w);
-		if (w->job != NULL && w->who.is_control)
+			break;
+		}
+		w->job = reader_run(w->who.db->reader, w->st.sql, w->st.params, w->st.param_count, read_cb, w);
+		reader_expect_schema(w->job, w->st.schema);
+		if (w->who.is_control)
 			reader_expedite(w->job);
 		break;
 	case WORK_WRITE:

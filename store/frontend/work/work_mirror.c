@@ -5,7 +5,6 @@
 static void ran_cb(void *arg, const struct dq_result *r)
 {
 	struct work *w = arg;
-	struct sqlerr e = SQLERR_INIT;
 	struct work_result out = {.is_last = true,
 	                          .may_show = true,
 	                          .column_count = r->column_count,
@@ -14,17 +13,15 @@ static void ran_cb(void *arg, const struct dq_result *r)
 	                          .values = r->values};
 
 	w->mirror_job = NULL;
-	if (r->code == 0) {
+	if (r->code == 0)
 		work_answer(w, &out);
-		return;
-	}
-	sqlerr_from_code(&e, r->code, r->message);
-	work_answer_error(w, &e, false, false);
+	else
+		work_answer_code(w, r);
 }
 
 static void mirror_start(struct work *w)
 {
-	w->mirror_job = mirror_run(w->who.db->mirror, w->st.sql, w->st.params, w->st.param_count, ran_cb, w);
+	w->mirror_job = mirror_run(w->who.db->mirror, w->st.schema, w->st.sql, w->st.params, w->st.param_count, ran_cb, w);
 }
 
 static void mirror_leave(struct work *w)

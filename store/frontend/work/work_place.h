@@ -68,6 +68,7 @@ struct work *work_of(struct gate_waiter *g);
  * it). w may be gone afterwards. */
 void work_answer(struct work *w, const struct work_result *r);
 void work_answer_error(struct work *w, const struct sqlerr *e, bool is_lost, bool can_repeat);
+void work_answer_code(struct work *w, const struct dq_result *r); /* an error of SQLite */
 
 /* 57014, soon: whatever ran for w has been let go. */
 void work_answer_canceled(struct work *w);

@@ -112,7 +112,7 @@ def test_an_old_snapshot_is_not_read_with_a_new_definition(connect, change):
     assert value(reader, "SELECT x::text FROM price") == "12.75"
     other.execute(change)
     assert value(reader, "SELECT v FROM b") == 0
-    assert value(reader, "SELECT * FROM price") == "40001"
+    assert str(value(reader, "SELECT * FROM price")) == "12.75"
 
 
 def test_a_snapshot_ends_with_its_leader(trio):  # noqa: F811

@@ -5,6 +5,7 @@
 #include "store/db/reader.h"
 #include "store/node/node.h"
 #include "store/shim/interrupt.h"
+#include "store/shim/schema_check.h"
 #include "tests/unit/store/store_fixture.h"
 
 #include <setjmp.h>
@@ -51,7 +52,7 @@ static bool read_quickly(const char *sql, int64_t key, struct dq_result *ret)
 	struct dq_value v = {.type = DQ_INTEGER, .u.i = key};
 
 	kept_rows_done(&rows);
-	if (!quick_run(t.quick, sql, &v, 1, &rows))
+	if (!quick_run(t.quick, SCHEMA_ANY, sql, &v, 1, &rows))
 		return false;
 	kept_rows_show(&rows, ret);
 	return true;

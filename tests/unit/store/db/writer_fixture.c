@@ -20,6 +20,12 @@ uint64_t interrupt_next_id(void)
 	return ++ear.last_id;
 }
 
+void interrupt_put_mark_for(struct buf *sql, uint64_t id, uint32_t schema)
+{
+	(void)schema;
+	interrupt_put_mark(sql, id);
+}
+
 void interrupt_put_mark(struct buf *sql, uint64_t id)
 {
 	buf_printf(sql, "/*%u*/", (unsigned)id);
