@@ -76,6 +76,11 @@ static bool is_slow(const struct quick_history *h, uint32_t hash, int64_t now_ns
 	return false;
 }
 
+bool quick_is_slow(const struct quick *q, const char *sql)
+{
+	return !quick_may_try(&q->history, sql, NULL, 0);
+}
+
 /* Not for ever: the same text may do with other parameters. */
 void quick_note_slow(struct quick_history *h, const char *sql)
 {

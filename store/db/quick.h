@@ -32,7 +32,9 @@ void quick_close(struct quick *q, void (*done_cb)(void *arg), void *arg);
 bool quick_run(struct quick *q, uint32_t schema, const char *sql, const struct dq_value *params, size_t param_count,
                struct kept_rows *ret);
 
-/* The same on a connection that the caller has borrowed. */
+bool quick_is_slow(const struct quick *q, const char *sql); /* it has recently failed here or taken too long */
+
+/* quick_run on a connection that the caller has borrowed. */
 bool quick_read(struct quick_history *h, sqlite3 *db, uint32_t schema, const char *sql, const struct dq_value *params,
                 size_t param_count, struct kept_rows *ret);
 

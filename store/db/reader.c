@@ -53,6 +53,7 @@ struct reader_job {
 	dq_cb cb; /* NULL: abandoned */
 	void *arg;
 	bool is_paused, is_canceled, is_expired, is_urgent, is_command;
+	bool is_long; /* it cannot run on the loop */
 };
 
 struct reader {
@@ -275,8 +276,12 @@ static bool answer_quickly(struct reader *r, struct reader_job *j)
 	struct kept_rows rows = {0};
 	struct dq_result result;
 
-	if (j->snapshot != NULL || !quick_run(r->quick, j->schema, j->sql, j->params, j->param_count, &rows))
+	if (j->snapshot != NULL || j->is_long)
 		return false;
+	if (!quick_run(r->quick, j->schema, j->sql, j->params, j->param_count, &rows)) {
+		j->is_long = quick_is_slow(r->quick, j->sql);
+		return false;
+	}
 	TAILQ_REMOVE(&r->waiting, j, link);
 	kept_rows_show(&rows, &result);
 	j->cb(j->arg, &result);
@@ -408,6 +413,9 @@ static void tick_cb(uv_timer_t *timer)
 	uv_timer_set_repeat(timer, REST_MS);
 	if (!is_needed)
 		uv_timer_stop(timer);
+	/* A short read may have met a lock, or a connection that was still opening. It must not queue behind long ones. */
+	r->fresh = TAILQ_FIRST(&r->waiting);
+	answer_short_ones(r);
 	advance(r);
 }
 

@@ -6,6 +6,7 @@
 #include "store/node/node.h"
 #include "store/shim/interrupt.h"
 #include "store/shim/schema_check.h"
+#include "store/shim/workers.h"
 #include "tests/unit/store/store_fixture.h"
 
 #include <setjmp.h>
@@ -86,6 +87,7 @@ static int setup(void **state)
 	fixture_config(&t.config, "n1", "127.0.0.1", fixture_port(0), t.dir);
 	uv_loop_init(&t.loop);
 	interrupt_install();
+	assert_int_equal(workers_hold(&e), 0); /* as every program does: libuv has only four threads */
 	if (node_start(&t.loop, &t.config, &t.node, &e) != 0 || node_init(t.node, "test", FIXTURE_UUID, "fast", &e) != 0)
 		fail_msg("%s", e.text);
 	t.dq = dq_new(&t.loop, node_local_address(t.node), "config");
@@ -112,6 +114,7 @@ static int teardown(void **state)
 	node_stop(t.node);
 	uv_run(&t.loop, UV_RUN_DEFAULT);
 	assert_int_equal(uv_loop_close(&t.loop), 0);
+	workers_release();
 	fixture_config_done(&t.config);
 	fixture_remove_dir(t.dir);
 	return 0;
@@ -220,6 +223,27 @@ static void endless_reads_do_not_hold_up_short_ones(void **state)
 	}
 }
 
+/* The first read of a new reader finds no connection for short reads yet, and more long ones than can run. */
+static void a_short_read_gets_another_try_while_it_waits(void **state)
+{
+	enum { MORE_THAN_CAN_RUN = 70 };
+	static struct answer endless[MORE_THAN_CAN_RUN];
+	struct reader_job *jobs[MORE_THAN_CAN_RUN];
+	bool is_closed = false;
+
+	(void)state;
+	reader_close(t.reader, set_cb, &is_closed);
+	assert_true(fixture_wait(&t.loop, is_set, &is_closed, 60000));
+	t.reader = reader_new(&t.loop, node_local_address(t.node), "config");
+	for (int i = 0; i < MORE_THAN_CAN_RUN; i++)
+		jobs[i] = reader_run(t.reader,
+		                     "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n) SELECT max(i) FROM n", NULL,
+		                     0, answer_dq_cb, &endless[i]);
+	assert_string_equal(read_one("SELECT name FROM r WHERE id = 1"), "one");
+	for (int i = 0; i < MORE_THAN_CAN_RUN; i++)
+		reader_abandon(jobs[i]);
+}
+
 /* Another connection of dqlite's holds every lock that a read needs. SQLite would try for ten seconds, and the loop with it. */
 static void locks_of_others_are_not_waited_for(void **state)
 {
@@ -271,6 +295,7 @@ int main(void)
 	        cmocka_unit_test_setup_teardown(new_columns_are_seen, setup, teardown),
 	        cmocka_unit_test_setup_teardown(more_statements_than_are_kept, setup, teardown),
 	        cmocka_unit_test_setup_teardown(endless_reads_do_not_hold_up_short_ones, setup, teardown),
+	        cmocka_unit_test_setup_teardown(a_short_read_gets_another_try_while_it_waits, setup, teardown),
 	        cmocka_unit_test_setup_teardown(locks_of_others_are_not_waited_for, setup, teardown),
 	        cmocka_unit_test_setup_teardown(abandoned_before_it_began, setup, teardown),
 	};
