@@ -11,6 +11,7 @@
 #include <strings.h>
 
 #define DATE_STYLE "DateStyle"
+#define LEVELS     "serializable, repeatable read, read committed, read uncommitted"
 
 enum setting_flags {
 	REPORTED = 1,
@@ -19,7 +20,7 @@ enum setting_flags {
 	TIME = 8,      /* a number of ms, or with a unit */
 	SWITCH = 16,   /* on or off */
 	IDENTITY = 32, /* set by the login */
-	LOCAL = 64,    /* lasts until the transaction ends */
+	LOCAL = 64,    /* lasts until the transaction ends; the setting named in default_of() applies otherwise */
 	INTEGER = 128
 };
 
@@ -52,9 +53,9 @@ static const struct {
         {SETTING_DIALECT, "sqlite", 0},
         {SETTING_VERBATIM, "off", SWITCH},
         {"search_path", "public", 0},
-        {"transaction_isolation", "serializable", FIXED},
+        {SETTING_ISOLATION, "serializable", LOCAL},
         {SETTING_READ_ONLY, "off", SWITCH | LOCAL},
-        {"default_transaction_isolation", "serializable", 0},
+        {SETTING_DEFAULT_ISOLATION, "serializable", 0},
         {"password_encryption", "scram-sha-256", FIXED}, /* for psql's \password */
         {"bytea_output", "hex", FIXED},
         {"synchronous_commit", "on", FIXED | SWITCH},
@@ -80,7 +81,8 @@ static const struct {
         {"extra_float_digits", "1, 2, 3"}, /* all mean the shortest exact digits */
         {"client_min_messages",
          "debug5, debug4, debug3, debug2, debug1, debug, log, info, notice, warning, error, fatal, panic"},
-        {"default_transaction_isolation", "serializable, repeatable read, read committed, read uncommitted"},
+        {SETTING_ISOLATION, LEVELS},
+        {SETTING_DEFAULT_ISOLATION, LEVELS},
         {"xmloption", "content, document"},
         {SETTING_READ_CONSISTENCY, "linearizable, stale"},
         {SETTING_DIALECT, "sqlite, postgresql"},
@@ -99,10 +101,16 @@ static size_t find(const char *name)
 	return i;
 }
 
+static size_t default_of(size_t local)
+{
+	return find(strcmp(known[local].name, SETTING_ISOLATION) == 0 ? SETTING_DEFAULT_ISOLATION
+	                                                              : "default_" SETTING_READ_ONLY);
+}
+
 static const char *value_at(const struct settings *s, size_t i)
 {
 	if ((known[i].flags & LOCAL) != 0 && s->values[i] == NULL)
-		i = find("default_" SETTING_READ_ONLY);
+		i = default_of(i);
 	return s->values[i] != NULL ? s->values[i] : s->first[i] != NULL ? s->first[i] : known[i].value;
 }
 
@@ -145,13 +153,6 @@ void settings_begin(struct settings *s)
 bool settings_is_known(const char *name)
 {
 	return find(name) < KNOWN_COUNT;
-}
-
-bool settings_is_set(const struct settings *s, const char *name)
-{
-	size_t i = find(name);
-
-	return s->values[i] != NULL || s->first[i] != NULL;
 }
 
 void settings_set_default(struct settings *s, const char *name, const char *value)
@@ -421,6 +422,26 @@ static void log_change(struct settings *s, size_t index, bool is_local)
 	change->old = copy_or_null(s->values[index]);
 }
 
+static bool is_read_committed(const char *level)
+{
+	return strncmp(level, "read ", 5) == 0;
+}
+
+bool settings_is_read_committed(const struct settings *s)
+{
+	return is_read_committed(settings_get(s, SETTING_ISOLATION));
+}
+
+void settings_set_isolation(struct settings *s, const char *level)
+{
+	size_t i = find(SETTING_ISOLATION);
+	char *copy = mem_strdup(level);
+
+	log_change(s, i, true);
+	free(s->values[i]);
+	s->values[i] = copy;
+}
+
 int settings_change(struct settings *s, const char *name, const char *value, bool is_local, bool *ret_reported,
                     struct sqlerr *e)
 {
@@ -432,6 +453,10 @@ int settings_change(struct settings *s, const char *name, const char *value, boo
 		return ERR_SQL;
 	if ((known[i].flags & IDENTITY) != 0 && value != NULL && strcmp(value, value_at(s, i)) != 0)
 		return sqlerr_set(e, "55P02", "parameter \"%s\" cannot be changed", known[i].name);
+	if (strcmp(known[i].name, SETTING_ISOLATION) == 0 && s->has_read_committed && (kept == NULL || !is_read_committed(kept)))
+		return sqlerr_set(e, "25001", "SET TRANSACTION ISOLATION LEVEL must be called before any query");
+	if (strcmp(known[i].name, SETTING_DEFAULT_ISOLATION) == 0) /* it applies from the next transaction on */
+		settings_set_isolation(s, settings_get(s, SETTING_ISOLATION));
 	log_change(s, i, is_local || (known[i].flags & LOCAL) != 0);
 	return settings_set(s, name, value, ret_reported, e);
 }
@@ -472,6 +497,7 @@ void settings_end_tx(struct settings *s, bool is_committed, struct buf *out)
 {
 	bool is_kept[SETTINGS_MAX] = {false};
 
+	s->has_read_committed = false;
 	if (s->log_len == 0)
 		return;
 	while (is_committed && s->log_len > 0) {

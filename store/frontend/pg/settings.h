@@ -22,6 +22,8 @@
 #define SETTING_DIALECT           "mha.dialect"          /* "sqlite" or "postgresql" */
 #define SETTING_VERBATIM          "mha.verbatim"         /* the sqlite dialect rewrites nothing */
 #define SETTING_READ_ONLY         "transaction_read_only"
+#define SETTING_ISOLATION         "transaction_isolation"
+#define SETTING_DEFAULT_ISOLATION "default_transaction_isolation"
 #define SETTING_TIME_ZONE         "TimeZone"
 #define SETTING_VALUE_TYPES       "mha_value_types" /* it is there: FORMAT_TAGGED is understood */
 #define SETTING_STATEMENT_TIMEOUT "statement_timeout"
@@ -38,6 +40,7 @@ struct settings {
 	char *first[SETTINGS_MAX];   /* as the session began with them: what RESET goes back to */
 	struct settings_change *log; /* of the transaction; at most two per setting and savepoint */
 	size_t log_len, log_mark;    /* log_mark: where the last savepoint stands */
+	bool has_read_committed;     /* the transaction has read outside a snapshot, so its level cannot be raised */
 };
 
 void settings_done(struct settings *s);
@@ -49,9 +52,6 @@ void settings_copy(struct settings *ret, const struct settings *s);
 void settings_begin(struct settings *s);
 
 bool settings_is_known(const char *name);
-
-/* It has a value from the client or from settings_set_default(). name must be known. */
-bool settings_is_set(const struct settings *s, const char *name);
 
 /* What RESET goes back to, unless the session began with a value or has a default already. value must be valid. */
 void settings_set_default(struct settings *s, const char *name, const char *value);
@@ -96,6 +96,10 @@ bool settings_at(const struct settings *s, size_t index, const char **ret_name, 
 /* The access mode of the current transaction; without one of its own, it has the session's default. */
 bool settings_is_readonly(const struct settings *s);
 void settings_set_readonly(struct settings *s, bool is_readonly);
+
+/* The current transaction has asked for READ COMMITTED, or for READ UNCOMMITTED, which means the same. */
+bool settings_is_read_committed(const struct settings *s);
+void settings_set_isolation(struct settings *s, const char *level); /* a valid one, for this transaction */
 
 /* A NoticeResponse, unless client_min_messages hides it. */
 void settings_warn(const struct settings *s, const struct sqlerr *warning, struct buf *out);

@@ -173,7 +173,10 @@ static void tx_done(struct session *s, const struct sqlerr *e)
 {
 	struct command *c = &s->command;
 	enum statement_kind kind = c->in.st->kind;
+	char level[32] = "";
 
+	if (c->chains)
+		str_copy(level, sizeof(level), settings_get(&s->settings, SETTING_ISOLATION));
 	if (e == NULL && kind >= STATEMENT_SAVEPOINT && kind <= STATEMENT_ROLLBACK_TO)
 		note_savepoint(s);
 	if (s->tx == TX_NONE)
@@ -181,6 +184,7 @@ static void tx_done(struct session *s, const struct sqlerr *e)
 	if (e == NULL && c->chains) {
 		s->tx = TX_EXPLICIT;
 		settings_set_readonly(&s->settings, c->was_readonly);
+		settings_set_isolation(&s->settings, level);
 	}
 	command_finish(s, NULL, e);
 }

@@ -10,10 +10,25 @@
 
 #define SYSTEM_DATABASE 1
 
+#define UPDATES(assignments)                                                                                                   \
+	"UPDATE secret_login SET " assignments,                                                                                \
+	        "UPDATE secret_role SET " assignments " WHERE name = ?2 AND (?3 OR (is_superuser = 0 AND mha_right = 0))"
+
+/* In the order of the columns that dialect_load() reads. */
+enum { STORED_DIALECT, STORED_ISOLATION, STORED_ALL };
+static const struct {
+	const char *name, *database_sql, *role_sql;
+} stored[] = {
+        [STORED_DIALECT] = {SETTING_DIALECT, UPDATES("dialect = ?1")},
+        [STORED_ISOLATION] = {SETTING_DEFAULT_ISOLATION, UPDATES("isolation = ?1")},
+        [STORED_ALL] = {"all", UPDATES("dialect = ?1, isolation = ?1")},
+};
+
 /* A statement on the system database; it outlives the call that starts it. */
 struct dialect_query {
 	struct session *s;
-	char role[ROLE_NAME_SIZE], dialect[16];
+	char role[ROLE_NAME_SIZE], value[32];
+	size_t setting; /* in stored[] */
 	struct dq_value params[3];
 	struct work_stmt st;
 };
@@ -23,7 +38,7 @@ static struct dq_value text_param(const char *s)
 	return (struct dq_value){.type = s[0] != '\0' ? DQ_TEXT : DQ_NULL, .u.s = {s, strlen(s)}};
 }
 
-/* Before schema 10 there are no such columns. */
+/* The columns were added by schemas 10 and 12. */
 static bool is_old_schema(const struct sqlerr *e)
 {
 	return strcmp(e->sqlstate, "42703") == 0 || strcmp(e->sqlstate, "42P01") == 0;
@@ -36,7 +51,7 @@ bool dialect_is_postgresql(const struct session *s)
 
 bool dialect_is_known(const struct session *s)
 {
-	return s->db->is_system || s->is_control || settings_is_set(&s->settings, SETTING_DIALECT);
+	return s->db->is_system || s->is_control || s->has_defaults;
 }
 
 /* --- reading --- */
@@ -47,22 +62,25 @@ static void loaded_cb(void *arg, const struct work_result *r)
 	void (*cb)(struct session *, const struct sqlerr *) = s->prepare.dialect_loaded;
 	const struct sqlerr *e = r->error != NULL && !is_old_schema(r->error) ? r->error : NULL;
 
-	if (r->error == NULL && r->row_count > 0 && r->values[0].type == DQ_TEXT)
-		settings_set_default(&s->settings, SETTING_DIALECT, r->values[0].u.s.data);
+	for (size_t i = 0; r->error == NULL && r->row_count > 0 && i < r->column_count && i < STORED_ALL; i++)
+		if (r->values[i].type == DQ_TEXT)
+			settings_set_default(&s->settings, stored[i].name, r->values[i].u.s.data);
 	if (!r->is_last)
 		return;
-	if (e == NULL)
-		settings_set_default(&s->settings, SETTING_DIALECT, "sqlite");
+	s->has_defaults = e == NULL;
 	s->op.work = NULL;
 	s->prepare.dialect_loaded = NULL;
 	cb(s, e);
 }
 
+/* The outer query supplies the column that a store lacks until all its nodes are upgraded. */
 void dialect_load(struct session *s, void (*cb)(struct session *s, const struct sqlerr *e))
 {
 	struct work_for who = exec_who(s);
 	struct work_stmt st = {.sql = "SELECT coalesce((SELECT dialect FROM secret_role WHERE name = ?1),"
-	                              " (SELECT dialect FROM secret_login))",
+	                              " (SELECT dialect FROM secret_login)),"
+	                              " coalesce((SELECT isolation FROM secret_role WHERE name = ?1),"
+	                              " (SELECT isolation FROM secret_login)) FROM (SELECT NULL AS isolation)",
 	                       .params = &s->prepare.user,
 	                       .param_count = 1,
 	                       .returns_rows = true,
@@ -104,7 +122,7 @@ static int read_target(struct words *w, struct dialect_query *q, struct sqlerr *
 	return words_eat(w, "IN DATABASE") ? read_database(w, e) : ERR_OK;
 }
 
-/* SET mha.dialect {TO | =} {value | DEFAULT}, RESET {mha.dialect | ALL} */
+/* SET name {TO | =} {value | DEFAULT}, RESET {name | ALL} */
 static int read_change(struct words *w, struct dialect_query *q, struct sqlerr *e)
 {
 	bool is_reset = words_eat(w, "RESET"), is_reported;
@@ -114,8 +132,11 @@ static int read_change(struct words *w, struct dialect_query *q, struct sqlerr *
 
 	if (is_reset || words_eat(w, "SET"))
 		words_read_setting(w, name, sizeof(name));
-	if (strcasecmp(name, SETTING_DIALECT) != 0 && !(is_reset && strcasecmp(name, "all") == 0)) {
-		sqlerr_set(e, "0A000", "%s supports only SET and RESET of " SETTING_DIALECT, q->s->op.in.st->tag);
+	while (q->setting < STORED_ALL && strcasecmp(name, stored[q->setting].name) != 0)
+		q->setting++;
+	if (q->setting == STORED_ALL && !(is_reset && strcasecmp(name, "all") == 0)) {
+		sqlerr_set(e, "0A000", "%s supports only SET and RESET of " SETTING_DIALECT " and " SETTING_DEFAULT_ISOLATION,
+		           q->s->op.in.st->tag);
 		sqlerr_hint(e, "Set other parameters in the session, or with options=-c in the connection string.");
 		return ERR_SQL;
 	}
@@ -127,10 +148,9 @@ static int read_change(struct words *w, struct dialect_query *q, struct sqlerr *
 		words_next(w);
 	}
 	if (w->t.kind != TOKEN_END)
-		return sqlerr_set(e, "42601",
-		                  "syntax error: expected SET " SETTING_DIALECT " = value or RESET " SETTING_DIALECT);
-	if (!is_reset && (rc = settings_set(&checked, SETTING_DIALECT, value, &is_reported, e)) == ERR_OK)
-		str_copy(q->dialect, sizeof(q->dialect), settings_get(&checked, SETTING_DIALECT));
+		return sqlerr_set(e, "42601", "syntax error: expected SET %s = value or RESET %s", name, name);
+	if (!is_reset && (rc = settings_set(&checked, name, value, &is_reported, e)) == ERR_OK)
+		str_copy(q->value, sizeof(q->value), settings_get(&checked, name));
 	settings_done(&checked);
 	return rc;
 }
@@ -146,7 +166,7 @@ static void written(struct dialect_query *q, const struct work_result *r)
 	if (r->error == NULL)
 		sqlerr_set(&e, "42704", "role \"%s\" does not exist, or only a superuser can change it", q->role);
 	else if (is_old_schema(r->error))
-		sqlerr_set(&e, "55000", "a default dialect cannot be stored until all nodes are upgraded");
+		sqlerr_set(&e, "55000", "this default cannot be stored until all nodes are upgraded");
 	else
 		e = *r->error;
 	exec_finish(q->s, &e);
@@ -192,12 +212,11 @@ void dialect_alter(struct session *s)
 		exec_finish(s, &e);
 		return;
 	}
-	q->params[0] = text_param(q->dialect);
+	q->params[0] = text_param(q->value);
 	q->params[1] = text_param(q->role);
-	q->st = (struct work_stmt){.sql = "UPDATE secret_login SET dialect = ?1", .params = q->params, .param_count = 1};
+	q->st = (struct work_stmt){.sql = stored[q->setting].database_sql, .params = q->params, .param_count = 1};
 	if (q->role[0] != '\0') {
-		q->st.sql =
-		        "UPDATE secret_role SET dialect = ?1 WHERE name = ?2 AND (?3 OR (is_superuser = 0 AND mha_right = 0))";
+		q->st.sql = stored[q->setting].role_sql;
 		q->st.param_count = 3;
 	}
 	s->refs++;

@@ -35,9 +35,16 @@ struct work_for exec_who(const struct session *s)
 	return who;
 }
 
+/* Until it writes or locks, each query of a READ COMMITTED transaction runs as it would outside one. From then on the
+ * transaction holds the slot, so there are no other commits to see. */
+static bool reads_committed(const struct session *s)
+{
+	return s->tx != TX_NONE && !s->tx_has_written && !s->tx_is_immediate && settings_is_read_committed(&s->settings);
+}
+
 bool exec_reads_snapshot(const struct session *s)
 {
-	return s->has_slot && !s->tx_has_written;
+	return s->has_slot && !s->tx_has_written && !reads_committed(s);
 }
 
 /* --- the end of an operation --- */
@@ -272,6 +279,12 @@ static void read_start(struct session *s)
 	s->op.work = work_read(&who, &stmt, read_cb, s);
 }
 
+static void read_committed(struct session *s)
+{
+	s->settings.has_read_committed = true;
+	read_start(s);
+}
+
 /* --- beginning a transaction --- */
 
 /* Only a write may keep the control process from the system database. */
@@ -281,7 +294,7 @@ static enum tx_intent intent_of(const struct session *s)
 
 	if (statement_writes_or_locks(s->op.in.st))
 		return TX_INTENT_WRITE;
-	if (!may_write || settings_is_readonly(&s->settings))
+	if (!may_write || settings_is_readonly(&s->settings) || reads_committed(s))
 		return TX_INTENT_READ;
 	if (s->tx_is_immediate)
 		return TX_INTENT_WRITE;
@@ -637,6 +650,8 @@ static void start_sql(struct session *s)
 		vacuum_start(s);
 	else if (!writes && is_stale(s) && !s->has_slot)
 		read_start(s);
+	else if (!statement_writes_or_locks(st) && statement_returns_rows(st) && reads_committed(s))
+		read_committed(s);
 	else if (s->tx == TX_EXPLICIT || (s->tx == TX_IMPLICIT && (s->has_slot || writes)))
 		exec_in_tx(s);
 	else if (writes && may_lack_form(&s->op))

@@ -94,12 +94,13 @@ static void read_text(struct session *s, const struct sqlerr *e)
 	}
 }
 
-static bool shows_dialect(const struct prepare *p)
+static bool shows_default(const struct prepare *p)
 {
 	char name[64];
 
 	words_shown_name(p->text, name, sizeof(name));
-	return strcasecmp(name, SETTING_DIALECT) == 0;
+	return strcasecmp(name, SETTING_DIALECT) == 0 || strcasecmp(name, SETTING_ISOLATION) == 0 ||
+	       strcasecmp(name, SETTING_DEFAULT_ISOLATION) == 0;
 }
 
 static void start(struct session *s, const struct sqlerr *failure)
@@ -119,7 +120,7 @@ static void start(struct session *s, const struct sqlerr *failure)
 	} else if (needs_schema && exec_has_lost_tx(s)) {
 		exec_lose_tx(s, &e);
 		cb(s, NULL, &e);
-	} else if (!dialect_is_known(s) && (needs_schema || (kind == STATEMENT_SHOW && shows_dialect(&s->prepare)))) {
+	} else if (!dialect_is_known(s) && (needs_schema || (kind == STATEMENT_SHOW && shows_default(&s->prepare)))) {
 		dialect_load(s, start);
 	} else if (s->prepare.is_fresh) {
 		schema_load(s, read_text);

@@ -72,6 +72,7 @@ struct session {
 	int32_t pid, secret;
 	int64_t owner_id; /* unique in the cluster: service.h */
 	struct settings settings;
+	bool has_defaults; /* those of its role and database have been read */
 
 	struct buf in; /* in_at..len: not yet handled */
 	size_t in_at;

@@ -111,12 +111,15 @@ static int set_value(struct session *s, const char *name, const char *value, boo
 static void set_transaction(struct session *s, struct words *c, bool is_default)
 {
 	const char *name = is_default ? "default_" SETTING_READ_ONLY : SETTING_READ_ONLY;
+	const char *level = words_find_isolation(*c);
 	struct sqlerr e = SQLERR_INIT;
 	bool is_readonly;
 	int rc = ERR_OK;
 
 	if (words_find_access_mode(*c, &is_readonly))
 		rc = set_value(s, name, is_readonly ? "on" : "off", false, &e);
+	if (rc == ERR_OK && level != NULL)
+		rc = set_value(s, is_default ? SETTING_DEFAULT_ISOLATION : SETTING_ISOLATION, level, false, &e);
 	finish(s, rc, &e);
 }
 

@@ -91,8 +91,14 @@ void exec_end_tx(struct session *s, bool is_commit, void (*ended)(struct session
 static void begin(struct session *s)
 {
 	struct token mode = words_start(s->op.in.st->sql, 1).t;
-	bool is_readonly;
+	const char *level = words_find_isolation(words_start(s->op.in.st->sql, 1));
+	struct sqlerr e = SQLERR_INIT;
+	bool is_readonly, is_reported;
 
+	if (level != NULL && settings_change(&s->settings, SETTING_ISOLATION, level, true, &is_reported, &e) != ERR_OK) {
+		exec_finish(s, &e);
+		return;
+	}
 	if (s->tx == TX_EXPLICIT)
 		warn(s, "25001", "there is already a transaction in progress");
 	s->tx = TX_EXPLICIT;

@@ -151,3 +151,17 @@ bool words_find_access_mode(struct words w, bool *ret_is_readonly)
 	}
 	return is_found;
 }
+
+const char *words_find_isolation(struct words w)
+{
+	static const char *const levels[] = {"serializable", "repeatable read", "read committed", "read uncommitted"};
+	const char *found = NULL;
+
+	while (words_seek(&w, "LEVEL")) {
+		words_next(&w);
+		for (size_t i = 0; i < sizeof(levels) / sizeof(levels[0]); i++)
+			if (words_eat(&w, levels[i]))
+				found = levels[i];
+	}
+	return found;
+}

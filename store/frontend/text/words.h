@@ -41,7 +41,10 @@ bool words_is_admin_show(const char *sql, char *dst, size_t cap);
 /* Does cluster.h answer a SHOW of this name? */
 bool words_is_cluster_show(const char *name);
 
-/* The last READ ONLY or READ WRITE. The other modes ask for no more than serializable transactions give. */
+/* The last READ ONLY or READ WRITE. */
 bool words_find_access_mode(struct words w, bool *ret_is_readonly);
+
+/* The last ISOLATION LEVEL, in lower case; static. NULL: there is none. */
+const char *words_find_isolation(struct words w);
 
 #endif

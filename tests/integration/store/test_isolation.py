@@ -124,6 +124,61 @@ def test_a_snapshot_ends_with_its_leader(trio):  # noqa: F811
         assert value(c, "SELECT count(*) FROM sqlite_schema") == "40001"
 
 
+# --- READ COMMITTED ---
+
+READ_COMMITTED = "BEGIN ISOLATION LEVEL READ COMMITTED"
+
+
+@pytest.mark.parametrize("begin", [
+    [READ_COMMITTED], [READ_COMMITTED, "SAVEPOINT s"], [READ_COMMITTED, "COMMIT AND CHAIN"], ["BEGIN", "SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED"],
+    ["SET SESSION CHARACTERISTICS AS TRANSACTION ISOLATION LEVEL READ COMMITTED", "BEGIN"], ["SET default_transaction_isolation = 'read committed'", "BEGIN"]])
+def test_read_committed_sees_each_commit_and_its_own_writes(connect, begin):
+    c = connect(*begin, "SELECT * FROM a")
+    other = connect("BEGIN", "UPDATE a SET v = 1", "ALTER TABLE a ADD w INTEGER")
+    assert value(c, "SELECT v FROM a") == 0
+    other.execute("COMMIT")
+    assert c.execute("SELECT * FROM a").fetchall() == [(1, 1, None)]
+    c.execute("UPDATE a SET v = v + 1")
+    assert (value(c, MEDIUM), value(other, "SELECT v FROM a")) == (5002, 1)
+    c.execute("ROLLBACK")
+    assert value(c, "SELECT v FROM a") == 1
+
+
+@pytest.mark.parametrize("begin", [[READ_COMMITTED, "COMMIT", "BEGIN"], ["BEGIN", "SET default_transaction_isolation = 'read committed'"],
+                                   ["SET default_transaction_isolation = 'read committed'", "BEGIN ISOLATION LEVEL REPEATABLE READ"]])
+def test_other_transactions_keep_their_snapshot(connect, begin):
+    c = connect(*begin, "SELECT v FROM a")
+    connect("UPDATE a SET v = 1")
+    assert value(c, "SELECT v FROM a") == 0
+
+
+def test_the_level_cannot_be_raised_after_a_query(connect):
+    assert value(connect(READ_COMMITTED, "SELECT v FROM a"), "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE") == "25001"
+
+
+def test_read_committed_goes_on_after_a_write_that_timed_out(connect):
+    other = connect(READ_COMMITTED, "SELECT v FROM a FOR UPDATE")
+    c = connect(READ_COMMITTED, "SET lock_timeout = 50", "SAVEPOINT s")
+    assert value(c, "UPDATE a SET v = 2") == "55P03"
+    other.execute("UPDATE a SET v = 1; COMMIT")
+    assert [value(c, sql) for sql in ("ROLLBACK TO s", "SELECT v FROM a")] == [None, 1]
+
+
+def test_a_database_and_a_role_have_a_default_level(connect, node):  # noqa: F811
+    node.do("CREATE ROLE app LOGIN PASSWORD 'a long enough password'")
+    try:
+        node.do("ALTER DATABASE config SET default_transaction_isolation = 'read committed'")
+        c = connect("BEGIN", "SELECT v FROM a")
+        connect("UPDATE a SET v = 1")
+        assert value(c, "SELECT v FROM a") == 1
+        node.do("ALTER ROLE app SET default_transaction_isolation = 'repeatable read'")
+        assert value(connect(), "SHOW transaction_isolation") == "repeatable read"
+    finally:
+        node.do("ALTER DATABASE config RESET ALL")
+        node.do("DROP ROLE app")
+    assert value(connect(), "SHOW transaction_isolation") == "serializable"
+
+
 # --- short writes, which run on the event loop ---
 
 
