@@ -15,7 +15,14 @@
 #include <string.h>
 #include <strings.h>
 
-#define TICK_MS 10 /* while a transaction holds the slot without having written */
+#define TICK_MS      10 /* while a transaction holds the slot without having written */
+#define WAIT_TICK_MS 50 /* while an undeclared one waits for it */
+
+/* The total time for which undeclared transactions have held the slot. */
+struct slot_times {
+	int64_t wasted_ms; /* by those that only read */
+	int64_t used_ms;   /* by those that went on to write */
+};
 
 struct tx_source {
 	uv_loop_t *loop;
@@ -23,6 +30,7 @@ struct tx_source {
 	struct reader *reader;
 	struct quick_history quick;
 	struct yield_history yields;
+	struct slot_times times;
 };
 
 enum tx_state {
@@ -52,7 +60,8 @@ struct tx {
 	const struct read_entry *repeated;
 	bool may_differ; /* the data, from what it has read */
 	uint32_t shape;
-	int64_t held_since_ms, idle_since_ms;
+	int64_t asked_ms, held_since_ms, idle_since_ms; /* held_since_ms 0: not, or no longer, its first turn */
+	struct slot_times times;                        /* of the source, at asked_ms */
 	uv_timer_t timer;
 
 	/* the request */
@@ -100,6 +109,11 @@ static void drop_slot(struct tx *t)
 {
 	struct writer_unit *unit = t->unit;
 
+	if (t->held_since_ms != 0 && t->state == STATE_UNDECIDED)
+		t->source->times.wasted_ms += clock_now_ms() - t->held_since_ms;
+	else if (t->held_since_ms != 0)
+		t->source->times.used_ms += clock_now_ms() - t->held_since_ms;
+	t->held_since_ms = 0;
 	t->unit = NULL;
 	if (unit != NULL)
 		writer_abandon(unit);
@@ -230,6 +244,7 @@ static struct yield_holder as_holder(const struct tx *t, int64_t now_ms)
 	return (struct yield_holder){.shape = t->shape,
 	                             .held_ms = now_ms - t->held_since_ms,
 	                             .idle_ms = t->cb == NULL ? now_ms - t->idle_since_ms : 0,
+	                             .wasted_ms = t->source->times.wasted_ms - t->times.wasted_ms,
 	                             .waited_ms = writer_waited_ms(t->source->writer)};
 }
 
@@ -486,6 +501,28 @@ static void take_request(struct tx *t, dq_cb cb, void *arg)
 	t->is_canceled = false;
 }
 
+/* What the transaction sees begins here. */
+static void note_start(struct tx *t)
+{
+	buf_clear(&t->redefined.tables);
+	t->schema_changes = writer_schema_changes(t->source->writer);
+	t->commit_attempts = writer_commit_attempts(t->source->writer);
+}
+
+/* The short turns of transactions that read and then wrote do not count, because these queue to avoid conflicts. */
+static void waited_cb(uv_timer_t *timer)
+{
+	struct tx *t = timer->data;
+	int64_t waited_ms = clock_now_ms() - t->asked_ms - (t->source->times.used_ms - t->times.used_ms);
+
+	if (!tx_is_waiting(t) || (waited_ms < YIELD_LIMIT_MS && writer_held_ms(t->source->writer) < YIELD_LIMIT_MS))
+		return;
+	drop_slot(t);
+	t->intent = TX_INTENT_READ;
+	note_start(t);
+	pin(t);
+}
+
 static void begun_cb(void *arg, const struct dq_result *r)
 {
 	struct tx *t = arg;
@@ -496,10 +533,8 @@ static void begun_cb(void *arg, const struct dq_result *r)
 		set_state(t, STATE_WRITING);
 	} else {
 		set_state(t, STATE_UNDECIDED);
-		t->held_since_ms = clock_now_ms();
-		buf_clear(&t->redefined.tables);
-		t->schema_changes = writer_schema_changes(t->source->writer);
-		t->commit_attempts = writer_commit_attempts(t->source->writer);
+		t->held_since_ms = clock_now_ms() - writer_held_ms(t->source->writer);
+		note_start(t);
 		uv_timer_start(&t->timer, tick_cb, TICK_MS, TICK_MS);
 	}
 	answer(t, r);
@@ -512,13 +547,17 @@ struct tx *tx_begin(struct tx_source *source, enum tx_intent intent, const struc
 	t->source = source;
 	t->intent = intent;
 	t->client = *client;
-	t->schema_changes = writer_schema_changes(source->writer);
+	t->asked_ms = clock_now_ms();
+	t->times = source->times;
 	writer_redefinitions_init(source->writer, &t->redefined);
+	note_start(t);
 	uv_timer_init(source->loop, &t->timer);
 	uv_idle_init(source->loop, &t->soon);
 	t->timer.data = t->soon.data = t;
 	t->handles_open = 2;
 	take_request(t, cb, arg);
+	if (intent == TX_INTENT_UNKNOWN)
+		uv_timer_start(&t->timer, waited_cb, WAIT_TICK_MS, WAIT_TICK_MS);
 	if (intent == TX_INTENT_READ)
 		pin(t);
 	else

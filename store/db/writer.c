@@ -265,6 +265,7 @@ void writer_advance(struct writer *w)
 
 	if (w->state != WRITER_IDLE || w->is_delivering || w->is_closing || u == NULL)
 		return;
+	w->taken_ms = clock_now_ms();
 	if (w->log.state == WRITER_LOG_UNKNOWN) {
 		learn(w);
 	} else if (u->is_tx) {
@@ -316,6 +317,11 @@ int64_t writer_waited_ms(const struct writer *w)
 	if (TAILQ_EMPTY(&w->waiting))
 		return 0;
 	return (clock_now_ns() - TAILQ_FIRST(&w->waiting)->queued_ns) / CLOCK_NS_PER_MS + 1;
+}
+
+int64_t writer_held_ms(const struct writer *w)
+{
+	return w->state == WRITER_IDLE ? 0 : clock_now_ms() - w->taken_ms;
 }
 
 const struct writer_client *writer_holder(const struct writer *w)

@@ -66,6 +66,9 @@ bool writer_is_wanted(const struct writer *w);
 /* How long the head of the queue has been waiting, rounded up; 0: the queue is empty. */
 int64_t writer_waited_ms(const struct writer *w);
 
+/* How long the slot has been with its holder; 0: it is free. */
+int64_t writer_held_ms(const struct writer *w);
+
 /* The client that has the slot; of a group, the one whose statement runs. NULL: there is none. */
 const struct writer_client *writer_holder(const struct writer *w);
 void writer_list_waiting(const struct writer *w, void (*cb)(void *arg, int32_t pid, int32_t blocker), void *arg);

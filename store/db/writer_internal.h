@@ -34,6 +34,7 @@ struct writer {
 	struct unit_list waiting;
 	struct unit_list group; /* taken out of waiting, being run */
 	unsigned group_count;
+	int64_t taken_ms;            /* the slot */
 	int64_t begun_ns;            /* the group, or the COMMIT of a transaction */
 	struct writer_unit *current; /* of the group */
 	unsigned plain_groups;       /* this many are not merged: the last one that was had to start over */

@@ -3,7 +3,7 @@
 #include <stddef.h>
 
 #define IDLE_MS     500
-#define BLOCKING_MS 2000
+#define STREAK_MS   4000
 #define BRIEF_MS    25 /* no more than a slow commit takes */
 #define STREAK_MAX  5
 #define SHAPE_BYTES 4096
@@ -34,17 +34,26 @@ static int64_t blocking_ms(const struct yield_holder *holder)
 	return holder->waited_ms < holder->held_ms ? holder->waited_ms : holder->held_ms;
 }
 
-/* Each transaction of a streak gets half the time of the one before, so many cost about as much as two. */
+/* A query that has preceded a write gets more time to show that it usually does not. */
+static bool is_wasteful(const struct yield_query *query)
+{
+	return query->wasted_ms >= (query->has_written ? 4 * IDLE_MS : IDLE_MS);
+}
+
+/* Whoever waits now came after the holder, and so has lost no more time to other readers than the holder has. The holder gets
+ * a share of the rest. Each transaction of a streak gets half the time of the one before, so many cost about as much as two. */
 bool yield_is_due(const struct yield_history *h, const struct yield_holder *holder, int64_t now_ms)
 {
 	struct yield_query query = look_up(h, holder->shape);
-	unsigned halvings = 0;
+	int64_t share_ms = (YIELD_LIMIT_MS - holder->wasted_ms) * IDLE_MS / YIELD_LIMIT_MS;
 
-	if (!query.has_written && query.wasted_ms >= IDLE_MS && holder->waited_ms >= BRIEF_MS)
+	if (holder->waited_ms == 0)
+		return holder->idle_ms >= IDLE_MS;
+	if (is_wasteful(&query) && holder->waited_ms >= BRIEF_MS)
 		return true;
-	if (!query.has_written && holder->waited_ms > 0 && now_ms < h->streak_until_ms)
-		halvings = h->streak;
-	return holder->idle_ms >= IDLE_MS >> halvings || blocking_ms(holder) >= BLOCKING_MS >> halvings;
+	if (!query.has_written && now_ms < h->streak_until_ms && share_ms > IDLE_MS >> h->streak)
+		share_ms = IDLE_MS >> h->streak;
+	return holder->idle_ms >= share_ms || blocking_ms(holder) >= share_ms;
 }
 
 void yield_note_write(struct yield_history *h, uint32_t shape)
@@ -58,7 +67,7 @@ static bool add_waste(struct yield_history *h, uint32_t shape, int64_t ms)
 {
 	struct yield_query query = look_up(h, shape);
 
-	if (query.has_written || query.wasted_ms >= IDLE_MS)
+	if (is_wasteful(&query))
 		return false;
 	query.wasted_ms = (uint16_t)(query.wasted_ms + (ms < IDLE_MS ? ms : IDLE_MS));
 	h->queries[shape % YIELD_QUERIES] = query;
@@ -73,7 +82,7 @@ void yield_note_yield(struct yield_history *h, const struct yield_holder *holder
 		h->streak = 0;
 	if (h->streak < STREAK_MAX)
 		h->streak++;
-	h->streak_until_ms = now_ms + (2 * BLOCKING_MS >> h->streak);
+	h->streak_until_ms = now_ms + (STREAK_MS >> h->streak);
 }
 
 void yield_note_end(struct yield_history *h, const struct yield_holder *holder)

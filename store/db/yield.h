@@ -9,11 +9,14 @@
 
 #define YIELD_QUERIES 1024
 
+/* All readers together delay a writer by no more than this, and a reader waits no longer for the slot. */
+#define YIELD_LIMIT_MS 700
+
 /* Zero-initialized knows nothing. */
 struct yield_history {
 	struct yield_query {
 		uint32_t shape;
-		uint16_t wasted_ms; /* for which its transactions held the slot without writing */
+		uint16_t wasted_ms; /* for which its transactions have held the slot since one of them wrote */
 		bool has_written;
 	} queries[YIELD_QUERIES];
 	unsigned streak; /* transactions that have just had to yield, one after the other */
@@ -25,6 +28,7 @@ struct yield_holder {
 	int64_t held_ms;   /* how long it has had the slot */
 	int64_t idle_ms;   /* how long it has been waiting for its client */
 	int64_t waited_ms; /* how long the head of the queue has been waiting; 0: the queue is empty */
+	int64_t wasted_ms; /* how long other readers had the slot while this one waited for it */
 };
 
 /* A hash that ignores literals; never 0. */

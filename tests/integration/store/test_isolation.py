@@ -52,6 +52,24 @@ def test_a_read_only_transaction_does_not_wait_for_a_writer(connect):
     assert value(connect("BEGIN READ ONLY"), MEDIUM) == 5000
 
 
+@pytest.mark.parametrize("table, expected", [("a", "40001"), ("b", None)])
+def test_a_plain_transaction_reads_beside_a_writer_that_stays(connect, table, expected):
+    writer, reader = connect("BEGIN", "UPDATE a SET v = 1"), connect("BEGIN")
+    assert value(reader, f"SELECT v FROM {table}") == 0
+    writer.execute("COMMIT")
+    assert value(reader, "UPDATE b SET v = 2") == expected
+
+
+def test_idle_readers_share_one_limit(connect):
+    """Each query has preceded a write. With half a second for each, the writer would exceed its timeout."""
+    queries = [f"BEGIN; SELECT v AS c_{a}{b} FROM a" for a, b in itertools.product("abcdefghij", repeat=2)]
+    readers = [connect(sql + "; UPDATE a SET v = v; COMMIT") for sql in queries]
+    for c, sql in zip(readers, queries):
+        start(c, sql)
+    connect("SET lock_timeout = '20s'", "UPDATE b SET v = 1")
+    assert {outcome(c) for c in readers} == {"ok"}
+
+
 def test_a_polling_transaction_lets_a_writer_pass(connect):
     reader = connect("BEGIN", "SELECT v AS polled FROM a")
     writer = start(connect(), "UPDATE a SET v = 1")
@@ -130,8 +148,10 @@ READ_COMMITTED = "BEGIN ISOLATION LEVEL READ COMMITTED"
 
 
 @pytest.mark.parametrize("begin", [
-    [READ_COMMITTED], [READ_COMMITTED, "SAVEPOINT s"], [READ_COMMITTED, "COMMIT AND CHAIN"], ["BEGIN", "SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED"],
-    ["SET SESSION CHARACTERISTICS AS TRANSACTION ISOLATION LEVEL READ COMMITTED", "BEGIN"], ["SET default_transaction_isolation = 'read committed'", "BEGIN"]])
+    [READ_COMMITTED], [READ_COMMITTED, "SAVEPOINT s"], [READ_COMMITTED, "COMMIT AND CHAIN"],
+    ["BEGIN", "SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED"],
+    ["SET SESSION CHARACTERISTICS AS TRANSACTION ISOLATION LEVEL READ COMMITTED", "BEGIN"],
+    ["SET default_transaction_isolation = 'read committed'", "BEGIN"]])
 def test_read_committed_sees_each_commit_and_its_own_writes(connect, begin):
     c = connect(*begin, "SELECT * FROM a")
     other = connect("BEGIN", "UPDATE a SET v = 1", "ALTER TABLE a ADD w INTEGER")

@@ -21,7 +21,8 @@ def connect(trio, request):  # noqa: F811
     with contextlib.ExitStack() as stack:
         def session(*statements):
             n = trio[request.param == "follower"]
-            c = stack.enter_context(contextlib.closing(n.pg3(options="-c statement_timeout=50s -c mha.dialect=postgresql", prepare_threshold=None)))
+            c = n.pg3(options="-c statement_timeout=50s -c mha.dialect=postgresql", prepare_threshold=None)
+            stack.callback(c.close)
             for statement in statements:
                 c.execute(statement)
             return c
