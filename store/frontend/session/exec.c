@@ -573,6 +573,7 @@ void exec_in_tx(struct session *s)
 	struct sqlerr e = SQLERR_INIT;
 
 	limit_wait(s);
+	session_watch_client(s);
 	if (exec_has_lost_tx(s)) {
 		exec_lose_tx(s, &e);
 		exec_finish(s, &e);

@@ -4,12 +4,12 @@
 #include "store/dq/stats.h"
 #include "store/frontend/pg/messages.h"
 #include "store/frontend/session/copy.h"
+#include "store/frontend/session/keepalive.h"
 #include "store/frontend/session/login.h"
 #include "store/frontend/session/notify.h"
 #include "store/frontend/session/sql_tls.h"
 #include "store/frontend/session/startup.h"
 
-#include <netinet/tcp.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -17,7 +17,6 @@
 
 #define STARTUP_MS     60000 /* as PostgreSQL's authentication_timeout */
 #define ENDING_MS      2000
-#define TCP_TIMEOUT_MS 30000
 #define READ_BYTES     8192
 #define BACKLOG_BYTES  (1024 * 1024) /* no more is read while the session is busy */
 #define STRANGER_BYTES 16384         /* nor this much from somebody who has not logged in */
@@ -40,6 +39,24 @@ void session_timer_start(struct session *s, int64_t ms, void (*cb)(struct sessio
 void session_timer_stop(struct session *s)
 {
 	uv_timer_stop(&s->timer);
+}
+
+static void probe_cb(uv_timer_t *timer)
+{
+	struct session *s = timer->data;
+	bool can_block = s->tx_work != NULL && (s->tx_has_written || !s->has_slot);
+
+	keepalive_set(&s->io.tcp, can_block);
+	if (!can_block)
+		uv_timer_stop(timer);
+	else if (keepalive_has_failed(&s->io.tcp))
+		session_close(s);
+}
+
+void session_watch_client(struct session *s)
+{
+	if (!s->is_unix && !uv_is_active((uv_handle_t *)&s->probe))
+		uv_timer_start(&s->probe, probe_cb, KEEPALIVE_TICK_MS, KEEPALIVE_TICK_MS);
 }
 
 /* --- the end --- */
@@ -102,6 +119,7 @@ void session_close(struct session *s)
 	uv_close(&s->io.handle, closed_cb);
 	uv_close((uv_handle_t *)&s->timer, closed_cb);
 	uv_close((uv_handle_t *)&s->limit, closed_cb);
+	uv_close((uv_handle_t *)&s->probe, closed_cb);
 }
 
 void session_end(struct session *s, const struct sqlerr *e)
@@ -388,13 +406,8 @@ static void startup_late_cb(struct session *s)
 
 static void setup_tcp(struct session *s)
 {
-	unsigned timeout_ms = TCP_TIMEOUT_MS;
-	int fd;
-
 	uv_tcp_nodelay(&s->io.tcp, 1);
-	uv_tcp_keepalive(&s->io.tcp, 1, 30);
-	if (uv_fileno(&s->io.handle, &fd) == 0)
-		(void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout_ms, sizeof(timeout_ms));
+	keepalive_set(&s->io.tcp, false);
 }
 
 /* Who is on the other end of a unix socket: root and the own user are administrators. */
@@ -423,9 +436,10 @@ static struct session *session_new(struct frontend *f, bool is_unix)
 		uv_tcp_init(f->loop, &s->io.tcp);
 	uv_timer_init(f->loop, &s->timer);
 	uv_timer_init(f->loop, &s->limit);
+	uv_timer_init(f->loop, &s->probe);
 	s->io.handle.data = s;
-	s->timer.data = s->limit.data = s;
-	s->handles_open = 3;
+	s->timer.data = s->limit.data = s->probe.data = s;
+	s->handles_open = 4;
 	random_fill(random, sizeof(random));
 	s->pid = (int32_t)(random[0] & 0x7fffffff);
 	s->secret = (int32_t)random[1];

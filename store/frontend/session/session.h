@@ -54,6 +54,7 @@ struct session {
 	uv_timer_t timer; /* startup, idle in transaction, NOWAIT, last bytes: never two at once */
 	void (*timer_cb)(struct session *s);
 	uv_timer_t limit;        /* statement_timeout: runs beside what the statement waits for */
+	uv_timer_t probe;        /* while it can block other sessions */
 	const char *cancel_text; /* why the statement that runs was told to stop; NULL: it was not */
 	unsigned handles_open;
 	unsigned refs; /* requests to admin that cannot be called back */
@@ -127,6 +128,9 @@ void session_read(struct session *s, bool is_wanted);
 
 /* Close without a word: rolls back, forgets, frees in the end. */
 void session_close(struct session *s);
+
+/* The session asks for the write slot: it is closed within seconds if its client's host dies. */
+void session_watch_client(struct session *s);
 
 /* One timer: replaces what ran before. */
 void session_timer_start(struct session *s, int64_t ms, void (*cb)(struct session *s));
