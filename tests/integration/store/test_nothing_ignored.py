@@ -1,6 +1,7 @@
 """Every word of a statement and every setting is honored or refused. A real PostgreSQL is the reference."""
 import subprocess
 
+import psycopg
 import pytest
 from sqlfixtures import node, node_survives  # noqa: F401
 from sqlreference import answer, reference  # noqa: F401
@@ -191,3 +192,19 @@ def test_the_shell_finds_the_stores_statement_ends(node, tmp_path):  # noqa: F81
     (tmp_path / "script").write_text(r"SELECT E'Bob\'s; 1' AS a; SELECT $x$Bob's; 2$x$ AS a;")
     said = subprocess.check_output([BIN / "mha-shell", "--sql-host", node.run, "sql", "--file", tmp_path / "script"], text=True)
     assert "Bob's; 1" in said and "Bob's; 2" in said
+
+
+@pytest.mark.parametrize("dialect", ["sqlite", "postgresql"])
+def test_a_write_to_a_view_needs_a_trigger(node, dialect):  # noqa: F811
+    writes = ("INSERT INTO shown VALUES (2)", "UPDATE shown SET id = 3", "DELETE FROM shown")
+    with node.pg3(options="-c mha.dialect=sqlite") as owner, node.pg3(options=f"-c mha.dialect={dialect}") as c:
+        owner.execute("CREATE TABLE hidden (id integer); INSERT INTO hidden VALUES (1); CREATE VIEW shown AS SELECT id FROM hidden")
+        owner.execute("CREATE TRIGGER passes INSTEAD OF INSERT ON shown BEGIN INSERT INTO hidden VALUES (new.id); END")
+        assert c.execute(writes[0] + " RETURNING id").fetchall() == [(2,)]
+        for refused in writes[1:], writes:
+            for sql in refused:
+                with pytest.raises(psycopg.Error, match="is a view"):
+                    c.execute(sql + " RETURNING id")
+            owner.execute("DROP TRIGGER IF EXISTS passes")
+        assert c.execute("SELECT id FROM hidden").fetchall() == [(1,), (2,)]
+        owner.execute("DROP VIEW shown; DROP TABLE hidden")
