@@ -57,6 +57,12 @@ static void get_to_know(struct quick *q)
 	buf_done(&sql);
 }
 
+void quick_reconnect(struct quick *q)
+{
+	q->id = 0;
+	dq_reset(q->dq);
+}
+
 static sqlite3 *borrow(struct quick *q)
 {
 	sqlite3 *db = q->id != 0 && !q->is_asking ? interrupt_borrow(q->id) : NULL;

@@ -26,6 +26,7 @@ struct quick_history {
 };
 
 struct quick *quick_new(uv_loop_t *loop, const char *address, const char *database);
+void quick_reconnect(struct quick *q);
 void quick_close(struct quick *q, void (*done_cb)(void *arg), void *arg);
 
 /* Never blocks for long. False: ask dqlite; ret is empty then. */

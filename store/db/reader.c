@@ -123,9 +123,19 @@ static struct reader_conn *take_conn(struct reader *r)
 		dq_set_timeout(c->dq, UINT_MAX); /* AGE_MAX_MS applies */
 		TAILQ_INSERT_TAIL(&r->conns, c, link);
 	}
+	if (c->needs_reset)
+		dq_reset(c->dq);
+	c->needs_reset = false;
 	c->id = interrupt_next_id();
 	c->taken_ms = clock_now_ms();
 	return c;
+}
+
+void reader_reconnect(struct reader *r)
+{
+	for (struct reader_conn *c = TAILQ_FIRST(&r->conns); c != NULL; c = TAILQ_NEXT(c, link))
+		c->needs_reset = true;
+	quick_reconnect(r->quick);
 }
 
 static void conn_closed_cb(void *arg)

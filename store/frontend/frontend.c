@@ -11,6 +11,7 @@
 #include "store/frontend/work/link.h"
 #include "store/frontend/work/news.h"
 #include "store/frontend/work/notify_source.h"
+#include "store/frontend/work/statistics.h"
 #include "store/frontend/work/work_place.h"
 #include "store/shim/interrupt.h"
 
@@ -109,6 +110,7 @@ int frontend_start(uv_loop_t *loop, const struct config *c, struct node *n, stru
 	open_database(f, &f->works.databases[1], "mha", true);
 	f->works.notify = notify_source_new(&f->works);
 	f->works.news = news_new(&f->works);
+	f->works.statistics = statistics_new(&f->works, &f->works.databases[0]);
 	node_on_leader_change(n, leader_changed, f);
 	admin_on_lease(a, lease_changed, f);
 	admin_set_blocker_source(a, describe_blocker, f);
@@ -191,6 +193,7 @@ void frontend_stop(struct frontend *f, void (*done)(void *arg), void *arg)
 	admin_on_lease(f->admin, NULL, NULL);
 	admin_set_blocker_source(f->admin, NULL, NULL);
 	node_forget_leader_change(f->node, f);
+	statistics_close(f->works.statistics);
 	news_stop(f->works.news);
 	cluster_stop(f);
 	sqlerr_set(&e, "57P01", "terminating connection because the store on this node is shutting down");

@@ -30,6 +30,7 @@ struct notify_source;
 struct session;
 struct shadow;
 struct statement_cache;
+struct statistics;
 struct work;
 
 struct database {
@@ -74,6 +75,7 @@ struct works {
 	struct database databases[FRONTEND_DATABASES];
 	struct notify_source *notify;
 	struct news *news;
+	struct statistics *statistics;
 	struct gate gate;
 	struct service service;
 	TAILQ_HEAD(, work) held;    /* transactions that have begun on this node */

@@ -1,0 +1,163 @@
+#include "store/frontend/work/statistics.h"
+
+#include "core/base/clock.h"
+#include "store/dq/names.h"
+#include "store/frontend/work/database.h"
+#include "store/frontend/work/work.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define PAUSE_MS        10000
+#define PAUSE_FACTOR    50 /* a round is followed by a pause of so many times its duration */
+#define PAUSE_MAX_MS    60000
+#define LOCK_TIMEOUT_MS 3000 /* less than it takes to report blocked writers */
+
+/* Only a text that begins with its verb is tried on the event loop, where one step of these queries could take too long. */
+#define OFF_LOOP "/**/"
+
+#define TABLES OFF_LOOP "SELECT name FROM pragma_table_list WHERE schema = 'main' AND type = 'table' AND name <> 'mha_change'"
+
+/* Returns a row if the table is due. */
+#define IS_DUE                                                                                                                 \
+	OFF_LOOP "%s SELECT 1 FROM (SELECT count(*) AS now FROM \"%w\"),"                                                      \
+	         " (SELECT ifnull(max(CAST(stat AS INTEGER)), 0) AS was FROM sqlite_stat1 WHERE tbl = %Q)"                     \
+	         " WHERE now >= 100 AND (now >= 2 * was OR was >= 2 * now OR EXISTS (SELECT name FROM pragma_index_list(%Q)"   \
+	         " WHERE origin = 'c' AND NOT partial EXCEPT SELECT idx FROM sqlite_stat1))"
+#define NEVER_ANALYZED "WITH sqlite_stat1(tbl, idx, stat) AS (VALUES (NULL, NULL, NULL))"
+
+struct statistics {
+	struct work_for who;
+	uv_timer_t timer;
+	uint64_t commits, leadership; /* when the last round began */
+	bool has_failed;
+	int64_t begun_ms;
+	struct buf tables; /* a set of names */
+	const char *table; /* the current one */
+	bool has_stat_table, is_due;
+	char *sql;
+	struct work *work;
+};
+
+static void tick_cb(uv_timer_t *timer);
+static void check_table(struct statistics *s, const char *table);
+
+/* True: it was the statement's last answer. */
+static bool take_answer(struct statistics *s, const struct work_result *r)
+{
+	if (!r->is_last)
+		return false;
+	if (r->error != NULL)
+		s->has_failed = true;
+	s->work = NULL;
+	sqlite3_free(s->sql);
+	s->sql = NULL;
+	return true;
+}
+
+static void end_round(struct statistics *s)
+{
+	int64_t pause_ms = PAUSE_MS + PAUSE_FACTOR * (clock_now_ms() - s->begun_ms);
+
+	if (pause_ms > PAUSE_MAX_MS)
+		pause_ms = PAUSE_MAX_MS;
+	buf_done(&s->tables);
+	uv_timer_start(&s->timer, tick_cb, (uint64_t)pause_ms, PAUSE_MS);
+}
+
+static void analyzed_cb(void *arg, const struct work_result *r)
+{
+	struct statistics *s = arg;
+
+	if (take_answer(s, r))
+		check_table(s, names_next(s->table));
+}
+
+static void checked_cb(void *arg, const struct work_result *r)
+{
+	struct statistics *s = arg;
+	struct work_stmt analyze = {.is_alone = true, .is_ddl = true, .lock_timeout_ms = LOCK_TIMEOUT_MS};
+
+	if (r->row_count > 0)
+		s->is_due = true;
+	if (!take_answer(s, r))
+		return;
+	if (s->is_due)
+		analyze.sql = s->sql = sqlite3_mprintf("ANALYZE main.\"%w\"", s->table);
+	if (s->sql != NULL)
+		s->work = work_write(&s->who, &analyze, analyzed_cb, s);
+	else
+		check_table(s, names_next(s->table));
+}
+
+static void check_table(struct statistics *s, const char *table)
+{
+	struct work_stmt query = {.is_readonly = true, .returns_rows = true};
+
+	s->table = table;
+	s->is_due = false;
+	if (table != NULL && node_leader(s->who.ws->node)->is_self)
+		query.sql = s->sql = sqlite3_mprintf(IS_DUE, s->has_stat_table ? "" : NEVER_ANALYZED, table, table, table);
+	if (s->sql != NULL)
+		s->work = work_read(&s->who, &query, checked_cb, s);
+	else
+		end_round(s);
+}
+
+static void listed_cb(void *arg, const struct work_result *r)
+{
+	struct statistics *s = arg;
+
+	for (size_t i = 0; i < r->row_count; i++) {
+		const char *name = r->values[i].u.s.data;
+
+		if (strcmp(name, "sqlite_stat1") == 0)
+			s->has_stat_table = true;
+		if (name[0] != '\0' && strncmp(name, "sqlite_", strlen("sqlite_")) != 0)
+			buf_add(&s->tables, name, strlen(name) + 1); /* names_add would search the set each time */
+	}
+	if (take_answer(s, r))
+		check_table(s, names_first(s->tables.data));
+}
+
+static void tick_cb(uv_timer_t *timer)
+{
+	static const struct work_stmt query = {.sql = TABLES, .is_readonly = true, .returns_rows = true};
+	struct statistics *s = timer->data;
+	uint64_t commits = writer_commit_attempts(s->who.db->writer), leadership = node_leader(s->who.ws->node)->change_count;
+
+	if (!gate_is_open(s->who.ws, GATE_LEADER | GATE_LEASE))
+		return;
+	if (commits == s->commits && leadership == s->leadership && !s->has_failed)
+		return;
+	uv_timer_stop(timer);
+	s->commits = commits;
+	s->leadership = leadership;
+	s->has_failed = s->has_stat_table = false;
+	s->begun_ms = clock_now_ms();
+	s->work = work_read(&s->who, &query, listed_cb, s);
+}
+
+struct statistics *statistics_new(struct works *ws, struct database *db)
+{
+	struct statistics *s = mem_alloc(sizeof(*s));
+
+	s->who = (struct work_for){.ws = ws, .db = db};
+	uv_timer_init(ws->loop, &s->timer);
+	s->timer.data = s;
+	uv_timer_start(&s->timer, tick_cb, PAUSE_MS, PAUSE_MS);
+	return s;
+}
+
+static void closed_cb(uv_handle_t *timer)
+{
+	free(timer->data);
+}
+
+void statistics_close(struct statistics *s)
+{
+	work_abandon(s->work);
+	sqlite3_free(s->sql);
+	buf_done(&s->tables);
+	uv_close((uv_handle_t *)&s->timer, closed_cb);
+}

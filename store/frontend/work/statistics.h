@@ -1,0 +1,13 @@
+/* Keeps the query planner's statistics current. Some seconds after a commit or an election, the leader counts the rows of each
+ * table, and analyzes those that have doubled, halved or gained an index. */
+#ifndef STORE_FRONTEND_STATISTICS_H
+#define STORE_FRONTEND_STATISTICS_H
+
+struct database;
+struct statistics;
+struct works;
+
+struct statistics *statistics_new(struct works *ws, struct database *db); /* both are borrowed */
+void statistics_close(struct statistics *s);                              /* before the gate and db close */
+
+#endif

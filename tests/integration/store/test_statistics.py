@@ -1,0 +1,28 @@
+"""The store keeps the query planner's statistics by itself."""
+import pytest
+from sqlclient import value
+from sqlfixtures import node, node_survives  # noqa: F401 (fixtures)
+from storenode import NEEDS_STORED, wait_for
+
+pytestmark = [NEEDS_STORED, pytest.mark.parallel]
+TABLE = '''"the ""port's"""'''
+# It overflows if the plan visits the rows of another network.
+QUERY = f"SELECT count(*) FROM {TABLE} WHERE abs(trap) = 0 AND net = 0 AND deleted = 0"
+FILL = f"""WITH RECURSIVE g(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM g WHERE i < 1000)
+    INSERT INTO {TABLE} SELECT i % 100, 0, iif(i % 100, -9223372036854775808, 0) FROM g"""
+
+
+def test_a_table_is_analyzed_when_it_doubles_or_gains_an_index(node):  # noqa: F811
+    with node.pg3() as c:
+        def wait_analyzed(index, stat):
+            wait_for(lambda: value(c, "SELECT max(stat) FROM sqlite_stat1 WHERE idx = %s", index) == stat, "the statistics", limit_s=120)
+        c.execute("CREATE TABLE grows (a PRIMARY KEY); INSERT INTO grows VALUES (1); ANALYZE")
+        c.execute(f"CREATE TABLE {TABLE} (net, deleted, trap); CREATE INDEX by_net ON {TABLE} (net); CREATE INDEX by_flag ON {TABLE} (deleted)")
+        assert value(c, QUERY) == 0
+        assert value(c, f"{FILL}; {QUERY}") == "22003"
+        c.execute(FILL)
+        wait_analyzed("by_flag", "1000 1000")
+        assert value(c, QUERY) == 10  # on connections that were open before
+        c.execute(f"CREATE INDEX by_both ON {TABLE} (net, deleted); INSERT INTO grows SELECT rowid + 1 FROM {TABLE}")
+        wait_analyzed("by_both", "1000 10 10")
+        wait_analyzed("sqlite_autoindex_grows_1", "1001 1")
