@@ -1,13 +1,12 @@
 """A full disk is an ordinary event: clients get SQLSTATE 53100, reads go on, and writes resume when there is space."""
 import contextlib
 import os
-import subprocess
 
 import psycopg2
 import pytest
 
 import library
-from storecluster import store_cluster
+from storecluster import fill, own_disk, store_cluster
 from storenode import NEEDS_STORED, leader_of, wait_for
 
 pytestmark = [NEEDS_STORED, pytest.mark.skipif(os.geteuid() != 0, reason="mounting needs root")]
@@ -15,22 +14,6 @@ pytestmark = [NEEDS_STORED, pytest.mark.skipif(os.geteuid() != 0, reason="mounti
 CREATE = "CREATE TABLE big (id INTEGER PRIMARY KEY, v BLOB)"
 INSERT = "INSERT INTO big (v) VALUES (randomblob(300000))"
 ROWS_MAX = 120  # more than fit into the log files that are allocated ahead
-
-
-@contextlib.contextmanager
-def own_disk(path):
-    path.mkdir(exist_ok=True)
-    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=160M,mode=700", "tmpfs", path], check=True)
-    try:
-        yield path
-    finally:
-        subprocess.run(["umount", "--lazy", path], check=True)
-
-
-def fill(disk):
-    fs = os.statvfs(disk)
-    with open(disk / "ballast", "ab") as file, contextlib.suppress(OSError):
-        os.posix_fallocate(file.fileno(), file.tell(), fs.f_bavail * fs.f_frsize)
 
 
 @contextlib.contextmanager

@@ -54,7 +54,8 @@ def final_lists(cursor: Any) -> dict[int, list[int]]:
 class Workload:
     """One client for each of the functions, which return psycopg2 connections."""
 
-    def __init__(self, connectors: list[Callable[[], Any]], seed: int) -> None:
+    def __init__(self, connectors: list[Callable[[], Any]], seed: int, pause_s: float = 0.01, rolled_back: tuple[str, ...] = ROLLED_BACK) -> None:
+        self.pause_s, self.rolled_back = pause_s, rolled_back
         self.history: list[Transaction] = []
         self.unexpected: list[str] = []
         self.numbers = itertools.count(1)
@@ -95,7 +96,7 @@ class Workload:
 
     def run(self, connect: Callable[[], Any], rng: random.Random) -> None:
         connection = None
-        while not self.stop.wait(0.01):
+        while not self.stop.wait(self.pause_s):
             t = Transaction(time.monotonic())
             try:
                 connection = connection or connect()
@@ -103,7 +104,7 @@ class Workload:
                 t.outcome = self.transact(connection.cursor(), t, rng)
                 t.end = time.monotonic()
             except psycopg2.Error as error:
-                if error.pgcode in ROLLED_BACK:
+                if error.pgcode in self.rolled_back:
                     t.outcome = "aborted"
                 elif error.pgcode not in (None, "08007"):
                     self.unexpected.append(f"{error.pgcode}: {error}")

@@ -69,8 +69,8 @@ class Member(Node):
 
 
 class Cluster:
-    def __init__(self, base, count, tls):
-        self.base = base
+    def __init__(self, base, count, tls, profile):
+        self.base, self.profile = base, profile
         self.nodes = [Member(base, f"n{i}", f"127.0.0.{80 + i}", free_ports(f"127.0.0.{80 + i}", 3)) for i in range(1, count + 1)]
         authority = nodecerts.Authority(base / "ca", "lab") if tls else None
         for n in self.nodes:
@@ -82,7 +82,7 @@ class Cluster:
     def form(self, count=None):
         first = self.nodes[0]
         first.start()
-        init(first)
+        init(first, self.profile)
         first.grant()
         first.do("CREATE TABLE t(v TEXT)")
         for n in self.nodes[1:count]:
@@ -93,7 +93,7 @@ class Cluster:
 
     def add(self, n, role="voter"):
         n.start()
-        n.do("CALL mha_join(%s, 'fast')", self.nodes[0].info()["cluster_uuid"])
+        n.do("CALL mha_join(%s, %s)", self.nodes[0].info()["cluster_uuid"], self.profile)
         self.change_member(n, "CALL mha_add(%s, %s)", f"{n.address}:{n.raft}", "already in use")
         self.change_member(n, "CALL mha_assign(%s, %s)", role, "role is not valid")
 
@@ -158,14 +158,30 @@ class Cluster:
 
 
 @contextlib.contextmanager
-def store_cluster(count, tls=False):
+def store_cluster(count, tls=False, profile="fast"):
     """No node is started yet."""
     with contextlib.ExitStack() as stack:
         base = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="mha-voters-")))
-        cluster = Cluster(base, count, tls)
+        cluster = Cluster(base, count, tls, profile)
         stack.callback(lambda: [print(f"--- {n.name}\n{n.log_text()}") for n in cluster.nodes if n.process])
         stack.callback(cluster.kill)
         pulse = Pulse(cluster.nodes)
         pulse.start()
         stack.callback(pulse.end)
         yield cluster
+
+
+@contextlib.contextmanager
+def own_disk(path, size="160M"):
+    path.mkdir(exist_ok=True)
+    subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size},mode=700", "tmpfs", path], check=True)
+    try:
+        yield path
+    finally:
+        subprocess.run(["umount", "--lazy", path], check=True)
+
+
+def fill(disk):
+    fs = os.statvfs(disk)
+    with open(disk / "ballast", "ab") as file, contextlib.suppress(OSError):
+        os.posix_fallocate(file.fileno(), file.tell(), fs.f_bavail * fs.f_frsize)
