@@ -1,20 +1,23 @@
-"""Writes to the store and a group's failover, with and without long reports and idle read transactions on the store."""
+"""Writes to the store and a group's failover, with and without long reports and idle read transactions on the store; and
+applications that keep transactions open, on the store and on PostgreSQL."""
 
 import argparse
 import contextlib
 import dataclasses
 import os
 import pathlib
+import random
 import socket
 import statistics
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import psycopg2
 
+import transactions
 from benchdoc import Result
 from lab import Lab, enter_namespace, wait_for
 
@@ -22,6 +25,8 @@ REPORT = "WITH RECURSIVE r(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM r) SELECT
 RETRIED = ("72000", "57P03", "40001")  # the snapshot is too old, or the leader has changed
 WRITE_BYTES = 100_000
 GAP_LIMIT_S, MEMORY_LIMIT_MB, DELAY_LIMIT_S = 1.0, 600, 0.5
+BY_KEY, CHANGE = "SELECT n FROM item WHERE id = %s", "UPDATE item SET n = n + 1 WHERE id = %s"
+ITEMS, WORKERS, REQUEST_S, WRITE_SHARE, RATIO_LIMIT = 1000, 16, 0.1, 0.1, 0.8
 
 
 @dataclasses.dataclass
@@ -104,6 +109,67 @@ def trial(lab: Any, probe: Any, seconds: int, reports: int, idle: int) -> Trial:
     return Trial(len(durations) / sum(durations), max(durations), changes, peak_kb / 1024, outage)
 
 
+def slowest_write(open_session: Callable[[], Any], idle: int) -> float:
+    """Of writes while the readers begin together with a plain BEGIN, and stay idle. Their query has just preceded a write."""
+    with contextlib.ExitStack() as stack, ThreadPoolExecutor(idle + 1) as pool:
+        writer, *others = (stack.enter_context(contextlib.closing(open_session())).cursor() for _ in range(idle + 1))
+        writer.execute(f"BEGIN; {BY_KEY}; {CHANGE}; COMMIT", (0, 0))
+        reads = [pool.submit(cursor.execute, "BEGIN; " + BY_KEY, (0,)) for cursor in others]
+        durations: list[float] = []
+        while len(durations) < 20 or not all(read.done() for read in reads):
+            start = time.monotonic()
+            writer.execute(CHANGE, (1,))
+            durations.append(time.monotonic() - start)
+        for read in reads:
+            read.result()
+    return max(durations)
+
+
+def requests_per_s(open_session: Callable[[], Any], seconds: int) -> float:
+    """A request loads a row, works, sometimes saves the row, and commits."""
+    def work(seed: int) -> float:
+        rng, count = random.Random(seed), 0
+        with contextlib.closing(open_session()) as connection:
+            cursor, start = connection.cursor(), time.monotonic()
+            while time.monotonic() < start + seconds:
+                key = rng.randrange(ITEMS)
+                cursor.execute("BEGIN ISOLATION LEVEL READ COMMITTED")
+                cursor.execute(BY_KEY, (key,))
+                time.sleep(REQUEST_S)
+                if rng.random() < WRITE_SHARE:
+                    cursor.execute(CHANGE, (key,))
+                cursor.execute("COMMIT")
+                count += 1
+            return count / (time.monotonic() - start)
+    with ThreadPoolExecutor(WORKERS) as pool:
+        return sum(pool.map(work, range(WORKERS)))
+
+
+def applications(lab: Any, args: argparse.Namespace) -> tuple[list[list[str]], list[str]]:
+    """A table, and the targets that were missed."""
+    def postgresql() -> Any:
+        connection = transactions.connect(lab)
+        connection.autocommit = True
+        return connection
+
+    def store() -> Any:
+        return connect(lab, leader)
+    leader = lab.wait_redundant()["leader"]
+    for open_session in store, postgresql:
+        with contextlib.closing(open_session()) as connection:
+            connection.cursor().execute("CREATE TABLE item(id integer PRIMARY KEY, n integer)")
+            connection.cursor().execute("INSERT INTO item VALUES " + ", ".join(f"({key}, 0)" for key in range(ITEMS)))
+    slowest = max(slowest_write(store, args.idle) for _ in range(args.trials))
+    rates = [requests_per_s(open_session, args.seconds) for open_session in [store, postgresql] * args.trials]
+    ours, theirs = statistics.median(rates[0::2]), statistics.median(rates[1::2])
+    rows = [["application", "store", "PostgreSQL"],
+            [f"slowest write behind {args.idle} idle readers with a plain BEGIN, s", f"{slowest:.2f}", "-"],
+            [f"requests/s of {WORKERS} workers under READ COMMITTED", f"{ours:.0f}", f"{theirs:.0f}"]]
+    checks = ((slowest >= GAP_LIMIT_S, f"a write took {slowest:.2f} s behind idle readers"),
+              (ours < RATIO_LIMIT * theirs, f"{ours / theirs:.2f} instead of {RATIO_LIMIT} times PostgreSQL's requests"))
+    return rows, [text for is_missed, text in checks if is_missed]
+
+
 def summary(trials: list[Trial]) -> Trial:
     return Trial(statistics.median(t.writes_per_s for t in trials), max(t.slowest_s for t in trials), sum(t.leader_changes for t in trials),
                  max(t.peak_mb for t in trials), statistics.median(t.failover_s for t in trials))
@@ -118,11 +184,13 @@ def missed(alone: Trial, loaded: Trial) -> list[str]:
 
 
 def run(args: argparse.Namespace) -> Any:
-    with Lab(nodes=3, engine="postgresql", profile=args.profile) as lab, lab.probe("isolation", targets=("postgresql",)) as probe:
+    with Lab(nodes=3, engine="postgresql", profile=args.profile) as lab:
+        application_rows, application_misses = applications(lab, args)
         lab.store_sql("CREATE TABLE ballast(body text); INSERT INTO ballast VALUES ('')")
-        trials = [trial(lab, probe, args.seconds, *load) for load in [(0, 0), (args.reports, args.idle)] * args.trials]
+        with lab.probe("isolation", targets=("postgresql",)) as probe:
+            trials = [trial(lab, probe, args.seconds, *load) for load in [(0, 0), (args.reports, args.idle)] * args.trials]
     alone, loaded = summary(trials[0::2]), summary(trials[1::2])
     rows = [["readers", "writes/s", "slowest write, s", "controller changes", "peak memory, MB", "failover, s"]]
     for title, t in (("none", alone), (f"{args.reports} reports, {args.idle} idle transactions", loaded)):
         rows.append([title, f"{t.writes_per_s:.0f}", f"{t.slowest_s:.2f}", str(t.leader_changes), f"{t.peak_mb:.0f}", f"{t.failover_s:.2f}"])
-    return Result("Rates and failover times are medians.", [rows], missed(alone, loaded), None)
+    return Result("Rates and failover times are medians.", [rows, application_rows], missed(alone, loaded) + application_misses, None)
