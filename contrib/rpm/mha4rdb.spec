@@ -5,7 +5,7 @@
 %{!?_tmpfilesdir: %global _tmpfilesdir %{_prefix}/lib/tmpfiles.d}
 
 Name:           mha4rdb
-Version:        0.2.0
+Version:        0.3.0
 Release:        1%{?dist}
 Summary:        High availability for databases, with a replicated SQL store
 # dqlite is linked statically; its licence has an exception that permits this.
@@ -131,6 +131,9 @@ fi
 %{_libdir}/cmake/mha4rdb
 
 %changelog
+* Tue Dec 29 2026 mha4rdb maintainers <maintainers@mha4rdb.example> - 0.3.0-1
+- CHANGELOG.md says what is new.
+
 * Sun Dec 27 2026 mha4rdb maintainers <maintainers@mha4rdb.example> - 0.2.0-1
 - CHANGELOG.md says what is new.
 
