@@ -6,7 +6,7 @@
 #include "store/frontend/listener.h"
 #include "store/frontend/session/cluster.h"
 #include "store/frontend/session/schema.h"
-#include "store/frontend/session/session.h"
+#include "store/frontend/session/connection.h"
 #include "store/frontend/statement/statement_cache.h"
 #include "store/frontend/work/link.h"
 #include "store/frontend/work/news.h"

@@ -3,7 +3,7 @@
 #include "core/base/log.h"
 #include "core/base/str.h"
 #include "store/frontend/session/role.h"
-#include "store/frontend/session/session.h"
+#include "store/frontend/session/connection.h"
 #include "store/frontend/session/sql_tls.h"
 #include "store/frontend/tcp_listener.h"
 #include "store/frontend/work/link.h"

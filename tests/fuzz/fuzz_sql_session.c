@@ -4,7 +4,7 @@
 #include "tests/fuzz/fuzz_sql_world.h"
 
 #include "store/frontend/session/internal.h"
-#include "store/frontend/session/session.h"
+#include "store/frontend/session/connection.h"
 #include "store/frontend/statement/statement_cache.h"
 #include "tests/fuzz/fuzz.h"
 

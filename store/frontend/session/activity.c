@@ -1,6 +1,5 @@
 #include "store/frontend/session/activity.h"
 
-#include "store/frontend/session/copy.h"
 #include "store/frontend/session/session.h"
 #include "store/frontend/text/token_step.h"
 #include "store/frontend/text/words.h"
@@ -60,7 +59,7 @@ static bool is_listed(const struct session *s)
 
 static const char *state_of(const struct session *s)
 {
-	if (s->is_busy || copy_is_reading(s))
+	if (s->is_busy || s->protocol->is_copying(s))
 		return "active";
 	if (s->tx == TX_FAILED)
 		return "idle in transaction (aborted)";
@@ -141,9 +140,9 @@ static void deliver(struct frontend *f, const json_t *signal)
 		return;
 	if (json_is_true(json_object_get(signal, "terminates"))) {
 		sqlerr_set(&e, "57P01", "terminating connection due to administrator command");
-		session_end(s, &e);
+		s->protocol->end(s, &e);
 	} else {
-		limit_cancel(s, LIMIT_CANCEL_USER);
+		s->protocol->cancel(s, LIMIT_CANCEL_USER);
 	}
 }
 

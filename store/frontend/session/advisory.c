@@ -54,7 +54,7 @@ static void lose(struct advisory_lock *l)
 	l->work = NULL;
 	sqlerr_set(&e, "57P01", "terminating connection because its advisory lock was lost with the store's leader");
 	sqlerr_hint(&e, "Reconnect and acquire the lock again.");
-	session_end(s, &e);
+	s->protocol->end(s, &e);
 }
 
 static void answer_cb(void *arg, const struct work_result *r)

@@ -75,7 +75,7 @@ static void terminate(struct session *s, const char *sqlstate, const char *reaso
 
 	sqlerr_set(&e, sqlstate, "terminating connection because notifications may have been lost: %s", reason);
 	sqlerr_hint(&e, "Reconnect and LISTEN again.");
-	session_end(s, &e);
+	s->protocol->end(s, &e);
 }
 
 static void receive(struct session *s, const struct dq_value *row)

@@ -3,6 +3,8 @@
 #include "store/frontend/session/copy.h"
 #include "store/frontend/session/cursor.h"
 #include "store/frontend/session/execute.h"
+#include "store/frontend/session/extended.h"
+#include "store/frontend/session/utility.h"
 #include "store/frontend/session/session.h"
 #include "store/frontend/text/words.h"
 
@@ -179,6 +181,8 @@ static void tx_done(struct session *s, const struct sqlerr *e)
 		str_copy(level, sizeof(level), settings_get(&s->settings, SETTING_ISOLATION));
 	if (e == NULL && kind >= STATEMENT_SAVEPOINT && kind <= STATEMENT_ROLLBACK_TO)
 		note_savepoint(s);
+	if (kind == STATEMENT_COMMIT || kind == STATEMENT_ROLLBACK)
+		extended_forget_portals(s);
 	if (s->tx == TX_NONE)
 		command_end_tx(s, e == NULL && strcmp(s->op.tag, "COMMIT") == 0);
 	if (e == NULL && c->chains) {
@@ -233,7 +237,10 @@ void command_start(struct session *s, const struct exec_input *in, void (*done)(
 	enum statement_kind kind = in->st->kind;
 
 	if (kind >= sizeof(starts) / sizeof(starts[0]) || starts[kind] == NULL) {
-		exec_start(s, in, done);
+		if (kind == STATEMENT_SQL)
+			exec_start(s, in, done);
+		else if (exec_begin(s, in, done))
+			utility_start(s);
 		return;
 	}
 	s->command.in = *in;

@@ -10,31 +10,6 @@
 #include <stddef.h>
 
 struct session;
-struct copy;
-struct cursor;
-struct execution;
-struct prepared;
-struct command_savepoint;
-
-struct command {
-	struct exec_input in; /* of the statement itself; borrowed until done */
-	void (*done)(struct session *s, const struct sqlerr *e);
-	struct statement inner; /* the one inside */
-	char *text;             /* what it is read from */
-	size_t text_at;         /* where that stands in the statement's text */
-	void (*read)(struct session *s, const struct sqlerr *e);
-	const struct prepared *declared; /* of PREPARE and EXECUTE: the inner statement with its types; else NULL */
-	int64_t tx_start;                /* now() of the transaction (datetime.h); 0: none has begun */
-	bool writes;                     /* COPY FROM: its queries describe the table in the latest schema */
-	bool chains, was_readonly; /* AND CHAIN */
-	struct command_savepoint *savepoints;
-	size_t savepoint_count;
-	struct copy *copy;           /* under way */
-	struct execution *execution; /* under way: EXECUTE */
-	struct cursor *cursors;      /* uthash, by name */
-	unsigned cursor_serial;
-	size_t cursor_bytes;
-};
 
 /* Run any statement, as exec_start does. */
 void command_start(struct session *s, const struct exec_input *in, void (*done)(struct session *s, const struct sqlerr *e));

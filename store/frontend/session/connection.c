@@ -1,9 +1,14 @@
-#include "store/frontend/session/session.h"
+#include "store/frontend/session/connection.h"
 
 #include "core/base/random.h"
 #include "store/dq/stats.h"
 #include "store/frontend/pg/messages.h"
 #include "store/frontend/session/copy.h"
+#include "store/frontend/session/command.h"
+#include "store/frontend/session/extended.h"
+#include "store/frontend/session/simple.h"
+#include "store/frontend/session/limit.h"
+#include "store/frontend/session/cursor.h"
 #include "store/frontend/session/keepalive.h"
 #include "store/frontend/session/login.h"
 #include "store/frontend/session/notify.h"
@@ -21,26 +26,6 @@
 #define BACKLOG_BYTES  (1024 * 1024) /* no more is read while the session is busy */
 #define STRANGER_BYTES 16384         /* nor this much from somebody who has not logged in */
 
-/* --- timer --- */
-
-static void timer_fired(uv_timer_t *timer)
-{
-	struct session *s = timer->data;
-
-	s->timer_cb(s);
-}
-
-void session_timer_start(struct session *s, int64_t ms, void (*cb)(struct session *s))
-{
-	s->timer_cb = cb;
-	uv_timer_start(&s->timer, timer_fired, (uint64_t)ms, 0);
-}
-
-void session_timer_stop(struct session *s)
-{
-	uv_timer_stop(&s->timer);
-}
-
 static void probe_cb(uv_timer_t *timer)
 {
 	struct session *s = timer->data;
@@ -53,46 +38,14 @@ static void probe_cb(uv_timer_t *timer)
 		session_close(s);
 }
 
-void session_watch_client(struct session *s)
+/* A transaction that holds or awaits the write slot ends within seconds if its client's host dies. */
+static void watch_client(struct session *s)
 {
-	if (!s->is_unix && !uv_is_active((uv_handle_t *)&s->probe))
+	if (s->tx != TX_NONE && !s->is_unix && !uv_is_active((uv_handle_t *)&s->probe))
 		uv_timer_start(&s->probe, probe_cb, KEEPALIVE_TICK_MS, KEEPALIVE_TICK_MS);
 }
 
 /* --- the end --- */
-
-static void free_when_done(struct session *s)
-{
-	struct frontend *f = s->f;
-
-	if (s->handles_open > 0 || s->refs > 0)
-		return;
-	settings_done(&s->settings);
-	counters_done(&s->counters);
-	notify_unlisten(s, NULL);
-	buf_done(&s->in);
-	buf_done(&s->activity.query);
-	buf_done(&s->out);
-	free(s);
-	stats.clients = --f->session_count;
-	if (f->session_gone != NULL)
-		f->session_gone(f);
-}
-
-static void closed_cb(uv_handle_t *handle)
-{
-	struct session *s = handle->data;
-
-	s->handles_open--;
-	free_when_done(s);
-}
-
-void session_unref(struct session *s)
-{
-	s->refs--;
-	if (s->phase == SESSION_CLOSED)
-		free_when_done(s);
-}
 
 /* What the session has on the leader besides its operation. */
 static void leave_leader(struct session *s)
@@ -116,10 +69,10 @@ void session_close(struct session *s)
 	command_done(s);
 	s->phase = SESSION_CLOSED;
 	TAILQ_REMOVE(&s->f->sessions, s, link);
-	uv_close(&s->io.handle, closed_cb);
-	uv_close((uv_handle_t *)&s->timer, closed_cb);
-	uv_close((uv_handle_t *)&s->limit, closed_cb);
-	uv_close((uv_handle_t *)&s->probe, closed_cb);
+	uv_close(&s->io.handle, session_handle_closed);
+	uv_close((uv_handle_t *)&s->timer, session_handle_closed);
+	uv_close((uv_handle_t *)&s->limit, session_handle_closed);
+	uv_close((uv_handle_t *)&s->probe, session_handle_closed);
 }
 
 void session_end(struct session *s, const struct sqlerr *e)
@@ -381,6 +334,7 @@ void session_pump(struct session *s)
 	s->is_pumping = false;
 	if (s->phase == SESSION_CLOSED)
 		return;
+	watch_client(s);
 	idle_ms = s->phase == SESSION_READY && !s->is_busy ? idle_limit_ms(s) : 0;
 	if (idle_ms > 0 && !uv_is_active((uv_handle_t *)&s->timer))
 		session_timer_start(s, idle_ms, idle_tx_cb);
@@ -425,10 +379,12 @@ static void setup_unix(struct session *s)
 
 static struct session *session_new(struct frontend *f, bool is_unix)
 {
+	static const struct protocol protocol = {session_flush, session_end, limit_cancel, copy_is_reading, cursor_list};
 	struct session *s = mem_alloc(sizeof(*s));
 	uint32_t random[2] = {0, 0};
 
 	s->f = f;
+	s->protocol = &protocol;
 	s->is_unix = is_unix;
 	if (is_unix)
 		uv_pipe_init(f->loop, &s->io.pipe, 0);

@@ -2,6 +2,7 @@
 
 #include "store/frontend/pg/types.h"
 #include "store/frontend/session/copy_internal.h"
+#include "store/frontend/session/command.h"
 #include "store/frontend/session/session.h"
 #include "store/frontend/text/copy_binary.h"
 #include "store/frontend/value/result.h"

@@ -2,7 +2,8 @@
  * nothing more is taken from the client, so memory stays bounded. */
 #include "store/frontend/session/copy.h"
 #include "store/frontend/session/copy_internal.h"
-#include "store/frontend/session/session.h"
+#include "store/frontend/session/connection.h"
+#include "store/frontend/session/command.h"
 #include "store/frontend/shadow/objects.h"
 #include "store/frontend/shadow/relation.h"
 #include "store/frontend/statement/literal.h"

@@ -1,5 +1,8 @@
 #include "store/frontend/session/cursor.h"
 
+#include "store/frontend/session/command.h"
+#include "store/frontend/session/extended.h"
+#include "store/frontend/session/simple.h"
 #include "store/frontend/session/session.h"
 #include "store/frontend/text/words.h"
 

@@ -137,6 +137,25 @@ void exec_succeed(struct session *s)
 
 /* --- rows --- */
 
+void exec_describe(struct buf *out, const struct statement *st, const int16_t *formats, size_t format_count)
+{
+	size_t start = msg_begin(out, 'T'), i;
+
+	msg_put_i16(out, (int16_t)st->info.column_count);
+	for (i = 0; i < st->info.column_count; i++) {
+		const struct shadow_column *c = &st->info.columns[i];
+
+		msg_put_string(out, c->name);
+		msg_put_i32(out, 0); /* table and attribute: not told */
+		msg_put_i16(out, 0);
+		msg_put_i32(out, (int32_t)c->oid);
+		msg_put_i16(out, type_size(c->oid));
+		msg_put_i32(out, c->has_modifier ? c->modifier : -1);
+		msg_put_i16(out, format_count == 0 ? 0 : formats[format_count == 1 ? 0 : i]);
+	}
+	msg_end(out, start);
+}
+
 int exec_format(const struct exec_input *in, size_t column)
 {
 	return in->format_count == 0 ? FORMAT_TEXT : in->formats[in->format_count == 1 ? 0 : column];
@@ -233,7 +252,7 @@ static void read_cb(void *arg, const struct work_result *r)
 		exec_succeed(s);
 	} else if (op->in.sink == &s->out && s->out.len > OUT_FLUSH_BYTES) {
 		op->was_flushed = true;
-		session_flush(s);
+		s->protocol->flush(s);
 		op->is_paused = s->out.len > OUT_LONG_BYTES;
 		if (op->is_paused)
 			work_pause(op->work, true);
@@ -505,7 +524,7 @@ static void tx_cb(void *arg, const struct work_result *r)
 	keep_rows(op, r);
 	if (r->may_show && op->in.sink == &s->out && s->out.len > OUT_FLUSH_BYTES) {
 		op->is_accepted = op->was_flushed = true;
-		session_flush(s);
+		s->protocol->flush(s);
 	}
 	if (!r->is_last)
 		return;
@@ -573,7 +592,6 @@ void exec_in_tx(struct session *s)
 	struct sqlerr e = SQLERR_INIT;
 
 	limit_wait(s);
-	session_watch_client(s);
 	if (exec_has_lost_tx(s)) {
 		exec_lose_tx(s, &e);
 		exec_finish(s, &e);
@@ -663,7 +681,7 @@ static void start_sql(struct session *s)
 		read_start(s);
 }
 
-void exec_start(struct session *s, const struct exec_input *in, void (*done)(struct session *s, const struct sqlerr *e))
+bool exec_begin(struct session *s, const struct exec_input *in, void (*done)(struct session *s, const struct sqlerr *e))
 {
 	enum statement_kind kind = in->st->kind;
 
@@ -675,19 +693,25 @@ void exec_start(struct session *s, const struct exec_input *in, void (*done)(str
 	s->op.done = done;
 	s->op.mark = in->sink->len;
 	if (in->describes && statement_returns_rows(in->st) && s->tx != TX_FAILED)
-		simple_describe(in->sink, in->st, in->formats, in->format_count);
+		exec_describe(in->sink, in->st, in->formats, in->format_count);
 	s->op.rows_at = in->sink->len;
 	if (s->tx == TX_NONE || s->command.tx_start == 0)
 		s->command.tx_start = datetime_now();
 	s->op.deadline_ms = clock_now_ms() + FRONTEND_WAIT_MS;
-	if (s->tx == TX_FAILED && kind != STATEMENT_COMMIT && kind != STATEMENT_ROLLBACK && kind != STATEMENT_ROLLBACK_TO)
-		fail(s, "25P02", "current transaction is aborted, commands ignored until end of transaction block");
-	else if (kind == STATEMENT_SQL)
+	if (s->tx != TX_FAILED || kind == STATEMENT_COMMIT || kind == STATEMENT_ROLLBACK || kind == STATEMENT_ROLLBACK_TO)
+		return true;
+	fail(s, "25P02", "current transaction is aborted, commands ignored until end of transaction block");
+	return false;
+}
+
+void exec_start(struct session *s, const struct exec_input *in, void (*done)(struct session *s, const struct sqlerr *e))
+{
+	if (!exec_begin(s, in, done))
+		return;
+	if (in->st->kind == STATEMENT_SQL)
 		start_sql(s);
-	else if (kind >= STATEMENT_BEGIN && kind <= STATEMENT_ROLLBACK_TO)
-		transaction_start(s);
 	else
-		local_start(s);
+		transaction_start(s);
 }
 
 void exec_cancel(struct session *s)

@@ -60,7 +60,10 @@ struct op {
 	void (*ended)(struct session *s, const struct sqlerr *e); /* of exec_end_tx */
 };
 
-/* Run in->st. The session must be busy. done may come before this returns. */
+/* Begin the operation for a statement that the caller runs itself. False: it has already failed. */
+bool exec_begin(struct session *s, const struct exec_input *in, void (*done)(struct session *s, const struct sqlerr *e));
+
+/* Run in->st, which is SQL or a transaction statement. The session must be busy. done may come before this returns. */
 void exec_start(struct session *s, const struct exec_input *in, void (*done)(struct session *s, const struct sqlerr *e));
 
 /* COMMIT or roll back what the session holds (no slot: nothing to do); ended tells the outcome: 40001, 08007 or what SQLite
@@ -99,6 +102,9 @@ void exec_cancel(struct session *s);
 
 /* Forget everything that is on its way (the session closes). */
 void exec_drop(struct session *s);
+
+/* RowDescription of what st returns; formats as in struct exec_input. */
+void exec_describe(struct buf *out, const struct statement *st, const int16_t *formats, size_t format_count);
 
 /* The enum type_format of a result's column. */
 int exec_format(const struct exec_input *in, size_t column);

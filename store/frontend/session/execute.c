@@ -2,6 +2,9 @@
 
 #include "store/frontend/pg/types.h"
 #include "store/frontend/pg/types_array.h"
+#include "store/frontend/session/command.h"
+#include "store/frontend/session/extended.h"
+#include "store/frontend/session/simple.h"
 #include "store/frontend/session/session.h"
 #include "store/frontend/shadow/objects.h"
 #include "store/frontend/statement/portal.h"

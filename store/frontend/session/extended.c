@@ -3,7 +3,9 @@
 #include "store/frontend/session/cursor.h"
 #include "store/frontend/session/local.h"
 #include "store/frontend/session/schema.h"
-#include "store/frontend/session/session.h"
+#include "store/frontend/session/connection.h"
+#include "store/frontend/session/command.h"
+#include "store/frontend/session/limit.h"
 #include "store/frontend/statement/portal.h"
 #include "store/frontend/statement/translated.h"
 #include "store/frontend/text/words.h"
@@ -198,7 +200,7 @@ static void handle_bind(struct session *s, struct msg_in *m)
 static void describe_rows(struct session *s, const struct statement *st, const int16_t *formats, size_t format_count)
 {
 	if (statement_returns_rows(st))
-		simple_describe(&s->out, st, formats, format_count);
+		exec_describe(&s->out, st, formats, format_count);
 	else
 		msg_put_simple(&s->out, 'n', NULL);
 }

@@ -9,16 +9,6 @@
 struct session;
 struct prepared;
 struct statement;
-struct portal;
-
-struct extended {
-	struct prepared *statements; /* uthash, by name */
-	struct portal *portals;
-	struct prepared *parsing; /* on its way through the shadow */
-	struct portal *running;
-	int limit;      /* rows that the running Execute may send; 0: all */
-	bool describes; /* it also answers the Describe before it */
-};
 
 /* P B D E C; true when the message was one of them. */
 bool extended_handle(struct session *s, struct msg_in *m);

@@ -12,7 +12,6 @@ void limit_stop(struct session *s);
 
 /* Stop what the session is doing for its client, if it is: that fails with 57014 and the text (static). */
 void limit_cancel(struct session *s, const char *text);
-#define LIMIT_CANCEL_USER "canceling statement due to user request"
 
 /* What the client is told when its statement was stopped: not what the stop looked like from inside. Returns e or own. */
 const struct sqlerr *limit_explain(const struct session *s, const struct sqlerr *e, struct sqlerr *own);

@@ -1,4 +1,4 @@
-/* Statements that the session answers itself: SET, SHOW, LISTEN, CALL and their like. */
+/* Answers that need no rows of the store. */
 #ifndef STORE_FRONTEND_LOCAL_H
 #define STORE_FRONTEND_LOCAL_H
 
@@ -6,9 +6,6 @@
 #include <stddef.h>
 
 struct session;
-
-/* Run s->op.in.st (any kind but SQL and the transaction statements); s->op.done ends it. */
-void local_start(struct session *s);
 
 /* s->op.in.st is SQL about nothing but the catalogue and the session: the shadow answers it. */
 void local_run_sql(struct session *s);

@@ -5,7 +5,7 @@
 #include "core/crypto/scram.h"
 #include "store/frontend/session/login_log.h"
 #include "store/frontend/session/role.h"
-#include "store/frontend/session/session.h"
+#include "store/frontend/session/connection.h"
 #include "store/frontend/session/sql_tls.h"
 
 #include <stdlib.h>

@@ -151,7 +151,7 @@ void notify_idle(struct session *s)
 		return;
 	notify_deliver(s);
 	if (s->out.len > 0)
-		session_flush(s);
+		s->protocol->flush(s);
 }
 
 static void lose(struct session *s)

@@ -79,7 +79,7 @@ static void follow(struct roles *r)
 		}
 		sqlerr_set(&e, "57P01", "terminating connection because user \"%s\" %s", s->user,
 		           role == NULL ? "has been dropped" : "is no longer permitted to log in");
-		session_end(s, &e);
+		s->protocol->end(s, &e);
 	}
 }
 

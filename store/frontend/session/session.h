@@ -1,4 +1,4 @@
-/* One client: its socket, the order of its messages, and the state that they change. */
+/* The state of one client. */
 #ifndef STORE_FRONTEND_SESSION_H
 #define STORE_FRONTEND_SESSION_H
 
@@ -9,17 +9,14 @@
 #include "store/frontend/session/advisory.h"
 #include "store/frontend/session/channel.h"
 #include "store/frontend/session/cluster.h"
-#include "store/frontend/session/command.h"
 #include "store/frontend/session/counters.h"
 #include "store/frontend/session/exec.h"
-#include "store/frontend/session/extended.h"
 #include "store/frontend/session/internal.h"
-#include "store/frontend/session/limit.h"
 #include "store/frontend/session/notify.h"
 #include "store/frontend/session/prepare.h"
+#include "store/frontend/session/protocol.h"
 #include "store/frontend/session/role.h"
 #include "store/frontend/session/schema.h"
-#include "store/frontend/session/simple.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -45,6 +42,7 @@ enum session_tx {
 struct session {
 	TAILQ_ENTRY(session) link;
 	struct frontend *f;
+	const struct protocol *protocol;
 	union {
 		uv_handle_t handle;
 		uv_stream_t stream;
@@ -101,42 +99,14 @@ struct session {
 	struct subscriber subscriber;
 };
 
-/* A new session for a connection that waits on the listening stream. */
-void session_accept(struct frontend *f, uv_stream_t *server, bool is_unix);
-
-/* Handle what has come in, as far as it can be now. Call it whenever the session has stopped being busy. */
-void session_pump(struct session *s);
-
-/* The pending operation has ended: go on. */
-void session_resume(struct session *s);
-
-/* Give s->out to the socket. */
-void session_flush(struct session *s);
-
-/* A statement failed: the client is told, the rest of its Query (or everything to the next Sync) is skipped, and its
- * transaction is failed or rolled back. */
-void session_fail(struct session *s, const struct sqlerr *e);
-
-/* FATAL: tell the client, then close. */
-void session_end(struct session *s, const struct sqlerr *e);
-
 /* One request to admin has ended. */
 void session_unref(struct session *s);
 
-/* Read from the client, or leave its bytes to the kernel. */
-void session_read(struct session *s, bool is_wanted);
-
-/* Close without a word: rolls back, forgets, frees in the end. */
-void session_close(struct session *s);
-
-/* The session asks for the write slot: it is closed within seconds if its client's host dies. */
-void session_watch_client(struct session *s);
+/* For uv_close of its handles. It is freed after the last one, once no request refers to it. */
+void session_handle_closed(uv_handle_t *handle);
 
 /* One timer: replaces what ran before. */
 void session_timer_start(struct session *s, int64_t ms, void (*cb)(struct session *s));
 void session_timer_stop(struct session *s);
-
-/* The ReadyForQuery message, the notifications that waited for it, and out. */
-void session_ready(struct session *s);
 
 #endif

@@ -1,5 +1,7 @@
 /* What a session sends. */
-#include "store/frontend/session/session.h"
+#include "store/frontend/session/connection.h"
+#include "store/frontend/session/command.h"
+#include "store/frontend/session/limit.h"
 
 #include "store/frontend/pg/messages.h"
 #include "store/frontend/session/notify.h"

@@ -1,8 +1,10 @@
 #include "store/frontend/session/simple.h"
 
-#include "store/frontend/pg/types.h"
 #include "store/frontend/session/cursor.h"
-#include "store/frontend/session/session.h"
+#include "store/frontend/session/connection.h"
+#include "store/frontend/session/command.h"
+#include "store/frontend/session/extended.h"
+#include "store/frontend/session/limit.h"
 #include "store/frontend/text/rewrite.h"
 
 #include <stdlib.h>
@@ -56,25 +58,6 @@ void simple_query(struct session *s, struct msg_in *m)
 }
 
 /* --- one statement --- */
-
-void simple_describe(struct buf *out, const struct statement *st, const int16_t *formats, size_t format_count)
-{
-	size_t start = msg_begin(out, 'T'), i;
-
-	msg_put_i16(out, (int16_t)st->info.column_count);
-	for (i = 0; i < st->info.column_count; i++) {
-		const struct shadow_column *c = &st->info.columns[i];
-
-		msg_put_string(out, c->name);
-		msg_put_i32(out, 0); /* table and attribute: not told */
-		msg_put_i16(out, 0);
-		msg_put_i32(out, (int32_t)c->oid);
-		msg_put_i16(out, type_size(c->oid));
-		msg_put_i32(out, c->has_modifier ? c->modifier : -1);
-		msg_put_i16(out, format_count == 0 ? 0 : formats[format_count == 1 ? 0 : i]);
-	}
-	msg_end(out, start);
-}
 
 /* An error inside a statement knows its place in that statement; the client counts in what it sent. */
 static void fail_at(struct session *s, const struct sqlerr *e, size_t offset)
@@ -151,7 +134,7 @@ static void prepared_cb(struct session *s, struct statement *st, const struct sq
 	q->described_at = s->out.len;
 	in.describes = st->kind == STATEMENT_SQL;
 	if (!in.describes && statement_returns_rows(&q->st) && s->tx != TX_FAILED)
-		simple_describe(&s->out, &q->st, &q->format, 1);
+		exec_describe(&s->out, &q->st, &q->format, 1);
 	command_start(s, &in, executed_cb);
 }
 

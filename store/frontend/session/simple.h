@@ -9,16 +9,7 @@
 #include <stddef.h>
 
 struct session;
-
-struct simple {
-	bool is_active, is_failed;
-	char *text;
-	size_t len, at;
-	unsigned run; /* statements so far */
-	struct statement st;
-	int16_t format;      /* of its rows: 1 for FETCH from a BINARY cursor */
-	size_t described_at; /* where its RowDescription stands in the session's out */
-};
+struct simple;
 
 void simple_query(struct session *s, struct msg_in *m); /* message Q */
 void simple_next(struct session *s);                    /* the next statement of an active query, or its end */
@@ -27,8 +18,5 @@ void simple_done(struct simple *q);
 
 /* The statement fails before it has begun, in the call that began it: its RowDescription is taken back. */
 void simple_undescribe(struct session *s);
-
-/* RowDescription of what st returns; formats as in exec.h. */
-void simple_describe(struct buf *out, const struct statement *st, const int16_t *formats, size_t format_count);
 
 #endif

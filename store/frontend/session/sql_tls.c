@@ -1,7 +1,7 @@
 #include "store/frontend/session/sql_tls.h"
 
 #include "core/base/clock.h"
-#include "store/frontend/session/session.h"
+#include "store/frontend/session/connection.h"
 #include "store/frontend/session/sql_cert.h"
 
 #include <openssl/err.h>

@@ -1,7 +1,8 @@
 #include "store/frontend/session/startup.h"
 
 #include "store/frontend/session/login.h"
-#include "store/frontend/session/session.h"
+#include "store/frontend/session/connection.h"
+#include "store/frontend/session/limit.h"
 #include "store/frontend/session/sql_tls.h"
 
 #include <ctype.h>

@@ -57,7 +57,6 @@ static void reset(struct session *s)
 	s->tx = TX_NONE;
 	s->tx_is_immediate = false;
 	s->savepoints = 0;
-	extended_forget_portals(s);
 }
 
 static void ended_cb(void *arg, const struct work_result *r)
