@@ -40,6 +40,7 @@ mha_layer(frontend/ddl)
 mha_layer(frontend/statement)
 mha_layer(frontend/work)
 mha_layer(frontend/session)
+mha_layer(frontend/protocol)
 mha_layer(frontend)
 
 add_library(store INTERFACE)

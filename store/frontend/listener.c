@@ -2,9 +2,9 @@
 
 #include "core/base/log.h"
 #include "core/base/str.h"
+#include "store/frontend/protocol/connection.h"
+#include "store/frontend/protocol/sql_tls.h"
 #include "store/frontend/session/role.h"
-#include "store/frontend/session/connection.h"
-#include "store/frontend/session/sql_tls.h"
 #include "store/frontend/tcp_listener.h"
 #include "store/frontend/work/link.h"
 #include "store/shim/stream_listen.h"

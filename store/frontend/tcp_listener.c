@@ -5,7 +5,7 @@
 #include "core/base/object.h"
 #include "core/base/str.h"
 #include "core/config/catalog.h"
-#include "store/frontend/session/connection.h"
+#include "store/frontend/protocol/connection.h"
 #include "store/shim/stream_listen.h"
 
 #include <limits.h>

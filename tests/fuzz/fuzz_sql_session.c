@@ -3,8 +3,8 @@
  * is in fuzz_sql_world.c. Input: 16 bytes of script, then the client's bytes. */
 #include "tests/fuzz/fuzz_sql_world.h"
 
+#include "store/frontend/protocol/connection.h"
 #include "store/frontend/session/internal.h"
-#include "store/frontend/session/connection.h"
 #include "store/frontend/statement/statement_cache.h"
 #include "tests/fuzz/fuzz.h"
 

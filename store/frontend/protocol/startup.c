@@ -1,9 +1,9 @@
-#include "store/frontend/session/startup.h"
+#include "store/frontend/protocol/startup.h"
 
-#include "store/frontend/session/login.h"
-#include "store/frontend/session/connection.h"
-#include "store/frontend/session/limit.h"
-#include "store/frontend/session/sql_tls.h"
+#include "store/frontend/protocol/connection.h"
+#include "store/frontend/protocol/limit.h"
+#include "store/frontend/protocol/login.h"
+#include "store/frontend/protocol/sql_tls.h"
 
 #include <ctype.h>
 #include <string.h>

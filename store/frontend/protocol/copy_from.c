@@ -1,9 +1,9 @@
 /* COPY ... FROM STDIN. The client's lines are gathered to INSERTs of as many rows as one request carries. While one runs
  * nothing more is taken from the client, so memory stays bounded. */
-#include "store/frontend/session/copy.h"
-#include "store/frontend/session/copy_internal.h"
-#include "store/frontend/session/connection.h"
-#include "store/frontend/session/command.h"
+#include "store/frontend/protocol/command.h"
+#include "store/frontend/protocol/connection.h"
+#include "store/frontend/protocol/copy.h"
+#include "store/frontend/protocol/copy_internal.h"
 #include "store/frontend/shadow/objects.h"
 #include "store/frontend/shadow/relation.h"
 #include "store/frontend/statement/literal.h"

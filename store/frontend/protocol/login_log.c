@@ -1,4 +1,4 @@
-#include "store/frontend/session/login_log.h"
+#include "store/frontend/protocol/login_log.h"
 
 #include "core/base/clock.h"
 #include "core/base/log.h"

@@ -1,4 +1,4 @@
-#include "store/frontend/session/set.h"
+#include "store/frontend/protocol/set.h"
 
 #include "store/frontend/pg/messages.h"
 #include "store/frontend/session/cluster.h"

@@ -1,12 +1,12 @@
-#include "store/frontend/session/login.h"
+#include "store/frontend/protocol/login.h"
 
 #include "core/base/clock.h"
 #include "core/base/random.h"
 #include "core/crypto/scram.h"
-#include "store/frontend/session/login_log.h"
+#include "store/frontend/protocol/connection.h"
+#include "store/frontend/protocol/login_log.h"
+#include "store/frontend/protocol/sql_tls.h"
 #include "store/frontend/session/role.h"
-#include "store/frontend/session/connection.h"
-#include "store/frontend/session/sql_tls.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,8 +1,8 @@
-#include "store/frontend/session/copy.h"
+#include "store/frontend/protocol/copy.h"
 
 #include "store/frontend/pg/types.h"
-#include "store/frontend/session/copy_internal.h"
-#include "store/frontend/session/command.h"
+#include "store/frontend/protocol/command.h"
+#include "store/frontend/protocol/copy_internal.h"
 #include "store/frontend/session/session.h"
 #include "store/frontend/text/copy_binary.h"
 #include "store/frontend/value/result.h"

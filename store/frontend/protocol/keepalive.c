@@ -1,4 +1,4 @@
-#include "store/frontend/session/keepalive.h"
+#include "store/frontend/protocol/keepalive.h"
 
 #include <netinet/tcp.h>
 #include <sys/socket.h>

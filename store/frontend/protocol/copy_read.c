@@ -1,6 +1,6 @@
 /* COPY ... FROM STDIN: the client's bytes become rows of values, as PostgreSQL would read them. */
 #include "store/frontend/pg/types.h"
-#include "store/frontend/session/copy_internal.h"
+#include "store/frontend/protocol/copy_internal.h"
 #include "store/frontend/text/copy_binary.h"
 #include "store/frontend/value/input.h"
 #include "store/frontend/value/param.h"

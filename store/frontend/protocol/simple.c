@@ -1,10 +1,10 @@
-#include "store/frontend/session/simple.h"
+#include "store/frontend/protocol/simple.h"
 
-#include "store/frontend/session/cursor.h"
-#include "store/frontend/session/connection.h"
-#include "store/frontend/session/command.h"
-#include "store/frontend/session/extended.h"
-#include "store/frontend/session/limit.h"
+#include "store/frontend/protocol/command.h"
+#include "store/frontend/protocol/connection.h"
+#include "store/frontend/protocol/cursor.h"
+#include "store/frontend/protocol/extended.h"
+#include "store/frontend/protocol/limit.h"
 #include "store/frontend/text/rewrite.h"
 
 #include <stdlib.h>

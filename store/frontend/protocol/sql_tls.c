@@ -1,8 +1,8 @@
-#include "store/frontend/session/sql_tls.h"
+#include "store/frontend/protocol/sql_tls.h"
 
 #include "core/base/clock.h"
-#include "store/frontend/session/connection.h"
-#include "store/frontend/session/sql_cert.h"
+#include "store/frontend/protocol/connection.h"
+#include "store/frontend/protocol/sql_cert.h"
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>

@@ -1,10 +1,10 @@
-#include "store/frontend/session/command.h"
+#include "store/frontend/protocol/command.h"
 
-#include "store/frontend/session/copy.h"
-#include "store/frontend/session/cursor.h"
-#include "store/frontend/session/execute.h"
-#include "store/frontend/session/extended.h"
-#include "store/frontend/session/utility.h"
+#include "store/frontend/protocol/copy.h"
+#include "store/frontend/protocol/cursor.h"
+#include "store/frontend/protocol/execute.h"
+#include "store/frontend/protocol/extended.h"
+#include "store/frontend/protocol/utility.h"
 #include "store/frontend/session/session.h"
 #include "store/frontend/text/words.h"
 

@@ -1,11 +1,11 @@
 /* What a session sends. */
-#include "store/frontend/session/connection.h"
-#include "store/frontend/session/command.h"
-#include "store/frontend/session/limit.h"
+#include "store/frontend/protocol/command.h"
+#include "store/frontend/protocol/connection.h"
+#include "store/frontend/protocol/limit.h"
 
 #include "store/frontend/pg/messages.h"
+#include "store/frontend/protocol/sql_tls.h"
 #include "store/frontend/session/notify.h"
-#include "store/frontend/session/sql_tls.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-#include "store/frontend/session/role_run.h"
+#include "store/frontend/protocol/role_run.h"
 
 #include "core/base/log.h"
 #include "store/frontend/session/role.h"

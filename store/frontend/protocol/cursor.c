@@ -1,8 +1,8 @@
-#include "store/frontend/session/cursor.h"
+#include "store/frontend/protocol/cursor.h"
 
-#include "store/frontend/session/command.h"
-#include "store/frontend/session/extended.h"
-#include "store/frontend/session/simple.h"
+#include "store/frontend/protocol/command.h"
+#include "store/frontend/protocol/extended.h"
+#include "store/frontend/protocol/simple.h"
 #include "store/frontend/session/session.h"
 #include "store/frontend/text/words.h"
 

@@ -1,6 +1,6 @@
-#include "store/frontend/session/limit.h"
+#include "store/frontend/protocol/limit.h"
 
-#include "store/frontend/session/copy.h"
+#include "store/frontend/protocol/copy.h"
 #include "store/frontend/session/session.h"
 
 #include <string.h>

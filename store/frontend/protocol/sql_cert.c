@@ -1,4 +1,4 @@
-#include "store/frontend/session/sql_cert.h"
+#include "store/frontend/protocol/sql_cert.h"
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
