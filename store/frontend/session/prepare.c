@@ -48,7 +48,12 @@ static int translate(struct session *s, struct statement_cache *cache, struct st
 		cx.param_oids = s->prepare.declared->oids;
 		cx.param_count = s->prepare.declared->param_count;
 	}
-	return statement_cache_read(cache, &cx, s->prepare.text, s->prepare.len, ret, e);
+	if (statement_cache_read(cache, &cx, s->prepare.text, s->prepare.len, ret, e) != ERR_OK)
+		return ERR_SQL;
+	if (!ret->has_quoted_strings || !(s->prepare.had_only_names || s->schema.had_only_names))
+		return ERR_OK;
+	statement_done(ret);
+	return sqlerr_set(e, "42703", "a column that the statement names in double quotes does not exist: the schema has changed");
 }
 
 static void read_past(struct session *s, const struct sqlerr *e)
@@ -79,6 +84,7 @@ static void read_text(struct session *s, const struct sqlerr *e)
 		s->prepare.cb(s, NULL, e);
 	} else if (translate(s, s->db->statements, &st, &why) == ERR_OK) {
 		if (is_past && !st.info.is_local && !statement_writes_or_locks(&st)) {
+			s->prepare.had_only_names = !st.has_quoted_strings;
 			statement_done(&st);
 			schema_load_past(s, read_past);
 		} else {
@@ -147,5 +153,6 @@ void prepare_declared(struct session *s, const struct prepared *p,
                       void (*cb)(struct session *s, struct statement *st, const struct sqlerr *e))
 {
 	s->prepare = (struct prepare){.text = p->text, .len = strlen(p->text), .cb = cb, .declared = p};
+	s->prepare.had_only_names = p->st.sql != NULL && !p->st.has_quoted_strings;
 	start(s, NULL);
 }

@@ -15,6 +15,7 @@ struct prepare {
 	size_t len;
 	bool is_sqlite; /* whatever the session's dialect */
 	bool is_fresh; /* the schema was read for it */
+	bool had_only_names; /* as in struct schema_view */
 	void (*cb)(struct session *s, struct statement *st, const struct sqlerr *e);
 	const struct prepared *declared; /* borrowed: has the types of the parameters; NULL: none are declared */
 	/* While dialect_load() waits. */

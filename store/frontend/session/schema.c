@@ -53,6 +53,7 @@ bool schema_retry(struct session *s, const struct statement *st)
 	if (view->tries > 0 && exec_reads_snapshot(s)) /* the latest schema did not fit either */
 		view->snapshot = SCHEMA_OTHER;
 	view->tries++;
+	view->had_only_names = !st->has_quoted_strings;
 	view->is_outdated = true;
 	view->needs_leader = statement_writes_or_locks(st);
 	return true;
@@ -130,10 +131,8 @@ static void past_rows_cb(void *arg, const struct work_result *r)
 {
 	struct session *s = arg;
 
-	if (take_rows(s, r, s->db->past)) {
+	if (take_rows(s, r, s->db->past))
 		s->schema.snapshot = shadow_version(s->db->past);
-		shadow_refuse_quoted_strings(s->db->past); /* the client may know a newer column */
-	}
 	if (r->is_last)
 		s->op.loaded(s, r->error);
 }

@@ -560,8 +560,3 @@ uint32_t shadow_version(const struct shadow *sh)
 {
 	return sh->version;
 }
-
-void shadow_refuse_quoted_strings(struct shadow *sh)
-{
-	sqlite3_db_config(sh->db, SQLITE_DBCONFIG_DQS_DML, 0, NULL);
-}

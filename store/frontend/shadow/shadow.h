@@ -73,9 +73,6 @@ struct shadow *shadow_copy(struct shadow *sh);
 uint64_t shadow_epoch(const struct shadow *sh); /* changes with every load */
 uint32_t shadow_version(const struct shadow *sh);
 
-/* A name in double quotes that is not a column becomes an error instead of a string. Repeat it after each load. */
-void shadow_refuse_quoted_strings(struct shadow *sh);
-
 /* Describe the first statement of sql[len] (SQLite's syntax). Errors carry SQLSTATE and, where SQLite tells it, the position in
  * sql. */
 int shadow_prepare(struct shadow *sh, const char *sql, size_t len, struct shadow_info *ret, struct sqlerr *e) MUST_USE;

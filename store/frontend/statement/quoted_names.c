@@ -90,21 +90,21 @@ int quoted_names_check_reserved(const char *sql, size_t len, struct sqlerr *e)
 }
 
 /* A name in backquotes is never a string, so SQLite itself tells whether it exists. */
-int quoted_names_check(struct shadow *sh, const char *sql, size_t len, struct sqlerr *e)
+static int probe_names(struct shadow *sh, const char *sql, size_t len, bool is_all, struct sqlerr *e)
 {
 	const char *end = sql + len;
 	struct token t, before[HISTORY] = {0};
 	struct shadow_info info;
 	struct buf probe = {0};
-	int rc = quoted_names_check_reserved(sql, len, e);
+	int rc = ERR_OK;
 
-	if (rc != ERR_OK || memchr(sql, '"', len) == NULL)
+	if (memchr(sql, '"', len) == NULL)
 		return rc;
 	for (t = token_next_solid(sql, end); t.kind != TOKEN_END; t = token_after(&t, end)) {
 		const char *name = t.at + (t.kind == TOKEN_QUOTED);
 
 		if (t.at[0] == '"' && t.kind == TOKEN_QUOTED && name + strcspn(name, "\"`") == t.at + t.len - 1 &&
-		    must_be_column(&t, before, end)) {
+		    (is_all || must_be_column(&t, before, end))) {
 			buf_add(&probe, sql, probe.len == 0 ? len : 0);
 			probe.data[t.at - sql] = probe.data[t.at - sql + (long)t.len - 1] = '`';
 		}
@@ -121,4 +121,19 @@ int quoted_names_check(struct shadow *sh, const char *sql, size_t len, struct sq
 	}
 	buf_done(&probe);
 	return rc;
+}
+
+bool quoted_names_have_strings(struct shadow *sh, const char *sql, size_t len)
+{
+	struct sqlerr ignored;
+
+	return probe_names(sh, sql, len, true, &ignored) != ERR_OK;
+}
+
+int quoted_names_check(struct shadow *sh, const char *sql, size_t len, bool *ret_has_strings, struct sqlerr *e)
+{
+	if (quoted_names_check_reserved(sql, len, e) != ERR_OK)
+		return ERR_SQL;
+	*ret_has_strings = quoted_names_have_strings(sh, sql, len);
+	return *ret_has_strings ? probe_names(sh, sql, len, false, e) : ERR_OK;
 }

@@ -299,7 +299,7 @@ static int read_rewritten(struct shadow *sh, const struct statement_context *cx,
 	st->sql = copy_text(d.sql.data, d.sql.len);
 	token_unnumber_params(st->sql, d.sql.len);
 	rc = shadow_prepare(sh, st->sql, d.sql.len, &st->info, e);
-	rc = rc == ERR_OK ? quoted_names_check(sh, d.sql.data, d.sql.len, e) : rc;
+	rc = rc == ERR_OK ? quoted_names_check(sh, d.sql.data, d.sql.len, &st->has_quoted_strings, e) : rc;
 	if (rc == ERR_OK) {
 		st->size = (size_t)(first->at - sql) + d.size;
 		fill_tag(st, *first, first->at + d.size);
@@ -340,6 +340,7 @@ static int read_verbatim(struct shadow *sh, const char *sql, size_t len, const s
 		return ERR_SQL;
 	}
 	st->sql[st->info.size] = '\0';
+	st->has_quoted_strings = quoted_names_have_strings(sh, st->sql, st->info.size);
 	st->size = (size_t)(first->at - sql) + st->info.size + (stop < sql + len ? 1 : 0);
 	fill_tag(st, *first, stop);
 	return ERR_OK;

@@ -48,6 +48,7 @@ struct statement {
 	size_t start;                /* of them, what stands before its first word */
 	char tag[32];                /* "INSERT 0", "SELECT", "CREATE TABLE": numbers are added where the protocol wants them */
 	struct shadow_info info;     /* of STATEMENT_SQL */
+	bool has_quoted_strings;     /* in double quotes (quoted_names.h) */
 	bool hides_rows;             /* they are only counted */
 	struct statement_typing *typing; /* of a translated one (translated.h); NULL: it has SQLite's meaning */
 	uint32_t *canonical_oids;    /* else the declared type that each parameter meets (canonical.h); NULL: none has one */

@@ -55,6 +55,16 @@ def test_the_name_of_a_former_column_does_not_become_a_string(connect, begin, ch
     assert value(migrator, "SELECT count(*) FROM t") == 2
 
 
+@pytest.mark.parametrize("verbatim", ["on", "off"])
+def test_a_quoted_word_stays_what_it_was(connect, verbatim):
+    migrator = connect(SQLITE, "CREATE TABLE t (a int, expires int)", "INSERT INTO t VALUES (2, 1)")
+    delete = 'DELETE FROM t WHERE a < "expires"'
+    c, reader = connect(SQLITE, f"SET mha.verbatim = {verbatim}", "PREPARE p AS " + delete), connect(SQLITE, "BEGIN READ ONLY", "SELECT a FROM t")
+    assert behind(migrator, "ALTER TABLE t RENAME expires TO ends", c, lambda: value(c, delete)) == value(c, "EXECUTE p") == "42703"
+    assert behind(migrator, "ALTER TABLE t ADD b int", c, lambda: value(c, 'UPDATE t SET a = length("text") RETURNING a')) == 4
+    assert value(reader, 'SELECT "text" FROM t') == "text"
+
+
 WAYS = {
     "literal": lambda c, text: c.execute(f"INSERT INTO t VALUES ('{text}')"),
     "parameter": lambda c, text: c.execute("INSERT INTO t VALUES (%s)", [text]),
