@@ -102,7 +102,8 @@ static void set_bare(sqlite3 *db, bool is_bare)
 	sqlite3_db_config(db, SQLITE_DBCONFIG_LEGACY_ALTER_TABLE, (int)is_bare, NULL);
 }
 
-/* The procedure that SQLite documents under ALTER TABLE. The last query makes it parse the result. */
+/* The procedure that SQLite documents under ALTER TABLE. The last query makes it parse the result. The version is
+ * set after the reset, which would make SQLite forget that a rollback must discard the parsed schema. */
 static bool edit(sqlite3_context *ctx, const char *name, const char *sql)
 {
 	sqlite3 *db = sqlite3_context_db_handle(ctx);
@@ -113,10 +114,11 @@ static bool edit(sqlite3_context *ctx, const char *name, const char *sql)
 	ok = ok &&
 	     query_taken(ctx,
 	                 sqlite3_mprintf("UPDATE sqlite_master SET sql = %Q WHERE name = %Q AND type <> 'trigger'", sql, name),
-	                 &none) &&
-	     query_taken(ctx, sqlite3_mprintf("PRAGMA schema_version = %lld", (long long)version.value + 1), &none);
+	                 &none);
 	sqlite3_db_config(db, SQLITE_DBCONFIG_WRITABLE_SCHEMA, 0, NULL);
-	return ok && query(ctx, "PRAGMA writable_schema = RESET", &none) && query(ctx, "SELECT 1 FROM sqlite_master", &none);
+	return ok && query(ctx, "PRAGMA writable_schema = RESET", &none) &&
+	       query_taken(ctx, sqlite3_mprintf("PRAGMA schema_version = %lld", (long long)version.value + 1), &none) &&
+	       query(ctx, "SELECT 1 FROM sqlite_master", &none);
 }
 
 static bool run_step(sqlite3_context *ctx, const json_t *step)

@@ -25,7 +25,7 @@
 
 static bool is_stale(const struct session *s)
 {
-	return strcmp(settings_get(&s->settings, SETTING_READ_CONSISTENCY), "stale") == 0;
+	return !s->has_slot && strcmp(settings_get(&s->settings, SETTING_READ_CONSISTENCY), "stale") == 0;
 }
 
 struct work_for exec_who(const struct session *s)
@@ -667,7 +667,7 @@ static void start_sql(struct session *s)
 		local_run_sql(s);
 	else if (strcmp(st->tag, "VACUUM") == 0 && !statement_needs_slot(st))
 		vacuum_start(s);
-	else if (!writes && is_stale(s) && !s->has_slot)
+	else if (!writes && is_stale(s))
 		read_start(s);
 	else if (!statement_writes_or_locks(st) && statement_returns_rows(st) && reads_committed(s))
 		read_committed(s);

@@ -27,7 +27,7 @@ bool schema_is_current(const struct session *s)
 	if (s->schema.is_outdated)
 		return false;
 	/* Who reads what is old may know an old schema, and does not wait for a leader to tell it a newer one. */
-	if (exec_who(s).is_stale && !s->has_slot && shadow_epoch(db->shadow) > 1 && db->owner == NULL)
+	if (exec_who(s).is_stale && shadow_epoch(db->shadow) > 1 && !db->is_uncommitted)
 		return true;
 	return db->schema_changes == db->loaded_changes && db->loaded_leadership == node_leader(s->f->node)->change_count &&
 	       db->owner == owner_for(s);
@@ -105,6 +105,7 @@ static void rows_cb(void *arg, const struct work_result *r)
 		s->db->loaded_changes = s->op.load_changes;
 		s->db->loaded_leadership = s->op.load_leadership;
 		s->db->owner = owner_for(s);
+		s->db->is_uncommitted = s->db->owner != NULL;
 	}
 	if (r->is_last)
 		s->op.loaded(s, r->error);
@@ -114,7 +115,7 @@ void schema_load(struct session *s, void (*cb)(struct session *s, const struct s
 {
 	struct work_for who = exec_who(s);
 
-	who.is_stale = who.is_stale && !s->has_slot && !s->schema.needs_leader;
+	who.is_stale = who.is_stale && !s->schema.needs_leader;
 	s->op.loaded = cb;
 	s->op.load = shadow_load_new();
 	s->op.load_changes = s->db->schema_changes;

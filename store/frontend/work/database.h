@@ -48,6 +48,7 @@ struct database {
 	uint64_t loaded_changes;     /* heard of when the shadow was loaded: fewer than schema_changes, and it is outdated */
 	uint64_t loaded_leadership;  /* (change_count) under which it was loaded; 0: never */
 	const struct session *owner; /* whose open transaction's schema the shadow shows; NULL: the committed one */
+	bool is_uncommitted;         /* it was loaded for an owner. After a rollback, another schema gets the same version */
 };
 
 /* What happened. One revision comes whole: all of its tables at once. */

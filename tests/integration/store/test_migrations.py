@@ -137,6 +137,21 @@ def test_a_read_is_not_confirmed_on_a_redefined_table(connect):
     assert value(c, "INSERT INTO t VALUES (true)") == "40001"
 
 
+@pytest.mark.parametrize("rollback", ["ROLLBACK", "ROLLBACK TO s"])
+def test_a_column_that_was_rolled_back_is_forgotten(connect, rollback):
+    c = connect("CREATE TABLE t (a int)", "BEGIN", "SAVEPOINT s", "ALTER TABLE t ADD b int", rollback, SQLITE)
+    assert c.execute("INSERT INTO t VALUES (1) RETURNING *").fetchall() == [(1,)]
+
+
+def test_a_stale_session_does_not_use_a_schema_that_was_rolled_back(connect, trio):  # noqa: F811
+    stale = connect("CREATE TABLE t (x numeric(12, 4))", "SET mha.read_consistency = stale")
+    connect("BEGIN", "ALTER TABLE t ALTER x TYPE numeric(10, 2)", "ROLLBACK")
+    with trio[2].pg3(options="-c mha.dialect=postgresql") as c:
+        c.execute("ALTER TABLE t ALTER x TYPE numeric(10, 3)")
+        wait_for(lambda: stale.execute("INSERT INTO t VALUES (0.004)"), "the table to reach the local copy")
+        assert value(c, "SELECT x::text FROM t") == "0.004"
+
+
 def test_no_kind_of_statement_fails_beside_a_series_of_migrations(connect):
     stop = threading.Event()
 
