@@ -319,6 +319,11 @@ int64_t writer_waited_ms(const struct writer *w)
 	return (clock_now_ns() - TAILQ_FIRST(&w->waiting)->queued_ns) / CLOCK_NS_PER_MS + 1;
 }
 
+bool writer_is_migrating(const struct writer *w)
+{
+	return w->state != WRITER_IDLE && w->has_ddl;
+}
+
 int64_t writer_held_ms(const struct writer *w)
 {
 	return w->state == WRITER_IDLE ? 0 : clock_now_ms() - w->taken_ms;

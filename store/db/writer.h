@@ -66,6 +66,8 @@ bool writer_is_wanted(const struct writer *w);
 /* How long the head of the queue has been waiting, rounded up; 0: the queue is empty. */
 int64_t writer_waited_ms(const struct writer *w);
 
+bool writer_is_migrating(const struct writer *w); /* the holder of the slot has changed the schema, or is doing so */
+
 /* How long the slot has been with its holder; 0: it is free. */
 int64_t writer_held_ms(const struct writer *w);
 

@@ -201,6 +201,12 @@ bool __wrap_writer_is_wanted(const struct writer *w)
 	return (world.script[0] & 16) != 0;
 }
 
+__typeof__(writer_is_migrating) __wrap_writer_is_migrating;
+bool __wrap_writer_is_migrating(const struct writer *w)
+{
+	return __wrap_writer_is_wanted(w);
+}
+
 static struct writer_unit *submit(enum job_kind kind, const char *sql, dq_cb cb, void *arg)
 {
 	struct reader_job *j = new_job(kind, sql, cb, arg);

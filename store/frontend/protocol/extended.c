@@ -139,6 +139,41 @@ static void prepared_cb(struct session *s, struct statement *st, const struct sq
 	}
 }
 
+static void migrated_cb(void *arg, const struct work_result *r)
+{
+	struct session *s = arg;
+
+	if (!r->is_last)
+		return;
+	s->op.work = NULL;
+	if (r->is_outdated)
+		schema_outdate(s->db);
+	if (r->error == NULL || r->is_outdated || strcmp(r->error->sqlstate, "08007") == 0) /* it wrote nothing */
+		prepare_declared(s, s->extended.parsing, prepared_cb);
+	else
+		session_fail(s, r->error);
+}
+
+/* A write that is prepared during a migration will run behind it, with the types that it gets now. So Parse waits, as in
+ * PostgreSQL. An unnamed statement that is bound immediately does not need to: see prepare_again. */
+static void first_prepared_cb(struct session *s, struct statement *st, const struct sqlerr *e)
+{
+	const struct prepared *p = s->extended.parsing;
+	bool is_bound_next = p->name[0] == '\0' && s->in.len > s->in_at && s->in.data[s->in_at] == 'B';
+	struct work_stmt wait = {.client.pid = s->pid};
+	struct work_for who;
+
+	if (e != NULL || is_bound_next || s->tx_has_written || st->typing == NULL || !statement_writes_or_locks(st)) {
+		prepared_cb(s, st, e);
+		return;
+	}
+	who = exec_who(s);
+	wait.schema = st->info.schema;
+	wait.lock_timeout_ms = (int32_t)settings_get_ms(&s->settings, "lock_timeout");
+	statement_done(st);
+	s->op.work = work_await_migration(&who, &wait, migrated_cb, s);
+}
+
 static void handle_parse(struct session *s, struct msg_in *m)
 {
 	struct prepared *p, *old;
@@ -158,7 +193,7 @@ static void handle_parse(struct session *s, struct msg_in *m)
 		return;
 	}
 	s->is_busy = true;
-	prepare_declared(s, p, prepared_cb);
+	prepare_declared(s, p, first_prepared_cb);
 }
 
 /* --- Bind --- */
@@ -408,8 +443,7 @@ static void parsed_again_cb(struct session *s, struct statement *st, const struc
 	session_fail(s, e);
 }
 
-/* In PostgreSQL it is Parse that waits for a migration. So an unnamed statement gets the types of the new schema, unless the
- * client or another portal relies on the old ones. */
+/* An unnamed statement gets the types of the new schema, unless the client or another portal relies on the old ones. */
 static void prepare_again(struct session *s)
 {
 	struct prepared *p = s->extended.running->prepared;

@@ -722,7 +722,7 @@ void exec_cancel(struct session *s)
 		fail(s, "57014", LIMIT_CANCEL_USER);
 		return;
 	}
-	if (w == NULL || (s->op.done == NULL && s->op.load == NULL && s->prepare.dialect_loaded == NULL))
+	if (w == NULL || (s->op.done == NULL && s->op.load == NULL && s->op.work == NULL))
 		return;
 	s->op.is_canceled = true;
 	work_cancel(w);

@@ -198,6 +198,16 @@ struct work *work_write(const struct work_for *who, const struct work_stmt *st, 
 	return start(who, WORK_WRITE, st, cb, arg);
 }
 
+/* It travels as a read-only write, which a leader before 0.3.0 simply queues. */
+struct work *work_await_migration(const struct work_for *who, const struct work_stmt *st, work_cb cb, void *arg)
+{
+	struct work_stmt nothing = *st;
+
+	nothing.sql = "SELECT 1 WHERE 0";
+	nothing.is_readonly = true;
+	return start(who, WORK_WRITE, &nothing, cb, arg);
+}
+
 struct work *work_begin(const struct work_for *who, const struct work_stmt *st, work_cb cb, void *arg)
 {
 	return start(who, WORK_BEGIN, st, cb, arg);

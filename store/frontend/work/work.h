@@ -68,6 +68,9 @@ struct work_for {
 struct work *work_read(const struct work_for *who, const struct work_stmt *st, work_cb cb, void *arg);
 struct work *work_write(const struct work_for *who, const struct work_stmt *st, work_cb cb, void *arg);
 
+/* Waits for a schema change that is in progress, and then fails as a statement for st's schema version would. */
+struct work *work_await_migration(const struct work_for *who, const struct work_stmt *st, work_cb cb, void *arg);
+
 /* A transaction. Of st, only the client and the intent count. cb comes once; with an error the work is gone. */
 struct work *work_begin(const struct work_for *who, const struct work_stmt *st, work_cb cb, void *arg);
 /* One statement at a time. After an error with is_lost only work_abandon is left. */

@@ -388,6 +388,8 @@ static void lost_cb(struct gate_waiter *g, bool is_open)
 
 static void here_start(struct work *w)
 {
+	if (w->kind == WORK_WRITE && w->st.is_readonly && !writer_is_migrating(w->who.db->writer))
+		w->kind = WORK_READ; /* work_await_migration has nothing to wait for */
 	if (w->kind == WORK_READ)
 		admit(w, w->st.is_catch_up ? GATE_LEADER | GATE_EVENTS : READ_NEEDS);
 	else if (w->kind == WORK_WRITE || w->kind == WORK_BEGIN)

@@ -69,6 +69,7 @@ WAYS = {
     "literal": lambda c, text: c.execute(f"INSERT INTO t VALUES ('{text}')"),
     "parameter": lambda c, text: c.execute("INSERT INTO t VALUES (%s)", [text]),
     "returning": lambda c, text: c.execute("INSERT INTO t VALUES (%s) RETURNING *", [text], binary=True),
+    "named": lambda c, text: (c.pgconn.send_prepare(b"p", b"INSERT INTO t VALUES ($1)"), outcome(c), c.execute(f"EXECUTE p('{text}')")),
     "transaction": lambda c, text: c.execute(f"BEGIN; INSERT INTO t VALUES ('{text}'); COMMIT"),
     "execute": lambda c, text: c.execute(f"PREPARE p AS INSERT INTO t VALUES ('{text}'); EXECUTE p"),
 }
