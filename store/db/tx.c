@@ -18,19 +18,13 @@
 #define TICK_MS      10 /* while a transaction holds the slot without having written */
 #define WAIT_TICK_MS 50 /* while an undeclared one waits for it */
 
-/* The total time for which undeclared transactions have held the slot. */
-struct slot_times {
-	int64_t wasted_ms; /* by those that only read */
-	int64_t used_ms;   /* by those that went on to write */
-};
-
 struct tx_source {
 	uv_loop_t *loop;
 	struct writer *writer;
 	struct reader *reader;
 	struct quick_history quick;
 	struct yield_history yields;
-	struct slot_times times;
+	int64_t wasted_ms; /* the total time for which transactions have held the slot only to read */
 };
 
 enum tx_state {
@@ -60,8 +54,8 @@ struct tx {
 	const struct read_entry *repeated;
 	bool may_differ; /* the data, from what it has read */
 	uint32_t shape;
-	int64_t asked_ms, held_since_ms, idle_since_ms; /* held_since_ms 0: not, or no longer, its first turn */
-	struct slot_times times;                        /* of the source, at asked_ms */
+	int64_t asked_ms, held_since_ms, idle_since_ms;
+	int64_t wasted_ms; /* of the source, at asked_ms */
 	uv_timer_t timer;
 
 	/* the request */
@@ -109,11 +103,8 @@ static void drop_slot(struct tx *t)
 {
 	struct writer_unit *unit = t->unit;
 
-	if (t->held_since_ms != 0 && t->state == STATE_UNDECIDED)
-		t->source->times.wasted_ms += clock_now_ms() - t->held_since_ms;
-	else if (t->held_since_ms != 0)
-		t->source->times.used_ms += clock_now_ms() - t->held_since_ms;
-	t->held_since_ms = 0;
+	if (t->state == STATE_UNDECIDED)
+		t->source->wasted_ms += clock_now_ms() - t->held_since_ms;
 	t->unit = NULL;
 	if (unit != NULL)
 		writer_abandon(unit);
@@ -244,7 +235,7 @@ static struct yield_holder as_holder(const struct tx *t, int64_t now_ms)
 	return (struct yield_holder){.shape = t->shape,
 	                             .held_ms = now_ms - t->held_since_ms,
 	                             .idle_ms = t->cb == NULL ? now_ms - t->idle_since_ms : 0,
-	                             .wasted_ms = t->source->times.wasted_ms - t->times.wasted_ms,
+	                             .wasted_ms = t->source->wasted_ms - t->wasted_ms,
 	                             .waited_ms = writer_waited_ms(t->source->writer)};
 }
 
@@ -509,12 +500,14 @@ static void note_start(struct tx *t)
 	t->commit_attempts = writer_commit_attempts(t->source->writer);
 }
 
-/* The short turns of transactions that read and then wrote do not count, because these queue to avoid conflicts. */
+/* One that is likely to write stays queued while the writers ahead of it make progress, so that it does not conflict. */
 static void waited_cb(uv_timer_t *timer)
 {
 	struct tx *t = timer->data;
-	int64_t waited_ms = clock_now_ms() - t->asked_ms - (t->source->times.used_ms - t->times.used_ms);
+	int64_t waited_ms = clock_now_ms() - t->asked_ms;
 
+	if (yield_may_write(&t->source->yields, t->client.shape))
+		waited_ms = t->source->wasted_ms - t->wasted_ms;
 	if (!tx_is_waiting(t) || (waited_ms < YIELD_LIMIT_MS && writer_held_ms(t->source->writer) < YIELD_LIMIT_MS))
 		return;
 	drop_slot(t);
@@ -548,7 +541,7 @@ struct tx *tx_begin(struct tx_source *source, enum tx_intent intent, const struc
 	t->intent = intent;
 	t->client = *client;
 	t->asked_ms = clock_now_ms();
-	t->times = source->times;
+	t->wasted_ms = source->wasted_ms;
 	writer_redefinitions_init(source->writer, &t->redefined);
 	note_start(t);
 	uv_timer_init(source->loop, &t->timer);

@@ -39,6 +39,7 @@ struct writer_stmt {
 struct writer_client {
 	int32_t pid;     /* 0: not known */
 	char label[128]; /* for an operator; may be empty */
+	uint32_t shape;  /* of the query with which its transaction begins (yield.h); 0: not known */
 };
 
 /* What the owner of a writer is asked and told. */

@@ -56,6 +56,11 @@ bool yield_is_due(const struct yield_history *h, const struct yield_holder *hold
 	return holder->idle_ms >= share_ms || blocking_ms(holder) >= share_ms;
 }
 
+bool yield_may_write(const struct yield_history *h, uint32_t shape)
+{
+	return shape == 0 || look_up(h, shape).has_written;
+}
+
 void yield_note_write(struct yield_history *h, uint32_t shape)
 {
 	if (shape != 0)

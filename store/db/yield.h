@@ -9,7 +9,7 @@
 
 #define YIELD_QUERIES 1024
 
-/* All readers together delay a writer by no more than this, and a reader waits no longer for the slot. */
+/* All readers together delay a writer by no more than this, and a reader waits no longer for a writer. */
 #define YIELD_LIMIT_MS 700
 
 /* Zero-initialized knows nothing. */
@@ -35,6 +35,9 @@ struct yield_holder {
 uint32_t yield_shape(const char *sql);
 
 bool yield_is_due(const struct yield_history *h, const struct yield_holder *holder, int64_t now_ms);
+
+/* The query is not known, or has preceded a write. */
+bool yield_may_write(const struct yield_history *h, uint32_t shape);
 
 /* What became of a transaction. */
 void yield_note_write(struct yield_history *h, uint32_t shape);

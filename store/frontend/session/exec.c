@@ -1,6 +1,7 @@
 #include "store/frontend/session/exec.h"
 
 #include "core/base/clock.h"
+#include "store/db/yield.h"
 #include "store/frontend/ddl/script.h"
 #include "store/frontend/pg/messages.h"
 #include "store/frontend/pg/types.h"
@@ -325,6 +326,8 @@ static struct work *begin_work(struct session *s, work_cb cb)
 	struct work_for who = exec_who(s);
 	struct work_stmt st = {.client.pid = s->pid, .intent = intent_of(s)};
 
+	if (statement_returns_rows(s->op.in.st))
+		st.client.shape = yield_shape(s->op.sql);
 	snprintf(st.client.label, sizeof(st.client.label), "%.32s@%.32s, \"%.56s\"", s->user, s->f->config->node,
 	         settings_get(&s->settings, "application_name"));
 	return work_begin(&who, &st, cb, s);

@@ -113,6 +113,7 @@ static void put_client(struct buf *out, const struct work_stmt *st)
 	msg_put_i32(out, st->lock_timeout_ms);
 	put_byte(out, st->intent);
 	msg_put_i32(out, (int32_t)st->schema);
+	msg_put_i32(out, (int32_t)st->client.shape);
 }
 
 /* The end of a request, unless a released node has sent it. False: the frame is broken. */
@@ -127,8 +128,10 @@ static bool get_client(struct msg_in *m, struct work_stmt *st)
 	str_copy(st->client.label, sizeof(st->client.label), label);
 	st->lock_timeout_ms = msg_get_i32(m);
 	st->intent = (enum tx_intent)(unsigned char)msg_get_byte(m);
-	if (m->len > 0)
+	if (m->len > 0) {
 		st->schema = (uint32_t)msg_get_i32(m);
+		st->client.shape = (uint32_t)msg_get_i32(m);
+	}
 	return !m->is_bad && st->intent <= TX_INTENT_WRITE && strlen(label) < sizeof(st->client.label);
 }
 

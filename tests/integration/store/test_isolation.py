@@ -3,6 +3,7 @@ import contextlib
 import itertools
 import random
 import sqlite3
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -111,6 +112,20 @@ def test_contended_transactions_queue_and_succeed(connect, begin):
     with ThreadPoolExecutor(8) as pool:
         list(pool.map(count, [connect() for _ in range(8)]))
     assert value(connect(), "SELECT v FROM a") == 160
+
+
+@pytest.mark.long
+def test_contended_transactions_keep_queuing_behind_short_writers(connect):
+    def run(c, first):
+        for _ in range(3):
+            c.execute("BEGIN; " + first)
+            time.sleep(0.05)  # the application works
+            c.execute("UPDATE a SET v = v + 1; COMMIT")
+    read = "SELECT v AS patient FROM a"
+    run(connect(), read)
+    with ThreadPoolExecutor(24) as pool:
+        list(pool.map(run, [connect() for _ in range(24)], [read] * 4 + ["UPDATE b SET v = 1"] * 20))
+    assert value(connect(), "SELECT v FROM a") == 75
 
 
 def test_an_old_snapshot_neither_hides_nor_invents_a_new_column(connect):
