@@ -127,7 +127,10 @@ bool writer_log_is_due(const struct writer *w)
 
 bool writer_take_revision(struct writer *w)
 {
-	w->commit_attempts++;
+	const struct writer_unit *first = TAILQ_FIRST(&w->group);
+
+	if (first == NULL || w->group_count > 1 || !first->stmt.is_unlogged)
+		w->commit_attempts++;
 	w->revision = w->events.next_revision != NULL ? w->events.next_revision(w->events.arg) : 0;
 	return w->revision != 0 || !writer_log_is_due(w);
 }

@@ -25,7 +25,7 @@ struct writer_stmt {
 	const char *tables;  /* that it writes, triggers included (store/dq/names.h); NULL: none, as of VACUUM */
 	uint32_t schema;     /* that it was translated for. On another one it fails with SQLITE_SCHEMA, and nothing has run */
 	bool returns_rows;   /* RETURNING: goes through dqlite's QUERY */
-	bool is_unlogged;    /* a read whose result the client does not see, so that it cannot conflict (read_log.h) */
+	bool is_unlogged;    /* the store's own, which causes no conflict: a read of the schema, or ANALYZE */
 	bool is_alone;       /* may not share a transaction with others: DDL, PRAGMA, VACUUM */
 	bool is_ddl;         /* changes the schema, or could */
 	bool is_readonly;    /* and locks nothing */

@@ -131,13 +131,15 @@ static bool is_system(sqlite3 *db)
 }
 
 /* With secure_delete, as Debian builds SQLite, DROP TABLE would write every page that it frees. The system database has it,
- * because it holds keys. */
+ * because it holds keys. Exact statistics would make the planner ignore an index whose rows all have the same value, even in a
+ * search for another one. */
 static int start_limiting(struct wrapper *w, sqlite3 *db)
 {
-	char sql[128];
+	char sql[160];
 	int spills, unused, rc;
 
-	snprintf(sql, sizeof sql, INTERRUPT_GUEST "PRAGMA cache_spill = -%d; PRAGMA secure_delete = %s",
+	snprintf(sql, sizeof sql,
+	         INTERRUPT_GUEST "PRAGMA cache_spill = -%d; PRAGMA analysis_limit = 1000; PRAGMA secure_delete = %s",
 	         SIZE_LIMIT_TRANSACTION_MB * 1024, is_system(db) ? "ON" : "FAST");
 	rc = sqlite3_exec(db, sql, NULL, NULL, NULL);
 	(void)sqlite3_db_status(db, SQLITE_DBSTATUS_CACHE_SPILL, &spills, &unused, true);

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define ROWS_MIN        100
 #define PAUSE_MS        10000
 #define PAUSE_FACTOR    50 /* a round is followed by a pause of so many times its duration */
 #define PAUSE_MAX_MS    60000
@@ -18,12 +19,12 @@
 
 #define TABLES OFF_LOOP "SELECT name FROM pragma_table_list WHERE schema = 'main' AND type = 'table' AND name <> 'mha_change'"
 
-/* Returns a row if the table is due. */
-#define IS_DUE                                                                                                                 \
-	OFF_LOOP "%s SELECT 1 FROM (SELECT count(*) AS now FROM \"%w\"),"                                                      \
-	         " (SELECT ifnull(max(CAST(stat AS INTEGER)), 0) AS was FROM sqlite_stat1 WHERE tbl = %Q)"                     \
-	         " WHERE now >= 100 AND (now >= 2 * was OR was >= 2 * now OR EXISTS (SELECT name FROM pragma_index_list(%Q)"   \
-	         " WHERE origin = 'c' AND NOT partial EXCEPT SELECT idx FROM sqlite_stat1))"
+/* The number of rows, that number according to the statistics, and whether they lack an index. */
+#define SURVEY                                                                                                                 \
+	OFF_LOOP "%s SELECT (SELECT count(*) FROM \"%w\"),"                                                                    \
+	         " (SELECT ifnull(max(CAST(stat AS INTEGER)), 0) FROM sqlite_stat1 WHERE tbl = %Q),"                           \
+	         " EXISTS (SELECT name FROM pragma_index_list(%Q) WHERE origin = 'c' AND NOT partial"                          \
+	         " EXCEPT SELECT idx FROM sqlite_stat1)"
 #define NEVER_ANALYZED "WITH sqlite_stat1(tbl, idx, stat) AS (VALUES (NULL, NULL, NULL))"
 
 struct statistics {
@@ -34,7 +35,10 @@ struct statistics {
 	int64_t begun_ms;
 	struct buf tables; /* a set of names */
 	const char *table; /* the current one */
+	int64_t rows;      /* of that table */
 	bool has_stat_table, is_due;
+	json_t *counted,
+	        *counted_before; /* by table: its rows when this node analyzed it, since the statistics only estimate */
 	char *sql;
 	struct work *work;
 };
@@ -69,17 +73,36 @@ static void analyzed_cb(void *arg, const struct work_result *r)
 {
 	struct statistics *s = arg;
 
-	if (take_answer(s, r))
-		check_table(s, names_next(s->table));
+	if (!take_answer(s, r))
+		return;
+	if (r->error == NULL) {
+		json_object_set_new(s->counted, s->table, json_integer(s->rows));
+		database_committed(s->who.ws, s->who.db, true);
+	}
+	check_table(s, names_next(s->table));
+}
+
+static void take_survey(struct statistics *s, const struct dq_value *row)
+{
+	json_t *counted = json_object_get(s->counted_before, s->table);
+	int64_t was = row[1].u.i;
+	bool has_new_index = row[2].u.i != 0;
+
+	if (was > 0 && counted != NULL) {
+		was = json_integer_value(counted);
+		json_object_set(s->counted, s->table, counted);
+	}
+	s->rows = row[0].u.i;
+	s->is_due = s->rows >= ROWS_MIN && (s->rows / 2 >= was || s->rows <= was / 2 || has_new_index);
 }
 
 static void checked_cb(void *arg, const struct work_result *r)
 {
 	struct statistics *s = arg;
-	struct work_stmt analyze = {.is_alone = true, .is_ddl = true, .lock_timeout_ms = LOCK_TIMEOUT_MS};
+	struct work_stmt analyze = {.is_alone = true, .is_unlogged = true, .lock_timeout_ms = LOCK_TIMEOUT_MS};
 
 	if (r->row_count > 0)
-		s->is_due = true;
+		take_survey(s, r->values);
 	if (!take_answer(s, r))
 		return;
 	if (s->is_due)
@@ -97,7 +120,7 @@ static void check_table(struct statistics *s, const char *table)
 	s->table = table;
 	s->is_due = false;
 	if (table != NULL && node_leader(s->who.ws->node)->is_self)
-		query.sql = s->sql = sqlite3_mprintf(IS_DUE, s->has_stat_table ? "" : NEVER_ANALYZED, table, table, table);
+		query.sql = s->sql = sqlite3_mprintf(SURVEY, s->has_stat_table ? "" : NEVER_ANALYZED, table, table, table);
 	if (s->sql != NULL)
 		s->work = work_read(&s->who, &query, checked_cb, s);
 	else
@@ -134,6 +157,9 @@ static void tick_cb(uv_timer_t *timer)
 	s->commits = commits;
 	s->leadership = leadership;
 	s->has_failed = s->has_stat_table = false;
+	json_decref(s->counted_before);
+	s->counted_before = s->counted; /* tables that are gone are not carried over */
+	s->counted = json_object();
 	s->begun_ms = clock_now_ms();
 	s->work = work_read(&s->who, &query, listed_cb, s);
 }
@@ -157,6 +183,8 @@ static void closed_cb(uv_handle_t *timer)
 void statistics_close(struct statistics *s)
 {
 	work_abandon(s->work);
+	json_decref(s->counted);
+	json_decref(s->counted_before);
 	sqlite3_free(s->sql);
 	buf_done(&s->tables);
 	uv_close((uv_handle_t *)&s->timer, closed_cb);

@@ -8,12 +8,12 @@ pytestmark = [NEEDS_STORED, pytest.mark.parallel]
 TABLE = '''"the ""port's"""'''
 # It overflows if the plan visits the rows of another network.
 QUERY = f"SELECT count(*) FROM {TABLE} WHERE abs(trap) = 0 AND net = 0 AND deleted = 0"
-FILL = f"""WITH RECURSIVE g(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM g WHERE i < 1000)
+FILL = f"""WITH RECURSIVE g(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM g WHERE i < 900)
     INSERT INTO {TABLE} SELECT i % 100, 0, iif(i % 100, -9223372036854775808, 0) FROM g"""
 
 
 def test_a_table_is_analyzed_when_it_doubles_or_gains_an_index(node):  # noqa: F811
-    with node.pg3() as c:
+    with node.pg3() as c, node.pg3() as reader:
         def wait_analyzed(index, stat):
             wait_for(lambda: value(c, "SELECT max(stat) FROM sqlite_stat1 WHERE idx = %s", index) == stat, "the statistics", limit_s=120)
         c.execute("CREATE TABLE grows (a PRIMARY KEY); INSERT INTO grows VALUES (1); ANALYZE")
@@ -21,8 +21,17 @@ def test_a_table_is_analyzed_when_it_doubles_or_gains_an_index(node):  # noqa: F
         assert value(c, QUERY) == 0
         assert value(c, f"{FILL}; {QUERY}") == "22003"
         c.execute(FILL)
-        wait_analyzed("by_flag", "1000 1000")
-        assert value(c, QUERY) == 10  # on connections that were open before
+        reader.execute("BEGIN; SELECT random()")
+        wait_analyzed("by_flag", "900 900")
+        assert value(c, QUERY) == 9  # on connections that were open before
+        reader.execute("UPDATE grows SET a = 1; COMMIT")  # ANALYZE is not a concurrent write
         c.execute(f"CREATE INDEX by_both ON {TABLE} (net, deleted); INSERT INTO grows SELECT rowid + 1 FROM {TABLE}")
-        wait_analyzed("by_both", "1000 10 10")
-        wait_analyzed("sqlite_autoindex_grows_1", "1001 1")
+        wait_analyzed("by_both", "900 9 9")
+        wait_analyzed("sqlite_autoindex_grows_1", "901 1")
+
+
+def test_an_index_with_one_value_still_serves_a_search_for_another(node):  # noqa: F811
+    with node.pg3() as c:
+        c.execute("CREATE TABLE job (state, trap); CREATE INDEX by_state ON job (state)")
+        c.execute("WITH RECURSIVE g(i) AS (SELECT 1 UNION ALL SELECT i FROM g LIMIT 50000) INSERT INTO job SELECT 'done', 1 << 63 FROM g; ANALYZE")
+        assert value(c, "SELECT count(*) FROM job WHERE abs(trap) = 0 AND state = 'new'") == 0

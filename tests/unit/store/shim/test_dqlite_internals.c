@@ -262,6 +262,7 @@ static void assert_settings(bool is_system)
 	interrupt_give_back(db);
 	for (size_t i = 0; i < sizeof pragmas / sizeof pragmas[0]; i++)
 		assert_pragma(db, pragmas[i][0], pragmas[i][1]);
+	assert_pragma(db, "analysis_limit", "1000");
 	assert_pragma(db, "secure_delete", is_system ? "1" : "2");
 	if (!is_system)
 		assert_pragma(db, "max_page_count", "131072");
