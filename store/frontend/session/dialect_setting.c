@@ -87,6 +87,8 @@ void dialect_load(struct session *s, void (*cb)(struct session *s, const struct 
 	                       .is_readonly = true};
 
 	who.db = &s->f->works.databases[SYSTEM_DATABASE];
+	if (statement_kind_of(s->prepare.text, s->prepare.len) == STATEMENT_SHOW && !gate_is_open(who.ws, GATE_KNOWN))
+		who.is_stale = true; /* drivers ask for the isolation level when they connect */
 	s->prepare.user = text_param(s->user);
 	s->prepare.dialect_query = st;
 	s->prepare.dialect_loaded = cb;

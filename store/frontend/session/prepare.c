@@ -106,7 +106,7 @@ static bool shows_default(const struct prepare *p)
 
 	words_shown_name(p->text, name, sizeof(name));
 	return strcasecmp(name, SETTING_DIALECT) == 0 || strcasecmp(name, SETTING_ISOLATION) == 0 ||
-	       strcasecmp(name, SETTING_DEFAULT_ISOLATION) == 0;
+	       strcasecmp(name, SETTING_DEFAULT_ISOLATION) == 0 || strcasecmp(name, "all") == 0;
 }
 
 static void start(struct session *s, const struct sqlerr *failure)
