@@ -12,6 +12,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib
 # Integration tests import fixtures from the tests of these folders.
 sys.path += [os.path.join(os.path.dirname(os.path.abspath(__file__)), "integration", name) for name in ("api", "cluster", "library")]
 
+from crashes import assert_no_crash  # noqa: E402
 from lab import Lab, REPO  # noqa: E402
 from parts import part_of  # noqa: E402
 
@@ -76,6 +77,15 @@ def pytest_make_collect_report(collector):
 def pytest_runtest_logreport(report):
     if report.failed:
         Lab.keep_logs = True
+
+
+@pytest.fixture(autouse=True)
+def no_crash():
+    """Lab.down checks the labs that end with their test."""
+    yield
+    crashes = [crash for lab in Lab.running for crash in lab.crashes.take()]
+    Lab.keep_logs |= bool(crashes)
+    assert_no_crash(crashes)
 
 
 @pytest.fixture(autouse=True)

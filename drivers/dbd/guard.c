@@ -179,12 +179,24 @@ static void begin_exit(struct guard *g)
 	server_stop(g, g->driver->fast_signal, now_ns + EXIT_IMMEDIATE_AFTER_MS * MS, now_ns + EXIT_KILL_AFTER_MS * MS);
 }
 
+static void log_crash(const struct guard *g, pid_t pid, int status)
+{
+	static const int faults[] = {SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGSYS, SIGTRAP};
+	char how[48];
+
+	for (size_t i = 0; i < sizeof faults / sizeof *faults; i++)
+		if (WIFSIGNALED(status) && WTERMSIG(status) == faults[i])
+			log_warn(g->obj, "process %d terminated: %s", (int)pid, spawn_describe_status(status, how));
+}
+
 static void reap_children(struct guard *g)
 {
 	int status;
 	pid_t pid;
 
 	while ((pid = waitpid(-1, &status, WNOHANG | WUNTRACED)) > 0) {
+		if (pid != g->server.pid)
+			log_crash(g, pid, status);
 		if (pid == g->server.pid && !WIFSTOPPED(status))
 			spawn_describe_status(status, g->server.ended);
 		else if (pid == g->task_pid)

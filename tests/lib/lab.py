@@ -14,6 +14,7 @@ import tempfile
 import threading
 import time
 
+from crashes import CrashLog, assert_no_crash
 from prober import Report
 from serverdirs import MARIADB_PREFIX, MYSQL_PREFIX
 
@@ -100,6 +101,7 @@ def incomplete(status):
 class Lab:
     """A lab in a folder of its own. Use as a context manager: it is taken down whatever happens; after a failure its logs stay."""
 
+    running = set()  # checked for crashes after each test, because tests share labs
     keep_logs = False  # set once a test has failed
     catch_up_s = None  # overrides how long a ledger waits for a host that lacks rows
 
@@ -116,6 +118,7 @@ class Lab:
         self.vip_family, self.max_connections = vip, max_connections
         self.lease_s = LEASE_S[profile]
         self.env = {}
+        self.crashes = CrashLog(self.dir)
         self.away = set()  # hosts that were crashed or cut off: whoever asks them waits
 
     def __enter__(self):
@@ -172,6 +175,7 @@ class Lab:
         options += ["--vip", self.vip_family]
         options += ["--max-connections", str(self.max_connections)] if self.max_connections else []
         os.chmod(self.dir, 0o755)
+        Lab.running.add(self)
         self.run("up", *options, *(["--arbiter"] if self.arbiter else []), timeout=700,
                  env=dict(os.environ, MHA_BIN=self.programs) if self.programs else None)
         self.load_env()
@@ -185,7 +189,9 @@ class Lab:
         self.vip, self.vips = self.env["LAB_VIP"], self.env["LAB_VIPS"].split()
 
     def down(self, keep_logs=False):
-        if keep_logs or Lab.keep_logs:
+        Lab.running.discard(self)
+        crashes = self.crashes.take()
+        if keep_logs or Lab.keep_logs or crashes:
             self.run("down", "--keep-logs", check=False)
             if os.path.isdir(self.dir) and os.listdir(self.dir):
                 print("the logs of this lab are in %s" % self.dir, file=sys.stderr)
@@ -193,6 +199,7 @@ class Lab:
             self.run("down", check=False)
         if os.path.isdir(self.dir) and not os.listdir(self.dir):
             os.rmdir(self.dir)  # `up` had not come far enough to make it a lab
+        assert_no_crash(crashes)
 
     def add(self, host):
         """One more host, fresh; not a member yet."""

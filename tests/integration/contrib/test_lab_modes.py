@@ -1,6 +1,8 @@
 """The lab in each of its shapes: what it promises to demo, tests and benches, and that nothing of it is left."""
 
 import os
+import pathlib
+import signal
 import subprocess
 
 import pytest
@@ -45,10 +47,25 @@ def test_the_lab_comes_up_healthy(nodes, arbiter, engine):
             assert group["primary"] == "n1"
             assert sorted(i["node"] for i in group["instances"]) == lab.data_hosts
         write_and_count(lab)
+        assert lab.crashes.take() == []
     finally:
         lab.run("down")
     assert namespaces(lab) == []
     assert not os.path.exists(lab.dir)
+
+
+def test_a_crash_fails_the_lab_and_a_kill_does_not():
+    with Lab(nodes=1) as lab:
+        log = pathlib.Path(lab.dir, "n1/log/mhad.log")
+        lab.signal(lab.children_of_program("n1", "mha-dbd")[0], signal.SIGSEGV)
+        assert "signal 11" in wait_for("the crash of the worker", lab.crashes.take)[0]
+        lab.signal(lab.pids("n1", "mha-vipd"))
+        wait_for("the kill to be logged", lambda: "terminated: signal 9" in log.read_text())
+        assert lab.crashes.take() == []
+        lab.signal(lab.pids("n1", "mha-stored"), signal.SIGABRT)
+        wait_for("the crash to be logged", lambda: "terminated: signal 6" in log.read_text())
+        with pytest.raises(AssertionError, match="a process crashed"):
+            lab.down()
 
 
 def test_two_labs_do_not_see_each_other():
