@@ -5,6 +5,7 @@
 #include <mha4rdb.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 static void event_came(void *arg, const mha_event *e)
 {
@@ -18,12 +19,23 @@ static void event_came(void *arg, const mha_event *e)
 	fflush(stdout);
 }
 
+/* mha_open also succeeds if the server is still starting at the timeout. */
+static int wait_for_server(mha *m, const char *group, mha_endpoint *e)
+{
+	int rc;
+
+	while ((rc = mha_primary(m, group, e)) == MHA_ENOLEADER)
+		sleep(1);
+	return rc;
+}
+
 int main(int argc, char **argv)
 {
 	mha_subscription *s;
 	char options[1024];
 	mha_endpoint e;
 	mha *m;
+	int rc;
 
 	if (argc < 4) {
 		fprintf(stderr, "supervised DIRECTORY NODE.YAML GROUP [OPTIONS]\n");
@@ -34,7 +46,10 @@ int main(int argc, char **argv)
 		fprintf(stderr, "%s\n", mha_errmsg());
 		return EXIT_FAILURE;
 	}
-	if (mha_subscribe(m, "example", 0, 0, event_came, NULL, &s) != MHA_OK || mha_primary(m, argv[3], &e) != MHA_OK) {
+	rc = mha_subscribe(m, "example", 0, 0, event_came, NULL, &s);
+	if (rc == MHA_OK)
+		rc = wait_for_server(m, argv[3], &e);
+	if (rc != MHA_OK) {
 		fprintf(stderr, "%s\n", mha_errmsg());
 		mha_close(m);
 		return EXIT_FAILURE;

@@ -11,6 +11,7 @@
 #define TRIES     5
 #define STABLE_MS 60000 /* who has served for so long has all tries again */
 #define PAUSE_MS  1000  /* before the third try; then twice as long each time */
+#define SLOW_MS   30000 /* between attempts in KEEP_GIVEN_UP */
 
 static bool is_up(const struct dbd_report *r)
 {
@@ -19,11 +20,12 @@ static bool is_up(const struct dbd_report *r)
 
 /* --- what goes wrong --- */
 
-/* False: it was the last try. */
+/* False: it was the last of the quick attempts. */
 static bool may_try_again(struct keep *k, int64_t now_ms)
 {
 	k->verb = 0;
-	k->failures++;
+	if (k->failures < TRIES)
+		k->failures++;
 	k->retry_ms = now_ms + (k->failures > 1 ? PAUSE_MS << (k->failures - 2) : 0);
 	return k->failures < TRIES;
 }
@@ -32,17 +34,21 @@ static void fail(struct keep *k, int64_t now_ms, const struct err *why, bool is_
 {
 	bool is_over = !may_try_again(k, now_ms) || is_final;
 
+	k->why = *why;
+	if (is_over || k->state == KEEP_GIVEN_UP)
+		k->retry_ms = now_ms + SLOW_MS;
+	if (k->state == KEEP_GIVEN_UP) /* reported already */
+		return;
 	if (is_over || k->state == KEEP_SERVING)
 		k->news = is_over ? KEEP_ENDS : KEEP_IS_DOWN;
 	k->state = is_over ? KEEP_GIVEN_UP : KEEP_STARTING;
-	k->why = *why;
 }
 
 /* A server that runs does not need its mha-dbd for a while: the next one takes it over. */
 void keep_lost(struct keep *k, int64_t now_ms, const struct err *why, bool is_final)
 {
 	k->is_known = false;
-	if (k->state == KEEP_GIVEN_UP || (k->state == KEEP_SERVING && !is_final && may_try_again(k, now_ms)))
+	if (k->state == KEEP_SERVING && !is_final && may_try_again(k, now_ms))
 		return;
 	fail(k, now_ms, why, is_final);
 }
@@ -152,7 +158,7 @@ bool keep_step(struct keep *k, int64_t now_ms, struct dbd_msg *ret)
 {
 	struct err hung = ERR_INIT;
 
-	if (!k->is_known || k->state == KEEP_GIVEN_UP)
+	if (!k->is_known)
 		return false;
 	if ((k->state == KEEP_SERVING || k->verb == DBD_PROMOTE) && now_ms - k->leased_ms >= RENEW_MS)
 		return lease(k, now_ms, DBD_LEASE, ret);

@@ -12,7 +12,7 @@
 enum keep_state {
 	KEEP_STARTING, /* or starting again */
 	KEEP_SERVING,
-	KEEP_GIVEN_UP /* for good */
+	KEEP_GIVEN_UP /* reported as failed; attempts continue at long intervals */
 };
 
 enum keep_news { KEEP_NO_NEWS, KEEP_IS_DOWN, KEEP_SERVES, KEEP_ENDS };
@@ -38,7 +38,7 @@ struct keep {
 /* The next order, if one is due. */
 bool keep_step(struct keep *k, int64_t now_ms, struct dbd_msg *ret);
 void keep_take(struct keep *k, int64_t now_ms, const struct dbd_msg *m);
-/* mha-dbd has ended, or could not be started. is_final: nor will it ever. */
+/* mha-dbd has ended, or could not be started. is_final: a quick retry cannot help. */
 void keep_lost(struct keep *k, int64_t now_ms, const struct err *why, bool is_final);
 
 #endif

@@ -97,8 +97,7 @@ static void tell_news(struct supervisor *s)
 		snprintf(text, sizeof text, "%s; restarting the server", why.text);
 		write_event(s, "failover", "warning", text);
 	} else {
-		snprintf(text, sizeof text, "%s; the server will not be restarted: fix the problem and reopen the directory",
-		         why.text);
+		snprintf(text, sizeof text, "%s; fix the problem: the server is now retried every 30 s", why.text);
 		write_event(s, "given_up", "critical", text);
 	}
 	pthread_mutex_lock(&s->mha->lock);
@@ -260,7 +259,7 @@ static void work(struct supervisor *s)
 	bool is_due, may_start;
 
 	pthread_mutex_lock(&s->mha->lock);
-	may_start = s->keep.state != KEEP_GIVEN_UP && now_ms >= s->keep.retry_ms;
+	may_start = now_ms >= s->keep.retry_ms;
 	is_due = keep_step(&s->keep, now_ms, &next);
 	pthread_mutex_unlock(&s->mha->lock);
 	if (is_due)

@@ -168,7 +168,9 @@ def test_a_server_that_dies_again_and_again_is_given_up(appliance):
     for number in range(5):
         os.kill(appliance.postmaster(), signal.SIGKILL)
         wait_for(lambda n=number: len(appliance.said) >= 3 + 2 * n or appliance.said[-1].startswith("given up"), "it to be up again", 60)
-    appliance.hears("main", *["down", "up"] * 4, "given up: the server exited unexpectedly (signal 9 (Killed)): see its server.log; the server will not be restarted")
+    appliance.hears("main", *["down", "up"] * 4, "given up: the server exited unexpectedly (signal 9 (Killed)): see its server.log; fix the problem")
+    wait_for(lambda: appliance.said[-1] == "up", "the next attempt", 90)
+    assert appliance.sql("SELECT 1") == [(1,)]
 
 
 def test_what_cannot_work_is_said_at_once(appliance):

@@ -118,6 +118,25 @@ static void a_dead_server_is_started_at_once_and_then_more_slowly_until_it_is_gi
 	assert_int_equal(keep.news, KEEP_ENDS);
 }
 
+static void attempts_continue_after_giving_up_and_it_is_reported_once(void **state)
+{
+	int reports = 0;
+
+	(void)state;
+	report();
+	for (int i = 0; i < 100; i++) {
+		assert_int_equal(next_order(), DBD_PROMOTE);
+		reply(ERR_IO);
+		reports += keep.news == KEEP_ENDS;
+		keep.news = KEEP_NO_NEWS;
+		now_ms += 29999;
+		assert_true(reports == 0 || next_order() == 0);
+		now_ms++;
+	}
+	assert_int_equal(reports, 1);
+	serve();
+}
+
 static void who_served_for_long_has_all_tries_again(void **state)
 {
 	(void)state;
@@ -195,6 +214,7 @@ int main(void)
 	        cmocka_unit_test_setup(a_wrong_directory_is_given_up_at_once, begin),
 	        cmocka_unit_test_setup(a_directory_that_is_gone_is_not_created_anew, begin),
 	        cmocka_unit_test_setup(a_dead_server_is_started_at_once_and_then_more_slowly_until_it_is_given_up, begin),
+	        cmocka_unit_test_setup(attempts_continue_after_giving_up_and_it_is_reported_once, begin),
 	        cmocka_unit_test_setup(who_served_for_long_has_all_tries_again, begin),
 	        cmocka_unit_test_setup(a_hung_server_is_stopped_and_started, begin),
 	        cmocka_unit_test_setup(a_long_recovery_is_waited_for, begin),
