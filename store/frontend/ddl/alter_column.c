@@ -192,6 +192,7 @@ static int alter_type(struct planner *p, json_t *table, json_t *column, const js
 			                      "Drop its default or identity first.");
 		identity_remove(p, table, column);
 	}
+	identity_limit(p, table, column);
 	if (p->in->is_postgresql && check_translations(p, table, name, is_same_family(old.oid, type.oid)) != ERR_OK)
 		return ERR_SQL;
 	if (p->in->is_postgresql && old.oid == OID_BPCHAR && type.oid != OID_BPCHAR)

@@ -189,7 +189,7 @@ static int define_default_part(struct planner *p, json_t *table, json_t *column,
 	if (sequence_of_default(p, expr)[0] != '\0') {
 		def_set(part, "type", "i");
 		def_set(part, "text", "");
-		return sequence_attach(p, table, column, sequence_of_default(p, expr));
+		return sequence_attach(p, table, column, expr);
 	}
 	if (!p->in->is_postgresql && def_mentions(expr, "nextval") && strchr(expr, '(') != NULL)
 		return planner_refuse(p, "a default with nextval() in the sqlite dialect",

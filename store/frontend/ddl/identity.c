@@ -84,10 +84,10 @@ static json_int_t number_or(const json_t *note, const char *key, json_int_t othe
 	return json_object_get(note, key) != NULL ? json_integer_value(json_object_get(note, key)) : otherwise;
 }
 
-/* SQLite counts from 1 at the least, and without an end: a check supplies that. */
+/* SQLite counts from 1 at the least. */
 static int apply_bounds(struct planner *p, json_t *table, json_t *column)
 {
-	json_t *note = json_object_get(column, "note"), *check;
+	json_t *note = json_object_get(column, "note");
 	uint32_t oid = table_def_type(column).oid;
 	json_int_t limit = oid == OID_INT2 ? INT16_MAX : oid == OID_INT4 ? INT32_MAX : INT64_MAX;
 	json_int_t min = number_or(note, "min", 1), max = number_or(note, "max", limit), start = number_or(note, "start", min);
@@ -101,15 +101,25 @@ static int apply_bounds(struct planner *p, json_t *table, json_t *column)
 		json_object_set_new(note, "start", json_integer(start));
 		json_object_set_new(table, "restart", json_integer(start));
 	}
-	if (max >= limit) {
+	if (max >= limit)
 		json_object_del(note, "max");
-		return ERR_OK;
-	}
+	return ERR_OK;
+}
+
+void identity_limit(struct planner *p, json_t *table, const json_t *column)
+{
+	json_int_t max = table_def_maximum(table, column);
+	json_t *check;
+
+	if (def_is(json_object_get(column, "note"), "auto", ""))
+		return;
+	depend_remove_part(table, table_def_constraint(table, TABLE_DEF_MAXVALUE));
+	if (max == INT64_MAX)
+		return;
 	check = json_pack("{s:s, s:s, s:[O]}", "type", "c", "name", TABLE_DEF_MAXVALUE, "columns",
 	                  json_object_get(column, "name"));
 	def_set(check, "text", planner_format(p, "CHECK (%lld >= \"%w\")", (long long)max, def_text(column, "name")));
 	json_array_append_new(json_object_get(table, "parts"), check);
-	return ERR_OK;
 }
 
 int identity_add(struct planner *p, json_t *table, json_t *column, const char *kind, const char *options)
@@ -131,6 +141,7 @@ int identity_add(struct planner *p, json_t *table, json_t *column, const char *k
 	if (rc != ERR_OK || apply_bounds(p, table, column) != ERR_OK)
 		return ERR_SQL;
 	def_set(note, "auto", kind);
+	identity_limit(p, table, column);
 	define_not_null(table, name);
 	return ERR_OK;
 }
@@ -152,7 +163,7 @@ static void write_key(struct planner *p, json_t *key, const char *suffix)
 
 void identity_remove(struct planner *p, json_t *table, json_t *column)
 {
-	static const char *const members[] = {"auto", "sequence", "sequence_comment", "start", "min", "max"};
+	static const char *const members[] = {"auto", "sequence", "sequence_comment", "start", "min", "max", "is_awaited"};
 	json_t *note = json_object_get(column, "note"), *key = table_def_part(table, "p", NULL);
 
 	if (def_is(note, "auto", "") && json_object_get(column, "is_rowid") == NULL)

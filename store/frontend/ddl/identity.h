@@ -25,4 +25,7 @@ int identity_settle(struct planner *p, json_t *table) MUST_USE;
 /* Add the steps that set the sequence, if it starts or restarts. */
 void identity_add_steps(struct planner *p, const json_t *table);
 
+/* SQLite counts without an end, so a check supplies it. Call this after a change of the column's type. */
+void identity_limit(struct planner *p, json_t *table, const json_t *column);
+
 #endif

@@ -195,16 +195,21 @@ static bool read_highest_key(sqlite3_context *ctx, const unsigned char *table, s
 
 static bool is_within_maximum(sqlite3_context *ctx, const unsigned char *table, int64_t value, const char *sqlstate)
 {
-	static const char check[] = "CONSTRAINT \"" TABLE_DEF_MAXVALUE "\" CHECK (";
-	struct answer max;
+	static const char sql[] = "SELECT sql FROM sqlite_master WHERE type = 'table' AND name = ? COLLATE NOCASE";
+	sqlite3_stmt *stmt = NULL;
+	json_int_t max;
+	json_t *def;
 
-	if (!query_taken(ctx,
-	                 sqlite3_mprintf("SELECT CAST(substr(sql, instr(sql, %Q) + %d) AS INTEGER) FROM sqlite_master"
-	                                 " WHERE name = %Q AND instr(sql, %Q)",
-	                                 check, (int)strlen(check), table, check),
-	                 &max))
-		return false;
-	return !max.has_row || value <= max.value || fail(ctx, sqlstate, "the value exceeds the sequence's MAXVALUE", "");
+	if (sqlite3_prepare_v2(sqlite3_context_db_handle(ctx), sql, -1, &stmt, NULL) != SQLITE_OK)
+		return fail_nested(ctx, NULL);
+	sqlite3_bind_text(stmt, 1, (const char *)table, -1, SQLITE_STATIC);
+	if (sqlite3_step(stmt) != SQLITE_ROW)
+		return fail_nested(ctx, stmt);
+	def = table_def_read((const char *)sqlite3_column_text(stmt, 0), (size_t)sqlite3_column_bytes(stmt, 0));
+	max = table_def_maximum(def, table_def_rowid_column(def));
+	json_decref(def);
+	sqlite3_finalize(stmt);
+	return value <= max || fail(ctx, sqlstate, "the value exceeds the sequence's MAXVALUE", "");
 }
 
 /* The session reads the result from the statement's effect (effect.h). */

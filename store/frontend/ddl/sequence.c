@@ -47,21 +47,41 @@ static int fail_missing(struct planner *p, const char *name)
 
 /* --- defaults --- */
 
+static void skip_cast(struct words *w, const char *type)
+{
+	struct words rest = *w;
+
+	if (strncmp(rest.t.at, "::", 2) != 0)
+		return;
+	words_next(&rest);
+	if (words_eat_name(&rest, type))
+		*w = rest;
+}
+
+/* 's', 's'::regclass, 's'::text or ('s'::text)::regclass */
+static bool read_argument(struct words *w, struct token *ret)
+{
+	bool is_enclosed = words_eat_symbol(w, '(');
+
+	if (w->t.kind != TOKEN_STRING)
+		return false;
+	*ret = words_skip(w);
+	skip_cast(w, "text");
+	if (is_enclosed && !words_eat_symbol(w, ')'))
+		return false;
+	skip_cast(w, "regclass");
+	return true;
+}
+
 const char *sequence_of_default(struct planner *p, const char *expr)
 {
 	struct words w = words_start(expr, 0), position = p->w;
 	struct token text;
 	const char *name;
 
-	if (!p->in->is_postgresql || !words_eat_name(&w, "nextval") || !words_eat_symbol(&w, '(') || w.t.kind != TOKEN_STRING)
+	if (!p->in->is_postgresql || !words_eat_name(&w, "nextval") || !words_eat_symbol(&w, '('))
 		return "";
-	text = words_skip(&w);
-	if (strncmp(w.t.at, "::", 2) == 0) {
-		words_next(&w);
-		if (!words_eat_name(&w, "regclass"))
-			return "";
-	}
-	if (!words_eat_symbol(&w, ')') || w.t.kind != TOKEN_END)
+	if (!read_argument(&w, &text) || !words_eat_symbol(&w, ')') || w.t.kind != TOKEN_END)
 		return "";
 	p->w = words_start(json_string_value(planner_keep(p, def_name(&text, false))), 0);
 	name = planner_object_name(p);
@@ -71,15 +91,18 @@ const char *sequence_of_default(struct planner *p, const char *expr)
 	return name;
 }
 
-int sequence_attach(struct planner *p, json_t *table, json_t *column, const char *name)
+/* PostgreSQL looks up a name of type text only when a row is inserted, so pg_dump may create the sequence after the table. */
+int sequence_attach(struct planner *p, json_t *table, json_t *column, const char *expr)
 {
+	const char *name = sequence_of_default(p, expr);
 	json_t *view = planner_find(p, view_name(p, name));
 	const json_t *user = view == NULL ? sequence_user(p, name) : NULL;
 	bool is_new = json_is_true(json_object_get(table, "is_new"));
+	bool is_awaited = view == NULL && user == NULL;
 
-	if (view == NULL && user == NULL)
+	if (is_awaited && !def_mentions(expr, "text"))
 		return fail_missing(p, name);
-	if (view == NULL && !(is_new && def_is(user, "name", def_text(table, "name")))) /* CREATE TABLE IF NOT EXISTS, again */
+	if (user != NULL && !(is_new && def_is(user, "name", def_text(table, "name")))) /* CREATE TABLE IF NOT EXISTS, again */
 		return planner_refuse(p, "a sequence that several columns share", "Give each column its own.");
 	if (!is_new && table_def_part(table, "n", def_text(column, "name")) == NULL) /* SQLite would number its NULLs */
 		return planner_refuse(p, "a sequence for a column that allows NULL", "Use SET NOT NULL first.");
@@ -88,6 +111,8 @@ int sequence_attach(struct planner *p, json_t *table, json_t *column, const char
 	def_set(json_object_get(column, "note"), "sequence", name);
 	json_object_set(json_object_get(column, "note"), "sequence_comment",
 	                json_object_get(json_object_get(planner_def(view), "note"), "comment"));
+	if (is_awaited)
+		json_object_set_new(json_object_get(column, "note"), "is_awaited", json_true());
 	identity_allow_other_key(p, table, column);
 	if (view != NULL)
 		planner_drop(p, view);
@@ -111,12 +136,28 @@ static int read_owner(struct planner *p, const json_t *user)
 	return ERR_OK;
 }
 
+/* The column has counted with the default options so far. */
+static int create_awaited(struct planner *p, json_t *table, const char *name, const char *options)
+{
+	json_t *column = table_def_rowid_column(table), *note = json_object_get(column, "note");
+
+	if (planner_require(p, def_text(table, "name"), "table") == NULL)
+		return ERR_SQL;
+	json_object_del(note, "is_awaited");
+	json_object_del(note, "auto");
+	if (identity_add(p, table, column, "serial", options) != ERR_OK)
+		return ERR_SQL;
+	def_set(note, "sequence", name);
+	planner_change(table, CHANGE_ROWS);
+	return ERR_OK;
+}
+
 int sequence_create(struct planner *p)
 {
 	bool is_optional = planner_eat(p, "IF NOT EXISTS");
 	const char *name = planner_new_name(p), *options = p->w.t.at;
 	json_t *trial = planner_keep(p, json_pack("{s:s, s:s, s:{}}", "name", "", "type", "BIGINT", "note"));
-	json_t *note = planner_keep(p, json_object());
+	json_t *note = planner_keep(p, json_object()), *user;
 
 	if (name == NULL)
 		return ERR_SQL;
@@ -125,6 +166,9 @@ int sequence_create(struct planner *p)
 	if (identity_add(p, planner_keep(p, table_def_new("")), trial, "serial", def_text(note, "options")) != ERR_OK ||
 	    (planner_eat(p, "OWNED BY") && read_owner(p, NULL) != ERR_OK))
 		return ERR_SQL;
+	user = sequence_user(p, name);
+	if (user != NULL && json_object_get(json_object_get(table_def_rowid_column(user), "note"), "is_awaited") != NULL)
+		return create_awaited(p, user, name, def_text(note, "options"));
 	if (planner_find(p, name) != NULL || sequence_exists(p, name))
 		return is_optional ? ERR_OK : sqlerr_set(p->e, "42P07", "relation \"%s\" already exists", name);
 	planner_store_note(p, view_name(p, name), note);

@@ -10,9 +10,9 @@ int sequence_alter(struct planner *p) MUST_USE;
 int sequence_drop(struct planner *p) MUST_USE;
 
 bool sequence_exists(struct planner *p, const char *name);
-/* The name in nextval('name'::regclass); "" for any other expression. */
+/* The name in nextval('name'::regclass) or nextval('name'::text); "" for any other expression. */
 const char *sequence_of_default(struct planner *p, const char *expr);
-int sequence_attach(struct planner *p, json_t *table, json_t *column, const char *name) MUST_USE;
+int sequence_attach(struct planner *p, json_t *table, json_t *column, const char *expr) MUST_USE;
 
 /* The definition of the table that uses it; NULL: there is none. */
 json_t *sequence_user(struct planner *p, const char *name);

@@ -306,3 +306,16 @@ struct sqltype table_def_type(const json_t *column)
 	return type_name_of_decltype(annotation[0] != '\0' ? annotation + strlen(SQLTYPE_ANNOTATION)
 	                                                   : def_text(column, "type"));
 }
+
+json_int_t table_def_maximum(const json_t *table, const json_t *column)
+{
+	const json_t *note = json_object_get(column, "note");
+	json_int_t max = json_integer_value(json_object_get(note, "max")), limit = INT64_MAX;
+	bool is_typed = def_is(json_object_get(table, "note"), "dialect", "postgresql") && !def_is(note, "auto", "");
+
+	if (is_typed && table_def_type(column).oid == OID_INT2)
+		limit = INT16_MAX;
+	else if (is_typed && table_def_type(column).oid == OID_INT4)
+		limit = INT32_MAX;
+	return max > 0 && max < limit ? max : limit;
+}

@@ -19,7 +19,7 @@
  *   dialect   "postgresql" for a table whose declared types mean what they mean in PostgreSQL
  *   default   the default as PostgreSQL shows it
  *   auto      "serial", or an identity's "always" or "default"; with sequence (its name), sequence_comment,
- *             start, min and max
+ *             start, min, max and is_awaited (the default came before CREATE SEQUENCE)
  *   index_comment   of a key */
 #ifndef STORE_FRONTEND_TABLE_DEF_H
 #define STORE_FRONTEND_TABLE_DEF_H
@@ -36,7 +36,7 @@
  * this name, and the table's own key begins with these words. */
 #define TABLE_DEF_COUNTER    "mha_counter"
 #define TABLE_DEF_UNIQUE_KEY "UNIQUE /*primary*/"
-#define TABLE_DEF_MAXVALUE   "mha_maxvalue"   /* the hidden check "CHECK (n >= column)" of a sequence with MAXVALUE n */
+#define TABLE_DEF_MAXVALUE   "mha_maxvalue"   /* the hidden check "CHECK (n >= column)" of a sequence that ends at n */
 #define SEQUENCE_VIEW        "_mha_sequence_" /* with its name, the view whose note has the options of an unused sequence */
 
 #define TABLE_DEF_NAME_MAX 63 /* bytes; PostgreSQL cuts longer names */
@@ -77,5 +77,8 @@ bool table_def_has_sequence(const json_t *table);     /* AUTOINCREMENT */
 json_t *table_def_sequence_name(const json_t *table); /* returned; NULL: it has no rowid column */
 
 struct sqltype table_def_type(const json_t *column);
+
+/* The highest value of a serial or identity column. Only in the postgresql dialect are there integers of less than 64 bits. */
+json_int_t table_def_maximum(const json_t *table, const json_t *column);
 
 #endif
