@@ -1266,7 +1266,7 @@ components:
         address: {type: string}
         maintenance: {type: boolean}
         store: {type: string, description: "Why the node's store is not a normal member (for example down, lagging, restored or diverged); empty if it is"}
-        store_state: {type: string, description: "ok, starting, down, unresponsive, no_leader, lagging, rolled_back, damaged, disputed, disk_full, disk_error, diverged, peer_diverged, peer_cloned or unknown"}
+        store_state: {type: string, description: "ok, starting, down, unresponsive, no_leader, lagging, rolled_back, damaged, corrupt, disputed, disk_full, disk_error, diverged, peer_diverged, peer_cloned or unknown"}
         catalog:
           type: object
           properties:

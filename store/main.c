@@ -11,6 +11,7 @@
 #include "store/backup/backup_extract.h"
 #include "store/backup/backup_verify.h"
 #include "store/frontend/frontend.h"
+#include "store/frontend/function/function.h"
 #include "store/node/node.h"
 #include "store/node/node_disk.h"
 #include "store/node/stepdown.h"
@@ -207,6 +208,7 @@ int main(int argc, char **argv)
 		return EXIT_CONFIG;
 	}
 	memory_limit_install();
+	function_install(); /* a schema may use the front end's collations */
 	if (argc > 1 && strcmp(argv[1], "recover") == 0)
 		return recover_main(argc - 1, argv + 1);
 	if (argc > 1 && strcmp(argv[1], "renew") == 0)

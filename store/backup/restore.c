@@ -69,7 +69,7 @@ static int settle_mha(struct dq_sync *s, const struct backup_info *info, struct 
 }
 
 /* What came out must hold what went in. */
-static int compare(struct dq_sync *s, const struct backup_db *from, const char *name, struct err *e)
+int restore_compare(struct dq_sync *s, const struct backup_db *from, const char *name, struct err *e)
 {
 	char before[65], after[65];
 	struct backup_db to;
@@ -112,7 +112,7 @@ static int load_part(struct restore *r, const struct backup_info *info, unsigned
 	if (rc == 0)
 		rc = restore_load(&from, s, &r->progress, e);
 	if (rc == 0)
-		rc = compare(s, &from, name, e);
+		rc = restore_compare(s, &from, name, e);
 	if (rc == 0 && i == 1)
 		rc = settle_mha(s, info, e);
 	dq_sync_free(s);

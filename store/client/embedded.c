@@ -4,6 +4,7 @@
 #include "core/base/str.h"
 #include "store/admin/admin.h"
 #include "store/backup/backup.h"
+#include "store/backup/rebuild.h"
 #include "store/backup/restore.h"
 #include "store/client/embedded.h"
 #include "store/client/internal.h"
@@ -11,7 +12,6 @@
 #include "store/frontend/frontend.h"
 #include "store/frontend/function/function.h"
 #include "store/node/node.h"
-#include "store/node/node_damage.h"
 #include "store/node/node_identity.h"
 #include "store/shim/workers.h"
 
@@ -74,6 +74,8 @@ static int start(struct embedded *m, struct err *e)
 
 	if (rc == 0)
 		rc = take_control(m, &generation, e);
+	if (rc == ERR_SQL)
+		return err_wrap(e, "could not update the system database; if it is corrupt, use mha_repair()");
 	if (rc != 0)
 		return rc;
 	m->admin = admin_new(&m->loop, m->node, m->config);
@@ -195,6 +197,11 @@ void embedded_stop(struct embedded *m)
 	embedded_free(m);
 }
 
+struct raft_status embedded_status(const struct embedded *m)
+{
+	return node_status(m->node);
+}
+
 /* --- backup and restore --- */
 
 /* Runs on a thread of the library, so that the caller's signals, locale and stack size do not matter. */
@@ -286,10 +293,11 @@ static int repair(struct task *t)
 	struct node_disk d = {.may_renew_identity = true};
 	int rc = node_disk_open(&d, t->config, t->e);
 
+	function_install();
 	if (rc == 0 && node_disk_has_peers(&d))
 		rc = err_set(t->e, ERR_INVAL, "%s belongs to a cluster of several nodes: use `mhad repair`", d.dir);
 	if (rc == 0)
-		rc = node_damage_repair(&d, t->is_applied, t->report, t->e);
+		rc = rebuild_repair(&d, t->is_applied, t->report, t->e);
 	node_disk_close(&d);
 	return rc;
 }

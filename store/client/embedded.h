@@ -4,6 +4,7 @@
 
 #include "core/config/config.h"
 #include "core/base/err.h"
+#include "store/raft/raft_status.h"
 
 struct embedded;
 
@@ -14,11 +15,13 @@ int embedded_start(struct config *c, struct embedded **ret, struct err *e) MUST_
 /* Blocking: when it returns, everything acknowledged is on the disk and the directory is free. NULL is fine. */
 void embedded_stop(struct embedded *e);
 
+struct raft_status embedded_status(const struct embedded *m); /* any thread */
+
 /* Both block. A backup's path is absolute; a restore creates the store of c->state_dir. */
 int embedded_backup(struct embedded *m, const char *path, struct err *e) MUST_USE;
 int embedded_restore(const struct config *c, const char *path, struct err *e) MUST_USE;
 
-/* node_damage_repair for the store of c->state_dir. */
+/* rebuild_repair for the store of c->state_dir. */
 struct buf;
 int embedded_repair(const struct config *c, bool is_applied, struct buf *report, struct err *e) MUST_USE;
 

@@ -2,9 +2,11 @@
 #include "core/base/clock.h"
 #include "core/base/object.h"
 #include "core/base/str.h"
+#include "store/client/embedded.h"
 #include "store/client/supervise.h"
 
 #include <netdb.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define RETRY_MS 50
@@ -33,14 +35,33 @@ int status_once(mha *m, int64_t deadline_ms, json_t **ret)
 	return MHA_OK;
 }
 
+/* As the control process reports it for a cluster. */
+static void add_store_health(mha *m, json_t *status)
+{
+	struct raft_status store = embedded_status(m->embedded);
+	bool is_ok = strcmp(store.state, "ok") == 0;
+	json_t *reasons = json_array();
+	char *text = str_utf8(store.detail);
+
+	if (!is_ok)
+		json_array_append_new(reasons,
+		                      json_pack("{s:s,s:s,s:s}", "code", "store_failed", "status", "degraded", "text", text));
+	json_object_set_new(json_array_get(json_object_get(status, "nodes"), 0), "store_state", json_string(store.state));
+	json_object_set_new(status, "store",
+	                    json_pack("{s:{s:s,s:o}}", "health", "status", is_ok ? "ok" : "degraded", "reasons", reasons));
+	free(text);
+}
+
 /* The store inside the application knows of no group; what is supervised beside it is one. Returned: free. */
-static char *add_group(mha *m, const char *status)
+static char *complete_embedded(mha *m, const char *status)
 {
 	json_t *o = json_loads(status, 0, NULL);
 	char *text;
 
-	(void)json_array_append_new(json_object_get(o, "groups"),
-	                            supervisor_group(m->supervisor, json_string_value(json_object_get(o, "leader"))));
+	add_store_health(m, o);
+	if (m->supervisor != NULL)
+		(void)json_array_append_new(json_object_get(o, "groups"),
+		                            supervisor_group(m->supervisor, json_string_value(json_object_get(o, "leader"))));
 	text = json_dumps(o, JSON_COMPACT);
 	json_decref(o);
 	return text;
@@ -59,7 +80,7 @@ int mha_status(mha *m, char **ret)
 	while (rc == MHA_EAMBIGUOUS && clock_now_ms() + RETRY_MS < deadline_ms && pause_for(m, RETRY_MS));
 	rc = call_code(m, rc == MHA_EAMBIGUOUS ? MHA_EUNREACHABLE : rc);
 	if (rc == MHA_OK)
-		*ret = m->supervisor != NULL ? add_group(m, PQgetvalue(res, 0, 0)) : mem_strdup(PQgetvalue(res, 0, 0));
+		*ret = m->embedded != NULL ? complete_embedded(m, PQgetvalue(res, 0, 0)) : mem_strdup(PQgetvalue(res, 0, 0));
 	call_end(m);
 	PQclear(res);
 	return rc;

@@ -86,6 +86,21 @@ static int repair_copy(const struct node_disk *d, const struct node_check *c, co
 }
 
 /* The copy gets its name before the exchange, so the original is never in a directory that is reused. */
+int node_damage_exchange(const struct node_disk *d, const char *copy, const char *aside, struct err *e)
+{
+	int rc;
+
+	if (rename(copy, aside) != 0)
+		return err_sys(e, errno, "cannot rename %s", copy);
+	if (renameat2(AT_FDCWD, aside, AT_FDCWD, d->data_dir, RENAME_EXCHANGE) != 0) {
+		rc = err_sys(e, errno, "cannot exchange %s and %s", aside, d->data_dir);
+		node_disk_drop_copy(aside);
+		return rc;
+	}
+	rc = save_sync_parent(aside, e);
+	return rc == 0 ? save_sync_parent(d->data_dir, e) : rc;
+}
+
 static int replace_data(struct node_disk *d, const struct node_check *c, const char *aside, struct err *e)
 {
 	char copy[PATH_MAX];
@@ -93,18 +108,10 @@ static int replace_data(struct node_disk *d, const struct node_check *c, const c
 
 	if (rc == 0)
 		rc = repair_copy(d, c, copy, e);
-	if (rc == 0 && rename(copy, aside) != 0)
-		rc = err_sys(e, errno, "cannot rename %s", copy);
-	if (rc != 0) {
+	if (rc == 0)
+		rc = node_damage_exchange(d, copy, aside, e);
+	if (rc != 0)
 		node_disk_drop_copy(copy);
-		return rc;
-	}
-	if (renameat2(AT_FDCWD, aside, AT_FDCWD, d->data_dir, RENAME_EXCHANGE) != 0) {
-		rc = err_sys(e, errno, "cannot exchange %s and %s", aside, d->data_dir);
-		node_disk_drop_copy(aside);
-		return rc;
-	}
-	rc = save_sync_parent(aside, e);
 	return rc == 0 && d->is_identity_lost ? node_disk_save(d, e) : rc;
 }
 

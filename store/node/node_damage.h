@@ -15,6 +15,9 @@ int node_damage_set_aside(const struct node_disk *d, struct err *e);
  * is_applied, a repaired copy then replaces the data in one step, and the original becomes raft.damaged.N. */
 int node_damage_repair(struct node_disk *d, bool is_applied, struct buf *report, struct err *e) MUST_USE;
 
+/* Of a stopped node: the directory `copy` replaces the data in one step, and the original becomes `aside`. */
+int node_damage_exchange(const struct node_disk *d, const char *copy, const char *aside, struct err *e) MUST_USE;
+
 /* Is a name left for node_damage_set_aside? */
 bool node_damage_has_room(const struct node_disk *d);
 

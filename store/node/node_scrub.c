@@ -3,13 +3,16 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/str.h"
+#include "store/dqlite/raft_pages.h"
 #include "store/node/node_damage.h"
+#include "store/node/node_integrity.h"
 #include "store/shim/raft_scrub.h"
 
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <time.h>
 
@@ -20,17 +23,25 @@
 #define LAST_REPAIR_MS 20000
 #define NEWS_MS        60000 /* how long the status tells of a repair */
 
+/* The pause after an integrity check, and the multiple of its duration that is added. A repair should show soon. */
+#define INTACT_PAUSE_MS 3600000
+#define PAUSE_MAX_MS    86400000
+#define INTACT_FACTOR   2000
+#define CORRUPT_FACTOR  50
+
 struct node_scrub {
 	struct raft_scrub files;
 	const struct node_disk *disk;
 	pthread_t thread;
-	atomic_bool has_identity, is_damaged;
+	atomic_bool has_identity, is_damaged, is_check_canceled;
+	uint64_t start_index; /* the end of the log at the start */
 
 	pthread_mutex_t lock; /* of what follows */
 	pthread_cond_t changed;
 	bool is_stopping, is_done;
 	char cause[128];
-	int64_t repaired_ms; /* 0: never */
+	char corruption[RAFT_DETAIL_CAP]; /* "": none is known */
+	int64_t repaired_ms;              /* 0: never */
 };
 
 /* Returns *flag, when it is set or after limit_ms. */
@@ -136,15 +147,67 @@ static bool is_replaced(const struct node_disk *d)
 	       (ours.st_dev != found.st_dev || ours.st_ino != found.st_ino);
 }
 
+static void note_corruption(struct node_scrub *s, const char *detail)
+{
+	if (strcmp(s->corruption, detail) == 0)
+		return;
+	if (detail[0] != '\0')
+		log_error("store", "%s", detail);
+	else
+		log_info("store", "the databases are intact again");
+	pthread_mutex_lock(&s->lock);
+	str_copy(s->corruption, sizeof s->corruption, detail);
+	pthread_mutex_unlock(&s->lock);
+}
+
+/* Returns the pause before the next check. Nothing is set aside or stopped, because all copies may be alike. */
+static int64_t check_databases(struct node_scrub *s)
+{
+	static const char *const names[] = {"mha", "config"};
+	int64_t start_ms = clock_now_ms(), took_ms;
+	char detail[RAFT_DETAIL_CAP] = "";
+	struct err e = ERR_INIT;
+	int rc = ERR_OK;
+
+	for (size_t i = 0; rc == ERR_OK && i < sizeof names / sizeof *names; i++) {
+		rc = node_integrity_check(s->files.node, names[i], s->start_index, &s->is_check_canceled, &e);
+		if (rc == NODE_INTEGRITY_CORRUPT)
+			snprintf(detail, sizeof detail,
+			         "its store's database %s is corrupt (%.100s): see \"The store is corrupt\" in the manual; "
+			         "`mhad repair` shows which rows a repair keeps",
+			         names[i], e.text);
+	}
+	took_ms = clock_now_ms() - start_ms;
+	if (rc == ERR_OK || rc == NODE_INTEGRITY_CORRUPT)
+		note_corruption(s, detail);
+	else if (rc != ERR_REFUSED)
+		log_warn("store", "could not check the integrity of the databases: %s", e.text);
+	if (rc != ERR_OK)
+		return MIN(took_ms * CORRUPT_FACTOR, INTACT_PAUSE_MS);
+	log_info("store", "the databases passed the integrity check in %lld ms", (long long)took_ms);
+	return MIN(INTACT_PAUSE_MS + took_ms * INTACT_FACTOR, PAUSE_MAX_MS);
+}
+
 static void *run(void *arg)
 {
 	struct node_scrub *s = arg;
+	int64_t files_due_ms = PAUSE_MS, check_due_ms = PAUSE_MS; /* what remains of their pauses */
 	bool is_last = false;
 
+	s->start_index = raft_pages_last_index(s->files.node);
 	while (!is_last) {
-		is_last = wait_for(s, &s->is_stopping, PAUSE_MS + (s->is_damaged ? 0 : s->files.bytes / BYTES_PER_MS));
-		if (!s->files.is_canceled && !is_replaced(s->disk))
-			run_pass(s);
+		int64_t pause_ms = MIN(files_due_ms, check_due_ms);
+
+		is_last = wait_for(s, &s->is_stopping, (uint64_t)pause_ms);
+		files_due_ms -= pause_ms;
+		check_due_ms -= pause_ms;
+		if (is_last || files_due_ms == 0) {
+			if (!s->files.is_canceled && !is_replaced(s->disk))
+				run_pass(s);
+			files_due_ms = PAUSE_MS + (s->is_damaged ? 0 : (int64_t)s->files.bytes / BYTES_PER_MS);
+		}
+		if (!is_last && check_due_ms == 0)
+			check_due_ms = PAUSE_MS + check_databases(s);
 	}
 	raise_flag(s, &s->is_done);
 	return NULL;
@@ -188,6 +251,7 @@ void node_scrub_stop(struct node_scrub *s, bool is_only_copy)
 {
 	if (s == NULL)
 		return;
+	s->is_check_canceled = true;
 	s->files.is_canceled = !is_only_copy;
 	raise_flag(s, &s->is_stopping);
 	if (!wait_for(s, &s->is_done, LAST_PASS_MS) && s->is_damaged)
@@ -195,6 +259,11 @@ void node_scrub_stop(struct node_scrub *s, bool is_only_copy)
 	s->files.is_canceled = true;
 	pthread_join(s->thread, NULL);
 	scrub_free(s);
+}
+
+static bool is_serving(const char *state)
+{
+	return strcmp(state, "ok") == 0 || strcmp(state, "disputed") == 0 || strncmp(state, "peer_", strlen("peer_")) == 0;
 }
 
 void node_scrub_report(struct node_scrub *s, struct raft_status *status)
@@ -206,6 +275,9 @@ void node_scrub_report(struct node_scrub *s, struct raft_status *status)
 		status->state = "damaged";
 		snprintf(status->detail, sizeof status->detail,
 		         "its store's files are damaged and are being rewritten from memory: %s", s->cause);
+	} else if (s->corruption[0] != '\0' && is_serving(status->state)) {
+		status->state = "corrupt";
+		str_copy(status->detail, sizeof status->detail, s->corruption);
 	} else if (s->repaired_ms != 0 && clock_now_ms() - s->repaired_ms < NEWS_MS && strcmp(status->state, "ok") == 0) {
 		snprintf(status->detail, sizeof status->detail,
 		         "its store's files were damaged and have been rewritten from memory, so check the disk: %s", s->cause);

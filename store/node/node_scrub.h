@@ -1,5 +1,5 @@
 /* A thread that rereads the store's files now and then. If they are damaged, it keeps them in raft.damaged.N and writes them
- * again from memory (docs/adr/0053). */
+ * again from memory (docs/adr/0053). It also checks the integrity of the databases, and only reports what it finds there. */
 #ifndef STORE_NODE_SCRUB_H
 #define STORE_NODE_SCRUB_H
 

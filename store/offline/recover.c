@@ -5,6 +5,7 @@
 #include "core/config/roster.h"
 #include "core/base/save.h"
 #include "core/base/str.h"
+#include "store/backup/rebuild.h"
 #include "store/backup/restore.h"
 #include "store/dq/dq_sync.h"
 #include "store/node/node_dqlite.h"
@@ -181,7 +182,7 @@ static int remove_voters(const struct node_disk *d, struct err *e)
 	return save_sync_parent(path, e);
 }
 
-int recover_apply(struct node_disk *d, struct err *e)
+int recover_apply(struct node_disk *d, struct buf *repair_report, struct err *e)
 {
 	char copy[PATH_MAX], old[PATH_MAX];
 	struct identity id = d->identity, fresh;
@@ -192,6 +193,8 @@ int recover_apply(struct node_disk *d, struct err *e)
 		return rc;
 	id.id = fresh.id; /* an old member that wakes up must not take this one for the voter it knew */
 	rc = node_disk_copy_data(d, copy, e);
+	if (rc == 0 && repair_report != NULL)
+		rc = rebuild_copy(d, copy, repair_report, e);
 	if (rc == 0)
 		rc = change_copy(&id, copy, &number, e);
 	if (rc == 0)

@@ -4,6 +4,7 @@
 #define STORE_RECOVER_H
 
 #include "core/base/err.h"
+#include "core/base/str.h"
 #include "store/node/node_disk.h"
 
 #include <stdbool.h>
@@ -27,7 +28,7 @@ int recover_parse(const char *json, struct recover_entry *ret, struct err *e) MU
 /* May `own` be the one to go on with, beside what `other` has? ERR_REFUSED names the one that has more. */
 int recover_compare(const struct recover_entry *own, const struct recover_entry *other, struct err *e) MUST_USE;
 
-/* The act. d is opened and holds its lock. */
-int recover_apply(struct node_disk *d, struct err *e) MUST_USE;
+/* The act. d is opened and holds its lock. Unless repair_report is NULL, corrupt databases are rebuilt (rebuild.h). */
+int recover_apply(struct node_disk *d, struct buf *repair_report, struct err *e) MUST_USE;
 
 #endif

@@ -21,24 +21,26 @@ struct request {
 	const char *with[WITH_MAX];
 	FILE *lines[WITH_MAX];
 	unsigned with_count;
-	bool is_compare;
+	bool is_compare, is_repair;
 };
 
 static const struct option longs[] = {
         {"config", required_argument, NULL, 'c'}, {"compare", no_argument, NULL, 'p'},
         {"with", required_argument, NULL, 'w'},   {"yes-i-know-the-cluster", required_argument, NULL, 'y'},
-        {"help", no_argument, NULL, 'h'},         {NULL, 0, NULL, 0},
+        {"help", no_argument, NULL, 'h'},         {"repair", no_argument, NULL, 'r'},
+        {NULL, 0, NULL, 0},
 };
 
 static const char usage[] =
         "usage: mhad recover [--config FILE] --compare\n"
-        "       mhad recover [--config FILE] [--with FILE]... [--yes-i-know-the-cluster NAME]\n"
+        "       mhad recover [--config FILE] [--with FILE]... [--repair] [--yes-i-know-the-cluster NAME]\n"
         "Form a single-node cluster from this node after quorum is permanently lost. Stop mhad here first. Do not start it on "
         "the\n"
         "lost nodes until their state directories have been emptied.\n"
         "  --config FILE  the node's configuration (" CONFIG_DEFAULT_PATH ")\n"
         "  --compare      print this node's log position as one line; change nothing\n"
         "  --with FILE    --compare output of the other survivors; recovery is refused if one of them is ahead\n"
+        "  --repair       also rebuild corrupt databases; `mhad repair` shows what that keeps\n"
         "  --yes-i-know-the-cluster NAME   do not prompt for confirmation\n";
 
 static int parse(int argc, char **argv, struct request *r)
@@ -52,6 +54,8 @@ static int parse(int argc, char **argv, struct request *r)
 			r->is_compare = true;
 		else if (c == 'w' && r->with_count < WITH_MAX)
 			r->with[r->with_count++] = optarg;
+		else if (c == 'r')
+			r->is_repair = true;
 		else if (c == 'y')
 			r->known_cluster = optarg;
 		else
@@ -121,6 +125,7 @@ static int run(struct request *r, struct config *c, struct err *e)
 {
 	struct node_disk d = {.lock_fd = -1};
 	struct recover_entry own = {0};
+	struct buf report = {0};
 	int rc = open_lines(r, e);
 
 	if (rc == 0 && !r->is_compare && config_is_arbiter(c))
@@ -140,7 +145,10 @@ static int run(struct request *r, struct config *c, struct err *e)
 	if (rc == 0 && !r->is_compare)
 		rc = ask(r, &own, e);
 	if (rc == 0 && !r->is_compare)
-		rc = recover_apply(&d, e);
+		rc = recover_apply(&d, r->is_repair ? &report : NULL, e);
+	if (report.len > 0)
+		fputs(report.data, stdout);
+	buf_done(&report);
 	if (rc == 0 && !r->is_compare)
 		printf("cluster %s now consists of %s only: start mhad here, then add the other nodes again\n", own.cluster,
 		       own.node);

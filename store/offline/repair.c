@@ -1,7 +1,7 @@
 #include "store/offline/repair.h"
 
 #include "core/base/log.h"
-#include "store/node/node_damage.h"
+#include "store/backup/rebuild.h"
 #include "store/offline/offline.h"
 
 #include <errno.h>
@@ -27,7 +27,7 @@ static const struct option longs[] = {
 };
 
 static const char usage[] = "usage: mhad repair [--config FILE | --directory DIR] [--apply]\n"
-                            "Check the files of a stopped store, and show what a repair would drop.\n"
+                            "Check the files and databases of a stopped store, and show what a repair would drop.\n"
                             "  --config FILE    the node's configuration (" CONFIG_DEFAULT_PATH ")\n"
                             "  --directory DIR  an application's embedded store, as passed to mha_open\n"
                             "  --apply          repair the store; the original files are kept\n";
@@ -110,7 +110,7 @@ static int open_node(const char *path, struct config **ret_config, struct node_d
 static int run(const struct request *r, struct node_disk *d, struct err *e)
 {
 	struct buf report = {0};
-	int rc = node_damage_repair(d, r->is_applied, &report, e);
+	int rc = rebuild_repair(d, r->is_applied, &report, e);
 
 	if (rc == 0 && report.len == 0) {
 		printf("%s needs no repair.\n", d->data_dir);
@@ -119,7 +119,7 @@ static int run(const struct request *r, struct node_disk *d, struct err *e)
 	} else if (rc == 0) {
 		fputs(report.data, stdout);
 		if (node_disk_has_peers(d))
-			puts("If the other nodes are intact, start mhad instead: it copies the store from them.");
+			puts("If the other nodes are intact, copy the store from them instead: see damaged-store.md.");
 		fflush(stdout);
 		rc = err_set(e, ERR_REFUSED, "nothing was changed: pass --apply to repair the store");
 	}

@@ -9,7 +9,7 @@
 
 struct raft_status {
 	/* Static. The store works: "ok", "peer_diverged", "peer_cloned". It does not: "no_leader", "lagging", "rolled_back",
-	 * "damaged", "diverged", "disk_full", "disk_error". It takes part, but may be wrong: "disputed". */
+	 * "damaged", "diverged", "disk_full", "disk_error". It takes part, but may be wrong: "disputed", "corrupt". */
 	const char *state;
 	bool is_voting;               /* it works and is a voter */
 	bool is_outvoted;             /* its copy is wrong, and must be replaced */

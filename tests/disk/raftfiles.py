@@ -29,7 +29,7 @@ class Application:
         self.process.communicate()
 
     def do(self, line):
-        """line: open, close, check, repair or an SQL statement."""
+        """line: open, close, check, repair, status, backup or an SQL statement."""
         print(line, file=self.process.stdin, flush=True)
         code, _, text = self.process.stdout.readline().strip().partition(" ")
         assert code, f"the application ended with status {self.process.wait()}"
@@ -119,6 +119,10 @@ def serve(directory):
             lib.mha_close(store)
         elif line in (b"check", b"repair"):
             code = lib.mha_repair(directory, line == b"repair", ctypes.byref(text))
+        elif line == b"status":
+            code = lib.mha_status(store, ctypes.byref(text))
+        elif line == b"backup":
+            code = lib.mha_backup(store, directory + b"/backup")
         else:
             code = lib.mha_exec(store, line, None, 0, ctypes.byref(result))
         answer = lib.mha_errmsg() if code else lib.mha_get_text(result, 0, 0) if result else text.value

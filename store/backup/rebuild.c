@@ -1,0 +1,202 @@
+#include "store/backup/rebuild.h"
+
+#include "core/base/file.h"
+#include "core/base/random.h"
+#include "core/base/save.h"
+#include "store/backup/restore.h"
+#include "store/backup/salvage.h"
+#include "store/node/node_damage.h"
+#include "store/node/node_dqlite.h"
+#include "store/node/node_integrity.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#define LATENCY_MS 20
+#define LEADER_MS  30000
+#define DATABASES  2
+
+static const char *const names[DATABASES] = {"config", "mha"};
+
+struct rebuild {
+	struct node_dqlite_params node; /* of the copy */
+	char kept[PATH_MAX - 32];       /* the directory for the originals */
+	char local[DQLITE_LOCAL_CAP];
+	bool is_applied, is_corrupt;
+	struct err findings[DATABASES];
+	struct backup_db sources[DATABASES];
+	struct buf *report;
+};
+
+static int keep_file(const struct rebuild *r, const char *name, const char *suffix, const void *data, size_t bytes,
+                     struct err *e)
+{
+	char path[PATH_MAX];
+	int rc = file_make_dirs(r->kept, 0700, e);
+
+	snprintf(path, sizeof path, "%s/%s%s", r->kept, name, suffix);
+	if (rc == ERR_OK)
+		rc = save_sync_parent(r->kept, e);
+	return rc == ERR_OK ? save_file(path, data, bytes, 0600, e) : rc;
+}
+
+static int keep_rejected(const struct rebuild *r, int i, struct err *e)
+{
+	sqlite3_int64 bytes = 0;
+	void *data = sqlite3_serialize(r->sources[i].db, SALVAGE_REJECTED, &bytes, 0);
+	int rc;
+
+	if (data == NULL && bytes != 0)
+		return err_set(e, ERR_NOMEM, "out of memory for the rejected rows");
+	rc = keep_file(r, names[i], ".rejected.sqlite", data, (size_t)bytes, e);
+	sqlite3_free(data);
+	return rc;
+}
+
+static int read_source(struct rebuild *r, int i, struct dq_sync *s, struct err *e)
+{
+	void *image;
+	size_t bytes;
+	int rc = dq_sync_dump(s, names[i], &image, &bytes, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	if (r->findings[i].code == ERR_OK)
+		return backup_db_open(image, bytes, &r->sources[i], e);
+	buf_printf(r->report, "Database %s is corrupt: %s. A repair rebuilds it:\n", names[i], r->findings[i].text);
+	if (r->is_applied)
+		rc = keep_file(r, names[i], ".sqlite", image, bytes, e);
+	if (rc == ERR_OK)
+		rc = salvage_database(image, bytes, &r->sources[i], r->report, e);
+	free(image);
+	if (rc == ERR_OK && r->is_applied)
+		rc = keep_rejected(r, i, e);
+	return rc == ERR_OK ? rc : err_wrap(e, "database %s is corrupt", names[i]);
+}
+
+/* Leaves the copy unfit for any other use. */
+static int read_sources(struct rebuild *r, struct err *e)
+{
+	struct node_dqlite *node;
+	struct dq_sync *s;
+	int rc = node_dqlite_take_over(&r->node, e);
+
+	if (rc == ERR_OK)
+		rc = node_dqlite_start_private(&r->node, &node, e);
+	if (rc != ERR_OK)
+		return rc;
+	s = dq_sync_new(r->node.local, "scratch");
+	rc = dq_sync_wait_leader(s, r->node.id, LEADER_MS, e);
+	if (rc == ERR_OK) /* a commit shows that the whole log is applied */
+		rc = dq_sync_exec(s, "CREATE TABLE barrier (a)", NULL, 0, e);
+	for (int i = 0; rc == ERR_OK && i < DATABASES; i++) {
+		int found = node_integrity_check(node_dqlite_node(node), names[i], 0, NULL, &r->findings[i]);
+
+		if (found == NODE_INTEGRITY_CORRUPT)
+			r->is_corrupt = true;
+		else if (found != ERR_OK)
+			rc = err_set(e, ERR_IO, "could not check database %s: %s", names[i], r->findings[i].text);
+	}
+	for (int i = 0; rc == ERR_OK && r->is_corrupt && i < DATABASES; i++)
+		rc = read_source(r, i, s, e);
+	dq_sync_free(s);
+	node_dqlite_stop(node);
+	return rc;
+}
+
+static int write_store(const struct rebuild *r, struct err *e)
+{
+	struct restore_progress progress = {0};
+	struct node_dqlite *node = NULL;
+	int rc = file_remove_tree(r->node.dir, true, e);
+
+	if (rc == ERR_OK)
+		rc = file_make_dirs(r->node.dir, 0700, e);
+	if (rc == ERR_OK)
+		rc = node_dqlite_bootstrap(&r->node, e);
+	if (rc == ERR_OK)
+		rc = node_dqlite_start_private(&r->node, &node, e);
+	for (int i = 0; rc == ERR_OK && i < DATABASES; i++) {
+		struct dq_sync *s = dq_sync_new(r->node.local, names[i]);
+
+		rc = dq_sync_wait_leader(s, r->node.id, LEADER_MS, e);
+		if (rc == ERR_OK)
+			rc = restore_load(&r->sources[i], s, &progress, e);
+		if (rc == ERR_OK)
+			rc = restore_compare(s, &r->sources[i], names[i], e);
+		dq_sync_free(s);
+	}
+	node_dqlite_stop(node);
+	return rc;
+}
+
+static int run(struct rebuild *r, const struct node_disk *d, const char *copy, struct err *e)
+{
+	uint64_t socket_number; /* not the id, which a copy of an embedded store shares */
+	unsigned number = 0;
+	int rc;
+
+	do
+		snprintf(r->kept, sizeof r->kept, "%s/corrupt.%u", d->dir, ++number);
+	while (access(r->kept, F_OK) == 0);
+	random_fill(&socket_number, sizeof socket_number);
+	r->node = (struct node_dqlite_params){.id = d->identity.id,
+	                                      .address = d->identity.address,
+	                                      .dir = copy,
+	                                      .local = node_dqlite_local_address(socket_number, r->local),
+	                                      .latency_ms = LATENCY_MS,
+	                                      .has_peers = node_disk_has_peers(d)};
+	rc = read_sources(r, e);
+	if (rc == ERR_OK && r->is_corrupt)
+		buf_printf(r->report, "It keeps the original and the rejected rows in %s.\n", r->kept);
+	if (rc == ERR_OK && r->is_corrupt && r->is_applied)
+		rc = write_store(r, e);
+	for (int i = 0; i < DATABASES; i++)
+		backup_db_close(&r->sources[i]);
+	return rc;
+}
+
+int rebuild_copy(const struct node_disk *d, const char *copy, struct buf *report, struct err *e)
+{
+	struct rebuild r = {.is_applied = true, .report = report};
+	int rc = run(&r, d, copy, e);
+
+	if (rc == ERR_OK && !r.is_corrupt)
+		rc = err_set(e, ERR_REFUSED, "this node's databases are intact and need no repair; nothing was changed");
+	if (rc != ERR_OK)
+		node_disk_drop_copy(copy);
+	return rc;
+}
+
+static int replace_data(const struct rebuild *r, const struct node_disk *d, struct err *e)
+{
+	char aside[PATH_MAX];
+
+	if (node_disk_has_peers(d))
+		return err_set(e, ERR_REFUSED,
+		               "a database is corrupt, and one node of a cluster cannot be rebuilt alone: see corrupt-store.md "
+		               "for `mhad recover --repair`; nothing was changed");
+	if (unlink(d->marks_path) != 0 && errno != ENOENT) /* it describes the old log */
+		return err_sys(e, errno, "cannot remove %s", d->marks_path);
+	snprintf(aside, sizeof aside, "%s/raft", r->kept);
+	return node_damage_exchange(d, r->node.dir, aside, e);
+}
+
+int rebuild_repair(struct node_disk *d, bool is_applied, struct buf *report, struct err *e)
+{
+	struct rebuild r = {.is_applied = is_applied && !node_disk_has_peers(d), .report = report};
+	char copy[PATH_MAX];
+	int rc = node_damage_repair(d, is_applied, report, e);
+
+	if (rc != ERR_OK || report->len > 0 || !node_disk_has_data(d))
+		return rc;
+	rc = node_disk_copy_data(d, copy, e);
+	if (rc == ERR_OK)
+		rc = run(&r, d, copy, e);
+	if (rc == ERR_OK && r.is_corrupt && is_applied)
+		rc = replace_data(&r, d, e);
+	node_disk_drop_copy(copy);
+	return rc;
+}

@@ -1,0 +1,146 @@
+#include "store/dqlite/raft_pages.h"
+
+#include "core/base/str.h"
+
+#include <assert.h>
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <src/server.h>
+#include <src/vfs.h>
+
+struct raft_pages {
+	struct raft_fsm fsm;    /* first: Raft calls this one while the pages are pinned */
+	struct raft_fsm *inner; /* NULL: they could not be pinned */
+	struct dqlite_node *node;
+	const char *database;
+	uint64_t min_index;
+	size_t bytes;
+
+	pthread_mutex_t lock; /* of what follows */
+	sqlite3 *conn;        /* NULL: no pages */
+	struct vfsSnapshot content;
+};
+
+/* --- on dqlite's thread --- */
+
+static void release(struct raft_pages *p)
+{
+	pthread_mutex_lock(&p->lock);
+	if (p->conn != NULL)
+		VfsReleaseSnapshot(p->conn, &p->content);
+	sqlite3_close(p->conn);
+	p->conn = NULL;
+	pthread_mutex_unlock(&p->lock);
+}
+
+static int apply(struct raft_fsm *fsm, const struct raft_buffer *buf)
+{
+	struct raft_fsm *inner = ((struct raft_pages *)fsm)->inner;
+
+	return inner->apply(inner, buf);
+}
+
+static int take(struct raft_fsm *fsm, struct raft_buffer *bufs[], unsigned *count)
+{
+	struct raft_fsm *inner = ((struct raft_pages *)fsm)->inner;
+
+	return inner->snapshot(inner, bufs, count);
+}
+
+/* dqlite cannot replace a pinned database. */
+static int restore(struct raft_fsm *fsm, struct raft_buffer *buf)
+{
+	struct raft_pages *p = (struct raft_pages *)fsm;
+
+	release(p);
+	return p->inner->restore(p->inner, buf);
+}
+
+static void pin_cb(struct dqlite_node *n, void *arg)
+{
+	struct raft_pages *p = arg;
+	struct db *db = registry__get(&n->registry, p->database);
+
+	if (n->raft.last_applied == 0 || n->raft.last_applied < p->min_index)
+		return;
+	if (db != NULL && db__open(db, &p->conn) != SQLITE_OK)
+		return;
+	if (db != NULL && VfsAcquireSnapshot(p->conn, &p->content) != SQLITE_OK) {
+		sqlite3_close(p->conn);
+		return;
+	}
+	p->bytes = p->content.page_count * p->content.page_size;
+	p->inner = n->raft.fsm;
+	p->fsm = *p->inner;
+	p->fsm.apply = apply;
+	p->fsm.snapshot = take;
+	p->fsm.restore = restore;
+	n->raft.fsm = &p->fsm;
+}
+
+static void unpin_cb(struct dqlite_node *n, void *arg)
+{
+	struct raft_pages *p = arg;
+
+	assert(n->raft.fsm == &p->fsm);
+	release(p);
+	n->raft.fsm = p->inner;
+}
+
+static void last_index_cb(struct dqlite_node *n, void *arg)
+{
+	*(uint64_t *)arg = n->raft.last_stored;
+}
+
+/* --- on the reader's thread --- */
+
+uint64_t raft_pages_last_index(struct dqlite_node *n)
+{
+	uint64_t index = 0;
+
+	dqlite_node_call(n, last_index_cb, &index);
+	return index;
+}
+
+struct raft_pages *raft_pages_pin(struct dqlite_node *n, const char *database, uint64_t min_index)
+{
+	struct raft_pages *p = mem_alloc(sizeof *p);
+
+	p->node = n;
+	p->database = database;
+	p->min_index = min_index;
+	pthread_mutex_init(&p->lock, NULL);
+	dqlite_node_call(n, pin_cb, p);
+	if (p->inner != NULL)
+		return p;
+	raft_pages_free(p);
+	return NULL;
+}
+
+void raft_pages_free(struct raft_pages *p)
+{
+	if (p->inner != NULL)
+		dqlite_node_call(p->node, unpin_cb, p);
+	pthread_mutex_destroy(&p->lock);
+	free(p);
+}
+
+size_t raft_pages_bytes(const struct raft_pages *p)
+{
+	return p->bytes;
+}
+
+bool raft_pages_read(struct raft_pages *p, size_t offset, void *buf, size_t bytes)
+{
+	const struct vfsSnapshot *c = &p->content;
+	bool is_there;
+
+	pthread_mutex_lock(&p->lock);
+	is_there = p->conn != NULL && offset < p->bytes && offset % c->page_size + bytes <= c->page_size;
+	if (is_there)
+		memcpy(buf, (const char *)c->pages[offset / c->page_size] + offset % c->page_size, bytes);
+	pthread_mutex_unlock(&p->lock);
+	return is_there;
+}

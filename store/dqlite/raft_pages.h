@@ -1,0 +1,26 @@
+/* Lets another thread read one database of a running node as of one commit, on the leader or a follower. No page is copied.
+ * Commits go on, and only checkpoints wait. Must not overlap with the calls of raft_scrub.h. */
+#ifndef STORE_RAFT_PAGES_H
+#define STORE_RAFT_PAGES_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct dqlite_node;
+struct raft_pages;
+
+/* The end of the node's log. */
+uint64_t raft_pages_last_index(struct dqlite_node *n);
+
+/* Returned: raft_pages_free, before n stops. NULL: the node has not applied min_index yet, or is busy. A database that does not
+ * exist has no pages. */
+struct raft_pages *raft_pages_pin(struct dqlite_node *n, const char *database, uint64_t min_index);
+void raft_pages_free(struct raft_pages *p);
+
+size_t raft_pages_bytes(const struct raft_pages *p);
+
+/* Reads within one page. False: there is no such range, or the node has installed a snapshot meanwhile. */
+bool raft_pages_read(struct raft_pages *p, size_t offset, void *buf, size_t bytes);
+
+#endif

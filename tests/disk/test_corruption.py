@@ -1,0 +1,217 @@
+"""A corrupt database in intact files is reported, keeps serving, and is rebuilt on request (docs/runbooks/corrupt-store.md)."""
+import contextlib
+import json
+import pathlib
+import sqlite3
+import struct
+import tarfile
+
+import pytest
+
+from lab import Lab
+from raftfiles import BIN, BLOCK, Application, Failed, batches, closed_segments, crc, open_segments, overwrite
+from storecluster import store_cluster
+from storenode import NEEDS_STORED, wait_for
+
+pytestmark = NEEDS_STORED
+
+RELEASED = pathlib.Path(__file__).parents[1] / "compat/corrupt"
+ROWS = 300
+TABLE_INTERIOR, TABLE_LEAF, INDEX_LEAF = 5, 13, 10
+SCHEMA = [
+    "CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT, name TEXT UNIQUE ON CONFLICT REPLACE, pad, twice AS (id * 2))",
+    f"WITH RECURSIVE g(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM g WHERE i <= {ROWS})"
+    " INSERT INTO t (name, pad) SELECT printf('name%03d', i), zeroblob(60) FROM g",
+    f"DELETE FROM t WHERE id > {ROWS}", "ALTER TABLE t ADD COLUMN late DEFAULT 7",
+    "CREATE TABLE keyed (v, k PRIMARY KEY) WITHOUT ROWID", "CREATE INDEX keyed_v ON keyed (v)", "INSERT INTO keyed SELECT pad, id FROM t",
+    "CREATE TABLE wide (rowid)", "INSERT INTO wide VALUES (1), (printf('%.20000c', 'w')), (3)",
+    "CREATE VIRTUAL TABLE words USING fts5(text)", "INSERT INTO words VALUES ('one two')",
+    "CREATE VIEW named AS SELECT name FROM t", "CREATE TRIGGER noted AFTER INSERT ON t BEGIN INSERT INTO wide VALUES (new.id); END",
+    "CREATE USER joanna PASSWORD 'a long enough password'"]
+
+
+def corrupt(store, page_type, marker, edit):
+    """Edits each page in the log that begins with page_type and contains marker. The checksums stay valid."""
+    count = 0
+    for path in closed_segments(store / "raft") + open_segments(store / "raft"):
+        content = bytearray(path.read_bytes())
+        for offset, end, entries in batches(path):
+            start = at = offset + 16 + 16 * entries
+            before = count
+            for i in range(entries):
+                size = struct.unpack_from("<I", content, offset + 28 + 16 * i)[0]
+                for page in range(at + size % BLOCK, at + size, BLOCK):
+                    if content[page] == page_type and marker in content[page:page + BLOCK]:
+                        content[page:page + BLOCK] = edit(content[page:page + BLOCK])
+                        count += 1
+                at += size
+            if count > before:
+                overwrite(path, start, content[start:end])
+                overwrite(path, offset + 4, struct.pack("<I", crc(content[start:end])))
+    assert count > 0
+
+
+def replace(page_type, old, new):
+    return page_type, old, lambda page: page.replace(old, new)
+
+
+def put(offset, number):
+    return lambda page: page[:offset] + struct.pack(">I", number) + page[offset + 4:]
+
+
+def contents(directory):
+    return {path.name: path.read_bytes() for path in directory.iterdir()}
+
+
+def query(path, sql):
+    with contextlib.closing(sqlite3.connect(path)) as db:
+        return db.execute(sql).fetchall()
+
+
+def health(app):
+    return json.loads(app.do("status"))["store"]["health"]
+
+
+def repair(app):
+    """Of a closed store, which is open afterwards. Returns the report."""
+    store = app.directory / "store"
+    before = contents(store / "raft")
+    report = app.do("check")
+    assert "is corrupt" in report and contents(store / "raft") == before and not (store / "corrupt.1").exists()
+    assert app.do("repair") == report and contents(store / "corrupt.1/raft") == before
+    assert app.do("check") == ""
+    app.do("open")
+    app.do("backup")
+    return report
+
+
+@pytest.fixture(name="app")
+def closed_store(tmp_path):
+    with Application(tmp_path) as app:
+        for line in "open", *SCHEMA, "close":
+            app.do(line)
+        yield app
+
+
+@pytest.mark.parametrize("name, rows", [("refused-update", 4821)])
+def test_a_store_that_a_release_corrupted_is_reported_and_repaired(tmp_path, name, rows):
+    with tarfile.open(RELEASED / f"{name}.tar.xz") as archive:
+        archive.extractall(tmp_path)
+    with Application(tmp_path) as app:
+        app.do("open")
+        reason, = wait_for(lambda: health(app)["reasons"], "the report")
+        assert "database config is corrupt" in reason["text"] and "mhad repair" in reason["text"]
+        with pytest.raises(Failed, match="integrity check failed|not a valid database"):
+            app.do("backup")
+        app.do("close")
+        assert f"table vm: {rows} rows kept" in repair(app)
+        assert app.do("SELECT count(note) FROM vm") == str(rows)
+        assert health(app) == {"status": "ok", "reasons": []}
+
+
+@pytest.mark.parametrize("damage", [replace(INDEX_LEAF, b"name150", b"nameXXX"), (ord("S"), b"SQLite", put(36, 9)),
+                                    replace(INDEX_LEAF, b"joanna", b"joanne")], ids=["index", "freelist", "system"])
+def test_a_repair_keeps_everything_if_the_tables_are_intact(app, damage):
+    corrupt(app.directory / "store", *damage)
+    report = repair(app)
+    assert not any(word in report for word in ("LOST", "REJECTED", "DETACHED", "SHARED"))
+    assert app.do("SELECT twice + late FROM t WHERE name = 'name150'") == "307"
+    assert app.do("SELECT count(*) FROM named") == app.do("SELECT count(*) FROM keyed WHERE v = zeroblob(60)") == str(ROWS)
+    assert app.do("SELECT text FROM words('two')") == "one two"
+    app.do("INSERT INTO t (name) VALUES ('new')")
+    assert app.do("SELECT group_concat(substr(rowid, 1, 3)) FROM wide") == f"1,www,3,{ROWS + 2}"
+    app.do("DROP USER joanna")
+
+
+def test_a_duplicate_key_is_set_aside(app):
+    store = app.directory / "store"
+    corrupt(store, *replace(TABLE_LEAF, b"name150", b"name149"))
+    assert f"table t: {ROWS - 1} rows kept REJECTED rows, which violate a constraint: 1 " in repair(app)
+    assert query(store / "corrupt.1/config.rejected.sqlite", "SELECT id, name FROM t") == [(150, "name149")]
+    assert query(store / "corrupt.1/config.sqlite", "SELECT count(pad) FROM t") == [(ROWS,)]
+
+
+def test_rows_that_no_table_leads_to_are_set_aside(app):
+    store = app.directory / "store"
+    corrupt(store, TABLE_INTERIOR, b"", put(8, 99999))
+    report = repair(app)
+    missing = [(i, f"name{i}") for i in range(int(app.do("SELECT count(*) FROM t")) + 1, ROWS + 1)]
+    assert f"DETACHED rows, which belong to no table: {len(missing)} " in report
+    assert query(store / "corrupt.1/config.rejected.sqlite", "SELECT id, c2 FROM mha_detached") == missing
+
+
+def test_the_rows_behind_a_bad_page_are_kept(app):
+    lost = []
+
+    def wipe(page):
+        lost.append(page.count(b"name"))
+        return bytes(BLOCK)
+    corrupt(app.directory / "store", TABLE_LEAF, b"name150", wipe)
+    assert "LOST pages, with an unknown number of rows: 1 " in repair(app)
+    assert app.do("SELECT count(*) || ' ' || max(id) FROM t") == f"{ROWS - lost[-1]} {ROWS}"
+
+
+@pytest.mark.parametrize("damage, said", [
+    ((0, b"w" * 4000, put(0, 99999)), "table wide: 2 rows kept LOST rows, which are unreadable: 1 "),
+    (replace(ord("S"), b"CREATE VIEW", b"CREATE VIEX"), "LOST object named: ")], ids=["overflow", "schema"])
+def test_what_is_not_kept_is_reported(app, damage, said):
+    corrupt(app.directory / "store", *damage)
+    assert said in repair(app)
+    assert app.do("SELECT count(*) FROM keyed") == str(ROWS)
+
+
+def test_nodes_that_are_corrupt_alike_keep_serving_and_reindex_clears_the_report():
+    with store_cluster(3) as cluster:
+        nodes = cluster.form()
+        cluster.lead(nodes[0])
+        nodes[0].do("CREATE INDEX t_v ON t (v)")
+        cluster.wait_marks()
+        cluster.kill()
+        for node in nodes:
+            corrupt(node.store, *replace(INDEX_LEAF, b"first", b"frost"))
+            node.start()
+        wait_for(lambda: {node.state() for node in nodes} == {"corrupt"}, "every node to report it")
+        assert {node.info()["is_voting"] for node in nodes} == {"t"}
+        cluster.lead(nodes[0])
+        cluster.write("second")
+        nodes[0].do("REINDEX")
+        cluster.assert_recovers()
+        assert not [path for node in nodes for path in node.store.glob("raft.*")]
+
+
+@pytest.mark.lab
+def test_a_cluster_with_a_corrupt_system_database_is_rebuilt():
+    def mhad(*words):
+        return lab.run("exec", "n1", BIN / "mhad", *words, "--config", f"{lab.dir}/n1/node.yaml", check=False)
+
+    def reporting():
+        reasons = lab.status().get("health", {}).get("reasons", [])
+        return {r["node"] for r in reasons if r["code"] == "store_failed" and "database mha is corrupt" in r["text"]}
+
+    with Lab(engine="none") as lab:
+        stores = [pathlib.Path(lab.dir, host, "state/store") for host in lab.hosts]
+        lab.store_sql("CREATE TABLE t AS SELECT 'kept' AS v")
+        lab.run("exec", "n1", "psql", "-X", "-h", f"{lab.dir}/n1/run", "-p", lab.env["LAB_SQL_PORT"], "-d", "config", "-c", SCHEMA[-1])
+        for store in stores:
+            wait_for(lambda s=store: b"joanna" in b"".join(contents(s / "raft").values()), "the commit to arrive")
+        for host in lab.hosts:
+            lab.crash(host)
+        for host, store in zip(lab.hosts, stores):
+            corrupt(store, *replace(INDEX_LEAF, b"joanna", b"joanne"))
+            lab.start(host)
+        wait_for(lambda: reporting() == set(lab.hosts), "the verdict")
+        for host in lab.hosts:
+            lab.crash(host)
+        assert "Database mha is corrupt" in mhad("repair").stdout
+        assert "mhad recover --repair" in mhad("repair", "--apply").stderr
+        done = mhad("recover", "--repair", "--yes-i-know-the-cluster", "lab")
+        assert done.returncode == 0 and "rows kept" in done.stdout, done.stderr
+        assert "needs no repair" in mhad("repair").stdout
+        lab.start("n1")
+        lab.wait_redundant()
+        for host in "n2", "n3":
+            lab.wipe(host)
+            lab.start(host)
+            lab.join(host)
+        wait_for(lambda: lab.status().get("health", {}).get("status") == "ok", "the verdict to clear")
+        assert lab.store_sql("SELECT v FROM t", "n3") == "kept"
