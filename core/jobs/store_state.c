@@ -104,7 +104,8 @@ static void answer_cb(void *arg, const struct store_answer *got)
 
 static void ask(int64_t now_ms)
 {
-	bool is_settled = strcmp(heartbeats_own()->store.name, "ok") == 0;
+	const char *state = heartbeats_own()->store.name;
+	bool is_settled = strcmp(state, "ok") == 0 || strcmp(state, "corrupt") == 0;
 
 	if (store_states.is_asking || (is_settled && now_ms - store_states.asked_ms < ASK_MS) || !records_is_connected())
 		return;

@@ -357,6 +357,8 @@ const store = [
     '内置存储的数据再次与多数派不一致：请检查磁盘和内存，再删除 state_dir 下的 raft.damaged.* 以继续'],
   [`its store's data differs from that of {}, and no majority agrees on one copy. Start all voters, or see "A node's store is damaged" in the manual`,
     '内置存储的数据与 {1} 不一致，且没有一份副本得到多数派认可。请启动所有投票节点，或参见手册“节点的内置存储损坏”'],
+  ['its store\'s database {} is corrupt ({*}): see "The store is corrupt" in the manual; `mhad repair` shows which rows a repair keeps',
+    '内置存储的数据库 {1} 已损坏（{2}），请参阅手册“The store is corrupt”；`mhad repair` 可显示修复后保留哪些行'],
   ["its store's disk is full: free some space under state_dir", '内置存储所在磁盘已满，请清理 state_dir 所在的磁盘'],
   ['its store cannot write to the disk under state_dir: {*}', '内置存储无法写入 state_dir 所在的磁盘：{1}'],
   ['its store cannot write marks.json: check the disk under state_dir and its free space', '内置存储无法写入 marks.json，请检查 state_dir 所在的磁盘及其剩余空间'],

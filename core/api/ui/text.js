@@ -98,6 +98,7 @@ const texts = {
   storeState: ['store {state}', '内置存储{state}'], 'store:down': ['down', '已停止'], 'store:diverged': ['diverged', '已分叉'],
   'store:rolled_back': ['rolled back', '已回滚'], 'store:unknown': ['unknown', '状态未知'], 'store:starting': ['starting', '正在启动'],
   'store:unresponsive': ['not responding', '无响应'], 'store:no_leader': ['without a leader', '没有 Leader'], 'store:lagging': ['lagging', '落后'],
+  'store:corrupt': ['corrupt', '数据库已损坏'],
   'store:damaged': ['damaged', '已损坏'], 'store:disputed': ['differs', '数据不一致'], 'store:disk_full': ['out of space', '磁盘已满'],
   'store:disk_error': ['cannot write', '无法写入磁盘'],
   /* events */
