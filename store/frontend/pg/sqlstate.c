@@ -102,6 +102,8 @@ const char *sqlstate_of(int code, const char *message)
 
 	if (code == SQLITE_CONSTRAINT_TRIGGER && strcmp(message, "FOREIGN KEY constraint failed") == 0)
 		code = SQLITE_CONSTRAINT_FOREIGNKEY; /* SQLite implements RESTRICT as a trigger */
+	if (code == SQLITE_CONSTRAINT_CHECK && strcmp(message, "CHECK constraint failed: mha_maxvalue") == 0)
+		return "2200H"; /* the end of a sequence */
 	for (i = 0; i < sizeof(code_states) / sizeof(code_states[0]); i++)
 		if (code_states[i].code == code)
 			return code_states[i].sqlstate;

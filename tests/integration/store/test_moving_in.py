@@ -179,7 +179,7 @@ def test_a_refusal_names_the_feature(both, sql, feature):
 
 def test_no_key_is_generated_beyond_maxvalue(both):
     both[0].execute("CREATE TABLE n (id int GENERATED ALWAYS AS IDENTITY (MAXVALUE 2) PRIMARY KEY); INSERT INTO n VALUES (DEFAULT), (DEFAULT)")
-    assert answer(both[0], "INSERT INTO n DEFAULT VALUES").sqlstate == "23514"
+    assert answer(both[0], "INSERT INTO n DEFAULT VALUES").sqlstate == "2200H"
 
 
 @pytest.mark.parametrize("column, last", [("serial PRIMARY KEY", 2**31 - 1), ("smallserial", 2**15 - 1),
@@ -188,9 +188,9 @@ def test_no_key_is_generated_beyond_its_type(both, column, last):
     store = both[0]
     compare(both, [f"CREATE TABLE n (id {column}, v int)", f"SELECT setval('n_id_seq', {last + 1})", f"SELECT setval('n_id_seq', {last - 1})",
                    "INSERT INTO n (v) VALUES (1) RETURNING id", "SELECT nextval('n_id_seq')", f"INSERT INTO n VALUES ({last + 1})"])
-    with pytest.raises(psycopg.Error, match="mha_maxvalue"), store.transaction():
+    with pytest.raises(psycopg.errors.SequenceGeneratorLimitExceeded), store.transaction():
         store.execute("INSERT INTO n (v) VALUES (2)")
-    with pytest.raises(psycopg.Error, match="mha_maxvalue"), store.transaction(), store.cursor().copy("COPY n (v) FROM STDIN") as copy:
+    with pytest.raises(psycopg.errors.SequenceGeneratorLimitExceeded), store.transaction(), store.cursor().copy("COPY n (v) FROM STDIN") as copy:
         copy.write("3\n")
     store.execute("ALTER TABLE n RENAME id TO k; ALTER TABLE n ALTER k TYPE bigint")
     assert store.execute("INSERT INTO n (v) VALUES (4) RETURNING k").fetchall() == [(last + 1,)]
