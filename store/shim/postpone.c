@@ -106,6 +106,11 @@ int hook_sqlite3_wal_checkpoint_v2(sqlite3 *db, const char *name, int mode, int 
 {
 	int rc = catch_up(db);
 
+	if ((rc & 0xff) == SQLITE_CORRUPT) { /* a checkpoint needs no schema, and dqlite aborts if it fails */
+		(void)sqlite3_db_config(db, SQLITE_DBCONFIG_WRITABLE_SCHEMA, 1, NULL);
+		rc = catch_up(db);
+		(void)sqlite3_db_config(db, SQLITE_DBCONFIG_WRITABLE_SCHEMA, 0, NULL);
+	}
 	if (rc != SQLITE_OK)
 		return rc;
 	/* A client may have canceled its write during the commit. dqlite aborts if the checkpoint fails, which clears the flag.

@@ -93,7 +93,7 @@ def closed_store(tmp_path):
         yield app
 
 
-@pytest.mark.parametrize("name, rows", [("refused-update", 4821)])
+@pytest.mark.parametrize("name, rows", [("refused-update", 4821), ("refused-growth", 4796)])
 def test_a_store_that_a_release_corrupted_is_reported_and_repaired(tmp_path, name, rows):
     with tarfile.open(RELEASED / f"{name}.tar.xz") as archive:
         archive.extractall(tmp_path)
@@ -158,6 +158,17 @@ def test_what_is_not_kept_is_reported(app, damage, said):
     corrupt(app.directory / "store", *damage)
     assert said in repair(app)
     assert app.do("SELECT count(*) FROM keyed") == str(ROWS)
+
+
+def test_an_unreadable_schema_does_not_stop_the_store(app):
+    app.do("open")
+    app.do("INSERT INTO wide VALUES (zeroblob(5000000))")  # its replay causes a checkpoint
+    app.do("close")
+    corrupt(app.directory / "store", *replace(ord("S"), b"CREATE VIEW", b"CREATE VIEX"))
+    app.do("open")
+    assert "malformed database schema" in wait_for(lambda: health(app)["reasons"], "the report")[0]["text"]
+    app.do("close")
+    assert "table wide: 4 rows kept" in repair(app)
 
 
 def test_nodes_that_are_corrupt_alike_keep_serving_and_reindex_clears_the_report():
