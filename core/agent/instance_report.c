@@ -102,47 +102,18 @@ static bool is_serving(const struct agent *a, const struct instance *in)
 	return lease_is_valid(&in->lease, a->now_ms) && (!a->has_vipd || in->vip_until_ms > a->now_ms);
 }
 
-static void fill_health(const struct dbd_report *d, struct instance_report *r)
-{
-	r->fault = (enum inst_fault)d->fault;
-	str_copy(r->fault_text, sizeof r->fault_text, d->fault_text);
-	r->replication = (enum inst_replication)d->replication;
-	if (d->replication == DBD_REPLICATION_LOGIN_REFUSED) /* released nodes reject a value that they do not know */
-		r->replication = REPLICATION_RECEIVER_FAILED;
-	str_copy(r->replication_text, sizeof r->replication_text, d->replication_text);
-	str_copy(r->failure, sizeof r->failure, d->failure);
-	r->defects = d->defects;
-	r->is_inspected = d->is_inspected != 0;
-	r->is_stopgap = d->is_stopgap != 0;
-	r->rebuilds = d->rebuilds;
-	str_copy(r->rebuild_error, sizeof r->rebuild_error, d->rebuild_error);
-	r->is_lease_expired = d->is_lease_expired != 0;
-	r->auth = d->auth;
-	r->is_address_trusted = d->is_address_trusted != 0;
-	r->is_async = d->is_async != 0;
-	r->has_activity = d->has_activity != 0;
-	r->sessions = d->sessions;
-	r->commits = d->commits;
-	for (size_t i = 0; i < MAX_TRANSACTIONS && i < DBD_TRANSACTIONS; i++) {
-		r->transactions[i].age_s = d->transactions[i].age_s;
-		str_copy(r->transactions[i].session, sizeof r->transactions[i].session, d->transactions[i].session);
-	}
-}
-
 void instance_report_fill(const struct agent *a, const struct instance *in, struct instance_report *r)
 {
 	const struct dbd_report *d = &in->report;
 
 	memset(r, 0, sizeof *r);
+	r->server = d->server;
 	str_copy(r->group, sizeof r->group, in->setup.group);
 	r->port = in->setup.port;
 	r->process = (enum inst_process)d->process;
 	r->role = (enum inst_role)d->role;
-	r->is_accepting = d->is_accepting != 0;
-	r->is_receiving = d->is_receiving != 0;
 	r->is_detached = d->is_detached != 0 && in->is_ordered && in->detached_step == in->order.step;
 	r->detach_epoch = in->is_ordered ? in->order.epoch : 0;
-	r->is_clean = d->is_clean != 0;
 	r->is_leased = is_serving(a, in) || (in->vip_until_ms > a->now_ms && in->vip_epoch != 0);
 	r->lease_epoch = in->lease.value != 0 ? in->lease.value : in->vip_epoch;
 	r->is_checkpointed = in->is_ordered && in->checkpointed_step == in->order.step;
@@ -153,16 +124,9 @@ void instance_report_fill(const struct agent *a, const struct instance *in, stru
 	r->was_paused = a->paused_until_ms != 0 && a->now_ms < a->paused_until_ms;
 	r->probe_age_ms = aged(a, in, d->probe_age_ms);
 	r->received_age_ms = aged(a, in, d->received_age_ms);
-	r->timeline = d->timeline;
-	r->position = d->position;
 	r->durable = (struct log_position){d->durable_timeline, d->durable_position};
-	r->is_log_end = d->is_log_end != 0;
 	r->is_rejoining = in->is_rejoining || d->verb == DBD_REWIND || d->verb == DBD_REBUILD;
-	r->backlog = d->backlog;
-	r->apply_delay_s = d->apply_delay_s;
 	r->epoch = in->epoch;
-	r->promoted_epoch = d->promoted_epoch;
-	r->history = d->history;
 	r->step = in->is_ordered ? in->order.step : 0;
 	r->generation = in->is_ordered ? in->order.generation : 0;
 	r->answers = in->is_ordered ? in->order.answers : 0;
@@ -170,18 +134,14 @@ void instance_report_fill(const struct agent *a, const struct instance *in, stru
 	 * verb only. */
 	r->sync_since = in->is_sync_settled ? d->sync_since : 0;
 	r->sync_members = in->sync_members;
-	r->config_version = d->config_version;
-	r->is_restart_pending = d->is_restart_pending != 0;
-	str_copy(r->config_text, sizeof r->config_text, d->config_text);
 	r->sync_count = instance_sync_count(in);
 	str_copy(r->verb, sizeof r->verb, verb_name(in->verb));
-	r->copied_bytes = d->copied_bytes;
-	r->copy_bytes = d->copy_bytes;
-	str_copy(r->position_text, sizeof r->position_text, d->position_text);
-	str_copy(r->system_id, sizeof r->system_id, d->system_id);
 	if (in->error[0] != '\0' && in->is_ordered && in->error_step == in->order.step)
 		str_copy(r->error, sizeof r->error, in->error);
-	fill_health(d, r);
+	r->fault = (enum inst_fault)d->fault;
+	r->replication = (enum inst_replication)d->replication;
+	if (d->replication == DBD_REPLICATION_LOGIN_REFUSED) /* released nodes reject a value that they do not know */
+		r->replication = REPLICATION_RECEIVER_FAILED;
 	reads_fill_report(a, in, r);
 	fill_standbys(a, d, r);
 }

@@ -3,7 +3,7 @@
 #ifndef CONTROL_REPORT_H
 #define CONTROL_REPORT_H
 
-#include "core/base/defects.h"
+#include "core/base/server_report.h"
 #include "core/control/names.h"
 #include "core/control/quorum_lease.h"
 #include "core/control/vip_report.h"
@@ -61,37 +61,21 @@ struct standby_report {
 /* mha-dbd writes to the data directory's disk every 2 s. Below STUCK_PROBE_MS, so that a stall shows before its effect. */
 #define DISK_STALL_MS 2700
 
-#define MAX_TRANSACTIONS 3
-
-/* A client's transaction that has been open for a second or more. */
-struct transaction_report {
-	uint32_t age_s; /* 0: this entry is unused */
-	char session[92];
-};
-
 /* One instance as its node sees it now. */
 struct instance_report {
+	SERVER_REPORT;
 	char group[NAME_SIZE];
 	uint16_t port; /* on which the server listens; 0: an older build does not say */
 	enum inst_process process;
 	enum inst_role role;
-	bool is_accepting; /* the last probe succeeded */
-	bool is_receiving;
 	bool is_detached;     /* receives from nobody, and the position is final, under detach_epoch */
-	bool is_clean;        /* stopped by a clean shutdown */
 	bool is_leased;       /* its node holds the group's lease for `lease_epoch` */
 	bool is_checkpointed; /* the checkpoint of step `step` is done */
 	int upstream;         /* node it is set to receive from, or NODE_NONE */
 	enum inst_disk disk;  /* the data directory's */
 	int probe_age_ms;     /* -1: never */
 	int received_age_ms;  /* -1: never */
-	uint32_t timeline;
-	uint32_t backlog; /* received and not replayed yet, in kB or transactions; 0: nothing, or not known */
-	uint32_t apply_delay_s; /* how long the oldest change of the backlog has waited; 0: none, or not known */
-	uint64_t position;
-	uint64_t epoch;          /* highest seen */
-	uint64_t promoted_epoch; /* of the last completed promotion */
-	uint64_t history;        /* the id in its data directory; 0: none, or an earlier release */
+	uint64_t epoch;       /* highest seen */
 	uint64_t lease_epoch;
 	uint64_t detach_epoch; /* epoch of the order under which it detached */
 	uint64_t step;         /* of the last order it took */
@@ -102,45 +86,20 @@ struct instance_report {
 	int sync_count;        /* same: commits wait for so many of them */
 	int standby_count;
 	struct standby_report standbys[MAX_NODES];
-	char verb[16];         /* in progress, "" none */
-	uint64_t copied_bytes; /* verb rebuild: of the copy that is being made */
-	uint64_t copy_bytes;   /* same: that it will have, about; 0: not known */
-	char position_text[64];
-	char system_id[NAME_SIZE];
-	char error[192];         /* "" none */
-	uint64_t config_version; /* of the group's configuration that is in force; 0: none, or not known */
-	bool is_restart_pending; /* settings wait for a restart: config_text names them */
-	char config_text[192];   /* else: why the newest configuration is not in force; "" */
+	char verb[16];   /* in progress, "" none */
+	char error[192]; /* "" none */
 
 	struct log_position durable; /* survives a power loss */
-	bool is_log_end;             /* the server is stopped and its log ends at `durable` */
 	bool is_rejoining;           /* a rewind or reinitialization has begun, and it does not stream yet */
 	enum inst_fault fault;
-	char fault_text[192];
 
 	int disk_age_ms;       /* since a synchronous write last completed; 0: no server runs, or the first release */
 	bool was_disk_stalled; /* that exceeded DISK_STALL_MS in the last seconds */
 	bool was_paused;       /* its host did not run for a while in the last seconds */
 
 	enum inst_replication replication; /* of a running replica */
-	char replication_text[192];        /* with the server's own error text */
-	char failure[192];                 /* an operation, hook or worker of mha-dbd that fails now, with the cause; "" */
-	uint32_t rebuilds;                 /* reinitializations that have succeeded or failed since mha-dbd started */
-	char rebuild_error[192];           /* why the last of them failed; "": it succeeded */
-	bool has_activity;                 /* sessions and commits are known */
-	uint32_t sessions;                 /* client connections */
-	uint64_t commits;                  /* a counter; it may start again with the server */
-	bool is_lease_expired;             /* that is why mha-dbd has stopped the server */
-	int auth;                          /* enum replication_auth that is in force */
-	bool is_address_trusted;           /* a peer's address is enough to replicate from this server */
-	bool is_async;                     /* a replica whose connection cannot acknowledge commits */
-
-	struct transaction_report transactions[MAX_TRANSACTIONS]; /* the oldest first */
 
 	node_set ports_reached, ports_missed; /* the group's other servers, as this node's probes find their ports */
-	struct defects defects;
-	bool is_inspected; /* every database has been checked since the server started */
-	bool is_stopgap;   /* it has had defects ever since it was a replica */
 
 	bool is_readable;         /* a read-only replica with the group's history */
 	bool is_read_port_closed; /* it should admit clients, but does not; not sent to other nodes */

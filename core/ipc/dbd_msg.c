@@ -16,7 +16,7 @@ static bool is_report_sound(const struct dbd_report *r)
 	for (i = 0; i < r->standby_count; i++)
 		if (!IS_ENDED(r->standbys[i].name))
 			return false;
-	for (i = 0; i < DBD_TRANSACTIONS; i++)
+	for (i = 0; i < MAX_TRANSACTIONS; i++)
 		if (!IS_ENDED(r->transactions[i].session))
 			return false;
 	for (i = 0; i < r->defects.count; i++)

@@ -7,19 +7,18 @@
 #ifndef BASE_DBD_MSG_H
 #define BASE_DBD_MSG_H
 
-#include "core/base/defects.h"
+#include "core/base/server_report.h"
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#define DBD_MSG_VERSION  4
+#define DBD_MSG_VERSION  5
 #define DBD_NAME_SIZE    40
 #define DBD_HOST_SIZE    64
 #define DBD_MAX_STANDBYS 8
 #define DBD_MAX_PEERS    16
 #define DBD_ADDRESS_SIZE 48
-#define DBD_TRANSACTIONS 3
 
 enum dbd_msg_type {
 	/* answered by the guard at once */
@@ -133,78 +132,37 @@ struct dbd_standby {
 	uint8_t pad[6];
 };
 
-/* A client's transaction that has been open for a second or more. */
-struct dbd_transaction {
-	uint32_t age_s; /* 0: this entry is unused */
-	char session[92];
-};
-
 struct dbd_report {
-	uint8_t process;      /* enum dbd_process, from the pidfd */
-	uint8_t role;         /* enum dbd_role, from the last probe that succeeded since the process started */
-	uint8_t is_accepting; /* the last probe succeeded */
-	uint8_t is_receiving; /* a standby that is connected to its upstream */
-	uint8_t is_detached;  /* DETACH done and nothing received since */
-	uint8_t is_clean;     /* stopped by a clean (fast) shutdown */
-	uint8_t verb;         /* enum dbd_msg_type in progress, 0: none */
+	SERVER_REPORT;
+	uint8_t process;     /* enum dbd_process, from the pidfd */
+	uint8_t role;        /* enum dbd_role, from the last probe that succeeded since the process started */
+	uint8_t is_detached; /* DETACH done and nothing received since */
+	uint8_t verb;        /* enum dbd_msg_type in progress, 0: none */
 	uint8_t standby_count;
-	int32_t probe_age_ms;    /* since the last successful probe, or since the server was found; -1: none runs */
-	int32_t received_age_ms; /* since the last message from the upstream; -1: none */
-	uint32_t timeline;
-	uint32_t verb_seconds;   /* how long the verb in progress has run */
-	uint64_t position;       /* primary: written; replica: max(received, replayed); stopped: from the control file */
-	uint64_t sync_since;     /* primary: position at which the present sync_members took effect in the server */
-	uint64_t epoch;          /* highest epoch seen, from disk */
-	uint64_t promoted_epoch; /* epoch of the last completed promotion here, from disk; 0: never, or undone by REWIND or
-	                            REBUILD */
-	uint64_t history;        /* the id in the data directory; 0: none */
-	char system_id[DBD_NAME_SIZE];
-	char upstream[DBD_NAME_SIZE];                        /* node it is set to receive from; "": nobody */
+	int32_t probe_age_ms;         /* since the last successful probe, or since the server was found; -1: none runs */
+	int32_t received_age_ms;      /* since the last message from the upstream; -1: none */
+	uint32_t verb_seconds;        /* how long the verb in progress has run */
+	uint64_t sync_since;          /* primary: position at which the present sync_members took effect in the server */
+	uint64_t epoch;               /* highest epoch seen, from disk */
+	char upstream[DBD_NAME_SIZE]; /* node it is set to receive from; "": nobody */
 	char sync_members[DBD_MAX_STANDBYS * DBD_NAME_SIZE]; /* comma separated, as in force in the server */
 	struct dbd_standby standbys[DBD_MAX_STANDBYS];
-	char position_text[64];     /* as operators write it: 0/3000148 */
-	char last_error[192];       /* of the last verb or start that failed; "" after one that worked */
-	uint64_t config_version;    /* of the group's document that is in force; 0: none, or not known yet */
-	uint8_t is_restart_pending; /* settings wait for a restart: config_text names them */
-	uint8_t disk;               /* enum dbd_disk: the data directory's */
-	uint8_t is_starved;         /* STARTING: recovery waits for something that nobody has sent for long */
-	uint8_t may_write;          /* the server was told to become a primary; until it has ended, whatever `role` says */
-	uint32_t probe_us;          /* how long the last answered probe took; 0: none yet */
-	char config_text[192];      /* else: why the newest document is not in force; "" */
-	uint16_t sync_count;        /* primary: commits wait for so many of sync_members; 0: for one */
-	uint16_t open_files;        /* descriptors of the guard; 0: not known */
-	uint32_t backlog;      /* replica: received and not replayed yet, in kB or transactions; 0: nothing, or not known */
-	uint64_t copied_bytes; /* REBUILD in progress: of the copy that is being made */
-	uint64_t copy_bytes;   /* same: that it will have, about; 0: not known */
+	char last_error[192]; /* of the last verb or start that failed; "" after one that worked */
+	uint8_t disk;         /* enum dbd_disk: the data directory's */
+	uint8_t is_starved;   /* STARTING: recovery waits for something that nobody has sent for long */
+	uint8_t may_write;    /* the server was told to become a primary; until it has ended, whatever `role` says */
+	uint32_t probe_us;    /* how long the last answered probe took; 0: none yet */
+	uint16_t sync_count;  /* primary: commits wait for so many of sync_members; 0: for one */
+	uint16_t open_files;  /* descriptors of the guard; 0: not known */
 
 	/* A position that the server is certain to reach again from its own disk after a power loss: the end of a complete,
 	   flushed record. Never overstated; 0: unknown. Same unit as `position`. A detached replica reports all that it has. */
 	uint64_t durable_position;
 	uint32_t durable_timeline;
-	uint8_t is_log_end; /* a stopped server: its log ends exactly at durable_position */
-	uint8_t fault;      /* enum dbd_fault */
-	char fault_text[192];
+	uint8_t fault; /* enum dbd_fault */
 
-	uint8_t replication;        /* enum dbd_replication */
-	uint8_t has_activity;       /* sessions and commits are known */
-	uint32_t sessions;          /* client connections */
-	uint64_t commits;           /* a counter; it may start again with the server */
-	char replication_text[192]; /* with the server's own error text */
-	char failure[192];          /* an operation, hook or worker that fails now, with the cause; "" */
-	char rebuild_error[192];    /* why the last of `rebuilds` failed; "": it succeeded */
-	uint32_t rebuilds;          /* that have succeeded or failed since mha-dbd started; interrupted ones do not count */
-	uint8_t is_lease_expired;   /* that is why the guard has stopped the server; until the next start */
-	uint16_t apply_delay_s;     /* replica: how long the oldest change that it has received has waited to be applied */
-	int32_t disk_age_ms;        /* since a synchronous write to the data directory last completed; 0: no server runs */
-	uint8_t auth;               /* enum replication_auth: the group's mode, once it is in force here */
-	uint8_t is_address_trusted; /* a peer's address is enough to replicate from this server */
-	uint8_t is_async;           /* a replica whose connection cannot acknowledge commits, even if it is in sync_members */
-
-	struct dbd_transaction transactions[DBD_TRANSACTIONS]; /* the oldest first */
-
-	struct defects defects; /* as last found; they outlast a stop */
-	uint8_t is_inspected;   /* every database has been checked since the server started */
-	uint8_t is_stopgap;     /* it has had defects ever since it was a replica */
+	uint8_t replication; /* enum dbd_replication */
+	int32_t disk_age_ms; /* since a synchronous write to the data directory last completed; 0: no server runs */
 };
 
 #define DBD_REPLY_BUSY 1 /* the mode of a reply: another verb is in progress */

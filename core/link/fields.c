@@ -95,7 +95,7 @@ static json_t *write_field(const struct config *c, const struct field *f, const 
 
 	switch (f->type) {
 	case FIELD_BOOL:
-		return *(const bool *)member ? json_true() : NULL;
+		return *(const uint8_t *)member != 0 ? json_true() : NULL;
 	case FIELD_UINT:
 		n = load(member, f->size);
 		return n != 0 ? json_integer((json_int_t)n) : NULL;
@@ -142,7 +142,7 @@ static bool read_scalar(const struct config *c, const struct field *f, const jso
 
 	switch (f->type) {
 	case FIELD_BOOL:
-		*(bool *)member = json_is_true(value);
+		*(uint8_t *)member = json_is_true(value);
 		return json_is_boolean(value);
 	case FIELD_UINT:
 		if (!json_is_integer(value) || n < 0 || (f->max != 0 && (uint64_t)n > f->max))

@@ -13,7 +13,7 @@
 struct session {
 	uint64_t id, writer_id;
 	char began[40];
-	struct dbd_transaction transaction;
+	struct transaction_report transaction;
 	bool is_busy, is_ours;
 };
 
@@ -88,7 +88,7 @@ int sessions_report(struct driver_ctx *ctx, struct dbd_report *ret, struct err *
 	ret->sessions = (uint32_t)list.count;
 	if (list.count > 1)
 		qsort(list.all, list.count, sizeof *list.all, oldest_first);
-	for (size_t i = 0; i < list.count && i < DBD_TRANSACTIONS && list.all[i].transaction.age_s > 0; i++)
+	for (size_t i = 0; i < list.count && i < MAX_TRANSACTIONS && list.all[i].transaction.age_s > 0; i++)
 		ret->transactions[i] = list.all[i].transaction;
 	free(list.all);
 	return rc;

@@ -147,7 +147,7 @@ struct guard {
 		pid_t pid; /* of the server that was counted; 0: not known */
 		uint32_t sessions;
 		uint64_t commits;
-		struct dbd_transaction transactions[DBD_TRANSACTIONS];
+		struct transaction_report transactions[MAX_TRANSACTIONS];
 	} activity;
 	struct {
 		pid_t pid; /* of the server whose databases have all been checked */

@@ -386,7 +386,7 @@ static void take_configured(struct guard *g, const struct dbd_report *r)
 	struct configured *c = &g->config;
 	bool is_pending = r->is_restart_pending != 0;
 
-	c->auth = r->auth <= AUTH_REQUIRED ? r->auth : AUTH_UNKNOWN;
+	c->auth = r->auth >= 0 && r->auth <= AUTH_REQUIRED ? (uint8_t)r->auth : AUTH_UNKNOWN;
 	c->is_address_trusted = r->is_address_trusted;
 	if (c->version == r->config_version && c->is_restart_pending == is_pending && strcmp(c->text, r->config_text) == 0)
 		return;

@@ -12,7 +12,7 @@ from lab import gauss_home
 from ports import free_ports
 from serverdirs import MARIADB_PREFIX, MYSQL_PREFIX, PG_BIN
 
-NAME, HOST, STANDBYS, PEERS_MAX, ADDRESS, VERSION = 40, 64, 8, 16, 48, 4
+NAME, HOST, STANDBYS, PEERS_MAX, ADDRESS, VERSION = 40, 64, 8, 16, 48, 5
 (LEASE, REPORT_NOW, CREATE, START, STOP, PROMOTE, FOLLOW, DETACH, SYNC_SET, CHECKPOINT, REWIND, REBUILD, REPLY, REPORT,
  PEERS, CONFIG, CONFIG_TRY, RESTART, NOTE, CHECK_ADOPTION) = range(1, 21)
 FAST, IMMEDIATE = 1, 2
@@ -40,29 +40,35 @@ class Defect(c.Structure):
     _fields_ = [("kind", c.c_uint32), ("key", c.c_uint32), ("text", c.c_char * 160)]
 
 
-class Report(c.Structure):
-    _fields_ = [(n, c.c_uint8) for n in ("process", "role", "is_accepting", "is_receiving", "is_detached", "is_clean", "verb",
-                                         "standby_count")] + [
-        ("probe_age_ms", c.c_int32), ("received_age_ms", c.c_int32), ("timeline", c.c_uint32), ("verb_seconds", c.c_uint32),
-        ("position", c.c_uint64), ("sync_since", c.c_uint64), ("epoch", c.c_uint64), ("promoted_epoch", c.c_uint64), ("history", c.c_uint64),
-        ("system_id", c.c_char * NAME), ("upstream", c.c_char * NAME), ("sync_members", c.c_char * (STANDBYS * NAME)),
-        ("standbys", Standby * STANDBYS), ("position_text", c.c_char * 64), ("last_error", c.c_char * 192),
-        ("config_version", c.c_uint64), ("is_restart_pending", c.c_uint8), ("disk", c.c_uint8), ("is_starved", c.c_uint8), ("may_write", c.c_uint8),
-        ("probe_us", c.c_uint32), ("config_text", c.c_char * 192), ("sync_count", c.c_uint16),
-        ("open_files", c.c_uint16), ("backlog", c.c_uint32), ("copied_bytes", c.c_uint64), ("copy_bytes", c.c_uint64),
-        ("durable_position", c.c_uint64), ("durable_timeline", c.c_uint32), ("is_log_end", c.c_uint8), ("fault", c.c_uint8),
-        ("fault_text", c.c_char * 192), ("replication", c.c_uint8), ("has_activity", c.c_uint8), ("sessions", c.c_uint32),
-        ("commits", c.c_uint64), ("replication_text", c.c_char * 192), ("failure", c.c_char * 192),
-        ("rebuild_error", c.c_char * 192), ("rebuilds", c.c_uint32), ("is_lease_expired", c.c_uint8), ("apply_delay_s", c.c_uint16),
-        ("disk_age_ms", c.c_int32), ("auth", c.c_uint8), ("is_address_trusted", c.c_uint8), ("is_async", c.c_uint8),
-        ("transactions", Transaction * 3), ("defect_count", c.c_uint32), ("defects", Defect * 4), ("is_inspected", c.c_uint8),
-        ("is_stopgap", c.c_uint8)]
+def fields_of(kind, names):
+    return [(name, kind) for name in names.split()]
+
+
+class ServerReport(c.Structure):
+    _fields_ = [
+        *fields_of(c.c_uint64, "position promoted_epoch history config_version copied_bytes copy_bytes commits"),
+        *fields_of(c.c_uint32, "timeline backlog apply_delay_s sessions rebuilds"), ("auth", c.c_int32),
+        *fields_of(c.c_uint8, "is_accepting is_receiving is_async is_clean is_log_end is_lease_expired is_restart_pending"),
+        *fields_of(c.c_uint8, "is_address_trusted is_inspected is_stopgap has_activity"),
+        ("system_id", c.c_char * NAME), ("position_text", c.c_char * 64),
+        *fields_of(c.c_char * 192, "config_text fault_text replication_text failure rebuild_error"),
+        ("defect_count", c.c_uint32), ("defects", Defect * 4), ("transactions", Transaction * 3)]
+
+
+class Report(ServerReport):
+    _fields_ = [
+        *fields_of(c.c_uint8, "process role is_detached verb standby_count"),
+        ("probe_age_ms", c.c_int32), ("received_age_ms", c.c_int32), ("verb_seconds", c.c_uint32), ("sync_since", c.c_uint64),
+        ("epoch", c.c_uint64), ("upstream", c.c_char * NAME), ("sync_members", c.c_char * (STANDBYS * NAME)),
+        ("standbys", Standby * STANDBYS), ("last_error", c.c_char * 192), *fields_of(c.c_uint8, "disk is_starved may_write"),
+        ("probe_us", c.c_uint32), ("sync_count", c.c_uint16), ("open_files", c.c_uint16), ("durable_position", c.c_uint64),
+        ("durable_timeline", c.c_uint32), ("fault", c.c_uint8), ("replication", c.c_uint8), ("disk_age_ms", c.c_int32)]
 
     def standby(self, name):
         return next((s for s in self.standbys[:self.standby_count] if s.name.decode() == name), None)
 
     def __str__(self):
-        return " ".join("%s=%s" % (n, getattr(self, n)) for n, _ in self._fields_ if n != "standbys")
+        return " ".join("%s=%s" % (n, getattr(self, n)) for n, _ in ServerReport._fields_ + self._fields_ if n != "standbys")
 
 
 class Msg(c.Structure):

@@ -25,7 +25,7 @@ static void report_stopped(struct bench *b, int node)
 	r->step = bench_record(b)->step;
 	r->process = PROC_STOPPED;
 	r->role = ROLE_UNKNOWN;
-	r->is_leased = r->is_receiving = false;
+	r->is_receiving = r->is_leased = false;
 	r->error[0] = '\0';
 	bench_beat(b, node);
 }

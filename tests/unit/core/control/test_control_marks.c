@@ -24,7 +24,7 @@ static void boot_stopped(struct bench *b, int node, uint64_t position)
 	b->boots[node] += 10;
 	r->process = PROC_STOPPED;
 	r->role = ROLE_UNKNOWN;
-	r->is_leased = r->is_receiving = false;
+	r->is_receiving = r->is_leased = false;
 	r->position = position;
 	r->durable = (struct log_position){1, position};
 	r->is_log_end = true;
