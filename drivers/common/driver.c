@@ -8,6 +8,7 @@
 #include "drivers/common/work_msg.h"
 
 #include <limits.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -153,4 +154,16 @@ int driver_require_stopped(const struct driver_ctx *ctx, struct err *e)
 	return pid == 0 ? ERR_OK
 	                : err_set(e, ERR_REFUSED, "a server that mha-dbd did not start is running in \"%s\": stop it first",
 	                          ctx->inst->data_dir);
+}
+
+/* By its pidfd, as the guard sees it too: a later order must not find the guard believing that the server runs. */
+int driver_stop_server(struct driver_ctx *ctx, int signal, int limit_ms, struct err *e)
+{
+	if (ctx->server_pid == 0)
+		return ERR_OK;
+	kill(ctx->server_pid, signal);
+	if (procs_is_alive(ctx->server_pid, limit_ms))
+		return err_set(e, ERR_TIMEOUT, "the server did not stop within %d ms", limit_ms);
+	ctx->server_pid = 0;
+	return ERR_OK;
 }

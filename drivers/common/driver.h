@@ -222,4 +222,7 @@ void driver_replication(struct dbd_report *r, enum dbd_replication state, const 
  * for one that is ending. */
 int driver_require_stopped(const struct driver_ctx *ctx, struct err *e) MUST_USE;
 
+/* Signal the server, if it runs, and wait for its exit. */
+int driver_stop_server(struct driver_ctx *ctx, int signal, int limit_ms, struct err *e) MUST_USE;
+
 #endif

@@ -6,6 +6,7 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -308,4 +309,17 @@ void procs_reset_oom_score(pid_t pid)
 		return;
 	(void)!write(fd, "0", 1);
 	close(fd);
+}
+
+bool procs_is_alive(pid_t pid, int wait_ms)
+{
+	int fd = pid > 0 ? (int)syscall(SYS_pidfd_open, pid, 0) : -1;
+	struct pollfd p = {fd, POLLIN, 0};
+	bool is_running;
+
+	if (fd < 0)
+		return false;
+	is_running = poll(&p, 1, wait_ms) <= 0;
+	close(fd);
+	return is_running;
 }

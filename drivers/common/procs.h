@@ -45,4 +45,7 @@ void procs_kill_group(void);
 /* Take away the protection from the OOM killer that a process has inherited from mhad. Best effort. */
 void procs_reset_oom_score(pid_t pid);
 
+/* False as soon as the process has exited, reaped or not. Waits so long for that. */
+bool procs_is_alive(pid_t pid, int wait_ms);
+
 #endif

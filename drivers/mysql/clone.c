@@ -205,8 +205,7 @@ int my_sow_seed(struct driver_ctx *ctx, struct err *e)
 	struct gtid_set all = {0};
 	int rc;
 
-	snprintf(path, sizeof path, "%s/" MY_SEED, ctx->inst->data_dir);
-	if (!file_exists(path))
+	if (!file_exists(my_data_path(ctx, MY_SEED, path)))
 		return ERR_OK;
 	if ((rc = file_read_tail(path, 65536, &text, e)) == ERR_OK &&
 	    (rc = gtid_parse(&all, text.data != NULL ? text.data : "", e)) == ERR_OK) {

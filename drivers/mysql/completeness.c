@@ -57,8 +57,7 @@ int completeness_check_copy(struct driver_ctx *ctx, struct err *e)
 	struct buf table = {0};
 	int rc;
 
-	snprintf(path, sizeof path, "%s/" UNCHECKED, ctx->inst->data_dir);
-	if (!file_exists(path))
+	if (!file_exists(my_data_path(ctx, UNCHECKED, path)))
 		return ERR_OK;
 	if ((rc = my_connect(ctx, MY_QUERY_MS, e)) == ERR_OK)
 		rc = my_keep(ctx, my_text(my_of(ctx)->conn, uncloned_table, CATALOG_LIMIT_MS, &table, e));

@@ -11,12 +11,6 @@
 #define RECORD_MAX  65536
 #define UUID_LENGTH 36
 
-static char *data_path(const struct driver_ctx *ctx, const char *name, char *buf)
-{
-	snprintf(buf, MY_PATH_SIZE, "%s/%s", ctx->inst->data_dir, name);
-	return buf;
-}
-
 /* "-SERVER_ID" or the server's UUID; "" unless it runs and has not been promoted since its start. */
 static void read_identity(const struct driver_ctx *ctx, char *ret)
 {
@@ -27,13 +21,13 @@ static void read_identity(const struct driver_ctx *ctx, char *ret)
 	struct my_id id;
 
 	ret[0] = '\0';
-	if (!my_has_started(ctx) || !file_exists(data_path(ctx, MY_FENCED, path)))
+	if (!my_has_started(ctx) || !file_exists(my_data_path(ctx, MY_FENCED, path)))
 		return;
 	if (my_flavour_of(ctx->inst->engine)->is_mariadb) {
 		if (my_id_read(ctx->inst->data_dir, &id, NULL) == ERR_OK)
 			snprintf(ret, GTID_KEY_SIZE, "-%u", id.server);
-	} else if (file_read_tail(data_path(ctx, "auto.cnf", path), RECORD_MAX, &text, NULL) == ERR_OK && text.data != NULL &&
-	           (at = strstr(text.data, option)) != NULL) {
+	} else if (file_read_tail(my_data_path(ctx, "auto.cnf", path), RECORD_MAX, &text, NULL) == ERR_OK &&
+	           text.data != NULL && (at = strstr(text.data, option)) != NULL) {
 		snprintf(ret, GTID_KEY_SIZE, "%.*s", UUID_LENGTH, at + strlen(option));
 	}
 	buf_done(&text);
@@ -62,7 +56,7 @@ static bool is_new_since_start(const struct driver_ctx *ctx, const char *key)
 static int read_record(const struct driver_ctx *ctx, struct buf *ret, struct err *e)
 {
 	char path[MY_PATH_SIZE];
-	int rc = file_read_tail(data_path(ctx, RECORD, path), RECORD_MAX, ret, e);
+	int rc = file_read_tail(my_data_path(ctx, RECORD, path), RECORD_MAX, ret, e);
 
 	if (ret->len == 0)
 		buf_puts(ret, "\n");
@@ -139,7 +133,7 @@ int errant_keep(struct driver_ctx *ctx, struct err *e)
 	if (rc == ERR_OK && is_new && (rc = my_lock(ctx, &fd, e)) == ERR_OK) {
 		if ((rc = find_new(ctx, &record, &is_new, e)) == ERR_OK && is_new &&
 		    (rc = my_stop_receiver(ctx, MY_STATEMENT_MS, e)) == ERR_OK)
-			rc = file_write(data_path(ctx, RECORD, path), record.data, record.len, e);
+			rc = file_write(my_data_path(ctx, RECORD, path), record.data, record.len, e);
 		close(fd);
 	}
 	buf_done(&record);
@@ -151,7 +145,7 @@ int errant_accept(struct driver_ctx *ctx, struct err *e)
 	char path[MY_PATH_SIZE];
 	int rc;
 
-	if (!file_exists(data_path(ctx, RECORD, path)))
+	if (!file_exists(my_data_path(ctx, RECORD, path)))
 		return ERR_OK;
 	if ((rc = my_connect(ctx, MY_QUERY_MS, e)) != ERR_OK || (rc = my_write_base(ctx, e)) != ERR_OK)
 		return rc;
@@ -162,7 +156,7 @@ int errant_adopt(struct driver_ctx *ctx, struct err *e)
 {
 	char path[MY_PATH_SIZE];
 
-	if (file_exists(data_path(ctx, RECORD, path)))
+	if (file_exists(my_data_path(ctx, RECORD, path)))
 		driver_note(ctx, ERR_INVAL, "promoting a replica that has errant transactions%s",
 		            my_of(ctx)->f->is_mariadb ? ": other replicas may skip them, so reinitialize those replicas" : "");
 	return errant_accept(ctx, e);

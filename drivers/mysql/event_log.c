@@ -2,6 +2,7 @@
 
 #include "core/base/object.h"
 #include "drivers/common/backup.h"
+#include "drivers/common/file.h"
 #include "drivers/mysql/events.h"
 
 #include <ctype.h>
@@ -290,6 +291,7 @@ int event_log_begin(struct event_log *log, struct err *e)
 
 int event_log_save(const struct event_log *log, const char *data_dir, struct err *e)
 {
+	char path[PATH_MAX];
 	struct buf record = {0};
 	MYSQL_RES *events = NULL;
 	MYSQL_ROW row;
@@ -298,7 +300,7 @@ int event_log_save(const struct event_log *log, const char *data_dir, struct err
 	while (rc == ERR_OK && (row = mysql_fetch_row(events)) != NULL)
 		buf_printf(&record, "\n%s %s", row[3], object_text(events_of(log, row[0]), row[1]));
 	if (record.len > 0)
-		rc = events_write_record(data_dir, record.data, e);
+		rc = file_update(backup_path(data_dir, EVENTS_RECORD, path), record.data, NULL, e);
 	mysql_free_result(events);
 	buf_done(&record);
 	return rc;

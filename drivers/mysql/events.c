@@ -6,9 +6,6 @@
 #include <stdio.h>
 #include <unistd.h>
 
-/* A line for each event: "KEY STATUS". A server's record of its own event has "KEY@TIME": it is void once the event has been
- * altered. */
-#define RECORD     "mha.events"
 #define RECORD_MAX (16 << 20)
 #define RESUME_MS  15000
 #define LINE_SIZE  1024
@@ -25,12 +22,6 @@ static const char alter_sql[] =
         "-1)) - 1)), IF(definer LIKE '%@', '', CONCAT('@', QUOTE(SUBSTRING_INDEX(definer, '@', -1)))), ' EVENT `', "
         "REPLACE(event_schema, '`', '``'), '`.`', REPLACE(event_name, '`', '``'), '` ') FROM information_schema.events "
         "WHERE " EVENTS_KEY " = ";
-
-static char *record_path(const struct driver_ctx *ctx, char *buf)
-{
-	snprintf(buf, MY_PATH_SIZE, "%s/" RECORD, ctx->inst->data_dir);
-	return buf;
-}
 
 /* A session of its own, whose changes stay on this server. */
 static int open_list(struct driver_ctx *ctx, const char *condition, MYSQL **ret_conn, MYSQL_RES **ret, struct err *e)
@@ -85,7 +76,7 @@ static int suspend_all(struct driver_ctx *ctx, MYSQL *conn, MYSQL_RES *events, s
 	char path[MY_PATH_SIZE];
 	struct buf record = {0};
 	MYSQL_ROW row;
-	int rc = file_read_tail(record_path(ctx, path), RECORD_MAX, &record, e), shut;
+	int rc = file_read_tail(my_data_path(ctx, EVENTS_RECORD, path), RECORD_MAX, &record, e), shut;
 
 	while ((row = mysql_fetch_row(events)) != NULL)
 		buf_printf(&record, "\n%s@%s ENABLED", row[COLUMN_KEY], row[COLUMN_ALTERED]);
@@ -140,8 +131,8 @@ int events_record(struct driver_ctx *ctx, struct err *e)
 	if (rc == ERR_OK && any.len > 0 && (rc = my_role_read(ctx, &role, e)) == ERR_OK &&
 	    (rc = my_receiving_user(ctx, &role, user, e)) == ERR_OK && user[0] != '\0')
 		ask_upstream(ctx, &role, &record);
-	if (rc == ERR_OK && any.len > 0 && (record.len > 0 || !file_exists(record_path(ctx, path))))
-		rc = file_update(record_path(ctx, path), record.len > 0 ? record.data : "", NULL, e);
+	if (rc == ERR_OK && any.len > 0 && (record.len > 0 || !file_exists(my_data_path(ctx, EVENTS_RECORD, path))))
+		rc = file_update(my_data_path(ctx, EVENTS_RECORD, path), record.len > 0 ? record.data : "", NULL, e);
 	buf_done(&any);
 	buf_done(&record);
 	return rc;
@@ -184,7 +175,7 @@ int events_resume(struct driver_ctx *ctx, struct err *e)
 	MYSQL_ROW row;
 	int rc;
 
-	if (!file_exists(record_path(ctx, path)))
+	if (!file_exists(my_data_path(ctx, EVENTS_RECORD, path)))
 		return ERR_OK;
 	if ((rc = my_query_number(ctx, my_of(ctx)->f->is_fenced, &is_read_only, e)) != ERR_OK || is_read_only != 0)
 		return rc;
@@ -203,16 +194,8 @@ void events_await_resume(const struct driver_ctx *ctx)
 {
 	char path[MY_PATH_SIZE];
 
-	for (int ms = 0; ms < RESUME_MS && file_exists(record_path(ctx, path)); ms += MY_POLL_MS)
+	for (int ms = 0; ms < RESUME_MS && file_exists(my_data_path(ctx, EVENTS_RECORD, path)); ms += MY_POLL_MS)
 		usleep(MY_POLL_MS * 1000);
-}
-
-int events_write_record(const char *data_dir, const char *lines, struct err *e)
-{
-	char path[PATH_MAX];
-
-	snprintf(path, sizeof path, "%s/" RECORD, data_dir);
-	return file_update(path, lines, NULL, e);
 }
 
 int events_disable_finished(MYSQL *conn, int64_t at_ms, struct err *e)

@@ -8,6 +8,9 @@
 #include "drivers/mysql/my.h"
 
 #define EVENTS_KEY "CONCAT(HEX(event_schema), '.', HEX(event_name))"
+/* For each event a newline and "KEY STATUS". A server's record of its own event has "KEY@TIME": it is void once the event has
+ * been altered. */
+#define EVENTS_RECORD "mha.events"
 
 /* At a start: record and disable the enabled events of a former primary or a new copy. */
 int events_suspend(struct driver_ctx *ctx, struct err *e) MUST_USE;
@@ -20,9 +23,6 @@ int events_resume(struct driver_ctx *ctx, struct err *e) MUST_USE;
 
 /* Before a backup of a new primary, which would otherwise have its events disabled. Waits a limited time. */
 void events_await_resume(const struct driver_ctx *ctx);
-
-/* For a recovered copy. lines: for each event a newline, its EVENTS_KEY, a space and its status. */
-int events_write_record(const char *data_dir, const char *lines, struct err *e) MUST_USE;
 
 /* For a server that has replayed up to at_ms. The logs do not show that a one-time event was disabled after its run. */
 int events_disable_finished(MYSQL *conn, int64_t at_ms, struct err *e) MUST_USE;

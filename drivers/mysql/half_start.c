@@ -11,22 +11,15 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
-#include <stdio.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
-
-static char *mark_path(const struct driver_ctx *ctx, char *buf)
-{
-	snprintf(buf, MY_PATH_SIZE, "%s/" MY_STARTING, ctx->inst->data_dir);
-	return buf;
-}
 
 bool my_has_started(const struct driver_ctx *ctx)
 {
 	char path[MY_PATH_SIZE];
 
-	return ctx->server_pid != 0 && !file_exists(mark_path(ctx, path));
+	return ctx->server_pid != 0 && !file_exists(my_data_path(ctx, MY_STARTING, path));
 }
 
 /* Waits for the keeper at the most, which holds the lock while it finishes a start or ends a server. A finished one's mark has
@@ -34,7 +27,8 @@ bool my_has_started(const struct driver_ctx *ctx)
 int my_begin_start(const struct driver_ctx *ctx, int *ret_fd, struct err *e)
 {
 	char path[MY_PATH_SIZE];
-	int fd = open(mark_path(ctx, path), O_RDWR | (ctx->server_pid == 0 ? O_CREAT : 0) | O_CLOEXEC | O_NOFOLLOW, 0600), rc;
+	int flags = O_RDWR | (ctx->server_pid == 0 ? O_CREAT : 0) | O_CLOEXEC | O_NOFOLLOW;
+	int fd = open(my_data_path(ctx, MY_STARTING, path), flags, 0600), rc;
 	struct stat st;
 
 	if (fd < 0 && errno == ENOENT && ctx->server_pid != 0) {
@@ -60,13 +54,13 @@ int my_finish_start(const struct driver_ctx *ctx, struct err *e)
 {
 	char path[MY_PATH_SIZE];
 
-	return file_remove(mark_path(ctx, path), e);
+	return file_remove(my_data_path(ctx, MY_STARTING, path), e);
 }
 
 int my_spoil_start(const struct driver_ctx *ctx, struct err *e)
 {
 	char path[MY_PATH_SIZE];
-	int fd = open(mark_path(ctx, path), O_WRONLY | O_CLOEXEC | O_NOFOLLOW), rc = ERR_OK;
+	int fd = open(my_data_path(ctx, MY_STARTING, path), O_WRONLY | O_CLOEXEC | O_NOFOLLOW), rc = ERR_OK;
 
 	if (fd < 0)
 		return errno == ENOENT ? ERR_OK : err_sys(e, errno, "cannot open \"%s\"", path);
@@ -118,7 +112,7 @@ static int finish_start(struct driver_ctx *ctx, struct err *e)
 int my_mend_half_start(struct driver_ctx *ctx, struct err *e)
 {
 	char path[MY_PATH_SIZE];
-	int fd = open(mark_path(ctx, path), O_RDWR | O_CLOEXEC | O_NOFOLLOW), rc = ERR_OK;
+	int fd = open(my_data_path(ctx, MY_STARTING, path), O_RDWR | O_CLOEXEC | O_NOFOLLOW), rc = ERR_OK;
 	struct stat st;
 
 	if (fd < 0)

@@ -19,17 +19,11 @@
 #define STANDBYS_LIMIT_MS 1000
 #define NUMBER_MAX        32
 
-static char *final_path(const struct driver_ctx *ctx, char *buf)
-{
-	snprintf(buf, MY_PATH_SIZE, "%s/" MY_FINAL, ctx->inst->data_dir);
-	return buf;
-}
-
 bool my_is_final(const struct driver_ctx *ctx, uint64_t position)
 {
 	char path[MY_PATH_SIZE];
 	struct buf text = {0};
-	bool is = file_read_tail(final_path(ctx, path), NUMBER_MAX, &text, NULL) == ERR_OK && text.data != NULL &&
+	bool is = file_read_tail(my_data_path(ctx, MY_FINAL, path), NUMBER_MAX, &text, NULL) == ERR_OK && text.data != NULL &&
 	          strtoull(text.data, NULL, 10) == position;
 
 	buf_done(&text);
@@ -40,7 +34,7 @@ int my_forget_final(const struct driver_ctx *ctx, struct err *e)
 {
 	char path[MY_PATH_SIZE];
 
-	return file_remove(final_path(ctx, path), e);
+	return file_remove(my_data_path(ctx, MY_FINAL, path), e);
 }
 
 /* MySQL grants the lock only when a statement that was killed has been rolled back, which can take as long as it ran. New
@@ -121,7 +115,7 @@ static int halt(struct driver_ctx *ctx, const struct dbd_msg *order, struct err 
 	log_info(ctx->obj, "writes stopped after %lld ms, the replicas caught up after %lld ms",
 	         (long long)(fenced_ms - since_ms), (long long)(clock_now_ms() - since_ms));
 	snprintf(number, sizeof number, "%" PRIu64 "\n", position);
-	return file_write(final_path(ctx, path), number, strlen(number), e);
+	return file_write(my_data_path(ctx, MY_FINAL, path), number, strlen(number), e);
 }
 
 /* The first wait ends at once. It opens the connections to the replicas while clients can still write. */

@@ -204,6 +204,8 @@ int my_write_base(struct driver_ctx *ctx, struct err *e) MUST_USE;
 int my_read_base(const struct driver_ctx *ctx, struct gtid_set *set, struct err *e) MUST_USE;
 /* buf: MY_PATH_SIZE. Programs lie in bin_dir or beside it. ERR_NOTFOUND names bin_dir. */
 int my_find_program(const struct driver_ctx *ctx, const char *name, char *buf, struct err *e) MUST_USE;
+/* A file in the data directory; buf: MY_PATH_SIZE. Returns buf. */
+char *my_data_path(const struct driver_ctx *ctx, const char *name, char *buf);
 bool my_has_database(const struct driver_ctx *ctx);
 /* ERR_REFUSED: the data directory has no database, or an incomplete one. */
 int my_check_whole(const struct driver_ctx *ctx, struct err *e) MUST_USE;

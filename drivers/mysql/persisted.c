@@ -42,8 +42,7 @@ int persisted_remove_managed(const struct driver_ctx *ctx, struct err *e)
 	json_t *all;
 	int rc = ERR_OK;
 
-	snprintf(path, sizeof path, "%s/" PERSISTED, ctx->inst->data_dir);
-	if (!file_exists(path))
+	if (!file_exists(my_data_path(ctx, PERSISTED, path)))
 		return ERR_OK;
 	all = json_load_file(path, 0, &error);
 	if (all == NULL)

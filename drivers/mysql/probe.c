@@ -1,5 +1,4 @@
 #include "core/base/clock.h"
-#include "drivers/common/file.h"
 #include "drivers/mysql/binlog.h"
 #include "drivers/mysql/errant.h"
 #include "drivers/mysql/fault.h"
@@ -270,8 +269,7 @@ static void probe_files(struct driver_ctx *ctx, struct dbd_report *ret)
 		driver_fault(ret, DBD_FAULT_INCOMPLETE, "%s", why.text);
 		return;
 	}
-	snprintf(path, sizeof path, "%s/" MY_ID, ctx->inst->data_dir);
-	if (stat(path, &st) != 0 || st.st_ctim.tv_sec != my->stopped_ctime.tv_sec ||
+	if (stat(my_data_path(ctx, MY_ID, path), &st) != 0 || st.st_ctim.tv_sec != my->stopped_ctime.tv_sec ||
 	    st.st_ctim.tv_nsec != my->stopped_ctime.tv_nsec)
 		my->stopped_ctime = read_files(ctx, &my->stopped) != ERR_IO ? st.st_ctim : (struct timespec){0};
 	str_copy(ret->system_id, sizeof ret->system_id, id.system);

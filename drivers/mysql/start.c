@@ -18,11 +18,9 @@
 #include <errno.h>
 #include <glob.h>
 #include <limits.h>
-#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #define CONNECT_LIMIT_MS 500
@@ -46,20 +44,24 @@ int my_find_program(const struct driver_ctx *ctx, const char *name, char *buf, s
 	               ctx->inst->bin_dir, name, ctx->inst->group);
 }
 
+char *my_data_path(const struct driver_ctx *ctx, const char *name, char *buf)
+{
+	snprintf(buf, MY_PATH_SIZE, "%s/%s", ctx->inst->data_dir, name);
+	return buf;
+}
+
 bool my_has_database(const struct driver_ctx *ctx)
 {
 	char path[MY_PATH_SIZE];
 
-	snprintf(path, sizeof path, "%s/ibdata1", ctx->inst->data_dir);
-	return file_exists(path);
+	return file_exists(my_data_path(ctx, "ibdata1", path));
 }
 
 int my_set_fenced(const struct driver_ctx *ctx, struct err *e)
 {
 	char path[MY_PATH_SIZE];
 
-	snprintf(path, sizeof path, "%s/" MY_FENCED, ctx->inst->data_dir);
-	return file_update(path, "", NULL, e);
+	return file_update(my_data_path(ctx, MY_FENCED, path), "", NULL, e);
 }
 
 int my_check_whole(const struct driver_ctx *ctx, struct err *e)
@@ -131,12 +133,6 @@ static int run_server(struct driver_ctx *ctx, const char *const *extra, struct e
 	return rc == ERR_OK ? ctx->run_server(ctx, argv, e) : rc;
 }
 
-static char *base_path(const struct driver_ctx *ctx, char *buf)
-{
-	snprintf(buf, MY_PATH_SIZE, "%s/" MY_BASE, ctx->inst->data_dir);
-	return buf;
-}
-
 /* A copy knows what it has from a table; it is not in its logs. */
 int my_write_base(struct driver_ctx *ctx, struct err *e)
 {
@@ -145,7 +141,7 @@ int my_write_base(struct driver_ctx *ctx, struct err *e)
 	int rc = my_keep(ctx, my_text(my_of(ctx)->conn, my_of(ctx)->f->executed, MY_QUERY_MS, &text, e));
 
 	if (rc == ERR_OK)
-		rc = file_write(base_path(ctx, path), text.data != NULL ? text.data : "", text.len, e);
+		rc = file_write(my_data_path(ctx, MY_BASE, path), text.data != NULL ? text.data : "", text.len, e);
 	buf_done(&text);
 	return rc;
 }
@@ -154,7 +150,7 @@ int my_read_base(const struct driver_ctx *ctx, struct gtid_set *set, struct err 
 {
 	char path[MY_PATH_SIZE];
 	struct buf text = {0};
-	int rc = file_read_tail(base_path(ctx, path), BASE_MAX, &text, e);
+	int rc = file_read_tail(my_data_path(ctx, MY_BASE, path), BASE_MAX, &text, e);
 
 	if (rc == ERR_OK && text.data != NULL)
 		rc = gtid_parse(set, text.data, e);
@@ -162,34 +158,16 @@ int my_read_base(const struct driver_ctx *ctx, struct gtid_set *set, struct err 
 	return rc;
 }
 
-/* By its pidfd, as the guard sees it too: a later order must not find the guard believing that the server runs. */
-static int end_server(struct driver_ctx *ctx, int signal, struct err *e)
-{
-	struct pollfd p = {-1, POLLIN, 0};
-	int n;
-
-	my_disconnect(my_of(ctx));
-	if (ctx->server_pid == 0)
-		return ERR_OK;
-	p.fd = (int)syscall(SYS_pidfd_open, ctx->server_pid, 0);
-	kill(ctx->server_pid, signal);
-	n = p.fd >= 0 ? poll(&p, 1, STOP_LIMIT_MS) : 1;
-	if (p.fd >= 0)
-		close(p.fd);
-	if (n <= 0)
-		return err_set(e, ERR_TIMEOUT, "the server did not stop within %d ms", STOP_LIMIT_MS);
-	ctx->server_pid = 0;
-	return ERR_OK;
-}
-
 int my_stop_and_wait(struct driver_ctx *ctx, struct err *e)
 {
-	return end_server(ctx, SIGTERM, e);
+	my_disconnect(my_of(ctx));
+	return driver_stop_server(ctx, SIGTERM, STOP_LIMIT_MS, e);
 }
 
 int my_kill_and_wait(struct driver_ctx *ctx, struct err *e)
 {
-	return end_server(ctx, SIGKILL, e);
+	my_disconnect(my_of(ctx));
+	return driver_stop_server(ctx, SIGKILL, STOP_LIMIT_MS, e);
 }
 
 bool my_counts_as_primary(const struct driver_ctx *ctx, bool is_read_only)

@@ -118,6 +118,5 @@ int og_create(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 	if (rc != ERR_OK || (rc = pg_check_whole(ctx, e)) != ERR_OK || (rc = pg_check_system_id(ctx, order, e)) != ERR_OK ||
 	    (rc = pg_role_read(ctx, &role, e)) != ERR_OK || (rc = og_settings_write(ctx, &role, false, e)) != ERR_OK)
 		return rc;
-	snprintf(path, sizeof path, "%s/" OG_FENCED, ctx->inst->data_dir);
-	return file_write(path, "", 0, e);
+	return file_write(pg_data_path(ctx, OG_FENCED, path), "", 0, e);
 }

@@ -6,7 +6,6 @@
 
 #include <arpa/inet.h>
 #include <fnmatch.h>
-#include <stdio.h>
 #include <string.h>
 
 #define CONF_MAX  (1 << 20)
@@ -60,8 +59,7 @@ int og_hba_write(struct driver_ctx *ctx, bool *ret_changed, struct err *e)
 		add_peer_rules(ctx, &rules);
 	for (i = 0; i < ctx->inst->hba_count; i++)
 		buf_printf(&rules, "%s\n", ctx->inst->hba[i]);
-	snprintf(path, sizeof path, "%s/pg_hba.conf", ctx->inst->data_dir);
-	rc = file_read_tail(path, CONF_MAX, &text, e);
+	rc = file_read_tail(pg_data_path(ctx, "pg_hba.conf", path), CONF_MAX, &text, e);
 	if (rc == ERR_OK) {
 		og_hba_merge(text.data != NULL ? text.data : "", rules.data, &merged);
 		rc = file_update(path, merged.data, ret_changed, e);

@@ -178,12 +178,6 @@ static void take_replay(struct driver_ctx *ctx, uint64_t replayed, struct dbd_re
 	PQclear(r);
 }
 
-static void take_position(struct dbd_report *ret, uint64_t position)
-{
-	ret->position = position;
-	snprintf(ret->position_text, sizeof ret->position_text, "%X/%X", (unsigned)(position >> 32), (unsigned)position);
-}
-
 /* The term takes the place of a timeline: it rises with each promotion and reaches standbys with the WAL. */
 static void take_row(struct driver_ctx *ctx, PGresult *r, const struct pg_role *role, struct dbd_report *ret)
 {
@@ -193,7 +187,8 @@ static void take_row(struct driver_ctx *ctx, PGresult *r, const struct pg_role *
 	ret->is_accepting = 1;
 	ret->role = is == OG_STANDBY || is == OG_PENDING ? DBD_ROLE_REPLICA : DBD_ROLE_PRIMARY;
 	ret->timeline = (uint32_t)strtoul(PQgetvalue(r, 0, C_TERM), NULL, 10);
-	take_position(ret, ret->role == DBD_ROLE_REPLICA && replayed > position ? replayed : position);
+	ret->position = ret->role == DBD_ROLE_REPLICA && replayed > position ? replayed : position;
+	snprintf(ret->position_text, sizeof ret->position_text, PG_LSN, PG_LSN_PARTS(ret->position));
 	if (ret->role == DBD_ROLE_PRIMARY) {
 		uint32_t term;
 

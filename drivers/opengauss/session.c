@@ -1,4 +1,3 @@
-#include "core/base/clock.h"
 #include "drivers/common/abandoned.h"
 #include "drivers/common/file.h"
 #include "drivers/opengauss/og.h"
@@ -118,24 +117,13 @@ int og_connect(struct driver_ctx *ctx, int limit_ms, struct err *e)
 	return ERR_OK;
 }
 
-static int query_once(struct driver_ctx *ctx, const char *sql, int limit_ms, PGresult **ret, struct err *e)
-{
-	int rc = og_connect(ctx, limit_ms, e);
-
-	if (rc == ERR_OK)
-		rc = pg_run(pg_of(ctx)->conn, sql, limit_ms, ret, e);
-	if (rc == ERR_TIMEOUT || rc == ERR_UNREACHABLE)
-		pg_disconnect(pg_of(ctx));
-	return rc;
-}
-
 /* A kept session may have been terminated since its last use. All our statements can be repeated. */
 int og_query(struct driver_ctx *ctx, const char *sql, int limit_ms, PGresult **ret, struct err *e)
 {
 	bool is_kept = pg_of(ctx)->conn != NULL;
-	int rc = query_once(ctx, sql, limit_ms, ret, e);
+	int rc = pg_query(ctx, sql, limit_ms, ret, e);
 
-	return rc == ERR_UNREACHABLE && is_kept ? query_once(ctx, sql, limit_ms, ret, e) : rc;
+	return rc == ERR_UNREACHABLE && is_kept ? pg_query(ctx, sql, limit_ms, ret, e) : rc;
 }
 
 int og_query_text(struct driver_ctx *ctx, const char *sql, char *buf, size_t cap, struct err *e)
@@ -183,13 +171,9 @@ int og_read_role(struct driver_ctx *ctx, enum og_role *ret, struct err *e)
 int og_read_position(struct driver_ctx *ctx, uint64_t *ret, struct err *e)
 {
 	char text[OG_LSN_SIZE];
-	unsigned high, low;
 	int rc = og_query_text(ctx, "SELECT pg_current_xlog_location()", text, sizeof text, e);
 
 	if (rc != ERR_OK)
 		return rc;
-	if (sscanf(text, "%X/%X", &high, &low) != 2)
-		return err_set(e, ERR_PROTOCOL, "invalid WAL position \"%s\"", text);
-	*ret = (uint64_t)high << 32 | low;
-	return ERR_OK;
+	return pg_read_lsn(text, ret, e);
 }

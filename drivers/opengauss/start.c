@@ -102,8 +102,7 @@ static int remove_remains(const struct driver_ctx *ctx, bool has_upstream, struc
 	char path[DRIVER_PATH_SIZE];
 	int rc;
 
-	snprintf(path, sizeof path, "%s/postmaster.pid", ctx->inst->data_dir);
-	rc = file_remove(path, e);
+	rc = file_remove(pg_data_path(ctx, "postmaster.pid", path), e);
 	snprintf(path, sizeof path, "%s/" OG_LOCK, ctx->inst->data_dir);
 	return rc == ERR_OK && has_upstream ? file_remove(path, e) : rc;
 }

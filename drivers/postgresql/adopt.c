@@ -57,8 +57,7 @@ static int bring_settings(const struct driver_ctx *ctx, struct err *e)
 	struct buf text = {0};
 	int rc;
 
-	snprintf(path, sizeof path, "%s/postgresql.conf", ctx->inst->data_dir);
-	if (file_exists(path))
+	if (file_exists(pg_data_path(ctx, "postgresql.conf", path)))
 		return ERR_OK;
 	if (!find_settings(ctx, from, sizeof from))
 		return err_set(e, ERR_REFUSED,

@@ -45,12 +45,8 @@ static bool find_value(const char *text, const char *name, char *buf, size_t cap
 static bool find_lsn(const char *text, const char *name, uint64_t *ret)
 {
 	char value[64];
-	unsigned high, low;
 
-	if (!find_value(text, name, value, sizeof value) || sscanf(value, "%X/%X", &high, &low) != 2)
-		return false;
-	*ret = (uint64_t)high << 32 | low;
-	return true;
+	return find_value(text, name, value, sizeof value) && pg_read_lsn(value, ret, NULL) == ERR_OK;
 }
 
 int pg_parse_control(const char *text, struct pg_control *ret, struct err *e)

@@ -9,8 +9,6 @@
 #include "drivers/postgresql/single.h"
 
 #include <errno.h>
-#include <stdio.h>
-#include <string.h>
 
 #define INITDB_LIMIT_MS 120000
 #define SINGLE_LIMIT_MS (12 * 60 * 60000) /* a restored backup recovers to its target first */
@@ -32,8 +30,7 @@ static int run_bootstrap(struct driver_ctx *ctx, const struct dbd_msg *order, st
 		               ctx->inst->data_dir);
 	if (!file_is_group_dir(ctx->inst->data_dir) && chmod(ctx->inst->data_dir, 0700) != 0)
 		return err_sys(e, errno, "restrict the permissions of \"%s\"", ctx->inst->data_dir);
-	snprintf(path, sizeof path, "%s/standby.signal", ctx->inst->data_dir);
-	return file_remove(path, e);
+	return file_remove(pg_data_path(ctx, "standby.signal", path), e);
 }
 
 int pg_set_aside_unfinished(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)

@@ -387,6 +387,7 @@ void pg_logical_leap(struct driver_ctx *ctx, uint64_t epoch);
 void pg_use_own_socket(struct driver_ctx *ctx);
 void pg_examine(struct driver_ctx *ctx, struct doctor *d);
 int pg_knock(struct driver_ctx *ctx, struct err *e);
+int pg_read_lsn(const char *text, uint64_t *ret, struct err *e) MUST_USE;
 uint64_t pg_parse_lsn(const char *text); /* 0: it is none */
 /* Set ret's sync_members and sync_count from a value of synchronous_standby_names. */
 void pg_parse_sync_names(const char *text, struct dbd_report *ret);

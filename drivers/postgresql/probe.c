@@ -75,11 +75,21 @@ enum column {
 	C_REPLAY_WAIT
 };
 
-uint64_t pg_parse_lsn(const char *text)
+int pg_read_lsn(const char *text, uint64_t *ret, struct err *e)
 {
 	unsigned high, low;
 
-	return sscanf(text, "%X/%X", &high, &low) == 2 ? (uint64_t)high << 32 | low : 0;
+	if (sscanf(text, "%X/%X", &high, &low) != 2)
+		return err_set(e, ERR_PROTOCOL, "invalid WAL position \"%s\"", text);
+	*ret = (uint64_t)high << 32 | low;
+	return ERR_OK;
+}
+
+uint64_t pg_parse_lsn(const char *text)
+{
+	uint64_t lsn = 0;
+
+	return pg_read_lsn(text, &lsn, NULL) == ERR_OK ? lsn : 0;
 }
 
 static void parse_standbys(const char *text, struct dbd_report *ret)

@@ -49,8 +49,7 @@ static int make_clean(struct driver_ctx *ctx, const struct dbd_msg *order, struc
 
 	if (rc != ERR_OK || c.is_clean)
 		return rc;
-	snprintf(path, sizeof path, "%s/standby.signal", ctx->inst->data_dir);
-	if (!file_exists(path))
+	if (!file_exists(pg_data_path(ctx, "standby.signal", path)))
 		return pg_single_recover(ctx, RECOVERY_LIMIT_MS, e);
 	rc = pg_start_fenced(ctx, order, false, RECOVERY_LIMIT_MS, e);
 	if (pg_stop_and_wait(ctx, STOP_LIMIT_MS, rc == ERR_OK ? e : NULL) != ERR_OK && rc == ERR_OK)

@@ -203,11 +203,9 @@ static int clean_auto_conf(struct driver_ctx *ctx, struct err *e)
 	int rc;
 
 	/* A recovery to a point in time is still to be done: its target stands there. */
-	snprintf(path, sizeof path, "%s/recovery.signal", ctx->inst->data_dir);
-	if (file_exists(path))
+	if (file_exists(pg_data_path(ctx, "recovery.signal", path)))
 		return ERR_OK;
-	snprintf(path, sizeof path, "%s/postgresql.auto.conf", ctx->inst->data_dir);
-	rc = file_read_tail(path, 1 << 20, &text, e);
+	rc = file_read_tail(pg_data_path(ctx, "postgresql.auto.conf", path), 1 << 20, &text, e);
 	if (rc == ERR_OK && text.data != NULL && pg_strip_auto_conf(ctx, text.data, &kept)) {
 		log_warn(ctx->obj, "removed parameters that mha-dbd manages from %s", path);
 		rc = file_write(path, kept.data != NULL ? kept.data : "", kept.len, e);

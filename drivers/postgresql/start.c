@@ -12,13 +12,10 @@
 
 #include <errno.h>
 #include <limits.h>
-#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/syscall.h>
-#include <unistd.h>
 
 #define CONNECT_LIMIT_MS 300
 #define START_ANSWER_MS  5000
@@ -99,22 +96,7 @@ int pg_remove_stale_pid_file(const struct driver_ctx *ctx, struct err *e)
 
 	if (procs_find_main(procs_real_dir(ctx->inst->data_dir, real), "postgres") != 0)
 		return ERR_OK;
-	snprintf(path, sizeof path, "%s/postmaster.pid", ctx->inst->data_dir);
-	return file_remove(path, e);
-}
-
-/* The server is gone as soon as its pidfd is readable, reaped or not. */
-static bool is_alive(pid_t pid, int wait_ms)
-{
-	int fd = pid > 0 ? (int)syscall(SYS_pidfd_open, pid, 0) : -1;
-	struct pollfd p = {fd, POLLIN, 0};
-	bool is_running;
-
-	if (fd < 0)
-		return false;
-	is_running = poll(&p, 1, wait_ms) == 0;
-	close(fd);
-	return is_running;
+	return file_remove(pg_data_path(ctx, "postmaster.pid", path), e);
 }
 
 char *pg_server_log_path(const struct driver_ctx *ctx, char *buf)
@@ -187,7 +169,7 @@ static int wait_answer(struct driver_ctx *ctx, int limit_ms, struct err *e)
 		if (pg_connect(ctx, CONNECT_LIMIT_MS, &why) == ERR_OK)
 			return ERR_OK;
 		/* Each refused connection costs a recovering server a new process. */
-		if (!is_alive(ctx->server_pid, clock_now_ms() - since_ms < QUICK_START_MS ? 5 : 50)) {
+		if (!procs_is_alive(ctx->server_pid, clock_now_ms() - since_ms < QUICK_START_MS ? 5 : 50)) {
 			ctx->server_pid = 0;
 			return on_death(ctx, e);
 		}
@@ -202,13 +184,7 @@ static int wait_answer(struct driver_ctx *ctx, int limit_ms, struct err *e)
 int pg_stop_and_wait(struct driver_ctx *ctx, int limit_ms, struct err *e)
 {
 	pg_disconnect(pg_of(ctx));
-	if (ctx->server_pid == 0)
-		return ERR_OK;
-	kill(ctx->server_pid, SIGINT);
-	if (is_alive(ctx->server_pid, limit_ms))
-		return err_set(e, ERR_TIMEOUT, "the server did not stop within %d ms", limit_ms);
-	ctx->server_pid = 0;
-	return ERR_OK;
+	return driver_stop_server(ctx, SIGINT, limit_ms, e);
 }
 
 static int prepare(struct driver_ctx *ctx, const struct dbd_msg *order, bool has_peer, struct err *e)

@@ -2,8 +2,6 @@
 #include "drivers/postgresql/durability.h"
 #include "drivers/postgresql/pg.h"
 
-#include <stdio.h>
-#include <string.h>
 #include <unistd.h>
 
 #define SETTLE_MS       300
@@ -65,15 +63,11 @@ static int wait_senders(struct driver_ctx *ctx, const struct pg_role *role, stru
 int pg_sync_position(struct driver_ctx *ctx, uint64_t *ret, struct err *e)
 {
 	char text[32];
-	unsigned high, low;
 	int rc = pg_query_text(ctx, "SELECT pg_current_wal_lsn()", text, sizeof text, e);
 
 	if (rc != ERR_OK)
 		return rc;
-	if (sscanf(text, "%X/%X", &high, &low) != 2)
-		return err_set(e, ERR_PROTOCOL, "invalid WAL position \"%s\"", text);
-	*ret = (uint64_t)high << 32 | low;
-	return ERR_OK;
+	return pg_read_lsn(text, ret, e);
 }
 
 int pg_sync_settle(struct driver_ctx *ctx, const struct pg_role *role, int settle_ms, uint64_t *ret_position, struct err *e)
