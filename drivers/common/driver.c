@@ -4,6 +4,7 @@
 #include "core/base/log.h"
 #include "core/ipc/seqsock.h"
 #include "core/base/str.h"
+#include "drivers/common/file.h"
 #include "drivers/common/procs.h"
 #include "drivers/common/work_msg.h"
 
@@ -80,6 +81,14 @@ char *driver_path(const struct driver_ctx *ctx, const char *name, char *buf)
 	if (snprintf(buf, DRIVER_PATH_SIZE, "%s/%s", ctx->state_dir, name) >= DRIVER_PATH_SIZE)
 		buf[0] = '\0';
 	return buf;
+}
+
+bool driver_is_fenced(const struct driver *d, const struct config_instance *inst)
+{
+	char path[PATH_MAX];
+
+	snprintf(path, sizeof path, "%s/%s", inst->data_dir, d->fence_file);
+	return file_exists(path);
 }
 
 /* libpq's variables would redirect the driver's own connections. */

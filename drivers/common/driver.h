@@ -1,5 +1,5 @@
 /* The contract of a database driver. It runs in the worker processes only and may block up to the limits stated here; the
- * guard, which never blocks, uses nothing of it but the constants and is_fenced. A driver reports facts and does what it is
+ * guard, which never blocks, uses nothing of it but the constants. A driver reports facts and does what it is
  * told; it decides nothing. The conformance suite (tests/conformance) is the same contract as a program: a driver is done when
  * it passes. */
 #ifndef DRIVERS_DRIVER_H
@@ -83,8 +83,7 @@ struct driver {
 	 * server loses the protection that mhad has. */
 	const char *oom_variable;
 
-	/* True when a server that runs on this data directory cannot accept writes. Files only, a few microseconds. */
-	bool (*is_fenced)(const struct config_instance *inst);
+	const char *fence_file; /* in data_dir: while it exists, a server that runs there cannot accept writes */
 
 	int (*open)(struct driver_ctx *ctx, struct err *e);
 	void (*close)(struct driver_ctx *ctx);
@@ -197,6 +196,9 @@ struct driver {
 
 /* Give this process, and so the server's tools, the instance's environment; then open the driver. */
 int driver_open(struct driver_ctx *ctx, struct err *e) MUST_USE;
+
+/* Whether the fence_file exists. The guard may call this too. */
+bool driver_is_fenced(const struct driver *d, const struct config_instance *inst);
 
 /* The verb of an order; NULL for a type that no driver handles (the guard's own: stop, lease, report). */
 const struct driver_verb *driver_verb_of(const struct driver *d, enum dbd_msg_type type);

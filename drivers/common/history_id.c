@@ -64,7 +64,7 @@ int history_id_admit(struct driver_ctx *ctx, const struct dbd_msg *order, bool w
 		return rc;
 	has_id = id == order->history;
 	/* A replica that is no longer fenced may have been started by hand and written to. */
-	if (has_id && (was_promoted || ctx->driver->is_fenced(ctx->inst)))
+	if (has_id && (was_promoted || driver_is_fenced(ctx->driver, ctx->inst)))
 		return ERR_OK;
 	if (ctx->driver->compare_log != NULL) {
 		auth_wait(ctx);

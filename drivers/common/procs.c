@@ -4,6 +4,7 @@
 
 #include <ctype.h>
 #include <dirent.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
@@ -322,4 +323,20 @@ bool procs_is_alive(pid_t pid, int wait_ms)
 	is_running = poll(&p, 1, wait_ms) <= 0;
 	close(fd);
 	return is_running;
+}
+
+int procs_start_scratch(const char *const *argv, const char *log_path, struct spawned *ret, struct err *e)
+{
+	struct spawn_opts o = SPAWN_INIT;
+	int rc;
+
+	o.argv = argv;
+	o.cwd = "/";
+	o.parent_death_signal = SIGKILL;
+	o.stdout_fd = o.stderr_fd = open(log_path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+	if (o.stdout_fd < 0)
+		return err_sys(e, errno, "create \"%s\"", log_path);
+	rc = spawn_start(&o, ret, e);
+	close(o.stdout_fd);
+	return rc;
 }

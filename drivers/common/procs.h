@@ -5,6 +5,8 @@
 #ifndef DRIVERS_PROCS_H
 #define DRIVERS_PROCS_H
 
+#include "core/base/spawn.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
@@ -47,5 +49,8 @@ void procs_reset_oom_score(pid_t pid);
 
 /* False as soon as the process has exited, reaped or not. Waits so long for that. */
 bool procs_is_alive(pid_t pid, int wait_ms);
+
+/* Start a temporary server, which dies with this process. Its output replaces the file at log_path. */
+int procs_start_scratch(const char *const *argv, const char *log_path, struct spawned *ret, struct err *e) MUST_USE;
 
 #endif

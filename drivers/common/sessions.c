@@ -171,7 +171,7 @@ void sessions_end_readers(struct driver_ctx *ctx)
 		return;
 	rc = ctx->driver->list_sessions(ctx, &list, &e);
 	/* Checked after the listing, so that no session in the list can have connected to a primary. */
-	if (rc == ERR_OK && list.count > 0 && ctx->driver->is_fenced(ctx->inst)) {
+	if (rc == ERR_OK && list.count > 0 && driver_is_fenced(ctx->driver, ctx->inst)) {
 		log_info(ctx->obj, "ending %zu sessions on the replica", list.count);
 		rc = end_all(ctx, &list, &e);
 	}

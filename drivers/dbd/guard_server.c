@@ -135,7 +135,7 @@ void server_adopt(struct guard *g, bool is_first)
 	if (pidfd < 0)
 		return;
 	if (pid != l->server_pid) {
-		l->may_write = g->driver->is_fenced(g->inst) ? 0 : 1;
+		l->may_write = driver_is_fenced(g->driver, g->inst) ? 0 : 1;
 		l->expires_ns = 0;
 		l->sync_since = 0;
 	}

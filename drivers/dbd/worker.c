@@ -124,7 +124,7 @@ static void prepare_promotion(struct worker *w)
 {
 	struct err e = ERR_INIT;
 
-	if (w->ctx.server_pid == 0 || !w->driver->is_fenced(w->ctx.inst))
+	if (w->ctx.server_pid == 0 || !driver_is_fenced(w->driver, w->ctx.inst))
 		return;
 	sessions_end_readers(&w->ctx);
 	if (w->driver->resume_replay != NULL && w->driver->resume_replay(&w->ctx, &e) != ERR_OK)

@@ -11,13 +11,10 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <netinet/in.h>
-#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #define ASK_LIMIT_MS   300
@@ -44,14 +41,6 @@ static char *data_path(const struct driver_ctx *ctx, const char *name, char *buf
 {
 	snprintf(buf, DRIVER_PATH_SIZE, "%s/%s", ctx->inst->data_dir, name);
 	return buf;
-}
-
-static bool is_fenced(const struct config_instance *inst)
-{
-	char path[DRIVER_PATH_SIZE];
-
-	snprintf(path, sizeof path, "%s/fenced", inst->data_dir);
-	return file_exists(path);
 }
 
 /* One line to a server, one line back. */
@@ -318,7 +307,7 @@ static uint32_t choose_timeline(const struct driver_ctx *ctx, const struct dbd_m
 	bool is_clean;
 
 	if (order->mode == DBD_PROMOTE_CONTINUE && ctx->server_pid == 0 && read_control(ctx, &s, &is_clean, NULL) == ERR_OK &&
-	    is_clean && (!is_fenced(ctx->inst) || s.position == 1))
+	    is_clean && (!driver_is_fenced(ctx->driver, ctx->inst) || s.position == 1))
 		return s.timeline;
 	return order->report.timeline;
 }
@@ -513,7 +502,7 @@ const struct driver driver_fake = {
         .fast_signal = SIGINT,
         .immediate_signal = SIGQUIT,
         .program = "mha-fakedb",
-        .is_fenced = is_fenced,
+        .fence_file = "fenced",
         .open = open_driver,
         .close = close_driver,
         .probe = probe,

@@ -40,7 +40,7 @@ int admin_check(struct driver_ctx *ctx, int limit_ms, struct err *e)
 int admin_run_unlogged(struct driver_ctx *ctx, admin_change_fn *change, const void *arg, struct err *e)
 {
 	struct my *my = my_of(ctx);
-	long long was_shut = ctx->driver->is_fenced(ctx->inst);
+	long long was_shut = driver_is_fenced(ctx->driver, ctx->inst);
 	int rc = my_connect(ctx, MY_QUERY_MS, e);
 
 	if (rc == ERR_OK && was_shut == 0 && !my->f->is_mariadb)

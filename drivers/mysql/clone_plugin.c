@@ -1,16 +1,15 @@
 /* A copy of a running MySQL by its CLONE statement. The statement runs in a server, and the instance's own may be damaged or
  * missing: so it runs in an empty one that lives for this statement only, and writes to a directory of its own. */
 #include "core/base/clock.h"
-#include "core/base/spawn.h"
 #include "core/base/tool.h"
 #include "drivers/common/document.h"
 #include "drivers/common/file.h"
+#include "drivers/common/procs.h"
 #include "drivers/common/progress.h"
 #include "drivers/mysql/my.h"
 #include "drivers/mysql/options.h"
 #include "drivers/mysql/tls.h"
 
-#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -106,22 +105,14 @@ static int start_empty(struct driver_ctx *ctx, const char *dir, const char *sock
 	                      "--super-read-only=OFF",
 	                      MY_PLAIN_SESSIONS,
 	                      NULL};
-	struct spawn_opts o = SPAWN_INIT;
-	int fd, rc = my_find_program(ctx, my_of(ctx)->f->program, program, e);
+	int rc = my_find_program(ctx, my_of(ctx)->f->program, program, e);
 
 	snprintf(conf, sizeof conf, "--defaults-file=%s", driver_path(ctx, RECIPIENT_CONF, path));
 	snprintf(data, sizeof data, "--datadir=%s", dir);
 	snprintf(door, sizeof door, "--socket=%s", socket);
-	fd = open(driver_path(ctx, "clone.log", path), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-	o.argv = argv;
-	o.cwd = "/";
-	o.stdout_fd = o.stderr_fd = fd;
-	o.parent_death_signal = SIGKILL;
-	if (rc == ERR_OK)
-		rc = spawn_start(&o, ret, e);
-	if (fd >= 0)
-		close(fd);
-	return rc;
+	if (rc != ERR_OK)
+		return rc;
+	return procs_start_scratch(argv, driver_path(ctx, "clone.log", path), ret, e);
 }
 
 static int set_certificate(const struct driver_ctx *ctx, MYSQL *conn, struct err *e)

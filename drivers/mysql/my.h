@@ -25,7 +25,7 @@
 #define MY_PROMOTED "promoted"      /* mark: this server process is the primary, even if read_only has been set */
 /* in the data directory */
 #define MY_ID       "mha.id"       /* the database's name and this copy's server id */
-#define MY_FENCED   "mha.fenced"   /* there while the server cannot accept writes */
+#define MY_FENCED   "mha.fenced"   /* there from before each start until just before anybody may write */
 #define MY_STARTING "mha.starting" /* there until a start has done everything (half_start.c) */
 #define MY_FINAL    "mha.final"    /* the position at which my_halt left it, until its next start */
 #define MY_BASE     "mha.base"     /* the transactions that it had at its last start or halt: its logs may begin later */
@@ -219,6 +219,8 @@ int my_kill_and_wait(struct driver_ctx *ctx, struct err *e) MUST_USE;
 bool my_counts_as_primary(const struct driver_ctx *ctx, bool is_read_only);
 int my_mark_promoted(const struct driver_ctx *ctx, struct err *e) MUST_USE;
 int my_is_primary(struct driver_ctx *ctx, bool *ret, struct err *e) MUST_USE;
+/* ERR_REFUSED, ending in `why`, on a primary. */
+int my_require_replica(struct driver_ctx *ctx, const char *why, struct err *e) MUST_USE;
 /* What every start has to do once the server answers. A server for which that fails is ended, unless it is only busy: then who
  * comes next goes on. */
 int my_complete_start(struct driver_ctx *ctx, struct err *e) MUST_USE;

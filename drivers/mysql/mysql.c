@@ -1,6 +1,5 @@
 #include "drivers/mysql/mysql.h"
 
-#include "drivers/common/file.h"
 #include "drivers/mysql/backup.h"
 #include "drivers/mysql/clients.h"
 #include "drivers/mysql/configure.h"
@@ -14,21 +13,11 @@
 #include <errno.h>
 #include <pwd.h>
 #include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #define MINUTES 60000
 #define HOURS   (60 * MINUTES)
-
-/* The mark is there before each start and goes before the first statement that lets anybody write. */
-static bool is_fenced(const struct config_instance *inst)
-{
-	char path[MY_PATH_SIZE];
-
-	snprintf(path, sizeof path, "%s/" MY_FENCED, inst->data_dir);
-	return file_exists(path);
-}
 
 static int open_driver(struct driver_ctx *ctx, struct err *e)
 {
@@ -65,7 +54,7 @@ static void close_driver(struct driver_ctx *ctx)
 #define DRIVER(engine_name, program_name)                                                                                      \
 	{                                                                                                                      \
 		.name = (engine_name), .fast_signal = SIGTERM, .immediate_signal = SIGKILL, .program = (program_name),         \
-		.is_fenced = is_fenced, .open = open_driver, .close = close_driver, .probe = my_probe, .peers = my_peers,      \
+		.fence_file = MY_FENCED, .open = open_driver, .close = close_driver, .probe = my_probe, .peers = my_peers,     \
 		.scan = &my_scan_steps, .backup = &my_backup_steps,                                                            \
 		.knock = my_knock, .upkeep = my_upkeep, .observe_service = clients_observe, .list_sessions = clients_list,     \
 		.end_sessions = clients_end, .sessions_every_ms = CLIENTS_EVERY_MS, .create = {my_create, 24 * HOURS},         \

@@ -13,8 +13,6 @@
 #include "drivers/common/swap.h"
 
 #include <stdio.h>
-#include <string.h>
-#include <sys/stat.h>
 
 static int peer_history(struct driver_ctx *ctx, const struct dbd_msg *order, struct gtid_set *ret, struct err *e)
 {
@@ -180,7 +178,7 @@ static int compare(struct driver_ctx *ctx, const struct dbd_msg *order, const st
 	int rc = peer_history(ctx, order, &theirs, e);
 
 	*ret_has_parted = !is_read || !gtid_is_within(&log.set, &theirs, NULL);
-	if (rc == ERR_OK && *ret_has_parted && !must_start && role->sync_count > 0 && !ctx->driver->is_fenced(ctx->inst))
+	if (rc == ERR_OK && *ret_has_parted && !must_start && role->sync_count > 0 && !driver_is_fenced(ctx->driver, ctx->inst))
 		rc = revoke_waiting(ctx, order, &theirs, &must_start, e);
 	if (rc == ERR_OK && *ret_has_parted && must_start)
 		rc = compare_running(ctx, order, role, &theirs, ret_has_parted, e);

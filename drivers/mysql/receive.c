@@ -1,7 +1,6 @@
 /* Receiving from another server: attach, follow, detach. */
 #include "core/base/clock.h"
 #include "drivers/common/error_text.h"
-#include "drivers/common/file.h"
 #include "drivers/mysql/completeness.h"
 #include "drivers/mysql/errant.h"
 #include "drivers/mysql/fault.h"
@@ -633,7 +632,7 @@ int my_watch_upstream(struct driver_ctx *ctx, struct err *e)
 	return my->quiet < QUIET_LOOKS ? rc : my_stop_receiver(ctx, MY_STATEMENT_MS, e);
 }
 
-static int require_replica(struct driver_ctx *ctx, const char *why, struct err *e)
+int my_require_replica(struct driver_ctx *ctx, const char *why, struct err *e)
 {
 	bool is_primary;
 	int rc = my_is_primary(ctx, &is_primary, e);
@@ -670,9 +669,9 @@ int my_follow(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 		return rc;
 	if (!my_has_started(ctx))
 		rc = my_start_fenced(ctx, order, NULL, e);
-	else if ((rc = require_replica(ctx,
-	                               "stop it, and rewind it if it has diverged, before it replicates from another server",
-	                               e)) == ERR_OK)
+	else if ((rc = my_require_replica(ctx,
+	                                  "stop it, and rewind it if it has diverged, before it replicates from another server",
+	                                  e)) == ERR_OK)
 		rc = my_check_system_id(ctx, order, e);
 	if (rc == ERR_OK)
 		rc = name_upstream(ctx, order, e);
@@ -686,7 +685,7 @@ int my_detach(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 
 	if (!my_has_started(ctx))
 		return err_set(e, ERR_REFUSED, "the server is stopped or starting, so there is no replication to stop");
-	if ((rc = require_replica(ctx, "there is no replication to stop", e)) != ERR_OK ||
+	if ((rc = my_require_replica(ctx, "there is no replication to stop", e)) != ERR_OK ||
 	    (rc = my_lock(ctx, &fd, e)) != ERR_OK)
 		return rc;
 	if ((rc = my_role_read(ctx, &role, e)) == ERR_OK) {

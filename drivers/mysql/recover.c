@@ -1,14 +1,12 @@
 #include "drivers/mysql/recover.h"
 
-#include "core/base/spawn.h"
 #include "drivers/common/file.h"
+#include "drivers/common/procs.h"
 #include "drivers/mysql/admin.h"
 #include "drivers/mysql/my.h"
 #include "drivers/mysql/options.h"
 #include "drivers/mysql/replay.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <sys/wait.h>
@@ -87,7 +85,6 @@ static int start(struct scratch *s, struct err *e)
 	char program[MY_PATH_SIZE], path[PATH_MAX], conf[PATH_MAX + 32];
 	const char *argv[] = {program, conf, MY_PLAIN_SESSIONS, NULL};
 	struct call_address address = {.socket = s->socket, .user = my_of(s->ctx)->user};
-	struct spawn_opts o = SPAWN_INIT;
 	int rc;
 
 	snprintf(s->socket, sizeof s->socket, "%.90s/%.10s.sock", s->ctx->socket_dir, s->r->name);
@@ -95,14 +92,7 @@ static int start(struct scratch *s, struct err *e)
 	if ((rc = my_find_program(s->ctx, my_of(s->ctx)->f->program, program, e)) != ERR_OK ||
 	    (rc = write_options(s, path, e)) != ERR_OK || (rc = write_init_file(s, e)) != ERR_OK)
 		return rc;
-	o.argv = argv;
-	o.cwd = "/";
-	o.parent_death_signal = SIGKILL;
-	o.stdout_fd = o.stderr_fd = open(backup_path(s->r->work_dir, MY_LOG, path), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-	if (o.stdout_fd < 0)
-		return err_sys(e, errno, "create \"%s\"", path);
-	rc = spawn_start(&o, &s->process, e);
-	close(o.stdout_fd);
+	rc = procs_start_scratch(argv, backup_path(s->r->work_dir, MY_LOG, path), &s->process, e);
 	if (rc != ERR_OK)
 		return rc;
 	while ((rc = my_open(&address, DRIVER_COPY_MS, &s->conn, e)) == ERR_UNREACHABLE)

@@ -176,14 +176,14 @@ bool my_counts_as_primary(const struct driver_ctx *ctx, bool is_read_only)
 
 	if (!is_read_only)
 		return true;
-	return file_exists(my_run_path(ctx, MY_PROMOTED, path)) && !ctx->driver->is_fenced(ctx->inst);
+	return file_exists(my_run_path(ctx, MY_PROMOTED, path)) && !driver_is_fenced(ctx->driver, ctx->inst);
 }
 
 int my_mark_promoted(const struct driver_ctx *ctx, struct err *e)
 {
 	char path[MY_PATH_SIZE];
 
-	if (file_exists(my_run_path(ctx, MY_PROMOTED, path)) || ctx->driver->is_fenced(ctx->inst))
+	if (file_exists(my_run_path(ctx, MY_PROMOTED, path)) || driver_is_fenced(ctx->driver, ctx->inst))
 		return ERR_OK;
 	return file_write(path, "", 0, e);
 }
@@ -317,16 +317,12 @@ int my_start_fenced(struct driver_ctx *ctx, const struct dbd_msg *order, const c
 int my_start(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	struct my_role role;
-	bool is_primary;
 	int rc;
 
 	if (order->peer_node[0] != '\0')
 		return my_follow(ctx, order, e);
-	if (my_has_started(ctx)) {
-		rc = my_is_primary(ctx, &is_primary, e);
-		return rc == ERR_OK && is_primary ? err_set(e, ERR_REFUSED, "the server is running as a primary: stop it first")
-		                                  : rc;
-	}
+	if (my_has_started(ctx))
+		return my_require_replica(ctx, "stop it first", e);
 	if ((rc = my_role_read(ctx, &role, e)) != ERR_OK)
 		return rc;
 	role.upstream[0] = '\0';
@@ -337,15 +333,13 @@ int my_start(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 int my_restart(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	struct my_role role;
-	bool is_primary;
 	int rc;
 
 	if (ctx->server_pid == 0)
 		return ERR_OK;
-	if ((rc = my_is_primary(ctx, &is_primary, e)) != ERR_OK || (rc = my_role_read(ctx, &role, e)) != ERR_OK)
+	if ((rc = my_require_replica(ctx, "restart it with a switchover", e)) != ERR_OK ||
+	    (rc = my_role_read(ctx, &role, e)) != ERR_OK)
 		return rc;
-	if (is_primary)
-		return err_set(e, ERR_REFUSED, "the server is running as a primary: restart it with a switchover");
 	if ((rc = my_stop_and_wait(ctx, e)) != ERR_OK || (rc = my_start_fenced(ctx, order, NULL, e)) != ERR_OK)
 		return rc;
 	return role.upstream[0] != '\0' ? my_attach(ctx, 0, e) : ERR_OK;

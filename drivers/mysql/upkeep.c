@@ -12,7 +12,6 @@
 #include "drivers/mysql/reserve.h"
 
 #include <signal.h>
-#include <stdio.h>
 #include <unistd.h>
 
 #define ROUND_MS   1600 /* the guard asks again after two seconds */
@@ -50,7 +49,7 @@ static int end_lockout(struct driver_ctx *ctx, struct err *e)
 	log_warn(ctx->obj, "%s", why.text);
 	rc = my_open_admin(ctx, MY_QUERY_MS, &conn, e);
 	mysql_close(conn);
-	if (rc == ERR_REFUSED && ++my_of(ctx)->lockouts >= LOCKOUT_LOOKS && ctx->driver->is_fenced(ctx->inst)) {
+	if (rc == ERR_REFUSED && ++my_of(ctx)->lockouts >= LOCKOUT_LOOKS && driver_is_fenced(ctx->driver, ctx->inst)) {
 		driver_note(ctx, rc,
 		            "mha-dbd cannot log in to this replica -> stopping it; its next start restores the account");
 		kill(ctx->server_pid, SIGTERM);

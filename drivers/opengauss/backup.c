@@ -181,17 +181,17 @@ static int last_logs(struct driver_ctx *ctx, const char *after, struct backup_fi
 
 struct mappings {
 	const char *dir;
-	struct buf options; /* each followed by a NUL */
+	struct buf *options; /* each followed by a NUL */
 };
 
 static int add_mapping(const char *link, const char *oid, const void *arg, struct err *e)
 {
-	struct mappings *m = *(struct mappings *const *)arg;
+	const struct mappings *m = arg;
 	char location[PATH_MAX];
 
 	if (!file_read_link(link, location))
 		return err_sys(e, errno, "read \"%s\"", link);
-	buf_printf(&m->options, "--tablespace-mapping=%s=%s/mha.%s%c", location, m->dir, oid, '\0');
+	buf_printf(m->options, "--tablespace-mapping=%s=%s/mha.%s%c", location, m->dir, oid, '\0');
 	return ERR_OK;
 }
 
@@ -210,22 +210,22 @@ static int run_basebackup(struct driver_ctx *ctx, const char *locations, const c
 	                              "--xlog-method=fetch",
 	                              "--rw-timeout=3600"};
 	struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS};
-	struct mappings m = {.dir = spaces}, *arg = &m;
-	int rc = file_each_entry(locations, add_mapping, (const void *)&arg, e);
+	struct buf options = {0};
+	int rc = file_each_entry(locations, add_mapping, &(struct mappings){spaces, &options}, e);
 	size_t n = 0;
 
 	snprintf(port, sizeof port, "%u", ctx->inst->port); /* the program adds 1 itself */
 	while (argv[n] != NULL)
 		n++;
-	for (size_t at = 0; rc == ERR_OK && at < m.options.len; at += strlen(m.options.data + at) + 1) {
-		argv[n++] = m.options.data + at;
+	for (size_t at = 0; rc == ERR_OK && at < options.len; at += strlen(options.data + at) + 1) {
+		argv[n++] = options.data + at;
 		if (n == ARGS_MAX)
 			rc = err_set(e, ERR_REFUSED, "there are too many tablespaces with an absolute location");
 	}
 	if (rc == ERR_OK && (rc = pg_find_program(ctx, og_flavour(ctx)->basebackup, program, e)) == ERR_OK &&
 	    (rc = pass_secret(ctx, e)) == ERR_OK)
 		rc = tool_run(&t, NULL, e);
-	buf_done(&m.options);
+	buf_done(&options);
 	return rc;
 }
 

@@ -6,7 +6,10 @@
 #include "drivers/postgresql/pg.h"
 
 #define OG_LOCK      "disable_conn_file" /* the server's own: whom disable_conn lets it receive from */
-#define OG_FENCED    "mha.fenced"        /* in the data directory: whoever runs on it was started without the right to write */
+/* The mode is an argument of the server, not a file of its own. This mark is made before each start in pending mode, which
+ * refuses writes, and removed before the server is told to become primary. One that somebody else has started as a primary on a
+ * marked directory is seen by the first probe. */
+#define OG_FENCED    "mha.fenced" /* in the data directory */
 #define OG_BUILDING  "build_completed.start" /* the server's own: exists until a build has succeeded */
 #define OG_LSN_SIZE  32
 #define OG_PEERS_MAX     8 /* replconninfo1 to replconninfo8 */

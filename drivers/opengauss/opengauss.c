@@ -1,6 +1,5 @@
 #include "drivers/opengauss/opengauss.h"
 
-#include "drivers/common/file.h"
 #include "drivers/opengauss/backup.h"
 #include "drivers/opengauss/inspect.h"
 #include "drivers/opengauss/og.h"
@@ -14,9 +13,7 @@
 #include "drivers/postgresql/scan.h"
 
 #include <errno.h>
-#include <pwd.h>
 #include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -32,17 +29,6 @@ static const struct og_flavour flavours[] = {
 const struct og_flavour *og_flavour(const struct driver_ctx *ctx)
 {
 	return &flavours[strcmp(ctx->inst->engine, flavours[1].engine) == 0];
-}
-
-/* The mode is an argument of the server, not a file of its own. The mark is made before each start in pending mode, which
- * refuses writes, and removed before the server is told to become primary. One that somebody else has started as a primary on a
- * marked directory is seen by the first probe. */
-static bool is_fenced(const struct config_instance *inst)
-{
-	char path[DRIVER_PATH_SIZE];
-
-	snprintf(path, sizeof path, "%s/" OG_FENCED, inst->data_dir);
-	return file_exists(path);
 }
 
 /* The tools look for the server where the environment says, and must speak the language that is parsed here. */
@@ -132,7 +118,7 @@ static int upkeep(struct driver_ctx *ctx, struct err *e)
 	.fast_signal = SIGINT,                                               \
 	.immediate_signal = SIGQUIT,                                         \
 	.program = (programs),                                               \
-	.is_fenced = is_fenced,                                              \
+	.fence_file = OG_FENCED,                                             \
 	.open = open_driver,                                                 \
 	.close = pg_close_session,                                               \
 	.probe = og_probe,                                                   \

@@ -1,14 +1,11 @@
 #include "drivers/opengauss/scratch.h"
 
-#include "core/base/spawn.h"
 #include "drivers/common/file.h"
+#include "drivers/common/procs.h"
 #include "drivers/opengauss/og.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
-#include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -74,21 +71,13 @@ static int run(struct driver_ctx *ctx, const struct backup_recovery *r, struct e
 {
 	char program[DRIVER_PATH_SIZE], log[PATH_MAX];
 	const char *argv[] = {"/usr/bin/env", "-u", "PGHOST", "-u", "GAUSSLOG", program, "-D", r->data_dir, NULL};
-	struct spawn_opts o = SPAWN_INIT;
 	struct spawned server;
 	bool is_recovered = false;
 	int rc = og_find_server(ctx, program, e), status = 0;
 
 	if (rc != ERR_OK)
 		return rc;
-	o.argv = argv;
-	o.cwd = "/";
-	o.parent_death_signal = SIGKILL;
-	o.stdout_fd = o.stderr_fd = open(backup_path(r->work_dir, PG_LOG, log), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-	if (o.stdout_fd < 0)
-		return err_sys(e, errno, "create \"%s\"", log);
-	rc = spawn_start(&o, &server, e);
-	close(o.stdout_fd);
+	rc = procs_start_scratch(argv, backup_path(r->work_dir, PG_LOG, log), &server, e);
 	if (rc != ERR_OK)
 		return rc;
 	while (!is_recovered && !exits_within(&server, POLL_MS))

@@ -308,6 +308,22 @@ int pg_query_true(struct driver_ctx *ctx, const char *sql, bool *ret, struct err
 	return rc;
 }
 
+int pg_wait_true(struct driver_ctx *ctx, const char *sql, int limit_ms, int every_ms, const char *failure, struct err *e)
+{
+	int64_t until_ms = clock_now_ms() + limit_ms;
+	bool is_true;
+	int rc;
+
+	for (;;) {
+		rc = pg_query_true(ctx, sql, &is_true, e);
+		if (rc != ERR_OK || is_true)
+			return rc;
+		if (clock_now_ms() >= until_ms)
+			return err_set(e, ERR_TIMEOUT, "%s", failure);
+		usleep(every_ms * 1000);
+	}
+}
+
 int pg_is_standby(struct driver_ctx *ctx, bool *ret, struct err *e)
 {
 	return pg_query_true(ctx, "SELECT pg_is_in_recovery()", ret, e);

@@ -1,11 +1,9 @@
 #include "core/base/clock.h"
 #include "drivers/postgresql/pg.h"
 
-#include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 #define FOLLOW_LIMIT_MS 5000
@@ -25,22 +23,13 @@ static int require_standby(struct driver_ctx *ctx, const char *why, struct err *
 /* Wait until no receiver is connected to anybody but the peer. Whether the peer can be reached is for the reports to show. */
 static int wait_repointed(struct driver_ctx *ctx, const struct pg_role *role, struct err *e)
 {
-	int64_t until_ms = clock_now_ms() + FOLLOW_LIMIT_MS;
 	char sql[512];
-	bool is_right;
-	int rc;
 
 	snprintf(sql, sizeof sql,
 	         "SELECT NOT EXISTS (SELECT FROM pg_stat_wal_receiver WHERE sender_host <> '%s' OR sender_port <> %u)",
 	         role->host, role->port);
-	for (;;) {
-		rc = pg_query_true(ctx, sql, &is_right, e);
-		if (rc != ERR_OK || is_right)
-			return rc;
-		if (clock_now_ms() >= until_ms)
-			return err_set(e, ERR_TIMEOUT, "the server is still streaming from its previous upstream");
-		usleep(QUIET_POLL_MS * 1000);
-	}
+	return pg_wait_true(ctx, sql, FOLLOW_LIMIT_MS, QUIET_POLL_MS,
+	                    "the server is still streaming from its previous upstream", e);
 }
 
 int pg_follow(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)

@@ -167,6 +167,9 @@ int pg_run(PGconn *conn, const char *sql, int limit_ms, PGresult **ret, struct e
 /* The first field of the first row, "" for none. */
 int pg_query_text(struct driver_ctx *ctx, const char *sql, char *buf, size_t cap, struct err *e) MUST_USE;
 int pg_query_true(struct driver_ctx *ctx, const char *sql, bool *ret, struct err *e) MUST_USE;
+/* Repeat the query until it is true. ERR_TIMEOUT has the text `failure`. */
+int pg_wait_true(struct driver_ctx *ctx, const char *sql, int limit_ms, int every_ms, const char *failure,
+                 struct err *e) MUST_USE;
 int pg_is_standby(struct driver_ctx *ctx, bool *ret, struct err *e) MUST_USE;
 /* A connection to a peer as the replication user (database.h). *ret is returned: PQfinish. ERR_UNREACHABLE, also for a
  * peer that does not answer in time. */

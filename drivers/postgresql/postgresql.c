@@ -1,6 +1,5 @@
 #include "drivers/postgresql/postgresql.h"
 
-#include "drivers/common/file.h"
 #include "drivers/postgresql/activity.h"
 #include "drivers/postgresql/adopt.h"
 #include "drivers/postgresql/backup.h"
@@ -16,21 +15,10 @@
 
 #include <errno.h>
 #include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #define MINUTES 60000
 #define HOURS   (60 * MINUTES)
-
-/* The server removes standby.signal at the end of recovery, before it accepts the first write; nothing puts it back while it
- * runs. */
-static bool is_fenced(const struct config_instance *inst)
-{
-	char path[DRIVER_PATH_SIZE];
-
-	snprintf(path, sizeof path, "%s/standby.signal", inst->data_dir);
-	return file_exists(path);
-}
 
 static int open_driver(struct driver_ctx *ctx, struct err *e)
 {
@@ -50,7 +38,9 @@ const struct driver driver_postgresql = {
         .program = "postgres",
         .log_dir = "pg_wal",
         .oom_variable = "PG_OOM_ADJUST_FILE",
-        .is_fenced = is_fenced,
+        /* The server removes standby.signal at the end of recovery, before it accepts the first write; nothing puts it back
+         * while it runs. */
+        .fence_file = "standby.signal",
         .open = open_driver,
         .close = pg_close_session,
         .probe = pg_probe,

@@ -1,4 +1,3 @@
-#include "core/base/clock.h"
 #include "drivers/postgresql/durability.h"
 #include "drivers/postgresql/pg.h"
 
@@ -7,31 +6,16 @@
 #define SETTLE_MS       300
 #define SETTLE_LIMIT_MS 10000
 
-static int wait_true(struct driver_ctx *ctx, const char *sql, int64_t until_ms, const char *failure, struct err *e)
-{
-	bool is_true;
-	int rc;
-
-	for (;;) {
-		rc = pg_query_true(ctx, sql, &is_true, e);
-		if (rc != ERR_OK || is_true)
-			return rc;
-		if (clock_now_ms() >= until_ms)
-			return err_set(e, ERR_TIMEOUT, "%s", failure);
-		usleep(PG_POLL_MS * 1000);
-	}
-}
-
 /* Whether commits wait at all is a flag in shared memory that only the checkpointer sets, when it gets round to reading the new
  * settings: at once when idle or pausing between writes, but not while it syncs files. */
 int pg_wait_checkpointer(struct driver_ctx *ctx, int limit_ms, struct err *e)
 {
-	return wait_true(ctx,
-	                 "SELECT EXISTS (SELECT FROM pg_stat_activity WHERE backend_type = 'checkpointer' AND wait_event IN"
-	                 " ('CheckpointerMain', 'CheckpointWriteDelay'))",
-	                 clock_now_ms() + limit_ms,
-	                 "the checkpointer has not applied the new list of synchronous replicas: check for an overloaded disk",
-	                 e);
+	return pg_wait_true(ctx,
+	                    "SELECT EXISTS (SELECT FROM pg_stat_activity WHERE backend_type = 'checkpointer' AND wait_event IN"
+	                    " ('CheckpointerMain', 'CheckpointWriteDelay'))",
+	                    limit_ms, PG_POLL_MS,
+	                    "the checkpointer has not applied the new list of synchronous replicas: check for an overloaded disk",
+	                    e);
 }
 
 /* Each sender of WAL decides for itself whether its standby counts: all connected ones must say what role wants of them. One
@@ -46,17 +30,17 @@ static int wait_senders(struct driver_ctx *ctx, const struct pg_role *role, stru
 	           "(string_to_array('%s', ',')))), true)"
 	           " FROM pg_stat_replication WHERE state IN ('streaming', 'catchup')",
 	           role->sync_members);
-	rc = wait_true(ctx, sql.data, clock_now_ms() + SETTLE_LIMIT_MS,
-	               "a WAL sender has not applied the new list of synchronous replicas", e);
+	rc = pg_wait_true(ctx, sql.data, SETTLE_LIMIT_MS, PG_POLL_MS,
+	                  "a WAL sender has not applied the new list of synchronous replicas", e);
 	buf_done(&sql);
 	/* Their number shows nowhere. But a sender that waits in its main loop has been there since the signal, and reads the
 	 * settings first. Waiting for more than one is what others rely on, so only that is made sure of. */
 	if (rc == ERR_OK && role->sync_count > 1)
-		rc = wait_true(ctx,
-		               "SELECT coalesce(bool_and(wait_event = 'WalSenderMain'), true) FROM pg_stat_activity"
-		               " WHERE pid IN (SELECT pid FROM pg_stat_replication WHERE sync_priority > 0)",
-		               clock_now_ms() + SETTLE_LIMIT_MS,
-		               "a WAL sender has not applied the new number of synchronous replicas", e);
+		rc = pg_wait_true(ctx,
+		                  "SELECT coalesce(bool_and(wait_event = 'WalSenderMain'), true) FROM pg_stat_activity"
+		                  " WHERE pid IN (SELECT pid FROM pg_stat_replication WHERE sync_priority > 0)",
+		                  SETTLE_LIMIT_MS, PG_POLL_MS,
+		                  "a WAL sender has not applied the new number of synchronous replicas", e);
 	return rc;
 }
 
