@@ -2,7 +2,9 @@
 #include "drivers/mysql/my.h"
 #include "drivers/mysql/reserve.h"
 
+#include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #define CONNECTIONS(schema)                                                                                                    \
 	"SELECT @@global.max_connections, @@global.max_user_connections, variable_value FROM " schema                          \
@@ -185,4 +187,18 @@ static const struct my_flavour flavours[] = {
 const struct my_flavour *my_flavour_of(const char *engine)
 {
 	return &flavours[strcmp(engine, flavours[0].engine) == 0 ? 0 : 1];
+}
+
+int my_find_program(const struct driver_ctx *ctx, const char *name, char *buf, struct err *e)
+{
+	static const char *const places[] = {"", "/../bin", "/../sbin"};
+	size_t i;
+
+	for (i = 0; i < sizeof places / sizeof places[0]; i++) {
+		snprintf(buf, MY_PATH_SIZE, "%s%s/%s", ctx->inst->bin_dir, places[i], name);
+		if (access(buf, X_OK) == 0)
+			return ERR_OK;
+	}
+	return err_set(e, ERR_NOTFOUND, "program \"%s/%s\" is missing: set bin_dir for group \"%s\" in node.yaml",
+	               ctx->inst->bin_dir, name, ctx->inst->group);
 }

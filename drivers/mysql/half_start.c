@@ -3,14 +3,12 @@
  * done, and who starts it holds the file's lock. A worker can be killed at any point; then the mark stays, nobody uses the
  * server, and who comes next goes on with it: crash recovery may have taken hours. Only when something was being applied the
  * server has to end, because it may still be at work on that for a client that is gone. The mark is not empty then. */
-#include "core/base/log.h"
 #include "core/base/save.h"
 #include "drivers/common/file.h"
 #include "drivers/mysql/my.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <signal.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -75,56 +73,4 @@ bool my_is_spoiled(int fd)
 	struct stat st;
 
 	return fstat(fd, &st) != 0 || st.st_size > 0;
-}
-
-/* What it had received may take hours to apply, which a verb has. It ends in good order, so that nothing is recovered twice;
- * nobody waits for that here. */
-static int leave_to_verb(struct driver_ctx *ctx, struct err *e)
-{
-	int rc = my_spoil_start(ctx, e);
-
-	log_warn(ctx->obj, "the server's start was interrupted and its relay log is not applied -> restarting it");
-	my_disconnect(my_of(ctx));
-	if (rc == ERR_OK && kill(ctx->server_pid, SIGTERM) != 0)
-		return err_sys(e, errno, "cannot stop process %d", (int)ctx->server_pid);
-	return rc;
-}
-
-/* The list of peers may be newer than this process. */
-static int finish_start(struct driver_ctx *ctx, struct err *e)
-{
-	char path[DRIVER_PATH_SIZE];
-	struct peer_list peers;
-	int rc = my_recover_relay(ctx, e);
-
-	if (rc == ERR_REFUSED)
-		return leave_to_verb(ctx, e);
-	if (rc != ERR_OK)
-		return rc;
-	if (peer_list_load(driver_path(ctx, PEER_LIST_FILE, path), &peers, NULL) == ERR_OK)
-		ctx->peers = peers;
-	log_info(ctx->obj, "the server's start was interrupted -> completing it");
-	return my_complete_start(ctx, e);
-}
-
-/* Called for a server that answers: crash recovery may go on without whoever has begun it. A file without a name belongs to a
- * start that has just been finished. */
-int my_mend_half_start(struct driver_ctx *ctx, struct err *e)
-{
-	char path[MY_PATH_SIZE];
-	int fd = open(my_data_path(ctx, MY_STARTING, path), O_RDWR | O_CLOEXEC | O_NOFOLLOW), rc = ERR_OK;
-	struct stat st;
-
-	if (fd < 0)
-		return ERR_OK;
-	if (flock(fd, LOCK_EX | LOCK_NB) == 0 && fstat(fd, &st) == 0 && st.st_nlink > 0) {
-		if (!my_is_spoiled(fd)) {
-			rc = finish_start(ctx, e);
-		} else {
-			log_warn(ctx->obj, "the server's start was interrupted -> killing and restarting it");
-			rc = my_kill_and_wait(ctx, e);
-		}
-	}
-	close(fd);
-	return rc;
 }

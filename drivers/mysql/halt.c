@@ -9,7 +9,6 @@
 #include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define FENCE_LIMIT_MS    1000
@@ -18,24 +17,6 @@
 #define FLUSH_LIMIT_MS    100
 #define STANDBYS_LIMIT_MS 1000
 #define NUMBER_MAX        32
-
-bool my_is_final(const struct driver_ctx *ctx, uint64_t position)
-{
-	char path[MY_PATH_SIZE];
-	struct buf text = {0};
-	bool is = file_read_tail(my_data_path(ctx, MY_FINAL, path), NUMBER_MAX, &text, NULL) == ERR_OK && text.data != NULL &&
-	          strtoull(text.data, NULL, 10) == position;
-
-	buf_done(&text);
-	return is;
-}
-
-int my_forget_final(const struct driver_ctx *ctx, struct err *e)
-{
-	char path[MY_PATH_SIZE];
-
-	return file_remove(my_data_path(ctx, MY_FINAL, path), e);
-}
 
 /* MySQL grants the lock only when a statement that was killed has been rolled back, which can take as long as it ran. New
  * statements queue behind our request meanwhile, so nothing can commit if only killed sessions are ahead of it. */

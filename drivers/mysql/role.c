@@ -181,3 +181,39 @@ int my_lock(const struct driver_ctx *ctx, int *ret_fd, struct err *e)
 	*ret_fd = fd;
 	return ERR_OK;
 }
+
+bool my_counts_as_primary(const struct driver_ctx *ctx, bool is_read_only)
+{
+	char path[MY_PATH_SIZE];
+
+	if (!is_read_only)
+		return true;
+	return file_exists(my_run_path(ctx, MY_PROMOTED, path)) && !driver_is_fenced(ctx->driver, ctx->inst);
+}
+
+int my_mark_promoted(const struct driver_ctx *ctx, struct err *e)
+{
+	char path[MY_PATH_SIZE];
+
+	if (file_exists(my_run_path(ctx, MY_PROMOTED, path)) || driver_is_fenced(ctx->driver, ctx->inst))
+		return ERR_OK;
+	return file_write(path, "", 0, e);
+}
+
+int my_is_primary(struct driver_ctx *ctx, bool *ret, struct err *e)
+{
+	long long is_fenced = 0;
+	int rc = my_query_number(ctx, my_of(ctx)->f->is_fenced, &is_fenced, e);
+
+	if (rc == ERR_OK)
+		*ret = my_counts_as_primary(ctx, is_fenced != 0);
+	return rc;
+}
+
+int my_require_replica(struct driver_ctx *ctx, const char *why, struct err *e)
+{
+	bool is_primary;
+	int rc = my_is_primary(ctx, &is_primary, e);
+
+	return rc == ERR_OK && is_primary ? err_set(e, ERR_REFUSED, "the server is running as a primary: %s", why) : rc;
+}

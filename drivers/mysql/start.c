@@ -1,4 +1,5 @@
 #include "core/base/clock.h"
+#include "core/base/log.h"
 #include "drivers/common/file.h"
 #include "drivers/mysql/completeness.h"
 #include "drivers/mysql/durability.h"
@@ -16,11 +17,14 @@
 #include "drivers/common/procs.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <glob.h>
 #include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define CONNECT_LIMIT_MS 500
@@ -28,56 +32,6 @@
 #define STOP_LIMIT_MS    60000
 #define CA_DIR           "/etc/ssl/certs"
 #define ARGS_MAX         11
-#define BASE_MAX         (1 << 20)
-
-int my_find_program(const struct driver_ctx *ctx, const char *name, char *buf, struct err *e)
-{
-	static const char *const places[] = {"", "/../bin", "/../sbin"};
-	size_t i;
-
-	for (i = 0; i < sizeof places / sizeof places[0]; i++) {
-		snprintf(buf, MY_PATH_SIZE, "%s%s/%s", ctx->inst->bin_dir, places[i], name);
-		if (access(buf, X_OK) == 0)
-			return ERR_OK;
-	}
-	return err_set(e, ERR_NOTFOUND, "program \"%s/%s\" is missing: set bin_dir for group \"%s\" in node.yaml",
-	               ctx->inst->bin_dir, name, ctx->inst->group);
-}
-
-char *my_data_path(const struct driver_ctx *ctx, const char *name, char *buf)
-{
-	snprintf(buf, MY_PATH_SIZE, "%s/%s", ctx->inst->data_dir, name);
-	return buf;
-}
-
-bool my_has_database(const struct driver_ctx *ctx)
-{
-	char path[MY_PATH_SIZE];
-
-	return file_exists(my_data_path(ctx, "ibdata1", path));
-}
-
-int my_set_fenced(const struct driver_ctx *ctx, struct err *e)
-{
-	char path[MY_PATH_SIZE];
-
-	return file_update(my_data_path(ctx, MY_FENCED, path), "", NULL, e);
-}
-
-int my_check_whole(const struct driver_ctx *ctx, struct err *e)
-{
-	char path[DRIVER_PATH_SIZE];
-
-	if (file_exists(driver_path(ctx, MY_REBUILDING, path)) || file_exists(driver_path(ctx, MY_CREATING, path)))
-		return err_set(e, ERR_REFUSED, "%s was interrupted and left \"%s\" unusable: reinitialize this instance",
-		               file_exists(driver_path(ctx, MY_CREATING, path)) ? "creating the database"
-		                                                                : "a reinitialization",
-		               ctx->inst->data_dir);
-	if (!my_has_database(ctx))
-		return err_set(e, ERR_REFUSED, "\"%s\" holds no database: create or reinitialize this instance",
-		               ctx->inst->data_dir);
-	return ERR_OK;
-}
 
 static int wait_answer(struct driver_ctx *ctx, struct err *e)
 {
@@ -133,31 +87,6 @@ static int run_server(struct driver_ctx *ctx, const char *const *extra, struct e
 	return rc == ERR_OK ? ctx->run_server(ctx, argv, e) : rc;
 }
 
-/* A copy knows what it has from a table; it is not in its logs. */
-int my_write_base(struct driver_ctx *ctx, struct err *e)
-{
-	char path[MY_PATH_SIZE];
-	struct buf text = {0};
-	int rc = my_keep(ctx, my_text(my_of(ctx)->conn, my_of(ctx)->f->executed, MY_QUERY_MS, &text, e));
-
-	if (rc == ERR_OK)
-		rc = file_write(my_data_path(ctx, MY_BASE, path), text.data != NULL ? text.data : "", text.len, e);
-	buf_done(&text);
-	return rc;
-}
-
-int my_read_base(const struct driver_ctx *ctx, struct gtid_set *set, struct err *e)
-{
-	char path[MY_PATH_SIZE];
-	struct buf text = {0};
-	int rc = file_read_tail(my_data_path(ctx, MY_BASE, path), BASE_MAX, &text, e);
-
-	if (rc == ERR_OK && text.data != NULL)
-		rc = gtid_parse(set, text.data, e);
-	buf_done(&text);
-	return rc;
-}
-
 int my_stop_and_wait(struct driver_ctx *ctx, struct err *e)
 {
 	my_disconnect(my_of(ctx));
@@ -168,34 +97,6 @@ int my_kill_and_wait(struct driver_ctx *ctx, struct err *e)
 {
 	my_disconnect(my_of(ctx));
 	return driver_stop_server(ctx, SIGKILL, STOP_LIMIT_MS, e);
-}
-
-bool my_counts_as_primary(const struct driver_ctx *ctx, bool is_read_only)
-{
-	char path[MY_PATH_SIZE];
-
-	if (!is_read_only)
-		return true;
-	return file_exists(my_run_path(ctx, MY_PROMOTED, path)) && !driver_is_fenced(ctx->driver, ctx->inst);
-}
-
-int my_mark_promoted(const struct driver_ctx *ctx, struct err *e)
-{
-	char path[MY_PATH_SIZE];
-
-	if (file_exists(my_run_path(ctx, MY_PROMOTED, path)) || driver_is_fenced(ctx->driver, ctx->inst))
-		return ERR_OK;
-	return file_write(path, "", 0, e);
-}
-
-int my_is_primary(struct driver_ctx *ctx, bool *ret, struct err *e)
-{
-	long long is_fenced = 0;
-	int rc = my_query_number(ctx, my_of(ctx)->f->is_fenced, &is_fenced, e);
-
-	if (rc == ERR_OK)
-		*ret = my_counts_as_primary(ctx, is_fenced != 0);
-	return rc;
 }
 
 /* An option that we do not know of may have let it write. */
@@ -343,4 +244,56 @@ int my_restart(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *
 	if ((rc = my_stop_and_wait(ctx, e)) != ERR_OK || (rc = my_start_fenced(ctx, order, NULL, e)) != ERR_OK)
 		return rc;
 	return role.upstream[0] != '\0' ? my_attach(ctx, 0, e) : ERR_OK;
+}
+
+/* What it had received may take hours to apply, which a verb has. It ends in good order, so that nothing is recovered twice;
+ * nobody waits for that here. */
+static int leave_to_verb(struct driver_ctx *ctx, struct err *e)
+{
+	int rc = my_spoil_start(ctx, e);
+
+	log_warn(ctx->obj, "the server's start was interrupted and its relay log is not applied -> restarting it");
+	my_disconnect(my_of(ctx));
+	if (rc == ERR_OK && kill(ctx->server_pid, SIGTERM) != 0)
+		return err_sys(e, errno, "cannot stop process %d", (int)ctx->server_pid);
+	return rc;
+}
+
+/* The list of peers may be newer than this process. */
+static int finish_start(struct driver_ctx *ctx, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+	struct peer_list peers;
+	int rc = my_recover_relay(ctx, e);
+
+	if (rc == ERR_REFUSED)
+		return leave_to_verb(ctx, e);
+	if (rc != ERR_OK)
+		return rc;
+	if (peer_list_load(driver_path(ctx, PEER_LIST_FILE, path), &peers, NULL) == ERR_OK)
+		ctx->peers = peers;
+	log_info(ctx->obj, "the server's start was interrupted -> completing it");
+	return my_complete_start(ctx, e);
+}
+
+/* Called for a server that answers: crash recovery may go on without whoever has begun it. A file without a name belongs to a
+ * start that has just been finished. */
+int my_mend_half_start(struct driver_ctx *ctx, struct err *e)
+{
+	char path[MY_PATH_SIZE];
+	int fd = open(my_data_path(ctx, MY_STARTING, path), O_RDWR | O_CLOEXEC | O_NOFOLLOW), rc = ERR_OK;
+	struct stat st;
+
+	if (fd < 0)
+		return ERR_OK;
+	if (flock(fd, LOCK_EX | LOCK_NB) == 0 && fstat(fd, &st) == 0 && st.st_nlink > 0) {
+		if (!my_is_spoiled(fd)) {
+			rc = finish_start(ctx, e);
+		} else {
+			log_warn(ctx->obj, "the server's start was interrupted -> killing and restarting it");
+			rc = my_kill_and_wait(ctx, e);
+		}
+	}
+	close(fd);
+	return rc;
 }

@@ -113,3 +113,13 @@ bool og_is_live(const char *text)
 	return og_query_value(text, "local_role", value, sizeof value) &&
 	       !og_query_value(text, "sync_mode", value, sizeof value);
 }
+
+static const struct og_flavour flavours[] = {
+        {"opengauss", "openGauss", {"gaussdb", NULL}, "gs_ctl", "gs_guc", "gs_initdb", "gs_basebackup", "openGauss"},
+        {"vastbase", "Vastbase", {"vastbase", "gaussdb"}, "vb_ctl", "vb_guc", "vb_initdb", "vb_basebackup", "Vastbase G100"},
+};
+
+const struct og_flavour *og_flavour(const struct driver_ctx *ctx)
+{
+	return &flavours[strcmp(ctx->inst->engine, flavours[1].engine) == 0];
+}

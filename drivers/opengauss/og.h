@@ -87,7 +87,9 @@ int og_role_write(struct driver_ctx *ctx, const struct pg_role *role, struct err
 int og_settings_write(struct driver_ctx *ctx, const struct pg_role *role, bool is_primary, struct err *e) MUST_USE;
 /* Only what a build needs. Works in the directory that an interrupted one has left. */
 int og_settings_write_for_build(struct driver_ctx *ctx, const struct pg_role *role, struct err *e) MUST_USE;
-/* What that would change now: a line "name: old -> new" for each setting. */
+/* Only what commits depend on. role: NULL unless it is a synchronous primary. */
+int og_settings_write_durability(struct driver_ctx *ctx, const struct pg_role *role, struct err *e) MUST_USE;
+/* What og_settings_write would change now: a line "name: old -> new" for each setting. */
 int og_settings_preview(struct driver_ctx *ctx, struct buf *out, struct err *e) MUST_USE;
 /* A running one takes over whom commits wait for. */
 int og_reload_sync(struct driver_ctx *ctx, const struct pg_role *role, struct err *e) MUST_USE;

@@ -21,16 +21,6 @@
 #define MINUTES 60000
 #define HOURS   (60 * MINUTES)
 
-static const struct og_flavour flavours[] = {
-        {"opengauss", "openGauss", {"gaussdb", NULL}, "gs_ctl", "gs_guc", "gs_initdb", "gs_basebackup", "openGauss"},
-        {"vastbase", "Vastbase", {"vastbase", "gaussdb"}, "vb_ctl", "vb_guc", "vb_initdb", "vb_basebackup", "Vastbase G100"},
-};
-
-const struct og_flavour *og_flavour(const struct driver_ctx *ctx)
-{
-	return &flavours[strcmp(ctx->inst->engine, flavours[1].engine) == 0];
-}
-
 /* The tools look for the server where the environment says, and must speak the language that is parsed here. */
 static int set_environment(struct driver_ctx *ctx, struct err *e)
 {

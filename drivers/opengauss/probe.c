@@ -7,7 +7,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
+#define SETTLE_MS   300
 #define WAL_PAGE_BYTES 8192
 
 /* clang-format off */
@@ -268,4 +270,31 @@ void og_probe(struct driver_ctx *ctx, struct dbd_report *ret)
 	pg->control_ctime = (struct timespec){0};
 	if (pg->has_control)
 		str_copy(ret->system_id, sizeof ret->system_id, pg->control.system_id);
+}
+
+/* Also removes what ALTER SYSTEM has set: openGauss writes that to postgresql.conf. */
+int og_repair(struct driver_ctx *ctx, struct err *e)
+{
+	struct dbd_report seen = {0}, after = {0};
+	struct pg_role role;
+	bool is_sync;
+	int rc;
+
+	og_probe(ctx, &seen);
+	if (!seen.is_accepting)
+		return err_set(e, ERR_UNREACHABLE, "the server does not respond");
+	if ((rc = pg_role_read(ctx, &role, e)) != ERR_OK || seen.fault == DBD_FAULT_NONE)
+		return rc;
+	is_sync = seen.role == DBD_ROLE_PRIMARY && role.sync_members[0] != '\0';
+	if ((rc = pg_durability_reset(ctx, is_sync, e)) != ERR_OK ||
+	    (rc = og_settings_write_durability(ctx, is_sync ? &role : NULL, e)) != ERR_OK ||
+	    (rc = og_reload(ctx, e)) != ERR_OK)
+		return rc;
+	usleep(SETTLE_MS * 1000);
+	ctx->needs_repair = false;
+	og_probe(ctx, &after);
+	if (!after.is_accepting || ctx->needs_repair)
+		return err_set(e, ERR_TIMEOUT, "a reload did not help: %s", seen.fault_text);
+	driver_note(ctx, ERR_REFUSED, "reloaded the required durability settings: %s", seen.fault_text);
+	return ERR_OK;
 }

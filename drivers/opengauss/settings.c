@@ -7,7 +7,6 @@
 #include "drivers/opengauss/og.h"
 #include "drivers/opengauss/replconninfo.h"
 #include "drivers/postgresql/conf_file.h"
-#include "drivers/postgresql/durability.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,7 +16,6 @@
 
 #define RELOAD_MS   5000
 #define TOLD_MS     100
-#define SETTLE_MS   300
 #define WAL_SENDERS "16" /* two for the build of each possible standby; the sample configuration has 4 */
 
 struct managed {
@@ -196,31 +194,9 @@ int og_reload_sync(struct driver_ctx *ctx, const struct pg_role *role, struct er
 	return rc;
 }
 
-/* Also removes what ALTER SYSTEM has set: openGauss writes that to postgresql.conf. */
-int og_repair(struct driver_ctx *ctx, struct err *e)
+int og_settings_write_durability(struct driver_ctx *ctx, const struct pg_role *role, struct err *e)
 {
-	struct dbd_report seen = {0}, after = {0};
-	struct pg_role role;
-	bool is_sync;
-	int rc;
-
-	og_probe(ctx, &seen);
-	if (!seen.is_accepting)
-		return err_set(e, ERR_UNREACHABLE, "the server does not respond");
-	if ((rc = pg_role_read(ctx, &role, e)) != ERR_OK || seen.fault == DBD_FAULT_NONE)
-		return rc;
-	is_sync = seen.role == DBD_ROLE_PRIMARY && role.sync_members[0] != '\0';
-	if ((rc = pg_durability_reset(ctx, is_sync, e)) != ERR_OK ||
-	    (rc = og_conf_update(ctx, edit_durability, is_sync ? &role : NULL, NULL, e)) != ERR_OK ||
-	    (rc = og_reload(ctx, e)) != ERR_OK)
-		return rc;
-	usleep(SETTLE_MS * 1000);
-	ctx->needs_repair = false;
-	og_probe(ctx, &after);
-	if (!after.is_accepting || ctx->needs_repair)
-		return err_set(e, ERR_TIMEOUT, "a reload did not help: %s", seen.fault_text);
-	driver_note(ctx, ERR_REFUSED, "reloaded the required durability settings: %s", seen.fault_text);
-	return ERR_OK;
+	return og_conf_update(ctx, edit_durability, role, NULL, e);
 }
 
 int og_peers(struct driver_ctx *ctx, struct err *e)

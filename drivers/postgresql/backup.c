@@ -2,14 +2,12 @@
 
 #include "core/base/tool.h"
 #include "drivers/common/file.h"
-#include "drivers/common/set_aside.h"
 #include "drivers/postgresql/auto_conf.h"
 #include "drivers/postgresql/backup_spaces.h"
 #include "drivers/postgresql/backup_wal.h"
 
 #include <errno.h>
 #include <fnmatch.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -328,13 +326,6 @@ static int recover(struct driver_ctx *ctx, const struct backup_recovery *r, stru
 	if (r->must_check)
 		return check_pages(ctx, dir, e);
 	return pg_backup_spaces_choose(ctx, dir, e);
-}
-
-int pg_backup_set_aside(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
-{
-	if (order == NULL)
-		return set_aside_check_space(ctx, pg_linked_dirs, e);
-	return set_aside_data_dir(ctx, order, pg_linked_dirs, e);
 }
 
 static int install(struct driver_ctx *ctx, const char *copy, struct err *e)

@@ -9,6 +9,4 @@
 
 extern const struct backup_steps pg_backup_steps;
 
-int pg_backup_set_aside(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e);
-
 #endif

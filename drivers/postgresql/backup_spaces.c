@@ -1,6 +1,7 @@
 #include "drivers/postgresql/backup_spaces.h"
 
 #include "drivers/common/file.h"
+#include "drivers/common/set_aside.h"
 #include "drivers/common/swap.h"
 #include "drivers/common/tree.h"
 #include "drivers/postgresql/pg.h"
@@ -151,4 +152,11 @@ int pg_backup_spaces_stage(const char *copy, struct err *e)
 	if (rc != ERR_OK)
 		return rc;
 	return file_remove_tree(dir, true, e);
+}
+
+int pg_backup_set_aside(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	if (order == NULL)
+		return set_aside_check_space(ctx, pg_linked_dirs, e);
+	return set_aside_data_dir(ctx, order, pg_linked_dirs, e);
 }

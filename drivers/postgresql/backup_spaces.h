@@ -22,4 +22,6 @@ int pg_backup_spaces_choose(const struct driver_ctx *ctx, const char *copy, stru
 /* Move the tablespaces to their disks, as pg_exchange expects them. */
 int pg_backup_spaces_stage(const char *copy, struct err *e) MUST_USE;
 
+int pg_backup_set_aside(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e);
+
 #endif

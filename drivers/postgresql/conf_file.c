@@ -209,3 +209,17 @@ bool pg_conf_is(const struct buf *conf, const char *name, const char *value)
 			return true;
 	return found != NULL && strcasecmp(found, value) == 0;
 }
+
+void pg_add_setting(struct buf *b, const char *text)
+{
+	buf_puts(b, "'");
+	for (; *text != '\0'; text++) {
+		if (*text == '\'' || *text == '\\')
+			buf_add(b, text, 1);
+		if (*text == '\n')
+			buf_puts(b, "\\n");
+		else
+			buf_add(b, text, 1);
+	}
+	buf_puts(b, "'");
+}

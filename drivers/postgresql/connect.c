@@ -7,6 +7,7 @@
 
 #include <poll.h>
 #include <pwd.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -450,4 +451,10 @@ int pg_open(const char *const *keys, const char *const *values, int limit_ms, PG
 	if (rc == ERR_OK)
 		PQsetErrorVerbosity(*ret, PQERRORS_DEFAULT);
 	return rc;
+}
+
+int pg_stop_and_wait(struct driver_ctx *ctx, int limit_ms, struct err *e)
+{
+	pg_disconnect(pg_of(ctx));
+	return driver_stop_server(ctx, SIGINT, limit_ms, e);
 }

@@ -4,7 +4,6 @@
 #include "drivers/postgresql/layout.h"
 #include "drivers/postgresql/login.h"
 #include "drivers/postgresql/pg.h"
-#include "drivers/common/set_aside.h"
 #include "drivers/common/swap.h"
 #include "drivers/postgresql/single.h"
 
@@ -31,11 +30,6 @@ static int run_bootstrap(struct driver_ctx *ctx, const struct dbd_msg *order, st
 	if (!file_is_group_dir(ctx->inst->data_dir) && chmod(ctx->inst->data_dir, 0700) != 0)
 		return err_sys(e, errno, "restrict the permissions of \"%s\"", ctx->inst->data_dir);
 	return file_remove(pg_data_path(ctx, "standby.signal", path), e);
-}
-
-int pg_set_aside_unfinished(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
-{
-	return pg_has_cluster(ctx) ? set_aside_data_dir(ctx, order, pg_linked_dirs, e) : ERR_OK;
 }
 
 /* initdb refuses a directory that has lost+found or a prepared pg_wal, so it fills a new one. */

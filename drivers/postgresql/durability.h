@@ -28,9 +28,6 @@ bool pg_durability_is_overridden(const struct driver_ctx *ctx, bool is_sync);
 /* Remove these lines, with an event for each. The caller reloads. */
 int pg_durability_reset(struct driver_ctx *ctx, bool is_sync, struct err *e) MUST_USE;
 
-/* The driver's repair, for PostgreSQL. */
-int pg_repair(struct driver_ctx *ctx, struct err *e);
-
 /* PG_WEAK_SETTING_SQL for PostgreSQL, with synchronous_standby_names. Our sessions lower synchronous_commit with SET, so the
  * server's value is the one that a reset gives. */
 #define PG_IS_SYNC_SQL "NOT pg_is_in_recovery() AND current_setting('mha.sync_members', true) <> ''"

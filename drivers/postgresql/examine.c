@@ -5,30 +5,7 @@
 #include "drivers/postgresql/pg.h"
 #include "drivers/postgresql/server_conf.h"
 
-#include <stdio.h>
-#include <string.h>
-
-#define PID_FILE_MAX 4096
-#define SOCKET_LINE  5
 #define STATEMENT_MS 5000
-
-/* A server that mha-dbd has never started has its socket elsewhere: its own file says where. */
-void pg_use_own_socket(struct driver_ctx *ctx)
-{
-	char path[DRIVER_PATH_SIZE];
-	struct buf text = {0};
-	const char *at;
-	int line;
-
-	snprintf(path, sizeof path, "%s/postmaster.pid", ctx->inst->data_dir);
-	if (ctx->server_pid != 0 && file_read_tail(path, PID_FILE_MAX, &text, NULL) == ERR_OK && text.data != NULL) {
-		for (at = text.data, line = 1; at != NULL && line < SOCKET_LINE; line++)
-			at = (at = strchr(at, '\n')) != NULL ? at + 1 : NULL;
-		if (at != NULL && *at == '/')
-			snprintf(ctx->socket_dir, sizeof ctx->socket_dir, "%.*s", (int)strcspn(at, "\n"), at);
-	}
-	buf_done(&text);
-}
 
 /* On a managed server, the maintenance worker has already repaired what can be repaired. */
 static void examine_files(struct driver_ctx *ctx, struct doctor *d)

@@ -20,9 +20,6 @@ int group_conf_write(struct driver_ctx *ctx, bool is_primary, char *ret_mark, st
 /* Access rules of the document for this instance. Without a document: none. */
 int group_conf_hba(const struct driver_ctx *ctx, struct buf *out, struct err *e) MUST_USE;
 
-/* See struct driver. */
-int pg_configure(struct driver_ctx *ctx, struct dbd_report *ret, struct err *e);
-int pg_config_try(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e);
 /* Does this node apply changes late, by text? */
 bool group_conf_is_delayed(const struct driver_ctx *ctx, const char *text);
 

@@ -3,6 +3,7 @@
 #include "core/base/save.h"
 #include "drivers/common/file.h"
 #include "drivers/common/swap.h"
+#include "drivers/postgresql/auto_conf.h"
 #include "drivers/postgresql/pg.h"
 
 #include <dirent.h>
@@ -10,6 +11,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define LOST "lost+found"
@@ -235,4 +237,38 @@ int pg_layout_transfer(const struct driver_ctx *ctx, const struct pg_layout *l, 
 		at = (size_t)(next_text(next_text(name)) - l->links.data);
 	}
 	return rc;
+}
+
+int pg_take_copy(const struct driver_ctx *ctx, const struct pg_layout *layout, const char *copy, struct err *e)
+{
+	const char *data_dir = ctx->inst->data_dir;
+	mode_t mode = file_is_group_dir(copy) ? 0750 : 0700;
+	int rc;
+
+	if ((rc = pg_layout_transfer(ctx, layout, copy, e)) != ERR_OK || (rc = swap_data_dir(data_dir, e)) != ERR_OK)
+		return rc;
+	return chmod(data_dir, mode) == 0 ? ERR_OK : err_sys(e, errno, "restrict the permissions of \"%s\"", data_dir);
+}
+
+/* The marker makes a half-done exchange known; rebuilding again is the way out of it. */
+int pg_exchange(struct driver_ctx *ctx, const char *clone, struct err *e)
+{
+	char marker[DRIVER_PATH_SIZE], inner[DRIVER_PATH_SIZE], other[DRIVER_PATH_SIZE];
+	struct pg_layout layout;
+	int rc;
+
+	driver_path(ctx, PG_REBUILDING, marker);
+	pg_data_path(ctx, SWAP_INCOMPLETE, inner);
+	if ((rc = file_write(marker, "", 0, e)) != ERR_OK || (rc = file_write(inner, "", 0, e)) != ERR_OK ||
+	    (rc = pg_spaces_exchange(clone, e)) != ERR_OK || (rc = pg_spaces_release(ctx, clone, e)) != ERR_OK)
+		return rc;
+	pg_layout_read(ctx, &layout);
+	rc = pg_take_copy(ctx, &layout, clone, e);
+	pg_layout_done(&layout);
+	if (rc != ERR_OK || (rc = pg_auto_conf_restore(ctx, e)) != ERR_OK || (rc = file_remove(inner, e)) != ERR_OK ||
+	    (rc = file_remove(driver_path(ctx, PG_REWINDING, other), e)) != ERR_OK ||
+	    (rc = file_remove(driver_path(ctx, PG_CREATING, other), e)) != ERR_OK || (rc = file_remove(marker, e)) != ERR_OK ||
+	    (rc = pg_auto_conf_forget(ctx, e)) != ERR_OK)
+		return rc;
+	return swap_remove_old(ctx->inst->data_dir, e);
 }

@@ -28,28 +28,6 @@ struct keeping {
 	uint64_t epoch; /* of a primary */
 };
 
-const struct pg_slot *pg_slots_find(const struct pg_slots *s, const char *name)
-{
-	unsigned i;
-
-	for (i = 0; i < s->count; i++)
-		if (strcmp(s->slot[i].name, name) == 0)
-			return &s->slot[i];
-	return NULL;
-}
-
-void pg_logical_want(const char *text, struct pg_slots *ret)
-{
-	struct pg_slots all;
-	unsigned i;
-
-	all.count = pg_slots_parse(text, all.slot);
-	ret->count = 0;
-	for (i = 0; i < all.count; i++)
-		if (all.slot[i].is_logical)
-			ret->slot[ret->count++] = all.slot[i];
-}
-
 int pg_logical_read_made(const struct driver_ctx *ctx, struct pg_slots *ret, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];

@@ -5,34 +5,12 @@
 #include "drivers/common/file.h"
 #include "drivers/postgresql/pg.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #define MADE_FILE      "slots.physical" /* names, one a line */
 #define MADE_FILE_MAX  4096
 #define QUERY_LIMIT_MS 2000
-
-unsigned pg_slots_parse(const char *text, struct pg_slot *ret)
-{
-	struct buf lines = {0};
-	unsigned count = 0;
-	const char *at;
-
-	document_pick(text, "all", "slot", &lines);
-	for (at = lines.data != NULL ? lines.data : ""; *at != '\0' && count < PG_SLOTS_MAX; at += strcspn(at, "\n") + 1) {
-		struct pg_slot *s = &ret[count];
-		char type[16];
-		int n;
-
-		memset(s, 0, sizeof *s);
-		n = sscanf(at, "%63s %15s %63s %" SCNu64 " %63[^\n]", s->name, type, s->plugin, &s->epoch, s->database);
-		s->is_logical = n == 5;
-		count += s->is_logical || (n >= 2 && strcmp(type, "physical") == 0);
-	}
-	buf_done(&lines);
-	return count;
-}
 
 static bool has(const struct pg_permanent *p, const char *name)
 {

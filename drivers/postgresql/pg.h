@@ -406,4 +406,14 @@ int pg_checkpoint(struct driver_ctx *ctx, const struct dbd_msg *order, struct er
 int pg_rewind(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e);
 int pg_rebuild(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e);
 
+/* Report process and fault, and what the control file says. Returns whether that is usable; it is then in pg_of(ctx)->control. */
+bool pg_probe_control(struct driver_ctx *ctx, struct dbd_report *ret);
+
+/* The driver's repair, for PostgreSQL. */
+int pg_repair(struct driver_ctx *ctx, struct err *e);
+
+int pg_configure(struct driver_ctx *ctx, struct dbd_report *ret, struct err *e);
+
+int pg_config_try(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e);
+
 #endif

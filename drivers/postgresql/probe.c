@@ -75,23 +75,6 @@ enum column {
 	C_REPLAY_WAIT
 };
 
-int pg_read_lsn(const char *text, uint64_t *ret, struct err *e)
-{
-	unsigned high, low;
-
-	if (sscanf(text, "%X/%X", &high, &low) != 2)
-		return err_set(e, ERR_PROTOCOL, "invalid WAL position \"%s\"", text);
-	*ret = (uint64_t)high << 32 | low;
-	return ERR_OK;
-}
-
-uint64_t pg_parse_lsn(const char *text)
-{
-	uint64_t lsn = 0;
-
-	return pg_read_lsn(text, &lsn, NULL) == ERR_OK ? lsn : 0;
-}
-
 static void parse_standbys(const char *text, struct dbd_report *ret)
 {
 	ret->standby_count = 0;
@@ -106,23 +89,6 @@ static void parse_standbys(const char *text, struct dbd_report *ret)
 		}
 		text += strcspn(text, ",");
 		text += *text == ',';
-	}
-}
-
-/* The names between double quotes, with commas between them. */
-void pg_parse_sync_names(const char *text, struct dbd_report *ret)
-{
-	size_t len = 0, cap = sizeof ret->sync_members;
-
-	ret->sync_members[0] = '\0';
-	if (sscanf(text, "ANY %hu (", &ret->sync_count) != 1)
-		ret->sync_count = 0;
-	while ((text = strchr(text, '"')) != NULL && len + DBD_NAME_SIZE < cap) {
-		int n = (int)strcspn(++text, "\"");
-
-		len += (size_t)snprintf(ret->sync_members + len, cap - len, "%s%.*s", len > 0 ? "," : "",
-		                        n < DBD_NAME_SIZE ? n : 0, text);
-		text += n + (text[n] == '"');
 	}
 }
 

@@ -78,40 +78,6 @@ int pg_check_clone(struct driver_ctx *ctx, const struct dbd_msg *order, const ch
 	return pg_mark_standby(dir, e);
 }
 
-int pg_take_copy(const struct driver_ctx *ctx, const struct pg_layout *layout, const char *copy, struct err *e)
-{
-	const char *data_dir = ctx->inst->data_dir;
-	mode_t mode = file_is_group_dir(copy) ? 0750 : 0700;
-	int rc;
-
-	if ((rc = pg_layout_transfer(ctx, layout, copy, e)) != ERR_OK || (rc = swap_data_dir(data_dir, e)) != ERR_OK)
-		return rc;
-	return chmod(data_dir, mode) == 0 ? ERR_OK : err_sys(e, errno, "restrict the permissions of \"%s\"", data_dir);
-}
-
-/* The marker makes a half-done exchange known; rebuilding again is the way out of it. */
-int pg_exchange(struct driver_ctx *ctx, const char *clone, struct err *e)
-{
-	char marker[DRIVER_PATH_SIZE], inner[DRIVER_PATH_SIZE], other[DRIVER_PATH_SIZE];
-	struct pg_layout layout;
-	int rc;
-
-	driver_path(ctx, PG_REBUILDING, marker);
-	pg_data_path(ctx, SWAP_INCOMPLETE, inner);
-	if ((rc = file_write(marker, "", 0, e)) != ERR_OK || (rc = file_write(inner, "", 0, e)) != ERR_OK ||
-	    (rc = pg_spaces_exchange(clone, e)) != ERR_OK || (rc = pg_spaces_release(ctx, clone, e)) != ERR_OK)
-		return rc;
-	pg_layout_read(ctx, &layout);
-	rc = pg_take_copy(ctx, &layout, clone, e);
-	pg_layout_done(&layout);
-	if (rc != ERR_OK || (rc = pg_auto_conf_restore(ctx, e)) != ERR_OK || (rc = file_remove(inner, e)) != ERR_OK ||
-	    (rc = file_remove(driver_path(ctx, PG_REWINDING, other), e)) != ERR_OK ||
-	    (rc = file_remove(driver_path(ctx, PG_CREATING, other), e)) != ERR_OK || (rc = file_remove(marker, e)) != ERR_OK ||
-	    (rc = pg_auto_conf_forget(ctx, e)) != ERR_OK)
-		return rc;
-	return swap_remove_old(ctx->inst->data_dir, e);
-}
-
 static int prepare_dir(struct driver_ctx *ctx, const char *clone, struct err *e)
 {
 	bool is_known = pg_interrupted(ctx) != NULL || pg_data_has(ctx, "PG_VERSION") || pg_has_cluster(ctx);

@@ -10,26 +10,10 @@
 
 #include <ctype.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #define RELOAD_LIMIT_POLLS 1000
-#define ROLE_FILE_MAX      8192
-
-void pg_add_setting(struct buf *b, const char *text)
-{
-	buf_puts(b, "'");
-	for (; *text != '\0'; text++) {
-		if (*text == '\'' || *text == '\\')
-			buf_add(b, text, 1);
-		if (*text == '\n')
-			buf_puts(b, "\\n");
-		else
-			buf_add(b, text, 1);
-	}
-	buf_puts(b, "'");
-}
 
 void pg_role_conninfo(const struct driver_ctx *ctx, const struct pg_role *role, struct buf *out)
 {
@@ -45,62 +29,6 @@ void pg_role_conninfo(const struct driver_ctx *ctx, const struct pg_role *role, 
 	/* The database is for the slot synchronization of PostgreSQL 17. */
 	buf_printf(out, " dbname=%s options='-c wal_sender_timeout=5s -c tcp_user_timeout=5s'",
 	           pg_database_of_peers(ctx, false));
-}
-
-void pg_role_sync_names(const struct pg_role *role, struct buf *out)
-{
-	const char *at = role->sync_members;
-	size_t len;
-
-	if (*at == '\0')
-		return;
-	buf_printf(out, "ANY %u (", role->sync_count > 0 ? role->sync_count : 1U);
-	for (; *at != '\0'; at += len + (at[len] == ',')) {
-		len = strcspn(at, ",");
-		buf_printf(out, "%s\"%.*s\"", at == role->sync_members ? "" : ",", (int)len, at);
-	}
-	buf_puts(out, ")");
-}
-
-static void take_value(const char *text, const char *key, char *ret, size_t cap)
-{
-	const char *at = strstr(text, key);
-	size_t len;
-
-	if (at == NULL || (at = strchr(at, '\'')) == NULL)
-		return;
-	len = strcspn(++at, "'\n");
-	if (len < cap) {
-		memcpy(ret, at, len);
-		ret[len] = '\0';
-	}
-}
-
-int pg_role_read(const struct driver_ctx *ctx, struct pg_role *ret, struct err *e)
-{
-	char path[DRIVER_PATH_SIZE], number[16] = "";
-	struct pg_role role = {0};
-	struct buf text = {0};
-	int rc;
-
-	rc = file_read_tail(driver_path(ctx, PG_ROLE_CONF, path), ROLE_FILE_MAX, &text, e);
-	if (rc == ERR_OK && text.data != NULL) {
-		take_value(text.data, "mha.upstream ", role.upstream, sizeof role.upstream);
-		take_value(text.data, "mha.host ", role.host, sizeof role.host);
-		take_value(text.data, "primary_slot_name ", role.slot, sizeof role.slot);
-		take_value(text.data, "mha.port ", number, sizeof number);
-		role.port = (uint16_t)strtoul(number, NULL, 10);
-		take_value(text.data, "mha.sync_members ", role.sync_members, sizeof role.sync_members);
-		take_value(text.data, "mha.sync_count ", number, sizeof number);
-		role.sync_count = (uint16_t)strtoul(number, NULL, 10);
-		number[0] = '\0';
-		take_value(text.data, "mha.timeline ", number, sizeof number);
-		role.timeline = (uint32_t)strtoul(number, NULL, 10);
-	}
-	buf_done(&text);
-	if (rc == ERR_OK || rc == ERR_NOTFOUND)
-		*ret = role;
-	return rc == ERR_NOTFOUND ? ERR_OK : rc;
 }
 
 int pg_role_write(struct driver_ctx *ctx, const struct pg_role *role, bool *ret_changed, struct err *e)
@@ -126,46 +54,6 @@ int pg_role_write(struct driver_ctx *ctx, const struct pg_role *role, bool *ret_
 	buf_done(&text);
 	buf_done(&value);
 	return rc;
-}
-
-int pg_role_set_upstream(struct pg_role *role, const struct dbd_msg *order, struct err *e)
-{
-	if (!str_is_name(order->peer_node) || order->peer_port == 0)
-		return err_set(e, ERR_INVAL, "the command does not name an upstream node");
-	if (order->peer_host[0] == '\0' ||
-	    order->peer_host[strspn(order->peer_host, "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ.:-_%")] !=
-	            '\0')
-		return err_set(e, ERR_INVAL, "invalid peer address \"%s\"", order->peer_host);
-	str_copy(role->upstream, sizeof role->upstream, order->peer_node);
-	str_copy(role->host, sizeof role->host, order->peer_host);
-	role->port = order->peer_port;
-	role->timeline = 0;
-	return ERR_OK;
-}
-
-int pg_role_set_sync(struct pg_role *role, const struct dbd_msg *order, struct err *e)
-{
-	const char *at = order->sync_members;
-	unsigned count = 0;
-	size_t len;
-
-	for (; *at != '\0'; at += len + (at[len] == ',')) {
-		char name[DBD_NAME_SIZE];
-
-		len = strcspn(at, ",");
-		snprintf(name, sizeof name, "%.*s", (int)len, at);
-		if (len >= sizeof name || !str_is_name(name))
-			return err_set(e, ERR_INVAL, "synchronous replicas \"%s\" must be a comma-separated list of node names",
-			               order->sync_members);
-		count++;
-	}
-	if (at != order->sync_members && at[-1] == ',')
-		return err_set(e, ERR_INVAL, "the list of synchronous replicas \"%s\" ends with a comma", order->sync_members);
-	if (order->sync_count > count)
-		return err_set(e, ERR_INVAL, "commits cannot wait for %u of %u replicas", order->sync_count, count);
-	str_copy(role->sync_members, sizeof role->sync_members, order->sync_members);
-	role->sync_count = count > 0 && order->sync_count == 0 ? 1 : order->sync_count;
-	return ERR_OK;
 }
 
 /* postgresql.auto.conf is read last, so what is ours must not stand there. More than replication needs may. */

@@ -1,8 +1,12 @@
+#include "core/base/clock.h"
 #include "drivers/postgresql/durability.h"
 #include "drivers/postgresql/pg.h"
+#include "drivers/postgresql/server_conf.h"
 
+#include <string.h>
 #include <unistd.h>
 
+#define RELOAD_LIMIT_MS 2000
 #define SETTLE_MS       300
 #define SETTLE_LIMIT_MS 10000
 
@@ -90,4 +94,56 @@ int pg_checkpoint(struct driver_ctx *ctx, const struct dbd_msg *order, struct er
 	if (ctx->server_pid == 0)
 		return err_set(e, ERR_REFUSED, "the server is stopped");
 	return pg_query(ctx, "CHECKPOINT", 10 * 60000, NULL, e);
+}
+
+static int reload(struct driver_ctx *ctx, char *weak, size_t size, struct err *e)
+{
+	int64_t until_ms = clock_now_ms() + RELOAD_LIMIT_MS;
+	int rc = pg_query(ctx, "SELECT pg_reload_conf()", RELOAD_LIMIT_MS, NULL, e);
+
+	while (rc == ERR_OK && (rc = pg_query_text(ctx, "SELECT " PG_WEAK_SQL, weak, size, e)) == ERR_OK && weak[0] != '\0') {
+		if (clock_now_ms() >= until_ms)
+			return err_set(e, ERR_TIMEOUT, "%s is still in effect after a reload; see %s/" PG_LOG, weak,
+			               ctx->state_dir);
+		usleep(PG_POLL_MS * 1000);
+	}
+	return rc;
+}
+
+/* A session reads its configuration again only between statements. */
+static int wait_in_effect(struct driver_ctx *ctx, const struct pg_role *role, struct err *e)
+{
+	static const char sql[] = "SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'client backend' AND "
+	                          "state = 'active' AND query_start < pg_conf_load_time()";
+	uint64_t position;
+	char count[16];
+	int rc;
+
+	if ((rc = pg_sync_settle(ctx, role, SETTLE_MS, &position, e)) != ERR_OK ||
+	    (rc = pg_query_text(ctx, sql, count, sizeof count, e)) != ERR_OK)
+		return rc;
+	return strcmp(count, "0") == 0 ? ERR_OK : err_set(e, ERR_TIMEOUT, "running statements still use the old value");
+}
+
+int pg_repair(struct driver_ctx *ctx, struct err *e)
+{
+	char weak[160], left[160];
+	bool is_standby, is_sync, is_overridden;
+	struct pg_role role;
+	int rc;
+
+	pg_disconnect(pg_of(ctx)); /* a new session has no outdated value of a role or database */
+	if ((rc = pg_role_read(ctx, &role, e)) != ERR_OK || (rc = pg_is_standby(ctx, &is_standby, e)) != ERR_OK ||
+	    (rc = pg_query_text(ctx, "SELECT " PG_WEAK_SQL, weak, sizeof weak, e)) != ERR_OK)
+		return rc;
+	is_sync = !is_standby && role.sync_members[0] != '\0';
+	is_overridden = pg_durability_is_overridden(ctx, is_sync);
+	if (is_overridden || weak[0] != '\0') {
+		if ((rc = pg_durability_reset(ctx, is_sync, e)) != ERR_OK || (rc = pg_server_conf_write(ctx, e)) != ERR_OK ||
+		    (rc = pg_role_write(ctx, &role, NULL, e)) != ERR_OK || (rc = reload(ctx, left, sizeof left, e)) != ERR_OK)
+			return rc;
+		if (!is_overridden)
+			driver_note(ctx, ERR_REFUSED, "reverted %.80s: acknowledged commits could be lost", weak);
+	}
+	return is_sync ? wait_in_effect(ctx, &role, e) : ERR_OK;
 }
