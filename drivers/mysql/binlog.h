@@ -77,5 +77,7 @@ struct binlog_selection {
 
 /* Continue with the next file. ERR_PROTOCOL also if transactions before it are missing. */
 int binlog_select(const char *path, struct binlog_selection *selection, struct err *e) MUST_USE;
+/* The same for the bytes of a file whose header has been checked. */
+int binlog_select_events(const unsigned char *data, size_t size, struct binlog_selection *sel, struct err *e) MUST_USE;
 
 #endif
