@@ -1,4 +1,4 @@
-/* `mhad init` takes over an existing database. What that needs is found by the engine's driver (drivers/common/survey.h). */
+/* `mhad init` takes over an existing database. What that needs is found by the engine's driver (drivers/check/survey.h). */
 #ifndef SETUP_ADOPTION_H
 #define SETUP_ADOPTION_H
 

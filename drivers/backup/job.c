@@ -3,11 +3,11 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
-#include "drivers/common/file.h"
-#include "drivers/common/periodic.h"
-#include "drivers/common/procs.h"
 #include "drivers/common/set_aside.h"
 #include "drivers/common/task.h"
+#include "drivers/host/file.h"
+#include "drivers/host/periodic.h"
+#include "drivers/host/procs.h"
 
 #include <errno.h>
 #include <fcntl.h>

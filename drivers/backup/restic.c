@@ -4,7 +4,7 @@
 #include "core/base/save.h"
 #include "core/base/tool.h"
 #include "drivers/backup/manifest.h"
-#include "drivers/common/file.h"
+#include "drivers/host/file.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -4,11 +4,11 @@
 #include "core/base/save.h"
 #include "core/base/tool.h"
 #include "drivers/backup/tail.h"
-#include "drivers/common/file.h"
-#include "drivers/common/inspect.h"
+#include "drivers/check/inspect.h"
 #include "drivers/common/set_aside.h"
-#include "drivers/common/swap.h"
-#include "drivers/common/tree.h"
+#include "drivers/host/file.h"
+#include "drivers/host/swap.h"
+#include "drivers/host/tree.h"
 
 #include <errno.h>
 #include <fcntl.h>

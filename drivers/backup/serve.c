@@ -5,9 +5,9 @@
 #include "drivers/backup/expire.h"
 #include "drivers/backup/restore.h"
 #include "drivers/backup/ship.h"
-#include "drivers/common/procs.h"
 #include "drivers/common/task.h"
 #include "drivers/common/work_msg.h"
+#include "drivers/host/procs.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -9,7 +9,7 @@
 #include "drivers/backup/base.h"
 #include "drivers/backup/expire.h"
 #include "drivers/backup/tail.h"
-#include "drivers/common/file.h"
+#include "drivers/host/file.h"
 
 #include <inttypes.h>
 #include <stdio.h>

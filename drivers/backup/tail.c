@@ -3,10 +3,10 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
-#include "drivers/common/file.h"
 #include "drivers/common/history_id.h"
 #include "drivers/common/set_aside.h"
-#include "drivers/common/tree.h"
+#include "drivers/host/file.h"
+#include "drivers/host/tree.h"
 
 #include <stdio.h>
 #include <stdlib.h>

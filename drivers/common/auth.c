@@ -2,7 +2,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/str.h"
-#include "drivers/common/file.h"
+#include "drivers/host/file.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 #include "drivers/common/document.h"
 
-#include "drivers/common/file.h"
+#include "drivers/host/file.h"
 
 #include <stdio.h>
 #include <stdlib.h>

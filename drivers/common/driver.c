@@ -2,11 +2,11 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
-#include "core/ipc/seqsock.h"
 #include "core/base/str.h"
-#include "drivers/common/file.h"
-#include "drivers/common/procs.h"
+#include "core/ipc/seqsock.h"
 #include "drivers/common/work_msg.h"
+#include "drivers/host/file.h"
+#include "drivers/host/procs.h"
 
 #include <limits.h>
 #include <signal.h>

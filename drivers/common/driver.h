@@ -5,9 +5,9 @@
 #ifndef DRIVERS_DRIVER_H
 #define DRIVERS_DRIVER_H
 
+#include "core/base/err.h"
 #include "core/config/config.h"
 #include "core/ipc/dbd_msg.h"
-#include "core/base/err.h"
 #include "drivers/common/observed.h"
 #include "drivers/common/peer_list.h"
 

@@ -1,7 +1,7 @@
 #include "drivers/common/failed_start.h"
 
 #include "drivers/common/error_text.h"
-#include "drivers/common/file.h"
+#include "drivers/host/file.h"
 
 #include <errno.h>
 #include <netinet/in.h>

@@ -1,7 +1,7 @@
 #include "drivers/common/history_id.h"
 
 #include "drivers/common/auth.h"
-#include "drivers/common/file.h"
+#include "drivers/host/file.h"
 
 #include <inttypes.h>
 #include <limits.h>

@@ -1,7 +1,7 @@
 #include "drivers/common/peer_list.h"
 
 #include "core/base/str.h"
-#include "drivers/common/file.h"
+#include "drivers/host/file.h"
 
 #include <arpa/inet.h>
 #include <string.h>

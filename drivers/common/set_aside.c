@@ -2,8 +2,8 @@
 
 #include "core/base/save.h"
 #include "core/base/str.h"
-#include "drivers/common/file.h"
-#include "drivers/common/tree.h"
+#include "drivers/host/file.h"
+#include "drivers/host/tree.h"
 
 #include <dirent.h>
 #include <errno.h>

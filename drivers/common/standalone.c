@@ -1,7 +1,7 @@
 #include "drivers/common/standalone.h"
 
 #include "core/base/save.h"
-#include "drivers/common/file.h"
+#include "drivers/host/file.h"
 
 #include <errno.h>
 #include <stdio.h>

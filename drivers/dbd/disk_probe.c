@@ -2,9 +2,9 @@
 
 #include "core/base/log.h"
 #include "core/ipc/seqsock.h"
-#include "drivers/common/file.h"
-#include "drivers/common/periodic.h"
 #include "drivers/common/work_msg.h"
+#include "drivers/host/file.h"
+#include "drivers/host/periodic.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -2,10 +2,10 @@
 
 #include "core/base/clock.h"
 #include "core/base/str.h"
-#include "drivers/common/doctor_note.h"
-#include "drivers/common/procs.h"
+#include "drivers/check/doctor_note.h"
 #include "drivers/dbd/registry.h"
 #include "drivers/dbd/setup.h"
+#include "drivers/host/procs.h"
 
 #include <limits.h>
 #include <string.h>

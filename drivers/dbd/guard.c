@@ -4,13 +4,13 @@
 #include "core/base/log.h"
 #include "core/base/log_writer.h"
 #include "core/base/priority.h"
-#include "core/ipc/seqsock.h"
 #include "core/base/str.h"
+#include "core/ipc/seqsock.h"
 #include "core/ipc/task_msg.h"
-#include "drivers/common/file.h"
-#include "drivers/common/procs.h"
 #include "drivers/dbd/registry.h"
 #include "drivers/dbd/setup.h"
+#include "drivers/host/file.h"
+#include "drivers/host/procs.h"
 
 #include <errno.h>
 #include <fcntl.h>

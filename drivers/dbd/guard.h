@@ -7,10 +7,10 @@
 #include "core/base/spawn.h"
 #include "drivers/common/driver.h"
 #include "drivers/common/epoch.h"
+#include "drivers/common/work_msg.h"
 #include "drivers/dbd/applier.h"
 #include "drivers/dbd/failures.h"
 #include "drivers/dbd/lease.h"
-#include "drivers/common/work_msg.h"
 
 #include <limits.h>
 #include <stdbool.h>

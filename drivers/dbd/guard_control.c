@@ -4,8 +4,8 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/open_files.h"
-#include "core/ipc/seqsock.h"
 #include "core/base/str.h"
+#include "core/ipc/seqsock.h"
 #include "drivers/dbd/hook.h"
 
 #include <poll.h>

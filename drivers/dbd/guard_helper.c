@@ -2,9 +2,9 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/base/str.h"
 #include "core/config/replication_auth.h"
 #include "core/ipc/seqsock.h"
-#include "core/base/str.h"
 
 #include <errno.h>
 #include <signal.h>

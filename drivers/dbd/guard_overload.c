@@ -1,7 +1,7 @@
 /* Tells a server that is waiting for CPU time from one that hangs. A failover would only move the load to another host. */
 #include "core/base/clock.h"
-#include "drivers/common/procs.h"
 #include "drivers/dbd/guard.h"
+#include "drivers/host/procs.h"
 
 #include <glob.h>
 #include <sched.h>

@@ -3,8 +3,8 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/str.h"
-#include "drivers/common/file.h"
-#include "drivers/common/procs.h"
+#include "drivers/host/file.h"
+#include "drivers/host/procs.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,7 +1,7 @@
 #include "drivers/dbd/hook.h"
 
 #include "core/base/tool.h"
-#include "drivers/common/procs.h"
+#include "drivers/host/procs.h"
 
 #include <errno.h>
 #include <inttypes.h>

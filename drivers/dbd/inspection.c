@@ -1,8 +1,8 @@
 #include "drivers/dbd/inspection.h"
 
 #include "core/base/clock.h"
-#include "drivers/common/inspect.h"
-#include "drivers/common/sockets.h"
+#include "drivers/check/inspect.h"
+#include "drivers/host/sockets.h"
 
 #include <stdlib.h>
 #include <string.h>

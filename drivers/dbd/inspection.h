@@ -1,4 +1,4 @@
-/* Runs the driver's background checks (drivers/common/inspect.h), a few in each round of the maintenance worker. */
+/* Runs the driver's background checks (drivers/check/inspect.h), a few in each round of the maintenance worker. */
 #ifndef DRIVERS_INSPECTION_H
 #define DRIVERS_INSPECTION_H
 

@@ -1,15 +1,15 @@
-#include "core/config/bin_dir.h"
-#include "core/config/catalog.h"
 #include "core/base/kernel.h"
 #include "core/base/log.h"
+#include "core/config/bin_dir.h"
+#include "core/config/catalog.h"
 #include "core/config/roster.h"
 #include "core/ipc/restart_msg.h"
 #include "drivers/backup/serve.h"
 #include "drivers/dbd/doctor.h"
 #include "drivers/dbd/guard.h"
 #include "drivers/dbd/registry.h"
-#include "drivers/dbd/unmanage.h"
 #include "drivers/dbd/survey_run.h"
+#include "drivers/dbd/unmanage.h"
 #include "drivers/dbd/worker.h"
 
 #include <getopt.h>

@@ -2,8 +2,8 @@
 
 #include "core/ipc/seqsock.h"
 #include "drivers/common/driver.h"
-#include "drivers/common/file.h"
 #include "drivers/common/set_aside.h"
+#include "drivers/host/file.h"
 
 #include <errno.h>
 #include <grp.h>

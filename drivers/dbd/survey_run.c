@@ -1,10 +1,10 @@
 #include "drivers/dbd/survey_run.h"
 
 #include "core/base/object.h"
-#include "drivers/common/file.h"
-#include "drivers/common/procs.h"
-#include "drivers/common/survey.h"
+#include "drivers/check/survey.h"
 #include "drivers/dbd/registry.h"
+#include "drivers/host/file.h"
+#include "drivers/host/procs.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,4 +1,4 @@
-/* `mha-dbd --survey FILE`, which `mhad init` runs as root before it adopts a database (drivers/common/survey.h). */
+/* `mha-dbd --survey FILE`, which `mhad init` runs as root before it adopts a database (drivers/check/survey.h). */
 #ifndef DRIVERS_DBD_SURVEY_RUN_H
 #define DRIVERS_DBD_SURVEY_RUN_H
 

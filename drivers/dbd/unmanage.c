@@ -2,10 +2,10 @@
 
 #include "core/config/bin_dir.h"
 #include "core/config/catalog_removed.h"
-#include "drivers/common/file.h"
 #include "drivers/common/history_id.h"
 #include "drivers/dbd/registry.h"
 #include "drivers/dbd/setup.h"
+#include "drivers/host/file.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -7,7 +7,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
-#include "drivers/common/scan.h"
+#include "drivers/check/scan.h"
 #include "drivers/common/task.h"
 #include "drivers/common/work_msg.h"
 

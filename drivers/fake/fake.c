@@ -2,10 +2,10 @@
 
 #include "core/base/clock.h"
 #include "core/base/random.h"
-#include "drivers/common/file.h"
 #include "drivers/common/history_id.h"
-#include "drivers/common/procs.h"
 #include "drivers/common/set_aside.h"
+#include "drivers/host/file.h"
+#include "drivers/host/procs.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

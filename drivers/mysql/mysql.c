@@ -1,14 +1,13 @@
 #include "drivers/mysql/mysql.h"
 
-#include "drivers/mysql/backup.h"
-#include "drivers/mysql/clients.h"
-#include "drivers/mysql/configure.h"
-#include "drivers/mysql/hazards.h"
-#include "drivers/mysql/inspect.h"
-#include "drivers/mysql/my.h"
-#include "drivers/mysql/scan.h"
-#include "drivers/mysql/survey.h"
-#include "drivers/mysql/unmanage.h"
+#include "drivers/mysql/backup/backup.h"
+#include "drivers/mysql/check/check.h"
+#include "drivers/mysql/check/hazards.h"
+#include "drivers/mysql/replication/clients.h"
+#include "drivers/mysql/replication/replication.h"
+#include "drivers/mysql/server/connect.h"
+#include "drivers/mysql/server/server.h"
+#include "drivers/mysql/verbs/verbs.h"
 
 #include <errno.h>
 #include <pwd.h>

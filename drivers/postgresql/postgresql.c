@@ -1,17 +1,16 @@
 #include "drivers/postgresql/postgresql.h"
 
-#include "drivers/postgresql/activity.h"
-#include "drivers/postgresql/adopt.h"
-#include "drivers/postgresql/backup.h"
-#include "drivers/postgresql/durability.h"
-#include "drivers/postgresql/group_conf.h"
-#include "drivers/postgresql/hba.h"
-#include "drivers/postgresql/inspect.h"
-#include "drivers/postgresql/log_end.h"
-#include "drivers/postgresql/pg.h"
-#include "drivers/postgresql/scan.h"
-#include "drivers/postgresql/survey.h"
-#include "drivers/postgresql/unmanage.h"
+#include "drivers/pgbase/check/inspect.h"
+#include "drivers/pgbase/check/scan.h"
+#include "drivers/pgbase/server/activity.h"
+#include "drivers/pgbase/server/connect.h"
+#include "drivers/pgbase/server/server.h"
+#include "drivers/postgresql/backup/backup.h"
+#include "drivers/postgresql/check/check.h"
+#include "drivers/postgresql/log/log_end.h"
+#include "drivers/postgresql/replication/replication.h"
+#include "drivers/postgresql/server/hba.h"
+#include "drivers/postgresql/verbs/verbs.h"
 
 #include <errno.h>
 #include <signal.h>

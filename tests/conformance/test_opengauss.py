@@ -1,5 +1,6 @@
 """What is special to openGauss and Vastbase, against their double (tests/doubles/opengauss). conftest.SHORT says what runs every time."""
 
+import glob
 import os
 import re
 import shutil
@@ -30,7 +31,7 @@ def fault(n, *names):
 
 
 def test_nothing_is_called_that_the_product_does_not_have():
-    for name in os.listdir(DRIVER):
+    for name in glob.glob("**/*.[ch]", root_dir=DRIVER, recursive=True):
         with open(DRIVER + name) as f:
             found = re.findall(r"pg_promote|pg_current_wal_\w+|pg_last_wal_\w+|pg_wal_(?:lsn|replay)\w+|pg_switch_wal|pg_control_\w+\(\)|backend_type|\bFILTER\b", f.read())
         assert not found, "%s: %s" % (name, found)

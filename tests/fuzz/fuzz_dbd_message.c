@@ -6,7 +6,7 @@
 #include "core/base/str.h"
 #include "drivers/dbd/guard.h"
 #include "drivers/dbd/registry.h"
-#include "drivers/common/procs.h"
+#include "drivers/host/procs.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 /* Sets of transactions as servers of other nodes name them, and the log files of a server that has died. */
-#include "drivers/mysql/binlog.h"
-#include "drivers/mysql/gtid.h"
+#include "drivers/mysql/log/binlog.h"
+#include "drivers/mysql/log/gtid.h"
 #include "tests/fuzz/fuzz.h"
 
 static void check_set(const struct gtid_set *s)

@@ -1,6 +1,6 @@
 /* What mha-dbd reads back: the output of pg_controldata, and the file with the epochs. */
 #include "drivers/common/epoch.h"
-#include "drivers/postgresql/pg.h"
+#include "drivers/pgbase/server/server.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <string.h>

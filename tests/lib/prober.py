@@ -112,7 +112,7 @@ class MysqlError(psycopg2.Error):
 class MysqlLink:
     """The same for MySQL and MariaDB, whose client library blocks: a thread of its own does one thing at a time and says so through a socket."""
 
-    MARK = re.compile(r"(?:\b4\d{9}-\d+-|6d686134[-0-9a-f]+:(?:[-\d:]*[-:])?)(\d+)")  # the epoch of the last promotion: drivers/mysql/gtid.h
+    MARK = re.compile(r"(?:\b4\d{9}-\d+-|6d686134[-0-9a-f]+:(?:[-\d:]*[-:])?)(\d+)")  # the epoch of the last promotion: drivers/mysql/log/gtid.h
 
     def __init__(self, dsn, now):
         self.row = self.sent = self.error = self.conn = None

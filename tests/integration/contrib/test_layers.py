@@ -51,7 +51,7 @@ def function(name, calls=None):
     ("store/frontend/work/a.c", "store/frontend/frontend.h", False),  # the parent folder is a higher layer
     ("shell/term/a.h", "shell/command.h", False),
     ("vipd/a.c", "core/control/view.h", False),
-    ("drivers/mysql/a.c", "drivers/postgresql/pg.h", False),
+    ("drivers/mysql/a.c", "drivers/pgbase/server/state.h", False),
     ("drivers/dbd/registry.c", "drivers/mysql/mysql.h", True),
     ("drivers/dbd/guard.c", "drivers/mysql/mysql.h", False),
 ])

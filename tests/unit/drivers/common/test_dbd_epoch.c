@@ -1,6 +1,6 @@
 #include "drivers/common/epoch.h"
 
-#include "drivers/common/file.h"
+#include "drivers/host/file.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

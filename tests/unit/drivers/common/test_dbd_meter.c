@@ -1,8 +1,8 @@
 #include "drivers/common/meter.h"
 
 #include "core/ipc/seqsock.h"
-#include "drivers/common/file.h"
 #include "drivers/common/work_msg.h"
+#include "drivers/host/file.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

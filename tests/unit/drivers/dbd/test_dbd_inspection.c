@@ -1,4 +1,4 @@
-#include "drivers/common/inspect.h"
+#include "drivers/check/inspect.h"
 #include "drivers/dbd/inspection.h"
 
 #include <setjmp.h>

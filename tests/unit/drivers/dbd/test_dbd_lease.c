@@ -1,7 +1,7 @@
 #include "drivers/dbd/lease.h"
 
 #include "core/base/clock.h"
-#include "drivers/common/file.h"
+#include "drivers/host/file.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

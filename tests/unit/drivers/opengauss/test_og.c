@@ -1,8 +1,11 @@
 /* What openGauss' programs and views say, and how it is understood. The live answer of `gs_ctl query` is a real server's. */
-#include "drivers/opengauss/conf_file.h"
-#include "drivers/opengauss/hba.h"
-#include "drivers/opengauss/og.h"
-#include "drivers/opengauss/replconninfo.h"
+#include "drivers/opengauss/check/check.h"
+#include "drivers/opengauss/replication/replication.h"
+#include "drivers/opengauss/server/conf_file.h"
+#include "drivers/opengauss/server/hba.h"
+#include "drivers/opengauss/server/replconninfo.h"
+#include "drivers/opengauss/server/server.h"
+#include "drivers/opengauss/server/session.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

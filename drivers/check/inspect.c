@@ -1,0 +1,35 @@
+#include "drivers/check/inspect.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+void inspect_report(struct defects *found, enum defect_kind kind, const char *object, const char *format, ...)
+{
+	struct defect d = {.kind = kind, .key = str_hash(object, strlen(object))};
+	va_list args;
+	char *valid;
+
+	va_start(args, format);
+	vsnprintf(d.text, sizeof d.text, format, args);
+	va_end(args);
+	valid = str_utf8(d.text);
+	str_copy(d.text, sizeof d.text, valid);
+	free(valid);
+	defects_add(found, &d);
+}
+
+bool inspect_is_missing(const struct driver_ctx *ctx, const char *path)
+{
+	char full[PATH_MAX];
+
+	if (path[0] != '/') {
+		snprintf(full, sizeof full, "%s/%s", ctx->inst->data_dir, path);
+		path = full;
+	}
+	return access(path, R_OK) != 0 && errno != ENOMEM;
+}

@@ -1,0 +1,342 @@
+#include "drivers/host/procs.h"
+
+#include "core/base/str.h"
+
+#include <ctype.h>
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#define DELETED                                                                                                                \
+	" (deleted)" /* what the kernel appends after an upgrade replaced the program, or the directory was renamed away */
+
+static bool read_link(pid_t pid, const char *name, char *buf, size_t cap)
+{
+	char path[64];
+	size_t tail = strlen(DELETED);
+	ssize_t n;
+
+	snprintf(path, sizeof path, "/proc/%d/%s", (int)pid, name);
+	n = readlink(path, buf, cap - 1);
+	if (n <= 0)
+		return false;
+	buf[n] = '\0';
+	if ((size_t)n > tail && strcmp(buf + (size_t)n - tail, DELETED) == 0)
+		buf[(size_t)n - tail] = '\0';
+	return true;
+}
+
+/* program may hold several names, with a slash between them. */
+static bool is_named(const char *name, const char *program)
+{
+	size_t len;
+
+	for (; *program != '\0'; program += len + (program[len] == '/')) {
+		len = strcspn(program, "/");
+		if (strncmp(name, program, len) == 0 && name[len] == '\0')
+			return true;
+	}
+	return false;
+}
+
+/* In another mount namespace the same path may be another directory: a container's. Not always: each start of a service may
+ * make one. Only there the directories themselves are compared, which may have to wait for a file server. */
+static bool is_same_dir(pid_t pid, const char *real_dir)
+{
+	char own[64], other[64], path[64];
+	struct stat here, there;
+
+	if (read_link(getpid(), "ns/mnt", own, sizeof own) && read_link(pid, "ns/mnt", other, sizeof other) &&
+	    strcmp(own, other) == 0)
+		return true;
+	snprintf(path, sizeof path, "/proc/%d/cwd", (int)pid);
+	return stat(real_dir, &here) == 0 && stat(path, &there) == 0 && here.st_dev == there.st_dev &&
+	       here.st_ino == there.st_ino;
+}
+
+static bool matches(pid_t pid, const char *real_dir, const char *program)
+{
+	char cwd[PATH_MAX], exe[PATH_MAX];
+	const char *base;
+
+	if (!read_link(pid, "cwd", cwd, sizeof cwd) || strcmp(cwd, real_dir) != 0 || !read_link(pid, "exe", exe, sizeof exe))
+		return false;
+	base = strrchr(exe, '/');
+	return base != NULL && is_named(base + 1, program) && is_same_dir(pid, real_dir);
+}
+
+char *procs_real_dir(const char *data_dir, char *buf)
+{
+	if (realpath(data_dir, buf) == NULL)
+		str_copy(buf, PATH_MAX, data_dir);
+	return buf;
+}
+
+bool procs_is_server(pid_t pid, const char *real_dir, const char *program)
+{
+	return pid > 0 && matches(pid, real_dir, program);
+}
+
+struct proc_stat {
+	char state;
+	int parent, group;
+};
+
+static struct proc_stat read_stat(const char *path)
+{
+	FILE *f = fopen(path, "re");
+	struct proc_stat s = {0};
+	char text[512];
+	const char *p;
+
+	if (f == NULL)
+		return s;
+	/* The program's name in parentheses may hold anything, a parenthesis too: the state follows the last one. */
+	if (fgets(text, sizeof text, f) != NULL && (p = strrchr(text, ')')) != NULL &&
+	    sscanf(p + 1, " %c %d %d", &s.state, &s.parent, &s.group) != 3)
+		s = (struct proc_stat){0};
+	fclose(f);
+	return s;
+}
+
+char procs_state(const char *stat_path)
+{
+	return read_stat(stat_path).state;
+}
+
+static pid_t parent_of(pid_t pid, pid_t *ret_group)
+{
+	struct proc_stat s;
+	char path[64];
+
+	snprintf(path, sizeof path, "/proc/%d/stat", (int)pid);
+	s = read_stat(path);
+	if (ret_group != NULL)
+		*ret_group = s.group;
+	return s.parent;
+}
+
+bool procs_is_below(pid_t pid, pid_t ancestor)
+{
+	while (pid > 0 && pid != ancestor)
+		pid = parent_of(pid, NULL);
+	return pid == ancestor;
+}
+
+static pid_t next_pid(DIR *proc)
+{
+	struct dirent *d;
+
+	while ((d = readdir(proc)) != NULL)
+		if (isdigit((unsigned char)d->d_name[0]))
+			return (pid_t)atoi(d->d_name);
+	return 0;
+}
+
+pid_t procs_find_main(const char *real_dir, const char *program)
+{
+	pid_t pid, found = 0;
+	DIR *proc = opendir("/proc");
+
+	if (proc == NULL)
+		return 0;
+	while (found == 0 && (pid = next_pid(proc)) > 0)
+		if (matches(pid, real_dir, program) && !matches(parent_of(pid, NULL), real_dir, program))
+			found = pid;
+	closedir(proc);
+	return found;
+}
+
+/* Through a pidfd that is checked after it was opened: the number may have passed to a stranger meanwhile. */
+static bool signal_one(pid_t pid, const char *real_dir, const char *program, int sig)
+{
+	int fd = (int)syscall(SYS_pidfd_open, pid, 0);
+	bool is_ours = fd >= 0 && matches(pid, real_dir, program);
+
+	if (is_ours && sig != 0)
+		syscall(SYS_pidfd_send_signal, fd, sig, NULL, 0);
+	if (fd >= 0)
+		close(fd);
+	return is_ours;
+}
+
+size_t procs_signal(const char *real_dir, const char *program, int sig, pid_t except)
+{
+	size_t count = 0;
+	DIR *proc = opendir("/proc");
+	pid_t pid;
+
+	if (proc == NULL)
+		return 0;
+	while ((pid = next_pid(proc)) > 0)
+		if (pid != except && matches(pid, real_dir, program) && signal_one(pid, real_dir, program, sig))
+			count++;
+	closedir(proc);
+	return count;
+}
+
+/* Who holds the lock of a file, 0: nobody, -1: somebody in another namespace, whose number says nothing here. */
+static pid_t locker_of(const char *path)
+{
+	struct flock l = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
+	int fd = open(path, O_RDONLY | O_CLOEXEC);
+	bool is_locked = fd >= 0 && fcntl(fd, F_GETLK, &l) == 0 && l.l_type != F_UNLCK;
+
+	if (fd >= 0)
+		close(fd);
+	return !is_locked ? 0 : l.l_pid > 0 ? l.l_pid : -1;
+}
+
+/* MariaDB's program may have been started by its old name. */
+static bool is_called(pid_t pid, const char *program)
+{
+	char path[64], name[32] = "";
+	FILE *f;
+
+	snprintf(path, sizeof path, "/proc/%d/comm", (int)pid);
+	f = fopen(path, "re");
+	if (f == NULL)
+		return false;
+	if (fgets(name, sizeof name, f) != NULL)
+		name[strcspn(name, "\n")] = '\0';
+	fclose(f);
+	return is_named(name, program) || is_named(name, "mysqld");
+}
+
+pid_t procs_find_locker(const char *real_dir, const char *program)
+{
+	static const char *const files[] = {"ibdata1", "aria_log_control"};
+	char path[PATH_MAX + 32];
+	pid_t pid = 0;
+	size_t i;
+
+	for (i = 0; pid == 0 && i < sizeof files / sizeof files[0]; i++) {
+		snprintf(path, sizeof path, "%s/%s", real_dir, files[i]);
+		pid = locker_of(path);
+	}
+	return program == NULL || (pid > 0 && is_called(pid, program)) ? pid : 0;
+}
+
+bool procs_kill_locker(const char *real_dir, const char *program)
+{
+	pid_t pid = procs_find_locker(real_dir, program);
+	int fd = pid > 0 ? (int)syscall(SYS_pidfd_open, pid, 0) : -1;
+	bool is_killed = fd >= 0 && procs_find_locker(real_dir, program) == pid &&
+	                 syscall(SYS_pidfd_send_signal, fd, SIGKILL, NULL, 0) == 0;
+
+	if (fd >= 0)
+		close(fd);
+	return is_killed;
+}
+
+static bool says(pid_t pid, const char *text, char *ret, size_t size)
+{
+	char path[64], line[512];
+	const char *at;
+	size_t n;
+	FILE *f;
+
+	snprintf(path, sizeof path, "/proc/%d/cmdline", (int)pid);
+	f = fopen(path, "re");
+	if (f == NULL)
+		return false;
+	n = fread(line, 1, sizeof line - 1, f);
+	line[n] = '\0';
+	fclose(f);
+	at = strstr(line, text);
+	if (at != NULL)
+		str_copy(ret, size, at + strlen(text));
+	return at != NULL;
+}
+
+pid_t procs_find_child(pid_t parent, const char *text, char *ret, size_t size)
+{
+	DIR *proc = opendir("/proc");
+	pid_t pid, found = 0;
+
+	if (proc == NULL)
+		return 0;
+	while (found == 0 && (pid = next_pid(proc)) > 0)
+		if (parent_of(pid, NULL) == parent && says(pid, text, ret, size))
+			found = pid;
+	closedir(proc);
+	return found;
+}
+
+static size_t kill_others(pid_t self)
+{
+	DIR *proc = opendir("/proc");
+	size_t count = 0;
+	pid_t pid, group;
+
+	if (proc == NULL)
+		return 0;
+	while ((pid = next_pid(proc)) > 0) {
+		group = 0;
+		parent_of(pid, &group);
+		if (pid != self && group == self && kill(pid, SIGKILL) == 0)
+			count++;
+	}
+	closedir(proc);
+	return count;
+}
+
+void procs_kill_group(void)
+{
+	pid_t self = getpid();
+	int tries = 200; /* one that hangs in the kernel is not waited for any longer */
+
+	while (getpgrp() == self && kill_others(self) > 0 && --tries > 0)
+		usleep(5000);
+}
+
+void procs_reset_oom_score(pid_t pid)
+{
+	char path[48];
+	int fd;
+
+	snprintf(path, sizeof path, "/proc/%d/oom_score_adj", (int)pid);
+	fd = open(path, O_WRONLY | O_CLOEXEC);
+	if (fd < 0)
+		return;
+	(void)!write(fd, "0", 1);
+	close(fd);
+}
+
+bool procs_is_alive(pid_t pid, int wait_ms)
+{
+	int fd = pid > 0 ? (int)syscall(SYS_pidfd_open, pid, 0) : -1;
+	struct pollfd p = {fd, POLLIN, 0};
+	bool is_running;
+
+	if (fd < 0)
+		return false;
+	is_running = poll(&p, 1, wait_ms) <= 0;
+	close(fd);
+	return is_running;
+}
+
+int procs_start_scratch(const char *const *argv, const char *log_path, struct spawned *ret, struct err *e)
+{
+	struct spawn_opts o = SPAWN_INIT;
+	int rc;
+
+	o.argv = argv;
+	o.cwd = "/";
+	o.parent_death_signal = SIGKILL;
+	o.stdout_fd = o.stderr_fd = open(log_path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+	if (o.stdout_fd < 0)
+		return err_sys(e, errno, "create \"%s\"", log_path);
+	rc = spawn_start(&o, ret, e);
+	close(o.stdout_fd);
+	return rc;
+}

@@ -1,0 +1,158 @@
+#include "drivers/host/swap.h"
+
+#include "core/base/save.h"
+#include "drivers/host/file.h"
+#include "drivers/host/tree.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define PATH_SIZE 1200
+
+static bool stays(const char *name)
+{
+	static const char *const names[] = {SWAP_NEW, SWAP_OLD, SWAP_INCOMPLETE, "lost+found"};
+	size_t i;
+
+	for (i = 0; i < sizeof names / sizeof names[0]; i++)
+		if (strcmp(name, names[i]) == 0)
+			return true;
+	return strncmp(name, SWAP_KEPT, strlen(SWAP_KEPT)) == 0;
+}
+
+static bool is_mount_point(const char *path)
+{
+	struct statx st;
+
+	return statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, 0, &st) == 0 && (st.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
+}
+
+static bool is_dir(const char *path, bool follow)
+{
+	struct stat st;
+
+	return (follow ? stat(path, &st) : lstat(path, &st)) == 0 && S_ISDIR(st.st_mode);
+}
+
+/* A mount point is only emptied. */
+static int remove_entry(const char *path, const char *name, const void *arg, struct err *e)
+{
+	if (strcmp(name, "lost+found") == 0)
+		return ERR_OK;
+	if (is_mount_point(path))
+		return is_dir(path, false) ? file_each_entry(path, remove_entry, arg, e) : ERR_OK;
+	if (is_dir(path, false))
+		return file_remove_tree(path, true, e);
+	return unlink(path) == 0 ? ERR_OK : err_sys(e, errno, "remove \"%s\"", path);
+}
+
+int swap_fill(const char *from, const char *to, struct err *e)
+{
+	const struct tree source = {from, NULL}, target = {to, NULL};
+	int rc;
+
+	if ((rc = file_each_entry(to, remove_entry, NULL, e)) != ERR_OK || (rc = tree_link(&source, to, e)) != ERR_OK ||
+	    (rc = tree_sync(&target, e)) != ERR_OK)
+		return rc;
+	return remove_entry(from, "", NULL, e);
+}
+
+/* A mount point cannot be renamed, so it takes the content of the copy's directory. A link of a clone command may already lead
+ * there. */
+static int fill_mount_point(const char *path, const char *name, const void *copy, struct err *e)
+{
+	char from[PATH_SIZE];
+	struct stat a, b;
+
+	snprintf(from, sizeof from, "%s/%s", (const char *)copy, name);
+	if (!is_mount_point(path) || stat(from, &a) != 0 || stat(path, &b) != 0)
+		return ERR_OK;
+	if (!S_ISDIR(a.st_mode) || !S_ISDIR(b.st_mode) || (a.st_dev == b.st_dev && a.st_ino == b.st_ino))
+		return remove_entry(from, "", NULL, e);
+	return swap_fill(from, path, e);
+}
+
+static int move_entry(const char *path, const char *name, const void *to, struct err *e)
+{
+	if (stays(name) || is_mount_point(path))
+		return ERR_OK;
+	return file_move_into(path, to, name, e);
+}
+
+static int move_entries(const char *from, const char *to, struct err *e)
+{
+	int rc = file_each_entry(from, move_entry, to, e);
+
+	return rc == ERR_OK ? file_sync(to, e) : rc;
+}
+
+/* An empty directory on another disk, by link or mount, was prepared for this database. */
+static int refuse_entry(const char *path, const char *name, const void *data_dir, struct err *e)
+{
+	if (strcmp(name, "lost+found") == 0)
+		return ERR_OK;
+	if (is_dir(path, true) && (is_mount_point(path) || !is_dir(path, false)) && file_is_empty_dir(path))
+		return ERR_OK;
+	return err_set(e, ERR_REFUSED,
+	               "data directory \"%s\" is not empty and contains no database: empty it or choose another directory",
+	               (const char *)data_dir);
+}
+
+static int refuse_stranger(const char *data_dir, struct err *e)
+{
+	if (save_is_absent(data_dir))
+		return ERR_OK;
+	return file_each_entry(data_dir, refuse_entry, data_dir, e);
+}
+
+int swap_claim(const char *data_dir, const char *marker, struct err *e)
+{
+	int rc = file_exists(marker) && file_exists(data_dir) ? file_each_entry(data_dir, remove_entry, NULL, e) : ERR_OK;
+
+	if (rc == ERR_OK)
+		rc = refuse_stranger(data_dir, e);
+	return rc == ERR_OK ? file_write(marker, "", 0, e) : rc;
+}
+
+int swap_prepare(const char *data_dir, const char *copy, bool is_known, struct err *e)
+{
+	int rc = file_make_dirs(data_dir, 0700, e);
+
+	if (rc == ERR_OK && !is_known && !file_exists(copy))
+		rc = refuse_stranger(data_dir, e);
+	return rc == ERR_OK ? file_remove_tree(copy, true, e) : rc;
+}
+
+int swap_data_dir(const char *data_dir, struct err *e)
+{
+	char copy[PATH_SIZE], old[PATH_SIZE];
+	int rc;
+
+	snprintf(copy, sizeof copy, "%s/" SWAP_NEW, data_dir);
+	snprintf(old, sizeof old, "%s/" SWAP_OLD, data_dir);
+	if ((rc = file_remove_tree(old, true, e)) != ERR_OK || (rc = file_make_dirs(old, 0700, e)) != ERR_OK ||
+	    (rc = file_each_entry(data_dir, fill_mount_point, copy, e)) != ERR_OK ||
+	    (rc = move_entries(data_dir, old, e)) != ERR_OK || (rc = move_entries(copy, data_dir, e)) != ERR_OK)
+		return rc;
+	return file_remove_tree(copy, true, e);
+}
+
+int swap_remove_old(const char *data_dir, struct err *e)
+{
+	char old[PATH_SIZE];
+
+	snprintf(old, sizeof old, "%s/" SWAP_OLD, data_dir);
+	return file_remove_tree(old, true, e);
+}
+
+int swap_remove_some(const char *data_dir, struct err *e)
+{
+	char old[PATH_SIZE];
+
+	snprintf(old, sizeof old, "%s/" SWAP_OLD, data_dir);
+	return file_remove_some(old, e);
+}

@@ -1,0 +1,166 @@
+#include "drivers/host/tree.h"
+
+#include "drivers/host/file.h"
+#include "drivers/host/swap.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+struct walk {
+	const struct tree *tree;
+	/* Called for a directory before its content. */
+	int (*visit)(struct walk *w, const struct statx *st, struct err *e);
+	char path[PATH_MAX]; /* of the visited file */
+	const char *target;
+	struct statx target_st;
+	uint64_t bytes;
+	bool may_link;
+};
+
+static const char *relative(const struct walk *w)
+{
+	return w->path + strlen(w->tree->root) + 1;
+}
+
+static bool is_followed(const struct walk *w)
+{
+	for (const char *const *p = w->tree->follow; p != NULL && *p != NULL; p++)
+		if (fnmatch(*p, relative(w), FNM_PATHNAME) == 0)
+			return true;
+	return false;
+}
+
+static bool is_skipped(const char *name)
+{
+	static const char *const names[] = {".", "..", SWAP_NEW, SWAP_OLD, "lost+found"};
+
+	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+		if (strcmp(name, names[i]) == 0)
+			return true;
+	return false;
+}
+
+static int examine(const char *path, int flags, struct statx *ret)
+{
+	return statx(AT_FDCWD, path, flags, STATX_BASIC_STATS | STATX_MNT_ID, ret);
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): PATH_MAX limits the depth */
+static int walk_dir(struct walk *w, struct err *e)
+{
+	size_t len = strlen(w->path);
+	DIR *dir = file_open_dir(w->path);
+	const struct dirent *d;
+	struct statx st;
+	int rc = ERR_OK;
+
+	if (dir == NULL)
+		return err_sys(e, errno, "open \"%s\"", w->path);
+	for (errno = 0; rc == ERR_OK && (d = file_next_entry(dir)) != NULL; errno = 0) {
+		if (is_skipped(d->d_name))
+			continue;
+		if ((size_t)snprintf(w->path + len, sizeof w->path - len, "/%s", d->d_name) >= sizeof w->path - len)
+			rc = err_sys(e, ENAMETOOLONG, "read \"%s\"", w->tree->root);
+		else if ((!is_followed(w) || examine(w->path, 0, &st) != 0) && examine(w->path, AT_SYMLINK_NOFOLLOW, &st) != 0)
+			rc = err_sys(e, errno, "stat \"%s\"", w->path);
+		else if ((rc = w->visit(w, &st, e)) == ERR_OK && S_ISDIR(st.stx_mode))
+			rc = walk_dir(w, e);
+	}
+	w->path[len] = '\0';
+	if (rc == ERR_OK && errno != 0)
+		rc = err_sys(e, errno, "read \"%s\"", w->path);
+	closedir(dir);
+	return rc;
+}
+
+static int walk(struct walk *w, struct err *e)
+{
+	snprintf(w->path, sizeof w->path, "%s", w->tree->root);
+	return walk_dir(w, e);
+}
+
+/* A hard link cannot cross mount points, not even two of one file system. */
+static bool is_same_mount(const struct statx *a, const struct statx *b)
+{
+	return a->stx_dev_major == b->stx_dev_major && a->stx_dev_minor == b->stx_dev_minor &&
+	       ((a->stx_mask & b->stx_mask & STATX_MNT_ID) == 0 || a->stx_mnt_id == b->stx_mnt_id);
+}
+
+static int add_size(struct walk *w, const struct statx *st, struct err *e)
+{
+	(void)e;
+	if (S_ISREG(st->stx_mode) && (w->target == NULL || !is_same_mount(st, &w->target_st)))
+		w->bytes += st->stx_size;
+	return ERR_OK;
+}
+
+int tree_measure(const struct tree *t, const char *target, uint64_t *ret_bytes, struct err *e)
+{
+	struct walk w = {.tree = t, .visit = add_size, .target = target};
+	int rc;
+
+	if (target != NULL && examine(target, 0, &w.target_st) != 0)
+		return err_sys(e, errno, "stat \"%s\"", target);
+	rc = walk(&w, e);
+	if (rc == ERR_OK)
+		*ret_bytes = w.bytes;
+	return rc;
+}
+
+static int copy_symlink(const char *from, const char *to, struct err *e)
+{
+	char text[PATH_MAX] = "";
+
+	if (readlink(from, text, sizeof text - 1) < 0 || symlink(text, to) != 0)
+		return err_sys(e, errno, "copy the symbolic link \"%s\"", from);
+	return ERR_OK;
+}
+
+static int duplicate(struct walk *w, const struct statx *st, struct err *e)
+{
+	char to[PATH_MAX];
+
+	if ((size_t)snprintf(to, sizeof to, "%s/%s", w->target, relative(w)) >= sizeof to)
+		return err_sys(e, ENAMETOOLONG, "copy \"%s\"", w->path);
+	if (S_ISDIR(st->stx_mode))
+		return mkdir(to, 0700) == 0 ? ERR_OK : err_sys(e, errno, "create directory \"%s\"", to);
+	if (S_ISLNK(st->stx_mode))
+		return copy_symlink(w->path, to, e);
+	if (!S_ISREG(st->stx_mode) || (w->may_link && linkat(AT_FDCWD, w->path, AT_FDCWD, to, AT_SYMLINK_FOLLOW) == 0))
+		return ERR_OK;
+	return file_copy(w->path, to, e);
+}
+
+int tree_link(const struct tree *t, const char *target, struct err *e)
+{
+	struct walk w = {.tree = t, .visit = duplicate, .target = target, .may_link = true};
+
+	return walk(&w, e);
+}
+
+int tree_copy(const struct tree *t, const char *target, struct err *e)
+{
+	struct walk w = {.tree = t, .visit = duplicate, .target = target};
+
+	return walk(&w, e);
+}
+
+static int sync_file(struct walk *w, const struct statx *st, struct err *e)
+{
+	return S_ISREG(st->stx_mode) || S_ISDIR(st->stx_mode) ? file_sync(w->path, e) : ERR_OK;
+}
+
+int tree_sync(const struct tree *t, struct err *e)
+{
+	struct walk w = {.tree = t, .visit = sync_file};
+	int rc = walk(&w, e);
+
+	return rc == ERR_OK ? file_sync(t->root, e) : rc;
+}

@@ -1,0 +1,25 @@
+/* An applier disables the scheduled events that it creates or alters (events.h). A recovery has no primary to ask for their
+ * status, so it follows that through the logged statements. */
+#ifndef DRIVERS_MYSQL_BACKUP_EVENT_LOG_H
+#define DRIVERS_MYSQL_BACKUP_EVENT_LOG_H
+
+#include "drivers/mysql/log/binlog.h"
+#include "drivers/mysql/server/state.h"
+
+/* Set the first two members, and statuses to an empty object. */
+struct event_log {
+	MYSQL *conn; /* to the server that recovers */
+	bool is_mariadb;
+	json_t *statuses; /* {DATABASE: {EVENT: STATUS}}, with names that the server has normalized */
+};
+
+/* Before the replay: take the statuses that the server has. */
+int event_log_begin(struct event_log *log, struct err *e) MUST_USE;
+
+/* For binlog_selection.on_statement, with a struct event_log. */
+int event_log_follow(void *log, const struct binlog_statement *statement, struct err *e) MUST_USE;
+
+/* After the replay: record the statuses in the server's data directory, for its promotion. */
+int event_log_save(const struct event_log *log, const char *data_dir, struct err *e) MUST_USE;
+
+#endif

@@ -1,0 +1,231 @@
+#include "drivers/mysql/check/hazards.h"
+
+#include "drivers/check/doctor_note.h"
+#include "drivers/check/survey.h"
+#include "drivers/host/file.h"
+#include "drivers/host/procs.h"
+#include "drivers/mysql/check/check.h"
+#include "drivers/mysql/server/connect.h"
+#include "drivers/mysql/server/options.h"
+#include "drivers/mysql/server/server.h"
+
+#include <glob.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#define CATALOG_LIMIT_MS 60000
+#define ACCOUNTS         "SELECT GROUP_CONCAT(DISTINCT user, '@', host) FROM mysql.user WHERE "
+#define TABLES                                                                                                                 \
+	"SELECT GROUP_CONCAT(table_schema, '.', table_name) FROM information_schema.tables WHERE table_type = 'BASE TABLE' "   \
+	"AND table_schema NOT IN ('mysql', 'sys', 'performance_schema', 'information_schema') AND "
+#define BY_NAME    ACCOUNTS "@@global.skip_name_resolve AND host REGEXP '[A-Za-z]' AND host NOT REGEXP ':|^localhost$'"
+#define NOT_INNODB TABLES "engine NOT IN ('InnoDB', 'BLACKHOLE', 'FEDERATED')"
+#define ON_CONNECT                                                                                                             \
+	"SELECT IF(@@global.init_connect REGEXP 'insert|update|delete|replace|call|INSERT|UPDATE|DELETE|REPLACE|CALL', "       \
+	"'init_connect', '')"
+
+/* Each query lists the objects at fault; NULL: this server does not have the hazard. */
+static const struct {
+	const char *check, *advice, *mariadb, *mysql;
+} hazards[] = {
+        {"no account depends on a host name", "accounts with a host name cannot log in: set skip_name_resolve=OFF", BY_NAME,
+         BY_NAME},
+        {"all tables use InnoDB", "a crash or a copy can lose the rows of tables that do not use InnoDB: convert them",
+         NOT_INNODB, NOT_INNODB},
+        {"no remote account can write on a replica", "accounts can write on replicas: revoke READ_ONLY ADMIN from them",
+         "SELECT GROUP_CONCAT(grantee) FROM information_schema.user_privileges WHERE privilege_type = 'READ_ONLY ADMIN' AND "
+         "grantee NOT LIKE '%@''localhost'''",
+         NULL},
+        {"init_connect does not write", "it also runs for the replication accounts, which cannot log in if it fails",
+         ON_CONNECT, ON_CONNECT},
+};
+
+/* The variables that are not at their defaults, and whether a statement has set them. */
+static const char mariadb_configured[] = "SELECT LOWER(variable_name), global_value_origin = 'SQL' FROM "
+                                         "information_schema.system_variables WHERE global_value_origin IN ('CONFIG', "
+                                         "'COMMAND-LINE', 'SQL') ORDER BY 1";
+static const char mysql_configured[] =
+        "SELECT variable_name, variable_source = 'DYNAMIC' FROM performance_schema.variables_info "
+        "WHERE variable_source NOT IN ('COMPILED', 'PERSISTED') ORDER BY 1";
+
+static bool has_file(const struct driver_ctx *ctx, const char *pattern, char *ret)
+{
+	glob_t found;
+	bool has;
+
+	snprintf(ret, MY_PATH_SIZE, "%s/%s", ctx->inst->data_dir, pattern);
+	has = glob(ret, 0, NULL, &found) == 0;
+	if (has)
+		str_copy(ret, MY_PATH_SIZE, found.gl_pathv[0]);
+	globfree(&found);
+	return has;
+}
+
+static int check_files(const struct driver_ctx *ctx, struct err *e)
+{
+	bool is_mariadb = my_flavour_of(ctx->inst->engine)->is_mariadb;
+	char path[MY_PATH_SIZE];
+
+	if (has_file(ctx, "ibdata1", path) && access(path, R_OK | W_OK) != 0)
+		return err_set(e, ERR_REFUSED, "\"%s\" is not writable: set os_user to the database's owner", path);
+	if (has_file(ctx, is_mariadb ? "mysql.ibd" : "aria_log_control", path))
+		return err_set(e, ERR_REFUSED, "\"%s\" holds a %s database, but the engine is %s", ctx->inst->data_dir,
+		               is_mariadb ? "MySQL" : "MariaDB", ctx->inst->engine);
+	if (!is_mariadb && !has_file(ctx, "mysql.ibd", path))
+		return err_set(e, ERR_REFUSED, "\"%s\" holds a database of MySQL 5.7 or earlier: upgrade it first",
+		               ctx->inst->data_dir);
+	if (!is_mariadb && ctx->peers.count > 1 && (has_file(ctx, "*/*.MYD", path) || has_file(ctx, "*/*.ARZ", path)))
+		return err_set(e, ERR_REFUSED,
+		               "MySQL cannot clone \"%s\", so the group would get no replica: convert the table to InnoDB",
+		               path);
+	return ERR_OK;
+}
+
+/* The program does not know the options of plugins that are installed in the database. */
+static int check_settings(struct driver_ctx *ctx, struct err *e)
+{
+	int rc = options_validate(ctx, NULL, e);
+
+	return rc == ERR_OK ? rc : err_wrap(e, "settings (prefix the options of installed plugins with loose_)");
+}
+
+int hazards_check_adoption(struct driver_ctx *ctx, struct err *e)
+{
+	int rc = check_files(ctx, e);
+
+	return rc == ERR_OK ? check_settings(ctx, e) : rc;
+}
+
+/* found stays empty if all is well. */
+static int find(const struct driver_ctx *ctx, MYSQL *conn, size_t i, struct buf *found, struct err *e)
+{
+	const char *sql = my_flavour_of(ctx->inst->engine)->is_mariadb ? hazards[i].mariadb : hazards[i].mysql;
+	struct buf objects = {0};
+	int rc = sql != NULL ? my_text(conn, sql, CATALOG_LIMIT_MS, &objects, e) : ERR_OK;
+
+	buf_clear(found);
+	if (objects.len > 0)
+		buf_printf(found, "%s (%.500s)", hazards[i].advice, objects.data);
+	buf_done(&objects);
+	return rc;
+}
+
+void hazards_survey(const struct driver_ctx *ctx, MYSQL *conn, struct survey *s)
+{
+	struct buf text = {0};
+
+	for (size_t i = 0; i < sizeof hazards / sizeof hazards[0] && find(ctx, conn, i, &text, NULL) != ERR_TIMEOUT; i++)
+		if (text.len > 0) {
+			char *valid = str_utf8(text.data);
+
+			survey_add(s, s->differences, "%s", valid);
+			free(valid);
+		}
+	buf_done(&text);
+}
+
+void hazards_note(struct driver_ctx *ctx)
+{
+	char path[DRIVER_PATH_SIZE], *save = NULL;
+	struct buf text = {0};
+	MYSQL *conn = NULL;
+
+	options_list_ignored(ctx, &text);
+	for (char *line = my_first_line(&text, &save); line != NULL; line = strtok_r(NULL, "\n", &save))
+		driver_note(ctx, ERR_INVAL, "ignoring the setting %s", line);
+	if (unlink(driver_path(ctx, MY_ADOPTED, path)) == 0 && my_open_own(ctx, MY_QUERY_MS, &conn, NULL) == ERR_OK)
+		for (size_t i = 0; i < sizeof hazards / sizeof hazards[0] && find(ctx, conn, i, &text, NULL) != ERR_TIMEOUT;
+		     i++)
+			if (text.len > 0)
+				driver_note(ctx, ERR_INVAL, "%s", text.data);
+	mysql_close(conn);
+	buf_done(&text);
+}
+
+/* Its option files will no longer be read. MySQL forgets the source of a variable as soon as any session sets it. */
+static void examine_options(struct driver_ctx *ctx, MYSQL *conn, struct doctor *d)
+{
+	char value[OPTION_VALUE_SIZE];
+	struct buf lost = {0}, taken = {0}, unsure = {0};
+	struct err e = ERR_INIT;
+	MYSQL_RES *r = NULL;
+	MYSQL_ROW row;
+	int rc = my_run(conn, my_of(ctx)->f->is_mariadb ? mariadb_configured : mysql_configured, MY_STATEMENT_MS, &r, &e);
+
+	while (rc == ERR_OK && (row = mysql_fetch_row(r)) != NULL) {
+		if (options_reason(ctx, row[0]) != NULL)
+			buf_printf(&taken, "%s: %s\n", row[0], options_reason(ctx, row[0]));
+		else if (!options_get(ctx, row[0], value) && strcmp(row[0], "basedir") != 0)
+			buf_printf(row[1][0] == '1' ? &unsure : &lost, "%s\n", row[0]);
+	}
+	doctor_note(d, true, "options of the running server that mha4rdb will manage", taken.data);
+	doctor_note(d, rc == ERR_OK && lost.len == 0, "`settings` has the other options of the running server",
+	            rc == ERR_OK ? lost.data : e.text);
+	doctor_note(d, true, "variables that were set at run time: add those that you need to `settings`", unsure.data);
+	mysql_free_result(r);
+	buf_done(&lost);
+	buf_done(&taken);
+	buf_done(&unsure);
+}
+
+/* A server that has not been adopted is reached through the socket that `settings` name. */
+static void examine_server(struct driver_ctx *ctx, bool is_ours, struct doctor *d)
+{
+	char socket[OPTION_VALUE_SIZE];
+	struct call_address other = {.socket = socket, .user = my_of(ctx)->user, .is_plain = true};
+	struct err e = ERR_INIT;
+	struct buf found = {0};
+	MYSQL *conn = NULL;
+	int rc;
+
+	if (is_ours)
+		rc = my_open_own(ctx, MY_QUERY_MS, &conn, &e);
+	else if (options_get(ctx, "socket", socket))
+		rc = my_open(&other, MY_QUERY_MS, &conn, &e);
+	else
+		rc = err_set(&e, ERR_NOTFOUND, "add the running server's `socket` to `settings` for this check");
+	if (rc == ERR_REFUSED)
+		err_wrap(&e, "create the account '%s'@'localhost' %s, with the SELECT privilege", other.user,
+		         my_of(ctx)->f->by_socket);
+	doctor_note(d, rc == ERR_OK, "the OS user can log in through the socket",
+	            rc == ERR_OK ? mysql_get_server_info(conn) : e.text);
+	if (rc == ERR_OK && !is_ours)
+		examine_options(ctx, conn, d);
+	for (size_t i = 0; rc == ERR_OK && i < sizeof hazards / sizeof hazards[0]; i++) {
+		rc = find(ctx, conn, i, &found, &e);
+		doctor_note(d, rc == ERR_OK && found.len == 0, hazards[i].check,
+		            rc != ERR_OK    ? e.text
+		            : found.len > 0 ? found.data
+		                            : NULL);
+		rc = rc == ERR_SQL ? ERR_OK : rc;
+	}
+	mysql_close(conn);
+	buf_done(&found);
+}
+
+void hazards_examine(struct driver_ctx *ctx, struct doctor *d)
+{
+	bool is_ours = my_has_id(ctx->inst->data_dir);
+	struct buf ignored = {0};
+	struct err e = ERR_INIT;
+	char real[PATH_MAX];
+	int rc = version_check(ctx, &e);
+
+	d->is_unadopted = !is_ours && my_has_database(ctx);
+	doctor_note(d, rc == ERR_OK, "the server's version is supported", rc == ERR_OK ? NULL : e.text);
+	if (rc == ERR_OK && access(ctx->state_dir, W_OK) == 0) {
+		rc = check_settings(ctx, &e);
+		doctor_note(d, rc == ERR_OK, "the server's program accepts `settings`", rc == ERR_OK ? NULL : e.text);
+	}
+	options_list_ignored(ctx, &ignored);
+	doctor_note(d, true, "entries of `settings` that are ignored", ignored.data);
+	buf_done(&ignored);
+	if (my_has_database(ctx)) {
+		rc = check_files(ctx, &e);
+		doctor_note(d, rc == ERR_OK, "the data directory can be used in a group", rc == ERR_OK ? NULL : e.text);
+	}
+	if (ctx->server_pid != 0 || procs_find_locker(procs_real_dir(ctx->inst->data_dir, real), NULL) != 0)
+		examine_server(ctx, is_ours, d);
+}

@@ -1,0 +1,21 @@
+/* What keeps a database from working in a group, and what changes when it is adopted. */
+#ifndef DRIVERS_MYSQL_CHECK_HAZARDS_H
+#define DRIVERS_MYSQL_CHECK_HAZARDS_H
+
+#include "drivers/common/driver.h"
+
+#include <mysql.h>
+
+/* Before a database is adopted, and without changing it: refuse what its files and `settings` show cannot work. */
+int hazards_check_adoption(struct driver_ctx *ctx, struct err *e) MUST_USE;
+
+/* At a start: an event for each ignored entry of `settings`; at the first start after an adoption, for each hazard too. */
+void hazards_note(struct driver_ctx *ctx);
+
+/* Add the hazards of the running server to the differences. */
+void hazards_survey(const struct driver_ctx *ctx, MYSQL *conn, struct survey *s);
+
+/* See struct driver's examine. */
+void hazards_examine(struct driver_ctx *ctx, struct doctor *d);
+
+#endif

@@ -1,0 +1,296 @@
+#include "drivers/mysql/check/startable.h"
+
+#include "drivers/common/failed_start.h"
+#include "drivers/host/file.h"
+#include "drivers/mysql/check/check.h"
+#include "drivers/mysql/server/connect.h"
+#include "drivers/mysql/server/options.h"
+#include "drivers/mysql/server/server.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <libgen.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <strings.h>
+#include <sys/stat.h>
+#include <sys/sysinfo.h>
+#include <unistd.h>
+
+struct setting {
+	const struct driver_ctx *ctx;
+	MYSQL *server; /* may be NULL */
+	const char *name, *value;
+};
+
+typedef int check_fn(const struct setting *s, struct err *e);
+
+/* ret: OPTION_VALUE_SIZE. */
+static bool get_setting(const struct driver_ctx *ctx, const json_t *settings, const char *name, char *ret)
+{
+	const char *value = json_string_value(json_object_get(settings, name));
+
+	if (value != NULL)
+		return str_copy(ret, OPTION_VALUE_SIZE, value);
+	return options_get(ctx, name, ret);
+}
+
+static double read_size(const char *value)
+{
+	static const char suffixes[] = "KMGTPE";
+	char *end;
+	double size = strtod(value, &end);
+	const char *suffix = strchr(suffixes, toupper((unsigned char)*end));
+
+	if (*end != '\0' && suffix != NULL)
+		size *= (double)(1ULL << (10 * (suffix - suffixes + 1)));
+	return size;
+}
+
+static char *resolve(const struct driver_ctx *ctx, const char *value, char *buf)
+{
+	if (value[0] == '/')
+		str_copy(buf, MY_PATH_SIZE, value);
+	else
+		snprintf(buf, MY_PATH_SIZE, "%s/%s", ctx->inst->data_dir, value);
+	return buf;
+}
+
+static int check_access(const char *path, int mode, struct err *e)
+{
+	if (access(path, mode) == 0)
+		return ERR_OK;
+	return err_set(e, ERR_INVAL, "the server cannot use \"%s\": %s", path, strerror(errno));
+}
+
+static int check_readable(const struct setting *s, struct err *e)
+{
+	char path[MY_PATH_SIZE];
+
+	return check_access(resolve(s->ctx, s->value, path), R_OK, e);
+}
+
+static int check_writable(const struct setting *s, struct err *e)
+{
+	char path[MY_PATH_SIZE];
+
+	if (file_exists(resolve(s->ctx, s->value, path)))
+		return check_access(path, W_OK, e);
+	return check_access(dirname(path), W_OK | X_OK, e);
+}
+
+static int check_directories(const struct setting *s, struct err *e)
+{
+	char list[OPTION_VALUE_SIZE], path[MY_PATH_SIZE], *save = NULL;
+	int rc = ERR_OK;
+
+	str_copy(list, sizeof list, s->value);
+	for (char *dir = strtok_r(list, ":", &save); rc == ERR_OK && dir != NULL; dir = strtok_r(NULL, ":", &save))
+		rc = check_access(resolve(s->ctx, dir, path), W_OK | X_OK, e);
+	return rc;
+}
+
+static int check_memory(const struct setting *s, struct err *e)
+{
+	struct sysinfo host;
+	double bytes;
+
+	if (sysinfo(&host) != 0)
+		return ERR_OK;
+	bytes = (double)(host.totalram + host.totalswap) * host.mem_unit;
+	if (read_size(s->value) > bytes)
+		return err_set(e, ERR_INVAL, "this host has only %.0f MiB of memory and swap", bytes / (1 << 20));
+	return ERR_OK;
+}
+
+static int check_off(const struct setting *s, struct err *e)
+{
+	if (strcmp(s->value, "0") == 0 || strcasecmp(s->value, "off") == 0 || strcasecmp(s->value, "false") == 0)
+		return ERR_OK;
+	return err_set(e, ERR_INVAL, "a server of a group must be able to write to InnoDB tables");
+}
+
+static int check_on(const struct setting *s, struct err *e)
+{
+	if (check_off(s, NULL) == ERR_OK)
+		return err_set(e, ERR_INVAL, "a server of a group needs it");
+	return ERR_OK;
+}
+
+static int check_unchanged(const struct setting *s, struct err *e)
+{
+	char sql[OPTION_NAME_SIZE + 32];
+	struct buf current = {0};
+	double wanted = strcmp(s->value, "ON") == 0 ? 1 : read_size(s->value);
+	int rc;
+
+	if (s->server == NULL)
+		return ERR_OK;
+	snprintf(sql, sizeof sql, "SELECT @@global.%s", s->name);
+	rc = my_text(s->server, sql, MY_QUERY_MS, &current, e);
+	if (current.len > 0 && wanted != read_size(current.data))
+		rc = err_set(e, ERR_INVAL, "the database was created with %s, which cannot be changed", current.data);
+	buf_done(&current);
+	return rc;
+}
+
+/* MariaDB has no data dictionary that would record it. It starts, and no longer finds names with capitals. */
+static int check_name_case(const struct setting *s, struct err *e)
+{
+	static const char sql[] = "SELECT CONCAT(table_schema, '.', table_name) AS n FROM information_schema.tables WHERE "
+	                          "@@lower_case_table_names = 0 AND table_schema <> 'information_schema' HAVING BINARY n <> "
+	                          "LOWER(n) LIMIT 1";
+	struct buf name = {0};
+	int rc;
+
+	if (!my_flavour_of(s->ctx->inst->engine)->is_mariadb)
+		return check_unchanged(s, e);
+	if (s->server == NULL || check_off(s, NULL) == ERR_OK)
+		return ERR_OK;
+	rc = my_text(s->server, sql, MY_STATEMENT_MS, &name, e);
+	if (name.len > 0)
+		rc = err_set(e, ERR_INVAL, "the table %s would no longer be found: rename it to lower case first", name.data);
+	buf_done(&name);
+	return rc;
+}
+
+static int check_tls_version(const struct setting *s, struct err *e)
+{
+	if (strcasestr(s->value, "TLSv1.2") != NULL || strcasestr(s->value, "TLSv1.3") != NULL)
+		return ERR_OK;
+	return err_set(e, ERR_INVAL, "replication needs TLSv1.2 or TLSv1.3");
+}
+
+/* Each file of the system tablespace is written NAME:SIZE. InnoDB refuses a first file of another size, unless it may grow. */
+static int check_data_file(const struct setting *s, struct err *e)
+{
+	static const char first[] = "ibdata1:";
+	char path[MY_PATH_SIZE];
+	bool may_grow = strchr(s->value, ';') == NULL && strcasestr(s->value, "autoextend") != NULL;
+	struct stat st;
+	double missing;
+
+	if (strncmp(s->value, first, strlen(first)) != 0)
+		return err_set(e, ERR_INVAL, "it must begin with \"%s\"", first);
+	if (stat(resolve(s->ctx, "ibdata1", path), &st) != 0)
+		return ERR_OK;
+	missing = read_size(s->value + strlen(first)) - (double)st.st_size;
+	if (missing > 0 || (missing <= -(1 << 20) && !may_grow))
+		return err_set(e, ERR_INVAL, "ibdata1 has %lld MiB", (long long)st.st_size >> 20);
+	return ERR_OK;
+}
+
+/* Time zones and storage engines are installed in the database. */
+static int check_in_session(const struct setting *s, struct err *e)
+{
+	struct buf sql = {0};
+	int rc;
+
+	if (s->server == NULL)
+		return ERR_OK;
+	buf_printf(&sql, "SET SESSION %s = ", strcmp(s->name, "default_time_zone") == 0 ? "time_zone" : s->name);
+	my_add_literal(&sql, s->value);
+	rc = my_run(s->server, sql.data, MY_QUERY_MS, NULL, e);
+	buf_done(&sql);
+	if (rc == ERR_SQL)
+		rc = e->code = ERR_INVAL;
+	return rc;
+}
+
+static const struct {
+	const char *name;
+	check_fn *check;
+	const char *fallback; /* the server's default, where removing the setting is a change too */
+} checks[] = {
+        {"lower_case_table_names", check_name_case, "0"},
+        {"innodb_page_size", check_unchanged, "16384"},
+        {"innodb_data_file_path", check_data_file, NULL},
+        {"default_time_zone", check_in_session, NULL},
+        {"default_storage_engine", check_in_session, NULL},
+        {"default_tmp_storage_engine", check_in_session, NULL},
+        {"enforce_storage_engine", check_in_session, NULL},
+        {"innodb_buffer_pool_size", check_memory, NULL},
+        {"innodb_log_buffer_size", check_memory, NULL},
+        {"innodb", check_on, NULL},
+        {"skip_innodb", check_off, NULL},
+        {"innodb_read_only", check_off, NULL},
+        {"innodb_force_recovery", check_off, NULL},
+        {"tls_version", check_tls_version, NULL},
+        {"init_file", check_readable, NULL},
+        {"log_error", check_writable, NULL},
+        {"tmpdir", check_directories, NULL},
+        {"innodb_temp_tablespaces_dir", check_directories, NULL},
+};
+
+int startable_check(const struct driver_ctx *ctx, MYSQL *server, const json_t *settings, struct err *e)
+{
+	char found[OPTION_VALUE_SIZE];
+
+	for (size_t i = 0; i < sizeof checks / sizeof checks[0]; i++) {
+		const char *value = get_setting(ctx, settings, checks[i].name, found) ? found : checks[i].fallback;
+		const struct setting s = {ctx, server, checks[i].name, value};
+
+		if (value != NULL && value[0] != '\0' && checks[i].check(&s, e) != ERR_OK)
+			return err_wrap(e, "%s=%s", checks[i].name, value);
+	}
+	return ERR_OK;
+}
+
+/* Returned: json_decref. NULL stands for no settings. */
+static json_t *read_start_settings(const struct driver_ctx *ctx)
+{
+	char path[MY_PATH_SIZE];
+
+	return json_load_file(my_run_path(ctx, MY_APPLIED, path), 0, NULL);
+}
+
+/* The servers add ".err" to a name without an extension. */
+char *startable_log_path(struct driver_ctx *ctx, char path[STARTABLE_LOG_SIZE])
+{
+	char value[OPTION_VALUE_SIZE];
+	json_t *settings = read_start_settings(ctx);
+	bool is_named = get_setting(ctx, settings, "log_error", value) && value[0] != '\0' && strcmp(value, "ON") != 0 &&
+	                strcmp(value, "stderr") != 0;
+
+	if (!is_named || check_writable(&(struct setting){.ctx = ctx, .value = value}, NULL) != ERR_OK)
+		driver_path(ctx, MY_LOG, path);
+	else if (strchr(strrchr(resolve(ctx, value, path), '/'), '.') == NULL)
+		str_copy(path + strlen(path), sizeof ".err", ".err");
+	json_decref(settings);
+	return path;
+}
+
+void startable_mark_log(struct driver_ctx *ctx)
+{
+	char path[STARTABLE_LOG_SIZE];
+
+	failed_start_mark(startable_log_path(ctx, path));
+}
+
+static bool fails_without_data(struct driver_ctx *ctx, json_t *settings, struct err *why)
+{
+	struct buf log = {0};
+	bool is_same;
+
+	failed_start_read(&log);
+	is_same = log.len > 0 && my_trial(ctx, NULL, settings, why) == ERR_INVAL && strstr(log.data, why->text) != NULL;
+	buf_done(&log);
+	return is_same;
+}
+
+/* The validation does not know installed plugins, so its complaint counts only if the server made the same one. */
+int startable_explain(struct driver_ctx *ctx, struct err *e)
+{
+	json_t *settings = read_start_settings(ctx);
+	struct err why = ERR_INIT;
+	int rc = failed_start_explain(ctx, e);
+
+	if (rc == ERR_IO && startable_check(ctx, NULL, settings, &why) == ERR_INVAL)
+		rc = err_set(e, ERR_CONFIG, "the server exited during startup: %.400s", why.text);
+	else if (rc == ERR_IO && options_validate(ctx, settings, &why) == ERR_INVAL && strstr(e->text, why.text) != NULL)
+		rc = e->code = ERR_CONFIG;
+	else if (rc == ERR_IO && my_of(ctx)->f->is_mariadb && fails_without_data(ctx, settings, &why))
+		rc = err_set(e, ERR_CONFIG, "the server exited during startup: %.400s", why.text);
+	json_decref(settings);
+	return rc;
+}

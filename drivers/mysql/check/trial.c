@@ -1,0 +1,116 @@
+#include "core/base/tool.h"
+#include "drivers/common/failed_start.h"
+#include "drivers/host/file.h"
+#include "drivers/mysql/check/check.h"
+#include "drivers/mysql/server/connect.h"
+#include "drivers/mysql/server/options.h"
+#include "drivers/mysql/server/server.h"
+
+#include <fnmatch.h>
+#include <stdio.h>
+
+#define TRIAL          "trial"
+#define TRIAL_CONF     TRIAL "/my.cnf"
+#define TRIAL_SQL      TRIAL "/init.sql"
+#define TRIAL_DATA     TRIAL "/data"
+#define TRIAL_LIMIT_MS 12000
+#define CONF_MAX_BYTES (1 << 20)
+
+/* The server only reads what these options name. Any other path may be a file of the running server. */
+#define READ_PATHS "?(loose?)@(basedir|*plugin?@(dir|load)|lc?messages?dir|character?sets?dir|ssl|*key?management)*"
+#define ERROR_LOG  "?(loose?)log?error?(*( )=*)"
+
+/* What needs the database or much space. startable.c checks these options. */
+static const char replacements[] =
+        "default_time_zone=SYSTEM\ndefault_storage_engine=InnoDB\ndefault_tmp_storage_engine=InnoDB\n"
+        "innodb_buffer_pool_size=32M\ninnodb_log_buffer_size=2M\nloose_innodb_log_file_size=8M\n"
+        "loose_innodb_redo_log_capacity=8M\ninnodb_data_file_path=ibdata1:12M:autoextend\n"
+        "large_pages=OFF\nmemlock=OFF\nskip_networking\nsocket=trial.sock\npid_file=trial.pid\n";
+
+static bool is_tried(const char *line)
+{
+	if (fnmatch(ERROR_LOG, line, FNM_EXTMATCH) == 0)
+		return false;
+	return strchr(line, '/') == NULL || fnmatch(READ_PATHS, line, FNM_EXTMATCH) == 0;
+}
+
+/* A document's options are loose at a real start too. */
+static int add_options(struct driver_ctx *ctx, json_t *settings, struct buf *b, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE], option[OPTION_NAME_SIZE], *save = NULL;
+	json_t *loose = json_object(), *value;
+	struct buf all = {0};
+	const char *name;
+	int rc;
+
+	json_object_foreach(settings, name, value)
+	{
+		snprintf(option, sizeof option, "loose_%s", name);
+		json_object_set(loose, option, value);
+	}
+	rc = options_write_scratch(ctx, driver_path(ctx, TRIAL_CONF, path), loose, e);
+	if (rc == ERR_OK)
+		rc = file_read_tail(path, CONF_MAX_BYTES, &all, e);
+	for (char *line = my_first_line(&all, &save); line != NULL; line = strtok_r(NULL, "\n", &save))
+		if (is_tried(line))
+			buf_printf(b, "%s\n", line);
+	json_decref(loose);
+	buf_done(&all);
+	return rc;
+}
+
+static int prepare(struct driver_ctx *ctx, MYSQL *server, json_t *settings, struct err *e)
+{
+	static const char plugins[] = "SELECT GROUP_CONCAT(DISTINCT 'plugin_load_add=', dl SEPARATOR '\n') FROM mysql.plugin";
+	bool is_mariadb = my_of(ctx)->f->is_mariadb;
+	char path[DRIVER_PATH_SIZE];
+	struct buf b = {0};
+	int rc;
+
+	if ((rc = file_remove_tree(driver_path(ctx, TRIAL, path), true, e)) != ERR_OK ||
+	    (rc = file_make_dirs(path, 0700, e)) != ERR_OK ||
+	    (rc = file_make_dirs(driver_path(ctx, TRIAL_DATA, path), 0700, e)) != ERR_OK ||
+	    (rc = file_update(driver_path(ctx, TRIAL_SQL, path), is_mariadb ? "SHUTDOWN;\n" : "DO 1;\n", NULL, e)) != ERR_OK)
+		return rc;
+	rc = add_options(ctx, settings, &b, e);
+	buf_printf(&b, "%sinit_file=%s\n", replacements, path);
+	buf_printf(&b, "tmpdir=%s\n", driver_path(ctx, TRIAL, path));
+	buf_printf(&b, "datadir=%s\n", driver_path(ctx, TRIAL_DATA, path));
+	if (rc == ERR_OK && is_mariadb && server != NULL)
+		rc = my_text(server, plugins, MY_QUERY_MS, &b, e);
+	buf_puts(&b, "\n");
+	if (rc == ERR_OK)
+		rc = file_write(driver_path(ctx, TRIAL_CONF, path), b.data, b.len, e);
+	buf_done(&b);
+	return rc;
+}
+
+/* MariaDB runs without system tables. MySQL does not, and takes seconds to create them. */
+static int run(struct driver_ctx *ctx, struct err *e)
+{
+	char program[MY_PATH_SIZE], conf[MY_PATH_SIZE], path[DRIVER_PATH_SIZE];
+	const char *mode = my_of(ctx)->f->is_mariadb ? "--skip-grant-tables" : "--initialize-insecure", *cause;
+	const char *argv[] = {program, conf, MY_PLAIN_SESSIONS, mode, NULL};
+	struct tool t = {.argv = argv, .limit_ms = TRIAL_LIMIT_MS};
+	struct buf output = {0};
+	int rc = my_find_program(ctx, my_of(ctx)->f->program, program, e);
+
+	snprintf(conf, sizeof conf, "--defaults-file=%s", driver_path(ctx, TRIAL_CONF, path));
+	if (rc == ERR_OK)
+		rc = tool_run(&t, &output, e);
+	if (rc == ERR_IO && (cause = failed_start_cause(output.data)) != NULL)
+		rc = err_set(e, ERR_INVAL, "%.*s", (int)strcspn(cause, "\n"), cause);
+	buf_done(&output);
+	return rc;
+}
+
+int my_trial(struct driver_ctx *ctx, MYSQL *server, json_t *settings, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+	int rc = prepare(ctx, server, settings, e);
+
+	if (rc == ERR_OK)
+		rc = run(ctx, e);
+	(void)!file_remove_tree(driver_path(ctx, TRIAL, path), true, NULL); /* the next trial removes what is left */
+	return rc;
+}

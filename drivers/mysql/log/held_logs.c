@@ -1,0 +1,190 @@
+#include "drivers/mysql/log/held_logs.h"
+
+#include "drivers/common/backup.h"
+#include "drivers/host/file.h"
+#include "drivers/mysql/log/binlog.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define PREFIX "mha.held."
+
+static uint64_t number_of(const char *path)
+{
+	const char *dot = strrchr(path, '.');
+
+	return dot != NULL ? strtoull(dot + 1, NULL, 10) : 0;
+}
+
+int held_logs_compare(const struct dirent **a, const struct dirent **b)
+{
+	uint64_t left = number_of((*a)->d_name), right = number_of((*b)->d_name);
+
+	return (left > right) - (left < right);
+}
+
+static int is_held(const struct dirent *entry)
+{
+	return strncmp(entry->d_name, PREFIX, strlen(PREFIX)) == 0;
+}
+
+const char *held_logs_pop(struct buf *paths)
+{
+	paths->data[--paths->len] = '\0';
+	while (paths->len > 0 && paths->data[paths->len - 1] != '\n')
+		paths->len--;
+	return paths->data + paths->len;
+}
+
+/* The server's files, their directory and the number of the first. */
+struct index {
+	struct buf paths;
+	char dir[PATH_MAX];
+	uint64_t first;
+};
+
+static int read_index(const struct driver_ctx *ctx, struct index *ret, struct err *e)
+{
+	int rc = binlog_list(ctx->inst->data_dir, "binlog", &ret->paths, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	if (ret->paths.len == 0)
+		return err_set(e, ERR_NOTFOUND, "the binary log is missing");
+	snprintf(ret->dir, sizeof ret->dir, "%.*s", (int)strcspn(ret->paths.data, "\n"), ret->paths.data);
+	ret->first = number_of(ret->dir);
+	*strrchr(ret->dir, '/') = '\0';
+	return ERR_OK;
+}
+
+/* Append the paths of the links with a number below `end`, oldest first. */
+static int list_links(const char *dir, uint64_t end, struct buf *ret, struct err *e)
+{
+	struct dirent **names;
+	int count = scandir(dir, &names, is_held, held_logs_compare);
+
+	if (count < 0)
+		return err_sys(e, errno, "read \"%s\"", dir);
+	for (int i = 0; i < count; i++) {
+		if (number_of(names[i]->d_name) < end)
+			buf_printf(ret, "%s/%s\n", dir, names[i]->d_name);
+		free(names[i]);
+	}
+	free((void *)names);
+	return ERR_OK;
+}
+
+int held_logs_list(const struct driver_ctx *ctx, struct buf *ret, size_t *ret_purged, struct err *e)
+{
+	struct index index = {0};
+	int rc;
+
+	if ((rc = read_index(ctx, &index, e)) == ERR_OK && (rc = list_links(index.dir, index.first, ret, e)) == ERR_OK) {
+		*ret_purged = ret->len;
+		buf_puts(ret, index.paths.data);
+	}
+	buf_done(&index.paths);
+	return rc;
+}
+
+/* Numbers start again when the server's log is reset, so a link of that name may be of another file. */
+static int add_link(const char *dir, const char *path, bool *ret_is_new, struct err *e)
+{
+	char name[NAME_MAX + 1], held[PATH_MAX];
+	struct stat ours, theirs;
+
+	snprintf(name, sizeof name, PREFIX "%06llu", (unsigned long long)number_of(path));
+	*ret_is_new = stat(backup_path(dir, name, held), &ours) != 0;
+	if (stat(path, &theirs) != 0 || (!*ret_is_new && ours.st_ino == theirs.st_ino))
+		return ERR_OK;
+	if ((!*ret_is_new && unlink(held) != 0) || (link(path, held) != 0 && errno != ENOENT))
+		return err_sys(e, errno, "link \"%s\"", held);
+	return ERR_OK;
+}
+
+static bool begins_within(const char *path, const struct gtid_set *stored)
+{
+	struct binlog_state header = {0};
+	bool is = binlog_read_prefix(path, 0, &header, NULL) == ERR_OK && gtid_is_within(&header.set, stored, NULL);
+
+	gtid_done(&header.set);
+	return is;
+}
+
+/* Remove the links outside first..last. Only those of purged files take space. */
+static int trim(const char *dir, uint64_t first, uint64_t last, uint64_t *ret_bytes, struct err *e)
+{
+	struct buf links = {0};
+	int rc = list_links(dir, UINT64_MAX, &links, e);
+	struct stat st;
+
+	*ret_bytes = 0;
+	while (rc == ERR_OK && links.len > 0) {
+		const char *path = held_logs_pop(&links);
+
+		if (number_of(path) < first || number_of(path) > last)
+			rc = file_remove(path, e);
+		else if (stat(path, &st) == 0 && st.st_nlink == 1)
+			*ret_bytes += (uint64_t)st.st_size;
+	}
+	buf_done(&links);
+	return rc;
+}
+
+/* Without a position, new links reach back to the existing ones. */
+static int keep(const struct index *index, struct buf *paths, const struct gtid_set *stored, uint64_t *ret_bytes, struct err *e)
+{
+	struct buf links = {0};
+	int rc = list_links(index->dir, UINT64_MAX, &links, e);
+	bool has_links = links.len > 0, is_new;
+	uint64_t first = 0, last = 0;
+
+	buf_done(&links);
+	while (rc == ERR_OK && first == 0 && paths->len > 0) {
+		const char *path = held_logs_pop(paths);
+
+		if (last == 0)
+			last = number_of(path);
+		rc = add_link(index->dir, path, &is_new, e);
+		if (stored == NULL && (!has_links || !is_new))
+			break;
+		if (stored != NULL && begins_within(path, stored))
+			first = number_of(path);
+	}
+	if (rc != ERR_OK)
+		return rc;
+	return trim(index->dir, first, last, ret_bytes, e);
+}
+
+int held_logs_keep(struct driver_ctx *ctx, const char *position, uint64_t *ret_bytes, struct err *e)
+{
+	struct gtid_set stored = {0};
+	struct index index = {0};
+	struct buf paths = {0};
+	int rc = position != NULL ? gtid_parse(&stored, position, e) : ERR_OK;
+
+	if (rc == ERR_OK && (rc = read_index(ctx, &index, e)) == ERR_OK &&
+	    (rc = list_links(index.dir, index.first, &paths, e)) == ERR_OK) {
+		buf_puts(&paths, index.paths.data);
+		rc = keep(&index, &paths, position != NULL ? &stored : NULL, ret_bytes, e);
+	}
+	gtid_done(&stored);
+	buf_done(&index.paths);
+	buf_done(&paths);
+	return rc;
+}
+
+int held_logs_release(struct driver_ctx *ctx, struct err *e)
+{
+	struct index index = {0};
+	uint64_t bytes;
+	int rc = read_index(ctx, &index, e);
+
+	if (rc == ERR_OK)
+		rc = trim(index.dir, 1, 0, &bytes, e);
+	buf_done(&index.paths);
+	return rc;
+}

@@ -1,0 +1,24 @@
+/* The server purges binary logs by age, by size or on command, whether they are in the backup repository or not. A second name,
+ * a hard link beside each file, keeps those that are still needed. */
+#ifndef DRIVERS_MYSQL_LOG_HELD_LOGS_H
+#define DRIVERS_MYSQL_LOG_HELD_LOGS_H
+
+#include "core/base/str.h"
+#include "drivers/common/driver.h"
+
+#include <dirent.h>
+
+/* As hold_logs and release_logs in struct backup_steps. */
+int held_logs_keep(struct driver_ctx *ctx, const char *position, uint64_t *ret_bytes, struct err *e) MUST_USE;
+int held_logs_release(struct driver_ctx *ctx, struct err *e) MUST_USE;
+
+/* Like binlog_list, but the kept files that the server has purged come first, and take *ret_purged bytes of ret. */
+int held_logs_list(const struct driver_ctx *ctx, struct buf *ret, size_t *ret_purged, struct err *e) MUST_USE;
+
+/* Remove the last path from such a list. It is valid until the list grows. */
+const char *held_logs_pop(struct buf *paths);
+
+/* For scandir: by the number of the file, whichever name it has. */
+int held_logs_compare(const struct dirent **a, const struct dirent **b);
+
+#endif

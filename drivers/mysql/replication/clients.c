@@ -1,0 +1,124 @@
+#include "drivers/mysql/replication/clients.h"
+
+#include "core/base/log.h"
+#include "drivers/common/sessions.h"
+#include "drivers/mysql/replication/replication.h"
+#include "drivers/mysql/server/connect.h"
+#include "drivers/mysql/server/reserve.h"
+#include "drivers/mysql/server/server.h"
+
+#include <stdio.h>
+
+int clients_disconnect(struct driver_ctx *ctx, unsigned long spared, struct err *e)
+{
+	char sql[384];
+	MYSQL_RES *r = NULL;
+	MYSQL_ROW row;
+	unsigned count = 0;
+	int rc;
+
+	snprintf(sql, sizeof sql,
+	         "SELECT id FROM information_schema.processlist WHERE id NOT IN (CONNECTION_ID(), %lu) AND user <> 'system "
+	         "user' "
+	         "AND command NOT IN ('Daemon', 'Binlog Dump', 'Binlog Dump GTID') AND LOWER(COALESCE(state, '')) NOT REGEXP "
+	         "'semi-sync|commit$'",
+	         spared);
+	rc = my_query(ctx, sql, MY_QUERY_MS, &r, e);
+	while (rc == ERR_OK && (row = mysql_fetch_row(r)) != NULL) {
+		snprintf(sql, sizeof sql, "KILL %.20s", row[0]);
+		count += my_query(ctx, sql, MY_QUERY_MS, NULL, NULL) == ERR_OK; /* it may have ended by itself */
+	}
+	mysql_free_result(r);
+	if (rc == ERR_OK)
+		log_info(ctx->obj, "a statement or lock is in the way -> disconnected %u sessions", count);
+	return rc;
+}
+
+/* A lock that nobody waits for, or only briefly, does no harm. In MySQL a backup lock blocks only DDL. MariaDB shows who holds
+ * a lock only with a plugin. */
+static void observe_locks(struct driver_ctx *ctx, struct observed_service *ret)
+{
+	static const char holder_sql[] =
+	        "SELECT processlist_id FROM performance_schema.metadata_locks JOIN "
+	        "performance_schema.threads ON thread_id = owner_thread_id WHERE object_type = 'GLOBAL' "
+	        "AND lock_type = 'SHARED' AND lock_status = 'GRANTED'";
+	bool is_mariadb = my_of(ctx)->f->is_mariadb;
+	long long waiting = 0, holder = 0;
+	char sql[256];
+
+	snprintf(sql, sizeof sql,
+	         "SELECT COUNT(*) FROM information_schema.processlist WHERE time >= 2 AND state IN "
+	         "('Waiting for global read lock', 'Waiting for commit lock'%s)",
+	         is_mariadb ? ", 'Waiting for backup lock'" : "");
+	if (my_query_number(ctx, sql, &waiting, NULL) != ERR_OK || waiting == 0)
+		return;
+	if (my_query_number(ctx,
+	                    is_mariadb ? "SELECT thread_id FROM information_schema.metadata_lock_info WHERE lock_mode REGEXP "
+	                                 "'FTWRL|WAIT_COMMIT'"
+	                               : holder_sql,
+	                    &holder, NULL) == ERR_OK)
+		ret->lock_holder = (uint64_t)holder;
+	ret->is_locked = true;
+}
+
+/* A commit is a GTID: a transaction that wrote, here or upstream. */
+int clients_observe(struct driver_ctx *ctx, struct observed_service *ret, struct err *e)
+{
+	struct my *my = my_of(ctx);
+	struct gtid_set executed = {0};
+	struct buf variable = {0};
+	int rc = my_executed(ctx, &executed, e);
+
+	ret->commits = gtid_position(&executed);
+	gtid_done(&executed);
+	if (rc != ERR_OK || (rc = my_is_primary(ctx, &ret->is_primary, e)) != ERR_OK || !ret->is_primary)
+		return rc;
+	if (my_keep(ctx, my_text(my->conn, my->f->refusal, MY_QUERY_MS, &variable, NULL)) == ERR_OK && variable.len > 0)
+		str_copy(ret->read_only_setting, sizeof ret->read_only_setting, variable.data);
+	buf_done(&variable);
+	ret->connections = ret->connection_limit = (unsigned)reserve_full_limit(ctx);
+	observe_locks(ctx, ret);
+	return ERR_OK;
+}
+
+/* A transaction gets its ID with its first write, and shows 0 or a number from 2^48 until then. trx_started is in whole
+ * seconds, in the time zone of the server's host. */
+int clients_list(struct driver_ctx *ctx, struct sessions *ret, struct err *e)
+{
+	struct buf sql = {0};
+	MYSQL_RES *r = NULL;
+	MYSQL_ROW row;
+	int rc;
+
+	buf_printf(&sql,
+	           "SELECT p.id, p.user, COALESCE(p.db, 'none'), t.trx_started, IF(t.trx_id < 281474976710656, t.trx_id, 0),"
+	           " TIMESTAMPDIFF(SECOND, t.trx_started, CONVERT_TZ(UTC_TIMESTAMP(), '+00:00', 'SYSTEM')) - 1,"
+	           " (p.command <> 'Sleep' AND t.trx_id IS NULL) OR LOWER(p.state) REGEXP 'semi-sync|commit$', p.user = '%s'"
+	           " FROM information_schema.processlist p"
+	           " LEFT JOIN information_schema.innodb_trx t ON t.trx_mysql_thread_id = p.id"
+	           " WHERE p.command NOT LIKE 'Binlog Dump%%' AND p.user NOT LIKE 'mha\\_sync\\_%%' AND p.id <> CONNECTION_ID()"
+	           " AND p.user NOT IN ('system user', 'event_scheduler', 'unauthenticated user', '%s')"
+	           " AND (p.user <> '%s' OR p.time >= 2)",
+	           my_of(ctx)->user, ctx->inst->replication_user, my_of(ctx)->user);
+	rc = my_query(ctx, sql.data, MY_QUERY_MS, &r, e);
+	while (rc == ERR_OK && (row = mysql_fetch_row(r)) != NULL)
+		sessions_add(ret, (const char *const *)row);
+	mysql_free_result(r);
+	buf_done(&sql);
+	return rc;
+}
+
+int clients_end(struct driver_ctx *ctx, const char *ids, struct err *e)
+{
+	while (*ids != '\0') {
+		int rc, length = (int)strcspn(ids, ",");
+		char sql[32];
+
+		snprintf(sql, sizeof sql, "KILL %.*s", length, ids);
+		rc = my_query(ctx, sql, MY_STATEMENT_MS, NULL, e); /* MariaDB can take 2 s to wake a session */
+		if (rc != ERR_OK && rc != ERR_SQL)
+			return rc;
+		ids += length + (ids[length] == ',');
+	}
+	return ERR_OK;
+}

@@ -1,0 +1,25 @@
+/* Finds replicas and copies that lack data although their GTIDs do not show it. */
+#ifndef DRIVERS_MYSQL_REPLICATION_COMPLETENESS_H
+#define DRIVERS_MYSQL_REPLICATION_COMPLETENESS_H
+
+#include "drivers/common/driver.h"
+#include "drivers/mysql/server/call.h"
+
+/* ERR_REFUSED, with the reason, if MySQL's CLONE would not copy everything that this server has. */
+int completeness_check_donor(MYSQL *donor, struct err *e) MUST_USE;
+
+/* Have the MySQL copy in dir checked by completeness_check_copy. */
+int completeness_mark_copy(const char *dir, struct err *e) MUST_USE;
+/* At a start: record a fault if the server runs on a new copy in which tables were left empty. */
+int completeness_check_copy(struct driver_ctx *ctx, struct err *e) MUST_USE;
+
+/* Record a fault if this replica's applier is set to skip changes. */
+int completeness_check_filters(struct driver_ctx *ctx, struct err *e) MUST_USE;
+
+/* Record or clear the fault that this MySQL replica lacks transactions which are not in its upstream's binary log. */
+int completeness_check_purged(struct driver_ctx *ctx, MYSQL *upstream, struct err *e) MUST_USE;
+
+/* ERR_REFUSED, with the reason, if one of these faults is recorded. */
+int completeness_require(const struct driver_ctx *ctx, struct err *e) MUST_USE;
+
+#endif

@@ -1,0 +1,96 @@
+/* The other half of clone.c: a copy of this server for each node that asks for one. */
+#include "core/base/log.h"
+#include "core/base/resolve.h"
+#include "core/base/tool.h"
+#include "drivers/mysql/replication/replication.h"
+#include "drivers/mysql/server/connect.h"
+#include "drivers/mysql/server/server.h"
+#include "drivers/mysql/server/tls.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define ASKED          "mha_clone_"
+#define START_LIMIT_MS 5000
+#define GIVE_UP        "setsockopt-int=6:18:300000" /* TCP_USER_TIMEOUT: the backup holds locks on the server */
+
+/* In a session of its own: it goes on when the keeper ends, and ends when nobody takes what it sends. */
+static int send_copy(struct driver_ctx *ctx, const char *host, unsigned port, bool is_verified, struct err *e)
+{
+	static const char script[] =
+	        "setsid /bin/bash -c 'set -o pipefail; \"$1\" --defaults-file=\"$2\" --backup --stream=mbstream --user=\"$3\" "
+	        "--socket=\"$7\" --databases-exclude=lost+found"
+	        " --target-dir=\"$4/clone-$6\" 2>\"$4/clone.log\" |"
+	        " socat -u STDIN \"$8:$5:$6,pf=ip4,retry=100,interval=0.1," GIVE_UP
+	        "$9\" 2>>\"$4/clone.log\"; rm -rf \"$4/clone-$6\"'"
+	        " \"$@\" </dev/null >/dev/null 2>&1 &";
+	char program[MY_PATH_SIZE], conf[DRIVER_PATH_SIZE], port_text[8], socket[108], options[2 * MY_PATH_SIZE] = "";
+	bool is_encrypted = is_verified || my_is_encrypted(ctx);
+	const char *argv[] = {"/bin/bash",
+	                      "-c",
+	                      script,
+	                      "mha-dbd",
+	                      "mha-dbd",
+	                      program,
+	                      conf,
+	                      my_of(ctx)->user,
+	                      ctx->state_dir,
+	                      host,
+	                      port_text,
+	                      my_socket_path(ctx, socket),
+	                      is_encrypted ? "OPENSSL" : "TCP",
+	                      options,
+	                      NULL};
+	struct tool t = {.argv = argv, .limit_ms = START_LIMIT_MS};
+	int rc = my_find_program(ctx, "mariadb-backup", program, e);
+
+	if (is_verified) /* socat compares the certificate with the host's address */
+		snprintf(options, sizeof options, ",verify=1,cert=%s,cafile=%s", driver_path(ctx, TLS_PEER, conf), conf);
+	else if (is_encrypted)
+		str_copy(options, sizeof options, ",verify=0");
+	driver_path(ctx, MY_CONF, conf);
+	snprintf(port_text, sizeof port_text, "%u", port);
+	return rc == ERR_OK ? tool_run(&t, NULL, e) : rc;
+}
+
+/* Unless skip_name_resolve is on, the server lists a client by its DNS name, which its certificate does not have. */
+static void read_address(const char *client, char ret[DBD_ADDRESS_SIZE])
+{
+	char *name = mem_strdup(client);
+
+	name[strcspn(name, ":")] = '\0';
+	if (resolve_address(name, ret, NULL) != ERR_OK)
+		str_copy(ret, DBD_ADDRESS_SIZE, name);
+	free(name);
+}
+
+/* The copy goes to the host that the question came from. Ending the question answers it. */
+int my_serve_clones(struct driver_ctx *ctx, struct err *e)
+{
+	char sql[512], host[DBD_ADDRESS_SIZE];
+	MYSQL_RES *r = NULL;
+	MYSQL_ROW row;
+	int rc;
+
+	if (!my_of(ctx)->f->is_mariadb)
+		return ERR_OK; /* MySQL's CLONE needs nobody here */
+	snprintf(sql, sizeof sql,
+	         "SELECT id, host, info FROM information_schema.processlist WHERE user = '%s' AND info LIKE 'SELECT "
+	         "SLEEP(%%" ASKED "%%'",
+	         ctx->inst->replication_user);
+	rc = my_query(ctx, sql, MY_QUERY_MS, &r, e);
+	while (rc == ERR_OK && (row = mysql_fetch_row(r)) != NULL) {
+		const char *port = strstr(row[2], ASKED);
+
+		read_address(row[1], host);
+		snprintf(sql, sizeof sql, "KILL %s", row[0]);
+		if (port == NULL || my_query(ctx, sql, MY_QUERY_MS, NULL, NULL) != ERR_OK)
+			continue; /* it has given up */
+		log_info(ctx->obj, "%s requested a copy of this server -> sending it", host);
+		rc = send_copy(ctx, host, (unsigned)strtoul(port + strlen(ASKED), NULL, 10), strstr(port, "_verified") != NULL,
+		               e);
+	}
+	mysql_free_result(r);
+	return rc;
+}

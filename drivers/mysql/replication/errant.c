@@ -1,0 +1,183 @@
+/* A server has a new identity at every start (identity.c). Until it is promoted, whatever has that identity is errant. */
+#include "drivers/mysql/replication/errant.h"
+
+#include "drivers/host/file.h"
+#include "drivers/mysql/replication/replication.h"
+#include "drivers/mysql/server/connect.h"
+#include "drivers/mysql/server/server.h"
+
+#include <stdio.h>
+#include <unistd.h>
+
+#define RECORD      "mha.errant" /* their GTID keys, a line each: the identity does not survive a restart */
+#define RECORD_MAX  65536
+#define UUID_LENGTH 36
+
+/* "-SERVER_ID" or the server's UUID; "" unless it runs and has not been promoted since its start. */
+static void read_identity(const struct driver_ctx *ctx, char *ret)
+{
+	static const char option[] = "server-uuid=";
+	char path[MY_PATH_SIZE];
+	struct buf text = {0};
+	const char *at;
+	struct my_id id;
+
+	ret[0] = '\0';
+	if (!my_has_started(ctx) || !file_exists(my_data_path(ctx, MY_FENCED, path)))
+		return;
+	if (my_flavour_of(ctx->inst->engine)->is_mariadb) {
+		if (my_id_read(ctx->inst->data_dir, &id, NULL) == ERR_OK)
+			snprintf(ret, GTID_KEY_SIZE, "-%u", id.server);
+	} else if (file_read_tail(my_data_path(ctx, "auto.cnf", path), RECORD_MAX, &text, NULL) == ERR_OK &&
+	           text.data != NULL && (at = strstr(text.data, option)) != NULL) {
+		snprintf(ret, GTID_KEY_SIZE, "%.*s", UUID_LENGTH, at + strlen(option));
+	}
+	buf_done(&text);
+}
+
+static bool has_identity(const char *key, const char *identity)
+{
+	if (identity[0] == '-')
+		return strcmp(key + strcspn(key, "-"), identity) == 0;
+	return identity[0] != '\0' && strncmp(key, identity, UUID_LENGTH) == 0;
+}
+
+/* A server that version 0.1 started has kept the identity that it had as a primary. */
+static bool is_new_since_start(const struct driver_ctx *ctx, const char *key)
+{
+	struct gtid_set base = {0};
+	bool is_new = my_read_base(ctx, &base, NULL) == ERR_OK;
+
+	for (size_t i = 0; is_new && i < base.count; i++)
+		is_new = strcmp(base.ranges[i].key, key) != 0;
+	gtid_done(&base);
+	return is_new;
+}
+
+/* With a newline before and after each key. */
+static int read_record(const struct driver_ctx *ctx, struct buf *ret, struct err *e)
+{
+	char path[MY_PATH_SIZE];
+	int rc = file_read_tail(my_data_path(ctx, RECORD, path), RECORD_MAX, ret, e);
+
+	if (ret->len == 0)
+		buf_puts(ret, "\n");
+	return rc == ERR_NOTFOUND ? ERR_OK : rc;
+}
+
+static bool is_recorded(const struct buf *record, const char *key)
+{
+	char line[GTID_KEY_SIZE + 2];
+
+	snprintf(line, sizeof line, "\n%s\n", key);
+	return strstr(record->data, line) != NULL;
+}
+
+void errant_split(const struct driver_ctx *ctx, struct gtid_set *set, struct gtid_set *ret)
+{
+	char identity[GTID_KEY_SIZE];
+	struct buf record = {0};
+	size_t kept = 0;
+
+	read_identity(ctx, identity);
+	(void)read_record(ctx, &record, NULL); /* errant_keep reports a failure */
+	for (size_t i = 0; i < set->count; i++) {
+		const struct gtid_range r = set->ranges[i];
+
+		if (!is_recorded(&record, r.key) && !(has_identity(r.key, identity) && is_new_since_start(ctx, r.key)))
+			set->ranges[kept++] = r;
+		else if (ret != NULL)
+			gtid_add(ret, r.key, r.first, r.last);
+	}
+	set->count = kept;
+	buf_done(&record);
+}
+
+static int find(struct driver_ctx *ctx, struct gtid_set *ret, struct err *e)
+{
+	struct gtid_set executed = {0};
+	int rc = my_executed(ctx, &executed, e);
+
+	if (rc == ERR_OK)
+		errant_split(ctx, &executed, ret);
+	gtid_done(&executed);
+	return rc;
+}
+
+/* Adds the unrecorded keys to record, and returns whether there were any in *ret_is_new. */
+static int find_new(struct driver_ctx *ctx, struct buf *record, bool *ret_is_new, struct err *e)
+{
+	struct gtid_set errant = {0};
+	int rc = find(ctx, &errant, e);
+
+	*ret_is_new = false;
+	buf_clear(record);
+	if (rc == ERR_OK)
+		rc = read_record(ctx, record, e);
+	for (size_t i = 0; rc == ERR_OK && i < errant.count; i++) {
+		if (!is_recorded(record, errant.ranges[i].key)) {
+			buf_printf(record, "%s\n", errant.ranges[i].key);
+			*ret_is_new = true;
+		}
+	}
+	gtid_done(&errant);
+	return rc;
+}
+
+/* A promotion may be under way, so a finding counts only under the lock. */
+int errant_keep(struct driver_ctx *ctx, struct err *e)
+{
+	char path[MY_PATH_SIZE];
+	struct buf record = {0};
+	bool is_new;
+	int fd, rc = find_new(ctx, &record, &is_new, e);
+
+	if (rc == ERR_OK && is_new && (rc = my_lock(ctx, &fd, e)) == ERR_OK) {
+		if ((rc = find_new(ctx, &record, &is_new, e)) == ERR_OK && is_new &&
+		    (rc = my_stop_receiver(ctx, MY_STATEMENT_MS, e)) == ERR_OK)
+			rc = file_write(my_data_path(ctx, RECORD, path), record.data, record.len, e);
+		close(fd);
+	}
+	buf_done(&record);
+	return rc;
+}
+
+int errant_accept(struct driver_ctx *ctx, struct err *e)
+{
+	char path[MY_PATH_SIZE];
+	int rc;
+
+	if (!file_exists(my_data_path(ctx, RECORD, path)))
+		return ERR_OK;
+	if ((rc = my_connect(ctx, MY_QUERY_MS, e)) != ERR_OK || (rc = my_write_base(ctx, e)) != ERR_OK)
+		return rc;
+	return file_remove(path, e);
+}
+
+int errant_adopt(struct driver_ctx *ctx, struct err *e)
+{
+	char path[MY_PATH_SIZE];
+
+	if (file_exists(my_data_path(ctx, RECORD, path)))
+		driver_note(ctx, ERR_INVAL, "promoting a replica that has errant transactions%s",
+		            my_of(ctx)->f->is_mariadb ? ": other replicas may skip them, so reinitialize those replicas" : "");
+	return errant_accept(ctx, e);
+}
+
+/* MariaDB gives an errant transaction the number that the primary gives to its next one, and gtid_strict_mode rejects the
+ * second. Rows that conflict still stop the applier. If this is interrupted, durability.c sets the variable back. */
+int errant_apply(struct driver_ctx *ctx, int (*apply)(struct driver_ctx *, const void *, struct err *), const void *arg,
+                 struct err *e)
+{
+	struct gtid_set errant = {0};
+	int rc = my_of(ctx)->f->is_mariadb ? find(ctx, &errant, e) : ERR_OK, restored;
+	bool is_errant = errant.count > 0;
+
+	gtid_done(&errant);
+	if (rc != ERR_OK || !is_errant)
+		return rc == ERR_OK ? apply(ctx, arg, e) : rc;
+	if ((rc = my_query(ctx, "SET GLOBAL gtid_strict_mode=0", MY_QUERY_MS, NULL, e)) == ERR_OK)
+		rc = apply(ctx, arg, e);
+	restored = my_query(ctx, "SET GLOBAL gtid_strict_mode=1", MY_QUERY_MS, NULL, rc == ERR_OK ? e : NULL);
+	return rc == ERR_OK ? restored : rc;
+}

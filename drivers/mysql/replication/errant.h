@@ -1,0 +1,24 @@
+/* Errant transactions: those that were written on a replica, by an administrator or by the server itself. */
+#ifndef DRIVERS_MYSQL_REPLICATION_ERRANT_H
+#define DRIVERS_MYSQL_REPLICATION_ERRANT_H
+
+#include "drivers/common/driver.h"
+#include "drivers/mysql/log/gtid.h"
+
+/* Remove them from the server's set, which the caller has just read, and add them to ret (may be NULL). They must not count as
+ * its position: it would win a failover against a replica that has more of the primary's commits. */
+void errant_split(const struct driver_ctx *ctx, struct gtid_set *set, struct gtid_set *ret);
+
+/* For the maintenance worker of a replica: record new ones and stop receiving, so that the replica is repaired. */
+int errant_keep(struct driver_ctx *ctx, struct err *e) MUST_USE;
+
+/* They are part of the group's history now, because the upstream has them too. */
+int errant_accept(struct driver_ctx *ctx, struct err *e) MUST_USE;
+/* The same because this server is being promoted, with an event. */
+int errant_adopt(struct driver_ctx *ctx, struct err *e) MUST_USE;
+
+/* Call apply(ctx, arg, e), which applies the relay log, in such a way that errant transactions do not stop it. */
+int errant_apply(struct driver_ctx *ctx, int (*apply)(struct driver_ctx *, const void *, struct err *), const void *arg,
+                 struct err *e) MUST_USE;
+
+#endif

@@ -1,0 +1,220 @@
+#include "drivers/mysql/replication/events.h"
+
+#include "drivers/host/file.h"
+#include "drivers/mysql/replication/replication.h"
+#include "drivers/mysql/server/connect.h"
+#include "drivers/mysql/server/server.h"
+
+#include <stdio.h>
+#include <unistd.h>
+
+#define RECORD_MAX (16 << 20)
+#define RESUME_MS  15000
+#define LINE_SIZE  1024
+
+enum column { COLUMN_KEY, COLUMN_ALTERED, COLUMN_CHARSET, COLUMN_COLLATION, COLUMN_NAME, COLUMN_STATUS };
+
+static const char list_sql[] =
+        "SELECT " EVENTS_KEY ", ROUND(UNIX_TIMESTAMP(last_altered)), character_set_client, collation_connection, "
+        "CONCAT(event_schema, '.', event_name), status FROM information_schema.events WHERE status ";
+
+/* Without DEFINER the event would become ours. A role has no host. */
+static const char alter_sql[] =
+        "SELECT CONCAT('ALTER DEFINER=', QUOTE(LEFT(definer, CHAR_LENGTH(definer) - CHAR_LENGTH(SUBSTRING_INDEX(definer, '@', "
+        "-1)) - 1)), IF(definer LIKE '%@', '', CONCAT('@', QUOTE(SUBSTRING_INDEX(definer, '@', -1)))), ' EVENT `', "
+        "REPLACE(event_schema, '`', '``'), '`.`', REPLACE(event_name, '`', '``'), '` ') FROM information_schema.events "
+        "WHERE " EVENTS_KEY " = ";
+
+/* A session of its own, whose changes stay on this server. */
+static int open_list(struct driver_ctx *ctx, const char *condition, MYSQL **ret_conn, MYSQL_RES **ret, struct err *e)
+{
+	struct buf sql = {0};
+	int rc = my_open_own(ctx, MY_QUERY_MS, ret_conn, e);
+
+	buf_printf(&sql, "%s%s", list_sql, condition);
+	if (rc == ERR_OK &&
+	    (rc = my_run(*ret_conn, "SET SESSION sql_log_bin=0, SESSION lock_wait_timeout=1", MY_QUERY_MS, NULL, e)) == ERR_OK)
+		rc = my_run(*ret_conn, sql.data, MY_STATEMENT_MS, ret, e);
+	buf_done(&sql);
+	return rc;
+}
+
+/* ALTER EVENT stores the session's character set with the event, so the session takes the event's. */
+static int alter(MYSQL *conn, MYSQL_ROW event, const char *status, struct err *e)
+{
+	struct buf sql = {0}, statement = {0};
+	int rc;
+
+	buf_printf(&sql, "SET NAMES '%s' COLLATE '%s'", event[COLUMN_CHARSET], event[COLUMN_COLLATION]);
+	rc = my_run(conn, sql.data, MY_QUERY_MS, NULL, e);
+	buf_clear(&sql);
+	buf_printf(&sql, "%s'%s'", alter_sql, event[COLUMN_KEY]);
+	if (rc == ERR_OK && (rc = my_text(conn, sql.data, MY_QUERY_MS, &statement, e)) == ERR_OK && statement.len > 0) {
+		buf_puts(&statement, status);
+		rc = my_run(conn, statement.data, MY_QUERY_MS, NULL, e);
+	}
+	buf_done(&sql);
+	buf_done(&statement);
+	return rc;
+}
+
+/* The time of the last change is kept. MySQL 8.2 renamed the status. */
+static int disable(MYSQL *conn, MYSQL_ROW event, struct err *e)
+{
+	char sql[64];
+	int rc;
+
+	snprintf(sql, sizeof sql, "SET timestamp=%.20s", event[COLUMN_ALTERED]);
+	rc = my_run(conn, sql, MY_QUERY_MS, NULL, e);
+	if (rc == ERR_OK || rc == ERR_SQL)
+		rc = alter(conn, event, "DISABLE ON SLAVE", e);
+	return rc == ERR_SQL ? alter(conn, event, "DISABLE ON REPLICA", e) : rc;
+}
+
+/* The record is written first: the next start would not find the events that have been disabled. */
+static int suspend_all(struct driver_ctx *ctx, MYSQL *conn, MYSQL_RES *events, struct err *e)
+{
+	const struct my_flavour *f = my_of(ctx)->f;
+	char path[MY_PATH_SIZE];
+	struct buf record = {0};
+	MYSQL_ROW row;
+	int rc = file_read_tail(my_data_path(ctx, EVENTS_RECORD, path), RECORD_MAX, &record, e), shut;
+
+	while ((row = mysql_fetch_row(events)) != NULL)
+		buf_printf(&record, "\n%s@%s ENABLED", row[COLUMN_KEY], row[COLUMN_ALTERED]);
+	if ((rc == ERR_OK || rc == ERR_NOTFOUND) && (rc = file_update(path, record.data, NULL, e)) == ERR_OK)
+		rc = my_query(ctx, f->let_admin, MY_QUERY_MS, NULL, e);
+	buf_done(&record);
+	mysql_data_seek(events, 0);
+	while (rc == ERR_OK && (row = mysql_fetch_row(events)) != NULL)
+		if ((rc = disable(conn, row, e)) != ERR_OK)
+			err_wrap(e, "cannot disable event %s", row[COLUMN_NAME]);
+	shut = my_query(ctx, f->shut_admin, MY_STATEMENT_MS, NULL, rc == ERR_OK ? e : NULL);
+	return rc == ERR_OK ? shut : rc;
+}
+
+int events_suspend(struct driver_ctx *ctx, struct err *e)
+{
+	MYSQL_RES *events = NULL;
+	MYSQL *conn = NULL;
+	int rc = open_list(ctx, "= 'ENABLED'", &conn, &events, e);
+
+	if (rc == ERR_OK && mysql_num_rows(events) > 0)
+		rc = suspend_all(ctx, conn, events, e);
+	mysql_free_result(events);
+	mysql_close(conn);
+	return rc;
+}
+
+static void ask_upstream(struct driver_ctx *ctx, const struct my_role *role, struct buf *record)
+{
+	MYSQL_RES *r = NULL;
+	MYSQL *upstream;
+	MYSQL_ROW row;
+
+	if (peer_acquire(ctx, role->host, role->port, MY_PEER_LIMIT_MS, &upstream, NULL) != ERR_OK)
+		return;
+	peer_release(ctx, upstream, my_run(upstream, my_of(ctx)->f->events, MY_QUERY_MS, &r, NULL));
+	while (r != NULL && (row = mysql_fetch_row(r)) != NULL)
+		buf_printf(record, "\n%s %s", row[0], row[1]);
+	mysql_free_result(r);
+}
+
+/* An upstream that shows no events may only be hiding them from this account. */
+int events_record(struct driver_ctx *ctx, struct err *e)
+{
+	char path[MY_PATH_SIZE], user[MY_USER_SIZE] = "";
+	struct buf any = {0}, record = {0};
+	struct my_role role;
+	int rc = my_connect(ctx, MY_QUERY_MS, e);
+
+	if (rc == ERR_OK)
+		rc = my_keep(ctx, my_text(my_of(ctx)->conn, my_of(ctx)->f->events, MY_QUERY_MS, &any, e));
+	if (rc == ERR_OK && any.len > 0 && (rc = my_role_read(ctx, &role, e)) == ERR_OK &&
+	    (rc = my_receiving_user(ctx, &role, user, e)) == ERR_OK && user[0] != '\0')
+		ask_upstream(ctx, &role, &record);
+	if (rc == ERR_OK && any.len > 0 && (record.len > 0 || !file_exists(my_data_path(ctx, EVENTS_RECORD, path))))
+		rc = file_update(my_data_path(ctx, EVENTS_RECORD, path), record.len > 0 ? record.data : "", NULL, e);
+	buf_done(&any);
+	buf_done(&record);
+	return rc;
+}
+
+static bool is_recorded(const struct buf *record, const char *key, const char *at, const char *time, const char *status)
+{
+	char line[LINE_SIZE];
+
+	snprintf(line, sizeof line, "\n%s%s%s %s", key, at, time, status);
+	return record->data != NULL && strstr(record->data, line) != NULL;
+}
+
+static int resume_one(struct driver_ctx *ctx, MYSQL *conn, MYSQL_ROW event, const struct buf *record, struct err *e)
+{
+	const char *key = event[COLUMN_KEY];
+	int rc = ERR_SQL;
+
+	if (strcmp(event[COLUMN_STATUS], "ENABLED") == 0 || is_recorded(record, key, "@", event[COLUMN_ALTERED], "ENABLED") ||
+	    is_recorded(record, key, "", "", "ENABLED"))
+		rc = alter(conn, event, "ENABLE", e);
+	else if (is_recorded(record, key, "", "", "DISABLED"))
+		rc = alter(conn, event, "DISABLE", e);
+	else
+		err_set(e, ERR_SQL,
+		        "its status on the previous primary is unknown: run ALTER EVENT ... ENABLE if it should run");
+	if (rc == ERR_SQL)
+		driver_note(ctx, rc, "event %.60s stays disabled: %s", event[COLUMN_NAME], e->text);
+	return rc == ERR_SQL ? ERR_OK : rc;
+}
+
+/* Not while read_only is set: MySQL would refuse it. */
+int events_resume(struct driver_ctx *ctx, struct err *e)
+{
+	char path[MY_PATH_SIZE];
+	struct buf record = {0};
+	MYSQL_RES *events = NULL;
+	long long is_read_only = 0;
+	MYSQL *conn = NULL;
+	MYSQL_ROW row;
+	int rc;
+
+	if (!file_exists(my_data_path(ctx, EVENTS_RECORD, path)))
+		return ERR_OK;
+	if ((rc = my_query_number(ctx, my_of(ctx)->f->is_fenced, &is_read_only, e)) != ERR_OK || is_read_only != 0)
+		return rc;
+	/* A dump of the mysql database reaches a MariaDB replica as rows of mysql.event, which its scheduler misses. */
+	if ((rc = file_read_tail(path, RECORD_MAX, &record, e)) == ERR_OK)
+		rc = open_list(ctx, my_of(ctx)->f->is_mariadb ? "<> 'DISABLED'" : "LIKE '%SIDE_DISABLED'", &conn, &events, e);
+	while (rc == ERR_OK && (row = mysql_fetch_row(events)) != NULL)
+		rc = resume_one(ctx, conn, row, &record, e);
+	mysql_free_result(events);
+	mysql_close(conn);
+	buf_done(&record);
+	return rc == ERR_OK ? file_remove(path, e) : rc;
+}
+
+void events_await_resume(const struct driver_ctx *ctx)
+{
+	char path[MY_PATH_SIZE];
+
+	for (int ms = 0; ms < RESUME_MS && file_exists(my_data_path(ctx, EVENTS_RECORD, path)); ms += MY_POLL_MS)
+		usleep(MY_POLL_MS * 1000);
+}
+
+int events_disable_finished(MYSQL *conn, int64_t at_ms, struct err *e)
+{
+	MYSQL_RES *events = NULL;
+	struct buf sql = {0};
+	MYSQL_ROW row;
+	int rc;
+
+	buf_printf(&sql,
+	           "%s<> 'DISABLED' AND on_completion = 'PRESERVE' AND UNIX_TIMESTAMP(CONVERT_TZ(execute_at, time_zone, "
+	           "@@time_zone)) <= %lld",
+	           list_sql, (long long)(at_ms / 1000));
+	rc = my_run(conn, sql.data, MY_STATEMENT_MS, &events, e);
+	while (rc == ERR_OK && (row = mysql_fetch_row(events)) != NULL)
+		rc = alter(conn, row, "DISABLE", e);
+	mysql_free_result(events);
+	buf_done(&sql);
+	return rc == ERR_OK ? my_run(conn, "SET NAMES utf8mb4", MY_STATEMENT_MS, NULL, e) : rc;
+}

@@ -1,0 +1,30 @@
+/* Scheduled events run on the primary only, and continue on its successor.
+ *
+ * A replica stores every event that it receives as disabled on the replica, whether it is enabled on the primary or not. So it
+ * records in its data directory what the primary says, and restores that when it has been promoted. */
+#ifndef DRIVERS_MYSQL_REPLICATION_EVENTS_H
+#define DRIVERS_MYSQL_REPLICATION_EVENTS_H
+
+#include "drivers/mysql/server/state.h"
+
+#define EVENTS_KEY "CONCAT(HEX(event_schema), '.', HEX(event_name))"
+/* For each event a newline and "KEY STATUS". A server's record of its own event has "KEY@TIME": it is void once the event has
+ * been altered. */
+#define EVENTS_RECORD "mha.events"
+
+/* At a start: record and disable the enabled events of a former primary or a new copy. */
+int events_suspend(struct driver_ctx *ctx, struct err *e) MUST_USE;
+
+/* For the maintenance worker of a replica: record the status of the upstream's events. */
+int events_record(struct driver_ctx *ctx, struct err *e) MUST_USE;
+
+/* For the maintenance worker of a primary: restore what was recorded, once. Events that cannot be restored are reported. */
+int events_resume(struct driver_ctx *ctx, struct err *e) MUST_USE;
+
+/* Before a backup of a new primary, which would otherwise have its events disabled. Waits a limited time. */
+void events_await_resume(const struct driver_ctx *ctx);
+
+/* For a server that has replayed up to at_ms. The logs do not show that a one-time event was disabled after its run. */
+int events_disable_finished(MYSQL *conn, int64_t at_ms, struct err *e) MUST_USE;
+
+#endif

@@ -1,0 +1,308 @@
+#include "core/base/clock.h"
+#include "drivers/mysql/log/binlog.h"
+#include "drivers/mysql/replication/errant.h"
+#include "drivers/mysql/replication/history.h"
+#include "drivers/mysql/replication/replication.h"
+#include "drivers/mysql/server/connect.h"
+#include "drivers/mysql/server/fault.h"
+#include "drivers/mysql/server/server.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+static void take_history(const struct gtid_set *all, struct dbd_report *ret)
+{
+	ret->position = gtid_position(all);
+	ret->timeline = gtid_timeline(all);
+	gtid_position_text(all, ret->position_text, sizeof ret->position_text);
+}
+
+/* The server does not stamp what it hears. Each message changes one of these; the first look proves nothing. */
+static int32_t measure_age(struct driver_ctx *ctx, const char *received, const char *log_position)
+{
+	struct my *my = my_of(ctx);
+	struct buf beats = {0};
+	char heard[sizeof my->heard];
+	int64_t now_ms = clock_now_ms();
+
+	if (my_text(my->conn, my->f->heartbeats, driver_probe_ms(ctx), &beats, NULL) == ERR_OK) {
+		snprintf(heard, sizeof heard, "%.20s %.20s %08x", beats.data != NULL ? beats.data : "", log_position,
+		         str_hash(received, strlen(received)));
+		if (strcmp(heard, my->heard) != 0)
+			my->heard_ms = my->heard[0] != '\0' ? now_ms : 0;
+		str_copy(my->heard, sizeof my->heard, heard);
+	} else {
+		my_disconnect(my);
+	}
+	buf_done(&beats);
+	return my->heard_ms != 0 ? (int32_t)(now_ms - my->heard_ms) : -1;
+}
+
+static void take_applier(struct driver_ctx *ctx, MYSQL_RES *r, MYSQL_ROW row)
+{
+	struct observed_replica *seen = &ctx->replica;
+	struct my *my = my_of(ctx);
+	char text[MY_APPLIER_ERROR_SIZE];
+	struct buf cause = {0};
+
+	seen->is_delayed = strtol(my_field(r, row, "SQL_Delay"), NULL, 10) != 0;
+	str_copy(seen->applier_wait, sizeof seen->applier_wait,
+	         my_field(r, row, my->f->is_mariadb ? "Slave_SQL_Running_State" : "Replica_SQL_Running_State"));
+	if (!my_has_applier_error(my->f, r, row))
+		return;
+	if (my->f->applier_error != NULL && my->conn != NULL &&
+	    my_keep(ctx, my_text(my->conn, my->f->applier_error, driver_probe_ms(ctx), &cause, NULL)) != ERR_OK)
+		buf_clear(&cause);
+	str_copy(seen->applier_error, sizeof seen->applier_error,
+	         my_applier_error(r, row, cause.len > 0 ? cause.data + strspn(cause.data, " ") : NULL, text));
+	buf_done(&cause);
+}
+
+/* Access denied (two codes), host not allowed, account locked (MySQL, MariaDB). */
+static bool is_login_error(long code)
+{
+	return code == 1045 || code == 1698 || code == 1130 || code == 3118 || code == 4151;
+}
+
+static void take_replication(struct driver_ctx *ctx, MYSQL_RES *r, struct dbd_report *ret)
+{
+	char diverged[sizeof ret->replication_text];
+	MYSQL_ROW row;
+
+	if (r != NULL && mysql_num_rows(r) > 0) {
+		mysql_data_seek(r, 0);
+		row = mysql_fetch_row(r);
+		take_applier(ctx, r, row);
+		str_copy(ctx->replica.receiver_error, sizeof ctx->replica.receiver_error, my_field(r, row, "Last_IO_Error"));
+		ctx->replica.is_login_refused = is_login_error(strtol(my_field(r, row, "Last_IO_Errno"), NULL, 10));
+	}
+	if (ret->is_receiving || ret->upstream[0] == '\0')
+		return;
+	/* A receiver that was stopped for one of these keeps its last error, which must not hide that it needs repair. */
+	if (fault_get(ctx, MY_FAULT_RESET, diverged, sizeof diverged) ||
+	    fault_get(ctx, MY_FAULT_DIVERGED, diverged, sizeof diverged))
+		driver_replication(ret, DBD_REPLICATION_ERRANT, "%s", diverged);
+}
+
+static void take_receiver(struct driver_ctx *ctx, const struct my_role *role, MYSQL_RES *r, struct dbd_report *ret)
+{
+	const struct my_flavour *f = my_of(ctx)->f;
+	MYSQL_ROW row = r != NULL ? mysql_fetch_row(r) : NULL;
+
+	if (row == NULL || strcmp(my_field(r, row, f->io_running), "Yes") != 0) {
+		ret->is_detached =
+		        role->upstream[0] == '\0' && (row == NULL || strcmp(my_field(r, row, f->io_running), "No") == 0);
+		my_of(ctx)->heard[0] = '\0';
+		my_of(ctx)->heard_ms = 0;
+		return;
+	}
+	ret->is_receiving = role->upstream[0] != '\0' && strcmp(my_field(r, row, f->source_host), role->host) == 0 &&
+	                    strtoul(my_field(r, row, f->source_port), NULL, 10) == role->port;
+	ret->is_async = strcmp(my_field(r, row, f->source_user), ctx->inst->replication_user) == 0;
+	ret->received_age_ms = measure_age(ctx, my_field(r, row, f->received),
+	                                   my_field(r, row, f->is_mariadb ? "Read_Master_Log_Pos" : "Read_Source_Log_Pos"));
+}
+
+/* Errant transactions count neither as received nor as applied. */
+static void take_replica_history(struct driver_ctx *ctx, struct gtid_set *all, const char *executed, struct dbd_report *ret)
+{
+	struct gtid_set applied = {0}, errant = {0};
+	char last[sizeof ret->position_text];
+	uint64_t backlog;
+
+	errant_split(ctx, all, &errant);
+	take_history(all, ret);
+	ctx->replica.received = ctx->replica.applied = ret->position;
+	if (gtid_parse(&applied, executed, NULL) == ERR_OK) {
+		if (errant.count > 0)
+			errant_split(ctx, &applied, NULL);
+		ctx->replica.applied = gtid_position(&applied);
+	}
+	backlog = ret->position > ctx->replica.applied ? ret->position - ctx->replica.applied : 0;
+	ret->backlog = backlog > UINT32_MAX ? UINT32_MAX : (uint32_t)backlog;
+	gtid_text(&errant, last, sizeof last);
+	if (errant.count > 0)
+		driver_replication(ret, DBD_REPLICATION_ERRANT,
+		                   "errant transaction %s was written on this replica: it must be reinitialized", last);
+	gtid_done(&applied);
+	gtid_done(&errant);
+}
+
+/* What a replica has received is in its relay log, which is flushed after each event. A primary lists commits that are still
+ * being written. */
+static void take_durable(struct driver_ctx *ctx, struct dbd_report *ret)
+{
+	struct flushed_point durable = {ret->position, ret->timeline};
+	struct my *my = my_of(ctx);
+	struct gtid_set committed = {0};
+	struct buf text = {0};
+
+	if (ret->role == DBD_ROLE_PRIMARY && my->f->committed == NULL) {
+		flushed_update(ctx, &my->flushed, durable, driver_probe_ms(ctx));
+		durable = my->flushed.known;
+	} else if (ret->role == DBD_ROLE_PRIMARY) {
+		if (my_keep(ctx, my_text(my->conn, my->f->committed, driver_probe_ms(ctx), &text, NULL)) != ERR_OK ||
+		    gtid_parse(&committed, text.data != NULL ? text.data : "", NULL) != ERR_OK)
+			gtid_done(&committed);
+		durable = (struct flushed_point){gtid_position(&committed), gtid_timeline(&committed)};
+	}
+	/* A commit may have followed the reading of the position. */
+	ret->durable_position = durable.position < ret->position ? durable.position : ret->position;
+	ret->durable_timeline = durable.timeline;
+	gtid_done(&committed);
+	buf_done(&text);
+}
+
+static void take_running(struct driver_ctx *ctx, const struct buf *executed, MYSQL_RES *receiver, struct dbd_report *ret)
+{
+	struct err why = ERR_INIT;
+	struct gtid_set all = {0};
+
+	if (history_check(ctx, executed->data, ret->role == DBD_ROLE_PRIMARY, &why) != ERR_OK ||
+	    my_history_of(my_of(ctx)->f, executed, receiver, &all, &why) != ERR_OK) {
+		driver_fault(ret, DBD_FAULT_NO_POSITION, "cannot read the server's GTID position: %s", why.text);
+	} else if (ret->role == DBD_ROLE_REPLICA) {
+		take_replica_history(ctx, &all, executed->data != NULL ? executed->data : "", ret);
+	} else {
+		take_history(&all, ret);
+	}
+	gtid_done(&all);
+}
+
+static void probe_running(struct driver_ctx *ctx, const struct my_role *role, struct dbd_report *ret)
+{
+	struct my *my = my_of(ctx);
+	struct buf fenced = {0}, waits = {0}, executed = {0};
+	MYSQL_RES *r = NULL;
+	struct my_id id = {0};
+
+	if (my_connect(ctx, driver_probe_ms(ctx), NULL) != ERR_OK)
+		return;
+	if (my_text(my->conn, my->f->is_fenced, driver_probe_ms(ctx), &fenced, NULL) == ERR_OK && fenced.data != NULL &&
+	    my_text(my->conn, my->f->executed, driver_probe_ms(ctx), &executed, NULL) == ERR_OK &&
+	    my_run(my->conn, my->f->receiver, driver_probe_ms(ctx), &r, NULL) == ERR_OK &&
+	    my_text(my->conn, my->f->semi_is_on, driver_probe_ms(ctx), &waits, NULL) == ERR_OK &&
+	    my_id_read(ctx->inst->data_dir, &id, NULL) == ERR_OK) {
+		ret->is_accepting = 1;
+		ret->role = my_counts_as_primary(ctx, fenced.data[0] == '1') ? DBD_ROLE_PRIMARY : DBD_ROLE_REPLICA;
+		str_copy(ret->system_id, sizeof ret->system_id, id.system);
+		take_running(ctx, &executed, r, ret);
+	} else {
+		my_disconnect(my); /* a late answer must not be taken for another one's */
+	}
+	if (ret->is_accepting && ret->role == DBD_ROLE_REPLICA) {
+		take_receiver(ctx, role, r, ret);
+		take_replication(ctx, r, ret);
+	} else if (ret->is_accepting) {
+		if (waits.data != NULL && waits.data[0] == '1') {
+			str_copy(ret->sync_members, sizeof ret->sync_members, role->sync_members);
+			ret->sync_count = (uint16_t)role->sync_count;
+		}
+		my_read_standbys(ctx, driver_probe_ms(ctx), ret);
+	}
+	if (ret->is_accepting && my->conn != NULL)
+		take_durable(ctx, ret);
+	mysql_free_result(r);
+	buf_done(&fenced);
+	buf_done(&waits);
+	buf_done(&executed);
+}
+
+/* MySQL keeps some GTIDs in a table only (gtid_purged), and the relay log is the server's to judge: there the files give a
+ * lower bound, and the end of the log is known once the server has been started. */
+static int read_logs(const struct driver_ctx *ctx, struct binlog_state *log, struct dbd_report *ret, struct err *e)
+{
+	const char *dir = ctx->inst->data_dir;
+	size_t count;
+	int rc = binlog_read(dir, log, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	ret->is_clean = log->is_closed;
+	count = log->count;
+	rc = binlog_read_relay(dir, log, e);
+	ret->is_log_end = my_flavour_of(ctx->inst->engine)->is_mariadb && log->count == count;
+	return rc;
+}
+
+/* After my_halt the server itself has said what it has, so logs that cannot be parsed do not matter. A directory on which no
+ * server has been started yet has no position, and no fault. */
+static int read_files(const struct driver_ctx *ctx, struct dbd_report *ret)
+{
+	struct binlog_state log = {0};
+	struct err why = ERR_INIT;
+	int rc = my_read_base(ctx, &log.set, &why);
+	bool is_new = rc == ERR_NOTFOUND;
+
+	memset(ret, 0, sizeof *ret);
+	if (rc == ERR_OK)
+		take_history(&log.set, ret);
+	if (rc == ERR_OK && (rc = read_logs(ctx, &log, ret, &why)) == ERR_OK) {
+		errant_split(ctx, &log.set, NULL);
+		take_history(&log.set, ret);
+	}
+	gtid_done(&log.set);
+	if ((rc == ERR_OK || rc == ERR_PROTOCOL) && ret->position > 0 && my_is_final(ctx, ret->position)) {
+		ret->is_clean = ret->is_log_end = 1;
+	} else if (rc != ERR_OK) {
+		memset(ret, 0, sizeof *ret);
+		if (!is_new)
+			driver_fault(ret, DBD_FAULT_NO_POSITION, "position unknown until the server is started: %s", why.text);
+	}
+	return rc;
+}
+
+/* The logs are read once for each stop of the server. */
+static void probe_files(struct driver_ctx *ctx, struct dbd_report *ret)
+{
+	struct my *my = my_of(ctx);
+	const struct dbd_report *files = &my->stopped;
+	struct err why = ERR_INIT;
+	char path[MY_PATH_SIZE];
+	struct stat st = {0};
+	struct my_id id;
+
+	ret->process = my_has_database(ctx) ? DBD_PROC_STOPPED : DBD_PROC_ABSENT;
+	if (ret->process == DBD_PROC_ABSENT || my_id_read(ctx->inst->data_dir, &id, NULL) != ERR_OK)
+		return;
+	if (my_check_whole(ctx, &why) != ERR_OK) {
+		driver_fault(ret, DBD_FAULT_INCOMPLETE, "%s", why.text);
+		return;
+	}
+	if (stat(my_data_path(ctx, MY_ID, path), &st) != 0 || st.st_ctim.tv_sec != my->stopped_ctime.tv_sec ||
+	    st.st_ctim.tv_nsec != my->stopped_ctime.tv_nsec)
+		my->stopped_ctime = read_files(ctx, &my->stopped) != ERR_IO ? st.st_ctim : (struct timespec){0};
+	str_copy(ret->system_id, sizeof ret->system_id, id.system);
+	str_copy(ret->position_text, sizeof ret->position_text, files->position_text);
+	ret->position = ret->durable_position = files->position;
+	ret->timeline = ret->durable_timeline = files->timeline;
+	ret->is_clean = files->is_clean;
+	ret->is_log_end = files->is_log_end;
+	if (files->fault != DBD_FAULT_NONE)
+		driver_fault(ret, files->fault, "%s", files->fault_text);
+}
+
+void my_probe(struct driver_ctx *ctx, struct dbd_report *ret)
+{
+	struct my_role role = {0};
+
+	if (my_role_read(ctx, &role, NULL) != ERR_OK)
+		role.upstream[0] = '\0';
+	str_copy(ret->upstream, sizeof ret->upstream, role.upstream);
+	if (ctx->server_pid != 0) {
+		my_of(ctx)->stopped_ctime = (struct timespec){0};
+		if (my_has_started(ctx)) /* until then its files say more than it does */
+			probe_running(ctx, &role, ret);
+	} else {
+		my_disconnect(my_of(ctx));
+		flushed_done(&my_of(ctx)->flushed);
+		probe_files(ctx, ret);
+	}
+	fault_report(ctx, ret);
+	if (ret->fault == DBD_FAULT_RESET)
+		ret->position = ret->durable_position = 0;
+	if (ctx->server_pid != 0 && !ret->is_detached && fault_get(ctx, MY_FAULT_SETTING, NULL, 0))
+		ret->durable_position = 0; /* the logs may not be flushed */
+}

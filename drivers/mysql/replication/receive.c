@@ -1,0 +1,634 @@
+/* Receiving from another server: attach, follow, detach. */
+#include "core/base/clock.h"
+#include "drivers/common/error_text.h"
+#include "drivers/mysql/replication/completeness.h"
+#include "drivers/mysql/replication/errant.h"
+#include "drivers/mysql/replication/history.h"
+#include "drivers/mysql/replication/replication.h"
+#include "drivers/mysql/server/connect.h"
+#include "drivers/mysql/server/fault.h"
+#include "drivers/mysql/server/server.h"
+#include "drivers/mysql/server/tls.h"
+
+#include <mysqld_error.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define SOURCE_WAIT_MS  500
+#define SOURCE_WAITS    3
+#define WAIT_MS         1000
+#define NEAR_MS         4000 /* half of what the agent waits for a replica that receives nothing */
+#define QUIET_LOOKS     2
+#define QUICK_LOOKS     4 /* a host that is up answers the call sooner than its socket can be found */
+#define ACCOUNT_RETRIES 20
+
+static bool has_column(MYSQL_RES *r, const char *name)
+{
+	unsigned i;
+
+	for (i = 0; i < mysql_num_fields(r); i++)
+		if (strcmp(mysql_fetch_field_direct(r, i)->name, name) == 0)
+			return true;
+	return false;
+}
+
+bool my_has_applier_error(const struct my_flavour *f, MYSQL_RES *receiver, MYSQL_ROW row)
+{
+	return strcmp(my_field(receiver, row, f->sql_running), "Yes") != 0 &&
+	       my_field(receiver, row, "Last_SQL_Error")[0] != '\0';
+}
+
+/* A syntax error quotes the statement in the middle of a translated message. */
+char *my_applier_error(MYSQL_RES *receiver, MYSQL_ROW row, const char *cause, char buf[MY_APPLIER_ERROR_SIZE])
+{
+	const char *text = cause != NULL ? cause : my_field(receiver, row, "Last_SQL_Error");
+
+	if (strtol(my_field(receiver, row, "Last_SQL_Errno"), NULL, 10) == ER_PARSE_ERROR)
+		text = "syntax error in a replicated statement: see the server's log";
+	snprintf(buf, MY_APPLIER_ERROR_SIZE, "%.*s", error_text_length(text), text);
+	return buf;
+}
+
+int my_history_of(const struct my_flavour *f, const struct buf *executed, MYSQL_RES *receiver, struct gtid_set *ret,
+                  struct err *e)
+{
+	MYSQL_ROW row = receiver != NULL ? mysql_fetch_row(receiver) : NULL;
+	struct buf text = {0};
+	int rc = ERR_OK;
+
+	if (row != NULL && !has_column(receiver, f->received))
+		return err_set(e, ERR_PROTOCOL, "%s has no column %s", f->receiver, f->received);
+	if (executed->data != NULL)
+		buf_add(&text, executed->data, executed->len);
+	if (row != NULL) {
+		buf_printf(&text, ",%s", my_field(receiver, row, f->received));
+		mysql_data_seek(receiver, 0);
+	}
+	if (text.data != NULL)
+		rc = gtid_parse(ret, text.data, e);
+	buf_done(&text);
+	return rc;
+}
+
+int my_history(MYSQL *conn, const struct my_flavour *f, int limit_ms, struct gtid_set *ret, struct err *e)
+{
+	struct buf executed = {0};
+	MYSQL_RES *r = NULL;
+	int rc = my_text(conn, f->executed, limit_ms, &executed, e);
+
+	if (rc == ERR_OK)
+		rc = my_run(conn, f->receiver, limit_ms, &r, e);
+	if (rc == ERR_OK)
+		rc = my_history_of(f, &executed, r, ret, e);
+	mysql_free_result(r);
+	buf_done(&executed);
+	return rc;
+}
+
+int my_own_history(struct driver_ctx *ctx, struct gtid_set *ret, struct err *e)
+{
+	int rc = my_connect(ctx, MY_QUERY_MS, e);
+
+	return rc == ERR_OK ? my_keep(ctx, my_history(my_of(ctx)->conn, my_of(ctx)->f, MY_QUERY_MS, ret, e)) : rc;
+}
+
+int my_executed(struct driver_ctx *ctx, struct gtid_set *ret, struct err *e)
+{
+	struct buf text = {0};
+	int rc = my_connect(ctx, MY_QUERY_MS, e);
+
+	if (rc == ERR_OK)
+		rc = my_keep(ctx, my_text(my_of(ctx)->conn, my_of(ctx)->f->executed, MY_QUERY_MS, &text, e));
+	if (rc == ERR_OK && text.data != NULL)
+		rc = gtid_parse(ret, text.data, e);
+	buf_done(&text);
+	return rc;
+}
+
+/* Told to stop, MariaDB's receiver waits for the rest of its time-out first, and then it makes a call. */
+static int end_receiver_thread(struct driver_ctx *ctx, int limit_ms, struct err *e)
+{
+	const struct my_flavour *f = my_of(ctx)->f;
+	int64_t until_ms = clock_now_ms() + limit_ms;
+	long long id = 0, was = 0;
+	unsigned looks = 0;
+	char kill[48];
+	int rc;
+
+	while ((rc = my_query_number(ctx, f->receiver_thread, &id, e)) == ERR_OK && id != 0 && clock_now_ms() < until_ms) {
+		snprintf(kill, sizeof kill, "KILL %lld", id);
+		if (id != was && my_query(ctx, kill, MY_QUERY_MS, NULL, NULL) != ERR_OK)
+			return ERR_OK; /* it has ended by itself */
+		was = id;
+		if (++looks > QUICK_LOOKS)
+			my_hang_up(ctx->server_pid, ctx->inst->port);
+		usleep(looks > QUICK_LOOKS ? MY_POLL_MS * 1000 : 1000);
+	}
+	return rc;
+}
+
+int my_stop_receiver(struct driver_ctx *ctx, int limit_ms, struct err *e)
+{
+	const struct my_flavour *f = my_of(ctx)->f;
+	int rc = f->receiver_thread != NULL ? end_receiver_thread(ctx, limit_ms, e) : ERR_OK;
+
+	return rc == ERR_OK ? my_query(ctx, f->stop_io, limit_ms, NULL, e) : rc;
+}
+
+/* One that was stopped in the middle of something goes on where it was. */
+static int start_applier(struct driver_ctx *ctx, bool has_backlog, struct err *e)
+{
+	const struct my_flavour *f = my_of(ctx)->f;
+	MYSQL_RES *r = NULL;
+	MYSQL_ROW row;
+	bool is_idle, is_deaf;
+	int rc = my_query(ctx, f->receiver, MY_QUERY_MS, &r, e);
+
+	is_idle = rc == ERR_OK && r != NULL && (row = mysql_fetch_row(r)) != NULL &&
+	          (has_backlog || my_field(r, row, f->received)[0] != '\0') &&
+	          strcmp(my_field(r, row, f->sql_running), "No") == 0;
+	is_deaf = is_idle && strcmp(my_field(r, row, f->io_running), "No") == 0;
+	mysql_free_result(r);
+	if (is_deaf)
+		rc = my_keep_relay(ctx, e);
+	return rc == ERR_OK && is_idle ? my_query(ctx, f->start_sql, MY_STATEMENT_MS, NULL, e) : rc;
+}
+
+/* ret_received: "" when nothing was, and then the applier need not run. NULL: it has to. */
+static int read_applier(struct driver_ctx *ctx, struct buf *ret_received, struct err *e)
+{
+	const struct my_flavour *f = my_of(ctx)->f;
+	char text[MY_APPLIER_ERROR_SIZE];
+	MYSQL_RES *r = NULL;
+	MYSQL_ROW row;
+	int rc = my_query(ctx, f->receiver, MY_QUERY_MS, &r, e);
+
+	if (rc == ERR_OK && r != NULL && (row = mysql_fetch_row(r)) != NULL &&
+	    (ret_received == NULL || my_field(r, row, f->received)[0] != '\0')) {
+		if (strcmp(my_field(r, row, f->sql_running), "Yes") != 0)
+			rc = err_set(e, ERR_SQL, "the relay log cannot be applied: %s", my_applier_error(r, row, NULL, text));
+		else if (ret_received != NULL)
+			buf_puts(ret_received, my_field(r, row, f->received));
+	}
+	mysql_free_result(r);
+	return rc;
+}
+
+/* An administrator's statement about our accounts fails here if the primary had restored them and this server has not yet. */
+static int check_applier(struct driver_ctx *ctx, struct buf *ret_received, struct err *e)
+{
+	int rc = read_applier(ctx, ret_received, e);
+
+	for (int i = 0; rc == ERR_SQL && i < ACCOUNT_RETRIES && my_restore_replica_accounts(ctx); i++)
+		if ((rc = start_applier(ctx, true, e)) == ERR_OK)
+			rc = read_applier(ctx, ret_received, e);
+	return rc;
+}
+
+/* In steps: it may stop meanwhile, and the server would go on waiting for it. */
+int my_wait_applied(struct driver_ctx *ctx, const char *aim, int limit_ms, struct err *e)
+{
+	int64_t until_ms = clock_now_ms() + limit_ms;
+	struct buf sql = {0};
+	long long left = 0;
+	MYSQL_RES *r;
+	MYSQL_ROW row;
+	int rc;
+
+	buf_printf(&sql, my_of(ctx)->f->wait, aim, limit_ms > 0 ? WAIT_MS / 1000 : 0);
+	do {
+		r = NULL;
+		rc = my_query(ctx, sql.data, WAIT_MS + MY_QUERY_MS, &r, e);
+		if (rc == ERR_OK && r != NULL && (row = mysql_fetch_row(r)) != NULL)
+			left = row[0] != NULL ? strtoll(row[0], NULL, 10) : -1;
+		mysql_free_result(r);
+		if (rc == ERR_OK && left != 0)
+			rc = check_applier(ctx, NULL, e);
+	} while (rc == ERR_OK && left != 0 && clock_now_ms() < until_ms);
+	buf_done(&sql);
+	if (rc == ERR_OK && left != 0)
+		return err_set(e, ERR_TIMEOUT, "the relay log was not applied within %d ms", limit_ms);
+	return rc;
+}
+
+/* Until the applier has got to *aim, or, when that is empty, to what is received by now: *aim says then what that is. */
+static int drain_to(struct driver_ctx *ctx, struct buf *aim, int limit_ms, struct err *e)
+{
+	struct buf received = {0};
+	int rc = start_applier(ctx, false, e);
+
+	if (rc == ERR_OK)
+		rc = check_applier(ctx, &received, e);
+	if (rc == ERR_OK && aim->len == 0 && received.len > 0)
+		buf_puts(aim, received.data);
+	buf_done(&received);
+	return rc == ERR_OK && aim->len > 0 ? my_wait_applied(ctx, aim->data, limit_ms, e) : rc;
+}
+
+int my_drain(struct driver_ctx *ctx, int limit_ms, struct err *e)
+{
+	struct buf aim = {0};
+	int rc = drain_to(ctx, &aim, limit_ms, e);
+
+	buf_done(&aim);
+	return rc;
+}
+
+/* While it receives, the end moves away from a replica that is steadily behind. So the keeper, whose tries are short, goes on
+ * to where the end was at its first one. When that was near, the rest is too, and is applied without receiving before anybody
+ * takes the replica for lost. */
+static int drain_most(struct driver_ctx *ctx, int limit_ms, struct err *e)
+{
+	struct my *my = my_of(ctx);
+	bool is_near = false;
+	int rc = ERR_OK;
+
+	if (!my->is_keeper)
+		return my_drain(ctx, limit_ms, e);
+	while (rc == ERR_OK && !is_near) {
+		if (my->aim.len == 0)
+			my->aim_ms = clock_now_ms();
+		if ((rc = drain_to(ctx, &my->aim, limit_ms, e)) == ERR_TIMEOUT)
+			return rc;
+		is_near = clock_now_ms() - my->aim_ms <= NEAR_MS;
+		buf_done(&my->aim);
+	}
+	return rc;
+}
+
+/* Promise 2: attached first and compared later, a server with transactions of its own would go on with both histories. */
+static int check_history(struct driver_ctx *ctx, const struct my_role *role, MYSQL *upstream, struct err *e)
+{
+	const struct my_flavour *f = my_of(ctx)->f;
+	struct gtid_set own = {0}, theirs = {0};
+	const struct gtid_range *extra;
+	int rc = my_own_history(ctx, &own, e);
+
+	if (rc == ERR_OK)
+		rc = my_history(upstream, f, MY_QUERY_MS, &theirs, e);
+	if (rc == ERR_OK && !gtid_is_within(&own, &theirs, &extra))
+		rc = err_set(e, ERR_REFUSED,
+		             "this server has transaction %s:%llu, which node \"%s\" lacks: rewind or reinitialize it",
+		             extra->key, (unsigned long long)extra->last, role->upstream);
+	gtid_done(&own);
+	gtid_done(&theirs);
+	return rc;
+}
+
+static bool answers(MYSQL *upstream, const char *sql, char digit)
+{
+	struct buf text = {0};
+	bool is = my_text(upstream, sql, MY_QUERY_MS, &text, NULL) == ERR_OK && text.data != NULL && text.data[0] == digit;
+
+	buf_done(&text);
+	return is;
+}
+
+/* A replica that has diverged from the primary stops receiving, and is repaired because of that. A server that is being made
+ * read-only does not list the commits that still wait, and a replica may be behind, so only a writable upstream proves it. */
+static int verify_history(struct driver_ctx *ctx, const struct my_role *role, MYSQL *upstream, struct err *e)
+{
+	int rc = check_history(ctx, role, upstream, e);
+
+	if (rc == ERR_OK)
+		return fault_clear(ctx, MY_FAULT_DIVERGED, e);
+	if (rc != ERR_REFUSED || !answers(upstream, my_of(ctx)->f->is_fenced, '0'))
+		return rc;
+	if ((rc = fault_set(ctx, MY_FAULT_DIVERGED, e->text, e)) != ERR_OK ||
+	    (rc = my_stop_receiver(ctx, MY_STATEMENT_MS, e)) != ERR_OK)
+		return rc;
+	return e->code = ERR_REFUSED;
+}
+
+/* Commits may wait for this replica if the upstream opens the members' door to it. Where nobody waits, nobody knocks there.
+ * False: the upstream is busy, which says nothing about membership. */
+static bool choose_user(struct driver_ctx *ctx, const struct my_role *role, MYSQL *upstream, char user[MY_USER_SIZE])
+{
+	struct call_address door = {.host = role->host, .port = role->port, .user = user};
+	struct buf waits = {0};
+	MYSQL *conn = NULL;
+	int rc = my_text(upstream, my_of(ctx)->f->has_open_doors, MY_QUERY_MS, &waits, NULL);
+
+	my_sync_user(ctx->cfg->node, user);
+	if (rc != ERR_OK || waits.data == NULL || waits.data[0] != '1' ||
+	    (rc = my_open_peer(ctx, &door, MY_PEER_LIMIT_MS, &conn, NULL)) != ERR_OK)
+		str_copy(user, MY_USER_SIZE, ctx->inst->replication_user);
+	if (conn != NULL)
+		mysql_close(conn);
+	buf_done(&waits);
+	return rc != ERR_NOMEM && rc != ERR_TIMEOUT;
+}
+
+static bool is_pointed_at(const struct my_flavour *f, MYSQL_RES *r, MYSQL_ROW row, const struct my_role *role)
+{
+	return strcmp(my_field(r, row, "Using_Gtid"), "No") != 0 && strcmp(my_field(r, row, f->source_host), role->host) == 0 &&
+	       strtoul(my_field(r, row, f->source_port), NULL, 10) == role->port;
+}
+
+/* As which user does it receive from there already? With is_any: or did, and would go on with what it has. "": it does not.
+ * While MariaDB does not go by ids it only applies (my_keep_relay), and would go on receiving in the wrong place. */
+static int find_user(struct driver_ctx *ctx, const struct my_role *role, bool is_any, char user[MY_USER_SIZE], struct err *e)
+{
+	const struct my_flavour *f = my_of(ctx)->f;
+	MYSQL_RES *r = NULL;
+	MYSQL_ROW row;
+	int rc = my_query(ctx, f->receiver, MY_QUERY_MS, &r, e);
+
+	user[0] = '\0';
+	if (rc == ERR_OK && r != NULL && (row = mysql_fetch_row(r)) != NULL &&
+	    (is_any || strcmp(my_field(r, row, f->io_running), "Yes") == 0) &&
+	    strcmp(my_field(r, row, f->sql_running), "Yes") == 0 && is_pointed_at(f, r, row, role))
+		str_copy(user, MY_USER_SIZE, my_field(r, row, f->source_user));
+	mysql_free_result(r);
+	return rc;
+}
+
+int my_receiving_user(struct driver_ctx *ctx, const struct my_role *role, char *user, struct err *e)
+{
+	return find_user(ctx, role, false, user, e);
+}
+
+/* Whether the receiver is set to present this node's certificate. */
+static bool presents_certificate(struct driver_ctx *ctx)
+{
+	const struct my_flavour *f = my_of(ctx)->f;
+	MYSQL_RES *r = NULL;
+	MYSQL_ROW row;
+	bool is = my_query(ctx, f->receiver, MY_QUERY_MS, &r, NULL) == ERR_OK && r != NULL &&
+	          (row = mysql_fetch_row(r)) != NULL && my_field(r, row, f->source_certificate)[0] != '\0';
+
+	mysql_free_result(r);
+	return is;
+}
+
+/* The receiver logs in as our own connection to the upstream just did. */
+static void write_source(struct driver_ctx *ctx, const char *format, const struct my_role *role, const char *user,
+                         struct buf *sql)
+{
+	bool has_certificate = my_of(ctx)->has_certificate;
+	char path[DRIVER_PATH_SIZE];
+	struct buf file = {0};
+
+	my_add_literal(&file, has_certificate ? driver_path(ctx, TLS_PEER, path) : "");
+	buf_printf(sql, format, role->host, role->port, user);
+	buf_printf(sql, my_of(ctx)->f->source_tls, has_certificate || my_is_encrypted(ctx), file.data);
+	buf_done(&file);
+}
+
+/* A new source makes the server forget what it has received and not applied, so that is applied first: it may be what a commit
+ * was acknowledged for. */
+static int point_anew(struct driver_ctx *ctx, const char *source, int drain_ms, struct err *e)
+{
+	const struct my_flavour *f = my_of(ctx)->f;
+	int rc;
+
+	if ((rc = my_drain(ctx, drain_ms, e)) != ERR_OK || (rc = my_query(ctx, f->stop, MY_STATEMENT_MS, NULL, e)) != ERR_OK ||
+	    (rc = my_query(ctx, f->resume, MY_STATEMENT_MS, NULL, e)) != ERR_OK ||
+	    (rc = my_query(ctx, source, MY_STATEMENT_MS, NULL, e)) != ERR_OK)
+		return rc;
+	return my_query(ctx, f->start, MY_STATEMENT_MS, NULL, e);
+}
+
+/* MySQL's applier does not stop in the middle of a transaction whose end has not been received; it goes on here and gets it
+ * from the new source. While it runs nothing that was received is forgotten. */
+static int point_again(struct driver_ctx *ctx, const char *source, struct err *e)
+{
+	const struct my_flavour *f = my_of(ctx)->f;
+	int rc;
+
+	if ((rc = my_query(ctx, f->start_sql, MY_STATEMENT_MS, NULL, e)) != ERR_OK ||
+	    (rc = my_query(ctx, source, MY_STATEMENT_MS, NULL, e)) != ERR_OK)
+		return rc;
+	return my_query(ctx, f->start_io, MY_STATEMENT_MS, NULL, e);
+}
+
+/* It is connected, or its current attempt to connect has not failed yet. */
+static bool is_receiver_working(struct driver_ctx *ctx)
+{
+	const struct my_flavour *f = my_of(ctx)->f;
+	MYSQL_RES *r = NULL;
+	MYSQL_ROW row;
+	bool is = my_query(ctx, f->receiver, MY_QUERY_MS, &r, NULL) == ERR_OK && r != NULL &&
+	          (row = mysql_fetch_row(r)) != NULL && strcmp(my_field(r, row, f->io_running), "No") != 0 &&
+	          strcmp(my_field(r, row, "Last_IO_Errno"), "0") == 0;
+
+	mysql_free_result(r);
+	return is;
+}
+
+/* From the same source as before, at once instead of at its next try. The applier does not notice. A change to another user
+ * that was given up half-way may have left the wrong answer to who acknowledges. */
+static int receive_again(struct driver_ctx *ctx, const char *ack, struct err *e)
+{
+	int rc;
+
+	if ((rc = my_stop_receiver(ctx, MY_STATEMENT_MS, e)) != ERR_OK ||
+	    (rc = my_query(ctx, ack, MY_STATEMENT_MS, NULL, e)) != ERR_OK)
+		return rc;
+	return my_query(ctx, my_of(ctx)->f->start_io, MY_STATEMENT_MS, NULL, e);
+}
+
+static bool has_applier_failed(struct driver_ctx *ctx)
+{
+	MYSQL_RES *r = NULL;
+	MYSQL_ROW row;
+	bool has_failed = my_query(ctx, my_of(ctx)->f->receiver, MY_QUERY_MS, &r, NULL) == ERR_OK && r != NULL &&
+	                  (row = mysql_fetch_row(r)) != NULL && my_has_applier_error(my_of(ctx)->f, r, row);
+
+	mysql_free_result(r);
+	return has_failed;
+}
+
+static int point(struct driver_ctx *ctx, const struct my_role *role, const char *user, int drain_ms, struct err *e)
+{
+	const struct my_flavour *f = my_of(ctx)->f;
+	const char *ack = strcmp(user, ctx->inst->replication_user) != 0 ? f->ack_on : f->ack_off;
+	char was[MY_USER_SIZE];
+	struct buf source = {0};
+	MYSQL_RES *r = NULL;
+	bool has_source;
+	int rc = find_user(ctx, role, true, was, e);
+
+	/* Where logins are slow, a receiver that was restarted is still connecting at the next look. It must be left alone. */
+	if (rc == ERR_OK && strcmp(was, user) == 0 && presents_certificate(ctx) == my_of(ctx)->has_certificate)
+		return is_receiver_working(ctx) ? ERR_OK : receive_again(ctx, ack, e);
+	/* With a long backlog it goes on receiving meanwhile: commits may wait for it. One that cannot apply is of no use to
+	 * them, and is repaired when it receives nothing. */
+	if (rc == ERR_OK && (f->source_again == NULL || has_applier_failed(ctx)) &&
+	    (rc = drain_most(ctx, drain_ms, e)) == ERR_SQL && my_stop_receiver(ctx, MY_STATEMENT_MS, NULL) != ERR_OK)
+		return err_wrap(e, "(its receiver could not be stopped)");
+	if (rc != ERR_OK || (rc = my_stop_receiver(ctx, MY_STATEMENT_MS, e)) != ERR_OK ||
+	    (rc = my_query(ctx, ack, MY_STATEMENT_MS, NULL, e)) != ERR_OK ||
+	    (rc = my_query(ctx, f->receiver, MY_STATEMENT_MS, &r, e)) != ERR_OK)
+		return rc;
+	has_source = f->source_again != NULL && r != NULL && mysql_num_rows(r) > 0;
+	mysql_free_result(r);
+	write_source(ctx, has_source ? f->source_again : f->source, role, user, &source);
+	rc = has_source ? point_again(ctx, source.data, e) : point_anew(ctx, source.data, drain_ms, e);
+	buf_done(&source);
+	return rc;
+}
+
+/* The lock is taken only now that the upstream has answered: no verb ever waits for another host. Meanwhile one may have named
+ * another upstream, or none. */
+static int change_source(struct driver_ctx *ctx, const struct my_role *seen, MYSQL *upstream, const char *user, int drain_ms,
+                         struct err *e)
+{
+	struct my_role role;
+	bool is_primary;
+	int fd, rc = my_lock(ctx, &fd, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	if ((rc = my_role_read(ctx, &role, e)) == ERR_OK && (rc = my_is_primary(ctx, &is_primary, e)) == ERR_OK &&
+	    !is_primary && strcmp(role.upstream, seen->upstream) == 0 && strcmp(role.host, seen->host) == 0 &&
+	    role.port == seen->port && (rc = history_require(ctx, e)) == ERR_OK &&
+	    (rc = verify_history(ctx, &role, upstream, e)) == ERR_OK && (rc = errant_accept(ctx, e)) == ERR_OK &&
+	    (rc = completeness_check_purged(ctx, upstream, e)) == ERR_OK)
+		rc = point(ctx, &role, user, drain_ms, e);
+	close(fd);
+	return rc;
+}
+
+/* A primary, or a replica that receives and passes on. A server that does neither is about to be promoted and does not know yet
+ * whom it waits for: a replica that came through the wrong door would receive what commits wait for, and could never
+ * acknowledge it. */
+static bool is_source(struct driver_ctx *ctx, MYSQL *upstream)
+{
+	const struct my_flavour *f = my_of(ctx)->f;
+	MYSQL_RES *r = NULL;
+	MYSQL_ROW row;
+	bool is = answers(upstream, f->is_promoted, '1');
+
+	if (!is && my_run(upstream, f->receiver, MY_QUERY_MS, &r, NULL) == ERR_OK && r != NULL &&
+	    (row = mysql_fetch_row(r)) != NULL)
+		is = strcmp(my_field(r, row, f->io_running), "Yes") == 0;
+	mysql_free_result(r);
+	return is;
+}
+
+static bool wait_source(struct driver_ctx *ctx, MYSQL *upstream)
+{
+	int64_t until_ms = clock_now_ms() + SOURCE_WAIT_MS;
+
+	while (!is_source(ctx, upstream)) {
+		if (clock_now_ms() >= until_ms)
+			return false;
+		usleep(MY_POLL_MS * 1000);
+	}
+	return true;
+}
+
+/* The upstream's promotion does not come about. This replica can take its place only after catching up from it, which is worth
+ * a later change of doors. */
+static bool must_catch_up(struct driver_ctx *ctx, MYSQL *upstream)
+{
+	struct gtid_set own = {0}, theirs = {0};
+	struct my *my = my_of(ctx);
+	bool is_behind = my->is_keeper && ++my->source_waits >= SOURCE_WAITS && my_own_history(ctx, &own, NULL) == ERR_OK &&
+	                 my_history(upstream, my->f, MY_QUERY_MS, &theirs, NULL) == ERR_OK &&
+	                 gtid_position(&own) < gtid_position(&theirs);
+
+	gtid_done(&own);
+	gtid_done(&theirs);
+	return is_behind;
+}
+
+/* Whether the upstream says that commits wait for no replica. */
+static bool is_upstream_async(struct driver_ctx *ctx, const struct my_role *role)
+{
+	MYSQL *upstream;
+	struct buf doors = {0};
+	bool is;
+
+	if (peer_acquire(ctx, role->host, role->port, MY_PEER_LIMIT_MS, &upstream, NULL) != ERR_OK)
+		return false;
+	peer_release(ctx, upstream, my_text(upstream, my_of(ctx)->f->has_open_doors, MY_QUERY_MS, &doors, NULL));
+	is = doors.data != NULL && doors.data[0] == '0';
+	buf_done(&doors);
+	return is;
+}
+
+/* Backup tools stop the applier while they hold their locks. Starting it would wait for those locks and hang the backup. */
+static bool is_paused(struct driver_ctx *ctx, const struct my_role *role)
+{
+	const struct my_flavour *f = my_of(ctx)->f;
+	MYSQL_RES *r = NULL;
+	MYSQL_ROW row;
+	bool is = my_query(ctx, f->receiver, MY_QUERY_MS, &r, NULL) == ERR_OK && r != NULL &&
+	          (row = mysql_fetch_row(r)) != NULL && strcmp(my_field(r, row, f->io_running), "Yes") == 0 &&
+	          !my_has_applier_error(f, r, row) && is_pointed_at(f, r, row, role);
+
+	mysql_free_result(r);
+	return is;
+}
+
+int my_attach(struct driver_ctx *ctx, int drain_ms, struct err *e)
+{
+	char is[MY_USER_SIZE], user[MY_USER_SIZE], path[DRIVER_PATH_SIZE];
+	MYSQL *upstream = NULL;
+	struct my_role role;
+	bool lacks_certificate;
+	int rc = my_role_read(ctx, &role, e);
+
+	if (rc != ERR_OK || role.upstream[0] == '\0' || (rc = find_user(ctx, &role, false, is, e)) != ERR_OK)
+		return rc;
+	if (is[0] == '\0' && my_of(ctx)->was_attached && is_paused(ctx, &role))
+		return ERR_OK;
+	my_of(ctx)->was_attached = my_of(ctx)->is_keeper && is[0] != '\0';
+	if (is[0] != '\0')
+		my_of(ctx)->source_waits = 0;
+	lacks_certificate = tls_certificate(ctx, path) != NULL && !presents_certificate(ctx);
+	if (!lacks_certificate && is[0] != '\0' &&
+	    (strcmp(is, my_sync_user(ctx->cfg->node, user)) == 0 || is_upstream_async(ctx, &role)))
+		return ERR_OK;
+	if (my_connect_peer(ctx, role.upstream, role.host, role.port, &upstream, NULL) != ERR_OK)
+		return ERR_OK; /* reports show that nothing is received; the keeper tries again */
+	if ((wait_source(ctx, upstream) || must_catch_up(ctx, upstream)) && choose_user(ctx, &role, upstream, user) &&
+	    (strcmp(is, user) != 0 || (lacks_certificate && my_of(ctx)->has_certificate)))
+		rc = change_source(ctx, &role, upstream, user, drain_ms, e);
+	mysql_close(upstream);
+	return rc;
+}
+
+/* MySQL's receiver reconnects by itself, also to a primary that has come back with less than this replica has, and the primary
+ * accepts it. Releases upstream. */
+static int compare_with_upstream(struct driver_ctx *ctx, const struct my_role *role, MYSQL *upstream, struct err *e)
+{
+	int rc = completeness_check_purged(ctx, upstream, e);
+
+	if (rc == ERR_OK)
+		rc = verify_history(ctx, role, upstream, e);
+	peer_release(ctx, upstream, rc);
+	return rc == ERR_REFUSED || rc == ERR_UNREACHABLE || rc == ERR_TIMEOUT ? ERR_OK : rc;
+}
+
+/* A MySQL server that is being stopped sends everything and then waits for its replicas to leave, eight seconds, which a
+ * switchover does not have. It takes no new sessions from the beginning. When it is seen to do so and nothing more arrives,
+ * this replica leaves. */
+int my_watch_upstream(struct driver_ctx *ctx, struct err *e)
+{
+	struct my *my = my_of(ctx);
+	struct my_role role;
+	struct gtid_set all = {0};
+	char user[MY_USER_SIZE];
+	MYSQL *upstream = NULL;
+	int rc = ERR_OK;
+
+	if (my->f->is_mariadb || (rc = my_role_read(ctx, &role, e)) != ERR_OK || role.upstream[0] == '\0' ||
+	    (rc = find_user(ctx, &role, false, user, e)) != ERR_OK || user[0] == '\0')
+		return rc;
+	if (peer_acquire(ctx, role.host, role.port, MY_PEER_LIMIT_MS, &upstream, NULL) != ERR_UNREACHABLE) {
+		if (upstream != NULL)
+			rc = compare_with_upstream(ctx, &role, upstream, e);
+		my->quiet = 0;
+		return rc;
+	}
+	rc = my_own_history(ctx, &all, e);
+	my->quiet = rc == ERR_OK && gtid_position(&all) == my->quiet_at ? my->quiet + 1 : 0;
+	my->quiet_at = gtid_position(&all);
+	gtid_done(&all);
+	return my->quiet < QUIET_LOOKS ? rc : my_stop_receiver(ctx, MY_STATEMENT_MS, e);
+}

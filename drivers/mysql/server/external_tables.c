@@ -1,0 +1,140 @@
+#include "drivers/mysql/server/external_tables.h"
+
+#include "core/base/tool.h"
+#include "drivers/check/survey.h"
+#include "drivers/host/file.h"
+#include "drivers/mysql/server/options.h"
+#include "drivers/mysql/server/server.h"
+
+#include <glob.h>
+#include <libgen.h>
+#include <limits.h>
+#include <stdio.h>
+#include <unistd.h>
+
+struct table {
+	char inside[PATH_MAX], outside[PATH_MAX];
+};
+
+/* ret: globfree. */
+static void find(const char *dir, const char *pattern, glob_t *ret)
+{
+	char path[PATH_MAX];
+
+	snprintf(path, sizeof path, "%s/%s", dir, pattern);
+	(void)glob(path, GLOB_BRACE, NULL, ret);
+}
+
+static int read_link_file(const char *path, struct table *ret, struct err *e)
+{
+	struct buf text = {0};
+	int rc;
+
+	buf_puts(&text, "");
+	rc = file_read_tail(path, PATH_MAX - 1, &text, e);
+	snprintf(ret->outside, sizeof ret->outside, "%.*s", (int)strcspn(text.data, "\r\n"), text.data);
+	snprintf(ret->inside, sizeof ret->inside, "%.*sibd", (int)(strlen(path) - strlen("isl")), path);
+	buf_done(&text);
+	return rc;
+}
+
+/* One of the two paths has the whole file at every instant. If `to` exists, the file is kept beside it as NAME.moved. */
+static int move(const char *from, const char *to, struct err *e)
+{
+	static const char script[] = "set -e; mkdir -p \"${2%/*}\"; rm -f \"$2.moved\"\n"
+	                             "ln \"$1\" \"$2.moved\" 2>/dev/null || cp -p \"$1\" \"$2.moved\"; sync \"$2.moved\"\n"
+	                             "[ -e \"$2\" ] || mv \"$2.moved\" \"$2\"; sync -f \"$2\"; rm \"$1\"; sync \"${1%/*}\"";
+	const char *argv[] = {"/bin/sh", "-c", script, "mha-dbd", from, to, NULL};
+	struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS, .name = "moving a table's file"};
+
+	return tool_run(&t, NULL, e);
+}
+
+/* The table's DATA DIRECTORY, below which the server creates the database's directory. buf: PATH_MAX. */
+static const char *base_of(const struct table *t, char *buf)
+{
+	str_copy(buf, PATH_MAX, t->outside);
+	return dirname(dirname(buf));
+}
+
+void external_tables_survey(const struct driver_ctx *ctx, struct survey *s)
+{
+	char base[PATH_MAX];
+	struct table t;
+	glob_t links = {0};
+
+	find(ctx->inst->data_dir, "*/*.isl", &links);
+	for (size_t i = 0; i < links.gl_pathc; i++)
+		if (read_link_file(links.gl_pathv[i], &t, NULL) == ERR_OK)
+			survey_require(s, base_of(&t, base));
+	globfree(&links);
+}
+
+static int gather_linked(const struct driver_ctx *ctx, struct err *e)
+{
+	struct table t;
+	glob_t links = {0};
+	int rc = ERR_OK;
+
+	find(ctx->inst->data_dir, "*/*.isl", &links);
+	for (size_t i = 0; rc == ERR_OK && i < links.gl_pathc; i++) {
+		rc = read_link_file(links.gl_pathv[i], &t, e);
+		if (rc != ERR_OK || !file_exists(t.outside) || survey_inside(ctx, t.outside) != NULL)
+			continue;
+		if ((rc = move(t.outside, t.inside, e)) == ERR_OK)
+			rc = file_remove(links.gl_pathv[i], e);
+	}
+	globfree(&links);
+	return rc;
+}
+
+static int gather_directory(const struct driver_ctx *ctx, const char *dir, struct err *e)
+{
+	char inside[PATH_MAX];
+	glob_t files = {0};
+	int rc = ERR_OK;
+
+	find(dir, "{*,*/*}.ibd", &files);
+	for (size_t i = 0; rc == ERR_OK && i < files.gl_pathc; i++) {
+		snprintf(inside, sizeof inside, "%s/%s", ctx->inst->data_dir, files.gl_pathv[i] + strlen(dir));
+		if (survey_inside(ctx, files.gl_pathv[i]) == NULL)
+			rc = move(files.gl_pathv[i], inside, e);
+	}
+	globfree(&files);
+	return rc;
+}
+
+int external_tables_gather(const struct driver_ctx *ctx, struct err *e)
+{
+	char list[OPTION_VALUE_SIZE], *save = NULL;
+	int rc = ERR_OK;
+
+	if (my_flavour_of(ctx->inst->engine)->is_mariadb)
+		return gather_linked(ctx, e);
+	if (!options_get(ctx, "innodb_directories", list))
+		return ERR_OK;
+	for (char *dir = strtok_r(list, ";", &save); rc == ERR_OK && dir != NULL; dir = strtok_r(NULL, ";", &save))
+		rc = gather_directory(ctx, dir, e);
+	return rc;
+}
+
+/* MySQL's CLONE writes to the final paths itself. */
+int external_tables_place(const struct driver_ctx *ctx, struct err *e)
+{
+	char base[PATH_MAX];
+	struct table t;
+	glob_t links = {0};
+	int rc = ERR_OK;
+
+	find(ctx->inst->data_dir, "*/*.isl", &links);
+	for (size_t i = 0; rc == ERR_OK && i < links.gl_pathc; i++) {
+		if ((rc = read_link_file(links.gl_pathv[i], &t, e)) != ERR_OK)
+			break;
+		if (file_exists(t.inside) && access(base_of(&t, base), W_OK) == 0 && !file_exists(t.outside))
+			rc = move(t.inside, t.outside, e);
+		else
+			rc = file_remove(links.gl_pathv[i], e);
+	}
+	globfree(&links);
+	return rc;
+}

@@ -1,0 +1,18 @@
+/* InnoDB tables that were created with DATA DIRECTORY. MariaDB finds such a file through DATABASE/TABLE.isl, and MySQL by
+ * searching innodb_directories. Both also find it in the data directory. */
+#ifndef DRIVERS_MYSQL_SERVER_EXTERNAL_TABLES_H
+#define DRIVERS_MYSQL_SERVER_EXTERNAL_TABLES_H
+
+#include "drivers/common/driver.h"
+
+/* Every host needs their directories. */
+void external_tables_survey(const struct driver_ctx *ctx, struct survey *s);
+
+/* Move the files of a stopped database into its data directory. They are then set aside with it, and a copy can take their
+ * paths. */
+int external_tables_gather(const struct driver_ctx *ctx, struct err *e) MUST_USE;
+
+/* Move the files of a new copy to their paths. One whose path is taken or missing stays in the data directory. */
+int external_tables_place(const struct driver_ctx *ctx, struct err *e) MUST_USE;
+
+#endif

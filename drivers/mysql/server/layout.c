@@ -1,0 +1,340 @@
+#include "drivers/mysql/server/layout.h"
+
+#include "core/base/tool.h"
+#include "drivers/common/set_aside.h"
+#include "drivers/host/file.h"
+#include "drivers/host/swap.h"
+#include "drivers/mysql/server/external_tables.h"
+#include "drivers/mysql/server/options.h"
+#include "drivers/mysql/server/server.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define INDEX_MAX   (64 << 20)
+#define PATTERNS    2
+#define PLACE_COUNT (sizeof kinds / sizeof kinds[0])
+#define FULL_SIZE   (PATH_MAX + NAME_MAX + 2)
+
+static const struct {
+	const char *option, *patterns[PATTERNS];
+} kinds[] = {
+        {"log_bin", {NULL}}, /* its value ends in the files' base name */
+        {"innodb_log_group_home_dir", {"ib_logfile*", "#innodb_redo"}},
+        {"innodb_undo_directory", {"undo*[0-9][0-9][0-9]", "*.ibu"}},
+        {"innodb_doublewrite_dir", {"#ib_*.dblwr"}},
+        {"aria_log_dir_path", {"aria_log*"}},
+};
+
+struct place {
+	char dir[FULL_SIZE];    /* as configured, but absolute */
+	char real[PATH_MAX];    /* without links; "": it does not exist */
+	char top[NAME_MAX + 1]; /* the entry of the data directory through which it is reached; "": none */
+	bool is_outside;        /* replacing the data directory leaves it as it is */
+	char own_pattern[OPTION_VALUE_SIZE + 2];
+	const char *patterns[PATTERNS];
+};
+
+/* Called with a matching file's name in the directory that is listed. */
+typedef int visit_fn(const struct driver_ctx *ctx, const struct place *p, const char *name, struct err *e);
+
+bool layout_is_option(const char *name)
+{
+	for (size_t i = 0; i < PLACE_COUNT; i++)
+		if (strcmp(kinds[i].option, name) == 0)
+			return true;
+	return false;
+}
+
+/* The option may be given without a name, and the servers drop an extension. */
+char *layout_binlog(const struct driver_ctx *ctx, char *buf)
+{
+	char *name;
+
+	if (!options_get(ctx, "log_bin", buf) || strcasecmp(buf, "ON") == 0 || strcmp(buf, "1") == 0 || buf[0] == '\0')
+		str_copy(buf, OPTION_VALUE_SIZE, "binlog");
+	name = strrchr(buf, '/') != NULL ? strrchr(buf, '/') + 1 : buf;
+	if (strrchr(name, '.') != NULL)
+		*strrchr(name, '.') = '\0';
+	if (name[0] == '\0')
+		str_copy(name, OPTION_VALUE_SIZE - (size_t)(name - buf), "binlog");
+	return buf;
+}
+
+/* What follows dir in path, without leading slashes; NULL if path is not dir or below it. */
+static const char *below(const char *path, const char *dir)
+{
+	size_t len = strlen(dir);
+
+	while (len > 0 && dir[len - 1] == '/')
+		len--;
+	return strncmp(path, dir, len) == 0 && (path[len] == '/' || path[len] == '\0') ? path + len + strspn(path + len, "/")
+	                                                                               : NULL;
+}
+
+static char *join(const char *dir, const char *name, char *buf)
+{
+	snprintf(buf, FULL_SIZE, "%.*s/%.*s", PATH_MAX - 1, dir, NAME_MAX, name);
+	return buf;
+}
+
+static bool is_mounted(const struct driver_ctx *ctx, const struct place *p)
+{
+	char path[FULL_SIZE];
+	struct statx st;
+
+	return p->top[0] != '\0' &&
+	       statx(AT_FDCWD, join(ctx->inst->data_dir, p->top, path), AT_SYMLINK_NOFOLLOW, 0, &st) == 0 &&
+	       (st.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
+}
+
+/* False if files of this kind are directly in the data directory. */
+static bool find_place(const struct driver_ctx *ctx, size_t kind, struct place *p)
+{
+	char value[OPTION_VALUE_SIZE], data[PATH_MAX], *name;
+	const char *inner, *dir = value;
+
+	memset(p, 0, sizeof *p);
+	memcpy((void *)p->patterns, (const void *)kinds[kind].patterns, sizeof p->patterns);
+	if (kind == 0 && (name = strrchr(layout_binlog(ctx, value), '/')) != NULL) {
+		*name++ = '\0';
+		snprintf(p->own_pattern, sizeof p->own_pattern, "%s.*", name);
+		p->patterns[0] = p->own_pattern;
+	} else if (kind == 0 || !options_get(ctx, kinds[kind].option, value)) {
+		return false;
+	}
+	dir += strncmp(dir, "./", 2) == 0 ? 2 : 0;
+	snprintf(p->dir, sizeof p->dir, "%s%s%s", dir[0] == '/' ? "" : ctx->inst->data_dir, dir[0] == '/' ? "" : "/", dir);
+	if ((inner = below(p->dir, ctx->inst->data_dir)) != NULL && inner[0] != '.')
+		snprintf(p->top, sizeof p->top, "%.*s", (int)strcspn(inner, "/"), inner);
+	if (realpath(p->dir, p->real) == NULL || realpath(ctx->inst->data_dir, data) == NULL) {
+		p->real[0] = '\0';
+		return true;
+	}
+	p->is_outside = below(p->real, data) == NULL || is_mounted(ctx, p);
+	return strcmp(p->real, data) != 0;
+}
+
+static bool matches(const struct place *p, const char *name)
+{
+	for (size_t i = 0; i < PATTERNS && p->patterns[i] != NULL; i++)
+		if (fnmatch(p->patterns[i], name, 0) == 0)
+			return true;
+	return false;
+}
+
+static int visit_dir(const struct driver_ctx *ctx, const struct place *p, const char *dir, visit_fn *visit, struct err *e)
+{
+	DIR *files = file_open_dir(dir);
+	const struct dirent *d;
+	int rc = ERR_OK;
+
+	if (files == NULL)
+		return err_sys(e, errno, "cannot read \"%s\"", dir);
+	while (rc == ERR_OK && (d = file_next_entry(files)) != NULL)
+		if (matches(p, d->d_name))
+			rc = visit(ctx, p, d->d_name, e);
+	closedir(files);
+	return rc;
+}
+
+/* The files of all places outside the data directory; with is_inside, what has their names in the data directory. */
+static int visit_outside(const struct driver_ctx *ctx, bool is_inside, visit_fn *visit, struct err *e)
+{
+	struct place p;
+	int rc = ERR_OK;
+
+	for (size_t i = 0; rc == ERR_OK && i < PLACE_COUNT; i++)
+		if (find_place(ctx, i, &p) && p.is_outside)
+			rc = visit_dir(ctx, &p, is_inside ? ctx->inst->data_dir : p.real, visit, e);
+	return rc;
+}
+
+static int add_link(const struct driver_ctx *ctx, const struct place *p, const char *name, struct err *e)
+{
+	char target[FULL_SIZE], path[FULL_SIZE];
+
+	if (symlink(join(p->real, name, target), join(ctx->inst->data_dir, name, path)) != 0 && errno != EEXIST)
+		return err_sys(e, errno, "cannot create the link \"%s\"", path);
+	return ERR_OK;
+}
+
+static int remove_link(const struct driver_ctx *ctx, const struct place *p, const char *name, struct err *e)
+{
+	char target[FULL_SIZE], path[FULL_SIZE], text[FULL_SIZE] = "";
+
+	if (readlink(join(ctx->inst->data_dir, name, path), text, sizeof text - 1) < 0 ||
+	    strcmp(text, join(p->real, name, target)) != 0)
+		return ERR_OK;
+	return file_remove(path, e);
+}
+
+/* Rewrite the index. dir NULL: with names relative to the data directory. Else a relative name becomes absolute, in dir unless
+ * the data directory has the file: the servers look for all relative names in the directory of log_bin. */
+static int rewrite_index(const struct driver_ctx *ctx, const char *from, const char *dir, struct err *e)
+{
+	char path[FULL_SIZE], *save = NULL;
+	struct buf old = {0}, text = {0};
+	int rc = file_read_tail(from, INDEX_MAX, &old, e);
+
+	for (char *line = my_first_line(&old, &save); line != NULL; line = strtok_r(NULL, "\n", &save)) {
+		const char *name = strrchr(line, '/') != NULL ? strrchr(line, '/') + 1 : line;
+
+		if (dir == NULL || (dir[0] == '\0' && line[0] != '/'))
+			buf_printf(&text, "./%s\n", name);
+		else if (line[0] == '/')
+			buf_printf(&text, "%s\n", line);
+		else
+			buf_printf(&text, "%s\n",
+			           file_exists(join(ctx->inst->data_dir, name, path)) ? path : join(dir, name, path));
+	}
+	if (rc == ERR_OK && text.len > 0)
+		rc = file_update(join(ctx->inst->data_dir, "binlog.index", path), text.data, NULL, e);
+	buf_done(&old);
+	buf_done(&text);
+	return rc == ERR_NOTFOUND ? ERR_OK : rc;
+}
+
+/* A database that is adopted keeps its binary logs: readers and point-in-time recovery need them. */
+static int prepare_index(const struct driver_ctx *ctx, struct err *e)
+{
+	char index[FULL_SIZE], value[OPTION_VALUE_SIZE];
+	struct place p;
+	bool is_elsewhere = find_place(ctx, 0, &p);
+
+	if (file_exists(join(ctx->inst->data_dir, "binlog.index", index)))
+		return is_elsewhere ? rewrite_index(ctx, index, p.dir, e) : ERR_OK;
+	if (!my_has_database(ctx) || my_has_id(ctx->inst->data_dir))
+		return ERR_OK;
+	if (!options_get(ctx, "log_bin_index", value))
+		strncat(layout_binlog(ctx, value), ".index", sizeof value - strlen(value) - 1);
+	return rewrite_index(ctx, value[0] == '/' ? value : join(ctx->inst->data_dir, value, index), is_elsewhere ? p.dir : "",
+	                     e);
+}
+
+int layout_prepare(const struct driver_ctx *ctx, struct err *e)
+{
+	struct place p;
+	int rc = ERR_OK;
+
+	for (size_t i = 0; rc == ERR_OK && i < PLACE_COUNT; i++)
+		if (find_place(ctx, i, &p) && (rc = file_make_dirs(p.dir, 0700, e)) != ERR_OK)
+			err_wrap(e, "%s", kinds[i].option);
+	if (rc == ERR_OK)
+		rc = visit_outside(ctx, true, remove_link, e); /* left by an interrupted layout_set_aside */
+	return rc == ERR_OK ? prepare_index(ctx, e) : rc;
+}
+
+static int refuse_file(const struct driver_ctx *ctx, const struct place *p, const char *name, struct err *e)
+{
+	return err_set(e, ERR_REFUSED, "\"%s/%s\" exists although \"%s\" holds no database: move it away", p->dir, name,
+	               ctx->inst->data_dir);
+}
+
+int layout_require_unused(const struct driver_ctx *ctx, struct err *e)
+{
+	return visit_outside(ctx, false, refuse_file, e);
+}
+
+static int remove_file(const struct driver_ctx *ctx, const struct place *p, const char *name, struct err *e)
+{
+	char path[FULL_SIZE];
+	struct stat st;
+
+	(void)ctx;
+	if (lstat(join(p->real, name, path), &st) == 0 && S_ISDIR(st.st_mode))
+		return file_remove_tree(path, true, e);
+	return file_remove(path, e);
+}
+
+int layout_clear(const struct driver_ctx *ctx, struct err *e)
+{
+	return visit_outside(ctx, false, remove_file, e);
+}
+
+/* The outside files are linked into the data directory meanwhile, so that the entry is a database that runs by itself. Its
+ * index must not name the live server's files. order NULL: only check the space. */
+static int set_aside(const struct driver_ctx *ctx, const struct dbd_msg *order, bool is_rewind, struct err *e)
+{
+	const char *follow[PLACE_COUNT * PATTERNS + 1] = {NULL};
+	struct place *places = mem_alloc(PLACE_COUNT * sizeof *places);
+	char index[FULL_SIZE];
+	size_t count = 0;
+	int rc, restored;
+
+	for (size_t i = 0; i < PLACE_COUNT; i++)
+		for (size_t k = 0; k < PATTERNS && (k > 0 || find_place(ctx, i, &places[i])); k++)
+			if (places[i].is_outside && places[i].patterns[k] != NULL)
+				follow[count++] = places[i].patterns[k];
+	rc = visit_outside(ctx, false, add_link, e);
+	if (rc == ERR_OK && order != NULL && places[0].is_outside)
+		rc = rewrite_index(ctx, join(ctx->inst->data_dir, "binlog.index", index), NULL, e);
+	if (rc == ERR_OK && is_rewind)
+		rc = set_aside_before_rewind(ctx, order, follow, e);
+	else if (rc == ERR_OK)
+		rc = order != NULL ? set_aside_data_dir(ctx, order, follow, e) : set_aside_check_space(ctx, follow, e);
+	restored = layout_prepare(ctx, rc == ERR_OK ? e : NULL);
+	free(places);
+	return rc == ERR_OK ? restored : rc;
+}
+
+int layout_set_aside(const struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	return set_aside(ctx, order, false, e);
+}
+
+int layout_keep(const struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	return set_aside(ctx, order, true, e);
+}
+
+int layout_check_space(const struct driver_ctx *ctx, struct err *e)
+{
+	return layout_set_aside(ctx, NULL, e);
+}
+
+/* mv copies if the place is on another file system. */
+static int move_out(const struct driver_ctx *ctx, const struct place *p, const char *name, struct err *e)
+{
+	char path[FULL_SIZE];
+	const char *argv[] = {"/bin/sh", "-c", "mv -- \"$1\" \"$2\" && sync -f \"$2\"", "mha-dbd", path, p->dir, NULL};
+	struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS};
+
+	join(ctx->inst->data_dir, name, path);
+	return tool_run(&t, NULL, e);
+}
+
+/* mariabackup takes a link to a directory for a database, and copies it as an empty directory. */
+static int keep_link(const struct driver_ctx *ctx, const struct place *p, const char *copy, struct err *e)
+{
+	char path[FULL_SIZE], text[PATH_MAX] = "";
+
+	if (p->top[0] == '\0' || readlink(join(ctx->inst->data_dir, p->top, path), text, sizeof text - 1) < 0)
+		return ERR_OK;
+	if ((remove(join(copy, p->top, path)) != 0 && errno != ENOENT) || symlink(text, path) != 0)
+		return err_sys(e, errno, "cannot create the link \"%s\"", path);
+	return ERR_OK;
+}
+
+int layout_swap(const struct driver_ctx *ctx, const char *copy, struct err *e)
+{
+	struct place p;
+	int rc = layout_clear(ctx, e);
+
+	for (size_t i = 0; rc == ERR_OK && i < PLACE_COUNT; i++)
+		if (find_place(ctx, i, &p))
+			rc = keep_link(ctx, &p, copy, e);
+	if (rc != ERR_OK || (rc = swap_data_dir(ctx->inst->data_dir, e)) != ERR_OK || (rc = layout_prepare(ctx, e)) != ERR_OK)
+		return rc;
+	for (size_t i = 1; rc == ERR_OK && i < PLACE_COUNT; i++) /* a copy has no binary logs */
+		if (find_place(ctx, i, &p))
+			rc = visit_dir(ctx, &p, ctx->inst->data_dir, move_out, e);
+	return rc == ERR_OK ? external_tables_place(ctx, e) : rc;
+}

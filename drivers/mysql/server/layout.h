@@ -1,0 +1,35 @@
+/* Files that `settings` put outside the data directory: binary logs, redo logs, undo tablespaces. A copy brings everything in
+ * one directory, so they are set aside, removed and put back in their places when the data directory is replaced. */
+#ifndef DRIVERS_MYSQL_SERVER_LAYOUT_H
+#define DRIVERS_MYSQL_SERVER_LAYOUT_H
+
+#include "drivers/common/driver.h"
+
+/* Whether this option, in lower case and with underscores, names such a place. */
+bool layout_is_option(const char *name);
+
+/* The value of log_bin. buf: OPTION_VALUE_SIZE. Returns buf. */
+char *layout_binlog(const struct driver_ctx *ctx, char *buf);
+
+/* Before a server runs: create the directories, and make the binary log's index name its files where they are. */
+int layout_prepare(const struct driver_ctx *ctx, struct err *e) MUST_USE;
+
+/* ERR_REFUSED names a database file that already exists in one of the places. */
+int layout_require_unused(const struct driver_ctx *ctx, struct err *e) MUST_USE;
+
+/* Remove the database's files from the places outside the data directory. */
+int layout_clear(const struct driver_ctx *ctx, struct err *e) MUST_USE;
+
+/* Before a copy: set_aside_check_space for layout_set_aside. */
+int layout_check_space(const struct driver_ctx *ctx, struct err *e) MUST_USE;
+
+/* Set aside the data directory together with the files outside it. */
+int layout_set_aside(const struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e) MUST_USE;
+
+/* swap_data_dir, with every file in its configured place afterwards. */
+int layout_swap(const struct driver_ctx *ctx, const char *copy, struct err *e) MUST_USE;
+
+/* set_aside_before_rewind, with the files outside the data directory. */
+int layout_keep(const struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e) MUST_USE;
+
+#endif

@@ -1,0 +1,13 @@
+/* Variables that were stored with MySQL's SET PERSIST. They override the option file. */
+#ifndef DRIVERS_MYSQL_SERVER_PERSISTED_H
+#define DRIVERS_MYSQL_SERVER_PERSISTED_H
+
+#include "drivers/common/driver.h"
+
+/* Before a start: remove those that mha4rdb manages, with an event for each. */
+int persisted_remove_managed(const struct driver_ctx *ctx, struct err *e) MUST_USE;
+
+/* Keep them in a copy that is about to replace the data directory: CLONE brings none. */
+int persisted_keep(const struct driver_ctx *ctx, const char *copy, struct err *e) MUST_USE;
+
+#endif

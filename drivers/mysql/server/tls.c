@@ -1,0 +1,238 @@
+#include "drivers/mysql/server/tls.h"
+
+#include "core/base/tool.h"
+#include "drivers/common/auth.h"
+#include "drivers/host/file.h"
+#include "drivers/mysql/server/connect.h"
+#include "drivers/mysql/server/options.h"
+#include "drivers/mysql/server/server.h"
+
+#include <stdio.h>
+#include <unistd.h>
+
+#define TRUSTED       "ca.pem"    /* the cluster's CA, and the one in `settings` */
+#define STALE         "tls-stale" /* exists while the running server has older files than these */
+#define PEM_MAX       (1 << 20)
+#define TOOL_LIMIT_MS 10000
+
+bool tls_is_option(const char *name)
+{
+	return strcmp(name, "ssl_ca") == 0 || strcmp(name, "ssl_capath") == 0 || strcmp(name, "ssl_cert") == 0 ||
+	       strcmp(name, "ssl_key") == 0;
+}
+
+const char *tls_certificate(const struct driver_ctx *ctx, char *buf)
+{
+	return auth_mode(ctx) >= AUTH_PREFERRED && file_exists(driver_path(ctx, TLS_PEER, buf)) ? buf : NULL;
+}
+
+static int add_own_ca(const struct driver_ctx *ctx, struct buf *trusted, struct err *e)
+{
+	char value[OPTION_VALUE_SIZE], path[DRIVER_PATH_SIZE + OPTION_VALUE_SIZE];
+
+	if (!options_get(ctx, "ssl_ca", value))
+		return ERR_OK;
+	snprintf(path, sizeof path, "%s/%s", value[0] == '/' ? "" : ctx->inst->data_dir, value);
+	return file_read_tail(path, PEM_MAX, trusted, e) == ERR_OK ? ERR_OK : err_wrap(e, "ssl_ca");
+}
+
+/* ERR_NOTFOUND: the node has no certificate yet. */
+static int write_files(const struct driver_ctx *ctx, struct err *e)
+{
+	char path[MY_PATH_SIZE];
+	struct buf peer = {0}, trusted = {0};
+	bool is_changed = false;
+	const char *certificates;
+	int rc = auth_copy_certificate(ctx, TLS_PEER, NULL, e);
+
+	if (rc == ERR_OK && (rc = file_read_tail(driver_path(ctx, TLS_PEER, path), PEM_MAX, &peer, e)) == ERR_OK &&
+	    (rc = add_own_ca(ctx, &trusted, e)) == ERR_NOTFOUND)
+		rc = e->code = ERR_INVAL;
+	if (rc == ERR_OK) {
+		certificates = peer.data != NULL ? strstr(peer.data, "-----BEGIN CERTIFICATE") : NULL;
+		buf_printf(&trusted, "\n%s", certificates != NULL ? certificates : "");
+		rc = file_update(driver_path(ctx, TRUSTED, path), trusted.data, &is_changed, e);
+	}
+	if (rc == ERR_OK && is_changed)
+		rc = file_update(my_run_path(ctx, STALE, path), "", NULL, e);
+	buf_done(&peer);
+	buf_done(&trusted);
+	return rc;
+}
+
+int tls_fetch(const struct driver_ctx *ctx, struct err *e)
+{
+	struct err why = ERR_INIT;
+	int rc = auth_mode(ctx) >= AUTH_PREFERRED ? write_files(ctx, &why) : ERR_OK;
+
+	return rc == ERR_OK || rc == ERR_NOTFOUND ? ERR_OK : err_set(e, why.code, "%s", why.text);
+}
+
+static bool has_own_certificate(const struct driver_ctx *ctx)
+{
+	char value[OPTION_VALUE_SIZE];
+
+	return options_get(ctx, "ssl_cert", value);
+}
+
+/* MySQL generates a certificate by itself if it is given none. */
+int tls_add_options(const struct driver_ctx *ctx, struct buf *conf, struct err *e)
+{
+	char path[MY_PATH_SIZE];
+	int rc = auth_mode(ctx) >= AUTH_PREFERRED ? write_files(ctx, e) : ERR_NOTFOUND;
+
+	if (rc == ERR_OK) {
+		buf_printf(conf, "ssl_ca=%s\n", driver_path(ctx, TRUSTED, path));
+		driver_path(ctx, TLS_PEER, path);
+	} else if (rc == ERR_NOTFOUND && my_is_encrypted(ctx) && my_flavour_of(ctx->inst->engine)->is_mariadb) {
+		rc = my_make_certificate(ctx, e);
+		driver_path(ctx, MY_CERT, path);
+	} else {
+		return rc == ERR_NOTFOUND ? ERR_OK : rc;
+	}
+	if (!has_own_certificate(ctx))
+		buf_printf(conf, "ssl_cert=%s\nssl_key=%s\n", path, path);
+	return rc == ERR_OK ? file_remove(my_run_path(ctx, STALE, path), e) : rc;
+}
+
+/* In the notation in which the servers compare it. */
+static int add_issuer(const struct driver_ctx *ctx, struct buf *clause, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+	const char *argv[] = {"/bin/sh",
+	                      "-c",
+	                      "exec openssl x509 -noout -issuer -nameopt compat -in \"$1\"",
+	                      "mha-dbd",
+	                      driver_path(ctx, TLS_PEER, path),
+	                      NULL};
+	struct tool t = {.argv = argv, .limit_ms = TOOL_LIMIT_MS};
+	struct buf output = {0};
+	int rc = tool_run(&t, &output, e);
+	char *name = rc == ERR_OK && output.data != NULL ? strchr(output.data, '/') : NULL;
+
+	if (name != NULL) {
+		name[strcspn(name, "\n")] = '\0';
+		buf_puts(clause, " REQUIRE ISSUER ");
+		my_add_literal(clause, name);
+	} else if (rc == ERR_OK) {
+		rc = err_set(e, ERR_PROTOCOL, "the certificate in \"%s\" has no issuer", path);
+	}
+	buf_done(&output);
+	return rc;
+}
+
+/* The certificates of a CA in `settings` belong to applications, and must not open these accounts. */
+int tls_requirement(const struct driver_ctx *ctx, const char **ret_type, struct buf *clause, struct err *e)
+{
+	char value[OPTION_VALUE_SIZE];
+	bool is_required = auth_mode(ctx) == AUTH_REQUIRED;
+
+	if (is_required && (options_get(ctx, "ssl_ca", value) || options_get(ctx, "ssl_capath", value))) {
+		*ret_type = "SPECIFIED";
+		return clause != NULL ? add_issuer(ctx, clause, e) : ERR_OK;
+	}
+	*ret_type = is_required ? "X509" : my_is_encrypted(ctx) ? "ANY" : "";
+	if (clause != NULL)
+		buf_puts(clause, is_required ? " REQUIRE X509" : my_is_encrypted(ctx) ? " REQUIRE SSL" : "");
+	return ERR_OK;
+}
+
+static int reload(struct driver_ctx *ctx, struct err *e)
+{
+	char path[MY_PATH_SIZE];
+	int rc = my_query(ctx, my_of(ctx)->f->reload_tls, MY_QUERY_MS, NULL, e);
+
+	return rc == ERR_OK ? file_remove(my_run_path(ctx, STALE, path), e) : rc;
+}
+
+int tls_keep(struct driver_ctx *ctx, struct err *e)
+{
+	char path[MY_PATH_SIZE];
+	int rc = tls_fetch(ctx, e);
+
+	return rc == ERR_OK && file_exists(my_run_path(ctx, STALE, path)) ? reload(ctx, e) : rc;
+}
+
+static int set_path(struct driver_ctx *ctx, const char *variable, const char *file, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+	struct buf sql = {0};
+	int rc;
+
+	buf_printf(&sql, "SET GLOBAL %s=", variable);
+	my_add_literal(&sql, driver_path(ctx, file, path));
+	rc = my_query(ctx, sql.data, MY_QUERY_MS, NULL, e);
+	buf_done(&sql);
+	return rc;
+}
+
+/* MariaDB can reload its files, but not take other ones. ssl_ca is set last: it tells whether this has been done. */
+static int use_files(struct driver_ctx *ctx, bool *ret_is_used, struct err *e)
+{
+	char path[MY_PATH_SIZE];
+	struct buf sql = {0};
+	long long is_used = 0;
+	int rc;
+
+	buf_puts(&sql, "SELECT @@global.ssl_ca <=> ");
+	my_add_literal(&sql, driver_path(ctx, TRUSTED, path));
+	rc = my_query_number(ctx, sql.data, &is_used, e);
+	buf_done(&sql);
+	*ret_is_used = is_used != 0 || !my_of(ctx)->f->is_mariadb;
+	if (rc != ERR_OK || is_used != 0 || !*ret_is_used)
+		return rc;
+	if (!has_own_certificate(ctx) && (rc = set_path(ctx, "ssl_cert", TLS_PEER, e)) == ERR_OK)
+		rc = set_path(ctx, "ssl_key", TLS_PEER, e);
+	if (rc == ERR_OK && (rc = set_path(ctx, "ssl_ca", TRUSTED, e)) == ERR_OK)
+		rc = file_update(my_run_path(ctx, STALE, path), "", NULL, e);
+	return rc;
+}
+
+/* A receiver that is connected without the certificate would be refused at its next reconnect. my_attach changes it. */
+static int check_receiver(struct driver_ctx *ctx, bool *ret_is_ready, struct err *e)
+{
+	const struct my_flavour *f = my_of(ctx)->f;
+	MYSQL_RES *r = NULL;
+	MYSQL_ROW row;
+	int rc = my_query(ctx, f->receiver, MY_QUERY_MS, &r, e);
+
+	*ret_is_ready = r == NULL || (row = mysql_fetch_row(r)) == NULL ||
+	                strcmp(my_field(r, row, f->io_running), "Yes") != 0 ||
+	                my_field(r, row, f->source_certificate)[0] != '\0';
+	mysql_free_result(r);
+	return rc;
+}
+
+int tls_configure(struct driver_ctx *ctx, struct dbd_report *ret, struct buf *pending, struct err *e)
+{
+	enum replication_auth mode = auth_mode(ctx);
+	bool is_ready = true;
+	int rc = mode >= AUTH_PREFERRED ? write_files(ctx, e) : ERR_OK;
+
+	ret->is_address_trusted = 1;
+	if (rc == ERR_OK && mode >= AUTH_PREFERRED && (rc = use_files(ctx, &is_ready, e)) == ERR_OK) {
+		if (!is_ready)
+			buf_printf(pending, "%s" REPLICATION_AUTH_POLICY, pending->len > 0 ? ", " : "");
+		else if ((rc = tls_keep(ctx, e)) == ERR_OK)
+			rc = check_receiver(ctx, &is_ready, e);
+	}
+	if (rc == ERR_NOTFOUND || !is_ready)
+		snprintf(ret->config_text, sizeof ret->config_text, REPLICATION_AUTH_POLICY " is waiting for %s",
+		         is_ready ? "this node's certificate" : "the upstream to accept this node's certificate");
+	if (rc == ERR_NOTFOUND)
+		return ERR_OK;
+	if (rc != ERR_OK || (mode != AUTH_UNKNOWN && (rc = my_renew_accounts(ctx, e)) != ERR_OK))
+		return rc;
+	ret->is_address_trusted = mode != AUTH_REQUIRED;
+	ret->auth = (uint8_t)(is_ready ? mode : AUTH_UNKNOWN);
+	return ERR_OK;
+}
+
+void tls_report_stopped(const struct driver_ctx *ctx, struct dbd_report *ret)
+{
+	enum replication_auth mode = auth_mode(ctx);
+
+	if (mode < AUTH_PREFERRED || auth_copy_certificate(ctx, TLS_PEER, NULL, NULL) == ERR_OK)
+		ret->auth = (uint8_t)mode;
+	ret->is_address_trusted = mode != AUTH_REQUIRED;
+}

@@ -1,0 +1,232 @@
+/* A copy of a running MariaDB. mariabackup reads the files of a server, so it runs beside the server that is copied: the node
+ * that wants a copy opens a port and asks by a query; the keeper there sees the query and sends the copy (donor.c). */
+#include "core/base/tool.h"
+#include "drivers/host/file.h"
+#include "drivers/host/tree.h"
+#include "drivers/mysql/check/check.h"
+#include "drivers/mysql/replication/completeness.h"
+#include "drivers/mysql/replication/replication.h"
+#include "drivers/mysql/server/connect.h"
+#include "drivers/mysql/server/server.h"
+#include "drivers/mysql/server/tls.h"
+#include "drivers/mysql/verbs/verbs.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+/* Free a moment ago; should somebody else take it, the copy fails and is tried again. */
+static int find_port(const char *address, unsigned *ret, struct err *e)
+{
+	struct sockaddr_in a = {.sin_family = AF_INET};
+	socklen_t len = sizeof a;
+	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), rc = ERR_OK;
+
+	if (fd < 0)
+		return err_sys(e, errno, "socket");
+	if (inet_pton(AF_INET, address, &a.sin_addr) != 1)
+		rc = err_set(e, ERR_INVAL, "cannot copy a MariaDB server to %s: an IPv4 address is required", address);
+	else if (bind(fd, (struct sockaddr *)&a, sizeof a) != 0 || getsockname(fd, (struct sockaddr *)&a, &len) != 0)
+		rc = err_sys(e, errno, "cannot bind a port on %s", address);
+	close(fd);
+	*ret = ntohs(a.sin_port);
+	return rc;
+}
+
+/* The peer's own address may be another one than it was asked at, so it is known by its certificate, or else the copy proves
+ * itself by its content. The guard ends a copy that makes no progress. */
+static int receive(struct driver_ctx *ctx, MYSQL *peer, const char *dir, struct err *e)
+{
+	static const char script[] =
+	        "umask 077; set -o pipefail; socat -u \"$5\":\"$1\",bind=\"$2\",reuseaddr,accept-timeout=20\"$6\" STDOUT |"
+	        " \"$3\" -x -C \"$4\"";
+	char unpack[MY_PATH_SIZE], port_text[8], sql[128], options[2 * MY_PATH_SIZE], path[DRIVER_PATH_SIZE];
+	bool is_verified = my_of(ctx)->has_certificate, is_encrypted = is_verified || my_is_encrypted(ctx);
+	const char *argv[] = {"/bin/bash",
+	                      "-c",
+	                      script,
+	                      "mha-dbd",
+	                      port_text,
+	                      ctx->cfg->address,
+	                      unpack,
+	                      dir,
+	                      is_encrypted ? "OPENSSL-LISTEN" : "TCP4-LISTEN",
+	                      is_encrypted ? options : "",
+	                      NULL};
+	struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS};
+	unsigned port = 0;
+	int rc = my_find_program(ctx, "mbstream", unpack, e);
+
+	if (rc == ERR_OK && !is_verified)
+		rc = my_make_certificate(ctx, e);
+	if (is_verified)
+		snprintf(options, sizeof options, ",pf=ip4,verify=1,cert=%s,cafile=%s", driver_path(ctx, TLS_PEER, path), path);
+	else
+		snprintf(options, sizeof options, ",pf=ip4,verify=0,cert=%s", driver_path(ctx, MY_CERT, path));
+	if (rc == ERR_OK)
+		rc = find_port(ctx->cfg->address, &port, e);
+	if (rc != ERR_OK)
+		return rc;
+	snprintf(port_text, sizeof port_text, "%u", port);
+	snprintf(sql, sizeof sql, "SELECT SLEEP(20) AS mha_clone_%u%s", port, is_verified ? "_verified" : "");
+	if (call_send(peer, sql) != ERR_OK)
+		return err_set(e, ERR_SQL, "%s", mysql_error(peer));
+	return tool_run(&t, NULL, e);
+}
+
+/* MariaDB 11.1 renamed the files in which a copy describes itself. */
+char *my_copy_info_path(const char *dir, const char *name, char *buf)
+{
+	snprintf(buf, MY_PATH_SIZE, "%s/mariadb_backup_%s", dir, name);
+	if (!file_exists(buf))
+		snprintf(buf, MY_PATH_SIZE, "%s/xtrabackup_%s", dir, name);
+	return buf;
+}
+
+int my_prepare_copy(struct driver_ctx *ctx, const char *dir, struct err *e)
+{
+	char program[MY_PATH_SIZE], target[MY_PATH_SIZE + 16], path[MY_PATH_SIZE];
+	const char *argv[] = {program, "--no-defaults", "--prepare", target, NULL};
+	struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS};
+	int rc = my_find_program(ctx, "mariadb-backup", program, e);
+
+	if (rc == ERR_OK && !file_exists(my_copy_info_path(dir, "info", path))) /* the last file of a copy */
+		return err_set(e, ERR_IO, "the copy is incomplete: see clone.log on the source node");
+	snprintf(target, sizeof target, "--target-dir=%s", dir);
+	return rc == ERR_OK ? tool_run(&t, NULL, e) : rc;
+}
+
+/* The copy ends at what its notes say; who wrote what before is known from the peer. */
+static int write_seed(const char *dir, struct gtid_set *all, struct err *e)
+{
+	char path[MY_PATH_SIZE];
+	struct buf notes = {0}, seed = {0};
+	const char *last;
+	int rc;
+
+	rc = file_read_tail(my_copy_info_path(dir, "binlog_info", path), 65536, &notes, e);
+	if (rc != ERR_OK)
+		return rc;
+	last = notes.data != NULL ? strrchr(notes.data, '\t') : NULL;
+	rc = last != NULL ? gtid_parse(all, last + 1, e) : err_set(e, ERR_PROTOCOL, "\"%s\" contains no GTID position", path);
+	gtid_list(all, true, &seed);
+	snprintf(path, sizeof path, "%s/" MY_SEED, dir);
+	if (rc == ERR_OK)
+		rc = file_write(path, seed.data != NULL ? seed.data : "", seed.len, e);
+	buf_done(&notes);
+	buf_done(&seed);
+	return rc;
+}
+
+static int copy_files(struct driver_ctx *ctx, MYSQL *peer, const char *dir, struct gtid_set *all, struct err *e)
+{
+	int rc = file_make_dirs(dir, 0700, e);
+
+	if (rc != ERR_OK || (rc = receive(ctx, peer, dir, e)) != ERR_OK || (rc = my_prepare_copy(ctx, dir, e)) != ERR_OK)
+		return rc;
+	return (rc = write_seed(dir, all, e)) == ERR_OK ? tree_sync(&(struct tree){dir, NULL}, e) : rc;
+}
+
+static int check_donor(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	MYSQL *donor;
+	int rc = my_connect_peer(ctx, order->peer_node, order->peer_host, order->peer_port, &donor, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	if ((rc = version_check_donor(ctx, mysql_get_server_version(donor), e)) == ERR_OK)
+		rc = completeness_check_donor(donor, e);
+	mysql_close(donor);
+	return rc;
+}
+
+/* Checked afterwards too: a table may have been created, or a dump begun, during the copy. */
+static int clone_checked(struct driver_ctx *ctx, const struct dbd_msg *order, const char *dir, struct err *e)
+{
+	int rc;
+
+	if ((rc = check_donor(ctx, order, e)) != ERR_OK || (rc = my_clone_by_plugin(ctx, order, dir, e)) != ERR_OK ||
+	    (rc = check_donor(ctx, order, e)) != ERR_OK)
+		return rc;
+	return completeness_mark_copy(dir, e);
+}
+
+static int check_system(const struct dbd_msg *order, const char *system, struct err *e)
+{
+	if (system[0] == '\0')
+		return err_set(e, ERR_REFUSED, "node \"%s\" has never been the primary of a group: there is nothing to copy",
+		               order->peer_node);
+	if (order->system_id[0] != '\0' && strcmp(system, order->system_id) != 0)
+		return err_set(e, ERR_REFUSED, "node \"%s\" serves another database (system identifier %s, the group's is %s)",
+		               order->peer_node, system, order->system_id);
+	return ERR_OK;
+}
+
+int my_clone(struct driver_ctx *ctx, const struct dbd_msg *order, const char *dir, struct err *e)
+{
+	char system[DBD_NAME_SIZE];
+	struct gtid_set all = {0};
+	MYSQL *peer = NULL;
+	int rc = my_connect_peer(ctx, order->peer_node, order->peer_host, order->peer_port, &peer, e);
+
+	if (rc == ERR_OK && (ctx->inst->clone.command != NULL || ctx->inst->clone.from != NULL)) {
+		mysql_close(peer);
+		return err_set(e, ERR_INVAL,
+		               "clone.command and clone.from are supported for postgresql only: remove them from node.yaml");
+	}
+	if (rc != ERR_OK)
+		return rc;
+	if ((rc = my_history(peer, my_of(ctx)->f, MY_QUERY_MS, &all, e)) == ERR_OK) {
+		gtid_system(&all, order->system_id, system, sizeof system);
+		rc = check_system(order, system, e);
+	}
+	if (rc == ERR_OK)
+		rc = my_of(ctx)->f->is_mariadb ? copy_files(ctx, peer, dir, &all, e) : clone_checked(ctx, order, dir, e);
+	mysql_close(peer);
+	if (rc == ERR_OK)
+		rc = my_id_write(dir, system, e);
+	gtid_done(&all);
+	return rc;
+}
+
+static void add_list(const struct gtid_set *all, bool with_all, struct buf *out)
+{
+	struct buf list = {0};
+
+	gtid_list(all, with_all, &list);
+	buf_puts(out, list.data != NULL ? list.data : "");
+	buf_done(&list);
+}
+
+int my_sow_seed(struct driver_ctx *ctx, struct err *e)
+{
+	char path[MY_PATH_SIZE];
+	struct buf text = {0}, state = {0}, position = {0};
+	struct gtid_set all = {0};
+	int rc;
+
+	if (!file_exists(my_data_path(ctx, MY_SEED, path)))
+		return ERR_OK;
+	if ((rc = file_read_tail(path, 65536, &text, e)) == ERR_OK &&
+	    (rc = gtid_parse(&all, text.data != NULL ? text.data : "", e)) == ERR_OK) {
+		buf_puts(&state, "SET GLOBAL gtid_binlog_state='");
+		add_list(&all, true, &state);
+		buf_puts(&state, "'");
+		buf_puts(&position, "SET GLOBAL gtid_slave_pos='");
+		add_list(&all, false, &position);
+		buf_puts(&position, "'");
+	}
+	if (rc == ERR_OK && (rc = my_query(ctx, "RESET MASTER", MY_QUERY_MS, NULL, e)) == ERR_OK &&
+	    (rc = my_query(ctx, state.data, MY_QUERY_MS, NULL, e)) == ERR_OK &&
+	    (rc = my_query(ctx, position.data, MY_QUERY_MS, NULL, e)) == ERR_OK &&
+	    (rc = my_query(ctx, "FLUSH BINARY LOGS", MY_QUERY_MS, NULL, e)) == ERR_OK) /* the new file begins with all that */
+		rc = file_remove(path, e);
+	buf_done(&text);
+	buf_done(&state);
+	buf_done(&position);
+	gtid_done(&all);
+	return rc;
+}

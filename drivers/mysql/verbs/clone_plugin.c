@@ -1,0 +1,182 @@
+/* A copy of a running MySQL by its CLONE statement. The statement runs in a server, and the instance's own may be damaged or
+ * missing: so it runs in an empty one that lives for this statement only, and writes to a directory of its own. */
+#include "core/base/clock.h"
+#include "core/base/tool.h"
+#include "drivers/common/document.h"
+#include "drivers/common/progress.h"
+#include "drivers/host/file.h"
+#include "drivers/host/procs.h"
+#include "drivers/mysql/server/connect.h"
+#include "drivers/mysql/server/options.h"
+#include "drivers/mysql/server/server.h"
+#include "drivers/mysql/server/tls.h"
+#include "drivers/mysql/verbs/verbs.h"
+
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define RECIPIENT_CONF   "recipient.cnf"
+#define DONOR_IS_BUSY    ": 3634 " /* the donor's error number, within the recipient's message */
+#define INSTALL_LIMIT_MS 120000
+#define START_LIMIT_MS   120000
+
+/* As for a start, without what refers to the instance's own data or log. */
+int my_add_group_settings(struct driver_ctx *ctx, json_t *settings, struct err *e)
+{
+	char loose[OPTION_NAME_SIZE + 8];
+	struct buf document = {0};
+	json_t *group, *value;
+	const char *name;
+	int rc = document_read(ctx, "current", &document, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	group = options_of_role(ctx, document.data, false);
+	json_object_del(group, "init_file");
+	json_object_del(group, "log_error");
+	json_object_foreach(group, name, value)
+	{
+		snprintf(loose, sizeof loose, "loose_%s", name);
+		json_object_set(settings, loose, value);
+	}
+	json_decref(group);
+	buf_done(&document);
+	return ERR_OK;
+}
+
+/* CLONE requires the donor's values of these, which may come from SET GLOBAL or from settings for that node only. */
+static int add_donor_settings(struct driver_ctx *ctx, const struct dbd_msg *order, json_t *settings, struct err *e)
+{
+	static const char sql[] = "SHOW GLOBAL VARIABLES WHERE variable_name IN ('character_set_server', 'collation_server', "
+	                          "'character_set_filesystem')";
+	MYSQL_RES *r = NULL;
+	MYSQL_ROW row;
+	MYSQL *donor;
+	int rc = my_connect_peer(ctx, order->peer_node, order->peer_host, order->peer_port, &donor, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	rc = my_run(donor, sql, MY_QUERY_MS, &r, e);
+	while (rc == ERR_OK && (row = mysql_fetch_row(r)) != NULL)
+		json_object_set_new(settings, row[0], json_string(row[1]));
+	mysql_free_result(r);
+	mysql_close(donor);
+	return rc;
+}
+
+static int write_options(struct driver_ctx *ctx, const struct dbd_msg *order, const char *path, struct err *e)
+{
+	json_t *settings = json_object();
+	int rc;
+
+	if ((rc = my_add_group_settings(ctx, settings, e)) == ERR_OK &&
+	    (rc = add_donor_settings(ctx, order, settings, e)) == ERR_OK)
+		rc = options_write_scratch(ctx, path, settings, e);
+	json_decref(settings);
+	return rc;
+}
+
+static int make_empty(struct driver_ctx *ctx, const struct dbd_msg *order, const char *dir, struct err *e)
+{
+	char program[MY_PATH_SIZE], conf[MY_PATH_SIZE], path[DRIVER_PATH_SIZE], option[MY_PATH_SIZE + 16];
+	const char *argv[] = {program, conf, option, MY_PLAIN_SESSIONS, "--skip-log-bin", "--initialize-insecure", NULL};
+	struct tool t = {.argv = argv, .limit_ms = INSTALL_LIMIT_MS};
+	int rc = my_find_program(ctx, my_of(ctx)->f->program, program, e);
+
+	snprintf(conf, sizeof conf, "--defaults-file=%s", driver_path(ctx, RECIPIENT_CONF, path));
+	snprintf(option, sizeof option, "--datadir=%s", dir);
+	if (rc != ERR_OK || (rc = write_options(ctx, order, path, e)) != ERR_OK ||
+	    (rc = file_remove_tree(dir, true, e)) != ERR_OK || (rc = file_make_dirs(dir, 0700, e)) != ERR_OK)
+		return rc;
+	return tool_run(&t, NULL, e);
+}
+
+static int start_empty(struct driver_ctx *ctx, const char *dir, const char *socket, struct spawned *ret, struct err *e)
+{
+	char program[MY_PATH_SIZE], conf[MY_PATH_SIZE], path[DRIVER_PATH_SIZE], data[MY_PATH_SIZE + 16], door[128];
+	const char *argv[] = {program,
+	                      conf,
+	                      data,
+	                      door,
+	                      "--skip-networking",
+	                      "--skip-log-bin",
+	                      "--read-only=OFF",
+	                      "--super-read-only=OFF",
+	                      MY_PLAIN_SESSIONS,
+	                      NULL};
+	int rc = my_find_program(ctx, my_of(ctx)->f->program, program, e);
+
+	snprintf(conf, sizeof conf, "--defaults-file=%s", driver_path(ctx, RECIPIENT_CONF, path));
+	snprintf(data, sizeof data, "--datadir=%s", dir);
+	snprintf(door, sizeof door, "--socket=%s", socket);
+	if (rc != ERR_OK)
+		return rc;
+	return procs_start_scratch(argv, driver_path(ctx, "clone.log", path), ret, e);
+}
+
+static int set_certificate(const struct driver_ctx *ctx, MYSQL *conn, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+	struct buf sql = {0};
+	int rc;
+
+	buf_puts(&sql, "SET GLOBAL clone_ssl_cert=");
+	my_add_literal(&sql, driver_path(ctx, TLS_PEER, path));
+	buf_puts(&sql, ", GLOBAL clone_ssl_key=");
+	my_add_literal(&sql, path);
+	rc = my_run(conn, sql.data, MY_QUERY_MS, NULL, e);
+	buf_done(&sql);
+	return rc;
+}
+
+/* A donor gives one copy at a time. */
+static int clone(struct driver_ctx *ctx, const struct dbd_msg *order, const char *dir, const char *socket, struct err *e)
+{
+	int64_t until_ms = clock_now_ms() + START_LIMIT_MS;
+	struct call_address empty = {.socket = socket, .user = "root"};
+	MYSQL *conn = NULL;
+	char sql[2048];
+	int rc;
+
+	while ((rc = my_open(&empty, MY_QUERY_MS, &conn, e)) != ERR_OK && clock_now_ms() < until_ms)
+		usleep(20 * MY_POLL_MS * 1000);
+	if (rc != ERR_OK)
+		return rc;
+	snprintf(sql, sizeof sql, "SET GLOBAL clone_valid_donor_list='%s:%u'", order->peer_host, order->peer_port);
+	rc = my_run(conn, sql, MY_QUERY_MS, NULL, e);
+	if (rc == ERR_OK && my_of(ctx)->has_certificate)
+		rc = set_certificate(ctx, conn, e);
+	snprintf(sql, sizeof sql, "CLONE INSTANCE FROM '%s'@'%s':%u IDENTIFIED BY '' DATA DIRECTORY='%s'",
+	         ctx->inst->replication_user, order->peer_host, order->peer_port, dir);
+	while (rc == ERR_OK && (rc = my_run(conn, sql, DRIVER_COPY_MS, NULL, e)) == ERR_SQL &&
+	       strstr(e->text, DONOR_IS_BUSY) != NULL) {
+		rc = ERR_OK;
+		progress_assume(true); /* the node that is being served notices if its copy stalls */
+		sleep(2);
+		progress_assume(false);
+	}
+	mysql_close(conn);
+	return rc;
+}
+
+int my_clone_by_plugin(struct driver_ctx *ctx, const struct dbd_msg *order, const char *dir, struct err *e)
+{
+	char empty[DRIVER_PATH_SIZE], socket[108];
+	struct spawned server;
+	int rc;
+
+	snprintf(socket, sizeof socket, "%.90s/clone.sock", ctx->socket_dir);
+	driver_path(ctx, "recipient", empty);
+	if ((rc = make_empty(ctx, order, empty, e)) == ERR_OK && (rc = start_empty(ctx, empty, socket, &server, e)) == ERR_OK) {
+		rc = clone(ctx, order, dir, socket, e);
+		kill(server.pid, SIGKILL); /* what is of worth lies in dir, complete */
+		waitpid(server.pid, NULL, 0);
+		close(server.pidfd);
+	}
+	if (file_remove_tree(empty, true, rc == ERR_OK ? e : NULL) != ERR_OK && rc == ERR_OK)
+		rc = (int)e->code;
+	return rc == ERR_OK ? rc : err_wrap(e, "cannot clone node \"%s\"", order->peer_node);
+}

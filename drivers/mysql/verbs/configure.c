@@ -1,0 +1,280 @@
+/* These servers do not reread their option file, so changes are applied with SET GLOBAL. MY_APPLIED has the document's settings
+ * that are in effect; whatever differs from it and cannot be set is waiting for a restart. */
+#include "drivers/common/document.h"
+#include "drivers/mysql/check/check.h"
+#include "drivers/mysql/check/startable.h"
+#include "drivers/mysql/server/connect.h"
+#include "drivers/mysql/server/layout.h"
+#include "drivers/mysql/server/options.h"
+#include "drivers/mysql/server/server.h"
+#include "drivers/mysql/server/tls.h"
+#include "drivers/mysql/verbs/verbs.h"
+
+#include <ctype.h>
+#include <mysqld_error.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <strings.h>
+
+/* SET takes no size suffixes, and no quotes around numbers. Returns false for other values. */
+static bool add_unquoted(const char *value, struct buf *sql)
+{
+	static const char suffixes[] = "KMGTP";
+	size_t digits = strspn(value, "0123456789");
+	const char *suffix = value[digits] != '\0' ? strchr(suffixes, toupper((unsigned char)value[digits])) : NULL;
+	char *end;
+
+	if (digits > 0 && suffix != NULL && value[digits + 1] == '\0') {
+		buf_printf(sql, "%llu", strtoull(value, NULL, 10) << (10 * (suffix - suffixes + 1)));
+		return true;
+	}
+	(void)strtod(value, &end);
+	if ((end == value || *end != '\0' || value[strspn(value, "-.0123456789")] != '\0') && strcasecmp(value, "true") != 0 &&
+	    strcasecmp(value, "false") != 0)
+		return false;
+	buf_puts(sql, value);
+	return true;
+}
+
+static unsigned last_error(struct driver_ctx *ctx)
+{
+	return my_of(ctx)->conn != NULL ? mysql_errno(my_of(ctx)->conn) : 0;
+}
+
+/* value NULL: the server's default. */
+static int set_global(struct driver_ctx *ctx, const char *name, const char *value, struct err *e)
+{
+	struct buf sql = {0};
+	size_t start;
+	int rc = ERR_OK;
+	bool is_sent;
+
+	buf_printf(&sql, "SET GLOBAL %s=%s", name, value == NULL ? "DEFAULT" : "");
+	start = sql.len;
+	is_sent = value == NULL || add_unquoted(value, &sql);
+	if (is_sent)
+		rc = my_query(ctx, sql.data, MY_QUERY_MS, NULL, e);
+	if (value != NULL && (!is_sent || (rc == ERR_SQL && last_error(ctx) == ER_WRONG_TYPE_FOR_VAR))) {
+		sql.len = start;
+		my_add_literal(&sql, value);
+		rc = my_query(ctx, sql.data, MY_QUERY_MS, NULL, e);
+	}
+	buf_done(&sql);
+	return rc;
+}
+
+/* A variable that the server refuses to change now, or an option that is no variable, takes effect at the next start. */
+static int change(struct driver_ctx *ctx, const char *name, json_t *wanted, json_t *applied, struct buf *pending)
+{
+	char fallback[OPTION_VALUE_SIZE];
+	const char *value = wanted != NULL ? json_string_value(wanted) : options_get(ctx, name, fallback) ? fallback : NULL;
+	int rc = set_global(ctx, name, value, NULL);
+
+	if (rc == ERR_SQL)
+		buf_printf(pending, "%s%s", pending->len > 0 ? ", " : "", name);
+	else if (rc == ERR_OK && wanted != NULL)
+		json_object_set(applied, name, wanted);
+	else if (rc == ERR_OK)
+		json_object_del(applied, name);
+	return rc == ERR_SQL ? ERR_OK : rc;
+}
+
+static int apply_settings(struct driver_ctx *ctx, json_t *wanted, struct buf *pending, struct err *e)
+{
+	char path[MY_PATH_SIZE];
+	json_t *applied = json_load_file(my_run_path(ctx, MY_APPLIED, path), 0, NULL), *names, *value;
+	const char *name;
+	int rc = ERR_OK, saved;
+
+	if (applied == NULL)
+		applied = json_object();
+	names = json_copy(applied);
+	json_object_update(names, wanted);
+	json_object_foreach(names, name, value)
+	{
+		if (json_equal(json_object_get(applied, name), json_object_get(wanted, name)) ||
+		    (rc = change(ctx, name, json_object_get(wanted, name), applied, pending)) == ERR_OK)
+			continue;
+		err_set(e, (enum err_code)rc, "the server did not answer SET GLOBAL %s", name);
+		break;
+	}
+	saved = my_write_json(path, applied, rc == ERR_OK ? e : NULL);
+	json_decref(names);
+	json_decref(applied);
+	return rc == ERR_OK ? saved : rc;
+}
+
+static int apply_running(struct driver_ctx *ctx, const char *document, struct dbd_report *ret, struct err *e)
+{
+	struct buf pending = {0};
+	json_t *wanted;
+	bool is_primary;
+	int rc = my_is_primary(ctx, &is_primary, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	wanted = options_of_role(ctx, document, is_primary);
+	if ((rc = apply_settings(ctx, wanted, &pending, e)) == ERR_OK)
+		rc = tls_configure(ctx, ret, &pending, e);
+	ret->is_restart_pending = pending.len > 0;
+	if (pending.len > 0)
+		str_copy(ret->config_text, sizeof ret->config_text, pending.data);
+	json_decref(wanted);
+	buf_done(&pending);
+	return rc;
+}
+
+/* A stopped server needs nothing: every start writes the option file. */
+int configure_apply(struct driver_ctx *ctx, struct dbd_report *ret, struct err *e)
+{
+	struct buf document = {0};
+	int rc = document_read(ctx, "current", &document, e);
+
+	if (rc == ERR_OK && ctx->server_pid != 0)
+		rc = apply_running(ctx, document.data, ret, e);
+	else if (rc == ERR_OK)
+		tls_report_stopped(ctx, ret);
+	if (rc == ERR_OK)
+		ret->config_version = document_version(document.data);
+	buf_done(&document);
+	return rc;
+}
+
+static int check_kinds(const struct driver_ctx *ctx, const char *document, const char *scope, struct err *e)
+{
+	static const char *const kinds[] = {"hba", "slot", "delay"};
+	struct buf found = {0};
+	int rc = ERR_OK;
+
+	for (size_t i = 0; rc == ERR_OK && i < sizeof kinds / sizeof kinds[0]; i++) {
+		document_pick(document, scope, kinds[i], &found);
+		if (found.len > 0)
+			rc = err_set(e, ERR_REFUSED, "%s is not supported with %s: remove it from the document", kinds[i],
+			             ctx->inst->engine);
+	}
+	buf_done(&found);
+	return rc;
+}
+
+static int check_name(const struct driver_ctx *ctx, const char *name, struct err *e)
+{
+	const char *reason = options_reason(ctx, name);
+
+	if (reason != NULL)
+		return err_set(e, ERR_REFUSED, "%s is managed by mha4rdb: %s", name, reason);
+	if (layout_is_option(name) || tls_is_option(name) || strcmp(name, "user") == 0)
+		return err_set(e, ERR_REFUSED, "%s belongs to a host: put it in `settings` in node.yaml", name);
+	if (strncmp(name, "loose_", 6) == 0 || strstr(name, "skip_log_bin") != NULL ||
+	    strstr(name, "disable_log_bin") != NULL || strcmp(name, "skip_networking") == 0 ||
+	    strcmp(name, "skip_grant_tables") == 0)
+		return err_set(e, ERR_REFUSED, "%s cannot be set in the group configuration", name);
+	return ERR_OK;
+}
+
+/* Changes nothing. ER_INCORRECT_GLOBAL_LOCAL_VAR: the variable is read-only. */
+static bool needs_restart(struct driver_ctx *ctx, const char *name)
+{
+	char sql[2 * OPTION_NAME_SIZE + 32];
+
+	snprintf(sql, sizeof sql, "SET GLOBAL %.63s=@@global.%.63s", name, name);
+	return my_has_started(ctx) && my_query(ctx, sql, MY_QUERY_MS, NULL, NULL) == ERR_SQL &&
+	       last_error(ctx) == ER_INCORRECT_GLOBAL_LOCAL_VAR;
+}
+
+/* The program does not know the variables of plugins and components that are installed in the database. */
+static bool is_installed(struct driver_ctx *ctx, const char *name)
+{
+	char sql[384];
+	long long count = 0;
+
+	snprintf(sql, sizeof sql,
+	         "SELECT COUNT(*) + (LOCATE('.', '%.63s') > 0), @@global.%.63s FROM information_schema.plugins WHERE "
+	         "plugin_library IS NOT NULL AND LOCATE(LOWER(plugin_name), '%.63s') = 1",
+	         name, name, name);
+	return my_has_started(ctx) && my_query_number(ctx, sql, &count, NULL) == ERR_OK && count > 0;
+}
+
+static int try_scope(struct driver_ctx *ctx, const char *document, const char *scope, struct err *e)
+{
+	json_t *settings = json_object(), *candidate = json_object(), *value;
+	bool is_role = strcmp(scope, "primary") == 0 || strcmp(scope, "replica") == 0;
+	char option[OPTION_NAME_SIZE];
+	const char *name;
+	int rc = check_kinds(ctx, document, scope, e);
+
+	options_take_scope(document, scope, settings);
+	json_object_foreach(settings, name, value)
+	{
+		if (rc == ERR_OK && (rc = check_name(ctx, name, e)) == ERR_OK && is_role && needs_restart(ctx, name))
+			rc = err_set(e, ERR_REFUSED, "%s:%s requires a restart, but roles change without one: set it for all",
+			             scope, name);
+		if (rc == ERR_OK)
+			rc = init_sql_check(ctx, name, json_string_value(value), e);
+		snprintf(option, sizeof option, "%s%s", is_installed(ctx, name) ? "loose_" : "", name);
+		json_object_set(candidate, option, value);
+	}
+	if (rc == ERR_OK && json_object_size(candidate) > 0)
+		rc = options_validate(ctx, candidate, e);
+	json_decref(settings);
+	json_decref(candidate);
+	return rc;
+}
+
+/* MySQL's trial takes seconds, so it is kept for changes that only a start applies. */
+static bool needs_trial(struct driver_ctx *ctx, json_t *settings, const json_t *applied)
+{
+	const char *name;
+	json_t *value;
+
+	if (my_of(ctx)->f->is_mariadb)
+		return !json_equal(settings, applied);
+	json_object_foreach(settings, name, value)
+	{
+		if (!json_equal(value, json_object_get(applied, name)) && needs_restart(ctx, name))
+			return true;
+	}
+	return false;
+}
+
+/* A failure that the settings in effect have too says nothing. */
+static int try_start(struct driver_ctx *ctx, MYSQL *server, json_t *settings, struct err *e)
+{
+	char path[MY_PATH_SIZE];
+	json_t *applied = json_load_file(my_run_path(ctx, MY_APPLIED, path), 0, NULL);
+	struct err why = ERR_INIT, current = ERR_INIT;
+	int rc = ERR_OK;
+
+	if (needs_trial(ctx, settings, applied) && my_trial(ctx, server, settings, &why) == ERR_INVAL &&
+	    (my_trial(ctx, server, applied, &current) != ERR_INVAL || strcmp(why.text, current.text) != 0))
+		rc = err_set(e, ERR_INVAL, "the server would not start: %.300s", why.text);
+	json_decref(applied);
+	return rc;
+}
+
+int configure_try(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	char scopes[DOCUMENT_SCOPES_MAX][DOCUMENT_SCOPE_SIZE];
+	struct buf document = {0};
+	MYSQL *server = NULL;
+	json_t *at_start;
+	unsigned count;
+	int rc = document_read(ctx, "candidate", &document, e);
+
+	(void)order;
+	if (rc != ERR_OK)
+		return rc;
+	count = document_scopes(document.data, scopes);
+	at_start = options_of_role(ctx, document.data, false);
+	if (my_has_started(ctx))
+		rc = my_open_own(ctx, MY_QUERY_MS, &server, e);
+	if (rc == ERR_OK)
+		rc = startable_check(ctx, server, at_start, e);
+	for (unsigned i = 0; rc == ERR_OK && i < count; i++)
+		rc = try_scope(ctx, document.data, scopes[i], e);
+	if (rc == ERR_OK && server != NULL)
+		rc = try_start(ctx, server, at_start, e);
+	mysql_close(server);
+	json_decref(at_start);
+	buf_done(&document);
+	return rc;
+}

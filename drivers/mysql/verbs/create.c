@@ -1,0 +1,179 @@
+#include "core/base/random.h"
+#include "core/base/tool.h"
+#include "drivers/host/file.h"
+#include "drivers/host/swap.h"
+#include "drivers/mysql/check/check.h"
+#include "drivers/mysql/check/hazards.h"
+#include "drivers/mysql/server/admin.h"
+#include "drivers/mysql/server/layout.h"
+#include "drivers/mysql/server/options.h"
+#include "drivers/mysql/server/server.h"
+#include "drivers/mysql/verbs/verbs.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define INSTALL_LIMIT_MS   120000
+#define BOOTSTRAP_LIMIT_MS (60 * 60000) /* crash recovery of an adopted database */
+
+/* These programs say much, and what matters is rarely in the last line. */
+static int run_logged(struct driver_ctx *ctx, const struct tool *t, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+	struct buf said = {0};
+	int rc = tool_run(t, &said, e);
+
+	if (rc != ERR_OK && said.data != NULL &&
+	    file_write(driver_path(ctx, "command.log", path), said.data, said.len, NULL) == ERR_OK)
+		rc = err_wrap(e, "(full output in \"%s\")", path);
+	buf_done(&said);
+	return rc;
+}
+
+/* Like a copy, in a directory of its own: MySQL wants it empty, and the data directory may have mount points and links. */
+static int make_database(struct driver_ctx *ctx, struct err *e)
+{
+	const char *const *install = my_of(ctx)->f->install, *dir = ctx->inst->data_dir;
+	char program[MY_PATH_SIZE], marker[DRIVER_PATH_SIZE], conf[MY_PATH_SIZE], path[DRIVER_PATH_SIZE], data[MY_PATH_SIZE];
+	const char *argv[] = {program, conf, data, MY_PLAIN_SESSIONS, install[1], install[2], NULL};
+	const char *fresh = data + strlen("--datadir=");
+	struct tool t = {.argv = argv, .limit_ms = INSTALL_LIMIT_MS};
+	int rc;
+
+	driver_path(ctx, MY_CREATING, marker);
+	snprintf(conf, sizeof conf, "--defaults-file=%s", driver_path(ctx, MY_CONF, path));
+	snprintf(data, sizeof data, "--datadir=%s/" SWAP_NEW, dir);
+	if ((rc = my_find_program(ctx, install[0], program, e)) != ERR_OK ||
+	    (!file_exists(marker) && (rc = layout_require_unused(ctx, e)) != ERR_OK) ||
+	    (rc = swap_claim(dir, marker, e)) != ERR_OK || (rc = file_make_dirs(dir, 0700, e)) != ERR_OK ||
+	    (rc = file_make_dirs(fresh, 0700, e)) != ERR_OK || (rc = options_write_scratch(ctx, path, NULL, e)) != ERR_OK ||
+	    (rc = run_logged(ctx, &t, e)) != ERR_OK || (rc = layout_swap(ctx, fresh, e)) != ERR_OK ||
+	    (rc = swap_remove_old(dir, e)) != ERR_OK)
+		return rc;
+	return file_remove(marker, e);
+}
+
+/* In a server that nobody can reach, which ends after them. */
+static int run_statements(struct driver_ctx *ctx, const char *sql, struct err *e)
+{
+	char program[MY_PATH_SIZE], conf[MY_PATH_SIZE], file[MY_PATH_SIZE], path[DRIVER_PATH_SIZE];
+	const char *argv[] = {program,
+	                      conf,
+	                      file,
+	                      "--skip-networking",
+	                      "--skip-log-bin",
+	                      "--read-only=OFF",
+	                      "--loose-super-read-only=OFF",
+	                      MY_PLAIN_SESSIONS,
+	                      "--event-scheduler=OFF",
+	                      "--loose-persisted-globals-load=OFF",
+	                      NULL};
+	struct tool t = {.argv = argv, .limit_ms = BOOTSTRAP_LIMIT_MS};
+	struct buf text = {0};
+	int rc = my_find_program(ctx, my_of(ctx)->f->program, program, e);
+
+	snprintf(conf, sizeof conf, "--defaults-file=%s", driver_path(ctx, MY_CONF, path));
+	buf_printf(&text, "%sSHUTDOWN;\n", sql);
+	driver_path(ctx, "statements.sql", path);
+	snprintf(file, sizeof file, "--init-file=%s", path);
+	if (rc == ERR_OK && (rc = file_write(path, text.data, text.len, e)) == ERR_OK)
+		rc = run_logged(ctx, &t, e);
+	buf_done(&text);
+	return rc;
+}
+
+/* The OS user administers the server through its socket. In a new database root does so too, and has no password to lose. */
+int my_add_admin(struct driver_ctx *ctx, bool is_new, struct err *e)
+{
+	const char *user = my_of(ctx)->user;
+	struct buf sql = {0};
+	int rc;
+
+	admin_add_statements(ctx, &sql);
+	if (is_new)
+		buf_printf(&sql, "ALTER USER root@localhost %s;\n", my_of(ctx)->f->by_socket);
+	rc = run_statements(ctx, sql.data, e);
+	buf_done(&sql);
+	return rc == ERR_OK ? rc : err_wrap(e, "cannot create the account for OS user \"%s\"", user);
+}
+
+/* The database's name, which is also the domain or server id of its promotions (gtid.h). */
+void my_draw_id(struct driver_ctx *ctx, struct my_id *ret)
+{
+	uint32_t v[4];
+
+	random_fill(v, sizeof v);
+	if (my_of(ctx)->f->is_mariadb)
+		snprintf(ret->system, sizeof ret->system, "%u", GTID_MARK_DOMAIN | v[0]);
+	else
+		snprintf(ret->system, sizeof ret->system, GTID_MARK_UUID "-%04x-4%03x-8%03x-%08x%04x", v[0] & 0xffff,
+		         v[0] >> 20, v[1] & 0xfff, v[2], v[3] & 0xffff);
+	ret->server = 1;
+}
+
+static bool has_whole_database(const struct driver_ctx *ctx)
+{
+	char marker[DRIVER_PATH_SIZE];
+
+	return my_has_database(ctx) && !file_exists(driver_path(ctx, MY_CREATING, marker));
+}
+
+static bool is_foreign(const struct driver_ctx *ctx)
+{
+	return has_whole_database(ctx) && !my_has_id(ctx->inst->data_dir);
+}
+
+/* Everything that can be checked without the server comes first, so that the operator learns of it before stopping theirs. */
+int my_check_create(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	int rc = version_check(ctx, e);
+
+	(void)order;
+	if (rc == ERR_OK && ctx->inst->bootstrap.command != NULL)
+		return err_set(e, ERR_INVAL,
+		               "bootstrap.command is supported for postgresql only: put a database into \"%s\" yourself and it "
+		               "will be adopted",
+		               ctx->inst->data_dir);
+	if (rc == ERR_OK && is_foreign(ctx))
+		rc = hazards_check_adoption(ctx, e);
+	return rc == ERR_OK ? driver_require_stopped(ctx, e) : rc;
+}
+
+static int begin_adoption(struct driver_ctx *ctx, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+	int rc = layout_prepare(ctx, e);
+
+	snprintf(ctx->note, sizeof ctx->note,
+	         "adopted the existing database; its options now come from `settings`, not from my.cnf, and "
+	         "'%.32s'@'localhost' "
+	         "logs in by its OS user",
+	         my_of(ctx)->user);
+	return rc == ERR_OK ? file_write(driver_path(ctx, MY_ADOPTED, path), "", 0, e) : rc;
+}
+
+/* The fence's mark is last: it says that all the rest is done. */
+int my_create(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	char path[MY_PATH_SIZE];
+	struct my_id id;
+	bool is_new = !has_whole_database(ctx);
+	int rc = my_check_create(ctx, order, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	my_draw_id(ctx, &id);
+	if (is_new)
+		rc = make_database(ctx, e);
+	else if (is_foreign(ctx))
+		rc = begin_adoption(ctx, e);
+	if (rc == ERR_OK && !my_has_id(ctx->inst->data_dir))
+		rc = my_id_write(ctx->inst->data_dir, id.system, e);
+	snprintf(path, sizeof path, "%s/" MY_FENCED, ctx->inst->data_dir);
+	if (rc != ERR_OK || (rc = my_id_read(ctx->inst->data_dir, &id, e)) != ERR_OK ||
+	    (rc = my_check_system_id(ctx, order, e)) != ERR_OK || file_exists(path))
+		return rc;
+	if ((rc = options_write(ctx, id.server, e)) != ERR_OK || (rc = my_add_admin(ctx, is_new, e)) != ERR_OK)
+		return rc;
+	return my_set_fenced(ctx, e);
+}

@@ -1,0 +1,69 @@
+/* The verbs that set and clear a replica's upstream. */
+#include "drivers/mysql/replication/replication.h"
+#include "drivers/mysql/server/fault.h"
+#include "drivers/mysql/server/server.h"
+#include "drivers/mysql/verbs/verbs.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#define DRAIN_LIMIT_MS 40000
+
+/* From somebody else than before nothing may arrive any more, whether or not the new one can be reached. */
+static int name_upstream(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	struct my_role role, old;
+	int fd, rc = my_lock(ctx, &fd, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	if ((rc = my_role_read(ctx, &old, e)) == ERR_OK) {
+		role = old;
+		rc = my_role_set_upstream(&role, order, e);
+	}
+	if (rc == ERR_OK && (strcmp(old.host, role.host) != 0 || old.port != role.port))
+		rc = my_stop_receiver(ctx, MY_STATEMENT_MS, e);
+	if (rc == ERR_OK)
+		rc = my_role_write(ctx, &role, e);
+	close(fd);
+	return rc == ERR_OK ? fault_clear(ctx, MY_FAULT_DIVERGED, e) : rc;
+}
+
+int my_follow(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	struct my_role role = {0};
+	int rc = my_role_set_upstream(&role, order, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	if (!my_has_started(ctx))
+		rc = my_start_fenced(ctx, order, NULL, e);
+	else if ((rc = my_require_replica(ctx,
+	                                  "stop it, and rewind it if it has diverged, before it replicates from another server",
+	                                  e)) == ERR_OK)
+		rc = my_check_system_id(ctx, order, e);
+	if (rc == ERR_OK)
+		rc = name_upstream(ctx, order, e);
+	return rc == ERR_OK ? my_attach(ctx, DRAIN_LIMIT_MS, e) : rc;
+}
+
+int my_detach(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	struct my_role role;
+	int fd, rc;
+
+	if (!my_has_started(ctx))
+		return err_set(e, ERR_REFUSED, "the server is stopped or starting, so there is no replication to stop");
+	if ((rc = my_require_replica(ctx, "there is no replication to stop", e)) != ERR_OK ||
+	    (rc = my_lock(ctx, &fd, e)) != ERR_OK)
+		return rc;
+	if ((rc = my_role_read(ctx, &role, e)) == ERR_OK) {
+		role.upstream[0] = '\0';
+		rc = my_role_write(ctx, &role, e);
+	}
+	/* Returns when the receiver has ended; what it was in the middle of does not count as received. */
+	if (rc == ERR_OK)
+		rc = my_stop_receiver(ctx, order->grace_ms, e);
+	close(fd);
+	return rc;
+}

@@ -1,0 +1,117 @@
+/* The end of a primary that somebody else shall follow. These servers take seconds to stop. To be killed without a loss they
+ * need no more than that nothing is under way: what is committed is on the disk. */
+#include "core/base/clock.h"
+#include "core/base/log.h"
+#include "drivers/host/file.h"
+#include "drivers/mysql/replication/clients.h"
+#include "drivers/mysql/replication/replication.h"
+#include "drivers/mysql/server/connect.h"
+#include "drivers/mysql/server/server.h"
+#include "drivers/mysql/verbs/verbs.h"
+
+#include <inttypes.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+
+#define FENCE_LIMIT_MS    1000
+#define PATIENCE_MS       200 /* for statements that are in the way */
+#define LOOK_MS           100
+#define FLUSH_LIMIT_MS    100
+#define STANDBYS_LIMIT_MS 1000
+#define NUMBER_MAX        32
+
+/* MySQL grants the lock only when a statement that was killed has been rolled back, which can take as long as it ran. New
+ * statements queue behind our request meanwhile, so nothing can commit if only killed sessions are ahead of it. */
+static bool is_only_rolling_back(struct driver_ctx *ctx)
+{
+	char sql[640];
+	long long is = 0;
+
+	snprintf(sql, sizeof sql,
+	         "SELECT @@global.gtid_owned = '' AND SUM(command = 'Killed') > 0 AND SUM(id = %lu AND state = 'Waiting for "
+	         "global read lock') = 1 AND SUM(command NOT IN ('Killed', 'Sleep', 'Daemon', 'Binlog Dump', 'Binlog Dump "
+	         "GTID') "
+	         "AND id <> CONNECTION_ID() AND NOT state <=> 'Waiting for global read lock') = 0 FROM "
+	         "information_schema.processlist",
+	         mysql_thread_id(my_of(ctx)->fence));
+	return !my_of(ctx)->f->is_mariadb && my_query_number(ctx, sql, &is, NULL) == ERR_OK && is != 0;
+}
+
+/* The clients lose their connections in a moment anyway. */
+static int run_fence(struct driver_ctx *ctx, const char *sql, int64_t until_ms, bool *ret_is_granted, struct err *e)
+{
+	MYSQL *conn = my_of(ctx)->fence;
+	struct pollfd p = {call_socket(conn), POLLIN, 0};
+	int rc;
+
+	*ret_is_granted = false;
+	if (call_send(conn, sql) != ERR_OK)
+		return err_set(e, ERR_SQL, "%s", mysql_error(conn));
+	for (unsigned look = 0; poll(&p, 1, look == 0 ? PATIENCE_MS : LOOK_MS) <= 0; look++) {
+		if (look == 0 && (rc = clients_disconnect(ctx, mysql_thread_id(conn), e)) != ERR_OK)
+			return rc;
+		if (look > 0 && is_only_rolling_back(ctx))
+			return ERR_OK;
+		if (look > 0 && clock_now_ms() >= until_ms)
+			return err_set(e, ERR_TIMEOUT, "commits did not end within %d ms", FENCE_LIMIT_MS);
+	}
+	*ret_is_granted = mysql_read_query_result(conn) == 0;
+	return *ret_is_granted ? ERR_OK : err_set(e, ERR_SQL, "%s", mysql_error(conn));
+}
+
+/* MyISAM tables that are open when the server is killed are marked as crashed. MariaDB's fence flushes them. */
+static int fence(struct driver_ctx *ctx, struct err *e)
+{
+	int64_t until_ms = clock_now_ms() + FENCE_LIMIT_MS;
+	struct my *my = my_of(ctx);
+	bool is_granted = false;
+	int rc;
+
+	mysql_close(my->fence);
+	my->fence = NULL;
+	rc = my_open_own(ctx, FENCE_LIMIT_MS, &my->fence, e);
+	for (size_t i = 0; rc == ERR_OK && i < 2 && my->f->fence[i] != NULL; i++)
+		rc = run_fence(ctx, my->f->fence[i], until_ms, &is_granted, e);
+	if (rc == ERR_OK && is_granted && !my->f->is_mariadb &&
+	    my_run(my->fence, "FLUSH LOCAL TABLES", FLUSH_LIMIT_MS, NULL, NULL) != ERR_OK)
+		log_info(ctx->obj, "tables that are being read stay open");
+	return rc;
+}
+
+/* A commit that waits in vain for an acknowledgement holds up the fence: then the server is stopped as always. */
+static int halt(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	char path[MY_PATH_SIZE], number[NUMBER_MAX];
+	struct gtid_set all = {0};
+	int64_t since_ms = clock_now_ms(), fenced_ms;
+	uint64_t position;
+	int rc = fence(ctx, e);
+
+	fenced_ms = clock_now_ms();
+	if (rc == ERR_OK)
+		rc = my_own_history(ctx, &all, e);
+	position = gtid_position(&all);
+	gtid_done(&all);
+	if (rc != ERR_OK || (rc = my_write_base(ctx, e)) != ERR_OK ||
+	    (rc = my_wait_standbys(ctx, order->peer_node, position, STANDBYS_LIMIT_MS, e)) != ERR_OK)
+		return rc;
+	log_info(ctx->obj, "writes stopped after %lld ms, the replicas caught up after %lld ms",
+	         (long long)(fenced_ms - since_ms), (long long)(clock_now_ms() - since_ms));
+	snprintf(number, sizeof number, "%" PRIu64 "\n", position);
+	return file_write(my_data_path(ctx, MY_FINAL, path), number, strlen(number), e);
+}
+
+/* The first wait ends at once. It opens the connections to the replicas while clients can still write. */
+int my_halt(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	int rc;
+
+	my_of(ctx)->is_halting = true;
+	if (my_wait_standbys(ctx, order->peer_node, 0, 0, NULL) != ERR_OK)
+		peer_close_idle(ctx, 0);
+	rc = halt(ctx, order, e);
+	my_of(ctx)->is_halting = false;
+	peer_close_idle(ctx, 0);
+	return rc;
+}

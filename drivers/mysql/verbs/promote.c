@@ -1,0 +1,225 @@
+/* Becoming primary, and whom commits wait for. */
+#include "core/base/clock.h"
+#include "core/base/log.h"
+#include "drivers/common/sessions.h"
+#include "drivers/host/file.h"
+#include "drivers/mysql/replication/completeness.h"
+#include "drivers/mysql/replication/durability.h"
+#include "drivers/mysql/replication/errant.h"
+#include "drivers/mysql/replication/history.h"
+#include "drivers/mysql/replication/replication.h"
+#include "drivers/mysql/server/connect.h"
+#include "drivers/mysql/server/fault.h"
+#include "drivers/mysql/server/server.h"
+#include "drivers/mysql/verbs/verbs.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#define DRAIN_LIMIT_MS   50000
+#define DRAIN_STEP_MS    500
+#define DOORS_LIMIT_MS   2500
+#define APPLIER_LIMIT_MS 2000
+
+static int set_members(const struct driver_ctx *ctx, struct my_role *role, const struct dbd_msg *order, struct err *e)
+{
+	unsigned max = my_flavour_of(ctx->inst->engine)->max_acks;
+	char names[sizeof role->sync_members], *save = NULL, *name;
+
+	str_copy(names, sizeof names, order->sync_members);
+	for (name = strtok_r(names, ",", &save); name != NULL; name = strtok_r(NULL, ",", &save))
+		if (!str_is_name(name))
+			return err_set(e, ERR_INVAL, "invalid node name \"%s\" in the synchronous set", name);
+	if (order->sync_count > max)
+		return err_set(e, ERR_REFUSED, "%s can wait for %u replica, not for %u: set the group's sync count to %u",
+		               ctx->inst->engine, max, order->sync_count, max);
+	str_copy(role->sync_members, sizeof role->sync_members, order->sync_members);
+	role->sync_count = order->sync_members[0] == '\0' ? 0 : order->sync_count > 0 ? order->sync_count : 1;
+	return ERR_OK;
+}
+
+/* Members that receive already change doors before commits wait: what they have received through the other one they never
+ * acknowledge. One that does not come is not waited for; commits will wait for it. */
+static int let_members_in(struct driver_ctx *ctx, const struct my_role *role, struct err *e)
+{
+	int64_t until_ms = clock_now_ms() + DOORS_LIMIT_MS;
+	long long there = 0, members = 1;
+	const char *at;
+	int rc;
+
+	for (at = role->sync_members; (at = strchr(at, ',')) != NULL; at++)
+		members++;
+	do {
+		usleep(2 * MY_POLL_MS * 1000);
+		rc = my_query_number(ctx,
+		                     "SELECT COUNT(DISTINCT user) FROM information_schema.processlist WHERE command LIKE "
+		                     "'Binlog Dump%' AND user LIKE "
+		                     "'mha\\_sync\\_%'",
+		                     &there, e);
+	} while (rc == ERR_OK && there < members && clock_now_ms() < until_ms);
+	return rc;
+}
+
+/* Nobody but a member can acknowledge before commits wait for it; while they wait for nobody it does not matter who would. */
+static int wait_for_members(struct driver_ctx *ctx, const struct my_role *role, bool has_replicas, struct err *e)
+{
+	const struct my_flavour *f = my_of(ctx)->f;
+	char on[160], doors[128];
+	long long is_on = 0;
+	int rc;
+
+	snprintf(on, sizeof on, f->semi_on, role->sync_count);
+	snprintf(doors, sizeof doors, f->open_doors, role->sync_count);
+	if (role->sync_count == 0 && (rc = my_query(ctx, f->semi_off, MY_STATEMENT_MS, NULL, e)) != ERR_OK)
+		return rc;
+	if ((rc = my_accounts(ctx, role, true, e)) != ERR_OK ||
+	    (rc = my_query(ctx, doors, MY_STATEMENT_MS, NULL, e)) != ERR_OK || role->sync_count == 0 ||
+	    (rc = my_query_number(ctx, f->semi_is_on, &is_on, e)) != ERR_OK)
+		return rc;
+	if (has_replicas && is_on == 0 && (rc = let_members_in(ctx, role, e)) != ERR_OK)
+		return rc;
+	return my_query(ctx, on, MY_STATEMENT_MS, NULL, e);
+}
+
+static int note_since(struct driver_ctx *ctx, struct err *e)
+{
+	struct gtid_set all = {0};
+	int rc = my_own_history(ctx, &all, e);
+
+	if (rc == ERR_OK)
+		ctx->sync_since = gtid_position(&all);
+	gtid_done(&all);
+	return rc;
+}
+
+/* The promotion's own transaction (gtid.h). Nobody can write yet and no commit waits, so it is the first of its epoch. */
+static int write_mark(struct driver_ctx *ctx, uint64_t epoch, struct err *e)
+{
+	const struct my_flavour *f = my_of(ctx)->f;
+	struct gtid_set all = {0};
+	struct my_id id;
+	char sql[160];
+	uint64_t number = 0;
+	size_t i;
+	int rc = my_id_read(ctx->inst->data_dir, &id, e);
+
+	if (rc == ERR_OK)
+		rc = my_own_history(ctx, &all, e);
+	if (rc == ERR_OK)
+		number = gtid_mark_number(&all, id.system, epoch);
+	for (i = 0; rc == ERR_OK && gtid_timeline(&all) < number && i < 4 && f->mark[i] != NULL; i++) {
+		snprintf(sql, sizeof sql, f->mark[i], id.system, (unsigned)number);
+		rc = my_query(ctx, sql, MY_STATEMENT_MS, NULL, e);
+	}
+	gtid_done(&all);
+	return rc;
+}
+
+/* Everything received is applied. A transaction whose end never came, because the old primary died in the middle of it, is
+ * given up at once by MariaDB; MySQL waits a minute for the rest, and starts anew within seconds. */
+static int stop_applier(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	const struct my_flavour *f = my_of(ctx)->f;
+	int rc = my_query(ctx, f->stop, APPLIER_LIMIT_MS, NULL, e);
+
+	if (rc != ERR_TIMEOUT)
+		return rc;
+	log_warn(ctx->obj,
+	         "the applier is waiting for the rest of a transaction that will not arrive -> restarting the server");
+	if ((rc = my_kill_and_wait(ctx, e)) != ERR_OK || (rc = my_start_fenced(ctx, order, NULL, e)) != ERR_OK)
+		return rc;
+	return my_query(ctx, f->stop, MY_STATEMENT_MS, NULL, e);
+}
+
+/* A dump or a report on this replica must not hold up its promotion. */
+static int drain(struct driver_ctx *ctx, const void *unused, struct err *e)
+{
+	int64_t until_ms = clock_now_ms() + DRAIN_LIMIT_MS;
+	int rc;
+
+	(void)unused;
+	while ((rc = my_drain(ctx, DRAIN_STEP_MS, e)) == ERR_TIMEOUT && clock_now_ms() < until_ms)
+		sessions_end_readers(ctx);
+	return rc == ERR_TIMEOUT ? err_set(e, rc, "the relay log was not applied within %d ms", DRAIN_LIMIT_MS) : rc;
+}
+
+static int take_over(struct driver_ctx *ctx, const struct my_role *role, const struct dbd_msg *order, struct err *e)
+{
+	const struct my_flavour *f = my_of(ctx)->f;
+	char path[MY_PATH_SIZE];
+	/* Positions of the erased history and of the new one must not meet in one epoch. */
+	int rc = order->mode == DBD_PROMOTE_CONTINUE ? history_require(ctx, e) : ERR_OK;
+
+	if (rc != ERR_OK || (rc = completeness_check_filters(ctx, e)) != ERR_OK ||
+	    (rc = completeness_require(ctx, e)) != ERR_OK || (rc = my_stop_receiver(ctx, MY_STATEMENT_MS, e)) != ERR_OK ||
+	    (rc = errant_apply(ctx, drain, NULL, e)) != ERR_OK || (rc = stop_applier(ctx, order, e)) != ERR_OK ||
+	    (rc = my_query(ctx, f->forget, MY_STATEMENT_MS, NULL, e)) != ERR_OK ||
+	    (rc = my_query(ctx, f->ack_off, MY_STATEMENT_MS, NULL, e)) != ERR_OK)
+		return rc;
+	/* mariadb-backup records gtid_current_pos, which would omit what was written under an earlier server id. */
+	if ((rc = my_query(ctx, f->resume, MY_STATEMENT_MS, NULL, e)) != ERR_OK)
+		return rc;
+	ctx->is_committed = true;
+	snprintf(path, sizeof path, "%s/" MY_FENCED, ctx->inst->data_dir);
+	if ((rc = file_remove(path, e)) != ERR_OK || (rc = my_query(ctx, f->let_admin, MY_STATEMENT_MS, NULL, e)) != ERR_OK ||
+	    (rc = errant_adopt(ctx, e)) != ERR_OK || (rc = write_mark(ctx, order->epoch, e)) != ERR_OK ||
+	    (rc = fault_clear(ctx, MY_FAULT_RESET, e)) != ERR_OK)
+		return rc;
+	memory_tables_truncate(ctx);
+	if ((rc = wait_for_members(ctx, role, false, e)) != ERR_OK ||
+	    (rc = my_query(ctx, f->unfence, MY_STATEMENT_MS, NULL, e)) != ERR_OK)
+		return rc;
+	return my_mark_promoted(ctx, e);
+}
+
+/* A restart needs nothing special: a server never reuses a GTID after a start (identity.c). */
+int my_promote(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	struct my_role role;
+	bool is_primary;
+	int fd, rc;
+
+	rc = my_has_started(ctx) ? my_check_system_id(ctx, order, e) : my_start_fenced(ctx, order, NULL, e);
+	if (rc != ERR_OK || (rc = my_is_primary(ctx, &is_primary, e)) != ERR_OK || (rc = my_lock(ctx, &fd, e)) != ERR_OK)
+		return rc;
+	if ((rc = my_role_read(ctx, &role, e)) == ERR_OK && (rc = set_members(ctx, &role, order, e)) == ERR_OK) {
+		role.upstream[0] = '\0';
+		rc = my_role_write(ctx, &role, e);
+	}
+	if (rc == ERR_OK)
+		rc = is_primary ? wait_for_members(ctx, &role, true, e) : take_over(ctx, &role, order, e);
+	close(fd);
+	return rc == ERR_OK ? note_since(ctx, e) : rc;
+}
+
+int my_sync_set(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	struct my_role role;
+	bool is_primary;
+	int fd, rc;
+
+	if (ctx->server_pid == 0)
+		return err_set(e, ERR_REFUSED, "the server is stopped: synchronous replicas are set when it is promoted");
+	rc = my_is_primary(ctx, &is_primary, e);
+	if (rc == ERR_OK && !is_primary)
+		return err_set(e, ERR_REFUSED, "the server is a replica: synchronous replicas are set when it is promoted");
+	if (rc != ERR_OK || (rc = my_lock(ctx, &fd, e)) != ERR_OK)
+		return rc;
+	/* The agent repeats this order when it sees that commits do not wait. That must not repair the setting unnoticed. */
+	if ((rc = my_role_read(ctx, &role, e)) == ERR_OK &&
+	    (order->sync_members[0] == '\0' || (rc = durability_enforce(ctx, e)) == ERR_OK) &&
+	    (rc = set_members(ctx, &role, order, e)) == ERR_OK && (rc = my_role_write(ctx, &role, e)) == ERR_OK)
+		rc = wait_for_members(ctx, &role, true, e);
+	close(fd);
+	return rc == ERR_OK ? note_since(ctx, e) : rc;
+}
+
+/* What makes a stop long is the buffer pool's dirty pages. */
+int my_checkpoint(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	(void)order;
+	if (ctx->server_pid == 0)
+		return err_set(e, ERR_REFUSED, "the server is stopped");
+	return my_query(ctx, "FLUSH NO_WRITE_TO_BINLOG ENGINE LOGS", MY_STATEMENT_MS, NULL, e);
+}

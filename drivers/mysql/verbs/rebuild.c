@@ -1,0 +1,232 @@
+/* The way back of a member whose data has to change: undo what the peer lacks, or take a copy of the peer. */
+#include "core/base/log.h"
+#include "drivers/common/meter.h"
+#include "drivers/host/file.h"
+#include "drivers/host/swap.h"
+#include "drivers/mysql/check/check.h"
+#include "drivers/mysql/log/binlog.h"
+#include "drivers/mysql/replication/replication.h"
+#include "drivers/mysql/server/connect.h"
+#include "drivers/mysql/server/external_tables.h"
+#include "drivers/mysql/server/fault.h"
+#include "drivers/mysql/server/layout.h"
+#include "drivers/mysql/server/persisted.h"
+#include "drivers/mysql/server/server.h"
+#include "drivers/mysql/server/tls.h"
+#include "drivers/mysql/verbs/verbs.h"
+
+#include <stdio.h>
+
+static int peer_history(struct driver_ctx *ctx, const struct dbd_msg *order, struct gtid_set *ret, struct err *e)
+{
+	MYSQL *peer;
+	int rc = my_connect_peer(ctx, order->peer_node, order->peer_host, order->peer_port, &peer, e);
+
+	if (rc == ERR_OK) {
+		rc = my_history(peer, my_of(ctx)->f, MY_QUERY_MS, ret, e);
+		mysql_close(peer);
+	}
+	if (rc == ERR_TIMEOUT || rc == ERR_NOMEM) /* a busy peer is no reason to replace the data here */
+		rc = e->code = ERR_UNREACHABLE;
+	return rc;
+}
+
+/* A script that cannot be written is no error: *ret_saved is false then, and the caller must keep the data in another way. */
+static int salvage(struct driver_ctx *ctx, const struct dbd_msg *order, bool *ret_saved, struct err *e)
+{
+	struct gtid_set theirs = {0};
+	struct err why = ERR_INIT;
+	int rc = peer_history(ctx, order, &theirs, e);
+
+	*ret_saved = false;
+	if (rc == ERR_OK && my_salvage(ctx, order, &theirs, ret_saved, &why) != ERR_OK)
+		log_warn(ctx->obj, "cannot extract the transactions that %s lacks: %s -> they stay in the data directory",
+		         order->peer_node, why.text);
+	gtid_done(&theirs);
+	return rc;
+}
+
+/* A database without an id is not ours and is left alone. *ret_has_data: false also for the remains of an interrupted attempt,
+ * which has set aside what was there. */
+static int prepare_dir(struct driver_ctx *ctx, const char *copy, bool *ret_has_data, struct err *e)
+{
+	const char *dir = ctx->inst->data_dir;
+	char path[DRIVER_PATH_SIZE];
+	bool is_half_done =
+	        file_exists(driver_path(ctx, MY_REBUILDING, path)) || file_exists(driver_path(ctx, MY_CREATING, path));
+	bool is_ours = is_half_done || my_has_id(dir);
+	struct my_id id;
+	int rc;
+
+	*ret_has_data = is_ours && !is_half_done;
+	if (!is_ours && my_has_database(ctx))
+		return my_id_read(dir, &id, e); /* says what is missing */
+	if ((!my_has_id(dir) && (rc = version_check(ctx, e)) != ERR_OK) || (rc = swap_prepare(dir, copy, is_ours, e)) != ERR_OK)
+		return rc;
+	if (!is_ours && layout_require_unused(ctx, NULL) != ERR_OK)
+		*ret_has_data = true; /* the logs have outlived the data disk */
+	if (is_ours && !my_of(ctx)->f->is_mariadb && (rc = external_tables_gather(ctx, e)) != ERR_OK)
+		return rc; /* CLONE overwrites no file */
+	return *ret_has_data ? layout_check_space(ctx, e) : ERR_OK;
+}
+
+/* The whole directory is always kept: changes that were made with sql_log_bin=0 leave no trace, so no script is known to be
+ * complete. */
+static int set_aside(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	bool is_saved;
+	int rc = salvage(ctx, order, &is_saved, e);
+
+	if (rc == ERR_OK && my_of(ctx)->f->is_mariadb)
+		rc = external_tables_gather(ctx, e);
+	return rc == ERR_OK ? layout_set_aside(ctx, order, e) : rc;
+}
+
+int my_exchange(struct driver_ctx *ctx, const char *copy, const struct my_role *role, struct err *e)
+{
+	char marker[DRIVER_PATH_SIZE], other[DRIVER_PATH_SIZE];
+	int rc;
+
+	driver_path(ctx, MY_REBUILDING, marker);
+	if ((rc = file_write(marker, "", 0, e)) != ERR_OK || (rc = layout_swap(ctx, copy, e)) != ERR_OK ||
+	    (rc = file_remove(marker, e)) != ERR_OK || (rc = swap_remove_old(ctx->inst->data_dir, e)) != ERR_OK ||
+	    (rc = file_remove(driver_path(ctx, MY_CREATING, other), e)) != ERR_OK ||
+	    (rc = fault_clear(ctx, MY_FAULT_SETTING, e)) != ERR_OK)
+		return rc;
+	return my_role_write(ctx, role, e);
+}
+
+int my_rebuild(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	char copy[MY_PATH_SIZE];
+	struct my_role role;
+	bool has_data;
+	int rc;
+
+	snprintf(copy, sizeof copy, "%s/" SWAP_NEW, ctx->inst->data_dir);
+	if ((rc = driver_require_stopped(ctx, e)) != ERR_OK || (rc = my_role_read(ctx, &role, e)) != ERR_OK ||
+	    (rc = my_role_set_upstream(&role, order, e)) != ERR_OK || (rc = tls_fetch(ctx, e)) != ERR_OK ||
+	    (rc = prepare_dir(ctx, copy, &has_data, e)) != ERR_OK)
+		return rc;
+	meter_start(copy, NULL, 0);
+	rc = my_clone(ctx, order, copy, e);
+	meter_stop();
+	if (rc == ERR_OK && (rc = driver_require_stopped(ctx, e)) == ERR_OK && has_data)
+		rc = set_aside(ctx, order, e);
+	if (rc == ERR_OK)
+		rc = persisted_keep(ctx, copy, e);
+	if (rc != ERR_OK) {
+		if (!my_of(ctx)->f->is_mariadb && has_data && driver_require_stopped(ctx, NULL) == ERR_OK)
+			(void)!external_tables_gather(ctx, NULL); /* the old data does not start beside the copy's files */
+		if (file_remove_tree(copy, true, NULL) != ERR_OK)
+			return err_wrap(e, "(\"%s\" could not be removed)", copy);
+		return rc;
+	}
+	return my_exchange(ctx, copy, &role, e);
+}
+
+/* Started as a replica that acknowledges, MariaDB truncates its log at the first transaction that the crash left uncommitted in
+ * InnoDB, which often saves a copy. Acknowledged commits can be among them, so this is done only once whatever the peer lacks
+ * has been set aside; the rest comes back from the peer. */
+static int start_to_rewind(struct driver_ctx *ctx, const struct dbd_msg *order, const struct my_role *role, struct err *e)
+{
+	static const char *const truncating[] = {"--init-rpl-role=SLAVE", "--rpl-semi-sync-slave-enabled=1", NULL};
+	bool is_saved = false;
+	int rc = my_of(ctx)->f->is_mariadb && role->sync_count > 0 ? salvage(ctx, order, &is_saved, e) : ERR_OK;
+
+	return rc == ERR_OK ? my_start_fenced(ctx, order, is_saved ? truncating : NULL, e) : rc;
+}
+
+static int compare_running(struct driver_ctx *ctx, const struct dbd_msg *order, const struct my_role *role,
+                           const struct gtid_set *theirs, bool *ret_has_parted, struct err *e)
+{
+	struct gtid_set own = {0};
+	int rc = start_to_rewind(ctx, order, role, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	if ((rc = my_own_history(ctx, &own, e)) == ERR_OK)
+		*ret_has_parted = !gtid_is_within(&own, theirs, NULL);
+	gtid_done(&own);
+	/* MySQL's clean stop takes seconds, longer than another recovery of a server that has just started. */
+	if (rc == ERR_OK && !*ret_has_parted && !my_of(ctx)->f->is_mariadb && role->sync_count > 0)
+		return my_kill_and_wait(ctx, e);
+	return my_stop_and_wait(ctx, rc == ERR_OK ? e : NULL) != ERR_OK && rc == ERR_OK ? (int)e->code : rc;
+}
+
+/* A commit that waits for a replica is in the binary log and only prepared in InnoDB. MySQL's recovery rolls it back if the log
+ * lacks it. One that was committed after all keeps its GTID, which InnoDB stores too, so the comparison still finds it. */
+static int revoke_waiting(struct driver_ctx *ctx, const struct dbd_msg *order, const struct gtid_set *theirs, bool *ret_is_cut,
+                          struct err *e)
+{
+	bool is_saved;
+	int rc = salvage(ctx, order, &is_saved, e);
+
+	if (rc != ERR_OK || !is_saved)
+		return rc;
+	return binlog_revoke(ctx->inst->data_dir, theirs, ret_is_cut, e);
+}
+
+/* The server is started only if its logs cannot be read, or if crash recovery may remove what is too much. GTIDs that MySQL
+ * has in no file are found before it is attached, and are in MY_BASE for the next rewind. */
+static int compare(struct driver_ctx *ctx, const struct dbd_msg *order, const struct my_role *role, bool *ret_has_parted,
+                   struct err *e)
+{
+	const char *dir = ctx->inst->data_dir;
+	struct binlog_state log = {0};
+	struct gtid_set theirs = {0};
+	bool is_read = my_read_base(ctx, &log.set, NULL) == ERR_OK && binlog_read(dir, &log, NULL) == ERR_OK &&
+	               binlog_read_relay(dir, &log, NULL) == ERR_OK;
+	bool must_start = !is_read || my_of(ctx)->f->is_mariadb;
+	int rc = peer_history(ctx, order, &theirs, e);
+
+	*ret_has_parted = !is_read || !gtid_is_within(&log.set, &theirs, NULL);
+	if (rc == ERR_OK && *ret_has_parted && !must_start && role->sync_count > 0 && !driver_is_fenced(ctx->driver, ctx->inst))
+		rc = revoke_waiting(ctx, order, &theirs, &must_start, e);
+	if (rc == ERR_OK && *ret_has_parted && must_start)
+		rc = compare_running(ctx, order, role, &theirs, ret_has_parted, e);
+	gtid_done(&log.set);
+	gtid_done(&theirs);
+	return rc;
+}
+
+/* GTIDs identify their transactions, because every start takes a new identity (identity.c). */
+int my_compare_log(struct driver_ctx *ctx, const struct dbd_msg *order, enum log_relation *ret, struct err *e)
+{
+	const struct my_role no_truncation = {0};
+	bool has_parted = true;
+	int rc;
+
+	if ((rc = driver_require_stopped(ctx, e)) != ERR_OK || (rc = my_check_system_id(ctx, order, e)) != ERR_OK ||
+	    (rc = my_check_whole(ctx, e)) != ERR_OK || (rc = tls_fetch(ctx, e)) != ERR_OK ||
+	    (rc = compare(ctx, order, &no_truncation, &has_parted, e)) != ERR_OK)
+		return rc;
+	*ret = has_parted ? LOG_DIVERGED : LOG_CONTAINED;
+	return ERR_OK;
+}
+
+/* These servers cannot take a commit back, so a former primary that has one too many becomes a copy of the peer. */
+static int replace(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	str_copy(ctx->note, sizeof ctx->note, "it had transactions that the primary lacks and was replaced by a new copy");
+	return my_rebuild(ctx, order, e);
+}
+
+int my_rewind(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	struct my_role role;
+	bool has_parted = true;
+	int rc;
+
+	if ((rc = driver_require_stopped(ctx, e)) != ERR_OK || (rc = my_check_system_id(ctx, order, e)) != ERR_OK ||
+	    (rc = my_check_whole(ctx, e)) != ERR_OK || (rc = my_role_read(ctx, &role, e)) != ERR_OK ||
+	    (rc = my_role_set_upstream(&role, order, e)) != ERR_OK || (rc = tls_fetch(ctx, e)) != ERR_OK)
+		return rc;
+	if (fault_get(ctx, MY_FAULT_PURGED, NULL, 0) || fault_get(ctx, MY_FAULT_RESET, NULL, 0))
+		return my_rebuild(ctx, order, e); /* replication cannot bring it up to date */
+	if ((rc = compare(ctx, order, &role, &has_parted, e)) != ERR_OK)
+		return rc;
+	if (!has_parted && order->mode == DBD_REJOIN_KEEP && (rc = layout_keep(ctx, order, e)) != ERR_OK)
+		return rc;
+	return has_parted ? replace(ctx, order, e) : my_role_write(ctx, &role, e);
+}

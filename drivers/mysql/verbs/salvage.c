@@ -1,0 +1,55 @@
+/* Transactions that a server has and the primary lacks are kept as an SQL script before they are discarded. Whether they still
+ * apply is for the operator to decide. */
+#include "core/base/tool.h"
+#include "drivers/common/set_aside.h"
+#include "drivers/mysql/log/binlog.h"
+#include "drivers/mysql/server/server.h"
+#include "drivers/mysql/verbs/verbs.h"
+
+#include <stdio.h>
+
+#define SALVAGE_LIMIT_MS (30 * 60000)
+
+/* 1 program, 2 its option, 3 script to write, 4 files, a line each. MariaDB's transactions get new GTIDs when the script is
+ * applied: the primary has used their numbers, and a later number under the old server id would stand for all earlier ones. */
+static const char script[] = "set -o pipefail; IFS=$'\\n'; \"$1\" --no-defaults \"$2\" $4 |"
+                             " sed -E '\\,^/\\*!100001 SET @@session\\.(gtid_seq_no|gtid_domain_id|server_id)=,d' >\"$3\"";
+
+static int write_script(struct driver_ctx *ctx, const struct dbd_msg *order, const char *option, const char *files,
+                        struct err *e)
+{
+	struct set_aside entry;
+	char program[MY_PATH_SIZE], path[sizeof entry.dir + 32], what[128];
+	const char *argv[] = {"/bin/bash", "-c", script, "mha-dbd", program, option, path, files, NULL};
+	struct tool t = {.argv = argv, .limit_ms = SALVAGE_LIMIT_MS};
+	int rc = my_find_program(ctx, my_of(ctx)->f->log_reader, program, e);
+
+	if (rc != ERR_OK || (rc = set_aside_begin(ctx, order, "transactions", 0, &entry, e)) != ERR_OK)
+		return rc;
+	snprintf(path, sizeof path, "%s/transactions.sql", entry.dir);
+	snprintf(what, sizeof what, "transactions that %s lacks", order->peer_node);
+	if ((rc = tool_run(&t, NULL, e)) != ERR_OK || (rc = set_aside_commit(ctx, &entry, what, e)) != ERR_OK)
+		set_aside_abort(&entry);
+	return rc;
+}
+
+int my_salvage(struct driver_ctx *ctx, const struct dbd_msg *order, const struct gtid_set *theirs, bool *ret_saved,
+               struct err *e)
+{
+	struct buf files = {0}, option = {0};
+	size_t offset = 0;
+	int rc = binlog_rest(ctx->inst->data_dir, theirs, &files, &offset, e);
+
+	if (my_of(ctx)->f->is_mariadb) {
+		buf_printf(&option, "--start-position=%zu", offset);
+	} else {
+		buf_puts(&option, "--exclude-gtids=");
+		gtid_format(theirs, &option);
+	}
+	if (rc == ERR_OK && offset > 0)
+		rc = write_script(ctx, order, option.data, files.data, e);
+	*ret_saved = rc == ERR_OK && offset > 0;
+	buf_done(&files);
+	buf_done(&option);
+	return rc;
+}

@@ -1,0 +1,302 @@
+#include "core/base/clock.h"
+#include "core/base/log.h"
+#include "drivers/host/file.h"
+#include "drivers/host/procs.h"
+#include "drivers/mysql/check/check.h"
+#include "drivers/mysql/check/hazards.h"
+#include "drivers/mysql/check/startable.h"
+#include "drivers/mysql/replication/completeness.h"
+#include "drivers/mysql/replication/durability.h"
+#include "drivers/mysql/replication/events.h"
+#include "drivers/mysql/replication/history.h"
+#include "drivers/mysql/replication/replication.h"
+#include "drivers/mysql/server/connect.h"
+#include "drivers/mysql/server/layout.h"
+#include "drivers/mysql/server/options.h"
+#include "drivers/mysql/server/persisted.h"
+#include "drivers/mysql/server/server.h"
+#include "drivers/mysql/verbs/verbs.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define CONNECT_LIMIT_MS 500
+#define ANSWER_LIMIT_MS  (23 * 60 * 60000) /* crash recovery */
+#define STOP_LIMIT_MS    60000
+#define CA_DIR           "/etc/ssl/certs"
+#define ARGS_MAX         11
+
+static int wait_answer(struct driver_ctx *ctx, struct err *e)
+{
+	int64_t until_ms = clock_now_ms() + ANSWER_LIMIT_MS;
+	struct err why = ERR_INIT;
+	char real[PATH_MAX];
+
+	procs_real_dir(ctx->inst->data_dir, real);
+	while (my_connect(ctx, CONNECT_LIMIT_MS, &why) != ERR_OK) {
+		if (!procs_is_server(ctx->server_pid, real, my_of(ctx)->f->program) && kill(ctx->server_pid, 0) != 0) {
+			ctx->server_pid = 0;
+			return startable_explain(ctx, e);
+		}
+		if (why.code == ERR_REFUSED)
+			return err_set(e, ERR_REFUSED, "the server refuses its OS user on the Unix socket: %.200s", why.text);
+		if (clock_now_ms() >= until_ms)
+			return err_set(e, ERR_TIMEOUT, "the server is running but does not answer queries yet: %.200s",
+			               why.text);
+		usleep(MY_POLL_MS * 1000);
+	}
+	return ERR_OK;
+}
+
+/* For each connection to its upstream, the server parses the system's whole CA bundle, and commits wait meanwhile. Where the
+ * same CAs are in a hashed directory, OpenSSL loads them from there when it needs one. */
+static bool can_skip_ca_bundle(const struct driver_ctx *ctx)
+{
+	glob_t found;
+
+	for (unsigned i = 0; i < ctx->inst->environment_count; i++)
+		if (strncmp(ctx->inst->environment[i], "SSL_CERT_", strlen("SSL_CERT_")) == 0)
+			return false;
+	if (getenv("SSL_CERT_FILE") != NULL || getenv("SSL_CERT_DIR") != NULL || glob(CA_DIR "/*.0", GLOB_NOSORT, NULL, &found) != 0)
+		return false;
+	globfree(&found);
+	return true;
+}
+
+static int run_server(struct driver_ctx *ctx, const char *const *extra, struct err *e)
+{
+	char program[MY_PATH_SIZE], conf[MY_PATH_SIZE + 32], path[DRIVER_PATH_SIZE];
+	const char *argv[ARGS_MAX] = {"/usr/bin/env", "SSL_CERT_FILE=/dev/null", "SSL_CERT_DIR=" CA_DIR};
+	size_t n = can_skip_ca_bundle(ctx) ? 3 : 0;
+	int rc = my_find_program(ctx, my_of(ctx)->f->program, program, e);
+
+	snprintf(conf, sizeof conf, "--defaults-file=%s", driver_path(ctx, MY_CONF, path));
+	argv[n++] = program;
+	argv[n++] = conf;
+	while (extra != NULL && *extra != NULL && n + 1 < ARGS_MAX)
+		argv[n++] = *extra++;
+	argv[n] = NULL;
+	startable_mark_log(ctx);
+	return rc == ERR_OK ? ctx->run_server(ctx, argv, e) : rc;
+}
+
+int my_stop_and_wait(struct driver_ctx *ctx, struct err *e)
+{
+	my_disconnect(my_of(ctx));
+	return driver_stop_server(ctx, SIGTERM, STOP_LIMIT_MS, e);
+}
+
+int my_kill_and_wait(struct driver_ctx *ctx, struct err *e)
+{
+	my_disconnect(my_of(ctx));
+	return driver_stop_server(ctx, SIGKILL, STOP_LIMIT_MS, e);
+}
+
+/* An option that we do not know of may have let it write. */
+static int check_fenced(struct driver_ctx *ctx, struct err *e)
+{
+	bool is_primary;
+	int rc = my_is_primary(ctx, &is_primary, e);
+
+	return rc == ERR_OK && is_primary
+	               ? err_set(e, ERR_REFUSED, "the server started with read_only=0: remove the cause from `settings`")
+	               : rc;
+}
+
+/* A server whose events cannot be read or disabled still starts, but MariaDB's scheduler does not. */
+static int start_scheduler(struct driver_ctx *ctx, struct err *e)
+{
+	int rc = events_suspend(ctx, e);
+
+	if (rc == ERR_OK && options_defer_scheduler(ctx))
+		rc = my_query(ctx, "SET GLOBAL event_scheduler=ON", MY_STATEMENT_MS, NULL, e);
+	if (rc == ERR_SQL)
+		driver_note(ctx, rc, "scheduled events may not work on this server: %s", e->text);
+	return rc == ERR_SQL ? ERR_OK : rc;
+}
+
+static int complete(struct driver_ctx *ctx, struct err *e)
+{
+	struct my_role nobody = {0};
+	int rc;
+
+	if ((rc = check_fenced(ctx, e)) != ERR_OK || (rc = my_sow_seed(ctx, e)) != ERR_OK ||
+	    (rc = history_check_start(ctx, e)) != ERR_OK || (rc = my_write_base(ctx, e)) != ERR_OK ||
+	    (rc = durability_check_start(ctx, e)) != ERR_OK || (rc = completeness_check_copy(ctx, e)) != ERR_OK ||
+	    (rc = my_accounts(ctx, &nobody, false, e)) != ERR_OK || (rc = start_scheduler(ctx, e)) != ERR_OK)
+		return rc;
+	hazards_note(ctx);
+	memory_tables_open(ctx);
+	rc = my_recover_relay(ctx, e);
+	return rc == ERR_OK ? my_finish_start(ctx, e) : rc;
+}
+
+/* What every start has to do once the server answers. A server for which that fails is ended, unless it is only busy: then who
+ * comes next goes on. */
+static int my_complete_start(struct driver_ctx *ctx, struct err *e)
+{
+	int rc = complete(ctx, e);
+
+	if (rc != ERR_OK && rc != ERR_TIMEOUT && my_kill_and_wait(ctx, NULL) != ERR_OK)
+		return err_wrap(e, "(the server could not be killed)");
+	return rc;
+}
+
+/* The stop is a clean one: the account is restored without the binary log, which crash recovery needs. */
+static int start_with_new_account(struct driver_ctx *ctx, const char *const *extra, struct err *e)
+{
+	int rc;
+
+	driver_note(ctx, ERR_REFUSED, "restoring the account '%s'@'localhost': %s", my_of(ctx)->user, e->text);
+	if ((rc = my_stop_and_wait(ctx, e)) != ERR_OK || (rc = my_add_admin(ctx, false, e)) != ERR_OK ||
+	    (rc = run_server(ctx, extra, e)) != ERR_OK)
+		return rc;
+	return wait_answer(ctx, e);
+}
+
+/* A database that already belongs to a group is started with any version: refusing it would take the group down. */
+static int start_anew(struct driver_ctx *ctx, int mark, const char *const *extra, struct err *e)
+{
+	char path[MY_PATH_SIZE];
+	struct err why = ERR_INIT;
+	int rc;
+
+	if (version_check(ctx, &why) == ERR_REFUSED)
+		driver_note(ctx, why.code, "%s", why.text);
+	if ((rc = my_set_fenced(ctx, e)) != ERR_OK || (rc = my_forget_final(ctx, e)) != ERR_OK ||
+	    (rc = file_remove(my_run_path(ctx, MY_PROMOTED, path), e)) != ERR_OK || (rc = layout_prepare(ctx, e)) != ERR_OK ||
+	    (rc = persisted_remove_managed(ctx, e)) != ERR_OK || (rc = my_mend_relay(ctx, e)) != ERR_OK ||
+	    (rc = identity_renew(ctx, e)) != ERR_OK)
+		return rc;
+	if (ftruncate(mark, 0) != 0)
+		return err_sys(e, errno, "cannot truncate \"" MY_STARTING "\"");
+	if ((rc = run_server(ctx, extra, e)) != ERR_OK)
+		return rc;
+	if ((rc = wait_answer(ctx, e)) == ERR_REFUSED)
+		rc = start_with_new_account(ctx, extra, e);
+	if (rc != ERR_OK)
+		return rc;
+	return my_complete_start(ctx, e);
+}
+
+/* An interrupted start has left a server that runs. While this one waited for the mark the keeper may have ended it. */
+static int go_on(struct driver_ctx *ctx, int mark, const char *const *extra, struct err *e)
+{
+	struct err why = ERR_INIT;
+	int rc;
+
+	my_disconnect(my_of(ctx));
+	if ((rc = wait_answer(ctx, &why)) == ERR_REFUSED)
+		rc = my_kill_and_wait(ctx, &why);
+	if (ctx->server_pid == 0)
+		return start_anew(ctx, mark, extra, e);
+	if (rc != ERR_OK)
+		return err_set(e, (enum err_code)rc, "%s", why.text);
+	if (extra == NULL && !my_is_spoiled(mark))
+		return my_complete_start(ctx, e);
+	return (rc = my_kill_and_wait(ctx, e)) == ERR_OK ? start_anew(ctx, mark, extra, e) : rc;
+}
+
+int my_start_fenced(struct driver_ctx *ctx, const struct dbd_msg *order, const char *const *extra, struct err *e)
+{
+	struct my_id id;
+	int fd, rc;
+
+	if ((rc = my_check_whole(ctx, e)) != ERR_OK || (rc = my_id_read(ctx->inst->data_dir, &id, e)) != ERR_OK ||
+	    (rc = my_check_system_id(ctx, order, e)) != ERR_OK || (rc = my_begin_start(ctx, &fd, e)) != ERR_OK || fd < 0)
+		return rc;
+	rc = ctx->server_pid != 0 ? go_on(ctx, fd, extra, e) : start_anew(ctx, fd, extra, e);
+	close(fd);
+	return rc;
+}
+
+int my_start(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	struct my_role role;
+	int rc;
+
+	if (order->peer_node[0] != '\0')
+		return my_follow(ctx, order, e);
+	if (my_has_started(ctx))
+		return my_require_replica(ctx, "stop it first", e);
+	if ((rc = my_role_read(ctx, &role, e)) != ERR_OK)
+		return rc;
+	role.upstream[0] = '\0';
+	rc = my_role_write(ctx, &role, e);
+	return rc == ERR_OK ? my_start_fenced(ctx, order, NULL, e) : rc;
+}
+
+int my_restart(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	struct my_role role;
+	int rc;
+
+	if (ctx->server_pid == 0)
+		return ERR_OK;
+	if ((rc = my_require_replica(ctx, "restart it with a switchover", e)) != ERR_OK ||
+	    (rc = my_role_read(ctx, &role, e)) != ERR_OK)
+		return rc;
+	if ((rc = my_stop_and_wait(ctx, e)) != ERR_OK || (rc = my_start_fenced(ctx, order, NULL, e)) != ERR_OK)
+		return rc;
+	return role.upstream[0] != '\0' ? my_attach(ctx, 0, e) : ERR_OK;
+}
+
+/* What it had received may take hours to apply, which a verb has. It ends in good order, so that nothing is recovered twice;
+ * nobody waits for that here. */
+static int leave_to_verb(struct driver_ctx *ctx, struct err *e)
+{
+	int rc = my_spoil_start(ctx, e);
+
+	log_warn(ctx->obj, "the server's start was interrupted and its relay log is not applied -> restarting it");
+	my_disconnect(my_of(ctx));
+	if (rc == ERR_OK && kill(ctx->server_pid, SIGTERM) != 0)
+		return err_sys(e, errno, "cannot stop process %d", (int)ctx->server_pid);
+	return rc;
+}
+
+/* The list of peers may be newer than this process. */
+static int finish_start(struct driver_ctx *ctx, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+	struct peer_list peers;
+	int rc = my_recover_relay(ctx, e);
+
+	if (rc == ERR_REFUSED)
+		return leave_to_verb(ctx, e);
+	if (rc != ERR_OK)
+		return rc;
+	if (peer_list_load(driver_path(ctx, PEER_LIST_FILE, path), &peers, NULL) == ERR_OK)
+		ctx->peers = peers;
+	log_info(ctx->obj, "the server's start was interrupted -> completing it");
+	return my_complete_start(ctx, e);
+}
+
+/* Called for a server that answers: crash recovery may go on without whoever has begun it. A file without a name belongs to a
+ * start that has just been finished. */
+int my_mend_half_start(struct driver_ctx *ctx, struct err *e)
+{
+	char path[MY_PATH_SIZE];
+	int fd = open(my_data_path(ctx, MY_STARTING, path), O_RDWR | O_CLOEXEC | O_NOFOLLOW), rc = ERR_OK;
+	struct stat st;
+
+	if (fd < 0)
+		return ERR_OK;
+	if (flock(fd, LOCK_EX | LOCK_NB) == 0 && fstat(fd, &st) == 0 && st.st_nlink > 0) {
+		if (!my_is_spoiled(fd)) {
+			rc = finish_start(ctx, e);
+		} else {
+			log_warn(ctx->obj, "the server's start was interrupted -> killing and restarting it");
+			rc = my_kill_and_wait(ctx, e);
+		}
+	}
+	close(fd);
+	return rc;
+}

@@ -1,0 +1,138 @@
+/* The keeper's part: it looks again and again at what may hang, and puts right what verbs had to leave. */
+#include "core/base/clock.h"
+#include "core/base/log.h"
+#include "drivers/mysql/replication/completeness.h"
+#include "drivers/mysql/replication/durability.h"
+#include "drivers/mysql/replication/errant.h"
+#include "drivers/mysql/replication/events.h"
+#include "drivers/mysql/replication/replication.h"
+#include "drivers/mysql/server/admin.h"
+#include "drivers/mysql/server/connect.h"
+#include "drivers/mysql/server/fault.h"
+#include "drivers/mysql/server/reserve.h"
+#include "drivers/mysql/server/server.h"
+#include "drivers/mysql/server/tls.h"
+#include "drivers/mysql/verbs/verbs.h"
+
+#include <signal.h>
+#include <unistd.h>
+
+#define ROUND_MS   1600 /* the guard asks again after two seconds */
+#define PRIMARY_MS 150
+#define REPLICA_MS 200
+#define KNOCK_MS   5000
+#define DRAIN_MS   1000
+#define IDLE_MS    3000
+
+#define LOCKOUT_LOOKS 3
+
+static int restore_admin(struct driver_ctx *ctx, struct err *e)
+{
+	int fd, rc;
+
+	usleep(MY_SETTLE_MS * 1000);
+	if ((rc = my_lock(ctx, &fd, e)) != ERR_OK)
+		return rc;
+	if (admin_check(ctx, MY_QUERY_MS, NULL) == ERR_REFUSED)
+		rc = admin_restore(ctx, e);
+	close(fd);
+	return rc;
+}
+
+/* ERR_REFUSED: no open session can restore the account, so only a restart will. The controller deals with such a primary, as
+ * with any that does not respond. A replica is stopped here, and the agent starts it again. */
+static int end_lockout(struct driver_ctx *ctx, struct err *e)
+{
+	struct err why = ERR_INIT;
+	MYSQL *conn = NULL;
+	int rc = restore_admin(ctx, &why);
+
+	if (rc == ERR_OK || rc == ERR_TIMEOUT)
+		return ERR_OK;
+	log_warn(ctx->obj, "%s", why.text);
+	rc = my_open_admin(ctx, MY_QUERY_MS, &conn, e);
+	mysql_close(conn);
+	if (rc == ERR_REFUSED && ++my_of(ctx)->lockouts >= LOCKOUT_LOOKS && driver_is_fenced(ctx->driver, ctx->inst)) {
+		driver_note(ctx, rc,
+		            "mha-dbd cannot log in to this replica -> stopping it; its next start restores the account");
+		kill(ctx->server_pid, SIGTERM);
+	}
+	return rc;
+}
+
+/* A session is made by a thread that the server starts for it, so an error from the server is an answer. */
+int my_knock(struct driver_ctx *ctx, struct err *e)
+{
+	int rc = admin_check(ctx, KNOCK_MS, e);
+
+	if (rc == ERR_REFUSED && my_has_started(ctx))
+		rc = end_lockout(ctx, e);
+	if (rc != ERR_REFUSED)
+		my_of(ctx)->lockouts = 0;
+	return rc == ERR_SQL || rc == ERR_NOMEM ? ERR_OK : rc;
+}
+
+/* Another door may be open, or the upstream may be reached again, or be about to stop. */
+static int keep_replica(struct driver_ctx *ctx, struct err *e)
+{
+	int rc;
+
+	if (fault_get(ctx, MY_FAULT_RESET, NULL, 0))
+		return my_stop_receiver(ctx, MY_STATEMENT_MS, e); /* a replica that receives nothing is repaired */
+	if ((rc = completeness_check_filters(ctx, e)) != ERR_OK || (rc = errant_keep(ctx, e)) != ERR_OK ||
+	    (rc = my_watch_upstream(ctx, e)) != ERR_OK)
+		return rc;
+	return my_attach(ctx, DRAIN_MS, e);
+}
+
+/* A primary that version 0.1 has promoted has no mark yet. */
+static int keep_primary(struct driver_ctx *ctx, struct err *e)
+{
+	struct my_role role;
+	int rc;
+
+	if ((rc = my_mark_promoted(ctx, e)) != ERR_OK || (rc = my_role_read(ctx, &role, e)) != ERR_OK ||
+	    (rc = my_note_standbys(ctx, &role, e)) != ERR_OK)
+		return rc;
+	return my_serve_clones(ctx, e);
+}
+
+static int keep_once(struct driver_ctx *ctx, int *ret_pause_ms, struct err *checks, struct err *e)
+{
+	struct err why = ERR_INIT;
+	bool is_primary;
+	int rc = my_is_primary(ctx, &is_primary, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	*ret_pause_ms = is_primary ? PRIMARY_MS : REPLICA_MS;
+	if (!my_has_started(ctx))
+		return my_mend_half_start(ctx, e);
+	/* A failure of these must not keep replication from being looked after. */
+	if (reserve_keep(ctx, MY_QUERY_MS, checks) != ERR_OK)
+		err_wrap(checks, "cannot reserve connections");
+	if (durability_keep(ctx, &why) != ERR_OK)
+		err_set(checks, why.code, "cannot check the durability settings: %s", why.text);
+	if ((is_primary ? events_resume(ctx, &why) : events_record(ctx, &why)) != ERR_OK)
+		err_set(checks, why.code, "cannot carry over the scheduled events: %s", why.text);
+	return is_primary ? keep_primary(ctx, e) : keep_replica(ctx, e);
+}
+
+int my_upkeep(struct driver_ctx *ctx, struct err *e)
+{
+	int64_t until_ms = clock_now_ms() + ROUND_MS;
+	struct err checks = ERR_INIT;
+	int pause_ms = 0, rc;
+
+	my_of(ctx)->is_keeper = true;
+	peer_close_idle(ctx, IDLE_MS);
+	do {
+		rc = keep_once(ctx, &pause_ms, &checks, e);
+		usleep((unsigned)pause_ms * 1000);
+	} while (rc == ERR_OK && clock_now_ms() < until_ms);
+	if (rc != ERR_TIMEOUT && my_has_started(ctx) && my_restore_accounts(ctx, &checks) != ERR_OK)
+		err_wrap(&checks, "cannot restore the replication accounts");
+	if (rc == ERR_OK && my_has_started(ctx) && tls_keep(ctx, &checks) != ERR_OK)
+		err_wrap(&checks, "cannot load the renewed certificate");
+	return rc == ERR_OK && checks.code != ERR_OK ? err_set(e, checks.code, "%s", checks.text) : rc;
+}

@@ -1,0 +1,286 @@
+#include "drivers/opengauss/backup/backup.h"
+
+#include "core/base/tool.h"
+#include "drivers/host/file.h"
+#include "drivers/opengauss/log/terms.h"
+#include "drivers/opengauss/replication/slots.h"
+#include "drivers/opengauss/server/conf_file.h"
+#include "drivers/opengauss/server/server.h"
+#include "drivers/opengauss/server/session.h"
+#include "drivers/pgbase/backup/backup_spaces.h"
+#include "drivers/pgbase/backup/backup_wal.h"
+#include "drivers/pgbase/server/connect.h"
+#include "drivers/pgbase/server/server.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#define OUR_SLOTS   " FROM pg_replication_slots WHERE slot_name IN ('" OG_BACKUP_SLOT "0', '" OG_BACKUP_SLOT "1')"
+#define SWITCH_MS   600000 /* a switch waits for a checkpoint */
+#define LABEL_BYTES 8192
+#define LABEL_START "START WAL LOCATION: "
+#define ARGS_MAX    128
+
+/* The state of one node. */
+static const char *const excluded[] = {"mha.disk",     "mha.history", ".mha-*", "term_file",
+                                       "postmaster.*", "*.conf.bak",  "*.lock", NULL};
+
+static int read_source(struct driver_ctx *ctx, struct pg_source *ret, struct err *e)
+{
+	struct pg_control control;
+	int rc;
+
+	if ((rc = pg_backup_query_lsn(ctx, "SELECT pg_current_xlog_location()", BACKUP_SQL_MS, &ret->flushed, e)) != ERR_OK ||
+	    (rc = og_terms_open(ctx, ctx->inst->data_dir, &ret->wal, &control, e)) != ERR_OK)
+		return rc;
+	str_copy(ret->system_id, sizeof ret->system_id, control.system_id);
+	return og_terms_read(&ret->wal, ret->flushed, &ret->terms, e);
+}
+
+static int admit(struct driver_ctx *ctx, struct err *e)
+{
+	char program[DRIVER_PATH_SIZE];
+	struct pg_source s;
+
+	if (pg_find_program(ctx, og_flavour(ctx)->basebackup, program, e) != ERR_OK)
+		return e->code = ERR_REFUSED;
+	return read_source(ctx, &s, e);
+}
+
+/* For the replication connections of this process and its children. */
+static int pass_secret(struct driver_ctx *ctx, struct err *e)
+{
+	static const char sql[] =
+	        "SELECT '-c repl_uuid=' || setting FROM pg_settings WHERE name = 'repl_uuid' AND length(setting) > 0";
+	char options[OG_VALUE_SIZE];
+	int rc = og_query_text(ctx, sql, options, sizeof options, e);
+
+	if (rc == ERR_OK && setenv("PGOPTIONS", options, 1) != 0)
+		return err_sys(e, errno, "environment");
+	return rc;
+}
+
+static int drop_slots_except(struct driver_ctx *ctx, const char *name, struct err *e)
+{
+	char sql[256];
+
+	snprintf(sql, sizeof sql, "SELECT pg_drop_replication_slot(slot_name::name)" OUR_SLOTS " AND slot_name <> '%s'", name);
+	return og_query(ctx, sql, BACKUP_SQL_MS, NULL, e);
+}
+
+static int release_logs(struct driver_ctx *ctx, struct err *e)
+{
+	return drop_slots_except(ctx, "none", e);
+}
+
+/* A physical slot cannot be advanced. The replication protocol creates one at any position, so two take turns. */
+static int replace_slot(struct driver_ctx *ctx, const char *old, uint64_t lsn, struct err *e)
+{
+	const char *name = strcmp(old, OG_BACKUP_SLOT "0") == 0 ? OG_BACKUP_SLOT "1" : OG_BACKUP_SLOT "0";
+	char sql[128];
+	PGconn *conn;
+	int rc;
+
+	if ((rc = drop_slots_except(ctx, old, e)) != ERR_OK || (rc = pass_secret(ctx, e)) != ERR_OK ||
+	    (rc = og_connect_sender(ctx, &conn, e)) != ERR_OK)
+		return rc;
+	snprintf(sql, sizeof sql, "CREATE_REPLICATION_SLOT %s PHYSICAL " PG_LSN, name, PG_LSN_PARTS(lsn));
+	rc = pg_run(conn, sql, BACKUP_SQL_MS, NULL, e);
+	PQfinish(conn);
+	if (rc != ERR_OK)
+		return rc;
+	return drop_slots_except(ctx, name, e);
+}
+
+/* A replica keeps what its primary keeps, and needs no slot. The segment before `position` stays too, for its term. */
+static int hold_logs(struct driver_ctx *ctx, const char *position, uint64_t *ret_bytes, struct err *e)
+{
+	static const char sql[] =
+	        "SELECT slot_name, restart_lsn" OUR_SLOTS " ORDER BY pg_xlog_location_diff(restart_lsn, '0/0')";
+	char slot[PG_SLOT_SIZE] = "none";
+	uint64_t held = 0, wanted;
+	struct pg_source s;
+	PGresult *r;
+	int rc;
+
+	if (pg_data_has(ctx, OG_FENCED))
+		return release_logs(ctx, e);
+	if ((rc = read_source(ctx, &s, e)) != ERR_OK || (rc = og_query(ctx, sql, BACKUP_SQL_MS, &r, e)) != ERR_OK)
+		return rc;
+	if (PQntuples(r) > 0) {
+		str_copy(slot, sizeof slot, PQgetvalue(r, 0, 0));
+		held = pg_parse_lsn(PQgetvalue(r, 0, 1));
+	}
+	PQclear(r);
+	wanted = og_terms_oldest(&s.wal, s.flushed);
+	if (position != NULL)
+		wanted = MAX(wanted, MIN(pg_position_parse(position).position, s.flushed) - s.wal.segment_bytes);
+	*ret_bytes = s.flushed - MIN(s.flushed, MAX(held, wanted));
+	if (held >= wanted)
+		return ERR_OK;
+	return replace_slot(ctx, slot, wanted, e);
+}
+
+/* The server's snapshots do not show every commit, and its position moves with every checkpoint. */
+static bool is_idle_since(const struct pg_source *s, uint64_t lsn)
+{
+	struct pg_scan scan = {.end = lsn, .timeline = s->wal.history.part[0].timeline};
+
+	return s->flushed - lsn < s->wal.segment_bytes && pg_wal_scan(&s->wal, BACKUP_SQL_MS, &scan, NULL) == ERR_OK &&
+	       scan.end >= s->flushed && scan.commits == 0;
+}
+
+static int close_log(struct driver_ctx *ctx, const char *last, char mark[BACKUP_MARK_SIZE], struct buf *ret_end, struct err *e)
+{
+	struct pg_source s;
+	uint64_t end;
+	int rc = read_source(ctx, &s, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	if (last != NULL && mark[0] != '\0' && is_idle_since(&s, pg_position_parse(last).position)) {
+		buf_puts(ret_end, last);
+		return ERR_OK;
+	}
+	str_copy(mark, BACKUP_MARK_SIZE, "closed");
+	if ((rc = pg_backup_query_lsn(ctx, "SELECT pg_switch_xlog()", SWITCH_MS, &end, e)) == ERR_OK &&
+	    (rc = read_source(ctx, &s, e)) == ERR_OK)
+		pg_position_format_switch(&s, end, ret_end);
+	return rc;
+}
+
+static int list_logs(struct driver_ctx *ctx, const char *after, struct backup_files *files, struct err *e)
+{
+	struct pg_source s;
+	int rc = read_source(ctx, &s, e);
+
+	if (rc == ERR_OK)
+		pg_backup_list_segments(&s, after, files);
+	return rc;
+}
+
+static int last_logs(struct driver_ctx *ctx, const char *after, struct backup_files *files, struct err *e)
+{
+	struct pg_control control;
+	struct pg_source s;
+	struct pg_scan scan;
+	int rc = og_terms_open(ctx, ctx->inst->data_dir, &s.wal, &control, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	str_copy(s.system_id, sizeof s.system_id, control.system_id);
+	scan = (struct pg_scan){.end = control.checkpoint, .timeline = control.checkpoint_timeline};
+	if ((rc = pg_wal_scan(&s.wal, DRIVER_COPY_MS, &scan, e)) != ERR_OK ||
+	    (rc = og_terms_read(&s.wal, scan.end, &s.terms, e)) != ERR_OK)
+		return rc;
+	pg_position_format(&s, scan.end, &files->to);
+	pg_backup_list_segments(&s, after, files);
+	return ERR_OK;
+}
+
+struct mappings {
+	const char *dir;
+	struct buf *options; /* each followed by a NUL */
+};
+
+static int add_mapping(const char *link, const char *oid, const void *arg, struct err *e)
+{
+	const struct mappings *m = arg;
+	char location[PATH_MAX];
+
+	if (!file_read_link(link, location))
+		return err_sys(e, errno, "read \"%s\"", link);
+	buf_printf(m->options, "--tablespace-mapping=%s=%s/mha.%s%c", location, m->dir, oid, '\0');
+	return ERR_OK;
+}
+
+static int run_basebackup(struct driver_ctx *ctx, const char *locations, const char *spaces, const char *copy, struct err *e)
+{
+	char program[DRIVER_PATH_SIZE], port[8];
+	const char *argv[ARGS_MAX] = {program,
+	                              "-D",
+	                              copy,
+	                              "-h",
+	                              ctx->socket_dir,
+	                              "-p",
+	                              port,
+	                              "-w",
+	                              "--checkpoint=fast",
+	                              "--xlog-method=fetch",
+	                              "--rw-timeout=3600"};
+	struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS};
+	struct buf options = {0};
+	int rc = file_each_entry(locations, add_mapping, &(struct mappings){spaces, &options}, e);
+	size_t n = 0;
+
+	snprintf(port, sizeof port, "%u", ctx->inst->port); /* the program adds 1 itself */
+	while (argv[n] != NULL)
+		n++;
+	for (size_t at = 0; rc == ERR_OK && at < options.len; at += strlen(options.data + at) + 1) {
+		argv[n++] = options.data + at;
+		if (n == ARGS_MAX)
+			rc = err_set(e, ERR_REFUSED, "there are too many tablespaces with an absolute location");
+	}
+	if (rc == ERR_OK && (rc = pg_find_program(ctx, og_flavour(ctx)->basebackup, program, e)) == ERR_OK &&
+	    (rc = pass_secret(ctx, e)) == ERR_OK)
+		rc = tool_run(&t, NULL, e);
+	buf_done(&options);
+	return rc;
+}
+
+static int read_label(const char *copy, uint64_t *ret_start, struct err *e)
+{
+	char path[PATH_MAX];
+	struct buf text = {0};
+	int rc = file_read_tail(backup_path(copy, "backup_label", path), LABEL_BYTES, &text, e);
+
+	if (rc == ERR_OK && text.len > 0 && strncmp(text.data, LABEL_START, strlen(LABEL_START)) == 0)
+		*ret_start = pg_parse_lsn(text.data + strlen(LABEL_START));
+	else if (rc == ERR_OK)
+		rc = err_set(e, ERR_PROTOCOL, "\"%s\" does not begin with a WAL location", path);
+	buf_done(&text);
+	return rc;
+}
+
+/* With incremental checkpoints, backup mode logs no page images, so a plain copy of the files could have torn pages.
+ * For gs_basebackup, the server checks each page and reads it again if necessary. The program refuses to map a tablespace into
+ * the copy, so those move there afterwards. */
+static int begin_base(struct driver_ctx *ctx, const char *work_dir, struct backup_files *ret, struct err *e)
+{
+	char locations[PATH_MAX], spaces[PATH_MAX], path[PATH_MAX];
+	struct pg_source s;
+	uint64_t start = 0;
+	int rc;
+
+	backup_path(work_dir, PG_LOCATIONS, locations);
+	if ((rc = file_make_dirs(backup_path(work_dir, "data", ret->dir), 0700, e)) != ERR_OK ||
+	    (rc = pg_backup_spaces_record(ctx, work_dir, e)) != ERR_OK ||
+	    (rc = file_make_dirs(backup_path(work_dir, "pg_location", spaces), 0700, e)) != ERR_OK ||
+	    (rc = run_basebackup(ctx, locations, spaces, ret->dir, e)) != ERR_OK ||
+	    (rc = file_make_dirs(backup_path(ret->dir, "pg_location", path), 0700, e)) != ERR_OK ||
+	    (rc = file_each_entry(spaces, backup_move_entry, path, e)) != ERR_OK || (rc = read_source(ctx, &s, e)) != ERR_OK ||
+	    (rc = read_label(ret->dir, &start, e)) != ERR_OK ||
+	    (rc = file_move_into(locations, ret->dir, PG_LOCATIONS, e)) != ERR_OK)
+		return rc;
+	pg_position_format(&s, start, &ret->from);
+	pg_position_format(&s, s.flushed, &ret->to);
+	ret->excluded = excluded;
+	return file_remove_tree(backup_path(ret->dir, "pg_xlog", path), true, e);
+}
+
+const struct backup_steps og_backup_steps = {
+        .contains = pg_position_contains,
+        .admit = admit,
+        .hold_logs = hold_logs,
+        .release_logs = release_logs,
+        .close_log = close_log,
+        .list_logs = list_logs,
+        .last_logs = last_logs,
+        .begin_base = begin_base,
+        .recover = og_recover,
+        .set_aside = pg_backup_set_aside,
+        .install = og_recover_install,
+};

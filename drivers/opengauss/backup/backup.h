@@ -1,0 +1,21 @@
+/* The steps of backups and restores. */
+#ifndef DRIVERS_OPENGAUSS_BACKUP_BACKUP_H
+#define DRIVERS_OPENGAUSS_BACKUP_BACKUP_H
+
+#include "drivers/common/backup.h"
+#include "drivers/opengauss/server/conf_file.h"
+
+/* backup.c: base copies and closed WAL (drivers/common/backup.h). */
+extern const struct backup_steps og_backup_steps;
+
+/* recover.c: the backup steps `recover` and `install` (drivers/common/backup.h). */
+int og_recover(struct driver_ctx *ctx, const struct backup_recovery *r, struct err *e);
+int og_recover_install(struct driver_ctx *ctx, const char *copy, struct err *e);
+
+/* scratch.c: a server that only recovers a base copy. Single-user mode cannot: it fails at records that request a
+ * checkpoint. */
+/* Replay all WAL in r->data_dir, and stop. Overwrites its postgresql.conf, of which `source` is the content. */
+int og_scratch_run(struct driver_ctx *ctx, const struct og_conf *source, const struct backup_recovery *r,
+                   struct err *e) MUST_USE;
+
+#endif

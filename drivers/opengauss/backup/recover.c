@@ -1,0 +1,123 @@
+#include "drivers/host/file.h"
+#include "drivers/opengauss/backup/backup.h"
+#include "drivers/opengauss/check/check.h"
+#include "drivers/opengauss/log/terms.h"
+#include "drivers/opengauss/server/conf_file.h"
+#include "drivers/opengauss/server/layout.h"
+#include "drivers/opengauss/server/server.h"
+#include "drivers/pgbase/backup/backup_spaces.h"
+#include "drivers/pgbase/backup/backup_wal.h"
+#include "drivers/pgbase/server/layout.h"
+#include "drivers/pgbase/server/server.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+static int remove_later(const char *path, const char *name, const void *last, struct err *e)
+{
+	(void)name;
+	return strcmp(path, last) > 0 ? file_remove(path, e) : ERR_OK;
+}
+
+/* The server's recovery targets stop only at some kinds of record, and it would later take the WAL behind them for its own. */
+static int cut_wal(const struct pg_wal *w, uint64_t end, struct err *e)
+{
+	char dir[PG_WAL_PATH_SIZE], last[PG_WAL_PATH_SIZE];
+
+	pg_backup_segment(w, end - 1, last);
+	if (truncate(last, (off_t)((end - 1) % w->segment_bytes + 1)) != 0 || truncate(last, w->segment_bytes) != 0)
+		return err_sys(e, errno, "resize \"%s\"", last);
+	return file_each_entry(pg_wal_dir(w, dir), remove_later, last, e);
+}
+
+static int recover_to_target(struct driver_ctx *scratch, const struct og_conf *source, const struct backup_recovery *r,
+                             struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+	struct pg_control control;
+	struct pg_scan scan;
+	struct pg_wal wal;
+	int rc;
+
+	if ((rc = og_layout_relink(r->data_dir, r->data_dir, e)) != ERR_OK ||
+	    (rc = pg_backup_spaces_check(r->data_dir, e)) != ERR_OK ||
+	    (rc = file_make_dirs(pg_data_path(scratch, "pg_xlog", path), 0700, e)) != ERR_OK ||
+	    (rc = og_terms_open(scratch, r->data_dir, &wal, &control, e)) != ERR_OK ||
+	    (rc = pg_backup_gather_segments(&wal, r, e)) != ERR_OK ||
+	    (rc = pg_backup_find_target(&wal, r, &scan, e)) != ERR_OK || (rc = cut_wal(&wal, scan.end, e)) != ERR_OK ||
+	    (rc = file_remove_tree(pg_data_path(scratch, "pg_replslot", path), false, e)) != ERR_OK ||
+	    (rc = og_scratch_run(scratch, source, r, e)) != ERR_OK ||
+	    (rc = pg_read_control(scratch, r->data_dir, &control, e)) != ERR_OK)
+		return rc;
+	if (strcmp(control.state, PG_SHUT_DOWN) != 0 || control.checkpoint < scan.end)
+		return err_set(e, ERR_IO, "the recovery to " PG_LSN " ended in the state \"%s\" at " PG_LSN,
+		               PG_LSN_PARTS(scan.end), control.state, PG_LSN_PARTS(control.checkpoint));
+	return file_remove_tree(path, false, e); /* the WAL may have created slots again */
+}
+
+/* A tablespace with an absolute location was a relative one during the recovery. */
+static int move_space(const char *path, const char *oid, const void *copy, struct err *e)
+{
+	char dir[PATH_MAX], link[PATH_MAX], files[PATH_MAX];
+
+	(void)path;
+	if (!file_read_link(backup_path(backup_path(copy, "pg_tblspc", dir), oid, link), files))
+		return ERR_OK;
+	if (unlink(link) != 0)
+		return err_sys(e, errno, "remove \"%s\"", link);
+	return file_move_into(files, dir, oid, e);
+}
+
+int og_recover(struct driver_ctx *ctx, const struct backup_recovery *r, struct err *e)
+{
+	struct config_instance inst = *ctx->inst;
+	struct driver_ctx scratch = *ctx;
+	char dir[DRIVER_PATH_SIZE - 64], path[PATH_MAX];
+	struct og_conf source;
+	int rc;
+
+	if (!str_copy(dir, sizeof dir, r->data_dir))
+		return err_set(e, ERR_INVAL, "the path of set_aside_dir is too long");
+	inst.data_dir = dir;
+	scratch.inst = &inst;
+	if ((rc = og_conf_read(&scratch, &source, e)) == ERR_OK &&
+	    (rc = recover_to_target(&scratch, &source, r, e)) == ERR_OK) {
+		if (r->is_copy)
+			og_conf_set(&source, "archive_mode", "off");
+		rc = og_survey_write_shared(&scratch, source.text.data, e);
+	}
+	og_conf_done(&source);
+	if (rc != ERR_OK || r->must_check || (rc = pg_backup_spaces_check(dir, e)) != ERR_OK ||
+	    (rc = file_each_entry(backup_path(dir, PG_LOCATIONS, path), move_space, dir, e)) != ERR_OK)
+		return rc;
+	return pg_backup_spaces_choose(ctx, dir, e);
+}
+
+/* Settings and access rules do not go back in time. */
+static int keep_configuration(const struct driver_ctx *ctx, const char *copy, struct err *e)
+{
+	static const char *const names[] = {"postgresql.conf", "pg_hba.conf", "pg_ident.conf"};
+	char from[DRIVER_PATH_SIZE], to[PATH_MAX];
+	int rc = ERR_OK;
+
+	for (size_t i = 0; rc == ERR_OK && i < sizeof names / sizeof names[0]; i++)
+		if (file_exists(pg_data_path(ctx, names[i], from)) &&
+		    (rc = file_remove(backup_path(copy, names[i], to), e)) == ERR_OK && (rc = file_copy(from, to, e)) == ERR_OK)
+			rc = file_sync(to, e);
+	return rc;
+}
+
+int og_recover_install(struct driver_ctx *ctx, const char *copy, struct err *e)
+{
+	char path[PATH_MAX];
+	int rc;
+
+	if ((rc = keep_configuration(ctx, copy, e)) != ERR_OK ||
+	    (rc = file_write(backup_path(copy, OG_FENCED, path), "", 0, e)) != ERR_OK ||
+	    (rc = og_layout_relink(copy, ctx->inst->data_dir, e)) != ERR_OK ||
+	    (rc = pg_backup_spaces_stage(copy, e)) != ERR_OK || (rc = pg_exchange(ctx, copy, e)) != ERR_OK)
+		return rc;
+	return og_role_write(ctx, &(struct pg_role){0}, e);
+}

@@ -1,0 +1,108 @@
+#include "drivers/host/file.h"
+#include "drivers/host/procs.h"
+#include "drivers/opengauss/backup/backup.h"
+#include "drivers/opengauss/server/server.h"
+#include "drivers/opengauss/server/session.h"
+
+#include <poll.h>
+#include <signal.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define POLL_MS   200
+#define SETTLE_MS 1000
+#define STOP_MS   30000
+#define ATTEMPTS  3
+
+/* The source's other settings may name its files, ports and archive, or need all of the host's memory. Jobs and subscriptions
+ * must not run. An empty listen_addresses is refused, but a blank one is not. */
+static int write_conf(const struct driver_ctx *ctx, const struct og_conf *source, const char *data_dir, struct err *e)
+{
+	static const char fixed[] =
+	        "listen_addresses = ' '\nshared_buffers = 64MB\ncstore_buffers = 16MB\nfsync = off\n"
+	        "enable_double_write = off\nenable_incremental_checkpoint = off\nwal_file_init_num = 0\nhot_standby = off\n"
+	        "logging_collector = off\nlog_min_messages = fatal\naudit_enabled = off\nautovacuum = off\n"
+	        "job_queue_processes = 0\nmax_logical_replication_workers = 0\nsynchronous_standby_names = ''\n";
+	static const char *const kept[] = {"pgxc_node_name", "max_prepared_transactions", "wal_level", "enable_ustore"};
+	char path[PATH_MAX], value[OG_VALUE_SIZE];
+	struct og_conf c = {0};
+	int rc;
+
+	buf_printf(&c.text, "%sport = %u\n", fixed, ctx->inst->port);
+	og_conf_set_text(&c, "unix_socket_directory", ctx->socket_dir);
+	for (size_t i = 0; i < sizeof kept / sizeof kept[0]; i++)
+		if (og_conf_get(source, kept[i], value))
+			og_conf_set_text(&c, kept[i], value);
+	rc = file_write(backup_path(data_dir, "postgresql.conf", path), c.text.data, c.text.len, e);
+	og_conf_done(&c);
+	return rc;
+}
+
+/* The server accepts sessions during its recovery, whatever hot_standby says. */
+static bool has_recovered(struct driver_ctx *ctx)
+{
+	PGconn *conn;
+	PGresult *r;
+	bool is_done;
+
+	if (og_connect_database(ctx, "postgres", BACKUP_SQL_MS, &conn, NULL) != ERR_OK)
+		return false;
+	r = PQexec(conn, "SELECT 1 WHERE NOT pg_is_in_recovery()");
+	is_done = PQntuples(r) == 1;
+	PQclear(r);
+	PQfinish(conn);
+	return is_done;
+}
+
+static bool exits_within(const struct spawned *server, int ms)
+{
+	return poll(&(struct pollfd){server->pidfd, POLLIN, 0}, 1, ms) > 0;
+}
+
+/* Threads that are still starting miss the signal, and the shutdown then waits for them forever. False: it was killed. */
+static bool stop(const struct spawned *server)
+{
+	(void)exits_within(server, SETTLE_MS);
+	kill(server->pid, SIGINT);
+	return exits_within(server, STOP_MS) || kill(server->pid, SIGKILL) != 0;
+}
+
+static int run(struct driver_ctx *ctx, const struct backup_recovery *r, struct err *e)
+{
+	char program[DRIVER_PATH_SIZE], log[PATH_MAX];
+	const char *argv[] = {"/usr/bin/env", "-u", "PGHOST", "-u", "GAUSSLOG", program, "-D", r->data_dir, NULL};
+	struct spawned server;
+	bool is_recovered = false;
+	int rc = og_find_server(ctx, program, e), status = 0;
+
+	if (rc != ERR_OK)
+		return rc;
+	rc = procs_start_scratch(argv, backup_path(r->work_dir, PG_LOG, log), &server, e);
+	if (rc != ERR_OK)
+		return rc;
+	while (!is_recovered && !exits_within(&server, POLL_MS))
+		is_recovered = has_recovered(ctx);
+	if (is_recovered && !stop(&server))
+		rc = err_set(e, ERR_TIMEOUT, "the scratch server did not shut down");
+	waitpid(server.pid, &status, 0);
+	close(server.pidfd);
+	if (rc == ERR_OK && (!is_recovered || status != 0))
+		return backup_explain_exit(log, e);
+	return rc;
+}
+
+int og_scratch_run(struct driver_ctx *ctx, const struct og_conf *source, const struct backup_recovery *r, struct err *e)
+{
+	struct driver_ctx own = *ctx;
+	char socket_dir[PATH_MAX];
+	int rc;
+
+	str_copy(own.socket_dir, sizeof own.socket_dir, backup_path(ctx->socket_dir, r->name, socket_dir));
+	if ((rc = file_remove_tree(socket_dir, true, e)) != ERR_OK || (rc = file_make_dirs(socket_dir, 0700, e)) != ERR_OK ||
+	    (rc = write_conf(&own, source, r->data_dir, e)) != ERR_OK)
+		return rc;
+	rc = ERR_TIMEOUT;
+	for (int i = 0; i < ATTEMPTS && rc == ERR_TIMEOUT; i++)
+		rc = run(&own, r, e);
+	return rc != ERR_OK ? rc : file_remove_tree(socket_dir, true, e);
+}

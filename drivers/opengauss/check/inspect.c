@@ -1,0 +1,40 @@
+#include "drivers/opengauss/check/check.h"
+#include "drivers/opengauss/server/session.h"
+#include "drivers/pgbase/check/inspect.h"
+#include "drivers/pgbase/server/connect.h"
+
+/* The database's owner can set its defaults. */
+static int open_database(struct driver_ctx *ctx, const char *name, int limit_ms, PGconn **ret, struct err *e)
+{
+	PGconn *conn = NULL;
+	int rc = og_connect_database(ctx, name, limit_ms, &conn, e);
+
+	if (rc == ERR_OK)
+		rc = pg_run(conn, "SET search_path = pg_catalog; SET statement_timeout = 2000", limit_ms, NULL, e);
+	if (rc == ERR_OK)
+		*ret = conn;
+	else
+		PQfinish(conn);
+	return rc;
+}
+
+/* The catalog does not give the paths of files and libraries as PostgreSQL's does, so those are not checked. */
+static const struct pg_inspect_dialect dialect = {
+        .query = og_query,
+        .connect = open_database,
+        .damage_sql = "SELECT datname FROM pg_catalog.pg_stat_bad_block LEFT JOIN pg_catalog.pg_database d ON d.oid = "
+                      "databaseid::oid WHERE databaseid = 0 OR d.oid IS NOT NULL ORDER BY 1 LIMIT 1",
+};
+
+static int inspect_server(struct driver_ctx *ctx, struct buf *databases, struct defects *found, struct err *e)
+{
+	return pg_inspect_server(ctx, &dialect, databases, found, e);
+}
+
+static int inspect_database(struct driver_ctx *ctx, const char *name, unsigned *cursor, struct defects *found, struct err *e)
+{
+	*cursor = 0;
+	return pg_inspect_database(ctx, &dialect, name, found, e);
+}
+
+const struct driver_inspect og_inspect = {inspect_server, inspect_database};

@@ -1,0 +1,180 @@
+#include "core/base/log.h"
+#include "drivers/common/set_aside.h"
+#include "drivers/opengauss/replication/replication.h"
+#include "drivers/opengauss/server/layout.h"
+#include "drivers/opengauss/server/session.h"
+#include "drivers/pgbase/server/connect.h"
+#include "drivers/pgbase/server/server.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define PAGE_BYTES      8192
+#define PAGE_ADDRESS_AT 8 /* xlp_pageaddr */
+#define NAME_LEN        24
+
+struct wal {
+	char dir[DRIVER_PATH_SIZE];
+	struct pg_control control;
+	PGconn *peer; /* NULL: it cannot be asked */
+};
+
+static int find_wal(struct driver_ctx *ctx, struct wal *w, struct err *e)
+{
+	int rc = pg_read_control(ctx, ctx->inst->data_dir, &w->control, e);
+
+	og_layout_wal(ctx, w->dir);
+	if (rc == ERR_OK && w->control.segment_bytes == 0)
+		return err_set(e, ERR_PROTOCOL, "pg_controldata does not show the size of a WAL segment");
+	return rc;
+}
+
+static int connect_peer(struct driver_ctx *ctx, const struct dbd_msg *order, struct wal *w)
+{
+	struct err why = ERR_INIT;
+	int rc = og_connect_peer(ctx, order, &w->peer, &why);
+
+	if (rc != ERR_OK)
+		log_warn(ctx->obj, "could not compare the WAL with that of %s: %s", order->peer_node, why.text);
+	return rc;
+}
+
+static bool read_own(const struct wal *w, const char *name, uint32_t offset, void *buf, size_t len)
+{
+	char path[PATH_MAX];
+	bool is_read;
+	int fd;
+
+	snprintf(path, sizeof path, "%s/%s", w->dir, name);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (fd < 0)
+		return false;
+	is_read = pread(fd, buf, len, offset) == (ssize_t)len;
+	close(fd);
+	return is_read;
+}
+
+static enum log_relation compare(const struct wal *w, const char *name, uint32_t offset, uint32_t len)
+{
+	enum log_relation relation = LOG_UNKNOWN;
+	unsigned char own[PAGE_BYTES], *theirs;
+	size_t their_len = 0;
+	char sql[160];
+	PGresult *r;
+
+	snprintf(sql, sizeof sql, "SELECT pg_catalog.pg_read_binary_file('%.16s/%.24s', %u::int8, %u::int8, true)",
+	         strrchr(w->dir, '/') + 1, name, offset, len);
+	if (w->peer == NULL || len == 0 || len > sizeof own || !read_own(w, name, offset, own, len) ||
+	    pg_run(w->peer, sql, OG_PEER_MS, &r, NULL) != ERR_OK)
+		return LOG_UNKNOWN;
+	theirs = PQunescapeBytea((const unsigned char *)PQgetvalue(r, 0, 0), &their_len);
+	if (theirs != NULL && their_len == len)
+		relation = memcmp(own, theirs, len) == 0 ? LOG_CONTAINED : LOG_DIVERGED;
+	PQfreemem(theirs);
+	PQclear(r);
+	return relation;
+}
+
+/* The shutdown checkpoint is the last record. It begins with its length, and contains its time and checksum. */
+int og_wal_compare(struct driver_ctx *ctx, const struct dbd_msg *order, enum log_relation *ret, struct err *e)
+{
+	struct wal w = {0};
+	const struct pg_control *c = &w.control;
+	struct err unreadable = ERR_INIT;
+	char name[NAME_LEN + 1];
+	uint32_t offset, len;
+	int rc = pg_check_system_id(ctx, order, e);
+
+	if (rc != ERR_OK || find_wal(ctx, &w, &unreadable) != ERR_OK || strcmp(c->state, PG_SHUT_DOWN) != 0 ||
+	    pg_data_has(ctx, "backup_label"))
+		return rc;
+	snprintf(name, sizeof name, "%08X%08X%08X", c->checkpoint_timeline, (uint32_t)(c->checkpoint >> 32),
+	         (uint32_t)c->checkpoint / c->segment_bytes);
+	offset = (uint32_t)c->checkpoint % c->segment_bytes;
+	if (!read_own(&w, name, offset, &len, sizeof len))
+		return ERR_OK;
+	connect_peer(ctx, order, &w);
+	*ret = compare(&w, name, offset, len);
+	PQfinish(w.peer);
+	return ERR_OK;
+}
+
+static int is_segment(const struct dirent *d)
+{
+	return strlen(d->d_name) == NAME_LEN && strspn(d->d_name, "0123456789ABCDEF") == NAME_LEN;
+}
+
+/* A segment that was allocated or recycled for later use begins with zeros or with an earlier address. */
+static bool is_unused(const struct wal *w, const char *name)
+{
+	uint64_t number = strtoull(name + 8, NULL, 16), address;
+	uint64_t start = (number >> 32 << 32) + (number & UINT32_MAX) * w->control.segment_bytes;
+
+	return start > w->control.position && read_own(w, name, PAGE_ADDRESS_AT, &address, sizeof address) && address < start &&
+	       address % w->control.segment_bytes == 0;
+}
+
+/* From the newest segment back to one that begins like the peer's, and one more for the transactions that were open then. */
+static int list_segments(const struct wal *w, struct buf *names, struct err *e)
+{
+	struct dirent **list;
+	int count = scandir(w->dir, &list, is_segment, alphasort), shared = 0;
+
+	if (count < 0)
+		return err_sys(e, errno, "read \"%s\"", w->dir);
+	while (count-- > 0) {
+		const char *name = list[count]->d_name;
+
+		if (shared < 2 && !is_unused(w, name)) {
+			buf_add(names, name, NAME_LEN + 1);
+			shared += compare(w, name, 0, PAGE_BYTES) == LOG_CONTAINED;
+		}
+		free(list[count]);
+	}
+	free(list);
+	return ERR_OK;
+}
+
+static int copy_segments(struct driver_ctx *ctx, const struct dbd_msg *order, const struct wal *w, const struct buf *names,
+                         struct err *e)
+{
+	char path[PATH_MAX];
+	struct set_aside s;
+	int rc = set_aside_begin(ctx, order, "wal", names->len / (NAME_LEN + 1) * w->control.segment_bytes, &s, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	for (size_t at = 0; rc == ERR_OK && at < names->len; at += NAME_LEN + 1) {
+		snprintf(path, sizeof path, "%s/%s", w->dir, names->data + at);
+		rc = set_aside_copy(&s, path, e);
+	}
+	if (rc != ERR_OK || (rc = set_aside_commit(ctx, &s, "the WAL before an incremental build", e)) != ERR_OK)
+		set_aside_abort(&s);
+	return rc;
+}
+
+int og_wal_set_aside(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	struct buf names = {0};
+	struct wal w = {0};
+	int rc = find_wal(ctx, &w, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	/* The build would time out as well, and a failed one costs a full copy. */
+	if (connect_peer(ctx, order, &w) == ERR_TIMEOUT)
+		return err_set(e, ERR_UNREACHABLE, "node \"%s\" does not answer a login: the local data is unchanged",
+		               order->peer_node);
+	rc = list_segments(&w, &names, e);
+	PQfinish(w.peer);
+	if (rc == ERR_OK)
+		rc = copy_segments(ctx, order, &w, &names, e);
+	buf_done(&names);
+	return rc;
+}

@@ -1,0 +1,278 @@
+/* gs_ctl build: a copy of the primary, or an old primary made to match it. It may throw away what is here before it has found
+ * out that nobody answers there, so that is found out first. */
+#include "core/base/clock.h"
+#include "drivers/common/set_aside.h"
+#include "drivers/host/file.h"
+#include "drivers/host/swap.h"
+#include "drivers/host/tree.h"
+#include "drivers/opengauss/check/check.h"
+#include "drivers/opengauss/replication/replication.h"
+#include "drivers/opengauss/server/conf_file.h"
+#include "drivers/opengauss/server/layout.h"
+#include "drivers/opengauss/server/server.h"
+#include "drivers/opengauss/server/session.h"
+#include "drivers/opengauss/verbs/verbs.h"
+#include "drivers/pgbase/server/connect.h"
+#include "drivers/pgbase/server/server.h"
+
+#include <errno.h>
+#include <fnmatch.h>
+#include <netdb.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define REACH_MS      5000
+#define ADMIT_MS      15000
+#define ADMIT_POLL_MS 250
+
+static int finish_connect(int fd)
+{
+	struct pollfd p = {fd, POLLOUT, 0};
+	int error = ETIMEDOUT;
+	socklen_t len = sizeof error;
+
+	if (poll(&p, 1, REACH_MS) > 0)
+		getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &len);
+	return error;
+}
+
+static int check_reachable(const struct dbd_msg *order, struct err *e)
+{
+	struct addrinfo hints = {.ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_STREAM}, *a;
+	int fd, error = 0;
+	char port[8];
+
+	snprintf(port, sizeof port, "%u", order->peer_port);
+	if (getaddrinfo(order->peer_host, port, &hints, &a) != 0)
+		return err_set(e, ERR_INVAL, "invalid address \"%s\"", order->peer_host);
+	fd = socket(a->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	if (fd < 0 || (connect(fd, a->ai_addr, a->ai_addrlen) != 0 && errno != EINPROGRESS))
+		error = errno;
+	else
+		error = finish_connect(fd);
+	if (fd >= 0)
+		close(fd);
+	freeaddrinfo(a);
+	return error == 0 ? ERR_OK
+	                  : err_set(e, ERR_UNREACHABLE, "node \"%s\" at %s:%u: %s: the local data is unchanged",
+	                            order->peer_node, order->peer_host, order->peer_port, strerror(error));
+}
+
+/* The last line says only that the build has failed. Another one shows repl_uuid. */
+static void explain_failure(char *output, struct err *e)
+{
+	const char *line, *cause = NULL;
+
+	while ((line = strsep(&output, "\n")) != NULL)
+		if (fnmatch("*@(could not|cannot|fail|fatal|error)*", line, FNM_EXTMATCH | FNM_CASEFOLD) == 0 &&
+		    fnmatch("*@(build failed|repl_uuid)*", line, FNM_EXTMATCH) != 0)
+			cause = line;
+	if (cause == NULL || strstr(e->text, "build failed") == NULL)
+		return;
+	if (strstr(cause, "]: ") != NULL)
+		cause = strstr(cause, "]: ") + strlen("]: ");
+	err_set(e, e->code, "build failed: %s", cause);
+}
+
+static int run_build(struct driver_ctx *ctx, const char *const *args, struct err *e)
+{
+	struct buf out = {0};
+	int rc = og_ctl(ctx, args, DRIVER_COPY_MS, &out, e);
+
+	if (rc != ERR_OK)
+		explain_failure(out.data, e);
+	buf_done(&out);
+	return rc;
+}
+
+/* From the marker on the directory is usable only if the build ends well, and what was built is the group's database. */
+static int build(struct driver_ctx *ctx, const struct dbd_msg *order, const char *kind, const char *marker, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE], fenced[DRIVER_PATH_SIZE], dir[DRIVER_PATH_SIZE];
+	const char *const args[] = {"build", "-b", kind, "-q", "-D", dir, NULL};
+	int rc = file_write(driver_path(ctx, marker, path), "", 0, e);
+
+	str_copy(dir, sizeof dir, ctx->inst->data_dir);
+	if (rc != ERR_OK || (strcmp(kind, "full") == 0 && (rc = og_layout_stage(ctx, dir, e)) != ERR_OK))
+		return rc;
+	rc = run_build(ctx, args, e);
+	if (rc != ERR_OK || (rc = og_layout_unstage(ctx, e)) != ERR_OK || (rc = pg_check_system_id(ctx, order, e)) != ERR_OK)
+		return rc;
+	if (strcmp(kind, "full") == 0 && (rc = og_survey_inherit(ctx, e)) != ERR_OK)
+		return rc;
+	snprintf(fenced, sizeof fenced, "%s/" OG_FENCED, ctx->inst->data_dir);
+	if ((rc = file_write(fenced, "", 0, e)) != ERR_OK || (rc = og_layout_sync(ctx, e)) != ERR_OK)
+		return rc;
+	return file_remove(path, e);
+}
+
+/* What both need; *role is written when the build has ended well. */
+static int prepare(struct driver_ctx *ctx, const struct dbd_msg *order, struct pg_role *role, struct err *e)
+{
+	int rc;
+
+	if ((rc = driver_require_stopped(ctx, e)) != ERR_OK || (rc = og_check_alone(ctx, e)) != ERR_OK ||
+	    (rc = pg_role_read(ctx, role, e)) != ERR_OK || (rc = pg_role_set_upstream(role, order, e)) != ERR_OK ||
+	    (rc = check_reachable(order, e)) != ERR_OK || (rc = og_layout_unstage(ctx, e)) != ERR_OK ||
+	    (rc = og_hazards_check(ctx, e)) != ERR_OK)
+		return rc;
+	return og_layout_remove_lost_found(ctx, e);
+}
+
+/* The primary admits a new node a moment after it has joined. */
+static int fetch_conf(struct driver_ctx *ctx, const struct dbd_msg *order, int wait_ms, PGresult **ret, struct err *e)
+{
+	int64_t until_ms = clock_now_ms() + wait_ms;
+	PGconn *conn;
+	int rc;
+
+	while ((rc = og_connect_peer(ctx, order, &conn, e)) != ERR_OK && clock_now_ms() < until_ms)
+		usleep(ADMIT_POLL_MS * 1000);
+	if (rc != ERR_OK)
+		return rc;
+	rc = pg_run(conn, "SELECT pg_catalog.pg_read_file('postgresql.conf')", OG_PEER_MS, ret, e);
+	PQfinish(conn);
+	return rc;
+}
+
+static int copy_secret(struct driver_ctx *ctx, struct og_conf *c, const void *theirs, struct err *e)
+{
+	static const char *const names[] = {"repl_auth_mode", "repl_uuid"};
+	char value[OG_VALUE_SIZE];
+
+	(void)ctx;
+	(void)e;
+	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+		if (og_conf_get(theirs, names[i], value))
+			og_conf_set_text(c, names[i], value);
+		else if (og_conf_get(c, names[i], value))
+			og_conf_remove(c, names[i]);
+	return ERR_OK;
+}
+
+/* The directory may be left from another database. If the primary cannot be asked, the build shows whether that matters. */
+static int renew_secret(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	struct og_conf theirs = {0};
+	struct err why = ERR_INIT;
+	PGresult *r;
+	int rc;
+
+	if (fetch_conf(ctx, order, 0, &r, &why) != ERR_OK)
+		return ERR_OK;
+	buf_puts(&theirs.text, PQgetvalue(r, 0, 0));
+	PQclear(r);
+	rc = og_conf_update(ctx, copy_secret, &theirs, NULL, e);
+	og_conf_done(&theirs);
+	return rc;
+}
+
+/* A build needs a postgresql.conf and does not copy one. A derivative that does not hand it out costs a gs_initdb. */
+static int prepare_dir(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	char marker[DRIVER_PATH_SIZE], dir[DRIVER_PATH_SIZE], wal[DRIVER_PATH_SIZE];
+	struct err why = ERR_INIT;
+	PGresult *r;
+	int rc;
+
+	if (!file_exists(driver_path(ctx, PG_CREATING, marker)) && pg_data_has(ctx, "postgresql.conf"))
+		return renew_secret(ctx, order, e);
+	if (fetch_conf(ctx, order, ADMIT_MS, &r, &why) != ERR_OK) {
+		driver_note(ctx, ERR_REFUSED, "using default settings, because those of %s cannot be read: %s",
+		            order->peer_node, why.text);
+		return og_initdb(ctx, e);
+	}
+	if ((rc = og_layout_claim(ctx, marker, dir, wal, e)) == ERR_OK && (rc = og_layout_unstage(ctx, e)) == ERR_OK &&
+	    (rc = file_make_dirs(ctx->inst->data_dir, 0700, e)) == ERR_OK)
+		rc = og_survey_write_shared(ctx, PQgetvalue(r, 0, 0), e);
+	PQclear(r);
+	if (rc == ERR_OK && chmod(ctx->inst->data_dir, 0700) != 0)
+		return err_sys(e, errno, "chmod \"%s\"", ctx->inst->data_dir);
+	return rc == ERR_OK ? file_remove(marker, e) : rc;
+}
+
+static int clear_markers(struct driver_ctx *ctx, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+	int rc = file_remove(driver_path(ctx, PG_REWINDING, path), e);
+
+	if (rc == ERR_OK)
+		rc = file_remove(pg_data_path(ctx, SWAP_INCOMPLETE, path), e);
+	return rc == ERR_OK ? file_remove(driver_path(ctx, PG_CREATING, path), e) : rc;
+}
+
+/* The old files stay as hard links, so the build needs about as much space again. */
+static int keep_data_dir(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	const struct tree data = {ctx->inst->data_dir, NULL};
+	struct set_aside trial;
+	uint64_t bytes;
+	int rc;
+
+	if ((rc = tree_measure(&data, NULL, &bytes, e)) != ERR_OK ||
+	    (rc = set_aside_begin(ctx, order, "data", bytes, &trial, e)) != ERR_OK)
+		return rc;
+	set_aside_abort(&trial);
+	return set_aside_data_dir(ctx, order, pg_linked_dirs, e);
+}
+
+/* A full build deletes the files before it copies. What a failed one leaves behind has been set aside before. */
+static int set_aside_data(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	char marker[DRIVER_PATH_SIZE], path[DRIVER_PATH_SIZE];
+	bool is_retry = file_exists(driver_path(ctx, PG_REBUILDING, marker)) &&
+	                (pg_data_has(ctx, SWAP_INCOMPLETE) || pg_data_has(ctx, OG_BUILDING) || !pg_has_cluster(ctx));
+	int rc;
+
+	if (!pg_has_remains(ctx) || (file_exists(driver_path(ctx, PG_CREATING, path)) && !pg_has_cluster(ctx)))
+		return ERR_OK;
+	if ((rc = og_only_copy_release(ctx, order, e)) != ERR_OK ||
+	    (!is_retry && (rc = keep_data_dir(ctx, order, e)) != ERR_OK) || (rc = file_write(marker, "", 0, e)) != ERR_OK)
+		return rc;
+	return file_write(pg_data_path(ctx, SWAP_INCOMPLETE, path), "", 0, e);
+}
+
+int og_rewind(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	enum log_relation relation = LOG_UNKNOWN;
+	char path[DRIVER_PATH_SIZE];
+	struct pg_role role;
+	int rc;
+
+	if ((rc = prepare(ctx, order, &role, e)) != ERR_OK || (rc = pg_check_whole(ctx, e)) != ERR_OK ||
+	    (rc = pg_check_system_id(ctx, order, e)) != ERR_OK || (rc = renew_secret(ctx, order, e)) != ERR_OK ||
+	    (rc = og_settings_write_for_build(ctx, &role, e)) != ERR_OK ||
+	    (rc = set_aside_before_rewind(ctx, order, pg_linked_dirs, e)) != ERR_OK ||
+	    (rc = og_only_copy_release(ctx, order, e)) != ERR_OK || (rc = og_wal_compare(ctx, order, &relation, e)) != ERR_OK)
+		return rc;
+	if (relation == LOG_CONTAINED) {
+		rc = file_write(pg_data_path(ctx, OG_FENCED, path), "", 0, e);
+		return rc == ERR_OK ? og_role_write(ctx, &role, e) : rc;
+	}
+	if ((rc = og_wal_set_aside(ctx, order, e)) != ERR_OK || (rc = og_only_copy_hold(ctx, e)) != ERR_OK)
+		return rc;
+	if (build(ctx, order, "incremental", PG_REWINDING, e) != ERR_OK)
+		return err_wrap(e, "incremental build from node \"%s\" failed, reinitialize the instance", order->peer_node);
+	rc = og_only_copy_release(ctx, order, e);
+	return rc == ERR_OK ? og_role_write(ctx, &role, e) : rc;
+}
+
+int og_rebuild(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	struct pg_role role;
+	int rc;
+
+	if (ctx->inst->clone.command != NULL || ctx->inst->clone.from != NULL)
+		return err_set(e, ERR_REFUSED,
+		               "instances: clone is not supported for %s, which builds replicas with %s: remove it",
+		               og_flavour(ctx)->title, og_flavour(ctx)->ctl);
+	if ((rc = prepare(ctx, order, &role, e)) != ERR_OK || (rc = set_aside_data(ctx, order, e)) != ERR_OK ||
+	    (rc = prepare_dir(ctx, order, e)) != ERR_OK || (rc = og_settings_write_for_build(ctx, &role, e)) != ERR_OK ||
+	    (rc = build(ctx, order, "full", PG_REBUILDING, e)) != ERR_OK || (rc = clear_markers(ctx, e)) != ERR_OK)
+		return rc;
+	return og_role_write(ctx, &role, e);
+}

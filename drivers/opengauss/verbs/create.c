@@ -1,0 +1,124 @@
+#include "core/base/tool.h"
+
+#include "core/base/log.h"
+#include "core/base/random.h"
+#include "drivers/host/file.h"
+#include "drivers/opengauss/check/check.h"
+#include "drivers/opengauss/server/conf_file.h"
+#include "drivers/opengauss/server/hba.h"
+#include "drivers/opengauss/server/layout.h"
+#include "drivers/opengauss/server/server.h"
+#include "drivers/opengauss/verbs/verbs.h"
+#include "drivers/pgbase/server/certificate.h"
+#include "drivers/pgbase/server/server.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#define INITDB_MS 600000
+#define SECRET_BYTES 16
+
+/* The initial user logs in by its uid over the unix socket, never by this password: nobody has to know it. The product wants
+ * capitals, digits and a sign in it. */
+static void make_password(char buf[40])
+{
+	random_hex(12, stpcpy(buf, "Mha@1"));
+}
+
+/* Without an encoding the database would be SQL_ASCII. C is the only locale that every host has. */
+static int run_initdb(struct driver_ctx *ctx, const char *program, const char *dir, const char *wal, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE], option[DRIVER_PATH_SIZE + 16], password[40];
+	const char *argv[] =
+	        {program, "-D", dir, "--nodename=mha", "--encoding=UTF8", "--locale=C", option, wal[0] != '\0' ? "-X" : NULL,
+	         wal,     NULL};
+	struct tool t = {.argv = argv, .limit_ms = INITDB_MS};
+	int rc;
+
+	make_password(password);
+	snprintf(option, sizeof option, "--pwfile=%s", driver_path(ctx, "initial-password", path));
+	if ((rc = file_write(path, password, strlen(password), e)) == ERR_OK)
+		rc = tool_run(&t, NULL, e);
+	unlink(path);
+	return rc;
+}
+
+/* With the server's default for passwords, no client of PostgreSQL can log in. Replicas get the secret before their build. */
+static int set_logins(struct driver_ctx *ctx, struct og_conf *c, const void *arg, struct err *e)
+{
+	char secret[2 * SECRET_BYTES + 1];
+
+	(void)arg;
+	(void)e;
+	og_conf_set(c, "password_encryption_type", "1");
+	/* Vastbase is not known to have these settings. */
+	if (pg_auth(ctx) != AUTH_REQUIRED || strcmp(ctx->inst->engine, "opengauss") != 0)
+		return ERR_OK;
+	random_hex(SECRET_BYTES, secret);
+	og_conf_set_text(c, "repl_auth_mode", "uuid");
+	og_conf_set_text(c, "repl_uuid", secret);
+	return ERR_OK;
+}
+
+int og_initdb(struct driver_ctx *ctx, struct err *e)
+{
+	char program[DRIVER_PATH_SIZE], marker[DRIVER_PATH_SIZE], dir[DRIVER_PATH_SIZE], wal[DRIVER_PATH_SIZE];
+	int rc;
+
+	driver_path(ctx, PG_CREATING, marker);
+	if ((rc = pg_find_program(ctx, og_flavour(ctx)->initdb, program, e)) != ERR_OK ||
+	    (rc = og_layout_claim(ctx, marker, dir, wal, e)) != ERR_OK ||
+	    (rc = run_initdb(ctx, program, dir, wal, e)) != ERR_OK || (rc = og_layout_unstage(ctx, e)) != ERR_OK ||
+	    (rc = og_conf_update(ctx, set_logins, NULL, NULL, e)) != ERR_OK || (rc = og_layout_sync(ctx, e)) != ERR_OK)
+		return rc;
+	return file_remove(marker, e);
+}
+
+static int announce_adoption(struct driver_ctx *ctx, struct err *e)
+{
+	struct buf changes = {0};
+	int rc = og_settings_preview(ctx, &changes, e);
+
+	if (rc == ERR_OK) {
+		log_info(ctx->obj, "adopting the existing database -> changing in postgresql.conf: %s", changes.data);
+		str_copy(ctx->note, sizeof ctx->note,
+		         "adopted the existing database; the log of mha-dbd lists the changed settings");
+	}
+	buf_done(&changes);
+	return rc;
+}
+
+int og_check_create(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	int rc;
+
+	(void)order;
+	if ((rc = og_check_alone(ctx, e)) != ERR_OK || (rc = og_hazards_check(ctx, e)) != ERR_OK)
+		return rc;
+	return og_hba_check(ctx, e);
+}
+
+int og_create(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+	struct pg_role role;
+	int rc;
+
+	if (ctx->inst->bootstrap.command != NULL)
+		return err_set(e, ERR_REFUSED,
+		               "instances: bootstrap is not supported for %s: put the database in data_dir to have it adopted",
+		               og_flavour(ctx)->title);
+	/* The checks come first, so that nobody stops a server for an adoption that cannot work. */
+	if ((rc = og_check_create(ctx, order, e)) != ERR_OK || (rc = og_layout_remove_lost_found(ctx, e)) != ERR_OK ||
+	    (rc = driver_require_stopped(ctx, e)) != ERR_OK)
+		return rc;
+	if (pg_has_cluster(ctx) && !file_exists(driver_path(ctx, PG_CREATING, path)))
+		rc = pg_data_has(ctx, OG_FENCED) ? ERR_OK : announce_adoption(ctx, e);
+	else if ((rc = pg_set_aside_unfinished(ctx, order, e)) == ERR_OK)
+		rc = og_initdb(ctx, e);
+	if (rc != ERR_OK || (rc = pg_check_whole(ctx, e)) != ERR_OK || (rc = pg_check_system_id(ctx, order, e)) != ERR_OK ||
+	    (rc = pg_role_read(ctx, &role, e)) != ERR_OK || (rc = og_settings_write(ctx, &role, false, e)) != ERR_OK)
+		return rc;
+	return file_write(pg_data_path(ctx, OG_FENCED, path), "", 0, e);
+}

@@ -1,0 +1,295 @@
+/* Changes of a running server's role. What gs_ctl's exit code says is not believed: a time-out may end with 0, a failure may
+ * come after the role has changed. The server is asked. */
+#include "core/base/clock.h"
+#include "core/base/log.h"
+#include "drivers/host/file.h"
+#include "drivers/opengauss/check/check.h"
+#include "drivers/opengauss/server/replconninfo.h"
+#include "drivers/opengauss/server/server.h"
+#include "drivers/opengauss/server/session.h"
+#include "drivers/opengauss/verbs/verbs.h"
+#include "drivers/pgbase/server/connect.h"
+#include "drivers/pgbase/server/server.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define ANSWER_MS       30000
+#define PROMOTE_MS      60000
+#define AGAIN_MS        1000
+#define FOLLOW_MS       10000
+#define QUIET_POLLS     3
+#define SETTLE_MS       300
+#define SETTLE_LIMIT_MS 10000
+#define BACKLOG_POLLS   20
+
+#define NO_RECEIVER "NOT EXISTS (SELECT 1 FROM pg_stat_get_wal_receiver() WHERE channel IS NOT NULL)"
+
+static int wait_true(struct driver_ctx *ctx, const char *sql, int limit_ms, int times, const char *failure, struct err *e)
+{
+	int64_t until_ms = clock_now_ms() + limit_ms;
+	int rc, seen = 0;
+	char value[8];
+
+	for (;;) {
+		rc = og_query_text(ctx, sql, value, sizeof value, e);
+		seen = rc == ERR_OK && value[0] == 't' ? seen + 1 : 0;
+		if (rc != ERR_OK || seen == times)
+			return rc;
+		if (clock_now_ms() >= until_ms)
+			return err_set(e, ERR_TIMEOUT, "%s", failure);
+		usleep(OG_POLL_MS * 1000);
+	}
+}
+
+int og_follow(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	char sql[320];
+	struct pg_role role;
+	enum og_role is;
+	int rc;
+
+	if (ctx->server_pid == 0)
+		return og_start(ctx, order, e);
+	if ((rc = og_check_alone(ctx, e)) != ERR_OK ||
+	    (rc = og_require_standby(ctx, "stop it first, and rewind it if it has diverged", &is, e)) != ERR_OK ||
+	    (rc = pg_check_system_id(ctx, order, e)) != ERR_OK || (rc = pg_role_read(ctx, &role, e)) != ERR_OK ||
+	    (rc = pg_role_set_upstream(&role, order, e)) != ERR_OK || (rc = og_role_write(ctx, &role, e)) != ERR_OK ||
+	    (rc = og_receive(ctx, &role, e)) != ERR_OK)
+		return rc;
+	snprintf(sql, sizeof sql,
+	         "SELECT NOT EXISTS (SELECT 1 FROM pg_stat_get_wal_receiver() WHERE channel IS NOT NULL AND channel NOT LIKE "
+	         "'%%<--%s:%u')",
+	         role.host, OG_HA_PORT(role.port));
+	return wait_true(ctx, sql, FOLLOW_MS, 1, "the server is still streaming from its previous upstream", e);
+}
+
+/* Unlike prohibit_connection, this needs no replay. It matters when a promotion puts the other nodes into replconninfo. */
+static int allow_only_self(struct driver_ctx *ctx, struct err *e)
+{
+	char sql[160];
+
+	snprintf(sql, sizeof sql, "SELECT * FROM pg_catalog.disable_conn('specify_connection', '%s', %u)", ctx->cfg->address,
+	         OG_HA_PORT(ctx->inst->port));
+	return og_query(ctx, sql, OG_SQL_MS, NULL, e);
+}
+
+/* The server refuses the lock until its receiver has ended and all WAL is replayed. With a backlog, the position at which the
+ * receiver has ended is final without that. */
+static int prohibit_connections(struct driver_ctx *ctx, int limit_ms, struct err *e)
+{
+	static const char lock_sql[] = "SELECT 1, pg_catalog.disable_conn('prohibit_connection', '', 0)"
+	                               " FROM read_disable_conn_file() WHERE redo_finished = 'true'";
+	static const char final_sql[] = "SELECT redo_finished = 'true' AND " NO_RECEIVER " FROM read_disable_conn_file()";
+	static const char backlog_sql[] =
+	        "SELECT pg_xlog_location_diff(pg_last_xlog_receive_location(), lsn) > 0 AND " NO_RECEIVER
+	        " FROM pg_last_xlog_replay_location()";
+	static const char failure[] = "the server has not finished replaying the received WAL";
+	int64_t until_ms = clock_now_ms() + limit_ms;
+	struct err why = ERR_INIT;
+	struct og_waker waker = {0};
+	int behind = 0;
+
+	while (clock_now_ms() < until_ms) {
+		char value[8];
+		int rc = og_query_text(ctx, lock_sql, value, sizeof value, &why);
+
+		if (rc == ERR_OK && value[0] == '1')
+			return wait_true(ctx, final_sql, limit_ms, QUIET_POLLS, failure, e);
+		if (rc != ERR_OK && rc != ERR_SQL)
+			return err_set(e, why.code, "%s", why.text);
+		if (og_query_text(ctx, backlog_sql, value, sizeof value, NULL) != ERR_OK || value[0] != 't')
+			behind = 0;
+		else if (++behind == BACKLOG_POLLS)
+			return allow_only_self(ctx, e);
+		og_wake(ctx, &waker);
+		usleep(OG_POLL_MS * 1000);
+	}
+	return err_set(e, ERR_TIMEOUT, "%s%s%.200s", failure, why.text[0] != '\0' ? ": " : "", why.text);
+}
+
+/* As the product's own cluster manager locks a standby before it chooses a primary. The lock does not end a receiver; removing
+ * the upstream's replconninfo does, without waiting for wal_receiver_timeout. */
+int og_detach(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	struct pg_role role;
+	enum og_role is;
+	int rc;
+
+	if (ctx->server_pid == 0)
+		return err_set(e, ERR_REFUSED, "the server is stopped and is not streaming");
+	if ((rc = og_require_standby(ctx, "it has no upstream", &is, e)) != ERR_OK ||
+	    (rc = pg_role_read(ctx, &role, e)) != ERR_OK)
+		return rc;
+	role.upstream[0] = role.host[0] = '\0';
+	if ((rc = og_role_write(ctx, &role, e)) != ERR_OK || (rc = og_replconninfo_reload(ctx, e)) != ERR_OK)
+		return rc;
+	return prohibit_connections(ctx, order->grace_ms, e);
+}
+
+/* Each sender decides for itself whether its standby counts; that commits wait at all is switched by a thread that shows
+ * nothing of it, and is given time. */
+static int settle(struct driver_ctx *ctx, const struct pg_role *role, struct err *e)
+{
+	struct buf sql = {0};
+	int rc;
+
+	usleep(SETTLE_MS * 1000);
+	buf_printf(&sql,
+	           "SELECT coalesce(bool_and((sync_state IN ('Sync', 'Quorum')) = (application_name = ANY (string_to_array("
+	           "'WalSender to Standby[' || replace('%s', ',', '],WalSender to Standby[') || ']', ',')))), true) FROM "
+	           "pg_stat_replication WHERE application_name LIKE 'WalSender to Standby[%%'",
+	           role->sync_members);
+	rc = wait_true(ctx, sql.data, SETTLE_LIMIT_MS, 1, "a WAL sender has not applied the new list of synchronous replicas",
+	               e);
+	buf_done(&sql);
+	return rc;
+}
+
+/* The role file names members only while the server has some: anything else is a fault to the probe. */
+static int change_sync(struct driver_ctx *ctx, const struct pg_role *role, struct err *e)
+{
+	int rc = role->sync_members[0] == '\0' ? og_role_write(ctx, role, e) : ERR_OK;
+
+	if (rc == ERR_OK)
+		rc = og_reload_sync(ctx, role, e);
+	return rc == ERR_OK ? og_role_write(ctx, role, e) : rc;
+}
+
+int og_checkpoint(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	(void)order;
+	if (ctx->server_pid == 0)
+		return err_set(e, ERR_REFUSED, "the server is stopped");
+	return og_query(ctx, "CHECKPOINT", 10 * 60000, NULL, e);
+}
+
+static int remove_mark(struct driver_ctx *ctx, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+	int rc = file_remove(pg_data_path(ctx, OG_FENCED, path), e);
+
+	if (rc == ERR_OK)
+		ctx->is_committed = true;
+	return rc;
+}
+
+/* The epoch is the term: standbys learn it with the WAL, and who has the higher one is the newer. */
+static void tell_promotion(struct driver_ctx *ctx, enum og_role is, uint64_t epoch, struct err *e)
+{
+	char term[16];
+	const char *const failover[] = {"failover", "-T", term, "-W", NULL};
+	const char *const notify[] = {"notify", "-M", "primary", "-T", term, "-W", NULL};
+
+	snprintf(term, sizeof term, "%u", (unsigned)epoch);
+	if (og_ctl(ctx, is == OG_STANDBY ? failover : notify, OG_COMMAND_MS, NULL, e) != ERR_OK)
+		log_warn(ctx->obj, "%s", e->text);
+}
+
+/* "Normal" is a primary that waits for no standby, which is enough while there cannot be any. */
+static bool is_promoted(const struct driver_ctx *ctx, enum og_role is)
+{
+	return is == OG_PRIMARY || (is == OG_NORMAL && og_replconninfo_peers(ctx) == 0);
+}
+
+/* A server that is not ready yet forgets what it was told: it is told again, as gs_ctl does when it waits itself. */
+static int become_primary(struct driver_ctx *ctx, uint64_t epoch, struct err *e)
+{
+	int64_t now_ms = clock_now_ms(), until_ms = now_ms + PROMOTE_MS, again_ms = now_ms;
+	struct err said = ERR_INIT;
+	enum og_role is;
+	int rc = og_replconninfo_reload(ctx, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	while ((rc = og_read_role(ctx, &is, e)) == ERR_OK && !is_promoted(ctx, is)) {
+		now_ms = clock_now_ms();
+		if (now_ms >= until_ms)
+			return err_set(e, ERR_TIMEOUT, "the promotion has not completed%s%.200s",
+			               said.text[0] != '\0' ? ": " : "", said.text);
+		if (now_ms >= again_ms) {
+			tell_promotion(ctx, is, epoch, &said);
+			again_ms = clock_now_ms() + AGAIN_MS;
+		}
+		usleep(OG_POLL_MS * 1000);
+	}
+	return rc;
+}
+
+/* The server must know the members before it accepts its first write. One that starts reads them from its files; one that runs
+ * and refuses sessions, as it may in pending mode, cannot be seen to take them over and starts again. */
+static int apply_sync(struct driver_ctx *ctx, const struct dbd_msg *order, const struct pg_role *role, struct err *e)
+{
+	struct err why = ERR_INIT;
+	int rc;
+
+	if (ctx->server_pid != 0) {
+		rc = og_reload_sync(ctx, role, &why);
+		if (rc == ERR_OK)
+			return ERR_OK;
+		if (strstr(why.text, "in pending mode") == NULL)
+			return err_set(e, why.code, "%s", why.text);
+		if ((rc = pg_stop_and_wait(ctx, ANSWER_MS, e)) != ERR_OK)
+			return rc;
+	}
+	return og_start_fenced(ctx, order, ANSWER_MS, e);
+}
+
+/* An adopted or restored database may have a higher term than the group's epoch. A fork of its WAL still needs a new one. */
+static int choose_term(struct driver_ctx *ctx, const struct dbd_msg *order, uint64_t *ret, struct err *e)
+{
+	char term[16] = "";
+	int rc = ERR_OK;
+
+	if (order->mode != DBD_PROMOTE_CONTINUE)
+		rc = og_query_text(ctx, "SELECT term FROM pg_last_xlog_replay_location()", term, sizeof term, e);
+	*ret = order->epoch;
+	if (strtoull(term, NULL, 10) >= order->epoch)
+		*ret += strtoull(term, NULL, 10);
+	return rc != ERR_OK && strstr(e->text, "in pending mode") != NULL ? ERR_OK : rc;
+}
+
+int og_promote(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	struct pg_role role;
+	enum og_role is;
+	uint64_t term;
+	int rc;
+
+	if ((rc = og_check_alone(ctx, e)) != ERR_OK || (rc = pg_role_read(ctx, &role, e)) != ERR_OK ||
+	    (rc = pg_role_set_sync(&role, order, e)) != ERR_OK)
+		return rc;
+	role.upstream[0] = role.host[0] = '\0';
+	if ((rc = pg_check_system_id(ctx, order, e)) != ERR_OK || (rc = og_role_write(ctx, &role, e)) != ERR_OK ||
+	    (order->mode == DBD_PROMOTE_CONTINUE && (rc = og_start_direct(ctx, order, ANSWER_MS, e)) != ERR_OK) ||
+	    (rc = apply_sync(ctx, order, &role, e)) != ERR_OK || (rc = og_read_role(ctx, &is, e)) != ERR_OK ||
+	    (is != OG_PRIMARY &&
+	     ((rc = choose_term(ctx, order, &term, e)) != ERR_OK || (rc = remove_mark(ctx, e)) != ERR_OK ||
+	      (rc = become_primary(ctx, term, e)) != ERR_OK)) ||
+	    (rc = wait_true(ctx, "SELECT NOT pg_is_in_recovery()", PROMOTE_MS, 1, "the new primary is still recovering", e)) !=
+	            ERR_OK)
+		return rc;
+	return og_read_position(ctx, &ctx->sync_since, e);
+}
+
+int og_sync_set(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	struct pg_role role;
+	enum og_role is;
+	int rc;
+
+	if (ctx->server_pid == 0)
+		return err_set(e, ERR_REFUSED, "the server is stopped: synchronous replicas are set during promotion");
+	rc = og_read_role(ctx, &is, e);
+	if (rc == ERR_OK && is == OG_NORMAL)
+		rc = become_primary(ctx, order->epoch, e);
+	else if (rc == ERR_OK && is != OG_PRIMARY)
+		return err_set(e, ERR_REFUSED, "the server is a replica: synchronous replicas are set during promotion");
+	if (rc != ERR_OK || (rc = pg_role_read(ctx, &role, e)) != ERR_OK ||
+	    (rc = pg_role_set_sync(&role, order, e)) != ERR_OK || (rc = change_sync(ctx, &role, e)) != ERR_OK ||
+	    (rc = settle(ctx, &role, e)) != ERR_OK)
+		return rc;
+	return og_read_position(ctx, &ctx->sync_since, e);
+}

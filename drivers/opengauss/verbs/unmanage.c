@@ -1,0 +1,44 @@
+#include "drivers/common/standalone.h"
+#include "drivers/host/file.h"
+#include "drivers/opengauss/replication/slots.h"
+#include "drivers/opengauss/server/conf_file.h"
+#include "drivers/opengauss/server/hba.h"
+#include "drivers/opengauss/verbs/verbs.h"
+#include "drivers/pgbase/server/conf_file.h"
+#include "drivers/pgbase/server/server.h"
+
+#include <stdio.h>
+
+static int edit(struct driver_ctx *ctx, struct og_conf *c, const void *arg, struct err *e)
+{
+	static const char *const names[] = {"unix_socket_directory", "application_name", "restart_after_crash"};
+	char name[32];
+
+	(void)arg;
+	(void)e;
+	for (unsigned i = 1; i <= OG_PEERS_MAX; i++) {
+		snprintf(name, sizeof name, "replconninfo%u", i);
+		og_conf_remove(c, name);
+	}
+	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+		og_conf_remove(c, names[i]);
+		for (unsigned k = 0; k < ctx->inst->settings_count; k++)
+			if (pg_conf_line_sets(ctx->inst->settings[k], names[i]))
+				buf_printf(&c->text, "%s\n", ctx->inst->settings[k]);
+	}
+	og_conf_set_text(c, "synchronous_standby_names", "");
+	return ERR_OK;
+}
+
+/* The user's settings are in postgresql.conf already. */
+int og_unmanage(struct driver_ctx *ctx, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+	int rc;
+
+	if ((rc = pg_check_whole(ctx, e)) != ERR_OK || (rc = og_slots_remove(ctx, e)) != ERR_OK ||
+	    (rc = og_conf_update(ctx, edit, NULL, NULL, e)) != ERR_OK || (rc = og_hba_release(ctx, e)) != ERR_OK ||
+	    (rc = file_remove(pg_data_path(ctx, OG_LOCK, path), e)) != ERR_OK)
+		return rc;
+	return standalone_remove_markers(ctx, e);
+}

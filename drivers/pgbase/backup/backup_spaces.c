@@ -1,0 +1,163 @@
+#include "drivers/pgbase/backup/backup_spaces.h"
+
+#include "drivers/common/set_aside.h"
+#include "drivers/host/file.h"
+#include "drivers/host/swap.h"
+#include "drivers/host/tree.h"
+#include "drivers/pgbase/server/connect.h"
+#include "drivers/pgbase/server/server.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+struct walk {
+	const struct driver_ctx *ctx;
+	const char *dir;
+};
+
+static bool is_inside(const char *path, const char *dir)
+{
+	return strncmp(path, dir, strlen(dir)) == 0 && path[strlen(dir)] == '/';
+}
+
+static char *space_path(const char *copy, const char *oid, char buf[PATH_MAX])
+{
+	char dir[PATH_MAX];
+
+	return backup_path(backup_path(copy, "pg_tblspc", dir), oid, buf);
+}
+
+/* restic follows the links on the way to a path that it is given, but skips a path that is missing. */
+int pg_backup_spaces_list(struct driver_ctx *ctx, struct buf *names, struct err *e)
+{
+	static const char sql[] =
+	        "SELECT format('pg_tblspc/%s/PG_%s_%s', oid, current_setting('server_version_num')::int / 10000, "
+	        "catalog_version_no) FROM pg_ls_dir('pg_tblspc') oid, pg_control_system() WHERE oid ~ '^[0-9]+$'";
+	PGresult *r;
+	int rc = pg_run(pg_of(ctx)->conn, sql, BACKUP_SQL_MS, &r, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	for (int i = 0; i < PQntuples(r); i++) {
+		buf_printf(names, "%s\n", PQgetvalue(r, i, 0));
+		if (!pg_data_has(ctx, PQgetvalue(r, i, 0)))
+			rc = err_set(e, ERR_IO, "the tablespace \"%s\" is missing: mount its disk", PQgetvalue(r, i, 0));
+	}
+	PQclear(r);
+	return rc;
+}
+
+static int record(const char *path, const char *oid, const void *arg, struct err *e)
+{
+	const struct walk *w = arg;
+	char location[PATH_MAX], link[PATH_MAX];
+
+	if (!file_read_link(path, location) || is_inside(location, backup_path(w->ctx->inst->data_dir, "pg_location", link)))
+		return ERR_OK;
+	return file_set_link(backup_path(w->dir, oid, link), location, e);
+}
+
+int pg_backup_spaces_record(const struct driver_ctx *ctx, const char *dir, struct err *e)
+{
+	char from[PATH_MAX], to[PATH_MAX];
+	int rc = file_make_dirs(backup_path(dir, PG_LOCATIONS, to), 0700, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	return file_each_entry(pg_data_path(ctx, "pg_tblspc", from), record, &(struct walk){ctx, to}, e);
+}
+
+static int check(const char *path, const char *oid, const void *copy, struct err *e)
+{
+	char location[PATH_MAX];
+
+	if (file_read_link(path, location) && !is_inside(location, copy))
+		return err_set(e, ERR_IO, "the files of tablespace %s (\"%s\") are not in the backup", oid, location);
+	return ERR_OK;
+}
+
+int pg_backup_spaces_check(const char *copy, struct err *e)
+{
+	char dir[PATH_MAX];
+
+	return file_each_entry(backup_path(copy, "pg_tblspc", dir), check, copy, e);
+}
+
+static int check_room(const char *files, const char *location, struct err *e)
+{
+	struct statvfs fs;
+	uint64_t bytes;
+	int rc = tree_measure(&(struct tree){files, NULL}, location, &bytes, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	if (access(location, W_OK) != 0 || statvfs(location, &fs) != 0)
+		return err_sys(e, errno, "cannot write to the tablespace \"%s\"", location);
+	if ((uint64_t)fs.f_bavail * fs.f_frsize < bytes)
+		return err_set(e, ERR_REFUSED, "not enough space in the tablespace \"%s\": %" PRIu64 " MB needed", location,
+		               bytes >> 20);
+	return ERR_OK;
+}
+
+/* Not a subdirectory of the location: pg_rewind would take it for a part of the other database. */
+static int choose(const char *link, const char *oid, const void *arg, struct err *e)
+{
+	const struct walk *w = arg;
+	char files[PATH_MAX], location[PATH_MAX];
+	int rc;
+
+	if (!file_exists(space_path(w->dir, oid, files))) /* dropped before the target */
+		return file_remove(link, e);
+	if (!file_read_link(link, location))
+		return err_sys(e, errno, "read \"%s\"", link);
+	if (!pg_space_is_available(w->ctx, location))
+		snprintf(location + strlen(location), sizeof location - strlen(location), "-%s", w->ctx->inst->group);
+	if (!pg_space_is_available(w->ctx, location))
+		return err_set(e, ERR_REFUSED, "tablespace: \"%s\" contains files of another database: empty it", location);
+	if (file_make_dirs(location, 0700, e) != ERR_OK)
+		return err_wrap(e, "tablespace: create \"%s\" for the server's user on every data node", location);
+	if ((rc = check_room(files, location, e)) != ERR_OK)
+		return rc;
+	return file_set_link(link, location, e);
+}
+
+int pg_backup_spaces_choose(const struct driver_ctx *ctx, const char *copy, struct err *e)
+{
+	char dir[PATH_MAX];
+
+	return file_each_entry(backup_path(copy, PG_LOCATIONS, dir), choose, &(struct walk){ctx, copy}, e);
+}
+
+static int stage(const char *link, const char *oid, const void *copy, struct err *e)
+{
+	char files[PATH_MAX], staged[PATH_MAX], location[PATH_MAX];
+	int rc;
+
+	if (!file_read_link(link, location))
+		return err_sys(e, errno, "read \"%s\"", link);
+	if ((rc = file_make_dirs(backup_path(location, SWAP_NEW, staged), 0700, e)) != ERR_OK ||
+	    (rc = swap_fill(space_path(copy, oid, files), staged, e)) != ERR_OK)
+		return rc;
+	return file_set_link(files, staged, e);
+}
+
+int pg_backup_spaces_stage(const char *copy, struct err *e)
+{
+	char dir[PATH_MAX];
+	int rc = file_each_entry(backup_path(copy, PG_LOCATIONS, dir), stage, copy, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	return file_remove_tree(dir, true, e);
+}
+
+int pg_backup_set_aside(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	if (order == NULL)
+		return set_aside_check_space(ctx, pg_linked_dirs, e);
+	return set_aside_data_dir(ctx, order, pg_linked_dirs, e);
+}

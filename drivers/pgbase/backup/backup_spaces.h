@@ -1,0 +1,27 @@
+/* Tablespaces in backups. A scratch server must not write into those of the running one, so a copy has them inside its data
+ * directory until it is installed. */
+#ifndef DRIVERS_PGBASE_BACKUP_BACKUP_SPACES_H
+#define DRIVERS_PGBASE_BACKUP_BACKUP_SPACES_H
+
+#include "drivers/common/backup.h"
+
+#define PG_LOCATIONS "mha.tablespaces" /* in a copy: a link from each OID to the directory in which it belongs */
+
+/* Add the paths of the running server's tablespaces to the names of a base copy. */
+int pg_backup_spaces_list(struct driver_ctx *ctx, struct buf *names, struct err *e) MUST_USE;
+
+/* Write the running server's PG_LOCATIONS into dir. */
+int pg_backup_spaces_record(const struct driver_ctx *ctx, const char *dir, struct err *e) MUST_USE;
+
+/* Fails if a tablespace of the copy is outside of it. */
+int pg_backup_spaces_check(const char *copy, struct err *e) MUST_USE;
+
+/* Settle the locations of a recovered copy, and check their space. LOCATION-GROUP replaces one that another database uses. */
+int pg_backup_spaces_choose(const struct driver_ctx *ctx, const char *copy, struct err *e) MUST_USE;
+
+/* Move the tablespaces to their disks, as pg_exchange expects them. */
+int pg_backup_spaces_stage(const char *copy, struct err *e) MUST_USE;
+
+int pg_backup_set_aside(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e);
+
+#endif

@@ -1,0 +1,125 @@
+#include "drivers/pgbase/server/activity.h"
+
+#include "core/base/clock.h"
+#include "drivers/common/sessions.h"
+#include "drivers/pgbase/server/connect.h"
+
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define QUERY_LIMIT_MS 2000
+#define LOGIN_EVERY_MS 10000
+
+/* Our sessions switch the setting off, so it is reset for one transaction. A value for one role or database does not count. */
+static const char read_only_sql[] = "SELECT set_config('default_transaction_read_only', NULL, true);"
+                                    " SELECT name FROM pg_settings WHERE name = 'default_transaction_read_only'"
+                                    " AND setting = 'on' AND source IN ('configuration file', 'command line')";
+
+/* One closed database among open ones is taken to be intended. datconnlimit -2 marks an interrupted DROP DATABASE. */
+static const char closed_sql[] =
+        "SELECT left(string_agg(datname::text, ', ' ORDER BY datname), 60) FROM pg_database d WHERE NOT datistemplate"
+        " AND datconnlimit <> -2 AND datname NOT IN ('postgres', '" PG_OWN_DATABASE "')"
+        " HAVING bool_and(NOT datallowconn OR datconnlimit BETWEEN 0 AND pg_stat_get_db_numbackends(oid))";
+
+int pg_observe_clients(struct driver_ctx *ctx, const char *connections_sql, struct observed_service *ret, struct err *e)
+{
+	PGresult *r;
+	int rc = pg_query(ctx, "SELECT sum(pg_stat_get_db_xact_commit(oid)), pg_is_in_recovery() FROM pg_database",
+	                  QUERY_LIMIT_MS, &r, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	ret->commits = strtoull(PQgetvalue(r, 0, 0), NULL, 10);
+	ret->is_primary = PQgetvalue(r, 0, 1)[0] == 'f';
+	PQclear(r);
+	if (!ret->is_primary)
+		return ERR_OK;
+	/* What a derivative cannot answer stays unknown. */
+	if (pg_query(ctx, connections_sql, QUERY_LIMIT_MS, &r, NULL) == ERR_OK) {
+		ret->connections = (unsigned)strtoul(PQgetvalue(r, 0, 0), NULL, 10);
+		ret->connection_limit = (unsigned)strtoul(PQgetvalue(r, 0, 1), NULL, 10);
+		PQclear(r);
+	}
+	(void)!pg_query_text(ctx, read_only_sql, ret->read_only_setting, sizeof ret->read_only_setting, NULL);
+	(void)!pg_query_text(ctx, closed_sql, ret->closed_databases, sizeof ret->closed_databases, NULL);
+	return ERR_OK;
+}
+
+/* Open sessions outlive whatever prevents new ones, such as a missing library in session_preload_libraries. */
+static void try_login(struct driver_ctx *ctx, struct observed_service *ret)
+{
+	static const char preamble_end[] = " failed: "; /* libpq names the socket first */
+	struct pg *pg = pg_of(ctx);
+	struct err why = ERR_INIT;
+	PGconn *conn = NULL;
+	const char *cause;
+
+	if (clock_now_ms() < pg->login_due_ms || pg->conn == NULL)
+		return;
+	if (pg_connect_database(ctx, PQdb(pg->conn), QUERY_LIMIT_MS, &conn, &why) != ERR_UNREACHABLE) {
+		PQfinish(conn);
+		pg->login_due_ms = clock_now_ms() + LOGIN_EVERY_MS;
+		return;
+	}
+	cause = strstr(why.text, preamble_end);
+	str_copy(ret->login_error, sizeof ret->login_error, cause != NULL ? cause + strlen(preamble_end) : why.text);
+}
+
+int pg_observe_service(struct driver_ctx *ctx, struct observed_service *ret, struct err *e)
+{
+	static const char sql[] = "SELECT count(*), current_setting('max_connections')::int"
+	                          " - current_setting('superuser_reserved_connections')::int"
+	                          " - coalesce(current_setting('reserved_connections', true)::int, 0)"
+	                          " FROM pg_stat_get_activity(NULL) WHERE backend_type = 'client backend'";
+	int rc = pg_observe_clients(ctx, sql, ret, e);
+
+	if (rc == ERR_OK && ret->is_primary)
+		try_login(ctx, ret);
+	return rc;
+}
+
+/* Background processes have no client_port. A session that is active outside a transaction has committed, and has yet to tell
+ * its client. */
+int pg_list_sessions(struct driver_ctx *ctx, struct sessions *ret, struct err *e)
+{
+	static const char sql[] =
+	        "SELECT pid, usename, datname, xact_start, 0, floor(extract(epoch FROM now() - xact_start)),"
+	        " (state = 'active' AND xact_start IS NULL)::int, (application_name = current_setting('application_name'))::int"
+	        " FROM pg_stat_activity WHERE client_port IS NOT NULL AND datid <> 0"
+	        " AND pid NOT IN (SELECT pid FROM pg_stat_replication) AND (xact_start < now() - interval '2 seconds'"
+	        " OR application_name IS DISTINCT FROM current_setting('application_name'))";
+	const char *row[SESSION_COLUMNS];
+	PGresult *r;
+	int rc = pg_query(ctx, sql, QUERY_LIMIT_MS, &r, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	for (int i = 0; i < PQntuples(r); i++) {
+		for (int column = 0; column < SESSION_COLUMNS; column++)
+			row[column] = PQgetvalue(r, i, column);
+		sessions_add(ret, row);
+	}
+	PQclear(r);
+	return ERR_OK;
+}
+
+/* An idle session in the thread pool of openGauss has the pid 0. */
+int pg_end_sessions(struct driver_ctx *ctx, const char *ids, struct err *e)
+{
+	struct buf sql = {0};
+	int rc;
+
+	buf_printf(&sql, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE pid <> 0 AND pid IN (%s)", ids);
+	rc = pg_query(ctx, sql.data, QUERY_LIMIT_MS, NULL, e);
+	buf_done(&sql);
+	return rc;
+}
+
+/* The smart shutdown, which the fast one may follow at any time. It refuses us too, so our session has to last. */
+void pg_refuse_sessions(struct driver_ctx *ctx)
+{
+	pg_of(ctx)->conn_until_ms = 0;
+	if (ctx->server_pid > 0)
+		kill(ctx->server_pid, SIGTERM);
+}

@@ -1,0 +1,17 @@
+/* pg_rewind and a new copy replace postgresql.auto.conf with the source's. These calls carry the node's own ALTER SYSTEM
+ * settings over, in a file in the state directory, so that they also survive an attempt that is interrupted. */
+#ifndef DRIVERS_PGBASE_SERVER_AUTO_CONF_H
+#define DRIVERS_PGBASE_SERVER_AUTO_CONF_H
+
+#include "drivers/common/driver.h"
+
+/* Before the data directory is marked as incomplete. */
+int pg_auto_conf_save(const struct driver_ctx *ctx, struct err *e) MUST_USE;
+
+/* When the new files are in place. A node that had no settings file for this major version keeps the source's. */
+int pg_auto_conf_restore(const struct driver_ctx *ctx, struct err *e) MUST_USE;
+
+/* After the marker has been removed. */
+int pg_auto_conf_forget(const struct driver_ctx *ctx, struct err *e) MUST_USE;
+
+#endif

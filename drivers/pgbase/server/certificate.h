@@ -1,0 +1,27 @@
+/* TLS between the servers (ADR 0036), by the group's replication_auth or by replication_tls in node.yaml. */
+#ifndef DRIVERS_PGBASE_SERVER_CERTIFICATE_H
+#define DRIVERS_PGBASE_SERVER_CERTIFICATE_H
+
+#include "drivers/common/auth.h"
+
+#include "core/base/str.h"
+
+/* The stricter of the two. Never AUTH_UNKNOWN. */
+enum replication_auth pg_auth(const struct driver_ctx *ctx);
+
+/* Copy this node's certificate to PG_CERT, if it needs one and has one. */
+int pg_certificate_take(const struct driver_ctx *ctx, struct err *e) MUST_USE;
+
+/* The same, and write PG_TLS_CONF for the server's next reload. */
+int pg_tls_conf_write(const struct driver_ctx *ctx, struct err *e) MUST_USE;
+
+/* Maintenance: the running server loads a new certificate. */
+int pg_certificate_keep(struct driver_ctx *ctx, struct err *e) MUST_USE;
+
+/* ERR_REFUSED names a setting of the user with which the peers' certificates would be rejected. */
+int pg_tls_check(const struct driver_ctx *ctx, struct err *e) MUST_USE;
+
+/* Append libpq's TLS parameters for a connection to a peer. */
+void pg_tls_add_conninfo(const struct driver_ctx *ctx, struct buf *out);
+
+#endif

@@ -1,0 +1,132 @@
+/* The files and markers that say what state a data directory is in. */
+#include "core/base/save.h"
+#include "drivers/common/set_aside.h"
+#include "drivers/host/file.h"
+#include "drivers/host/procs.h"
+#include "drivers/host/swap.h"
+#include "drivers/pgbase/server/server.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+
+#define SOCKET_LINE  5
+#define PID_FILE_MAX 4096
+#define LOG_TAIL     8192
+
+char *pg_data_path(const struct driver_ctx *ctx, const char *name, char *buf)
+{
+	snprintf(buf, DRIVER_PATH_SIZE, "%s/%s", ctx->inst->data_dir, name);
+	return buf;
+}
+
+bool pg_data_has(const struct driver_ctx *ctx, const char *name)
+{
+	char path[DRIVER_PATH_SIZE];
+
+	return file_exists(pg_data_path(ctx, name, path));
+}
+
+bool pg_has_cluster(const struct driver_ctx *ctx)
+{
+	return pg_data_has(ctx, "global/pg_control");
+}
+
+bool pg_has_remains(const struct driver_ctx *ctx)
+{
+	return pg_data_has(ctx, "PG_VERSION") || errno != ENOENT || pg_data_has(ctx, "global") || errno != ENOENT;
+}
+
+int pg_mark_standby(const char *data_dir, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+
+	snprintf(path, sizeof path, "%s/recovery.signal", data_dir);
+	if (file_remove(path, e) != ERR_OK)
+		return (int)e->code;
+	snprintf(path, sizeof path, "%s/standby.signal", data_dir);
+	return file_exists(path) ? save_sync_parent(path, e) : file_write(path, "", 0, e);
+}
+
+/* The marker in the data directory covers a state directory that was restored without it. */
+const char *pg_interrupted(const struct driver_ctx *ctx)
+{
+	static const char *const markers[][2] = {{PG_REWINDING, "a rewind"},
+	                                         {PG_REBUILDING, "a rebuild"},
+	                                         {PG_CREATING, "the creation of the database"}};
+	char path[DRIVER_PATH_SIZE];
+	size_t i;
+
+	for (i = 0; i < sizeof markers / sizeof markers[0]; i++)
+		if (file_exists(driver_path(ctx, markers[i][0], path)))
+			return markers[i][1];
+	return pg_data_has(ctx, SWAP_INCOMPLETE) ? "a rewind or rebuild" : NULL;
+}
+
+int pg_check_whole(const struct driver_ctx *ctx, struct err *e)
+{
+	const char *interrupted = pg_interrupted(ctx);
+
+	if (interrupted != NULL)
+		return err_set(e, ERR_REFUSED, "%s was interrupted and left \"%s\" unusable: reinitialize this instance",
+		               interrupted, ctx->inst->data_dir);
+	if (!pg_has_cluster(ctx))
+		return err_set(e, ERR_REFUSED, "\"%s\" contains no database: create or reinitialize this instance",
+		               ctx->inst->data_dir);
+	return ERR_OK;
+}
+
+/* Where process numbers are small and reused (containers), the number in a dead server's postmaster.pid may belong to somebody
+ * else and PostgreSQL would refuse to start. Whether a server runs here is known better: by the working directories of all
+ * processes. */
+int pg_remove_stale_pid_file(const struct driver_ctx *ctx, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE], real[PATH_MAX];
+
+	if (procs_find_main(procs_real_dir(ctx->inst->data_dir, real), "postgres") != 0)
+		return ERR_OK;
+	return file_remove(pg_data_path(ctx, "postmaster.pid", path), e);
+}
+
+char *pg_server_log_path(const struct driver_ctx *ctx, char *buf)
+{
+	char name[DRIVER_PATH_SIZE] = "", collected[DRIVER_PATH_SIZE];
+	struct stat ours, theirs;
+	struct buf list = {0};
+
+	if (file_read_tail(pg_data_path(ctx, "current_logfiles", buf), LOG_TAIL, &list, NULL) == ERR_OK && list.len > 0)
+		(void)!sscanf(list.data, "stderr %255[^\n]", name);
+	buf_done(&list);
+	if (name[0] == '/')
+		str_copy(collected, sizeof collected, name);
+	else
+		pg_data_path(ctx, name, collected);
+	if (stat(driver_path(ctx, PG_LOG, buf), &ours) == 0 && name[0] != '\0' && stat(collected, &theirs) == 0 &&
+	    theirs.st_mtime >= ours.st_mtime)
+		str_copy(buf, DRIVER_PATH_SIZE, collected);
+	return buf;
+}
+
+/* A server that mha-dbd has never started has its socket elsewhere: its own file says where. */
+void pg_use_own_socket(struct driver_ctx *ctx)
+{
+	char path[DRIVER_PATH_SIZE];
+	struct buf text = {0};
+	const char *at;
+	int line;
+
+	snprintf(path, sizeof path, "%s/postmaster.pid", ctx->inst->data_dir);
+	if (ctx->server_pid != 0 && file_read_tail(path, PID_FILE_MAX, &text, NULL) == ERR_OK && text.data != NULL) {
+		for (at = text.data, line = 1; at != NULL && line < SOCKET_LINE; line++)
+			at = (at = strchr(at, '\n')) != NULL ? at + 1 : NULL;
+		if (at != NULL && *at == '/')
+			snprintf(ctx->socket_dir, sizeof ctx->socket_dir, "%.*s", (int)strcspn(at, "\n"), at);
+	}
+	buf_done(&text);
+}
+
+int pg_set_aside_unfinished(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	return pg_has_cluster(ctx) ? set_aside_data_dir(ctx, order, pg_linked_dirs, e) : ERR_OK;
+}

@@ -1,0 +1,274 @@
+#include "drivers/pgbase/server/layout.h"
+
+#include "core/base/save.h"
+#include "drivers/host/file.h"
+#include "drivers/host/swap.h"
+#include "drivers/pgbase/server/auto_conf.h"
+#include "drivers/pgbase/server/server.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define LOST "lost+found"
+
+static const char *next_text(const char *text)
+{
+	return text + strlen(text) + 1;
+}
+
+static void add_lost(const char *dir, struct pg_layout *l)
+{
+	char path[PATH_MAX];
+	struct stat st;
+	size_t len = (size_t)snprintf(path, sizeof path, "%s/" LOST, dir);
+
+	if (len < sizeof path && lstat(path, &st) == 0 && S_ISDIR(st.st_mode))
+		buf_add(&l->lost, path, len + 1);
+}
+
+static bool is_wal(const char *name)
+{
+	return strcmp(name, "pg_wal") == 0 || strcmp(name, "pg_xlog") == 0;
+}
+
+/* Of the server's own directories, only pg_wal can be a link: a base backup skips the others. */
+static bool is_node_link(const char *name)
+{
+	return is_wal(name) || strcmp(name, "pg_log") == 0 ||
+	       (strcmp(name, "base") != 0 && strcmp(name, "global") != 0 &&
+	        (strncmp(name, "pg_", 3) != 0 || strchr(name, '.') != NULL));
+}
+
+static void read_dir(const char *root, bool is_data_dir, struct pg_layout *l)
+{
+	char path[PATH_MAX], target[PATH_MAX];
+	DIR *dir = file_open_dir(root);
+	const struct dirent *d;
+
+	while (dir != NULL && (d = file_next_entry(dir)) != NULL) {
+		ssize_t len;
+
+		if (d->d_name[0] == '.' || d->d_type == DT_REG)
+			continue;
+		snprintf(path, sizeof path, "%s/%s", root, d->d_name);
+		len = is_data_dir && d->d_type != DT_DIR ? readlink(path, target, sizeof target - 1) : -1;
+		if (len < 0 || is_wal(d->d_name))
+			add_lost(path, l);
+		if (len > 0 && is_node_link(d->d_name)) {
+			target[len] = '\0';
+			buf_add(&l->links, d->d_name, strlen(d->d_name) + 1);
+			buf_add(&l->links, target, (size_t)len + 1);
+		}
+	}
+	if (dir != NULL)
+		closedir(dir);
+}
+
+void pg_layout_read(const struct driver_ctx *ctx, struct pg_layout *ret)
+{
+	char path[DRIVER_PATH_SIZE];
+
+	*ret = (struct pg_layout){0};
+	add_lost(ctx->inst->data_dir, ret);
+	read_dir(ctx->inst->data_dir, true, ret);
+	read_dir(pg_data_path(ctx, "pg_tblspc", path), false, ret);
+}
+
+void pg_layout_done(struct pg_layout *l)
+{
+	buf_done(&l->links);
+	buf_done(&l->lost);
+}
+
+static int make_lost(const struct driver_ctx *ctx, const char *path, struct err *e)
+{
+	if (mkdir(path, 0700) != 0)
+		return errno == EEXIST || errno == ENOENT ? ERR_OK : err_sys(e, errno, "create directory \"%s\"", path);
+	if (file_is_group_dir(ctx->inst->data_dir) && chmod(path, 0750) != 0)
+		return err_sys(e, errno, "set the permissions of \"%s\"", path);
+	return ERR_OK;
+}
+
+static int refuse_unreadable(const char *path, struct err *e)
+{
+	return err_set(e, ERR_REFUSED, "base backups and rewinds fail because the server cannot read \"%s\": move it away",
+	               path);
+}
+
+/* A file that has just been removed is no obstacle. */
+static int check_entries(const char *root, struct err *e)
+{
+	char path[PATH_MAX];
+	DIR *dir = file_open_dir(root);
+	const struct dirent *d;
+	int rc = ERR_OK;
+
+	while (rc == ERR_OK && dir != NULL && (d = file_next_entry(dir)) != NULL) {
+		if ((d->d_type != DT_REG && d->d_type != DT_DIR) || strcmp(d->d_name, "..") == 0 ||
+		    strcmp(d->d_name, LOST) == 0)
+			continue;
+		snprintf(path, sizeof path, "%s/%s", root, d->d_name);
+		if (access(path, R_OK) != 0 && errno == EACCES)
+			rc = refuse_unreadable(path, e);
+	}
+	if (dir != NULL)
+		closedir(dir);
+	return rc;
+}
+
+/* rmdir needs no access to the directory itself, and fails if fsck has put anything there. */
+static int check_lost(const struct driver_ctx *ctx, const char *path, bool may_repair, struct err *e)
+{
+	int rc;
+
+	if (access(path, R_OK | X_OK) == 0)
+		return check_entries(path, e);
+	if (!may_repair)
+		return ERR_OK;
+	if (rmdir(path) != 0 && errno != ENOENT)
+		return refuse_unreadable(path, e);
+	rc = make_lost(ctx, path, e);
+	if (rc == ERR_OK)
+		driver_note(ctx, ERR_OK, "made the empty directory \"%s\" readable for base backups and rewinds", path);
+	return rc;
+}
+
+int pg_layout_check_wal(const struct driver_ctx *ctx, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+	struct stat st;
+
+	if (lstat(pg_data_path(ctx, "pg_wal", path), &st) == 0 && access(path, W_OK) != 0)
+		return err_set(e, ERR_REFUSED, "cannot write to \"%s\" (%s): mount its disk and give it to the server's user",
+		               path, strerror(errno));
+	return ERR_OK;
+}
+
+int pg_layout_check(const struct driver_ctx *ctx, bool may_repair, struct err *e)
+{
+	struct pg_layout l;
+	int rc = pg_layout_check_wal(ctx, e);
+
+	pg_layout_read(ctx, &l);
+	for (size_t at = 0; rc == ERR_OK && at < l.lost.len; at += strlen(l.lost.data + at) + 1)
+		rc = check_lost(ctx, l.lost.data + at, may_repair, e);
+	pg_layout_done(&l);
+	return rc == ERR_OK ? check_entries(ctx->inst->data_dir, e) : rc;
+}
+
+int pg_layout_check_lost(const struct driver_ctx *ctx, struct err *e)
+{
+	struct pg_layout l;
+	int rc = ERR_OK;
+
+	pg_layout_read(ctx, &l);
+	for (size_t at = 0; rc == ERR_OK && at < l.lost.len; at += strlen(l.lost.data + at) + 1)
+		if (access(l.lost.data + at, R_OK | X_OK) != 0)
+			rc = refuse_unreadable(l.lost.data + at, e);
+	pg_layout_done(&l);
+	return rc;
+}
+
+int pg_layout_check_rewind(const struct pg_layout *l, struct err *e)
+{
+	for (size_t at = 0; at < l->lost.len; at += strlen(l->lost.data + at) + 1)
+		if (!file_is_empty_dir(l->lost.data + at))
+			return err_set(e, ERR_REFUSED, "a rewind would delete the files in \"%s\"", l->lost.data + at);
+	return ERR_OK;
+}
+
+static int make_link(const char *path, const char *target, struct err *e)
+{
+	if (symlink(target, path) != 0)
+		return errno == EEXIST ? ERR_OK : err_sys(e, errno, "link \"%s\" to \"%s\"", path, target);
+	return save_sync_parent(path, e);
+}
+
+int pg_layout_restore(const struct driver_ctx *ctx, const struct pg_layout *l, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+	int rc = ERR_OK;
+
+	for (size_t at = 0; rc == ERR_OK && at < l->lost.len; at += strlen(l->lost.data + at) + 1)
+		rc = make_lost(ctx, l->lost.data + at, e);
+	for (size_t at = 0; rc == ERR_OK && at < l->links.len;) {
+		const char *name = l->links.data + at, *target = next_text(name);
+
+		rc = make_link(pg_data_path(ctx, name, path), target, e);
+		at = (size_t)(next_text(target) - l->links.data);
+	}
+	return rc;
+}
+
+/* A link in the copy was made by a clone command, and stays. */
+static int transfer_link(const struct driver_ctx *ctx, const char *name, const char *copy, struct err *e)
+{
+	const char *target = next_text(name);
+	char path[PATH_MAX], linked[PATH_MAX];
+	struct stat st;
+	int rc = ERR_OK;
+
+	snprintf(path, sizeof path, "%s/%s", copy, name);
+	snprintf(linked, sizeof linked, "%s/%s", target[0] == '/' ? "" : ctx->inst->data_dir, target);
+	if (lstat(path, &st) != 0 || S_ISLNK(st.st_mode))
+		return make_link(path, target, e);
+	if (is_wal(name))
+		rc = swap_fill(path, linked, e);
+	else if (!file_exists(linked))
+		return ERR_OK;
+	else
+		rc = S_ISDIR(st.st_mode) ? file_remove_tree(path, true, e) : file_remove(path, e);
+	return rc == ERR_OK ? make_link(path, target, e) : rc;
+}
+
+int pg_layout_transfer(const struct driver_ctx *ctx, const struct pg_layout *l, const char *copy, struct err *e)
+{
+	int rc = ERR_OK;
+
+	for (size_t at = 0; rc == ERR_OK && at < l->links.len;) {
+		const char *name = l->links.data + at;
+
+		rc = transfer_link(ctx, name, copy, e);
+		at = (size_t)(next_text(next_text(name)) - l->links.data);
+	}
+	return rc;
+}
+
+int pg_take_copy(const struct driver_ctx *ctx, const struct pg_layout *layout, const char *copy, struct err *e)
+{
+	const char *data_dir = ctx->inst->data_dir;
+	mode_t mode = file_is_group_dir(copy) ? 0750 : 0700;
+	int rc;
+
+	if ((rc = pg_layout_transfer(ctx, layout, copy, e)) != ERR_OK || (rc = swap_data_dir(data_dir, e)) != ERR_OK)
+		return rc;
+	return chmod(data_dir, mode) == 0 ? ERR_OK : err_sys(e, errno, "restrict the permissions of \"%s\"", data_dir);
+}
+
+/* The marker makes a half-done exchange known; rebuilding again is the way out of it. */
+int pg_exchange(struct driver_ctx *ctx, const char *clone, struct err *e)
+{
+	char marker[DRIVER_PATH_SIZE], inner[DRIVER_PATH_SIZE], other[DRIVER_PATH_SIZE];
+	struct pg_layout layout;
+	int rc;
+
+	driver_path(ctx, PG_REBUILDING, marker);
+	pg_data_path(ctx, SWAP_INCOMPLETE, inner);
+	if ((rc = file_write(marker, "", 0, e)) != ERR_OK || (rc = file_write(inner, "", 0, e)) != ERR_OK ||
+	    (rc = pg_spaces_exchange(clone, e)) != ERR_OK || (rc = pg_spaces_release(ctx, clone, e)) != ERR_OK)
+		return rc;
+	pg_layout_read(ctx, &layout);
+	rc = pg_take_copy(ctx, &layout, clone, e);
+	pg_layout_done(&layout);
+	if (rc != ERR_OK || (rc = pg_auto_conf_restore(ctx, e)) != ERR_OK || (rc = file_remove(inner, e)) != ERR_OK ||
+	    (rc = file_remove(driver_path(ctx, PG_REWINDING, other), e)) != ERR_OK ||
+	    (rc = file_remove(driver_path(ctx, PG_CREATING, other), e)) != ERR_OK || (rc = file_remove(marker, e)) != ERR_OK ||
+	    (rc = pg_auto_conf_forget(ctx, e)) != ERR_OK)
+		return rc;
+	return swap_remove_old(ctx->inst->data_dir, e);
+}

@@ -1,0 +1,82 @@
+/* One server's programs, files and role. */
+#ifndef DRIVERS_PGBASE_SERVER_SERVER_H
+#define DRIVERS_PGBASE_SERVER_SERVER_H
+
+#include "drivers/pgbase/server/state.h"
+
+/* control.c */
+/* What pg_controldata says, in its own words. */
+int pg_ask_control(struct driver_ctx *ctx, const char *data_dir, struct buf *out, struct err *e) MUST_USE;
+int pg_read_control(struct driver_ctx *ctx, const char *data_dir, struct pg_control *ret, struct err *e) MUST_USE;
+/* Parse pg_controldata's output. */
+int pg_parse_control(const char *text, struct pg_control *ret, struct err *e) MUST_USE;
+/* ERR_REFUSED naming both when the data directory's system identifier is not the order's; an order without one accepts any. */
+int pg_check_system_id(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e) MUST_USE;
+/* ERR_NOTFOUND names a missing program and bin_dir. buf: DRIVER_PATH_SIZE, the path. */
+int pg_find_program(const struct driver_ctx *ctx, const char *name, char *buf, struct err *e) MUST_USE;
+/* Of the programs in bin_dir; ERR_REFUSED names an unsupported version. */
+int pg_program_major(struct driver_ctx *ctx, unsigned *ret, struct err *e) MUST_USE;
+/* The data directory's PG_VERSION and the programs' major version agree; *ret_major. */
+int pg_check_version(struct driver_ctx *ctx, unsigned *ret_major, struct err *e) MUST_USE;
+int pg_read_lsn(const char *text, uint64_t *ret, struct err *e) MUST_USE;
+uint64_t pg_parse_lsn(const char *text); /* 0: it is none */
+/* Report process and fault, and what the control file says. Returns whether that is usable; it is then in pg_of(ctx)->control.
+ */
+bool pg_probe_control(struct driver_ctx *ctx, struct dbd_report *ret);
+
+/* data_dir.c */
+/* standby.signal, durably: from here no start of this directory is writable. */
+int pg_mark_standby(const char *data_dir, struct err *e) MUST_USE;
+/* pg_start_fenced's and others' check that the directory is whole: ERR_REFUSED names the interrupted operation. */
+int pg_check_whole(const struct driver_ctx *ctx, struct err *e) MUST_USE;
+/* "a rewind" or another operation that has left the data directory unusable; NULL: none. */
+const char *pg_interrupted(const struct driver_ctx *ctx);
+bool pg_has_cluster(const struct driver_ctx *ctx);
+/* The data directory holds at least part of a database, or cannot be read. */
+bool pg_has_remains(const struct driver_ctx *ctx);
+/* <data_dir>/<name> into buf of DRIVER_PATH_SIZE. Returns buf. */
+char *pg_data_path(const struct driver_ctx *ctx, const char *name, char *buf);
+bool pg_data_has(const struct driver_ctx *ctx, const char *name);
+/* Remove the postmaster.pid of a server that has exited. */
+int pg_remove_stale_pid_file(const struct driver_ctx *ctx, struct err *e) MUST_USE;
+/* server.log, or the file of the user's logging collector if that is newer. buf: DRIVER_PATH_SIZE. Returns buf. */
+char *pg_server_log_path(const struct driver_ctx *ctx, char *buf);
+/* Before an interrupted creation is cleared away. The directory may hold a real database by now, restored by an operator or
+ * from a snapshot. */
+int pg_set_aside_unfinished(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e) MUST_USE;
+void pg_use_own_socket(struct driver_ctx *ctx);
+
+/* knock.c */
+int pg_knock(struct driver_ctx *ctx, struct err *e);
+
+/* role.c */
+int pg_role_read(const struct driver_ctx *ctx, struct pg_role *ret, struct err *e) MUST_USE;
+int pg_role_set_upstream(struct pg_role *role, const struct dbd_msg *order, struct err *e) MUST_USE;
+int pg_role_set_sync(struct pg_role *role, const struct dbd_msg *order, struct err *e) MUST_USE;
+/* The value of synchronous_standby_names, unquoted; "" for none. */
+void pg_role_sync_names(const struct pg_role *role, struct buf *out);
+/* Set ret's sync_members and sync_count from a value of synchronous_standby_names. */
+void pg_parse_sync_names(const char *text, struct dbd_report *ret);
+
+/* tablespace.c */
+/* The symbolic links in a data directory that lead to more of its data, for set_aside.h. */
+extern const char *const pg_linked_dirs[];
+struct pg_spaces {
+	unsigned count;
+	char path[PG_SPACES_MAX][PG_SPACE_SIZE];
+	char option[PG_SPACES_MAX][2 * PG_SPACE_SIZE + 40]; /* for pg_basebackup */
+};
+/* The peer's tablespaces, with room for copies of them here. */
+int pg_spaces_prepare(struct driver_ctx *ctx, const struct dbd_msg *peer, struct pg_spaces *ret, struct err *e) MUST_USE;
+/* ERR_REFUSED if replicas could not copy this database's tablespaces. */
+int pg_spaces_check(const struct driver_ctx *ctx, struct err *e) MUST_USE;
+/* Remove the copies of a clone that failed. */
+void pg_spaces_discard(const struct pg_spaces *s);
+/* Put the copies that clone links to into their places. */
+int pg_spaces_exchange(const char *clone, struct err *e) MUST_USE;
+/* Then remove the instance's tablespaces that clone lacks, so that their locations can be used again. */
+int pg_spaces_release(const struct driver_ctx *ctx, const char *clone, struct err *e) MUST_USE;
+/* The location is missing, empty, or used by this instance. */
+bool pg_space_is_available(const struct driver_ctx *ctx, const char *space);
+
+#endif

@@ -1,0 +1,359 @@
+#include "drivers/postgresql/backup/backup.h"
+
+#include "core/base/tool.h"
+#include "drivers/host/file.h"
+#include "drivers/pgbase/backup/backup_spaces.h"
+#include "drivers/pgbase/backup/backup_wal.h"
+#include "drivers/pgbase/server/auto_conf.h"
+#include "drivers/pgbase/server/connect.h"
+#include "drivers/pgbase/server/layout.h"
+#include "drivers/pgbase/server/server.h"
+#include "drivers/postgresql/log/log.h"
+#include "drivers/postgresql/replication/replication.h"
+#include "drivers/postgresql/server/settings.h"
+
+#include <errno.h>
+#include <fnmatch.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#define SEGMENT_NAME_CHARS 24
+#define CONF_BYTES         (1 << 20)
+#define RECOVERY_CONF      "mha.recovery.conf" /* in a base copy: the source's settings that its recovery needs */
+#define OUR_SLOT           " FROM pg_replication_slots WHERE slot_name = '" PG_BACKUP_SLOT "'"
+
+/* As in pg_basebackup, and our own files. */
+static const char *const emptied[] = {"pg_wal",      "pg_replslot",  "pg_dynshmem", "pg_notify", "pg_serial",
+                                      "pg_subtrans", "pg_snapshots", "pg_stat_tmp", "pg_tblspc", NULL};
+static const char *const skipped[] = {"postmaster.*", "backup_label*", "backup_manifest", "tablespace_map*",
+                                      "*.signal",     "mha.*",         ".mha-*",          NULL};
+static const char *const excluded[] = {"pgsql_tmp*", "pg_internal.init*", "lost+found", NULL};
+
+static int read_source(struct driver_ctx *ctx, struct pg_source *ret, struct err *e)
+{
+	static const char sql[] = "SELECT system_identifier, pg_current_wal_flush_lsn(), bytes_per_wal_segment, "
+	                          "left(pg_walfile_name(pg_current_wal_lsn()), 8) FROM pg_control_system(), pg_control_init()";
+	PGresult *r;
+	int rc = pg_query(ctx, sql, BACKUP_SQL_MS, &r, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	str_copy(ret->system_id, sizeof ret->system_id, PQgetvalue(r, 0, 0));
+	ret->flushed = pg_parse_lsn(PQgetvalue(r, 0, 1));
+	ret->wal = (struct pg_wal){.data_dir = ctx->inst->data_dir};
+	ret->wal.segment_bytes = (uint32_t)strtoul(PQgetvalue(r, 0, 2), NULL, 10);
+	rc = pg_history_read(ctx, (uint32_t)strtoul(PQgetvalue(r, 0, 3), NULL, 16), &ret->wal.history, e);
+	PQclear(r);
+	return rc;
+}
+
+static int hold_logs(struct driver_ctx *ctx, const char *position, uint64_t *ret_bytes, struct err *e)
+{
+	struct buf sql = {0};
+	bool is_standby;
+	PGresult *r;
+	int rc = pg_is_standby(ctx, &is_standby, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	if (!is_standby)
+		pg_slot_add_create(&sql, PG_BACKUP_SLOT);
+	if (!is_standby && position != NULL) {
+		uint64_t lsn = pg_position_parse(position).position;
+
+		buf_printf(&sql,
+		           "SELECT pg_replication_slot_advance(slot_name, '" PG_LSN "')" OUR_SLOT " AND restart_lsn < '" PG_LSN
+		           "';",
+		           PG_LSN_PARTS(lsn), PG_LSN_PARTS(lsn));
+	}
+	buf_printf(&sql, "SELECT greatest(max(%s() - restart_lsn), 0)" OUR_SLOT,
+	           is_standby ? "pg_last_wal_replay_lsn" : "pg_current_wal_lsn");
+	if ((rc = pg_query(ctx, sql.data, BACKUP_SQL_MS, &r, e)) == ERR_OK) {
+		*ret_bytes = strtoull(PQgetvalue(r, 0, 0), NULL, 10);
+		PQclear(r);
+	}
+	buf_done(&sql);
+	return rc;
+}
+
+static int release_logs(struct driver_ctx *ctx, struct err *e)
+{
+	return pg_query(ctx, "SELECT pg_drop_replication_slot(slot_name)" OUR_SLOT, BACKUP_SQL_MS, NULL, e);
+}
+
+/* The position alone does not show an idle server: every switch is followed by a record of the background writer. */
+static int close_log(struct driver_ctx *ctx, const char *last, char mark[BACKUP_MARK_SIZE], struct buf *ret_end, struct err *e)
+{
+	struct pg_source s;
+	char snapshot[BACKUP_MARK_SIZE]; /* changes whenever a transaction that has written ends */
+	uint64_t end;
+	int rc = read_source(ctx, &s, e);
+
+	if (rc != ERR_OK || (rc = pg_query_text(ctx, "SELECT encode(sha224(txid_current_snapshot()::text::bytea), 'hex')",
+	                                        snapshot, sizeof snapshot, e)) != ERR_OK)
+		return rc;
+	if (last != NULL && strcmp(mark, snapshot) == 0 && s.flushed < pg_position_parse(last).position + s.wal.segment_bytes) {
+		buf_puts(ret_end, last);
+		return ERR_OK;
+	}
+	str_copy(mark, BACKUP_MARK_SIZE, snapshot);
+	if ((rc = pg_backup_query_lsn(ctx, "SELECT pg_switch_wal()", BACKUP_SQL_MS, &end, e)) != ERR_OK ||
+	    (rc = read_source(ctx, &s, e)) != ERR_OK)
+		return rc;
+	pg_position_format_switch(&s, end, ret_end);
+	return ERR_OK;
+}
+
+static int list_logs(struct driver_ctx *ctx, const char *after, struct backup_files *files, struct err *e)
+{
+	struct pg_source s;
+	int rc = read_source(ctx, &s, e);
+
+	if (rc == ERR_OK)
+		pg_backup_list_segments(&s, after, files);
+	return rc;
+}
+
+/* Right after a promotion, the checkpoint is on an earlier timeline than the stored logs. */
+static int last_logs(struct driver_ctx *ctx, const char *after, struct backup_files *files, struct err *e)
+{
+	struct pg_source s = {.wal.data_dir = ctx->inst->data_dir};
+	struct pg_control control;
+	struct pg_scan scan;
+	int rc = pg_read_control(ctx, s.wal.data_dir, &control, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	str_copy(s.system_id, sizeof s.system_id, control.system_id);
+	s.wal.segment_bytes = control.segment_bytes;
+	s.wal.page_bytes = control.page_bytes;
+	scan = (struct pg_scan){.end = control.checkpoint, .timeline = control.checkpoint_timeline};
+	if ((rc = pg_history_read(ctx, MAX(control.timeline, pg_position_parse(after).timeline), &s.wal.history, e)) !=
+	            ERR_OK ||
+	    (rc = pg_wal_scan(&s.wal, DRIVER_COPY_MS, &scan, e)) != ERR_OK)
+		return rc;
+	pg_position_format(&s, MAX(scan.end, pg_position_parse(after).position), &files->to);
+	pg_backup_list_segments(&s, after, files);
+	return ERR_OK;
+}
+
+static bool matches(const char *const *patterns, const char *name)
+{
+	while (*patterns != NULL && fnmatch(*patterns, name, 0) != 0)
+		patterns++;
+	return *patterns != NULL;
+}
+
+static int add_entry(const char *path, const char *name, const void *arg, struct err *e)
+{
+	struct buf *const *names = (struct buf *const *)arg;
+
+	(void)path;
+	(void)e;
+	if (!matches(emptied, name) && !matches(skipped, name))
+		buf_printf(*names, "%s\n", name);
+	return ERR_OK;
+}
+
+/* Backup mode ends with the session, so end_base fails if the server has restarted meanwhile. */
+static int begin_base(struct driver_ctx *ctx, const char *work_dir, struct backup_files *ret, struct err *e)
+{
+	const char *sql = "SELECT pg_backup_start('mha4rdb', true)";
+	struct buf *names = &ret->names;
+	struct pg_source s;
+	uint64_t start;
+	int rc = read_source(ctx, &s, e);
+
+	(void)work_dir;
+	if (rc != ERR_OK)
+		return rc;
+	if (PQserverVersion(pg_of(ctx)->conn) < 150000)
+		sql = "SELECT pg_start_backup('mha4rdb', true, false)";
+	if ((rc = pg_backup_query_lsn(ctx, sql, DRIVER_COPY_MS, &start, e)) != ERR_OK)
+		return rc;
+	pg_position_format(&s, start, &ret->from);
+	str_copy(ret->dir, sizeof ret->dir, ctx->inst->data_dir);
+	ret->excluded = excluded;
+	ret->may_vanish = true;
+	if ((rc = file_each_entry(ret->dir, add_entry, (const void *)&names, e)) != ERR_OK)
+		return rc;
+	return pg_backup_spaces_list(ctx, names, e);
+}
+
+static int end_base(struct driver_ctx *ctx, const char *extra_dir, struct backup_files *files, struct err *e)
+{
+	char sql[512], path[PATH_MAX];
+	struct pg_source s;
+	PGresult *r;
+	int rc;
+
+	snprintf(sql, sizeof sql,
+	         "SELECT lsn, labelfile, format(E'archive_mode = %%s\\ntrack_commit_timestamp = "
+	         "%%s\\nmax_prepared_transactions = %%s\\n', "
+	         "current_setting('archive_mode'), current_setting('track_commit_timestamp'), "
+	         "current_setting('max_prepared_transactions')::int + 1000) FROM %s",
+	         PQserverVersion(pg_of(ctx)->conn) < 150000 ? "pg_stop_backup(false, false)" : "pg_backup_stop(false)");
+	if ((rc = pg_backup_spaces_record(ctx, extra_dir, e)) != ERR_OK ||
+	    (rc = pg_run(pg_of(ctx)->conn, sql, BACKUP_SQL_MS, &r, e)) != ERR_OK)
+		return rc;
+	if ((rc = file_update(backup_path(extra_dir, "backup_label", path), PQgetvalue(r, 0, 1), NULL, e)) == ERR_OK &&
+	    (rc = file_update(backup_path(extra_dir, RECOVERY_CONF, path), PQgetvalue(r, 0, 2), NULL, e)) == ERR_OK &&
+	    (rc = read_source(ctx, &s, e)) == ERR_OK)
+		pg_position_format(&s, pg_parse_lsn(PQgetvalue(r, 0, 0)), &files->to);
+	PQclear(r);
+	for (const char *const *name = emptied; rc == ERR_OK && *name != NULL; name++)
+		rc = file_make_dirs(backup_path(extra_dir, *name, path), 0700, e);
+	return rc;
+}
+
+/* PostgreSQL fails at a target time that no commit follows, and without a target it takes damaged WAL for the end. So the last
+ * record to replay is found here. The server then fails unless it reaches that record. */
+static int prepare_wal(struct driver_ctx *scratch, const struct backup_recovery *r, struct pg_scan *scan, struct err *e)
+{
+	uint32_t newest = pg_position_parse(r->end).timeline;
+	struct pg_wal wal = {.data_dir = scratch->inst->data_dir};
+	char from[PATH_MAX], to[PATH_MAX];
+	struct pg_control control;
+	int rc = pg_read_control(scratch, r->data_dir, &control, e);
+
+	if (rc != ERR_OK || (rc = pg_backup_gather_segments(&wal, r, e)) != ERR_OK)
+		return rc;
+	wal.segment_bytes = control.segment_bytes;
+	wal.page_bytes = control.page_bytes;
+	if ((rc = pg_history_read(scratch, newest, &wal.history, e)) != ERR_OK ||
+	    (rc = pg_backup_find_target(&wal, r, scan, e)) != ERR_OK)
+		return rc;
+	/* A target just before a fork is in the next timeline's file. */
+	if (rename(pg_backup_segment(&wal, scan->end - 1, from), pg_wal_path(&wal, scan->timeline, scan->end - 1, to)) != 0)
+		return err_sys(e, errno, "rename \"%s\"", from);
+	return ERR_OK;
+}
+
+/* The options override what postgresql.auto.conf may have. Single-user mode opens no socket and starts no archiver. */
+static int replay(struct driver_ctx *ctx, const struct backup_recovery *r, const struct pg_scan *scan, struct err *e)
+{
+	char program[DRIVER_PATH_SIZE], path[PATH_MAX], conf[PATH_MAX + 16], lsn[64], timeline[64];
+	bool has_spaces = !file_is_empty_dir(backup_path(r->data_dir, PG_LOCATIONS, path)) ||
+	                  !file_is_empty_dir(backup_path(r->data_dir, "pg_tblspc", path));
+	const char *argv[] = {program, "--single", "-D", r->data_dir, conf, lsn, timeline, "--recovery_target_inclusive=on",
+	                      "--recovery_target_action=promote", "--recovery_min_apply_delay=0", "--restore_command=false",
+	                      "--recovery_end_command=", "--archive_cleanup_command=", "--archive_mode=off",
+	                      "--hot_standby=off", "--shared_preload_libraries=", "--shared_buffers=64MB", "--huge_pages=off",
+	                      "--wal_recycle=off", "--fsync=off", "--log_destination=stderr", "--log_min_messages=fatal",
+	                      /* Releases before August 2022 lack this setting. */
+	                      has_spaces ? "--allow_in_place_tablespaces=on" : "-F", "template0", NULL};
+	struct tool t = {.argv = argv, .input = "", .limit_ms = DRIVER_COPY_MS};
+	int rc;
+
+	snprintf(conf, sizeof conf, "--config_file=%s", backup_path(r->data_dir, RECOVERY_CONF, path));
+	snprintf(lsn, sizeof lsn, "--recovery_target_lsn=" PG_LSN, PG_LSN_PARTS(scan->last));
+	snprintf(timeline, sizeof timeline, "--recovery_target_timeline=%u", scan->timeline);
+	if ((rc = pg_find_program(ctx, "postgres", program, e)) != ERR_OK ||
+	    (rc = file_write(backup_path(r->data_dir, "recovery.signal", path), "", 0, e)) != ERR_OK ||
+	    (rc = tool_run(&t, NULL, e)) != ERR_OK)
+		return rc;
+	if (file_exists(path)) /* a server that is interrupted exits with 0 too */
+		return err_set(e, ERR_IO, "the recovery stopped before its target");
+	return file_remove(backup_path(r->data_dir, RECOVERY_CONF, path), e);
+}
+
+/* The copy has the source's archive_command. Its timeline would mislead every later recovery from that archive. */
+static int turn_archiving_off(const struct backup_recovery *r, struct err *e)
+{
+	char path[PATH_MAX];
+	struct buf text = {0};
+	int rc;
+
+	buf_puts(&text, "");
+	rc = file_read_tail(backup_path(r->data_dir, RECOVERY_CONF, path), CONF_BYTES, &text, e);
+	if (rc == ERR_OK && strstr(text.data, "archive_mode = off") == NULL) {
+		buf_clear(&text);
+		rc = file_read_tail(backup_path(r->data_dir, "postgresql.auto.conf", path), CONF_BYTES, &text, e);
+		buf_puts(&text, "\narchive_mode = 'off'\n");
+		if (rc == ERR_OK || rc == ERR_NOTFOUND)
+			rc = file_write(path, text.data, text.len, e);
+	}
+	buf_done(&text);
+	return rc;
+}
+
+/* The archiver would offer it once more, and an archive that refuses duplicates would block all later WAL. */
+static int remove_replayed(const char *path, const char *name, const void *timeline, struct err *e)
+{
+	char prefix[9];
+
+	snprintf(prefix, sizeof prefix, "%08X", *(const uint32_t *)timeline);
+	if (strspn(name, "0123456789ABCDEF") != SEGMENT_NAME_CHARS || strncmp(name, prefix, strlen(prefix)) == 0)
+		return ERR_OK;
+	return file_remove(path, e);
+}
+
+static int check_pages(struct driver_ctx *ctx, const char *data_dir, struct err *e)
+{
+	static const char key[] = "Data page checksum version:";
+	char program[DRIVER_PATH_SIZE];
+	const char *argv[] = {program, "--check", "-D", data_dir, NULL}, *at;
+	struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS};
+	struct buf control = {0};
+	int rc = pg_ask_control(ctx, data_dir, &control, e);
+
+	if (rc == ERR_OK && (at = strstr(control.data, key)) != NULL && strtol(at + strlen(key), NULL, 10) != 0 &&
+	    (rc = pg_find_program(ctx, "pg_checksums", program, e)) == ERR_OK)
+		rc = tool_run(&t, NULL, e);
+	buf_done(&control);
+	return rc;
+}
+
+static int recover(struct driver_ctx *ctx, const struct backup_recovery *r, struct err *e)
+{
+	struct config_instance inst = *ctx->inst;
+	struct driver_ctx scratch = *ctx;
+	uint32_t used = pg_timelines_newest(ctx); /* the user's own archive may have these */
+	char dir[DRIVER_PATH_SIZE - 64], wal_dir[PATH_MAX];
+	struct pg_scan scan;
+	unsigned major;
+	int rc;
+
+	if (!str_copy(dir, sizeof dir, r->data_dir))
+		return err_set(e, ERR_INVAL, "the path of set_aside_dir is too long");
+	inst.data_dir = dir;
+	scratch.inst = &inst;
+	if (used < pg_position_parse(r->end).timeline)
+		used = pg_position_parse(r->end).timeline;
+	if ((rc = pg_check_version(&scratch, &major, e)) != ERR_OK || (rc = pg_backup_spaces_check(dir, e)) != ERR_OK ||
+	    (rc = prepare_wal(&scratch, r, &scan, e)) != ERR_OK || (rc = pg_timelines_take(&scratch, used + 1, e)) != ERR_OK ||
+	    (r->is_copy && (rc = turn_archiving_off(r, e)) != ERR_OK) || (rc = replay(ctx, r, &scan, e)) != ERR_OK)
+		return rc;
+	used = pg_timelines_newest(&scratch);
+	if ((rc = file_each_entry(pg_data_path(&scratch, "pg_wal", wal_dir), remove_replayed, &used, e)) != ERR_OK)
+		return rc;
+	if (r->must_check)
+		return check_pages(ctx, dir, e);
+	return pg_backup_spaces_choose(ctx, dir, e);
+}
+
+static int install(struct driver_ctx *ctx, const char *copy, struct err *e)
+{
+	int rc;
+
+	if ((rc = pg_auto_conf_save(ctx, e)) != ERR_OK || (rc = pg_backup_spaces_stage(copy, e)) != ERR_OK ||
+	    (rc = pg_exchange(ctx, copy, e)) != ERR_OK)
+		return rc;
+	return pg_role_write(ctx, &(struct pg_role){0}, NULL, e);
+}
+
+const struct backup_steps pg_backup_steps = {
+        .contains = pg_position_contains,
+        .hold_logs = hold_logs,
+        .release_logs = release_logs,
+        .close_log = close_log,
+        .list_logs = list_logs,
+        .last_logs = last_logs,
+        .begin_base = begin_base,
+        .end_base = end_base,
+        .recover = recover,
+        .set_aside = pg_backup_set_aside,
+        .install = install,
+};

@@ -1,0 +1,154 @@
+/* Somebody's database becomes the group's first primary. Its server may be running, with clients: it is ended cleanly, and only
+ * after everything has been looked at that could keep the next one from starting. */
+#include "core/base/log.h"
+#include "core/base/tool.h"
+#include "drivers/host/file.h"
+#include "drivers/host/procs.h"
+#include "drivers/pgbase/server/certificate.h"
+#include "drivers/pgbase/server/connect.h"
+#include "drivers/pgbase/server/layout.h"
+#include "drivers/pgbase/server/server.h"
+#include "drivers/postgresql/check/check.h"
+#include "drivers/postgresql/server/hba.h"
+#include "drivers/postgresql/server/server_conf.h"
+#include "drivers/postgresql/server/settings.h"
+
+#include <limits.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+
+#define OPTIONS_MAX        4096
+#define SETTINGS_MAX       (1 << 20)
+#define COPY_LIMIT_MS      10000
+#define IMMEDIATE_LIMIT_MS 10000
+
+/* The last server's command line says where its settings are, when they are not in the data directory. */
+static bool find_settings(const struct driver_ctx *ctx, char *ret, size_t size)
+{
+	static const char mark[] = "config_file=";
+	struct buf options = {0};
+	char path[DRIVER_PATH_SIZE];
+	const char *at = NULL;
+
+	snprintf(path, sizeof path, "%s/postmaster.opts", ctx->inst->data_dir);
+	if (file_read_tail(path, OPTIONS_MAX, &options, NULL) == ERR_OK && options.data != NULL &&
+	    (at = strstr(options.data, mark)) != NULL)
+		snprintf(ret, size, "%.*s", (int)strcspn(at + strlen(mark), "\"\n"), at + strlen(mark));
+	buf_done(&options);
+	return at != NULL;
+}
+
+/* The folder that Debian's settings include, beside them. */
+static int copy_folder(const struct driver_ctx *ctx, const char *settings, struct err *e)
+{
+	char from[DRIVER_PATH_SIZE];
+	const char *argv[] = {"/bin/cp", "-a", from, ctx->inst->data_dir, NULL};
+	struct tool t = {.argv = argv, .limit_ms = COPY_LIMIT_MS};
+	const char *slash = strrchr(settings, '/');
+
+	snprintf(from, sizeof from, "%.*s/conf.d", slash != NULL ? (int)(slash - settings) : 0, settings);
+	return file_exists(from) ? tool_run(&t, NULL, e) : ERR_OK;
+}
+
+/* Debian keeps the settings in /etc, where no copy of the database would have them. */
+static int bring_settings(const struct driver_ctx *ctx, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE], from[DRIVER_PATH_SIZE - 16];
+	struct buf text = {0};
+	int rc;
+
+	if (file_exists(pg_data_path(ctx, "postgresql.conf", path)))
+		return ERR_OK;
+	if (!find_settings(ctx, from, sizeof from))
+		return err_set(e, ERR_REFUSED,
+		               "no postgresql.conf in %s: copy the database's configuration there, or create an empty file",
+		               ctx->inst->data_dir);
+	rc = file_read_tail(from, SETTINGS_MAX, &text, e);
+	if (rc == ERR_OK)
+		rc = copy_folder(ctx, from, e);
+	if (rc == ERR_OK)
+		rc = file_write(path, text.data != NULL ? text.data : "", text.len, e);
+	if (rc == ERR_OK)
+		log_info(ctx->obj, "copied %s to the data directory; only the copy is used from now on", from);
+	buf_done(&text);
+	return rc;
+}
+
+/* No acknowledged commit depends on how it ends. */
+static int end_server(struct driver_ctx *ctx, pid_t pid, struct err *e)
+{
+	int rc;
+
+	log_info(ctx->obj, "adopting the running server (process %d) -> restarting it cleanly", (int)pid);
+	ctx->server_pid = pid;
+	rc = pg_stop_and_wait(ctx, (int)ctx->inst->stop_limit_s * 1000, e);
+	if (rc == ERR_TIMEOUT && kill(pid, SIGQUIT) == 0)
+		rc = pg_stop_and_wait(ctx, IMMEDIATE_LIMIT_MS, e);
+	ctx->server_pid = 0;
+	return rc;
+}
+
+/* A new group authenticates replication unless node.yaml says otherwise. */
+static bool will_authenticate(const struct driver_ctx *ctx)
+{
+	if (auth_mode(ctx) != AUTH_UNKNOWN)
+		return auth_mode(ctx) != AUTH_OFF;
+	return strcmp(ctx->inst->replication_tls, "auto") == 0 && replication_auth_is_possible(ctx->cfg, ctx->inst->engine);
+}
+
+int pg_check_hazards(struct driver_ctx *ctx, bool may_repair, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+	int rc;
+
+	if (pg_data_has(ctx, "standby.signal") && !file_exists(driver_path(ctx, PG_CONF, path)))
+		return err_set(e, ERR_REFUSED,
+		               "\"%s\" is a standby of another server: promote it first, or use the primary's data directory",
+		               ctx->inst->data_dir);
+	if ((rc = pg_layout_check(ctx, may_repair, e)) != ERR_OK || (rc = pg_spaces_check(ctx, e)) != ERR_OK ||
+	    (rc = pg_hba_check(ctx, e)) != ERR_OK)
+		return rc;
+	return will_authenticate(ctx) ? pg_tls_check(ctx, e) : ERR_OK;
+}
+
+static pid_t find_server(const struct driver_ctx *ctx)
+{
+	char real[PATH_MAX];
+
+	return procs_find_main(procs_real_dir(ctx->inst->data_dir, real), "postgres");
+}
+
+/* An error in the settings of a stopped server shows at its start, without harm. */
+int pg_check_adoption(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	unsigned major;
+	int rc;
+
+	if (!pg_has_cluster(ctx) || pg_interrupted(ctx) != NULL)
+		return ERR_OK;
+	if ((rc = pg_check_version(ctx, &major, e)) != ERR_OK || (rc = bring_settings(ctx, e)) != ERR_OK ||
+	    (rc = pg_check_hazards(ctx, true, e)) != ERR_OK || find_server(ctx) == 0 || (rc = pg_conf_write(ctx, e)) != ERR_OK)
+		return rc;
+	return pg_config_try(ctx, order, e);
+}
+
+int pg_adopt(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	struct buf replaced = {0};
+	pid_t pid = find_server(ctx);
+	int rc = pg_check_adoption(ctx, order, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	pg_server_conf_list_replaced(ctx, &replaced);
+	if (replaced.len > 0)
+		driver_note(ctx, ERR_OK, "the adoption replaces these settings with managed values: %s", replaced.data);
+	buf_done(&replaced);
+	if (pid != 0 && (rc = end_server(ctx, pid, e)) != ERR_OK)
+		return rc;
+	snprintf(ctx->note, sizeof ctx->note,
+	         "adopted the existing database%s; client access is now controlled by hba in node.yaml, not by its pg_hba.conf",
+	         pid != 0 ? " after a clean shutdown" : "");
+	return ERR_OK;
+}

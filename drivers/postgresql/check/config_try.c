@@ -1,0 +1,337 @@
+/* Would the server take a configuration document? Its own program reads the values (`postgres -C`), the running server the
+ * access rules; nothing is put into force. */
+#include "core/base/tool.h"
+#include "drivers/common/document.h"
+#include "drivers/host/file.h"
+#include "drivers/pgbase/server/certificate.h"
+#include "drivers/pgbase/server/connect.h"
+#include "drivers/pgbase/server/server.h"
+#include "drivers/postgresql/check/check.h"
+#include "drivers/postgresql/replication/replication.h"
+#include "drivers/postgresql/server/group_conf.h"
+#include "drivers/postgresql/server/hba.h"
+
+#include <libpq-fe.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define CANDIDATE      "candidate.conf"
+#define TOOL_LIMIT_MS  5000
+#define QUERY_LIMIT_MS 2000
+
+/* "2026-.. [7] LOG:  invalid value .." without what stands before the sentence. Cuts text there. */
+static const char *sentence(char *text, const char *mark, char **ret_after)
+{
+	char *at = strstr(text, mark);
+
+	if (at == NULL)
+		return NULL;
+	at += strlen(mark);
+	at += strspn(at, " ");
+	*ret_after = at + strcspn(at, "\n");
+	return at;
+}
+
+/* What the program complained about: the first line of its log, and the hint that comes with it. */
+static int explain(struct buf *said, struct err *e)
+{
+	char *end = NULL, *hint_end = NULL, *at = said->data;
+	const char *what = NULL, *hint = NULL, *skipped;
+
+	/* Files that may be missing are mentioned too. */
+	while (at != NULL && (what = sentence(at, "LOG:", &end)) != NULL &&
+	       (skipped = strstr(what, "skipping missing")) != NULL && skipped < end)
+		at = end;
+	if (at != NULL && what == NULL)
+		what = sentence(at, "FATAL:", &end);
+	if (what == NULL)
+		return (int)e->code;
+	if (*end == '\n') {
+		char *next = end + 1;
+
+		*end = '\0';
+		next[strcspn(next, "\n")] = '\0';
+		hint = sentence(next, "HINT:", &hint_end);
+	}
+	return err_set(e, ERR_INVAL, "%.150s%s%.80s", what, hint != NULL ? ": " : "", hint != NULL ? hint : "");
+}
+
+static int ask_program(struct driver_ctx *ctx, const char *variable, struct buf *said, struct err *e)
+{
+	char program[DRIVER_PATH_SIZE], conf[DRIVER_PATH_SIZE + 16], path[DRIVER_PATH_SIZE];
+	const char *argv[] = {program, "-D", ctx->inst->data_dir, "-c", conf, "--lc_messages=C", "-C", variable, NULL};
+	struct tool t = {.argv = argv, .limit_ms = TOOL_LIMIT_MS};
+	int rc = pg_find_program(ctx, "postgres", program, e);
+
+	snprintf(conf, sizeof conf, "config_file=%s", driver_path(ctx, CANDIDATE, path));
+	buf_clear(said);
+	return rc == ERR_OK ? tool_run(&t, said, e) : rc;
+}
+
+/* The value is its last line; what it logs stands before. */
+static int ask_number(struct driver_ctx *ctx, const char *variable, struct buf *said, unsigned long *ret, struct err *e)
+{
+	int rc = ask_program(ctx, variable, said, e);
+	const char *end;
+
+	if (rc != ERR_OK)
+		return rc;
+	if (said->len == 0)
+		return err_set(e, ERR_PROTOCOL, "postgres -C %s printed nothing", variable);
+	end = memrchr(said->data, '\n', said->len - 1);
+	*ret = strtoul(end != NULL ? end + 1 : said->data, NULL, 10);
+	return ERR_OK;
+}
+
+/* All that a start before PostgreSQL 15 checks of settings together, but for wal_level, which is ours. */
+static int try_reserved(struct driver_ctx *ctx, unsigned long connections, struct buf *said, struct err *e)
+{
+	unsigned long reserved = 0;
+	int rc = ask_number(ctx, "superuser_reserved_connections", said, &reserved, e);
+
+	if (rc == ERR_OK && reserved >= connections)
+		return err_set(e, ERR_INVAL, "superuser_reserved_connections (%lu) must be less than max_connections (%lu)",
+		               reserved, connections);
+	return rc;
+}
+
+/* Values first. Then as far into a start as it goes: to the lock of the running server, behind the check of what does not go
+ * together. That variable came with PostgreSQL 15; older programs do not know it. */
+static int try_values(struct driver_ctx *ctx, struct err *e)
+{
+	struct buf said = {0};
+	unsigned long connections = 0;
+	int rc = ask_number(ctx, "max_connections", &said, &connections, e);
+
+	if (rc == ERR_OK) {
+		rc = ask_program(ctx, "shared_memory_size", &said, e);
+		if (rc == ERR_IO && said.data != NULL && strstr(said.data, "lock file") != NULL)
+			rc = ERR_OK;
+		else if (rc == ERR_IO && said.data != NULL && strstr(said.data, "\"shared_memory_size\"") != NULL)
+			rc = try_reserved(ctx, connections, &said, e);
+	}
+	if (rc == ERR_IO)
+		rc = explain(&said, e);
+	buf_done(&said);
+	return rc;
+}
+
+/* The one of them that may be raised. */
+static bool is_good_wal_level(const char *setting)
+{
+	static const char logical[] = "wal_level = 'logical'\n", replica[] = "wal_level = 'replica'\n";
+
+	return strncmp(setting, logical, sizeof logical - 1) == 0 || strncmp(setting, replica, sizeof replica - 1) == 0;
+}
+
+static int refuse_ours(const struct driver_ctx *ctx, const char *settings, struct err *e)
+{
+	char name[64];
+	const char *why;
+
+	for (; *settings != '\0'; settings += strcspn(settings, "\n") + 1) {
+		if (sscanf(settings, "%63[a-z0-9_.]", name) != 1 || is_good_wal_level(settings))
+			continue;
+		why = group_conf_refusal(ctx, name);
+		if (why == NULL && strncmp(settings, "ssl = 'off'\n", 12) == 0 && pg_auth(ctx) != AUTH_OFF)
+			why = "the group's replication_auth needs it";
+		if (why != NULL)
+			return err_set(e, ERR_REFUSED, "%s is managed by mha4rdb: %s", name, why);
+	}
+	return ERR_OK;
+}
+
+static int write_candidate(struct driver_ctx *ctx, const char *text, const char *scope, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+	struct buf conf = {0};
+	int rc;
+
+	buf_printf(&conf, "include_if_exists '%s'\n", driver_path(ctx, PG_CONF, path));
+	document_pick(text, "all", "set", &conf);
+	if (strcmp(scope, "all") != 0)
+		document_pick(text, scope, "set", &conf);
+	rc = file_update(driver_path(ctx, CANDIDATE, path), conf.data, NULL, e);
+	buf_done(&conf);
+	return rc;
+}
+
+static int try_settings(struct driver_ctx *ctx, const char *text, const char *scope, struct err *e)
+{
+	struct buf own = {0};
+	int rc;
+
+	document_pick(text, scope, "set", &own);
+	if ((rc = refuse_ours(ctx, own.data != NULL ? own.data : "", e)) == ERR_OK &&
+	    (rc = write_candidate(ctx, text, scope, e)) == ERR_OK)
+		rc = try_values(ctx, e);
+	buf_done(&own);
+	return rc;
+}
+
+/* A role changes without a restart, so what needs one cannot depend on it. */
+static int refuse_fixed_at_start(struct driver_ctx *ctx, const char *text, const char *role, struct err *e)
+{
+	char sql[200], name[64], context[32] = "";
+	struct buf own = {0};
+	const char *at;
+	int rc = ERR_OK;
+
+	document_pick(text, role, "set", &own);
+	for (at = own.data != NULL ? own.data : ""; rc == ERR_OK && *at != '\0'; at += strcspn(at, "\n") + 1) {
+		if (sscanf(at, "%63[a-z0-9_.]", name) != 1)
+			continue;
+		snprintf(sql, sizeof sql, "SELECT context FROM pg_settings WHERE name = '%s'", name);
+		rc = pg_query_text(ctx, sql, context, sizeof context, e);
+		if (rc == ERR_OK && strcmp(context, "postmaster") == 0)
+			rc = err_set(e, ERR_REFUSED, "%s:%s requires a restart, but roles change without one: set it for all",
+			             role, name);
+	}
+	buf_done(&own);
+	return rc;
+}
+
+/* A standby does not start with less than its primary had, and every start of ours is a standby's. */
+static int refuse_lowering(struct driver_ctx *ctx, const char *text, const char *scope, struct err *e)
+{
+	static const char *const names[] = {"max_connections", "max_worker_processes", "max_wal_senders",
+	                                    "max_prepared_transactions", "max_locks_per_transaction"};
+	struct buf settings = {0};
+	int rc = ERR_OK;
+	size_t i;
+
+	document_pick(text, scope, "set", &settings);
+	for (i = 0; rc == ERR_OK && settings.data != NULL && i < sizeof names / sizeof names[0]; i++) {
+		const char *at = strstr(settings.data, names[i]);
+		char sql[96], now[16] = "";
+		unsigned wanted;
+
+		if (at == NULL || sscanf(at + strlen(names[i]), " = '%u'", &wanted) != 1)
+			continue;
+		snprintf(sql, sizeof sql, "SELECT current_setting('%s')", names[i]);
+		rc = pg_query_text(ctx, sql, now, sizeof now, e);
+		if (rc == ERR_OK && strtoul(now, NULL, 10) > wanted)
+			rc = err_set(e, ERR_REFUSED,
+			             "%s is %s and can only be raised: a replica cannot start with a lower value than the "
+			             "primary used",
+			             names[i], now);
+	}
+	buf_done(&settings);
+	return rc;
+}
+
+/* list: an SQL literal that ends its line. A bare name is in `dir` below the server's library directory. */
+static int try_library_list(struct driver_ctx *ctx, const char *name, const char *dir, const char *list, struct err *e)
+{
+	char missing[80] = "";
+	struct buf sql = {0};
+	int rc;
+
+	buf_printf(&sql,
+	           "SELECT coalesce(min(lib), '') FROM (SELECT lib, CASE WHEN lib !~ '/' THEN c.setting || '/%s' || lib WHEN "
+	           "lib ^@ '$libdir/' THEN c.setting || substr(lib, 8) ELSE lib END AS path FROM "
+	           "unnest(string_to_array(%.*s, ',')) l, btrim(l, ' \"') lib, pg_config c WHERE c.name = 'PKGLIBDIR') x "
+	           "WHERE lib <> '' AND pg_stat_file(path, true) IS NULL AND pg_stat_file(path || '.so', true) IS NULL",
+	           dir, (int)strcspn(list, "\n"), list);
+	rc = pg_query_text(ctx, sql.data, missing, sizeof missing, e);
+	buf_done(&sql);
+	if (rc == ERR_OK && missing[0] != '\0')
+		return err_set(e, ERR_INVAL, "%s: library \"%s\" not found on node %s: install it first", name, missing,
+		               ctx->cfg->node);
+	return rc;
+}
+
+/* The program does not look for them before it starts, or before a session does. */
+static int try_libraries(struct driver_ctx *ctx, const char *text, struct err *e)
+{
+	static const struct {
+		const char *name, *dir;
+	} lists[] = {{"shared_preload_libraries", ""},
+	             {"session_preload_libraries", ""},
+	             {"local_preload_libraries", "plugins/"}};
+	char mark[64];
+	int rc = ERR_OK;
+
+	for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
+		int len = snprintf(mark, sizeof mark, " set %s = ", lists[i].name);
+
+		for (const char *at = text; rc == ERR_OK && (at = strstr(at, mark)) != NULL; at += len)
+			rc = try_library_list(ctx, lists[i].name, lists[i].dir, at + len, e);
+	}
+	return rc;
+}
+
+/* The server can judge the file that it is set to read only: for a moment that is the new one. Nobody but this process lets it
+ * read its files anew, and every start writes them. */
+static int try_hba(struct driver_ctx *ctx, const char *rules, struct err *e)
+{
+	char error[160] = "";
+	int rc = pg_hba_write(ctx, rules, e), restored;
+
+	if (rc == ERR_OK)
+		rc = pg_query_text(ctx,
+		                   "SELECT error FROM pg_hba_file_rules WHERE error IS NOT NULL ORDER BY line_number LIMIT 1",
+		                   error, sizeof error, e);
+	restored = pg_hba_write(ctx, NULL, rc == ERR_OK ? e : NULL);
+	if (rc != ERR_OK || restored != ERR_OK)
+		return rc != ERR_OK ? rc : restored;
+	return error[0] != '\0' ? err_set(e, ERR_INVAL, "hba: %s", error) : ERR_OK;
+}
+
+/* A failure that the current settings have too, such as for huge pages that the running server holds, says nothing. */
+static int try_start(struct driver_ctx *ctx, const char *text, struct err *e)
+{
+	struct err why = ERR_INIT, current = ERR_INIT;
+	char scope[DOCUMENT_SCOPE_SIZE];
+	int rc;
+
+	snprintf(scope, sizeof scope, "node:%s", ctx->cfg->node);
+	rc = write_candidate(ctx, text, scope, e);
+	if (rc != ERR_OK || pg_trial(ctx, CANDIDATE, &why) != ERR_CONFIG)
+		return rc;
+	if (pg_trial(ctx, PG_CONF, &current) == ERR_CONFIG && strcmp(why.text, current.text) == 0)
+		return ERR_OK;
+	return err_set(e, ERR_INVAL, "the server would not start: %.300s", why.text);
+}
+
+static int try_on_server(struct driver_ctx *ctx, const char *text, const struct buf *rules, struct err *e)
+{
+	int rc;
+
+	if (ctx->server_pid == 0)
+		return rules->len == 0
+		               ? ERR_OK
+		               : err_set(e, ERR_REFUSED, "hba: the rules cannot be validated while the server is stopped");
+	if ((rc = refuse_fixed_at_start(ctx, text, "primary", e)) != ERR_OK ||
+	    (rc = refuse_fixed_at_start(ctx, text, "replica", e)) != ERR_OK || (rc = try_libraries(ctx, text, e)) != ERR_OK ||
+	    (rc = pg_logical_try(ctx, text, e)) != ERR_OK)
+		return rc;
+	return rules->len == 0 ? ERR_OK : try_hba(ctx, rules->data, e);
+}
+
+int pg_config_try(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE], scopes[DOCUMENT_SCOPES_MAX][DOCUMENT_SCOPE_SIZE];
+	struct buf text = {0}, rules = {0};
+	unsigned count, i;
+	int rc = document_read(ctx, "candidate", &text, e);
+
+	(void)order;
+	count = rc == ERR_OK ? document_scopes(text.data, scopes) : 0;
+	for (i = 0; rc == ERR_OK && i < count; i++) {
+		rc = try_settings(ctx, text.data, scopes[i], e);
+		document_pick(text.data, scopes[i], "hba", &rules);
+	}
+	for (i = 0; rc == ERR_OK && ctx->server_pid != 0 && i < count; i++)
+		rc = refuse_lowering(ctx, text.data, scopes[i], e);
+	if (rc == ERR_OK)
+		rc = try_on_server(ctx, text.data, &rules, e);
+	if (rc == ERR_OK && count > 0 && file_exists(driver_path(ctx, PG_CONF, path)))
+		rc = try_start(ctx, text.data, e);
+	if (rc == ERR_OK)
+		rc = file_remove(driver_path(ctx, CANDIDATE, path), e);
+	buf_done(&text);
+	buf_done(&rules);
+	return rc;
+}

@@ -1,0 +1,132 @@
+#include "core/base/tool.h"
+#include "drivers/common/failed_start.h"
+#include "drivers/host/file.h"
+#include "drivers/host/tree.h"
+#include "drivers/pgbase/server/conf_file.h"
+#include "drivers/pgbase/server/server.h"
+#include "drivers/postgresql/check/check.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define TRIAL          "trial"
+#define TRIAL_CONF     TRIAL "/postgresql.auto.conf" /* read last */
+#define TRIAL_LIMIT_MS 8000
+
+static void add_line(struct buf *b, const char *name, const char *value)
+{
+	buf_printf(b, "%s = ", name);
+	pg_add_setting(b, value);
+	buf_puts(b, "\n");
+}
+
+/* These are relative to the real data directory. */
+static void add_paths(const struct driver_ctx *ctx, const struct buf *conf, struct buf *b)
+{
+	static const char *const files[][2] = {{"ssl_cert_file", "server.crt"},
+	                                       {"ssl_key_file", "server.key"},
+	                                       {"ssl_ca_file", ""},
+	                                       {"ssl_crl_file", ""},
+	                                       {"ssl_crl_dir", ""},
+	                                       {"ssl_dh_params_file", ""}};
+	const char *logs = pg_conf_get(conf, "log_directory");
+	char path[DRIVER_PATH_SIZE];
+
+	for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
+		const char *value = pg_conf_get(conf, files[i][0]);
+
+		if (value == NULL)
+			value = files[i][1];
+		if (value[0] != '\0' && value[0] != '/')
+			add_line(b, files[i][0], pg_data_path(ctx, value, path));
+	}
+	if (logs != NULL && logs[0] != '/' && strchr(logs, '/') != NULL)
+		add_line(b, "log_directory", pg_data_path(ctx, logs, path));
+}
+
+static int write_settings(const struct driver_ctx *ctx, const char *conf_name, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+	struct buf conf = {0}, b = {0};
+	int rc;
+
+	pg_conf_add_file(&conf, driver_path(ctx, conf_name, path));
+	pg_conf_add_auto(&conf, ctx);
+	add_line(&b, "include_if_exists", pg_data_path(ctx, "postgresql.auto.conf", path));
+	add_paths(ctx, &conf, &b);
+	add_line(&b, "unix_socket_directories", ".");
+	buf_puts(&b, "listen_addresses = ''\nport = 1\nlog_destination = stderr\n");
+	add_line(&b, "external_pid_file", driver_path(ctx, TRIAL "/pid", path));
+	rc = file_write(driver_path(ctx, TRIAL_CONF, path), b.data, b.len, e);
+	buf_done(&conf);
+	buf_done(&b);
+	return rc;
+}
+
+/* With a recovery.conf the startup process exits in good order, where it would panic for lack of a checkpoint. */
+static int prepare(struct driver_ctx *ctx, const char *conf, struct err *e)
+{
+	static const char *const dirs[] = {TRIAL, TRIAL "/global", TRIAL "/pg_wal", TRIAL "/pg_notify", TRIAL "/pg_dynshmem"};
+	static const char *const files[] = {TRIAL "/PG_VERSION", TRIAL "/global/pg_control"};
+	char from[DRIVER_PATH_SIZE], to[DRIVER_PATH_SIZE];
+	int rc = file_remove_tree(driver_path(ctx, TRIAL, to), true, e);
+
+	for (size_t i = 0; rc == ERR_OK && i < sizeof dirs / sizeof dirs[0]; i++)
+		rc = file_make_dirs(driver_path(ctx, dirs[i], to), 0700, e);
+	for (size_t i = 0; rc == ERR_OK && i < sizeof files / sizeof files[0]; i++)
+		rc = file_copy(pg_data_path(ctx, files[i] + strlen(TRIAL "/"), from), driver_path(ctx, files[i], to), e);
+	if (rc == ERR_OK)
+		rc = file_write(driver_path(ctx, TRIAL "/recovery.conf", to), "", 0, e);
+	return rc == ERR_OK ? write_settings(ctx, conf, e) : rc;
+}
+
+/* The startup process begins by creating pg_wal/archive_status. */
+static int run(struct driver_ctx *ctx, const char *conf_name, const char *verbosity, const char *more, struct err *e)
+{
+	char program[DRIVER_PATH_SIZE], dir[DRIVER_PATH_SIZE], path[DRIVER_PATH_SIZE];
+	char conf[DRIVER_PATH_SIZE + 32], data[DRIVER_PATH_SIZE + 32];
+	const char *argv[] = {program, "-D", dir, conf, data, verbosity, more, NULL};
+	struct tool t = {.argv = argv, .limit_ms = TRIAL_LIMIT_MS, .is_session = true};
+	struct buf said = {0};
+	const char *cause;
+	int rc = pg_find_program(ctx, "postgres", program, e);
+
+	snprintf(data, sizeof data, "--data_directory=%s", driver_path(ctx, TRIAL, dir));
+	snprintf(conf, sizeof conf, "--config_file=%s", driver_path(ctx, conf_name, path));
+	if (rc == ERR_OK)
+		rc = tool_run(&t, &said, e);
+	if (file_exists(driver_path(ctx, TRIAL "/pg_wal/archive_status", path)))
+		rc = ERR_OK;
+	else if (rc == ERR_IO && (cause = failed_start_cause(said.data)) != NULL)
+		rc = err_set(e, ERR_CONFIG, "%.*s", (int)strcspn(cause, "\n"), cause);
+	else if (rc == ERR_IO)
+		rc = e->code = ERR_CONFIG;
+	buf_done(&said);
+	return rc;
+}
+
+/* The first run is silent, so that a trial that succeeds leaves no errors in the user's log directory. The logging
+ * collector would hide the cause, so it runs again only if it is the cause. */
+int pg_trial(struct driver_ctx *ctx, const char *conf, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+	struct pg_control control;
+	int rc;
+
+	if ((rc = pg_read_control(ctx, ctx->inst->data_dir, &control, e)) == ERR_OK && (rc = prepare(ctx, conf, e)) == ERR_OK &&
+	    (rc = run(ctx, conf, "--log_min_messages=panic", NULL, e)) == ERR_CONFIG &&
+	    (rc = run(ctx, conf, "--log_min_messages=fatal", "--logging_collector=off", e)) == ERR_OK &&
+	    (rc = prepare(ctx, conf, e)) == ERR_OK)
+		rc = run(ctx, conf, "--log_min_messages=fatal", NULL, e);
+	(void)!file_remove_tree(driver_path(ctx, TRIAL, path), true, NULL); /* the next trial removes what is left */
+	return rc;
+}
+
+int pg_trial_classify(struct driver_ctx *ctx, struct err *e)
+{
+	struct err why = ERR_INIT;
+
+	if (e->code == ERR_IO && pg_trial(ctx, PG_CONF, &why) == ERR_CONFIG && strstr(e->text, why.text) != NULL)
+		e->code = ERR_CONFIG;
+	return (int)e->code;
+}

@@ -1,0 +1,254 @@
+#include "drivers/postgresql/log/log_end.h"
+
+#include "drivers/common/history_id.h"
+#include "drivers/common/set_aside.h"
+#include "drivers/host/file.h"
+#include "drivers/pgbase/server/connect.h"
+#include "drivers/pgbase/server/server.h"
+#include "drivers/postgresql/log/log.h"
+
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define RECORD_HEADER_BYTES 24
+#define COMPARED_BYTES      32768
+
+int pg_log_open(struct driver_ctx *ctx, const struct pg_control *control, struct pg_log *ret, struct err *e)
+{
+	struct pg_history *h = &ret->wal.history;
+	uint32_t timeline = control->checkpoint_timeline;
+	int rc;
+
+	if (pg_data_has(ctx, "backup_label"))
+		return err_set(e, ERR_NOTFOUND, "the data directory is a copy that has not been started yet");
+	ret->control = *control;
+	ret->wal = (struct pg_wal){.data_dir = ctx->inst->data_dir,
+	                           .segment_bytes = control->segment_bytes,
+	                           .page_bytes = control->page_bytes};
+	ret->scan = (struct pg_scan){.end = control->checkpoint, .timeline = timeline};
+	rc = pg_history_read(ctx, pg_timelines_newest_begun(ctx), h, e);
+	/* Recovery does not follow a timeline that forked off before this server's position. */
+	if (rc == ERR_OK &&
+	    (pg_history_find(h, control->timeline) < 0 || h->part[pg_history_at(h, control->checkpoint)].timeline != timeline))
+		rc = pg_history_read(ctx, control->timeline, h, e);
+	return rc;
+}
+
+int pg_log_scan(struct pg_log *log, int limit_ms, struct err *e)
+{
+	int rc = pg_wal_scan(&log->wal, limit_ms, &log->scan, e);
+
+	if (rc == ERR_OK && log->scan.last == 0)
+		return err_set(e, ERR_IO, "the checkpoint record at " PG_LSN " is missing from pg_wal or corrupt",
+		               PG_LSN_PARTS(log->control.checkpoint));
+	return rc;
+}
+
+int pg_log_read(struct driver_ctx *ctx, struct pg_log *ret, struct err *e)
+{
+	struct pg_control control;
+	int rc;
+
+	if ((rc = pg_check_whole(ctx, e)) != ERR_OK ||
+	    (rc = pg_read_control(ctx, ctx->inst->data_dir, &control, e)) != ERR_OK ||
+	    (rc = pg_log_open(ctx, &control, ret, e)) != ERR_OK)
+		return rc;
+	return pg_log_scan(ret, INT_MAX, e);
+}
+
+bool pg_log_is_short(const struct pg_log *log)
+{
+	return log->scan.is_complete && log->scan.end < log->control.position;
+}
+
+/* The history's last timeline ends at the peer's current position. */
+static int read_peer_history(PGconn *conn, const char *system_id, struct pg_history *ret, struct err *e)
+{
+	static const char sql[] =
+	        "SELECT (SELECT system_identifier FROM pg_control_system()), t, pg_current_wal_flush_lsn() - '0/0', "
+	        "encode(pg_read_binary_file('pg_wal/' || t || '.history', 0, 1048576, true), 'escape') "
+	        "FROM substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8) t";
+	PGresult *r;
+	int rc = pg_run(conn, sql, PG_PEER_LIMIT_MS, &r, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	pg_history_parse(PQgetvalue(r, 0, 3), (uint32_t)strtoul(PQgetvalue(r, 0, 1), NULL, 16), ret);
+	ret->part[ret->count - 1].end = strtoull(PQgetvalue(r, 0, 2), NULL, 10);
+	if (strcmp(PQgetvalue(r, 0, 0), system_id) != 0)
+		rc = err_set(e, ERR_REFUSED, "it has another system identifier");
+	PQclear(r);
+	return rc;
+}
+
+static int peer_failed(const struct dbd_msg *order, struct err *e)
+{
+	if (e->code == ERR_TIMEOUT)
+		e->code = ERR_UNREACHABLE;
+	return err_wrap(e, "timeline history of node \"%s\"", order->peer_node);
+}
+
+static bool find_fork(const struct pg_log *log, const struct pg_history *peer, struct pg_fork *ret)
+{
+	const struct pg_history *own = &log->wal.history;
+
+	for (int i = pg_history_find(own, log->scan.timeline); i >= 0; i--) {
+		int k = pg_history_find(peer, own->part[i].timeline);
+		uint64_t end = own->part[i].timeline == log->scan.timeline ? log->scan.end : own->part[i].end;
+
+		if (k >= 0 && peer->part[k].begin == own->part[i].begin) {
+			*ret = (struct pg_fork){own->part[i].timeline, end < peer->part[k].end ? end : peer->part[k].end};
+			return true;
+		}
+	}
+	return false;
+}
+
+int pg_log_fork(struct driver_ctx *ctx, const struct dbd_msg *order, const struct pg_log *log, struct pg_fork *ret,
+                struct err *e)
+{
+	struct pg_history peer;
+	PGconn *conn;
+	int rc = pg_connect_peer(ctx, order, PG_PEER_LIMIT_MS, &conn, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	rc = read_peer_history(conn, log->control.system_id, &peer, e);
+	PQfinish(conn);
+	if (rc != ERR_OK)
+		return peer_failed(order, e);
+	if (!find_fork(log, &peer, ret))
+		return err_set(e, ERR_REFUSED, "no timeline in common with node \"%s\"", order->peer_node);
+	return ERR_OK;
+}
+
+/* Compares the WAL up to the header of the last record, which has its checksum. *ret stays if either side lacks the file. */
+static int compare_tail(PGconn *conn, const struct pg_log *log, const struct pg_history *peer, enum log_relation *ret,
+                        struct err *e)
+{
+	const struct pg_wal *w = &log->wal;
+	uint64_t last = log->scan.last, segment = last - last % w->segment_bytes;
+	uint32_t timeline = peer->part[pg_history_at(peer, segment + w->segment_bytes - 1)].timeline;
+	size_t end = (size_t)(last - segment) + RECORD_HEADER_BYTES, len = COMPARED_BYTES, their_len = 0;
+	unsigned char own[COMPARED_BYTES], *theirs;
+	char path[PG_WAL_PATH_SIZE], sql[160];
+	PGresult *r;
+	int fd, rc;
+
+	if (end > w->segment_bytes)
+		end = w->segment_bytes;
+	if (len > end)
+		len = end;
+	snprintf(sql, sizeof sql, "SELECT pg_read_binary_file('pg_wal/%.24s', %zu, %zu, true)",
+	         strrchr(pg_wal_path(w, timeline, last, path), '/') + 1, end - len, len);
+	rc = pg_run(conn, sql, PG_PEER_LIMIT_MS, &r, e);
+	if (rc != ERR_OK)
+		return rc;
+	theirs = PQunescapeBytea((const unsigned char *)PQgetvalue(r, 0, 0), &their_len);
+	fd = open(pg_wal_path(w, log->scan.timeline, last, path), O_RDONLY | O_CLOEXEC);
+	if (fd >= 0 && their_len == len && pread(fd, own, len, (off_t)(end - len)) == (ssize_t)len)
+		*ret = memcmp(own, theirs, len) == 0 ? LOG_CONTAINED : LOG_DIVERGED;
+	if (fd >= 0)
+		close(fd);
+	PQfreemem(theirs);
+	PQclear(r);
+	return ERR_OK;
+}
+
+int pg_log_compare(struct driver_ctx *ctx, const struct dbd_msg *order, enum log_relation *ret, struct err *e)
+{
+	struct err unreadable = ERR_INIT;
+	struct pg_history peer;
+	struct pg_fork fork;
+	struct pg_log log;
+	PGconn *conn;
+	int rc = pg_check_system_id(ctx, order, e);
+
+	if (rc != ERR_OK || pg_log_read(ctx, &log, &unreadable) != ERR_OK || pg_log_is_short(&log))
+		return rc;
+	rc = pg_connect_peer(ctx, order, PG_PEER_LIMIT_MS, &conn, e);
+	if (rc != ERR_OK)
+		return rc;
+	rc = read_peer_history(conn, log.control.system_id, &peer, e);
+	if (rc == ERR_OK && find_fork(&log, &peer, &fork) && fork.position == log.scan.end)
+		rc = compare_tail(conn, &log, &peer, ret, e);
+	else if (rc == ERR_OK && peer.part[peer.count - 1].timeline <= log.scan.timeline)
+		*ret = LOG_DIVERGED;
+	PQfinish(conn);
+	return rc == ERR_OK ? rc : peer_failed(order, e);
+}
+
+bool pg_log_read_if_on_peer(struct driver_ctx *ctx, const struct dbd_msg *order, struct pg_log *ret)
+{
+	struct err e = ERR_INIT;
+	struct pg_fork fork;
+
+	if (history_id_differs(ctx->inst->data_dir, order))
+		return false;
+	return pg_log_read(ctx, ret, &e) == ERR_OK && !pg_log_is_short(ret) &&
+	       pg_log_fork(ctx, order, ret, &fork, &e) == ERR_OK && fork.position == ret->scan.end;
+}
+
+bool pg_log_is_on_peer(struct driver_ctx *ctx, const struct dbd_msg *order)
+{
+	struct pg_log log;
+
+	return pg_log_read_if_on_peer(ctx, order, &log);
+}
+
+/* The segments from the fork to the end of the log, and the histories that a recovery needs to follow them. */
+static int copy_files(const struct pg_log *log, const struct pg_fork *fork, const struct set_aside *s, struct err *e)
+{
+	const struct pg_wal *w = &log->wal;
+	char path[PG_WAL_PATH_SIZE];
+	int rc = ERR_OK;
+
+	for (int i = pg_history_find(&w->history, fork->timeline);
+	     rc == ERR_OK && i <= pg_history_find(&w->history, log->scan.timeline); i++) {
+		uint32_t timeline = w->history.part[i].timeline;
+		uint64_t at = fork->position > w->history.part[i].begin ? fork->position : w->history.part[i].begin;
+		uint64_t end = timeline == log->scan.timeline ? log->scan.end : w->history.part[i].end;
+
+		snprintf(path, sizeof path, "%s/pg_wal/%08X.history", w->data_dir, timeline);
+		if (file_exists(path))
+			rc = set_aside_copy(s, path, e);
+		/* The file in which a timeline ends may be gone: its successor's file repeats the content. */
+		for (at -= at % w->segment_bytes; rc == ERR_OK && at < end; at += w->segment_bytes)
+			if (file_exists(pg_wal_path(w, timeline, at, path)))
+				rc = set_aside_copy(s, path, e);
+	}
+	return rc;
+}
+
+int pg_log_set_aside(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	struct pg_scan lost;
+	struct pg_fork fork;
+	struct set_aside s;
+	struct pg_log log;
+	char what[96];
+	int rc;
+
+	if ((rc = pg_log_read(ctx, &log, e)) != ERR_OK || (rc = pg_log_fork(ctx, order, &log, &fork, e)) != ERR_OK)
+		return rc;
+	if (!pg_log_is_short(&log) && fork.position == log.scan.end)
+		return ERR_OK;
+	lost = (struct pg_scan){.end = fork.position, .timeline = fork.timeline};
+	if ((rc = pg_wal_scan(&log.wal, INT_MAX, &lost, e)) != ERR_OK)
+		return rc;
+	if (pg_log_is_short(&log) || lost.end != log.scan.end)
+		return err_set(e, ERR_REFUSED, "the diverged WAL is incomplete after " PG_LSN, PG_LSN_PARTS(lost.end));
+	rc = set_aside_begin(ctx, order, "wal", lost.end - fork.position + 2 * (uint64_t)log.wal.segment_bytes, &s, e);
+	if (rc != ERR_OK)
+		return rc;
+	snprintf(what, sizeof what, "%" PRIu64 " commits, WAL of timeline %u from " PG_LSN, lost.commits, lost.timeline,
+	         PG_LSN_PARTS(fork.position));
+	if ((rc = copy_files(&log, &fork, &s, e)) != ERR_OK || (rc = set_aside_commit(ctx, &s, what, e)) != ERR_OK)
+		set_aside_abort(&s);
+	return rc;
+}

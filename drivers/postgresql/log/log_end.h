@@ -1,0 +1,42 @@
+/* Where the WAL of a stopped server ends, and whether a primary has all of it. */
+#ifndef DRIVERS_POSTGRESQL_LOG_LOG_END_H
+#define DRIVERS_POSTGRESQL_LOG_LOG_END_H
+
+#include "drivers/pgbase/log/wal.h"
+#include "drivers/pgbase/server/state.h"
+
+struct pg_log {
+	struct pg_control control;
+	struct pg_wal wal;
+	struct pg_scan scan;
+};
+
+/* Start a scan at the latest checkpoint. ERR_NOTFOUND: this is a base backup or a rewound directory that has not been started,
+ * so its control file says nothing about its WAL. */
+int pg_log_open(struct driver_ctx *ctx, const struct pg_control *control, struct pg_log *ret, struct err *e) MUST_USE;
+
+/* Continue the scan for about limit_ms. ERR_IO: not even the checkpoint can be read. */
+int pg_log_scan(struct pg_log *log, int limit_ms, struct err *e) MUST_USE;
+
+/* Read the control file and the whole log. */
+int pg_log_read(struct driver_ctx *ctx, struct pg_log *ret, struct err *e) MUST_USE;
+
+/* Whether the data files have changes for which the WAL is missing. */
+bool pg_log_is_short(const struct pg_log *log);
+
+/* The last position that the log has in common with the order's peer, a primary. ERR_REFUSED: there is none. */
+int pg_log_fork(struct driver_ctx *ctx, const struct dbd_msg *order, const struct pg_log *log, struct pg_fork *ret,
+                struct err *e) MUST_USE;
+
+/* True only if it is proven that the order's peer has every record of this server. */
+bool pg_log_is_on_peer(struct driver_ctx *ctx, const struct dbd_msg *order);
+/* The same; if true, *ret is the log. */
+bool pg_log_read_if_on_peer(struct driver_ctx *ctx, const struct dbd_msg *order, struct pg_log *ret);
+
+/* The driver's compare_log. */
+int pg_log_compare(struct driver_ctx *ctx, const struct dbd_msg *order, enum log_relation *ret, struct err *e) MUST_USE;
+
+/* Set aside the WAL that the order's peer lacks, if there is any. */
+int pg_log_set_aside(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e) MUST_USE;
+
+#endif

@@ -1,0 +1,227 @@
+/* PostgreSQL gives a new timeline the first number for which it has no history file. If a primary begins one and is lost before
+ * another node learns of it, its successor would take the same number, and nothing could tell the two apart afterwards. So the
+ * controller orders the number: normally the next one, a later one if a promotion may have gone unseen. Placeholder files
+ * occupy the skipped numbers. They also stand in for histories that a clone never received, because a standby asks its upstream
+ * for each. */
+#include "core/base/err.h"
+#include "drivers/host/file.h"
+#include "drivers/pgbase/server/connect.h"
+#include "drivers/pgbase/server/server.h"
+#include "drivers/postgresql/log/log.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define TAKEN       "# taken by mha4rdb: another node may have begun this timeline\n"
+#define HISTORY_MAX (1 << 20)
+
+/* For an archive, whose programs (Barman) accept no history without a line. Nothing was ever written before this position, so
+ * no server takes the timeline for a child of its own. */
+#define TAKEN_ALONE TAKEN "1\t0/1\tnobody has gone on from here\n"
+
+static void path_of(const struct driver_ctx *ctx, uint32_t timeline, char *buf)
+{
+	snprintf(buf, DRIVER_PATH_SIZE, "%.480s/pg_wal/%08X.history", ctx->inst->data_dir, timeline);
+}
+
+/* Not synced: the server syncs the directory with its own file behind it. */
+static int take(const char *path, struct err *e)
+{
+	int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	bool is_written = fd >= 0 && write(fd, TAKEN, strlen(TAKEN)) == (ssize_t)strlen(TAKEN);
+
+	if (fd < 0 && errno == EEXIST)
+		return ERR_OK;
+	if (!is_written)
+		(void)err_sys(e, errno, "%s", path);
+	if (fd >= 0)
+		close(fd);
+	return is_written ? ERR_OK : (int)e->code;
+}
+
+int pg_timelines_take(const struct driver_ctx *ctx, uint32_t wanted, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+	int rc = ERR_OK;
+	uint32_t t;
+
+	for (t = 2; t < wanted && rc == ERR_OK; t++) {
+		path_of(ctx, t, path);
+		rc = take(path, e);
+	}
+	return rc;
+}
+
+uint32_t pg_timelines_newest(const struct driver_ctx *ctx)
+{
+	char dir[DRIVER_PATH_SIZE];
+	const struct dirent *entry;
+	uint32_t newest = 0, t;
+	DIR *d;
+
+	snprintf(dir, sizeof dir, "%.480s/pg_wal", ctx->inst->data_dir);
+	d = file_open_dir(dir);
+	while (d != NULL && (entry = file_next_entry(d)) != NULL) {
+		t = (uint32_t)strtoul(entry->d_name, NULL, 16);
+		if (strlen(entry->d_name) == 16 && strcmp(entry->d_name + 8, ".history") == 0 && t > newest)
+			newest = t;
+	}
+	if (d != NULL)
+		closedir(d);
+	return newest;
+}
+
+/* PostgreSQL begins a history with a number. */
+static bool is_taken_only(const char *path)
+{
+	struct buf text = {0};
+	bool is = file_read_tail(path, HISTORY_MAX, &text, NULL) == ERR_OK && (text.len == 0 || text.data[0] == '#');
+
+	buf_done(&text);
+	return is;
+}
+
+uint32_t pg_timelines_newest_begun(const struct driver_ctx *ctx)
+{
+	char path[DRIVER_PATH_SIZE];
+
+	for (uint32_t t = pg_timelines_newest(ctx); t > 1; t--) {
+		path_of(ctx, t, path);
+		if (file_exists(path) && !is_taken_only(path))
+			return t;
+	}
+	return 1;
+}
+
+/* The history goes last, so that an interrupted removal is repeated. */
+int pg_timelines_discard(const struct driver_ctx *ctx, uint32_t timeline, struct err *e)
+{
+	char dir[DRIVER_PATH_SIZE], prefix[16], path[2 * DRIVER_PATH_SIZE];
+	DIR *d = file_open_dir(pg_data_path(ctx, "pg_wal", dir));
+	const struct dirent *entry;
+	int rc = ERR_OK;
+
+	if (d == NULL)
+		return err_sys(e, errno, "open \"%s\"", dir);
+	snprintf(prefix, sizeof prefix, "%08X", timeline);
+	while (rc == ERR_OK && (entry = file_next_entry(d)) != NULL) {
+		snprintf(path, sizeof path, "%s/%s", dir, entry->d_name);
+		if (strlen(entry->d_name) == 24 && strncmp(entry->d_name, prefix, 8) == 0)
+			rc = file_remove(path, e);
+	}
+	closedir(d);
+	path_of(ctx, timeline, path);
+	return rc == ERR_OK ? file_remove(path, e) : rc;
+}
+
+/* Each history is that of the timeline's parent, word for word, and one line more after an empty one. */
+static size_t find_parent(const char *history, uint32_t timeline)
+{
+	char line[16];
+	const char *at;
+
+	snprintf(line, sizeof line, "\n\n%" PRIu32 "\t", timeline);
+	at = strstr(history, line);
+	return at != NULL ? (size_t)(at - history) + 1 : 0;
+}
+
+int pg_timelines_complete(const struct driver_ctx *ctx, uint32_t timeline, uint32_t newest, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+	struct buf text = {0};
+	size_t len;
+	int rc;
+
+	path_of(ctx, newest, path);
+	rc = file_read_tail(path, HISTORY_MAX, &text, e);
+	path_of(ctx, timeline, path);
+	if (rc == ERR_OK && (!file_exists(path) || is_taken_only(path))) {
+		len = text.len > 0 ? find_parent(text.data, timeline) : 0;
+		rc = len > 0 ? file_write(path, text.data, len, e) : file_update(path, TAKEN_ALONE, NULL, e);
+	}
+	buf_done(&text);
+	return rc;
+}
+
+int pg_timelines_fork(const struct driver_ctx *ctx, uint32_t timeline, struct pg_fork *ret, struct err *e)
+{
+	struct pg_history h;
+	int rc = pg_history_read(ctx, timeline, &h, e);
+
+	memset(ret, 0, sizeof *ret);
+	if (rc == ERR_OK && h.count > 1)
+		*ret = (struct pg_fork){h.part[h.count - 2].timeline, h.part[h.count - 2].end};
+	return rc;
+}
+
+/* Not synced: the next start forgets it. */
+static int write_fork_conf(const struct driver_ctx *ctx, uint32_t parent, const char *more, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+	FILE *f = fopen(driver_path(ctx, PG_FORK_CONF, path), "we");
+	int rc = ERR_OK;
+
+	if (f == NULL || fprintf(f, "mha.parent = '%08" PRIX32 "'\n%s", parent, more) < 0 || fflush(f) != 0)
+		rc = err_sys(e, errno, "%s", path);
+	if (f != NULL)
+		fclose(f);
+	return rc;
+}
+
+int pg_timelines_set_parent(const struct driver_ctx *ctx, uint32_t parent, struct err *e)
+{
+	return write_fork_conf(ctx, parent, "", e);
+}
+
+/* pg_rewind copies all of pg_wal to the old primary, even the spare segments that a checkpoint has recycled. So the first
+ * checkpoint of a timeline removes old segments instead.
+ *
+ * Maintenance runs beside a promotion, so the role and the timeline must come from one query. */
+int pg_timelines_tell(struct driver_ctx *ctx, struct err *e)
+{
+	static const char until_checkpoint[] = "mha.awaits_checkpoint = on\nwal_recycle = off\n";
+	static const char sql[] =
+	        "SELECT substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8), (pg_control_checkpoint()).timeline_id, parent "
+	        "FROM concat(current_setting('mha.parent', true)) parent WHERE CASE WHEN NOT pg_is_in_recovery() THEN "
+	        "(parent = '' OR current_setting('mha.awaits_checkpoint', true) = 'on') AND "
+	        "pg_walfile_name(pg_current_wal_lsn()) NOT LIKE '00000001%' END";
+	bool has_checkpoint = false, is_outdated = false;
+	uint32_t timeline = 0;
+	struct pg_fork fork;
+	PGresult *r;
+	int rc = pg_query(ctx, sql, 2000, &r, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	if (PQntuples(r) > 0) {
+		timeline = (uint32_t)strtoul(PQgetvalue(r, 0, 0), NULL, 16);
+		has_checkpoint = strtoul(PQgetvalue(r, 0, 1), NULL, 10) == timeline;
+		is_outdated = has_checkpoint || PQgetvalue(r, 0, 2)[0] == '\0';
+	}
+	PQclear(r);
+	if (!is_outdated || (rc = pg_timelines_fork(ctx, timeline, &fork, e)) != ERR_OK ||
+	    (rc = write_fork_conf(ctx, fork.timeline, has_checkpoint ? "" : until_checkpoint, e)) != ERR_OK)
+		return rc;
+	return pg_query(ctx, "SELECT pg_reload_conf()", 2000, NULL, e);
+}
+
+int pg_timelines_release(const struct driver_ctx *ctx, struct err *e)
+{
+	uint32_t t, newest = pg_timelines_newest(ctx);
+	char path[DRIVER_PATH_SIZE];
+
+	for (t = newest; t > 1; t--) {
+		path_of(ctx, t, path);
+		if (!is_taken_only(path))
+			break;
+		if (unlink(path) != 0 && errno != ENOENT)
+			return err_sys(e, errno, "%s", path);
+	}
+	return ERR_OK;
+}

@@ -1,0 +1,55 @@
+#include "drivers/common/document.h"
+#include "drivers/host/file.h"
+#include "drivers/pgbase/server/connect.h"
+#include "drivers/postgresql/replication/replication.h"
+
+#include <stdio.h>
+
+#define QUERY_LIMIT_MS 2000
+
+/* Not ours, not those of a subscription's initial copy, and not the failover slots of PostgreSQL 17. */
+static const char slots_sql[] = "SELECT slot_name FROM pg_replication_slots s WHERE NOT pg_is_in_recovery() AND NOT temporary "
+                                "AND slot_name !~ '^(mha_|pg_[0-9]+_sync_|pg_conflict_detection$)' "
+                                "AND to_jsonb(s) ->> 'failover' IS DISTINCT FROM 'true' ORDER BY 1";
+
+static int list_slots(struct driver_ctx *ctx, struct buf *names, struct err *e)
+{
+	struct pg_slots permanent = {0};
+	struct buf document = {0};
+	PGresult *r;
+	int rc = pg_query(ctx, slots_sql, QUERY_LIMIT_MS, &r, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	if (PQntuples(r) > 0 && (rc = document_read(ctx, "current", &document, e)) == ERR_OK)
+		permanent.count = pg_slots_parse(document.data, permanent.slot);
+	for (int i = 0; rc == ERR_OK && i < PQntuples(r); i++) {
+		const char *name = PQgetvalue(r, i, 0);
+
+		if (pg_slots_find(&permanent, name) == NULL && !pg_permanent_has(&pg_of(ctx)->permanent, name))
+			buf_printf(names, "%s%s", names->len > 0 ? ", " : "", name);
+	}
+	buf_done(&document);
+	PQclear(r);
+	return rc;
+}
+
+int pg_local_slots_warn(struct driver_ctx *ctx, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE + 16];
+	struct buf names = {0};
+	bool has_changed = false;
+	int rc = list_slots(ctx, &names, e);
+
+	snprintf(path, sizeof path, "%s/local-slots", ctx->socket_dir);
+	if (rc == ERR_OK && (names.len > 0 || file_exists(path)))
+		rc = file_update(path, names.len > 0 ? names.data : "", &has_changed, e);
+	if (rc == ERR_OK && has_changed && names.len > 0)
+		driver_note(ctx, ERR_REFUSED,
+		            "a switchover or failover loses these replication slots unless they are permanent slots in the "
+		            "group "
+		            "configuration: %s",
+		            names.data);
+	buf_done(&names);
+	return rc;
+}

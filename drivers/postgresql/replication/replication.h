@@ -1,0 +1,80 @@
+/* Streaming between servers, and the probe that reports on it. */
+#ifndef DRIVERS_POSTGRESQL_REPLICATION_REPLICATION_H
+#define DRIVERS_POSTGRESQL_REPLICATION_REPLICATION_H
+
+#include "drivers/pgbase/server/state.h"
+#include "drivers/postgresql/server/group_conf.h"
+
+/* archive.c, of pg_upkeep: the archive gets a history for every number below a primary's own timeline, and none that it refuses
+ * holds up WAL. */
+int pg_archive_keep(struct driver_ctx *ctx, struct err *e) MUST_USE;
+
+/* local_slots.c: replication slots that exist on the primary only. Their consumers stop at the next switchover or failover. */
+/* Record a warning event whenever the set of such slots changes and is not empty. */
+int pg_local_slots_warn(struct driver_ctx *ctx, struct err *e) MUST_USE;
+
+/* logical.c: logical slots of the group's document. */
+/* Make and drop what is due here. What consumers have lost, or would lose if this replica took over, is worse news than what
+ * ret says: it replaces that. */
+int pg_logical_keep(struct driver_ctx *ctx, bool is_standby, struct dbd_report *ret, struct err *e) MUST_USE;
+/* Those that are here because of the document: name and epoch. */
+int pg_logical_read_made(const struct driver_ctx *ctx, struct pg_slots *ret, struct err *e) MUST_USE;
+int pg_logical_write_made(const struct driver_ctx *ctx, const struct pg_slots *made, struct err *e) MUST_USE;
+/* Could the running server make the logical slots of text, a document? */
+int pg_logical_try(struct driver_ctx *ctx, const char *text, struct err *e) MUST_USE;
+
+/* logical_copy.c */
+/* Before a stopped server starts: take over the slots of peer, a primary (NULL: of nobody), and remove those that are no longer
+ * in the document. */
+int pg_logical_load(struct driver_ctx *ctx, const struct dbd_msg *peer, struct err *e) MUST_USE;
+bool pg_logical_is_here(const struct driver_ctx *ctx, const char *name);
+
+/* logical_ready.c */
+/* Of pg_upkeep: move a replica's slots on as the primary's are, and note which of them a promotion may use. */
+int pg_logical_track(struct driver_ctx *ctx, const struct pg_role *role, struct err *e) MUST_USE;
+/* A replica's slots that a promotion may use now: their names. */
+int pg_logical_read_ready(struct driver_ctx *ctx, struct pg_slots *ret, struct err *e) MUST_USE;
+/* After a planned restart: wait until the slots can be used again, and leave a note if they cannot. */
+void pg_logical_wait(struct driver_ctx *ctx);
+/* Before a standby is promoted to epoch: drop the slots that its consumers cannot rely on. */
+int pg_logical_judge(struct driver_ctx *ctx, uint64_t epoch, struct err *e) MUST_USE;
+/* Right after that. The old primary sent changes to consumers as soon as they were on its own disk. One that was ahead of this
+ * replica goes on from where it was, by position, and would miss what is written here up to there: so the next whole WAL file
+ * is left empty. */
+void pg_logical_leap(struct driver_ctx *ctx, uint64_t epoch);
+
+/* paused.c */
+/* Of pg_upkeep: PostgreSQL has paused a replica's replay because of settings that are lower than the primary's: it starts again
+ * with higher ones. */
+int pg_replay_keep(struct driver_ctx *ctx, struct err *e) MUST_USE;
+/* The server has exited. If the control file demands higher settings than it had, raise them for the next start and return
+ * true. */
+bool pg_learn_needed(struct driver_ctx *ctx);
+
+/* permanent.c */
+int pg_permanent_read(struct driver_ctx *ctx, struct pg_permanent *ret, struct err *e) MUST_USE;
+bool pg_permanent_has(const struct pg_permanent *p, const char *name);
+/* Those that are over, as soon as nobody uses them. */
+int pg_permanent_drop(struct driver_ctx *ctx, struct pg_permanent *p, struct err *e) MUST_USE;
+
+/* probe.c */
+void pg_probe(struct driver_ctx *ctx, struct dbd_report *ret);
+
+/* slots.c */
+/* buf: PG_SLOT_SIZE. Returns buf. */
+char *pg_slot_name(const char *node, char *buf);
+/* Append the statements that create a physical slot unless it exists. */
+void pg_slot_add_create(struct buf *sql, const char *slot);
+/* This node's slot at the order's peer; sets role->slot. */
+void pg_slot_claim(struct driver_ctx *ctx, const struct dbd_msg *order, struct pg_role *role);
+int pg_upkeep(struct driver_ctx *ctx, struct err *e);
+
+/* starved.c: has the running server's recovery waited in vain for one and the same WAL file for long? To be asked every few
+ * seconds at least. */
+bool pg_is_starved(struct driver_ctx *ctx);
+
+/* stopped.c: the probe of a stopped server. */
+/* pg_probe_control, and the end of the WAL. A long scan continues with the next call. */
+void pg_probe_stopped(struct driver_ctx *ctx, const struct pg_role *role, struct dbd_report *ret);
+
+#endif

@@ -1,0 +1,362 @@
+/* Replication slots, so that a member finds the WAL it needs wherever it comes back to. A member claims a slot of its own at
+ * the server it follows. Every standby keeps the slots of its upstream as well, moved on as theirs are, and one for the
+ * upstream itself: after a promotion the others find theirs at the new primary. A slot that nobody has used for slot_ttl_s is
+ * dropped, because it holds WAL back until the disk is full. */
+#include "core/base/clock.h"
+#include "core/base/log.h"
+#include "drivers/pgbase/replication/login.h"
+#include "drivers/pgbase/server/certificate.h"
+#include "drivers/pgbase/server/connect.h"
+#include "drivers/pgbase/server/database.h"
+#include "drivers/pgbase/server/layout.h"
+#include "drivers/pgbase/server/server.h"
+#include "drivers/postgresql/log/log.h"
+#include "drivers/postgresql/replication/archive_backlog.h"
+#include "drivers/postgresql/replication/replication.h"
+#include "drivers/postgresql/server/hba.h"
+#include "drivers/postgresql/server/restore_command.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define CLAIM_LIMIT_MS 500
+#define PEER_LIMIT_MS  1000
+#define QUERY_LIMIT_MS 2000
+#define RETAINED_MAX   "17179869184" /* 16 GB, by an unused slot of ours, unless the user has set a limit for all slots */
+#define ORPHAN_MS      60000 /* at a standby: the upstream no longer has it, and whoever claimed it here has had time to connect */
+
+static const char prefix[] = "mha_";
+
+/* Slot names know neither "-" nor two names for one member. */
+char *pg_slot_name(const char *node, char *buf)
+{
+	size_t len = (size_t)snprintf(buf, PG_SLOT_SIZE, "%s", prefix);
+
+	for (; *node != '\0' && len + 3 < PG_SLOT_SIZE; node++) {
+		buf[len++] = *node == '-' ? '_' : *node;
+		if (*node == '-' || *node == '_')
+			buf[len++] = *node == '-' ? 'd' : '_';
+	}
+	buf[len] = '\0';
+	return buf;
+}
+
+static bool is_ours(const char *slot)
+{
+	return strncmp(slot, prefix, sizeof prefix - 1) == 0;
+}
+
+static bool is_permanent(struct driver_ctx *ctx, const char *slot)
+{
+	return pg_permanent_has(&pg_of(ctx)->permanent, slot);
+}
+
+/* One that has lost its WAL is of no use: it is made anew. */
+void pg_slot_add_create(struct buf *sql, const char *slot)
+{
+	buf_printf(
+	        sql,
+	        "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = '%s' AND wal_status = "
+	        "'lost' AND NOT active; SELECT pg_create_physical_replication_slot('%s', true) WHERE NOT EXISTS (SELECT FROM "
+	        "pg_replication_slots WHERE slot_name = '%s');",
+	        slot, slot, slot);
+}
+
+static int create_at(PGconn *conn, const char *slot, struct err *e)
+{
+	struct buf sql = {0};
+	int rc, tries = 2; /* two of our processes may create it at once: the second time it is there */
+
+	pg_slot_add_create(&sql, slot);
+	do
+		rc = pg_run(conn, sql.data, CLAIM_LIMIT_MS, NULL, e);
+	while (rc == ERR_SQL && --tries > 0);
+	buf_done(&sql);
+	return rc;
+}
+
+/* Replication matters more than its slot. A server that refuses one (max_replication_slots) is followed without; one that does
+ * not answer now is asked again by pg_upkeep. */
+void pg_slot_claim(struct driver_ctx *ctx, const struct dbd_msg *order, struct pg_role *role)
+{
+	struct err e = ERR_INIT;
+	PGconn *conn;
+	int rc;
+
+	pg_slot_name(ctx->cfg->node, role->slot);
+	if (pg_connect_peer(ctx, order, CLAIM_LIMIT_MS, &conn, &e) != ERR_OK)
+		return;
+	rc = create_at(conn, role->slot, &e);
+	PQfinish(conn);
+	if (rc != ERR_SQL)
+		return;
+	log_warn(ctx->obj, "could not create a replication slot on node \"%s\": %s -> streaming without one", order->peer_node,
+	         e.text);
+	role->slot[0] = '\0';
+}
+
+/* Create slot here if need be, and let go of WAL before until, an SQL expression. */
+static void add_mirror(struct buf *sql, const char *slot, const char *until)
+{
+	pg_slot_add_create(sql, slot);
+	buf_printf(sql,
+	           "SELECT pg_replication_slot_advance(slot_name, x.lsn) FROM pg_replication_slots, (SELECT least(%s, "
+	           "pg_last_wal_replay_lsn()) AS lsn) x WHERE slot_name = '%s' AND NOT active AND restart_lsn < x.lsn;",
+	           until, slot);
+}
+
+static struct pg_slot_seen *find_seen(struct pg *pg, const char *slot)
+{
+	struct pg_slot_seen *oldest = &pg->slots[0];
+	int i;
+
+	for (i = 0; i < PG_SLOTS_MAX; i++) {
+		if (strcmp(pg->slots[i].name, slot) == 0)
+			return &pg->slots[i];
+		if (pg->slots[i].used_ms < oldest->used_ms)
+			oldest = &pg->slots[i];
+	}
+	str_copy(oldest->name, sizeof oldest->name, slot);
+	oldest->used_ms = clock_now_ms();
+	oldest->was_active = false;
+	return oldest;
+}
+
+/* Each in a statement of its own: one that fails must not keep the others from being made. */
+static int mirror_one(struct driver_ctx *ctx, const char *slot, const char *until, struct err *e)
+{
+	struct buf sql = {0};
+	int rc;
+
+	add_mirror(&sql, slot, until);
+	rc = pg_query(ctx, sql.data, QUERY_LIMIT_MS, NULL, e);
+	buf_done(&sql);
+	find_seen(pg_of(ctx), slot)->used_ms = clock_now_ms();
+	if (rc == ERR_OK && strcmp(slot, PG_ARCHIVE_SLOT) == 0)
+		rc = pg_backlog_compare(ctx, until, e);
+	return rc;
+}
+
+/* The upstream's own way back begins at the last checkpoint that both have. */
+static int mirror_all(struct driver_ctx *ctx, const struct pg_role *role, PGresult *r, struct err *e)
+{
+	char own[PG_SLOT_SIZE], upstream[PG_SLOT_SIZE], until[48];
+	int i, rc;
+
+	pg_slot_name(ctx->cfg->node, own);
+	pg_slot_name(role->upstream, upstream);
+	rc = mirror_one(ctx, upstream, "(SELECT redo_lsn FROM pg_control_checkpoint())", e);
+	for (i = 0; i < PQntuples(r); i++) {
+		const char *slot = PQgetvalue(r, i, 0);
+
+		if (strcmp(slot, own) == 0 || strcmp(slot, upstream) == 0 || (!is_ours(slot) && !is_permanent(ctx, slot)))
+			continue;
+		snprintf(until, sizeof until, "'%.24s'::pg_lsn", PQgetvalue(r, i, 1));
+		if (mirror_one(ctx, slot, until, rc == ERR_OK ? e : NULL) != ERR_OK && rc == ERR_OK)
+			rc = (int)e->code;
+	}
+	return rc;
+}
+
+/* Without a word to the server here: it may need WAL, and with it the slot, before it answers anybody. *ret is returned:
+ * PQclear. */
+static int ask_upstream(struct driver_ctx *ctx, const struct pg_role *role, PGresult **ret, struct err *e)
+{
+	struct dbd_msg peer = {.peer_port = role->port};
+	PGconn *conn;
+	int rc;
+
+	str_copy(peer.peer_node, sizeof peer.peer_node, role->upstream);
+	str_copy(peer.peer_host, sizeof peer.peer_host, role->host);
+	rc = pg_connect_peer(ctx, &peer, PEER_LIMIT_MS, &conn, e);
+	if (rc != ERR_OK)
+		return rc;
+	if (role->slot[0] != '\0')
+		rc = create_at(conn, role->slot, e);
+	if (rc == ERR_OK)
+		rc = pg_run(conn,
+		            "SELECT slot_name, restart_lsn FROM pg_replication_slots WHERE slot_type = 'physical' AND NOT "
+		            "temporary "
+		            "AND restart_lsn IS NOT NULL",
+		            PEER_LIMIT_MS, ret, e);
+	PQfinish(conn);
+	return rc == ERR_OK ? rc : err_wrap(e, "slots of node \"%s\"", role->upstream);
+}
+
+static int drop_if_on_peer(struct driver_ctx *ctx, PGconn *peer, const char *slot, struct err *e)
+{
+	char sql[256];
+	PGresult *r;
+	int rc;
+
+	snprintf(sql, sizeof sql, "SELECT FROM pg_replication_slots WHERE slot_name = '%s' AND failover", slot);
+	if ((rc = pg_run(peer, sql, PEER_LIMIT_MS, &r, e)) != ERR_OK)
+		return rc;
+	snprintf(sql, sizeof sql, "SELECT pg_drop_replication_slot('%s')", slot);
+	if (PQntuples(r) > 0 && (rc = pg_query(ctx, sql, QUERY_LIMIT_MS, NULL, e)) == ERR_OK)
+		driver_note(ctx, ERR_OK, "dropped the outdated failover slot \"%s\", so that the primary's can be synchronized",
+		            slot);
+	PQclear(r);
+	return rc;
+}
+
+/* PostgreSQL 17 synchronizes no slot to a former primary while it still has its original of one. */
+static int drop_stale_failover_slots(struct driver_ctx *ctx, const struct pg_role *role, struct err *e)
+{
+	struct dbd_msg peer = {.peer_port = role->port};
+	PGconn *conn = NULL;
+	PGresult *r;
+	int rc;
+
+	if (PQserverVersion(pg_of(ctx)->conn) < 170000)
+		return ERR_OK;
+	rc = pg_query(ctx,
+	              "SELECT slot_name FROM pg_replication_slots WHERE failover AND NOT synced AND NOT active AND "
+	              "pg_is_in_recovery() AND current_setting('sync_replication_slots')::bool",
+	              QUERY_LIMIT_MS, &r, e);
+	if (rc != ERR_OK)
+		return rc;
+	str_copy(peer.peer_node, sizeof peer.peer_node, role->upstream);
+	str_copy(peer.peer_host, sizeof peer.peer_host, role->host);
+	if (PQntuples(r) > 0)
+		rc = pg_connect_peer(ctx, &peer, PEER_LIMIT_MS, &conn, e);
+	for (int i = 0; rc == ERR_OK && i < PQntuples(r); i++)
+		rc = drop_if_on_peer(ctx, conn, PQgetvalue(r, i, 0), e);
+	PQfinish(conn);
+	PQclear(r);
+	return rc;
+}
+
+static int keep_permanent(struct driver_ctx *ctx, struct err *e)
+{
+	const struct pg_permanent *p = &pg_of(ctx)->permanent;
+	struct buf sql = {0};
+	unsigned i;
+	int rc;
+
+	for (i = 0; i < p->count; i++)
+		if (is_permanent(ctx, p->slot[i].name))
+			pg_slot_add_create(&sql, p->slot[i].name);
+	rc = sql.len > 0 ? pg_query(ctx, sql.data, QUERY_LIMIT_MS, NULL, e) : ERR_OK;
+	buf_done(&sql);
+	return rc;
+}
+
+static int drop(struct driver_ctx *ctx, const char *slot, int64_t unused_ms, struct err *e)
+{
+	char sql[256];
+	int rc;
+
+	snprintf(sql, sizeof sql,
+	         "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = '%s' AND NOT active",
+	         slot);
+	rc = pg_query(ctx, sql, QUERY_LIMIT_MS, NULL, e);
+	if (rc == ERR_OK)
+		log_warn(ctx->obj, "replication slot \"%s\" was not used for %" PRId64 " s -> dropped, which releases its WAL",
+		         slot, unused_ms / 1000);
+	return rc;
+}
+
+/* Time is counted since this process has known the slot: a restart of mha-dbd gives a member more of it. Copies of the
+ * upstream's slots, by which nobody has ever received from here, get orphan_ms only. */
+static int drop_unused(struct driver_ctx *ctx, int64_t orphan_ms, struct err *e)
+{
+	int64_t ttl_ms = (int64_t)ctx->inst->slot_ttl_s * 1000;
+	PGresult *r;
+	int i, rc;
+
+	rc = pg_query(ctx,
+	              "SELECT slot_name, active OR (slot_name = '" PG_ARCHIVE_SLOT "' AND NOT pg_is_in_recovery() AND "
+	              "current_setting('archive_mode') = 'on'), current_setting('max_slot_wal_keep_size') = '-1' AND CASE WHEN "
+	              "pg_is_in_recovery() "
+	              "THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END - restart_lsn > " RETAINED_MAX
+	              " FROM pg_replication_slots WHERE slot_type = 'physical' AND slot_name ^@ 'mha_'",
+	              QUERY_LIMIT_MS, &r, e);
+	if (rc != ERR_OK)
+		return rc;
+	for (i = 0; rc == ERR_OK && i < PQntuples(r); i++) {
+		const char *slot = PQgetvalue(r, i, 0);
+		struct pg_slot_seen *seen = find_seen(pg_of(ctx), slot);
+		int64_t unused_ms = clock_now_ms() - seen->used_ms;
+
+		if (PQgetvalue(r, i, 1)[0] == 't') {
+			seen->used_ms = clock_now_ms();
+			seen->was_active = true;
+		} else if ((unused_ms > (seen->was_active ? ttl_ms : orphan_ms) || PQgetvalue(r, i, 2)[0] == 't') &&
+		           !is_permanent(ctx, slot)) {
+			rc = drop(ctx, slot, unused_ms, e);
+		}
+	}
+	PQclear(r);
+	return rc;
+}
+
+static int keep_slots(struct driver_ctx *ctx, struct err *e)
+{
+	int64_t orphan_ms = (int64_t)ctx->inst->slot_ttl_s * 1000;
+	PGresult *theirs = NULL;
+	struct err why = ERR_INIT;
+	struct pg_role role;
+	bool is_standby = false;
+	int rc, asked = ERR_OK;
+
+	if ((rc = pg_role_read(ctx, &role, e)) != ERR_OK || (rc = pg_permanent_read(ctx, &pg_of(ctx)->permanent, e)) != ERR_OK)
+		return rc;
+	if (role.upstream[0] != '\0')
+		asked = ask_upstream(ctx, &role, &theirs, &why);
+	rc = pg_is_standby(ctx, &is_standby, e);
+	if (rc == ERR_OK && is_standby)
+		rc = pg_replay_keep(ctx, e);
+	if (rc == ERR_OK && !is_standby) /* it is never active, so only its size limits it */
+		find_seen(pg_of(ctx), PG_BACKUP_SLOT)->used_ms = clock_now_ms();
+	if (rc == ERR_OK && !is_standby)
+		rc = keep_permanent(ctx, e);
+	else if (rc == ERR_OK && theirs != NULL)
+		rc = mirror_all(ctx, &role, theirs, e);
+	if (rc == ERR_OK && is_standby && theirs != NULL)
+		rc = pg_logical_track(ctx, &role, e);
+	if (rc == ERR_OK && is_standby && theirs != NULL)
+		rc = drop_stale_failover_slots(ctx, &role, e);
+	/* Only who has just seen the upstream's slots knows which of its own are nobody's. */
+	if (theirs != NULL && is_standby && orphan_ms > ORPHAN_MS)
+		orphan_ms = ORPHAN_MS;
+	PQclear(theirs);
+	if (rc == ERR_OK)
+		rc = pg_permanent_drop(ctx, &pg_of(ctx)->permanent, e);
+	if (rc == ERR_OK)
+		rc = drop_unused(ctx, orphan_ms, e);
+	return rc == ERR_OK && asked != ERR_OK ? err_set(e, (enum err_code)asked, "%s", why.text) : rc;
+}
+
+static int keep_layout(struct driver_ctx *ctx, struct err *e)
+{
+	return pg_layout_check(ctx, true, e);
+}
+
+/* After a new error the guard has the configuration applied again, which restores the file. */
+static int check_hba(struct driver_ctx *ctx, struct err *e)
+{
+	return pg_hba_is_modified(ctx) ? err_set(e, ERR_REFUSED, PG_HBA " was changed") : ERR_OK;
+}
+
+/* An error may last, and must not keep the others from their work. Most urgent first: an archive that blocks fills the disk. */
+int pg_upkeep(struct driver_ctx *ctx, struct err *e)
+{
+	static int (*const tasks[])(struct driver_ctx *, struct err *) = {check_hba,           pg_archive_keep,
+	                                                                  pg_timelines_tell,   pg_login_keep,
+	                                                                  pg_database_keep,    pg_certificate_keep,
+	                                                                  keep_slots,          keep_layout,
+	                                                                  pg_local_slots_warn, pg_restore_command_keep};
+	int rc = ERR_OK;
+	size_t i;
+
+	for (i = 0; i < sizeof tasks / sizeof tasks[0]; i++) {
+		struct err why = ERR_INIT;
+
+		if (tasks[i](ctx, &why) != ERR_OK && rc == ERR_OK)
+			rc = err_set(e, why.code, "%s", why.text);
+	}
+	return rc;
+}

@@ -1,0 +1,154 @@
+#include "drivers/postgresql/server/server_conf.h"
+
+#include "drivers/host/file.h"
+#include "drivers/pgbase/server/conf_file.h"
+#include "drivers/pgbase/server/server.h"
+#include "drivers/postgresql/server/restore_command.h"
+
+#include <dirent.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define SLOTS       20
+#define SENDERS     10 /* PostgreSQL's default */
+#define SENDERS_MIN 4  /* two replicas, and the two connections of a base backup */
+
+static const char *const fixed[][2] = {
+        {"listen_addresses", "*"},
+        {"hot_standby", "on"},
+        {"wal_log_hints", "on"},
+        {"fsync", "on"},
+        {"full_page_writes", "on"},
+        {"restart_after_crash", "off"},
+        {"recovery_target_timeline", "latest"},
+        {"track_activities", "on"},
+        {"unix_socket_permissions", "0700"},
+};
+
+/* A primary ignores them, so they may be left over from a restore. Our starts are a standby's, which would stop its recovery or
+ * promote itself. */
+static const char *const recovery_leftovers[] = {"recovery_target",      "recovery_target_lsn", "recovery_target_name",
+                                                 "recovery_target_time", "recovery_target_xid", "promote_trigger_file"};
+
+static void add_line(struct buf *b, const char *name, const char *value)
+{
+	buf_printf(b, "%s = ", name);
+	pg_add_setting(b, value);
+	buf_puts(b, "\n");
+}
+
+static long count_slots(const struct driver_ctx *ctx)
+{
+	char path[DRIVER_PATH_SIZE];
+	DIR *dir = file_open_dir(pg_data_path(ctx, "pg_replslot", path));
+	const struct dirent *d;
+	long count = 0;
+
+	if (dir == NULL)
+		return 0;
+	while ((d = file_next_entry(dir)) != NULL)
+		count += d->d_name[0] != '.';
+	closedir(dir);
+	return count;
+}
+
+static bool is_below(const struct buf *conf, const char *name, long minimum)
+{
+	return pg_conf_get(conf, name) != NULL && strtol(pg_conf_get(conf, name), NULL, 10) < minimum;
+}
+
+/* Values of postgresql.conf with which replication cannot work or the server would not start. */
+static void add_corrections(const struct driver_ctx *ctx, struct buf *b)
+{
+	char path[DRIVER_PATH_SIZE];
+	struct buf conf = {0};
+	long slots = count_slots(ctx);
+
+	pg_conf_add_file(&conf, pg_data_path(ctx, "postgresql.conf", path));
+	if (is_below(&conf, "max_wal_senders", SENDERS_MIN))
+		buf_printf(b, "max_wal_senders = %d\n", SENDERS);
+	if (is_below(&conf, "max_replication_slots", slots > 1 ? slots : 1))
+		buf_printf(b, "max_replication_slots = %ld\n", slots > SLOTS ? slots : SLOTS);
+	for (size_t i = 0; i < sizeof recovery_leftovers / sizeof recovery_leftovers[0]; i++)
+		if (pg_conf_get(&conf, recovery_leftovers[i]) != NULL && !pg_data_has(ctx, "recovery.signal"))
+			add_line(b, recovery_leftovers[i], "");
+	buf_done(&conf);
+}
+
+static void add_managed(const struct driver_ctx *ctx, const struct buf *user, struct buf *b)
+{
+	char path[DRIVER_PATH_SIZE];
+
+	for (size_t i = 0; i < sizeof fixed / sizeof fixed[0]; i++)
+		add_line(b, fixed[i][0], fixed[i][1]);
+	add_line(b, "synchronous_commit", pg_conf_is(user, "synchronous_commit", "remote_apply") ? "remote_apply" : "on");
+	buf_printf(b, "port = %u\n", ctx->inst->port);
+	/* A reload compares the text with the server's own spelling, and would report a pending restart. */
+	str_copy(path, sizeof path, ctx->inst->data_dir);
+	for (size_t len = strlen(path); len > 1 && path[len - 1] == '/'; len--)
+		path[len - 1] = '\0';
+	add_line(b, "data_directory", path); /* that of postgresql.conf may be another node's */
+	add_line(b, "unix_socket_directories", ctx->socket_dir);
+	add_line(b, "hba_file", driver_path(ctx, PG_HBA, path));
+	add_line(b, "include", driver_path(ctx, PG_ROLE_CONF, path));
+	add_line(b, "include_if_exists", driver_path(ctx, PG_TLS_CONF, path));
+	add_line(b, "include_if_exists", driver_path(ctx, PG_RESTORE_CONF, path));
+	add_line(b, "include_if_exists", driver_path(ctx, PG_NEEDED, path));
+}
+
+int pg_server_conf_write(struct driver_ctx *ctx, struct err *e)
+{
+	const struct config_instance *inst = ctx->inst;
+	char path[DRIVER_PATH_SIZE];
+	struct buf b = {0}, user = {0};
+	bool has_changed = false;
+	int rc;
+
+	pg_conf_add_user(&user, ctx);
+	buf_puts(&b, "# Written by mha-dbd at every start. Put settings into node.yaml (instances: settings) or "
+	             "postgresql.conf.\n");
+	buf_printf(&b, "max_replication_slots = %d\nwal_keep_size = 256MB\nsuperuser_reserved_connections = 6\n", SLOTS);
+	buf_printf(&b, "cluster_name = '%s/%s'\n", inst->group, ctx->cfg->node);
+	add_line(&b, "include_if_exists", driver_path(ctx, PG_FORK_CONF, path));
+	add_line(&b, "include_if_exists", pg_data_path(ctx, "postgresql.conf", path));
+	add_corrections(ctx, &b);
+	for (unsigned i = 0; i < inst->settings_count; i++)
+		buf_printf(&b, "%s\n", inst->settings[i]);
+	/* The group's document may raise it. */
+	buf_printf(&b, "wal_level = %s\n", pg_conf_is(&user, "wal_level", "logical") ? "logical" : "replica");
+	add_line(&b, "include_if_exists", driver_path(ctx, PG_GROUP_CONF, path));
+	add_managed(ctx, &user, &b);
+	rc = file_update(driver_path(ctx, PG_CONF, path), b.data, &has_changed, e);
+	buf_done(&b);
+	buf_done(&user);
+	/* Other settings may need other corrections: they are learnt again. */
+	return rc == ERR_OK && has_changed ? file_remove(driver_path(ctx, PG_NEEDED, path), e) : rc;
+}
+
+static void list_if_replaced(const struct buf *user, const char *name, const char *value, struct buf *out)
+{
+	if (pg_conf_get(user, name) != NULL && !pg_conf_is(user, name, value))
+		buf_printf(out, "%s%s", out->len > 0 ? ", " : "", name);
+}
+
+void pg_server_conf_list_replaced(const struct driver_ctx *ctx, struct buf *out)
+{
+	static const char *const emptied[] = {"synchronous_standby_names", "primary_conninfo", "primary_slot_name"};
+	struct buf user = {0};
+	char port[8];
+
+	snprintf(port, sizeof port, "%u", ctx->inst->port);
+	pg_conf_add_user(&user, ctx);
+	pg_conf_add_auto(&user, ctx);
+	for (size_t i = 0; i < sizeof fixed / sizeof fixed[0]; i++)
+		list_if_replaced(&user, fixed[i][0], fixed[i][1], out);
+	for (size_t i = 0; i < sizeof emptied / sizeof emptied[0]; i++)
+		list_if_replaced(&user, emptied[i], "", out);
+	list_if_replaced(&user, "port", port, out);
+	if (!pg_conf_is(&user, "synchronous_commit", "remote_apply"))
+		list_if_replaced(&user, "synchronous_commit", "on", out);
+	if (!pg_conf_is(&user, "wal_level", "logical"))
+		list_if_replaced(&user, "wal_level", "replica", out);
+	buf_done(&user);
+}

@@ -1,0 +1,15 @@
+/* server.conf: our defaults, the user's settings, and then the settings that mha4rdb manages. docs/postgresql.md has the table.
+ */
+#ifndef DRIVERS_POSTGRESQL_SERVER_SERVER_CONF_H
+#define DRIVERS_POSTGRESQL_SERVER_SERVER_CONF_H
+
+#include "drivers/common/driver.h"
+
+#include "core/base/str.h"
+
+int pg_server_conf_write(struct driver_ctx *ctx, struct err *e) MUST_USE;
+
+/* Append the names of the user's own settings that a managed one replaces, separated by commas. */
+void pg_server_conf_list_replaced(const struct driver_ctx *ctx, struct buf *out);
+
+#endif

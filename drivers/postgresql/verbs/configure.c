@@ -1,0 +1,140 @@
+/* Applies the group's configuration document and replication_auth to the server. */
+#include "drivers/host/file.h"
+#include "drivers/pgbase/server/certificate.h"
+#include "drivers/pgbase/server/conf_file.h"
+#include "drivers/pgbase/server/connect.h"
+#include "drivers/pgbase/server/server.h"
+#include "drivers/postgresql/replication/replication.h"
+#include "drivers/postgresql/server/group_conf.h"
+#include "drivers/postgresql/server/hba.h"
+#include "drivers/postgresql/server/settings.h"
+#include "drivers/postgresql/verbs/verbs.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define QUERY_LIMIT_MS 2000
+#define RELOAD_LIMIT   1000 /* polls */
+#define DOCUMENT_MAX   (256 * 1024)
+
+static int reload(struct driver_ctx *ctx, const char *mark, struct err *e)
+{
+	char now[64] = "";
+	int i, rc = pg_query(ctx, "SELECT pg_reload_conf()", QUERY_LIMIT_MS, NULL, e);
+
+	for (i = 0; rc == ERR_OK && i < RELOAD_LIMIT; i++) {
+		rc = pg_query_text(ctx, "SELECT current_setting('mha.config', true)", now, sizeof now, e);
+		if (rc != ERR_OK || strcmp(now, mark) == 0)
+			return rc;
+		usleep(PG_POLL_MS * 1000);
+	}
+	return rc != ERR_OK ? rc
+	                    : err_set(e, ERR_TIMEOUT,
+	                              "the server has not applied the group configuration: see %s/" PG_LOG " for the reason",
+	                              ctx->state_dir);
+}
+
+/* A setting that had to stay higher than configured: nobody shall wonder why. */
+static void tell_needed(const struct driver_ctx *ctx, struct dbd_report *ret)
+{
+	char path[DRIVER_PATH_SIZE];
+	struct buf b = {0};
+
+	if (file_read_tail(driver_path(ctx, PG_NEEDED, path), DOCUMENT_MAX, &b, NULL) == ERR_OK && b.len > 0)
+		snprintf(ret->config_text, sizeof ret->config_text,
+		         "%.*s is kept: a replica cannot start with a lower value than the primary used",
+		         (int)strcspn(b.data, "\n"), b.data);
+	buf_done(&b);
+}
+
+static void report_override(const struct driver_ctx *ctx, struct dbd_report *ret)
+{
+	char path[DRIVER_PATH_SIZE];
+	struct buf group = {0}, altered = {0};
+
+	pg_conf_add_auto(&altered, ctx);
+	pg_conf_add_file(&group, driver_path(ctx, PG_GROUP_CONF, path));
+	for (const char *name = NULL; ret->config_text[0] == '\0' && (name = pg_conf_next(&altered, name)) != NULL;)
+		if (pg_conf_get(&group, name) != NULL && !pg_conf_is(&altered, name, pg_conf_get(&group, name)))
+			snprintf(ret->config_text, sizeof ret->config_text,
+			         "ALTER SYSTEM overrides the group's %.40s: reset it on this node", name);
+	buf_done(&group);
+	buf_done(&altered);
+}
+
+/* Everything that depends on the document or on replication_auth. */
+static int apply(struct driver_ctx *ctx, const char *mark, struct err *e)
+{
+	struct pg_role role;
+	int rc;
+
+	if ((rc = pg_tls_conf_write(ctx, e)) != ERR_OK || (rc = pg_hba_write(ctx, NULL, e)) != ERR_OK ||
+	    (rc = pg_role_read(ctx, &role, e)) != ERR_OK || (rc = pg_role_write(ctx, &role, NULL, e)) != ERR_OK)
+		return rc;
+	return reload(ctx, mark, e);
+}
+
+static int configure_running(struct driver_ctx *ctx, struct dbd_report *ret, struct err *e)
+{
+	char mark[64], now[64] = "";
+	bool is_standby, is_edited;
+	int rc = pg_is_standby(ctx, &is_standby, e);
+
+	if (rc == ERR_OK)
+		rc = group_conf_write(ctx, !is_standby, mark, e);
+	if (rc == ERR_OK)
+		rc = pg_query_text(ctx, "SELECT current_setting('mha.config', true)", now, sizeof now, e);
+	is_edited = pg_hba_is_modified(ctx);
+	if (is_edited) /* the reload is due even if this call fails after it has restored the file */
+		pg_of(ctx)->applied[0] = '\0';
+	/* A reload for another reason can pick up the mark before the other files are written, so the mode is remembered too.
+	 */
+	if (rc == ERR_OK && (strcmp(now, mark) != 0 || strcmp(pg_of(ctx)->applied, mark) != 0))
+		rc = apply(ctx, mark, e);
+	if (rc == ERR_OK)
+		str_copy(pg_of(ctx)->applied, sizeof pg_of(ctx)->applied, mark);
+	if (is_edited && !pg_hba_is_modified(ctx))
+		driver_note(ctx, ERR_REFUSED,
+		            "restored " PG_HBA ", which was changed by hand: put rules under hba in node.yaml or in "
+		            "the group configuration");
+	if (rc == ERR_OK) /* the flag stays set when a setting is removed before its restart */
+		rc = pg_query_text(ctx,
+		                   "SELECT coalesce(string_agg(name, ', ' ORDER BY name), '') FROM pg_settings WHERE "
+		                   "pending_restart AND (source <> 'default' OR name IN (SELECT lower(name) FROM "
+		                   "pg_file_settings))",
+		                   ret->config_text, sizeof ret->config_text, e);
+	if (rc != ERR_OK)
+		return rc;
+	ret->is_restart_pending = ret->config_text[0] != '\0';
+	ret->config_version = strtoull(mark, NULL, 10);
+	if (!ret->is_restart_pending)
+		tell_needed(ctx, ret);
+	report_override(ctx, ret);
+	return pg_logical_keep(ctx, is_standby, ret, e);
+}
+
+int pg_configure(struct driver_ctx *ctx, struct dbd_report *ret, struct err *e)
+{
+	enum replication_auth mode = auth_mode(ctx);
+	char mark[64], path[DRIVER_PATH_SIZE];
+	int rc = pg_certificate_take(ctx, e);
+	bool is_ready = mode <= AUTH_OFF || (file_exists(driver_path(ctx, PG_CERT, path)) && pg_tls_check(ctx, NULL) == ERR_OK);
+
+	ret->config_version = 0;
+	ret->is_restart_pending = 0;
+	ret->config_text[0] = '\0';
+	ret->auth = is_ready ? (uint8_t)mode : AUTH_UNKNOWN;
+	/* A node that is about to learn the mode gives no reason for a warning. */
+	ret->is_address_trusted = mode != AUTH_UNKNOWN && pg_auth(ctx) != AUTH_REQUIRED;
+	if (rc != ERR_OK)
+		return rc;
+	if (ctx->server_pid != 0)
+		return configure_running(ctx, ret, e);
+	/* Every start of ours is a standby's, and writes all files anew. */
+	rc = group_conf_write(ctx, false, mark, e);
+	if (rc == ERR_OK)
+		ret->config_version = strtoull(mark, NULL, 10);
+	return rc;
+}

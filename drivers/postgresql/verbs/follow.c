@@ -1,0 +1,110 @@
+#include "core/base/clock.h"
+#include "drivers/pgbase/server/connect.h"
+#include "drivers/pgbase/server/server.h"
+#include "drivers/postgresql/log/log.h"
+#include "drivers/postgresql/replication/replication.h"
+#include "drivers/postgresql/server/settings.h"
+#include "drivers/postgresql/verbs/verbs.h"
+
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#define FOLLOW_LIMIT_MS 5000
+#define QUIET_POLLS     3
+#define QUIET_POLL_MS   10
+
+static int require_standby(struct driver_ctx *ctx, const char *why, struct err *e)
+{
+	bool is_standby;
+	int rc = pg_is_standby(ctx, &is_standby, e);
+
+	if (rc == ERR_OK && !is_standby)
+		return err_set(e, ERR_REFUSED, "the server is a primary: %s", why);
+	return rc;
+}
+
+/* Wait until no receiver is connected to anybody but the peer. Whether the peer can be reached is for the reports to show. */
+static int wait_repointed(struct driver_ctx *ctx, const struct pg_role *role, struct err *e)
+{
+	char sql[512];
+
+	snprintf(sql, sizeof sql,
+	         "SELECT NOT EXISTS (SELECT FROM pg_stat_wal_receiver WHERE sender_host <> '%s' OR sender_port <> %u)",
+	         role->host, role->port);
+	return pg_wait_true(ctx, sql, FOLLOW_LIMIT_MS, QUIET_POLL_MS,
+	                    "the server is still streaming from its previous upstream", e);
+}
+
+int pg_follow(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	struct pg_role role;
+	int rc;
+
+	if (ctx->server_pid == 0)
+		return pg_start(ctx, order, e);
+	if ((rc = require_standby(ctx, "stop it first, and rewind it if it has diverged", e)) != ERR_OK ||
+	    (rc = pg_check_system_id(ctx, order, e)) != ERR_OK || (rc = pg_role_read(ctx, &role, e)) != ERR_OK ||
+	    (rc = pg_role_set_upstream(&role, order, e)) != ERR_OK || (rc = pg_timelines_release(ctx, e)) != ERR_OK)
+		return rc;
+	pg_slot_claim(ctx, order, &role);
+	if ((rc = pg_role_write(ctx, &role, NULL, e)) != ERR_OK || (rc = pg_role_reload(ctx, &role, e)) != ERR_OK)
+		return rc;
+	return wait_repointed(ctx, &role, e);
+}
+
+/* Nothing more can arrive: no receiver, seen several times in a row because recovery may have been about to start one when it
+ * was told. And everything that was received before this start of the server has been found: either a receiver of this start
+ * has counted it, or recovery has read all files and waits for more. */
+static int wait_final(struct driver_ctx *ctx, int limit_ms, struct err *e)
+{
+	static const char sql[] = "SELECT NOT EXISTS (SELECT FROM pg_stat_wal_receiver) AND (pg_last_wal_receive_lsn() IS NOT "
+	                          "NULL OR EXISTS (SELECT FROM "
+	                          "pg_stat_activity WHERE backend_type = 'startup' AND wait_event IN "
+	                          "('RecoveryRetrieveRetryInterval', 'RecoveryWalStream')))";
+	int64_t until_ms = clock_now_ms() + limit_ms;
+	int quiet = 0, rc;
+	bool is_quiet;
+
+	while (quiet < QUIET_POLLS) {
+		rc = pg_query_true(ctx, sql, &is_quiet, e);
+		if (rc != ERR_OK)
+			return rc;
+		quiet = is_quiet ? quiet + 1 : 0;
+		if (clock_now_ms() >= until_ms)
+			return err_set(e, ERR_TIMEOUT, "the server has not finished replaying the received WAL");
+		if (quiet < QUIET_POLLS)
+			usleep(QUIET_POLL_MS * 1000);
+	}
+	return ERR_OK;
+}
+
+/* Recovery would end the receiver only when it has replayed its backlog. The receiver flushes what it has when it exits. */
+static int end_receiver(struct driver_ctx *ctx, struct err *e)
+{
+	char text[16] = "";
+	int rc = pg_query_text(ctx, "SELECT pid FROM pg_stat_wal_receiver", text, sizeof text, e);
+	pid_t pid = (pid_t)strtol(text, NULL, 10);
+
+	if (pid > 0)
+		kill(pid, SIGTERM);
+	return rc;
+}
+
+int pg_detach(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	struct pg_role role;
+	int rc;
+
+	if (ctx->server_pid == 0)
+		return err_set(e, ERR_REFUSED, "the server is stopped and is not streaming");
+	if ((rc = require_standby(ctx, "it has no upstream", e)) != ERR_OK || (rc = pg_role_read(ctx, &role, e)) != ERR_OK)
+		return rc;
+	role.upstream[0] = '\0';
+	if ((rc = pg_role_write(ctx, &role, NULL, e)) != ERR_OK || (rc = pg_role_reload(ctx, &role, e)) != ERR_OK)
+		return rc;
+	if ((rc = end_receiver(ctx, e)) != ERR_OK)
+		return rc;
+	return wait_final(ctx, order->grace_ms, e);
+}

@@ -1,0 +1,166 @@
+#include "drivers/common/set_aside.h"
+#include "drivers/host/file.h"
+#include "drivers/pgbase/server/connect.h"
+#include "drivers/postgresql/log/log_end.h"
+#include "drivers/postgresql/verbs/verbs.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define LIST_LIMIT_MS 50000
+
+struct search {
+	struct driver_ctx *ctx;
+	const struct dbd_msg *order;
+	PGconn *peer;
+	uint64_t fork; /* later changes are in the WAL that is set aside; 0: not determined yet */
+	struct set_aside_files found;
+};
+
+/* One directory, with the peer's names and sizes in strcmp order. */
+struct listing {
+	struct search *search;
+	PGresult *theirs;
+};
+
+/* The server's working files, which differ between healthy nodes, and our own. */
+static bool is_transient(const char *relative)
+{
+	static const char *const patterns[] =
+	        {"pg_*",        "log",     "current_logfiles", "postmaster.*",       "backup_*",
+	         "*lost+found", "*.mha-*", "mha.history",      "tablespace_map*",    "*/pgsql_tmp*",
+	         "*/*_fsm",     "*/*_vm",  "*/t[0-9]*_[0-9]*", "*/pg_internal.init*"};
+	static const char spaces[] = "pg_tblspc";
+
+	if (strncmp(relative, spaces, strlen(spaces)) == 0)
+		relative += strlen(spaces);
+	for (size_t i = 0; i < sizeof patterns / sizeof patterns[0]; i++)
+		if (fnmatch(patterns[i], relative, 0) == 0)
+			return true;
+	return false;
+}
+
+/* -1: the peer lacks it. */
+static off_t size_on_peer(const PGresult *theirs, const char *name)
+{
+	int low = 0, high = PQntuples(theirs);
+
+	while (low < high) {
+		int middle = low + (high - low) / 2, order = strcmp(name, PQgetvalue(theirs, middle, 0));
+
+		if (order == 0)
+			return strtoll(PQgetvalue(theirs, middle, 1), NULL, 10);
+		if (order < 0)
+			high = middle;
+		else
+			low = middle + 1;
+	}
+	return -1;
+}
+
+static uint64_t fork_position(struct search *s)
+{
+	struct err e = ERR_INIT;
+	struct pg_fork fork;
+	struct pg_log log;
+
+	if (s->fork != 0)
+		return s->fork;
+	s->fork = UINT64_MAX;
+	if (pg_log_read(s->ctx, &log, &e) == ERR_OK && pg_log_fork(s->ctx, s->order, &log, &fork, &e) == ERR_OK)
+		s->fork = fork.position;
+	return s->fork;
+}
+
+/* A former primary's tables have often grown after the fork. Each page begins with the position of its last change. */
+static bool has_common_page(struct search *s, const char *path, off_t from, off_t size)
+{
+	const off_t page_bytes = 8192;
+	int fd = open(path, O_RDONLY | O_CLOEXEC);
+	bool is_found = fd < 0;
+
+	for (off_t at = from - from % page_bytes; !is_found && at < size; at += page_bytes) {
+		uint32_t lsn[2];
+
+		if (pread(fd, lsn, sizeof lsn, at) != (ssize_t)sizeof lsn)
+			is_found = true;
+		else if (lsn[0] != 0 || lsn[1] != 0)
+			is_found = ((uint64_t)lsn[0] << 32 | lsn[1]) <= fork_position(s);
+	}
+	if (fd >= 0)
+		close(fd);
+	return is_found;
+}
+
+static int search_dir(struct search *s, const char *path, const char *relative, struct err *e);
+
+static int search_entry(const char *path, const char *name, const void *arg, struct err *e)
+{
+	const struct listing *l = arg;
+	struct search *s = l->search;
+	const char *relative = path + strlen(s->ctx->inst->data_dir) + 1;
+	off_t their_size = size_on_peer(l->theirs, name);
+	bool is_space = fnmatch("pg_tblspc/*", relative, FNM_PATHNAME) == 0;
+	struct stat st;
+
+	if (is_transient(relative))
+		return ERR_OK;
+	if ((!is_space || stat(path, &st) != 0) && lstat(path, &st) != 0)
+		return err_sys(e, errno, "stat \"%s\"", path);
+	if (S_ISDIR(st.st_mode))
+		return search_dir(s, path, relative, e);
+	if (!S_ISREG(st.st_mode) || st.st_size == 0 || their_size >= st.st_size)
+		return ERR_OK;
+	if (their_size < 0)
+		buf_add(&s->found.removed, relative, strlen(relative) + 1);
+	else if (name[strspn(name, "0123456789.")] == '\0' && has_common_page(s, path, their_size, st.st_size))
+		buf_add(&s->found.changed, relative, strlen(relative) + 1);
+	return ERR_OK;
+}
+
+static int search_dir(struct search *s, const char *path, const char *relative, struct err *e)
+{
+	char *literal = PQescapeLiteral(s->peer, relative, strlen(relative));
+	struct listing l = {s, NULL};
+	struct buf sql = {0};
+	int rc;
+
+	if (literal == NULL)
+		return err_set(e, ERR_INVAL, "the name of \"%s\" is not valid in the database's encoding", path);
+	buf_printf(&sql,
+	           "SELECT f, coalesce((pg_stat_file(%s || '/' || f, true)).size, -1) FROM pg_ls_dir(%s, true, false) f "
+	           "ORDER BY f COLLATE \"C\"",
+	           literal, literal);
+	rc = pg_run(s->peer, sql.data, LIST_LIMIT_MS, &l.theirs, e);
+	PQfreemem(literal);
+	buf_done(&sql);
+	if (rc == ERR_TIMEOUT)
+		e->code = ERR_UNREACHABLE;
+	if (rc != ERR_OK)
+		return err_wrap(e, "list the files of node \"%s\"", s->order->peer_node);
+	rc = file_each_entry(path, search_entry, &l, e);
+	PQclear(l.theirs);
+	return rc;
+}
+
+int pg_only_copy_set_aside(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	struct search s = {.ctx = ctx, .order = order};
+	int rc = pg_connect_peer(ctx, order, PG_PEER_LIMIT_MS, &s.peer, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	rc = search_dir(&s, ctx->inst->data_dir, ".", e);
+	PQfinish(s.peer);
+	if (rc == ERR_OK)
+		rc = set_aside_files(ctx, order, ctx->inst->data_dir, &s.found, e);
+	buf_done(&s.found.removed);
+	buf_done(&s.found.changed);
+	return rc;
+}

@@ -1,0 +1,160 @@
+#include "drivers/common/meter.h"
+#include "drivers/common/set_aside.h"
+#include "drivers/host/file.h"
+#include "drivers/host/swap.h"
+#include "drivers/host/tree.h"
+#include "drivers/pgbase/server/auto_conf.h"
+#include "drivers/pgbase/server/connect.h"
+#include "drivers/pgbase/server/layout.h"
+#include "drivers/pgbase/server/server.h"
+#include "drivers/postgresql/log/log_end.h"
+#include "drivers/postgresql/server/settings.h"
+#include "drivers/postgresql/verbs/verbs.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <sys/vfs.h>
+
+#define BTRFS_MAGIC 0x9123683E
+#define ZFS_MAGIC   0x2fc12fc1
+
+/* About; 0: the peer does not say. */
+static uint64_t read_size(PGconn *conn, const char *sql)
+{
+	uint64_t bytes;
+	PGresult *r;
+
+	if (pg_run(conn, sql, PG_PEER_LIMIT_MS, &r, NULL) != ERR_OK)
+		return 0;
+	bytes = strtoull(PQgetvalue(r, 0, 0), NULL, 10);
+	PQclear(r);
+	return bytes;
+}
+
+/* A database's: all of it, and without its tablespaces, which have disks of their own. */
+struct size {
+	uint64_t bytes, main_bytes;
+};
+
+/* The programs here have to be those that wrote the copy. The old directory may be of any version: it is replaced. */
+static int check_peer(struct driver_ctx *ctx, const struct dbd_msg *order, struct size *ret, struct err *e)
+{
+	unsigned here, there;
+	PGconn *conn;
+	int rc;
+
+	if ((rc = pg_program_major(ctx, &here, e)) != ERR_OK)
+		return rc;
+	pg_of(ctx)->major = 0; /* the peer may be too old for this version's session options */
+	rc = pg_connect_peer(ctx, order, PG_PEER_LIMIT_MS, &conn, e);
+	pg_of(ctx)->major = here;
+	if (rc != ERR_OK)
+		return rc;
+	there = (unsigned)PQserverVersion(conn) / 10000;
+	ret->bytes = read_size(conn, "SELECT sum(pg_database_size(oid)) FROM pg_database");
+	ret->main_bytes = read_size(conn, "SELECT pg_tablespace_size('pg_default')");
+	PQfinish(conn);
+	if (here != there)
+		return err_set(e, ERR_REFUSED,
+		               "node \"%s\" runs PostgreSQL %u, but the programs in \"%s\" are version %u: install version %u "
+		               "here and set bin_dir",
+		               order->peer_node, there, ctx->inst->bin_dir, here, there);
+	return ERR_OK;
+}
+
+/* The clone is the right database, and fenced before it is in its place. */
+int pg_check_clone(struct driver_ctx *ctx, const struct dbd_msg *order, const char *dir, struct err *e)
+{
+	struct pg_control c;
+	int rc = pg_read_control(ctx, dir, &c, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	if (order->system_id[0] != '\0' && strcmp(c.system_id, order->system_id) != 0)
+		return err_set(e, ERR_REFUSED, "node \"%s\" has a different database (system identifier %s, the group's is %s)",
+		               order->peer_node, c.system_id, order->system_id);
+	return pg_mark_standby(dir, e);
+}
+
+static int prepare_dir(struct driver_ctx *ctx, const char *clone, struct err *e)
+{
+	bool is_known = pg_interrupted(ctx) != NULL || pg_data_has(ctx, "PG_VERSION") || pg_has_cluster(ctx);
+	const char *data_dir = ctx->inst->data_dir;
+	int rc = pg_layout_check_wal(ctx, e);
+
+	if (rc == ERR_OK)
+		rc = swap_prepare(data_dir, clone, is_known, e);
+	if (rc == ERR_OK && !file_is_group_dir(data_dir) && chmod(data_dir, 0700) != 0)
+		rc = err_sys(e, errno, "restrict the permissions of \"%s\"", data_dir);
+	return rc;
+}
+
+/* A copy that cannot be completed would cost the peer all that reading, again and again, and fill the disk each time. What a
+ * file system that compresses has room for shows only afterwards. */
+static int check_room(const struct driver_ctx *ctx, uint64_t bytes, struct err *e)
+{
+	const char *dir = ctx->inst->data_dir;
+	struct statvfs s;
+	struct statfs fs;
+	uint64_t free_bytes;
+
+	if (statvfs(dir, &s) != 0 || statfs(dir, &fs) != 0 || fs.f_type == BTRFS_MAGIC || fs.f_type == ZFS_MAGIC)
+		return ERR_OK;
+	free_bytes = (uint64_t)s.f_bavail * s.f_frsize;
+	if (free_bytes >= bytes)
+		return ERR_OK;
+	return err_set(e, ERR_REFUSED,
+	               "a base backup needs %llu MB, but the disk of \"%s\" has %llu MB free: free up space; the old files are "
+	               "kept until the backup is complete",
+	               (unsigned long long)(bytes >> 20), dir, (unsigned long long)(free_bytes >> 20));
+}
+
+static bool must_set_aside(struct driver_ctx *ctx, const struct dbd_msg *order)
+{
+	const struct tree data = {ctx->inst->data_dir, NULL};
+	uint64_t bytes;
+
+	if (tree_measure(&data, NULL, &bytes, NULL) == ERR_OK && bytes == 0)
+		return false;
+	return order->mode == DBD_REJOIN_KEEP || !pg_log_is_on_peer(ctx, order);
+}
+
+int pg_rebuild(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	char clone[DRIVER_PATH_SIZE];
+	struct pg_role role;
+	struct size size;
+	int rc;
+
+	snprintf(clone, sizeof clone, "%s/" SWAP_NEW, ctx->inst->data_dir);
+	if ((rc = driver_require_stopped(ctx, e)) != ERR_OK || (rc = pg_role_read(ctx, &role, e)) != ERR_OK ||
+	    (rc = pg_role_set_upstream(&role, order, e)) != ERR_OK || (rc = check_peer(ctx, order, &size, e)) != ERR_OK ||
+	    (rc = prepare_dir(ctx, clone, e)) != ERR_OK || (rc = check_room(ctx, size.main_bytes, e)) != ERR_OK ||
+	    (must_set_aside(ctx, order) && (rc = set_aside_check_space(ctx, pg_linked_dirs, e)) != ERR_OK))
+		return rc;
+	meter_start(clone, "pg_wal", size.bytes);
+	rc = pg_clone(ctx, order, clone, e);
+	meter_stop();
+	if (rc == ERR_OK)
+		rc = pg_check_clone(ctx, order, clone, e);
+	if (rc == ERR_OK)
+		rc = driver_require_stopped(ctx, e);
+	if (rc == ERR_OK)
+		rc = pg_auto_conf_save(ctx, e);
+	if (rc == ERR_OK && must_set_aside(ctx, order))
+		rc = set_aside_data_dir(ctx, order, pg_linked_dirs, e);
+	else if (rc == ERR_OK && pg_has_cluster(ctx))
+		rc = pg_only_copy_set_aside(ctx, order, e);
+	if (rc != ERR_OK) {
+		if (file_remove_tree(clone, true, NULL) != ERR_OK)
+			return err_wrap(e, "(could not remove \"%s\")", clone);
+		return rc;
+	}
+	if ((rc = pg_exchange(ctx, clone, e)) != ERR_OK || (rc = pg_role_write(ctx, &role, NULL, e)) != ERR_OK)
+		return rc;
+	return pg_settings_write(ctx, e);
+}

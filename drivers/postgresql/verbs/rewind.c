@@ -1,0 +1,282 @@
+#include "core/base/tool.h"
+#include "drivers/common/set_aside.h"
+#include "drivers/host/file.h"
+#include "drivers/host/swap.h"
+#include "drivers/pgbase/server/auto_conf.h"
+#include "drivers/pgbase/server/connect.h"
+#include "drivers/pgbase/server/layout.h"
+#include "drivers/pgbase/server/server.h"
+#include "drivers/postgresql/log/log.h"
+#include "drivers/postgresql/log/log_end.h"
+#include "drivers/postgresql/server/settings.h"
+#include "drivers/postgresql/verbs/verbs.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define RECOVERY_LIMIT_MS 600000
+#define STOP_LIMIT_MS     60000
+
+/* One that is too busy to answer says nothing of the data here either. */
+static int peer_failed(const struct dbd_msg *order, const char *question, struct err *e)
+{
+	if (e->code == ERR_TIMEOUT)
+		e->code = ERR_UNREACHABLE;
+	return err_wrap(e, "%s node \"%s\"", question, order->peer_node);
+}
+
+/* pg_rewind reads the source's timeline from its control file, which after a promotion still says the old one until the next
+ * checkpoint: it would find nothing to do and leave the divergence in place. */
+static int checkpoint_peer(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	/* Before version 15 only a superuser may ask for one. But a backup begins with one, and ends with its session. */
+	static const char by_backup[] = "SELECT pg_start_backup('mha-rewind', true, false)";
+	PGconn *conn;
+	int rc = pg_connect_peer(ctx, order, PG_PEER_LIMIT_MS, &conn, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	rc = pg_run(conn, PQserverVersion(conn) >= 150000 ? "CHECKPOINT" : by_backup, DRIVER_COPY_MS, NULL, e);
+	PQfinish(conn);
+	return rc == ERR_OK ? rc : peer_failed(order, "checkpoint on", e);
+}
+
+/* A former primary recovers in single-user mode, whose closing checkpoint marks the divergence for pg_rewind even when all that
+ * differs is a record without data. A standby cannot run that way: it is started fenced, following nobody, and stopped. */
+static int make_clean(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+	struct pg_control c;
+	int rc = pg_read_control(ctx, ctx->inst->data_dir, &c, e);
+
+	if (rc != ERR_OK || c.is_clean)
+		return rc;
+	if (!file_exists(pg_data_path(ctx, "standby.signal", path)))
+		return pg_single_recover(ctx, RECOVERY_LIMIT_MS, e);
+	rc = pg_start_fenced(ctx, order, false, RECOVERY_LIMIT_MS, e);
+	if (pg_stop_and_wait(ctx, STOP_LIMIT_MS, rc == ERR_OK ? e : NULL) != ERR_OK && rc == ERR_OK)
+		rc = (int)e->code;
+	return rc;
+}
+
+static int run_pg_rewind(struct driver_ctx *ctx, const struct dbd_msg *order, bool is_rehearsal, struct buf *out, struct err *e)
+{
+	static const char options[] = "connect_timeout=5 tcp_user_timeout=30000 application_name=mha-rewind";
+	char program[DRIVER_PATH_SIZE];
+	struct buf source = {0};
+	int rc = pg_find_program(ctx, "pg_rewind", program, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	pg_session_conninfo(ctx, order, options, &source);
+	{
+		const char *argv[] = {program,
+		                      "-D",
+		                      ctx->inst->data_dir,
+		                      "--source-server",
+		                      source.data,
+		                      "--no-ensure-shutdown",
+		                      is_rehearsal ? "--dry-run" : NULL,
+		                      "--progress",
+		                      NULL};
+		struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS};
+
+		/* After its checks a dry run would fetch every file, the peer's whole pg_wal included, and discard it. */
+		if (is_rehearsal)
+			t.stop_at = "need to copy";
+		rc = tool_run(&t, out, e);
+	}
+	buf_done(&source);
+	return rc;
+}
+
+/* From where this server will need the peer's WAL: the last common checkpoint when there is something to undo, else where it
+ * stands. */
+static int find_need(struct driver_ctx *ctx, const struct buf *rehearsal, uint64_t *ret, struct err *e)
+{
+	static const char mark[] = "last common checkpoint at ";
+	const char *at = rehearsal->data != NULL ? strstr(rehearsal->data, mark) : NULL;
+	struct pg_control c;
+	unsigned high, low;
+	int rc;
+
+	if (at != NULL && sscanf(at + strlen(mark), "%X/%X", &high, &low) == 2) {
+		*ret = (uint64_t)high << 32 | low;
+		return ERR_OK;
+	}
+	rc = pg_read_control(ctx, ctx->inst->data_dir, &c, e);
+	if (rc == ERR_OK)
+		*ret = c.position;
+	return rc;
+}
+
+/* pg_rewind looks at histories only. A node that was away for days shares its peer's, finds nothing to undo, and then waits for
+ * ever for WAL that the peer has removed: only a clone brings it back. */
+static int check_wal(struct driver_ctx *ctx, const struct dbd_msg *order, uint64_t need, struct err *e)
+{
+	char sql[512];
+	PGconn *conn;
+	PGresult *r;
+	int rc = pg_connect_peer(ctx, order, PG_PEER_LIMIT_MS, &conn, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	/* Names of WAL files without their timeline grow with the position. */
+	snprintf(sql, sizeof sql,
+	         "SELECT min(substr(f, 9)) COLLATE \"C\" <= '%08X' || lpad(upper(to_hex(%u / "
+	         "pg_size_bytes(current_setting('wal_segment_size')))), 8, '0') FROM pg_ls_dir('pg_wal', true, false) f "
+	         "WHERE f ~ '^[0-9A-F]{24}$'",
+	         (unsigned)(need >> 32), (unsigned)need);
+	rc = pg_run(conn, sql, PG_PEER_LIMIT_MS, &r, e);
+	PQfinish(conn);
+	if (rc != ERR_OK)
+		return peer_failed(order, "WAL of", e);
+	if (strcmp(PQgetvalue(r, 0, 0), "t") != 0)
+		rc = err_set(e, ERR_REFUSED, "node \"%s\" no longer has the required WAL from %X/%X", order->peer_node,
+		             (unsigned)(need >> 32), (unsigned)need);
+	PQclear(r);
+	return rc;
+}
+
+/* A file that the peer cannot open would fail the rewind midway. */
+static int check_readable(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	static const char sql[] =
+	        "WITH RECURSIVE f(path, isdir) AS (SELECT '.'::text, true UNION ALL SELECT path || '/' || n, "
+	        "(pg_stat_file(path || '/' || n, true)).isdir FROM f, pg_ls_dir(CASE WHEN isdir THEN path END, true, false) n) "
+	        "SELECT count(pg_read_binary_file(path, 0, 0, true)) FROM f WHERE CASE WHEN NOT isdir THEN "
+	        "(pg_stat_file(path, true)).size > 0 END";
+	PGconn *conn;
+	int rc = pg_connect_peer(ctx, order, PG_PEER_LIMIT_MS, &conn, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	rc = pg_run(conn, sql, DRIVER_COPY_MS, NULL, e);
+	PQfinish(conn);
+	return rc == ERR_OK ? rc : peer_failed(order, "files of", e);
+}
+
+/* pg_rewind could not ask the peer, or not to the end: that says nothing of the data here. */
+static bool is_cut_off(const char *text)
+{
+	static const char *const words[] = {"connection to server", "could not connect to server", "closed the connection",
+	                                    "could not receive data"};
+	size_t i = 0;
+
+	while (i < sizeof words / sizeof words[0] && strstr(text, words[i]) == NULL)
+		i++;
+	return i < sizeof words / sizeof words[0];
+}
+
+/* pg_rewind finds nothing to undo on a server that is ahead of the peer on the peer's own timeline. */
+static int check_not_ahead(struct driver_ctx *ctx, const struct dbd_msg *order, const struct buf *rehearsal, struct err *e)
+{
+	struct pg_fork fork;
+	struct pg_log log;
+	int rc;
+
+	if (strstr(rehearsal->data, "on the same timeline") == NULL || (rc = pg_log_read(ctx, &log, e)) == ERR_NOTFOUND)
+		return ERR_OK;
+	if (rc == ERR_OK && (rc = pg_log_fork(ctx, order, &log, &fork, e)) == ERR_OK && fork.position < log.scan.end)
+		return err_set(e, ERR_REFUSED, "this server is ahead of node \"%s\" on timeline %u", order->peer_node,
+		               fork.timeline);
+	return rc;
+}
+
+/* is_on_peer: no WAL that a rewind discards needs to be kept. */
+static int rehearse(struct driver_ctx *ctx, const struct dbd_msg *order, bool is_on_peer, struct err *e)
+{
+	struct buf said = {0};
+	uint64_t need = 0;
+	int rc = run_pg_rewind(ctx, order, true, &said, e);
+	bool is_required = said.data == NULL || strstr(said.data, "no rewind required") == NULL;
+
+	if (rc == ERR_IO && is_cut_off(e->text))
+		rc = e->code = ERR_UNREACHABLE;
+	if (rc == ERR_OK)
+		rc = find_need(ctx, &said, &need, e);
+	if (rc == ERR_OK)
+		rc = check_wal(ctx, order, need, e);
+	if (rc == ERR_OK && is_required)
+		rc = check_readable(ctx, order, e);
+	/* The files come first: if they have to wait for space, the WAL is not set aside again at each attempt. */
+	if (rc == ERR_OK && is_required)
+		rc = pg_only_copy_set_aside(ctx, order, e);
+	if (rc == ERR_OK && !is_on_peer)
+		rc = is_required ? pg_log_set_aside(ctx, order, e) : check_not_ahead(ctx, order, &said, e);
+	buf_done(&said);
+	return rc;
+}
+
+/* The rehearsal finds what makes a rewind impossible (no common history, WAL gone, no access) while the directory is still
+ * whole; from the marker on it is usable only if the rewind ends well. */
+static int rewind_files(struct driver_ctx *ctx, const struct dbd_msg *order, bool is_on_peer, const struct pg_layout *layout,
+                        struct err *e)
+{
+	char marker[DRIVER_PATH_SIZE], inner[DRIVER_PATH_SIZE];
+	int rc;
+
+	if ((rc = pg_layout_check(ctx, true, e)) != ERR_OK || (rc = pg_layout_check_rewind(layout, e)) != ERR_OK ||
+	    (rc = rehearse(ctx, order, is_on_peer, e)) != ERR_OK)
+		return rc == ERR_UNREACHABLE ? rc : err_wrap(e, "cannot be rewound, reinitialize it");
+	driver_path(ctx, PG_REWINDING, marker);
+	if ((rc = pg_auto_conf_save(ctx, e)) != ERR_OK || (rc = file_write(marker, "", 0, e)) != ERR_OK ||
+	    (rc = file_write(pg_data_path(ctx, SWAP_INCOMPLETE, inner), "", 0, e)) != ERR_OK)
+		return rc;
+	if (run_pg_rewind(ctx, order, false, NULL, e) != ERR_OK)
+		return err_wrap(e, "pg_rewind failed midway, reinitialize the instance");
+	rc = pg_layout_restore(ctx, layout, e);
+	if (rc == ERR_OK)
+		rc = pg_auto_conf_restore(ctx, e);
+	if (rc == ERR_OK)
+		rc = pg_mark_standby(ctx->inst->data_dir, e);
+	if (rc == ERR_OK)
+		rc = file_remove(inner, e);
+	if (rc == ERR_OK)
+		rc = file_remove(marker, e);
+	return rc == ERR_OK ? pg_auto_conf_forget(ctx, e) : rc;
+}
+
+/* A primary that crashed, or whose disk was restored, and has nothing that the peer lacks. It recovers as a standby and goes
+ * on with the peer's WAL. Crash recovery would append a checkpoint before the point where the timelines fork, and pg_rewind
+ * would not see that as a divergence. A newer timeline that was begun here and has no records would mislead recovery. */
+static bool can_follow(struct driver_ctx *ctx, const struct pg_log *log)
+{
+	return !pg_data_has(ctx, "standby.signal") && !log->control.is_clean &&
+	       pg_timelines_newest_begun(ctx) <= log->scan.timeline;
+}
+
+static int undo(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	struct pg_layout layout;
+	struct pg_log log;
+	bool is_on_peer = pg_log_read_if_on_peer(ctx, order, &log); /* before crash recovery appends a checkpoint */
+	int rc;
+
+	if (is_on_peer && can_follow(ctx, &log)) {
+		rc = check_wal(ctx, order, log.scan.end, e);
+		if (rc == ERR_REFUSED)
+			return err_wrap(e, "cannot be rewound, reinitialize it");
+		return rc == ERR_OK ? pg_mark_standby(ctx->inst->data_dir, e) : rc;
+	}
+	if ((rc = checkpoint_peer(ctx, order, e)) != ERR_OK || (rc = make_clean(ctx, order, e)) != ERR_OK)
+		return rc;
+	pg_layout_read(ctx, &layout);
+	rc = rewind_files(ctx, order, is_on_peer, &layout, e);
+	pg_layout_done(&layout);
+	return rc;
+}
+
+int pg_rewind(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	struct pg_role role;
+	unsigned major;
+	int rc;
+
+	if ((rc = driver_require_stopped(ctx, e)) != ERR_OK || (rc = pg_check_version(ctx, &major, e)) != ERR_OK ||
+	    (rc = pg_check_whole(ctx, e)) != ERR_OK || (rc = pg_check_system_id(ctx, order, e)) != ERR_OK ||
+	    (rc = pg_role_read(ctx, &role, e)) != ERR_OK || (rc = pg_role_set_upstream(&role, order, e)) != ERR_OK ||
+	    (rc = set_aside_before_rewind(ctx, order, pg_linked_dirs, e)) != ERR_OK || (rc = undo(ctx, order, e)) != ERR_OK)
+		return rc;
+	return pg_role_write(ctx, &role, NULL, e);
+}

@@ -1,0 +1,74 @@
+#include "core/base/tool.h"
+#include "drivers/pgbase/server/server.h"
+#include "drivers/postgresql/check/check.h"
+#include "drivers/postgresql/server/restore_command.h"
+#include "drivers/postgresql/server/settings.h"
+#include "drivers/postgresql/verbs/verbs.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define NO_SUCH_DATABASE "[3D000] "
+
+/* ERR_EXISTS: recovery has succeeded, but there is no such database. */
+static int run_in(struct driver_ctx *ctx, const char *database, const char *statements, int limit_ms, struct err *e)
+{
+	char program[DRIVER_PATH_SIZE], conf[DRIVER_PATH_SIZE + 16], path[DRIVER_PATH_SIZE];
+	/* With hot_standby a recovery to a point in time takes the place of the one session, and PostgreSQL 18 exits. Without
+	 * it, the default action at the target is to shut down. */
+	const char *argv[] = {program,
+	                      "--single",
+	                      "-D",
+	                      ctx->inst->data_dir,
+	                      "-c",
+	                      conf,
+	                      "--exit_on_error=off",
+	                      "--hot_standby=off",
+	                      "--recovery_target_action=promote",
+	                      "--synchronous_standby_names=",
+	                      "--lc_messages=C",
+	                      "--log_line_prefix=[%e] ",
+	                      "--log_min_messages=warning",
+	                      "--default_transaction_read_only=off",
+	                      "--search_path=pg_catalog",
+	                      "--standard_conforming_strings=on",
+	                      "--statement_timeout=0",
+	                      pg_of(ctx)->major >= 17 ? "--transaction_timeout=0" : "--lock_timeout=0",
+	                      database,
+	                      NULL};
+	struct tool t = {.argv = argv, .input = statements, .limit_ms = limit_ms};
+	struct buf said = {0};
+	int rc;
+
+	snprintf(conf, sizeof conf, "config_file=%s", driver_path(ctx, PG_CONF, path));
+	if ((rc = pg_find_program(ctx, "postgres", program, e)) != ERR_OK || (rc = pg_settings_write(ctx, e)) != ERR_OK ||
+	    (rc = pg_restore_command_prepare(ctx, false, e)) != ERR_OK || (rc = pg_remove_stale_pid_file(ctx, e)) != ERR_OK)
+		return rc;
+	rc = tool_run(&t, &said, e);
+	if (rc == ERR_IO && said.data != NULL && strstr(said.data, NO_SUCH_DATABASE) != NULL)
+		rc = ERR_EXISTS;
+	else if (rc == ERR_IO)
+		rc = pg_trial_classify(ctx, e);
+	buf_done(&said);
+	if (rc == ERR_OK || rc == ERR_EXISTS) /* the recovery is complete */
+		(void)remove(driver_path(ctx, PG_RESTORE_CONF, path));
+	return rc;
+}
+
+int pg_single_recover(struct driver_ctx *ctx, int limit_ms, struct err *e)
+{
+	int rc = run_in(ctx, "postgres", "", limit_ms, e);
+
+	return rc == ERR_EXISTS ? ERR_OK : rc;
+}
+
+int pg_single_run(struct driver_ctx *ctx, const char *statements, int limit_ms, struct err *e)
+{
+	static const char create[] = "CREATE DATABASE " PG_OWN_DATABASE " TEMPLATE template0;\n";
+	int rc = run_in(ctx, "postgres", statements, limit_ms, e);
+
+	if (rc != ERR_EXISTS)
+		return rc;
+	rc = run_in(ctx, "template0", create, limit_ms, e);
+	return rc == ERR_OK ? run_in(ctx, PG_OWN_DATABASE, statements, limit_ms, e) : rc;
+}

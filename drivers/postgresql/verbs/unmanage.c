@@ -1,0 +1,142 @@
+#include "drivers/common/standalone.h"
+#include "drivers/host/file.h"
+#include "drivers/pgbase/replication/login.h"
+#include "drivers/pgbase/server/conf_file.h"
+#include "drivers/pgbase/server/server.h"
+#include "drivers/postgresql/server/group_conf.h"
+#include "drivers/postgresql/verbs/verbs.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define SINGLE_LIMIT_MS (12 * 60 * 60000) /* crash recovery may come first */
+
+/* The user's values of these had no effect in the group. They could now point to other files or make commits wait. */
+static const char *const dropped_prefixes[] = {
+        "mha.",     "config_file",     "data_directory",       "hba_file", "external_pid_file", "synchronous_standby_names",
+        "primary_", "recovery_target", "promote_trigger_file",
+};
+
+/* These keep the value that they had in the group, because clients and the user's replication slots depend on it. */
+static const char *const carried[] = {
+        "listen_addresses", "port", "ssl", "wal_level", "max_wal_senders", "max_replication_slots", "max_prepared_transactions",
+};
+
+static int drop_objects(struct driver_ctx *ctx, struct err *e)
+{
+	struct buf sql = {0};
+	int rc;
+
+	pg_login_add_removal(ctx, &sql);
+	buf_puts(&sql, "SET exit_on_error = on;\nSELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE "
+	               "slot_type = 'physical' AND slot_name ^@ 'mha_';\n");
+	rc = pg_single_run(ctx, sql.data, SINGLE_LIMIT_MS, e);
+	buf_done(&sql);
+	return rc;
+}
+
+static int carry_over(const struct driver_ctx *ctx, struct buf *conf, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE], copy[DRIVER_PATH_SIZE];
+	struct buf managed = {0};
+	int rc = ERR_OK;
+
+	pg_conf_add_file(&managed, driver_path(ctx, PG_CONF, path));
+	for (size_t i = 0; i < sizeof carried / sizeof carried[0]; i++)
+		if (pg_conf_get(&managed, carried[i]) != NULL)
+			pg_conf_add(conf, carried[i], pg_conf_get(&managed, carried[i]));
+	if (pg_conf_is(&managed, "ssl_cert_file", driver_path(ctx, PG_CERT, path))) {
+		rc = standalone_keep_certificate(ctx, path, copy, e);
+		pg_conf_add(conf, "ssl_cert_file", copy);
+		pg_conf_add(conf, "ssl_key_file", copy);
+	}
+	buf_done(&managed);
+	return rc;
+}
+
+static bool is_dropped(const char *name)
+{
+	for (size_t i = 0; i < sizeof dropped_prefixes / sizeof dropped_prefixes[0]; i++)
+		if (strncmp(name, dropped_prefixes[i], strlen(dropped_prefixes[i])) == 0)
+			return true;
+	return false;
+}
+
+/* One file without includes, so that it can be moved to where the distribution keeps it. */
+static int write_settings(struct driver_ctx *ctx, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+	struct buf conf = {0}, text = {0};
+	int rc = group_conf_write(ctx, true, NULL, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	pg_conf_add_user(&conf, ctx);
+	pg_conf_add_file(&conf, driver_path(ctx, PG_GROUP_CONF, path));
+	rc = carry_over(ctx, &conf, e);
+	buf_puts(&text, "# The previous file, with its comments, is postgresql.conf.managed in the data directory.\n");
+	for (const char *name = NULL; (name = pg_conf_next(&conf, name)) != NULL;) {
+		if (is_dropped(name))
+			continue;
+		buf_printf(&text, "%s = ", name);
+		pg_add_setting(&text, pg_conf_get(&conf, name));
+		buf_puts(&text, "\n");
+	}
+	if (rc == ERR_OK)
+		rc = standalone_write(ctx, "postgresql.conf", text.data, e);
+	buf_done(&conf);
+	buf_done(&text);
+	return rc;
+}
+
+static int write_hba(struct driver_ctx *ctx, struct err *e)
+{
+	struct buf text = {0};
+	int rc;
+
+	buf_printf(&text, "local all \"%s\" peer\n", pg_of(ctx)->user);
+	rc = group_conf_hba(ctx, &text, e);
+	for (unsigned i = 0; i < ctx->inst->hba_count; i++)
+		buf_printf(&text, "%s\n", ctx->inst->hba[i]);
+	if (rc == ERR_OK)
+		rc = standalone_write(ctx, "pg_hba.conf", text.data, e);
+	buf_done(&text);
+	return rc;
+}
+
+/* In the format of Debian's pg_ctlcluster. */
+static int write_environment(const struct driver_ctx *ctx, struct err *e)
+{
+	struct buf text = {0};
+	int rc = ERR_OK;
+
+	for (unsigned i = 0; i < ctx->inst->environment_count; i++) {
+		const char *variable = ctx->inst->environment[i];
+		size_t len = strcspn(variable, "=");
+
+		buf_printf(&text, "%.*s = ", (int)len, variable);
+		pg_add_setting(&text, variable + len + 1);
+		buf_puts(&text, "\n");
+	}
+	if (text.len > 0)
+		rc = standalone_write(ctx, "environment", text.data, e);
+	buf_done(&text);
+	return rc;
+}
+
+int pg_unmanage(struct driver_ctx *ctx, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+	unsigned major;
+	int rc;
+
+	if ((rc = pg_check_version(ctx, &major, e)) != ERR_OK || (rc = pg_check_whole(ctx, e)) != ERR_OK ||
+	    (rc = file_remove(pg_data_path(ctx, "standby.signal", path), e)) != ERR_OK ||
+	    (rc = drop_objects(ctx, e)) != ERR_OK || (rc = write_settings(ctx, e)) != ERR_OK ||
+	    (rc = write_hba(ctx, e)) != ERR_OK || (rc = write_environment(ctx, e)) != ERR_OK)
+		return rc;
+	/* `pg_ctl restart` would repeat our command line. */
+	if ((rc = file_remove(pg_data_path(ctx, "postmaster.opts", path), e)) != ERR_OK)
+		return rc;
+	return standalone_remove_markers(ctx, e);
+}

@@ -1,0 +1,205 @@
+/* Backups read the WAL of openGauss. The simulator cannot write it, so these tests do, with short segments. */
+#include "drivers/host/file.h"
+#include "drivers/opengauss/log/terms.h"
+#include "drivers/pgbase/backup/backup_spaces.h"
+#include "drivers/pgbase/backup/backup_wal.h"
+#include "drivers/pgbase/log/crc32c.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#define PAGE          UINT64_C(1024)
+#define SEGMENT       (2 * PAGE)
+#define SEGMENTS      8
+#define EPOCH_2000_MS INT64_C(946684800000)
+#define HAS_CSN       0x80000000
+
+enum manager { XLOG, XACT, DATABASE = 4, TABLESPACE };
+
+struct header {
+	uint32_t length, term;
+	uint64_t xid, previous;
+	uint8_t info, manager;
+	uint16_t bucket;
+	uint32_t crc;
+};
+
+static unsigned char bytes[SEGMENTS * SEGMENT];
+static uint64_t end, previous;
+static uint32_t term;
+static struct backup_recovery recovery;
+static struct pg_source source;
+
+static void begin_page(uint32_t remaining)
+{
+	const struct {
+		uint16_t magic, flags;
+		uint32_t timeline;
+		uint64_t address;
+		uint32_t remaining, total;
+	} page = {0xD074, (uint16_t)((remaining != 0) | (end % SEGMENT == 0) << 1), 1, end, remaining, 0};
+
+	memcpy(bytes + end, &page, sizeof page);
+	end += sizeof page + (end % SEGMENT == 0 ? 16 : 0);
+}
+
+/* Returns the record's end. */
+static uint64_t add(enum manager manager, uint8_t info, const void *data, uint8_t len)
+{
+	struct header h = {(uint32_t)sizeof h + 2 + len, term, 0, previous, info, (uint8_t)manager, 0, 0};
+	unsigned char record[512] = {[sizeof h] = 255, len};
+
+	memcpy(record + sizeof h + 2, data, len);
+	h.crc = crc32c_add(crc32c_add(0, record + sizeof h, 2U + len), (unsigned char *)&h, offsetof(struct header, crc));
+	memcpy(record, &h, sizeof h);
+	for (uint32_t i = 0; i < h.length; i++) {
+		if (end % PAGE == 0)
+			begin_page(i > 0 ? h.length - i : 0);
+		if (i == 0)
+			previous = end;
+		bytes[end++] = record[i];
+	}
+	end = (end + 7) / 8 * 8;
+	return end;
+}
+
+static uint64_t commit(int64_t ms)
+{
+	return add(XACT, 0x60, &(int64_t){ms * 1000}, sizeof ms);
+}
+
+static void switch_segment(void)
+{
+	char path[PG_WAL_PATH_SIZE];
+
+	end = (add(XLOG, 0x40, "", 0) + SEGMENT - 1) / SEGMENT * SEGMENT;
+	for (uint64_t at = SEGMENT; at < end; at += SEGMENT)
+		assert_int_equal(file_write(pg_wal_path(&source.wal, 1, at, path), bytes + at, SEGMENT, NULL), ERR_OK);
+}
+
+static int set_up(void **state)
+{
+	char dir[PG_WAL_PATH_SIZE];
+
+	(void)state;
+	recovery = (struct backup_recovery){.data_dir = "/tmp/mha-wal-XXXXXX", .base_from = "0/828", .base_to = "0/858"};
+	source = (struct pg_source){.system_id = "7", .wal = {mkdtemp(recovery.data_dir), SEGMENT, PAGE, .is_opengauss = true}};
+	pg_history_fork(&source.wal.history, 1, 0);
+	memset(bytes, 0, sizeof bytes);
+	end = SEGMENT;
+	term = 0;
+	commit(1);
+	return file_make_dirs(pg_wal_dir(&source.wal, dir), 0700, NULL);
+}
+
+static int tear_down(void **state)
+{
+	(void)state;
+	return file_remove_tree(recovery.data_dir, true, NULL);
+}
+
+static int find_target(int64_t ms, uint64_t *ret_end)
+{
+	static char position[32];
+	struct err e = ERR_INIT;
+	struct pg_scan scan = {0};
+	int rc;
+
+	snprintf(position, sizeof position, PG_LSN, PG_LSN_PARTS(end));
+	recovery.end = position;
+	recovery.time_ms = EPOCH_2000_MS + ms;
+	rc = pg_backup_find_target(&source.wal, &recovery, &scan, &e);
+	*ret_end = scan.end;
+	return rc;
+}
+
+static void a_position_shows_where_the_term_changed(void **state)
+{
+	struct buf position = {0};
+
+	(void)state;
+	switch_segment();
+	assert_int_equal(commit(2), 0x1058);
+	term = 4;
+	switch_segment();
+	term = 6 | HAS_CSN;
+	commit(3);
+	term = 6;
+	switch_segment();
+	assert_int_equal(og_terms_read(&source.wal, end, &source.terms, NULL), ERR_OK);
+	pg_position_format(&source, end, &position);
+	assert_string_equal(position.data, "7 7:0/2000 5:0/1800 1:0/1058");
+	assert_true(pg_position_contains(position.data, "7 1:0/1000"));
+	assert_false(pg_position_contains(position.data, "7 1:0/1800")); /* what the first primary wrote alone */
+	buf_done(&position);
+}
+
+static void a_recovery_ends_with_the_last_commit_by_its_time(void **state)
+{
+	const int64_t prepared[] = {INT64_MAX / 2, 20000};
+	uint64_t found, first = commit(10), second = add(XACT, 0x30, prepared, sizeof prepared);
+
+	(void)state;
+	add(DATABASE, 0x10, "drop", 4);
+	commit(30);
+	switch_segment();
+	assert_int_equal(find_target(19, &found), ERR_OK);
+	assert_int_equal(found, first);
+	assert_int_equal(find_target(29, &found), ERR_OK);
+	assert_int_equal(found, second);
+}
+
+static void damage_is_not_taken_for_the_end(void **state)
+{
+	uint64_t found;
+
+	(void)state;
+	bytes[commit(10) - 8] ^= 1;
+	switch_segment();
+	assert_int_equal(find_target(99, &found), ERR_IO);
+}
+
+static void a_tablespace_is_confined_even_across_segments(void **state)
+{
+	const struct {
+		uint32_t oid;
+		char location[100];
+	} space = {16400, "/a/location/that/is/long/enough/to/continue/in/the/next/segment"};
+	char path[PATH_MAX], location[PATH_MAX];
+	struct buf next = {0};
+	uint64_t found, last;
+
+	(void)state;
+	while (end < 2 * SEGMENT - 64)
+		commit(2);
+	add(TABLESPACE, 0, &space, sizeof space);
+	last = commit(3);
+	switch_segment();
+	for (int i = 0; i < 2; i++) { /* the second scan checks the new checksum */
+		assert_int_equal(find_target(99, &found), ERR_OK);
+		assert_int_equal(found, last);
+	}
+	assert_true(file_read_link(backup_path(recovery.data_dir, PG_LOCATIONS "/16400", path), location));
+	assert_string_equal(location, space.location);
+	assert_int_equal(file_read_tail(pg_wal_path(&source.wal, 1, last, path), SEGMENT, &next, NULL), ERR_OK);
+	assert_non_null(memmem(next.data, next.len, "+next+segment", strlen("+next+segment")));
+	buf_done(&next);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	        cmocka_unit_test_setup_teardown(a_position_shows_where_the_term_changed, set_up, tear_down),
+	        cmocka_unit_test_setup_teardown(a_recovery_ends_with_the_last_commit_by_its_time, set_up, tear_down),
+	        cmocka_unit_test_setup_teardown(damage_is_not_taken_for_the_end, set_up, tear_down),
+	        cmocka_unit_test_setup_teardown(a_tablespace_is_confined_even_across_segments, set_up, tear_down),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
