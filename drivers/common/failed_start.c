@@ -1,6 +1,6 @@
 #include "drivers/common/failed_start.h"
 
-#include "drivers/common/error_text.h"
+#include "drivers/common/text.h"
 #include "drivers/host/file.h"
 
 #include <errno.h>

@@ -11,10 +11,10 @@
  *   RELOAD             OK */
 #include "core/base/clock.h"
 #include "core/base/str.h"
+#include "drivers/common/text.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <netinet/in.h>
 #include <poll.h>
@@ -119,19 +119,6 @@ static void load_role(void)
 	fclose(f);
 }
 
-static bool is_member(const char *list, const char *name)
-{
-	size_t len = strlen(name);
-	const char *at = list;
-
-	while ((at = strstr(at, name)) != NULL) {
-		if ((at == list || at[-1] == ',') && (at[len] == ',' || at[len] == '\0'))
-			return true;
-		at += len;
-	}
-	return false;
-}
-
 static bool is_durable(uint64_t position)
 {
 	unsigned have = 0, i;
@@ -140,7 +127,7 @@ static bool is_durable(uint64_t position)
 		return true;
 	for (i = 0; i < MAX_STANDBYS; i++)
 		have += db.standbys[i].name[0] != '\0' && db.standbys[i].position >= position &&
-		        is_member(db.sync_members, db.standbys[i].name);
+		        text_has_item(db.sync_members, ',', db.standbys[i].name);
 	return have >= (db.sync_count > 0 ? db.sync_count : 1);
 }
 

@@ -1,4 +1,4 @@
-#include "drivers/common/error_text.h"
+#include "drivers/common/text.h"
 #include "drivers/mysql/check/check.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/server.h"

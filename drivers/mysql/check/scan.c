@@ -1,6 +1,7 @@
 /* A bound is a value of the primary key: its columns in hexadecimal, numbers in decimal, each followed by a comma. A range
  * excludes its lower bound and includes its upper one. */
 #include "core/base/clock.h"
+#include "drivers/common/text.h"
 #include "drivers/mysql/check/check.h"
 #include "drivers/mysql/server/connect.h"
 
@@ -36,17 +37,6 @@ struct session {
 	unsigned key_count;
 	MYSQL_RES *result; /* of the last statement */
 };
-
-static void add_name(struct buf *sql, const char *name)
-{
-	buf_puts(sql, "`");
-	for (; *name != '\0'; name++) {
-		if (*name == '`')
-			buf_puts(sql, "`");
-		buf_add(sql, name, 1);
-	}
-	buf_puts(sql, "`");
-}
 
 /* words begins and ends with a space. */
 static bool is_among(const char *word, const char *words)
@@ -160,9 +150,9 @@ static int open_table(struct scan *s, struct err *e)
 	int rc = reset_session(s, e);
 
 	buf_clear(&own->table);
-	add_name(&own->table, s->database);
+	text_add_quoted(&own->table, '`', '`', s->database);
 	buf_puts(&own->table, ".");
-	add_name(&own->table, s->table);
+	text_add_quoted(&own->table, '`', '`', s->table);
 	buf_clear(&own->where);
 	buf_puts(&own->where, "table_schema = ");
 	my_add_literal(&own->where, s->database);

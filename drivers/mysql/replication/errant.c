@@ -1,6 +1,7 @@
 /* A server has a new identity at every start (identity.c). Until it is promoted, whatever has that identity is errant. */
 #include "drivers/mysql/replication/errant.h"
 
+#include "drivers/common/text.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/replication/replication.h"
 #include "drivers/mysql/server/connect.h"
@@ -65,14 +66,6 @@ static int read_record(const struct driver_ctx *ctx, struct buf *ret, struct err
 	return rc == ERR_NOTFOUND ? ERR_OK : rc;
 }
 
-static bool is_recorded(const struct buf *record, const char *key)
-{
-	char line[GTID_KEY_SIZE + 2];
-
-	snprintf(line, sizeof line, "\n%s\n", key);
-	return strstr(record->data, line) != NULL;
-}
-
 void errant_split(const struct driver_ctx *ctx, struct gtid_set *set, struct gtid_set *ret)
 {
 	char identity[GTID_KEY_SIZE];
@@ -84,7 +77,8 @@ void errant_split(const struct driver_ctx *ctx, struct gtid_set *set, struct gti
 	for (size_t i = 0; i < set->count; i++) {
 		const struct gtid_range r = set->ranges[i];
 
-		if (!is_recorded(&record, r.key) && !(has_identity(r.key, identity) && is_new_since_start(ctx, r.key)))
+		if (!text_has_item(record.data, '\n', r.key) &&
+		    !(has_identity(r.key, identity) && is_new_since_start(ctx, r.key)))
 			set->ranges[kept++] = r;
 		else if (ret != NULL)
 			gtid_add(ret, r.key, r.first, r.last);
@@ -115,7 +109,7 @@ static int find_new(struct driver_ctx *ctx, struct buf *record, bool *ret_is_new
 	if (rc == ERR_OK)
 		rc = read_record(ctx, record, e);
 	for (size_t i = 0; rc == ERR_OK && i < errant.count; i++) {
-		if (!is_recorded(record, errant.ranges[i].key)) {
+		if (!text_has_item(record->data, '\n', errant.ranges[i].key)) {
 			buf_printf(record, "%s\n", errant.ranges[i].key);
 			*ret_is_new = true;
 		}

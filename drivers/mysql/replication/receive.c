@@ -1,6 +1,6 @@
 /* Receiving from another server: attach, follow, detach. */
 #include "core/base/clock.h"
-#include "drivers/common/error_text.h"
+#include "drivers/common/text.h"
 #include "drivers/mysql/replication/completeness.h"
 #include "drivers/mysql/replication/errant.h"
 #include "drivers/mysql/replication/history.h"

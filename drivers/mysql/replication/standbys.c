@@ -2,7 +2,7 @@
  * the keeper does it and the prober reads its notes. */
 #include "core/base/clock.h"
 #include "core/base/log.h"
-#include "drivers/host/file.h"
+#include "drivers/common/text.h"
 #include "drivers/mysql/replication/replication.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/server.h"
@@ -14,7 +14,6 @@
 #include <unistd.h>
 
 #define NOTES       "standbys"
-#define NOTES_SIZE  1024
 #define FRESH_MS    3000
 #define STUCK_LOOKS 3
 #define NOTE_MS     1000 /* for one replica's answer: notes are fresh although one of them is gone */
@@ -151,7 +150,8 @@ int my_note_standbys(struct driver_ctx *ctx, const struct my_role *role, struct 
 		if (!str_is_name(node) || is_noted(&notes, node) || ask(ctx, r, row, NOTE_MS, &has) != ERR_OK)
 			continue;
 		snprintf(user, sizeof user, ",%s,", my_sync_user(node, name));
-		is_sync = my_is_member(role, node) && users.data != NULL && strstr(users.data, user) != NULL;
+		is_sync = text_has_item(role->sync_members, ',', node) && users.data != NULL &&
+		          strstr(users.data, user) != NULL;
 		if (is_sync && count < DBD_MAX_STANDBYS)
 			members[count++] = has;
 		if (is_sync && my_of(ctx)->stuck % (STUCK_LOOKS + 1) == STUCK_LOOKS)

@@ -1,5 +1,6 @@
 #include "core/base/clock.h"
 #include "drivers/common/auth.h"
+#include "drivers/common/text.h"
 #include "drivers/host/abandoned.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/reserve.h"
@@ -275,8 +276,5 @@ const char *my_field(MYSQL_RES *r, MYSQL_ROW row, const char *name)
 
 void my_add_literal(struct buf *sql, const char *text)
 {
-	buf_puts(sql, "'");
-	for (; *text != '\0'; text++)
-		buf_printf(sql, *text == '\'' || *text == '\\' ? "\\%c" : "%c", *text);
-	buf_puts(sql, "'");
+	text_add_quoted(sql, '\'', '\\', text);
 }

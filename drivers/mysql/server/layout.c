@@ -254,7 +254,8 @@ static int remove_file(const struct driver_ctx *ctx, const struct place *p, cons
 	return file_remove(path, e);
 }
 
-int layout_clear(const struct driver_ctx *ctx, struct err *e)
+/* Remove the database's files from the places outside the data directory. */
+static int layout_clear(const struct driver_ctx *ctx, struct err *e)
 {
 	return visit_outside(ctx, false, remove_file, e);
 }

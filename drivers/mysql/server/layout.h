@@ -17,9 +17,6 @@ int layout_prepare(const struct driver_ctx *ctx, struct err *e) MUST_USE;
 /* ERR_REFUSED names a database file that already exists in one of the places. */
 int layout_require_unused(const struct driver_ctx *ctx, struct err *e) MUST_USE;
 
-/* Remove the database's files from the places outside the data directory. */
-int layout_clear(const struct driver_ctx *ctx, struct err *e) MUST_USE;
-
 /* Before a copy: set_aside_check_space for layout_set_aside. */
 int layout_check_space(const struct driver_ctx *ctx, struct err *e) MUST_USE;
 

@@ -2,6 +2,7 @@
 
 #include "core/base/tool.h"
 #include "drivers/common/document.h"
+#include "drivers/common/text.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/layout.h"
@@ -309,10 +310,9 @@ static void add_quoted(const json_t *settings, const char *prefix, struct buf *b
 
 	json_object_foreach((json_t *)(uintptr_t)settings, name, value)
 	{
-		buf_printf(b, "%s%s=\"", prefix, name);
-		for (const char *at = json_string_value(value); *at != '\0'; at++)
-			buf_printf(b, *at == '"' || *at == '\\' ? "\\%c" : "%c", *at);
-		buf_puts(b, "\"\n");
+		buf_printf(b, "%s%s=", prefix, name);
+		text_add_quoted(b, '"', '\\', json_string_value(value));
+		buf_puts(b, "\n");
 	}
 }
 

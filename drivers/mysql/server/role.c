@@ -6,7 +6,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -74,19 +73,6 @@ int my_role_set_upstream(struct my_role *role, const struct dbd_msg *order, stru
 	str_copy(role->host, sizeof role->host, order->peer_host);
 	role->port = order->peer_port;
 	return ERR_OK;
-}
-
-bool my_is_member(const struct my_role *role, const char *node)
-{
-	const char *at = role->sync_members;
-	size_t len = strlen(node);
-
-	while ((at = strstr(at, node)) != NULL) {
-		if ((at == role->sync_members || at[-1] == ',') && (at[len] == ',' || at[len] == '\0'))
-			return true;
-		at += len;
-	}
-	return false;
 }
 
 bool my_has_id(const char *data_dir)

@@ -54,7 +54,6 @@ bool my_is_spoiled(int fd);
 int my_role_read(const struct driver_ctx *ctx, struct my_role *ret, struct err *e) MUST_USE;
 int my_role_write(const struct driver_ctx *ctx, const struct my_role *role, struct err *e) MUST_USE;
 int my_role_set_upstream(struct my_role *role, const struct dbd_msg *order, struct err *e) MUST_USE;
-bool my_is_member(const struct my_role *role, const char *node);
 bool my_has_id(const char *data_dir);
 int my_id_read(const char *data_dir, struct my_id *ret, struct err *e) MUST_USE;
 /* With a server id that nobody has had: a copy that gets a new one never writes under an old one's numbers. */

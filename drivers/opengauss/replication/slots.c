@@ -1,5 +1,6 @@
 #include "drivers/opengauss/replication/slots.h"
 
+#include "drivers/common/text.h"
 #include "drivers/host/file.h"
 #include "drivers/opengauss/replication/replication.h"
 #include "drivers/opengauss/server/session.h"
@@ -16,14 +17,6 @@ static const char overdue_sql[] =
         " CASE WHEN pg_is_in_recovery() THEN false ELSE pg_xlog_location_diff(pg_current_xlog_location(), restart_lsn::text)"
         " > (SELECT setting::numeric * 1024 FROM pg_settings WHERE name = 'max_size_for_xlog_prune') END";
 
-static bool is_listed(const struct buf *names, const char *name)
-{
-	char line[PG_SLOT_SIZE + 2];
-
-	snprintf(line, sizeof line, "\n%s\n", name);
-	return names->data != NULL && strstr(names->data, line) != NULL;
-}
-
 /* The configuration lacks nodes that have joined later. */
 static int remember_standbys(struct driver_ctx *ctx, struct buf *names, struct err *e)
 {
@@ -37,7 +30,7 @@ static int remember_standbys(struct driver_ctx *ctx, struct buf *names, struct e
 	known = names->len;
 	for (int i = 0; i < PQntuples(r); i++) {
 		og_standby_name(PQgetvalue(r, i, 0), name, sizeof name);
-		if (!is_listed(names, name))
+		if (!text_has_item(names->data, '\n', name))
 			buf_printf(names, "\n%s\n", name);
 	}
 	PQclear(r);
@@ -70,7 +63,7 @@ int og_slots_upkeep(struct driver_ctx *ctx, struct err *e)
 	for (unsigned i = 0; i < ctx->cfg->nodes_count; i++)
 		buf_printf(&names, "\n%s\n", ctx->cfg->nodes[i].name);
 	for (int i = 0; rc == ERR_OK && i < PQntuples(r); i++)
-		if (str_is_name(PQgetvalue(r, i, 0)) && is_listed(&names, PQgetvalue(r, i, 0)))
+		if (str_is_name(PQgetvalue(r, i, 0)) && text_has_item(names.data, '\n', PQgetvalue(r, i, 0)))
 			rc = drop(ctx, PQgetvalue(r, i, 0), e);
 	PQclear(r);
 	buf_done(&names);

@@ -14,7 +14,8 @@
 #define SETUP_SQL "SET default_transaction_isolation = 'read committed'"
 
 /* SHA256 and MD5_SHA256 passwords have the numbers of PostgreSQL's SASL messages: this is what its libpq makes of them. */
-bool og_explain_refusal(struct driver_ctx *ctx, struct err *e)
+/* Make libpq's error one that says what to do; true when it was about a password. */
+static bool og_explain_refusal(struct driver_ctx *ctx, struct err *e)
 {
 	if (strstr(e->text, "SASL authentication mechanisms are supported") == NULL && strstr(e->text, "AUTH_REQ_SASL") == NULL)
 		return false;

@@ -21,7 +21,5 @@ int og_read_role(struct driver_ctx *ctx, enum og_role *ret, struct err *e) MUST_
 enum og_role og_role_of(const char *text);
 /* pg_current_xlog_location() */
 int og_read_position(struct driver_ctx *ctx, uint64_t *ret, struct err *e) MUST_USE;
-/* Make libpq's error one that says what to do; true when it was about a password. */
-bool og_explain_refusal(struct driver_ctx *ctx, struct err *e);
 
 #endif

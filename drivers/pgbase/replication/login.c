@@ -1,12 +1,12 @@
 #include "drivers/pgbase/replication/login.h"
 
+#include "drivers/common/text.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/server/connect.h"
 #include "drivers/pgbase/server/database.h"
 #include "drivers/pgbase/server/server.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #define LIMIT_MS    2000
 #define REASON_SIZE 160
@@ -37,18 +37,6 @@ static int check_upstream(struct driver_ctx *ctx, struct err *e)
 	return file_exists(path) ? file_remove(path, e) : ERR_OK;
 }
 
-/* name between marks, which are doubled inside it: an identifier or a string. */
-static void add_quoted(struct buf *b, char mark, const char *name)
-{
-	buf_add(b, &mark, 1);
-	for (; *name != '\0'; name++) {
-		if (*name == mark)
-			buf_add(b, &mark, 1);
-		buf_add(b, name, 1);
-	}
-	buf_add(b, &mark, 1);
-}
-
 /* What pg_rewind needs. Before PostgreSQL 15, only a superuser may request a checkpoint: see checkpoint_peer in rewind.c. */
 #define FILE_FUNCTIONS(separator)                                                                                              \
 	"pg_ls_dir(text, boolean, boolean)" separator "pg_stat_file(text, boolean)" separator                                  \
@@ -67,8 +55,8 @@ void pg_login_add_statements(struct driver_ctx *ctx, unsigned major, struct buf 
 {
 	struct buf owner = {0}, user = {0};
 
-	add_quoted(&owner, '"', pg_of(ctx)->user);
-	add_quoted(&user, '"', ctx->inst->replication_user);
+	text_add_quoted(&owner, '"', '"', pg_of(ctx)->user);
+	text_add_quoted(&user, '"', '"', ctx->inst->replication_user);
 	buf_printf(b, "CREATE ROLE %s;\nCREATE ROLE %s;\nSET exit_on_error = on;\n", owner.data, user.data);
 	buf_printf(b, "ALTER ROLE %s LOGIN SUPERUSER;\nALTER ROLE %s LOGIN REPLICATION;\n", owner.data, user.data);
 	buf_printf(b, "GRANT EXECUTE ON FUNCTION " FILE_FUNCTIONS(", ") " TO %s;\n", user.data);
@@ -83,8 +71,8 @@ void pg_login_add_removal(const struct driver_ctx *ctx, struct buf *b)
 {
 	struct buf name = {0}, user = {0};
 
-	add_quoted(&name, '\'', ctx->inst->replication_user);
-	add_quoted(&user, '"', ctx->inst->replication_user);
+	text_add_quoted(&name, '\'', '\'', ctx->inst->replication_user);
+	text_add_quoted(&user, '"', '"', ctx->inst->replication_user);
 	buf_printf(b,
 	           "SELECT 1 / count(*) FROM pg_authid r WHERE rolname = %s AND rolpassword IS NULL AND NOT rolsuper AND NOT "
 	           "EXISTS (SELECT FROM pg_shdepend WHERE refobjid = r.oid AND (deptype <> 'a' OR dbid <> 0 AND objid >= "
@@ -121,7 +109,7 @@ static void add_missing_query(const struct driver_ctx *ctx, unsigned major, stru
 		buf_puts(b, ", CASE WHEN NOT pg_has_role(r.oid, 'pg_checkpoint', 'member') THEN format('GRANT pg_checkpoint TO "
 		            "%I', name) END");
 	buf_puts(b, ") FROM pg_roles r WHERE rolname = name), format('CREATE ROLE %I', name)) FROM (SELECT ");
-	add_quoted(b, '\'', ctx->inst->replication_user);
+	text_add_quoted(b, '\'', '\'', ctx->inst->replication_user);
 	buf_puts(b, "::name AS name) wanted");
 }
 
@@ -190,7 +178,7 @@ static int keep_owner(struct driver_ctx *ctx, struct err *e)
 	               "rolsuper AND NOT (SELECT rolsuper FROM pg_roles WHERE rolname = current_user) ORDER BY oid LIMIT 1), "
 	               "CASE WHEN oid IS NULL THEN 'CREATE' ELSE 'ALTER' END, format(' ROLE %I LOGIN SUPERUSER', name)) "
 	               "FROM (SELECT ");
-	add_quoted(&sql, '\'', name);
+	text_add_quoted(&sql, '\'', '\'', name);
 	buf_puts(&sql,
 	         "::name AS name) wanted LEFT JOIN pg_roles ON rolname = name WHERE (rolsuper AND rolcanlogin) IS NOT TRUE");
 	rc = pg_query_text(ctx, sql.data, statements, sizeof statements, e);

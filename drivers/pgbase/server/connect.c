@@ -1,5 +1,5 @@
 #include "core/base/clock.h"
-#include "drivers/common/error_text.h"
+#include "drivers/common/text.h"
 #include "drivers/host/abandoned.h"
 #include "drivers/pgbase/server/certificate.h"
 #include "drivers/pgbase/server/connect.h"
@@ -332,13 +332,8 @@ int pg_is_standby(struct driver_ctx *ctx, bool *ret, struct err *e)
 
 void pg_conninfo_add(struct buf *b, const char *key, const char *value)
 {
-	buf_printf(b, " %s='", key);
-	for (; *value != '\0'; value++) {
-		if (*value == '\'' || *value == '\\')
-			buf_puts(b, "\\");
-		buf_add(b, value, 1);
-	}
-	buf_puts(b, "'");
+	buf_printf(b, " %s=", key);
+	text_add_quoted(b, '\'', '\\', value);
 }
 
 void pg_peer_conninfo(const struct driver_ctx *ctx, const char *host, uint16_t port, const char *options, struct buf *out)

@@ -226,7 +226,9 @@ static int transfer_link(const struct driver_ctx *ctx, const char *name, const c
 	return rc == ERR_OK ? make_link(path, target, e) : rc;
 }
 
-int pg_layout_transfer(const struct driver_ctx *ctx, const struct pg_layout *l, const char *copy, struct err *e)
+/* Give the links to a new copy that is about to replace the data directory. The copy's WAL replaces that in the linked
+ * directory, so the old database is unusable afterwards. */
+static int pg_layout_transfer(const struct driver_ctx *ctx, const struct pg_layout *l, const char *copy, struct err *e)
 {
 	int rc = ERR_OK;
 

@@ -31,10 +31,6 @@ int pg_layout_check_rewind(const struct pg_layout *l, struct err *e) MUST_USE;
 /* After a rewind: create what it has removed. */
 int pg_layout_restore(const struct driver_ctx *ctx, const struct pg_layout *l, struct err *e) MUST_USE;
 
-/* Give the links to a new copy that is about to replace the data directory. The copy's WAL replaces that in the linked
- * directory, so the old database is unusable afterwards. */
-int pg_layout_transfer(const struct driver_ctx *ctx, const struct pg_layout *l, const char *copy, struct err *e) MUST_USE;
-
 /* The copy at <data_dir>/SWAP_NEW becomes the data directory, with this node's links. */
 int pg_take_copy(const struct driver_ctx *ctx, const struct pg_layout *layout, const char *copy, struct err *e) MUST_USE;
 /* The same for a directory that may hold a database, after pg_auto_conf_save. */

@@ -23,8 +23,6 @@ uint32_t pg_timelines_newest_begun(const struct driver_ctx *ctx);
 int pg_timelines_discard(const struct driver_ctx *ctx, uint32_t timeline, struct err *e) MUST_USE;
 /* Write mha.parent for the next start or reload. */
 int pg_timelines_set_parent(const struct driver_ctx *ctx, uint32_t parent, struct err *e) MUST_USE;
-/* Where timeline left another one; {0}: its history does not say. */
-int pg_timelines_fork(const struct driver_ctx *ctx, uint32_t timeline, struct pg_fork *ret, struct err *e) MUST_USE;
 /* Clients of a primary find the timeline that it left in its setting mha.parent, a moment later. Of pg_upkeep too: a promotion
  * may end without an order that has seen its end. */
 int pg_timelines_tell(struct driver_ctx *ctx, struct err *e) MUST_USE;

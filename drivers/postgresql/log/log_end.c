@@ -86,11 +86,12 @@ static int read_peer_history(PGconn *conn, const char *system_id, struct pg_hist
 	return rc;
 }
 
-static int peer_failed(const struct dbd_msg *order, struct err *e)
+/* One that is too busy to answer says nothing of the data here either. */
+int pg_peer_failed(const struct dbd_msg *order, const char *question, struct err *e)
 {
 	if (e->code == ERR_TIMEOUT)
 		e->code = ERR_UNREACHABLE;
-	return err_wrap(e, "timeline history of node \"%s\"", order->peer_node);
+	return err_wrap(e, "%s node \"%s\"", question, order->peer_node);
 }
 
 static bool find_fork(const struct pg_log *log, const struct pg_history *peer, struct pg_fork *ret)
@@ -121,7 +122,7 @@ int pg_log_fork(struct driver_ctx *ctx, const struct dbd_msg *order, const struc
 	rc = read_peer_history(conn, log->control.system_id, &peer, e);
 	PQfinish(conn);
 	if (rc != ERR_OK)
-		return peer_failed(order, e);
+		return pg_peer_failed(order, "timeline history of", e);
 	if (!find_fork(log, &peer, ret))
 		return err_set(e, ERR_REFUSED, "no timeline in common with node \"%s\"", order->peer_node);
 	return ERR_OK;
@@ -180,7 +181,7 @@ int pg_log_compare(struct driver_ctx *ctx, const struct dbd_msg *order, enum log
 	else if (rc == ERR_OK && peer.part[peer.count - 1].timeline <= log.scan.timeline)
 		*ret = LOG_DIVERGED;
 	PQfinish(conn);
-	return rc == ERR_OK ? rc : peer_failed(order, e);
+	return rc == ERR_OK ? rc : pg_peer_failed(order, "timeline history of", e);
 }
 
 bool pg_log_read_if_on_peer(struct driver_ctx *ctx, const struct dbd_msg *order, struct pg_log *ret)

@@ -39,4 +39,7 @@ int pg_log_compare(struct driver_ctx *ctx, const struct dbd_msg *order, enum log
 /* Set aside the WAL that the order's peer lacks, if there is any. */
 int pg_log_set_aside(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e) MUST_USE;
 
+/* Add the question and the peer to e. A timeout becomes ERR_UNREACHABLE. Returns the code. */
+int pg_peer_failed(const struct dbd_msg *order, const char *question, struct err *e);
+
 #endif

@@ -149,7 +149,8 @@ int pg_timelines_complete(const struct driver_ctx *ctx, uint32_t timeline, uint3
 	return rc;
 }
 
-int pg_timelines_fork(const struct driver_ctx *ctx, uint32_t timeline, struct pg_fork *ret, struct err *e)
+/* Where timeline left another one; {0}: its history does not say. */
+static int pg_timelines_fork(const struct driver_ctx *ctx, uint32_t timeline, struct pg_fork *ret, struct err *e)
 {
 	struct pg_history h;
 	int rc = pg_history_read(ctx, timeline, &h, e);

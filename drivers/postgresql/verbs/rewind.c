@@ -17,14 +17,6 @@
 #define RECOVERY_LIMIT_MS 600000
 #define STOP_LIMIT_MS     60000
 
-/* One that is too busy to answer says nothing of the data here either. */
-static int peer_failed(const struct dbd_msg *order, const char *question, struct err *e)
-{
-	if (e->code == ERR_TIMEOUT)
-		e->code = ERR_UNREACHABLE;
-	return err_wrap(e, "%s node \"%s\"", question, order->peer_node);
-}
-
 /* pg_rewind reads the source's timeline from its control file, which after a promotion still says the old one until the next
  * checkpoint: it would find nothing to do and leave the divergence in place. */
 static int checkpoint_peer(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
@@ -38,7 +30,7 @@ static int checkpoint_peer(struct driver_ctx *ctx, const struct dbd_msg *order, 
 		return rc;
 	rc = pg_run(conn, PQserverVersion(conn) >= 150000 ? "CHECKPOINT" : by_backup, DRIVER_COPY_MS, NULL, e);
 	PQfinish(conn);
-	return rc == ERR_OK ? rc : peer_failed(order, "checkpoint on", e);
+	return rc == ERR_OK ? rc : pg_peer_failed(order, "checkpoint on", e);
 }
 
 /* A former primary recovers in single-user mode, whose closing checkpoint marks the divergence for pg_rewind even when all that
@@ -130,7 +122,7 @@ static int check_wal(struct driver_ctx *ctx, const struct dbd_msg *order, uint64
 	rc = pg_run(conn, sql, PG_PEER_LIMIT_MS, &r, e);
 	PQfinish(conn);
 	if (rc != ERR_OK)
-		return peer_failed(order, "WAL of", e);
+		return pg_peer_failed(order, "WAL of", e);
 	if (strcmp(PQgetvalue(r, 0, 0), "t") != 0)
 		rc = err_set(e, ERR_REFUSED, "node \"%s\" no longer has the required WAL from %X/%X", order->peer_node,
 		             (unsigned)(need >> 32), (unsigned)need);
@@ -153,7 +145,7 @@ static int check_readable(struct driver_ctx *ctx, const struct dbd_msg *order, s
 		return rc;
 	rc = pg_run(conn, sql, DRIVER_COPY_MS, NULL, e);
 	PQfinish(conn);
-	return rc == ERR_OK ? rc : peer_failed(order, "files of", e);
+	return rc == ERR_OK ? rc : pg_peer_failed(order, "files of", e);
 }
 
 /* pg_rewind could not ask the peer, or not to the end: that says nothing of the data here. */
