@@ -119,6 +119,8 @@ int tool_run(const struct tool *t, struct buf *out, struct err *e)
 	char how[48];
 	int fds[2], rc, status = 0;
 
+	if (t->ret_status != NULL)
+		*t->ret_status = -1;
 	if (pipe2(fds, O_CLOEXEC | O_NONBLOCK) != 0)
 		return err_sys(e, errno, "pipe");
 	fcntl(fds[1], F_SETFL, 0);
@@ -139,6 +141,8 @@ int tool_run(const struct tool *t, struct buf *out, struct err *e)
 	waitpid(proc.pid, &status, 0);
 	close(proc.pidfd);
 	close(fds[0]);
+	if (rc == ERR_OK && t->ret_status != NULL && !has_said_enough(t, b))
+		*t->ret_status = status;
 	if (rc == ERR_OK && status != 0 && !has_said_enough(t, b))
 		rc = err_set(e, ERR_IO, "%s: %s: %.300s", t->name != NULL ? t->name : t->argv[0],
 		             spawn_describe_status(status, how), t->name != NULL ? last_line(b) : telling_line(b));

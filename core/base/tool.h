@@ -17,6 +17,7 @@ struct tool {
 	uint64_t ambient_caps;   /* as in struct spawn_opts */
 	size_t output_max;       /* about so many bytes of output are kept; 0: 256 kB */
 	const char *stop_at;     /* once its output contains this, it is killed and has succeeded; NULL: never */
+	int *ret_status;         /* may be NULL; gets its status as from waitpid, or -1 if it did not start or was cut short */
 };
 
 /* out (may be NULL) gets standard output and standard error. A failure's error ends in the last line the tool wrote;

@@ -14,7 +14,7 @@
 
 #define ARGS_MAX        24
 #define ID_CHARS        64
-#define EXIT_INCOMPLETE "restic: exit 3:" /* how tool_run reports that some files could not be read */
+#define EXIT_INCOMPLETE 3 /* some files could not be read */
 
 static int find_program(struct restic *r, struct err *e)
 {
@@ -127,12 +127,16 @@ static int explain(const char *command, const struct buf *out, struct err *e)
 }
 
 static int run_in(const struct restic *r, const char *dir, const char *const *args, const char *input, struct buf *out,
-                  struct err *e)
+                  int *ret_status, struct err *e)
 {
 	const char *head[] =
 	        {"/usr/bin/env",   "-C", dir, "nice", r->program, "--quiet", r->repo_option.data, r->ssh_option.data,
 	         r->ca_option.data};
-	struct tool t = {.input = input, .limit_ms = DRIVER_COPY_MS, .name = "restic", .output_max = SIZE_MAX};
+	struct tool t = {.input = input,
+	                 .limit_ms = DRIVER_COPY_MS,
+	                 .name = "restic",
+	                 .output_max = SIZE_MAX,
+	                 .ret_status = ret_status};
 	size_t count = 0, used = 0;
 	const char **argv;
 	int rc;
@@ -159,7 +163,7 @@ int restic_run(const struct restic *r, const char *const *args, struct buf *out,
 
 	if (out == NULL)
 		out = &own;
-	rc = run_in(r, "/", args, NULL, out, e);
+	rc = run_in(r, "/", args, NULL, out, NULL, e);
 	if (rc != ERR_OK)
 		rc = explain(args[0], out, e);
 	buf_done(&own);
@@ -207,7 +211,7 @@ int restic_store(const struct restic *r, const struct backup_files *files, const
 	const char *args[ARGS_MAX] = {"backup", "--json", "--force", "--tag", tags, "."};
 	struct buf out = {0};
 	size_t count = 6;
-	int rc;
+	int rc, status;
 
 	if (files->names.len > 0)
 		args[count - 1] = "--files-from-verbatim=-";
@@ -216,8 +220,8 @@ int restic_store(const struct restic *r, const struct backup_files *files, const
 		args[count++] = "--exclude";
 		args[count++] = *pattern;
 	}
-	rc = run_in(r, files->dir, args, files->names.data, &out, e);
-	if (rc == ERR_OK || strncmp(e->text, EXIT_INCOMPLETE, strlen(EXIT_INCOMPLETE)) == 0)
+	rc = run_in(r, files->dir, args, files->names.data, &out, &status, e);
+	if (rc == ERR_OK || (WIFEXITED(status) && WEXITSTATUS(status) == EXIT_INCOMPLETE))
 		rc = read_messages(files, out.data, ret, e);
 	else
 		rc = explain(args[0], &out, e);

@@ -4,8 +4,6 @@
 #include "core/base/log.h"
 #include "core/base/log_writer.h"
 #include "core/base/priority.h"
-#include "core/base/str.h"
-#include "core/ipc/seqsock.h"
 #include "core/ipc/task_msg.h"
 #include "drivers/dbd/registry.h"
 #include "drivers/dbd/setup.h"
@@ -17,7 +15,6 @@
 #include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/epoll.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
@@ -186,7 +183,7 @@ static void reap_children(struct guard *g)
 
 	while ((pid = waitpid(-1, &status, WNOHANG | WUNTRACED)) > 0) {
 		if (pid == g->server.pid && !WIFSTOPPED(status))
-			spawn_describe_status(status, g->server.ended);
+			g->server.exit_status = status;
 		else if (pid == g->task_pid)
 			guard_task_on_child(g, WIFSTOPPED(status));
 		else

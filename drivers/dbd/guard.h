@@ -40,7 +40,7 @@ struct server {
 	int64_t immediate_at_ns; /* the present stop becomes immediate, then SIGKILL */
 	int64_t kill_at_ns;
 	int64_t leftovers_at_ns; /* children of a dead server are being killed: look again then */
-	char ended[96];          /* how the last one ended */
+	int exit_status;         /* of the last one, as from waitpid; -1: unknown */
 };
 
 /* The verb in progress. */

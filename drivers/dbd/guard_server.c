@@ -82,7 +82,7 @@ static int attach(struct guard *g, pid_t pid, int pidfd, struct err *e)
 	s->since_ns = clock_now_ns();
 	s->phase = DBD_PROC_STARTING;
 	s->is_fenced = s->is_lease_expired = false;
-	s->ended[0] = '\0';
+	s->exit_status = -1;
 	s->immediate_at_ns = s->kill_at_ns = GUARD_NEVER;
 	g->lease.map->server_pid = pid;
 	g->probed_at_ns = 0;
@@ -306,13 +306,14 @@ static void forget_health(struct guard *g)
 
 static void describe_exit(const struct guard *g, char *buf, size_t size)
 {
-	const char *ended = g->server.ended;
+	int status = g->server.exit_status;
+	char how[48];
 
-	if (g->verb.type == 0 && strcmp(ended, "exit 0") == 0)
+	if (g->verb.type == 0 && status == 0)
 		str_copy(buf, size, "the server was shut down by someone else");
 	else
 		snprintf(buf, size, "the server exited unexpectedly (%s): see its server.log",
-		         ended[0] != '\0' ? ended : "status unknown");
+		         status != -1 ? spawn_describe_status(status, how) : "status unknown");
 }
 
 /* The main process has ended. Whatever sessions it leaves behind could still commit: they end now, and nothing starts before

@@ -44,18 +44,17 @@ static int set_credentials(const struct driver_ctx *ctx, const struct dbd_msg *o
 	return rc == ERR_OK && has_peer && pg_auth(ctx) != AUTH_OFF ? set_variables(tls, sizeof tls / sizeof tls[0], e) : rc;
 }
 
-static void add_last_line(const char *log, struct err *e)
+static void add_last_line(const char *log, int status, struct err *e)
 {
 	struct buf text = {0};
-	char *nl;
+	char how[48], *nl;
 
 	if (file_read_tail(log, TAIL_SIZE, &text, NULL) == ERR_OK && text.len > 0) {
 		while (text.len > 0 && text.data[text.len - 1] == '\n')
 			text.data[--text.len] = '\0';
 		nl = strrchr(text.data, '\n');
 		err_set(e, e->code, "%.120s; last output: %.120s (%.160s)",
-		        strstr(e->text, ": ") != NULL ? strstr(e->text, ": ") + 2 : e->text, nl != NULL ? nl + 1 : text.data,
-		        log);
+		        status != -1 ? spawn_describe_status(status, how) : e->text, nl != NULL ? nl + 1 : text.data, log);
 	}
 	buf_done(&text);
 }
@@ -68,7 +67,8 @@ int pg_run_command(struct driver_ctx *ctx, const struct config_command *c, const
 	static const char script[] =
 	        "exec </dev/null >>\"$MHA_LOG\" 2>&1; echo \"$(date -u +%FT%TZ) $1\"; exec /bin/sh -c \"$1\"";
 	const char *argv[] = {"/bin/sh", "-c", script, "sh", c->command, NULL};
-	struct tool t = {.argv = argv, .limit_ms = (int)c->limit_s * 1000};
+	int rc, status;
+	struct tool t = {.argv = argv, .limit_ms = (int)c->limit_s * 1000, .ret_status = &status};
 	char log[DRIVER_PATH_SIZE], port[8], peer_port[8];
 	const struct variable variables[] = {
 	        {"MHA_DATA_DIR", dir},
@@ -82,7 +82,6 @@ int pg_run_command(struct driver_ctx *ctx, const struct config_command *c, const
 	        {"MHA_REPLICATION_USER", ctx->inst->replication_user},
 	        {"MHA_LOG", driver_path(ctx, PG_COMMAND_LOG, log)},
 	};
-	int rc;
 
 	snprintf(port, sizeof port, "%u", ctx->inst->port);
 	snprintf(peer_port, sizeof peer_port, "%u", order->peer_port);
@@ -96,6 +95,6 @@ int pg_run_command(struct driver_ctx *ctx, const struct config_command *c, const
 	unsetenv("PGSSLKEY");
 	procs_kill_group();
 	if (rc != ERR_OK)
-		add_last_line(log, e);
+		add_last_line(log, status, e);
 	return rc;
 }

@@ -119,6 +119,22 @@ static void a_missing_program_is_named(void **state)
 	assert_non_null(strstr(e.text, "/nonexistent/tool"));
 }
 
+static void the_status_is_that_of_a_tool_that_ended_by_itself(void **state)
+{
+	const char *argv[] = {"/bin/sh", "-c", "exit 3", NULL};
+	int status = 0;
+	struct tool t = {.argv = argv, .limit_ms = 5000, .ret_status = &status};
+
+	(void)state;
+	assert_int_equal(tool_run(&t, NULL, NULL), ERR_IO);
+	assert_true(WIFEXITED(status));
+	assert_int_equal(WEXITSTATUS(status), 3);
+	argv[2] = "exec sleep 60";
+	t.limit_ms = 10;
+	assert_int_equal(tool_run(&t, NULL, NULL), ERR_TIMEOUT);
+	assert_int_equal(status, -1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -130,6 +146,7 @@ int main(void)
 	        cmocka_unit_test(nothing_is_left_of_a_session),
 	        cmocka_unit_test(signals_that_are_ignored_here_are_not_there),
 	        cmocka_unit_test(a_missing_program_is_named),
+	        cmocka_unit_test(the_status_is_that_of_a_tool_that_ended_by_itself),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
