@@ -32,7 +32,7 @@ bool file_is_empty_dir(const char *path);
 /* False if path is not a symbolic link. target: PATH_MAX. */
 bool file_read_link(const char *path, char *target);
 
-/* Create a symbolic link, or replace one that has another target. Durable, but not atomic. */
+/* Create a symbolic link, or replace one that has another target. Atomic and durable. */
 int file_set_link(const char *path, const char *target, struct err *e) MUST_USE;
 
 /* Spend at most a second on removing the directory. ERR_OK may mean that a later call has to continue. */

@@ -1,5 +1,6 @@
 #include "drivers/host/file.h"
 
+#include <limits.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -156,6 +157,19 @@ static void a_failed_lookup_aborts_an_operation_and_a_missing_file_does_not(void
 	assert_int_equal(exit_code_of_lookup(dir, 0), 1);
 }
 
+static void a_link_that_cannot_be_replaced_keeps_its_target(void **state)
+{
+	char target[PATH_MAX];
+
+	(void)state;
+	assert_int_equal(file_set_link(in("link"), "first", NULL), ERR_OK);
+	assert_int_equal(symlink("left by a crash", in("link.new")), 0);
+	assert_int_equal(file_set_link(in("link"), "second", NULL), ERR_OK);
+	assert_int_equal(file_set_link(in("link"), "", NULL), ERR_IO); /* the kernel refuses an empty target */
+	assert_true(file_read_link(in("link"), target));
+	assert_string_equal(target, "second");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -167,6 +181,7 @@ int main(void)
 	        cmocka_unit_test(an_error_names_the_file),
 	        cmocka_unit_test(a_file_that_was_renamed_but_not_synced_is_not_taken_for_saved),
 	        cmocka_unit_test(a_failed_lookup_aborts_an_operation_and_a_missing_file_does_not),
+	        cmocka_unit_test(a_link_that_cannot_be_replaced_keeps_its_target),
 	};
 
 	return cmocka_run_group_tests(tests, make_dir, remove_dir);
