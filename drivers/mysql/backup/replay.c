@@ -176,7 +176,7 @@ static int check_position(const struct replay *p, struct err *e)
 	int rc;
 
 	if ((rc = read_position(p, &text, e)) == ERR_OK && (rc = gtid_parse(&applied, text.data, e)) == ERR_OK &&
-	    gtid_position(&applied) < gtid_position(&p->selection.set))
+	    !gtid_is_applied(&p->selection.set, &applied))
 		rc = err_set(e, ERR_IO, "some transactions were not replayed: the position is %s", text.data);
 	gtid_done(&applied);
 	buf_done(&text);

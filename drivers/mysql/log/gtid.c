@@ -230,3 +230,21 @@ bool gtid_is_within(const struct gtid_set *s, const struct gtid_set *other, cons
 		}
 	return true;
 }
+
+static bool has_reached_in_domain(const struct gtid_set *s, const struct gtid_range *r)
+{
+	for (size_t i = 0; i < s->count; i++)
+		if (strtoul(s->ranges[i].key, NULL, 10) == strtoul(r->key, NULL, 10) && s->ranges[i].last >= r->last)
+			return true;
+	return false;
+}
+
+bool gtid_is_applied(const struct gtid_set *s, const struct gtid_set *applied)
+{
+	if (s->count > 0 && is_uuid(s->ranges[0].key))
+		return gtid_is_within(s, applied, NULL);
+	for (size_t i = 0; i < s->count; i++)
+		if (!has_reached_in_domain(applied, &s->ranges[i]))
+			return false;
+	return true;
+}

@@ -63,4 +63,7 @@ void gtid_position_text(const struct gtid_set *s, char *buf, size_t cap);
 /* Has `other` every transaction of s? If not, *ret_extra (borrowed from s) is one that it lacks. */
 bool gtid_is_within(const struct gtid_set *s, const struct gtid_set *other, const struct gtid_range **ret_extra);
 
+/* The same for an applier's position, which on MariaDB names only the last transaction of each domain. */
+bool gtid_is_applied(const struct gtid_set *s, const struct gtid_set *applied);
+
 #endif

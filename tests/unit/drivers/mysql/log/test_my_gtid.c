@@ -402,6 +402,31 @@ static void what_a_crash_has_torn_is_cut_off(void **state)
 	rmdir(dir);
 }
 
+static void other_transactions_do_not_make_up_for_one_that_was_not_applied(void **state)
+{
+	static const struct {
+		const char *wanted, *applied;
+		bool is_applied;
+	} rows[] = {
+	        {U1 ":1-5", U1 ":1-5," U2 ":1", true},
+	        {U1 ":1-5", U1 ":1-2:4-5," U2 ":1", false},
+	        {"0-1-5,0-2-9,1-2-3", "0-2-9,1-2-3", true},
+	        {"0-1-5,0-2-9,1-2-3", "0-2-8,1-2-4", false},
+	        {"0-1-9,0-2-9", "0-2-9", true},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+		struct gtid_set wanted = {0}, applied = {0};
+
+		assert_int_equal(gtid_parse(&wanted, rows[i].wanted, NULL), ERR_OK);
+		assert_int_equal(gtid_parse(&applied, rows[i].applied, NULL), ERR_OK);
+		assert_int_equal(gtid_is_applied(&wanted, &applied), rows[i].is_applied);
+		gtid_done(&wanted);
+		gtid_done(&applied);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -418,6 +443,7 @@ int main(void)
 	        cmocka_unit_test(missing_and_truncated_files_are_errors),
 	        cmocka_unit_test(a_transaction_may_span_relay_log_files),
 	        cmocka_unit_test(what_a_crash_has_torn_is_cut_off),
+	        cmocka_unit_test(other_transactions_do_not_make_up_for_one_that_was_not_applied),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
