@@ -74,11 +74,12 @@ static int keep(struct driver_ctx *ctx, json_t *cursor, struct backup_files *fil
 	const struct backup_steps *steps = ctx->driver->backup;
 	const char *after = object_text(cursor, "position");
 	char dir[PATH_MAX];
+	uint64_t history;
 	int rc = steps->last_logs(ctx, after, files, e);
 
-	if (rc != ERR_OK)
+	if (rc != ERR_OK || (rc = history_id_read(ctx->inst->data_dir, &history, e)) != ERR_OK)
 		return rc;
-	if (history_id_read(ctx->inst->data_dir) != (uint64_t)object_number(cursor, "history") || files->names.len == 0 ||
+	if (history != (uint64_t)object_number(cursor, "history") || files->names.len == 0 ||
 	    !steps->contains(files->to.data, after))
 		return err_set(e, ERR_REFUSED, "they do not continue the stored ones");
 	if ((rc = clear(ctx, dir, e)) != ERR_OK || (rc = link_files(files, dir, e)) != ERR_OK)

@@ -11,7 +11,7 @@
 
 #define TEXT_SIZE 24
 
-static int read_id(const char *dir, uint64_t *ret, struct err *e)
+int history_id_read(const char *dir, uint64_t *ret, struct err *e)
 {
 	char path[PATH_MAX];
 	struct buf text = {0};
@@ -26,25 +26,21 @@ static int read_id(const char *dir, uint64_t *ret, struct err *e)
 	return rc == ERR_NOTFOUND ? ERR_OK : rc;
 }
 
-uint64_t history_id_read(const char *dir)
+bool history_id_differs(const char *dir, const struct dbd_msg *order)
 {
 	uint64_t id;
 
-	return read_id(dir, &id, NULL) == ERR_OK ? id : 0;
-}
-
-bool history_id_differs(const char *dir, const struct dbd_msg *order)
-{
-	uint64_t id = history_id_read(dir);
-
-	return id != 0 && order->history != 0 && id != order->history;
+	if (order->history == 0)
+		return false;
+	return history_id_read(dir, &id, NULL) != ERR_OK || (id != 0 && id != order->history);
 }
 
 int history_id_write(const struct driver_ctx *ctx, uint64_t id, struct err *e)
 {
 	char path[PATH_MAX], text[TEXT_SIZE];
+	uint64_t old;
 
-	if (id == 0 || id == history_id_read(ctx->inst->data_dir))
+	if (id == 0 || (history_id_read(ctx->inst->data_dir, &old, NULL) == ERR_OK && old == id))
 		return ERR_OK;
 	snprintf(path, sizeof path, "%s/" HISTORY_ID_FILE, ctx->inst->data_dir);
 	snprintf(text, sizeof text, "%" PRIu64 "\n", id);
@@ -60,7 +56,7 @@ int history_id_admit(struct driver_ctx *ctx, const struct dbd_msg *order, bool w
 
 	if (order->history == 0 || ctx->server_pid != 0)
 		return ERR_OK;
-	if ((rc = read_id(ctx->inst->data_dir, &id, e)) != ERR_OK)
+	if ((rc = history_id_read(ctx->inst->data_dir, &id, e)) != ERR_OK)
 		return rc;
 	has_id = id == order->history;
 	/* A replica that is no longer fenced may have been started by hand and written to. */

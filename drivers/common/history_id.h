@@ -6,10 +6,10 @@
 
 #define HISTORY_ID_FILE "mha.history"
 
-/* 0 if the directory has none, or it cannot be read. */
-uint64_t history_id_read(const char *dir);
+/* *ret is 0 if the directory has none. */
+int history_id_read(const char *dir, uint64_t *ret, struct err *e) MUST_USE;
 
-/* Both the directory and the order have an id, and they differ. */
+/* The order has an id, and the directory has another one or one that cannot be read. */
 bool history_id_differs(const char *dir, const struct dbd_msg *order);
 
 /* Does nothing for id 0. */

@@ -190,13 +190,23 @@ static int run_verb(struct worker *w, const struct work_msg *ask, struct work_ms
 	return rc;
 }
 
+/* An unreadable id may be that of another history. A running primary has the group's, and keeps serving. */
+static void report_history(const struct driver_ctx *ctx, struct dbd_report *r)
+{
+	bool is_candidate = r->role == DBD_ROLE_REPLICA || r->process == DBD_PROC_STOPPED;
+	struct err e = ERR_INIT;
+
+	if (history_id_read(ctx->inst->data_dir, &r->history, &e) != ERR_OK && is_candidate)
+		driver_fault(r, DBD_FAULT_NO_POSITION, "could not read the history id: %s", e.text);
+}
+
 static void probe(struct worker *w, struct work_msg *ret)
 {
 	ret->order.report.received_age_ms = -1;
 	w->ctx.replica = (struct observed_replica){0};
 	w->ctx.needs_repair = false;
 	w->driver->probe(&w->ctx, &ret->order.report);
-	ret->order.report.history = history_id_read(w->ctx.inst->data_dir);
+	report_history(&w->ctx, &ret->order.report);
 	ret->replica = w->ctx.replica;
 }
 
