@@ -182,6 +182,20 @@ def test_finished_events_prepared_transactions_and_memory_tables_are_replayed(gr
     assert_everywhere(group, [1, 2, 4])
 
 
+@scenario(layouts=("arbiter",), empty={("postgresql", "opengauss", "vastbase"): "has no scheduled events"}, spoils=True)
+def test_an_overdue_event_that_has_not_run_still_runs_after_a_restore(group):
+    def run(sql):
+        return group.admin_sql(group.first, sql)
+
+    event = "SET time_zone = '+08:00'; CREATE EVENT e{0} ON SCHEDULE AT NOW() + INTERVAL 2 SECOND ON COMPLETION PRESERVE DO INSERT t (v) VALUES ({0});"
+    run("SET GLOBAL event_scheduler = OFF;" + event.format(1))
+    init(group, "log_interval=1h")
+    run(event.format(2) + "DO SLEEP(3); INSERT t (v) VALUES (3)")
+    shell(group, "-y", "group", "restore", "main", "--latest")
+    run("SET GLOBAL event_scheduler = ON")
+    wait_for("the events to run", lambda: sorted(group.values()) == [1, 2, 3], 30, every=1)
+
+
 @scenario(layouts=("arbiter",), empty={("postgresql", "mysql", *SIMULATED): "does not use mariadb-backup"}, spoils=True)
 def test_a_base_backup_has_an_imported_tablespace(group):
     group.admin_sql(group.first, """SET sql_log_bin = 0; CREATE TABLE a (i int); INSERT a VALUES (1); CREATE TABLE b LIKE a;

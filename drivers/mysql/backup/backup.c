@@ -34,23 +34,14 @@ static bool contains(const char *whole, const char *part)
 	return is;
 }
 
-static int query_text(struct driver_ctx *ctx, const char *sql, struct buf *out, struct err *e)
-{
-	int rc = my_connect(ctx, BACKUP_SQL_MS, e);
-
-	buf_puts(out, "");
-	if (rc != ERR_OK)
-		return rc;
-	return my_keep(ctx, my_text(my_of(ctx)->conn, sql, BACKUP_SQL_MS, out, e));
-}
-
 static int query_position(struct driver_ctx *ctx, const char *sql, struct buf *out, struct err *e)
 {
 	struct gtid_set set = {0};
 	struct buf text = {0};
 	int rc;
 
-	if ((rc = query_text(ctx, sql, &text, e)) == ERR_OK && (rc = gtid_parse(&set, text.data, e)) == ERR_OK)
+	if ((rc = my_query_text(ctx, sql, BACKUP_SQL_MS, &text, e)) == ERR_OK &&
+	    (rc = gtid_parse(&set, text.data, e)) == ERR_OK)
 		gtid_format(&set, out);
 	gtid_done(&set);
 	buf_done(&text);
@@ -92,7 +83,7 @@ static int subtract_held(struct series *s, struct driver_ctx *ctx, const char *f
 		my_add_literal(&sql, logged.data);
 		buf_puts(&sql, ")");
 		buf_clear(&s->unlogged);
-		rc = query_text(ctx, sql.data, &s->unlogged, e);
+		rc = my_query_text(ctx, sql.data, BACKUP_SQL_MS, &s->unlogged, e);
 	}
 	gtid_done(&header.set);
 	buf_done(&sql);
@@ -177,6 +168,18 @@ static int walk_back(struct series *s, const char *after, struct backup_files *f
 	return rc;
 }
 
+/* The logs are stored even if this fails. */
+static void add_overdue_events(struct driver_ctx *ctx, struct backup_files *files)
+{
+	char path[PATH_MAX];
+	struct buf list = {0};
+
+	if (events_list_overdue(ctx, &list, NULL) == ERR_OK && list.len > 0 &&
+	    file_update(backup_path(files->dir, EVENTS_OVERDUE, path), list.data, NULL, NULL) == ERR_OK)
+		buf_puts(&files->names, EVENTS_OVERDUE "\n");
+	buf_done(&list);
+}
+
 static int list_logs(struct driver_ctx *ctx, const char *after, struct backup_files *files, struct err *e)
 {
 	struct series s = {0};
@@ -189,6 +192,8 @@ static int list_logs(struct driver_ctx *ctx, const char *after, struct backup_fi
 	}
 	if (rc == ERR_OK)
 		rc = walk_back(&s, after, files, e);
+	if (rc == ERR_OK && files->names.len > 0)
+		add_overdue_events(ctx, files);
 	series_done(&s);
 	return rc;
 }

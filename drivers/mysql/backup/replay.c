@@ -13,8 +13,9 @@
 #include <string.h>
 #include <sys/param.h>
 
-#define CLOSING_MS 60000
-#define RELAY_LOG  "relay.000001"
+#define CLOSING_MS  60000
+#define OVERDUE_MAX (1 << 20)
+#define RELAY_LOG   "relay.000001"
 
 struct replay {
 	MYSQL *conn;
@@ -183,16 +184,30 @@ static int check_position(const struct replay *p, struct err *e)
 	return rc;
 }
 
+/* The last batch was closed after the target, so the events in its list had not run at the target either. */
+static int read_overdue_events(const struct backup_recovery *r, struct buf *ret, struct err *e)
+{
+	char dir[PATH_MAX], path[PATH_MAX];
+
+	buf_puts(ret, "");
+	if (r->batch_count == 0 ||
+	    !file_exists(backup_path(backup_batch_dir(r, r->batch_count - 1, dir), EVENTS_OVERDUE, path)))
+		return ERR_OK;
+	return file_read_tail(path, OVERDUE_MAX, ret, e);
+}
+
 int replay_logs(MYSQL *conn, const struct my_flavour *f, const struct backup_recovery *r, struct err *e)
 {
 	struct event_log events = {conn, f->is_mariadb, json_object()};
 	struct replay p = {conn, f, r, {.on_statement = event_log_follow, .arg = &events}};
-	int rc;
+	struct buf overdue = {0};
+	int rc = read_overdue_events(r, &overdue, e);
 
-	if ((rc = prepare(&p, e)) == ERR_OK && (rc = event_log_begin(&events, e)) == ERR_OK &&
+	if (rc == ERR_OK && (rc = prepare(&p, e)) == ERR_OK && (rc = event_log_begin(&events, e)) == ERR_OK &&
 	    (rc = select_all(r, &p.selection, e)) == ERR_OK && p.selection.last[0] != '\0' && (rc = apply(&p, e)) == ERR_OK &&
 	    (rc = check_position(&p, e)) == ERR_OK && (rc = event_log_save(&events, r->data_dir, e)) == ERR_OK)
-		rc = events_disable_finished(conn, MIN(p.selection.last_ms, r->end_ms), e);
+		rc = events_disable_finished(conn, MIN(p.selection.last_ms, r->end_ms), overdue.data, e);
+	buf_done(&overdue);
 	gtid_done(&p.selection.set);
 	gtid_done(&p.selection.until);
 	json_decref(events.statuses);

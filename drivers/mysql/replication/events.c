@@ -12,11 +12,15 @@
 #define RESUME_MS  15000
 #define LINE_SIZE  1024
 
-enum column { COLUMN_KEY, COLUMN_ALTERED, COLUMN_CHARSET, COLUMN_COLLATION, COLUMN_NAME, COLUMN_STATUS };
+/* A one-time event with its schedule, and the condition that it stays after its run and was due by the appended time. */
+#define RUN_KEY "CONCAT('<', " EVENTS_KEY ", '@', execute_at, '>')"
+#define DUE_BY  "on_completion = 'PRESERVE' AND UNIX_TIMESTAMP(CONVERT_TZ(execute_at, time_zone, @@time_zone)) <= "
+
+enum column { COLUMN_KEY, COLUMN_ALTERED, COLUMN_CHARSET, COLUMN_COLLATION, COLUMN_NAME, COLUMN_STATUS, COLUMN_RUN_KEY };
 
 static const char list_sql[] =
         "SELECT " EVENTS_KEY ", ROUND(UNIX_TIMESTAMP(last_altered)), character_set_client, collation_connection, "
-        "CONCAT(event_schema, '.', event_name), status FROM information_schema.events WHERE status ";
+        "CONCAT(event_schema, '.', event_name), status, " RUN_KEY " FROM information_schema.events WHERE status ";
 
 /* Without DEFINER the event would become ours. A role has no host. */
 static const char alter_sql[] =
@@ -126,10 +130,8 @@ int events_record(struct driver_ctx *ctx, struct err *e)
 	char path[MY_PATH_SIZE], user[MY_USER_SIZE] = "";
 	struct buf any = {0}, record = {0};
 	struct my_role role;
-	int rc = my_connect(ctx, MY_QUERY_MS, e);
+	int rc = my_query_text(ctx, my_of(ctx)->f->events, MY_QUERY_MS, &any, e);
 
-	if (rc == ERR_OK)
-		rc = my_keep(ctx, my_text(my_of(ctx)->conn, my_of(ctx)->f->events, MY_QUERY_MS, &any, e));
 	if (rc == ERR_OK && any.len > 0 && (rc = my_role_read(ctx, &role, e)) == ERR_OK &&
 	    (rc = my_receiving_user(ctx, &role, user, e)) == ERR_OK && user[0] != '\0')
 		ask_upstream(ctx, &role, &record);
@@ -200,20 +202,29 @@ void events_await_resume(const struct driver_ctx *ctx)
 		usleep(MY_POLL_MS * 1000);
 }
 
-int events_disable_finished(MYSQL *conn, int64_t at_ms, struct err *e)
+int events_list_overdue(struct driver_ctx *ctx, struct buf *ret, struct err *e)
+{
+	static const char sql[] = "SELECT GROUP_CONCAT(" RUN_KEY ") FROM information_schema.events "
+	                          "WHERE status = 'ENABLED' AND " DUE_BY "UNIX_TIMESTAMP()";
+
+	return my_query_text(ctx, sql, MY_QUERY_MS, ret, e);
+}
+
+int events_disable_finished(MYSQL *conn, int64_t at_ms, const char *overdue, struct err *e)
 {
 	MYSQL_RES *events = NULL;
 	struct buf sql = {0};
 	MYSQL_ROW row;
 	int rc;
 
-	buf_printf(&sql,
-	           "%s<> 'DISABLED' AND on_completion = 'PRESERVE' AND UNIX_TIMESTAMP(CONVERT_TZ(execute_at, time_zone, "
-	           "@@time_zone)) <= %lld",
-	           list_sql, (long long)(at_ms / 1000));
+	buf_printf(&sql, "%s<> 'DISABLED' AND " DUE_BY "%lld", list_sql, (long long)(at_ms / 1000));
 	rc = my_run(conn, sql.data, MY_STATEMENT_MS, &events, e);
-	while (rc == ERR_OK && (row = mysql_fetch_row(events)) != NULL)
-		rc = alter(conn, row, "DISABLE", e);
+	while (rc == ERR_OK && (row = mysql_fetch_row(events)) != NULL) {
+		if (strstr(overdue, row[COLUMN_RUN_KEY]) != NULL)
+			rc = disable(conn, row, e); /* until the promotion: MySQL would run it before it may write */
+		else
+			rc = alter(conn, row, "DISABLE", e);
+	}
 	mysql_free_result(events);
 	buf_done(&sql);
 	return rc == ERR_OK ? my_run(conn, "SET NAMES utf8mb4", MY_STATEMENT_MS, NULL, e) : rc;

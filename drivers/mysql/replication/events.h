@@ -24,7 +24,11 @@ int events_resume(struct driver_ctx *ctx, struct err *e) MUST_USE;
 /* Before a backup of a new primary, which would otherwise have its events disabled. Waits a limited time. */
 void events_await_resume(const struct driver_ctx *ctx);
 
-/* For a server that has replayed up to at_ms. The logs do not show that a one-time event was disabled after its run. */
-int events_disable_finished(MYSQL *conn, int64_t at_ms, struct err *e) MUST_USE;
+/* The logs do not show whether a one-time event has run. So a batch of logs has this file if the primary has events that are
+ * due and still enabled. The replay skips a name that begins with a dot. */
+#define EVENTS_OVERDUE ".mha.overdue"
+int events_list_overdue(struct driver_ctx *ctx, struct buf *ret, struct err *e) MUST_USE;
+/* For a server that has replayed up to at_ms: disable the one-time events that were due, except those in that list. */
+int events_disable_finished(MYSQL *conn, int64_t at_ms, const char *overdue, struct err *e) MUST_USE;
 
 #endif

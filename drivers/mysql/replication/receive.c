@@ -97,10 +97,8 @@ int my_own_history(struct driver_ctx *ctx, struct gtid_set *ret, struct err *e)
 int my_executed(struct driver_ctx *ctx, struct gtid_set *ret, struct err *e)
 {
 	struct buf text = {0};
-	int rc = my_connect(ctx, MY_QUERY_MS, e);
+	int rc = my_query_text(ctx, my_of(ctx)->f->executed, MY_QUERY_MS, &text, e);
 
-	if (rc == ERR_OK)
-		rc = my_keep(ctx, my_text(my_of(ctx)->conn, my_of(ctx)->f->executed, MY_QUERY_MS, &text, e));
 	if (rc == ERR_OK && text.data != NULL)
 		rc = gtid_parse(ret, text.data, e);
 	buf_done(&text);

@@ -241,13 +241,21 @@ int my_text(MYSQL *conn, const char *sql, int limit_ms, struct buf *out, struct 
 	return rc;
 }
 
+int my_query_text(struct driver_ctx *ctx, const char *sql, int limit_ms, struct buf *out, struct err *e)
+{
+	int rc = my_connect(ctx, limit_ms, e);
+
+	buf_puts(out, "");
+	if (rc != ERR_OK)
+		return rc;
+	return my_keep(ctx, my_text(my_of(ctx)->conn, sql, limit_ms, out, e));
+}
+
 int my_query_number(struct driver_ctx *ctx, const char *sql, long long *ret, struct err *e)
 {
 	struct buf text = {0};
-	int rc = my_connect(ctx, MY_QUERY_MS, e);
+	int rc = my_query_text(ctx, sql, MY_QUERY_MS, &text, e);
 
-	if (rc == ERR_OK)
-		rc = my_keep(ctx, my_text(my_of(ctx)->conn, sql, MY_QUERY_MS, &text, e));
 	if (rc == ERR_OK)
 		*ret = text.data != NULL ? strtoll(text.data, NULL, 10) : 0;
 	buf_done(&text);

@@ -23,6 +23,7 @@ int my_keep(struct driver_ctx *ctx, int rc) MUST_USE;
 int my_query(struct driver_ctx *ctx, const char *sql, int limit_ms, MYSQL_RES **ret, struct err *e) MUST_USE;
 /* The first field of the first row, "" for none. */
 int my_text(MYSQL *conn, const char *sql, int limit_ms, struct buf *out, struct err *e) MUST_USE;
+int my_query_text(struct driver_ctx *ctx, const char *sql, int limit_ms, struct buf *out, struct err *e) MUST_USE;
 int my_query_number(struct driver_ctx *ctx, const char *sql, long long *ret, struct err *e) MUST_USE;
 /* The server's replication user at a node. *ret is returned: mysql_close. */
 int my_connect_peer(struct driver_ctx *ctx, const char *node, const char *host, unsigned port, MYSQL **ret,
