@@ -27,22 +27,6 @@ struct sample {
 	bool is_busy;
 };
 
-static bool read_proc(const char *dir, const char *name, char *buf, size_t size)
-{
-	char path[96];
-	size_t len;
-	FILE *f;
-
-	snprintf(path, sizeof path, "%s/%s", dir, name);
-	f = fopen(path, "re");
-	if (f == NULL)
-		return false;
-	len = fread(buf, 1, size - 1, f);
-	buf[len] = '\0';
-	fclose(f);
-	return len > 0;
-}
-
 static uint64_t read_counter(const char *text, const char *name)
 {
 	const char *at = strstr(text, name);
@@ -59,7 +43,8 @@ static void add_process(const char *dir, struct sample *s)
 	state = procs_state(path);
 	if (state == 0 || state == 'Z')
 		return;
-	if (state == 'R' || state == 'D' || !read_proc(dir, "io", text, sizeof text))
+	snprintf(path, sizeof path, "%s/io", dir);
+	if (state == 'R' || state == 'D' || procs_read(path, text, sizeof text) == 0)
 		s->is_busy = true;
 	else
 		s->bytes += read_counter(text, "rchar: ") + read_counter(text, "wchar: ");

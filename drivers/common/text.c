@@ -37,3 +37,8 @@ bool text_has_item(const char *list, char separator, const char *item)
 			return true;
 	return false;
 }
+
+char *text_first_line(struct buf *lines, char **save)
+{
+	return lines->data != NULL ? strtok_r(lines->data, "\n", save) : NULL;
+}

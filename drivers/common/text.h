@@ -11,4 +11,7 @@ void text_add_quoted(struct buf *b, char mark, char escape, const char *text);
 /* Whether item is one of the parts that the separator divides list into. list may be NULL. */
 bool text_has_item(const char *list, char separator, const char *item);
 
+/* Begins strtok_r over the lines of a buffer that may be empty. */
+char *text_first_line(struct buf *lines, char **save);
+
 #endif

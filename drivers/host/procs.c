@@ -86,6 +86,19 @@ bool procs_is_server(pid_t pid, const char *real_dir, const char *program)
 	return pid > 0 && matches(pid, real_dir, program);
 }
 
+size_t procs_read(const char *path, char *buf, size_t size)
+{
+	FILE *f = fopen(path, "re");
+	size_t len = 0;
+
+	if (f != NULL) {
+		len = fread(buf, 1, size - 1, f);
+		fclose(f);
+	}
+	buf[len] = '\0';
+	return len;
+}
+
 struct proc_stat {
 	char state;
 	int parent, group;
@@ -93,18 +106,14 @@ struct proc_stat {
 
 static struct proc_stat read_stat(const char *path)
 {
-	FILE *f = fopen(path, "re");
 	struct proc_stat s = {0};
 	char text[512];
 	const char *p;
 
-	if (f == NULL)
-		return s;
 	/* The program's name in parentheses may hold anything, a parenthesis too: the state follows the last one. */
-	if (fgets(text, sizeof text, f) != NULL && (p = strrchr(text, ')')) != NULL &&
+	if (procs_read(path, text, sizeof text) > 0 && (p = strrchr(text, ')')) != NULL &&
 	    sscanf(p + 1, " %c %d %d", &s.state, &s.parent, &s.group) != 3)
 		s = (struct proc_stat){0};
-	fclose(f);
 	return s;
 }
 
@@ -199,16 +208,11 @@ static pid_t locker_of(const char *path)
 /* MariaDB's program may have been started by its old name. */
 static bool is_called(pid_t pid, const char *program)
 {
-	char path[64], name[32] = "";
-	FILE *f;
+	char path[64], name[32];
 
 	snprintf(path, sizeof path, "/proc/%d/comm", (int)pid);
-	f = fopen(path, "re");
-	if (f == NULL)
-		return false;
-	if (fgets(name, sizeof name, f) != NULL)
-		name[strcspn(name, "\n")] = '\0';
-	fclose(f);
+	procs_read(path, name, sizeof name);
+	name[strcspn(name, "\n")] = '\0';
 	return is_named(name, program) || is_named(name, "mysqld");
 }
 
@@ -242,16 +246,9 @@ static bool says(pid_t pid, const char *text, char *ret, size_t size)
 {
 	char path[64], line[512];
 	const char *at;
-	size_t n;
-	FILE *f;
 
 	snprintf(path, sizeof path, "/proc/%d/cmdline", (int)pid);
-	f = fopen(path, "re");
-	if (f == NULL)
-		return false;
-	n = fread(line, 1, sizeof line - 1, f);
-	line[n] = '\0';
-	fclose(f);
+	procs_read(path, line, sizeof line);
 	at = strstr(line, text);
 	if (at != NULL)
 		str_copy(ret, size, at + strlen(text));

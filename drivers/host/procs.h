@@ -21,6 +21,9 @@ bool procs_is_server(pid_t pid, const char *real_dir, const char *program);
 /* The one whose parent is not itself one of the server's, 0: none runs. */
 pid_t procs_find_main(const char *real_dir, const char *program);
 
+/* The beginning of a file in /proc, with a NUL after it. Returns its length; 0 also if it cannot be read. */
+size_t procs_read(const char *path, char *buf, size_t size);
+
 /* The state letter in this /proc/.../stat file of a process or thread; 0: it has ended. */
 char procs_state(const char *stat_path);
 

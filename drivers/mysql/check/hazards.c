@@ -2,7 +2,7 @@
 
 #include "drivers/check/doctor_note.h"
 #include "drivers/check/survey.h"
-#include "drivers/host/file.h"
+#include "drivers/common/text.h"
 #include "drivers/host/procs.h"
 #include "drivers/mysql/check/check.h"
 #include "drivers/mysql/server/connect.h"
@@ -133,7 +133,7 @@ void hazards_note(struct driver_ctx *ctx)
 	MYSQL *conn = NULL;
 
 	options_list_ignored(ctx, &text);
-	for (char *line = my_first_line(&text, &save); line != NULL; line = strtok_r(NULL, "\n", &save))
+	for (char *line = text_first_line(&text, &save); line != NULL; line = strtok_r(NULL, "\n", &save))
 		driver_note(ctx, ERR_INVAL, "ignoring the setting %s", line);
 	if (unlink(driver_path(ctx, MY_ADOPTED, path)) == 0 && my_open_own(ctx, MY_QUERY_MS, &conn, NULL) == ERR_OK)
 		for (size_t i = 0; i < sizeof hazards / sizeof hazards[0] && find(ctx, conn, i, &text, NULL) != ERR_TIMEOUT;

@@ -1,5 +1,6 @@
 #include "core/base/tool.h"
 #include "drivers/common/failed_start.h"
+#include "drivers/common/text.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/check/check.h"
 #include "drivers/mysql/server/connect.h"
@@ -51,7 +52,7 @@ static int add_options(struct driver_ctx *ctx, json_t *settings, struct buf *b, 
 	rc = options_write_scratch(ctx, driver_path(ctx, TRIAL_CONF, path), loose, e);
 	if (rc == ERR_OK)
 		rc = file_read_tail(path, CONF_MAX_BYTES, &all, e);
-	for (char *line = my_first_line(&all, &save); line != NULL; line = strtok_r(NULL, "\n", &save))
+	for (char *line = text_first_line(&all, &save); line != NULL; line = strtok_r(NULL, "\n", &save))
 		if (is_tried(line))
 			buf_printf(b, "%s\n", line);
 	json_decref(loose);

@@ -1,6 +1,7 @@
 #include "drivers/mysql/log/binlog.h"
 
 #include "core/base/str.h"
+#include "drivers/common/text.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/log/binlog_event.h"
 
@@ -110,11 +111,6 @@ int binlog_list(const char *dir, const char *name, struct buf *ret, struct err *
 	return rc;
 }
 
-static char *first_line(struct buf *lines, char **save)
-{
-	return lines->data != NULL ? strtok_r(lines->data, "\n", save) : NULL;
-}
-
 static int list_binlog(const char *dir, struct buf *ret, struct err *e)
 {
 	int rc = binlog_list(dir, "binlog", ret, e);
@@ -155,7 +151,7 @@ int binlog_read_relay(const char *dir, struct binlog_state *state, struct err *e
 	struct stat st;
 	int rc = binlog_list(dir, "relay", &files, e);
 
-	for (path = first_line(&files, &save); rc == ERR_OK && path != NULL; path = strtok_r(NULL, "\n", &save)) {
+	for (path = text_first_line(&files, &save); rc == ERR_OK && path != NULL; path = strtok_r(NULL, "\n", &save)) {
 		bytes += stat(path, &st) == 0 ? st.st_size : 0;
 		if (bytes > (off_t)RELAY_MAX_MB << 20)
 			rc = err_set(e, ERR_PROTOCOL, "the relay log is larger than %d MB", RELAY_MAX_MB);
@@ -174,7 +170,7 @@ int binlog_flush(const char *dir, struct err *e)
 
 	if (rc == ERR_OK)
 		rc = binlog_list(dir, "relay", &files, e);
-	for (path = first_line(&files, &save); rc == ERR_OK && path != NULL; path = strtok_r(NULL, "\n", &save)) {
+	for (path = text_first_line(&files, &save); rc == ERR_OK && path != NULL; path = strtok_r(NULL, "\n", &save)) {
 		int fd = open(path, O_RDONLY | O_CLOEXEC);
 
 		if (fd >= 0 ? fdatasync(fd) != 0 : errno != ENOENT) /* the server purges files */
@@ -209,7 +205,7 @@ int binlog_mend(const char *dir, const char *name, struct err *e)
 	char *path, *save = NULL;
 	int rc = binlog_list(dir, name, &files, e);
 
-	for (path = first_line(&files, &save); rc == ERR_OK && path != NULL; path = strtok_r(NULL, "\n", &save))
+	for (path = text_first_line(&files, &save); rc == ERR_OK && path != NULL; path = strtok_r(NULL, "\n", &save))
 		rc = mend_file(path, e);
 	buf_done(&files);
 	return rc;
@@ -235,7 +231,7 @@ int binlog_rest(const char *dir, const struct gtid_set *known, struct buf *ret_f
 	size_t size, at = 0;
 	int rc = list_binlog(dir, &files, e);
 
-	for (path = first_line(&files, &save); rc == ERR_OK && path != NULL; path = next) {
+	for (path = text_first_line(&files, &save); rc == ERR_OK && path != NULL; path = next) {
 		next = strtok_r(NULL, "\n", &save);
 		if (at == 0 && next != NULL && is_known_before(next, known))
 			continue;

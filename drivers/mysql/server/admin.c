@@ -1,7 +1,7 @@
 #include "drivers/mysql/server/admin.h"
 
+#include "drivers/common/text.h"
 #include "drivers/mysql/server/connect.h"
-#include "drivers/mysql/server/server.h"
 
 #include <mysqld_error.h>
 #include <stdio.h>
@@ -72,7 +72,7 @@ static int run_statements(struct driver_ctx *ctx, MYSQL *conn, struct err *e)
 	int rc = ERR_OK;
 
 	admin_add_statements(ctx, &script);
-	for (char *sql = my_first_line(&script, &save); rc == ERR_OK && sql != NULL; sql = strtok_r(NULL, "\n", &save))
+	for (char *sql = text_first_line(&script, &save); rc == ERR_OK && sql != NULL; sql = strtok_r(NULL, "\n", &save))
 		rc = my_run(conn, sql, CHANGE_MS, NULL, e);
 	buf_done(&script);
 	return rc;

@@ -2,6 +2,7 @@
 
 #include "core/base/tool.h"
 #include "drivers/common/set_aside.h"
+#include "drivers/common/text.h"
 #include "drivers/host/file.h"
 #include "drivers/host/swap.h"
 #include "drivers/mysql/server/external_tables.h"
@@ -184,7 +185,7 @@ static int rewrite_index(const struct driver_ctx *ctx, const char *from, const c
 	struct buf old = {0}, text = {0};
 	int rc = file_read_tail(from, INDEX_MAX, &old, e);
 
-	for (char *line = my_first_line(&old, &save); line != NULL; line = strtok_r(NULL, "\n", &save)) {
+	for (char *line = text_first_line(&old, &save); line != NULL; line = strtok_r(NULL, "\n", &save)) {
 		const char *name = strrchr(line, '/') != NULL ? strrchr(line, '/') + 1 : line;
 
 		if (dir == NULL || (dir[0] == '\0' && line[0] != '/'))

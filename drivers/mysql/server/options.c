@@ -206,7 +206,7 @@ void options_take_scope(const char *document, const char *scope, json_t *setting
 	char *save = NULL, *line, *at;
 
 	document_pick(document, scope, "set", &lines);
-	for (line = my_first_line(&lines, &save); line != NULL; line = strtok_r(NULL, "\n", &save)) {
+	for (line = text_first_line(&lines, &save); line != NULL; line = strtok_r(NULL, "\n", &save)) {
 		buf_clear(&value);
 		buf_puts(&value, "");
 		for (at = line + strcspn(line, "'"); at[0] != '\0' && at[1] != '\0' && at[2] != '\0';) {

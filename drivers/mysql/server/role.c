@@ -146,11 +146,6 @@ int my_write_json(const char *path, const json_t *value, struct err *e)
 	return rc;
 }
 
-char *my_first_line(struct buf *lines, char **save)
-{
-	return lines->data != NULL ? strtok_r(lines->data, "\n", save) : NULL;
-}
-
 int my_lock(const struct driver_ctx *ctx, int *ret_fd, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];

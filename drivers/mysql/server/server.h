@@ -62,8 +62,6 @@ int my_check_system_id(const struct driver_ctx *ctx, const struct dbd_msg *order
 /* A file beside the socket; buf: MY_PATH_SIZE. Returns buf. */
 char *my_run_path(const struct driver_ctx *ctx, const char *name, char *buf);
 int my_write_json(const char *path, const json_t *value, struct err *e) MUST_USE;
-/* Begins strtok_r over the lines of a buffer that may be empty. */
-char *my_first_line(struct buf *lines, char **save);
 /* Verbs and the keeper take turns at the server's replication. *ret_fd: close gives it back, as does the process' end. */
 int my_lock(const struct driver_ctx *ctx, int *ret_fd, struct err *e) MUST_USE;
 /* Whether a server with this value of read_only is the primary. */

@@ -1,10 +1,10 @@
 /* Two managers of one server would promote and stop it against each other: whoever comes second, which is us, keeps away. */
+#include "drivers/host/procs.h"
 #include "drivers/opengauss/check/check.h"
 
 #include <ctype.h>
 #include <dirent.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -63,14 +63,11 @@ static const char *look_at(const char *pid)
 	char path[64], text[512];
 	struct stat st;
 	size_t n;
-	FILE *f;
 
 	snprintf(path, sizeof path, "/proc/%.20s/cmdline", pid);
-	if (stat(path, &st) != 0 || (st.st_uid != 0 && st.st_uid != geteuid()) || (f = fopen(path, "re")) == NULL)
+	if (stat(path, &st) != 0 || (st.st_uid != 0 && st.st_uid != geteuid()))
 		return NULL;
-	n = fread(text, 1, sizeof text - 1, f);
-	text[n] = '\0';
-	fclose(f);
+	n = procs_read(path, text, sizeof text);
 	return og_rival_of(text, n);
 }
 

@@ -86,7 +86,7 @@ static int read_peer_history(PGconn *conn, const char *system_id, struct pg_hist
 	return rc;
 }
 
-/* One that is too busy to answer says nothing of the data here either. */
+/* A peer that is too busy to answer says nothing of the data here. */
 int pg_peer_failed(const struct dbd_msg *order, const char *question, struct err *e)
 {
 	if (e->code == ERR_TIMEOUT)

@@ -21,7 +21,8 @@ int pg_wait_checkpointer(struct driver_ctx *ctx, int limit_ms, struct err *e)
 	                    "SELECT EXISTS (SELECT FROM pg_stat_activity WHERE backend_type = 'checkpointer' AND wait_event IN"
 	                    " ('CheckpointerMain', 'CheckpointWriteDelay'))",
 	                    limit_ms, PG_POLL_MS,
-	                    "the checkpointer has not applied the new list of synchronous replicas: check for an overloaded disk",
+	                    "the checkpointer has not applied the new list of synchronous replicas: "
+	                    "check for an overloaded disk",
 	                    e);
 }
 
