@@ -187,7 +187,7 @@ def test_an_overdue_event_that_has_not_run_still_runs_after_a_restore(group):
     def run(sql):
         return group.admin_sql(group.first, sql)
 
-    event = "SET time_zone = '+08:00'; CREATE EVENT e{0} ON SCHEDULE AT NOW() + INTERVAL 2 SECOND ON COMPLETION PRESERVE DO INSERT t (v) VALUES ({0});"
+    event = "SET time_zone = '+08:00'; CREATE EVENT e{0} ON SCHEDULE AT NOW() + INTERVAL 2 SECOND ON COMPLETION PRESERVE DO INSERT t SET v = {0};"
     run("SET GLOBAL event_scheduler = OFF;" + event.format(1))
     init(group, "log_interval=1h")
     run(event.format(2) + "DO SLEEP(3); INSERT t (v) VALUES (3)")

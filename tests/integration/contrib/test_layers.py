@@ -52,6 +52,9 @@ def function(name, calls=None):
     ("shell/term/a.h", "shell/command.h", False),
     ("vipd/a.c", "core/control/view.h", False),
     ("drivers/mysql/a.c", "drivers/pgbase/server/state.h", False),
+    ("drivers/mysql/server/a.c", "drivers/mysql/verbs/verbs.h", False),
+    ("drivers/opengauss/verbs/a.c", "drivers/pgbase/server/connect.h", True),
+    ("drivers/opengauss/verbs/a.c", "drivers/postgresql/server/hba.h", False),
     ("drivers/dbd/registry.c", "drivers/mysql/mysql.h", True),
     ("drivers/dbd/guard.c", "drivers/mysql/mysql.h", False),
 ])
