@@ -3,10 +3,10 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
-#include "drivers/common/file.h"
 #include "drivers/common/history_id.h"
 #include "drivers/common/set_aside.h"
-#include "drivers/common/tree.h"
+#include "drivers/host/file.h"
+#include "drivers/host/tree.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -74,11 +74,12 @@ static int keep(struct driver_ctx *ctx, json_t *cursor, struct backup_files *fil
 	const struct backup_steps *steps = ctx->driver->backup;
 	const char *after = object_text(cursor, "position");
 	char dir[PATH_MAX];
+	uint64_t history;
 	int rc = steps->last_logs(ctx, after, files, e);
 
-	if (rc != ERR_OK)
+	if (rc != ERR_OK || (rc = history_id_read(ctx->inst->data_dir, &history, e)) != ERR_OK)
 		return rc;
-	if (history_id_read(ctx->inst->data_dir) != (uint64_t)object_number(cursor, "history") || files->names.len == 0 ||
+	if (history != (uint64_t)object_number(cursor, "history") || files->names.len == 0 ||
 	    !steps->contains(files->to.data, after))
 		return err_set(e, ERR_REFUSED, "they do not continue the stored ones");
 	if ((rc = clear(ctx, dir, e)) != ERR_OK || (rc = link_files(files, dir, e)) != ERR_OK)

@@ -2,12 +2,14 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
-#include "core/ipc/seqsock.h"
 #include "core/base/str.h"
-#include "drivers/common/procs.h"
+#include "core/ipc/seqsock.h"
 #include "drivers/common/work_msg.h"
+#include "drivers/host/file.h"
+#include "drivers/host/procs.h"
 
 #include <limits.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -79,6 +81,14 @@ char *driver_path(const struct driver_ctx *ctx, const char *name, char *buf)
 	if (snprintf(buf, DRIVER_PATH_SIZE, "%s/%s", ctx->state_dir, name) >= DRIVER_PATH_SIZE)
 		buf[0] = '\0';
 	return buf;
+}
+
+bool driver_is_fenced(const struct driver *d, const struct config_instance *inst)
+{
+	char path[PATH_MAX];
+
+	snprintf(path, sizeof path, "%s/%s", inst->data_dir, d->fence_file);
+	return file_exists(path);
 }
 
 /* libpq's variables would redirect the driver's own connections. */
@@ -153,4 +163,16 @@ int driver_require_stopped(const struct driver_ctx *ctx, struct err *e)
 	return pid == 0 ? ERR_OK
 	                : err_set(e, ERR_REFUSED, "a server that mha-dbd did not start is running in \"%s\": stop it first",
 	                          ctx->inst->data_dir);
+}
+
+/* By its pidfd, as the guard sees it too: a later order must not find the guard believing that the server runs. */
+int driver_stop_server(struct driver_ctx *ctx, int signal, int limit_ms, struct err *e)
+{
+	if (ctx->server_pid == 0)
+		return ERR_OK;
+	kill(ctx->server_pid, signal);
+	if (procs_is_alive(ctx->server_pid, limit_ms))
+		return err_set(e, ERR_TIMEOUT, "the server did not stop within %d ms", limit_ms);
+	ctx->server_pid = 0;
+	return ERR_OK;
 }

@@ -4,20 +4,17 @@
 #include "core/base/log.h"
 #include "core/base/log_writer.h"
 #include "core/base/priority.h"
-#include "core/ipc/seqsock.h"
-#include "core/base/str.h"
 #include "core/ipc/task_msg.h"
-#include "drivers/common/file.h"
-#include "drivers/common/procs.h"
 #include "drivers/dbd/registry.h"
 #include "drivers/dbd/setup.h"
+#include "drivers/host/file.h"
+#include "drivers/host/procs.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/epoll.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
@@ -198,7 +195,7 @@ static void reap_children(struct guard *g)
 		if (pid != g->server.pid)
 			log_crash(g, pid, status);
 		if (pid == g->server.pid && !WIFSTOPPED(status))
-			spawn_describe_status(status, g->server.ended);
+			g->server.exit_status = status;
 		else if (pid == g->task_pid)
 			guard_task_on_child(g, WIFSTOPPED(status));
 		else

@@ -7,10 +7,10 @@
 #include "core/base/spawn.h"
 #include "drivers/common/driver.h"
 #include "drivers/common/epoch.h"
+#include "drivers/common/work_msg.h"
 #include "drivers/dbd/applier.h"
 #include "drivers/dbd/failures.h"
 #include "drivers/dbd/lease.h"
-#include "drivers/common/work_msg.h"
 
 #include <limits.h>
 #include <stdbool.h>
@@ -40,7 +40,7 @@ struct server {
 	int64_t immediate_at_ns; /* the present stop becomes immediate, then SIGKILL */
 	int64_t kill_at_ns;
 	int64_t leftovers_at_ns; /* children of a dead server are being killed: look again then */
-	char ended[96];          /* how the last one ended */
+	int exit_status;         /* of the last one, as from waitpid; -1: unknown */
 };
 
 /* The verb in progress. */
@@ -147,7 +147,7 @@ struct guard {
 		pid_t pid; /* of the server that was counted; 0: not known */
 		uint32_t sessions;
 		uint64_t commits;
-		struct dbd_transaction transactions[DBD_TRANSACTIONS];
+		struct transaction_report transactions[MAX_TRANSACTIONS];
 	} activity;
 	struct {
 		pid_t pid; /* of the server whose databases have all been checked */

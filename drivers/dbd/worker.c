@@ -2,28 +2,28 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
-#include "core/ipc/seqsock.h"
 #include "core/base/str.h"
+#include "core/ipc/seqsock.h"
 #include "drivers/backup/restore.h"
 #include "drivers/backup/serve.h"
+#include "drivers/check/inspect.h"
 #include "drivers/common/auth.h"
 #include "drivers/common/driver.h"
 #include "drivers/common/epoch.h"
-#include "drivers/common/file.h"
 #include "drivers/common/history_id.h"
-#include "drivers/common/inspect.h"
-#include "drivers/common/procs.h"
+#include "drivers/common/progress.h"
 #include "drivers/common/sessions.h"
+#include "drivers/common/set_aside.h"
+#include "drivers/common/work_msg.h"
 #include "drivers/dbd/disk_probe.h"
 #include "drivers/dbd/hook.h"
 #include "drivers/dbd/inspection.h"
 #include "drivers/dbd/registry.h"
 #include "drivers/dbd/service.h"
-#include "drivers/common/progress.h"
-#include "drivers/common/set_aside.h"
-#include "drivers/common/swap.h"
-#include "drivers/common/work_msg.h"
 #include "drivers/dbd/verify.h"
+#include "drivers/host/file.h"
+#include "drivers/host/procs.h"
+#include "drivers/host/swap.h"
 
 #include <fcntl.h>
 #include <poll.h>
@@ -124,7 +124,7 @@ static void prepare_promotion(struct worker *w)
 {
 	struct err e = ERR_INIT;
 
-	if (w->ctx.server_pid == 0 || !w->driver->is_fenced(w->ctx.inst))
+	if (w->ctx.server_pid == 0 || !driver_is_fenced(w->driver, w->ctx.inst))
 		return;
 	sessions_end_readers(&w->ctx);
 	if (w->driver->resume_replay != NULL && w->driver->resume_replay(&w->ctx, &e) != ERR_OK)
@@ -190,13 +190,23 @@ static int run_verb(struct worker *w, const struct work_msg *ask, struct work_ms
 	return rc;
 }
 
+/* An unreadable id may be that of another history. A running primary has the group's, and keeps serving. */
+static void report_history(const struct driver_ctx *ctx, struct dbd_report *r)
+{
+	bool is_candidate = r->role == DBD_ROLE_REPLICA || r->process == DBD_PROC_STOPPED;
+	struct err e = ERR_INIT;
+
+	if (history_id_read(ctx->inst->data_dir, &r->history, &e) != ERR_OK && is_candidate)
+		driver_fault(r, DBD_FAULT_NO_POSITION, "could not read the history id: %s", e.text);
+}
+
 static void probe(struct worker *w, struct work_msg *ret)
 {
 	ret->order.report.received_age_ms = -1;
 	w->ctx.replica = (struct observed_replica){0};
 	w->ctx.needs_repair = false;
 	w->driver->probe(&w->ctx, &ret->order.report);
-	ret->order.report.history = history_id_read(w->ctx.inst->data_dir);
+	report_history(&w->ctx, &ret->order.report);
 	ret->replica = w->ctx.replica;
 }
 

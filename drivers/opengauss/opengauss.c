@@ -1,49 +1,27 @@
 #include "drivers/opengauss/opengauss.h"
 
-#include "drivers/common/file.h"
-#include "drivers/opengauss/backup.h"
-#include "drivers/opengauss/inspect.h"
-#include "drivers/opengauss/og.h"
-#include "drivers/opengauss/slots.h"
-#include "drivers/opengauss/survey.h"
-#include "drivers/opengauss/tls.h"
-#include "drivers/opengauss/unmanage.h"
-#include "drivers/opengauss/wal.h"
-#include "drivers/postgresql/activity.h"
-#include "drivers/postgresql/certificate.h"
-#include "drivers/postgresql/scan.h"
+#include "drivers/opengauss/backup/backup.h"
+#include "drivers/opengauss/check/check.h"
+#include "drivers/opengauss/replication/replication.h"
+#include "drivers/opengauss/replication/slots.h"
+#include "drivers/opengauss/server/server.h"
+#include "drivers/opengauss/server/session.h"
+#include "drivers/opengauss/server/tls.h"
+#include "drivers/opengauss/verbs/verbs.h"
+#include "drivers/pgbase/check/scan.h"
+#include "drivers/pgbase/server/activity.h"
+#include "drivers/pgbase/server/certificate.h"
+#include "drivers/pgbase/server/connect.h"
+#include "drivers/pgbase/server/server.h"
 
 #include <errno.h>
-#include <pwd.h>
 #include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #define MINUTES 60000
 #define HOURS   (60 * MINUTES)
-
-static const struct og_flavour flavours[] = {
-        {"opengauss", "openGauss", {"gaussdb", NULL}, "gs_ctl", "gs_guc", "gs_initdb", "gs_basebackup", "openGauss"},
-        {"vastbase", "Vastbase", {"vastbase", "gaussdb"}, "vb_ctl", "vb_guc", "vb_initdb", "vb_basebackup", "Vastbase G100"},
-};
-
-const struct og_flavour *og_flavour(const struct driver_ctx *ctx)
-{
-	return &flavours[strcmp(ctx->inst->engine, flavours[1].engine) == 0];
-}
-
-/* The mode is an argument of the server, not a file of its own. The mark is made before each start in pending mode, which
- * refuses writes, and removed before the server is told to become primary. One that somebody else has started as a primary on a
- * marked directory is seen by the first probe. */
-static bool is_fenced(const struct config_instance *inst)
-{
-	char path[DRIVER_PATH_SIZE];
-
-	snprintf(path, sizeof path, "%s/" OG_FENCED, inst->data_dir);
-	return file_exists(path);
-}
 
 /* The tools look for the server where the environment says, and must speak the language that is parsed here. */
 static int set_environment(struct driver_ctx *ctx, struct err *e)
@@ -132,7 +110,7 @@ static int upkeep(struct driver_ctx *ctx, struct err *e)
 	.fast_signal = SIGINT,                                               \
 	.immediate_signal = SIGQUIT,                                         \
 	.program = (programs),                                               \
-	.is_fenced = is_fenced,                                              \
+	.fence_file = OG_FENCED,                                             \
 	.open = open_driver,                                                 \
 	.close = pg_close_session,                                               \
 	.probe = og_probe,                                                   \
