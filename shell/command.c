@@ -1,6 +1,7 @@
 #include "shell/command.h"
 
 #include "core/base/clock.h"
+#include "core/config/policy.h"
 #include "shell/commands/backup.h"
 #include "shell/commands/check.h"
 #include "shell/commands/commands.h"
@@ -64,16 +65,8 @@ static const struct command commands[] = {
         {"group", "operations", "GROUP", "list failovers, switchovers and restarts with result and duration", 1, 1, OPT_LIMIT,
          group_operations},
         {"group", "rollback", "GROUP VERSION", "restore an earlier configuration version", 2, 2, OPT_NO_WAIT, group_rollback},
-        {"group", "tag", "GROUP NODE KEY=VALUE",
-         "set an instance tag: nofailover=yes|no, nosync=yes|no, noloadbalance=yes|no, priority=N (highest wins)", 3, 3, 0,
-         group_tag},
-        {"group", "policy", "GROUP [KEY=VALUE]",
-         "show or set a policy: durability=sync|quorum|async, sync_count=N|majority|auto, on_standby_loss=degrade|block, "
-         "on_failure=restart|failover, failsafe=on|off|majority, prepare_limit=2s|none, drain_limit=2s|none, "
-         "restart_limit=3/10m, "
-         "failover_limit=3/1h|none, replication_auth=off|preferred|required, replica_reads=on|off, read_lag_limit=10s, "
-         "read_fallback=none|primary, verify_interval=7d|none, verify_rate=50MB|none",
-         1, 2, 0, group_policy},
+        {"group", "tag", "GROUP NODE KEY=VALUE", "set an instance tag; `help group tag` lists them", 3, 3, 0, group_tag},
+        {"group", "policy", "GROUP [KEY=VALUE]", "show or set a policy; `help group policy` lists them", 1, 2, 0, group_policy},
         {"group", "cancel", "GROUP", "cancel a scheduled switchover or restart, or else a verification", 1, 1, 0, group_cancel},
         {"group", "unblock", "GROUP", "reset the counters of failover_limit and restart_limit, and dismiss a failed verify", 1,
          1, 0, group_unblock},
@@ -86,8 +79,7 @@ static const struct command commands[] = {
         {"backup", "create", "[GROUP]", "take a base backup now", 0, 1, OPT_NO_WAIT, backup_create},
         {"backup", "drill", "[GROUP]", "restore into a scratch server and check it", 0, 1, OPT_NO_WAIT, backup_drill},
         {"backup", "cancel", "[GROUP]", "cancel a running backup, drill or restore", 0, 1, 0, backup_cancel},
-        {"backup", "set", "KEY=VALUE", "set keep=7d, interval=1d|none, log_interval=30s, drill_interval=7d|none", 1, 4, 0,
-         backup_set},
+        {"backup", "set", "KEY=VALUE", "change backup settings; `help backup set` lists them", 1, 4, 0, backup_set},
         {"backup", "stop", "", "stop all backups and keep the repository", 0, 0, 0, backup_stop},
         {"store", "status", "", "show the schema version, last backup and free space per node", 0, 0, OPT_WATCH, store_status},
         {"store", "sessions", "", "list the SQL sessions of all nodes, and what blocks them", 0, 0, 0, store_sessions},
@@ -294,6 +286,24 @@ static void add_line(struct buf *b, const struct command *c)
 	buf_printf(b, "  %-24s %s\n", left, c->help);
 }
 
+/* The policies that the command sets, if any. */
+static void add_policies(struct buf *b, const struct command *c)
+{
+	static const struct command setters[] = {[POLICY_CLUSTER].run = cluster_set,
+	                                         [POLICY_GROUP].run = group_policy,
+	                                         [POLICY_INSTANCE].run = group_tag,
+	                                         [POLICY_BACKUP].run = backup_set};
+
+	for (enum policy_scope scope = 0; scope < sizeof setters / sizeof setters[0]; scope++) {
+		for (const struct policy *p = NULL; setters[scope].run == c->run && (p = policy_next(scope, p)) != NULL;) {
+			buf_printf(b, "    %-22s %s (%s", p->name, p->help, p->words);
+			if (p->type != POLICY_CHOICE)
+				buf_printf(b, "%s%s..%s", p->words[0] != '\0' ? "|" : "", p->min, p->max);
+			buf_printf(b, "%s%s)\n", p->standard[0] != '\0' ? "; default " : "", p->standard);
+		}
+	}
+}
+
 static void help_all(struct buf *b)
 {
 	size_t i;
@@ -334,6 +344,8 @@ int command_help(struct buf *b, const char *noun, const char *verb, struct err *
 		    (verb != NULL && commands[i].verb != NULL && strcmp(commands[i].verb, verb) != 0))
 			continue;
 		add_line(b, &commands[i]);
+		if (verb != NULL)
+			add_policies(b, &commands[i]);
 		options |= commands[i].options;
 	}
 	if (options != 0) {

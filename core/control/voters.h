@@ -18,8 +18,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define VOTERS_MAX             5
-#define VOTERS_GONE_DEFAULT_MS (10 * 60 * 1000)
+#define VOTERS_MAX 5
 
 struct voters_node {
 	bool is_member; /* Raft has taken it in, as voter or standby */

@@ -8,6 +8,7 @@
 #include "core/host/member.h"
 #include "core/leader/leadership.h"
 #include "core/node/heartbeats.h"
+#include "core/records/policy_rows.h"
 #include "core/records/txn.h"
 
 #include <inttypes.h>
@@ -18,57 +19,18 @@
 #define LOOK_MS         2000
 #define EVENT_MS        5000
 #define MOVE_MS         10000
-#define WARNING_PERCENT 15
-#define WARNING_MB      200
-#define LEADER_MB       64
-#define LIMIT_MAX       (1 << 20)
 #define SLACK           2 /* per cent, and a tenth of the MB: an alarm ends clearly above where it began */
 
-/* Policies; 0: the default. A node knows them from when it last was the controller. */
-struct disk_limits {
-	uint64_t percent, mb, leader_mb;
-};
-
 static struct {
-	struct disk_limits limits;
 	int64_t looked_ms, moved_ms;
 	node_set alarmed; /* nodes about which an event was written, by this controller */
 	bool is_said;
 } disk;
 
-static uint64_t limit_of(uint64_t policy, uint64_t standard)
+static bool is_low(uint64_t free_mb, uint64_t percent, bool was_low)
 {
-	return policy != 0 ? policy : standard;
-}
-
-void disk_policy(const char *name, const char *value)
-{
-	struct disk_limits *l = &disk.limits;
-	uint64_t n;
-
-	if (value == NULL || str_to_u64(value, name, 1, LIMIT_MAX, &n, NULL) != ERR_OK)
-		return;
-	if (strcmp(name, DISK_PERCENT_POLICY) == 0)
-		l->percent = n;
-	else if (strcmp(name, DISK_MB_POLICY) == 0)
-		l->mb = n;
-	else if (strcmp(name, DISK_LEADER_POLICY) == 0)
-		l->leader_mb = n;
-}
-
-void disk_begin(const json_t *records)
-{
-	const char *name;
-	json_t *value;
-
-	disk.limits = (struct disk_limits){0};
-	json_object_foreach(json_object_get(records, "policies"), name, value) disk_policy(name, json_string_value(value));
-}
-
-static bool is_low(const struct disk_limits *l, uint64_t free_mb, uint64_t percent, bool was_low)
-{
-	uint64_t mb = limit_of(l->mb, WARNING_MB);
-	uint64_t min_percent = limit_of(l->percent, WARNING_PERCENT) + (was_low ? SLACK : 0),
+	uint64_t mb = (uint64_t)policy_of_cluster("disk_warning_mb").number;
+	uint64_t min_percent = (uint64_t)policy_of_cluster("disk_warning_percent").number + (was_low ? SLACK : 0),
 	         min_mb = mb + (was_low ? mb / 10 : 0);
 
 	return (free_mb != 0 || percent != 0) && (percent < min_percent || free_mb < min_mb);
@@ -88,7 +50,7 @@ static void look(void)
 	own->disk_percent = (uint64_t)fs.f_bavail * 100 / fs.f_blocks;
 	if (own->disk_free_mb == 0 && own->disk_percent == 0)
 		own->disk_percent = 1; /* both 0 mean: not known */
-	disk.is_said = is_low(&disk.limits, own->disk_free_mb, own->disk_percent, was);
+	disk.is_said = is_low(own->disk_free_mb, own->disk_percent, was);
 	if (disk.is_said && !was)
 		log_warn("disk",
 		         "only %" PRIu64 " MB (%" PRIu64
@@ -115,8 +77,7 @@ static void judge(void)
 
 	for (i = 0; i < this_node->config->nodes_count; i++) {
 		const struct hb_extra *x = (int)i == this_node->self ? heartbeats_own() : &heartbeats_of(i)->extra;
-		bool was = (disk.alarmed & node_bit((int)i)) != 0,
-		     is = is_low(&disk.limits, x->disk_free_mb, x->disk_percent, was);
+		bool was = (disk.alarmed & node_bit((int)i)) != 0, is = is_low(x->disk_free_mb, x->disk_percent, was);
 
 		if (is == was)
 			continue;
@@ -128,7 +89,7 @@ static void judge(void)
 /* A data node that votes, is heard, and has room; the one with the most. */
 static int find_roomy(int64_t now)
 {
-	uint64_t enough_mb = limit_of(disk.limits.leader_mb, LEADER_MB) * 2;
+	uint64_t enough_mb = (uint64_t)policy_of_cluster("disk_leader_mb").number * 2;
 	const struct voter_set *v = agent_voters(host_agent());
 	int best = NODE_NONE;
 	unsigned i;
@@ -171,6 +132,7 @@ void disk_tick(void)
 		return;
 	}
 	judge();
-	if (heartbeats_own()->disk_percent != 0 && heartbeats_own()->disk_free_mb < limit_of(disk.limits.leader_mb, LEADER_MB))
+	if (heartbeats_own()->disk_percent != 0 &&
+	    heartbeats_own()->disk_free_mb < (uint64_t)policy_of_cluster("disk_leader_mb").number)
 		give_leadership_away(now);
 }

@@ -16,6 +16,7 @@
 #include "core/node/heartbeats.h"
 #include "core/node/notes.h"
 #include "core/node/outbox.h"
+#include "core/records/policy_rows.h"
 #include "core/records/txn.h"
 
 #include <stdio.h>
@@ -59,14 +60,6 @@ static void read_members(const json_t *all)
 	}
 }
 
-void membership_policy(const char *name, const char *value)
-{
-	uint64_t seconds;
-
-	if (strcmp(name, MEMBERSHIP_GONE_POLICY) == 0 && str_to_u64(value, name, 0, INT32_MAX, &seconds, NULL) == ERR_OK)
-		membership.gone_ms = (int64_t)seconds * 1000;
-}
-
 void membership_begin(const json_t *all)
 {
 	const json_t *voters = json_object_get(all, "voters");
@@ -74,8 +67,6 @@ void membership_begin(const json_t *all)
 	int64_t now = clock_now_ms();
 
 	read_members(all);
-	membership.gone_ms = VOTERS_GONE_DEFAULT_MS;
-	membership_policy(MEMBERSHIP_GONE_POLICY, object_text(json_object_get(all, "policies"), MEMBERSHIP_GONE_POLICY));
 	if (membership.begun_ms == 0)
 		membership.begun_ms = now;
 	membership.voters.number = number;
@@ -260,7 +251,7 @@ bool membership_may_change(int64_t now_ms)
 
 static void change_voters(int64_t now)
 {
-	const struct voters_policy policy = {.gone_ms = membership.gone_ms};
+	const struct voters_policy policy = {.gone_ms = policy_of_cluster("replace_after_s").number * 1000};
 	struct voters_node list[MAX_NODES];
 	struct voters_step step;
 	int other;

@@ -5,14 +5,10 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-#define MEMBERSHIP_GONE_POLICY "replace_after_s"
-
 void membership_begin(const json_t *all); /* a generation was won: the store's records */
 void membership_end(void);
 void membership_tick(void);
 void membership_frame(int node, const char *type, const json_t *o); /* the controller tells this node to join */
-/* A policy was set in the store; other names are ignored. */
-void membership_policy(const char *name, const char *value);
 bool membership_is_leaving(int node);
 /* The leader's Raft configuration gives the node no vote. A node that has moved learns that only when it has caught up. */
 bool membership_lacks_vote(int node);

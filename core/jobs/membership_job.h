@@ -26,7 +26,6 @@ struct membership {
 	int64_t aligned_ms; /* when Raft was last seen to agree with the records, as far as nodes are online; 0: not yet */
 	int64_t ticked_ms, retry_ms;
 	int64_t begun_ms;
-	int64_t gone_ms; /* policy */
 	struct voter_set voters;
 	struct member_node nodes[MAX_NODES];
 	node_set non_voters; /* members without a vote in Raft when it was last asked */

@@ -2,7 +2,6 @@
 
 #include "core/base/clock.h"
 #include "core/base/object.h"
-#include "core/base/units.h"
 #include "core/crypto/repository.h"
 #include "core/leader/leadership.h"
 #include "core/node/node.h"
@@ -18,7 +17,7 @@
 #define EXIT_MS   3000 /* for a worker whose connection has ended */
 
 static struct {
-	json_t *policies, *settings;
+	json_t *settings;
 	int64_t schema;
 	struct repo_subject *subjects;
 } repo;
@@ -120,7 +119,7 @@ const struct instance_report *repo_primary(const char *group)
 /* A restored store has the rows of another cluster, whose backups and jobs are not ours. */
 static json_t *read_row(const char *name)
 {
-	json_t *row = json_loads(object_text(repo.policies, name), 0, NULL);
+	json_t *row = json_loads(policy_row(name), 0, NULL);
 
 	if (strcmp(object_text(row, "cluster"), this_node->member.uuid) == 0)
 		return row;
@@ -171,17 +170,18 @@ int repo_require(struct err *e)
 
 int64_t repo_duration_ms(const char *name)
 {
-	uint64_t ms;
-
-	return units_ms(object_text(repo.settings, name), &ms) ? (int64_t)ms : 0;
+	return repo.settings != NULL ? policy_read(POLICY_BACKUP, name, object_text(repo.settings, name)).number : 0;
 }
 
 json_t *repo_durations(void)
 {
-	json_t *o = json_pack("{s:n,s:n,s:n,s:n}", "keep", "interval", "log_interval", "drill_interval");
+	json_t *o = json_object();
 
-	if (json_object_update_existing(o, repo.settings) != 0)
-		json_object_clear(o);
+	for (const struct policy *p = NULL; repo.settings != NULL && (p = policy_next(POLICY_BACKUP, p)) != NULL;) {
+		struct policy_value v = policy_read(POLICY_BACKUP, p->name, object_text(repo.settings, p->name));
+
+		json_object_set_new(o, p->name, json_string(policy_format(p, &v)));
+	}
 	return o;
 }
 
@@ -359,8 +359,6 @@ void repo_begin(const json_t *records)
 {
 	json_t *before = repo.settings;
 
-	json_decref(repo.policies);
-	repo.policies = json_incref(json_object_get(records, "policies"));
 	repo.schema = object_number(records, "schema");
 	repo.settings = read_row(REPO_ROW);
 	for (struct repo_subject *s = repo.subjects; s != NULL; s = s->next)

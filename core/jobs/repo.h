@@ -50,9 +50,9 @@ bool repo_is_on(void);
 bool repo_is_supported(void);
 /* ERR_REFUSED with the reason if there are no usable settings. */
 int repo_require(struct err *e) MUST_USE;
-/* "keep", "interval", "log_interval" or "drill_interval"; 0 for none. */
+/* A backup policy of core/config/policy.c; 0 for none. */
 int64_t repo_duration_ms(const char *name);
-/* All four, as they were written. Returned: json_decref. */
+/* All of them, as they were written. Returned: json_decref. */
 json_t *repo_durations(void);
 /* Appends the statement that stores the settings. They take effect with leader_refresh. */
 int repo_put_settings(struct buf *sql, json_t *settings, struct err *e) MUST_USE;

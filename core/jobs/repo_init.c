@@ -3,7 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/object.h"
 #include "core/base/random.h"
-#include "core/base/units.h"
+#include "core/config/policy.h"
 #include "core/crypto/repository.h"
 #include "core/host/nodes.h"
 #include "core/jobs/repo.h"
@@ -15,17 +15,6 @@
 #include <string.h>
 
 #define ORDER_MS 120000
-
-static const struct duration {
-	const char *name, *standard, *min, *max;
-	bool may_be_none;
-} durations[] = {
-        {"keep", "7d", "1s", "3660d", false},
-        {"interval", "1d", "10s", "366d", true},
-        {"log_interval", "30s", "1s", "1d", false},
-        {"drill_interval", "7d", "10s", "366d", true},
-        {NULL, NULL, NULL, NULL, false},
-};
 
 static struct {
 	json_t *settings; /* NULL: no init is running */
@@ -41,27 +30,25 @@ int repo_init_set(json_t *settings, json_t *changes, struct err *e)
 {
 	const char *name;
 	json_t *value;
-	uint64_t ms;
 
 	if (changes != NULL && !json_is_object(changes))
 		return err_set(e, ERR_INVAL, "\"settings\" must be an object");
 	json_object_foreach(changes, name, value)
 	{
 		const char *text = object_text(changes, name);
-		const struct duration *d = durations;
+		const struct policy *p = policy_find(POLICY_BACKUP, name, e);
+		struct policy_value v;
 
-		while (d->name != NULL && strcmp(d->name, name) != 0)
-			d++;
-		if (d->name == NULL)
-			return err_set(e, ERR_INVAL,
-			               "unknown setting \"%.40s\": valid settings are keep, interval, log_interval, "
-			               "drill_interval",
-			               name);
-		if (text[strspn(text, "0123456789. ")] == '\0') /* keep=7 must not mean seven seconds */
-			return err_set(e, ERR_INVAL, "%s must be a duration with a unit, such as %s", name, d->standard);
-		if (!(d->may_be_none && strcmp(text, "none") == 0) && units_time(text, d->min, d->max, &ms, e) != ERR_OK)
-			return err_wrap(e, "%s", name);
-		json_object_set(settings, name, value);
+		if (p == NULL) {
+			e->code = ERR_INVAL;
+			return ERR_INVAL;
+		}
+		/* keep=7 must not mean seven seconds. */
+		if (p->type == POLICY_DURATION && text[strspn(text, "0123456789. ")] == '\0')
+			return err_set(e, ERR_INVAL, "%s must be a duration with a unit, such as %s", name, p->standard);
+		if (policy_parse(p, text, &v, e) != ERR_OK)
+			return ERR_INVAL;
+		json_object_set_new(settings, name, json_string(v.text));
 	}
 	return ERR_OK;
 }
@@ -101,9 +88,9 @@ int repo_init_start(const json_t *request, repo_init_cb *cb, void *arg, struct e
 	settings = json_pack("{s:s,s:O,s:s,s:s,s:{}}", "repository", address, "credentials", credentials, "token", token,
 	                     "mode", is_read_only ? "read_only" : "on", "checked");
 	json_object_update_missing(settings, repo_settings());
-	for (const struct duration *d = durations; d->name != NULL; d++)
-		if (json_object_get(settings, d->name) == NULL)
-			json_object_set_new(settings, d->name, json_string(d->standard));
+	for (const struct policy *p = NULL; (p = policy_next(POLICY_BACKUP, p)) != NULL;)
+		json_object_update_missing_new(settings,
+		                               json_pack("{s:s}", p->name, policy_read(POLICY_BACKUP, p->name, "").text));
 	rc = repo_init_set(settings, json_object_get(request, "settings"), e);
 	if (rc != ERR_OK) {
 		json_decref(settings);

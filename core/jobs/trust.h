@@ -12,10 +12,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define TRUST_LIFETIME_POLICY    "cert_lifetime_s" /* of certificates issued from now on */
-#define TRUST_LIFETIME_DEFAULT_S (365LL * 86400)
-#define TRUST_LIFETIME_MIN_S     10LL
-#define TRUST_LIFETIME_MAX_S     (3650LL * 86400)
+#define TRUST_LIFETIME_POLICY "cert_lifetime_s" /* of certificates issued from now on */
 
 void trust_start(void);
 void trust_stop(void);

@@ -2,6 +2,7 @@
  * certificate is handed out only after that. */
 #include "core/base/clock.h"
 #include "core/base/object.h"
+#include "core/config/policy.h"
 #include "core/jobs/trust.h"
 #include "core/node/node.h"
 #include "core/records/secrets.h"
@@ -70,17 +71,6 @@ static void record(struct issue_job *j)
 	buf_done(&event);
 }
 
-/* The policy's text, as far as it makes sense. */
-static int64_t lifetime_of(const json_t *o)
-{
-	uint64_t n;
-
-	if (str_to_u64(object_text(o, "lifetime"), TRUST_LIFETIME_POLICY, TRUST_LIFETIME_MIN_S, TRUST_LIFETIME_MAX_S, &n,
-	               NULL) != ERR_OK)
-		return TRUST_LIFETIME_DEFAULT_S;
-	return (int64_t)n;
-}
-
 void trust_name_vips(const struct config *config, struct pki_subject *s)
 {
 	unsigned i;
@@ -92,7 +82,8 @@ void trust_name_vips(const struct config *config, struct pki_subject *s)
 static int sign(struct issue_job *j, const json_t *o, struct err *e)
 {
 	const char *ca = json_string_value(json_object_get(o, "ca")), *key = json_string_value(json_object_get(o, "key"));
-	int64_t seconds = j->issue.seconds > 0 ? j->issue.seconds : lifetime_of(o);
+	struct policy_value lifetime = policy_read(POLICY_CLUSTER, TRUST_LIFETIME_POLICY, object_text(o, "lifetime"));
+	int64_t seconds = j->issue.seconds > 0 ? j->issue.seconds : lifetime.number;
 	char *plain = NULL;
 	int rc;
 

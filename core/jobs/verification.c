@@ -5,7 +5,6 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
-#include "core/base/units.h"
 #include "core/control/fitness.h"
 #include "core/jobs/tasks.h"
 #include "core/leader/leadership.h"
@@ -21,7 +20,6 @@
 #define COMMIT_MS    5000
 #define WAIT_MS      30000 /* for every instance to be ready */
 #define ATTEMPTS_MAX 5
-#define RATE_MIN     1024
 
 struct verification {
 	char group[NAME_SIZE];
@@ -37,38 +35,6 @@ struct verification {
 };
 
 static struct verification *verifications;
-static json_t *policies; /* as this controller has read them */
-
-int verification_parse_rate(const char *text, uint64_t *ret, struct err *e)
-{
-	char size[32];
-	size_t len = strlen(text);
-
-	*ret = 0;
-	if (strcmp(text, "none") == 0)
-		return ERR_OK;
-	if (str_copy(size, sizeof size, text) && len > 2 && strcmp(size + len - 2, "/s") == 0)
-		size[len - 2] = '\0';
-	if (len >= sizeof size || !units_bytes(size, ret) || *ret < RATE_MIN || *ret > INT64_MAX)
-		return err_set(e, ERR_INVAL, "the rate must be none or at least 1kB per second, such as 50MB, not \"%.40s\"",
-		               text);
-	return ERR_OK;
-}
-
-int verification_parse_interval(const char *text, uint64_t *ret_ms, struct err *e)
-{
-	*ret_ms = 0;
-	if (strcmp(text, "none") == 0 || units_time(text, "10s", "366d", ret_ms, e) == ERR_OK)
-		return ERR_OK;
-	return err_wrap(e, "verify_interval must be none or a duration");
-}
-
-static const char *policy(const char *group, const char *key)
-{
-	const char *value = object_text(policies, policy_name(group, NULL, key));
-
-	return value[0] != '\0' ? value : "none";
-}
 
 static struct verification *verification_of(const char *group)
 {
@@ -84,7 +50,7 @@ static struct verification *verification_of(const char *group)
 	}
 	if (v->state == NULL) {
 		v->state = json_pack("{s:{}}", "failed");
-		json_object_update_new(v->state, json_loads(policy(group, VERIFY_ROW), 0, NULL));
+		json_object_update_new(v->state, json_loads(policy_row(policy_name(group, NULL, VERIFY_ROW)), 0, NULL));
 	}
 	return v;
 }
@@ -326,10 +292,10 @@ static void send_order(struct verification *v)
 {
 	const char *text = object_text(member(v, "request"), "rate");
 	json_t *replicas = json_array();
-	uint64_t rate;
+	int64_t rate = policy_of_group(v->group, "verify_rate").number;
 
-	if (verification_parse_rate(text[0] != '\0' ? text : policy(v->group, "verify_rate"), &rate, NULL) != ERR_OK)
-		rate = 0;
+	if (text[0] != '\0')
+		rate = policy_read(POLICY_GROUP, "verify_rate", text).number;
 	for (int node = 0; node < MAX_NODES; node++)
 		if (node != v->primary && (v->compared & node_bit(node)) != 0)
 			json_array_append_new(replicas, json_string(node_name(node)));
@@ -373,12 +339,11 @@ static void follow_interval(struct verification *v)
 {
 	int64_t started_at = object_number(member(v, "last"), "started_at");
 	int64_t took_ms = object_number(member(v, "last"), "ended_at") - started_at;
-	uint64_t every_ms;
+	int64_t every_ms = policy_of_group(v->group, "verify_interval").number;
 
-	if (member(v, "request") != NULL ||
-	    verification_parse_interval(policy(v->group, "verify_interval"), &every_ms, NULL) != ERR_OK || every_ms == 0)
+	if (member(v, "request") != NULL || every_ms == 0)
 		return;
-	if (clock_wall_ms() >= started_at + (took_ms / (int64_t)every_ms + 1) * (int64_t)every_ms)
+	if (clock_wall_ms() >= started_at + (took_ms / every_ms + 1) * every_ms)
 		add_request(v, clock_wall_ms(), "");
 }
 
@@ -407,8 +372,7 @@ void verification_tick(void)
 /* Within one generation, the state in memory is the newer one. */
 void verification_begin(const json_t *records)
 {
-	json_decref(policies);
-	policies = json_incref(json_object_get(records, "policies"));
+	(void)records;
 	if (this_node->leadership != LEADERSHIP_REFRESHING)
 		for (struct verification *v = verifications; v != NULL; v = v->next)
 			forget(v);
@@ -419,9 +383,9 @@ void verification_begin(const json_t *records)
 int verification_request(const char *group, int64_t at_ms, const char *rate, struct buf *sql, int64_t *ret_id, struct err *e)
 {
 	struct verification *v = verification_of(group);
-	uint64_t bytes;
+	struct policy_value bytes;
 
-	if (rate[0] != '\0' && verification_parse_rate(rate, &bytes, e) != ERR_OK)
+	if (rate[0] != '\0' && policy_parse(policy_find(POLICY_GROUP, "verify_rate", NULL), rate, &bytes, e) != ERR_OK)
 		return ERR_INVAL;
 	if (at_ms != 0 && at_ms <= clock_wall_ms())
 		return err_set(e, ERR_INVAL, "the scheduled time is in the past");
@@ -463,7 +427,6 @@ json_t *verification_json(const char *group)
 		json_object_set_new(last, "age_s",
 		                    json_integer(MAX(clock_wall_ms() - object_number(last, "ended_at"), 0) / 1000));
 	json_object_foreach(member(v, "failed"), name, count) json_array_append_new(failed, json_string(name));
-	return json_pack("{s:{s:o*,s:o*,s:I,s:I,s:o},s:s,s:s}", "verify", "last", last, "running", running, "scheduled_at",
-	                 scheduled_at, "ok_at", object_number(v->state, "ok_at"), "failed_nodes", failed, "verify_interval",
-	                 policy(v->group, "verify_interval"), "verify_rate", policy(v->group, "verify_rate"));
+	return json_pack("{s:{s:o*,s:o*,s:I,s:I,s:o}}", "verify", "last", last, "running", running, "scheduled_at",
+	                 scheduled_at, "ok_at", object_number(v->state, "ok_at"), "failed_nodes", failed);
 }

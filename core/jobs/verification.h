@@ -10,10 +10,6 @@
 void verification_begin(const json_t *records);
 void verification_tick(void);
 
-/* The values of the policies verify_rate (bytes per second) and verify_interval; "none" is 0. */
-int verification_parse_rate(const char *text, uint64_t *ret, struct err *e) MUST_USE;
-int verification_parse_interval(const char *text, uint64_t *ret_ms, struct err *e) MUST_USE;
-
 /* These three append the statement that stores the change. */
 /* at_ms: by the wall clock; 0: now. rate: "" for the policy. It replaces a scheduled request. */
 int verification_request(const char *group, int64_t at_ms, const char *rate, struct buf *sql, int64_t *ret_id,
@@ -23,7 +19,7 @@ bool verification_cancel(const char *group, struct buf *sql);
 /* No node counts as failed any more. False: none did. */
 bool verification_dismiss(const char *group, struct buf *sql);
 
-/* The group's members "verify", "verify_interval" and "verify_rate" of the API. Returned: json_decref. */
+/* The group's member "verify" of the API. Returned: json_decref. */
 json_t *verification_json(const char *group);
 
 #endif

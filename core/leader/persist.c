@@ -17,11 +17,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define PREPARE_LIMIT_MS 2000
-#define DRAIN_LIMIT_MS   2000
-#define READ_LAG_MS      10000
-#define RESTART_LIMIT    "3/600" /* unless an operator says otherwise. Failovers have none: a limit costs availability */
-
 const char *persist_load_sql(void)
 {
 	return "SELECT json_object("
@@ -116,34 +111,31 @@ static void read_members_of(const json_t *all, struct group_record *r)
 }
 
 /* Policies of single instances, "instance:GROUP:NODE:TAG", as core/api/routes/groups.c and topology.c write them. */
-static void read_tags(const json_t *all, struct group_record *r)
+static void read_tags(struct group_record *r)
 {
-	const json_t *policies = json_object_get(all, "policies");
 	unsigned i;
 
 	for (i = 0; i < this_node->config->nodes_count; i++) {
 		const char *node = node_name(i);
 
-		r->tags.nofailover |=
-		        object_text(policies, policy_name(r->name, node, "nofailover"))[0] != '\0' ? node_bit((int)i) : 0;
-		r->tags.nosync |= object_text(policies, policy_name(r->name, node, "nosync"))[0] != '\0' ? node_bit((int)i) : 0;
+		r->tags.nofailover |= policy_row(policy_name(r->name, node, "nofailover"))[0] != '\0' ? node_bit((int)i) : 0;
+		r->tags.nosync |= policy_row(policy_name(r->name, node, "nosync"))[0] != '\0' ? node_bit((int)i) : 0;
 		r->tags.noloadbalance |=
-		        object_text(policies, policy_name(r->name, node, "noloadbalance"))[0] != '\0' ? node_bit((int)i) : 0;
-		r->tags.priority[i] = atoi(object_text(policies, policy_name(r->name, node, "priority")));
-		r->tags.follow[i] =
-		        node_bit(codec_node(this_node->config, object_text(policies, policy_name(r->name, node, "follow"))));
-		str_copy(r->tags.delay[i], sizeof r->tags.delay[i], object_text(policies, policy_name(r->name, node, "delay")));
+		        policy_row(policy_name(r->name, node, "noloadbalance"))[0] != '\0' ? node_bit((int)i) : 0;
+		r->tags.priority[i] = atoi(policy_row(policy_name(r->name, node, "priority")));
+		r->tags.follow[i] = node_bit(codec_node(this_node->config, policy_row(policy_name(r->name, node, "follow"))));
+		str_copy(r->tags.delay[i], sizeof r->tags.delay[i], policy_row(policy_name(r->name, node, "delay")));
 	}
 }
 
-static const char *group_policy(const json_t *all, const struct group_record *r, const char *key)
+static const char *group_row(const struct group_record *r, const char *key)
 {
-	return object_text(json_object_get(all, "policies"), policy_name(r->name, NULL, key));
+	return policy_row(policy_name(r->name, NULL, key));
 }
 
-static node_set read_failed_verify(const json_t *all, const struct group_record *r)
+static node_set read_failed_verify(const struct group_record *r)
 {
-	json_t *state = json_loads(group_policy(all, r, VERIFY_ROW), 0, NULL);
+	json_t *state = json_loads(group_row(r, VERIFY_ROW), 0, NULL);
 	node_set nodes = 0;
 
 	for (int node = 0; node < (int)this_node->config->nodes_count; node++)
@@ -170,9 +162,9 @@ static void read_limit(const char *value, const json_t *times, int64_t since_ms,
 /* How many standbys commits wait for: a number, or "majority", so that most of the instances have each commit. New groups
  * have "auto": two where a failover can then do without any one replica and commits can do so too. Without a value it is one.
  */
-static void read_sync_count(const json_t *all, struct group_record *r)
+static void read_sync_count(struct group_record *r)
 {
-	const char *value = group_policy(all, r, "sync_count");
+	const char *value = group_row(r, "sync_count");
 	int max = config_sync_max(r->engine), want;
 
 	r->is_majority = strcmp(value, "majority") == 0;
@@ -183,31 +175,24 @@ static void read_sync_count(const json_t *all, struct group_record *r)
 	r->sync_count = want < max ? want : max;
 }
 
-/* A name that an older build does not know is the strictest there is. */
-static void read_failsafe(const json_t *all, struct group_record *r)
+/* The policies that the controller decides by. */
+static void read_policies(struct group_record *r)
 {
-	const char *value = group_policy(all, r, "failsafe");
-
-	r->failsafe = value[0] == '\0' ? FAILSAFE_DEFAULT : failsafe_parse(value);
-	if (r->failsafe == FAILSAFE_COUNT)
+	r->failsafe = failsafe_parse(policy_of_group(r->name, "failsafe").text);
+	if (r->failsafe == FAILSAFE_COUNT) /* a name that an older build does not know is the strictest there is */
 		r->failsafe = FAILSAFE_OFF;
+	r->is_blocking = strcmp(policy_of_group(r->name, "on_standby_loss").text, "block") == 0;
+	r->auth = (int)replication_auth_parse(policy_of_group(r->name, REPLICATION_AUTH_POLICY).text);
+	r->drain_limit_ms = policy_of_group(r->name, "drain_limit").number;
+	r->prepare_limit_ms = policy_of_group(r->name, "prepare_limit").number;
+	r->reads.is_on = strcmp(policy_of_group(r->name, "replica_reads").text, "on") == 0;
+	r->reads.has_fallback = strcmp(policy_of_group(r->name, "read_fallback").text, "primary") == 0;
+	r->reads.lag_limit_ms = policy_of_group(r->name, "read_lag_limit").number;
 }
 
-/* How long a switchover waits for subscribers and for transactions. */
-static void read_prepare(const json_t *all, struct group_record *r)
-{
-	const char *limit = group_policy(all, r, "prepare_limit");
-	const char *drain = group_policy(all, r, "drain_limit");
-
-	r->drain_limit_ms = drain[0] != '\0' ? strtoll(drain, NULL, 10) : DRAIN_LIMIT_MS;
-	r->prepare_limit_ms = limit[0] != '\0' ? strtoll(limit, NULL, 10) : PREPARE_LIMIT_MS;
-}
-
-/* The read-only VIPs and their policies. */
 static void read_replica_reads(const json_t *all, struct group_record *r)
 {
 	const json_t *vips = json_object_get(all, "vips");
-	const char *limit = group_policy(all, r, "read_lag_limit");
 	char owner[NAME_SIZE + 8];
 
 	snprintf(owner, sizeof owner, "replica:%s", r->name);
@@ -215,20 +200,16 @@ static void read_replica_reads(const json_t *all, struct group_record *r)
 		if (strcmp(object_text(json_array_get(vips, i), "owner"), owner) == 0)
 			str_copy(r->read_vips.list[r->read_vips.count++], sizeof r->read_vips.list[0],
 			         object_text(json_array_get(vips, i), "address"));
-	r->reads.is_on = strcmp(group_policy(all, r, "replica_reads"), "on") == 0;
-	r->reads.has_fallback = strcmp(group_policy(all, r, "read_fallback"), "primary") == 0;
-	r->reads.lag_limit_ms = limit[0] != '\0' ? strtoll(limit, NULL, 10) : READ_LAG_MS;
 }
 
-static void read_limits(const json_t *all, const json_t *o, struct group_record *r)
+static void read_limits(const json_t *o, struct group_record *r)
 {
-	int64_t since_ms = strtoll(group_policy(all, r, "unblocked_at"), NULL, 10);
+	int64_t since_ms = strtoll(group_row(r, "unblocked_at"), NULL, 10);
 
 	if (r->vip_moved_ms <= since_ms) /* `group unblock` ends the hold-down */
 		r->vip_moves = 0;
-	read_limit(RESTART_LIMIT, NULL, 0, &r->restarts);
-	read_limit(group_policy(all, r, "restart_limit"), json_object_get(o, "restarts"), since_ms, &r->restarts);
-	read_limit(group_policy(all, r, "failover_limit"), json_object_get(o, "failovers"), since_ms, &r->failovers);
+	read_limit(policy_of_group(r->name, "restart_limit").text, json_object_get(o, "restarts"), since_ms, &r->restarts);
+	read_limit(policy_of_group(r->name, "failover_limit").text, json_object_get(o, "failovers"), since_ms, &r->failovers);
 }
 
 static void read_nodes(const json_t *all, struct ctl *ctl)
@@ -271,6 +252,8 @@ int persist_view(const json_t *all, struct ctl *ctl, struct err *e)
 	const json_t *list = json_object_get(all, "groups"), *o;
 	size_t i;
 
+	if (list != NULL) /* the store was read */
+		policy_rows_load(json_object_get(all, "policies"));
 	read_nodes(all, ctl);
 	read_leader_vips(all);
 	for (int k = 0; k < leader_vips()->count; k++)
@@ -285,20 +268,17 @@ int persist_view(const json_t *all, struct ctl *ctl, struct err *e)
 		if (state_rows_read(json_object_get(all, "policies"), &r, &why) != ERR_OK)
 			log_error("controller", "%s -> continuing without that row", why.text);
 		read_members_of(all, &r);
-		read_tags(all, &r);
-		read_limits(all, o, &r);
-		read_sync_count(all, &r);
-		read_failsafe(all, &r);
-		r.is_blocking = strcmp(group_policy(all, &r, "on_standby_loss"), "block") == 0;
-		r.auth = (int)replication_auth_parse(group_policy(all, &r, REPLICATION_AUTH_POLICY));
-		r.max_lag = strtoull(group_policy(all, &r, "max_lag"), NULL, 10);
-		read_prepare(all, &r);
+		read_tags(&r);
+		read_limits(o, &r);
+		read_sync_count(&r);
+		read_policies(&r);
+		r.max_lag = strtoull(group_row(&r, "max_lag"), NULL, 10);
 		read_replica_reads(all, &r);
 		if (r.state == STATE_COUNT)
 			return err_set(e, ERR_PROTOCOL, "group \"%s\" is in a state unknown to this version: \"%s\"", r.name,
 			               object_text(o, "state"));
 		ctl_add_group(ctl, &r);
-		fitness_set_failed_verify(ctl, r.name, read_failed_verify(all, &r));
+		fitness_set_failed_verify(ctl, r.name, read_failed_verify(&r));
 	}
 	return ERR_OK;
 }

@@ -1,9 +1,12 @@
 #include "core/records/policy_rows.h"
 
+#include "core/base/object.h"
 #include "core/records/sql.h"
 
 #include <stdarg.h>
 #include <stdlib.h>
+
+static json_t *kept;
 
 const char *policy_name(const char *group, const char *node, const char *key)
 {
@@ -33,4 +36,30 @@ void policy_put(struct buf *b, const char *name, const char *format, ...)
 void policy_drop(struct buf *b, const char *name)
 {
 	sql_add(b, "DELETE FROM policy WHERE name = ?;", name);
+}
+
+void policy_rows_load(json_t *rows)
+{
+	json_decref(kept);
+	kept = json_incref(rows);
+}
+
+void policy_rows_update(const char *name, const char *value)
+{
+	json_object_set_new(kept, name, json_string(value));
+}
+
+const char *policy_row(const char *name)
+{
+	return object_text(kept, name);
+}
+
+struct policy_value policy_of_cluster(const char *name)
+{
+	return policy_read(POLICY_CLUSTER, name, policy_row(name));
+}
+
+struct policy_value policy_of_group(const char *group, const char *name)
+{
+	return policy_read(POLICY_GROUP, name, policy_row(policy_name(group, NULL, name)));
 }

@@ -103,7 +103,7 @@ static const struct part parts[] = {
         {.tick = task_relay_tick, .frames = "task-", .frame = task_relay_frame},
         {.tick = upgrade_tick, .begin = upgrade_begin},
         {.tick = encryption_tick, .begin = encryption_begin},
-        {.tick = disk_tick, .begin = disk_begin},
+        {.tick = disk_tick},
         {.tick = address_tick},
         {.start = vip_clients_start, .tick = vip_clients_tick, .frames = "vip-clients", .frame = vip_clients_frame},
         {.start = vip_monitor_start, .tick = vip_monitor_tick},

@@ -1,6 +1,7 @@
 #include "shell/commands/backup.h"
 
 #include "core/base/clock.h"
+#include "core/config/policy.h"
 #include "core/crypto/repository.h"
 #include "shell/client/api.h"
 #include "shell/client/confirm.h"
@@ -114,9 +115,10 @@ static void print_list(const struct out *o, const json_t *reply)
 	struct buf text = {0};
 	struct table t;
 
-	buf_printf(&text, "%s (%s; keep=%s interval=%s log_interval=%s drill_interval=%s)", api_string(reply, "repository"),
-	           api_string(reply, "mode"), api_string(settings, "keep"), api_string(settings, "interval"),
-	           api_string(settings, "log_interval"), api_string(settings, "drill_interval"));
+	buf_printf(&text, "%s (%s;", api_string(reply, "repository"), api_string(reply, "mode"));
+	for (const struct policy *p = NULL; (p = policy_next(POLICY_BACKUP, p)) != NULL;)
+		buf_printf(&text, " %s=%s", p->name, api_string(settings, p->name));
+	buf_puts(&text, ")");
 	if (o->format == OUT_TABLE)
 		out_wrapped(o, "repository ", text.data);
 	buf_done(&text);

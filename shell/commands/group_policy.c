@@ -6,13 +6,17 @@
 #include "core/base/object.h"
 #include "core/base/str.h"
 #include "core/base/units.h"
+#include "core/config/policy.h"
 #include "shell/client/api.h"
 #include "shell/commands/commands.h"
 #include "shell/client/states.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
+
+#define MAX_KEYS 64
 
 /* body is taken. */
 static int post(struct shell *sh, const char *group, const char *verb, json_t *body, struct err *e)
@@ -62,27 +66,26 @@ static void print_policy(const struct out *o, const json_t *group, const char *c
 	}
 }
 
+/* The members of a group that `group policy` shows: its name, its policies, and two that qualify a policy. */
+static void list_keys(const char *keys[MAX_KEYS])
+{
+	size_t n = 0;
+
+	keys[n++] = "name";
+	for (const struct policy *p = NULL; (p = policy_next(POLICY_GROUP, p)) != NULL;) {
+		assert(n + 2 < MAX_KEYS);
+		keys[n++] = p->name;
+		if (strcmp(p->name, "sync_count") == 0)
+			keys[n++] = "sync_majority";
+		else if (strcmp(p->name, "failover_limit") == 0)
+			keys[n++] = "blocked";
+	}
+	keys[n] = NULL;
+}
+
 static int show_policy(struct shell *sh, const char *name, struct err *e)
 {
-	static const char *const keys[] = {"name",
-	                                   "durability",
-	                                   "sync_count",
-	                                   "sync_majority",
-	                                   "on_standby_loss",
-	                                   "on_failure",
-	                                   "failsafe",
-	                                   "prepare_limit",
-	                                   "restart_limit",
-	                                   "failover_limit",
-	                                   "blocked",
-	                                   "replication_auth",
-	                                   "drain_limit",
-	                                   "replica_reads",
-	                                   "read_lag_limit",
-	                                   "read_fallback",
-                                   "verify_interval",
-                                   "verify_rate",
-	                                   NULL};
+	const char *keys[MAX_KEYS];
 	const json_t *found;
 	json_t *reply;
 	size_t i;
@@ -90,6 +93,7 @@ static int show_policy(struct shell *sh, const char *name, struct err *e)
 
 	if (rc != ERR_OK)
 		return rc;
+	list_keys(keys);
 	found = object_find(json_object_get(reply, "groups"), "name", name);
 	if (found == NULL) {
 		rc = err_set(e, ERR_NOTFOUND, "group \"%s\" does not exist", name);

@@ -51,8 +51,6 @@ int group_auth_check(const struct group_record *g, const char *name, struct err 
 	enum replication_auth from = g->auth > AUTH_OFF ? (enum replication_auth)g->auth : AUTH_OFF;
 	enum replication_auth to = replication_auth_parse(name);
 
-	if (to == AUTH_UNKNOWN)
-		return err_set(e, ERR_INVAL, "replication_auth must be off, preferred or required, not \"%.40s\"", name);
 	if (to == from)
 		return ERR_OK;
 	if (!replication_auth_has_engine(g->engine))

@@ -83,7 +83,8 @@ static int make_certificates(struct init_job *j, struct err *e)
 	if (rc == ERR_OK)
 		rc = pki_request_new(c->node, &request, &key, e);
 	if (rc == ERR_OK)
-		rc = pki_sign(j->ca, j->ca_key, request, &self, now_s, TRUST_LIFETIME_DEFAULT_S, &j->cert, e);
+		rc = pki_sign(j->ca, j->ca_key, request, &self, now_s,
+		              policy_read(POLICY_CLUSTER, TRUST_LIFETIME_POLICY, "").number, &j->cert, e);
 	if (rc == ERR_OK)
 		rc = write_files(j, key, e);
 	if (key != NULL)

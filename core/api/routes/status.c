@@ -19,6 +19,7 @@
 #include "core/leader/leadership.h"
 #include "core/link/message_id.h"
 #include "core/node/heartbeats.h"
+#include "core/records/policy_rows.h"
 #include "core/telemetry/alerts.h"
 #include "core/telemetry/verdict.h"
 
@@ -335,11 +336,15 @@ static const char *plan_text(const struct group_record *g, char *buf, size_t siz
 	return g->planned_ms != 0 ? buf : "";
 }
 
-/* As `group policy` takes it: "2s", "500ms", "none" */
-static const char *wait_text(int64_t ms, char *buf, size_t size)
+/* Adds the policies that o does not yet show from the group's record. */
+static void add_policies(json_t *o, const char *group)
 {
-	snprintf(buf, size, "%" PRId64 "%s", ms % 1000 == 0 ? ms / 1000 : ms, ms % 1000 == 0 ? "s" : "ms");
-	return ms > 0 ? buf : "none";
+	for (const struct policy *p = NULL; (p = policy_next(POLICY_GROUP, p)) != NULL;) {
+		struct policy_value v = policy_of_group(group, p->name);
+
+		if (json_object_get(o, p->name) == NULL)
+			json_object_set_new(o, p->name, json_string(policy_format(p, &v)));
+	}
 }
 
 /* Those on the primary that have been open for longer than a switchover would wait. */
@@ -388,7 +393,7 @@ static json_t *forced_failover_json(const struct ctl *ctl, const struct group_re
 
 static json_t *group_json(const struct ctl *ctl, const struct health *h, const struct group_record *g)
 {
-	char planned[128], blocked[160], restarts[48], failovers[48], prepare[24];
+	char planned[128], blocked[160], restarts[48], failovers[48];
 	json_t *instances = json_array(), *o;
 	int order[MAX_NODES];
 	unsigned i, count = api_node_order(order);
@@ -413,13 +418,8 @@ static json_t *group_json(const struct ctl *ctl, const struct health *h, const s
 	message_id_add(o, "reason");
 	json_object_update_new(o, verification_json(g->name));
 	json_object_set_new(o, "sync_majority", json_boolean(g->is_sync && g->is_majority));
-	json_object_set_new(o, "on_standby_loss", json_string(g->is_blocking ? "block" : "degrade"));
 	json_object_set_new(o, "replication_auth", json_string(replication_auth_name((enum replication_auth)g->auth)));
-	json_object_set_new(o, "prepare_limit", json_string(wait_text(g->prepare_limit_ms, prepare, sizeof prepare)));
-	json_object_set_new(o, "drain_limit", json_string(wait_text(g->drain_limit_ms, prepare, sizeof prepare)));
-	json_object_set_new(o, "replica_reads", json_string(g->reads.is_on ? "on" : "off"));
-	json_object_set_new(o, "read_lag_limit", json_string(wait_text(g->reads.lag_limit_ms, prepare, sizeof prepare)));
-	json_object_set_new(o, "read_fallback", json_string(g->reads.has_fallback ? "primary" : "none"));
+	add_policies(o, g->name);
 	json_object_set_new(o, "forced_failover", forced_failover_json(ctl, g));
 	json_object_set_new(o, "long_transactions", long_transactions_json(ctl, g));
 	json_object_set_new(o, "lease", json_string(node_name(holder_of(ctl, h, g))));

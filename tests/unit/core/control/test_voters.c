@@ -9,6 +9,8 @@
 
 #include <cmocka.h>
 
+#define VOTERS_GONE_DEFAULT_MS (10 * 60 * 1000)
+
 /* A cluster as a word per node: v voter, s standby, . no member; then any of: a arbiter, l leaving, d silent for long (gone),
  * o silent a little, 1-9 failure domain. Node 0 leads. */
 static int parse(const char *text, struct voters_node *nodes)
