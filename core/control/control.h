@@ -87,6 +87,7 @@ struct reader {
 	uint64_t lease; /* its lease value; every choice has a higher one. 0: no replica's port was ever opened */
 };
 
+#define MESSAGE_SIZE 96  /* the ID and arguments that accompany a reason: see reason.h */
 #define RULE_HEALTHY 370 /* the rule of a steady group that has nothing to report */
 
 /* What the store keeps of a group: read at the start of a generation, written by every decision. */
@@ -129,6 +130,7 @@ struct group_record {
 	int64_t prepare_ms;       /* when that was, by the wall clock */
 	int rule;                 /* number of the rule that fired last */
 	char reason[256];         /* what operators read; "" in the healthy state */
+	char message[MESSAGE_SIZE];
 
 	struct mark marks[MAX_NODES]; /* as of this record's commit; the controller keeps newer ones */
 	uint64_t boot;                /* of the primary's host when the primary last came up; 0: unknown */
@@ -248,7 +250,7 @@ struct action {
 	uint64_t request_id;
 	uint64_t op_id;
 	enum err_code code;
-	char text[256];
+	char text[256], message[MESSAGE_SIZE];
 };
 
 /* "Persist this first": one transaction that checks the generation, writes the group's row and one event row, and opens or
@@ -266,7 +268,7 @@ struct commit {
 	int severity;      /* 0 info, 1 warning, 2 critical */
 	enum notice notice;
 	int node; /* that the notice is about: the failed or the new primary, the switchover's target; NODE_NONE */
-	char event_text[256];
+	char event_text[256], message[MESSAGE_SIZE];
 };
 
 #define UPDATE_MAX_ACTIONS 64

@@ -24,7 +24,7 @@ void fsm_reply(struct ctl *c, const struct reply_due *r)
 		c->replies[c->reply_count++] = *r;
 }
 
-static void answer_command(struct ctl *c, struct group *g, enum err_code code, const char *text)
+static void answer_command(struct ctl *c, struct group *g, enum err_code code, const char *text, const char *message)
 {
 	struct reply_due r = {.request_id = g->cmd.request_id, .op_id = g->rec.op_id, .code = code};
 
@@ -32,6 +32,7 @@ static void answer_command(struct ctl *c, struct group *g, enum err_code code, c
 		return;
 	snprintf(r.group, sizeof r.group, "%s", g->rec.name);
 	snprintf(r.text, sizeof r.text, "%s", text);
+	str_copy(r.message, sizeof r.message, message);
 	fsm_reply(c, &r);
 	memset(&g->cmd, 0, sizeof g->cmd);
 }
@@ -260,15 +261,17 @@ static void assert_transition(const struct group *g, const struct rule *rule)
 	}
 }
 
-static void make_commit(struct ctl *c, struct group *g, const struct rule *rule, const char *reason)
+static void make_commit(struct ctl *c, struct group *g, const struct rule *rule, const char *reason, const char *message)
 {
 	memset(&g->pending, 0, sizeof g->pending);
 	g->next = g->rec;
 	g->next.state = rule->next;
 	g->next.rule = rule->number;
-	if (rule->action != DO_SYNC_SET || !g->rec.is_paused) /* a paused group goes on saying so */
+	if (rule->action != DO_SYNC_SET || !g->rec.is_paused) { /* a paused group goes on saying so */
 		snprintf(g->next.reason, sizeof g->next.reason, "%s",
 		         rule->next == STATE_STEADY && rule->action != DO_STAY && rule->action != DO_PAUSE ? "" : reason);
+		str_copy(g->next.message, sizeof g->next.message, message);
+	}
 	g->is_moved = rule->next != g->rec.state || rule->action == DO_RESTART || rule->action == DO_FENCE;
 	if (g->is_moved)
 		g->next.step = g->rec.step + 1;
@@ -290,6 +293,7 @@ static void make_commit(struct ctl *c, struct group *g, const struct rule *rule,
 	g->pending.notice = rule_notice(rule);
 	g->pending.node = node_of_notice(g);
 	snprintf(g->pending.event_text, sizeof g->pending.event_text, "%s", reason[0] != '\0' ? reason : "healthy");
+	str_copy(g->pending.message, sizeof g->pending.message, message);
 	g->is_committing = true;
 	g->is_commit_queued = true;
 }
@@ -356,7 +360,7 @@ static void plan_detach(const struct ctl *c, struct group *g)
 
 void fsm_run(struct ctl *c, struct group *g)
 {
-	char reason[256];
+	char reason[256], message[MESSAGE_SIZE];
 	int moves;
 
 	marks_update(c, g);
@@ -375,12 +379,12 @@ void fsm_run(struct ctl *c, struct group *g)
 		assert(rule != NULL);
 		if (rule->action == DO_STAY && rule->number == g->rec.rule)
 			return;
-		reason_fill(c, g, rule->reason, reason, sizeof reason);
+		reason_fill(c, g, rule->reason, reason, sizeof reason, message);
 		if (rule->action == DO_REFUSE) {
-			answer_command(c, g, ERR_REFUSED, reason);
+			answer_command(c, g, ERR_REFUSED, reason, message);
 			continue;
 		}
-		make_commit(c, g, rule, reason);
+		make_commit(c, g, rule, reason, message);
 	}
 }
 
@@ -392,10 +396,10 @@ static void answer_operation(struct ctl *c, struct group *g, bool is_failed)
 	if (g->cmd.target != NODE_NONE && g->cmd.target != g->rec.primary && !is_failed) {
 		snprintf(text, sizeof text, "%s is the primary, not %s: see `cluster events`",
 		         view_node_name(c, g->rec.primary), view_node_name(c, g->cmd.target));
-		answer_command(c, g, ERR_REFUSED, text);
+		answer_command(c, g, ERR_REFUSED, text, "");
 	} else {
-		answer_command(c, g, is_failed && g->cmd.target != g->rec.primary ? ERR_REFUSED : ERR_OK,
-		               g->pending.event_text);
+		answer_command(c, g, is_failed && g->cmd.target != g->rec.primary ? ERR_REFUSED : ERR_OK, g->pending.event_text,
+		               g->pending.message);
 	}
 }
 
@@ -407,7 +411,7 @@ static void answer_finished(struct ctl *c, struct group *g, bool is_end, bool is
 	if (g->cmd.request_id == 0)
 		return;
 	if ((is_pause || is_resume) && g->rec.is_paused == is_pause)
-		answer_command(c, g, ERR_OK, g->pending.event_text);
+		answer_command(c, g, ERR_OK, g->pending.event_text, g->pending.message);
 	else if (is_end && !is_pause && !is_resume)
 		answer_operation(c, g, is_failed);
 }
@@ -543,7 +547,7 @@ void fsm_command(struct ctl *c, struct group *g, const struct command *cmd)
 		return;
 	}
 	if (joins_operation(g, cmd)) {
-		answer_command(c, g, ERR_REFUSED, "superseded by a forced failover");
+		answer_command(c, g, ERR_REFUSED, "superseded by a forced failover", "");
 		g->asked_for = 0;
 	} else if (g->cmd.request_id != 0 || g->rec.state != STATE_STEADY) { /* no rule would look at it */
 		snprintf(r.text, sizeof r.text, "group \"%s\" is busy with a %s: wait until it has finished", g->rec.name,

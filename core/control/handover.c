@@ -80,7 +80,7 @@ void handover_note_setback(const struct ctl *c, struct group *g, const char *rea
 	arrow = strstr(cause, " -> ");
 	if (arrow != NULL)
 		*arrow = '\0';
-	reason_fill(c, g, cause, g->setback, sizeof g->setback);
+	reason_fill(c, g, cause, g->setback, sizeof g->setback, NULL);
 }
 
 bool handover_watch(const struct ctl *c, struct group *g, fact_set facts)

@@ -4,6 +4,7 @@
 #include "core/control/force.h"
 #include "core/control/rank.h"
 #include "core/control/reboot.h"
+#include "core/control/rules.h"
 #include "core/control/vip.h"
 
 #include <assert.h>
@@ -133,8 +134,20 @@ static void fill_word(const struct ctl *c, const struct group *g, const char *wo
 		fill_history(c, g, word, buf, size);
 }
 
-void reason_fill(const struct ctl *c, const struct group *g, const char *reason, char *buf, size_t size)
+static int id_of(const char *reason)
 {
+	int id = 0;
+
+	for (size_t i = 0; i < rule_count && reason[0] != '\0'; i++)
+		if (strcmp(rules[i].reason, reason) == 0 && (id == 0 || rules[i].number < id))
+			id = rules[i].number;
+	return id;
+}
+
+void reason_fill(const struct ctl *c, const struct group *g, const char *reason, char *buf, size_t size, char *ret_message)
+{
+	char args[MESSAGE_SIZE - 24] = "";
+	int id = id_of(reason);
 	size_t len = 0;
 
 	buf[0] = '\0';
@@ -149,7 +162,10 @@ void reason_fill(const struct ctl *c, const struct group *g, const char *reason,
 		}
 		snprintf(word, sizeof word, "%.*s", (int)(end - reason - 1), reason + 1);
 		fill_word(c, g, word, buf + len, size - len);
+		snprintf(args + strlen(args), sizeof args - strlen(args), " %s:%zu:%zu", word, len, strlen(buf + len));
 		len += strlen(buf + len);
 		reason = end + 1;
 	}
+	if (ret_message != NULL)
+		snprintf(ret_message, MESSAGE_SIZE, "%d/%x%s", *reason == '\0' ? id : 0, str_hash(buf, len), args);
 }

@@ -4,6 +4,9 @@
 
 #include "core/control/state.h"
 
-void reason_fill(const struct ctl *c, const struct group *g, const char *reason, char *buf, size_t size);
+/* ret_message, of MESSAGE_SIZE or NULL, gets "ID/HASH NAME:OFFSET:LENGTH ...", a format that is stored. ID is the lowest number
+ * of a rule with this reason, or 0 for an empty or truncated text. The arguments are parts of the text. HASH is the text's
+ * str_hash: an earlier release replaces a stored text without its message. */
+void reason_fill(const struct ctl *c, const struct group *g, const char *reason, char *buf, size_t size, char *ret_message);
 
 #endif

@@ -142,7 +142,7 @@ struct reply_due {
 	uint64_t request_id, op_id;
 	enum err_code code;
 	char group[NAME_SIZE];
-	char text[256];
+	char text[256], message[MESSAGE_SIZE];
 };
 #define MAX_REPLIES 16
 

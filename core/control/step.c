@@ -196,6 +196,7 @@ static void emit_replies(struct ctl *c, struct update *u)
 		a->op_id = c->replies[i].op_id;
 		a->code = c->replies[i].code;
 		memcpy(a->text, c->replies[i].text, sizeof a->text);
+		memcpy(a->message, c->replies[i].message, sizeof a->message);
 	}
 	memmove(c->replies, c->replies + i, (size_t)(c->reply_count - i) * sizeof c->replies[0]);
 	c->reply_count -= i;

@@ -4,6 +4,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/leader/leadership.h"
+#include "core/leader/persist.h"
 #include "core/leader/state_rows.h"
 #include "core/link/codec.h"
 #include "core/node/node.h"
@@ -17,6 +18,8 @@
 #define COMMIT_MS    3000
 #define TOGETHER_MAX 16
 #define APART_MS     1000 /* after a failure each is tried alone */
+
+#define LAST_OPERATION "(SELECT max(id) FROM operation WHERE group_name = ?)"
 
 /* What is decided in one turn of the loop is one transaction: when a host with a hundred primaries dies, its groups do not wait
  * for a hundred commits one after the other. */
@@ -98,6 +101,8 @@ static void write_group(struct buf *b, const struct commit *k)
 	else if (k->is_op_end)
 		buf_puts(b, ", operation = 0");
 	sql_add(b, " WHERE name = ?;", r->name);
+	if (r->reason[0] != '\0')
+		policy_put(b, policy_name(r->name, NULL, "message"), "%s", r->message);
 	state_rows_write(b, r, ROW_TIMELINE);
 	state_rows_write(b, r, ROW_PROMOTION);
 	state_rows_write_marks(b, r->name, r->marks);
@@ -129,6 +134,18 @@ static void write_event(struct buf *b, const struct commit *k)
 	if (k->notice == NOTICE_PREPARE) /* for the next controller, which waits for the same acknowledgements */
 		sql_add(b, "INSERT OR REPLACE INTO policy (name, value) SELECT ?, max(id) || ' ' || ? FROM event;",
 		        policy_name(k->record.name, NULL, "prepare"), k->record.prepare_ms);
+}
+
+/* Adds the message to the rows that have just got its text. */
+static void write_message(struct buf *b, const struct commit *k)
+{
+	if (k->is_event)
+		sql_add(b, "UPDATE event SET message = ? WHERE id = (SELECT max(id) FROM event);", k->message);
+	if (k->record.op == OP_NONE && !k->is_op_end)
+		return;
+	sql_add(b, "UPDATE operation SET message = ? WHERE id = " LAST_OPERATION ";", k->message, k->record.name);
+	sql_add(b, "UPDATE operation_phase SET message = ? WHERE operation = " LAST_OPERATION " AND reason = ?;", k->message,
+	        k->record.name, k->event_text);
 }
 
 static void log_decision(const struct commit *k)
@@ -199,6 +216,8 @@ static void write_decision(struct buf *b, const struct commit *k)
 		write_operation(b, k, now);
 		write_phase(b, k, now);
 		write_group(b, k);
+		if (persist_has_messages())
+			write_message(b, k);
 	}
 	log_decision(k);
 }

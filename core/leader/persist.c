@@ -17,6 +17,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define MESSAGE_SCHEMA 12
+
+static bool has_messages;
+
+bool persist_has_messages(void)
+{
+	return has_messages;
+}
+
 const char *persist_load_sql(void)
 {
 	return "SELECT json_object("
@@ -267,6 +276,7 @@ int persist_view(const json_t *all, struct ctl *ctl, struct err *e)
 		/* Only a controller can write these rows, so refusing to start would stop the cluster for good. */
 		if (state_rows_read(json_object_get(all, "policies"), &r, &why) != ERR_OK)
 			log_error("controller", "%s -> continuing without that row", why.text);
+		str_copy(r.message, sizeof r.message, group_row(&r, "message"));
 		read_members_of(all, &r);
 		read_tags(&r);
 		read_limits(o, &r);
@@ -287,6 +297,7 @@ int persist_load(const json_t *all, struct ctl *ctl, struct err *e)
 {
 	if (!json_is_object(all))
 		return err_set(e, ERR_PROTOCOL, "could not read the cluster records in the store");
+	has_messages = object_number(all, "schema") >= MESSAGE_SCHEMA;
 	nodes_read(all);
 	return persist_view(all, ctl, e);
 }

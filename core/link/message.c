@@ -54,15 +54,20 @@ static int http_status(enum err_code code)
 	}
 }
 
-void api_error(struct http_request *r, enum err_code code, const char *message, const char *hint)
+void api_error_with_id(struct http_request *r, enum err_code code, const char *message, const char *hint, const char *id)
 {
 	json_t *o = json_pack("{s:s,s:o}", "error", err_name(code), "message", api_text(message));
 
-	message_id_add(o, "message");
+	message_id_add(o, message, id);
 	if (hint != NULL)
 		json_object_set_new(o, "hint", api_text(hint));
 	json_object_set_new(o, "request", json_string(http_id(r)));
 	api_json(r, http_status(code), o);
+}
+
+void api_error(struct http_request *r, enum err_code code, const char *message, const char *hint)
+{
+	api_error_with_id(r, code, message, hint, "");
 }
 
 void api_errorf(struct http_request *r, enum err_code code, const char *hint, const char *format, ...)

@@ -13,6 +13,8 @@ void api_json(struct http_request *r, int status, json_t *body);
 
 /* Both texts arrive, as far as they are UTF-8. */
 void api_error(struct http_request *r, enum err_code code, const char *message, const char *hint);
+/* The same for a reason of the rule table. id: as message_id_add takes it. */
+void api_error_with_id(struct http_request *r, enum err_code code, const char *message, const char *hint, const char *id);
 
 /* The same with a format for the message. */
 void api_errorf(struct http_request *r, enum err_code code, const char *hint, const char *format, ...)

@@ -5,7 +5,37 @@
 
 #include <fnmatch.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+
+bool message_id_add(json_t *o, const char *text, const char *message)
+{
+	char *at, *utf8, name[16];
+	long id = strtol(message, &at, 10);
+	size_t size = strlen(text);
+	json_t *args;
+
+	if (*at == '/' && strtoul(at + 1, &at, 16) != str_hash(text, size))
+		return false;
+	if (id == 0)
+		return at != message;
+	args = json_object();
+	utf8 = str_utf8(text);
+	size = strlen(utf8);
+	for (int used = 0; sscanf(at, " %15[a-z_]:%n", name, &used) == 1 && used > 0; used = 0) {
+		size_t offset = strtoul(at + used, &at, 10);
+		size_t len = *at == ':' ? strtoul(at + 1, &at, 10) : 0;
+
+		if (offset <= size)
+			json_object_set_new(args, name, json_stringn(utf8 + offset, strnlen(utf8 + offset, len)));
+	}
+	free(utf8);
+	json_object_set_new(o, "message_id", json_sprintf("rule.%ld", id));
+	json_object_set_new(o, "message_args", args);
+	return true;
+}
+
+/* --- texts that were stored without a message --- */
 
 /* How much of text the argument may take. Names have no spaces. */
 static size_t longest_value(const char *name, const char *text)
@@ -49,12 +79,14 @@ static json_t *read_arguments(const char *reason, const char *text, size_t *take
 }
 
 /* The most specific reason wins. Rules with the same reason share the lowest of their numbers. */
-void message_id_add(json_t *o, const char *key)
+void message_id_add_stored(json_t *o, const char *key, const char *message)
 {
 	const char *text = object_text(o, key);
 	size_t least = SIZE_MAX;
 	int number = 0;
 
+	if (message_id_add(o, text, message))
+		return;
 	for (size_t i = 0; i < rule_count && text[0] != '\0'; i++) {
 		size_t taken = 0;
 		json_t *args = read_arguments(rules[i].reason, text, &taken);

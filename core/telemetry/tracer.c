@@ -215,6 +215,6 @@ void tracer_tick(void)
 	                                     "FROM operation "
 	                                     "WHERE id = " TRACES_SENT "), 0), coalesce(" TRACES_SENT
 	                                     ", 0)) ORDER BY ended_at, id LIMIT 20"),
-	                      clock_wall_ms() - 1000),
+	                      "", "", clock_wall_ms() - 1000),
 	             QUERY_MS, read_cb, NULL);
 }

@@ -16,7 +16,7 @@ static void replied(void *arg, const struct action *a, const char *lost, int64_t
 		api_errorf(arg, ERR_TIMEOUT, "see `mha-shell cluster status`",
 		           "this node is no longer the leader (%s): the next leader continues operations in progress", lost);
 	else if (a->code != ERR_OK)
-		api_error(arg, a->code, a->text, NULL);
+		api_error_with_id(arg, a->code, a->text, NULL, a->message);
 	else
 		api_json(arg, 200,
 		         json_pack("{s:I,s:s,s:f,s:o}", "operation", (json_int_t)a->op_id, "primary",

@@ -3,6 +3,7 @@
 
 #include "core/api/request/rows.h"
 #include "core/base/clock.h"
+#include "core/leader/persist.h"
 #include "core/link/message_id.h"
 #include "core/records/records.h"
 
@@ -13,7 +14,7 @@
 #define MAX_WAIT_S    30
 #define POLL_MS       250
 #define QUERY_MS      3000
-#define COLUMNS       "id, at, generation, group_name, epoch, rule, severity, text, kind, node"
+#define COLUMNS       "id, at, generation, group_name, epoch, rule, severity, text, kind, node, ?"
 
 struct events_job {
 	struct http_request *http;
@@ -47,7 +48,7 @@ static json_t *event_json(const PGresult *res, int row)
 	                  PQgetvalue(res, row, 6), "text", api_text(PQgetvalue(res, row, 7)), "kind", PQgetvalue(res, row, 8),
 	                  "node", PQgetvalue(res, row, 9));
 	if (records_number(res, row, 5) != 0)
-		message_id_add(event, "text");
+		message_id_add_stored(event, "text", PQgetvalue(res, row, 10));
 	return event;
 }
 
@@ -66,9 +67,10 @@ static void answered(void *arg, const struct store_answer *got)
 static void ask(struct events_job *j)
 {
 	records_look(j->has_after
-	                     ? sql_bind("SELECT " COLUMNS " FROM event WHERE id > ? ORDER BY id LIMIT ?", j->after, j->limit)
+	                     ? sql_bind("SELECT " COLUMNS " FROM event WHERE id > ? ORDER BY id LIMIT ?", MESSAGE_COLUMN,
+	                                j->after, j->limit)
 	                     : sql_bind("SELECT * FROM (SELECT " COLUMNS " FROM event ORDER BY id DESC LIMIT ?) ORDER BY id",
-	                                j->limit),
+	                                MESSAGE_COLUMN, j->limit),
 	             QUERY_MS, answered, j);
 }
 

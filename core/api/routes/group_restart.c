@@ -11,6 +11,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#define PAUSED_ID "302" /* the rule that refuses commands for a paused group in the same words */
+
 struct begin {
 	struct http_request *http;
 	char group[NAME_SIZE];
@@ -64,7 +66,7 @@ void api_group_restart(struct http_request *r, const struct group_record *g, con
 
 	at = object_number(body, "at");
 	if (choose(group, object_text(body, "node"), at, &nodes, &e) != ERR_OK) {
-		api_error(r, e.code, e.text, NULL);
+		api_error_with_id(r, e.code, e.text, NULL, e.code == ERR_REFUSED && g->is_paused && at == 0 ? PAUSED_ID : "");
 		return;
 	}
 	b = mem_alloc(sizeof *b);

@@ -2,6 +2,7 @@
 #include "core/api/routes/handlers.h"
 
 #include "core/api/request/rows.h"
+#include "core/leader/persist.h"
 #include "core/link/message_id.h"
 #include "core/records/operations.h"
 #include "core/records/records.h"
@@ -9,6 +10,12 @@
 #define READ_MS       3000
 #define DEFAULT_LIMIT 20
 #define MAX_LIMIT     200
+
+static void identify_reason(json_t *o)
+{
+	message_id_add_stored(o, "reason", object_text(o, "message"));
+	json_object_del(o, "message");
+}
 
 static void read_cb(void *arg, const struct store_answer *got)
 {
@@ -23,9 +30,9 @@ static void read_cb(void *arg, const struct store_answer *got)
 	{
 		json_t *phases = json_object_get(one, "phases");
 
-		message_id_add(one, "reason");
+		identify_reason(one);
 		for (size_t k = 0; k < json_array_size(phases); k++)
-			message_id_add(json_array_get(phases, k), "reason");
+			identify_reason(json_array_get(phases, k));
 		operations_trace_id(one, id);
 		json_object_set_new(one, "trace", json_string(id));
 	}
@@ -34,11 +41,13 @@ static void read_cb(void *arg, const struct store_answer *got)
 
 void api_operations(struct http_request *r, const struct api_route *route)
 {
+	struct sql_value message = MESSAGE_COLUMN;
 	uint64_t id = 0, limit = DEFAULT_LIMIT;
 
 	if (!api_query_number(r, "id", INT64_MAX, &id) || !api_query_number(r, "limit", MAX_LIMIT, &limit))
 		return;
-	records_look(id != 0 ? sql_bind(OPERATIONS_SQL("group_name = ? AND id = ?"), route->name, id)
-	                     : sql_bind(OPERATIONS_SQL("group_name = ? ORDER BY id DESC LIMIT ?"), route->name, limit),
+	records_look(id != 0 ? sql_bind(OPERATIONS_SQL("group_name = ? AND id = ?"), message, message, route->name, id)
+	                     : sql_bind(OPERATIONS_SQL("group_name = ? ORDER BY id DESC LIMIT ?"), message, message,
+	                                route->name, limit),
 	             READ_MS, read_cb, r);
 }

@@ -414,8 +414,9 @@ static json_t *group_json(const struct ctl *ctl, const struct health *h, const s
 	              restarts_json(g->name));
 	if (repo_restore_is_awaited(g))
 		json_object_set_new(o, "reason", json_string("waiting for its data to be restored"));
+	else
+		message_id_add_stored(o, "reason", g->message);
 	json_object_set_new(o, "backup", repo_status_json(g->name, false));
-	message_id_add(o, "reason");
 	json_object_update_new(o, verification_json(g->name));
 	json_object_set_new(o, "sync_majority", json_boolean(g->is_sync && g->is_majority));
 	json_object_set_new(o, "replication_auth", json_string(replication_auth_name((enum replication_auth)g->auth)));

@@ -17,7 +17,7 @@ static void expect(const char *text, int number, json_t *args)
 
 	if (number != 0)
 		snprintf(id, sizeof id, "rule.%d", number);
-	message_id_add(o, "text");
+	message_id_add_stored(o, "text", "");
 	assert_string_equal(object_text(o, "message_id"), id);
 	assert_true(number == 0 || json_equal(json_object_get(o, "message_args"), args));
 	json_decref(args);
@@ -70,12 +70,31 @@ static void other_texts_get_no_id(void **state)
 	expect("n1 cannot be restarted (cut sho", 0, NULL);
 }
 
+static void a_message_is_read_whatever_the_wording(void **state)
+{
+	const char *text = "now n2: \xff full";
+	json_t *o = json_object(), *args = json_pack("{s:s,s:s}", "primary", "n2", "error", "? full");
+	char message[MESSAGE_SIZE];
+
+	(void)state;
+	snprintf(message, sizeof message, "430/%x primary:4:2 error:8:99 beyond:99:1 cut", str_hash(text, strlen(text)));
+	assert_false(message_id_add(o, "another text", message));
+	assert_false(message_id_add(o, "n2 is being promoted", ""));
+	assert_int_equal(json_object_size(o), 0);
+	assert_true(message_id_add(o, text, message));
+	assert_string_equal(object_text(o, "message_id"), "rule.430");
+	assert_true(json_equal(json_object_get(o, "message_args"), args));
+	json_decref(args);
+	json_decref(o);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	        cmocka_unit_test(every_reason_is_identified_with_its_arguments),
 	        cmocka_unit_test(arguments_may_contain_anything),
 	        cmocka_unit_test(other_texts_get_no_id),
+	        cmocka_unit_test(a_message_is_read_whatever_the_wording),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,53 @@
+"""The ID and the arguments of a reason are stored with it, and equal those that are derived for the rows of earlier releases."""
+import json
+
+import psycopg2
+import pytest
+
+from lab import Lab
+
+pytestmark = pytest.mark.lab
+TABLES = ("event", "operation", "operation_phase")
+
+
+def store(lab, sql):
+    """As the controller does."""
+    connection = psycopg2.connect(host=lab.dir + "/n1/run", port=5433, dbname="mha", user="root", application_name="mha-control")
+    connection.autocommit = True
+    try:
+        cursor = connection.cursor()
+        cursor.execute(sql)
+        return cursor.fetchall() if cursor.description else None
+    finally:
+        connection.close()
+
+
+def messages(lab):
+    events = json.loads(lab.shell("n1", "--format", "json", "cluster", "events").stdout)["events"]
+    operations = json.loads(lab.shell("n1", "--format", "json", "group", "operations", "main").stdout)["operations"]
+    found = operations + [phase for operation in operations for phase in operation["phases"]] + events
+    return [(one["message_id"], one["message_args"]) for one in found if "message_id" in one]
+
+
+def test_messages_carry_their_id_and_arguments():
+    with Lab() as lab:
+        lab.wait_redundant()
+        lab.hand_over("n2")
+        lab.wait_redundant()
+        lab.shell("n1", "group", "pause", "main")
+        assert lab.group()["message_id"] == "rule.300"
+        for verb in ("switchover", "restart"):
+            answer = lab.run("exec", "n1", "curl", "-s", "-d", "{}", "--unix-socket", lab.dir + "/n1/run/api.sock", "http://x/v1/groups/main/" + verb)
+            assert json.loads(answer.stdout)["message_id"] == "rule.302"
+        for rows in ("event WHERE rule <> 0 AND", "operation WHERE", "operation_phase WHERE"):
+            assert store(lab, f"SELECT 1 FROM {rows} message = ''") == []
+        carried = messages(lab)
+        assert ("rule.340", {"primary": "n1", "target": "n2"}) in carried
+
+        for table in TABLES:
+            store(lab, f"UPDATE {table} SET message = '9' || message WHERE message NOT GLOB '0/*'")
+        assert messages(lab) == [(name.replace(".", ".9"), args) for name, args in carried]
+
+        for table in TABLES:
+            store(lab, f"UPDATE {table} SET message = ''")
+        assert messages(lab) == carried
