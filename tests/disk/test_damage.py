@@ -259,6 +259,20 @@ def mhad_repair(directory, *options):
     return done.returncode, done.stdout + done.stderr
 
 
+def test_the_repair_command_keeps_a_linked_directory_in_its_place(raft):
+    directory = raft.parents[1]
+    (directory / "disk").mkdir()
+    target = raft.rename(directory / "disk/log")
+    raft.symlink_to(target)
+    path = open_segments(raft)[0]
+    flip(path, batches(path)[-5][0] + 100)
+    before = contents(raft)
+    code, said = mhad_repair(directory, "--apply")
+    assert code == 0, said
+    assert raft.resolve() == target and contents(target.with_name("raft.damaged.1")) == before
+    assert outcome(raft) == ROWS - 5
+
+
 def test_the_repair_command(raft):
     directory, path = raft.parents[1], open_segments(raft)[0]
     assert mhad_repair(directory, "--apply") == (0, f"{raft} needs no repair.\n")
