@@ -150,6 +150,9 @@ struct group_record {
 	struct reader reader;
 };
 
+/* The group was created for a restore, and has no data yet. */
+bool group_awaits_restore(const struct group_record *g);
+
 /* The command that ends a host, as the controller's node.yaml has it. */
 enum fence_mode {
 	FENCE_NONE,

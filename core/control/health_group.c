@@ -57,7 +57,7 @@ static bool judge_primary(const struct subject *s, fact_set facts, bool is_copy)
 	const struct group_record *rec = &s->g->rec;
 	const char *name = view_node_name(s->c, rec->primary), *failure;
 
-	if (rec->state == STATE_NEW && rec->is_paused) {
+	if (group_awaits_restore(rec)) {
 		health_add(s->h, is_copy ? HEALTH_COPY_PENDING : HEALTH_NO_PRIMARY, s->index, NODE_NONE,
 		           "the new group is waiting for its data: see `backup list`");
 		return false;

@@ -200,3 +200,8 @@ void view_heartbeat(struct ctl *c, const struct heartbeat *hb)
 		take_report(c, hb->node, &hb->reports[i], &at);
 	mark_due(c, hb->node);
 }
+
+bool group_awaits_restore(const struct group_record *g)
+{
+	return g->state == STATE_NEW && g->is_paused;
+}

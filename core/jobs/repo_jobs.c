@@ -172,16 +172,9 @@ static enum repo_outcome confirm_base(struct repo_subject *s, struct err *e)
 	return REPO_LOST;
 }
 
-/* A drill and an undo need a base backup of the present data, which it lacks after a restore or a gap in the logs. */
-static bool is_unprotected(const struct repo_subject *s)
-{
-	return s->name[0] != '\0' && repo_is_on() && repo_logs_is_serving(s) && s->round_error.code == ERR_OK &&
-	       has_flag(s->summary, "needs_base");
-}
-
 static enum repo_outcome protect(struct repo_subject *s, struct err *e)
 {
-	if (s->run.task == NULL && !is_unprotected(s))
+	if (s->run.task == NULL && !repo_logs_needs_base(s))
 		return REPO_DONE;
 	if (copy_base(s, e) == REPO_WAITING)
 		return REPO_WAITING;
@@ -192,7 +185,7 @@ static enum repo_outcome protect(struct repo_subject *s, struct err *e)
 
 static enum repo_outcome confirm_protection(struct repo_subject *s, struct err *e)
 {
-	return is_unprotected(s) ? try_to_ship(s, e) : REPO_DONE;
+	return repo_logs_needs_base(s) ? try_to_ship(s, e) : REPO_DONE;
 }
 
 static enum repo_outcome expire_store(struct repo_subject *s, struct err *e)
@@ -289,7 +282,7 @@ static enum repo_outcome confirm_drill(struct repo_subject *s, struct err *e)
 		              s->round_error.text);
 		return REPO_FAILED;
 	}
-	if (!is_unprotected(s))
+	if (!repo_logs_needs_base(s))
 		return REPO_DONE;
 	(void)err_set(e, ERR_REFUSED,
 	              "only an earlier state could be restored, because the present data has no base backup: run `mha-shell "
@@ -313,7 +306,7 @@ static enum repo_outcome recover(struct repo_subject *s, struct err *e)
 		return REPO_FAILED;
 	order = start(s, "restore");
 	json_object_update_new(order, json_pack("{s:o,s:I,s:b}", "target", target, "create_epoch", (json_int_t)s->epoch + 1,
-	                                        "copy", repo_restore_is_awaited(ctl_find_group(leader_view(), s->name))));
+	                                        "copy", group_awaits_restore(ctl_find_group(leader_view(), s->name))));
 	if (source == s) {
 		json_object_set(order, "cursor", json_object_get(s->summary, "cursor"));
 		json_object_set(s->state, "staged_target", target);

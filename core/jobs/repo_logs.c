@@ -26,6 +26,12 @@ bool repo_logs_is_serving(const struct repo_subject *s)
 	return g == NULL || (g->state == STATE_STEADY && r != NULL && r->process == PROC_RUNNING && r->role == ROLE_PRIMARY);
 }
 
+bool repo_logs_needs_base(const struct repo_subject *s)
+{
+	return s->name[0] != '\0' && repo_is_on() && repo_logs_is_serving(s) && s->round_error.code == ERR_OK &&
+	       json_is_true(json_object_get(s->summary, "needs_base"));
+}
+
 const json_t *repo_logs_range(const struct repo_subject *s)
 {
 	const struct group_record *g = ctl_find_group(leader_view(), s->name);

@@ -13,6 +13,8 @@ void repo_logs_request(struct repo_subject *s);
 bool repo_logs_is_initialized(const struct repo_subject *s);
 /* A primary serves; always true for the store. */
 bool repo_logs_is_serving(const struct repo_subject *s);
+/* The group's logs are shipped, but its present data cannot be restored without a new base backup. */
+bool repo_logs_needs_base(const struct repo_subject *s);
 /* The present history's newest restorable range; NULL: none. Borrowed. */
 const json_t *repo_logs_range(const struct repo_subject *s);
 

@@ -84,7 +84,7 @@ int repo_restore_resolve(const struct repo_subject *source, json_t *target, json
 	if (wants_present && is_behind)
 		return err_set(e, ERR_REFUSED, "the latest logs are not in the repository (%s): fix that, or give --time",
 		               source->round_error.text);
-	if (wants_present && json_is_true(json_object_get(source->summary, "needs_base")))
+	if (wants_present && repo_logs_needs_base(source))
 		return err_set(e, ERR_REFUSED,
 		               "the latest state of group %s has no base backup yet: run `mha-shell backup create`, or give "
 		               "--time",
@@ -107,11 +107,6 @@ void repo_restore_put_new(struct buf *sql, const char *group, const json_t *rest
 	sql_add(sql, "UPDATE db_group SET paused = 1 WHERE name = ?;", group);
 	repo_put_state(sql, group, state);
 	json_decref(state);
-}
-
-bool repo_restore_is_awaited(const struct group_record *g)
-{
-	return g->state == STATE_NEW && g->is_paused;
 }
 
 struct pending_switch {

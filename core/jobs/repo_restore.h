@@ -12,7 +12,6 @@ int repo_restore_resolve(const struct repo_subject *source, json_t *target, json
 
 /* Appends the statements that make a new group wait for its data. restore: {"source", "target"}. */
 void repo_restore_put_new(struct buf *sql, const char *group, const json_t *restore);
-bool repo_restore_is_awaited(const struct group_record *g);
 
 /* Has the controller create the group again, from the staged data. The controller's view is invalid afterwards. When it is
  * back, the job has "switched" if the change was committed. */

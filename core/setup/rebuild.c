@@ -268,7 +268,7 @@ static int await_restores(const struct progress *p, const json_t *groups, struct
 	for (size_t i = 0; i < json_array_size(groups); i++) {
 		if (await_restore(p, object_text(json_array_get(groups, i), "name"), e) == ERR_OK)
 			continue;
-		if (e->code != ERR_REFUSED || dialog_check_interrupt(e) != ERR_OK)
+		if (e->code != ERR_REFUSED)
 			return e->code;
 		dialog_say("%s", e->text);
 		failed++;

@@ -202,7 +202,7 @@ void api_backup_cancel(struct http_request *r, const json_t *body)
 
 static int check_in_place(const struct group_record *g, struct err *e)
 {
-	if (g->is_paused && !repo_restore_is_awaited(g))
+	if (g->is_paused && !group_awaits_restore(g))
 		return err_set(e, ERR_REFUSED, "group %s is paused: resume it first", g->name);
 	if ((repo_nodes(g->name) & node_bit(g->primary)) == 0)
 		return err_set(e, ERR_REFUSED, "the node of the primary, %s, is offline: fail over first, or restore with --as",
@@ -218,7 +218,7 @@ void api_group_restore(struct http_request *r, const struct group_record *g, con
 	const char *source = g->name;
 	struct err e = ERR_INIT;
 
-	if (repo_restore_is_awaited(g) && last != NULL) /* another attempt after `--as` has failed */
+	if (group_awaits_restore(g) && last != NULL) /* another attempt after `--as` has failed */
 		source = object_text(last, "source");
 	if (repo_require(&e) != ERR_OK || repo_restore_check(repo_subject(source), target, &e) != ERR_OK ||
 	    check_in_place(g, &e) != ERR_OK) {

@@ -12,7 +12,6 @@
 #include "core/host/own_catalog.h"
 #include "core/jobs/group_config.h"
 #include "core/jobs/membership.h"
-#include "core/jobs/repo_restore.h"
 #include "core/jobs/repo_status.h"
 #include "core/jobs/rolling_restart.h"
 #include "core/jobs/verification.h"
@@ -412,7 +411,7 @@ static json_t *group_json(const struct ctl *ctl, const struct health *h, const s
 	              g->is_sync ? (g->sync_count > 1 ? g->sync_count : 1) : 0, "failsafe", failsafe_name(g->failsafe),
 	              "max_lag", (json_int_t)g->max_lag, "config", (json_int_t)group_configs_version(g->name), "restart",
 	              restarts_json(g->name));
-	if (repo_restore_is_awaited(g))
+	if (group_awaits_restore(g))
 		json_object_set_new(o, "reason", json_string("waiting for its data to be restored"));
 	else
 		message_id_add_stored(o, "reason", g->message);
