@@ -189,6 +189,7 @@ int api_call(struct shell *sh, const struct api_call *c, json_t **ret, struct er
 	else if (rc == ERR_AMBIGUOUS)
 		shell_hint(sh, "check the outcome with `mha-shell group list` and `mha-shell cluster events`");
 	buf_done(&reply.body);
+	json_decref(c->body);
 	free(body);
 	return rc;
 }
@@ -215,14 +216,25 @@ int api_check_quorum(struct shell *sh, const json_t *status, struct err *e)
 	                                 "failover is suspended");
 }
 
+const char *api_path(const char *noun, const char *name, const char *verb)
+{
+	static char path[200];
+
+	snprintf(path, sizeof path, "/v1/%s/%.64s/%s", noun, name, verb);
+	return path;
+}
+
+int api_change(struct shell *sh, const char *path, json_t *body, json_t **ret, struct err *e)
+{
+	return api_call(sh, &(struct api_call){.path = path, .body = body, .timeout_ms = API_CHANGE_TIMEOUT_MS}, ret, e);
+}
+
 int api_post(struct shell *sh, const char *path, json_t *body, const char *said, struct err *e)
 {
-	struct api_call c = {.path = path, .body = body, .timeout_ms = API_CHANGE_TIMEOUT_MS};
 	char text[32];
 	json_t *reply;
-	int rc = api_call(sh, &c, &reply, e);
+	int rc = api_change(sh, path, body, &reply, e);
 
-	json_decref(body);
 	if (rc != ERR_OK)
 		return rc;
 	if (sh->out.format == OUT_JSON)

@@ -17,7 +17,7 @@ struct shell;
 
 struct api_call {
 	const char *path;
-	json_t *body; /* borrowed; NULL: GET */
+	json_t *body; /* taken; NULL: GET */
 	long timeout_ms;
 	bool is_first_only; /* see struct http_request */
 	void (*tick)(void *arg);
@@ -33,6 +33,12 @@ int api_get(struct shell *sh, const char *path, json_t **ret, struct err *e) MUS
 
 /* ERR_NOQUORUM when this status was told without a quorum: with who is missing, as far as the node says it. */
 int api_check_quorum(struct shell *sh, const json_t *status, struct err *e) MUST_USE;
+
+/* "/v1/NOUN/NAME/VERB"; valid until the next call. */
+const char *api_path(const char *noun, const char *name, const char *verb);
+
+/* POST body, which is taken, with the usual time limit. *ret is returned. */
+int api_change(struct shell *sh, const char *path, json_t *body, json_t **ret, struct err *e) MUST_USE;
 
 /* POST body, which is taken, for what is only recorded or begun, and tell what came of it: the reply with --format json,
  * otherwise said, or the reply's own "text" when said is NULL. */

@@ -42,13 +42,12 @@ int alert_rule(struct shell *sh, const struct options *o, const char *const *arg
 /* The secret goes to stdout alone. */
 int alert_sink(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
-	json_t *body = json_pack("{s:s,s:s}", "name", args[0], "target", args[1] != NULL ? args[1] : ""), *reply;
-	struct api_call c = {.path = "/v1/alerts/sink", .body = body, .timeout_ms = API_CHANGE_TIMEOUT_MS};
-	int rc = api_call(sh, &c, &reply, e);
+	json_t *reply;
+	int rc = api_change(sh, "/v1/alerts/sink",
+	                    json_pack("{s:s,s:s}", "name", args[0], "target", args[1] != NULL ? args[1] : ""), &reply, e);
 	char text[32];
 
 	(void)o;
-	json_decref(body);
 	if (rc != ERR_OK)
 		return rc;
 	if (sh->out.format == OUT_JSON)

@@ -74,9 +74,6 @@ int cluster_audit(struct shell *sh, const struct options *o, const char *const *
 
 int node_log_level(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
-	char path[96];
-
 	(void)o;
-	snprintf(path, sizeof path, "/v1/nodes/%.40s/log-level", args[0]);
-	return api_post(sh, path, json_pack("{s:s}", "level", args[1]), NULL, e);
+	return api_post(sh, api_path("nodes", args[0], "log-level"), json_pack("{s:s}", "level", args[1]), NULL, e);
 }

@@ -247,7 +247,6 @@ static int post(struct shell *sh, const char *path, json_t *body, json_t **ret, 
 	if (rc == ERR_OK)
 		rc = api_call(sh, &c, ret != NULL ? ret : &reply, e);
 	json_decref(reply);
-	json_decref(body);
 	return rc;
 }
 
@@ -373,12 +372,11 @@ static int restore_in_place(struct shell *sh, const struct options *o, const cha
 {
 	static const char effect[] = "Later changes will be removed from the group, and its present data set aside.\n"
 	                             "Clients will be disconnected, and the replicas reinitialized.\n";
-	char path[128];
+	const char *path = api_path("groups", group, "restore");
 	int rc;
 
 	if (o->port != NULL || o->vip != NULL || o->engine != NULL)
 		return err_set(e, ERR_INVAL, "--port, --vip and --engine are valid only with --as");
-	snprintf(path, sizeof path, "/v1/groups/%s/restore", group);
 	if ((rc = post(sh, path, json_pack("{s:O,s:b}", "target", target, "check", true), NULL, e)) != ERR_OK ||
 	    (rc = confirm(sh, o, effect, NULL, e)) != ERR_OK)
 		return rc;
@@ -389,7 +387,6 @@ static int restore_beside(struct shell *sh, const struct options *o, const char 
 {
 	json_t *body, *jobs;
 	uint64_t port = 0;
-	char path[128];
 	int rc;
 
 	if (!str_is_name(o->as))
@@ -400,8 +397,7 @@ static int restore_beside(struct shell *sh, const struct options *o, const char 
 	                 target);
 	if (port != 0)
 		json_object_set_new(body, "port", json_integer((json_int_t)port));
-	snprintf(path, sizeof path, "/v1/groups/%s/create", o->as);
-	rc = post(sh, path, body, NULL, e);
+	rc = post(sh, api_path("groups", o->as, "create"), body, NULL, e);
 	if (rc != ERR_OK)
 		return rc;
 	jobs = json_pack("{s:i,s:[{s:s,s:i}]}", "version", 1, "jobs", "group", o->as, "id", 1);

@@ -149,16 +149,13 @@ static int finish_rotation(struct shell *sh, const struct options *o, struct rot
 
 int cert_rotate(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
-	json_t *body = args[0] != NULL ? json_pack("{s:s}", "node", args[0]) : json_object();
-	struct api_call c = {.path = "/v1/certs/rotate", .body = body, .timeout_ms = API_CHANGE_TIMEOUT_MS};
 	struct rotation r = {0};
 	int rc = api_get(sh, "/v1/certs", &r.before, e);
 
 	if (rc == ERR_OK)
-		rc = api_call(sh, &c, &r.reply, e);
+		rc = api_change(sh, "/v1/certs/rotate", json_pack("{s:s*}", "node", args[0]), &r.reply, e);
 	if (rc == ERR_OK)
 		rc = finish_rotation(sh, o, &r, e);
-	json_decref(body);
 	json_decref(r.before);
 	json_decref(r.reply);
 	return rc;
@@ -207,7 +204,6 @@ static int write_all(const char *dir, const json_t *reply, const char *key, stru
 /* The key is made here and stays here. */
 int cert_issue(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
-	struct api_call c = {.path = "/v1/certs/issue", .timeout_ms = API_CHANGE_TIMEOUT_MS};
 	char *request = NULL, *key = NULL;
 	json_t *body = NULL, *reply = NULL;
 	int rc = ERR_OK;
@@ -219,10 +215,10 @@ int cert_issue(struct shell *sh, const struct options *o, const char *const *arg
 		return err_sys(e, errno, "could not create directory %s", o->out_dir);
 	rc = pki_request_new(args[0], &request, &key, e);
 	if (rc == ERR_OK) {
-		c.body = body = json_pack("{s:s,s:s}", "name", args[0], "request", request);
+		body = json_pack("{s:s,s:s}", "name", args[0], "request", request);
 		if (o->days > 0)
 			json_object_set_new(body, "days", json_integer(o->days));
-		rc = api_call(sh, &c, &reply, e);
+		rc = api_change(sh, "/v1/certs/issue", body, &reply, e);
 	}
 	if (rc == ERR_OK)
 		rc = write_all(o->out_dir, reply, key, e);
@@ -238,7 +234,6 @@ int cert_issue(struct shell *sh, const struct options *o, const char *const *arg
 		explicit_bzero(key, strlen(key));
 	free(key);
 	free(request);
-	json_decref(body);
 	json_decref(reply);
 	return rc;
 }

@@ -64,7 +64,6 @@ int cluster_init(struct shell *sh, const struct options *o, const char *const *a
 		shell_say("restoring %s; progress is reported in the node's log", o->restore);
 	}
 	rc = api_call(sh, &c, &reply, e);
-	json_decref(body);
 	if (rc != ERR_OK)
 		return rc;
 	wait_for_lease(sh);

@@ -15,7 +15,6 @@
 
 /* The API gives up waiting itself, with the number of the operation; ours is only the outer limit. */
 #define OPERATION_TIMEOUT_MS 180000
-#define QUICK_TIMEOUT_MS     15000
 
 /* "9: failover to n2, promoting, 3 s", as far as it is told; NULL when nothing is in progress. b is cleared first. */
 static const char *operation_text(const json_t *group, struct buf *b)
@@ -360,7 +359,7 @@ static int change_primary(struct shell *sh, const struct options *o, const char 
 	struct api_call c = {.timeout_ms = OPERATION_TIMEOUT_MS};
 	json_t *group, *body, *reply;
 	struct buf effect = {0};
-	char path[128], from[64];
+	char from[64];
 	int rc;
 
 	rc = get_group(sh, name, o->to, &group, e);
@@ -385,11 +384,9 @@ static int change_primary(struct shell *sh, const struct options *o, const char 
 		json_object_set_new(body, "force", json_boolean(o->force));
 	if (sh->out.is_terminal)
 		shell_say("group %s: %s in progress; Ctrl-C stops waiting but does not cancel it", name, verb);
-	snprintf(path, sizeof path, "/v1/groups/%s/%s", name, verb);
-	c.path = path;
+	c.path = api_path("groups", name, verb);
 	c.body = body;
 	rc = api_call(sh, &c, &reply, e);
-	json_decref(body);
 	if (rc != ERR_OK)
 		return rc;
 	rc = check_primary(sh, reply, o->force ? NULL : from, o->to, e);
@@ -414,28 +411,18 @@ int group_failover(struct shell *sh, const struct options *o, const char *const 
 /* Nothing is interrupted by these two, so they do not ask. */
 static int set_paused(struct shell *sh, const char *name, bool paused, struct err *e)
 {
-	char path[128];
-	json_t *group, *body = json_object(), *reply;
-	struct api_call c = {.path = path, .body = body, .timeout_ms = QUICK_TIMEOUT_MS};
-	int rc;
+	json_auto_t *group = NULL;
+	char said[200];
+	int rc = get_group(sh, name, NULL, &group, e);
 
-	rc = get_group(sh, name, NULL, &group, e);
-	if (rc == ERR_OK) {
-		json_decref(group);
-		snprintf(path, sizeof path, "/v1/groups/%s/%s", name, paused ? "pause" : "resume");
-		rc = api_call(sh, &c, &reply, e);
-	}
-	json_decref(body);
 	if (rc != ERR_OK)
 		return rc;
-	if (sh->out.format == OUT_JSON)
-		out_json(&sh->out, reply);
-	else if (paused)
-		shell_say("paused group %s: automatic failover is disabled until `mha-shell group resume %s`", name, name);
+	if (paused)
+		snprintf(said, sizeof said, "paused group %s: automatic failover is disabled until `mha-shell group resume %s`",
+		         name, name);
 	else
-		shell_say("resumed group %s: automatic failover is enabled", name);
-	json_decref(reply);
-	return ERR_OK;
+		snprintf(said, sizeof said, "resumed group %s: automatic failover is enabled", name);
+	return api_post(sh, api_path("groups", name, paused ? "pause" : "resume"), json_object(), said, e);
 }
 
 int group_pause(struct shell *sh, const struct options *o, const char *const *args, struct err *e)

@@ -23,12 +23,9 @@
 
 static int get(struct shell *sh, const char *group, const char *what, json_t **ret, struct err *e)
 {
-	char path[200];
-
 	if (!str_is_name(group))
 		return err_set(e, ERR_INVAL, "invalid group name \"%.40s\"", group);
-	snprintf(path, sizeof path, "/v1/groups/%s/%s", group, what);
-	return api_get(sh, path, ret, e);
+	return api_get(sh, api_path("groups", group, what), ret, e);
 }
 
 /* --- reading --- */
@@ -147,14 +144,14 @@ static int wait_until_applied(struct shell *sh, const struct options *o, struct 
 	return o->no_wait || s->version == 0 ? ERR_OK : poll_until_finished(sh, &p, e);
 }
 
-static int change(struct shell *sh, struct saved *s, const char *verb, const json_t *body, struct err *e)
+/* body is taken. */
+static int change(struct shell *sh, struct saved *s, const char *verb, json_t *body, struct err *e)
 {
-	char path[128], text[32];
-	struct api_call c = {.path = path, .body = (json_t *)(uintptr_t)body, .timeout_ms = CHANGE_TIMEOUT_MS};
+	char text[32];
+	struct api_call c = {.path = api_path("groups", s->group, verb), .body = body, .timeout_ms = CHANGE_TIMEOUT_MS};
 	json_t *reply;
 	int rc;
 
-	snprintf(path, sizeof path, "/v1/groups/%s/%s", s->group, verb);
 	rc = api_call(sh, &c, &reply, e);
 	if (rc != ERR_OK)
 		return rc;
@@ -183,7 +180,6 @@ int group_rollback(struct shell *sh, const struct options *o, const char *const 
 		return rc;
 	body = json_pack("{s:I}", "to", (json_int_t)version);
 	rc = change(sh, &s, "rollback", body, e);
-	json_decref(body);
 	return rc == ERR_OK ? wait_until_applied(sh, o, &s, e) : rc;
 }
 
@@ -271,7 +267,6 @@ static int change_whole(struct shell *sh, struct saved *s, const char *file, str
 	if (rc == ERR_OK) {
 		body = json_pack("{s:I,s:o}", "base", (json_int_t)api_int(now, "number", 0), "config", doc);
 		rc = change(sh, s, "config", body, e);
-		json_decref(body);
 		if (file == NULL && rc == ERR_OK)
 			unlink(path);
 		else if (file == NULL)
@@ -285,7 +280,6 @@ static int change_some(struct shell *sh, struct saved *s, const struct options *
 {
 	json_t *body, *set;
 	unsigned i;
-	int rc;
 
 	if (!str_is_name(s->group))
 		return err_set(e, ERR_INVAL, "invalid group name \"%.40s\"", s->group);
@@ -293,9 +287,7 @@ static int change_some(struct shell *sh, struct saved *s, const struct options *
 	for (i = 0; i < o->set_count; i++)
 		json_array_append_new(set, json_string(o->sets[i]));
 	body = json_pack("{s:o}", "set", set);
-	rc = change(sh, s, "config", body, e);
-	json_decref(body);
-	return rc;
+	return change(sh, s, "config", body, e);
 }
 
 int group_edit_config(struct shell *sh, const struct options *o, const char *const *args, struct err *e)

@@ -18,37 +18,22 @@
 
 #define MAX_KEYS 64
 
-/* body is taken. */
-static int post(struct shell *sh, const char *group, const char *verb, json_t *body, struct err *e)
-{
-	char path[128];
-
-	snprintf(path, sizeof path, "/v1/groups/%.64s/%s", group, verb);
-	return api_post(sh, path, body, NULL, e);
-}
-
-/* "KEY=VALUE" into two members of body. */
-static int add_setting(json_t *body, const char *word, struct err *e)
+/* Posts "KEY=VALUE". node is NULL for a policy of the group. */
+static int post_setting(struct shell *sh, const char *path, const char *node, const char *word, struct err *e)
 {
 	const char *equals = strchr(word, '=');
+	json_t *body;
 
 	if (equals == NULL || equals == word || equals[1] == '\0')
 		return err_set(e, ERR_INVAL, "invalid argument \"%s\": expected KEY=VALUE", word);
-	json_object_set_new(body, "key", json_stringn(word, (size_t)(equals - word)));
-	json_object_set_new(body, "value", json_string(equals + 1));
-	return ERR_OK;
+	body = json_pack("{s:s*,s:s#,s:s}", "node", node, "key", word, (int)(equals - word), "value", equals + 1);
+	return api_post(sh, path, body, NULL, e);
 }
 
 int group_tag(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
-	json_t *body = json_pack("{s:s}", "node", args[1]);
-	int rc = add_setting(body, args[2], e);
-
 	(void)o;
-	if (rc == ERR_OK)
-		return post(sh, args[0], "tag", body, e);
-	json_decref(body);
-	return rc;
+	return post_setting(sh, api_path("groups", args[0], "tag"), args[1], args[2], e);
 }
 
 static void print_policy(const struct out *o, const json_t *group, const char *const *keys)
@@ -116,24 +101,16 @@ static int show_policy(struct shell *sh, const char *name, struct err *e)
 
 int group_policy(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
-	json_t *body;
-	int rc;
-
 	(void)o;
 	if (args[1] == NULL)
 		return show_policy(sh, args[0], e);
-	body = json_object();
-	rc = add_setting(body, args[1], e);
-	if (rc == ERR_OK)
-		return post(sh, args[0], "policy", body, e);
-	json_decref(body);
-	return rc;
+	return post_setting(sh, api_path("groups", args[0], "policy"), NULL, args[1], e);
 }
 
 int group_unblock(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
 	(void)o;
-	return post(sh, args[0], "unblock", json_object(), e);
+	return api_post(sh, api_path("groups", args[0], "unblock"), json_object(), NULL, e);
 }
 
 int group_parse_time(const char *text, int64_t now_s, int64_t *ret_s, struct err *e)
@@ -178,11 +155,11 @@ int group_plan(struct shell *sh, const struct options *o, const char *group, str
 	body = json_pack("{s:I}", "at", (json_int_t)at_s * 1000);
 	if (o->to != NULL)
 		json_object_set_new(body, "to", json_string(o->to));
-	return post(sh, group, "plan", body, e);
+	return api_post(sh, api_path("groups", group, "plan"), body, NULL, e);
 }
 
 int group_cancel(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
 	(void)o;
-	return post(sh, args[0], "cancel", json_object(), e);
+	return api_post(sh, api_path("groups", args[0], "cancel"), json_object(), NULL, e);
 }

@@ -10,7 +10,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#define BEGIN_TIMEOUT_MS 15000
 #define LIMIT_MS         30000 /* without an answer: the controller moves with the primary */
 
 struct restart {
@@ -40,24 +39,18 @@ static enum poll_state look(const json_t *reply, void *arg, struct err *e)
 /* What began, or will begin at the time. */
 static int begin(struct shell *sh, const struct options *o, const char *const *args, int64_t *ret_started_at, struct err *e)
 {
-	struct api_call c = {.timeout_ms = BEGIN_TIMEOUT_MS};
-	json_t *body = json_object(), *reply = NULL;
-	char path[128];
-	int64_t at_s;
+	json_auto_t *reply = NULL;
+	json_t *body;
+	int64_t at_s = 0;
 	int rc = o->at != NULL ? group_parse_time(o->at, clock_wall_ms() / 1000, &at_s, e) : ERR_OK;
 
-	if (args[1] != NULL)
-		json_object_set_new(body, "node", json_string(args[1]));
-	if (rc == ERR_OK && o->at != NULL)
+	if (rc != ERR_OK)
+		return rc;
+	body = json_pack("{s:s*}", "node", args[1]);
+	if (o->at != NULL)
 		json_object_set_new(body, "at", json_integer(at_s * 1000));
-	snprintf(path, sizeof path, "/v1/groups/%s/restart", args[0]);
-	c.path = path;
-	c.body = body;
-	if (rc == ERR_OK)
-		rc = api_call(sh, &c, &reply, e);
+	rc = api_change(sh, api_path("groups", args[0], "restart"), body, &reply, e);
 	*ret_started_at = api_int(reply, "started_at", 0);
-	json_decref(body);
-	json_decref(reply);
 	return rc;
 }
 

@@ -158,9 +158,8 @@ int group_verify(struct shell *sh, const struct options *o, const char *const *a
 {
 	struct watch w = {.sh = sh, .group = args[0], .progress.what = args[0], .said_ms = clock_now_ms()};
 	struct poll p = {.path = "/v1/groups", .limit_ms = LIMIT_MS, .look = look, .arg = &w, .what = "the verification"};
-	char path[128];
-	struct api_call c = {.path = path, .timeout_ms = API_CHANGE_TIMEOUT_MS};
-	json_t *reply = NULL;
+	const char *path = api_path("groups", args[0], "verify");
+	json_t *body, *reply = NULL;
 	int64_t at_s = 0;
 	int rc;
 
@@ -168,19 +167,17 @@ int group_verify(struct shell *sh, const struct options *o, const char *const *a
 		return err_set(e, ERR_INVAL, "invalid group name \"%.40s\"", args[0]);
 	if (o->at != NULL && (rc = group_parse_time(o->at, clock_wall_ms() / 1000, &at_s, e)) != ERR_OK)
 		return rc;
-	snprintf(path, sizeof path, "/v1/groups/%s/verify", args[0]);
-	if ((c.body = json_pack("{s:s*}", "rate", o->rate)) == NULL)
+	if ((body = json_pack("{s:s*}", "rate", o->rate)) == NULL)
 		return err_set(e, ERR_INVAL, "--rate must be a size, such as 50MB");
 	if (o->at != NULL)
-		json_object_set_new(c.body, "at", json_integer(at_s * 1000));
+		json_object_set_new(body, "at", json_integer(at_s * 1000));
 	if (o->at != NULL || o->no_wait)
-		return api_post(sh, path, c.body,
+		return api_post(sh, path, body,
 		                "scheduled the verification; see `mha-shell cluster status`, or cancel it with "
 		                "`mha-shell group cancel`",
 		                e);
-	rc = api_call(sh, &c, &reply, e);
+	rc = api_change(sh, path, body, &reply, e);
 	w.id = api_int(reply, "id", 0);
-	json_decref(c.body);
 	json_decref(reply);
 	if (rc == ERR_OK)
 		rc = poll_until_finished(sh, &p, e);

@@ -18,15 +18,6 @@ struct waiting {
 	char said[160]; /* the last reason */
 };
 
-/* body is taken. */
-static int post(struct shell *sh, const char *node, const char *verb, json_t *body, struct err *e)
-{
-	char path[128];
-
-	snprintf(path, sizeof path, "/v1/nodes/%.64s/%s", node, verb);
-	return api_post(sh, path, body, NULL, e);
-}
-
 /* Until the node is listed no more; what keeps it is said once. */
 static enum poll_state look_at_removal(const json_t *reply, void *arg, struct err *e)
 {
@@ -70,14 +61,14 @@ int node_remove(struct shell *sh, const struct options *o, const char *const *ar
 	rc = confirm(sh, o, effect.data, NULL, e);
 	buf_done(&effect);
 	if (rc == ERR_OK)
-		rc = post(sh, args[0], "remove", json_object(), e);
+		rc = api_post(sh, api_path("nodes", args[0], "remove"), json_object(), NULL, e);
 	return rc == ERR_OK ? wait_until_gone(sh, args[0], e) : rc;
 }
 
 int node_keep(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
 	(void)o;
-	return post(sh, args[0], "keep", json_object(), e);
+	return api_post(sh, api_path("nodes", args[0], "keep"), json_object(), NULL, e);
 }
 
 int node_move(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
@@ -98,7 +89,7 @@ int node_move(struct shell *sh, const struct options *o, const char *const *args
 	           args[0], to);
 	rc = confirm(sh, o, effect.data, NULL, e);
 	buf_done(&effect);
-	return rc == ERR_OK ? post(sh, args[0], "move", json_pack("{s:s}", "address", to), e) : rc;
+	return rc == ERR_OK ? api_post(sh, api_path("nodes", args[0], "move"), json_pack("{s:s}", "address", to), NULL, e) : rc;
 }
 
 /* Until no group has its primary there. A switchover that has not finished may still return to it. */
@@ -157,6 +148,7 @@ int node_maintenance(struct shell *sh, const struct options *o, const char *cons
 		buf_done(&effect);
 	}
 	if (rc == ERR_OK)
-		rc = post(sh, args[1], "maintenance", json_pack("{s:b,s:b}", "on", is_on, "force", o->force), e);
+		rc = api_post(sh, api_path("nodes", args[1], "maintenance"),
+		              json_pack("{s:b,s:b}", "on", is_on, "force", o->force), NULL, e);
 	return rc == ERR_OK && is_on && !o->force ? wait_until_free(sh, args[1], e) : rc;
 }

@@ -16,12 +16,10 @@ int cluster_policy(struct shell *sh, const struct options *o, const char *const 
 
 int cluster_set(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
-	json_t *body = json_pack("{s:s,s:s}", "name", args[0], "value", args[1]), *reply;
-	struct api_call c = {.path = "/v1/policy", .body = body, .timeout_ms = API_CHANGE_TIMEOUT_MS};
-	int rc = api_call(sh, &c, &reply, e);
+	json_t *reply;
+	int rc = api_change(sh, "/v1/policy", json_pack("{s:s,s:s}", "name", args[0], "value", args[1]), &reply, e);
 
 	(void)o;
-	json_decref(body);
 	if (rc != ERR_OK)
 		return rc;
 	if (sh->out.format == OUT_JSON)

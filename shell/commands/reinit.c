@@ -94,7 +94,6 @@ int group_reinit(struct shell *sh, const struct options *o, const char *const *a
 {
 	struct reinit r = {.group = args[0], .node = args[1], .is_drawn = progress_is_wanted(sh), .progress.what = args[1]};
 	struct buf effect = {0};
-	char path[128];
 	json_t *reply;
 	int rc;
 
@@ -111,8 +110,7 @@ int group_reinit(struct shell *sh, const struct options *o, const char *const *a
 		return rc;
 	r.finished = finished_count(poll_instance(poll_group(reply, r.group), r.node));
 	json_decref(reply);
-	snprintf(path, sizeof path, "/v1/groups/%.40s/reinit", args[0]);
-	rc = api_post(sh, path, json_pack("{s:s}", "node", args[1]),
+	rc = api_post(sh, api_path("groups", args[0], "reinit"), json_pack("{s:s}", "node", args[1]),
 	              o->no_wait ? "reinitialization started; see `mha-shell cluster status`"
 	                         : "reinitialization started; Ctrl-C stops waiting but does not cancel it",
 	              e);

@@ -70,7 +70,6 @@ int store_backup(struct shell *sh, const struct options *o, const char *const *a
 	if (o->to != NULL)
 		json_object_set_new(body, "to", json_string(o->to));
 	rc = wait_backup(sh, o, &c, &reply, e);
-	json_decref(body);
 	if (rc != ERR_OK)
 		return rc;
 	if (sh->out.format == OUT_JSON)
