@@ -7,8 +7,6 @@
 #include "shell/commands/commands.h"
 #include "shell/commands/store_export.h"
 #include "shell/commands/store_import.h"
-#include "shell/commands/store_normalize.h"
-#include "shell/commands/store_sessions.h"
 #include "shell/term/interrupt.h"
 #include "shell/term/spelling.h"
 #include "shell/term/text.h"

@@ -237,21 +237,50 @@ void states_list(const struct out *o, const json_t *reply, const char *list, con
 		return;
 	}
 	fill(&t, json_object_get(reply, list), keys);
-	if (o->format == OUT_CSV)
-		table_print_csv(&t, o, true);
-	else
-		table_print(&t, o, TABLE_PLAIN, 0);
-	table_done(&t);
+	table_finish(&t, o, 0);
 }
 
-int states_show(struct shell *sh, const char *path, const char *list, const char *const *keys, struct err *e)
+int states_show_with(struct shell *sh, const char *path, const char *list, const char *const *keys,
+                     void (*print)(const struct out *o, const json_t *reply), struct err *e)
 {
 	json_t *reply;
 	int rc = api_get(sh, path, &reply, e);
 
 	if (rc != ERR_OK)
 		return rc;
-	states_list(&sh->out, reply, list, keys);
+	if (print == NULL || sh->out.format == OUT_JSON || (sh->out.format == OUT_CSV && keys != NULL))
+		states_list(&sh->out, reply, list, keys);
+	else
+		print(&sh->out, reply);
 	json_decref(reply);
 	return ERR_OK;
+}
+
+int states_show(struct shell *sh, const char *path, const char *list, const char *const *keys, struct err *e)
+{
+	return states_show_with(sh, path, list, keys, NULL, e);
+}
+
+void states_instances_csv(const struct out *o, const json_t *status, const char *const *titles, const char *const *of_group,
+                          const char *const *of_instance)
+{
+	const json_t *group, *instance;
+	char text[32];
+	size_t i, j, k;
+	struct table t;
+
+	fill(&t, NULL, titles);
+	for (k = 0; of_instance[k] != NULL; k++)
+		table_column(&t, of_instance[k], false, 0);
+	json_array_foreach(json_object_get(status, "groups"), i, group)
+	{
+		json_array_foreach(json_object_get(group, "instances"), j, instance)
+		{
+			for (k = 0; of_group[k] != NULL; k++)
+				table_cell(&t, api_text(group, of_group[k], text));
+			for (k = 0; of_instance[k] != NULL; k++)
+				table_cell(&t, api_text(instance, of_instance[k], text));
+		}
+	}
+	table_finish(&t, o, 0);
 }

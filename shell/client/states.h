@@ -35,5 +35,12 @@ void states_list(const struct out *o, const json_t *reply, const char *list, con
 
 /* The same with the reply that a GET of `path` gives. */
 int states_show(struct shell *sh, const char *path, const char *list, const char *const *keys, struct err *e) MUST_USE;
+/* The same, but `print` shows the reply as a table, and also as CSV if keys is NULL. */
+int states_show_with(struct shell *sh, const char *path, const char *list, const char *const *keys,
+                     void (*print)(const struct out *o, const json_t *reply), struct err *e) MUST_USE;
+
+/* CSV with one line per instance. Each line starts with the members of_group of its group, under the given titles. */
+void states_instances_csv(const struct out *o, const json_t *status, const char *const *titles, const char *const *of_group,
+                          const char *const *of_instance);
 
 #endif

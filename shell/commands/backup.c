@@ -129,13 +129,9 @@ static void print_list(const struct out *o, const json_t *reply)
 		add_subject(o, json_array_get(groups, i), &t);
 	if (subject_of(reply, "") != NULL)
 		add_subject(o, subject_of(reply, ""), &t);
-	if (o->format == OUT_CSV) {
-		table_print_csv(&t, o, true);
-	} else {
+	if (o->format == OUT_TABLE)
 		fputc('\n', o->stream);
-		table_print(&t, o, TABLE_PLAIN, 0);
-	}
-	table_done(&t);
+	table_finish(&t, o, 0);
 }
 
 int backup_list(struct shell *sh, const struct options *o, const char *const *args, struct err *e)

@@ -54,27 +54,14 @@ static void print_table(const struct out *o, const json_t *reply)
 	if (json_object_get(reply, "ca") != NULL)
 		add_row(&t, json_object_get(reply, "ca"));
 	json_array_foreach(json_object_get(reply, "certificates"), i, cert) add_row(&t, cert);
-	table_print(&t, o, TABLE_PLAIN, 0);
-	table_done(&t);
+	table_finish(&t, o, 0);
 }
 
 int cert_show(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
-	json_t *reply;
-	int rc = api_get(sh, "/v1/certs", &reply, e);
-
 	(void)o;
 	(void)args;
-	if (rc != ERR_OK)
-		return rc;
-	if (sh->out.format == OUT_JSON)
-		out_json(&sh->out, reply);
-	else if (sh->out.format == OUT_CSV)
-		states_csv(&sh->out, json_object_get(reply, "certificates"), keys, true);
-	else
-		print_table(&sh->out, reply);
-	json_decref(reply);
-	return ERR_OK;
+	return states_show_with(sh, "/v1/certs", "certificates", keys, print_table, e);
 }
 
 /* --- rotate, revoke --- */

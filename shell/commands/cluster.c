@@ -122,8 +122,7 @@ static void print_nodes(const struct out *o, const json_t *status)
 		table_cell(&t, leader != NULL && name != NULL && strcmp(leader, name) == 0 ? "leader" : "");
 	}
 	fputc('\n', o->stream);
-	table_print(&t, o, TABLE_PLAIN, 0);
-	table_done(&t);
+	table_finish(&t, o, 0);
 	json_array_foreach(json_object_get(status, "nodes"), i, node)
 	{
 		char prefix[64];
@@ -219,28 +218,9 @@ static void print_status_csv(const struct out *o, const json_t *status)
 {
 	static const char *const of_group[] = {"name", "state", "reason", "epoch", "primary", NULL};
 	static const char *const of_instance[] = {"node", "role", "state", "position", "lag_bytes", "sync", NULL};
-	const json_t *group, *instance;
-	char text[32];
-	size_t i, j, k;
-	struct table t;
+	static const char *const titles[] = {"group", "group_state", "reason", "epoch", "primary", NULL};
 
-	table_init(&t);
-	for (k = 0; of_group[k] != NULL; k++)
-		table_column(&t, k == 0 ? "group" : k == 1 ? "group_state" : of_group[k], false, 0);
-	for (k = 0; of_instance[k] != NULL; k++)
-		table_column(&t, of_instance[k], false, 0);
-	json_array_foreach(json_object_get(status, "groups"), i, group)
-	{
-		json_array_foreach(json_object_get(group, "instances"), j, instance)
-		{
-			for (k = 0; of_group[k] != NULL; k++)
-				table_cell(&t, api_text(group, of_group[k], text));
-			for (k = 0; of_instance[k] != NULL; k++)
-				table_cell(&t, api_text(instance, of_instance[k], text));
-		}
-	}
-	table_print_csv(&t, o, true);
-	table_done(&t);
+	states_instances_csv(o, status, titles, of_group, of_instance);
 }
 
 int cluster_status(struct shell *sh, const struct options *o, const char *const *args, struct err *e)

@@ -85,9 +85,9 @@ static void print_pending(const struct out *o, const char *prefix, const json_t 
 	}
 }
 
-static void print_list(const struct out *o, const json_t *groups)
+static void print_list(const struct out *o, const json_t *reply)
 {
-	const json_t *group;
+	const json_t *groups = json_object_get(reply, "groups"), *group;
 	const char *reason;
 	char text[32], prefix[64];
 	struct table t;
@@ -95,8 +95,7 @@ static void print_list(const struct out *o, const json_t *groups)
 
 	table_init(&t);
 	fill_list(&t, groups);
-	table_print(&t, o, TABLE_PLAIN, 0);
-	table_done(&t);
+	table_finish(&t, o, 0);
 	json_array_foreach(groups, i, group)
 	{
 		snprintf(prefix, sizeof prefix, "%.40s: ", json_string_value(json_object_get(group, "name")));
@@ -111,24 +110,10 @@ int group_list(struct shell *sh, const struct options *o, const char *const *arg
 {
 	static const char *const keys[] = {"name",    "engine",     "state",      "reason", "epoch",
 	                                   "primary", "durability", "on_failure", "paused", NULL};
-	const json_t *groups;
-	json_t *reply;
-	int rc;
 
 	(void)o;
 	(void)args;
-	rc = api_get(sh, "/v1/groups", &reply, e);
-	if (rc != ERR_OK)
-		return rc;
-	groups = json_object_get(reply, "groups");
-	if (sh->out.format == OUT_JSON)
-		out_json(&sh->out, reply);
-	else if (sh->out.format == OUT_CSV)
-		states_csv(&sh->out, groups, keys, true);
-	else
-		print_list(&sh->out, groups);
-	json_decref(reply);
-	return ERR_OK;
+	return states_show_with(sh, "/v1/groups", "groups", keys, print_list, e);
 }
 
 /* Say that there is no such member `name` of an array of objects with `key`, and what was probably meant. */

@@ -15,23 +15,25 @@ static void cell_ms(struct table *t, const json_t *o)
 	table_cell(t, end > 0 ? text : NULL);
 }
 
-static void fill(struct table *t, const json_t *list, const char *const *keys)
+static void print_list(const struct out *out, const json_t *list, const char *const *keys, size_t indent)
 {
+	struct table t = {0};
 	const json_t *o;
 	char text[32];
 	size_t i, k;
 
 	for (k = 0; keys[k] != NULL; k++)
-		table_column(t, keys[k], false, 0);
-	table_column(t, "took", true, 0);
-	table_column(t, "reason", false, 0);
+		table_column(&t, keys[k], false, 0);
+	table_column(&t, "took", true, 0);
+	table_column(&t, "reason", false, 0);
 	json_array_foreach(list, i, o)
 	{
 		for (k = 0; keys[k] != NULL; k++)
-			table_cell(t, api_text(o, keys[k], text));
-		cell_ms(t, o);
-		table_cell(t, api_text(o, "reason", text));
+			table_cell(&t, api_text(o, keys[k], text));
+		cell_ms(&t, o);
+		table_cell(&t, api_text(o, "reason", text));
 	}
+	table_finish(&t, out, indent);
 }
 
 static int show(struct shell *sh, const char *path, const char *id, struct err *e)
@@ -39,7 +41,6 @@ static int show(struct shell *sh, const char *path, const char *id, struct err *
 	static const char *const operation[] = {"id", "kind", "from", "to", "epoch", "result", NULL}, *const phase[] = {"phase",
 	                                                                                                                NULL};
 	const json_t *list;
-	struct table t;
 	json_t *reply;
 	char text[32];
 	int rc = api_get(sh, path, &reply, e);
@@ -52,21 +53,13 @@ static int show(struct shell *sh, const char *path, const char *id, struct err *
 		return err_set(e, ERR_NOTFOUND, "operation %s does not exist in this group: see `mha-shell group operations`",
 		               id);
 	}
-	table_init(&t);
-	fill(&t, list, operation);
 	if (sh->out.format == OUT_JSON)
 		out_json(&sh->out, reply);
-	else if (sh->out.format == OUT_CSV)
-		table_print_csv(&t, &sh->out, true);
 	else
-		table_print(&t, &sh->out, TABLE_PLAIN, 0);
-	table_done(&t);
+		print_list(&sh->out, list, operation, 0);
 	if (id != NULL && sh->out.format == OUT_TABLE) {
 		fprintf(sh->out.stream, "\ntrace %s\n", api_text(json_array_get(list, 0), "trace", text));
-		table_init(&t);
-		fill(&t, json_object_get(json_array_get(list, 0), "phases"), phase);
-		table_print(&t, &sh->out, TABLE_PLAIN, 2);
-		table_done(&t);
+		print_list(&sh->out, json_object_get(json_array_get(list, 0), "phases"), phase, 2);
 	}
 	json_decref(reply);
 	return ERR_OK;

@@ -1,5 +1,6 @@
 #include "core/base/clock.h"
 #include "shell/client/api.h"
+#include "shell/client/states.h"
 #include "shell/term/program.h"
 #include "shell/client/progress.h"
 #include "shell/commands/commands.h"
@@ -144,34 +145,24 @@ static void print_nodes(const struct out *out, const json_t *status)
 		table_cell_uint(&t, (uint64_t)api_int(node, "free_percent", 0));
 		table_cell_uint(&t, (uint64_t)api_int(node, "schema_known", 0));
 	}
-	if (out->format == OUT_CSV)
-		table_print_csv(&t, out, true);
-	else
-		table_print(&t, out, TABLE_PLAIN, 0);
-	table_done(&t);
+	table_finish(&t, out, 0);
+}
+
+static void print_status(const struct out *out, const json_t *status)
+{
+	if (out->format == OUT_TABLE) {
+		fprintf(out->stream, "schema version %" PRId64 "\n", api_int(status, "schema", 0));
+		print_backup(out, status);
+		fputc('\n', out->stream);
+	}
+	print_nodes(out, status);
 }
 
 int store_status(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
-	json_t *reply;
-	int rc = api_get(sh, "/v1/store", &reply, e);
-
 	(void)o;
 	(void)args;
-	if (rc != ERR_OK)
-		return rc;
-	if (sh->out.format == OUT_JSON) {
-		out_json(&sh->out, reply);
-	} else {
-		if (sh->out.format == OUT_TABLE) {
-			fprintf(sh->out.stream, "schema version %" PRId64 "\n", api_int(reply, "schema", 0));
-			print_backup(&sh->out, reply);
-			fputc('\n', sh->out.stream);
-		}
-		print_nodes(&sh->out, reply);
-	}
-	json_decref(reply);
-	return ERR_OK;
+	return states_show_with(sh, "/v1/store", NULL, NULL, print_status, e);
 }
 
 /* Needs no cluster: mha-stored reads the file, which it knows how to. */

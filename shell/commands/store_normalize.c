@@ -1,4 +1,5 @@
-#include "shell/commands/store_normalize.h"
+/* mha-shell store normalize: values that are not in the canonical form of their column's type (docs/sql-types.md). */
+#include "shell/commands/commands.h"
 
 #include "shell/client/sql_connection.h"
 
@@ -108,6 +109,7 @@ static void print(const struct normalization *n)
 	json_decref(all);
 }
 
+/* Lists them; with the argument "apply", rewrites them in one transaction. */
 int store_normalize(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
 	struct normalization n = {.sh = sh, .applies = args[0] != NULL};

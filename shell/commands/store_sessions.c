@@ -1,4 +1,5 @@
-#include "shell/commands/store_sessions.h"
+/* The store's SQL sessions on all nodes: store sessions, store cancel and store terminate. */
+#include "shell/commands/commands.h"
 
 #include "shell/client/sql_connection.h"
 #include "shell/client/sql_print.h"

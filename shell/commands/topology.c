@@ -99,26 +99,9 @@ static void print_group(const struct out *o, const json_t *group, const char *en
 static void print_csv(const struct out *o, const json_t *status)
 {
 	static const char *const keys[] = {"node", "upstream", "role", "state", "lag_bytes", "sync", NULL};
-	const json_t *group, *instance;
-	struct table t;
-	char text[32];
-	size_t i, j, k;
+	static const char *const titles[] = {"group", NULL}, *const of_group[] = {"name", NULL};
 
-	table_init(&t);
-	table_column(&t, "group", false, 0);
-	for (k = 0; keys[k] != NULL; k++)
-		table_column(&t, keys[k], false, 0);
-	json_array_foreach(json_object_get(status, "groups"), i, group)
-	{
-		json_array_foreach(json_object_get(group, "instances"), j, instance)
-		{
-			table_cell(&t, api_text(group, "name", text));
-			for (k = 0; keys[k] != NULL; k++)
-				table_cell(&t, api_text(instance, keys[k], text));
-		}
-	}
-	table_print_csv(&t, o, true);
-	table_done(&t);
+	states_instances_csv(o, status, titles, of_group, keys);
 }
 
 static json_t *make_groups(const json_t *status)

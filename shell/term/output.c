@@ -411,3 +411,12 @@ void out_wrapped(const struct out *o, const char *prefix, const char *text)
 	fputc('\n', o->stream);
 	buf_done(&b);
 }
+
+void table_finish(struct table *t, const struct out *o, size_t indent)
+{
+	if (o->format == OUT_CSV)
+		table_print_csv(t, o, true);
+	else
+		table_print(t, o, TABLE_PLAIN, indent);
+	table_done(t);
+}

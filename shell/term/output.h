@@ -75,6 +75,8 @@ size_t table_rows(const struct table *t);
 void table_print(const struct table *t, const struct out *o, enum table_style style, size_t indent);
 void table_print_rows(const struct table *t, const struct out *o, enum table_style style, size_t indent); /* without titles */
 void table_print_csv(const struct table *t, const struct out *o, bool with_titles);
+/* Prints a plain table or CSV, by o's format, and then calls table_done. */
+void table_finish(struct table *t, const struct out *o, size_t indent);
 
 /* A line of text wrapped like a last column: prefix once, then text, hanging under itself. */
 void out_wrapped(const struct out *o, const char *prefix, const char *text);
