@@ -64,3 +64,35 @@ void change_record(struct http_request *r, struct buf *sql, const char *text, un
 	if ((kind & CHANGE_BARRIER) != 0)
 		leader_refresh(RELOADING);
 }
+
+struct submission {
+	struct http_request *http;
+	struct change_answer answer;
+};
+
+static void submitted(void *arg, const struct err *e, const char *result)
+{
+	struct submission *s = arg;
+	const struct change_answer *a = &s->answer;
+
+	(void)result;
+	if (e->code == ERR_OK && a->committed != NULL)
+		a->committed(a->body);
+	if (e->code == ERR_OK)
+		api_json(s->http, 200, json_incref(a->body));
+	else if (e->code == ERR_REFUSED && a->missing[0] != '\0')
+		api_errorf(s->http, ERR_NOTFOUND, a->missing_hint, "%s does not exist, or the leader has just changed",
+		           a->missing);
+	else
+		api_error(s->http, e->code, e->text, a->hint);
+	json_decref(a->body);
+	free(s);
+}
+
+void change_submit(struct http_request *r, struct buf *sql, const char *event, const struct change_answer *a)
+{
+	struct submission *s = mem_alloc(sizeof *s);
+
+	*s = (struct submission){r, *a};
+	txn_submit(sql, event, NULL, submitted, s);
+}

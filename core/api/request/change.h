@@ -5,6 +5,8 @@
 #include "core/base/str.h"
 #include "core/link/link.h"
 
+#include <jansson.h>
+
 enum {
 	CHANGE_REPEATABLE = 1, /* if the store's answer is lost in an election, the next controller serves the request again */
 	CHANGE_NEW_GENERATION = 2, /* members; other changes keep the generation, the lease and the VIPs */
@@ -13,5 +15,17 @@ enum {
 
 /* sql: statements, each ended by ";"; freed. text is what the event table, the log and the answer say. r is answered. */
 void change_record(struct http_request *r, struct buf *sql, const char *text, unsigned kind);
+
+/* How to answer a change after which the controller need not read its records again. */
+struct change_answer {
+	json_t *body;     /* taken */
+	const char *hint; /* of an error; static, or NULL */
+	char missing[80]; /* what a txn_require asks for, such as "alert 7"; "" if there is none */
+	const char *missing_hint;
+	void (*committed)(const json_t *body); /* may be NULL */
+};
+
+/* Commits sql, which txn_begin has started, with the event, and answers r. */
+void change_submit(struct http_request *r, struct buf *sql, const char *event, const struct change_answer *a);
 
 #endif

@@ -1,6 +1,7 @@
 /* What operators ask and say of alerts. */
 #include "core/api/routes/handlers.h"
 
+#include "core/api/request/change.h"
 #include "core/api/request/rows.h"
 #include "core/base/clock.h"
 #include "core/base/random.h"
@@ -78,52 +79,27 @@ void api_alerts(struct http_request *r)
 	        READ_MS, read_cb, r);
 }
 
-struct change {
-	struct http_request *http;
-	char text[200], secret[65]; /* "": there is none to tell */
-	char thing[80];             /* that must be there: "rule disk"; "": nothing */
-};
-
-static void changed(void *arg, const struct err *e, const char *result)
+/* The event and the answer say `what`. thing: that must be there, or "". secret: to tell, or "". */
+static void submit(struct http_request *r, struct buf *sql, const char *what, const char *thing, const char *secret)
 {
-	struct change *j = arg;
-	json_t *o = json_pack("{s:o}", "text", api_text(j->text));
-	char text[160];
+	struct change_answer answer = {.hint = "see `mha-shell alert list`",
+	                               .missing_hint = "see `mha-shell alert list`, `alert rules` and `alert sinks`"};
+	char text[200];
 
-	(void)result;
-	if (j->secret[0] != '\0')
-		json_object_set_new(o, "secret", json_string(j->secret));
-	snprintf(text, sizeof text, "%s does not exist, or the leader has just changed", j->thing);
-	if (e->code == ERR_OK)
-		api_json(j->http, 200, json_incref(o));
-	else if (e->code == ERR_REFUSED && j->thing[0] != '\0')
-		api_error(j->http, ERR_NOTFOUND, text, "see `mha-shell alert list`, `alert rules` and `alert sinks`");
-	else
-		api_error(j->http, e->code, e->text, "see `mha-shell alert list`");
-	json_decref(o);
-	free(j);
-}
-
-/* What the event and the answer say. */
-static struct change *new_change(struct http_request *r, const char *what)
-{
-	struct change *j = mem_alloc(sizeof *j);
-
-	j->http = r;
-	snprintf(j->text, sizeof j->text, "alerts: %.100s, by %.40s", what, http_name(r));
-	return j;
+	snprintf(text, sizeof text, "alerts: %.100s, by %.40s", what, http_name(r));
+	str_copy(answer.missing, sizeof answer.missing, thing);
+	answer.body = json_pack("{s:o,s:s*}", "text", api_text(text), "secret", secret[0] != '\0' ? secret : NULL);
+	change_submit(r, sql, text, &answer);
 }
 
 static void drop(struct http_request *r, bool is_rule, const char *name)
 {
 	const char *kind = is_rule ? "rule" : "sink";
 	struct buf sql = {0};
-	struct change *j;
-	char what[80];
+	char what[80], thing[80];
 
 	snprintf(what, sizeof what, "removed %s %s", kind, name);
-	j = new_change(r, what);
-	snprintf(j->thing, sizeof j->thing, "%s \"%s\"", kind, name);
+	snprintf(thing, sizeof thing, "%s \"%s\"", kind, name);
 	txn_begin(&sql);
 	if (is_rule) {
 		txn_require(&sql, "EXISTS (SELECT 1 FROM alert_rule WHERE name = ?)", name);
@@ -132,7 +108,7 @@ static void drop(struct http_request *r, bool is_rule, const char *name)
 		txn_require(&sql, "EXISTS (SELECT 1 FROM secret_alert_sink WHERE name = ?)", name);
 		sql_add(&sql, "DELETE FROM secret_alert_sink WHERE name = ?;", name);
 	}
-	txn_submit(&sql, j->text, NULL, changed, j);
+	submit(r, &sql, what, thing, "");
 }
 
 /* False: the request has been answered. */
@@ -149,7 +125,6 @@ static void set_rule(struct http_request *r, const char *name, const char *expre
 	struct alert_rule rule;
 	struct err e = ERR_INIT;
 	struct buf sql = {0};
-	struct change *j;
 	char what[120];
 
 	if (alert_rule_parse(expression, &rule, &e) != ERR_OK) {
@@ -160,8 +135,7 @@ static void set_rule(struct http_request *r, const char *name, const char *expre
 	sql_add(&sql, "INSERT OR REPLACE INTO alert_rule (name, expression) VALUES (?, ?);", name, expression);
 	snprintf(what, sizeof what, "set rule %s%s", name,
 	         ALERT_RULE_IS_LOCAL(&rule) ? "; it is evaluated for the leader node only" : "");
-	j = new_change(r, what);
-	txn_submit(&sql, j->text, NULL, changed, j);
+	submit(r, &sql, what, "", "");
 }
 
 void api_alerts_rule(struct http_request *r, const json_t *body)
@@ -216,23 +190,20 @@ static void set_sink(struct http_request *r, const char *name, const char *targe
 {
 	struct err e = ERR_INIT;
 	struct buf sql = {0};
-	struct change *j;
-	char what[80];
+	char what[80], secret[65] = "";
 
 	if (check_target(this_node->config, target, &e) != ERR_OK) {
 		api_error(r, e.code, e.text, "set the command in node.yaml on every node that can become the leader");
 		return;
 	}
 	snprintf(what, sizeof what, "set sink %s", name);
-	j = new_change(r, what);
 	txn_begin(&sql);
-	if (add_sink(&sql, name, target, j->secret, &e) != ERR_OK) {
+	if (add_sink(&sql, name, target, secret, &e) != ERR_OK) {
 		api_error(r, e.code, e.text, NULL);
 		buf_done(&sql);
-		free(j);
 		return;
 	}
-	txn_submit(&sql, j->text, NULL, changed, j);
+	submit(r, &sql, what, "", secret);
 }
 
 void api_alerts_sink(struct http_request *r, const json_t *body)
@@ -250,9 +221,8 @@ void api_alerts_sink(struct http_request *r, const json_t *body)
 void api_alerts_ack(struct http_request *r, const json_t *body)
 {
 	json_int_t id = object_number(body, "id");
-	char what[64];
+	char what[64], thing[32];
 	struct buf sql = {0};
-	struct change *j;
 
 	if (id <= 0) {
 		api_error(r, ERR_INVAL, "id must be the ID of an alert", "see `mha-shell alert list`");
@@ -262,7 +232,6 @@ void api_alerts_ack(struct http_request *r, const json_t *body)
 	txn_require(&sql, "EXISTS (SELECT 1 FROM alert WHERE id = ?)", id);
 	sql_add(&sql, "UPDATE alert SET acked_at = ?, acked_by = ? WHERE id = ?;", clock_wall_ms(), http_name(r), id);
 	snprintf(what, sizeof what, "acknowledged alert %" JSON_INTEGER_FORMAT, id);
-	j = new_change(r, what);
-	snprintf(j->thing, sizeof j->thing, "alert %" JSON_INTEGER_FORMAT, id);
-	txn_submit(&sql, j->text, NULL, changed, j);
+	snprintf(thing, sizeof thing, "alert %" JSON_INTEGER_FORMAT, id);
+	submit(r, &sql, what, thing, "");
 }

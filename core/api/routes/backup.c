@@ -11,13 +11,7 @@
 #include "core/records/txn.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-
-struct request {
-	struct http_request *http;
-	json_t *jobs;
-};
 
 static bool is_set_up(struct http_request *r)
 {
@@ -102,27 +96,14 @@ void api_backup_stop(struct http_request *r, const json_t *body)
 
 /* --- jobs --- */
 
-static void recorded(void *arg, const struct err *e, const char *result)
-{
-	struct request *q = arg;
-
-	(void)result;
-	if (e->code != ERR_OK)
-		api_error(q->http, e->code, e->text, "`mha-shell backup list` shows what is running");
-	else
-		api_json(q->http, 200, json_pack("{s:O}", "jobs", q->jobs));
-	json_decref(q->jobs);
-	free(q);
-}
-
 /* jobs is taken. */
 static void record_jobs(struct http_request *r, json_t *jobs, const char *what)
 {
-	struct request *q = mem_alloc(sizeof *q);
+	struct change_answer answer = {json_pack("{s:o}", "jobs", jobs),
+	                               .hint = "`mha-shell backup list` shows what is running"};
 	struct buf sql = {0};
 	char event[120];
 
-	*q = (struct request){r, jobs};
 	txn_begin(&sql);
 	for (size_t i = 0; i < json_array_size(jobs); i++) {
 		const char *name = object_text(json_array_get(jobs, i), "group");
@@ -130,7 +111,7 @@ static void record_jobs(struct http_request *r, json_t *jobs, const char *what)
 		repo_put_state(&sql, name, repo_subject(name)->state);
 	}
 	snprintf(event, sizeof event, "%s requested by %.40s", what, http_name(r));
-	txn_submit(&sql, event, NULL, recorded, q);
+	change_submit(r, &sql, event, &answer);
 }
 
 static json_t *job_json(const struct repo_subject *s, json_int_t id)

@@ -2,6 +2,7 @@
  * ms since 1970. One plan per group: a new one takes the old one's place. */
 #include "core/api/routes/handlers.h"
 
+#include "core/api/request/change.h"
 #include "core/base/clock.h"
 #include "core/jobs/rolling_restart.h"
 #include "core/leader/leadership.h"
@@ -9,32 +10,15 @@
 #include "core/records/txn.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 #define PAUSED_ID "302" /* the rule that refuses commands for a paused group in the same words */
 
-struct begin {
-	struct http_request *http;
-	char group[NAME_SIZE];
-	int64_t at;
-	node_set nodes;
-};
-
-static void begun(void *arg, const struct err *e, const char *result)
+static void begun(const json_t *answer)
 {
-	struct begin *b = arg;
-	char names[MAX_NODES * NAME_SIZE];
+	node_set nodes = 0;
 
-	(void)result;
-	if (e->code != ERR_OK) {
-		api_error(b->http, e->code, e->text, NULL);
-	} else {
-		restarts_add(b->group, b->at, b->nodes);
-		api_json(b->http, 200,
-		         json_pack("{s:s,s:I,s:s}", "group", b->group, "started_at", (json_int_t)b->at, "nodes",
-		                   codec_set_format(this_node->config, b->nodes, names, sizeof names)));
-	}
-	free(b);
+	if (codec_set_parse(this_node->config, object_text(answer, "nodes"), &nodes))
+		restarts_add(object_text(answer, "group"), object_number(answer, "started_at"), nodes);
 }
 
 static int choose(const char *group, const char *name, int64_t at, node_set *ret, struct err *e)
@@ -61,22 +45,21 @@ void api_group_restart(struct http_request *r, const struct group_record *g, con
 	struct err e = ERR_INIT;
 	struct buf sql = {0};
 	node_set nodes = 0;
-	struct begin *b;
-	int64_t at;
+	struct change_answer answer = {.committed = begun};
+	int64_t at, started_at;
 
 	at = object_number(body, "at");
 	if (choose(group, object_text(body, "node"), at, &nodes, &e) != ERR_OK) {
 		api_error_with_id(r, e.code, e.text, NULL, e.code == ERR_REFUSED && g->is_paused && at == 0 ? PAUSED_ID : "");
 		return;
 	}
-	b = mem_alloc(sizeof *b);
-	*b = (struct begin){.http = r, .at = at != 0 ? at : clock_wall_ms(), .nodes = nodes};
-	str_copy(b->group, sizeof b->group, group);
+	started_at = at != 0 ? at : clock_wall_ms();
 	codec_set_format(this_node->config, nodes, names, sizeof names);
 	txn_begin(&sql);
 	sql_add(&sql, "INSERT OR REPLACE INTO group_restart (group_name, started_at, who, nodes) VALUES (?, ?, ?, ?);", group,
-	        b->at, http_name(r), names);
+	        started_at, http_name(r), names);
 	snprintf(event, sizeof event, "group %s: rolling restart of %s, %s by %.40s", group, names,
 	         at != 0 ? "scheduled" : "requested", http_name(r));
-	txn_submit(&sql, event, NULL, begun, b);
+	answer.body = json_pack("{s:s,s:I,s:s}", "group", group, "started_at", (json_int_t)started_at, "nodes", names);
+	change_submit(r, &sql, event, &answer);
 }

@@ -1,35 +1,18 @@
 /* POST /v1/groups/GROUP/verify: begin a verification, now or at "at", ms since 1970. */
 #include "core/api/routes/handlers.h"
 
+#include "core/api/request/change.h"
 #include "core/jobs/verification.h"
 #include "core/records/txn.h"
 
 #include <stdio.h>
-#include <stdlib.h>
-
-struct request {
-	struct http_request *http;
-	int64_t id;
-};
-
-static void recorded(void *arg, const struct err *e, const char *result)
-{
-	struct request *q = arg;
-
-	(void)result;
-	if (e->code != ERR_OK)
-		api_error(q->http, e->code, e->text, "`mha-shell cluster status` shows whether the verification has begun");
-	else
-		api_json(q->http, 200, json_pack("{s:I}", "id", (json_int_t)q->id));
-	free(q);
-}
 
 void api_group_verify(struct http_request *r, const struct group_record *g, const json_t *body)
 {
 	const json_t *at = json_object_get(body, "at"), *rate = json_object_get(body, "rate");
 	struct err e = ERR_INIT;
 	struct buf sql = {0};
-	struct request *q;
+	struct change_answer answer = {.hint = "`mha-shell cluster status` shows whether the verification has begun"};
 	char event[200];
 	int64_t id = 0;
 
@@ -43,9 +26,8 @@ void api_group_verify(struct http_request *r, const struct group_record *g, cons
 		api_error(r, e.code, e.text, NULL);
 		return;
 	}
-	q = mem_alloc(sizeof *q);
-	*q = (struct request){r, id};
+	answer.body = json_pack("{s:I}", "id", (json_int_t)id);
 	snprintf(event, sizeof event, "group %s: verification %s by %.40s", g->name, at != NULL ? "scheduled" : "requested",
 	         http_name(r));
-	txn_submit(&sql, event, NULL, recorded, q);
+	change_submit(r, &sql, event, &answer);
 }

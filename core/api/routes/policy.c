@@ -1,19 +1,14 @@
 /* Policies of the whole cluster. A missing row means the default. */
 #include "core/api/routes/handlers.h"
 
+#include "core/api/request/change.h"
 #include "core/api/request/rows.h"
 #include "core/records/policy_rows.h"
 #include "core/records/txn.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 #define READ_MS 3000
-
-struct policy_job {
-	struct http_request *http;
-	char name[64], value[32];
-};
 
 static void listed(void *arg, const struct store_answer *got)
 {
@@ -37,18 +32,9 @@ void api_policy(struct http_request *r)
 	records_query("SELECT json_group_object(name, value) FROM policy", READ_MS, listed, r);
 }
 
-static void set_done(void *arg, const struct err *e, const char *result)
+static void set_done(const json_t *answer)
 {
-	struct policy_job *j = arg;
-
-	(void)result;
-	if (e->code != ERR_OK)
-		api_error(j->http, e->code, e->text, NULL);
-	else
-		api_json(j->http, 200, json_pack("{s:s,s:s}", "name", j->name, "value", j->value));
-	if (e->code == ERR_OK)
-		policy_rows_update(j->name, j->value);
-	free(j);
+	policy_rows_update(object_text(answer, "name"), object_text(answer, "value"));
 }
 
 static int read_value(const json_t *body, const struct policy *p, struct policy_value *ret, struct err *e)
@@ -65,19 +51,16 @@ void api_policy_set(struct http_request *r, const json_t *body)
 	struct err e = ERR_INIT;
 	const struct policy *p = policy_find(POLICY_CLUSTER, object_text(body, "name"), &e);
 	struct policy_value v;
-	struct policy_job *j;
+	struct change_answer answer = {.committed = set_done};
 	char event[200];
 
 	if (p == NULL || read_value(body, p, &v, &e) != ERR_OK) {
 		api_error(r, e.code, e.text, "`mha-shell cluster policy` lists the policies");
 		return;
 	}
-	j = mem_alloc(sizeof *j);
-	j->http = r;
-	str_copy(j->name, sizeof j->name, p->name);
-	str_copy(j->value, sizeof j->value, v.text);
+	answer.body = json_pack("{s:s,s:s}", "name", p->name, "value", v.text);
 	txn_begin(&sql);
 	policy_put(&sql, p->name, "%s", v.text);
 	snprintf(event, sizeof event, "set policy %s to %s, requested by %.40s", p->name, v.text, http_name(r));
-	txn_submit(&sql, event, NULL, set_done, j);
+	change_submit(r, &sql, event, &answer);
 }
