@@ -55,3 +55,13 @@ bool listen_is_here(const char *address)
 		close(fd);
 	return is_here;
 }
+
+bool listen_is_in_use(const char *address, uint16_t port)
+{
+	struct sockaddr_storage at;
+	int fd = listen_fill(address, port, &at) ? listen_open(&at, 1) : -EINVAL;
+
+	if (fd >= 0)
+		close(fd);
+	return fd == -EADDRINUSE;
+}

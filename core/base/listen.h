@@ -18,4 +18,7 @@ int listen_open(const struct sockaddr_storage *at, int backlog) MUST_USE;
 /* Is this address on an interface now? */
 bool listen_is_here(const char *address);
 
+/* Whether another socket keeps this process from listening there. */
+bool listen_is_in_use(const char *address, uint16_t port);
+
 #endif

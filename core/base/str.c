@@ -21,6 +21,18 @@ bool str_copy(char *dst, size_t cap, const char *src)
 	return fits;
 }
 
+bool str_is_one_of(const char *s, const char *words)
+{
+	while (*words != '\0') {
+		size_t len = strcspn(words, "|");
+
+		if (strncmp(words, s, len) == 0 && s[len] == '\0')
+			return true;
+		words += len + (words[len] == '|');
+	}
+	return false;
+}
+
 int str_to_u64(const char *s, const char *what, uint64_t min, uint64_t max, uint64_t *ret, struct err *e)
 {
 	unsigned long long v;
@@ -239,4 +251,11 @@ uint32_t str_hash(const char *s, size_t len)
 	for (size_t i = 0; i < len; i++)
 		hash = (hash ^ (unsigned char)s[i]) * 16777619u;
 	return hash;
+}
+
+void mem_free_secret(char *text)
+{
+	if (text != NULL)
+		explicit_bzero(text, strlen(text));
+	free(text);
 }

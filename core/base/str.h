@@ -11,6 +11,9 @@
 /* Copies src into dst[cap], always terminated. Returns false when it was cut: between two characters of UTF-8. */
 bool str_copy(char *dst, size_t cap, const char *src);
 
+/* Whether s is one of the words, which are separated by "|". */
+bool str_is_one_of(const char *s, const char *words);
+
 /* Whole-string decimal number within [min, max]; what names it in the error ("port"). *ret is untouched on failure. */
 int str_to_u64(const char *s, const char *what, uint64_t min, uint64_t max, uint64_t *ret, struct err *e) MUST_USE;
 
@@ -52,5 +55,7 @@ void buf_done(struct buf *b);
 void *mem_alloc(size_t size); /* zeroed */
 void *mem_resize(void *p, size_t size);
 char *mem_strdup(const char *s);
+/* Overwrites a text, which may be NULL, and frees it. */
+void mem_free_secret(char *text);
 
 #endif

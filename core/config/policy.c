@@ -81,18 +81,6 @@ const struct policy *policy_find(enum policy_scope scope, const char *name, stru
 	return NULL;
 }
 
-static bool is_word(const char *words, const char *text)
-{
-	while (*words != '\0') {
-		size_t len = strcspn(words, "|");
-
-		if (strncmp(words, text, len) == 0 && text[len] == '\0')
-			return true;
-		words += len + (words[len] == '|');
-	}
-	return false;
-}
-
 static void strip_suffix(char *text, const char *suffix)
 {
 	char *at = strstr(text, suffix);
@@ -153,7 +141,7 @@ int policy_parse(const struct policy *p, const char *typed, struct policy_value 
 	                                    [POLICY_DURATION] = "a duration",
 	                                    [POLICY_RATE] = "a rate such as 50MB",
 	                                    [POLICY_LIMIT] = "a count and a period such as 3/10m"};
-	bool is_named = is_word(p->words, typed);
+	bool is_named = str_is_one_of(typed, p->words);
 	char text[POLICY_VALUE_SIZE];
 	uint64_t number = 0;
 

@@ -71,8 +71,7 @@ static int read_file(const struct config *c, struct keyring *r, struct buf *ret,
 		return err_set(e, why.code, "%s", why.text);
 	rc = keyring_parse(r, text, e);
 	buf_puts(ret, text);
-	explicit_bzero(text, strlen(text));
-	free(text);
+	mem_free_secret(text);
 	return rc;
 }
 

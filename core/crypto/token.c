@@ -84,12 +84,10 @@ char *token_format(const struct token *t)
 	json = json_dumps(o, JSON_COMPACT | JSON_PRESERVE_ORDER);
 	json_decref(o);
 	body = token_base64_encode(json, strlen(json));
-	explicit_bzero(json, strlen(json));
-	free(json);
+	mem_free_secret(json);
 	buf_puts(&b, PREFIX);
 	buf_puts(&b, body);
-	explicit_bzero(body, strlen(body));
-	free(body);
+	mem_free_secret(body);
 	return b.data;
 }
 
@@ -112,14 +110,6 @@ static bool is_hex(const char *s, size_t min, size_t max)
 static bool is_uuid(const char *s)
 {
 	return strlen(s) == 36 && s[strspn(s, "0123456789abcdef-")] == '\0';
-}
-
-static bool is_one_of(const char *s, const char *const *choices)
-{
-	for (; *choices != NULL; choices++)
-		if (strcmp(s, *choices) == 0)
-			return true;
-	return false;
 }
 
 /* "10.77.0.11:7400" or "[fd00::11]:7400": it becomes part of a URL. */
@@ -169,22 +159,20 @@ static int take_addresses(const json_t *o, struct token *t, struct err *e)
 
 static int check_fields(const struct token *t, struct err *e)
 {
-	static const char *const modes[] = {"managed", "files", "insecure-plaintext", NULL};
-	static const char *const roles[] = {"data", "arbiter", NULL};
 	const char *wrong = NULL;
 
 	if (!str_is_name(t->cluster))
 		wrong = "cluster";
 	else if (!is_uuid(t->uuid))
 		wrong = "uuid";
-	else if (!is_one_of(t->mode, modes))
+	else if (!str_is_one_of(t->mode, "managed|files|insecure-plaintext"))
 		wrong = "mode";
 	/* Without the fingerprint anybody could pretend to be the cluster: only a cluster with no CA of its own has none. */
 	else if (strcmp(t->mode, "managed") == 0 ? !is_hex(t->ca, 64, 64) : t->ca[0] != '\0')
 		wrong = "ca";
 	else if (t->node[0] != '\0' && !str_is_name(t->node))
 		wrong = "node";
-	else if (!is_one_of(t->role, roles))
+	else if (!str_is_one_of(t->role, "data|arbiter"))
 		wrong = "role";
 	else if (!is_hex(t->id, 1, 32))
 		wrong = "id";

@@ -156,9 +156,7 @@ void trust_files_repair(const struct config *c)
 	(void)unlinkat(dir, TRUST_CERT SUFFIX, 0);
 	(void)unlinkat(dir, TRUST_KEY SUFFIX, 0);
 	(void)unlinkat(dir, TRUST_CA SUFFIX, 0);
-	if (key != NULL)
-		explicit_bzero(key, strlen(key));
-	free(key);
+	mem_free_secret(key);
 	free(cert);
 	free(ca);
 	close(dir);

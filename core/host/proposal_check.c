@@ -34,16 +34,6 @@ struct check {
 
 /* --- the instance --- */
 
-static bool is_port_in_use(uint16_t port)
-{
-	struct sockaddr_storage at;
-	int fd = listen_fill("0.0.0.0", port, &at) ? listen_open(&at, 1) : -1;
-
-	if (fd >= 0)
-		close(fd);
-	return fd == -EADDRINUSE;
-}
-
 /* What this user may not look at is left to mha-dbd. */
 static int check_directory(const char *key, const char *path, struct err *e)
 {
@@ -88,12 +78,12 @@ static int check_instance(const json_t *group, const struct config_instance *sou
 	    check_directory("bin_dir", source->bin_dir, e) != ERR_OK)
 		return ERR_REFUSED;
 	/* A removed group has no mha-dbd that could check a running server, and its next one would stop that server at once. */
-	if (known != NULL && !catalog_is_template(c, source) && is_port_in_use(source->port))
+	if (known != NULL && !catalog_is_template(c, source) && listen_is_in_use("0.0.0.0", source->port))
 		return err_set(e, ERR_REFUSED, "a server is running on port %u: stop it before you bring back a removed group",
 		               source->port);
 	if (!catalog_is_template(c, source)) /* a server that is running there is adopted */
 		return ERR_OK;
-	if (is_port_in_use((uint16_t)port))
+	if (listen_is_in_use("0.0.0.0", (uint16_t)port))
 		return err_set(e, ERR_REFUSED,
 		               "another program listens on port %d: stop it, or choose another port with --port", (int)port);
 	return check_directory("data_root", source->data_dir, e);

@@ -23,7 +23,7 @@ static int encrypt_member(const char *context, json_t *parent, const char *name,
 	rc = secrets_encrypt(context, plain, &stored, e);
 	if (rc == ERR_OK)
 		json_object_set_new(parent, name, json_pack("{s:s}", CIPHER_MEMBER, stored));
-	secrets_free(plain);
+	mem_free_secret(plain);
 	free(stored);
 	return rc;
 }
@@ -39,7 +39,7 @@ static int decrypt_member(const char *context, json_t *parent, const char *name,
 	rc = secrets_decrypt(context, object_text(stored, CIPHER_MEMBER), &plain, e);
 	if (rc == ERR_OK && json_object_set_new(parent, name, json_loads(plain, JSON_DECODE_ANY, NULL)) != 0)
 		rc = err_set(e, ERR_INVAL, "the value of %s is damaged", name);
-	secrets_free(plain);
+	mem_free_secret(plain);
 	return rc;
 }
 

@@ -164,7 +164,7 @@ int repo_require(struct err *e)
 	if (secrets_decrypt(REPO_SECRET, stored, &plain, e) != ERR_OK)
 		return err_wrap(e, "could not read the repository's credentials");
 	json_object_set_new(repo.settings, "credentials", json_loads(plain, 0, NULL));
-	secrets_free(plain);
+	mem_free_secret(plain);
 	return ERR_OK;
 }
 
@@ -196,7 +196,7 @@ int repo_put_settings(struct buf *sql, json_t *settings, struct err *e)
 		put_row(sql, REPO_ROW, row);
 	}
 	json_decref(row);
-	secrets_free(plain);
+	mem_free_secret(plain);
 	free(stored);
 	return rc;
 }

@@ -117,12 +117,7 @@ static void ask(int64_t now_ms)
 
 static bool is_transient(const char *name)
 {
-	static const char *const names[] = {"starting", "down", "unresponsive", "no_leader", "lagging"};
-
-	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-		if (strcmp(name, names[i]) == 0)
-			return true;
-	return false;
+	return str_is_one_of(name, "starting|down|unresponsive|no_leader|lagging");
 }
 
 static void observe_peer(struct store_events *n, const struct store_state *state)

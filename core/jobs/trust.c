@@ -55,7 +55,7 @@ void trust_start(void)
 
 static void forget_request(struct held *h)
 {
-	secrets_free(h->key);
+	mem_free_secret(h->key);
 	free(h->request);
 	h->key = h->request = NULL;
 }
@@ -63,7 +63,7 @@ static void forget_request(struct held *h)
 void trust_instances_changed(void)
 {
 	trust.has_servers = trust_has_servers(this_node->config);
-	secrets_free(trust.server.pem);
+	mem_free_secret(trust.server.pem);
 	trust.server.pem = NULL;
 	trust.look_ms = 0;
 }
@@ -72,7 +72,7 @@ void trust_stop(void)
 {
 	forget_request(&trust.own);
 	forget_request(&trust.server);
-	secrets_free(trust.server.pem);
+	mem_free_secret(trust.server.pem);
 }
 
 bool trust_is_managed(void)
@@ -163,10 +163,10 @@ static int take_server(char *all, struct err *e)
 		rc = trust_share_server(this_node->config, all, e);
 	}
 	if (rc != ERR_OK) {
-		secrets_free(all);
+		mem_free_secret(all);
 		return rc;
 	}
-	secrets_free(h->pem);
+	mem_free_secret(h->pem);
 	h->pem = all;
 	return ERR_OK;
 }
@@ -180,9 +180,9 @@ static void look_at_server(void)
 
 	if (rc == ERR_OK)
 		buf_printf(&all, "%s%s", pem, trust.ca_pem);
-	secrets_free(pem);
+	mem_free_secret(pem);
 	if (rc == ERR_OK && trust.server.pem != NULL && strcmp(all.data, trust.server.pem) == 0)
-		secrets_free(all.data);
+		mem_free_secret(all.data);
 	else if (rc == ERR_OK)
 		rc = take_server(all.data, &e);
 	if (rc != ERR_OK && rc != ERR_NOTFOUND) {
@@ -344,7 +344,7 @@ static int save_new(const struct held *h, const struct trust_pair *p, struct err
 		return trust_files_save_pair(this_node->config, p, e);
 	buf_printf(&both, "%s%s", p->key, p->cert);
 	rc = trust_files_save(this_node->config, TRUST_SERVER, both.data, e);
-	secrets_free(both.data);
+	mem_free_secret(both.data);
 	return rc;
 }
 

@@ -99,7 +99,7 @@ static int sign(struct issue_job *j, const json_t *o, struct err *e)
 	str_copy(j->issue.subject.uuid, sizeof j->issue.subject.uuid, j->uuid);
 	trust_name_vips(this_node->config, &j->issue.subject);
 	rc = pki_sign(ca, plain, j->issue.request, &j->issue.subject, clock_wall_ms() / 1000, seconds, &j->cert, e);
-	secrets_free(plain);
+	mem_free_secret(plain);
 	if (rc == ERR_OK)
 		rc = pki_describe(j->cert, &j->info, e);
 	if (rc == ERR_OK)

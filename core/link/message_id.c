@@ -40,11 +40,8 @@ bool message_id_add(json_t *o, const char *text, const char *message)
 /* How much of text the argument may take. Names have no spaces. */
 static size_t longest_value(const char *name, const char *text)
 {
-	static const char *const names[] = {"primary", "target", "best", "origin", "waiting", "ahead", "compared"};
-
-	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-		if (strcmp(name, names[i]) == 0)
-			return strcspn(text, " ");
+	if (str_is_one_of(name, "primary|target|best|origin|waiting|ahead|compared"))
+		return strcspn(text, " ");
 	if (strcmp(name, "took") == 0 && fnmatch(", [0-9]*", text, 0) != 0)
 		return 0;
 	return strlen(text);

@@ -93,10 +93,3 @@ int secrets_decrypt(const char *context, const char *stored, char **ret, struct 
 		return refuse_without_key(e);
 	return rc == ERR_OK ? ERR_OK : err_set(e, why.code, "%s", why.text);
 }
-
-void secrets_free(char *text)
-{
-	if (text != NULL)
-		explicit_bzero(text, strlen(text));
-	free(text);
-}

@@ -26,7 +26,5 @@ bool secrets_are_encrypted(void);
 int secrets_encrypt(const char *context, const char *plain, char **ret, struct err *e) MUST_USE;
 /* The reverse; it accepts plain text too. */
 int secrets_decrypt(const char *context, const char *stored, char **ret, struct err *e) MUST_USE;
-/* Overwrites and frees a text. */
-void secrets_free(char *text);
 
 #endif

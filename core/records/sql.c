@@ -36,8 +36,7 @@ static void add_quoted(struct buf *b, const char *text, char quote)
 		buf_add(b, p, 1);
 	}
 	buf_add(b, &quote, 1);
-	explicit_bzero(utf8, strlen(utf8)); /* it may be a key */
-	free(utf8);
+	mem_free_secret(utf8); /* it may be a key */
 }
 
 static void add_value(struct buf *b, const struct sql_value *v)

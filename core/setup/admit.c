@@ -137,13 +137,6 @@ static char *make_body(const struct config *c, const struct token *t, const char
 	return body;
 }
 
-static void wipe(char *text)
-{
-	if (text != NULL)
-		explicit_bzero(text, strlen(text));
-	free(text);
-}
-
 int admit_node(const struct config *c, const struct token *t, struct join_reply *reply, struct err *e)
 {
 	char *request = NULL, *key = NULL, *body = NULL;
@@ -169,8 +162,8 @@ int admit_node(const struct config *c, const struct token *t, struct join_reply 
 			str_copy(reply->hint, sizeof reply->hint,
 			         "the join token has been used: run `mha-shell node remove`, then create a new one");
 	}
-	wipe(body);
-	wipe(key);
+	mem_free_secret(body);
+	mem_free_secret(key);
 	free(request);
 	return rc;
 }
@@ -197,7 +190,7 @@ int admit_preview(const struct token *t, json_t **ret, struct join_reply *reply,
 	int rc = join_post(NULL, t, body, reply, e);
 
 	json_decref(o);
-	wipe(body);
+	mem_free_secret(body);
 	if (rc != ERR_OK)
 		return rc;
 	o = json_loads(reply->text, JSON_REJECT_DUPLICATES, NULL);

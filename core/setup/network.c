@@ -168,17 +168,7 @@ bool network_is_answering(const char *address, uint16_t port)
 	return error == 0 || error == ECONNREFUSED;
 }
 
-static bool is_used_at(const char *address, uint16_t port)
-{
-	struct sockaddr_storage at;
-	int fd = listen_fill(address, port, &at) ? listen_open(&at, 1) : -EINVAL;
-
-	if (fd >= 0)
-		close(fd);
-	return fd == -EADDRINUSE;
-}
-
 bool network_is_port_used(uint16_t port)
 {
-	return is_used_at("0.0.0.0", port) || is_used_at("::", port);
+	return listen_is_in_use("0.0.0.0", port) || listen_is_in_use("::", port);
 }

@@ -125,8 +125,8 @@ json_t *alert_sinks_decrypt(const json_t *rows)
 			json_array_append_new(sinks, json_pack("[s,s,s]", name, target, secret));
 		else
 			json_array_append_new(missed, json_sprintf("could not deliver an alert to sink %s: %s", name, e.text));
-		secrets_free(target);
-		secrets_free(secret);
+		mem_free_secret(target);
+		mem_free_secret(secret);
 	}
 	alert_sinks_report(missed);
 	return sinks;

@@ -36,14 +36,8 @@ const char *api_string(const json_t *object, const char *key)
 
 bool api_is_busy(const json_t *instance)
 {
-	static const char *const states[] = {"create", "rebuild",  "rewind", "follow",  "promote",
-	                                     "start",  "starting", "stop",   "stopping"};
-	size_t i;
-
-	for (i = 0; i < sizeof states / sizeof states[0]; i++)
-		if (strcmp(api_string(instance, "state"), states[i]) == 0)
-			return true;
-	return false;
+	return str_is_one_of(api_string(instance, "state"),
+	                     "create|rebuild|rewind|follow|promote|start|starting|stop|stopping");
 }
 
 int64_t api_int(const json_t *object, const char *key, int64_t otherwise)

@@ -217,9 +217,7 @@ int cert_issue(struct shell *sh, const struct options *o, const char *const *arg
 		shell_say("wrote ca.pem, admin.pem and admin.key to %s; pass this directory with --tls-dir or MHA_TLS_DIR",
 		          o->out_dir);
 	}
-	if (key != NULL)
-		explicit_bzero(key, strlen(key));
-	free(key);
+	mem_free_secret(key);
 	free(request);
 	json_decref(reply);
 	return rc;

@@ -48,7 +48,7 @@ static void decrypt_urls(const json_t *sinks)
 		int rc = secrets_decrypt(SECRETS_CONTEXT_SINK, object_text(sink, "target"), &target, NULL);
 
 		json_object_set_new(sink, "target", json_string(rc == ERR_OK ? target : "(encrypted)"));
-		secrets_free(target);
+		mem_free_secret(target);
 	}
 }
 

@@ -60,11 +60,6 @@ static int check_sync_count(const struct group_record *g, const struct policy_va
 	return ERR_OK;
 }
 
-static bool is_reads_policy(const char *key)
-{
-	return strcmp(key, "replica_reads") == 0 || strcmp(key, "read_fallback") == 0 || strcmp(key, "read_lag_limit") == 0;
-}
-
 /* Only in the steady state, so that no failover relies on the old setting (ADR 0015). quorum: sync on most of the instances. */
 static int write_durability(const struct group_record *g, const char *value, struct buf *b, struct err *e)
 {
@@ -116,7 +111,7 @@ void api_group_policy(struct http_request *r, const struct group_record *g, cons
 	struct err e = ERR_INIT;
 	struct buf b = {0};
 
-	if (is_reads_policy(key) && !catalog_change_may_serve_reads(r))
+	if (str_is_one_of(key, "replica_reads|read_fallback|read_lag_limit") && !catalog_change_may_serve_reads(r))
 		return;
 	if (set_policy(g, key, value, &b, &e) != ERR_OK) {
 		api_error(r, e.code, e.text, NULL);

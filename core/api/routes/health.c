@@ -222,12 +222,7 @@ static bool judge_instances(struct question *q, judge is_fit, bool is_all)
 /* Elections and lag are left out: they are not this node's fault, or pass by themselves. */
 static bool has_store_failed(const struct store_state *store)
 {
-	static const char *const failed[] = {"down", "unresponsive", "damaged", "rolled_back", "diverged"};
-
-	for (size_t i = 0; i < sizeof failed / sizeof failed[0]; i++)
-		if (strcmp(store->name, failed[i]) == 0)
-			return true;
-	return false;
+	return str_is_one_of(store->name, "down|unresponsive|damaged|rolled_back|diverged");
 }
 
 static bool is_member(struct question *q)

@@ -44,7 +44,7 @@ static void free_job(struct init_job *j)
 {
 	is_initialising = false;
 	free(j->ca);
-	secrets_free(j->ca_key);
+	mem_free_secret(j->ca_key);
 	free(j->cert);
 	free(j->restore);
 	free(j);
@@ -87,9 +87,7 @@ static int make_certificates(struct init_job *j, struct err *e)
 		              policy_read(POLICY_CLUSTER, TRUST_LIFETIME_POLICY, "").number, &j->cert, e);
 	if (rc == ERR_OK)
 		rc = write_files(j, key, e);
-	if (key != NULL)
-		explicit_bzero(key, strlen(key));
-	free(key);
+	mem_free_secret(key);
 	free(request);
 	return rc;
 }
@@ -193,7 +191,7 @@ static int add_key(struct init_job *j, struct buf *b, struct err *e)
 		rc = cipher_encrypt(key, CIPHER_CONTEXT_CA, j->ca_key, &stored, e);
 	if (rc != ERR_OK)
 		return rc;
-	secrets_free(j->ca_key);
+	mem_free_secret(j->ca_key);
 	j->ca_key = stored;
 	policy_put(b, SECRETS_KEY_POLICY, "%s", key->id);
 	secrets_use_key(key->id);

@@ -47,8 +47,7 @@ static void invited(void *arg, const struct err *e, const char *result)
 		api_json(j->http, 200,
 		         json_pack("{s:s,s:s,s:s,s:s}", "node", j->token.node, "role", j->token.role, "token", text,
 		                   "expires_at", clock_format_wall(j->expires_ms, when)));
-		explicit_bzero(text, strlen(text));
-		free(text);
+		mem_free_secret(text);
 	}
 	free_job(j);
 }

@@ -140,17 +140,6 @@ void api_users_drop(struct http_request *r, const json_t *body)
 	change(r, body, &b, "was dropped");
 }
 
-static bool is_right(const char *text)
-{
-	static const char *const rights[] = {"readonly", "readwrite", "admin", "superuser"};
-	size_t i;
-
-	for (i = 0; i < sizeof rights / sizeof rights[0]; i++)
-		if (strcmp(text, rights[i]) == 0)
-			return true;
-	return false;
-}
-
 static void set_right(struct http_request *r, const json_t *body, bool is_grant)
 {
 	const char *right = object_text(body, "right");
@@ -159,7 +148,7 @@ static void set_right(struct http_request *r, const json_t *body, bool is_grant)
 
 	if (!has_name(r, body))
 		return;
-	if (!is_right(right)) {
+	if (!str_is_one_of(right, "readonly|readwrite|admin|superuser")) {
 		api_error(r, ERR_INVAL, "right must be readonly, readwrite, admin or superuser", NULL);
 		return;
 	}
