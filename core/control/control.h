@@ -7,6 +7,7 @@
 #include "core/base/err.h"
 #include "core/control/limits.h"
 #include "core/control/names.h"
+#include "core/control/profile.h"
 #include "core/control/report.h"
 #include "core/control/sync_plan.h"
 
@@ -166,19 +167,6 @@ struct ctl_node {
 	bool is_maintenance;
 	enum fence_mode fence;
 };
-
-/* Timing of a profile, ms. */
-struct profile {
-	const char *name;
-	int64_t lease_ms; /* L */
-	int64_t heartbeat_ms;
-	int64_t silence_ms; /* a node is silent when nothing was heard for so long */
-	unsigned raft_latency_ms;
-};
-/* NULL when there is no such name ("fast", "default", "relaxed"). Static. */
-const struct profile *profile_find(const char *name);
-/* A process that has not run for so long may have been taken for unreachable. */
-bool profile_is_pause(const struct profile *p, int64_t gap_ms);
 
 /* nodes and groups are copied; self: index of this node. now_ms: start of this leadership. */
 struct ctl *ctl_new(const struct profile *p, int self, uint64_t generation, int64_t now_ms);

@@ -3,7 +3,6 @@
 #include "core/control/handover.h"
 #include "core/control/history_id.h"
 #include "core/control/marks.h"
-#include "core/control/outage.h"
 #include "core/control/rank.h"
 #include "core/control/reason.h"
 #include "core/control/reboot.h"

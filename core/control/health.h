@@ -68,13 +68,6 @@ enum health_reason {
 const char *health_level_name(enum health_level level);
 const char *health_reason_code(enum health_reason reason);
 
-/* False if the replica's applier has stopped, is stuck or was paused: its position then says nothing about its lag. */
-static inline bool health_is_applying(const struct instance_report *r)
-{
-	return r->replication != REPLICATION_APPLIER_STOPPED && r->replication != REPLICATION_APPLIER_STUCK &&
-	       r->replication != REPLICATION_APPLIER_PAUSED;
-}
-
 /* Whether the primary's commits wait for this replica, and it is connected so that it can acknowledge them. */
 static inline bool health_is_acknowledging(const struct instance_report *primary, int node, const struct instance_report *r)
 {

@@ -1,4 +1,6 @@
-#include "core/control/control.h"
+#include "core/control/profile.h"
+
+#include "core/control/report.h"
 
 #include <string.h>
 

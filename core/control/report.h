@@ -106,6 +106,13 @@ struct instance_report {
 	uint64_t read_lease;      /* the value under which it holds the read-only VIPs; 0: it does not */
 };
 
+/* False if the replica's applier has stopped, is stuck or was paused: its position then says nothing about its lag. */
+static inline bool health_is_applying(const struct instance_report *r)
+{
+	return r->replication != REPLICATION_APPLIER_STOPPED && r->replication != REPLICATION_APPLIER_STUCK &&
+	       r->replication != REPLICATION_APPLIER_PAUSED;
+}
+
 /* One lease request of a heartbeat. */
 #define MAX_ASKS (2 * MAX_GROUPS + 1)
 struct lease_ask {

@@ -75,7 +75,7 @@ struct view_instance {
 	struct instance_report r;
 };
 
-/* What read_lag.c and read_vip.c remember of a group. */
+/* What read_vip.c remembers of a group. */
 #define LAG_SAMPLES 18
 struct read_view {
 	uint64_t epoch; /* of the samples */
@@ -193,6 +193,9 @@ struct group *view_group(const struct ctl *c, const char *name);
 void view_note_written(struct group *g, const struct instance_report *r);
 /* Take a heartbeat: node ages, reports, streaming times. Marks orders due. */
 void view_heartbeat(struct ctl *c, const struct heartbeat *hb);
+/* Since when clients have not been served, by the controller's clock. 0: they are served, or the time is unknown. For a host
+ * that is unreachable this is its last heartbeat, so the outage can be overstated by one heartbeat interval. */
+int64_t outage_since_ms(const struct ctl *c, const struct group *g);
 const char *view_node_name(const struct ctl *c, int node); /* "none" for NODE_NONE */
 /* "n2,n3" or "none"; buf of size bytes. Returns buf. */
 char *view_set_names(const struct ctl *c, node_set s, char *buf, size_t size);

@@ -2,7 +2,6 @@
 #include "core/control/stall.h"
 #include "core/control/state.h"
 
-#include "core/control/outage.h"
 #include "core/control/upstream.h"
 
 #include <stdio.h>
@@ -21,6 +20,35 @@ bool view_is_online(const struct ctl *c, int node)
 bool view_is_fresh(const struct ctl *c, const struct group *g, int node)
 {
 	return node >= 0 && c->now_ms - g->inst[node].seen_ms <= c->profile->silence_ms;
+}
+
+static bool is_serving(const struct instance_report *r)
+{
+	return r->process == PROC_RUNNING && r->role == ROLE_PRIMARY && r->is_leased;
+}
+
+/* Tracks when a primary's failure happened, as opposed to when it was detected. Call with a new report before it replaces the
+ * node's previous one. */
+static void outage_note(const struct ctl *c, struct group *g, int node, const struct instance_report *r)
+{
+	struct view_instance *v = &g->inst[node];
+	/* The exit of a server is reported at once. */
+	bool has_just_exited =
+	        is_serving(&v->r) && view_is_fresh(c, g, node) && r->process == PROC_STOPPED && !r->is_lease_expired;
+
+	if (is_serving(r) && r->probe_age_ms > STUCK_PROBE_MS)
+		v->working_ms = c->now_ms - r->probe_age_ms;
+	else if (is_serving(r) || has_just_exited)
+		v->working_ms = c->now_ms;
+}
+
+int64_t outage_since_ms(const struct ctl *c, const struct group *g)
+{
+	const struct view_instance *v = &g->inst[g->rec.primary];
+
+	if (view_is_fresh(c, g, g->rec.primary) && is_serving(&v->r) && v->r.probe_age_ms <= STUCK_PROBE_MS)
+		return g->vip_outage_ms;
+	return v->working_ms;
 }
 
 static int64_t wall_ms(const struct ctl *c)

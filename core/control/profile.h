@@ -1,0 +1,20 @@
+#ifndef CONTROL_PROFILE_H
+#define CONTROL_PROFILE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* Timing of a profile, ms. */
+struct profile {
+	const char *name;
+	int64_t lease_ms; /* L */
+	int64_t heartbeat_ms;
+	int64_t silence_ms; /* a node is silent when nothing was heard for so long */
+	unsigned raft_latency_ms;
+};
+/* NULL when there is no such name ("fast", "default", "relaxed"). Static. */
+const struct profile *profile_find(const char *name);
+/* A process that has not run for so long may have been taken for unreachable. */
+bool profile_is_pause(const struct profile *p, int64_t gap_ms);
+
+#endif
