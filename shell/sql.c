@@ -1,12 +1,12 @@
 /* The noun sql: --command, --file, standard input, or the prompt. */
 #include "core/base/str.h"
-#include "shell/command.h"
-#include "shell/prompt.h"
 #include "shell/client/shell.h"
 #include "shell/client/sql_session.h"
 #include "shell/client/sql_split.h"
-#include "shell/commands/store_import.h"
-#include "shell/commands/store_source.h"
+#include "shell/command.h"
+#include "shell/dump/store_import.h"
+#include "shell/dump/store_source.h"
+#include "shell/prompt.h"
 
 #include <errno.h>
 #include <stdio.h>

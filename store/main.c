@@ -5,7 +5,7 @@
 #include "core/base/log_writer.h"
 #include "core/base/priority.h"
 #include "core/config/roster.h"
-#include "core/base/secrecy.h"
+#include "core/os/secrecy.h"
 #include "store/admin/admin.h"
 #include "store/admin/watch.h"
 #include "store/backup/backup_extract.h"

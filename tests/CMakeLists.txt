@@ -4,7 +4,7 @@ foreach(part base control agent run store drivers vipd shell)
 endforeach()
 add_subdirectory(sim)
 # What runs core/control and core/agent: `contrib/check --coverage` builds and runs these only. sim/ and core/control label theirs.
-file(GLOB DECISION_TESTS unit/core/control/test_*.c unit/core/agent/test_*.c unit/core/telemetry/test_verdict.c
+file(GLOB_RECURSE DECISION_TESTS unit/core/control/test_*.c unit/core/agent/test_*.c unit/core/telemetry/test_verdict.c
      unit/core/api/routes/test_health.c)
 list(TRANSFORM DECISION_TESTS REPLACE ".*/([^/]+)\\.c$" "\\1")
 set_tests_properties(${DECISION_TESTS} PROPERTIES LABELS decisions)

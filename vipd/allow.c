@@ -1,6 +1,6 @@
 #include "vipd/allow.h"
 
-#include "core/base/resolve.h"
+#include "core/os/resolve.h"
 #include "core/base/str.h"
 
 #include <arpa/inet.h>

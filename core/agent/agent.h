@@ -5,10 +5,10 @@
 #define AGENT_AGENT_H
 
 #include "core/agent/boots.h"
-#include "core/ipc/dbd_msg.h"
 #include "core/control/control.h"
-#include "core/control/quorum_lease.h"
-#include "core/control/report.h"
+#include "core/control/model/quorum_lease.h"
+#include "core/control/model/report.h"
+#include "core/ipc/dbd_msg.h"
 
 struct agent;
 
@@ -41,7 +41,7 @@ struct agent_setup {
 	int instance_count;
 	const struct agent_instance *instances; /* copied */
 	uint64_t incarnation;                   /* random */
-	uint64_t boot;                          /* of this host (core/base/boot_id.h) */
+	uint64_t boot;                          /* of this host (core/os/boot_id.h) */
 	bool has_vipd;                          /* VIP support is on */
 	enum watchdog_mode watchdog;
 };

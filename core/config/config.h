@@ -160,7 +160,7 @@ struct config_instance {
 	unsigned settings_count;
 	char **environment; /* NAME=VALUE, for the server and its tools */
 	unsigned environment_count;
-	char **required_paths; /* checked by `mhad join` (core/setup/required.h) */
+	char **required_paths; /* checked by `mhad join` (core/setup/system/required.h) */
 	unsigned required_paths_count;
 	char **slots; /* permanent physical replication slots */
 	unsigned slots_count;

@@ -1,6 +1,6 @@
 #include "core/config/config_conflicts.h"
 
-#include "core/base/resolve.h"
+#include "core/os/resolve.h"
 
 #include <string.h>
 

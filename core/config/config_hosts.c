@@ -1,8 +1,8 @@
 #include "core/config/config_hosts.h"
 
-#include "core/base/resolve.h"
 #include "core/base/save.h"
 #include "core/base/str.h"
+#include "core/os/resolve.h"
 
 #include <limits.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 #include "core/config/config_spelling.h"
 
-#include "core/base/name.h"
 #include "core/base/str.h"
+#include "core/config/name.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -2,7 +2,7 @@
 file(GLOB CONTROL_SOURCES CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c)
 list(FILTER CONTROL_SOURCES EXCLUDE REGEX "document\\.c$")
 add_library(control STATIC ${CONTROL_SOURCES})
-target_link_libraries(control PUBLIC core_config)
+target_link_libraries(control PUBLIC core_control_model)
 
 # Prints docs/fsm.md; a test compares it with the page that is checked in.
 add_executable(fsm-document document.c)

@@ -5,11 +5,11 @@
 #define CONTROL_CONTROL_H
 
 #include "core/base/err.h"
-#include "core/control/limits.h"
-#include "core/control/names.h"
-#include "core/control/profile.h"
-#include "core/control/report.h"
-#include "core/control/sync_plan.h"
+#include "core/control/model/limits.h"
+#include "core/control/model/names.h"
+#include "core/control/model/profile.h"
+#include "core/control/model/report.h"
+#include "core/control/model/sync_plan.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -2,8 +2,8 @@
 #ifndef CONTROL_FACTS_H
 #define CONTROL_FACTS_H
 
+#include "core/control/model/sync_plan.h"
 #include "core/control/state.h"
-#include "core/control/sync_plan.h"
 
 /* X(bit, words): the words stand in docs/fsm.md. */
 #define FACTS(X)                                                                                                               \

@@ -2,7 +2,7 @@
 #ifndef HOST_HELPERS_H
 #define HOST_HELPERS_H
 
-#include "core/base/open_files.h"
+#include "core/os/open_files.h"
 
 #include <stdint.h>
 

@@ -3,7 +3,7 @@
 #ifndef HOST_SAVED_STATE_H
 #define HOST_SAVED_STATE_H
 
-#include "core/control/report.h"
+#include "core/control/model/report.h"
 
 void saved_voters_load(void);        /* into the agent */
 void saved_voters_save(void);        /* the agent's; a failure is logged */

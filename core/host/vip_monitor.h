@@ -1,9 +1,9 @@
-/* Keeps this node's VIP reports (core/control/vip_report.h) from what mha-vipd says and what the probes find, and records an
- * event when the node's ability to serve a VIP changes. */
+/* Keeps this node's VIP reports (core/control/model/vip_report.h) from what mha-vipd says and what the probes find, and records
+ * an event when the node's ability to serve a VIP changes. */
 #ifndef RUN_VIP_MONITOR_H
 #define RUN_VIP_MONITOR_H
 
-#include "core/control/vip_report.h"
+#include "core/control/model/vip_report.h"
 #include "core/ipc/vip_msg.h"
 
 void vip_monitor_start(void);

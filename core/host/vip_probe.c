@@ -4,7 +4,7 @@
 #include "core/base/listen.h"
 #include "core/base/log.h"
 #include "core/host/helpers.h"
-#include "core/host/syn_probe.h"
+#include "core/host/system/syn_probe.h"
 #include "core/node/child_sock.h"
 #include "core/node/heartbeats.h"
 

@@ -4,7 +4,7 @@
 #ifndef RUN_VIP_PROBE_H
 #define RUN_VIP_PROBE_H
 
-#include "core/control/vip_report.h"
+#include "core/control/model/vip_report.h"
 #include "core/ipc/vip_msg.h"
 
 /* Starts as zeros. */

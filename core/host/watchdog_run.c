@@ -3,7 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/host/effects.h"
-#include "core/host/watchdog.h"
+#include "core/host/system/watchdog.h"
 #include "core/node/node.h"
 
 #include <stdio.h>

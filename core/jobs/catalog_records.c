@@ -4,8 +4,8 @@
 #include "core/config/catalog.h"
 #include "core/host/own_catalog.h"
 #include "core/host/own_instances.h"
-#include "core/jobs/trust.h"
 #include "core/records/policy_rows.h"
+#include "core/trust/trust.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -6,11 +6,11 @@
 #include "core/config/replication_auth.h"
 #include "core/host/own_config.h"
 #include "core/jobs/group_doc.h"
-#include "core/jobs/group_secrets.h"
 #include "core/leader/leadership.h"
 #include "core/node/node.h"
 #include "core/node/outbox.h"
 #include "core/records/txn.h"
+#include "core/trust/group_secrets.h"
 
 #include <stdio.h>
 #include <stdlib.h>

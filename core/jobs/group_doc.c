@@ -1,6 +1,6 @@
 #include "core/jobs/group_doc.h"
 
-#include "core/base/secret.h"
+#include "core/config/secret.h"
 #include "core/jobs/topology.h"
 
 #include <ctype.h>

@@ -7,10 +7,9 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
-#include "core/control/voters.h"
+#include "core/control/model/voters.h"
 #include "core/host/member.h"
 #include "core/host/peers.h"
-#include "core/jobs/key_sharing.h"
 #include "core/jobs/membership_job.h"
 #include "core/leader/leadership.h"
 #include "core/node/heartbeats.h"
@@ -18,6 +17,7 @@
 #include "core/node/outbox.h"
 #include "core/records/policy_rows.h"
 #include "core/records/txn.h"
+#include "core/trust/key_sharing.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -2,7 +2,7 @@
 #ifndef JOBS_MEMBERSHIP_JOB_H
 #define JOBS_MEMBERSHIP_JOB_H
 
-#include "core/control/quorum_lease.h"
+#include "core/control/model/quorum_lease.h"
 #include "core/records/store_session.h"
 
 /* JOB_ALIGN: a controller died between Raft's change and its record: Raft follows the record. */

@@ -3,7 +3,7 @@
 #define JOBS_PROPOSALS_H
 
 #include "core/base/err.h"
-#include "core/control/names.h"
+#include "core/control/model/names.h"
 
 #include <jansson.h>
 #include <stdbool.h>

@@ -3,7 +3,7 @@
 #include "core/agent/agent.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
-#include "core/control/rolling.h"
+#include "core/control/model/rolling.h"
 #include "core/jobs/group_config.h"
 #include "core/leader/commands.h"
 #include "core/leader/leadership.h"

@@ -1,10 +1,10 @@
-/* Rolling restarts of groups, carried out: core/control/rolling.c decides, the store keeps what is left for the next
+/* Rolling restarts of groups, carried out: core/control/model/rolling.c decides, the store keeps what is left for the next
  * controller. */
 #ifndef RUN_ROLLING_RESTART_H
 #define RUN_ROLLING_RESTART_H
 
 #include "core/base/str.h"
-#include "core/control/names.h"
+#include "core/control/model/names.h"
 
 #include <jansson.h>
 #include <stdbool.h>

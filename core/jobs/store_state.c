@@ -2,7 +2,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
-#include "core/host/store_watch.h"
+#include "core/host/system/store_watch.h"
 #include "core/leader/decisions.h"
 #include "core/leader/leadership.h"
 #include "core/node/heartbeats.h"

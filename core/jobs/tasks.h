@@ -1,10 +1,10 @@
-/* The controller's side of a task: a worker on each of some nodes of a group (core/host/task_relay.h). No message is
+/* The controller's side of a task: a worker on each of some nodes of a group (core/jobs/task_relay.h). No message is
  * lost unless a worker is lost too. */
 #ifndef JOBS_TASKS_H
 #define JOBS_TASKS_H
 
-#include "core/control/names.h"
-#include "core/host/task_relay.h"
+#include "core/control/model/names.h"
+#include "core/jobs/task_relay.h"
 
 #include <jansson.h>
 #include <stdint.h>

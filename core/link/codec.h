@@ -2,9 +2,9 @@
 #ifndef RUN_CODEC_H
 #define RUN_CODEC_H
 
-#include "core/config/config.h"
 #include "core/base/err.h"
-#include "core/control/report.h"
+#include "core/config/config.h"
+#include "core/control/model/report.h"
 
 #include <jansson.h>
 #include <stddef.h>

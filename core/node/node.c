@@ -1,9 +1,9 @@
 #include "core/node/node.h"
 
-#include "core/base/boot_id.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/link/codec.h"
+#include "core/os/boot_id.h"
 
 static struct node own;
 static void (*stopping)(void);

@@ -1,5 +1,5 @@
 /* Encrypts secrets on their way into the store and decrypts them on their way out, with the keys that this node holds. An
- * arbiter holds none. core/jobs/key_sharing.h distributes the keys; core/jobs/encryption.h turns encryption on. */
+ * arbiter holds none. core/trust/key_sharing.h distributes the keys; core/trust/encryption.h turns encryption on. */
 #ifndef RECORDS_SECRETS_H
 #define RECORDS_SECRETS_H
 

@@ -1,8 +1,8 @@
 #include "core/run/check_identity.h"
 
 #include "core/base/object.h"
-#include "core/base/resolve.h"
 #include "core/config/roster.h"
+#include "core/os/resolve.h"
 
 #include <limits.h>
 #include <stdio.h>

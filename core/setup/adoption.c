@@ -2,9 +2,9 @@
 
 #include "core/base/object.h"
 #include "core/base/save.h"
-#include "core/setup/dialog.h"
-#include "core/setup/host.h"
-#include "core/setup/undo.h"
+#include "core/setup/system/dialog.h"
+#include "core/setup/system/host.h"
+#include "core/setup/system/undo.h"
 
 #include <errno.h>
 #include <openssl/crypto.h>

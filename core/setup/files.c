@@ -3,12 +3,12 @@
 #include "core/base/object.h"
 #include "core/base/save.h"
 #include "core/setup/adoption.h"
-#include "core/setup/dialog.h"
-#include "core/setup/host.h"
 #include "core/setup/readers.h"
-#include "core/setup/required.h"
-#include "core/setup/service.h"
-#include "core/setup/undo.h"
+#include "core/setup/system/dialog.h"
+#include "core/setup/system/host.h"
+#include "core/setup/system/required.h"
+#include "core/setup/system/service.h"
+#include "core/setup/system/undo.h"
 
 #include <errno.h>
 #include <fcntl.h>

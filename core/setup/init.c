@@ -2,19 +2,19 @@
  * there is a database that clients may have written to. */
 #include "core/setup/init.h"
 
-#include "core/base/kernel.h"
 #include "core/base/object.h"
 #include "core/config/config_spelling.h"
 #include "core/config/roster.h"
+#include "core/os/kernel.h"
 #include "core/setup/adoption.h"
-#include "core/setup/dialog.h"
 #include "core/setup/files.h"
 #include "core/setup/init_plan.h"
 #include "core/setup/rebuild.h"
 #include "core/setup/server.h"
-#include "core/setup/service.h"
 #include "core/setup/summary.h"
-#include "core/setup/undo.h"
+#include "core/setup/system/dialog.h"
+#include "core/setup/system/service.h"
+#include "core/setup/system/undo.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,13 +1,13 @@
 #include "core/setup/init_plan.h"
 
 #include "core/base/object.h"
-#include "core/base/resolve.h"
 #include "core/config/bin_dir.h"
 #include "core/config/config_conflicts.h"
+#include "core/os/resolve.h"
 #include "core/setup/adoption.h"
-#include "core/setup/dialog.h"
-#include "core/setup/host.h"
 #include "core/setup/server.h"
+#include "core/setup/system/dialog.h"
+#include "core/setup/system/host.h"
 
 #include <glob.h>
 #include <stdio.h>

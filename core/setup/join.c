@@ -3,17 +3,17 @@
  */
 #include "core/setup/join.h"
 
-#include "core/base/kernel.h"
 #include "core/base/listen.h"
-#include "core/base/resolve.h"
 #include "core/base/save.h"
+#include "core/os/kernel.h"
+#include "core/os/resolve.h"
 #include "core/setup/admit.h"
-#include "core/setup/dialog.h"
 #include "core/setup/files.h"
 #include "core/setup/join_plan.h"
-#include "core/setup/service.h"
 #include "core/setup/summary.h"
-#include "core/setup/undo.h"
+#include "core/setup/system/dialog.h"
+#include "core/setup/system/service.h"
+#include "core/setup/system/undo.h"
 
 #include <pwd.h>
 #include <stdio.h>

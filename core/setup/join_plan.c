@@ -1,12 +1,12 @@
 #include "core/setup/join_plan.h"
 
 #include "core/base/object.h"
-#include "core/base/resolve.h"
 #include "core/config/config_conflicts.h"
 #include "core/config/config_spelling.h"
-#include "core/setup/dialog.h"
-#include "core/setup/host.h"
+#include "core/os/resolve.h"
 #include "core/setup/server.h"
+#include "core/setup/system/dialog.h"
+#include "core/setup/system/host.h"
 
 #include <stdio.h>
 #include <string.h>

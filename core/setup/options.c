@@ -1,10 +1,10 @@
 #include "core/setup/options.h"
 
-#include "core/base/name.h"
-#include "core/base/resolve.h"
 #include "core/base/units.h"
-#include "core/setup/dialog.h"
-#include "core/setup/host.h"
+#include "core/config/name.h"
+#include "core/os/resolve.h"
+#include "core/setup/system/dialog.h"
+#include "core/setup/system/host.h"
 
 #include <getopt.h>
 #include <jansson.h>

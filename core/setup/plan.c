@@ -2,9 +2,9 @@
 
 #include "core/base/listen.h"
 #include "core/base/object.h"
-#include "core/base/resolve.h"
-#include "core/setup/dialog.h"
-#include "core/setup/host.h"
+#include "core/os/resolve.h"
+#include "core/setup/system/dialog.h"
+#include "core/setup/system/host.h"
 
 #include <pwd.h>
 #include <stdarg.h>

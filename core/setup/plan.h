@@ -3,11 +3,11 @@
 #ifndef SETUP_PLAN_H
 #define SETUP_PLAN_H
 
-#include "core/base/name.h"
 #include "core/config/config_defaults.h"
-#include "core/setup/network.h"
+#include "core/config/name.h"
 #include "core/setup/options.h"
-#include "core/setup/packaged.h"
+#include "core/setup/system/network.h"
+#include "core/setup/system/packaged.h"
 
 #include <jansson.h>
 

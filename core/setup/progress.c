@@ -2,9 +2,9 @@
 
 #include "core/base/clock.h"
 #include "core/base/object.h"
-#include "core/setup/dialog.h"
 #include "core/setup/local_api.h"
-#include "core/setup/service.h"
+#include "core/setup/system/dialog.h"
+#include "core/setup/system/service.h"
 
 #include <stdio.h>
 #include <string.h>

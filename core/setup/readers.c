@@ -1,8 +1,8 @@
 #include "core/setup/readers.h"
 
 #include "core/base/object.h"
-#include "core/base/secret.h"
-#include "core/setup/dialog.h"
+#include "core/config/secret.h"
+#include "core/setup/system/dialog.h"
 
 #include <endian.h>
 #include <errno.h>

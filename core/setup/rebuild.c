@@ -8,10 +8,10 @@
 #include "core/config/catalog.h"
 #include "core/config/roster.h"
 #include "core/ipc/task_msg.h"
-#include "core/setup/dialog.h"
-#include "core/setup/host.h"
 #include "core/setup/join_plan.h"
 #include "core/setup/local_api.h"
+#include "core/setup/system/dialog.h"
+#include "core/setup/system/host.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -10,7 +10,7 @@ struct rebuild {
 	char address[REPOSITORY_ADDRESS_SIZE];
 	char dir[64]; /* temporary */
 	json_t *credentials;
-	json_t *layout; /* of the old cluster (core/jobs/repo_store.c) */
+	json_t *layout; /* of the old cluster (core/backup/repo_store.c) */
 };
 
 /* Downloads the newest backup of the store. Changes nothing on the host. */

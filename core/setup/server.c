@@ -3,8 +3,8 @@
 #include "core/base/object.h"
 #include "core/config/bin_dir.h"
 #include "core/config/config_spelling.h"
-#include "core/setup/dialog.h"
-#include "core/setup/host.h"
+#include "core/setup/system/dialog.h"
+#include "core/setup/system/host.h"
 
 #include <pwd.h>
 #include <stdio.h>

@@ -2,7 +2,7 @@
 
 #include "core/base/object.h"
 #include "core/setup/local_api.h"
-#include "core/setup/service.h"
+#include "core/setup/system/service.h"
 
 #include <stdio.h>
 #include <string.h>

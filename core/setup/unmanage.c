@@ -4,10 +4,10 @@
 #include "core/base/object.h"
 #include "core/base/tool.h"
 #include "core/config/catalog_removed.h"
-#include "core/setup/dialog.h"
-#include "core/setup/distro_service.h"
-#include "core/setup/host.h"
 #include "core/setup/local_api.h"
+#include "core/setup/system/dialog.h"
+#include "core/setup/system/distro_service.h"
+#include "core/setup/system/host.h"
 
 #include <getopt.h>
 #include <stdio.h>

@@ -2,7 +2,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
-#include "core/control/health.h"
+#include "core/control/health/health.h"
 #include "core/leader/leadership.h"
 #include "core/node/node.h"
 #include "core/records/records.h"

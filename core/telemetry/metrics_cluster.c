@@ -1,10 +1,10 @@
 /* What the controller sees of everybody. */
+#include "core/backup/repo_status.h"
 #include "core/base/clock.h"
 #include "core/base/object.h"
 #include "core/control/fitness.h"
 #include "core/host/leader_lease.h"
 #include "core/host/member.h"
-#include "core/jobs/repo_status.h"
 #include "core/jobs/verification.h"
 #include "core/leader/leadership.h"
 #include "core/node/heartbeats.h"

@@ -1,10 +1,10 @@
 #include "core/telemetry/verdict.h"
 
+#include "core/backup/repo_status.h"
 #include "core/base/clock.h"
-#include "core/control/health_finding.h"
+#include "core/control/health/health_finding.h"
 #include "core/host/member.h"
 #include "core/jobs/membership.h"
-#include "core/jobs/repo_status.h"
 #include "core/link/message.h"
 #include "core/node/heartbeats.h"
 

@@ -1,8 +1,8 @@
-/* Collects the evidence for the health verdict (core/control/health.h) and presents the result as JSON. */
+/* Collects the evidence for the health verdict (core/control/health/health.h) and presents the result as JSON. */
 #ifndef API_VERDICT_H
 #define API_VERDICT_H
 
-#include "core/control/health.h"
+#include "core/control/health/health.h"
 
 #include <jansson.h>
 

@@ -27,7 +27,7 @@ struct manifest {
 	int64_t bytes, added_bytes;
 	bool is_final;      /* logs: the server stopped here, and a restore replaced its data */
 	const char *name;   /* owner: the token */
-	const char *ticket; /* of the order that stored it (core/jobs/repo_ticket.h) */
+	const char *ticket; /* of the order that stored it (core/backup/repo_ticket.h) */
 	const char *cluster, *engine;
 	const char *origin;       /* logs of a history without a base: the target of the restore that began it, as JSON */
 	const char *from, *to;    /* positions */

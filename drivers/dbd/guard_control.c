@@ -3,7 +3,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
-#include "core/base/open_files.h"
+#include "core/os/open_files.h"
 #include "core/ipc/seqsock.h"
 #include "core/base/str.h"
 #include "drivers/dbd/hook.h"

@@ -1,6 +1,6 @@
 #include "core/config/bin_dir.h"
 #include "core/config/catalog.h"
-#include "core/base/kernel.h"
+#include "core/os/kernel.h"
 #include "core/base/log.h"
 #include "core/config/roster.h"
 #include "core/ipc/restart_msg.h"

@@ -1,6 +1,6 @@
 /* The other half of clone.c: a copy of this server for each node that asks for one. */
 #include "core/base/log.h"
-#include "core/base/resolve.h"
+#include "core/os/resolve.h"
 #include "core/base/tool.h"
 #include "drivers/mysql/my.h"
 #include "drivers/mysql/tls.h"

@@ -1,12 +1,12 @@
 /* node remove, keep, move, maintenance: what is wanted is recorded at once, the controller carries it out. */
 #include "core/base/object.h"
 #include "core/base/str.h"
-#include "core/base/resolve.h"
+#include "core/os/resolve.h"
 #include "shell/client/api.h"
 #include "shell/client/confirm.h"
 #include "shell/client/poll.h"
-#include "shell/commands/commands.h"
 #include "shell/client/states.h"
+#include "shell/commands/commands.h"
 
 #include <stdio.h>
 #include <string.h>

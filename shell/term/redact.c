@@ -1,6 +1,6 @@
 #include "shell/term/redact.h"
 
-#include "core/base/secret.h"
+#include "core/config/secret.h"
 
 #include <ctype.h>
 #include <string.h>

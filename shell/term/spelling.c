@@ -1,7 +1,7 @@
 #include "shell/term/spelling.h"
 
-#include "core/base/name.h"
 #include "core/base/str.h"
+#include "core/config/name.h"
 
 #include <string.h>
 

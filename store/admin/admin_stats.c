@@ -2,7 +2,7 @@
 #include "store/admin/admin_internal.h"
 #include "store/dq/stats.h"
 
-#include "core/base/open_files.h"
+#include "core/os/open_files.h"
 #include "core/base/str.h"
 
 #include <dirent.h>

@@ -20,7 +20,7 @@ set(STATIC ${CMAKE_BINARY_DIR}/lib/libmha4rdb.a)
 set(WHOLE ${CMAKE_CURRENT_BINARY_DIR}/mha4rdb.o)
 get_directory_property(INSIDE DIRECTORY .. BUILDSYSTEM_TARGETS)
 list(FILTER INSIDE INCLUDE REGEX "^store_")
-list(APPEND INSIDE core_crypto core_config core_ipc core_sql base)
+list(APPEND INSIDE core_crypto core_config core_ipc core_sql core_os base)
 list(TRANSFORM INSIDE REPLACE "(.+)" "$<TARGET_FILE:\\1>" OUTPUT_VARIABLE ARCHIVES)
 add_custom_command(
   OUTPUT ${STATIC}

@@ -3,7 +3,7 @@
 #include "core/config/bin_dir.h"
 #include "core/base/clock.h"
 #include "core/config/config.h"
-#include "core/base/kernel.h"
+#include "core/os/kernel.h"
 #include "core/ipc/seqsock.h"
 #include "core/base/spawn.h"
 #include "core/base/str.h"

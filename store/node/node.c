@@ -1,4 +1,4 @@
-#include "core/base/boot_id.h"
+#include "core/os/boot_id.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/random.h"

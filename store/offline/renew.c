@@ -4,7 +4,7 @@
 #include "core/base/log.h"
 #include "core/crypto/cipher.h"
 #include "core/crypto/pki.h"
-#include "core/base/secrecy.h"
+#include "core/os/secrecy.h"
 #include "core/base/str.h"
 #include "core/crypto/tls_creds.h"
 #include "core/crypto/trust_files.h"

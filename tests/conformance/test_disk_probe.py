@@ -10,7 +10,7 @@ from test_contract import primary, replica_of
 
 pytestmark = [pytest.mark.long, pytest.mark.parametrize("user", ["postgresql", "mariadb", "mysql"], indirect=True)]
 
-DISK_STALL_MS = 2700  # core/control/report.h
+DISK_STALL_MS = 2700  # core/control/model/report.h
 FROZEN_S = 12
 
 

@@ -27,7 +27,7 @@ PROBER = os.path.join(REPO, "tests", "lib", "prober.py")
 
 # How long a test waits for something that must happen. Only a failing test waits this long, so it is sized for an overloaded machine.
 DEADLINE_S = 90
-LEASE_S = {"fast": 0.8, "default": 1.5, "relaxed": 4.0}  # core/control/profile.c
+LEASE_S = {"fast": 0.8, "default": 1.5, "relaxed": 4.0}  # core/control/model/profile.c
 
 CLONE_NEWNET = 0x40000000
 LIBC = ctypes.CDLL(None, use_errno=True)

@@ -9,7 +9,7 @@ endif()
 
 # sim_lease_program(NAME [DEFINE]): the lease's simulator, with one safety rule taken away by DEFINE.
 function(sim_lease_program name)
-  add_executable(${name} lease_sim.c engine.c ${CMAKE_SOURCE_DIR}/core/control/quorum_lease.c)
+  add_executable(${name} lease_sim.c engine.c ${CMAKE_SOURCE_DIR}/core/control/model/quorum_lease.c)
   target_link_libraries(${name} PRIVATE core_config core_ipc)
   target_compile_options(${name} PRIVATE ${SIM_OPTION})
   target_compile_definitions(${name} PRIVATE ${ARGN})
@@ -17,7 +17,7 @@ function(sim_lease_program name)
 endfunction()
 
 # The cluster's simulator. Core is compiled again here, so that it is optimised and can be broken.
-file(GLOB SIM_CORE CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/core/control/*.c ${CMAKE_SOURCE_DIR}/core/agent/*.c)
+file(GLOB_RECURSE SIM_CORE CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/core/control/*.c ${CMAKE_SOURCE_DIR}/core/agent/*.c)
 list(FILTER SIM_CORE EXCLUDE REGEX "document\\.c$")
 set(SIM_SOURCES world.c engine.c net.c raft.c node.c host.c guard.c verbs.c server.c vip.c client_net.c reads.c faults.c members.c upkeep.c operator.c restore.c clone.c stalls.c programs.c watchdog.c check.c liveness.c truth.c unfit.c trials.c scripts.c fired.c ${SIM_CORE})
 add_library(sim_objects STATIC ${SIM_SOURCES})

@@ -3,7 +3,7 @@
  * and many simultaneous would-be holders. Checked at every instant at which a lease can begin: by true time no second holder of
  * the resource is valid. In a quarter of the runs the group's lease needs everybody's grant (ADR 0016): then nobody at all is
  * free to grant it to another one. */
-#include "core/control/quorum_lease.h"
+#include "core/control/model/quorum_lease.h"
 #include "tests/sim/engine.h"
 
 #include <getopt.h>

@@ -2,7 +2,7 @@
  * (agent_voters_settled), one transaction of this generation for the change. Hosts are asked to leave and to come back. */
 #include "tests/sim/world.h"
 
-#include "core/control/voters.h"
+#include "core/control/model/voters.h"
 
 #define HEARD_MS 1500
 #define GONE_MS  6000

@@ -2,7 +2,7 @@
 #ifndef SIM_TRUTH_H
 #define SIM_TRUTH_H
 
-#include "core/control/health.h"
+#include "core/control/health/health.h"
 #include "tests/sim/world.h"
 
 struct verdict {

@@ -6,7 +6,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
-#include "core/base/secret.h"
+#include "core/config/secret.h"
 #include "core/link/message.h"
 #include "core/records/records.h"
 

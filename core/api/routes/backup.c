@@ -2,11 +2,11 @@
 #include "core/api/routes/handlers.h"
 
 #include "core/api/request/change.h"
-#include "core/jobs/repo_init.h"
-#include "core/jobs/repo_jobs.h"
-#include "core/jobs/repo_logs.h"
-#include "core/jobs/repo_restore.h"
-#include "core/jobs/repo_status.h"
+#include "core/backup/repo_init.h"
+#include "core/backup/repo_jobs.h"
+#include "core/backup/repo_logs.h"
+#include "core/backup/repo_restore.h"
+#include "core/backup/repo_status.h"
 #include "core/leader/leadership.h"
 #include "core/records/txn.h"
 

@@ -3,7 +3,7 @@
 #define API_CATALOG_CHANGE_H
 
 #include "core/base/str.h"
-#include "core/control/names.h"
+#include "core/control/model/names.h"
 #include "core/link/link.h"
 
 #include <jansson.h>

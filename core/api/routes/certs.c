@@ -5,8 +5,8 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/host/nodes.h"
-#include "core/jobs/trust.h"
 #include "core/records/txn.h"
+#include "core/trust/trust.h"
 
 #include <stdio.h>
 #include <stdlib.h>

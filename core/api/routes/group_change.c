@@ -4,11 +4,11 @@
 #include "core/base/clock.h"
 #include "core/jobs/group_config.h"
 #include "core/jobs/group_doc.h"
-#include "core/jobs/group_secrets.h"
 #include "core/jobs/topology.h"
 #include "core/leader/leadership.h"
 #include "core/link/codec.h"
 #include "core/records/txn.h"
+#include "core/trust/group_secrets.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -5,8 +5,8 @@
 #include "core/base/clock.h"
 #include "core/jobs/group_config.h"
 #include "core/jobs/group_doc.h"
-#include "core/jobs/group_secrets.h"
 #include "core/records/records.h"
+#include "core/trust/group_secrets.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -4,12 +4,12 @@
 
 #include "core/api/routes/catalog_change.h"
 #include "core/api/routes/group_auth.h"
+#include "core/backup/repo_restore.h"
 #include "core/config/catalog.h"
 #include "core/config/config_conflicts.h"
 #include "core/config/vip_owner.h"
 #include "core/host/own_catalog.h"
 #include "core/jobs/catalog_records.h"
-#include "core/jobs/repo_restore.h"
 #include "core/leader/leadership.h"
 #include "core/node/heartbeats.h"
 #include "core/records/policy_rows.h"

@@ -3,10 +3,10 @@
 #include "core/api/routes/handlers.h"
 
 #include "core/api/routes/catalog_change.h"
+#include "core/backup/repo.h"
 #include "core/base/clock.h"
 #include "core/host/own_catalog.h"
 #include "core/jobs/catalog_records.h"
-#include "core/jobs/repo.h"
 #include "core/leader/leadership.h"
 #include "core/leader/persist.h"
 #include "core/records/policy_rows.h"

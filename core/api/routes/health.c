@@ -3,7 +3,7 @@
 #include "core/api/request/known.h"
 #include "core/base/clock.h"
 #include "core/base/units.h"
-#include "core/control/health.h"
+#include "core/control/health/health.h"
 #include "core/host/member.h"
 #include "core/link/message.h"
 #include "core/node/heartbeats.h"

@@ -18,11 +18,11 @@
 #include "core/crypto/trust_files.h"
 #include "core/host/member.h"
 #include "core/host/nodes.h"
-#include "core/jobs/trust.h"
 #include "core/leader/leadership.h"
 #include "core/records/policy_rows.h"
 #include "core/records/records.h"
 #include "core/records/secrets.h"
+#include "core/trust/trust.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -5,9 +5,9 @@
 #include "core/base/random.h"
 #include "core/crypto/token.h"
 #include "core/crypto/trust_files.h"
-#include "core/jobs/trust.h"
 #include "core/leader/leadership.h"
 #include "core/records/txn.h"
+#include "core/trust/trust.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -9,8 +9,8 @@
 #include "core/crypto/token.h"
 #include "core/host/nodes.h"
 #include "core/jobs/join_layout.h"
-#include "core/jobs/trust.h"
 #include "core/records/txn.h"
+#include "core/trust/trust.h"
 
 #include <arpa/inet.h>
 #include <openssl/crypto.h>

@@ -2,6 +2,7 @@
 #include "core/api/routes/status.h"
 
 #include "core/api/routes/handlers.h"
+#include "core/backup/repo_status.h"
 #include "core/base/clock.h"
 #include "core/config/replication_auth.h"
 #include "core/control/fitness.h"
@@ -12,7 +13,6 @@
 #include "core/host/own_catalog.h"
 #include "core/jobs/group_config.h"
 #include "core/jobs/membership.h"
-#include "core/jobs/repo_status.h"
 #include "core/jobs/rolling_restart.h"
 #include "core/jobs/verification.h"
 #include "core/leader/leadership.h"

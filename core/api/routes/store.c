@@ -3,9 +3,9 @@
 
 #include "core/api/request/postpone.h"
 #include "core/api/routes/status.h"
+#include "core/backup/backups.h"
+#include "core/backup/repo_status.h"
 #include "core/base/clock.h"
-#include "core/jobs/backups.h"
-#include "core/jobs/repo_status.h"
 #include "core/node/heartbeats.h"
 #include "core/records/records.h"
 

@@ -4,7 +4,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
-#include "core/base/secret.h"
+#include "core/config/secret.h"
 #include "core/node/heartbeats.h"
 #include "core/node/notes.h"
 #include "core/node/restart.h"

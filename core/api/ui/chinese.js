@@ -244,7 +244,7 @@ const vips = [
   ['removed VIP {} from {}', '已移除 {2} 的 VIP {1}'],
 ];
 
-/* core/control/health*.c, and a node's own view while there is no leader. */
+/* core/control/health, and a node's own view while there is no leader. */
 const health = [
   ['writes to the store are waiting for session {*}: see `store sessions`', '内置存储的写入正在等待会话 {1}：请查看 `store sessions`'],
   ['{} runs an older release that does not report the health of its store, VIPs and replication: upgrade it', '{1} 的版本较旧，不上报内置存储、VIP 和复制的健康状况，请升级'],

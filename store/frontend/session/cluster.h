@@ -14,7 +14,7 @@
 #include <stdint.h>
 
 #define SUBSCRIBER_NAME_SIZE 33
-#define SUBSCRIBERS_MAX      16 /* of one node; as in core/control/report.h */
+#define SUBSCRIBERS_MAX      16 /* of one node; as in core/control/model/report.h */
 
 struct frontend;
 struct session;

@@ -15,9 +15,9 @@ TOP = pathlib.Path(REPO)
 CONTROL = TOP / "core/control"
 ADVICE = "add the Chinese wording to core/api/ui/chinese.js"
 # Files in which every string of several words is a reason or an event, or a part of one.
-SOURCES = [*sorted(CONTROL.glob("health*.c")),
-           *(CONTROL / (name + ".c") for name in ("limits", "marks", "rank", "read_vip", "reason", "timeline", "view", "vip",
-                                                  "vip_report", "voters"))]
+SOURCES = [*sorted(CONTROL.glob("health/*.c")),
+           *(CONTROL / (name + ".c") for name in ("model/limits", "marks", "rank", "read_vip", "reason", "timeline", "view", "vip",
+                                                  "model/vip_report", "model/voters"))]
 # Values for the words in a rule's reason; any other word is a node's name.
 WORDS = {"stopped": "was stopped because its lease expired", "why": "n2 is not reachable; n3 is tagged nofailover", "restarts": "3 within 10 min",
          "unfit": "n2 is not streaming from n1", "vip": "n1 cannot serve VIP 10.0.0.9: interface eth0 has no carrier",

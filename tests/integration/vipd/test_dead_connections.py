@@ -14,7 +14,7 @@ from waitingclients import WaitingClients, vip_metric
 
 pytestmark = pytest.mark.lab
 
-CONNECTIONS_MAX = 16384  # core/host/connection_table.h
+CONNECTIONS_MAX = 16384  # core/host/system/connection_table.h
 
 
 @pytest.fixture(scope="module", name="lab")

@@ -1,6 +1,6 @@
 #include "core/config/policy.h"
-#include "core/control/limits.h"
-#include "core/control/names.h"
+#include "core/control/model/limits.h"
+#include "core/control/model/names.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

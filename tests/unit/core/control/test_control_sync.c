@@ -1,7 +1,7 @@
 /* Whom commits wait for: the synchronous set, and what the server is told of it. */
-#include "core/control/health.h"
-#include "core/control/sync_plan.h"
-#include "core/control/health.h"
+#include "core/control/health/health.h"
+#include "core/control/model/sync_plan.h"
+#include "core/control/health/health.h"
 #include "tests/unit/core/control/control_fixture.h"
 
 #include <setjmp.h>

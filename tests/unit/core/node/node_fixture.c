@@ -2,7 +2,7 @@
 
 #include "core/host/leader_lease.h"
 #include "core/host/member.h"
-#include "core/jobs/repo_status.h"
+#include "core/backup/repo_status.h"
 #include "core/jobs/verification.h"
 #include "core/leader/leadership.h"
 

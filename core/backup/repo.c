@@ -1,0 +1,369 @@
+#include "core/backup/repo.h"
+
+#include "core/base/clock.h"
+#include "core/base/object.h"
+#include "core/crypto/repository.h"
+#include "core/leader/leadership.h"
+#include "core/node/node.h"
+#include "core/records/policy_rows.h"
+#include "core/records/secrets.h"
+#include "core/records/txn.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#define COMMIT_MS 5000
+#define EXIT_MS   3000 /* for a worker whose connection has ended */
+
+static struct {
+	json_t *settings;
+	int64_t schema;
+	struct repo_subject *subjects;
+} repo;
+
+/* --- orders --- */
+
+void repo_run_start(struct repo_run *r, const char *group, enum task_lane lane, node_set nodes, json_t *order)
+{
+	repo_run_end(r);
+	*r = (struct repo_run){.task = tasks_start(group, lane, nodes), .order = order, .begun_ms = clock_now_ms()};
+}
+
+enum repo_outcome repo_run_poll(struct repo_run *r, struct err *e)
+{
+	enum repo_outcome outcome = REPO_DONE;
+	const struct task *t = r->task;
+
+	for (int node = 0; node < MAX_NODES; node++) {
+		if ((t->started & ~r->sent & node_bit(node)) == 0)
+			continue;
+		r->sent |= node_bit(node);
+		tasks_send(t, node, json_copy(r->order));
+	}
+	for (int node = 0; node < MAX_NODES; node++) {
+		const char *error = object_text(t->reports[node], "error");
+
+		if (error[0] != '\0') {
+			bool is_foreign = object_number(t->reports[node], "code") == ERR_EXISTS;
+
+			(void)err_set(e, is_foreign ? ERR_EXISTS : ERR_REFUSED, "node %s: %s", node_name(node), error);
+			return REPO_FAILED;
+		}
+		if ((t->nodes & node_bit(node)) == 0 || json_is_true(json_object_get(t->reports[node], "done")))
+			continue;
+		if ((t->lost & node_bit(node)) != 0) {
+			(void)err_set(e, ERR_REFUSED, "the backup worker on %s exited or did not start: see that node's log",
+			              node_name(node));
+			return REPO_LOST;
+		}
+		outcome = REPO_WAITING;
+	}
+	return outcome;
+}
+
+void repo_run_end(struct repo_run *r)
+{
+	tasks_end(r->task);
+	json_decref(r->order);
+	*r = (struct repo_run){0};
+}
+
+json_t *repo_order(const json_t *settings, const char *group, const char *op)
+{
+	const struct group_record *g = ctl_find_group(leader_view(), group);
+	json_t *order =
+	        json_pack("{s:s,s:s,s:s,s:o}", "op", op, "cluster", this_node->member.uuid, "token",
+	                  object_text(settings, "token"), "repo",
+	                  repository_of(object_text(settings, "repository"), json_object_get(settings, "credentials"), group));
+
+	if (g != NULL)
+		json_object_update_new(order, json_pack("{s:I,s:I}", "history", (json_int_t)g->history, "epoch",
+		                                        (json_int_t)g->epoch));
+	else
+		json_object_set_new(order, "work_dir", json_sprintf("%s/backup", this_node->config->state_dir));
+	return order;
+}
+
+node_set repo_nodes(const char *group)
+{
+	const struct group_record *g = ctl_find_group(leader_view(), group);
+	node_set nodes = 0;
+
+	for (int node = 0; node < (int)this_node->config->nodes_count; node++)
+		if (ctl_is_online(leader_view(), node, clock_now_ms()) &&
+		    strcmp(this_node->config->nodes[node].role, "arbiter") != 0)
+			nodes |= node_bit(node);
+	return g != NULL ? nodes & g->instances : nodes;
+}
+
+int repo_writer(const char *group)
+{
+	const struct group_record *g = ctl_find_group(leader_view(), group);
+
+	return g != NULL ? g->primary : this_node->self;
+}
+
+const struct instance_report *repo_primary(const char *group)
+{
+	const struct group_record *g;
+
+	for (size_t i = 0; (g = ctl_group(leader_view(), i)) != NULL; i++)
+		if (strcmp(g->name, group) == 0 && (repo_nodes(group) & node_bit(g->primary)) != 0)
+			return ctl_instance(leader_view(), i, g->primary);
+	return NULL;
+}
+
+/* --- settings --- */
+
+/* A restored store has the rows of another cluster, whose backups and jobs are not ours. */
+static json_t *read_row(const char *name)
+{
+	json_t *row = json_loads(policy_row(name), 0, NULL);
+
+	if (strcmp(object_text(row, "cluster"), this_node->member.uuid) == 0)
+		return row;
+	json_decref(row);
+	return NULL;
+}
+
+static void put_row(struct buf *sql, const char *name, json_t *row)
+{
+	char *text;
+
+	json_object_set_new(row, "cluster", json_string(this_node->member.uuid));
+	text = json_dumps(row, JSON_COMPACT);
+	policy_put(sql, name, "%s", text);
+	free(text);
+}
+
+json_t *repo_settings(void)
+{
+	return repo.settings;
+}
+
+bool repo_is_on(void)
+{
+	return strcmp(object_text(repo.settings, "mode"), "on") == 0;
+}
+
+bool repo_is_supported(void)
+{
+	return repo.schema >= REPO_SCHEMA && secrets_are_encrypted();
+}
+
+int repo_require(struct err *e)
+{
+	const char *stored = object_text(repo.settings, "credentials");
+	char *plain = NULL;
+
+	if (repo.settings == NULL)
+		return err_set(e, ERR_REFUSED, "backups are not set up: run `mha-shell backup init REPOSITORY`");
+	if (stored[0] == '\0')
+		return ERR_OK;
+	if (secrets_decrypt(REPO_SECRET, stored, &plain, e) != ERR_OK)
+		return err_wrap(e, "could not read the repository's credentials");
+	json_object_set_new(repo.settings, "credentials", json_loads(plain, 0, NULL));
+	mem_free_secret(plain);
+	return ERR_OK;
+}
+
+int64_t repo_duration_ms(const char *name)
+{
+	return repo.settings != NULL ? policy_read(POLICY_BACKUP, name, object_text(repo.settings, name)).number : 0;
+}
+
+json_t *repo_durations(void)
+{
+	json_t *o = json_object();
+
+	for (const struct policy *p = NULL; repo.settings != NULL && (p = policy_next(POLICY_BACKUP, p)) != NULL;) {
+		struct policy_value v = policy_read(POLICY_BACKUP, p->name, object_text(repo.settings, p->name));
+
+		json_object_set_new(o, p->name, json_string(policy_format(p, &v)));
+	}
+	return o;
+}
+
+int repo_put_settings(struct buf *sql, json_t *settings, struct err *e)
+{
+	char *plain = json_dumps(json_object_get(settings, "credentials"), JSON_COMPACT), *stored = NULL;
+	int rc = secrets_encrypt(REPO_SECRET, plain, &stored, e);
+	json_t *row = json_copy(settings);
+
+	if (rc == ERR_OK) {
+		json_object_set_new(row, "credentials", json_string(stored));
+		put_row(sql, REPO_ROW, row);
+	}
+	json_decref(row);
+	mem_free_secret(plain);
+	free(stored);
+	return rc;
+}
+
+/* --- subjects --- */
+
+static const char *row_of(const char *name)
+{
+	return name[0] != '\0' ? policy_name(name, NULL, REPO_ROW) : REPO_ROW "_store";
+}
+
+static const char *tickets_row_of(const char *name)
+{
+	return name[0] != '\0' ? policy_name(name, NULL, REPO_ROW "_tickets") : REPO_ROW "_store_tickets";
+}
+
+struct repo_subject *repo_subject(const char *name)
+{
+	struct repo_subject *s = repo.subjects;
+
+	while (s != NULL && strcmp(s->name, name) != 0)
+		s = s->next;
+	if (s == NULL) {
+		s = mem_alloc(sizeof *s);
+		str_copy(s->name, sizeof s->name, name);
+		s->next = repo.subjects;
+		repo.subjects = s;
+	}
+	if (s->state != NULL)
+		return s;
+	s->state = json_pack("{s:{},s:{}}", "last", "ok_at");
+	json_object_update_new(s->state, read_row(row_of(name)));
+	s->shipped_ms = clock_now_ms();
+	s->tickets = json_pack("{s:[]}", "issued");
+	json_object_update_new(s->tickets, read_row(tickets_row_of(name)));
+	if (json_object_get(s->state, "token") != NULL) /* the previous controller's workers may still run */
+		s->quiet_ms = clock_now_ms() + TASK_SILENCE_MS + EXIT_MS;
+	return s;
+}
+
+struct repo_subject *repo_subject_at(size_t index)
+{
+	const struct group_record *g;
+
+	if (index == 0)
+		return repo_subject("");
+	g = ctl_group(leader_view(), index - 1);
+	return g != NULL ? repo_subject(g->name) : NULL;
+}
+
+json_t *repo_job(const struct repo_subject *s)
+{
+	return json_object_get(s->state, "job");
+}
+
+const char *repo_label(const char *name)
+{
+	static char label[NAME_SIZE + 8];
+
+	if (name[0] == '\0')
+		return "the store";
+	snprintf(label, sizeof label, "group %s", name);
+	return label;
+}
+
+void repo_put_state(struct buf *sql, const char *name, json_t *state)
+{
+	put_row(sql, row_of(name), state);
+}
+
+void repo_put_tickets(struct buf *sql, const struct repo_subject *s)
+{
+	put_row(sql, tickets_row_of(s->name), s->tickets);
+}
+
+const char *repo_source(const struct repo_subject *s)
+{
+	const char *source = json_string_value(json_object_get(repo_job(s), "source"));
+
+	return source != NULL ? source : s->name;
+}
+
+bool repo_is_being_read(const struct repo_subject *source)
+{
+	const struct repo_subject *s;
+
+	for (size_t i = 1; (s = repo_subject_at(i)) != NULL; i++)
+		if (repo_job(s) != NULL && strcmp(object_text(repo_job(s), "kind"), "backup") != 0 &&
+		    strcmp(repo_source(s), source->name) == 0)
+			return true;
+	return false;
+}
+
+void repo_abandon(struct repo_subject *s, struct repo_run *r)
+{
+	int64_t quiet_ms = clock_now_ms() + EXIT_MS;
+
+	if (r->task == NULL)
+		return;
+	if ((r->task->nodes & ~repo_nodes(s->name)) != 0)
+		quiet_ms += TASK_SILENCE_MS;
+	s->quiet_ms = MAX(s->quiet_ms, quiet_ms);
+	s->is_summary_exact = false;
+	repo_run_end(r);
+}
+
+/* The memory stays, because a transaction's callback may point to it. */
+static void forget(struct repo_subject *s)
+{
+	struct repo_subject empty = {.next = s->next};
+
+	repo_run_end(&s->logs);
+	repo_run_end(&s->holds);
+	repo_run_end(&s->run);
+	json_decref(s->state);
+	json_decref(s->summary);
+	json_decref(s->tickets);
+	json_decref(s->base);
+	str_copy(empty.name, sizeof empty.name, s->name);
+	*s = empty;
+}
+
+static void saved(void *arg, const struct store_answer *got)
+{
+	struct repo_subject *s = arg;
+
+	if (got->outcome != STORE_DONE)
+		s->is_unsaved = true;
+}
+
+void repo_tick(void)
+{
+	for (struct repo_subject *s = repo.subjects; s != NULL; s = s->next) {
+		struct buf sql = {0};
+
+		if (!node_has_generation() || (leader_view() != NULL && s->name[0] != '\0' &&
+		                               ctl_find_group(leader_view(), s->name) == NULL && !repo_is_being_read(s)))
+			forget(s);
+		if (s->state == NULL || !s->is_unsaved || !node_is_controller())
+			continue;
+		s->is_unsaved = false;
+		txn_begin(&sql);
+		repo_put_state(&sql, s->name, s->state);
+		txn_commit(&sql, COMMIT_MS, saved, s);
+	}
+}
+
+static bool has_newer_job(const struct repo_subject *s)
+{
+	json_t *row = read_row(row_of(s->name));
+	bool is_newer = object_number(row, "id") > object_number(s->state, "id");
+
+	json_decref(row);
+	return is_newer;
+}
+
+/* Within one generation, the subjects in memory are newer than the records, except for the job that is stored with a new group.
+ */
+void repo_begin(const json_t *records)
+{
+	json_t *before = repo.settings;
+
+	repo.schema = object_number(records, "schema");
+	repo.settings = read_row(REPO_ROW);
+	for (struct repo_subject *s = repo.subjects; s != NULL; s = s->next)
+		if (this_node->leadership != LEADERSHIP_REFRESHING || has_newer_job(s) ||
+		    strcmp(object_text(before, "repository"), object_text(repo.settings, "repository")) != 0)
+			forget(s);
+	json_decref(before);
+}

@@ -1,0 +1,187 @@
+#include "core/backup/repo_init.h"
+
+#include "core/backup/repo.h"
+#include "core/backup/repo_jobs.h"
+#include "core/backup/repo_ticket.h"
+#include "core/base/clock.h"
+#include "core/base/object.h"
+#include "core/base/random.h"
+#include "core/config/policy.h"
+#include "core/crypto/repository.h"
+#include "core/host/nodes.h"
+#include "core/leader/leadership.h"
+#include "core/node/node.h"
+
+#include <string.h>
+
+#define ORDER_MS 120000
+
+static struct {
+	json_t *settings; /* NULL: no init is running */
+	bool is_forced;
+	size_t step; /* two for each subject: init, then check */
+	struct repo_run run;
+	struct repo_subject *subject; /* whose other writers wait */
+	repo_init_cb *cb;
+	void *arg;
+} init;
+
+int repo_init_set(json_t *settings, json_t *changes, struct err *e)
+{
+	const char *name;
+	json_t *value;
+
+	if (changes != NULL && !json_is_object(changes))
+		return err_set(e, ERR_INVAL, "\"settings\" must be an object");
+	json_object_foreach(changes, name, value)
+	{
+		const char *text = object_text(changes, name);
+		const struct policy *p = policy_find(POLICY_BACKUP, name, e);
+		struct policy_value v;
+
+		if (p == NULL) {
+			e->code = ERR_INVAL;
+			return ERR_INVAL;
+		}
+		/* keep=7 must not mean seven seconds. */
+		if (p->type == POLICY_DURATION && text[strspn(text, "0123456789. ")] == '\0')
+			return err_set(e, ERR_INVAL, "%s must be a duration with a unit, such as %s", name, p->standard);
+		if (policy_parse(p, text, &v, e) != ERR_OK)
+			return ERR_INVAL;
+		json_object_set_new(settings, name, json_string(v.text));
+	}
+	return ERR_OK;
+}
+
+static int check_cluster(const char *address, struct err *e)
+{
+	const struct repo_subject *s;
+
+	if (!repo_is_supported())
+		return err_set(e, ERR_REFUSED,
+		               "backups cannot be set up until all nodes are upgraded: see `mha-shell store status`");
+	if (init.settings != NULL)
+		return err_set(e, ERR_REFUSED, "another `backup init` is in progress");
+	for (int node = 0; node < (int)this_node->config->nodes_count; node++)
+		if (node != this_node->self && nodes_is_member(node_name(node)) && (repo_nodes("") & node_bit(node)) == 0 &&
+		    strcmp(this_node->config->nodes[node].role, "arbiter") != 0)
+			return err_set(e, ERR_REFUSED, "node %s is offline, and every data node must check the repository",
+			               node_name(node));
+	for (size_t i = 0; (s = repo_subject_at(i)) != NULL; i++)
+		if (strcmp(object_text(repo_job(s), "kind"), "restore") == 0 &&
+		    strcmp(address, object_text(repo_settings(), "repository")) != 0)
+			return err_set(e, ERR_REFUSED, "group %s is being restored: wait until that has finished", s->name);
+	return ERR_OK;
+}
+
+int repo_init_start(const json_t *request, repo_init_cb *cb, void *arg, struct err *e)
+{
+	json_t *credentials = json_object_get(request, "credentials"), *settings;
+	bool is_read_only = json_is_true(json_object_get(request, "read_only"));
+	char address[REPOSITORY_ADDRESS_SIZE], token[17];
+	int rc;
+
+	if ((rc = repository_check(object_text(request, "repository"), credentials, address, e)) != ERR_OK ||
+	    (rc = check_cluster(address, e)) != ERR_OK)
+		return rc;
+	random_hex(8, token);
+	settings = json_pack("{s:s,s:O,s:s,s:s,s:{}}", "repository", address, "credentials", credentials, "token", token,
+	                     "mode", is_read_only ? "read_only" : "on", "checked");
+	json_object_update_missing(settings, repo_settings());
+	for (const struct policy *p = NULL; (p = policy_next(POLICY_BACKUP, p)) != NULL;)
+		json_object_update_missing_new(settings,
+		                               json_pack("{s:s}", p->name, policy_read(POLICY_BACKUP, p->name, "").text));
+	rc = repo_init_set(settings, json_object_get(request, "settings"), e);
+	if (rc != ERR_OK) {
+		json_decref(settings);
+		return rc;
+	}
+	init.settings = settings;
+	init.is_forced = json_is_true(json_object_get(request, "force"));
+	init.step = 0;
+	init.cb = cb;
+	init.arg = arg;
+	return ERR_OK;
+}
+
+static void end_step(void)
+{
+	if (init.subject != NULL)
+		init.subject->is_in_init = false;
+	init.subject = NULL;
+	repo_run_end(&init.run);
+}
+
+static void finish(struct err *e)
+{
+	struct repo_subject *s;
+
+	/* New backups follow, and those under the old settings would be in their way. */
+	for (size_t i = 0; e->code == ERR_OK && (s = repo_subject_at(i)) != NULL; i++)
+		if (strcmp(object_text(repo_job(s), "kind"), "backup") == 0)
+			(void)!repo_jobs_cancel(s, NULL);
+	end_step();
+	init.cb(init.arg, init.settings, e);
+	json_decref(init.settings);
+	init.settings = NULL;
+}
+
+/* The store comes last. Its backups change rarely, so it may be only a group that shows this cluster to be a copy. */
+static struct repo_subject *subject_in_turn(size_t turn)
+{
+	struct repo_subject *group;
+
+	if (repo_subject_at(turn) == NULL)
+		return NULL;
+	group = repo_subject_at(turn + 1);
+	return group != NULL ? group : repo_subject("");
+}
+
+/* False: no step is left. */
+static bool start_step(void)
+{
+	struct repo_subject *s = subject_in_turn(init.step / 2);
+	json_t *order;
+
+	if (s == NULL || strcmp(object_text(init.settings, "mode"), "on") != 0)
+		return false;
+	if (init.step % 2 == 0) {
+		init.subject = s;
+		s->is_in_init = true;
+		repo_abandon(s, &s->logs);
+		order = repo_order(init.settings, s->name, "init");
+		repo_ticket_add(s, order);
+		json_object_set_new(order, "take_over", json_boolean(init.is_forced));
+		json_object_set_new(order, "unlock", json_boolean(init.is_forced && !repo_is_on()));
+		repo_run_start(&init.run, s->name, LANE_BACKUP_INIT, node_bit(repo_writer(s->name)), order);
+	} else {
+		json_object_set_new(json_object_get(init.settings, "checked"), s->name, json_true());
+		repo_run_start(&init.run, s->name, LANE_BACKUP_INIT, repo_nodes(s->name) & ~node_bit(repo_writer(s->name)),
+		               repo_order(init.settings, s->name, "check"));
+	}
+	return true;
+}
+
+void repo_init_tick(void)
+{
+	struct err e = ERR_INIT;
+
+	if (init.settings == NULL || this_node->leadership == LEADERSHIP_REFRESHING)
+		return;
+	if (leader_view() == NULL)
+		(void)err_set(&e, ERR_REFUSED, "the leader changed during the check of the repository: try again");
+	if (leader_view() == NULL || (init.run.task == NULL && !start_step())) {
+		finish(&e);
+		return;
+	}
+	if (repo_run_poll(&init.run, &e) == REPO_DONE) {
+		end_step();
+		init.step++;
+	} else if (clock_now_ms() - init.run.begun_ms > ORDER_MS) {
+		(void)err_set(&e, ERR_REFUSED, "the repository did not respond within %d s", ORDER_MS / 1000);
+	}
+	if (e.code != ERR_OK) {
+		(void)err_wrap(&e, "%s", repo_label(init.run.task->group));
+		finish(&e);
+	}
+}

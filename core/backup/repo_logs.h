@@ -1,0 +1,29 @@
+/* Ships a group's logs in rounds, and keeps the summary of each repository current. */
+#ifndef JOBS_REPO_LOGS_H
+#define JOBS_REPO_LOGS_H
+
+#include "core/backup/repo.h"
+
+void repo_logs_tick(struct repo_subject *s);
+
+/* Asks for a round that begins after now. It has ended when s->rounds reaches s->rounds_wanted. */
+void repo_logs_request(struct repo_subject *s);
+
+/* The subject's repository was created with the present settings. */
+bool repo_logs_is_initialized(const struct repo_subject *s);
+/* A primary serves; always true for the store. */
+bool repo_logs_is_serving(const struct repo_subject *s);
+/* The group's logs are shipped, but its present data cannot be restored without a new base backup. */
+bool repo_logs_needs_base(const struct repo_subject *s);
+/* The present history's newest restorable range; NULL: none. Borrowed. */
+const json_t *repo_logs_range(const struct repo_subject *s);
+
+/* Whether it is time to remove old backups, and no job is in the way; and that this has been done. */
+bool repo_logs_is_expiry_due(const struct repo_subject *s);
+void repo_logs_note_expiry(struct repo_subject *s);
+
+/* Lets the order remove all locks, unless an abandoned worker may still run. Each repository has one writer at a time. */
+void repo_logs_add_unlock(const struct repo_subject *s, json_t *order);
+void repo_logs_take_summary(struct repo_subject *s, const json_t *answer);
+
+#endif

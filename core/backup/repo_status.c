@@ -1,0 +1,94 @@
+#include "core/backup/repo_status.h"
+
+#include "core/backup/repo_jobs.h"
+#include "core/backup/repo_logs.h"
+#include "core/base/clock.h"
+#include "core/base/object.h"
+#include "core/leader/leadership.h"
+#include "core/link/message.h"
+
+#include <string.h>
+
+#define LATE_MS      120000
+#define LATE_BASE_MS 3600000
+
+static bool is_overdue(const struct repo_subject *s)
+{
+	int64_t every_ms = repo_duration_ms("interval"), at = object_number(json_object_get(s->state, "ok_at"), "backup");
+
+	if (at == 0)
+		at = object_number(s->state, "since");
+	return every_ms != 0 && at != 0 && clock_wall_ms() - at > 2 * every_ms + LATE_BASE_MS;
+}
+
+static void find_problem(const struct repo_subject *s, struct buf *ret)
+{
+	bool is_group = s->name[0] != '\0', is_shipping = is_group && repo_logs_is_initialized(s) && repo_logs_is_serving(s);
+	struct err e = ERR_INIT;
+
+	if (!is_group && strcmp(object_text(repo_settings(), "mode"), "read_only") == 0)
+		buf_puts(ret, "backups are off since the rebuild: run `mha-shell backup init`");
+	if (!repo_is_on())
+		return;
+	if (repo_require(&e) != ERR_OK)
+		buf_puts(ret, e.text);
+	else if (is_shipping && s->round_error.code != ERR_OK)
+		buf_printf(ret, "logs are not reaching the repository: %s", s->round_error.text);
+	else if (is_shipping && clock_now_ms() - s->shipped_ms > repo_duration_ms("log_interval") + LATE_MS)
+		buf_puts(ret, "logs are not reaching the repository: it is slow or not responding");
+	else if (repo_jobs_failure(s, "backup") != NULL)
+		buf_printf(ret, "the last backup of %s failed: %s", repo_label(s->name), repo_jobs_failure(s, "backup"));
+	else if (repo_jobs_failure(s, "drill") != NULL)
+		buf_printf(ret, "the last restore drill failed: %s", repo_jobs_failure(s, "drill"));
+	else if (is_shipping && json_is_true(json_object_get(s->summary, "needs_base")) &&
+	         (repo_logs_range(s) != NULL || repo_job(s) == NULL))
+		buf_puts(ret, "new writes cannot be restored until a base backup has finished");
+	else if (s->expiry_error.code != ERR_OK)
+		buf_printf(ret, "old logs could not be removed: %s", s->expiry_error.text);
+	else if (s->sweep_error.code != ERR_OK)
+		buf_printf(ret, "old base backups could not be removed: %s", s->sweep_error.text);
+	else if (is_overdue(s))
+		buf_printf(ret, "the backup of %s is overdue", repo_label(s->name));
+}
+
+void repo_status_problem(const char *name, struct buf *ret)
+{
+	if (repo_settings() != NULL && leader_view() != NULL)
+		find_problem(repo_subject(name), ret);
+}
+
+bool repo_status_is_copy(const char *name)
+{
+	const json_t *job;
+
+	if (repo_settings() == NULL || leader_view() == NULL)
+		return false;
+	job = repo_job(repo_subject(name));
+	if (json_object_get(job, "source") == NULL)
+		job = json_object_get(json_object_get(repo_subject(name)->state, "last"), "restore");
+	return job != NULL && strcmp(object_text(job, "source"), name) != 0;
+}
+
+json_t *repo_status_json(const char *name, bool has_list)
+{
+	const struct repo_subject *s;
+	struct buf problem = {0};
+	json_t *o;
+
+	if (repo_settings() == NULL || leader_view() == NULL)
+		return NULL;
+	s = repo_subject(name);
+	o = json_pack("{s:s,s:b,s:[],s:O,s:o*}", "name", name, "listed", s->summary != NULL, "ranges", "last",
+	              json_object_get(s->state, "last"), "running", repo_jobs_progress(s));
+	json_array_extend(json_object_get(o, "ranges"), json_object_get(s->summary, "ranges"));
+	if (has_list) {
+		json_object_set_new(o, "backups", json_array());
+		json_array_extend(json_object_get(o, "backups"), json_object_get(s->summary, "backups"));
+	}
+	find_problem(s, &problem);
+	if (problem.len == 0 && s->summary == NULL)
+		buf_puts(&problem, s->round_error.text);
+	json_object_set_new(o, "problem", api_text(problem.len > 0 ? problem.data : ""));
+	buf_done(&problem);
+	return o;
+}

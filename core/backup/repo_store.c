@@ -1,0 +1,134 @@
+#include "core/backup/repo_store.h"
+
+#include "core/backup/backups.h"
+#include "core/base/clock.h"
+#include "core/base/file.h"
+#include "core/base/log.h"
+#include "core/base/object.h"
+#include "core/base/save.h"
+#include "core/crypto/repository.h"
+#include "core/host/own_catalog.h"
+#include "core/jobs/join_layout.h"
+#include "core/leader/leadership.h"
+#include "core/node/node.h"
+#include "core/records/records.h"
+
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#define QUERY_MS     5000
+#define PAUSE_FACTOR 200 /* a dump stalls writes, so dumps take at most this fraction of the time */
+
+static struct {
+	int64_t revision, audit, roles; /* hashes of what was last seen */
+	int64_t check_ms;
+	bool has_changed, is_started;
+	enum repo_outcome outcome;
+	struct err error;
+} store;
+
+const char *repo_store_dir(void)
+{
+	static char dir[PATH_MAX / 2];
+
+	snprintf(dir, sizeof dir, "%s/" REPOSITORY_STAGING, this_node->config->state_dir);
+	return dir;
+}
+
+void repo_store_remove_files(void)
+{
+	struct err e = ERR_INIT;
+
+	if (!save_is_absent(repo_store_dir()) && file_remove_tree(repo_store_dir(), true, &e) != ERR_OK)
+		log_warn("backup", "%s", e.text);
+}
+
+static void compare(void *arg, const struct store_answer *got)
+{
+	int64_t *seen = arg, now;
+	const char *text;
+
+	if (!store_has_row(got))
+		return;
+	text = PQgetvalue(got->res, 0, MAX(PQfnumber(got->res, "user_revision"), 0));
+	now = str_hash(text, strlen(text));
+	store.has_changed |= now != *seen;
+	*seen = now;
+}
+
+/* The database mha changes all the time. A change that matters is audited, has an event, or is a role. A new controller
+ * does not know what its predecessor had backed up. */
+bool repo_store_has_changed(void)
+{
+	if (clock_now_ms() >= store.check_ms && records_can_look()) {
+		store.check_ms = clock_now_ms() + repo_duration_ms("log_interval");
+		records_look("SHOW mha.node", QUERY_MS, compare, &store.revision);
+		records_look("SELECT json_array((SELECT max(id) FROM audit WHERE status = 200), (SELECT max(id) FROM event), "
+		             "(SELECT generation FROM controller))",
+		             QUERY_MS, compare, &store.audit);
+		records_look("SELECT json_group_array(json_array(name, verifier, can_login, is_superuser, connection_limit, "
+		             "valid_until, config_right, mha_right)) FROM secret_role",
+		             QUERY_MS, compare, &store.roles);
+	}
+	return store.has_changed;
+}
+
+/* What `mhad init --from` needs before it has a store. */
+static int write_layout(struct err *e)
+{
+	json_t *layout = join_layout(true), *groups = json_object_get(layout, "groups");
+	const struct group_record *g;
+	char path[PATH_MAX], *text;
+	int rc;
+
+	json_object_update_new(layout, json_pack("{s:s,s:s,s:o}", "cluster", this_node->config->cluster, "profile",
+	                                         this_node->config->profile, "settings", repo_durations()));
+	for (size_t i = 0; (g = ctl_group(leader_view(), i)) != NULL; i++) {
+		const json_t *entry = object_find(json_object_get(own_catalog(), "groups"), "name", g->name);
+
+		json_object_update_new(json_array_get(groups, i),
+		                       json_pack("{s:s,s:s,s:s}", "engine_name", object_text(entry, "engine_name"),
+		                                 "durability", g->is_sync ? "sync" : "async", "on_failure",
+		                                 g->is_restart_first ? "restart" : "failover"));
+		if (object_number(entry, "port") != 0)
+			json_object_set(json_array_get(groups, i), "port", json_object_get(entry, "port"));
+	}
+	snprintf(path, sizeof path, "%s/" REPOSITORY_LAYOUT_FILE, repo_store_dir());
+	text = json_dumps(layout, JSON_INDENT(2));
+	rc = save_file(path, text, strlen(text), 0600, e);
+	free(text);
+	json_decref(layout);
+	return rc;
+}
+
+static void dumped(const char *error, int64_t dump_ms)
+{
+	store.check_ms = MAX(store.check_ms, clock_now_ms() + dump_ms * PAUSE_FACTOR);
+	store.outcome = error[0] == '\0' ? REPO_DONE : REPO_LOST;
+	(void)err_set(&store.error, ERR_IO, "%s", error);
+}
+
+enum repo_outcome repo_store_dump(bool is_first, struct err *e)
+{
+	char path[PATH_MAX];
+
+	if (is_first)
+		store.is_started = false;
+	if (store.is_started && store.outcome == REPO_LOST)
+		*e = store.error;
+	if (store.is_started)
+		return store.outcome;
+	if (backups_is_busy())
+		return REPO_WAITING;
+	repo_store_remove_files();
+	if (file_make_dirs(repo_store_dir(), 0700, e) != ERR_OK || write_layout(e) != ERR_OK)
+		return REPO_FAILED;
+	store.is_started = true;
+	store.has_changed = false;
+	store.outcome = REPO_WAITING;
+	snprintf(path, sizeof path, "%s/" REPOSITORY_STORE_FILE, repo_store_dir());
+	backups_dump(path, dumped);
+	return REPO_WAITING;
+}

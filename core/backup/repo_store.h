@@ -1,0 +1,17 @@
+/* Writes the files of a store backup for the repository, and notices when another one is needed. */
+#ifndef JOBS_REPO_STORE_H
+#define JOBS_REPO_STORE_H
+
+#include "core/backup/repo.h"
+
+/* Static. */
+const char *repo_store_dir(void);
+void repo_store_remove_files(void);
+
+/* Call until it no longer returns REPO_WAITING; is_first begins again. */
+enum repo_outcome repo_store_dump(bool is_first, struct err *e);
+
+/* Whether the store has changed since the last dump began. Checks once per log_interval. */
+bool repo_store_has_changed(void);
+
+#endif

@@ -1,0 +1,20 @@
+/* A clone of the cluster's hosts, or hosts that were restored from snapshots, have every id of the original, and write other
+ * commits at the same positions. Tickets keep two such histories from mixing in a repository.
+ *
+ * Each order that may store a manifest has a random ticket, which is committed to the store first. A worker writes only if the
+ * newest manifest has a ticket of this cluster's store. So of two copies, the one that writes first goes on. */
+#ifndef JOBS_REPO_TICKET_H
+#define JOBS_REPO_TICKET_H
+
+#include "core/backup/repo.h"
+
+/* Whether a ticket is ready for the next order. If not, one is on its way. */
+bool repo_ticket_is_ready(struct repo_subject *s);
+
+/* Adds "ticket", and the "tickets" that the repository may have. */
+void repo_ticket_add(const struct repo_subject *s, json_t *order);
+
+/* The order has succeeded. After a failure its ticket is used again, so that few have to be remembered. */
+void repo_ticket_spend(struct repo_subject *s, const json_t *answer);
+
+#endif

@@ -1,0 +1,126 @@
+/* The verdict on the nodes and the store. health_group.c judges the groups. */
+#include "core/control/health/health.h"
+
+#include "core/control/health/health_finding.h"
+#include "core/control/health/health_group.h"
+#include "core/control/health/health_vip.h"
+#include "core/control/state.h"
+
+#include <stdlib.h>
+
+/* Returns whether the node's store can take part in a quorum. */
+static bool judge_node_store(const struct ctl *c, const struct health_node_input *in, int node, struct health *h)
+{
+	const char *name = view_node_name(c, node);
+	const char *detail =
+	        in->store_detail != NULL && in->store_detail[0] != '\0' ? in->store_detail : "the store is not responding";
+
+	switch (in->store) {
+	case HEALTH_STORE_IS_WORKING:
+		return true;
+	case HEALTH_STORE_IS_UNREPORTED:
+		health_add(h, HEALTH_UNKNOWN, HEALTH_NO_INDEX, node,
+		           "%s runs an older release that does not report the health of its store, VIPs and replication: "
+		           "upgrade it",
+		           name);
+		return true;
+	default:
+		health_add(h, in->store == HEALTH_STORE_IS_DIVERGED ? HEALTH_STORE_DIVERGED : HEALTH_STORE_FAILED,
+		           HEALTH_NO_INDEX, node, "node %s: %s", name, detail);
+		return false;
+	}
+}
+
+/* Returns whether the node can take part in a quorum. */
+static bool judge_node(const struct ctl *c, const struct health_node_input *in, int node, struct health *h)
+{
+	const struct view_node *n = &c->nodes[node];
+	char text[HEALTH_TEXT_SIZE];
+
+	if (in->is_cloned)
+		health_add(h, HEALTH_NODE_CLONED, HEALTH_NO_INDEX, node, "two hosts are running as %s: stop the clone",
+		           n->id.name);
+	if (n->id.is_maintenance)
+		health_add(h, HEALTH_MAINTENANCE, HEALTH_NO_INDEX, node, "%s is in maintenance", n->id.name);
+	if (view_is_online(c, node) && n->has_vips && n->vips.vipd == VIPD_DOWN)
+		health_add(h, HEALTH_HELPER_FAILED, HEALTH_NO_INDEX, node, "node %s: %s", n->id.name,
+		           vip_report_describe(&n->vips, NULL, VIP_FAULT_VIPD_DOWN, text, sizeof text));
+	if (view_is_online(c, node))
+		return judge_node_store(c, in, node, h);
+	health_add(h, HEALTH_NODE_OFFLINE, HEALTH_NO_INDEX, node, "%s %s", n->id.name,
+	           n->is_stopping ? "has been stopped" : "is unreachable");
+	return false;
+}
+
+static void judge_store(const struct health_input *in, int working, struct health *h)
+{
+	int voters = node_set_count(in->voters), spare = working - (voters / 2 + 1);
+
+	if (in->no_leader != NULL) {
+		health_add(h, HEALTH_NO_LEADER, HEALTH_NO_INDEX, NODE_NONE, "%s", in->no_leader);
+		return;
+	}
+	if (in->blocker != NULL && in->blocker[0] != '\0')
+		health_add(h, HEALTH_STORE_BLOCKED, HEALTH_NO_INDEX, NODE_NONE,
+		           "writes to the store are waiting for session %s: see `store sessions`", in->blocker);
+	h->store_tolerance = spare > 0 ? spare : 0;
+	if (spare > 0 || node_set_count(in->members) == 1)
+		return;
+	if (spare < 0)
+		health_add(h, HEALTH_STORE_AT_RISK, HEALTH_NO_INDEX, NODE_NONE,
+		           "the stores of %d of %d voters have problems: writes and automatic failover may stop at any time",
+		           voters - working, voters);
+	else if (working < voters)
+		health_add(h, HEALTH_STORE_AT_RISK, HEALTH_NO_INDEX, NODE_NONE,
+		           "only %d of %d voters are working: one more failure stops the store and automatic failover", working,
+		           voters);
+	else
+		health_add(h, HEALTH_STORE_AT_RISK, HEALTH_NO_INDEX, NODE_NONE,
+		           "the store has %d voter%s and needs 3 to tolerate a failure: add a node or an arbiter", voters,
+		           voters == 1 ? "" : "s");
+}
+
+/* The store's clients also need a leader that can serve its VIPs. The groups do not. */
+static void judge_leader_vips(const struct ctl *c, node_set working, struct health *h)
+{
+	bool is_reached = health_judge_vips(c, HEALTH_NO_INDEX, h);
+	int successors = node_set_count(health_judge_vip_successors(c, HEALTH_NO_INDEX, working & ~node_bit(c->self), h));
+
+	if (!is_reached)
+		h->store_tolerance = 0;
+	else if (successors < h->store_tolerance)
+		h->store_tolerance = successors;
+}
+
+static int compare_findings(const void *left, const void *right)
+{
+	const struct health_finding *a = left, *b = right;
+
+	if (a->reason != b->reason)
+		return a->reason < b->reason ? -1 : 1;
+	if (a->group != b->group)
+		return a->group < b->group ? -1 : 1;
+	if (a->node != b->node)
+		return a->node < b->node ? -1 : 1;
+	return (a->vip > b->vip) - (a->vip < b->vip);
+}
+
+void health_judge(const struct ctl *c, const struct health_input *in, struct health *ret)
+{
+	struct ctl now = *c; /* evidence ages between the controller's steps */
+	node_set working = 0;
+
+	if (in->now_ms > now.now_ms)
+		now.now_ms = in->now_ms;
+	*ret = (struct health){.group_count = c->group_count < MAX_GROUPS ? c->group_count : MAX_GROUPS};
+	for (int node = 0; node < c->node_count; node++)
+		if ((in->members & node_bit(node)) != 0 && judge_node(&now, &in->nodes[node], node, ret))
+			working |= node_bit(node);
+	judge_store(in, node_set_count(working & in->voters), ret);
+	for (size_t i = 0; i < ret->group_count; i++)
+		health_judge_group(&now, (int)i, in->is_copy[i], ret);
+	if (in->no_leader == NULL && c->leader_vip_count > 0)
+		judge_leader_vips(&now, working, ret);
+	if (ret->count > 1)
+		qsort(ret->findings, ret->count, sizeof *ret->findings, compare_findings);
+}

@@ -1,0 +1,248 @@
+#include "core/control/health/health_group.h"
+
+#include "core/config/replication_auth.h"
+#include "core/control/facts.h"
+#include "core/control/fitness.h"
+#include "core/control/health/health_finding.h"
+#include "core/control/health/health_tolerance.h"
+#include "core/control/health/health_vip.h"
+#include "core/control/rank.h"
+#include "core/control/stall.h"
+#include "core/control/upstream.h"
+
+/* A group that is being judged. */
+struct subject {
+	const struct ctl *c;
+	const struct group *g;
+	int index;
+	struct health *h;
+};
+
+static bool has_report(const struct subject *s, int node)
+{
+	return view_is_online(s->c, node) && view_is_fresh(s->c, s->g, node) && s->g->inst[node].is_known;
+}
+
+static bool are_commits_stalled(const struct subject *s)
+{
+	const struct instance_report *primary = &s->g->inst[s->g->rec.primary].r;
+	int advancing = 0;
+
+	for (int node = 0; node < s->c->node_count; node++)
+		advancing += (primary->sync_members & node_bit(node)) != 0 && !stall_is_unconfirmed(s->c, s->g, node);
+	return advancing < primary->sync_count;
+}
+
+/* Why the primary serves no clients; NULL if it does. */
+static const char *primary_failure(const struct subject *s, fact_set facts)
+{
+	const struct group_record *rec = &s->g->rec;
+
+	if (!view_is_online(s->c, rec->primary))
+		return "is unreachable";
+	if (!has_report(s, rec->primary))
+		return "has an mha-dbd that does not report the state of the server";
+	if (rec->state == STATE_FENCING || rec->state == STATE_STOPPING)
+		return "is being stopped";
+	if ((facts & F_UP) == 0)
+		return "is not running as the primary";
+	if ((facts & F_STUCK) != 0 || s->g->inst[rec->primary].r.probe_age_ms < 0)
+		return "has a server that is not responding";
+	return (facts & F_LEASED) == 0 ? "does not hold the lease" : NULL;
+}
+
+/* Returns whether clients can commit. */
+static bool judge_primary(const struct subject *s, fact_set facts, bool is_copy)
+{
+	const struct group_record *rec = &s->g->rec;
+	const char *name = view_node_name(s->c, rec->primary), *failure;
+
+	if (group_awaits_restore(rec)) {
+		health_add(s->h, is_copy ? HEALTH_COPY_PENDING : HEALTH_NO_PRIMARY, s->index, NODE_NONE,
+		           "the new group is waiting for its data: see `backup list`");
+		return false;
+	}
+	if (rec->primary == NODE_NONE) {
+		health_add(s->h, HEALTH_NO_PRIMARY, s->index, NODE_NONE, "the group has no primary yet");
+		return false;
+	}
+	failure = primary_failure(s, facts);
+	if (failure != NULL && rec->state != STATE_STEADY && rec->reason[0] != '\0')
+		health_add(s->h, HEALTH_NO_PRIMARY, s->index, NODE_NONE, "no primary is serving clients: %s", rec->reason);
+	else if (failure != NULL)
+		health_add(s->h, HEALTH_NO_PRIMARY, s->index, NODE_NONE, "no primary is serving clients: %s %s", name, failure);
+	else if ((facts & F_HELD) != 0 || are_commits_stalled(s))
+		health_add(s->h, HEALTH_COMMITS_BLOCKED, s->index, rec->primary,
+		           "commits on %s are waiting for a synchronous replica%s", name,
+		           rec->is_blocking ? " (on_standby_loss is block)" : "");
+	else if (s->g->inst[rec->primary].r.disk == DISK_HANGS)
+		health_add(s->h, HEALTH_COMMITS_BLOCKED, s->index, rec->primary, "commits on %s are waiting for its data disk",
+		           name);
+	else
+		return true;
+	return false;
+}
+
+/* Without a serving primary no replica streams, and that is not worth a finding of its own. */
+static void judge_replica(const struct subject *s, int node, bool has_primary)
+{
+	const struct instance_report *r = &s->g->inst[node].r;
+	const char *name = view_node_name(s->c, node);
+
+	if (r->process != PROC_RUNNING)
+		health_add(s->h, HEALTH_REPLICA_DOWN, s->index, node, "the replica on %s is not running%s%s", name,
+		           r->verb[0] != '\0' ? "; operation in progress: " : "", r->verb);
+	else if (!rank_is_working(s->g, node))
+		health_add(s->h, HEALTH_REPLICA_DOWN, s->index, node, "the replica on %s is not responding", name);
+	else if (r->role != ROLE_REPLICA)
+		health_add(s->h, HEALTH_REPLICA_DOWN, s->index, node, "the server on %s is not running as a replica", name);
+	else if (r->replication != REPLICATION_OK && (has_primary || r->replication != REPLICATION_RECEIVER_FAILED))
+		health_add(s->h, HEALTH_REPLICATION_BROKEN, s->index, node, "replication to %s is broken: %s", name,
+		           r->replication_text);
+	else if (has_primary && stall_is_unconfirmed(s->c, s->g, node))
+		health_add(s->h, HEALTH_REPLICATION_BROKEN, s->index, node,
+		           "the replica on %s is connected and behind, but its position does not advance", name);
+	else if (has_primary && !upstream_reaches(s->c, s->g, node, NODE_NONE))
+		health_add(s->h, HEALTH_REPLICATION_BROKEN, s->index, node,
+		           "the replica on %s is not streaming from the primary", name);
+}
+
+/* judge_replica reports broken replication, which also explains an apply delay. */
+static void judge_fitness(const struct subject *s, int node)
+{
+	const char *name = view_node_name(s->c, node);
+	unfit_set reasons = UNFIT_TO_SERVE;
+	char why[FITNESS_TEXT_SIZE];
+
+	if (!rank_is_working(s->g, node))
+		return;
+	if (s->g->inst[node].r.replication == REPLICATION_OK)
+		reasons |= UNFIT_BIT(UNFIT_APPLY_DELAY);
+	if (node == s->g->rec.primary && fitness_explain_primary(s->c, s->g, why)[0] != '\0')
+		health_add(s->h, HEALTH_PRIMARY_IMPAIRED, s->index, node, "the primary on %s is impaired: %s", name, why);
+	else if (fitness_explain(s->c, s->g, node, reasons, why)[0] != '\0')
+		health_add(s->h, HEALTH_REPLICA_UNFIT, s->index, node, "%s is unfit to take over: %s", name, why);
+}
+
+/* What a primary and a replica have in common. */
+static void judge_instance(const struct subject *s, int node)
+{
+	const struct instance_report *r = &s->g->inst[node].r;
+	const char *name = view_node_name(s->c, node);
+
+	judge_fitness(s, node);
+	if (r->failure[0] != '\0')
+		health_add(s->h, HEALTH_OPERATION_FAILED, s->index, node, "on %s, %s", name, r->failure);
+	else if (r->error[0] != '\0')
+		health_add(s->h, HEALTH_OPERATION_FAILED, s->index, node, "an operation failed on %s: %s", name, r->error);
+	if (r->fault == FAULT_NOT_DURABLE)
+		health_add(s->h, HEALTH_NOT_DURABLE, s->index, node, "commits on %s are not durable: %s", name, r->fault_text);
+	else if (r->fault != FAULT_NONE)
+		health_add(s->h, HEALTH_REPLICATION_BROKEN, s->index, node, "the copy on %s is unusable: %s", name,
+		           r->fault_text);
+	if (node == s->g->rec.primary && (s->g->failed_verify & node_bit(node)) != 0)
+		health_add(s->h, HEALTH_OPERATION_FAILED, s->index, node, "the data of the primary on %s failed verification",
+		           name);
+	if (r->disk != DISK_FINE)
+		health_add(s->h, HEALTH_DATA_DISK, s->index, node, "the data disk on %s is %s", name,
+		           r->disk == DISK_FULL ? "full" : "not responding");
+}
+
+static void judge_instances(const struct subject *s, bool has_primary)
+{
+	for (int node = 0; node < s->c->node_count; node++) {
+		const char *name = view_node_name(s->c, node);
+		bool is_replica = node != s->g->rec.primary;
+
+		if ((s->g->rec.instances & node_bit(node)) == 0)
+			continue;
+		if (has_report(s, node))
+			s->h->reporting[s->index] |= node_bit(node);
+		if (ctl_is_rolled_back(s->c, (size_t)s->index, node))
+			health_add(s->h, HEALTH_ROLLED_BACK, s->index, node,
+			           "the disk of %s was rolled back, and it has not caught up", name);
+		/* The node's own finding covers its replicas. */
+		if (!view_is_online(s->c, node) || (is_replica && s->c->nodes[node].id.is_maintenance))
+			continue;
+		if (has_report(s, node))
+			judge_instance(s, node);
+		if (is_replica && has_report(s, node))
+			judge_replica(s, node, has_primary);
+		else if (is_replica)
+			health_add(s->h, HEALTH_HELPER_FAILED, s->index, node,
+			           "mha-dbd on %s does not report the state of the replica", name);
+	}
+}
+
+static void judge_authentication(const struct subject *s)
+{
+	for (int node = 0; node < s->c->node_count; node++) {
+		if ((s->g->rec.instances & node_bit(node)) == 0 || !has_report(s, node) ||
+		    !s->g->inst[node].r.is_address_trusted)
+			continue;
+		if (s->g->inst[node].r.auth == AUTH_REQUIRED) {
+			health_add(s->h, HEALTH_UNAUTHENTICATED, s->index, NODE_NONE,
+			           "streaming is encrypted, but the server trusts the data nodes by address for builds: "
+			           "restrict logins to the data nodes");
+			return;
+		}
+		health_add(s->h, HEALTH_UNAUTHENTICATED, s->index, NODE_NONE,
+		           "replication is authenticated by IP address only, so any user of a data node can read the database: "
+		           "see the group policy replication_auth");
+		return;
+	}
+}
+
+/* Returns the number of host failures that the group tolerates. */
+static int judge_failover(const struct subject *s, fact_set facts)
+{
+	int store = s->h->store_tolerance;
+	struct tolerance t;
+
+	health_group_tolerance(s->c, s->g, &t);
+	if ((facts & F_UNPROTECTED) != 0)
+		health_add(s->h, HEALTH_SYNC_DEGRADED, s->index, NODE_NONE,
+		           "no replica is confirmed synchronous: commits may exist only on the primary, and automatic failover "
+		           "is "
+		           "not possible");
+	else if (t.failures == 0 && t.why[0] != '\0' && !s->g->rec.is_paused)
+		health_add(s->h, HEALTH_NO_FAILOVER, s->index, NODE_NONE, "the loss of the primary may need an operator: %s",
+		           t.why);
+	else if (t.failures == 0 && t.why[0] == '\0')
+		health_add(s->h, HEALTH_TOLERANCE_LIMITED, s->index, NODE_NONE, "the group has no replica");
+	else if (t.failures > 0 && t.failures < store)
+		health_add(s->h, HEALTH_TOLERANCE_LIMITED, s->index, NODE_NONE,
+		           "the store tolerates %d host failures, but this group only %d: %s", store, t.failures,
+		           t.why[0] != '\0' ? t.why : "it has too few replicas");
+	return t.failures < store ? t.failures : store;
+}
+
+bool health_is_synchronous(const struct ctl *c, size_t group, int node)
+{
+	const struct group *g = &c->groups[group];
+	const struct instance_report *r = &g->inst[node].r;
+
+	if ((g->rec.sync_set & node_bit(node)) == 0 || !rank_is_working(g, node))
+		return false;
+	return !order_is_primary_up(c, g) ||
+	       (r->upstream == g->rec.primary && health_is_acknowledging(&g->inst[g->rec.primary].r, node, r));
+}
+
+void health_judge_group(const struct ctl *c, int group, bool is_copy, struct health *h)
+{
+	const struct subject s = {c, &c->groups[group], group, h};
+	fact_set facts = facts_of(c, s.g);
+	bool has_primary = primary_failure(&s, facts) == NULL, is_serving = judge_primary(&s, facts, is_copy);
+
+	h->instances[group] = s.g->rec.instances;
+	if (has_primary && !health_judge_vips(c, group, h))
+		is_serving = false;
+	(void)health_judge_vip_successors(c, group, s.g->rec.instances & ~node_bit(s.g->rec.primary), h);
+	judge_instances(&s, has_primary);
+	judge_authentication(&s);
+	if (s.g->rec.is_paused)
+		health_add(h, HEALTH_PAUSED, group, NODE_NONE,
+		           "the group is paused: automatic failover and restart are disabled");
+	h->group_tolerance[group] = is_serving ? judge_failover(&s, facts) : 0;
+	health_judge_read_vips(c, group, h);
+}

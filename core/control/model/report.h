@@ -1,0 +1,235 @@
+/* What nodes tell each other: heartbeats (with reports of their instances) and orders. Plain data; the run layer turns it to
+ * JSON and back. */
+#ifndef CONTROL_REPORT_H
+#define CONTROL_REPORT_H
+
+#include "core/base/server_report.h"
+#include "core/control/model/names.h"
+#include "core/control/model/quorum_lease.h"
+#include "core/control/model/vip_report.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+enum inst_process { PROC_ABSENT, PROC_STOPPED, PROC_STARTING, PROC_RUNNING, PROC_STOPPING };
+enum inst_role { ROLE_UNKNOWN, ROLE_PRIMARY, ROLE_REPLICA };
+
+enum inst_disk { DISK_FINE, DISK_FULL, DISK_HANGS };
+
+/* The same values as enum dbd_fault. */
+enum inst_fault { FAULT_NONE, FAULT_INCOMPLETE, FAULT_NO_POSITION, FAULT_RESET, FAULT_NOT_DURABLE };
+
+/* With these faults the reported position says nothing about the instance's data. */
+static inline bool fault_voids_position(enum inst_fault fault)
+{
+	return fault == FAULT_INCOMPLETE || fault == FAULT_NO_POSITION || fault == FAULT_RESET;
+}
+
+/* The same values as enum dbd_replication. A released node always reports REPLICATION_OK. */
+enum inst_replication {
+	REPLICATION_OK,
+	REPLICATION_ERRANT,
+	REPLICATION_APPLIER_STOPPED,
+	REPLICATION_APPLIER_PAUSED,
+	REPLICATION_APPLIER_STUCK,
+	REPLICATION_RECEIVER_FAILED
+};
+
+/* A point in a group's history. Along one history neither part ever decreases. */
+struct log_position {
+	uint32_t timeline;
+	uint64_t position; /* 0: unknown */
+};
+
+static inline bool log_position_reaches(struct log_position have, struct log_position goal)
+{
+	return have.timeline >= goal.timeline && have.position >= goal.position;
+}
+
+/* A standby as its primary sees it. */
+struct standby_report {
+	int node; /* index */
+	bool is_streaming;
+	uint64_t flushed;
+};
+
+/* A running server that has answered no probe for so long does not work. A single one may fail on a busy host. */
+#define STUCK_PROBE_MS 3000
+#define LATE_PROBE_MS  1500
+
+/* mha-dbd writes to the data directory's disk every 2 s. Below STUCK_PROBE_MS, so that a stall shows before its effect. */
+#define DISK_STALL_MS 2700
+
+/* One instance as its node sees it now. */
+struct instance_report {
+	SERVER_REPORT;
+	char group[NAME_SIZE];
+	uint16_t port; /* on which the server listens; 0: an older build does not say */
+	enum inst_process process;
+	enum inst_role role;
+	bool is_detached;     /* receives from nobody, and the position is final, under detach_epoch */
+	bool is_leased;       /* its node holds the group's lease for `lease_epoch` */
+	bool is_checkpointed; /* the checkpoint of step `step` is done */
+	int upstream;         /* node it is set to receive from, or NODE_NONE */
+	enum inst_disk disk;  /* the data directory's */
+	int probe_age_ms;     /* -1: never */
+	int received_age_ms;  /* -1: never */
+	uint64_t epoch;       /* highest seen */
+	uint64_t lease_epoch;
+	uint64_t detach_epoch; /* epoch of the order under which it detached */
+	uint64_t step;         /* of the last order it took */
+	uint64_t generation;   /* same */
+	uint64_t answers;      /* same: the heartbeat of its node that the order answered */
+	uint64_t sync_since;
+	node_set sync_members; /* as in force in the server */
+	int sync_count;        /* same: commits wait for so many of them */
+	int standby_count;
+	struct standby_report standbys[MAX_NODES];
+	char verb[16];   /* in progress, "" none */
+	char error[192]; /* "" none */
+
+	struct log_position durable; /* survives a power loss */
+	bool is_rejoining;           /* a rewind or reinitialization has begun, and it does not stream yet */
+	enum inst_fault fault;
+
+	int disk_age_ms;       /* since a synchronous write last completed; 0: no server runs, or the first release */
+	bool was_disk_stalled; /* that exceeded DISK_STALL_MS in the last seconds */
+	bool was_paused;       /* its host did not run for a while in the last seconds */
+
+	enum inst_replication replication; /* of a running replica */
+
+	node_set ports_reached, ports_missed; /* the group's other servers, as this node's probes find their ports */
+
+	bool is_readable;         /* a read-only replica with the group's history */
+	bool is_read_port_closed; /* it should admit clients, but does not; not sent to other nodes */
+	uint64_t read_lease;      /* the value under which it holds the read-only VIPs; 0: it does not */
+};
+
+/* False if the replica's applier has stopped, is stuck or was paused: its position then says nothing about its lag. */
+static inline bool health_is_applying(const struct instance_report *r)
+{
+	return r->replication != REPLICATION_APPLIER_STOPPED && r->replication != REPLICATION_APPLIER_STUCK &&
+	       r->replication != REPLICATION_APPLIER_PAUSED;
+}
+
+/* One lease request of a heartbeat. */
+#define MAX_ASKS (2 * MAX_GROUPS + 1)
+struct lease_ask {
+	char resource[LEASE_RESOURCE_SIZE];
+	uint64_t value;
+	bool is_for_all; /* who has no vote is asked too: FAILSAFE_ON */
+};
+
+/* A program that is told before a switchover stops writes, and waited for. */
+#define MAX_SUBSCRIBERS 16 /* of one node */
+struct subscriber {
+	char name[NAME_SIZE];
+	uint64_t acked; /* the newest event that it has acknowledged */
+};
+
+/* A boot of another node that the sender of a heartbeat has heard (core/agent/boots.h). */
+#define BOOTS_PER_NODE 3
+#define MAX_SIGHTINGS  (MAX_NODES * BOOTS_PER_NODE)
+struct sighting {
+	int node;
+	int age_ms;
+	uint64_t boot;
+};
+
+/* Sent to every node each heartbeat interval, and at once when something happened. */
+struct heartbeat {
+	int node;                /* sender */
+	uint64_t number;         /* grows by one for each heartbeat of this run of the process */
+	uint64_t incarnation;    /* random, of this run of the process */
+	uint64_t boot;           /* of the sender's host; 0: the first release does not send it */
+	struct voter_set voters; /* newest known */
+	bool is_arbiter;
+	bool is_leaving;     /* it is told to stop: hand its primaries over */
+	bool is_stopping;    /* an orderly stop: do not count on this node */
+	uint64_t generation; /* of the controller this node is, 0: it is not one */
+	size_t ask_count, report_count, subscriber_count;
+	struct lease_ask *asks; /* borrowed or owned by whoever made the heartbeat */
+	struct instance_report *reports;
+	struct subscriber *subscribers; /* same; connected to this node's store */
+	size_t sighting_count;
+	struct sighting sightings[MAX_SIGHTINGS];
+	struct vip_reports
+	        *vips; /* borrowed or owned like the lists; NULL: not reported (the first release, or just started) */
+	bool is_store_voting, is_store_diverged;
+};
+
+/* The answer to one ask, sent back to the asker only. */
+struct lease_reply {
+	int voter;       /* sender */
+	uint64_t number; /* of the heartbeat */
+	char resource[LEASE_RESOURCE_SIZE];
+	uint64_t value;
+	enum lease_answer answer;
+	int64_t busy_ms;
+	struct voter_set voters;
+};
+
+/* A switchover's clean stop becomes an immediate one after so long: clients wait, and a server that has written and sent
+ * everything may still wait for its archiver. */
+#define FAST_STOP_MS 5000
+
+enum order_role {
+	ORDER_HOLD,    /* change nothing (paused, or nothing known); is_bring_up: but start a replica that nobody has stopped */
+	ORDER_PRIMARY, /* be the primary of `epoch`: create if told, start, promote, hold the lease, serve the VIPs */
+	ORDER_REPLICA, /* follow `primary` */
+	ORDER_DETACH,  /* receive from nobody, report the final position; is_bring_up: start a stopped server first */
+	ORDER_STOP     /* stop the server, then give up the lease: is_fast says how */
+};
+
+/* What a primary may do while the store has no quorum, so that nobody can take its place (ADR 0016). */
+enum failsafe {
+	FAILSAFE_MAJORITY, /* go on as long as a majority of the voters grants its lease, as always */
+	FAILSAFE_ON,       /* go on only while every member grants it */
+	FAILSAFE_OFF,      /* end with its lease */
+	FAILSAFE_COUNT,
+	FAILSAFE_DEFAULT = FAILSAFE_ON
+};
+const char *failsafe_name(enum failsafe f);
+enum failsafe failsafe_parse(const char *name); /* FAILSAFE_COUNT: there is none */
+
+/* What a node's instance shall be. The same order may come many times: it is a state, not a step. */
+struct order {
+	char group[NAME_SIZE];
+	uint64_t generation; /* of the controller that gives it */
+	uint64_t epoch;
+	uint64_t answers; /* number of the receiver's heartbeat that it answers */
+	uint64_t answers_incarnation;
+	uint64_t step;     /* of the group's state machine; reports name it */
+	uint32_t timeline; /* PRIMARY: begun by a promotion, and by no other. 0: any */
+	enum order_role role;
+	bool is_bring_up;   /* PRIMARY: start and promote it if it is not up; else only keep it, a server that has ended stays
+	                       down */
+	bool is_rejoin;     /* REPLICA: the primary is up: rewind or rebuild if that is what it takes */
+	bool is_create;     /* PRIMARY: the first primary: create or adopt the data directory if needed */
+	bool is_early;      /* PRIMARY: promote before the lease is held (nobody can acknowledge for the old one any more) */
+	bool is_checkpoint; /* PRIMARY: run a checkpoint for this step (switchover) */
+	bool is_fast;       /* STOP: clean shutdown, for FAST_STOP_MS; else immediate */
+	bool is_sync;       /* a synchronous group: the guard may wait one more L behind an active port fence */
+	bool is_held;       /* PRIMARY: do not promote yet */
+	bool is_return;     /* PRIMARY: it takes the role back from a successor that did not come up */
+	uint32_t drain_ms;  /* STOP, with is_fast: open transactions get this long to finish, and keep their VIPs */
+	node_set successor; /* STOP, with is_fast: the one replica that must receive everything; 0: all */
+	enum failsafe failsafe;
+	struct log_position floor; /* PRIMARY: promote only a server that has reached this position */
+	int primary;               /* REPLICA: node to follow; NODE_NONE: start without upstream */
+	node_set follow;           /* REPLICA: the one replica to receive from instead; 0: the primary itself */
+	node_set sync_members;     /* PRIMARY: the standbys commits wait for */
+	bool is_reinit;            /* REPLICA, with is_rejoin: the operator wants a fresh copy; once for as long as it comes */
+	int sync_count;            /* PRIMARY: for so many of them */
+	bool is_readable;          /* admit clients while the server is a read-only replica; PRIMARY: it may have */
+	uint64_t read_lease;       /* hold read_vips under this lease value; 0: do not */
+	struct read_vips read_vips;
+	uint64_t history, replaced_history; /* as in the group's record */
+	uint64_t keep_epoch;                /* same */
+	char system_id[NAME_SIZE];          /* "" while the group has none */
+	int vip_count;
+	char vips[MAX_VIPS][48]; /* addresses that go with the primary */
+};
+
+#endif

@@ -1,0 +1,196 @@
+#include "core/jobs/task_relay.h"
+
+#include "core/base/clock.h"
+#include "core/base/log.h"
+#include "core/base/object.h"
+#include "core/base/spawn.h"
+#include "core/base/str.h"
+#include "core/ipc/task_msg.h"
+#include "core/node/child_sock.h"
+#include "core/node/node.h"
+#include "core/node/outbox.h"
+
+#include <libgen.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+/* The last task of one group and lane. */
+struct relay {
+	char group[NAME_SIZE];
+	json_int_t lane, id;
+	int controller;
+	node_set partners; /* that frames were sent to */
+	int64_t heard_ms;
+	struct child_sock *sock; /* NULL: the task has ended here */
+	struct relay *next;
+};
+
+static struct relay *relays;
+static json_t *children; /* process ids of the store's workers, until they are reaped */
+
+static void end_worker(struct relay *r)
+{
+	child_sock_close(r->sock);
+	r->sock = NULL;
+}
+
+/* body is taken, and may be NULL. */
+static void send_frame(struct relay *r, int node, const char *type, json_t *body)
+{
+	r->partners |= node_bit(node);
+	if (node != this_node->self && !link_is_up(this_node->hub, node_name(node)))
+		end_worker(r);
+	outbox_send_object(node, json_pack("{s:s,s:s,s:I,s:I,s:s,s:o*}", "t", type, "group", r->group, "lane", r->lane, "id",
+	                                   r->id, "state", r->sock != NULL ? "up" : "lost", "body", body));
+	outbox_drain();
+}
+
+static void on_up(void *arg, pid_t pid)
+{
+	struct relay *r = arg;
+
+	(void)pid;
+	send_frame(r, r->controller, "worker", NULL);
+}
+
+static void on_down(void *arg, const char *reason)
+{
+	struct relay *r = arg;
+
+	(void)reason;
+	end_worker(r);
+	send_frame(r, r->controller, "worker", NULL);
+}
+
+static void on_message(void *arg, const void *msg)
+{
+	const struct task_msg *m = msg;
+	json_t *body = json_loadb(m->json, strnlen(m->json, sizeof m->json), 0, NULL);
+	int to = codec_node(this_node->config, object_text(body, "to"));
+	struct relay *r = arg;
+
+	if (to != NODE_NONE)
+		send_frame(r, to, "task-send", body);
+	else
+		send_frame(r, r->controller, "worker", body);
+}
+
+/* The store's backups contain the cluster's keys, so their worker runs as this user and not as a database's. */
+static struct child_sock *spawn_store_worker(const struct child_handlers *handlers)
+{
+	char self[PATH_MAX] = "", program[PATH_MAX + 16];
+	const char *argv[] = {program, "--store-task", NULL};
+	struct spawn_opts o = SPAWN_INIT;
+	struct err e = ERR_INIT;
+	struct spawned worker;
+	int pair[2], rc;
+
+	if (readlink("/proc/self/exe", self, sizeof self - 1) < 0 ||
+	    socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, pair) != 0)
+		return NULL;
+	snprintf(program, sizeof program, "%s/mha-dbd", dirname(self));
+	o.argv = argv;
+	o.keep_fds[o.keep_fd_count++] = pair[1];
+	o.new_session = true;
+	rc = spawn_start(&o, &worker, &e);
+	close(pair[1]);
+	if (rc != ERR_OK) {
+		log_error("backup", "could not start a worker: %s", e.text);
+		close(pair[0]);
+		return NULL;
+	}
+	close(worker.pidfd);
+	if (children == NULL)
+		children = json_array();
+	json_array_append_new(children, json_integer(worker.pid));
+	return child_sock_adopt(this_node->loop, pair[0], sizeof(struct task_msg), handlers);
+}
+
+static void start_worker(struct relay *r, int controller, json_int_t id)
+{
+	struct child_handlers handlers = {r, on_up, on_down, on_message};
+	char path[108];
+
+	end_worker(r);
+	r->id = id;
+	r->partners = 0;
+	r->controller = controller;
+	if (r->group[0] == '\0') {
+		r->sock = spawn_store_worker(&handlers);
+		return;
+	}
+	snprintf(path, sizeof path, r->lane == LANE_VERIFY ? TASK_SOCKET : BACKUP_SOCKET, this_node->config->run_dir, r->group);
+	r->sock = child_sock_new(this_node->loop, path, sizeof(struct task_msg), &handlers);
+}
+
+static void deliver_body(struct relay *r, int from, json_t *body)
+{
+	struct task_msg m = {0};
+
+	json_object_set_new(body, "from", json_string(node_name(from)));
+	if (json_dumpb(body, m.json, sizeof m.json, JSON_COMPACT) >= sizeof m.json || !child_sock_send(r->sock, &m))
+		end_worker(r);
+}
+
+static struct relay *relay_of(const char *group, json_int_t lane)
+{
+	struct relay *r;
+
+	for (r = relays; r != NULL; r = r->next)
+		if (strcmp(r->group, group) == 0 && r->lane == lane)
+			return r;
+	if (lane < 0 || lane >= LANE_COUNT || (group[0] != '\0' && config_find_instance(this_node->config, group) == NULL))
+		return NULL;
+	r = mem_alloc(sizeof *r);
+	str_copy(r->group, sizeof r->group, group);
+	r->lane = lane;
+	r->next = relays;
+	relays = r;
+	return r;
+}
+
+void task_relay_frame(int node, const char *type, const json_t *frame)
+{
+	struct relay *r = relay_of(object_text(frame, "group"), object_number(frame, "lane"));
+	json_int_t id = object_number(frame, "id");
+	bool is_run = strcmp(type, "task-run") == 0;
+
+	if (r == NULL)
+		return;
+	/* A worker is started only before the task's first message, and never for a deposed controller. */
+	if (is_run && id != r->id && json_is_true(json_object_get(frame, "starting")) && (id > r->id || r->sock == NULL))
+		start_worker(r, node, id);
+	if (id != r->id)
+		return;
+	if (is_run) {
+		r->heard_ms = clock_now_ms();
+		if (r->sock == NULL || child_sock_is_up(r->sock))
+			send_frame(r, node, "worker", NULL);
+	} else if (strcmp(type, "task-end") == 0) {
+		end_worker(r);
+	} else if (strcmp(type, "task-send") == 0 && r->sock != NULL) {
+		deliver_body(r, node, json_object_get(frame, "body"));
+	}
+}
+
+void task_relay_link_down(int node)
+{
+	for (struct relay *r = relays; r != NULL; r = r->next)
+		if ((r->partners & node_bit(node)) != 0)
+			end_worker(r);
+}
+
+void task_relay_tick(void)
+{
+	for (size_t i = json_array_size(children); i-- > 0;)
+		if (waitpid((pid_t)json_integer_value(json_array_get(children, i)), NULL, WNOHANG) != 0)
+			json_array_remove(children, i);
+	for (struct relay *r = relays; r != NULL; r = r->next)
+		if (clock_now_ms() - r->heard_ms > TASK_SILENCE_MS)
+			end_worker(r);
+}

@@ -1,0 +1,174 @@
+#include "core/setup/system/network.h"
+
+#include "core/base/listen.h"
+#include "core/base/str.h"
+#include "core/os/resolve.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <ifaddrs.h>
+#include <netdb.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#define ANSWER_MS 1000
+
+struct subnet {
+	int family;
+	unsigned char ip[sizeof(struct in6_addr)];
+	unsigned bits;
+};
+
+static unsigned max_bits(int family)
+{
+	return family == AF_INET ? 32 : 128;
+}
+
+static bool parse(const char *text, struct subnet *ret)
+{
+	const char *slash = strchr(text, '/');
+	char address[NETWORK_NET_BYTES];
+	uint64_t bits;
+
+	*ret = (struct subnet){.family = strchr(text, ':') != NULL ? AF_INET6 : AF_INET};
+	bits = max_bits(ret->family);
+	if (!str_copy(address, sizeof address, text))
+		return false;
+	address[strcspn(address, "/")] = '\0';
+	if (inet_pton(ret->family, address, ret->ip) != 1 ||
+	    (slash != NULL && str_to_u64(slash + 1, "", 0, bits, &bits, NULL) != ERR_OK))
+		return false;
+	ret->bits = (unsigned)bits;
+	return true;
+}
+
+static void set_host_bits(struct subnet *s, unsigned first, bool value)
+{
+	for (unsigned i = first; i < max_bits(s->family); i++) {
+		unsigned bit = 0x80U >> (i % 8);
+
+		s->ip[i / 8] = (unsigned char)(value ? s->ip[i / 8] | bit : s->ip[i / 8] & ~bit);
+	}
+}
+
+bool network_parse(const char *text, char ret[NETWORK_NET_BYTES])
+{
+	char address[INET6_ADDRSTRLEN];
+	struct subnet s;
+
+	if (!parse(text, &s))
+		return false;
+	set_host_bits(&s, s.bits, false);
+	snprintf(ret, NETWORK_NET_BYTES, "%s/%hhu", inet_ntop(s.family, s.ip, address, sizeof address), (unsigned char)s.bits);
+	return true;
+}
+
+bool network_contains(const char *net, const char *address)
+{
+	struct subnet s, a;
+
+	if (!parse(net, &s) || !parse(address, &a) || s.family != a.family)
+		return false;
+	set_host_bits(&a, s.bits, false);
+	return memcmp(s.ip, a.ip, sizeof s.ip) == 0;
+}
+
+bool network_is_reserved(const char *net, const char *address)
+{
+	struct subnet s, a;
+
+	if (!parse(net, &s) || !parse(address, &a) || s.bits + 1 >= max_bits(s.family))
+		return false;
+	if (memcmp(s.ip, a.ip, sizeof s.ip) == 0)
+		return true;
+	set_host_bits(&s, s.bits, true);
+	return s.family == AF_INET && memcmp(s.ip, a.ip, sizeof s.ip) == 0;
+}
+
+static const void *ip_of(const struct sockaddr *sa, int family)
+{
+	const void *at = sa;
+
+	return family == AF_INET ? (const void *)&((const struct sockaddr_in *)at)->sin_addr
+	                         : (const void *)&((const struct sockaddr_in6 *)at)->sin6_addr;
+}
+
+static bool read_link(const struct ifaddrs *a, struct network_link *ret)
+{
+	int family = a->ifa_addr != NULL && a->ifa_netmask != NULL ? a->ifa_addr->sa_family : AF_UNSPEC;
+	char text[NETWORK_NET_BYTES];
+	const unsigned char *mask;
+	unsigned char bits = 0;
+
+	if ((family != AF_INET && family != AF_INET6) || (a->ifa_flags & IFF_UP) == 0 || (a->ifa_flags & IFF_LOOPBACK) != 0)
+		return false;
+	inet_ntop(family, ip_of(a->ifa_addr, family), ret->address, sizeof ret->address);
+	mask = ip_of(a->ifa_netmask, family);
+	for (unsigned i = 0; i < max_bits(family) / 8; i++)
+		bits += (unsigned char)__builtin_popcount(mask[i]);
+	ret->is_single = bits == max_bits(family);
+	str_copy(ret->interface, sizeof ret->interface, a->ifa_name);
+	ret->interface[strcspn(ret->interface, ":")] = '\0'; /* "eth0:1" is only a label */
+	snprintf(text, sizeof text, "%s/%hhu", ret->address, bits);
+	return network_parse(text, ret->net) && !network_contains("fe80::/10", ret->address);
+}
+
+void network_scan(struct network *ret)
+{
+	struct ifaddrs *all;
+
+	ret->count = 0;
+	if (getifaddrs(&all) != 0)
+		return;
+	for (const struct ifaddrs *a = all; a != NULL && ret->count < NETWORK_LINKS_MAX; a = a->ifa_next)
+		if (read_link(a, &ret->links[ret->count]))
+			ret->count++;
+	freeifaddrs(all);
+}
+
+const struct network_link *network_find(const struct network *n, const char *address)
+{
+	for (size_t i = 0; i < n->count; i++)
+		if (resolve_is_same(n->links[i].address, address))
+			return &n->links[i];
+	return NULL;
+}
+
+bool network_source(const char *to, char ret[INET6_ADDRSTRLEN])
+{
+	struct sockaddr_storage at;
+	socklen_t len = sizeof at;
+	int fd = listen_fill(to, 1, &at) ? socket(at.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0) : -1;
+	bool is_found;
+
+	if (fd < 0)
+		return false;
+	is_found = connect(fd, (struct sockaddr *)&at, len) == 0 && getsockname(fd, (struct sockaddr *)&at, &len) == 0 &&
+	           getnameinfo((struct sockaddr *)&at, len, ret, INET6_ADDRSTRLEN, NULL, 0, NI_NUMERICHOST) == 0;
+	close(fd);
+	return is_found;
+}
+
+bool network_is_answering(const char *address, uint16_t port)
+{
+	struct sockaddr_storage at;
+	struct pollfd p = {.events = POLLOUT};
+	socklen_t len = sizeof(int);
+	int error;
+
+	p.fd = listen_fill(address, port, &at) ? socket(at.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0) : -1;
+	if (p.fd < 0)
+		return false;
+	error = connect(p.fd, (struct sockaddr *)&at, sizeof at) == 0 ? 0 : errno;
+	if (error == EINPROGRESS && poll(&p, 1, ANSWER_MS) > 0)
+		(void)getsockopt(p.fd, SOL_SOCKET, SO_ERROR, &error, &len);
+	close(p.fd);
+	return error == 0 || error == ECONNREFUSED;
+}
+
+bool network_is_port_used(uint16_t port)
+{
+	return listen_is_in_use("0.0.0.0", port) || listen_is_in_use("::", port);
+}

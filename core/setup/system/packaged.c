@@ -1,0 +1,307 @@
+#include "core/setup/system/packaged.h"
+
+#include "core/setup/system/dialog.h"
+#include "core/setup/system/host.h"
+#include "core/setup/system/network.h"
+#include "core/setup/system/undo.h"
+
+#include <errno.h>
+#include <fnmatch.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#define POSTGRESQL_PORT 5432
+#define MYSQL_PORT      3306
+#define MYSQL_DIR       "/var/lib/mysql"
+#define LINE_BYTES      8192
+#define PGDG_OLDEST     10
+#define PGDG_NEWEST     24
+
+static const char *start_conf(const struct packaged *p, char buf[PATH_MAX])
+{
+	snprintf(buf, PATH_MAX, "/etc/postgresql/%s/%s/start.conf", p->version, p->cluster);
+	return buf;
+}
+
+/* Without the file, a cluster starts at boot. */
+static bool starts_at_boot(const struct packaged *p)
+{
+	char path[PATH_MAX], line[DIALOG_ANSWER_BYTES];
+	FILE *f = fopen(start_conf(p, path), "re");
+	bool is_auto = true;
+
+	if (f == NULL)
+		return true;
+	while (fgets(line, sizeof line, f) != NULL) {
+		const char *word = line + strspn(line, " \t");
+
+		if (strncmp(word, "manual", strlen("manual")) == 0 || strncmp(word, "disabled", strlen("disabled")) == 0)
+			is_auto = false;
+	}
+	fclose(f);
+	return is_auto;
+}
+
+/* A line is "15 main 5432 online postgres /var/lib/postgresql/15/main /var/log/...". */
+static bool read_cluster(const char *line, uint16_t port, const char *data_dir, struct packaged *ret)
+{
+	char port_text[8], wanted[8], state[PACKAGED_NAME_BYTES], conf_dir[PATH_MAX];
+
+	*ret = (struct packaged){0};
+	snprintf(wanted, sizeof wanted, "%u", port);
+	if (sscanf(line, "%63s %63s %7s %63s %*s %511s", ret->version, ret->cluster, port_text, state, ret->data_dir) != 5)
+		return false;
+	snprintf(ret->description, sizeof ret->description, "the PostgreSQL cluster %s/%s", ret->version, ret->cluster);
+	ret->is_running = strncmp(state, "online", strlen("online")) == 0;
+	ret->is_enabled = starts_at_boot(ret);
+	snprintf(conf_dir, sizeof conf_dir, "/etc/postgresql/%s/%s", ret->version, ret->cluster);
+	if (data_dir != NULL)
+		return host_is_same_file(data_dir, ret->data_dir) || host_is_same_file(data_dir, conf_dir);
+	return strcmp(port_text, wanted) == 0 &&
+	       (ret->is_running ||
+	        (ret->is_enabled && host_has_systemd() && HOST_RUN(NULL, "systemctl", "is-enabled", "postgresql") == ERR_OK));
+}
+
+static bool find_cluster(uint16_t port, const char *data_dir, struct packaged *ret)
+{
+	struct buf out = {0};
+	bool is_found = false;
+	char *line, *rest;
+
+	if (!host_is_empty("/etc/postgresql", NULL) &&
+	    host_run((const char *const[]){"pg_lsclusters", "--no-header", NULL}, &out, NULL) == ERR_OK)
+		for (rest = out.data; !is_found && (line = strsep(&rest, "\n")) != NULL;)
+			is_found = read_cluster(line, port, data_dir, ret);
+	buf_done(&out);
+	return is_found;
+}
+
+static void read_unit(const char *unit, struct packaged *ret)
+{
+	*ret = (struct packaged){0};
+	str_copy(ret->unit, sizeof ret->unit, unit);
+	snprintf(ret->description, sizeof ret->description, "the service %s", ret->unit);
+	ret->is_running = HOST_RUN(NULL, "systemctl", "is-active", unit) == ERR_OK;
+	ret->is_enabled = HOST_RUN(NULL, "systemctl", "is-enabled", unit) == ERR_OK;
+}
+
+/* A unit's port is not known: one that runs while the port is free uses another. */
+static bool find_unit(const char *unit, uint16_t port, struct packaged *ret)
+{
+	char socket_unit[PACKAGED_NAME_BYTES + sizeof ".socket"];
+
+	read_unit(unit, ret);
+	if (!network_is_port_used(port))
+		return ret->is_enabled && !ret->is_running;
+	snprintf(socket_unit, sizeof socket_unit, "%s.socket", unit);
+	if (HOST_RUN(NULL, "systemctl", "is-active", socket_unit) == ERR_OK)
+		ret->is_running = true; /* for its clients */
+	return ret->is_running;
+}
+
+/* On Debian the unit "postgresql" stands for all clusters. */
+static bool find_postgresql_unit(struct packaged *ret)
+{
+	char unit[PACKAGED_NAME_BYTES], prefix[PACKAGED_NAME_BYTES];
+
+	for (int major = PGDG_OLDEST; major <= PGDG_NEWEST; major++) {
+		snprintf(prefix, sizeof prefix, "/usr/pgsql-%d", major);
+		snprintf(unit, sizeof unit, "postgresql-%d", major);
+		if (access(prefix, F_OK) == 0 && find_unit(unit, POSTGRESQL_PORT, ret))
+			return true;
+	}
+	return access("/usr/bin/pg_lsclusters", F_OK) != 0 && find_unit("postgresql", POSTGRESQL_PORT, ret);
+}
+
+bool packaged_find_by_port(uint16_t port, struct packaged *ret)
+{
+	if (find_cluster(port, NULL, ret))
+		return true;
+	if (!host_has_systemd())
+		return false;
+	if (port == POSTGRESQL_PORT)
+		return find_postgresql_unit(ret);
+	return port == MYSQL_PORT &&
+	       (find_unit("mariadb", port, ret) || find_unit("mysql", port, ret) || find_unit("mysqld", port, ret));
+}
+
+bool packaged_find_by_dir(const char *data_dir, struct packaged *ret)
+{
+	static const char *const units[] = {"mariadb", "mysql", "mysqld"};
+
+	if (!host_has_systemd() || !host_is_same_file(data_dir, MYSQL_DIR))
+		return find_cluster(0, data_dir, ret);
+	for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
+		if (HOST_RUN(NULL, "systemctl", "cat", units[i]) == ERR_OK) {
+			read_unit(units[i], ret);
+			return true;
+		}
+	}
+	return false;
+}
+
+/* out gets "" if systemd does not answer. */
+static void read_property(const char *unit, const char *name, struct buf *out)
+{
+	buf_puts(out, "");
+	if (host_run((const char *const[]){"systemctl", "show", "--value", "-p", name, unit, NULL}, out, NULL) != ERR_OK)
+		out->data[0] = '\0';
+	out->data[strcspn(out->data, "\n")] = '\0';
+}
+
+static bool read_service_name(pid_t pid, char ret[PACKAGED_NAME_BYTES])
+{
+	char line[PATH_MAX];
+	bool is_found = false;
+	FILE *f;
+
+	snprintf(line, sizeof line, "/proc/%d/cgroup", (int)pid);
+	f = fopen(line, "re");
+	if (f == NULL)
+		return false;
+	while (!is_found && fgets(line, sizeof line, f) != NULL) {
+		if (fnmatch("@(0:|*:name=systemd):*/*.service\n", line, FNM_EXTMATCH) == 0) {
+			*strrchr(line, '.') = '\0';
+			is_found = str_copy(ret, PACKAGED_NAME_BYTES, strrchr(line, '/') + 1);
+		}
+	}
+	fclose(f);
+	return is_found;
+}
+
+/* A server that was started by hand may be in the control group of another service, such as ssh or cron. */
+bool packaged_find_by_pid(pid_t pid, struct packaged *ret)
+{
+	char unit[PACKAGED_NAME_BYTES], number[16];
+	struct buf main_pid = {0};
+	bool is_found;
+
+	if (!host_has_systemd() || !read_service_name(pid, unit))
+		return false;
+	snprintf(number, sizeof number, "%d", (int)pid);
+	read_property(unit, "MainPID", &main_pid);
+	is_found = strcmp(main_pid.data, number) == 0 ||
+	           fnmatch("*@(mysql|maria|postgres|gauss|vastbase)*", unit, FNM_EXTMATCH | FNM_CASEFOLD) == 0;
+	buf_done(&main_pid);
+	read_unit(unit, ret);
+	return is_found && ret->is_running;
+}
+
+/* Appends one word without its quotes, and returns what follows it. */
+static const char *read_word(const char *at, struct buf *out)
+{
+	char quote = '\0';
+
+	for (; *at != '\0' && (quote != '\0' || strchr(" \t\r\n", *at) == NULL); at++) {
+		if (*at == '\\' && at[1] != '\0')
+			buf_add(out, ++at, 1);
+		else if (*at == quote)
+			quote = '\0';
+		else if (quote == '\0' && (*at == '"' || *at == '\''))
+			quote = *at;
+		else
+			buf_add(out, at, 1);
+	}
+	return at + strspn(at, " \t\r\n");
+}
+
+static void add_environment_file(const char *path, json_t *variables)
+{
+	char line[LINE_BYTES], name[PACKAGED_NAME_BYTES];
+	FILE *f = fopen(path, "re");
+
+	if (f == NULL)
+		return;
+	while (fgets(line, sizeof line, f) != NULL) {
+		struct buf variable = {0};
+		int value_at = 0;
+
+		if (sscanf(line, " %63[A-Za-z0-9_] = %n", name, &value_at) != 1 || value_at == 0)
+			continue;
+		buf_printf(&variable, "%s=", name);
+		read_word(line + value_at, &variable);
+		json_array_append_new(variables, json_string(variable.data));
+		buf_done(&variable);
+	}
+	fclose(f);
+}
+
+void packaged_add_environment(const struct packaged *p, json_t *variables)
+{
+	struct buf text = {0}, variable = {0};
+
+	if (p->unit[0] == '\0') {
+		buf_printf(&text, "/etc/postgresql/%s/%s/environment", p->version, p->cluster);
+		add_environment_file(text.data, variables);
+	} else {
+		read_property(p->unit, "Environment", &text);
+		for (const char *at = text.data; *at != '\0'; buf_clear(&variable)) {
+			at = read_word(at, &variable);
+			json_array_append_new(variables, json_string(variable.data));
+		}
+	}
+	buf_done(&text);
+	buf_done(&variable);
+}
+
+static int disable_cluster(const struct packaged *p, struct err *e)
+{
+	char path[PATH_MAX];
+	FILE *f;
+	bool is_written;
+
+	if (p->is_running) {
+		UNDO_COMMAND("pg_ctlcluster", p->version, p->cluster, "start");
+		if (HOST_RUN(e, "pg_ctlcluster", p->version, p->cluster, "stop") != ERR_OK)
+			return ERR_IO;
+	}
+	if (!p->is_enabled)
+		return ERR_OK;
+	if (host_has_systemd())
+		UNDO_COMMAND("systemctl", "daemon-reload");
+	undo_content(start_conf(p, path));
+	f = fopen(path, "we");
+	is_written = f != NULL && fputs("# Set by mhad, which runs its own server in the place of this one.\nmanual\n", f) >= 0;
+	if ((f != NULL && fclose(f) != 0) || !is_written)
+		return err_sys(e, errno, "could not write %s", path);
+	return host_has_systemd() ? HOST_RUN(e, "systemctl", "daemon-reload") : ERR_OK;
+}
+
+static void prepare_undo(const struct packaged *p)
+{
+	if (p->is_running)
+		UNDO_COMMAND("systemctl", "start", p->unit);
+	if (p->is_enabled)
+		UNDO_COMMAND("systemctl", "enable", p->unit);
+}
+
+/* A socket unit, such as Debian 12's mariadb.socket, would keep the port and start the server for the next client. */
+static int disable_triggers(const char *unit, struct err *e)
+{
+	struct packaged trigger;
+	struct buf names = {0};
+	char *name, *rest;
+	int rc = ERR_OK;
+
+	read_property(unit, "TriggeredBy", &names);
+	for (rest = names.data; rc == ERR_OK && (name = strsep(&rest, " ")) != NULL && name[0] != '\0';) {
+		read_unit(name, &trigger);
+		prepare_undo(&trigger);
+		rc = HOST_RUN(e, "systemctl", "disable", "--now", name);
+	}
+	buf_done(&names);
+	return rc;
+}
+
+int packaged_disable(const struct packaged *p, struct err *e)
+{
+	dialog_say("stopping and disabling %s; its data is kept", p->description);
+	if (p->unit[0] == '\0')
+		return disable_cluster(p, e);
+	/* The undo runs backwards, and systemd starts a socket only while its service is stopped. */
+	prepare_undo(p);
+	if (disable_triggers(p->unit, e) != ERR_OK)
+		return ERR_IO;
+	return HOST_RUN(e, "systemctl", "disable", "--now", p->unit);
+}

@@ -1,0 +1,228 @@
+#include "core/trust/encryption.h"
+
+#include "core/base/clock.h"
+#include "core/base/log.h"
+#include "core/base/object.h"
+#include "core/host/nodes.h"
+#include "core/node/node.h"
+#include "core/records/policy_rows.h"
+#include "core/records/secrets.h"
+#include "core/records/txn.h"
+#include "core/trust/group_secrets.h"
+#include "core/trust/key_sharing.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define DONE_POLICY "secrets_encrypted" /* present: no row holds a secret in plain text */
+#define QUERY_MS    5000
+#define RETRY_MS    5000
+#define BATCH       4 /* documents per transaction; failover decisions wait behind it */
+
+static struct {
+	bool is_due, is_busy, is_announced;
+	int64_t retry_ms;
+	char key_id[KEYRING_ID_LEN + 1]; /* being committed */
+	int64_t after, next;             /* rowids of group_config: done so far, and done with the running transaction */
+	bool has_changes;                /* the running transaction encrypts something */
+	char complaint[sizeof(struct err)];
+} encryption;
+
+void encryption_begin(const json_t *records)
+{
+	const json_t *policies = json_object_get(records, "policies");
+	bool is_initialized = object_text(json_object_get(records, "roster"), "uuid")[0] != '\0';
+
+	secrets_use_key(object_text(policies, SECRETS_KEY_POLICY));
+	encryption.is_due = is_initialized && object_number(records, "schema") >= ENCRYPTION_SCHEMA &&
+	                    object_text(policies, DONE_POLICY)[0] == '\0';
+	encryption.after = encryption.retry_ms = 0;
+}
+
+static void retry_later(const char *why)
+{
+	encryption.retry_ms = clock_now_ms() + RETRY_MS;
+	if (strcmp(why, encryption.complaint) != 0)
+		log_warn("secrets", "could not encrypt the store's secrets yet: %s", why);
+	str_copy(encryption.complaint, sizeof encryption.complaint, why);
+}
+
+/* --- the key --- */
+
+static void key_committed(void *arg, const struct store_answer *got)
+{
+	(void)arg;
+	encryption.is_busy = false;
+	if (got->outcome == STORE_DONE)
+		secrets_use_key(encryption.key_id);
+	else
+		retry_later(got->message);
+}
+
+static void commit_key(void)
+{
+	const struct keyring_key *key = &secrets_keys()->keys[0]; /* of an earlier attempt, if there was one */
+	struct err e = ERR_INIT;
+	struct buf sql = {0};
+
+	if (secrets_keys()->count == 0 && secrets_new_key(&key, &e) != ERR_OK) {
+		retry_later(e.text);
+		return;
+	}
+	for (int i = 0; i < (int)this_node->config->nodes_count; i++) {
+		if (!nodes_is_member(node_name(i)) || !key_sharing_is_due(i))
+			continue;
+		(void)err_set(&e, ERR_REFUSED, "encryption waits until node %s has saved the key", node_name(i));
+		if (strcmp(e.text, encryption.complaint) != 0)
+			log_info("secrets", "%s", e.text);
+		str_copy(encryption.complaint, sizeof encryption.complaint, e.text);
+		return;
+	}
+	str_copy(encryption.key_id, sizeof encryption.key_id, key->id);
+	txn_begin(&sql);
+	policy_put(&sql, SECRETS_KEY_POLICY, "%s", key->id);
+	encryption.is_busy = true;
+	txn_commit(&sql, QUERY_MS, key_committed, NULL);
+}
+
+/* --- rows in plain text --- */
+
+static int add_ca(struct buf *sql, const char *key, struct err *e)
+{
+	char *stored = NULL;
+	int rc;
+
+	if (key[0] == '\0' || cipher_is_encrypted(key))
+		return ERR_OK;
+	rc = secrets_encrypt(CIPHER_CONTEXT_CA, key, &stored, e);
+	if (rc == ERR_OK)
+		sql_add(sql, "UPDATE secret_ca SET key = ?;", stored);
+	free(stored);
+	return rc;
+}
+
+/* The sink may have been replaced since it was read; each webhook has a random secret. */
+static int add_sink(struct buf *sql, const json_t *row, struct err *e)
+{
+	const char *plain = object_text(row, "secret");
+	char *target = NULL, *secret = NULL;
+	int rc;
+
+	if (plain[0] == '\0' || cipher_is_encrypted(plain))
+		return ERR_OK;
+	rc = secrets_encrypt(SECRETS_CONTEXT_SINK, object_text(row, "target"), &target, e);
+	if (rc == ERR_OK)
+		rc = secrets_encrypt(SECRETS_CONTEXT_SINK, plain, &secret, e);
+	if (rc == ERR_OK)
+		sql_add(sql, "UPDATE secret_alert_sink SET target = ?, secret = ? WHERE name = ? AND secret = ?;", target,
+		        secret, object_text(row, "name"), plain);
+	free(target);
+	free(secret);
+	return rc;
+}
+
+/* A version of a document never changes otherwise. One that is not JSON is left as it is. */
+static int add_document(struct buf *sql, const json_t *row, struct err *e)
+{
+	const char *group = object_text(row, "group"), *old = object_text(row, "document");
+	json_t *doc = json_loads(old, 0, NULL);
+	char *stored = NULL;
+	int rc = doc != NULL ? group_secrets_encrypt(group, doc, &stored, e) : ERR_OK;
+
+	if (stored != NULL && strcmp(stored, old) != 0)
+		sql_add(sql, "UPDATE group_config SET document = ? WHERE group_name = ? AND version = ?;", stored, group,
+		        object_number(row, "version"));
+	if (object_number(row, "id") > encryption.next)
+		encryption.next = object_number(row, "id");
+	json_decref(doc);
+	free(stored);
+	return rc;
+}
+
+static int add_rows(struct buf *sql, const json_t *rows, struct err *e)
+{
+	const json_t *sinks = json_object_get(rows, "sinks"), *documents = json_object_get(rows, "documents");
+	int rc = add_ca(sql, object_text(rows, "ca"), e);
+
+	for (size_t i = 0; rc == ERR_OK && i < json_array_size(sinks); i++)
+		rc = add_sink(sql, json_array_get(sinks, i), e);
+	for (size_t i = 0; rc == ERR_OK && i < json_array_size(documents); i++)
+		rc = add_document(sql, json_array_get(documents, i), e);
+	return rc;
+}
+
+static void rows_committed(void *arg, const struct store_answer *got)
+{
+	(void)arg;
+	encryption.is_busy = false;
+	if (got->outcome != STORE_DONE) {
+		retry_later(got->message);
+		return;
+	}
+	if (encryption.next == encryption.after)
+		encryption.is_due = false;
+	encryption.after = encryption.next;
+	encryption.is_announced |= encryption.has_changes;
+}
+
+static void commit_rows(const json_t *rows)
+{
+	struct err e = ERR_INIT;
+	struct buf sql = {0};
+	size_t empty_len;
+
+	txn_begin(&sql);
+	empty_len = sql.len;
+	encryption.next = encryption.after;
+	if (add_rows(&sql, rows, &e) != ERR_OK) {
+		buf_done(&sql);
+		retry_later(e.text);
+		return;
+	}
+	encryption.has_changes = sql.len > empty_len;
+	if (encryption.has_changes && !encryption.is_announced)
+		txn_event(&sql, "info", "",
+		          "encrypting the secrets that were stored in plain text; old copies remain in Raft logs, snapshots "
+		          "and "
+		          "backups: docs/trust.md lists what to rotate");
+	if (encryption.next == encryption.after)
+		policy_put(&sql, DONE_POLICY, "1");
+	encryption.is_busy = true;
+	txn_commit(&sql, QUERY_MS, rows_committed, NULL);
+}
+
+static void rows_read(void *arg, const struct store_answer *got)
+{
+	json_t *rows = records_value(got);
+
+	(void)arg;
+	encryption.is_busy = false;
+	if (rows == NULL)
+		retry_later(got->message);
+	else if (node_is_controller())
+		commit_rows(rows);
+	json_decref(rows);
+}
+
+/* The control session runs statements in order, so this read sees every row that was written before the key was in use. */
+static void read_rows(void)
+{
+	encryption.is_busy = true;
+	records_query(sql_bind("SELECT json_object('ca', (SELECT key FROM secret_ca), 'sinks', (SELECT json_group_array("
+	                       "json_object('name', name, 'target', target, 'secret', secret)) FROM secret_alert_sink), "
+	                       "'documents', (SELECT json_group_array(json_object('id', id, 'group', group_name, 'version', "
+	                       "version, 'document', document)) FROM (SELECT rowid AS id, group_name, version, document FROM "
+	                       "group_config WHERE rowid > ? ORDER BY rowid LIMIT ?)))",
+	                       encryption.after, BATCH),
+	              QUERY_MS, rows_read, NULL);
+}
+
+void encryption_tick(void)
+{
+	if (!encryption.is_due || encryption.is_busy || !node_is_controller() || clock_now_ms() < encryption.retry_ms)
+		return;
+	if (secrets_are_encrypted())
+		read_rows();
+	else
+		commit_key();
+}

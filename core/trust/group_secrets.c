@@ -1,0 +1,94 @@
+#include "core/trust/group_secrets.h"
+
+#include "core/base/object.h"
+#include "core/config/secret.h"
+#include "core/records/secrets.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* May replace the member `name` of parent. */
+typedef int convert_fn(const char *context, json_t *parent, const char *name, struct err *e);
+
+static int encrypt_member(const char *context, json_t *parent, const char *name, struct err *e)
+{
+	const json_t *value = json_object_get(parent, name);
+	char *plain, *stored = NULL;
+	int rc;
+
+	if (json_is_object(value) || (!json_is_array(value) && !secret_is_setting(name, strlen(name))))
+		return ERR_OK;
+	plain = json_dumps(value, JSON_COMPACT | JSON_ENCODE_ANY);
+	rc = secrets_encrypt(context, plain, &stored, e);
+	if (rc == ERR_OK)
+		json_object_set_new(parent, name, json_pack("{s:s}", CIPHER_MEMBER, stored));
+	mem_free_secret(plain);
+	free(stored);
+	return rc;
+}
+
+static int decrypt_member(const char *context, json_t *parent, const char *name, struct err *e)
+{
+	const json_t *stored = json_object_get(parent, name);
+	char *plain = NULL;
+	int rc;
+
+	if (!json_is_object(stored))
+		return ERR_OK;
+	rc = secrets_decrypt(context, object_text(stored, CIPHER_MEMBER), &plain, e);
+	if (rc == ERR_OK && json_object_set_new(parent, name, json_loads(plain, JSON_DECODE_ANY, NULL)) != 0)
+		rc = err_set(e, ERR_INVAL, "the value of %s is damaged", name);
+	mem_free_secret(plain);
+	return rc;
+}
+
+static int convert_part(const char *context, json_t *part, convert_fn *convert, struct err *e)
+{
+	json_t *settings = json_object_get(part, "settings");
+	int rc = json_object_get(part, "hba") != NULL ? convert(context, part, "hba", e) : ERR_OK;
+
+	for (void *i = json_object_iter(settings); rc == ERR_OK && i != NULL; i = json_object_iter_next(settings, i))
+		rc = convert(context, settings, json_object_iter_key(i), e);
+	return rc;
+}
+
+static int convert_all(const char *group, json_t *doc, convert_fn *convert, struct err *e)
+{
+	json_t *parts[] = {doc, json_object_get(doc, "primary"), json_object_get(doc, "replica")};
+	json_t *nodes = json_object_get(doc, "nodes");
+	char context[64];
+	int rc = ERR_OK;
+
+	snprintf(context, sizeof context, "group %s", group);
+	for (size_t i = 0; rc == ERR_OK && i < 3; i++)
+		rc = convert_part(context, parts[i], convert, e);
+	for (void *i = json_object_iter(nodes); rc == ERR_OK && i != NULL; i = json_object_iter_next(nodes, i))
+		rc = convert_part(context, json_object_iter_value(i), convert, e);
+	return rc;
+}
+
+int group_secrets_encrypt(const char *group, const json_t *doc, char **ret, struct err *e)
+{
+	json_t *copy = json_deep_copy(doc);
+	int rc = secrets_are_encrypted() ? convert_all(group, copy, encrypt_member, e) : ERR_OK;
+
+	if (rc == ERR_OK)
+		*ret = json_dumps(copy, JSON_COMPACT);
+	json_decref(copy);
+	return rc;
+}
+
+int group_secrets_decrypt(const char *group, const char *stored, json_t **ret, struct err *e)
+{
+	json_t *doc = json_loads(stored, 0, NULL);
+	int rc = doc != NULL ? convert_all(group, doc, decrypt_member, e) : err_set(e, ERR_INVAL, "it is not valid JSON");
+
+	if (rc != ERR_OK) {
+		json_decref(doc);
+		(void)err_wrap(e, "could not read the configuration of group %s", group);
+		return rc;
+	}
+	*ret = doc;
+	return ERR_OK;
+}

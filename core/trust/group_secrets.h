@@ -1,0 +1,16 @@
+/* The stored form of a group's configuration document. Access rules and the values of secret settings (core/config/secret.h)
+ * are replaced by {"$encrypted": TEXT}, which no valid document contains. The rest stays readable. */
+#ifndef JOBS_GROUP_SECRETS_H
+#define JOBS_GROUP_SECRETS_H
+
+#include "core/base/err.h"
+
+#include <jansson.h>
+
+/* Values that are encrypted already are kept. *ret is returned: free(). Errors: see secrets_encrypt. */
+int group_secrets_encrypt(const char *group, const json_t *doc, char **ret, struct err *e) MUST_USE;
+
+/* *ret is returned: json_decref(). */
+int group_secrets_decrypt(const char *group, const char *stored, json_t **ret, struct err *e) MUST_USE;
+
+#endif

@@ -1,0 +1,431 @@
+/* This node's certificate, and that of its database servers: renewed in time, said aloud when one ends soon. */
+#include "core/trust/trust.h"
+
+#include "core/base/clock.h"
+#include "core/base/log.h"
+#include "core/base/object.h"
+#include "core/config/catalog.h"
+#include "core/crypto/tls.h"
+#include "core/crypto/trust_files.h"
+#include "core/host/nodes.h"
+#include "core/host/own_catalog.h"
+#include "core/node/heartbeats.h"
+#include "core/node/outbox.h"
+#include "core/records/secrets.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define LOOK_MS       1000
+#define HURRY_MS      50
+#define ASK_MS        3000 /* from one request to the next while none is answered */
+#define ASK_FIRST_MS  1000 /* the same while there is no certificate at all */
+#define WARN_S        (30LL * 86400)
+#define WARN_AGAIN_MS (24LL * 3600 * 1000)
+#define BACKDATED_S   3600  /* pki_sign: clocks differ */
+#define IN_VAIN_MS    30000 /* a renewal takes a few seconds */
+#define AGAIN_MS      (3600LL * 1000)
+
+struct held {
+	enum pki_kind kind;
+	struct pki_info info;         /* serial "": there is none */
+	char *pem;                    /* what it was read from; owned */
+	int64_t asked_ms, request_ms; /* the last time, the first with this request */
+	bool is_wanted;               /* a new one was asked for */
+	char *key, *request;          /* while a request is out; the key stays here until its certificate has come */
+	char complaint[512];          /* last one logged */
+};
+
+static struct {
+	bool has_own, has_servers;
+	struct held own, server;
+	struct pki_info ca;
+	char *ca_pem; /* what it was read from; owned */
+	int64_t look_ms, warned_ms;
+	int64_t signed_ms[MAX_NODES];
+} trust;
+
+void trust_start(void)
+{
+	trust.has_servers = trust_has_servers(this_node->config);
+	trust.own.kind = PKI_NODE;
+	trust.server.kind = PKI_SERVER;
+}
+
+static void forget_request(struct held *h)
+{
+	mem_free_secret(h->key);
+	free(h->request);
+	h->key = h->request = NULL;
+}
+
+void trust_instances_changed(void)
+{
+	trust.has_servers = trust_has_servers(this_node->config);
+	mem_free_secret(trust.server.pem);
+	trust.server.pem = NULL;
+	trust.look_ms = 0;
+}
+
+void trust_stop(void)
+{
+	forget_request(&trust.own);
+	forget_request(&trust.server);
+	mem_free_secret(trust.server.pem);
+}
+
+bool trust_is_managed(void)
+{
+	return strcmp(this_node->config->tls.mode, "managed") == 0;
+}
+
+const struct pki_info *trust_own(void)
+{
+	return trust.has_own ? &trust.own.info : NULL;
+}
+
+bool trust_ca(struct pki_info *ret)
+{
+	if (trust.ca.serial[0] == '\0')
+		return false;
+	*ret = trust.ca;
+	return true;
+}
+
+/* --- looking --- */
+
+static void complain(struct held *h, const char *text)
+{
+	if (strcmp(h->complaint, text) == 0)
+		return;
+	str_copy(h->complaint, sizeof h->complaint, text);
+	log_warn("tls", "%s", text);
+}
+
+static const char *name_of(const struct held *h)
+{
+	return h->kind == PKI_SERVER ? "the certificate of this node's database servers" : "this node's certificate";
+}
+
+static int read_cert(const char *name, const char *path, char **ret, struct err *e)
+{
+	return trust_is_managed() ? trust_files_load(this_node->config, name, ret, e) : trust_read_file(path, ret, e);
+}
+
+/* pem is taken; *known: the one that *ret tells of. To parse a certificate costs more than all else that an idle node does in a
+ * second. */
+static int note_cert(char *pem, char **known, struct pki_info *ret, struct err *e)
+{
+	int rc = *known == NULL || strcmp(*known, pem) != 0 ? pki_describe(pem, ret, e) : ERR_OK;
+
+	if (rc != ERR_OK) {
+		free(pem);
+		return rc;
+	}
+	free(*known);
+	*known = pem;
+	return ERR_OK;
+}
+
+static void look_at_own(void)
+{
+	const struct config_tls *files = &this_node->config->tls;
+	struct err e = ERR_INIT;
+	char *pem = NULL;
+	int rc = read_cert(TRUST_CA, files->ca, &pem, &e);
+
+	if (rc == ERR_OK)
+		rc = note_cert(pem, &trust.ca_pem, &trust.ca, &e);
+	if (rc == ERR_OK)
+		rc = read_cert(TRUST_CERT, files->cert, &pem, &e);
+	if (rc == ERR_OK)
+		rc = note_cert(pem, &trust.own.pem, &trust.own.info, &e);
+	trust.has_own = rc == ERR_OK;
+	if (rc != ERR_OK && rc != ERR_NOTFOUND)
+		complain(&trust.own, e.text);
+}
+
+/* all is taken: key, certificate and CA in one file, so that they always fit each other. */
+static int take_server(char *all, struct err *e)
+{
+	struct held *h = &trust.server;
+	struct pki_info info;
+	int rc = pki_check(trust.ca_pem, all, all, e);
+
+	if (rc == ERR_OK)
+		rc = pki_describe(all, &info, e);
+	/* A node's would make a node of everybody who reads files through the database. */
+	if (rc == ERR_OK && info.subject.kind != PKI_SERVER)
+		rc = err_set(e, ERR_INVAL, "its OU must be mha4rdb-server, so that it cannot authenticate as a node");
+	if (rc == ERR_OK) {
+		h->info = info;
+		rc = trust_share_server(this_node->config, all, e);
+	}
+	if (rc != ERR_OK) {
+		mem_free_secret(all);
+		return rc;
+	}
+	mem_free_secret(h->pem);
+	h->pem = all;
+	return ERR_OK;
+}
+
+static void look_at_server(void)
+{
+	struct err e = ERR_INIT;
+	struct buf all = {0};
+	char *pem = NULL;
+	int rc = read_cert(TRUST_SERVER, this_node->config->tls.server, &pem, &e);
+
+	if (rc == ERR_OK)
+		buf_printf(&all, "%s%s", pem, trust.ca_pem);
+	mem_free_secret(pem);
+	if (rc == ERR_OK && trust.server.pem != NULL && strcmp(all.data, trust.server.pem) == 0)
+		mem_free_secret(all.data);
+	else if (rc == ERR_OK)
+		rc = take_server(all.data, &e);
+	if (rc != ERR_OK && rc != ERR_NOTFOUND) {
+		(void)err_wrap(&e, "%s", name_of(&trust.server));
+		complain(&trust.server, e.text);
+	}
+}
+
+/* What is left is counted from the issue, not from the back-dated beginning. One that is not there is due, and so is one for
+ * the future: the clock was ahead when it was made, and after a restart this node would wait for that day. */
+static bool is_due(const struct pki_info *info, int64_t now_s)
+{
+	int64_t lifetime_s = info->not_after_s - (info->not_before_s + BACKDATED_S);
+
+	return info->serial[0] == '\0' || now_s < info->not_before_s || (info->not_after_s - now_s) * 3 < lifetime_s;
+}
+
+/* Clients check the address that they connect to. Without a catalog, the leader's node.yaml decides and may differ from ours.
+ */
+static bool has_other_vips(const struct pki_info *info)
+{
+	const struct config *c = this_node->config;
+	unsigned count = 0;
+
+	if (own_catalog() == NULL)
+		return false;
+	for (; count < PKI_VIPS_MAX && info->subject.vips[count][0] != '\0'; count++)
+		if (catalog_find_vip(c->vips, c->vips_count, info->subject.vips[count]) == NULL)
+			return true;
+	return count < c->vips_count && count < PKI_VIPS_MAX;
+}
+
+static bool needs_renewal(const struct held *h, int64_t now_s)
+{
+	return trust_is_managed() && (h->is_wanted || is_due(&h->info, now_s) || has_other_vips(&h->info));
+}
+
+/* The one that ends first. */
+static const struct pki_info *find_first(void)
+{
+	const struct pki_info *own = &trust.own.info, *server = &trust.server.info;
+
+	return server->serial[0] != '\0' && server->not_after_s < own->not_after_s ? server : own;
+}
+
+static bool is_alarming(const struct pki_info *info, int64_t now_s)
+{
+	int64_t left_s = info->not_after_s - now_s;
+	int64_t lifetime_s = info->not_after_s - (info->not_before_s + BACKDATED_S);
+
+	/* One of ours is renewed long before: it alarms when that has failed for half of the time there was for it. */
+	if (trust_is_managed() && left_s * 6 >= lifetime_s)
+		return false;
+	return left_s < WARN_S;
+}
+
+/* Nobody has made another one yet. */
+static bool is_for_the_future(int64_t now_s)
+{
+	return now_s < trust.own.info.not_before_s && clock_now_ms() - trust.own.request_ms > IN_VAIN_MS;
+}
+
+/* --- asking --- */
+
+static int find_controller(void)
+{
+	return node_is_controller() ? this_node->self : heartbeats_controller();
+}
+
+static void ask_for_new(struct held *h, int64_t now)
+{
+	struct err e = ERR_INIT;
+	int controller = find_controller();
+	bool is_first = h->info.serial[0] == '\0';
+
+	if (controller == NODE_NONE || (h->asked_ms != 0 && now - h->asked_ms < (is_first ? ASK_FIRST_MS : ASK_MS)))
+		return;
+	h->asked_ms = now;
+	if (h->request == NULL) {
+		if (pki_request_new(this_node->config->node, &h->request, &h->key, &e) != ERR_OK) {
+			complain(h, e.text);
+			return;
+		}
+		h->request_ms = now;
+		log_info("tls", "%s is due for renewal: requesting it from %s", name_of(h), node_name(controller));
+	}
+	outbox_send_object(controller, json_pack("{s:s,s:s,s:s,s:I}", "t", "cert-request", "kind", pki_kind_name(h->kind),
+	                                         "request", h->request, "now", (json_int_t)(clock_wall_ms() / 1000)));
+}
+
+/* A warning among the cluster's events, by way of the controller; false: there is none now. */
+static bool trust_report(const char *text)
+{
+	int controller = find_controller();
+
+	if (controller == NODE_NONE)
+		return false;
+	outbox_send_object(controller, json_pack("{s:s,s:s}", "t", "cert-ends", "text", text));
+	return true;
+}
+
+static void say_expiry(const struct pki_info *info, int64_t now)
+{
+	int64_t now_s = clock_wall_ms() / 1000, at_s = now_s < info->not_before_s ? info->not_before_s : info->not_after_s;
+	char text[200], when[32];
+
+	if (trust.warned_ms != 0 && now - trust.warned_ms < WARN_AGAIN_MS)
+		return;
+	clock_format_wall(at_s * 1000, when);
+	snprintf(text, sizeof text, "the certificate of node %s (%s) %s at %s: %s", this_node->config->node, info->serial,
+	         at_s == info->not_before_s ? "only becomes valid"
+	         : at_s > now_s             ? "expires"
+	                                    : "expired",
+	         when, trust_is_managed() ? "renewal is failing, see the log" : "replace the file; no restart is needed");
+	complain(&trust.own, text);
+	if (trust_report(text))
+		trust.warned_ms = now; /* else it is said again when somebody can write it down */
+}
+
+static bool is_server_waiting(void)
+{
+	return trust.has_servers && trust_is_managed() && this_node->member.is_member && trust.server.info.serial[0] == '\0';
+}
+
+void trust_tick(void)
+{
+	int64_t now = clock_now_ms(), now_s = clock_wall_ms() / 1000;
+
+	/* The servers of a new member wait for their certificate. */
+	if (trust.look_ms != 0 && now - trust.look_ms < (is_server_waiting() ? HURRY_MS : LOOK_MS))
+		return;
+	trust.look_ms = now;
+	nodes_look();
+	if (tls_is_off(this_node->config))
+		return;
+	look_at_own();
+	if (!trust.has_own || !this_node->member.is_member)
+		return;
+	if (trust.has_servers)
+		look_at_server();
+	if (needs_renewal(&trust.own, now_s))
+		ask_for_new(&trust.own, now);
+	else if (trust.has_servers && needs_renewal(&trust.server, now_s))
+		ask_for_new(&trust.server, now);
+	if (is_alarming(find_first(), now_s))
+		say_expiry(find_first(), now);
+	else if (is_for_the_future(now_s))
+		say_expiry(&trust.own.info, now);
+}
+
+/* --- frames: this node's side --- */
+
+static int save_new(const struct held *h, const struct trust_pair *p, struct err *e)
+{
+	struct buf both = {0};
+	int rc;
+
+	if (h->kind == PKI_NODE)
+		return trust_files_save_pair(this_node->config, p, e);
+	buf_printf(&both, "%s%s", p->key, p->cert);
+	rc = trust_files_save(this_node->config, TRUST_SERVER, both.data, e);
+	mem_free_secret(both.data);
+	return rc;
+}
+
+static void new_one_came(struct held *h, const json_t *o)
+{
+	const char *cert = json_string_value(json_object_get(o, "cert"));
+	int64_t now_s = clock_wall_ms() / 1000;
+	struct pki_info info;
+	struct err e = ERR_INIT;
+	char *ca = NULL;
+	int rc;
+
+	if (cert == NULL || h->key == NULL)
+		return; /* answered twice */
+	rc = trust_files_load(this_node->config, TRUST_CA, &ca, &e);
+	if (rc == ERR_OK)
+		rc = pki_check(ca, cert, h->key, &e);
+	if (rc == ERR_OK)
+		rc = pki_describe(cert, &info, &e);
+	if (rc == ERR_OK && (info.subject.kind != h->kind || strcmp(info.subject.name, this_node->config->node) != 0))
+		rc = err_set(&e, ERR_PROTOCOL, "it was issued for \"%s\"", info.subject.name);
+	if (rc == ERR_OK)
+		rc = save_new(h, &(struct trust_pair){cert, h->key, ca}, &e);
+	free(ca);
+	if (rc != ERR_OK) {
+		log_error("tls", "%s: the renewed certificate is not usable: %s", name_of(h), e.text);
+		return;
+	}
+	log_info("tls", "%s was renewed: %s replaces %s", name_of(h), info.serial,
+	         h->info.serial[0] != '\0' ? h->info.serial : "none");
+	forget_request(h);
+	h->info = info;
+	h->is_wanted = false;
+	h->complaint[0] = '\0';
+	trust.warned_ms = 0;
+	if (is_due(&info, now_s) && now_s >= info.not_before_s) {
+		h->asked_ms = clock_now_ms() + AGAIN_MS; /* the next one would be no better */
+		complain(h, "the new certificate is already due for renewal: check this host's clock");
+	}
+	if (h->kind == PKI_SERVER && trust.ca_pem != NULL)
+		look_at_server(); /* servers that wait for it have it at once */
+}
+
+static void refusal_came(struct held *h, const json_t *o)
+{
+	char line[300];
+
+	snprintf(line, sizeof line, "could not renew %s: %.200s", name_of(h), object_text(o, "text"));
+	complain(h, line);
+}
+
+/* --- frames: which is which --- */
+
+bool trust_ask_to_rotate(int node)
+{
+	if (node != this_node->self && !link_is_up(this_node->hub, node_name(node)))
+		return false;
+	outbox_send_object(node, json_pack("{s:s}", "t", "cert-rotate"));
+	return true;
+}
+
+static void want_both(void)
+{
+	trust.own.is_wanted = trust.server.is_wanted = true;
+	trust.own.asked_ms = trust.server.asked_ms = 0;
+}
+
+void trust_frame(int node, const char *type, const json_t *o)
+{
+	struct held *h = strcmp(object_text(o, "kind"), pki_kind_name(PKI_SERVER)) == 0 ? &trust.server : &trust.own;
+
+	if (tls_is_off(this_node->config))
+		return;
+	if (strcmp(type, "cert") == 0)
+		new_one_came(h, o);
+	else if (strcmp(type, "cert-refused") == 0)
+		refusal_came(h, o);
+	else if (strcmp(type, "cert-rotate") == 0)
+		want_both();
+	else if (strcmp(type, "cert-request") == 0)
+		trust_renew(node, h->kind, o, &trust.signed_ms[node]);
+	else if (strcmp(type, "cert-ends") == 0)
+		trust_record_end(node, o);
+}

@@ -1,0 +1,211 @@
+#include "shell/dump/store_export.h"
+
+#include "core/base/save.h"
+#include "shell/dump/store_fetch.h"
+#include "shell/dump/store_script.h"
+#include "shell/term/program.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <unistd.h>
+
+/* --- SQL --- */
+
+static void put_hex(FILE *f, const unsigned char *bytes, int len)
+{
+	fputs("x'", f);
+	for (int i = 0; i < len; i++) {
+		putc("0123456789abcdef"[bytes[i] >> 4], f);
+		putc("0123456789abcdef"[bytes[i] & 15], f);
+	}
+	putc('\'', f);
+}
+
+/* Line ends are escaped, so that converting those of the file changes no value. */
+static void put_text(FILE *f, const char *text, int len)
+{
+	bool has_line_ends = strpbrk(text, "\r\n") != NULL;
+
+	if (strlen(text) != (size_t)len || (has_line_ends && strchr(text, '\\') != NULL)) {
+		fputs("CAST(", f);
+		put_hex(f, (const unsigned char *)text, len);
+		fputs(" AS TEXT)", f);
+		return;
+	}
+	fputs(has_line_ends ? "replace(replace('" : "'", f);
+	for (; *text != '\0'; text++) {
+		if (*text == '\'' || *text == '\n' || *text == '\r')
+			fputs(*text == '\'' ? "''" : *text == '\n' ? "\\n" : "\\r", f);
+		else
+			putc(*text, f);
+	}
+	fputs(has_line_ends ? "','\\n',char(10)),'\\r',char(13))" : "'", f);
+}
+
+static void put_real(FILE *f, double real)
+{
+	char text[40];
+
+	snprintf(text, sizeof text, "%.15g", real);
+	if (strtod(text, NULL) != real)
+		snprintf(text, sizeof text, "%.19g", real);
+	if (isinf(real))
+		fputs(real > 0 ? "9e999" : "-9e999", f);
+	else
+		fprintf(f, "%s%s", text, strpbrk(text, ".e") != NULL ? "" : ".0");
+}
+
+static void put_value(FILE *f, sqlite3_stmt *row, int column)
+{
+	int type = sqlite3_column_type(row, column);
+	const void *bytes = type == SQLITE_TEXT   ? (const void *)sqlite3_column_text(row, column)
+	                    : type == SQLITE_BLOB ? sqlite3_column_blob(row, column)
+	                                          : NULL;
+
+	if (type == SQLITE_TEXT)
+		put_text(f, bytes, sqlite3_column_bytes(row, column));
+	else if (type == SQLITE_BLOB)
+		put_hex(f, bytes, sqlite3_column_bytes(row, column));
+	else if (type == SQLITE_FLOAT)
+		put_real(f, sqlite3_column_double(row, column));
+	else if (type == SQLITE_INTEGER)
+		fprintf(f, "%" PRId64, (int64_t)sqlite3_column_int64(row, column));
+	else
+		fputs("NULL", f);
+}
+
+static int put_row(void *arg, const struct script_table *t, sqlite3_stmt *row, struct err *e)
+{
+	FILE *f = arg;
+	char *head = sqlite3_mprintf("INSERT INTO \"%w\"(%s) VALUES(", t->name, t->list.data);
+
+	for (int i = 0; i < t->column_count; i++) {
+		fputs(i == 0 ? head : ",", f);
+		put_value(f, row, i);
+	}
+	sqlite3_free(head);
+	return fputs(");\n", f) < 0 ? err_sys(e, errno, "cannot write") : ERR_OK;
+}
+
+/* A view's text can end in a comment. */
+static int put_statement(void *arg, const char *sql, struct err *e)
+{
+	char *ended = sqlite3_mprintf("%s;", sql);
+	int count = fprintf(arg, sqlite3_complete(ended) != 0 ? "%s;\n" : "%s\n;\n", sql);
+
+	sqlite3_free(ended);
+	return count < 0 ? err_sys(e, errno, "cannot write") : ERR_OK;
+}
+
+static int put_script(sqlite3 *db, FILE *f, struct err *e)
+{
+	const struct script_sink sink = {.statement = put_statement, .row = put_row, .arg = f};
+	int rc;
+
+	fputs(SCRIPT_HEAD, f);
+	rc = script_write(db, &sink, e);
+	if (rc == ERR_OK && (fputs("COMMIT;\n", f) < 0 || fflush(f) != 0 || ferror(f) != 0))
+		rc = err_sys(e, errno, "cannot write");
+	return rc;
+}
+
+/* db stays readable after its name has been reused. */
+static int replace_by_script(sqlite3 *db, const char *path, struct err *e)
+{
+	int fd = unlink(path) == 0 ? open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600) : -1;
+	FILE *f = fd >= 0 ? fdopen(fd, "w") : NULL;
+	int rc = f != NULL ? put_script(db, f, e) : err_sys(e, errno, "cannot create %s", path);
+
+	if (rc == ERR_OK && fsync(fd) != 0)
+		rc = err_sys(e, errno, "cannot write");
+	if (f != NULL)
+		(void)fclose(f);
+	return rc;
+}
+
+/* --- the local copy --- */
+
+static int extract(const struct options *o, const char *backup, const char *path, struct err *e)
+{
+	const char *argv[] = {"mha-stored", "--extract", backup, "--output", path, NULL};
+	int code = 0, rc;
+
+	if (o->database != NULL && strcmp(o->database, "config") != 0)
+		return err_set(e, ERR_INVAL, "only the database config can be exported from a backup");
+	rc = program_run(argv, &code, e);
+	return rc == ERR_OK && code != 0 ? err_set(e, ERR_IO, "could not read the backup %s", backup) : rc;
+}
+
+/* VACUUM removes what deleted rows have left in a backup's pages. */
+static int make_copy(struct shell *sh, const struct options *o, const char *backup, const char *path, struct err *e)
+{
+	sqlite3 *db = NULL;
+	int rc = backup != NULL ? extract(o, backup, path, e) : ERR_OK;
+
+	if (rc == ERR_OK && sqlite3_open_v2(path, &db, SQLITE_OPEN_READWRITE, NULL) != SQLITE_OK)
+		rc = err_set(e, ERR_IO, "%s", sqlite3_errmsg(db));
+	if (rc == ERR_OK)
+		rc = backup != NULL ? script_exec(db, "DROP TABLE IF EXISTS mha_change; VACUUM", e)
+		                    : fetch_database(sh, o, db, e);
+	sqlite3_close(db);
+	return rc;
+}
+
+/* To f, or without it in place. */
+static int convert(const char *path, FILE *f, struct err *e)
+{
+	sqlite3 *db = NULL;
+	int rc = sqlite3_open_v2(path, &db, SQLITE_OPEN_READONLY, NULL) == SQLITE_OK
+	                 ? script_exec(db, "BEGIN; SELECT count(*) FROM sqlite_schema", e)
+	                 : err_set(e, ERR_IO, "%s", sqlite3_errmsg(db));
+
+	if (rc == ERR_OK)
+		rc = f != NULL ? put_script(db, f, e) : replace_by_script(db, path, e);
+	sqlite3_close(db);
+	return rc;
+}
+
+static int publish(const char *partial, const char *path, struct err *e)
+{
+	const char *suffix = strrchr(path, '.');
+	int rc = suffix != NULL && strcasecmp(suffix, ".sql") == 0 ? convert(partial, NULL, e) : ERR_OK;
+
+	if (rc == ERR_OK && rename(partial, path) != 0)
+		rc = err_sys(e, errno, "cannot rename %s", partial);
+	if (rc == ERR_OK)
+		rc = save_sync_parent(path, e);
+	if (rc == ERR_OK)
+		shell_say("exported to %s", path);
+	return rc;
+}
+
+int store_export(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
+{
+	bool is_stdout = strcmp(args[0], "-") == 0;
+	const char *tmp = getenv("TMPDIR");
+	char partial[PATH_MAX];
+	int fd, rc;
+
+	if (!is_stdout && access(args[0], F_OK) == 0)
+		return err_set(e, ERR_EXISTS, "%s already exists: choose another name, or move the file", args[0]);
+	if (is_stdout)
+		snprintf(partial, sizeof partial, "%s/mha-export.XXXXXX", tmp != NULL && tmp[0] != '\0' ? tmp : "/var/tmp");
+	else
+		snprintf(partial, sizeof partial, "%s.part.XXXXXX", args[0]);
+	fd = mkostemp(partial, O_CLOEXEC);
+	if (fd < 0)
+		return err_sys(e, errno, "cannot create %s", is_stdout ? "a temporary file" : args[0]);
+	close(fd);
+	rc = make_copy(sh, o, args[1], partial, e);
+	if (rc == ERR_OK)
+		rc = is_stdout ? convert(partial, sh->out.stream, e) : publish(partial, args[0], e);
+	(void)unlink(partial);
+	return rc;
+}

@@ -1,0 +1,238 @@
+#include "shell/dump/store_import.h"
+
+#include "shell/client/progress.h"
+#include "shell/client/sql_connection.h"
+#include "shell/dump/store_script.h"
+#include "shell/dump/store_source.h"
+
+#include <endian.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define BATCH_VALUES 2048 /* a row has no more */
+#define BATCH_BYTES  ((size_t)1 << 20)
+
+enum { OID_BYTEA = 17, OID_INT8 = 20, OID_TEXT = 25, OID_FLOAT8 = 701 };
+
+struct import {
+	struct shell *sh;
+	sqlite3 *source;
+	PGconn *conn;
+	struct progress progress;
+	int64_t tables, rows, rows_total;
+
+	/* The next INSERT. Parameters are binary, so that every value arrives exactly. */
+	struct buf sql, bytes;
+	int value_count, param_count;
+	Oid types[BATCH_VALUES];
+	int lengths[BATCH_VALUES], formats[BATCH_VALUES];
+	const char *params[BATCH_VALUES];
+};
+
+static int run_statement(void *arg, const char *sql, struct err *e)
+{
+	struct import *im = arg;
+
+	return sql_connection_check(im->sh, PQexec(im->conn, sql), sql, e);
+}
+
+/* --- rows --- */
+
+static int flush(struct import *im, struct err *e)
+{
+	const char *at = im->bytes.data;
+	char state[64];
+	int rc;
+
+	if (im->value_count == 0)
+		return ERR_OK;
+	for (int i = 0; i < im->param_count; at += im->lengths[i++])
+		im->params[i] = at;
+	rc = sql_connection_check(im->sh,
+	                          PQexecParams(im->conn, im->sql.data, im->param_count, im->types, im->params, im->lengths,
+	                                       im->formats, 0),
+	                          im->sql.data, e);
+	buf_clear(&im->sql);
+	buf_clear(&im->bytes);
+	im->value_count = im->param_count = 0;
+	snprintf(state, sizeof state, "%" PRId64 " of %" PRId64 " rows", im->rows, im->rows_total);
+	if (progress_is_wanted(im->sh))
+		progress_say(&im->progress, state);
+	return rc;
+}
+
+static void add_param(struct import *im, Oid type, const void *data, int len)
+{
+	im->types[im->param_count] = type;
+	im->lengths[im->param_count] = len;
+	im->formats[im->param_count] = 1;
+	buf_add(&im->bytes, data, (size_t)len);
+	buf_printf(&im->sql, "$%d", ++im->param_count);
+}
+
+static void add_number(struct import *im, sqlite3_stmt *row, int column)
+{
+	bool is_real = sqlite3_column_type(row, column) == SQLITE_FLOAT;
+	uint64_t bits = (uint64_t)sqlite3_column_int64(row, column);
+	double real = sqlite3_column_double(row, column);
+
+	if (is_real)
+		memcpy(&bits, &real, sizeof bits);
+	bits = htobe64(bits);
+	add_param(im, is_real ? OID_FLOAT8 : OID_INT8, &bits, sizeof bits);
+}
+
+static void add_bytes(struct import *im, sqlite3_stmt *row, int column)
+{
+	bool is_text = sqlite3_column_type(row, column) == SQLITE_TEXT;
+	const void *data = is_text ? (const void *)sqlite3_column_text(row, column) : sqlite3_column_blob(row, column);
+	int len = sqlite3_column_bytes(row, column);
+
+	if (len == 0) {
+		buf_puts(&im->sql, is_text ? "''" : "x''");
+	} else if (is_text && strlen(data) != (size_t)len) { /* a text parameter cannot hold a NUL */
+		add_param(im, OID_BYTEA, data, len);
+		buf_puts(&im->sql, " || ''");
+	} else {
+		add_param(im, is_text ? OID_TEXT : OID_BYTEA, data, len);
+	}
+}
+
+static int add_row(void *arg, const struct script_table *t, sqlite3_stmt *row, struct err *e)
+{
+	struct import *im = arg;
+	bool is_full = im->value_count + t->column_count > BATCH_VALUES || im->bytes.len >= BATCH_BYTES;
+	int rc = is_full ? flush(im, e) : ERR_OK;
+
+	if (rc != ERR_OK)
+		return rc;
+	if (im->value_count == 0) {
+		char *head = sqlite3_mprintf("INSERT INTO \"%w\" (%s) VALUES ", t->name, t->list.data);
+
+		buf_puts(&im->sql, head);
+		sqlite3_free(head);
+	}
+	for (int i = 0; i < t->column_count; i++) {
+		int type = sqlite3_column_type(row, i);
+
+		buf_puts(&im->sql, i > 0 ? "," : im->value_count > 0 ? ",(" : "(");
+		if (type == SQLITE_NULL)
+			buf_puts(&im->sql, "NULL");
+		else if (type == SQLITE_INTEGER || type == SQLITE_FLOAT)
+			add_number(im, row, i);
+		else
+			add_bytes(im, row, i);
+	}
+	buf_puts(&im->sql, ")");
+	im->value_count += t->column_count;
+	im->rows += t->is_prefilled ? 0 : 1;
+	return ERR_OK;
+}
+
+static int end_table(void *arg, const struct script_table *t, struct err *e)
+{
+	struct import *im = arg;
+	int rc = flush(im, e);
+
+	if (rc == ERR_OK && !t->is_prefilled && im->sh->out.format == OUT_TABLE && !progress_is_wanted(im->sh))
+		shell_say("sent table %s (%" PRId64 " of %" PRId64 " rows)", t->name, im->rows, im->rows_total);
+	return rc;
+}
+
+/* --- the transaction --- */
+
+static int add_count(void *arg, sqlite3_stmt *row, struct err *e)
+{
+	struct import *im = arg;
+
+	(void)e;
+	im->tables++;
+	im->rows_total += sqlite3_column_int64(row, 0);
+	return ERR_OK;
+}
+
+static int count_table(void *arg, const struct script_table *t, struct err *e)
+{
+	struct import *im = arg;
+
+	if (sqlite3_strnicmp(t->name, "mha_", 4) == 0)
+		shell_say("skipping table %s: names that begin with mha_ are reserved for the store", t->name);
+	else if (!t->is_prefilled)
+		return script_query(im->source, sqlite3_mprintf("SELECT count(*) FROM \"%w\"", t->name), add_count, im, e);
+	return ERR_OK;
+}
+
+static int send_all(struct import *im, struct err *e)
+{
+	const struct script_sink sink = {run_statement, add_row, end_table, im, .skips_reserved = true};
+	int rc = script_each_table(im->source, count_table, im, e);
+
+	PQclear(PQexec(im->conn, "SET mha.verbatim = on")); /* a node that refuses this converts no values */
+	if (rc == ERR_OK)
+		rc = run_statement(im, "BEGIN; PRAGMA defer_foreign_keys = ON", e);
+	if (rc == ERR_OK)
+		rc = script_write(im->source, &sink, e);
+	if (rc != ERR_OK)
+		return err_wrap(e, "nothing was imported");
+	return run_statement(im, "COMMIT", e);
+}
+
+static void print_summary(const struct import *im)
+{
+	const struct out *out = &im->sh->out;
+	json_t *summary =
+	        json_pack("{s:i,s:I,s:I}", "version", 1, "tables", (json_int_t)im->tables, "rows", (json_int_t)im->rows);
+
+	if (out->format == OUT_JSON)
+		out_json(out, summary);
+	else if (out->format == OUT_CSV)
+		fprintf(out->stream, "tables,rows\n%" PRId64 ",%" PRId64 "\n", im->tables, im->rows);
+	else
+		fprintf(out->stream, "imported %" PRId64 " tables with %" PRId64 " rows\n", im->tables, im->rows);
+	json_decref(summary);
+}
+
+/* Closing the connection rolls back whatever was not committed. */
+static int import(struct shell *sh, const struct options *o, sqlite3 *source, struct err *e)
+{
+	struct import *im = mem_alloc(sizeof *im);
+	int rc = sql_connection_open_sqlite(sh, o, &im->conn, e);
+
+	im->sh = sh;
+	im->source = source;
+	im->progress.what = "import";
+	if (rc == ERR_OK)
+		rc = send_all(im, e);
+	progress_clear(&im->progress);
+	if (rc == ERR_OK)
+		print_summary(im);
+	PQfinish(im->conn);
+	buf_done(&im->sql);
+	buf_done(&im->bytes);
+	free(im);
+	return rc;
+}
+
+int store_import(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
+{
+	sqlite3 *source = NULL;
+	int rc = source_open(args[0], &source, e);
+
+	if (rc == ERR_OK)
+		rc = import(sh, o, source, e);
+	sqlite3_close(source);
+	return rc == ERR_OK ? rc : err_wrap(e, "%s", strcmp(args[0], "-") == 0 ? "standard input" : args[0]);
+}
+
+int store_import_dump(struct shell *sh, const struct options *o, const char *text, struct err *e)
+{
+	sqlite3 *source = NULL;
+	int rc = source_open_dump(text, &source, e);
+
+	if (rc == ERR_OK)
+		rc = import(sh, o, source, e);
+	sqlite3_close(source);
+	return rc;
+}
