@@ -172,6 +172,7 @@ static enum repo_outcome confirm_base(struct repo_subject *s, struct err *e)
 	return REPO_LOST;
 }
 
+/* A drill and an undo need a base backup of the present data, which it lacks after a restore or a gap in the logs. */
 static enum repo_outcome protect(struct repo_subject *s, struct err *e)
 {
 	if (s->run.task == NULL && !repo_logs_needs_base(s))
