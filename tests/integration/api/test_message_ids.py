@@ -1,25 +1,14 @@
 """The ID and the arguments of a reason are stored with it, and equal those that are derived for the rows of earlier releases."""
 import json
+import types
 
-import psycopg2
 import pytest
 
 from lab import Lab
+from test_history import store
 
 pytestmark = pytest.mark.lab
 TABLES = ("event", "operation", "operation_phase")
-
-
-def store(lab, sql):
-    """As the controller does."""
-    connection = psycopg2.connect(host=lab.dir + "/n1/run", port=5433, dbname="mha", user="root", application_name="mha-control")
-    connection.autocommit = True
-    try:
-        cursor = connection.cursor()
-        cursor.execute(sql)
-        return cursor.fetchall() if cursor.description else None
-    finally:
-        connection.close()
 
 
 def messages(lab):
@@ -31,6 +20,7 @@ def messages(lab):
 
 def test_messages_carry_their_id_and_arguments():
     with Lab() as lab:
+        host = types.SimpleNamespace(dir=lab.dir + "/n1")
         lab.wait_redundant()
         lab.hand_over("n2")
         lab.wait_redundant()
@@ -40,14 +30,14 @@ def test_messages_carry_their_id_and_arguments():
             answer = lab.run("exec", "n1", "curl", "-s", "-d", "{}", "--unix-socket", lab.dir + "/n1/run/api.sock", "http://x/v1/groups/main/" + verb)
             assert json.loads(answer.stdout)["message_id"] == "rule.302"
         for rows in ("event WHERE rule <> 0 AND", "operation WHERE", "operation_phase WHERE"):
-            assert store(lab, f"SELECT 1 FROM {rows} message = ''") == []
+            assert store(host, f"SELECT 1 FROM {rows} message = ''") == []
         carried = messages(lab)
         assert ("rule.340", {"primary": "n1", "target": "n2"}) in carried
 
         for table in TABLES:
-            store(lab, f"UPDATE {table} SET message = '9' || message WHERE message NOT GLOB '0/*'")
+            store(host, f"UPDATE {table} SET message = '9' || message WHERE message NOT GLOB '0/*'")
         assert messages(lab) == [(name.replace(".", ".9"), args) for name, args in carried]
 
         for table in TABLES:
-            store(lab, f"UPDATE {table} SET message = ''")
+            store(host, f"UPDATE {table} SET message = ''")
         assert messages(lab) == carried
