@@ -62,6 +62,15 @@ def test_includes_go_down_only(root, source, header, is_allowed):
     assert (f"{source}:1: " in done.stdout) != is_allowed
 
 
+@pytest.mark.parametrize("folder, count, is_allowed", [("core/jobs", 40, True), ("core/jobs", 41, False), ("tests/sim", 41, True)])
+def test_a_folder_of_the_product_has_at_most_40_source_files(root, folder, count, is_allowed):
+    for number in range(count):
+        write(root / folder / f"{number}.{'ch'[number % 2]}", "")
+    done = run(root, "include-rules", folder + "/0.c")
+    assert done.returncode == (0 if is_allowed else 1), done.stderr
+    assert (f"{folder}: {count} source files" in done.stdout) != is_allowed
+
+
 def test_a_call_to_a_higher_layer_is_reported_without_any_include(root):
     build(root, {"store/dq/a.c": function("low", "high"), "store/node/b.c": function("high", "low")})
     done = run(root, "call-rules", "--cycles")
