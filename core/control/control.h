@@ -5,10 +5,11 @@
 #define CONTROL_CONTROL_H
 
 #include "core/base/err.h"
-#include "core/control/limits.h"
-#include "core/control/names.h"
-#include "core/control/report.h"
-#include "core/control/sync_plan.h"
+#include "core/control/model/limits.h"
+#include "core/control/model/names.h"
+#include "core/control/model/profile.h"
+#include "core/control/model/report.h"
+#include "core/control/model/sync_plan.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -87,6 +88,7 @@ struct reader {
 	uint64_t lease; /* its lease value; every choice has a higher one. 0: no replica's port was ever opened */
 };
 
+#define MESSAGE_SIZE 96  /* the ID and arguments that accompany a reason: see reason.h */
 #define RULE_HEALTHY 370 /* the rule of a steady group that has nothing to report */
 
 /* What the store keeps of a group: read at the start of a generation, written by every decision. */
@@ -129,6 +131,7 @@ struct group_record {
 	int64_t prepare_ms;       /* when that was, by the wall clock */
 	int rule;                 /* number of the rule that fired last */
 	char reason[256];         /* what operators read; "" in the healthy state */
+	char message[MESSAGE_SIZE];
 
 	struct mark marks[MAX_NODES]; /* as of this record's commit; the controller keeps newer ones */
 	uint64_t boot;                /* of the primary's host when the primary last came up; 0: unknown */
@@ -148,6 +151,9 @@ struct group_record {
 	struct reader reader;
 };
 
+/* The group was created for a restore, and has no data yet. */
+bool group_awaits_restore(const struct group_record *g);
+
 /* The command that ends a host, as the controller's node.yaml has it. */
 enum fence_mode {
 	FENCE_NONE,
@@ -161,19 +167,6 @@ struct ctl_node {
 	bool is_maintenance;
 	enum fence_mode fence;
 };
-
-/* Timing of a profile, ms. */
-struct profile {
-	const char *name;
-	int64_t lease_ms; /* L */
-	int64_t heartbeat_ms;
-	int64_t silence_ms; /* a node is silent when nothing was heard for so long */
-	unsigned raft_latency_ms;
-};
-/* NULL when there is no such name ("fast", "default", "relaxed"). Static. */
-const struct profile *profile_find(const char *name);
-/* A process that has not run for so long may have been taken for unreachable. */
-bool profile_is_pause(const struct profile *p, int64_t gap_ms);
 
 /* nodes and groups are copied; self: index of this node. now_ms: start of this leadership. */
 struct ctl *ctl_new(const struct profile *p, int self, uint64_t generation, int64_t now_ms);
@@ -248,7 +241,7 @@ struct action {
 	uint64_t request_id;
 	uint64_t op_id;
 	enum err_code code;
-	char text[256];
+	char text[256], message[MESSAGE_SIZE];
 };
 
 /* "Persist this first": one transaction that checks the generation, writes the group's row and one event row, and opens or
@@ -266,7 +259,7 @@ struct commit {
 	int severity;      /* 0 info, 1 warning, 2 critical */
 	enum notice notice;
 	int node; /* that the notice is about: the failed or the new primary, the switchover's target; NODE_NONE */
-	char event_text[256];
+	char event_text[256], message[MESSAGE_SIZE];
 };
 
 #define UPDATE_MAX_ACTIONS 64

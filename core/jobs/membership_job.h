@@ -2,7 +2,7 @@
 #ifndef JOBS_MEMBERSHIP_JOB_H
 #define JOBS_MEMBERSHIP_JOB_H
 
-#include "core/control/quorum_lease.h"
+#include "core/control/model/quorum_lease.h"
 #include "core/records/store_session.h"
 
 /* JOB_ALIGN: a controller died between Raft's change and its record: Raft follows the record. */
@@ -26,7 +26,6 @@ struct membership {
 	int64_t aligned_ms; /* when Raft was last seen to agree with the records, as far as nodes are online; 0: not yet */
 	int64_t ticked_ms, retry_ms;
 	int64_t begun_ms;
-	int64_t gone_ms; /* policy */
 	struct voter_set voters;
 	struct member_node nodes[MAX_NODES];
 	node_set non_voters; /* members without a vote in Raft when it was last asked */

@@ -2,7 +2,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
-#include "core/host/store_watch.h"
+#include "core/host/system/store_watch.h"
 #include "core/leader/decisions.h"
 #include "core/leader/leadership.h"
 #include "core/node/heartbeats.h"
@@ -118,12 +118,7 @@ static void ask(int64_t now_ms)
 
 static bool is_transient(const char *name)
 {
-	static const char *const names[] = {"starting", "down", "unresponsive", "no_leader", "lagging"};
-
-	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-		if (strcmp(name, names[i]) == 0)
-			return true;
-	return false;
+	return str_is_one_of(name, "starting|down|unresponsive|no_leader|lagging");
 }
 
 static void observe_peer(struct store_events *n, const struct store_state *state)

@@ -1,5 +1,5 @@
 /* Encrypts secrets on their way into the store and decrypts them on their way out, with the keys that this node holds. An
- * arbiter holds none. core/jobs/key_sharing.h distributes the keys; core/jobs/encryption.h turns encryption on. */
+ * arbiter holds none. core/trust/key_sharing.h distributes the keys; core/trust/encryption.h turns encryption on. */
 #ifndef RECORDS_SECRETS_H
 #define RECORDS_SECRETS_H
 
@@ -26,7 +26,5 @@ bool secrets_are_encrypted(void);
 int secrets_encrypt(const char *context, const char *plain, char **ret, struct err *e) MUST_USE;
 /* The reverse; it accepts plain text too. */
 int secrets_decrypt(const char *context, const char *stored, char **ret, struct err *e) MUST_USE;
-/* Overwrites and frees a text. */
-void secrets_free(char *text);
 
 #endif

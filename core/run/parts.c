@@ -6,39 +6,36 @@
 #include "core/api/request/known.h"
 #include "core/api/request/postpone.h"
 #include "core/api/routes/reinit.h"
+#include "core/backup/backups.h"
+#include "core/backup/repo_init.h"
+#include "core/backup/repo_jobs.h"
 #include "core/base/object.h"
-#include "core/host/address.h"
 #include "core/host/clones.h"
 #include "core/host/member.h"
 #include "core/host/nodes.h"
 #include "core/host/own_catalog.h"
 #include "core/host/own_config.h"
 #include "core/host/own_instances.h"
-#include "core/host/port_probe.h"
 #include "core/host/peers.h"
 #include "core/host/proposal_check.h"
-#include "core/host/task_relay.h"
+#include "core/host/system/address.h"
+#include "core/host/system/port_probe.h"
 #include "core/host/vip_claims.h"
 #include "core/host/vip_clients.h"
 #include "core/host/vip_monitor.h"
 #include "core/host/watchdog_run.h"
-#include "core/jobs/backups.h"
 #include "core/jobs/catalog_records.h"
 #include "core/jobs/child_exits.h"
 #include "core/jobs/disk.h"
-#include "core/jobs/encryption.h"
 #include "core/jobs/group_config.h"
 #include "core/jobs/history.h"
-#include "core/jobs/key_sharing.h"
 #include "core/jobs/membership.h"
 #include "core/jobs/proposals.h"
-#include "core/jobs/repo_init.h"
-#include "core/jobs/repo_jobs.h"
 #include "core/jobs/rolling_restart.h"
 #include "core/jobs/standing.h"
 #include "core/jobs/store_state.h"
+#include "core/jobs/task_relay.h"
 #include "core/jobs/tasks.h"
-#include "core/jobs/trust.h"
 #include "core/jobs/upgrade.h"
 #include "core/jobs/verification.h"
 #include "core/leader/fencing.h"
@@ -47,6 +44,9 @@
 #include "core/telemetry/alerts.h"
 #include "core/telemetry/metrics.h"
 #include "core/telemetry/tracer.h"
+#include "core/trust/encryption.h"
+#include "core/trust/key_sharing.h"
+#include "core/trust/trust.h"
 
 #include <string.h>
 
@@ -103,7 +103,7 @@ static const struct part parts[] = {
         {.tick = task_relay_tick, .frames = "task-", .frame = task_relay_frame},
         {.tick = upgrade_tick, .begin = upgrade_begin},
         {.tick = encryption_tick, .begin = encryption_begin},
-        {.tick = disk_tick, .begin = disk_begin},
+        {.tick = disk_tick},
         {.tick = address_tick},
         {.start = vip_clients_start, .tick = vip_clients_tick, .frames = "vip-clients", .frame = vip_clients_frame},
         {.start = vip_monitor_start, .tick = vip_monitor_tick},

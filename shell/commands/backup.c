@@ -1,6 +1,7 @@
 #include "shell/commands/backup.h"
 
 #include "core/base/clock.h"
+#include "core/config/policy.h"
 #include "core/crypto/repository.h"
 #include "shell/client/api.h"
 #include "shell/client/confirm.h"
@@ -114,9 +115,10 @@ static void print_list(const struct out *o, const json_t *reply)
 	struct buf text = {0};
 	struct table t;
 
-	buf_printf(&text, "%s (%s; keep=%s interval=%s log_interval=%s drill_interval=%s)", api_string(reply, "repository"),
-	           api_string(reply, "mode"), api_string(settings, "keep"), api_string(settings, "interval"),
-	           api_string(settings, "log_interval"), api_string(settings, "drill_interval"));
+	buf_printf(&text, "%s (%s;", api_string(reply, "repository"), api_string(reply, "mode"));
+	for (const struct policy *p = NULL; (p = policy_next(POLICY_BACKUP, p)) != NULL;)
+		buf_printf(&text, " %s=%s", p->name, api_string(settings, p->name));
+	buf_puts(&text, ")");
 	if (o->format == OUT_TABLE)
 		out_wrapped(o, "repository ", text.data);
 	buf_done(&text);
@@ -127,13 +129,9 @@ static void print_list(const struct out *o, const json_t *reply)
 		add_subject(o, json_array_get(groups, i), &t);
 	if (subject_of(reply, "") != NULL)
 		add_subject(o, subject_of(reply, ""), &t);
-	if (o->format == OUT_CSV) {
-		table_print_csv(&t, o, true);
-	} else {
+	if (o->format == OUT_TABLE)
 		fputc('\n', o->stream);
-		table_print(&t, o, TABLE_PLAIN, 0);
-	}
-	table_done(&t);
+	table_finish(&t, o, 0);
 }
 
 int backup_list(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
@@ -245,7 +243,6 @@ static int post(struct shell *sh, const char *path, json_t *body, json_t **ret, 
 	if (rc == ERR_OK)
 		rc = api_call(sh, &c, ret != NULL ? ret : &reply, e);
 	json_decref(reply);
-	json_decref(body);
 	return rc;
 }
 
@@ -371,12 +368,11 @@ static int restore_in_place(struct shell *sh, const struct options *o, const cha
 {
 	static const char effect[] = "Later changes will be removed from the group, and its present data set aside.\n"
 	                             "Clients will be disconnected, and the replicas reinitialized.\n";
-	char path[128];
+	const char *path = api_path("groups", group, "restore");
 	int rc;
 
 	if (o->port != NULL || o->vip != NULL || o->engine != NULL)
 		return err_set(e, ERR_INVAL, "--port, --vip and --engine are valid only with --as");
-	snprintf(path, sizeof path, "/v1/groups/%s/restore", group);
 	if ((rc = post(sh, path, json_pack("{s:O,s:b}", "target", target, "check", true), NULL, e)) != ERR_OK ||
 	    (rc = confirm(sh, o, effect, NULL, e)) != ERR_OK)
 		return rc;
@@ -387,7 +383,6 @@ static int restore_beside(struct shell *sh, const struct options *o, const char 
 {
 	json_t *body, *jobs;
 	uint64_t port = 0;
-	char path[128];
 	int rc;
 
 	if (!str_is_name(o->as))
@@ -398,8 +393,7 @@ static int restore_beside(struct shell *sh, const struct options *o, const char 
 	                 target);
 	if (port != 0)
 		json_object_set_new(body, "port", json_integer((json_int_t)port));
-	snprintf(path, sizeof path, "/v1/groups/%s/create", o->as);
-	rc = post(sh, path, body, NULL, e);
+	rc = post(sh, api_path("groups", o->as, "create"), body, NULL, e);
 	if (rc != ERR_OK)
 		return rc;
 	jobs = json_pack("{s:i,s:[{s:s,s:i}]}", "version", 1, "jobs", "group", o->as, "id", 1);

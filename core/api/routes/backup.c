@@ -2,22 +2,16 @@
 #include "core/api/routes/handlers.h"
 
 #include "core/api/request/change.h"
-#include "core/jobs/repo_init.h"
-#include "core/jobs/repo_jobs.h"
-#include "core/jobs/repo_logs.h"
-#include "core/jobs/repo_restore.h"
-#include "core/jobs/repo_status.h"
+#include "core/backup/repo_init.h"
+#include "core/backup/repo_jobs.h"
+#include "core/backup/repo_logs.h"
+#include "core/backup/repo_restore.h"
+#include "core/backup/repo_status.h"
 #include "core/leader/leadership.h"
 #include "core/records/txn.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-
-struct request {
-	struct http_request *http;
-	json_t *jobs;
-};
 
 static bool is_set_up(struct http_request *r)
 {
@@ -102,27 +96,14 @@ void api_backup_stop(struct http_request *r, const json_t *body)
 
 /* --- jobs --- */
 
-static void recorded(void *arg, const struct err *e, const char *result)
-{
-	struct request *q = arg;
-
-	(void)result;
-	if (e->code != ERR_OK)
-		api_error(q->http, e->code, e->text, "`mha-shell backup list` shows what is running");
-	else
-		api_json(q->http, 200, json_pack("{s:O}", "jobs", q->jobs));
-	json_decref(q->jobs);
-	free(q);
-}
-
 /* jobs is taken. */
 static void record_jobs(struct http_request *r, json_t *jobs, const char *what)
 {
-	struct request *q = mem_alloc(sizeof *q);
+	struct change_answer answer = {json_pack("{s:o}", "jobs", jobs),
+	                               .hint = "`mha-shell backup list` shows what is running"};
 	struct buf sql = {0};
 	char event[120];
 
-	*q = (struct request){r, jobs};
 	txn_begin(&sql);
 	for (size_t i = 0; i < json_array_size(jobs); i++) {
 		const char *name = object_text(json_array_get(jobs, i), "group");
@@ -130,7 +111,7 @@ static void record_jobs(struct http_request *r, json_t *jobs, const char *what)
 		repo_put_state(&sql, name, repo_subject(name)->state);
 	}
 	snprintf(event, sizeof event, "%s requested by %.40s", what, http_name(r));
-	txn_submit(&sql, event, NULL, recorded, q);
+	change_submit(r, &sql, event, &answer);
 }
 
 static json_t *job_json(const struct repo_subject *s, json_int_t id)
@@ -202,7 +183,7 @@ void api_backup_cancel(struct http_request *r, const json_t *body)
 
 static int check_in_place(const struct group_record *g, struct err *e)
 {
-	if (g->is_paused && !repo_restore_is_awaited(g))
+	if (g->is_paused && !group_awaits_restore(g))
 		return err_set(e, ERR_REFUSED, "group %s is paused: resume it first", g->name);
 	if ((repo_nodes(g->name) & node_bit(g->primary)) == 0)
 		return err_set(e, ERR_REFUSED, "the node of the primary, %s, is offline: fail over first, or restore with --as",
@@ -218,7 +199,7 @@ void api_group_restore(struct http_request *r, const struct group_record *g, con
 	const char *source = g->name;
 	struct err e = ERR_INIT;
 
-	if (repo_restore_is_awaited(g) && last != NULL) /* another attempt after `--as` has failed */
+	if (group_awaits_restore(g) && last != NULL) /* another attempt after `--as` has failed */
 		source = object_text(last, "source");
 	if (repo_require(&e) != ERR_OK || repo_restore_check(repo_subject(source), target, &e) != ERR_OK ||
 	    check_in_place(g, &e) != ERR_OK) {

@@ -18,11 +18,11 @@
 #include "core/crypto/trust_files.h"
 #include "core/host/member.h"
 #include "core/host/nodes.h"
-#include "core/jobs/trust.h"
 #include "core/leader/leadership.h"
 #include "core/records/policy_rows.h"
 #include "core/records/records.h"
 #include "core/records/secrets.h"
+#include "core/trust/trust.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -44,7 +44,7 @@ static void free_job(struct init_job *j)
 {
 	is_initialising = false;
 	free(j->ca);
-	secrets_free(j->ca_key);
+	mem_free_secret(j->ca_key);
 	free(j->cert);
 	free(j->restore);
 	free(j);
@@ -83,12 +83,11 @@ static int make_certificates(struct init_job *j, struct err *e)
 	if (rc == ERR_OK)
 		rc = pki_request_new(c->node, &request, &key, e);
 	if (rc == ERR_OK)
-		rc = pki_sign(j->ca, j->ca_key, request, &self, now_s, TRUST_LIFETIME_DEFAULT_S, &j->cert, e);
+		rc = pki_sign(j->ca, j->ca_key, request, &self, now_s,
+		              policy_read(POLICY_CLUSTER, TRUST_LIFETIME_POLICY, "").number, &j->cert, e);
 	if (rc == ERR_OK)
 		rc = write_files(j, key, e);
-	if (key != NULL)
-		explicit_bzero(key, strlen(key));
-	free(key);
+	mem_free_secret(key);
 	free(request);
 	return rc;
 }
@@ -192,7 +191,7 @@ static int add_key(struct init_job *j, struct buf *b, struct err *e)
 		rc = cipher_encrypt(key, CIPHER_CONTEXT_CA, j->ca_key, &stored, e);
 	if (rc != ERR_OK)
 		return rc;
-	secrets_free(j->ca_key);
+	mem_free_secret(j->ca_key);
 	j->ca_key = stored;
 	policy_put(b, SECRETS_KEY_POLICY, "%s", key->id);
 	secrets_use_key(key->id);

@@ -1,0 +1,68 @@
+/* Certificates in the control process. Each node renews its own when a third of its life is left (trust.c); the controller
+ * signs and records (trust_issue.c). The CA's key is encrypted in the store; the controller decrypts it to sign. */
+#ifndef RUN_TRUST_H
+#define RUN_TRUST_H
+
+#include "core/base/err.h"
+#include "core/base/str.h"
+#include "core/config/config.h"
+#include "core/crypto/pki.h"
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#define TRUST_LIFETIME_POLICY "cert_lifetime_s" /* of certificates issued from now on */
+
+void trust_start(void);
+void trust_stop(void);
+void trust_instances_changed(void); /* new instances get the servers' certificate too */
+void trust_tick(void);
+
+/* Has this cluster a CA of its own? */
+bool trust_is_managed(void);
+
+void trust_frame(int node, const char *type, const json_t *o);
+
+/* Have a node renew its certificate now; false: it cannot be reached. Controller only. */
+bool trust_ask_to_rotate(int node);
+
+/* This node's certificate as last read. Borrowed; NULL: none. */
+const struct pki_info *trust_own(void);
+bool trust_ca(struct pki_info *ret); /* false: not read yet, or there is none */
+
+/* trust_renew.c: a node's frames. signed_ms: when that node's last request was taken up. */
+void trust_renew(int node, enum pki_kind kind, const json_t *o, int64_t *signed_ms);
+void trust_record_end(int node, const json_t *o);
+
+/* --- signing, on the controller --- */
+
+struct trust_issue {
+	struct pki_subject subject; /* without uuid */
+	const char *request;        /* PEM; NULL: nothing is signed (external certificates), the rest is recorded */
+	int64_t seconds;            /* valid for; 0: by the policy */
+	const char *sql;            /* statements of the same transaction, each ended by ";"; NULL: none */
+	const char *event;          /* what the event table says; the serial is added */
+	const char *select;         /* the transaction's last statement, one row of one column; NULL: none */
+};
+
+struct trust_issued {
+	const char *cert, *ca, *uuid; /* PEM; "" without a request */
+	const char *result;           /* of select; "" */
+	struct pki_info info;
+};
+
+/* issued is NULL unless e->code is ERR_OK. ERR_REFUSED: the generation or a condition does not hold (any more); ERR_AMBIGUOUS:
+ * it may have been recorded. Everything is borrowed for the call. */
+typedef void (*trust_issued_cb)(void *arg, const struct err *e, const struct trust_issued *issued);
+
+/* cb comes exactly once, on a later turn of the loop. The strings of issue are copied. */
+void trust_issue(const struct trust_issue *issue, trust_issued_cb cb, void *arg);
+
+/* The cluster's VIPs, for a node's certificate. */
+void trust_name_vips(const struct config *config, struct pki_subject *s);
+
+/* INSERT of one certificate row. */
+void trust_certificate_row(struct buf *b, const struct pki_info *info);
+
+#endif

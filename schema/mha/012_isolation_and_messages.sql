@@ -1,0 +1,8 @@
+-- The default of default_transaction_isolation in the database config, and for each role. NULL: none is set.
+ALTER TABLE secret_login ADD COLUMN isolation TEXT CHECK (isolation IN ('serializable', 'repeatable read', 'read committed', 'read uncommitted'));
+ALTER TABLE secret_role ADD COLUMN isolation TEXT CHECK (isolation IN ('serializable', 'repeatable read', 'read committed', 'read uncommitted'));
+
+-- The ID and the arguments of a text that comes from the rule table (core/control/reason.h). '': not recorded.
+ALTER TABLE event ADD COLUMN message TEXT NOT NULL DEFAULT '';
+ALTER TABLE operation ADD COLUMN message TEXT NOT NULL DEFAULT '';
+ALTER TABLE operation_phase ADD COLUMN message TEXT NOT NULL DEFAULT '';
