@@ -139,7 +139,7 @@ static int run(struct rebuild *r, const struct node_disk *d, const char *copy, s
 	int rc;
 
 	do
-		snprintf(r->kept, sizeof r->kept, "%s/corrupt.%u", d->dir, ++number);
+		snprintf(r->kept, sizeof r->kept, "%s/corrupt.%u", d->data_parent, ++number);
 	while (access(r->kept, F_OK) == 0);
 	random_fill(&socket_number, sizeof socket_number);
 	r->node = (struct node_dqlite_params){.id = d->identity.id,
@@ -188,8 +188,10 @@ int rebuild_repair(struct node_disk *d, bool is_applied, struct buf *report, str
 {
 	struct rebuild r = {.is_applied = is_applied && !node_disk_has_peers(d), .report = report};
 	char copy[PATH_MAX];
-	int rc = node_damage_repair(d, is_applied, report, e);
+	int rc;
 
+	node_disk_follow_link(d);
+	rc = node_damage_repair(d, is_applied, report, e);
 	if (rc != ERR_OK || report->len > 0 || !node_disk_has_data(d))
 		return rc;
 	rc = node_disk_copy_data(d, copy, e);

@@ -25,7 +25,7 @@ static bool is_only_copy(const struct node_disk *d)
 static bool find_free_name(const struct node_disk *d, char *ret_path)
 {
 	for (int i = 1; i <= KEPT_MAX; i++) {
-		snprintf(ret_path, PATH_MAX, "%s/raft.damaged.%d", d->dir, i);
+		snprintf(ret_path, PATH_MAX, "%s/raft.damaged.%d", d->data_parent, i);
 		if (save_is_absent(ret_path))
 			return true;
 	}
@@ -48,7 +48,7 @@ int node_damage_set_aside(const struct node_disk *d, struct err *e)
 	if (!find_free_name(d, aside))
 		return err_set(e, ERR_IO,
 		               "the store is damaged again: check the disk, then delete %s/raft.damaged.* to continue; %s",
-		               d->dir, cause);
+		               d->data_parent, cause);
 	if (rename(d->data_dir, aside) != 0)
 		return err_sys(e, errno, "the store is damaged, and %s cannot be renamed", d->data_dir);
 	rc = save_sync_parent(aside, e);
@@ -128,7 +128,7 @@ static int repair(struct node_disk *d, const struct node_check *c, bool is_appli
 		               damage);
 	if (!find_free_name(d, aside))
 		return err_set(e, ERR_IO, "the store is damaged again: check the disk, then move %s/raft.damaged.* away",
-		               d->dir);
+		               d->data_parent);
 	buf_printf(report, "It keeps the original files in %s.\n", aside);
 	return is_applied ? replace_data(d, c, aside, e) : 0;
 }

@@ -290,6 +290,7 @@ int node_disk_open(struct node_disk *d, const struct config *c, struct err *e)
 	if (snprintf(d->dir, sizeof d->dir, "%s/store", c->state_dir) >= (int)sizeof d->dir)
 		return err_set(e, ERR_INVAL, "state_dir %s is too long", c->state_dir);
 	snprintf(d->data_dir, sizeof d->data_dir, "%s/raft", d->dir);
+	str_copy(d->data_parent, sizeof d->data_parent, d->dir);
 	snprintf(d->identity_path, sizeof d->identity_path, "%s/node.json", d->dir);
 	snprintf(d->marks_path, sizeof d->marks_path, "%s/marks.json", d->dir);
 	rc = make_dir(c->state_dir, false, e);

@@ -14,6 +14,7 @@ struct node_disk {
 	const struct config *config; /* borrowed */
 	struct identity identity;
 	char dir[PATH_MAX - 64], data_dir[PATH_MAX], identity_path[PATH_MAX], marks_path[PATH_MAX];
+	char data_parent[PATH_MAX - 64]; /* where copies of data_dir go */
 	int lock_fd;
 	bool may_renew_identity; /* input: this is the repair of an embedded store */
 	bool is_identity_lost;   /* node.json is missing or damaged, and `identity` is a new one that is not saved yet */
@@ -23,6 +24,9 @@ struct node_disk {
  * a failure node_disk_close is still due. Each error names the file and the way out (node.h lists them). */
 int node_disk_open(struct node_disk *d, const struct config *c, struct err *e) MUST_USE;
 void node_disk_close(struct node_disk *d);
+
+/* Before data_dir is exchanged with a copy: if it is a symbolic link, work beside its target to stay on that disk. */
+void node_disk_follow_link(struct node_disk *d);
 
 /* ERR_NOTFOUND if node_disk_open would create a new store in state_dir. */
 int node_disk_require_store(const char *state_dir, struct err *e) MUST_USE;

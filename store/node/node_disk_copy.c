@@ -9,7 +9,9 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define MARKER ".identity" /* in the data directory: who it belongs to, from the swap until node.json says so */
@@ -26,9 +28,25 @@ static int copy_entry(const char *path, const char *name, const void *dir, struc
 	return rc == ERR_OK ? file_sync(to, e) : rc;
 }
 
+void node_disk_follow_link(struct node_disk *d)
+{
+	char target[PATH_MAX], parent[sizeof d->data_parent];
+	struct stat own, above;
+
+	if (lstat(d->data_dir, &own) != 0 || !S_ISLNK(own.st_mode) || realpath(d->data_dir, target) == NULL)
+		return;
+	snprintf(parent, sizeof parent, "%.*s", (int)(strrchr(target, '/') - target), target);
+	if (stat(target, &own) != 0 || stat(parent, &above) != 0 || own.st_dev != above.st_dev || access(parent, W_OK) != 0) {
+		log_warn("store", "%s cannot be renamed, so a new store would replace the link %s", target, d->data_dir);
+		return;
+	}
+	str_copy(d->data_dir, sizeof d->data_dir, target);
+	str_copy(d->data_parent, sizeof d->data_parent, parent);
+}
+
 int node_disk_copy_data(struct node_disk *d, char *ret_dir, struct err *e)
 {
-	snprintf(ret_dir, PATH_MAX, "%s/raft.copy", d->dir);
+	snprintf(ret_dir, PATH_MAX, "%s/raft.copy", d->data_parent);
 	if (file_remove_tree(ret_dir, true, e) != ERR_OK || file_make_dirs(ret_dir, 0700, e) != ERR_OK)
 		return ERR_IO;
 	return file_each_entry(d->data_dir, copy_entry, ret_dir, e);

@@ -192,6 +192,7 @@ int recover_apply(struct node_disk *d, struct buf *repair_report, struct err *e)
 	if (rc != 0)
 		return rc;
 	id.id = fresh.id; /* an old member that wakes up must not take this one for the voter it knew */
+	node_disk_follow_link(d);
 	rc = node_disk_copy_data(d, copy, e);
 	if (rc == 0 && repair_report != NULL)
 		rc = rebuild_copy(d, copy, repair_report, e);
@@ -203,7 +204,7 @@ int recover_apply(struct node_disk *d, struct buf *repair_report, struct err *e)
 		rc = node_disk_swap(d, copy, &id, e);
 	if (rc != 0)
 		return rc;
-	snprintf(old, sizeof old, "%s/raft.before-%" PRId64, d->dir, clock_wall_ms() / 1000);
+	snprintf(old, sizeof old, "%s/raft.before-%" PRId64, d->data_parent, clock_wall_ms() / 1000);
 	if (rename(copy, old) != 0)
 		return err_sys(e, errno, "recovery succeeded, but %s could not be renamed", copy);
 	return remove_voters(d, e);

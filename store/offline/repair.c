@@ -8,7 +8,6 @@
 #include <getopt.h>
 #include <grp.h>
 #include <jansson.h>
-#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -108,23 +107,6 @@ static int open_node(const char *path, struct config **ret_config, struct node_d
 	return rc == 0 ? offline_open(d, *ret_config, e) : rc;
 }
 
-/* A repair exchanges the raft directory with a copy in d->dir. If it is a symbolic link, that must happen beside its target, or
- * the store would leave its disk. */
-static int follow_link(struct node_disk *d, struct err *e)
-{
-	char target[PATH_MAX];
-	struct stat st;
-
-	if (lstat(d->data_dir, &st) != 0 || realpath(d->data_dir, target) == NULL)
-		return err_sys(e, errno, "cannot read %s", d->data_dir);
-	if (!S_ISLNK(st.st_mode))
-		return 0;
-	str_copy(d->data_dir, sizeof d->data_dir, target);
-	if (!str_copy(d->dir, sizeof d->dir, dirname(target)))
-		return err_set(e, ERR_INVAL, "path %s is too long", d->data_dir);
-	return 0;
-}
-
 static int run(const struct request *r, struct node_disk *d, struct err *e)
 {
 	struct buf report = {0};
@@ -162,8 +144,6 @@ int repair_main(int argc, char **argv)
 		rc = open_embedded(r.directory, &c, &d, &e);
 	else
 		rc = open_node(r.config, &c, &d, &e);
-	if (rc == 0)
-		rc = follow_link(&d, &e);
 	if (rc == 0)
 		rc = run(&r, &d, &e);
 	node_disk_close(&d);
