@@ -16,7 +16,7 @@
 #include <strings.h>
 
 #define TICK_MS      10 /* while a transaction holds the slot without having written */
-#define WAIT_TICK_MS 50 /* while an undeclared one waits for it */
+#define WAIT_TICK_MS 50 /* the shortest interval while an undeclared one waits for it */
 
 struct tx_source {
 	uv_loop_t *loop;
@@ -504,12 +504,16 @@ static void note_start(struct tx *t)
 static void waited_cb(uv_timer_t *timer)
 {
 	struct tx *t = timer->data;
-	int64_t waited_ms = clock_now_ms() - t->asked_ms;
+	int64_t waited_ms = clock_now_ms() - t->asked_ms, held_ms = writer_held_ms(t->source->writer);
 
 	if (yield_may_write(&t->source->yields, t->client.shape))
 		waited_ms = t->source->wasted_ms - t->wasted_ms;
-	if (!tx_is_waiting(t) || (waited_ms < YIELD_LIMIT_MS && writer_held_ms(t->source->writer) < YIELD_LIMIT_MS))
+	if ((waited_ms < YIELD_LIMIT_MS && held_ms < YIELD_LIMIT_MS) || !tx_is_waiting(t)) {
+		int64_t left_ms = YIELD_LIMIT_MS - waited_ms - held_ms; /* the current turn may prove wasted */
+
+		uv_timer_start(timer, waited_cb, left_ms > WAIT_TICK_MS ? (uint64_t)left_ms : WAIT_TICK_MS, 0);
 		return;
+	}
 	drop_slot(t);
 	t->intent = TX_INTENT_READ;
 	note_start(t);
@@ -549,12 +553,12 @@ struct tx *tx_begin(struct tx_source *source, enum tx_intent intent, const struc
 	t->timer.data = t->soon.data = t;
 	t->handles_open = 2;
 	take_request(t, cb, arg);
-	if (intent == TX_INTENT_UNKNOWN)
-		uv_timer_start(&t->timer, waited_cb, WAIT_TICK_MS, WAIT_TICK_MS);
 	if (intent == TX_INTENT_READ)
 		pin(t);
 	else
 		ask_for_slot(t, begun_cb);
+	if (intent == TX_INTENT_UNKNOWN)
+		waited_cb(&t->timer);
 	return t;
 }
 

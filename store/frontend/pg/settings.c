@@ -93,10 +93,11 @@ _Static_assert(KNOWN_COUNT <= SETTINGS_MAX, "a session has room for every settin
 
 static size_t find(const char *name)
 {
+	int first = tolower((unsigned char)name[0]); /* every statement looks up several settings */
 	size_t i;
 
 	for (i = 0; i < KNOWN_COUNT; i++)
-		if (strcasecmp(known[i].name, name) == 0)
+		if (tolower(known[i].name[0]) == first && strcasecmp(known[i].name, name) == 0)
 			break;
 	return i;
 }
