@@ -104,13 +104,15 @@ static int write_statement(void *arg, sqlite3_stmt *row, struct err *e)
 	return rc == ERR_OK ? rc : err_wrap(e, "%s", text_of(row, 0));
 }
 
+/* A table that SQLite calls a shadow table may or may not be created with its virtual table. */
 static int write_objects(struct writing *w, const char *types, struct err *e)
 {
 	return script_query(w->db,
-	                    sqlite3_mprintf("SELECT s.type || ' ' || s.name, s.sql " OBJECTS
-	                                    "WHERE s.type IN (%s) AND s.sql NOTNULL AND t.type IS NOT 'shadow' "
+	                    sqlite3_mprintf("SELECT s.type || ' ' || s.name, iif(t.type = 'shadow', "
+	                                    "'CREATE TABLE IF NOT EXISTS' || substr(s.sql, 13), s.sql) " OBJECTS
+	                                    "WHERE s.type IN (%s) AND s.sql NOTNULL "
 	                                    "AND " NOT_INTERNAL " AND NOT (%d AND s.tbl_name LIKE 'mha\\_%%' ESCAPE '\\')"
-	                                    " ORDER BY s.type IN ('index', 'trigger'), s.rowid",
+	                                    " ORDER BY s.type IN ('index', 'trigger'), t.type IS 'shadow', s.rowid",
 	                                    types, w->sink->skips_reserved),
 	                    write_statement, w, e);
 }

@@ -304,6 +304,10 @@ static int load_all(struct load *l)
 	        each_object(l, "SELECT s.name, s.sql " TABLES "t.type <> 'shadow' AND s.name NOT LIKE 'sqlite\\_%' ESCAPE '\\'",
 	                    create);
 
+	/* SQLite recognizes a virtual table's own tables by their names, so one of them may not have been created with it. */
+	if (rc == 0)
+		rc = each_object(l, "SELECT s.name, 'CREATE TABLE IF NOT EXISTS' || substr(s.sql, 13) " TABLES "t.type = 'shadow'",
+		                 create);
 	if (rc == 0)
 		rc = each_object(l,
 		                 "SELECT s.name, " KIND TABLES "t.type = 'table' AND s.name NOT LIKE 'sqlite\\_%' ESCAPE '\\'",

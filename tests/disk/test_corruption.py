@@ -26,6 +26,7 @@ SCHEMA = [
     "CREATE TABLE keyed (v, k PRIMARY KEY) WITHOUT ROWID", "CREATE INDEX keyed_v ON keyed (v)", "INSERT INTO keyed SELECT pad, id FROM t",
     "CREATE TABLE wide (rowid)", "INSERT INTO wide VALUES (1), (printf('%.20000c', 'w')), (3)",
     "CREATE VIRTUAL TABLE words USING fts5(text)", "INSERT INTO words VALUES ('one two')",
+    "CREATE TABLE page_content (body)", "CREATE VIRTUAL TABLE page USING fts5(body, content=page_content)", "INSERT INTO page_content VALUES (5)",
     "CREATE VIEW named AS SELECT name FROM t", "CREATE TRIGGER noted AFTER INSERT ON t BEGIN INSERT INTO wide VALUES (new.id); END",
     "CREATE USER joanna PASSWORD 'a long enough password'"]
 
@@ -118,6 +119,7 @@ def test_a_repair_keeps_everything_if_the_tables_are_intact(app, damage):
     assert app.do("SELECT twice + late FROM t WHERE name = 'name150'") == "307"
     assert app.do("SELECT count(*) FROM named") == app.do("SELECT count(*) FROM keyed WHERE v = zeroblob(60)") == str(ROWS)
     assert app.do("SELECT text FROM words('two')") == "one two"
+    assert app.do("SELECT body FROM page_content") == "5"
     app.do("INSERT INTO t (name) VALUES ('new')")
     assert app.do("SELECT group_concat(substr(rowid, 1, 3)) FROM wide") == f"1,www,3,{ROWS + 2}"
     app.do("DROP USER joanna")
