@@ -46,7 +46,11 @@ void node_disk_follow_link(struct node_disk *d)
 
 int node_disk_copy_data(struct node_disk *d, char *ret_dir, struct err *e)
 {
-	snprintf(ret_dir, PATH_MAX, "%s/raft.copy", d->data_parent);
+	/* Beside the target of a link, an operator or another store may own a directory with the usual name. */
+	const char *suffix = strcmp(d->data_parent, d->dir) == 0 ? "copy" : "mha-scratch";
+
+	if (snprintf(ret_dir, PATH_MAX, "%.*s.%s", PATH_MAX - 16, d->data_dir, suffix) >= PATH_MAX - 16)
+		return err_set(e, ERR_INVAL, "path %s is too long", d->data_dir);
 	if (file_remove_tree(ret_dir, true, e) != ERR_OK || file_make_dirs(ret_dir, 0700, e) != ERR_OK)
 		return ERR_IO;
 	return file_each_entry(d->data_dir, copy_entry, ret_dir, e);

@@ -264,12 +264,14 @@ def test_the_repair_command_keeps_a_linked_directory_in_its_place(raft):
     (directory / "disk").mkdir()
     target = raft.rename(directory / "disk/log")
     raft.symlink_to(target)
+    own = target.with_name("raft.copy")
+    own.mkdir()
     path = open_segments(raft)[0]
     flip(path, batches(path)[-5][0] + 100)
     before = contents(raft)
     code, said = mhad_repair(directory, "--apply")
     assert code == 0, said
-    assert raft.resolve() == target and contents(target.with_name("raft.damaged.1")) == before
+    assert own.exists() and raft.resolve() == target and contents(target.with_name("raft.damaged.1")) == before
     assert outcome(raft) == ROWS - 5
 
 
