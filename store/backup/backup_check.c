@@ -1,6 +1,7 @@
 #include "store/backup/backup_check.h"
 
 #include "core/base/str.h"
+#include "store/node/node_integrity.h"
 #include "store/shim/connection.h"
 
 #include <openssl/evp.h>
@@ -69,16 +70,20 @@ static int each_row(sqlite3 *db, const char *sql, bool (*row)(void *arg, sqlite3
 
 static bool copy_verdict(void *arg, sqlite3_stmt *st)
 {
-	str_copy(arg, 200, (const char *)sqlite3_column_text(st, 0));
+	const char *row = (const char *)sqlite3_column_text(st, 0);
+
+	if (!node_integrity_is_finding(row))
+		return true;
+	str_copy(arg, 200, row);
 	return false;
 }
 
 int backup_db_check(const struct backup_db *d, struct err *e)
 {
 	char verdict[200] = "";
-	int rc = each_row(d->db, "PRAGMA integrity_check(1)", copy_verdict, verdict, e);
+	int rc = each_row(d->db, NODE_INTEGRITY_QUERY, copy_verdict, verdict, e);
 
-	if (rc == 0 && strcmp(verdict, "ok") != 0)
+	if (rc == 0 && verdict[0] != '\0')
 		rc = err_set(e, ERR_INVAL, "integrity check failed: %s", verdict);
 	return rc;
 }

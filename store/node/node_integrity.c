@@ -64,6 +64,14 @@ static void make_printable(char *text)
 			*text = '?';
 }
 
+/* SQLite 3.40 reports each row that is older than a column with TEXT DEFAULT false. Its findings have no codes. */
+bool node_integrity_is_finding(const char *row)
+{
+	static const char harmless[] = "NUMERIC value in ";
+
+	return strcmp(row, "ok") != 0 && strncmp(row, harmless, strlen(harmless)) != 0;
+}
+
 /* A finding about the b-trees has a heading line. */
 static int finding_cb(void *arg, int count, char **values, char **names)
 {
@@ -71,7 +79,7 @@ static int finding_cb(void *arg, int count, char **values, char **names)
 
 	(void)count;
 	(void)names;
-	if (strcmp(values[0], "ok") == 0)
+	if (!node_integrity_is_finding(values[0]))
 		return 0;
 	return err_set(arg, NODE_INTEGRITY_CORRUPT, "%s", newline != NULL ? newline + 1 : values[0]);
 }
@@ -80,7 +88,7 @@ int node_integrity_check(struct dqlite_node *n, const char *database, uint64_t m
                          struct err *e)
 {
 	/* A CHECK that reads the clock held when its row was written, and need not hold now. */
-	static const char sql[] = "PRAGMA ignore_check_constraints = ON; PRAGMA cache_size = 64; PRAGMA integrity_check(1)";
+	static const char sql[] = "PRAGMA ignore_check_constraints = ON; PRAGMA cache_size = 64; " NODE_INTEGRITY_QUERY;
 	struct source s = {.pages = raft_pages_pin(n, database, min_index), .is_canceled = is_canceled};
 	sqlite3 *db = NULL;
 	int rc;

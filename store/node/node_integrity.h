@@ -5,6 +5,7 @@
 #include "core/base/err.h"
 
 #include <stdatomic.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 #define NODE_INTEGRITY_CORRUPT ERR_PROTOCOL
@@ -15,5 +16,9 @@ struct dqlite_node;
  * node has not applied min_index yet, or *is_canceled was set. is_canceled may be NULL. */
 int node_integrity_check(struct dqlite_node *n, const char *database, uint64_t min_index, const atomic_bool *is_canceled,
                          struct err *e) MUST_USE;
+
+/* The query of the check, and whether one of its rows shows corruption. */
+#define NODE_INTEGRITY_QUERY "PRAGMA integrity_check(2147483647)"
+bool node_integrity_is_finding(const char *row);
 
 #endif

@@ -125,6 +125,12 @@ def test_a_repair_keeps_everything_if_the_tables_are_intact(app, damage):
     app.do("DROP USER joanna")
 
 
+def test_a_boolean_default_of_a_text_column_is_not_corruption(app):
+    for line in "open", "ALTER TABLE wide ADD flag TEXT DEFAULT false", "backup", "close":
+        app.do(line)
+    assert app.do("check") == ""
+
+
 def test_a_duplicate_key_is_set_aside(app):
     store = app.directory / "store"
     corrupt(store, *replace(TABLE_LEAF, b"name150", b"name149"))
