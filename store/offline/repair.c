@@ -119,7 +119,8 @@ static int run(const struct request *r, struct node_disk *d, struct err *e)
 	} else if (rc == 0) {
 		fputs(report.data, stdout);
 		if (node_disk_has_peers(d))
-			puts("If the other nodes are intact, copy the store from them instead: see damaged-store.md.");
+			puts("If the other nodes are intact, copy the store from them instead: see damaged-store.md.\n"
+			     "A corrupt database needs `mhad recover --repair` in place of --apply: see corrupt-store.md.");
 		fflush(stdout);
 		rc = err_set(e, ERR_REFUSED, "nothing was changed: pass --apply to repair the store");
 	}

@@ -151,5 +151,7 @@ int sqlerr_from_code(struct sqlerr *e, int code, const char *message)
 	           message[0] != '\0' ? message : "the statement failed with an unknown error");
 	if ((code & 0xff) == SQLITE_CONSTRAINT)
 		fill_names(e, message);
+	if (strcmp(e->sqlstate, "2200H") == 0)
+		sqlerr_set(e, "2200H", "the sequence of the table's key has reached its maximum value");
 	return ERR_SQL;
 }
