@@ -31,7 +31,8 @@ def connect(trio, request):  # noqa: F811
 
 
 def wait_queued(observer, c):
-    wait_for(lambda: value(observer, f"SELECT wait_event_type FROM pg_stat_activity WHERE pid = {c.info.backend_pid}") == "Lock", "the statement to wait")
+    sql = f"SELECT wait_event_type FROM pg_stat_activity WHERE pid = {c.info.backend_pid}"
+    wait_for(lambda: value(observer, sql) == "Lock", "the statement to wait")
 
 
 def behind(migrator, migration, c, action):
