@@ -54,11 +54,11 @@ def unharmed(trio, doors, request):  # noqa: F811
     for n in trio:
         with n.pg3() as c:
             c.execute("INSERT INTO mark(by) VALUES (%s)", (request.node.name[:60] + n.name,))
-    content = [fetch(doors[0], sql) for sql in (SCHEMA, MARKS)]
+    # The leader is read each time: its first automatic ANALYZE adds sqlite_stat1 at any moment.
     for n in trio:
         with n.pg3() as c:
             c.execute("SET mha.read_consistency = 'stale'")
-            wait_for(lambda: [fetch(c, sql) for sql in (SCHEMA, MARKS)] == content, f"{n.name} to have the same content", 60)
+            wait_for(lambda: all(fetch(c, sql) == fetch(doors[0], sql) for sql in (SCHEMA, MARKS)), f"{n.name} to have the same content", 60)
 
 
 def refuse(doors, statements, *codes):
