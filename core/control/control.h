@@ -26,13 +26,17 @@ enum group_state {
 	STATE_PROMOTING,  /* the new epoch is committed, its primary comes up */
 	STATE_CHECKPOINT, /* switchover: checkpoint on the old primary */
 	STATE_STOPPING,   /* switchover: the old primary stops writes, the target gets everything */
+	STATE_HALTING,    /* the primary stops cleanly for a goal other than serving, and the replicas receive the rest */
+	STATE_STOPPED,    /* every server stops and stays stopped */
+	STATE_REMOVING,   /* the same, until the group's records are deleted */
+	STATE_RESTORING,  /* every server stops, and one node tries a staged copy; the record still describes the old data */
 	STATE_COUNT
 };
 const char *group_state_name(enum group_state s);
 /* STATE_COUNT when there is no such name. */
 enum group_state group_state_parse(const char *name);
 
-enum op_kind { OP_NONE, OP_CREATE, OP_RESTART, OP_FAILOVER, OP_SWITCHOVER };
+enum op_kind { OP_NONE, OP_CREATE, OP_RESTART, OP_FAILOVER, OP_SWITCHOVER, OP_STOP, OP_START, OP_RESTORE, OP_KIND_COUNT };
 const char *op_kind_name(enum op_kind k);
 
 /* What a decision means to programs that listen: the kind of its event (docs/watch.md). */
@@ -86,6 +90,29 @@ struct read_policy {
 struct reader {
 	node_set node;  /* 0: none */
 	uint64_t lease; /* its lease value; every choice has a higher one. 0: no replica's port was ever opened */
+};
+
+/* What operators want of a group as a whole (ADR 0064). The numbers are stored. */
+enum goal_kind {
+	GOAL_SERVE,
+	GOAL_STOP,
+	GOAL_STOP_UNTIL_BOOT, /* of any host */
+	GOAL_REMOVE,
+	GOAL_RESTORE
+};
+
+struct goal {
+	enum goal_kind kind;
+	int node;      /* GOAL_RESTORE: it has the staged copy, and becomes the primary */
+	uint64_t copy; /* GOAL_RESTORE: from ctl_new_copy_id; becomes the group's history id */
+};
+
+/* Releases before this schema version of the store do not know the states that goals lead to. */
+#define GOAL_SCHEMA 12
+
+/* Up to MAX_NODES ids, the newest first; unused places are 0. */
+struct id_list {
+	uint64_t ids[MAX_NODES];
 };
 
 #define MESSAGE_SIZE 96  /* the ID and arguments that accompany a reason: see reason.h */
@@ -149,6 +176,11 @@ struct group_record {
 	struct read_vips read_vips;
 	struct read_policy reads;
 	struct reader reader;
+	struct goal goal;                 /* its node and copy remain those of the last restore that was begun */
+	enum group_state halted_from;     /* the state that the group left for that goal */
+	struct id_list boots;             /* of the hosts at that time */
+	struct id_list earlier_histories; /* the former values of replaced_history */
+	enum data_source source;          /* of the last creation */
 };
 
 /* The group was created for a restore, and has no data yet. */
@@ -286,6 +318,32 @@ bool ctl_is_rolled_back(const struct ctl *c, size_t group, int node);
 /* For alerts: a rollback or a skipped timeline number, now or recently. */
 bool ctl_was_rolled_back(const struct ctl *c, size_t group, int node);
 bool ctl_has_skipped_timeline(const struct ctl *c, size_t group);
+
+enum goal_outcome {
+	GOAL_PENDING,
+	GOAL_REACHED, /* a primary serves (after a restore: the copy), or every reachable server has stopped */
+	GOAL_FAILED   /* a restore has left the old data in place, unless ctl_is_committed says otherwise */
+};
+
+/* Asks for a goal and reports how far it has come. Call at least twice a second until it is no longer pending, also under a
+ * new controller: a request that is not repeated expires, and a restore is then abandoned. The next step acts on it.
+ * e gets the cause of a failure, or what is being waited for. Requires GOAL_SCHEMA. */
+enum goal_outcome ctl_pursue(struct ctl *c, const char *group, const struct goal *goal, struct err *e);
+
+/* Why ctl_pursue would fail immediately, if it would. */
+int ctl_check_goal(const struct ctl *c, const char *group, enum goal_kind kind, struct err *e) MUST_USE;
+
+/* The id of a copy that is about to be staged. Each copy can be tried once. */
+uint64_t ctl_new_copy_id(const struct ctl *c, const char *group);
+
+/* The copy has become the group's data, or that decision is being stored. It can then no longer be withdrawn. */
+bool ctl_is_committed(const struct ctl *c, const char *group, uint64_t copy);
+
+/* Withdraws a restore that is not committed. The group returns to its old data. */
+void ctl_withdraw(struct ctl *c, const char *group, uint64_t copy);
+
+/* c replaces `previous` in the same generation, and answers its commands. Before the first step. */
+void ctl_inherit(struct ctl *c, const struct ctl *previous);
 
 /* For status pages. Borrowed until the next step; NULL beyond the end / when nothing was heard. */
 /* An operator wants the instance's data replaced by a fresh copy of the primary's. ERR_REFUSED says why that cannot begin now.

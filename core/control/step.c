@@ -15,7 +15,8 @@
 const char *group_state_name(enum group_state s)
 {
 	static const char *const names[STATE_COUNT] = {"new",     "creating",  "steady",     "restarting",
-	                                               "fencing", "promoting", "checkpoint", "stopping"};
+	                                               "fencing", "promoting", "checkpoint", "stopping",
+	                                               "halting", "stopped",   "removing",   "restoring"};
 
 	return names[s];
 }
@@ -32,7 +33,7 @@ enum group_state group_state_parse(const char *name)
 
 const char *op_kind_name(enum op_kind k)
 {
-	static const char *const names[] = {"", "create", "restart", "failover", "switchover"};
+	static const char *const names[] = {"", "create", "restart", "failover", "switchover", "stop", "start", "restore"};
 
 	return names[k];
 }

@@ -64,7 +64,15 @@ enum dbd_msg_type {
 	DBD_NOTE,
 	/* a verb: could DBD_CREATE adopt the existing database? Its server keeps running. The epoch is ignored, because the
 	   group does not exist yet. */
-	DBD_CHECK_ADOPTION
+	DBD_CHECK_ADOPTION,
+	/* a verb for a stopped server: replace its data, which is kept, by the staged copy with the id `history`; prepare that as
+	   DBD_CREATE does, and run before_promote for the next epoch. Reports have on_trial from before the first change, and
+	   that history id after the last. Can be repeated after a crash. DBD_START then starts the copy fenced. DBD_PROMOTE with
+	   that history id ends the trial, and does not run the hook again. */
+	DBD_INSTALL,
+	/* a verb for a stopped server: discard the copy on trial, however far it was installed, and leave the instance as it was
+	   before. on_trial is cleared last. Can be repeated after a crash. */
+	DBD_REVERT
 };
 
 /* The mode of DBD_PROMOTE. In every mode the server ends up on the ordered timeline (0: the next free one) or, where it has
@@ -163,6 +171,7 @@ struct dbd_report {
 
 	uint8_t replication; /* enum dbd_replication */
 	int32_t disk_age_ms; /* since a synchronous write to the data directory last completed; 0: no server runs */
+	uint64_t on_trial;   /* the id of the copy that DBD_REVERT would discard; 0: none */
 };
 
 #define DBD_REPLY_BUSY 1 /* the mode of a reply: another verb is in progress */

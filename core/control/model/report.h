@@ -193,6 +193,14 @@ enum failsafe {
 const char *failsafe_name(enum failsafe f);
 enum failsafe failsafe_parse(const char *name); /* FAILSAFE_COUNT: there is none */
 
+/* The data with which the first primary of a history begins. The numbers are stored and sent. */
+enum data_source {
+	SOURCE_ANY,      /* from an earlier release: the node decides */
+	SOURCE_EMPTY,    /* a new database */
+	SOURCE_EXISTING, /* the database in its data directory */
+	SOURCE_STAGED    /* the installed copy that has the group's history id */
+};
+
 /* What a node's instance shall be. The same order may come many times: it is a state, not a step. */
 struct order {
 	char group[NAME_SIZE];
@@ -215,6 +223,10 @@ struct order {
 	bool is_return;     /* PRIMARY: it takes the role back from a successor that did not come up */
 	uint32_t drain_ms;  /* STOP, with is_fast: open transactions get this long to finish, and keep their VIPs */
 	node_set successor; /* STOP, with is_fast: the one replica that must receive everything; 0: all */
+	bool is_halt;       /* STOP, with is_fast: the whole group stops, so a clean shutdown may take its time */
+	bool is_install;    /* STOP: then install `copy`; is_bring_up: and start it fenced */
+	uint64_t copy;      /* the last staged copy that the group has tried; 0: none */
+	enum data_source source; /* with is_create */
 	enum failsafe failsafe;
 	struct log_position floor; /* PRIMARY: promote only a server that has reached this position */
 	int primary;               /* REPLICA: node to follow; NODE_NONE: start without upstream */
