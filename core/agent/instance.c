@@ -56,7 +56,7 @@ static bool ends_copy(const struct instance *in, const struct order *o)
 {
 	if (o->role == ORDER_REPLICA)
 		return in->is_ordered && o->primary != in->order.primary;
-	return o->role == ORDER_DETACH && o->is_bring_up;
+	return o->is_halt || (o->role == ORDER_DETACH && o->is_bring_up);
 }
 
 /* The primary may be about to stop. A switchover then waits for the report of this replica's last position. */
@@ -268,6 +268,8 @@ static void assert_verb(const struct agent *a, const struct instance *in, enum d
 	assert(in->epoch >= in->order.epoch);
 	if (type == DBD_PROMOTE || type == DBD_CREATE)
 		assert(in->order.role == ORDER_PRIMARY && in->order.is_bring_up);
+	if (type == DBD_INSTALL || type == DBD_REVERT)
+		assert(!instance_is_running(in));
 	if (type == DBD_REWIND || type == DBD_REBUILD)
 		assert(in->order.role == ORDER_REPLICA && in->order.is_rejoin && !instance_is_running(in));
 }
@@ -289,6 +291,10 @@ static struct dbd_msg *send_verb(struct agent *a, struct instance *in, enum dbd_
 	m->epoch = in->epoch;
 	m->history = o->history;
 	str_copy(m->system_id, sizeof m->system_id, o->system_id);
+	if (o->is_install && (type == DBD_INSTALL || type == DBD_START)) {
+		m->history = o->copy;
+		m->system_id[0] = '\0';
+	}
 	if (peer != NODE_NONE) {
 		str_copy(m->peer_node, sizeof m->peer_node, a->nodes[peer].name);
 		str_copy(m->peer_host, sizeof m->peer_host, a->nodes[peer].host);
@@ -312,7 +318,7 @@ static void stop_server(struct agent *a, struct instance *in, enum dbd_stop_mode
 	m = send_verb(a, in, DBD_STOP, u);
 	in->is_promotion_cut = is_promoting;
 	m->mode = (uint16_t)mode;
-	m->grace_ms = in->is_ordered && in->order.role == ORDER_STOP ? FAST_STOP_MS : 0;
+	m->grace_ms = in->is_ordered && in->order.role == ORDER_STOP && !in->order.is_halt ? FAST_STOP_MS : 0;
 	m->drain_ms = in->is_ordered && mode == DBD_STOP_FAST ? (int32_t)in->order.drain_ms : 0;
 	agent_format_set(a, in->is_ordered ? in->order.successor : 0, m->peer_node, sizeof m->peer_node);
 }
@@ -395,6 +401,30 @@ static void find_log_end(struct agent *a, struct instance *in, bool may_start, s
 		send_verb(a, in, DBD_DETACH, u);
 }
 
+/* Returns true until the data that the order names as its source is ready to be promoted. */
+static bool await_creation(struct agent *a, struct instance *in, struct agent_update *u)
+{
+	const struct order *o = &in->order;
+
+	if (!o->is_create || in->created_epoch == o->epoch)
+		return false;
+	if (o->source == SOURCE_STAGED && in->report.history == o->history)
+		return false;
+	if (instance_is_running(in) && in->report.promoted_epoch == o->epoch)
+		return false;
+	if (instance_is_running(in)) {
+		stop_server(a, in, DBD_STOP_FAST, u);
+	} else if (o->source == SOURCE_STAGED) {
+		str_copy(in->error, sizeof in->error, "the restored data is missing: run `group restore` again");
+		in->error_step = o->step;
+	} else if (o->source == SOURCE_EXISTING && in->report.process == DBD_PROC_ABSENT) {
+		say_absent(in);
+	} else {
+		send_verb(a, in, DBD_CREATE, u);
+	}
+	return true;
+}
+
 static void drive_primary(struct agent *a, struct instance *in, struct agent_update *u)
 {
 	if (instance_is_primary(in)) {
@@ -417,13 +447,9 @@ static void drive_primary(struct agent *a, struct instance *in, struct agent_upd
 			stop_server(a, in, DBD_STOP_FAST, u);
 		return;
 	}
-	/* A fenced server with the data that a restore replaces must not be promoted in its place. */
-	if (in->order.is_create && in->created_epoch != in->order.epoch && instance_is_running(in) &&
-	    in->report.promoted_epoch != in->order.epoch)
-		stop_server(a, in, DBD_STOP_FAST, u);
-	else if (in->order.is_create && in->created_epoch != in->order.epoch && !instance_is_running(in))
-		send_verb(a, in, DBD_CREATE, u);
-	else if (in->report.process == DBD_PROC_ABSENT)
+	if (await_creation(a, in, u))
+		return;
+	if (in->report.process == DBD_PROC_ABSENT)
 		say_absent(in);
 	else if (!has_reached_floor(in)) /* if it stays behind, the controller reports a rolled-back disk */
 		find_log_end(a, in, !in->report.is_log_end, u);
@@ -622,6 +648,39 @@ static void interrupt(struct agent *a, struct instance *in, struct agent_update 
 	in->is_promotion_cut = false;
 }
 
+/* Installs and starts the order's copy, or puts the old data back. Returns false if the order's role applies instead. */
+static bool drive_trial(struct agent *a, struct instance *in, struct agent_update *u)
+{
+	const struct order *o = &in->order;
+	uint64_t on_trial = in->report.on_trial;
+	bool is_idle = in->verb == 0 && a->now_ms >= in->retry_ms;
+
+#ifdef TRIAL_BREAK_REVERT /* the simulator's self-test must notice */
+	on_trial = 0;
+#endif
+	if (on_trial != 0 && on_trial != (o->is_install ? o->copy : o->history)) {
+		/* An order from before the restore, of a deposed leader, says nothing about the copy. */
+		bool is_abandoned = o->copy >= on_trial || o->history > on_trial;
+
+		if (instance_is_running(in))
+			stop_server(a, in, DBD_STOP_IMMEDIATE, u);
+		else if (in->verb == DBD_INSTALL)
+			interrupt(a, in, u);
+		else if (is_idle && is_abandoned)
+			send_verb(a, in, DBD_REVERT, u);
+		return true;
+	}
+	if (!o->is_install)
+		return false;
+	if (instance_is_running(in) || instance_is_promoting(in))
+		return on_trial == o->copy;
+	if (is_idle && in->report.history != o->copy)
+		send_verb(a, in, DBD_INSTALL, u);
+	else if (is_idle && o->is_bring_up)
+		send_verb(a, in, DBD_START, u);
+	return true;
+}
+
 void instance_drive(struct agent *a, struct instance *in, struct agent_update *u)
 {
 	bool is_stop = in->is_ordered && in->order.role == ORDER_STOP;
@@ -633,6 +692,10 @@ void instance_drive(struct agent *a, struct instance *in, struct agent_update *u
 		in->primary_step = in->order.step;
 		in->primary_timeline = in->report.timeline;
 	}
+	if (is_stop && in->order.is_halt && in->is_verb_stale && is_copying(in))
+		interrupt(a, in, u);
+	if (in->is_ordered && !is_ending && drive_trial(a, in, u))
+		return;
 	if (is_ending || is_stop) {
 		/* The one verb that may interrupt another. */
 		stop_server(a, in, is_ending || in->order.is_fast ? DBD_STOP_FAST : DBD_STOP_IMMEDIATE, u);

@@ -64,6 +64,10 @@ static const char *verb_name(enum dbd_msg_type v)
 		return "rewind";
 	case DBD_REBUILD:
 		return "rebuild";
+	case DBD_INSTALL:
+		return "install";
+	case DBD_REVERT:
+		return "revert";
 	default:
 		return "";
 	}
@@ -100,6 +104,16 @@ static void fill_standbys(const struct agent *a, const struct dbd_report *d, str
 static bool is_serving(const struct agent *a, const struct instance *in)
 {
 	return lease_is_valid(&in->lease, a->now_ms) && (!a->has_vipd || in->vip_until_ms > a->now_ms);
+}
+
+/* The position of a copy on trial says nothing about the group's data. */
+static void hide_trial(struct instance_report *r)
+{
+	r->fault = FAULT_NO_POSITION;
+	str_copy(r->fault_text, sizeof r->fault_text, "its data is set aside for a restore");
+	r->position = r->timeline = 0;
+	r->durable = (struct log_position){0, 0};
+	r->system_id[0] = '\0';
 }
 
 void instance_report_fill(const struct agent *a, const struct instance *in, struct instance_report *r)
@@ -142,6 +156,8 @@ void instance_report_fill(const struct agent *a, const struct instance *in, stru
 	r->replication = (enum inst_replication)d->replication;
 	if (d->replication == DBD_REPLICATION_LOGIN_REFUSED) /* released nodes reject a value that they do not know */
 		r->replication = REPLICATION_RECEIVER_FAILED;
+	if (d->on_trial != 0 && d->on_trial != in->order.history)
+		hide_trial(r);
 	reads_fill_report(a, in, r);
 	fill_standbys(a, d, r);
 }

@@ -17,6 +17,8 @@ enum duty {
 
 static enum duty duty_of(const struct instance *in)
 {
+	if (in->is_ordered && in->order.is_halt && !instance_may_write(in))
+		return DUTY_NONE;
 	if (in->is_ordered && (in->order.role == ORDER_STOP || (in->order.role == ORDER_PRIMARY && in->order.is_checkpoint)))
 		return DUTY_HANDING_OVER;
 	return (in->is_ordered && in->order.role == ORDER_PRIMARY) || instance_is_primary(in) ? DUTY_PRIMARY : DUTY_NONE;

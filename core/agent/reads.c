@@ -14,7 +14,7 @@ static bool has_replica_order(const struct agent *a, const struct instance *in)
 static bool has_group_history(const struct instance *in)
 {
 	if (in->order.system_id[0] == '\0' || strcmp(in->order.system_id, in->report.system_id) != 0 ||
-	    in->report.fault == DBD_FAULT_INCOMPLETE || instance_has_other_history(in))
+	    in->report.fault == DBD_FAULT_INCOMPLETE || instance_has_other_history(in) || in->report.on_trial != 0)
 		return false;
 #ifdef READS_BREAK_HISTORY
 	return true;

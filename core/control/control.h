@@ -110,7 +110,7 @@ struct goal {
 /* Releases before this schema version of the store do not know the states that goals lead to. */
 #define GOAL_SCHEMA 12
 
-/* Up to MAX_NODES ids, the newest first; unused places are 0. */
+/* Unused places are 0. */
 struct id_list {
 	uint64_t ids[MAX_NODES];
 };
@@ -179,12 +179,16 @@ struct group_record {
 	struct goal goal;                 /* its node and copy remain those of the last restore that was begun */
 	enum group_state halted_from;     /* the state that the group left for that goal */
 	struct id_list boots;             /* of the hosts at that time */
-	struct id_list earlier_histories; /* the former values of replaced_history */
+	struct id_list earlier_histories; /* the former values of replaced_history, the newest first */
 	enum data_source source;          /* of the last creation */
 };
 
 /* The group was created for a restore, and has no data yet. */
 bool group_awaits_restore(const struct group_record *g);
+/* Its servers are stopped, or are being stopped, for a goal. */
+bool group_is_halted(const struct group_record *g);
+/* A primary has come up on its present history. */
+bool group_has_served(const struct group_record *g);
 
 /* The command that ends a host, as the controller's node.yaml has it. */
 enum fence_mode {

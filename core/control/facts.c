@@ -28,6 +28,7 @@ int64_t facts_state_limit(enum group_state s)
 	static const int64_t limits[STATE_COUNT] = {
 	        [STATE_CREATING] = 120000, [STATE_RESTARTING] = 15000, [STATE_FENCING] = 10000,
 	        [STATE_PROMOTING] = 20000, [STATE_CHECKPOINT] = 60000, [STATE_STOPPING] = FAST_STOP_MS + 5000,
+	        [STATE_HALTING] = 300000,
 	};
 
 	return limits[s] > 0 ? limits[s] : INT64_MAX;
@@ -404,7 +405,7 @@ static fact_set restart_facts(const struct ctl *c, const struct group *g)
 
 fact_set facts_of(const struct ctl *c, const struct group *g)
 {
-	fact_set f = primary_facts(c, g) | target_facts(c, g) | command_facts(g) | handover_facts(c, g);
+	fact_set f = primary_facts(c, g) | target_facts(c, g) | command_facts(g) | handover_facts(c, g) | goal_facts(c, g);
 
 	f |= when(g->rec.is_paused, F_PAUSED);
 	f |= when(group_is_sync(g), F_SYNC);

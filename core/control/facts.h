@@ -70,6 +70,17 @@
 	X(F_TARGET_BUSY, "target or a synchronous replica lags")                                                             \
 	X(F_RELIEF, "primary was promoted with defects, and the target has none")                                              \
 	X(F_RESET, "primary's GTID history was erased")                                                                        \
+	X(F_HALT_DUE, "a stop, removal or restore is requested, and an operation in progress has had 10 s")                    \
+	X(F_HALTED, "primary has stopped or is unreachable, and the replicas have received the rest")                          \
+	X(F_FOR_RESTORE, "for a restore")                                                                                      \
+	X(F_FOR_REMOVAL, "for a removal")                                                                                      \
+	X(F_UNTIL_BOOT, "stopped with the cluster")                                                                            \
+	X(F_START_DUE, "a start is requested, or a host has booted since the cluster was stopped")                             \
+	X(F_WAS_NEW, "the group was new")                                                                                      \
+	X(F_WAS_CREATING, "the group was being created")                                                                       \
+	X(F_WAS_FAILING_OVER, "a failover was in progress")                                                                    \
+	X(F_COPY_READY, "the restored copy is installed and has passed its trial")                                             \
+	X(F_COPY_FAILED, "the restore has failed or was cancelled")                                                            \
 	X(F_NOT_DURABLE, "primary's commits are not durable")
 
 enum fact_index {
@@ -88,6 +99,8 @@ FACTS(X)
 const char *fact_words(enum fact_index i);
 
 fact_set facts_of(const struct ctl *c, const struct group *g);
+/* Those of them that concern goals (goal.c). */
+fact_set goal_facts(const struct ctl *c, const struct group *g);
 
 /* The step of the synchronous set that is due; F_SYNC_MOVES when it is a commit. */
 struct sync_step facts_sync_step(const struct ctl *c, const struct group *g);

@@ -7,6 +7,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include <string.h>
+
 #define FENCE_RETRY_MS 5000
 
 /* It runs no server, and nobody can reach it as the primary any more. */
@@ -14,6 +16,9 @@ bool fence_is_released(const struct ctl *c, const struct group *g)
 {
 	const struct instance_report *r = &g->inst[g->rec.primary].r;
 
+	/* Its node may be about to start a restored copy, from which no replica must stream. */
+	if ((g->rec.op == OP_RESTORE || g->rec.op == OP_START) && (r->step != g->rec.step || strcmp(r->verb, "start") == 0))
+		return false;
 	return view_is_fresh(c, g, g->rec.primary) && g->inst[g->rec.primary].is_known && r->process == PROC_STOPPED &&
 	       !r->is_leased;
 }
@@ -23,8 +28,9 @@ bool fence_is_released(const struct ctl *c, const struct group *g)
 static int find_target(const struct ctl *c, const struct group *g)
 {
 	int node = g->rec.primary;
+	bool is_replaced = g->rec.state == STATE_FENCING || (g->rec.state == STATE_RESTORING && !view_is_fresh(c, g, node));
 
-	if (g->rec.state != STATE_FENCING || node == NODE_NONE || c->nodes[node].id.fence == FENCE_NONE ||
+	if (!is_replaced || node == NODE_NONE || c->nodes[node].id.fence == FENCE_NONE ||
 	    (fence_is_released(c, g) && g->inst[node].r.step == g->rec.step))
 		return NODE_NONE;
 	return node;

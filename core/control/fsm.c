@@ -111,7 +111,7 @@ static void begin_op(const struct ctl *c, struct group *g, enum op_kind kind)
 		return; /* one operation goes on through several attempts */
 	g->next.op = kind;
 	g->pending.is_op_begin = true;
-	g->outage_ms = outage_since_ms(c, g);
+	g->outage_ms = group_is_halted(&g->rec) || group_is_halted(&g->next) ? 0 : outage_since_ms(c, g);
 	g->pending.detection_ms = g->outage_ms != 0 ? c->now_ms - g->outage_ms : 0;
 	if (kind == OP_RESTART)
 		limit_note(&g->next.restarts, c->now_ms + c->wall_ahead_ms);
@@ -155,9 +155,15 @@ static void finish_op(const struct ctl *c, struct group *g)
 {
 	struct group_record *next = &g->next;
 	bool is_same = g->rec.state == STATE_RESTARTING && g->rec.handover.origin == 0;
-
 	/* An operator who asked for another primary has not got it when the old one serves again. */
-	end_op(g, (handover_facts(c, g) & F_MISSED) != 0 || (is_same && (g->rec.op != OP_RESTART || g->cmd.request_id != 0)));
+	bool is_failed =
+	        (handover_facts(c, g) & F_MISSED) != 0 || (is_same && (g->rec.op != OP_RESTART || g->cmd.request_id != 0));
+
+	if (g->rec.op == OP_START)
+		is_failed = false;
+	else if (g->rec.op == OP_RESTORE)
+		is_failed = g->rec.history != g->rec.goal.copy;
+	end_op(g, is_failed);
 	if (g->fork.timeline != 0 || g->rec.state == STATE_CREATING)
 		next->fork = g->fork;
 	if (g->rec.system_id[0] == '\0')
@@ -166,16 +172,86 @@ static void finish_op(const struct ctl *c, struct group *g)
 	timeline_confirm(c, g, next);
 }
 
+/* The group's first primary, or the first one of a restored history. */
+static void create_on(const struct ctl *c, struct group *g, int node, enum data_source source)
+{
+	struct group_record *next = &g->next;
+
+	next->epoch = g->rec.epoch + 1;
+	next->primary = node;
+	next->source = source;
+	next->system_id[0] = '\0';
+	next->sync_set = 0;
+	next->sync_need = 0;
+	next->is_early = next->is_paused = next->is_skipping = false;
+	next->handover = (struct handover){0};
+	g->is_marks_reset = true;
+	history_id_begin(g, source == SOURCE_STAGED ? g->rec.goal.copy : history_id_next(c, g), next);
+	begin_op(c, g, OP_CREATE);
+}
+
+/* An operation in progress fails, but its handover is kept for the failover that continues after the halt. */
+static void halt(const struct ctl *c, struct group *g)
+{
+	goal_adopt(c, g, &g->next);
+	end_op(g, true);
+	g->next.handover = g->rec.handover;
+	if (g->rec.state != STATE_STOPPED)
+		begin_op(c, g, g->next.goal.kind == GOAL_RESTORE ? OP_RESTORE : OP_STOP);
+}
+
+/* Any replica that has everything can become the primary at the next start, also in an asynchronous group. */
+static void stop_all(const struct ctl *c, struct group *g)
+{
+	node_set complete = goal_complete_replicas(c, g);
+
+	if (complete == 0)
+		return;
+	g->next.sync_set = complete;
+	g->next.sync_need = facts_sync_quorum(g, complete).need;
+}
+
+static void apply_goal_action(const struct ctl *c, struct group *g, enum rule_action action)
+{
+	switch (action) {
+	case DO_HALT:
+		halt(c, g);
+		break;
+	case DO_STOP_ALL:
+		stop_all(c, g);
+		end_op(g, false);
+		break;
+	case DO_INSTALL:
+		stop_all(c, g);
+		begin_op(c, g, OP_RESTORE);
+		g->restore_error[0] = '\0';
+		break;
+	case DO_PROMOTE_COPY:
+		create_on(c, g, g->rec.goal.node, SOURCE_STAGED);
+		break;
+	case DO_REVERT:
+		str_copy(g->restore_error, sizeof g->restore_error, g->next.reason);
+		if (g->next.state == STATE_NEW)
+			end_op(g, true);
+		break;
+	case DO_START:
+		if (g->next.state != STATE_NEW)
+			begin_op(c, g, OP_START);
+		break;
+	default:
+		break;
+	}
+	if (!group_is_halted(&g->next))
+		g->next.goal.kind = GOAL_SERVE;
+}
+
 static void apply_action(struct ctl *c, struct group *g, const struct rule *rule)
 {
 	struct group_record *next = &g->next;
 
 	switch (rule->action) {
 	case DO_CREATE:
-		next->epoch = g->rec.epoch + 1;
-		g->is_marks_reset = true;
-		history_id_begin(c, g, next);
-		begin_op(c, g, OP_CREATE);
+		create_on(c, g, g->rec.primary, g->inst[g->rec.primary].r.process == PROC_ABSENT ? SOURCE_EMPTY : SOURCE_EXISTING);
 		break;
 	case DO_RESTART:
 		next->target = NODE_NONE;
@@ -193,7 +269,7 @@ static void apply_action(struct ctl *c, struct group *g, const struct rule *rule
 	case DO_PROMOTE_SAME:
 		new_epoch(c, g, next, g->rec.primary);
 		if (history_id_is_other(g, g->rec.primary))
-			history_id_begin(c, g, next);
+			history_id_begin(g, history_id_next(c, g), next);
 		break;
 	case DO_CHECKPOINT:
 	case DO_CHECKPOINT_NOW:
@@ -223,6 +299,7 @@ static void apply_action(struct ctl *c, struct group *g, const struct rule *rule
 		next->is_paused = false;
 		break;
 	default:
+		apply_goal_action(c, g, rule->action);
 		break;
 	}
 }
@@ -251,11 +328,12 @@ static void assert_transition(const struct group *g, const struct rule *rule)
 	assert(!g->pending.is_op_begin || !g->pending.is_op_end);
 	if (next->epoch == before->epoch) {
 		assert(next->primary == before->primary);
-		assert(next->sync_set == before->sync_set || rule->action == DO_SYNC_SET);
+		assert(next->sync_set == before->sync_set || rule->action == DO_SYNC_SET || group_is_halted(before));
 		assert(!g->is_marks_reset);
 	} else {
 		assert(next->epoch == before->epoch + 1);
-		assert(before->state == STATE_NEW || before->state == STATE_FENCING || before->state == STATE_STOPPING);
+		assert(before->state == STATE_NEW || before->state == STATE_FENCING || before->state == STATE_STOPPING ||
+		       before->state == STATE_RESTORING);
 		assert(next->state == STATE_CREATING || next->state == STATE_PROMOTING);
 	}
 }
@@ -350,7 +428,8 @@ static void plan_sync(const struct ctl *c, struct group *g, fact_set facts)
 /* These orders change within a step. */
 static void plan_detach(const struct ctl *c, struct group *g)
 {
-	node_set detached = reboot_detached(c, g) | handover_starts(c, g), awaited = reboot_awaited(c, g);
+	node_set detached = reboot_detached(c, g) | handover_starts(c, g) | goal_trial_start(c, g);
+	node_set awaited = reboot_awaited(c, g);
 
 	g->due |= (detached ^ g->detach_told) | (awaited != g->awaited_told ? node_bit(g->rec.primary) : 0);
 	g->detach_told = detached;
@@ -411,6 +490,8 @@ static void answer_finished(struct ctl *c, struct group *g, bool is_end, bool is
 		return;
 	if ((is_pause || is_resume) && g->rec.is_paused == is_pause)
 		answer_command(c, g, ERR_OK, g->pending.event_text, g->pending.message);
+	else if (group_is_halted(&g->rec))
+		answer_command(c, g, ERR_REFUSED, "interrupted: the group is being stopped or restored", "");
 	else if (is_end && !is_pause && !is_resume)
 		answer_operation(c, g, is_failed);
 }
@@ -526,6 +607,11 @@ void fsm_command(struct ctl *c, struct group *g, const struct command *cmd)
 	enum op_kind busy = g->rec.op != OP_NONE ? g->rec.op : g->rec.state == STATE_STEADY ? OP_SWITCHOVER : OP_RESTART;
 
 	snprintf(r.group, sizeof r.group, "%s", g->rec.name);
+	if (group_is_halted(&g->rec) || g->rec.state == STATE_CREATING) {
+		snprintf(r.text, sizeof r.text, "group \"%s\" has no primary: %.180s", g->rec.name, g->rec.reason);
+		fsm_reply(c, &r);
+		return;
+	}
 	if (cmd->kind == COMMAND_FAILOVER && cmd->target != NODE_NONE && cmd->target != g->rec.primary) {
 		enum rank_reject why = rank_check(c, g, cmd->target, cmd->is_forced);
 
@@ -561,4 +647,42 @@ void fsm_command(struct ctl *c, struct group *g, const struct command *cmd)
 	}
 	g->cmd = *cmd;
 	fsm_run(c, g);
+}
+
+static void inherit(struct ctl *c, struct group *g, const struct group *old)
+{
+	const struct group_record *next = &old->pending.record;
+	uint64_t op_id = g->rec.op_id;
+
+	g->cmd = old->cmd;
+	g->request = old->request;
+	g->restore = old->restore;
+	g->withdrawn = old->withdrawn;
+	memcpy(g->restore_error, old->restore_error, sizeof g->restore_error);
+	if (g->rec.op != OP_NONE) {
+		g->asked_for = old->asked_for;
+		memcpy(g->setback, old->setback, sizeof g->setback);
+	}
+	if (!old->is_committing || next->step != g->rec.step || next->rule != g->rec.rule)
+		return;
+	/* The store has a decision whose outcome did not reach the previous controller. */
+	g->pending = old->pending;
+	g->rec.op_id = old->rec.op_id;
+	answer_finished(c, g, g->pending.is_op_end, g->pending.is_op_failed);
+	g->rec.op_id = op_id;
+}
+
+void ctl_inherit(struct ctl *c, const struct ctl *previous)
+{
+	assert(c->generation == previous->generation);
+	for (int i = 0; i < previous->reply_count; i++)
+		fsm_reply(c, &previous->replies[i]);
+	for (size_t i = 0; i < previous->group_count; i++) {
+		struct group *old = &previous->groups[i], *g = view_group(c, old->rec.name);
+
+		if (g != NULL)
+			inherit(c, g, old);
+		else
+			answer_command(c, old, ERR_NOTFOUND, "the group was removed", "");
+	}
 }

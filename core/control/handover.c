@@ -196,9 +196,11 @@ node_set handover_forced_starts(const struct ctl *c, const struct group *g)
 static node_set former_primaries(const struct ctl *c, const struct group *g)
 {
 	bool is_sync = group_is_sync(g);
+	bool is_waiting =
+	        g->rec.state == (is_sync ? STATE_STEADY : STATE_PROMOTING) || g->rec.op == OP_START || g->rec.op == OP_RESTORE;
 	node_set nodes = 0;
 
-	if (g->rec.state != (is_sync ? STATE_STEADY : STATE_PROMOTING) || view_is_online(c, g->rec.primary))
+	if (!is_waiting || view_is_online(c, g->rec.primary))
 		return 0;
 	for (int node = 0; node < c->node_count; node++) {
 		const struct instance_report *r = &g->inst[node].r;

@@ -2,23 +2,33 @@
 
 #include "core/config/config.h"
 
+#include <sys/param.h>
+
 #define LEAD_WAIT_MS  2000
 #define LEAD_PROBE_MS 1000 /* the oldest probe of the primary that counts */
 
 #define FIRST_ID 2 /* mha-dbd marks a diverged directory with 1 */
 
 /* An id is the time, because a counter would repeat in a new cluster or after a restore of the store. */
-void history_id_begin(const struct ctl *c, const struct group *g, struct group_record *next)
+uint64_t history_id_next(const struct ctl *c, const struct group *g)
 {
-	int64_t wall_ms = c->now_ms + c->wall_ahead_ms;
+	uint64_t last = MAX(g->rec.history, MAX(g->rec.goal.copy, g->withdrawn));
 
-	next->history = g->rec.history + FIRST_ID;
-	if (wall_ms > (int64_t)next->history)
-		next->history = (uint64_t)wall_ms;
-	/* Promise 4: a new, empty database replaces nothing. The primary's disk may only be missing. */
+	return (uint64_t)MAX(c->now_ms + c->wall_ahead_ms, (int64_t)last + FIRST_ID);
+}
+
+void history_id_begin(const struct group *g, uint64_t id, struct group_record *next)
+{
+	next->history = id;
 	next->replaced_history = 0;
-	if (g->inst[next->primary].r.process != PROC_ABSENT)
-		next->replaced_history = g->rec.history;
+	next->earlier_histories = (struct id_list){0};
+	/* Promise 4: a new, empty database replaces nothing. The primary's disk may only be missing. */
+	if (g->inst[next->primary].r.process == PROC_ABSENT)
+		return;
+	next->replaced_history = g->rec.history;
+	next->earlier_histories.ids[0] = g->rec.replaced_history;
+	for (int i = 1; i < MAX_NODES; i++)
+		next->earlier_histories.ids[i] = g->rec.earlier_histories.ids[i - 1];
 }
 
 bool history_id_is_other(const struct group *g, int node)

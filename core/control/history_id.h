@@ -5,8 +5,11 @@
 
 #include "core/control/state.h"
 
+/* Higher than every id that the group or one of its copies has had. */
+uint64_t history_id_next(const struct ctl *c, const struct group *g);
+
 /* Begins a new history with the data of next->primary. The same commit must reset the marks. */
-void history_id_begin(const struct ctl *c, const struct group *g, struct group_record *next);
+void history_id_begin(const struct group *g, uint64_t id, struct group_record *next);
 
 /* False if the group or the instance has no id, as with an earlier release. */
 bool history_id_is_other(const struct group *g, int node);

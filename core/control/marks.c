@@ -142,7 +142,7 @@ static void update_mark(const struct ctl *c, struct group *g, int node)
 
 void marks_update(const struct ctl *c, struct group *g)
 {
-	if (g->rec.state == STATE_NEW || g->rec.state == STATE_CREATING)
+	if (!group_has_served(&g->rec))
 		return;
 	for (int node = 0; node < c->node_count; node++)
 		if ((g->rec.instances & node_bit(node)) != 0 && g->inst[node].is_known && view_is_fresh(c, g, node))

@@ -19,14 +19,16 @@ static void order_vips(const struct group *g, struct order *o)
 static void order_primary(const struct ctl *c, const struct group *g, struct order *o)
 {
 	enum group_state s = g->rec.state;
+	bool is_first = s == STATE_CREATING && g->rec.source != SOURCE_STAGED;
 
 	o->role = ORDER_PRIMARY;
 	o->is_create = s == STATE_CREATING;
+	o->source = g->rec.source;
 	o->is_bring_up = s == STATE_CREATING || s == STATE_RESTARTING || s == STATE_PROMOTING;
 	o->is_checkpoint = s == STATE_CHECKPOINT;
 	o->timeline = g->rec.timeline;
 	/* Early promotion never opens anything: the port fence waits for the lease all the same. */
-	o->is_early = (g->rec.is_early || s == STATE_CREATING || s == STATE_RESTARTING) && !reboot_is_checked(c, g);
+	o->is_early = (g->rec.is_early || is_first || s == STATE_RESTARTING) && !reboot_is_checked(c, g);
 	o->is_return = g->rec.handover.origin == node_bit(g->rec.primary);
 	o->is_held = reboot_awaited(c, g) != 0;
 	if (s == STATE_RESTARTING || s == STATE_PROMOTING)
@@ -79,9 +81,27 @@ static void order_replica(const struct ctl *c, const struct group *g, int node, 
 		o->is_bring_up = is_wanted || (g->rec.sync_set & node_bit(node)) != 0 || g->inst[node].r.promoted_epoch == 0;
 	}
 	/* There is nothing to follow yet, or the operator wants nothing touched. */
-	if (g->rec.state == STATE_CREATING || g->rec.is_paused) {
+	if (g->rec.state == STATE_CREATING || (g->rec.is_paused && (g->rec.state == STATE_STEADY || group_is_halted(&g->rec)))) {
 		o->role = ORDER_HOLD;
 		o->is_bring_up = g->rec.is_paused;
+	}
+}
+
+static void order_halt(const struct ctl *c, const struct group *g, int node, struct order *o)
+{
+	bool is_draining = g->rec.state == STATE_HALTING && g->rec.halted_from == STATE_STEADY;
+
+	if (is_draining && node != g->rec.primary) {
+		order_replica(c, g, node, o);
+		return;
+	}
+	o->role = ORDER_STOP;
+	o->is_fast = o->is_halt = true;
+	o->is_install = g->rec.state == STATE_RESTORING && node == g->rec.goal.node;
+	o->is_bring_up = goal_trial_start(c, g) == node_bit(node);
+	if (is_draining) {
+		o->drain_ms = (uint32_t)g->rec.drain_limit_ms;
+		order_vips(g, o);
 	}
 }
 
@@ -106,6 +126,9 @@ void order_make(const struct ctl *c, const struct group *g, int node, struct ord
 	ret->epoch = g->rec.epoch;
 	ret->history = g->rec.history;
 	ret->replaced_history = g->rec.replaced_history;
+	if (g->inst[node].r.history != 0 && id_list_has(&g->rec.earlier_histories, g->inst[node].r.history))
+		ret->replaced_history = g->inst[node].r.history;
+	ret->copy = g->rec.goal.copy;
 	ret->keep_epoch = g->rec.keep_epoch;
 	ret->answers = c->nodes[node].heartbeat;
 	ret->answers_incarnation = c->nodes[node].incarnation;
@@ -116,6 +139,8 @@ void order_make(const struct ctl *c, const struct group *g, int node, struct ord
 	order_reads(g, node, ret);
 	if (g->rec.state == STATE_NEW)
 		ret->role = ORDER_HOLD;
+	else if (group_is_halted(&g->rec))
+		order_halt(c, g, node, ret);
 	else if (node == g->rec.primary)
 		order_old_primary(c, g, ret);
 	else

@@ -397,7 +397,14 @@ const char *rank_way_out(const struct ctl *c, const struct group *g, int node, b
 {
 	bool is_able = node != NODE_NONE ? rank_check(c, g, node, true) == RANK_OK : rank_best(c, g, true) != NODE_NONE;
 
-	return is_able && !is_forced ? "; use `group failover --force` to accept possible data loss" : "";
+	for (int i = 0; i < c->node_count && !is_able && !view_is_fresh(c, g, g->rec.primary); i++)
+		if (g->rec.source == SOURCE_STAGED && rank_check(c, g, i, true) == RANK_HISTORY)
+			return "; bring the primary's host back, or use `group restore`";
+	if (!is_able || is_forced)
+		return "";
+	if (!view_is_fresh(c, g, g->rec.primary))
+		return "; bring the primary's host back, or use `group failover --force` to accept possible data loss";
+	return "; use `group failover --force` to accept possible data loss";
 }
 
 char *rank_explain(const struct ctl *c, const struct group *g, bool is_forced, char *buf, size_t size)

@@ -80,6 +80,10 @@ static void fill_history(const struct ctl *c, const struct group *g, const char 
 		         g->inst[g->rec.primary].r.is_lease_expired ? "was stopped because its lease expired" : "has stopped");
 	else if (strcmp(word, "operation") == 0)
 		snprintf(buf, size, "%s", op_kind_name(g->rec.op));
+	else if (strcmp(word, "copy") == 0)
+		snprintf(buf, size, "%s", view_node_name(c, g->rec.goal.node));
+	else if (strcmp(word, "copy_error") == 0)
+		goal_explain_failure(c, g, buf, size);
 	else if (strcmp(word, "origin") == 0)
 		view_set_names(c, g->rec.handover.origin, buf, size);
 	else if (strcmp(word, "setback") == 0)

@@ -5,6 +5,7 @@
 /* clang-format off */
 const struct rule rules[] = {
     /* new: no primary was ever made; a paused one waits for its data to be restored */
+    {101, STATE_NEW, F_HALT_DUE, 0, STATE_HALTING, DO_HALT, 1, "stopping the servers at the operator's request"},
     {105, STATE_NEW, F_DATA_MISSING, F_PAUSED, STATE_NEW, DO_STAY, 2,
      "the store was restored, but {primary} lacks the database: restore its data directory, or create one with `group unblock`"},
     {110, STATE_NEW, F_KNOWN | F_FRESH, F_PAUSED, STATE_CREATING, DO_CREATE, 0, "{primary} becomes the first primary"},
@@ -12,6 +13,9 @@ const struct rule rules[] = {
 
     /* creating: the first primary comes up */
     {210, STATE_CREATING, F_UP | F_LEASED, 0, STATE_STEADY, DO_FINISH, 0, "{primary} is up as the first primary"},
+    {212, STATE_CREATING, F_HALT_DUE, 0, STATE_HALTING, DO_HALT, 1, "stopping the servers at the operator's request"},
+    {214, STATE_CREATING, F_FOR_RESTORE, F_FRESH, STATE_CREATING, DO_STAY, 2,
+     "{primary} is unreachable, and may have accepted writes on the restored data: bring it back, or run `group restore` again"},
     {220, STATE_CREATING, F_FAILED, 0, STATE_CREATING, DO_STAY, 2, "{primary} cannot create the first primary: {error}"},
     {230, STATE_CREATING, F_LATE, 0, STATE_CREATING, DO_STAY, 2, "{primary} has not started within two minutes: see its log"},
     {290, STATE_CREATING, 0, 0, STATE_CREATING, DO_STAY, 0, "{primary} is being created"},
@@ -19,6 +23,7 @@ const struct rule rules[] = {
     /* steady: one primary serves */
     {300, STATE_STEADY, F_PAUSE_ASKED, 0, STATE_STEADY, DO_PAUSE, 1, "paused by the operator: automatic failover and restart are disabled until the group is resumed"},
     {301, STATE_STEADY, F_RESUME_ASKED, 0, STATE_STEADY, DO_RESUME, 0, "resumed by the operator"},
+    {367, STATE_STEADY, F_HALT_DUE, 0, STATE_HALTING, DO_HALT, 1, "stopping the servers at the operator's request"},
     {302, STATE_STEADY, F_PAUSED | F_SWITCHOVER_ASKED, 0, STATE_STEADY, DO_REFUSE, 0, "the group is paused: resume it first"},
     {303, STATE_STEADY, F_PAUSED | F_FAILOVER_ASKED, 0, STATE_STEADY, DO_REFUSE, 0, "the group is paused: resume it first"},
     {304, STATE_STEADY, F_PAUSED | F_UP | F_SYNC_MOVES, 0, STATE_STEADY, DO_SYNC_SET, 0, "synchronous replicas: {set}"},
@@ -92,6 +97,7 @@ const struct rule rules[] = {
 
     /* restarting: same primary, same epoch */
     {410, STATE_RESTARTING, F_UP | F_LEASED, 0, STATE_STEADY, DO_FINISH, 0, "{primary} is serving again{took}"},
+    {405, STATE_RESTARTING, F_HALT_DUE, 0, STATE_HALTING, DO_HALT, 1, "stopping the servers at the operator's request"},
     {411, STATE_RESTARTING, F_RESET, 0, STATE_FENCING, DO_FENCE, 2, "the GTID history of {primary} was erased (RESET MASTER) -> restart it in a new epoch"},
     {412, STATE_RESTARTING, F_ROLLED_BACK | F_CANDIDATE, 0, STATE_FENCING, DO_FENCE, 2, "the disk of {primary} was rolled back -> fail over"},
     {414, STATE_RESTARTING, F_ROLLED_BACK | F_FORCED, 0, STATE_FENCING, DO_FENCE, 2, "the disk of {primary} was rolled back -> forced failover"},
@@ -109,6 +115,7 @@ const struct rule rules[] = {
     {490, STATE_RESTARTING, 0, 0, STATE_RESTARTING, DO_STAY, 0, "{primary} is being restarted"},
 
     /* fencing: the old primary is stopped or loses its lease; replicas detach and report what they have */
+    {501, STATE_FENCING, F_HALT_DUE, 0, STATE_HALTING, DO_HALT, 1, "stopping the servers at the operator's request"},
     {503, STATE_FENCING, F_UNCONFIRMED | F_FENCE_FAILED | F_CANDIDATE, F_FORCED, STATE_FENCING, DO_STAY, 2,
      "the fence command could not confirm that {primary} is off ({fence}) and will be retried; if you know that it is off, use `group failover --force`"},
     {505, STATE_FENCING, F_UNCONFIRMED | F_CANDIDATE, F_FORCED, STATE_FENCING, DO_STAY, 1,
@@ -149,6 +156,7 @@ const struct rule rules[] = {
     {604, STATE_PROMOTING, F_ROLLED_BACK, 0, STATE_FENCING, DO_FENCE, 2, "the disk of {primary} was rolled back -> fail over again"},
     {608, STATE_PROMOTING, F_MISSED | F_UP | F_LEASED, 0, STATE_STEADY, DO_FINISH, 1, "{primary} serves as the primary after a failed {operation}: {setback}"},
     {610, STATE_PROMOTING, F_UP | F_LEASED, 0, STATE_STEADY, DO_FINISH, 0, "{primary} is the primary{took}"},
+    {612, STATE_PROMOTING, F_HALT_DUE, 0, STATE_HALTING, DO_HALT, 1, "stopping the servers at the operator's request"},
     {614, STATE_PROMOTING, F_RETURNED, 0, STATE_FENCING, DO_FENCE, 1, "the switchover returns to {origin}: {setback}"},
     {616, STATE_PROMOTING, F_RETURNING, 0, STATE_PROMOTING, DO_STAY, 1, "starting {origin}, the previous primary: {setback}"},
     {620, STATE_PROMOTING, F_CANDIDATE, F_FRESH, STATE_FENCING, DO_FENCE, 2, "{primary} became unreachable during its promotion -> fail over again"},
@@ -180,6 +188,31 @@ const struct rule rules[] = {
      "switchover abandoned: the server on {primary} did not stop cleanly in time -> {primary} remains the primary"},
     {830, STATE_STOPPING, F_LATE, 0, STATE_RESTARTING, DO_ABANDON, 1, "switchover abandoned: {target} did not catch up in time -> {primary} remains the primary"},
     {890, STATE_STOPPING, 0, 0, STATE_STOPPING, DO_STAY, 0, "{primary} is stopping and {target} is catching up"},
+
+    /* halting: the primary stops cleanly, and the replicas receive the rest */
+    {910, STATE_HALTING, F_HALTED | F_FOR_RESTORE, 0, STATE_RESTORING, DO_INSTALL, 1, "switching to the restored data on {copy}"},
+    {920, STATE_HALTING, F_HALTED, 0, STATE_STOPPED, DO_STOP_ALL, 0, "stopping the replicas"},
+    {990, STATE_HALTING, 0, 0, STATE_HALTING, DO_STAY, 0, "waiting for the server on {primary} to shut down"},
+
+    /* stopped: no server runs */
+    {1010, STATE_STOPPED, F_FOR_REMOVAL, 0, STATE_REMOVING, DO_STOP_ALL, 1, "the group is being removed"},
+    {1020, STATE_STOPPED, F_HALT_DUE, 0, STATE_STOPPED, DO_HALT, 0, "the group stays stopped at the operator's request"},
+    {1030, STATE_STOPPED, F_START_DUE | F_WAS_NEW, 0, STATE_NEW, DO_START, 0, "starting the group"},
+    {1032, STATE_STOPPED, F_START_DUE | F_WAS_CREATING, 0, STATE_CREATING, DO_START, 0, "starting the group"},
+    {1034, STATE_STOPPED, F_START_DUE | F_WAS_FAILING_OVER, 0, STATE_FENCING, DO_START, 0, "starting the group"},
+    {1036, STATE_STOPPED, F_START_DUE, 0, STATE_RESTARTING, DO_START, 0, "starting the group"},
+    {1080, STATE_STOPPED, F_UNTIL_BOOT, 0, STATE_STOPPED, DO_STAY, 1, "stopped until a host boots, or until `cluster start`"},
+    {1090, STATE_STOPPED, 0, 0, STATE_STOPPED, DO_STAY, 1, "stopped until `group start`"},
+
+    /* removing: the last logs are shipped, and then the group's records are deleted */
+    {1190, STATE_REMOVING, 0, 0, STATE_REMOVING, DO_STAY, 1, "the group is being removed"},
+
+    /* restoring: one node tries the staged copy, which accepts no write; the record still describes the old data */
+    {1210, STATE_RESTORING, F_COPY_FAILED | F_WAS_NEW, 0, STATE_NEW, DO_REVERT, 2, "the restore was abandoned: {copy_error}"},
+    {1212, STATE_RESTORING, F_COPY_FAILED | F_WAS_CREATING, 0, STATE_CREATING, DO_REVERT, 2, "the restore was abandoned: {copy_error}"},
+    {1214, STATE_RESTORING, F_COPY_FAILED, 0, STATE_FENCING, DO_REVERT, 2, "the restore was abandoned, and the group keeps its old data: {copy_error}"},
+    {1220, STATE_RESTORING, F_COPY_READY, F_UNCONFIRMED, STATE_CREATING, DO_PROMOTE_COPY, 1, "{copy} has installed the restored data -> new primary"},
+    {1290, STATE_RESTORING, 0, 0, STATE_RESTORING, DO_STAY, 0, "switching to the restored data on {copy}"},
 };
 /* clang-format on */
 
@@ -205,6 +238,12 @@ const char *rule_action_words(enum rule_action a)
 	        [DO_REFUSE] = "refuse the command",
 	        [DO_PAUSE] = "pause",
 	        [DO_RESUME] = "resume",
+	        [DO_HALT] = "commit the goal, stop the primary cleanly",
+	        [DO_STOP_ALL] = "commit the complete replicas as the synchronous set, stop every server",
+	        [DO_START] = "start the servers",
+	        [DO_INSTALL] = "stop every server, install the copy, start it fenced",
+	        [DO_PROMOTE_COPY] = "commit a new epoch and history for the copy, promote it",
+	        [DO_REVERT] = "put the old data back",
 	};
 
 	return words[a];

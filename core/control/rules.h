@@ -23,6 +23,12 @@ enum rule_action {
 	DO_REFUSE,         /* answer the operator's command with the reason */
 	DO_PAUSE,
 	DO_RESUME,
+	DO_HALT,         /* record the requested goal */
+	DO_STOP_ALL,     /* the primary has stopped: the replicas follow */
+	DO_START,        /* continue from where the group was stopped */
+	DO_INSTALL,      /* try the staged copy */
+	DO_PROMOTE_COPY, /* new epoch and history for that copy */
+	DO_REVERT,       /* return to the old data */
 	RULE_ACTION_COUNT
 };
 const char *rule_action_words(enum rule_action a);

@@ -97,6 +97,12 @@ struct command {
 	bool is_begun; /* its operation was committed */
 };
 
+struct goal_request {
+	bool is_set;
+	struct goal goal;
+	int64_t since_ms, repeated_ms;
+};
+
 struct group {
 	struct group_record rec;  /* as committed */
 	struct group_record next; /* as it will be, while is_committing */
@@ -136,6 +142,10 @@ struct group {
 	int64_t vip_outage_ms; /* since when clients cannot reach the primary (vip.h); 0: they can */
 	struct read_view reads;
 	node_set failed_verify; /* `group verify` found their data different or damaged */
+	struct goal_request request; /* to stop, remove or start */
+	struct goal_request restore;
+	uint64_t withdrawn;      /* the copy of the last restore that was cancelled */
+	char restore_error[256]; /* why the last restore was abandoned; "" */
 };
 
 struct reply_due {
@@ -199,6 +209,19 @@ int64_t outage_since_ms(const struct ctl *c, const struct group *g);
 const char *view_node_name(const struct ctl *c, int node); /* "none" for NODE_NONE */
 /* "n2,n3" or "none"; buf of size bytes. Returns buf. */
 char *view_set_names(const struct ctl *c, node_set s, char *buf, size_t size);
+
+bool id_list_has(const struct id_list *list, uint64_t id);
+
+/* goal.c */
+
+/* Records the request that F_HALT_DUE stands for. */
+void goal_adopt(const struct ctl *c, const struct group *g, struct group_record *next);
+/* The replicas that have everything that the cleanly stopped primary has. */
+node_set goal_complete_replicas(const struct ctl *c, const struct group *g);
+/* The node that may start its installed copy now, if any. */
+node_set goal_trial_start(const struct ctl *c, const struct group *g);
+/* The cause of F_COPY_FAILED. */
+void goal_explain_failure(const struct ctl *c, const struct group *g, char *buf, size_t size);
 
 /* fence.c */
 /* The group's primary runs no server and nobody can reach it as one any more. */

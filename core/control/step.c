@@ -285,7 +285,7 @@ int64_t ctl_deadline(const struct ctl *c)
 
 		if (g->is_commit_queued)
 			return c->now_ms;
-		if (g->rec.state != STATE_STEADY && when > c->now_ms + TICK_MS)
+		if (g->rec.state != STATE_STEADY && g->rec.state != STATE_STOPPED && when > c->now_ms + TICK_MS)
 			when = c->now_ms + TICK_MS;
 		if (g->rec.primary != NODE_NONE)
 			when = until_silent(c, g, g->rec.primary, when);

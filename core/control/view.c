@@ -229,7 +229,10 @@ void view_heartbeat(struct ctl *c, const struct heartbeat *hb)
 	mark_due(c, hb->node);
 }
 
-bool group_awaits_restore(const struct group_record *g)
+bool id_list_has(const struct id_list *list, uint64_t id)
 {
-	return g->state == STATE_NEW && g->is_paused;
+	for (int i = 0; i < MAX_NODES; i++)
+		if (list->ids[i] == id)
+			return true;
+	return false;
 }

@@ -108,6 +108,12 @@ static void write_group(struct buf *b, const struct commit *k)
 	state_rows_write_marks(b, r->name, r->marks);
 	if (r->epoch != k->old_epoch)
 		state_rows_write(b, r, ROW_HISTORY);
+	if (r->state == STATE_CREATING || (r->epoch != k->old_epoch && r->replaced_history != 0))
+		state_rows_write(b, r, ROW_EARLIER_HISTORIES);
+	if (r->state == STATE_CREATING || group_is_halted(r))
+		state_rows_write(b, r, ROW_GOAL);
+	if (r->goal.kind == GOAL_STOP_UNTIL_BOOT)
+		state_rows_write(b, r, ROW_BOOTS);
 	if (r->epoch != k->old_epoch && r->unfit_epoch != 0)
 		state_rows_write(b, r, ROW_LAST_RESORT);
 	if (r->handover.origin != 0)

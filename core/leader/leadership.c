@@ -26,6 +26,7 @@
 
 static struct {
 	struct ctl *ctl;
+	struct ctl *previous; /* during a refresh: the controller whose commands are still pending */
 	struct update update;
 	struct leader_steps steps;
 	int64_t retry_ms;  /* no attempt to win before */
@@ -173,6 +174,10 @@ static void become_controller(const json_t *records, uint64_t generation)
 	node_set_term(LEADERSHIP_ACTIVE, generation);
 	leadership_tell_heard(ctl);
 	leader.ctl = ctl;
+	if (leader.previous != NULL)
+		ctl_inherit(ctl, leader.previous);
+	ctl_free(leader.previous);
+	leader.previous = NULL;
 	if (!is_refresh) {
 		log_info("controller", "generation %" PRIu64 " is committed -> this node is the leader", generation);
 		leader.unknowns = records_unknowns();
@@ -232,9 +237,14 @@ static void end_controller(enum leadership next, const char *why)
 {
 	decisions_flush(); /* they still count if they arrive before the next generation */
 	node_set_term(next, this_node->generation);
-	ctl_free(leader.ctl);
+	if (leader.ctl != NULL)
+		leader.previous = leader.ctl;
 	leader.ctl = NULL;
 	leader.end();
+	if (next == LEADERSHIP_REFRESHING)
+		return;
+	ctl_free(leader.previous);
+	leader.previous = NULL;
 	commands_fail(why);
 }
 

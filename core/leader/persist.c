@@ -58,7 +58,7 @@ static enum op_kind parse_kind(const char *name)
 {
 	int k;
 
-	for (k = OP_SWITCHOVER; k > OP_NONE; k--)
+	for (k = OP_KIND_COUNT - 1; k > OP_NONE; k--)
 		if (strcmp(name, op_kind_name((enum op_kind)k)) == 0)
 			break;
 	return (enum op_kind)k;

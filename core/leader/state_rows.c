@@ -11,7 +11,7 @@
 
 #define MAX_FIELDS 6
 
-enum field_type { FIELD_END, FIELD_BOOL, FIELD_INT, FIELD_U32, FIELD_U64, FIELD_MS, FIELD_NODE, FIELD_NODE_BIT };
+enum field_type { FIELD_END, FIELD_BOOL, FIELD_INT, FIELD_U32, FIELD_U64, FIELD_MS, FIELD_NODE, FIELD_NODE_BIT, FIELD_IDS };
 
 struct field {
 	enum field_type type;
@@ -39,12 +39,32 @@ static const struct {
     [ROW_READER] = {"reader", {RECORD(U64, reader.lease), RECORD(NODE_BIT, reader.node)}},
     [ROW_PREPARE] = {"prepare", {RECORD(U64, prepare_id), RECORD(MS, prepare_ms)}},
     [ROW_PLAN] = {"switchover_at", {RECORD(MS, planned_ms), RECORD(NODE, planned_target)}},
+    [ROW_GOAL] = {"goal", {RECORD(INT, goal.kind), RECORD(INT, halted_from), RECORD(INT, source), RECORD(U64, goal.copy),
+        RECORD(NODE, goal.node)}},
+    [ROW_BOOTS] = {"boots", {RECORD(IDS, boots)}},
+    [ROW_EARLIER_HISTORIES] = {"earlier_histories", {RECORD(IDS, earlier_histories)}},
 };
 
 /* The row "marks" has "NODE FIELDS;" for each instance. */
 static const struct field mark_fields[MAX_FIELDS + 1] = {
     MARK(U32, high.timeline), MARK(U64, high.position), MARK(BOOL, is_rolled_back), MARK(MS, rolled_back_ms)};
 /* clang-format on */
+
+static void format_ids(struct buf *b, const struct id_list *list)
+{
+	buf_puts(b, "");
+	for (int i = 0; i < MAX_NODES; i++)
+		if (list->ids[i] != 0)
+			buf_printf(b, "%" PRIu64 ",", list->ids[i]);
+}
+
+static int parse_ids(char *text, struct id_list *list, struct err *e)
+{
+	for (int i = 0; i < MAX_NODES && text != NULL && text[0] != '\0'; i++)
+		if (str_to_u64(strsep(&text, ","), "id", 1, UINT64_MAX, &list->ids[i], e) != ERR_OK)
+			return ERR_INVAL;
+	return ERR_OK;
+}
 
 static void format_fields(struct buf *b, const struct field *fields, const void *base)
 {
@@ -59,6 +79,8 @@ static void format_fields(struct buf *b, const struct field *fields, const void 
 			buf_printf(b, "%" PRIu32, *(const uint32_t *)at);
 		else if (f->type == FIELD_U64 || f->type == FIELD_MS)
 			buf_printf(b, "%" PRIu64, *(const uint64_t *)at);
+		else if (f->type == FIELD_IDS)
+			format_ids(b, at);
 		else if (f->type == FIELD_NODE)
 			buf_puts(b, node_name(*(const int *)at));
 		else if (*(const node_set *)at != 0)
@@ -144,9 +166,13 @@ static int read_row(const json_t *policies, const char *key, const struct field 
 
 	if (fields == mark_fields)
 		rc = parse_marks(text, parsed.marks, e);
+	else if (fields->type == FIELD_IDS) /* a list is a row of its own */
+		rc = parse_ids(text, (struct id_list *)((char *)&parsed + fields->offset), e);
 	else if (text[0] != '\0')
 		rc = parse_fields(text, fields, &parsed, e);
 	free(text);
+	if (parsed.goal.kind > GOAL_RESTORE || parsed.halted_from >= STATE_COUNT || parsed.source > SOURCE_STAGED)
+		rc = err_set(e, ERR_INVAL, "unknown goal");
 	if (rc != ERR_OK)
 		return err_wrap(e, "row \"%s\" of table policy is malformed", name);
 	*r = parsed;
@@ -164,6 +190,8 @@ int state_rows_read(const json_t *policies, struct group_record *r, struct err *
 	/* A handover holds only for the step that wrote it: the first release takes steps without updating the row. */
 	if (r->epoch != epoch || r->step != step)
 		r->handover = (struct handover){0};
+	if (!group_is_halted(r)) /* the row is not updated when the halt ends */
+		r->goal.kind = GOAL_SERVE;
 	r->epoch = epoch;
 	r->step = step;
 	return rc;
