@@ -68,7 +68,7 @@ static const struct command commands[] = {
         {"group", "cancel", "GROUP", "cancel a scheduled switchover or restart, or else a verification", 1, 1, 0, group_cancel},
         {"group", "unblock", "GROUP", "reset the counters of failover_limit and restart_limit, and dismiss a failed verify", 1,
          1, 0, group_unblock},
-        {"group", "restore", "GROUP", "restore from the backups, in place or into a new group", 1, 1,
+        {"group", "restore", "GROUP [NODE]", "restore from the backups, in place or into a new group", 1, 2,
          OPT_TIME | OPT_BACKUP | OPT_POSITION | OPT_LATEST | OPT_UNDO | OPT_AS | OPT_ENGINE | OPT_PORT | OPT_VIP | OPT_NO_WAIT,
          group_restore},
         {"backup", "init", "REPOSITORY", "back up all groups and the store to a directory, SFTP or S3", 1, 1,

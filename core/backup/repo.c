@@ -1,5 +1,6 @@
 #include "core/backup/repo.h"
 
+#include "core/backup/repo_jobs.h"
 #include "core/base/clock.h"
 #include "core/base/object.h"
 #include "core/crypto/repository.h"
@@ -7,19 +8,18 @@
 #include "core/node/node.h"
 #include "core/records/policy_rows.h"
 #include "core/records/secrets.h"
-#include "core/records/txn.h"
 
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 
-#define COMMIT_MS 5000
+#define LEGACY_MS 86400000
 #define EXIT_MS   3000 /* for a worker whose connection has ended */
 
 static struct {
 	json_t *settings;
 	int64_t schema;
-	struct repo_subject *subjects;
+	bool has_moved; /* the settings that were read last name another repository */
 } repo;
 
 /* --- orders --- */
@@ -30,9 +30,9 @@ void repo_run_start(struct repo_run *r, const char *group, enum task_lane lane, 
 	*r = (struct repo_run){.task = tasks_start(group, lane, nodes), .order = order, .begun_ms = clock_now_ms()};
 }
 
-enum repo_outcome repo_run_poll(struct repo_run *r, struct err *e)
+enum step_outcome repo_run_poll(struct repo_run *r, struct err *e)
 {
-	enum repo_outcome outcome = REPO_DONE;
+	enum step_outcome outcome = STEP_DONE;
 	const struct task *t = r->task;
 
 	for (int node = 0; node < MAX_NODES; node++) {
@@ -48,18 +48,28 @@ enum repo_outcome repo_run_poll(struct repo_run *r, struct err *e)
 			bool is_foreign = object_number(t->reports[node], "code") == ERR_EXISTS;
 
 			(void)err_set(e, is_foreign ? ERR_EXISTS : ERR_REFUSED, "node %s: %s", node_name(node), error);
-			return REPO_FAILED;
+			return STEP_FAILED;
 		}
 		if ((t->nodes & node_bit(node)) == 0 || json_is_true(json_object_get(t->reports[node], "done")))
 			continue;
 		if ((t->lost & node_bit(node)) != 0) {
 			(void)err_set(e, ERR_REFUSED, "the backup worker on %s exited or did not start: see that node's log",
 			              node_name(node));
-			return REPO_LOST;
+			return STEP_RETRY;
 		}
-		outcome = REPO_WAITING;
+		outcome = STEP_WAITING;
 	}
 	return outcome;
+}
+
+/* The workers of earlier releases report no activity, so theirs is assumed for a day. */
+int64_t repo_run_progress_ms(const struct repo_run *r)
+{
+	if (r->task == NULL)
+		return 0;
+	if (repo.schema < GOAL_SCHEMA && json_object_get(r->task->report, "activity") == NULL)
+		return MIN(clock_now_ms(), r->task->progress_ms + LEGACY_MS);
+	return r->task->progress_ms;
 }
 
 void repo_run_end(struct repo_run *r)
@@ -100,8 +110,13 @@ node_set repo_nodes(const char *group)
 int repo_writer(const char *group)
 {
 	const struct group_record *g = ctl_find_group(leader_view(), group);
+	node_set nodes = repo_nodes(group);
 
-	return g != NULL ? g->primary : this_node->self;
+	if (g == NULL)
+		return this_node->self;
+	if (nodes == 0 || (nodes & node_bit(g->primary)) != 0)
+		return g->primary;
+	return __builtin_ctz(nodes);
 }
 
 const struct instance_report *repo_primary(const char *group)
@@ -150,6 +165,13 @@ bool repo_is_on(void)
 bool repo_is_supported(void)
 {
 	return repo.schema >= REPO_SCHEMA && secrets_are_encrypted();
+}
+
+int repo_require_upgrade(struct err *e)
+{
+	if (repo.schema >= GOAL_SCHEMA)
+		return ERR_OK;
+	return err_set(e, ERR_REFUSED, "a group cannot be restored until all nodes are upgraded: see `mha-shell store status`");
 }
 
 int repo_require(struct err *e)
@@ -213,28 +235,55 @@ static const char *tickets_row_of(const char *name)
 	return name[0] != '\0' ? policy_name(name, NULL, REPO_ROW "_tickets") : REPO_ROW "_store_tickets";
 }
 
+static void load(void *state)
+{
+	struct repo_subject *s = state;
+	json_auto_t *row = read_row(row_of(s->row.group));
+
+	s->name = s->row.group;
+	s->state.job = (struct job){.owner = s, .saving = &s->row.saving};
+	s->chore = (struct job){.owner = s, .saving = &s->chore_saving};
+	repo_state_read(row, &s->state);
+	str_copy(s->state.restore.group, sizeof s->state.restore.group, s->name);
+	if (job_is_running(&s->state.job))
+		repo_jobs_resume(s);
+	s->shipped_ms = s->serving_ms = clock_now_ms();
+	s->tickets = json_pack("{s:[]}", "issued");
+	json_object_update_new(s->tickets, read_row(tickets_row_of(s->name)));
+	if (s->state.token[0] != '\0') /* the previous controller's workers may still run */
+		s->quiet_ms = clock_now_ms() + TASK_SILENCE_MS + EXIT_MS;
+}
+
+static void put(const void *state, struct buf *sql)
+{
+	const struct repo_subject *s = state;
+
+	repo_put_state(sql, s->name, &s->state);
+}
+
+static void done(void *state)
+{
+	struct repo_subject *s = state;
+
+	repo_run_end(&s->logs);
+	repo_run_end(&s->holds);
+	repo_run_end(&s->run);
+	repo_state_done(&s->state);
+	json_decref(s->summary);
+	json_decref(s->tickets);
+	json_decref(s->base);
+}
+
+static bool is_needed(const void *state)
+{
+	return repo_is_being_read(state);
+}
+
+static const struct job_row_type subject_type = {sizeof(struct repo_subject), load, put, done, is_needed};
+
 struct repo_subject *repo_subject(const char *name)
 {
-	struct repo_subject *s = repo.subjects;
-
-	while (s != NULL && strcmp(s->name, name) != 0)
-		s = s->next;
-	if (s == NULL) {
-		s = mem_alloc(sizeof *s);
-		str_copy(s->name, sizeof s->name, name);
-		s->next = repo.subjects;
-		repo.subjects = s;
-	}
-	if (s->state != NULL)
-		return s;
-	s->state = json_pack("{s:{},s:{}}", "last", "ok_at");
-	json_object_update_new(s->state, read_row(row_of(name)));
-	s->shipped_ms = clock_now_ms();
-	s->tickets = json_pack("{s:[]}", "issued");
-	json_object_update_new(s->tickets, read_row(tickets_row_of(name)));
-	if (json_object_get(s->state, "token") != NULL) /* the previous controller's workers may still run */
-		s->quiet_ms = clock_now_ms() + TASK_SILENCE_MS + EXIT_MS;
-	return s;
+	return job_rows_find(&subject_type, name);
 }
 
 struct repo_subject *repo_subject_at(size_t index)
@@ -247,9 +296,9 @@ struct repo_subject *repo_subject_at(size_t index)
 	return g != NULL ? repo_subject(g->name) : NULL;
 }
 
-json_t *repo_job(const struct repo_subject *s)
+bool repo_is_running(const struct repo_subject *s, enum repo_kind kind)
 {
-	return json_object_get(s->state, "job");
+	return job_is_running(&s->state.job) && s->state.details.kind == kind;
 }
 
 const char *repo_label(const char *name)
@@ -262,9 +311,11 @@ const char *repo_label(const char *name)
 	return label;
 }
 
-void repo_put_state(struct buf *sql, const char *name, json_t *state)
+void repo_put_state(struct buf *sql, const char *name, const struct repo_state *state)
 {
-	put_row(sql, row_of(name), state);
+	json_auto_t *row = repo_state_json(state);
+
+	put_row(sql, row_of(name), row);
 }
 
 void repo_put_tickets(struct buf *sql, const struct repo_subject *s)
@@ -274,9 +325,14 @@ void repo_put_tickets(struct buf *sql, const struct repo_subject *s)
 
 const char *repo_source(const struct repo_subject *s)
 {
-	const char *source = json_string_value(json_object_get(repo_job(s), "source"));
+	return repo_is_running(s, REPO_RESTORE) ? s->state.details.source : s->name;
+}
 
-	return source != NULL ? source : s->name;
+const char *repo_last_source(const struct repo_subject *s)
+{
+	const char *last = s->state.last[REPO_RESTORE].details.source;
+
+	return repo_is_running(s, REPO_RESTORE) || last[0] == '\0' ? repo_source(s) : last;
 }
 
 bool repo_is_being_read(const struct repo_subject *source)
@@ -284,7 +340,7 @@ bool repo_is_being_read(const struct repo_subject *source)
 	const struct repo_subject *s;
 
 	for (size_t i = 1; (s = repo_subject_at(i)) != NULL; i++)
-		if (repo_job(s) != NULL && strcmp(object_text(repo_job(s), "kind"), "backup") != 0 &&
+		if ((repo_is_running(s, REPO_DRILL) || repo_is_running(s, REPO_RESTORE)) &&
 		    strcmp(repo_source(s), source->name) == 0)
 			return true;
 	return false;
@@ -303,67 +359,22 @@ void repo_abandon(struct repo_subject *s, struct repo_run *r)
 	repo_run_end(r);
 }
 
-/* The memory stays, because a transaction's callback may point to it. */
-static void forget(struct repo_subject *s)
+/* The job of a new group is stored with that group. */
+static bool is_outdated(const void *state)
 {
-	struct repo_subject empty = {.next = s->next};
+	const struct repo_subject *s = state;
+	json_auto_t *row = read_row(row_of(s->name));
 
-	repo_run_end(&s->logs);
-	repo_run_end(&s->holds);
-	repo_run_end(&s->run);
-	json_decref(s->state);
-	json_decref(s->summary);
-	json_decref(s->tickets);
-	json_decref(s->base);
-	str_copy(empty.name, sizeof empty.name, s->name);
-	*s = empty;
+	return repo.has_moved || object_number(row, "id") > s->state.id;
 }
 
-static void saved(void *arg, const struct store_answer *got)
-{
-	struct repo_subject *s = arg;
-
-	if (got->outcome != STORE_DONE)
-		s->is_unsaved = true;
-}
-
-void repo_tick(void)
-{
-	for (struct repo_subject *s = repo.subjects; s != NULL; s = s->next) {
-		struct buf sql = {0};
-
-		if (!node_has_generation() || (leader_view() != NULL && s->name[0] != '\0' &&
-		                               ctl_find_group(leader_view(), s->name) == NULL && !repo_is_being_read(s)))
-			forget(s);
-		if (s->state == NULL || !s->is_unsaved || !node_is_controller())
-			continue;
-		s->is_unsaved = false;
-		txn_begin(&sql);
-		repo_put_state(&sql, s->name, s->state);
-		txn_commit(&sql, COMMIT_MS, saved, s);
-	}
-}
-
-static bool has_newer_job(const struct repo_subject *s)
-{
-	json_t *row = read_row(row_of(s->name));
-	bool is_newer = object_number(row, "id") > object_number(s->state, "id");
-
-	json_decref(row);
-	return is_newer;
-}
-
-/* Within one generation, the subjects in memory are newer than the records, except for the job that is stored with a new group.
- */
 void repo_begin(const json_t *records)
 {
 	json_t *before = repo.settings;
 
 	repo.schema = object_number(records, "schema");
 	repo.settings = read_row(REPO_ROW);
-	for (struct repo_subject *s = repo.subjects; s != NULL; s = s->next)
-		if (this_node->leadership != LEADERSHIP_REFRESHING || has_newer_job(s) ||
-		    strcmp(object_text(before, "repository"), object_text(repo.settings, "repository")) != 0)
-			forget(s);
+	repo.has_moved = strcmp(object_text(before, "repository"), object_text(repo.settings, "repository")) != 0;
+	job_rows_forget(&subject_type, is_outdated);
 	json_decref(before);
 }

@@ -3,8 +3,10 @@
 #ifndef JOBS_REPO_H
 #define JOBS_REPO_H
 
+#include "core/backup/repo_state.h"
 #include "core/base/str.h"
 #include "core/control/control.h"
+#include "core/jobs/job_rows.h"
 #include "core/jobs/tasks.h"
 
 #define REPO_SCHEMA 11 /* all nodes have backup workers once the store has this schema version */
@@ -20,22 +22,17 @@ struct repo_run {
 	int64_t begun_ms;
 };
 
-enum repo_outcome {
-	REPO_WAITING,
-	REPO_DONE,
-	REPO_FAILED,
-	REPO_LOST /* a worker has gone: the order can be repeated */
-};
-
 /* Sends the same order, which is taken, to a new worker on each of the nodes. */
 void repo_run_start(struct repo_run *r, const char *group, enum task_lane lane, node_set nodes, json_t *order);
-/* REPO_DONE: all have succeeded, and r->task->report is an answer. Sets e for the last two outcomes. */
-enum repo_outcome repo_run_poll(struct repo_run *r, struct err *e);
+/* STEP_DONE: all have succeeded, and r->task->report is an answer. STEP_RETRY: a worker has gone. */
+enum step_outcome repo_run_poll(struct repo_run *r, struct err *e);
+/* When its workers last made progress; 0 if none runs. */
+int64_t repo_run_progress_ms(const struct repo_run *r);
 void repo_run_end(struct repo_run *r);
 
 /* An order for the group's repository. settings: as repo_settings(). Returned: json_decref. */
 json_t *repo_order(const json_t *settings, const char *group, const char *op);
-/* The online nodes that use the group's repository, and the one that writes to it. */
+/* The online nodes that use the group's repository, and the one to send orders to: the primary's, if it is online. */
 node_set repo_nodes(const char *group);
 int repo_writer(const char *group);
 /* NULL: its node is offline or has not reported. */
@@ -48,6 +45,8 @@ const struct instance_report *repo_primary(const char *group);
 json_t *repo_settings(void);
 bool repo_is_on(void);
 bool repo_is_supported(void);
+/* ERR_REFUSED until all nodes can restore. */
+int repo_require_upgrade(struct err *e) MUST_USE;
 /* ERR_REFUSED with the reason if there are no usable settings. */
 int repo_require(struct err *e) MUST_USE;
 /* A backup policy of core/config/policy.c; 0 for none. */
@@ -60,15 +59,13 @@ int repo_put_settings(struct buf *sql, json_t *settings, struct err *e) MUST_USE
 /* --- subjects: the store and the groups --- */
 
 struct repo_subject {
-	char name[NAME_SIZE]; /* "" for the store */
-	/* Stored: "cluster", "token" (of the settings that it was initialized with), "id" (of the newest job), "job", "last":
-	 * {KIND: the job that ended last}, "ok_at": {KIND: time}, "undo" (a history id), "staged", "staged_target", "origin"
-	 * (the target of the last completed restore), "expired_at", "since" (the first job). */
-	json_t *state;
-	bool is_unsaved;
+	struct job_row row;
+	const char *name; /* "" for the store */
+	struct repo_state state;
+	uint64_t restore_change; /* of the row: the one with the result of the last restore */
 
-	/* Stored apart, so that they outlast the removal of a group: "issued" (the last few), and "stored" (of the newest
-	 * manifest). */
+	/* Stored apart, so that they outlast the removal of a group: "issued" (the last few), "stored" (of the newest
+	 * manifest), the "history" and "node" that last shipped logs, and "abandoned" (see repo_ticket.h). */
 	json_t *tickets;
 	enum { TICKET_NONE, TICKET_UNSAVED, TICKET_SAVING, TICKET_READY } ticket_state;
 	bool is_in_init; /* `backup init` is writing to the repository */
@@ -76,7 +73,11 @@ struct repo_subject {
 	json_t *summary;       /* of the repository's contents; NULL: not read yet */
 	bool is_summary_exact; /* the next round of shipping can continue from it */
 	struct repo_run logs, holds;
-	unsigned rounds, rounds_wanted; /* of shipping: how many have ended, and how many a job waits for */
+	unsigned requests;              /* for a round of shipping */
+	unsigned answering, answered;   /* how many had been made when the running round began, and the last one */
+	int64_t answered_ms;            /* when that one began */
+	int64_t serving_ms, stopped_ms; /* when the group was last seen in these conditions */
+	int64_t flush_ms;               /* of the last call of repo_flush */
 	int64_t round_ms, shipped_ms;   /* when the last one began, and when one last succeeded */
 	uint64_t round_epoch;
 	struct err round_error;
@@ -86,31 +87,36 @@ struct repo_subject {
 	node_set released;
 	node_set copying; /* the replicas that are being reinitialized */
 
-	struct repo_run run; /* of the job */
-	unsigned step, attempts;
-	int64_t step_ms; /* 0: the step has not begun */
-	uint64_t epoch;  /* in which the job's first step ran */
+	struct job chore; /* removes files while no job runs; it is not stored */
+	struct job_saving chore_saving;
+	struct repo_run run;     /* of the job or the chore */
+	unsigned request;        /* the job's last request for a round */
+	uint64_t epoch;          /* in which the job's first step ran */
+	bool is_without_primary; /* when the restore's target was resolved */
+	int64_t backup_ms;       /* when the last backup began that has succeeded or failed */
+	const void *config_copy; /* repo_config.c: the request that is in progress, and its outcome */
+	struct err config_error;
 
 	int64_t quiet_ms; /* an abandoned worker may run until then */
-	struct repo_subject *next;
 };
 
 struct repo_subject *repo_subject(const char *name);
 /* The store for 0, then the groups; NULL after the last. */
 struct repo_subject *repo_subject_at(size_t index);
-json_t *repo_job(const struct repo_subject *s);
+bool repo_is_running(const struct repo_subject *s, enum repo_kind kind);
 /* "the store" or "group NAME"; valid until the next call. */
 const char *repo_label(const char *name);
-void repo_put_state(struct buf *sql, const char *name, json_t *state);
+void repo_put_state(struct buf *sql, const char *name, const struct repo_state *state);
 void repo_put_tickets(struct buf *sql, const struct repo_subject *s);
 /* Whether a job reads the subject's backups. Readers take no locks, so nothing may be pruned meanwhile. */
 bool repo_is_being_read(const struct repo_subject *source);
 /* The subject whose repository its job uses. */
 const char *repo_source(const struct repo_subject *s);
+/* The same for its running or last restore. */
+const char *repo_last_source(const struct repo_subject *s);
 /* Ends a run of the subject that may be unfinished. */
 void repo_abandon(struct repo_subject *s, struct repo_run *r);
 
 void repo_begin(const json_t *records);
-void repo_tick(void);
 
 #endif

@@ -14,18 +14,20 @@
 #define SCHEDULER "event_scheduler"
 #define WHO       "restore"
 
-/* The outcome goes into the job, which may have ended meanwhile. */
 struct copy {
 	char source[NAME_SIZE], group[NAME_SIZE];
-	json_t *job, *doc;
+	struct repo_subject *subject;
+	json_t *doc;
 	uint64_t version;
 	bool has_scheduler;
 };
 
 static void finish(struct copy *c, const char *error)
 {
-	json_object_set_new(c->job, "config_error", json_string(error));
-	json_decref(c->job);
+	if (c->subject->config_copy == c) { /* else its job has ended */
+		c->subject->config_copy = NULL;
+		(void)err_set(&c->subject->config_error, error[0] != '\0' ? ERR_REFUSED : ERR_OK, "%s", error);
+	}
 	json_decref(c->doc);
 	free(c);
 }
@@ -108,14 +110,14 @@ static void was_read(void *arg, const struct store_answer *got)
 }
 
 /* It is copied once, so that a document that was edited after a failed attempt stays. */
-static void begin(const struct repo_subject *s)
+static void begin(struct repo_subject *s)
 {
 	struct copy *c = mem_alloc(sizeof *c);
 
 	str_copy(c->source, sizeof c->source, repo_source(s));
 	str_copy(c->group, sizeof c->group, s->name);
-	c->job = json_incref(repo_job(s));
-	json_object_del(c->job, "config_error");
+	c->subject = s;
+	s->config_copy = c;
 	c->has_scheduler = config_counts_transactions(ctl_find_group(leader_view(), s->name)->engine); /* MariaDB and MySQL */
 	records_query(sql_bind("SELECT (SELECT document FROM group_config WHERE group_name = ? ORDER BY version DESC LIMIT 1), "
 	                       "(SELECT coalesce(max(version), 0) FROM group_config WHERE group_name = ?) "
@@ -124,19 +126,18 @@ static void begin(const struct repo_subject *s)
 	              STORE_MS, was_read, c);
 }
 
-enum repo_outcome repo_config_copy(struct repo_subject *s, struct err *e)
+enum step_outcome repo_config_copy(void *owner, struct err *e)
 {
-	const char *error;
+	struct repo_subject *s = owner;
 
 	if (strcmp(repo_source(s), s->name) == 0)
-		return REPO_DONE;
-	if (s->step_ms == 0)
+		return STEP_DONE;
+	if (s->state.job.is_first_call)
 		begin(s);
-	error = json_string_value(json_object_get(repo_job(s), "config_error"));
-	if (error == NULL)
-		return REPO_WAITING;
-	if (error[0] != '\0')
-		(void)err_set(e, ERR_REFUSED, "could not copy the configuration of group %s: %s", repo_source(s), error);
-	json_object_del(repo_job(s), "config_error");
-	return e->code == ERR_OK ? REPO_DONE : REPO_LOST;
+	if (s->config_copy != NULL)
+		return STEP_WAITING;
+	if (s->config_error.code == ERR_OK)
+		return STEP_DONE;
+	(void)err_set(e, ERR_REFUSED, "could not copy the configuration of group %s: %s", repo_source(s), s->config_error.text);
+	return STEP_RETRY;
 }

@@ -4,7 +4,7 @@
 
 #include "core/backup/repo.h"
 
-/* A step of the restore: call until it no longer returns REPO_WAITING. s->step_ms is 0 at the first call. */
-enum repo_outcome repo_config_copy(struct repo_subject *s, struct err *e);
+/* A step of the restore. */
+step_fn repo_config_copy;
 
 #endif

@@ -68,7 +68,7 @@ static int check_cluster(const char *address, struct err *e)
 			return err_set(e, ERR_REFUSED, "node %s is offline, and every data node must check the repository",
 			               node_name(node));
 	for (size_t i = 0; (s = repo_subject_at(i)) != NULL; i++)
-		if (strcmp(object_text(repo_job(s), "kind"), "restore") == 0 &&
+		if (repo_is_running(s, REPO_RESTORE) &&
 		    strcmp(address, object_text(repo_settings(), "repository")) != 0)
 			return err_set(e, ERR_REFUSED, "group %s is being restored: wait until that has finished", s->name);
 	return ERR_OK;
@@ -118,8 +118,8 @@ static void finish(struct err *e)
 
 	/* New backups follow, and those under the old settings would be in their way. */
 	for (size_t i = 0; e->code == ERR_OK && (s = repo_subject_at(i)) != NULL; i++)
-		if (strcmp(object_text(repo_job(s), "kind"), "backup") == 0)
-			(void)!repo_jobs_cancel(s, NULL);
+		if (repo_is_running(s, REPO_BACKUP))
+			repo_jobs_cancel(s);
 	end_step();
 	init.cb(init.arg, init.settings, e);
 	json_decref(init.settings);
@@ -174,7 +174,7 @@ void repo_init_tick(void)
 		finish(&e);
 		return;
 	}
-	if (repo_run_poll(&init.run, &e) == REPO_DONE) {
+	if (repo_run_poll(&init.run, &e) == STEP_DONE) {
 		end_step();
 		init.step++;
 	} else if (clock_now_ms() - init.run.begun_ms > ORDER_MS) {

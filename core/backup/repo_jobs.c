@@ -1,597 +1,327 @@
 #include "core/backup/repo_jobs.h"
 
-#include "core/backup/repo_config.h"
 #include "core/backup/repo_logs.h"
 #include "core/backup/repo_restore.h"
+#include "core/backup/repo_steps.h"
 #include "core/backup/repo_store.h"
-#include "core/backup/repo_ticket.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
-#include "core/crypto/repository.h"
 #include "core/leader/leadership.h"
-#include "core/node/node.h"
-#include "core/records/txn.h"
+#include "core/link/message.h"
 
+#include <assert.h>
 #include <string.h>
 #include <sys/param.h>
 
-#define COMMIT_MS    5000
-#define WAIT_MS      120000 /* for a primary, and for the logs that a restore can do without */
-#define RECORD_MS    60000  /* for the first logs after a restore */
-#define RETRY_ROUNDS 20     /* log intervals after a failed base backup */
-#define ATTEMPTS_MAX 5
+#define RETRY_ROUNDS 20 /* log intervals after a failed base backup */
 #define DAY_MS       86400000
-
-/* Called at each tick until it has an outcome. s->step_ms is 0 at the first call. */
-typedef enum repo_outcome step_fn(struct repo_subject *s, struct err *e);
-
-static bool is_kind(const json_t *job, const char *kind)
-{
-	return strcmp(object_text(job, "kind"), kind) == 0;
-}
 
 static bool has_flag(const json_t *o, const char *key)
 {
 	return json_is_true(json_object_get(o, key));
 }
 
-static bool is_late(const struct repo_subject *s)
-{
-	return s->step_ms != 0 && clock_now_ms() - s->step_ms > WAIT_MS;
-}
+/* --- jobs --- */
 
-static uint64_t epoch_of(const struct repo_subject *s)
+static enum step_outcome check(void *owner, struct err *e)
 {
+	struct repo_subject *s = owner;
 	const struct group_record *g = ctl_find_group(leader_view(), s->name);
+	const struct restore_job *restore = &s->state.restore;
+	enum step_outcome outcome = STEP_DONE;
 
-	return g != NULL ? g->epoch : 0;
-}
-
-/* --- steps --- */
-
-/* Returns the order, which can be completed until the next tick. */
-static json_t *start_on(struct repo_subject *s, const char *op, node_set nodes)
-{
-	json_t *order = repo_order(repo_settings(), repo_source(s), op);
-
-	repo_logs_add_unlock(s, order);
-	repo_ticket_add(s, order);
-	repo_run_start(&s->run, s->name, LANE_BACKUP_JOB, nodes, order);
-	return order;
-}
-
-static json_t *start(struct repo_subject *s, const char *op)
-{
-	return start_on(s, op, node_bit(repo_writer(s->name)));
-}
-
-static enum repo_outcome follow(struct repo_subject *s, struct err *e)
-{
-	static const char *const results[] = {"backup", "reached_at", "no_space"};
-	enum repo_outcome outcome = repo_run_poll(&s->run, e);
-	const json_t *answer = s->run.task->report;
-
-	if (outcome == REPO_WAITING)
+	if (repo_is_running(s, REPO_RESTORE))
+		outcome = restore_job_check(restore, &s->state.job, leader_view(), e);
+	if (outcome != STEP_DONE || g == NULL || restore->is_staged || restore->is_switched)
 		return outcome;
-	for (size_t i = 0; i < sizeof results / sizeof results[0]; i++)
-		json_object_set(repo_job(s), results[i], json_object_get(answer, results[i]));
-	json_object_set(repo_job(s), "backup", json_object_get(answer, "name"));
-	if (outcome == REPO_DONE && s->name[0] != '\0' && json_object_get(answer, "base") != NULL) {
-		json_decref(s->base);
-		s->base = json_incref(json_object_get(answer, "base"));
+	if (s->state.job.step == 0) {
+		s->epoch = g->epoch;
+		s->is_without_primary = false;
+		s->request = 0;
 	}
-	if (s->name[0] == '\0')
-		repo_logs_take_summary(s, answer);
-	return outcome;
+	/* A primary that has returned has later logs than those that were restored. */
+	if (s->epoch == g->epoch && !(s->is_without_primary && repo_logs_is_serving(s)))
+		return STEP_DONE;
+	(void)err_set(e, ERR_REFUSED, "the primary changed");
+	return STEP_RETRY;
 }
 
-static enum repo_outcome await_node(struct repo_subject *s, struct err *e)
+static void leave(void *owner, bool is_done)
 {
-	const struct group_record *g = ctl_find_group(leader_view(), s->name);
-	bool is_ready = repo_primary(s->name) != NULL;
+	struct repo_subject *s = owner;
 
-	if (g == NULL || is_kind(repo_job(s), "backup"))
-		is_ready = repo_logs_is_serving(s);
-	s->epoch = epoch_of(s);
-	if (is_ready && (g == NULL || clock_now_ms() >= s->quiet_ms || is_late(s) || s->round_error.code != ERR_OK))
-		return REPO_DONE;
-	if (!is_late(s))
-		return REPO_WAITING;
-	(void)err_set(e, ERR_REFUSED, "the primary on %s is not available", node_name(repo_writer(s->name)));
-	return REPO_FAILED;
-}
-
-/* The next two are for a group that was created after `backup init`. */
-static enum repo_outcome create_repository(struct repo_subject *s, struct err *e)
-{
-	if (repo_logs_is_initialized(s))
-		return REPO_DONE;
-	if (s->run.task == NULL)
-		start(s, "init");
-	return follow(s, e);
-}
-
-static enum repo_outcome check_repository(struct repo_subject *s, struct err *e)
-{
-	enum repo_outcome outcome;
-
-	if (repo_logs_is_initialized(s))
-		return REPO_DONE;
-	if (s->run.task == NULL)
-		start_on(s, "check", repo_nodes(s->name) & ~node_bit(repo_writer(s->name)));
-	outcome = follow(s, e);
-	if (outcome == REPO_DONE)
-		json_object_set(s->state, "token", json_object_get(repo_settings(), "token"));
-	return outcome;
-}
-
-static enum repo_outcome ship(struct repo_subject *s, struct err *e)
-{
-	struct repo_subject *source = repo_subject(repo_source(s));
-
-	if (s->step_ms == 0)
-		repo_logs_request(source);
-	if (source->rounds < source->rounds_wanted)
-		return REPO_WAITING;
-	*e = source->round_error;
-	return e->code == ERR_OK ? REPO_DONE : REPO_FAILED;
-}
-
-/* The server keeps the logs that a base backup needs once a round has succeeded on it. */
-static enum repo_outcome await_shipping(struct repo_subject *s, struct err *e)
-{
-	if (!s->is_summary_exact || s->round_epoch != s->epoch || s->round_ms == 0)
-		return ship(s, e);
-	return s->logs.task != NULL ? REPO_WAITING : REPO_DONE;
-}
-
-/* A repository that has become full or read-only can still be restored from. */
-static enum repo_outcome try_to_ship(struct repo_subject *s, struct err *e)
-{
-	if (ctl_find_group(leader_view(), repo_source(s)) != NULL && ship(s, e) == REPO_WAITING && !is_late(s))
-		return REPO_WAITING;
-	return REPO_DONE;
-}
-
-static enum repo_outcome copy_base(struct repo_subject *s, struct err *e)
-{
-	if (s->run.task == NULL)
-		start(s, "base");
-	return follow(s, e);
-}
-
-static enum repo_outcome confirm_base(struct repo_subject *s, struct err *e)
-{
-	enum repo_outcome outcome = ship(s, e);
-
-	if (outcome != REPO_DONE ||
-	    object_find(json_object_get(s->summary, "backups"), "name", object_text(repo_job(s), "backup")) != NULL)
-		return outcome;
-	(void)err_set(e, ERR_REFUSED, "the logs that the base backup needs did not reach the repository");
-	return REPO_LOST;
-}
-
-/* A drill and an undo need a base backup of the present data, which it lacks after a restore or a gap in the logs. */
-static enum repo_outcome protect(struct repo_subject *s, struct err *e)
-{
-	if (s->run.task == NULL && !repo_logs_needs_base(s))
-		return REPO_DONE;
-	if (copy_base(s, e) == REPO_WAITING)
-		return REPO_WAITING;
-	if (e->code != ERR_OK) /* damaged data is a reason to restore */
-		log_warn("backup", "group %s: could not back up the present data: %s", s->name, e->text);
-	return REPO_DONE;
-}
-
-static enum repo_outcome confirm_protection(struct repo_subject *s, struct err *e)
-{
-	return repo_logs_needs_base(s) ? try_to_ship(s, e) : REPO_DONE;
-}
-
-static enum repo_outcome expire_store(struct repo_subject *s, struct err *e)
-{
-	enum repo_outcome outcome;
-
-	if (json_object_get(s->state, "expired_at") == NULL)
-		repo_logs_note_expiry(s);
-	if (s->run.task == NULL) {
-		if (!repo_logs_is_expiry_due(s) || s->is_in_init)
-			return REPO_DONE;
-		json_object_set_new(start(s, "expire"), "keep_ms", json_integer(repo_duration_ms("keep")));
-		/* Backups that are being removed must not stay listed. */
-		json_decref(s->summary);
-		s->summary = NULL;
-	}
-	outcome = follow(s, e);
-	if (outcome == REPO_DONE)
-		repo_logs_note_expiry(s);
-	if (outcome == REPO_FAILED)
-		(void)err_wrap(e, "the backup was stored, but old backups could not be removed");
-	return outcome;
-}
-
-static enum repo_outcome list(struct repo_subject *s, struct err *e)
-{
-	struct repo_subject *source = repo_subject(repo_source(s));
-	enum repo_outcome outcome;
-
-	if (source->summary != NULL)
-		return REPO_DONE;
-	if (s->run.task == NULL)
-		start(s, "list");
-	outcome = follow(s, e);
-	if (outcome == REPO_DONE) {
-		repo_logs_take_summary(source, s->run.task->report);
-		source->is_summary_exact = false;
-	}
-	return outcome;
-}
-
-static enum repo_outcome dump_store(struct repo_subject *s, struct err *e)
-{
-	return repo_store_dump(s->step_ms == 0, e);
-}
-
-/* A copy of the cluster may change its store before the original does. Its groups show that it is a copy. */
-static enum repo_outcome ask_groups(struct repo_subject *s, struct err *e)
-{
-	const struct repo_subject *group;
-
-	for (size_t i = 1; (group = repo_subject_at(i)) != NULL; i++) {
-		if (group->round_error.code == ERR_EXISTS) {
-			*e = group->round_error;
-			return REPO_FAILED;
-		}
-		if (json_object_get(group->summary, "cursor") == NULL && group->round_error.code == ERR_OK &&
-		    repo_logs_is_initialized(group) && !is_late(s))
-			return REPO_WAITING;
-	}
-	return REPO_DONE;
-}
-
-static enum repo_outcome put_store(struct repo_subject *s, struct err *e)
-{
-	enum repo_outcome outcome;
-
-	if (s->run.task == NULL && (s->logs.task != NULL || clock_now_ms() < s->quiet_ms) && !is_late(s))
-		return REPO_WAITING;
-	if (s->run.task == NULL && !repo_ticket_is_ready(s))
-		return REPO_WAITING;
-	if (s->run.task == NULL)
-		json_object_set_new(start(s, "put"), "dir", json_string(repo_store_dir()));
-	outcome = follow(s, e);
-	if (outcome == REPO_DONE)
-		repo_ticket_spend(s, s->run.task->report);
-	return outcome;
-}
-
-static enum repo_outcome drill(struct repo_subject *s, struct err *e)
-{
-	if (s->run.task == NULL)
-		json_object_set_new(start(s, "drill"), "file", json_string(REPOSITORY_STORE_FILE));
-	json_object_set_new(repo_job(s), "restore_ms", json_integer(clock_now_ms() - s->run.begun_ms));
-	return follow(s, e);
-}
-
-static enum repo_outcome confirm_drill(struct repo_subject *s, struct err *e)
-{
-	/* A failure of the shipping has its own alert, which ends with it. A scheduled drill's would last until the next. */
-	if (repo_is_on() && s->round_error.code != ERR_OK && s->name[0] != '\0' && !has_flag(repo_job(s), "scheduled")) {
-		(void)err_set(e, ERR_REFUSED,
-		              "only an earlier state could be restored, because the latest logs are not in the repository: %s",
-		              s->round_error.text);
-		return REPO_FAILED;
-	}
-	if (!repo_logs_needs_base(s))
-		return REPO_DONE;
-	(void)err_set(e, ERR_REFUSED,
-	              "only an earlier state could be restored, because the present data has no base backup: run `mha-shell "
-	              "backup create`");
-	return REPO_FAILED;
-}
-
-static enum repo_outcome recover(struct repo_subject *s, struct err *e)
-{
-	struct repo_subject *source = repo_subject(repo_source(s));
-	json_t *target, *order;
-
-	if (s->run.task != NULL) {
-		if (source == s) /* the worker may have resolved "latest" to an earlier restore's target */
-			json_object_set(s->state, "staged_target", json_object_get(s->run.task->report, "origin"));
-		return follow(s, e);
-	}
-	if (source != s && repo_job(source) == NULL && strcmp(object_text(source->run.order, "op"), "expire") == 0)
-		repo_abandon(source, &source->run);
-	if (repo_restore_resolve(source, json_object_get(repo_job(s), "target"), &target, e) != ERR_OK)
-		return REPO_FAILED;
-	order = start(s, "restore");
-	json_object_update_new(order, json_pack("{s:o,s:I,s:b}", "target", target, "create_epoch", (json_int_t)s->epoch + 1,
-	                                        "copy", group_awaits_restore(ctl_find_group(leader_view(), s->name))));
-	if (source == s) {
-		json_object_set(order, "cursor", json_object_get(s->summary, "cursor"));
-		json_object_set(s->state, "staged_target", target);
-	}
-	json_object_set_new(s->state, "staged", json_true());
-	s->is_unsaved = true;
-	return REPO_WAITING;
-}
-
-static enum repo_outcome switch_data(struct repo_subject *s, struct err *e)
-{
-	if (s->step_ms == 0) {
-		repo_restore_switch(s);
-		return REPO_WAITING;
-	}
-	(void)err_set(e, ERR_REFUSED, "the switch to the restored data could not be committed");
-	return REPO_LOST;
-}
-
-static const struct step {
-	step_fn *run;
-	const char *phase;
-} store_steps[] = {{await_node, "waiting"},
-                   {ask_groups, "waiting"},
-                   {dump_store, "copying"},
-                   {put_store, "copying"},
-                   {expire_store, "expiring"},
-                   {list, "listing"},
-                   {NULL, NULL}};
-
-static const struct step backup_steps[] = {{await_node, "waiting"},
-                                           {create_repository, "preparing"},
-                                           {check_repository, "preparing"},
-                                           {await_shipping, "shipping"},
-                                           {copy_base, "copying"},
-                                           {confirm_base, "shipping"},
-                                           {NULL, NULL}};
-
-static const struct step drill_steps[] =
-        {{await_node, "waiting"}, {try_to_ship, "shipping"},    {protect, "copying"}, {confirm_protection, "shipping"},
-         {drill, "restoring"},    {confirm_drill, "restoring"}, {NULL, NULL}};
-
-/* The last round of shipping leaves little that an undo has to wait for (drivers/backup/tail.h). */
-static const struct step restore_steps[] = {{await_node, "waiting"},    {repo_config_copy, "preparing"},
-                                            {try_to_ship, "shipping"},  {list, "listing"},
-                                            {protect, "copying"},       {confirm_protection, "shipping"},
-                                            {recover, "restoring"},     {try_to_ship, "shipping"},
-                                            {switch_data, "switching"}, {NULL, NULL}};
-
-static const struct step *step_of(const struct repo_subject *s)
-{
-	if (is_kind(repo_job(s), "restore"))
-		return &restore_steps[s->step];
-	if (is_kind(repo_job(s), "drill"))
-		return &drill_steps[s->step];
-	if (s->name[0] == '\0')
-		return &store_steps[s->step];
-	return &backup_steps[s->step];
-}
-
-/* --- running a job --- */
-
-static void rewind_job(struct repo_subject *s)
-{
-	repo_abandon(s, &s->run);
-	json_decref(s->base);
-	s->base = NULL;
-	s->step = 0;
-	s->step_ms = 0;
-}
-
-static void record_event(const struct repo_subject *s, const json_t *job, const json_t *before)
-{
-	const char *error = object_text(job, "error");
-	struct buf text = {0};
-
-	if (s->name[0] == '\0' && has_flag(job, "scheduled") && is_kind(job, "backup") &&
-	    strcmp(object_text(job, "result"), object_text(before, "result")) == 0)
-		return;
-	buf_printf(&text, "%s of %s: %s", object_text(job, "kind"), repo_label(s->name), object_text(job, "result"));
-	if (error[0] != '\0')
-		buf_printf(&text, ": %s", error);
-	log_info("backup", "%s", text.data);
-	txn_note(error[0] != '\0' ? "warning" : "info", s->name, text.data, COMMIT_MS);
-	buf_done(&text);
-}
-
-const char *repo_jobs_failure(const struct repo_subject *s, const char *kind)
-{
-	const json_t *job = json_object_get(json_object_get(s->state, "last"), kind);
-
-	return json_string_value(
-	        json_object_get(job, strcmp(object_text(job, "result"), "failed") == 0 ? "error" : "earlier_error"));
-}
-
-static void end_job(struct repo_subject *s, const char *result, const char *error)
-{
-	json_t *job = repo_job(s), *last = json_object_get(s->state, "last");
-	const char *kind = object_text(job, "kind");
-	char *text = str_utf8(error);
-
-	if (has_flag(job, "no_space") && has_flag(job, "scheduled") && is_kind(job, "drill"))
-		result = "skipped";
-	json_object_update_new(job, json_pack("{s:s,s:s,s:I}", "result", result, "error", text, "ended_at",
-	                                      (json_int_t)clock_wall_ms()));
-	free(text);
-	if (strcmp(result, "ok") == 0)
-		json_object_set(json_object_get(s->state, "ok_at"), kind, json_object_get(job, "started_at"));
-	else if (strcmp(result, "failed") != 0) /* it has disproved nothing */
-		json_object_set_new(job, "earlier_error", json_string(repo_jobs_failure(s, kind)));
-	record_event(s, job, json_object_get(last, kind));
-	json_object_set(last, kind, job);
-	json_object_del(s->state, "job");
-	s->is_unsaved = true;
-	rewind_job(s);
-	if (s->name[0] == '\0')
-		repo_store_remove_files();
-}
-
-/* Until the restored primary has shipped its first logs, a rebuild would bring the replaced data back. */
-static void await_primary(struct repo_subject *s)
-{
-	enum group_state state = ctl_find_group(leader_view(), s->name)->state;
-	bool has_round = s->round_epoch == epoch_of(s) && s->round_ms != 0 && s->logs.task == NULL;
-
-	if (state == STATE_NEW || state == STATE_CREATING || s->step_ms == 0)
-		s->step_ms = clock_now_ms();
-	else if (!repo_is_on() || !repo_logs_is_initialized(s) || (has_round && s->round_error.code == ERR_OK))
-		end_job(s, "ok", "");
-	else if (has_round || clock_now_ms() - s->step_ms > RECORD_MS)
-		end_job(s, "ok", "the repository has not recorded this restore yet, so a rebuild would undo it");
-}
-
-/* Returns whether the next step can begin. */
-static bool run_step(struct repo_subject *s)
-{
-	enum repo_outcome outcome = REPO_LOST;
-	struct err e = ERR_INIT;
-
-	if (s->step > 0 && s->epoch != epoch_of(s))
-		(void)err_set(&e, ERR_REFUSED, "the primary changed");
-	else
-		outcome = step_of(s)->run(s, &e);
-	if (s->step_ms == 0)
-		s->step_ms = clock_now_ms();
-	/* A failing primary shows as an error of the worker before the controller knows of it. */
-	if (outcome == REPO_FAILED && is_kind(repo_job(s), "backup") && s->step > 0 && s->attempts == 0)
-		outcome = REPO_LOST;
-	if (outcome == REPO_DONE) {
-		repo_run_end(&s->run);
-		s->step++;
-		s->step_ms = 0;
-		if (step_of(s)->run == NULL)
-			end_job(s, "ok", "");
-	} else if (outcome == REPO_LOST && ++s->attempts < ATTEMPTS_MAX) {
-		log_info("backup", "%s: %s -> starting the %s again", repo_label(s->name), e.text,
-		         object_text(repo_job(s), "kind"));
-		rewind_job(s);
-	} else if (outcome != REPO_WAITING) {
-		end_job(s, "failed", e.text);
-	}
-	return outcome == REPO_DONE && repo_job(s) != NULL;
-}
-
-static void run_job(struct repo_subject *s)
-{
-	while (run_step(s))
-		;
-	/* A step may have requested a round. The switch to restored data drops the view until it is reloaded. */
-	if (leader_view() != NULL)
-		repo_logs_tick(s);
-}
-
-/* After a restore that did not lead to a switch. */
-static void discard(struct repo_subject *s)
-{
-	struct err e = ERR_INIT;
-
-	if (s->run.task == NULL && clock_now_ms() >= s->quiet_ms)
-		start_on(s, "discard", repo_nodes(s->name));
-	if (s->run.task == NULL || repo_run_poll(&s->run, &e) == REPO_WAITING)
-		return;
-	if (e.code != ERR_OK)
-		log_warn("backup", "group %s: could not remove the files of a restore: %s", s->name, e.text);
-	repo_run_end(&s->run);
-	json_object_del(s->state, "staged");
-	s->is_unsaved = true;
-}
-
-/* Removes the files of base backups that have expired or were never completed. No round may be about to record one. */
-static void sweep(struct repo_subject *s)
-{
-	struct err e = ERR_INIT;
-	enum repo_outcome outcome;
-
-	if (s->run.task == NULL) {
-		s->is_sweep_due = false;
-		start(s, "expire");
-	}
-	outcome = repo_run_poll(&s->run, &e);
-	if (outcome == REPO_WAITING)
-		return;
-	if (outcome == REPO_DONE)
+	if (is_done)
 		repo_run_end(&s->run);
 	else
 		repo_abandon(s, &s->run);
-	if (outcome != REPO_LOST)
-		s->sweep_error = e;
 }
 
-static bool should_sweep(const struct repo_subject *s)
+static void release(struct repo_subject *s)
 {
-	return s->is_sweep_due && repo_is_on() && s->logs.task == NULL && s->round_error.code == ERR_OK &&
-	       clock_now_ms() >= s->quiet_ms && !repo_is_being_read(s);
+	if (s->state.details.kind == REPO_RESTORE)
+		restore_job_release(&s->state.restore, &s->state.job, leader_view());
+	json_decref(s->base);
+	s->base = NULL;
 }
+
+static void retry(void *owner, const char *why)
+{
+	struct repo_subject *s = owner;
+
+	log_info("backup", "%s: %s -> starting the %s again", repo_label(s->name), why, repo_kind_name(s->state.details.kind));
+	release(s);
+}
+
+static void record_event(struct repo_subject *s)
+{
+	const struct job_record *r = &s->state.job.record;
+	enum repo_kind kind = s->state.details.kind;
+	struct buf text = {0};
+
+	if (s->name[0] == '\0' && r->is_scheduled && kind == REPO_BACKUP && r->result == s->state.last[kind].record.result)
+		return;
+	buf_printf(&text, "%s of %s: %s", repo_kind_name(kind), repo_label(s->name), job_result_name(r->result));
+	if (r->error[0] != '\0')
+		buf_printf(&text, ": %s", r->error);
+	job_rows_add_event(&s->row, r->error[0] != '\0', text.data);
+	buf_done(&text);
+}
+
+const char *repo_jobs_failure(const struct repo_subject *s, enum repo_kind kind)
+{
+	const struct repo_result *last = &s->state.last[kind];
+
+	if (last->record.result == JOB_FAILED)
+		return last->record.error;
+	return last->details.earlier_error[0] != '\0' ? last->details.earlier_error : NULL;
+}
+
+static void ended(void *owner)
+{
+	struct repo_subject *s = owner;
+	struct job_record *r = &s->state.job.record;
+	struct repo_details *d = &s->state.details;
+	const char *earlier_error = repo_jobs_failure(s, d->kind);
+
+	release(s);
+	if (s->name[0] == '\0')
+		repo_store_remove_files();
+	if (r->result == JOB_SKIPPED) /* it has given way, and stays due */
+		return;
+	if (r->result == JOB_FAILED && d->has_no_space && r->is_scheduled && d->kind == REPO_DRILL)
+		r->result = JOB_SKIPPED;
+	if (r->result == JOB_OK)
+		s->state.ok_at[d->kind] = r->started_at;
+	else if (r->result != JOB_FAILED && earlier_error != NULL) /* it has disproved nothing */
+		str_copy(d->earlier_error, sizeof d->earlier_error, earlier_error);
+	record_event(s);
+	if (d->kind == REPO_BACKUP && r->result != JOB_CANCELLED)
+		s->backup_ms = s->state.job.begun_ms;
+	if (d->kind == REPO_RESTORE)
+		s->restore_change = s->row.saving.changes;
+	json_decref(s->state.last[d->kind].details.target);
+	s->state.last[d->kind] = (struct repo_result){*r, *d};
+	d->target = NULL;
+}
+
+static const struct job_type *type_of(const struct repo_subject *s)
+{
+	static const struct job_type store_backup = {repo_store_steps, check, leave, retry, ended};
+	static const struct job_type types[REPO_KIND_COUNT] = {
+	        [REPO_BACKUP] = {repo_backup_steps, check, leave, retry, ended},
+	        [REPO_DRILL] = {repo_drill_steps, check, leave, retry, ended},
+	        [REPO_RESTORE] = {repo_restore_steps, check, leave, retry, ended},
+	};
+
+	if (s->name[0] == '\0' && s->state.details.kind == REPO_BACKUP)
+		return &store_backup;
+	return &types[s->state.details.kind];
+}
+
+void repo_jobs_resume(struct repo_subject *s)
+{
+	struct restore_job *r = &s->state.restore;
+	bool is_switching = repo_is_running(s, REPO_RESTORE) && (r->is_staged || r->is_switched);
+
+	if (!is_switching) {
+		r->copy = 0;
+		s->state.job.record.error[0] = '\0';
+	}
+	job_resume(&s->state.job, type_of(s), is_switching, job_rows_now());
+}
+
+/* --- chores --- */
+
+static enum step_outcome follow_chore(struct repo_subject *s, struct err *e)
+{
+	job_note_progress(&s->chore, repo_run_progress_ms(&s->run));
+	return repo_run_poll(&s->run, e);
+}
+
+node_set repo_jobs_leftovers(const struct repo_subject *s)
+{
+	const struct group_record *g = ctl_find_group(leader_view(), s->name);
+
+	if (g == NULL || g->goal.kind == GOAL_RESTORE)
+		return 0;
+	/* After a switch by an earlier release, the primary has yet to install its copy. */
+	if (!group_has_served(g) && !group_awaits_restore(g) && g->goal.kind != GOAL_REMOVE)
+		return s->state.staged & repo_nodes(s->name) & ~node_bit(g->primary);
+	return s->state.staged & repo_nodes(s->name);
+}
+
+static enum step_outcome discard(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+
+	if (s->run.task == NULL)
+		repo_steps_start(s, "discard", repo_jobs_leftovers(s));
+	return follow_chore(s, e);
+}
+
+static void discarded(void *owner)
+{
+	struct repo_subject *s = owner;
+
+	if (s->chore.record.result == JOB_CANCELLED)
+		return;
+	if (s->chore.record.result == JOB_FAILED)
+		log_warn("backup", "group %s: could not remove the files of a restore: %s", s->name, s->chore.record.error);
+	s->state.staged &= ctl_find_group(leader_view(), s->name)->instances & ~(s->run.task->nodes & repo_nodes(s->name));
+	job_mark_unsaved(&s->row.saving);
+}
+
+/* Removes the files of base backups that have expired or were never completed. No round may be about to record one. */
+static enum step_outcome sweep(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+
+	if (s->chore.retries > 0) /* the lost worker may still run, so this waits for the next expiry */
+		return STEP_DONE;
+	if (s->run.task == NULL)
+		repo_steps_start(s, "expire", node_bit(repo_writer(s->name)));
+	return follow_chore(s, e);
+}
+
+static void swept(void *owner)
+{
+	struct repo_subject *s = owner;
+	const struct job_record *r = &s->chore.record;
+
+	s->is_sweep_due = false;
+	if (r->result != JOB_CANCELLED && s->chore.retries == 0)
+		(void)err_set(&s->sweep_error, r->result == JOB_OK ? ERR_OK : ERR_IO, "%s", r->error);
+}
+
+static const struct job_step discard_steps[] = {{discard, "discarding", 0, 0}, {0}};
+static const struct job_step sweep_steps[] = {{sweep, "expiring", 0, 0}, {0}};
+static const struct job_type discard_chore = {.steps = discard_steps, .leave = leave, .end = discarded};
+static const struct job_type sweep_chore = {.steps = sweep_steps, .leave = leave, .end = swept};
 
 /* --- the schedule --- */
 
-static bool has_passed(int64_t since_at, int64_t every_ms)
+static bool is_sweep_due(const struct repo_subject *s)
 {
-	return every_ms != 0 && llabs(clock_wall_ms() - since_at) >= every_ms;
+	return s->is_sweep_due && s->logs.task == NULL && s->round_error.code == ERR_OK && clock_now_ms() >= s->quiet_ms &&
+	       !repo_is_being_read(s);
 }
 
 static bool is_backup_due(const struct repo_subject *s)
 {
-	const json_t *last = json_object_get(json_object_get(s->state, "last"), "backup");
-	const json_t *last_drill = json_object_get(json_object_get(s->state, "last"), "drill");
+	const struct job_record *last = &s->state.last[REPO_BACKUP].record, *drill = &s->state.last[REPO_DRILL].record;
 	int64_t retry_ms = repo_duration_ms("log_interval");
 	bool is_store = s->name[0] == '\0';
 
 	if (!is_store)
 		retry_ms = MIN(retry_ms * RETRY_ROUNDS, DAY_MS / 24);
-	if (last != NULL && strcmp(object_text(last, "result"), "ok") != 0) {
-		if (!has_passed(object_number(last, "ended_at"), retry_ms))
+	if (last->result == JOB_CANCELLED && last->error[0] != '\0') /* by a stop of the group */
+		return true;
+	if (last->result != JOB_NONE && last->result != JOB_OK) {
+		if (!job_has_passed(last->ended_at, retry_ms, clock_wall_ms()))
 			return false;
-		if (is_store || strcmp(object_text(last, "result"), "failed") == 0)
+		if (is_store || last->result == JOB_FAILED)
 			return true;
 	}
 	/* The drill may have failed at a log that a new base backup does not need. */
-	if (strcmp(object_text(last_drill, "result"), "failed") == 0 && has_flag(last_drill, "scheduled") &&
-	    object_number(last_drill, "id") > object_number(last, "id"))
+	if (drill->result == JOB_FAILED && drill->is_scheduled && drill->id > last->id)
 		return true;
 	if (is_store && repo_store_has_changed())
 		return true;
 	if (!repo_logs_is_initialized(s) || (!is_store && has_flag(s->summary, "needs_base")))
 		return true;
-	return has_passed(object_number(last, "started_at"), repo_duration_ms("interval"));
+	return job_is_due(last, repo_duration_ms("interval"), clock_wall_ms());
 }
 
 static bool is_drill_due(const struct repo_subject *s)
 {
-	const json_t *last = json_object_get(json_object_get(s->state, "last"), "drill");
+	const struct job_record *last = &s->state.last[REPO_DRILL].record;
 
 	if (s->name[0] != '\0' ? repo_logs_range(s) == NULL : json_array_size(json_object_get(s->summary, "backups")) == 0)
 		return false;
-	if (last != NULL)
-		return has_passed(object_number(last, "started_at"), repo_duration_ms("drill_interval"));
-	return has_passed(object_number(s->state, "since"), MIN(repo_duration_ms("drill_interval"), DAY_MS));
+	if (last->result != JOB_NONE)
+		return job_is_due(last, repo_duration_ms("drill_interval"), clock_wall_ms());
+	return job_has_passed(s->state.since, MIN(repo_duration_ms("drill_interval"), DAY_MS), clock_wall_ms());
 }
 
-/* Groups share hosts, so they take turns. */
-static bool is_any_group_busy(void)
+static bool is_turn_taken(void)
 {
 	const struct repo_subject *s;
 
 	for (size_t i = 1; (s = repo_subject_at(i)) != NULL; i++)
-		if (has_flag(repo_job(s), "scheduled"))
+		if (job_has_turn(&s->state.job, clock_now_ms()))
 			return true;
 	return false;
 }
 
 static void follow_schedule(struct repo_subject *s)
 {
-	const char *kind = NULL;
+	struct repo_details details = {.kind = REPO_BACKUP};
 
+	if (repo_jobs_leftovers(s) != 0) {
+		job_start(&s->chore, &discard_chore, 0, true, job_rows_now());
+		return;
+	}
 	if (!repo_is_on() || !repo_logs_is_serving(s))
 		return;
+	if (is_sweep_due(s)) {
+		job_start(&s->chore, &sweep_chore, 0, true, job_rows_now());
+		return;
+	}
 	/* A busy store always has a backup due. */
 	if (is_drill_due(s) && (s->name[0] == '\0' || !is_backup_due(s)))
-		kind = "drill";
-	else if (is_backup_due(s))
-		kind = "backup";
-	if (kind != NULL && (s->name[0] == '\0' || !is_any_group_busy()))
-		repo_jobs_add(s, json_pack("{s:s,s:b}", "kind", kind, "scheduled", true));
+		details.kind = REPO_DRILL;
+	else if (!is_backup_due(s))
+		return;
+	if (s->name[0] == '\0' || !is_turn_taken())
+		repo_jobs_add(s, &details, NODE_NONE, true);
+}
+
+/* A restore ends by its own steps, which know whether it has switched. */
+static void end_if_stopped(struct repo_subject *s)
+{
+	struct job *j = &s->state.job;
+	struct err e = ERR_INIT;
+
+	if (repo_is_running(s, REPO_BACKUP) && !repo_is_on())
+		repo_jobs_cancel(s);
+	if (job_rows_check_group(s->name, &e) == ERR_OK)
+		return;
+	if (job_is_running(j) && s->state.details.kind != REPO_RESTORE)
+		job_end(j, j->record.is_scheduled ? JOB_SKIPPED : JOB_CANCELLED, e.text, job_rows_now());
+	if (job_is_running(&s->chore) && s->chore.type == &sweep_chore)
+		job_end(&s->chore, JOB_CANCELLED, "", job_rows_now());
+}
+
+static void take_new_settings(struct repo_subject *s)
+{
+	if (repo_logs_is_initialized(s) || !has_flag(json_object_get(repo_settings(), "checked"), s->name))
+		return;
+	str_copy(s->state.token, sizeof s->state.token, object_text(repo_settings(), "token"));
+	s->state.last[REPO_BACKUP] = (struct repo_result){0};
+	s->shipped_ms = clock_now_ms();
+	s->round_ms = 0;
+	s->round_error = (struct err)ERR_INIT;
 }
 
 void repo_jobs_tick(void)
@@ -602,91 +332,99 @@ void repo_jobs_tick(void)
 	if (repo_settings() == NULL || repo_require(&e) != ERR_OK)
 		return;
 	for (size_t i = 0; leader_view() != NULL && (s = repo_subject_at(i)) != NULL; i++) {
-		if (!repo_logs_is_initialized(s) && has_flag(json_object_get(repo_settings(), "checked"), s->name)) {
-			json_object_set(s->state, "token", json_object_get(repo_settings(), "token"));
-			json_object_del(json_object_get(s->state, "last"), "backup");
-			s->shipped_ms = clock_now_ms();
-			s->round_ms = 0;
-			s->round_error = (struct err)ERR_INIT;
-		}
-		repo_logs_tick(s);
-		if (is_kind(repo_job(s), "backup") && !repo_is_on())
-			end_job(s, "cancelled", "");
-		else if (has_flag(repo_job(s), "switched"))
-			await_primary(s);
-		else if (repo_job(s) != NULL)
-			run_job(s);
-		else if (has_flag(s->state, "staged"))
-			discard(s);
-		else if (s->run.task != NULL || should_sweep(s))
-			sweep(s);
-		else
+		take_new_settings(s);
+		end_if_stopped(s);
+		/* A round starts only after the job has run: the first one after a switch names the restore's target. */
+		if (s->logs.task != NULL)
+			repo_logs_tick(s);
+		if (!job_is_running(&s->state.job) && !job_is_running(&s->chore))
 			follow_schedule(s);
+		s->state.job.stall_ms = s->chore.stall_ms = repo_duration_ms("stall_limit");
+		job_tick(&s->state.job, job_rows_now());
+		job_tick(&s->chore, job_rows_now());
+		repo_logs_tick(s);
 	}
 }
 
 /* --- for the API --- */
 
+/* Restored data that does not come up can be replaced by another restore. */
 static bool is_switch_failing(const struct repo_subject *s)
 {
 	const struct instance_report *r = repo_primary(s->name);
 
-	return has_flag(repo_job(s), "switched") && r != NULL && r->error[0] != '\0';
+	return s->state.details.is_switched && (r == NULL || r->error[0] != '\0');
 }
 
-int repo_jobs_check(const struct repo_subject *s, const char *kind, struct err *e)
+int repo_jobs_check(const struct repo_subject *s, enum repo_kind kind, struct err *e)
 {
-	const json_t *job = repo_job(s);
+	const struct job *j = &s->state.job;
+	const char *running = repo_kind_name(s->state.details.kind);
 
-	if (strcmp(kind, "backup") == 0 && !repo_is_on())
+	if (kind == REPO_BACKUP && !repo_is_on())
 		return err_set(e, ERR_REFUSED, "backups are turned off: run `mha-shell backup init` to turn them on");
-	/* Restored data that does not start can be replaced by another restore. */
-	if (job == NULL || has_flag(job, "scheduled") || (is_switch_failing(s) && strcmp(kind, "restore") == 0))
+	if (job_rows_check_group(s->name, e) != ERR_OK)
+		return ERR_REFUSED;
+	if (!job_is_running(j) || j->record.is_scheduled || (kind == REPO_RESTORE && is_switch_failing(s)))
 		return ERR_OK;
-	return err_set(e, ERR_REFUSED, "a %s of %s is in progress: wait, or run `mha-shell backup cancel`",
-	               object_text(job, "kind"), repo_label(s->name));
+	if (repo_jobs_check_cancel(s, e) != ERR_OK)
+		return ERR_REFUSED;
+	return err_set(e, ERR_REFUSED, "a %s of %s is in progress: wait, or run `mha-shell backup cancel%s%s`", running,
+	               repo_label(s->name), s->name[0] != '\0' ? " " : "", s->name);
 }
 
-int64_t repo_jobs_add(struct repo_subject *s, json_t *job)
+int64_t repo_jobs_add(struct repo_subject *s, const struct repo_details *details, int node, bool is_scheduled)
 {
-	json_int_t id = object_number(s->state, "id") + 1, now = clock_wall_ms();
+	struct repo_state *state = &s->state;
+	struct job_time now = job_rows_now();
 
-	if (has_flag(repo_job(s), "switched"))
-		end_job(s, "cancelled", "");
-	rewind_job(s);
-	json_object_update_new(job, json_pack("{s:I,s:I}", "id", id, "started_at", now));
-	json_object_update_new(s->state, json_pack("{s:I,s:o}", "id", id, "job", job));
-	json_object_update_missing_new(s->state, json_pack("{s:I}", "since", now));
-	s->attempts = 0;
-	s->is_unsaved = true;
-	return id;
+	if (job_is_running(&s->chore))
+		job_end(&s->chore, JOB_CANCELLED, "", now);
+	if (job_is_running(&state->job) && state->job.record.is_scheduled)
+		job_end(&state->job, JOB_SKIPPED, "", now);
+	if (job_is_running(&state->job)) {
+		assert(state->details.is_switched);
+		job_end(&state->job, JOB_FAILED, "the restored data is not being served, and another restore replaces it", now);
+	}
+	state->details = *details;
+	json_incref(details->target);
+	state->restore = (struct restore_job){.wanted_node = node, .node = NODE_NONE};
+	str_copy(state->restore.group, sizeof state->restore.group, s->name);
+	if (state->since == 0)
+		state->since = now.wall_ms;
+	job_start(&state->job, type_of(s), ++state->id, is_scheduled, now);
+	return state->id;
 }
 
-int repo_jobs_cancel(struct repo_subject *s, struct err *e)
+int repo_jobs_check_cancel(const struct repo_subject *s, struct err *e)
 {
-	if (has_flag(repo_job(s), "switched"))
-		return err_set(e, ERR_REFUSED,
-		               "group %s is already switching to the restored data: use `mha-shell group restore %s --undo`",
-		               s->name, s->name);
-	end_job(s, "cancelled", "");
-	return ERR_OK;
+	if (restore_job_can_cancel(&s->state.restore, leader_view()))
+		return ERR_OK;
+	return err_set(e, ERR_REFUSED, "group %s has already switched to restored data: wait until that restore has ended",
+	               s->name);
+}
+
+void repo_jobs_cancel(struct repo_subject *s)
+{
+	job_end(&s->state.job, JOB_CANCELLED, "", job_rows_now());
 }
 
 json_t *repo_jobs_progress(const struct repo_subject *s)
 {
 	const json_t *report = s->run.task != NULL ? s->run.task->report : NULL;
 	const char *phase = object_text(report, "phase");
-	json_t *job = json_copy(repo_job(s));
+	const struct job *j = &s->state.job;
+	json_t *o;
 
-	if (job == NULL)
+	if (!job_is_running(j))
 		return NULL;
-	if (is_switch_failing(s))
-		json_object_set_new(job, "error", json_string(repo_primary(s->name)->error));
-	if (has_flag(job, "switched"))
-		phase = "switching";
-	else if (phase[0] == '\0')
-		phase = step_of(s)->phase;
-	json_object_update_new(job, json_pack("{s:s,s:I,s:I}", "phase", phase, "bytes", object_number(report, "bytes"),
-	                                      "total_bytes", object_number(report, "total_bytes")));
-	return job;
+	o = repo_state_job_json(&j->record, &s->state.details);
+	json_object_del(o, "error"); /* a warning belongs to the result */
+	if (j->waiting.text[0] != '\0' && (j->step == 0 || is_switch_failing(s)))
+		json_object_set_new(o, "error", api_text(j->waiting.text));
+	if (phase[0] == '\0')
+		phase = job_phase(j);
+	json_object_update_new(o, json_pack("{s:s,s:I,s:I}", "phase", phase, "bytes", object_number(report, "bytes"),
+	                                    "total_bytes", object_number(report, "total_bytes")));
+	return o;
 }

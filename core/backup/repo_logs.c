@@ -11,11 +11,10 @@
 #include <sys/param.h>
 
 #define EXPIRY_MS 3600000 /* pruning holds the logs up, so it is done often, in small amounts */
-#define ROUND_MS  1800000 /* after which the repository is taken to hang */
 
 bool repo_logs_is_initialized(const struct repo_subject *s)
 {
-	return json_equal(json_object_get(s->state, "token"), json_object_get(repo_settings(), "token"));
+	return s->state.token[0] != '\0' && strcmp(s->state.token, object_text(repo_settings(), "token")) == 0;
 }
 
 bool repo_logs_is_serving(const struct repo_subject *s)
@@ -50,16 +49,14 @@ void repo_logs_add_unlock(const struct repo_subject *s, json_t *order)
 
 bool repo_logs_is_expiry_due(const struct repo_subject *s)
 {
-	int64_t since_ms = llabs(clock_wall_ms() - object_number(s->state, "expired_at"));
-
-	return since_ms >= MIN(repo_duration_ms("keep") / 2, EXPIRY_MS) && clock_now_ms() >= s->quiet_ms &&
-	       !repo_is_being_read(s);
+	return job_has_passed(s->state.expired_at, MIN(repo_duration_ms("keep") / 2, EXPIRY_MS), clock_wall_ms()) &&
+	       clock_now_ms() >= s->quiet_ms && !repo_is_being_read(s);
 }
 
 void repo_logs_note_expiry(struct repo_subject *s)
 {
-	json_object_set_new(s->state, "expired_at", json_integer(clock_wall_ms()));
-	s->is_unsaved = true;
+	s->state.expired_at = clock_wall_ms();
+	job_mark_unsaved(&s->row.saving);
 }
 
 void repo_logs_take_summary(struct repo_subject *s, const json_t *answer)
@@ -70,16 +67,32 @@ void repo_logs_take_summary(struct repo_subject *s, const json_t *answer)
 	s->summary = json_incref(json_object_get(answer, "summary"));
 }
 
-void repo_logs_request(struct repo_subject *s)
+unsigned repo_logs_request(struct repo_subject *s)
 {
-	s->rounds_wanted = s->rounds + 1;
-	if (s->logs.task != NULL)
-		s->rounds_wanted++;
+	return ++s->requests;
+}
+
+static bool has_logs(const struct repo_subject *s)
+{
+	return ctl_find_group(leader_view(), s->name) != NULL && repo_is_on() && repo_logs_is_initialized(s);
+}
+
+static bool has_stopped_primary(const struct repo_subject *s)
+{
+	const struct group_record *g = ctl_find_group(leader_view(), s->name);
+	const struct instance_report *r = repo_primary(s->name);
+
+	return r != NULL && r->process == PROC_STOPPED && (g->state == STATE_STOPPED || g->state == STATE_REMOVING);
+}
+
+bool repo_logs_can_answer(const struct repo_subject *s)
+{
+	return !has_logs(s) || repo_logs_is_serving(s) || has_stopped_primary(s);
 }
 
 static void add_origin(const struct repo_subject *s, json_t *order)
 {
-	char *text = json_dumps(json_object_get(s->state, "origin"), JSON_COMPACT);
+	char *text = json_dumps(s->state.origin, JSON_COMPACT);
 
 	if (text != NULL && repo_logs_range(s) == NULL)
 		json_object_set_new(order, "origin", json_string(text));
@@ -92,11 +105,13 @@ static void start_shipping(struct repo_subject *s, const struct group_record *g)
 
 	if (s->is_summary_exact && s->round_epoch == g->epoch)
 		json_object_set(order, "summary", s->summary);
-	if (s->rounds < s->rounds_wanted)
+	if (has_stopped_primary(s))
+		json_object_set_new(order, "stopped", json_true());
+	if (s->answered < s->requests)
 		json_object_set_new(order, "requested", json_true());
-	if (json_object_get(s->state, "expired_at") == NULL)
+	if (s->state.expired_at == 0)
 		repo_logs_note_expiry(s);
-	else if (s->rounds >= s->rounds_wanted && repo_logs_is_expiry_due(s))
+	else if (s->answered == s->requests && repo_logs_is_expiry_due(s))
 		json_object_set_new(order, "keep_ms", json_integer(repo_duration_ms("keep")));
 	json_object_set(order, "base", s->base);
 	add_origin(s, order);
@@ -106,7 +121,10 @@ static void start_shipping(struct repo_subject *s, const struct group_record *g)
 	s->is_summary_exact = true;
 	s->released = 0;
 	repo_run_start(&s->logs, s->name, LANE_BACKUP_LOGS, node_bit(g->primary), order);
-	repo_run_start(&s->holds, s->name, LANE_BACKUP_HOLD, repo_nodes(s->name) & ~node_bit(g->primary), hold);
+	if (has_stopped_primary(s))
+		json_decref(hold);
+	else
+		repo_run_start(&s->holds, s->name, LANE_BACKUP_HOLD, repo_nodes(s->name) & ~node_bit(g->primary), hold);
 }
 
 static void start_release(struct repo_subject *s)
@@ -123,8 +141,8 @@ static void start_release(struct repo_subject *s)
 
 static void start_round(struct repo_subject *s, const struct group_record *g)
 {
-	bool is_wanted = s->rounds < s->rounds_wanted, is_ready = repo_logs_is_initialized(s);
-	bool can_ship = g != NULL && repo_is_on() && is_ready && repo_logs_is_serving(s);
+	bool is_wanted = s->answered < s->requests && repo_logs_can_answer(s), is_ready = repo_logs_is_initialized(s);
+	bool can_ship = g != NULL && has_logs(s) && (is_wanted || repo_logs_is_serving(s));
 
 	if (!is_wanted && s->round_ms != 0 && clock_now_ms() - s->round_ms < repo_duration_ms("log_interval") &&
 	    !(can_ship && s->round_epoch != g->epoch))
@@ -132,6 +150,7 @@ static void start_round(struct repo_subject *s, const struct group_record *g)
 	if (can_ship && !repo_ticket_is_ready(s))
 		return;
 	s->round_ms = clock_now_ms();
+	s->answering = is_wanted ? s->requests : s->answered;
 	if (can_ship) {
 		start_shipping(s, g);
 		s->round_epoch = g->epoch;
@@ -159,22 +178,32 @@ static void take_shipped(struct repo_subject *s, const json_t *answer)
 		(void)err_set(&s->expiry_error, ERR_IO, "%s", error);
 }
 
+static bool is_obsolete(const struct repo_subject *s, const struct group_record *g)
+{
+	if (g->epoch != s->round_epoch || !repo_is_on())
+		return true;
+	if (json_object_get(s->logs.order, "stopped") != NULL)
+		return !has_stopped_primary(s);
+	return g->state != STATE_STEADY;
+}
+
 static void follow_round(struct repo_subject *s, const struct group_record *g)
 {
 	struct err e = ERR_INIT;
-	enum repo_outcome outcome = repo_run_poll(&s->logs, &e);
+	enum step_outcome outcome = repo_run_poll(&s->logs, &e);
 	bool is_shipping = strcmp(object_text(s->logs.order, "op"), "logs") == 0;
+	int64_t limit_ms = repo_duration_ms("stall_limit"), begun_ms = s->logs.begun_ms;
 
-	if (g != NULL && is_shipping && (g->epoch != s->round_epoch || g->state != STATE_STEADY || !repo_is_on())) {
+	if (g != NULL && is_shipping && is_obsolete(s, g)) {
 		repo_abandon(s, &s->logs);
 		s->round_ms = 0;
 		return;
 	}
-	if (outcome == REPO_WAITING && clock_now_ms() - s->logs.begun_ms < ROUND_MS)
+	if (outcome == STEP_WAITING && clock_now_ms() - repo_run_progress_ms(&s->logs) < limit_ms)
 		return;
-	if (outcome == REPO_WAITING)
-		(void)err_set(&e, ERR_REFUSED, "the repository did not respond within %d minutes", ROUND_MS / 60000);
-	if (outcome == REPO_DONE) {
+	if (outcome == STEP_WAITING)
+		(void)err_set(&e, ERR_REFUSED, "the repository did not respond within %d s", (int)(limit_ms / 1000));
+	if (outcome == STEP_DONE) {
 		repo_logs_take_summary(s, s->logs.task->report);
 		if (is_shipping)
 			take_shipped(s, s->logs.task->report);
@@ -186,7 +215,9 @@ static void follow_round(struct repo_subject *s, const struct group_record *g)
 		repo_abandon(s, &s->logs);
 	}
 	s->round_error = e;
-	s->rounds++;
+	if (s->answering > s->answered)
+		s->answered_ms = begun_ms;
+	s->answered = s->answering;
 }
 
 /* A new replica lacks the logs from before its copy, so they are shipped before it can become the primary. */
@@ -214,15 +245,20 @@ void repo_logs_tick(struct repo_subject *s)
 	const struct group_record *g = ctl_find_group(leader_view(), s->name);
 	struct err ignored = ERR_INIT; /* a replica that is down must not stop the others; the next round tries again */
 
-	if (s->holds.task != NULL && repo_run_poll(&s->holds, &ignored) == REPO_DONE) {
+	if (s->holds.task != NULL && repo_run_poll(&s->holds, &ignored) == STEP_DONE) {
 		if (json_is_true(json_object_get(s->holds.order, "release")))
 			s->released |= s->holds.task->nodes;
 		repo_run_end(&s->holds);
 	}
+	if (repo_logs_is_serving(s))
+		s->serving_ms = clock_now_ms();
+	if (job_rows_check_group(s->name, NULL) != ERR_OK)
+		s->stopped_ms = s->shipped_ms = clock_now_ms();
 	if (g != NULL)
 		follow_copies(s, g);
 	if (s->logs.task != NULL)
 		follow_round(s, g);
-	else if (s->round_error.code == ERR_OK || clock_now_ms() >= s->quiet_ms) /* so that it may unlock */
+	else if (s->round_error.code == ERR_OK || clock_now_ms() >= s->quiet_ms /* so that it may unlock */ ||
+	         has_stopped_primary(s))
 		start_round(s, g);
 }

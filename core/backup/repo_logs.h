@@ -6,8 +6,11 @@
 
 void repo_logs_tick(struct repo_subject *s);
 
-/* Asks for a round that begins after now. It has ended when s->rounds reaches s->rounds_wanted. */
-void repo_logs_request(struct repo_subject *s);
+/* Asks for a round that begins after now. It has ended when s->answered reaches the returned number. While the group's logs are
+ * being backed up, only shipping answers, so the request waits until a primary serves or the group is stopped. */
+unsigned repo_logs_request(struct repo_subject *s);
+/* A request would not have to wait. */
+bool repo_logs_can_answer(const struct repo_subject *s);
 
 /* The subject's repository was created with the present settings. */
 bool repo_logs_is_initialized(const struct repo_subject *s);

@@ -1,18 +1,20 @@
 #include "core/backup/repo_restore.h"
 
+#include "core/backup/repo_config.h"
 #include "core/backup/repo_logs.h"
+#include "core/backup/repo_steps.h"
+#include "core/backup/repo_ticket.h"
 #include "core/base/clock.h"
 #include "core/base/object.h"
-#include "core/jobs/catalog_records.h"
-#include "core/leader/decisions.h"
 #include "core/leader/leadership.h"
 #include "core/node/node.h"
-#include "core/records/policy_rows.h"
-#include "core/records/txn.h"
 
 #include <stdio.h>
+#include <string.h>
+#include <sys/param.h>
 
-#define COMMIT_MS    5000
+#define RECORD_MS    60000   /* for the first logs after a restore */
+#define REPEAT_MS    3600000 /* within which a restore to the same target repeats the previous one */
 #define RANGES_SHOWN 3
 
 static int find_history(const struct repo_subject *s, int64_t at, json_int_t *ret, struct err *e)
@@ -58,7 +60,9 @@ int repo_restore_check(const struct repo_subject *source, json_t *target, struct
 		return err_set(e, ERR_INVAL,
 		               "\"target\" must be {} for the latest state, or have one of \"time\" (ms since 1970), "
 		               "\"backup\", \"position\" and \"undo\"");
-	if (is_undo && json_object_get(source->state, "undo") == NULL)
+	if (repo_require_upgrade(e) != ERR_OK)
+		return ERR_REFUSED;
+	if (is_undo && source->state.undo == REPO_NO_HISTORY)
 		return err_set(e, ERR_REFUSED, "group %s has no restore to undo", source->name);
 	if (json_integer_value(time) > clock_wall_ms())
 		return err_set(e, ERR_REFUSED, "the time is in the future: it is now %s",
@@ -68,92 +72,224 @@ int repo_restore_check(const struct repo_subject *source, json_t *target, struct
 	return find_history(source, json_integer_value(time), &history, e);
 }
 
-int repo_restore_resolve(const struct repo_subject *source, json_t *target, json_t **ret, struct err *e)
+/* Why the repository may lack the source's latest logs; NULL: it has them. */
+static const char *find_lag(const struct repo_subject *s, const struct repo_subject *source)
 {
-	json_int_t history = object_number(source->state, "undo");
-	json_t *time = json_object_get(target, "time");
-	bool is_behind = source->round_error.code != ERR_OK;
-	bool wants_present = json_object_size(target) == 0 && repo_is_on() &&
-	                     ctl_find_group(leader_view(), source->name) != NULL && repo_logs_is_serving(source);
+	if (source->answered >= s->request)
+		return source->round_error.code != ERR_OK ? source->round_error.text : NULL;
+	if (repo_logs_can_answer(source))
+		return "the repository is slow or not responding";
+	return "the group has no primary to ship its latest logs";
+}
 
-	if (time != NULL && find_history(source, json_integer_value(time), &history, e) != ERR_OK) {
-		if (is_behind)
-			return err_wrap(e, "%s", source->round_error.text);
-		return ERR_REFUSED;
+static int check_abandoned(const struct repo_subject *source, struct err *e)
+{
+	const json_t *ranges = json_object_get(source->summary, "ranges");
+
+	for (size_t i = json_array_size(ranges); i-- > 0;) {
+		const json_t *range = json_array_get(ranges, i);
+		long long to = object_number(range, "to");
+
+		if (object_number(range, "history") == repo_ticket_abandoned(source))
+			return err_set(e, ERR_REFUSED,
+			               "group %s was created again from other data than its last primary's, so it has two latest "
+			               "states: give --time @%lld.%03lld for the one before that, or a time from `backup list`",
+			               source->name, to / 1000, to % 1000);
 	}
-	if (wants_present && is_behind)
-		return err_set(e, ERR_REFUSED, "the latest logs are not in the repository (%s): fix that, or give --time",
-		               source->round_error.text);
-	if (wants_present && repo_logs_needs_base(source))
+	return ERR_OK;
+}
+
+static int resolve_latest(struct repo_subject *s, const struct repo_subject *source, json_t **ret, struct err *e)
+{
+	bool is_backed_up = repo_is_on() && ctl_find_group(leader_view(), source->name) != NULL;
+	const char *lag = is_backed_up ? find_lag(s, source) : NULL;
+	struct job_record *record = &s->state.job.record;
+
+	if (lag != NULL && repo_logs_can_answer(source))
+		return err_set(e, ERR_REFUSED, "the latest logs are not in the repository (%s): fix that, or give --time", lag);
+	if (is_backed_up && repo_logs_needs_base(source))
 		return err_set(e, ERR_REFUSED,
 		               "the latest state of group %s has no base backup yet: run `mha-shell backup create`, or give "
 		               "--time",
 		               source->name);
+	if (check_abandoned(source, e) != ERR_OK)
+		return ERR_REFUSED;
+	if (lag != NULL)
+		snprintf(record->error, sizeof record->error, "group %s had no primary, so later commits were not restored",
+		         source->name);
+	/* The repository may not know yet that a restore has replaced its newest data. */
+	if (source->state.origin != NULL && repo_logs_range(source) == NULL)
+		*ret = json_incref(source->state.origin);
+	else
+		*ret = json_object();
+	return ERR_OK;
+}
+
+/* *ret is the target for the worker; returned: json_decref. */
+static int resolve(struct repo_subject *s, const struct repo_subject *source, json_t **ret, struct err *e)
+{
+	const struct group_record *g = ctl_find_group(leader_view(), source->name);
+	json_t *target = s->state.details.target, *time = json_object_get(target, "time");
+	json_int_t history = source->state.undo;
+
+	if (json_object_size(target) == 0)
+		return resolve_latest(s, source, ret, e);
+	if (time != NULL && find_history(source, json_integer_value(time), &history, e) != ERR_OK) {
+		if (find_lag(s, source) != NULL)
+			return err_wrap(e, "%s", find_lag(s, source));
+		return ERR_REFUSED;
+	}
 	if (time != NULL)
 		*ret = json_pack("{s:O,s:I}", "time", time, "history", history);
-	else if (json_object_get(target, "undo") != NULL)
-		*ret = json_pack("{s:b,s:I}", "final", true, "history", history);
-	else
+	else if (json_object_get(target, "undo") == NULL)
 		*ret = json_incref(target);
+	else if (g != NULL && !group_has_served(g) && json_object_get(source->state.origin, "final") != NULL)
+		*ret = json_incref(source->state.origin); /* an undo that did not come up is repeated, not undone */
+	else
+		*ret = json_pack("{s:b,s:I}", "final", true, "history", history);
 	return ERR_OK;
 }
 
 void repo_restore_put_new(struct buf *sql, const char *group, const json_t *restore)
 {
-	json_t *state = json_pack("{s:i,s:{s:i,s:s,s:I,s:s,s:O}}", "id", 1, "job", "id", 1, "kind", "restore", "started_at",
-	                          (json_int_t)clock_wall_ms(), "source", object_text(restore, "source"), "target",
-	                          json_object_get(restore, "target"));
+	struct repo_state state = {0};
 
-	sql_add(sql, "UPDATE db_group SET paused = 1 WHERE name = ?;", group);
-	repo_put_state(sql, group, state);
-	json_decref(state);
+	repo_state_read(NULL, &state);
+	state.id = 1;
+	state.job.record = (struct job_record){.id = 1, .started_at = clock_wall_ms(), .result = JOB_RUNNING};
+	state.details = (struct repo_details){.kind = REPO_RESTORE, .target = json_object_get(restore, "target")};
+	str_copy(state.details.source, sizeof state.details.source, object_text(restore, "source"));
+	repo_put_state(sql, group, &state);
 }
 
-struct pending_switch {
-	struct repo_subject *subject;
-	json_t *state;
-};
+/* --- steps --- */
 
-static void switched(void *arg, const struct store_answer *got)
+/* An earlier release may have left the job. */
+static enum step_outcome await_upgrade(void *owner, struct err *e)
 {
-	struct pending_switch *p = arg;
+	struct repo_subject *s = owner;
 
-	if (got->outcome == STORE_DONE)
-		json_object_update(p->subject->state, p->state);
-	json_decref(p->state);
-	free(p);
+	job_note_progress(&s->state.job, clock_now_ms());
+	return repo_require_upgrade(e) == ERR_OK ? STEP_DONE : STEP_WAITING;
 }
 
-/* The primary stays on its node, whose agent stops the old server before it creates the new one. So there is never a second
- * writable server (promise 1). */
-void repo_restore_switch(struct repo_subject *s)
+static enum step_outcome choose_node(void *owner, struct err *e)
 {
+	struct repo_state *state = &((struct repo_subject *)owner)->state;
+	enum step_outcome outcome = restore_job_choose(&state->restore, &state->job, leader_view(), e);
+
+	if (state->restore.copy != 0)
+		state->staged |= node_bit(state->restore.node);
+	return outcome;
+}
+
+/* An undo skips data that never served, and the result of a restore that this one only repeats. */
+static int64_t next_undo(const struct repo_subject *s, const struct group_record *g, const json_t *target)
+{
+	bool is_same = json_object_size(target) > 0 && json_equal(target, s->state.origin);
+	bool is_recent = !job_has_passed(s->state.origin_at, REPEAT_MS, clock_wall_ms());
+
+	if (!group_has_served(g) || (is_same && (is_recent || repo_logs_range(s) == NULL)))
+		return s->state.undo;
+	return (int64_t)g->history;
+}
+
+/* Whether the node's own logs will end with the last acknowledged commit, as an undo promises. A replica of MariaDB or MySQL
+ * logs only what it has applied. */
+static bool has_last_logs(const struct group_record *g, int node)
+{
+	if (node == g->primary)
+		return true;
+	return g->is_sync && (g->sync_set & node_bit(node)) != 0 && node_set_count(g->sync_set) <= MAX(g->sync_need, 1) &&
+	       !config_counts_transactions(g->engine);
+}
+
+static void set_target(json_t **target, json_t *value)
+{
+	json_incref(value);
+	json_decref(*target);
+	*target = value;
+}
+
+static enum step_outcome stage(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner, *source = repo_subject(repo_source(s));
 	const struct group_record *g = ctl_find_group(leader_view(), s->name);
-	struct pending_switch *p = mem_alloc(sizeof *p);
-	struct buf sql = {0};
-	char text[160];
+	json_t *target = NULL, *order;
 
-	*p = (struct pending_switch){s, json_deep_copy(s->state)};
-	json_object_set_new(json_object_get(p->state, "job"), "switched", json_true());
-	json_object_set(p->state, "origin", json_object_get(p->state, "staged_target"));
-	if (g->state != STATE_NEW && g->state != STATE_CREATING)
-		json_object_set_new(p->state, "undo", json_integer((json_int_t)g->history));
-	txn_begin(&sql);
-	txn_require(&sql, "EXISTS (SELECT 1 FROM db_group WHERE name = ? AND epoch = ?)", g->name, s->epoch);
-	sql_add(&sql,
-	        "UPDATE operation SET ended_at = ?, result = 'failed', reason = 'the group was restored' WHERE group_name = ? "
-	        "AND result = '';",
-	        clock_wall_ms(), g->name);
-	sql_add(&sql,
-	        "UPDATE db_group SET state = 'new', step = step + 1, system_id = '', sync_set = '', target_node = '', paused = "
-	        "0, early = 0, operation = 0 WHERE name = ?;",
-	        g->name);
-	catalog_records_forget_servers(&sql, g->name);
-	policy_drop(&sql, policy_name(g->name, NULL, "restored"));
-	repo_put_state(&sql, g->name, p->state);
-	snprintf(text, sizeof text, "group %s: switching to the restored data on %s", g->name, node_name(g->primary));
-	txn_event(&sql, "warning", g->name, text);
-	decisions_flush();
-	txn_commit(&sql, COMMIT_MS, switched, p);
-	leader_refresh("a group is switching to restored data");
+	if (s->run.task != NULL) {
+		target = json_object_get(s->run.task->report, "origin");
+		if (source == s && target != NULL) /* the worker has resolved "latest" to an earlier restore's target */
+			set_target(&s->state.staged_target, target);
+		return repo_steps_follow(s, e);
+	}
+	if (job_is_running(&source->chore))
+		job_end(&source->chore, JOB_CANCELLED, "", job_rows_now());
+	if (resolve(s, source, &target, e) != ERR_OK)
+		return STEP_FAILED;
+	s->is_without_primary = !repo_logs_is_serving(s);
+	s->state.staged_undo = next_undo(s, g, target);
+	set_target(&s->state.staged_target, source == s ? target : NULL);
+	order = repo_steps_start(s, "restore", node_bit(s->state.restore.node));
+	json_object_update_new(order, json_pack("{s:o,s:I,s:b}", "target", target, "copy_id", (json_int_t)s->state.restore.copy,
+	                                        "copy", source != s || group_awaits_restore(g)));
+	if (source == s && has_last_logs(g, s->state.restore.node))
+		json_object_set(order, "cursor", json_object_get(s->summary, "cursor"));
+	return STEP_WAITING;
 }
+
+static enum step_outcome store_copy(void *owner, struct err *e)
+{
+	struct repo_state *state = &((struct repo_subject *)owner)->state;
+
+	(void)e;
+	return restore_job_store(&state->restore, &state->job);
+}
+
+static enum step_outcome switch_data(void *owner, struct err *e)
+{
+	struct repo_state *state = &((struct repo_subject *)owner)->state;
+	enum step_outcome outcome = restore_job_switch(&state->restore, &state->job, leader_view(), e);
+
+	if (state->restore.is_switched && !state->details.is_switched) {
+		state->details.is_switched = true;
+		state->undo = state->staged_undo;
+		set_target(&state->origin, state->staged_target);
+		state->origin_at = clock_wall_ms();
+	}
+	return outcome;
+}
+
+/* Until the restored primary has shipped its first logs, a rebuild would bring the replaced data back. */
+static enum step_outcome await_first_logs(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+	struct job *j = &s->state.job;
+	bool has_round = s->round_epoch == ctl_find_group(leader_view(), s->name)->epoch && s->round_ms != 0 && s->logs.task == NULL;
+
+	if (!repo_is_on() || !repo_logs_is_initialized(s) || (has_round && s->round_error.code == ERR_OK))
+		return STEP_DONE;
+	if (!has_round && j->now_ms - j->step_ms < RECORD_MS && job_rows_check_group(s->name, e) == ERR_OK)
+		return STEP_WAITING;
+	str_copy(j->record.error, sizeof j->record.error,
+	         "the repository has not recorded this restore yet, so a rebuild would undo it");
+	return STEP_DONE;
+}
+
+/* The last round of shipping leaves little that an undo has to wait for (drivers/backup/tail.h). */
+const struct job_step repo_restore_steps[] = {
+        {await_upgrade, "waiting", 0, 0},
+        {repo_steps_await_quiet, "waiting", REPO_WAIT_MS, STEP_OPTIONAL},
+        {repo_config_copy, "preparing", REPO_WAIT_MS, 0},
+        {repo_steps_try_to_ship, "shipping", REPO_WAIT_MS, STEP_OPTIONAL},
+        {repo_steps_list, "listing", 0, 0},
+        {repo_steps_protect, "copying", 0, STEP_OPTIONAL},
+        {repo_steps_confirm_protection, "shipping", REPO_WAIT_MS, STEP_OPTIONAL},
+        {choose_node, "preparing", REPO_WAIT_MS, 0},
+        {stage, "restoring", 0, 0},
+        {repo_steps_try_to_ship, "shipping", REPO_WAIT_MS, STEP_OPTIONAL},
+        {store_copy, "switching", JOB_SAVE_MS, 0},
+        {switch_data, "switching", RESTORE_SWITCH_MS, STEP_CHECKPOINT},
+        {await_first_logs, "switching", REPO_WAIT_MS, STEP_OPTIONAL},
+        {0},
+};

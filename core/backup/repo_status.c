@@ -14,16 +14,19 @@
 
 static bool is_overdue(const struct repo_subject *s)
 {
-	int64_t every_ms = repo_duration_ms("interval"), at = object_number(json_object_get(s->state, "ok_at"), "backup");
+	int64_t every_ms = repo_duration_ms("interval"), at = s->state.ok_at[REPO_BACKUP];
 
 	if (at == 0)
-		at = object_number(s->state, "since");
+		at = s->state.since;
+	if (s->stopped_ms != 0 && clock_now_ms() - s->stopped_ms < LATE_BASE_MS)
+		return false;
 	return every_ms != 0 && at != 0 && clock_wall_ms() - at > 2 * every_ms + LATE_BASE_MS;
 }
 
 static void find_problem(const struct repo_subject *s, struct buf *ret)
 {
 	bool is_group = s->name[0] != '\0', is_shipping = is_group && repo_logs_is_initialized(s) && repo_logs_is_serving(s);
+	const struct job_record *restore = &s->state.last[REPO_RESTORE].record;
 	struct err e = ERR_INIT;
 
 	if (!is_group && strcmp(object_text(repo_settings(), "mode"), "read_only") == 0)
@@ -36,12 +39,14 @@ static void find_problem(const struct repo_subject *s, struct buf *ret)
 		buf_printf(ret, "logs are not reaching the repository: %s", s->round_error.text);
 	else if (is_shipping && clock_now_ms() - s->shipped_ms > repo_duration_ms("log_interval") + LATE_MS)
 		buf_puts(ret, "logs are not reaching the repository: it is slow or not responding");
-	else if (repo_jobs_failure(s, "backup") != NULL)
-		buf_printf(ret, "the last backup of %s failed: %s", repo_label(s->name), repo_jobs_failure(s, "backup"));
-	else if (repo_jobs_failure(s, "drill") != NULL)
-		buf_printf(ret, "the last restore drill failed: %s", repo_jobs_failure(s, "drill"));
+	else if (repo_jobs_failure(s, REPO_BACKUP) != NULL)
+		buf_printf(ret, "the last backup of %s failed: %s", repo_label(s->name), repo_jobs_failure(s, REPO_BACKUP));
+	else if (repo_jobs_failure(s, REPO_DRILL) != NULL)
+		buf_printf(ret, "the last restore drill failed: %s", repo_jobs_failure(s, REPO_DRILL));
+	else if (restore->is_stalled && restore->id == s->state.id)
+		buf_printf(ret, "the last restore failed: %s", restore->error);
 	else if (is_shipping && json_is_true(json_object_get(s->summary, "needs_base")) &&
-	         (repo_logs_range(s) != NULL || repo_job(s) == NULL))
+	         (repo_logs_range(s) != NULL || !job_is_running(&s->state.job)))
 		buf_puts(ret, "new writes cannot be restored until a base backup has finished");
 	else if (s->expiry_error.code != ERR_OK)
 		buf_printf(ret, "old logs could not be removed: %s", s->expiry_error.text);
@@ -59,14 +64,7 @@ void repo_status_problem(const char *name, struct buf *ret)
 
 bool repo_status_is_copy(const char *name)
 {
-	const json_t *job;
-
-	if (repo_settings() == NULL || leader_view() == NULL)
-		return false;
-	job = repo_job(repo_subject(name));
-	if (json_object_get(job, "source") == NULL)
-		job = json_object_get(json_object_get(repo_subject(name)->state, "last"), "restore");
-	return job != NULL && strcmp(object_text(job, "source"), name) != 0;
+	return repo_settings() != NULL && leader_view() != NULL && strcmp(repo_last_source(repo_subject(name)), name) != 0;
 }
 
 json_t *repo_status_json(const char *name, bool has_list)
@@ -78,8 +76,11 @@ json_t *repo_status_json(const char *name, bool has_list)
 	if (repo_settings() == NULL || leader_view() == NULL)
 		return NULL;
 	s = repo_subject(name);
-	o = json_pack("{s:s,s:b,s:[],s:O,s:o*}", "name", name, "listed", s->summary != NULL, "ranges", "last",
-	              json_object_get(s->state, "last"), "running", repo_jobs_progress(s));
+	o = json_pack("{s:s,s:b,s:[],s:o,s:o*}", "name", name, "listed", s->summary != NULL, "ranges", "last",
+	              repo_state_last_json(&s->state), "running", repo_jobs_progress(s));
+	/* Until the end of a restore is stored, the next controller would continue it. */
+	if (s->row.saving.stored < s->restore_change)
+		json_object_del(json_object_get(o, "last"), "restore");
 	json_array_extend(json_object_get(o, "ranges"), json_object_get(s->summary, "ranges"));
 	if (has_list) {
 		json_object_set_new(o, "backups", json_array());

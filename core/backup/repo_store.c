@@ -25,7 +25,7 @@ static struct {
 	int64_t revision, audit, roles; /* hashes of what was last seen */
 	int64_t check_ms;
 	bool has_changed, is_started;
-	enum repo_outcome outcome;
+	enum step_outcome outcome;
 	struct err error;
 } store;
 
@@ -106,29 +106,29 @@ static int write_layout(struct err *e)
 static void dumped(const char *error, int64_t dump_ms)
 {
 	store.check_ms = MAX(store.check_ms, clock_now_ms() + dump_ms * PAUSE_FACTOR);
-	store.outcome = error[0] == '\0' ? REPO_DONE : REPO_LOST;
+	store.outcome = error[0] == '\0' ? STEP_DONE : STEP_RETRY;
 	(void)err_set(&store.error, ERR_IO, "%s", error);
 }
 
-enum repo_outcome repo_store_dump(bool is_first, struct err *e)
+enum step_outcome repo_store_dump(bool is_first, struct err *e)
 {
 	char path[PATH_MAX];
 
 	if (is_first)
 		store.is_started = false;
-	if (store.is_started && store.outcome == REPO_LOST)
+	if (store.is_started && store.outcome == STEP_RETRY)
 		*e = store.error;
 	if (store.is_started)
 		return store.outcome;
 	if (backups_is_busy())
-		return REPO_WAITING;
+		return STEP_WAITING;
 	repo_store_remove_files();
 	if (file_make_dirs(repo_store_dir(), 0700, e) != ERR_OK || write_layout(e) != ERR_OK)
-		return REPO_FAILED;
+		return STEP_FAILED;
 	store.is_started = true;
 	store.has_changed = false;
-	store.outcome = REPO_WAITING;
+	store.outcome = STEP_WAITING;
 	snprintf(path, sizeof path, "%s/" REPOSITORY_STORE_FILE, repo_store_dir());
 	backups_dump(path, dumped);
-	return REPO_WAITING;
+	return STEP_WAITING;
 }

@@ -8,8 +8,8 @@
 const char *repo_store_dir(void);
 void repo_store_remove_files(void);
 
-/* Call until it no longer returns REPO_WAITING; is_first begins again. */
-enum repo_outcome repo_store_dump(bool is_first, struct err *e);
+/* Call until it no longer returns STEP_WAITING; is_first begins again. */
+enum step_outcome repo_store_dump(bool is_first, struct err *e);
 
 /* Whether the store has changed since the last dump began. Checks once per log_interval. */
 bool repo_store_has_changed(void);

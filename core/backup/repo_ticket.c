@@ -2,10 +2,12 @@
 
 #include "core/base/object.h"
 #include "core/base/random.h"
+#include "core/leader/leadership.h"
 #include "core/node/node.h"
 #include "core/records/txn.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #define COMMIT_MS  5000
 #define ISSUED_MAX 16 /* a deposed worker may still complete an upload */
@@ -44,6 +46,28 @@ static void issue(struct repo_subject *s)
 	s->ticket_state = TICKET_UNSAVED;
 }
 
+int64_t repo_ticket_abandoned(const struct repo_subject *s)
+{
+	const struct group_record *g = ctl_find_group(leader_view(), s->name);
+	const char *node = object_text(s->tickets, "node");
+	int64_t history = object_number(s->tickets, "history");
+
+	if (g == NULL || node[0] == '\0' || s->state.origin != NULL || group_awaits_restore(g))
+		return REPO_NO_HISTORY;
+	if (history != (int64_t)g->history && (g->source == SOURCE_EMPTY || strcmp(node, node_name(g->primary)) != 0))
+		return history;
+	return object_number(s->tickets, "abandoned");
+}
+
+static void note_writer(struct repo_subject *s)
+{
+	const struct group_record *g = ctl_find_group(leader_view(), s->name);
+
+	if (g != NULL)
+		json_object_update_new(s->tickets, json_pack("{s:I,s:I,s:s}", "abandoned", (json_int_t)repo_ticket_abandoned(s),
+		                                             "history", (json_int_t)g->history, "node", node_name(g->primary)));
+}
+
 bool repo_ticket_is_ready(struct repo_subject *s)
 {
 	struct pending_ticket *p;
@@ -58,6 +82,7 @@ bool repo_ticket_is_ready(struct repo_subject *s)
 	p = mem_alloc(sizeof *p);
 	*p = (struct pending_ticket){s, json_incref(newest(s))};
 	s->ticket_state = TICKET_SAVING;
+	note_writer(s);
 	txn_begin(&sql);
 	repo_put_tickets(&sql, s);
 	txn_commit(&sql, COMMIT_MS, committed, p);

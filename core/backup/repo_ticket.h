@@ -17,4 +17,8 @@ void repo_ticket_add(const struct repo_subject *s, json_t *order);
 /* The order has succeeded. After a failure its ticket is used again, so that few have to be remembered. */
 void repo_ticket_spend(struct repo_subject *s, const json_t *answer);
 
+/* The history that the group had before it was created again on another node than its last primary's, or empty. Its backups may
+ * have commits that the present data lacks. REPO_NO_HISTORY: there is none, or a restore has followed. */
+int64_t repo_ticket_abandoned(const struct repo_subject *s);
+
 #endif

@@ -55,6 +55,7 @@ static const struct policy policies[] = {
         {POLICY_BACKUP, POLICY_DURATION, "interval", "1d", "none", "10s", "366d", "how often a base backup is taken"},
         {POLICY_BACKUP, POLICY_DURATION, "log_interval", "30s", "", "1s", "1d", "how often logs are shipped"},
         {POLICY_BACKUP, POLICY_DURATION, "drill_interval", "7d", "none", "10s", "366d", "how often a restore is tested"},
+        {POLICY_BACKUP, POLICY_DURATION, "stall_limit", "5m", "", "5s", "1d", "how long a job may make no progress"},
 };
 
 const struct policy *policy_next(enum policy_scope scope, const struct policy *p)

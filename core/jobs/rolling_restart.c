@@ -1,174 +1,43 @@
+/* The table group_restart has the newest request, where earlier releases expect it. The scheduled restart is also in a row of
+ * the table policy, so that it outlasts an immediate one. */
 #include "core/jobs/rolling_restart.h"
 
-#include "core/agent/agent.h"
 #include "core/base/clock.h"
-#include "core/base/log.h"
+#include "core/base/object.h"
 #include "core/control/model/rolling.h"
 #include "core/jobs/group_config.h"
+#include "core/jobs/job_rows.h"
 #include "core/leader/commands.h"
 #include "core/leader/leadership.h"
 #include "core/link/codec.h"
+#include "core/link/message.h"
 #include "core/node/node.h"
+#include "core/records/policy_rows.h"
 #include "core/records/txn.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define CANCELLED    "cancelled"
-#define STATEMENT_MS 3000
-#define REREAD_MS    5000
+#define PLAN_ROW    "restart_plan"
+#define SETTLE_MS   1500    /* reports from before a restart are over by then */
+#define PATIENCE_MS 120000  /* for the group to be fully redundant again */
+#define ANSWER_MS   3600000 /* the commands' own limits come first */
 
 struct restart {
-	char group[NAME_SIZE];
-	int64_t started_at;
-	struct rolling rolling;
-	bool is_ended;
-	char result[256]; /* ok, or why it failed */
-	char text[256];   /* what it waits for */
+	struct job_row row;
+	struct job job; /* JOB_NONE: the newest request is the plan */
+	node_set left;
+	char who[NAME_SIZE];
+	int64_t planned_at; /* 0: none */
+	node_set planned_nodes;
+
+	struct rolling_step command;
+	bool is_asking; /* also after the job has ended, so that the next one does not take the answer for its own */
+	struct err answer;
 };
 
-static struct {
-	struct restart *items[AGENT_MAX_INSTANCES]; /* owned; a node that asks may still answer, so they stay until the end */
-	unsigned count;
-	bool is_read;
-	int64_t read_ms;
-} restarts;
-
-static struct restart *find(const char *group)
-{
-	unsigned i;
-
-	for (i = 0; i < restarts.count; i++)
-		if (strcmp(restarts.items[i]->group, group) == 0)
-			return restarts.items[i];
-	return NULL;
-}
-
-static bool is_to_come(const struct restart *s)
-{
-	return !s->is_ended && clock_wall_ms() < s->started_at;
-}
-
-bool restarts_is_running(const char *group)
-{
-	const struct restart *s = find(group);
-
-	return s != NULL && !s->is_ended && !is_to_come(s);
-}
-
-int64_t restarts_planned_ms(const char *group)
-{
-	const struct restart *s = find(group);
-
-	return s != NULL && is_to_come(s) ? s->started_at : 0;
-}
-
-void restarts_cancel(const char *group, struct buf *b)
-{
-	struct restart *s = find(group);
-
-	s->is_ended = true;
-	str_copy(s->result, sizeof s->result, CANCELLED);
-	sql_add(b, "UPDATE group_restart SET result = '" CANCELLED "' WHERE group_name = ?;", group);
-}
-
-static struct restart *put(const char *group, int64_t started_at, node_set nodes)
-{
-	struct restart *s = find(group);
-
-	if (s == NULL) {
-		if (restarts.count == AGENT_MAX_INSTANCES)
-			return NULL;
-		s = restarts.items[restarts.count++] = mem_alloc(sizeof *s);
-	}
-	memset(s, 0, sizeof *s);
-	str_copy(s->group, sizeof s->group, group);
-	s->started_at = started_at;
-	rolling_begin(&s->rolling, nodes, clock_now_ms());
-	return s;
-}
-
-void restarts_add(const char *group, int64_t started_at, node_set nodes)
-{
-	(void)put(group, started_at, nodes);
-}
-
-json_t *restarts_json(const char *group)
-{
-	const struct restart *s = find(group);
-	char names[MAX_NODES * NAME_SIZE], *result, *text;
-	json_t *o;
-
-	if (s == NULL)
-		return json_null();
-	result = str_utf8(s->result);
-	text = str_utf8(s->text);
-	o = json_pack("{s:I,s:s,s:s,s:s}", "started_at", (json_int_t)s->started_at, "left",
-	              codec_set_format(this_node->config, s->rolling.left, names, sizeof names), "result", result, "text",
-	              text);
-	free(result);
-	free(text);
-	return o;
-}
-
-/* --- what the store knows --- */
-
-/* If this does not arrive, the next controller repeats a step, which does no harm. */
-static void record(struct restart *s, const char *severity, const char *text)
-{
-	char names[MAX_NODES * NAME_SIZE], event[400];
-	struct buf b = {0};
-
-	if (!node_is_controller())
-		return;
-	snprintf(event, sizeof event, "group %s, rolling restart: %s", s->group, text);
-	log_info("controller", "%s", event);
-	txn_begin(&b);
-	sql_add(&b, "UPDATE group_restart SET nodes = ?, result = ? WHERE group_name = ?;",
-	        codec_set_format(this_node->config, s->rolling.left, names, sizeof names), s->result, s->group);
-	txn_event(&b, severity, "", event);
-
-	txn_commit(&b, STATEMENT_MS, NULL, NULL);
-}
-
-static void rows_read(void *arg, const struct store_answer *got)
-{
-	node_set nodes;
-	int row;
-
-	(void)arg;
-	if (got->outcome != STORE_DONE || got->res == NULL || !node_is_controller() || restarts.is_read)
-		return;
-	restarts.is_read = true;
-	for (row = 0; row < PQntuples(got->res); row++) {
-		const char *group = PQgetvalue(got->res, row, 0), *result = PQgetvalue(got->res, row, 3);
-		struct restart *s = find(group);
-
-		if (s != NULL && !s->is_ended)
-			continue; /* begun or planned while this answer was on its way */
-		s = codec_set_parse(this_node->config, PQgetvalue(got->res, row, 2), &nodes)
-		            ? put(group, records_number(got->res, row, 1), nodes)
-		            : NULL;
-		if (s == NULL)
-			continue;
-		str_copy(s->result, sizeof s->result, result);
-		s->is_ended = result[0] != '\0';
-	}
-}
-
-void restarts_begin(const json_t *records)
-{
-	unsigned i;
-
-	(void)records;
-
-	/* What was known from an earlier time as the controller may be over; the store knows. */
-	for (i = 0; i < restarts.count; i++)
-		restarts.items[i]->is_ended = true;
-	restarts.is_read = false;
-	restarts.read_ms = 0;
-}
+static json_t *stored_rows;
 
 /* --- steps --- */
 
@@ -201,97 +70,251 @@ bool restarts_is_whole(size_t index)
 	return rolling_is_whole(&v);
 }
 
-static void answered(struct restart *s, const char *failure)
+static void add_event(struct restart *s, bool is_warning, const char *subject, const char *text)
 {
-	const char *node = s->rolling.busy != NODE_NONE ? node_name(s->rolling.busy) : "";
-	char text[300];
+	struct buf event = {0};
 
-	if (s->is_ended)
-		return; /* of an earlier time as the controller */
-	snprintf(text, sizeof text, failure == NULL ? "%s was restarted" : "%s: %.220s", node, failure);
-	rolling_answered(&s->rolling, failure == NULL ? NULL : text, clock_now_ms());
-	if (failure == NULL)
-		record(s, "info", text);
+	buf_printf(&event, "group %s, rolling restart: %s%s", s->row.group, subject, text);
+	job_rows_add_event(&s->row, is_warning, event.data);
+	buf_done(&event);
 }
 
-static void node_answered(void *arg, const struct err *e, const char *node)
+static enum step_outcome choose(void *owner, struct err *e)
 {
+	struct restart *s = owner;
+	struct rolling_view v;
+	size_t index = 0;
+
+	if (s->is_asking || s->job.now_ms - s->job.step_ms < SETTLE_MS)
+		return STEP_WAITING;
+	while (strcmp(ctl_group(leader_view(), index)->name, s->row.group) != 0)
+		index++;
+	look(index, &v);
+	s->command = rolling_next(s->left, &v);
+	if (s->command.kind == ROLLING_PAUSED) {
+		(void)err_set(e, ERR_REFUSED, "the group is paused: resume it first");
+		return STEP_FAILED;
+	}
+	if (s->command.kind != ROLLING_WAIT)
+		return STEP_DONE;
+	(void)err_set(e, ERR_REFUSED, "waiting for the group to be fully redundant again");
+	return STEP_WAITING;
+}
+
+/* The progress is stored immediately, because the leadership follows a switchover. */
+static void answered(void *arg, const struct err *e, const char *node)
+{
+	struct restart *s = arg;
+
 	(void)node;
-	answered(arg, e->code != ERR_OK ? e->text : NULL);
+	if (!s->is_asking)
+		return;
+	s->is_asking = false;
+	s->answer = *e;
+	if (e->code != ERR_OK || !job_is_running(&s->job) || s->job.step == 0)
+		return;
+	s->left &= ~node_bit(s->command.node);
+	add_event(s, false, node_name(s->command.node), " was restarted");
+	job_rows_tick();
 }
 
 static void switched_over(void *arg, const struct action *reply, const char *lost, int64_t took_ms)
 {
+	struct err e = ERR_INIT;
+
 	(void)took_ms;
-	if (lost == NULL)
-		answered(arg, reply->code != ERR_OK ? reply->text : NULL);
+	if (lost != NULL)
+		(void)err_set(&e, ERR_NOQUORUM, "%s", lost);
+	else if (reply->code != ERR_OK)
+		(void)err_set(&e, ERR_REFUSED, "%s", reply->text);
+	answered(arg, &e, NULL);
 }
 
-static void switch_over(struct restart *s)
+static bool send_command(struct restart *s)
 {
+	bool is_primary = s->command.node == ctl_find_group(leader_view(), s->row.group)->primary;
 	struct event e = {.type = EVENT_COMMAND, .now_ms = clock_now_ms()};
 
+	s->is_asking = true;
+	if (s->command.kind == ROLLING_RESTART)
+		return group_configs_restart(s->row.group, s->command.node, is_primary, answered, s);
 	e.u.command.kind = COMMAND_SWITCHOVER;
 	e.u.command.target = NODE_NONE;
-	str_copy(e.u.command.group, sizeof e.u.command.group, s->group);
-	if (!commands_give(&e, switched_over, s))
-		answered(s, "too many pending requests");
+	str_copy(e.u.command.group, sizeof e.u.command.group, s->row.group);
+	return commands_give(&e, switched_over, s);
 }
 
-static void end(struct restart *s, bool is_ok, const char *why)
+static enum step_outcome restart_one(void *owner, struct err *e)
 {
-	str_copy(s->result, sizeof s->result, is_ok ? "ok" : why);
-	s->is_ended = true;
-	record(s, is_ok ? "info" : "warning", is_ok ? "done" : why);
+	struct restart *s = owner;
+
+	if (s->command.kind == ROLLING_DONE)
+		return STEP_DONE;
+	if (s->job.is_first_call && !send_command(s))
+		answered(s, &(struct err){ERR_REFUSED, "too many requests are in progress"}, NULL);
+	if (s->is_asking)
+		return STEP_WAITING;
+	/* The controller drops its requests when it reads its records again. A second restart does no harm. */
+	if (s->answer.code == ERR_OK || s->answer.code == ERR_NOQUORUM)
+		return STEP_REPEAT;
+	(void)err_set(e, ERR_REFUSED, "%s: %s", node_name(s->command.node), s->answer.text);
+	return STEP_FAILED;
 }
 
-static void work(unsigned item, size_t index)
+static enum step_outcome check(void *owner, struct err *e)
 {
-	struct restart *s = restarts.items[item];
-	struct rolling_view v;
-	struct rolling_step step;
+	const struct restart *s = owner;
 
-	if (is_to_come(s)) {
-		rolling_begin(&s->rolling, s->rolling.left, clock_now_ms());
-		str_copy(s->text, sizeof s->text, "planned");
+	return job_rows_check_group(s->row.group, e) == ERR_OK ? STEP_DONE : STEP_FAILED;
+}
+
+static const char *result_text(const struct job_record *r)
+{
+	return r->result == JOB_FAILED ? r->error : job_result_name(r->result);
+}
+
+static void ended(void *owner)
+{
+	struct restart *s = owner;
+	bool is_ok = s->job.record.result == JOB_OK;
+
+	add_event(s, !is_ok, "", is_ok ? "done" : result_text(&s->job.record));
+}
+
+static const struct job_step steps[] = {{choose, "waiting", PATIENCE_MS, 0}, {restart_one, "restarting", ANSWER_MS, 0}, {0}};
+static const struct job_type restart_job = {.steps = steps, .check = check, .end = ended};
+
+/* --- rows --- */
+
+static json_t *to_json(const struct restart *s)
+{
+	bool is_plan = s->job.record.result == JOB_NONE;
+	char names[MAX_NODES * NAME_SIZE];
+	const char *text = is_plan ? "planned" : s->job.waiting.text;
+
+	codec_set_format(this_node->config, s->left, names, sizeof names);
+	return json_pack("{s:I,s:s,s:o,s:o}", "started_at", (json_int_t)s->job.record.started_at, "left", names, "result",
+	                 api_text(result_text(&s->job.record)), "text", api_text(text));
+}
+
+static void put(const void *state, struct buf *sql)
+{
+	const struct restart *s = state;
+	char names[MAX_NODES * NAME_SIZE];
+	json_t *row = to_json(s);
+
+	sql_add(sql, "INSERT OR REPLACE INTO group_restart (group_name, started_at, who, nodes, result) VALUES (?, ?, ?, ?, ?);",
+	        s->row.group, s->job.record.started_at, s->who, object_text(row, "left"), object_text(row, "result"));
+	policy_put(sql, policy_name(s->row.group, NULL, PLAN_ROW), "{\"beside\":%lld,\"at\":%lld,\"nodes\":\"%s\"}",
+	           (long long)s->job.record.started_at, (long long)s->planned_at,
+	           codec_set_format(this_node->config, s->planned_nodes, names, sizeof names));
+	json_decref(row);
+}
+
+static void load(void *state)
+{
+	struct restart *s = state;
+	const json_t *row = object_find(stored_rows, "group", s->row.group);
+	json_auto_t *plan = json_loads(policy_row(policy_name(s->row.group, NULL, PLAN_ROW)), 0, NULL);
+	const char *result = object_text(row, "result");
+	int64_t at = object_number(row, "started_at");
+	bool is_plan = at > clock_wall_ms();
+
+	s->job = (struct job){.owner = s, .saving = &s->row.saving};
+	if (row == NULL || !codec_set_parse(this_node->config, object_text(row, "nodes"), &s->left))
 		return;
+	str_copy(s->who, sizeof s->who, object_text(row, "who"));
+	s->job.record.started_at = at;
+	if (object_number(plan, "beside") == at) { /* else an earlier release has written the table */
+		is_plan = object_number(plan, "at") == at;
+		if (!is_plan && codec_set_parse(this_node->config, object_text(plan, "nodes"), &s->planned_nodes))
+			s->planned_at = object_number(plan, "at");
 	}
-	look(index, &v);
-	rolling_next(&s->rolling, &v, clock_now_ms(), &step);
-	str_copy(s->text, sizeof s->text, step.reason);
-	switch (step.kind) {
-	case ROLLING_WAIT:
-		break;
-	case ROLLING_RESTART:
-		if (!group_configs_restart(s->group, step.node, step.node == v.primary, node_answered, s))
-			answered(s, "too many requests to nodes are in progress");
-		break;
-	case ROLLING_SWITCHOVER:
-		switch_over(s);
-		break;
-	case ROLLING_DONE:
-	case ROLLING_FAILED:
-		end(s, step.kind == ROLLING_DONE, step.reason);
-		break;
+	if (result[0] != '\0') {
+		s->job.record.result = strcmp(result, "ok") == 0 ? JOB_OK : JOB_FAILED;
+		str_copy(s->job.record.error, sizeof s->job.record.error, result);
+	} else if (is_plan) {
+		s->planned_at = at;
+		s->planned_nodes = s->left;
+	} else {
+		job_resume(&s->job, &restart_job, false, job_rows_now());
 	}
+}
+
+static struct restart *restart_of(const char *group)
+{
+	static const struct job_row_type type = {.size = sizeof(struct restart), .load = load, .put = put};
+
+	return job_rows_find(&type, group);
+}
+
+void restarts_begin(const json_t *records)
+{
+	json_decref(stored_rows);
+	stored_rows = json_incref(json_object_get(records, "rolling"));
 }
 
 void restarts_tick(void)
 {
 	const struct group_record *g;
-	int64_t now = clock_now_ms();
-	unsigned i;
-	size_t k;
 
-	if (!node_is_controller() || leader_view() == NULL)
-		return;
-	if (!restarts.is_read && (restarts.read_ms == 0 || now - restarts.read_ms > REREAD_MS)) {
-		restarts.read_ms = now;
-		records_query("SELECT group_name, started_at, nodes, result FROM group_restart", STATEMENT_MS, rows_read, NULL);
+	for (size_t i = 0; leader_view() != NULL && (g = ctl_group(leader_view(), i)) != NULL; i++) {
+		struct restart *s = restart_of(g->name);
+
+		if (job_is_time(&s->job, s->planned_at, clock_wall_ms()) && job_rows_check_group(g->name, NULL) == ERR_OK) {
+			job_start(&s->job, &restart_job, 0, true, job_rows_now());
+			s->job.record.started_at = s->planned_at; /* by which clients recognize it */
+			s->left = s->planned_nodes;
+			s->planned_at = 0;
+		}
+		job_tick(&s->job, job_rows_now());
 	}
-	for (i = 0; i < restarts.count; i++)
-		for (k = 0; !restarts.items[i]->is_ended && leader_view() != NULL && (g = ctl_group(leader_view(), k)) != NULL;
-		     k++)
-			if (strcmp(g->name, restarts.items[i]->group) == 0)
-				work(i, k);
+}
+
+/* --- for the API --- */
+
+bool restarts_is_running(const char *group)
+{
+	return job_is_running(&restart_of(group)->job);
+}
+
+int64_t restarts_planned_ms(const char *group)
+{
+	return restart_of(group)->planned_at;
+}
+
+int64_t restarts_add(const char *group, int64_t at, node_set nodes, const char *who, struct buf *sql)
+{
+	struct restart *s = restart_of(group);
+
+	str_copy(s->who, sizeof s->who, who);
+	s->left = nodes;
+	if (at == 0) {
+		job_start(&s->job, &restart_job, 0, false, job_rows_now());
+	} else {
+		s->job.record = (struct job_record){.started_at = at};
+		s->planned_at = at;
+		s->planned_nodes = nodes;
+	}
+	put(s, sql);
+	return s->job.record.started_at;
+}
+
+void restarts_cancel(const char *group, struct buf *sql)
+{
+	struct restart *s = restart_of(group);
+
+	if (s->planned_at == 0)
+		job_end(&s->job, JOB_CANCELLED, "", job_rows_now());
+	else if (s->job.record.result == JOB_NONE)
+		s->job.record.result = JOB_CANCELLED;
+	s->planned_at = 0;
+	put(s, sql);
+}
+
+json_t *restarts_json(const char *group)
+{
+	const struct restart *s = restart_of(group);
+
+	return s->job.record.started_at != 0 ? to_json(s) : json_null();
 }

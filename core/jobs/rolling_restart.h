@@ -14,17 +14,17 @@ void restarts_tick(void);
 /* This node has become the controller. */
 void restarts_begin(const json_t *records);
 
-/* A restart of these nodes has been committed to the store. It begins at this time of the wall clock, which may be yet to come.
- */
-void restarts_add(const char *group, int64_t started_at, node_set nodes);
+/* at: by the wall clock, and replaces the scheduled restart; 0: now, and keeps it. Returns the time of the start. None may be
+ * running. This and restarts_cancel append the statements that store the change. */
+int64_t restarts_add(const char *group, int64_t at, node_set nodes, const char *who, struct buf *sql);
 bool restarts_is_running(const char *group);
-int64_t restarts_planned_ms(const char *group); /* one whose time is yet to come; 0: none */
+int64_t restarts_planned_ms(const char *group); /* of the scheduled one; 0: none */
 
 /* The group in this place of the controller is steady, and every instance runs and receives. */
 bool restarts_is_whole(size_t index);
 
-/* Forget a planned one; b gets the statement that tells the store. */
-void restarts_cancel(const char *group, struct buf *b);
+/* Cancels the scheduled one, or else the running one. */
+void restarts_cancel(const char *group, struct buf *sql);
 
 /* The last one of a group: {"started_at", "left", "result", "text"}, or null. result: "", "ok", or why it failed. */
 json_t *restarts_json(const char *group);

@@ -31,6 +31,7 @@ struct task *tasks_start(const char *group, enum task_lane lane, node_set nodes)
 	t->id = (json_int_t)(this_node->generation << 24) + ++count;
 	t->lane = lane;
 	t->nodes = nodes;
+	t->progress_ms = clock_now_ms();
 	for (int node = 0; node < MAX_NODES; node++)
 		t->heard_ms[node] = clock_now_ms();
 	t->next = tasks;
@@ -74,6 +75,8 @@ void tasks_frame(int node, const char *type, const json_t *frame)
 	if (strcmp(object_text(frame, "state"), "up") != 0)
 		t->lost |= node_bit(node);
 	if (json_is_object(body)) {
+		if (!json_equal(body, t->reports[node]))
+			t->progress_ms = clock_now_ms();
 		json_decref(t->reports[node]);
 		t->report = t->reports[node] = json_incref(body);
 	}

@@ -19,6 +19,7 @@ struct task {
 	node_set lost;              /* their workers have ended, or they do not respond */
 	json_t *report;             /* the last message of a worker; NULL: none yet */
 	json_t *reports[MAX_NODES]; /* the same for each node */
+	int64_t progress_ms;        /* its start, or the last message that differed from the one before */
 	int64_t sent_ms, heard_ms[MAX_NODES];
 	struct task *next;
 };

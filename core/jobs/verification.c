@@ -1,158 +1,78 @@
-/* The stored state is {"id": the newest, "request": {"at", "rate"}, "last": its result, "ok_at", "failed": {NODE: its count of
- * reinitializations}}. */
 #include "core/jobs/verification.h"
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
 #include "core/control/fitness.h"
+#include "core/jobs/job_rows.h"
 #include "core/jobs/tasks.h"
 #include "core/leader/leadership.h"
 #include "core/leader/persist.h"
 #include "core/node/node.h"
 #include "core/records/policy_rows.h"
-#include "core/records/txn.h"
 
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 
-#define COMMIT_MS    5000
-#define WAIT_MS      30000 /* for every instance to be ready */
-#define ATTEMPTS_MAX 5
+#define WAIT_MS   30000   /* for every instance to be ready */
+#define STALL_MS  1800000 /* the workers' own limits come first */
+#define RATE_SIZE 64
 
 struct verification {
-	char group[NAME_SIZE];
-	json_t *state; /* NULL: not read yet */
-	bool is_unsaved;
+	struct job_row row;
+	struct job job;
+	int64_t id; /* of the newest request */
+	int64_t planned_at, ok_at;
+	char rate[RATE_SIZE], planned_rate[RATE_SIZE];
+	json_t *last;                   /* the last result, as the API shows it */
+	node_set failed;                /* nodes with different or damaged data */
+	json_int_t rebuilds[MAX_NODES]; /* how often each of them had been reinitialized by then */
 
+	size_t index;      /* of the group, at this tick */
 	struct task *task; /* NULL: not running */
 	int primary;
+	int suspect;       /* the node that a failure of the job is reported for */
 	node_set compared; /* 0 while the workers are starting */
-	unsigned attempts;
-	int64_t waiting_ms;
-	struct verification *next;
 };
-
-static struct verification *verifications;
-
-static struct verification *verification_of(const char *group)
-{
-	struct verification *v = verifications;
-
-	while (v != NULL && strcmp(v->group, group) != 0)
-		v = v->next;
-	if (v == NULL) {
-		v = mem_alloc(sizeof *v);
-		str_copy(v->group, sizeof v->group, group);
-		v->next = verifications;
-		verifications = v;
-	}
-	if (v->state == NULL) {
-		v->state = json_pack("{s:{}}", "failed");
-		json_object_update_new(v->state, json_loads(policy_row(policy_name(group, NULL, VERIFY_ROW)), 0, NULL));
-	}
-	return v;
-}
-
-static json_t *member(const struct verification *v, const char *key)
-{
-	return json_object_get(v->state, key);
-}
-
-static bool is_due(const struct verification *v)
-{
-	return v->task != NULL ||
-	       (member(v, "request") != NULL && object_number(member(v, "request"), "at") <= clock_wall_ms());
-}
-
-static void stop_task(struct verification *v)
-{
-	tasks_end(v->task);
-	v->task = NULL;
-	v->compared = 0;
-	v->waiting_ms = 0;
-}
-
-static void forget(struct verification *v)
-{
-	stop_task(v);
-	json_decref(v->state);
-	v->state = NULL;
-	v->attempts = 0;
-}
-
-/* --- the store --- */
-
-static void put_state(const struct verification *v, struct buf *sql)
-{
-	char *text = json_dumps(v->state, JSON_COMPACT);
-
-	policy_put(sql, policy_name(v->group, NULL, VERIFY_ROW), "%s", text);
-	free(text);
-}
-
-static void saved(void *arg, const struct store_answer *got)
-{
-	struct verification *v = arg;
-
-	if (got->outcome != STORE_DONE)
-		v->is_unsaved = true;
-}
-
-static void save(struct verification *v)
-{
-	struct buf sql = {0};
-
-	v->is_unsaved = false;
-	txn_begin(&sql);
-	put_state(v, &sql);
-	txn_commit(&sql, COMMIT_MS, saved, v);
-}
 
 /* --- nodes that have failed --- */
 
 /* Take the failures that the task has found so far, and forget those of nodes that were reinitialized since. */
-static void track_failed(struct verification *v, size_t index)
+static void track_failed(struct verification *v)
 {
-	const struct group_record *g = ctl_group(leader_view(), index);
-	json_t *failed = member(v, "failed"), *found = NULL;
-	node_set nodes = 0;
+	const struct group_record *g = ctl_group(leader_view(), v->index);
+	const json_t *found = v->task != NULL ? json_object_get(v->task->report, "failed") : NULL;
 
-	if (v->task != NULL)
-		found = json_object_get(v->task->report, "failed");
 	for (int node = 0; node < (int)this_node->config->nodes_count; node++) {
-		const struct instance_report *r = ctl_instance(leader_view(), index, node);
-		const char *name = node_name(node);
-		const json_t *known = json_object_get(failed, name);
-		bool is_changed = known != NULL && r != NULL && r->is_accepting && r->rebuilds != json_integer_value(known);
+		const struct instance_report *r = ctl_instance(leader_view(), v->index, node);
+		bool is_known = (v->failed & node_bit(node)) != 0;
+		bool is_changed = is_known && r != NULL && r->is_accepting && r->rebuilds != v->rebuilds[node];
 
 		if ((is_changed && r->rebuilds > 0 && r->rebuild_error[0] == '\0') ||
-		    (known != NULL && (g->instances & node_bit(node)) == 0)) {
-			json_object_del(failed, name);
-			v->is_unsaved = true;
-		} else if (is_changed || (known == NULL && r != NULL && json_object_get(found, name) != NULL)) {
-			json_object_set_new(failed, name, json_integer(r->rebuilds));
-			v->is_unsaved = true;
+		    (is_known && (g->instances & node_bit(node)) == 0)) {
+			v->failed &= ~node_bit(node);
+			job_mark_unsaved(&v->row.saving);
+		} else if (is_changed || (!is_known && r != NULL && json_object_get(found, node_name(node)) != NULL)) {
+			v->failed |= node_bit(node);
+			v->rebuilds[node] = r->rebuilds;
+			job_mark_unsaved(&v->row.saving);
 		}
-		if (json_object_get(failed, name) != NULL)
-			nodes |= node_bit(node);
 	}
-	fitness_set_failed_verify(leader_view(), v->group, nodes);
-}
-
-bool verification_dismiss(const char *group, struct buf *sql)
-{
-	struct verification *v = verification_of(group);
-
-	if (json_object_size(member(v, "failed")) == 0)
-		return false;
-	json_object_clear(member(v, "failed"));
-	put_state(v, sql);
-	return true;
+	fitness_set_failed_verify(leader_view(), g->name, v->failed);
 }
 
 /* --- results --- */
+
+static json_t *names_json(node_set nodes)
+{
+	json_t *names = json_array();
+
+	for (int node = 0; node < MAX_NODES; node++)
+		if ((nodes & node_bit(node)) != 0)
+			json_array_append_new(names, json_string(node_name(node)));
+	return names;
+}
 
 static const json_t *report_of(const struct verification *v)
 {
@@ -164,15 +84,12 @@ static json_t *progress_json(const struct verification *v)
 {
 	static const char *const counts[] = {"tables", "rows", "bytes", "total_bytes", "omitted"};
 	const json_t *report = report_of(v);
-	json_t *o = json_pack("{s:I,s:I,s:[],s:[]}", "id", object_number(v->state, "id"), "started_at",
-	                      object_number(member(v, "request"), "at"), "nodes", "findings");
+	json_t *o = json_pack("{s:I,s:I,s:o,s:[]}", "id", (json_int_t)v->job.record.id, "started_at",
+	                      (json_int_t)v->job.record.started_at, "nodes", names_json(v->compared), "findings");
 
 	for (size_t i = 0; i < sizeof counts / sizeof counts[0]; i++)
 		json_object_set_new(o, counts[i], json_integer(object_number(report, counts[i])));
 	json_array_extend(json_object_get(o, "findings"), json_object_get(report, "findings"));
-	for (int node = 0; node < MAX_NODES; node++)
-		if ((v->compared & node_bit(node)) != 0)
-			json_array_append_new(json_object_get(o, "nodes"), json_string(node_name(node)));
 	return o;
 }
 
@@ -182,7 +99,7 @@ static void add_finding(json_t *result, int node, const char *kind, const char *
 	                      json_pack("{s:s,s:s,s:s,s:s}", "node", node_name(node), "table", "", "kind", kind, "text", text));
 }
 
-static void record_event(const struct verification *v, const json_t *last)
+static void record_event(struct verification *v, const json_t *last)
 {
 	static const char *const kinds[] = {"damaged", "different", "unchecked"};
 	const json_t *worst = NULL;
@@ -190,38 +107,13 @@ static void record_event(const struct verification *v, const json_t *last)
 
 	for (size_t i = 0; worst == NULL && i < sizeof kinds / sizeof kinds[0]; i++)
 		worst = object_find(json_object_get(last, "findings"), "kind", kinds[i]);
-	buf_printf(&text, "group %s: verification result: %s", v->group, object_text(last, "result"));
+	buf_printf(&text, "group %s: verification result: %s", v->row.group, object_text(last, "result"));
 	if (worst != NULL)
 		buf_printf(&text, " (%s%s%s: %s)", object_text(worst, "node"),
 		           object_text(worst, "table")[0] != '\0' ? ", " : "", object_text(worst, "table"),
 		           object_text(worst, "text"));
-	log_info("controller", "%s", text.data);
-	txn_note(worst != NULL ? "warning" : "info", v->group, text.data, COMMIT_MS);
+	job_rows_add_event(&v->row, worst != NULL, text.data);
 	buf_done(&text);
-}
-
-/* last is taken. */
-static void end(struct verification *v, json_t *last, const char *result)
-{
-	if (json_object_size(json_object_get(report_of(v), "failed")) > 0)
-		result = "failed";
-	json_object_set_new(last, "result", json_string(result));
-	json_object_set_new(last, "ended_at", json_integer(clock_wall_ms()));
-	if (strcmp(result, "ok") == 0)
-		json_object_set_new(v->state, "ok_at", json_integer(clock_wall_ms()));
-	json_object_set_new(v->state, "last", last);
-	json_object_del(v->state, "request");
-	stop_task(v);
-	v->is_unsaved = true;
-	record_event(v, last);
-}
-
-static void abandon(struct verification *v, int node, const char *why)
-{
-	json_t *last = progress_json(v);
-
-	add_finding(last, node, "unchecked", why);
-	end(v, last, "incomplete");
 }
 
 static bool is_delayed(const struct group_record *g, int node)
@@ -230,11 +122,10 @@ static bool is_delayed(const struct group_record *g, int node)
 }
 
 /* Only a complete verification clears a node: the nodes that it differed from may be the absent ones. */
-static void complete(struct verification *v, size_t index)
+static bool complete(struct verification *v, json_t *last)
 {
-	const struct group_record *g = ctl_group(leader_view(), index);
+	const struct group_record *g = ctl_group(leader_view(), v->index);
 	bool is_complete = !json_is_true(json_object_get(v->task->report, "incomplete"));
-	json_t *last = progress_json(v);
 
 	for (int node = 0; node < MAX_NODES; node++) {
 		if ((g->instances & ~v->compared & node_bit(node)) == 0)
@@ -250,132 +141,258 @@ static void complete(struct verification *v, size_t index)
 			add_finding(last, node, "unchecked", "the replica is not streaming");
 	}
 	if (is_complete)
-		json_object_clear(member(v, "failed"));
-	track_failed(v, index);
-	end(v, last, is_complete ? "ok" : "incomplete");
+		v->failed = 0;
+	track_failed(v);
+	return is_complete;
 }
 
-/* --- running --- */
-
-static void start_when_ready(struct verification *v, size_t index)
+static void ended(void *owner)
 {
-	const struct group_record *g = ctl_group(leader_view(), index);
-	node_set wanted = 0, ready = 0;
-	int64_t now_ms = clock_now_ms();
+	struct verification *v = owner;
+	const struct job_record *r = &v->job.record;
+	const char *result = job_result_name(r->result);
+	json_t *last = progress_json(v);
 
+	if (r->result == JOB_FAILED)
+		add_finding(last, v->suspect, "unchecked", r->error);
+	if (r->result == JOB_FAILED || (r->result == JOB_OK && !complete(v, last)))
+		result = "incomplete";
+	if (json_object_size(json_object_get(report_of(v), "failed")) > 0)
+		result = "failed";
+	if (strcmp(result, "ok") == 0)
+		v->ok_at = r->ended_at;
+	json_object_update_new(last, json_pack("{s:s,s:I}", "result", result, "ended_at", (json_int_t)r->ended_at));
+	json_decref(v->last);
+	v->last = last;
+	record_event(v, last);
+}
+
+/* --- steps --- */
+
+static enum step_outcome check(void *owner, struct err *e)
+{
+	struct verification *v = owner;
+
+	v->suspect = ctl_group(leader_view(), v->index)->primary;
+	return job_rows_check_group(v->row.group, e) == ERR_OK ? STEP_DONE : STEP_FAILED;
+}
+
+static node_set ready_nodes(const struct verification *v, node_set *ret_wanted)
+{
+	const struct group_record *g = ctl_group(leader_view(), v->index);
+	node_set ready = 0;
+
+	*ret_wanted = 0;
 	for (int node = 0; node < (int)this_node->config->nodes_count; node++) {
-		const struct instance_report *r = ctl_instance(leader_view(), index, node);
+		const struct instance_report *r = ctl_instance(leader_view(), v->index, node);
 
 		if ((g->instances & node_bit(node)) == 0 || is_delayed(g, node))
 			continue;
-		wanted |= node_bit(node);
-		if (g->state != STATE_STEADY || r == NULL || !ctl_is_online(leader_view(), node, now_ms) || !r->is_accepting ||
-		    r->verb[0] != '\0')
+		*ret_wanted |= node_bit(node);
+		if (g->state != STATE_STEADY || r == NULL || !ctl_is_online(leader_view(), node, v->job.now_ms) ||
+		    !r->is_accepting || r->verb[0] != '\0')
 			continue;
 		if (node == g->primary ? r->role == ROLE_PRIMARY : r->is_receiving)
 			ready |= node_bit(node);
 	}
-	if (v->waiting_ms == 0)
-		v->waiting_ms = now_ms;
-	if (ready != wanted && now_ms - v->waiting_ms < WAIT_MS)
-		return;
-	if ((ready & node_bit(g->primary)) == 0) {
-		abandon(v, g->primary, "no primary is serving clients");
-		return;
+	return ready;
+}
+
+static enum step_outcome await_instances(void *owner, struct err *e)
+{
+	node_set wanted, ready = ready_nodes(owner, &wanted);
+
+	(void)e;
+	return ready == wanted ? STEP_DONE : STEP_WAITING;
+}
+
+static enum step_outcome start_workers(struct verification *v, struct err *e)
+{
+	node_set wanted, ready = ready_nodes(v, &wanted);
+
+	v->primary = ctl_group(leader_view(), v->index)->primary;
+	if ((ready & node_bit(v->primary)) == 0) {
+		(void)err_set(e, ERR_REFUSED, "no primary is serving clients");
+		return STEP_FAILED;
 	}
-	v->primary = g->primary;
-	v->task = tasks_start(v->group, LANE_VERIFY, ready);
-	v->attempts++;
+	v->task = tasks_start(v->row.group, LANE_VERIFY, ready);
+	return STEP_WAITING;
 }
 
 static void send_order(struct verification *v)
 {
-	const char *text = object_text(member(v, "request"), "rate");
-	json_t *replicas = json_array();
-	int64_t rate = policy_of_group(v->group, "verify_rate").number;
+	int64_t rate = policy_of_group(v->row.group, "verify_rate").number;
 
-	if (text[0] != '\0')
-		rate = policy_read(POLICY_GROUP, "verify_rate", text).number;
-	for (int node = 0; node < MAX_NODES; node++)
-		if (node != v->primary && (v->compared & node_bit(node)) != 0)
-			json_array_append_new(replicas, json_string(node_name(node)));
+	if (v->rate[0] != '\0')
+		rate = policy_read(POLICY_GROUP, "verify_rate", v->rate).number;
 	tasks_send(v->task, v->primary,
-	           json_pack("{s:s,s:o,s:I}", "op", "verify", "replicas", replicas, "rate", (json_int_t)rate));
+	           json_pack("{s:s,s:o,s:I}", "op", "verify", "replicas", names_json(v->compared & ~node_bit(v->primary)), "rate",
+	                     (json_int_t)rate));
 }
 
-static void supervise(struct verification *v, size_t index)
+static enum step_outcome compare(void *owner, struct err *e)
 {
-	const struct group_record *g = ctl_group(leader_view(), index);
+	struct verification *v = owner;
+	const struct group_record *g = ctl_group(leader_view(), v->index);
 	const struct task *t = v->task;
-	node_set lost = t->lost & t->started;
+	node_set lost;
 
+	if (t == NULL)
+		return start_workers(v, e);
+	if (json_is_true(json_object_get(t->report, "done")))
+		return STEP_DONE;
+	job_note_progress(&v->job, t->progress_ms);
+	lost = t->lost & t->started;
 	if (g->state != STATE_STEADY || g->primary != v->primary)
 		lost = node_bit(v->primary);
-	if (json_is_true(json_object_get(t->report, "done"))) {
-		complete(v, index);
-	} else if (lost != 0 && v->attempts < ATTEMPTS_MAX) {
-		log_info("controller", "group %s: the verification was interrupted -> starting it again", v->group);
-		stop_task(v);
-	} else if (lost != 0) {
-		abandon(v, __builtin_ctz(lost), "the verification was interrupted repeatedly: see the node's log");
-	} else if ((t->lost & node_bit(v->primary)) != 0) {
-		abandon(v, v->primary, "the node did not start a worker: it may run an earlier release");
-	} else if (v->compared == 0 && (t->started | t->lost) == t->nodes) {
+	if (lost != 0) {
+		v->suspect = __builtin_ctz(lost);
+		(void)err_set(e, ERR_REFUSED, "the verification was interrupted repeatedly: see the node's log");
+		return STEP_RETRY;
+	}
+	if ((t->lost & node_bit(v->primary)) != 0) {
+		(void)err_set(e, ERR_REFUSED, "the node did not start a worker: it may run an earlier release");
+		return STEP_FAILED;
+	}
+	if (v->compared == 0 && (t->started | t->lost) == t->nodes) {
 		v->compared = t->started;
 		send_order(v);
 	}
+	return STEP_WAITING;
 }
 
-static void add_request(struct verification *v, int64_t at_ms, const char *rate)
+static void stop_workers(void *owner, bool is_done)
 {
-	json_object_set_new(v->state, "id", json_integer(object_number(v->state, "id") + 1));
-	json_object_set_new(v->state, "request", json_pack("{s:I,s:s}", "at", (json_int_t)at_ms, "rate", rate));
-	v->attempts = 0;
-	v->is_unsaved = true;
+	struct verification *v = owner;
+
+	(void)is_done;
+	tasks_end(v->task);
+	v->task = NULL;
+	v->compared = 0;
 }
 
-/* Counted from the last start, so that the time of day stays the same. Intervals that it ran into are skipped. */
-static void follow_interval(struct verification *v)
+static void log_retry(void *owner, const char *why)
 {
-	int64_t started_at = object_number(member(v, "last"), "started_at");
-	int64_t took_ms = object_number(member(v, "last"), "ended_at") - started_at;
-	int64_t every_ms = policy_of_group(v->group, "verify_interval").number;
+	const struct verification *v = owner;
 
-	if (member(v, "request") != NULL || every_ms == 0)
+	(void)why;
+	log_info("controller", "group %s: the verification was interrupted -> starting it again", v->row.group);
+}
+
+static const struct job_step steps[] = {{await_instances, "waiting", WAIT_MS, STEP_OPTIONAL},
+                                        {compare, "comparing", STALL_MS, 0},
+                                        {0}};
+static const struct job_type verify_job = {steps, check, stop_workers, log_retry, ended};
+
+/* --- the row --- */
+
+/* Earlier releases know one "request", which runs from its time on. */
+static void put(const void *state, struct buf *sql)
+{
+	const struct verification *v = state;
+	json_t *failed = json_object();
+	json_t *o = json_pack("{s:I,s:I,s:O*,s:o}", "id", (json_int_t)v->id, "ok_at", (json_int_t)v->ok_at, "last", v->last,
+	                      "failed", failed);
+	bool is_running = job_is_running(&v->job);
+	char *text;
+
+	for (int node = 0; node < MAX_NODES; node++)
+		if ((v->failed & node_bit(node)) != 0)
+			json_object_set_new(failed, node_name(node), json_integer(v->rebuilds[node]));
+	if (is_running)
+		json_object_set_new(o, "request",
+		                    json_pack("{s:I,s:s,s:b}", "at", (json_int_t)v->job.record.started_at, "rate", v->rate,
+		                              "running", true));
+	if (v->planned_at != 0)
+		json_object_set_new(o, is_running ? "planned" : "request",
+		                    json_pack("{s:I,s:s}", "at", (json_int_t)v->planned_at, "rate", v->planned_rate));
+	text = json_dumps(o, JSON_COMPACT);
+	policy_put(sql, policy_name(v->row.group, NULL, VERIFY_ROW), "%s", text);
+	free(text);
+	json_decref(o);
+}
+
+static void load(void *state)
+{
+	struct verification *v = state;
+	json_auto_t *o = json_loads(policy_row(policy_name(v->row.group, NULL, VERIFY_ROW)), 0, NULL);
+	const json_t *request = json_object_get(o, "request"), *plan = json_object_get(o, "planned");
+
+	v->job = (struct job){.owner = v, .saving = &v->row.saving};
+	v->id = object_number(o, "id");
+	v->ok_at = object_number(o, "ok_at");
+	v->last = json_incref(json_object_get(o, "last"));
+	v->job.record.started_at = object_number(v->last, "started_at");
+	v->job.record.ended_at = object_number(v->last, "ended_at");
+	for (int node = 0; node < (int)this_node->config->nodes_count; node++) {
+		const json_t *count = json_object_get(json_object_get(o, "failed"), node_name(node));
+
+		if (count != NULL)
+			v->failed |= node_bit(node);
+		v->rebuilds[node] = json_integer_value(count);
+	}
+	if (json_is_true(json_object_get(request, "running"))) {
+		v->job.record = (struct job_record){.id = v->id, .started_at = object_number(request, "at")};
+		str_copy(v->rate, sizeof v->rate, object_text(request, "rate"));
+		job_resume(&v->job, &verify_job, false, job_rows_now());
+	} else if (request != NULL) {
+		plan = request;
+	}
+	v->planned_at = object_number(plan, "at");
+	str_copy(v->planned_rate, sizeof v->planned_rate, object_text(plan, "rate"));
+}
+
+static void done(void *state)
+{
+	struct verification *v = state;
+
+	tasks_end(v->task);
+	json_decref(v->last);
+}
+
+static struct verification *verification_of(const char *group)
+{
+	static const struct job_row_type type = {sizeof(struct verification), load, put, done, NULL};
+
+	return job_rows_find(&type, group);
+}
+
+/* --- the schedule --- */
+
+static void start(struct verification *v, const char *rate, bool is_scheduled)
+{
+	/* Results have rising ids, so a plan keeps its id only if no other verification came first. */
+	if (!is_scheduled || v->id <= object_number(v->last, "id"))
+		v->id++;
+	str_copy(v->rate, sizeof v->rate, rate);
+	job_start(&v->job, &verify_job, v->id, is_scheduled, job_rows_now());
+}
+
+static void follow_schedule(struct verification *v, const struct group_record *g)
+{
+	if (job_is_running(&v->job) || job_rows_check_group(g->name, NULL) != ERR_OK)
 		return;
-	if (clock_wall_ms() >= started_at + (took_ms / every_ms + 1) * every_ms)
-		add_request(v, clock_wall_ms(), "");
+	if (job_is_time(&v->job, v->planned_at, clock_wall_ms())) {
+		v->planned_at = 0;
+		start(v, v->planned_rate, true);
+	} else if (v->planned_at == 0 && !g->is_paused &&
+	           job_is_due(&v->job.record, policy_of_group(g->name, "verify_interval").number, clock_wall_ms())) {
+		start(v, "", true);
+	}
 }
 
 void verification_tick(void)
 {
 	const struct group_record *g;
 
-	for (struct verification *v = verifications; v != NULL; v = v->next)
-		if (!node_has_generation() || (leader_view() != NULL && ctl_find_group(leader_view(), v->group) == NULL))
-			forget(v);
 	for (size_t i = 0; leader_view() != NULL && (g = ctl_group(leader_view(), i)) != NULL; i++) {
 		struct verification *v = verification_of(g->name);
 
-		track_failed(v, i);
-		if (!g->is_paused)
-			follow_interval(v);
-		if (v->task != NULL)
-			supervise(v, i);
-		else if (is_due(v))
-			start_when_ready(v, i);
-		if (v->is_unsaved)
-			save(v);
+		v->index = i;
+		track_failed(v);
+		follow_schedule(v, g);
+		job_tick(&v->job, job_rows_now());
 	}
-}
-
-/* Within one generation, the state in memory is the newer one. */
-void verification_begin(const json_t *records)
-{
-	(void)records;
-	if (this_node->leadership != LEADERSHIP_REFRESHING)
-		for (struct verification *v = verifications; v != NULL; v = v->next)
-			forget(v);
 }
 
 /* --- for the API --- */
@@ -383,50 +400,68 @@ void verification_begin(const json_t *records)
 int verification_request(const char *group, int64_t at_ms, const char *rate, struct buf *sql, int64_t *ret_id, struct err *e)
 {
 	struct verification *v = verification_of(group);
-	struct policy_value bytes;
+	struct policy_value bytes = {0};
 
 	if (rate[0] != '\0' && policy_parse(policy_find(POLICY_GROUP, "verify_rate", NULL), rate, &bytes, e) != ERR_OK)
 		return ERR_INVAL;
+	if (strlen(rate) >= RATE_SIZE)
+		return err_set(e, ERR_INVAL, "the rate must be a size, such as 50MB");
 	if (at_ms != 0 && at_ms <= clock_wall_ms())
 		return err_set(e, ERR_INVAL, "the scheduled time is in the past");
-	if (is_due(v))
+	if (at_ms == 0 && job_rows_check_group(group, e) != ERR_OK)
+		return ERR_REFUSED;
+	if (job_is_running(&v->job))
 		return err_set(e, ERR_REFUSED, "group %s is already being verified: wait, or run `mha-shell group cancel %s`",
 		               group, group);
-	add_request(v, at_ms != 0 ? at_ms : clock_wall_ms(), rate);
-	put_state(v, sql);
-	*ret_id = object_number(v->state, "id");
+	if (at_ms == 0) {
+		start(v, rate, false);
+	} else {
+		v->id++;
+		v->planned_at = at_ms;
+		str_copy(v->planned_rate, sizeof v->planned_rate, rate);
+	}
+	put(v, sql);
+	*ret_id = v->id;
 	return ERR_OK;
 }
 
-bool verification_cancel(const char *group, struct buf *sql)
+bool verification_cancel(const char *group, bool is_scheduled, struct buf *sql)
 {
 	struct verification *v = verification_of(group);
 
-	if (member(v, "request") == NULL)
+	if (is_scheduled && v->planned_at != 0)
+		v->planned_at = 0;
+	else if (!is_scheduled && job_is_running(&v->job))
+		job_end(&v->job, JOB_CANCELLED, "", job_rows_now());
+	else
 		return false;
-	if (is_due(v))
-		end(v, progress_json(v), "cancelled");
-	json_object_del(v->state, "request");
-	put_state(v, sql);
+	put(v, sql);
+	return true;
+}
+
+bool verification_dismiss(const char *group, struct buf *sql)
+{
+	struct verification *v = verification_of(group);
+
+	if (v->failed == 0)
+		return false;
+	v->failed = 0;
+	put(v, sql);
 	return true;
 }
 
 json_t *verification_json(const char *group)
 {
 	const struct verification *v = verification_of(group);
-	json_t *last = json_copy(member(v, "last")), *running = NULL, *failed = json_array(), *count;
-	json_int_t scheduled_at = object_number(member(v, "request"), "at");
-	const char *name;
+	json_t *last = json_copy(v->last), *running = NULL;
 
-	if (is_due(v)) {
+	if (job_is_running(&v->job)) {
 		running = progress_json(v);
 		json_object_set_new(running, "table", json_string(object_text(report_of(v), "table")));
-		scheduled_at = 0;
 	}
 	if (last != NULL)
 		json_object_set_new(last, "age_s",
 		                    json_integer(MAX(clock_wall_ms() - object_number(last, "ended_at"), 0) / 1000));
-	json_object_foreach(member(v, "failed"), name, count) json_array_append_new(failed, json_string(name));
 	return json_pack("{s:{s:o*,s:o*,s:I,s:I,s:o}}", "verify", "last", last, "running", running, "scheduled_at",
-	                 scheduled_at, "ok_at", object_number(v->state, "ok_at"), "failed_nodes", failed);
+	                 (json_int_t)v->planned_at, "ok_at", (json_int_t)v->ok_at, "failed_nodes", names_json(v->failed));
 }

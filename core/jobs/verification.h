@@ -7,15 +7,14 @@
 
 #include <jansson.h>
 
-void verification_begin(const json_t *records);
 void verification_tick(void);
 
 /* These three append the statement that stores the change. */
-/* at_ms: by the wall clock; 0: now. rate: "" for the policy. It replaces a scheduled request. */
+/* at_ms: by the wall clock, and replaces the scheduled one; 0: now, and keeps it. rate: "" for the policy. */
 int verification_request(const char *group, int64_t at_ms, const char *rate, struct buf *sql, int64_t *ret_id,
                          struct err *e) MUST_USE;
-/* False: none is running or scheduled. */
-bool verification_cancel(const char *group, struct buf *sql);
+/* Cancels the scheduled or the running one. False: there is none. */
+bool verification_cancel(const char *group, bool is_scheduled, struct buf *sql);
 /* No node counts as failed any more. False: none did. */
 bool verification_dismiss(const char *group, struct buf *sql);
 

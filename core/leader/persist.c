@@ -49,6 +49,8 @@ const char *persist_load_sql(void)
 	       " 'failovers', (SELECT json_group_array(started_at) FROM (SELECT started_at FROM operation o WHERE o.group_name "
 	       "= "
 	       "g.name AND kind = 'failover' ORDER BY id DESC LIMIT 10)))) FROM db_group g),"
+	       "'rolling', (SELECT json_group_array(json_object('group', group_name, 'started_at', started_at, 'who', who,"
+	       " 'nodes', nodes, 'result', result)) FROM group_restart),"
 	       "'instances', (SELECT json_group_array(json_object('group', group_name, 'node', node)) FROM db_instance),"
 	       "'vips', (SELECT json_group_array(json_object('address', address, 'owner', owner)) FROM vip)," NODES_SQL
 	       ",'policies', (SELECT json_group_object(name, value) FROM policy)) AS state";

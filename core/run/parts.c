@@ -29,6 +29,7 @@
 #include "core/jobs/disk.h"
 #include "core/jobs/group_config.h"
 #include "core/jobs/history.h"
+#include "core/jobs/job_rows.h"
 #include "core/jobs/membership.h"
 #include "core/jobs/proposals.h"
 #include "core/jobs/rolling_restart.h"
@@ -95,10 +96,10 @@ static const struct part parts[] = {
          .begin = group_configs_begin,
          .end = group_configs_end},
         {.tick = restarts_tick, .begin = restarts_begin},
-        {.tick = verification_tick, .begin = verification_begin},
+        {.tick = verification_tick},
         {.tick = repo_init_tick},
-        {.tick = repo_jobs_tick},
-        {.tick = repo_tick, .begin = repo_begin},
+        {.tick = repo_jobs_tick, .begin = repo_begin},
+        {.tick = job_rows_tick, .begin = job_rows_begin},
         {.tick = tasks_tick, .frames = "worker", .frame = tasks_frame},
         {.tick = task_relay_tick, .frames = "task-", .frame = task_relay_frame},
         {.tick = upgrade_tick, .begin = upgrade_begin},

@@ -163,6 +163,7 @@ struct watch {
 	json_t *job; /* {"group", "id"}; it gets the members of the result */
 	char label[80], phase[24];
 	unsigned errors;
+	bool was_seen;
 	struct progress progress;
 };
 
@@ -173,7 +174,16 @@ static enum poll_state look(const json_t *reply, void *arg, struct err *e)
 	json_t *last = json_object_get(json_object_get(subject, "last"), w->kind);
 	const char *phase = api_string(running, "phase");
 
-	(void)e;
+	if (subject == NULL && w->was_seen) {
+		(void)err_set(e, ERR_NOTFOUND, "%s: the group was removed", w->label);
+		return POLL_FINISHED;
+	}
+	w->was_seen = subject != NULL;
+	/* A later backup or drill answers the same question, but a later restore does not. */
+	if (api_int(last, "id", 0) > api_int(w->job, "id", 0) && strcmp(w->kind, "restore") == 0) {
+		(void)err_set(e, ERR_AMBIGUOUS, "%s: another restore has followed it: see `mha-shell cluster events`", w->label);
+		return POLL_FINISHED;
+	}
 	if (api_int(last, "id", 0) >= api_int(w->job, "id", 0)) {
 		json_object_update(w->job, last);
 		return POLL_FINISHED;
@@ -192,8 +202,8 @@ static enum poll_state look(const json_t *reply, void *arg, struct err *e)
 	else if (w->sh->out.format == OUT_TABLE && strcmp(phase, w->phase) != 0)
 		shell_say("%s: %s", w->label, phase);
 	str_copy(w->phase, sizeof w->phase, phase);
-	/* The cluster retries a primary that does not start, without end. */
-	return api_bool(running, "switched") ? POLL_WAITING : POLL_PROGRESS;
+	/* An earlier release retries a primary that does not start, without end. */
+	return api_bool(running, "switched") && api_string(running, "error")[0] != '\0' ? POLL_WAITING : POLL_PROGRESS;
 }
 
 static int wait_for_job(struct shell *sh, const char *kind, json_t *job, struct err *e)
@@ -364,22 +374,24 @@ static int read_target(const struct options *o, json_t **ret, struct buf *text, 
 	return require_text(*ret, e);
 }
 
-static int restore_in_place(struct shell *sh, const struct options *o, const char *group, json_t *target, struct err *e)
+static int restore_in_place(struct shell *sh, const struct options *o, const char *const *args, json_t *target, struct err *e)
 {
 	static const char effect[] = "Later changes will be removed from the group, and its present data set aside.\n"
 	                             "Clients will be disconnected, and the replicas reinitialized.\n";
-	const char *path = api_path("groups", group, "restore");
+	const char *path = api_path("groups", args[0], "restore");
 	int rc;
 
 	if (o->port != NULL || o->vip != NULL || o->engine != NULL)
 		return err_set(e, ERR_INVAL, "--port, --vip and --engine are valid only with --as");
-	if ((rc = post(sh, path, json_pack("{s:O,s:b}", "target", target, "check", true), NULL, e)) != ERR_OK ||
-	    (rc = confirm(sh, o, effect, NULL, e)) != ERR_OK)
+	rc = post(sh, path, json_pack("{s:O,s:s*,s:b}", "target", target, "node", args[1], "check", true), NULL, e);
+	if (rc == ERR_OK)
+		rc = confirm(sh, o, effect, NULL, e);
+	if (rc != ERR_OK)
 		return rc;
-	return run_jobs(sh, o, "restore", path, json_pack("{s:O}", "target", target), e);
+	return run_jobs(sh, o, "restore", path, json_pack("{s:O,s:s*}", "target", target, "node", args[1]), e);
 }
 
-static int restore_beside(struct shell *sh, const struct options *o, const char *group, json_t *target, struct err *e)
+static int restore_beside(struct shell *sh, const struct options *o, const char *const *args, json_t *target, struct err *e)
 {
 	json_t *body, *jobs;
 	uint64_t port = 0;
@@ -389,8 +401,8 @@ static int restore_beside(struct shell *sh, const struct options *o, const char 
 		return err_set(e, ERR_INVAL, "invalid group name \"%.40s\"", o->as);
 	if (o->port != NULL && str_to_u64(o->port, "--port", 1, UINT16_MAX, &port, e) != ERR_OK)
 		return ERR_INVAL;
-	body = json_pack("{s:s*,s:[s*],s:{s:s,s:O}}", "engine", o->engine, "vips", o->vip, "restore", "source", group, "target",
-	                 target);
+	body = json_pack("{s:s*,s:s*,s:[s*],s:{s:s,s:O}}", "node", args[1], "engine", o->engine, "vips", o->vip, "restore",
+	                 "source", args[0], "target", target);
 	if (port != 0)
 		json_object_set_new(body, "port", json_integer((json_int_t)port));
 	rc = post(sh, api_path("groups", o->as, "create"), body, NULL, e);
@@ -417,9 +429,9 @@ int group_restore(struct shell *sh, const struct options *o, const char *const *
 	if (rc == ERR_OK)
 		shell_say("restore group %s to %s", args[0], text.data);
 	if (rc == ERR_OK && o->as != NULL)
-		rc = restore_beside(sh, o, args[0], target, e);
+		rc = restore_beside(sh, o, args, target, e);
 	else if (rc == ERR_OK)
-		rc = restore_in_place(sh, o, args[0], target, e);
+		rc = restore_in_place(sh, o, args, target, e);
 	buf_done(&text);
 	json_decref(target);
 	return rc;

@@ -7,7 +7,9 @@
 #include "core/backup/repo_logs.h"
 #include "core/backup/repo_restore.h"
 #include "core/backup/repo_status.h"
+#include "core/base/clock.h"
 #include "core/leader/leadership.h"
+#include "core/link/codec.h"
 #include "core/records/txn.h"
 
 #include <stdio.h>
@@ -108,7 +110,7 @@ static void record_jobs(struct http_request *r, json_t *jobs, const char *what)
 	for (size_t i = 0; i < json_array_size(jobs); i++) {
 		const char *name = object_text(json_array_get(jobs, i), "group");
 
-		repo_put_state(&sql, name, repo_subject(name)->state);
+		repo_put_state(&sql, name, &repo_subject(name)->state);
 	}
 	snprintf(event, sizeof event, "%s requested by %.40s", what, http_name(r));
 	change_submit(r, &sql, event, &answer);
@@ -119,9 +121,12 @@ static json_t *job_json(const struct repo_subject *s, json_int_t id)
 	return json_pack("{s:s,s:I}", "group", s->name, "id", id);
 }
 
+/* "All" leaves out the stopped groups. */
 static bool is_chosen(const struct repo_subject *s, const json_t *body)
 {
-	return json_object_get(body, "group") == NULL || strcmp(object_text(body, "group"), s->name) == 0;
+	if (json_object_get(body, "group") == NULL)
+		return job_rows_check_group(s->name, NULL) == ERR_OK;
+	return strcmp(object_text(body, "group"), s->name) == 0;
 }
 
 static int check_choice(const json_t *body, struct err *e)
@@ -131,8 +136,9 @@ static int check_choice(const json_t *body, struct err *e)
 	return repo_require(e);
 }
 
-static void begin_jobs(struct http_request *r, const json_t *body, const char *kind)
+static void begin_jobs(struct http_request *r, const json_t *body, enum repo_kind kind)
 {
+	const struct repo_details details = {.kind = kind};
 	struct err e = ERR_INIT;
 	int rc = check_choice(body, &e);
 	struct repo_subject *s;
@@ -148,18 +154,18 @@ static void begin_jobs(struct http_request *r, const json_t *body, const char *k
 	jobs = json_array();
 	for (size_t i = 0; (s = repo_subject_at(i)) != NULL; i++)
 		if (is_chosen(s, body))
-			json_array_append_new(jobs, job_json(s, repo_jobs_add(s, json_pack("{s:s}", "kind", kind))));
-	record_jobs(r, jobs, kind);
+			json_array_append_new(jobs, job_json(s, repo_jobs_add(s, &details, NODE_NONE, false)));
+	record_jobs(r, jobs, repo_kind_name(kind));
 }
 
 void api_backup_create(struct http_request *r, const json_t *body)
 {
-	begin_jobs(r, body, "backup");
+	begin_jobs(r, body, REPO_BACKUP);
 }
 
 void api_backup_drill(struct http_request *r, const json_t *body)
 {
-	begin_jobs(r, body, "drill");
+	begin_jobs(r, body, REPO_DRILL);
 }
 
 void api_backup_cancel(struct http_request *r, const json_t *body)
@@ -170,8 +176,14 @@ void api_backup_cancel(struct http_request *r, const json_t *body)
 	struct repo_subject *s;
 
 	for (size_t i = 0; rc == ERR_OK && (s = repo_subject_at(i)) != NULL; i++)
-		if (is_chosen(s, body) && repo_job(s) != NULL && (rc = repo_jobs_cancel(s, &e)) == ERR_OK)
-			json_array_append_new(jobs, job_json(s, object_number(s->state, "id")));
+		if (is_chosen(s, body) && job_is_running(&s->state.job))
+			rc = repo_jobs_check_cancel(s, &e);
+	for (size_t i = 0; rc == ERR_OK && (s = repo_subject_at(i)) != NULL; i++) {
+		if (!is_chosen(s, body) || !job_is_running(&s->state.job))
+			continue;
+		repo_jobs_cancel(s);
+		json_array_append_new(jobs, job_json(s, s->state.id));
+	}
 	if (rc == ERR_OK && json_array_size(jobs) == 0)
 		rc = err_set(&e, ERR_REFUSED, "no backup, drill or restore is in progress");
 	if (rc == ERR_OK)
@@ -181,28 +193,28 @@ void api_backup_cancel(struct http_request *r, const json_t *body)
 	json_decref(jobs);
 }
 
-static int check_in_place(const struct group_record *g, struct err *e)
+static int check_in_place(const struct group_record *g, const json_t *body, int node, struct err *e)
 {
-	if (g->is_paused && !group_awaits_restore(g))
-		return err_set(e, ERR_REFUSED, "group %s is paused: resume it first", g->name);
-	if ((repo_nodes(g->name) & node_bit(g->primary)) == 0)
-		return err_set(e, ERR_REFUSED, "the node of the primary, %s, is offline: fail over first, or restore with --as",
-		               node_name(g->primary));
-	return repo_jobs_check(repo_subject(g->name), "restore", e);
+	if (json_object_get(body, "node") != NULL && (g->instances & node_bit(node)) == 0)
+		return err_set(e, ERR_NOTFOUND, "group %s has no instance on node \"%.40s\"", g->name, object_text(body, "node"));
+	if (ctl_check_goal(leader_view(), g->name, GOAL_RESTORE, e) != ERR_OK)
+		return e->code;
+	if (restore_job_find_node(leader_view(), g->name, node, clock_now_ms(), e) == NODE_NONE)
+		return e->code;
+	return repo_jobs_check(repo_subject(g->name), REPO_RESTORE, e);
 }
 
 void api_group_restore(struct http_request *r, const struct group_record *g, const json_t *body)
 {
-	json_t *target = json_object_get(body, "target"), *job;
+	struct repo_details details = {.kind = REPO_RESTORE, .target = json_object_get(body, "target")};
+	int node = codec_node(this_node->config, object_text(body, "node"));
 	struct repo_subject *s = repo_subject(g->name);
-	const json_t *last = json_object_get(json_object_get(s->state, "last"), "restore");
-	const char *source = g->name;
 	struct err e = ERR_INIT;
 
-	if (group_awaits_restore(g) && last != NULL) /* another attempt after `--as` has failed */
-		source = object_text(last, "source");
-	if (repo_require(&e) != ERR_OK || repo_restore_check(repo_subject(source), target, &e) != ERR_OK ||
-	    check_in_place(g, &e) != ERR_OK) {
+	/* Another attempt after `--as` has failed reads the same backups. */
+	str_copy(details.source, sizeof details.source, group_has_served(g) ? g->name : repo_last_source(s));
+	if (repo_require(&e) != ERR_OK || repo_restore_check(repo_subject(details.source), details.target, &e) != ERR_OK ||
+	    check_in_place(g, body, node, &e) != ERR_OK) {
 		api_error(r, e.code, e.text, "nothing was changed; see `mha-shell backup list`");
 		return;
 	}
@@ -210,6 +222,5 @@ void api_group_restore(struct http_request *r, const struct group_record *g, con
 		api_json(r, 200, json_pack("{s:[]}", "jobs"));
 		return;
 	}
-	job = json_pack("{s:s,s:s,s:O}", "kind", "restore", "source", source, "target", target);
-	record_jobs(r, json_pack("[o]", job_json(s, repo_jobs_add(s, job))), "restore");
+	record_jobs(r, json_pack("[o]", job_json(s, repo_jobs_add(s, &details, node, false))), "restore");
 }

@@ -4,6 +4,7 @@
 
 #include "core/api/request/change.h"
 #include "core/base/clock.h"
+#include "core/jobs/job_rows.h"
 #include "core/jobs/rolling_restart.h"
 #include "core/leader/leadership.h"
 #include "core/link/codec.h"
@@ -12,14 +13,6 @@
 #include <stdio.h>
 
 #define PAUSED_ID "302" /* the rule that refuses commands for a paused group in the same words */
-
-static void begun(const json_t *answer)
-{
-	node_set nodes = 0;
-
-	if (codec_set_parse(this_node->config, object_text(answer, "nodes"), &nodes))
-		restarts_add(object_text(answer, "group"), object_number(answer, "started_at"), nodes);
-}
 
 static int choose(const char *group, const char *name, int64_t at, node_set *ret, struct err *e)
 {
@@ -32,6 +25,8 @@ static int choose(const char *group, const char *name, int64_t at, node_set *ret
 		return err_set(e, ERR_INVAL, "the scheduled restart time is in the past");
 	if (g->is_paused && at == 0)
 		return err_set(e, ERR_REFUSED, "the group is paused: resume it first");
+	if (at == 0 && job_rows_check_group(group, e) != ERR_OK)
+		return ERR_REFUSED;
 	if (restarts_is_running(group))
 		return err_set(e, ERR_REFUSED, "a rolling restart of group %s is already in progress", group);
 	*ret = node != NODE_NONE ? node_bit(node) : g->instances;
@@ -45,7 +40,7 @@ void api_group_restart(struct http_request *r, const struct group_record *g, con
 	struct err e = ERR_INIT;
 	struct buf sql = {0};
 	node_set nodes = 0;
-	struct change_answer answer = {.committed = begun};
+	struct change_answer answer = {.hint = "`mha-shell cluster status` shows whether the restart has begun"};
 	int64_t at, started_at;
 
 	at = object_number(body, "at");
@@ -53,11 +48,9 @@ void api_group_restart(struct http_request *r, const struct group_record *g, con
 		api_error_with_id(r, e.code, e.text, NULL, e.code == ERR_REFUSED && g->is_paused && at == 0 ? PAUSED_ID : "");
 		return;
 	}
-	started_at = at != 0 ? at : clock_wall_ms();
 	codec_set_format(this_node->config, nodes, names, sizeof names);
 	txn_begin(&sql);
-	sql_add(&sql, "INSERT OR REPLACE INTO group_restart (group_name, started_at, who, nodes) VALUES (?, ?, ?, ?);", group,
-	        started_at, http_name(r), names);
+	started_at = restarts_add(group, at, nodes, http_name(r), &sql);
 	snprintf(event, sizeof event, "group %s: rolling restart of %s, %s by %.40s", group, names,
 	         at != 0 ? "scheduled" : "requested", http_name(r));
 	answer.body = json_pack("{s:s,s:I,s:s}", "group", group, "started_at", (json_int_t)started_at, "nodes", names);

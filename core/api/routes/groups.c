@@ -143,26 +143,39 @@ void api_group_plan(struct http_request *r, const struct group_record *g, const 
 	change_record(r, &b, text, CHANGE_REPEATABLE);
 }
 
+/* Returns what it has cancelled, or NULL. */
+static const char *cancel_one(const struct group_record *g, struct buf *b)
+{
+	if (verification_cancel(g->name, false, b))
+		return "verification";
+	if (g->planned_ms != 0) {
+		policy_drop(b, policy_name(g->name, NULL, "switchover_at"));
+		return "scheduled switchover";
+	}
+	if (restarts_planned_ms(g->name) != 0) {
+		restarts_cancel(g->name, b);
+		return "scheduled restart";
+	}
+	if (verification_cancel(g->name, true, b))
+		return "verification";
+	if (!restarts_is_running(g->name))
+		return NULL;
+	restarts_cancel(g->name, b);
+	return "rolling restart";
+}
+
 void api_group_cancel(struct http_request *r, const struct group_record *g, const json_t *body)
 {
-	char text[200];
 	struct buf b = {0};
+	const char *what = cancel_one(g, &b);
+	char text[200];
 
 	(void)body;
-	if (g->planned_ms == 0 && restarts_planned_ms(g->name) == 0) {
-		snprintf(text, sizeof text, "group %s: cancelled the verification", g->name);
-		if (verification_cancel(g->name, &b))
-			change_record(r, &b, text, 0);
-		else
-			api_errorf(r, ERR_REFUSED, NULL, "nothing is scheduled for group %s", g->name);
+	if (what == NULL) {
+		api_errorf(r, ERR_REFUSED, NULL, "nothing is scheduled for group %s", g->name);
 		return;
 	}
-	snprintf(text, sizeof text, "group %s: cancelled the scheduled %s", g->name,
-	         g->planned_ms != 0 ? "switchover" : "restart");
-	if (g->planned_ms != 0)
-		policy_drop(&b, policy_name(g->name, NULL, "switchover_at"));
-	else
-		restarts_cancel(g->name, &b);
+	snprintf(text, sizeof text, "group %s: cancelled the %s", g->name, what);
 	change_record(r, &b, text, 0);
 }
 

@@ -38,9 +38,9 @@ int restore_job_find_node(const struct ctl *c, const char *group, int wanted_nod
 			best = node;
 	if (best == NODE_NONE)
 		(void)err_set(e, ERR_REFUSED,
-		              "every node of group %s is offline or excluded from failover: start one, or name an online one "
-		              "with --node",
-		              group);
+		              "every node of group %s is offline or excluded from failover: start one, or name an online one: "
+		              "`group restore %s NODE`",
+		              group, group);
 	return best;
 }
 
@@ -116,7 +116,8 @@ enum step_outcome restore_job_switch(struct restore_job *r, struct job *j, struc
 
 	if (r->copy == 0) {
 		assert(r->is_switched);
-		return g->state == STATE_STEADY ? STEP_DONE : STEP_WAITING;
+		(void)err_set(e, ERR_REFUSED, "%s", g->reason);
+		return group_has_served(g) ? STEP_DONE : STEP_WAITING;
 	}
 	assert(r->is_staged);
 	outcome = ctl_pursue(c, r->group, &goal, e);

@@ -1,0 +1,81 @@
+#include "core/backup/repo_flush.h"
+
+#include "core/backup/repo_jobs.h"
+#include "core/backup/repo_logs.h"
+#include "core/base/clock.h"
+#include "core/leader/leadership.h"
+#include "core/node/node.h"
+
+#include <sys/param.h>
+
+#define STALL_MS 10000
+
+static enum flush_outcome await_progress(int64_t asked_ms, int64_t progress_ms, struct err *e)
+{
+	if (clock_now_ms() - MAX(asked_ms, progress_ms) < STALL_MS)
+		return FLUSH_PENDING;
+	(void)err_set(e, ERR_TIMEOUT, "the repository did not respond within %d s", STALL_MS / 1000);
+	return FLUSH_FAILED;
+}
+
+/* A stop is itself a change of the store, so there is always something to back up. */
+static enum flush_outcome flush_store(struct repo_subject *s, int64_t asked_ms, struct err *e)
+{
+	const struct job *j = &s->state.job;
+
+	s->flush_ms = clock_now_ms();
+	if (s->backup_ms >= asked_ms && repo_jobs_failure(s, REPO_BACKUP) == NULL)
+		return FLUSH_DONE;
+	if (s->backup_ms >= asked_ms) {
+		(void)err_set(e, ERR_IO, "%s", repo_jobs_failure(s, REPO_BACKUP));
+		return FLUSH_FAILED;
+	}
+	/* A running backup is left to finish, because it may have the store's only dump in progress. */
+	if (!job_is_running(j) || (repo_is_running(s, REPO_DRILL) && j->record.is_scheduled))
+		repo_jobs_add(s, &(struct repo_details){.kind = REPO_BACKUP}, NODE_NONE, true);
+	return await_progress(asked_ms, j->progress_ms, e);
+}
+
+static enum flush_outcome flush_logs(struct repo_subject *s, const struct group_record *g, int64_t asked_ms, struct err *e)
+{
+	if (!group_has_served(g))
+		return FLUSH_DONE;
+	if (!repo_logs_is_initialized(s) || (s->summary != NULL && repo_logs_range(s) == NULL && s->answered_ms >= asked_ms)) {
+		(void)err_set(e, ERR_REFUSED, "its present data has no base backup yet");
+		return FLUSH_FAILED;
+	}
+	if (s->answered_ms >= asked_ms) {
+		*e = s->round_error;
+		return e->code == ERR_OK ? FLUSH_DONE : FLUSH_FAILED;
+	}
+	if (!repo_logs_can_answer(s)) {
+		(void)err_set(e, ERR_REFUSED, "the data of its last primary, %s, is not available", node_name(g->primary));
+		return FLUSH_FAILED;
+	}
+	if (s->answered == s->requests) {
+		repo_logs_request(s);
+		s->flush_ms = clock_now_ms();
+	}
+	return await_progress(asked_ms, MAX(s->flush_ms, repo_run_progress_ms(&s->logs)), e);
+}
+
+enum flush_outcome repo_flush(const char *name, int64_t asked_ms, struct err *e)
+{
+	const struct group_record *g = ctl_find_group(leader_view(), name);
+	enum flush_outcome outcome = FLUSH_DONE;
+	struct repo_subject *s;
+
+	if (repo_settings() == NULL)
+		return FLUSH_DONE;
+	if (repo_require(e) != ERR_OK)
+		return FLUSH_FAILED;
+	s = repo_subject(name);
+	if (repo_is_on() && name[0] == '\0')
+		outcome = flush_store(s, asked_ms, e);
+	else if (repo_is_on() && g != NULL)
+		outcome = flush_logs(s, g, asked_ms, e);
+	/* A removed group has no workers that could discard a staged copy. */
+	if (repo_jobs_leftovers(s) != 0 && await_progress(asked_ms, s->chore.progress_ms, NULL) == FLUSH_PENDING)
+		return FLUSH_PENDING;
+	return outcome;
+}

@@ -1,0 +1,60 @@
+/* What the store keeps about the backups of the store or of a group, and its JSON form. The keys are those of earlier releases,
+ * and a job has the same form in the API. */
+#ifndef BACKUP_REPO_STATE_H
+#define BACKUP_REPO_STATE_H
+
+#include "core/control/restore/restore_job.h"
+
+#include <jansson.h>
+
+enum repo_kind { REPO_BACKUP, REPO_DRILL, REPO_RESTORE, REPO_KIND_COUNT };
+
+#define REPO_NO_HISTORY (-1) /* 0 is the history of a group from an earlier release */
+
+/* What a job has besides its record. */
+struct repo_details {
+	enum repo_kind kind;
+	char source[NAME_SIZE]; /* restore: the group whose backups it reads */
+	json_t *target;         /* restore: see repo_restore.h; owned */
+	char backup[64];        /* the name of the one that it has taken or used */
+	int64_t reached_at, restore_ms;
+	bool has_no_space;
+	bool is_switched;        /* restore: "undo" and "origin" describe it */
+	char earlier_error[512]; /* cancelled or skipped: the failure that still stands */
+};
+
+struct repo_result {
+	struct job_record record;
+	struct repo_details details;
+};
+
+struct repo_state {
+	char token[40];            /* of the settings that the repository was initialized with */
+	int64_t id;                /* of the newest job */
+	int64_t since, expired_at; /* the first job, and the last removal of old backups */
+	struct job job;
+	struct repo_details details;
+	struct restore_job restore;
+	struct repo_result last[REPO_KIND_COUNT];
+	int64_t ok_at[REPO_KIND_COUNT];
+
+	node_set staged;       /* nodes that may have a restore's files */
+	int64_t undo;          /* the history that --undo restores */
+	json_t *origin;        /* the target that the present data was restored to, and when; owned */
+	int64_t origin_at;
+	int64_t staged_undo;   /* the values of undo and origin after the running restore */
+	json_t *staged_target; /* owned */
+};
+
+const char *repo_kind_name(enum repo_kind kind);
+
+/* Fills a zeroed state; row may be NULL. A running job must then be resumed. */
+void repo_state_read(const json_t *row, struct repo_state *ret);
+void repo_state_done(struct repo_state *s);
+/* Returned: json_decref. */
+json_t *repo_state_json(const struct repo_state *s);
+json_t *repo_state_job_json(const struct job_record *record, const struct repo_details *details);
+/* {KIND: the job that ended last} */
+json_t *repo_state_last_json(const struct repo_state *s);
+
+#endif

@@ -1,0 +1,352 @@
+#include "core/backup/repo_steps.h"
+
+#include "core/backup/repo_logs.h"
+#include "core/backup/repo_store.h"
+#include "core/backup/repo_ticket.h"
+#include "core/base/clock.h"
+#include "core/base/log.h"
+#include "core/base/object.h"
+#include "core/crypto/repository.h"
+#include "core/leader/leadership.h"
+#include "core/node/node.h"
+
+#include <string.h>
+
+#define FAILOVER_MS 20000 /* after which a group counts as having no primary */
+#define FLUSH_MS    2000  /* between two calls of repo_flush */
+#define DUMP_MS     3600000
+
+json_t *repo_steps_start(struct repo_subject *s, const char *op, node_set nodes)
+{
+	json_t *order = repo_order(repo_settings(), repo_source(s), op);
+
+	repo_logs_add_unlock(s, order);
+	repo_ticket_add(s, order);
+	repo_run_start(&s->run, s->name, LANE_BACKUP_JOB, nodes, order);
+	return order;
+}
+
+static json_t *start(struct repo_subject *s, const char *op)
+{
+	return repo_steps_start(s, op, node_bit(repo_writer(s->name)));
+}
+
+/* A failing primary shows as an error of the worker before the controller knows of it. */
+static enum step_outcome retry_backup_once(const struct repo_subject *s, enum step_outcome outcome)
+{
+	if (outcome == STEP_FAILED && repo_is_running(s, REPO_BACKUP) && s->state.job.retries == 0)
+		return STEP_RETRY;
+	return outcome;
+}
+
+enum step_outcome repo_steps_follow(struct repo_subject *s, struct err *e)
+{
+	enum step_outcome outcome = repo_run_poll(&s->run, e);
+	const json_t *answer = s->run.task->report;
+	const char *name = object_text(answer, json_object_get(answer, "name") != NULL ? "name" : "backup");
+	struct repo_details *d = &s->state.details;
+
+	job_note_progress(&s->state.job, repo_run_progress_ms(&s->run));
+	if (outcome == STEP_WAITING)
+		return outcome;
+	if (name[0] != '\0')
+		str_copy(d->backup, sizeof d->backup, name);
+	d->reached_at = object_number(answer, "reached_at");
+	d->has_no_space |= json_is_true(json_object_get(answer, "no_space"));
+	if (outcome == STEP_DONE && s->name[0] != '\0' && json_object_get(answer, "base") != NULL) {
+		json_decref(s->base);
+		s->base = json_incref(json_object_get(answer, "base"));
+	}
+	if (s->name[0] == '\0')
+		repo_logs_take_summary(s, answer);
+	return retry_backup_once(s, outcome);
+}
+
+static enum step_outcome await_primary(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+
+	if (repo_logs_is_serving(s) || (repo_is_running(s, REPO_DRILL) && repo_primary(s->name) != NULL))
+		return STEP_DONE;
+	(void)err_set(e, ERR_REFUSED, "the primary on %s is not available",
+	              node_name(ctl_find_group(leader_view(), s->name)->primary));
+	return STEP_WAITING;
+}
+
+enum step_outcome repo_steps_await_quiet(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+
+	(void)e;
+	if (s->name[0] == '\0' || clock_now_ms() >= s->quiet_ms || s->round_error.code != ERR_OK)
+		return STEP_DONE;
+	return STEP_WAITING;
+}
+
+/* The next two are for a group that was created after `backup init`. */
+static enum step_outcome create_repository(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+
+	if (repo_logs_is_initialized(s))
+		return STEP_DONE;
+	if (s->run.task == NULL)
+		start(s, "init");
+	return repo_steps_follow(s, e);
+}
+
+static enum step_outcome check_repository(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+	enum step_outcome outcome;
+
+	if (repo_logs_is_initialized(s))
+		return STEP_DONE;
+	if (s->run.task == NULL)
+		repo_steps_start(s, "check", repo_nodes(s->name) & ~node_bit(repo_writer(s->name)));
+	outcome = repo_steps_follow(s, e);
+	if (outcome == STEP_DONE)
+		str_copy(s->state.token, sizeof s->state.token, object_text(repo_settings(), "token"));
+	return outcome;
+}
+
+static enum step_outcome ship(struct repo_subject *s, struct err *e)
+{
+	struct repo_subject *source = repo_subject(repo_source(s));
+
+	if (s->state.job.is_first_call)
+		s->request = repo_logs_request(source);
+	job_note_progress(&s->state.job, repo_run_progress_ms(&source->logs));
+	if (source->answered < s->request)
+		return STEP_WAITING;
+	*e = source->round_error;
+	return e->code == ERR_OK ? STEP_DONE : retry_backup_once(s, STEP_FAILED);
+}
+
+/* The server keeps the logs that a base backup needs once a round has succeeded on it. */
+static enum step_outcome await_shipping(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+
+	if (!s->is_summary_exact || s->round_epoch != s->epoch || s->round_ms == 0)
+		return ship(s, e);
+	job_note_progress(&s->state.job, repo_run_progress_ms(&s->logs));
+	return s->logs.task != NULL ? STEP_WAITING : STEP_DONE;
+}
+
+/* A repository that has become full or read-only can still be restored from, and so can a group without a primary. */
+enum step_outcome repo_steps_try_to_ship(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+	const struct repo_subject *source = repo_subject(repo_source(s));
+	const struct group_record *g = ctl_find_group(leader_view(), source->name);
+
+	if (g == NULL || ship(s, e) != STEP_WAITING)
+		return STEP_DONE;
+	if (repo_logs_can_answer(source) || g->op == OP_SWITCHOVER || (g->state == STATE_PROMOTING && repo_primary(g->name) != NULL))
+		return STEP_WAITING;
+	return g->state != STATE_NEW && clock_now_ms() - source->serving_ms < FAILOVER_MS ? STEP_WAITING : STEP_DONE;
+}
+
+static enum step_outcome copy_base(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+
+	if (s->run.task == NULL)
+		start(s, "base");
+	return repo_steps_follow(s, e);
+}
+
+static enum step_outcome confirm_base(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+	enum step_outcome outcome = ship(s, e);
+
+	if (outcome != STEP_DONE ||
+	    object_find(json_object_get(s->summary, "backups"), "name", s->state.details.backup) != NULL)
+		return outcome;
+	(void)err_set(e, ERR_REFUSED, "the logs that the base backup needs did not reach the repository");
+	return STEP_RETRY;
+}
+
+/* A drill and an undo need a base backup of the present data, which it lacks after a restore or a gap in the logs. */
+enum step_outcome repo_steps_protect(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+
+	if (s->run.task == NULL && !repo_logs_needs_base(s))
+		return STEP_DONE;
+	if (copy_base(s, e) == STEP_WAITING)
+		return STEP_WAITING;
+	if (e->code != ERR_OK) /* damaged data is a reason to restore */
+		log_warn("backup", "group %s: could not back up the present data: %s", s->name, e->text);
+	return STEP_DONE;
+}
+
+enum step_outcome repo_steps_confirm_protection(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+
+	return repo_logs_needs_base(s) ? repo_steps_try_to_ship(s, e) : STEP_DONE;
+}
+
+static bool is_flushing(const struct repo_subject *s)
+{
+	return s->flush_ms != 0 && clock_now_ms() - s->flush_ms < FLUSH_MS;
+}
+
+static enum step_outcome expire_store(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+	enum step_outcome outcome;
+
+	if (s->state.expired_at == 0)
+		repo_logs_note_expiry(s);
+	if (s->run.task == NULL) {
+		if (!repo_logs_is_expiry_due(s) || s->is_in_init || is_flushing(s))
+			return STEP_DONE;
+		json_object_set_new(start(s, "expire"), "keep_ms", json_integer(repo_duration_ms("keep")));
+		/* Backups that are being removed must not stay listed. */
+		json_decref(s->summary);
+		s->summary = NULL;
+	}
+	outcome = repo_steps_follow(s, e);
+	if (outcome == STEP_DONE)
+		repo_logs_note_expiry(s);
+	if (outcome == STEP_FAILED)
+		(void)err_wrap(e, "the backup was stored, but old backups could not be removed");
+	return outcome;
+}
+
+enum step_outcome repo_steps_list(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+	struct repo_subject *source = repo_subject(repo_source(s));
+	enum step_outcome outcome;
+
+	if (source->summary != NULL)
+		return STEP_DONE;
+	if (s->run.task == NULL)
+		start(s, "list");
+	outcome = repo_steps_follow(s, e);
+	if (outcome == STEP_DONE) {
+		repo_logs_take_summary(source, s->run.task->report);
+		source->is_summary_exact = false;
+	}
+	return outcome;
+}
+
+/* The store does not report the progress of a dump. */
+static enum step_outcome dump_store(void *owner, struct err *e)
+{
+	struct job *j = &((struct repo_subject *)owner)->state.job;
+
+	if (j->now_ms - j->step_ms < DUMP_MS)
+		job_note_progress(j, j->now_ms);
+	return repo_store_dump(j->is_first_call, e);
+}
+
+/* A copy of the cluster may change its store before the original does. Its groups show that it is a copy. */
+static enum step_outcome ask_groups(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+	const struct repo_subject *group;
+
+	for (size_t i = 1; (group = repo_subject_at(i)) != NULL; i++) {
+		if (group->round_error.code == ERR_EXISTS) {
+			*e = group->round_error;
+			return STEP_FAILED;
+		}
+		if (json_object_get(group->summary, "cursor") == NULL && group->round_error.code == ERR_OK &&
+		    repo_logs_is_initialized(group) && job_rows_check_group(group->name, NULL) == ERR_OK && !is_flushing(s))
+			return STEP_WAITING;
+	}
+	return STEP_DONE;
+}
+
+/* So that the next step may remove locks. */
+static enum step_outcome await_store_workers(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+
+	(void)e;
+	if (is_flushing(s) || (s->logs.task == NULL && clock_now_ms() >= s->quiet_ms))
+		return STEP_DONE;
+	return STEP_WAITING;
+}
+
+static enum step_outcome put_store(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+	enum step_outcome outcome;
+
+	if (s->run.task == NULL && !repo_ticket_is_ready(s))
+		return STEP_WAITING;
+	if (s->run.task == NULL)
+		json_object_set_new(start(s, "put"), "dir", json_string(repo_store_dir()));
+	outcome = repo_steps_follow(s, e);
+	if (outcome == STEP_DONE)
+		repo_ticket_spend(s, s->run.task->report);
+	return outcome;
+}
+
+static enum step_outcome drill(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+
+	if (s->run.task == NULL)
+		json_object_set_new(start(s, "drill"), "file", json_string(REPOSITORY_STORE_FILE));
+	s->state.details.restore_ms = clock_now_ms() - s->run.begun_ms;
+	return repo_steps_follow(s, e);
+}
+
+static enum step_outcome confirm_drill(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+
+	/* A failure of the shipping has its own alert, which ends with it. A scheduled drill's would last until the next. */
+	if (repo_is_on() && s->round_error.code != ERR_OK && s->name[0] != '\0' && !s->state.job.record.is_scheduled) {
+		(void)err_set(e, ERR_REFUSED,
+		              "only an earlier state could be restored, because the latest logs are not in the repository: %s",
+		              s->round_error.text);
+		return STEP_FAILED;
+	}
+	if (!repo_logs_needs_base(s))
+		return STEP_DONE;
+	(void)err_set(e, ERR_REFUSED,
+	              "only an earlier state could be restored, because the present data has no base backup: run `mha-shell "
+	              "backup create`");
+	return STEP_FAILED;
+}
+
+const struct job_step repo_store_steps[] = {
+        {ask_groups, "waiting", REPO_WAIT_MS, STEP_OPTIONAL},
+        {dump_store, "copying", 0, 0},
+        {await_store_workers, "copying", REPO_WAIT_MS, STEP_OPTIONAL},
+        {put_store, "copying", 0, 0},
+        {expire_store, "expiring", 0, 0},
+        {repo_steps_list, "listing", 0, 0},
+        {0},
+};
+
+const struct job_step repo_backup_steps[] = {
+        {await_primary, "waiting", REPO_WAIT_MS, 0},
+        {repo_steps_await_quiet, "waiting", REPO_WAIT_MS, STEP_OPTIONAL},
+        {create_repository, "preparing", 0, 0},
+        {check_repository, "preparing", 0, 0},
+        {await_shipping, "shipping", 0, 0},
+        {copy_base, "copying", 0, 0},
+        {confirm_base, "shipping", 0, 0},
+        {0},
+};
+
+const struct job_step repo_drill_steps[] = {
+        {await_primary, "waiting", REPO_WAIT_MS, 0},
+        {repo_steps_await_quiet, "waiting", REPO_WAIT_MS, STEP_OPTIONAL},
+        {repo_steps_try_to_ship, "shipping", REPO_WAIT_MS, STEP_OPTIONAL},
+        {repo_steps_protect, "copying", 0, 0},
+        {repo_steps_confirm_protection, "shipping", REPO_WAIT_MS, STEP_OPTIONAL},
+        {drill, "restoring", 0, 0},
+        {confirm_drill, "restoring", 0, 0},
+        {0},
+};

@@ -1,0 +1,127 @@
+#include "core/jobs/job_rows.h"
+
+#include "core/base/clock.h"
+#include "core/base/log.h"
+#include "core/leader/leadership.h"
+#include "core/node/node.h"
+#include "core/records/txn.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define COMMIT_MS 5000
+#define RETRY_MS  500
+
+static struct job_row *rows;
+
+struct job_time job_rows_now(void)
+{
+	return (struct job_time){clock_now_ms(), clock_wall_ms()};
+}
+
+int job_rows_check_group(const char *group, struct err *e)
+{
+	const struct group_record *g = ctl_find_group(leader_view(), group);
+
+	if (g == NULL || g->goal.kind == GOAL_SERVE || g->goal.kind == GOAL_RESTORE)
+		return ERR_OK;
+	return err_set(e, ERR_REFUSED, "group %s is %s", group, g->goal.kind == GOAL_REMOVE ? "being removed" : "stopped");
+}
+
+void *job_rows_find(const struct job_row_type *type, const char *group)
+{
+	struct job_row *row = rows;
+
+	while (row != NULL && (row->type != type || strcmp(row->group, group) != 0))
+		row = row->next;
+	if (row == NULL) {
+		assert(type->size >= sizeof *row);
+		row = mem_alloc(type->size);
+		*row = (struct job_row){.type = type, .next = rows};
+		str_copy(row->group, sizeof row->group, group);
+		rows = row;
+	}
+	if (!row->is_loaded) {
+		row->is_loaded = true;
+		type->load(row);
+	}
+	return row;
+}
+
+static void forget(struct job_row *row)
+{
+	if (!row->is_loaded)
+		return;
+	if (row->type->done != NULL)
+		row->type->done(row);
+	memset(row + 1, 0, row->type->size - sizeof *row);
+	buf_done(&row->events);
+	row->saving = (struct job_saving){0};
+	row->is_loaded = false;
+}
+
+void job_rows_forget(const struct job_row_type *type, bool (*is_outdated)(const void *state))
+{
+	for (struct job_row *row = rows; row != NULL; row = row->next)
+		if (row->type == type && row->is_loaded && is_outdated(row))
+			forget(row);
+}
+
+void job_rows_add_event(struct job_row *row, bool is_warning, const char *text)
+{
+	char *utf8 = str_utf8(text);
+
+	log_info("jobs", "%s", utf8);
+	txn_event(&row->events, is_warning ? "warning" : "info", row->group, utf8);
+	job_mark_unsaved(&row->saving);
+	free(utf8);
+}
+
+static void saved(void *arg, const struct store_answer *got)
+{
+	struct job_row *row = arg;
+
+	row->is_writing = false;
+	if (got->outcome != STORE_DONE)
+		row->retry_ms = clock_now_ms() + RETRY_MS;
+	if (row->saving.sent != 0) /* else it was forgotten meanwhile */
+		job_end_save(&row->saving, got->outcome == STORE_DONE);
+}
+
+static void save(struct job_row *row)
+{
+	struct buf sql = {0};
+
+	if (row->is_writing || clock_now_ms() < row->retry_ms || !job_begin_save(&row->saving))
+		return;
+	row->is_writing = true;
+	txn_begin(&sql);
+	row->type->put(row, &sql);
+	if (row->events.len > 0)
+		buf_puts(&sql, row->events.data);
+	buf_done(&row->events);
+	txn_commit(&sql, COMMIT_MS, saved, row);
+}
+
+void job_rows_tick(void)
+{
+	for (struct job_row *row = rows; row != NULL; row = row->next) {
+		if (!node_has_generation())
+			forget(row);
+		if (!row->is_loaded || leader_view() == NULL)
+			continue;
+		if (row->group[0] == '\0' || ctl_find_group(leader_view(), row->group) != NULL)
+			save(row);
+		else if (row->type->is_needed == NULL || !row->type->is_needed(row))
+			forget(row);
+	}
+}
+
+void job_rows_begin(const json_t *records)
+{
+	(void)records;
+	if (this_node->leadership != LEADERSHIP_REFRESHING)
+		for (struct job_row *row = rows; row != NULL; row = row->next)
+			forget(row);
+}
