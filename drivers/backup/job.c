@@ -3,15 +3,18 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
+#include "drivers/common/progress.h"
 #include "drivers/common/set_aside.h"
 #include "drivers/common/task.h"
 #include "drivers/host/file.h"
 #include "drivers/host/periodic.h"
 #include "drivers/host/procs.h"
+#include "drivers/host/tree.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <string.h>
@@ -20,12 +23,19 @@
 #include <unistd.h>
 
 #define WATCH_MS      100
+#define REPORT_MS     1000
 #define KILL_TICKS    7                     /* restic needs a moment to remove its lock */
 #define EXIT_TICKS    50                    /* for removing the directories, unless the job waits for a statement */
 #define RESERVE_BYTES (UINT64_C(128) << 20) /* left to a server on the same disk */
 
 static _Atomic(const char *) watched_dir;
 static atomic_bool is_disk_full;
+
+static struct {
+	pthread_mutex_t lock; /* also keeps the messages of two threads apart */
+	const char *phase;
+	json_int_t bytes, total_bytes, activity;
+} report = {.lock = PTHREAD_MUTEX_INITIALIZER, .phase = ""};
 
 uint64_t job_free_bytes(const char *dir)
 {
@@ -62,6 +72,45 @@ static void watch(void)
 		_exit(0);
 }
 
+static void send_report(void)
+{
+	task_send(NULL, json_pack("{ss sI sI sI}", "phase", report.phase, "bytes", report.bytes, "total_bytes",
+	                          report.total_bytes, "activity", report.activity));
+}
+
+/* MySQL's server writes a base copy itself. */
+static bool has_work_dir_changed(void)
+{
+	static uint64_t bytes;
+	uint64_t before = bytes;
+
+	if (watched_dir == NULL || tree_measure(&(struct tree){watched_dir, NULL}, NULL, &bytes, NULL) != ERR_OK)
+		return false;
+	return bytes != before;
+}
+
+static void report_activity(void)
+{
+	bool has_worked = progress_has_worked() || has_work_dir_changed();
+
+	pthread_mutex_lock(&report.lock);
+	report.activity += has_worked;
+	send_report();
+	pthread_mutex_unlock(&report.lock);
+}
+
+static int run_reporting(struct job *j, job_fn *fn, struct err *e)
+{
+	struct periodic reporter;
+	int rc = periodic_start(&reporter, REPORT_MS, report_activity, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	rc = fn(j, e);
+	periodic_stop(&reporter);
+	return rc;
+}
+
 static void remove_dir(const char *dir, bool with_itself)
 {
 	struct err e = ERR_INIT;
@@ -84,7 +133,7 @@ static int run_locked(struct job *j, const char *root, job_fn *fn, struct err *e
 	    (rc = restic_init(&j->restic, repo, j->ctx != NULL ? "/logs" : "", j->private_dir, cache, e)) == ERR_OK)
 		rc = restic_init(&j->bases, repo, j->ctx != NULL ? "/base" : "", j->private_dir, cache, e);
 	if (rc == ERR_OK)
-		rc = fn(j, e);
+		rc = run_reporting(j, fn, e);
 	if (rc != ERR_OK && is_disk_full) {
 		json_object_set_new(j->answer, "no_space", json_true());
 		rc = job_check(e);
@@ -126,10 +175,31 @@ int job_run(struct job *j, const char *name, job_fn *fn, struct err *e)
 	return rc;
 }
 
+int job_lock(const struct driver_ctx *ctx, const char *name, bool may_wait, int *ret_fd, struct err *e)
+{
+	char root[DRIVER_PATH_SIZE], dir[PATH_MAX];
+	int rc, fd = open(backup_path(driver_path(ctx, "restic", root), name, dir), O_RDONLY | O_CLOEXEC);
+
+	if (fd < 0)
+		return err_sys(e, errno, "open \"%s\"", dir);
+	if (flock(fd, may_wait ? LOCK_EX : LOCK_EX | LOCK_NB) != 0) {
+		rc = err_sys(e, errno, "lock \"%s\"", dir);
+		close(fd);
+		return rc;
+	}
+	*ret_fd = fd;
+	return ERR_OK;
+}
+
 void job_progress(const char *phase, int64_t bytes, int64_t total_bytes)
 {
-	task_send(NULL,
-	          json_pack("{ss sI sI}", "phase", phase, "bytes", (json_int_t)bytes, "total_bytes", (json_int_t)total_bytes));
+	pthread_mutex_lock(&report.lock);
+	report.phase = phase;
+	report.bytes = bytes;
+	report.total_bytes = total_bytes;
+	report.activity++;
+	send_report();
+	pthread_mutex_unlock(&report.lock);
 }
 
 int job_admit(const struct job *j, struct err *e)

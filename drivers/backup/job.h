@@ -5,6 +5,8 @@
 #include "drivers/backup/manifest.h"
 #include "drivers/backup/restic.h"
 
+#define JOB_RESTORE "restore" /* the name of the jobs that stage and discard copies */
+
 struct job {
 	struct driver_ctx *ctx; /* NULL for the store, like steps */
 	const struct backup_steps *steps;
@@ -25,9 +27,13 @@ typedef int job_fn(struct job *j, struct err *e);
  * fills up, every program that this process runs is killed. */
 int job_run(struct job *j, const char *name, job_fn *fn, struct err *e) MUST_USE;
 
+/* Keep jobs of this name from running until *ret_fd is closed. Fails if none has ever run, or one runs and !may_wait. */
+int job_lock(const struct driver_ctx *ctx, const char *name, bool may_wait, int *ret_fd, struct err *e) MUST_USE;
+
 /* Fails once the job has to stop. */
 int job_check(struct err *e) MUST_USE;
 
+/* Sent now and then every second, with "activity", which grows while the job works. phase: a constant. */
 void job_progress(const char *phase, int64_t bytes, int64_t total_bytes);
 
 /* The driver's step `admit`, if there is one. */

@@ -1,18 +1,16 @@
 #include "drivers/backup/restore.h"
 
 #include "core/base/object.h"
-#include "core/base/save.h"
 #include "core/base/tool.h"
+#include "drivers/backup/install.h"
+#include "drivers/backup/staged.h"
 #include "drivers/backup/tail.h"
-#include "drivers/check/inspect.h"
 #include "drivers/common/set_aside.h"
 #include "drivers/host/file.h"
-#include "drivers/host/swap.h"
 #include "drivers/host/tree.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <libgen.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -20,12 +18,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#define STAGED        "restored"          /* the work directory (set_aside.h) with the recovered database */
-#define READY_FILE    "restore.ready"     /* in state_dir: the epoch in which it is to be installed */
-#define REPLACED_FILE "restore.replacing" /* in state_dir: the old data has been set aside */
-#define NAMES_SHOWN   10
-#define FETCHERS      3
-#define BLOCK_BYTES   65536
+#define NAMES_SHOWN  10
+#define FETCHERS     3
+#define BLOCK_BYTES  65536
+#define TRIAL_WAIT_S 60
 
 struct fetch {
 	pthread_t thread;
@@ -153,27 +149,14 @@ int restore_drill(struct job *j, struct err *e)
 	return recover(j, NULL, &r, e);
 }
 
-/* The mark goes first, so that a partly removed copy is never installed. */
-static int discard(const struct driver_ctx *ctx, struct err *e)
-{
-	char path[PATH_MAX];
-	int rc;
-
-	if ((rc = file_remove(driver_path(ctx, READY_FILE, path), e)) != ERR_OK ||
-	    (rc = file_remove(driver_path(ctx, REPLACED_FILE, path), e)) != ERR_OK ||
-	    (rc = set_aside_work_dir(ctx, STAGED, path, PATH_MAX, e)) != ERR_OK)
-		return rc;
-	return file_remove_tree(path, true, e);
-}
-
-/* Also removes what a killed restore has left. */
+/* Also removes what a killed restore has left. A trial removes its staged copy itself. */
 int restore_discard(struct job *j, struct err *e)
 {
-	int rc = discard(j->ctx, e);
+	int rc = set_aside_work_dir(j->ctx, JOB_RESTORE, j->work_dir, PATH_MAX, e);
 
-	if (rc != ERR_OK)
+	if (rc != ERR_OK || install_on_trial(j->ctx) != 0)
 		return rc;
-	return set_aside_work_dir(j->ctx, "restore", j->work_dir, PATH_MAX, e);
+	return staged_discard(j->ctx, e);
 }
 
 /* Checked while the group still serves. */
@@ -192,24 +175,38 @@ static int check_install_space(struct job *j, const struct tree *copy, struct er
 	return ERR_OK;
 }
 
+/* A restore that has just failed may still be returning to the old data. */
+static int wait_for_trial(const struct job *j, struct err *e)
+{
+	for (int waited_s = 0; install_on_trial(j->ctx) != 0; waited_s++) {
+		if (waited_s == TRIAL_WAIT_S || job_check(e) != ERR_OK)
+			return err_set(e, ERR_REFUSED, "the copy of an earlier restore is still installed on this node");
+		sleep(1);
+	}
+	return ERR_OK;
+}
+
 int restore_stage(struct job *j, struct err *e)
 {
 	struct backup_recovery r = {.is_copy = json_is_true(json_object_get(j->order, "copy"))};
-	const struct tree copy = {r.data_dir, NULL};
-	char path[PATH_MAX], epoch[24];
-	int rc;
+	uint64_t id = (uint64_t)object_number(j->order, "copy_id");
+	int rc = wait_for_trial(j, e);
 
-	if ((rc = file_make_dirs(j->ctx->inst->data_dir, 0700, e)) != ERR_OK || (rc = discard(j->ctx, e)) != ERR_OK ||
-	    (rc = recover(j, json_object_get(j->order, "target"), &r, e)) != ERR_OK ||
-	    (rc = check_install_space(j, &copy, e)) != ERR_OK || (rc = tail_prepare(j, e)) != ERR_OK ||
-	    (rc = tree_sync(&copy, e)) != ERR_OK || (rc = set_aside_work_dir(j->ctx, STAGED, path, PATH_MAX, e)) != ERR_OK)
+	if (rc == ERR_OK)
+		rc = file_make_dirs(j->ctx->inst->data_dir, 0700, e);
+	if (rc == ERR_OK)
+		rc = staged_discard(j->ctx, e);
+	if (rc == ERR_OK)
+		rc = recover(j, json_object_get(j->order, "target"), &r, e);
+	if (rc == ERR_OK)
+		rc = check_install_space(j, &(struct tree){r.data_dir, NULL}, e);
+	if (rc == ERR_OK)
+		rc = tail_prepare(j, e);
+	if (rc != ERR_OK)
 		return rc;
-	if (rename(r.data_dir, path) != 0)
-		return err_sys(e, errno, "rename \"%s\"", r.data_dir);
-	if ((rc = save_sync_parent(path, e)) != ERR_OK)
-		return rc;
-	snprintf(epoch, sizeof epoch, "%" PRId64, (int64_t)object_number(j->order, "create_epoch"));
-	return file_write(driver_path(j->ctx, READY_FILE, path), epoch, strlen(epoch), e);
+	if (id == 0)
+		return staged_put(j->ctx, r.data_dir, STAGED_FOR_EPOCH, (uint64_t)object_number(j->order, "create_epoch"), e);
+	return staged_put(j->ctx, r.data_dir, STAGED_AS_COPY, id, e);
 }
 
 /* No cluster is left to list them. */
@@ -270,54 +267,4 @@ int restore_drill_store(struct job *j, struct err *e)
 		return rc;
 	backup_path(dir, basename(self), file);
 	return tool_run(&t, NULL, e);
-}
-
-static int keep_old_data(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
-{
-	const struct tree old = {ctx->inst->data_dir, NULL};
-	char marker[DRIVER_PATH_SIZE];
-	uint64_t bytes;
-	int rc;
-
-	if (file_exists(driver_path(ctx, REPLACED_FILE, marker)))
-		return ERR_OK;
-	tail_keep(ctx);
-	if ((rc = tree_measure(&old, NULL, &bytes, e)) != ERR_OK ||
-	    (bytes > 0 && (rc = ctx->driver->backup->set_aside(ctx, order, e)) != ERR_OK))
-		return rc;
-	return file_write(marker, "", 0, e);
-}
-
-/* The staged files are linked, not moved, so that an interrupted exchange can begin again. */
-static int install(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
-{
-	char staged[PATH_MAX], copy[PATH_MAX], path[DRIVER_PATH_SIZE];
-	int rc;
-
-	backup_path(ctx->inst->data_dir, SWAP_NEW, copy);
-	if ((rc = driver_require_stopped(ctx, e)) != ERR_OK ||
-	    (rc = set_aside_work_dir(ctx, STAGED, staged, PATH_MAX, e)) != ERR_OK ||
-	    (rc = swap_prepare(ctx->inst->data_dir, copy, true, e)) != ERR_OK ||
-	    (rc = file_make_dirs(copy, 0700, e)) != ERR_OK ||
-	    (rc = tree_link(&(struct tree){staged, NULL}, copy, e)) != ERR_OK ||
-	    (rc = tree_sync(&(struct tree){copy, NULL}, e)) != ERR_OK || (rc = keep_old_data(ctx, order, e)) != ERR_OK ||
-	    (rc = ctx->driver->backup->install(ctx, copy, e)) != ERR_OK ||
-	    (rc = file_remove(driver_path(ctx, INSPECT_DAMAGE_FILE, path), e)) != ERR_OK)
-		return rc;
-	return discard(ctx, e);
-}
-
-int restore_install(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
-{
-	char path[DRIVER_PATH_SIZE];
-	struct buf epoch = {0};
-	int rc;
-
-	if (ctx->driver->backup == NULL || !file_exists(driver_path(ctx, READY_FILE, path)))
-		return ERR_OK;
-	rc = file_read_tail(path, 32, &epoch, e);
-	if (rc == ERR_OK && epoch.len > 0 && strtoull(epoch.data, NULL, 10) == order->epoch)
-		rc = install(ctx, order, e);
-	buf_done(&epoch);
-	return rc;
 }

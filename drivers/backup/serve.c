@@ -3,10 +3,14 @@
 #include "core/base/object.h"
 #include "drivers/backup/base.h"
 #include "drivers/backup/expire.h"
+#include "drivers/backup/install.h"
 #include "drivers/backup/restore.h"
 #include "drivers/backup/ship.h"
+#include "drivers/backup/staged.h"
+#include "drivers/common/set_aside.h"
 #include "drivers/common/task.h"
 #include "drivers/common/work_msg.h"
+#include "drivers/host/file.h"
 #include "drivers/host/procs.h"
 
 #include <stdlib.h>
@@ -121,6 +125,10 @@ static int dispatch(struct job *j, struct err *e)
 			return err_set(e, ERR_REFUSED, "built-in backups do not support %s: use the engine's own backup tools",
 			               j->ctx->inst->engine);
 	}
+	/* A copy on trial must not be taken for the group's data. */
+	if (subject == GROUP && (strcmp(op, "logs") == 0 || strcmp(op, "hold") == 0 || strcmp(op, "base") == 0) &&
+	    install_on_trial(j->ctx) != 0)
+		return err_set(e, ERR_REFUSED, "a restore is replacing the data of this instance");
 	for (size_t i = 0; i < sizeof ops / sizeof ops[0]; i++)
 		if (strcmp(op, ops[i].op) == 0 && (ops[i].subjects & subject) != 0)
 			return job_run(j, ops[i].job, ops[i].run, e);
@@ -153,4 +161,31 @@ void backup_serve(struct driver_ctx *ctx)
 	if (order != NULL)
 		serve_order(ctx, order);
 	json_decref(order);
+}
+
+static int sweep_job(const struct driver_ctx *ctx, const char *job, uint64_t epoch, struct err *e)
+{
+	char dir[PATH_MAX];
+	int rc;
+
+	if (set_aside_work_dir(ctx, job, dir, sizeof dir, NULL) != ERR_OK)
+		return ERR_OK; /* the next job reports it */
+	rc = file_remove_some(dir, e);
+	if (rc != ERR_OK || strcmp(job, JOB_RESTORE) != 0 || install_on_trial(ctx) != 0)
+		return rc;
+	return staged_expire(ctx, epoch, e);
+}
+
+int backup_sweep(const struct driver_ctx *ctx, uint64_t epoch, struct err *e)
+{
+	static const char *const jobs[] = {"base", "drill", JOB_RESTORE};
+	int lock, rc = ERR_OK;
+
+	for (size_t i = 0; rc == ERR_OK && i < sizeof jobs / sizeof jobs[0]; i++) {
+		if (job_lock(ctx, jobs[i], false, &lock, NULL) != ERR_OK)
+			continue;
+		rc = sweep_job(ctx, jobs[i], epoch, e);
+		close(lock);
+	}
+	return rc;
 }

@@ -26,6 +26,7 @@ struct round {
 	struct job *job;
 	json_t *cursor; /* is brought up to date */
 	bool is_listed; /* the manifests were read, so the order's summary may be outdated */
+	bool is_stopped; /* the server: its last log is stored as far as it was written, and again when it has been closed */
 	struct manifest batch;
 	struct backup_files files;
 };
@@ -138,17 +139,32 @@ static bool is_merge_due(const struct round *r)
 	       (uint64_t)bytes > free_bytes(r->job) / MERGE_SHARE;
 }
 
+static int list_files(struct round *r, const char *after, struct err *e)
+{
+	struct job *j = r->job;
+	struct backup_files last = {0};
+	int rc;
+
+	if (!r->is_stopped)
+		return j->steps->list_logs(j->ctx, after, &r->files, e);
+	rc = j->steps->last_logs(j->ctx, after, &last, e);
+	buf_done(&last.to);
+	last.to = r->files.to;
+	r->files = last;
+	return rc;
+}
+
 static int store_batch(struct round *r, const char *after, struct err *e)
 {
 	int64_t batches = object_number(r->cursor, "batches");
-	bool is_merging = is_merge_due(r);
+	bool is_merging = !r->is_stopped && is_merge_due(r);
 	struct restic_stored stored;
 	struct job *j = r->job;
 	int rc;
 
 	if (is_merging)
 		after = position_of(r->cursor, "anchor");
-	if ((rc = j->steps->list_logs(j->ctx, after, &r->files, e)) != ERR_OK || (rc = check_files(&r->files, e)) != ERR_OK)
+	if ((rc = list_files(r, after, e)) != ERR_OK || (rc = check_files(&r->files, e)) != ERR_OK)
 		return rc;
 	r->batch.from = r->files.from.data;
 	if ((rc = job_store(j, &r->files, &r->batch, &stored, e)) != ERR_OK || (rc = check_files(&r->files, e)) != ERR_OK) {
@@ -206,6 +222,29 @@ static int begin(struct round *r, struct err *e)
 	return list(r, e);
 }
 
+/* Sets r->files.to. */
+static int find_end(struct round *r, const char *after, char mark[BACKUP_MARK_SIZE], struct err *e)
+{
+	struct job *j = r->job;
+	struct backup_files last = {0};
+	int rc;
+
+	if (!r->is_stopped) {
+		rc = job_admit(j, e);
+		if (rc != ERR_OK)
+			return rc;
+		return j->steps->close_log(j->ctx, after, mark, &r->files.to, e);
+	}
+	mark[0] = '\0';
+	rc = driver_require_stopped(j->ctx, e);
+	if (rc == ERR_OK)
+		rc = j->steps->last_logs(j->ctx, NULL, &last, e);
+	if (rc == ERR_OK)
+		buf_puts(&r->files.to, last.to.data);
+	backup_files_done(&last);
+	return rc;
+}
+
 static int ship(struct round *r, struct err *e)
 {
 	const char *after = position_of(r->cursor, "position");
@@ -219,7 +258,7 @@ static int ship(struct round *r, struct err *e)
 	r->batch.serial = object_number(r->cursor, "serial") + 1;
 	if (!json_is_true(json_object_get(j->order, "requested")))
 		str_copy(mark, sizeof mark, object_text(r->cursor, "mark"));
-	if ((rc = job_admit(j, e)) != ERR_OK || (rc = j->steps->close_log(j->ctx, after, mark, &r->files.to, e)) != ERR_OK)
+	if ((rc = find_end(r, after, mark, e)) != ERR_OK)
 		return rc;
 	r->batch.from = r->batch.to = r->files.to.data;
 	if (after != NULL && !j->steps->contains(r->batch.to, after))
@@ -282,10 +321,20 @@ static json_t *summarize(const struct round *r)
 int ship_logs(struct job *j, struct err *e)
 {
 	struct round r = {.job = j, .cursor = cursor_of(j) != NULL ? json_deep_copy(cursor_of(j)) : json_object()};
-	int rc;
+	int rc = ERR_OK;
 
-	if ((rc = hold(j, r.cursor, e)) == ERR_OK && (rc = begin(&r, e)) == ERR_OK && (rc = ship(&r, e)) == ERR_OK &&
-	    (rc = hold(j, r.cursor, e)) == ERR_OK && (rc = tidy(&r, e)) == ERR_OK)
+	r.is_stopped = json_is_true(json_object_get(j->order, "stopped"));
+	if (!r.is_stopped)
+		rc = hold(j, r.cursor, e);
+	if (rc == ERR_OK)
+		rc = begin(&r, e);
+	if (rc == ERR_OK)
+		rc = ship(&r, e);
+	if (rc == ERR_OK && !r.is_stopped)
+		rc = hold(j, r.cursor, e);
+	if (rc == ERR_OK)
+		rc = tidy(&r, e);
+	if (rc == ERR_OK)
 		json_object_set_new(j->answer, "summary", summarize(&r));
 	backup_files_done(&r.files);
 	json_decref(r.cursor);

@@ -3,11 +3,13 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
+#include "core/base/save.h"
 #include "drivers/common/history_id.h"
 #include "drivers/common/set_aside.h"
 #include "drivers/host/file.h"
 #include "drivers/host/tree.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,6 +18,8 @@
 #define CURSOR_FILE "restore.cursor" /* in state_dir */
 #define TAIL_FILE   "restore.tail"   /* in state_dir: the cursor with "from", "to" and "at"; TAIL_DIR is complete */
 #define TAIL_DIR    "tail"           /* a work directory (set_aside.h) */
+#define NEXT_FILE   "restore.next"   /* these two, before tail_confirm */
+#define NEXT_DIR    "next"
 
 static json_t *load(const struct driver_ctx *ctx, const char *name)
 {
@@ -33,13 +37,13 @@ static int save(const struct driver_ctx *ctx, const char *name, const json_t *va
 	return rc;
 }
 
-static int clear(const struct driver_ctx *ctx, char dir[PATH_MAX], struct err *e)
+static int clear(const struct driver_ctx *ctx, const char *file, const char *purpose, char dir[PATH_MAX], struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
 	int rc;
 
-	if ((rc = file_remove(driver_path(ctx, TAIL_FILE, path), e)) != ERR_OK ||
-	    (rc = set_aside_work_dir(ctx, TAIL_DIR, dir, PATH_MAX, e)) != ERR_OK)
+	if ((rc = file_remove(driver_path(ctx, file, path), e)) != ERR_OK ||
+	    (rc = set_aside_work_dir(ctx, purpose, dir, PATH_MAX, e)) != ERR_OK)
 		return rc;
 	return file_remove_tree(dir, true, e);
 }
@@ -82,23 +86,57 @@ static int keep(struct driver_ctx *ctx, json_t *cursor, struct backup_files *fil
 	if (history != (uint64_t)object_number(cursor, "history") || files->names.len == 0 ||
 	    !steps->contains(files->to.data, after))
 		return err_set(e, ERR_REFUSED, "they do not continue the stored ones");
-	if ((rc = clear(ctx, dir, e)) != ERR_OK || (rc = link_files(files, dir, e)) != ERR_OK)
+	if ((rc = clear(ctx, NEXT_FILE, NEXT_DIR, dir, e)) != ERR_OK || (rc = link_files(files, dir, e)) != ERR_OK)
 		return rc;
 	json_object_update_new(cursor, json_pack("{ss ss sI}", "from", files->from.data, "to", files->to.data, "at",
 	                                         (json_int_t)clock_wall_ms()));
-	return save(ctx, TAIL_FILE, cursor, e);
+	return save(ctx, NEXT_FILE, cursor, e);
 }
 
-void tail_keep(struct driver_ctx *ctx)
+int tail_drop(const struct driver_ctx *ctx, struct err *e)
+{
+	char dir[PATH_MAX];
+
+	return clear(ctx, NEXT_FILE, NEXT_DIR, dir, e);
+}
+
+int tail_keep(struct driver_ctx *ctx, struct err *e)
 {
 	json_t *cursor = load(ctx, CURSOR_FILE);
 	struct backup_files files = {0};
-	struct err e = ERR_INIT;
+	struct err why = ERR_INIT;
+	int rc = tail_drop(ctx, e);
 
-	if (cursor != NULL && keep(ctx, cursor, &files, &e) != ERR_OK)
-		log_warn(ctx->obj, "could not keep the last logs of the replaced data for an undo: %s", e.text);
+	if (rc == ERR_OK && cursor != NULL && keep(ctx, cursor, &files, &why) != ERR_OK)
+		log_warn(ctx->obj, "could not keep the last logs of the replaced data for an undo: %s", why.text);
 	backup_files_done(&files);
 	json_decref(cursor);
+	return rc;
+}
+
+static int move(const char *from, const char *to, struct err *e)
+{
+	if (rename(from, to) != 0)
+		return err_sys(e, errno, "rename \"%s\"", from);
+	return save_sync_parent(to, e);
+}
+
+int tail_confirm(const struct driver_ctx *ctx, struct err *e)
+{
+	char from[PATH_MAX], to[PATH_MAX];
+	int rc;
+
+	if (!file_exists(driver_path(ctx, NEXT_FILE, from)))
+		return tail_drop(ctx, e);
+	rc = set_aside_work_dir(ctx, NEXT_DIR, from, PATH_MAX, e);
+	if (rc == ERR_OK && file_exists(from)) {
+		rc = clear(ctx, TAIL_FILE, TAIL_DIR, to, e);
+		if (rc == ERR_OK)
+			rc = move(from, to, e);
+	}
+	if (rc != ERR_OK)
+		return rc;
+	return move(driver_path(ctx, NEXT_FILE, from), driver_path(ctx, TAIL_FILE, to), e);
 }
 
 /* Whether it continues the newest batch of its history, in the present term. */
@@ -135,7 +173,7 @@ int tail_store(struct job *j, bool *ret_was_stored, struct err *e)
 	if (*ret_was_stored)
 		rc = job_store(j, &files, &batch, NULL, e);
 	if (rc == ERR_OK)
-		rc = clear(j->ctx, files.dir, e);
+		rc = clear(j->ctx, TAIL_FILE, TAIL_DIR, files.dir, e);
 	json_decref(tail);
 	return rc;
 }

@@ -8,8 +8,12 @@
 /* While a restore is staged: note the order's "cursor", from which logs are needed. Without one, none will be kept. */
 job_fn tail_prepare;
 
-/* Before the stopped server's data is replaced. Only logs a failure, because damaged data is a reason to restore. */
-void tail_keep(struct driver_ctx *ctx);
+/* Before the stopped server's data is replaced. Unreadable logs are no error, because damage is a reason to restore. */
+int tail_keep(struct driver_ctx *ctx, struct err *e) MUST_USE;
+/* The data has been replaced permanently. Only now may those logs be stored as the end of their history. */
+int tail_confirm(const struct driver_ctx *ctx, struct err *e) MUST_USE;
+/* The old data is back. */
+int tail_drop(const struct driver_ctx *ctx, struct err *e) MUST_USE;
 
 /* Store what was kept, if anything. j->manifests must be current. */
 int tail_store(struct job *j, bool *ret_was_stored, struct err *e) MUST_USE;

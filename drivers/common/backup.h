@@ -54,7 +54,7 @@ struct backup_steps {
 	/* The unbroken series of closed logs that ends at files->to and reaches back to `after`, or as far as there are files.
 	 * after NULL: only the last one. */
 	int (*list_logs)(struct driver_ctx *ctx, const char *after, struct backup_files *files, struct err *e);
-	/* The same for a stopped primary, up to its last commit. Sets files->to. */
+	/* The same for a stopped server, up to its last commit. Sets files->to. */
 	int (*last_logs)(struct driver_ctx *ctx, const char *after, struct backup_files *files, struct err *e);
 
 	/* Name the files of a base copy. work_dir is empty, and may be used to stage them. */
@@ -63,8 +63,12 @@ struct backup_steps {
 	int (*end_base)(struct driver_ctx *ctx, const char *extra_dir, struct backup_files *files, struct err *e);
 
 	/* Recover in a scratch server that no client can reach and that touches nothing of the instance. Succeeds only if the
-	 * target was reached, and leaves a cleanly stopped database without replication state. */
+	 * target was reached, and leaves a cleanly stopped database without replication state. Fails if `create`, or the
+	 * settings that it will run under, would be refused. */
 	int (*recover)(struct driver_ctx *ctx, const struct backup_recovery *r, struct err *e);
+	/* Call snapshot_add for all files outside the data directory that set_aside, install of this copy, or its server would
+	 * create, replace or remove. None of them may write to an old file in place. */
+	int (*list_places)(struct driver_ctx *ctx, const char *copy, struct buf *places, struct err *e);
 	/* Set the stopped server's data aside. With order NULL, only check that there is space for that. */
 	int (*set_aside)(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e);
 	/* Replace the data by the recovered copy at <data_dir>/SWAP_NEW, ready for `create`. */

@@ -20,7 +20,12 @@
 
 const struct driver_verb *driver_verb_of(const struct driver *d, enum dbd_msg_type type)
 {
+	static const struct driver_verb shared = {NULL, DRIVER_STALL_MS};
+
 	switch (type) {
+	case DBD_INSTALL:
+	case DBD_REVERT:
+		return &shared;
 	case DBD_CREATE:
 		return &d->create;
 	case DBD_START:
@@ -68,6 +73,8 @@ const char *driver_verb_name(enum dbd_msg_type type)
 	        [DBD_CONFIG_TRY] = "try settings",
 	        [DBD_RESTART] = "restart",
 	        [DBD_CHECK_ADOPTION] = "check adoption",
+	        [DBD_INSTALL] = "install",
+	        [DBD_REVERT] = "revert",
 	};
 
 	if ((size_t)type >= sizeof names / sizeof names[0] || names[type] == NULL)

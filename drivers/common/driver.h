@@ -200,7 +200,8 @@ int driver_open(struct driver_ctx *ctx, struct err *e) MUST_USE;
 /* Whether the fence_file exists. The guard may call this too. */
 bool driver_is_fenced(const struct driver *d, const struct config_instance *inst);
 
-/* The verb of an order; NULL for a type that no driver handles (the guard's own: stop, lease, report). */
+/* The verb of an order; NULL for a type that no driver handles (the guard's own: stop, lease, report). Install and revert
+ * are the same for all drivers, and have no `run`. */
 const struct driver_verb *driver_verb_of(const struct driver *d, enum dbd_msg_type type);
 
 /* "promote", for people; borrowed, static. */

@@ -16,6 +16,15 @@
 #define EVERY_MS  1000
 #define MIN_BYTES (64 << 10) /* more than an idle tool logs in minutes */
 
+/* In one second: more than a program needs to wait and retry. */
+#define WORK_BYTES 4096
+#define WORK_TICKS 5
+
+/* Fields of /proc/PID/stat. */
+#define FIELD_STATE  3
+#define FIELD_UTIME  14
+#define FIELD_CSTIME 17
+
 static struct {
 	struct periodic reporter;
 	uint64_t reported; /* bytes */
@@ -23,7 +32,7 @@ static struct {
 } progress;
 
 struct sample {
-	uint64_t bytes;
+	uint64_t bytes, ticks;
 	bool is_busy;
 };
 
@@ -32,6 +41,23 @@ static uint64_t read_counter(const char *text, const char *name)
 	const char *at = strstr(text, name);
 
 	return at != NULL ? strtoull(at + strlen(name), NULL, 10) : 0;
+}
+
+static uint64_t read_ticks(const char *stat_path)
+{
+	char text[512];
+	const char *at;
+	uint64_t ticks = 0;
+
+	if (procs_read(stat_path, text, sizeof text) == 0)
+		return 0;
+	at = strrchr(text, ')');
+	for (int field = FIELD_STATE; at != NULL && field <= FIELD_CSTIME; field++) {
+		at = strchr(at + 1, ' ');
+		if (at != NULL && field >= FIELD_UTIME)
+			ticks += strtoull(at, NULL, 10);
+	}
+	return ticks;
 }
 
 /* Without I/O counters a process counts as busy: a copy must not be ended because it cannot be observed. */
@@ -43,8 +69,11 @@ static void add_process(const char *dir, struct sample *s)
 	state = procs_state(path);
 	if (state == 0 || state == 'Z')
 		return;
+	s->ticks += read_ticks(path);
 	snprintf(path, sizeof path, "%s/io", dir);
-	if (state == 'R' || state == 'D' || procs_read(path, text, sizeof text) == 0)
+	if (state == 'R' || state == 'D')
+		s->is_busy = true;
+	if (procs_read(path, text, sizeof text) == 0)
 		s->is_busy = true;
 	else
 		s->bytes += read_counter(text, "rchar: ") + read_counter(text, "wchar: ");
@@ -83,6 +112,15 @@ static void report(void)
 	progress.reported = s.bytes;
 	if (seq_send(WORK_FD, &m, sizeof m, NULL) != ERR_OK)
 		log_debug("progress", "could not report progress to the guard");
+}
+
+bool progress_has_worked(void)
+{
+	static struct sample last;
+	struct sample before = last;
+
+	last = take_sample();
+	return progress.is_assumed || last.bytes >= before.bytes + WORK_BYTES || last.ticks >= before.ticks + WORK_TICKS;
 }
 
 int progress_start(struct err *e)

@@ -11,6 +11,10 @@
 int progress_start(struct err *e) MUST_USE;
 void progress_stop(void);
 
+/* A stricter test, for work with a repository: whether data was moved or CPU time used since the last call, about a second ago.
+ * Waiting for a disk does not count, because it may be a network mount that hangs. */
+bool progress_has_worked(void);
+
 /* While this is set, the operation counts as progressing: it waits for something that has a timeout of its own. */
 void progress_assume(bool is_assumed);
 

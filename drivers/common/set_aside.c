@@ -23,6 +23,7 @@
 #define INFO_FILE     "SET-ASIDE.txt" /* in each entry; its modification time is the entry's age */
 #define EXPIRING_FILE "EXPIRING"      /* in an entry whose removal has been announced */
 #define KEEP_FILE     "KEEP"          /* created by an operator: the entry never expires */
+#define PROVISIONAL   "replaced"      /* a work directory */
 
 char *set_aside_preferred_dir(const struct config_instance *inst, char *buf)
 {
@@ -121,18 +122,28 @@ static int prepare_root(const struct driver_ctx *ctx, char *root, struct err *e)
 	return rc == ERR_OK ? file_remove_tree(work_path(ctx, root, "partial", partial, sizeof partial), true, e) : rc;
 }
 
+static void name_entry(const struct driver_ctx *ctx, const struct dbd_msg *order, const char *kind, struct set_aside *s)
+{
+	time_t now = time(NULL);
+	char stamp[20];
+	struct tm tm;
+
+	strftime(stamp, sizeof stamp, "%Y%m%dT%H%M%SZ", gmtime_r(&now, &tm));
+	snprintf(s->name, sizeof s->name, "%s-%s-epoch%" PRIu64 "-%s", ctx->inst->group, stamp, order->epoch, kind);
+	s->is_provisional = order->type == DBD_INSTALL;
+	if (s->is_provisional)
+		snprintf(s->name, sizeof s->name, "." PROVISIONAL "-%s", ctx->inst->group);
+}
+
 int set_aside_begin(const struct driver_ctx *ctx, const struct dbd_msg *order, const char *kind, uint64_t bytes,
                     struct set_aside *ret, struct err *e)
 {
-	char root[DRIVER_PATH_SIZE], stamp[20];
-	time_t now = time(NULL);
-	struct tm tm;
+	char root[DRIVER_PATH_SIZE];
 	int rc;
 
 	if ((rc = prepare_root(ctx, root, e)) != ERR_OK || (rc = check_space(ctx, root, bytes, e)) != ERR_OK)
 		return rc;
-	strftime(stamp, sizeof stamp, "%Y%m%dT%H%M%SZ", gmtime_r(&now, &tm));
-	snprintf(ret->name, sizeof ret->name, "%s-%s-epoch%" PRIu64 "-%s", ctx->inst->group, stamp, order->epoch, kind);
+	name_entry(ctx, order, kind, ret);
 	return file_make_dirs(work_path(ctx, root, "partial", ret->dir, sizeof ret->dir), 0700, e);
 }
 
@@ -178,9 +189,23 @@ int set_aside_commit(const struct driver_ctx *ctx, const struct set_aside *s, co
 	if (rename(s->dir, path) != 0)
 		return err_sys(e, errno, "rename \"%s\"", s->dir);
 	rc = save_sync_parent(path, e);
-	if (rc == ERR_OK)
+	if (rc == ERR_OK && !s->is_provisional)
 		driver_note(ctx, ERR_EXISTS, "set aside %" PRIu64 " MB in %s: %s", megabytes(bytes), path, what);
 	return rc;
+}
+
+int set_aside_settle(const struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	char root[DRIVER_PATH_SIZE];
+	struct set_aside s;
+	int rc = prepare_root(ctx, root, e);
+
+	if (rc != ERR_OK || !file_exists(work_path(ctx, root, PROVISIONAL, s.dir, sizeof s.dir)))
+		return rc;
+	if (order == NULL)
+		return file_remove_tree(s.dir, true, e);
+	name_entry(ctx, order, "data", &s);
+	return set_aside_commit(ctx, &s, "the old data directory", e);
 }
 
 void set_aside_abort(const struct set_aside *s)

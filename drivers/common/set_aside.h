@@ -14,6 +14,7 @@
 struct set_aside {
 	char dir[DRIVER_PATH_SIZE + 80]; /* callers may write files of their own here */
 	char name[128];
+	bool is_provisional; /* for DBD_INSTALL: it stays hidden until set_aside_settle */
 };
 
 /* The configured or default directory of the entries; buf: DRIVER_PATH_SIZE. Returns buf. */
@@ -30,6 +31,9 @@ int set_aside_copy(const struct set_aside *s, const char *path, struct err *e) M
 
 /* Flush the entry, give it its final name and record the event. what: a short noun phrase, "WAL from 0/3000148". */
 int set_aside_commit(const struct driver_ctx *ctx, const struct set_aside *s, const char *what, struct err *e) MUST_USE;
+
+/* Publish the provisional entry of a DBD_INSTALL if there is one, or with order NULL remove it. */
+int set_aside_settle(const struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e) MUST_USE;
 
 /* Remove an entry that turned out to be unnecessary or could not be filled. */
 void set_aside_abort(const struct set_aside *s);

@@ -440,7 +440,7 @@ static void on_verb(struct guard *g, const struct dbd_msg *m)
 	if (m->type == DBD_PROMOTE)
 		limit_ms += (int)hook_config(g->cfg, HOOK_BEFORE_PROMOTE)->limit_s * 1000;
 	/* The source may be healthy and slow to begin, with a long checkpoint for instance, so each attempt waits longer. */
-	if (m->type == DBD_REWIND || m->type == DBD_REBUILD)
+	if (m->type == DBD_REWIND || m->type == DBD_REBUILD || m->type == DBD_INSTALL || m->type == DBD_REVERT)
 		g->verb.stall_ms = limit_ms <<= g->stalls < STALL_MAX_DOUBLINGS ? g->stalls : STALL_MAX_DOUBLINGS;
 	if (!helper_ask(g, &g->worker, &ask, limit_ms) && g->verb.type != 0)
 		control_verb_done(g, ERR_TIMEOUT, "could not start a worker; see the mha-dbd log");

@@ -225,6 +225,7 @@ static void take_facts(struct guard *g, const struct work_msg *m)
 		r->is_accepting = 0;
 		r->is_starved = seen->is_starved;
 		r->history = seen->history;
+		r->on_trial = seen->on_trial;
 		str_copy(r->upstream, sizeof r->upstream, seen->upstream); /* its files say it */
 		return;
 	}
@@ -282,7 +283,7 @@ static void on_probed(struct guard *g, const struct work_msg *m)
 	g->prober.seq = g->prober.failures = 0;
 	g->probe_us = (uint32_t)((clock_now_ns() - g->asked_at_ns) / 1000);
 	/* It may have seen the role from before the verb, and must not replace what the verb has reported. */
-	if (g->is_probe_stale && m->server_pid != 0) {
+	if (g->is_probe_stale && (m->server_pid != 0 || m->order.report.on_trial != 0 || g->report.on_trial != 0)) {
 		g->next_probe_ns = 0;
 		return;
 	}
@@ -319,7 +320,7 @@ static void on_done(struct guard *g, const struct work_msg *m)
 	 * make it a primary. */
 	if (g->verb.type == DBD_PROMOTE)
 		l->may_write = g->server.pid != 0 && (m->rc == ERR_OK || m->is_committed != 0 || g->verb.was_writable) ? 1 : 0;
-	g->is_probe_stale = m->order.report.is_accepting != 0;
+	g->is_probe_stale = m->order.report.is_accepting != 0 || g->verb.type == DBD_INSTALL || g->verb.type == DBD_REVERT;
 	take_facts(g, m);
 	if (g->verb.type == DBD_CREATE && m->rc == ERR_OK && m->order.text[0] != '\0')
 		control_note(g, ERR_OK, m->order.text); /* somebody's database was taken over */
@@ -467,6 +468,8 @@ static void on_progress(struct guard *g)
 {
 	if (g->verb.stall_ms > 0)
 		g->worker.until_ns = clock_now_ns() + g->verb.stall_ms * MS;
+	else if (g->verb.type == DBD_PROMOTE) /* it is removing the files that a restore has replaced */
+		g->worker.until_ns = clock_now_ns() + g->driver->promote.limit_ms * MS;
 }
 
 /* A rebuild that is retried would repeat its warnings. */
@@ -576,13 +579,16 @@ static void send_probe(struct guard *g, int64_t now_ns)
  * that the operation has started is in recovery, which has a timeout of its own. */
 static void end_stalled(struct guard *g)
 {
+	const char *suspect = "the source node and the network";
 	char why[96];
 
 	if (g->server.pid != 0) {
 		on_progress(g);
 		return;
 	}
-	snprintf(why, sizeof why, "no progress for %d s: check the source node and the network", g->verb.stall_ms / 1000);
+	if (g->verb.type == DBD_INSTALL || g->verb.type == DBD_REVERT)
+		suspect = "the disks of this node";
+	snprintf(why, sizeof why, "no progress for %d s: check %s", g->verb.stall_ms / 1000, suspect);
 	g->stalls++;
 	g->worker.seq = 0;
 	helper_kill(g, &g->worker, why);

@@ -4,7 +4,7 @@
 #include "core/base/log.h"
 #include "core/base/str.h"
 #include "core/ipc/seqsock.h"
-#include "drivers/backup/restore.h"
+#include "drivers/backup/install.h"
 #include "drivers/backup/serve.h"
 #include "drivers/check/inspect.h"
 #include "drivers/common/auth.h"
@@ -119,6 +119,41 @@ static int run_copy(struct worker *w, const struct driver_verb *v, const struct 
 	return rc == ERR_OK ? epoch_forget_promotion(w->epoch_path, e) : rc;
 }
 
+/* The history id is last: it says that the copy is ready to start. */
+static int install(struct worker *w, const struct dbd_msg *order, struct err *e)
+{
+	struct hook_call call = {HOOK_BEFORE_PROMOTE, "primary", "replica", order->epoch + 1};
+	uint64_t id;
+	int rc;
+
+	auth_wait(&w->ctx);
+	rc = install_copy(&w->ctx, order, e);
+	if (rc == ERR_OK)
+		rc = history_id_read(w->ctx.inst->data_dir, &id, e);
+	if (rc != ERR_OK || id == order->history)
+		return rc;
+	progress_assume(true);
+	rc = hook_run(&w->ctx, &call, e);
+	progress_assume(false);
+	if (rc != ERR_OK)
+		return rc;
+	return history_id_write(&w->ctx, order->history, e);
+}
+
+static int run_trial(struct worker *w, const struct dbd_msg *order, struct err *e)
+{
+	int rc = progress_start(e);
+
+	if (rc != ERR_OK)
+		return rc;
+	if (order->type == DBD_INSTALL)
+		rc = install(w, order, e);
+	else
+		rc = install_revert(&w->ctx, order, e);
+	progress_stop();
+	return rc;
+}
+
 /* Readers would hold up the replay, and then keep their locks and connection slots on the primary. */
 static void prepare_promotion(struct worker *w)
 {
@@ -152,6 +187,7 @@ static int run_verb(struct worker *w, const struct work_msg *ask, struct work_ms
 	const struct dbd_msg *order = &ask->order;
 	const struct driver_verb *v = driver_verb_of(w->driver, order->type);
 	struct epochs seen = {ask->seen_epoch, 0};
+	bool is_approved = false;
 	int rc;
 
 	if (v == NULL)
@@ -163,14 +199,18 @@ static int run_verb(struct worker *w, const struct work_msg *ask, struct work_ms
 	rc = epoch_raise(w->epoch_path, seen, e);
 	if (rc == ERR_OK) /* if it was deleted, no server starts, and the replica would be reinitialized in vain */
 		rc = file_make_dirs(w->ctx.socket_dir, 0700, e);
+	if (rc == ERR_OK && (order->type == DBD_INSTALL || order->type == DBD_REVERT))
+		return run_trial(w, order, e);
 	if (rc == ERR_OK)
+		rc = install_admit(&w->ctx, order, &is_approved, e);
+	if (rc == ERR_OK && !is_approved)
 		rc = check_promotion(w, ask, e);
 	if (rc == ERR_OK && (order->type == DBD_CREATE || order->type == DBD_REWIND || order->type == DBD_REBUILD))
 		auth_wait(&w->ctx);
 	if (rc == ERR_OK && (order->type == DBD_FOLLOW || order->type == DBD_REWIND))
 		rc = history_id_admit(&w->ctx, order, ask->promoted_epoch != 0, e);
 	if (rc == ERR_OK && order->type == DBD_CREATE)
-		rc = restore_install(&w->ctx, order, e);
+		rc = install_for_epoch(&w->ctx, order, e);
 	if (rc == ERR_OK && (order->type == DBD_REWIND || order->type == DBD_REBUILD))
 		return run_copy(w, v, order, e);
 	if (rc == ERR_OK && order->type == DBD_DETACH)
@@ -202,11 +242,16 @@ static void report_history(const struct driver_ctx *ctx, struct dbd_report *r)
 
 static void probe(struct worker *w, struct work_msg *ret)
 {
+	uint64_t on_trial = install_on_trial(&w->ctx);
+
 	ret->order.report.received_age_ms = -1;
 	w->ctx.replica = (struct observed_replica){0};
 	w->ctx.needs_repair = false;
 	w->driver->probe(&w->ctx, &ret->order.report);
 	report_history(&w->ctx, &ret->order.report);
+	if (on_trial == 0) /* a trial may begin or end while the files are being read */
+		on_trial = install_on_trial(&w->ctx);
+	ret->order.report.on_trial = on_trial;
 	ret->replica = w->ctx.replica;
 }
 
@@ -278,6 +323,8 @@ static int maintain(struct worker *w, struct work_msg *ret, struct err *e)
 		ret->rc = swap_remove_some(w->ctx.inst->data_dir, &why);
 	if (ret->rc == ERR_OK)
 		ret->rc = set_aside_expire(&w->ctx, &why);
+	if (ret->rc == ERR_OK)
+		ret->rc = backup_sweep(&w->ctx, ret->seen_epoch, &why);
 	if (ret->order.report.disk == DBD_DISK_FULL)
 		set_aside_describe_usage(&w->ctx, ret->order.report.fault_text, sizeof ret->order.report.fault_text);
 	observe_clients(w, &ret->order.report);
@@ -309,7 +356,7 @@ static int run_hook(struct worker *w, const struct work_msg *ask, struct err *e)
 
 static int answer(struct worker *w, const struct work_msg *ask, struct err *e)
 {
-	struct work_msg ret = {.seq = ask->seq};
+	struct work_msg ret = {.seq = ask->seq, .seen_epoch = ask->seen_epoch};
 	struct epochs seen = {ask->seen_epoch, 0};
 
 	w->ctx.server_pid = ask->server_pid;

@@ -13,18 +13,23 @@
 
 #define PATH_SIZE 1200
 
+bool swap_is_kept(const char *name)
+{
+	return strcmp(name, "lost+found") == 0 || strncmp(name, SWAP_KEPT, strlen(SWAP_KEPT)) == 0;
+}
+
 static bool stays(const char *name)
 {
-	static const char *const names[] = {SWAP_NEW, SWAP_OLD, SWAP_INCOMPLETE, "lost+found"};
+	static const char *const names[] = {SWAP_NEW, SWAP_OLD, SWAP_INCOMPLETE};
 	size_t i;
 
 	for (i = 0; i < sizeof names / sizeof names[0]; i++)
 		if (strcmp(name, names[i]) == 0)
 			return true;
-	return strncmp(name, SWAP_KEPT, strlen(SWAP_KEPT)) == 0;
+	return swap_is_kept(name);
 }
 
-static bool is_mount_point(const char *path)
+bool swap_is_mount_point(const char *path)
 {
 	struct statx st;
 
@@ -41,9 +46,9 @@ static bool is_dir(const char *path, bool follow)
 /* A mount point is only emptied. */
 static int remove_entry(const char *path, const char *name, const void *arg, struct err *e)
 {
-	if (strcmp(name, "lost+found") == 0)
+	if (swap_is_kept(name))
 		return ERR_OK;
-	if (is_mount_point(path))
+	if (swap_is_mount_point(path))
 		return is_dir(path, false) ? file_each_entry(path, remove_entry, arg, e) : ERR_OK;
 	if (is_dir(path, false))
 		return file_remove_tree(path, true, e);
@@ -69,7 +74,7 @@ static int fill_mount_point(const char *path, const char *name, const void *copy
 	struct stat a, b;
 
 	snprintf(from, sizeof from, "%s/%s", (const char *)copy, name);
-	if (!is_mount_point(path) || stat(from, &a) != 0 || stat(path, &b) != 0)
+	if (!swap_is_mount_point(path) || stat(from, &a) != 0 || stat(path, &b) != 0)
 		return ERR_OK;
 	if (!S_ISDIR(a.st_mode) || !S_ISDIR(b.st_mode) || (a.st_dev == b.st_dev && a.st_ino == b.st_ino))
 		return remove_entry(from, "", NULL, e);
@@ -78,7 +83,7 @@ static int fill_mount_point(const char *path, const char *name, const void *copy
 
 static int move_entry(const char *path, const char *name, const void *to, struct err *e)
 {
-	if (stays(name) || is_mount_point(path))
+	if (stays(name) || swap_is_mount_point(path))
 		return ERR_OK;
 	return file_move_into(path, to, name, e);
 }
@@ -95,7 +100,7 @@ static int refuse_entry(const char *path, const char *name, const void *data_dir
 {
 	if (strcmp(name, "lost+found") == 0)
 		return ERR_OK;
-	if (is_dir(path, true) && (is_mount_point(path) || !is_dir(path, false)) && file_is_empty_dir(path))
+	if (is_dir(path, true) && (swap_is_mount_point(path) || !is_dir(path, false)) && file_is_empty_dir(path))
 		return ERR_OK;
 	return err_set(e, ERR_REFUSED,
 	               "data directory \"%s\" is not empty and contains no database: empty it or choose another directory",

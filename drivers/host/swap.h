@@ -14,6 +14,10 @@
 /* Files in data_dir whose names begin so belong to no copy: an exchange leaves them where they are. */
 #define SWAP_KEPT ".mha-kept-"
 
+/* Such a name, or lost+found. */
+bool swap_is_kept(const char *name);
+bool swap_is_mount_point(const char *path);
+
 /* A database is about to be made in data_dir. ERR_REFUSED for a stranger's files. The marker stands until the caller removes
  * it: an interrupted attempt leaves what looks half like a database, and the next one clears it away. */
 int swap_claim(const char *data_dir, const char *marker, struct err *e) MUST_USE;

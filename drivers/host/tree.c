@@ -39,12 +39,12 @@ static bool is_followed(const struct walk *w)
 
 static bool is_skipped(const char *name)
 {
-	static const char *const names[] = {".", "..", SWAP_NEW, SWAP_OLD, "lost+found"};
+	static const char *const names[] = {".", "..", SWAP_NEW, SWAP_OLD};
 
 	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
 		if (strcmp(name, names[i]) == 0)
 			return true;
-	return false;
+	return swap_is_kept(name);
 }
 
 static int examine(const char *path, int flags, struct statx *ret)

@@ -14,7 +14,7 @@ from serverdirs import MARIADB_PREFIX, MYSQL_PREFIX, PG_BIN
 
 NAME, HOST, STANDBYS, PEERS_MAX, ADDRESS, VERSION = 40, 64, 8, 16, 48, 5
 (LEASE, REPORT_NOW, CREATE, START, STOP, PROMOTE, FOLLOW, DETACH, SYNC_SET, CHECKPOINT, REWIND, REBUILD, REPLY, REPORT,
- PEERS, CONFIG, CONFIG_TRY, RESTART, NOTE, CHECK_ADOPTION) = range(1, 21)
+ PEERS, CONFIG, CONFIG_TRY, RESTART, NOTE, CHECK_ADOPTION, INSTALL, REVERT) = range(1, 23)
 FAST, IMMEDIATE = 1, 2
 PROMOTE_PLAIN, PROMOTE_CONTINUE = range(2)
 FAULT_NONE, FAULT_INCOMPLETE, FAULT_NO_POSITION, FAULT_RESET, FAULT_NOT_DURABLE = range(5)
@@ -62,7 +62,8 @@ class Report(ServerReport):
         ("epoch", c.c_uint64), ("upstream", c.c_char * NAME), ("sync_members", c.c_char * (STANDBYS * NAME)),
         ("standbys", Standby * STANDBYS), ("last_error", c.c_char * 192), *fields_of(c.c_uint8, "disk is_starved may_write"),
         ("probe_us", c.c_uint32), ("sync_count", c.c_uint16), ("open_files", c.c_uint16), ("durable_position", c.c_uint64),
-        ("durable_timeline", c.c_uint32), ("fault", c.c_uint8), ("replication", c.c_uint8), ("disk_age_ms", c.c_int32)]
+        ("durable_timeline", c.c_uint32), ("fault", c.c_uint8), ("replication", c.c_uint8), ("disk_age_ms", c.c_int32),
+        ("on_trial", c.c_uint64)]
 
     def standby(self, name):
         return next((s for s in self.standbys[:self.standby_count] if s.name.decode() == name), None)

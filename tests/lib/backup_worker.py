@@ -35,22 +35,19 @@ def final_answer(sock):
     return answer
 
 
-class Repository:
-    """A new repository for a scenario's group. Orders go to `host`."""
+class Orders:
+    """A new repository in `directory`. Orders go to `host`, whose files are in root/HOST."""
 
-    def __init__(self, group):
-        self.group, self.host, self.epoch, self.summary = group, group.first, 1, None
-        self.dir = pathlib.Path(group.cleanup.enter_context(tempfile.TemporaryDirectory(dir=group.dir)))
-        self.user = pathlib.Path(group.data_dir(self.host)).owner()
-        shutil.chown(self.dir, self.user)
+    def __init__(self, root, host, directory, history=1):
+        self.root, self.host, self.dir, self.history, self.epoch, self.summary = root, host, directory, history, 1, None
         self.repo = {"address": str(self.dir / "repository"), "password": "a secret"}
         self.tickets = ["first"]
         self.run("init", token="token")
 
     def begin(self, op, host=None, **more):
         sock = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
-        sock.connect(os.path.join(self.group.dir, host or self.host, "run/bak-main.sock"))
-        send(sock, {"op": op, "repo": self.repo, "cluster": "ours", "history": 1, "epoch": self.epoch, "ticket": self.tickets[-1],
+        sock.connect(os.path.join(self.root, host or self.host, "run/bak-main.sock"))
+        send(sock, {"op": op, "repo": self.repo, "cluster": "ours", "history": self.history, "epoch": self.epoch, "ticket": self.tickets[-1],
                     "tickets": self.tickets, **more})
         return sock
 
@@ -85,12 +82,22 @@ class Repository:
     def snapshots(self, part="logs"):
         return set((self.dir / "repository" / part / "snapshots").iterdir())
 
+
+class Repository(Orders):
+    """For a scenario's group."""
+
+    def __init__(self, group):
+        directory = pathlib.Path(group.cleanup.enter_context(tempfile.TemporaryDirectory(dir=group.dir)))
+        self.group, self.user = group, pathlib.Path(group.data_dir(group.first)).owner()
+        shutil.chown(directory, self.user)
+        super().__init__(group.dir, group.first, directory)
+
     def work_dirs(self):
         return list(pathlib.Path(self.group.data_dir(self.host) + ".set-aside").glob(".*-main"))
 
     def restored(self, sql="SELECT v FROM t WHERE v <> 0 ORDER BY v", database=None, **target):
         """The numbers that a plain server answers on the restored files."""
-        self.run("restore", target=target, create_epoch=0)
+        self.run("restore", target=target, copy_id=2)
         group, (staged,) = self.group, self.work_dirs()
         data = staged.rename(self.dir / "data")  # InnoDB finds no files in a hidden directory
         program, database = os.readlink("/proc/%d/exe" % group.postmaster(self.host)), database or group.env["LAB_DATABASE"]

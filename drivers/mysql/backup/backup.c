@@ -198,24 +198,40 @@ static int list_logs(struct driver_ctx *ctx, const char *after, struct backup_fi
 	return rc;
 }
 
+/* A replica's binary log lacks what it has received but not applied. */
+static int read_end(const struct driver_ctx *ctx, struct buf *out, struct err *e)
+{
+	struct binlog_state log = {0};
+	int rc = ERR_OK;
+
+	if (!my_flavour_of(ctx->inst->engine)->is_mariadb)
+		rc = my_read_base(ctx, &log.set, e);
+	if (rc == ERR_OK)
+		rc = binlog_read(ctx->inst->data_dir, &log, e);
+	buf_puts(out, "");
+	gtid_format(&log.set, out);
+	if (rc == ERR_OK)
+		rc = binlog_read_relay(ctx->inst->data_dir, &log, e);
+	if (rc == ERR_OK && !is_within(&log.set, out->data))
+		rc = err_set(e, ERR_REFUSED, "the server has not applied all transactions that it received");
+	gtid_done(&log.set);
+	return rc;
+}
+
 /* No server can tell what its clone began with, but that is part of `after`. */
 static int last_logs(struct driver_ctx *ctx, const char *after, struct backup_files *files, struct err *e)
 {
 	struct series s = {0};
-	struct buf paths = {0};
 	size_t purged;
 	int rc = held_logs_list(ctx, &s.paths, &purged, e);
 
-	buf_puts(&s.unlogged, my_of(ctx)->f->is_mariadb ? "" : after);
-	if (rc == ERR_OK) {
-		buf_puts(&paths, s.paths.data);
-		rc = position_at(&s, held_logs_pop(&paths), SIZE_MAX, &files->to, e);
-	}
+	buf_puts(&s.unlogged, my_of(ctx)->f->is_mariadb || after == NULL ? "" : after);
+	if (rc == ERR_OK)
+		rc = read_end(ctx, &files->to, e);
 	if (rc == ERR_OK) {
 		buf_puts(&files->from, files->to.data);
 		rc = walk_back(&s, after, files, e);
 	}
-	buf_done(&paths);
 	series_done(&s);
 	return rc;
 }
@@ -313,6 +329,13 @@ static int begin_base(struct driver_ctx *ctx, const char *work_dir, struct backu
 	return copy_mysql(ctx, ret, e);
 }
 
+static int list_places(struct driver_ctx *ctx, const char *copy, struct buf *places, struct err *e)
+{
+	(void)copy; /* all its tables are inside */
+	layout_list_places(ctx, places);
+	return external_tables_list_places(ctx, places, e);
+}
+
 static int set_aside(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	int rc;
@@ -345,6 +368,7 @@ const struct backup_steps my_backup_steps = {
         .last_logs = last_logs,
         .begin_base = begin_base,
         .recover = my_recover,
+        .list_places = list_places,
         .set_aside = set_aside,
         .install = install,
 };

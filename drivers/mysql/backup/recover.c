@@ -1,6 +1,7 @@
 #include "drivers/host/file.h"
 #include "drivers/host/procs.h"
 #include "drivers/mysql/backup/backup.h"
+#include "drivers/mysql/check/check.h"
 #include "drivers/mysql/server/admin.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/options.h"
@@ -150,8 +151,10 @@ static int erase_identity(const struct scratch *s, struct err *e)
 int my_recover(struct driver_ctx *ctx, const struct backup_recovery *r, struct err *e)
 {
 	struct scratch s = {.ctx = ctx, .r = r};
-	int rc, status = 0;
+	int status = 0, rc = version_check(ctx, e);
 
+	if (rc != ERR_OK)
+		return rc;
 	if ((rc = start(&s, e)) == ERR_OK && (rc = replay_logs(s.conn, my_of(ctx)->f, r, e)) == ERR_OK && r->must_check)
 		rc = check_tables(&s, e);
 	if (rc == ERR_OK)

@@ -3,6 +3,7 @@
 #include "core/base/tool.h"
 #include "drivers/check/survey.h"
 #include "drivers/host/file.h"
+#include "drivers/host/snapshot.h"
 #include "drivers/mysql/server/options.h"
 #include "drivers/mysql/server/server.h"
 
@@ -70,7 +71,17 @@ void external_tables_survey(const struct driver_ctx *ctx, struct survey *s)
 	globfree(&links);
 }
 
-static int gather_linked(const struct driver_ctx *ctx, struct err *e)
+static void add_place(struct buf *places, char *path)
+{
+	char *name = strrchr(path, '/');
+
+	if (name == NULL)
+		return;
+	*name++ = '\0';
+	snapshot_add(places, path, name);
+}
+
+static int gather_linked(const struct driver_ctx *ctx, struct buf *places, struct err *e)
 {
 	struct table t;
 	glob_t links = {0};
@@ -81,14 +92,16 @@ static int gather_linked(const struct driver_ctx *ctx, struct err *e)
 		rc = read_link_file(links.gl_pathv[i], &t, e);
 		if (rc != ERR_OK || !file_exists(t.outside) || survey_inside(ctx, t.outside) != NULL)
 			continue;
-		if ((rc = move(t.outside, t.inside, e)) == ERR_OK)
+		if (places != NULL)
+			add_place(places, t.outside);
+		else if ((rc = move(t.outside, t.inside, e)) == ERR_OK)
 			rc = file_remove(links.gl_pathv[i], e);
 	}
 	globfree(&links);
 	return rc;
 }
 
-static int gather_directory(const struct driver_ctx *ctx, const char *dir, struct err *e)
+static int gather_directory(const struct driver_ctx *ctx, const char *dir, struct buf *places, struct err *e)
 {
 	char inside[PATH_MAX];
 	glob_t files = {0};
@@ -97,25 +110,40 @@ static int gather_directory(const struct driver_ctx *ctx, const char *dir, struc
 	find(dir, "{*,*/*}.ibd", &files);
 	for (size_t i = 0; rc == ERR_OK && i < files.gl_pathc; i++) {
 		snprintf(inside, sizeof inside, "%s/%s", ctx->inst->data_dir, files.gl_pathv[i] + strlen(dir));
-		if (survey_inside(ctx, files.gl_pathv[i]) == NULL)
+		if (survey_inside(ctx, files.gl_pathv[i]) != NULL)
+			continue;
+		if (places != NULL)
+			add_place(places, files.gl_pathv[i]);
+		else
 			rc = move(files.gl_pathv[i], inside, e);
 	}
 	globfree(&files);
 	return rc;
 }
 
-int external_tables_gather(const struct driver_ctx *ctx, struct err *e)
+/* With `places`, the files are only listed there. */
+static int gather(const struct driver_ctx *ctx, struct buf *places, struct err *e)
 {
 	char list[OPTION_VALUE_SIZE], *save = NULL;
 	int rc = ERR_OK;
 
 	if (my_flavour_of(ctx->inst->engine)->is_mariadb)
-		return gather_linked(ctx, e);
+		return gather_linked(ctx, places, e);
 	if (!options_get(ctx, "innodb_directories", list))
 		return ERR_OK;
 	for (char *dir = strtok_r(list, ";", &save); rc == ERR_OK && dir != NULL; dir = strtok_r(NULL, ";", &save))
-		rc = gather_directory(ctx, dir, e);
+		rc = gather_directory(ctx, dir, places, e);
 	return rc;
+}
+
+int external_tables_gather(const struct driver_ctx *ctx, struct err *e)
+{
+	return gather(ctx, NULL, e);
+}
+
+int external_tables_list_places(const struct driver_ctx *ctx, struct buf *places, struct err *e)
+{
+	return gather(ctx, places, e);
 }
 
 /* MySQL's CLONE writes to the final paths itself. */

@@ -3,6 +3,7 @@
 #ifndef DRIVERS_MYSQL_SERVER_EXTERNAL_TABLES_H
 #define DRIVERS_MYSQL_SERVER_EXTERNAL_TABLES_H
 
+#include "core/base/str.h"
 #include "drivers/common/driver.h"
 
 /* Every host needs their directories. */
@@ -11,6 +12,9 @@ void external_tables_survey(const struct driver_ctx *ctx, struct survey *s);
 /* Move the files of a stopped database into its data directory. They are then set aside with it, and a copy can take their
  * paths. */
 int external_tables_gather(const struct driver_ctx *ctx, struct err *e) MUST_USE;
+
+/* snapshot_add for the files that external_tables_gather would move. */
+int external_tables_list_places(const struct driver_ctx *ctx, struct buf *places, struct err *e) MUST_USE;
 
 /* Move the files of a new copy to their paths. One whose path is taken or missing stays in the data directory. */
 int external_tables_place(const struct driver_ctx *ctx, struct err *e) MUST_USE;

@@ -4,6 +4,7 @@
 #include "drivers/common/set_aside.h"
 #include "drivers/common/text.h"
 #include "drivers/host/file.h"
+#include "drivers/host/snapshot.h"
 #include "drivers/host/swap.h"
 #include "drivers/mysql/server/external_tables.h"
 #include "drivers/mysql/server/options.h"
@@ -300,6 +301,18 @@ int layout_keep(const struct driver_ctx *ctx, const struct dbd_msg *order, struc
 int layout_check_space(const struct driver_ctx *ctx, struct err *e)
 {
 	return layout_set_aside(ctx, NULL, e);
+}
+
+void layout_list_places(const struct driver_ctx *ctx, struct buf *places)
+{
+	struct place p;
+
+	for (size_t i = 0; i < PLACE_COUNT; i++) {
+		if (!find_place(ctx, i, &p))
+			continue;
+		for (size_t k = 0; k < PATTERNS && p.patterns[k] != NULL; k++)
+			snapshot_add(places, p.dir, p.patterns[k]);
+	}
 }
 
 /* mv copies if the place is on another file system. */

@@ -3,6 +3,7 @@
 #ifndef DRIVERS_MYSQL_SERVER_LAYOUT_H
 #define DRIVERS_MYSQL_SERVER_LAYOUT_H
 
+#include "core/base/str.h"
 #include "drivers/common/driver.h"
 
 /* Whether this option, in lower case and with underscores, names such a place. */
@@ -22,6 +23,9 @@ int layout_check_space(const struct driver_ctx *ctx, struct err *e) MUST_USE;
 
 /* Set aside the data directory together with the files outside it. */
 int layout_set_aside(const struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e) MUST_USE;
+
+/* snapshot_add for the files outside the data directory. */
+void layout_list_places(const struct driver_ctx *ctx, struct buf *places);
 
 /* swap_data_dir, with every file in its configured place afterwards. */
 int layout_swap(const struct driver_ctx *ctx, const char *copy, struct err *e) MUST_USE;

@@ -281,6 +281,7 @@ const struct backup_steps og_backup_steps = {
         .last_logs = last_logs,
         .begin_base = begin_base,
         .recover = og_recover,
+        .list_places = pg_backup_list_places,
         .set_aside = pg_backup_set_aside,
         .install = og_recover_install,
 };

@@ -5,6 +5,8 @@
 #include "drivers/opengauss/server/conf_file.h"
 #include "drivers/opengauss/server/layout.h"
 #include "drivers/opengauss/server/server.h"
+#include "drivers/opengauss/verbs/verbs.h"
+#include "drivers/pgbase/backup/backup_conf.h"
 #include "drivers/pgbase/backup/backup_spaces.h"
 #include "drivers/pgbase/backup/backup_wal.h"
 #include "drivers/pgbase/server/layout.h"
@@ -89,24 +91,14 @@ int og_recover(struct driver_ctx *ctx, const struct backup_recovery *r, struct e
 		rc = og_survey_write_shared(&scratch, source.text.data, e);
 	}
 	og_conf_done(&source);
+	if (rc == ERR_OK && pg_data_has(ctx, "postgresql.conf")) /* which the copy will get */
+		rc = og_check_create(ctx, NULL, e);
+	else if (rc == ERR_OK)
+		rc = og_check_create(&scratch, NULL, e);
 	if (rc != ERR_OK || r->must_check || (rc = pg_backup_spaces_check(dir, e)) != ERR_OK ||
 	    (rc = file_each_entry(backup_path(dir, PG_LOCATIONS, path), move_space, dir, e)) != ERR_OK)
 		return rc;
 	return pg_backup_spaces_choose(ctx, dir, e);
-}
-
-/* Settings and access rules do not go back in time. */
-static int keep_configuration(const struct driver_ctx *ctx, const char *copy, struct err *e)
-{
-	static const char *const names[] = {"postgresql.conf", "pg_hba.conf", "pg_ident.conf"};
-	char from[DRIVER_PATH_SIZE], to[PATH_MAX];
-	int rc = ERR_OK;
-
-	for (size_t i = 0; rc == ERR_OK && i < sizeof names / sizeof names[0]; i++)
-		if (file_exists(pg_data_path(ctx, names[i], from)) &&
-		    (rc = file_remove(backup_path(copy, names[i], to), e)) == ERR_OK && (rc = file_copy(from, to, e)) == ERR_OK)
-			rc = file_sync(to, e);
-	return rc;
 }
 
 int og_recover_install(struct driver_ctx *ctx, const char *copy, struct err *e)
@@ -114,7 +106,7 @@ int og_recover_install(struct driver_ctx *ctx, const char *copy, struct err *e)
 	char path[PATH_MAX];
 	int rc;
 
-	if ((rc = keep_configuration(ctx, copy, e)) != ERR_OK ||
+	if ((rc = pg_backup_conf_keep(ctx, copy, e)) != ERR_OK ||
 	    (rc = file_write(backup_path(copy, OG_FENCED, path), "", 0, e)) != ERR_OK ||
 	    (rc = og_layout_relink(copy, ctx->inst->data_dir, e)) != ERR_OK ||
 	    (rc = pg_backup_spaces_stage(copy, e)) != ERR_OK || (rc = pg_exchange(ctx, copy, e)) != ERR_OK)

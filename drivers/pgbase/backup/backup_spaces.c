@@ -2,6 +2,8 @@
 
 #include "drivers/common/set_aside.h"
 #include "drivers/host/file.h"
+#include "drivers/host/procs.h"
+#include "drivers/host/snapshot.h"
 #include "drivers/host/swap.h"
 #include "drivers/host/tree.h"
 #include "drivers/pgbase/server/connect.h"
@@ -87,6 +89,57 @@ int pg_backup_spaces_check(const char *copy, struct err *e)
 	return file_each_entry(backup_path(copy, "pg_tblspc", dir), check, copy, e);
 }
 
+struct census {
+	const char *copy;
+	unsigned *count;
+};
+
+static int check_limits(const char *link, const char *oid, const void *arg, struct err *e)
+{
+	const struct census *c = arg;
+	char path[PATH_MAX];
+
+	if (!file_exists(space_path(c->copy, oid, path)) || !file_read_link(link, path))
+		return ERR_OK;
+	return pg_space_check(path, (*c->count)++, e);
+}
+
+int pg_backup_spaces_check_limits(const char *copy, struct err *e)
+{
+	char dir[PATH_MAX];
+	unsigned count = 0;
+
+	return file_each_entry(backup_path(copy, PG_LOCATIONS, dir), check_limits, &(struct census){copy, &count}, e);
+}
+
+static int remove_namesake(const char *path, const char *name, const void *dir, struct err *e)
+{
+	char other[PATH_MAX];
+
+	(void)path;
+	return file_remove_tree(backup_path(dir, name, other), true, e);
+}
+
+/* A location inside the data directory would be replaced together with that directory, by the base backup's second copy of
+ * its files, which was not recovered. */
+static int move_outside(const struct walk *w, const char *oid, char location[PATH_MAX], struct err *e)
+{
+	char data[PATH_MAX], real[PATH_MAX], path[PATH_MAX], files[PATH_MAX];
+	size_t len = strlen(procs_real_dir(w->ctx->inst->data_dir, data));
+	const char *inner;
+
+	procs_real_dir(location, real);
+	if (is_inside(real, data) || strcmp(real, data) == 0)
+		inner = real + len;
+	else if (is_inside(location, w->ctx->inst->data_dir))
+		inner = location + strlen(w->ctx->inst->data_dir);
+	else
+		return ERR_OK;
+	backup_path(w->dir, inner, path);
+	snprintf(location, PATH_MAX, "%.*s-%s", DRIVER_PATH_SIZE, data, oid);
+	return file_each_entry(space_path(w->dir, oid, files), remove_namesake, path, e);
+}
+
 static int check_room(const char *files, const char *location, struct err *e)
 {
 	struct statvfs fs;
@@ -114,6 +167,8 @@ static int choose(const char *link, const char *oid, const void *arg, struct err
 		return file_remove(link, e);
 	if (!file_read_link(link, location))
 		return err_sys(e, errno, "read \"%s\"", link);
+	if ((rc = move_outside(w, oid, location, e)) != ERR_OK)
+		return rc;
 	if (!pg_space_is_available(w->ctx, location))
 		snprintf(location + strlen(location), sizeof location - strlen(location), "-%s", w->ctx->inst->group);
 	if (!pg_space_is_available(w->ctx, location))
@@ -153,6 +208,44 @@ int pg_backup_spaces_stage(const char *copy, struct err *e)
 	if (rc != ERR_OK)
 		return rc;
 	return file_remove_tree(dir, true, e);
+}
+
+struct listing {
+	const char *database; /* a data directory or a copy */
+	struct buf *places;
+};
+
+/* Only one version's directory is replaced or released, because servers of other versions may share the location. */
+static int list_place(const char *link, const char *oid, const void *arg, struct err *e)
+{
+	const struct listing *l = arg;
+	char files[PATH_MAX], version[NAME_MAX + 1];
+	DIR *dir = file_open_dir(space_path(l->database, oid, files));
+	const struct dirent *d;
+	unsigned count = 0;
+
+	(void)e;
+	if (dir == NULL)
+		return ERR_OK;
+	while ((d = file_next_entry(dir)) != NULL)
+		if (strncmp(d->d_name, "PG_", 3) == 0 && count++ == 0)
+			str_copy(version, sizeof version, d->d_name);
+	closedir(dir);
+	if (count == 1)
+		snapshot_add(l->places, link, version);
+	return ERR_OK;
+}
+
+int pg_backup_list_places(struct driver_ctx *ctx, const char *copy, struct buf *places, struct err *e)
+{
+	char dir[PATH_MAX];
+	int rc = file_each_entry(backup_path(copy, PG_LOCATIONS, dir), list_place, &(struct listing){copy, places}, e);
+
+	snapshot_add(places, pg_data_path(ctx, "pg_wal", dir), "*");
+	snapshot_add(places, pg_data_path(ctx, "pg_xlog", dir), "*");
+	if (rc != ERR_OK || !file_exists(pg_data_path(ctx, "pg_tblspc", dir)))
+		return rc;
+	return file_each_entry(dir, list_place, &(struct listing){ctx->inst->data_dir, places}, e);
 }
 
 int pg_backup_set_aside(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)

@@ -16,12 +16,17 @@ int pg_backup_spaces_record(const struct driver_ctx *ctx, const char *dir, struc
 /* Fails if a tablespace of the copy is outside of it. */
 int pg_backup_spaces_check(const char *copy, struct err *e) MUST_USE;
 
-/* Settle the locations of a recovered copy, and check their space. LOCATION-GROUP replaces one that another database uses. */
+/* Fails if replicas could not be copied from a database with the recovered copy's locations. */
+int pg_backup_spaces_check_limits(const char *copy, struct err *e) MUST_USE;
+
+/* Settle the locations of a recovered copy, and check their space. LOCATION-GROUP replaces one that another database uses,
+ * and DATA_DIR-OID one inside the data directory. */
 int pg_backup_spaces_choose(const struct driver_ctx *ctx, const char *copy, struct err *e) MUST_USE;
 
 /* Move the tablespaces to their disks, as pg_exchange expects them. */
 int pg_backup_spaces_stage(const char *copy, struct err *e) MUST_USE;
 
+int pg_backup_list_places(struct driver_ctx *ctx, const char *copy, struct buf *places, struct err *e);
 int pg_backup_set_aside(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e);
 
 #endif

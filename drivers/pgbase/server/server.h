@@ -70,6 +70,8 @@ struct pg_spaces {
 int pg_spaces_prepare(struct driver_ctx *ctx, const struct dbd_msg *peer, struct pg_spaces *ret, struct err *e) MUST_USE;
 /* ERR_REFUSED if replicas could not copy this database's tablespaces. */
 int pg_spaces_check(const struct driver_ctx *ctx, struct err *e) MUST_USE;
+/* The same limits for one location. index counts from 0. */
+int pg_space_check(const char *path, unsigned index, struct err *e) MUST_USE;
 /* Remove the copies of a clone that failed. */
 void pg_spaces_discard(const struct pg_spaces *s);
 /* Put the copies that clone links to into their places. */

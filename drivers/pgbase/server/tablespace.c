@@ -22,7 +22,7 @@
 
 const char *const pg_linked_dirs[] = {"pg_wal", "pg_xlog", "pg_tblspc/*", NULL};
 
-static int check_space(const char *path, unsigned index, struct err *e)
+int pg_space_check(const char *path, unsigned index, struct err *e)
 {
 	if (index < PG_SPACES_MAX && strlen(path) < PG_SPACE_SIZE && strchr(path, '=') == NULL)
 		return ERR_OK;
@@ -47,7 +47,7 @@ int pg_spaces_check(const struct driver_ctx *ctx, struct err *e)
 		if (n <= 0)
 			continue;
 		target[n] = '\0';
-		rc = check_space(target, count++, e);
+		rc = pg_space_check(target, count++, e);
 		if (rc == ERR_OK && strncmp(target, ctx->inst->data_dir, len) == 0 && target[len] == '/')
 			rc = err_set(e, ERR_REFUSED, "cannot clone tablespace at \"%.200s\": move it out of the data directory",
 			             target);
@@ -72,7 +72,7 @@ static int list_spaces(PGconn *conn, struct pg_spaces *ret, struct err *e)
 	for (i = 0; rc == ERR_OK && i < PQntuples(r); i++) {
 		const char *path = PQgetvalue(r, i, 0);
 
-		if ((rc = check_space(path, (unsigned)i, e)) == ERR_OK)
+		if ((rc = pg_space_check(path, (unsigned)i, e)) == ERR_OK)
 			str_copy(ret->path[ret->count++], PG_SPACE_SIZE, path);
 	}
 	PQclear(r);

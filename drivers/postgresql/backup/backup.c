@@ -2,12 +2,14 @@
 
 #include "core/base/tool.h"
 #include "drivers/host/file.h"
+#include "drivers/pgbase/backup/backup_conf.h"
 #include "drivers/pgbase/backup/backup_spaces.h"
 #include "drivers/pgbase/backup/backup_wal.h"
 #include "drivers/pgbase/server/auto_conf.h"
 #include "drivers/pgbase/server/connect.h"
 #include "drivers/pgbase/server/layout.h"
 #include "drivers/pgbase/server/server.h"
+#include "drivers/postgresql/check/check.h"
 #include "drivers/postgresql/log/log.h"
 #include "drivers/postgresql/replication/replication.h"
 #include "drivers/postgresql/server/settings.h"
@@ -116,7 +118,7 @@ static int list_logs(struct driver_ctx *ctx, const char *after, struct backup_fi
 	return rc;
 }
 
-/* Right after a promotion, the checkpoint is on an earlier timeline than the stored logs. */
+/* Right after a promotion, the checkpoint is on an earlier timeline than the last commit. */
 static int last_logs(struct driver_ctx *ctx, const char *after, struct backup_files *files, struct err *e)
 {
 	struct pg_source s = {.wal.data_dir = ctx->inst->data_dir};
@@ -130,11 +132,10 @@ static int last_logs(struct driver_ctx *ctx, const char *after, struct backup_fi
 	s.wal.segment_bytes = control.segment_bytes;
 	s.wal.page_bytes = control.page_bytes;
 	scan = (struct pg_scan){.end = control.checkpoint, .timeline = control.checkpoint_timeline};
-	if ((rc = pg_history_read(ctx, MAX(control.timeline, pg_position_parse(after).timeline), &s.wal.history, e)) !=
-	            ERR_OK ||
+	if ((rc = pg_history_read(ctx, MAX(control.timeline, pg_timelines_newest_begun(ctx)), &s.wal.history, e)) != ERR_OK ||
 	    (rc = pg_wal_scan(&s.wal, DRIVER_COPY_MS, &scan, e)) != ERR_OK)
 		return rc;
-	pg_position_format(&s, MAX(scan.end, pg_position_parse(after).position), &files->to);
+	pg_position_format(&s, scan.end, &files->to);
 	pg_backup_list_segments(&s, after, files);
 	return ERR_OK;
 }
@@ -306,6 +307,29 @@ static int check_pages(struct driver_ctx *ctx, const char *data_dir, struct err 
 	return rc;
 }
 
+/* Checks the settings that the copy will run under: the present ones if there are any. The files that mha-dbd generates go to
+ * a directory of their own, because the instance's server may be running. */
+static int check_settings(const struct driver_ctx *ctx, const struct driver_ctx *scratch, struct err *e)
+{
+	struct driver_ctx future = *scratch;
+	int rc = file_remove_tree(driver_path(ctx, "try", future.state_dir), true, e);
+
+	if (pg_data_has(ctx, "postgresql.conf"))
+		future.inst = ctx->inst;
+	if (rc == ERR_OK)
+		rc = file_make_dirs(future.state_dir, 0700, e);
+	if (rc == ERR_OK)
+		rc = pg_layout_check_wal(ctx, e);
+	if (rc == ERR_OK)
+		rc = pg_check_access(&future, e);
+	if (rc == ERR_OK)
+		rc = pg_conf_write(&future, e);
+	if (rc == ERR_OK && pg_trial_copy(&future, PG_CONF, scratch->inst->data_dir, e) == ERR_CONFIG)
+		rc = err_wrap(e, "the restored server would not start with its settings");
+	(void)!file_remove_tree(future.state_dir, true, NULL); /* the next check removes what is left */
+	return rc;
+}
+
 static int recover(struct driver_ctx *ctx, const struct backup_recovery *r, struct err *e)
 {
 	struct config_instance inst = *ctx->inst;
@@ -329,6 +353,8 @@ static int recover(struct driver_ctx *ctx, const struct backup_recovery *r, stru
 	used = pg_timelines_newest(&scratch);
 	if ((rc = file_each_entry(pg_data_path(&scratch, "pg_wal", wal_dir), remove_replayed, &used, e)) != ERR_OK)
 		return rc;
+	if ((rc = pg_backup_spaces_check_limits(dir, e)) != ERR_OK || (rc = check_settings(ctx, &scratch, e)) != ERR_OK)
+		return rc;
 	if (r->must_check)
 		return check_pages(ctx, dir, e);
 	return pg_backup_spaces_choose(ctx, dir, e);
@@ -336,9 +362,9 @@ static int recover(struct driver_ctx *ctx, const struct backup_recovery *r, stru
 
 static int install(struct driver_ctx *ctx, const char *copy, struct err *e)
 {
-	int rc;
+	int rc = pg_backup_conf_keep(ctx, copy, e);
 
-	if ((rc = pg_auto_conf_save(ctx, e)) != ERR_OK || (rc = pg_backup_spaces_stage(copy, e)) != ERR_OK ||
+	if (rc != ERR_OK || (rc = pg_auto_conf_save(ctx, e)) != ERR_OK || (rc = pg_backup_spaces_stage(copy, e)) != ERR_OK ||
 	    (rc = pg_exchange(ctx, copy, e)) != ERR_OK)
 		return rc;
 	return pg_role_write(ctx, &(struct pg_role){0}, NULL, e);
@@ -354,6 +380,7 @@ const struct backup_steps pg_backup_steps = {
         .begin_base = begin_base,
         .end_base = end_base,
         .recover = recover,
+        .list_places = pg_backup_list_places,
         .set_aside = pg_backup_set_aside,
         .install = install,
 };

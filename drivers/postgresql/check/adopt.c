@@ -97,6 +97,15 @@ static bool will_authenticate(const struct driver_ctx *ctx)
 	return strcmp(ctx->inst->replication_tls, "auto") == 0 && replication_auth_is_possible(ctx->cfg, ctx->inst->engine);
 }
 
+int pg_check_access(const struct driver_ctx *ctx, struct err *e)
+{
+	int rc = pg_hba_check(ctx, e);
+
+	if (rc != ERR_OK || !will_authenticate(ctx))
+		return rc;
+	return pg_tls_check(ctx, e);
+}
+
 int pg_check_hazards(struct driver_ctx *ctx, bool may_repair, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
@@ -106,10 +115,9 @@ int pg_check_hazards(struct driver_ctx *ctx, bool may_repair, struct err *e)
 		return err_set(e, ERR_REFUSED,
 		               "\"%s\" is a standby of another server: promote it first, or use the primary's data directory",
 		               ctx->inst->data_dir);
-	if ((rc = pg_layout_check(ctx, may_repair, e)) != ERR_OK || (rc = pg_spaces_check(ctx, e)) != ERR_OK ||
-	    (rc = pg_hba_check(ctx, e)) != ERR_OK)
+	if ((rc = pg_layout_check(ctx, may_repair, e)) != ERR_OK || (rc = pg_spaces_check(ctx, e)) != ERR_OK)
 		return rc;
-	return will_authenticate(ctx) ? pg_tls_check(ctx, e) : ERR_OK;
+	return pg_check_access(ctx, e);
 }
 
 static pid_t find_server(const struct driver_ctx *ctx)

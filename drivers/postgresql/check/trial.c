@@ -44,7 +44,7 @@ static void add_paths(const struct driver_ctx *ctx, const struct buf *conf, stru
 		add_line(b, "log_directory", pg_data_path(ctx, logs, path));
 }
 
-static int write_settings(const struct driver_ctx *ctx, const char *conf_name, struct err *e)
+static int write_settings(const struct driver_ctx *ctx, const char *conf_name, const char *copy, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
 	struct buf conf = {0}, b = {0};
@@ -56,6 +56,8 @@ static int write_settings(const struct driver_ctx *ctx, const char *conf_name, s
 	add_paths(ctx, &conf, &b);
 	add_line(&b, "unix_socket_directories", ".");
 	buf_puts(&b, "listen_addresses = ''\nport = 1\nlog_destination = stderr\n");
+	if (strcmp(copy, ctx->inst->data_dir) != 0) /* the server that it will replace has them now */
+		buf_puts(&b, "huge_pages = off\n");
 	add_line(&b, "external_pid_file", driver_path(ctx, TRIAL "/pid", path));
 	rc = file_write(driver_path(ctx, TRIAL_CONF, path), b.data, b.len, e);
 	buf_done(&conf);
@@ -64,7 +66,7 @@ static int write_settings(const struct driver_ctx *ctx, const char *conf_name, s
 }
 
 /* With a recovery.conf the startup process exits in good order, where it would panic for lack of a checkpoint. */
-static int prepare(struct driver_ctx *ctx, const char *conf, struct err *e)
+static int prepare(struct driver_ctx *ctx, const char *conf, const char *copy, struct err *e)
 {
 	static const char *const dirs[] = {TRIAL, TRIAL "/global", TRIAL "/pg_wal", TRIAL "/pg_notify", TRIAL "/pg_dynshmem"};
 	static const char *const files[] = {TRIAL "/PG_VERSION", TRIAL "/global/pg_control"};
@@ -73,11 +75,13 @@ static int prepare(struct driver_ctx *ctx, const char *conf, struct err *e)
 
 	for (size_t i = 0; rc == ERR_OK && i < sizeof dirs / sizeof dirs[0]; i++)
 		rc = file_make_dirs(driver_path(ctx, dirs[i], to), 0700, e);
-	for (size_t i = 0; rc == ERR_OK && i < sizeof files / sizeof files[0]; i++)
-		rc = file_copy(pg_data_path(ctx, files[i] + strlen(TRIAL "/"), from), driver_path(ctx, files[i], to), e);
+	for (size_t i = 0; rc == ERR_OK && i < sizeof files / sizeof files[0]; i++) {
+		snprintf(from, sizeof from, "%s%s", copy, files[i] + strlen(TRIAL));
+		rc = file_copy(from, driver_path(ctx, files[i], to), e);
+	}
 	if (rc == ERR_OK)
 		rc = file_write(driver_path(ctx, TRIAL "/recovery.conf", to), "", 0, e);
-	return rc == ERR_OK ? write_settings(ctx, conf, e) : rc;
+	return rc == ERR_OK ? write_settings(ctx, conf, copy, e) : rc;
 }
 
 /* The startup process begins by creating pg_wal/archive_status. */
@@ -107,19 +111,24 @@ static int run(struct driver_ctx *ctx, const char *conf_name, const char *verbos
 
 /* The first run is silent, so that a trial that succeeds leaves no errors in the user's log directory. The logging
  * collector would hide the cause, so it runs again only if it is the cause. */
-int pg_trial(struct driver_ctx *ctx, const char *conf, struct err *e)
+int pg_trial_copy(struct driver_ctx *ctx, const char *conf, const char *copy, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
 	struct pg_control control;
 	int rc;
 
-	if ((rc = pg_read_control(ctx, ctx->inst->data_dir, &control, e)) == ERR_OK && (rc = prepare(ctx, conf, e)) == ERR_OK &&
+	if ((rc = pg_read_control(ctx, copy, &control, e)) == ERR_OK && (rc = prepare(ctx, conf, copy, e)) == ERR_OK &&
 	    (rc = run(ctx, conf, "--log_min_messages=panic", NULL, e)) == ERR_CONFIG &&
 	    (rc = run(ctx, conf, "--log_min_messages=fatal", "--logging_collector=off", e)) == ERR_OK &&
-	    (rc = prepare(ctx, conf, e)) == ERR_OK)
+	    (rc = prepare(ctx, conf, copy, e)) == ERR_OK)
 		rc = run(ctx, conf, "--log_min_messages=fatal", NULL, e);
 	(void)!file_remove_tree(driver_path(ctx, TRIAL, path), true, NULL); /* the next trial removes what is left */
 	return rc;
+}
+
+int pg_trial(struct driver_ctx *ctx, const char *conf, struct err *e)
+{
+	return pg_trial_copy(ctx, conf, ctx->inst->data_dir, e);
 }
 
 int pg_trial_classify(struct driver_ctx *ctx, struct err *e)

@@ -1,0 +1,330 @@
+#include "drivers/backup/install.h"
+
+#include "drivers/backup/staged.h"
+#include "drivers/backup/tail.h"
+#include "drivers/check/inspect.h"
+#include "drivers/common/history_id.h"
+#include "drivers/common/progress.h"
+#include "drivers/common/set_aside.h"
+#include "drivers/host/file.h"
+#include "drivers/host/snapshot.h"
+#include "drivers/host/swap.h"
+#include "drivers/host/tree.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define TRIAL_FILE  "restore.trial"  /* in state_dir: "PHASE COPY EPOCH" */
+#define PLACES_FILE "restore.places" /* in state_dir: those of the snapshot */
+#define TRIAL_SIZE  64
+
+/* The files in state_dir that describe the data. The others belong to the node, and must not go back in time. */
+#define STATE_FILES "!(epoch*|peers*|unused|*.log|*.log.*|*.lock|restore.*|restic|set-aside|tmp|try|trial|recipient)"
+
+/* The numbers are stored. */
+enum phase {
+	PHASE_NONE,
+	PHASE_OLD,       /* the old files are in place; the snapshot may be incomplete */
+	PHASE_MIXED,     /* only the snapshot is certain to have the old files */
+	PHASE_NEW,       /* the copy is in place, and servers may have run on it */
+	PHASE_COMMITTED, /* the snapshot is being removed */
+	PHASE_ENDED
+};
+
+struct trial {
+	enum phase phase;
+	uint64_t copy;
+	uint64_t epoch; /* of the promotion that committed it */
+};
+
+static int read_trial(const struct driver_ctx *ctx, struct trial *ret, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE], *at;
+	struct buf text = {0};
+	int rc;
+
+	buf_puts(&text, "");
+	rc = file_read_tail(driver_path(ctx, TRIAL_FILE, path), TRIAL_SIZE, &text, e);
+	ret->phase = (enum phase)strtoul(text.data, &at, 10);
+	ret->copy = strtoull(at, &at, 10);
+	ret->epoch = strtoull(at, &at, 10);
+	if (rc == ERR_NOTFOUND)
+		rc = ERR_OK;
+	else if (rc == ERR_OK && (*at != '\n' || ret->phase > PHASE_ENDED))
+		rc = err_set(e, ERR_IO, "\"%s\" is damaged: remove it and move the data directory away", path);
+	buf_done(&text);
+	return rc;
+}
+
+static int enter(const struct driver_ctx *ctx, struct trial *t, enum phase phase, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE], text[TRIAL_SIZE];
+
+	t->phase = phase;
+	snprintf(text, sizeof text, "%d %" PRIu64 " %" PRIu64 "\n", (int)phase, t->copy, t->epoch);
+	return file_write(driver_path(ctx, TRIAL_FILE, path), text, strlen(text), e);
+}
+
+static bool is_open(const struct trial *t)
+{
+	return t->phase >= PHASE_OLD && t->phase <= PHASE_NEW;
+}
+
+uint64_t install_on_trial(const struct driver_ctx *ctx)
+{
+	struct trial t;
+
+	if (read_trial(ctx, &t, NULL) != ERR_OK)
+		return DBD_HISTORY_DIVERGED;
+	return is_open(&t) ? t.copy : 0;
+}
+
+static int with_places(const struct driver_ctx *ctx, int (*fn)(const struct buf *places, struct err *e), struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+	struct buf places = {0};
+	int rc = file_read_tail(driver_path(ctx, PLACES_FILE, path), INT32_MAX, &places, e);
+
+	if (rc == ERR_OK)
+		rc = fn(&places, e);
+	buf_done(&places);
+	return rc;
+}
+
+static int record_places(struct driver_ctx *ctx, struct err *e)
+{
+	char path[PATH_MAX];
+	struct buf places = {0};
+	int rc = staged_dir(ctx, path, e);
+
+	if (rc == ERR_OK)
+		rc = snapshot_init(&places, ctx->inst->data_dir, e);
+	if (rc == ERR_OK) {
+		snapshot_add(&places, ctx->state_dir, STATE_FILES);
+		rc = ctx->driver->backup->list_places(ctx, path, &places, e);
+	}
+	if (rc == ERR_OK)
+		rc = file_write(driver_path(ctx, PLACES_FILE, path), places.data, places.len, e);
+	buf_done(&places);
+	return rc;
+}
+
+static int keep_old_data(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	uint64_t bytes;
+	int rc = tail_keep(ctx, e);
+
+	if (rc == ERR_OK)
+		rc = tree_measure(&(struct tree){ctx->inst->data_dir, NULL}, NULL, &bytes, e);
+	if (rc != ERR_OK || bytes == 0)
+		return rc;
+	return ctx->driver->backup->set_aside(ctx, order, e);
+}
+
+/* The staged files are linked, not moved, so that an interrupted exchange can begin again. */
+static int exchange(struct driver_ctx *ctx, struct err *e)
+{
+	char staged[PATH_MAX], copy[PATH_MAX], path[DRIVER_PATH_SIZE];
+	int rc = staged_dir(ctx, staged, e);
+
+	backup_path(ctx->inst->data_dir, SWAP_NEW, copy);
+	if (rc == ERR_OK)
+		rc = swap_prepare(ctx->inst->data_dir, copy, true, e);
+	if (rc == ERR_OK)
+		rc = file_make_dirs(copy, 0700, e);
+	if (rc == ERR_OK)
+		rc = tree_link(&(struct tree){staged, NULL}, copy, e);
+	if (rc == ERR_OK)
+		rc = tree_sync(&(struct tree){copy, NULL}, e);
+	if (rc == ERR_OK) /* this removes the old files */
+		rc = ctx->driver->backup->install(ctx, copy, e);
+	if (rc == ERR_OK)
+		rc = file_remove(driver_path(ctx, INSPECT_DAMAGE_FILE, path), e);
+	return rc;
+}
+
+static int finish_commit(struct driver_ctx *ctx, struct trial *t, struct err *e)
+{
+	int rc = set_aside_settle(ctx, &(struct dbd_msg){.epoch = t->epoch}, e);
+
+	assert(t->phase == PHASE_COMMITTED);
+	if (rc == ERR_OK)
+		rc = tail_confirm(ctx, e);
+	if (rc == ERR_OK)
+		rc = with_places(ctx, snapshot_drop, e);
+	if (rc == ERR_OK)
+		rc = enter(ctx, t, PHASE_ENDED, e);
+	return rc;
+}
+
+/* Backup workers change the staged copy only under this lock, and only while there is no trial. */
+static int begin(struct driver_ctx *ctx, struct trial *t, uint64_t copy, struct err *e)
+{
+	int lock, rc = staged_require(ctx, STAGED_AS_COPY, copy, e);
+
+	if (rc == ERR_OK)
+		rc = job_lock(ctx, JOB_RESTORE, true, &lock, e);
+	if (rc != ERR_OK)
+		return rc;
+	*t = (struct trial){.copy = copy};
+	rc = staged_require(ctx, STAGED_AS_COPY, copy, e);
+	if (rc == ERR_OK)
+		rc = record_places(ctx, e);
+	if (rc == ERR_OK)
+		rc = enter(ctx, t, PHASE_OLD, e);
+	close(lock);
+	return rc;
+}
+
+static int replace(struct driver_ctx *ctx, struct trial *t, const struct dbd_msg *order, struct err *e)
+{
+	int rc = staged_require(ctx, STAGED_AS_COPY, t->copy, e);
+
+	assert(t->phase == PHASE_OLD || t->phase == PHASE_MIXED);
+	if (rc == ERR_OK && t->phase == PHASE_OLD)
+		rc = with_places(ctx, snapshot_take, e);
+	else if (rc == ERR_OK)
+		rc = with_places(ctx, snapshot_roll_back, e);
+	if (rc == ERR_OK)
+		rc = set_aside_settle(ctx, NULL, e);
+	if (rc == ERR_OK)
+		rc = enter(ctx, t, PHASE_MIXED, e);
+	if (rc == ERR_OK)
+		rc = keep_old_data(ctx, order, e);
+	if (rc == ERR_OK)
+		rc = exchange(ctx, e);
+	if (rc == ERR_OK)
+		rc = enter(ctx, t, PHASE_NEW, e);
+	return rc;
+}
+
+int install_copy(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	struct dbd_msg create = {.type = DBD_CREATE, .epoch = order->epoch};
+	struct trial t;
+	int rc = read_trial(ctx, &t, e);
+
+	if (rc == ERR_OK)
+		rc = driver_require_stopped(ctx, e);
+	if (rc == ERR_OK && t.phase == PHASE_COMMITTED)
+		rc = finish_commit(ctx, &t, e);
+	if (rc == ERR_OK && !is_open(&t))
+		rc = begin(ctx, &t, order->history, e);
+	if (rc == ERR_OK && t.copy != order->history)
+		rc = err_set(e, ERR_REFUSED, "the copy of another restore is still installed");
+	if (rc == ERR_OK && t.phase != PHASE_NEW)
+		rc = replace(ctx, &t, order, e);
+	if (rc == ERR_OK) /* before a server writes to the files that it shares */
+		rc = staged_discard(ctx, e);
+	if (rc == ERR_OK)
+		rc = ctx->driver->create.run(ctx, &create, e);
+	ctx->note[0] = '\0'; /* it reports an adoption */
+	return rc;
+}
+
+/* A data directory that has lost its snapshot and is empty was replaced. What was set aside is then the last of the old data.
+ */
+static int roll_back(struct driver_ctx *ctx, struct trial *t, const struct dbd_msg *order, struct err *e)
+{
+	int rc = ERR_OK;
+
+	if (t->phase == PHASE_NEW)
+		rc = enter(ctx, t, PHASE_MIXED, e);
+	if (rc == ERR_OK)
+		rc = with_places(ctx, snapshot_roll_back, e);
+	if (rc == ERR_NOTFOUND && file_is_empty_dir(ctx->inst->data_dir))
+		rc = set_aside_settle(ctx, order, e);
+	if (rc == ERR_NOTFOUND)
+		return err_wrap(e, "mount the missing disk, or else move the data directory away");
+	if (rc != ERR_OK)
+		return rc;
+	return enter(ctx, t, PHASE_OLD, e);
+}
+
+int install_revert(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+	struct trial t;
+	int rc = read_trial(ctx, &t, e);
+
+	if (rc != ERR_OK || !is_open(&t))
+		return rc;
+	rc = driver_require_stopped(ctx, e);
+	if (rc == ERR_OK)
+		rc = staged_discard(ctx, e);
+	if (rc == ERR_OK && t.phase != PHASE_OLD)
+		rc = roll_back(ctx, &t, order, e);
+	if (rc == ERR_OK)
+		rc = set_aside_settle(ctx, NULL, e);
+	if (rc == ERR_OK)
+		rc = tail_drop(ctx, e);
+	if (rc == ERR_OK)
+		rc = with_places(ctx, snapshot_drop, e);
+	if (rc == ERR_OK)
+		rc = file_remove(driver_path(ctx, TRIAL_FILE, path), e);
+	return rc;
+}
+
+static bool is_permitted(const struct driver_ctx *ctx, const struct trial *t, const struct dbd_msg *order)
+{
+	uint64_t id;
+
+	if (order->type == DBD_CONFIG_TRY)
+		return true;
+	if (t->phase != PHASE_NEW || order->history != t->copy)
+		return false;
+	if (history_id_read(ctx->inst->data_dir, &id, NULL) != ERR_OK || id != t->copy)
+		return false;
+	return order->type == DBD_PROMOTE || order->type == DBD_DETACH ||
+	       (order->type == DBD_START && order->peer_node[0] == '\0');
+}
+
+int install_admit(struct driver_ctx *ctx, const struct dbd_msg *order, bool *ret_is_approved, struct err *e)
+{
+	struct trial t;
+	int rc = read_trial(ctx, &t, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	if (is_open(&t) && !is_permitted(ctx, &t, order))
+		return err_set(e, ERR_REFUSED, "a restore is replacing the data of this instance");
+	if (is_open(&t) && order->type == DBD_PROMOTE) {
+		t.epoch = order->epoch;
+		rc = enter(ctx, &t, PHASE_COMMITTED, e); /* there is no way back from here */
+	}
+	*ret_is_approved = t.phase >= PHASE_COMMITTED && t.epoch == order->epoch;
+	if (rc != ERR_OK || t.phase != PHASE_COMMITTED)
+		return rc;
+	rc = progress_start(e);
+	if (rc != ERR_OK)
+		return rc;
+	rc = finish_commit(ctx, &t, e);
+	progress_stop();
+	return rc;
+}
+
+int install_for_epoch(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	char marker[DRIVER_PATH_SIZE];
+	int rc = staged_require(ctx, STAGED_FOR_EPOCH, order->epoch, e);
+
+	if (rc == ERR_NOTFOUND)
+		return ERR_OK;
+	if (rc == ERR_OK)
+		rc = driver_require_stopped(ctx, e);
+	if (rc == ERR_OK && !file_exists(driver_path(ctx, STAGED_REPLACING, marker)))
+		rc = keep_old_data(ctx, order, e);
+	if (rc == ERR_OK)
+		rc = file_write(marker, "", 0, e);
+	if (rc == ERR_OK)
+		rc = tail_confirm(ctx, e);
+	if (rc == ERR_OK)
+		rc = exchange(ctx, e);
+	if (rc == ERR_OK)
+		rc = staged_discard(ctx, e);
+	return rc;
+}

@@ -1,0 +1,23 @@
+/* Puts a staged copy in the place of the instance's data, on trial: until it is promoted, the instance can return to what it
+ * was (DBD_INSTALL, DBD_REVERT). Every function can be repeated after a crash. */
+#ifndef DRIVERS_BACKUP_INSTALL_H
+#define DRIVERS_BACKUP_INSTALL_H
+
+#include "drivers/common/driver.h"
+
+/* The id of the copy on trial; 0: none. A record that cannot be read gives an id that no copy has. */
+uint64_t install_on_trial(const struct driver_ctx *ctx);
+
+/* Exchange the files for those of the copy order->history, and run the driver's `create`. The caller completes the installation
+ * by writing the history id. */
+driver_verb_fn install_copy;
+driver_verb_fn install_revert;
+
+/* Before any other verb. Refuses those that a trial does not permit. The promotion of the copy ends its trial, and gets
+ * *ret_is_approved: before_promote has run for it. */
+int install_admit(struct driver_ctx *ctx, const struct dbd_msg *order, bool *ret_is_approved, struct err *e) MUST_USE;
+
+/* Before `create`. A controller of an earlier release stages a copy for an epoch, in which it is installed without a trial. */
+driver_verb_fn install_for_epoch;
+
+#endif

@@ -1,0 +1,108 @@
+#include "drivers/backup/staged.h"
+
+#include "core/base/save.h"
+#include "drivers/common/progress.h"
+#include "drivers/common/set_aside.h"
+#include "drivers/host/file.h"
+#include "drivers/host/tree.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+
+#define NUMBER_SIZE 24
+#define LIFETIME_S  3600 /* a restore installs its copy as soon as the group has stopped */
+
+int staged_dir(const struct driver_ctx *ctx, char ret[PATH_MAX], struct err *e)
+{
+	return set_aside_work_dir(ctx, "restored", ret, PATH_MAX, e);
+}
+
+int staged_put(const struct driver_ctx *ctx, const char *dir, const char *mark, uint64_t number, struct err *e)
+{
+	char path[PATH_MAX], text[NUMBER_SIZE];
+	int rc;
+
+	progress_assume(true); /* a flush shows in no counter */
+	rc = tree_sync(&(struct tree){dir, NULL}, e);
+	progress_assume(false);
+	if (rc == ERR_OK)
+		rc = staged_dir(ctx, path, e);
+	if (rc == ERR_OK && rename(dir, path) != 0)
+		rc = err_sys(e, errno, "rename \"%s\"", dir);
+	if (rc == ERR_OK)
+		rc = save_sync_parent(path, e);
+	if (rc != ERR_OK)
+		return rc;
+	snprintf(text, sizeof text, "%" PRIu64, number);
+	return file_write(driver_path(ctx, mark, path), text, strlen(text), e);
+}
+
+static int read_mark(const struct driver_ctx *ctx, const char *mark, uint64_t *ret, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+	struct buf text = {0};
+	int rc;
+
+	buf_puts(&text, "");
+	rc = file_read_tail(driver_path(ctx, mark, path), NUMBER_SIZE, &text, e);
+	*ret = strtoull(text.data, NULL, 10);
+	buf_done(&text);
+	return rc;
+}
+
+int staged_require(const struct driver_ctx *ctx, const char *mark, uint64_t number, struct err *e)
+{
+	uint64_t found;
+	int rc = read_mark(ctx, mark, &found, e);
+
+	if (rc == ERR_NOTFOUND || (rc == ERR_OK && found != number))
+		return err_set(e, ERR_NOTFOUND, "the recovered copy is no longer on this node: repeat the restore");
+	return rc;
+}
+
+/* The marks go first, so that a partly removed copy is never installed. */
+static int unmark(const struct driver_ctx *ctx, char ret_dir[PATH_MAX], struct err *e)
+{
+	static const char *const marks[] = {STAGED_AS_COPY, STAGED_FOR_EPOCH, STAGED_REPLACING};
+	char path[DRIVER_PATH_SIZE];
+
+	for (size_t i = 0; i < sizeof marks / sizeof marks[0]; i++) {
+		int rc = file_remove(driver_path(ctx, marks[i], path), e);
+
+		if (rc != ERR_OK)
+			return rc;
+	}
+	return staged_dir(ctx, ret_dir, e);
+}
+
+int staged_discard(const struct driver_ctx *ctx, struct err *e)
+{
+	char dir[PATH_MAX];
+	int rc = unmark(ctx, dir, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	return file_remove_tree(dir, true, e);
+}
+
+int staged_expire(const struct driver_ctx *ctx, uint64_t epoch, struct err *e)
+{
+	char path[PATH_MAX];
+	uint64_t wanted;
+	struct stat st;
+	int rc = read_mark(ctx, STAGED_FOR_EPOCH, &wanted, e);
+
+	if (rc != ERR_NOTFOUND && (rc != ERR_OK || wanted >= epoch))
+		return rc;
+	if (stat(driver_path(ctx, STAGED_AS_COPY, path), &st) == 0 && llabs(time(NULL) - st.st_mtime) < LIFETIME_S)
+		return ERR_OK;
+	rc = unmark(ctx, path, e);
+	if (rc != ERR_OK)
+		return rc;
+	return file_remove_some(path, e);
+}

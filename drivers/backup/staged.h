@@ -1,0 +1,26 @@
+/* The recovered copy that waits beside an instance to be installed. It counts only while a mark in state_dir names it. */
+#ifndef DRIVERS_BACKUP_STAGED_H
+#define DRIVERS_BACKUP_STAGED_H
+
+#include "drivers/common/driver.h"
+
+#include <limits.h>
+
+#define STAGED_AS_COPY   "restore.staged"    /* a mark with the copy's id */
+#define STAGED_FOR_EPOCH "restore.ready"     /* a mark with the epoch for install_for_epoch */
+#define STAGED_REPLACING "restore.replacing" /* install_for_epoch has set the old data aside */
+
+int staged_dir(const struct driver_ctx *ctx, char ret[PATH_MAX], struct err *e) MUST_USE;
+
+/* Flush dir, which is in a work directory (set_aside.h), and make it the staged copy. There must be none. */
+int staged_put(const struct driver_ctx *ctx, const char *dir, const char *mark, uint64_t number, struct err *e) MUST_USE;
+
+/* ERR_NOTFOUND unless the mark has this number. */
+int staged_require(const struct driver_ctx *ctx, const char *mark, uint64_t number, struct err *e) MUST_USE;
+
+int staged_discard(const struct driver_ctx *ctx, struct err *e) MUST_USE;
+
+/* Spend at most a second on removing a copy that no restore is waiting for. epoch: the newest that the instance has seen. */
+int staged_expire(const struct driver_ctx *ctx, uint64_t epoch, struct err *e) MUST_USE;
+
+#endif

@@ -1,0 +1,89 @@
+#include "drivers/pgbase/backup/backup_conf.h"
+
+#include "drivers/common/backup.h"
+#include "drivers/host/file.h"
+#include "drivers/host/tree.h"
+#include "drivers/pgbase/server/conf_file.h"
+#include "drivers/pgbase/server/server.h"
+
+#include <fnmatch.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#define FILE_SETTINGS "@(ssl_*_file|ssl_crl_dir|ident_file|krb_server_keyfile)"
+#define NEVER_KEPT    "@(|.|..|base|global|pg_!(*.*))"
+
+struct keeping {
+	const struct driver_ctx *ctx;
+	const char *copy;
+	struct err *e;
+	int rc;
+};
+
+static int replace_dir(const char *from, const char *to, struct err *e)
+{
+	int rc = file_remove_tree(to, true, e);
+
+	if (rc == ERR_OK)
+		rc = file_make_dirs(to, 0700, e);
+	if (rc == ERR_OK)
+		rc = tree_copy(&(struct tree){from, NULL}, to, e);
+	if (rc == ERR_OK)
+		rc = tree_sync(&(struct tree){to, NULL}, e);
+	return rc;
+}
+
+static int replace_file(const char *from, const char *to, struct err *e)
+{
+	int rc = file_remove(to, e);
+
+	if (rc == ERR_OK)
+		rc = file_copy(from, to, e);
+	if (rc == ERR_OK)
+		rc = file_sync(to, e);
+	return rc;
+}
+
+/* The whole entry of the data directory through which the path leads. */
+static void keep(struct keeping *k, const char *path)
+{
+	const char *data_dir = k->ctx->inst->data_dir;
+	char name[NAME_MAX + 1], from[PATH_MAX], to[PATH_MAX];
+	size_t len = strlen(data_dir);
+	struct stat st;
+
+	if (strncmp(path, data_dir, len) == 0)
+		path += len + strspn(path + len, "/");
+	if (strncmp(path, "./", 2) == 0)
+		path += 2;
+	snprintf(name, sizeof name, "%.*s", (int)strcspn(path, "/"), path);
+	if (k->rc != ERR_OK || fnmatch(NEVER_KEPT, name, FNM_EXTMATCH) == 0 ||
+	    lstat(backup_path(data_dir, name, from), &st) != 0)
+		return;
+	(void)remove(backup_path(k->copy, name, to)); /* it may be a link there */
+	if (S_ISDIR(st.st_mode))
+		k->rc = replace_dir(from, to, k->e);
+	else if (S_ISREG(st.st_mode)) /* pg_exchange keeps the links */
+		k->rc = replace_file(from, to, k->e);
+}
+
+static void keep_named(void *arg, const struct pg_conf_line *line)
+{
+	if (line->is_include || fnmatch(FILE_SETTINGS, line->name, FNM_EXTMATCH) == 0)
+		keep(arg, line->value);
+}
+
+int pg_backup_conf_keep(const struct driver_ctx *ctx, const char *copy, struct err *e)
+{
+	static const char *const names[] = {"postgresql.conf", "pg_hba.conf", "pg_ident.conf", "server.crt", "server.key"};
+	struct keeping k = {ctx, copy, e, ERR_OK};
+	char path[DRIVER_PATH_SIZE];
+
+	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+		keep(&k, names[i]);
+	pg_conf_visit(pg_data_path(ctx, "postgresql.conf", path), keep_named, &k);
+	pg_conf_visit(pg_data_path(ctx, "postgresql.auto.conf", path), keep_named, &k);
+	pg_conf_visit(driver_path(ctx, PG_CONF, path), keep_named, &k);
+	return k.rc;
+}

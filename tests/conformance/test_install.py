@@ -1,0 +1,308 @@
+"""A staged copy is installed on trial, and then promoted or reverted. Also the logs of a stopped primary."""
+
+import hashlib
+import itertools
+import os
+import pathlib
+import shutil
+import signal
+import subprocess
+
+import pytest
+
+import dbd
+from backup_worker import Orders, receive
+from dbd import CREATE, FAST, FOLLOW, IMMEDIATE, INSTALL, NOTFOUND, OK, PROMOTE, REBUILD, REFUSED, REVERT, RUNNING, START, STOP
+from lab import wait_for
+
+pytestmark = pytest.mark.long
+
+OLD, COPY = 70, 2**62 + 1
+all_engines = pytest.mark.parametrize("user", ["postgresql", "mariadb", "mysql"], indirect=True)
+postgresql_only = pytest.mark.parametrize("user", ["postgresql"], indirect=True)
+
+
+def promote(n, history, mode=dbd.PROMOTE_CONTINUE):
+    n.epoch += 1
+    n.note_lease(dbd.LONG_LEASE_MS)
+    return n.do(PROMOTE, deadline_ns=dbd.now_ns() + dbd.LONG_LEASE_MS * 1000000, history=history, mode=mode)
+
+
+class Repository(Orders):
+    def __init__(self, n):
+        super().__init__(os.path.dirname(n.dir), n.name, make_dir(n, "../backups"), OLD)
+
+    def begin(self, op, host=None, **more):
+        dbd.renew_leases(None)
+        return super().begin(op, host, **more)
+
+
+def make_dir(n, name):
+    path = pathlib.Path(n.dir, name).resolve()
+    path.mkdir(0o700)
+    shutil.chown(path, n.instance["os_user"])
+    return path
+
+
+def run_sql(user, n, *statements):
+    with user.connect(n) as conn:
+        for sql in statements:
+            conn.execute(sql)
+
+
+def backed_up(user, n, *statements):
+    """The repository has one row, and the primary has two."""
+    n.do(CREATE)
+    promote(n, OLD)
+    user.write(n)
+    run_sql(user, n, *statements)
+    repo = Repository(n)
+    repo.back_up()
+    user.write(n)
+    return repo
+
+
+def spread(user, n):
+    """The same with logs and a table outside the data directory."""
+    logs, tables = make_dir(n, "logs"), make_dir(n, "tables")
+    if user.engine == "postgresql":
+        os.symlink(logs, n.data + "/pg_wal")
+        return backed_up(user, n, "CREATE TABLESPACE s LOCATION '%s'" % tables, "ALTER TABLE t SET TABLESPACE s")
+    n.instance["settings"] = [*n.instance["settings"], "log_bin=%s/bin" % logs, "loose_innodb_directories=%s" % tables]
+    repo = backed_up(user, n.start_with("innodb_log_group_home_dir=%s" % logs))
+    subprocess.run(["mariadb", "--no-defaults", "-S", n.dir + "/run/main/mysql.sock", "-e",
+                    "CREATE TABLE app.far (i int) DATA DIRECTORY '%s'" % tables], check=True)
+    return repo
+
+
+def files(n):
+    def describe(path):
+        if path.is_symlink():
+            return os.readlink(path)
+        return path.stat().st_mode, path.is_file() and (path.stat().st_nlink, hashlib.sha1(path.read_bytes()).digest())
+    patterns = ("data/**/*", "logs/**/*", "tables/**/*", "state/dbd/main/role*", "state/dbd/main/re[bw]*", "state/dbd/main/.*")
+    return {str(path): describe(path) for pattern in patterns for path in pathlib.Path(n.dir).glob(pattern)}
+
+
+def set_aside(n):
+    return sorted(path.name for root in (n.data + ".set-aside", n.dir + "/state/dbd/main/set-aside") for path in pathlib.Path(root).glob("*"))
+
+
+def stage(repo, n, copy=COPY, **target):
+    repo.run("restore", host=n.name, copy_id=copy, target=target, cursor=repo.summary["cursor"])
+
+
+def try_copy(n, copy=COPY):
+    n.do(STOP, mode=FAST)
+    report = n.do(INSTALL, history=copy).report
+    assert (report.on_trial, report.history) == (copy, copy)
+    n.do(START, history=copy)
+    n.wait(lambda r: r.process == RUNNING and r.is_accepting and r.role == dbd.REPLICA and r.on_trial == copy)
+
+
+def add_replica(user, n, primary, history):
+    n.epoch = primary.epoch
+    n.do(REBUILD, history=history, **primary.peer())
+    n.follow(primary, history=history)
+    n.wait(lambda r: r.is_receiving and user.holds(n) == user.holds(primary))
+    return n
+
+
+@all_engines
+def test_a_revert_leaves_exactly_the_old_primary(user, node):
+    n = node(1)
+    repo = spread(user, n)
+    stage(repo, n)
+    assert n.ask(INSTALL, history=COPY).rc == REFUSED
+    n.do(STOP, mode=FAST)
+    before = files(n)
+    assert n.ask(INSTALL, history=COPY + 1).rc == NOTFOUND
+    try_copy(n)
+    assert user.holds(n) == 1
+    repo.run("discard")
+    assert "a restore is replacing" in repo.ask("logs", stopped=True)["error"]
+    assert n.ask(REVERT).rc == n.ask(PROMOTE, history=OLD, grace_ms=9000).rc == n.ask(FOLLOW, history=OLD, **n.peer()).rc == REFUSED
+    n.do(STOP, mode=IMMEDIATE)
+    report = n.do(REVERT).report
+    assert (report.on_trial, report.history, report.promoted_epoch) == (0, OLD, 1)
+    assert files(n) == before and not set_aside(n)
+    promote(n, OLD)
+    assert user.holds(n) == 2
+    repo.follow(n.name)
+    repo.ship()
+    assert "only up to" in repo.ask("restore", copy_id=COPY, target={"history": OLD, "final": True})["error"]
+
+
+def is_killed_at(n, calls, count, verb):
+    """Whether the verb has made so many of one of these system calls."""
+    worker = wait_for("a worker", lambda: n.worker_pid("verb"))
+    with subprocess.Popen(["strace", "-o", "/dev/null", "-p", str(worker), "-e", "inject=/^(%s):signal=KILL:when=%d" % (calls, count)],
+                          stderr=subprocess.PIPE) as tracer:
+        assert b"attached" in tracer.stderr.readline()
+        reply = n.ask(verb, history=COPY)
+        tracer.terminate()
+    assert reply.rc == OK or b"exited unexpectedly" in reply.text, reply.text
+    return reply.rc != OK
+
+
+@pytest.mark.skipif(not shutil.which("strace"), reason="needs strace")
+@pytest.mark.seconds(1800)
+@all_engines
+def test_a_crash_at_any_step_leads_to_the_old_data_or_the_copy(user, node):
+    n = node(1)
+    stage(spread(user, n), n)
+    n.do(STOP, mode=FAST)
+    before, (staged,) = files(n), pathlib.Path(n.dir).glob("**/.restored-main")
+    subprocess.run(["cp", "-a", staged, n.dir + "/spare"], check=True)
+    for step in itertools.count(1):
+        was_killed = is_killed_at(n, "rename", 2 * step, INSTALL)
+        if step % 4 == 0:
+            try_copy(n)
+            assert user.holds(n) == 1
+            n.do(STOP, mode=IMMEDIATE)
+        is_killed_at(n, "fsync", step, REVERT)
+        assert n.do(REVERT).report.on_trial == 0
+        assert files(n) == before and set(set_aside(n)) <= {staged.name}, step
+        if not was_killed:
+            break
+        subprocess.run(["cp", "-aT", n.dir + "/spare", staged], check=True)
+        pathlib.Path(n.dir, "state/dbd/main/restore.staged").write_text(str(COPY))
+    assert step > 10
+
+
+@all_engines
+def test_a_copy_on_a_replica_is_reverted_or_promoted_and_undone(user, node):
+    first = node(1)
+    repo = backed_up(user, first)
+    first.do(STOP, mode=FAST)
+    repo.ship(stopped=True)
+    promote(first, OLD)
+    n = add_replica(user, node(2), first, OLD)
+    repo.ship()
+    repo.run("hold", host=n.name, summary=repo.summary)
+    stage(repo, n)
+    try_copy(n)
+    n.do(STOP, mode=IMMEDIATE)
+    assert n.do(REVERT).report.upstream == b"n1"
+    n.follow(first, history=OLD)
+    user.write(first)
+    n.wait(lambda r: r.is_receiving and user.holds(n) == 3)
+
+    stage(repo, n)
+    first.do(STOP, mode=FAST)
+    try_copy(n)
+    assert promote(n, COPY).report.on_trial == 0
+    n.do(REVERT)
+    assert user.holds(n) == 2 and not list(pathlib.Path(n.dir).glob("**/.mha-kept-*"))
+    repo.follow(n.name)
+    repo.history = COPY
+    repo.back_up()
+    assert [name[-11:] for name in set_aside(n)] == ["epoch3-data"]
+    add_replica(user, first, n, COPY)
+
+    empty = node(3)
+    stage(repo, empty, COPY + 1, history=OLD, final=True)
+    empty.do(INSTALL, history=COPY + 1)
+    assert empty.do(REVERT).report.process == dbd.ABSENT and not os.listdir(empty.data)
+    stage(repo, empty, COPY + 2, history=OLD, final=True)
+    try_copy(empty, COPY + 2)
+    empty.do(STOP, mode=IMMEDIATE)
+    promote(empty, COPY + 2)
+    user.write(empty)
+    assert user.holds(empty) == 4
+
+
+@all_engines
+def test_shipping_continues_after_the_logs_of_a_stopped_primary(user, node):
+    def restored_rows():
+        stage(repo, spare)
+        try_copy(spare)
+        rows = user.holds(spare)
+        spare.do(STOP, mode=IMMEDIATE)
+        spare.do(REVERT)
+        return rows
+
+    first, spare = node(1), node(3)
+    repo = backed_up(user, first)
+    second = add_replica(user, node(2), first, OLD)
+    assert "is running" in repo.ask("logs", stopped=True)["error"]
+    for rows, old, new in ((3, first, second), (5, second, second)):
+        user.write(old)
+        new.wait(lambda r, new=new, rows=rows: user.holds(new) == rows)
+        old.do(STOP, mode=FAST)
+        repo.ship(stopped=True)
+        assert restored_rows() == rows
+        promote(new, OLD)
+        user.write(new)
+        if new is not old:
+            repo.follow(new.name)
+        assert not repo.ship()["needs_base"] and len(repo.summary["ranges"]) == 1
+    assert restored_rows() == 6
+
+
+@postgresql_only
+def test_the_present_settings_are_checked_and_kept(user, node):
+    n = node(1)
+    n.do(CREATE)
+    included = make_dir(n, "data/conf.d")
+    (included / "old.conf").write_text("lock_timeout = 11s\n")
+    with open(n.data + "/postgresql.conf", "a", encoding="utf-8") as conf:
+        conf.write("include_dir 'conf.d'\n")
+    repo = backed_up(user, n)
+    (included / "old.conf").unlink()
+    (included / "new.conf").write_text("shared_preload_libraries = nonesuch\n")
+    assert "nonesuch" in repo.ask("drill")["error"] and "nonesuch" in repo.ask("restore", copy_id=COPY)["error"]
+    (included / "new.conf").write_text("lock_timeout = 22s\n")
+    stage(repo, n)
+    try_copy(n)
+    with user.connect(n) as conn:
+        assert conn.execute("SHOW lock_timeout").fetchone() == ("22s",)
+
+
+@postgresql_only
+def test_a_tablespace_inside_the_data_directory_is_restored_beside_it(user, node):
+    n = node(1)
+    n.do(CREATE)
+    repo = backed_up(user, n, "CREATE TABLESPACE s LOCATION '%s'" % make_dir(n, "data/inner"), "ALTER TABLE t SET TABLESPACE s")
+    repo.ship()
+    location = "data-" + os.listdir(n.data + "/pg_tblspc")[0]
+    assert location in repo.ask("restore", copy_id=COPY)["error"]
+    make_dir(n, location)
+    stage(repo, n)
+    try_copy(n)
+    assert user.holds(n) == 2 and not os.listdir(n.data + "/inner")
+
+
+@postgresql_only
+def test_a_copy_for_an_epoch_is_installed_by_create(user, node):
+    n = node(1)
+    backed_up(user, n).run("restore", create_epoch=2)
+    n.do(STOP, mode=FAST)
+    assert n.do(CREATE, epoch=2).report.on_trial == 0
+    promote(n, COPY)
+    assert user.holds(n) == 1 and len(set_aside(n)) == 1
+
+
+@postgresql_only
+def test_a_frozen_job_shows_no_activity_and_a_killed_one_leaves_nothing(user, node):
+    def freeze_restic():
+        return [os.kill(pid, signal.SIGSTOP) for pid, words in dbd.children_of(worker).items() if "restic" in words]
+
+    n = node(1)
+    repo = backed_up(user, n)
+    with repo.begin("drill") as sock:
+        while receive(sock)["phase"] != "fetching":
+            pass
+        worker = n.worker_pid("backup")
+        wait_for("restic", freeze_restic, every=0.01)
+        counts = [receive(sock)["activity"] for _ in range(7)]
+        assert len(set(counts[3:])) == 1 and set_aside(n) == [".drill-main"]
+        os.killpg(worker, signal.SIGCONT)
+        while (report := receive(sock))["activity"] == counts[-1]:
+            pass
+        assert report["activity"] > counts[-1]
+        os.killpg(worker, signal.SIGKILL)
+    n.wait(lambda r: not set_aside(n))
+    stage(repo, n)
+    os.utime(n.dir + "/state/dbd/main/restore.staged", (0, 0))
+    n.wait(lambda r: not set_aside(n))
