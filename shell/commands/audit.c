@@ -7,9 +7,24 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define READ_TIMEOUT_MS 10000
+
+static void add_request(struct table *t, const json_t *one)
+{
+	const json_t *detail = json_object_get(one, "detail");
+	char *fields = json_dumps(detail, JSON_COMPACT);
+	struct buf b = {0};
+
+	buf_puts(&b, api_string(one, "action"));
+	if (json_object_size(detail) > 0)
+		buf_printf(&b, " %s", fields);
+	table_cell(t, b.data);
+	buf_done(&b);
+	free(fields);
+}
 
 static void fill_audit(struct table *t, const json_t *requests)
 {
@@ -31,7 +46,7 @@ static void fill_audit(struct table *t, const json_t *requests)
 		table_cell(t, at != NULL ? text_local_time(at, local) : NULL);
 		table_cell(t, api_text(one, "who", text));
 		table_cell(t, api_text(one, "from", text));
-		table_cell(t, api_text(one, "action", text));
+		add_request(t, one);
 		snprintf(took, sizeof took, "%" PRId64 " ms", api_int(one, "took_ms", 0));
 		table_cell(t, status != 0 ? took : NULL);
 		at = api_text(one, "result", text);

@@ -1,5 +1,6 @@
 #include "core/api/request/audit.h"
 
+#include "core/api/request/audit_detail.h"
 #include "core/api/request/dispatch.h"
 #include "core/api/request/postpone.h"
 #include "core/api/request/rows.h"
@@ -83,32 +84,11 @@ static struct entry *add_entry(struct http_request *r)
 	return e;
 }
 
-/* Of the body what says what was asked. A list of what is harmless, so that a secret of a later route cannot get here. */
-static char *read_detail(const struct http_request *r)
-{
-	static const char *const harmless[] = {"name",    "role",  "node",  "to",    "force", "at",      "on",
-	                                       "address", "key",   "value", "right", "ttl_s", "days",    "database",
-	                                       "serial",  "check", "base",  "id",    "level", "restore", "group"};
-	json_t *body = json_loads(http_body(r), 0, NULL), *kept = json_object(), *v;
-	char *text;
-	size_t i;
-
-	for (i = 0; i < sizeof harmless / sizeof harmless[0]; i++) {
-		v = json_object_get(body, harmless[i]);
-		if (v != NULL && !json_is_object(v) && !json_is_array(v))
-			json_object_set(kept, harmless[i], v);
-	}
-	text = json_dumps(kept, JSON_COMPACT);
-	json_decref(kept);
-	json_decref(body);
-	return text;
-}
-
 /* Unless it is there: the answer of an earlier attempt may have been lost, or another controller may have made it. */
 static void add_row(const struct entry *e, struct buf *sql)
 {
 	const struct http_request *r = e->http;
-	char *detail = read_detail(r);
+	char *detail = audit_detail(http_body(r));
 	struct buf action = {0};
 
 	buf_printf(&action, "%s %s", http_method(r), http_path(r));
