@@ -1,6 +1,7 @@
 /* One change: read the newest document, make the new one of it, let a server try it, commit both version and event. */
 #include "core/api/routes/handlers.h"
 
+#include "core/api/request/postpone.h"
 #include "core/base/clock.h"
 #include "core/jobs/group_config.h"
 #include "core/jobs/group_doc.h"
@@ -37,9 +38,11 @@ static void free_change(struct change *g)
 	free(g);
 }
 
+/* Any other change replaces the controller for a moment. Nothing is saved then, and the request begins again. */
 static void refuse(struct change *g, const struct err *e, const char *hint)
 {
-	api_error(g->http, e->code, e->text, hint);
+	if (e->code != ERR_NOQUORUM || !postpone(g->http))
+		api_error(g->http, e->code, e->text, hint);
 	free_change(g);
 }
 
@@ -138,21 +141,24 @@ static int check_instance(const struct change *g, const char *name, struct err *
 	return ERR_OK;
 }
 
+/* Only what the change adds is checked: the document may still name a node that has been removed. */
 static int check_nodes(const struct change *g, struct err *e)
 {
-	const char *name, *follow;
-	json_t *v;
-	int rc = ERR_OK;
+	const char *name;
+	json_t *entry;
 
-	json_object_foreach(json_object_get(g->doc, "nodes"), name, v)
+	json_object_foreach(json_object_get(g->doc, "nodes"), name, entry)
 	{
-		follow = json_string_value(json_object_get(v, "follow"));
-		if (rc == ERR_OK)
-			rc = check_instance(g, name, e);
-		if (rc == ERR_OK && follow != NULL)
-			rc = check_instance(g, follow, e);
+		const json_t *old = json_object_get(json_object_get(g->old, "nodes"), name);
+		const char *follow = object_text(entry, "follow");
+
+		if (old == NULL && check_instance(g, name, e) != ERR_OK)
+			return e->code;
+		if (follow[0] != '\0' && strcmp(follow, object_text(old, "follow")) != 0 &&
+		    check_instance(g, follow, e) != ERR_OK)
+			return e->code;
 	}
-	return rc;
+	return ERR_OK;
 }
 
 static int make_document(struct change *g, struct err *e)
@@ -176,7 +182,7 @@ static int make_document(struct change *g, struct err *e)
 	}
 	if (rc == ERR_OK)
 		rc = group_doc_check(g->doc, e);
-	if (rc == ERR_OK)
+	if (rc == ERR_OK && !g->is_rollback)
 		rc = check_nodes(g, e);
 	if (rc == ERR_OK && ctl_find_group(leader_view(), g->group) == NULL)
 		rc = err_set(e, ERR_NOTFOUND, "group \"%s\" was removed", g->group);
