@@ -28,12 +28,19 @@ groups:
           summary: "node {{ $labels.node }} is unreachable"
           runbook: docs/runbooks/alerts.md#mhanodeoffline-node-offline
       - alert: MhaGroupWithoutPrimary
-        expr: max without (instance) (mha_group_steady == 0 unless mha_group_health < 2)
+        expr: max without (instance) (mha_group_steady == 0 unless mha_group_health < 2 unless ignoring (reason) mha_health_reason{reason="stopped"})
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "group {{ $labels.group }} has no primary that serves clients: see mha-shell cluster status"
           runbook: docs/runbooks/alerts.md#mhagroupwithoutprimary-no-primary
+      - alert: MhaGroupStopped
+        expr: max without (instance) (last_over_time(mha_health_reason{reason="stopped"}[1m]) > 0)
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "group {{ $labels.group }} has been stopped for an hour"
+          runbook: docs/runbooks/alerts.md#mhagroupstopped-group-stopped
       - alert: MhaGroupPaused
         expr: max without (instance) (last_over_time(mha_group_paused[1m]) == 1)
         for: 1h

@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
+#include "core/control/health/health.h"
 #include "core/leader/leadership.h"
 #include "core/node/node.h"
 #include "core/node/notes.h"
@@ -196,8 +197,11 @@ static bool is_planned(const struct sample *s)
 {
 	int node = s->metric == METRIC_NODE_ONLINE ? codec_node(this_node->config, s->labels[0].value) : NODE_NONE;
 
-	if (s->metric == METRIC_GROUP_STEADY)
-		return ctl_find_group(leader_view(), s->labels[0].value)->state == STATE_CHECKPOINT;
+	if (s->metric == METRIC_GROUP_STEADY) {
+		const struct group_record *g = ctl_find_group(leader_view(), s->labels[0].value);
+
+		return g->state == STATE_CHECKPOINT || health_is_stopped(g); /* which has an alert of its own */
+	}
 	return node != NODE_NONE && ctl_is_maintenance(leader_view(), node);
 }
 

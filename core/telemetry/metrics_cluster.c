@@ -153,7 +153,7 @@ static void add_replica(const struct health *h, size_t index, int node, struct s
 
 	samples_add(s, METRIC_GROUP_PRIMARY, node == g->primary, labels);
 	samples_add(s, METRIC_INSTANCE_ROLLED_BACK, ctl_was_rolled_back(leader_view(), index, node), labels);
-	if (node == g->primary)
+	if (node == g->primary || health_is_stopped(g))
 		return;
 	samples_add(s, METRIC_REPLICA_RECEIVING, r != NULL && r->is_receiving && (h->reporting[index] & node_bit(node)) != 0,
 	            labels);

@@ -6,3 +6,7 @@ ALTER TABLE secret_role ADD COLUMN isolation TEXT CHECK (isolation IN ('serializ
 ALTER TABLE event ADD COLUMN message TEXT NOT NULL DEFAULT '';
 ALTER TABLE operation ADD COLUMN message TEXT NOT NULL DEFAULT '';
 ALTER TABLE operation_phase ADD COLUMN message TEXT NOT NULL DEFAULT '';
+
+-- A stopped group raises this alert instead of no-primary.
+INSERT OR IGNORE INTO alert_rule (name, expression) VALUES
+  ('group-stopped', 'mha_health_reason{reason="stopped"} > 0 for 1h warning');

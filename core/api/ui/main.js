@@ -92,7 +92,7 @@ function verification({ last, running } = {}) {
 
 function groupCard(group, width) {
   const { status, me, operations } = data, health = healthOf(group);
-  const activity = group.paused ? t('paused') : group.state !== 'steady' ? word(group.state) : null;
+  const activity = group.paused && group.state !== 'stopped' ? t('paused') : group.state !== 'steady' ? word(group.state) : null;
   const facts = [engines[group.engine] || group.engine, t(group.durability === 'sync' ? 'durabilitySync' : 'durabilityAsync'), t('epoch', { n: group.epoch })];
   if (group.health && health !== 'down') facts.push(tolerance(group));
   return el('section', { class: 'card group', 'data-key': `group ${group.name}` },
@@ -176,7 +176,7 @@ async function followStatus(me) {
       detailed = Date.now();
       show();
     }
-    await pause(data.trouble ? TROUBLE_MS : data.status.groups.some(g => g.state !== 'steady') ? BUSY_MS : STATUS_MS);
+    await pause(data.trouble ? TROUBLE_MS : data.status.groups.some(g => !['steady', 'stopped'].includes(g.state)) ? BUSY_MS : STATUS_MS);
     if (data.isNews) detailed = data.isNews = 0;
   }
 }

@@ -27,6 +27,7 @@ enum health_reach {
 #define HEALTH_REASONS(X)                                                                                                      \
 	X(HEALTH_NO_LEADER, "no_leader", HEALTH_DOWN, REACH_STORE | REACH_GROUPS | REACH_VIPS, "no-leader")                    \
 	X(HEALTH_NO_PRIMARY, "no_primary", HEALTH_DOWN, REACH_VIPS, "no-primary")                                              \
+	X(HEALTH_STOPPED, "stopped", HEALTH_DOWN, REACH_VIPS, "group-stopped")                                                 \
 	X(HEALTH_COPY_PENDING, "copy_pending", HEALTH_DOWN, REACH_VIPS, "group-paused")                                        \
 	X(HEALTH_COMMITS_BLOCKED, "commits_blocked", HEALTH_DOWN, REACH_NONE, "no-primary")                                    \
 	X(HEALTH_VIP_DOWN, "vip_down", HEALTH_DOWN, REACH_NONE, "vip-down")                                                    \
@@ -78,6 +79,14 @@ static inline bool health_is_acknowledging(const struct instance_report *primary
  * primary waits for it, and leaves it some time after it has stopped streaming. Without a primary, it names the replicas that a
  * failover relies on. */
 bool health_is_synchronous(const struct ctl *c, size_t group, int node);
+
+/* An operator has stopped the group, or is stopping or removing it. */
+static inline bool health_is_stopped(const struct group_record *g)
+{
+	if (g->state == STATE_HALTING)
+		return g->goal.kind != GOAL_RESTORE && g->goal.kind != GOAL_SERVE;
+	return g->state == STATE_STOPPED || g->state == STATE_REMOVING;
+}
 
 /* --- evidence that is not in the controller's view --- */
 

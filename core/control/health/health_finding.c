@@ -68,7 +68,7 @@ static bool is_about(const struct health *h, const struct health_finding *f, str
 		return f->node == NODE_NONE || (h->instances[s.index] & node_bit(f->node)) != 0;
 	case HEALTH_OF_VIP:
 		if (s.vip >= HEALTH_READ_VIPS)
-			return f->group == s.index && f->vip == s.vip;
+			return f->group == s.index && (f->vip == s.vip || f->reason == HEALTH_STOPPED);
 		return f->group == s.index && (f->vip == s.vip || f->vip == HEALTH_ALL_VIPS || (reach & REACH_VIPS) != 0);
 	default:
 		return true;

@@ -42,7 +42,7 @@ static const char *primary_failure(const struct subject *s, fact_set facts)
 		return "is unreachable";
 	if (!has_report(s, rec->primary))
 		return "has an mha-dbd that does not report the state of the server";
-	if (rec->state == STATE_FENCING || rec->state == STATE_STOPPING)
+	if (rec->state == STATE_FENCING || rec->state == STATE_STOPPING || rec->state == STATE_HALTING)
 		return "is being stopped";
 	if ((facts & F_UP) == 0)
 		return "is not running as the primary";
@@ -51,12 +51,30 @@ static const char *primary_failure(const struct subject *s, fact_set facts)
 	return (facts & F_LEASED) == 0 ? "does not hold the lease" : NULL;
 }
 
+static void judge_stopped(const struct subject *s)
+{
+	const struct group_record *rec = &s->g->rec;
+
+	if (rec->goal.kind == GOAL_REMOVE)
+		health_add(s->h, HEALTH_STOPPED, s->index, NODE_NONE, "the group is being removed");
+	else if (rec->goal.kind == GOAL_STOP_UNTIL_BOOT)
+		health_add(s->h, HEALTH_STOPPED, s->index, NODE_NONE,
+		           "the cluster was stopped: it starts when a host boots, or with `cluster start`");
+	else
+		health_add(s->h, HEALTH_STOPPED, s->index, NODE_NONE, "the group was stopped: start it with `group start %s`",
+		           rec->name);
+}
+
 /* Returns whether clients can commit. */
 static bool judge_primary(const struct subject *s, fact_set facts, bool is_copy)
 {
 	const struct group_record *rec = &s->g->rec;
 	const char *name = view_node_name(s->c, rec->primary), *failure;
 
+	if (health_is_stopped(rec)) {
+		judge_stopped(s);
+		return false;
+	}
 	if (group_awaits_restore(rec)) {
 		health_add(s->h, is_copy ? HEALTH_COPY_PENDING : HEALTH_NO_PRIMARY, s->index, NODE_NONE,
 		           "the new group is waiting for its data: see `backup list`");
@@ -89,6 +107,8 @@ static void judge_replica(const struct subject *s, int node, bool has_primary)
 	const struct instance_report *r = &s->g->inst[node].r;
 	const char *name = view_node_name(s->c, node);
 
+	if (health_is_stopped(&s->g->rec) || s->g->rec.state == STATE_RESTORING)
+		return;
 	if (r->process != PROC_RUNNING)
 		health_add(s->h, HEALTH_REPLICA_DOWN, s->index, node, "the replica on %s is not running%s%s", name,
 		           r->verb[0] != '\0' ? "; operation in progress: " : "", r->verb);
@@ -244,5 +264,6 @@ void health_judge_group(const struct ctl *c, int group, bool is_copy, struct hea
 		health_add(h, HEALTH_PAUSED, group, NODE_NONE,
 		           "the group is paused: automatic failover and restart are disabled");
 	h->group_tolerance[group] = is_serving ? judge_failover(&s, facts) : 0;
-	health_judge_read_vips(c, group, h);
+	if (!health_is_stopped(&s.g->rec))
+		health_judge_read_vips(c, group, h);
 }

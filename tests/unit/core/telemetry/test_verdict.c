@@ -393,6 +393,10 @@ static void cause(enum health_reason reason)
 	case HEALTH_STORE_AT_RISK:
 		t.offline = node_bit(N3);
 		break;
+	case HEALTH_STOPPED:
+		t.group.state = STATE_STOPPED;
+		t.group.goal.kind = GOAL_STOP;
+		break;
 	case HEALTH_NODE_CLONED:
 		t.cloned = node_bit(N2);
 		break;
@@ -477,6 +481,23 @@ static void a_switchover_fires_no_alert(void **state)
 	for (int s = 0; s < 50; s += 2)
 		pass(2000);
 	assert_null(t.written.data);
+	end();
+}
+
+static void a_stopped_group_fires_one_alert(void **state)
+{
+	(void)state;
+	begin(3);
+	t.group.state = STATE_STOPPED;
+	t.group.goal.kind = GOAL_STOP;
+	t.group.read_vips = (struct read_vips){1, {"10.0.0.110"}};
+	for (int node = N1; node <= N3; node++)
+		t.reports[node].process = PROC_STOPPED;
+	expect_group("down 0 stopped");
+	pass(DAY_MS);
+	pass(DAY_MS);
+	assert_non_null(strstr(t.written.data, "SELECT 'group-stopped', "));
+	assert_null(strstr(strstr(t.written.data, "INSERT") + 1, "INSERT"));
 	end();
 }
 
@@ -670,6 +691,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	        cmocka_unit_test(every_problem_fires_its_default_alert),
 	        cmocka_unit_test(a_switchover_fires_no_alert),
+	        cmocka_unit_test(a_stopped_group_fires_one_alert),
 	        cmocka_unit_test(a_node_without_a_leader_notifies_the_sinks_itself),
 	        cmocka_unit_test(a_primary_counts_only_while_it_is_leased_and_responds),
 	        cmocka_unit_test(a_majority_of_full_disks_is_not_called_one_failure_away),
