@@ -14,6 +14,8 @@ struct shell;
 #define API_READ_TIMEOUT_MS 3000
 /* For what the store has to commit. */
 #define API_CHANGE_TIMEOUT_MS 15000
+/* For what the controller carries out. The API gives up waiting a little earlier. */
+#define API_OPERATION_TIMEOUT_MS 180000
 
 struct api_call {
 	const char *path;

@@ -3,6 +3,7 @@
 #include "core/base/str.h"
 #include "shell/client/api.h"
 #include "shell/client/confirm.h"
+#include "shell/client/operation.h"
 #include "shell/commands/group_policy.h"
 #include "shell/commands/commands.h"
 #include "shell/client/states.h"
@@ -12,9 +13,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-
-/* The API gives up waiting itself, with the number of the operation; ours is only the outer limit. */
-#define OPERATION_TIMEOUT_MS 180000
 
 /* "9: failover to n2, promoting, 3 s", as far as it is told; NULL when nothing is in progress. b is cleared first. */
 static const char *operation_text(const json_t *group, struct buf *b)
@@ -341,7 +339,6 @@ static int check_primary(struct shell *sh, const json_t *reply, const char *from
 static int change_primary(struct shell *sh, const struct options *o, const char *name, bool is_failover, struct err *e)
 {
 	const char *verb = is_failover ? "failover" : "switchover";
-	struct api_call c = {.timeout_ms = OPERATION_TIMEOUT_MS};
 	json_t *group, *body, *reply;
 	struct buf effect = {0};
 	char from[64];
@@ -369,9 +366,7 @@ static int change_primary(struct shell *sh, const struct options *o, const char 
 		json_object_set_new(body, "force", json_boolean(o->force));
 	if (sh->out.is_terminal)
 		shell_say("group %s: %s in progress; Ctrl-C stops waiting but does not cancel it", name, verb);
-	c.path = api_path("groups", name, verb);
-	c.body = body;
-	rc = api_call(sh, &c, &reply, e);
+	rc = operation_run(sh, name, verb, body, &reply, e);
 	if (rc != ERR_OK)
 		return rc;
 	rc = check_primary(sh, reply, o->force ? NULL : from, o->to, e);

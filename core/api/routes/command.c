@@ -1,6 +1,7 @@
 /* Switchover, failover, pause and resume: the request is answered when the controller replies. */
 #include "core/api/routes/handlers.h"
 
+#include "core/api/request/postpone.h"
 #include "core/base/clock.h"
 #include "core/leader/commands.h"
 #include "core/leader/leadership.h"
@@ -24,6 +25,13 @@ static void replied(void *arg, const struct action *a, const char *lost, int64_t
 		                   api_text(a->text)));
 }
 
+/* Twice is once, so the next leader can be asked. */
+static void pause_replied(void *arg, const struct action *a, const char *lost, int64_t took_ms)
+{
+	if (a != NULL || !postpone(arg))
+		replied(arg, a, lost, took_ms);
+}
+
 void api_group_command(struct http_request *r, const struct api_route *route, const json_t *body)
 {
 	static const char *const verbs[] =
@@ -38,6 +46,6 @@ void api_group_command(struct http_request *r, const struct api_route *route, co
 	str_copy(e.u.command.group, sizeof e.u.command.group, route->name);
 	if (to != NULL && e.u.command.target == NODE_NONE)
 		api_errorf(r, ERR_NOTFOUND, "see `mha-shell node list`", "node \"%.40s\" does not exist", to);
-	else if (!commands_give(&e, replied, r))
+	else if (!commands_give(&e, e.u.command.kind >= COMMAND_PAUSE ? pause_replied : replied, r))
 		api_error(r, ERR_REFUSED, "too many pending requests", NULL);
 }
