@@ -535,6 +535,28 @@ paths:
             application/json:
               schema: {type: object, required: [version, cluster, uuid], properties: {version: {type: integer}, cluster: {type: string}, uuid: {type: string}}}
         default: {$ref: "#/components/responses/Error"}
+  /v1/cluster/stop:
+    post:
+      summary: Stop all groups until a host boots, and back up their last logs and the store. Repeat the request after a 504
+      x-role: operate
+      responses:
+        "200":
+          description: success
+          content:
+            application/json:
+              schema: {type: object, required: [version, text], properties: {version: {type: integer}, text: {type: string}, warnings: {type: array, items: {type: string}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/cluster/start:
+    post:
+      summary: Start the groups that were stopped with the cluster. Repeat the request after a 504
+      x-role: operate
+      responses:
+        "200":
+          description: success
+          content:
+            application/json:
+              schema: {type: object, required: [version, text], properties: {version: {type: integer}, text: {type: string}, warnings: {type: array, items: {type: string}}}}
+        default: {$ref: "#/components/responses/Error"}
   /v1/join:
     post:
       summary: Join the cluster (used by mhad join). More than five attempts per second from one address get 429
@@ -655,6 +677,7 @@ paths:
               description: What is omitted is taken from a removed group of this name, or else from node.yaml
               properties:
                 node: {type: string, description: "the first primary; default: the leader"}
+                force: {type: boolean, description: "accept a first primary that may lack the data of the removed group"}
                 engine: {type: string, description: "the name of an entry of `engines` in node.yaml; default: use `instances`"}
                 port: {type: integer}
                 vips: {type: array, items: {type: string}}
@@ -677,7 +700,31 @@ paths:
           description: success
           content:
             application/json:
-              schema: {type: object, required: [version, text], properties: {version: {type: integer}, text: {type: string}}}
+              schema: {type: object, required: [version, text], properties: {version: {type: integer}, text: {type: string}, warnings: {type: array, items: {type: string}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/groups/{group}/stop:
+    parameters: [{$ref: "#/components/parameters/group"}]
+    post:
+      summary: Stop the servers of a group, and back up its last logs. Repeat the request after a 504
+      x-role: operate
+      responses:
+        "200":
+          description: success
+          content:
+            application/json:
+              schema: {type: object, required: [version, text], properties: {version: {type: integer}, text: {type: string}, warnings: {type: array, items: {type: string}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/groups/{group}/start:
+    parameters: [{$ref: "#/components/parameters/group"}]
+    post:
+      summary: Start a stopped group, and wait until it serves. Repeat the request after a 504
+      x-role: operate
+      responses:
+        "200":
+          description: success
+          content:
+            application/json:
+              schema: {type: object, required: [version, text], properties: {version: {type: integer}, text: {type: string}, warnings: {type: array, items: {type: string}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/vips/add:
     post:

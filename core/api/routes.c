@@ -52,6 +52,8 @@ static const struct route_rule rules[] = {
         {"POST", "/v1/groups/{group}/cancel", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_body = api_group_cancel},
         {"POST", "/v1/groups/{group}/pause", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_name = api_group_command},
         {"POST", "/v1/groups/{group}/resume", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_name = api_group_command},
+        {"POST", "/v1/groups/{group}/stop", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_body = api_group_stop},
+        {"POST", "/v1/groups/{group}/start", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_body = api_group_start},
         {"POST", "/v1/groups/{group}/unblock", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_body = api_group_unblock},
         {"POST", "/v1/groups/{group}/restart", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_body = api_group_restart},
         {"POST", "/v1/groups/{group}/verify", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_body = api_group_verify},
@@ -85,6 +87,8 @@ static const struct route_rule rules[] = {
 
         {"POST", "/v1/store/backup", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_json = api_store_backup},
         {"POST", "/v1/cluster/init", HTTP_ADMIN, ROUTE_HERE, .serve = api_init},
+        {"POST", "/v1/cluster/stop", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_json = api_cluster_stop},
+        {"POST", "/v1/cluster/start", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_json = api_cluster_start},
         {"POST", "/v1/policy", HTTP_ADMIN, ROUTE_CONTROLLER, .with_json = api_policy_set},
         {"POST", "/v1/join", HTTP_NOBODY, ROUTE_CONTROLLER, .serve = api_join}, /* checks the token's secret itself */
         {"POST", "/v1/certs/issue", HTTP_ADMIN, ROUTE_CONTROLLER, .with_json = api_certs_issue},

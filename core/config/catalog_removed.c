@@ -16,8 +16,7 @@ static int check_entry(const struct config *c, const char *group, const json_t *
 	if (json_is_false(json_object_get(entry, "had_primary")))
 		return err_set(e, ERR_REFUSED,
 		               "group %s had no working primary when it was removed, so no copy is known to have every row: "
-		               "run "
-		               "`mha-shell group create %s NODE` with the node that has the newest data, and remove it again",
+		               "run `mha-shell group create %s`, and remove it again when it is serving",
 		               group, group);
 	if (strcmp(node, c->node) != 0)
 		return err_set(e, ERR_REFUSED,

@@ -21,15 +21,6 @@ void catalog_records_put_group(struct buf *b, const json_t *group)
 	free(text);
 }
 
-void catalog_records_forget_servers(struct buf *b, const char *name)
-{
-	static const char *const stale_keys[] = {"marks",     "timeline", "fork",          "promotion",  "handover",
-	                                         "vip_moves", "prepare",  "switchover_at", "last_resort"};
-
-	for (size_t i = 0; i < sizeof stale_keys / sizeof stale_keys[0]; i++)
-		policy_drop(b, policy_name(name, NULL, stale_keys[i]));
-}
-
 void catalog_records_count_change(struct buf *b)
 {
 	policy_put(b, NUMBER_POLICY, "%" JSON_INTEGER_FORMAT, object_number(own_catalog(), "number") + 1);

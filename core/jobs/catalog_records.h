@@ -14,7 +14,4 @@ void catalog_records_tick(void);
 void catalog_records_put_group(struct buf *b, const json_t *group);
 void catalog_records_count_change(struct buf *b);
 
-/* Drops what the controller recorded about the servers of a group that is created again. */
-void catalog_records_forget_servers(struct buf *b, const char *name);
-
 #endif

@@ -5,6 +5,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/host/nodes.h"
+#include "core/jobs/kept_data.h"
 #include "core/leader/leadership.h"
 #include "core/node/heartbeats.h"
 #include "core/records/txn.h"
@@ -63,6 +64,7 @@ static void put_dismissed(struct buf *b)
 	int64_t now = clock_wall_ms();
 
 	sql_add(b, "DELETE FROM db_instance WHERE node = ?; DELETE FROM node WHERE name = ?;", name, name);
+	kept_data_forget_node(b, name);
 	sql_add(b, "UPDATE roster SET removed_at = ?, leaving_at = 0 WHERE name = ?;", now, name);
 	sql_add(b, "UPDATE certificate SET revoked_at = ? WHERE kind <> 'admin' AND name = ? AND revoked_at = 0;", now, name);
 	sql_add(b, "UPDATE secret_join SET expires_at = 0 WHERE node = ? AND used_at = 0;", name);

@@ -5,6 +5,7 @@
 #include "core/api/request/forward.h"
 #include "core/api/request/known.h"
 #include "core/api/request/postpone.h"
+#include "core/api/routes/handlers.h"
 #include "core/api/routes/reinit.h"
 #include "core/backup/backups.h"
 #include "core/backup/repo_init.h"
@@ -30,6 +31,7 @@
 #include "core/jobs/group_config.h"
 #include "core/jobs/history.h"
 #include "core/jobs/job_rows.h"
+#include "core/jobs/kept_data.h"
 #include "core/jobs/membership.h"
 #include "core/jobs/proposals.h"
 #include "core/jobs/rolling_restart.h"
@@ -125,6 +127,8 @@ static const struct part parts[] = {
         {.start = alerts_start, .tick = alerts_tick},
         {.start = api_start},
         {.tick = reinit_tick, .end = reinit_end},
+        {.tick = goals_tick, .begin = goals_begin},
+        {.tick = kept_data_tick},
         {.tick = postponed_tick},
         {.tick = audit_tick},
 };

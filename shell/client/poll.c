@@ -53,3 +53,8 @@ const json_t *poll_instance(const json_t *group, const char *node)
 {
 	return object_find(json_object_get(group, "instances"), "node", node);
 }
+
+bool poll_is_stopped(const json_t *group)
+{
+	return str_is_one_of(api_string(group, "state"), "stopped|removing");
+}

@@ -28,5 +28,7 @@ int poll_until_finished(struct shell *sh, const struct poll *p, struct err *e) M
 /* A group, or one of its instances, in a response of /v1/groups. Borrowed; NULL: not listed. */
 const json_t *poll_group(const json_t *reply, const char *group);
 const json_t *poll_instance(const json_t *group, const char *node);
+/* An operator has stopped the group, or is removing it. */
+bool poll_is_stopped(const json_t *group);
 
 #endif

@@ -11,6 +11,8 @@
 
 static bool has_holder(const json_t *status, const char *owner)
 {
+	if (vip_owner_is_replica(owner))
+		return !poll_is_stopped(poll_group(status, vip_owner_group(owner)));
 	return strncmp(owner, "group:", 6) != 0 || api_string(poll_group(status, owner + 6), "lease")[0] != '\0';
 }
 
@@ -47,18 +49,24 @@ static enum poll_state look(const json_t *status, void *arg, struct err *e)
 	return POLL_FINISHED;
 }
 
-int catalog_post(struct shell *sh, const struct options *o, const char *path, json_t *body, struct err *e)
+int catalog_wait(struct shell *sh, json_t *body, struct err *e)
 {
 	struct poll p = {.path = "/v1/status", .limit_ms = LIMIT_MS, .look = look, .arg = body, .what = "the change"};
+
+	if (vip_owner_is_replica(api_string(body, "owner")))
+		p.limit_ms = READ_LIMIT_MS;
+	return poll_until_finished(sh, &p, e);
+}
+
+int catalog_post(struct shell *sh, const struct options *o, const char *path, json_t *body, struct err *e)
+{
 	int rc;
 
 	if (body == NULL)
 		return err_set(e, ERR_INVAL, "an argument is not valid UTF-8");
-	if (vip_owner_is_replica(api_string(body, "owner")))
-		p.limit_ms = READ_LIMIT_MS;
 	rc = api_post(sh, path, json_incref(body), NULL, e);
 	if (rc == ERR_OK && !o->no_wait)
-		rc = poll_until_finished(sh, &p, e);
+		rc = catalog_wait(sh, body, e);
 	json_decref(body);
 	return rc;
 }

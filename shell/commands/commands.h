@@ -6,6 +6,8 @@
 
 SHELL_COMMAND(cluster_init);
 SHELL_COMMAND(cluster_status);
+SHELL_COMMAND(cluster_stop);
+SHELL_COMMAND(cluster_start);
 SHELL_COMMAND(cluster_topology);
 SHELL_COMMAND(cluster_events);
 SHELL_COMMAND(cluster_policy);
@@ -31,6 +33,8 @@ SHELL_COMMAND(group_tag);
 SHELL_COMMAND(group_policy);
 SHELL_COMMAND(group_create);
 SHELL_COMMAND(group_remove);
+SHELL_COMMAND(group_stop);
+SHELL_COMMAND(group_start);
 SHELL_COMMAND(group_unblock);
 SHELL_COMMAND(group_cancel);
 SHELL_COMMAND(group_resume);

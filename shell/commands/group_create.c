@@ -8,6 +8,30 @@
 
 #define LIMIT_MS 30000
 
+/* The first primary has no database, and must not begin with an empty one. */
+static enum poll_state refuse_empty(const json_t *group, struct err *e)
+{
+	const char *name = api_string(group, "name"), *primary = api_string(group, "primary");
+	const json_t *instance;
+	size_t i;
+
+	json_array_foreach(json_object_get(group, "instances"), i, instance)
+	{
+		const char *node = api_string(instance, "node");
+
+		if (strcmp(node, primary) == 0 || strcmp(api_string(instance, "state"), "stopped") != 0)
+			continue;
+		(void)err_set(e, ERR_REFUSED,
+		              "group %s is waiting for its database on %s, and %s has a copy: put the data directory back, or "
+		              "run "
+		              "`mha-shell group remove %s` and `mha-shell group create %s %s`",
+		              name, primary, node, name, name, node);
+		return POLL_FINISHED;
+	}
+	(void)err_set(e, ERR_TIMEOUT, "group %s has no primary yet: %s", name, api_string(group, "reason"));
+	return POLL_WAITING;
+}
+
 /* The cluster retries a failed creation, so an error is final only when it has lasted. */
 static enum poll_state look(const json_t *reply, void *arg, struct err *e)
 {
@@ -16,10 +40,14 @@ static enum poll_state look(const json_t *reply, void *arg, struct err *e)
 	const char *state = api_string(group, "state");
 	bool is_creating = strcmp(state, "creating") == 0;
 
-	if (group == NULL)
-		return POLL_WAITING;
-	if (!is_creating && strcmp(state, "new") != 0)
+	if (group == NULL || poll_is_stopped(group)) {
+		(void)err_set(e, ERR_REFUSED, "group %s was registered, but has been stopped or removed since", name);
 		return POLL_FINISHED;
+	}
+	if (!str_is_one_of(state, "new|creating|halting|restoring"))
+		return POLL_FINISHED;
+	if (strcmp(api_string(group, "message_id"), "rule.105") == 0)
+		return refuse_empty(group, e);
 	if (api_string(first, "error")[0] != '\0') {
 		(void)err_set(e, ERR_IO, "group %s is registered, but %s could not create its first primary: %s", name,
 		              api_string(first, "node"), api_string(first, "error"));
@@ -42,6 +70,8 @@ static int make_body(const struct options *o, const char *node, json_t **ret, st
 		json_decref(*ret);
 		return err_set(e, ERR_INVAL, "an argument is not valid UTF-8");
 	}
+	if (o->force)
+		json_object_set_new(*ret, "force", json_true());
 	if (port != 0)
 		json_object_set_new(*ret, "port", json_integer((json_int_t)port));
 	return ERR_OK;

@@ -14,6 +14,7 @@
 #define LEAVE_MS 120000
 
 struct waiting {
+	struct shell *sh;
 	const char *node;
 	char said[160]; /* the last reason */
 };
@@ -27,6 +28,10 @@ static enum poll_state look_at_removal(const json_t *reply, void *arg, struct er
 
 	if (node == NULL)
 		return POLL_FINISHED;
+	if (json_is_false(json_object_get(node, "leaving"))) {
+		(void)err_set(e, ERR_REFUSED, "the removal of node %s was cancelled", w->node);
+		return POLL_FINISHED;
+	}
 	if (why[0] != '\0' && strcmp(why, w->said) != 0) {
 		shell_say("waiting: %s", why);
 		str_copy(w->said, sizeof w->said, why);
@@ -43,7 +48,7 @@ static int wait_until_gone(struct shell *sh, const char *name, struct err *e)
 
 	if (rc == ERR_OK)
 		shell_say("node %s has left the cluster", name);
-	else
+	else if (rc == ERR_TIMEOUT)
 		shell_hint(sh, "the removal continues; check `mha-shell node list`, or cancel it with `mha-shell node keep %s`",
 		           name);
 	return rc;
@@ -92,6 +97,16 @@ int node_move(struct shell *sh, const struct options *o, const char *const *args
 	return rc == ERR_OK ? api_post(sh, api_path("nodes", args[0], "move"), json_pack("{s:s}", "address", to), NULL, e) : rc;
 }
 
+static bool has_left_maintenance(const struct waiting *w)
+{
+	struct err ignored = ERR_INIT;
+	json_auto_t *reply = NULL;
+
+	if (api_get(w->sh, "/v1/nodes", &reply, &ignored) != ERR_OK)
+		return false;
+	return json_is_false(json_object_get(object_find(json_object_get(reply, "nodes"), "name", w->node), "maintenance"));
+}
+
 /* Until no group has its primary there. A switchover that has not finished may still return to it. */
 static enum poll_state look_at_primaries(const json_t *reply, void *arg, struct err *e)
 {
@@ -103,9 +118,15 @@ static enum poll_state look_at_primaries(const json_t *reply, void *arg, struct 
 	{
 		const char *why = api_string(group, "reason");
 
+		if (poll_is_stopped(group))
+			continue;
 		if (strcmp(api_string(group, "primary"), w->node) != 0 &&
 		    strcmp(api_string(json_object_get(group, "operation"), "kind"), "switchover") != 0)
 			continue;
+		if (has_left_maintenance(w)) {
+			(void)err_set(e, ERR_REFUSED, "node %s has left maintenance again", w->node);
+			return POLL_FINISHED;
+		}
 		(void)err_set(e, ERR_TIMEOUT, "node %s is in maintenance, but group %s has not been switched over%s%s", w->node,
 		              api_string(group, "name"), why[0] != '\0' ? ": " : "", why);
 		return POLL_WAITING;
@@ -115,7 +136,7 @@ static enum poll_state look_at_primaries(const json_t *reply, void *arg, struct 
 
 static int wait_until_free(struct shell *sh, const char *name, struct err *e)
 {
-	struct waiting w = {.node = name};
+	struct waiting w = {.sh = sh, .node = name};
 	struct poll p = {.path = "/v1/groups",
 	                 .limit_ms = LEAVE_MS,
 	                 .look = look_at_primaries,
@@ -123,7 +144,7 @@ static int wait_until_free(struct shell *sh, const char *name, struct err *e)
 	                 .what = "the switchover"};
 	int rc = poll_until_finished(sh, &p, e);
 
-	if (rc != ERR_OK)
+	if (rc == ERR_TIMEOUT)
 		shell_hint(sh,
 		           "the switchover is still pending; check `mha-shell cluster status`, or cancel with `mha-shell node "
 		           "maintenance off %s`",

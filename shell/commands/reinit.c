@@ -66,6 +66,8 @@ static enum poll_state look(const json_t *reply, void *arg, struct err *e)
 		return fail(r, failure, e);
 	if (is_counted && is_serving(instance))
 		return POLL_FINISHED;
+	if (instance == NULL || poll_is_stopped(poll_group(reply, r->group)))
+		return fail(r, "the instance was stopped or removed", e);
 	if (r->finished < 0 && r->has_begun && is_serving(instance))
 		return r->error[0] != '\0' ? fail(r, r->error, e) : POLL_FINISHED;
 	if (error[0] != '\0')

@@ -10,6 +10,8 @@
 #include "core/config/vip_owner.h"
 #include "core/host/own_catalog.h"
 #include "core/jobs/catalog_records.h"
+#include "core/jobs/kept_data.h"
+#include "core/leader/group_rows.h"
 #include "core/leader/leadership.h"
 #include "core/node/heartbeats.h"
 #include "core/records/policy_rows.h"
@@ -28,17 +30,18 @@ static const json_t *find_removed(const char *name)
 
 /* --- the records --- */
 
-/* group: an entry of the catalog, with "node", "durability" and "on_failure". source: NULL keeps the policies. */
-static void put_group(struct buf *b, const json_t *group, const struct config_instance *source)
+/* group: an entry of the catalog, with "node", "durability" and "on_failure". source: NULL keeps the policies.
+ * row has only its flags set. */
+static void put_group(struct buf *b, const json_t *group, const struct config_instance *source, struct new_group row)
 {
-	const char *name = object_text(group, "name"), *node = object_text(group, "node");
+	const char *name = object_text(group, "name");
 
-	sql_add(b,
-	        "INSERT INTO db_group (name, engine, state, epoch, step, primary_node, durability, on_failure) VALUES (?, ?, "
-	        "'new', coalesce((SELECT number FROM number_floor WHERE name = 'epoch:' || ?), 0), 0, ?, ?, ?);INSERT INTO "
-	        "db_instance (group_name, node) VALUES (?, ?);",
-	        name, object_text(group, "engine"), name, node, object_text(group, "durability"),
-	        object_text(group, "on_failure"), name, node);
+	row.name = name;
+	row.engine = object_text(group, "engine");
+	row.primary = object_text(group, "node");
+	row.durability = object_text(group, "durability");
+	row.on_failure = object_text(group, "on_failure");
+	group_rows_insert(b, &row);
 	catalog_records_put_group(b, group);
 	if (source != NULL) {
 		struct config_instance inst = *source;
@@ -48,9 +51,7 @@ static void put_group(struct buf *b, const json_t *group, const struct config_in
 		inst.group = copy;
 		policy_put(b, policy_name(name, NULL, "sync_count"), "%s", inst.is_quorum ? "majority" : "auto");
 		group_auth_add_default(b, &inst);
-		return;
 	}
-	catalog_records_forget_servers(b, name);
 }
 
 void api_group_add_rows(struct buf *b, const struct config_instance *inst, const char *node, bool is_everywhere)
@@ -59,7 +60,7 @@ void api_group_add_rows(struct buf *b, const struct config_instance *inst, const
 	                          is_everywhere ? inst->engine : "", "port", is_everywhere ? inst->port : 0, "node", node,
 	                          "durability", inst->durability, "on_failure", inst->on_failure);
 
-	put_group(b, group, inst);
+	put_group(b, group, inst, (struct new_group){0});
 	json_decref(group);
 }
 
@@ -139,16 +140,29 @@ static void accepted(struct http_request *r, const json_t *proposal, node_set ru
 	const json_t *group = json_object_get(proposal, "group");
 	const char *name = object_text(group, "name"), *first = object_text(group, "node");
 	const json_t *restore = json_object_get(proposal, "restore");
-	bool has_policies = find_removed(name) != NULL || strcmp(object_text(restore, "source"), name) == 0;
+	const json_t *removed = find_removed(name);
+	bool has_policies = removed != NULL || strcmp(object_text(restore, "source"), name) == 0;
+	int primary = codec_node(this_node->config, first);
+	struct new_group row = {.awaits_restore = restore != NULL};
+	struct err e = ERR_INIT;
 	struct buf b = {0};
 
-	if ((running & node_bit(codec_node(this_node->config, first))) == 0) {
+	if (removed != NULL && restore == NULL && !json_is_true(json_object_get(proposal, "force"))) {
+		if (kept_data_check(removed, primary, running, &e) != ERR_OK) {
+			api_error(r, e.code, e.text, "nothing was changed");
+			return;
+		}
+		row.needs_database = kept_data_nodes(removed) != 0;
+	}
+	if ((running & node_bit(primary)) == 0) {
 		api_errorf(r, ERR_REFUSED,
 		           "start that node, or name another one; the group begins with the data on the named node",
 		           "the first primary, node \"%.40s\", is offline or has no instance of group \"%s\"", first, name);
 		return;
 	}
-	put_group(&b, group, has_policies ? NULL : catalog_source(this_node->config, group));
+	if (removed != NULL)
+		group_rows_allow_empty(&b, name);
+	put_group(&b, group, has_policies ? NULL : catalog_source(this_node->config, group), row);
 	for (int node = 0; node < MAX_NODES; node++)
 		if ((running & node_bit(node)) != 0)
 			sql_add(&b, "INSERT OR IGNORE INTO db_instance (group_name, node) VALUES (?, ?);", name,
@@ -220,6 +234,7 @@ static int refuse_engine(const struct config *c, const char *engine, struct err 
 static int take_group(json_t *group, const json_t *body, struct err *e)
 {
 	const struct config *c = this_node->config;
+	const json_t *removed = find_removed(object_text(group, "name"));
 	const struct config_instance *source;
 	const char *engine;
 
@@ -230,6 +245,8 @@ static int take_group(json_t *group, const json_t *body, struct err *e)
 		return ERR_INVAL;
 	engine = object_text(group, "engine_name");
 	source = catalog_source(c, group);
+	if (removed != NULL)
+		json_object_set_new(group, "same_directories", json_boolean(source == catalog_source(c, removed)));
 	if (strlen(engine) > CATALOG_ENGINE_NAME_MAX)
 		return err_set(e, ERR_INVAL, "the name of an engine can have at most %d characters", CATALOG_ENGINE_NAME_MAX);
 	if (source == NULL && engine[0] != '\0')
@@ -284,18 +301,23 @@ static int take_restore(json_t *group, const json_t *restore, struct err *e)
 	const json_t *source = object_find(json_object_get(own_catalog(), "groups"), "name", from);
 	const char *engine = object_text(source, "engine_name");
 
-	if (restore == NULL)
+	if (restore == NULL) {
+		json_object_del(group, "copy_of");
 		return ERR_OK;
+	}
 	if (strcmp(from, name) != 0 && source == NULL) /* the catalog also has removed groups */
 		return err_set(e, ERR_NOTFOUND, "group \"%.40s\" does not exist", from);
 	if (repo_require(e) != ERR_OK ||
 	    repo_restore_check(repo_subject(from), json_object_get(restore, "target"), e) != ERR_OK)
 		return e->code;
+	json_object_del(group, "node");
 	if (strcmp(from, name) == 0)
 		return ERR_OK;
-	if (find_removed(name) != NULL)
+	/* An earlier copy is replaced as in a restore in place: its data is set aside, and its backups remain. */
+	if (find_removed(name) != NULL && strcmp(object_text(group, "copy_of"), from) != 0)
 		return err_set(e, ERR_REFUSED,
 		               "%s is a removed group, whose data and backups may still be needed: choose another name", name);
+	json_object_set_new(group, "copy_of", json_string(from));
 	json_object_set_new(group, "engine_name", json_string(engine[0] != '\0' ? engine : object_text(source, "engine")));
 	if (inst != NULL)
 		json_object_set_new(group, "port", json_integer(next_port(inst)));
@@ -309,6 +331,7 @@ static void propose(struct http_request *r, const char *name, const json_t *body
 	       *proposal = json_pack("{s:o,s:O,s:s,s:o}", "group", group, "adopt", group, "owner", owner, "vips", vips);
 	struct err e = ERR_INIT;
 
+	json_object_set(proposal, "force", json_object_get(body, "force"));
 	json_object_set(proposal, "restore", json_object_get(body, "restore"));
 	if (take_restore(group, json_object_get(body, "restore"), &e) == ERR_OK && take_group(group, body, &e) == ERR_OK &&
 	    take_vips(vips, json_object_get(body, "vips"), owner, &e) == ERR_OK) {

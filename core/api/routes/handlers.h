@@ -29,6 +29,14 @@ void api_certs_revoke(struct http_request *r, const json_t *body);
 void api_group_command(struct http_request *r, const struct api_route *route, const json_t *body);
 /* events.c */
 void api_events(struct http_request *r);
+/* goals.c */
+void api_cluster_stop(struct http_request *r, const json_t *body);
+void api_cluster_start(struct http_request *r, const json_t *body);
+void api_group_stop(struct http_request *r, const struct group_record *g, const json_t *body);
+void api_group_start(struct http_request *r, const struct group_record *g, const json_t *body);
+void api_group_remove(struct http_request *r, const struct group_record *g, const json_t *body);
+void goals_begin(const json_t *records);
+void goals_tick(void);
 /* group_change.c */
 void api_group_change(struct http_request *r, const struct group_record *g, const json_t *body);
 void api_group_rollback(struct http_request *r, const struct group_record *g, const json_t *body);
@@ -40,8 +48,6 @@ void api_group_diff(struct http_request *r, const struct group_record *g);
 /* is_everywhere: the group also runs on nodes that only have its engine under `engines`. */
 void api_group_add_rows(struct buf *b, const struct config_instance *inst, const char *node, bool is_everywhere);
 void api_group_create(struct http_request *r, const struct api_route *route, const json_t *body);
-/* group_remove.c */
-void api_group_remove(struct http_request *r, const struct group_record *g, const json_t *body);
 /* group_restart.c */
 void api_group_restart(struct http_request *r, const struct group_record *g, const json_t *body);
 /* group_verify.c */

@@ -3,6 +3,7 @@
 
 #include "core/api/request/change.h"
 #include "core/base/clock.h"
+#include "core/control/health/health.h"
 #include "core/host/member.h"
 #include "core/host/nodes.h"
 #include "core/jobs/membership.h"
@@ -37,6 +38,27 @@ static bool keeps_majority(int node)
 	return online * 2 > node_set_count(left);
 }
 
+/* What the operator can do so that the group at this index gets another primary. */
+static const char *way_to_move(size_t index)
+{
+	const struct group_record *g = ctl_group(leader_view(), index);
+	char why[256];
+
+	if (g->state == STATE_STOPPED)
+		return "start the group first: `mha-shell group start GROUP`";
+	if (g->state == STATE_NEW || g->state == STATE_CREATING)
+		return "wait until the group has been created, or run `mha-shell group remove GROUP`";
+	if (g->state != STATE_STEADY)
+		return "an operation is in progress: see `mha-shell cluster status`";
+	if (g->is_paused)
+		return "resume the group first: `mha-shell group resume GROUP`";
+	if (!ctl_is_online(leader_view(), g->primary, clock_now_ms()))
+		return "start the node, or see in `mha-shell cluster status` why the group has not failed over";
+	if (!ctl_can_hand_over(leader_view(), index, why, sizeof why))
+		return "add or repair a replica first, so that it can take over";
+	return "switch over first: `mha-shell group switchover GROUP`";
+}
+
 void api_node_remove(struct http_request *r, int node)
 {
 	const struct config_node *n = &this_node->config->nodes[node];
@@ -45,10 +67,14 @@ void api_node_remove(struct http_request *r, int node)
 	size_t i;
 
 	for (i = 0; (g = ctl_group(leader_view(), i)) != NULL; i++) {
+		if (g->state == STATE_STOPPED && (g->sync_set & node_bit(node)) != 0) {
+			api_errorf(r, ERR_REFUSED, way_to_move(i), "node %s is a synchronous replica of the stopped group %s",
+			           n->name, g->name);
+			return;
+		}
 		if (g->primary != node && g->target != node)
 			continue;
-		api_errorf(r, ERR_REFUSED, "switch over first: `mha-shell group switchover GROUP`",
-		           "node %s is the primary of group %s", n->name, g->name);
+		api_errorf(r, ERR_REFUSED, way_to_move(i), "node %s is the primary of group %s", n->name, g->name);
 		return;
 	}
 	if (!keeps_majority(node)) {
@@ -131,11 +157,12 @@ void api_node_maintain(struct http_request *r, int node)
 		return;
 	json_decref(body);
 	for (i = 0; is_on && !is_forced && (g = ctl_group(leader_view(), i)) != NULL; i++) {
-		if (g->primary != node || ctl_can_hand_over(leader_view(), i, why, sizeof why))
+		if (g->primary != node || health_is_stopped(g) || ctl_can_hand_over(leader_view(), i, why, sizeof why))
 			continue;
-		api_errorf(r, ERR_REFUSED,
-		           "start a replica first, or use --force to enter maintenance while remaining the primary",
-		           "node %s is the primary of group %s, and no replica can be promoted: %s", n->name, g->name, why);
+		snprintf(text, sizeof text, "%s; or use --force to enter maintenance while remaining the primary",
+		         way_to_move(i));
+		api_errorf(r, ERR_REFUSED, text, "node %s is the primary of group %s, and no replica can be promoted: %s",
+		           n->name, g->name, why);
 		return;
 	}
 	snprintf(text, sizeof text, is_on ? "node %s entered maintenance" : "node %s left maintenance", n->name);

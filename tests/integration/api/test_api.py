@@ -224,6 +224,20 @@ def test_a_request_keeps_its_id_through_answer_log_and_audit(hosts):
     assert ask(hosts[0], "/v1/status", "-H", "X-Request-Id: a'b")[1]["x-request-id"] != "a'b"
 
 
+@pytest.mark.parametrize("asked, recorded", [
+    ({"target": {"backup": "b1"}, "restore": {"source": "main", "target": {"time": 5}}, "vips": ["10.0.0.9"], "port": 5440}, None),
+    ({"repository": "/srv/b", "settings": {"keep": "47m"}, "expression": "x > 1", "owner": "leader"}, None),
+    ({"repository": "s3:https://u:sesame@h/b", "credentials": {"password": "sesame"}, "secret": "sesame"}, {"repository": "(hidden)@h/b"}),
+    ({"target": "https://hooks.example/sesame"}, {"target": "https://hooks.example/(hidden)"}),
+    ({"set": ["work_mem=8MB", "n1:archive_command=sesame"]}, {"set": ["work_mem=8MB", "n1:archive_command=(hidden)"]}),
+    ({"config": {"hba": ["sesame"], "settings": {"jit": False, "x.password": "sesame"}}},
+     {"config": {"hba": "(hidden)", "settings": {"jit": False, "x.password": "(hidden)"}}}),
+    ({"set": ["a=1"] * 1000}, {"set": "(too long)"})])
+def test_the_audit_records_what_was_asked_without_secrets(hosts, asked, recorded):
+    name = ask(hosts[0], "/v1/groups/nowhere/pause", "-d", json.dumps(asked))[2]["request"]
+    assert [r["detail"] for r in ask(hosts[0], "/v1/audit")[2]["requests"] if r["request"] == name] == [recorded or asked]
+
+
 def test_the_audit_begins_with_the_request_that_made_the_cluster(hosts):
     first = ask(hosts[1], "/v1/audit?limit=1000")[2]["requests"][0]
     assert (first["action"], first["who"], first["from"]) == ("POST /v1/cluster/init", "root", "the unix socket")

@@ -112,6 +112,34 @@ def test_maintenance_waits_until_the_switchover_has_finished(node):
     assert follow(node, ["node", "maintenance", "on", "n1"], lambda: group.update(state="steady", operation=None))[0] == 0
 
 
+LOST = 504, {"version": 1, "error": "ambiguous", "message": "the leader changed"}
+
+
+@pytest.mark.parametrize("result, primary, code", [("ok", "n2", 0), ("ok", "n3", 5), ("failed", "n1", 5)])
+def test_a_switchover_is_followed_across_a_change_of_leader(node, result, primary, code):
+    operations = [{"id": 6, "kind": "switchover", "result": "ok", "to": "n2"}]
+    node.answers["GET", "/v1/groups/main/operations"] = 200, {"version": 1, "operations": operations}
+    node.answers["POST", "/v1/groups/main/switchover"] = LOST
+    status, _ = follow(node, ["group", "switchover", "main", "--to", "n2"], lambda: operations.append({"id": 7, "kind": "switchover", "result": ""}),
+                       lambda: operations[1].update(result=result, to=primary))
+    assert status == code and [r[0] for r in node.requests].count("POST") == 1
+
+
+@pytest.mark.parametrize("verb, answer, code", [
+    ("stop", (200, {"text": "stopped"}), 0), ("stop", (404, {}), 1), ("remove", (404, {}), 0), ("start", LOST, 6)])
+def test_a_goal_is_asked_for_again_after_a_change_of_leader(node, verb, answer, code):
+    answers, canned = [LOST, (503, {}), answer], node.canned
+    node.status["nodes"] = []
+    node.canned = lambda method, *rest: canned(method, *rest) if method == "GET" else answers.pop(0) if answers else answer
+    assert at(node, "-y", "group", verb, "main").returncode == code and not answers
+
+
+@pytest.mark.parametrize("words, path, flag", [(["remove"], "remove", "leaving"), (["maintenance", "on"], "maintenance", "maintenance")])
+def test_a_change_of_a_node_that_another_operator_takes_back_fails(node, words, path, flag):
+    node.answers["POST", "/v1/nodes/n1/" + path] = 200, {"version": 1, "text": "accepted"}
+    assert follow(node, ["node", *words, "n1"], lambda: node.status["nodes"][0].update({flag: False}))[0] == 5
+
+
 def test_a_rotation_that_misses_a_node_fails(node):
     certificates = [{"name": "n1", "kind": "node", "serial": "01"}]
     node.answers["GET", "/v1/certs"] = 200, {"version": 1, "certificates": certificates}
