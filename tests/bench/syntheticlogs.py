@@ -11,8 +11,7 @@ import subprocess
 import tempfile
 import time
 
-from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
-from cryptography.hazmat.primitives.poly1305 import Poly1305
+from resticrepo import seal
 
 ROUNDS_PER_HOUR = 120
 MERGED = 16  # WAL segments in a merged batch
@@ -37,10 +36,7 @@ class Repository:
         return "%.1f" % (usage.ru_utime + usage.ru_stime), "%.0f" % (usage.ru_maxrss / 1024)
 
     def seal(self, plain):
-        nonce = os.urandom(16)
-        secret = Cipher(algorithms.AES(self.key), modes.CTR(nonce)).encryptor().update(plain)
-        pad = Cipher(algorithms.AES(self.mac_k), modes.ECB()).encryptor().update(nonce)
-        return nonce + secret + Poly1305.generate_tag(self.mac_r + pad, secret)
+        return seal(self.key, self.mac_k, self.mac_r, plain)
 
     def save(self, kind, content):
         name = hashlib.sha256(content).hexdigest()

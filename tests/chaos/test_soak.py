@@ -2,9 +2,9 @@
 
 import pytest
 
-from lab import Lab
+from lab import Lab, why_not
 from seed import SEED
-from soak import soak
+from soak import soak, soak_commands
 
 FAULTS = 60
 
@@ -16,3 +16,12 @@ def test_nothing_is_lost_under_random_faults(nodes, arbiter):
     with Lab(nodes=nodes, arbiter=arbiter, profile="default", disks=True) as lab:
         tally = soak(lab, FAULTS, SEED)
     assert tally.violations == [], str(tally)
+
+
+@pytest.mark.parametrize("engine", ["postgresql", "mariadb"])
+def test_commands_and_faults_need_no_operator(engine):
+    if why_not(engine):
+        pytest.skip(why_not(engine))
+    with Lab(engine=engine, disks=True, more_groups=True) as lab:
+        tally = soak_commands(lab, 200, SEED)
+        assert tally.violations == [], str(tally)

@@ -5,12 +5,14 @@
 
 import json
 import random
+import subprocess
 import sys
 import time
 
 from chaos import ACTIONS, ARBITER_LACKS, BLACKOUT, DISKS, HEADLESS, STEPS, TWICE, both, cloned, full_disk, one, restored
 from faults import CONNECTIONS, trial
 from ledger import Ledger, describe
+from operators import NO_FAULT, Operators
 
 # Kinds of fault and their shares in percent: one action on one host, two at once, power lost in a step of a failover or switchover,
 # several hosts, a restored disk, a cloned machine, a power cut on one or all hosts, a full disk.
@@ -61,9 +63,10 @@ class Tally:
         self.longest = {}         # target -> (seconds, fault)
         self.slowest = (0.0, "")  # until the cluster was whole again
         self.violations = []
+        self.operators = None
 
     def add(self, number, result):
-        self.faults += 1
+        self.faults += result.fault != NO_FAULT
         self.failovers += result.primary_before != result.primary_after
         self.acked += sum(result.acked.values())
         self.missing += sum(result.lost.values())
@@ -76,6 +79,7 @@ class Tally:
         lines = ["faults injected          %d" % self.faults, "changes of the primary   %d" % self.failovers,
                  "rows acknowledged        %d" % self.acked, "rows lost                %d" % self.missing]
         lines += ["longest outage           %.2f s, %s: %s" % (seconds, target, fault) for target, (seconds, fault) in sorted(self.longest.items())]
+        lines += [str(self.operators)] if self.operators else []
         lines += ["slowest to be whole      %.1f s: %s" % self.slowest, "broken promises          %d" % len(self.violations)]
         return "\n".join(lines + ["  " + v for v in self.violations])
 
@@ -104,6 +108,25 @@ def soak(lab, count, seed, emit=None, kinds=tuple(KINDS)):
         say("  %s; whole again after %.1f s%s" % (", ".join("%s %.2f s" % x for x in sorted(result.outage_s.items())), result.recovery_s,
                                                 "".join("; VIOLATION: " + v for v in result.violations)))
     tally.violations += ["at the end: " + line for line in describe(ledger.missing())]
+    return tally
+
+
+def soak_commands(lab, count, seed, emit=None):
+    """The same with rounds of overlapping commands and faults, until `count` commands have been typed. The lab needs more_groups."""
+    rng, tally, number = random.Random(seed), Tally(), 0
+    say("seed %d" % seed)
+    tally.operators = Operators(lab, Ledger(lab), say)
+    while tally.operators.count() < count:
+        number, started = number + 1, time.time()
+        say("%s round %d, after %d/%d commands" % (time.strftime("%H:%M:%S"), number, tally.operators.count(), count))
+        try:
+            result = tally.operators.play(number, rng)
+        except (AssertionError, RuntimeError, subprocess.TimeoutExpired) as error:
+            raise NotWhole("round %d: %s" % (number, error), tally) from error
+        tally.add(number, result)
+        if emit:
+            emit(dict(vars(result), number=number, started=started, violations=result.violations))
+        say("  healthy after %.1f s%s" % (result.recovery_s, "".join("; VIOLATION: " + v for v in result.violations)))
     return tally
 
 
