@@ -10,6 +10,8 @@ mha_unit_test(test_control_handover SOURCES unit/core/control/test_control_hando
 mha_unit_test(test_control_vip SOURCES unit/core/control/test_control_vip.c unit/core/control/control_fixture.c LIBS control)
 mha_unit_test(test_control_reads SOURCES unit/core/control/test_control_reads.c unit/core/control/control_fixture.c LIBS control)
 mha_unit_test(test_voters SOURCES unit/core/control/model/test_voters.c LIBS control)
+mha_unit_test(test_job SOURCES unit/core/control/model/test_job.c LIBS control)
+mha_unit_test(test_restore_job SOURCES unit/core/control/restore/test_restore_job.c unit/core/control/control_fixture.c LIBS core_control_restore)
 mha_unit_test(test_rolling SOURCES unit/core/control/model/test_rolling.c LIBS control)
 mha_unit_test(test_state_rows SOURCES unit/core/leader/test_state_rows.c unit/core/node/node_fixture.c ${CMAKE_SOURCE_DIR}/core/leader/state_rows.c LIBS core_records)
 mha_unit_test(test_message_id SOURCES unit/core/link/test_message_id.c LIBS core_link)

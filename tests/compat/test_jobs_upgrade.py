@@ -1,0 +1,104 @@
+"""Jobs that a release has left running or scheduled go on after the upgrade."""
+
+import pathlib
+import signal
+import time
+
+import pytest
+
+import released
+from backups import WAIT_S, init, listing, refused, start_job, wait_job, wait_restic
+from lab import wait_for
+from storenode import BIN
+from verification import shell
+
+pytestmark = [pytest.mark.lab, pytest.mark.long, pytest.mark.seconds(1800)]
+
+
+def old_lab(**options):
+    return released.lab_of(released.programs_of(released.THIRD), **options)
+
+
+def boot_upgraded(lab, host):
+    with pathlib.Path(lab.dir, "lab.conf").open("a", encoding="ascii") as conf:
+        conf.write(f'BIN="{BIN.resolve()}"\n')
+    lab.start(host)
+    wait_for("a leader", lambda: lab.status().get("leader"), WAIT_S)
+
+
+def back_up(lab):
+    """Returns the command that restores one of two rows."""
+    lab.database_sql(lab.vip, "CREATE TABLE t AS SELECT 1 AS v")
+    init(lab, "log_interval=1h")
+    lab.database_sql(lab.vip, "INSERT INTO t VALUES (2)")
+    return "group", "restore", "main", "--backup", listing(lab)["backups"][-1]["name"]
+
+
+def rows(lab):
+    return int(lab.database_sql(lab.vip, "SELECT count(*) FROM t"))
+
+
+@pytest.mark.parametrize("kind, command, verb", [("backup", "create", "backup"), ("drill", "drill", "restore")])
+def test_a_running_job_and_the_plans(kind, command, verb):
+    with old_lab(nodes=1) as lab:
+        back_up(lab)
+        shell(lab, "-y", "group", "restart", "main", "--at", "+8h")
+        shell(lab, "group", "verify", "main", "--at", "+9h")
+        job = start_job(lab, "backup", command, "main")
+        lab.signal([wait_restic(lab, "n1", verb, "base")], signal.SIGSTOP)
+        before = lab.group()
+        lab.crash("n1")
+        boot_upgraded(lab, "n1")
+        ended, after = wait_job(lab, kind, job), lab.group()
+        assert (ended["id"], ended["result"]) == (job, "ok")
+        assert all(after[key] == before[key] for key in ("planned", "restart", "verify"))
+
+
+def test_a_restart_and_a_verification_whose_time_has_come():
+    """The release stores them in the same way whether or not they have begun."""
+    with old_lab(nodes=1) as lab:
+        for command in ("restart", "verify"):
+            shell(lab, "-y", "group", command, "main", "--at", "+8s")
+        due = lab.group()["verify"]["scheduled_at"]
+        assert due and lab.group()["planned"]
+        lab.crash("n1")
+        wait_for("their time", lambda: time.time() * 1000 > due)
+        boot_upgraded(lab, "n1")
+        wait_for("their results", lambda: (g := lab.group()) and g["restart"]["result"] == "ok" and g["verify"]["ok_at"], WAIT_S, every=1)
+        assert lab.group()["verify"]["last"]["id"] == 1
+
+
+def test_a_restore_that_has_switched():
+    with old_lab(nodes=1) as lab:
+        server = lab.postmaster("n1")
+        job = start_job(lab, *back_up(lab))
+        wait_for("the switch", lambda: not pathlib.Path(f"/proc/{server}/exe").exists(), WAIT_S, every=0.005)
+        lab.signal(lab.pids("n1", "mha-dbd"), signal.SIGSTOP)
+        assert listing(lab)["running"]["switched"]
+        lab.crash("n1")
+        boot_upgraded(lab, "n1")
+        assert wait_job(lab, "restore", job)["result"] == "ok" and rows(lab) == 1
+        shell(lab, "-y", "group", "restore", "main", "--undo")
+        assert rows(lab) == 2
+
+
+def test_a_restore_waits_for_the_last_node_and_other_jobs_do_not():
+    with old_lab(nodes=2, arbiter=True) as lab:
+        restore = back_up(lab)
+        job = start_job(lab, *restore)
+        lab.signal([wait_restic(lab, "n1", "restore")], signal.SIGSTOP)
+        lab.crash("n2")
+        boot_upgraded(lab, "n2")
+        lab.wait_redundant()
+        lab.hand_over("n2")
+        wait_for("the new leader", lambda: lab.status().get("leader") == "n2", WAIT_S)
+        assert "all nodes are upgraded" in listing(lab)["running"]["error"]
+        refused(lab, "all nodes are upgraded", *restore)
+        shell(lab, "group", "verify", "main")
+        shell(lab, "-y", "group", "restart", "main", "n1")
+        assert rows(lab) == 2
+        for host in sorted(set(lab.hosts) - {"n2"}):
+            lab.wait_redundant()
+            lab.crash(host)
+            boot_upgraded(lab, host)
+        assert wait_job(lab, "restore", job)["result"] == "ok" and rows(lab) == 1
