@@ -985,6 +985,7 @@ paths:
               properties:
                 target: {$ref: "#/components/schemas/RestoreTarget"}
                 check: {type: boolean, description: only validate the request}
+                node: {type: string, description: "the next primary; by default the present one, if it is online"}
       responses:
         "200": {description: success, content: {application/json: {schema: {$ref: "#/components/schemas/BackupJobs"}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -1152,7 +1153,7 @@ components:
   schemas:
     BackupSettings:
       type: object
-      properties: {keep: {type: string}, interval: {type: string}, log_interval: {type: string}, drill_interval: {type: string}}
+      properties: {keep: {type: string}, interval: {type: string}, log_interval: {type: string}, drill_interval: {type: string}, stall_limit: {type: string}}
     RestoreTarget:
       type: object
       description: at most one member; none for the latest state
@@ -1182,6 +1183,7 @@ components:
         source: {type: string}
         scheduled: {type: boolean}
         switched: {type: boolean}
+        stalled: {type: boolean, description: it failed for lack of progress}
         no_space: {type: boolean}
     Backups:
       type: object
