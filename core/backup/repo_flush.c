@@ -38,15 +38,19 @@ static enum flush_outcome flush_store(struct repo_subject *s, int64_t asked_ms, 
 
 static enum flush_outcome flush_logs(struct repo_subject *s, const struct group_record *g, int64_t asked_ms, struct err *e)
 {
+	bool is_answered = s->answered_ms >= asked_ms;
+
 	if (!group_has_served(g))
 		return FLUSH_DONE;
-	if (!repo_logs_is_initialized(s) || (s->summary != NULL && repo_logs_range(s) == NULL && s->answered_ms >= asked_ms)) {
-		(void)err_set(e, ERR_REFUSED, "its present data has no base backup yet");
+	if (is_answered && s->round_error.code != ERR_OK) {
+		*e = s->round_error;
 		return FLUSH_FAILED;
 	}
-	if (s->answered_ms >= asked_ms) {
-		*e = s->round_error;
-		return e->code == ERR_OK ? FLUSH_DONE : FLUSH_FAILED;
+	if (is_answered && repo_logs_range(s) != NULL)
+		return FLUSH_DONE;
+	if (is_answered || !repo_logs_is_initialized(s)) {
+		(void)err_set(e, ERR_REFUSED, "its present data has no base backup yet");
+		return FLUSH_FAILED;
 	}
 	if (!repo_logs_can_answer(s)) {
 		(void)err_set(e, ERR_REFUSED, "the data of its last primary, %s, is not available", node_name(g->primary));

@@ -1,4 +1,4 @@
-/* The last backups before a stop or a removal: the logs of a stopped group, and the store if it has changed. Controller only. */
+/* The last backups before a stop or a removal: the logs of a stopped group, and the store. Controller only. */
 #ifndef BACKUP_REPO_FLUSH_H
 #define BACKUP_REPO_FLUSH_H
 

@@ -68,8 +68,7 @@ static int check_cluster(const char *address, struct err *e)
 			return err_set(e, ERR_REFUSED, "node %s is offline, and every data node must check the repository",
 			               node_name(node));
 	for (size_t i = 0; (s = repo_subject_at(i)) != NULL; i++)
-		if (repo_is_running(s, REPO_RESTORE) &&
-		    strcmp(address, object_text(repo_settings(), "repository")) != 0)
+		if (repo_is_running(s, REPO_RESTORE) && strcmp(address, object_text(repo_settings(), "repository")) != 0)
 			return err_set(e, ERR_REFUSED, "group %s is being restored: wait until that has finished", s->name);
 	return ERR_OK;
 }

@@ -92,7 +92,8 @@ static int check_abandoned(const struct repo_subject *source, struct err *e)
 
 		if (object_number(range, "history") == repo_ticket_abandoned(source))
 			return err_set(e, ERR_REFUSED,
-			               "group %s was created again from other data than its last primary's, so it has two latest "
+			               "group %s was created again from other data than its last primary's, so it has two "
+			               "latest "
 			               "states: give --time @%lld.%03lld for the one before that, or a time from `backup list`",
 			               source->name, to / 1000, to % 1000);
 	}
@@ -265,7 +266,8 @@ static enum step_outcome await_first_logs(void *owner, struct err *e)
 {
 	struct repo_subject *s = owner;
 	struct job *j = &s->state.job;
-	bool has_round = s->round_epoch == ctl_find_group(leader_view(), s->name)->epoch && s->round_ms != 0 && s->logs.task == NULL;
+	bool has_round =
+	        s->round_epoch == ctl_find_group(leader_view(), s->name)->epoch && s->round_ms != 0 && s->logs.task == NULL;
 
 	if (!repo_is_on() || !repo_logs_is_initialized(s) || (has_round && s->round_error.code == ERR_OK))
 		return STEP_DONE;

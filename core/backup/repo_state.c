@@ -142,8 +142,8 @@ json_t *repo_state_last_json(const struct repo_state *s)
 json_t *repo_state_json(const struct repo_state *s)
 {
 	json_t *ok_at = json_object(), *restore = json_object();
-	json_t *o = json_pack("{s:o,s:o,s:o,s:b,s:O*,s:O*}", "last", repo_state_last_json(s), "ok_at", ok_at, "restore", restore,
-	                      "staged", s->staged != 0, "origin", s->origin, "staged_target", s->staged_target);
+	json_t *o = json_pack("{s:o,s:o,s:o,s:b,s:O*,s:O*}", "last", repo_state_last_json(s), "ok_at", ok_at, "restore",
+	                      restore, "staged", s->staged != 0, "origin", s->origin, "staged_target", s->staged_target);
 
 	fields_write(this_node->config, state_fields, s, o);
 	for (enum repo_kind kind = REPO_BACKUP; kind < REPO_KIND_COUNT; kind++)

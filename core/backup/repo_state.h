@@ -38,9 +38,9 @@ struct repo_state {
 	struct repo_result last[REPO_KIND_COUNT];
 	int64_t ok_at[REPO_KIND_COUNT];
 
-	node_set staged;       /* nodes that may have a restore's files */
-	int64_t undo;          /* the history that --undo restores */
-	json_t *origin;        /* the target that the present data was restored to, and when; owned */
+	node_set staged; /* nodes that may have a restore's files */
+	int64_t undo;    /* the history that --undo restores */
+	json_t *origin;  /* the target that the present data was restored to, and when; owned */
 	int64_t origin_at;
 	int64_t staged_undo;   /* the values of undo and origin after the running restore */
 	json_t *staged_target; /* owned */

@@ -143,7 +143,8 @@ enum step_outcome repo_steps_try_to_ship(void *owner, struct err *e)
 
 	if (g == NULL || ship(s, e) != STEP_WAITING)
 		return STEP_DONE;
-	if (repo_logs_can_answer(source) || g->op == OP_SWITCHOVER || (g->state == STATE_PROMOTING && repo_primary(g->name) != NULL))
+	if (repo_logs_can_answer(source) || g->op == OP_SWITCHOVER ||
+	    (g->state == STATE_PROMOTING && repo_primary(g->name) != NULL))
 		return STEP_WAITING;
 	return g->state != STATE_NEW && clock_now_ms() - source->serving_ms < FAILOVER_MS ? STEP_WAITING : STEP_DONE;
 }
@@ -153,7 +154,7 @@ static enum step_outcome copy_base(void *owner, struct err *e)
 	struct repo_subject *s = owner;
 
 	if (s->run.task == NULL)
-		start(s, "base");
+		repo_steps_start(s, "base", node_bit(ctl_find_group(leader_view(), s->name)->primary));
 	return repo_steps_follow(s, e);
 }
 

@@ -203,7 +203,8 @@ static void put(const void *state, struct buf *sql)
 	char names[MAX_NODES * NAME_SIZE];
 	json_t *row = to_json(s);
 
-	sql_add(sql, "INSERT OR REPLACE INTO group_restart (group_name, started_at, who, nodes, result) VALUES (?, ?, ?, ?, ?);",
+	sql_add(sql,
+	        "INSERT OR REPLACE INTO group_restart (group_name, started_at, who, nodes, result) VALUES (?, ?, ?, ?, ?);",
 	        s->row.group, s->job.record.started_at, s->who, object_text(row, "left"), object_text(row, "result"));
 	policy_put(sql, policy_name(s->row.group, NULL, PLAN_ROW), "{\"beside\":%lld,\"at\":%lld,\"nodes\":\"%s\"}",
 	           (long long)s->job.record.started_at, (long long)s->planned_at,
@@ -296,6 +297,7 @@ int64_t restarts_add(const char *group, int64_t at, node_set nodes, const char *
 		s->planned_at = at;
 		s->planned_nodes = nodes;
 	}
+	job_mark_unsaved(&s->row.saving);
 	put(s, sql);
 	return s->job.record.started_at;
 }
@@ -309,6 +311,7 @@ void restarts_cancel(const char *group, struct buf *sql)
 	else if (s->job.record.result == JOB_NONE)
 		s->job.record.result = JOB_CANCELLED;
 	s->planned_at = 0;
+	job_mark_unsaved(&s->row.saving);
 	put(s, sql);
 }
 

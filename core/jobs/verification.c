@@ -15,8 +15,9 @@
 #include <string.h>
 #include <sys/param.h>
 
-#define WAIT_MS   30000   /* for every instance to be ready */
-#define STALL_MS  1800000 /* the workers' own limits come first */
+#define WAIT_MS   30000      /* for every instance to be ready */
+#define STALL_MS  1800000    /* the workers' own limits come first */
+#define SLOW_RATE (10 << 20) /* bytes per second */
 #define RATE_SIZE 64
 
 struct verification {
@@ -219,15 +220,29 @@ static enum step_outcome start_workers(struct verification *v, struct err *e)
 	return STEP_WAITING;
 }
 
+/* In bytes per second; 0: unlimited. */
+static int64_t rate_of(const struct verification *v)
+{
+	if (v->rate[0] != '\0')
+		return policy_read(POLICY_GROUP, "verify_rate", v->rate).number;
+	return policy_of_group(v->row.group, "verify_rate").number;
+}
+
+/* A worker is silent while it checks a whole table, and during the pause after that. */
+static int64_t silence_ms(const struct verification *v)
+{
+	int64_t rate = rate_of(v);
+
+	if (rate == 0 || rate > SLOW_RATE)
+		rate = SLOW_RATE;
+	return object_number(v->task->report, "total_bytes") / rate * 1000;
+}
+
 static void send_order(struct verification *v)
 {
-	int64_t rate = policy_of_group(v->row.group, "verify_rate").number;
-
-	if (v->rate[0] != '\0')
-		rate = policy_read(POLICY_GROUP, "verify_rate", v->rate).number;
 	tasks_send(v->task, v->primary,
-	           json_pack("{s:s,s:o,s:I}", "op", "verify", "replicas", names_json(v->compared & ~node_bit(v->primary)), "rate",
-	                     (json_int_t)rate));
+	           json_pack("{s:s,s:o,s:I}", "op", "verify", "replicas", names_json(v->compared & ~node_bit(v->primary)),
+	                     "rate", (json_int_t)rate_of(v)));
 }
 
 static enum step_outcome compare(void *owner, struct err *e)
@@ -241,7 +256,7 @@ static enum step_outcome compare(void *owner, struct err *e)
 		return start_workers(v, e);
 	if (json_is_true(json_object_get(t->report, "done")))
 		return STEP_DONE;
-	job_note_progress(&v->job, t->progress_ms);
+	job_note_progress(&v->job, t->progress_ms + silence_ms(v));
 	lost = t->lost & t->started;
 	if (g->state != STATE_STEADY || g->primary != v->primary)
 		lost = node_bit(v->primary);
@@ -420,6 +435,7 @@ int verification_request(const char *group, int64_t at_ms, const char *rate, str
 		v->planned_at = at_ms;
 		str_copy(v->planned_rate, sizeof v->planned_rate, rate);
 	}
+	job_mark_unsaved(&v->row.saving);
 	put(v, sql);
 	*ret_id = v->id;
 	return ERR_OK;
@@ -435,6 +451,7 @@ bool verification_cancel(const char *group, bool is_scheduled, struct buf *sql)
 		job_end(&v->job, JOB_CANCELLED, "", job_rows_now());
 	else
 		return false;
+	job_mark_unsaved(&v->row.saving);
 	put(v, sql);
 	return true;
 }

@@ -181,7 +181,8 @@ static enum poll_state look(const json_t *reply, void *arg, struct err *e)
 	w->was_seen = subject != NULL;
 	/* A later backup or drill answers the same question, but a later restore does not. */
 	if (api_int(last, "id", 0) > api_int(w->job, "id", 0) && strcmp(w->kind, "restore") == 0) {
-		(void)err_set(e, ERR_AMBIGUOUS, "%s: another restore has followed it: see `mha-shell cluster events`", w->label);
+		(void)err_set(e, ERR_AMBIGUOUS, "%s: another restore has followed it: see `mha-shell cluster events`",
+		              w->label);
 		return POLL_FINISHED;
 	}
 	if (api_int(last, "id", 0) >= api_int(w->job, "id", 0)) {

@@ -196,7 +196,8 @@ void api_backup_cancel(struct http_request *r, const json_t *body)
 static int check_in_place(const struct group_record *g, const json_t *body, int node, struct err *e)
 {
 	if (json_object_get(body, "node") != NULL && (g->instances & node_bit(node)) == 0)
-		return err_set(e, ERR_NOTFOUND, "group %s has no instance on node \"%.40s\"", g->name, object_text(body, "node"));
+		return err_set(e, ERR_NOTFOUND, "group %s has no instance on node \"%.40s\"", g->name,
+		               object_text(body, "node"));
 	if (ctl_check_goal(leader_view(), g->name, GOAL_RESTORE, e) != ERR_OK)
 		return e->code;
 	if (restore_job_find_node(leader_view(), g->name, node, clock_now_ms(), e) == NODE_NONE)

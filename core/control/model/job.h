@@ -69,10 +69,10 @@ struct job_step {
 /* The functions may be NULL. */
 struct job_type {
 	const struct job_step *steps;
-	step_fn *check;                               /* before each call of a step; any outcome but STEP_DONE replaces it */
-	void (*leave)(void *owner, bool is_done);     /* a step is over: end its workers */
-	void (*retry)(void *owner, const char *why);  /* the job starts again */
-	void (*end)(void *owner);                     /* the record has its result; called before the last `leave` */
+	step_fn *check;                              /* before each call of a step; any outcome but STEP_DONE replaces it */
+	void (*leave)(void *owner, bool is_done);    /* a step is over: end its workers */
+	void (*retry)(void *owner, const char *why); /* the job starts again */
+	void (*end)(void *owner);                    /* the record has its result; called before the last `leave` */
 };
 
 /* The owner sets the first three members and zeroes the others. */

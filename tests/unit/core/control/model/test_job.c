@@ -60,7 +60,10 @@ static void end(void *owner)
 	note('e');
 }
 
-static const struct job_step steps[] = {{step, "a", 1000, STEP_OPTIONAL}, {step, "b", 0, 0}, {step, "c", 0, STEP_CHECKPOINT}, {0}};
+static const struct job_step steps[] = {{step, "a", 1000, STEP_OPTIONAL},
+                                        {step, "b", 0, 0},
+                                        {step, "c", 0, STEP_CHECKPOINT},
+                                        {0}};
 static const struct job_type type = {steps, check, leave, retry, end};
 
 static void tick(int64_t after_ms)
