@@ -19,6 +19,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+/* A worker must not exhaust this process or break a link. Its longest message has two positions, of which a repository can
+ * store at most 128 KB each, and a summary of a fixed size. */
+#define MESSAGE_MAX (960 << 10)
+
 /* The last task of one group and lane. */
 struct relay {
 	char group[NAME_SIZE];
@@ -27,6 +31,8 @@ struct relay {
 	node_set partners; /* that frames were sent to */
 	int64_t heard_ms;
 	struct child_sock *sock; /* NULL: the task has ended here */
+	struct buf received;     /* the beginning of a message from the worker */
+	struct buf unsent;       /* packets for which its socket had no space */
 	struct relay *next;
 };
 
@@ -37,6 +43,8 @@ static void end_worker(struct relay *r)
 {
 	child_sock_close(r->sock);
 	r->sock = NULL;
+	buf_done(&r->received);
+	buf_done(&r->unsent);
 }
 
 /* body is taken, and may be NULL. */
@@ -69,11 +77,18 @@ static void on_down(void *arg, const char *reason)
 
 static void on_message(void *arg, const void *msg)
 {
-	const struct task_msg *m = msg;
-	json_t *body = json_loadb(m->json, strnlen(m->json, sizeof m->json), 0, NULL);
-	int to = codec_node(this_node->config, object_text(body, "to"));
 	struct relay *r = arg;
+	json_t *body;
+	int to;
 
+	if (r->received.len > MESSAGE_MAX) {
+		body = json_pack("{s:b,s:i,s:s}", "done", true, "code", ERR_PROTOCOL, "error",
+		                 "the worker's answer is longer than 1 MB");
+		end_worker(r);
+	} else if (!task_msg_join(&r->received, msg, &body)) {
+		return;
+	}
+	to = codec_node(this_node->config, object_text(body, "to"));
 	if (to != NODE_NONE)
 		send_frame(r, to, "task-send", body);
 	else
@@ -128,13 +143,28 @@ static void start_worker(struct relay *r, int controller, json_int_t id)
 	r->sock = child_sock_new(this_node->loop, path, sizeof(struct task_msg), &handlers);
 }
 
+static void flush_packets(struct relay *r)
+{
+	size_t sent = 0;
+
+	while (sent < r->unsent.len && child_sock_try_send(r->sock, r->unsent.data + sent))
+		sent += sizeof(struct task_msg);
+	r->unsent.len -= sent;
+	if (r->unsent.len == 0)
+		buf_done(&r->unsent);
+	else
+		memmove(r->unsent.data, r->unsent.data + sent, r->unsent.len);
+}
+
 static void deliver_body(struct relay *r, int from, json_t *body)
 {
-	struct task_msg m = {0};
-
-	json_object_set_new(body, "from", json_string(node_name(from)));
-	if (json_dumpb(body, m.json, sizeof m.json, JSON_COMPACT) >= sizeof m.json || !child_sock_send(r->sock, &m))
+	if (r->unsent.len > MESSAGE_MAX) { /* it has stopped reading */
 		end_worker(r);
+		return;
+	}
+	json_object_set_new(body, "from", json_string(node_name(from)));
+	task_msg_split(body, &r->unsent);
+	flush_packets(r);
 }
 
 static struct relay *relay_of(const char *group, json_int_t lane)
@@ -190,7 +220,9 @@ void task_relay_tick(void)
 	for (size_t i = json_array_size(children); i-- > 0;)
 		if (waitpid((pid_t)json_integer_value(json_array_get(children, i)), NULL, WNOHANG) != 0)
 			json_array_remove(children, i);
-	for (struct relay *r = relays; r != NULL; r = r->next)
+	for (struct relay *r = relays; r != NULL; r = r->next) {
+		flush_packets(r);
 		if (clock_now_ms() - r->heard_ms > TASK_SILENCE_MS)
 			end_worker(r);
+	}
 }

@@ -192,3 +192,8 @@ bool child_sock_send(struct child_sock *s, const void *msg)
 	uv_timer_start(&s->timer, on_timer, 0, 0);
 	return false;
 }
+
+bool child_sock_try_send(struct child_sock *s, const void *msg)
+{
+	return s->fd >= 0 && seq_send(s->fd, msg, s->msg_size, NULL) == ERR_OK;
+}

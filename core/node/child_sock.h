@@ -26,5 +26,7 @@ pid_t child_sock_peer(const struct child_sock *s); /* 0 while down */
 
 /* False when it is down or the other side does not read (then it is told down and connected again). */
 bool child_sock_send(struct child_sock *s, const void *msg);
+/* False when the message cannot be sent now. The connection stays as it is. */
+bool child_sock_try_send(struct child_sock *s, const void *msg);
 
 #endif

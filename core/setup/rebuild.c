@@ -30,18 +30,23 @@
 
 static json_t *exchange(int fd, const json_t *order)
 {
-	struct task_msg m = {0};
+	struct buf text = {0};
+	json_t *answer = NULL;
+	struct task_msg m;
+	bool is_up = true;
 
-	if (json_dumpb(order, m.json, sizeof m.json, JSON_COMPACT) >= sizeof m.json || send(fd, &m, sizeof m, MSG_NOSIGNAL) < 0)
-		return NULL;
-	while (recv(fd, &m, sizeof m, 0) > 0) {
-		json_t *answer = json_loadb(m.json, strnlen(m.json, sizeof m.json), 0, NULL);
-
-		if (json_is_true(json_object_get(answer, "done")))
-			return answer;
+	task_msg_split(order, &text);
+	for (size_t at = 0; is_up && at < text.len; at += sizeof m)
+		is_up = send(fd, text.data + at, sizeof m, MSG_NOSIGNAL) > 0;
+	buf_clear(&text);
+	while (is_up && recv(fd, &m, sizeof m, 0) > 0) {
+		if (task_msg_join(&text, &m, &answer) && json_is_true(json_object_get(answer, "done")))
+			break;
 		json_decref(answer);
+		answer = NULL;
 	}
-	return NULL;
+	buf_done(&text);
+	return answer;
 }
 
 static int ask_worker(const json_t *order, json_t **ret, struct err *e)

@@ -12,7 +12,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#define ARGS_MAX        24
+#define ARGS_MAX        64
+#define ARGUMENT_BYTES  (128 << 10) /* the kernel's limit for one argument */
 #define ID_CHARS        64
 #define EXIT_INCOMPLETE 3 /* some files could not be read */
 
@@ -204,14 +205,31 @@ static int read_messages(const struct backup_files *files, char *lines, struct r
 	return rc;
 }
 
+/* Each tag is an argument of its own, because GTID positions grow. */
+static int add_tags(char *tags, const char *args[ARGS_MAX], size_t *count, struct err *e)
+{
+	const char *tag;
+
+	while ((tag = strsep(&tags, ",")) != NULL) {
+		if (strlen(tag) >= ARGUMENT_BYTES)
+			return err_set(e, ERR_REFUSED, "the server's position has %zu bytes, but a repository can store only %d",
+			               strlen(tag), ARGUMENT_BYTES);
+		assert(*count + 2 < ARGS_MAX);
+		args[(*count)++] = "--tag";
+		args[(*count)++] = tag;
+	}
+	return ERR_OK;
+}
+
 /* With --force restic neither lists the snapshots nor trusts modification times. */
 int restic_store(const struct restic *r, const struct backup_files *files, const char *tags, struct restic_stored *ret,
                  struct err *e)
 {
-	const char *args[ARGS_MAX] = {"backup", "--json", "--force", "--tag", tags, "."};
+	const char *args[ARGS_MAX] = {"backup", "--json", "--force", "."};
+	char *own_tags = mem_strdup(tags);
 	struct buf out = {0};
-	size_t count = 6;
-	int rc, status;
+	size_t count = 4;
+	int rc, status = 0;
 
 	if (files->names.len > 0)
 		args[count - 1] = "--files-from-verbatim=-";
@@ -220,7 +238,10 @@ int restic_store(const struct restic *r, const struct backup_files *files, const
 		args[count++] = "--exclude";
 		args[count++] = *pattern;
 	}
-	rc = run_in(r, files->dir, args, files->names.data, &out, &status, e);
+	rc = add_tags(own_tags, args, &count, e);
+	if (rc == ERR_OK)
+		rc = run_in(r, files->dir, args, files->names.data, &out, &status, e);
+	free(own_tags);
 	if (rc == ERR_OK || (WIFEXITED(status) && WEXITSTATUS(status) == EXIT_INCOMPLETE))
 		rc = read_messages(files, out.data, ret, e);
 	else

@@ -5,7 +5,6 @@
 #include "drivers/common/work_msg.h"
 
 #include <poll.h>
-#include <string.h>
 #include <sys/socket.h>
 
 #define SEND_LIMIT_MS 10000
@@ -13,25 +12,32 @@
 void task_send(const char *to, json_t *message)
 {
 	struct pollfd p = {WORK_FD, POLLOUT, 0};
-	struct task_msg m = {0};
-	size_t len;
+	struct buf packets = {0};
 
 	if (to != NULL)
 		json_object_set_new(message, "to", json_string(to));
-	len = json_dumpb(message, m.json, sizeof m.json, JSON_COMPACT);
+	task_msg_split(message, &packets);
 	json_decref(message);
-	if (len == 0 || len >= sizeof m.json || poll(&p, 1, SEND_LIMIT_MS) <= 0 ||
-	    seq_send(WORK_FD, &m, sizeof m, NULL) != ERR_OK)
-		shutdown(WORK_FD, SHUT_RDWR);
+	for (size_t at = 0; at < packets.len; at += sizeof(struct task_msg)) {
+		if (poll(&p, 1, SEND_LIMIT_MS) <= 0 ||
+		    seq_send(WORK_FD, packets.data + at, sizeof(struct task_msg), NULL) != ERR_OK) {
+			shutdown(WORK_FD, SHUT_RDWR);
+			break;
+		}
+	}
+	buf_done(&packets);
 }
 
 json_t *task_receive(void)
 {
+	struct buf text = {0};
+	json_t *message = NULL;
 	struct task_msg m;
 
-	if (seq_recv(WORK_FD, &m, sizeof m, NULL) != ERR_OK)
-		return NULL;
-	return json_loadb(m.json, strnlen(m.json, sizeof m.json), 0, NULL);
+	while (seq_recv(WORK_FD, &m, sizeof m, NULL) == ERR_OK && !task_msg_join(&text, &m, &message))
+		(void)task_poll(WORK_FD, -1);
+	buf_done(&text);
+	return message;
 }
 
 bool task_poll(int fd, int limit_ms)

@@ -8,7 +8,7 @@
 /* to: a node, or NULL for the controller. message is taken. If it cannot be sent, the task ends. */
 void task_send(const char *to, json_t *message);
 
-/* Does not wait. Returned: json_decref; NULL: there is none. */
+/* Waits only for the rest of a message that has begun. Returned: json_decref; NULL: there is none. */
 json_t *task_receive(void);
 
 /* Whether fd (-1: none) has become readable within limit_ms. Returns false as soon as the task ends. */

@@ -22,11 +22,18 @@ def now_ms():
 
 def send(sock, order):
     sock.settimeout(300)
-    sock.send(json.dumps(order).encode().ljust(PACKET, b"\0"))
+    text = json.dumps(order).encode()
+    for at in range(0, len(text) + 1, PACKET):
+        sock.send(text[at:at + PACKET].ljust(PACKET, b"\0"))
 
 
 def receive(sock):
-    return json.loads(sock.recv(PACKET).rstrip(b"\0"))
+    text = b""
+    while not text.endswith(b"\0"):
+        packet = sock.recv(PACKET)
+        assert packet, "the worker has exited"
+        text += packet
+    return json.loads(text.rstrip(b"\0"))
 
 
 def final_answer(sock):
