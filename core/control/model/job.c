@@ -5,7 +5,6 @@
 #include <assert.h>
 #include <inttypes.h>
 #include <stdlib.h>
-#include <sys/param.h>
 
 #define RESULT_SHOWN_MS 2000
 
@@ -59,7 +58,8 @@ const char *job_result_name(enum job_result result)
 
 void job_note_progress(struct job *j, int64_t at_ms)
 {
-	j->progress_ms = MAX(j->progress_ms, at_ms);
+	if (at_ms > j->progress_ms)
+		j->progress_ms = at_ms;
 }
 
 static void enter_step(struct job *j, unsigned step)
@@ -227,7 +227,7 @@ bool job_has_passed(int64_t since_at, int64_t every_ms, int64_t wall_ms)
 
 bool job_is_due(const struct job_record *last, int64_t every_ms, int64_t wall_ms)
 {
-	int64_t took_ms = MAX(last->ended_at - last->started_at, 0);
+	int64_t took_ms = last->ended_at > last->started_at ? last->ended_at - last->started_at : 0;
 
 	if (every_ms == 0)
 		return false;
