@@ -171,7 +171,7 @@ def test_a_removed_node_counts_neither_for_the_data_nor_for_the_configuration(gr
     group.crash(group.first)
     group.status()
     shell(group, "-y", "node", "remove", group.first)
-    refused(group, "group create main " + group.replicas[0], "group", "create", "main")
+    refused(group, "has them all", "group", "create", "main")
     shell(group, "group", "create", "main", group.replicas[0])
     assert group.values() == [1]
     for change in (setting + "=8000", "%s:%s=" % (group.first, setting)):
