@@ -55,9 +55,15 @@ node_set kept_data_nodes(const json_t *entry)
 
 static const struct instance_report *current_report(size_t index, int node)
 {
-	if (node == NODE_NONE || !ctl_is_online(leader_view(), node, clock_now_ms()))
+	const struct group_record *g = ctl_group(leader_view(), index);
+	const struct instance_report *r;
+
+	if (node == NODE_NONE)
 		return NULL;
-	return ctl_instance(leader_view(), index, node);
+	r = ctl_instance(leader_view(), index, node);
+	if (r != NULL && g->state == STATE_REMOVING && r->step == g->step && r->process == PROC_STOPPED)
+		return r; /* nothing starts that server again */
+	return ctl_is_online(leader_view(), node, clock_now_ms()) ? r : NULL;
 }
 
 static node_set empty_nodes(size_t index)
@@ -97,6 +103,24 @@ static bool has_primary(size_t index)
 	return r->is_clean || (r->is_leased && r->is_accepting);
 }
 
+/* Each commit is on sync_need members of the set. So the node has them all if fewer members than that may be ahead of it. */
+static bool covers_sync_set(size_t index, int node)
+{
+	const struct group_record *g = ctl_group(leader_view(), index);
+	const struct instance_report *r = current_report(index, node);
+	node_set ahead = g->sync_set & ~node_bit(node);
+
+	if ((g->sync_set & node_bit(node)) == 0)
+		return false;
+	for (int other = 0; r != NULL && other < (int)this_node->config->nodes_count; other++) {
+		const struct instance_report *o = current_report(index, other);
+
+		if (o != NULL && o->is_log_end && is_intact(index, other) && log_position_reaches(r->durable, o->durable))
+			ahead &= ~node_bit(other);
+	}
+	return node_set_count(ahead) < g->sync_need;
+}
+
 static bool is_complete(size_t index, int node)
 {
 	const struct group_record *g = ctl_group(leader_view(), index);
@@ -106,9 +130,7 @@ static bool is_complete(size_t index, int node)
 		return false;
 	if (node == g->primary)
 		return true;
-	/* A creation replays WAL, but not a relay log. */
-	if (g->is_sync && (g->sync_set & node_bit(node)) != 0 && g->sync_need >= node_set_count(g->sync_set) &&
-	    !config_counts_transactions(g->engine))
+	if (g->is_sync && covers_sync_set(index, node))
 		return true;
 	if (g->halted_from != STATE_STEADY || primary == NULL || !primary->is_clean || !has_primary(index))
 		return false;

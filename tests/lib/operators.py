@@ -85,7 +85,7 @@ class Operators:
 
     def work(self, task, values, pause_s):
         for line in task.split("; "):
-            time.sleep(pause_s)
+            time.sleep(pause_s / 10 if is_in_place(line) else pause_s)  # most other commands would keep a restore from starting
             command = self.type(line.format(**values))
             self.commands.append(command)
             self.statuses[line][command.status] += 1
@@ -120,7 +120,8 @@ class Operators:
         elif groups["main"]["paused"]:
             lines.append("group resume main")
         for line in lines:
-            self.type(line)
+            if self.type(line).status == 0:
+                break
         return not lines
 
     def settle(self):
@@ -194,6 +195,8 @@ class Operators:
         """At most one restore in place, so that the right rows are known."""
         tasks = []
         for task in rng.choices(list(TASKS), TASKS.values(), k=rng.randint(3, 6)):
+            if "--undo" in task and self.undo is None:
+                task = task.replace("--undo", "--time {time}")
             if task not in tasks and not (is_in_place(task) and any(map(is_in_place, tasks))):
                 tasks.append(task)
         return tasks, rng.choices(list(FAULTS), FAULTS.values())[0]
@@ -210,7 +213,7 @@ class Operators:
         victim = host_of(lab, rng.choice(["primary", "primary", "replica", "other"]), primary)
         with lab.probe("round-%d" % number) as probe, ThreadPoolExecutor(len(tasks) + 1) as pool:
             probe.wait_writing(rows=ROWS)
-            running = [pool.submit(self.work, task, values, rng.uniform(0, rng.choice((1, 6)))) for task in tasks]
+            running = [pool.submit(self.work, task, values, rng.uniform(0, rng.choice((2, 8)))) for task in tasks]
             if fault:
                 running.append(pool.submit(self.strike, fault, victim, rng.uniform(0, 6), rng.choice((0.5, 3, 8))))
             for future in running:

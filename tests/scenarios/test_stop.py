@@ -169,7 +169,7 @@ def test_a_removed_node_counts_neither_for_the_data_nor_for_the_configuration(gr
     assert group.write(1)
     shell(group, "-y", "group", "remove", "main")
     group.crash(group.first)
-    group.status()
+    wait_for("a leader", lambda: group.status().get("leader") in group.replicas)
     shell(group, "-y", "node", "remove", group.first)
     refused(group, "has them all", "group", "create", "main")
     shell(group, "group", "create", "main", group.replicas[0])
