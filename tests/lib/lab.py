@@ -435,15 +435,15 @@ class Lab:
     def store_sql(self, sql, host=None, check=True):
         return self.psql(host or self.vip, sql, database="config", port=self.env["LAB_SQL_PORT"], check=check)
 
-    def probe(self, name, host="client", targets=("postgresql", "store"), address=None, arp=True, create=True, connections=1):
+    def probe(self, name, host="client", targets=("postgresql", "store"), address=None, arp=True, create=True, connections=1, interval_ms=10):
         """Start an application that writes to each target through `address` (the VIP); use as a context manager."""
-        return Probe(self, name, host, targets, address or self.vip, arp, create, connections)
+        return Probe(self, name, host, targets, address or self.vip, arp, create, connections, interval_ms)
 
 
 class Probe:
     """A running prober; report() may be asked at any time."""
 
-    def __init__(self, lab, name, host, targets, address, arp, create, connections):
+    def __init__(self, lab, name, host, targets, address, arp, create, connections, interval_ms):
         self.lab, self.run_name = lab, name
         self.out = os.path.join(lab.dir, "probe-%s.jsonl" % name)
         ports = {"postgresql": (lab.env["LAB_DB_PORT"], lab.env["LAB_DATABASE"]), "store": (lab.env["LAB_SQL_PORT"], "config")}
@@ -453,6 +453,7 @@ class Probe:
             if kind == "postgresql" and gauss_home(lab.engine):
                 engine = "opengauss"
             command += ["--target", ",".join([engine, kind, address, ports[kind][0], lab.env["LAB_USER"], ports[kind][1]])]
+        command += ["--interval-ms", str(interval_ms)]
         command += ["--arp", address] if arp else []
         command += [] if create else ["--no-create"]
         self.targets = targets

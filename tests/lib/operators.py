@@ -20,6 +20,7 @@ from lab import MYSQL, Timeout, incomplete, wait_for
 DATABASE = "postgresql"  # the probe's name for the group, whatever its engine
 NO_FAULT = "only commands"
 COMMAND_S, SETTLE_S = 400, 180
+WRITE_EVERY_MS = 50  # backup workers have a low priority, and faster writers would starve them on a small machine
 UNKNOWN = (3, 4, 6)  # exit statuses
 
 # What one operator types, and the weight of that choice.
@@ -211,7 +212,7 @@ class Operators:
         values = {"primary": primary, "replica": host_of(lab, "replica", primary), "number": number, "time": instant,
                   "setting": "lock_wait_timeout" if lab.engine in MYSQL else "deadlock_timeout"}
         victim = host_of(lab, rng.choice(["primary", "primary", "replica", "other"]), primary)
-        with lab.probe("round-%d" % number) as probe, ThreadPoolExecutor(len(tasks) + 1) as pool:
+        with lab.probe("round-%d" % number, interval_ms=WRITE_EVERY_MS) as probe, ThreadPoolExecutor(len(tasks) + 1) as pool:
             probe.wait_writing(rows=ROWS)
             running = [pool.submit(self.work, task, values, rng.uniform(0, rng.choice((2, 8)))) for task in tasks]
             if fault:
