@@ -177,8 +177,8 @@ struct driver {
 	/* Write everything dirty, so that a fast stop after it is short. */
 	struct driver_verb checkpoint;
 	/* Before the clean stop of a primary: nobody writes any more, the successor (peer_node; "": every replica) has
-	 * everything, and the files will say is_clean. immediate_signal ends the server then. After a failure fast_signal does,
-	 * as always when run is NULL. */
+	 * everything, and the files will say is_clean. immediate_signal then ends the server of a switchover. Otherwise
+	 * fast_signal does, as after a failure or when run is NULL. */
 	struct driver_verb halt;
 	/* Undo on a stopped former primary what peer_* does not have. Left stopped, set to follow peer_*. May fail for good:
 	 * rebuild then. */

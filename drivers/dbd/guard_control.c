@@ -360,7 +360,8 @@ void control_halted(struct guard *g, int rc, const char *text)
 	g->verb.is_waiting_halt = false;
 	if (rc != ERR_OK)
 		log_warn(g->obj, "%s -> requesting a normal shutdown", text);
-	end_server(g, rc != ERR_OK);
+	/* Only a switchover, which sets grace_ms, has no time for a normal shutdown. */
+	end_server(g, rc != ERR_OK || g->verb.grace_ms == 0);
 }
 
 /* The one verb that needs no worker, so that it works whatever hangs. */

@@ -1,5 +1,6 @@
 #include "core/base/random.h"
 #include "core/base/tool.h"
+#include "drivers/common/history_id.h"
 #include "drivers/host/file.h"
 #include "drivers/host/swap.h"
 #include "drivers/mysql/check/check.h"
@@ -158,6 +159,7 @@ int my_create(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 	char path[MY_PATH_SIZE];
 	struct my_id id;
 	bool is_new = !has_whole_database(ctx);
+	bool has_served = !is_new && !is_foreign(ctx) && file_exists(my_data_path(ctx, HISTORY_ID_FILE, path));
 	int rc = my_check_create(ctx, order, e);
 
 	if (rc != ERR_OK)
@@ -173,6 +175,9 @@ int my_create(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 	if (rc != ERR_OK || (rc = my_id_read(ctx->inst->data_dir, &id, e)) != ERR_OK ||
 	    (rc = my_check_system_id(ctx, order, e)) != ERR_OK || file_exists(path))
 		return rc;
+	/* A former primary has the account. After a crash it could not start without its binary log, as my_add_admin does. */
+	if (has_served)
+		return my_set_fenced(ctx, e);
 	if ((rc = options_write(ctx, id.server, e)) != ERR_OK || (rc = my_add_admin(ctx, is_new, e)) != ERR_OK)
 		return rc;
 	return my_set_fenced(ctx, e);
