@@ -8,6 +8,11 @@
 
 #define LIMIT_MS 30000
 
+struct creation {
+	const char *name;
+	struct err failure; /* the last one; each new attempt clears it in the status */
+};
+
 /* The first primary has no database, and must not begin with an empty one. */
 static enum poll_state refuse_empty(const json_t *group, struct err *e)
 {
@@ -35,7 +40,8 @@ static enum poll_state refuse_empty(const json_t *group, struct err *e)
 /* The cluster retries a failed creation, so an error is final only when it has lasted. */
 static enum poll_state look(const json_t *reply, void *arg, struct err *e)
 {
-	const char *name = arg;
+	struct creation *c = arg;
+	const char *name = c->name;
 	const json_t *group = poll_group(reply, name), *first = poll_instance(group, api_string(group, "primary"));
 	const char *state = api_string(group, "state");
 	bool is_creating = strcmp(state, "creating") == 0;
@@ -48,9 +54,11 @@ static enum poll_state look(const json_t *reply, void *arg, struct err *e)
 		return POLL_FINISHED;
 	if (strcmp(api_string(group, "message_id"), "rule.105") == 0)
 		return refuse_empty(group, e);
-	if (api_string(first, "error")[0] != '\0') {
-		(void)err_set(e, ERR_IO, "group %s is registered, but %s could not create its first primary: %s", name,
-		              api_string(first, "node"), api_string(first, "error"));
+	if (api_string(first, "error")[0] != '\0')
+		(void)err_set(&c->failure, ERR_IO, "group %s is registered, but %s could not create its first primary: %s",
+		              name, api_string(first, "node"), api_string(first, "error"));
+	if (c->failure.code != ERR_OK) {
+		*e = c->failure;
 		return POLL_WAITING;
 	}
 	(void)err_set(e, ERR_TIMEOUT, "group %s has no primary yet: %s", name, api_string(group, "reason"));
@@ -80,7 +88,8 @@ static int make_body(const struct options *o, const char *node, json_t **ret, st
 int group_create(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
 	char path[128], name[65];
-	struct poll p = {.path = "/v1/groups", .limit_ms = LIMIT_MS, .look = look, .arg = name, .what = "the creation"};
+	struct creation c = {.name = name};
+	struct poll p = {.path = "/v1/groups", .limit_ms = LIMIT_MS, .look = look, .arg = &c, .what = "the creation"};
 	json_t *body = NULL;
 	int rc = make_body(o, args[1], &body, e);
 

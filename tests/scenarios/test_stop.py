@@ -2,6 +2,7 @@
 
 import json
 import os
+import pathlib
 import shutil
 from concurrent.futures import ThreadPoolExecutor
 
@@ -53,6 +54,8 @@ def copy_values(group):
 def test_a_stopped_cluster_boots_without_its_primary(group):
     assert group.write(1)
     assert warnings(group, "cluster", "stop") == [] and not servers(group)
+    for host in group.data_hosts if group.is_mysql else []:
+        assert "Shutdown complete" in pathlib.Path(group.dir, host, "state/dbd/main/server.log").read_text()[-400:], host
     power_cycle(group, group.hosts, stays_off=group.first)
     group.wait_writable()
     assert group.values() == [1]
@@ -160,6 +163,28 @@ def test_a_recreated_group_is_neither_stale_nor_empty(group):
         shutil.rmtree(group.data_dir(host))
     shell(group, "group", "create", "main")
     group.wait_redundant()
+
+
+@scenario(layouts=["three"])
+def test_a_group_that_is_removed_after_a_crash_has_its_rows_on_the_primary_and_a_replica(group):
+    """Only PostgreSQL's files show which of two stopped replicas is ahead."""
+    for value, stays_off in [(1, False), (2, True)][:2 if group.engine == "postgresql" else 1]:
+        shell(group, "group", "pause", "main")
+        with group.probe("busy-%d" % value, targets=("postgresql",), connections=4) as probe:
+            probe.wait_writing()
+            assert group.write(value)
+            group.signal(group.pids(group.first, server_name(group.engine)))
+        if stays_off:
+            group.crash(group.first)
+            wait_for("a leader", lambda: group.status().get("leader") in group.replicas)
+        assert ("unreachable" if stays_off else "not shut down cleanly") in str(warnings(group, "group", "remove", "main"))
+        if stays_off:
+            advice = shell(group, "group", "create", "main", check=False).stderr
+            shell(group, *advice.split("`")[1].split()[1:])
+        else:
+            shell(group, "group", "create", "main")
+            group.wait_redundant()
+        assert group.values()[-1] == value and not probe.missing("postgresql", group.vip)
 
 
 @scenario(layouts=["three"], empty={SIMULATED: "they have no configuration document"}, spoils=True)
