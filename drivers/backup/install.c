@@ -180,11 +180,28 @@ static int begin(struct driver_ctx *ctx, struct trial *t, uint64_t copy, struct 
 	return rc;
 }
 
+/* Even if the record of the trial is lost, an unfinished copy must not pass for the group's data. */
+static int mark_as_foreign(const struct driver_ctx *ctx, struct err *e)
+{
+	struct config_instance inst = *ctx->inst;
+	struct driver_ctx staged = *ctx;
+	char dir[PATH_MAX];
+	int rc = staged_dir(ctx, dir, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	inst.data_dir = dir;
+	staged.inst = &inst;
+	return history_id_write(&staged, DBD_HISTORY_DIVERGED, e);
+}
+
 static int replace(struct driver_ctx *ctx, struct trial *t, const struct dbd_msg *order, struct err *e)
 {
 	int rc = staged_require(ctx, STAGED_AS_COPY, t->copy, e);
 
 	assert(t->phase == PHASE_OLD || t->phase == PHASE_MIXED);
+	if (rc == ERR_OK)
+		rc = mark_as_foreign(ctx, e);
 	if (rc == ERR_OK && t->phase == PHASE_OLD)
 		rc = with_places(ctx, snapshot_take, e);
 	else if (rc == ERR_OK)
@@ -226,8 +243,7 @@ int install_copy(struct driver_ctx *ctx, const struct dbd_msg *order, struct err
 	return rc;
 }
 
-/* A data directory that has lost its snapshot and is empty was replaced. What was set aside is then the last of the old data.
- */
+/* An empty data directory was replaced meanwhile. What was set aside is then all that remains of the old data. */
 static int roll_back(struct driver_ctx *ctx, struct trial *t, const struct dbd_msg *order, struct err *e)
 {
 	int rc = ERR_OK;

@@ -212,8 +212,9 @@ static int add_tags(char *tags, const char *args[ARGS_MAX], size_t *count, struc
 
 	while ((tag = strsep(&tags, ",")) != NULL) {
 		if (strlen(tag) >= ARGUMENT_BYTES)
-			return err_set(e, ERR_REFUSED, "the server's position has %zu bytes, but a repository can store only %d",
-			               strlen(tag), ARGUMENT_BYTES);
+			return err_set(e, ERR_REFUSED,
+			               "the server's position has %zu bytes, but a repository can store only %d", strlen(tag),
+			               ARGUMENT_BYTES);
 		assert(*count + 2 < ARGS_MAX);
 		args[(*count)++] = "--tag";
 		args[(*count)++] = tag;

@@ -9,6 +9,7 @@
 #include "drivers/backup/base.h"
 #include "drivers/backup/expire.h"
 #include "drivers/backup/tail.h"
+#include "drivers/common/history_id.h"
 #include "drivers/host/file.h"
 
 #include <inttypes.h>
@@ -24,8 +25,8 @@
 
 struct round {
 	struct job *job;
-	json_t *cursor; /* is brought up to date */
-	bool is_listed; /* the manifests were read, so the order's summary may be outdated */
+	json_t *cursor;  /* is brought up to date */
+	bool is_listed;  /* the manifests were read, so the order's summary may be outdated */
 	bool is_stopped; /* the server: its last log is stored as far as it was written, and again when it has been closed */
 	struct manifest batch;
 	struct backup_files files;
@@ -236,6 +237,8 @@ static int find_end(struct round *r, const char *after, char mark[BACKUP_MARK_SI
 		return j->steps->close_log(j->ctx, after, mark, &r->files.to, e);
 	}
 	mark[0] = '\0';
+	if (history_id_differs(j->ctx->inst->data_dir, &(struct dbd_msg){.history = (uint64_t)r->batch.history}))
+		return err_set(e, ERR_REFUSED, "the stopped server's data has another history than the group");
 	rc = driver_require_stopped(j->ctx, e);
 	if (rc == ERR_OK)
 		rc = j->steps->last_logs(j->ctx, NULL, &last, e);

@@ -225,6 +225,7 @@ def test_shipping_continues_after_the_logs_of_a_stopped_primary(user, node):
     first, spare = node(1), node(3)
     repo = backed_up(user, first)
     second = add_replica(user, node(2), first, OLD)
+    assert "another history" in repo.ask("logs", stopped=True, history=COPY)["error"]
     assert "is running" in repo.ask("logs", stopped=True)["error"]
     for rows, old, new in ((3, first, second), (5, second, second)):
         user.write(old)
@@ -271,6 +272,20 @@ def test_a_tablespace_inside_the_data_directory_is_restored_beside_it(user, node
     stage(repo, n)
     try_copy(n)
     assert user.holds(n) == 2 and not os.listdir(n.data + "/inner")
+
+
+@postgresql_only
+def test_a_revert_after_the_loss_of_the_data_directory_keeps_the_old_data(user, node):
+    n = node(1, host_lines=["hooks: {before_promote: {command: 'test $MHA_EPOCH = 1'}}"])
+    stage(backed_up(user, n), n)
+    n.do(STOP, mode=FAST)
+    reply = n.ask(INSTALL, history=COPY)
+    assert b"before_promote" in reply.text and reply.report.history not in (0, OLD, COPY)
+    assert n.ask(START, history=COPY).rc == REFUSED
+    shutil.rmtree(n.data + "/.mha-kept-0")
+    assert b"move the data directory away" in n.ask(REVERT).text
+    shutil.rmtree(n.data)
+    assert n.do(REVERT).report.on_trial == 0 and [name[-5:] for name in set_aside(n)] == ["-data"]
 
 
 @postgresql_only
