@@ -119,6 +119,8 @@ static void tried(void *arg, const struct err *e, const char *node)
 	struct err why = *e;
 
 	str_copy(g->tried_on, sizeof g->tried_on, node);
+	if (why.code == ERR_TIMEOUT) /* which would mean that the change may still take effect */
+		why.code = ERR_REFUSED;
 	if (why.code != ERR_OK) {
 		if (node[0] != '\0' && (why.code == ERR_INVAL || why.code == ERR_REFUSED))
 			(void)err_wrap(&why, "validation failed on node %s", node);
