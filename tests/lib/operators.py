@@ -1,4 +1,4 @@
-"""The soak's operators. In a round, several of them type commands within a few seconds, often while a host fails.
+"""The soak's operators. In a round, several of them type commands at about the same time, often while a host fails.
 
 Afterwards they only take back what they asked for, such as a pause or a stop. The cluster must then be healthy and have the right rows.
 """
@@ -21,6 +21,7 @@ DATABASE = "postgresql"  # the probe's name for the group, whatever its engine
 NO_FAULT = "only commands"
 COMMAND_S, SETTLE_S = 400, 180
 WRITE_EVERY_MS = 50  # backup workers have a low priority, and faster writers would starve them on a small machine
+RESTORE_S = 25  # a round with a restore is spread over this time, so that commands and faults also meet its switch
 UNKNOWN = (3, 4, 6)  # exit statuses
 
 # What one operator types, and the weight of that choice.
@@ -85,8 +86,11 @@ class Operators:
         return Command(line, done.returncode, began, time.monotonic())
 
     def work(self, task, values, pause_s):
+        if is_in_place(task):  # most other commands would keep it from starting
+            pause_s /= 50
         for line in task.split("; "):
-            time.sleep(pause_s / 10 if is_in_place(line) else pause_s)  # most other commands would keep a restore from starting
+            time.sleep(pause_s)
+            pause_s %= 3
             command = self.type(line.format(**values))
             self.commands.append(command)
             self.statuses[line][command.status] += 1
@@ -194,8 +198,9 @@ class Operators:
 
     def draw(self, rng):
         """At most one restore in place, so that the right rows are known."""
-        tasks = []
-        for task in rng.choices(list(TASKS), TASKS.values(), k=rng.randint(3, 6)):
+        tasks, count = [], rng.randint(4, 6)
+        while len(tasks) < count:
+            task, = rng.choices(list(TASKS), TASKS.values())
             if "--undo" in task and self.undo is None:
                 task = task.replace("--undo", "--time {time}")
             if task not in tasks and not (is_in_place(task) and any(map(is_in_place, tasks))):
@@ -212,11 +217,12 @@ class Operators:
         values = {"primary": primary, "replica": host_of(lab, "replica", primary), "number": number, "time": instant,
                   "setting": "lock_wait_timeout" if lab.engine in MYSQL else "deadlock_timeout"}
         victim = host_of(lab, rng.choice(["primary", "primary", "replica", "other"]), primary)
+        span_s = RESTORE_S if any(map(is_in_place, tasks)) else 5
         with lab.probe("round-%d" % number, interval_ms=WRITE_EVERY_MS) as probe, ThreadPoolExecutor(len(tasks) + 1) as pool:
             probe.wait_writing(rows=ROWS)
-            running = [pool.submit(self.work, task, values, rng.uniform(0, rng.choice((2, 8)))) for task in tasks]
+            running = [pool.submit(self.work, task, values, rng.uniform(0, span_s)) for task in tasks]
             if fault:
-                running.append(pool.submit(self.strike, fault, victim, rng.uniform(0, 6), rng.choice((0.5, 3, 8))))
+                running.append(pool.submit(self.strike, fault, victim, rng.uniform(0, span_s), rng.choice((0.5, 3, 8))))
             for future in running:
                 future.result()
             ended = time.monotonic()
