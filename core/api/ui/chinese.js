@@ -197,6 +197,8 @@ const causes = [
   ['{} is too far behind', '{1} 落后过多'],
   ['the lag of {} is unknown, and max_lag is set', '已设置 max_lag，但 {1} 的延迟未知'],
   ['{} is {+} behind, max_lag is {+}', '{1} 落后 {2}，而 max_lag 为 {3}'],
+  ["bring the primary's host back, or use `group restore`", '请恢复主库所在的主机，或使用 `group restore`'],
+  ["bring the primary's host back, or use `group failover --force` to accept possible data loss", '请恢复主库所在的主机；如能接受可能的数据丢失，可用 `group failover --force`'],
   ['use `group failover --force` to accept possible data loss', '如能接受可能的数据丢失，请用 `group failover --force`'],
   ['there is no other instance', '没有其他实例'],
   ['the disk of {} was rolled back (restored from a snapshot?): it lacks data that it had stored, and cannot become the primary until it has caught up',
