@@ -38,7 +38,7 @@ def test_words_and_names_are_completed(name, tmp_path):
     t = start(name, tmp_path, node)
     try:
         t.expect("> ")
-        t.type("mha-shell clu\tst\t\n")
+        t.type("mha-shell clu\tstat\t\n")
         t.expect("group main: postgresql")
         t.expect("> ")
         t.type("mha-shell group poli\tma\t\n")  # the group's name comes from the node

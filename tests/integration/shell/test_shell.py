@@ -587,7 +587,7 @@ def test_the_prompt_says_who_leads_and_that_a_node_is_offline(node, tmp_path):
 def test_the_prompt_completes_runs_and_remembers(node, tmp_path):
     t = at_prompt(tmp_path, "--node", node.url)
     t.expect(PROMPT)
-    t.type("cl\tst\t\n")
+    t.type("cl\tstat\t\n")
     t.expect("group main: postgresql")
     t.expect(PROMPT)
     t.type("half a li\x03")  # Ctrl-C throws the line away, not the shell

@@ -49,10 +49,12 @@ static void a_mistyped_word_is_answered_with_the_nearest(void **state)
 	assert_int_equal(find(0, "group", "switch", "main", &e), ERR_INVAL);
 	assert_string_equal(e.text, "unknown command \"group switch\"; did you mean \"group switchover\"?");
 	assert_int_equal(find(0, "cluster", "explode", NULL, &e), ERR_INVAL);
-	assert_string_equal(e.text, "cluster has no subcommand \"explode\"; valid subcommands: init, status, check, topology, events, "
-	                            "policy, set, audit");
+	assert_string_equal(e.text,
+	                    "cluster has no subcommand \"explode\"; valid subcommands: init, status, check, topology, events, "
+	                    "policy, set, audit, stop, start");
 	assert_int_equal(find(0, "cluster", NULL, NULL, &e), ERR_INVAL);
-	assert_string_equal(e.text, "cluster requires a subcommand: init, status, check, topology, events, policy, set, audit");
+	assert_string_equal(e.text, "cluster requires a subcommand: init, status, check, topology, events, policy, set, audit, "
+	                            "stop, start");
 }
 
 static void wrong_use_is_named(void **state)

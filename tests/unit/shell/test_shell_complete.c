@@ -32,7 +32,7 @@ static void nouns_and_verbs_are_offered_where_they_can_stand(void **state)
 	OFFERS("", NULL,
 	       "cluster node group backup store vip cert alert token user doctor support-bundle sql complete version help "
 	       "quit");
-	OFFERS("cluster ", NULL, "init status check topology events policy set audit");
+	OFFERS("cluster ", NULL, "init status check topology events policy set audit stop start");
 	OFFERS("  group p", NULL, "pause policy");
 	OFFERS("nonsense ", NULL, "");
 	OFFERS("select cl", NULL, "");
@@ -71,8 +71,8 @@ static void the_unfinished_word_is_pointed_at(void **state)
 	const char *words[4], *word;
 
 	(void)state;
-	assert_int_equal(complete_line("cluster st", NULL, words, 4, &word), 1);
-	assert_string_equal(word, "st");
+	assert_int_equal(complete_line("cluster stat", NULL, words, 4, &word), 1);
+	assert_string_equal(word, "stat");
 	assert_int_equal(complete_line("", NULL, words, 4, &word), 4); /* never more than asked for */
 }
 
