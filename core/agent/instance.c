@@ -408,6 +408,10 @@ static bool await_creation(struct agent *a, struct instance *in, struct agent_up
 
 	if (!o->is_create || in->created_epoch == o->epoch)
 		return false;
+#ifdef TRIAL_BREAK_SOURCE /* the simulator's self-test must notice */
+	if (o->source == SOURCE_STAGED)
+		return false;
+#endif
 	if (o->source == SOURCE_STAGED && in->report.history == o->history)
 		return false;
 	if (instance_is_running(in) && in->report.promoted_epoch == o->epoch)
@@ -658,6 +662,9 @@ static bool drive_trial(struct agent *a, struct instance *in, struct agent_updat
 #ifdef TRIAL_BREAK_REVERT /* the simulator's self-test must notice */
 	on_trial = 0;
 #endif
+	/* The group was removed after it had chosen this copy, and is now created on it. */
+	if (o->is_create && o->source == SOURCE_EXISTING && on_trial == o->replaced_history)
+		return false;
 	if (on_trial != 0 && on_trial != (o->is_install ? o->copy : o->history)) {
 		/* An order from before the restore, of a deposed leader, says nothing about the copy. */
 		bool is_abandoned = o->copy >= on_trial || o->history > on_trial;

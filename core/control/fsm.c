@@ -230,7 +230,7 @@ static void apply_goal_action(const struct ctl *c, struct group *g, enum rule_ac
 		create_on(c, g, g->rec.goal.node, SOURCE_STAGED);
 		break;
 	case DO_REVERT:
-		str_copy(g->restore_error, sizeof g->restore_error, g->next.reason);
+		goal_explain_failure(c, g, g->restore_error, sizeof g->restore_error);
 		if (g->next.state == STATE_NEW)
 			end_op(g, true);
 		break;

@@ -171,6 +171,9 @@ node_set goal_complete_replicas(const struct ctl *c, const struct group *g)
 /* A running replica could stream from the copy, and would then no longer have the old data to return to. */
 node_set goal_trial_start(const struct ctl *c, const struct group *g)
 {
+#ifdef TRIAL_BREAK_START /* the simulator's self-test must notice */
+	return g->rec.state == STATE_RESTORING ? node_bit(g->rec.goal.node) : 0;
+#endif
 	if (g->rec.state != STATE_RESTORING || (unstopped(c, g) & ~node_bit(g->rec.goal.node)) != 0)
 		return 0;
 	return node_bit(g->rec.goal.node);
@@ -306,8 +309,7 @@ static enum goal_outcome pursue_restore(const struct ctl *c, const struct group 
 	if (rec->goal.kind == GOAL_RESTORE || (rec->goal.kind == GOAL_SERVE && await_primary(c, g) == GOAL_PENDING))
 		return GOAL_PENDING;
 	if (!is_committed)
-		(void)err_set(e, ERR_REFUSED, "%s",
-		              g->restore_error[0] != '\0' ? g->restore_error : "the restore was abandoned: see `cluster events`");
+		(void)err_set(e, ERR_REFUSED, "%s", g->restore_error[0] != '\0' ? g->restore_error : "see `cluster events`");
 	return GOAL_FAILED;
 }
 

@@ -19,7 +19,7 @@ endfunction()
 # The cluster's simulator. Core is compiled again here, so that it is optimised and can be broken.
 file(GLOB_RECURSE SIM_CORE CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/core/control/*.c ${CMAKE_SOURCE_DIR}/core/agent/*.c)
 list(FILTER SIM_CORE EXCLUDE REGEX "document\\.c$")
-set(SIM_SOURCES world.c engine.c net.c raft.c node.c host.c guard.c verbs.c server.c vip.c client_net.c reads.c faults.c members.c upkeep.c operator.c restore.c clone.c stalls.c programs.c watchdog.c check.c liveness.c truth.c unfit.c trials.c scripts.c fired.c ${SIM_CORE})
+set(SIM_SOURCES world.c engine.c net.c raft.c node.c host.c guard.c verbs.c server.c vip.c client_net.c reads.c faults.c members.c upkeep.c operator.c restore.c clone.c stalls.c programs.c watchdog.c check.c lifecycle.c liveness.c truth.c unfit.c trials.c scripts.c fired.c ${SIM_CORE})
 add_library(sim_objects STATIC ${SIM_SOURCES})
 target_link_libraries(sim_objects PUBLIC core_config core_ipc)
 target_compile_options(sim_objects PUBLIC ${SIM_OPTION})
@@ -73,7 +73,8 @@ if(NOT CMAKE_C_FLAGS MATCHES "fsanitize|coverage")
   add_test(NAME sim_two_hundred_hours COMMAND sim_cluster --seed 20812000000 --hours 200 --jobs 2 --every-rule)
   set_tests_properties(sim_two_hundred_hours PROPERTIES TIMEOUT 900 PROCESSORS 2 LABELS long)
   add_test(NAME sim_thousand_hours_fresh COMMAND sim_cluster --hours 1000 --jobs 2)
-  set_tests_properties(sim_thousand_hours_fresh PROPERTIES TIMEOUT 3600 PROCESSORS 2 LABELS long)
+  add_test(NAME sim_lifecycle_fresh COMMAND sim_cluster --lifecycle --hours 1000 --jobs 2)
+  set_tests_properties(sim_thousand_hours_fresh sim_lifecycle_fresh PROPERTIES TIMEOUT 3600 PROCESSORS 2 LABELS long)
 endif()
 
 add_test(NAME sim_scripts COMMAND sim_cluster --script all --seed 1)
@@ -124,6 +125,11 @@ sim_caught(fitness FITNESS_BREAK_ALL random "the verdict counts on an unfit repl
 sim_caught(short HANDOVER_BREAK_SHORT promotion_ends_short "timed out waiting for .*primary == N1")
 sim_caught(force HANDOVER_BREAK_FORCE force_finds_a_stopped_disk "timed out waiting for .*primary == N1")
 sim_caught(history HISTORY_BREAK_ID replica_has_another_history "timed out waiting for .*primary == N3")
+# Restores. revert: the old data is not put back; start: the copy runs while a replica may stream from it; source: a node promotes
+# whatever it has.
+sim_caught(revert TRIAL_BREAK_REVERT restore_is_cancelled_during_its_trial "timed out waiting for restore_is_redundant")
+sim_caught(trial_start TRIAL_BREAK_START restore_beside_a_silent_replica ".* from a copy on trial")
+sim_caught(source TRIAL_BREAK_SOURCE restored_data_vanishes ".* neither the old nor the requested data")
 sim_caught(stall STALL_BREAK_SHARED random ".* although all hosts stalled together")
 # Reads from replicas. evidence: the command alone opens a replica's port; promotion: it does not wait for that port to close; history: a
 # former primary is read before its rewind; deadline: the read-only VIP outlasts the primary's lease; release: its grants go back before

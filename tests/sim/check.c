@@ -1,4 +1,5 @@
 /* What may never be, looked at after every event that can change it, by true time. */
+#include "tests/sim/lifecycle.h"
 #include "tests/sim/world.h"
 
 #include "tests/sim/reads.h"
@@ -149,6 +150,7 @@ void check_instant(struct world *w)
 	w->dirty = 0;
 	for (int g = 0; g < w->group_count; g++) {
 		reads_check(w, g);
+		lifecycle_check(w, g);
 		check_primaries(w, g);
 		check_vips(w, g);
 		check_orders(w, g);
@@ -184,7 +186,8 @@ void check_timeline(struct world *w, int node, int group, int number)
 	if (w->scenario != SCENARIO_NONE && w->scenario != SCENARIO_TRIALS)
 		return;
 	for (int t = 0; t < w->timeline_count; t++)
-		if (w->timelines[t].group == group && w->timelines[t].number == number)
+		if (w->timelines[t].group == group && w->timelines[t].number == number &&
+		    w->timelines[t].copy == w->timelines[h->servers[group].has.tl].copy)
 			violate(w, "%s begins timeline %d of g%d a second time", h->name, number, group + 1);
 	if (number > w->timelines[h->servers[group].has.tl].number + 1 && !w->store.rec[group].is_skipping &&
 	    number == (int)w->store.rec[group].timeline)
@@ -277,5 +280,7 @@ void check_live(struct world *w)
 			if ((r->instances & node_bit(i)) != 0)
 				check_instance_live(w, i, g, r->primary);
 		reads_check_live(w, g);
+		if (lifecycle_result(g) == JOB_RUNNING || lifecycle_is_asking(g))
+			violate(w, "a minute after the last fault a command for g%d has not ended", g + 1);
 	}
 }

@@ -88,6 +88,7 @@ static void probe(struct world *w, int node, int group)
 
 	str_copy(r->upstream, sizeof r->upstream, s->upstream == NODE_NONE ? "" : w->hosts[s->upstream].name);
 	r->history = s->history;
+	r->on_trial = s->on_trial;
 	r->is_accepting = s->run != 0 && s->phase == DBD_PROC_RUNNING && s->frozen_until <= w->q.now_us;
 	if (s->run != 0 && !r->is_accepting)
 		return;

@@ -1,6 +1,7 @@
 /* The store as the control processes meet it: leaders come and go, a deposed one may believe in itself for a while, commits
  * take time, are atomic, and now and then their outcome stays unknown to the one who asked. What is inside dqlite and raft is
  * not simulated. */
+#include "tests/sim/lifecycle.h"
 #include "tests/sim/stalls.h"
 #include "tests/sim/world.h"
 
@@ -93,8 +94,10 @@ static enum commit_outcome apply(struct world *w, const struct flight *f, uint64
 		LOG(w, f->node, "commits for %s: %s", rec->name, c->event_text);
 		return COMMIT_DONE;
 	}
+	lifecycle_committed(w, group, c);
 	if (c->record.epoch != rec->epoch) {
-		check_replaced(w, f->node, group);
+		if (rec->state != STATE_NEW)
+			check_replaced(w, f->node, group);
 		if (c->record.epoch != rec->epoch + 1 && (w->broken & BROKEN_GENERATION) == 0)
 			violate(w, "epoch of %s goes from %llu to %llu", rec->name, (unsigned long long)rec->epoch,
 			        (unsigned long long)c->record.epoch);
@@ -117,7 +120,7 @@ static enum commit_outcome apply(struct world *w, const struct flight *f, uint64
 	} else if (c->record.primary != rec->primary) {
 		violate(w, "%s changes its primary within epoch %llu", rec->name, (unsigned long long)rec->epoch);
 	}
-	if (c->record.primary != rec->primary && c->record.epoch != rec->epoch &&
+	if (c->record.primary != rec->primary && c->record.epoch != rec->epoch && rec->state != STATE_RESTORING &&
 	    c->record.tags.delay[c->record.primary][0] != '\0')
 		violate(w, "%s takes over %s, though it applies changes with a delay", w->hosts[c->record.primary].name,
 		        rec->name);
@@ -239,6 +242,11 @@ static void post_flight(struct world *w, const struct flight *f)
 		return;
 	}
 	violate(w, "more than %d transactions in flight", IN_FLIGHT);
+}
+
+bool raft_can_commit(const struct world *w, int node)
+{
+	return node == w->store.leader && w->hosts[node].generation == w->store.generation && has_majority(w, node);
 }
 
 void raft_commit(struct world *w, int node, const struct commit *c)

@@ -1,5 +1,6 @@
 #include "tests/sim/scripts.h"
 
+#include "tests/sim/lifecycle.h"
 #include "tests/sim/liveness.h"
 #include "tests/sim/unfit.h"
 
@@ -530,6 +531,100 @@ static void store_is_restored_without_the_database(struct world *w)
 	UNTIL(w, restore_is_redundant(w));
 }
 
+static void begin_trial(struct world *w)
+{
+	lifecycle_restore(w, 0, N1);
+	UNTIL(w, server(w, N1)->on_trial != 0 && server(w, N1)->run != 0);
+}
+
+static void restore_loses_its_host(struct world *w)
+{
+	begin_trial(w);
+	liveness_lose_host(w, N1);
+	UNTIL(w, lifecycle_result(0) == JOB_FAILED && liveness_is_served(w, 0));
+}
+
+static void restore_is_cancelled_during_its_trial(struct world *w)
+{
+	begin_trial(w);
+	lifecycle_cancel(w, 0);
+	UNTIL(w, restore_is_redundant(w) && lifecycle_result(0) == JOB_CANCELLED);
+}
+
+/* n3 gets no command to stop, lags behind the copy, and keeps connecting to n1. */
+static void restore_beside_a_silent_replica(struct world *w)
+{
+	w->starved = node_bit(N3);
+	cut_links(w, node_bit(N3), node_bit(N1) | node_bit(N2));
+	run(w, REACTION);
+	w->is_slow_disk = true;
+	begin_trial(w);
+	w->starved = 0;
+	UNTIL(w, lifecycle_result(0) == JOB_OK);
+	w->is_slow_disk = false;
+}
+
+/* The host returns on its disk from before the restore. */
+static void restored_data_vanishes(struct world *w)
+{
+	restore_snapshot(w, N1, &w->hosts[N1].snapshot);
+	begin_trial(w);
+	UNTIL(w, group(w)->state == STATE_CREATING);
+	host_crash(w, N1);
+	restore_disks(w, N1, &w->hosts[N1].snapshot, DISK_DATA | DISK_STATE);
+	server(w, N1)->on_trial = 0;
+	UNTIL(w, lifecycle_result(0) == JOB_FAILED);
+	run(w, REACTION);
+	lifecycle_restore(w, 0, NODE_NONE);
+	UNTIL(w, lifecycle_result(0) == JOB_OK);
+}
+
+static void restored_primary_is_lost(struct world *w)
+{
+	begin_trial(w);
+	UNTIL(w, group(w)->state == STATE_CREATING);
+	liveness_lose_host(w, N1);
+	UNTIL(w, lifecycle_result(0) == JOB_FAILED);
+	lifecycle_restore(w, 0, NODE_NONE);
+	UNTIL(w, lifecycle_result(0) == JOB_OK && liveness_is_served(w, 0));
+}
+
+static void stop_and_power_off(struct world *w, enum goal_kind goal)
+{
+	lifecycle_ask(w, 0, goal);
+	UNTIL(w, !lifecycle_is_asking(0));
+	for (int node = 0; node < w->node_count; node++)
+		if (server(w, node)->run != 0 || !server(w, node)->is_clean)
+			violate(w, "%s has not stopped cleanly", w->hosts[node].name);
+	for (int node = w->node_count; node-- > 0;) {
+		liveness_lose_host(w, node);
+		run(w, 5 * SECOND);
+	}
+}
+
+/* After a boot the lag is unknown, so only the stop's evidence lets a replica take over. */
+static void cluster_boots_without_its_primary(struct world *w)
+{
+	group(w)->is_sync = false;
+	group(w)->max_lag = 1;
+	apply_policies(w);
+	UNTIL(w, group(w)->sync_set == 0);
+	stop_and_power_off(w, GOAL_STOP_UNTIL_BOOT);
+	host_boot(w, N2);
+	host_boot(w, N3);
+	UNTIL(w, group(w)->primary != N1 && liveness_is_served(w, 0));
+}
+
+static void stopped_group_outlasts_a_boot(struct world *w)
+{
+	stop_and_power_off(w, GOAL_STOP);
+	liveness_repair(w);
+	run(w, REACTION);
+	if (group(w)->state != STATE_STOPPED)
+		violate(w, "a stopped group has started by itself");
+	lifecycle_ask(w, 0, GOAL_SERVE);
+}
+
 #define SCRIPT(function, nodes) .name = #function, .play = (function), .node_count = (nodes)
 
 const struct script scripts[] = {
@@ -569,6 +664,13 @@ const struct script scripts[] = {
         {SCRIPT(promotion_ends_short, 3)},
         {SCRIPT(force_finds_a_stopped_disk, 5)},
         {SCRIPT(store_is_restored_without_the_database, 3), .is_before_creation = true},
+        {SCRIPT(restore_loses_its_host, 3)},
+        {SCRIPT(restore_is_cancelled_during_its_trial, 3)},
+        {SCRIPT(restore_beside_a_silent_replica, 3)},
+        {SCRIPT(restored_data_vanishes, 3)},
+        {SCRIPT(restored_primary_is_lost, 3)},
+        {SCRIPT(cluster_boots_without_its_primary, 3)},
+        {SCRIPT(stopped_group_outlasts_a_boot, 3)},
         {.name = NULL},
 };
 

@@ -1,7 +1,8 @@
 /* sim_cluster: whole clusters in virtual time. `sim_cluster --hours 1000 --jobs 2 --seed S` runs S, S+1, ... until 1000 hours
  * of cluster time have passed; a seed that breaks an invariant is run again with its trace. --broken NAME takes a safety
  * measure away: then the violation is what is expected. --every-rule fails when a rule of the controller has never fired.
- * --script NAME, or `all`, plays scripts.c instead of random faults. */
+ * --script NAME, or `all`, plays scripts.c instead of random faults. --lifecycle runs only the seeds of lifecycle.h. */
+#include "tests/sim/lifecycle.h"
 #include "tests/sim/scripts.h"
 
 #include <getopt.h>
@@ -28,7 +29,7 @@ static const struct {
 
 struct options {
 	uint64_t seed, hours, jobs;
-	bool is_traced, is_single, is_every_rule;
+	bool is_traced, is_single, is_every_rule, is_lifecycle;
 	const char *broken;
 	const char *script;
 	const char *program;
@@ -80,16 +81,18 @@ static int run_seeds(struct world *w, const struct options *o, uint64_t job)
 	double start = sim_wall_seconds(), took;
 	uint64_t done = 0;
 
-	for (uint64_t i = job; i < runs; i += o->jobs) {
+	for (uint64_t seed = o->seed, i = 0; i < runs; seed++) {
+		if ((o->is_lifecycle && !lifecycle_is_in(seed)) || i++ % o->jobs != job)
+			continue;
 		if (o->is_traced)
 			w->trace.is_on = w->trace.is_all = true;
-		world_run(w, o->seed + i, RUN_LENGTH);
+		world_run(w, seed, RUN_LENGTH);
 		fired_note_run();
 		done++;
 		if (w->violation[0] == '\0')
 			continue;
 		if (!o->is_traced)
-			print_violation(w, o, o->seed + i);
+			print_violation(w, o, seed);
 		return 1;
 	}
 	took = sim_wall_seconds() - start;
@@ -160,7 +163,7 @@ static int run_jobs(const struct options *o, unsigned broken)
 
 static int usage(const char *program)
 {
-	fprintf(stderr, "usage: %s [--seed S] [--hours H] [--jobs J] [--script NAME] [--one] [--trace] [--every-rule] [--broken", program);
+	fprintf(stderr, "usage: %s [--seed S] [--hours H] [--jobs J] [--script NAME] [--one] [--trace] [--every-rule] [--lifecycle] [--broken", program);
 	for (size_t i = 0; i < sizeof measures / sizeof measures[0]; i++)
 		fprintf(stderr, "%s%s", i > 0 ? "|" : " ", measures[i].name);
 	fprintf(stderr, "]\n");
@@ -174,7 +177,7 @@ int main(int argc, char **argv)
 	        {"jobs", required_argument, NULL, 'j'}, {"one", no_argument, NULL, '1'},
 	        {"trace", no_argument, NULL, 't'},      {"broken", required_argument, NULL, 'b'},
 	        {"every-rule", no_argument, NULL, 'e'}, {"script", required_argument, NULL, 'c'},
-	        {NULL, 0, NULL, 0},
+	        {"lifecycle", no_argument, NULL, 'l'},  {NULL, 0, NULL, 0},
 	};
 	struct options o = {.seed = sim_default_seed(), .hours = 10, .jobs = 2, .program = argv[0]};
 	unsigned broken = 0;
@@ -195,6 +198,8 @@ int main(int argc, char **argv)
 			o.broken = optarg;
 		else if (c == 'c')
 			o.script = optarg;
+		else if (c == 'l')
+			o.is_lifecycle = true;
 		else if (c == 'e')
 			o.is_every_rule = true;
 		else

@@ -88,6 +88,7 @@ static void on_promote_done(void *world, const struct sim_event *e)
 	if (w->hosts[e->a].servers[e->b].fault == DBD_FAULT_RESET && gu->order.mode != DBD_PROMOTE_CONTINUE)
 		w->hosts[e->a].servers[e->b].fault = DBD_FAULT_NONE;
 	s->history = gu->order.history;
+	s->on_trial = 0;
 	gu->promoted_epoch = gu->order.epoch;
 	gu->disk_epoch = gu->order.epoch;
 	check_promoted(w, e->a, e->b, gu->order.epoch);
@@ -395,6 +396,8 @@ static bool is_refused_by_hook(const struct world *w, int node, int group, const
 {
 	uint64_t promoted = w->hosts[node].guards[group].promoted_epoch;
 
+	if (w->hosts[node].servers[group].on_trial != 0)
+		return false;
 	return (w->refusing & node_bit(node)) != 0 && promoted != m->epoch && (m->mode != DBD_PROMOTE_RETURN || promoted == 0);
 }
 
@@ -427,6 +430,68 @@ static void follow(struct world *w, int node, int group, const struct dbd_msg *m
 		after(w, node, group, 3 * MS, 100 * MS, on_follow);
 }
 
+static void on_installed(void *world, const struct sim_event *e)
+{
+	struct world *w = world;
+	struct server *s = &w->hosts[e->a].servers[e->b];
+
+	if (!is_current(w, e))
+		return;
+	if ((w->refusing & node_bit(e->a)) != 0 || w->timelines[s->staged.tl].copy != s->on_trial) {
+		fail(w, e->a, e->b, "before_promote has refused, or the copy is gone");
+		return;
+	}
+	s->has = s->staged;
+	s->history = s->on_trial;
+	s->is_clean = s->was_primary = true;
+	s->is_broken = false;
+	done(w, e->a, e->b);
+}
+
+/* Until it has finished, the directory holds no database. */
+static void install(struct world *w, int node, int group, const struct dbd_msg *m)
+{
+	struct server *s = &w->hosts[node].servers[group];
+
+	if (s->run != 0 || s->staged.pos == 0 || w->timelines[s->staged.tl].copy != m->history) {
+		fail(w, node, group, "the server runs, or that copy is not staged");
+		return;
+	}
+	if (s->on_trial == 0) {
+		s->kept.has = s->has;
+		s->kept.history = s->history;
+		s->kept.is_clean = s->is_clean;
+		s->kept.is_broken = s->is_broken;
+		s->kept.was_primary = s->was_primary;
+	}
+	s->on_trial = m->history;
+	s->has.tl = -1;
+	s->history = 0;
+	after_exactly(w, node, group, work_length(w, 50 * MS, 2 * SECOND, 20 * SECOND), on_installed);
+}
+
+static void on_reverted(void *world, const struct sim_event *e)
+{
+	struct world *w = world;
+	struct server *s = &w->hosts[e->a].servers[e->b];
+
+	if (!is_current(w, e))
+		return;
+	if (s->run != 0 || s->on_trial == 0) {
+		fail(w, e->a, e->b, "the server runs, or no copy is on trial");
+		return;
+	}
+	if (w->timelines[s->staged.tl].copy == s->on_trial)
+		s->staged.pos = 0;
+	s->has = s->kept.has;
+	s->history = s->kept.history;
+	s->is_clean = s->kept.is_clean;
+	s->is_broken = s->kept.is_broken;
+	s->was_primary = s->kept.was_primary;
+	s->on_trial = 0;
+	done(w, e->a, e->b);
+}
+
 /* As history_id_admit() in drivers/common. */
 static bool admit(struct world *w, int node, int group, const struct dbd_msg *m)
 {
@@ -451,6 +516,12 @@ bool verb_begin(struct world *w, int node, int group, const struct dbd_msg *m)
 	switch ((enum dbd_msg_type)m->type) {
 	case DBD_CREATE:
 		after_exactly(w, node, group, work_length(w, 100 * MS, 2 * SECOND, 121 * SECOND), on_create);
+		break;
+	case DBD_INSTALL:
+		install(w, node, group, m);
+		break;
+	case DBD_REVERT:
+		after(w, node, group, 20 * MS, SECOND, on_reverted);
 		break;
 	case DBD_START:
 	case DBD_FOLLOW:

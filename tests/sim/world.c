@@ -1,3 +1,4 @@
+#include "tests/sim/lifecycle.h"
 #include "tests/sim/world.h"
 
 #include "tests/sim/client_net.h"
@@ -114,6 +115,7 @@ static void start_trouble(struct world *w)
 	truth_start(w);
 	restore_start(w);
 	clone_start(w);
+	lifecycle_start(w);
 	stalls_start(w);
 }
 
@@ -162,6 +164,7 @@ void world_start_script(struct world *w, const struct script *script, uint64_t s
 	client_net_start(w);
 	trials_start(w);
 	unfit_start(w);
+	lifecycle_start(w);
 	truth_start(w);
 	for (int i = 0; i < w->node_count; i++)
 		host_boot(w, i);

@@ -102,6 +102,13 @@ struct server {
 	enum dbd_fault fault;
 	struct content has;
 	uint64_t history; /* the id in its data directory */
+	struct content staged; /* a restored copy; position 0: none */
+	uint64_t on_trial;
+	struct {
+		struct content has;
+		uint64_t history;
+		bool is_clean, is_broken, was_primary;
+	} kept; /* during a trial */
 	int upstream;     /* node, NODE_NONE */
 	uint64_t session; /* of the replication stream it receives, grows */
 	bool is_connected;
@@ -208,6 +215,7 @@ struct timeline {
 	uint64_t fork;
 	int number;     /* as PostgreSQL numbers them: parent's plus one */
 	node_set server; /* the node that began it */
+	uint64_t copy;   /* the restored copy from which it descends; 0: none */
 	uint64_t acked; /* newest position on it that a client was told is committed */
 };
 
@@ -321,6 +329,8 @@ bool put_back(struct world *w, const struct sim_event *e, int64_t frozen_until);
 /* raft.c: who leads the store, and what it has committed */
 void raft_start(struct world *w);
 void raft_commit(struct world *w, int node, const struct commit *c);
+/* A transaction of the node's controller would be committed now. */
+bool raft_can_commit(const struct world *w, int node);
 void raft_change_voters(struct world *w, int node, const struct voter_set *next);
 void raft_win_generation(struct world *w, int node);
 void raft_transfer(struct world *w, int from, int to);

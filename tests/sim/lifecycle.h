@@ -1,0 +1,27 @@
+/* Operators restore, stop, start, remove and create groups, beside each other, the other commands and the faults. Restores run
+ * on the real job runner. Invariant: a group serves its old data or the requested data, and the job's result says which. */
+#ifndef SIM_LIFECYCLE_H
+#define SIM_LIFECYCLE_H
+
+#include "core/control/model/job.h"
+#include "tests/sim/world.h"
+
+/* Whether the run with this seed generates these commands. */
+bool lifecycle_is_in(uint64_t seed);
+void lifecycle_start(struct world *w);
+
+/* node: NODE_NONE for any. Both do nothing without a controller, or if it refuses. */
+void lifecycle_restore(struct world *w, int group, int node);
+void lifecycle_cancel(struct world *w, int group);
+/* Of the last restore, as stored. */
+enum job_result lifecycle_result(int group);
+
+/* Pursues the goal under any controller. A removed group is created again. */
+void lifecycle_ask(struct world *w, int group, enum goal_kind kind);
+bool lifecycle_is_asking(int group);
+
+/* The store is about to apply the decision. */
+void lifecycle_committed(struct world *w, int group, const struct commit *c);
+void lifecycle_check(struct world *w, int group);
+
+#endif
