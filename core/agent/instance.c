@@ -549,7 +549,8 @@ static bool is_superseded(const struct instance *in)
 		return false;
 	if (has_other_system_id(in))
 		return in->report.history == in->order.replaced_history;
-	return in->report.history == DBD_HISTORY_DIVERGED;
+	/* Even an earlier state of the restored data is not admitted: a failover to it would serve neither old nor new data. */
+	return in->report.history == DBD_HISTORY_DIVERGED || in->order.source == SOURCE_STAGED;
 }
 
 /* Before a directory without the group's history id follows, mha-dbd compares it with the primary. That needs a stopped server

@@ -40,6 +40,9 @@ bool history_id_is_other(const struct group *g, int node)
 #endif
 	if (g->inst[node].lead.is_proved && !g->marks[g->rec.primary].is_rolled_back)
 		return true;
+	/* Every copy of restored data has an id. */
+	if (id == 0 && g->inst[node].r.position != 0 && node != g->rec.primary)
+		return g->rec.source == SOURCE_STAGED || (g->rec.goal.copy != 0 && g->rec.history > g->rec.goal.copy);
 	return id != 0 && g->rec.history != 0 && id != g->rec.history;
 }
 

@@ -23,7 +23,6 @@ static void order_primary(const struct ctl *c, const struct group *g, struct ord
 
 	o->role = ORDER_PRIMARY;
 	o->is_create = s == STATE_CREATING;
-	o->source = g->rec.source;
 	o->is_bring_up = s == STATE_CREATING || s == STATE_RESTARTING || s == STATE_PROMOTING;
 	o->is_checkpoint = s == STATE_CHECKPOINT;
 	o->timeline = g->rec.timeline;
@@ -128,6 +127,7 @@ void order_make(const struct ctl *c, const struct group *g, int node, struct ord
 	ret->replaced_history = g->rec.replaced_history;
 	if (g->inst[node].r.history != 0 && id_list_has(&g->rec.earlier_histories, g->inst[node].r.history))
 		ret->replaced_history = g->inst[node].r.history;
+	ret->source = g->rec.source;
 	ret->copy = g->rec.goal.copy;
 	ret->keep_epoch = g->rec.keep_epoch;
 	ret->answers = c->nodes[node].heartbeat;

@@ -34,6 +34,8 @@ void timeline_assign(const struct ctl *c, const struct group *g, struct group_re
 {
 	uint32_t seen = timeline_newest(c, g), own = g->inst[next->primary].r.timeline;
 
+	if (own == 0) /* its data is set aside for a restore */
+		own = g->marks[next->primary].high.timeline;
 	if (next->state == STATE_CREATING) {
 		next->timeline = 0;
 		return;

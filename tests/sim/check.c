@@ -187,7 +187,7 @@ void check_timeline(struct world *w, int node, int group, int number)
 		return;
 	for (int t = 0; t < w->timeline_count; t++)
 		if (w->timelines[t].group == group && w->timelines[t].number == number &&
-		    w->timelines[t].copy == w->timelines[h->servers[group].has.tl].copy)
+		    w->timelines[t].history == h->guards[group].order.history)
 			violate(w, "%s begins timeline %d of g%d a second time", h->name, number, group + 1);
 	if (number > w->timelines[h->servers[group].has.tl].number + 1 && !w->store.rec[group].is_skipping &&
 	    number == (int)w->store.rec[group].timeline)

@@ -74,6 +74,9 @@ void liveness_check(struct world *w, int group)
 
 	if (liveness_is_served(w, group) || !has_majority || rec->is_paused || w->newest_tl[group] < 0)
 		return;
+	/* Its data is on the first primary alone, or an operator has to name it. */
+	if (rec->state == STATE_REMOVING || (!group_has_served(rec) && !w->hosts[rec->primary].is_up))
+		return;
 	/* on_standby_loss: block needs a replica besides the primary. */
 	if (rec->is_sync && rec->is_blocking &&
 	    node_set_count(confirming & ~node_bit(rec->primary)) < 2 - w->hosts[rec->primary].is_up)

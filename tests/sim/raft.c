@@ -139,6 +139,8 @@ static enum commit_outcome apply(struct world *w, const struct flight *f, uint64
 	rec->is_sync = is_sync;
 	if (was_promised && !check_is_promised(rec))
 		check_forget(w, group, &(struct content){.tl = -1});
+	if (!was_promised && check_is_promised(rec)) /* a stop promises what an asynchronous primary has */
+		check_forget(w, group, &w->hosts[rec->primary].servers[group].has);
 	if (!c->is_plan_done) {
 		rec->planned_ms = planned_ms;
 		rec->planned_target = planned_target;

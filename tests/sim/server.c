@@ -299,6 +299,7 @@ void server_promoted(struct world *w, int node, int group, node_set sync, int ne
 	w->timelines[w->timeline_count] = (struct timeline){.parent = s->has.tl,
 	                                                    .group = group,
 	                                                    .fork = s->has.pos,
+	                                                    .history = w->hosts[node].guards[group].order.history,
 	                                                    .copy = w->timelines[s->has.tl].copy,
 	                                                    .number = next_number(w, node, group),
 	                                                    .server = node_bit(w->hosts[node].node)};

@@ -215,6 +215,7 @@ struct timeline {
 	uint64_t fork;
 	int number;     /* as PostgreSQL numbers them: parent's plus one */
 	node_set server; /* the node that began it */
+	uint64_t history;
 	uint64_t copy;   /* the restored copy from which it descends; 0: none */
 	uint64_t acked; /* newest position on it that a client was told is committed */
 };

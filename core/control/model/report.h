@@ -226,7 +226,7 @@ struct order {
 	bool is_halt;       /* STOP, with is_fast: the whole group stops, so a clean shutdown may take its time */
 	bool is_install;    /* STOP: then install `copy`; is_bring_up: and start it fenced */
 	uint64_t copy;      /* the last staged copy that the group has tried; 0: none */
-	enum data_source source; /* with is_create */
+	enum data_source source; /* of the group's history */
 	enum failsafe failsafe;
 	struct log_position floor; /* PRIMARY: promote only a server that has reached this position */
 	int primary;               /* REPLICA: node to follow; NODE_NONE: start without upstream */
