@@ -10,6 +10,7 @@
 #include <string.h>
 
 #define WATCH_MS 1000
+#define START_S  10 /* a halt lets a start finish for this long: MariaDB can miss a signal while it starts */
 
 /* Is the heartbeat that the order answers younger than L? An order that hung somewhere must not act. */
 static bool is_recent(const struct agent *a, const struct order *o)
@@ -703,6 +704,9 @@ void instance_drive(struct agent *a, struct instance *in, struct agent_update *u
 	if (is_stop && in->order.is_halt && in->is_verb_stale && is_copying(in))
 		interrupt(a, in, u);
 	if (in->is_ordered && !is_ending && drive_trial(a, in, u))
+		return;
+	if (is_stop && in->order.is_halt && !is_ending && (in->verb == DBD_START || in->verb == DBD_FOLLOW) &&
+	    in->report.verb_seconds < START_S)
 		return;
 	if (is_ending || is_stop) {
 		/* The one verb that may interrupt another. */

@@ -9,7 +9,7 @@
 #define FACTS(X)                                                                                                               \
 	X(F_PAUSED, "paused")                                                                                                  \
 	X(F_KNOWN, "primary's instance is known")                                                                              \
-	X(F_DATA_MISSING, "the store was restored without the database")                                                       \
+	X(F_DATA_MISSING, "the group had a database, which is missing")                                                        \
 	X(F_FRESH, "primary's node is reachable")                                                                              \
 	X(F_UP, "primary is up")                                                                                               \
 	X(F_LEASED, "primary holds the lease")                                                                                 \

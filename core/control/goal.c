@@ -6,7 +6,6 @@
 #include "core/control/rules.h"
 
 #include <stdio.h>
-#include <sys/param.h>
 
 #define REQUEST_MS   2000  /* a request expires unless it is repeated */
 #define ORPHAN_MS    10000 /* the same for a restore that has begun */
@@ -69,7 +68,7 @@ static int check_restore(const struct ctl *c, const struct group *g, const struc
 		return ERR_REFUSED;
 	if (goal->copy == g->withdrawn)
 		return err_set(e, ERR_REFUSED, "the restore was cancelled");
-	if (goal->copy <= MAX(g->rec.history, g->rec.goal.copy))
+	if (goal->copy <= g->rec.history || goal->copy <= g->rec.goal.copy)
 		return err_set(e, ERR_REFUSED, "the group's data was replaced while the copy was staged");
 	if ((g->rec.instances & node_bit(goal->node)) == 0 || !view_is_fresh(c, g, goal->node))
 		return err_set(e, ERR_REFUSED, "%s, which has the restored copy, is unreachable", view_node_name(c, goal->node));
@@ -234,7 +233,7 @@ static bool is_halt_due(const struct ctl *c, const struct group *g)
 		return false;
 	if (g->rec.state == STATE_NEW || g->rec.state == STATE_STEADY || g->rec.state == STATE_STOPPED)
 		return true;
-	return c->now_ms - MIN(r->since_ms, g->since_ms) > OPERATION_MS;
+	return c->now_ms - r->since_ms > OPERATION_MS || c->now_ms - g->since_ms > OPERATION_MS;
 }
 
 fact_set goal_facts(const struct ctl *c, const struct group *g)

@@ -2,8 +2,6 @@
 
 #include "core/config/config.h"
 
-#include <sys/param.h>
-
 #define LEAD_WAIT_MS  2000
 #define LEAD_PROBE_MS 1000 /* the oldest probe of the primary that counts */
 
@@ -12,9 +10,13 @@
 /* An id is the time, because a counter would repeat in a new cluster or after a restore of the store. */
 uint64_t history_id_next(const struct ctl *c, const struct group *g)
 {
-	uint64_t last = MAX(g->rec.history, MAX(g->rec.goal.copy, g->withdrawn));
+	const uint64_t used[] = {g->rec.history, g->rec.goal.copy, g->withdrawn};
+	int64_t id = c->now_ms + c->wall_ahead_ms;
 
-	return (uint64_t)MAX(c->now_ms + c->wall_ahead_ms, (int64_t)last + FIRST_ID);
+	for (size_t i = 0; i < sizeof used / sizeof used[0]; i++)
+		if (id < (int64_t)used[i] + FIRST_ID)
+			id = (int64_t)used[i] + FIRST_ID;
+	return (uint64_t)id;
 }
 
 void history_id_begin(const struct group *g, uint64_t id, struct group_record *next)

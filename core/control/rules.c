@@ -7,7 +7,7 @@ const struct rule rules[] = {
     /* new: no primary was ever made; a paused one waits for its data to be restored */
     {101, STATE_NEW, F_HALT_DUE, 0, STATE_HALTING, DO_HALT, 1, "stopping the servers at the operator's request"},
     {105, STATE_NEW, F_DATA_MISSING, F_PAUSED, STATE_NEW, DO_STAY, 2,
-     "the store was restored, but {primary} lacks the database: restore its data directory, or create one with `group unblock`"},
+     "{primary} lacks the database that the group had: restore its data directory, or create an empty one with `group unblock`"},
     {110, STATE_NEW, F_KNOWN | F_FRESH, F_PAUSED, STATE_CREATING, DO_CREATE, 0, "{primary} becomes the first primary"},
     {190, STATE_NEW, 0, 0, STATE_NEW, DO_STAY, 0, "waiting for a report from {primary}, the first primary"},
 
@@ -58,7 +58,7 @@ const struct rule rules[] = {
      "the server on {primary} is not responding, but the disks of its replicas have stalled too: not failing over"},
     {330, STATE_STEADY, F_STUCK | F_CANDIDATE, 0, STATE_FENCING, DO_FENCE, 2, "the server on {primary} is not responding -> fail over"},
     {331, STATE_STEADY, F_STUCK | F_SWITCHOVER_ASKED, 0, STATE_STEADY, DO_REFUSE, 0,
-     "cannot switch over: the server on {primary} is not responding; use `group failover --force` instead"},
+     "cannot switch over: the server on {primary} is not responding; kill it to have it restarted, or use `group failover --force`"},
     {332, STATE_STEADY, F_STUCK, F_FAILOVER_ASKED, STATE_STEADY, DO_STAY, 2, "the server on {primary} is not responding and there is no failover candidate: {why}"},
     {334, STATE_STEADY, F_UNSERVED | F_CANDIDATE, 0, STATE_FENCING, DO_FENCE, 2, "{primary} is running but cannot obtain the lease -> fail over"},
     {340, STATE_STEADY, F_SWITCHOVER_ASKED | F_TARGET_READY | F_UP, 0, STATE_CHECKPOINT, DO_CHECKPOINT, 0,

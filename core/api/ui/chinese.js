@@ -9,7 +9,7 @@
 /* The reasons of core/control/rules.c, by the API's message_id and with its message_args. They need no English template. */
 export const messagesById = {
   'rule.101': '正在按管理员的要求停止各实例',
-  'rule.105': '内置存储已恢复，但 {primary} 上没有数据库：请恢复其数据目录，或用 `group unblock` 新建数据库',
+  'rule.105': '{primary} 上没有该组原有的数据库：请恢复其数据目录，或用 `group unblock` 新建空数据库',
   'rule.110': '{primary} 成为首个主库',
   'rule.190': '正在等待首个主库 {primary} 上报状态',
   'rule.210': '{primary} 已作为首个主库启动',
@@ -39,7 +39,7 @@ export const messagesById = {
   'rule.324': '{primary} 失联，且没有可接管的备库：{why}',
   'rule.328': '{primary} 上的实例无响应，但备库的磁盘也已卡顿，暂不故障切换',
   'rule.330': '{primary} 上的实例无响应 → 故障切换',
-  'rule.331': '无法主备切换：{primary} 上的实例无响应，请改用 `group failover --force`',
+  'rule.331': '无法主备切换：{primary} 上的实例无响应；请终止该实例使其重启，或使用 `group failover --force`',
   'rule.332': '{primary} 上的实例无响应，且没有可接管的备库：{why}',
   'rule.334': '{primary} 正在运行，但无法取得租约 → 故障切换',
   'rule.340': '管理员发起主备切换：从 {primary} 切换到 {target}',
