@@ -291,11 +291,12 @@ static bool is_permitted(const struct driver_ctx *ctx, const struct trial *t, co
 
 	if (order->type == DBD_CONFIG_TRY)
 		return true;
-	if (t->phase != PHASE_NEW || order->history != t->copy)
+	/* A group that was removed before its restored primary came up is created on that copy, with a new history id. */
+	if (t->phase != PHASE_NEW || (order->history != t->copy && order->type != DBD_CREATE))
 		return false;
 	if (history_id_read(ctx->inst->data_dir, &id, NULL) != ERR_OK || id != t->copy)
 		return false;
-	return order->type == DBD_PROMOTE || order->type == DBD_DETACH ||
+	return order->type == DBD_PROMOTE || order->type == DBD_CREATE || order->type == DBD_DETACH ||
 	       (order->type == DBD_START && order->peer_node[0] == '\0');
 }
 
@@ -308,7 +309,7 @@ int install_admit(struct driver_ctx *ctx, const struct dbd_msg *order, bool *ret
 		return rc;
 	if (is_open(&t) && !is_permitted(ctx, &t, order))
 		return err_set(e, ERR_REFUSED, "a restore is replacing the data of this instance");
-	if (is_open(&t) && order->type == DBD_PROMOTE) {
+	if (is_open(&t) && (order->type == DBD_PROMOTE || order->type == DBD_CREATE)) {
 		t.epoch = order->epoch;
 		rc = enter(ctx, &t, PHASE_COMMITTED, e); /* there is no way back from here */
 	}
