@@ -144,7 +144,7 @@ def test_a_slot_has_its_consumers_wal_after_a_switchover_and_a_failover_that_onl
     edit(lab, "max_lag=1MB")
     wait_for("the limit", lambda: lab.group().get("max_lag") == 1 << 20)
     make_lag(lab, second, replicas)
-    lab.wait_reason("behind, max_lag is 1024 kB; use `group failover --force`")
+    lab.wait_reason("behind, max_lag is 1024 kB; bring the primary's host back, or use `group failover --force`")
     group(lab, "failover", "main", "--force", "--confirm", "main", host=replicas[0])
 
     third = lab.wait_primary(second)

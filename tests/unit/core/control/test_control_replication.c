@@ -150,7 +150,7 @@ static void a_replica_too_far_behind_takes_over_by_force_only(void **state)
 	bench_run(b, 5000);
 	assert_int_equal(bench_record(b)->state, STATE_STEADY);
 	assert_non_null(strstr(bench_record(b)->reason, "n2 is 40 MB behind, max_lag is 16 MB; n3"));
-	assert_non_null(strstr(bench_record(b)->reason, "; use `group failover --force` to accept possible data loss"));
+	assert_non_null(strstr(bench_record(b)->reason, "; bring the primary's host back, or use `group failover --force` to accept possible data loss"));
 	ask_failover(b, NODE_NONE, false);
 	assert_int_equal(bench_record(b)->state, STATE_STEADY);
 	assert_non_null(strstr(b->reply, "n3 is 40 MB behind"));
@@ -266,7 +266,7 @@ static void a_replica_on_a_timeline_that_was_left_takes_over_by_force_only(void 
 	begin_on_second_timeline(b, 1001, 1200);
 	assert_int_equal(bench_record(b)->state, STATE_STEADY);
 	assert_non_null(strstr(bench_record(b)->reason, "n2 is on a diverged timeline"));
-	assert_non_null(strstr(bench_record(b)->reason, "; use `group failover --force` to accept possible data loss"));
+	assert_non_null(strstr(bench_record(b)->reason, "; bring the primary's host back, or use `group failover --force` to accept possible data loss"));
 	b->reports[N2].timeline = 2; /* it was rewound, and says so only now */
 	bench_run(b, 400);
 	assert_int_equal(bench_record(b)->state, STATE_FENCING);
