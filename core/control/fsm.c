@@ -183,7 +183,9 @@ static void create_on(const struct ctl *c, struct group *g, int node, enum data_
 	next->system_id[0] = '\0';
 	next->sync_set = 0;
 	next->sync_need = 0;
-	next->is_early = next->is_paused = next->is_skipping = false;
+	next->is_early = next->is_skipping = false;
+	if (group_awaits_restore(&g->rec))
+		next->is_paused = false;
 	next->handover = (struct handover){0};
 	g->is_marks_reset = true;
 	history_id_begin(g, source == SOURCE_STAGED ? g->rec.goal.copy : history_id_next(c, g), next);

@@ -6,6 +6,7 @@
 #include "core/control/rules.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #define REQUEST_MS   2000  /* a request expires unless it is repeated */
 #define ORPHAN_MS    10000 /* the same for a restore that has begun */
@@ -57,7 +58,7 @@ static int check_goal(const struct group *g, enum goal_kind kind, struct err *e)
 		return ERR_OK;
 	if (rec->goal.kind == GOAL_STOP || rec->goal.kind == GOAL_STOP_UNTIL_BOOT)
 		return err_set(e, ERR_REFUSED, "group %s is stopped: run `group start %s` first", rec->name, rec->name);
-	if (rec->is_paused && !group_awaits_restore(rec))
+	if (rec->is_paused && rec->state == STATE_STEADY) /* no other state can be resumed */
 		return err_set(e, ERR_REFUSED, "group %s is paused: resume it first", rec->name);
 	return ERR_OK;
 }
@@ -97,6 +98,17 @@ static const struct goal_request *find_request(const struct ctl *c, const struct
 	return NULL;
 }
 
+/* Takes the place of a boot id that was unknown at the stop. When that host appears, it need not have booted. */
+static uint64_t unheard_id(const struct view_node *n)
+{
+	return (uint64_t)str_hash(n->id.name, strlen(n->id.name)) + 1;
+}
+
+static bool has_booted(const struct group *g, const struct view_node *n)
+{
+	return !id_list_has(&g->rec.boots, n->boot) && !id_list_has(&g->rec.boots, unheard_id(n));
+}
+
 void goal_adopt(const struct ctl *c, const struct group *g, struct group_record *next)
 {
 	const struct goal *goal = &find_request(c, g)->goal;
@@ -106,8 +118,9 @@ void goal_adopt(const struct ctl *c, const struct group *g, struct group_record 
 		next->goal = *goal;
 	next->halted_from = running_state(&g->rec);
 	next->target = NODE_NONE;
-	for (int node = 0; node < MAX_NODES; node++)
-		next->boots.ids[node] = c->nodes[node].boot;
+	next->boots = (struct id_list){0};
+	for (int node = 0; node < c->node_count; node++)
+		next->boots.ids[node] = c->nodes[node].is_heard ? c->nodes[node].boot : unheard_id(&c->nodes[node]);
 }
 
 /* --- facts --- */
@@ -220,7 +233,7 @@ void goal_explain_failure(const struct ctl *c, const struct group *g, char *buf,
 static bool is_start_due(const struct ctl *c, const struct group *g)
 {
 	for (int node = 0; node < c->node_count && g->rec.goal.kind == GOAL_STOP_UNTIL_BOOT; node++)
-		if (view_is_online(c, node) && !id_list_has(&g->rec.boots, c->nodes[node].boot))
+		if (view_is_online(c, node) && has_booted(g, &c->nodes[node]))
 			return true;
 	return is_live(c, &g->request) && g->request.goal.kind == GOAL_SERVE;
 }

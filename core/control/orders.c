@@ -162,7 +162,7 @@ int ctl_reinit(struct ctl *c, const char *group, int node, int64_t now_ms, struc
 		return err_set(e, ERR_NOTFOUND, "group \"%s\" has no instance on node \"%s\"", group, name);
 	if (node == g->rec.primary)
 		return err_set(e, ERR_REFUSED, "node \"%s\" is the primary of group \"%s\": switch over first", name, group);
-	if (g->rec.is_paused)
+	if (g->rec.is_paused && g->rec.state == STATE_STEADY)
 		return err_set(e, ERR_REFUSED, "group \"%s\" is paused: resume it first", group);
 	if (!order_is_primary_up(c, g))
 		return err_set(e, ERR_REFUSED, "group \"%s\" has no running primary to copy from", group);

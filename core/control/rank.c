@@ -242,6 +242,10 @@ enum rank_reject rank_check(const struct ctl *c, const struct group *g, int node
 		return RANK_UNFIT;
 	if (why != RANK_OK || is_sync || is_forced)
 		return why;
+	/* After a stop, the primary's host may only be the last to boot. That is no reason to lose commits. */
+	if (g->rec.op == OP_START && g->rec.halted_from == STATE_STEADY && g->rec.handover.origin == 0 &&
+	    g->inst[node].r.position < g->marks[g->rec.primary].high.position)
+		return RANK_NOT_SYNC;
 	return is_astray(g, node) ? RANK_TIMELINE : is_behind(g, node) ? RANK_BEHIND : RANK_OK;
 }
 

@@ -63,6 +63,10 @@ static node_set safe_candidates(const struct world *w, int group)
 		                                                                                      : 0;
 	for (int i = 0; i < w->node_count; i++)
 		streamed |= w->hosts[i].servers[group].has.tl == p->has.tl ? node_bit(i) : 0;
+	/* A start gives up no commit of the stopped primary. */
+	for (int i = 0; i < w->node_count && rec->op == OP_START; i++)
+		if (w->hosts[i].servers[group].has.pos < p->has.pos)
+			streamed &= ~node_bit(i);
 	return willing & streamed;
 }
 

@@ -625,6 +625,52 @@ static void stopped_group_outlasts_a_boot(struct world *w)
 	lifecycle_ask(w, 0, GOAL_SERVE);
 }
 
+static void boot_stale_replicas(struct world *w, bool is_paused)
+{
+	group(w)->is_sync = false;
+	group(w)->is_paused = is_paused;
+	apply_policies(w);
+	UNTIL(w, group(w)->sync_set == 0);
+	w->starved = ALL;
+	run(w, SECOND);
+	stop_and_power_off(w, GOAL_STOP_UNTIL_BOOT);
+	w->starved = 0;
+	host_boot(w, N2);
+	host_boot(w, N3);
+	run(w, PATIENCE);
+	if (group(w)->primary != N1)
+		violate(w, "a replica that lacks commits has taken over after a clean stop");
+}
+
+static void stale_replicas_boot_first(struct world *w)
+{
+	boot_stale_replicas(w, false);
+}
+
+static void paused_group_boots_without_its_data(struct world *w)
+{
+	boot_stale_replicas(w, true);
+	lifecycle_restore(w, 0, NODE_NONE);
+	UNTIL(w, lifecycle_result(0) == JOB_OK && group(w)->is_paused);
+	operator_pause(w, 0);
+	UNTIL(w, !group(w)->is_paused);
+}
+
+static void unheard_host_appears_after_a_stop(struct world *w)
+{
+	cut_links(w, node_bit(N3), node_bit(N1) | node_bit(N2));
+	control_crash(w, N1);
+	run(w, REACTION);
+	lead_from(w, N1);
+	lifecycle_ask(w, 0, GOAL_STOP_UNTIL_BOOT);
+	UNTIL(w, !lifecycle_is_asking(0));
+	memset(w->unlinked, 0, sizeof w->unlinked);
+	run(w, REACTION);
+	if (group(w)->state != STATE_STOPPED)
+		violate(w, "the group has started although no host has booted");
+	host_crash(w, N2);
+}
+
 #define SCRIPT(function, nodes) .name = #function, .play = (function), .node_count = (nodes)
 
 const struct script scripts[] = {
@@ -671,6 +717,9 @@ const struct script scripts[] = {
         {SCRIPT(restored_primary_is_lost, 3)},
         {SCRIPT(cluster_boots_without_its_primary, 3)},
         {SCRIPT(stopped_group_outlasts_a_boot, 3)},
+        {SCRIPT(stale_replicas_boot_first, 3)},
+        {SCRIPT(paused_group_boots_without_its_data, 3)},
+        {SCRIPT(unheard_host_appears_after_a_stop, 3)},
         {.name = NULL},
 };
 
