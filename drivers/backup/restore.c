@@ -106,6 +106,7 @@ static int make_plan(struct job *j, const json_t *target, struct restore_plan *r
 
 static int recover(struct job *j, const json_t *target, struct backup_recovery *r, struct err *e)
 {
+	struct backup_outcome outcome = {0};
 	struct restore_plan plan;
 	int rc;
 
@@ -121,6 +122,8 @@ static int recover(struct job *j, const json_t *target, struct backup_recovery *
 	r->work_dir = j->work_dir;
 	r->base_from = plan.base->from;
 	r->base_to = plan.base->to;
+	r->base_ms = plan.base->at_ms;
+	r->outcome = &outcome;
 	r->end = plan.last->to;
 	r->end_ms = plan.last->at_ms;
 	r->time_ms = plan.time_ms;
@@ -139,12 +142,13 @@ static int recover(struct job *j, const json_t *target, struct backup_recovery *
 	job_progress("replaying", 0, 0);
 	if (j->steps->recover(j->ctx, r, e) != ERR_OK)
 		return err_wrap(e, "could not recover backup %s", plan.base->name);
+	json_object_set_new(j->answer, "commit_at", json_integer(outcome.commit_ms));
 	return job_check(e);
 }
 
 int restore_drill(struct job *j, struct err *e)
 {
-	struct backup_recovery r = {.must_check = true};
+	struct backup_recovery r = {.must_check = true, .is_drill = true};
 
 	return recover(j, NULL, &r, e);
 }

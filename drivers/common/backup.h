@@ -22,19 +22,29 @@ struct backup_files {
 	struct buf from, to;         /* the positions that logs span, or between which a base copy was taken */
 };
 
+/* What a recovery has found, also if it fails. Zero-initialised. */
+struct backup_outcome {
+	int64_t commit_ms; /* the time of the last commit that was replayed; 0: none after the base copy */
+	/* Set only if the backup is the cause of the failure, and not the host, a setting or the target. */
+	enum { BACKUP_NO_FAULT, BACKUP_BAD_PAGES, BACKUP_BAD_REPLAY } fault;
+};
+
 struct backup_recovery {
 	const char *name;                /* one word that no concurrent recovery of this instance has */
 	const char *work_dir;            /* for the driver's temporary files */
 	char data_dir[PATH_MAX];         /* holds the base copy */
 	const char *base_from, *base_to; /* its positions */
+	int64_t base_ms;                 /* and when it ended */
 	size_t batch_count;              /* of logs, see backup_batch_dir; they may overlap */
 	const char *end;                 /* the position at which the last batch ends */
 	int64_t end_ms;                  /* and when it was closed */
 	/* The target. With neither of these it is `end`. */
 	int64_t time_ms;
 	const char *position;
-	bool must_check; /* a drill: read all recovered data, which will not be installed */
-	bool is_copy;    /* the source may still be running, so the result must not write to its archive */
+	bool must_check; /* read every page of the recovered data */
+	bool is_drill;   /* the result will not be installed */
+	bool is_copy;    /* the source may still be running, so the result must start nothing that reaches outside */
+	struct backup_outcome *outcome;
 };
 
 struct backup_steps {
@@ -47,14 +57,14 @@ struct backup_steps {
 	 * this takes. */
 	int (*hold_logs)(struct driver_ctx *ctx, const char *position, uint64_t *ret_bytes, struct err *e);
 	int (*release_logs)(struct driver_ctx *ctx, struct err *e);
-	/* Close the primary's current log and report its end. If nothing was committed since the call that reported `last`
-	 * (may be NULL) and left `mark`, report `last` again. */
+	/* Report the end of what the primary has durably written, without starting a new log. If nothing was committed since
+	 * the call that reported `last` (may be NULL) and left `mark`, report `last` again. */
 	int (*close_log)(struct driver_ctx *ctx, const char *last, char mark[BACKUP_MARK_SIZE], struct buf *ret_end,
 	                 struct err *e);
-	/* The unbroken series of closed logs that ends at files->to and reaches back to `after`, or as far as there are files.
-	 * after NULL: only the last one. */
+	/* The unbroken series of logs that ends at files->to and reaches back to `after`, or as far as there are files. The
+	 * last one may be open: a recovery ignores what follows files->to in it. after NULL: only the last one. */
 	int (*list_logs)(struct driver_ctx *ctx, const char *after, struct backup_files *files, struct err *e);
-	/* The same for a stopped server, up to its last commit. Sets files->to. */
+	/* The same for a server that is stopped, damaged or a replica, up to its last commit. Sets files->to. */
 	int (*last_logs)(struct driver_ctx *ctx, const char *after, struct backup_files *files, struct err *e);
 
 	/* Name the files of a base copy. work_dir is empty, and may be used to stage them. */

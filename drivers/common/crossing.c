@@ -1,0 +1,54 @@
+#include "drivers/common/crossing.h"
+
+#include "core/base/clock.h"
+
+#define JITTER_MS 2000  /* concurrent commits are not logged in the order of their stamps */
+#define JUMP_MS   60000 /* a smaller step cannot be told from a pause between two commits */
+
+static void cross(struct crossing *c, int64_t gap_ms, uint64_t place)
+{
+	if (c->count == 0 || gap_ms < c->gap_ms) {
+		c->second_gap_ms = c->gap_ms;
+		c->gap_ms = gap_ms;
+		c->place = place;
+	} else if (c->count == 1 || gap_ms < c->second_gap_ms) {
+		c->second_gap_ms = gap_ms;
+	}
+	c->count++;
+}
+
+void crossing_add(struct crossing *c, int64_t stamp_ms, uint64_t place)
+{
+	int64_t step_ms = c->last_ms - stamp_ms;
+
+	if (c->stamps++ > 0 && c->last_ms <= c->time_ms && stamp_ms > c->time_ms)
+		cross(c, -step_ms, place);
+	if (c->count > 0 && c->last_ms > c->time_ms && stamp_ms <= c->time_ms) {
+		if (step_ms <= JITTER_MS)
+			return;
+		if (c->step_ms == 0 || step_ms < c->step_ms)
+			c->step_ms = step_ms;
+	}
+	c->last_ms = stamp_ms;
+}
+
+/* A clock that was wrong for a while has jumped forward at least as far as it is seen to step back. So a crossing with such a
+ * gap is that jump, and the clock did not show the time there. */
+int crossing_find(const struct crossing *series, uint64_t end, uint64_t *ret_place, struct err *e)
+{
+	struct crossing c = *series;
+	char time[32];
+
+	if (c.stamps > 0 && c.last_ms <= c.time_ms)
+		cross(&c, c.time_ms - c.last_ms, end);
+	clock_format_wall(c.time_ms, time);
+	if (c.count == 0)
+		return err_set(e, ERR_NOTFOUND, "%s is outside the restorable range: see `backup list`", time);
+	if (c.count > 1 && (c.step_ms < JUMP_MS || c.gap_ms >= c.step_ms / 2 || c.second_gap_ms < c.step_ms - c.gap_ms))
+		return err_set(e, ERR_AMBIGUOUS,
+		               "%s is ambiguous, because the clock was set back by about %lld s and may have shown it twice: "
+		               "choose another time, a backup or a position",
+		               time, (long long)(c.step_ms / 1000));
+	*ret_place = c.place;
+	return ERR_OK;
+}

@@ -1,0 +1,27 @@
+/* Finds the place at which a clock showed a given time, in a series of stamps whose true order is known. The clock may have
+ * been stepped in either direction, so the series can cross that time more than once. */
+#ifndef DRIVERS_COMMON_CROSSING_H
+#define DRIVERS_COMMON_CROSSING_H
+
+#include "core/base/err.h"
+
+#include <stdint.h>
+
+/* Set time_ms, and zero the rest. */
+struct crossing {
+	int64_t time_ms;
+	uint64_t stamps, count; /* how many were added, and how often they crossed */
+	int64_t last_ms;
+	uint64_t place;                /* of the crossing with the smallest gap between its two stamps */
+	int64_t gap_ms, second_gap_ms; /* the two smallest gaps */
+	int64_t step_ms;               /* the smallest step back over time_ms */
+};
+
+/* The first stamp marks the start of the series. place: what crossing_find reports for this stamp. */
+void crossing_add(struct crossing *c, int64_t stamp_ms, uint64_t place);
+
+/* *ret_place: that of the first stamp after the time, or `end` if the series ends before it. ERR_AMBIGUOUS: the clock may have
+ * shown the time twice. ERR_NOTFOUND: all stamps are later. */
+int crossing_find(const struct crossing *c, uint64_t end, uint64_t *ret_place, struct err *e) MUST_USE;
+
+#endif
