@@ -130,9 +130,16 @@ static int explain(const char *command, const struct buf *out, struct err *e)
 static int run_in(const struct restic *r, const char *dir, const char *const *args, const char *input, struct buf *out,
                   int *ret_status, struct err *e)
 {
-	const char *head[] =
-	        {"/usr/bin/env",   "-C", dir, "nice", r->program, "--quiet", r->repo_option.data, r->ssh_option.data,
-	         r->ca_option.data};
+	const char *head[] = {"/usr/bin/env",
+	                      "-C",
+	                      dir,
+	                      "nice",
+	                      r->program,
+	                      "--quiet",
+	                      r->repo_option.data,
+	                      r->ssh_option.data,
+	                      r->ca_option.data,
+	                      r->is_uncached ? "--no-cache" : NULL};
 	struct tool t = {.input = input,
 	                 .limit_ms = DRIVER_COPY_MS,
 	                 .name = "restic",

@@ -10,6 +10,7 @@
 struct restic {
 	char program[PATH_MAX];
 	struct buf repo_option, ssh_option, ca_option;
+	bool is_uncached; /* the local cache could hide damage */
 };
 
 struct restic_stored {
