@@ -2,6 +2,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/object.h"
+#include "drivers/backup/retention.h"
 
 #define FORGET_MAX 1000 /* snapshots on one command line */
 

@@ -1,6 +1,5 @@
 #include "drivers/backup/manifest.h"
 
-#include "core/base/clock.h"
 #include "core/base/object.h"
 
 #include <inttypes.h>
@@ -8,11 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define FORMAT       1
-#define SUMMARY_MAX  100
-#define STORE_RECENT 10 /* backups that are not thinned out */
-#define HOUR_MS      INT64_C(3600000)
-#define DAY_MS       (24 * HOUR_MS)
+#define FORMAT      1
+#define SUMMARY_MAX 100
 
 static const char *const kinds[MANIFEST_KINDS] = {"owner", "logs", "data", "base"};
 
@@ -127,7 +123,7 @@ static int compare(const void *left, const void *right)
 	return (a->at_ms > b->at_ms) - (a->at_ms < b->at_ms);
 }
 
-static bool is_related(const struct manifest *a, const struct manifest *b)
+bool manifest_is_related(const struct manifest *a, const struct manifest *b)
 {
 	return a->term == b->term && a->history == b->history;
 }
@@ -142,7 +138,7 @@ static void link_chain(const struct manifests *s, size_t last)
 	for (size_t i = last; i-- > 0;) {
 		struct manifest *m = &s->all[i];
 
-		if (m->kind != MANIFEST_LOGS || m->last != NULL || !is_related(m, head) || m->serial == head->serial ||
+		if (m->kind != MANIFEST_LOGS || m->last != NULL || !manifest_is_related(m, head) || m->serial == head->serial ||
 		    !s->contains(m->to, head->from) || !s->contains(head->to, m->to))
 			continue;
 		m->last = head->last;
@@ -164,7 +160,8 @@ static bool attach_logs(const struct manifests *s, struct manifest *base)
 		struct manifest *first = &s->all[i], *m = first;
 
 		if (m->kind != MANIFEST_LOGS || m->is_covered || m->last == tried ||
-		    (base->last != NULL && m->last <= base->last) || !is_related(m, base) || !s->contains(base->from, m->from))
+		    (base->last != NULL && m->last <= base->last) || !manifest_is_related(m, base) ||
+		    !s->contains(base->from, m->from))
 			continue;
 		tried = m->last;
 		while (m != NULL && !s->contains(m->to, base->to))
@@ -187,7 +184,7 @@ static void mark_abandoned(const struct manifests *s)
 
 		if (!m->is_usable || m->last == NULL)
 			continue;
-		m->is_abandoned = end != NULL && is_related(m, end) && m->last < end;
+		m->is_abandoned = end != NULL && manifest_is_related(m, end) && m->last < end;
 		if (!m->is_abandoned)
 			end = m->last;
 	}
@@ -283,14 +280,14 @@ bool manifests_are_foreign(const struct manifests *s, const json_t *tickets)
 }
 
 /* An idle database stores no logs, so a base can be newer than the last batch. */
-static int64_t end_ms(const struct manifest *base)
+int64_t manifest_end_ms(const struct manifest *base)
 {
 	if (base->last != NULL && base->last->at_ms > base->at_ms)
 		return base->last->at_ms;
 	return base->at_ms;
 }
 
-static const struct manifest *newest_batch(const struct manifests *s, int64_t history)
+const struct manifest *manifests_newest_batch(const struct manifests *s, int64_t history)
 {
 	for (size_t i = s->count; i-- > 0;)
 		if (s->all[i].kind == MANIFEST_LOGS && s->all[i].history == history)
@@ -308,7 +305,7 @@ static void append_bounded(const struct manifests *s, json_t *array, json_t *val
 
 json_t *manifests_summary(const struct manifests *s, int64_t history)
 {
-	const struct manifest *chain = NULL, *newest = newest_batch(s, history);
+	const struct manifest *chain = NULL, *newest = manifests_newest_batch(s, history);
 	json_t *backups = json_array(), *ranges = json_array(), *range = NULL;
 	bool needs_base = true;
 
@@ -331,168 +328,7 @@ json_t *manifests_summary(const struct manifests *s, int64_t history)
 			append_bounded(s, ranges, range);
 		}
 		if (range != NULL)
-			json_object_set_new(range, "to", json_integer(end_ms(m)));
+			json_object_set_new(range, "to", json_integer(manifest_end_ms(m)));
 	}
 	return json_pack("{so so sb}", "backups", backups, "ranges", ranges, "needs_base", needs_base);
-}
-
-static const struct manifest *batch_with(const struct manifests *s, const struct manifest *m, const char *position)
-{
-	while (m != NULL && !s->contains(m->to, position))
-		m = m->next;
-	return m;
-}
-
-/* After the newest batch of a history the database was idle. After any other chain there is a gap. */
-static bool plan_time(const struct manifests *s, int64_t time_ms, struct restore_plan *p)
-{
-	const struct manifest *base = p->base;
-	bool is_in_range = base->last == newest_batch(s, base->history);
-
-	for (size_t i = 0; i < s->count; i++)
-		if (s->all[i].is_usable && s->all[i].last == base->last && time_ms <= end_ms(&s->all[i]))
-			is_in_range = true;
-	if (time_ms < base->at_ms || !is_in_range)
-		return false;
-	while (p->last->at_ms < time_ms && p->last->next != NULL)
-		p->last = p->last->next;
-	p->time_ms = p->reached_ms = time_ms;
-	return true;
-}
-
-static bool plan_from(const struct manifests *s, const struct manifest *base, const json_t *target, struct restore_plan *p)
-{
-	const char *position = json_string_value(json_object_get(target, "position"));
-
-	*p = (struct restore_plan){.base = base, .last = batch_with(s, base->first, base->to), .reached_ms = base->at_ms};
-	if (json_object_get(target, "backup") != NULL) {
-		p->position = base->to;
-		return strcmp(base->name, object_text(target, "backup")) == 0;
-	}
-	if (json_object_get(target, "time") != NULL)
-		return plan_time(s, object_number(target, "time"), p);
-	if (position == NULL) {
-		p->last = base->last;
-		p->reached_ms = end_ms(base);
-		return json_object_get(target, "final") == NULL ||
-		       (base->last == newest_batch(s, base->history) && base->last->is_final);
-	}
-	p->position = position;
-	p->last = batch_with(s, p->last, position);
-	if (p->last == NULL || s->contains(base->to, position))
-		return false;
-	p->reached_ms = p->last->at_ms;
-	return true;
-}
-
-json_t *manifests_origin(const struct manifests *s)
-{
-	const struct manifest *batch = manifests_newest(s, MANIFEST_LOGS);
-
-	if (batch == NULL)
-		return NULL;
-	for (size_t i = 0; i < s->count; i++)
-		if (s->all[i].is_usable && is_related(&s->all[i], batch))
-			return NULL;
-	return json_loads(batch->origin, 0, NULL);
-}
-
-int manifests_plan(const struct manifests *s, const json_t *target, struct restore_plan *ret, struct err *e)
-{
-	bool has_history = json_object_get(target, "history") != NULL;
-	int64_t history = object_number(target, "history");
-	const struct manifest *newest = NULL;
-	char time[32];
-
-	for (size_t i = s->count; i-- > 0;) {
-		const struct manifest *base = &s->all[i];
-
-		if (!base->is_usable || (has_history && base->history != history))
-			continue;
-		if (base->is_abandoned && json_object_get(target, "backup") == NULL)
-			continue;
-		/* A position means something else in an older history. */
-		if (newest != NULL && json_object_get(target, "position") != NULL && !is_related(base, newest))
-			continue;
-		if (plan_from(s, base, target, ret))
-			return ERR_OK;
-		if (newest == NULL)
-			newest = base;
-	}
-	if (json_object_get(target, "final") != NULL && newest != NULL)
-		return err_set(e, ERR_REFUSED,
-		               "the repository has the replaced data only up to %s: restore to that time with --time; later "
-		               "commits are only in the data that was set aside",
-		               clock_format_wall(end_ms(newest), time));
-	if (json_object_get(target, "final") != NULL)
-		return err_set(e, ERR_REFUSED,
-		               "the repository has no backup of the replaced data: use the data that was set aside");
-	if (json_object_get(target, "backup") != NULL)
-		return err_set(e, ERR_NOTFOUND, "there is no backup \"%s\": see `backup list`", object_text(target, "backup"));
-	if (json_object_get(target, "position") != NULL)
-		return err_set(e, ERR_REFUSED, "position \"%s\" is invalid or outside the restorable range",
-		               object_text(target, "position"));
-	if (json_object_get(target, "time") != NULL)
-		return err_set(e, ERR_REFUSED, "%s is outside the restorable range: see `backup list`",
-		               clock_format_wall(object_number(target, "time"), time));
-	return err_set(e, ERR_NOTFOUND, "the repository has no complete backup to restore");
-}
-
-/* The store can have a backup for every round. Older ones are kept one per hour for a day, and then one per day. */
-static void thin_out(struct manifests *s, size_t oldest)
-{
-	const struct manifest *newest = manifests_newest(s, MANIFEST_BASE), *later = NULL;
-	size_t seen = 0;
-
-	for (size_t i = s->count; i-- > oldest + 1;) {
-		struct manifest *m = &s->all[i];
-		int64_t period_ms;
-
-		if (m->kind != MANIFEST_BASE)
-			continue;
-		period_ms = newest->at_ms - m->at_ms < DAY_MS ? HOUR_MS : DAY_MS;
-		if (++seen > STORE_RECENT && later != NULL && later->term == m->term &&
-		    later->at_ms / period_ms == m->at_ms / period_ms)
-			m->is_expired = true;
-		later = m;
-	}
-}
-
-void manifests_expire(struct manifests *s, int64_t cutoff_ms)
-{
-	const struct manifest *owner = manifests_newest(s, MANIFEST_OWNER), *batch = manifests_newest(s, MANIFEST_LOGS);
-	const struct manifest *written = manifests_last_write(s);
-	size_t oldest = 0; /* the newest usable base before the cutoff */
-
-	for (size_t i = 0; i < s->count; i++)
-		if (s->all[i].is_usable && !s->all[i].is_abandoned && s->all[i].at_ms <= cutoff_ms)
-			oldest = i;
-	for (size_t i = 0; i < s->count; i++) {
-		struct manifest *m = &s->all[i];
-
-		m->is_expired =
-		        (i < oldest || m->is_covered) && m->kind != MANIFEST_DATA && m != owner && m != batch && m != written;
-	}
-	for (size_t i = oldest; i < s->count; i++)
-		for (struct manifest *m = s->all[i].first; m != NULL; m = m->next)
-			m->is_expired = false;
-	if (s->contains == NULL)
-		thin_out(s, oldest);
-}
-
-/* restic 0.14 reports only the beginning of a new snapshot's id. */
-static bool has_id(const struct manifest *m, const char *id)
-{
-	return id[0] != '\0' && strncmp(m->id, id, strlen(id)) == 0;
-}
-
-void manifests_expire_data(const struct manifests *s, struct manifests *files)
-{
-	for (size_t i = 0; i < files->count; i++) {
-		struct manifest *m = &files->all[i];
-
-		m->is_expired = m->kind == MANIFEST_DATA;
-		for (size_t k = 0; m->is_expired && k < s->count; k++)
-			m->is_expired = !has_id(m, s->all[k].data) && !has_id(m, s->all[k].extra);
-	}
 }

@@ -53,14 +53,6 @@ struct manifests {
 	int64_t id_sum; /* of manifest_id_number, also for the snapshots of other programs */
 };
 
-/* How to reach a target. */
-struct restore_plan {
-	const struct manifest *base, *last; /* last: the last batch that is needed */
-	int64_t time_ms;                    /* as in struct backup_recovery */
-	const char *position;
-	int64_t reached_ms;
-};
-
 /* A snapshot's id, or its beginning, as a number. */
 int64_t manifest_id_number(const char *id);
 
@@ -73,6 +65,12 @@ void manifests_done(struct manifests *s);
 
 /* NULL: there is none. */
 const struct manifest *manifests_newest(const struct manifests *s, enum manifest_kind kind);
+const struct manifest *manifests_newest_batch(const struct manifests *s, int64_t history);
+
+/* Whether their positions can be compared. */
+bool manifest_is_related(const struct manifest *a, const struct manifest *b);
+/* The last time that a base and its logs can restore. */
+int64_t manifest_end_ms(const struct manifest *base);
 
 /* The newest snapshot with a ticket; NULL: there is none. */
 const struct manifest *manifests_last_write(const struct manifests *s);
@@ -82,18 +80,5 @@ bool manifests_are_foreign(const struct manifests *s, const json_t *tickets);
 
 /* The backups and restorable ranges, and whether this history needs a base backup. Returned: json_decref. */
 json_t *manifests_summary(const struct manifests *s, int64_t history);
-
-/* The target for the latest state if that is a restore's result without a base backup yet; else NULL. Returned: json_decref. */
-json_t *manifests_origin(const struct manifests *s);
-
-/* target may have "history", and one of "time", "backup", "position" and "final" (the very end of that history). The plan
- * borrows from s and target. */
-int manifests_plan(const struct manifests *s, const json_t *target, struct restore_plan *ret, struct err *e) MUST_USE;
-
-/* Set is_expired for the logs and bases that no restore to cutoff_ms or later needs. */
-void manifests_expire(struct manifests *s, int64_t cutoff_ms);
-
-/* Set is_expired for the data snapshots in `files` that no base in s names. No backup may be running. */
-void manifests_expire_data(const struct manifests *s, struct manifests *files);
 
 #endif

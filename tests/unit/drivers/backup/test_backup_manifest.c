@@ -1,4 +1,5 @@
-#include "drivers/backup/manifest.h"
+#include "drivers/backup/plan.h"
+#include "drivers/backup/retention.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

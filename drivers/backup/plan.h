@@ -1,0 +1,22 @@
+/* Chooses the base backup and the logs that reach a target. Nothing here does I/O. */
+#ifndef DRIVERS_BACKUP_PLAN_H
+#define DRIVERS_BACKUP_PLAN_H
+
+#include "drivers/backup/manifest.h"
+
+/* How to reach a target. */
+struct restore_plan {
+	const struct manifest *base, *last; /* last: the last batch that is needed */
+	int64_t time_ms;                    /* as in struct backup_recovery */
+	const char *position;
+	int64_t reached_ms;
+};
+
+/* The target for the latest state if that is a restore's result without a base backup yet; else NULL. Returned: json_decref. */
+json_t *manifests_origin(const struct manifests *s);
+
+/* target may have "history", and one of "time", "backup", "position" and "final" (the very end of that history). The plan
+ * borrows from s and target. */
+int manifests_plan(const struct manifests *s, const json_t *target, struct restore_plan *ret, struct err *e) MUST_USE;
+
+#endif

@@ -1,0 +1,13 @@
+/* Chooses the snapshots to remove. Nothing here does I/O. */
+#ifndef DRIVERS_BACKUP_RETENTION_H
+#define DRIVERS_BACKUP_RETENTION_H
+
+#include "drivers/backup/manifest.h"
+
+/* Set is_expired for the logs and bases that no restore to cutoff_ms or later needs. */
+void manifests_expire(struct manifests *s, int64_t cutoff_ms);
+
+/* Set is_expired for the data snapshots in `files` that no base in s names. No backup may be running. */
+void manifests_expire_data(const struct manifests *s, struct manifests *files);
+
+#endif
