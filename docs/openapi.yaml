@@ -1156,8 +1156,8 @@ components:
       properties: {keep: {type: string}, interval: {type: string}, log_interval: {type: string}, drill_interval: {type: string}, stall_limit: {type: string}}
     RestoreTarget:
       type: object
-      description: at most one member; none for the latest state
-      properties: {time: {type: integer, description: ms since 1970}, backup: {type: string}, position: {type: string}, undo: {type: boolean}}
+      description: at most one of time, backup, position and undo; none for the latest state. base names the backup to start from.
+      properties: {time: {type: integer, description: ms since 1970}, backup: {type: string}, position: {type: string}, undo: {type: boolean}, base: {type: string}}
     BackupJobs:
       type: object
       properties:
@@ -1172,7 +1172,8 @@ components:
         id: {type: integer}
         started_at: {type: integer}
         ended_at: {type: integer}
-        reached_at: {type: integer}
+        reached_at: {type: integer, description: commit_at or else the end of the base backup}
+        commit_at: {type: integer, description: the last commit that was replayed}
         earlier_error: {type: string, description: Of a cancelled or skipped job. The failure before it still stands.}
         restore_ms: {type: integer}
         bytes: {type: integer}
@@ -1185,6 +1186,17 @@ components:
         switched: {type: boolean}
         stalled: {type: boolean, description: it failed for lack of progress}
         no_space: {type: boolean}
+    BaseBackup:
+      type: object
+      properties:
+        name: {type: string}
+        at: {type: integer}
+        history: {type: integer}
+        bytes: {type: integer}
+        added_bytes: {type: integer}
+        checked: {type: boolean, description: it has been read back from the repository}
+        fault: {type: string, description: why it is not restorable}
+        abandoned: {type: boolean, description: The backup has commits that a failover lost. It is restored only by name.}
     Backups:
       type: object
       properties:
@@ -1192,17 +1204,8 @@ components:
         listed: {type: boolean, description: false until the repository has been read}
         problem: {type: string}
         ranges: {type: array, items: {type: object, properties: {history: {type: integer}, from: {type: integer}, to: {type: integer}}}}
-        backups:
-          type: array
-          items:
-            type: object
-            properties:
-              name: {type: string}
-              at: {type: integer}
-              history: {type: integer}
-              bytes: {type: integer}
-              added_bytes: {type: integer}
-              abandoned: {type: boolean, description: The backup has commits that a failover lost. It is restored only by name.}
+        backups: {type: array, items: {$ref: "#/components/schemas/BaseBackup"}}
+        refuted: {type: array, description: backups that are not restorable, items: {$ref: "#/components/schemas/BaseBackup"}}
         running: {$ref: "#/components/schemas/BackupJob"}
         last:
           type: object

@@ -247,7 +247,7 @@ static void load(void *state)
 	str_copy(s->state.restore.group, sizeof s->state.restore.group, s->name);
 	if (job_is_running(&s->state.job))
 		repo_jobs_resume(s);
-	s->shipped_ms = s->serving_ms = clock_now_ms();
+	s->shipped_ms = s->serving_ms = s->state.calendar.set_ms = clock_now_ms();
 	s->tickets = json_pack("{s:[]}", "issued");
 	json_object_update_new(s->tickets, read_row(tickets_row_of(s->name)));
 	if (s->state.token[0] != '\0') /* the previous controller's workers may still run */
@@ -340,7 +340,8 @@ bool repo_is_being_read(const struct repo_subject *source)
 	const struct repo_subject *s;
 
 	for (size_t i = 1; (s = repo_subject_at(i)) != NULL; i++)
-		if ((repo_is_running(s, REPO_DRILL) || repo_is_running(s, REPO_RESTORE)) &&
+		if ((repo_is_running(s, REPO_DRILL) || strcmp(object_text(s->run.order, "op"), "drill") == 0 ||
+		     repo_is_running(s, REPO_RESTORE)) &&
 		    strcmp(repo_source(s), source->name) == 0)
 			return true;
 	return false;

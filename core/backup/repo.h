@@ -83,18 +83,27 @@ struct repo_subject {
 	struct err round_error;
 	struct err expiry_error, sweep_error; /* of removing old logs, and old base backups */
 	bool is_sweep_due;
-	json_t *base; /* of the job: what the next round is to record */
+	bool is_expiry_wanted; /* now, because it also checks and repairs */
+	int64_t asked_ms;      /* when a round last had to ask the repository */
+	node_set salvage;      /* the node whose logs the next requested round ships, because there is no primary */
+	json_t *base;          /* of the job: what the next round is to record */
 	node_set released;
 	node_set copying; /* the replicas that are being reinitialized */
 
 	struct job chore; /* removes files while no job runs; it is not stored */
 	struct job_saving chore_saving;
-	struct repo_run run;     /* of the job or the chore */
-	unsigned request;        /* the job's last request for a round */
-	uint64_t epoch;          /* in which the job's first step ran */
-	bool is_without_primary; /* when the restore's target was resolved */
-	int64_t backup_ms;       /* when the last backup began that has succeeded or failed */
-	const void *config_copy; /* repo_config.c: the request that is in progress, and its outcome */
+	struct repo_run run;                                      /* of the job or the chore */
+	unsigned request;                                         /* the job's last request for a round */
+	uint64_t epoch;                                           /* in which the job's first step ran */
+	enum { REPAIR_NONE, REPAIR_CHECK, REPAIR_SPOILT } repair; /* what the failed attempt of a backup calls for */
+	struct err drill_error;                                   /* of the job, while the summary is brought up to date */
+	unsigned failed_drills;                                   /* in a row, with those of new backups */
+	node_set salvaged;                                        /* restore: the nodes that were asked for their logs */
+	bool has_all_logs;                                        /* restore: one of them had every acknowledged commit */
+	uint64_t staged_position; /* restore: a hash of the end of the logs when the recovery began */
+	bool is_without_primary;  /* when the restore's target was resolved */
+	int64_t backup_ms;        /* when the last backup began that has succeeded or failed */
+	const void *config_copy;  /* repo_config.c: the request that is in progress, and its outcome */
 	struct err config_error;
 
 	int64_t quiet_ms; /* an abandoned worker may run until then */

@@ -39,6 +39,8 @@ static enum step_outcome check(void *owner, struct err *e)
 		s->epoch = g->epoch;
 		s->is_without_primary = false;
 		s->request = 0;
+		s->salvaged = 0;
+		s->has_all_logs = false;
 	}
 	/* A primary that has returned has later logs than those that were restored. */
 	if (s->epoch == g->epoch && !(s->is_without_primary && repo_logs_is_serving(s)))
@@ -59,8 +61,11 @@ static void leave(void *owner, bool is_done)
 
 static void release(struct repo_subject *s)
 {
-	if (s->state.details.kind == REPO_RESTORE)
+	if (s->state.details.kind == REPO_RESTORE) {
 		restore_job_release(&s->state.restore, &s->state.job, leader_view());
+		repo_subject(s->state.details.source)->salvage = 0;
+	}
+	s->drill_error = (struct err)ERR_INIT;
 	json_decref(s->base);
 	s->base = NULL;
 }
@@ -105,6 +110,7 @@ static void ended(void *owner)
 	const char *earlier_error = repo_jobs_failure(s, d->kind);
 
 	release(s);
+	s->repair = REPAIR_NONE;
 	if (s->name[0] == '\0')
 		repo_store_remove_files();
 	if (r->result == JOB_SKIPPED) /* it has given way, and stays due */
@@ -116,6 +122,8 @@ static void ended(void *owner)
 	else if (r->result != JOB_FAILED && earlier_error != NULL) /* it has disproved nothing */
 		str_copy(d->earlier_error, sizeof d->earlier_error, earlier_error);
 	record_event(s);
+	if (r->result == JOB_OK && (d->kind == REPO_DRILL || repo_jobs_failure(s, REPO_DRILL) == NULL))
+		s->failed_drills = 0;
 	if (d->kind == REPO_BACKUP && r->result != JOB_CANCELLED)
 		s->backup_ms = s->state.job.begun_ms;
 	if (d->kind == REPO_RESTORE)
@@ -196,12 +204,16 @@ static void discarded(void *owner)
 static enum step_outcome sweep(void *owner, struct err *e)
 {
 	struct repo_subject *s = owner;
+	json_t *order;
 
 	if (s->chore.retries > 0) /* the lost worker may still run, so this waits for the next expiry */
 		return STEP_DONE;
-	if (s->run.task == NULL)
-		repo_steps_start(s, "expire", node_bit(repo_writer(s->name)));
-	return follow_chore(s, e);
+	if (s->run.task != NULL)
+		return follow_chore(s, e);
+	order = repo_steps_start(s, "expire", node_bit(repo_writer(s->name)));
+	if (s->name[0] == '\0')
+		repo_logs_add_expiry(s, order);
+	return STEP_WAITING;
 }
 
 static void swept(void *owner)
@@ -210,6 +222,10 @@ static void swept(void *owner)
 	const struct job_record *r = &s->chore.record;
 
 	s->is_sweep_due = false;
+	if (s->run.task != NULL)
+		repo_logs_take_findings(s, s->run.task->report);
+	if (s->name[0] == '\0')
+		repo_logs_request(s);
 	if (r->result != JOB_CANCELLED && s->chore.retries == 0)
 		(void)err_set(&s->sweep_error, r->result == JOB_OK ? ERR_OK : ERR_IO, "%s", r->error);
 }
@@ -223,28 +239,42 @@ static const struct job_type sweep_chore = {.steps = sweep_steps, .leave = leave
 
 static bool is_sweep_due(const struct repo_subject *s)
 {
-	return s->is_sweep_due && s->logs.task == NULL && s->round_error.code == ERR_OK && clock_now_ms() >= s->quiet_ms &&
-	       !repo_is_being_read(s);
+	if (s->name[0] == '\0')
+		return !s->is_in_init && repo_logs_is_initialized(s) && repo_logs_is_expiry_due(s) &&
+		       s->answered == s->requests;
+	return s->is_sweep_due && s->logs.task == NULL && clock_now_ms() >= s->quiet_ms && !repo_is_being_read(s);
+}
+
+/* The pause grows while drills fail, because a damaged database gives the same result again. */
+static bool is_retry_due(const struct repo_subject *s, const struct job_record *last)
+{
+	int64_t pause_ms = MIN(repo_duration_ms("log_interval") * RETRY_ROUNDS, DAY_MS / 24);
+
+	for (unsigned i = 1; i < s->failed_drills && pause_ms < DAY_MS; i++)
+		pause_ms *= 2;
+	if (s->name[0] == '\0' && last == &s->state.last[REPO_BACKUP].record)
+		pause_ms = repo_duration_ms("log_interval");
+	return job_has_passed(last->ended_at, MIN(pause_ms, DAY_MS), clock_wall_ms());
 }
 
 static bool is_backup_due(const struct repo_subject *s)
 {
-	const struct job_record *last = &s->state.last[REPO_BACKUP].record, *drill = &s->state.last[REPO_DRILL].record;
-	int64_t retry_ms = repo_duration_ms("log_interval");
+	const struct job_record *last = &s->state.last[REPO_BACKUP].record;
+	const json_t *backups = json_object_get(s->summary, "backups");
 	bool is_store = s->name[0] == '\0';
 
-	if (!is_store)
-		retry_ms = MIN(retry_ms * RETRY_ROUNDS, DAY_MS / 24);
 	if (last->result == JOB_CANCELLED && last->error[0] != '\0') /* by a stop of the group */
 		return true;
 	if (last->result != JOB_NONE && last->result != JOB_OK) {
-		if (!job_has_passed(last->ended_at, retry_ms, clock_wall_ms()))
+		if (!is_retry_due(s, last))
 			return false;
 		if (is_store || last->result == JOB_FAILED)
 			return true;
 	}
-	/* The drill may have failed at a log that a new base backup does not need. */
-	if (drill->result == JOB_FAILED && drill->is_scheduled && drill->id > last->id)
+	if (has_flag(s->summary, "damaged") && repo_require_upgrade(NULL) == ERR_OK)
+		return true;
+	if (last->result == JOB_OK && backups != NULL &&
+	    object_find(backups, "name", s->state.last[REPO_BACKUP].details.backup) == NULL && is_store)
 		return true;
 	if (is_store && repo_store_has_changed())
 		return true;
@@ -259,6 +289,10 @@ static bool is_drill_due(const struct repo_subject *s)
 
 	if (s->name[0] != '\0' ? repo_logs_range(s) == NULL : json_array_size(json_object_get(s->summary, "backups")) == 0)
 		return false;
+	if (s->round_error.code != ERR_OK) /* that has its own alert */
+		return false;
+	if (repo_jobs_failure(s, REPO_DRILL) != NULL && is_retry_due(s, last))
+		return true;
 	if (last->result != JOB_NONE)
 		return job_is_due(last, repo_duration_ms("drill_interval"), clock_wall_ms());
 	return job_has_passed(s->state.since, MIN(repo_duration_ms("drill_interval"), DAY_MS), clock_wall_ms());
@@ -284,7 +318,7 @@ static void follow_schedule(struct repo_subject *s)
 	}
 	if (!repo_is_on() || !repo_logs_is_serving(s))
 		return;
-	if (is_sweep_due(s)) {
+	if (is_sweep_due(s) && !(s->chore.begun_ms > s->state.job.begun_ms && is_backup_due(s))) { /* they take turns */
 		job_start(&s->chore, &sweep_chore, 0, true, job_rows_now());
 		return;
 	}

@@ -10,7 +10,9 @@
 #include <string.h>
 #include <sys/param.h>
 
-#define EXPIRY_MS 3600000 /* pruning holds the logs up, so it is done often, in small amounts */
+#define EXPIRY_MS    3600000 /* pruning holds the logs up, so it is done often, in small amounts */
+#define RETRY_ROUNDS 4       /* between two expiries while the repository fails, because it may be full or damaged */
+#define REST_ROUNDS  10      /* after which an idle group asks the repository */
 
 bool repo_logs_is_initialized(const struct repo_subject *s)
 {
@@ -49,14 +51,42 @@ void repo_logs_add_unlock(const struct repo_subject *s, json_t *order)
 
 bool repo_logs_is_expiry_due(const struct repo_subject *s)
 {
-	return job_has_passed(s->state.expired_at, MIN(repo_duration_ms("keep") / 2, EXPIRY_MS), clock_wall_ms()) &&
-	       clock_now_ms() >= s->quiet_ms && !repo_is_being_read(s);
+	int64_t every_ms = MIN(repo_duration_ms("keep") / 2, EXPIRY_MS);
+
+	if (s->state.expired_at == 0 || clock_now_ms() < s->quiet_ms || repo_is_being_read(s))
+		return false;
+	if (s->round_error.code != ERR_OK || s->expiry_error.code != ERR_OK || s->sweep_error.code != ERR_OK)
+		every_ms = MIN(every_ms, RETRY_ROUNDS * repo_duration_ms("log_interval"));
+	return s->is_expiry_wanted || job_has_passed(s->state.expired_at, every_ms, clock_wall_ms());
 }
 
-void repo_logs_note_expiry(struct repo_subject *s)
+static void note_expiry(struct repo_subject *s)
 {
+	job_calendar_advance(&s->state.calendar, repo_duration_ms("keep"), job_rows_now());
 	s->state.expired_at = clock_wall_ms();
 	job_mark_unsaved(&s->row.saving);
+}
+
+void repo_logs_add_expiry(struct repo_subject *s, json_t *order)
+{
+	note_expiry(s);
+	s->is_expiry_wanted = false;
+	json_object_update_new(order, json_pack("{s:I,s:I,s:b}", "keep_ms", (json_int_t)repo_duration_ms("keep"), "now",
+	                                        (json_int_t)s->state.calendar.at, "spoiling", s->repair == REPAIR_SPOILT));
+}
+
+void repo_logs_take_findings(struct repo_subject *s, const json_t *answer)
+{
+	struct buf text = {0};
+
+	if (json_is_true(json_object_get(answer, "recorded")))
+		repo_logs_request(s);
+	if (json_object_get(answer, "found") == NULL)
+		return;
+	buf_printf(&text, "the backup repository of %s was damaged, and its index was rebuilt: %s", repo_label(s->name),
+	           object_text(answer, "found"));
+	job_rows_add_event(&s->row, true, text.data);
+	buf_done(&text);
 }
 
 void repo_logs_take_summary(struct repo_subject *s, const json_t *answer)
@@ -87,7 +117,7 @@ static bool has_stopped_primary(const struct repo_subject *s)
 
 bool repo_logs_can_answer(const struct repo_subject *s)
 {
-	return !has_logs(s) || repo_logs_is_serving(s) || has_stopped_primary(s);
+	return !has_logs(s) || repo_logs_is_serving(s) || has_stopped_primary(s) || s->salvage != 0;
 }
 
 static void add_origin(const struct repo_subject *s, json_t *order)
@@ -102,26 +132,30 @@ static void add_origin(const struct repo_subject *s, json_t *order)
 static void start_shipping(struct repo_subject *s, const struct group_record *g)
 {
 	json_t *order = repo_order(repo_settings(), s->name, "logs"), *hold = repo_order(repo_settings(), s->name, "hold");
+	bool is_salvage = s->salvage != 0 && !repo_logs_is_serving(s), is_stopped = is_salvage || has_stopped_primary(s);
+	bool is_requested = s->answered < s->requests;
 
-	if (s->is_summary_exact && s->round_epoch == g->epoch)
+	if (s->is_summary_exact && s->round_epoch == g->epoch && !is_salvage)
 		json_object_set(order, "summary", s->summary);
-	if (has_stopped_primary(s))
-		json_object_set_new(order, "stopped", json_true());
-	if (s->answered < s->requests)
+	if (is_stopped)
+		json_object_update_new(order, json_pack("{s:b,s:b}", "stopped", true, "salvage", is_salvage));
+	if (is_requested)
 		json_object_set_new(order, "requested", json_true());
-	if (s->state.expired_at == 0)
-		repo_logs_note_expiry(s);
-	else if (s->answered == s->requests && repo_logs_is_expiry_due(s))
-		json_object_set_new(order, "keep_ms", json_integer(repo_duration_ms("keep")));
+	if (!is_requested && clock_now_ms() - s->asked_ms < REST_ROUNDS * repo_duration_ms("log_interval"))
+		json_object_set_new(order, "may_rest", json_true());
+	else
+		s->asked_ms = clock_now_ms();
+	if ((!is_requested || s->repair != REPAIR_NONE) && repo_logs_is_expiry_due(s))
+		repo_logs_add_expiry(s, order);
 	json_object_set(order, "base", s->base);
 	add_origin(s, order);
 	repo_ticket_add(s, order);
 	json_object_set(hold, "summary", s->summary);
 	repo_logs_add_unlock(s, order);
-	s->is_summary_exact = true;
+	s->is_summary_exact = !is_salvage;
 	s->released = 0;
-	repo_run_start(&s->logs, s->name, LANE_BACKUP_LOGS, node_bit(g->primary), order);
-	if (has_stopped_primary(s))
+	repo_run_start(&s->logs, s->name, LANE_BACKUP_LOGS, is_salvage ? s->salvage : node_bit(g->primary), order);
+	if (is_stopped)
 		json_decref(hold);
 	else
 		repo_run_start(&s->holds, s->name, LANE_BACKUP_HOLD, repo_nodes(s->name) & ~node_bit(g->primary), hold);
@@ -145,7 +179,7 @@ static void start_round(struct repo_subject *s, const struct group_record *g)
 	bool can_ship = g != NULL && has_logs(s) && (is_wanted || repo_logs_is_serving(s));
 
 	if (!is_wanted && s->round_ms != 0 && clock_now_ms() - s->round_ms < repo_duration_ms("log_interval") &&
-	    !(can_ship && s->round_epoch != g->epoch))
+	    !(can_ship && (s->round_epoch != g->epoch || (s->is_expiry_wanted && repo_logs_is_expiry_due(s)))))
 		return;
 	if (can_ship && !repo_ticket_is_ready(s))
 		return;
@@ -164,14 +198,14 @@ static void start_round(struct repo_subject *s, const struct group_record *g)
 		               repo_order(repo_settings(), s->name, "list"));
 }
 
-static void take_shipped(struct repo_subject *s, const json_t *answer)
+/* Earlier releases expire only in a round that succeeds, and do not say so. */
+static void take_expiry(struct repo_subject *s, const json_t *answer, bool is_shipped)
 {
 	const char *error = object_text(answer, "expiry_error");
 
-	repo_ticket_spend(s, answer);
-	if (json_object_get(s->logs.order, "keep_ms") == NULL)
+	if (json_object_get(s->logs.order, "keep_ms") == NULL || (!is_shipped && json_object_get(answer, "expired") == NULL))
 		return;
-	repo_logs_note_expiry(s);
+	repo_logs_take_findings(s, answer);
 	s->is_sweep_due = true;
 	s->expiry_error = (struct err)ERR_INIT;
 	if (error[0] != '\0')
@@ -183,7 +217,7 @@ static bool is_obsolete(const struct repo_subject *s, const struct group_record 
 	if (g->epoch != s->round_epoch || !repo_is_on())
 		return true;
 	if (json_object_get(s->logs.order, "stopped") != NULL)
-		return !has_stopped_primary(s);
+		return !has_stopped_primary(s) && (s->salvage == 0 || repo_logs_is_serving(s));
 	return g->state != STATE_STEADY;
 }
 
@@ -203,10 +237,11 @@ static void follow_round(struct repo_subject *s, const struct group_record *g)
 		return;
 	if (outcome == STEP_WAITING)
 		(void)err_set(&e, ERR_REFUSED, "the repository did not respond within %d s", (int)(limit_ms / 1000));
+	take_expiry(s, s->logs.task->report, outcome == STEP_DONE);
 	if (outcome == STEP_DONE) {
 		repo_logs_take_summary(s, s->logs.task->report);
 		if (is_shipping)
-			take_shipped(s, s->logs.task->report);
+			repo_ticket_spend(s, s->logs.task->report);
 		repo_run_end(&s->logs);
 		s->shipped_ms = clock_now_ms();
 	} else {
@@ -250,6 +285,8 @@ void repo_logs_tick(struct repo_subject *s)
 			s->released |= s->holds.task->nodes;
 		repo_run_end(&s->holds);
 	}
+	if (s->state.expired_at == 0 && repo_logs_is_initialized(s))
+		note_expiry(s);
 	if (repo_logs_is_serving(s))
 		s->serving_ms = clock_now_ms();
 	if (job_rows_check_group(s->name, NULL) != ERR_OK)

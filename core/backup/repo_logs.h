@@ -21,9 +21,12 @@ bool repo_logs_needs_base(const struct repo_subject *s);
 /* The present history's newest restorable range; NULL: none. Borrowed. */
 const json_t *repo_logs_range(const struct repo_subject *s);
 
-/* Whether it is time to remove old backups, and no job is in the way; and that this has been done. */
+/* Whether it is time to check the repository and remove old backups, and no job is in the way. */
 bool repo_logs_is_expiry_due(const struct repo_subject *s);
-void repo_logs_note_expiry(struct repo_subject *s);
+/* Makes the order do that. */
+void repo_logs_add_expiry(struct repo_subject *s, json_t *order);
+/* Acts on the damage that a worker has found or recorded. */
+void repo_logs_take_findings(struct repo_subject *s, const json_t *answer);
 
 /* Lets the order remove all locks, unless an abandoned worker may still run. Each repository has one writer at a time. */
 void repo_logs_add_unlock(const struct repo_subject *s, json_t *order);

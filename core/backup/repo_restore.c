@@ -53,10 +53,12 @@ int repo_restore_check(const struct repo_subject *source, json_t *target, struct
 	bool is_undo = json_is_true(json_object_get(target, "undo"));
 	bool is_known = json_is_integer(time) || is_undo || object_text(target, "backup")[0] != '\0' ||
 	                object_text(target, "position")[0] != '\0';
+	bool has_base = object_text(target, "base")[0] != '\0' && json_object_get(target, "backup") == NULL;
 	json_int_t history;
 	char text[32];
 
-	if (!json_is_object(target) || json_object_size(target) != (size_t)is_known || json_dumpb(target, NULL, 0, 0) > 4096)
+	if (!json_is_object(target) || json_object_size(target) != (size_t)is_known + has_base ||
+	    json_dumpb(target, NULL, 0, 0) > 4096)
 		return err_set(e, ERR_INVAL,
 		               "\"target\" must be {} for the latest state, or have one of \"time\" (ms since 1970), "
 		               "\"backup\", \"position\" and \"undo\"");
@@ -64,8 +66,9 @@ int repo_restore_check(const struct repo_subject *source, json_t *target, struct
 		return ERR_REFUSED;
 	if (is_undo && source->state.undo == REPO_NO_HISTORY)
 		return err_set(e, ERR_REFUSED, "group %s has no restore to undo", source->name);
-	if (json_integer_value(time) > clock_wall_ms())
-		return err_set(e, ERR_REFUSED, "the time is in the future: it is now %s",
+	if (json_integer_value(time) > clock_wall_ms() &&
+	    find_history(source, json_integer_value(time), &history, NULL) != ERR_OK)
+		return err_set(e, ERR_REFUSED, "the time is in the future: the leader's clock shows %s",
 		               clock_format_wall(clock_wall_ms(), text));
 	if (time == NULL || source->summary == NULL || (range != NULL && json_integer_value(time) > object_number(range, "to")))
 		return ERR_OK;
@@ -75,6 +78,8 @@ int repo_restore_check(const struct repo_subject *source, json_t *target, struct
 /* Why the repository may lack the source's latest logs; NULL: it has them. */
 static const char *find_lag(const struct repo_subject *s, const struct repo_subject *source)
 {
+	if (s->salvaged != 0)
+		return s->has_all_logs ? NULL : "no node that is known to have every commit could supply its logs";
 	if (source->answered >= s->request)
 		return source->round_error.code != ERR_OK ? source->round_error.text : NULL;
 	if (repo_logs_can_answer(source))
@@ -104,7 +109,6 @@ static int resolve_latest(struct repo_subject *s, const struct repo_subject *sou
 {
 	bool is_backed_up = repo_is_on() && ctl_find_group(leader_view(), source->name) != NULL;
 	const char *lag = is_backed_up ? find_lag(s, source) : NULL;
-	struct job_record *record = &s->state.job.record;
 
 	if (lag != NULL && repo_logs_can_answer(source))
 		return err_set(e, ERR_REFUSED, "the latest logs are not in the repository (%s): fix that, or give --time", lag);
@@ -116,14 +120,18 @@ static int resolve_latest(struct repo_subject *s, const struct repo_subject *sou
 	if (check_abandoned(source, e) != ERR_OK)
 		return ERR_REFUSED;
 	if (lag != NULL)
-		snprintf(record->error, sizeof record->error, "group %s had no primary, so later commits were not restored",
-		         source->name);
+		repo_steps_warn(s, "the group had no primary, so it may have had later commits that were not restored");
 	/* The repository may not know yet that a restore has replaced its newest data. */
 	if (source->state.origin != NULL && repo_logs_range(source) == NULL)
-		*ret = json_incref(source->state.origin);
+		*ret = json_copy(source->state.origin);
 	else
 		*ret = json_object();
 	return ERR_OK;
+}
+
+static bool is_latest(const json_t *target)
+{
+	return json_object_size(target) == (json_object_get(target, "base") != NULL ? 1 : 0);
 }
 
 /* *ret is the target for the worker; returned: json_decref. */
@@ -133,7 +141,7 @@ static int resolve(struct repo_subject *s, const struct repo_subject *source, js
 	json_t *target = s->state.details.target, *time = json_object_get(target, "time");
 	json_int_t history = source->state.undo;
 
-	if (json_object_size(target) == 0)
+	if (is_latest(target))
 		return resolve_latest(s, source, ret, e);
 	if (time != NULL && find_history(source, json_integer_value(time), &history, e) != ERR_OK) {
 		if (find_lag(s, source) != NULL)
@@ -145,7 +153,7 @@ static int resolve(struct repo_subject *s, const struct repo_subject *source, js
 	else if (json_object_get(target, "undo") == NULL)
 		*ret = json_incref(target);
 	else if (g != NULL && !group_has_served(g) && json_object_get(source->state.origin, "final") != NULL)
-		*ret = json_incref(source->state.origin); /* an undo that did not come up is repeated, not undone */
+		*ret = json_copy(source->state.origin); /* an undo that did not come up is repeated, not undone */
 	else
 		*ret = json_pack("{s:b,s:I}", "final", true, "history", history);
 	return ERR_OK;
@@ -187,7 +195,7 @@ static enum step_outcome choose_node(void *owner, struct err *e)
 /* An undo skips data that never served, and the result of a restore that this one only repeats. */
 static int64_t next_undo(const struct repo_subject *s, const struct group_record *g, const json_t *target)
 {
-	bool is_same = json_object_size(target) > 0 && json_equal(target, s->state.origin);
+	bool is_same = !is_latest(target) && json_equal(target, s->state.origin);
 	bool is_recent = !job_has_passed(s->state.origin_at, REPEAT_MS, clock_wall_ms());
 
 	if (!group_has_served(g) || (is_same && (is_recent || repo_logs_range(s) == NULL)))
@@ -203,6 +211,40 @@ static bool has_last_logs(const struct group_record *g, int node)
 		return true;
 	return g->is_sync && (g->sync_set & node_bit(node)) != 0 && node_set_count(g->sync_set) <= MAX(g->sync_need, 1) &&
 	       !config_counts_transactions(g->engine);
+}
+
+/* Without a primary, each node ships the logs on its disk that continue the repository's. Those that are known to be in the
+ * group's history come first. */
+static enum step_outcome salvage_logs(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner, *source = repo_subject(repo_source(s));
+	const struct group_record *g = ctl_find_group(leader_view(), source->name);
+	node_set nodes = repo_nodes(source->name) & ~s->salvaged;
+
+	(void)e;
+	job_note_progress(&s->state.job, repo_run_progress_ms(&source->logs));
+	if (source->salvage != 0 && source->answered < source->requests)
+		return STEP_WAITING;
+	if (source->salvage != 0 && g != NULL && source->round_error.code == ERR_OK)
+		s->has_all_logs |= has_last_logs(g, __builtin_ctz(source->salvage));
+	source->salvage = 0;
+	if (g == NULL || nodes == 0 || !group_has_served(g) || repo_logs_can_answer(source))
+		return STEP_DONE;
+	if ((nodes & node_bit(g->primary)) != 0)
+		nodes = node_bit(g->primary);
+	else if ((nodes & g->sync_set) != 0)
+		nodes &= g->sync_set;
+	source->salvage = node_bit(__builtin_ctz(nodes));
+	s->salvaged |= source->salvage;
+	s->request = repo_logs_request(source);
+	return STEP_WAITING;
+}
+
+static uint64_t position_hash(const struct repo_subject *s)
+{
+	const char *position = object_text(json_object_get(s->summary, "cursor"), "position");
+
+	return str_hash(position, strlen(position));
 }
 
 static void set_target(json_t **target, json_t *value)
@@ -228,6 +270,8 @@ static enum step_outcome stage(void *owner, struct err *e)
 		job_end(&source->chore, JOB_CANCELLED, "", job_rows_now());
 	if (resolve(s, source, &target, e) != ERR_OK)
 		return STEP_FAILED;
+	json_object_set(target, "base", json_object_get(s->state.details.target, "base"));
+	s->staged_position = position_hash(s);
 	s->is_without_primary = !repo_logs_is_serving(s);
 	s->state.staged_undo = next_undo(s, g, target);
 	set_target(&s->state.staged_target, source == s ? target : NULL);
@@ -236,14 +280,21 @@ static enum step_outcome stage(void *owner, struct err *e)
 	                                        "copy", source != s || group_awaits_restore(g)));
 	if (source == s && has_last_logs(g, s->state.restore.node))
 		json_object_set(order, "cursor", json_object_get(s->summary, "cursor"));
+	else if (source == s && group_has_served(g))
+		repo_steps_warn(s, "--undo is not possible, because this node may lack the last commits of the replaced data");
 	return STEP_WAITING;
 }
 
 static enum step_outcome store_copy(void *owner, struct err *e)
 {
-	struct repo_state *state = &((struct repo_subject *)owner)->state;
+	struct repo_subject *s = owner;
+	struct repo_state *state = &s->state;
 
 	(void)e;
+	if (state->job.is_first_call && is_latest(state->details.target) && repo_logs_is_serving(s) &&
+	    s->staged_position != position_hash(s))
+		repo_steps_warn(s, "what was committed during the restore is not in the result: stop the clients, and use "
+		                   "--undo to get it back");
 	return restore_job_store(&state->restore, &state->job);
 }
 
@@ -273,8 +324,7 @@ static enum step_outcome await_first_logs(void *owner, struct err *e)
 		return STEP_DONE;
 	if (!has_round && j->now_ms - j->step_ms < RECORD_MS && job_rows_check_group(s->name, e) == ERR_OK)
 		return STEP_WAITING;
-	str_copy(j->record.error, sizeof j->record.error,
-	         "the repository has not recorded this restore yet, so a rebuild would undo it");
+	repo_steps_warn(s, "the repository has not recorded this restore yet, so a rebuild would undo it");
 	return STEP_DONE;
 }
 
@@ -284,6 +334,7 @@ const struct job_step repo_restore_steps[] = {
         {repo_steps_await_quiet, "waiting", REPO_WAIT_MS, STEP_OPTIONAL},
         {repo_config_copy, "preparing", REPO_WAIT_MS, 0},
         {repo_steps_try_to_ship, "shipping", REPO_WAIT_MS, STEP_OPTIONAL},
+        {salvage_logs, "shipping", 0, 0},
         {repo_steps_list, "listing", 0, 0},
         {repo_steps_protect, "copying", 0, STEP_OPTIONAL},
         {repo_steps_confirm_protection, "shipping", REPO_WAIT_MS, STEP_OPTIONAL},

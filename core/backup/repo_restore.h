@@ -1,5 +1,5 @@
-/* The target of a restore, and the steps of its job. A target has at most one member: "time", "backup", "position"
- * or "undo". Without one it is the latest state. */
+/* The target of a restore, and the steps of its job. A target has at most one of "time", "backup", "position"
+ * or "undo". Without one it is the latest state. "base" names the backup to start from. */
 #ifndef JOBS_REPO_RESTORE_H
 #define JOBS_REPO_RESTORE_H
 

@@ -25,6 +25,7 @@ static const struct field details_fields[] = {
         {FIELD(repo_details, "source", source, STRING)},
         {FIELD(repo_details, "backup", backup, TEXT)},
         {FIELD(repo_details, "reached_at", reached_at, UINT)},
+        {FIELD(repo_details, "commit_at", commit_at, UINT)},
         {FIELD(repo_details, "restore_ms", restore_ms, UINT)},
         {FIELD(repo_details, "no_space", has_no_space, BOOL)},
         {FIELD(repo_details, "switched", is_switched, BOOL)},
@@ -45,6 +46,8 @@ static const struct field state_fields[] = {
         {FIELD(repo_state, "id", id, UINT)},
         {FIELD(repo_state, "since", since, UINT)},
         {FIELD(repo_state, "expired_at", expired_at, UINT)},
+        {FIELD(repo_state, "calendar_at", calendar.at, UINT)},
+        {FIELD(repo_state, "calendar_doubt_ms", calendar.doubt_ms, UINT)},
         {FIELD(repo_state, "origin_at", origin_at, UINT)},
         {FIELD(repo_state, "staged_nodes", staged, KNOWN_SET)},
         {0},
@@ -102,6 +105,8 @@ void repo_state_read(const json_t *row, struct repo_state *ret)
 	}
 	if (ret->staged == 0 && json_is_true(json_object_get(row, "staged")))
 		ret->staged = node_bit((int)this_node->config->nodes_count) - 1;
+	if (ret->calendar.at == 0)
+		ret->calendar.at = ret->expired_at;
 	ret->undo = read_history(row, "undo");
 	ret->staged_undo = read_history(row, "staged_undo");
 	ret->origin = json_incref(json_object_get(row, "origin"));

@@ -17,7 +17,7 @@ struct repo_details {
 	char source[NAME_SIZE]; /* restore: the group whose backups it reads */
 	json_t *target;         /* restore: see repo_restore.h; owned */
 	char backup[64];        /* the name of the one that it has taken or used */
-	int64_t reached_at, restore_ms;
+	int64_t reached_at, commit_at, restore_ms;
 	bool has_no_space;
 	bool is_switched;        /* restore: "undo" and "origin" describe it */
 	char earlier_error[512]; /* cancelled or skipped: the failure that still stands */
@@ -32,6 +32,7 @@ struct repo_state {
 	char token[40];            /* of the settings that the repository was initialized with */
 	int64_t id;                /* of the newest job */
 	int64_t since, expired_at; /* the first job, and the last removal of old backups */
+	struct job_calendar calendar;
 	struct job job;
 	struct repo_details details;
 	struct restore_job restore;

@@ -43,15 +43,18 @@ static void find_problem(const struct repo_subject *s, struct buf *ret)
 		buf_printf(ret, "the last backup of %s failed: %s", repo_label(s->name), repo_jobs_failure(s, REPO_BACKUP));
 	else if (repo_jobs_failure(s, REPO_DRILL) != NULL)
 		buf_printf(ret, "the last restore drill failed: %s", repo_jobs_failure(s, REPO_DRILL));
+	else if (json_is_true(json_object_get(s->summary, "damaged")))
+		buf_printf(ret, "the repository has damaged backups of %s, and a new one has not been checked yet",
+		           repo_label(s->name));
 	else if (restore->is_stalled && restore->id == s->state.id)
 		buf_printf(ret, "the last restore failed: %s", restore->error);
 	else if (is_shipping && json_is_true(json_object_get(s->summary, "needs_base")) &&
 	         (repo_logs_range(s) != NULL || !job_is_running(&s->state.job)))
 		buf_puts(ret, "new writes cannot be restored until a base backup has finished");
 	else if (s->expiry_error.code != ERR_OK)
-		buf_printf(ret, "old logs could not be removed: %s", s->expiry_error.text);
+		buf_printf(ret, "the logs could not be checked or old ones removed: %s", s->expiry_error.text);
 	else if (s->sweep_error.code != ERR_OK)
-		buf_printf(ret, "old base backups could not be removed: %s", s->sweep_error.text);
+		buf_printf(ret, "the base backups could not be checked or old ones removed: %s", s->sweep_error.text);
 	else if (is_overdue(s))
 		buf_printf(ret, "the backup of %s is overdue", repo_label(s->name));
 }
@@ -83,6 +86,7 @@ json_t *repo_status_json(const char *name, bool has_list)
 		json_object_del(json_object_get(o, "last"), "restore");
 	json_array_extend(json_object_get(o, "ranges"), json_object_get(s->summary, "ranges"));
 	if (has_list) {
+		json_object_set(o, "refuted", json_object_get(s->summary, "refuted"));
 		json_object_set_new(o, "backups", json_array());
 		json_array_extend(json_object_get(o, "backups"), json_object_get(s->summary, "backups"));
 	}

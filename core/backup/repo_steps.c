@@ -31,12 +31,26 @@ static json_t *start(struct repo_subject *s, const char *op)
 	return repo_steps_start(s, op, node_bit(repo_writer(s->name)));
 }
 
-/* A failing primary shows as an error of the worker before the controller knows of it. */
-static enum step_outcome retry_backup_once(const struct repo_subject *s, enum step_outcome outcome)
+/* A failing primary shows as an error of the worker before the controller knows of it, and a repository that is full or damaged
+ * may be repaired. */
+static enum step_outcome retry_backup(struct repo_subject *s, enum step_outcome outcome, const json_t *answer)
 {
-	if (outcome == STEP_FAILED && repo_is_running(s, REPO_BACKUP) && s->state.job.retries == 0)
-		return STEP_RETRY;
-	return outcome;
+	bool is_spoilt = json_is_true(json_object_get(answer, "damaged"));
+
+	if (outcome != STEP_FAILED || !repo_is_running(s, REPO_BACKUP) || s->state.job.retries > (is_spoilt ? 1 : 0))
+		return outcome;
+	s->repair = is_spoilt ? REPAIR_SPOILT : REPAIR_CHECK;
+	return STEP_RETRY;
+}
+
+void repo_steps_warn(struct repo_subject *s, const char *text)
+{
+	struct job_record *r = &s->state.job.record;
+	struct buf all = {0};
+
+	buf_printf(&all, "%s%s%s", text, r->error[0] != '\0' ? "; " : "", r->error);
+	str_copy(r->error, sizeof r->error, all.data);
+	buf_done(&all);
 }
 
 enum step_outcome repo_steps_follow(struct repo_subject *s, struct err *e)
@@ -45,13 +59,21 @@ enum step_outcome repo_steps_follow(struct repo_subject *s, struct err *e)
 	const json_t *answer = s->run.task->report;
 	const char *name = object_text(answer, json_object_get(answer, "name") != NULL ? "name" : "backup");
 	struct repo_details *d = &s->state.details;
+	struct repo_subject *source = repo_subject(repo_source(s));
 
 	job_note_progress(&s->state.job, repo_run_progress_ms(&s->run));
 	if (outcome == STEP_WAITING)
 		return outcome;
 	if (name[0] != '\0')
 		str_copy(d->backup, sizeof d->backup, name);
-	d->reached_at = object_number(answer, "reached_at");
+	if (d->kind != REPO_BACKUP) {
+		d->reached_at = object_number(answer, "reached_at");
+		d->commit_at = object_number(answer, "commit_at");
+	}
+	if (json_object_get(answer, "warning") != NULL)
+		repo_steps_warn(s, object_text(answer, "warning"));
+	repo_logs_take_findings(source, answer);
+	source->is_expiry_wanted |= json_is_true(json_object_get(answer, "damaged"));
 	d->has_no_space |= json_is_true(json_object_get(answer, "no_space"));
 	if (outcome == STEP_DONE && s->name[0] != '\0' && json_object_get(answer, "base") != NULL) {
 		json_decref(s->base);
@@ -59,7 +81,7 @@ enum step_outcome repo_steps_follow(struct repo_subject *s, struct err *e)
 	}
 	if (s->name[0] == '\0')
 		repo_logs_take_summary(s, answer);
-	return retry_backup_once(s, outcome);
+	return retry_backup(s, outcome, answer);
 }
 
 static enum step_outcome await_primary(void *owner, struct err *e)
@@ -120,7 +142,7 @@ static enum step_outcome ship(struct repo_subject *s, struct err *e)
 	if (source->answered < s->request)
 		return STEP_WAITING;
 	*e = source->round_error;
-	return e->code == ERR_OK ? STEP_DONE : retry_backup_once(s, STEP_FAILED);
+	return e->code == ERR_OK ? STEP_DONE : retry_backup(s, STEP_FAILED, NULL);
 }
 
 /* The server keeps the logs that a base backup needs once a round has succeeded on it. */
@@ -166,6 +188,8 @@ static enum step_outcome confirm_base(void *owner, struct err *e)
 	if (outcome != STEP_DONE ||
 	    object_find(json_object_get(s->summary, "backups"), "name", s->state.details.backup) != NULL)
 		return outcome;
+	if (json_is_true(json_object_get(s->summary, "damaged")))
+		s->repair = REPAIR_SPOILT;
 	(void)err_set(e, ERR_REFUSED, "the logs that the base backup needs did not reach the repository");
 	return STEP_RETRY;
 }
@@ -196,27 +220,27 @@ static bool is_flushing(const struct repo_subject *s)
 	return s->flush_ms != 0 && clock_now_ms() - s->flush_ms < FLUSH_MS;
 }
 
-static enum step_outcome expire_store(void *owner, struct err *e)
+/* The next two come before the second attempt of a backup, which reports whatever they could not repair. */
+static enum step_outcome repair_logs(void *owner, struct err *e)
 {
 	struct repo_subject *s = owner;
-	enum step_outcome outcome;
 
-	if (s->state.expired_at == 0)
-		repo_logs_note_expiry(s);
-	if (s->run.task == NULL) {
-		if (!repo_logs_is_expiry_due(s) || s->is_in_init || is_flushing(s))
-			return STEP_DONE;
-		json_object_set_new(start(s, "expire"), "keep_ms", json_integer(repo_duration_ms("keep")));
-		/* Backups that are being removed must not stay listed. */
-		json_decref(s->summary);
-		s->summary = NULL;
-	}
-	outcome = repo_steps_follow(s, e);
-	if (outcome == STEP_DONE)
-		repo_logs_note_expiry(s);
-	if (outcome == STEP_FAILED)
-		(void)err_wrap(e, "the backup was stored, but old backups could not be removed");
-	return outcome;
+	if (s->repair == REPAIR_NONE)
+		return STEP_DONE;
+	s->is_expiry_wanted |= s->state.job.is_first_call;
+	return ship(s, e) == STEP_WAITING ? STEP_WAITING : STEP_DONE;
+}
+
+static enum step_outcome repair_bases(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+
+	if (s->run.task == NULL && s->repair != REPAIR_NONE && !repo_is_being_read(s) && !s->is_in_init && !is_flushing(s))
+		repo_logs_add_expiry(s, start(s, "expire"));
+	if (s->run.task != NULL && repo_steps_follow(s, e) == STEP_WAITING)
+		return STEP_WAITING;
+	s->repair = REPAIR_NONE;
+	return STEP_DONE;
 }
 
 enum step_outcome repo_steps_list(void *owner, struct err *e)
@@ -291,6 +315,20 @@ static enum step_outcome put_store(void *owner, struct err *e)
 	return outcome;
 }
 
+/* A failure is left to await_finding. */
+static enum step_outcome follow_drill(struct repo_subject *s, struct err *e)
+{
+	enum step_outcome outcome = repo_steps_follow(s, e);
+
+	if (outcome == STEP_WAITING || outcome == STEP_RETRY)
+		return outcome;
+	if (outcome == STEP_FAILED)
+		s->drill_error = *e;
+	if (outcome == STEP_FAILED && s->round_error.code == ERR_OK)
+		s->failed_drills++;
+	return STEP_DONE;
+}
+
 static enum step_outcome drill(void *owner, struct err *e)
 {
 	struct repo_subject *s = owner;
@@ -298,7 +336,36 @@ static enum step_outcome drill(void *owner, struct err *e)
 	if (s->run.task == NULL)
 		json_object_set_new(start(s, "drill"), "file", json_string(REPOSITORY_STORE_FILE));
 	s->state.details.restore_ms = clock_now_ms() - s->run.begun_ms;
-	return repo_steps_follow(s, e);
+	return follow_drill(s, e);
+}
+
+/* The workers of earlier releases cannot drill a given backup. Without space for a drill, the backup has only been read back.
+ */
+static enum step_outcome check_base(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+
+	if (repo_require_upgrade(NULL) != ERR_OK)
+		return STEP_DONE;
+	if (s->run.task == NULL)
+		json_object_set_new(start(s, "drill"), "target", json_pack("{s:s}", "backup", s->state.details.backup));
+	if (!json_is_true(json_object_get(s->run.task->report, "no_space")))
+		return follow_drill(s, e);
+	repo_steps_warn(s, "its pages were not checked, because set_aside_dir has no space for a second copy");
+	repo_logs_request(s);
+	return STEP_DONE;
+}
+
+/* When the job ends, the list shows what it has found. */
+static enum step_outcome await_finding(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+
+	job_note_progress(&s->state.job, repo_run_progress_ms(&s->logs));
+	if (s->answered < s->requests && repo_logs_can_answer(s))
+		return STEP_WAITING;
+	*e = s->drill_error;
+	return e->code == ERR_OK ? STEP_DONE : STEP_FAILED;
 }
 
 static enum step_outcome confirm_drill(void *owner, struct err *e)
@@ -324,9 +391,8 @@ const struct job_step repo_store_steps[] = {
         {ask_groups, "waiting", REPO_WAIT_MS, STEP_OPTIONAL},
         {dump_store, "copying", 0, 0},
         {await_store_workers, "copying", REPO_WAIT_MS, STEP_OPTIONAL},
+        {repair_bases, "expiring", 0, 0},
         {put_store, "copying", 0, 0},
-        {expire_store, "expiring", 0, 0},
-        {repo_steps_list, "listing", 0, 0},
         {0},
 };
 
@@ -335,9 +401,13 @@ const struct job_step repo_backup_steps[] = {
         {repo_steps_await_quiet, "waiting", REPO_WAIT_MS, STEP_OPTIONAL},
         {create_repository, "preparing", 0, 0},
         {check_repository, "preparing", 0, 0},
+        {repair_logs, "expiring", 0, 0},
+        {repair_bases, "expiring", 0, 0},
         {await_shipping, "shipping", 0, 0},
         {copy_base, "copying", 0, 0},
         {confirm_base, "shipping", 0, 0},
+        {check_base, "checking", 0, 0},
+        {await_finding, "checking", 0, 0},
         {0},
 };
 
@@ -348,6 +418,7 @@ const struct job_step repo_drill_steps[] = {
         {repo_steps_protect, "copying", 0, 0},
         {repo_steps_confirm_protection, "shipping", REPO_WAIT_MS, STEP_OPTIONAL},
         {drill, "restoring", 0, 0},
+        {await_finding, "restoring", 0, 0},
         {confirm_drill, "restoring", 0, 0},
         {0},
 };

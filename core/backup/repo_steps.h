@@ -12,6 +12,8 @@ extern const struct job_step repo_store_steps[], repo_backup_steps[], repo_drill
 json_t *repo_steps_start(struct repo_subject *s, const char *op, node_set nodes);
 /* Polls it, and takes its progress and results into the job. */
 enum step_outcome repo_steps_follow(struct repo_subject *s, struct err *e);
+/* Adds a warning to the result of the job. */
+void repo_steps_warn(struct repo_subject *s, const char *text);
 
 step_fn repo_steps_await_quiet, repo_steps_try_to_ship, repo_steps_list, repo_steps_protect, repo_steps_confirm_protection;
 

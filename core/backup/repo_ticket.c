@@ -1,5 +1,6 @@
 #include "core/backup/repo_ticket.h"
 
+#include "core/base/clock.h"
 #include "core/base/object.h"
 #include "core/base/random.h"
 #include "core/leader/leadership.h"
@@ -102,6 +103,12 @@ void repo_ticket_add(const struct repo_subject *s, json_t *order)
 
 void repo_ticket_spend(struct repo_subject *s, const json_t *answer)
 {
+	json_t *issued = json_object_get(s->tickets, "issued");
+
+	/* Unused tickets must not displace those of earlier manifests, which count if the newest one is lost. */
+	if (s->ticket_state == TICKET_READY && !json_equal(newest(s), json_object_get(answer, "ticket")) &&
+	    clock_now_ms() >= s->quiet_ms)
+		json_array_remove(issued, json_array_size(issued) - 1);
 	json_object_set(s->tickets, "stored", json_object_get(answer, "ticket"));
 	s->ticket_state = TICKET_NONE;
 }

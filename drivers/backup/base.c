@@ -2,6 +2,8 @@
 
 #include "core/base/clock.h"
 #include "core/base/object.h"
+#include "drivers/backup/audit.h"
+#include "drivers/backup/directory.h"
 #include "drivers/host/file.h"
 
 #include <stdio.h>
@@ -31,6 +33,10 @@ static int store_files(struct job *j, struct backup_files *files, struct err *e)
 	json_t *base;
 	int rc;
 
+	if (json_object_get(j->order, "at") != NULL)
+		m.at_ms = object_number(j->order, "at");
+	directory_keep_reserve(&j->restic);
+	directory_keep_reserve(&j->bases);
 	choose_name(j, &m, name);
 	m.name = name;
 	if ((rc = job_store(j, files, &m, &data, e)) != ERR_OK)
@@ -82,6 +88,8 @@ int base_complete(struct job *j, const json_t *base, struct err *e)
 	m.at_ms = object_number(base, "at");
 	m.bytes = object_number(base, "bytes");
 	m.added_bytes = object_number(base, "added");
+	m.is_pinned = json_is_true(json_object_get(j->order, "pinned"));
+	m.was_read = j->ctx == NULL;
 	if (j->ctx != NULL)
 		m.engine = j->ctx->inst->engine;
 	for (size_t i = 0; i < j->manifests.count; i++)
@@ -93,11 +101,20 @@ int base_complete(struct job *j, const json_t *base, struct err *e)
 int base_put(struct job *j, struct err *e)
 {
 	struct backup_files files = {0};
+	const json_t *base;
+	bool is_intact;
 	int rc;
 
 	if ((rc = object_copy(j->order, "dir", files.dir, sizeof files.dir, e)) != ERR_OK ||
 	    (rc = job_list_as_writer(j, e)) != ERR_OK || (rc = job_unlock(j, &j->restic, e)) != ERR_OK ||
 	    (rc = store_files(j, &files, e)) != ERR_OK)
 		return rc;
-	return base_complete(j, json_object_get(j->answer, "base"), e);
+	base = json_object_get(j->answer, "base");
+	rc = audit_read(&j->bases, object_text(base, "data"), &is_intact, e);
+	if (rc != ERR_OK)
+		return rc;
+	if (is_intact)
+		return base_complete(j, base, e);
+	json_object_set_new(j->answer, "damaged", json_true());
+	return err_set(e, ERR_IO, "the backup could not be read back, because the repository is damaged");
 }

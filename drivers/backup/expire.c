@@ -2,12 +2,16 @@
 
 #include "core/base/clock.h"
 #include "core/base/object.h"
+#include "drivers/backup/audit.h"
+#include "drivers/backup/directory.h"
 #include "drivers/backup/retention.h"
+
+#include <sys/param.h>
 
 #define FORGET_MAX 1000 /* snapshots on one command line */
 
 /* *ret_count grows by the number of expired snapshots. */
-static int forget(const struct job *j, const struct restic *r, const struct manifests *s, size_t *ret_count, struct err *e)
+static int forget(const struct restic *r, const struct manifests *s, size_t *ret_count, struct err *e)
 {
 	const char *args[FORGET_MAX + 2] = {"forget"};
 	size_t count = 0;
@@ -19,61 +23,86 @@ static int forget(const struct job *j, const struct restic *r, const struct mani
 		if (count == 0 || (count < FORGET_MAX && i + 1 < s->count))
 			continue;
 		args[count + 1] = NULL;
-		if (*ret_count == 0)
-			rc = job_unlock(j, r, e);
-		if (rc == ERR_OK)
-			rc = restic_run(r, args, NULL, e);
+		rc = restic_run(r, args, NULL, e);
 		*ret_count += count;
 		count = 0;
 	}
 	return rc;
 }
 
+/* A backup must be old both by this host's clock and by the controller's, which ignores jumps. */
 static int forget_old(struct job *j, size_t *ret_count, struct err *e)
 {
-	manifests_expire(&j->manifests, clock_wall_ms() - object_number(j->order, "keep_ms"));
-	return forget(j, &j->restic, &j->manifests, ret_count, e);
+	int64_t now_ms = clock_wall_ms();
+
+	if (json_object_get(j->order, "now") != NULL)
+		now_ms = object_number(j->order, "now");
+	manifests_expire(&j->manifests, MIN(now_ms, clock_wall_ms()) - object_number(j->order, "keep_ms"), now_ms);
+	return forget(&j->restic, &j->manifests, ret_count, e);
 }
 
-static int prune(const struct restic *r, struct err *e)
+static int forget_unused(struct job *j, size_t *ret_count, struct err *e)
 {
-	const char *args[] = {"prune", NULL};
+	struct manifests files = {0};
+	int rc = job_read(&j->bases, &files, e);
 
-	return restic_run(r, args, NULL, e);
+	if (rc == ERR_OK)
+		rc = job_list_as_owner(j, e);
+	if (rc == ERR_OK)
+		rc = job_require_complete(&j->manifests, e);
+	if (rc == ERR_OK) {
+		manifests_expire_data(&j->manifests, &files);
+		rc = forget(&j->bases, &files, ret_count, e);
+	}
+	manifests_done(&files);
+	return rc;
+}
+
+/* The first prune needs almost no space, and also removes what failed uploads have left. */
+static int expire(struct job *j, const struct restic *r, struct err *e)
+{
+	const char *prune[] = {"prune", "--max-repack-size=0", NULL}, *repack[] = {"prune", NULL};
+	bool is_intact = false;
+	size_t count = 0;
+	int rc;
+
+	directory_use_reserve(r);
+	rc = directory_set_aside(r, "locks", e);
+	if (rc == ERR_OK)
+		rc = job_unlock(j, r, e);
+	if (rc == ERR_OK)
+		rc = audit_repository(j, r, &is_intact, e);
+	if (rc == ERR_OK && (r == &j->restic || j->ctx == NULL))
+		rc = forget_old(j, &count, e);
+	if (rc == ERR_OK && r == &j->bases)
+		rc = forget_unused(j, &count, e);
+	if (rc == ERR_OK && is_intact)
+		rc = restic_run(r, prune, NULL, e);
+	if (rc == ERR_OK && is_intact && count > 0)
+		rc = restic_run(r, repack, NULL, e);
+	directory_keep_reserve(r);
+	return rc;
 }
 
 int expire_logs(struct job *j, struct err *e)
 {
-	size_t count = 0;
-	int rc = forget_old(j, &count, e);
-
-	if (rc != ERR_OK || count == 0)
-		return rc;
-	return prune(&j->restic, e);
+	return expire(j, &j->restic, e);
 }
 
 int expire_bases(struct job *j, struct err *e)
 {
-	struct manifests files = {0};
-	size_t count = 0;
-	int rc;
+	int rc = job_list_as_owner(j, e);
 
-	if ((rc = job_read(&j->bases, &files, e)) == ERR_OK && (rc = job_list_as_owner(j, e)) == ERR_OK) {
-		manifests_expire_data(&j->manifests, &files);
-		rc = forget(j, &j->bases, &files, &count, e);
-	}
-	manifests_done(&files);
-	if (rc != ERR_OK || count == 0)
+	if (rc != ERR_OK)
 		return rc;
-	return prune(&j->bases, e);
+	return expire(j, &j->bases, e);
 }
 
 int expire_store(struct job *j, struct err *e)
 {
-	size_t count = 0;
-	int rc;
+	int rc = job_list_as_writer(j, e);
 
-	if ((rc = job_list_as_writer(j, e)) != ERR_OK || (rc = forget_old(j, &count, e)) != ERR_OK)
+	if (rc != ERR_OK)
 		return rc;
-	return expire_bases(j, e);
+	return expire(j, &j->bases, e);
 }

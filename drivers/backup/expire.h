@@ -1,13 +1,12 @@
-/* Removes old backups. An interruption is harmless: a manifest goes before its files, and a base that has lost its logs is no
- * longer listed. */
+/* Checks a repository, and removes what is no longer needed. None of this needs a backup or a batch to have succeeded. */
 #ifndef DRIVERS_BACKUP_EXPIRE_H
 #define DRIVERS_BACKUP_EXPIRE_H
 
 #include "drivers/backup/job.h"
 
-/* The manifests and logs that are older than the order's "keep_ms". j->manifests must be current, and are not afterwards. */
+/* The manifests and logs, by the order's "keep_ms" and "now". j->manifests must be current, and is outdated afterwards. */
 job_fn expire_logs;
-/* The files of a group's base backups that have no manifest. */
+/* The files that no base names. No base backup may be running, or waiting to be recorded. */
 job_fn expire_bases;
 /* Both, for the store. */
 job_fn expire_store;

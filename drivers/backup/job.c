@@ -17,6 +17,7 @@
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/statvfs.h>
@@ -202,6 +203,14 @@ void job_progress(const char *phase, int64_t bytes, int64_t total_bytes)
 	pthread_mutex_unlock(&report.lock);
 }
 
+void job_answer_text(struct job *j, const char *key, const char *text)
+{
+	char *valid = str_utf8(text);
+
+	json_object_set_new(j->answer, key, json_string(valid));
+	free(valid);
+}
+
 int job_admit(const struct job *j, struct err *e)
 {
 	if (j->steps == NULL || j->steps->admit == NULL)
@@ -231,16 +240,40 @@ int job_require_space(struct job *j, const char *dir, uint64_t bytes, struct err
 	               (bytes + RESERVE_BYTES) >> 20, available >> 20);
 }
 
-int job_read(const struct restic *r, struct manifests *ret, struct err *e)
+/* restic skips an unreadable snapshot with a warning, and succeeds. */
+static int read_once(const struct restic *r, struct manifests *ret, struct err *e)
 {
 	const char *args[] = {"snapshots", "--no-lock", "--json", NULL};
 	struct buf out = {0};
+	int64_t sum;
 	int rc = restic_run(r, args, &out, e);
 
 	if (rc == ERR_OK)
 		rc = manifests_parse(ret, out.data, e);
+	if (rc == ERR_OK && strcspn(out.data, "\n") + 1 < out.len) {
+		rc = restic_sum_snapshots(r, &sum, e);
+		ret->is_incomplete = sum != ret->id_sum;
+	}
 	buf_done(&out);
 	return rc;
+}
+
+/* Another job may have added or removed a snapshot meanwhile. */
+int job_read(const struct restic *r, struct manifests *ret, struct err *e)
+{
+	int rc = read_once(r, ret, e);
+
+	if (rc == ERR_OK && ret->is_incomplete)
+		rc = read_once(r, ret, e);
+	return rc;
+}
+
+int job_require_complete(const struct manifests *s, struct err *e)
+{
+	if (!s->is_incomplete)
+		return ERR_OK;
+	return err_set(e, ERR_REFUSED,
+	               "a snapshot in the repository is damaged: repair or remove the file that `restic check` names");
 }
 
 int job_list(struct job *j, struct err *e)
@@ -250,11 +283,30 @@ int job_list(struct job *j, struct err *e)
 	return job_read(&j->restic, &j->manifests, e);
 }
 
+/* The last write shows whose repository it is. */
+static int replace_lost_owner(struct job *j, struct err *e)
+{
+	struct manifest owner = job_manifest(j, MANIFEST_OWNER);
+	int rc;
+
+	if (manifests_newest(&j->manifests, MANIFEST_OWNER) != NULL || manifests_last_write(&j->manifests) == NULL ||
+	    manifests_are_foreign(&j->manifests, json_object_get(j->order, "tickets")))
+		return ERR_OK;
+	owner.cluster = object_text(j->order, "cluster");
+	owner.name = object_text(j->order, "token");
+	rc = job_store_manifest(j, &owner, e);
+	if (rc != ERR_OK)
+		return rc;
+	return job_list(j, e);
+}
+
 int job_list_as_owner(struct job *j, struct err *e)
 {
 	const struct manifest *owner;
 	int rc = job_list(j, e);
 
+	if (rc == ERR_OK)
+		rc = replace_lost_owner(j, e);
 	if (rc != ERR_OK)
 		return rc;
 	owner = manifests_newest(&j->manifests, MANIFEST_OWNER);

@@ -36,6 +36,9 @@ int job_check(struct err *e) MUST_USE;
 /* Sent now and then every second, with "activity", which grows while the job works. phase: a constant. */
 void job_progress(const char *phase, int64_t bytes, int64_t total_bytes);
 
+/* text may be invalid UTF-8. */
+void job_answer_text(struct job *j, const char *key, const char *text);
+
 /* The driver's step `admit`, if there is one. */
 int job_admit(const struct job *j, struct err *e) MUST_USE;
 
@@ -46,6 +49,8 @@ uint64_t job_free_bytes(const char *dir);
 int job_require_space(struct job *j, const char *dir, uint64_t bytes, struct err *e) MUST_USE;
 
 int job_read(const struct restic *r, struct manifests *ret, struct err *e) MUST_USE;
+/* Fails if a snapshot could not be read, because it may be the newest one, or name files that look unused. */
+int job_require_complete(const struct manifests *s, struct err *e) MUST_USE;
 /* Read j->manifests. */
 int job_list(struct job *j, struct err *e) MUST_USE;
 /* The same, but ERR_EXISTS if the repository belongs to another cluster. */

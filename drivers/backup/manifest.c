@@ -6,11 +6,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define FORMAT      1
 #define SUMMARY_MAX 100
 
-static const char *const kinds[MANIFEST_KINDS] = {"owner", "logs", "data", "base"};
+static const char *const kinds[MANIFEST_KINDS] = {"owner", "logs", "data", "base", "check"};
+static const char *const findings[FINDING_COUNT] = {"", "proven", "broken", "limited", "readable", "unreadable"};
 
 int64_t manifest_id_number(const char *id)
 {
@@ -18,6 +20,11 @@ int64_t manifest_id_number(const char *id)
 
 	snprintf(head, sizeof head, "%.8s", id);
 	return strtoll(head, NULL, 16);
+}
+
+bool manifest_has_id(const struct manifest *m, const char *id)
+{
+	return id[0] != '\0' && strncmp(m->id, id, strlen(id)) == 0;
 }
 
 static void replace(char *text, char from, char to)
@@ -43,6 +50,12 @@ void manifest_format(const struct manifest *m, struct buf *out)
 	buf_printf(out, ",history=%" PRId64 ",epoch=%" PRId64 ",at=%" PRId64, m->history, m->epoch, m->at_ms);
 	if (m->is_final)
 		buf_puts(out, ",final=1");
+	if (m->was_read)
+		buf_puts(out, ",read=1");
+	if (m->is_pinned)
+		buf_puts(out, ",pinned=1");
+	if (m->kind == MANIFEST_CHECK)
+		add_text(out, "finding", findings[m->finding]);
 	if (m->kind == MANIFEST_BASE)
 		buf_printf(out, ",bytes=%" PRId64 ",added=%" PRId64, m->bytes, m->added_bytes);
 	add_text(out, "name", m->name);
@@ -93,6 +106,11 @@ static int add_snapshot(struct manifests *s, const json_t *snapshot, struct err 
 	m.bytes = strtoll(tag(&m, "bytes="), NULL, 10);
 	m.added_bytes = strtoll(tag(&m, "added="), NULL, 10);
 	m.is_final = tag(&m, "final=")[0] == '1';
+	m.was_read = tag(&m, "read=")[0] == '1';
+	m.is_pinned = tag(&m, "pinned=")[0] == '1';
+	for (enum finding f = FINDING_NONE; f < FINDING_COUNT; f++)
+		if (strcmp(tag(&m, "finding="), findings[f]) == 0)
+			m.finding = f;
 	m.ticket = tag(&m, "ticket=");
 	m.data = tag(&m, "data=");
 	m.extra = tag(&m, "extra=");
@@ -138,8 +156,8 @@ static void link_chain(const struct manifests *s, size_t last)
 	for (size_t i = last; i-- > 0;) {
 		struct manifest *m = &s->all[i];
 
-		if (m->kind != MANIFEST_LOGS || m->last != NULL || !manifest_is_related(m, head) || m->serial == head->serial ||
-		    !s->contains(m->to, head->from) || !s->contains(head->to, m->to))
+		if (m->kind != MANIFEST_LOGS || m->damage != NULL || m->last != NULL || !manifest_is_related(m, head) ||
+		    m->serial == head->serial || !s->contains(m->to, head->from) || !s->contains(head->to, m->to))
 			continue;
 		m->last = head->last;
 		m->is_covered = s->contains(m->from, head->from);
@@ -159,7 +177,7 @@ static bool attach_logs(const struct manifests *s, struct manifest *base)
 	for (size_t i = s->count; i-- > 0;) {
 		struct manifest *first = &s->all[i], *m = first;
 
-		if (m->kind != MANIFEST_LOGS || m->is_covered || m->last == tried ||
+		if (m->kind != MANIFEST_LOGS || m->damage != NULL || m->is_covered || m->last == tried ||
 		    (base->last != NULL && m->last <= base->last) || !manifest_is_related(m, base) ||
 		    !s->contains(base->from, m->from))
 			continue;
@@ -190,16 +208,48 @@ static void mark_abandoned(const struct manifests *s)
 	}
 }
 
+struct manifest *manifests_subject(const struct manifests *s, const struct manifest *check)
+{
+	for (size_t i = 0; i < s->count; i++) {
+		struct manifest *m = &s->all[i];
+
+		if ((m->kind == MANIFEST_BASE && strcmp(m->data, check->name) == 0) ||
+		    (m->kind == MANIFEST_LOGS && manifest_has_id(m, check->name)))
+			return m;
+	}
+	return NULL;
+}
+
+static void apply_check(const struct manifests *s, const struct manifest *check)
+{
+	struct manifest *m = manifests_subject(s, check);
+
+	if (m == NULL || check->finding == FINDING_NONE)
+		return;
+	m->was_read = check->finding != FINDING_UNREADABLE;
+	m->damage = m->was_read ? NULL : check;
+	if (m->was_read && check->finding != FINDING_READABLE) {
+		m->finding = check->finding;
+		m->limit_ms = check->at_ms;
+	}
+}
+
 static void link_all(struct manifests *s)
 {
 	if (s->count > 0)
 		qsort(s->all, s->count, sizeof *s->all, compare);
-	for (size_t i = s->count; s->contains != NULL && i-- > 0;)
-		if (s->all[i].kind == MANIFEST_LOGS && s->all[i].last == NULL)
-			link_chain(s, i);
 	for (size_t i = 0; i < s->count; i++)
-		if (s->all[i].kind == MANIFEST_BASE)
-			s->all[i].is_usable = s->contains == NULL || attach_logs(s, &s->all[i]);
+		if (s->all[i].kind == MANIFEST_CHECK)
+			apply_check(s, &s->all[i]);
+	for (size_t i = s->count; s->contains != NULL && i-- > 0;)
+		if (s->all[i].kind == MANIFEST_LOGS && s->all[i].damage == NULL && s->all[i].last == NULL)
+			link_chain(s, i);
+	for (size_t i = 0; i < s->count; i++) {
+		struct manifest *m = &s->all[i];
+
+		if (m->kind == MANIFEST_BASE && (s->contains == NULL || attach_logs(s, m)))
+			m->is_usable = m->damage == NULL && m->finding != FINDING_BROKEN;
+	}
 	mark_abandoned(s);
 }
 
@@ -238,6 +288,7 @@ void manifests_done(struct manifests *s)
 	s->all = NULL;
 	s->count = 0;
 	s->id_sum = 0;
+	s->is_incomplete = false;
 }
 
 const struct manifest *manifests_newest(const struct manifests *s, enum manifest_kind kind)
@@ -279,12 +330,32 @@ bool manifests_are_foreign(const struct manifests *s, const json_t *tickets)
 	return false;
 }
 
-/* An idle database stores no logs, so a base can be newer than the last batch. */
+/* An idle database stores no logs, so a base can be newer than the last batch. So can other batches, if the clock was set back.
+ */
 int64_t manifest_end_ms(const struct manifest *base)
 {
+	int64_t end_ms = base->at_ms;
+
+	if (base->finding == FINDING_LIMITED)
+		return base->limit_ms;
 	if (base->last != NULL && base->last->at_ms > base->at_ms)
 		return base->last->at_ms;
-	return base->at_ms;
+	for (const struct manifest *m = base->first; m != NULL; m = m->next)
+		end_ms = MAX(end_ms, m->at_ms);
+	return end_ms;
+}
+
+bool manifest_is_checked(const struct manifest *base)
+{
+	return base->is_usable && base->was_read;
+}
+
+bool manifests_await_base(const struct manifests *s, const struct manifest *m)
+{
+	for (const struct manifest *later = m->damage; later != NULL && later < s->all + s->count; later++)
+		if (manifest_is_checked(later))
+			return false;
+	return m->damage != NULL;
 }
 
 const struct manifest *manifests_newest_batch(const struct manifests *s, int64_t history)
@@ -303,32 +374,63 @@ static void append_bounded(const struct manifests *s, json_t *array, json_t *val
 		json_array_remove(array, 0);
 }
 
+const char *manifest_fault(const struct manifest *base)
+{
+	if (base->damage != NULL)
+		return "its files in the repository are damaged";
+	if (base->finding == FINDING_BROKEN)
+		return "it has damaged pages, or could not be recovered";
+	return "its logs are missing or damaged";
+}
+
+static json_t *describe_base(const struct manifest *m)
+{
+	json_t *o = json_pack("{ss sI sI sI sI sb}", "name", m->name, "at", (json_int_t)m->at_ms, "history",
+	                      (json_int_t)m->history, "bytes", (json_int_t)m->bytes, "added_bytes", (json_int_t)m->added_bytes,
+	                      "checked", manifest_is_checked(m));
+
+	if (m->is_abandoned)
+		json_object_set_new(o, "abandoned", json_true());
+	if (!m->is_usable)
+		json_object_set_new(o, "fault", json_string(manifest_fault(m)));
+	return o;
+}
+
+/* A base joins the range of the previous one, which takes over its stamps only where they agree with the order. */
+static void add_range(const struct manifests *s, const struct manifest *previous, const struct manifest *base, json_t *ranges)
+{
+	json_t *range = json_array_get(ranges, json_array_size(ranges) - 1);
+	json_int_t end_ms = manifest_end_ms(base);
+
+	if (previous == NULL || previous->last != base->last || previous->finding == FINDING_LIMITED ||
+	    end_ms < object_number(range, "from"))
+		append_bounded(s, ranges,
+		               json_pack("{sI sI sI}", "history", (json_int_t)base->history, "from", (json_int_t)base->at_ms,
+		                         "to", end_ms));
+	else
+		json_object_set_new(range, "to", json_integer(end_ms));
+}
+
 json_t *manifests_summary(const struct manifests *s, int64_t history)
 {
-	const struct manifest *chain = NULL, *newest = manifests_newest_batch(s, history);
-	json_t *backups = json_array(), *ranges = json_array(), *range = NULL;
-	bool needs_base = true;
+	const struct manifest *previous = NULL, *newest = manifests_newest_batch(s, history);
+	json_t *backups = json_array(), *refuted = json_array(), *ranges = json_array();
+	bool needs_base = true, is_damaged = false;
 
 	for (size_t i = 0; i < s->count; i++) {
 		const struct manifest *m = &s->all[i];
 
-		if (!m->is_usable)
-			continue;
-		append_bounded(s, backups,
-		               json_pack("{ss sI sI sI sI so*}", "name", m->name, "at", (json_int_t)m->at_ms, "history",
-		                         (json_int_t)m->history, "bytes", (json_int_t)m->bytes, "added_bytes",
-		                         (json_int_t)m->added_bytes, "abandoned", m->is_abandoned ? json_true() : NULL));
-		if (m->is_abandoned)
+		is_damaged |= manifests_await_base(s, m);
+		if (m->kind == MANIFEST_BASE)
+			append_bounded(s, m->is_usable ? backups : refuted, describe_base(m));
+		if (!m->is_usable || m->is_abandoned)
 			continue;
 		if (m->last == newest)
-			needs_base = false;
-		if (m->last != chain) {
-			chain = m->last;
-			range = json_pack("{sI sI}", "history", (json_int_t)m->history, "from", (json_int_t)m->at_ms);
-			append_bounded(s, ranges, range);
-		}
-		if (range != NULL)
-			json_object_set_new(range, "to", json_integer(manifest_end_ms(m)));
+			needs_base = m->finding == FINDING_LIMITED;
+		if (m->last != NULL)
+			add_range(s, previous, m, ranges);
+		previous = m;
 	}
-	return json_pack("{so so sb}", "backups", backups, "ranges", ranges, "needs_base", needs_base);
+	return json_pack("{so so so sb sb}", "backups", backups, "refuted", refuted, "ranges", ranges, "needs_base", needs_base,
+	                 "damaged", is_damaged);
 }

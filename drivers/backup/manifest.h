@@ -12,10 +12,21 @@
 
 enum manifest_kind {
 	MANIFEST_OWNER, /* names the cluster that may write */
-	MANIFEST_LOGS,  /* a batch of closed logs */
+	MANIFEST_LOGS,  /* a batch of logs */
 	MANIFEST_DATA,  /* files of a backup */
 	MANIFEST_BASE,  /* completes a backup, and names its data snapshots */
+	MANIFEST_CHECK, /* what was found about the batch, or the base's data snapshot, whose id is its name */
 	MANIFEST_KINDS
+};
+
+enum finding {
+	FINDING_NONE,
+	FINDING_PROVEN,   /* the base was recovered, and its pages are intact */
+	FINDING_BROKEN,   /* it could not be recovered, or has damaged pages */
+	FINDING_LIMITED,  /* its logs can be replayed only up to the check's at_ms */
+	FINDING_READABLE, /* these two concern only the repository's files, which can be repaired */
+	FINDING_UNREADABLE,
+	FINDING_COUNT
 };
 
 struct manifest {
@@ -25,9 +36,12 @@ struct manifest {
 	int64_t history, epoch;
 	int64_t at_ms; /* logs: they hold every commit up to then; base: its first restorable instant */
 	int64_t bytes, added_bytes;
-	bool is_final;      /* logs: the server stopped here, and a restore replaced its data */
-	const char *name;   /* owner: the token */
-	const char *ticket; /* of the order that stored it (core/backup/repo_ticket.h) */
+	bool is_final;        /* logs: the server stopped here, and a restore replaced its data */
+	bool was_read;        /* its files were read back; a check sets this too */
+	bool is_pinned;       /* base of the store: it is not thinned out */
+	enum finding finding; /* check; a base gets that of its last recovery */
+	const char *name;     /* owner: the token */
+	const char *ticket;   /* of the order that stored it (core/backup/repo_ticket.h) */
 	const char *cluster, *engine;
 	const char *origin;       /* logs of a history without a base: the target of the restore that began it, as JSON */
 	const char *from, *to;    /* positions */
@@ -36,12 +50,15 @@ struct manifest {
 	/* The rest is not stored. */
 	const char *id;
 	struct buf texts;
-	struct manifest *next;  /* logs: in a chain without gaps */
-	struct manifest *last;  /* logs, usable base: the end of its chain */
-	struct manifest *first; /* usable base: the first batch that it needs */
-	bool is_usable;         /* base: it can be restored */
-	bool is_abandoned;      /* usable base: it has commits that a failover lost, and is restored only by name */
-	bool is_covered;        /* logs: a later batch has the same files, and replaces this one in the chain */
+	struct manifest *next;         /* logs: in a chain without gaps */
+	struct manifest *last;         /* logs, base: the end of its chain */
+	struct manifest *first;        /* base: the first batch that it needs; NULL: it is missing */
+	const struct manifest *damage; /* logs, base: the check that found them unreadable */
+	int64_t limit_ms;              /* base with FINDING_LIMITED */
+	bool has_failed;               /* base: in the running restore */
+	bool is_usable;                /* base: it has its logs, and no check has refuted it */
+	bool is_abandoned;             /* usable base: it has commits that a failover lost, and is restored only by name */
+	bool is_covered;               /* logs: a later batch has the same files, and replaces this one in the chain */
 	bool is_expired;
 };
 
@@ -50,11 +67,15 @@ struct manifests {
 	bool (*contains)(const char *whole, const char *part);
 	struct manifest *all; /* oldest first */
 	size_t count;
-	int64_t id_sum; /* of manifest_id_number, also for the snapshots of other programs */
+	int64_t id_sum;     /* of manifest_id_number, also for the snapshots of other programs */
+	bool is_incomplete; /* restic has skipped a snapshot that it could not read */
 };
 
 /* A snapshot's id, or its beginning, as a number. */
 int64_t manifest_id_number(const char *id);
+
+/* id may be only the beginning, which is all that restic 0.14 reports of a new snapshot. */
+bool manifest_has_id(const struct manifest *m, const char *id);
 
 /* Append the tags, separated by commas. */
 void manifest_format(const struct manifest *m, struct buf *out);
@@ -71,6 +92,15 @@ const struct manifest *manifests_newest_batch(const struct manifests *s, int64_t
 bool manifest_is_related(const struct manifest *a, const struct manifest *b);
 /* The last time that a base and its logs can restore. */
 int64_t manifest_end_ms(const struct manifest *base);
+
+/* The batch or base that a check is about; NULL: it is gone. */
+struct manifest *manifests_subject(const struct manifests *s, const struct manifest *check);
+/* Why a base is not usable. */
+const char *manifest_fault(const struct manifest *base);
+/* Whether a base is usable, and has been read back from the repository. */
+bool manifest_is_checked(const struct manifest *base);
+/* Whether m is unreadable, and no base has been taken and checked since that was found. */
+bool manifests_await_base(const struct manifests *s, const struct manifest *m);
 
 /* The newest snapshot with a ticket; NULL: there is none. */
 const struct manifest *manifests_last_write(const struct manifests *s);

@@ -2,6 +2,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/object.h"
+#include "drivers/common/crossing.h"
 
 #include <string.h>
 
@@ -12,46 +13,124 @@ static const struct manifest *batch_with(const struct manifests *s, const struct
 	return m;
 }
 
-/* After the newest batch of a history the database was idle. After any other chain there is a gap. */
-static bool plan_time(const struct manifests *s, int64_t time_ms, struct restore_plan *p)
+static bool has(const json_t *target, const char *key)
 {
-	const struct manifest *base = p->base;
-	bool is_in_range = base->last == manifests_newest_batch(s, base->history);
-
-	for (size_t i = 0; i < s->count; i++)
-		if (s->all[i].is_usable && s->all[i].last == base->last && time_ms <= manifest_end_ms(&s->all[i]))
-			is_in_range = true;
-	if (time_ms < base->at_ms || !is_in_range)
-		return false;
-	while (p->last->at_ms < time_ms && p->last->next != NULL)
-		p->last = p->last->next;
-	p->time_ms = p->reached_ms = time_ms;
-	return true;
+	return json_object_get(target, key) != NULL;
 }
 
-static bool plan_from(const struct manifests *s, const struct manifest *base, const json_t *target, struct restore_plan *p)
+bool plan_is_latest(const json_t *target)
 {
-	const char *position = json_string_value(json_object_get(target, "position"));
+	return !has(target, "time") && !has(target, "backup") && !has(target, "position") && !has(target, "final");
+}
 
-	*p = (struct restore_plan){.base = base, .last = batch_with(s, base->first, base->to), .reached_ms = base->at_ms};
-	if (json_object_get(target, "backup") != NULL) {
-		p->position = base->to;
-		return strcmp(base->name, object_text(target, "backup")) == 0;
+/* The store has no logs, so its backups take their place. */
+static bool is_in_series(const struct manifests *s, const struct manifest *m, const struct manifest *base)
+{
+	if (s->contains == NULL)
+		return m->kind == MANIFEST_BASE;
+	return m->kind == MANIFEST_LOGS && manifest_is_related(m, base);
+}
+
+/* *ret_after: the index of the first snapshot of the series that was written after the time. *ret_before: of the earlier ones,
+ * that whose stamp is closest before the time, or NULL. Stamps between the two are from a clock that was wrong. */
+static int locate(const struct manifests *s, const struct manifest *base, int64_t time_ms, const struct manifest **ret_before,
+                  uint64_t *ret_after, struct err *e)
+{
+	struct crossing c = {.time_ms = time_ms};
+	int rc;
+
+	for (size_t i = 0; i < s->count; i++) {
+		const struct manifest *m = &s->all[i];
+
+		if (!is_in_series(s, m, base))
+			continue;
+		if (c.stamps == 0 && m->at_ms > time_ms && s->contains != NULL) /* a batch begins before its stamp */
+			crossing_add(&c, time_ms, i);
+		crossing_add(&c, m->at_ms, i);
 	}
-	if (json_object_get(target, "time") != NULL)
-		return plan_time(s, object_number(target, "time"), p);
-	if (position == NULL) {
-		p->last = base->last;
-		p->reached_ms = manifest_end_ms(base);
-		return json_object_get(target, "final") == NULL ||
-		       (base->last == manifests_newest_batch(s, base->history) && base->last->is_final);
+	rc = crossing_find(&c, s->count, ret_after, e);
+	*ret_before = NULL;
+	for (size_t i = 0; rc == ERR_OK && i < *ret_after; i++) {
+		const struct manifest *m = &s->all[i];
+
+		if (is_in_series(s, m, base) && m->at_ms <= time_ms &&
+		    (*ret_before == NULL || m->at_ms >= (*ret_before)->at_ms))
+			*ret_before = m;
 	}
-	p->position = position;
-	p->last = batch_with(s, p->last, position);
-	if (p->last == NULL || s->contains(base->to, position))
+	return rc;
+}
+
+/* After the newest batch of a history the database was idle. After any other chain there is a gap. */
+static bool reaches_present(const struct manifests *s, const struct manifest *base)
+{
+	const struct manifest *newest = manifests_newest_batch(s, base->history);
+
+	return base->last == newest || (manifest_is_related(base, newest) && s->contains(base->last->to, newest->to));
+}
+
+static bool was_idle_until(const struct manifests *s, const struct manifest *base, int64_t time_ms)
+{
+	for (size_t i = 0; i < s->count; i++)
+		if (s->all[i].kind == MANIFEST_BASE && s->all[i].last == base->last &&
+		    s->contains(s->all[i].to, base->last->to) && time_ms <= s->all[i].at_ms)
+			return true;
+	return time_ms == base->last->at_ms || reaches_present(s, base);
+}
+
+/* Whether the base ended before the time, by its place in the order or else by a stamp that agrees with that order. */
+static bool precedes(const struct manifests *s, const struct manifest *base, int64_t time_ms, const struct manifest *before)
+{
+	if (base->at_ms > time_ms)
 		return false;
-	p->reached_ms = p->last->at_ms;
-	return true;
+	if (before != NULL && s->contains(before->to, base->to))
+		return true;
+	for (const struct manifest *m = s->all; m < base; m++)
+		if (m->kind == MANIFEST_BASE && manifest_is_related(m, base) && m->at_ms > base->at_ms && m->at_ms <= time_ms)
+			return false;
+	return before == NULL || base->at_ms >= before->at_ms;
+}
+
+static int plan_time(const struct manifests *s, int64_t time_ms, struct restore_plan *p, struct err *e)
+{
+	const struct manifest *before, *m = p->base->last;
+	uint64_t after;
+	int rc = locate(s, p->base, time_ms, &before, &after, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	p->time_ms = time_ms;
+	for (const struct manifest *at = s->all + s->count; at-- > s->all + after;)
+		if (at->kind == MANIFEST_LOGS && at->last == m->last && !at->is_covered)
+			m = at;
+	if (m < p->last || !precedes(s, p->base, time_ms, before) ||
+	    (m < s->all + after && !was_idle_until(s, p->base, time_ms)))
+		return ERR_NOTFOUND;
+	p->last = m;
+	return ERR_OK;
+}
+
+/* ERR_NOTFOUND: another base may reach the target. */
+static int plan_from(const struct manifests *s, const struct manifest *base, const json_t *target, struct restore_plan *p,
+                     struct err *e)
+{
+	bool is_reached;
+
+	*p = (struct restore_plan){.base = base, .last = batch_with(s, base->first, base->to)};
+	if (has(target, "time"))
+		return plan_time(s, object_number(target, "time"), p, e);
+	if (has(target, "backup")) {
+		p->position = base->to;
+		return ERR_OK;
+	}
+	if (has(target, "position")) {
+		p->position = object_text(target, "position");
+		p->last = batch_with(s, p->last, p->position);
+		is_reached = p->last != NULL && !s->contains(base->to, p->position);
+	} else {
+		p->last = base->last;
+		is_reached = reaches_present(s, base) && (!has(target, "final") || base->last->is_final);
+	}
+	return is_reached ? ERR_OK : ERR_NOTFOUND;
 }
 
 json_t *manifests_origin(const struct manifests *s)
@@ -61,48 +140,111 @@ json_t *manifests_origin(const struct manifests *s)
 	if (batch == NULL)
 		return NULL;
 	for (size_t i = 0; i < s->count; i++)
-		if (s->all[i].is_usable && manifest_is_related(&s->all[i], batch))
+		if (s->all[i].kind == MANIFEST_BASE && manifest_is_related(&s->all[i], batch))
 			return NULL;
 	return json_loads(batch->origin, 0, NULL);
 }
 
-int manifests_plan(const struct manifests *s, const json_t *target, struct restore_plan *ret, struct err *e)
+static const char *name_of(const json_t *target)
 {
-	bool has_history = json_object_get(target, "history") != NULL;
-	int64_t history = object_number(target, "history");
-	const struct manifest *newest = NULL;
+	return object_text(target, has(target, "base") ? "base" : "backup");
+}
+
+/* An operator may name a refuted base, which can still be better than none. */
+static bool is_candidate(const struct manifest *base, const json_t *target)
+{
+	if (base->first == NULL || base->has_failed || (base->is_abandoned && !has(target, "backup")))
+		return false;
+	return base->is_usable || name_of(target)[0] != '\0';
+}
+
+/* newest: of the bases that were considered, and of the candidates among them; either may be NULL. */
+static int refuse(const json_t *target, const struct manifest *newest, const struct manifest *candidate, struct err *e)
+{
 	char time[32];
 
-	for (size_t i = s->count; i-- > 0;) {
-		const struct manifest *base = &s->all[i];
-
-		if (!base->is_usable || (has_history && base->history != history))
-			continue;
-		if (base->is_abandoned && json_object_get(target, "backup") == NULL)
-			continue;
-		/* A position means something else in an older history. */
-		if (newest != NULL && json_object_get(target, "position") != NULL && !manifest_is_related(base, newest))
-			continue;
-		if (plan_from(s, base, target, ret))
-			return ERR_OK;
-		if (newest == NULL)
-			newest = base;
-	}
-	if (json_object_get(target, "final") != NULL && newest != NULL)
+	if (newest == NULL && name_of(target)[0] != '\0')
+		return err_set(e, ERR_NOTFOUND, "there is no backup \"%s\": see `backup list`", name_of(target));
+	if (candidate == NULL && newest != NULL && !newest->is_usable)
+		return err_set(e, ERR_REFUSED, "backup %s is not restorable, because %s: see `backup list`", newest->name,
+		               manifest_fault(newest));
+	if (has(target, "position"))
+		return err_set(e, ERR_REFUSED, "position \"%s\" is invalid or outside the restorable range",
+		               object_text(target, "position"));
+	if (has(target, "time"))
+		return err_set(e, ERR_REFUSED, "%s is outside the restorable range%s: see `backup list`",
+		               clock_format_wall(object_number(target, "time"), time),
+		               has(target, "base") ? " of that backup" : "");
+	if (candidate == NULL && has(target, "final"))
+		return err_set(e, ERR_REFUSED,
+		               "the repository has no backup of the replaced data: use the data that was set aside");
+	if (candidate == NULL)
+		return err_set(e, ERR_NOTFOUND, "the repository has no complete backup to restore");
+	clock_format_wall(manifest_end_ms(candidate), time);
+	if (has(target, "final"))
 		return err_set(e, ERR_REFUSED,
 		               "the repository has the replaced data only up to %s: restore to that time with --time; later "
 		               "commits are only in the data that was set aside",
-		               clock_format_wall(manifest_end_ms(newest), time));
-	if (json_object_get(target, "final") != NULL)
-		return err_set(e, ERR_REFUSED,
-		               "the repository has no backup of the replaced data: use the data that was set aside");
-	if (json_object_get(target, "backup") != NULL)
-		return err_set(e, ERR_NOTFOUND, "there is no backup \"%s\": see `backup list`", object_text(target, "backup"));
-	if (json_object_get(target, "position") != NULL)
-		return err_set(e, ERR_REFUSED, "position \"%s\" is invalid or outside the restorable range",
-		               object_text(target, "position"));
-	if (json_object_get(target, "time") != NULL)
-		return err_set(e, ERR_REFUSED, "%s is outside the restorable range: see `backup list`",
-		               clock_format_wall(object_number(target, "time"), time));
-	return err_set(e, ERR_NOTFOUND, "the repository has no complete backup to restore");
+		               time);
+	return err_set(e, ERR_REFUSED,
+	               "backup %s does not reach the latest state, because later logs are missing, damaged or of "
+	               "other data: restore with --time %s",
+	               candidate->name, time);
+}
+
+/* Each backup of the store is a state of its own, so none can stand in for another. */
+static int plan_store(const struct manifests *s, const json_t *target, struct restore_plan *ret, struct err *e)
+{
+	uint64_t after;
+
+	*ret = (struct restore_plan){0};
+	if (has(target, "time"))
+		return locate(s, NULL, object_number(target, "time"), &ret->base, &after, e);
+	for (size_t i = 0; i < s->count; i++)
+		if (s->all[i].kind == MANIFEST_BASE && (!has(target, "backup") || strcmp(s->all[i].name, name_of(target)) == 0))
+			ret->base = &s->all[i];
+	return ret->base != NULL ? ERR_OK : refuse(target, NULL, NULL, e);
+}
+
+/* Until restored data has a base, its origin stands for it. */
+static bool has_latest_data(const struct manifests *s, const struct manifest *base)
+{
+	const struct manifest *batch = manifests_newest(s, MANIFEST_LOGS);
+
+	if (batch->origin[0] != '\0' || batch->is_final)
+		return manifest_is_related(base, manifests_newest(s, MANIFEST_BASE));
+	return manifest_is_related(base, batch);
+}
+
+int manifests_plan(const struct manifests *s, const json_t *target, struct restore_plan *ret, struct err *e)
+{
+	const struct manifest *newest = NULL, *candidate = NULL, *failed = NULL;
+	const char *name = name_of(target);
+
+	if (s->contains == NULL)
+		return plan_store(s, target, ret, e);
+	for (size_t i = s->count; i-- > 0;) {
+		const struct manifest *base = &s->all[i];
+		int rc;
+
+		if (base->kind != MANIFEST_BASE || (name[0] != '\0' && strcmp(base->name, name) != 0) ||
+		    (has(target, "history") && base->history != object_number(target, "history")))
+			continue;
+		if (newest == NULL)
+			newest = base;
+		if (base->has_failed)
+			failed = base;
+		/* A target means something else in another history. */
+		if (!is_candidate(base, target) || (failed != NULL && !manifest_is_related(base, failed)) ||
+		    (has(target, "position") && !manifest_is_related(base, newest)))
+			continue;
+		if (candidate == NULL)
+			candidate = base;
+		if (plan_is_latest(target) && !has(target, "history") && !has_latest_data(s, base))
+			continue;
+		rc = plan_from(s, base, target, ret, e);
+		if (rc != ERR_NOTFOUND)
+			return rc;
+	}
+	return refuse(target, newest, candidate, e);
 }

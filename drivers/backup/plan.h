@@ -9,14 +9,15 @@ struct restore_plan {
 	const struct manifest *base, *last; /* last: the last batch that is needed */
 	int64_t time_ms;                    /* as in struct backup_recovery */
 	const char *position;
-	int64_t reached_ms;
 };
+
+bool plan_is_latest(const json_t *target);
 
 /* The target for the latest state if that is a restore's result without a base backup yet; else NULL. Returned: json_decref. */
 json_t *manifests_origin(const struct manifests *s);
 
-/* target may have "history", and one of "time", "backup", "position" and "final" (the very end of that history). The plan
- * borrows from s and target. */
+/* target may have "history", and one of "time", "backup", "position" and "final" (the very end of that history). "base"
+ * names the backup to start from. Bases that have failed are skipped. The plan borrows from s and target. */
 int manifests_plan(const struct manifests *s, const json_t *target, struct restore_plan *ret, struct err *e) MUST_USE;
 
 #endif

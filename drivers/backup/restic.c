@@ -143,7 +143,7 @@ static int run_in(const struct restic *r, const char *dir, const char *const *ar
 	struct tool t = {.input = input,
 	                 .limit_ms = DRIVER_COPY_MS,
 	                 .name = "restic",
-	                 .output_max = SIZE_MAX,
+	                 .output_max = strcmp(args[0], "dump") == 0 ? 0 : SIZE_MAX,
 	                 .ret_status = ret_status};
 	size_t count = 0, used = 0;
 	const char **argv;

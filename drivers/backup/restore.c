@@ -1,7 +1,10 @@
 #include "drivers/backup/restore.h"
 
+#include "core/base/clock.h"
+#include "core/base/log.h"
 #include "core/base/object.h"
 #include "core/base/tool.h"
+#include "drivers/backup/audit.h"
 #include "drivers/backup/install.h"
 #include "drivers/backup/plan.h"
 #include "drivers/backup/staged.h"
@@ -17,6 +20,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #define NAMES_SHOWN  10
@@ -27,7 +31,7 @@
 struct fetch {
 	pthread_t thread;
 	const struct restic *restic;
-	const char *id;
+	const struct manifest *batch;
 	char dir[PATH_MAX];
 	struct err error;
 };
@@ -57,12 +61,21 @@ static int make_sparse(const char *path, const char *name, const void *arg, stru
 static void *fetch_batch(void *arg)
 {
 	struct fetch *f = arg;
-	int rc = restic_fetch(f->restic, f->id, f->dir, &f->error);
+	int rc = restic_fetch(f->restic, f->batch->id, f->dir, &f->error);
 
 	if (rc == ERR_OK)
 		rc = file_each_entry(f->dir, make_sparse, NULL, &f->error);
 	f->error.code = (enum err_code)rc;
 	return NULL;
+}
+
+/* A fetch also fails if the repository is away or the local disk is full. */
+static bool is_damaged(struct job *j, const struct manifest *m)
+{
+	struct err e = ERR_INIT;
+	bool is_intact;
+
+	return job_check(&e) == ERR_OK && audit_files(j, m, &is_intact, &e) == ERR_OK && !is_intact;
 }
 
 static int fetch_logs(struct job *j, const struct restore_plan *plan, struct backup_recovery *r, struct err *e)
@@ -77,7 +90,7 @@ static int fetch_logs(struct job *j, const struct restore_plan *plan, struct bac
 		for (; rc == ERR_OK && count < FETCHERS && m != plan->last->next; m = m->next) {
 			struct fetch *f = &fetches[count];
 
-			*f = (struct fetch){.restic = &j->restic, .id = m->id};
+			*f = (struct fetch){.restic = &j->restic, .batch = m};
 			backup_batch_dir(r, r->batch_count++, f->dir);
 			if (pthread_create(&f->thread, NULL, fetch_batch, f) == 0)
 				count++;
@@ -86,72 +99,175 @@ static int fetch_logs(struct job *j, const struct restore_plan *plan, struct bac
 		}
 		for (size_t i = 0; i < count; i++) {
 			pthread_join(fetches[i].thread, NULL);
-			if (fetches[i].error.code != ERR_OK)
-				rc = err_set(e, fetches[i].error.code, "%s", fetches[i].error.text);
+			if (fetches[i].error.code == ERR_OK)
+				continue;
+			rc = err_set(e, fetches[i].error.code, "%s", fetches[i].error.text);
+			if (is_damaged(j, fetches[i].batch))
+				err_wrap(e, "a batch of logs is lost, and `backup list` shows what is still restorable");
 		}
 	}
 	return rc;
 }
 
-/* The latest state is not the one that a restore has replaced, unless that restore's target has expired. */
+/* The latest state is not the one that a restore has replaced. */
 static int make_plan(struct job *j, const json_t *target, struct restore_plan *ret, struct err *e)
 {
-	json_t *origin = json_object_size(target) == 0 ? manifests_origin(&j->manifests) : NULL;
-	struct err expired = ERR_INIT;
+	json_t *origin = plan_is_latest(target) ? manifests_origin(&j->manifests) : NULL;
 
+	if (origin == NULL)
+		return manifests_plan(&j->manifests, target, ret, e);
+	if (json_object_get(origin, "backup") == NULL)
+		json_object_set(origin, "base", json_object_get(target, "base"));
 	json_object_set_new(j->answer, "origin", origin); /* the plan borrows from it */
-	if (origin != NULL && manifests_plan(&j->manifests, origin, ret, &expired) == ERR_OK)
-		return ERR_OK;
-	return manifests_plan(&j->manifests, target, ret, e);
+	if (manifests_plan(&j->manifests, origin, ret, e) != ERR_OK)
+		return err_wrap(e, "the latest state is the result of a restore that cannot be repeated, so give a time or a "
+		                   "backup");
+	return ERR_OK;
 }
 
-static int recover(struct job *j, const json_t *target, struct backup_recovery *r, struct err *e)
+static int fetch_base(struct job *j, struct manifest *base, const char *dir, struct err *e)
+{
+	int rc = restic_fetch(&j->bases, base->data, dir, e);
+
+	if (rc == ERR_OK && base->extra[0] != '\0')
+		rc = restic_fetch(&j->bases, base->extra, dir, e);
+	if (rc == ERR_OK)
+		return ERR_OK;
+	base->has_failed = is_damaged(j, base);
+	return err_wrap(e, "could not read backup %s", base->name);
+}
+
+/* Without space for a drill, a new base is at least read back. */
+static int require_space(struct job *j, const struct manifest *base, bool is_drill, struct err *e)
+{
+	bool is_intact;
+	int rc = job_make_work_dir(j, e);
+
+	if (rc != ERR_OK || job_require_space(j, j->work_dir, (uint64_t)base->bytes, e) == ERR_OK)
+		return rc;
+	if (!is_drill || base->was_read)
+		return ERR_REFUSED;
+	rc = audit_files(j, base, &is_intact, e);
+	if (rc == ERR_OK && is_intact) {
+		audit_record(j, base, FINDING_READABLE, clock_wall_ms());
+		return ERR_REFUSED;
+	}
+	json_object_del(j->answer, "no_space");
+	if (rc != ERR_OK)
+		return rc;
+	return err_set(e, ERR_IO, "the files of backup %s are damaged", base->name);
+}
+
+/* Damage that shows only after a base has been proven comes from its logs. */
+static void record_fault(struct job *j, const struct manifest *base, const struct backup_recovery *r)
+{
+	bool is_in_logs = r->outcome->fault == BACKUP_BAD_REPLAY;
+	int64_t limit_ms = is_in_logs ? MAX(r->outcome->commit_ms, base->at_ms) : base->at_ms;
+
+	if (base->finding == FINDING_BROKEN || (base->finding == FINDING_LIMITED && base->limit_ms <= limit_ms))
+		return;
+	if (r->position == base->to || (!is_in_logs && base->finding == FINDING_NONE))
+		audit_record(j, base, FINDING_BROKEN, clock_wall_ms());
+	else
+		audit_record(j, base, FINDING_LIMITED, limit_ms);
+}
+
+static int replay(struct job *j, struct manifest *base, struct backup_recovery r, struct err *e)
 {
 	struct backup_outcome outcome = {0};
-	struct restore_plan plan;
+	bool is_whole = r.time_ms == 0 && r.position == NULL;
 	int rc;
 
-	if ((rc = job_list(j, e)) != ERR_OK || (rc = make_plan(j, target, &plan, e)) != ERR_OK)
+	r.outcome = &outcome;
+	r.must_check = r.is_drill || base->finding == FINDING_NONE;
+	job_progress("replaying", 0, 0);
+	rc = j->steps->recover(j->ctx, &r, e);
+	if (job_check(e) != ERR_OK)
+		return ERR_REFUSED;
+	if (rc == ERR_AMBIGUOUS)
 		return rc;
-	if (strcmp(plan.base->engine, j->ctx->inst->engine) != 0)
-		return err_set(e, ERR_REFUSED, "backup %s is of %s, but the group runs %s", plan.base->name, plan.base->engine,
+	if (rc != ERR_OK) {
+		if (outcome.fault != BACKUP_NO_FAULT)
+			record_fault(j, base, &r);
+		base->has_failed = outcome.fault != BACKUP_NO_FAULT || base->finding == FINDING_NONE;
+		return err_wrap(e, "could not recover backup %s", base->name);
+	}
+	if (r.is_drill && base->finding != FINDING_PROVEN && (is_whole || base->finding != FINDING_LIMITED))
+		audit_record(j, base, FINDING_PROVEN, clock_wall_ms());
+	if (!r.must_check && base->finding == FINDING_BROKEN)
+		job_answer_text(j, "warning", "this backup has failed a check, so the data may have damaged pages");
+	json_object_set_new(j->answer, "commit_at", json_integer(outcome.commit_ms));
+	json_object_set_new(j->answer, "reached_at", json_integer(outcome.commit_ms != 0 ? outcome.commit_ms : base->at_ms));
+	return ERR_OK;
+}
+
+/* Sets has_failed in the base if an earlier one may do better. */
+static int follow_plan(struct job *j, const struct restore_plan *plan, struct backup_recovery *r, struct err *e)
+{
+	struct manifest *base = &j->manifests.all[plan->base - j->manifests.all];
+	int rc;
+
+	if (strcmp(base->engine, j->ctx->inst->engine) != 0)
+		return err_set(e, ERR_REFUSED, "backup %s is of %s, but the group runs %s", base->name, base->engine,
 		               j->ctx->inst->engine);
-	if ((rc = job_make_work_dir(j, e)) != ERR_OK ||
-	    (rc = job_require_space(j, j->work_dir, (uint64_t)plan.base->bytes, e)) != ERR_OK)
+	rc = require_space(j, base, r->is_drill, e);
+	if (rc != ERR_OK)
 		return rc;
 	r->name = object_text(j->order, "op");
 	r->work_dir = j->work_dir;
-	r->base_from = plan.base->from;
-	r->base_to = plan.base->to;
-	r->base_ms = plan.base->at_ms;
-	r->outcome = &outcome;
-	r->end = plan.last->to;
-	r->end_ms = plan.last->at_ms;
-	r->time_ms = plan.time_ms;
-	r->position = plan.position;
+	r->base_from = base->from;
+	r->base_to = base->to;
+	r->base_ms = base->at_ms;
+	r->batch_count = 0;
+	r->end = plan->last->to;
+	r->end_ms = plan->last->at_ms;
+	r->time_ms = plan->time_ms;
+	r->position = plan->position;
 	backup_path(j->work_dir, "data", r->data_dir);
-	json_object_set_new(j->answer, "backup", json_string(plan.base->name));
-	json_object_set_new(j->answer, "reached_at", json_integer(plan.reached_ms));
+	json_object_set_new(j->answer, "backup", json_string(base->name));
 
-	job_progress("fetching", 0, plan.base->bytes);
-	if ((rc = restic_fetch(&j->bases, plan.base->data, r->data_dir, e)) != ERR_OK ||
-	    (plan.base->extra[0] != '\0' && (rc = restic_fetch(&j->bases, plan.base->extra, r->data_dir, e)) != ERR_OK))
+	job_progress("fetching", 0, base->bytes);
+	rc = fetch_base(j, base, r->data_dir, e);
+	if (rc != ERR_OK)
 		return rc;
-	job_progress("fetching", plan.base->bytes, plan.base->bytes);
-	if ((rc = fetch_logs(j, &plan, r, e)) != ERR_OK)
+	job_progress("fetching", base->bytes, base->bytes);
+	rc = fetch_logs(j, plan, r, e);
+	if (rc != ERR_OK)
 		return rc;
-	job_progress("replaying", 0, 0);
-	if (j->steps->recover(j->ctx, r, e) != ERR_OK)
-		return err_wrap(e, "could not recover backup %s", plan.base->name);
-	json_object_set_new(j->answer, "commit_at", json_integer(outcome.commit_ms));
-	return job_check(e);
+	return replay(j, base, *r, e);
+}
+
+/* A restore falls back to earlier bases. A drill reports the first failure. */
+static int recover(struct job *j, struct backup_recovery *r, struct err *e)
+{
+	const json_t *target = json_object_get(j->order, "target");
+	struct err later = ERR_INIT;
+	struct restore_plan plan;
+	int rc = job_list(j, e);
+
+	if (rc == ERR_OK && plan_is_latest(target))
+		rc = job_require_complete(&j->manifests, e);
+	if (rc == ERR_OK)
+		rc = make_plan(j, target, &plan, e);
+	if (rc != ERR_OK)
+		return rc;
+	rc = follow_plan(j, &plan, r, e);
+	while (rc != ERR_OK && !r->is_drill && plan.base->has_failed && make_plan(j, target, &plan, &later) == ERR_OK) {
+		log_warn(j->ctx->obj, "%s -> trying backup %s", e->text, plan.base->name);
+		if (follow_plan(j, &plan, r, &later) != ERR_OK)
+			continue;
+		err_wrap(e, "an earlier backup and more logs were used");
+		job_answer_text(j, "warning", e->text);
+		return ERR_OK;
+	}
+	return rc;
 }
 
 int restore_drill(struct job *j, struct err *e)
 {
-	struct backup_recovery r = {.must_check = true, .is_drill = true};
+	struct backup_recovery r = {.is_drill = true};
 
-	return recover(j, NULL, &r, e);
+	return recover(j, &r, e);
 }
 
 /* Also removes what a killed restore has left. A trial removes its staged copy itself. */
@@ -202,7 +318,7 @@ int restore_stage(struct job *j, struct err *e)
 	if (rc == ERR_OK)
 		rc = staged_discard(j->ctx, e);
 	if (rc == ERR_OK)
-		rc = recover(j, json_object_get(j->order, "target"), &r, e);
+		rc = recover(j, &r, e);
 	if (rc == ERR_OK)
 		rc = check_install_space(j, &(struct tree){r.data_dir, NULL}, e);
 	if (rc == ERR_OK)
@@ -215,40 +331,46 @@ int restore_stage(struct job *j, struct err *e)
 }
 
 /* No cluster is left to list them. */
-static int refuse_name(const struct job *j, struct err *e)
+static int add_names(const struct job *j, struct err *e)
 {
 	struct buf names = {0};
+	struct err cause = *e;
 	size_t shown = 0, skipped = 0;
 
 	buf_puts(&names, "");
 	/* The gaps double, so that the names span all that is kept. */
 	for (size_t i = j->manifests.count; i-- > 0 && shown < NAMES_SHOWN;) {
-		if (!j->manifests.all[i].is_usable || ++skipped < ((size_t)1 << shown) / 4)
+		if (!j->manifests.all[i].is_usable || j->manifests.all[i].has_failed || ++skipped < ((size_t)1 << shown) / 4)
 			continue;
 		buf_printf(&names, "%s%s", shown++ > 0 ? ", " : "", j->manifests.all[i].name);
 		skipped = 0;
 	}
-	err_set(e, ERR_NOTFOUND, "the store has no backup \"%.40s\"; its backups include: %s", object_text(j->order, "name"),
-	        names.data);
+	if (shown > 0)
+		err_set(e, cause.code, "%.280s; its backups include: %s", cause.text, names.data);
 	buf_done(&names);
-	return ERR_NOTFOUND;
+	return cause.code;
 }
 
 static int fetch_store(struct job *j, const char *dir, struct err *e)
 {
-	json_t *target = json_pack("{sO*}", "backup", json_object_get(j->order, "name"));
+	const json_t *name = json_object_get(j->order, "name");
+	json_auto_t *target = json_pack("{sO* sO*}", "backup", name, "time", json_object_get(j->order, "time"));
 	struct restore_plan plan;
 	int rc = job_list(j, e);
 
-	if (rc == ERR_OK && (rc = manifests_plan(&j->manifests, target, &plan, e)) == ERR_OK) {
-		json_object_set_new(j->answer, "name", json_string(plan.base->name));
-		json_object_set_new(j->answer, "at", json_integer(plan.base->at_ms));
-		if ((rc = job_require_space(j, j->private_dir, (uint64_t)plan.base->bytes, e)) == ERR_OK)
-			rc = restic_fetch(&j->bases, plan.base->data, dir, e);
-	} else if (rc == ERR_NOTFOUND && json_object_size(target) > 0) {
-		rc = refuse_name(j, e);
-	}
-	json_decref(target);
+	if (rc == ERR_OK && name == NULL)
+		rc = job_require_complete(&j->manifests, e);
+	if (rc == ERR_OK)
+		rc = manifests_plan(&j->manifests, target, &plan, e);
+	if (rc == ERR_NOTFOUND && name != NULL)
+		err_set(e, ERR_NOTFOUND, "the store has no backup \"%.40s\"", object_text(j->order, "name"));
+	if (rc != ERR_OK)
+		return add_names(j, e);
+	json_object_set_new(j->answer, "name", json_string(plan.base->name));
+	json_object_set_new(j->answer, "at", json_integer(plan.base->at_ms));
+	rc = job_require_space(j, j->private_dir, (uint64_t)plan.base->bytes, e);
+	if (rc == ERR_OK && fetch_base(j, &j->manifests.all[plan.base - j->manifests.all], dir, e) != ERR_OK)
+		return add_names(j, e);
 	return rc;
 }
 
@@ -260,9 +382,9 @@ int restore_store(struct job *j, struct err *e)
 int restore_drill_store(struct job *j, struct err *e)
 {
 	char self[PATH_MAX] = "", program[PATH_MAX], dir[PATH_MAX], file[PATH_MAX];
+	int rc, status;
 	const char *argv[] = {program, "--verify", file, NULL};
-	struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS};
-	int rc;
+	struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS, .ret_status = &status};
 
 	if (readlink("/proc/self/exe", self, sizeof self - 1) < 0)
 		return err_sys(e, errno, "find mha-stored");
@@ -271,5 +393,8 @@ int restore_drill_store(struct job *j, struct err *e)
 	    (rc = object_copy(j->order, "file", self, sizeof self, e)) != ERR_OK)
 		return rc;
 	backup_path(dir, basename(self), file);
-	return tool_run(&t, NULL, e);
+	rc = tool_run(&t, NULL, e);
+	if (rc != ERR_OK && WIFEXITED(status))
+		audit_record(j, manifests_newest(&j->manifests, MANIFEST_BASE), FINDING_BROKEN, clock_wall_ms());
+	return rc;
 }

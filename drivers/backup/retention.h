@@ -4,8 +4,8 @@
 
 #include "drivers/backup/manifest.h"
 
-/* Set is_expired for the logs and bases that no restore to cutoff_ms or later needs. */
-void manifests_expire(struct manifests *s, int64_t cutoff_ms);
+/* Set is_expired for what no restore to cutoff_ms or later needs. The newest base that has passed a check stays. */
+void manifests_expire(struct manifests *s, int64_t cutoff_ms, int64_t now_ms);
 
 /* Set is_expired for the data snapshots in `files` that no base in s names. No backup may be running. */
 void manifests_expire_data(const struct manifests *s, struct manifests *files);

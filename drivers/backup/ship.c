@@ -27,7 +27,8 @@ struct round {
 	struct job *job;
 	json_t *cursor;  /* is brought up to date */
 	bool is_listed;  /* the manifests were read, so the order's summary may be outdated */
-	bool is_stopped; /* the server: its last log is stored as far as it was written, and again when it has been closed */
+	bool is_stopped; /* the logs are read without asking the server */
+	bool is_salvage; /* the group has no primary, and this node may have more logs than the repository */
 	struct manifest batch;
 	struct backup_files files;
 };
@@ -86,7 +87,7 @@ static const char *find_stored(const struct job *j, const struct manifest *batch
 	for (size_t i = j->manifests.count; i-- > 0;) {
 		const struct manifest *m = &j->manifests.all[i];
 
-		if (m->kind == MANIFEST_LOGS && m->term == batch->term && m->history == batch->history &&
+		if (m->kind == MANIFEST_LOGS && m->damage == NULL && m->term == batch->term && m->history == batch->history &&
 		    j->steps->contains(batch->to, m->to))
 			return m->to;
 	}
@@ -99,7 +100,7 @@ static int check_files(const struct backup_files *files, struct err *e)
 	char name[NAME_MAX + 1], path[PATH_MAX];
 
 	if (files->names.len == 0)
-		return err_set(e, ERR_NOTFOUND, "the log that was just closed is missing from \"%s\"", files->dir);
+		return err_set(e, ERR_NOTFOUND, "the newest log is missing from \"%s\"", files->dir);
 	for (const char *at = files->names.data; *at != '\0'; at += strcspn(at, "\n") + 1) {
 		snprintf(name, sizeof name, "%.*s", (int)strcspn(at, "\n"), at);
 		if (!file_exists(backup_path(files->dir, name, path)))
@@ -204,7 +205,7 @@ static int list(struct round *r, struct err *e)
 	return ERR_OK;
 }
 
-/* Even an idle round asks the repository, and a cursor counts only while no snapshot has come or gone without it. */
+/* A cursor counts only while no snapshot has come or gone without it. */
 static int begin(struct round *r, struct err *e)
 {
 	struct job *j = r->job;
@@ -239,7 +240,7 @@ static int find_end(struct round *r, const char *after, char mark[BACKUP_MARK_SI
 	mark[0] = '\0';
 	if (history_id_differs(j->ctx->inst->data_dir, &(struct dbd_msg){.history = (uint64_t)r->batch.history}))
 		return err_set(e, ERR_REFUSED, "the stopped server's data has another history than the group");
-	rc = driver_require_stopped(j->ctx, e);
+	rc = r->is_salvage ? ERR_OK : driver_require_stopped(j->ctx, e);
 	if (rc == ERR_OK)
 		rc = j->steps->last_logs(j->ctx, NULL, &last, e);
 	if (rc == ERR_OK)
@@ -252,6 +253,7 @@ static int ship(struct round *r, struct err *e)
 {
 	const char *after = position_of(r->cursor, "position");
 	struct job *j = r->job;
+	const struct manifest *newest = manifests_newest_batch(&j->manifests, object_number(j->order, "history"));
 	char mark[BACKUP_MARK_SIZE] = "";
 	int rc;
 
@@ -264,6 +266,8 @@ static int ship(struct round *r, struct err *e)
 	if ((rc = find_end(r, after, mark, e)) != ERR_OK)
 		return rc;
 	r->batch.from = r->batch.to = r->files.to.data;
+	if (r->is_salvage && newest != NULL && !j->steps->contains(r->batch.to, newest->to))
+		return err_set(e, ERR_REFUSED, "its logs do not continue the stored ones");
 	if (after != NULL && !j->steps->contains(r->batch.to, after))
 		return err_set(e, ERR_REFUSED, "the server's log does not continue the stored one");
 	if (after == NULL && (after = find_stored(j, &r->batch)) != NULL)
@@ -277,27 +281,70 @@ static int ship(struct round *r, struct err *e)
 	return rc;
 }
 
-/* The logs are stored by now, so a failure to remove old ones is reported separately. */
-static int tidy(struct round *r, struct err *e)
+/* Comes before the shipping, which may need the space or the repair. Its failure is reported separately. */
+static int expire(struct round *r, struct err *e)
 {
-	const json_t *base = json_object_get(r->job->order, "base");
-	bool is_expiring = json_object_get(r->job->order, "keep_ms") != NULL;
 	struct err expiry = ERR_INIT;
-	int rc;
+	struct job *j = r->job;
+	int rc = job_list_as_writer(j, e);
+	bool is_cursor_valid = j->manifests.id_sum == object_number(r->cursor, "sum");
 
-	if ((base != NULL || is_expiring) && !r->is_listed && (rc = list(r, e)) != ERR_OK)
+	if (rc != ERR_OK)
 		return rc;
-	if (base != NULL && ((rc = base_complete(r->job, base, e)) != ERR_OK || (rc = list(r, e)) != ERR_OK))
-		return rc;
-	if (!is_expiring)
-		return ERR_OK;
-	if (expire_logs(r->job, &expiry) != ERR_OK) {
-		char *text = str_utf8(expiry.text);
+	json_object_set_new(j->answer, "expired", json_true());
+	if (expire_logs(j, &expiry) != ERR_OK)
+		job_answer_text(j, "expiry_error", expiry.text);
+	if (is_cursor_valid && json_object_get(j->answer, "found") == NULL && json_object_get(j->answer, "damaged") == NULL)
+		return list(r, e);
+	json_object_clear(r->cursor);
+	return ERR_OK;
+}
 
-		json_object_set_new(r->job->answer, "expiry_error", json_string(text));
-		free(text);
-	}
+static int record_base(struct round *r, const json_t *base, struct err *e)
+{
+	int rc = r->is_listed ? ERR_OK : list(r, e);
+
+	if (rc == ERR_OK)
+		rc = base_complete(r->job, base, e);
+	if (rc != ERR_OK)
+		return rc;
 	return list(r, e);
+}
+
+/* Whether nothing was committed since the last round. An error is left to the full round. */
+static bool is_idle(struct round *r)
+{
+	const char *last = position_of(r->cursor, "position");
+	struct err ignored = ERR_INIT;
+	char mark[BACKUP_MARK_SIZE];
+	bool is_same;
+
+	r->batch = job_manifest(r->job, MANIFEST_LOGS);
+	str_copy(mark, sizeof mark, object_text(r->cursor, "mark"));
+	is_same =
+	        last != NULL && find_end(r, last, mark, &ignored) == ERR_OK && r->job->steps->contains(last, r->files.to.data);
+	buf_done(&r->files.to);
+	return is_same;
+}
+
+static int run_round(struct round *r, struct err *e)
+{
+	const json_t *order = r->job->order, *base = json_object_get(order, "base");
+	int rc = ERR_OK;
+
+	if (json_object_get(order, "keep_ms") != NULL)
+		rc = expire(r, e);
+	else if (json_is_true(json_object_get(order, "may_rest")) && base == NULL && is_idle(r))
+		return ERR_OK;
+	if (rc == ERR_OK)
+		rc = begin(r, e);
+	if (rc == ERR_OK)
+		rc = ship(r, e);
+	if (rc == ERR_OK && !r->is_stopped)
+		rc = hold(r->job, r->cursor, e);
+	if (rc == ERR_OK && base != NULL)
+		rc = record_base(r, base, e);
+	return rc;
 }
 
 /* Nothing was committed between the last batch and this round, so the range reaches up to the round. */
@@ -320,23 +367,17 @@ static json_t *summarize(const struct round *r)
 	return summary;
 }
 
-/* No log is closed while the repository is unreachable. */
 int ship_logs(struct job *j, struct err *e)
 {
 	struct round r = {.job = j, .cursor = cursor_of(j) != NULL ? json_deep_copy(cursor_of(j)) : json_object()};
 	int rc = ERR_OK;
 
 	r.is_stopped = json_is_true(json_object_get(j->order, "stopped"));
+	r.is_salvage = json_is_true(json_object_get(j->order, "salvage"));
 	if (!r.is_stopped)
 		rc = hold(j, r.cursor, e);
 	if (rc == ERR_OK)
-		rc = begin(&r, e);
-	if (rc == ERR_OK)
-		rc = ship(&r, e);
-	if (rc == ERR_OK && !r.is_stopped)
-		rc = hold(j, r.cursor, e);
-	if (rc == ERR_OK)
-		rc = tidy(&r, e);
+		rc = run_round(&r, e);
 	if (rc == ERR_OK)
 		json_object_set_new(j->answer, "summary", summarize(&r));
 	backup_files_done(&r.files);

@@ -38,8 +38,10 @@ static void describe_job(const json_t *job, struct buf *ret)
 	buf_puts(ret, api_string(job, "result"));
 	if (is_ok)
 		buf_printf(ret, " in %.1f s, backup %s", (double)took_ms / 1000, api_string(job, "backup"));
-	if (is_ok && api_int(job, "reached_at", 0) != 0 && api_string(json_object_get(job, "target"), "position")[0] == '\0')
+	if (is_ok && api_int(job, "reached_at", 0) != 0)
 		buf_printf(ret, ", recovered to %s", past_time_format(api_int(job, "reached_at", 0), when));
+	if (is_ok && api_int(job, "commit_at", 0) != 0)
+		buf_puts(ret, " (the last commit)");
 	if (api_string(job, "error")[0] != '\0')
 		buf_printf(ret, "%s: %s", is_ok ? "; warning" : "", api_string(job, "error"));
 }
@@ -60,6 +62,7 @@ void backup_print_status(const struct out *o, const json_t *subject)
 
 static void print_subject(const struct out *o, const json_t *subject)
 {
+	const json_t *refuted = json_object_get(subject, "refuted");
 	struct buf text = {0};
 	char when[PAST_TIME_SIZE];
 	const char *kind;
@@ -74,6 +77,12 @@ static void print_subject(const struct out *o, const json_t *subject)
 	if (!api_bool(subject, "listed"))
 		fputs("  the repository has not been read yet\n", o->stream);
 	backup_print_status(o, subject);
+	for (size_t i = 0; i < json_array_size(refuted); i++) {
+		buf_clear(&text);
+		buf_printf(&text, "%s: %s", api_string(json_array_get(refuted, i), "name"),
+		           api_string(json_array_get(refuted, i), "fault"));
+		out_wrapped(o, "  not restorable: backup ", text.data);
+	}
 	json_object_foreach(json_object_get(subject, "last"), kind, job)
 	{
 		buf_clear(&text);
@@ -350,16 +359,18 @@ int backup_stop(struct shell *sh, const struct options *o, const char *const *ar
 static int read_target(const struct options *o, json_t **ret, struct buf *text, struct err *e)
 {
 	char local[PAST_TIME_SIZE], utc[32];
+	int targets = (o->time != NULL) + (o->position != NULL) + o->latest + o->undo;
 	int64_t at_ms = 0;
 
-	if ((o->time != NULL) + (o->backup != NULL) + (o->position != NULL) + o->latest + o->undo != 1)
-		return err_set(e, ERR_INVAL, "give exactly one of --time, --backup, --position, --latest and --undo");
+	if (targets > 1 || (targets == 0 && o->backup == NULL))
+		return err_set(e, ERR_INVAL,
+		               "give exactly one of --time, --position, --latest and --undo, or --backup, or both");
 	if (o->time != NULL) {
 		if (past_time_parse(o->time, clock_wall_ms(), &at_ms, e) != ERR_OK)
 			return ERR_INVAL;
 		*ret = json_pack("{s:I}", "time", (json_int_t)at_ms);
 		buf_printf(text, "%s (%s)", past_time_format(at_ms, local), clock_format_wall(at_ms, utc));
-	} else if (o->backup != NULL) {
+	} else if (targets == 0) {
 		*ret = json_pack("{s:s}", "backup", o->backup);
 		buf_printf(text, "backup %s", o->backup);
 	} else if (o->position != NULL) {
@@ -371,6 +382,11 @@ static int read_target(const struct options *o, json_t **ret, struct buf *text, 
 	} else {
 		*ret = json_object();
 		buf_puts(text, "the latest state in the repository");
+	}
+	if (targets > 0 && o->backup != NULL) {
+		buf_printf(text, ", starting from backup %s", o->backup);
+		if (json_object_set_new(*ret, "base", json_string(o->backup)) != 0)
+			return require_text(NULL, e);
 	}
 	return require_text(*ret, e);
 }

@@ -74,6 +74,7 @@ class Orders:
         return self.summary
 
     def expire(self, keep_ms=0):
+        self.ship()
         self.ship(keep_ms=keep_ms)
         self.run("expire")
 

@@ -77,7 +77,7 @@ def test_every_kind_of_target_is_reached_across_a_failover(group):
     assert repo.restored(position=position) == [1, 2]
     stored = repo.snapshots()
     assert repo.run("drill")["backup"] == name
-    assert repo.snapshots() == stored and not repo.work_dirs()
+    assert len(repo.snapshots() ^ stored) == 1 and repo.ship()["backups"][0]["checked"] and not repo.work_dirs()
     for target in ({"time": summary["ranges"][0]["from"] - 1}, {"position": "nonsense"}, {"position": ""}):
         assert "outside the restorable range" in repo.ask("restore", target=target)["error"]
 
@@ -231,6 +231,7 @@ def test_a_gap_ends_the_range_and_retention_keeps_the_last_backup(group):
     wait_for("a run that stores nothing", is_idle)
     repository = repo.dir / "repository"
     away = repository.rename(repo.dir / "away")
+    repo.ship(may_rest=True)
     assert "error" in repo.ask("logs", summary=repo.summary), "an idle round asks the repository too"
     away.rename(repository)
 

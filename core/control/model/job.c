@@ -240,3 +240,18 @@ bool job_has_turn(const struct job *j, int64_t now_ms)
 {
 	return job_is_running(j) && j->record.is_scheduled && now_ms - j->progress_ms < JOB_TURN_MS;
 }
+
+void job_calendar_advance(struct job_calendar *c, int64_t patience_ms, struct job_time t)
+{
+	int64_t elapsed_ms = t.now_ms - c->set_ms, offset_ms = t.wall_ms - c->at - elapsed_ms;
+	int64_t tolerance_ms = 1000 + patience_ms / 100;
+	bool is_steady = llabs(offset_ms - c->offset_ms) <= tolerance_ms;
+
+	if (is_steady)
+		c->doubt_ms += elapsed_ms;
+	if (c->at == 0 || llabs(offset_ms) <= tolerance_ms || (is_steady && c->doubt_ms >= patience_ms))
+		c->doubt_ms = offset_ms = 0;
+	c->at = t.wall_ms - offset_ms;
+	c->offset_ms = offset_ms;
+	c->set_ms = t.now_ms;
+}

@@ -119,4 +119,16 @@ bool job_is_due(const struct job_record *last, int64_t every_ms, int64_t wall_ms
 /* Groups share hosts, so their scheduled jobs take turns. A job has the turn only while it makes progress. */
 bool job_has_turn(const struct job *j, int64_t now_ms);
 
+/* The date by which old backups are removed. It follows the wall clock, but not its jumps. A power-off looks like a jump too.
+ */
+struct job_calendar {
+	int64_t at;        /* stored; 0: not set */
+	int64_t doubt_ms;  /* stored: for how long the wall clock has disagreed */
+	int64_t set_ms;    /* when `at` was read or advanced */
+	int64_t offset_ms; /* of the wall clock at that moment */
+};
+
+/* Advances c->at. A different date is believed once the cluster has run with it for patience_ms. */
+void job_calendar_advance(struct job_calendar *c, int64_t patience_ms, struct job_time t);
+
 #endif

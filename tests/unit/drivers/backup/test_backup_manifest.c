@@ -1,3 +1,4 @@
+#include "core/base/object.h"
 #include "drivers/backup/plan.h"
 #include "drivers/backup/retention.h"
 
@@ -12,6 +13,10 @@ static struct buf listing;
 static int64_t serial, term;
 static const char *ticket;
 static bool is_final;
+static enum finding finding;
+
+#define MINUTE INT64_C(60000)
+#define DAY    (1440 * INT64_C(60000))
 
 /* A position has one letter for each transaction. */
 static bool contains(const char *whole, const char *part)
@@ -29,12 +34,15 @@ static void add(enum manifest_kind kind, const char *name, int64_t at_ms, const 
 	m.term = term;
 	m.ticket = ticket;
 	m.is_final = is_final;
+	m.finding = finding;
+	if (kind == MANIFEST_BASE)
+		m.data = name;
 	manifest_format(&m, &tags);
 	if (listing.len > 0)
 		listing.data[listing.len - 1] = ',';
 	else
 		buf_puts(&listing, "[");
-	buf_puts(&listing, "{\"tags\":[\"other\"");
+	buf_printf(&listing, "{\"id\":\"%d.\",\"tags\":[\"other\"", (int)serial);
 	for (char *rest = tags.data; rest != NULL;)
 		buf_printf(&listing, ",\"%s\"", strsep(&rest, ","));
 	buf_puts(&listing, "]}]");
@@ -50,6 +58,27 @@ static void add_logs(int64_t at_ms, const char *from, const char *to)
 static void add_base(const char *name, int64_t at_ms, const char *from, const char *to)
 {
 	add(MANIFEST_BASE, name, at_ms, from, to);
+}
+
+/* subject: the name of a base, or the serial of a batch and a dot. */
+static void add_check(const char *subject, enum finding what, int64_t at_ms)
+{
+	finding = what;
+	add(MANIFEST_CHECK, subject, at_ms, NULL, NULL);
+}
+
+static void assert_ranges(const char *expected)
+{
+	json_auto_t *summary = manifests_summary(&found, 0);
+	const json_t *ranges = json_object_get(summary, "ranges");
+	struct buf text = {0};
+
+	buf_puts(&text, json_is_true(json_object_get(summary, "needs_base")) ? "needs base" : "whole");
+	for (size_t i = 0; i < json_array_size(ranges); i++)
+		buf_printf(&text, " %lld-%lld", object_number(json_array_get(ranges, i), "from"),
+		           object_number(json_array_get(ranges, i), "to"));
+	assert_string_equal(text.data, expected);
+	buf_done(&text);
 }
 
 /* expected: the base and the end of each batch, or "" for a refusal. */
@@ -75,7 +104,8 @@ static int clear(void **state)
 	(void)state;
 	buf_done(&listing);
 	manifests_done(&found);
-	term = 0;
+	term = serial = 0;
+	found.contains = contains;
 	ticket = NULL;
 	is_final = false;
 	return 0;
@@ -84,9 +114,9 @@ static int clear(void **state)
 /* expected: a letter for each snapshot that is kept. */
 static void assert_kept(int64_t cutoff_ms, const char *expected)
 {
-	char kept[32] = "";
+	char kept[128] = "";
 
-	manifests_expire(&found, cutoff_ms);
+	manifests_expire(&found, cutoff_ms, cutoff_ms + 7 * DAY);
 	for (size_t i = 0; i < found.count; i++)
 		kept[i] = found.all[i].is_expired ? '-' : 'k';
 	assert_string_equal(kept, expected);
@@ -245,16 +275,119 @@ static void an_undo_needs_the_final_logs(void **state)
 
 static void the_older_backups_of_the_store_are_thinned_out(void **state)
 {
-	static const int minutes[] = {0, 100, 200, 1500, 1501, 4000, 4001, 4100, 4101};
+	static const int minutes[] = {0, 100, 200, 1500, 1501, 1502, 1503, 4000, 9000, 9001, 9002};
+	char expected[128] = "kkkk--kkkkk";
 
 	(void)state;
 	found.contains = NULL;
 	for (size_t i = 0; i < sizeof minutes / sizeof minutes[0]; i++)
 		add_base("old", minutes[i] * INT64_C(60000), NULL, NULL);
-	for (int i = 0; i < 10; i++)
-		add_base("recent", (4102 + i) * INT64_C(60000), NULL, NULL);
-	assert_kept(0, "k-k-k-k--kkkkkkkkkk");
-	found.contains = contains;
+	for (int i = 0; i < 110; i++)
+		add_base("recent", (9003 + i) * INT64_C(60000), NULL, NULL);
+	memset(expected + strlen(expected), 'k', 110);
+	assert_kept(0, expected);
+}
+
+static void add_two_bases(void)
+{
+	add_base("one", 5, "a", "a");
+	add_logs(10, "a", "ab");
+	add_logs(20, "ab", "abc");
+	add_base("two", 25, "abc", "abc");
+	add_logs(30, "abc", "abcd");
+}
+
+static void a_refuted_base_gives_way_to_an_earlier_one(void **state)
+{
+	(void)state;
+	add_two_bases();
+	assert_plan(27, "two abcd");
+	add_check("two", FINDING_UNREADABLE, 31);
+	assert_plan(27, "one ab abc abcd");
+	add_check("two", FINDING_READABLE, 32);
+	assert_plan(27, "two abcd");
+	add_check("two", FINDING_BROKEN, 33);
+	add_check("two", FINDING_READABLE, 34);
+	assert_plan(27, "one ab abc abcd");
+	assert_kept(99, "kkkkkkkkk");
+}
+
+static void the_last_checked_base_outlives_unchecked_ones(void **state)
+{
+	(void)state;
+	add_two_bases();
+	add_check("one", FINDING_PROVEN, 31);
+	assert_kept(99, "kkkkkk");
+	add_check("two", FINDING_PROVEN, 32);
+	assert_kept(99, "---kk-k");
+}
+
+static void a_refuted_range_is_not_listed(void **state)
+{
+	(void)state;
+	add_two_bases();
+	assert_ranges("whole 5-30");
+	add_check("3.", FINDING_UNREADABLE, 31);
+	assert_ranges("whole 5-10 25-30");
+	add_check("two", FINDING_LIMITED, 27);
+	assert_ranges("needs base 5-10 25-27");
+}
+
+static void the_latest_state_is_refused_beyond_a_gap(void **state)
+{
+	json_auto_t *target = json_pack("{ss}", "base", "one");
+	struct restore_plan plan;
+
+	(void)state;
+	add_two_bases();
+	assert_int_equal(manifests_plan(&found, target, &plan, NULL), ERR_OK);
+	assert_string_equal(plan.base->name, "one");
+	assert_string_equal(plan.last->to, "abcd");
+	add_check("3.", FINDING_UNREADABLE, 31);
+	assert_int_equal(manifests_plan(&found, target, &plan, NULL), ERR_REFUSED);
+	add_check("5.", FINDING_UNREADABLE, 31);
+	assert_int_equal(manifests_plan(&found, NULL, &plan, NULL), ERR_REFUSED);
+}
+
+static void a_base_stamped_in_the_past_is_neither_chosen_nor_a_boundary(void **state)
+{
+	(void)state;
+	add_base("one", 5 * MINUTE, "a", "a");
+	add_logs(10 * MINUTE, "a", "ab");
+	add_logs(-30 * DAY, "ab", "abc");
+	add_base("past", -30 * DAY + 1, "abc", "abc");
+	add_logs(30 * MINUTE, "abc", "abcd");
+	assert_plan(7 * MINUTE, "one ab");
+	assert_plan(15 * MINUTE, "one ab abc abcd");
+	assert_kept(0, "kkkkk");
+}
+
+static void a_stamp_in_the_future_cuts_nothing_off_and_holds_nothing_back(void **state)
+{
+	(void)state;
+	add_base("one", 5 * MINUTE, "a", "a");
+	add_logs(10 * MINUTE, "a", "ab");
+	add_logs(30 * DAY, "ab", "abc");
+	add_logs(20 * MINUTE, "abc", "abcd");
+	add_logs(30 * MINUTE, "abcd", "abcde");
+	assert_plan(25 * MINUTE, "one ab abc abcd abcde");
+	add_base("two", 35 * MINUTE, "abcde", "abcde");
+	assert_kept(DAY, "----kk");
+}
+
+static void a_time_that_the_clock_showed_twice_is_refused(void **state)
+{
+	json_auto_t *target = json_pack("{si}", "time", (int)(15 * MINUTE));
+	struct restore_plan plan;
+
+	(void)state;
+	add_base("one", 5 * MINUTE, "a", "a");
+	add_logs(10 * MINUTE, "a", "ab");
+	add_logs(20 * MINUTE, "ab", "abc");
+	add_logs(70 * MINUTE, "abc", "abcd");
+	add_logs(12 * MINUTE, "abcd", "abcde");
+	assert_int_equal(manifests_plan(&found, target, &plan, NULL), ERR_AMBIGUOUS);
+	assert_plan(7 * MINUTE, "one ab");
 }
 
 static void a_newer_format_is_refused(void **state)
@@ -287,6 +420,13 @@ int main(void)
 	        cmocka_unit_test_teardown(a_write_of_another_copy_is_noticed, clear),
 	        cmocka_unit_test_teardown(an_undo_needs_the_final_logs, clear),
 	        cmocka_unit_test_teardown(the_older_backups_of_the_store_are_thinned_out, clear),
+	        cmocka_unit_test_teardown(a_refuted_base_gives_way_to_an_earlier_one, clear),
+	        cmocka_unit_test_teardown(the_last_checked_base_outlives_unchecked_ones, clear),
+	        cmocka_unit_test_teardown(a_refuted_range_is_not_listed, clear),
+	        cmocka_unit_test_teardown(the_latest_state_is_refused_beyond_a_gap, clear),
+	        cmocka_unit_test_teardown(a_base_stamped_in_the_past_is_neither_chosen_nor_a_boundary, clear),
+	        cmocka_unit_test_teardown(a_stamp_in_the_future_cuts_nothing_off_and_holds_nothing_back, clear),
+	        cmocka_unit_test_teardown(a_time_that_the_clock_showed_twice_is_refused, clear),
 	        cmocka_unit_test_teardown(a_newer_format_is_refused, clear),
 	        cmocka_unit_test_teardown(a_truncated_list_is_an_error, clear),
 	};

@@ -219,9 +219,28 @@ static void an_interval_skips_overruns_and_survives_a_wrong_clock(void **state)
 	assert_false(job_is_due(&last, 0, 1000 * HOUR_MS));
 }
 
+static void the_calendar_believes_a_jump_only_after_a_while(void **state)
+{
+	const int64_t day = 86400000, keep = 7 * day;
+	struct job_calendar c = {0};
+
+	(void)state;
+	job_calendar_advance(&c, keep, (struct job_time){0, 100 * day});
+	job_calendar_advance(&c, keep, (struct job_time){day, 131 * day});
+	assert_int_equal(c.at, 101 * day);
+	job_calendar_advance(&c, keep, (struct job_time){2 * day, 102 * day});
+	for (int64_t d = 3; d < 10; d++) {
+		job_calendar_advance(&c, keep, (struct job_time){d * day, (500 + d) * day});
+		assert_int_equal(c.at, (100 + d) * day);
+	}
+	job_calendar_advance(&c, keep, (struct job_time){10 * day, 510 * day});
+	assert_int_equal(c.at, 510 * day);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+	        cmocka_unit_test(the_calendar_believes_a_jump_only_after_a_while),
 	        cmocka_unit_test(a_request_runs_once_it_is_stored),
 	        cmocka_unit_test(a_change_during_a_write_needs_another),
 	        cmocka_unit_test(no_step_follows_a_failure_or_a_cancellation),

@@ -1,0 +1,79 @@
+#include "drivers/backup/directory.h"
+
+#include "core/base/log.h"
+#include "core/base/save.h"
+#include "core/base/tool.h"
+#include "drivers/host/file.h"
+
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+
+#define HASH_CHARS    64
+#define RESERVE_FILE  "mha.reserve"
+#define RESERVE_BYTES (1 << 20)
+
+/* NULL: the repository is not a directory. */
+static const char *path_of(const struct restic *r, const char *name, char path[PATH_MAX])
+{
+	const char *address = strchr(r->repo_option.data, '=') + 1;
+
+	return address[0] == '/' ? backup_path(address, name, path) : NULL;
+}
+
+/* A file is named after the hash of its content. Data files are in subdirectories named after the hash's first byte. */
+static int check_entry(const char *path, const char *name, const void *aside, struct err *e)
+{
+	const char *argv[] = {"/usr/bin/sha256sum", "--zero", path, NULL};
+	struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS};
+	struct buf hash = {0};
+	bool is_corrupt;
+	int rc;
+
+	if (strlen(name) == 2)
+		return file_each_entry(path, check_entry, aside, e);
+	if (strlen(name) != HASH_CHARS)
+		return ERR_OK;
+	rc = tool_run(&t, &hash, e);
+	is_corrupt = rc == ERR_OK && hash.len > HASH_CHARS && strstr(hash.data, name) != hash.data;
+	buf_done(&hash);
+	if (!is_corrupt)
+		return save_is_absent(path) ? ERR_OK : rc;
+	log_warn("backup", "\"%s\" is corrupt -> moving it to \"%s\"", path, (const char *)aside);
+	rc = file_make_dirs(aside, 0700, e);
+	if (rc != ERR_OK)
+		return rc;
+	return file_move_into(path, aside, name, e);
+}
+
+int directory_set_aside(const struct restic *r, const char *kind, struct err *e)
+{
+	char dir[PATH_MAX], aside[PATH_MAX];
+
+	if (path_of(r, kind, dir) == NULL || save_is_absent(dir))
+		return ERR_OK;
+	return file_each_entry(dir, check_entry, path_of(r, "mha.damaged", aside), e);
+}
+
+void directory_keep_reserve(const struct restic *r)
+{
+	char path[PATH_MAX];
+	int fd;
+
+	if (path_of(r, RESERVE_FILE, path) == NULL)
+		return;
+	fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	if (fd < 0)
+		return;
+	if (posix_fallocate(fd, 0, RESERVE_BYTES) != 0)
+		unlink(path);
+	close(fd);
+}
+
+void directory_use_reserve(const struct restic *r)
+{
+	char path[PATH_MAX];
+
+	if (path_of(r, RESERVE_FILE, path) != NULL && job_free_bytes(path) < RESERVE_BYTES)
+		unlink(path);
+}

@@ -1,0 +1,15 @@
+/* What restic cannot do, but can be done to a repository in a directory. These functions leave other repositories alone. */
+#ifndef DRIVERS_BACKUP_DIRECTORY_H
+#define DRIVERS_BACKUP_DIRECTORY_H
+
+#include "drivers/backup/job.h"
+
+/* Move the corrupt files of one of restic's subdirectories to "mha.damaged". */
+int directory_set_aside(const struct restic *r, const char *kind, struct err *e) MUST_USE;
+
+/* restic writes a lock and an index before it removes anything. A file keeps that space, and gives it up if the volume is full.
+ */
+void directory_keep_reserve(const struct restic *r);
+void directory_use_reserve(const struct restic *r);
+
+#endif
