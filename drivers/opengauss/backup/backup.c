@@ -7,6 +7,7 @@
 #include "drivers/opengauss/server/conf_file.h"
 #include "drivers/opengauss/server/server.h"
 #include "drivers/opengauss/server/session.h"
+#include "drivers/pgbase/backup/backup_end.h"
 #include "drivers/pgbase/backup/backup_spaces.h"
 #include "drivers/pgbase/backup/backup_wal.h"
 #include "drivers/pgbase/server/connect.h"
@@ -19,7 +20,6 @@
 #include <sys/param.h>
 
 #define OUR_SLOTS   " FROM pg_replication_slots WHERE slot_name IN ('" OG_BACKUP_SLOT "0', '" OG_BACKUP_SLOT "1')"
-#define SWITCH_MS   600000 /* a switch waits for a checkpoint */
 #define LABEL_BYTES 8192
 #define LABEL_START "START WAL LOCATION: "
 #define ARGS_MAX    128
@@ -118,38 +118,23 @@ static int hold_logs(struct driver_ctx *ctx, const char *position, uint64_t *ret
 	wanted = og_terms_oldest(&s.wal, s.flushed);
 	if (position != NULL)
 		wanted = MAX(wanted, MIN(pg_position_parse(position).position, s.flushed) - s.wal.segment_bytes);
+	wanted -= wanted % s.wal.segment_bytes;
 	*ret_bytes = s.flushed - MIN(s.flushed, MAX(held, wanted));
 	if (held >= wanted)
 		return ERR_OK;
 	return replace_slot(ctx, slot, wanted, e);
 }
 
-/* The server's snapshots do not show every commit, and its position moves with every checkpoint. */
-static bool is_idle_since(const struct pg_source *s, uint64_t lsn)
-{
-	struct pg_scan scan = {.end = lsn, .timeline = s->wal.history.part[0].timeline};
-
-	return s->flushed - lsn < s->wal.segment_bytes && pg_wal_scan(&s->wal, BACKUP_SQL_MS, &scan, NULL) == ERR_OK &&
-	       scan.end >= s->flushed && scan.commits == 0;
-}
-
 static int close_log(struct driver_ctx *ctx, const char *last, char mark[BACKUP_MARK_SIZE], struct buf *ret_end, struct err *e)
 {
 	struct pg_source s;
-	uint64_t end;
-	int rc = read_source(ctx, &s, e);
+	int rc = pg_backup_await_flush(ctx, "SELECT pg_current_xlog_insert_location()", "SELECT pg_current_xlog_location()", e);
 
+	if (rc == ERR_OK)
+		rc = read_source(ctx, &s, e);
 	if (rc != ERR_OK)
 		return rc;
-	if (last != NULL && mark[0] != '\0' && is_idle_since(&s, pg_position_parse(last).position)) {
-		buf_puts(ret_end, last);
-		return ERR_OK;
-	}
-	str_copy(mark, BACKUP_MARK_SIZE, "closed");
-	if ((rc = pg_backup_query_lsn(ctx, "SELECT pg_switch_xlog()", SWITCH_MS, &end, e)) == ERR_OK &&
-	    (rc = read_source(ctx, &s, e)) == ERR_OK)
-		pg_position_format_switch(&s, end, ret_end);
-	return rc;
+	return pg_backup_close_log(&s, last, mark, ret_end, e);
 }
 
 static int list_logs(struct driver_ctx *ctx, const char *after, struct backup_files *files, struct err *e)
@@ -162,23 +147,33 @@ static int list_logs(struct driver_ctx *ctx, const char *after, struct backup_fi
 	return rc;
 }
 
-static int last_logs(struct driver_ctx *ctx, const char *after, struct backup_files *files, struct err *e)
+/* The names of segments show no fork, so after a build the newest one may be left over. The checkpoint is a safer start. */
+static int read_files(struct driver_ctx *ctx, struct pg_source *ret, struct err *e)
 {
 	struct pg_control control;
-	struct pg_source s;
 	struct pg_scan scan;
-	int rc = og_terms_open(ctx, ctx->inst->data_dir, &s.wal, &control, e);
+	int rc;
 
+	*ret = (struct pg_source){.wal = {.data_dir = ctx->inst->data_dir, .is_opengauss = true}};
+	if (og_terms_open(ctx, ctx->inst->data_dir, &ret->wal, &control, e) != ERR_OK)
+		return pg_backup_read_files(ret, e);
+	str_copy(ret->system_id, sizeof ret->system_id, control.system_id);
+	scan = pg_backup_scan_from(&ret->wal, control.checkpoint);
+	rc = pg_wal_scan(&ret->wal, DRIVER_COPY_MS, &scan, e);
+	ret->flushed = scan.end;
+	return rc;
+}
+
+static int last_logs(struct driver_ctx *ctx, const char *after, struct backup_files *files, struct err *e)
+{
+	struct pg_source s;
+	int rc = read_files(ctx, &s, e);
+
+	if (rc == ERR_OK)
+		rc = og_terms_read(&s.wal, s.flushed, &s.terms, e);
 	if (rc != ERR_OK)
 		return rc;
-	str_copy(s.system_id, sizeof s.system_id, control.system_id);
-	scan = (struct pg_scan){.end = control.checkpoint, .timeline = control.checkpoint_timeline};
-	if ((rc = pg_wal_scan(&s.wal, DRIVER_COPY_MS, &scan, e)) != ERR_OK ||
-	    (rc = og_terms_read(&s.wal, scan.end, &s.terms, e)) != ERR_OK)
-		return rc;
-	pg_position_format(&s, scan.end, &files->to);
-	pg_backup_list_segments(&s, after, files);
-	return ERR_OK;
+	return pg_backup_last_logs(&s, after, files, e);
 }
 
 struct mappings {
@@ -252,7 +247,7 @@ static int begin_base(struct driver_ctx *ctx, const char *work_dir, struct backu
 {
 	char locations[PATH_MAX], spaces[PATH_MAX], path[PATH_MAX];
 	struct pg_source s;
-	uint64_t start = 0;
+	uint64_t start = 0, end;
 	int rc;
 
 	backup_path(work_dir, PG_LOCATIONS, locations);
@@ -265,8 +260,10 @@ static int begin_base(struct driver_ctx *ctx, const char *work_dir, struct backu
 	    (rc = read_label(ret->dir, &start, e)) != ERR_OK ||
 	    (rc = file_move_into(locations, ret->dir, PG_LOCATIONS, e)) != ERR_OK)
 		return rc;
+	if ((rc = pg_backup_flushed_end(&s, &end, e)) != ERR_OK)
+		return rc;
 	pg_position_format(&s, start, &ret->from);
-	pg_position_format(&s, s.flushed, &ret->to);
+	pg_position_format(&s, end, &ret->to);
 	ret->excluded = excluded;
 	return file_remove_tree(backup_path(ret->dir, "pg_xlog", path), true, e);
 }

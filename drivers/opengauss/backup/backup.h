@@ -5,7 +5,7 @@
 #include "drivers/common/backup.h"
 #include "drivers/opengauss/server/conf_file.h"
 
-/* backup.c: base copies and closed WAL (drivers/common/backup.h). */
+/* backup.c: base copies and WAL (drivers/common/backup.h). */
 extern const struct backup_steps og_backup_steps;
 
 /* recover.c: the backup steps `recover` and `install` (drivers/common/backup.h). */

@@ -51,7 +51,7 @@ static int recover_to_target(struct driver_ctx *scratch, const struct og_conf *s
 	    (rc = pg_backup_find_target(&wal, r, &scan, e)) != ERR_OK || (rc = cut_wal(&wal, scan.end, e)) != ERR_OK ||
 	    (rc = file_remove_tree(pg_data_path(scratch, "pg_replslot", path), false, e)) != ERR_OK ||
 	    (rc = og_scratch_run(scratch, source, r, e)) != ERR_OK ||
-	    (rc = pg_read_control(scratch, r->data_dir, &control, e)) != ERR_OK)
+	    (rc = pg_read_control_within(scratch, r->data_dir, BACKUP_SQL_MS, &control, e)) != ERR_OK)
 		return rc;
 	if (strcmp(control.state, PG_SHUT_DOWN) != 0 || control.checkpoint < scan.end)
 		return err_set(e, ERR_IO, "the recovery to " PG_LSN " ended in the state \"%s\" at " PG_LSN,
@@ -72,6 +72,16 @@ static int move_space(const char *path, const char *oid, const void *copy, struc
 	return file_move_into(files, dir, oid, e);
 }
 
+static void isolate(struct og_conf *conf, struct backup_outcome *outcome)
+{
+	og_conf_set(conf, "archive_mode", "off");
+	og_conf_set(conf, "job_queue_processes", "0");
+	og_conf_set(conf, "max_logical_replication_workers", "0");
+	str_copy(outcome->warning, sizeof outcome->warning,
+	         "archiving, jobs and subscriptions are off; if the source is gone, set archive_mode, job_queue_processes and "
+	         "max_logical_replication_workers in postgresql.conf on each node, and restart the group");
+}
+
 int og_recover(struct driver_ctx *ctx, const struct backup_recovery *r, struct err *e)
 {
 	struct config_instance inst = *ctx->inst;
@@ -87,15 +97,17 @@ int og_recover(struct driver_ctx *ctx, const struct backup_recovery *r, struct e
 	if ((rc = og_conf_read(&scratch, &source, e)) == ERR_OK &&
 	    (rc = recover_to_target(&scratch, &source, r, e)) == ERR_OK) {
 		if (r->is_copy)
-			og_conf_set(&source, "archive_mode", "off");
+			isolate(&source, r->outcome);
 		rc = og_survey_write_shared(&scratch, source.text.data, e);
 	}
 	og_conf_done(&source);
+	if (rc != ERR_OK)
+		pg_backup_classify(r, e);
 	if (rc == ERR_OK && pg_data_has(ctx, "postgresql.conf")) /* which the copy will get */
 		rc = og_check_create(ctx, NULL, e);
 	else if (rc == ERR_OK)
 		rc = og_check_create(&scratch, NULL, e);
-	if (rc != ERR_OK || r->must_check || (rc = pg_backup_spaces_check(dir, e)) != ERR_OK ||
+	if (rc != ERR_OK || r->is_drill || (rc = pg_backup_spaces_check(dir, e)) != ERR_OK ||
 	    (rc = file_each_entry(backup_path(dir, PG_LOCATIONS, path), move_space, dir, e)) != ERR_OK)
 		return rc;
 	return pg_backup_spaces_choose(ctx, dir, e);

@@ -23,7 +23,8 @@ static int write_conf(const struct driver_ctx *ctx, const struct og_conf *source
 	        "enable_double_write = off\nenable_incremental_checkpoint = off\nwal_file_init_num = 0\nhot_standby = off\n"
 	        "logging_collector = off\nlog_min_messages = fatal\naudit_enabled = off\nautovacuum = off\n"
 	        "job_queue_processes = 0\nmax_logical_replication_workers = 0\nsynchronous_standby_names = ''\n";
-	static const char *const kept[] = {"pgxc_node_name", "max_prepared_transactions", "wal_level", "enable_ustore"};
+	static const char *const kept[] = {"pgxc_node_name", "max_prepared_transactions", "wal_level",
+	                                   "enable_ustore",  "max_replication_slots",     "max_locks_per_transaction"};
 	char path[PATH_MAX], value[OG_VALUE_SIZE];
 	struct og_conf c = {0};
 	int rc;

@@ -1,10 +1,11 @@
 #include "drivers/opengauss/log/terms.h"
+#include "drivers/common/backup.h"
 #include "drivers/pgbase/server/server.h"
 
 int og_terms_open(struct driver_ctx *ctx, const char *data_dir, struct pg_wal *ret, struct pg_control *ret_control,
                   struct err *e)
 {
-	int rc = pg_read_control(ctx, data_dir, ret_control, e);
+	int rc = pg_read_control_within(ctx, data_dir, BACKUP_SQL_MS, ret_control, e);
 
 	if (rc != ERR_OK)
 		return rc;

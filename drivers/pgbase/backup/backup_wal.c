@@ -11,6 +11,7 @@
 #include <sys/param.h>
 
 #define ANCESTORS_MAX 8
+#define CLOSING_MS    2000 /* a batch also has the commits that were made while it was being closed */
 
 struct pg_fork pg_position_parse(const char *text)
 {
@@ -53,14 +54,6 @@ void pg_position_format(const struct pg_source *s, uint64_t lsn, struct buf *out
 		buf_printf(out, " %u:" PG_LSN, h->part[i].timeline, PG_LSN_PARTS(lsn));
 		lsn = h->part[i].begin;
 	}
-}
-
-/* A switch record that fills its segment is reported after the next one's header. */
-void pg_position_format_switch(const struct pg_source *s, uint64_t lsn, struct buf *out)
-{
-	uint64_t end = MIN(lsn + s->wal.segment_bytes - 1, s->flushed);
-
-	pg_position_format(s, end - end % s->wal.segment_bytes, out);
 }
 
 int pg_backup_query_lsn(struct driver_ctx *ctx, const char *sql, int limit_ms, uint64_t *ret, struct err *e)
@@ -111,17 +104,25 @@ int pg_backup_gather_segments(const struct pg_wal *w, const struct backup_recove
 	return rc;
 }
 
-static struct pg_scan scan_from(const struct pg_wal *w, uint64_t start)
+struct pg_scan pg_backup_scan_from(const struct pg_wal *w, uint64_t start)
 {
 	return (struct pg_scan){.end = start, .timeline = w->history.part[pg_history_at(&w->history, start - 1)].timeline};
+}
+
+/* Damage after a target time does not matter, unless the stamp that has passed it is from a clock that was ahead. */
+static bool has_passed_time(const struct backup_recovery *r, const struct pg_scan *scan)
+{
+	return r->time_ms != 0 && scan->commit_ms > r->time_ms && scan->commit_ms <= r->end_ms + CLOSING_MS;
 }
 
 /* Some statements, such as DROP DATABASE, take effect before their commit. So a recovery to a time ends with the last commit
  * by then, and not just before the next one. */
 int pg_backup_find_target(const struct pg_wal *w, const struct backup_recovery *r, struct pg_scan *ret, struct err *e)
 {
-	struct pg_scan base = scan_from(w, pg_position_parse(r->base_from).position), rest;
+	struct pg_scan base = pg_backup_scan_from(w, pg_position_parse(r->base_from).position), rest;
+	struct crossing stamps = {.time_ms = r->time_ms};
 	char locations[PATH_MAX];
+	uint64_t last;
 	int rc;
 
 	base.until = pg_position_parse(r->base_to).position;
@@ -130,12 +131,29 @@ int pg_backup_find_target(const struct pg_wal *w, const struct backup_recovery *
 		return rc;
 	rest = base;
 	rest.until = pg_position_parse(r->position != NULL ? r->position : r->end).position;
-	rest.until_ms = r->time_ms;
+	rest.commit_ms = 0;
+	rest.stamps = &stamps;
+	crossing_add(&stamps, r->base_ms, 0);
 	if ((rc = pg_wal_scan(w, DRIVER_COPY_MS, &rest, e)) != ERR_OK)
 		return rc;
-	if (rest.is_complete && rest.end < rest.until)
+	if (rest.is_complete && rest.end < rest.until && !has_passed_time(r, &rest)) {
+		r->outcome->fault = BACKUP_BAD_REPLAY;
 		return err_set(e, ERR_IO, "the stored WAL is damaged or missing at " PG_LSN, PG_LSN_PARTS(rest.end));
-	*ret = scan_from(w, r->time_ms != 0 ? MAX(base.last, rest.last_commit) : rest.last);
+	}
+	last = rest.last;
+	if (r->time_ms != 0 && (rc = crossing_find(&stamps, rest.last_commit, &last, e)) != ERR_OK)
+		return rc;
+	*ret = pg_backup_scan_from(w, MAX(base.last, last));
 	ret->is_single = true;
-	return pg_wal_scan(w, DRIVER_COPY_MS, ret, e);
+	rc = pg_wal_scan(w, DRIVER_COPY_MS, ret, e);
+	r->outcome->commit_ms = r->time_ms != 0 ? ret->commit_ms : rest.commit_ms;
+	return rc;
+}
+
+void pg_backup_classify(const struct backup_recovery *r, const struct err *e)
+{
+	if (strstr(e->text, "invalid page") != NULL || strstr(e->text, "incorrect checksum in control file") != NULL)
+		r->outcome->fault = BACKUP_BAD_PAGES;
+	else if (strstr(e->text, "recovery ended before") != NULL || strstr(e->text, "WAL ends before") != NULL)
+		r->outcome->fault = BACKUP_BAD_REPLAY;
 }

@@ -20,9 +20,6 @@ struct pg_fork pg_position_parse(const char *text);
 void pg_position_format(const struct pg_source *s, uint64_t lsn, struct buf *out);
 bool pg_position_contains(const char *whole, const char *part);
 
-/* The end of the segment that was closed by a switch at `lsn`. s was read after that. */
-void pg_position_format_switch(const struct pg_source *s, uint64_t lsn, struct buf *out);
-
 /* A statement that returns one LSN. */
 int pg_backup_query_lsn(struct driver_ctx *ctx, const char *sql, int limit_ms, uint64_t *ret, struct err *e) MUST_USE;
 
@@ -32,11 +29,17 @@ char *pg_backup_segment(const struct pg_wal *w, uint64_t position, char *buf);
 /* The step list_logs. It lists the last segment even if nothing was written since `after`. */
 void pg_backup_list_segments(const struct pg_source *s, const char *after, struct backup_files *files);
 
+/* A scan that begins with the record at `start`. */
+struct pg_scan pg_backup_scan_from(const struct pg_wal *w, uint64_t start);
+
 /* Move the fetched batches into the WAL directory. */
 int pg_backup_gather_segments(const struct pg_wal *w, const struct backup_recovery *r, struct err *e) MUST_USE;
 
 /* Check the WAL from the base copy to the target. The scan ends with the last record to replay. Up to there, no record names
- * a tablespace outside the data directory any more (backup_spaces.h). */
+ * a tablespace outside the data directory any more (backup_spaces.h). Fills r->outcome. */
 int pg_backup_find_target(const struct pg_wal *w, const struct backup_recovery *r, struct pg_scan *ret, struct err *e) MUST_USE;
+
+/* Set r->outcome->fault if the error of a scratch server proves that the backup is damaged. */
+void pg_backup_classify(const struct backup_recovery *r, const struct err *e);
 
 #endif

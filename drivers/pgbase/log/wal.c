@@ -246,13 +246,6 @@ static int64_t commit_ms(const struct pg_wal *w, const struct record *record)
 	return EPOCH_2000_MS + microseconds / 1000;
 }
 
-static bool is_past_limit(const struct pg_wal *w, const struct record *record, const struct pg_scan *scan)
-{
-	if (scan->until != 0 && record->end > scan->until)
-		return true;
-	return scan->until_ms != 0 && is_commit(w, record) && commit_ms(w, record) > scan->until_ms;
-}
-
 /* Store the changed header and bytes of the record that was just read. */
 static bool write_record(struct reader *r, struct record *record)
 {
@@ -324,6 +317,9 @@ static void take_record(struct reader *r, const struct record *record, struct pg
 	scan->end = record->end;
 	if (is_commit(r->wal, record)) {
 		scan->commits++;
+		scan->commit_ms = commit_ms(r->wal, record);
+		if (scan->stamps != NULL)
+			crossing_add(scan->stamps, scan->commit_ms, scan->last_commit);
 		scan->last_commit = record->start;
 	}
 }
@@ -331,6 +327,26 @@ static void take_record(struct reader *r, const struct record *record, struct pg
 static bool is_supported(const struct pg_wal *w)
 {
 	return w->page_bytes >= 1024 && w->page_bytes <= PAGE_MAX_BYTES && w->segment_bytes >= w->page_bytes;
+}
+
+bool pg_wal_read_header(const char *path, struct pg_segment *ret)
+{
+	struct {
+		struct page_header page;
+		uint64_t system_id;
+		uint32_t segment_bytes, page_bytes;
+	} h;
+	int fd = open(path, O_RDONLY | O_CLOEXEC);
+	ssize_t n;
+
+	if (fd < 0)
+		return false;
+	n = read(fd, &h, sizeof h);
+	close(fd);
+	if (n != sizeof h || (h.page.flags & PAGE_LONG_HEADER) == 0)
+		return false;
+	*ret = (struct pg_segment){h.page.address, h.system_id, h.segment_bytes, h.page_bytes};
+	return is_supported(&(struct pg_wal){.segment_bytes = h.segment_bytes, .page_bytes = h.page_bytes});
 }
 
 int pg_wal_scan(const struct pg_wal *w, int limit_ms, struct pg_scan *scan, struct err *e)
@@ -345,7 +361,7 @@ int pg_wal_scan(const struct pg_wal *w, int limit_ms, struct pg_scan *scan, stru
 		return err_set(e, ERR_INVAL, "unexpected WAL layout on timeline %u", scan->timeline);
 	r.may_write = scan->locations != NULL;
 	for (unsigned count = 1; !(scan->is_complete = !read_next(&r, scan, &record)); count++) {
-		if (is_past_limit(w, &record, scan))
+		if (scan->until != 0 && record.end > scan->until)
 			break;
 		if (r.may_write && record.header.manager == MANAGER_TABLESPACE &&
 		    (record.header.info & 0xF0) == TABLESPACE_CREATE && !confine_tablespace(&r, &record, scan->locations))

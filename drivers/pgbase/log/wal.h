@@ -4,6 +4,7 @@
 #ifndef DRIVERS_PGBASE_LOG_WAL_H
 #define DRIVERS_PGBASE_LOG_WAL_H
 
+#include "drivers/common/crossing.h"
 #include "drivers/pgbase/log/history.h"
 
 #include <stdbool.h>
@@ -25,11 +26,12 @@ struct pg_scan {
 	uint32_t timeline;    /* of that record */
 	uint64_t commits;     /* commit records seen */
 	uint64_t last_commit; /* start of the last one */
+	int64_t commit_ms;    /* and its time */
 	bool is_complete;     /* no valid record follows */
 	uint32_t term;        /* openGauss: of the last record, plus 1 */
-	/* Optional: stop before a record that ends after this position, or before a commit after this time. */
+	/* Optional: stop before a record that ends after this position. */
 	uint64_t until;
-	int64_t until_ms;
+	struct crossing *stamps;  /* optional: gets the time of each commit, with the start of the commit before it */
 	bool is_single;           /* stop after one record */
 	struct pg_history *terms; /* optional: gets a part for each new value of `term` */
 	/* Optional, and only for a copy of the WAL. A record that creates a tablespace is rewritten to create it inside the
@@ -42,6 +44,16 @@ char *pg_wal_dir(const struct pg_wal *w, char *buf);
 
 /* The file of this timeline that holds the position. buf: PG_WAL_PATH_SIZE. Returns buf. */
 char *pg_wal_path(const struct pg_wal *w, uint32_t timeline, uint64_t position, char *buf);
+
+/* The header of a segment. */
+struct pg_segment {
+	uint64_t start; /* in a recycled file, not the position in its name */
+	uint64_t system_id;
+	uint32_t segment_bytes, page_bytes;
+};
+
+/* False if the file does not begin like a segment. */
+bool pg_wal_read_header(const char *path, struct pg_segment *ret);
 
 /* Continue the scan for about limit_ms, and flush the file in which it stops. ERR_IO: a file exists but cannot be read. */
 int pg_wal_scan(const struct pg_wal *w, int limit_ms, struct pg_scan *scan, struct err *e) MUST_USE;

@@ -74,6 +74,9 @@ int pg_parse_control(const char *text, struct pg_control *ret, struct err *e)
 		c.segment_bytes = (uint32_t)strtoul(number, NULL, 10);
 	if (find_value(text, "WAL block size:", number, sizeof number))
 		c.page_bytes = (uint32_t)strtoul(number, NULL, 10);
+	if (find_value(text, "Database block size:", number, sizeof number))
+		c.block_bytes = (uint32_t)strtoul(number, NULL, 10);
+	c.has_checksums = find_value(text, "Data page checksum version:", number, sizeof number) && number[0] != '0';
 	if (min > checkpoint && strtoul(min_tli, NULL, 10) > c.timeline)
 		c.timeline = (uint32_t)strtoul(min_tli, NULL, 10);
 	c.is_clean = strcmp(c.state, PG_SHUT_DOWN) == 0 || strcmp(c.state, "shut down in recovery") == 0;
@@ -81,20 +84,30 @@ int pg_parse_control(const char *text, struct pg_control *ret, struct err *e)
 	return ERR_OK;
 }
 
-int pg_ask_control(struct driver_ctx *ctx, const char *data_dir, struct buf *out, struct err *e)
+static int ask_control(struct driver_ctx *ctx, const char *data_dir, int limit_ms, struct buf *out, struct err *e)
 {
 	char program[DRIVER_PATH_SIZE];
 	const char *argv[] = {program, data_dir, NULL};
-	struct tool t = {.argv = argv, .limit_ms = CONTROLDATA_LIMIT_MS};
+	struct tool t = {.argv = argv, .limit_ms = limit_ms};
 	int rc = pg_find_program(ctx, "pg_controldata", program, e);
 
 	return rc == ERR_OK ? tool_run(&t, out, e) : rc;
 }
 
+int pg_ask_control(struct driver_ctx *ctx, const char *data_dir, struct buf *out, struct err *e)
+{
+	return ask_control(ctx, data_dir, CONTROLDATA_LIMIT_MS, out, e);
+}
+
 int pg_read_control(struct driver_ctx *ctx, const char *data_dir, struct pg_control *ret, struct err *e)
 {
+	return pg_read_control_within(ctx, data_dir, CONTROLDATA_LIMIT_MS, ret, e);
+}
+
+int pg_read_control_within(struct driver_ctx *ctx, const char *data_dir, int limit_ms, struct pg_control *ret, struct err *e)
+{
 	struct buf out = {0};
-	int rc = pg_ask_control(ctx, data_dir, &out, e);
+	int rc = ask_control(ctx, data_dir, limit_ms, &out, e);
 
 	if (rc == ERR_OK)
 		rc = pg_parse_control(out.data != NULL ? out.data : "", ret, e);

@@ -8,6 +8,9 @@
 /* What pg_controldata says, in its own words. */
 int pg_ask_control(struct driver_ctx *ctx, const char *data_dir, struct buf *out, struct err *e) MUST_USE;
 int pg_read_control(struct driver_ctx *ctx, const char *data_dir, struct pg_control *ret, struct err *e) MUST_USE;
+/* The same for a job, which can wait longer than a probe. */
+int pg_read_control_within(struct driver_ctx *ctx, const char *data_dir, int limit_ms, struct pg_control *ret,
+                           struct err *e) MUST_USE;
 /* Parse pg_controldata's output. */
 int pg_parse_control(const char *text, struct pg_control *ret, struct err *e) MUST_USE;
 /* ERR_REFUSED naming both when the data directory's system identifier is not the order's; an order without one accepts any. */

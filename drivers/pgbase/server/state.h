@@ -45,6 +45,8 @@ struct pg_control {
 	uint64_t checkpoint;
 	uint32_t checkpoint_timeline;
 	uint32_t segment_bytes, page_bytes; /* of the WAL; 0: not stated */
+	uint32_t block_bytes;
+	bool has_checksums;
 };
 
 struct pg_slot_seen {

@@ -3,12 +3,15 @@
 #include "core/base/tool.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/backup/backup_conf.h"
+#include "drivers/pgbase/backup/backup_end.h"
 #include "drivers/pgbase/backup/backup_spaces.h"
 #include "drivers/pgbase/backup/backup_wal.h"
 #include "drivers/pgbase/server/auto_conf.h"
 #include "drivers/pgbase/server/connect.h"
 #include "drivers/pgbase/server/layout.h"
 #include "drivers/pgbase/server/server.h"
+#include "drivers/postgresql/backup/isolate.h"
+#include "drivers/postgresql/backup/pages.h"
 #include "drivers/postgresql/check/check.h"
 #include "drivers/postgresql/log/log.h"
 #include "drivers/postgresql/replication/replication.h"
@@ -19,12 +22,16 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/param.h>
 
 #define SEGMENT_NAME_CHARS 24
-#define CONF_BYTES         (1 << 20)
+#define AUTO_CONF          "postgresql.auto.conf"
+#define HIDDEN_CONF        "mha.auto.conf"
+#define ORIGINS            "20000" /* more than any source has; the scratch server needs a few hundred bytes for each */
 #define RECOVERY_CONF      "mha.recovery.conf" /* in a base copy: the source's settings that its recovery needs */
 #define OUR_SLOT           " FROM pg_replication_slots WHERE slot_name = '" PG_BACKUP_SLOT "'"
+
+/* In RECOVERY_CONF, besides max_prepared_transactions. The last two only tell what a copy must not start. */
+#define RECORDED "'track_commit_timestamp', 'max_locks_per_transaction', 'archive_mode', 'shared_preload_libraries'"
 
 /* As in pg_basebackup, and our own files. */
 static const char *const emptied[] = {"pg_wal",      "pg_replslot",  "pg_dynshmem", "pg_notify", "pg_serial",
@@ -36,7 +43,8 @@ static const char *const excluded[] = {"pgsql_tmp*", "pg_internal.init*", "lost+
 static int read_source(struct driver_ctx *ctx, struct pg_source *ret, struct err *e)
 {
 	static const char sql[] = "SELECT system_identifier, pg_current_wal_flush_lsn(), bytes_per_wal_segment, "
-	                          "left(pg_walfile_name(pg_current_wal_lsn()), 8) FROM pg_control_system(), pg_control_init()";
+	                          "left(pg_walfile_name(pg_current_wal_lsn()), 8), wal_block_size "
+	                          "FROM pg_control_system(), pg_control_init()";
 	PGresult *r;
 	int rc = pg_query(ctx, sql, BACKUP_SQL_MS, &r, e);
 
@@ -46,6 +54,7 @@ static int read_source(struct driver_ctx *ctx, struct pg_source *ret, struct err
 	ret->flushed = pg_parse_lsn(PQgetvalue(r, 0, 1));
 	ret->wal = (struct pg_wal){.data_dir = ctx->inst->data_dir};
 	ret->wal.segment_bytes = (uint32_t)strtoul(PQgetvalue(r, 0, 2), NULL, 10);
+	ret->wal.page_bytes = (uint32_t)strtoul(PQgetvalue(r, 0, 4), NULL, 10);
 	rc = pg_history_read(ctx, (uint32_t)strtoul(PQgetvalue(r, 0, 3), NULL, 16), &ret->wal.history, e);
 	PQclear(r);
 	return rc;
@@ -85,27 +94,16 @@ static int release_logs(struct driver_ctx *ctx, struct err *e)
 	return pg_query(ctx, "SELECT pg_drop_replication_slot(slot_name)" OUR_SLOT, BACKUP_SQL_MS, NULL, e);
 }
 
-/* The position alone does not show an idle server: every switch is followed by a record of the background writer. */
 static int close_log(struct driver_ctx *ctx, const char *last, char mark[BACKUP_MARK_SIZE], struct buf *ret_end, struct err *e)
 {
 	struct pg_source s;
-	char snapshot[BACKUP_MARK_SIZE]; /* changes whenever a transaction that has written ends */
-	uint64_t end;
-	int rc = read_source(ctx, &s, e);
+	int rc = pg_backup_await_flush(ctx, "SELECT pg_current_wal_insert_lsn()", "SELECT pg_current_wal_flush_lsn()", e);
 
-	if (rc != ERR_OK || (rc = pg_query_text(ctx, "SELECT encode(sha224(txid_current_snapshot()::text::bytea), 'hex')",
-	                                        snapshot, sizeof snapshot, e)) != ERR_OK)
+	if (rc == ERR_OK)
+		rc = read_source(ctx, &s, e);
+	if (rc != ERR_OK)
 		return rc;
-	if (last != NULL && strcmp(mark, snapshot) == 0 && s.flushed < pg_position_parse(last).position + s.wal.segment_bytes) {
-		buf_puts(ret_end, last);
-		return ERR_OK;
-	}
-	str_copy(mark, BACKUP_MARK_SIZE, snapshot);
-	if ((rc = pg_backup_query_lsn(ctx, "SELECT pg_switch_wal()", BACKUP_SQL_MS, &end, e)) != ERR_OK ||
-	    (rc = read_source(ctx, &s, e)) != ERR_OK)
-		return rc;
-	pg_position_format_switch(&s, end, ret_end);
-	return ERR_OK;
+	return pg_backup_close_log(&s, last, mark, ret_end, e);
 }
 
 static int list_logs(struct driver_ctx *ctx, const char *after, struct backup_files *files, struct err *e)
@@ -118,26 +116,19 @@ static int list_logs(struct driver_ctx *ctx, const char *after, struct backup_fi
 	return rc;
 }
 
-/* Right after a promotion, the checkpoint is on an earlier timeline than the last commit. */
 static int last_logs(struct driver_ctx *ctx, const char *after, struct backup_files *files, struct err *e)
 {
 	struct pg_source s = {.wal.data_dir = ctx->inst->data_dir};
-	struct pg_control control;
-	struct pg_scan scan;
-	int rc = pg_read_control(ctx, s.wal.data_dir, &control, e);
+	uint32_t timeline = pg_timelines_newest_begun(ctx);
+	int rc = ERR_OK;
 
+	if (timeline > 1) /* an adopted server may be on a later one without its history file */
+		rc = pg_history_read(ctx, timeline, &s.wal.history, e);
+	if (rc == ERR_OK)
+		rc = pg_backup_read_files(&s, e);
 	if (rc != ERR_OK)
 		return rc;
-	str_copy(s.system_id, sizeof s.system_id, control.system_id);
-	s.wal.segment_bytes = control.segment_bytes;
-	s.wal.page_bytes = control.page_bytes;
-	scan = (struct pg_scan){.end = control.checkpoint, .timeline = control.checkpoint_timeline};
-	if ((rc = pg_history_read(ctx, MAX(control.timeline, pg_timelines_newest_begun(ctx)), &s.wal.history, e)) != ERR_OK ||
-	    (rc = pg_wal_scan(&s.wal, DRIVER_COPY_MS, &scan, e)) != ERR_OK)
-		return rc;
-	pg_position_format(&s, scan.end, &files->to);
-	pg_backup_list_segments(&s, after, files);
-	return ERR_OK;
+	return pg_backup_last_logs(&s, after, files, e);
 }
 
 static bool matches(const char *const *patterns, const char *name)
@@ -191,9 +182,8 @@ static int end_base(struct driver_ctx *ctx, const char *extra_dir, struct backup
 	int rc;
 
 	snprintf(sql, sizeof sql,
-	         "SELECT lsn, labelfile, format(E'archive_mode = %%s\\ntrack_commit_timestamp = "
-	         "%%s\\nmax_prepared_transactions = %%s\\n', "
-	         "current_setting('archive_mode'), current_setting('track_commit_timestamp'), "
+	         "SELECT lsn, labelfile, (SELECT string_agg(format(E'%%s = %%L\\n', name, setting), '') FROM pg_settings "
+	         "WHERE name IN (" RECORDED ")) || format(E'max_prepared_transactions = %%s\\n', "
 	         "current_setting('max_prepared_transactions')::int + 1000) FROM %s",
 	         PQserverVersion(pg_of(ctx)->conn) < 150000 ? "pg_stop_backup(false, false)" : "pg_backup_stop(false)");
 	if ((rc = pg_backup_spaces_record(ctx, extra_dir, e)) != ERR_OK ||
@@ -217,7 +207,7 @@ static int prepare_wal(struct driver_ctx *scratch, const struct backup_recovery 
 	struct pg_wal wal = {.data_dir = scratch->inst->data_dir};
 	char from[PATH_MAX], to[PATH_MAX];
 	struct pg_control control;
-	int rc = pg_read_control(scratch, r->data_dir, &control, e);
+	int rc = pg_read_control_within(scratch, r->data_dir, BACKUP_SQL_MS, &control, e);
 
 	if (rc != ERR_OK || (rc = pg_backup_gather_segments(&wal, r, e)) != ERR_OK)
 		return rc;
@@ -232,51 +222,62 @@ static int prepare_wal(struct driver_ctx *scratch, const struct backup_recovery 
 	return ERR_OK;
 }
 
-/* The options override what postgresql.auto.conf may have. Single-user mode opens no socket and starts no archiver. */
-static int replay(struct driver_ctx *ctx, const struct backup_recovery *r, const struct pg_scan *scan, struct err *e)
+/* Single-user mode opens no socket, and starts neither an archiver nor a background worker. */
+static int run_scratch(struct driver_ctx *ctx, const struct backup_recovery *r, const struct pg_scan *scan, unsigned major,
+                       struct buf *out, struct err *e)
 {
 	char program[DRIVER_PATH_SIZE], path[PATH_MAX], conf[PATH_MAX + 16], lsn[64], timeline[64];
 	bool has_spaces = !file_is_empty_dir(backup_path(r->data_dir, PG_LOCATIONS, path)) ||
 	                  !file_is_empty_dir(backup_path(r->data_dir, "pg_tblspc", path));
 	const char *argv[] = {program, "--single", "-D", r->data_dir, conf, lsn, timeline, "--recovery_target_inclusive=on",
-	                      "--recovery_target_action=promote", "--recovery_min_apply_delay=0", "--restore_command=false",
-	                      "--recovery_end_command=", "--archive_cleanup_command=", "--archive_mode=off",
-	                      "--hot_standby=off", "--shared_preload_libraries=", "--shared_buffers=64MB", "--huge_pages=off",
-	                      "--wal_recycle=off", "--fsync=off", "--log_destination=stderr", "--log_min_messages=fatal",
+	                      "--recovery_target_action=promote", "--restore_command=false", "--lc_messages=C",
+	                      "--exit_on_error=on", "--lock_timeout=10s", "--archive_mode=off", "--hot_standby=off",
+	                      "--shared_preload_libraries=", "--shared_buffers=64MB", "--huge_pages=off",
+	                      "--max_worker_processes=0", "--wal_recycle=off", "--fsync=off", "--log_min_messages=fatal",
+	                      major >= 18 ? "--max_active_replication_origins=" ORIGINS : "--max_replication_slots=" ORIGINS,
 	                      /* Releases before August 2022 lack this setting. */
 	                      has_spaces ? "--allow_in_place_tablespaces=on" : "-F", "template0", NULL};
 	struct tool t = {.argv = argv, .input = "", .limit_ms = DRIVER_COPY_MS};
 	int rc;
 
+	if (r->is_copy)
+		t.input = pg_isolate_sql;
 	snprintf(conf, sizeof conf, "--config_file=%s", backup_path(r->data_dir, RECOVERY_CONF, path));
 	snprintf(lsn, sizeof lsn, "--recovery_target_lsn=" PG_LSN, PG_LSN_PARTS(scan->last));
 	snprintf(timeline, sizeof timeline, "--recovery_target_timeline=%u", scan->timeline);
 	if ((rc = pg_find_program(ctx, "postgres", program, e)) != ERR_OK ||
 	    (rc = file_write(backup_path(r->data_dir, "recovery.signal", path), "", 0, e)) != ERR_OK ||
-	    (rc = tool_run(&t, NULL, e)) != ERR_OK)
+	    (rc = tool_run(&t, out, e)) != ERR_OK)
 		return rc;
 	if (file_exists(path)) /* a server that is interrupted exits with 0 too */
 		return err_set(e, ERR_IO, "the recovery stopped before its target");
-	return file_remove(backup_path(r->data_dir, RECOVERY_CONF, path), e);
+	return ERR_OK;
 }
 
-/* The copy has the source's archive_command. Its timeline would mislead every later recovery from that archive. */
-static int turn_archiving_off(const struct backup_recovery *r, struct err *e)
+/* The scratch server must not read the settings of ALTER SYSTEM, which may name libraries, commands or another target. */
+static int replay(struct driver_ctx *scratch, const struct backup_recovery *r, const struct pg_scan *scan, unsigned major,
+                  struct err *e)
 {
+	bool has_settings = pg_data_has(scratch, AUTO_CONF);
 	char path[PATH_MAX];
-	struct buf text = {0};
-	int rc;
+	struct buf out = {0};
+	int rc = ERR_OK;
 
-	buf_puts(&text, "");
-	rc = file_read_tail(backup_path(r->data_dir, RECOVERY_CONF, path), CONF_BYTES, &text, e);
-	if (rc == ERR_OK && strstr(text.data, "archive_mode = off") == NULL) {
-		buf_clear(&text);
-		rc = file_read_tail(backup_path(r->data_dir, "postgresql.auto.conf", path), CONF_BYTES, &text, e);
-		buf_puts(&text, "\narchive_mode = 'off'\n");
-		if (rc == ERR_OK || rc == ERR_NOTFOUND)
-			rc = file_write(path, text.data, text.len, e);
-	}
-	buf_done(&text);
+	buf_puts(&out, "");
+	if (has_settings)
+		rc = file_move_into(pg_data_path(scratch, AUTO_CONF, path), r->data_dir, HIDDEN_CONF, e);
+	if (rc == ERR_OK)
+		rc = run_scratch(scratch, r, scan, major, &out, e);
+	if (rc != ERR_OK)
+		pg_backup_classify(r, e);
+	if (rc == ERR_OK && has_settings)
+		rc = file_move_into(pg_data_path(scratch, HIDDEN_CONF, path), r->data_dir, AUTO_CONF, e);
+	pg_data_path(scratch, RECOVERY_CONF, path);
+	if (rc == ERR_OK && r->is_copy)
+		rc = pg_isolate(scratch, path, out.data, r->outcome, e);
+	if (rc == ERR_OK)
+		rc = file_remove(path, e);
+	buf_done(&out);
 	return rc;
 }
 
@@ -289,22 +290,6 @@ static int remove_replayed(const char *path, const char *name, const void *timel
 	if (strspn(name, "0123456789ABCDEF") != SEGMENT_NAME_CHARS || strncmp(name, prefix, strlen(prefix)) == 0)
 		return ERR_OK;
 	return file_remove(path, e);
-}
-
-static int check_pages(struct driver_ctx *ctx, const char *data_dir, struct err *e)
-{
-	static const char key[] = "Data page checksum version:";
-	char program[DRIVER_PATH_SIZE];
-	const char *argv[] = {program, "--check", "-D", data_dir, NULL}, *at;
-	struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS};
-	struct buf control = {0};
-	int rc = pg_ask_control(ctx, data_dir, &control, e);
-
-	if (rc == ERR_OK && (at = strstr(control.data, key)) != NULL && strtol(at + strlen(key), NULL, 10) != 0 &&
-	    (rc = pg_find_program(ctx, "pg_checksums", program, e)) == ERR_OK)
-		rc = tool_run(&t, NULL, e);
-	buf_done(&control);
-	return rc;
 }
 
 /* Checks the settings that the copy will run under: the present ones if there are any. The files that mha-dbd generates go to
@@ -348,15 +333,17 @@ static int recover(struct driver_ctx *ctx, const struct backup_recovery *r, stru
 		used = pg_position_parse(r->end).timeline;
 	if ((rc = pg_check_version(&scratch, &major, e)) != ERR_OK || (rc = pg_backup_spaces_check(dir, e)) != ERR_OK ||
 	    (rc = prepare_wal(&scratch, r, &scan, e)) != ERR_OK || (rc = pg_timelines_take(&scratch, used + 1, e)) != ERR_OK ||
-	    (r->is_copy && (rc = turn_archiving_off(r, e)) != ERR_OK) || (rc = replay(ctx, r, &scan, e)) != ERR_OK)
+	    (rc = replay(&scratch, r, &scan, major, e)) != ERR_OK)
 		return rc;
 	used = pg_timelines_newest(&scratch);
 	if ((rc = file_each_entry(pg_data_path(&scratch, "pg_wal", wal_dir), remove_replayed, &used, e)) != ERR_OK)
 		return rc;
+	if (r->must_check && (rc = pg_pages_check(&scratch, r->outcome, e)) != ERR_OK)
+		return rc;
 	if ((rc = pg_backup_spaces_check_limits(dir, e)) != ERR_OK || (rc = check_settings(ctx, &scratch, e)) != ERR_OK)
 		return rc;
-	if (r->must_check)
-		return check_pages(ctx, dir, e);
+	if (r->is_drill)
+		return ERR_OK;
 	return pg_backup_spaces_choose(ctx, dir, e);
 }
 

@@ -1,6 +1,7 @@
 /* Backups read the WAL of openGauss. The simulator cannot write it, so these tests do, with short segments. */
 #include "drivers/host/file.h"
 #include "drivers/opengauss/log/terms.h"
+#include "drivers/pgbase/backup/backup_end.h"
 #include "drivers/pgbase/backup/backup_spaces.h"
 #include "drivers/pgbase/backup/backup_wal.h"
 #include "drivers/pgbase/log/crc32c.h"
@@ -34,6 +35,7 @@ static unsigned char bytes[SEGMENTS * SEGMENT];
 static uint64_t end, previous;
 static uint32_t term;
 static struct backup_recovery recovery;
+static struct backup_outcome outcome;
 static struct pg_source source;
 
 static void begin_page(uint32_t remaining)
@@ -43,10 +45,13 @@ static void begin_page(uint32_t remaining)
 		uint32_t timeline;
 		uint64_t address;
 		uint32_t remaining, total;
-	} page = {0xD074, (uint16_t)((remaining != 0) | (end % SEGMENT == 0) << 1), 1, end, remaining, 0};
+		uint64_t system_id;
+		uint32_t segment_bytes, page_bytes;
+	} page = {0xD074, (uint16_t)((remaining != 0) | (end % SEGMENT == 0) << 1), 1, end, remaining, 0, 7, SEGMENT, PAGE};
+	size_t len = sizeof page - (end % SEGMENT == 0 ? 0 : 16);
 
-	memcpy(bytes + end, &page, sizeof page);
-	end += sizeof page + (end % SEGMENT == 0 ? 16 : 0);
+	memcpy(bytes + end, &page, len);
+	end += len;
 }
 
 /* Returns the record's end. */
@@ -74,13 +79,18 @@ static uint64_t commit(int64_t ms)
 	return add(XACT, 0x60, &(int64_t){ms * 1000}, sizeof ms);
 }
 
-static void switch_segment(void)
+static void write_files(void)
 {
 	char path[PG_WAL_PATH_SIZE];
 
-	end = (add(XLOG, 0x40, "", 0) + SEGMENT - 1) / SEGMENT * SEGMENT;
 	for (uint64_t at = SEGMENT; at < end; at += SEGMENT)
 		assert_int_equal(file_write(pg_wal_path(&source.wal, 1, at, path), bytes + at, SEGMENT, NULL), ERR_OK);
+}
+
+static void switch_segment(void)
+{
+	end = (add(XLOG, 0x40, "", 0) + SEGMENT - 1) / SEGMENT * SEGMENT;
+	write_files();
 }
 
 static int set_up(void **state)
@@ -91,6 +101,9 @@ static int set_up(void **state)
 	recovery = (struct backup_recovery){.data_dir = "/tmp/mha-wal-XXXXXX", .base_from = "0/828", .base_to = "0/858"};
 	source = (struct pg_source){.system_id = "7", .wal = {mkdtemp(recovery.data_dir), SEGMENT, PAGE, .is_opengauss = true}};
 	pg_history_fork(&source.wal.history, 1, 0);
+	outcome = (struct backup_outcome){0};
+	recovery.outcome = &outcome;
+	recovery.base_ms = recovery.end_ms = EPOCH_2000_MS + 1;
 	memset(bytes, 0, sizeof bytes);
 	end = SEGMENT;
 	term = 0;
@@ -153,6 +166,7 @@ static void a_recovery_ends_with_the_last_commit_by_its_time(void **state)
 	assert_int_equal(found, first);
 	assert_int_equal(find_target(29, &found), ERR_OK);
 	assert_int_equal(found, second);
+	assert_int_equal(outcome.commit_ms, EPOCH_2000_MS + 20);
 }
 
 static void damage_is_not_taken_for_the_end(void **state)
@@ -163,6 +177,90 @@ static void damage_is_not_taken_for_the_end(void **state)
 	bytes[commit(10) - 8] ^= 1;
 	switch_segment();
 	assert_int_equal(find_target(99, &found), ERR_IO);
+	assert_int_equal(outcome.fault, BACKUP_BAD_REPLAY);
+}
+
+static void a_commit_from_a_clock_that_was_ahead_does_not_end_a_recovery(void **state)
+{
+	uint64_t found, wanted;
+
+	(void)state;
+	commit(28800000);
+	wanted = commit(10);
+	commit(30);
+	write_files();
+	assert_int_equal(find_target(20, &found), ERR_OK);
+	assert_int_equal(found, wanted);
+	bytes[wanted - 8] ^= 1;
+	write_files();
+	assert_int_equal(find_target(20, &found), ERR_IO);
+}
+
+static void a_time_that_the_clock_showed_twice_is_refused(void **state)
+{
+	uint64_t found;
+
+	(void)state;
+	for (int64_t i = 0; i < 20; i++)
+		commit(10 + i % 10 * 1000);
+	write_files();
+	assert_int_equal(find_target(5000, &found), ERR_AMBIGUOUS);
+	assert_int_equal(outcome.fault, BACKUP_NO_FAULT);
+}
+
+static uint64_t close_log(const char *last, uint64_t flushed)
+{
+	char mark[BACKUP_MARK_SIZE] = "closed";
+	struct buf position = {0};
+	uint64_t lsn;
+
+	write_files();
+	source.flushed = flushed;
+	assert_int_equal(og_terms_read(&source.wal, flushed, &source.terms, NULL), ERR_OK);
+	assert_int_equal(pg_backup_close_log(&source, last, mark, &position, NULL), ERR_OK);
+	lsn = pg_position_parse(position.data).position;
+	buf_done(&position);
+	return lsn;
+}
+
+static void a_batch_needs_a_commit_and_ends_with_a_whole_record(void **state)
+{
+	static const char data[200];
+	uint64_t whole = 0;
+
+	(void)state;
+	assert_int_equal(close_log("7 1:0/858", add(XLOG, 0x10, "", 0)), 0x858);
+	while (end < 2 * SEGMENT - 64)
+		whole = commit(2);
+	add(DATABASE, 0, data, sizeof data);
+	for (uint64_t flushed = whole; flushed < end; flushed += 8)
+		assert_int_equal(close_log("7 1:0/858", flushed), whole);
+	assert_int_equal(close_log("7 1:0/858", end), end);
+}
+
+static void the_last_logs_need_only_the_segments_and_are_checked(void **state)
+{
+	struct pg_source found = {.wal = {recovery.data_dir, .is_opengauss = true}};
+	struct backup_files files = {0};
+	char path[PG_WAL_PATH_SIZE];
+	uint64_t early = commit(2);
+
+	(void)state;
+	switch_segment();
+	commit(3);
+	write_files();
+	pg_wal_path(&source.wal, 1, 3 * SEGMENT, path); /* a recycled file */
+	assert_int_equal(file_write(path, bytes + SEGMENT, SEGMENT, NULL), ERR_OK);
+	assert_int_equal(pg_backup_read_files(&found, NULL), ERR_OK);
+	assert_int_equal(og_terms_read(&found.wal, found.flushed, &found.terms, NULL), ERR_OK);
+	assert_int_equal(pg_backup_last_logs(&found, "7 1:0/858", &files, NULL), ERR_OK);
+	assert_string_equal(files.from.data, "7 1:0/800");
+	assert_string_equal(files.to.data, "7 1:0/1058");
+	backup_files_done(&files);
+	bytes[early - 8] ^= 1;
+	write_files();
+	assert_int_equal(pg_backup_last_logs(&found, "7 1:0/858", &files, NULL), ERR_IO);
+	backup_files_done(&files);
 }
 
 static void a_tablespace_is_confined_even_across_segments(void **state)
@@ -198,6 +296,11 @@ int main(void)
 	        cmocka_unit_test_setup_teardown(a_position_shows_where_the_term_changed, set_up, tear_down),
 	        cmocka_unit_test_setup_teardown(a_recovery_ends_with_the_last_commit_by_its_time, set_up, tear_down),
 	        cmocka_unit_test_setup_teardown(damage_is_not_taken_for_the_end, set_up, tear_down),
+	        cmocka_unit_test_setup_teardown(a_commit_from_a_clock_that_was_ahead_does_not_end_a_recovery, set_up,
+	                                        tear_down),
+	        cmocka_unit_test_setup_teardown(a_time_that_the_clock_showed_twice_is_refused, set_up, tear_down),
+	        cmocka_unit_test_setup_teardown(a_batch_needs_a_commit_and_ends_with_a_whole_record, set_up, tear_down),
+	        cmocka_unit_test_setup_teardown(the_last_logs_need_only_the_segments_and_are_checked, set_up, tear_down),
 	        cmocka_unit_test_setup_teardown(a_tablespace_is_confined_even_across_segments, set_up, tear_down),
 	};
 
