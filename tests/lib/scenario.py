@@ -15,6 +15,7 @@ SIMULATED = ("opengauss", "vastbase")
 ENGINES = ("postgresql", *MYSQL, *SIMULATED)
 NO_BACKUPS = {engine: "needs a real server: the simulator writes PostgreSQL's WAL" for engine in SIMULATED if not gauss_home(engine)}
 LAYOUTS = {"three": {"nodes": 3}, "arbiter": {"nodes": 2, "arbiter": True}}
+SINGLE = {"single": {"nodes": 1}}  # only for the rows that name it
 
 
 @dataclasses.dataclass(frozen=True)
@@ -51,7 +52,7 @@ class Group(Lab):
     """A lab with the table t (v int). `first` was the primary when the row began, and `replicas` were the other data nodes."""
 
     def __init__(self, cell):
-        super().__init__(engine=cell.engine, **LAYOUTS[cell.layout], **{"more_groups": True, **dict(cell.options)})
+        super().__init__(engine=cell.engine, **(LAYOUTS | SINGLE)[cell.layout], **{"more_groups": True, **dict(cell.options)})
         self.cell, self.is_mysql = cell, cell.engine in MYSQL
         self.first, self.replicas = None, []
         self.cleanup = contextlib.ExitStack()  # closed when the row ends

@@ -1,0 +1,144 @@
+"""Backups of PostgreSQL: open segments, the checks of a recovery, and copies that leave their source alone."""
+
+import pathlib
+import shutil
+import subprocess
+
+import pytest
+
+from backup_worker import Repository, now_ms
+from backups import WAIT_S, init
+from lab import wait_for
+from scenario import ENGINES, scenario
+from serverdirs import PG_BIN
+from verification import shell
+
+POSTGRESQL_ONLY = {ENGINES[1:]: "uses the files and functions of PostgreSQL"}
+ROW = {"layouts": ["single"], "empty": POSTGRESQL_ONLY}
+
+
+def sql(group, text):
+    return group.admin_sql(group.first, text)
+
+
+@scenario(**ROW)
+def test_a_round_has_asynchronous_commits_and_switches_no_segment(group):
+    repo = Repository(group)
+    repo.back_up()
+    group.set_globally(group.first, "wal_writer_delay", "'5s'", "DEFAULT")
+    assert group.write(1)
+    start = group.position()
+    repo.ship()
+    before = now_ms()
+    sql(group, "SET synchronous_commit = off; INSERT INTO t (v) VALUES (2); SELECT pg_sleep(0.2); INSERT INTO t (v) VALUES (3)")
+    after = now_ms()
+    assert group.session(group.first, "BEGIN; INSERT INTO t (v) SELECT 4 FROM generate_series(1, 500);")
+    repo.ship()
+    assert int(sql(group, "SELECT pg_current_wal_lsn() - '%s'" % start)) < 2**20
+    assert repo.restored() == [1, 2, 3]
+    assert before + 200 <= repo.run("drill")["commit_at"] <= after
+
+
+@scenario(**ROW)
+def test_recycled_segments_and_records_that_span_them(group):
+    large = "SELECT pg_logical_emit_message(false, 'test', repeat('x', 40000000));"
+    group.set_globally(group.first, "wal_keep_size", "0", "DEFAULT")
+    repo = Repository(group)
+    repo.run("hold", release=True)
+    sql(group, large + "CHECKPOINT; CHECKPOINT")
+    repo.back_up()
+    assert group.write(1)
+    segment = pathlib.Path(group.data_dir(group.first), "pg_wal", sql(group, "SELECT pg_walfile_name(pg_current_wal_lsn())"))
+    assert b"x" * 1000 in segment.read_bytes(), "the open segment is a recycled one"
+    repo.ship()
+    assert repo.restored() == [1]
+    sql(group, large)
+    repo.ship()
+    assert group.write(2)
+    sql(group, "SELECT pg_switch_wal()")
+    assert len(repo.ship()["ranges"]) == 1 and repo.restored() == [1, 2]
+
+
+@scenario(**ROW)
+def test_a_recovery_has_room_for_eleven_origins_and_ignores_other_settings(group):
+    origins = "SELECT pg_replication_origin_create('o' || i), pg_replication_origin_advance('o' || i, '0/1') FROM generate_series(%d, %d) i"
+    sql(group, origins % (1, 11))
+    group.set_globally(group.first, "recovery_target_name", "left_over", "DEFAULT")
+    repo = Repository(group)
+    name = repo.back_up()
+    sql(group, origins % (12, 15))
+    repo.ship()
+    assert repo.run("drill")["backup"] == name
+
+
+@pytest.mark.parametrize("has_checksums", [True, False])
+@scenario(**ROW, spoils=True)
+def test_a_drill_finds_damaged_pages(group, has_checksums):
+    damages = [(0, bytes(512)), (4000, b"bad sector") if has_checksums else (4096, bytes(512))]
+    if not has_checksums:
+        shell(group, "-y", "group", "stop", "main")
+        subprocess.run([PG_BIN + "/pg_checksums", "--disable", "-D", group.data_dir(group.first)], user="postgres", cwd="/", check=True)
+        shell(group, "-y", "group", "start", "main")
+        group.wait_writable()
+    indexes = "".join("CREATE INDEX ON t USING %s;" % how for how in (
+        "hash (v)", "brin (v)", "gin ((ARRAY[v % 2]))", "gist (point(v, v))", "spgist (point(v, v))"))
+    name = sql(group, indexes + "INSERT INTO t (v) SELECT generate_series(1, 20000); DELETE FROM t WHERE v % 7 = 0;"
+                                "VACUUM (FREEZE, ANALYZE) t; CHECKPOINT; SELECT pg_relation_filepath('t')")
+    path = pathlib.Path(group.data_dir(group.first), name)
+    sound = path.read_bytes()
+    path.with_name("t3_99999").write_bytes(b"torn" * 2048)  # a temporary table
+    for offset, damage in [(0, b""), *damages]:
+        path.write_bytes(sound[:offset] + damage + sound[offset + len(damage):])
+        repo = Repository(group)
+        repo.back_up()
+        error = repo.ask("drill").get("error", "")
+        assert name in error if damage else not error
+
+
+@scenario(**ROW, spoils=True)
+def test_a_copy_starts_nothing_that_reaches_outside(group):
+    def copy(text):
+        return group.psql(group.env["LAB_ADDRESS_n1"], text, database=group.env["LAB_DATABASE"], port="5440", user="postgres").split()
+
+    sql(group, "CREATE SUBSCRIPTION s CONNECTION 'host=%s/no-publisher' PUBLICATION p WITH (connect = false); ALTER SUBSCRIPTION s ENABLE;"
+               "ALTER SYSTEM SET archive_mode = on; ALTER SYSTEM SET archive_command = 'true'; ALTER SYSTEM SET archive_cleanup_command = 'true';"
+               "ALTER SYSTEM SET shared_preload_libraries = pg_stat_statements, sslinfo" % group.dir)
+    init(group)
+    said = shell(group, "-y", "group", "restore", "main", "--latest", "--as", "other", "--port", "5440").stdout
+    assert "ALTER SUBSCRIPTION" in said and "archive_mode, archive_cleanup_command, max_worker_processes" in said
+    state = "SELECT subenabled FROM pg_subscription; SHOW archive_mode; SHOW archive_cleanup_command; SHOW max_worker_processes"
+    assert copy(state) == ["f", "off", "0"]
+    for statement in ("ALTER SUBSCRIPTION s ENABLE", "ALTER SYSTEM SET archive_mode = on", "ALTER SYSTEM RESET max_worker_processes"):
+        copy(statement)
+    shell(group, "-y", "group", "restart", "other")
+    assert copy(state) == ["t", "on", "8"]
+    assert "warning" not in shell(group, "-y", "group", "restore", "main", "--latest").stdout
+    assert sql(group, state).split() == ["t", "on", "true", "8"]
+
+
+@scenario(layouts=["arbiter"], empty=POSTGRESQL_ONLY, spoils=True)
+def test_the_last_logs_of_a_running_replica_and_of_a_server_without_its_files(group):
+    shell(group, "-y", "group", "edit-config", "main", "--set", "archive_mode=on", "--set", "archive_command=true")
+    shell(group, "-y", "group", "restart", "main")
+    old = group.group(group.wait_redundant())["primary"]
+    (new,) = set(group.data_hosts) - {old}
+    repo = Repository(group)
+    repo.follow(old)
+    repo.back_up()
+    assert group.write(1)
+    repo.ship()
+    group.hand_over(new)
+    group.wait_redundant()
+    data = pathlib.Path(group.data_dir(new))
+    assert list(data.glob("pg_wal/*.partial")) and group.write(2)
+    repo.ship(stopped=True)
+    assert repo.restored() == [1, 2]
+    assert group.write(3)
+    shell(group, "-y", "group", "pause", "main")
+    group.crash(new)
+    for name in ("base", "global"):
+        shutil.rmtree(data / name)
+    group.start(new)
+    wait_for("mha-dbd", pathlib.Path(group.dir, new, "run/bak-main.sock").exists, WAIT_S)
+    repo.ship(stopped=True, host=new)
+    assert repo.restored() == [1, 2, 3]
