@@ -258,6 +258,8 @@ static int await_restore(const struct progress *p, const char *name, struct err 
 		if (rc == ERR_OK)
 			dialog_say("group %s is restored to %s", name,
 			           clock_format_wall(object_number(last, "reached_at"), at));
+		if (rc == ERR_OK && object_text(last, "error")[0] != '\0')
+			dialog_say("warning: group %s: %s", name, object_text(last, "error"));
 		json_decref(status);
 	}
 	if (rc == ERR_TIMEOUT)

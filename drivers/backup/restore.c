@@ -172,6 +172,25 @@ static void record_fault(struct job *j, const struct manifest *base, const struc
 		audit_record(j, base, FINDING_LIMITED, limit_ms);
 }
 
+static void warn(struct job *j, const char *text)
+{
+	struct buf all = {0};
+
+	if (json_object_get(j->answer, "warning") != NULL)
+		buf_printf(&all, "%s; ", object_text(j->answer, "warning"));
+	buf_puts(&all, text);
+	job_answer_text(j, "warning", all.data);
+	buf_done(&all);
+}
+
+/* Until a rebuilt cluster has taken the repository over, the original may still be running. */
+static bool is_rehearsal(const struct job *j)
+{
+	const struct manifest *owner = manifests_newest(&j->manifests, MANIFEST_OWNER);
+
+	return owner != NULL && strcmp(owner->cluster, object_text(j->order, "cluster")) != 0;
+}
+
 static int replay(struct job *j, struct manifest *base, struct backup_recovery r, struct err *e)
 {
 	struct backup_outcome outcome = {0};
@@ -179,6 +198,7 @@ static int replay(struct job *j, struct manifest *base, struct backup_recovery r
 	int rc;
 
 	r.outcome = &outcome;
+	r.is_copy |= !r.is_drill && is_rehearsal(j);
 	r.must_check = r.is_drill || base->finding == FINDING_NONE;
 	job_progress("replaying", 0, 0);
 	rc = j->steps->recover(j->ctx, &r, e);
@@ -195,7 +215,9 @@ static int replay(struct job *j, struct manifest *base, struct backup_recovery r
 	if (r.is_drill && base->finding != FINDING_PROVEN && (is_whole || base->finding != FINDING_LIMITED))
 		audit_record(j, base, FINDING_PROVEN, clock_wall_ms());
 	if (!r.must_check && base->finding == FINDING_BROKEN)
-		job_answer_text(j, "warning", "this backup has failed a check, so the data may have damaged pages");
+		warn(j, "this backup has failed a check, so the data may have damaged pages");
+	if (outcome.warning[0] != '\0')
+		warn(j, outcome.warning);
 	json_object_set_new(j->answer, "commit_at", json_integer(outcome.commit_ms));
 	json_object_set_new(j->answer, "reached_at", json_integer(outcome.commit_ms != 0 ? outcome.commit_ms : base->at_ms));
 	return ERR_OK;
@@ -257,7 +279,7 @@ static int recover(struct job *j, struct backup_recovery *r, struct err *e)
 		if (follow_plan(j, &plan, r, &later) != ERR_OK)
 			continue;
 		err_wrap(e, "an earlier backup and more logs were used");
-		job_answer_text(j, "warning", e->text);
+		warn(j, e->text);
 		return ERR_OK;
 	}
 	return rc;

@@ -112,7 +112,7 @@ struct pg_scan pg_backup_scan_from(const struct pg_wal *w, uint64_t start)
 /* Damage after a target time does not matter, unless the stamp that has passed it is from a clock that was ahead. */
 static bool has_passed_time(const struct backup_recovery *r, const struct pg_scan *scan)
 {
-	return r->time_ms != 0 && scan->commit_ms > r->time_ms && scan->commit_ms <= r->end_ms + CLOSING_MS;
+	return r->time_ms != 0 && scan->commit_ms >= r->time_ms && scan->commit_ms <= r->end_ms + CLOSING_MS;
 }
 
 /* Some statements, such as DROP DATABASE, take effect before their commit. So a recovery to a time ends with the last commit
@@ -138,6 +138,7 @@ int pg_backup_find_target(const struct pg_wal *w, const struct backup_recovery *
 		return rc;
 	if (rest.is_complete && rest.end < rest.until && !has_passed_time(r, &rest)) {
 		r->outcome->fault = BACKUP_BAD_REPLAY;
+		r->outcome->commit_ms = rest.commit_ms;
 		return err_set(e, ERR_IO, "the stored WAL is damaged or missing at " PG_LSN, PG_LSN_PARTS(rest.end));
 	}
 	last = rest.last;
@@ -152,6 +153,9 @@ int pg_backup_find_target(const struct pg_wal *w, const struct backup_recovery *
 
 void pg_backup_classify(const struct backup_recovery *r, const struct err *e)
 {
+	if (r->outcome->fault != BACKUP_NO_FAULT)
+		return;
+	r->outcome->commit_ms = 0; /* it is unknown how far the server got */
 	if (strstr(e->text, "invalid page") != NULL || strstr(e->text, "incorrect checksum in control file") != NULL)
 		r->outcome->fault = BACKUP_BAD_PAGES;
 	else if (strstr(e->text, "recovery ended before") != NULL || strstr(e->text, "WAL ends before") != NULL)
