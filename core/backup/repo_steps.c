@@ -39,6 +39,8 @@ static enum step_outcome retry_backup(struct repo_subject *s, enum step_outcome 
 
 	if (outcome != STEP_FAILED || !repo_is_running(s, REPO_BACKUP) || s->state.job.retries > (is_spoilt ? 1 : 0))
 		return outcome;
+	if (!is_spoilt && json_is_true(json_object_get(answer, "recorded"))) /* the database itself is damaged */
+		return outcome;
 	s->repair = is_spoilt ? REPAIR_SPOILT : REPAIR_CHECK;
 	return STEP_RETRY;
 }

@@ -1,0 +1,186 @@
+"""Repositories that are damaged, full or away, and damaged databases."""
+
+import contextlib
+import json
+import os
+import pathlib
+import subprocess
+import time
+
+import pytest
+
+from backups import WAIT_S, instant, listing, prepare, refused, wait_restorable
+from lab import wait_for
+from operators import start_backups
+from scenario import ENGINES, NO_BACKUPS, scenario
+from verification import shell
+
+pytestmark = pytest.mark.seconds(2400)
+
+ONE_ENGINE = {"layouts": ["arbiter"], "spoils": True, "empty": {ENGINES[1:]: "the repository's upkeep does not depend on the engine"}}
+ALL_ENGINES = {"layouts": ["arbiter"], "spoils": True, "empty": NO_BACKUPS}
+
+
+def corrupt(path, offset=None):
+    with path.open("r+b") as file:
+        file.seek(offset or path.stat().st_size // 2)
+        file.write(b"bad sector")
+
+
+HARMS = {"delete": pathlib.Path.unlink, "truncate": lambda path: os.truncate(path, path.stat().st_size // 2), "corrupt": corrupt}
+
+
+def state_of(group, part):
+    return json.loads(shell(group, "-f", "json", "backup", "list").stdout)["store"] if part == "store" else listing(group)
+
+
+def wait_well(group, part=""):
+    def check():
+        state = state_of(group, part)
+        return state["listed"] and not state["problem"] and "running" not in state
+    wait_for("the backups to have no problem", check, WAIT_S, every=1)
+
+
+def change(group):
+    value = len(group.values()) + 1
+    assert group.write(value)
+    group.store_sql("CREATE TABLE IF NOT EXISTS t (v int); INSERT INTO t VALUES (%d)" % value)
+
+
+def restore_exactly(group, part):
+    """Returns whether the latest state was restored. If so it has exactly the right rows, and otherwise the error names the cause."""
+    if part == "store":
+        rows = group.store_sql("SELECT v FROM t ORDER BY v")
+        done = shell(group, "-y", "store", "restore", "--backup", state_of(group, part)["last"]["backup"]["backup"], check=False)
+        assert group.store_sql("SELECT v FROM t ORDER BY v") == rows
+    else:
+        done = shell(group, "-y", "group", "restore", "main", group.first, "--latest", "--as", "copy", "--port", "5440", check=False)
+        if done.returncode == 0:
+            rows = group.psql(group.env["LAB_ADDRESS_" + group.first], "SELECT v FROM t WHERE v <> 0 ORDER BY v", port=5440)
+            assert [int(v) for v in rows.split()] == group.values()
+        shell(group, "-y", "group", "remove", "copy")
+    assert done.returncode == 0 or any(word in done.stderr for word in ("damaged", "restic", "no backup")), done.stderr
+    return done.returncode == 0
+
+
+def prepare_victim(group, root, kind):
+    """A file that the latest state needs."""
+    pattern = {"data": "data/*/*", "tree": "data/*/*", "config": "config"}.get(kind, kind + "/*")
+    if root.name == "logs":
+        wait_restorable(group)
+    before = set(root.glob(pattern)) if kind not in ("config", "keys") else set()
+    change(group)
+    if root.name == "logs":
+        wait_restorable(group)
+    else:
+        shell(group, "backup", "create", *["main"] * (root.name == "base"))
+    files = sorted(set(root.glob(pattern)) - before, key=lambda path: path.stat().st_size)
+    return files[0 if kind == "tree" else -1]
+
+
+@pytest.mark.parametrize("harm", HARMS)
+@pytest.mark.parametrize("part", ["group-main/base", "group-main/logs", "store"])
+@scenario(**ONE_ENGINE)
+def test_sweep_of_damaged_files(group, part, harm):
+    start_backups(group)
+    shell(group, "backup", "set", "log_interval=2s")
+    root, subject = pathlib.Path(prepare(group)[0], part), ["main"] * (part != "store")
+    for kind in ("data", "tree", "index", "snapshots", "keys", "config"):
+        victim = prepare_victim(group, root, kind)
+        content, owner = victim.read_bytes(), victim.stat().st_uid
+        HARMS[harm](victim)
+        was_restored = restore_exactly(group, part)
+        drill = shell(group, "backup", "drill", *subject, check=False)
+        print(time.strftime("%T"), kind, was_restored, drill.stderr.splitlines()[-1:])
+        assert drill.returncode == 0 or group.status()["health"]["status"] != "ok"
+        if kind in ("keys", "config"):  # nothing else has their content
+            assert not was_restored and drill.returncode != 0
+            victim.write_bytes(content)
+            os.chown(victim, owner, -1)
+        change(group)
+        shell(group, "backup", "create", *subject)
+        shell(group, "backup", "drill", *subject)
+    assert restore_exactly(group, part)
+    shell(group, "backup", "set", "keep=20s")
+    wait_for("the damaged backups to expire", lambda: len(state_of(group, part)["backups"]) == 1, WAIT_S, every=1)
+    wait_well(group, part)
+
+
+@scenario(**ONE_ENGINE)
+def test_lost_files_are_noticed_and_replaced_without_a_command(group):
+    start_backups(group)
+    top, name = pathlib.Path(prepare(group)[0]), listing(group)["backups"][-1]["name"]
+    max(top.glob("group-main/base/data/*/*"), key=lambda path: path.stat().st_size).unlink()
+    min(top.glob("group-main/logs/snapshots/*"), key=lambda path: path.stat().st_mtime_ns).unlink()  # names the owner
+    for part in ("store", "group-main/base", "group-main/logs"):
+        (top / part / "locks" / ("0" * 64)).write_bytes(b"torn")
+    shell(group, "backup", "set", "keep=30s")
+    wait_for("a new backup", lambda: any(b["checked"] and b["name"] != name for b in listing(group)["backups"]), WAIT_S, every=1)
+    wait_well(group)
+    assert "was damaged" in shell(group, "-f", "json", "cluster", "events").stdout
+    assert group.write(1) and restore_exactly(group, "")
+
+
+@scenario(**ONE_ENGINE)
+def test_a_volume_without_a_free_byte_recovers(group):
+    top = pathlib.Path(prepare(group)[0])
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=90m", "repository", top], check=True)
+    group.cleanup.callback(subprocess.run, ["umount", "-l", top], check=True)
+    group.admin_sql(group.first, "CREATE TABLE old AS SELECT sha512(i::text::bytea) FROM generate_series(1, 300000) i; SELECT pg_switch_wal()")
+    start_backups(group)
+    group.admin_sql(group.first, "DROP TABLE old")
+    shell(group, "backup", "create", "main")
+    with contextlib.suppress(OSError):
+        (top / "other").write_bytes(bytes(90 << 20))
+    change(group)
+    wait_for("the alert", lambda: listing(group)["problem"], WAIT_S, every=1)
+    shell(group, "backup", "set", "keep=20s")
+    wait_for("the old backup to go", lambda: len(listing(group)["backups"]) == 1, WAIT_S, every=1)
+    wait_restorable(group)
+    wait_well(group)
+    wait_well(group, "store")
+
+
+@scenario(**ONE_ENGINE)
+def test_a_drill_that_an_outage_has_failed_is_repeated(group):
+    start_backups(group)
+    shell(group, "backup", "set", "log_interval=1s")
+    top = pathlib.Path(prepare(group)[0])
+    away = top.rename(top.with_name("away"))
+    refused(group, "restic", "backup", "drill", "main")
+    if top.exists():  # restic creates the directory of the file that it is writing
+        top.rename(top.with_name("stray"))
+    away.rename(top)
+    wait_well(group)
+    assert listing(group)["last"]["drill"]["result"] == "ok" and not listing(group)["refuted"]
+
+
+@scenario(**ONE_ENGINE)
+def test_a_backup_with_a_damaged_page_is_passed_over(group):
+    group.admin_sql(group.first, "CREATE TABLE old AS SELECT generate_series(1, 1000); VACUUM (FREEZE, ANALYZE) old")
+    start_backups(group)
+    good = listing(group)["backups"][-1]["name"]
+    corrupt(pathlib.Path(group.data_dir(group.first), group.admin_sql(group.first, "SELECT pg_relation_filepath('old')")), 4000)
+    refused(group, "checksum", "backup", "create", "main")
+    assert [backup["name"] for backup in listing(group)["backups"]] == [good] and listing(group)["refuted"]
+    before = time.time() * 1000
+    assert group.write(1)
+    after = time.time() * 1000
+    shell(group, "-y", "group", "restore", "main", "--time", instant())
+    result = listing(group)["last"]["restore"]
+    assert result["backup"] == good and before - 1 <= result["reached_at"] <= after
+    assert group.values() == [1] and group.admin_sql(group.primary(), "SELECT count(*) FROM old") == "1000"
+
+
+@scenario(**ALL_ENGINES)
+def test_the_latest_state_has_the_logs_on_a_replica(group):
+    start_backups(group)
+    (replica,), name = group.replicas, listing(group)["backups"][0]["name"]
+    shell(group, "backup", "set", "log_interval=1h")
+    shell(group, "-y", "group", "pause", "main")
+    assert group.write(1) and group.write(2)
+    group.wait_replayed()
+    group.crash(group.first)
+    wait_for("a leader", lambda: shell(group, "backup", "list", check=False).returncode == 0, every=1)
+    shell(group, "-y", "group", "restore", "main", replica, "--backup", name, "--latest")
+    assert group.admin_sql(replica, "SELECT v FROM t WHERE v <> 0 ORDER BY v").split() == ["1", "2"]
