@@ -177,7 +177,8 @@ def test_the_latest_state_has_the_logs_on_a_replica(group):
     start_backups(group)
     (replica,), name = group.replicas, listing(group)["backups"][0]["name"]
     shell(group, "backup", "set", "log_interval=1h")
-    shell(group, "-y", "group", "pause", "main")
+    shell(group, "-y", "group", "tag", "main", replica, "nosync=yes")
+    wait_for("the replica to be unfit for a failover", lambda: group.status()["health"]["status"] != "ok", every=1)
     assert group.write(1) and group.write(2)
     group.wait_replayed()
     group.crash(group.first)

@@ -137,7 +137,7 @@ def test_a_restore_needs_neither_its_first_node_nor_a_primary(group):
         wait_for("the abandoned copy to be removed", lambda other=other: not copies(group, other), WAIT_S, every=1)
         said = shell(group, "-y", "group", "restore", "main", target).stdout
         assert group.values() == values
-        assert ("warning" in said) == (target == "--latest")
+        assert ("later commits" in " ".join(said.split())) == (target == "--latest")
     group.start(first)
     assert_everywhere(group, [1, 2])
 
