@@ -2,9 +2,11 @@
 #ifndef STORE_BACKUP_EXTRACT_H
 #define STORE_BACKUP_EXTRACT_H
 
-#include "core/base/err.h"
+#include "store/backup/backup_check.h"
 
 /* Replaces output by the backup's database config, checked, as a SQLite file of mode 0600. */
 int backup_extract(const char *path, const char *output, struct err *e) MUST_USE;
+/* Opens it in memory instead, checked. *ret is returned: backup_db_close. */
+int backup_extract_open(const char *path, struct backup_db *ret, size_t *ret_bytes, struct err *e) MUST_USE;
 
 #endif

@@ -1,6 +1,7 @@
 #include "store/backup/restore_load.h"
 
 #include "core/base/str.h"
+#include "store/dq/names.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -16,6 +17,7 @@ struct load {
 	sqlite3 *from;
 	struct dq_sync *to;
 	struct restore_progress *progress;
+	struct restore_kept kept;
 	size_t tx_bytes; /* written since BEGIN; 0: no transaction is open */
 	struct err *e;
 };
@@ -24,7 +26,7 @@ struct load {
 
 static int commit(struct load *l)
 {
-	if (l->tx_bytes == 0)
+	if (l->tx_bytes == 0 || l->kept.present != NULL)
 		return 0;
 	l->tx_bytes = 0;
 	return dq_sync_exec(l->to, "COMMIT", NULL, 0, l->e);
@@ -34,6 +36,10 @@ static int ensure_transaction(struct load *l)
 {
 	int rc = 0;
 
+	if (l->progress->is_cancelled)
+		return err_set(l->e, ERR_REFUSED, "the restore was cancelled");
+	if (l->kept.present != NULL)
+		return 0;
 	if (l->tx_bytes >= TX_BYTES)
 		rc = commit(l);
 	if (rc == 0 && l->tx_bytes == 0) {
@@ -49,6 +55,7 @@ static int ensure_transaction(struct load *l)
 struct batch {
 	struct buf head; /* INSERT INTO "t" (...) VALUES */
 	struct buf values;
+	bool is_delete; /* the head is DELETE ... IN (, and the values are rowids */
 	struct dq_value params[BATCH_VALUES];
 	size_t offsets[BATCH_VALUES]; /* of texts and blobs, in copies */
 	size_t count, rows;
@@ -74,6 +81,8 @@ static int flush(struct load *l, struct batch *b)
 				b->params[i].u.s.data = b->copies.data + b->offsets[i];
 		buf_add(&sql, b->head.data, b->head.len);
 		buf_add(&sql, b->values.data, b->values.len);
+		if (b->is_delete)
+			buf_puts(&sql, ")");
 		rc = dq_sync_exec(l->to, sql.data, b->params, b->count, l->e);
 		l->tx_bytes += sql.len + b->copies.len;
 		atomic_fetch_add(&l->progress->rows, (int64_t)b->rows);
@@ -127,7 +136,7 @@ static void add_value(struct batch *b, sqlite3_stmt *st, int column)
 
 static int add_row(struct load *l, struct batch *b, sqlite3_stmt *st)
 {
-	int columns = sqlite3_column_count(st), rc = 0;
+	int columns = b->is_delete ? 1 : sqlite3_column_count(st), rc = 0;
 
 	if (b->count + (size_t)columns > BATCH_VALUES || b->copies.len > BATCH_BYTES)
 		rc = flush(l, b);
@@ -143,19 +152,55 @@ static int add_row(struct load *l, struct batch *b, sqlite3_stmt *st)
 	return 0;
 }
 
-static int select_rows(struct load *l, struct batch *b, const char *sql)
+static bool is_same_value(sqlite3_value *a, sqlite3_value *b)
 {
-	sqlite3_stmt *st = NULL;
+	int type = sqlite3_value_type(a), bytes;
+
+	if (type != sqlite3_value_type(b))
+		return false;
+	if (type == SQLITE_INTEGER)
+		return sqlite3_value_int64(a) == sqlite3_value_int64(b);
+	if (type == SQLITE_FLOAT)
+		return sqlite3_value_double(a) == sqlite3_value_double(b);
+	bytes = sqlite3_value_bytes(a);
+	if (bytes != sqlite3_value_bytes(b))
+		return false;
+	return bytes == 0 || memcmp(sqlite3_value_blob(a), sqlite3_value_blob(b), (size_t)bytes) == 0;
+}
+
+static bool has_row(sqlite3_stmt *lookup, sqlite3_stmt *row)
+{
+	sqlite3_reset(lookup);
+	sqlite3_bind_int64(lookup, 1, sqlite3_column_int64(row, 0));
+	if (sqlite3_step(lookup) != SQLITE_ROW)
+		return false;
+	for (int i = 1; i < sqlite3_column_count(row); i++)
+		if (!is_same_value(sqlite3_column_value(lookup, i), sqlite3_column_value(row, i)))
+			return false;
+	return true;
+}
+
+/* Sends the rows of `from` that `except` does not have. except may be NULL. */
+static int select_rows(struct load *l, struct batch *b, const char *sql, sqlite3 *from, sqlite3 *except)
+{
+	sqlite3_stmt *st = NULL, *lookup = NULL;
+	struct buf lookup_sql = {0};
 	int step = SQLITE_ROW, rc = 0;
 
-	if (sqlite3_prepare_v2(l->from, sql, -1, &st, NULL) != SQLITE_OK)
-		return err_set(l->e, ERR_INVAL, "%s", sqlite3_errmsg(l->from));
+	if (sqlite3_prepare_v2(from, sql, -1, &st, NULL) != SQLITE_OK)
+		return err_set(l->e, ERR_INVAL, "%s", sqlite3_errmsg(from));
+	buf_printf(&lookup_sql, "%s WHERE rowid = ?", sql);
+	if (except != NULL && sqlite3_prepare_v2(except, lookup_sql.data, -1, &lookup, NULL) != SQLITE_OK)
+		rc = err_set(l->e, ERR_INVAL, "%s", sqlite3_errmsg(except));
 	while (rc == 0 && (step = sqlite3_step(st)) == SQLITE_ROW)
-		rc = add_row(l, b, st);
+		if (lookup == NULL || !has_row(lookup, st))
+			rc = add_row(l, b, st);
 	if (rc == 0 && step != SQLITE_DONE)
-		rc = err_set(l->e, ERR_INVAL, "%s", sqlite3_errmsg(l->from));
+		rc = err_set(l->e, ERR_INVAL, "%s", sqlite3_errmsg(from));
 	if (rc == 0)
 		rc = flush(l, b);
+	buf_done(&lookup_sql);
+	sqlite3_finalize(lookup);
 	sqlite3_finalize(st);
 	return rc;
 }
@@ -210,8 +255,23 @@ static void add_rowid(struct buf *columns, unsigned taken)
 	*columns = all;
 }
 
+static int delete_other_rows(struct load *l, const char *table, const char *select)
+{
+	struct batch *b = mem_alloc(sizeof *b);
+	int rc;
+
+	b->is_delete = true;
+	buf_puts(&b->head, "DELETE FROM ");
+	quote(&b->head, table);
+	buf_puts(&b->head, " WHERE rowid IN (");
+	rc = select_rows(l, b, select, l->kept.present->db, l->from);
+	batch_done(b);
+	return rc;
+}
+
 static int copy_table(struct load *l, const char *table, bool has_rowid)
 {
+	sqlite3 *present = names_have(l->kept.compared, table) ? l->kept.present->db : NULL;
 	struct batch *b = mem_alloc(sizeof *b);
 	struct buf columns = {0}, sql = {0};
 	unsigned taken = 0;
@@ -225,8 +285,11 @@ static int copy_table(struct load *l, const char *table, bool has_rowid)
 		buf_printf(&b->head, " (%s) VALUES ", columns.data);
 		buf_printf(&sql, "SELECT %s FROM ", columns.data);
 		quote(&sql, table);
-		rc = select_rows(l, b, sql.data);
 	}
+	if (rc == 0 && present != NULL)
+		rc = delete_other_rows(l, table, sql.data);
+	if (rc == 0)
+		rc = select_rows(l, b, sql.data, l->from, present);
 	buf_done(&columns);
 	buf_done(&sql);
 	batch_done(b);
@@ -262,6 +325,13 @@ static int create(struct load *l, const char *name, const char *sql)
 	return rc == 0 ? dq_sync_exec(l->to, sql, NULL, 0, l->e) : rc;
 }
 
+static int create_unless_kept(struct load *l, const char *table, const char *sql)
+{
+	if (names_have(l->kept.compared, table) || names_have(l->kept.ignored, table))
+		return 0;
+	return create(l, table, sql);
+}
+
 /* What CREATE VIRTUAL TABLE, AUTOINCREMENT or ANALYZE has put there by itself gives way. */
 static int empty_and_fill(struct load *l, const char *table, const char *kind)
 {
@@ -278,6 +348,8 @@ static int empty_and_fill(struct load *l, const char *table, const char *kind)
 
 static int fill(struct load *l, const char *table, const char *kind)
 {
+	if (names_have(l->kept.ignored, table))
+		return 0;
 	return copy_table(l, table, strcmp(kind, "rowid") == 0);
 }
 
@@ -302,8 +374,11 @@ static int load_all(struct load *l)
 	const struct backup_db d = {.db = l->from};
 	int rc =
 	        each_object(l, "SELECT s.name, s.sql " TABLES "t.type <> 'shadow' AND s.name NOT LIKE 'sqlite\\_%' ESCAPE '\\'",
-	                    create);
+	                    create_unless_kept);
 
+	/* sqlite_sequence outlives the last table that uses it, and cannot be created directly. */
+	if (rc == 0 && backup_db_number(&d, "SELECT count(*) FROM sqlite_schema WHERE name = 'sqlite_sequence'", 0) > 0)
+		rc = create(l, "", "CREATE TABLE mha_counted (id INTEGER PRIMARY KEY AUTOINCREMENT); DROP TABLE mha_counted");
 	/* SQLite recognizes a virtual table's own tables by their names, so one of them may not have been created with it. */
 	if (rc == 0)
 		rc = each_object(l, "SELECT s.name, 'CREATE TABLE IF NOT EXISTS' || substr(s.sql, 13) " TABLES "t.type = 'shadow'",
@@ -316,10 +391,10 @@ static int load_all(struct load *l)
 		rc = each_object(l, "SELECT s.name, " KIND TABLES "(t.type = 'shadow' OR s.name = 'sqlite_sequence')",
 		                 empty_and_fill);
 	if (rc == 0)
-		rc = each_object(l,
-		                 "SELECT name, sql FROM sqlite_schema WHERE type IN ('index', 'view', 'trigger') AND sql IS "
-		                 "NOT NULL "
-		                 "ORDER BY CASE type WHEN 'index' THEN 0 WHEN 'view' THEN 1 ELSE 2 END, rowid",
+		rc = each_object(l, "SELECT tbl_name, sql FROM sqlite_schema WHERE type = 'index' AND sql IS NOT NULL",
+		                 create_unless_kept);
+	if (rc == 0)
+		rc = each_object(l, "SELECT name, sql FROM sqlite_schema WHERE type IN ('view', 'trigger') ORDER BY type DESC, rowid",
 		                 create);
 	if (rc == 0 && backup_db_number(&d, "SELECT count(*) FROM sqlite_schema WHERE name = 'sqlite_stat1'", 0) > 0) {
 		rc = create(l, "sqlite_stat1", "ANALYZE sqlite_schema");
@@ -327,6 +402,10 @@ static int load_all(struct load *l)
 			rc = each_object(l, "SELECT s.name, " KIND TABLES "s.name LIKE 'sqlite\\_stat%' ESCAPE '\\'",
 			                 empty_and_fill);
 	}
+	if (rc == 0)
+		rc = set_pragma(l, "user_version");
+	if (rc == 0)
+		rc = set_pragma(l, "application_id");
 	return rc == 0 ? commit(l) : rc;
 }
 
@@ -345,14 +424,16 @@ int restore_load(const struct backup_db *from, struct dq_sync *to, struct restor
 	int rc;
 
 	count_rows(&l);
-	rc = dq_sync_exec(to, "PRAGMA foreign_keys = OFF", NULL, 0, e);
-	if (rc == 0)
-		rc = dq_sync_exec(to, "PRAGMA ignore_check_constraints = ON", NULL, 0, e);
+	rc = dq_sync_exec(to, RESTORE_LOAD_PRAGMAS, NULL, 0, e);
 	if (rc == 0)
 		rc = load_all(&l);
-	if (rc == 0)
-		rc = set_pragma(&l, "user_version");
-	if (rc == 0)
-		rc = set_pragma(&l, "application_id");
 	return rc;
+}
+
+int restore_load_over(const struct backup_db *from, const struct restore_kept *kept, struct dq_sync *to,
+                      struct restore_progress *p, struct err *e)
+{
+	struct load l = {.from = from->db, .to = to, .progress = p, .kept = *kept, .e = e};
+
+	return load_all(&l);
 }

@@ -10,10 +10,23 @@
 /* Read by other threads while it goes on. */
 struct restore_progress {
 	_Atomic int64_t rows, rows_total;
+	atomic_bool is_cancelled; /* set by another thread */
 };
 
 /* Schema and rows exactly: rowids, types of every value, sequences, indexes, views, triggers, virtual tables by way of their
  * content tables; foreign keys are not enforced meanwhile. In transactions of some MB. ERR_SQL and ERR_INVAL name the table. */
 int restore_load(const struct backup_db *from, struct dq_sync *to, struct restore_progress *p, struct err *e) MUST_USE;
+
+/* The tables that were not dropped before restore_load_over, as sets (store/dq/names.h). They keep their indexes. */
+struct restore_kept {
+	const struct backup_db *present; /* a copy of the store's database */
+	const char *compared;            /* rowid tables that are defined as in the backup: only rows that differ are written */
+	const char *ignored;
+};
+
+/* restore_load inside the caller's transaction, which must have begun after RESTORE_LOAD_PRAGMAS. */
+#define RESTORE_LOAD_PRAGMAS "PRAGMA foreign_keys = OFF; PRAGMA ignore_check_constraints = ON"
+int restore_load_over(const struct backup_db *from, const struct restore_kept *kept, struct dq_sync *to,
+                      struct restore_progress *p, struct err *e) MUST_USE;
 
 #endif

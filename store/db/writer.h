@@ -16,6 +16,7 @@
 #include <uv.h>
 
 struct writer;
+struct writer_text;
 struct writer_unit; /* one autocommit statement or one interactive transaction */
 
 struct writer_stmt {
@@ -117,6 +118,11 @@ struct effect writer_effect(struct writer_unit *u);
 /* COMMIT or ROLLBACK. After the callback the unit is gone, whatever the code: a COMMIT that failed is rolled back before the
  * slot passes on. */
 void writer_finish(struct writer_unit *u, bool is_commit, dq_cb cb, void *arg);
+
+/* For a holder of the slot that has run ROLLBACK, and redefines these tables on a connection of its own. Before its commit,
+ * the first call adds what it must write to the change log; false: it must not commit. The second call follows the commit. */
+bool writer_prepare_external(struct writer_unit *u, const char *tables, struct writer_text *log);
+void writer_tell_external(struct writer_unit *u);
 
 /* Stop the statement that runs, if one does: its answer comes soon, with SQLITE_INTERRUPT if it did not end just before. A unit
  * that waits for its turn gets that answer at once. */

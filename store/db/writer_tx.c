@@ -173,3 +173,24 @@ void writer_finish(struct writer_unit *u, bool is_commit, dq_cb cb, void *arg)
 	else
 		writer_tx_rollback(w);
 }
+
+bool writer_prepare_external(struct writer_unit *u, const char *tables, struct writer_text *log)
+{
+	struct writer *w = u->w;
+
+	assert(w->tx == u && w->state == WRITER_TX_HELD);
+	names_add_all(&w->tables, tables);
+	w->has_ddl = w->has_redefined = true;
+	w->begun_ns = clock_now_ns();
+	if (!writer_take_revision(w))
+		return false;
+	if (writer_log_is_due(w))
+		writer_log_put(&w->log, log, w->revision, w->tables.data);
+	return true;
+}
+
+void writer_tell_external(struct writer_unit *u)
+{
+	assert(u->w->tx == u && u->w->state == WRITER_TX_HELD);
+	writer_tell_committed(u->w);
+}

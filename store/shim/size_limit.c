@@ -244,6 +244,9 @@ static int step_within_limits(sqlite3_stmt *stmt)
 		return rc;
 	write_refusal = NULL;
 	written = 0;
+	/* The commit of a restore can copy the whole database. */
+	if (w != NULL && w->db == NULL && begins_with(sqlite3_sql(stmt), "COMMIT"))
+		return sqlite3_step(stmt);
 	memory_limit_begin(sqlite3_stmt_readonly(stmt) && sqlite3_txn_state(db, NULL) != SQLITE_TXN_WRITE && !is_system(db));
 	rc = sqlite3_step(stmt);
 	is_out_of_memory = memory_limit_end();

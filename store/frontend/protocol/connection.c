@@ -14,6 +14,7 @@
 #include "store/frontend/protocol/sql_tls.h"
 #include "store/frontend/protocol/startup.h"
 #include "store/frontend/session/notify.h"
+#include "store/frontend/session/restoring.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -51,6 +52,7 @@ static void watch_client(struct session *s)
 static void leave_leader(struct session *s)
 {
 	exec_drop(s);
+	restoring_drop(s);
 	advisory_release_all(s);
 	channel_unwind(s, 0, false);
 	channel_unlisten(s, NULL);

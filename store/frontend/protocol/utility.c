@@ -8,6 +8,7 @@
 #include "store/frontend/session/dialect_setting.h"
 #include "store/frontend/session/local.h"
 #include "store/frontend/session/notify.h"
+#include "store/frontend/session/restoring.h"
 #include "store/frontend/session/session.h"
 #include "store/frontend/text/words.h"
 #include "store/frontend/work/news.h"
@@ -168,7 +169,7 @@ static void call(struct session *s)
 
 	if (!parse_call(&s->op.in, &c)) {
 		local_fail(s, "42601", "syntax error in CALL: expected CALL name(arguments) with string or numeric literals");
-	} else if (cluster_call(s, c.name, c.values, c.count)) {
+	} else if (cluster_call(s, c.name, c.values, c.count) || restoring_call(s, c.name, c.values, c.count)) {
 		return;
 	} else if (!s->is_admin) {
 		local_fail(s, "42501",

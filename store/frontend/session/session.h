@@ -59,6 +59,7 @@ struct session {
 	enum session_phase phase;
 
 	bool is_unix, is_own_user, is_admin, is_control;
+	struct restoring *restoring; /* NULL: none is in progress */
 	char user[64];
 	struct sql_tls *tls; /* NULL: not encrypted */
 	TAILQ_ENTRY(session) turn_link;

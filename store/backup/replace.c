@@ -1,0 +1,136 @@
+#include "store/backup/replace.h"
+
+#include "store/backup/backup_extract.h"
+#include "store/dq/names.h"
+
+#include <jansson.h>
+
+/* The definition of the table s with its indexes. */
+#define DEFINITION "(SELECT json_group_array(sql) FROM sqlite_schema WHERE tbl_name = s.name AND type <> 'trigger')"
+
+/* In an order in which they can be dropped. Only a table whose rows can be compared by rowid has a definition. */
+enum { OBJECT_IS_WATCHED, OBJECT_NAME, OBJECT_DROP, OBJECT_DEFINITION, OBJECT_IS_OUTCOMES };
+static const char objects_sql[] =
+        "SELECT s.type <> 'trigger' AND s.name NOT GLOB 'sqlite_*' AND s.name NOT GLOB '_mha_*',"
+        " s.name, printf('DROP %s IF EXISTS \"%w\"', s.type, s.name),"
+        " CASE WHEN t.type = 'table' AND NOT t.wr AND s.name NOT GLOB 'sqlite_*' AND s.name <> ''"
+        " AND NOT EXISTS (SELECT 1 FROM pragma_table_xinfo(s.name) c WHERE c.name LIKE 'rowid') THEN " DEFINITION " END,"
+        " s.type = 'table' AND s.name = 'client_commit' AND instr(s.sql, 'is_applied')"
+        " FROM sqlite_schema s LEFT JOIN pragma_table_list(s.name) t ON s.type = 'table'"
+        " WHERE s.type <> 'index' AND s.name <> 'sqlite_sequence'"
+        " AND NOT (s.type = 'table' AND s.name IN ('mha_change', '" REPLACE_RECEIPT "'))"
+        " ORDER BY s.type = 'table', s.rootpage > 0";
+
+struct plan {
+	struct replace *replace;
+	struct backup_db backup, present;
+	json_t *definitions; /* of the backup's tables, as keys */
+	struct buf compared, ignored;
+};
+
+static const char *text_of(sqlite3_stmt *object, int column)
+{
+	return (const char *)sqlite3_column_text(object, column);
+}
+
+static int note_definition(struct plan *p, sqlite3_stmt *object, struct err *e)
+{
+	(void)e;
+	if (text_of(object, OBJECT_DEFINITION) != NULL)
+		json_object_set_new_nocheck(p->definitions, text_of(object, OBJECT_DEFINITION), json_true());
+	return ERR_OK;
+}
+
+/* The library learns from client_commit whether an interrupted commit was applied, which a restore must not change. */
+static int keep_or_drop(struct plan *p, sqlite3_stmt *object, struct err *e)
+{
+	if (sqlite3_column_int(object, OBJECT_IS_OUTCOMES) != 0)
+		names_add(&p->ignored, text_of(object, OBJECT_NAME));
+	else if (json_object_get(p->definitions, text_of(object, OBJECT_DEFINITION)) != NULL)
+		names_add(&p->compared, text_of(object, OBJECT_NAME));
+	else
+		return dq_sync_exec(p->replace->to, text_of(object, OBJECT_DROP), NULL, 0, e);
+	return ERR_OK;
+}
+
+static int visit_objects(struct plan *p, sqlite3 *db, int (*visit)(struct plan *p, sqlite3_stmt *object, struct err *e),
+                         struct err *e)
+{
+	sqlite3_stmt *object = NULL;
+	int rc = ERR_OK;
+
+	if (sqlite3_prepare_v2(db, objects_sql, -1, &object, NULL) != SQLITE_OK)
+		return err_set(e, ERR_INVAL, "%s", sqlite3_errmsg(db));
+	while (rc == ERR_OK && sqlite3_step(object) == SQLITE_ROW) {
+		if (sqlite3_column_int(object, OBJECT_IS_WATCHED) != 0)
+			names_add(&p->replace->tables, text_of(object, OBJECT_NAME));
+		rc = visit(p, object, e);
+	}
+	if (sqlite3_finalize(object) != SQLITE_OK)
+		return err_set(e, ERR_INVAL, "%s", sqlite3_errmsg(db));
+	return rc;
+}
+
+int replace_begin(struct replace *r, const char *earlier_id, struct err *e)
+{
+	int64_t count = 0, mode;
+	/* As for clients (size_limit.c): no page is written before the commit, and freed pages are not overwritten. */
+	int rc = dq_sync_exec(r->to, RESTORE_LOAD_PRAGMAS "; PRAGMA cache_spill = OFF", NULL, 0, e);
+
+	if (rc == ERR_OK)
+		rc = dq_sync_number(r->to, "PRAGMA secure_delete = FAST", &mode, e);
+	if (rc == ERR_OK)
+		rc = dq_sync_exec(r->to, "BEGIN IMMEDIATE", NULL, 0, e);
+	if (rc == ERR_OK)
+		rc = dq_sync_exec(r->to, "CREATE TABLE IF NOT EXISTS " REPLACE_RECEIPT " (id TEXT)", NULL, 0, e);
+	if (rc == ERR_OK)
+		rc = dq_sync_number_for(r->to, "SELECT count(*) FROM " REPLACE_RECEIPT " WHERE id = ?", earlier_id, &count, e);
+	if (count > 0)
+		return err_set(e, ERR_EXISTS, "the restore has already committed");
+	return rc;
+}
+
+int replace_load(struct replace *r, const char *path, struct err *e)
+{
+	struct plan p = {.replace = r, .definitions = json_object()};
+	void *data;
+	size_t size;
+	int rc = backup_extract_open(path, &p.backup, &size, e);
+
+	names_add_all(&p.ignored, "mha_change\0" REPLACE_RECEIPT "\0");
+	if (rc == ERR_OK)
+		rc = dq_sync_dump(r->to, "config", &data, &size, e);
+	if (rc == ERR_OK)
+		rc = backup_db_open(data, size, &p.present, e);
+	if (rc == ERR_OK)
+		rc = visit_objects(&p, p.backup.db, note_definition, e);
+	if (rc == ERR_OK)
+		rc = visit_objects(&p, p.present.db, keep_or_drop, e);
+	if (rc == ERR_OK) {
+		const struct restore_kept kept = {&p.present, p.compared.data, p.ignored.data};
+
+		rc = restore_load_over(&p.backup, &kept, r->to, &r->progress, e);
+	}
+	backup_db_close(&p.backup);
+	backup_db_close(&p.present);
+	json_decref(p.definitions);
+	buf_done(&p.compared);
+	buf_done(&p.ignored);
+	return rc;
+}
+
+int replace_commit(struct replace *r, const char *id, struct err *e)
+{
+	const struct dq_value param = dq_param_text(id);
+	int rc = dq_sync_exec(r->to, "INSERT INTO " REPLACE_RECEIPT " VALUES (?)", &param, 1, e);
+
+	if (rc == ERR_OK)
+		rc = dq_sync_exec(r->to, "COMMIT", NULL, 0, e);
+	return rc;
+}
+
+void replace_done(struct replace *r)
+{
+	dq_sync_free(r->to);
+	buf_done(&r->tables);
+}

@@ -1,0 +1,27 @@
+/* Replaces the contents of the running database config with those of a backup, in one transaction. Every function blocks. */
+#ifndef STORE_REPLACE_H
+#define STORE_REPLACE_H
+
+#include "core/base/str.h"
+#include "store/backup/restore_load.h"
+
+/* The transaction creates this table with its id, so that the next leader can tell whether it has committed. */
+#define REPLACE_RECEIPT      "mha_restore"
+#define REPLACE_DROP_RECEIPT "DROP TABLE IF EXISTS " REPLACE_RECEIPT
+
+/* The caller sets `to`, and zeroes the rest. After an error, only replace_done may follow. */
+struct replace {
+	struct dq_sync *to; /* owned */
+	struct restore_progress progress;
+	struct buf tables; /* the users' tables and views, old and new (store/dq/names.h) */
+};
+
+/* ERR_EXISTS: the transaction earlier_id has committed. After ERR_OK it never will. */
+int replace_begin(struct replace *r, const char *earlier_id, struct err *e) MUST_USE;
+int replace_load(struct replace *r, const char *path, struct err *e) MUST_USE;
+/* After an error the outcome is unknown. */
+int replace_commit(struct replace *r, const char *id, struct err *e) MUST_USE;
+/* Rolls back what was not committed. */
+void replace_done(struct replace *r);
+
+#endif
