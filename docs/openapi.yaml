@@ -215,6 +215,46 @@ paths:
             application/json:
               schema: {type: object, required: [version, schema, bytes, leader, nodes], properties: {version: {type: integer}, schema: {type: integer}, bytes: {type: integer, description: size of the store on the leader's disk}, leader: {type: string}, nodes: {type: array}, repository: {$ref: "#/components/schemas/Backups"}, backup: {type: object, nullable: true, description: "the backup in progress", properties: {phase: {type: string, description: "reading, writing, command, or nothing yet"}, data_bytes: {type: integer}, running_ms: {type: integer}}}}}
         default: {$ref: "#/components/responses/Error"}
+  /v1/store/restore:
+    post:
+      summary: Start a restore of the database config; `/v1/backup` shows its progress and result
+      x-role: admin
+      requestBody:
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/StoreTarget"}
+      responses:
+        "200": {description: success, content: {application/json: {schema: {$ref: "#/components/schemas/BackupJobs"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/store/export:
+    post:
+      summary: Fetch a backup of the store from the repository, for a download
+      x-role: admin
+      requestBody:
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/StoreTarget"}
+      responses:
+        "200": {description: success, content: {application/json: {schema: {$ref: "#/components/schemas/BackupJobs"}}}}
+        default: {$ref: "#/components/responses/Error"}
+    get:
+      summary: Download a piece of that backup's database config as a SQLite file; the last piece, or a pause of 30 s, ends the job
+      x-role: admin
+      parameters:
+        - {name: id, in: query, schema: {type: integer}, description: the job}
+        - {name: offset, in: query, schema: {type: integer}, description: in bytes}
+      responses:
+        "200":
+          description: success; without `data`, the file is not ready yet
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  version: {type: integer}
+                  data: {type: string, description: unpadded base64url}
+                  bytes: {type: integer, description: size of the whole file}
+        default: {$ref: "#/components/responses/Error"}
   /v1/store/backup:
     post:
       summary: Back up the store on the leader
@@ -1163,10 +1203,19 @@ components:
       properties:
         version: {type: integer}
         jobs: {type: array, items: {type: object, properties: {group: {type: string, description: empty for the store}, id: {type: integer}}}}
+    StoreTarget:
+      type: object
+      required: [target]
+      properties:
+        target:
+          type: object
+          description: exactly one member
+          properties: {time: {type: integer, description: ms since 1970}, backup: {type: string}, undo: {type: boolean}}
+        check: {type: boolean, description: only validate the request}
     BackupJob:
       type: object
       properties:
-        kind: {type: string, enum: [backup, drill, restore]}
+        kind: {type: string, enum: [backup, drill, restore, export]}
         result: {type: string, enum: [ok, failed, cancelled, skipped]}
         target: {$ref: "#/components/schemas/RestoreTarget"}
         id: {type: integer}
@@ -1175,6 +1224,7 @@ components:
         reached_at: {type: integer, description: commit_at or else the end of the base backup}
         commit_at: {type: integer, description: the last commit that was replayed}
         earlier_error: {type: string, description: Of a cancelled or skipped job. The failure before it still stands.}
+        undo_backup: {type: string, description: the backup of the data that a restore of the store replaces}
         restore_ms: {type: integer}
         bytes: {type: integer}
         total_bytes: {type: integer}
@@ -1212,6 +1262,7 @@ components:
           properties:
             backup: {$ref: "#/components/schemas/BackupJob"}
             drill: {$ref: "#/components/schemas/BackupJob"}
+            export: {$ref: "#/components/schemas/BackupJob"}
             restore: {$ref: "#/components/schemas/BackupJob"}
     Repository:
       type: object

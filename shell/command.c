@@ -89,6 +89,8 @@ static const struct command commands[] = {
         {"store", "cancel", "PID", "cancel the running statement of an SQL session", 1, 1, 0, store_cancel},
         {"store", "terminate", "PID", "end an SQL session and roll back its transaction", 1, 1, 0, store_terminate},
         {"store", "backup", "", "back up the store on the leader and verify the backup", 0, 0, OPT_TO, store_backup},
+        {"store", "restore", "", "take the database config back to a backup in the repository", 0, 0,
+         OPT_TIME | OPT_BACKUP | OPT_UNDO | OPT_NO_WAIT, store_restore},
         {"store", "normalize", "[apply]", "list stored values that are not in their type's canonical form, or rewrite them", 0,
          1, 0, store_normalize},
         {"store", "verify", "FILE", "verify a local backup file (no cluster required)", 1, 1, 0, store_verify},

@@ -86,6 +86,9 @@ static const struct route_rule rules[] = {
         {"POST", "/v1/groups/{group}/restore", HTTP_ADMIN, ROUTE_CONTROLLER, .with_body = api_group_restore},
 
         {"POST", "/v1/store/backup", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_json = api_store_backup},
+        {"POST", "/v1/store/restore", HTTP_ADMIN, ROUTE_CONTROLLER, .with_json = api_store_restore},
+        {"POST", "/v1/store/export", HTTP_ADMIN, ROUTE_CONTROLLER, .with_json = api_store_export},
+        {"GET", "/v1/store/export", HTTP_ADMIN, ROUTE_CONTROLLER, .serve = api_store_download},
         {"POST", "/v1/cluster/init", HTTP_ADMIN, ROUTE_HERE, .serve = api_init},
         {"POST", "/v1/cluster/stop", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_json = api_cluster_stop},
         {"POST", "/v1/cluster/start", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_json = api_cluster_start},

@@ -29,18 +29,18 @@ static struct {
 	uint64_t data_bytes;       /* same: of the databases in it */
 } backups;
 
-static bool end_dump(const char *error, int64_t dump_ms)
+static bool end_dump(const char *error, int64_t begun_at, int64_t dump_ms)
 {
 	if (backups.dumped == NULL)
 		return false;
-	backups.dumped(error, dump_ms);
+	backups.dumped(error, begun_at, dump_ms);
 	backups.dumped = NULL;
 	return true;
 }
 
 static void answer_error(enum err_code code, const char *text)
 {
-	end_dump(text[0] != '\0' ? text : "the store did not respond", 0);
+	end_dump(text[0] != '\0' ? text : "the store did not respond", 0, 0);
 	if (backups.http != NULL)
 		api_error(backups.http, code, text, "see the log of this node and `mha-shell store status`");
 	backups.http = NULL;
@@ -71,7 +71,7 @@ static void ended(const PGresult *res)
 	bool is_ok = strcmp(PQgetvalue(res, 0, 0), "ok") == 0;
 
 	backups.is_running = false;
-	if (end_dump(PQgetvalue(res, 0, 7), records_number(res, 0, 5)))
+	if (end_dump(PQgetvalue(res, 0, 7), records_number(res, 0, 4), records_number(res, 0, 5)))
 		return;
 	if (is_ok)
 		backups.last_wall_ms = records_number(res, 0, 4);

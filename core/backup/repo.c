@@ -1,6 +1,7 @@
 #include "core/backup/repo.h"
 
 #include "core/backup/repo_jobs.h"
+#include "core/backup/store_restore.h"
 #include "core/base/clock.h"
 #include "core/base/object.h"
 #include "core/crypto/repository.h"
@@ -268,6 +269,8 @@ static void done(void *state)
 	repo_run_end(&s->logs);
 	repo_run_end(&s->holds);
 	repo_run_end(&s->run);
+	if (s->name[0] == '\0')
+		store_restore_release();
 	repo_state_done(&s->state);
 	json_decref(s->summary);
 	json_decref(s->tickets);

@@ -4,6 +4,7 @@
 #include "core/backup/repo_restore.h"
 #include "core/backup/repo_steps.h"
 #include "core/backup/repo_store.h"
+#include "core/backup/store_restore.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
@@ -31,7 +32,7 @@ static enum step_outcome check(void *owner, struct err *e)
 	const struct restore_job *restore = &s->state.restore;
 	enum step_outcome outcome = STEP_DONE;
 
-	if (repo_is_running(s, REPO_RESTORE))
+	if (repo_is_running(s, REPO_RESTORE) && s->name[0] != '\0')
 		outcome = restore_job_check(restore, &s->state.job, leader_view(), e);
 	if (outcome != STEP_DONE || g == NULL || restore->is_staged || restore->is_switched)
 		return outcome;
@@ -68,6 +69,8 @@ static void release(struct repo_subject *s)
 	s->drill_error = (struct err)ERR_INIT;
 	json_decref(s->base);
 	s->base = NULL;
+	if (s->name[0] == '\0')
+		store_restore_release();
 }
 
 static void retry(void *owner, const char *why)
@@ -136,21 +139,26 @@ static void ended(void *owner)
 static const struct job_type *type_of(const struct repo_subject *s)
 {
 	static const struct job_type store_backup = {repo_store_steps, check, leave, retry, ended};
+	static const struct job_type store_restore = {store_restore_steps, check, leave, retry, ended};
 	static const struct job_type types[REPO_KIND_COUNT] = {
 	        [REPO_BACKUP] = {repo_backup_steps, check, leave, retry, ended},
 	        [REPO_DRILL] = {repo_drill_steps, check, leave, retry, ended},
 	        [REPO_RESTORE] = {repo_restore_steps, check, leave, retry, ended},
+	        [REPO_EXPORT] = {store_export_steps, check, leave, retry, ended},
 	};
 
 	if (s->name[0] == '\0' && s->state.details.kind == REPO_BACKUP)
 		return &store_backup;
+	if (s->name[0] == '\0' && s->state.details.kind == REPO_RESTORE)
+		return &store_restore;
 	return &types[s->state.details.kind];
 }
 
 void repo_jobs_resume(struct repo_subject *s)
 {
 	struct restore_job *r = &s->state.restore;
-	bool is_switching = repo_is_running(s, REPO_RESTORE) && (r->is_staged || r->is_switched);
+	bool is_switching =
+	        repo_is_running(s, REPO_RESTORE) && (r->is_staged || r->is_switched || s->state.details.undo_backup[0] != '\0');
 
 	if (!is_switching) {
 		r->copy = 0;
@@ -403,8 +411,9 @@ int repo_jobs_check(const struct repo_subject *s, enum repo_kind kind, struct er
 		return ERR_OK;
 	if (repo_jobs_check_cancel(s, e) != ERR_OK)
 		return ERR_REFUSED;
-	return err_set(e, ERR_REFUSED, "a %s of %s is in progress: wait, or run `mha-shell backup cancel%s%s`", running,
-	               repo_label(s->name), s->name[0] != '\0' ? " " : "", s->name);
+	return err_set(e, ERR_REFUSED, "%s %s of %s is in progress: wait, or run `mha-shell backup cancel%s%s`",
+	               s->state.details.kind == REPO_EXPORT ? "an" : "a", running, repo_label(s->name),
+	               s->name[0] != '\0' ? " " : "", s->name);
 }
 
 int64_t repo_jobs_add(struct repo_subject *s, const struct repo_details *details, int node, bool is_scheduled)
@@ -432,6 +441,8 @@ int64_t repo_jobs_add(struct repo_subject *s, const struct repo_details *details
 
 int repo_jobs_check_cancel(const struct repo_subject *s, struct err *e)
 {
+	if (s->state.details.undo_backup[0] != '\0')
+		return err_set(e, ERR_REFUSED, "a restore of the store is committing: wait until it has ended");
 	if (restore_job_can_cancel(&s->state.restore, leader_view()))
 		return ERR_OK;
 	return err_set(e, ERR_REFUSED, "group %s has already switched to restored data: wait until that restore has ended",

@@ -22,15 +22,11 @@ static const struct field record_fields[] = {
 };
 
 static const struct field details_fields[] = {
-        {FIELD(repo_details, "source", source, STRING)},
-        {FIELD(repo_details, "backup", backup, TEXT)},
-        {FIELD(repo_details, "reached_at", reached_at, UINT)},
-        {FIELD(repo_details, "commit_at", commit_at, UINT)},
-        {FIELD(repo_details, "restore_ms", restore_ms, UINT)},
-        {FIELD(repo_details, "no_space", has_no_space, BOOL)},
-        {FIELD(repo_details, "switched", is_switched, BOOL)},
-        {FIELD(repo_details, "earlier_error", earlier_error, TEXT)},
-        {0},
+        {FIELD(repo_details, "source", source, STRING)},         {FIELD(repo_details, "backup", backup, TEXT)},
+        {FIELD(repo_details, "reached_at", reached_at, UINT)},   {FIELD(repo_details, "commit_at", commit_at, UINT)},
+        {FIELD(repo_details, "restore_ms", restore_ms, UINT)},   {FIELD(repo_details, "no_space", has_no_space, BOOL)},
+        {FIELD(repo_details, "switched", is_switched, BOOL)},    {FIELD(repo_details, "earlier_error", earlier_error, TEXT)},
+        {FIELD(repo_details, "undo_backup", undo_backup, TEXT)}, {0},
 };
 
 static const struct field restore_fields[] = {
@@ -43,6 +39,7 @@ static const struct field restore_fields[] = {
 
 static const struct field state_fields[] = {
         {FIELD(repo_state, "token", token, STRING)},
+        {FIELD(repo_state, "undo_backup", undo_backup, TEXT)},
         {FIELD(repo_state, "id", id, UINT)},
         {FIELD(repo_state, "since", since, UINT)},
         {FIELD(repo_state, "expired_at", expired_at, UINT)},
@@ -55,7 +52,7 @@ static const struct field state_fields[] = {
 
 const char *repo_kind_name(enum repo_kind kind)
 {
-	static const char *const names[REPO_KIND_COUNT] = {"backup", "drill", "restore"};
+	static const char *const names[REPO_KIND_COUNT] = {"backup", "drill", "restore", "export"};
 
 	return names[kind];
 }

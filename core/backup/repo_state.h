@@ -7,7 +7,7 @@
 
 #include <jansson.h>
 
-enum repo_kind { REPO_BACKUP, REPO_DRILL, REPO_RESTORE, REPO_KIND_COUNT };
+enum repo_kind { REPO_BACKUP, REPO_DRILL, REPO_RESTORE, REPO_EXPORT, REPO_KIND_COUNT };
 
 #define REPO_NO_HISTORY (-1) /* 0 is the history of a group from an earlier release */
 
@@ -21,6 +21,7 @@ struct repo_details {
 	bool has_no_space;
 	bool is_switched;        /* restore: "undo" and "origin" describe it */
 	char earlier_error[512]; /* cancelled or skipped: the failure that still stands */
+	char undo_backup[64];    /* restore of the store: has the data that it replaces. Once set, it may have committed */
 };
 
 struct repo_result {
@@ -45,6 +46,7 @@ struct repo_state {
 	int64_t origin_at;
 	int64_t staged_undo;   /* the values of undo and origin after the running restore */
 	json_t *staged_target; /* owned */
+	char undo_backup[64];  /* of the store's last restore that has committed */
 };
 
 const char *repo_kind_name(enum repo_kind kind);

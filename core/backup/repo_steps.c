@@ -310,7 +310,7 @@ static enum step_outcome put_store(void *owner, struct err *e)
 	if (s->run.task == NULL && !repo_ticket_is_ready(s))
 		return STEP_WAITING;
 	if (s->run.task == NULL)
-		json_object_set_new(start(s, "put"), "dir", json_string(repo_store_dir()));
+		repo_store_add_dump(start(s, "put"));
 	outcome = repo_steps_follow(s, e);
 	if (outcome == STEP_DONE)
 		repo_ticket_spend(s, s->run.task->report);

@@ -23,7 +23,7 @@
 
 static struct {
 	int64_t revision, audit, roles; /* hashes of what was last seen */
-	int64_t check_ms;
+	int64_t check_ms, dumped_at;
 	bool has_changed, is_started;
 	enum step_outcome outcome;
 	struct err error;
@@ -103,8 +103,9 @@ static int write_layout(struct err *e)
 	return rc;
 }
 
-static void dumped(const char *error, int64_t dump_ms)
+static void dumped(const char *error, int64_t begun_at, int64_t dump_ms)
 {
+	store.dumped_at = begun_at + dump_ms + 1; /* rounded up, so that the dump has no commit from after this time */
 	store.check_ms = MAX(store.check_ms, clock_now_ms() + dump_ms * PAUSE_FACTOR);
 	store.outcome = error[0] == '\0' ? STEP_DONE : STEP_RETRY;
 	(void)err_set(&store.error, ERR_IO, "%s", error);
@@ -131,4 +132,15 @@ enum step_outcome repo_store_dump(bool is_first, struct err *e)
 	snprintf(path, sizeof path, "%s/" REPOSITORY_STORE_FILE, repo_store_dir());
 	backups_dump(path, dumped);
 	return STEP_WAITING;
+}
+
+void repo_store_add_dump(json_t *order)
+{
+	json_object_set_new(order, "dir", json_string(repo_store_dir()));
+	json_object_set_new(order, "at", json_integer(store.dumped_at));
+}
+
+void repo_store_note_change(void)
+{
+	store.has_changed = true;
 }

@@ -13,5 +13,8 @@ enum step_outcome repo_store_dump(bool is_first, struct err *e);
 
 /* Whether the store has changed since the last dump began. Checks once per log_interval. */
 bool repo_store_has_changed(void);
+/* Completes the order that puts those files into the repository. */
+void repo_store_add_dump(json_t *order);
+void repo_store_note_change(void);
 
 #endif

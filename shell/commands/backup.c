@@ -44,6 +44,8 @@ static void describe_job(const json_t *job, struct buf *ret)
 		buf_puts(ret, " (the last commit)");
 	if (api_string(job, "error")[0] != '\0')
 		buf_printf(ret, "%s: %s", is_ok ? "; warning" : "", api_string(job, "error"));
+	if (is_ok && api_string(job, "undo_backup")[0] != '\0')
+		buf_printf(ret, "; the replaced data is in %s", api_string(job, "undo_backup"));
 }
 
 void backup_print_status(const struct out *o, const json_t *subject)
@@ -452,4 +454,28 @@ int group_restore(struct shell *sh, const struct options *o, const char *const *
 	buf_done(&text);
 	json_decref(target);
 	return rc;
+}
+
+int store_restore(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
+{
+	static const char effect[] = "The database config will be backed up, and then replaced. Writers wait meanwhile.\n";
+	static const char path[] = "/v1/store/restore";
+	json_auto_t *target = NULL;
+	struct buf text = {0};
+	int rc;
+
+	(void)args;
+	if ((o->time != NULL) + (o->backup != NULL) + o->undo != 1)
+		return err_set(e, ERR_INVAL, "give exactly one of --time, --backup and --undo");
+	rc = read_target(o, &target, &text, e);
+	if (rc == ERR_OK)
+		shell_say("restore the store to %s%s", o->time != NULL ? "its last backup before " : "", text.data);
+	buf_done(&text);
+	if (rc == ERR_OK)
+		rc = post(sh, path, json_pack("{s:O,s:b}", "target", target, "check", true), NULL, e);
+	if (rc == ERR_OK)
+		rc = confirm(sh, o, effect, NULL, e);
+	if (rc != ERR_OK)
+		return rc;
+	return run_jobs(sh, o, "restore", path, json_pack("{s:O}", "target", target), e);
 }

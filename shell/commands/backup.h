@@ -1,4 +1,4 @@
-/* The commands `backup ...` and `group restore`. */
+/* The commands `backup ...`, `group restore` and `store restore`. */
 #ifndef SHELL_BACKUP_H
 #define SHELL_BACKUP_H
 
@@ -12,6 +12,7 @@ SHELL_COMMAND(backup_drill);
 SHELL_COMMAND(backup_cancel);
 SHELL_COMMAND(backup_list);
 SHELL_COMMAND(group_restore);
+SHELL_COMMAND(store_restore);
 
 /* The lines of `cluster status` for a group's member "backup", which may be NULL. */
 void backup_print_status(const struct out *o, const json_t *subject);

@@ -1,6 +1,7 @@
 #include "shell/dump/store_export.h"
 
 #include "core/base/save.h"
+#include "shell/dump/store_download.h"
 #include "shell/dump/store_fetch.h"
 #include "shell/dump/store_script.h"
 #include "shell/term/program.h"
@@ -132,13 +133,15 @@ static int replace_by_script(sqlite3 *db, const char *path, struct err *e)
 
 /* --- the local copy --- */
 
-static int extract(const struct options *o, const char *backup, const char *path, struct err *e)
+static int extract(struct shell *sh, const struct options *o, const char *backup, const char *path, struct err *e)
 {
 	const char *argv[] = {"mha-stored", "--extract", backup, "--output", path, NULL};
 	int code = 0, rc;
 
 	if (o->database != NULL && strcmp(o->database, "config") != 0)
 		return err_set(e, ERR_INVAL, "only the database config can be exported from a backup");
+	if (download_is_listed(backup))
+		return download_backup(sh, backup, path, e);
 	rc = program_run(argv, &code, e);
 	return rc == ERR_OK && code != 0 ? err_set(e, ERR_IO, "could not read the backup %s", backup) : rc;
 }
@@ -147,7 +150,7 @@ static int extract(const struct options *o, const char *backup, const char *path
 static int make_copy(struct shell *sh, const struct options *o, const char *backup, const char *path, struct err *e)
 {
 	sqlite3 *db = NULL;
-	int rc = backup != NULL ? extract(o, backup, path, e) : ERR_OK;
+	int rc = backup != NULL ? extract(sh, o, backup, path, e) : ERR_OK;
 
 	if (rc == ERR_OK && sqlite3_open_v2(path, &db, SQLITE_OPEN_READWRITE, NULL) != SQLITE_OK)
 		rc = err_set(e, ERR_IO, "%s", sqlite3_errmsg(db));

@@ -394,7 +394,9 @@ static int load_all(struct load *l)
 		rc = each_object(l, "SELECT tbl_name, sql FROM sqlite_schema WHERE type = 'index' AND sql IS NOT NULL",
 		                 create_unless_kept);
 	if (rc == 0)
-		rc = each_object(l, "SELECT name, sql FROM sqlite_schema WHERE type IN ('view', 'trigger') ORDER BY type DESC, rowid",
+		rc = each_object(l,
+		                 "SELECT name, sql FROM sqlite_schema WHERE type IN ('view', 'trigger') ORDER BY type DESC, "
+		                 "rowid",
 		                 create);
 	if (rc == 0 && backup_db_number(&d, "SELECT count(*) FROM sqlite_schema WHERE name = 'sqlite_stat1'", 0) > 0) {
 		rc = create(l, "sqlite_stat1", "ANALYZE sqlite_schema");

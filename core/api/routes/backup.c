@@ -7,6 +7,7 @@
 #include "core/backup/repo_logs.h"
 #include "core/backup/repo_restore.h"
 #include "core/backup/repo_status.h"
+#include "core/backup/store_restore.h"
 #include "core/base/clock.h"
 #include "core/leader/leadership.h"
 #include "core/link/codec.h"
@@ -224,4 +225,43 @@ void api_group_restore(struct http_request *r, const struct group_record *g, con
 		return;
 	}
 	record_jobs(r, json_pack("[o]", job_json(s, repo_jobs_add(s, &details, node, false))), "restore");
+}
+
+static void begin_store_job(struct http_request *r, const json_t *body, enum repo_kind kind)
+{
+	const struct repo_details details = {.kind = kind, .target = json_object_get(body, "target")};
+	struct repo_subject *s = repo_subject("");
+	struct err e = ERR_INIT;
+
+	if (store_restore_check(&details, &e) != ERR_OK)
+		api_error(r, e.code, e.text, "nothing was changed; see `mha-shell backup list`");
+	else if (json_object_get(body, "check") != NULL && !json_is_false(json_object_get(body, "check")))
+		api_json(r, 200, json_pack("{s:[]}", "jobs"));
+	else
+		record_jobs(r, json_pack("[o]", job_json(s, repo_jobs_add(s, &details, NODE_NONE, false))),
+		            repo_kind_name(kind));
+}
+
+void api_store_restore(struct http_request *r, const json_t *body)
+{
+	begin_store_job(r, body, REPO_RESTORE);
+}
+
+void api_store_export(struct http_request *r, const json_t *body)
+{
+	begin_store_job(r, body, REPO_EXPORT);
+}
+
+void api_store_download(struct http_request *r)
+{
+	uint64_t id = 0, offset = 0;
+	struct err e = ERR_INIT;
+	json_t *piece;
+
+	if (!api_query_number(r, "id", INT64_MAX, &id) || !api_query_number(r, "offset", INT64_MAX / 2, &offset))
+		return;
+	if (store_export_read((int64_t)id, (int64_t)offset, &piece, &e) == ERR_OK)
+		api_json(r, 200, piece);
+	else
+		api_error(r, e.code, e.text, NULL);
 }
