@@ -106,9 +106,27 @@ def test_a_rebuild_restores_every_group_that_has_a_backup(tmp_path):
 
 
 @pytest.mark.long
+def test_undo_a_mistake_in_the_store(tmp_path):
+    with fresh_hosts(tmp_path, "n1") as guide:
+        n1, (export, restore, undo) = set_up(guide), page("runbooks/undo-mistake.md")[4:]
+        n1.run("mha-shell", "sql", "-c", "CREATE TABLE t (v text); INSERT INTO t VALUES ('right')")
+        n1.run("mha-shell", "backup", "create")
+        name = n1.run("mha-shell", "-f", "csv", "backup", "list").splitlines()[-1].split(",")[1]
+        before = instant()
+        n1.run("mha-shell", "sql", "-c", "UPDATE t SET v = 'wrong'")
+        for command in export.commands:
+            guide.type("n1", command.replace("20300131-142950", name).replace("earlier.db", "/srv/backup/earlier.db"))
+        assert b"right" in (tmp_path / "earlier.db").read_bytes()
+        follow(guide, restore, at=before)
+        assert "right" in n1.run("mha-shell", "sql", "-c", "SELECT v FROM t")
+        follow(guide, undo)
+        assert "wrong" in n1.run("mha-shell", "sql", "-c", "SELECT v FROM t")
+
+
+@pytest.mark.long
 def test_undo_a_mistake(tmp_path):
     with fresh_hosts(tmp_path, "n1") as guide:
-        n1, (beside, remove, in_place, undo) = set_up(guide), page("runbooks/undo-mistake.md")
+        n1, (beside, remove, in_place, undo) = set_up(guide), page("runbooks/undo-mistake.md")[:4]
         before = instant()
         sql(n1, "UPDATE t SET v = 2")
         follow(guide, beside, at=before)

@@ -105,7 +105,7 @@ def test_no_acknowledged_write_is_missing_from_the_undo(lab):
     assert replaced and restored - replaced == restored == written.result() - replaced | {1}
     restore(lab, "--undo")
     assert values(lab) == restored
-    audit = shell(lab, "-f", "json", "audit", "list").stdout
+    audit = shell(lab, "-f", "json", "cluster", "audit").stdout
     assert "store/restore" in audit and before[1:11] in audit
 
 
@@ -136,6 +136,7 @@ def test_the_leader_dies_just_before_the_commit(lab):
     job = hang_before_commit(lab, leader, name)
     edit_records(lab, leader, "UPDATE policy SET value = json_set(value, '$.job.undo_backup', 'unsent') WHERE name = 'backup_store'")
     lab.crash(leader)
+    wait_for("another leader", lambda: lab.status().get("leader", leader) != leader, WAIT_S)
     assert result(lab, job) == "ok" and values(lab) == {1}
     restore(lab, "--undo")
     assert values(lab) == {2}
@@ -151,6 +152,7 @@ def test_the_leader_dies_just_after_the_commit(lab):
     sql(lab, "INSERT INTO t VALUES (3)")
     refused(lab, "is committing", "backup", "cancel")
     lab.crash(leader)
+    wait_for("another leader", lambda: lab.status().get("leader", leader) != leader, WAIT_S)
     assert result(lab, job) == "ok" and values(lab) == {1, 3}
     edit_records(lab, lab.status()["leader"], "DROP TRIGGER unrecorded")
     restore(lab, "--undo")
