@@ -1,4 +1,4 @@
-"""`contrib/bench backup`: base backups and restores of PostgreSQL beside pgBackRest, and restic with a month of shipped logs."""
+"""`contrib/bench backup`: base backups and restores of PostgreSQL beside pgBackRest, their running cost, and restic with a month of shipped logs."""
 
 import concurrent.futures
 import contextlib
@@ -9,7 +9,7 @@ import shutil
 import subprocess
 import time
 
-from backups import WAIT_S, init, listing, start_job, wait_job, wait_restic
+from backups import WAIT_S, init, listing, prepare, start_job, wait_job, wait_restic, wait_restorable
 from benchdoc import Result
 from scenario import Cell, Group
 from verification import shell
@@ -19,6 +19,10 @@ TIME_TARGET = 2  # times pgBackRest's
 ADDED_TARGET = 0.1  # of the first backup, after appending 1 %
 MEMORY_TARGET_MB = 300
 FAILOVER_TARGET = 1.2  # times that without a backup
+WRITES_TARGET = 2  # times the bytes that a node writes without backups
+ROW_EVERY_S = 5
+ROUND_S = 30  # the default log_interval
+DAY_S = 86400
 
 
 def append(group, megabytes):
@@ -126,6 +130,58 @@ def misses(figures):
     return ["%s: %.1f, above %.1f" % (name, figures[name][0], limit) for name, limit in limits.items() if figures[name][0] > limit]
 
 
+def written_mb(group):
+    """{figure: MB so far}. The counters of a host's block device include the file system's journal."""
+    figures = {}
+    for role, host in (("primary", group.first), ("replica", group.replicas[0]), ("arbiter", group.hosts[-1])):
+        disk = pathlib.Path(group.dir, host, "disk")
+        subprocess.run(["sync", "--file-system", disk], check=True)
+        device = disk.stat().st_dev
+        sectors = pathlib.Path("/sys/dev/block/%d:%d/stat" % (os.major(device), os.minor(device))).read_text(encoding="ascii").split()[6]
+        figures["disk of the %s, MB" % role] = int(sectors) / 2048
+    figures["WAL, MB"] = int(group.admin_sql(group.first, "SELECT pg_current_wal_lsn() - '0/0'")) / 2**20
+    figures["repository before pruning, MB"] = size_mb(prepare(group)[0])
+    return figures
+
+
+def daily_cost(group, seconds, is_idle):
+    before, begun, rows, runs = written_mb(group), time.monotonic(), 0, set()
+    while time.monotonic() - begun < seconds:
+        if not is_idle and time.monotonic() - begun >= rows * ROW_EVERY_S:
+            rows += 1
+            assert group.write(rows)
+        runs.update(pid for host in group.hosts for pid in group.pids(host, "restic"))
+        time.sleep(0.2)  # restic needs longer than that for its key
+    figures = {name: mb - before[name] for name, mb in written_mb(group).items()} | {"starts of restic": len(runs)}
+    return {name: value * DAY_S / seconds for name, value in figures.items()}
+
+
+def running_cost(seconds):
+    """A table and the missed targets."""
+    with Group(Cell("postgresql", "arbiter", (("disks", True),), True)) as group:
+        group.begin_row()
+        group.admin_sql(group.first, "CHECKPOINT")
+        plain = daily_cost(group, seconds, False)
+        init(group)
+        assert group.write()
+        wait_restorable(group)
+        light = daily_cost(group, seconds, False)
+        wait_restorable(group)
+        idle = daily_cost(group, seconds, True)
+        group.database_sql(group.vip, "CREATE TABLE big (id int, v text)")
+        append(group, 10)
+        wait_restorable(group)
+        group.admin_sql(group.replicas[0], "CHECKPOINT")
+        filled = daily_cost(group, seconds, False)
+    rows = [["per day, with a row every %d s" % ROW_EVERY_S, "no backups", "backups", "backups, 10 MB in the open segment", "backups, no rows"]]
+    rows += [[name, *("%.0f" % column[name] for column in (plain, light, filled, idle))] for name in plain]
+    ratios = {name: max(light[name], filled[name]) / plain[name] for name in plain if name.startswith("disk")}
+    missed = ["%s: %.1f times as many with backups" % item for item in ratios.items() if item[1] > WRITES_TARGET]
+    if idle["starts of restic"] >= DAY_S / ROUND_S:
+        missed.append("an idle cluster starts restic in every round")
+    return rows, missed
+
+
 def run(args):
     tables, missed = [], []
     rows = [["MB", "figure", "mha4rdb", "pgBackRest"]]
@@ -142,6 +198,10 @@ def run(args):
                 if during > FAILOVER_TARGET * plain:
                     missed.append("%d MB: a failover during a backup is slower" % size)
         tables = [rows]
+    if args.seconds > 0:
+        table, too_costly = running_cost(args.seconds)
+        tables.append(table)
+        missed += too_costly
     if args.days > 0:
         import syntheticlogs  # only this needs python3-cryptography
         tables.append(syntheticlogs.measure(args.days))

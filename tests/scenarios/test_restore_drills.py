@@ -11,7 +11,7 @@ import time
 
 import pytest
 
-from backups import WAIT_S, assert_everywhere, init, instant, listing, prepare, start_job, wait_job, wait_restorable
+from backups import WAIT_S, assert_everywhere, init, instant, listing, prepare, refused, start_job, wait_job, wait_restorable
 from lab import wait_for
 from scenario import ENGINES, NO_BACKUPS, scenario
 from seed import SEED
@@ -86,6 +86,60 @@ def test_random_instants_have_exactly_the_rows_committed_by_then(group):
         print("%.3f: %d rows; %d required, %d allowed" % (at, len(values), len(required), len(allowed)))
         assert required <= set(values) <= allowed
         assert_everywhere(group, values)
+
+
+def write_for(group, seconds, writes):
+    """Adds to writes as writer() does. Returns the first and the last time of an acknowledgement."""
+    times = []
+    while not times or times[-1] < times[0] + seconds:
+        value, sent = len(writes) + 1, time.time()
+        assert group.write(value)
+        times.append(time.time())
+        writes[value] = (sent, times[-1])
+        time.sleep(0.1)
+    return times[0], times[-1]
+
+
+@scenario(layouts=("single",), empty=NO_BACKUPS, spoils=True)
+def test_random_instants_with_clock_steps_have_their_rows_or_are_refused(group):
+    """The clock is hours ahead and hours behind, each time for one base backup. At last it repeats a few seconds."""
+    group.crash(group.first)
+    group.set_clock(group.first, 0)
+    group.start(group.first)
+    group.wait_writable(WAIT_S)
+    init(group, "log_interval=3s")
+    writes, periods = {}, []
+    for offset_s in (8 * 3600, -8 * 3600):
+        periods.append(write_for(group, 5, writes))
+        group.set_clock(group.first, offset_s)
+        write_for(group, 2, writes)
+        shell(group, "backup", "create", "main")
+        write_for(group, 2, writes)
+        group.set_clock(group.first, 0)
+    periods.append(write_for(group, 5, writes))
+    _, stepped = write_for(group, 12, writes)
+    group.set_clock(group.first, -10)
+    write_for(group, 12, writes)
+    group.set_clock(group.first, 0)
+    write_for(group, 1, writes)
+    wait_restorable(group)
+
+    refused(group, "clock", "group", "restore", "main", "--time", "@%.3f" % (stepped - 4))
+    generator, precision_s = random.Random(SEED), group.pick(mariadb=1, mysql=0.001, postgresql=0.001)
+    refusals = []
+    for number in range(INSTANTS):
+        first, last = periods[number % len(periods)]
+        at = round(generator.uniform(first + precision_s, last - 1), 3)
+        done = shell(group, "-y", "group", "restore", "main", "--time", "@%.3f" % at, check=False)
+        print("%.3f in period %d: %s%s" % (at, number % len(periods), done.stdout, done.stderr))
+        if done.returncode != 0:
+            assert "clock" in done.stderr
+            refusals.append(done.stderr)
+            continue
+        required = {value for value, (_, acked) in writes.items() if acked < at - precision_s}
+        allowed = {value for value, (sent, _) in writes.items() if sent <= at + 0.001}
+        assert required <= set(group.values()) <= allowed
+    assert len(refusals) < INSTANTS / 2, "the clock has shown each of these times only once"
 
 
 def restic_runs(group, host):

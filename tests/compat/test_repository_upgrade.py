@@ -1,0 +1,99 @@
+"""A repository that a release has written is restored and continued, by mha4rdb and by hand."""
+
+import json
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+
+import pytest
+
+import released
+from backups import PASSWORD, WAIT_S, init, instant, listing, prepare, wait_restorable
+from lab import REPO, wait_for, why_not
+from serverdirs import PG_BIN
+from test_jobs_upgrade import boot_upgraded
+from verification import shell
+
+pytestmark = [pytest.mark.lab, pytest.mark.long, pytest.mark.seconds(1800)]
+
+ROWS = "SELECT v FROM t ORDER BY v"
+
+
+def commit(lab, value):
+    """In a batch of its own. Returns a time after it."""
+    lab.database_sql(lab.vip, "INSERT INTO t VALUES (%d)" % value)
+    after = instant()
+    wait_restorable(lab)
+    return after
+
+
+def fetch_by_hand(lab, work, name):
+    """Runs the commands of the manual. Returns the directories of the batches in their order."""
+    manual = pathlib.Path(REPO, "docs/backup-format.md").read_text(encoding="utf-8").partition("## Restoring without mha4rdb")[2]
+    lines = [line.partition("  #")[0] for line in re.search(r"```sh\n(.*?)```", manual, re.S)[1].splitlines()]
+    *exports, list_bases, fetch_data, fetch_extra, list_logs, fetch_batch = lines
+
+    def run(line, tags):
+        words = {"repository": "'%s'" % prepare(lab)[0], "group": "main", **tags}
+        script = re.sub(r"\b[A-Z]+\b", lambda word: words.get(word[0].lower(), word[0]), "\n".join([*exports, line]))
+        return released.run("sh", "-ec", script, user="postgres", cwd=work, env={"PATH": os.environ["PATH"], "HOME": work, "PASSWORD": PASSWORD})
+
+    def snapshots(line, tags):
+        return [dict((tag.split("=", 1) for tag in s["tags"]), id=s["id"]) for s in json.loads(run(line + " --json", tags))]
+
+    (base,) = (base for base in snapshots(list_bases, {}) if base["name"] == name)
+    run(fetch_data, base)
+    run(fetch_extra, base)
+    batches = sorted(snapshots(list_logs, base), key=lambda batch: int(batch["serial"]))
+    for batch in batches:
+        run(fetch_batch, batch)
+    return [work / "logs" / batch["serial"] for batch in batches]
+
+
+def restore_by_hand(lab, name, target):
+    work = pathlib.Path(lab.dir, "by-hand")
+    work.mkdir()
+    shutil.chown(work, "postgres")
+    data = work / "data"
+    for batch in fetch_by_hand(lab, work, name):
+        for path in batch.iterdir():
+            path.replace(data / "pg_wal" / path.name)
+    (data / "recovery.signal").touch()
+    shutil.chown(data / "recovery.signal", "postgres")
+    time = lab.database_sql(lab.vip, "SELECT to_timestamp(%s)" % target.lstrip("@"))
+    server = [PG_BIN + "/postgres", "-D", data, "-k", work, "-h", "", "-p", "5432", "--restore_command=false", "--recovery_target_time=" + time]
+    client = ["psql", "-XAt", "-h", work, "-p", "5432", lab.env["LAB_DATABASE"], "-c"]
+    with subprocess.Popen(server, user="postgres", cwd="/") as process:
+        def ask(sql):
+            assert process.poll() is None, "the restored server has exited"
+            return subprocess.run([*client, sql], user="postgres", cwd="/", capture_output=True, text=True, check=False).stdout.split()
+        try:
+            wait_for("the target", lambda: ask("SELECT pg_is_wal_replay_paused()") == ["t"], WAIT_S, 0.5)
+            return ask(ROWS)
+        finally:
+            process.terminate()
+
+
+@pytest.mark.parametrize("engine", ["postgresql", "mariadb", "mysql"])
+def test_an_old_base_backup_with_old_and_new_logs(engine):
+    if why_not(engine):
+        pytest.skip(why_not(engine))
+    with released.lab_of(released.programs_of(released.THIRD), nodes=1, engine=engine) as lab:
+        lab.database_sql(lab.vip, "CREATE TABLE t (v int PRIMARY KEY)")
+        init(lab, "log_interval=3s")
+        name = listing(lab)["backups"][-1]["name"]
+        times = [commit(lab, 1), commit(lab, 2)]
+        lab.crash("n1")
+        boot_upgraded(lab, "n1")
+        lab.wait_redundant(WAIT_S)
+        times += [commit(lab, value) for value in (3, 4, 5)]
+        assert len(listing(lab)["ranges"]) == 1 and not listing(lab)["problem"]
+        if engine == "postgresql":
+            assert restore_by_hand(lab, name, times[3]) == ["1", "2", "3", "4"]
+        shell(lab, "backup", "drill")
+        for count in (4, 1):
+            assert name in shell(lab, "-y", "group", "restore", "main", "--backup", name, "--time", times[count - 1]).stdout
+            assert lab.database_sql(lab.vip, ROWS).split() == ["1", "2", "3", "4"][:count]
+        shell(lab, "backup", "create")
