@@ -160,7 +160,9 @@ def running_cost(seconds):
     """A table and the missed targets."""
     with Group(Cell("postgresql", "arbiter", (("disks", True),), True)) as group:
         group.begin_row()
-        group.admin_sql(group.first, "CHECKPOINT")
+        daily_cost(group, 2 * ROUND_S, False)  # until the first autovacuum has passed
+        for host in (group.first, *group.replicas):
+            group.admin_sql(host, "CHECKPOINT")
         plain = daily_cost(group, seconds, False)
         init(group)
         assert group.write()

@@ -236,6 +236,7 @@ def test_a_gap_ends_the_range_and_retention_keeps_the_last_backup(group):
     away.rename(repository)
 
     stored, lost = repo.snapshots(), instant_after(group, 1)
+    purge_logs(group)  # or the next batch would have the same file
     repo.ship()
     (batch,) = repo.snapshots() - stored
     assert group.write(2)

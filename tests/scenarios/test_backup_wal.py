@@ -14,6 +14,7 @@ from serverdirs import PG_BIN
 from verification import shell
 
 POSTGRESQL_ONLY = {ENGINES[1:]: "uses the files and functions of PostgreSQL"}
+SUBSCRIBE = "CREATE SUBSCRIPTION s CONNECTION 'host=%s/no-publisher' PUBLICATION p WITH (connect = false); ALTER SUBSCRIPTION s ENABLE;"
 ROW = {"layouts": ["single"], "empty": POSTGRESQL_ONLY}
 
 
@@ -71,6 +72,15 @@ def test_a_recovery_has_room_for_eleven_origins_and_ignores_other_settings(group
     assert repo.run("drill")["backup"] == name
 
 
+@scenario(**ROW, spoils=True)
+def test_a_restore_from_the_repository_of_another_cluster_is_a_copy(group):
+    sql(group, SUBSCRIBE % group.dir + "ALTER SYSTEM SET shared_preload_libraries = pg_stat_statements, auto_explain")
+    repo = Repository(group)
+    repo.back_up()
+    warning = repo.run("restore", target={}, copy_id=2, cluster="rehearsal")["warning"]
+    assert "subscriptions are disabled" in warning and "turns off" not in warning
+
+
 @pytest.mark.parametrize("has_checksums", [True, False])
 @scenario(**ROW, spoils=True)
 def test_a_drill_finds_damaged_pages(group, has_checksums):
@@ -100,9 +110,9 @@ def test_a_copy_starts_nothing_that_reaches_outside(group):
     def copy(text):
         return group.psql(group.env["LAB_ADDRESS_n1"], text, database=group.env["LAB_DATABASE"], port="5440", user="postgres").split()
 
-    sql(group, "CREATE SUBSCRIPTION s CONNECTION 'host=%s/no-publisher' PUBLICATION p WITH (connect = false); ALTER SUBSCRIPTION s ENABLE;"
-               "ALTER SYSTEM SET archive_mode = on; ALTER SYSTEM SET archive_command = 'true'; ALTER SYSTEM SET archive_cleanup_command = 'true';"
-               "ALTER SYSTEM SET shared_preload_libraries = pg_stat_statements, sslinfo" % group.dir)
+    sql(group, SUBSCRIBE % group.dir)
+    sql(group, "ALTER SYSTEM SET archive_mode = on; ALTER SYSTEM SET archive_command = 'true'; ALTER SYSTEM SET archive_cleanup_command = 'true';"
+               "ALTER SYSTEM SET shared_preload_libraries = pg_stat_statements, sslinfo")
     init(group)
     said = shell(group, "-y", "group", "restore", "main", "--latest", "--as", "other", "--port", "5440").stdout
     assert "ALTER SUBSCRIPTION" in said and "archive_mode, archive_cleanup_command, max_worker_processes" in said
