@@ -222,11 +222,13 @@ static bool is_flushing(const struct repo_subject *s)
 	return s->flush_ms != 0 && clock_now_ms() - s->flush_ms < FLUSH_MS;
 }
 
-/* The next two come before the second attempt of a backup, which reports whatever they could not repair. */
+/* The next two run after damage was found or an attempt has failed. The backup then reports whatever they could not repair. */
 static enum step_outcome repair_logs(void *owner, struct err *e)
 {
 	struct repo_subject *s = owner;
 
+	if (s->repair == REPAIR_NONE && s->is_expiry_wanted)
+		s->repair = REPAIR_CHECK;
 	if (s->repair == REPAIR_NONE)
 		return STEP_DONE;
 	s->is_expiry_wanted |= s->state.job.is_first_call;

@@ -273,14 +273,19 @@ int job_require_complete(const struct manifests *s, struct err *e)
 	if (!s->is_incomplete)
 		return ERR_OK;
 	return err_set(e, ERR_REFUSED,
-	               "a snapshot in the repository is damaged: repair or remove the file that `restic check` names");
+	               "a snapshot in the repository is damaged: if that lasts, remove the file that `restic check` names");
 }
 
 int job_list(struct job *j, struct err *e)
 {
+	int rc;
+
 	if (j->steps != NULL)
 		j->manifests.contains = j->steps->contains;
-	return job_read(&j->restic, &j->manifests, e);
+	rc = job_read(&j->restic, &j->manifests, e);
+	if (j->manifests.is_incomplete)
+		json_object_set_new(j->answer, "damaged", json_true());
+	return rc;
 }
 
 /* The last write shows whose repository it is. */

@@ -126,9 +126,13 @@ def test_a_volume_without_a_free_byte_recovers(group):
     top = pathlib.Path(prepare(group)[0])
     subprocess.run(["mount", "-t", "tmpfs", "-o", "size=90m", "repository", top], check=True)
     group.cleanup.callback(subprocess.run, ["umount", "-l", top], check=True)
-    group.admin_sql(group.first, "CREATE TABLE old AS SELECT sha512(i::text::bytea) FROM generate_series(1, 300000) i; SELECT pg_switch_wal()")
+    for host in group.data_hosts:  # a host sees the mounts that existed when it started
+        group.crash(host)
+    group.recover()
+    group.wait_writable()
+    group.admin_sql(group.vip, "CREATE TABLE old AS SELECT sha512(i::text::bytea) FROM generate_series(1, 300000) i; SELECT pg_switch_wal()")
     start_backups(group)
-    group.admin_sql(group.first, "DROP TABLE old")
+    group.admin_sql(group.vip, "DROP TABLE old")
     shell(group, "backup", "create", "main")
     with contextlib.suppress(OSError):
         (top / "other").write_bytes(bytes(90 << 20))
