@@ -275,6 +275,7 @@ static void done(void *state)
 	json_decref(s->summary);
 	json_decref(s->tickets);
 	json_decref(s->base);
+	json_decref(s->copy_settings);
 }
 
 static bool is_needed(const void *state)

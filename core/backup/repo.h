@@ -105,6 +105,7 @@ struct repo_subject {
 	int64_t backup_ms;        /* when the last backup began that has succeeded or failed */
 	const void *config_copy;  /* repo_config.c: the request that is in progress, and its outcome */
 	struct err config_error;
+	json_t *copy_settings; /* what the recovered copy needs in the group's configuration */
 
 	int64_t quiet_ms; /* an abandoned worker may run until then */
 };

@@ -4,7 +4,7 @@
 
 #include "core/backup/repo.h"
 
-/* A step of the restore. */
-step_fn repo_config_copy;
+/* Steps of the restore. The second adds the settings that the recovery has asked for, and waits until its node has them. */
+step_fn repo_config_copy, repo_config_extend;
 
 #endif

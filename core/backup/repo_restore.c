@@ -261,6 +261,7 @@ static enum step_outcome stage(void *owner, struct err *e)
 	json_t *target = NULL, *order;
 
 	if (s->run.task != NULL) {
+		set_target(&s->copy_settings, json_object_get(s->run.task->report, "settings"));
 		target = json_object_get(s->run.task->report, "origin");
 		if (source == s && target != NULL) /* the worker has resolved "latest" to an earlier restore's target */
 			set_target(&s->state.staged_target, target);
@@ -340,6 +341,7 @@ const struct job_step repo_restore_steps[] = {
         {repo_steps_confirm_protection, "shipping", REPO_WAIT_MS, STEP_OPTIONAL},
         {choose_node, "preparing", REPO_WAIT_MS, 0},
         {stage, "restoring", 0, 0},
+        {repo_config_extend, "restoring", REPO_WAIT_MS, 0},
         {repo_steps_try_to_ship, "shipping", REPO_WAIT_MS, STEP_OPTIONAL},
         {store_copy, "switching", JOB_SAVE_MS, 0},
         {switch_data, "switching", RESTORE_SWITCH_MS, STEP_CHECKPOINT},

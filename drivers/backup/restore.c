@@ -218,6 +218,7 @@ static int replay(struct job *j, struct manifest *base, struct backup_recovery r
 		warn(j, "this backup has failed a check, so the data may have damaged pages");
 	if (outcome.warning[0] != '\0')
 		warn(j, outcome.warning);
+	json_object_set_new(j->answer, "settings", outcome.settings);
 	json_object_set_new(j->answer, "commit_at", json_integer(outcome.commit_ms));
 	json_object_set_new(j->answer, "reached_at", json_integer(outcome.commit_ms != 0 ? outcome.commit_ms : base->at_ms));
 	return ERR_OK;

@@ -5,6 +5,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #define LOG_TAIL 65536
 
@@ -28,8 +29,23 @@ int backup_move_entry(const char *path, const char *name, const void *dir, struc
 	return file_move_into(path, dir, name, e);
 }
 
+static int remove_staged(const char *path, const char *name, const void *prefix, struct err *e)
+{
+	(void)e;
+	if (strncmp(name, prefix, strlen(prefix)) == 0)
+		unlink(path);
+	return ERR_OK;
+}
+
+void backup_files_unstage(const struct backup_files *files)
+{
+	if (files->staged_prefix != NULL)
+		(void)!file_each_entry(files->dir, remove_staged, files->staged_prefix, NULL);
+}
+
 void backup_files_done(struct backup_files *files)
 {
+	backup_files_unstage(files);
 	buf_done(&files->names);
 	buf_done(&files->from);
 	buf_done(&files->to);

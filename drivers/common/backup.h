@@ -8,6 +8,7 @@
 #include "core/base/str.h"
 #include "drivers/common/driver.h"
 
+#include <jansson.h>
 #include <limits.h>
 
 #define BACKUP_MARK_SIZE 64
@@ -19,6 +20,7 @@ struct backup_files {
 	struct buf names;            /* entries of dir, each followed by a newline; empty: all */
 	const char *const *excluded; /* patterns of names at any depth, NULL-terminated; may be NULL */
 	bool may_vanish;             /* the server removes files meanwhile */
+	const char *staged_prefix;   /* entries of dir with this prefix exist only to be stored; may be NULL */
 	struct buf from, to;         /* the positions that logs span, or between which a base copy was taken */
 };
 
@@ -28,6 +30,7 @@ struct backup_outcome {
 	/* Set only if the backup is the cause of the failure, and not the host, a setting or the target. */
 	enum { BACKUP_NO_FAULT, BACKUP_BAD_PAGES, BACKUP_BAD_REPLAY } fault;
 	char warning[400]; /* for the user: what is turned off in a copy, and how to turn it on */
+	json_t *settings;  /* after a success, returned: what a copy needs in its group's configuration; NULL: nothing */
 };
 
 struct backup_recovery {
@@ -98,6 +101,8 @@ int backup_move_entry(const char *path, const char *name, const void *dir, struc
 /* The error for a scratch server that has exited, with the cause from its log. */
 int backup_explain_exit(const char *log_path, struct err *e);
 
+/* Remove the staged files. backup_files_done does so too. */
+void backup_files_unstage(const struct backup_files *files);
 void backup_files_done(struct backup_files *files);
 
 #endif

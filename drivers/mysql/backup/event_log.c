@@ -238,41 +238,15 @@ static int follow(struct statement *s, struct err *e)
 	return rc;
 }
 
-/* The first byte tells how many follow with the length, highest first. UNCOMPRESS wants four, lowest first. */
-static int uncompress_text(MYSQL *conn, const unsigned char *data, size_t size, struct buf *ret, struct err *e)
-{
-	size_t count = size > 8 ? data[0] & 7U : 0;
-	struct buf sql = {0};
-	int rc;
-
-	buf_puts(&sql, "SELECT UNCOMPRESS(x'");
-	for (size_t i = 0; i < 4; i++)
-		buf_printf(&sql, "%02x", i < count ? data[count - i] : 0);
-	for (size_t i = 1 + count; i < size; i++)
-		buf_printf(&sql, "%02x", data[i]);
-	buf_puts(&sql, "')");
-	rc = my_text(conn, sql.data, BACKUP_SQL_MS, ret, e);
-	buf_done(&sql);
-	return rc;
-}
-
-int event_log_follow(void *log, const struct binlog_statement *statement, struct err *e)
+int event_log_follow(struct event_log *log, const struct binlog_statement *statement, const struct buf *text, struct err *e)
 {
 	struct statement s = {.log = log, .database = statement->database, .collation = UTF8};
-	struct buf text = {0};
-	int rc = ERR_OK;
+	int rc;
 
-	if (statement->is_compressed)
-		rc = uncompress_text(s.log->conn, statement->text, statement->text_len, &text, e);
-	else
-		buf_add(&text, statement->text, statement->text_len);
-	if (rc == ERR_OK && text.len > 0) {
-		read_variables(&s, statement->variables, statement->variables_len);
-		s.token = s.at = text.data;
-		s.end = text.data + text.len;
-		rc = follow(&s, e);
-	}
-	buf_done(&text);
+	read_variables(&s, statement->variables, statement->variables_len);
+	s.token = s.at = text->data;
+	s.end = text->data + text->len;
+	rc = follow(&s, e);
 	buf_done(&s.database_key);
 	buf_done(&s.event_key);
 	return rc;

@@ -16,8 +16,9 @@ struct event_log {
 /* Before the replay: take the statuses that the server has. */
 int event_log_begin(struct event_log *log, struct err *e) MUST_USE;
 
-/* For binlog_selection.on_statement, with a struct event_log. */
-int event_log_follow(void *log, const struct binlog_statement *statement, struct err *e) MUST_USE;
+/* For a statement that succeeded and ends its transaction, as DDL does. text: uncompressed. */
+int event_log_follow(struct event_log *log, const struct binlog_statement *statement, const struct buf *text,
+                     struct err *e) MUST_USE;
 
 /* After the replay: record the statuses in the server's data directory, for its promotion. */
 int event_log_save(const struct event_log *log, const char *data_dir, struct err *e) MUST_USE;

@@ -1,6 +1,7 @@
 #include "drivers/host/file.h"
 #include "drivers/host/procs.h"
 #include "drivers/mysql/backup/backup.h"
+#include "drivers/mysql/backup/settings.h"
 #include "drivers/mysql/check/check.h"
 #include "drivers/mysql/server/admin.h"
 #include "drivers/mysql/server/connect.h"
@@ -14,6 +15,7 @@
 #include <unistd.h>
 
 #define START_POLL_MS 100
+#define LOG_TAIL      (1 << 20)
 
 /* These engines would repeat their changes on another server. */
 #define WITHOUT_REMOTE_TABLES                                                                                                  \
@@ -22,6 +24,8 @@
 struct scratch {
 	struct driver_ctx *ctx;
 	const struct backup_recovery *r;
+	json_t *settings;
+	bool is_trial; /* it has the settings of the instance and the group too */
 	char socket[108];
 	struct spawned process;
 	MYSQL *conn;
@@ -40,7 +44,29 @@ static int write_init_file(const struct scratch *s, struct err *e)
 	return rc;
 }
 
-/* The instance's options, since some describe its files. Every path is the scratch server's own. Without symbolic links
+static int write_settings(const struct scratch *s, const char *path, struct err *e)
+{
+	char loose[OPTION_NAME_SIZE + 8];
+	json_t *options = json_object(), *value;
+	const char *name;
+	int rc = ERR_OK;
+
+	if (s->is_trial)
+		rc = my_add_group_settings(s->ctx, options, e);
+	json_object_foreach(s->settings, name, value)
+	{
+		snprintf(loose, sizeof loose, "loose_%s", name);
+		json_object_set(options, loose, value);
+	}
+	if (rc == ERR_OK && s->is_trial)
+		rc = options_write_scratch(s->ctx, path, options, e);
+	else if (rc == ERR_OK)
+		rc = options_write_bare(s->ctx, path, options, e);
+	json_decref(options);
+	return rc;
+}
+
+/* Every path is the scratch server's own. Without symbolic links
  * MariaDB ignores DATA DIRECTORY. The applier works in order, on the changes of any server id. MySQL keeps a prepared XA
  * transaction only if it has logged it. */
 static int write_options(const struct scratch *s, const char *path, struct err *e)
@@ -50,18 +76,16 @@ static int write_options(const struct scratch *s, const char *path, struct err *
 	        "sync_binlog=0\ninnodb_flush_log_at_trx_commit=0\ninnodb_buffer_pool_size=128M\n"
 	        "performance_schema=OFF\ngeneral_log=OFF\nslow_query_log=OFF\nmax_allowed_packet=1G\n"
 	        "loose_innodb_directories=\nloose_symbolic_links=0\nlog_bin_trust_function_creators=ON\n"
+	        "max_heap_table_size=64G\ninnodb_buffer_pool_load_at_startup=OFF\n"
 	        "loose_gtid_strict_mode=OFF\nreplicate_same_server_id=ON\ninnodb_strict_mode=OFF\n" WITHOUT_REMOTE_TABLES;
 	static const char *const places[][2] = {{"tmpdir", "."},           {"pid_file", "pid"},
 	                                        {"log_bin", "binlog"},     {"log_bin_index", "binlog.index"},
 	                                        {"relay_log", "relay"},    {"relay_log_index", "relay.index"},
 	                                        {"init_file", "init.sql"}, {"datadir", "data"}};
-	json_t *settings = json_object();
 	struct buf text = {0};
 	int rc;
 
-	if ((rc = my_add_group_settings(s->ctx, settings, e)) == ERR_OK &&
-	    (rc = options_write_scratch(s->ctx, path, settings, e)) == ERR_OK &&
-	    (rc = file_read_tail(path, 1 << 20, &text, e)) == ERR_OK) {
+	if ((rc = write_settings(s, path, e)) == ERR_OK && (rc = file_read_tail(path, 1 << 20, &text, e)) == ERR_OK) {
 		buf_printf(&text, "%ssocket=%s\n", fixed, s->socket);
 		buf_puts(&text, my_of(s->ctx)->f->is_mariadb ? "log_slave_updates=OFF\nslave_parallel_threads=0\n"
 		                                             : "replica_parallel_workers=1\n");
@@ -69,7 +93,6 @@ static int write_options(const struct scratch *s, const char *path, struct err *
 			buf_printf(&text, "%s=\"%s/%s\"\n", places[i][0], s->r->work_dir, places[i][1]);
 		rc = file_write(path, text.data, text.len, e);
 	}
-	json_decref(settings);
 	buf_done(&text);
 	return rc;
 }
@@ -111,25 +134,92 @@ static int run_all(const struct scratch *s, const char *const *statements, struc
 	return rc;
 }
 
+static bool has_any(const char *text, const char *const *phrases)
+{
+	while (*phrases != NULL && strcasestr(text, *phrases) == NULL)
+		phrases++;
+	return *phrases != NULL;
+}
+
+/* The server also calls a table corrupt if it lacks its key or plugin, or memory. */
+static bool blames_host(const char *text)
+{
+	return has_any(text, (const char *const[]){"decrypt", "is encrypted", "encryption key", "master key", "not loaded",
+	                                           "out of memory", "too many open files", "no space", NULL});
+}
+
+/* MySQL exits at a damaged page. */
+static void look_for_damage(const struct scratch *s, struct err *e)
+{
+	const char *line = NULL;
+	char path[PATH_MAX];
+	struct buf log = {0};
+
+	if (file_read_tail(backup_path(s->r->work_dir, MY_LOG, path), LOG_TAIL, &log, NULL) == ERR_OK && log.len > 0)
+		line = strstr(log.data, "Database page corruption");
+	if (line != NULL && !blames_host(log.data)) {
+		s->r->outcome->fault = BACKUP_BAD_PAGES;
+		err_wrap(e, "a page is damaged (%.*s)", (int)strcspn(line, ".\n"), line);
+	}
+	buf_done(&log);
+}
+
+/* A table that is being imported, or waits for an upgrade, is as it was on the primary. */
+static int check_table(const struct scratch *s, const char *table, struct err *e)
+{
+	struct buf sql = {0}, messages = {0};
+	MYSQL_RES *found = NULL;
+	bool has_error = false;
+	MYSQL_ROW row;
+	int rc;
+
+	buf_printf(&sql, "CHECK TABLE %s", table);
+	rc = my_run(s->conn, sql.data, DRIVER_COPY_MS, &found, e);
+	while (rc == ERR_OK && (row = mysql_fetch_row(found)) != NULL) {
+		has_error = has_error || strcasecmp(row[2], "error") == 0;
+		buf_printf(&messages, " %s", row[3]);
+	}
+	if (has_error &&
+	    !has_any(messages.data, (const char *const[]){"been discarded", "upgrade required", "rebuild required", NULL})) {
+		rc = err_set(e, ERR_IO, "it is damaged:%s", messages.data);
+		if (!blames_host(messages.data))
+			s->r->outcome->fault = BACKUP_BAD_PAGES;
+	}
+	mysql_free_result(found);
+	buf_done(&sql);
+	buf_done(&messages);
+	return rc;
+}
+
+/* CHECK TABLE does not read the pages of long values. mariadb-backup has verified them, but CLONE has not. */
+static int read_long_values(const struct scratch *s, const char *table, struct err *e)
+{
+	struct buf sql = {0};
+	int rc;
+
+	buf_printf(&sql, "CHECKSUM TABLE %s", table);
+	rc = my_run(s->conn, sql.data, DRIVER_COPY_MS, NULL, e);
+	buf_done(&sql);
+	return rc;
+}
+
 static int check_tables(const struct scratch *s, struct err *e)
 {
 	static const char sql[] =
-	        "SELECT CONCAT('CHECK TABLE `', REPLACE(table_schema, '`', '``'), '`.`', REPLACE(table_name, '`', '``'), '`') "
+	        "SELECT CONCAT('`', REPLACE(table_schema, '`', '``'), '`.`', REPLACE(table_name, '`', '``'), '`') "
 	        "FROM information_schema.tables WHERE table_type IN ('BASE TABLE', 'SYSTEM VERSIONED') AND "
 	        "(engine IS NULL AND table_comment NOT LIKE 'Unknown storage engine%' OR engine IN ('InnoDB', 'MyISAM', "
 	        "'Aria'))";
 	MYSQL_RES *tables = NULL;
-	MYSQL_ROW table, row;
+	MYSQL_ROW table;
 	int rc = my_run(s->conn, sql, DRIVER_COPY_MS, &tables, e);
 
 	while (rc == ERR_OK && (table = mysql_fetch_row(tables)) != NULL) {
-		MYSQL_RES *found = NULL;
-
-		rc = my_run(s->conn, table[0], DRIVER_COPY_MS, &found, e);
-		while (rc == ERR_OK && (row = mysql_fetch_row(found)) != NULL)
-			if (strcasecmp(row[2], "error") == 0)
-				rc = err_set(e, ERR_IO, "table %s is damaged: %s", row[0], row[3]);
-		mysql_free_result(found);
+		rc = check_table(s, table[0], e);
+		if (rc == ERR_OK && !my_of(s->ctx)->f->is_mariadb)
+			rc = read_long_values(s, table[0], e);
+		if (rc != ERR_OK)
+			err_wrap(e, "table %s", table[0]);
 	}
 	mysql_free_result(tables);
 	return rc;
@@ -148,24 +238,87 @@ static int erase_identity(const struct scratch *s, struct err *e)
 	return run_all(s, statements, e);
 }
 
+/* Only data that will be installed needs a clean shutdown. rc: the result so far, which is returned if it is an error. */
+static int stop(struct scratch *s, int rc, struct err *e)
+{
+	bool is_kept = rc == ERR_OK && !s->r->is_drill;
+	int status = 0;
+
+	mysql_close(s->conn);
+	if (s->process.pid == 0)
+		return rc;
+	kill(s->process.pid, is_kept ? SIGTERM : SIGKILL);
+	waitpid(s->process.pid, &status, 0);
+	close(s->process.pidfd);
+	if (is_kept && status != 0)
+		return explain_exit(s, e);
+	return rc;
+}
+
+/* An event reaches outside through a loadable function, or a table of an engine that the scratch server lacks. */
+static int contain_events(const struct scratch *s, json_t *lacking, struct err *e)
+{
+	static const char sql[] =
+	        "SELECT 1 FROM information_schema.events WHERE EXISTS (SELECT 1 FROM mysql.func) OR EXISTS (SELECT 1 FROM "
+	        "information_schema.tables WHERE table_type = 'BASE TABLE' AND COALESCE(engine, 'FEDERATED') = 'FEDERATED')";
+	struct buf found = {0};
+	int rc = my_text(s->conn, sql, DRIVER_COPY_MS, &found, e);
+
+	if (found.len > 0) {
+		json_object_set_new(lacking, "event_scheduler", json_string("OFF"));
+		str_copy(s->r->outcome->warning, sizeof s->r->outcome->warning,
+		         "scheduled events could write to other systems, so they do not run: set event_scheduler=ON with "
+		         "`group edit-config`");
+	}
+	buf_done(&found);
+	return rc;
+}
+
+static int recover(struct scratch *s, json_t *lacking, struct err *e)
+{
+	int rc = start(s, e);
+
+	if (rc == ERR_OK)
+		rc = replay_logs(s->conn, my_of(s->ctx)->f, s->r, e);
+	if (rc == ERR_OK && s->r->must_check)
+		rc = check_tables(s, e);
+	if (rc == ERR_OK && s->r->is_copy)
+		rc = contain_events(s, lacking, e);
+	if (rc == ERR_OK && !s->r->is_drill)
+		rc = erase_identity(s, e);
+	rc = stop(s, rc, e);
+	if (rc != ERR_OK && s->r->outcome->fault != BACKUP_BAD_PAGES)
+		look_for_damage(s, e);
+	return rc;
+}
+
+static int try_settings(struct scratch *s, struct err *e)
+{
+	char path[PATH_MAX];
+	int rc = file_remove(backup_path(s->r->work_dir, MY_LOG, path), e);
+
+	if (rc == ERR_OK)
+		rc = start(s, e);
+	if (stop(s, rc, e) != ERR_OK)
+		return err_wrap(e, "the copy does not start with the group's settings");
+	return ERR_OK;
+}
+
 int my_recover(struct driver_ctx *ctx, const struct backup_recovery *r, struct err *e)
 {
-	struct scratch s = {.ctx = ctx, .r = r};
-	int status = 0, rc = version_check(ctx, e);
+	struct scratch recovery = {.ctx = ctx, .r = r, .settings = json_object()};
+	struct scratch trial = {.ctx = ctx, .r = r, .settings = json_object(), .is_trial = true};
+	int rc = version_check(ctx, e);
 
-	if (rc != ERR_OK)
-		return rc;
-	if ((rc = start(&s, e)) == ERR_OK && (rc = replay_logs(s.conn, my_of(ctx)->f, r, e)) == ERR_OK && r->must_check)
-		rc = check_tables(&s, e);
 	if (rc == ERR_OK)
-		rc = erase_identity(&s, e);
-	mysql_close(s.conn);
-	if (s.process.pid == 0)
-		return rc;
-	kill(s.process.pid, rc == ERR_OK ? SIGTERM : SIGKILL);
-	waitpid(s.process.pid, &status, 0);
-	close(s.process.pidfd);
-	if (rc == ERR_OK && status != 0)
-		return explain_exit(&s, e);
+		rc = recovery_settings_take(ctx, r, recovery.settings, trial.settings, e);
+	if (rc == ERR_OK)
+		rc = recover(&recovery, trial.settings, e);
+	if (rc == ERR_OK && !r->is_drill)
+		rc = try_settings(&trial, e);
+	if (rc == ERR_OK && json_object_size(trial.settings) > 0)
+		r->outcome->settings = json_incref(trial.settings);
+	json_decref(recovery.settings);
+	json_decref(trial.settings);
 	return rc;
 }

@@ -1,27 +1,36 @@
-/* The stored files come from several servers and overlap, and an applier goes across a gap without an error. So the
- * transactions to replay are first selected into one file. */
+/* The transactions to replay are collected into a relay log. */
+#include "drivers/common/text.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/backup/backup.h"
+#include "drivers/mysql/backup/emptied.h"
 #include "drivers/mysql/backup/event_log.h"
-#include "drivers/mysql/log/held_logs.h"
+#include "drivers/mysql/backup/stored_logs.h"
+#include "drivers/mysql/log/binlog_event.h"
 #include "drivers/mysql/replication/events.h"
 #include "drivers/mysql/replication/replication.h"
 #include "drivers/mysql/server/connect.h"
 
 #include <errno.h>
-#include <stdlib.h>
+#include <inttypes.h>
 #include <string.h>
 #include <sys/param.h>
 
-#define CLOSING_MS  60000
 #define OVERDUE_MAX (1 << 20)
 #define RELAY_LOG   "relay.000001"
+
+/* A row, table or column is missing, exists already or has another type: the logs do not fit the data, on any host. */
+#define MISMATCH_ERRORS "1032,1049,1050,1054,1062,1146,1451,1452,1677,13146"
 
 struct replay {
 	MYSQL *conn;
 	const struct my_flavour *f;
 	const struct backup_recovery *r;
-	struct binlog_selection selection;
+	struct event_log events;
+	struct emptied emptied;
+	FILE *relay;                   /* NULL: nothing is waiting to be applied */
+	struct gtid_set position;      /* after the last collected transaction */
+	char last[GTID_KEY_SIZE + 24]; /* its GTID; "": none */
+	int64_t last_ms;               /* and its time */
 };
 
 static int run(const struct replay *p, const char *sql, struct err *e)
@@ -45,72 +54,14 @@ static int prepare(struct replay *p, struct err *e)
 
 	if (!p->f->is_mariadb) {
 		if ((rc = run(p, "RESET REPLICA ALL", e)) == ERR_OK && (rc = read_position(p, &position, e)) == ERR_OK)
-			rc = gtid_parse(&p->selection.set, position.data, e);
-	} else if ((rc = gtid_parse(&p->selection.set, p->r->base_from, e)) == ERR_OK) {
-		gtid_list(&p->selection.set, false, &position);
+			rc = gtid_parse(&p->position, position.data, e);
+	} else if ((rc = gtid_parse(&p->position, p->r->base_from, e)) == ERR_OK) {
+		gtid_list(&p->position, false, &position);
 		buf_printf(&sql, "SET GLOBAL gtid_slave_pos='%s'", position.len > 0 ? position.data : "");
 		rc = run(p, sql.data, e);
 	}
 	buf_done(&position);
 	buf_done(&sql);
-	return rc;
-}
-
-static int select_batch(const char *dir, struct binlog_selection *selection, struct err *e)
-{
-	char path[PATH_MAX];
-	struct dirent **names;
-	int count = scandir(dir, &names, NULL, held_logs_compare), rc = ERR_OK;
-
-	if (count < 0)
-		return err_sys(e, errno, "read \"%s\"", dir);
-	for (int i = 0; i < count; i++) {
-		if (rc == ERR_OK && names[i]->d_name[0] != '.' && !selection->is_reached)
-			rc = binlog_select(backup_path(dir, names[i]->d_name, path), selection, e);
-		free(names[i]);
-	}
-	free((void *)names);
-	if (rc != ERR_OK)
-		return rc;
-	return file_remove_tree(dir, true, e);
-}
-
-/* Only the last two batches can have commits after the target. Earlier ones may have times that a session has set, and a
- * time long after the last batch was closed must be such a one. */
-static int select_all(const struct backup_recovery *r, struct binlog_selection *selection, struct err *e)
-{
-	char path[PATH_MAX];
-	int rc = gtid_parse(&selection->until, r->position != NULL ? r->position : r->end, e);
-
-	if (rc != ERR_OK)
-		return rc;
-	selection->plausible_ms = r->end_ms + CLOSING_MS;
-	selection->out = fopen(backup_path(r->work_dir, RELAY_LOG, path), "we");
-	if (selection->out == NULL)
-		return err_sys(e, errno, "create \"%s\"", path);
-	for (size_t i = 0; rc == ERR_OK && i < r->batch_count; i++) {
-		if (i + 2 >= r->batch_count)
-			selection->until_ms = r->time_ms;
-		rc = select_batch(backup_batch_dir(r, i, path), selection, e);
-	}
-	if (fclose(selection->out) != 0 && rc == ERR_OK)
-		return err_sys(e, errno, "write to \"%s\"", r->work_dir);
-	if (rc == ERR_OK && !selection->is_reached)
-		return err_set(e, ERR_IO, "the stored binary logs end before the target");
-	return rc;
-}
-
-/* A base backup has no rows of MEMORY tables, and the logs may change them. That of MySQL is refused with such a table. */
-static int allow_missing_rows(const struct replay *p, struct err *e)
-{
-	static const char sql[] =
-	        "SELECT 1 FROM information_schema.tables WHERE table_type = 'BASE TABLE' AND engine = 'MEMORY' LIMIT 1";
-	struct buf found = {0};
-	int rc = p->f->is_mariadb ? my_text(p->conn, sql, DRIVER_COPY_MS, &found, e) : ERR_OK;
-
-	if (found.len > 0)
-		rc = run(p, "SET GLOBAL slave_exec_mode=IDEMPOTENT", e);
-	buf_done(&found);
 	return rc;
 }
 
@@ -125,7 +76,7 @@ static int start_applier(const struct replay *p, struct err *e)
 	buf_printf(&sql, "CHANGE %s_HOST='none.invalid', RELAY_LOG_POS=4, RELAY_LOG_FILE='" RELAY_LOG "'",
 	           p->f->is_mariadb ? "MASTER TO MASTER_USE_GTID=no, MASTER" : "REPLICATION SOURCE TO SOURCE");
 	if ((rc = file_write(backup_path(p->r->work_dir, "relay.index", index), line.data, line.len, e)) == ERR_OK &&
-	    (rc = run(p, sql.data, e)) == ERR_OK && (rc = allow_missing_rows(p, e)) == ERR_OK)
+	    (rc = run(p, sql.data, e)) == ERR_OK)
 		rc = run(p, p->f->start_sql, e);
 	buf_done(&line);
 	buf_done(&sql);
@@ -148,6 +99,8 @@ static int check_applier(const struct replay *p, struct err *e)
 		rc = err_set(e, ERR_IO, "the replay failed (%s) after the position %s",
 		             my_applier_error(status, row, cause.len > 0 ? cause.data + strspn(cause.data, " ") : NULL, text),
 		             position.data);
+	if (rc != ERR_OK && row != NULL && text_has_item(MISMATCH_ERRORS, ',', my_field(status, row, "Last_SQL_Errno")))
+		p->r->outcome->fault = BACKUP_BAD_REPLAY;
 	mysql_free_result(status);
 	buf_done(&cause);
 	buf_done(&position);
@@ -159,7 +112,7 @@ static int apply(const struct replay *p, struct err *e)
 	struct buf sql = {0}, result = {0};
 	int rc = start_applier(p, e);
 
-	buf_printf(&sql, p->f->wait, p->selection.last, 1);
+	buf_printf(&sql, p->f->wait, p->last, 1);
 	while (rc == ERR_OK && (rc = my_text(p->conn, sql.data, DRIVER_COPY_MS, &result, e)) == ERR_OK &&
 	       (result.len == 0 || result.data[0] != '0')) {
 		buf_clear(&result);
@@ -177,11 +130,142 @@ static int check_position(const struct replay *p, struct err *e)
 	int rc;
 
 	if ((rc = read_position(p, &text, e)) == ERR_OK && (rc = gtid_parse(&applied, text.data, e)) == ERR_OK &&
-	    !gtid_is_applied(&p->selection.set, &applied))
+	    !gtid_is_applied(&p->position, &applied))
 		rc = err_set(e, ERR_IO, "some transactions were not replayed: the position is %s", text.data);
 	gtid_done(&applied);
 	buf_done(&text);
 	return rc;
+}
+
+static int apply_collected(struct replay *p, struct err *e)
+{
+	int rc = ERR_OK;
+
+	if (p->relay == NULL)
+		return rc;
+	if (fclose(p->relay) != 0)
+		rc = err_sys(e, errno, "write to \"%s\"", p->r->work_dir);
+	p->relay = NULL;
+	if (rc == ERR_OK)
+		rc = apply(p, e);
+	if (rc == ERR_OK)
+		rc = check_position(p, e);
+	if (rc != ERR_OK)
+		return rc;
+	p->r->outcome->commit_ms = p->last_ms;
+	return run(p, p->f->forget, e);
+}
+
+/* The first byte tells how many follow with the length, highest first. UNCOMPRESS wants four, lowest first. */
+static int uncompress_text(MYSQL *conn, const unsigned char *data, size_t size, struct buf *ret, struct err *e)
+{
+	size_t count = size > 8 ? data[0] & 7U : 0;
+	struct buf sql = {0};
+	int rc;
+
+	buf_puts(&sql, "SELECT UNCOMPRESS(x'");
+	for (size_t i = 0; i < 4; i++)
+		buf_printf(&sql, "%02x", i < count ? data[count - i] : 0);
+	for (size_t i = 1 + count; i < size; i++)
+		buf_printf(&sql, "%02x", data[i]);
+	buf_puts(&sql, "')");
+	rc = my_text(conn, sql.data, BACKUP_SQL_MS, ret, e);
+	buf_done(&sql);
+	return rc;
+}
+
+static int follow_statement(struct replay *p, const struct binlog_file *f, const struct binlog_transaction *t, size_t at,
+                            struct err *e)
+{
+	const unsigned char *event = f->data + at;
+	size_t size = binlog_event_size(f->data, f->size, at) - binlog_trailer_size(f);
+	struct binlog_statement s = {.is_compressed = event[4] == EVENT_QUERY_COMPRESSED_MARIADB};
+	struct buf text = {0};
+	int rc = ERR_OK;
+
+	if (size < HEADER_SIZE || !binlog_parse_query(event, size, &s) || s.text[-1] != '\0')
+		return err_set(e, ERR_PROTOCOL, "the log has a damaged statement");
+	if (s.is_compressed)
+		rc = uncompress_text(p->conn, s.text, s.text_len, &text, e);
+	else
+		buf_add(&text, s.text, s.text_len);
+	if (rc == ERR_OK && text.len > 0)
+		rc = emptied_follow(&p->emptied, s.database, text.data, at == t->last, e);
+	if (rc == ERR_OK && text.len > 0 && at == t->last && little(event + HEADER_SIZE + 9, 2) == 0) /* the error code */
+		rc = event_log_follow(&p->events, &s, &text, e);
+	buf_done(&text);
+	return rc;
+}
+
+static int write_header(struct replay *p, const struct binlog_file *f, struct err *e)
+{
+	struct buf header = {0};
+	char path[PATH_MAX];
+
+	if (p->relay == NULL) {
+		p->relay = fopen(backup_path(p->r->work_dir, RELAY_LOG, path), "we");
+		if (p->relay == NULL)
+			return err_sys(e, errno, "create \"%s\"", path);
+		buf_add(&header, MAGIC, MAGIC_SIZE);
+	}
+	binlog_add_relay_header(f, &header);
+	fwrite(header.data, 1, header.len, p->relay);
+	buf_done(&header);
+	return ERR_OK;
+}
+
+/* An incident before the first transaction may be older than the base backup. */
+static int collect(void *replay, const struct binlog_file *f, const struct binlog_transaction *t, bool is_first, struct err *e)
+{
+	struct replay *p = replay;
+	int rc = ERR_OK;
+
+	if (t->follows_incident && p->last[0] != '\0')
+		return err_set(e, ERR_PROTOCOL, "the server could not log some changes after the position %s", p->last);
+	if (is_first || p->relay == NULL)
+		rc = write_header(p, f, e);
+	snprintf(p->last, sizeof p->last, "%s%c%" PRIu64, t->gtid.key, p->f->is_mariadb ? '-' : ':', t->gtid.last);
+	p->last_ms = binlog_commit_ms(f->data + t->begin, binlog_event_size(f->data, f->size, t->begin));
+	if (p->f->is_mariadb)
+		p->last_ms -= p->last_ms % 1000;
+	for (size_t at = t->begin, size; rc == ERR_OK && at < t->end; at += size) {
+		const unsigned char *event = f->data + at;
+
+		size = binlog_event_size(f->data, f->size, at);
+		if (!emptied_has_map(&p->emptied, event, size))
+			fwrite(event, 1, size, p->relay);
+		if (ferror(p->relay))
+			return err_sys(e, errno, "write to \"%s\"", p->r->work_dir);
+		if (event[4] == EVENT_QUERY || event[4] == EVENT_QUERY_COMPRESSED_MARIADB)
+			rc = follow_statement(p, f, t, at, e);
+	}
+	if (rc == ERR_OK && p->emptied.is_stale) {
+		rc = apply_collected(p, e);
+		if (rc == ERR_OK)
+			rc = emptied_update(&p->emptied, e);
+	}
+	if (rc == ERR_REFUSED)
+		return err_wrap(e, "the replay failed at the position %s", p->last);
+	return rc;
+}
+
+/* A base backup of MySQL is refused with a MEMORY table. */
+static int replay_all(struct replay *p, struct err *e)
+{
+	int rc = prepare(p, e);
+
+	if (rc == ERR_OK)
+		rc = event_log_begin(&p->events, e);
+	if (rc == ERR_OK && p->f->is_mariadb)
+		rc = emptied_update(&p->emptied, e);
+	if (rc != ERR_OK)
+		return rc;
+	rc = stored_logs_read(p->r, &p->position, collect, p, e);
+	if (rc == ERR_PROTOCOL)
+		p->r->outcome->fault = BACKUP_BAD_REPLAY;
+	if (rc != ERR_OK)
+		return rc;
+	return apply_collected(p, e);
 }
 
 /* The last batch was closed after the target, so the events in its list had not run at the target either. */
@@ -198,18 +282,22 @@ static int read_overdue_events(const struct backup_recovery *r, struct buf *ret,
 
 int replay_logs(MYSQL *conn, const struct my_flavour *f, const struct backup_recovery *r, struct err *e)
 {
-	struct event_log events = {conn, f->is_mariadb, json_object()};
-	struct replay p = {conn, f, r, {.on_statement = event_log_follow, .arg = &events}};
+	struct replay p = {conn, f, r, .events = {conn, f->is_mariadb, json_object()}, .emptied.conn = conn};
 	struct buf overdue = {0};
 	int rc = read_overdue_events(r, &overdue, e);
 
-	if (rc == ERR_OK && (rc = prepare(&p, e)) == ERR_OK && (rc = event_log_begin(&events, e)) == ERR_OK &&
-	    (rc = select_all(r, &p.selection, e)) == ERR_OK && p.selection.last[0] != '\0' && (rc = apply(&p, e)) == ERR_OK &&
-	    (rc = check_position(&p, e)) == ERR_OK && (rc = event_log_save(&events, r->data_dir, e)) == ERR_OK)
-		rc = events_disable_finished(conn, MIN(p.selection.last_ms, r->end_ms), overdue.data, e);
+	if (rc == ERR_OK)
+		rc = replay_all(&p, e);
+	if (rc == ERR_OK && p.last[0] != '\0') {
+		rc = event_log_save(&p.events, r->data_dir, e);
+		if (rc == ERR_OK)
+			rc = events_disable_finished(conn, MIN(p.last_ms, r->end_ms), overdue.data, e);
+	}
+	if (p.relay != NULL)
+		fclose(p.relay);
 	buf_done(&overdue);
-	gtid_done(&p.selection.set);
-	gtid_done(&p.selection.until);
-	json_decref(events.statuses);
+	gtid_done(&p.position);
+	json_decref(p.events.statuses);
+	json_decref(p.emptied.tables);
 	return rc;
 }

@@ -18,8 +18,8 @@
 #define RELAY_MAX_MB      128 /* more cannot be read within the time limit of a probe */
 #define PATH_SIZE         1024
 
-/* *ret_data is returned: munmap. Flushed first: a killed server may have left the end of the file in the page cache only. */
-static int map_file(const char *path, const unsigned char **ret_data, size_t *ret_size, struct err *e)
+/* Flushed first: a killed server may have left the end of the file in the page cache only. */
+int binlog_map(const char *path, const unsigned char **ret_data, size_t *ret_size, struct err *e)
 {
 	int fd = open(path, O_RDONLY | O_CLOEXEC), rc;
 	struct stat st;
@@ -40,7 +40,7 @@ static int map_file(const char *path, const unsigned char **ret_data, size_t *re
 	return ERR_OK;
 }
 
-static void unmap_file(const unsigned char *data, size_t size)
+void binlog_unmap(const unsigned char *data, size_t size)
 {
 	munmap((void *)(uintptr_t)data, size);
 }
@@ -60,7 +60,7 @@ static int scan_file(const char *path, struct binlog_state *state, struct err *e
 {
 	const unsigned char *data;
 	size_t size;
-	int rc = map_file(path, &data, &size, e);
+	int rc = binlog_map(path, &data, &size, e);
 
 	if (rc != ERR_OK)
 		return rc;
@@ -69,7 +69,7 @@ static int scan_file(const char *path, struct binlog_state *state, struct err *e
 	if (rc == ERR_OK && !state->is_closed && (little(data + MAGIC_SIZE + 17, 2) & FLAG_IN_USE) == 0 &&
 	    strncmp(strrchr(path, '/'), "/relay.", 7) != 0)
 		rc = err_set(e, ERR_PROTOCOL, "the log is truncated");
-	unmap_file(data, size);
+	binlog_unmap(data, size);
 	return name_file(rc, path, e);
 }
 
@@ -186,14 +186,14 @@ static int mend_file(const char *path, struct err *e)
 {
 	const unsigned char *data;
 	size_t size, end = MAGIC_SIZE, len;
-	int rc = map_file(path, &data, &size, e);
+	int rc = binlog_map(path, &data, &size, e);
 
 	if (rc != ERR_OK)
 		return rc;
 	rc = name_file(binlog_check_magic(data, size, e), path, e);
 	while ((len = binlog_event_size(data, size, end)) != 0)
 		end += len;
-	unmap_file(data, size);
+	binlog_unmap(data, size);
 	if (rc == ERR_OK && end < size && truncate(path, (off_t)end) != 0)
 		rc = err_sys(e, errno, "cannot remove the incomplete last event of \"%s\"", path);
 	return rc;
@@ -235,9 +235,9 @@ int binlog_rest(const char *dir, const struct gtid_set *known, struct buf *ret_f
 		next = strtok_r(NULL, "\n", &save);
 		if (at == 0 && next != NULL && is_known_before(next, known))
 			continue;
-		if (at == 0 && (rc = map_file(path, &data, &size, e)) == ERR_OK) {
+		if (at == 0 && (rc = binlog_map(path, &data, &size, e)) == ERR_OK) {
 			rc = name_file(binlog_find(data, size, known, &at, e), path, e);
-			unmap_file(data, size);
+			binlog_unmap(data, size);
 		}
 		if (at != 0)
 			buf_printf(ret_files, "%s%s", ret_files->len > 0 ? "\n" : "", path);
@@ -256,9 +256,9 @@ int binlog_revoke(const char *dir, const struct gtid_set *known, bool *ret_is_cu
 
 	*ret_is_cut = false;
 	if (rc == ERR_OK && offset > 0 && strchr(files.data, '\n') == NULL &&
-	    (rc = map_file(files.data, &data, &size, e)) == ERR_OK) {
+	    (rc = binlog_map(files.data, &data, &size, e)) == ERR_OK) {
 		*ret_is_cut = binlog_is_revocable(data, size, offset);
-		unmap_file(data, size);
+		binlog_unmap(data, size);
 	}
 	if (*ret_is_cut && truncate(files.data, (off_t)offset) != 0)
 		rc = err_sys(e, errno, "cannot truncate \"%s\"", files.data);
@@ -272,7 +272,7 @@ int binlog_read_prefix(const char *path, size_t offset, struct binlog_state *sta
 {
 	const unsigned char *data;
 	size_t size;
-	int rc = map_file(path, &data, &size, e);
+	int rc = binlog_map(path, &data, &size, e);
 
 	if (rc != ERR_OK)
 		return rc;
@@ -282,23 +282,6 @@ int binlog_read_prefix(const char *path, size_t offset, struct binlog_state *sta
 		offset = size;
 	if (rc == ERR_OK)
 		rc = binlog_scan(data, offset, state, e);
-	unmap_file(data, size);
-	return name_file(rc, path, e);
-}
-
-int binlog_select(const char *path, struct binlog_selection *selection, struct err *e)
-{
-	struct binlog_state header = {0};
-	const unsigned char *data;
-	size_t size;
-	int rc = binlog_read_prefix(path, 0, &header, e);
-
-	if (rc == ERR_OK && !gtid_is_within(&header.set, &selection->set, NULL))
-		rc = name_file(err_set(e, ERR_PROTOCOL, "transactions are missing before a binary log"), path, e);
-	gtid_done(&header.set);
-	if (rc != ERR_OK || (rc = map_file(path, &data, &size, e)) != ERR_OK)
-		return rc;
-	rc = binlog_select_events(data, size, selection, e);
-	unmap_file(data, size);
+	binlog_unmap(data, size);
 	return name_file(rc, path, e);
 }

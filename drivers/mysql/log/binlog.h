@@ -53,31 +53,12 @@ int binlog_revoke(const char *dir, const struct gtid_set *known, bool *ret_is_cu
 /* Add what one file has before this offset. 0: only its header. The server may be writing to it. */
 int binlog_read_prefix(const char *path, size_t offset, struct binlog_state *state, struct err *e) MUST_USE;
 
-/* A statement that succeeded and ends its transaction, as DDL does. */
+/* A logged statement. */
 struct binlog_statement {
 	const char *database;
 	const unsigned char *variables, *text;
 	size_t variables_len, text_len;
 	bool is_compressed;
 };
-
-/* Transactions of several files that are collected into one relay log. */
-struct binlog_selection {
-	FILE *out;
-	struct gtid_set set;   /* these are skipped; the selected ones are added */
-	struct gtid_set until; /* stop as soon as set has these */
-	int64_t until_ms;      /* or before the first one that may have been committed later; 0: no such limit */
-	int64_t plausible_ms;  /* times after this do not count */
-	int (*on_statement)(void *arg, const struct binlog_statement *statement, struct err *e);
-	void *arg;
-	char last[GTID_KEY_SIZE + 24]; /* the GTID that was selected last; "": none */
-	int64_t last_ms; /* its commit time */
-	bool is_reached;
-};
-
-/* Continue with the next file. ERR_PROTOCOL also if transactions before it are missing. */
-int binlog_select(const char *path, struct binlog_selection *selection, struct err *e) MUST_USE;
-/* The same for the bytes of a file whose header has been checked. */
-int binlog_select_events(const unsigned char *data, size_t size, struct binlog_selection *sel, struct err *e) MUST_USE;
 
 #endif

@@ -137,7 +137,7 @@ static struct reader body_of(const unsigned char *event, size_t size)
 	return (struct reader){event + HEADER_SIZE, event + size, false};
 }
 
-static bool is_gtid(const unsigned char *event)
+bool binlog_is_gtid(const unsigned char *event)
 {
 	return event[4] == EVENT_GTID_MARIADB || event[4] == EVENT_GTID_MYSQL || event[4] == EVENT_GTID_TAGGED_MYSQL;
 }
@@ -312,7 +312,7 @@ bool binlog_begins_unknown(const unsigned char *event, const struct binlog_state
 {
 	struct gtid_range one = {.first = first_number(s), .last = s->number};
 
-	if (!is_gtid(event))
+	if (!binlog_is_gtid(event))
 		return false;
 	str_copy(one.key, sizeof one.key, s->key);
 	return !gtid_is_within(&(struct gtid_set){&one, 1, 1}, known, NULL);
@@ -327,7 +327,7 @@ int binlog_find(const unsigned char *data, size_t size, const struct gtid_set *k
 	*ret_offset = 0;
 	for (; rc == ERR_OK && *ret_offset == 0 && (len = binlog_event_size(data, size, at)) != 0; at += len) {
 		rc = check_event(data + at, len, e);
-		if (rc != ERR_OK || !is_gtid(data + at))
+		if (rc != ERR_OK || !binlog_is_gtid(data + at))
 			continue;
 		begin_transaction(data + at, len, &s);
 		if (binlog_begins_unknown(data + at, &s, known))
@@ -348,7 +348,7 @@ bool binlog_is_revocable(const unsigned char *data, size_t size, size_t offset)
 
 		if (check_event(event, len, NULL) != ERR_OK || event[4] == EVENT_XA_PREPARE || event[4] == EVENT_PAYLOAD_MYSQL)
 			return false;
-		if (is_gtid(event))
+		if (binlog_is_gtid(event))
 			begin_transaction(event, len, &s);
 		/* DDL and changes of other engines end with a statement instead of an XID. */
 		if (event[4] == EVENT_QUERY && take_query(event, len, &s))

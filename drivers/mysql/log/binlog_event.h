@@ -13,9 +13,12 @@
 
 enum event_type {
 	EVENT_QUERY = 2,
+	EVENT_STOP = 3,
 	EVENT_ROTATE = 4,
 	EVENT_FORMAT = 15,
 	EVENT_XID = 16,
+	EVENT_TABLE_MAP = 19,
+	EVENT_INCIDENT = 26,
 	EVENT_GTID_MYSQL = 33,
 	EVENT_PREVIOUS_MYSQL = 35,
 	EVENT_XA_PREPARE = 38,
@@ -39,11 +42,15 @@ static inline uint64_t little(const unsigned char *p, int bytes)
 	return v;
 }
 
+/* *ret_data is returned: binlog_unmap. */
+int binlog_map(const char *path, const unsigned char **ret_data, size_t *ret_size, struct err *e) MUST_USE;
+void binlog_unmap(const unsigned char *data, size_t size);
 int binlog_check_magic(const unsigned char *data, size_t size, struct err *e) MUST_USE;
 /* 0: no complete event begins at this offset. */
 size_t binlog_event_size(const unsigned char *data, size_t size, size_t at);
 /* Check one event and add it to the state. */
 int binlog_take_event(const unsigned char *event, size_t size, struct binlog_state *s, struct err *e) MUST_USE;
+bool binlog_is_gtid(const unsigned char *event);
 /* The event, which s has just taken, begins a transaction that `known` lacks. */
 bool binlog_begins_unknown(const unsigned char *event, const struct binlog_state *s, const struct gtid_set *known);
 /* The latest time at which a GTID event's transaction can have been committed. */

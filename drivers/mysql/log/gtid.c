@@ -36,6 +36,12 @@ void gtid_add(struct gtid_set *s, const char *key, uint64_t first, uint64_t last
 	s->ranges[s->count++].last = last;
 }
 
+void gtid_add_all(struct gtid_set *s, const struct gtid_set *more)
+{
+	for (size_t i = 0; i < more->count; i++)
+		gtid_add(s, more->ranges[i].key, more->ranges[i].first, more->ranges[i].last);
+}
+
 void gtid_done(struct gtid_set *s)
 {
 	free(s->ranges);
@@ -208,7 +214,7 @@ void gtid_text(const struct gtid_set *s, char *buf, size_t cap)
 		snprintf(buf, cap, "%s%c%" PRIu64, last->key, is_uuid(last->key) ? ':' : '-', last->last);
 }
 
-static bool has_range(const struct gtid_set *s, const struct gtid_range *r)
+bool gtid_has_range(const struct gtid_set *s, const struct gtid_range *r)
 {
 	size_t i;
 
@@ -223,7 +229,7 @@ bool gtid_is_within(const struct gtid_set *s, const struct gtid_set *other, cons
 	size_t i;
 
 	for (i = 0; i < s->count; i++)
-		if (!has_range(other, &s->ranges[i])) {
+		if (!gtid_has_range(other, &s->ranges[i])) {
 			if (ret_extra != NULL)
 				*ret_extra = &s->ranges[i];
 			return false;

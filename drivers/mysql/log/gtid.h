@@ -36,6 +36,7 @@ struct gtid_set {
 };
 
 void gtid_add(struct gtid_set *s, const char *key, uint64_t first, uint64_t last);
+void gtid_add_all(struct gtid_set *s, const struct gtid_set *more);
 /* Add what text names. ERR_PROTOCOL: it is no such set; some of it may have been added. */
 int gtid_parse(struct gtid_set *s, const char *text, struct err *e) MUST_USE;
 /* Append a text that gtid_parse reads back. */
@@ -59,6 +60,8 @@ void gtid_text(const struct gtid_set *s, char *buf, size_t cap);
 
 /* The position for people. MySQL's sets do not say which transaction is the last, so it is their number there. */
 void gtid_position_text(const struct gtid_set *s, char *buf, size_t cap);
+
+bool gtid_has_range(const struct gtid_set *s, const struct gtid_range *r);
 
 /* Has `other` every transaction of s? If not, *ret_extra (borrowed from s) is one that it lacks. */
 bool gtid_is_within(const struct gtid_set *s, const struct gtid_set *other, const struct gtid_range **ret_extra);

@@ -12,7 +12,7 @@
 
 #define PREFIX "mha.held."
 
-static uint64_t number_of(const char *path)
+uint64_t held_logs_number(const char *path)
 {
 	const char *dot = strrchr(path, '.');
 
@@ -21,7 +21,7 @@ static uint64_t number_of(const char *path)
 
 int held_logs_compare(const struct dirent **a, const struct dirent **b)
 {
-	uint64_t left = number_of((*a)->d_name), right = number_of((*b)->d_name);
+	uint64_t left = held_logs_number((*a)->d_name), right = held_logs_number((*b)->d_name);
 
 	return (left > right) - (left < right);
 }
@@ -55,7 +55,7 @@ static int read_index(const struct driver_ctx *ctx, struct index *ret, struct er
 	if (ret->paths.len == 0)
 		return err_set(e, ERR_NOTFOUND, "the binary log is missing");
 	snprintf(ret->dir, sizeof ret->dir, "%.*s", (int)strcspn(ret->paths.data, "\n"), ret->paths.data);
-	ret->first = number_of(ret->dir);
+	ret->first = held_logs_number(ret->dir);
 	*strrchr(ret->dir, '/') = '\0';
 	return ERR_OK;
 }
@@ -69,7 +69,7 @@ static int list_links(const char *dir, uint64_t end, struct buf *ret, struct err
 	if (count < 0)
 		return err_sys(e, errno, "read \"%s\"", dir);
 	for (int i = 0; i < count; i++) {
-		if (number_of(names[i]->d_name) < end)
+		if (held_logs_number(names[i]->d_name) < end)
 			buf_printf(ret, "%s/%s\n", dir, names[i]->d_name);
 		free(names[i]);
 	}
@@ -90,13 +90,44 @@ int held_logs_list(const struct driver_ctx *ctx, struct buf *ret, size_t *ret_pu
 	return rc;
 }
 
+/* A link beyond the end of the index is from before a reset of the log. */
+int held_logs_find(const struct driver_ctx *ctx, const char *log_bin, struct buf *ret, struct err *e)
+{
+	char dir[PATH_MAX], path[PATH_MAX + 32];
+	uint64_t found = 0, last = UINT64_MAX;
+	struct index index = {0};
+	struct dirent **names;
+	int count;
+
+	if (read_index(ctx, &index, NULL) == ERR_OK)
+		last = held_logs_number(index.paths.data);
+	buf_done(&index.paths);
+	snprintf(dir, sizeof dir, "%.*s", (int)(strrchr(log_bin, '/') - log_bin), log_bin);
+	count = scandir(dir, &names, NULL, held_logs_compare);
+	if (count < 0)
+		return err_sys(e, errno, "read \"%s\"", dir);
+	for (int i = 0; i < count; i++) {
+		unsigned long long number = held_logs_number(names[i]->d_name);
+
+		snprintf(path, sizeof path, "%s.%06llu", log_bin, number);
+		if (!file_exists(path) && number <= last)
+			snprintf(path, sizeof path, "%s/" PREFIX "%06llu", dir, number);
+		if (number > found && file_exists(path))
+			buf_printf(ret, "%s\n", path);
+		found = number;
+		free(names[i]);
+	}
+	free((void *)names);
+	return ERR_OK;
+}
+
 /* Numbers start again when the server's log is reset, so a link of that name may be of another file. */
 static int add_link(const char *dir, const char *path, bool *ret_is_new, struct err *e)
 {
 	char name[NAME_MAX + 1], held[PATH_MAX];
 	struct stat ours, theirs;
 
-	snprintf(name, sizeof name, PREFIX "%06llu", (unsigned long long)number_of(path));
+	snprintf(name, sizeof name, PREFIX "%06llu", (unsigned long long)held_logs_number(path));
 	*ret_is_new = stat(backup_path(dir, name, held), &ours) != 0;
 	if (stat(path, &theirs) != 0 || (!*ret_is_new && ours.st_ino == theirs.st_ino))
 		return ERR_OK;
@@ -125,7 +156,7 @@ static int trim(const char *dir, uint64_t first, uint64_t last, uint64_t *ret_by
 	while (rc == ERR_OK && links.len > 0) {
 		const char *path = held_logs_pop(&links);
 
-		if (number_of(path) < first || number_of(path) > last)
+		if (held_logs_number(path) < first || held_logs_number(path) > last)
 			rc = file_remove(path, e);
 		else if (stat(path, &st) == 0 && st.st_nlink == 1)
 			*ret_bytes += (uint64_t)st.st_size;
@@ -147,12 +178,12 @@ static int keep(const struct index *index, struct buf *paths, const struct gtid_
 		const char *path = held_logs_pop(paths);
 
 		if (last == 0)
-			last = number_of(path);
+			last = held_logs_number(path);
 		rc = add_link(index->dir, path, &is_new, e);
 		if (stored == NULL && (!has_links || !is_new))
 			break;
 		if (stored != NULL && begins_within(path, stored))
-			first = number_of(path);
+			first = held_logs_number(path);
 	}
 	if (rc != ERR_OK)
 		return rc;

@@ -15,6 +15,11 @@ int held_logs_release(struct driver_ctx *ctx, struct err *e) MUST_USE;
 /* Like binlog_list, but the kept files that the server has purged come first, and take *ret_purged bytes of ret. */
 int held_logs_list(const struct driver_ctx *ctx, struct buf *ret, size_t *ret_purged, struct err *e) MUST_USE;
 
+/* The same files without the server's help, whichever of them are left. log_bin: their path without the number. */
+int held_logs_find(const struct driver_ctx *ctx, const char *log_bin, struct buf *ret, struct err *e) MUST_USE;
+
+uint64_t held_logs_number(const char *path);
+
 /* Remove the last path from such a list. It is valid until the list grows. */
 const char *held_logs_pop(struct buf *paths);
 

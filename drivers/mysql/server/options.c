@@ -136,6 +136,11 @@ static void read_value(const char *rest, char *ret)
 	snprintf(ret, OPTION_VALUE_SIZE, "%.*s", (int)len, rest);
 }
 
+void options_split(const char *line, char *ret_name, char *ret_value)
+{
+	read_value(read_name(line, ret_name), ret_value);
+}
+
 bool options_get(const struct driver_ctx *ctx, const char *name, char *ret)
 {
 	char wanted[OPTION_NAME_SIZE], found[OPTION_NAME_SIZE];
@@ -416,6 +421,19 @@ int options_write_scratch(struct driver_ctx *ctx, const char *path, const json_t
 	add_managed(ctx, 1, &b);
 	if (rc == ERR_OK)
 		rc = file_update(path, b.data, NULL, e);
+	buf_done(&b);
+	return rc;
+}
+
+int options_write_bare(struct driver_ctx *ctx, const char *path, const json_t *more, struct err *e)
+{
+	struct buf b = {0};
+	int rc;
+
+	add_defaults(ctx, ".", &b);
+	add_quoted(more, "", &b);
+	add_managed(ctx, 1, &b);
+	rc = file_update(path, b.data, NULL, e);
 	buf_done(&b);
 	return rc;
 }

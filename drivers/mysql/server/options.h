@@ -17,6 +17,9 @@
  * are compared as the servers do, and "master" and "slave" count as "source" and "replica". */
 bool options_get(const struct driver_ctx *ctx, const char *name, char *ret);
 
+/* Split a line of `settings` into a normalized name (OPTION_NAME_SIZE) and a value (OPTION_VALUE_SIZE). */
+void options_split(const char *line, char *ret_name, char *ret_value);
+
 /* Why mha4rdb manages this option; NULL if it does not. Static. */
 const char *options_reason(const struct driver_ctx *ctx, const char *name);
 
@@ -38,6 +41,9 @@ int options_write(struct driver_ctx *ctx, unsigned server_id, struct err *e) MUS
 /* Write an option file for a temporary server, which must not use the instance's directories or error log. `more` are settings
  * that are added under exactly these names; may be NULL. */
 int options_write_scratch(struct driver_ctx *ctx, const char *path, const json_t *more, struct err *e) MUST_USE;
+
+/* The same without `settings`. */
+int options_write_bare(struct driver_ctx *ctx, const char *path, const json_t *more, struct err *e) MUST_USE;
 
 /* Have the server's program check `settings` together with `more`. ERR_INVAL has its complaint. */
 int options_validate(struct driver_ctx *ctx, const json_t *more, struct err *e) MUST_USE;

@@ -86,15 +86,17 @@ char *my_copy_info_path(const char *dir, const char *name, char *buf)
 	return buf;
 }
 
+/* The copy's own option file has its page size and key management. */
 int my_prepare_copy(struct driver_ctx *ctx, const char *dir, struct err *e)
 {
-	char program[MY_PATH_SIZE], target[MY_PATH_SIZE + 16], path[MY_PATH_SIZE];
-	const char *argv[] = {program, "--no-defaults", "--prepare", target, NULL};
+	char program[MY_PATH_SIZE], conf[MY_PATH_SIZE + 32], target[MY_PATH_SIZE + 16], path[MY_PATH_SIZE];
+	const char *argv[] = {program, conf, "--prepare", target, NULL};
 	struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS};
 	int rc = my_find_program(ctx, "mariadb-backup", program, e);
 
 	if (rc == ERR_OK && !file_exists(my_copy_info_path(dir, "info", path))) /* the last file of a copy */
 		return err_set(e, ERR_IO, "the copy is incomplete: see clone.log on the source node");
+	snprintf(conf, sizeof conf, "--defaults-file=%s/backup-my.cnf", dir);
 	snprintf(target, sizeof target, "--target-dir=%s", dir);
 	return rc == ERR_OK ? tool_run(&t, NULL, e) : rc;
 }

@@ -1,0 +1,353 @@
+/* A primary's batch has exactly the transactions between its two positions. It is staged beside the logs, where a whole file
+ * needs only a link. A server that has failed may have a full or read-only disk, so its files are stored as they are. */
+#include "drivers/mysql/backup/batch.h"
+
+#include "core/base/log.h"
+#include "drivers/host/file.h"
+#include "drivers/mysql/backup/bookmarks.h"
+#include "drivers/mysql/log/held_logs.h"
+#include "drivers/mysql/log/received.h"
+#include "drivers/mysql/replication/events.h"
+#include "drivers/mysql/server/connect.h"
+#include "drivers/mysql/server/layout.h"
+#include "drivers/mysql/server/options.h"
+#include "drivers/mysql/server/server.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <unistd.h>
+
+#define STAGED "mha.part."
+
+/* The binary log's files, to be read from the newest to the oldest. */
+struct series {
+	struct driver_ctx *ctx;
+	struct buf paths;
+	struct gtid_set unlogged; /* MySQL's headers omit the transactions that a clone began with */
+	struct gtid_set after;    /* is stored already */
+	struct gtid_set from;     /* where the files begin that have been added to the batch */
+	bool is_staged;
+};
+
+static int query_set(struct driver_ctx *ctx, const char *sql, struct gtid_set *set, struct err *e)
+{
+	struct buf text = {0};
+	int rc = my_query_text(ctx, sql, BACKUP_SQL_MS, &text, e);
+
+	if (rc == ERR_OK && text.len > 0)
+		rc = gtid_parse(set, text.data, e);
+	buf_done(&text);
+	return rc;
+}
+
+int batch_query_position(struct driver_ctx *ctx, const char *sql, struct buf *out, struct err *e)
+{
+	struct gtid_set set = {0};
+	int rc = query_set(ctx, sql, &set, e);
+
+	gtid_format(&set, out);
+	gtid_done(&set);
+	return rc;
+}
+
+/* gtid_purged also has the files that only our links keep. The header of the server's first file lists those. */
+static int series_init(struct series *s, struct err *e)
+{
+	struct binlog_file first = {0};
+	struct buf sql = {0};
+	char path[PATH_MAX];
+	size_t purged;
+	int rc;
+
+	if (my_of(s->ctx)->f->is_mariadb)
+		return held_logs_list(s->ctx, &s->paths, &purged, e);
+	buf_puts(&sql, "SELECT GTID_SUBTRACT('");
+	rc = batch_query_position(s->ctx, "SELECT @@global.gtid_purged", &sql, e);
+	if (rc == ERR_OK)
+		rc = held_logs_list(s->ctx, &s->paths, &purged, e);
+	if (rc == ERR_OK) {
+		snprintf(path, sizeof path, "%.*s", (int)strcspn(s->paths.data + purged, "\n"), s->paths.data + purged);
+		rc = binlog_open(path, &first, e);
+	}
+	buf_puts(&sql, "', '");
+	gtid_format(&first.set, &sql);
+	buf_puts(&sql, "')");
+	if (rc == ERR_OK)
+		rc = query_set(s->ctx, sql.data, &s->unlogged, e);
+	binlog_close(&first);
+	buf_done(&sql);
+	return rc;
+}
+
+static void series_done(struct series *s)
+{
+	buf_done(&s->paths);
+	gtid_done(&s->unlogged);
+	gtid_done(&s->after);
+	gtid_done(&s->from);
+}
+
+/* Adds the end of the newest file to `end`. */
+static int read_end(struct driver_ctx *ctx, struct gtid_set *end, struct err *e)
+{
+	struct series s = {.ctx = ctx};
+	struct binlog_file f = {0};
+	int rc = series_init(&s, e);
+
+	if (rc == ERR_OK)
+		rc = binlog_open(held_logs_pop(&s.paths), &f, e);
+	if (rc == ERR_OK)
+		rc = bookmarks_pass_known(ctx, &f, NULL, e);
+	if (rc == ERR_OK) {
+		bookmarks_add(ctx, &f);
+		gtid_add_all(end, &s.unlogged);
+		gtid_add_all(end, &f.set);
+	}
+	binlog_close(&f);
+	series_done(&s);
+	return rc;
+}
+
+/* MariaDB shows a GTID just before the file has it (flushed.c). A file that still lacks a commit is damaged, and nothing could
+ * be shipped until the server leaves it. */
+static int reach(struct driver_ctx *ctx, const struct gtid_set *committed, struct gtid_set *end, struct err *e)
+{
+	int rc = read_end(ctx, end, e);
+
+	if (rc == ERR_OK && !gtid_is_within(committed, end, NULL) && my_of(ctx)->f->is_mariadb) {
+		rc = my_query(ctx, "SHOW MASTER STATUS", BACKUP_SQL_MS, NULL, e);
+		if (rc == ERR_OK)
+			rc = read_end(ctx, end, e);
+	}
+	if ((rc == ERR_OK && gtid_is_within(committed, end, NULL)) || (rc != ERR_OK && rc != ERR_NOTFOUND))
+		return rc;
+	log_warn(ctx->obj, "the open binary log is damaged or missing -> starting a new one");
+	rc = my_query(ctx, "FLUSH LOCAL BINARY LOGS", BACKUP_SQL_MS, NULL, e);
+	if (rc != ERR_OK)
+		return rc;
+	return read_end(ctx, end, e);
+}
+
+int batch_find_end(struct driver_ctx *ctx, const char *last, char mark[BACKUP_MARK_SIZE], struct buf *ret_end, struct err *e)
+{
+	const struct my_flavour *f = my_of(ctx)->f;
+	struct gtid_set committed = {0}, end = {0};
+	bool is_primary = false;
+	int rc = query_set(ctx, f->is_mariadb ? f->executed : f->committed, &committed, e);
+
+	(void)last; /* the position changes only with a commit */
+	mark[0] = '\0';
+	if (rc == ERR_OK)
+		rc = my_is_primary(ctx, &is_primary, e);
+	if (rc == ERR_OK && !is_primary)
+		rc = err_set(e, ERR_REFUSED, "this server is not the primary");
+	if (rc == ERR_OK)
+		rc = reach(ctx, &committed, &end, e);
+	gtid_format(&end, ret_end);
+	gtid_done(&committed);
+	gtid_done(&end);
+	return rc;
+}
+
+/* Also removes what a killed round has staged there. */
+static void choose_dir(struct backup_files *files, const char *log)
+{
+	snprintf(files->dir, sizeof files->dir, "%.*s", (int)(strrchr(log, '/') - log), log);
+	files->staged_prefix = STAGED;
+	backup_files_unstage(files);
+}
+
+static char *staged_path(const struct backup_files *files, uint64_t number, char path[PATH_MAX])
+{
+	char name[NAME_MAX];
+
+	snprintf(name, sizeof name, STAGED "%06" PRIu64, number);
+	return backup_path(files->dir, name, path);
+}
+
+static int write_part(const char *path, const struct buf *header, const unsigned char *data, size_t size, struct err *e)
+{
+	bool is_written;
+	FILE *out;
+	int rc = binlog_create(path, header, &out, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	is_written = fwrite(data, 1, size, out) == size && !ferror(out);
+	if (fclose(out) != 0 || !is_written)
+		return err_sys(e, errno, "write \"%s\"", path);
+	return ERR_OK;
+}
+
+/* Adds the part from f->at to s->from. ERR_NOTFOUND: the file does not lead up to there, like the first one of a clone. */
+static int add_part(struct series *s, const char *log, struct binlog_file *f, struct backup_files *files, struct err *e)
+{
+	bool is_whole = f->at == f->header_size && files->names.len > 0;
+	struct gtid_set from = {0};
+	struct buf header = {0};
+	char path[PATH_MAX];
+	size_t begin = f->at;
+	int rc;
+
+	binlog_add_header(f, &header);
+	gtid_add_all(&f->set, &s->unlogged);
+	gtid_add_all(&from, &f->set);
+	rc = binlog_pass_known(f, &s->from, e);
+	if (rc == ERR_OK && !gtid_is_within(&s->from, &f->set, NULL))
+		rc = ERR_NOTFOUND;
+	if (rc == ERR_OK && s->is_staged) {
+		staged_path(files, held_logs_number(log), path);
+		if (!is_whole || link(log, path) != 0)
+			rc = write_part(path, &header, f->data + begin, f->at - begin, e);
+		log = path;
+	}
+	if (rc == ERR_OK) {
+		buf_printf(&files->names, "%s\n", basename(log));
+		gtid_done(&s->from);
+		gtid_add_all(&s->from, &from);
+	}
+	gtid_done(&from);
+	buf_done(&header);
+	return rc;
+}
+
+/* A file that the server has begun after the batch's end is skipped. One that was damaged after a part of it was stored counts
+ * from the next bookmark, where the series then begins. */
+static int add_file(struct series *s, const char *log, struct backup_files *files, struct err *e)
+{
+	struct binlog_file f;
+	int rc = binlog_open(log, &f, e);
+
+	if (files->dir[0] == '\0')
+		choose_dir(files, log);
+	if (rc == ERR_OK && gtid_is_within(&f.set, &s->from, NULL)) {
+		rc = bookmarks_pass_known(s->ctx, &f, &s->after, e);
+		if (rc == ERR_OK)
+			rc = add_part(s, log, &f, files, e);
+		while (rc == ERR_NOTFOUND && bookmarks_skip(s->ctx, &f)) {
+			rc = add_part(s, log, &f, files, e);
+			s->paths.len = 0;
+		}
+	}
+	binlog_close(&f);
+	return rc;
+}
+
+/* From s->from back to `after`, or to a lost or damaged file. */
+static int walk_back(struct series *s, const char *after, struct backup_files *files, struct err *e)
+{
+	int rc = gtid_parse(&s->after, after != NULL ? after : "", e);
+
+	while (rc == ERR_OK && s->paths.len > 0) {
+		rc = add_file(s, held_logs_pop(&s->paths), files, e);
+		if (files->names.len > 0 && (after == NULL || gtid_is_within(&s->from, &s->after, NULL)))
+			break;
+	}
+	buf_clear(&files->from);
+	gtid_format(&s->from, &files->from);
+	if (rc == ERR_NOTFOUND || (rc == ERR_PROTOCOL && files->names.len > 0))
+		return ERR_OK;
+	return rc;
+}
+
+/* The logs are stored even if this fails. */
+static void add_overdue_events(struct driver_ctx *ctx, struct backup_files *files)
+{
+	char path[PATH_MAX];
+	struct buf list = {0};
+
+	if (events_list_overdue(ctx, &list, NULL) == ERR_OK && list.len > 0 &&
+	    file_update(backup_path(files->dir, EVENTS_OVERDUE, path), list.data, NULL, NULL) == ERR_OK)
+		buf_puts(&files->names, EVENTS_OVERDUE "\n");
+	buf_done(&list);
+}
+
+int batch_list(struct driver_ctx *ctx, const char *after, struct backup_files *files, struct err *e)
+{
+	struct series s = {.ctx = ctx, .is_staged = true};
+	int rc = series_init(&s, e);
+
+	if (rc == ERR_OK)
+		rc = gtid_parse(&s.from, files->to.data, e);
+	if (rc == ERR_OK)
+		rc = walk_back(&s, after, files, e);
+	series_done(&s);
+	if (rc == ERR_OK && files->names.len > 0)
+		add_overdue_events(ctx, files);
+	return rc;
+}
+
+/* Opens the newest file that has a header, and leaves it last in s->paths. */
+static int open_last(struct series *s, struct backup_files *files, struct binlog_file *f, struct err *e)
+{
+	char value[OPTION_VALUE_SIZE], path[PATH_MAX];
+	const char *log_bin = layout_binlog(s->ctx, value);
+	int rc;
+
+	if (log_bin[0] != '/')
+		log_bin = backup_path(s->ctx->inst->data_dir, value, path);
+	choose_dir(files, log_bin);
+	rc = held_logs_find(s->ctx, log_bin, &s->paths, e);
+	if (rc != ERR_OK)
+		return rc;
+	rc = err_set(e, ERR_NOTFOUND, "the binary log is missing");
+	while (rc != ERR_OK && s->paths.len > 0) {
+		binlog_close(f);
+		str_copy(path, sizeof path, held_logs_pop(&s->paths));
+		rc = binlog_open(path, f, e);
+	}
+	if (rc == ERR_OK)
+		buf_printf(&s->paths, "%s\n", path);
+	return rc;
+}
+
+/* Sets files->to. The binary log is stored even if the relay log cannot be. */
+static void add_received(const struct series *s, const struct received *relay, const struct binlog_file *last,
+                         struct backup_files *files)
+{
+	struct gtid_set end = {0};
+	struct err e = ERR_INIT;
+	char path[PATH_MAX];
+	int rc;
+
+	gtid_add_all(&end, &s->from);
+	rc = received_copy(relay, last, &end, staged_path(files, held_logs_number(s->paths.data) + 1, path), &e);
+	if (rc != ERR_OK)
+		log_warn(s->ctx->obj, "could not back up the whole relay log: %s", e.text);
+	if ((rc == ERR_OK || rc == ERR_PROTOCOL) && !gtid_is_within(&end, &s->from, NULL)) {
+		buf_printf(&files->names, "%s\n", basename(path));
+		gtid_format(&end, &files->to);
+	} else {
+		gtid_format(&s->from, &files->to);
+	}
+	gtid_done(&end);
+}
+
+/* No MySQL server can tell what its clone began with, but that is part of MY_BASE and of `after`. */
+int batch_list_last(struct driver_ctx *ctx, const char *after, struct backup_files *files, struct err *e)
+{
+	struct series s = {.ctx = ctx};
+	struct binlog_file last = {0};
+	struct received relay = {0};
+	int rc = ERR_OK;
+
+	if (received_open(ctx->inst->data_dir, &relay, e) != ERR_OK)
+		log_warn(ctx->obj, "could not back up the relay log: %s", e->text);
+	if (!my_of(ctx)->f->is_mariadb) {
+		(void)!my_read_base(ctx, &s.from, NULL);
+		rc = gtid_parse(&s.unlogged, after != NULL ? after : "", e);
+	}
+	if (rc == ERR_OK)
+		rc = open_last(&s, files, &last, e);
+	if (rc == ERR_OK)
+		rc = bookmarks_pass_known(ctx, &last, NULL, e);
+	gtid_add_all(&s.from, &last.set);
+	if (rc == ERR_OK) {
+		add_received(&s, &relay, &last, files);
+		rc = walk_back(&s, after, files, e);
+	}
+	received_close(&relay);
+	binlog_close(&last);
+	series_done(&s);
+	return rc;
+}

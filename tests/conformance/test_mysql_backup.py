@@ -1,0 +1,300 @@
+"""MariaDB and MySQL: what a batch of binary logs contains, and what a recovery makes of it."""
+
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+import time
+
+import pymysql
+import pytest
+
+from backup_worker import now_ms
+from dbd import CREATE, FAST, IMMEDIATE, STOP
+from lab import wait_for
+from test_install import COPY, OLD, Repository, add_replica, make_dir, promote
+
+pytestmark = pytest.mark.long
+
+both = pytest.mark.parametrize("user", ["mariadb", "mysql"], indirect=True)
+mariadb_only = pytest.mark.parametrize("user", ["mariadb"], indirect=True)
+VALUES = "SELECT i FROM app.t ORDER BY i"
+
+
+def connect(n, socket="run/main/mysql.sock"):
+    return pymysql.connect(unix_socket=os.path.join(n.dir, socket), user="root", autocommit=True)
+
+
+def run(n, sql, **where):
+    """The first column of the last statement's rows."""
+    with connect(n, **where) as conn, conn.cursor() as c:
+        for statement in sql.split(";"):
+            c.execute(statement)
+        return [row[0] for row in c.fetchall()]
+
+
+def insert(n, *values):
+    run(n, ";".join("INSERT app.t (i) VALUES (%d)" % i for i in values))
+
+
+def backed_up(n, sql="DO 0"):
+    n.do(CREATE)
+    promote(n, OLD)
+    run(n, "CREATE DATABASE app; USE app; CREATE TABLE t (i int PRIMARY KEY, b longblob);" + sql)
+    repo = Repository(n)
+    repo.back_up()
+    return repo
+
+
+def program(n, name):
+    return shutil.which(name, path="{0}:{0}/../bin".format(n.instance["bin_dir"]))
+
+
+def serve(n, data, sql=VALUES, options=(), script=b""):
+    """What a plain server answers on these files, after its client has run the script."""
+    def is_up():
+        assert server.poll() is None, "the server has exited"
+        return subprocess.run(client, input=b"", capture_output=True, check=False).returncode == 0
+
+    socket, is_mysql = "%s/sock" % data, n.engine == "mysql"
+    client = ["mariadb", "--no-defaults", "--binary-mode", "-S", socket]
+    more = ["--gtid-mode=ON", "--enforce-gtid-consistency", "--mysqlx=OFF", "--plugin-load-add=auth_socket.so"] if is_mysql else []
+    with subprocess.Popen([program(n, "mysqld" if is_mysql else "mariadbd"), "--no-defaults", "--datadir=%s" % data, "--socket=" + socket,
+                           "--skip-networking", "--secure-file-priv=", "--performance-schema=OFF", "--tmpdir=%s" % data, *more, *options],
+                          user=n.instance["os_user"], cwd="/") as server:
+        try:
+            wait_for("the server", is_up, 120, 0.3)
+            subprocess.run(client, input=script, check=True)
+            rows = run(n, sql, socket=socket)
+        finally:
+            server.kill()
+    shutil.rmtree(data)
+    return rows
+
+
+def take_copy(repo, n):
+    (staged,) = pathlib.Path(n.dir).glob("**/.restored-main")
+    return staged.rename(repo.dir / "data")
+
+
+def restored(repo, n, sql=VALUES, **target):
+    repo.run("restore", copy_id=COPY, target=target)
+    return serve(n, take_copy(repo, n), sql)
+
+
+def restic(repo, part, *words, cwd="/"):
+    return subprocess.run(["restic", "--no-cache", "-r", repo.dir / "repository" / part, *words], user=repo.dir.owner(), cwd=cwd, check=True,
+                          env={"RESTIC_PASSWORD": repo.repo["password"], "PATH": os.environ["PATH"]}, stdout=subprocess.PIPE).stdout
+
+
+def manifests(repo, kind):
+    found = json.loads(restic(repo, "logs", "snapshots", "--json", "--tag", "mha=" + kind))
+    return sorted(({"id": s["id"], **dict(tag.split("=", 1) for tag in s["tags"])} for s in found), key=lambda m: int(m["serial"]))
+
+
+def fetch(repo, batch):
+    restic(repo, "logs", "restore", batch["id"], "--target", repo.dir / "logs" / batch["serial"])
+    return sorted((repo.dir / "logs" / batch["serial"]).glob("[!.]*"), key=lambda path: path.suffix)
+
+
+def open_log(n):
+    return pathlib.Path(n.data, run(n, "SHOW BINARY LOGS")[-1])
+
+
+def overwrite(path, text):
+    """Damages the place at which the file has this text."""
+    with open(path, "r+b") as f:
+        f.seek(f.read().index(text))
+        f.write(b"#" * len(text))
+
+
+def between_seconds():
+    time.sleep(1.05 - time.time() % 1)
+    return now_ms()
+
+
+@both
+def test_a_round_neither_rotates_nor_rereads_the_open_log(user, node):
+    n = node(1)
+    repo, log = backed_up(n), open_log(n)
+    run(n, "INSERT app.t VALUES (1, repeat('shipped', 300000))")
+    repo.ship()
+    overwrite(log, b"shippedshipped")
+    insert(n, 2)
+    assert not repo.ship()["needs_base"] and open_log(n) == log
+    assert sum(path.stat().st_size for path in fetch(repo, manifests(repo, "logs")[-1])) < 1000
+    assert not list(log.parent.glob("mha.part.*"))
+    repo.summary["cursor"]["batches"] = 1000
+    insert(n, 3)
+    assert not repo.ship()["needs_base"], "a merge does without the damaged part"
+    assert restored(repo, n) == [1, 2, 3]
+
+    run(n, "INSERT app.t VALUES (4, 'not yet stored')")
+    overwrite(log, b"not yet stored")
+    assert repo.ship()["needs_base"] and open_log(n) != log
+
+
+@both
+def test_batches_of_whole_files_continue_and_can_be_restored_by_hand(user, node):
+    """2f80b27 rotated the log in each round, and stored the closed file. Its base backups have no settings."""
+    def store_closed_log(begin):
+        log, last = open_log(n), manifests(repo, "logs")[-1]
+        end = run(n, "FLUSH BINARY LOGS; SELECT @@" + ("gtid_binlog_state" if user.engine == "mariadb" else "gtid_executed"))[0]
+        tags = {**last, "serial": int(last["serial"]) + 10, "at": now_ms(), "from": begin, "to": end.replace("\n", "").replace(",", ";")}
+        restic(repo, "logs", "backup", log.name, *("--tag=%s=%s" % tag for tag in tags.items() if tag[0] != "id"), cwd=n.data)
+        return tags["to"]
+
+    n = node(1)
+    repo = backed_up(n, "INSERT t (i) VALUES (1)")
+    (base,), data = manifests(repo, "base"), repo.dir / "by-hand"
+    restic(repo, "base", "restore", base["data"], "--target", data)
+    (data / "mha.settings").unlink()
+    old = json.loads(restic(repo, "base", "backup", "--json", ".", cwd=data).splitlines()[-1])["snapshot_id"]
+    (old,) = (path.name for path in repo.snapshots("base") if path.name.startswith(old))
+    restic(repo, "logs", "tag", "--remove", "data=" + base["data"], "--add", "data=" + old, base["id"])
+    position = manifests(repo, "logs")[0]["from"]
+    for i in (2, 3):
+        insert(n, i)
+        position = store_closed_log(position)
+    for sql in ("DO 0", "DO 0", "FLUSH BINARY LOGS; FLUSH BINARY LOGS"):
+        run(n, "INSERT app.t (i) SELECT max(i) + 1 FROM app.t;" + sql)
+        assert not repo.ship()["needs_base"]
+    assert restored(repo, n) == [1, 2, 3, 4, 5, 6]
+
+    script, applied = b"", base["to"]
+    for batch in manifests(repo, "logs"):
+        reader = [program(n, "mysqlbinlog"), "--no-defaults", "--verify-binlog-checksum"]
+        if user.engine == "mariadb":
+            last = {gtid.split("-")[0]: gtid for gtid in sorted(applied.split(";"), key=lambda gtid: int(gtid.split("-")[2]))}
+            reader.append("--start-position=" + ",".join(last.values()))
+        done = subprocess.run([*reader, *fetch(repo, batch)], capture_output=True, check=False)
+        assert done.returncode == 0 and b"not closed properly" not in done.stdout, done.stderr
+        script, applied = script + done.stdout, batch["to"]
+    assert serve(n, data, script=script) == [1, 2, 3, 4, 5, 6]
+
+
+@both
+def test_long_and_backdated_statements_are_no_clock_steps(user, node):
+    n = node(1)
+    repo = backed_up(n)
+    run(n, "SET timestamp = unix_timestamp() + 8 * 3600; INSERT app.t (i) VALUES (1)")
+    began = now_ms()
+    insert(n, 2)
+    with connect(n) as conn, conn.cursor() as c:
+        c.execute("DO get_lock('slow', 0)")
+        with subprocess.Popen(["mariadb", "--no-defaults", "-S", conn.unix_socket, "-e", "INSERT app.t VALUES (4, get_lock('slow', 99))"]):
+            wait_for("the statement", lambda: run(n, "SELECT 1 FROM information_schema.processlist WHERE state = 'User lock'"))
+            target = between_seconds()
+            run(n, "DO sleep(3); INSERT app.t (i) VALUES (3)")
+            c.execute("DO release_lock('slow')")
+    run(n, "SET timestamp = unix_timestamp() - 3600; INSERT app.t (i) VALUES (5)")
+    repo.ship()
+    assert began - 1000 < repo.run("restore", copy_id=COPY, target={"time": target})["commit_at"] <= target
+    assert serve(n, take_copy(repo, n)) == [1, 2]
+
+
+@mariadb_only
+def test_only_the_rows_of_memory_tables_are_left_out(user, node):
+    n = node(1).start_with("replicate_wild_ignore_table=app.t%").start_with("slave_skip_errors=all").start_with("slave_exec_mode=IDEMPOTENT")
+    repo = backed_up(n, "INSERT t (i) VALUES (1);" + ";".join("CREATE TABLE %s ENGINE = MEMORY SELECT 1 AS i" % name for name in "mno"))
+    run(n, "USE app; UPDATE m, t SET m.i = 2, t.i = 2; RENAME TABLE m TO moved; UPDATE moved SET i = 3; CREATE TABLE m SELECT 4 AS i;"
+           "CREATE OR REPLACE TABLE n SELECT 5 AS i; INSERT n VALUES (6); TRUNCATE o; INSERT o VALUES (7); ALTER TABLE o ENGINE = InnoDB;"
+           "DELETE FROM moved; INSERT moved VALUES (8)")
+    repo.ship()
+    assert restored(repo, n, "USE app;" + " UNION ".join("SELECT i FROM " + name for name in "tmno")) == [2, 4, 5, 6, 7]
+    for sql, cause in (("SET sql_log_bin = 0; INSERT t (i) VALUES (9); SET sql_log_bin = 1; UPDATE t SET i = 10 WHERE i = 9", "find record"),
+                       ("SET binlog_format = STATEMENT; INSERT t (i) SELECT i FROM moved", "MEMORY table app.moved"),
+                       ("ALTER TABLE moved ENGINE = InnoDB", "MEMORY table app.moved")):
+        name = repo.back_up()
+        run(n, "USE app;" + sql)
+        repo.ship()
+        assert cause in repo.ask("restore", copy_id=COPY, target={"base": name}).get("error", "")
+
+
+@both
+def test_a_copy_gets_the_settings_of_its_backup_and_is_tried_with_its_own(user, node):
+    n, other = node(1), node(2)
+    needed = {"lower_case_table_names": "1", "innodb_page_size": "8K", "sql_mode": "ANSI_QUOTES"}
+    if user.engine == "mariadb":
+        keys = make_dir(n, "../keys") / "keys"
+        keys.write_text("1;" + "ab" * 32)
+        needed.update(plugin_load_add="file_key_management", file_key_management_filename=str(keys), innodb_encrypt_tables="ON")
+    n.instance["settings"] = [*n.instance["settings"], *map("=".join, needed.items())]
+    repo = backed_up(n.start_with("max_connections=77"))
+    run(n, "ALTER TABLE App.T ADD v int; INSERT app.t (i) VALUES (1)")
+    repo.ship()
+    assert repo.run("restore", host=other.name, copy_id=COPY, copy=True)["settings"] == needed
+    assert serve(other, take_copy(repo, other), options=["--%s=%s" % item for item in needed.items()]) == [1]
+    other.start_with("default_time_zone=Nowhere")
+    repo.run("drill", host=other.name)
+    assert "Nowhere" in repo.ask("restore", host=other.name, copy_id=COPY, copy=True)["error"]
+
+
+@mariadb_only
+def test_events_that_could_reach_another_server_do_not_run_on_a_copy(user, node):
+    n = node(1)
+    repo = backed_up(n, "CREATE EVENT e ON SCHEDULE EVERY 1 DAY DO DO 1")
+    assert "settings" not in repo.run("restore", copy_id=COPY, copy=True)
+    user.connect(n).close()
+    run(n, "INSTALL SONAME 'ha_federatedx'; CREATE TABLE app.far ENGINE = FEDERATED CONNECTION = 'mysql://app@127.0.0.1:%d/app/t'" % n.port)
+    repo.back_up()
+    assert repo.run("restore", copy_id=COPY, copy=True)["settings"] == {"event_scheduler": "OFF"}
+
+
+@both
+@pytest.mark.parametrize("length", [1, 9000], ids=["row", "long_value"])
+def test_a_damaged_page_fails_the_backup_or_its_check(user, node, length):
+    n = node(1)
+    repo = backed_up(n, "INSERT t VALUES (1, repeat('damage', %d))" % length)
+    n.do(STOP, mode=FAST)
+    promote(n, OLD)
+    run(n, "CHECKSUM TABLE app.t")
+    overwrite(n.data + "/app/t.ibd", b"damage")
+    answer = repo.ask("base")
+    if user.engine == "mariadb":
+        assert "failed to copy datafile" in answer["error"]
+        return
+    repo.ship(base=answer["base"], requested=True)
+    answer = repo.ask("drill")
+    assert "damaged" in answer["error"] and answer["found"]
+
+
+@both
+def test_the_logs_of_a_crashed_server_are_shipped_without_its_other_files(user, node):
+    n = node(1)
+    repo, first = backed_up(n), open_log(n)
+    run(n, "INSERT app.t (i) VALUES (1); FLUSH BINARY LOGS")
+    insert(n, 2, 3)
+    log = open_log(n)
+    n.do(STOP, mode=IMMEDIATE)
+    log.write_bytes(log.read_bytes()[:-6] + bytes(4096))
+    log.with_suffix(".000099").touch()
+    for name in (first.name, "binlog.index", "ibdata1", "mha.base"):
+        os.unlink(os.path.join(n.data, name))
+    assert not repo.ship(stopped=True)["needs_base"]
+    assert restored(repo, n) == [1, 2]
+
+
+@both
+def test_a_replica_ships_what_it_has_not_applied(user, node):
+    def write(value):
+        run(p, "INSERT app.t VALUES (%d, repeat('x', 9000)), (-%d, repeat('y', 300000)); DELETE FROM app.t WHERE i < 0" % (value, value))
+        run(p, "INSERT app.t VALUES (%d, 'received %d'); CREATE TABLE app.after%d (i int)" % (value + 1, value, value))
+        wait_for("the relay log", lambda: subprocess.run(["grep", "-rqs", "--include=relay.*", "after%d" % value, r.data], check=False).returncode == 0)
+
+    p = node(1)
+    repo = backed_up(p)
+    r = add_replica(user, node(2).start_with("max_relay_log_size=4096"), p, OLD)
+    insert(p, 1)
+    wait_for("the replica", lambda: run(r, VALUES) == [1])
+    repo.follow(r.name)
+    with connect(r) as conn, conn.cursor() as c:
+        c.execute("LOCK TABLES app.t READ")
+        write(2)
+        assert not repo.ship(stopped=True, salvage=True)["needs_base"] and run(r, VALUES) == [1]
+        assert restored(repo, r) == [1, 2, 3]
+        write(4)
+        r.do(STOP, mode=IMMEDIATE)
+    repo.ship(stopped=True)
+    assert restored(repo, r) == [1, 2, 3, 4, 5]
