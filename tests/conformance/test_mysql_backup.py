@@ -167,7 +167,7 @@ def test_batches_of_whole_files_continue_and_can_be_restored_by_hand(user, node)
         reader = [program(n, "mysqlbinlog"), "--no-defaults", "--verify-binlog-checksum"]
         if user.engine == "mariadb":
             last = {gtid.split("-")[0]: gtid for gtid in sorted(applied.split(";"), key=lambda gtid: int(gtid.split("-")[2]))}
-            reader.append("--start-position=" + ",".join(last.values()))
+            reader += ["--skip-gtid-strict-mode", "--start-position=" + ",".join(last.values())]
         done = subprocess.run([*reader, *fetch(repo, batch)], capture_output=True, check=False)
         assert done.returncode == 0 and b"not closed properly" not in done.stdout, done.stderr
         script, applied = script + done.stdout, batch["to"]
