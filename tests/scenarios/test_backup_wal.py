@@ -134,6 +134,7 @@ def test_the_last_logs_of_a_running_replica_and_of_a_server_without_its_files(gr
     (new,) = set(group.data_hosts) - {old}
     repo = Repository(group)
     repo.follow(old)
+    repo.history = int(pathlib.Path(group.data_dir(old), "mha.history").read_text(encoding="ascii"))
     repo.back_up()
     assert group.write(1)
     repo.ship()

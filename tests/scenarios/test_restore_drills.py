@@ -102,14 +102,14 @@ def write_for(group, seconds, writes):
 
 @scenario(layouts=("single",), empty=NO_BACKUPS, spoils=True)
 def test_random_instants_with_clock_steps_have_their_rows_or_are_refused(group):
-    """The clock is hours ahead and hours behind, each time for one base backup. At last it repeats a few seconds."""
+    """The clock is far ahead and far behind, each time for one base backup. At last it repeats a few seconds."""
     group.crash(group.first)
     group.set_clock(group.first, 0)
     group.start(group.first)
     group.wait_writable(WAIT_S)
     init(group, "log_interval=3s")
     writes, periods = {}, []
-    for offset_s in (8 * 3600, -8 * 3600):
+    for offset_s in (8 * 3600, -1800):  # any further back, the new certificates would not be valid yet
         periods.append(write_for(group, 5, writes))
         group.set_clock(group.first, offset_s)
         write_for(group, 2, writes)
