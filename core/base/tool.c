@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #define OUTPUT_MAX (256 * 1024)
+#define EXIT_MS    2000
 
 /* A memory file: a pipe would have to be fed while the tool runs. */
 static int open_input(const char *input, int *ret_fd, struct err *e)
@@ -58,12 +59,12 @@ static bool has_said_enough(const struct tool *t, const struct buf *out)
 }
 
 /* Reads until the tool has ended or until_ms. The end is the pidfd's: something the tool left behind may hold the pipe open. */
-static bool collect(const struct tool *t, int fd, int pidfd, int64_t until_ms, struct buf *out)
+static bool collect(const struct tool *t, int fd, const struct spawned *proc, int64_t until_ms, struct buf *out)
 {
 	size_t max = t->output_max != 0 ? t->output_max : OUTPUT_MAX;
-	struct pollfd p[2] = {{fd, POLLIN, 0}, {pidfd, POLLIN, 0}};
+	struct pollfd p[2] = {{fd, POLLIN, 0}, {proc->pidfd, POLLIN, 0}};
 	char chunk[4096];
-	bool has_ended = false;
+	bool has_ended = false, is_interrupted = false;
 	ssize_t n = 1;
 
 	while (!has_ended && !has_said_enough(t, out)) {
@@ -79,6 +80,11 @@ static bool collect(const struct tool *t, int fd, int pidfd, int64_t until_ms, s
 				buf_add(out, chunk, (size_t)n);
 		if (n == 0)
 			p[0].fd = -1;
+		if (!is_interrupted && t->should_interrupt != NULL && t->should_interrupt(t->arg, out)) {
+			is_interrupted = true;
+			kill(proc->pid, SIGINT);
+			until_ms = clock_now_ms() + EXIT_MS;
+		}
 	}
 	return true;
 }
@@ -130,7 +136,7 @@ int tool_run(const struct tool *t, struct buf *out, struct err *e)
 		close(fds[0]);
 		return rc;
 	}
-	if (!collect(t, fds[0], proc.pidfd, until_ms, b)) {
+	if (!collect(t, fds[0], &proc, until_ms, b)) {
 		kill(proc.pid, SIGKILL);
 		rc = err_set(e, ERR_TIMEOUT, "%s timed out after %d ms", t->name != NULL ? t->name : t->argv[0], t->limit_ms);
 	}

@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
+#include "drivers/backup/locks.h"
 #include "drivers/common/progress.h"
 #include "drivers/common/set_aside.h"
 #include "drivers/common/task.h"
@@ -336,11 +337,7 @@ int job_list_as_writer(struct job *j, struct err *e)
 
 int job_unlock(const struct job *j, const struct restic *r, struct err *e)
 {
-	const char *args[] = {"unlock", NULL, NULL};
-
-	if (json_is_true(json_object_get(j->order, "unlock")))
-		args[1] = "--remove-all";
-	return restic_run(r, args, NULL, e);
+	return locks_remove_dead(r, json_is_true(json_object_get(j->order, "unlock")), e);
 }
 
 struct manifest job_manifest(const struct job *j, enum manifest_kind kind)

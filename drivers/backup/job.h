@@ -58,8 +58,7 @@ int job_list_as_owner(struct job *j, struct err *e) MUST_USE;
 /* The same, but also ERR_EXISTS if another copy of this cluster has written to it. No other job may be writing manifests. */
 int job_list_as_writer(struct job *j, struct err *e) MUST_USE;
 
-/* Before a write: remove all locks if the order says that their holders are gone, otherwise those that restic knows to be
- * stale. */
+/* Before a write: locks_remove_dead. The order says whether our other workers are gone. */
 int job_unlock(const struct job *j, const struct restic *r, struct err *e) MUST_USE;
 
 /* A manifest for now, which follows everything in j->manifests. */

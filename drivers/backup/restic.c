@@ -1,5 +1,6 @@
 #include "drivers/backup/restic.h"
 
+#include "core/base/clock.h"
 #include "core/base/object.h"
 #include "core/base/save.h"
 #include "core/base/tool.h"
@@ -8,14 +9,31 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #define ARGS_MAX        64
 #define ARGUMENT_BYTES  (128 << 10) /* the kernel's limit for one argument */
 #define ID_CHARS        64
 #define EXIT_INCOMPLETE 3 /* some files could not be read */
+#define LOCK_WAIT_MS    8000
+#define LOCK_POLL_US    500000
+
+/* restic 0.18 retries a request for 15 minutes, and announces each pause. The pauses grow, so their length tells how long one
+ * request has been failing. */
+#define RETRY_MARK    " returned error, retrying after "
+#define PAUSE_S       5
+#define LONG_PAUSE_S  30 /* more than the last pause of restic 0.14 */
+#define LONG_AFTER_MS 60000
+
+struct retries {
+	int64_t patient_ms; /* from then on, LONG_PAUSE_S applies */
+	size_t scanned;     /* bytes of the output */
+	char cause[400];    /* the line that made us give up */
+};
 
 static int find_program(struct restic *r, struct err *e)
 {
@@ -90,6 +108,20 @@ static int set_environment(const json_t *repo, const char *private_dir, const ch
 	return ERR_OK;
 }
 
+/* RESTIC_OWN_ZONE in the format of RFC 8536: one type of local time, 60 s east, and four bytes for its name. */
+static int set_zone(struct restic *r, struct err *e)
+{
+	static const char zone[54] = {'T', 'Z', 'i', 'f', [39] = 1, [43] = 4, [47] = 60, [50] = 'M', 'H', 'A'};
+	static int fd = -1; /* in memory, so that it needs no space on a disk */
+
+	if (fd < 0)
+		fd = memfd_create("zone", MFD_CLOEXEC);
+	if (fd < 0 || pwrite(fd, zone, sizeof zone, 0) != (ssize_t)sizeof zone)
+		return err_sys(e, errno, "could not create restic's time zone");
+	buf_printf(&r->zone_variable, "TZ=/proc/%d/fd/%d", (int)getpid(), fd);
+	return ERR_OK;
+}
+
 int restic_init(struct restic *r, const json_t *repo, const char *suffix, const char *private_dir, const char *cache_dir,
                 struct err *e)
 {
@@ -98,6 +130,9 @@ int restic_init(struct restic *r, const json_t *repo, const char *suffix, const 
 	int rc;
 
 	if ((rc = find_program(r, e)) != ERR_OK || (rc = set_environment(repo, private_dir, cache_dir, e)) != ERR_OK)
+		return rc;
+	rc = set_zone(r, e);
+	if (rc != ERR_OK)
 		return rc;
 	buf_printf(&r->repo_option, "--repo=%s%s", address, suffix);
 	if (strncmp(address, "sftp:", 5) == 0)
@@ -114,6 +149,79 @@ void restic_done(struct restic *r)
 	buf_done(&r->repo_option);
 	buf_done(&r->ssh_option);
 	buf_done(&r->ca_option);
+	buf_done(&r->zone_variable);
+}
+
+const char *restic_directory(const struct restic *r)
+{
+	const char *address = r->repo_option.data + strlen("--repo=");
+
+	return address[0] == '/' ? address : NULL;
+}
+
+enum restic_cause restic_cause(const char *text)
+{
+	static const struct {
+		const char *words;
+		enum restic_cause cause;
+	} causes[] = {
+	        {"repository is already locked", RESTIC_LOCKED}, {"wrong password or no key found", RESTIC_WRONG_PASSWORD},
+	        {"permission denied", RESTIC_DENIED},            {"no such file or directory", RESTIC_ABSENT},
+	        {"file does not exist", RESTIC_ABSENT},          {"key does not exist", RESTIC_ABSENT},
+	};
+
+	for (size_t i = 0; i < sizeof causes / sizeof causes[0]; i++)
+		if (strstr(text, causes[i].words) != NULL)
+			return causes[i].cause;
+	return RESTIC_OTHER;
+}
+
+/* A line is "REQUEST returned error, retrying after 720ms: CAUSE", or has "5.2s" or "1m3s". */
+static bool should_give_up(void *arg, const struct buf *out)
+{
+	struct retries *r = arg;
+	int limit_s = clock_now_ms() >= r->patient_ms ? LONG_PAUSE_S : PAUSE_S;
+	const char *end;
+
+	while ((end = strchr(out->data + r->scanned, '\n')) != NULL) {
+		const char *line = out->data + r->scanned;
+		const char *mark = memmem(line, (size_t)(end - line), RETRY_MARK, strlen(RETRY_MARK));
+		double pause;
+		char *unit;
+
+		r->scanned = (size_t)(end + 1 - out->data);
+		if (mark == NULL)
+			continue;
+		pause = strtod(mark + strlen(RETRY_MARK), &unit);
+		if ((unit[0] == 's' && pause >= limit_s) || (unit[0] == 'm' && unit[1] != 's')) {
+			unit += strcspn(unit, ":\n");
+			snprintf(r->cause, sizeof r->cause, "%.*s%.*s", (int)(mark - line), line, (int)(end - unit), unit);
+			return true;
+		}
+	}
+	return false;
+}
+
+/* A long run is worth waiting for, and a check or repair continues after a file that it cannot read. */
+static int run_once(struct tool t, const char *command, struct buf *out, struct err *e)
+{
+	struct retries retries = {.patient_ms = clock_now_ms() + LONG_AFTER_MS};
+	int rc;
+
+	if (strcmp(command, "check") == 0 || strcmp(command, "rebuild-index") == 0 || strcmp(command, "repair") == 0)
+		retries.patient_ms = 0;
+	t.should_interrupt = should_give_up;
+	t.arg = &retries;
+	buf_clear(out);
+	buf_puts(out, "");
+	rc = tool_run(&t, out, e);
+	if (retries.cause[0] == '\0')
+		return rc;
+	if (t.ret_status != NULL)
+		*t.ret_status = -1;
+	buf_clear(out);
+	buf_puts(out, retries.cause);
+	return ERR_IO;
 }
 
 /* The cause is in restic's first lines. */
@@ -133,7 +241,7 @@ static int run_in(const struct restic *r, const char *dir, const char *const *ar
 	const char *head[] = {"/usr/bin/env",
 	                      "-C",
 	                      dir,
-	                      "nice",
+	                      r->zone_variable.data, "nice",
 	                      r->program,
 	                      "--quiet",
 	                      r->repo_option.data,
@@ -145,6 +253,7 @@ static int run_in(const struct restic *r, const char *dir, const char *const *ar
 	                 .name = "restic",
 	                 .output_max = strcmp(args[0], "dump") == 0 ? 0 : SIZE_MAX,
 	                 .ret_status = ret_status};
+	int64_t until_ms = clock_now_ms() + LOCK_WAIT_MS;
 	size_t count = 0, used = 0;
 	const char **argv;
 	int rc;
@@ -158,20 +267,29 @@ static int run_in(const struct restic *r, const char *dir, const char *const *ar
 	for (size_t i = 0; i < count; i++)
 		argv[used++] = args[i];
 	t.argv = argv;
-	buf_puts(out, "");
-	rc = tool_run(&t, out, e);
+	rc = run_once(t, args[0], out, e);
+	/* Another node may be checking its access. restic 0.14 has no --retry-lock. */
+	while (rc != ERR_OK && restic_cause(out->data) == RESTIC_LOCKED && clock_now_ms() < until_ms) {
+		usleep(LOCK_POLL_US);
+		rc = run_once(t, args[0], out, e);
+	}
 	free((void *)argv);
 	return rc;
 }
 
 int restic_run(const struct restic *r, const char *const *args, struct buf *out, struct err *e)
 {
+	return restic_feed(r, args, NULL, out, e);
+}
+
+int restic_feed(const struct restic *r, const char *const *args, const char *input, struct buf *out, struct err *e)
+{
 	struct buf own = {0};
 	int rc;
 
 	if (out == NULL)
 		out = &own;
-	rc = run_in(r, "/", args, NULL, out, NULL, e);
+	rc = run_in(r, "/", args, input, out, NULL, e);
 	if (rc != ERR_OK)
 		rc = explain(args[0], out, e);
 	buf_done(&own);
