@@ -5,7 +5,10 @@
  *
  * "run GROUP ENGINE" asks for a mha-dbd for the group, as the user of that entry of `engines` in node.yaml; "run GROUP" uses
  * the group's entry of `instances`. "end GROUP" terminates it for good. The control process repeats both until they have
- * worked. */
+ * worked.
+ *
+ * "task " comes with a socket, and asks for a backup worker of the store on it. "task UID" asks for one as that user of a
+ * database in node.yaml, which can only change a repository's password. */
 #ifndef RUN_RESTART_MSG_H
 #define RUN_RESTART_MSG_H
 

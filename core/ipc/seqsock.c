@@ -13,6 +13,11 @@
 #define SEND_BYTES (1024 * 1024) /* a renewal for each of a hundred groups at once; the kernel may allow less */
 #define SOCK_FLAGS (SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK)
 
+union rights {
+	struct cmsghdr header;
+	char space[CMSG_SPACE(sizeof(int))];
+};
+
 static int fill_address(const char *path, struct sockaddr_un *sa, struct err *e)
 {
 	memset(sa, 0, sizeof *sa);
@@ -117,15 +122,37 @@ int seq_send(int fd, const void *msg, size_t len, struct err *e)
 	return err_set(e, ERR_UNREACHABLE, "send: %s", n < 0 ? strerror(errno) : "short packet");
 }
 
+int seq_send_fd(int fd, void *msg, size_t len, int passed, struct err *e)
+{
+	union rights rights = {.header = {.cmsg_len = CMSG_LEN(sizeof passed), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS}};
+	struct iovec iov = {msg, len};
+	struct msghdr hdr = {.msg_iov = &iov, .msg_iovlen = 1, .msg_control = &rights, .msg_controllen = CMSG_LEN(sizeof passed)};
+
+	memcpy(CMSG_DATA(&rights.header), &passed, sizeof passed);
+	if (sendmsg(fd, &hdr, MSG_NOSIGNAL | MSG_DONTWAIT) < 0)
+		return err_sys(e, errno, "send");
+	return ERR_OK;
+}
+
 int seq_recv(int fd, void *msg, size_t len, struct err *e)
 {
+	return seq_recv_fd(fd, msg, len, NULL, e);
+}
+
+int seq_recv_fd(int fd, void *msg, size_t len, int *ret_passed, struct err *e)
+{
 	struct iovec iov = {msg, len};
-	struct msghdr hdr = {.msg_iov = &iov, .msg_iovlen = 1};
+	union rights rights = {0};
+	struct msghdr hdr = {.msg_iov = &iov, .msg_iovlen = 1, .msg_control = &rights};
 	ssize_t n;
 
+	if (ret_passed != NULL)
+		hdr.msg_controllen = CMSG_LEN(sizeof *ret_passed); /* the kernel closes any further descriptors */
 	do
-		n = recvmsg(fd, &hdr, MSG_DONTWAIT);
+		n = recvmsg(fd, &hdr, MSG_DONTWAIT | MSG_CMSG_CLOEXEC);
 	while (n < 0 && errno == EINTR);
+	if (ret_passed != NULL && rights.header.cmsg_type == SCM_RIGHTS)
+		memcpy(ret_passed, CMSG_DATA(&rights.header), sizeof *ret_passed);
 	if (n < 0 && errno == EAGAIN)
 		return ERR_TIMEOUT;
 	if (n < 0)

@@ -29,4 +29,8 @@ int seq_send(int fd, const void *msg, size_t len, struct err *e) MUST_USE;
  * ERR_PROTOCOL: a packet of another length came (it is consumed). */
 int seq_recv(int fd, void *msg, size_t len, struct err *e) MUST_USE;
 
+/* The same two with a descriptor. *ret_passed is set only if one has come, but then also on failure; close it. */
+int seq_send_fd(int fd, void *msg, size_t len, int passed, struct err *e) MUST_USE;
+int seq_recv_fd(int fd, void *msg, size_t len, int *ret_passed, struct err *e) MUST_USE;
+
 #endif

@@ -1,22 +1,18 @@
 #include "core/jobs/task_relay.h"
 
 #include "core/base/clock.h"
-#include "core/base/log.h"
 #include "core/base/object.h"
-#include "core/base/spawn.h"
 #include "core/base/str.h"
 #include "core/ipc/task_msg.h"
 #include "core/node/child_sock.h"
 #include "core/node/node.h"
 #include "core/node/outbox.h"
+#include "core/node/restart.h"
 
-#include <libgen.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 /* A worker must not exhaust this process or break a link. Its longest message has two positions, of which a repository can
@@ -37,7 +33,6 @@ struct relay {
 };
 
 static struct relay *relays;
-static json_t *children; /* process ids of the store's workers, until they are reaped */
 
 static void end_worker(struct relay *r)
 {
@@ -96,33 +91,19 @@ static void on_message(void *arg, const void *msg)
 }
 
 /* The store's backups contain the cluster's keys, so their worker runs as this user and not as a database's. */
-static struct child_sock *spawn_store_worker(const struct child_handlers *handlers)
+static struct child_sock *ask_supervisor(const char *uid, const struct child_handlers *handlers)
 {
-	char self[PATH_MAX] = "", program[PATH_MAX + 16];
-	const char *argv[] = {program, "--store-task", NULL};
-	struct spawn_opts o = SPAWN_INIT;
-	struct err e = ERR_INIT;
-	struct spawned worker;
-	int pair[2], rc;
+	bool is_asked;
+	int pair[2];
 
-	if (readlink("/proc/self/exe", self, sizeof self - 1) < 0 ||
-	    socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, pair) != 0)
+	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, pair) != 0)
 		return NULL;
-	snprintf(program, sizeof program, "%s/mha-dbd", dirname(self));
-	o.argv = argv;
-	o.keep_fds[o.keep_fd_count++] = pair[1];
-	o.new_session = true;
-	rc = spawn_start(&o, &worker, &e);
+	is_asked = restart_run_task(uid, pair[1]);
 	close(pair[1]);
-	if (rc != ERR_OK) {
-		log_error("backup", "could not start a worker: %s", e.text);
+	if (!is_asked) {
 		close(pair[0]);
 		return NULL;
 	}
-	close(worker.pidfd);
-	if (children == NULL)
-		children = json_array();
-	json_array_append_new(children, json_integer(worker.pid));
 	return child_sock_adopt(this_node->loop, pair[0], sizeof(struct task_msg), handlers);
 }
 
@@ -135,8 +116,8 @@ static void start_worker(struct relay *r, int controller, json_int_t id)
 	r->id = id;
 	r->partners = 0;
 	r->controller = controller;
-	if (r->group[0] == '\0') {
-		r->sock = spawn_store_worker(&handlers);
+	if (r->group[0] == '\0' || r->lane == LANE_BACKUP_KEYS) {
+		r->sock = ask_supervisor(r->group, &handlers);
 		return;
 	}
 	snprintf(path, sizeof path, r->lane == LANE_VERIFY ? TASK_SOCKET : BACKUP_SOCKET, this_node->config->run_dir, r->group);
@@ -174,7 +155,9 @@ static struct relay *relay_of(const char *group, json_int_t lane)
 	for (r = relays; r != NULL; r = r->next)
 		if (strcmp(r->group, group) == 0 && r->lane == lane)
 			return r;
-	if (lane < 0 || lane >= LANE_COUNT || (group[0] != '\0' && config_find_instance(this_node->config, group) == NULL))
+	if (lane < 0 || lane >= LANE_COUNT)
+		return NULL;
+	if (group[0] != '\0' && lane != LANE_BACKUP_KEYS && config_find_instance(this_node->config, group) == NULL)
 		return NULL;
 	r = mem_alloc(sizeof *r);
 	str_copy(r->group, sizeof r->group, group);
@@ -217,9 +200,6 @@ void task_relay_link_down(int node)
 
 void task_relay_tick(void)
 {
-	for (size_t i = json_array_size(children); i-- > 0;)
-		if (waitpid((pid_t)json_integer_value(json_array_get(children, i)), NULL, WNOHANG) != 0)
-			json_array_remove(children, i);
 	for (struct relay *r = relays; r != NULL; r = r->next) {
 		flush_packets(r);
 		if (clock_now_ms() - r->heard_ms > TASK_SILENCE_MS)

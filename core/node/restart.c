@@ -52,6 +52,14 @@ void restart_end_dbd(const char *group)
 	(void)ask("end", group, "");
 }
 
+bool restart_run_task(const char *uid, int fd)
+{
+	struct restart_msg m = {.version = RESTART_MSG_VERSION};
+
+	snprintf(m.name, sizeof m.name, "task %s", uid);
+	return seq_send_fd(ask_fd, &m, sizeof m, fd, NULL) == ERR_OK;
+}
+
 void restart_ask(const char *name, pid_t pid, const char *why)
 {
 	struct restart_msg m = {.version = RESTART_MSG_VERSION, .pid = pid};

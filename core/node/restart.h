@@ -24,4 +24,7 @@ bool restart_set_log_level(const char *level);
 void restart_run_dbd(const char *group, const char *engine);
 void restart_end_dbd(const char *group);
 
+/* Have a backup worker started on the socket, which is borrowed. uid: in decimal, or "" for this process's user. */
+bool restart_run_task(const char *uid, int fd);
+
 #endif

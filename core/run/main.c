@@ -158,13 +158,21 @@ static int run_check(struct config *c, const struct options *o)
 	return 0;
 }
 
+static bool is_arbiter(const struct config *c)
+{
+	for (unsigned i = 0; i < c->nodes_count; i++)
+		if (strcmp(c->nodes[i].name, c->node) == 0 && strcmp(c->nodes[i].role, "arbiter") == 0)
+			return c->instances_count + c->engines_count == 0;
+	return false;
+}
+
 static int run_parent(struct config *c, const struct options *o)
 {
 	static struct supervisor s;
 	char buf[PATH_MAX], config_path[PATH_MAX];
 	const char *bin_dir = bin_dir_of(o, buf, sizeof buf);
 	struct err e = ERR_INIT;
-	bool has_servers = c->instances_count + c->engines_count > 0;
+	bool has_data = !is_arbiter(c);
 	int lock_fd, code;
 
 	if (bin_dir == NULL)
@@ -174,7 +182,7 @@ static int run_parent(struct config *c, const struct options *o)
 		log_error("node", "configuration file \"%s\" no longer exists", o->config_path);
 		return EXIT_CONFIG;
 	}
-	if (has_servers && unit_enter_host_mounts(&e) != ERR_OK)
+	if (has_data && unit_enter_host_mounts(&e) != ERR_OK)
 		log_warn("node", "%s -> database servers can write only to the ReadWritePaths= of mhad.service", e.text);
 	/* Said before anything is started or changed: a server that is not installed would be missed in the middle of a
 	 * failover. */
@@ -191,7 +199,7 @@ static int run_parent(struct config *c, const struct options *o)
 	if (log_level_share(c->run_dir, &e) != ERR_OK)
 		log_warn("node", "the log level cannot be changed at run time: %s", e.text);
 	priority_permit();
-	if ((has_servers && launcher_start(&e) != ERR_OK) || unit_confine(&e) != ERR_OK ||
+	if ((has_data && launcher_start(&e) != ERR_OK) || unit_confine(&e) != ERR_OK ||
 	    privileges_reduce(c->engines_count > 0, &e) != ERR_OK) {
 		log_error("node", "%s", e.text);
 		close(lock_fd);
@@ -209,8 +217,7 @@ static int run_parent(struct config *c, const struct options *o)
 	return code;
 }
 
-/* The store's program knows its files; it says everything itself. */
-static int exec_store(char **argv)
+static int exec_program(const char *name, char **argv)
 {
 	char dir[PATH_MAX - 16], path[PATH_MAX];
 
@@ -218,10 +225,21 @@ static int exec_store(char **argv)
 		fprintf(stderr, "mhad: could not read /proc/self/exe\n");
 		return EX_FAILED;
 	}
-	snprintf(path, sizeof path, "%s/mha-stored", dir);
+	snprintf(path, sizeof path, "%s/%s", dir, name);
 	argv[0] = path;
 	execv(path, argv);
 	fprintf(stderr, "mhad: %s: %s\n", path, strerror(errno));
+	return EX_FAILED;
+}
+
+/* A backup worker comes from the launcher thread. It takes on all of the sandbox but the mounts. */
+static int exec_task(char **argv)
+{
+	struct err e = ERR_INIT;
+
+	if (unit_confine(&e) == ERR_OK && privileges_reduce(false, &e) == ERR_OK)
+		return exec_program("mha-dbd", argv);
+	fprintf(stderr, "mhad: %s\n", e.text);
 	return EX_FAILED;
 }
 
@@ -239,7 +257,9 @@ int main(int argc, char **argv)
 	if (argc > 1 && strcmp(argv[1], "unmanage") == 0)
 		return unmanage_main(argc - 1, argv + 1);
 	if (argc > 1 && (strcmp(argv[1], "recover") == 0 || strcmp(argv[1], "renew") == 0 || strcmp(argv[1], "repair") == 0))
-		return exec_store(argv);
+		return exec_program("mha-stored", argv);
+	if (argc == 2 && (strcmp(argv[1], "--store-task") == 0 || strcmp(argv[1], "--key-task") == 0))
+		return exec_task(argv);
 	code = parse(argc, argv, &o);
 	if (code >= 0)
 		return code;

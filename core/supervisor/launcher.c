@@ -17,6 +17,8 @@ static struct {
 	int rc;
 } call;
 
+static bool is_running;
+
 static void wait_on(sem_t *semaphore)
 {
 	while (sem_wait(semaphore) != 0 && errno == EINTR)
@@ -59,8 +61,14 @@ int launcher_start(struct err *e)
 	if (error != 0)
 		return err_sys(e, error, "could not create the thread that starts mha-dbd");
 	pthread_detach(thread);
+	is_running = true;
 	wait_on(&call.finished);
 	return call.rc;
+}
+
+bool launcher_is_running(void)
+{
+	return is_running;
 }
 
 int launcher_spawn(const struct spawn_opts *o, struct spawned *ret, struct err *e)

@@ -13,6 +13,7 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <pwd.h>
 #include <signal.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -359,8 +360,52 @@ static void end_dbd(struct supervisor *s, const char *group)
 	}
 }
 
+/* NULL: no database in node.yaml has this user. */
+static const char *find_server_user(const struct config *c, const char *uid)
+{
+	for (unsigned i = 0; uid[0] != '\0' && i < c->instances_count + c->engines_count; i++) {
+		const char *name = i < c->instances_count ? c->instances[i].os_user : c->engines[i - c->instances_count].os_user;
+		const struct passwd *user = name != NULL ? getpwnam(name) : NULL;
+
+		if (user != NULL && user->pw_uid != 0 && user->pw_uid == strtoul(uid, NULL, 10))
+			return name;
+	}
+	return NULL;
+}
+
+/* A repository may be anywhere, and appear at any time, so the worker gets the host's mounts. It exits when fd is closed. */
+static void run_task(const struct supervisor *s, const char *uid, int fd)
+{
+	const char *argv[] = {"mhad", "--key-task", NULL}, *user = find_server_user(s->config, uid);
+	struct spawn_opts o = SPAWN_INIT;
+	struct err e = ERR_INIT;
+	struct buf program = {0};
+	struct spawned worker;
+	int rc;
+
+	if (user == NULL) {
+		argv[1] = "--store-task";
+		user = s->config->user;
+	}
+	buf_printf(&program, "%s/mhad", s->bin_dir);
+	argv[0] = program.data;
+	o.argv = argv;
+	o.user = geteuid() == 0 ? user : NULL;
+	o.keep_fds[o.keep_fd_count++] = fd;
+	o.new_session = true;
+	if (o.user != NULL && launcher_is_running())
+		rc = launcher_spawn(&o, &worker, &e);
+	else
+		rc = spawn_start(&o, &worker, &e);
+	if (rc == ERR_OK)
+		close(worker.pidfd);
+	else
+		log_error("backup", "could not start a worker: %s", e.text);
+	buf_done(&program);
+}
+
 /* A compromised control process can only restart its own node's children, and start or stop what node.yaml permits. */
-static void take_ask(struct supervisor *s, const struct restart_msg *m)
+static void take_ask(struct supervisor *s, const struct restart_msg *m, int fd)
 {
 	struct child *c;
 	enum log_level level;
@@ -375,6 +420,8 @@ static void take_ask(struct supervisor *s, const struct restart_msg *m)
 		run_dbd(s, m->name + 4);
 	else if (strncmp(m->name, "end ", 4) == 0)
 		end_dbd(s, m->name + 4);
+	else if (strncmp(m->name, "task ", 5) == 0 && fd >= 0)
+		run_task(s, m->name + 5, fd);
 	c = find_silent(s, m);
 	if (c == NULL || clock_now_ms() - c->started_ms < RESTART_EVERY_MS)
 		return;
@@ -390,10 +437,14 @@ static void read_asks(struct supervisor *s)
 	int rc;
 
 	for (i = 0; i < MAX_ASKS; i++) {
-		rc = seq_recv(s->ask_fd, &m, sizeof m, NULL);
+		int fd = -1;
+
+		rc = seq_recv_fd(s->ask_fd, &m, sizeof m, &fd, NULL);
 		if (rc == ERR_OK)
-			take_ask(s, &m);
-		else if (rc != ERR_PROTOCOL) /* a packet of another length is thrown away */
+			take_ask(s, &m, fd);
+		if (fd >= 0)
+			close(fd);
+		if (rc != ERR_OK && rc != ERR_PROTOCOL) /* a packet of another length is thrown away */
 			return;
 	}
 }
