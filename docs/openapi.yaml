@@ -963,6 +963,17 @@ paths:
       responses:
         "200": {description: success, content: {application/json: {schema: {type: object, properties: {version: {type: integer}, text: {type: string}}}}}}
         default: {$ref: "#/components/responses/Error"}
+  /v1/backup/password:
+    post:
+      summary: Begin to change the repository's password
+      x-role: admin
+      requestBody:
+        content:
+          application/json:
+            schema: {type: object, properties: {password: {type: string}}}
+      responses:
+        "200": {description: success, content: {application/json: {schema: {type: object, properties: {version: {type: integer}, text: {type: string}}}}}}
+        default: {$ref: "#/components/responses/Error"}
   /v1/backup/stop:
     post:
       summary: Stop all backups
@@ -1270,6 +1281,10 @@ components:
         version: {type: integer}
         repository: {type: string}
         mode: {type: string, enum: [none, "on", stopped, read_only]}
+        password_change:
+          type: object
+          description: present until a change of the password has finished
+          properties: {phase: {type: string, enum: [adding, removing]}, error: {type: string}}
         settings: {$ref: "#/components/schemas/BackupSettings"}
         store: {$ref: "#/components/schemas/Backups"}
         groups: {type: array, items: {$ref: "#/components/schemas/Backups"}}

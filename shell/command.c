@@ -83,6 +83,8 @@ static const struct command commands[] = {
         {"backup", "drill", "[GROUP]", "restore into a scratch server and check it", 0, 1, OPT_NO_WAIT, backup_drill},
         {"backup", "cancel", "[GROUP]", "cancel a running backup, drill or restore", 0, 1, 0, backup_cancel},
         {"backup", "set", "KEY=VALUE", "change backup settings; `help backup set` lists them", 1, 4, 0, backup_set},
+        {"backup", "password", "", "change the repository's password to the given RESTIC_PASSWORD", 0, 0,
+         OPT_CREDENTIALS | OPT_NO_WAIT, backup_password},
         {"backup", "stop", "", "stop all backups and keep the repository", 0, 0, 0, backup_stop},
         {"store", "status", "", "show the schema version, last backup and free space per node", 0, 0, OPT_WATCH, store_status},
         {"store", "sessions", "", "list the SQL sessions of all nodes, and what blocks them", 0, 0, 0, store_sessions},

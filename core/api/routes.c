@@ -79,6 +79,7 @@ static const struct route_rule rules[] = {
         {"GET", "/v1/backup", HTTP_READER, ROUTE_CONTROLLER, .serve = api_backup},
         {"POST", "/v1/backup/init", HTTP_ADMIN, ROUTE_CONTROLLER, .with_json = api_backup_init},
         {"POST", "/v1/backup/set", HTTP_ADMIN, ROUTE_CONTROLLER, .with_json = api_backup_set},
+        {"POST", "/v1/backup/password", HTTP_ADMIN, ROUTE_CONTROLLER, .with_json = api_backup_password},
         {"POST", "/v1/backup/stop", HTTP_ADMIN, ROUTE_CONTROLLER, .with_json = api_backup_stop},
         {"POST", "/v1/backup/create", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_json = api_backup_create},
         {"POST", "/v1/backup/drill", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_json = api_backup_drill},

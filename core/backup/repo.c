@@ -20,6 +20,7 @@
 static struct {
 	json_t *settings;
 	int64_t schema;
+	char *deferred; /* an address */
 	bool has_moved; /* the settings that were read last name another repository */
 } repo;
 
@@ -31,13 +32,26 @@ void repo_run_start(struct repo_run *r, const char *group, enum task_lane lane, 
 	*r = (struct repo_run){.task = tasks_start(group, lane, nodes), .order = order, .begun_ms = clock_now_ms()};
 }
 
+void repo_run_defer(const char *address)
+{
+	free(repo.deferred);
+	repo.deferred = address != NULL ? mem_strdup(address) : NULL;
+}
+
+static bool is_deferred(const struct repo_run *r)
+{
+	if (repo.deferred == NULL || r->task->lane == LANE_BACKUP_KEYS || r->task->lane == LANE_BACKUP_HOLD)
+		return false;
+	return strcmp(object_text(json_object_get(r->order, "repo"), "address"), repo.deferred) == 0;
+}
+
 enum step_outcome repo_run_poll(struct repo_run *r, struct err *e)
 {
 	enum step_outcome outcome = STEP_DONE;
 	const struct task *t = r->task;
 
 	for (int node = 0; node < MAX_NODES; node++) {
-		if ((t->started & ~r->sent & node_bit(node)) == 0)
+		if ((t->started & ~r->sent & node_bit(node)) == 0 || is_deferred(r))
 			continue;
 		r->sent |= node_bit(node);
 		tasks_send(t, node, json_copy(r->order));
@@ -271,6 +285,8 @@ static void done(void *state)
 	repo_run_end(&s->run);
 	if (s->name[0] == '\0')
 		store_restore_release();
+	for (int node = 0; node < MAX_NODES; node++)
+		repo_run_end(&s->access[node].run);
 	repo_state_done(&s->state);
 	json_decref(s->summary);
 	json_decref(s->tickets);

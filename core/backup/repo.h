@@ -12,6 +12,7 @@
 #define REPO_SCHEMA 11 /* all nodes have backup workers once the store has this schema version */
 #define REPO_ROW    "backup"
 #define REPO_SECRET "backup repository"
+#define REPO_CHANGE "change" /* of the credentials: see repo_password.h */
 
 /* --- orders --- */
 
@@ -29,6 +30,8 @@ enum step_outcome repo_run_poll(struct repo_run *r, struct err *e);
 /* When its workers last made progress; 0 if none runs. */
 int64_t repo_run_progress_ms(const struct repo_run *r);
 void repo_run_end(struct repo_run *r);
+/* New orders for the repository at this address wait until the next call; NULL: none do. */
+void repo_run_defer(const char *address);
 
 /* An order for the group's repository. settings: as repo_settings(). Returned: json_decref. */
 json_t *repo_order(const json_t *settings, const char *group, const char *op);
@@ -58,6 +61,16 @@ int repo_put_settings(struct buf *sql, json_t *settings, struct err *e) MUST_USE
 
 /* --- subjects: the store and the groups --- */
 
+/* repo_access.c: one node's access to a subject's repository. */
+struct repo_access {
+	struct repo_run run;
+	uint64_t incarnation;
+	int64_t due_ms, failures;
+	char error[320];
+	char seen[65]; /* the snapshot that restic found there, and when */
+	int64_t seen_ms;
+};
+
 struct repo_subject {
 	struct job_row row;
 	const char *name; /* "" for the store */
@@ -69,6 +82,7 @@ struct repo_subject {
 	json_t *tickets;
 	enum { TICKET_NONE, TICKET_UNSAVED, TICKET_SAVING, TICKET_READY } ticket_state;
 	bool is_in_init; /* `backup init` is writing to the repository */
+	struct repo_access access[MAX_NODES];
 
 	json_t *summary;       /* of the repository's contents; NULL: not read yet */
 	bool is_summary_exact; /* the next round of shipping can continue from it */

@@ -73,6 +73,29 @@ static int check_cluster(const char *address, struct err *e)
 	return ERR_OK;
 }
 
+/* New access keys may be what an unfinished change of the password is waiting for. */
+static int keep_change(const char *address, json_t *credentials, struct err *e)
+{
+	struct err ignored = ERR_INIT;
+	const json_t *stored;
+
+	if (repo_require(&ignored) != ERR_OK || strcmp(address, object_text(repo_settings(), "repository")) != 0)
+		return ERR_OK;
+	stored = json_object_get(repo_settings(), "credentials");
+	if (json_object_get(stored, REPO_CHANGE) == NULL)
+		return ERR_OK;
+	if (strcmp(object_text(stored, "RESTIC_PASSWORD"), object_text(credentials, "RESTIC_PASSWORD")) != 0)
+		return err_set(e, ERR_REFUSED,
+		               "the password is being changed: give the one that the cluster uses now, or wait");
+	json_object_set(credentials, REPO_CHANGE, json_object_get(stored, REPO_CHANGE));
+	return ERR_OK;
+}
+
+bool repo_init_is_running(void)
+{
+	return init.settings != NULL;
+}
+
 int repo_init_start(const json_t *request, repo_init_cb *cb, void *arg, struct err *e)
 {
 	json_t *credentials = json_object_get(request, "credentials"), *settings;
@@ -83,6 +106,8 @@ int repo_init_start(const json_t *request, repo_init_cb *cb, void *arg, struct e
 	if ((rc = repository_check(object_text(request, "repository"), credentials, address, e)) != ERR_OK ||
 	    (rc = check_cluster(address, e)) != ERR_OK)
 		return rc;
+	if (keep_change(address, credentials, e) != ERR_OK)
+		return e->code;
 	random_hex(8, token);
 	settings = json_pack("{s:s,s:O,s:s,s:s,s:{}}", "repository", address, "credentials", credentials, "token", token,
 	                     "mode", is_read_only ? "read_only" : "on", "checked");

@@ -1,7 +1,9 @@
 #include "core/backup/repo_status.h"
 
+#include "core/backup/repo_access.h"
 #include "core/backup/repo_jobs.h"
 #include "core/backup/repo_logs.h"
+#include "core/backup/repo_password.h"
 #include "core/base/clock.h"
 #include "core/base/object.h"
 #include "core/leader/leadership.h"
@@ -57,6 +59,10 @@ static void find_problem(const struct repo_subject *s, struct buf *ret)
 		buf_printf(ret, "the base backups could not be checked or old ones removed: %s", s->sweep_error.text);
 	else if (is_overdue(s))
 		buf_printf(ret, "the backup of %s is overdue", repo_label(s->name));
+	if (ret->len == 0)
+		repo_access_problem(s, ret);
+	if (ret->len == 0 && !is_group)
+		repo_password_problem(ret);
 }
 
 void repo_status_problem(const char *name, struct buf *ret)

@@ -124,9 +124,13 @@ int seq_send(int fd, const void *msg, size_t len, struct err *e)
 
 int seq_send_fd(int fd, void *msg, size_t len, int passed, struct err *e)
 {
-	union rights rights = {.header = {.cmsg_len = CMSG_LEN(sizeof passed), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS}};
+	union rights rights = {
+	        .header = {.cmsg_len = CMSG_LEN(sizeof passed), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS}};
 	struct iovec iov = {msg, len};
-	struct msghdr hdr = {.msg_iov = &iov, .msg_iovlen = 1, .msg_control = &rights, .msg_controllen = CMSG_LEN(sizeof passed)};
+	struct msghdr hdr = {.msg_iov = &iov,
+	                     .msg_iovlen = 1,
+	                     .msg_control = &rights,
+	                     .msg_controllen = CMSG_LEN(sizeof passed)};
 
 	memcpy(CMSG_DATA(&rights.header), &passed, sizeof passed);
 	if (sendmsg(fd, &hdr, MSG_NOSIGNAL | MSG_DONTWAIT) < 0)

@@ -5,6 +5,7 @@
 
 #include <stdarg.h>
 #include <stdlib.h>
+#include <string.h>
 
 static json_t *kept;
 
@@ -52,6 +53,20 @@ void policy_rows_update(const char *name, const char *value)
 const char *policy_row(const char *name)
 {
 	return object_text(kept, name);
+}
+
+json_t *policy_groups_with(const char *key)
+{
+	json_t *groups = json_object(), *value;
+	const char *name;
+	char group[64];
+
+	json_object_foreach(kept, name, value)
+	{
+		if (sscanf(name, "group:%63[^:]", group) == 1 && strcmp(name, policy_name(group, NULL, key)) == 0)
+			json_object_set_new(groups, group, json_string(""));
+	}
+	return groups;
 }
 
 struct policy_value policy_of_cluster(const char *name)

@@ -20,6 +20,8 @@ void policy_rows_load(json_t *rows);
 void policy_rows_update(const char *name, const char *value);
 /* A kept row; "" if it is missing. Valid until the rows change. */
 const char *policy_row(const char *name);
+/* {GROUP: ""} for each group that has a kept row with this key. Returned: json_decref. */
+json_t *policy_groups_with(const char *key);
 /* The value or default of a policy in core/config/policy.c. */
 struct policy_value policy_of_cluster(const char *name);
 struct policy_value policy_of_group(const char *group, const char *name);

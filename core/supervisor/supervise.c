@@ -364,7 +364,8 @@ static void end_dbd(struct supervisor *s, const char *group)
 static const char *find_server_user(const struct config *c, const char *uid)
 {
 	for (unsigned i = 0; uid[0] != '\0' && i < c->instances_count + c->engines_count; i++) {
-		const char *name = i < c->instances_count ? c->instances[i].os_user : c->engines[i - c->instances_count].os_user;
+		const char *name =
+		        i < c->instances_count ? c->instances[i].os_user : c->engines[i - c->instances_count].os_user;
 		const struct passwd *user = name != NULL ? getpwnam(name) : NULL;
 
 		if (user != NULL && user->pw_uid != 0 && user->pw_uid == strtoul(uid, NULL, 10))

@@ -45,7 +45,9 @@ static bool has_exited(const json_t *lock)
 
 static int refuse_unreadable(const char *id, struct err *e)
 {
-	return err_set(e, ERR_REFUSED, "the repository is locked by another OS user (lock %.8s): wait, or run `restic unlock` as that user", id);
+	return err_set(e, ERR_REFUSED,
+	               "the repository is locked by another OS user (lock %.8s): wait, or run `restic unlock` as that user",
+	               id);
 }
 
 /* Sets *is_used if the lock is that of another program, which may be running. A damaged lock is nobody's. */
@@ -76,7 +78,8 @@ static int examine(const struct restic *r, const char *id, bool *is_used, struct
 	*is_used = true;
 	if (!json_is_true(json_object_get(lock, "exclusive")))
 		return ERR_OK;
-	return err_set(e, ERR_REFUSED, "the repository is locked by process %d of %.40s on %.64s: wait, or run `restic unlock` there",
+	return err_set(e, ERR_REFUSED,
+	               "the repository is locked by process %d of %.40s on %.64s: wait, or run `restic unlock` there",
 	               (int)object_number(lock, "pid"), object_text(lock, "username"), object_text(lock, "hostname"));
 }
 

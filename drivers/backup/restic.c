@@ -165,9 +165,12 @@ enum restic_cause restic_cause(const char *text)
 		const char *words;
 		enum restic_cause cause;
 	} causes[] = {
-	        {"repository is already locked", RESTIC_LOCKED}, {"wrong password or no key found", RESTIC_WRONG_PASSWORD},
-	        {"permission denied", RESTIC_DENIED},            {"no such file or directory", RESTIC_ABSENT},
-	        {"file does not exist", RESTIC_ABSENT},          {"key does not exist", RESTIC_ABSENT},
+	        {"repository is already locked", RESTIC_LOCKED},
+	        {"wrong password or no key found", RESTIC_WRONG_PASSWORD},
+	        {"permission denied", RESTIC_DENIED},
+	        {"no such file or directory", RESTIC_ABSENT},
+	        {"file does not exist", RESTIC_ABSENT},
+	        {"key does not exist", RESTIC_ABSENT},
 	};
 
 	for (size_t i = 0; i < sizeof causes / sizeof causes[0]; i++)
@@ -241,7 +244,8 @@ static int run_in(const struct restic *r, const char *dir, const char *const *ar
 	const char *head[] = {"/usr/bin/env",
 	                      "-C",
 	                      dir,
-	                      r->zone_variable.data, "nice",
+	                      r->zone_variable.data,
+	                      "nice",
 	                      r->program,
 	                      "--quiet",
 	                      r->repo_option.data,

@@ -1,9 +1,12 @@
 #include "drivers/backup/serve.h"
 
+#include "core/base/log.h"
 #include "core/base/object.h"
+#include "drivers/backup/access.h"
 #include "drivers/backup/base.h"
 #include "drivers/backup/expire.h"
 #include "drivers/backup/install.h"
+#include "drivers/backup/keys.h"
 #include "drivers/backup/restore.h"
 #include "drivers/backup/ship.h"
 #include "drivers/backup/staged.h"
@@ -13,6 +16,7 @@
 #include "drivers/host/file.h"
 #include "drivers/host/procs.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -23,6 +27,8 @@ static int create_repository(const struct restic *r, struct err *e)
 	const char *args[] = {"init", NULL};
 	struct err opening = *e, creating = ERR_INIT;
 
+	if (restic_cause(opening.text) == RESTIC_WRONG_PASSWORD)
+		return err_set(e, ERR_IO, "wrong password for the existing repository; `mha-shell backup password` changes it");
 	if (restic_run(r, args, NULL, &creating) == ERR_OK)
 		return ERR_OK;
 	return err_set(e, ERR_IO, "could not open the repository (%.200s) or create it (%.240s)", opening.text, creating.text);
@@ -107,13 +113,23 @@ static int dispatch(struct job *j, struct err *e)
 		job_fn *run;
 		int subjects;
 	} ops[] = {
-	        {"init", "logs", run_init, STORE | GROUP},    {"check", "check", run_check, STORE | GROUP},
-	        {"list", "list", run_list, STORE | GROUP},    {"expire", "logs", expire_store, STORE},
-	        {"expire", "base", expire_bases, GROUP},      {"put", "logs", run_put, STORE},
-	        {"get", "get", restore_store, STORE},         {"drill", "drill", restore_drill_store, STORE},
-	        {"logs", "logs", ship_logs, GROUP},           {"hold", "logs", ship_hold, GROUP},
-	        {"base", "base", base_copy, GROUP},           {"drill", "drill", restore_drill, GROUP},
-	        {"restore", "restore", restore_stage, GROUP}, {"discard", "restore", restore_discard, GROUP},
+	        {"init", "logs", run_init, STORE | GROUP},
+	        {"check", "check", run_check, STORE | GROUP},
+	        {"list", "list", run_list, STORE | GROUP},
+	        {"expire", "logs", expire_store, STORE},
+	        {"expire", "base", expire_bases, GROUP},
+	        {"put", "logs", run_put, STORE},
+	        {"get", "get", restore_store, STORE},
+	        {"drill", "drill", restore_drill_store, STORE},
+	        {"logs", "logs", ship_logs, GROUP},
+	        {"hold", "logs", ship_hold, GROUP},
+	        {"base", "base", base_copy, GROUP},
+	        {"drill", "drill", restore_drill, GROUP},
+	        {"restore", "restore", restore_stage, GROUP},
+	        {"discard", "restore", restore_discard, GROUP},
+	        {"access", "access", access_check, STORE | GROUP},
+	        {"owners", "keys", keys_find_owners, STORE},
+	        {"rekey", "keys", keys_change, STORE},
 	};
 	const char *op = object_text(j->order, "op");
 	int subject = STORE;
@@ -151,16 +167,37 @@ static void serve_order(struct driver_ctx *ctx, const json_t *order)
 	task_send(NULL, j.answer);
 }
 
+static json_t *receive_order(void)
+{
+	procs_reset_oom_score(getpid());
+	return task_poll(WORK_FD, -1) ? task_receive() : NULL;
+}
+
 void backup_serve(struct driver_ctx *ctx)
 {
-	json_t *order = NULL;
+	json_auto_t *order = receive_order();
 
-	procs_reset_oom_score(getpid());
-	if (task_poll(WORK_FD, -1))
-		order = task_receive();
 	if (order != NULL)
 		serve_order(ctx, order);
-	json_decref(order);
+}
+
+/* The order must not choose where this user writes its temporary files. */
+void backup_serve_keys(void)
+{
+	json_auto_t *order = receive_order();
+	char dir[] = "/tmp/mha4rdb-keys-XXXXXX";
+	struct err e = ERR_INIT;
+
+	if (strcmp(object_text(order, "op"), "rekey") != 0)
+		return;
+	if (mkdtemp(dir) == NULL) {
+		log_error("backup", "could not create a directory in /tmp: %s", strerror(errno));
+		return;
+	}
+	json_object_set_new(order, "work_dir", json_string(dir));
+	serve_order(NULL, order);
+	if (file_remove_tree(dir, true, &e) != ERR_OK)
+		log_warn("backup", "could not remove temporary files: %s", e.text);
 }
 
 static int sweep_job(const struct driver_ctx *ctx, const char *job, uint64_t epoch, struct err *e)

@@ -6,6 +6,8 @@
 
 /* ctx is NULL for the store's repository. */
 void backup_serve(struct driver_ctx *ctx);
+/* Only the order "rekey", for a process that runs as a database's OS user. */
+void backup_serve_keys(void);
 
 /* Remove what interrupted workers have left. Takes a few seconds at most; call it regularly. epoch: the newest one seen. */
 int backup_sweep(const struct driver_ctx *ctx, uint64_t epoch, struct err *e) MUST_USE;

@@ -27,11 +27,12 @@ static const char usage[] = "usage: mha-dbd --config FILE --group NAME [--doctor
                             "  --worker TASK   internal: run as a worker on file descriptor 3\n"
                             "  --survey FILE   internal: examine a database for `mhad init`\n"
                             "  --store-task    internal: run a backup task of the store on file descriptor 3\n"
+                            "  --key-task      internal: change a repository's password, on file descriptor 3\n"
                             "  --version, --help\n";
 
 struct options {
 	const char *config, *group, *worker, *survey;
-	bool is_unmanage, is_doctor, is_store_task;
+	bool is_unmanage, is_doctor, is_store_task, is_key_task;
 };
 
 static int parse_options(int argc, char **argv, struct options *ret)
@@ -46,6 +47,7 @@ static int parse_options(int argc, char **argv, struct options *ret)
 	        {"doctor", no_argument, NULL, 'd'},
 	        {"unmanage", no_argument, NULL, 'u'},
 	        {"store-task", no_argument, NULL, 't'},
+	        {"key-task", no_argument, NULL, 'k'},
 	        {NULL, 0, NULL, 0},
 	};
 	int opt;
@@ -65,12 +67,14 @@ static int parse_options(int argc, char **argv, struct options *ret)
 			ret->is_unmanage = true;
 		else if (opt == 't')
 			ret->is_store_task = true;
+		else if (opt == 'k')
+			ret->is_key_task = true;
 		else if (opt == 'V')
 			return puts("mha-dbd " MHA_VERSION) >= 0 ? 0 : 1;
 		else
 			return fputs(usage, opt == 'h' ? stdout : stderr) >= 0 && opt == 'h' ? 0 : 2;
 	}
-	if ((ret->survey == NULL && !ret->is_store_task && (ret->config == NULL || ret->group == NULL)) || optind != argc) {
+	if ((ret->survey == NULL && !ret->is_store_task && !ret->is_key_task && (ret->config == NULL || ret->group == NULL)) || optind != argc) {
 		fputs(usage, stderr);
 		return 2;
 	}
@@ -107,6 +111,10 @@ int main(int argc, char **argv)
 	log_init("mha-dbd", NULL);
 	if (o.survey != NULL)
 		return survey_run(o.survey);
+	if (o.is_key_task) {
+		backup_serve_keys();
+		return 0;
+	}
 	if (o.is_store_task) {
 		backup_serve(NULL);
 		return 0;

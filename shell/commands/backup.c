@@ -132,6 +132,8 @@ static void print_list(const struct out *o, const json_t *reply)
 	buf_puts(&text, ")");
 	if (o->format == OUT_TABLE)
 		out_wrapped(o, "repository ", text.data);
+	if (o->format == OUT_TABLE && json_object_get(reply, "password_change") != NULL)
+		fputs("  in progress: change of the password\n", o->stream);
 	buf_done(&text);
 	table_init(&t);
 	for (size_t i = 0; i < sizeof titles / sizeof titles[0]; i++)
@@ -343,6 +345,46 @@ int backup_set(struct shell *sh, const struct options *o, const char *const *arg
 	if (rc == ERR_OK)
 		rc = api_post(sh, "/v1/backup/set", json_pack("{s:O}", "settings", settings), NULL, e);
 	json_decref(settings);
+	return rc;
+}
+
+static enum poll_state look_at_password(const json_t *reply, void *arg, struct err *e)
+{
+	const json_t *change = json_object_get(reply, "password_change");
+
+	if (change == NULL)
+		return POLL_FINISHED;
+	if (api_string(change, "error")[0] == '\0')
+		return POLL_PROGRESS;
+	(void)err_set(e, ERR_REFUSED, "%s", api_string(change, "error"));
+	shell_hint(arg, "keep both passwords; the cluster keeps trying, and this command can be repeated");
+	return POLL_FINISHED;
+}
+
+int backup_password(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
+{
+	static const char done[] = "the password is in effect. Keep it outside the cluster: a rebuild needs it.";
+	struct poll p = {"/v1/backup", LIMIT_MS, look_at_password, sh, "the change of the password"};
+	json_auto_t *credentials = json_object(), *reply = NULL;
+	int rc = repository_read_credentials(o->credentials, credentials, e);
+	const char *password = api_string(credentials, "RESTIC_PASSWORD");
+
+	(void)args;
+	if (rc == ERR_OK && password[0] == '\0')
+		rc = err_set(e, ERR_INVAL, "set the new RESTIC_PASSWORD in the environment or in the file of --credentials");
+	if (rc == ERR_OK)
+		rc = confirm(sh, o, "The present password will no longer open any backup.\n", NULL, e);
+	if (rc == ERR_OK)
+		rc = post(sh, "/v1/backup/password", json_pack("{s:s}", "password", password), &reply, e);
+	if (rc == ERR_OK && !o->no_wait) {
+		shell_say("%s", api_string(reply, "text"));
+		json_object_set_new(reply, "text", json_string(done));
+		rc = poll_until_finished(sh, &p, e);
+	}
+	if (rc == ERR_OK && sh->out.format == OUT_JSON)
+		out_json(&sh->out, reply);
+	else if (rc == ERR_OK)
+		out_wrapped(&sh->out, "", api_string(reply, "text"));
 	return rc;
 }
 

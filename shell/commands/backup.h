@@ -6,6 +6,7 @@
 
 SHELL_COMMAND(backup_init);
 SHELL_COMMAND(backup_set);
+SHELL_COMMAND(backup_password);
 SHELL_COMMAND(backup_stop);
 SHELL_COMMAND(backup_create);
 SHELL_COMMAND(backup_drill);

@@ -2,7 +2,9 @@
 
 import contextlib
 import json
+import os
 import pathlib
+import subprocess
 import time
 
 from lab import wait_for
@@ -88,3 +90,10 @@ def wait_restic(group, host, verb, part=""):
                     return int(pid)
         return None
     return wait_for("restic " + verb, check, WAIT_S, every=0.02)
+
+
+def in_mounts(group, host, *argv):
+    """Runs mount or umount for one host only."""
+    pid = group.postmaster(host)
+    assert os.readlink("/proc/%d/ns/mnt" % pid) != os.readlink("/proc/self/ns/mnt")
+    subprocess.run(["nsenter", "-m", "-t", str(pid), *argv], check=True)

@@ -3,16 +3,33 @@
 import json
 import os
 import pathlib
+import re
+import shutil
+import socket
 import subprocess
+import time
 
 import pytest
 
-from backup_worker import Repository
+from backup_worker import Repository, final_answer, send
+from backups import in_mounts
 from lab import wait_for
 from scenario import ENGINES, scenario
 
 ROW = {"layouts": ["three"], "empty": {ENGINES[1:]: "the storage does not depend on the engine"}}
 SSHD, WEED = "/usr/sbin/sshd", "/opt/mha-seaweedfs/bin/weed"
+NEW_RESTIC = "/opt/mha-restic/bin/restic"
+
+
+@pytest.fixture(autouse=True, params=["packaged", "0.18"])
+def restic(request, group):
+    if request.param == "packaged":
+        return
+    if not os.path.exists(NEW_RESTIC):
+        pytest.skip("%s is missing: run contrib/setup storage" % NEW_RESTIC)
+    for host in group.data_hosts:
+        in_mounts(group, host, "mount", "--bind", NEW_RESTIC, shutil.which("restic"))
+        group.cleanup.callback(in_mounts, group, host, "umount", "-l", shutil.which("restic"))
 
 
 def serve(group, host, port, *argv):
@@ -24,6 +41,16 @@ def serve(group, host, port, *argv):
     wait_for("the storage server", lambda: group.run("exec", host, "ss", "-Hltn", "sport = %d" % port).stdout, 120, 0.5)
 
 
+def rekey(group, repo, part, is_required):
+    program = os.readlink("/proc/%s/exe" % min(map(int, group.pids(group.first, "mha-dbd"))))
+    ours, theirs = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
+    argv = ["nsenter", "-m", "-n", "-t", str(group.postmaster(group.first)), "sh", "-c", 'exec "$0" --key-task 3<&0', program]
+    with theirs, subprocess.Popen(argv, stdin=theirs), ours:
+        send(ours, {"op": "rekey", "repo": {**repo.repo, "address": repo.repo["address"] + part, "password": " next "}, "others": [repo.repo],
+                    "remove": True, "required": is_required})
+        return final_answer(ours).get("error")
+
+
 def assert_restorable(group, repo):
     repo.run("init", token="second")
     repo.run("check", host=group.replicas[0], token="second")
@@ -32,6 +59,10 @@ def assert_restorable(group, repo):
     assert group.write(1)
     repo.ship()
     repo.expire()
+    assert repo.run("access", host=group.replicas[0])["seen"]
+    assert [rekey(group, repo, "/logs", True), rekey(group, repo, "/base", True), rekey(group, repo, "/missing", False)] == [None] * 3
+    assert rekey(group, repo, "/missing", True) and "wrong password" in repo.ask("access")["error"]
+    repo.repo["password"] = " next "
     assert repo.restored() == [1]
 
 
@@ -61,8 +92,15 @@ def test_s3(group):
     repo, host = Repository(group), group.replicas[1]
     address, config = group.env["LAB_ADDRESS_" + host], repo.dir / "s3.json"
     config.write_text(json.dumps({"identities": [{"name": "backup", "credentials": [{"accessKey": "key", "secretKey": "secret"}],
-                                                  "actions": ["Admin", "Read", "Write", "List"]}]}))
+                                                  "actions": ["Admin", "Read", "Write", "List"]},
+                                                 {"name": "reader", "credentials": [{"accessKey": "reader", "secretKey": "secret"}],
+                                                  "actions": ["Read", "List"]}]}))
     serve(group, host, 8333, WEED, "-logtostderr", "server", "-ip=" + address, "-dir=%s" % repo.dir, "-master.telemetry=false",
           "-master.volumeSizeLimitMB=64", "-volume.max=32", "-s3", "-s3.config=%s" % config)
     repo.repo.update(address="s3:http://%s:8333/backups/main" % address, env={"AWS_ACCESS_KEY_ID": "key", "AWS_SECRET_ACCESS_KEY": "secret"})
     assert_restorable(group, repo)
+    for cause, change in (("signature|denied", {"env": {"AWS_ACCESS_KEY_ID": "key", "AWS_SECRET_ACCESS_KEY": "wrong"}}),
+                          ("denied", {"env": {"AWS_ACCESS_KEY_ID": "reader", "AWS_SECRET_ACCESS_KEY": "secret"}}),
+                          ("does not exist", {"address": "s3:http://%s:8333/missing/main" % address})):
+        begun = time.monotonic()
+        assert re.search(cause, repo.ask("access", repo={**repo.repo, **change})["error"].lower()) and time.monotonic() - begun < 40

@@ -5,6 +5,7 @@
 #include "core/backup/repo_init.h"
 #include "core/backup/repo_jobs.h"
 #include "core/backup/repo_logs.h"
+#include "core/backup/repo_password.h"
 #include "core/backup/repo_restore.h"
 #include "core/backup/repo_status.h"
 #include "core/backup/store_restore.h"
@@ -33,9 +34,10 @@ void api_backup(struct http_request *r)
 	for (size_t i = 0; (g = ctl_group(leader_view(), i)) != NULL; i++)
 		json_array_append_new(groups, repo_status_json(g->name, true));
 	api_json(r, 200,
-	         json_pack("{s:s,s:s,s:o,s:o*,s:o}", "repository", object_text(repo_settings(), "repository"), "mode",
+	         json_pack("{s:s,s:s,s:o,s:o*,s:o,s:o*}", "repository", object_text(repo_settings(), "repository"), "mode",
 	                   repo_settings() != NULL ? object_text(repo_settings(), "mode") : "none", "settings",
-	                   repo_durations(), "store", repo_status_json("", true), "groups", groups));
+	                   repo_durations(), "store", repo_status_json("", true), "groups", groups, "password_change",
+	                   repo_password_json()));
 }
 
 /* --- settings --- */
@@ -82,6 +84,22 @@ void api_backup_set(struct http_request *r, const json_t *body)
 	else
 		api_error(r, e.code, e.text, NULL);
 	json_decref(settings);
+}
+
+void api_backup_password(struct http_request *r, const json_t *body)
+{
+	json_auto_t *settings = NULL;
+	struct err e = ERR_INIT;
+
+	if (!is_set_up(r))
+		return;
+	settings = json_deep_copy(repo_settings());
+	if (repo_password_request(settings, object_text(body, "password"), &e) != ERR_OK)
+		api_error(r, e.code, e.text, NULL);
+	else if (json_object_get(json_object_get(settings, "credentials"), REPO_CHANGE) == NULL)
+		api_json(r, 200, json_pack("{s:s}", "text", "the backup repository already has this password"));
+	else
+		record_settings(r, settings, "began to change the password of the backup repository");
 }
 
 void api_backup_stop(struct http_request *r, const json_t *body)

@@ -110,6 +110,7 @@ void api_vips_remove(struct http_request *r, const json_t *body);
 void api_backup(struct http_request *r);
 void api_backup_init(struct http_request *r, const json_t *body);
 void api_backup_set(struct http_request *r, const json_t *body);
+void api_backup_password(struct http_request *r, const json_t *body);
 void api_backup_stop(struct http_request *r, const json_t *body);
 void api_backup_create(struct http_request *r, const json_t *body);
 void api_backup_drill(struct http_request *r, const json_t *body);

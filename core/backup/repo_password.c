@@ -1,0 +1,334 @@
+#include "core/backup/repo_password.h"
+
+#include "core/backup/repo_access.h"
+#include "core/backup/repo_init.h"
+#include "core/backup/repo_logs.h"
+#include "core/base/clock.h"
+#include "core/base/log.h"
+#include "core/base/object.h"
+#include "core/crypto/repository.h"
+#include "core/host/own_catalog.h"
+#include "core/leader/decisions.h"
+#include "core/leader/leadership.h"
+#include "core/link/message.h"
+#include "core/node/node.h"
+#include "core/records/policy_rows.h"
+#include "core/records/txn.h"
+
+#include <assert.h>
+#include <string.h>
+#include <sys/param.h>
+
+#define PASSWORD       "RESTIC_PASSWORD"
+#define PASSWORD_BYTES 1024
+#define RETIRED_MAX    8 /* restic tries only 20 keys */
+#define COMMIT_MS      5000
+#define STALL_MS       40000
+#define RETRY_MS       3000 /* for each failure in a row; an abandoned worker exits within it */
+#define RETRY_MAX_MS   60000
+
+/* One pass over all repositories, which either adds or removes keys. */
+static struct {
+	json_t *credentials;                        /* those that it began with */
+	json_t *owners;                             /* {GROUP: user ID}, as `node` sees them; NULL: not read yet */
+	json_t *finished;                           /* {SUBJECT: the number of its repositories that are done} */
+	char subject[NAME_SIZE], failed[NAME_SIZE]; /* of the run, and of the error */
+	struct repo_run run;
+	int node, failures;
+	int64_t retry_ms;
+	struct err error;
+} pass;
+
+static json_t *credentials(void)
+{
+	return json_object_get(repo_settings(), "credentials");
+}
+
+static json_t *change(void)
+{
+	return json_object_get(credentials(), REPO_CHANGE);
+}
+
+static bool is_removing(void)
+{
+	return strcmp(object_text(credentials(), PASSWORD), object_text(change(), "wanted")) == 0;
+}
+
+/* --- the request --- */
+
+static int check_cluster(struct err *e)
+{
+	const struct repo_subject *s;
+
+	if (repo_require_upgrade(NULL) != ERR_OK)
+		return err_set(e, ERR_REFUSED,
+		               "the password cannot be changed until all nodes are upgraded: see `mha-shell store status`");
+	if (!repo_is_on() && change() == NULL)
+		return err_set(e, ERR_REFUSED,
+		               "backups are turned off: run `mha-shell backup init` with the present password first");
+	if (repo_init_is_running())
+		return err_set(e, ERR_REFUSED, "`backup init` is in progress");
+	for (size_t i = 0; (s = repo_subject_at(i)) != NULL; i++)
+		if (s->round_error.code == ERR_EXISTS) /* a clone would lock its original out */
+			return err_set(e, ERR_REFUSED, "%s", s->round_error.text);
+	return ERR_OK;
+}
+
+int repo_password_request(json_t *settings, const char *password, struct err *e)
+{
+	json_auto_t *retired = json_pack("{s:b}", object_text(credentials(), PASSWORD), true);
+
+	if (password[0] == '\0' || strlen(password) > PASSWORD_BYTES || strpbrk(password, "\r\n") != NULL)
+		return err_set(e, ERR_INVAL, "the new " PASSWORD " must be one line of 1 to %d bytes", PASSWORD_BYTES);
+	if (check_cluster(e) != ERR_OK)
+		return e->code;
+	if (change() != NULL) {
+		json_object_update(retired, json_object_get(change(), "retired"));
+		json_object_set_new(retired, object_text(change(), "wanted"), json_true());
+	}
+	json_object_del(retired, password);
+	if (json_object_size(retired) > RETIRED_MAX)
+		return err_set(e, ERR_REFUSED, "too many changes of the password are unfinished: repeat the last one");
+	if (json_object_size(retired) > 0)
+		json_object_set_new(json_object_get(settings, "credentials"), REPO_CHANGE,
+		                    json_pack("{s:s,s:O}", "wanted", password, "retired", retired));
+	pass.failures = 0;
+	pass.retry_ms = MIN(pass.retry_ms, clock_now_ms() + TASK_SILENCE_MS + RETRY_MS);
+	return ERR_OK;
+}
+
+/* --- a pass --- */
+
+/* The rows of a group's tickets outlast both its removal and a rebuild of the cluster. Returned: json_decref. */
+static json_t *known_groups(void)
+{
+	const json_t *listed = json_object_get(own_catalog(), "groups");
+	json_t *groups = policy_groups_with(REPO_ROW "_tickets");
+	const struct repo_subject *s;
+
+	for (size_t i = 0; i < json_array_size(listed); i++)
+		json_object_set_new(groups, object_text(json_array_get(listed, i), "name"), json_string(""));
+	for (size_t i = 1; (s = repo_subject_at(i)) != NULL; i++)
+		json_object_set_new(groups, s->name, json_string(""));
+	return groups;
+}
+
+static void forget_owners(void)
+{
+	json_decref(pass.owners);
+	pass.owners = NULL;
+}
+
+/* After a failure the next node tries, because this one may lack the repository or a group's OS user. */
+static void start_listing(void)
+{
+	node_set nodes = repo_nodes("") | node_bit(this_node->self);
+	json_t *order = repo_order(repo_settings(), "", "owners");
+
+	while ((nodes & node_bit(pass.node)) == 0)
+		pass.node = (pass.node + 1) % MAX_NODES;
+	pass.subject[0] = '\0';
+	repo_access_add_name(repo_subject(""), order);
+	json_object_set_new(order, "groups", known_groups());
+	repo_run_start(&pass.run, "", LANE_BACKUP_KEYS, node_bit(pass.node), order);
+}
+
+/* Returned: json_decref. */
+static json_t *repository_with(const char *name, const char *password)
+{
+	json_auto_t *copy = json_copy(credentials());
+
+	json_object_set_new(copy, PASSWORD, json_string(password));
+	return repository_of(object_text(repo_settings(), "repository"), copy, name);
+}
+
+static bool is_idle(const struct repo_subject *s)
+{
+	return s->run.task == NULL && s->logs.task == NULL && clock_now_ms() >= s->quiet_ms && !repo_is_being_read(s);
+}
+
+/* No worker still needs a retired password or holds a lock, and no new one gets its order until this one has ended. */
+static void start_rekeying(const struct repo_subject *s)
+{
+	json_t *order = repo_order(repo_settings(), "", "rekey"), *others = json_array(), *value;
+	json_t *repo = repository_with(s->name, object_text(change(), "wanted"));
+	const char *retired, *part = object_number(pass.finished, s->name) == 0 ? "logs" : "base";
+
+	repo_run_defer(object_text(repo, "address"));
+	if (s->name[0] != '\0')
+		json_object_set_new(repo, "address", json_sprintf("%s/%s", object_text(repo, "address"), part));
+	json_object_foreach(json_object_get(change(), "retired"), retired, value)
+	{
+		assert(strcmp(retired, object_text(change(), "wanted")) != 0);
+		json_array_append_new(others, repository_with(s->name, retired));
+	}
+	json_object_update_new(order, json_pack("{s:o,s:o,s:b,s:b,s:b}", "repo", repo, "others", others, "remove",
+	                                        is_removing(), "required", repo_logs_is_initialized(s), "unlock", true));
+	repo_run_start(&pass.run, object_text(pass.owners, s->name), LANE_BACKUP_KEYS, node_bit(pass.node), order);
+}
+
+/* The store gets a key last and loses one first, so a password that can begin a rebuild opens every group. It also ends each
+ * pass, which shows that no group was skipped because the storage was away. NULL: all are done. */
+static const char *next_subject(void)
+{
+	int64_t store_turns = object_number(pass.finished, "");
+	const char *name;
+	json_t *owner;
+
+	if (is_removing() && store_turns == 0)
+		return "";
+	json_object_foreach(pass.owners, name, owner)
+	{
+		if (object_number(pass.finished, name) < 2)
+			return name;
+	}
+	return store_turns < 1 + is_removing() ? "" : NULL;
+}
+
+static bool has_new_group(void)
+{
+	const struct repo_subject *s;
+
+	for (size_t i = 1; (s = repo_subject_at(i)) != NULL; i++)
+		if (json_object_get(pass.owners, s->name) == NULL)
+			return true;
+	return false;
+}
+
+static void end_run(void)
+{
+	repo_run_end(&pass.run);
+	repo_run_defer(NULL);
+}
+
+static void fail(const struct err *e, bool has_answered)
+{
+	pass.error = *e;
+	str_copy(pass.failed, sizeof pass.failed, pass.subject);
+	(void)err_wrap(&pass.error, "%s", repo_label(pass.subject));
+	log_warn("backup", "could not change the password: %s -> retrying", pass.error.text);
+	pass.failures++;
+	pass.retry_ms = clock_now_ms() + MIN((int64_t)pass.failures * RETRY_MS, RETRY_MAX_MS);
+	if (!has_answered)
+		pass.retry_ms += TASK_SILENCE_MS;
+	pass.node = (pass.node + 1) % MAX_NODES;
+	forget_owners();
+	if (pass.subject[0] == '\0') /* the storage may have been away for the groups too */
+		json_object_clear(pass.finished);
+}
+
+static void follow(void)
+{
+	struct err e = ERR_INIT;
+	enum step_outcome outcome = repo_run_poll(&pass.run, &e);
+
+	if (outcome == STEP_WAITING && clock_now_ms() - repo_run_progress_ms(&pass.run) < STALL_MS)
+		return;
+	if (outcome == STEP_WAITING)
+		(void)err_set(&e, ERR_TIMEOUT, "the repository did not respond within %d s", STALL_MS / 1000);
+	if (outcome != STEP_DONE) {
+		fail(&e, outcome == STEP_FAILED);
+	} else if (pass.owners == NULL) {
+		pass.owners = json_incref(json_object_get(pass.run.task->report, "groups"));
+	} else {
+		json_object_set_new(pass.finished, pass.subject, json_integer(object_number(pass.finished, pass.subject) + 1));
+		if (strcmp(pass.subject, pass.failed) == 0)
+			pass.failures = 0;
+	}
+	end_run();
+}
+
+/* Ends the controller. The next one reads whether this was committed. */
+static void record_pass(void)
+{
+	json_auto_t *settings = json_deep_copy(repo_settings());
+	json_t *next = json_object_get(settings, "credentials");
+	struct err e = ERR_INIT;
+	struct buf sql = {0};
+
+	txn_begin(&sql);
+	json_object_set(next, PASSWORD, json_object_get(change(), "wanted"));
+	if (is_removing()) {
+		json_object_del(next, REPO_CHANGE);
+		txn_event(&sql, "info", "", "changed the password of the backup repository");
+	}
+	if (repo_put_settings(&sql, settings, &e) != ERR_OK) {
+		buf_done(&sql);
+		fail(&e, true);
+		return;
+	}
+	pass.retry_ms = clock_now_ms() + RETRY_MS / 3;
+	decisions_flush();
+	txn_commit(&sql, COMMIT_MS, NULL, NULL);
+	leader_refresh("the password of the backup repository is being changed");
+}
+
+static void advance(void)
+{
+	const char *name = next_subject();
+
+	if (pass.owners == NULL || has_new_group()) {
+		forget_owners();
+		start_listing();
+	} else if (name == NULL) {
+		record_pass();
+	} else {
+		str_copy(pass.subject, sizeof pass.subject, name);
+		if (is_idle(repo_subject(name)))
+			start_rekeying(repo_subject(name));
+	}
+}
+
+static void begin_pass(const json_t *with)
+{
+	end_run();
+	forget_owners();
+	json_decref(pass.credentials);
+	json_decref(pass.finished);
+	pass.credentials = json_deep_copy(with);
+	pass.finished = json_object();
+	pass.node = this_node->self;
+	pass.failures = 0;
+}
+
+void repo_password_tick(void)
+{
+	struct err e = ERR_INIT;
+
+	if (!node_has_generation() && pass.credentials != NULL)
+		begin_pass(NULL);
+	if (leader_view() == NULL || repo_settings() == NULL || repo_require(&e) != ERR_OK)
+		return;
+	/* Also a worker of a replaced change runs to its end, so that no two remove each other's keys. */
+	if (pass.run.task != NULL) {
+		follow();
+		return;
+	}
+	if (!json_equal(pass.credentials, credentials()))
+		begin_pass(credentials());
+	if (change() != NULL && !repo_init_is_running() && clock_now_ms() >= pass.retry_ms)
+		advance();
+}
+
+/* --- the status --- */
+
+void repo_password_problem(struct buf *ret)
+{
+	if (change() != NULL && pass.failures >= MAX(2, __builtin_popcount(repo_nodes(""))))
+		buf_printf(ret, "the change of the password is unfinished: %s", pass.error.text);
+}
+
+json_t *repo_password_json(void)
+{
+	struct err e = ERR_INIT;
+	struct buf problem = {0};
+	json_t *o;
+
+	if (repo_require(&e) != ERR_OK || change() == NULL)
+		return NULL;
+	buf_puts(&problem, "");
+	repo_password_problem(&problem);
+	o = json_pack("{s:s,s:o}", "phase", is_removing() ? "removing" : "adding", "error", api_text(problem.data));
+	buf_done(&problem);
+	return o;
+}

@@ -1,0 +1,82 @@
+#include "drivers/backup/access.h"
+
+#include "core/base/object.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+static int check_directory(const char *dir, struct err *e)
+{
+	static const char *const parts[] = {".", "data", "index", "locks", "snapshots"};
+	char path[PATH_MAX];
+
+	if (access(backup_path(dir, "config", path), R_OK) != 0)
+		return err_sys(e, errno, "could not read \"%s\"", path);
+	/* restic creates a missing directory. */
+	for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++)
+		if (access(backup_path(dir, parts[i], path), R_OK | W_OK | X_OK) != 0 && errno != ENOENT)
+			return err_sys(e, errno, "could not write to \"%s\"", path);
+	return ERR_OK;
+}
+
+/* restic writes a lock and removes it. A prune or a repair that is in its way says nothing about this node. */
+static int check_remote(const struct restic *r, struct err *e)
+{
+	const char *args[] = {"cat", "config", NULL};
+	int rc = restic_run(r, args, NULL, e);
+
+	if (rc != ERR_OK && restic_cause(e->text) == RESTIC_LOCKED)
+		return ERR_OK;
+	return rc;
+}
+
+static int check_writing(const struct restic *r, bool is_quick, struct err *e)
+{
+	if (restic_directory(r) != NULL)
+		return check_directory(restic_directory(r), e);
+	return is_quick ? ERR_OK : check_remote(r, e);
+}
+
+static bool is_still_there(const struct restic *r, const char *id)
+{
+	char path[PATH_MAX];
+
+	if (restic_directory(r) == NULL)
+		return true;
+	snprintf(path, sizeof path, "%s/snapshots/%s", restic_directory(r), id);
+	return access(path, R_OK) == 0;
+}
+
+static int check_contents(struct job *j, struct err *e)
+{
+	const char *name = object_text(j->order, "name");
+	int rc = job_list_as_owner(j, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	for (size_t i = 0; i < j->manifests.count; i++) {
+		const struct manifest *m = &j->manifests.all[i];
+
+		if (name[0] == '\0' || strcmp(m->name, name) == 0) {
+			json_object_set_new(j->answer, "seen", json_string(m->id));
+			return ERR_OK;
+		}
+	}
+	return err_set(e, ERR_REFUSED, "backup %s is missing there: every node must reach the same repository, not a copy",
+	               name);
+}
+
+int access_check(struct job *j, struct err *e)
+{
+	const char *seen = object_text(j->order, "seen");
+	bool is_quick = seen[0] != '\0' && is_still_there(&j->restic, seen);
+	int rc = check_writing(&j->restic, is_quick, e);
+
+	if (rc == ERR_OK && j->ctx != NULL)
+		rc = check_writing(&j->bases, is_quick, e);
+	if (rc != ERR_OK || is_quick)
+		return rc;
+	return check_contents(j, e);
+}

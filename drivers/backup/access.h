@@ -1,0 +1,11 @@
+/* The order "access": whether this node could back up and restore. */
+#ifndef DRIVERS_BACKUP_ACCESS_H
+#define DRIVERS_BACKUP_ACCESS_H
+
+#include "drivers/backup/job.h"
+
+/* The repository must be this cluster's, be writable, and have the backup "name" if the order gives one. The answer "seen" is
+ * the id of a snapshot. An order that repeats it asks only for the checks that need no run of restic. */
+int access_check(struct job *j, struct err *e) MUST_USE;
+
+#endif

@@ -1,0 +1,139 @@
+#include "drivers/backup/keys.h"
+
+#include "core/base/object.h"
+#include "drivers/backup/access.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#define PREFIX  "group-"
+#define ID_SIZE 65
+
+static void add_directories(const char *store_dir, json_t *groups)
+{
+	char path[PATH_MAX];
+	DIR *dir = opendir(backup_path(store_dir, "..", path));
+	const struct dirent *entry;
+
+	if (dir == NULL) /* it need not be readable */
+		return;
+	while ((entry = readdir(dir)) != NULL)
+		if (strncmp(entry->d_name, PREFIX, strlen(PREFIX)) == 0 && str_is_name(entry->d_name + strlen(PREFIX)))
+			json_object_set_new(groups, entry->d_name + strlen(PREFIX), json_string(""));
+	closedir(dir);
+}
+
+int keys_find_owners(struct job *j, struct err *e)
+{
+	json_t *groups = json_deep_copy(json_object_get(j->order, "groups")), *owner;
+	const char *store_dir = restic_directory(&j->restic), *name;
+	int rc = access_check(j, e);
+
+	json_object_set_new(j->answer, "groups", groups);
+	if (rc != ERR_OK || store_dir == NULL)
+		return rc;
+	add_directories(store_dir, groups);
+	json_object_foreach(groups, name, owner)
+	{
+		char dir[PATH_MAX], logs[PATH_MAX], uid[16];
+		struct stat st;
+
+		snprintf(dir, sizeof dir, "%s/../" PREFIX "%s", store_dir, name);
+		if (stat(backup_path(dir, "logs", logs), &st) != 0 && stat(dir, &st) != 0)
+			continue;
+		snprintf(uid, sizeof uid, "%u", (unsigned)st.st_uid);
+		json_string_set(owner, uid);
+	}
+	return ERR_OK;
+}
+
+static int use_password(const char *password, struct err *e)
+{
+	if (setenv("RESTIC_PASSWORD", password, 1) != 0)
+		return err_sys(e, errno, "environment");
+	return ERR_OK;
+}
+
+/* A key that the password opens; ERR_NOTFOUND if there is none. Later runs of restic use this password. */
+static int find_key(const struct restic *r, const char *password, char ret[ID_SIZE], struct err *e)
+{
+	const char *args[] = {"key", "list", "--no-lock", "--json", NULL};
+	json_auto_t *keys = NULL;
+	struct buf out = {0};
+	int rc = use_password(password, e);
+
+	if (rc == ERR_OK)
+		rc = restic_run(r, args, &out, e);
+	if (rc == ERR_OK)
+		keys = json_loads(strstr(out.data, "[{"), JSON_DISABLE_EOF_CHECK, NULL);
+	buf_done(&out);
+	if (rc != ERR_OK)
+		return restic_cause(e->text) == RESTIC_WRONG_PASSWORD ? ERR_NOTFOUND : ERR_IO;
+	for (size_t i = 0; i < json_array_size(keys); i++)
+		if (json_is_true(json_object_get(json_array_get(keys, i), "current")))
+			return object_copy(json_array_get(keys, i), "id", ret, ID_SIZE, e);
+	return err_set(e, ERR_PROTOCOL, "restic did not name the key that it uses");
+}
+
+/* The password goes through the standard input, because restic trims one that it reads from a file. */
+static int add_key(struct job *j, const char *password, struct err *e)
+{
+	const char *args[] = {"key", "add", NULL};
+	char id[ID_SIZE];
+	int rc = job_unlock(j, &j->restic, e);
+
+	if (rc == ERR_OK)
+		rc = restic_feed(&j->restic, args, password, NULL, e);
+	if (rc == ERR_OK)
+		rc = find_key(&j->restic, password, id, e);
+	return rc;
+}
+
+/* restic runs with the password that stays, and refuses to remove the key that it uses. So that key always remains. */
+static int remove_keys(struct job *j, const char *password, const char *retired, struct err *e)
+{
+	char id[ID_SIZE];
+	const char *args[] = {"key", "remove", id, NULL};
+	int rc;
+
+	while ((rc = find_key(&j->restic, retired, id, e)) == ERR_OK) {
+		rc = use_password(password, e);
+		if (rc == ERR_OK)
+			rc = job_unlock(j, &j->restic, e);
+		if (rc == ERR_OK)
+			rc = restic_run(&j->restic, args, NULL, e);
+		if (rc != ERR_OK)
+			return rc;
+	}
+	return rc == ERR_NOTFOUND ? ERR_OK : rc;
+}
+
+static bool is_absent(const struct err *e)
+{
+	return restic_cause(e->text) == RESTIC_ABSENT && strstr(e->text, "unable to open config file") != NULL;
+}
+
+int keys_change(struct job *j, struct err *e)
+{
+	const char *password = object_text(json_object_get(j->order, "repo"), "password");
+	const json_t *others = json_object_get(j->order, "others");
+	char id[ID_SIZE];
+	int rc = find_key(&j->restic, password, id, e);
+	bool has_key = rc == ERR_OK;
+
+	for (size_t i = 0; rc == ERR_NOTFOUND && i < json_array_size(others); i++)
+		rc = find_key(&j->restic, object_text(json_array_get(others, i), "password"), id, e);
+	if (rc != ERR_OK && !json_is_true(json_object_get(j->order, "required")) && (rc == ERR_NOTFOUND || is_absent(e)))
+		return ERR_OK;
+	if (rc == ERR_OK && !has_key)
+		rc = add_key(j, password, e);
+	if (!json_is_true(json_object_get(j->order, "remove")))
+		return rc;
+	for (size_t i = 0; rc == ERR_OK && i < json_array_size(others); i++)
+		rc = remove_keys(j, password, object_text(json_array_get(others, i), "password"), e);
+	return rc;
+}

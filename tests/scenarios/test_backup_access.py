@@ -1,0 +1,136 @@
+"""Who can use the repository: every data node, an administrator's restic, and the holder of the password."""
+
+import hashlib
+import json
+import os
+import pathlib
+import shutil
+import signal
+import subprocess
+
+from backup_worker import Repository
+from backups import PASSWORD, WAIT_S, in_mounts, init, listing, prepare, refused, wait_restic, wait_restorable
+from lab import wait_for
+from scenario import ENGINES, scenario
+from verification import shell
+
+ROW = {"layouts": ["arbiter"], "empty": {ENGINES[1:]: "the storage does not depend on the engine"}, "spoils": True}
+NEW = " a new 'pässword' "
+
+
+def state(group):
+    return json.loads(shell(group, "-f", "json", "backup", "list").stdout)
+
+
+@scenario(**ROW)
+def test_a_replica_that_could_not_back_up_is_named(group):
+    def wait_problems(text):
+        def check():
+            now = state(group)
+            return all(s["problem"].startswith(host + " cannot use") and text in s["problem"] for s in (now["store"], now["groups"][0]))
+        wait_for(text, check, 120, every=1)
+
+    init(group)
+    host, repository = group.replicas[0], prepare(group)[0]
+    subprocess.run(["cp", "-a", repository, repository + ".old"], check=True)
+    shell(group, "backup", "create")
+    for text, *mount in (("Read-only", "-obind,ro", repository, repository), ("No such file", "-ttmpfs", "empty", repository),
+                         ("not a copy", "--bind", repository + ".old", repository)):
+        in_mounts(group, host, "mount", *mount)
+        wait_problems(text)
+    in_mounts(group, host, "mount", "--bind", "/dev/null", shutil.which("restic"))
+    wait_problems("install restic")
+    group.wait_health("degraded", host + " cannot use")
+    in_mounts(group, host, "umount", "-l", shutil.which("restic"), repository, repository, repository)
+    group.wait_health("ok")
+
+
+def stop_with_lock(group, repo, user, zone="Asia/Shanghai"):
+    """An administrator's repair that is still at work."""
+    logs = repo.dir / "repository/logs"
+    process = subprocess.Popen(["restic", "-q", "--no-cache", "-r", logs, "rebuild-index"], user=user, cwd="/",
+                               env={**os.environ, "RESTIC_PASSWORD": repo.repo["password"], "TZ": zone})
+    group.cleanup.callback(process.kill)
+    (lock,) = wait_for("its lock", lambda: list(logs.glob("locks/" + "?" * 64)), every=0.002)
+    process.send_signal(signal.SIGSTOP)
+    return process, lock
+
+
+@scenario(**ROW)
+def test_only_the_locks_of_our_workers_and_of_dead_programs_are_removed(group):
+    repo = Repository(group)
+    repo.ship()
+    for user, zone in ((repo.user, "America/Denver"), ("root", "UTC")):
+        process, lock = stop_with_lock(group, repo, user, zone)
+        assert group.write(1)
+        assert "is locked by" in repo.ask("logs", unlock=True).get("error", "") and lock.exists()
+        process.kill()
+        process.wait()
+        os.utime(lock, (0, 0))
+        repo.ship(unlock=True)
+        assert not lock.exists()
+
+    # A stopped process looks as alive as one on a lost host.
+    (repo.dir / "group-main").symlink_to("repository")
+    with repo.begin("base", repo={**repo.repo, "address": str(repo.dir / "group-main")}):
+        restic = wait_restic(group, group.first, "backup", "base")
+        wait_for("its lock", lambda: list(repo.dir.glob("repository/base/locks/" + "?" * 64)), every=0.002)
+        os.kill(restic, signal.SIGSTOP)
+        assert list(repo.dir.glob("repository/base/locks/*"))
+        order = {"op": "init", "repo": {**repo.repo, "address": str(repo.dir / "other")}, "token": "token", "unlock": True}
+        (repo.dir / "other").mkdir()
+        for part in ("logs", "base"):
+            (repo.dir / "other" / part).symlink_to(repo.dir / "repository/base")
+        repo.run(**order)
+        assert not list(repo.dir.glob("repository/base/locks/*"))
+
+
+def opened_by(group, password):
+    """The repositories that plain restic opens."""
+    root, opened = pathlib.Path(prepare(group)[0]), set()
+    for config in [*root.glob("*/config"), *root.glob("*/*/config")]:
+        path, key = config.parent.relative_to(root), password
+        if path.name != "store":
+            key = hashlib.sha256(("%s:%s" % (path.parts[0].removeprefix("group-"), password)).encode()).hexdigest()
+        done = subprocess.run(["restic", "--no-lock", "--no-cache", "-r", config.parent, "cat", "config"], env={**os.environ, "RESTIC_PASSWORD": key},
+                              capture_output=True, check=False)
+        if done.returncode == 0:
+            opened.add(str(path))
+    return opened
+
+
+def change_to(group, password):
+    return ["backup", "password", *prepare(group, password)[1:]]
+
+
+@scenario(**ROW)
+def test_an_interrupted_change_of_the_password_finishes(group):
+    everything = {"store", "group-main/logs", "group-main/base", "group-gone/logs", "group-gone/base"}
+    shell(group, "-y", "group", "create", "gone", "--engine", "postgresql", "--port", "5440")
+    init(group, "log_interval=5s")
+    shell(group, "-y", "group", "remove", "gone")
+    refused(group, "RESTIC_PASSWORD", *change_to(group, ""))
+    refused(group, "backup password", "backup", "init", *prepare(group, NEW))
+
+    keys = pathlib.Path(prepare(group)[0], "group-main/base/keys")
+    keys.chmod(0o500)
+    refused(group, "permission denied", *change_to(group, "abandoned"))
+    group.wait_health("degraded", "password is unfinished")
+    assert opened_by(group, PASSWORD) == everything and opened_by(group, "abandoned") & {"store", "group-main/logs"} == {"group-main/logs"}
+    assert group.write(1)
+    wait_restorable(group)
+
+    shell(group, "-y", *change_to(group, NEW), "--no-wait")
+    keys.chmod(0o700)
+    leader = group.status()["leader"]
+    wait_for("the switch", lambda: state(group)["password_change"]["phase"] == "removing", WAIT_S, every=0.5)
+    wait_restic(group, leader, "remove")
+    group.crash(leader)
+    assert opened_by(group, NEW) == everything
+    group.wait_writable()
+    assert group.write(2)
+    wait_for("the end of the change", lambda: "password_change" not in state(group), WAIT_S, every=1)
+    assert opened_by(group, NEW) == everything and not opened_by(group, PASSWORD) and not opened_by(group, "abandoned")
+    assert "already" in shell(group, "-y", *change_to(group, NEW)).stderr
+    shell(group, "backup", "drill")
+    assert not listing(group)["problem"] and "pässword" not in shell(group, "-f", "json", "cluster", "events").stdout
