@@ -67,7 +67,7 @@ def test_only_the_locks_of_our_workers_and_of_dead_programs_are_removed(group):
         process.kill()
         process.wait()
         os.utime(lock, (0, 0))
-        repo.ship(unlock=True)
+        repo.run("logs", unlock=True)
         assert not lock.exists()
 
     # A stopped process looks as alive as one on a lost host.
@@ -115,7 +115,7 @@ def test_an_interrupted_change_of_the_password_finishes(group):
     keys = pathlib.Path(prepare(group)[0], "group-main/base/keys")
     keys.chmod(0o500)
     refused(group, "permission denied", *change_to(group, "abandoned"))
-    group.wait_health("degraded", "password is unfinished")
+    assert "password is unfinished" in str(group.status()["health"])
     assert opened_by(group, PASSWORD) == everything and opened_by(group, "abandoned") & {"store", "group-main/logs"} == {"group-main/logs"}
     assert group.write(1)
     wait_restorable(group)
