@@ -9,6 +9,7 @@
 #include "core/api/routes.h"
 #include "core/api/routes/handlers.h"
 #include "core/base/log.h"
+#include "core/host/own_catalog.h"
 #include "core/leader/leadership.h"
 #include "core/node/heartbeats.h"
 
@@ -102,7 +103,11 @@ static void call_with_group(struct http_request *r, const struct route_rule *rul
 	const struct group_record *g = ctl_find_group(leader_view(), name);
 	json_t *body;
 
-	if (g == NULL) {
+	if (g == NULL && rule->with_body == api_group_restore &&
+	    object_find(json_object_get(own_catalog(), "groups"), "name", name) != NULL) {
+		api_errorf(r, ERR_NOTFOUND, "restore it with --as and its own or a new name; `mha-shell group create` serves its kept data",
+		           "group \"%s\" does not exist: it was removed", name);
+	} else if (g == NULL) {
 		api_errorf(r, ERR_NOTFOUND, "see `mha-shell group list`", "group \"%s\" does not exist", name);
 	} else if (rule->with_group != NULL) {
 		rule->with_group(r, g);

@@ -136,6 +136,7 @@ struct group_record {
 	bool is_blocking;      /* on_standby_loss: block */
 	enum failsafe failsafe;
 	int auth; /* enum replication_auth */
+	bool has_backups; /* the cluster has a repository; only remedies mention it */
 	bool is_paused;
 	bool is_early; /* the new primary may be promoted before it holds the lease: nobody can acknowledge for the old one */
 	enum op_kind op;

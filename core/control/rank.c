@@ -404,8 +404,14 @@ const char *rank_way_out(const struct ctl *c, const struct group *g, int node, b
 	for (int i = 0; i < c->node_count && !is_able && !view_is_fresh(c, g, g->rec.primary); i++)
 		if (g->rec.source == SOURCE_STAGED && rank_check(c, g, i, true) == RANK_HISTORY)
 			return "; bring the primary's host back, or use `group restore`";
+	if (g->rec.has_backups && !view_is_fresh(c, g, g->rec.primary) && node == NODE_NONE && !is_able)
+		return "; bring the primary's host back, or use `group restore`";
 	if (!is_able || is_forced)
 		return "";
+	if (g->rec.has_backups && !view_is_fresh(c, g, g->rec.primary))
+		return "; bring the primary's host back, or risk data loss with `group restore` or `group failover --force`";
+	if (g->rec.has_backups && g->inst[g->rec.primary].r.process != PROC_RUNNING)
+		return "; use `group restore` or `group failover --force` to accept possible data loss";
 	if (!view_is_fresh(c, g, g->rec.primary))
 		return "; bring the primary's host back, or use `group failover --force` to accept possible data loss";
 	return "; use `group failover --force` to accept possible data loss";

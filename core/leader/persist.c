@@ -189,6 +189,7 @@ static void read_sync_count(struct group_record *r)
 /* The policies that the controller decides by. */
 static void read_policies(struct group_record *r)
 {
+	r->has_backups = policy_row("backup")[0] != '\0';
 	r->failsafe = failsafe_parse(policy_of_group(r->name, "failsafe").text);
 	if (r->failsafe == FAILSAFE_COUNT) /* a name that an older build does not know is the strictest there is */
 		r->failsafe = FAILSAFE_OFF;

@@ -452,6 +452,21 @@ static int restore_in_place(struct shell *sh, const struct options *o, const cha
 	return run_jobs(sh, o, "restore", path, json_pack("{s:O,s:s*}", "target", target, "node", args[1]), e);
 }
 
+/* If the group exists, the cluster refuses the name. */
+static int confirm_own_name(struct shell *sh, const struct options *o, struct err *e)
+{
+	static const char effect[] = "The data that was kept when the group was removed may be newer than its backups.\n"
+	                             "It will be replaced and set aside. To serve it instead, use `group create`.\n";
+	json_auto_t *reply = NULL;
+	int rc = api_get(sh, "/v1/groups", &reply, e);
+
+	if (rc != ERR_OK || poll_group(reply, o->as) != NULL)
+		return rc;
+	if (o->yes)
+		fputs(effect, stderr);
+	return confirm(sh, o, effect, NULL, e);
+}
+
 static int restore_beside(struct shell *sh, const struct options *o, const char *const *args, json_t *target, struct err *e)
 {
 	json_t *body, *jobs;
@@ -462,6 +477,8 @@ static int restore_beside(struct shell *sh, const struct options *o, const char 
 		return err_set(e, ERR_INVAL, "invalid group name \"%.40s\"", o->as);
 	if (o->port != NULL && str_to_u64(o->port, "--port", 1, UINT16_MAX, &port, e) != ERR_OK)
 		return ERR_INVAL;
+	if (strcmp(o->as, args[0]) == 0 && confirm_own_name(sh, o, e) != ERR_OK)
+		return e->code;
 	body = json_pack("{s:s*,s:s*,s:[s*],s:{s:s,s:O}}", "node", args[1], "engine", o->engine, "vips", o->vip, "restore",
 	                 "source", args[0], "target", target);
 	if (port != 0)

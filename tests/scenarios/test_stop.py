@@ -138,6 +138,21 @@ def test_the_repository_has_the_last_commit(group):
     assert warnings(group, "group", "remove", "main") == []
     assert copy_values(group) == [1, 2]
     refused(group, "choose another name", "group", "restore", "copy", "--latest", "--as", "main")
+    refused(group, "--as", "group", "restore", "main", "--latest")
+    asked = shell(group, "group", "restore", "main", "--latest", "--as", "main", check=False)
+    assert asked.returncode != 0 and "may be newer" in asked.stderr
+
+
+@scenario(layouts=["arbiter"], empty=NO_BACKUPS, spoils=True)
+def test_a_repeated_stop_knows_what_the_first_has_seen(group):
+    backups.init(group, "log_interval=1h")
+    assert group.write(1)
+    assert warnings(group, "cluster", "stop") == []
+    group.crash(group.first)
+    wait_for("the next leader", lambda: group.status().get("leader") == group.replicas[0])
+    assert warnings(group, "cluster", "stop") == []
+    shell(group, "cluster", "start")
+    assert group.first + " is unreachable" in str(warnings(group, "cluster", "stop"))
 
 
 @scenario(layouts=["three"], spoils=True)

@@ -17,6 +17,7 @@
 #include "core/records/txn.h"
 
 #include <assert.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,6 +25,7 @@
 #define ANSWER_MS 170000 /* a node that has forwarded the request waits 175 s */
 #define COMMIT_MS 5000
 #define RETRY_MS  1000
+#define SEEN_ROW  "seen_stop"
 
 /* The last backup of a group or of the store. */
 struct flush {
@@ -85,28 +87,59 @@ static void warn(struct request *q, const char *group, const char *text)
 	buf_done(&line);
 }
 
+/* Names this stop of the group, and the repository's settings. Valid until the next call. */
+static const char *stop_id(const struct group_record *g)
+{
+	static char id[120];
+
+	snprintf(id, sizeof id, "%" PRIu64 " %" PRIu64 " %" PRIu64 " %.20s", g->history, g->epoch, g->step,
+	         object_text(repo_settings(), "token"));
+	return id;
+}
+
+/* A repeated stop cannot ask a host that is off by then, so the store keeps what was seen: that the node's server stopped
+ * cleanly or, if node is NULL, that the last logs were backed up. */
+static bool was_seen(const struct group_record *g, const char *node)
+{
+	return g != NULL && strcmp(policy_row(policy_name(g->name, node, SEEN_ROW)), stop_id(g)) == 0;
+}
+
+static void note_seen(const struct group_record *g, const char *node)
+{
+	struct buf sql = {0};
+
+	if (g == NULL || was_seen(g, node))
+		return;
+	policy_rows_update(policy_name(g->name, node, SEEN_ROW), stop_id(g));
+	txn_begin(&sql);
+	policy_put(&sql, policy_name(g->name, node, SEEN_ROW), "%s", stop_id(g));
+	txn_commit(&sql, COMMIT_MS, NULL, NULL);
+}
+
 static void warn_of_servers(struct request *q, const struct group_record *g)
 {
 	for (int node = 0; node < MAX_NODES; node++) {
 		const struct instance_report *r;
-		char text[160];
+		char text[160] = "";
 
-		if ((g->instances & node_bit(node)) == 0)
+		if ((g->instances & node_bit(node)) == 0 || was_seen(g, node_name(node)))
 			continue;
 		r = ctl_instance(leader_view(), index_of(g), node);
 		if (r == NULL || !ctl_is_online(leader_view(), node, clock_now_ms()))
 			snprintf(text, sizeof text, "%s is unreachable, so its server may still be running", node_name(node));
 		else if (r->process != PROC_ABSENT && !r->is_clean)
 			snprintf(text, sizeof text, "the server on %s was not shut down cleanly", node_name(node));
+		if (text[0] != '\0')
+			warn(q, g->name, text);
 		else
-			continue;
-		warn(q, g->name, text);
+			note_seen(g, node_name(node));
 	}
 }
 
 /* group: "" for the store. Returns whether it has ended. */
 static bool run_flush(struct request *q, const char *group, struct flush *f)
 {
+	const struct group_record *g = ctl_find_group(leader_view(), group);
 	struct err e = ERR_INIT;
 	enum flush_outcome outcome;
 
@@ -119,7 +152,9 @@ static bool run_flush(struct request *q, const char *group, struct flush *f)
 		(void)err_set(&q->awaited, ERR_TIMEOUT, "writing to the backup repository");
 		return false;
 	}
-	if (outcome == FLUSH_FAILED) {
+	if (outcome == FLUSH_DONE)
+		note_seen(g, NULL);
+	if (outcome == FLUSH_FAILED && !was_seen(g, NULL)) {
 		(void)err_wrap(&e, group[0] != '\0' ? "the last logs were not backed up" : "the store was not backed up");
 		warn(q, group, e.text);
 	}

@@ -135,6 +135,16 @@ static void create_listed(struct http_request *r, const char *group, const char 
 
 /* --- any other group: the nodes check it first --- */
 
+static void refuse_kept_data(struct http_request *r, const char *name, const struct err *e)
+{
+	char hint[200] = "nothing was changed";
+
+	if (repo_settings() != NULL)
+		snprintf(hint, sizeof hint, "nothing was changed; before you use --force, consider `mha-shell group restore %s --latest --as %s`",
+		         name, name);
+	api_error(r, e->code, e->text, hint);
+}
+
 static void accepted(struct http_request *r, const json_t *proposal, node_set running)
 {
 	const json_t *group = json_object_get(proposal, "group");
@@ -149,7 +159,7 @@ static void accepted(struct http_request *r, const json_t *proposal, node_set ru
 
 	if (removed != NULL && restore == NULL && !json_is_true(json_object_get(proposal, "force"))) {
 		if (kept_data_check(removed, primary, running, &e) != ERR_OK) {
-			api_error(r, e.code, e.text, "nothing was changed");
+			refuse_kept_data(r, name, &e);
 			return;
 		}
 		row.needs_database = kept_data_nodes(removed) != 0;
@@ -158,6 +168,10 @@ static void accepted(struct http_request *r, const json_t *proposal, node_set ru
 		api_errorf(r, ERR_REFUSED,
 		           "start that node, or name another one; the group begins with the data on the named node",
 		           "the first primary, node \"%.40s\", is offline or has no instance of group \"%s\"", first, name);
+		return;
+	}
+	if (restore != NULL && ctl_is_maintenance(leader_view(), primary)) {
+		api_errorf(r, ERR_REFUSED, "end the maintenance, or name another node", "node %s is in maintenance", first);
 		return;
 	}
 	if (removed != NULL)

@@ -25,6 +25,10 @@ int restore_job_find_node(const struct ctl *c, const char *group, int wanted_nod
 	int best = NODE_NONE;
 
 	assert(g != NULL);
+	if (wanted_node != NODE_NONE && wanted_node != g->primary && ctl_is_maintenance(c, wanted_node)) {
+		(void)err_set(e, ERR_REFUSED, "the requested node is in maintenance: end that, or choose another");
+		return NODE_NONE;
+	}
 	if (report_of(c, g, wanted_node, now_ms) != NULL)
 		return wanted_node;
 	if (wanted_node != NODE_NONE) {

@@ -47,6 +47,19 @@ static void lose_standby(struct bench *b)
 	bench_begin_again(b, 0, &r);
 }
 
+static void with_backups_a_restore_is_named_before_force(void **state)
+{
+	struct bench *b = *state;
+	struct group_record r = *bench_record(b);
+
+	r.has_backups = true;
+	bench_begin_again(b, 0, &r);
+	bench_lose_primary(b);
+	lose_standby(b);
+	bench_run(b, 5000);
+	assert_non_null(strstr(bench_record(b)->reason, "`group restore` or `group failover --force`"));
+}
+
 static void a_switchover_from_a_silent_primary_does_not_bar_the_failover(void **state)
 {
 	struct bench *b = *state;
@@ -156,6 +169,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	        CTL_TEST(a_switchover_from_a_silent_primary_does_not_bar_the_failover),
+	        CTL_TEST(with_backups_a_restore_is_named_before_force),
 	        CTL_TEST(a_silent_primary_that_replicas_still_hear_is_replaced_if_the_operator_says_so),
 	        CTL_TEST(nothing_waits_for_a_server_that_hangs),
 	        CTL_TEST(a_group_without_a_first_primary_takes_no_commands),

@@ -54,6 +54,7 @@ static void a_lost_node_is_replaced_by_an_eligible_one(void **state)
 	assert_int_equal(restore_job_find_node(b->ctl, "main", NODE_NONE, b->now_ms, &e), NODE_NONE);
 	assert_int_equal(restore_job_find_node(b->ctl, "main", N1, b->now_ms, &e), NODE_NONE);
 	assert_int_equal(restore_job_find_node(b->ctl, "main", N2, b->now_ms, &e), N2);
+	assert_int_equal(restore_job_find_node(b->ctl, "main", N3, b->now_ms, &e), NODE_NONE);
 }
 
 static void a_released_copy_does_not_stop_the_group(void **state)
