@@ -135,3 +135,20 @@ def test_undo_a_mistake(tmp_path):
         assert sql(n1, "TABLE t") == ["1"]
         follow(guide, undo)
         assert sql(n1, "TABLE t") == ["2"]
+
+
+@pytest.mark.long
+def test_a_rebuild_from_before_a_change_of_the_password(tmp_path):
+    with fresh_hosts(tmp_path, "n1") as guide:
+        n1 = set_up(guide)
+        older = json.loads(n1.run("mha-shell", "-f", "json", "backup", "list"))["store"]["backups"][-1]["name"]
+        n1.run("mha-shell", "-y", "group", "remove", "main")
+        n1.run("env", "RESTIC_PASSWORD=second", "mha-shell", "-y", "backup", "password")
+        credentials = n1.run("cat", "/etc/backup.env")
+    with fresh_hosts(tmp_path, "n1") as guide:
+        n1, rebuild = guide.hosts["n1"], [*page("runbooks/rebuild.md")[0].commands[0].split(), "--backup", older]
+        n1.run("tee", "/etc/backup.env", text=credentials)
+        assert "wrong password" in n1.run(*rebuild, check=False)
+        n1.run("tee", "/etc/backup.env", text="RESTIC_PASSWORD=second")
+        n1.run(*rebuild)
+        assert sql(n1, "TABLE t") == ["1"]
