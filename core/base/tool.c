@@ -46,8 +46,14 @@ static int start(const struct tool *t, int out_fd, struct spawned *ret, struct e
 	o.new_session = t->is_session;
 	if (t->input != NULL)
 		rc = open_input(t->input, &o.stdin_fd, e);
+	if (t->is_stdout_dropped)
+		o.stdout_fd = open("/dev/null", O_WRONLY | O_CLOEXEC);
+	if (o.stdout_fd < 0)
+		rc = err_sys(e, errno, "open /dev/null");
 	if (rc == ERR_OK)
 		rc = spawn_start(&o, ret, e);
+	if (t->is_stdout_dropped && o.stdout_fd >= 0)
+		close(o.stdout_fd);
 	if (o.stdin_fd >= 0)
 		close(o.stdin_fd);
 	return rc;

@@ -16,9 +16,7 @@
 /* NULL: the repository is not a directory. */
 static const char *path_of(const struct restic *r, const char *name, char path[PATH_MAX])
 {
-	const char *address = strchr(r->repo_option.data, '=') + 1;
-
-	return address[0] == '/' ? backup_path(address, name, path) : NULL;
+	return restic_directory(r) != NULL ? backup_path(restic_directory(r), name, path) : NULL;
 }
 
 /* A file is named after the hash of its content. Data files are in subdirectories named after the hash's first byte. */

@@ -255,7 +255,8 @@ static int run_in(const struct restic *r, const char *dir, const char *const *ar
 	struct tool t = {.input = input,
 	                 .limit_ms = DRIVER_COPY_MS,
 	                 .name = "restic",
-	                 .output_max = strcmp(args[0], "dump") == 0 ? 0 : SIZE_MAX,
+	                 .output_max = SIZE_MAX,
+	                 .is_stdout_dropped = strcmp(args[0], "dump") == 0,
 	                 .ret_status = ret_status};
 	int64_t until_ms = clock_now_ms() + LOCK_WAIT_MS;
 	size_t count = 0, used = 0;

@@ -140,7 +140,8 @@ static void refuse_kept_data(struct http_request *r, const char *name, const str
 	char hint[200] = "nothing was changed";
 
 	if (repo_settings() != NULL)
-		snprintf(hint, sizeof hint, "nothing was changed; before you use --force, consider `mha-shell group restore %s --latest --as %s`",
+		snprintf(hint, sizeof hint,
+		         "nothing was changed; before you use --force, consider `mha-shell group restore %s --latest --as %s`",
 		         name, name);
 	api_error(r, e->code, e->text, hint);
 }
