@@ -135,7 +135,10 @@ static void update_mark(const struct ctl *c, struct group *g, int node)
 		return;
 	lower_mark(c, g, node);
 	detect_rollback(c, g, node);
-	if (r->durable.position != 0 && !history_id_is_other(g, node) && log_position_reaches(r->durable, m->high))
+	/* A copy that has not started yet has confirmed nothing. Its mark could reach the next controller before the report
+	 * from the host's boot, which would then look like a rollback. */
+	if (!(r->is_rejoining && r->process != PROC_RUNNING) && r->durable.position != 0 && !history_id_is_other(g, node) &&
+	    log_position_reaches(r->durable, m->high))
 		m->high = r->durable;
 	g->has_new_marks = g->has_new_marks || !is_same_mark(m, &before);
 }
