@@ -33,11 +33,11 @@ static int read_source(struct driver_ctx *ctx, struct pg_source *ret, struct err
 	struct pg_control control;
 	int rc;
 
-	if ((rc = pg_backup_query_lsn(ctx, "SELECT pg_current_xlog_location()", BACKUP_SQL_MS, &ret->flushed, e)) != ERR_OK ||
+	if ((rc = pg_backup_query_lsn(ctx, "SELECT pg_current_xlog_location()", BACKUP_SQL_MS, &ret->written, e)) != ERR_OK ||
 	    (rc = og_terms_open(ctx, ctx->inst->data_dir, &ret->wal, &control, e)) != ERR_OK)
 		return rc;
 	str_copy(ret->system_id, sizeof ret->system_id, control.system_id);
-	return og_terms_read(&ret->wal, ret->flushed, &ret->terms, e);
+	return og_terms_read(&ret->wal, ret->written, &ret->terms, e);
 }
 
 static int admit(struct driver_ctx *ctx, struct err *e)
@@ -115,11 +115,11 @@ static int hold_logs(struct driver_ctx *ctx, const char *position, uint64_t *ret
 		held = pg_parse_lsn(PQgetvalue(r, 0, 1));
 	}
 	PQclear(r);
-	wanted = og_terms_oldest(&s.wal, s.flushed);
+	wanted = og_terms_oldest(&s.wal, s.written);
 	if (position != NULL)
-		wanted = MAX(wanted, MIN(pg_position_parse(position).position, s.flushed) - s.wal.segment_bytes);
+		wanted = MAX(wanted, MIN(pg_position_parse(position).position, s.written) - s.wal.segment_bytes);
 	wanted -= wanted % s.wal.segment_bytes;
-	*ret_bytes = s.flushed - MIN(s.flushed, MAX(held, wanted));
+	*ret_bytes = s.written - MIN(s.written, MAX(held, wanted));
 	if (held >= wanted)
 		return ERR_OK;
 	return replace_slot(ctx, slot, wanted, e);
@@ -128,7 +128,7 @@ static int hold_logs(struct driver_ctx *ctx, const char *position, uint64_t *ret
 static int close_log(struct driver_ctx *ctx, const char *last, char mark[BACKUP_MARK_SIZE], struct buf *ret_end, struct err *e)
 {
 	struct pg_source s;
-	int rc = pg_backup_await_flush(ctx, "SELECT pg_current_xlog_insert_location()", "SELECT pg_current_xlog_location()", e);
+	int rc = pg_backup_await_write(ctx, "SELECT pg_current_xlog_insert_location()", "SELECT pg_current_xlog_location()", e);
 
 	if (rc == ERR_OK)
 		rc = read_source(ctx, &s, e);
@@ -160,7 +160,7 @@ static int read_files(struct driver_ctx *ctx, struct pg_source *ret, struct err 
 	str_copy(ret->system_id, sizeof ret->system_id, control.system_id);
 	scan = pg_backup_scan_from(&ret->wal, control.checkpoint);
 	rc = pg_wal_scan(&ret->wal, DRIVER_COPY_MS, &scan, e);
-	ret->flushed = scan.end;
+	ret->written = scan.end;
 	return rc;
 }
 
@@ -170,7 +170,7 @@ static int last_logs(struct driver_ctx *ctx, const char *after, struct backup_fi
 	int rc = read_files(ctx, &s, e);
 
 	if (rc == ERR_OK)
-		rc = og_terms_read(&s.wal, s.flushed, &s.terms, e);
+		rc = og_terms_read(&s.wal, s.written, &s.terms, e);
 	if (rc != ERR_OK)
 		return rc;
 	return pg_backup_last_logs(&s, after, files, e);
@@ -260,7 +260,7 @@ static int begin_base(struct driver_ctx *ctx, const char *work_dir, struct backu
 	    (rc = read_label(ret->dir, &start, e)) != ERR_OK ||
 	    (rc = file_move_into(locations, ret->dir, PG_LOCATIONS, e)) != ERR_OK)
 		return rc;
-	if ((rc = pg_backup_flushed_end(&s, &end, e)) != ERR_OK)
+	if ((rc = pg_backup_written_end(&s, &end, e)) != ERR_OK)
 		return rc;
 	pg_position_format(&s, start, &ret->from);
 	pg_position_format(&s, end, &ret->to);

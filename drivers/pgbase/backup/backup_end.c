@@ -10,24 +10,24 @@
 #include <string.h>
 #include <unistd.h>
 
-#define FLUSH_MS         60000 /* the WAL writer needs up to three times wal_writer_delay, which is at most 10 s */
+#define WRITE_MS         60000 /* the WAL writer needs up to three times wal_writer_delay, which is at most 10 s */
 #define POLL_US          50000
 #define RECORD_MAX_BYTES (UINT64_C(1) << 30)
 
 /* The WAL writer would leave the records of open transactions in memory. An abort makes it write them. Unlike a commit, it
  * waits for no replica, and does not become the last commit of a restore. */
-int pg_backup_await_flush(struct driver_ctx *ctx, const char *inserted_sql, const char *flushed_sql, struct err *e)
+int pg_backup_await_write(struct driver_ctx *ctx, const char *inserted_sql, const char *written_sql, struct err *e)
 {
-	int64_t until_ms = clock_now_ms() + FLUSH_MS;
-	uint64_t inserted, flushed;
+	int64_t until_ms = clock_now_ms() + WRITE_MS;
+	uint64_t inserted, written;
 	int rc = pg_backup_query_lsn(ctx, inserted_sql, BACKUP_SQL_MS, &inserted, e);
 
 	for (int polls = 0; rc == ERR_OK; polls++) {
-		rc = pg_backup_query_lsn(ctx, flushed_sql, BACKUP_SQL_MS, &flushed, e);
-		if (rc != ERR_OK || flushed >= inserted)
+		rc = pg_backup_query_lsn(ctx, written_sql, BACKUP_SQL_MS, &written, e);
+		if (rc != ERR_OK || written >= inserted)
 			break;
 		if (clock_now_ms() >= until_ms)
-			return err_set(e, ERR_TIMEOUT, "the server has not written its WAL within %d s", FLUSH_MS / 1000);
+			return err_set(e, ERR_TIMEOUT, "the server has not written its WAL within %d s", WRITE_MS / 1000);
 		if (polls == 0)
 			rc = pg_query(ctx, "START TRANSACTION; SELECT txid_current(); ROLLBACK", BACKUP_SQL_MS, NULL, e);
 		usleep(POLL_US);
@@ -50,16 +50,16 @@ static int scan_to_end(const struct pg_wal *w, uint64_t position, uint64_t until
 	return pg_wal_scan(w, DRIVER_COPY_MS, ret, e);
 }
 
-int pg_backup_flushed_end(const struct pg_source *s, uint64_t *ret, struct err *e)
+int pg_backup_written_end(const struct pg_source *s, uint64_t *ret, struct err *e)
 {
 	struct pg_scan scan;
 	int rc;
 
-	if (!s->wal.is_opengauss && s->flushed % s->wal.page_bytes != 0) { /* see pg_wal_record_end */
-		*ret = s->flushed;
+	if (!s->wal.is_opengauss && s->written % s->wal.page_bytes != 0) { /* see pg_wal_record_end */
+		*ret = s->written;
 		return ERR_OK;
 	}
-	rc = scan_to_end(&s->wal, s->flushed - 1, s->flushed, &scan, e);
+	rc = scan_to_end(&s->wal, s->written - 1, s->written, &scan, e);
 	if (rc == ERR_OK)
 		*ret = scan.end;
 	return rc;
@@ -76,11 +76,14 @@ static bool is_idle_between(const struct pg_wal *w, uint64_t from, uint64_t to)
 	return scan.end == to && scan.commits == 0;
 }
 
+/* A crash must not take back what is shipped, so the segment is synced here. The WAL writer times its own flushes by the wall
+ * clock, and omits them for as long as that was set back. */
 int pg_backup_close_log(const struct pg_source *s, const char *last, char mark[BACKUP_MARK_SIZE], struct buf *ret_end,
                         struct err *e)
 {
 	uint64_t end;
-	int rc = pg_backup_flushed_end(s, &end, e);
+	char path[PG_WAL_PATH_SIZE];
+	int rc = pg_backup_written_end(s, &end, e);
 
 	if (rc != ERR_OK)
 		return rc;
@@ -89,12 +92,13 @@ int pg_backup_close_log(const struct pg_source *s, const char *last, char mark[B
 	    is_idle_between(&s->wal, pg_position_parse(last).position, end)) {
 		buf_clear(ret_end);
 		buf_puts(ret_end, last);
+		return ERR_OK;
 	}
 	str_copy(mark, BACKUP_MARK_SIZE, "closed");
-	return ERR_OK;
+	return file_sync(pg_backup_segment(&s->wal, end - 1, path), e);
 }
 
-/* Leaves the start of the newest segment in `flushed`. Skips recycled files, and what a timeline has after its fork. */
+/* Leaves the start of the newest segment in `written`. Skips recycled files, and what a timeline has after its fork. */
 static int take_segment(const char *path, const char *name, const void *arg, struct err *e)
 {
 	struct pg_source *s = *(struct pg_source *const *)arg;
@@ -105,7 +109,7 @@ static int take_segment(const char *path, const char *name, const void *arg, str
 	int index;
 
 	(void)e;
-	if (!pg_wal_read_header(path, &header) || header.start <= s->flushed)
+	if (!pg_wal_read_header(path, &header) || header.start <= s->written)
 		return ERR_OK;
 	snprintf(digits, sizeof digits, "%.8s", name);
 	timeline = (uint32_t)strtoul(digits, NULL, 16);
@@ -118,7 +122,7 @@ static int take_segment(const char *path, const char *name, const void *arg, str
 	    strcmp(pg_wal_path(&w, timeline, header.start, expected), path) != 0)
 		return ERR_OK;
 	s->wal = w;
-	s->flushed = header.start;
+	s->written = header.start;
 	snprintf(s->system_id, sizeof s->system_id, "%" PRIu64, header.system_id);
 	return ERR_OK;
 }
@@ -129,16 +133,16 @@ int pg_backup_read_files(struct pg_source *s, struct err *e)
 	struct pg_scan scan;
 	int rc;
 
-	s->flushed = 0;
+	s->written = 0;
 	rc = file_each_entry(pg_wal_dir(&s->wal, dir), take_segment, (const void *)&s, e);
 	if (rc != ERR_OK)
 		return rc;
-	if (s->flushed == 0)
+	if (s->written == 0)
 		return err_set(e, ERR_NOTFOUND, "there is no WAL in \"%s\"", dir);
-	rc = scan_to_end(&s->wal, s->flushed, UINT64_MAX, &scan, e);
+	rc = scan_to_end(&s->wal, s->written, UINT64_MAX, &scan, e);
 	if (rc != ERR_OK)
 		return rc;
-	s->flushed = scan.end;
+	s->written = scan.end;
 	s->wal.history.count = pg_history_find(&s->wal.history, scan.timeline) + 1;
 	return ERR_OK;
 }
@@ -149,10 +153,10 @@ int pg_backup_last_logs(const struct pg_source *s, const char *after, struct bac
 	struct pg_scan scan;
 	int rc;
 
-	pg_position_format(s, s->flushed, &files->to);
+	pg_position_format(s, s->written, &files->to);
 	pg_backup_list_segments(s, after, files);
-	rc = scan_to_end(&s->wal, pg_position_parse(files->from.data).position, s->flushed, &scan, e);
-	if (rc == ERR_OK && scan.end != s->flushed)
+	rc = scan_to_end(&s->wal, pg_position_parse(files->from.data).position, s->written, &scan, e);
+	if (rc == ERR_OK && scan.end != s->written)
 		return err_set(e, ERR_IO, "the WAL in \"%s\" is damaged at " PG_LSN, files->dir, PG_LSN_PARTS(scan.end));
 	return rc;
 }

@@ -12,7 +12,7 @@ struct pg_source {
 	struct pg_wal wal;
 	struct pg_history terms; /* openGauss stays on one timeline, so its positions name these instead */
 	char system_id[DBD_NAME_SIZE];
-	uint64_t flushed;
+	uint64_t written;
 };
 
 /* The timeline of a bare LSN is 0, and so is the LSN of any other text. */

@@ -42,7 +42,7 @@ static const char *const excluded[] = {"pgsql_tmp*", "pg_internal.init*", "lost+
 
 static int read_source(struct driver_ctx *ctx, struct pg_source *ret, struct err *e)
 {
-	static const char sql[] = "SELECT system_identifier, pg_current_wal_flush_lsn(), bytes_per_wal_segment, "
+	static const char sql[] = "SELECT system_identifier, pg_current_wal_lsn(), bytes_per_wal_segment, "
 	                          "left(pg_walfile_name(pg_current_wal_lsn()), 8), wal_block_size "
 	                          "FROM pg_control_system(), pg_control_init()";
 	PGresult *r;
@@ -51,7 +51,7 @@ static int read_source(struct driver_ctx *ctx, struct pg_source *ret, struct err
 	if (rc != ERR_OK)
 		return rc;
 	str_copy(ret->system_id, sizeof ret->system_id, PQgetvalue(r, 0, 0));
-	ret->flushed = pg_parse_lsn(PQgetvalue(r, 0, 1));
+	ret->written = pg_parse_lsn(PQgetvalue(r, 0, 1));
 	ret->wal = (struct pg_wal){.data_dir = ctx->inst->data_dir};
 	ret->wal.segment_bytes = (uint32_t)strtoul(PQgetvalue(r, 0, 2), NULL, 10);
 	ret->wal.page_bytes = (uint32_t)strtoul(PQgetvalue(r, 0, 4), NULL, 10);
@@ -97,7 +97,7 @@ static int release_logs(struct driver_ctx *ctx, struct err *e)
 static int close_log(struct driver_ctx *ctx, const char *last, char mark[BACKUP_MARK_SIZE], struct buf *ret_end, struct err *e)
 {
 	struct pg_source s;
-	int rc = pg_backup_await_flush(ctx, "SELECT pg_current_wal_insert_lsn()", "SELECT pg_current_wal_flush_lsn()", e);
+	int rc = pg_backup_await_write(ctx, "SELECT pg_current_wal_insert_lsn()", "SELECT pg_current_wal_lsn()", e);
 
 	if (rc == ERR_OK)
 		rc = read_source(ctx, &s, e);

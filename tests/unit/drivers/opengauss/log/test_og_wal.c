@@ -208,15 +208,15 @@ static void a_time_that_the_clock_showed_twice_is_refused(void **state)
 	assert_int_equal(outcome.fault, BACKUP_NO_FAULT);
 }
 
-static uint64_t close_log(const char *last, uint64_t flushed)
+static uint64_t close_log(const char *last, uint64_t written)
 {
 	char mark[BACKUP_MARK_SIZE] = "closed";
 	struct buf position = {0};
 	uint64_t lsn;
 
 	write_files();
-	source.flushed = flushed;
-	assert_int_equal(og_terms_read(&source.wal, flushed, &source.terms, NULL), ERR_OK);
+	source.written = written;
+	assert_int_equal(og_terms_read(&source.wal, written, &source.terms, NULL), ERR_OK);
 	assert_int_equal(pg_backup_close_log(&source, last, mark, &position, NULL), ERR_OK);
 	lsn = pg_position_parse(position.data).position;
 	buf_done(&position);
@@ -233,8 +233,8 @@ static void a_batch_needs_a_commit_and_ends_with_a_whole_record(void **state)
 	while (end < 2 * SEGMENT - 64)
 		whole = commit(2);
 	add(DATABASE, 0, data, sizeof data);
-	for (uint64_t flushed = whole; flushed < end; flushed += 8)
-		assert_int_equal(close_log("7 1:0/858", flushed), whole);
+	for (uint64_t written = whole; written < end; written += 8)
+		assert_int_equal(close_log("7 1:0/858", written), whole);
 	assert_int_equal(close_log("7 1:0/858", end), end);
 }
 
@@ -252,7 +252,7 @@ static void the_last_logs_need_only_the_segments_and_are_checked(void **state)
 	pg_wal_path(&source.wal, 1, 3 * SEGMENT, path); /* a recycled file */
 	assert_int_equal(file_write(path, bytes + SEGMENT, SEGMENT, NULL), ERR_OK);
 	assert_int_equal(pg_backup_read_files(&found, NULL), ERR_OK);
-	assert_int_equal(og_terms_read(&found.wal, found.flushed, &found.terms, NULL), ERR_OK);
+	assert_int_equal(og_terms_read(&found.wal, found.written, &found.terms, NULL), ERR_OK);
 	assert_int_equal(pg_backup_last_logs(&found, "7 1:0/858", &files, NULL), ERR_OK);
 	assert_string_equal(files.from.data, "7 1:0/800");
 	assert_string_equal(files.to.data, "7 1:0/1058");
