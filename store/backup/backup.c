@@ -5,7 +5,7 @@
 #include "core/base/str.h"
 #include "core/crypto/repository.h"
 #include "store/backup/backup_job.h"
-#include "store/dq/dq.h"
+#include "store/backup/backup_read.h"
 #include "store/dq/dq_sync.h"
 #include "store/shim/workers.h"
 
@@ -18,7 +18,6 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#define DUMP_TIMEOUT_MS 600000
 #define COMMAND_MS      900000
 #define OUTPUT_BYTES    16384 /* of the command's output, the end is logged */
 
@@ -26,12 +25,10 @@ struct backup {
 	uv_loop_t *loop;
 	const struct config *config;
 	const struct node *node;
-	struct dq *dq;
 	bool (*is_valid)(void *arg);
 	void *judge_arg;
 	struct backup_status status;
 	struct backup_job *job; /* while one runs */
-	unsigned dumped;        /* databases */
 	int64_t start_ms;
 	uv_work_t work;
 	uv_process_t process; /* the operator's command */
@@ -39,7 +36,6 @@ struct backup {
 	int output_fd;        /* collects the command's output */
 	bool is_timed_out;
 	bool is_closing;
-	unsigned parts_open;
 	void (*done)(void *arg);
 	void *done_arg;
 };
@@ -64,30 +60,18 @@ void backup_set_judge(struct backup *b, bool (*is_valid)(void *arg), void *arg)
 
 /* --- end --- */
 
-static void part_closed(struct backup *b)
+static void timer_closed_cb(uv_handle_t *h)
 {
-	if (--b->parts_open > 0)
-		return;
+	struct backup *b = h->data;
+
 	if (b->done != NULL)
 		b->done(b->done_arg);
 	free(b);
 }
 
-static void timer_closed_cb(uv_handle_t *h)
-{
-	part_closed(h->data);
-}
-
-static void dq_closed_cb(void *arg)
-{
-	part_closed(arg);
-}
-
 static void close_all(struct backup *b)
 {
-	b->parts_open = 2;
 	uv_close((uv_handle_t *)&b->limit, timer_closed_cb);
-	dq_close(b->dq, dq_closed_cb, b);
 }
 
 static void end(struct backup *b, const struct err *e)
@@ -231,50 +215,35 @@ static void fail(struct backup *b, int code, const char *text)
 	end(b, &e);
 }
 
-static int take_dump(struct backup *b, const struct dq_result *r, struct err *e)
+static void read_cb(uv_work_t *w)
 {
-	struct backup_part *p = &b->job->info.parts[b->dumped];
-	const struct dq_value *data = r->row_count > 0 ? &r->values[1] : NULL;
+	struct backup *b = w->data;
+	struct backup_job *j = b->job;
+	int rc = 0;
 
-	if (r->code == DQ_NO_DATABASE) {
-		b->job->data[b->dumped] = mem_alloc(1); /* as empty as a new one */
-		return 0;
+	for (unsigned i = 0; rc == 0 && i < BACKUP_PARTS; i++) {
+		size_t bytes = 0;
+
+		rc = backup_read(node_local_address(b->node), j->info.parts[i].name, &j->data[i], &bytes, &j->e);
+		j->info.parts[i].bytes = bytes;
 	}
-	if (r->code != 0)
-		return err_set(e, ERR_SQL, "could not read database %s: %s (code %d)", p->name, r->message, r->code);
-	if (data == NULL || strcmp(r->values[0].u.s.data, p->name) != 0)
-		return err_set(e, ERR_PROTOCOL, "database %s: unexpected response from the store node", p->name);
-	/* The second file is the write-ahead log. dqlite folds it into the first one. */
-	if (r->row_count > 1 && r->values[3].u.s.len > 0)
-		return err_set(e, ERR_PROTOCOL,
-		               "database %s has a write-ahead log of %zu bytes, which this version cannot back up", p->name,
-		               r->values[3].u.s.len);
-	b->job->data[b->dumped] = malloc(data->u.s.len + 1);
-	if (b->job->data[b->dumped] == NULL)
-		return err_set(e, ERR_NOMEM, "out of memory for database %s (%zu bytes)", p->name, data->u.s.len);
-	memcpy(b->job->data[b->dumped], data->u.s.data, data->u.s.len);
-	p->bytes = data->u.s.len;
-	return 0;
 }
 
-static void dumped_cb(void *arg, const struct dq_result *r)
+static void dumped_cb(uv_work_t *w, int status)
 {
-	struct backup *b = arg;
-	struct err e = ERR_INIT;
+	struct backup *b = w->data;
+	struct err e = b->job->e;
 
+	(void)status;
 	if (b->is_closing) {
 		fail(b, ERR_REFUSED, "the store is stopping");
 		return;
 	}
-	if (take_dump(b, r, &e) != 0) {
+	if (e.code != 0) {
 		end(b, &e);
 		return;
 	}
-	b->status.data_bytes += b->job->info.parts[b->dumped].bytes;
-	if (++b->dumped < BACKUP_PARTS) {
-		dq_dump(b->dq, b->job->info.parts[b->dumped].name, dumped_cb, b);
-		return;
-	}
+	b->status.data_bytes = b->job->info.parts[0].bytes + b->job->info.parts[1].bytes;
 	b->status.dump_ms = clock_now_ms() - b->start_ms;
 	/* A deposed leader's databases may lack acknowledged writes. */
 	if (b->is_valid != NULL && !b->is_valid(b->judge_arg)) {
@@ -282,7 +251,6 @@ static void dumped_cb(void *arg, const struct dq_result *r)
 		return;
 	}
 	b->status.phase = "writing";
-	b->work.data = b;
 	workers_queue(b->loop, &b->work, work_cb, worked_cb);
 }
 
@@ -320,13 +288,12 @@ int backup_start(struct backup *b, const char *to, uint64_t revision, struct err
 		return rc;
 	}
 	b->job = j;
-	b->dumped = 0;
 	b->start_ms = clock_now_ms();
 	b->status = (struct backup_status){.state = BACKUP_RUNNING,
 	                                   .phase = "reading",
 	                                   .revision = revision,
 	                                   .at_ms = j->info.at_ms};
-	dq_dump(b->dq, j->info.parts[0].name, dumped_cb, b);
+	workers_queue(b->loop, &b->work, read_cb, dumped_cb);
 	return 0;
 }
 
@@ -366,8 +333,7 @@ struct backup *backup_new(uv_loop_t *loop, const struct config *c, const struct 
 	b->config = c;
 	b->node = n;
 	b->status.phase = "";
-	b->dq = dq_new(loop, node_local_address(n), NULL);
-	dq_set_timeout(b->dq, DUMP_TIMEOUT_MS);
+	b->work.data = b;
 	uv_timer_init(loop, &b->limit);
 	b->limit.data = b;
 	return b;
@@ -382,6 +348,4 @@ void backup_close(struct backup *b, void (*done)(void *arg), void *arg)
 		close_all(b);
 	else if (uv_is_active((uv_handle_t *)&b->limit))
 		limit_cb(&b->limit);
-	else if (b->dumped < BACKUP_PARTS)
-		dq_reset(b->dq); /* the DUMP fails, and with it the backup */
 }

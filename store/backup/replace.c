@@ -1,6 +1,7 @@
 #include "store/backup/replace.h"
 
 #include "store/backup/backup_extract.h"
+#include "store/backup/backup_read.h"
 #include "store/dq/names.h"
 
 #include <jansson.h>
@@ -74,9 +75,11 @@ static int visit_objects(struct plan *p, sqlite3 *db, int (*visit)(struct plan *
 int replace_begin(struct replace *r, const char *earlier_id, struct err *e)
 {
 	int64_t count = 0, mode;
-	/* As for clients (size_limit.c): no page is written before the commit, and freed pages are not overwritten. */
-	int rc = dq_sync_exec(r->to, RESTORE_LOAD_PRAGMAS "; PRAGMA cache_spill = OFF", NULL, 0, e);
+	int rc;
 
+	r->to = dq_sync_new(r->address, "config");
+	/* As for clients (size_limit.c): no page is written before the commit, and freed pages are not overwritten. */
+	rc = dq_sync_exec(r->to, RESTORE_LOAD_PRAGMAS "; PRAGMA cache_spill = OFF", NULL, 0, e);
 	if (rc == ERR_OK)
 		rc = dq_sync_number(r->to, "PRAGMA secure_delete = FAST", &mode, e);
 	if (rc == ERR_OK)
@@ -99,7 +102,7 @@ int replace_load(struct replace *r, const char *path, struct err *e)
 
 	names_add_all(&p.ignored, "mha_change\0" REPLACE_RECEIPT "\0");
 	if (rc == ERR_OK)
-		rc = dq_sync_dump(r->to, "config", &data, &size, e);
+		rc = backup_read(r->address, "config", &data, &size, e);
 	if (rc == ERR_OK)
 		rc = backup_db_open(data, size, &p.present, e);
 	if (rc == ERR_OK)

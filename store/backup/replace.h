@@ -9,9 +9,10 @@
 #define REPLACE_RECEIPT      "mha_restore"
 #define REPLACE_DROP_RECEIPT "DROP TABLE IF EXISTS " REPLACE_RECEIPT
 
-/* The caller sets `to`, and zeroes the rest. After an error, only replace_done may follow. */
+/* The caller sets `address`, and zeroes the rest. After an error, only replace_done may follow. */
 struct replace {
-	struct dq_sync *to; /* owned */
+	const char *address; /* of the leader in this process; borrowed */
+	struct dq_sync *to;
 	struct restore_progress progress;
 	struct buf tables; /* the users' tables and views, old and new (store/dq/names.h) */
 };

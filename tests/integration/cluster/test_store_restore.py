@@ -165,7 +165,7 @@ def test_a_full_store(lab):
         sql(lab, "INSERT INTO big (b) WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 20000) "
                  "SELECT hex(randomblob(50)) || hex(zeroblob(450)) FROM n")
     name = save(lab)
-    for mistake in ("DELETE FROM big WHERE id % 1000 = 0", "DROP TABLE big"):
+    for mistake in ("DROP TABLE big", "DELETE FROM big WHERE id % 1000 = 0"):
         sql(lab, mistake)
         epoch = lab.group()["epoch"]
         print(mistake, restore(lab, "--backup", name))

@@ -107,9 +107,10 @@ def test_clients_beside_a_restore(node):
     reader = node.tcp().cursor()
     reader.execute("SELECT v FROM t")
     cursor = load(node, path)
-    with concurrent.futures.ThreadPoolExecutor() as pool:
+    with concurrent.futures.ThreadPoolExecutor() as pool, contextlib.closing(cursor.connection):
         write = pool.submit(node.pg3().execute, "INSERT INTO t VALUES ('waited')")
-        assert "wrong" in str(dump(save(node), node.dir / "a")) and node.rows() == ["wrong"] and not write.done()
+        assert "wrong" in str(dump(save(node), node.dir / "a"))
+        assert node.pg3().execute("SELECT v FROM t").fetchall() == [("wrong",)] and not write.done()
         cursor.execute("CALL mha_restore_commit('one')")
         write.result()
     assert node.do("SELECT v FROM t") == [("first",), ("waited",)] and node.do("SELECT key FROM client_commit") == [("k",)]
@@ -138,6 +139,7 @@ def test_an_unfinished_restore_changes_nothing(node):
     assert node.do("SELECT v FROM t UNION ALL SELECT name FROM sqlite_schema") == [("later",), ("t",)]
 
 
+@pytest.mark.long
 def test_watchers_and_the_next_leader_learn_of_the_commit():
     with store_cluster(3, profile="relaxed") as cluster:
         n1, n2, n3 = cluster.form()
@@ -160,3 +162,12 @@ def test_watchers_and_the_next_leader_learn_of_the_commit():
         n2.do("CALL mha_restore_begin('lost')")
         with pytest.raises(psycopg2.errors.DuplicateObject):
             n2.do("CALL mha_restore_begin('one')")
+
+
+def test_a_backup_whose_last_counted_table_was_dropped(node):
+    node.do("CREATE TABLE counted (id INTEGER PRIMARY KEY AUTOINCREMENT)")
+    node.do("DROP TABLE counted")
+    with store_cluster(1) as other:
+        other.nodes[0].start()
+        other.nodes[0].do("CALL mha_init('lab', %s, 'fast', %s)", node.info()["cluster_uuid"], save(node))
+        assert leader_of(other.nodes).rows() == ["first"]
