@@ -1235,6 +1235,7 @@ components:
         reached_at: {type: integer, description: commit_at or else the end of the base backup}
         commit_at: {type: integer, description: the last commit that was replayed}
         earlier_error: {type: string, description: Of a cancelled or skipped job. The failure before it still stands.}
+        attempts: {type: integer, description: of a restore of the store}
         undo_backup: {type: string, description: the backup of the data that a restore of the store replaces}
         restore_ms: {type: integer}
         bytes: {type: integer}

@@ -22,11 +22,17 @@ static const struct field record_fields[] = {
 };
 
 static const struct field details_fields[] = {
-        {FIELD(repo_details, "source", source, STRING)},         {FIELD(repo_details, "backup", backup, TEXT)},
-        {FIELD(repo_details, "reached_at", reached_at, UINT)},   {FIELD(repo_details, "commit_at", commit_at, UINT)},
-        {FIELD(repo_details, "restore_ms", restore_ms, UINT)},   {FIELD(repo_details, "no_space", has_no_space, BOOL)},
-        {FIELD(repo_details, "switched", is_switched, BOOL)},    {FIELD(repo_details, "earlier_error", earlier_error, TEXT)},
-        {FIELD(repo_details, "undo_backup", undo_backup, TEXT)}, {0},
+        {FIELD(repo_details, "attempts", attempts, UINT)},
+        {FIELD(repo_details, "source", source, STRING)},
+        {FIELD(repo_details, "backup", backup, TEXT)},
+        {FIELD(repo_details, "reached_at", reached_at, UINT)},
+        {FIELD(repo_details, "commit_at", commit_at, UINT)},
+        {FIELD(repo_details, "restore_ms", restore_ms, UINT)},
+        {FIELD(repo_details, "no_space", has_no_space, BOOL)},
+        {FIELD(repo_details, "switched", is_switched, BOOL)},
+        {FIELD(repo_details, "earlier_error", earlier_error, TEXT)},
+        {FIELD(repo_details, "undo_backup", undo_backup, TEXT)},
+        {0},
 };
 
 static const struct field restore_fields[] = {

@@ -18,6 +18,7 @@ struct repo_details {
 	json_t *target;         /* restore: see repo_restore.h; owned */
 	char backup[64];        /* the name of the one that it has taken or used */
 	int64_t reached_at, commit_at, restore_ms;
+	int64_t attempts; /* restore of the store: under all controllers */
 	bool has_no_space;
 	bool is_switched;        /* restore: "undo" and "origin" describe it */
 	char earlier_error[512]; /* cancelled or skipped: the failure that still stands */

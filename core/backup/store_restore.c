@@ -161,6 +161,21 @@ static enum step_outcome await_backups(void *owner, struct err *e)
 	return STEP_WAITING;
 }
 
+/* A restore that overloads every leader must not go on without end. */
+static enum step_outcome count_attempt(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+
+	if (s->state.details.attempts >= JOB_ATTEMPTS) {
+		(void)err_set(e, ERR_REFUSED, "nothing was changed, because the restore was interrupted %d times",
+		              JOB_ATTEMPTS);
+		return STEP_FAILED;
+	}
+	s->state.details.attempts++;
+	job_mark_unsaved(&s->row.saving);
+	return STEP_DONE;
+}
+
 static enum step_outcome begin(void *owner, struct err *e)
 {
 	(void)owner;
@@ -272,6 +287,7 @@ static enum step_outcome forget(void *owner, struct err *e)
 const struct job_step store_restore_steps[] = {
         {fetch, "fetching", 0, 0},
         {await_backups, "waiting", 0, 0},
+        {count_attempt, "waiting", 0, 0},
         {begin, "waiting", 0, 0},
         {load, "restoring", CALL_MS, 0},
         {dump_present, "copying", 0, 0},
