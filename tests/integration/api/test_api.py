@@ -208,7 +208,9 @@ def test_every_route_answers_as_described(hosts):
         assert headers["x-request-id"], path
         if path != "/metrics":
             described.check(method, path, code, body)
-        if method == "GET" and "{group}" not in path:
+        if (method, path) == ("GET", "/v1/store/export"):
+            assert code == 409 and "not in progress" in body["message"], body
+        elif method == "GET" and "{group}" not in path:
             assert code == 200 or (code == 503 and not path.startswith("/v1/")), (path, body)
 
 

@@ -79,12 +79,13 @@ def test_an_open_session_sees_the_restored_catalog(node):
     client = node.pg3(prepare_threshold=0)
     for sql in ("SET mha.dialect = postgresql", "CREATE TYPE mood AS ENUM ('sad', 'glad')", "CREATE SEQUENCE spare START 5",
                 "CREATE TABLE vm (id serial PRIMARY KEY, m mood, n numeric(5,2))", "CREATE INDEX vm_m ON vm (m)", "CREATE VIEW v AS SELECT m FROM vm",
-                "COMMENT ON TABLE vm IS 'machines'", "COMMENT ON COLUMN vm.m IS 'how it feels'", "COMMENT ON INDEX vm_m IS 'i'", "COMMENT ON VIEW v IS 'v'",
-                "INSERT INTO vm (m) VALUES ('glad'), ('sad')", "SELECT m::text FROM vm ORDER BY vm.m"):
+                "COMMENT ON TABLE vm IS 'machines'", "COMMENT ON COLUMN vm.m IS 'how it feels'", "COMMENT ON INDEX vm_m IS 'i'",
+                "COMMENT ON VIEW v IS 'v'", "INSERT INTO vm (m) VALUES ('glad'), ('sad')", "SELECT m::text FROM vm ORDER BY vm.m"):
         client.execute(sql)
     before, path = catalog(), save(node)
     assert "how it feels" in before and "glad" in before
-    for sql in ("DROP TABLE vm CASCADE", "DROP TYPE mood", "DROP SEQUENCE spare", "CREATE TYPE mood AS ENUM ('glad', 'sad')", "CREATE TABLE vm (m mood)"):
+    for sql in ("DROP TABLE vm CASCADE", "DROP TYPE mood", "DROP SEQUENCE spare", "CREATE TYPE mood AS ENUM ('glad', 'sad')",
+                "CREATE TABLE vm (m mood)"):
         client.execute(sql)
     restore(node, path)
     assert catalog() == before and dump(save(node), node.dir / "a") == dump(path, node.dir / "b")
