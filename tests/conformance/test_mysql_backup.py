@@ -280,8 +280,8 @@ def test_the_logs_of_a_crashed_server_are_shipped_without_its_other_files(user, 
 def test_a_replica_ships_what_it_has_not_applied(user, node):
     def write(value):
         run(p, "INSERT app.t VALUES (%d, repeat('x', 9000)), (-%d, repeat('y', 300000)); DELETE FROM app.t WHERE i < 0" % (value, value))
-        run(p, "INSERT app.t VALUES (%d, 'received %d'); CREATE TABLE app.after%d (i int)" % (value + 1, value, value))
-        wait_for("the relay log", lambda: subprocess.run(["grep", "-rqs", "--include=relay.*", "after%d" % value, r.data], check=False).returncode == 0)
+        run(p, "FLUSH BINARY LOGS; INSERT app.t (i) VALUES (%d); CREATE TABLE app.after%d (i int)" % (value + 1, value))
+        wait_for("the relay log", lambda: subprocess.call(["grep", "-rqs", "--include=relay.*", "after%d" % value, r.data]) == 0)
 
     p = node(1)
     repo = backed_up(p)

@@ -16,6 +16,7 @@
 #include <sys/param.h>
 
 #define OVERDUE_MAX (1 << 20)
+#define SEQUENCE_AT (HEADER_SIZE + 34)
 #define RELAY_LOG   "relay.000001"
 
 /* A row, table or column is missing, exists already or has another type: the logs do not fit the data, on any host. */
@@ -31,6 +32,7 @@ struct replay {
 	struct gtid_set position;      /* after the last collected transaction */
 	char last[GTID_KEY_SIZE + 24]; /* its GTID; "": none */
 	int64_t last_ms;               /* and its time */
+	uint64_t sequence;
 };
 
 static int run(const struct replay *p, const char *sql, struct err *e)
@@ -214,6 +216,21 @@ static int write_header(struct replay *p, const struct binlog_file *f, struct er
 	return ERR_OK;
 }
 
+/* MySQL numbers the transactions of each file, and what a replica has received can be from several. A tagged GTID has the
+ * number elsewhere, and counts as a file of its own. */
+static bool restarts_sequence(struct replay *p, const unsigned char *gtid, size_t size)
+{
+	uint64_t previous = p->sequence;
+
+	if (p->f->is_mariadb)
+		return false;
+	p->sequence = UINT64_MAX;
+	if (gtid[4] != EVENT_GTID_MYSQL || size < SEQUENCE_AT + 8)
+		return true;
+	p->sequence = little(gtid + SEQUENCE_AT, 8);
+	return p->sequence <= previous;
+}
+
 /* An incident before the first transaction may be older than the base backup. */
 static int collect(void *replay, const struct binlog_file *f, const struct binlog_transaction *t, bool is_first, struct err *e)
 {
@@ -222,7 +239,7 @@ static int collect(void *replay, const struct binlog_file *f, const struct binlo
 
 	if (t->follows_incident && p->last[0] != '\0')
 		return err_set(e, ERR_PROTOCOL, "the server could not log some changes after the position %s", p->last);
-	if (is_first || p->relay == NULL)
+	if (restarts_sequence(p, f->data + t->begin, t->end - t->begin) || is_first || p->relay == NULL)
 		rc = write_header(p, f, e);
 	snprintf(p->last, sizeof p->last, "%s%c%" PRIu64, t->gtid.key, p->f->is_mariadb ? '-' : ':', t->gtid.last);
 	p->last_ms = binlog_commit_ms(f->data + t->begin, binlog_event_size(f->data, f->size, t->begin));
