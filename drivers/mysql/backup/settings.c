@@ -58,11 +58,13 @@ static void put(json_t *settings, const char *name, const char *value)
 
 static void put_matching(json_t *settings, json_t *from, const char *pattern)
 {
-	const char *name;
+	const char *key;
 	json_t *value;
 
-	json_object_foreach(from, name, value)
+	json_object_foreach(from, key, value)
 	{
+		const char *name = key;
+
 		if (strncmp(name, "loose_", strlen("loose_")) == 0)
 			name += strlen("loose_");
 		if (json_is_string(value) && fnmatch(pattern, name, FNM_EXTMATCH) == 0)
