@@ -19,7 +19,7 @@
 #include <sys/param.h>
 
 #define QUERY_MS     5000
-#define PAUSE_FACTOR 200 /* a dump stalls writes, so dumps take at most this fraction of the time */
+#define PAUSE_FACTOR 200 /* dumps take at most this fraction of the time */
 
 static struct {
 	int64_t revision, audit, roles; /* hashes of what was last seen */
