@@ -142,7 +142,7 @@ def test_the_last_logs_of_a_running_replica_and_of_a_server_without_its_files(gr
     group.wait_redundant()
     data = pathlib.Path(group.data_dir(new))
     assert list(data.glob("pg_wal/*.partial")) and group.write(2)
-    repo.ship(stopped=True)
+    repo.ship(stopped=True, salvage=True)
     assert repo.restored() == [1, 2]
     assert group.write(3)
     shell(group, "-y", "group", "pause", "main")
@@ -151,5 +151,5 @@ def test_the_last_logs_of_a_running_replica_and_of_a_server_without_its_files(gr
         shutil.rmtree(data / name)
     group.start(new)
     wait_for("mha-dbd", pathlib.Path(group.dir, new, "run/bak-main.sock").exists, WAIT_S)
-    repo.ship(stopped=True, host=new)
+    repo.ship(stopped=True, salvage=True, host=new)
     assert repo.restored() == [1, 2, 3]
