@@ -256,8 +256,8 @@ def test_a_damaged_page_fails_the_backup_or_its_check(user, node, length):
         assert "failed to copy datafile" in answer["error"]
         return
     repo.ship(base=answer["base"], requested=True)
-    answer = repo.ask("drill")
-    assert "damaged" in answer["error"] and answer["found"]
+    assert "damaged" in repo.ask("drill")["error"]
+    assert "broken" in manifests(repo, "check")[-1].values()
 
 
 @both
