@@ -70,6 +70,7 @@ struct mark {
 	struct log_position high;
 	bool is_rolled_back;    /* it was found behind the mark and has not reached it since */
 	int64_t rolled_back_ms; /* when that happened last, by the wall clock; 0: never */
+	uint64_t incarnation;   /* of the agent that reached `high` under a controller's order; 0: unknown */
 };
 
 /* What allows another choice if the primary of a new epoch does not come up (handover.h). Zero outside such an operation. */
@@ -135,7 +136,7 @@ struct group_record {
 	bool is_restart_first; /* on_failure: restart */
 	bool is_blocking;      /* on_standby_loss: block */
 	enum failsafe failsafe;
-	int auth; /* enum replication_auth */
+	int auth;         /* enum replication_auth */
 	bool has_backups; /* the cluster has a repository; only remedies mention it */
 	bool is_paused;
 	bool is_early; /* the new primary may be promoted before it holds the lease: nobody can acknowledge for the old one */
@@ -291,9 +292,9 @@ struct commit {
 	bool is_op_failed;
 	bool is_reader;       /* only record.reader and the event are written */
 	int64_t detection_ms; /* is_op_begin: how long ago the failure happened that the operation answers */
-	bool is_plan_done; /* the planned switchover has begun or is given up */
-	bool is_event;     /* write an event row: rule, severity, text = record.reason or event_text */
-	int severity;      /* 0 info, 1 warning, 2 critical */
+	bool is_plan_done;    /* the planned switchover has begun or is given up */
+	bool is_event;        /* write an event row: rule, severity, text = record.reason or event_text */
+	int severity;         /* 0 info, 1 warning, 2 critical */
 	enum notice notice;
 	int node; /* that the notice is about: the failed or the new primary, the switchover's target; NODE_NONE */
 	char event_text[256], message[MESSAGE_SIZE];

@@ -68,14 +68,16 @@ void marks_reset(struct mark marks[MAX_NODES])
 }
 
 /* True if the report shows the end of the instance's log, so that replay cannot bring it any further. A report that answers
- * another controller may be older than the mark that this controller has read. */
+ * another controller may be older than the mark that this controller has read. So may one from before the first order, if the
+ * same run of the agent has set the mark. */
 static bool is_conclusive(const struct ctl *c, const struct group *g, int node)
 {
 	const struct instance_report *r = &g->inst[node].r;
 	bool is_current = r->generation == c->generation;
+	bool is_new_run = g->marks[node].incarnation == 0 || g->marks[node].incarnation != c->nodes[node].incarnation;
 
 	if (r->process == PROC_STOPPED)
-		return r->is_log_end && (is_current || r->generation == 0);
+		return r->is_log_end && (is_current || (r->generation == 0 && is_new_run));
 	if (r->process != PROC_RUNNING || !r->is_accepting || r->position == 0 || !is_current)
 		return false;
 	return r->role == ROLE_PRIMARY ? node == g->rec.primary : r->is_detached;
@@ -135,11 +137,10 @@ static void update_mark(const struct ctl *c, struct group *g, int node)
 		return;
 	lower_mark(c, g, node);
 	detect_rollback(c, g, node);
-	/* A copy that has not started yet has confirmed nothing. Its mark could reach the next controller before the report
-	 * from the host's boot, which would then look like a rollback. */
-	if (!(r->is_rejoining && r->process != PROC_RUNNING) && r->durable.position != 0 && !history_id_is_other(g, node) &&
-	    log_position_reaches(r->durable, m->high))
+	if (r->durable.position != 0 && !history_id_is_other(g, node) && log_position_reaches(r->durable, m->high)) {
 		m->high = r->durable;
+		m->incarnation = r->generation != 0 ? c->nodes[node].incarnation : 0;
+	}
 	g->has_new_marks = g->has_new_marks || !is_same_mark(m, &before);
 }
 

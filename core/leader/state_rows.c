@@ -11,7 +11,18 @@
 
 #define MAX_FIELDS 6
 
-enum field_type { FIELD_END, FIELD_BOOL, FIELD_INT, FIELD_U32, FIELD_U64, FIELD_MS, FIELD_NODE, FIELD_NODE_BIT, FIELD_IDS };
+enum field_type {
+	FIELD_END,
+	FIELD_BOOL,
+	FIELD_INT,
+	FIELD_U32,
+	FIELD_U64,
+	FIELD_ADDED_U64 /* earlier releases neither write nor read it */,
+	FIELD_MS,
+	FIELD_NODE,
+	FIELD_NODE_BIT,
+	FIELD_IDS
+};
 
 struct field {
 	enum field_type type;
@@ -47,7 +58,8 @@ static const struct {
 
 /* The row "marks" has "NODE FIELDS;" for each instance. */
 static const struct field mark_fields[MAX_FIELDS + 1] = {
-    MARK(U32, high.timeline), MARK(U64, high.position), MARK(BOOL, is_rolled_back), MARK(MS, rolled_back_ms)};
+    MARK(U32, high.timeline), MARK(U64, high.position), MARK(BOOL, is_rolled_back), MARK(MS, rolled_back_ms),
+    MARK(ADDED_U64, incarnation)};
 /* clang-format on */
 
 static void format_ids(struct buf *b, const struct id_list *list)
@@ -77,7 +89,7 @@ static void format_fields(struct buf *b, const struct field *fields, const void 
 			buf_printf(b, "%d", *(const bool *)at);
 		else if (f->type == FIELD_INT || f->type == FIELD_U32)
 			buf_printf(b, "%" PRIu32, *(const uint32_t *)at);
-		else if (f->type == FIELD_U64 || f->type == FIELD_MS)
+		else if (f->type == FIELD_U64 || f->type == FIELD_ADDED_U64 || f->type == FIELD_MS)
 			buf_printf(b, "%" PRIu64, *(const uint64_t *)at);
 		else if (f->type == FIELD_IDS)
 			format_ids(b, at);
@@ -90,17 +102,16 @@ static void format_fields(struct buf *b, const struct field *fields, const void 
 
 static int parse_fields(char *text, const struct field *fields, void *base, struct err *e)
 {
-	static const uint64_t max[] = {[FIELD_BOOL] = 1,
-	                               [FIELD_INT] = INT32_MAX,
-	                               [FIELD_U32] = UINT32_MAX,
-	                               [FIELD_U64] = UINT64_MAX,
-	                               [FIELD_MS] = INT64_MAX};
+	static const uint64_t max[] = {[FIELD_BOOL] = 1,         [FIELD_INT] = INT32_MAX,        [FIELD_U32] = UINT32_MAX,
+	                               [FIELD_U64] = UINT64_MAX, [FIELD_ADDED_U64] = UINT64_MAX, [FIELD_MS] = INT64_MAX};
 
 	for (const struct field *f = fields; f->type != FIELD_END; f++) {
 		const char *word = text != NULL ? strsep(&text, " ") : "";
 		void *at = (char *)base + f->offset;
 		uint64_t number;
 
+		if (f->type == FIELD_ADDED_U64 && word[0] == '\0')
+			continue;
 		if (f->type == FIELD_NODE)
 			*(int *)at = codec_node(this_node->config, word);
 		else if (f->type == FIELD_NODE_BIT)

@@ -97,6 +97,7 @@ def test_sweep_of_damaged_files(group, part, harm):
             assert not was_restored and drill.returncode != 0
             victim.write_bytes(content)
             os.chown(victim, owner, -1)
+        wait_for("the group's job to end", lambda: subject or "running" not in listing(group), WAIT_S, every=1)
         change(group)
         shell(group, "backup", "create", *subject)
         shell(group, "backup", "drill", *subject)

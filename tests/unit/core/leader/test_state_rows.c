@@ -61,7 +61,7 @@ static void rows_are_written_as_they_are_read(void **state)
 	assert_true(r.prepare_id == 12 && r.prepare_ms == 34);
 	round_trip(ROW_PLAN, "switchover_at", "56 n2");
 	assert_true(r.planned_ms == 56 && r.planned_target == 1);
-	round_trip(STATE_ROW_COUNT, "marks", "n1 2 300 0 0;n2 1 200 1 99;");
+	round_trip(STATE_ROW_COUNT, "marks", "n1 2 300 0 0 7;n2 1 200 1 99 0;");
 	assert_true(r.marks[0].high.position == 300 && r.marks[1].is_rolled_back && r.marks[1].rolled_back_ms == 99);
 }
 
