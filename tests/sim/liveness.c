@@ -58,6 +58,10 @@ static node_set safe_candidates(const struct world *w, int group)
 	/* A primary that was never promoted can pass on what it has, and the one before it has at least as much. */
 	if ((usable & primary) != 0 && w->timelines[p->has.tl].server != primary)
 		return (willing & undiverged(w, group)) | (usable & last);
+	/* A member with the data of an earlier history cannot show which commits it had confirmed. */
+	for (int i = 0; i < w->node_count; i++)
+		if (w->hosts[i].servers[group].history != 0 && w->hosts[i].servers[group].history != rec->history)
+			usable &= ~node_bit(i);
 	if (check_is_promised(rec))
 		return rec->sync_set != 0 && node_set_count(rec->sync_set & ~usable) < rec->sync_need ? willing & rec->sync_set
 		                                                                                      : 0;
