@@ -94,6 +94,6 @@ def test_an_old_base_backup_with_old_and_new_logs(engine):
             assert restore_by_hand(lab, name, times[3]) == ["1", "2", "3", "4"]
         shell(lab, "backup", "drill")
         for count in (4, 1):
-            assert name in shell(lab, "-y", "group", "restore", "main", "--backup", name, "--time", times[count - 1]).stdout
+            assert name in shell(lab, "-y", "group", "restore", "main", "--time", times[count - 1]).stdout
             assert lab.database_sql(lab.vip, ROWS).split() == ["1", "2", "3", "4"][:count]
         shell(lab, "backup", "create")
