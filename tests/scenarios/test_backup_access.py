@@ -6,9 +6,11 @@ import os
 import pathlib
 import shutil
 import signal
+import socket
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
-from backup_worker import Repository
+from backup_worker import Repository, final_answer
 from backups import PASSWORD, WAIT_S, in_mounts, init, listing, prepare, refused, wait_restic, wait_restorable
 from lab import wait_for
 from scenario import ENGINES, scenario
@@ -71,11 +73,14 @@ def test_only_the_locks_of_our_workers_and_of_dead_programs_are_removed(group):
         assert not lock.exists()
 
     # A stopped process looks as alive as one on a lost host.
-    (repo.dir / "group-main").symlink_to("repository")
-    with repo.begin("base", repo={**repo.repo, "address": str(repo.dir / "group-main")}):
-        restic = wait_restic(group, group.first, "backup", "base")
-        wait_for("its lock", lambda: list(repo.dir.glob("repository/base/locks/" + "?" * 64)), every=0.002)
-        os.kill(restic, signal.SIGSTOP)
+    pool = ThreadPoolExecutor()
+    group.cleanup.callback(pool.shutdown, wait=False)
+    with repo.begin("base") as sock:
+        group.cleanup.callback(sock.dup().shutdown, socket.SHUT_RDWR)
+        answer = pool.submit(final_answer, sock)
+        wait_for("its lock", lambda: answer.done() or list(repo.dir.glob("repository/base/locks/" + "?" * 64)), every=0.002)
+        assert not answer.done(), answer.result()
+        group.signal(group.pids(group.first, "restic"), signal.SIGSTOP)
         assert list(repo.dir.glob("repository/base/locks/*"))
         order = {"op": "init", "repo": {**repo.repo, "address": str(repo.dir / "other")}, "token": "token", "unlock": True}
         (repo.dir / "other").mkdir()
