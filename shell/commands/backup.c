@@ -12,6 +12,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #define INIT_MS     175000
 #define LIMIT_MS    120000 /* without an answer */
@@ -462,9 +463,10 @@ static int confirm_own_name(struct shell *sh, const struct options *o, struct er
 
 	if (rc != ERR_OK || poll_group(reply, o->as) != NULL)
 		return rc;
-	if (o->yes)
-		fputs(effect, stderr);
-	return confirm(sh, o, effect, NULL, e);
+	if (!o->yes && isatty(STDIN_FILENO))
+		return confirm(sh, o, effect, NULL, e);
+	fputs(effect, stderr); /* scripts for earlier releases pass no -y */
+	return ERR_OK;
 }
 
 static int restore_beside(struct shell *sh, const struct options *o, const char *const *args, json_t *target, struct err *e)

@@ -139,8 +139,7 @@ def test_the_repository_has_the_last_commit(group):
     assert copy_values(group) == [1, 2]
     refused(group, "choose another name", "group", "restore", "copy", "--latest", "--as", "main")
     refused(group, "--as", "group", "restore", "main", "--latest")
-    asked = shell(group, "group", "restore", "main", "--latest", "--as", "main", check=False)
-    assert asked.returncode != 0 and "may be newer" in asked.stderr
+    assert "may be newer" in shell(group, "group", "restore", "main", "--latest", "--as", "main").stderr
 
 
 @scenario(layouts=["arbiter"], empty=NO_BACKUPS, spoils=True)
