@@ -1,7 +1,7 @@
 /* The cursor in a summary describes the last stored batch, so that a routine round does not have to read the manifests.
  *
  * A restore runs restic once for each batch. So the server keeps the logs after the cursor's "anchor", and from time to time
- * one batch has all of them again. That adds no data to the repository, and the small batches expire. */
+ * one batch has all of them again. The small batches then expire. */
 #include "drivers/backup/ship.h"
 
 #include "core/base/log.h"
