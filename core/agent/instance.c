@@ -664,9 +664,17 @@ static bool drive_trial(struct agent *a, struct instance *in, struct agent_updat
 #ifdef TRIAL_BREAK_REVERT /* the simulator's self-test must notice */
 	on_trial = 0;
 #endif
-	/* The group was removed after it had chosen this copy, and is now created on it. */
-	if (o->is_create && o->source == SOURCE_EXISTING && on_trial == o->replaced_history)
+	/* The group was removed after it had chosen this copy, and is now created on it. So the copy is the group's data, and
+	 * neither a stop nor another restore may put back what it had replaced. */
+	if (on_trial != 0 && on_trial == o->replaced_history && o->source == SOURCE_EXISTING &&
+	    (o->is_create || o->role == ORDER_STOP)) {
+		if (o->is_install) {
+			str_copy(in->error, sizeof in->error,
+			         "the data of an earlier restore has not been started yet: name another node");
+			in->error_step = o->step;
+		}
 		return false;
+	}
 	if (on_trial != 0 && on_trial != (o->is_install ? o->copy : o->history)) {
 		/* An order from before the restore, of a deposed leader, says nothing about the copy. */
 		bool is_abandoned = o->copy >= on_trial || o->history > on_trial;
