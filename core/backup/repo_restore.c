@@ -13,8 +13,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-#define RECORD_MS    60000   /* for the first logs after a restore */
-#define REPEAT_MS    3600000 /* within which a restore to the same target repeats the previous one */
+#define RECORD_MS    60000 /* for the first logs after a restore */
 #define RANGES_SHOWN 3
 
 static int find_history(const struct repo_subject *s, int64_t at, json_int_t *ret, struct err *e)
@@ -119,6 +118,8 @@ static int resolve_latest(struct repo_subject *s, const struct repo_subject *sou
 		               source->name);
 	if (check_abandoned(source, e) != ERR_OK)
 		return ERR_REFUSED;
+	if (source != s && strcmp(object_text(repo_settings(), "mode"), "stopped") == 0)
+		repo_steps_warn(s, "backups are off, so commits since they stopped were not restored");
 	if (lag != NULL)
 		repo_steps_warn(s, "the group had no primary, so it may have had later commits that were not restored");
 	/* The repository may not know yet that a restore has replaced its newest data. */
@@ -196,7 +197,7 @@ static enum step_outcome choose_node(void *owner, struct err *e)
 static int64_t next_undo(const struct repo_subject *s, const struct group_record *g, const json_t *target)
 {
 	bool is_same = !is_latest(target) && json_equal(target, s->state.origin);
-	bool is_recent = !job_has_passed(s->state.origin_at, REPEAT_MS, clock_wall_ms());
+	bool is_recent = !job_has_passed(s->state.origin_at, REPO_REPEAT_MS, clock_wall_ms());
 
 	if (!group_has_served(g) || (is_same && (is_recent || repo_logs_range(s) == NULL)))
 		return s->state.undo;
@@ -279,7 +280,10 @@ static enum step_outcome stage(void *owner, struct err *e)
 	order = repo_steps_start(s, "restore", node_bit(s->state.restore.node));
 	json_object_update_new(order, json_pack("{s:o,s:I,s:b}", "target", target, "copy_id", (json_int_t)s->state.restore.copy,
 	                                        "copy", source != s || group_awaits_restore(g)));
-	if (source == s && has_last_logs(g, s->state.restore.node))
+	if (!repo_is_on() && source == s && group_has_served(g))
+		repo_steps_warn(s, "backups are off, so --undo is not possible, and commits since they stopped are only in the "
+		                   "data that was set aside");
+	else if (source == s && has_last_logs(g, s->state.restore.node))
 		json_object_set(order, "cursor", json_object_get(s->summary, "cursor"));
 	else if (source == s && group_has_served(g))
 		repo_steps_warn(s, "--undo is not possible, because this node may lack the last commits of the replaced data");

@@ -4,7 +4,8 @@
 
 #include "core/backup/repo.h"
 
-#define REPO_WAIT_MS 120000 /* for a node, and for what a job can do without */
+#define REPO_REPEAT_MS 3600000 /* within which a restore to the same target repeats the previous one */
+#define REPO_WAIT_MS   120000  /* for a node, and for what a job can do without */
 
 extern const struct job_step repo_store_steps[], repo_backup_steps[], repo_drill_steps[];
 

@@ -232,9 +232,17 @@ static enum step_outcome await_saved(void *owner, struct err *e)
 	return job_is_saved(&s->row.saving) ? STEP_DONE : STEP_WAITING;
 }
 
+/* As for a group, a restore that only repeats the last one is not what an undo returns to. */
 static void note_committed(struct repo_subject *s)
 {
-	str_copy(s->state.undo_backup, sizeof s->state.undo_backup, s->state.details.undo_backup);
+	const struct repo_result *last = &s->state.last[REPO_RESTORE];
+	const struct repo_details *d = &s->state.details;
+	bool is_repeat = last->record.result == JOB_OK && json_object_get(d->target, "undo") == NULL &&
+	                 json_equal(d->target, last->details.target) &&
+	                 !job_has_passed(last->record.ended_at, REPO_REPEAT_MS, clock_wall_ms());
+
+	if (!is_repeat)
+		str_copy(s->state.undo_backup, sizeof s->state.undo_backup, d->undo_backup);
 	job_mark_unsaved(&s->row.saving);
 	repo_store_note_change();
 }

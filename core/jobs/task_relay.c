@@ -144,6 +144,8 @@ static void deliver_body(struct relay *r, int from, json_t *body)
 		return;
 	}
 	json_object_set_new(body, "from", json_string(node_name(from)));
+	if (json_object_get(body, "work_dir") != NULL) /* the controller knows only its own state_dir */
+		json_object_set_new(body, "work_dir", json_sprintf("%s/backup", this_node->config->state_dir));
 	task_msg_split(body, &r->unsent);
 	flush_packets(r);
 }

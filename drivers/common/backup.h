@@ -26,7 +26,8 @@ struct backup_files {
 
 /* What a recovery has found, also if it fails. Zero-initialised. */
 struct backup_outcome {
-	int64_t commit_ms; /* the time of the last commit that was replayed; 0: none after the base copy */
+	int64_t commit_ms; /* the time of the last commit that was replayed; 0: none after the base copy. With
+	                      BACKUP_BAD_REPLAY: up to when the logs are good */
 	/* Set only if the backup is the cause of the failure, and not the host, a setting or the target. */
 	enum { BACKUP_NO_FAULT, BACKUP_BAD_PAGES, BACKUP_BAD_REPLAY } fault;
 	char warning[400]; /* for the user: what is turned off in a copy, and how to turn it on */

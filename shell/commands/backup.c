@@ -105,8 +105,10 @@ static void add_subject(const struct out *o, const json_t *subject, struct table
 
 	if (o->format == OUT_TABLE)
 		print_subject(o, subject);
-	if (o->format == OUT_TABLE && name[0] == '\0' && count > STORE_SHOWN)
+	if (o->format == OUT_TABLE && name[0] == '\0' && count > STORE_SHOWN) {
 		first = count - STORE_SHOWN;
+		fprintf(o->stream, "  %zu earlier backups are listed with -f csv or -f json\n", first);
+	}
 	for (size_t i = first; i < count; i++) {
 		const json_t *backup = json_array_get(backups, i);
 

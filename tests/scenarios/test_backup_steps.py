@@ -151,11 +151,15 @@ def test_a_replay_has_the_effects_that_statements_had_on_the_primary(group):
     expected = group.pick(mariadb=[2, 1, 1, 0], mysql=[2, 1, 0, 1])
     assert repo.restored(counts) == [int(v) for v in group.admin_sql(group.first, counts).split()] == expected
 
-    group.admin_sql(group.first, "INSERT INTO t (v) VALUES (1); SET sql_log_bin = 0; CREATE TABLE unlogged (i int); SET sql_log_bin = 1;"
+    good = instant_after(group, 1)
+    wait_for("the next second", lambda: now_ms() > good + 1000)
+    group.admin_sql(group.first, "SET sql_log_bin = 0; CREATE TABLE unlogged (i int); SET sql_log_bin = 1;"
                                  "INSERT INTO unlogged VALUES (1)")
+    failed = now_ms()
     repo.ship()
     cause, position = repo.ask("drill")["error"].split(" after the position ")
     assert "unlogged" in cause and repo.restored(position=position) == [1]
+    assert repo.ship()["needs_base"] and good <= repo.summary["ranges"][0]["to"] < failed
 
 
 @scenario(layouts=["three"], empty={tuple(MYSQL): "the binary log does not depend on the storage", **NO_BACKUPS})

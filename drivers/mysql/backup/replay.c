@@ -19,8 +19,15 @@
 #define SEQUENCE_AT (HEADER_SIZE + 34)
 #define RELAY_LOG   "relay.000001"
 
-/* A row, table or column is missing, exists already or has another type: the logs do not fit the data, on any host. */
-#define MISMATCH_ERRORS "1032,1049,1050,1054,1062,1146,1451,1452,1677,13146"
+/* A row, object, account or engine is missing, exists already or has another type: the logs do not fit the data, on any host.
+ */
+#define MISMATCH_ERRORS "1032,1049,1050,1051,1054,1060,1061,1062,1091,1146,1286,1396,1451,1452,1677,1812,1814,13146"
+
+/* The last transaction of one second. */
+struct milestone {
+	struct gtid_range gtid;
+	int64_t second;
+};
 
 struct replay {
 	MYSQL *conn;
@@ -33,6 +40,8 @@ struct replay {
 	char last[GTID_KEY_SIZE + 24]; /* its GTID; "": none */
 	int64_t last_ms;               /* and its time */
 	uint64_t sequence;
+	bool is_refused;       /* the last transaction needs rows that no backup has */
+	struct buf milestones; /* an array */
 };
 
 static int run(const struct replay *p, const char *sql, struct err *e)
@@ -85,6 +94,33 @@ static int start_applier(const struct replay *p, struct err *e)
 	return rc;
 }
 
+static void add_milestone(struct replay *p, const struct binlog_transaction *t)
+{
+	struct milestone m = {t->gtid, p->last_ms / 1000}, last = {0};
+
+	if (p->milestones.len > 0)
+		memcpy(&last, p->milestones.data + p->milestones.len - sizeof last, sizeof last);
+	if (p->milestones.len > 0 && last.second == m.second)
+		p->milestones.len -= sizeof last;
+	buf_add(&p->milestones, &m, sizeof m);
+}
+
+/* The logs are good up to the second in which the applier has stopped. */
+static void refute(const struct replay *p, const char *position)
+{
+	struct gtid_set applied = {0};
+	bool is_applied = gtid_parse(&applied, position, NULL) == ERR_OK;
+	struct milestone m;
+
+	p->r->outcome->fault = BACKUP_BAD_REPLAY;
+	for (size_t at = 0; is_applied && at < p->milestones.len; at += sizeof m) {
+		memcpy(&m, p->milestones.data + at, sizeof m);
+		is_applied = gtid_is_applied(&(struct gtid_set){&m.gtid, 1, 1}, &applied);
+		p->r->outcome->commit_ms = m.second * 1000 - 1;
+	}
+	gtid_done(&applied);
+}
+
 static int check_applier(const struct replay *p, struct err *e)
 {
 	struct buf cause = {0}, position = {0};
@@ -102,7 +138,7 @@ static int check_applier(const struct replay *p, struct err *e)
 		             my_applier_error(status, row, cause.len > 0 ? cause.data + strspn(cause.data, " ") : NULL, text),
 		             position.data);
 	if (rc != ERR_OK && row != NULL && text_has_item(MISMATCH_ERRORS, ',', my_field(status, row, "Last_SQL_Errno")))
-		p->r->outcome->fault = BACKUP_BAD_REPLAY;
+		refute(p, position.len > 0 ? position.data : "");
 	mysql_free_result(status);
 	buf_done(&cause);
 	buf_done(&position);
@@ -245,6 +281,7 @@ static int collect(void *replay, const struct binlog_file *f, const struct binlo
 	p->last_ms = binlog_commit_ms(f->data + t->begin, binlog_event_size(f->data, f->size, t->begin));
 	if (p->f->is_mariadb)
 		p->last_ms -= p->last_ms % 1000;
+	add_milestone(p, t);
 	for (size_t at = t->begin, size; rc == ERR_OK && at < t->end; at += size) {
 		const unsigned char *event = f->data + at;
 
@@ -261,7 +298,8 @@ static int collect(void *replay, const struct binlog_file *f, const struct binlo
 		if (rc == ERR_OK)
 			rc = emptied_update(&p->emptied, e);
 	}
-	if (rc == ERR_REFUSED)
+	p->is_refused = rc == ERR_REFUSED;
+	if (p->is_refused)
 		return err_wrap(e, "the replay failed at the position %s", p->last);
 	return rc;
 }
@@ -278,8 +316,10 @@ static int replay_all(struct replay *p, struct err *e)
 	if (rc != ERR_OK)
 		return rc;
 	rc = stored_logs_read(p->r, &p->position, collect, p, e);
-	if (rc == ERR_PROTOCOL)
+	if (rc == ERR_PROTOCOL || p->is_refused) {
 		p->r->outcome->fault = BACKUP_BAD_REPLAY;
+		p->r->outcome->commit_ms = p->last_ms - 1;
+	}
 	if (rc != ERR_OK)
 		return rc;
 	return apply_collected(p, e);
@@ -313,6 +353,7 @@ int replay_logs(MYSQL *conn, const struct my_flavour *f, const struct backup_rec
 	if (p.relay != NULL)
 		fclose(p.relay);
 	buf_done(&overdue);
+	buf_done(&p.milestones);
 	gtid_done(&p.position);
 	json_decref(p.events.statuses);
 	json_decref(p.emptied.tables);
