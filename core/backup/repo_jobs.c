@@ -294,12 +294,14 @@ static bool is_backup_due(const struct repo_subject *s)
 static bool is_drill_due(const struct repo_subject *s)
 {
 	const struct job_record *last = &s->state.last[REPO_DRILL].record;
+	const struct job_record *backup = &s->state.last[REPO_BACKUP].record;
+	bool has_new_base = s->name[0] != '\0' && backup->result == JOB_OK && backup->id > last->id;
 
 	if (s->name[0] != '\0' ? repo_logs_range(s) == NULL : json_array_size(json_object_get(s->summary, "backups")) == 0)
 		return false;
 	if (s->round_error.code != ERR_OK) /* that has its own alert */
 		return false;
-	if (repo_jobs_failure(s, REPO_DRILL) != NULL && is_retry_due(s, last))
+	if (repo_jobs_failure(s, REPO_DRILL) != NULL && (is_retry_due(s, last) || has_new_base))
 		return true;
 	if (last->result != JOB_NONE)
 		return job_is_due(last, repo_duration_ms("drill_interval"), clock_wall_ms());
@@ -330,8 +332,8 @@ static void follow_schedule(struct repo_subject *s)
 		job_start(&s->chore, &sweep_chore, 0, true, job_rows_now());
 		return;
 	}
-	/* A busy store always has a backup due. */
-	if (is_drill_due(s) && (s->name[0] == '\0' || !is_backup_due(s)))
+	/* A busy store always has a backup due, so its drills and backups take turns. */
+	if (is_drill_due(s) && ((s->name[0] == '\0' && s->state.details.kind != REPO_DRILL) || !is_backup_due(s)))
 		details.kind = REPO_DRILL;
 	else if (!is_backup_due(s))
 		return;

@@ -11,17 +11,33 @@
 #define HOUR_MS    3600000
 #define WEEK_HOURS 168
 
-int audit_read(const struct restic *r, const char *id, bool *ret_is_intact, struct err *e)
+static int dump(const struct restic *r, const char *id, struct err *e)
 {
 	const char *args[] = {"dump", "--no-lock", "--no-cache", id, "/", NULL};
-	struct err ignored = ERR_INIT;
+
+	return restic_run(r, args, NULL, e);
+}
+
+/* Whether its data is known to be gone or corrupt. Any other error may pass. */
+static bool is_lost(const struct restic *r, const char *id)
+{
+	struct err e = ERR_INIT;
+
+	return dump(r, id, &e) != ERR_OK && restic_cause(e.text) == RESTIC_LOST;
+}
+
+int audit_read(const struct restic *r, const char *id, bool *ret_is_intact, struct err *e)
+{
+	struct err cause = ERR_INIT;
 	int64_t sum;
 
-	*ret_is_intact = restic_run(r, args, NULL, &ignored) == ERR_OK;
+	*ret_is_intact = dump(r, id, &cause) == ERR_OK;
 	if (*ret_is_intact)
 		return ERR_OK;
 	if (job_check(e) != ERR_OK)
 		return ERR_REFUSED;
+	if (restic_cause(cause.text) == RESTIC_DENIED)
+		return err_set(e, ERR_IO, "%s", cause.text);
 	return restic_sum_snapshots(r, &sum, e);
 }
 
@@ -87,6 +103,8 @@ static int audit_snapshot(struct job *j, const struct restic *r, const struct ma
 		*ret_is_intact = false;
 		return ERR_OK;
 	}
+	if (!is_lost(r, snapshot->id))
+		return ERR_OK;
 	if (user == NULL && snapshot->kind != MANIFEST_DATA)
 		rc = job_store_manifest(j, snapshot, e);
 	if (rc != ERR_OK)
@@ -164,6 +182,8 @@ int audit_repository(struct job *j, const struct restic *r, bool *ret_is_intact,
 	bool has_passed = check(r, &found) == ERR_OK;
 	int rc;
 
+	if (!has_passed && restic_cause(found.text) == RESTIC_DENIED) /* a new index would omit intact files */
+		return err_set(e, ERR_IO, "%s", found.text);
 	if (!has_passed || is_spoiling) {
 		rc = repair(j, r, is_spoiling, e);
 		if (rc != ERR_OK)

@@ -4,7 +4,7 @@
 
 #include "drivers/backup/job.h"
 
-/* Read a snapshot from the storage. Fails if the repository does not answer, which is no evidence. */
+/* Read a snapshot from the storage. Fails if the repository does not answer or denies access, which is no evidence. */
 int audit_read(const struct restic *r, const char *id, bool *ret_is_intact, struct err *e) MUST_USE;
 
 /* Read the files of a batch or base, and record the result if it is new. */

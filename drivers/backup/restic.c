@@ -171,6 +171,8 @@ enum restic_cause restic_cause(const char *text)
 	        {"no such file or directory", RESTIC_ABSENT},
 	        {"file does not exist", RESTIC_ABSENT},
 	        {"key does not exist", RESTIC_ABSENT},
+	        {"not found in repository", RESTIC_LOST},
+	        {"ciphertext verification failed", RESTIC_LOST},
 	};
 
 	for (size_t i = 0; i < sizeof causes / sizeof causes[0]; i++)
@@ -205,13 +207,16 @@ static bool should_give_up(void *arg, const struct buf *out)
 	return false;
 }
 
-/* A long run is worth waiting for, and a check or repair continues after a file that it cannot read. */
+/* A long run is worth waiting for, and a repair continues after a file that it cannot read. A check would retry every lost file
+ * in turn, although the first one is its answer. */
 static int run_once(struct tool t, const char *command, struct buf *out, struct err *e)
 {
 	struct retries retries = {.patient_ms = clock_now_ms() + LONG_AFTER_MS};
 	int rc;
 
-	if (strcmp(command, "check") == 0 || strcmp(command, "rebuild-index") == 0 || strcmp(command, "repair") == 0)
+	if (strcmp(command, "check") == 0)
+		retries.patient_ms = INT64_MAX;
+	if (strcmp(command, "rebuild-index") == 0 || strcmp(command, "repair") == 0)
 		retries.patient_ms = 0;
 	t.should_interrupt = should_give_up;
 	t.arg = &retries;

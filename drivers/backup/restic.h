@@ -37,7 +37,7 @@ int restic_run(const struct restic *r, const char *const *args, struct buf *out,
 int restic_feed(const struct restic *r, const char *const *args, const char *input, struct buf *out, struct err *e) MUST_USE;
 
 /* restic 0.14 has one exit status for all failures, so only its words tell them apart. An unknown text is RESTIC_OTHER. */
-enum restic_cause { RESTIC_OTHER, RESTIC_LOCKED, RESTIC_WRONG_PASSWORD, RESTIC_DENIED, RESTIC_ABSENT };
+enum restic_cause { RESTIC_OTHER, RESTIC_LOCKED, RESTIC_WRONG_PASSWORD, RESTIC_DENIED, RESTIC_ABSENT, RESTIC_LOST };
 enum restic_cause restic_cause(const char *text);
 
 /* Create a snapshot. tags: separated by commas. A failure may leave an incomplete snapshot. */

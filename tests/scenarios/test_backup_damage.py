@@ -9,6 +9,7 @@ import time
 
 import pytest
 
+from backup_worker import Repository
 from backups import WAIT_S, instant, listing, prepare, refused, wait_restorable
 from lab import wait_for
 from operators import start_backups
@@ -190,3 +191,24 @@ def test_the_latest_state_has_the_logs_on_a_replica(group):
     wait_for("a leader", lambda: shell(group, "backup", "list", check=False).returncode == 0, every=1)
     shell(group, "-y", "group", "restore", "main", replica, "--backup", name, "--latest")
     assert group.admin_sql(replica, "SELECT v FROM t WHERE v <> 0 ORDER BY v").split() == ["1", "2"]
+
+
+@scenario(**ONE_ENGINE)
+def test_files_that_may_not_be_read_are_not_taken_for_damaged(group):
+    repo = Repository(group)
+    name = repo.back_up()
+    pack = max(repo.dir.glob("repository/base/data/*/*"), key=lambda path: path.stat().st_size)
+    pack.chmod(0)
+    assert "permission denied" in repo.ask("drill")["error"]
+    assert [backup["name"] for backup in repo.ship()["backups"]] == [name]
+
+
+@scenario(**ONE_ENGINE)
+def test_the_store_is_backed_up_after_all_its_data_files_were_lost(group):
+    start_backups(group)
+    for path in pathlib.Path(prepare(group)[0]).glob("store/data/*/*"):
+        path.unlink()
+    change(group)
+    shell(group, "backup", "create")
+    assert restore_exactly(group, "store")
+    wait_well(group, "store")

@@ -77,6 +77,10 @@ if(NOT CMAKE_C_FLAGS MATCHES "fsanitize|coverage")
   set_tests_properties(sim_thousand_hours_fresh sim_lifecycle_fresh PROPERTIES TIMEOUT 3600 PROCESSORS 2 LABELS long)
 endif()
 
+# A report from a host's boot reaches the next leader late; a group is stopped, or restored, while it is created on a chosen copy.
+foreach(seed 20817002067 20818030968 20818131048)
+  add_test(NAME sim_seed_${seed} COMMAND sim_cluster --one --seed ${seed})
+endforeach()
 add_test(NAME sim_scripts COMMAND sim_cluster --script all --seed 1)
 set_tests_properties(sim_scripts PROPERTIES TIMEOUT 900 LABELS decisions)
 
