@@ -5,6 +5,7 @@
 #include "core/control/rank.h"
 #include "core/control/rules.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -72,7 +73,8 @@ static int check_restore(const struct ctl *c, const struct group *g, const struc
 	if (goal->copy <= g->rec.history || goal->copy <= g->rec.goal.copy)
 		return err_set(e, ERR_REFUSED, "the group's data was replaced while the copy was staged");
 	if ((g->rec.instances & node_bit(goal->node)) == 0 || !view_is_fresh(c, g, goal->node))
-		return err_set(e, ERR_REFUSED, "%s, which has the restored copy, is unreachable", view_node_name(c, goal->node));
+		return err_set(e, ERR_REFUSED, "%s, which has the restored copy, is unreachable",
+		               view_node_name(c, goal->node));
 	return ERR_OK;
 }
 
@@ -255,8 +257,8 @@ fact_set goal_facts(const struct ctl *c, const struct group *g)
 	                                              [STATE_CREATING] = F_WAS_CREATING,
 	                                              [STATE_FENCING] = F_WAS_FAILING_OVER,
 	                                              [STATE_PROMOTING] = F_WAS_FAILING_OVER};
-	static const fact_set goals[] = {
-	        [GOAL_STOP_UNTIL_BOOT] = F_UNTIL_BOOT, [GOAL_REMOVE] = F_FOR_REMOVAL, [GOAL_RESTORE] = F_FOR_RESTORE};
+	static const fact_set goals[] =
+	        {[GOAL_STOP_UNTIL_BOOT] = F_UNTIL_BOOT, [GOAL_REMOVE] = F_FOR_REMOVAL, [GOAL_RESTORE] = F_FOR_RESTORE};
 	bool is_late = c->now_ms - g->since_ms > facts_state_limit(g->rec.state);
 	fact_set f = 0;
 
@@ -333,6 +335,7 @@ enum goal_outcome ctl_pursue(struct ctl *c, const char *group, const struct goal
 
 	if ((g == NULL || goal->kind != GOAL_RESTORE) && ctl_check_goal(c, group, goal->kind, e) != ERR_OK)
 		return GOAL_FAILED;
+	assert(g != NULL);
 	request = goal->kind == GOAL_RESTORE ? &g->restore : &g->request;
 	repeat(c, request, goal);
 	(void)err_set(e, ERR_REFUSED, "%s", g->rec.reason);
