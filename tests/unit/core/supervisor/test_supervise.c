@@ -239,6 +239,7 @@ static void dead_child_is_started_again_at_once_the_first_time(void **state)
 	(void)state;
 	parent = start_mhad(NULL);
 	assert_true(wait_for("log", "control start ", 1));
+	assert_true(wait_for("log", "mha-stored start ", 1));
 	begun = clock_now_ms();
 	kill(pid_of("control start "), SIGKILL);
 	assert_true(wait_for("log", "control start ", 2));
@@ -252,6 +253,7 @@ static void child_that_keeps_dying_is_held_back_longer_each_time(void **state)
 	(void)state;
 	write_file("control.code", 0644, "1");
 	parent = start_mhad(NULL);
+	assert_true(wait_for("log", "mha-stored start ", 1));
 	assert_true(wait_for("err", "terminated: exit 1 -> restarting in 0 ms", 1));
 	assert_true(wait_for("err", "terminated: exit 1 -> restarting in 20 ms", 1));
 	assert_true(wait_for("err", "terminated: exit 1 -> restarting in 40 ms", 1));
