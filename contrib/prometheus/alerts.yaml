@@ -169,6 +169,20 @@ groups:
         annotations:
           summary: "a session blocks the writes to the store"
           runbook: docs/runbooks/alerts.md#mhastoreblocked-store-blocked
+      - alert: MhaClockWrong
+        expr: max without (instance) (mha_health_reason{reason="clock_wrong"} > 0)
+        for: 30s
+        labels: {severity: warning}
+        annotations:
+          summary: "the clock of {{ $labels.node }} is wrong, or apart from the others"
+          runbook: docs/runbooks/alerts.md#mhaclockwrong-clock-wrong
+      - alert: MhaCertificateExpiring
+        expr: max without (instance) (mha_health_reason{reason="certificate_expiring"} > 0)
+        for: 30s
+        labels: {severity: warning}
+        annotations:
+          summary: "a certificate expires within 30 days, or has expired"
+          runbook: docs/runbooks/alerts.md#mhacertificateexpiring-certificate-expiring
       - alert: MhaHelperFailed
         expr: max without (instance) (mha_health_reason{reason="helper_failed"} > 0)
         for: 1m

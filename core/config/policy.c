@@ -12,7 +12,7 @@
 /* The order is that of the shell's CSV columns, so a new row goes last in its scope. */
 static const struct policy policies[] = {
         {POLICY_CLUSTER, POLICY_SECONDS, "cert_lifetime_s", "31536000", "", "10", "315360000",
-         "validity of newly issued certificates, in seconds"},
+         "lifetime of new node keys and administrator certificates, in seconds"},
         {POLICY_CLUSTER, POLICY_SECONDS, "replace_after_s", "600", "", "0", "2147483647",
          "seconds after which a non-voter replaces an unreachable voter; 0: never"},
         {POLICY_CLUSTER, POLICY_PERCENT, "disk_warning_percent", "15", "", "1", "90",

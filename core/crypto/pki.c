@@ -9,14 +9,13 @@
 #include <openssl/ec.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
+#include <openssl/rand.h>
 #include <openssl/x509v3.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define CURVE         "P-256"
-#define BACKDATE_S    3600 /* clocks differ */
-#define DAY_S         INT64_C(86400)
 #define SERIAL_BITS   128
 #define SECURITY_BITS 112 /* the least that a public key must offer: RSA 2048 */
 
@@ -83,12 +82,20 @@ static bool add_extension(X509 *x, X509 *issuer, int nid, const char *value)
 }
 
 /* The leading bit is set, so that the number has the same length always, and none is 0. */
-static bool set_serial(X509 *x)
+static bool set_serial(X509 *x, uint32_t rotation)
 {
-	BIGNUM *n = BN_new();
-	bool is_set = n != NULL && BN_rand(n, SERIAL_BITS, BN_RAND_TOP_ONE, BN_RAND_BOTTOM_ANY) == 1 &&
-	              BN_to_ASN1_INTEGER(n, X509_get_serialNumber(x)) != NULL;
+	unsigned char bytes[SERIAL_BITS / 8];
+	char digits[PKI_SERIAL_DIGITS + 1] = "";
+	BIGNUM *n = NULL;
+	bool is_set;
 
+	if (rotation > PKI_ROTATION_MAX || RAND_bytes(bytes, sizeof bytes) != 1)
+		return false;
+	bytes[0] |= 0x80;
+	if (rotation > 0)
+		snprintf(digits, sizeof digits, PKI_ROTATION_FORMAT, rotation);
+	str_hex(bytes, sizeof bytes, digits + strlen(digits));
+	is_set = BN_hex2bn(&n, digits) > 0 && BN_to_ASN1_INTEGER(n, X509_get_serialNumber(x)) != NULL;
 	BN_free(n);
 	return is_set;
 }
@@ -98,13 +105,34 @@ static bool add_name(X509_NAME *name, const char *field, const char *text)
 	return X509_NAME_add_entry_by_txt(name, field, MBSTRING_UTF8, (const unsigned char *)text, -1, -1, 0) == 1;
 }
 
-static X509 *cert_new(EVP_PKEY *key, int64_t from_s, int64_t to_s)
+static bool set_undated(X509 *x)
+{
+	return ASN1_TIME_set(X509_getm_notBefore(x), 0) != NULL &&
+	       ASN1_TIME_set_string_X509(X509_getm_notAfter(x), "99991231235959Z") == 1;
+}
+
+static bool set_span(X509 *x, enum pki_kind kind, const int64_t span_s[2])
+{
+	PKEY_USAGE_PERIOD period;
+	bool is_set;
+
+	if (kind == PKI_ADMIN)
+		return ASN1_TIME_set(X509_getm_notBefore(x), (time_t)(span_s[0] - PKI_BACKDATE_S)) != NULL &&
+		       ASN1_TIME_set(X509_getm_notAfter(x), (time_t)span_s[1]) != NULL;
+	period.notBefore = ASN1_GENERALIZEDTIME_set(NULL, (time_t)span_s[0]);
+	period.notAfter = ASN1_GENERALIZEDTIME_set(NULL, (time_t)span_s[1]);
+	is_set = X509_add1_ext_i2d(x, NID_private_key_usage_period, &period, 0, X509V3_ADD_DEFAULT) == 1;
+	ASN1_GENERALIZEDTIME_free(period.notBefore);
+	ASN1_GENERALIZEDTIME_free(period.notAfter);
+	return is_set;
+}
+
+static X509 *cert_new(EVP_PKEY *key, uint32_t rotation)
 {
 	X509 *x = X509_new();
 
-	if (x != NULL && X509_set_version(x, X509_VERSION_3) == 1 && set_serial(x) && X509_set_pubkey(x, key) == 1 &&
-	    ASN1_TIME_set(X509_getm_notBefore(x), (time_t)from_s) != NULL &&
-	    ASN1_TIME_set(X509_getm_notAfter(x), (time_t)to_s) != NULL && add_name(X509_get_subject_name(x), "O", "mha4rdb"))
+	if (x != NULL && X509_set_version(x, X509_VERSION_3) == 1 && set_serial(x, rotation) && X509_set_pubkey(x, key) == 1 &&
+	    set_undated(x) && add_name(X509_get_subject_name(x), "O", "mha4rdb"))
 		return x;
 	X509_free(x);
 	return NULL;
@@ -123,9 +151,9 @@ static int check_uuid(const char *uuid, struct err *e)
 /* --- the CA --- */
 
 /* Its subject has an OU that no other certificate has, so that a node named as the cluster does not look like the issuer. */
-static X509 *ca_cert_new(const char *cluster, const char *uuid, EVP_PKEY *key, int64_t now_s, unsigned days)
+static X509 *ca_cert_new(const char *cluster, const char *uuid, EVP_PKEY *key)
 {
-	X509 *x = cert_new(key, now_s - BACKDATE_S, now_s + (int64_t)days * DAY_S);
+	X509 *x = cert_new(key, 0);
 	char uri[128];
 
 	snprintf(uri, sizeof uri, "URI:" PKI_URN "%s:ca:%s", uuid, cluster);
@@ -140,8 +168,7 @@ static X509 *ca_cert_new(const char *cluster, const char *uuid, EVP_PKEY *key, i
 	return NULL;
 }
 
-int pki_ca_new(const char *cluster, const char *uuid, int64_t now_s, unsigned days, char **ret_cert, char **ret_key,
-               struct err *e)
+int pki_ca_new(const char *cluster, const char *uuid, char **ret_cert, char **ret_key, struct err *e)
 {
 	char *cert = NULL, *private = NULL;
 	EVP_PKEY *key;
@@ -153,7 +180,7 @@ int pki_ca_new(const char *cluster, const char *uuid, int64_t now_s, unsigned da
 	if (!str_is_name(cluster))
 		return err_set(e, ERR_INVAL, "invalid cluster name \"%s\"", cluster);
 	key = EVP_EC_gen(CURVE);
-	x = key != NULL ? ca_cert_new(cluster, uuid, key, now_s, days) : NULL;
+	x = key != NULL ? ca_cert_new(cluster, uuid, key) : NULL;
 	if (x != NULL) {
 		cert = cert_text(x);
 		private = key_text(key);
@@ -253,11 +280,11 @@ static bool add_names(X509 *x, X509 *ca, const struct pki_subject *s)
 
 static char *sign(X509 *ca, EVP_PKEY *ca_key, EVP_PKEY *key, const struct pki_subject *s, const int64_t span_s[2])
 {
-	X509 *x = cert_new(key, span_s[0], span_s[1]);
+	X509 *x = cert_new(key, s->rotation);
 	char *text = NULL;
 
 	if (x != NULL && X509_set_issuer_name(x, X509_get_subject_name(ca)) == 1 && add_names(x, ca, s) &&
-	    add_extension(x, ca, NID_basic_constraints, "critical,CA:FALSE") &&
+	    set_span(x, s->kind, span_s) && add_extension(x, ca, NID_basic_constraints, "critical,CA:FALSE") &&
 	    add_extension(x, ca, NID_key_usage, "critical,digitalSignature") &&
 	    add_extension(x, ca, NID_ext_key_usage, "serverAuth,clientAuth") &&
 	    add_extension(x, ca, NID_subject_key_identifier, "hash") &&
@@ -265,21 +292,6 @@ static char *sign(X509 *ca, EVP_PKEY *ca_key, EVP_PKEY *key, const struct pki_su
 		text = cert_text(x);
 	X509_free(x);
 	return text;
-}
-
-/* No certificate outlives the CA's: it would be refused from then on all the same. */
-static int choose_span(X509 *ca, int64_t now_s, int64_t seconds, int64_t *ret_span_s, struct err *e)
-{
-	struct pki_info info;
-	int rc = pki_describe_x509(ca, &info, e);
-
-	if (rc != ERR_OK)
-		return rc;
-	if (info.not_after_s <= now_s)
-		return err_set(e, ERR_INVAL, "the CA certificate has expired");
-	ret_span_s[0] = now_s - BACKDATE_S;
-	ret_span_s[1] = now_s + seconds < info.not_after_s ? now_s + seconds : info.not_after_s;
-	return ERR_OK;
 }
 
 /* Both are returned together: the key fits the certificate. */
@@ -306,20 +318,42 @@ static int read_ca(const char *cert, const char *key, STACK_OF(X509) * *ret_ca, 
 	return ERR_OK;
 }
 
+/* Browsers reject two different certificates with one issuer and serial. */
+static char *undated_text(X509 *ca, EVP_PKEY *key)
+{
+	if (ASN1_TIME_cmp_time_t(X509_get0_notBefore(ca), 0) == 0)
+		return cert_text(ca);
+	if (!set_serial(ca, 0) || !set_undated(ca) || X509_sign(ca, key, EVP_sha256()) <= 0)
+		return NULL;
+	return cert_text(ca);
+}
+
+int pki_ca_undate(const char *ca_cert, const char *ca_key, char **ret_cert, struct err *e)
+{
+	STACK_OF(X509) *ca = NULL;
+	EVP_PKEY *key = NULL;
+	int rc = read_ca(ca_cert, ca_key, &ca, &key, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	*ret_cert = undated_text(sk_X509_value(ca, 0), key);
+	EVP_PKEY_free(key);
+	sk_X509_pop_free(ca, X509_free);
+	return *ret_cert != NULL ? ERR_OK : no_memory(e);
+}
+
 int pki_sign(const char *ca_cert, const char *ca_key, const char *request, const struct pki_subject *subject, int64_t now_s,
              int64_t seconds, char **ret_cert, struct err *e)
 {
 	STACK_OF(X509) *ca = NULL;
 	EVP_PKEY *private = NULL, *key = NULL;
 	X509_REQ *req = NULL;
-	int64_t span_s[2] = {0, 0};
+	const int64_t span_s[2] = {now_s, now_s + seconds};
 	char *text = NULL;
 	int rc = check_subject(subject, e);
 
 	if (rc == ERR_OK)
 		rc = read_ca(ca_cert, ca_key, &ca, &private, e);
-	if (rc == ERR_OK)
-		rc = choose_span(sk_X509_value(ca, 0), now_s, seconds, span_s, e);
 	if (rc == ERR_OK)
 		rc = read_request(request, &req, &key, e);
 	if (rc == ERR_OK && (text = sign(sk_X509_value(ca, 0), private, key, subject, span_s)) == NULL)

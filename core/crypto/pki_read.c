@@ -225,6 +225,23 @@ static bool read_serial(X509 *x, char *buf, size_t cap)
 	return fits;
 }
 
+static void read_key_use(X509 *x, struct pki_info *info)
+{
+	PKEY_USAGE_PERIOD *period = X509_get_ext_d2i(x, NID_private_key_usage_period, NULL, NULL);
+	char digits[8] = "";
+
+	info->key_from_s = info->not_before_s + PKI_BACKDATE_S;
+	info->key_until_s = info->not_after_s;
+	if (period != NULL && period->notBefore != NULL && period->notAfter != NULL) {
+		info->key_from_s = seconds_of(period->notBefore);
+		info->key_until_s = seconds_of(period->notAfter);
+	}
+	PKEY_USAGE_PERIOD_free(period);
+	if (strlen(info->serial) == PKI_SERIAL_DIGITS)
+		memcpy(digits, info->serial + 1, sizeof digits - 1);
+	info->subject.rotation = (uint32_t)strtoul(digits, NULL, 16);
+}
+
 int pki_describe_x509(X509 *x, struct pki_info *ret, struct err *e)
 {
 	struct pki_info info = {0};
@@ -239,6 +256,7 @@ int pki_describe_x509(X509 *x, struct pki_info *ret, struct err *e)
 	str_hex(digest, len, info.fingerprint);
 	info.not_before_s = seconds_of(X509_get0_notBefore(x));
 	info.not_after_s = seconds_of(X509_get0_notAfter(x));
+	read_key_use(x, &info);
 	*ret = info;
 	return ERR_OK;
 }
@@ -253,6 +271,17 @@ int pki_describe(const char *cert, struct pki_info *ret, struct err *e)
 	rc = pki_describe_x509(sk_X509_value(list, 0), ret, e);
 	sk_X509_pop_free(list, X509_free);
 	return rc;
+}
+
+int64_t pki_expiry_s(const char *cert)
+{
+	STACK_OF(X509) *list = NULL;
+	int64_t at_s = 0;
+
+	if (pki_read_certs(cert, &list, NULL) == ERR_OK)
+		at_s = seconds_of(X509_get0_notAfter(sk_X509_value(list, 0)));
+	sk_X509_pop_free(list, X509_free);
+	return at_s;
 }
 
 /* --- what belongs together --- */

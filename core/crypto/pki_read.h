@@ -8,7 +8,8 @@
 #include <openssl/evp.h>
 #include <openssl/x509.h>
 
-#define PKI_URN "urn:mha4rdb:"
+#define PKI_URN        "urn:mha4rdb:"
+#define PKI_BACKDATE_S 3600 /* clocks differ */
 #define PKI_ADMIN_UNIT                                                                                                         \
 	"mha4rdb-admin" /* the OU that makes an administrator of a certificate that this software did not make                 \
 	                 */

@@ -2,9 +2,9 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
-#include "core/config/roster.h"
 #include "core/crypto/pki_read.h"
 #include "core/base/str.h"
+#include "core/crypto/rotation.h"
 #include "core/crypto/tls_creds.h"
 
 #include <errno.h>
@@ -174,6 +174,11 @@ static int check_peer(const struct creds *k, X509 *cert, struct pki_info *ret, s
 	return ERR_OK;
 }
 
+static bool is_behind(const struct creds *k, const struct pki_subject *s, uint32_t allowed)
+{
+	return s->kind == PKI_NODE && s->rotation + allowed < creds_rotation(k, s);
+}
+
 /* In place of OpenSSL's own trust store, so that a context follows the files. */
 static int verify_cb(X509_STORE_CTX *ctx, void *arg)
 {
@@ -185,7 +190,15 @@ static int verify_cb(X509_STORE_CTX *ctx, void *arg)
 
 	X509_STORE_CTX_set0_trusted_stack(ctx, k->ca);
 	X509_STORE_CTX_set_flags(ctx, X509_V_FLAG_PARTIAL_CHAIN);
+	/* No date decides membership, not even that in a certificate of an older release. */
+	if (k->is_managed && pki_describe_x509(X509_STORE_CTX_get0_cert(ctx), &info, NULL) == ERR_OK &&
+	    info.subject.kind == PKI_NODE)
+		X509_STORE_CTX_set_flags(ctx, X509_V_FLAG_NO_CHECK_TIME);
 	is_good = X509_verify_cert(ctx);
+	if (is_good == 1 && is_behind(k, &info.subject, ROTATION_WINDOW)) {
+		X509_STORE_CTX_set_error(ctx, X509_V_ERR_CERT_REVOKED);
+		is_good = 0;
+	}
 	if (is_good == 1 && check_peer(k, X509_STORE_CTX_get0_cert(ctx), &info, &e) != ERR_OK) {
 		X509_STORE_CTX_set_error(ctx, creds_is_revoked(k, info.serial) ? X509_V_ERR_CERT_REVOKED
 		                                                               : X509_V_ERR_APPLICATION_VERIFICATION);
@@ -228,6 +241,15 @@ int tls_peer(struct tls *t, SSL *ssl, const char *expected, struct pki_info *ret
 	if (rc == ERR_OK)
 		*ret = info;
 	return rc;
+}
+
+bool tls_is_replaced(struct tls *t, const struct pki_subject *peer)
+{
+	struct creds *k = creds_now(t);
+	bool is_replaced = is_behind(k, peer, 0);
+
+	creds_unref(k);
+	return is_replaced;
 }
 
 bool tls_is_revoked(struct tls *t, const char *serial)
@@ -311,19 +333,6 @@ static int make_contexts(struct tls *t, struct err *e)
 	return rc;
 }
 
-/* A cluster's only node has no peer that would reject its certificate for its dates. It starts, and renews it as the leader. */
-static bool is_only_member(const struct config *c)
-{
-	struct roster roster;
-
-	if (roster_load(c, &roster, NULL) != ERR_OK)
-		return false;
-	for (unsigned i = 0; i < roster.count; i++)
-		if (roster.nodes[i].is_removed == (strcmp(roster.nodes[i].name, c->node) == 0))
-			return false;
-	return true;
-}
-
 int tls_open(const struct config *c, struct tls **ret, struct err *e)
 {
 	struct tls *t = mem_alloc(sizeof *t);
@@ -334,7 +343,7 @@ int tls_open(const struct config *c, struct tls **ret, struct err *e)
 	t->number = 1;
 	t->looked_ms = clock_now_ms();
 	creds_look(c, &t->stamp); /* before they are read: what changes meanwhile is seen by the next look */
-	rc = creds_load(c, !is_only_member(c), &t->creds, e);
+	rc = creds_load(c, false, &t->creds, e);
 	if (rc == ERR_OK)
 		rc = make_contexts(t, e);
 	if (rc != ERR_OK) {

@@ -24,8 +24,7 @@ enum tls_clients {
 
 /* Read and check the files. *ret is returned: tls_free. ERR_NOTFOUND: there is no certificate yet (a node that has neither been
  * initialised nor joined). ERR_INVAL names the file and what is wrong: not PEM, key and certificate do not belong together, not
- * signed by the CA, made for another node name than c->node. ERR_REFUSED: expired or not valid yet, which a clock that is put
- * right may change. c is borrowed. */
+ * signed by the CA, made for another node name than c->node. Dates are left to the peers. c is borrowed. */
 int tls_open(const struct config *c, struct tls **ret, struct err *e) MUST_USE;
 void tls_free(struct tls *t);
 
@@ -50,6 +49,10 @@ SSL *tls_new_client(struct tls *t);
  * says why: no certificate, of another cluster, revoked, or another name than expected (it names both). A certificate of the
  * operator's own CA speaks for its CN as a node. */
 int tls_peer(struct tls *t, SSL *ssl, const char *expected, struct pki_info *ret, struct err *e) MUST_USE;
+
+/* Has the node changed to a newer certificate? tls_peer still accepts the last few, because open connections outlast a
+ * rotation. Whoever admits a new connection must ask. */
+bool tls_is_replaced(struct tls *t, const struct pki_subject *peer);
 
 bool tls_is_revoked(struct tls *t, const char *serial);
 

@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "core/crypto/pki_read.h"
 #include "core/base/str.h"
+#include "core/crypto/rotation.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -200,6 +201,26 @@ int creds_find_revoked(const struct config *c, const char *serial, bool *ret, st
 	return rc;
 }
 
+uint32_t creds_rotation(const struct creds *k, const struct pki_subject *node)
+{
+	char mark[ROTATION_MARK_SIZE];
+	uint32_t rotation = 0;
+
+	rotation_mark(node, mark);
+	for (size_t i = k->revoked_count; rotation == 0 && i > 0; i--) /* older releases keep outdated marks */
+		rotation = rotation_in(k->revoked[i - 1], mark);
+	return rotation;
+}
+
+uint32_t creds_find_rotation(const struct config *c, const struct pki_subject *node)
+{
+	struct creds *k = creds_new(true);
+	uint32_t rotation = load_revoked(c, k, NULL) == ERR_OK ? creds_rotation(k, node) : 0;
+
+	creds_unref(k);
+	return rotation;
+}
+
 /* --- what must hold --- */
 
 static int check_owner(const struct config *c, const struct creds *k, struct err *e)
@@ -224,18 +245,18 @@ static int check_owner(const struct config *c, const struct creds *k, struct err
 static int check_dates(const struct creds *k, struct err *e)
 {
 	int64_t now_s = clock_wall_ms() / 1000;
-	const char *way_out = k->is_managed ? "stop mhad, run `mhad renew`, start mhad" : "replace the file";
 	char day[32];
 
-	/* Not the configuration's fault, so it is tried again: after a power cut the clock may be set later than we start. */
 	if (now_s > k->own.not_after_s)
 		return err_set(e, ERR_REFUSED,
-		               "the certificate expired on %.10s: if this host's clock is correct, %s (docs/trust.md)",
-		               clock_format_wall(k->own.not_after_s * 1000, day), way_out);
+		               "the certificate expired on %.10s: if this host's clock is correct, replace the file "
+		               "(docs/trust.md)",
+		               clock_format_wall(k->own.not_after_s * 1000, day));
 	if (now_s < k->own.not_before_s)
 		return err_set(e, ERR_REFUSED,
-		               "the certificate is not valid before %s: if this host's clock is correct, %s (docs/trust.md)",
-		               clock_format_wall(k->own.not_before_s * 1000, day), way_out);
+		               "the certificate is not valid before %s: if this host's clock is correct, replace the file "
+		               "(docs/trust.md)",
+		               clock_format_wall(k->own.not_before_s * 1000, day));
 	return ERR_OK;
 }
 
@@ -261,7 +282,7 @@ static int check_all(const struct config *c, bool needs_valid_dates, struct cred
 		               creds_path(c, CREDS_CERT, other));
 	}
 	rc = pki_describe_x509(k->cert, &k->own, e);
-	if (rc == ERR_OK && needs_valid_dates)
+	if (rc == ERR_OK && needs_valid_dates && !k->is_managed)
 		rc = check_dates(k, e);
 	if (rc == ERR_OK)
 		rc = check_cert(c, k, e);

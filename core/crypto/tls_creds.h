@@ -39,7 +39,8 @@ char *creds_path(const struct config *c, int file, char *buf);
 
 void creds_look(const struct config *c, struct creds_stamp *ret); /* missing files are all zero */
 
-/* Errors as tls_open. *ret is returned with one reference: creds_unref. */
+/* Errors as tls_open, and ERR_REFUSED for a certificate of the user's own that is out of date, if needs_valid_dates.
+ * *ret is returned with one reference: creds_unref. */
 int creds_load(const struct config *c, bool needs_valid_dates, struct creds **ret, struct err *e) MUST_USE;
 
 /* The same certificates with `revoked` read again: it counts also while the other files do not fit each other. */
@@ -49,7 +50,11 @@ void creds_unref(struct creds *k); /* NULL is fine */
 
 bool creds_is_revoked(const struct creds *k, const char *serial);
 
-/* The same from the file alone: for a node whose certificate cannot be used any more. */
+/* The rotation that this node is known to have reached; 0: none. */
+uint32_t creds_rotation(const struct creds *k, const struct pki_subject *node);
+
+/* The same two from the file alone. */
 int creds_find_revoked(const struct config *c, const char *serial, bool *ret, struct err *e) MUST_USE;
+uint32_t creds_find_rotation(const struct config *c, const struct pki_subject *node);
 
 #endif

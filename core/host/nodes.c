@@ -246,6 +246,20 @@ static void take(const struct roster *r, const json_t *serials)
 	leave_if_removed();
 }
 
+void nodes_revoke_before(const char *mark)
+{
+	json_t *list = json_pack("[s]", mark);
+
+	if (revoked_take(&revoked, list))
+		tell_peers();
+	json_decref(list);
+}
+
+unsigned nodes_revocations(void)
+{
+	return revoked.saves;
+}
+
 void nodes_frame(int node, const char *type, const json_t *o)
 {
 	struct err e = ERR_INIT;

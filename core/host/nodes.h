@@ -14,8 +14,7 @@
 	"r.failure_domain, 'raft_id', coalesce(n.raft_id, ''), 'peer_port', peer_port, 'raft_port', raft_port, 'sql_port', "   \
 	"sql_port, 'leaving', leaving_at, 'removed', json(iif(removed_at > 0, 'true', 'false'))))) "                           \
 	"FROM roster r LEFT JOIN node n ON n.name = r.name),"                                                                  \
-	"'revoked', (SELECT json_group_array(serial) FROM certificate WHERE revoked_at > 0 AND "                               \
-	"not_after > (unixepoch() - 86400) * 1000)" /* who has expired for a day is refused for that */
+	"'revoked', (SELECT json_group_array(serial) FROM certificate WHERE revoked_at > 0)"
 
 #define ROSTER_ROW                                                                                                             \
 	"INTO roster (name, address, peer_port, raft_port, sql_port, role, failure_domain) VALUES (?, ?, ?, ?, ?, ?, ?)"
@@ -36,6 +35,9 @@ void nodes_tell_vipd(void);
 void nodes_tell_store(void);
 /* The roster or the revocations in the store have changed: read them, keep them, tell everybody. Controller only. */
 void roster_refresh(void);
+/* Adds a mark (core/crypto/rotation.h) to the revocation list of all nodes. */
+void nodes_revoke_before(const char *mark);
+unsigned nodes_revocations(void); /* grows whenever that list changes */
 void nodes_frame(int node, const char *type, const json_t *o);
 
 #endif

@@ -6,6 +6,7 @@
 #include "core/base/log.h"
 #include "core/base/save.h"
 #include "core/base/str.h"
+#include "core/crypto/rotation.h"
 #include "core/node/node.h"
 #include "core/node/notes.h"
 
@@ -35,16 +36,32 @@ void revoked_save(struct revoked *r)
 	snprintf(path, sizeof path, "%s/revoked", dir);
 	json_array_foreach(list, i, o) buf_printf(&b, "%s\n", json_string_value(o));
 	r->is_unsaved = !save_is_absent(dir) && save_file(path, b.data != NULL ? b.data : "", b.len, 0640, &e) != ERR_OK;
+	r->saves++;
 	if (r->is_unsaved && !was_unsaved)
 		log_error("trust", "could not save the revoked certificates: %s -> retrying", e.text);
 	json_decref(list);
 	buf_done(&b);
 }
 
+/* Keeps only the newest mark of each node. False: `mark` is not newer. */
+static bool merge_mark(json_t *known, const char *mark)
+{
+	for (size_t i = json_array_size(known); i > 0; i--) {
+		uint32_t rotation = rotation_in(json_string_value(json_array_get(known, i - 1)), mark);
+
+		if (rotation >= rotation_in(mark, mark))
+			return false;
+		if (rotation > 0)
+			json_array_remove(known, i - 1);
+	}
+	return json_array_size(known) < REVOKED_MAX + CONFIG_NODES_MAX && json_array_append_new(known, json_string(mark)) == 0;
+}
+
 /* Appends to `known` what only `heard` has, as far as there is room. False: nothing. */
 static bool merge(json_t *known, const json_t *heard, bool *ret_is_full)
 {
-	size_t i, count = json_array_size(known);
+	bool is_new = false;
+	size_t i;
 	json_t *set = json_object(), *o;
 
 	json_array_foreach(known, i, o) json_object_set_new(set, json_string_value(o), json_null());
@@ -52,14 +69,19 @@ static bool merge(json_t *known, const json_t *heard, bool *ret_is_full)
 	{
 		if (json_object_get(set, json_string_value(o)) != NULL)
 			continue;
+		if (strlen(json_string_value(o)) == ROTATION_MARK_SIZE - 1) {
+			is_new |= merge_mark(known, json_string_value(o));
+			continue;
+		}
 		*ret_is_full = json_array_size(known) >= REVOKED_MAX;
 		if (*ret_is_full)
-			break;
+			continue;
+		is_new = true;
 		json_object_set_new(set, json_string_value(o), json_null());
 		json_array_append(known, o);
 	}
 	json_decref(set);
-	return json_array_size(known) > count;
+	return is_new;
 }
 
 static void say_full(struct revoked *r)

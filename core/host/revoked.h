@@ -6,7 +6,8 @@
 #include <stdbool.h>
 
 struct revoked {
-	char *list;      /* JSON; owned */
+	char *list; /* JSON; owned */
+	unsigned saves;
 	bool is_full;    /* some did not fit: said once */
 	bool is_unsaved; /* TLS reads the file, so call revoked_save until this is false */
 };

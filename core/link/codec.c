@@ -245,6 +245,8 @@ static const struct field extra_fields[] = {
         {FIELD("note", note, UINT)},
         {FIELD("note_bad", is_note_bad, BOOL)},
         {FIELD("note_text", note_text, TEXT)},
+        {FIELD("clock", clock_s, UINT)},
+        {FIELD("expiring", expiring, TEXT)},
         {0},
 };
 #undef RECORD

@@ -38,6 +38,8 @@ struct hb_extra {
 	struct store_state store;
 	uint64_t catalog_applied;         /* 1 + the number of the catalog that it has carried out; 0: none */
 	char catalog_conflict[NOTE_SIZE]; /* where its files disagree with the catalog */
+	uint64_t clock_s;                 /* its wall clock; 0: it does not say */
+	char expiring[NOTE_SIZE];         /* a certificate that expires soon; "": none */
 	const struct vip_reports *vips;   /* like the subscribers; NULL: none */
 };
 

@@ -57,6 +57,7 @@ struct conn {
 	char name[33];
 	char serial[48]; /* of its certificate; "" none */
 	char why[256];   /* it may not do what an administrator may */
+	bool is_node;    /* its certificate may open a peer link */
 	bool is_dialled;
 	bool is_met;         /* dialled: TCP is connected, TLS has begun */
 	bool is_open;        /* upgraded: frames may be written */

@@ -274,7 +274,7 @@ static int check_upgrade(struct conn *c)
 	}
 	if (lws_hdr_copy(c->wsi, uri, sizeof uri, WSI_TOKEN_GET_URI) <= 0 || strcmp(uri, LINK_PATH) != 0)
 		return -1;
-	if (c->is_secure && c->who != HTTP_NODE) {
+	if (c->is_secure && !c->is_node) {
 		refusal_note(c->hub, c->from, "peer connections require a node certificate");
 		return -1;
 	}

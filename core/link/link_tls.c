@@ -4,6 +4,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/os/resolve.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -158,6 +159,8 @@ int link_tls_peer(struct conn *c, const char *expected, struct err *e)
 {
 	struct pki_info info = {0};
 	SSL *ssl = c->wsi != NULL ? lws_get_ssl(c->wsi) : NULL;
+	const struct config_node *node;
+	bool is_replaced;
 	int rc;
 
 	if (ssl == NULL)
@@ -167,7 +170,18 @@ int link_tls_peer(struct conn *c, const char *expected, struct err *e)
 		return rc;
 	if (info.subject.kind == PKI_CA || (expected != NULL && info.subject.kind == PKI_ADMIN))
 		return err_set(e, ERR_REFUSED, "its certificate is not a node certificate");
-	c->who = info.subject.kind == PKI_ADMIN ? HTTP_ADMIN : HTTP_NODE;
+	/* A host that was restored from a snapshot asks for a new certificate over its peer link, and gets nothing else. */
+	node = config_find_node(c->hub->config, info.subject.name);
+	is_replaced = tls_is_replaced(c->hub->tls, &info.subject);
+	if (is_replaced && (node == NULL || !resolve_is_same(node->address, c->from)))
+		return err_set(e, ERR_REFUSED, "the certificate of \"%s\" has been replaced and revoked", info.subject.name);
+	c->is_node = info.subject.kind == PKI_NODE;
+	if (!c->is_node)
+		c->who = HTTP_ADMIN;
+	else if (is_replaced || (node != NULL && node->is_removed))
+		c->who = HTTP_NOBODY;
+	else
+		c->who = HTTP_NODE;
 	str_copy(c->name, sizeof c->name, info.subject.name);
 	str_copy(c->serial, sizeof c->serial, info.serial);
 	conn_know(c);

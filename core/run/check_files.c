@@ -2,7 +2,7 @@
 
 #include "core/base/listen.h"
 #include "core/config/bin_dir.h"
-#include "core/crypto/tls.h"
+#include "core/crypto/tls_creds.h"
 
 #include <errno.h>
 #include <grp.h>
@@ -118,19 +118,19 @@ static int check_certificates(const struct config *c, struct err *e)
 {
 	const char *const files[][2] = {{"tls: ca", c->tls.ca},         {"tls: cert", c->tls.cert}, {"tls: key", c->tls.key},
 	                                {"tls: server", c->tls.server}, {"sql: cert", c->sql.cert}, {"sql: key", c->sql.key}};
-	struct tls *t;
+	struct creds *k;
 	int rc = ERR_OK;
 
 	for (size_t i = 0; rc == ERR_OK && i < sizeof files / sizeof files[0]; i++)
 		rc = check_access(files[i][0], files[i][1], c->user, R_OK, e);
 	if (rc != ERR_OK || c->tls.key == NULL || access(c->tls.key, R_OK) != 0)
 		return rc;
-	rc = tls_open(c, &t, e);
+	rc = creds_load(c, true, &k, e);
 	if (rc == ERR_OK)
-		tls_free(t);
+		creds_unref(k);
 	if (rc != ERR_REFUSED)
 		return rc;
-	fprintf(stderr, "mhad: warning: %s\n", e->text); /* a node waits for a certificate that is out of date */
+	fprintf(stderr, "mhad: warning: %s\n", e->text); /* a node starts with a certificate that is out of date */
 	return ERR_OK;
 }
 

@@ -1,7 +1,6 @@
 #include "core/setup/admit.h"
 
 #include "core/base/save.h"
-#include "core/base/clock.h"
 #include "core/base/object.h"
 #include "core/config/config_conflicts.h"
 #include "core/config/roster.h"
@@ -15,8 +14,6 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
-
-#define CLOCK_SKEW_MAX_S 3600 /* new certificates are backdated by this much */
 
 bool admit_is_member(const struct config *c, const struct token *t)
 {
@@ -168,21 +165,6 @@ int admit_node(const struct config *c, const struct token *t, struct join_reply 
 	return rc;
 }
 
-/* The certificates of an older cluster pass with a clock that is hours behind, but the one for this node would not. Older
- * leaders do not send their time. */
-static int check_clock(int64_t leader_s, struct err *e)
-{
-	int64_t now_ms = clock_wall_ms();
-	char here[32], there[32];
-
-	if (leader_s < now_ms / 1000 + CLOCK_SKEW_MAX_S || leader_s > INT64_MAX / 1000)
-		return ERR_OK;
-	return err_set(e, ERR_REFUSED,
-	               "this host's clock shows %s, but the leader's shows %s: correct the wrong one, because certificates "
-	               "depend on it",
-	               clock_format_wall(now_ms, here), clock_format_wall(leader_s * 1000, there));
-}
-
 int admit_preview(const struct token *t, json_t **ret, struct join_reply *reply, struct err *e)
 {
 	json_t *o = json_pack("{s:s,s:s,s:b}", "id", t->id, "secret", t->secret, "preview", true);
@@ -199,8 +181,5 @@ int admit_preview(const struct token *t, json_t **ret, struct join_reply *reply,
 	json_decref(o);
 	if (*ret == NULL)
 		return err_set(e, ERR_PROTOCOL, "invalid response");
-	rc = check_clock(object_number(*ret, "now"), e);
-	if (rc != ERR_OK)
-		json_decref(*ret);
-	return rc;
+	return ERR_OK;
 }

@@ -73,6 +73,7 @@ static int verify_leaf(X509 *leaf, X509 *ca)
 
 	if (store != NULL && x != NULL && X509_STORE_add_cert(store, ca) == 1 &&
 	    X509_STORE_CTX_init(x, store, leaf, NULL) == 1 && X509_STORE_CTX_set_default(x, "ssl_server") == 1) {
+		X509_STORE_CTX_set_flags(x, X509_V_FLAG_NO_CHECK_TIME);
 		if (X509_verify_cert(x) == 1)
 			result = X509_V_OK;
 		else if (X509_STORE_CTX_get_error(x) != X509_V_OK)
@@ -107,7 +108,6 @@ static int verify_cb(X509_STORE_CTX *x, void *arg)
 		snprintf(k->fault, sizeof k->fault, "its certificate is not signed by the cluster's CA");
 	else if (!describe(leaf, &info) || info.subject.kind != PKI_NODE || strcmp(info.subject.uuid, k->token->uuid) != 0)
 		snprintf(k->fault, sizeof k->fault, "its certificate is not a node certificate of the cluster");
-	explain_dates(k, result);
 	if (k->fault[0] == '\0')
 		return 1;
 	X509_STORE_CTX_set_error(x, X509_V_ERR_APPLICATION_VERIFICATION);

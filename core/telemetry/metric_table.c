@@ -79,6 +79,7 @@ static const struct {
         [METRIC_NODE_HEARD] = {"mha_node_heartbeat_age_seconds", "Time since the node's last heartbeat in seconds.", GAUGE},
         [METRIC_NODE_MAINTENANCE] = {"mha_node_maintenance", "1 if the node is in maintenance.", GAUGE},
         [METRIC_NODE_FREE] = {"mha_node_disk_free_bytes", "Free space on the file system of a node's store.", GAUGE},
+        [METRIC_NODE_CLOCK] = {"mha_node_clock_offset_seconds", "How far a node's clock is ahead of the leader's.", GAUGE},
         [METRIC_NODE_CLONED] = {"mha_node_cloned", "1 if two hosts are running under the node's name.", GAUGE},
         [METRIC_NODE_DIVERGED] = {"mha_node_store_diverged", "1 if the node's store contradicts the cluster's.", GAUGE},
         [METRIC_GROUP_STEADY] = {"mha_group_steady", "1 if the group's primary serves clients and no operation is in progress.",

@@ -113,6 +113,9 @@ static void add_nodes(const struct health *h, struct samples *s)
 		samples_add(s, METRIC_NODE_DIVERGED, strcmp(heartbeats_store((int)i)->name, "diverged") == 0, node);
 		samples_add(s, METRIC_NODE_HEARD, age_ms > 0 ? (double)age_ms / 1000 : 0, node)->is_least = age_ms < 0;
 		samples_add(s, METRIC_NODE_FREE, (double)free_mb * 1048576, node)->is_least = free_mb == 0;
+		if (verdict_clock_s((int)i) != 0)
+			samples_add(s, METRIC_NODE_CLOCK, (double)(verdict_clock_s((int)i) - verdict_clock_s(this_node->self)),
+			            node);
 	}
 }
 

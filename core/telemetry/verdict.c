@@ -10,9 +10,23 @@
 
 #include <string.h>
 
+#define CLOCK_FRESH_MS 5000
+
 bool verdict_is_first_release(int node)
 {
 	return node != this_node->self && heartbeats_of(node)->heartbeat.boot == 0;
+}
+
+static const struct hb_extra *extra_of(int node)
+{
+	return node == this_node->self ? heartbeats_own() : &heartbeats_of(node)->extra;
+}
+
+int64_t verdict_clock_s(int node)
+{
+	if (node != this_node->self && clock_now_ms() - heartbeats_of(node)->at_ms > CLOCK_FRESH_MS)
+		return 0;
+	return (int64_t)extra_of(node)->clock_s;
 }
 
 static struct health_node_input node_input(int node, bool is_voter, int64_t now_ms)
@@ -22,6 +36,8 @@ static struct health_node_input node_input(int node, bool is_voter, int64_t now_
 	        .store = HEALTH_STORE_IS_FAILING,
 	        .store_detail = store->detail,
 	        .is_cloned = agent_is_duplicated(host_agent(), node, now_ms),
+	        .clock_s = verdict_clock_s(node),
+	        .expiring = extra_of(node)->expiring,
 	};
 	bool is_working = strcmp(store->name, "ok") == 0 || strncmp(store->name, "peer_", strlen("peer_")) == 0;
 

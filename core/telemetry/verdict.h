@@ -9,6 +9,9 @@
 /* The node's heartbeats lack everything that was added after the first release. */
 bool verdict_is_first_release(int node);
 
+/* What the node's wall clock shows, to a few seconds; 0: unknown. */
+int64_t verdict_clock_s(int node);
+
 /* Judges ctl. no_leader: why there is no leader; NULL on the leader. Release *ret with health_done. */
 void verdict_judge(const struct ctl *ctl, const char *no_leader, struct health *ret);
 

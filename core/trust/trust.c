@@ -1,31 +1,32 @@
-/* This node's certificate, and that of its database servers: renewed in time, said aloud when one ends soon. */
+/* This node's certificate, and that of its database servers: their keys rotate, and dated ones are replaced (ADR 0066). */
 #include "core/trust/trust.h"
 
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
 #include "core/config/catalog.h"
+#include "core/crypto/rotation.h"
 #include "core/crypto/tls.h"
+#include "core/crypto/tls_creds.h"
 #include "core/crypto/trust_files.h"
 #include "core/host/nodes.h"
 #include "core/host/own_catalog.h"
 #include "core/node/heartbeats.h"
 #include "core/node/outbox.h"
 #include "core/records/secrets.h"
+#include "core/trust/dates.h"
 
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define LOOK_MS       1000
-#define HURRY_MS      50
-#define ASK_MS        3000 /* from one request to the next while none is answered */
-#define ASK_FIRST_MS  1000 /* the same while there is no certificate at all */
-#define WARN_S        (30LL * 86400)
-#define WARN_AGAIN_MS (24LL * 3600 * 1000)
-#define BACKDATED_S   3600  /* pki_sign: clocks differ */
-#define IN_VAIN_MS    30000 /* a renewal takes a few seconds */
-#define AGAIN_MS      (3600LL * 1000)
+#define LOOK_MS        1000
+#define HURRY_MS       50
+#define ASK_MS         3000 /* from one request to the next while none is answered */
+#define ASK_FIRST_MS   1000 /* the same while there is no certificate at all */
+#define SETTLE_MS      1500 /* until every process of this node uses a new certificate */
+#define UNDATED_SCHEMA 12   /* releases that know it issue undated certificates */
 
 struct held {
 	enum pki_kind kind;
@@ -42,13 +43,16 @@ static struct {
 	struct held own, server;
 	struct pki_info ca;
 	char *ca_pem; /* what it was read from; owned */
-	int64_t look_ms, warned_ms;
-	int64_t signed_ms[MAX_NODES];
+	int64_t look_ms, renewed_ms;
+	uint32_t marked;                 /* the rotation in this node's mark */
+	unsigned revocations;            /* nodes_revocations() when that was read */
+	int64_t signed_ms[MAX_NODES][2]; /* for the node, for its servers */
 } trust;
 
 void trust_start(void)
 {
 	trust.has_servers = trust_has_servers(this_node->config);
+	trust.revocations = UINT_MAX;
 	trust.own.kind = PKI_NODE;
 	trust.server.kind = PKI_SERVER;
 }
@@ -128,12 +132,29 @@ static int note_cert(char *pem, char **known, struct pki_info *ret, struct err *
 	return ERR_OK;
 }
 
+static bool are_all_upgraded(void)
+{
+	return heartbeats_own()->schema_store >= UNDATED_SCHEMA;
+}
+
+/* Older releases name ca.pem in join tokens, so it stays as it is while a node can be downgraded. */
+static int read_ca(char **ret, struct err *e)
+{
+	const struct config *c = this_node->config;
+
+	if (!trust_is_managed() || trust_files_load(c, TRUST_NEXT_CA, ret, NULL) != ERR_OK)
+		return read_cert(TRUST_CA, c->tls.ca, ret, e);
+	if (are_all_upgraded() && trust_files_save(c, TRUST_CA, *ret, NULL) == ERR_OK)
+		trust_files_remove(c, TRUST_NEXT_CA);
+	return ERR_OK;
+}
+
 static void look_at_own(void)
 {
 	const struct config_tls *files = &this_node->config->tls;
 	struct err e = ERR_INIT;
 	char *pem = NULL;
-	int rc = read_cert(TRUST_CA, files->ca, &pem, &e);
+	int rc = read_ca(&pem, &e);
 
 	if (rc == ERR_OK)
 		rc = note_cert(pem, &trust.ca_pem, &trust.ca, &e);
@@ -144,6 +165,33 @@ static void look_at_own(void)
 	trust.has_own = rc == ERR_OK;
 	if (rc != ERR_OK && rc != ERR_NOTFOUND)
 		complain(&trust.own, e.text);
+}
+
+const char *trust_first_ca(void)
+{
+	const char *second;
+
+	look_at_own();
+	if (!trust.has_own)
+		return "";
+	second = strstr(trust.own.pem + 1, "-----BEGIN CERTIFICATE");
+	return second != NULL ? second : trust.ca_pem;
+}
+
+/* Only this node knows when its new key is on disk and in use, so it revokes the earlier ones itself. An older leader would
+ * issue certificates that the mark revokes. */
+static void keep_mark(int64_t now)
+{
+	const struct pki_subject *self = &trust.own.info.subject;
+	char mark[ROTATION_MARK_SIZE];
+
+	if (trust.revocations != nodes_revocations())
+		trust.marked = creds_find_rotation(this_node->config, self);
+	trust.revocations = nodes_revocations();
+	if (self->rotation <= trust.marked || !are_all_upgraded() || now - trust.renewed_ms < SETTLE_MS)
+		return;
+	rotation_mark(self, mark);
+	nodes_revoke_before(mark);
 }
 
 /* all is taken: key, certificate and CA in one file, so that they always fit each other. */
@@ -191,13 +239,10 @@ static void look_at_server(void)
 	}
 }
 
-/* What is left is counted from the issue, not from the back-dated beginning. One that is not there is due, and so is one for
- * the future: the clock was ahead when it was made, and after a restart this node would wait for that day. */
+/* After two thirds of the key's time. The clock may also have been set back by that much. */
 static bool is_due(const struct pki_info *info, int64_t now_s)
 {
-	int64_t lifetime_s = info->not_after_s - (info->not_before_s + BACKDATED_S);
-
-	return info->serial[0] == '\0' || now_s < info->not_before_s || (info->not_after_s - now_s) * 3 < lifetime_s;
+	return info->serial[0] == '\0' || llabs(now_s - info->key_from_s) * 3 > (info->key_until_s - info->key_from_s) * 2;
 }
 
 /* Clients check the address that they connect to. Without a catalog, the leader's node.yaml decides and may differ from ours.
@@ -215,41 +260,27 @@ static bool has_other_vips(const struct pki_info *info)
 	return count < c->vips_count && count < PKI_VIPS_MAX;
 }
 
-static bool needs_renewal(const struct held *h, int64_t now_s)
-{
-	return trust_is_managed() && (h->is_wanted || is_due(&h->info, now_s) || has_other_vips(&h->info));
-}
-
-/* The one that ends first. */
-static const struct pki_info *find_first(void)
-{
-	const struct pki_info *own = &trust.own.info, *server = &trust.server.info;
-
-	return server->serial[0] != '\0' && server->not_after_s < own->not_after_s ? server : own;
-}
-
-static bool is_alarming(const struct pki_info *info, int64_t now_s)
-{
-	int64_t left_s = info->not_after_s - now_s;
-	int64_t lifetime_s = info->not_after_s - (info->not_before_s + BACKDATED_S);
-
-	/* One of ours is renewed long before: it alarms when that has failed for half of the time there was for it. */
-	if (trust_is_managed() && left_s * 6 >= lifetime_s)
-		return false;
-	return left_s < WARN_S;
-}
-
-/* Nobody has made another one yet. */
-static bool is_for_the_future(int64_t now_s)
-{
-	return now_s < trust.own.info.not_before_s && clock_now_ms() - trust.own.request_ms > IN_VAIN_MS;
-}
-
 /* --- asking --- */
 
 static int find_controller(void)
 {
 	return node_is_controller() ? this_node->self : heartbeats_controller();
+}
+
+static bool can_get_undated(void)
+{
+	int leader = find_controller();
+
+	return leader == this_node->self || (leader != NODE_NONE && heartbeats_of(leader)->extra.schema >= UNDATED_SCHEMA);
+}
+
+static bool needs_renewal(const struct held *h, int64_t now_s)
+{
+	if (h->kind == PKI_NODE && h->info.subject.rotation < trust.marked)
+		return true; /* this host was restored from a snapshot */
+	if ((!pki_is_undated(&h->info) || !pki_is_undated(&trust.ca)) && can_get_undated())
+		return true;
+	return h->is_wanted || is_due(&h->info, now_s) || has_other_vips(&h->info);
 }
 
 static void ask_for_new(struct held *h, int64_t now)
@@ -269,37 +300,9 @@ static void ask_for_new(struct held *h, int64_t now)
 		h->request_ms = now;
 		log_info("tls", "%s is due for renewal: requesting it from %s", name_of(h), node_name(controller));
 	}
-	outbox_send_object(controller, json_pack("{s:s,s:s,s:s,s:I}", "t", "cert-request", "kind", pki_kind_name(h->kind),
-	                                         "request", h->request, "now", (json_int_t)(clock_wall_ms() / 1000)));
-}
-
-/* A warning among the cluster's events, by way of the controller; false: there is none now. */
-static bool trust_report(const char *text)
-{
-	int controller = find_controller();
-
-	if (controller == NODE_NONE)
-		return false;
-	outbox_send_object(controller, json_pack("{s:s,s:s}", "t", "cert-ends", "text", text));
-	return true;
-}
-
-static void say_expiry(const struct pki_info *info, int64_t now)
-{
-	int64_t now_s = clock_wall_ms() / 1000, at_s = now_s < info->not_before_s ? info->not_before_s : info->not_after_s;
-	char text[200], when[32];
-
-	if (trust.warned_ms != 0 && now - trust.warned_ms < WARN_AGAIN_MS)
-		return;
-	clock_format_wall(at_s * 1000, when);
-	snprintf(text, sizeof text, "the certificate of node %s (%s) %s at %s: %s", this_node->config->node, info->serial,
-	         at_s == info->not_before_s ? "only becomes valid"
-	         : at_s > now_s             ? "expires"
-	                                    : "expired",
-	         when, trust_is_managed() ? "renewal is failing, see the log" : "replace the file; no restart is needed");
-	complain(&trust.own, text);
-	if (trust_report(text))
-		trust.warned_ms = now; /* else it is said again when somebody can write it down */
+	outbox_send_object(controller, json_pack("{s:s,s:s,s:I,s:s,s:I}", "t", "cert-request", "kind", pki_kind_name(h->kind),
+	                                         "rotation", (json_int_t)h->info.subject.rotation, "request", h->request, "now",
+	                                         (json_int_t)(clock_wall_ms() / 1000)));
 }
 
 static bool is_server_waiting(void)
@@ -316,6 +319,7 @@ void trust_tick(void)
 		return;
 	trust.look_ms = now;
 	nodes_look();
+	dates_tick();
 	if (tls_is_off(this_node->config))
 		return;
 	look_at_own();
@@ -323,14 +327,13 @@ void trust_tick(void)
 		return;
 	if (trust.has_servers)
 		look_at_server();
+	if (!trust_is_managed())
+		return;
+	keep_mark(now);
 	if (needs_renewal(&trust.own, now_s))
 		ask_for_new(&trust.own, now);
-	else if (trust.has_servers && needs_renewal(&trust.server, now_s))
+	if (trust.has_servers && needs_renewal(&trust.server, now_s))
 		ask_for_new(&trust.server, now);
-	if (is_alarming(find_first(), now_s))
-		say_expiry(find_first(), now);
-	else if (is_for_the_future(now_s))
-		say_expiry(&trust.own.info, now);
 }
 
 /* --- frames: this node's side --- */
@@ -351,25 +354,24 @@ static int save_new(const struct held *h, const struct trust_pair *p, struct err
 static void new_one_came(struct held *h, const json_t *o)
 {
 	const char *cert = json_string_value(json_object_get(o, "cert"));
-	int64_t now_s = clock_wall_ms() / 1000;
+	const char *ca = object_text(o, "ca");
 	struct pki_info info;
 	struct err e = ERR_INIT;
-	char *ca = NULL;
 	int rc;
 
 	if (cert == NULL || h->key == NULL)
 		return; /* answered twice */
-	rc = trust_files_load(this_node->config, TRUST_CA, &ca, &e);
-	if (rc == ERR_OK)
-		rc = pki_check(ca, cert, h->key, &e);
+	rc = pki_check(trust.ca_pem, cert, h->key, &e);
 	if (rc == ERR_OK)
 		rc = pki_describe(cert, &info, &e);
 	if (rc == ERR_OK && (info.subject.kind != h->kind || strcmp(info.subject.name, this_node->config->node) != 0))
 		rc = err_set(&e, ERR_PROTOCOL, "it was issued for \"%s\"", info.subject.name);
+	if (rc == ERR_OK && !pki_is_undated(&trust.ca) && pki_check(ca, cert, h->key, NULL) == ERR_OK)
+		rc = trust_files_save(this_node->config, TRUST_NEXT_CA, ca, &e);
 	if (rc == ERR_OK)
-		rc = save_new(h, &(struct trust_pair){cert, h->key, ca}, &e);
-	free(ca);
+		rc = save_new(h, &(struct trust_pair){cert, h->key, trust_first_ca()}, &e);
 	if (rc != ERR_OK) {
+		h->asked_ms += (clock_now_ms() - h->request_ms) / 4; /* each attempt leaves a row in the store */
 		log_error("tls", "%s: the renewed certificate is not usable: %s", name_of(h), e.text);
 		return;
 	}
@@ -379,11 +381,7 @@ static void new_one_came(struct held *h, const json_t *o)
 	h->info = info;
 	h->is_wanted = false;
 	h->complaint[0] = '\0';
-	trust.warned_ms = 0;
-	if (is_due(&info, now_s) && now_s >= info.not_before_s) {
-		h->asked_ms = clock_now_ms() + AGAIN_MS; /* the next one would be no better */
-		complain(h, "the new certificate is already due for renewal: check this host's clock");
-	}
+	trust.renewed_ms = clock_now_ms();
 	if (h->kind == PKI_SERVER && trust.ca_pem != NULL)
 		look_at_server(); /* servers that wait for it have it at once */
 }
@@ -425,7 +423,7 @@ void trust_frame(int node, const char *type, const json_t *o)
 	else if (strcmp(type, "cert-rotate") == 0)
 		want_both();
 	else if (strcmp(type, "cert-request") == 0)
-		trust_renew(node, h->kind, o, &trust.signed_ms[node]);
+		trust_renew(node, h->kind, o, &trust.signed_ms[node][h->kind == PKI_SERVER]);
 	else if (strcmp(type, "cert-ends") == 0)
 		trust_record_end(node, o);
 }

@@ -1,4 +1,4 @@
-/* Certificates in the control process. Each node renews its own when a third of its life is left (trust.c); the controller
+/* Certificates in the control process. Each node rotates its own keys (trust.c); the controller
  * signs and records (trust_issue.c). The CA's key is encrypted in the store; the controller decrypts it to sign. */
 #ifndef RUN_TRUST_H
 #define RUN_TRUST_H
@@ -29,6 +29,8 @@ bool trust_ask_to_rotate(int node);
 
 /* This node's certificate as last read. Borrowed; NULL: none. */
 const struct pki_info *trust_own(void);
+/* The CA's certificate as `cluster init` created it. Join tokens name it, and nodes send it after their own. Borrowed. */
+const char *trust_first_ca(void);
 bool trust_ca(struct pki_info *ret); /* false: not read yet, or there is none */
 
 /* trust_renew.c: a node's frames. signed_ms: when that node's last request was taken up. */
@@ -38,7 +40,9 @@ void trust_record_end(int node, const json_t *o);
 /* --- signing, on the controller --- */
 
 struct trust_issue {
-	struct pki_subject subject; /* without uuid */
+	struct pki_subject subject; /* without uuid; its rotation is that of the certificate to replace, if known */
+	bool is_joining;            /* whatever an earlier node of this name held is to be revoked */
+	int64_t clock_ahead_s;      /* of the subject's host, which decides when the key is due */
 	const char *request;        /* PEM; NULL: nothing is signed (external certificates), the rest is recorded */
 	int64_t seconds;            /* valid for; 0: by the policy */
 	const char *sql;            /* statements of the same transaction, each ended by ";"; NULL: none */
@@ -48,6 +52,7 @@ struct trust_issue {
 
 struct trust_issued {
 	const char *cert, *ca, *uuid; /* PEM; "" without a request */
+	const char *undated_ca;       /* the same for verifying; `ca` is the form that join tokens name */
 	const char *result;           /* of select; "" */
 	struct pki_info info;
 };

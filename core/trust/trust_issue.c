@@ -3,21 +3,24 @@
 #include "core/base/clock.h"
 #include "core/base/object.h"
 #include "core/config/policy.h"
+#include "core/crypto/rotation.h"
+#include "core/crypto/tls_creds.h"
 #include "core/node/node.h"
 #include "core/records/secrets.h"
 #include "core/records/txn.h"
 #include "core/trust/trust.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
-#define READ_MS   3000
-#define KEEP_DAYS 30 /* rows of certificates that have expired */
+#define READ_MS     3000
+#define KEEP_ADMINS 1000 /* rows of expired certificates: the clock may be wrong, and only what has a row can be revoked */
 
 struct issue_job {
 	struct trust_issue issue; /* its strings are this job's */
 	trust_issued_cb cb;
 	void *arg;
-	char *cert, *ca;
+	char *cert, *ca, *undated_ca;
 	char uuid[40];
 	struct pki_info info;
 };
@@ -32,6 +35,7 @@ static void end_job(void *arg, const struct err *e, const char *result)
 	struct issue_job *j = arg;
 	struct trust_issued r = {.cert = j->cert != NULL ? j->cert : "",
 	                         .ca = j->ca != NULL ? j->ca : "",
+	                         .undated_ca = j->undated_ca,
 	                         .uuid = j->uuid,
 	                         .result = result,
 	                         .info = j->info};
@@ -43,6 +47,7 @@ static void end_job(void *arg, const struct err *e, const char *result)
 	free((char *)(uintptr_t)j->issue.select);
 	free(j->cert);
 	free(j->ca);
+	free(j->undated_ca);
 	free(j);
 }
 
@@ -52,6 +57,24 @@ void trust_certificate_row(struct buf *b, const struct pki_info *info)
 	        pki_kind_name(info->subject.kind), info->subject.name, clock_wall_ms(), info->not_after_s * 1000);
 }
 
+/* A node's mark keeps out the certificates whose rows go here. It may be two rotations behind the new one. */
+static void prune_rows(struct buf *b, const struct pki_subject *s)
+{
+	char first[PKI_SERIAL_DIGITS];
+
+	if (s->kind == PKI_ADMIN)
+		sql_add(b,
+		        "DELETE FROM certificate WHERE serial IN (SELECT serial FROM certificate WHERE kind = 'admin' AND "
+		        "revoked_at = 0 AND not_after < ? ORDER BY not_after DESC LIMIT 100 OFFSET ?);",
+		        clock_wall_ms(), KEEP_ADMINS);
+	if (s->rotation <= ROTATION_WINDOW + 2)
+		return;
+	snprintf(first, sizeof first, PKI_ROTATION_FORMAT, s->rotation - ROTATION_WINDOW - 2);
+	sql_add(b,
+	        "DELETE FROM certificate WHERE kind = ? AND name = ? AND revoked_at = 0 AND length(serial) = ? AND serial < ?;",
+	        pki_kind_name(s->kind), s->name, PKI_SERIAL_DIGITS, first);
+}
+
 static void record(struct issue_job *j)
 {
 	const struct trust_issue *i = &j->issue;
@@ -59,7 +82,7 @@ static void record(struct issue_job *j)
 
 	txn_begin(&b);
 	if (j->cert != NULL) {
-		sql_add(&b, "DELETE FROM certificate WHERE not_after < ?;", clock_wall_ms() - (int64_t)KEEP_DAYS * 86400000);
+		prune_rows(&b, &j->info.subject);
 		trust_certificate_row(&b, &j->info);
 	}
 	if (i->sql != NULL)
@@ -77,6 +100,15 @@ void trust_name_vips(const struct config *config, struct pki_subject *s)
 
 	for (i = 0; i < config->vips_count && i < PKI_VIPS_MAX; i++)
 		str_copy(s->vips[i], sizeof s->vips[i], config->vips[i].address);
+}
+
+static uint32_t next_rotation(const struct trust_issue *i)
+{
+	uint32_t last = creds_find_rotation(this_node->config, &i->subject);
+
+	if (i->subject.rotation > last)
+		last = i->subject.rotation;
+	return last + (i->is_joining ? 2 * ROTATION_WINDOW : 1);
 }
 
 static int sign(struct issue_job *j, const json_t *o, struct err *e)
@@ -98,7 +130,12 @@ static int sign(struct issue_job *j, const json_t *o, struct err *e)
 	}
 	str_copy(j->issue.subject.uuid, sizeof j->issue.subject.uuid, j->uuid);
 	trust_name_vips(this_node->config, &j->issue.subject);
-	rc = pki_sign(ca, plain, j->issue.request, &j->issue.subject, clock_wall_ms() / 1000, seconds, &j->cert, e);
+	if (j->issue.subject.kind != PKI_ADMIN)
+		j->issue.subject.rotation = next_rotation(&j->issue);
+	rc = pki_sign(ca, plain, j->issue.request, &j->issue.subject, clock_wall_ms() / 1000 + j->issue.clock_ahead_s, seconds,
+	              &j->cert, e);
+	if (rc == ERR_OK)
+		rc = pki_ca_undate(ca, plain, &j->undated_ca, e);
 	mem_free_secret(plain);
 	if (rc == ERR_OK)
 		rc = pki_describe(j->cert, &j->info, e);

@@ -7,6 +7,11 @@ ALTER TABLE event ADD COLUMN message TEXT NOT NULL DEFAULT '';
 ALTER TABLE operation ADD COLUMN message TEXT NOT NULL DEFAULT '';
 ALTER TABLE operation_phase ADD COLUMN message TEXT NOT NULL DEFAULT '';
 
+-- Wrong clocks and expiring certificates.
+INSERT OR IGNORE INTO alert_rule (name, expression) VALUES
+  ('clock-wrong', 'mha_health_reason{reason="clock_wrong"} > 0 for 30s warning'),
+  ('certificate-expiring', 'mha_health_reason{reason="certificate_expiring"} > 0 for 30s warning');
+
 -- A stopped group raises this alert instead of no-primary.
 INSERT OR IGNORE INTO alert_rule (name, expression) VALUES
   ('group-stopped', 'mha_health_reason{reason="stopped"} > 0 for 1h warning');

@@ -1,6 +1,5 @@
 #include "shell/client/api.h"
 
-#include "core/crypto/tls.h"
 #include "shell/client/shell.h"
 
 #include <inttypes.h>
@@ -148,21 +147,6 @@ static int decode(struct shell *sh, const struct http_reply *r, json_t **ret, st
 	return rc;
 }
 
-/* A member has no API while it waits for its certificate to be valid. */
-static void hint_unreachable(struct shell *sh)
-{
-	struct err why = ERR_INIT;
-	struct config *c = NULL;
-	struct tls *t = NULL;
-
-	if (config_load(CONFIG_DEFAULT_PATH, &c, NULL) == ERR_OK && !tls_is_off(c) && tls_open(c, &t, &why) == ERR_REFUSED)
-		shell_hint(sh, "mhad cannot run on this host: %s", why.text);
-	else
-		shell_hint(sh, "check that mhad is running; select nodes with --node or MHA_NODE");
-	tls_free(t);
-	config_free(c);
-}
-
 int api_call(struct shell *sh, const struct api_call *c, json_t **ret, struct err *e)
 {
 	struct http_reply reply = {0};
@@ -179,7 +163,7 @@ int api_call(struct shell *sh, const struct api_call *c, json_t **ret, struct er
 	if (rc == ERR_OK)
 		rc = decode(sh, &reply, ret, e);
 	else if (rc == ERR_UNREACHABLE)
-		hint_unreachable(sh);
+		shell_hint(sh, "check that mhad is running; select nodes with --node or MHA_NODE");
 	else if (rc == ERR_AMBIGUOUS)
 		shell_hint(sh, "check the outcome with `mha-shell group list` and `mha-shell cluster events`");
 	buf_done(&reply.body);

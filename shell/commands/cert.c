@@ -34,7 +34,10 @@ static void add_row(struct table *t, const json_t *cert)
 	table_cell(t, api_text(cert, "kind", text));
 	table_cell(t, api_text(cert, "serial", text));
 	ends = api_text(cert, "not_after", text);
-	table_cell(t, ends != NULL ? text_local_time(ends, until) : NULL);
+	if (ends != NULL && strncmp(ends, "9999-", 5) == 0)
+		table_cell(t, "no expiry");
+	else
+		table_cell(t, ends != NULL ? text_local_time(ends, until) : NULL);
 	revoked = api_text(cert, "revoked", text);
 	table_cell_coloured(t, revoked != NULL ? text_local_time(revoked, until) : "", COLOUR_BAD);
 }

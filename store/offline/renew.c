@@ -17,20 +17,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define DAY_S INT64_C(86400)
-
-/* As if issued long enough ago that no more than a third is left: see trust.c, is_due(). */
-#define VALID_S DAY_S
-#define AGED_S  (3 * DAY_S)
+#define AGED_S 3600 /* its key is due at once */
 
 static const struct option longs[] = {{"config", required_argument, NULL, 'c'},
                                       {"help", no_argument, NULL, 'h'},
                                       {NULL, 0, NULL, 0}};
 
-static const char usage[] = "usage: mhad renew [--config FILE]\n"
-                            "Issue a new certificate for this node after its certificate has expired, such as after a long "
-                            "downtime. Stop mhad first.\n"
-                            "  --config FILE    the node's configuration (" CONFIG_DEFAULT_PATH ")\n";
+static const char usage[] =
+        "usage: mhad renew [--config FILE]\n"
+        "Issue a new certificate for this node without the cluster, such as after its key was lost. Stop mhad first.\n"
+        "  --config FILE    the node's configuration (" CONFIG_DEFAULT_PATH ")\n";
 
 struct ca {
 	char cert[PKI_PEM_MAX], key[2 * PKI_PEM_MAX]; /* the key may be encrypted */
@@ -84,7 +80,8 @@ static int decrypt_key(const struct config *c, struct ca *ca, struct err *e)
 
 	if (config_is_arbiter(c))
 		return err_set(e, ERR_REFUSED,
-		               "an arbiter cannot decrypt the CA's key: start the data nodes, run `mha-shell node remove %s`, "
+		               "an arbiter cannot decrypt the CA's key, and needs no renewal after a downtime: if its own key "
+		               "is lost, run `mha-shell node remove %s`, "
 		               "empty %s and use a new join token",
 		               c->node, c->state_dir);
 	rc = keyring_load(c, &keys, e);
@@ -144,8 +141,9 @@ static int sign(const struct node_disk *d, const struct ca *ca, struct err *e)
 	str_copy(who.name, sizeof who.name, c->node);
 	str_copy(who.uuid, sizeof who.uuid, d->identity.cluster_uuid);
 	str_copy(who.address, sizeof who.address, c->address);
+	who.rotation = creds_find_rotation(c, &who);
 	if (rc == 0)
-		rc = pki_sign(ca->cert, ca->key, request, &who, clock_wall_ms() / 1000 - AGED_S, AGED_S + VALID_S, &cert, e);
+		rc = pki_sign(ca->cert, ca->key, request, &who, clock_wall_ms() / 1000 - AGED_S, 0, &cert, e);
 	if (rc == 0)
 		rc = trust_files_save_pair(c, &(struct trust_pair){cert, key, ca->cert}, e);
 	if (key != NULL)
@@ -198,7 +196,7 @@ int renew_main(int argc, char **argv)
 		log_init("mhad renew", c->node);
 		rc = run(c, &e);
 		if (rc == 0)
-			printf("issued a one-day certificate for node %s: start mhad, and the cluster will replace it with a "
+			printf("issued a temporary certificate for node %s: start mhad, and the cluster will replace it with a "
 			       "regular one\n",
 			       c->node);
 		config_free(c);

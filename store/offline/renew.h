@@ -1,9 +1,9 @@
-/* `mha-stored renew` (started by `mhad renew`): a certificate for a node that cannot get one over its link, because its own has
- * expired or a wrong clock made one for the future. After a long time off that goes for every node at once.
+/* `mha-stored renew` (started by `mhad renew`): a certificate for a node that cannot get one over its link, because its key is
+ * lost, or its peers run an older release that rejects its dates.
  *
  * The CA's key is in the node's copy of the store: whoever may read that could sign anyway, and nobody else can here. What the
  * cluster decided stays so. A node that was removed, or whose certificate was revoked, as far as is known here, gets none; the
- * others refuse a removed node by its name, whatever it shows. The certificate ends after a day, and is due from the beginning:
+ * others refuse a removed node by its name, whatever it shows. The certificate is due from the beginning:
  * the controller replaces it at once by one that it records. */
 #ifndef STORE_RENEW_H
 #define STORE_RENEW_H

@@ -155,6 +155,8 @@ static int check_peer(struct link *l, struct err *e)
 		return err_set(e, ERR_REFUSED, "\"%s\" presented an administrator certificate, but this port is for nodes",
 		               info.subject.name);
 	str_copy(l->name, sizeof l->name, info.subject.name);
+	if (l->state != LINK_OPEN && tls_is_replaced(l->front->tls, &info.subject))
+		return err_set(e, ERR_REFUSED, "the certificate of \"%s\" has been replaced and revoked", info.subject.name);
 	if (front_is_removed(l->front, info.subject.name))
 		return err_set(e, ERR_REFUSED, "node \"%s\" has been removed from the cluster", info.subject.name);
 	return ERR_OK;

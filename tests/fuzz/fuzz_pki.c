@@ -30,7 +30,7 @@ static void init(void)
 	m = UI_create_method("nobody");
 	UI_method_set_opener(m, ask_nobody);
 	UI_set_default_method(m);
-	FUZZ_CHECK(pki_ca_new("lab", UUID, NOW_S, 3650, &ca_cert, &ca_key, &e) == ERR_OK);
+	FUZZ_CHECK(pki_ca_new("lab", UUID, &ca_cert, &ca_key, &e) == ERR_OK);
 }
 
 /* The bytes as a PEM text of this kind. Returned: free(). */
@@ -87,7 +87,7 @@ static void take_request(const char *pem)
 	FUZZ_CHECK(pki_describe(cert, &info, &e) == ERR_OK);
 	FUZZ_CHECK(info.subject.kind == PKI_NODE && strcmp(info.subject.name, "n2") == 0);
 	FUZZ_CHECK(strcmp(info.subject.uuid, UUID) == 0 && strcmp(info.subject.address, "10.77.0.12") == 0);
-	FUZZ_CHECK(info.not_after_s == NOW_S + 86400);
+	FUZZ_CHECK(info.key_until_s == NOW_S + 86400);
 	free(cert);
 }
 

@@ -4,8 +4,10 @@
 #include "core/api/request/rows.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "core/crypto/tls_creds.h"
 #include "core/host/nodes.h"
 #include "core/records/txn.h"
+#include "core/trust/dates.h"
 #include "core/trust/trust.h"
 
 #include <stdio.h>
@@ -30,11 +32,31 @@ static json_t *info_json(const struct pki_info *info)
 	                 info->serial, "not_after", clock_format_wall(info->not_after_s * 1000, when));
 }
 
+/* When the certificate was issued with which the node has revoked this one; 0: it has not. */
+static int64_t replaced_at_ms(const PGresult *res, int row)
+{
+	const char *serial = PQgetvalue(res, row, 2);
+	struct pki_subject node = {0};
+	char first[PKI_SERIAL_DIGITS];
+
+	if (strcmp(PQgetvalue(res, row, 1), "node") != 0)
+		return 0;
+	str_copy(node.name, sizeof node.name, PQgetvalue(res, row, 0));
+	str_copy(node.uuid, sizeof node.uuid, this_node->member.uuid);
+	node.rotation = creds_find_rotation(this_node->config, &node);
+	snprintf(first, sizeof first, PKI_ROTATION_FORMAT, node.rotation);
+	if (node.rotation == 0 || (strlen(serial) == PKI_SERIAL_DIGITS && strcmp(serial, first) > 0))
+		return 0;
+	return records_number(res, row, 5);
+}
+
 static json_t *row_json(const PGresult *res, int row)
 {
 	int64_t revoked_ms = records_number(res, row, 4);
 	char until[32], when[32];
 
+	if (revoked_ms == 0)
+		revoked_ms = replaced_at_ms(res, row);
 	return json_pack("{s:s,s:s,s:s,s:s,s:s}", "name", PQgetvalue(res, row, 0), "kind", PQgetvalue(res, row, 1), "serial",
 	                 PQgetvalue(res, row, 2), "not_after", clock_format_wall(records_number(res, row, 3), until), "revoked",
 	                 revoked_ms > 0 ? clock_format_wall(revoked_ms, when) : "");
@@ -64,8 +86,8 @@ static void listed(void *arg, const struct store_answer *got)
 
 void api_certs(struct http_request *r)
 {
-	records_look("SELECT name, kind, serial, not_after, revoked_at FROM certificate ORDER BY kind DESC, name, "
-	             "not_after",
+	records_look("SELECT name, kind, serial, not_after, revoked_at, lead(issued_at, 1, issued_at) OVER (PARTITION BY kind, "
+	             "name ORDER BY rowid) FROM certificate ORDER BY kind DESC, name, not_after, rowid",
 	             READ_MS, listed, r);
 }
 
@@ -81,7 +103,8 @@ static void issued_one(void *arg, const struct err *e, const struct trust_issued
 	} else {
 		o = info_json(&issued->info);
 		json_object_set_new(o, "cert", json_string(issued->cert));
-		json_object_set_new(o, "ca", json_string(issued->ca));
+		json_object_set_new(o, "ca", json_string(issued->undated_ca));
+		dates_admins_changed();
 		api_json(r, 200, o);
 	}
 }
@@ -187,6 +210,7 @@ static void revoked(void *arg, const struct err *e, const char *result)
 		log_warn("tls", "revoked certificate %s of %s", j->name, result);
 		api_json(j->http, 200, json_pack("{s:s,s:s}", "serial", j->name, "name", result));
 		roster_refresh();
+		dates_admins_changed();
 	}
 	free(j);
 }

@@ -15,6 +15,7 @@
 #include "core/base/uuid.h"
 #include "core/config/config_conflicts.h"
 #include "core/crypto/tls.h"
+#include "core/crypto/tls_creds.h"
 #include "core/crypto/trust_files.h"
 #include "core/host/member.h"
 #include "core/host/nodes.h"
@@ -29,7 +30,6 @@
 
 #define INIT_MS    30000
 #define RESTORE_MS 3600000
-#define CA_DAYS    3650
 
 static bool is_initialising; /* a `cluster init` is being carried out */
 
@@ -70,7 +70,7 @@ static int write_files(struct init_job *j, const char *key, struct err *e)
 static int make_certificates(struct init_job *j, struct err *e)
 {
 	const struct config *c = this_node->config;
-	struct pki_subject self = {.kind = PKI_NODE};
+	struct pki_subject self = {.kind = PKI_NODE, .rotation = 1};
 	int64_t now_s = clock_wall_ms() / 1000;
 	char *request = NULL, *key = NULL;
 	int rc;
@@ -79,7 +79,7 @@ static int make_certificates(struct init_job *j, struct err *e)
 	str_copy(self.uuid, sizeof self.uuid, j->uuid);
 	str_copy(self.address, sizeof self.address, c->address);
 	trust_name_vips(c, &self);
-	rc = pki_ca_new(c->cluster, j->uuid, now_s, CA_DAYS, &j->ca, &j->ca_key, e);
+	rc = pki_ca_new(c->cluster, j->uuid, &j->ca, &j->ca_key, e);
 	if (rc == ERR_OK)
 		rc = pki_request_new(c->node, &request, &key, e);
 	if (rc == ERR_OK)
@@ -108,11 +108,11 @@ static int reload_certificates(struct init_job *j, struct err *e)
 /* The operator's own: they must be there and fit before anything is made. */
 static int check_own_files(const struct config *c, struct err *e)
 {
-	struct tls *t;
-	int rc = tls_open(c, &t, e);
+	struct creds *k;
+	int rc = creds_load(c, true, &k, e);
 
 	if (rc == ERR_OK)
-		tls_free(t);
+		creds_unref(k);
 	return rc;
 }
 

@@ -4,7 +4,6 @@
 #include "core/base/clock.h"
 #include "core/base/random.h"
 #include "core/crypto/token.h"
-#include "core/crypto/trust_files.h"
 #include "core/leader/leadership.h"
 #include "core/records/txn.h"
 #include "core/trust/trust.h"
@@ -73,8 +72,7 @@ static void list_addresses(struct token *t)
 static int fill_token(struct token *t, struct err *e)
 {
 	struct pki_info ca;
-	char *pem = NULL;
-	int rc = ERR_OK;
+	int rc;
 
 	str_copy(t->cluster, sizeof t->cluster, this_node->config->cluster);
 	str_copy(t->uuid, sizeof t->uuid, this_node->member.uuid);
@@ -84,12 +82,9 @@ static int fill_token(struct token *t, struct err *e)
 	random_hex(32, t->secret);
 	if (!trust_is_managed())
 		return ERR_OK;
-	rc = trust_files_load(this_node->config, TRUST_CA, &pem, e);
-	if (rc == ERR_OK)
-		rc = pki_describe(pem, &ca, e);
+	rc = pki_describe(trust_first_ca(), &ca, e);
 	if (rc == ERR_OK)
 		str_copy(t->ca, sizeof t->ca, ca.fingerprint);
-	free(pem);
 	return rc;
 }
 

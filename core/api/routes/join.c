@@ -144,7 +144,7 @@ static void let_in(void *arg, const struct err *e, const struct trust_issued *is
 
 static void record(struct join_job *j)
 {
-	struct trust_issue i = {.subject.kind = PKI_NODE, .request = j->request};
+	struct trust_issue i = {.subject.kind = PKI_NODE, .request = j->request, .is_joining = true};
 	struct buf sql = {0};
 	char event[160];
 

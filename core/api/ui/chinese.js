@@ -266,6 +266,13 @@ const vips = [
 const health = [
   ['writes to the store are waiting for session {*}: see `store sessions`', '内置存储的写入正在等待会话 {1}：请查看 `store sessions`'],
   ['{} runs an older release that does not report the health of its store, VIPs and replication: upgrade it', '{1} 的版本较旧，不上报内置存储、VIP 和复制的健康状况，请升级'],
+  ['the clock of {} shows a date before 2026: set it', '{1} 的时钟早于 2026 年，请校准'],
+  ['the clock of {} is {} min behind that of {}: correct the wrong one', '{1} 的时钟比 {3} 慢 {2} 分钟，请校准有误的一方'],
+  ['the clock of {} is {} min ahead of that of {}: correct the wrong one', '{1} 的时钟比 {3} 快 {2} 分钟，请校准有误的一方'],
+  ['the certificate of {+} expires on {}: replace it', '{1} 的证书将于 {2} 到期，请更换'],
+  ['the certificate of {+} expired on {}: replace it', '{1} 的证书已于 {2} 过期，请更换'],
+  ['administrator {}', '管理员 {1}'],
+  ['node {} ({})', '节点 {1}（{2}）'],
   ['two hosts are running as {}: stop the clone', '有两台主机都以 {1} 的身份运行，请关闭克隆机'],
   ['{} has been stopped', '{1} 已停止'],
   ['{} is unreachable', '{1} 失联'],
@@ -524,6 +531,7 @@ export const alertTitles = new Map(Object.entries({
   'no-failover': '无法自动故障切换', 'group-stopped': '组长时间停止', 'group-paused': '自动管理长时间暂停', 'timeline-skipped': '时间线跳号', 'not-durable': '提交不能保证持久化',
   disk: '内置存储磁盘空间不足', 'data-disk': '数据盘已满或无响应', 'disk-rolled-back': '磁盘已回滚', 'vip-down': 'VIP 无法访问', 'vip-unavailable': '节点无法承载 VIP',
   'store-failed': '内置存储故障', 'store-at-risk': '内置存储缺少冗余', 'store-diverged': '内置存储已分叉', 'helper-failed': '辅助进程故障',
+  'clock-wrong': '时钟有误', 'certificate-expiring': '证书即将到期',
   'store-blocked': '内置存储写入被阻塞', 'backup-failing': '备份失败', 'replica-unfit': '备库不具备接管条件', 'primary-impaired': '主库存在故障',
   'read-vip-down': '只读 VIP 无法访问', 'operation-failed': '操作反复失败', 'health-unknown': '健康状态未知',
 }));

@@ -36,9 +36,11 @@ function storeTiles(store, me) {
   ];
 }
 
+const certLeft = (cert, now_ms) => cert.until_ms >= Date.UTC(9999) ? t('certUndated') : t('certLeft', { age: age(cert.until_ms - now_ms) });
+
 function certTile(certs, nodes, now_ms) {
   const first = certificates(certs, nodes)[0];
-  return first ? tile('certificates', t('certLeft', { age: age(first.until_ms - now_ms) }), t('certFirst', first)) : tile('certificates', '–', t('certOff'));
+  return first ? tile('certificates', certLeft(first, now_ms), first.until_ms < Date.UTC(9999) ? t('certFirst', first) : '') : tile('certificates', '–', t('certOff'));
 }
 
 export function tiles({ status, store, certs, me }) {
@@ -60,7 +62,7 @@ function nodeRow(node, { status, store, certs, me }) {
       isStoreShown ? ` · ${t('storeState', { state: word(node.store_state, 'store:') })}` : null),
     cell('role', word(node.role)), cell('at', el('code', {}, node.address)),
     cell('disk', disk && disk.free_mb ? `${bytes(disk.free_mb * 1048576)} · ${disk.free_percent} %` : '–'),
-    cell('until', cert ? t('certLeft', { age: age(cert.until_ms - store.now_ms) }) : '–'),
+    cell('until', cert ? certLeft(cert, store.now_ms) : '–'),
     el('td', { class: 'do' }, menu(me, 'node', node)));
 }
 

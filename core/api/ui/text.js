@@ -58,7 +58,7 @@ const texts = {
   never: ['none', '无'], ago: ['{age} ago', '{age}前'], backupBytes: ['{size} on {node}', '{size}，位于 {node}'],
   backupEvery: ['every {age}', '每 {age} 一次'], backupByHand: ['manual only', '仅手动'], backupShipped: ['in the repository', '位于备份仓库'],
   certificates: ['Certificates', '证书'], certFirst: ['{name} expires first', '{name} 最先到期'], certLeft: ['{age} left', '还有 {age}'],
-  certOff: ['not encrypted', '未加密'],
+  certOff: ['not encrypted', '未加密'], certUndated: ['no expiry', '永不过期'],
   /* groups */
   durabilitySync: ['synchronous', '同步'], durabilityAsync: ['asynchronous', '异步'], epoch: ['epoch {n}', 'epoch {n}'],
   primary: ['primary', '主库'], replica: ['replica', '备库'], down: ['down', '停止'],

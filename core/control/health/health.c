@@ -8,6 +8,9 @@
 
 #include <stdlib.h>
 
+#define CLOCK_MIN_S    1767225600 /* 2026-01-01: this software is younger */
+#define CLOCKS_APART_S 60
+
 /* Returns whether the node's store can take part in a quorum. */
 static bool judge_node_store(const struct ctl *c, const struct health_node_input *in, int node, struct health *h)
 {
@@ -50,6 +53,42 @@ static bool judge_node(const struct ctl *c, const struct health_node_input *in, 
 	health_add(h, HEALTH_NODE_OFFLINE, HEALTH_NO_INDEX, node, "%s %s", n->id.name,
 	           n->is_stopping ? "has been stopped" : "is unreachable");
 	return false;
+}
+
+/* How many clocks agree with the node's; 0 if that is unknown or impossible. */
+static int count_agreeing(const struct health_input *in, int node)
+{
+	int count = 0;
+
+	for (int other = 0; in->nodes[node].clock_s >= CLOCK_MIN_S && other < MAX_NODES; other++)
+		count += llabs(in->nodes[other].clock_s - in->nodes[node].clock_s) <= CLOCKS_APART_S;
+	return count;
+}
+
+/* Clocks are compared with the one that most agree with, which need not be the leader's. */
+static void judge_dates(const struct ctl *c, const struct health_input *in, struct health *h)
+{
+	int best = c->self;
+
+	for (int node = 0; node < c->node_count; node++)
+		if (count_agreeing(in, node) > count_agreeing(in, best))
+			best = node;
+	for (int node = 0; node < c->node_count; node++) {
+		const struct health_node_input *n = &in->nodes[node];
+		long long ahead_s = n->clock_s - in->nodes[best].clock_s;
+
+		if (n->expiring != NULL && n->expiring[0] != '\0')
+			health_add(h, HEALTH_CERT_EXPIRING, HEALTH_NO_INDEX, node, "%s", n->expiring);
+		if (n->clock_s == 0)
+			continue;
+		if (n->clock_s < CLOCK_MIN_S)
+			health_add(h, HEALTH_CLOCK_WRONG, HEALTH_NO_INDEX, node,
+			           "the clock of %s shows a date before 2026: set it", view_node_name(c, node));
+		else if (llabs(ahead_s) > CLOCKS_APART_S)
+			health_add(h, HEALTH_CLOCK_WRONG, HEALTH_NO_INDEX, node,
+			           "the clock of %s is %lld min %s that of %s: correct the wrong one", view_node_name(c, node),
+			           (llabs(ahead_s) + 30) / 60, ahead_s < 0 ? "behind" : "ahead of", view_node_name(c, best));
+	}
 }
 
 static void judge_store(const struct health_input *in, int working, struct health *h)
@@ -116,6 +155,7 @@ void health_judge(const struct ctl *c, const struct health_input *in, struct hea
 	for (int node = 0; node < c->node_count; node++)
 		if ((in->members & node_bit(node)) != 0 && judge_node(&now, &in->nodes[node], node, ret))
 			working |= node_bit(node);
+	judge_dates(&now, in, ret);
 	judge_store(in, node_set_count(working & in->voters), ret);
 	for (size_t i = 0; i < ret->group_count; i++)
 		health_judge_group(&now, (int)i, in->is_copy[i], ret);

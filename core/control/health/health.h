@@ -53,6 +53,8 @@ enum health_reach {
 	X(HEALTH_PAUSED, "paused", HEALTH_DEGRADED, REACH_NONE, "group-paused")                                                \
 	X(HEALTH_MAINTENANCE, "maintenance", HEALTH_DEGRADED, REACH_GROUPS, "node-maintenance")                                \
 	X(HEALTH_UNKNOWN, "unknown", HEALTH_DEGRADED, REACH_STORE | REACH_GROUPS, "health-unknown")                            \
+	X(HEALTH_CLOCK_WRONG, "clock_wrong", HEALTH_DEGRADED, REACH_NONE, "clock-wrong")                                       \
+	X(HEALTH_CERT_EXPIRING, "certificate_expiring", HEALTH_OK, REACH_NONE, "certificate-expiring")                         \
 	X(HEALTH_TOLERANCE_LIMITED, "tolerance_limited", HEALTH_OK, REACH_NONE, "")                                            \
 	X(HEALTH_READ_FALLBACK, "read_vip_on_primary", HEALTH_OK, REACH_NONE, "")                                              \
 	X(HEALTH_UNAUTHENTICATED, "replication_unauthenticated", HEALTH_OK, REACH_NONE, "")                                    \
@@ -101,6 +103,8 @@ struct health_node_input {
 	enum health_store store;
 	const char *store_detail; /* borrowed; NULL or "": none */
 	bool is_cloned;
+	int64_t clock_s;      /* what its wall clock shows now; 0: unknown */
+	const char *expiring; /* borrowed: a certificate that expires soon; NULL or "": none */
 };
 
 /* Zeroed nodes have nothing to report. */

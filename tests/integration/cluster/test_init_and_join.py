@@ -137,7 +137,7 @@ def test_questions_host_names_an_arbiter_and_second_runs(boot):
     assert_fails(arbiter, ("mhad", "recover", "--yes-i-know-the-cluster", "site-a"), REFUSED, "is an arbiter")
 
 
-def test_a_wrong_clock_is_named(boot):
+def test_a_host_joins_with_a_wrong_clock(boot):
     n1, n2 = boot(1), boot(2)
     shifted = ("env", "LD_PRELOAD=/srv/clock.so", "WALLCLOCK=/srv/clock")
 
@@ -151,12 +151,10 @@ def test_a_wrong_clock_is_named(boot):
     n1.run(*shifted, *INIT, "--vip", "none", "--engine", "none")
     set_clock(n1, 0)
     join = ("mhad", "join", n1.call("mha-shell", "node", "add").stdout.strip())
-    for hours in (400 * 24, -27, -3):  # after, before and within the dates of n1's certificate
-        set_clock(n2, hours)
-        assert_fails(n2, (*shifted, *join), REFUSED, "this host's clock")
-    n2.run(*join)
+    set_clock(n2, -26 * 365 * 24)
+    n2.run(*shifted, *join)
+    wait_for("the report", lambda: "shows a date before 2026" in n1.run("mha-shell", "cluster", "status", check=False))
     stop(n2)
-    assert "this host's clock" in n2.run(*shifted, "mha-shell", "cluster", "status", check=False)
     for user in ("root", "nobody"):
         assert "check that mhad is running" in n2.run("runuser", "-u", user, "mha-shell", "cluster", "status", check=False)
 

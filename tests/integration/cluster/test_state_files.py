@@ -46,4 +46,4 @@ def test_the_member_list_and_revocations_are_saved_when_the_disk_works_again(lab
     wait_for("both writes to fail", lambda: all(path.name in log_of(lab, "n2") for path in obstacles))
     for path in obstacles:
         path.rmdir()
-    wait_for("both files", lambda: roster.read_text() != before and revoked.exists() and revoked.read_text())
+    wait_for("both files", lambda: roster.read_text() != before and revoked.exists() and 40 in map(len, revoked.read_text().split()))  # a serial

@@ -71,14 +71,14 @@ class Node:
 
     def join(self, token, *options):
         return subprocess.run([BIN + "/mhad", "join", "-", "--config", str(self.config), *options], input=token, capture_output=True, text=True,
-                              timeout=90, check=False)
+                              timeout=90, check=False, env=self.env)
 
     def renew(self):
         return subprocess.run([BIN + "/mhad", "renew", "--config", str(self.config)], capture_output=True, text=True, timeout=90, check=False,
                               env=self.env)
 
     def with_clock(self, library, days=0):
-        """Starts again, with a wall clock that can be set. Its API is not waited for: there is none while the certificate is out of date."""
+        """Starts again, with a wall clock that can be set."""
         (self.dir / "clock").write_text("%-31d" % (days * 86400))
         self.env = dict(os.environ, LD_PRELOAD=str(library), WALLCLOCK=str(self.dir / "clock"))
         self.stop()
@@ -87,11 +87,6 @@ class Node:
     def set_clock(self, days):
         with open(self.dir / "clock", "r+b") as f:
             f.write(b"%-31d" % (days * 86400))
-
-    def dates(self):
-        """When its certificate begins and ends, seconds since 1970."""
-        done = subprocess.run(["openssl", "x509", "-noout", "-dates", "-in", str(self.dir / "state/tls/node.pem")], capture_output=True, text=True, check=True)
-        return [ssl.cert_time_to_seconds(line.partition("=")[2]) for line in done.stdout.splitlines()]
 
     def certs(self):
         return json.loads(self.shell("-f", "json", "cert", "show").stdout)["certificates"]
@@ -252,7 +247,7 @@ def test_certificates_are_renewed_while_everything_goes_on(make, n1):
     n1.shell("cluster", "set", "cert_lifetime_s", "15")
     assert "renewal requested: n1, n2" in n1.shell("cert", "rotate").stderr
     wait_for("a second certificate of each", lambda: len({c["serial"] for c in n1.certs()} - before) >= 2)
-    # each is renewed by itself when a third is left: a generation and more later the first short ones have long expired
+    # each is renewed by itself when a third is left: a generation and more later the first short ones are long replaced
     wait_for("renewals by themselves", lambda: len([c for c in n1.certs() if c["name"] == "n2" and c["serial"] not in before]) >= 4)
     assert n1.online() == ["n1", "n2"]
     for n in (n1, n2):
@@ -272,69 +267,131 @@ def serial_of(node):
     return done.stdout.strip().partition("=")[2].lower()
 
 
-def test_nodes_that_were_off_for_longer_than_their_certificates_come_back(make, n1, clock):
-    n2 = make(2)
-    assert n2.join(n1.invite("n2")).returncode == 0
-    wait_for("both nodes", lambda: n1.online() == ["n1", "n2"])
+def add_node(n1, node):
+    done = node.join(n1.invite(node.name))
+    assert done.returncode == 0, done.stderr
+    wait_for("the new node", lambda: node.name in n1.online() and node.stored_members())
+    return node
+
+
+def reasons(node, code):
+    """The texts by node; None without a status."""
+    done = node.shell("-f", "json", "cluster", "status", check=False)
+    return {r["node"]: r["text"] for r in json.loads(done.stdout)["health"]["reasons"] if r["code"] == code} if done.returncode == 0 else None
+
+
+def copy_key(node, target):
+    target.mkdir()
+    for suffix in ("pem", "key"):
+        shutil.copy(node.dir / f"state/tls/node.{suffix}", target / f"admin.{suffix}")
+    return target
+
+
+def opens(node, key, source, what):
+    """Whether the key is admitted to the "api" or to a peer "link"."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    context.load_cert_chain(key / "admin.pem", key / "admin.key")
+    request = "GET /liveness HTTP/1.1\r\n" if what == "api" else (
+        "GET /v1/peer HTTP/1.1\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"
+        "Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\nSec-WebSocket-Protocol: mha-peer-1\r\n")
+    with socket.create_connection((node.address, node.peer_port), 60, (source, 0)) as plain:
+        try:
+            with context.wrap_socket(plain) as s:
+                s.sendall(request.encode() + b"Host: x\r\n\r\n")
+                return s.recv(100)[9:12] in (b"101", b"200")
+        except (ssl.SSLError, ConnectionError):
+            return False
+
+
+def rotate(leader, node):
+    before = serial_of(node)
+    leader.shell("cert", "rotate", node.name)
+    wait_for("the revocation", lambda: any(c["serial"] == before and c["revoked"] for c in leader.certs()))
+    return before
+
+
+def test_a_node_that_lost_its_key_renews_without_the_cluster(make, n1):
+    n2 = add_node(n1, make(2))
     wait_for("n2's copy of the store", lambda: n2.stored_members() == "2")
     assert "mhad is running on this node" in refusal_of(n1.renew())
-    for n in (n1, n2):
-        n.with_clock(clock, 400)
-        wait_for("the way out", lambda n=n: "run `mhad renew`" in n.log.read_text())
-        assert n.process.poll() is None  # the clock may be wrong, and is put right later
-        n.stop()
-        done = n.renew()
-        assert done.returncode == 0, done.stderr
-        assert not (n.dir / "state/store/raft.copy").exists()
-    for n in (n1, n2):
-        n.start()
-    wait_for("both nodes", lambda: n1.online() == ["n1", "n2"])
-    wait_for("lasting certificates", lambda: min(n.dates()[1] for n in (n1, n2)) > time.time() + 700 * 86400)
-    assert {c["serial"] for c in n1.certs()} == {serial_of(n1), serial_of(n2)}
+    n2.stop()
+    (n2.dir / "state/tls/node.key").unlink()
+    done = n2.renew()
+    assert done.returncode == 0, done.stderr
+    assert not (n2.dir / "state/store/raft.copy").exists()
+    n2.start()
+    wait_for("a recorded certificate", lambda: serial_of(n2) in {c["serial"] for c in n1.certs()})
     n2.stop()
     (n2.dir / "state/tls/revoked").write_text(serial_of(n2) + "\n")
     assert "or its certificate was revoked" in refusal_of(n2.renew())
 
 
-@pytest.mark.parametrize("days", [400, -3 / 24])
-def test_a_single_node_serves_with_a_certificate_that_is_out_of_date(n1, clock, days):
+def test_a_cluster_is_set_up_with_wrong_clocks_and_reports_them(make, clock):
+    n1, n2 = make(1), make(2)
+    n1.with_clock(clock, (5 - time.time()) / 86400)
+    n2.with_clock(clock, 30 * 365)
+    n1.init()
+    add_node(n1, n2)
+    wait_for("the impossible date", lambda: reasons(n1, "clock_wrong") == {"n1": "the clock of n1 shows a date before 2026: set it"})
     before = serial_of(n1)
-    n1.with_clock(clock, days)
-    wait_for("the node", lambda: n1.online() == ["n1"])
-    wait_for("a new certificate", lambda: serial_of(n1) != before)
+    n1.with_clock(clock, 0)
+    n2.set_clock(-8 / 24)
+    wait_for("the difference", lambda: " is 480 min " in str(reasons(n1, "clock_wrong")))
+    n2.set_clock(0)
+    wait_for("no report", lambda: reasons(n1, "clock_wrong") == {} and n1.online() == ["n1", "n2"])
+    wait_for("a new key", lambda: serial_of(n1) != before)
 
 
-def test_a_clock_that_is_behind_is_named_on_both_sides(make, n1, clock):
-    n2 = make(2)
-    n2.with_clock(clock)
-    assert n2.join(n1.invite("n2")).returncode == 0
-    wait_for("both nodes", lambda: n1.online() == ["n1", "n2"])
-    n1.stop()
-    n2.set_clock(-3 / 24)
-    n1.start()
-    wait_for("n2's reason", lambda: "this host's clock is behind" in n2.log.read_text())
-    wait_for("n1's reason", lambda: "compare the clocks" in n1.log.read_text())
+def test_a_replaced_key_only_lets_its_own_host_renew(make, n1, tmp_path):
+    n2 = add_node(n1, make(2))
+    old = copy_key(n2, tmp_path / "old")
+    assert opens(n1, old, n2.address, "api") and opens(n1, old, "127.0.7.99", "link")
+    serial = rotate(n1, n2)
+    wait_for("the refusal", lambda: not opens(n1, old, n2.address, "api"))
+    assert not opens(n1, old, "127.0.7.99", "link")
+
+    def is_refused_by_raft():
+        subprocess.run(["openssl", "s_client", "-connect", f"{n1.address}:{n1.peer_port + 1}", "-bind", "127.0.7.98:0", "-cert", old / "admin.pem",
+                        "-key", old / "admin.key"], input=b"", capture_output=True, check=False)
+        return any("127.0.7.98" in line and "replaced and revoked" in line for line in n1.log.read_text().splitlines())
+    wait_for("the refusal on the Raft port", is_refused_by_raft)
+    n2.stop()
+    for suffix in ("pem", "key"):
+        shutil.copy(old / f"admin.{suffix}", n2.dir / f"state/tls/node.{suffix}")
+    (n2.dir / "state/tls/revoked").unlink()
+    n2.start()
+    wait_for("a new key", lambda: serial_of(n2) != serial and n1.online() == ["n1", "n2"])
+    n1.shell("-y", "cert", "revoke", serial)
+    wait_for("the final refusal", lambda: not opens(n1, old, n2.address, "link"))
 
 
-def test_certificates_outlive_a_clock_that_jumps(make, n1, clock):
-    n2 = make(2)
-    assert n2.join(n1.invite("n2")).returncode == 0
-    wait_for("both nodes", lambda: n1.online() == ["n1", "n2"])
-    for n in (n1, n2):
-        n.with_clock(clock)
-    wait_for("both nodes", lambda: n1.online() == ["n1", "n2"])
-    before = len(n1.certs())
-    ahead, leads = (n2, n1) if "this node is the leader" in n1.log.read_text().rpartition("stopping")[2] else (n1, n2)
-    ahead.set_clock(400)
-    wait_for("the reason", lambda: "hours ahead of that of the leader" in ahead.log.read_text())
-    time.sleep(4)  # it asked every three seconds, and got one each time
-    assert len(leads.certs()) == before
-    leads.set_clock(400)
-    wait_for("certificates for the future", lambda: min(n.dates()[0] for n in (n1, n2)) > time.time() + 86400)
-    for n in (n1, n2):
-        n.set_clock(0)
-    wait_for("certificates that are valid now", lambda: max(n.dates()[0] for n in (n1, n2)) < time.time())
-    wait_for("both nodes", lambda: n1.online() == ["n1", "n2"])
+@pytest.mark.long
+def test_old_and_removed_keys_stay_out_and_leave_few_records(make, n1, clock, tmp_path):
+    n2 = add_node(n1, make(2))
+    first = copy_key(n2, tmp_path / "first")
+    for _ in range(12):
+        rotate(n1, n2)
+    assert len([c for c in n1.certs() if c["name"] == "n2"]) == 11
+    assert len((n1.dir / "state/tls/revoked").read_text().split()) == 2
+    last = copy_key(n2, tmp_path / "last")
+    assert opens(n1, last, n2.address, "link") and not opens(n1, first, n2.address, "link")
+    n1.shell("-y", "node", "remove", "n2")
+    for years in (12, -26, 0):
+        n1.with_clock(clock, years * 365)
+        wait_for("the node", lambda: n1.online() == ["n1"])
+        assert not any(opens(n1, key, n2.address, what) for key in (first, last) for what in ("api", "link"))
+
+
+def test_an_administrator_is_warned_before_the_certificate_expires(n1, clock, tmp_path):
+    n1.shell("cert", "issue", "ann", "--out", str(tmp_path / "old"))
+    n1.with_clock(clock, 340)
+    wait_for("the warning", lambda: "administrator ann expires on" in str(reasons(n1, "certificate_expiring")))
+    assert opens(n1, tmp_path / "old", "", "api")
+    n1.set_clock(370)
+    assert not opens(n1, tmp_path / "old", "", "api")
+    n1.shell("cert", "issue", "ann", "--out", str(tmp_path / "new"))
+    wait_for("no warning", lambda: reasons(n1, "certificate_expiring") == {})
 
 
 def test_a_revoked_certificate_is_refused(n1, tmp_path):
@@ -354,7 +411,7 @@ def test_a_revoked_certificate_is_refused(n1, tmp_path):
         except (ssl.SSLError, ConnectionError, IndexError):
             return True
     wait_for("the refusal", is_refused)
-    assert len((n1.dir / "state/tls/revoked").read_text().split()) == 4200
+    assert [len(entry) for entry in (n1.dir / "state/tls/revoked").read_text().split()].count(32) == 4201
     assert "certificate does not exist" in refusal_of(n1.shell("-y", "cert", "revoke", serial, check=False), 1)
     own = next(c["serial"] for c in n1.certs() if c["name"] == "n1")
     assert "renew it first" in refusal_of(n1.shell("-y", "cert", "revoke", own, check=False))
@@ -402,6 +459,7 @@ def test_own_certificates_are_used_and_watched(make, own_ca):
     assert "does not issue certificates" in refusal_of(n1.shell("cert", "rotate", check=False))
     wait_for("the warning", lambda: "the certificate of node n1" in n1.shell("cluster", "events").stdout)
     assert "the certificate of node n2" not in n1.shell("cluster", "events").stdout
+    assert list(reasons(n1, "certificate_expiring")) == ["n1"]
 
 
 def test_an_init_that_failed_can_be_repeated(make):

@@ -45,8 +45,8 @@ static void a_node_certificate_says_who_where_and_of_which_cluster(void **state)
 	assert_int_equal(strlen(info.serial), 32);
 	assert_int_equal(strspn(info.serial, "0123456789abcdef"), 32);
 	assert_int_equal(strspn(info.fingerprint, "0123456789abcdef"), 64);
-	assert_true(info.not_before_s <= tls_now_s() - 3599);
-	assert_true(info.not_after_s >= tls_now_s() + TLS_DAY_S - 60);
+	assert_true(pki_is_undated(&info));
+	assert_true(info.key_until_s >= tls_now_s() + TLS_DAY_S - 60);
 	assert_int_equal(pki_check(ca.cert, l.cert, l.key, &e), ERR_OK);
 }
 
@@ -162,28 +162,19 @@ static void a_request_whose_signature_does_not_fit_is_refused(void **state)
 	free(key);
 }
 
-static void a_certificate_never_outlives_its_ca(void **state)
+static void only_administrators_have_dates(void **state)
 {
 	struct tls_ca ca = tls_ca(TLS_UUID);
-	struct tls_leaf l = tls_leaf_at(&ca, "n1", tls_now_s(), 3650 * TLS_DAY_S * 2);
+	const char *undated[] = {ca.cert, tls_leaf(&ca, PKI_NODE, "n1", TLS_UUID).cert,
+	                         tls_leaf(&ca, PKI_SERVER, "n1", TLS_UUID).cert};
+	struct pki_info admin = describe(tls_leaf(&ca, PKI_ADMIN, "ann", TLS_UUID).cert);
 
 	(void)state;
-	assert_int_equal(describe(l.cert).not_after_s, describe(ca.cert).not_after_s);
-}
-
-static void an_expired_ca_signs_nothing(void **state)
-{
-	struct tls_ca ca = tls_ca(TLS_UUID);
-	struct pki_subject s = {.kind = PKI_NODE, .name = "n1", .uuid = TLS_UUID};
-	struct err e = ERR_INIT;
-	char *request = NULL, *key = NULL, *cert = NULL;
-
-	(void)state;
-	assert_int_equal(pki_request_new("n1", &request, &key, &e), ERR_OK);
-	assert_int_equal(pki_sign(ca.cert, ca.key, request, &s, tls_now_s() + 3651 * TLS_DAY_S, 60, &cert, &e), ERR_INVAL);
-	assert_says(&e, "expired");
-	free(request);
-	free(key);
+	for (size_t i = 0; i < 3; i++) {
+		assert_int_equal(describe(undated[i]).not_before_s, 0);
+		assert_int_equal(pki_expiry_s(undated[i]), 253402300799);
+	}
+	assert_int_equal(admin.not_after_s - admin.not_before_s, TLS_DAY_S + 3600);
 }
 
 static void subjects_that_nobody_could_hold_are_refused(void **state)
@@ -215,8 +206,8 @@ static void a_ca_needs_a_uuid_and_a_name(void **state)
 	char *cert = NULL, *key = NULL;
 
 	(void)state;
-	assert_int_equal(pki_ca_new("lab", "not-a-uuid", tls_now_s(), 1, &cert, &key, &e), ERR_INVAL);
-	assert_int_equal(pki_ca_new("Lab,URI:x", TLS_UUID, tls_now_s(), 1, &cert, &key, &e), ERR_INVAL);
+	assert_int_equal(pki_ca_new("lab", "not-a-uuid", &cert, &key, &e), ERR_INVAL);
+	assert_int_equal(pki_ca_new("Lab,URI:x", TLS_UUID, &cert, &key, &e), ERR_INVAL);
 	assert_null(cert);
 }
 
@@ -318,8 +309,7 @@ int main(void)
 	        cmocka_unit_test(serial_numbers_differ),
 	        cmocka_unit_test(names_come_from_the_caller_not_from_the_request),
 	        cmocka_unit_test(a_request_whose_signature_does_not_fit_is_refused),
-	        cmocka_unit_test(a_certificate_never_outlives_its_ca),
-	        cmocka_unit_test(an_expired_ca_signs_nothing),
+	        cmocka_unit_test(only_administrators_have_dates),
 	        cmocka_unit_test(subjects_that_nobody_could_hold_are_refused),
 	        cmocka_unit_test(a_ca_needs_a_uuid_and_a_name),
 	        cmocka_unit_test(what_does_not_belong_together_is_told_apart),

@@ -40,7 +40,7 @@ struct tls_ca tls_ca(const char *uuid)
 	struct err e = ERR_INIT;
 	struct tls_ca ca;
 
-	if (pki_ca_new("lab", uuid, tls_now_s(), 3650, &ca.cert, &ca.key, &e) != ERR_OK)
+	if (pki_ca_new("lab", uuid, &ca.cert, &ca.key, &e) != ERR_OK)
 		fail_msg("%s", e.text);
 	keep(ca.cert);
 	keep(ca.key);
@@ -71,9 +71,9 @@ struct tls_leaf tls_leaf(const struct tls_ca *ca, enum pki_kind kind, const char
 	return sign(ca, &s, tls_now_s(), TLS_DAY_S);
 }
 
-struct tls_leaf tls_leaf_at(const struct tls_ca *ca, const char *name, int64_t now_s, int64_t seconds)
+struct tls_leaf tls_admin_at(const struct tls_ca *ca, const char *name, int64_t now_s, int64_t seconds)
 {
-	struct pki_subject s = {.kind = PKI_NODE, .uuid = TLS_UUID};
+	struct pki_subject s = {.kind = PKI_ADMIN, .uuid = TLS_UUID};
 
 	str_copy(s.name, sizeof s.name, name);
 	return sign(ca, &s, now_s, seconds);

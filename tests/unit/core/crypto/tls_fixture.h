@@ -26,7 +26,7 @@ int64_t tls_now_s(void);
 /* CAs and certificates of this software's making; they live until the test program ends. */
 struct tls_ca tls_ca(const char *uuid);
 struct tls_leaf tls_leaf(const struct tls_ca *ca, enum pki_kind kind, const char *name, const char *uuid);
-struct tls_leaf tls_leaf_at(const struct tls_ca *ca, const char *name, int64_t now_s, int64_t seconds);
+struct tls_leaf tls_admin_at(const struct tls_ca *ca, const char *name, int64_t now_s, int64_t seconds);
 
 /* A certificate as another CA's software would make it: CN and OU (may be NULL) only; an own CA when `issuer` is NULL. */
 struct tls_leaf tls_foreign(const struct tls_leaf *issuer, const char *cn, const char *ou, bool is_ca);

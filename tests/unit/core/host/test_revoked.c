@@ -62,6 +62,22 @@ static void what_is_no_list_of_serials_changes_nothing(void **state)
 	assert_null(c.list);
 }
 
+static void a_node_takes_one_entry_however_often_it_rotates(void **state)
+{
+	struct revoked c = {0};
+	char list[128];
+
+	(void)state;
+	for (unsigned rotation = 1; rotation <= 20000; rotation++) {
+		snprintf(list, sizeof list, "[\"a1\",\"%038x%08x\",\"%038x%08x\"]", 1U, 5U, 2U, rotation);
+		assert_true(take(&c, list));
+	}
+	assert_string_equal(c.list, list);
+	snprintf(list, sizeof list, "[\"%038x%08x\"]", 2U, 7U);
+	assert_false(take(&c, list));
+	free(c.list);
+}
+
 /* In place of trusfake.node. */
 void notes_say(const char *text, bool is_bad)
 {
@@ -105,6 +121,7 @@ int main(void)
 	static struct config config = {.state_dir = (char *)(uintptr_t) "/nowhere"};
 	const struct CMUnitTest tests[] = {
 	        cmocka_unit_test(lists_that_cross_come_to_rest),
+	        cmocka_unit_test(a_node_takes_one_entry_however_often_it_rotates),
 	        cmocka_unit_test(what_is_no_list_of_serials_changes_nothing),
 	        cmocka_unit_test(a_long_list_counts_and_one_that_is_too_long_is_said),
 	};

@@ -39,9 +39,25 @@ static void a_heartbeat_comes_back_as_it_was(void **state)
 	                            .error = "a \"quoted\" text"};
 	const struct subscriber programs[] = {{"app1", 17}, {"app-2", 0}};
 	struct heartbeat hb = {.node = 1, .number = 99, .incarnation = 5, .voters = {4, 7}, .ask_count = 2, .report_count = 1};
-	struct hb_extra x =
-	        {"uuid",           "123", "10.0.0.2:7401", "fast", 4, 3, 500, 20, 6, true, "a hook's words", 2, programs,
-	         {"ok", "", true, ""}, 8, "a conflict",    NULL};
+	struct hb_extra x = {"uuid",
+	                     "123",
+	                     "10.0.0.2:7401",
+	                     "fast",
+	                     4,
+	                     3,
+	                     500,
+	                     20,
+	                     6,
+	                     true,
+	                     "a hook's words",
+	                     2,
+	                     programs,
+	                     {"ok", "", true, ""},
+	                     8,
+	                     "a conflict",
+	                     1798000000,
+	                     "a certificate expires",
+	                     NULL};
 	struct err e = ERR_INIT;
 	char *json;
 
