@@ -225,6 +225,13 @@ groups:
         annotations:
           summary: "backups are failing: see mha-shell backup list"
           runbook: docs/runbooks/alerts.md#mhabackupfailing-backup-failing
+      - alert: MhaWraparound
+        expr: max without (instance) (mha_health_reason{reason="wraparound"} > 0)
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "group {{ $labels.group }} is running out of transaction IDs: see mha-shell cluster status"
+          runbook: docs/runbooks/alerts.md#mhawraparound-wraparound
       - alert: MhaReplicaUnfit
         expr: max without (instance) (mha_replica_unfit > 0)
         for: 30s

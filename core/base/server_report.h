@@ -28,6 +28,7 @@ struct transaction_report {
 	uint32_t apply_delay_s;     /* how long the oldest change of the backlog has waited; 0: none, or not known */          \
 	uint32_t sessions;          /* client connections */                                                                   \
 	uint32_t rebuilds;          /* that have succeeded or failed since mha-dbd started; not the interrupted ones */        \
+	uint32_t xid_age;           /* primary: of the oldest unfrozen transaction ID; 0: not known */                         \
 	int32_t auth;               /* enum replication_auth: the group's mode, once it is in force here */                    \
 	uint8_t is_accepting;       /* the last probe succeeded */                                                             \
 	uint8_t is_receiving;       /* a replica that is connected to its upstream */                                          \
@@ -47,6 +48,7 @@ struct transaction_report {
 	char replication_text[192]; /* with the server's own error text */                                                     \
 	char failure[192];          /* an operation, hook or worker of mha-dbd that fails now, with the cause; "" */           \
 	char rebuild_error[192];    /* why the last of `rebuilds` failed; "": it succeeded */                                  \
+	char wraparound_text[192];  /* primary: which IDs are running out, and what holds them back; "" */                     \
 	struct defects defects;     /* as last found; they outlast a stop */                                                   \
 	struct transaction_report transactions[MAX_TRANSACTIONS]; /* the oldest first */
 

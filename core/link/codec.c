@@ -146,6 +146,8 @@ static const struct field report_fields[] = {
         {FIELD("xact1", transactions[1].session, TEXT)},
         {FIELD("xact2_age", transactions[2].age_s, UINT)},
         {FIELD("xact2", transactions[2].session, TEXT)},
+        {FIELD("xid_age", xid_age, UINT)},
+        {FIELD("wraparound", wraparound_text, TEXT)},
         {0},
 };
 #undef RECORD

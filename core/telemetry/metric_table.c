@@ -58,6 +58,8 @@ static const struct {
         [METRIC_INSTANCE_PROBE_AGE] = {"mha_instance_probe_age_seconds",
                                        "Time since the last response to a health probe in seconds.", GAUGE},
         [METRIC_INSTANCE_SESSIONS] = {"mha_instance_sessions", "Client sessions on the local database server.", GAUGE},
+        [METRIC_INSTANCE_XID_AGE] = {"mha_instance_xid_age", "Age of the local primary's oldest unfrozen transaction ID.",
+                                     GAUGE},
         [METRIC_INSTANCE_COMMITS] = {"mha_instance_commits_total", "Transactions committed by the local database server.",
                                      COUNTER},
         [METRIC_QUORUM] = {"mha_quorum", "1 if the leader holds a lease from a quorum of voters.", GAUGE},

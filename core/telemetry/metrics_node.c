@@ -136,6 +136,8 @@ static void add_instances(struct samples *s)
 		samples_add(s, METRIC_INSTANCE_PRIMARY, r->process == PROC_RUNNING && r->role == ROLE_PRIMARY, group);
 		if (r->probe_age_ms >= 0)
 			samples_add(s, METRIC_INSTANCE_PROBE_AGE, (double)r->probe_age_ms / 1000, group);
+		if (r->xid_age > 0)
+			samples_add(s, METRIC_INSTANCE_XID_AGE, r->xid_age, group);
 		if (r->has_activity) {
 			samples_add(s, METRIC_INSTANCE_SESSIONS, (double)r->sessions, group);
 			samples_add(s, METRIC_INSTANCE_COMMITS, (double)r->commits, group);

@@ -76,9 +76,10 @@ struct driver_verb {
 struct driver {
 	const char *name; /* config: engine */
 	int fast_signal;  /* ends the server cleanly: sessions are cut, everything acknowledged reaches connected standbys */
-	int immediate_signal; /* ends it without writing anything */
-	const char *program;  /* file name of the server's executable, by which its processes are recognised */
-	const char *log_dir;  /* the directory in data_dir that may be on a disk of its own; NULL: none */
+	int immediate_signal;     /* ends it without writing anything */
+	const char *program;      /* file name of the server's executable, by which its processes are recognised */
+	const char *log_dir;      /* the directory in data_dir that may be on a disk of its own; NULL: none */
+	const char *written_dirs; /* a pattern for writable_check */
 	/* The environment variable that names the file in which the server's sessions reset their OOM score. NULL: the whole
 	 * server loses the protection that mhad has. */
 	const char *oom_variable;

@@ -24,10 +24,13 @@ struct observed_service {
 	bool is_primary;
 	unsigned connections, connection_limit; /* an ordinary client is refused at the limit */
 	char read_only_setting[48];             /* that is on for the whole server */
-	char login_error[152];                  /* of a new session */
-	char closed_databases[100];             /* their names, if all the applications' databases refuse clients */
-	bool is_locked;                         /* writes have waited for a global lock for seconds */
-	uint64_t lock_holder;                   /* its session */
+	char write_error[160];                  /* any other reason why a write would fail */
+	uint32_t xid_age;                       /* as in the report */
+	char wraparound_text[192];
+	char login_error[152];      /* of a new session */
+	char closed_databases[100]; /* their names, if all the applications' databases refuse clients */
+	bool is_locked;             /* a global lock blocks writes */
+	uint64_t lock_holder;       /* its session */
 };
 
 /* The columns of a session, as text. NULL counts as "", and a flag is "1". */

@@ -148,6 +148,8 @@ struct guard {
 		uint32_t sessions;
 		uint64_t commits;
 		struct transaction_report transactions[MAX_TRANSACTIONS];
+		uint32_t xid_age;
+		char wraparound_text[192];
 	} activity;
 	struct {
 		pid_t pid; /* of the server whose databases have all been checked */

@@ -88,8 +88,11 @@ static void fill_health(const struct guard *g, struct dbd_report *r)
 	r->has_activity = g->server.pid != 0 && g->activity.pid == g->server.pid;
 	r->sessions = r->has_activity ? g->activity.sessions : 0;
 	r->commits = r->has_activity ? g->activity.commits : 0;
-	if (r->has_activity)
-		memcpy(r->transactions, g->activity.transactions, sizeof r->transactions);
+	if (!r->has_activity)
+		return;
+	r->xid_age = g->activity.xid_age;
+	str_copy(r->wraparound_text, sizeof r->wraparound_text, g->activity.wraparound_text);
+	memcpy(r->transactions, g->activity.transactions, sizeof r->transactions);
 }
 
 /* What the workers saw, completed by what the guard knows at this instant. */

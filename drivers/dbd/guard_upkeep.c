@@ -98,6 +98,8 @@ void upkeep_on_kept(struct guard *g, const struct work_msg *m)
 	g->activity.pid = m->order.report.has_activity ? m->server_pid : 0;
 	g->activity.sessions = m->order.report.sessions;
 	g->activity.commits = m->order.report.commits;
+	g->activity.xid_age = m->order.report.xid_age;
+	str_copy(g->activity.wraparound_text, sizeof g->activity.wraparound_text, m->order.report.wraparound_text);
 	memcpy(g->activity.transactions, m->order.report.transactions, sizeof g->activity.transactions);
 }
 

@@ -1,5 +1,7 @@
 #include "drivers/dbd/service.h"
 
+#include "core/base/str.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -14,11 +16,15 @@ void service_judge(struct service *s, const struct observed_service *seen, struc
 	r->commits = seen->commits;
 	if (!seen->is_primary)
 		return;
+	r->xid_age = seen->xid_age;
+	str_copy(r->wraparound_text, sizeof r->wraparound_text, seen->wraparound_text);
 	if (seen->lock_holder != 0)
 		snprintf(holder, sizeof holder, " of connection %" PRIu64, seen->lock_holder);
 	if (seen->read_only_setting[0] != '\0')
 		snprintf(r->failure, size, "the primary refuses writes: %s is on for the whole server",
 		         seen->read_only_setting);
+	else if (seen->write_error[0] != '\0')
+		snprintf(r->failure, size, "the primary refuses writes: %s", seen->write_error);
 	else if (stays_full)
 		snprintf(r->failure, size, "all %u client connections are in use: new clients are refused",
 		         seen->connection_limit);

@@ -24,6 +24,7 @@
 #include "drivers/host/file.h"
 #include "drivers/host/procs.h"
 #include "drivers/host/swap.h"
+#include "drivers/host/writable.h"
 
 #include <fcntl.h>
 #include <poll.h>
@@ -33,6 +34,7 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
+#define WRITE_EVERY_MS     10000
 #define RUN_LIMIT_MS       10000
 #define DETACH_PATIENCE_MS 2000
 #define DETACH_LIMIT_MS    6000
@@ -42,6 +44,8 @@ struct worker {
 	const struct driver *driver;
 	struct service service;
 	struct inspection inspection;
+	struct err unwritable; /* what the last trial write found */
+	int64_t write_due_ms;
 	char obj[64];
 	char epoch_path[DRIVER_PATH_SIZE];
 };
@@ -301,6 +305,8 @@ static void observe_clients(struct worker *w, struct dbd_report *ret)
 
 	if (w->driver->observe_service == NULL || w->driver->observe_service(&w->ctx, &seen, NULL) != ERR_OK)
 		return;
+	if (w->unwritable.code != ERR_OK)
+		str_copy(seen.write_error, sizeof seen.write_error, w->unwritable.text);
 	service_judge(&w->service, &seen, ret);
 	ret->has_activity = sessions_report(&w->ctx, ret, NULL) == ERR_OK;
 }
@@ -334,6 +340,18 @@ static int maintain(struct worker *w, struct work_msg *ret, struct err *e)
 	return ERR_OK;
 }
 
+/* Right after the disk has answered, so that a disk that hangs is found by its own test. */
+static void try_write(struct worker *w)
+{
+	if (clock_now_ms() < w->write_due_ms)
+		return;
+	w->unwritable = (struct err)ERR_INIT;
+	if (driver_is_fenced(w->driver, w->ctx.inst))
+		return;
+	if (writable_check(w->ctx.inst->data_dir, w->driver->written_dirs, &w->unwritable) == ERR_OK)
+		w->write_due_ms = clock_now_ms() + WRITE_EVERY_MS;
+}
+
 static int keep(struct worker *w, struct work_msg *ret, struct err *e)
 {
 	enum dbd_disk disk;
@@ -342,6 +360,7 @@ static int keep(struct worker *w, struct work_msg *ret, struct err *e)
 	if (rc != ERR_OK)
 		return rc;
 	ret->order.report.disk = (uint8_t)disk;
+	try_write(w);
 	rc = maintain(w, ret, e);
 	disk_probe_stop();
 	return rc == ERR_OK ? seq_send(WORK_FD, ret, sizeof *ret, e) : rc;

@@ -121,6 +121,7 @@ static int upkeep(struct driver_ctx *ctx, struct err *e)
 	.unmanage = og_unmanage,                                             \
 	.scan = &pg_scan_steps,                                              \
 	.backup = &og_backup_steps,                                          \
+	.written_dirs = "{pg_xlog,base,pg_tblspc/*/PG_*}",                   \
 	.knock = og_knock,                                                   \
 	.upkeep = upkeep,                                                    \
 	.observe_service = observe_service,                                  \

@@ -46,6 +46,7 @@ const struct driver driver_postgresql = {
         .peers = pg_peers,
         .scan = &pg_scan_steps,
         .backup = &pg_backup_steps,
+        .written_dirs = "{pg_wal,base,pg_tblspc/*/PG_*}",
         .knock = pg_knock,
         .observe_service = pg_observe_service,
         .list_sessions = pg_list_sessions,

@@ -15,3 +15,6 @@ INSERT OR IGNORE INTO alert_rule (name, expression) VALUES
 -- A stopped group raises this alert instead of no-primary.
 INSERT OR IGNORE INTO alert_rule (name, expression) VALUES
   ('group-stopped', 'mha_health_reason{reason="stopped"} > 0 for 1h warning');
+
+INSERT OR IGNORE INTO alert_rule (name, expression) VALUES
+  ('wraparound', 'mha_health_reason{reason="wraparound"} > 0 for 30s critical');

@@ -47,11 +47,11 @@ def fields_of(kind, names):
 class ServerReport(c.Structure):
     _fields_ = [
         *fields_of(c.c_uint64, "position promoted_epoch history config_version copied_bytes copy_bytes commits"),
-        *fields_of(c.c_uint32, "timeline backlog apply_delay_s sessions rebuilds"), ("auth", c.c_int32),
+        *fields_of(c.c_uint32, "timeline backlog apply_delay_s sessions rebuilds xid_age"), ("auth", c.c_int32),
         *fields_of(c.c_uint8, "is_accepting is_receiving is_async is_clean is_log_end is_lease_expired is_restart_pending"),
         *fields_of(c.c_uint8, "is_address_trusted is_inspected is_stopgap has_activity"),
         ("system_id", c.c_char * NAME), ("position_text", c.c_char * 64),
-        *fields_of(c.c_char * 192, "config_text fault_text replication_text failure rebuild_error"),
+        *fields_of(c.c_char * 192, "config_text fault_text replication_text failure rebuild_error wraparound_text"),
         ("defect_count", c.c_uint32), ("defects", Defect * 4), ("transactions", Transaction * 3)]
 
 

@@ -416,6 +416,7 @@ const instances = [
   ['the replica has a backlog but has applied nothing for more than {} s: {*}', '备库有积压，但已超过 {1} 秒没有回放：{2}'],
   ['WAL replay is paused: resume it with {*}', 'WAL 回放已暂停，请用 {1} 恢复'],
   ['the primary refuses writes: {} is on for the whole server', '主库拒绝写入：已全局开启 {1}'],
+  ['the primary refuses writes: {+}', '主库拒绝写入：{1}'],
   ['the primary refuses new sessions: {+}', '主库拒绝新会话：{1}'],
   ['no database accepts new clients: see ALLOW_CONNECTIONS and CONNECTION LIMIT of {+}', '所有数据库都不接受新连接：请检查 {1} 的 ALLOW_CONNECTIONS 和 CONNECTION LIMIT'],
   ['all {} client connections are in use: new clients are refused', '{1} 个客户端连接已全部占满，新连接将被拒绝'],
@@ -533,5 +534,6 @@ export const alertTitles = new Map(Object.entries({
   'store-failed': '内置存储故障', 'store-at-risk': '内置存储缺少冗余', 'store-diverged': '内置存储已分叉', 'helper-failed': '辅助进程故障',
   'clock-wrong': '时钟有误', 'certificate-expiring': '证书即将到期',
   'store-blocked': '内置存储写入被阻塞', 'backup-failing': '备份失败', 'replica-unfit': '备库不具备接管条件', 'primary-impaired': '主库存在故障',
+  'wraparound': '事务 ID 即将耗尽',
   'read-vip-down': '只读 VIP 无法访问', 'operation-failed': '操作反复失败', 'health-unknown': '健康状态未知',
 }));

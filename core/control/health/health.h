@@ -48,6 +48,7 @@ enum health_reach {
 	X(HEALTH_PRIMARY_IMPAIRED, "primary_impaired", HEALTH_DEGRADED, REACH_NONE, "primary-impaired")                        \
 	X(HEALTH_REPLICA_UNFIT, "replica_unfit", HEALTH_DEGRADED, REACH_NONE, "replica-unfit")                                 \
 	X(HEALTH_OPERATION_FAILED, "operation_failed", HEALTH_DEGRADED, REACH_NONE, "operation-failed")                        \
+	X(HEALTH_WRAPAROUND, "wraparound", HEALTH_DEGRADED, REACH_NONE, "wraparound")                                          \
 	X(HEALTH_SYNC_DEGRADED, "sync_degraded", HEALTH_DEGRADED, REACH_NONE, "sync-degraded")                                 \
 	X(HEALTH_NO_FAILOVER, "no_failover", HEALTH_DEGRADED, REACH_NONE, "no-failover")                                       \
 	X(HEALTH_PAUSED, "paused", HEALTH_DEGRADED, REACH_NONE, "group-paused")                                                \

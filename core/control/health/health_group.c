@@ -155,6 +155,8 @@ static void judge_instance(const struct subject *s, int node)
 		health_add(s->h, HEALTH_OPERATION_FAILED, s->index, node, "on %s, %s", name, r->failure);
 	else if (r->error[0] != '\0')
 		health_add(s->h, HEALTH_OPERATION_FAILED, s->index, node, "an operation failed on %s: %s", name, r->error);
+	if (r->wraparound_text[0] != '\0')
+		health_add(s->h, HEALTH_WRAPAROUND, s->index, node, "on %s, %s", name, r->wraparound_text);
 	if (r->fault == FAULT_NOT_DURABLE)
 		health_add(s->h, HEALTH_NOT_DURABLE, s->index, node, "commits on %s are not durable: %s", name, r->fault_text);
 	else if (r->fault != FAULT_NONE)

@@ -7,6 +7,7 @@
 #include "drivers/mysql/server/reserve.h"
 #include "drivers/mysql/server/server.h"
 
+#include <mysqld_error.h>
 #include <stdio.h>
 
 int clients_disconnect(struct driver_ctx *ctx, unsigned long spared, struct err *e)
@@ -34,8 +35,29 @@ int clients_disconnect(struct driver_ctx *ctx, unsigned long spared, struct err 
 	return rc;
 }
 
-/* A lock that nobody waits for, or only briefly, does no harm. In MySQL a backup lock blocks only DDL. MariaDB shows who holds
- * a lock only with a plugin. */
+/* The statement is admitted and takes locks as a write does, but logs nothing. No server starts without the table. A dump may
+ * lock or replace it, which says nothing about the others. */
+static void try_write(struct driver_ctx *ctx, struct observed_service *ret)
+{
+	static const char in_use_sql[] = "SHOW OPEN TABLES FROM mysql WHERE `Table` = 'db' AND In_use > 0";
+	const char *sql = "SELECT /*+ SET_VAR(lock_wait_timeout = 1) */ 1 FROM mysql.db WHERE false FOR UPDATE";
+	struct my *my = my_of(ctx);
+	struct err why = ERR_INIT;
+	struct buf in_use = {0};
+
+	if (my->f->is_mariadb)
+		sql = "SELECT 1 FROM mysql.db WHERE false FOR UPDATE NOWAIT";
+	if (my_query(ctx, sql, MY_QUERY_MS, NULL, &why) != ERR_SQL || my->conn == NULL)
+		return;
+	if (mysql_errno(my->conn) == ER_LOCK_WAIT_TIMEOUT)
+		ret->is_locked = my_query_text(ctx, in_use_sql, MY_QUERY_MS, &in_use, NULL) == ERR_OK && in_use.len == 0;
+	else if (mysql_errno(my->conn) != ER_NO_SUCH_TABLE)
+		str_copy(ret->write_error, sizeof ret->write_error, why.text);
+	buf_done(&in_use);
+}
+
+/* A lock that blocks only commits is found by those who wait for it. In MySQL a backup lock blocks only DDL. MariaDB shows who
+ * holds a lock only with a plugin. */
 static void observe_locks(struct driver_ctx *ctx, struct observed_service *ret)
 {
 	static const char holder_sql[] =
@@ -50,7 +72,7 @@ static void observe_locks(struct driver_ctx *ctx, struct observed_service *ret)
 	         "SELECT COUNT(*) FROM information_schema.processlist WHERE time >= 2 AND state IN "
 	         "('Waiting for global read lock', 'Waiting for commit lock'%s)",
 	         is_mariadb ? ", 'Waiting for backup lock'" : "");
-	if (my_query_number(ctx, sql, &waiting, NULL) != ERR_OK || waiting == 0)
+	if (!ret->is_locked && (my_query_number(ctx, sql, &waiting, NULL) != ERR_OK || waiting == 0))
 		return;
 	if (my_query_number(ctx,
 	                    is_mariadb ? "SELECT thread_id FROM information_schema.metadata_lock_info WHERE lock_mode REGEXP "
@@ -77,6 +99,7 @@ int clients_observe(struct driver_ctx *ctx, struct observed_service *ret, struct
 		str_copy(ret->read_only_setting, sizeof ret->read_only_setting, variable.data);
 	buf_done(&variable);
 	ret->connections = ret->connection_limit = (unsigned)reserve_full_limit(ctx);
+	try_write(ctx, ret);
 	observe_locks(ctx, ret);
 	return ERR_OK;
 }

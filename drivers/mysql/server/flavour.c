@@ -100,7 +100,9 @@ static const struct my_flavour flavours[] = {
                 .session = "tx_read_only=0, tx_isolation='REPEATABLE-READ', max_statement_time=0",
                 .reload_tls = "FLUSH LOCAL SSL",
                 .refusal = "SELECT CASE WHEN @@global.read_only THEN 'read_only' WHEN @@global.tx_read_only THEN "
-                           "'tx_read_only' END",
+                           "'tx_read_only' "
+                           "WHEN @@innodb_read_only THEN 'innodb_read_only' "
+                           "WHEN @@innodb_force_recovery > 3 THEN 'innodb_force_recovery' END",
         },
         {
                 .engine = "mysql",
@@ -180,7 +182,9 @@ static const struct my_flavour flavours[] = {
                 .session = "transaction_read_only=0, transaction_isolation='REPEATABLE-READ', max_execution_time=0",
                 .reload_tls = "ALTER INSTANCE RELOAD TLS",
                 .refusal = "SELECT CASE WHEN @@global.read_only THEN 'read_only' WHEN @@global.transaction_read_only THEN "
-                           "'transaction_read_only' WHEN @@global.offline_mode THEN 'offline_mode' END",
+                           "'transaction_read_only' WHEN @@global.offline_mode THEN 'offline_mode' "
+                           "WHEN @@innodb_read_only THEN 'innodb_read_only' "
+                           "WHEN @@innodb_force_recovery > 0 THEN 'innodb_force_recovery' END",
         },
 };
 

@@ -3,6 +3,7 @@
 #include "core/base/clock.h"
 #include "drivers/common/sessions.h"
 #include "drivers/pgbase/server/connect.h"
+#include "drivers/pgbase/server/wraparound.h"
 
 #include <signal.h>
 #include <stdlib.h>
@@ -11,10 +12,20 @@
 #define QUERY_LIMIT_MS 2000
 #define LOGIN_EVERY_MS 10000
 
-/* Our sessions switch the setting off, so it is reset for one transaction. A value for one role or database does not count. */
+/* Our sessions switch the setting off, so it is reset for one transaction. */
 static const char read_only_sql[] = "SELECT set_config('default_transaction_read_only', NULL, true);"
                                     " SELECT name FROM pg_settings WHERE name = 'default_transaction_read_only'"
                                     " AND setting = 'on' AND source IN ('configuration file', 'command line')";
+
+/* A database's own value overrides that of ALTER ROLE ALL. A value for one role does not count. */
+static const char read_only_databases_sql[] =
+        "SELECT 'default_transaction_read_only is on for database ' || datname FROM pg_database d"
+        " WHERE datallowconn AND NOT datistemplate AND (SELECT split_part(item, '=', 2)::bool FROM (SELECT setdatabase,"
+        " unnest(setconfig) AS item FROM pg_db_role_setting WHERE setrole = 0) s WHERE setdatabase IN (0, d.oid)"
+        " AND item LIKE 'default_transaction_read_only=%' ORDER BY setdatabase DESC LIMIT 1) ORDER BY datname LIMIT 1";
+
+/* The executor and its hooks see a write, but it takes no transaction ID and writes no WAL. */
+static const char empty_write_sql[] = "DELETE FROM pg_seclabel WHERE false";
 
 /* One closed database among open ones is taken to be intended. datconnlimit -2 marks an interrupted DROP DATABASE. */
 static const char closed_sql[] =
@@ -42,6 +53,7 @@ int pg_observe_clients(struct driver_ctx *ctx, const char *connections_sql, stru
 		PQclear(r);
 	}
 	(void)!pg_query_text(ctx, read_only_sql, ret->read_only_setting, sizeof ret->read_only_setting, NULL);
+	(void)!pg_query_text(ctx, read_only_databases_sql, ret->write_error, sizeof ret->write_error, NULL);
 	(void)!pg_query_text(ctx, closed_sql, ret->closed_databases, sizeof ret->closed_databases, NULL);
 	return ERR_OK;
 }
@@ -58,8 +70,11 @@ static void try_login(struct driver_ctx *ctx, struct observed_service *ret)
 	if (clock_now_ms() < pg->login_due_ms || pg->conn == NULL)
 		return;
 	if (pg_connect_database(ctx, PQdb(pg->conn), QUERY_LIMIT_MS, &conn, &why) != ERR_UNREACHABLE) {
+		if (conn != NULL && pg_run(conn, empty_write_sql, QUERY_LIMIT_MS, NULL, &why) == ERR_SQL)
+			str_copy(ret->write_error, sizeof ret->write_error, why.text);
+		else
+			pg->login_due_ms = clock_now_ms() + LOGIN_EVERY_MS;
 		PQfinish(conn);
-		pg->login_due_ms = clock_now_ms() + LOGIN_EVERY_MS;
 		return;
 	}
 	cause = strstr(why.text, preamble_end);
@@ -74,9 +89,11 @@ int pg_observe_service(struct driver_ctx *ctx, struct observed_service *ret, str
 	                          " FROM pg_stat_get_activity(NULL) WHERE backend_type = 'client backend'";
 	int rc = pg_observe_clients(ctx, sql, ret, e);
 
-	if (rc == ERR_OK && ret->is_primary)
-		try_login(ctx, ret);
-	return rc;
+	if (rc != ERR_OK || !ret->is_primary)
+		return rc;
+	try_login(ctx, ret);
+	pg_wraparound_observe(ctx, ret);
+	return ERR_OK;
 }
 
 /* Background processes have no client_port. A session that is active outside a transaction has committed, and has yet to tell

@@ -10,6 +10,7 @@
 #include "drivers/pgbase/server/database.h"
 #include "drivers/pgbase/server/layout.h"
 #include "drivers/pgbase/server/server.h"
+#include "drivers/pgbase/server/wraparound.h"
 #include "drivers/postgresql/log/log.h"
 #include "drivers/postgresql/replication/archive_backlog.h"
 #include "drivers/postgresql/replication/replication.h"
@@ -348,7 +349,8 @@ int pg_upkeep(struct driver_ctx *ctx, struct err *e)
 	                                                                  pg_timelines_tell,   pg_login_keep,
 	                                                                  pg_database_keep,    pg_certificate_keep,
 	                                                                  keep_slots,          keep_layout,
-	                                                                  pg_local_slots_warn, pg_restore_command_keep};
+	                                                                  pg_local_slots_warn, pg_restore_command_keep,
+	                                                                  pg_wraparound_keep};
 	int rc = ERR_OK;
 	size_t i;
 

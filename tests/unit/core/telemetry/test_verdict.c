@@ -337,6 +337,9 @@ static void break_instance(enum health_reason reason)
 	case HEALTH_DATA_DISK:
 		t.reports[N2].disk = DISK_FULL;
 		break;
+	case HEALTH_WRAPAROUND:
+		strcpy(t.reports[N1].wraparound_text, "60% of the transaction IDs are used");
+		break;
 	case HEALTH_NOT_DURABLE:
 		t.reports[N1].fault = FAULT_NOT_DURABLE;
 		break;

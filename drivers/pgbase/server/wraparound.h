@@ -1,0 +1,14 @@
+/* PostgreSQL's transaction and multixact IDs have 32 bits, and run out unless VACUUM freezes old rows. */
+#ifndef DRIVERS_PGBASE_SERVER_WRAPAROUND_H
+#define DRIVERS_PGBASE_SERVER_WRAPAROUND_H
+
+#include "drivers/common/driver.h"
+
+/* On a primary: fill in xid_age and wraparound_text, and write_error if no IDs are left. Taking an ID would write WAL, so
+ * this applies the server's limits instead. */
+void pg_wraparound_observe(struct driver_ctx *ctx, struct observed_service *ret);
+
+/* Maintenance: drop the slots of absent replicas whose last feedback keeps VACUUM from freezing. */
+int pg_wraparound_keep(struct driver_ctx *ctx, struct err *e) MUST_USE;
+
+#endif
