@@ -8,11 +8,13 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #define COPY_CHUNK (64 << 20)
+#define LOG_BYTES  ((off_t)16 << 20)
 
 int file_read_tail(const char *path, size_t max, struct buf *out, struct err *e)
 {
@@ -156,4 +158,38 @@ int file_remove_tree(const char *path, bool with_itself, struct err *e)
 	if (with_itself && rmdir(path) != 0 && errno != ENOENT)
 		return err_sys(e, errno, "remove \"%s\"", path);
 	return ERR_OK;
+}
+
+/* Also copies what is appended meanwhile, up to a limit. */
+static void save_log(int fd, const struct stat *st, const char *path)
+{
+	off_t left = 2 * LOG_BYTES, offset = 0;
+	char old[PATH_MAX];
+	ssize_t sent;
+	int to;
+
+	snprintf(old, sizeof old, "%s.old", path);
+	unlink(old);
+	to = open(old, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, st->st_mode & 0666);
+	if (to < 0)
+		return;
+	if (st->st_size > left)
+		offset = st->st_size - LOG_BYTES;
+	while (left > 0 && (sent = sendfile(to, fd, &offset, (size_t)left)) > 0)
+		left -= sent;
+	close(to);
+}
+
+void file_rotate_log(const char *path)
+{
+	struct stat st;
+	int fd = open(path, O_RDWR | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+
+	if (fd < 0)
+		return;
+	if (flock(fd, LOCK_EX | LOCK_NB) == 0 && fstat(fd, &st) == 0 && st.st_size >= LOG_BYTES) {
+		save_log(fd, &st, path);
+		(void)!ftruncate(fd, 0);
+	}
+	close(fd);
 }

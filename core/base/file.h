@@ -23,6 +23,10 @@ int file_remove_tree(const char *path, bool with_itself, struct err *e) MUST_USE
 /* Copy one file to a path that does not exist, with mode 0600. Does not sync it. */
 int file_copy(const char *from, const char *to, struct err *e) MUST_USE;
 
+/* Once a log has 16 MB, move its newest lines to PATH.old and empty it in place, for writers that keep it open with O_APPEND.
+ * It is emptied even if the disk has no space for the copy. */
+void file_rotate_log(const char *path);
+
 /* fsync a file or directory. */
 int file_sync(const char *path, struct err *e) MUST_USE;
 

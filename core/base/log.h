@@ -35,4 +35,6 @@ bool log_parse_level(const char *name, enum log_level *ret);
 #define log_warn(obj, ...)  log_line(LOG_LEVEL_WARN, obj, __VA_ARGS__)
 #define log_error(obj, ...) log_line(LOG_LEVEL_ERROR, obj, __VA_ARGS__)
 
+#define SERVICE_LOG "/var/log/mhad.log" /* of an mhad that init or join has started in the background */
+
 #endif

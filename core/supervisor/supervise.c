@@ -2,6 +2,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/last_error.h"
+#include "core/base/file.h"
 #include "core/base/log.h"
 #include "core/base/log_level.h"
 #include "core/ipc/seqsock.h"
@@ -526,6 +527,15 @@ static void stop_all(struct supervisor *s)
 	}
 }
 
+/* Any other destination was chosen by whoever started mhad, and is theirs to rotate. */
+static void rotate_own_log(void)
+{
+	char target[sizeof SERVICE_LOG + 1] = "";
+
+	if (readlink("/proc/self/fd/2", target, sizeof target - 1) > 0 && strcmp(target, SERVICE_LOG) == 0)
+		file_rotate_log(SERVICE_LOG);
+}
+
 /* Tell systemd, if it asked; a datagram to the socket it named. */
 static void notify_ready(void)
 {
@@ -638,6 +648,7 @@ static int run_children(struct supervisor *s)
 		code = EXIT_CONFIG;
 	while (code == 0) {
 		look_ms = tell_when_ready(s, begun_ms, &is_told);
+		rotate_own_log();
 		restart_ms = next_restart(s);
 		wait_signal(s, look_ms < restart_ms ? look_ms : restart_ms, &got);
 		if (got > 0 && got != SIGCHLD) {

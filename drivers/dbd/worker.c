@@ -259,6 +259,13 @@ static void probe(struct worker *w, struct work_msg *ret)
 	ret->replica = w->ctx.replica;
 }
 
+static void rotate_log(const struct worker *w)
+{
+	char path[DRIVER_PATH_SIZE];
+
+	file_rotate_log(driver_path(&w->ctx, "server.log", path));
+}
+
 static void answer_verb(struct worker *w, const struct work_msg *ask, struct work_msg *ret)
 {
 	struct err e = ERR_INIT;
@@ -267,6 +274,8 @@ static void answer_verb(struct worker *w, const struct work_msg *ask, struct wor
 	w->ctx.sync_since = 0;
 	w->ctx.note[0] = '\0';
 	ret->type = WORK_DONE;
+	if (w->ctx.server_pid == 0) /* a server that cannot start logs too, and gets no maintenance */
+		rotate_log(w);
 	file_set_strict(true);
 	ret->rc = run_verb(w, ask, ret, &e);
 	file_set_strict(false);
@@ -362,6 +371,7 @@ static int keep(struct worker *w, struct work_msg *ret, struct err *e)
 	ret->order.report.disk = (uint8_t)disk;
 	try_write(w);
 	rc = maintain(w, ret, e);
+	rotate_log(w);
 	disk_probe_stop();
 	return rc == ERR_OK ? seq_send(WORK_FD, ret, sizeof *ret, e) : rc;
 }

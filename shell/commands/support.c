@@ -161,7 +161,8 @@ static void add_file(struct bundle *b, const char *name, const char *path, bool 
 
 static void add_instance_files(struct bundle *b, const struct config *c, const struct config_instance *inst)
 {
-	static const char *const names[] = {"server.log", "command.log", "clone.log", "server.conf", "role.conf", "server.cnf"};
+	static const char *const names[] = {"server.log",  "server.log.old", "command.log", "clone.log",
+	                                    "server.conf", "role.conf",      "server.cnf"};
 	char dir[512], path[sizeof dir + 16], name[100];
 	struct buf logs = {0};
 

@@ -1,5 +1,6 @@
 #include "core/setup/system/service.h"
 
+#include "core/base/log.h"
 #include "core/base/spawn.h"
 #include "core/setup/system/dialog.h"
 #include "core/setup/system/host.h"

@@ -4,8 +4,6 @@
 
 #include "core/config/config.h"
 
-#define SERVICE_LOG "/var/log/mhad.log" /* of a background process */
-
 /* systemd runs, it has the unit, and the unit reads this file. */
 bool service_uses_systemd(const char *config_path);
 

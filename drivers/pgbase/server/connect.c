@@ -1,6 +1,7 @@
 #include "core/base/clock.h"
 #include "drivers/common/text.h"
 #include "drivers/host/abandoned.h"
+#include "drivers/host/file.h"
 #include "drivers/pgbase/server/certificate.h"
 #include "drivers/pgbase/server/connect.h"
 #include "drivers/pgbase/server/database.h"
@@ -15,6 +16,8 @@
 
 #define QUERY_LIMIT_MS 2000
 #define LOGIN_LIMIT_MS 1000
+#define STARTING_MS    5000
+#define PID_FILE_BYTES 4096
 #define VISIT_MS       1000 /* of a session that must not last */
 
 /* What our statements rely on, whatever the defaults of the server, the database and the role are. */
@@ -205,6 +208,26 @@ bool pg_is_connected(struct driver_ctx *ctx)
 	return poll(&p, 1, 0) == 0 && (pg->conn_until_ms == 0 || clock_now_ms() < pg->conn_until_ms);
 }
 
+/* The server logs each session that it refuses. It ignores a failure to update its file, so one is still tried now and then. */
+static bool is_starting(struct driver_ctx *ctx)
+{
+	char path[DRIVER_PATH_SIZE];
+	struct pg *pg = pg_of(ctx);
+	struct buf text = {0};
+	bool says_so;
+
+	snprintf(path, sizeof path, "%s/postmaster.pid", ctx->inst->data_dir);
+	says_so = file_read_tail(path, PID_FILE_BYTES, &text, NULL) == ERR_OK && text.len > 0 &&
+	          strtol(text.data, NULL, 10) == ctx->server_pid && strstr(text.data, "\nstarting\n") != NULL;
+	buf_done(&text);
+	if (pg->starting_until_ms == 0)
+		pg->starting_until_ms = clock_now_ms() + STARTING_MS;
+	if (says_so && clock_now_ms() < pg->starting_until_ms)
+		return true;
+	pg->starting_until_ms = 0;
+	return false;
+}
+
 int pg_connect(struct driver_ctx *ctx, int limit_ms, struct err *e)
 {
 	char database[PG_DATABASE_SIZE] = "";
@@ -216,6 +239,8 @@ int pg_connect(struct driver_ctx *ctx, int limit_ms, struct err *e)
 	if (pg_is_connected(ctx))
 		return ERR_OK;
 	pg_disconnect(pg);
+	if (is_starting(ctx))
+		return err_set(e, ERR_UNREACHABLE, "the database system is starting up");
 	for (unsigned i = 0; rc == ERR_NOTFOUND && pg_database_candidate(ctx, i, database); i++)
 		rc = open_local(ctx, database, limit_ms, &pg->conn, e);
 	if (rc != ERR_OK)

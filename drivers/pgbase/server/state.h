@@ -109,7 +109,8 @@ struct pg {
 	struct pg_permanent permanent;           /* pg_upkeep: as read last */
 	struct pg_goal goals[PG_SLOTS_MAX];      /* pg_upkeep: of goals_since */
 	char goals_since[48];
-	int64_t login_due_ms; /* pg_observe_service: when to try a new session again */
+	int64_t starting_until_ms; /* pg_connect: believes postmaster.pid so long; 0: it does not say "starting" */
+	int64_t login_due_ms;      /* pg_observe_service: when to try a new session again */
 	struct {
 		pid_t pid;
 		char file[PG_WAL_NAME]; /* without its timeline; "": it does not wait */

@@ -155,7 +155,7 @@ int group_conf_write(struct driver_ctx *ctx, bool is_primary, char *ret_mark, st
 	driver_path(ctx, PG_GROUP_CONF, path);
 	/* Other settings may need other corrections: they are learnt anew. */
 	if (written_version(path) != version)
-		rc = file_remove(driver_path(ctx, PG_NEEDED, needed), e);
+		rc = file_update(driver_path(ctx, PG_NEEDED, needed), "", NULL, e);
 	if (rc == ERR_OK)
 		rc = file_update(path, conf.data, NULL, e);
 	if (rc == ERR_OK && ret_mark != NULL)

@@ -122,8 +122,12 @@ int pg_server_conf_write(struct driver_ctx *ctx, struct err *e)
 	rc = file_update(driver_path(ctx, PG_CONF, path), b.data, &has_changed, e);
 	buf_done(&b);
 	buf_done(&user);
-	/* Other settings may need other corrections: they are learnt again. */
-	return rc == ERR_OK && has_changed ? file_remove(driver_path(ctx, PG_NEEDED, path), e) : rc;
+	/* Other settings may need other corrections: they are learnt again. The server would log a missing file at each reload.
+	 */
+	driver_path(ctx, PG_NEEDED, path);
+	if (rc == ERR_OK && (has_changed || !file_exists(path)))
+		rc = file_update(path, "", NULL, e);
+	return rc;
 }
 
 static void list_if_replaced(const struct buf *user, const char *name, const char *value, struct buf *out)

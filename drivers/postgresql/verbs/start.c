@@ -104,7 +104,7 @@ static int prepare(struct driver_ctx *ctx, const struct dbd_msg *order, bool has
 	if (has_peer)
 		pg_slot_claim(ctx, order, &role);
 	if ((rc = pg_role_write(ctx, &role, NULL, e)) != ERR_OK || (rc = pg_settings_write(ctx, e)) != ERR_OK ||
-	    (rc = file_remove(driver_path(ctx, PG_FORK_CONF, path), e)) != ERR_OK ||
+	    (rc = file_update(driver_path(ctx, PG_FORK_CONF, path), "", NULL, e)) != ERR_OK ||
 	    (rc = pg_restore_command_prepare(ctx, has_peer, e)) != ERR_OK ||
 	    (rc = pg_mark_standby(ctx->inst->data_dir, e)) != ERR_OK || (rc = pg_timelines_release(ctx, e)) != ERR_OK ||
 	    (rc = pg_drop_half_wal(ctx, e)) != ERR_OK || (rc = pg_logical_load(ctx, has_peer ? order : NULL, e)) != ERR_OK)
