@@ -13,12 +13,15 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <time.h>
 #include <unistd.h>
 
 #define DAY_S         86400
+#define SEEN_S        600 /* an entry's modification time says when it was last seen, to this precision */
+#define GAP_S         3600
 #define RESERVE_BYTES (64 << 20)      /* left free for the server and the store */
 #define INFO_FILE     "SET-ASIDE.txt" /* in each entry; its modification time is the entry's age */
 #define EXPIRING_FILE "EXPIRING"      /* in an entry whose removal has been announced */
@@ -341,7 +344,7 @@ int set_aside_work_dir(const struct driver_ctx *ctx, const char *purpose, char *
 }
 
 /* Seconds since the entry's file was written; -1 if it does not exist. */
-static int64_t age_of(const char *entry, const char *file)
+static int64_t age_of(const char *entry, const char *file, time_t now)
 {
 	char path[PATH_MAX];
 	struct stat st;
@@ -349,24 +352,62 @@ static int64_t age_of(const char *entry, const char *file)
 	snprintf(path, sizeof path, "%s/%s", entry, file);
 	if (stat(path, &st) != 0)
 		return -1;
-	return time(NULL) > st.st_mtime ? time(NULL) - st.st_mtime : 0;
+	return now > st.st_mtime ? now - st.st_mtime : 0;
 }
 
-/* The day between the warning and the removal also protects against a clock that jumps forward once. */
+static int set_time(const char *path, time_t at, struct err *e)
+{
+	const struct timespec times[2] = {{.tv_sec = at}, {.tv_sec = at}};
+
+	if (utimensat(AT_FDCWD, path, times, 0) != 0)
+		return err_sys(e, errno, "set the time of \"%s\"", path);
+	return ERR_OK;
+}
+
+/* An entry ages only while it is watched. After a jump of the clock or a downtime, its files get back the age that they had
+ * when it was last seen. Repeating this after a crash can only make them younger. */
+static int skip_gap(const char *entry, time_t now, struct err *e)
+{
+	static const char *const files[] = {INFO_FILE, EXPIRING_FILE};
+	char path[PATH_MAX];
+	struct stat st;
+	time_t gap_s;
+	int rc = ERR_OK;
+
+	if (stat(entry, &st) != 0)
+		return err_sys(e, errno, "stat \"%s\"", entry);
+	gap_s = now - st.st_mtime;
+	if (gap_s > -SEEN_S && gap_s < SEEN_S)
+		return ERR_OK;
+	for (size_t i = 0; rc == ERR_OK && i < sizeof files / sizeof files[0]; i++) {
+		snprintf(path, sizeof path, "%s/%s", entry, files[i]);
+		if (stat(path, &st) == 0 && (gap_s > GAP_S || st.st_mtime > now))
+			rc = set_time(path, MIN(st.st_mtime + gap_s, now), e);
+	}
+	return rc == ERR_OK ? set_time(entry, now, e) : rc;
+}
+
 static int expire_entry(const struct driver_ctx *ctx, const char *entry, const char *trash, struct err *e)
 {
 	int64_t days = ctx->inst->set_aside_days != NULL ? *ctx->inst->set_aside_days : CONFIG_SET_ASIDE_DAYS;
-	int64_t announced_s = age_of(entry, EXPIRING_FILE);
+	time_t now = time(NULL);
+	int64_t announced_s;
 	char mark[PATH_MAX];
+	int rc;
 
 	snprintf(mark, sizeof mark, "%s/" EXPIRING_FILE, entry);
-	if (age_of(entry, INFO_FILE) < 0)
+	if (age_of(entry, INFO_FILE, now) < 0)
 		return ERR_OK;
-	if (days == 0 || age_of(entry, KEEP_FILE) >= 0 || age_of(entry, INFO_FILE) < (days - 1) * DAY_S)
+	if (days == 0 || age_of(entry, KEEP_FILE, now) >= 0)
 		return file_remove(mark, e);
+	rc = skip_gap(entry, now, e);
+	if (rc != ERR_OK)
+		return rc;
+	if (age_of(entry, INFO_FILE, now) < (days - 1) * DAY_S)
+		return file_remove(mark, e);
+	announced_s = age_of(entry, EXPIRING_FILE, now);
 	if (announced_s < 0) {
-		int rc = file_write(mark, "", 0, e);
-
+		rc = file_write(mark, "", 0, e);
 		if (rc == ERR_OK)
 			driver_note(ctx, ERR_EXISTS, "set-aside data expires in 24 hours; to keep it, create %s/" KEEP_FILE,
 			            entry);

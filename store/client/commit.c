@@ -19,8 +19,11 @@
 #define CREATE_SQL                                                                                                             \
 	"CREATE TABLE IF NOT EXISTS client_commit (key TEXT PRIMARY KEY, is_applied INTEGER NOT NULL, at INTEGER NOT NULL) "   \
 	"WITHOUT ROWID"
-/* Rows of programs that ended in between, a day old. By the store's clock: those of its clients may be a day apart. */
-#define TIDY_SQL   "DELETE FROM client_commit WHERE at < unixepoch() - 86400"
+/* Rows of programs that ended in between, a day old. By the store's clock: those of its clients may be a day apart. That
+ * clock may jump too, and a missing row reads as "not applied", so the newest rows always stay. */
+#define TIDY_SQL                                                                                                               \
+	"DELETE FROM client_commit WHERE at < unixepoch() - 86400 AND at < (SELECT at FROM client_commit "                     \
+	"WHERE at < unixepoch() - 86400 ORDER BY at DESC LIMIT 1 OFFSET 10000)"
 #define APPLY_SQL  "INSERT INTO client_commit (key, is_applied, at) VALUES (?, 1, unixepoch())"
 #define FORGET_SQL "DELETE FROM client_commit WHERE key = ?"
 #define BAR_SQL    "INSERT INTO client_commit (key, is_applied, at) VALUES (?, 0, unixepoch()) ON CONFLICT (key) DO NOTHING"
