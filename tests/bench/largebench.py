@@ -1,0 +1,110 @@
+"""`contrib/bench large`: every operation on a large PostgreSQL database with many tables, under load and with default timeouts."""
+
+import concurrent.futures
+import contextlib
+import os
+import pathlib
+import re
+import shutil
+import sys
+import time
+
+import backups
+from benchdoc import Result
+from lab import wait_for
+from loadedbench import fill, outage_of, updates
+from scenario import Cell, Group
+from verification import RUN_S, assert_verified, shell
+
+TABLES_PER_GB, TABLES_PER_COMMIT = 2000, 200
+COPIES, SPARE_GB = 5, 8  # two nodes, what a restore sets aside on both, and the WAL
+PROGRAMS = ("mhad", "mha-dbd", "mha-stored", "restic")
+NOISE = 1.5  # a figure may grow by this factor more than the data
+
+
+def create_tables(group, count):
+    """Each has an index and a row."""
+    for first in range(0, count, TABLES_PER_COMMIT):
+        names = ["small_%d" % n for n in range(first, min(count, first + TABLES_PER_COMMIT))]
+        statements = ["CREATE TABLE %s (id int PRIMARY KEY, v int); INSERT INTO %s VALUES (1, 1);" % (name, name) for name in names]
+        group.database_sql(group.vip, "BEGIN; %s COMMIT" % "".join(statements))
+
+
+class Run:
+    def __init__(self, group):
+        self.group, self.seconds, self.loads = group, {}, []
+        self.peaks_mb = dict.fromkeys(PROGRAMS, 0)
+
+    def sample(self):
+        self.loads.append(os.getloadavg()[0])
+        for host in self.group.hosts:
+            for pid in self.group.all_pids(host):
+                with contextlib.suppress(OSError):
+                    program = os.path.basename(os.readlink("/proc/%d/exe" % pid))
+                    peak = re.search(rb"VmHWM:\s*(\d+)", pathlib.Path("/proc/%d/status" % pid).read_bytes())
+                    if peak and program in PROGRAMS:
+                        self.peaks_mb[program] = max(self.peaks_mb[program], int(peak[1]) / 1024)
+
+    def step(self, name, action, *args):
+        begun = time.monotonic()
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            running = pool.submit(action, *args)
+            while concurrent.futures.wait([running], timeout=2).not_done:
+                self.sample()
+        self.seconds[name] = time.monotonic() - begun
+        print("  %s: %.1f s" % (name, self.seconds[name]), file=sys.stderr, flush=True)
+        return running.result()
+
+    def change_primaries(self):
+        group, second = self.group, self.group.replicas[0]
+        with group.probe("large", targets=("postgresql",)) as probe:
+            self.seconds["switchover outage"] = outage_of(probe, lambda: self.step("switchover", shell, group, "-y", "group", "switchover", "main"))
+            assert group.group(group.wait_redundant(RUN_S))["primary"] == second
+            self.seconds["host death outage"] = outage_of(probe, lambda: (group.crash(second), group.wait_primary(second, RUN_S)))
+            self.step("return of the old primary", lambda: (group.start(second), group.wait_redundant(RUN_S)))
+            probe.stop()
+            assert not probe.missing("postgresql", group.vip)
+
+    def restore(self):
+        group = self.group
+        assert group.write(1)
+        target = backups.instant()
+        assert group.write(2)
+        self.step("restore to a time", shell, group, "-y", "group", "restore", "main", "--time", target)
+        self.step("redundant again after the restore", group.wait_redundant, RUN_S)
+        assert group.values() == [1]
+
+
+def measure(gigabytes, args):
+    tables = round(gigabytes * TABLES_PER_GB)
+    with Group(Cell("postgresql", "arbiter", (("profile", args.profile),), True)) as group:
+        group.begin_row()
+        rows = fill(group, round(gigabytes * 1024))
+        create_tables(group, tables)  # last, so that the switchover's checkpoint has to sync their files
+        wait_for("the replica to replay", lambda: group.admin_sql(group.replicas[0], "TABLE small_%d" % (tables - 1), check=False), RUN_S, 1)
+        group.wait_redundant(RUN_S)
+        seen = Run(group)
+        with updates(group, rows, args.rate):
+            seen.change_primaries()
+            seen.step("verify", assert_verified, group)
+            seen.step("backup, with its check", backups.init, group)
+            seen.restore()
+        assert group.database_sql(group.vip, "SELECT count(*) FROM pg_tables WHERE tablename ^@ 'small_'") == str(tables)
+        assert group.database_sql(group.vip, "SELECT max(id) + 1 FROM ballast") == str(rows)
+    return seen
+
+
+def run(args):
+    sizes = sorted(float(size) for size in args.gigabytes.split(","))
+    needed_gb = COPIES * sizes[-1] + SPARE_GB
+    if shutil.disk_usage(args.dir).free < needed_gb * 2**30:
+        sys.exit("bench: %s needs %.0f GB of free space" % (args.dir, needed_gb))
+    os.environ["MHA_LAB_ROOT"] = args.dir
+    runs = [measure(size, args) for size in sizes]
+    figures = {name + ", s": [seen.seconds[name] for seen in runs] for name in runs[0].seconds}
+    figures.update({"largest %s process, MB" % name: [seen.peaks_mb[name] for seen in runs] for name in PROGRAMS})
+    missed = ["%s: grows faster than the data" % name for name, values in figures.items() if values[-1] / sizes[-1] > NOISE * values[0] / sizes[0]]
+    figures["mean load average"] = [sum(seen.loads) / len(seen.loads) for seen in runs]
+    rows = [["", *("%g GB, %s tables" % (size, format(round(size * TABLES_PER_GB), ",")) for size in sizes)]]
+    rows += [[name, *("%.1f" % value for value in values)] for name, values in figures.items()]
+    return Result("One run for each size.", [rows], missed, None)
