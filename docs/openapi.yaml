@@ -1508,6 +1508,7 @@ components:
           properties:
             count: {type: integer, description: reinitializations that have succeeded or failed since mha-dbd started}
             error: {type: string, description: "why the last one failed; empty if it succeeded"}
+        progressing: {type: boolean, description: "a recovery, checkpoint, shutdown, rewind or copy has advanced within the last minute"}
         copy:
           type: object
           nullable: true

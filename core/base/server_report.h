@@ -49,6 +49,7 @@ struct transaction_report {
 	char failure[192];          /* an operation, hook or worker of mha-dbd that fails now, with the cause; "" */           \
 	char rebuild_error[192];    /* why the last of `rebuilds` failed; "": it succeeded */                                  \
 	char wraparound_text[192];  /* primary: which IDs are running out, and what holds them back; "" */                     \
+	uint8_t is_progressing;     /* a recovery, checkpoint, shutdown, rewind or copy has just advanced */                   \
 	struct defects defects;     /* as last found; they outlast a stop */                                                   \
 	struct transaction_report transactions[MAX_TRANSACTIONS]; /* the oldest first */
 

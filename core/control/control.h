@@ -362,6 +362,8 @@ const struct instance_report *ctl_instance(const struct ctl *c, size_t group, in
 bool ctl_can_hand_over(const struct ctl *c, size_t group, char *why, size_t size);
 /* Are failovers of the group held back now? Then text says until when and why. */
 bool ctl_is_blocked(const struct ctl *c, size_t group, char *text, size_t size);
+/* The instance's recovery, checkpoint, shutdown, rewind or copy has advanced within the last minute. */
+bool ctl_is_progressing(const struct ctl *c, size_t group, int node);
 /* The node that has the lease of the group's read-only VIPs, or NODE_NONE. */
 int ctl_read_vip_holder(const struct ctl *c, size_t group);
 bool ctl_is_maintenance(const struct ctl *c, int node);

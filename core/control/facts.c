@@ -60,7 +60,9 @@ static bool is_replaying(const struct ctl *c, const struct group *g)
 
 	if (g->rec.state == STATE_RESTARTING)
 		return v->r.process == PROC_STARTING;
-	return g->rec.state == STATE_PROMOTING && v->r.backlog > 0 && c->now_ms - v->replayed_ms <= REPLAY_FRESH_MS;
+	if (g->rec.state != STATE_PROMOTING || v->r.backlog == 0)
+		return false;
+	return v->r.is_progressing || c->now_ms - v->replayed_ms <= REPLAY_FRESH_MS;
 }
 
 /* A start that has failed before is not expected to work. */
@@ -71,21 +73,6 @@ static bool is_replica_starting(const struct ctl *c, const struct group *g)
 		    g->inst[node].r.process == PROC_STARTING && g->inst[node].r.error[0] == '\0')
 			return true;
 	return false;
-}
-
-/* Replay takes as long as it takes. So does the recovery of a replica, if the only alternative is to accept a loss. */
-static bool is_late(const struct ctl *c, const struct group *g)
-{
-	int64_t since = g->since_ms;
-
-	if ((g->rec.state == STATE_FENCING || g->rec.state == STATE_RESTARTING) && g->inst[g->rec.primary].is_rolled_back &&
-	    is_replica_starting(c, g))
-		return false;
-	if (g->rec.state == STATE_PROMOTING && g->inst[g->rec.primary].replayed_ms > since)
-		since = g->inst[g->rec.primary].replayed_ms;
-	if (g->rec.state == STATE_STOPPING)
-		since += g->rec.drain_limit_ms;
-	return c->now_ms - since > facts_state_limit(g->rec.state);
 }
 
 static fact_set primary_facts(const struct ctl *c, const struct group *g)
@@ -181,6 +168,47 @@ static bool is_missing(const struct ctl *c, const struct group *g)
 	for (node = 0; node < c->node_count; node++)
 		left += (g->rec.sync_set & node_bit(node)) != 0 && can_detach(c, g, node);
 	return g->rec.sync_set != 0 && left < sync_ask_count(&committed);
+}
+
+/* A failover would only end in another restart of the primary, whose recovery would then begin again. */
+static bool is_failover_futile(const struct ctl *c, const struct group *g)
+{
+	int best = rank_best(c, g, false);
+
+	if (!group_is_sync(g) || best == NODE_NONE || (g->cmd.request_id != 0 && g->cmd.is_forced))
+		return false;
+	for (int node = 0; node < c->node_count; node++)
+		if ((g->rec.sync_set & node_bit(node)) != 0 && can_detach(c, g, node) &&
+		    rank_check(c, g, node, false) != RANK_OK && rank_compare_position(&g->inst[node].r, &g->inst[best].r) > 0)
+			return true;
+	return is_missing(c, g);
+}
+
+/* Progress never delays a failover that can succeed. */
+static bool awaits_progress(const struct ctl *c, const struct group *g)
+{
+	if (g->rec.state == STATE_RESTARTING)
+		return is_failover_futile(c, g);
+	if (g->rec.state == STATE_CHECKPOINT)
+		return rank_is_working(g, g->rec.primary);
+	return g->rec.state != STATE_FENCING && g->rec.primary != NODE_NONE;
+}
+
+/* Replay takes as long as it takes. So does the recovery of a replica, if the only alternative is to accept a loss. */
+bool facts_is_late(const struct ctl *c, const struct group *g)
+{
+	int64_t since = g->since_ms;
+
+	if ((g->rec.state == STATE_FENCING || g->rec.state == STATE_RESTARTING) && g->inst[g->rec.primary].is_rolled_back &&
+	    is_replica_starting(c, g))
+		return false;
+	if (g->rec.state == STATE_PROMOTING && g->inst[g->rec.primary].replayed_ms > since)
+		since = g->inst[g->rec.primary].replayed_ms;
+	if (g->rec.state == STATE_STOPPING)
+		since += g->rec.drain_limit_ms;
+	if (awaits_progress(c, g) && g->inst[g->rec.primary].progress_ms > since)
+		since = g->inst[g->rec.primary].progress_ms;
+	return c->now_ms - since > facts_state_limit(g->rec.state);
 }
 
 static bool is_collected(const struct ctl *c, const struct group *g)
@@ -430,7 +458,7 @@ fact_set facts_of(const struct ctl *c, const struct group *g)
 	f |= when(is_planned(c, g, PLAN_LATE_MS), F_PLAN_LATE);
 	f |= when(is_missing(c, g), F_MISSING);
 	f |= when(is_collected(c, g), F_COLLECTED);
-	f |= when(is_late(c, g), F_LATE);
+	f |= when(facts_is_late(c, g), F_LATE);
 	f |= when((f & F_STUCK) != 0 && stall_is_shared(c, g), F_ALL_STALLED);
 	f |= when(stall_is_resuming(c, g), F_RESUMING);
 	if ((f & F_UP) != 0 && (f & F_FRESH) != 0 && group_is_sync(g)) {

@@ -67,7 +67,7 @@
 	X(F_ALL_STALLED, "the disks of the primary and all candidates are stalled")                                            \
 	X(F_RESUMING, "the hosts were paused together")                                                                        \
 	X(F_EXPIRED, "primary's server was stopped because its lease expired")                                                 \
-	X(F_TARGET_BUSY, "target or a synchronous replica lags")                                                             \
+	X(F_TARGET_BUSY, "target or a synchronous replica lags")                                                               \
 	X(F_RELIEF, "primary was promoted with defects, and the target has none")                                              \
 	X(F_RESET, "primary's GTID history was erased")                                                                        \
 	X(F_HALT_DUE, "a stop, removal or restore is requested, and an operation in progress has had 10 s")                    \
@@ -109,8 +109,9 @@ struct sync_step facts_sync_step(const struct ctl *c, const struct group *g);
  * comes back. */
 struct quorum facts_sync_quorum(const struct group *g, node_set of);
 
-/* How long a state may last before F_LATE, ms. */
+/* How long a state may last without progress before F_LATE, ms. */
 int64_t facts_state_limit(enum group_state s);
+bool facts_is_late(const struct ctl *c, const struct group *g);
 
 /* The switchover's target: the one asked for, or the best candidate. */
 int facts_target(const struct ctl *c, const struct group *g);

@@ -259,7 +259,6 @@ fact_set goal_facts(const struct ctl *c, const struct group *g)
 	                                              [STATE_PROMOTING] = F_WAS_FAILING_OVER};
 	static const fact_set goals[] =
 	        {[GOAL_STOP_UNTIL_BOOT] = F_UNTIL_BOOT, [GOAL_REMOVE] = F_FOR_REMOVAL, [GOAL_RESTORE] = F_FOR_RESTORE};
-	bool is_late = c->now_ms - g->since_ms > facts_state_limit(g->rec.state);
 	fact_set f = 0;
 
 	if (is_halt_due(c, g))
@@ -269,7 +268,7 @@ fact_set goal_facts(const struct ctl *c, const struct group *g)
 	if (!group_is_halted(&g->rec))
 		return f;
 	f |= origins[g->rec.halted_from] | goals[g->rec.goal.kind];
-	if (is_late || ((stopping(c, g) & node_bit(g->rec.primary)) == 0 && !is_catching_up(c, g)))
+	if (facts_is_late(c, g) || ((stopping(c, g) & node_bit(g->rec.primary)) == 0 && !is_catching_up(c, g)))
 		f |= F_HALTED;
 	if (is_start_due(c, g))
 		f |= F_START_DUE;

@@ -175,7 +175,7 @@ const struct rule rules[] = {
     {722, STATE_CHECKPOINT, F_DOWN, 0, STATE_RESTARTING, DO_RESTART, 2, "the server on {primary} {stopped} and there is no failover candidate -> restart it in place"},
     {730, STATE_CHECKPOINT, F_CANDIDATE, F_FRESH | F_STREAMED, STATE_FENCING, DO_FENCE, 2, "{primary} became unreachable during the switchover -> fail over"},
     {740, STATE_CHECKPOINT, 0, F_TARGET_READY, STATE_STEADY, DO_ABANDON, 1, "switchover abandoned: {unfit}"},
-    {750, STATE_CHECKPOINT, F_LATE, 0, STATE_STEADY, DO_ABANDON, 1, "switchover abandoned: the checkpoint took over a minute, or {target} does not keep up with the writes"},
+    {750, STATE_CHECKPOINT, F_LATE, 0, STATE_STEADY, DO_ABANDON, 1, "switchover abandoned: the checkpoint stalled for a minute, or {target} does not keep up with the writes"},
     {780, STATE_CHECKPOINT, F_CHECKPOINTED | F_AWAITED, 0, STATE_CHECKPOINT, DO_STAY, 0, "waiting for {unprepared} to acknowledge the switchover"},
     {790, STATE_CHECKPOINT, 0, 0, STATE_CHECKPOINT, DO_STAY, 0, "checkpoint on {primary} before the switchover"},
 

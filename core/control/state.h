@@ -16,7 +16,8 @@
 #define UPKEEP_PAUSE_MS    3000  /* between attempts to hand over what an operator wants moved */
 #define VAIN_PAUSE_MS      30000 /* same, doubled with each one that stopped writes in vain */
 #define VAIN_DOUBLINGS     5
-#define REPLAY_FRESH_MS    5000 /* a replica whose backlog has shrunk so recently replays it */
+#define PROGRESS_FRESH_MS  60000 /* jobs and clients keep waiting for an instance that has advanced so recently */
+#define REPLAY_FRESH_MS    5000  /* a replica whose backlog has shrunk so recently replays it */
 
 /* What the fence command has done about a node since it was heard last. */
 struct view_fence {
@@ -51,22 +52,23 @@ struct lead {
 };
 
 struct view_instance {
-	bool is_known;           /* reported at least once */
-	int64_t seen_ms;         /* when; before the first report the start of this leadership */
-	int64_t streamed_ms;     /* when its primary last reported it streaming */
-	uint64_t flushed;        /* what it has on disk, as its primary last reported */
-	int64_t moved_ms;        /* when that last grew, or was all there is */
-	uint64_t goal;    /* the primary's position at goal_ms; renewed when `flushed` reaches it */
+	bool is_known;       /* reported at least once */
+	int64_t seen_ms;     /* when; before the first report the start of this leadership */
+	int64_t streamed_ms; /* when its primary last reported it streaming */
+	uint64_t flushed;    /* what it has on disk, as its primary last reported */
+	int64_t moved_ms;    /* when that last grew, or was all there is */
+	uint64_t goal;       /* the primary's position at goal_ms; renewed when `flushed` reaches it */
 	int64_t goal_ms;
 	int64_t last_goal_took_ms;
 	int64_t awaited_ms;      /* since when the primary has waited for its next confirmation; 0: it does not */
 	bool is_unconfirmed;     /* that has lasted too long (stall.h) */
+	int64_t progress_ms;     /* when long work of its server last advanced; 0: never */
 	int64_t replayed_ms;     /* when its backlog last shrank */
 	int64_t reinit_until_ms; /* an operator wants a fresh copy of it: said in orders until then */
 	uint32_t reinit_after; /* or until it has finished more rebuilds than these, so that the next request is seen as new */
-	int64_t leased_ms;       /* when it last reported the lease of the present epoch */
-	int64_t receiving_ms;    /* since when it has been receiving; 0: it is not */
-	int64_t deaf_ms;         /* since when another replica that it follows has sent it nothing; 0: it does */
+	int64_t leased_ms;     /* when it last reported the lease of the present epoch */
+	int64_t receiving_ms;  /* since when it has been receiving; 0: it is not */
+	int64_t deaf_ms;       /* since when another replica that it follows has sent it nothing; 0: it does */
 	int64_t direct_until_ms; /* it follows the primary until then, whatever the operator says */
 	bool is_rolled_back;     /* proved by this run of its node; a restarted node may have another disk */
 	int64_t working_ms;      /* when it was last known to work as the primary; 0: never */
@@ -141,7 +143,7 @@ struct group {
 	char setback[192];     /* what first went wrong in this operation; "" */
 	int64_t vip_outage_ms; /* since when clients cannot reach the primary (vip.h); 0: they can */
 	struct read_view reads;
-	node_set failed_verify; /* `group verify` found their data different or damaged */
+	node_set failed_verify;      /* `group verify` found their data different or damaged */
 	struct goal_request request; /* to stop, remove or start */
 	struct goal_request restore;
 	uint64_t withdrawn;      /* the copy of the last restore that was cancelled */

@@ -337,6 +337,13 @@ bool ctl_is_blocked(const struct ctl *c, size_t group, char *text, size_t size)
 	return text[0] != '\0';
 }
 
+bool ctl_is_progressing(const struct ctl *c, size_t group, int node)
+{
+	const struct view_instance *v = &c->groups[group].inst[node];
+
+	return v->progress_ms != 0 && c->now_ms - v->progress_ms < PROGRESS_FRESH_MS;
+}
+
 bool ctl_is_maintenance(const struct ctl *c, int node)
 {
 	return c->nodes[node].id.is_maintenance;

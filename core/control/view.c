@@ -152,6 +152,16 @@ static struct group *find_next(struct ctl *c, const char *name, size_t *at)
 	return NULL;
 }
 
+/* A PostgreSQL replica that has started connects only when it has replayed the WAL that it has. */
+static bool has_advanced(const struct instance_report *old, const struct instance_report *r)
+{
+	if (r->is_progressing) /* an attempt that follows a failed one may be one of an endless series */
+		return r->error[0] == '\0' || r->backlog > 0 || r->process == PROC_STARTING;
+	if (old->role != ROLE_REPLICA || r->role != ROLE_REPLICA || r->is_receiving)
+		return false;
+	return r->position > old->position || r->backlog < old->backlog;
+}
+
 static void take_report(struct ctl *c, int node, const struct instance_report *r, size_t *at)
 {
 	struct group *g = find_next(c, r->group, at);
@@ -163,6 +173,8 @@ static void take_report(struct ctl *c, int node, const struct instance_report *r
 	g->inst[node].seen_ms = c->now_ms;
 	if (r->backlog < g->inst[node].r.backlog)
 		g->inst[node].replayed_ms = c->now_ms;
+	if (has_advanced(&g->inst[node].r, r))
+		g->inst[node].progress_ms = c->now_ms;
 	g->inst[node].r = *r;
 	upstream_note(&g->inst[node], r, g->rec.primary, c->now_ms);
 	if (r->is_leased || r->promoted_epoch != g->rec.epoch)

@@ -25,8 +25,8 @@ struct question {
 	uint64_t id;
 	int from;
 	enum dbd_msg_type type;
-	char *candidate;  /* DBD_CONFIG_TRY: the document; owned */
-	int64_t until_ms; /* the controller has given up by then */
+	char *candidate;   /* DBD_CONFIG_TRY: the document; owned */
+	int64_t until_ms;  /* the controller has given up by then */
 	own_config_cb *cb; /* this node's own question about an adoption; NULL: a controller's */
 	void *arg;
 };
@@ -278,12 +278,16 @@ void own_config_frame(int node, const char *type, const json_t *frame)
 void own_config_dbd(int index, const struct dbd_msg *m)
 {
 	struct own_config *own;
+	struct question *q;
 	const char *colon = m->rc != ERR_OK ? strstr(m->text, ": ") : NULL; /* the verb's name stands before it */
 
-	if (m->type != DBD_REPLY)
+	if (m->type != DBD_REPLY && !m->report.is_progressing)
 		return;
 	own = find_group(this_node->config->instances[index].group);
-	if (own->seq == 0 || m->seq != own->seq)
+	q = STAILQ_FIRST(&own->questions);
+	if (own->seq != 0 && q != NULL && q->type == m->report.verb && m->report.is_progressing)
+		q->until_ms = clock_now_ms() + GROUP_RESTART_MS;
+	if (m->type != DBD_REPLY || own->seq == 0 || m->seq != own->seq)
 		return;
 	own->seq = 0;
 	own->again_ms = clock_now_ms() + BUSY_MS;

@@ -348,6 +348,13 @@ static void distribute_auth(const struct group_record *r, size_t index, int64_t 
 	}
 }
 
+void group_configs_extend_restart(const void *arg)
+{
+	for (unsigned i = 0; i < TRIES_MAX; i++)
+		if (group_configs.tries[i].arg == arg)
+			group_configs.tries[i].until_ms = clock_now_ms() + GROUP_RESTART_MS;
+}
+
 static void end_late_tries(int64_t now)
 {
 	struct err e = ERR_INIT;

@@ -36,5 +36,7 @@ void group_configs_try(const char *group, const json_t *doc, group_try_cb cb, vo
 /* Restart a node's replica, or stop a primary that nobody can replace: it is brought up again. False: too much is going on, and
  * cb does not come. */
 bool group_configs_restart(const char *group, int node, bool is_primary, group_try_cb cb, void *arg);
+/* The restart with this arg has made progress: its timeout begins again. */
+void group_configs_extend_restart(const void *arg);
 
 #endif

@@ -255,6 +255,17 @@ void restarts_begin(const json_t *records)
 	stored_rows = json_incref(json_object_get(records, "rolling"));
 }
 
+static void note_progress(struct restart *s, size_t index)
+{
+	for (int node = 0; node < (int)this_node->config->nodes_count; node++) {
+		if (!ctl_is_progressing(leader_view(), index, node))
+			continue;
+		job_note_progress(&s->job, clock_now_ms());
+		if (node == s->command.node)
+			group_configs_extend_restart(s);
+	}
+}
+
 void restarts_tick(void)
 {
 	const struct group_record *g;
@@ -268,6 +279,8 @@ void restarts_tick(void)
 			s->left = s->planned_nodes;
 			s->planned_at = 0;
 		}
+		if (job_is_running(&s->job))
+			note_progress(s, i);
 		job_tick(&s->job, job_rows_now());
 	}
 }

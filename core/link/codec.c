@@ -148,6 +148,7 @@ static const struct field report_fields[] = {
         {FIELD("xact2", transactions[2].session, TEXT)},
         {FIELD("xid_age", xid_age, UINT)},
         {FIELD("wraparound", wraparound_text, TEXT)},
+        {FIELD("progressing", is_progressing, BOOL)},
         {0},
 };
 #undef RECORD

@@ -230,6 +230,19 @@ static bool is_verdict_due(const struct config *c, const json_t *status)
 	       (has_text(health, "status", "degraded") && json_array_size(json_object_get(status, "nodes")) >= 3);
 }
 
+static bool is_own_server_progressing(const struct config *c, const json_t *status)
+{
+	const json_t *groups = json_object_get(status, "groups");
+
+	for (size_t i = 0; i < json_array_size(groups); i++) {
+		const json_t *own = object_find(json_object_get(json_array_get(groups, i), "instances"), "node", c->node);
+
+		if (json_is_true(json_object_get(own, "progressing")) && !has_text(own, "state", "running"))
+			return true;
+	}
+	return false;
+}
+
 int progress_wait(const struct progress *p, enum progress_goal goal, json_t **ret, struct err *e)
 {
 	struct waiting w = {0};
@@ -250,6 +263,8 @@ int progress_wait(const struct progress *p, enum progress_goal goal, json_t **re
 		if (rc == ERR_OK && (goal != PROGRESS_SETTLED || !is_verdict_due(p->config, status) ||
 		                     clock_now_ms() - reached_ms > VERDICT_MS))
 			break;
+		if (is_own_server_progressing(p->config, status))
+			w.changed_ms = clock_now_ms();
 		json_decref(status);
 		status = NULL;
 		if (rc == ERR_OK)

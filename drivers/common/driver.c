@@ -5,6 +5,7 @@
 #include "core/base/str.h"
 #include "core/ipc/seqsock.h"
 #include "drivers/common/work_msg.h"
+#include "drivers/host/disk_work.h"
 #include "drivers/host/file.h"
 #include "drivers/host/procs.h"
 
@@ -178,8 +179,8 @@ int driver_stop_server(struct driver_ctx *ctx, int signal, int limit_ms, struct 
 	if (ctx->server_pid == 0)
 		return ERR_OK;
 	kill(ctx->server_pid, signal);
-	if (procs_is_alive(ctx->server_pid, limit_ms))
-		return err_set(e, ERR_TIMEOUT, "the server did not stop within %d ms", limit_ms);
+	if (!disk_work_await_exit(ctx->server_pid, ctx->driver->flushers, limit_ms))
+		return err_set(e, ERR_TIMEOUT, "the server's shutdown made no progress for %d ms", limit_ms);
 	ctx->server_pid = 0;
 	return ERR_OK;
 }

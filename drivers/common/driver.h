@@ -17,7 +17,7 @@
 
 #define DRIVER_PATH_SIZE 512
 #define DRIVER_COPY_MS   INT32_MAX /* the timeout of a copy's tools: the guard ends them when they make no progress */
-#define DRIVER_STALL_MS  60000     /* the usual limit_ms of rewind and rebuild */
+#define DRIVER_STALL_MS  60000     /* the usual limit_ms of work that grows with the data */
 
 /* For each login and statement of a probe. A busy server needs long, and a new session would cost it more still; but after a
  * session that hangs there must be time for another before the controller gives the server up (STUCK_PROBE_MS). */
@@ -70,7 +70,7 @@ enum log_relation {
 
 struct driver_verb {
 	driver_verb_fn *run;
-	int limit_ms; /* the guard kills the worker that needs longer; rewind, rebuild: that makes no progress for so long */
+	int limit_ms; /* the guard kills the worker after so long without progress (progress.h, disk_work.h) */
 };
 
 struct driver {
@@ -83,6 +83,12 @@ struct driver {
 	/* The environment variable that names the file in which the server's sessions reset their OOM score. NULL: the whole
 	 * server loses the protection that mhad has. */
 	const char *oom_variable;
+
+	/* For disk_work.h: the processes or threads that replay the log, and those that write a checkpoint. */
+	const char *replayers, *flushers;
+	/* For an engine whose sessions match these names too, so that the probes' own I/O would count. Called after a probe.
+	 * False if the server does not answer; else *ret changes while a long transaction is being applied. */
+	bool (*count_changes)(struct driver_ctx *ctx, long long *ret);
 
 	const char *fence_file; /* in data_dir: while it exists, a server that runs there cannot accept writes */
 
@@ -226,7 +232,7 @@ void driver_replication(struct dbd_report *r, enum dbd_replication state, const 
  * for one that is ending. */
 int driver_require_stopped(const struct driver_ctx *ctx, struct err *e) MUST_USE;
 
-/* Signal the server, if it runs, and wait for its exit. */
+/* Signal the server, if it runs, and wait for its exit. ERR_TIMEOUT after limit_ms without progress. */
 int driver_stop_server(struct driver_ctx *ctx, int signal, int limit_ms, struct err *e) MUST_USE;
 
 #endif

@@ -36,13 +36,6 @@ struct sample {
 	bool is_busy;
 };
 
-static uint64_t read_counter(const char *text, const char *name)
-{
-	const char *at = strstr(text, name);
-
-	return at != NULL ? strtoull(at + strlen(name), NULL, 10) : 0;
-}
-
 static uint64_t read_ticks(const char *stat_path)
 {
 	char text[512];
@@ -76,7 +69,7 @@ static void add_process(const char *dir, struct sample *s)
 	if (procs_read(path, text, sizeof text) == 0)
 		s->is_busy = true;
 	else
-		s->bytes += read_counter(text, "rchar: ") + read_counter(text, "wchar: ");
+		s->bytes += procs_counter(text, "rchar: ") + procs_counter(text, "wchar: ");
 }
 
 /* The worker leads a session. Of the worker itself only the main thread counts, because this one reads all the time. */

@@ -42,6 +42,9 @@ enum work_type {
 	WORK_PROGRESS /* worker, during a rewind or rebuild: it has made progress; no answer */
 };
 
+/* The work of the server whose progress a probe observes. */
+enum work_watch { WATCH_NOTHING, WATCH_REPLAY, WATCH_FLUSH };
+
 struct work_msg {
 	uint16_t type;
 	uint16_t argv_len; /* bytes used of argv */
@@ -51,7 +54,8 @@ struct work_msg {
 	uint8_t is_committed;  /* DONE of a promote: the server was told to become writable */
 	uint8_t needs_repair;  /* PROBED: the probe asks for the driver's repair */
 	uint8_t is_overloaded; /* PROBE: the server is waiting for CPU time */
-	uint8_t pad[5];
+	uint8_t watch;         /* PROBE: enum work_watch. PROBED: the same if that work has advanced */
+	uint8_t pad[4];
 	uint64_t seen_epoch;
 	uint64_t promoted_epoch;
 	uint64_t sync_since;             /* DONE: set by the verb, 0: unchanged */

@@ -50,6 +50,7 @@ struct pending {
 	int64_t since_ns;
 	int64_t until_ns;                  /* stop only; a worker's verbs are limited by its until_ns */
 	int32_t grace_ms;                  /* stop only, as ordered */
+	int64_t flush_ms;                  /* stop only: how long it may go without progress; 0: its deadline is fixed */
 	bool is_waiting_probe;             /* stop only: the server has ended, its files are being read */
 	bool is_waiting_hook;              /* stop only: the server is told when before_stop has ended */
 	bool is_waiting_halt;              /* stop only: the driver's halt is under way */
@@ -122,6 +123,7 @@ struct guard {
 	struct pending verb;
 	struct dbd_report report; /* as sent: worker's facts and the guard's own */
 	int64_t changed_ns;       /* when a probe found something new */
+	int64_t progress_ns;      /* when long work of the server or the worker last advanced; 0: never */
 	int64_t asked_at_ns;      /* when the last probe began */
 	uint32_t probe_us;        /* what the last answered one took */
 	int64_t probed_at_ns;     /* of the last probe that succeeded, 0: none since the server started */
@@ -233,6 +235,10 @@ void overload_tick(struct guard *g, int64_t now_ns);
 bool overload_is_recent(const struct guard *g, int64_t now_ns);
 /* The age to report: it does not grow while the server is overloaded. */
 int32_t overload_excuse(const struct guard *g, int64_t now_ns, int32_t probe_age_ms);
+
+/* guard_progress.c */
+enum work_watch guard_progress_watch(const struct guard *g);
+void guard_progress_note(struct guard *g, enum work_watch advanced);
 
 /* guard_hook.c */
 bool hook_is_wanted(const struct guard *g); /* there are hooks that the guard sends out */

@@ -20,6 +20,7 @@
 #define STOP_IMMEDIATE_LIMIT_MS 10000
 #define STOP_IMMEDIATE_KILL_MS  3000
 #define STOP_PROBE_LIMIT_MS     2000
+#define PROGRESS_SHOWN_MS       2000 /* several heartbeats */
 #define DRAIN_MAX_MS            60000
 #define STALL_MAX_DOUBLINGS     6
 
@@ -117,6 +118,7 @@ static void fill_report(const struct guard *g, struct dbd_report *r)
 		snprintf(r->last_error, sizeof r->last_error, "%s not answered for %lld s", what, (long long)hung_ms / 1000);
 	}
 	r->probe_us = g->probe_us;
+	r->is_progressing = g->progress_ns != 0 && age_ms(g->progress_ns, now_ns) < PROGRESS_SHOWN_MS;
 	r->open_files = (uint16_t)open_files(getpid());
 	r->copied_bytes = g->verb.copied_bytes;
 	r->copy_bytes = g->verb.copy_bytes;
@@ -296,9 +298,13 @@ static void begin_verb(struct guard *g, const struct dbd_msg *m)
 static void end_server(struct guard *g, bool is_fast)
 {
 	int64_t now_ns = clock_now_ns(), fast_ms = (int64_t)g->inst->stop_limit_s * 1000;
+	bool is_still_clean = g->server.kill_at_ns == GUARD_NEVER || g->server.kill_at_ns > g->server.immediate_at_ns;
 
 	if (g->verb.grace_ms > 0 && g->verb.grace_ms < fast_ms)
 		fast_ms = g->verb.grace_ms;
+	/* In a switchover, an engine with a halt gets here if that has failed. Its shutdown may roll back for hours. */
+	if (is_fast && is_still_clean && (g->verb.grace_ms == 0 || g->driver->halt.run == NULL))
+		g->verb.flush_ms = fast_ms;
 	g->verb.until_ns = now_ns + (is_fast ? fast_ms : 0) * MS + STOP_IMMEDIATE_LIMIT_MS * MS;
 	if (g->server.pid == 0) {
 		g->verb.is_waiting_probe = true;

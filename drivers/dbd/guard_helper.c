@@ -282,6 +282,7 @@ static void on_probed(struct guard *g, const struct work_msg *m)
 		return;
 	g->prober.seq = g->prober.failures = 0;
 	g->probe_us = (uint32_t)((clock_now_ns() - g->asked_at_ns) / 1000);
+	guard_progress_note(g, m->watch);
 	/* It may have seen the role from before the verb, and must not replace what the verb has reported. */
 	if (g->is_probe_stale && (m->server_pid != 0 || m->order.report.on_trial != 0 || g->report.on_trial != 0)) {
 		g->next_probe_ns = 0;
@@ -466,6 +467,8 @@ static void on_halted(struct guard *g, const struct work_msg *m)
 
 static void on_progress(struct guard *g)
 {
+	if (g->server.pid == 0)
+		g->progress_ns = clock_now_ns();
 	if (g->verb.stall_ms > 0)
 		g->worker.until_ns = clock_now_ns() + g->verb.stall_ms * MS;
 	else if (g->verb.type == DBD_PROMOTE) /* it is removing the files that a restore has replaced */
@@ -572,6 +575,7 @@ static void send_probe(struct guard *g, int64_t now_ns)
 	g->asked_at_ns = now_ns;
 	g->is_probe_stale = false;
 	g->is_probe_final = is_quiet(g);
+	m.watch = (uint8_t)guard_progress_watch(g);
 	helper_ask(g, &g->prober, &m, m.is_overloaded ? DRIVER_OVERLOAD_MS : PROBE_LIMIT_MS);
 }
 

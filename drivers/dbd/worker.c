@@ -21,6 +21,7 @@
 #include "drivers/dbd/registry.h"
 #include "drivers/dbd/service.h"
 #include "drivers/dbd/verify.h"
+#include "drivers/host/disk_work.h"
 #include "drivers/host/file.h"
 #include "drivers/host/procs.h"
 #include "drivers/host/swap.h"
@@ -38,6 +39,7 @@
 #define RUN_LIMIT_MS       10000
 #define DETACH_PATIENCE_MS 2000
 #define DETACH_LIMIT_MS    6000
+#define LONG_CHECKPOINT_MS 5000
 
 struct worker {
 	struct driver_ctx ctx;
@@ -46,6 +48,9 @@ struct worker {
 	struct inspection inspection;
 	struct err unwritable; /* what the last trial write found */
 	int64_t write_due_ms;
+	enum work_watch watch;
+	struct disk_work watched;
+	long long changes;
 	char obj[64];
 	char epoch_path[DRIVER_PATH_SIZE];
 };
@@ -185,6 +190,17 @@ static int detach(struct worker *w, const struct dbd_msg *order, struct err *e)
 	return w->driver->detach.run(&w->ctx, &attempt, e);
 }
 
+/* What clients change during a long checkpoint would be written by the shutdown, while they wait. */
+static int checkpoint(struct worker *w, const struct dbd_msg *order, struct err *e)
+{
+	int64_t since_ms = clock_now_ms();
+	int rc = w->driver->checkpoint.run(&w->ctx, order, e);
+
+	if (rc != ERR_OK || clock_now_ms() - since_ms < LONG_CHECKPOINT_MS)
+		return rc;
+	return w->driver->checkpoint.run(&w->ctx, order, e);
+}
+
 /* The epoch is on disk before anything is done in its name: after a crash in the middle an older order finds it there. */
 static int run_verb(struct worker *w, const struct work_msg *ask, struct work_msg *ret, struct err *e)
 {
@@ -219,6 +235,8 @@ static int run_verb(struct worker *w, const struct work_msg *ask, struct work_ms
 		return run_copy(w, v, order, e);
 	if (rc == ERR_OK && order->type == DBD_DETACH)
 		return detach(w, order, e);
+	if (rc == ERR_OK && order->type == DBD_CHECKPOINT)
+		return checkpoint(w, order, e);
 	if (rc == ERR_OK && order->type == DBD_PROMOTE)
 		prepare_promotion(w);
 	if (rc == ERR_OK)
@@ -264,6 +282,21 @@ static void rotate_log(const struct worker *w)
 	char path[DRIVER_PATH_SIZE];
 
 	file_rotate_log(driver_path(&w->ctx, "server.log", path));
+}
+
+static bool has_server_advanced(struct worker *w, enum work_watch watch)
+{
+	const char *const names[] = {[WATCH_REPLAY] = w->driver->replayers, [WATCH_FLUSH] = w->driver->flushers};
+	long long before = w->changes;
+
+	if (watch != w->watch)
+		w->watched = (struct disk_work){0};
+	w->watch = watch;
+	if (!disk_work_has_advanced(&w->watched, w->ctx.server_pid, names[watch]))
+		return false;
+	if (w->driver->count_changes == NULL || !w->driver->count_changes(&w->ctx, &w->changes))
+		return true;
+	return watch == WATCH_REPLAY && w->changes > before;
 }
 
 static void answer_verb(struct worker *w, const struct work_msg *ask, struct work_msg *ret)
@@ -395,6 +428,8 @@ static int answer(struct worker *w, const struct work_msg *ask, struct err *e)
 		w->ctx.is_overloaded = ask->is_overloaded != 0;
 		probe(w, &ret);
 		ret.needs_repair = w->ctx.needs_repair;
+		if (has_server_advanced(w, ask->watch))
+			ret.watch = ask->watch;
 		break;
 	case WORK_VERB:
 		answer_verb(w, ask, &ret);

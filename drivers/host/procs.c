@@ -117,6 +117,13 @@ static struct proc_stat read_stat(const char *path)
 	return s;
 }
 
+uint64_t procs_counter(const char *text, const char *name)
+{
+	const char *at = strstr(text, name);
+
+	return at != NULL ? strtoull(at + strlen(name), NULL, 10) : 0;
+}
+
 char procs_state(const char *stat_path)
 {
 	return read_stat(stat_path).state;

@@ -9,6 +9,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 #include <sys/types.h>
 
 /* data_dir without symbolic links, as the functions below want it; buf must hold PATH_MAX bytes. May touch the disk. Returns
@@ -23,6 +24,9 @@ pid_t procs_find_main(const char *real_dir, const char *program);
 
 /* The beginning of a file in /proc, with a NUL after it. Returns its length; 0 also if it cannot be read. */
 size_t procs_read(const char *path, char *buf, size_t size);
+
+/* The number after name in such a text; 0 if it is missing. */
+uint64_t procs_counter(const char *text, const char *name);
 
 /* The state letter in this /proc/.../stat file of a process or thread; 0: it has ended. */
 char procs_state(const char *stat_path);

@@ -48,23 +48,29 @@ static void close_driver(struct driver_ctx *ctx)
 	ctx->own = NULL;
 }
 
+static bool count_changes(struct driver_ctx *ctx, long long *ret)
+{
+	static const char sql[] = "SELECT COALESCE(SUM(trx_rows_modified), 0) FROM information_schema.innodb_trx";
+
+	return my_of(ctx)->conn != NULL && my_query_number(ctx, sql, ret, NULL) == ERR_OK;
+}
+
 /* SIGKILL is the immediate stop: a server that is told to end waits for commits that wait for replicas. What starts a server
  * has hours: MariaDB's applies then what it had received (relaylog.c). */
 #define DRIVER(engine_name, program_name)                                                                                      \
 	{                                                                                                                      \
 		.name = (engine_name), .fast_signal = SIGTERM, .immediate_signal = SIGKILL, .program = (program_name),         \
 		.fence_file = MY_FENCED, .open = open_driver, .close = close_driver, .probe = my_probe, .peers = my_peers,     \
-		.scan = &my_scan_steps, .backup = &my_backup_steps,                                                            \
-		.knock = my_knock, .upkeep = my_upkeep, .observe_service = clients_observe, .list_sessions = clients_list,     \
-		.end_sessions = clients_end, .sessions_every_ms = CLIENTS_EVERY_MS, .create = {my_create, 24 * HOURS},         \
-		.start = {my_start, 24 * HOURS}, .promote = {my_promote, 24 * HOURS}, .follow = {my_follow, 24 * HOURS},       \
-		.detach = {my_detach, 30000}, .sync_set = {my_sync_set, 60000}, .checkpoint = {my_checkpoint, 10 * MINUTES},   \
-		.compare_log = my_compare_log,                                                                                 \
+		.scan = &my_scan_steps, .backup = &my_backup_steps, .knock = my_knock, .upkeep = my_upkeep,                    \
+		.observe_service = clients_observe, .list_sessions = clients_list, .end_sessions = clients_end,                \
+		.sessions_every_ms = CLIENTS_EVERY_MS, .create = {my_create, 24 * HOURS}, .start = {my_start, 24 * HOURS},     \
+		.promote = {my_promote, 24 * HOURS}, .follow = {my_follow, 24 * HOURS}, .detach = {my_detach, 30000},          \
+		.sync_set = {my_sync_set, 60000}, .checkpoint = {my_checkpoint, 10 * MINUTES}, .compare_log = my_compare_log,  \
 		.halt = {my_halt, 2500}, .rewind = {my_rewind, DRIVER_STALL_MS}, .rebuild = {my_rebuild, DRIVER_STALL_MS},     \
 		.examine = hazards_examine, .survey = my_survey, .check_adoption = {my_check_create, 30000},                   \
 		.configure = configure_apply, .config_try = {configure_try, 30000}, .restart = {my_restart, 24 * HOURS},       \
-		.unmanage = my_unmanage,                                                                                       \
-		.inspect = &my_inspect,                                                                                        \
+		.unmanage = my_unmanage, .inspect = &my_inspect, .replayers = "*", .flushers = "*",                            \
+		.count_changes = count_changes,                                                                                \
 	}
 
 const struct driver driver_mariadb = DRIVER("mariadb", "mariadbd");

@@ -110,6 +110,8 @@ static int upkeep(struct driver_ctx *ctx, struct err *e)
 	.fast_signal = SIGINT,                                               \
 	.immediate_signal = SIGQUIT,                                         \
 	.program = (programs),                                               \
+	.replayers = "?(*: )@(startup|pageredo)*",                           \
+	.flushers = "?(*: )@(checkpointer|pagewriter)*",                     \
 	.fence_file = OG_FENCED,                                             \
 	.open = open_driver,                                                 \
 	.close = pg_close_session,                                               \
@@ -139,7 +141,7 @@ static int upkeep(struct driver_ctx *ctx, struct err *e)
 	.follow = {og_follow, 2 * MINUTES},                                  \
 	.detach = {og_detach, 15000},                                        \
 	.sync_set = {og_sync_set, 30000},                                    \
-	.checkpoint = {og_checkpoint, 10 * MINUTES},                         \
+	.checkpoint = {og_checkpoint, 2 * MINUTES},                          \
 	.rewind = {og_rewind, DRIVER_STALL_MS},                              \
 	.rebuild = {og_rebuild, DRIVER_STALL_MS},                            \
 	.config_try = {refuse_document, 1000},                               \

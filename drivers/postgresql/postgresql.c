@@ -35,6 +35,8 @@ const struct driver driver_postgresql = {
         .fast_signal = SIGINT,
         .immediate_signal = SIGQUIT,
         .program = "postgres",
+        .replayers = "*: startup*",
+        .flushers = "*: checkpointer*",
         .log_dir = "pg_wal",
         .oom_variable = "PG_OOM_ADJUST_FILE",
         /* The server removes standby.signal at the end of recovery, before it accepts the first write; nothing puts it back
@@ -67,7 +69,7 @@ const struct driver driver_postgresql = {
         .follow = {pg_follow, 1 * MINUTES},
         .detach = {pg_detach, 15000},
         .sync_set = {pg_sync_set, 15000},
-        .checkpoint = {pg_checkpoint, 10 * MINUTES},
+        .checkpoint = {pg_checkpoint, 2 * MINUTES},
         .compare_log = pg_log_compare,
         .rewind = {pg_rewind, DRIVER_STALL_MS},
         .rebuild = {pg_rebuild, DRIVER_STALL_MS},

@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#define AGAIN_MS 10000
 #define BEGIN_MS 7000 /* a node holds a request back for up to 5 s during an election */
 
 struct follower {
@@ -84,6 +85,9 @@ int operation_run(struct shell *sh, const char *group, const char *verb, json_t 
 	p.path = api_path("groups", group, "operations");
 	p.limit_ms = until_ms - clock_now_ms();
 	rc = poll_until_finished(sh, &p, e);
+	p.limit_ms = AGAIN_MS;
+	while (rc == ERR_TIMEOUT && poll_is_progressing(sh, group))
+		rc = poll_until_finished(sh, &p, e);
 	if (rc == ERR_OK)
 		*ret = f.answer;
 	return rc;

@@ -44,6 +44,26 @@ int poll_until_finished(struct shell *sh, const struct poll *p, struct err *e)
 	return result.code;
 }
 
+bool poll_is_progressing(struct shell *sh, const char *group)
+{
+	struct err ignored = ERR_INIT;
+	json_auto_t *reply = NULL;
+	const json_t *g, *instance;
+	size_t i, k;
+
+	if (interrupt_is_set() || api_get(sh, "/v1/groups", &reply, &ignored) != ERR_OK)
+		return false;
+	json_array_foreach(json_object_get(reply, "groups"), i, g)
+	{
+		json_array_foreach(json_object_get(g, "instances"), k, instance)
+		{
+			if (api_bool(instance, "progressing") && (group == NULL || g == poll_group(reply, group)))
+				return true;
+		}
+	}
+	return false;
+}
+
 const json_t *poll_group(const json_t *reply, const char *group)
 {
 	return object_find(json_object_get(reply, "groups"), "name", group);

@@ -2,6 +2,7 @@
 #include "core/base/clock.h"
 #include "shell/client/api.h"
 #include "shell/client/confirm.h"
+#include "shell/client/poll.h"
 #include "shell/commands/catalog_wait.h"
 #include "shell/commands/commands.h"
 #include "shell/term/interrupt.h"
@@ -23,7 +24,10 @@ static int post_until_answered(struct shell *sh, const char *path, json_t **ret,
 		struct api_call c = {.path = path, .body = json_object(), .timeout_ms = API_OPERATION_TIMEOUT_MS};
 		int rc = api_call(sh, &c, ret, e);
 
-		if (rc == ERR_AMBIGUOUS) {
+		if (rc == ERR_TIMEOUT && poll_is_progressing(sh, NULL)) {
+			*ret_was_lost = true;
+			until_ms = clock_now_ms() + ELECTION_MS;
+		} else if (rc == ERR_AMBIGUOUS) {
 			*ret_was_lost = true;
 			losses++;
 			until_ms = clock_now_ms() + ELECTION_MS;

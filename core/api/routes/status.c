@@ -296,6 +296,7 @@ static json_t *instance_json(const struct ctl *ctl, const struct health *h, cons
 	              instance_state(r), "position", r->position_text, "lag_bytes", lag, "sync",
 	              health_is_synchronous(ctl, index, node), "error", api_text(instance_error(ctl, index, node)));
 	json_object_set_new(o, "copy", copy_json(r));
+	json_object_set_new(o, "progressing", json_boolean(ctl_is_progressing(ctl, index, node)));
 	json_object_set_new(o, "fitness", fitness_json(ctl, index, node));
 	json_object_set_new(o, "apply_delay_seconds", json_integer(r->apply_delay_s));
 	json_object_set_new(o, "port", json_integer(r->port));

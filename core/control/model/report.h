@@ -170,8 +170,8 @@ struct lease_reply {
 	struct voter_set voters;
 };
 
-/* A switchover's clean stop becomes an immediate one after so long: clients wait, and a server that has written and sent
- * everything may still wait for its archiver. */
+/* A switchover's clean stop becomes an immediate one after so long without progress: clients wait, and a server that has
+ * written and sent everything may still wait for its archiver. */
 #define FAST_STOP_MS 5000
 
 enum order_role {

@@ -103,7 +103,7 @@ static void watch_switch(struct restore_job *r, struct job *j, const struct ctl 
 
 	if (report != NULL)
 		seen += report->position + report->copied_bytes;
-	if (seen != r->seen)
+	if (seen != r->seen || (report != NULL && report->is_progressing))
 		job_note_progress(j, j->now_ms);
 	r->seen = seen;
 	if (g->history == r->copy && !r->is_switched) {

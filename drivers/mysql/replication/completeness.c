@@ -28,7 +28,7 @@ static const char unlogged_session[] = "SELECT thread_id FROM performance_schema
 int completeness_check_donor(MYSQL *donor, struct err *e)
 {
 	struct buf found = {0};
-	int rc = my_text(donor, uncloned_table, CATALOG_LIMIT_MS, &found, e);
+	int rc = my_text(donor, uncloned_table, DRIVER_COPY_MS, &found, e);
 
 	if (rc == ERR_OK && found.len > 0)
 		rc = err_set(e, ERR_REFUSED, "MySQL cannot clone %.80s: convert it to InnoDB on the primary", found.data);

@@ -8,8 +8,6 @@
 
 #include <stdio.h>
 
-#define SALVAGE_LIMIT_MS (30 * 60000)
-
 /* 1 program, 2 its option, 3 script to write, 4 files, a line each. MariaDB's transactions get new GTIDs when the script is
  * applied: the primary has used their numbers, and a later number under the old server id would stand for all earlier ones. */
 static const char script[] = "set -o pipefail; IFS=$'\\n'; \"$1\" --no-defaults \"$2\" $4 |"
@@ -21,7 +19,7 @@ static int write_script(struct driver_ctx *ctx, const struct dbd_msg *order, con
 	struct set_aside entry;
 	char program[MY_PATH_SIZE], path[sizeof entry.dir + 32], what[128];
 	const char *argv[] = {"/bin/bash", "-c", script, "mha-dbd", program, option, path, files, NULL};
-	struct tool t = {.argv = argv, .limit_ms = SALVAGE_LIMIT_MS};
+	struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS};
 	int rc = my_find_program(ctx, my_of(ctx)->f->log_reader, program, e);
 
 	if (rc != ERR_OK || (rc = set_aside_begin(ctx, order, "transactions", 0, &entry, e)) != ERR_OK)

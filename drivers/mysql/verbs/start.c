@@ -65,7 +65,8 @@ static bool can_skip_ca_bundle(const struct driver_ctx *ctx)
 	for (unsigned i = 0; i < ctx->inst->environment_count; i++)
 		if (strncmp(ctx->inst->environment[i], "SSL_CERT_", strlen("SSL_CERT_")) == 0)
 			return false;
-	if (getenv("SSL_CERT_FILE") != NULL || getenv("SSL_CERT_DIR") != NULL || glob(CA_DIR "/*.0", GLOB_NOSORT, NULL, &found) != 0)
+	if (getenv("SSL_CERT_FILE") != NULL || getenv("SSL_CERT_DIR") != NULL ||
+	    glob(CA_DIR "/*.0", GLOB_NOSORT, NULL, &found) != 0)
 		return false;
 	globfree(&found);
 	return true;
@@ -91,7 +92,13 @@ static int run_server(struct driver_ctx *ctx, const char *const *extra, struct e
 int my_stop_and_wait(struct driver_ctx *ctx, struct err *e)
 {
 	my_disconnect(my_of(ctx));
-	return driver_stop_server(ctx, SIGTERM, STOP_LIMIT_MS, e);
+	if (ctx->server_pid == 0)
+		return ERR_OK;
+	kill(ctx->server_pid, SIGTERM);
+	/* One that has missed the signal would seem to progress, by answering probes. */
+	if (procs_is_alive(ctx->server_pid, STOP_LIMIT_MS) && my_connect(ctx, MY_QUERY_MS, NULL) == ERR_OK)
+		return err_set(e, ERR_TIMEOUT, "the server did not begin to shut down within %d ms", STOP_LIMIT_MS);
+	return driver_stop_server(ctx, 0, STOP_LIMIT_MS, e);
 }
 
 int my_kill_and_wait(struct driver_ctx *ctx, struct err *e)

@@ -1,3 +1,4 @@
+#include "drivers/host/disk_work.h"
 #include "drivers/host/file.h"
 #include "drivers/host/procs.h"
 #include "drivers/opengauss/backup/backup.h"
@@ -61,11 +62,11 @@ static bool exits_within(const struct spawned *server, int ms)
 }
 
 /* Threads that are still starting miss the signal, and the shutdown then waits for them forever. False: it was killed. */
-static bool stop(const struct spawned *server)
+static bool stop(const struct driver_ctx *ctx, const struct spawned *server)
 {
 	(void)exits_within(server, SETTLE_MS);
 	kill(server->pid, SIGINT);
-	return exits_within(server, STOP_MS) || kill(server->pid, SIGKILL) != 0;
+	return disk_work_await_exit(server->pid, ctx->driver->flushers, STOP_MS) || kill(server->pid, SIGKILL) != 0;
 }
 
 static int run(struct driver_ctx *ctx, const struct backup_recovery *r, struct err *e)
@@ -83,7 +84,7 @@ static int run(struct driver_ctx *ctx, const struct backup_recovery *r, struct e
 		return rc;
 	while (!is_recovered && !exits_within(&server, POLL_MS))
 		is_recovered = has_recovered(ctx);
-	if (is_recovered && !stop(&server))
+	if (is_recovered && !stop(ctx, &server))
 		rc = err_set(e, ERR_TIMEOUT, "the scratch server did not shut down");
 	waitpid(server.pid, &status, 0);
 	close(server.pidfd);

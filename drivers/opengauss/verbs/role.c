@@ -163,7 +163,7 @@ int og_checkpoint(struct driver_ctx *ctx, const struct dbd_msg *order, struct er
 	(void)order;
 	if (ctx->server_pid == 0)
 		return err_set(e, ERR_REFUSED, "the server is stopped");
-	return og_query(ctx, "CHECKPOINT", 10 * 60000, NULL, e);
+	return og_query(ctx, "CHECKPOINT", DRIVER_COPY_MS, NULL, e);
 }
 
 static int remove_mark(struct driver_ctx *ctx, struct err *e)
@@ -265,9 +265,8 @@ int og_promote(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *
 	if ((rc = pg_check_system_id(ctx, order, e)) != ERR_OK || (rc = og_role_write(ctx, &role, e)) != ERR_OK ||
 	    (order->mode == DBD_PROMOTE_CONTINUE && (rc = og_start_direct(ctx, order, ANSWER_MS, e)) != ERR_OK) ||
 	    (rc = apply_sync(ctx, order, &role, e)) != ERR_OK || (rc = og_read_role(ctx, &is, e)) != ERR_OK ||
-	    (is != OG_PRIMARY &&
-	     ((rc = choose_term(ctx, order, &term, e)) != ERR_OK || (rc = remove_mark(ctx, e)) != ERR_OK ||
-	      (rc = become_primary(ctx, term, e)) != ERR_OK)) ||
+	    (is != OG_PRIMARY && ((rc = choose_term(ctx, order, &term, e)) != ERR_OK || (rc = remove_mark(ctx, e)) != ERR_OK ||
+	                          (rc = become_primary(ctx, term, e)) != ERR_OK)) ||
 	    (rc = wait_true(ctx, "SELECT NOT pg_is_in_recovery()", PROMOTE_MS, 1, "the new primary is still recovering", e)) !=
 	            ERR_OK)
 		return rc;

@@ -1,6 +1,7 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "drivers/common/failed_start.h"
+#include "drivers/host/disk_work.h"
 #include "drivers/host/file.h"
 #include "drivers/opengauss/check/check.h"
 #include "drivers/opengauss/replication/replication.h"
@@ -53,9 +54,11 @@ static int explain_death(struct driver_ctx *ctx, struct err *e)
 	return (int)e->code;
 }
 
+/* A plain start returns while the server recovers. Other callers need the answer, and wait while recovery progresses. */
 static int wait_answer(struct driver_ctx *ctx, int limit_ms, struct err *e)
 {
 	int64_t until_ms = clock_now_ms() + limit_ms;
+	struct disk_work work = {0};
 	struct err why = ERR_INIT;
 	enum og_role role;
 	int rc;
@@ -70,6 +73,8 @@ static int wait_answer(struct driver_ctx *ctx, int limit_ms, struct err *e)
 			ctx->server_pid = 0;
 			return explain_death(ctx, e);
 		}
+		if (limit_ms > START_ANSWER_MS && disk_work_has_advanced(&work, ctx->server_pid, ctx->driver->replayers))
+			until_ms = clock_now_ms() + limit_ms;
 		if (clock_now_ms() >= until_ms)
 			return err_set(e, ERR_TIMEOUT, "the server is running but does not accept queries yet: %.200s",
 			               why.text);

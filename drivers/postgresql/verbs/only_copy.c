@@ -13,8 +13,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#define LIST_LIMIT_MS 50000
-
 struct search {
 	struct driver_ctx *ctx;
 	const struct dbd_msg *order;
@@ -137,7 +135,7 @@ static int search_dir(struct search *s, const char *path, const char *relative, 
 	           "SELECT f, coalesce((pg_stat_file(%s || '/' || f, true)).size, -1) FROM pg_ls_dir(%s, true, false) f "
 	           "ORDER BY f COLLATE \"C\"",
 	           literal, literal);
-	rc = pg_run(s->peer, sql.data, LIST_LIMIT_MS, &l.theirs, e);
+	rc = pg_run(s->peer, sql.data, DRIVER_COPY_MS, &l.theirs, e);
 	PQfreemem(literal);
 	buf_done(&sql);
 	if (rc == ERR_TIMEOUT)

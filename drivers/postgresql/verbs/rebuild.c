@@ -28,7 +28,7 @@ static uint64_t read_size(PGconn *conn, const char *sql)
 	uint64_t bytes;
 	PGresult *r;
 
-	if (pg_run(conn, sql, PG_PEER_LIMIT_MS, &r, NULL) != ERR_OK)
+	if (pg_run(conn, sql, DRIVER_COPY_MS, &r, NULL) != ERR_OK)
 		return 0;
 	bytes = strtoull(PQgetvalue(r, 0, 0), NULL, 10);
 	PQclear(r);

@@ -14,7 +14,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define RECOVERY_LIMIT_MS 600000
+#define RECOVERY_LIMIT_MS 600000 /* without progress, like the next */
 #define STOP_LIMIT_MS     60000
 
 /* pg_rewind reads the source's timeline from its control file, which after a promotion still says the old one until the next
@@ -44,7 +44,7 @@ static int make_clean(struct driver_ctx *ctx, const struct dbd_msg *order, struc
 	if (rc != ERR_OK || c.is_clean)
 		return rc;
 	if (!file_exists(pg_data_path(ctx, "standby.signal", path)))
-		return pg_single_recover(ctx, RECOVERY_LIMIT_MS, e);
+		return pg_single_recover(ctx, DRIVER_COPY_MS, e);
 	rc = pg_start_fenced(ctx, order, false, RECOVERY_LIMIT_MS, e);
 	if (pg_stop_and_wait(ctx, STOP_LIMIT_MS, rc == ERR_OK ? e : NULL) != ERR_OK && rc == ERR_OK)
 		rc = (int)e->code;

@@ -1,5 +1,6 @@
 #include "core/base/clock.h"
 #include "drivers/common/failed_start.h"
+#include "drivers/host/disk_work.h"
 #include "drivers/host/file.h"
 #include "drivers/host/procs.h"
 #include "drivers/pgbase/server/conf_file.h"
@@ -67,9 +68,11 @@ static bool is_in_vain(struct driver_ctx *ctx)
 	return pg_is_starved(ctx) && pg_role_read(ctx, &role, NULL) == ERR_OK && role.upstream[0] == '\0';
 }
 
+/* A plain start returns while the server recovers. Other callers need the answer, and wait while recovery progresses. */
 static int wait_answer(struct driver_ctx *ctx, int limit_ms, struct err *e)
 {
 	int64_t since_ms = clock_now_ms(), until_ms = since_ms + limit_ms;
+	struct disk_work work = {0};
 	struct err why = ERR_INIT;
 
 	for (;;) {
@@ -82,6 +85,8 @@ static int wait_answer(struct driver_ctx *ctx, int limit_ms, struct err *e)
 		}
 		if (is_in_vain(ctx))
 			return err_set(e, ERR_TIMEOUT, "the server lacks WAL that it needs to become consistent");
+		if (limit_ms > START_ANSWER_MS && disk_work_has_advanced(&work, ctx->server_pid, ctx->driver->replayers))
+			until_ms = clock_now_ms() + limit_ms;
 		if (clock_now_ms() >= until_ms)
 			return err_set(e, ERR_TIMEOUT, "the server is running but does not accept queries yet: %.200s",
 			               why.text);

@@ -97,7 +97,7 @@ int pg_checkpoint(struct driver_ctx *ctx, const struct dbd_msg *order, struct er
 	(void)order;
 	if (ctx->server_pid == 0)
 		return err_set(e, ERR_REFUSED, "the server is stopped");
-	return pg_query(ctx, "CHECKPOINT", 10 * 60000, NULL, e);
+	return pg_query(ctx, "CHECKPOINT", DRIVER_COPY_MS, NULL, e);
 }
 
 static int reload(struct driver_ctx *ctx, char *weak, size_t size, struct err *e)
