@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#define SLOT_TTL_S      1800
+#define SLOT_TTL_S      (3 * 86400)
 #define STOP_LIMIT_S    60
 #define COMMAND_LIMIT_S (23 * 3600) /* just below the time that a driver has for the whole of it */
 #define SLOT_NAME_MAX   63

@@ -10,6 +10,7 @@
 #include "drivers/backup/expire.h"
 #include "drivers/backup/tail.h"
 #include "drivers/common/history_id.h"
+#include "drivers/common/log_space.h"
 #include "drivers/host/file.h"
 
 #include <inttypes.h>
@@ -17,11 +18,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define HELD_MAX_BYTES (UINT64_C(16) << 30)
-#define MERGE_BATCHES  32
-#define MERGE_BYTES    (INT64_C(240) << 20)
-#define LARGE_BYTES    (INT64_C(64) << 20) /* a batch that gains nothing from being merged */
-#define MERGE_SHARE    8                   /* logs that wait to be merged take at most this fraction of the free space */
+#define MERGE_BATCHES 32
+#define MERGE_BYTES   (INT64_C(240) << 20)
+#define LARGE_BYTES   (INT64_C(64) << 20) /* a batch that gains nothing from being merged */
+#define MERGE_SHARE   8                   /* logs that wait to be merged take at most this fraction of the free space */
 
 struct round {
 	struct job *job;
@@ -61,13 +61,12 @@ static uint64_t free_bytes(const struct job *j)
 	return job_free_bytes(backup_path(j->ctx->inst->data_dir, log_dir != NULL ? log_dir : ".", dir));
 }
 
-/* The database matters more than its backups: logs may take half of the space that would be free without them. */
 static int hold(struct job *j, const json_t *cursor, struct err *e)
 {
 	uint64_t bytes = 0;
 	int rc = j->steps->hold_logs(j->ctx, position_of(cursor, "anchor"), &bytes, e);
 
-	if (rc != ERR_OK || (bytes <= HELD_MAX_BYTES && bytes <= free_bytes(j)))
+	if (rc != ERR_OK || bytes <= log_space_limit(j->ctx, j->ctx->driver->log_dir, bytes))
 		return rc;
 	log_warn(j->ctx->obj, "%" PRIu64 " MB of logs are waiting for the backup repository -> no longer keeping them",
 	         bytes >> 20);

@@ -1,16 +1,28 @@
 #include "drivers/opengauss/replication/slots.h"
 
+#include "drivers/common/log_space.h"
 #include "drivers/common/text.h"
 #include "drivers/host/file.h"
+#include "drivers/host/tree.h"
 #include "drivers/opengauss/replication/replication.h"
+#include "drivers/opengauss/server/conf_file.h"
+#include "drivers/opengauss/server/server.h"
 #include "drivers/opengauss/server/session.h"
+#include "drivers/pgbase/server/conf_file.h"
 #include "drivers/pgbase/server/server.h"
 
+#include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define NAMES_FILE "standbys" /* in state_dir: the nodes that have streamed from here, each between two newlines */
 #define NAMES_MAX  65536
+
+#define PRUNE      "max_size_for_xlog_prune"
+#define DEFAULT_KB (UINT64_C(16) << 20)
+#define OUR_MARK   1023 /* the low bits of a value in kB that we have computed; it travels with copies of the file */
 
 static const char overdue_sql[] =
         "SELECT slot_name FROM pg_replication_slots WHERE slot_type = 'physical' AND NOT active AND"
@@ -50,6 +62,47 @@ static int drop(struct driver_ctx *ctx, const char *name, struct err *e)
 	return rc;
 }
 
+static int set_limit(struct driver_ctx *ctx, struct og_conf *c, const void *value, struct err *e)
+{
+	(void)ctx;
+	(void)e;
+	og_conf_remove(c, PRUNE);
+	og_conf_default(c, PRUNE, value);
+	return ERR_OK;
+}
+
+/* Once the WAL gets near it, our default follows the free space. A lone server always keeps that much, so it gets no more. */
+static int adjust_limit(struct driver_ctx *ctx, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE], value[32];
+	uint64_t bytes, set_kb, wanted_kb;
+	struct peer_list peers;
+	bool is_changed = false;
+	int rc;
+
+	for (unsigned i = 0; i < ctx->inst->settings_count; i++)
+		if (pg_conf_line_sets(ctx->inst->settings[i], PRUNE))
+			return ERR_OK;
+	rc = og_query_text(ctx, "SELECT setting FROM pg_settings WHERE name = '" PRUNE "'", value, sizeof value, e);
+	if (rc != ERR_OK)
+		return rc;
+	set_kb = strtoull(value, NULL, 10);
+	if (set_kb != DEFAULT_KB && (set_kb == INT32_MAX || (set_kb & OUR_MARK) != OUR_MARK))
+		return ERR_OK;
+	if (tree_measure(&(struct tree){pg_data_path(ctx, "pg_xlog/.", path), NULL}, NULL, &bytes, NULL) != ERR_OK)
+		return ERR_OK; /* a file was recycled meanwhile */
+	wanted_kb = MIN(log_space_limit(ctx, "pg_xlog", bytes) >> 10, INT32_MAX - OUR_MARK - 1);
+	if (peer_list_load(driver_path(ctx, PEER_LIST_FILE, path), &peers, NULL) == ERR_OK && peers.count < 2)
+		wanted_kb = MIN(wanted_kb, DEFAULT_KB);
+	if (bytes >> 10 < MIN(set_kb, wanted_kb) / 2 || MAX(set_kb, wanted_kb) - MIN(set_kb, wanted_kb) < set_kb / 8)
+		return ERR_OK;
+	snprintf(value, sizeof value, "%" PRIu64 "kB", wanted_kb | OUR_MARK);
+	rc = og_conf_update(ctx, set_limit, value, &is_changed, e);
+	if (rc != ERR_OK || !is_changed)
+		return rc;
+	return og_reload(ctx, e);
+}
+
 int og_slots_upkeep(struct driver_ctx *ctx, struct err *e)
 {
 	struct buf names = {0};
@@ -67,7 +120,7 @@ int og_slots_upkeep(struct driver_ctx *ctx, struct err *e)
 			rc = drop(ctx, PQgetvalue(r, i, 0), e);
 	PQclear(r);
 	buf_done(&names);
-	return rc;
+	return rc == ERR_OK ? adjust_limit(ctx, e) : rc;
 }
 
 int og_slots_remove(struct driver_ctx *ctx, struct err *e)

@@ -19,6 +19,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -27,6 +28,7 @@
 #define PEER_LIMIT_MS    1000
 #define ADVANCE_LIMIT_MS 2000
 #define QUERY_LIMIT_MS   2000
+#define READY_MAX_S      1800 /* the slot_ttl_s of an upstream that runs an earlier release */
 #define LEAP_LIMIT_MS    5000
 #define WAIT_POLLS       100
 #define WAIT_POLL_MS     150
@@ -238,7 +240,8 @@ int pg_logical_read_ready(struct driver_ctx *ctx, struct pg_slots *ret, struct e
 	if (rc != ERR_OK)
 		return rc;
 	driver_path(ctx, READY_FILE, path);
-	if (stat(path, &st) != 0 || llabs((long long)(time(NULL) - st.st_mtim.tv_sec)) >= ctx->inst->slot_ttl_s)
+	if (stat(path, &st) != 0 ||
+	    llabs((long long)(time(NULL) - st.st_mtim.tv_sec)) >= MIN(ctx->inst->slot_ttl_s, READY_MAX_S))
 		return ERR_OK;
 	rc = file_read_tail(path, READY_FILE_MAX, &text, e);
 	at = text.data != NULL ? text.data : "";

@@ -1,9 +1,10 @@
 /* Replication slots, so that a member finds the WAL it needs wherever it comes back to. A member claims a slot of its own at
  * the server it follows. Every standby keeps the slots of its upstream as well, moved on as theirs are, and one for the
  * upstream itself: after a promotion the others find theirs at the new primary. A slot that nobody has used for slot_ttl_s is
- * dropped, because it holds WAL back until the disk is full. */
+ * dropped, and so is an unused one whose WAL takes too much of the disk. */
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "drivers/common/log_space.h"
 #include "drivers/pgbase/replication/login.h"
 #include "drivers/pgbase/server/certificate.h"
 #include "drivers/pgbase/server/connect.h"
@@ -21,12 +22,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define CLAIM_LIMIT_MS 500
 #define PEER_LIMIT_MS  1000
 #define QUERY_LIMIT_MS 2000
-#define RETAINED_MAX   "17179869184" /* 16 GB, by an unused slot of ours, unless the user has set a limit for all slots */
+#define STRANGER_MS    1800000 /* for a slot that is no member's, as after the removal of a node */
 #define ORPHAN_MS      60000 /* at a standby: the upstream no longer has it, and whoever claimed it here has had time to connect */
+
+#define DROP_UNUSED "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = '%s' AND NOT active"
 
 static const char prefix[] = "mha_";
 
@@ -161,7 +165,31 @@ static int mirror_all(struct driver_ctx *ctx, const struct pg_role *role, PGresu
 	return rc;
 }
 
-/* Without a word to the server here: it may need WAL, and with it the slot, before it answers anybody. *ret is returned:
+/* A member that streams from this standby has no use for the slot that it has left at the upstream. Done rarely, because the
+ * member may just have claimed that slot to move back, and must then claim it again. */
+static void release_cascaded(struct driver_ctx *ctx, PGconn *upstream)
+{
+	static int64_t due_ms;
+	char sql[256];
+	PGresult *r;
+
+	if (clock_now_ms() < due_ms)
+		return;
+	due_ms = clock_now_ms() + ORPHAN_MS;
+	if (pg_query(ctx,
+	             "SELECT slot_name FROM pg_replication_slots JOIN pg_stat_replication ON pid = active_pid "
+	             "WHERE application_name <> 'pg_basebackup'",
+	             QUERY_LIMIT_MS, &r, NULL) != ERR_OK)
+		return;
+	for (int i = 0; i < PQntuples(r); i++) {
+		snprintf(sql, sizeof sql, DROP_UNUSED, PQgetvalue(r, i, 0));
+		if (is_ours(PQgetvalue(r, i, 0)) && pg_run(upstream, sql, PEER_LIMIT_MS, NULL, NULL) != ERR_OK)
+			break;
+	}
+	PQclear(r);
+}
+
+/* The upstream comes first: the server here may need WAL, and with it the slot, before it answers. *ret is returned:
  * PQclear. */
 static int ask_upstream(struct driver_ctx *ctx, const struct pg_role *role, PGresult **ret, struct err *e)
 {
@@ -182,6 +210,8 @@ static int ask_upstream(struct driver_ctx *ctx, const struct pg_role *role, PGre
 		            "temporary "
 		            "AND restart_lsn IS NOT NULL",
 		            PEER_LIMIT_MS, ret, e);
+	if (rc == ERR_OK)
+		release_cascaded(ctx, conn);
 	PQfinish(conn);
 	return rc == ERR_OK ? rc : err_wrap(e, "slots of node \"%s\"", role->upstream);
 }
@@ -245,19 +275,32 @@ static int keep_permanent(struct driver_ctx *ctx, struct err *e)
 	return rc;
 }
 
-static int drop(struct driver_ctx *ctx, const char *slot, int64_t unused_ms, struct err *e)
+static int drop(struct driver_ctx *ctx, const char *slot, int64_t unused_ms, uint64_t held_bytes, struct err *e)
 {
 	char sql[256];
 	int rc;
 
-	snprintf(sql, sizeof sql,
-	         "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = '%s' AND NOT active",
-	         slot);
+	snprintf(sql, sizeof sql, DROP_UNUSED, slot);
 	rc = pg_query(ctx, sql, QUERY_LIMIT_MS, NULL, e);
 	if (rc == ERR_OK)
-		log_warn(ctx->obj, "replication slot \"%s\" was not used for %" PRId64 " s -> dropped, which releases its WAL",
-		         slot, unused_ms / 1000);
+		log_warn(ctx->obj,
+		         "replication slot \"%s\" was not used for %" PRId64 " s and keeps %" PRIu64 " MB of WAL -> dropped",
+		         slot, unused_ms / 1000, held_bytes >> 20);
 	return rc;
+}
+
+/* The list may be newer than this process. */
+static bool is_members(const struct driver_ctx *ctx, const char *slot)
+{
+	char path[DRIVER_PATH_SIZE], name[PG_SLOT_SIZE];
+	struct peer_list peers;
+
+	if (peer_list_load(driver_path(ctx, PEER_LIST_FILE, path), &peers, NULL) != ERR_OK)
+		peers = ctx->peers;
+	for (char *rest = peers.names; rest != NULL;)
+		if (strcmp(pg_slot_name(strsep(&rest, ","), name), slot) == 0)
+			return true;
+	return false;
 }
 
 /* Time is counted since this process has known the slot: a restart of mha-dbd gives a member more of it. Copies of the
@@ -270,9 +313,9 @@ static int drop_unused(struct driver_ctx *ctx, int64_t orphan_ms, struct err *e)
 
 	rc = pg_query(ctx,
 	              "SELECT slot_name, active OR (slot_name = '" PG_ARCHIVE_SLOT "' AND NOT pg_is_in_recovery() AND "
-	              "current_setting('archive_mode') = 'on'), current_setting('max_slot_wal_keep_size') = '-1' AND CASE WHEN "
-	              "pg_is_in_recovery() "
-	              "THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END - restart_lsn > " RETAINED_MAX
+	              "current_setting('archive_mode') = 'on'), greatest(0, CASE WHEN pg_is_in_recovery() "
+	              "THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END - restart_lsn), "
+	              "pg_size_bytes(current_setting('wal_keep_size'))"
 	              " FROM pg_replication_slots WHERE slot_type = 'physical' AND slot_name ^@ 'mha_'",
 	              QUERY_LIMIT_MS, &r, e);
 	if (rc != ERR_OK)
@@ -280,14 +323,18 @@ static int drop_unused(struct driver_ctx *ctx, int64_t orphan_ms, struct err *e)
 	for (i = 0; rc == ERR_OK && i < PQntuples(r); i++) {
 		const char *slot = PQgetvalue(r, i, 0);
 		struct pg_slot_seen *seen = find_seen(pg_of(ctx), slot);
-		int64_t unused_ms = clock_now_ms() - seen->used_ms;
+		int64_t unused_ms = clock_now_ms() - seen->used_ms, limit_ms = seen->was_active ? ttl_ms : orphan_ms;
+		uint64_t held_bytes = strtoull(PQgetvalue(r, i, 2), NULL, 10),
+		         kept_bytes = strtoull(PQgetvalue(r, i, 3), NULL, 10);
+		bool is_too_large = held_bytes > MAX(kept_bytes, log_space_limit(ctx, ctx->driver->log_dir, held_bytes));
 
+		if (unused_ms > STRANGER_MS && !is_members(ctx, slot))
+			limit_ms = STRANGER_MS;
 		if (PQgetvalue(r, i, 1)[0] == 't') {
 			seen->used_ms = clock_now_ms();
 			seen->was_active = true;
-		} else if ((unused_ms > (seen->was_active ? ttl_ms : orphan_ms) || PQgetvalue(r, i, 2)[0] == 't') &&
-		           !is_permanent(ctx, slot)) {
-			rc = drop(ctx, slot, unused_ms, e);
+		} else if ((unused_ms > limit_ms || is_too_large) && !is_permanent(ctx, slot)) {
+			rc = drop(ctx, slot, unused_ms, held_bytes, e);
 		}
 	}
 	PQclear(r);

@@ -9,6 +9,7 @@
 #include "drivers/pgbase/server/server.h"
 #include "drivers/postgresql/log/log_end.h"
 #include "drivers/postgresql/server/settings.h"
+#include "drivers/postgresql/verbs/make_room.h"
 #include "drivers/postgresql/verbs/verbs.h"
 
 #include <errno.h>
@@ -93,26 +94,6 @@ static int prepare_dir(struct driver_ctx *ctx, const char *clone, struct err *e)
 	return rc;
 }
 
-/* A copy that cannot be completed would cost the peer all that reading, again and again, and fill the disk each time. What a
- * file system that compresses has room for shows only afterwards. */
-static int check_room(const struct driver_ctx *ctx, uint64_t bytes, struct err *e)
-{
-	const char *dir = ctx->inst->data_dir;
-	struct statvfs s;
-	struct statfs fs;
-	uint64_t free_bytes;
-
-	if (statvfs(dir, &s) != 0 || statfs(dir, &fs) != 0 || fs.f_type == BTRFS_MAGIC || fs.f_type == ZFS_MAGIC)
-		return ERR_OK;
-	free_bytes = (uint64_t)s.f_bavail * s.f_frsize;
-	if (free_bytes >= bytes)
-		return ERR_OK;
-	return err_set(e, ERR_REFUSED,
-	               "a base backup needs %llu MB, but the disk of \"%s\" has %llu MB free: free up space; the old files are "
-	               "kept until the backup is complete",
-	               (unsigned long long)(bytes >> 20), dir, (unsigned long long)(free_bytes >> 20));
-}
-
 static bool must_set_aside(struct driver_ctx *ctx, const struct dbd_msg *order)
 {
 	const struct tree data = {ctx->inst->data_dir, NULL};
@@ -123,18 +104,50 @@ static bool must_set_aside(struct driver_ctx *ctx, const struct dbd_msg *order)
 	return order->mode == DBD_REJOIN_KEEP || !pg_log_is_on_peer(ctx, order);
 }
 
+/* A copy that cannot be completed would cost the peer all that reading, again and again, and fill the disk each time. What a
+ * file system that compresses has room for shows only afterwards. */
+static int find_room(struct driver_ctx *ctx, const struct dbd_msg *order, uint64_t bytes, bool *ret_is_emptied, struct err *e)
+{
+	const char *dir = ctx->inst->data_dir;
+	struct statvfs s;
+	struct statfs fs;
+	uint64_t free_bytes;
+
+	if (statvfs(dir, &s) != 0 || statfs(dir, &fs) != 0 || fs.f_type == BTRFS_MAGIC || fs.f_type == ZFS_MAGIC)
+		return ERR_OK;
+	free_bytes = (uint64_t)s.f_bavail * s.f_frsize;
+	/* A tenth more, for the WAL that is written during the copy. */
+	if (free_bytes < bytes + bytes / 10 && !must_set_aside(ctx, order)) {
+		int rc = pg_make_room(ctx, order, bytes > free_bytes ? bytes - free_bytes : 0, ret_is_emptied, e);
+
+		if (rc != ERR_OK || *ret_is_emptied)
+			return rc;
+	}
+	if (free_bytes >= bytes)
+		return ERR_OK;
+	return err_set(e, ERR_REFUSED,
+	               "a base backup needs %llu MB, but the disk of \"%s\" has %llu MB free: free up space; the old files are "
+	               "kept until the backup is complete",
+	               (unsigned long long)(bytes >> 20), dir, (unsigned long long)(free_bytes >> 20));
+}
+
 int pg_rebuild(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	char clone[DRIVER_PATH_SIZE];
 	struct pg_role role;
 	struct size size;
+	bool is_emptied = false;
 	int rc;
 
 	snprintf(clone, sizeof clone, "%s/" SWAP_NEW, ctx->inst->data_dir);
 	if ((rc = driver_require_stopped(ctx, e)) != ERR_OK || (rc = pg_role_read(ctx, &role, e)) != ERR_OK ||
 	    (rc = pg_role_set_upstream(&role, order, e)) != ERR_OK || (rc = check_peer(ctx, order, &size, e)) != ERR_OK ||
-	    (rc = prepare_dir(ctx, clone, e)) != ERR_OK || (rc = check_room(ctx, size.main_bytes, e)) != ERR_OK ||
-	    (must_set_aside(ctx, order) && (rc = set_aside_check_space(ctx, pg_linked_dirs, e)) != ERR_OK))
+	    (rc = prepare_dir(ctx, clone, e)) != ERR_OK)
+		return rc;
+	rc = find_room(ctx, order, size.main_bytes, &is_emptied, e);
+	if (rc == ERR_OK && !is_emptied && must_set_aside(ctx, order))
+		rc = set_aside_check_space(ctx, pg_linked_dirs, e);
+	if (rc != ERR_OK)
 		return rc;
 	meter_start(clone, "pg_wal", size.bytes);
 	rc = pg_clone(ctx, order, clone, e);
@@ -145,9 +158,9 @@ int pg_rebuild(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *
 		rc = driver_require_stopped(ctx, e);
 	if (rc == ERR_OK)
 		rc = pg_auto_conf_save(ctx, e);
-	if (rc == ERR_OK && must_set_aside(ctx, order))
+	if (rc == ERR_OK && !is_emptied && must_set_aside(ctx, order))
 		rc = set_aside_data_dir(ctx, order, pg_linked_dirs, e);
-	else if (rc == ERR_OK && pg_has_cluster(ctx))
+	else if (rc == ERR_OK && !is_emptied && pg_has_cluster(ctx))
 		rc = pg_only_copy_set_aside(ctx, order, e);
 	if (rc != ERR_OK) {
 		if (file_remove_tree(clone, true, NULL) != ERR_OK)

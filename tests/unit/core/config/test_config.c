@@ -70,7 +70,7 @@ static void commands_and_slots_of_an_instance_are_read_and_checked(void **state)
 	assert_string_equal(c->instances[0].slots[0], "archive");
 	assert_string_equal(c->instances[0].clone.command, "get it");
 	assert_null(c->instances[0].bootstrap.command);
-	assert_int_equal(c->instances[0].slot_ttl_s, 1800);
+	assert_int_equal(c->instances[0].slot_ttl_s, 3 * 86400);
 	assert_int_equal(c->instances[0].stop_limit_s, 60);
 	config_free(c);
 	snprintf(text, sizeof text, "%s    slots: [\"x'y\"]\n", instance);
