@@ -1,0 +1,52 @@
+"""Operations whose checkpoint, shutdown or recovery outlasts every fixed timeout on its way, while it advances."""
+
+import pathlib
+import time
+
+import pytest
+
+import slowdisk
+from scenario import Cell, Group
+from verification import shell
+
+pytestmark = [pytest.mark.lab, pytest.mark.long]
+
+
+def test_slow_checkpoints_do_not_fail_a_switchover_a_rolling_restart_or_a_stop():
+    with slowdisk.preloaded() as slow, Group(Cell("postgresql", "arbiter", (), True)) as group:
+        def run_slowly(table, seconds, *command):
+            group.wait_redundant()
+            group.database_sql(group.vip, slowdisk.dirtying(table, seconds))
+            if table == "restarted":  # a replica writes its pages at shutdown only if it has replayed a checkpoint
+                group.admin_sql(group.vip, "CHECKPOINT")
+            slow.symlink_to("checkpointer")
+            begun = time.monotonic()
+            shell(group, "-y", "group", *command)
+            slow.unlink()
+            assert time.monotonic() - begun > 0.9 * seconds
+
+        group.begin_row()
+        for host in group.data_hosts:
+            group.admin_sql(host, "ALTER SYSTEM SET bgwriter_lru_maxpages = 0; ALTER SYSTEM SET checkpoint_timeout = '1h'; SELECT pg_reload_conf()")
+        run_slowly("switched", 200, "switchover", "main")
+        assert group.primary() == group.replicas[0]
+        run_slowly("restarted", 150, "restart", "main")
+        run_slowly("stopped", 200, "stop", "main")
+        assert not any("the shutdown timed out" in log.read_text() for log in pathlib.Path(group.dir).glob("*/log/mhad.log"))
+
+
+def test_a_primary_that_cannot_be_replaced_finishes_a_long_crash_recovery():
+    with slowdisk.preloaded() as slow, Group(Cell("postgresql", "three", (), True)) as group:
+        group.begin_row()
+        group.database_sql(group.vip, slowdisk.dirtying("big", 40))
+        assert group.write(1)
+        group.wait_replayed()
+        for host in group.replicas[0], group.first:  # without a quorum, the synchronous set stays as it is
+            group.signal(group.all_pids(host))
+        group.crash(group.replicas[0])
+        group.crash(group.first)
+        slow.symlink_to("startup")
+        begun = time.monotonic()
+        group.start(group.first)
+        group.wait_writable(400)
+        assert time.monotonic() - begun > 40 and group.primary() == group.first and group.values() == [1]

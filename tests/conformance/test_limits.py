@@ -1,0 +1,189 @@
+"""Work that grows with the data is limited by progress, and kept logs by free space."""
+
+import contextlib
+import os
+import pathlib
+import pwd
+import shutil
+import signal
+import subprocess
+
+import pytest
+
+import slowdisk
+from dbd import CHECKPOINT, FAST, OK, PROMOTE, REBUILD, STOP, children_of, now_ns
+from test_contract import wait_holds
+from test_postgresql import keep_little_wal, primary, replica, slots, value, wait_slots
+
+MB = 1 << 20
+
+
+def engines(*names):
+    return pytest.mark.parametrize("user", names, indirect=True)
+
+
+@pytest.fixture(name="slow")
+def slow_fixture():
+    with slowdisk.preloaded() as title:
+        yield title
+
+
+def run(user, n, *statements):
+    with user.connect(n) as conn, conn.cursor() as cursor:
+        for sql in statements:
+            cursor.execute(sql)
+
+
+def run_as_root(n, sql):
+    subprocess.run(["mariadb", "--no-defaults", "-uroot", "-S", n.dir + "/run/main/mysql.sock", "-e", sql], check=True)
+
+
+@contextlib.contextmanager
+def own_disk(n):
+    """Yields a function that sets the free space, in MB."""
+    if os.geteuid() != 0:
+        pytest.skip("needs root to mount a small disk")
+    os.makedirs(n.data, exist_ok=True)
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=2g,mode=700,uid=%d" % pwd.getpwnam(n.instance["os_user"]).pw_uid, "small", n.data], check=True)
+    try:
+        yield lambda free: subprocess.run(["mount", "-o", "remount,size=%d" % (shutil.disk_usage(n.data).used + free * MB), n.data], check=True)
+    finally:
+        n.end()
+        subprocess.run(["umount", "-l", n.data], check=True)
+
+
+@engines("postgresql", "opengauss")
+def test_a_slow_shutdown_checkpoint_is_waited_for(slow, user, node):
+    p = primary(node)
+    run(user, p, "CHECKPOINT", slowdisk.dirtying("big", 6))
+    slow.symlink_to("checkpointer")
+    m = p.do(STOP, mode=FAST, grace_ms=5000)
+    assert m.report.is_clean and m.took_ms > 5000
+
+
+@pytest.mark.long
+@engines("postgresql")
+@pytest.mark.parametrize("cause", ["hang", "lease"])
+def test_a_slow_shutdown_is_cut_short(slow, user, node, cause):
+    p = primary(node)
+    run(user, p, slowdisk.dirtying("big", 60))
+    slow.symlink_to("checkpointer")
+    stop = p.send(STOP, mode=FAST, grace_ms=5000)
+    p.wait(lambda r: r.is_progressing)
+    if cause == "hang":
+        os.kill(next(pid for pid, title in children_of(p.server_pid()).items() if "checkpointer" in title), signal.SIGSTOP)
+    else:
+        p.lease(500)
+    m = p.reply(stop, 20)
+    assert m.rc == OK and not m.report.is_clean
+
+
+@engines("mariadb", "mysql")
+def test_a_slow_flush_of_the_buffer_pool_is_waited_for(slow, user, node):
+    settings = ["innodb_buffer_pool_size=64M", "innodb_use_native_aio=0", "innodb_write_io_threads=2", "loose_innodb_idle_flush_pct=0"]
+    p = primary(node, lines=["stop_limit_s: 5"], settings=settings)
+    user.write(p)
+    run(user, p, "CREATE TABLE app.big (v longtext)", "INSERT INTO app.big VALUES (repeat('x', 6000000))")
+    slow.symlink_to(user.engine + "d")
+    assert p.do(STOP, mode=FAST).took_ms > 5000 and "the shutdown timed out" not in p.log()
+
+
+@engines("mariadb", "mysql")
+def test_a_long_transaction_progresses_until_the_applier_is_blocked(user, node):
+    """Our own queries must not pass for progress: a failover would wait forever."""
+    p = primary(node)
+    user.write(p)
+    n = replica(node, p, 2)
+    wait_holds(user, n, 1)
+    n.do(STOP, mode=FAST)
+    n.start_with("innodb_lock_wait_timeout=1000").follow(p)
+    unlock = "SET GLOBAL super_read_only = 0;" if user.engine == "mysql" else ""
+    run_as_root(n, unlock + "SET sql_log_bin = 0; XA START 'x'; UPDATE app.t SET node = 'x'; XA END 'x'; XA PREPARE 'x'")
+    run(user, p, "CREATE TABLE app.big (i int)")
+    run_as_root(p, "SET binlog_format = STATEMENT; BEGIN;" + "INSERT INTO app.big VALUES (SLEEP(0.5));" * 20 + "UPDATE app.t SET node = 'y'; COMMIT")
+    n.wait(lambda r: r.backlog > 0)
+    n.send(PROMOTE, epoch=2, deadline_ns=now_ns() + 55 * 10**9)
+    n.wait(lambda r: r.is_progressing and r.verb_seconds >= 4)
+    n.wait(lambda r: r.verb_seconds >= 20)
+    assert not n.wait(lambda r: r.is_progressing or r.verb_seconds >= 35).is_progressing
+
+
+@pytest.mark.long
+@engines("postgresql")
+def test_a_slot_keeps_wal_while_the_disk_has_room(user, node):
+    with own_disk(node(1)) as set_free:
+        p = primary(node)
+        keep_little_wal(user, p)
+        run(user, p, "SELECT pg_create_physical_replication_slot('mha_n2', true)")
+        run(user, p, *["SELECT pg_logical_emit_message(true, 'x', 'x'), pg_switch_wal()"] * 8, "CHECKPOINT")
+        run(user, p, "SELECT pg_create_physical_replication_slot('mha_n3', true)")
+        assert len(slots(user, p)) == 2
+        set_free(90)
+        wait_slots(user, p, {"mha_n3": False})
+
+
+@pytest.mark.long
+@engines("postgresql")
+def test_a_cascaded_replica_leaves_no_slot_on_the_primary(user, node):
+    p = primary(node)
+    middle, last = replica(node, p, 2), replica(node, p, 3)
+    last.follow(middle)
+    p.wait(lambda r: slots(user, p) == {"mha_n2": True}, 100)
+    assert slots(user, middle)["mha_n3"]
+
+
+@engines("opengauss")
+def test_the_wal_limit_follows_the_free_space(user, node):
+    def limit_gb():
+        return int(value(user, p, "SELECT setting FROM pg_settings WHERE name = 'max_size_for_xlog_prune'")) >> 20
+    with own_disk(node(1)) as set_free:
+        p = primary(node)
+        os.mkdir(p.data + "/pg_xlog")  # the simulator has none
+        set_free(91 * 1024)
+        with open(p.data + "/pg_xlog/sparse", "wb") as wal:
+            wal.truncate(10240 * MB)
+        p.wait(lambda r: limit_gb() == 50)
+        set_free(3 * 1024)
+        p.wait(lambda r: limit_gb() == 6)
+
+
+@engines("mariadb", "mysql")
+def test_binary_logs_are_purged_only_for_space(user, node):
+    with own_disk(node(1)) as set_free:
+        p = primary(node)
+        user.write(p)
+        run_as_root(p, "FLUSH BINARY LOGS;" * 6)
+        files = sorted(pathlib.Path(p.data).glob("binlog.0*"))[-7:-3]
+        for path in files:
+            os.truncate(path, 200 * MB)
+        set_free(500)
+        p.wait_note("purging the oldest", 60)
+        p.wait(lambda r: not files[0].exists())
+        assert files[1].exists()
+
+
+@pytest.mark.long
+@engines("postgresql")
+@pytest.mark.parametrize("case", ["contained", "diverged", "damaged source"])
+def test_a_replica_that_fills_most_of_its_disk_is_copied_if_nothing_is_lost(user, node, case):
+    p = primary(node)
+    run(user, p, slowdisk.dirtying("big", 500))
+    table = value(user, p, "SELECT pg_relation_filepath('big')")
+    with own_disk(node(2)) as set_free:
+        n = replica(node, p, 2)
+        if case == "diverged":
+            n.promote(2)
+            user.write(n)
+        n.do(STOP, mode=FAST)
+        p.do(CHECKPOINT)
+        if case == "damaged source":
+            with open(p.data + "/" + table, "r+b") as pages:
+                os.pwrite(pages.fileno(), b"damage", 4000)
+        set_free(70)
+        m = n.ask(REBUILD, **p.peer())
+        assert (m.rc == OK) == (case == "contained"), m.text
+        assert os.path.getsize(n.data + "/" + table) > 70 * MB
+        if m.rc == OK:
+            n.follow(p)
+            user.write(p)
+            wait_holds(user, n, 1)
