@@ -7,7 +7,6 @@
 #include <inttypes.h>
 #include <string.h>
 
-#define AGAIN_MS 10000
 #define BEGIN_MS 7000 /* a node holds a request back for up to 5 s during an election */
 
 struct follower {
@@ -84,10 +83,7 @@ int operation_run(struct shell *sh, const char *group, const char *verb, json_t 
 	buf_clear(&sh->hint);
 	p.path = api_path("groups", group, "operations");
 	p.limit_ms = until_ms - clock_now_ms();
-	rc = poll_until_finished(sh, &p, e);
-	p.limit_ms = AGAIN_MS;
-	while (rc == ERR_TIMEOUT && poll_is_progressing(sh, group))
-		rc = poll_until_finished(sh, &p, e);
+	rc = poll_while_progressing(sh, p, group, e);
 	if (rc == ERR_OK)
 		*ret = f.answer;
 	return rc;

@@ -7,6 +7,7 @@
 
 #include <unistd.h>
 
+#define AGAIN_MS 10000
 #define EVERY_US 250000
 
 static enum poll_state poll_once(struct shell *sh, const struct poll *p, struct err *result)
@@ -62,6 +63,16 @@ bool poll_is_progressing(struct shell *sh, const char *group)
 		}
 	}
 	return false;
+}
+
+int poll_while_progressing(struct shell *sh, struct poll p, const char *group, struct err *e)
+{
+	int rc = poll_until_finished(sh, &p, e);
+
+	p.limit_ms = AGAIN_MS;
+	while (rc == ERR_TIMEOUT && poll_is_progressing(sh, group))
+		rc = poll_until_finished(sh, &p, e);
+	return rc;
 }
 
 const json_t *poll_group(const json_t *reply, const char *group)

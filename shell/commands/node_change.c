@@ -44,7 +44,7 @@ static int wait_until_gone(struct shell *sh, const char *name, struct err *e)
 {
 	struct waiting w = {.node = name};
 	struct poll p = {.path = "/v1/nodes", .limit_ms = LEAVE_MS, .look = look_at_removal, .arg = &w, .what = "the removal"};
-	int rc = poll_until_finished(sh, &p, e);
+	int rc = poll_while_progressing(sh, p, NULL, e);
 
 	if (rc == ERR_OK)
 		shell_say("node %s has left the cluster", name);
@@ -142,7 +142,7 @@ static int wait_until_free(struct shell *sh, const char *name, struct err *e)
 	                 .look = look_at_primaries,
 	                 .arg = &w,
 	                 .what = "the switchover"};
-	int rc = poll_until_finished(sh, &p, e);
+	int rc = poll_while_progressing(sh, p, NULL, e);
 
 	if (rc == ERR_TIMEOUT)
 		shell_hint(sh,
