@@ -8,7 +8,7 @@ import time
 import pytest
 
 import released
-from lab import wait_for, why_not
+from lab import incomplete, wait_for, why_not
 from storenode import BIN
 
 pytestmark = [pytest.mark.lab, pytest.mark.long, pytest.mark.seconds(1800)]
@@ -30,10 +30,14 @@ def as_root(lab, *words):
 
 
 def wait_replicating(lab, value):
-    def is_on_both():
+    """The commit needs the replica's acknowledgment."""
+    def is_redundant():
+        return not incomplete(as_root(lab, "cluster", "status") | {"nodes": []})
+
+    def is_written():
         lab.database_sql(lab.vip, f"INSERT INTO t VALUES ({value})", check=False)
-        return all(lab.database_sql(host, "SELECT max(v) FROM t", check=False) == str(value) for host in ("n1", "n2"))
-    wait_for("a row on both servers", is_on_both, 120, 0.5)
+        return lab.database_sql(lab.vip, "SELECT max(v) FROM t", check=False) == str(value)
+    wait_for("a synchronous commit", lambda: is_redundant() and is_written() and is_redundant(), 120, 0.5)
 
 
 def is_undated(lab, host, name):
