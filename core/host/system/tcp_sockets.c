@@ -74,13 +74,14 @@ int tcp_sockets_list(tcp_socket_cb cb, struct err *e)
 
 uint64_t tcp_sockets_accepted(void)
 {
+	static int fd = -1; /* stays open: it is read ten times a second */
 	char text[8192];
-	int fd = open("/proc/net/snmp", O_RDONLY | O_CLOEXEC);
-	ssize_t got = fd >= 0 ? read(fd, text, sizeof text - 1) : 0;
 	const char *at;
+	ssize_t got;
 
-	if (fd >= 0)
-		close(fd);
+	if (fd < 0)
+		fd = open("/proc/net/snmp", O_RDONLY | O_CLOEXEC);
+	got = pread(fd, text, sizeof text - 1, 0);
 	text[got > 0 ? got : 0] = '\0';
 	at = strstr(text, "\nTcp:"); /* the names; the values are on the next line */
 	at = at != NULL ? strchr(at + 1, '\n') : NULL;

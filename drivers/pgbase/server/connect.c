@@ -50,8 +50,10 @@ void pg_close_session(struct driver_ctx *ctx)
 {
 	struct pg *pg = pg_of(ctx);
 
-	if (pg != NULL)
-		pg_disconnect(pg);
+	if (pg == NULL)
+		return;
+	pg_disconnect(pg);
+	PQfinish(pg->upstream);
 	free(pg);
 	ctx->own = NULL;
 }

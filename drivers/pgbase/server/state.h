@@ -109,6 +109,8 @@ struct pg {
 	struct pg_permanent permanent;           /* pg_upkeep: as read last */
 	struct pg_goal goals[PG_SLOTS_MAX];      /* pg_upkeep: of goals_since */
 	char goals_since[48];
+	PGconn *upstream; /* see upstream_session.h */
+	int64_t upstream_until_ms;
 	int64_t starting_until_ms; /* pg_connect: believes postmaster.pid so long; 0: it does not say "starting" */
 	int64_t login_due_ms;      /* pg_observe_service: when to try a new session again */
 	struct {

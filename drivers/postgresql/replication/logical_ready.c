@@ -13,6 +13,7 @@
 #include "drivers/host/file.h"
 #include "drivers/pgbase/server/connect.h"
 #include "drivers/postgresql/replication/replication.h"
+#include "drivers/postgresql/replication/upstream_session.h"
 
 #include <fcntl.h>
 #include <inttypes.h>
@@ -201,7 +202,6 @@ static int note_ready(struct driver_ctx *ctx, const char *stamp, const struct lo
 
 int pg_logical_track(struct driver_ctx *ctx, const struct pg_role *role, struct err *e)
 {
-	struct dbd_msg peer = {.peer_port = role->port};
 	struct pg_slots wanted;
 	struct look l = {0};
 	bool is_known = false;
@@ -210,12 +210,9 @@ int pg_logical_track(struct driver_ctx *ctx, const struct pg_role *role, struct 
 
 	if (rc != ERR_OK || wanted.count == 0 || (rc = read_stamp(ctx, stamp, e)) != ERR_OK)
 		return rc;
-	str_copy(peer.peer_node, sizeof peer.peer_node, role->upstream);
-	str_copy(peer.peer_host, sizeof peer.peer_host, role->host);
-	if ((rc = pg_connect_peer(ctx, &peer, PEER_LIMIT_MS, &l.peer, e)) != ERR_OK)
+	if ((rc = pg_upstream_session(ctx, role, &l.peer, e)) != ERR_OK)
 		return rc;
 	rc = ask_primary(role, &l, &is_known, e);
-	PQfinish(l.peer);
 	if (rc == ERR_OK && is_known) {
 		rc = follow_all(ctx, &wanted, &l, e);
 		noted = note_ready(ctx, stamp, &l, rc == ERR_OK ? e : NULL);

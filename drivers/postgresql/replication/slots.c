@@ -15,6 +15,7 @@
 #include "drivers/postgresql/log/log.h"
 #include "drivers/postgresql/replication/archive_backlog.h"
 #include "drivers/postgresql/replication/replication.h"
+#include "drivers/postgresql/replication/upstream_session.h"
 #include "drivers/postgresql/server/hba.h"
 #include "drivers/postgresql/server/restore_command.h"
 
@@ -193,13 +194,10 @@ static void release_cascaded(struct driver_ctx *ctx, PGconn *upstream)
  * PQclear. */
 static int ask_upstream(struct driver_ctx *ctx, const struct pg_role *role, PGresult **ret, struct err *e)
 {
-	struct dbd_msg peer = {.peer_port = role->port};
 	PGconn *conn;
 	int rc;
 
-	str_copy(peer.peer_node, sizeof peer.peer_node, role->upstream);
-	str_copy(peer.peer_host, sizeof peer.peer_host, role->host);
-	rc = pg_connect_peer(ctx, &peer, PEER_LIMIT_MS, &conn, e);
+	rc = pg_upstream_session(ctx, role, &conn, e);
 	if (rc != ERR_OK)
 		return rc;
 	if (role->slot[0] != '\0')
@@ -212,7 +210,6 @@ static int ask_upstream(struct driver_ctx *ctx, const struct pg_role *role, PGre
 		            PEER_LIMIT_MS, ret, e);
 	if (rc == ERR_OK)
 		release_cascaded(ctx, conn);
-	PQfinish(conn);
 	return rc == ERR_OK ? rc : err_wrap(e, "slots of node \"%s\"", role->upstream);
 }
 
@@ -236,7 +233,6 @@ static int drop_if_on_peer(struct driver_ctx *ctx, PGconn *peer, const char *slo
 /* PostgreSQL 17 synchronizes no slot to a former primary while it still has its original of one. */
 static int drop_stale_failover_slots(struct driver_ctx *ctx, const struct pg_role *role, struct err *e)
 {
-	struct dbd_msg peer = {.peer_port = role->port};
 	PGconn *conn = NULL;
 	PGresult *r;
 	int rc;
@@ -249,13 +245,10 @@ static int drop_stale_failover_slots(struct driver_ctx *ctx, const struct pg_rol
 	              QUERY_LIMIT_MS, &r, e);
 	if (rc != ERR_OK)
 		return rc;
-	str_copy(peer.peer_node, sizeof peer.peer_node, role->upstream);
-	str_copy(peer.peer_host, sizeof peer.peer_host, role->host);
 	if (PQntuples(r) > 0)
-		rc = pg_connect_peer(ctx, &peer, PEER_LIMIT_MS, &conn, e);
+		rc = pg_upstream_session(ctx, role, &conn, e);
 	for (int i = 0; rc == ERR_OK && i < PQntuples(r); i++)
 		rc = drop_if_on_peer(ctx, conn, PQgetvalue(r, i, 0), e);
-	PQfinish(conn);
 	PQclear(r);
 	return rc;
 }
@@ -371,6 +364,7 @@ static int keep_slots(struct driver_ctx *ctx, struct err *e)
 	if (theirs != NULL && is_standby && orphan_ms > ORPHAN_MS)
 		orphan_ms = ORPHAN_MS;
 	PQclear(theirs);
+	pg_upstream_release(ctx, &role);
 	if (rc == ERR_OK)
 		rc = pg_permanent_drop(ctx, &pg_of(ctx)->permanent, e);
 	if (rc == ERR_OK)
