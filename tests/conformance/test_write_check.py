@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from dbd import CONTINUE, FAST, STOP
+from dbd import FAST, PROMOTE_CONTINUE, STOP
 from test_contract import primary, replica_of
 from test_mysql import admin
 from test_outside_changes import engines
@@ -26,7 +26,7 @@ def skip_ids(p, option, argument, file):
     p.do(STOP, mode=FAST)
     for command in [program, option, argument, p.data], ["truncate", "-s", "256K", file]:
         subprocess.run(command, check=True, user="postgres", cwd=p.data, stdout=subprocess.DEVNULL)
-    p.promote(p.epoch + 1, mode=CONTINUE)
+    p.promote(p.epoch + 1, mode=PROMOTE_CONTINUE)
 
 
 def skip_xids(p, files):
