@@ -57,6 +57,19 @@ def cpu_s(pid):
         return sum(int(x) for x in f.read().rpartition(")")[2].split()[11:15]) / TICKS
 
 
+def written_bytes(pids):
+    """{pid: what it has sent to a disk}, its children that have ended included."""
+    written = {}
+    for pid in pids:
+        try:
+            with open("/proc/%d/io" % pid, encoding="ascii") as f:
+                counters = dict(line.split(": ") for line in f)
+        except OSError:  # it has ended meanwhile
+            continue
+        written[pid] = int(counters["write_bytes"]) - int(counters["cancelled_write_bytes"])
+    return written
+
+
 class Node:
     """pids(): the processes of a host at this moment."""
 
@@ -65,13 +78,17 @@ class Node:
 
     def begin(self):
         self.spent = {pid: cpu_s(pid) for pid in managers_of(self.pids())}
+        self.written = written_bytes(self.pids())
         self.begun = time.monotonic()
 
     def end(self):
-        """{"pss": MiB, "alone": MiB, "cpu": percent of a core}"""
+        """{"pss": MiB, "alone": MiB, "cpu": percent of a core, "written" and "with_database": MB a day}"""
         pids = managers_of(self.pids())
         used = sum(cpu_s(pid) - self.spent.get(pid, 0) for pid in pids)
-        return {"cpu": 100 * used / (time.monotonic() - self.begun), "pss": sum(map(pss_kib, pids)) / 1024,
+        seconds = time.monotonic() - self.begun
+        daily = {pid: (total - self.written.get(pid, 0)) * 86400 / seconds / 1e6 for pid, total in written_bytes(self.pids()).items()}
+        return {"cpu": 100 * used / seconds, "pss": sum(map(pss_kib, pids)) / 1024,
+                "written": sum(daily.get(pid, 0) for pid in pids), "with_database": sum(daily.values()),
                 "alone": len(set().union(*map(frames_of, pids))) * PAGE / 2**20}
 
 
@@ -86,6 +103,7 @@ def measure(clusters, seconds):
 
 
 WHAT = (("pss", "memory, PSS, MiB"), ("alone", "memory on a dedicated host, MiB"), ("cpu", "CPU, % of a core"))
+WRITES = (("written", "written, MB a day"), ("with_database", "written with the database, MB a day"))
 WHERE = (("primary", "the primary's node"), ("other", "another node"))
 
 
@@ -94,9 +112,10 @@ def rows(results, titles):
     names = list(titles)
     out = [["", *titles.values(), "ratio"]]
     for where, place in WHERE:
-        for key, what in WHAT:
+        for key, what in WHAT + WRITES:
             values = [results[name][where][key] for name in names]
-            out.append(["%s, %s" % (place, what), *("%.2f" % v if key == "cpu" else "%.1f" % v for v in values), "%.1f" % (values[1] / values[0])])
+            ratio = "%.1f" % (values[1] / values[0]) if values[0] > 0 else "-"
+            out.append(["%s, %s" % (place, what), *("%.2f" % v if key == "cpu" else "%.1f" % v for v in values), ratio])
     return out
 
 
