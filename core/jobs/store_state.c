@@ -96,6 +96,7 @@ static void answer_cb(void *arg, const struct store_answer *got)
 	str_copy(store_states.answer.name, sizeof store_states.answer.name, column(got->res, "state"));
 	str_copy(store_states.answer.detail, sizeof store_states.answer.detail, column(got->res, "detail"));
 	str_copy(store_states.answer.blocker, sizeof store_states.answer.blocker, column(got->res, "blocker"));
+	store_states.answer.is_full = strcmp(column(got->res, "is_full"), "t") == 0;
 	store_states.answer.is_voting = strcmp(column(got->res, "is_voting"), "t") == 0;
 	store_states.failure[0] = '\0';
 	store_states.answered_ms = clock_now_ms();

@@ -19,6 +19,7 @@ struct store_state {
 	char detail[NOTE_SIZE];
 	bool is_voting;    /* the process answers, is caught up and is a Raft voter */
 	char blocker[160]; /* the session that blocks its writers, or ""; not sent, since only the leader has one */
+	bool is_full;      /* the database is at or near its size limit; not sent either */
 };
 
 /* A heartbeat and what its sender says about itself as a store member. */

@@ -68,6 +68,7 @@ void verdict_judge(const struct ctl *ctl, const char *no_leader, struct health *
 	struct health_input in = {.now_ms = clock_now_ms(),
 	                          .voters = agent_voters(host_agent())->members,
 	                          .blocker = heartbeats_store(this_node->self)->blocker,
+	                          .is_store_full = heartbeats_store(this_node->self)->is_full,
 	                          .no_leader = no_leader};
 
 	if (no_leader == NULL && !agent_lease_is_valid(host_agent(), "controller", in.now_ms))

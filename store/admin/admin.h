@@ -67,4 +67,7 @@ void admin_on_lease(struct admin *a, void (*cb)(void *arg), void *arg);
 /* For SHOW mha.node: cb names the session that has been blocking writers for long, or leaves the text empty. */
 void admin_set_blocker_source(struct admin *a, void (*cb)(void *arg, char *text, size_t size), void *arg);
 
+/* Whether the users' database is at or near its size limit, as the leader has last measured it. */
+void admin_set_full(struct admin *a, bool is_full);
+
 #endif

@@ -51,6 +51,7 @@ struct admin {
 	void *on_lease_arg;
 	void (*describe_blocker)(void *arg, char *text, size_t size);
 	void *blocker_arg;
+	bool is_full;
 	bool is_closing;
 	unsigned parts_open; /* connections and calls */
 	void (*done)(void *arg);

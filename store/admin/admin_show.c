@@ -12,12 +12,17 @@ void admin_set_blocker_source(struct admin *a, void (*cb)(void *arg, char *text,
 	a->blocker_arg = arg;
 }
 
+void admin_set_full(struct admin *a, bool is_full)
+{
+	a->is_full = is_full;
+}
+
 void admin_show_node(struct call *call)
 {
 	static const char *const columns[] = {"name",      "id",        "address",        "cluster_uuid",
 	                                      "profile",   "leader_id", "leader_address", "is_leader",
 	                                      "revision",  "state",     "detail",         "committed_index",
-	                                      "is_voting", "blocker",   "user_revision"};
+	                                      "is_voting", "blocker",   "user_revision",  "is_full"};
 	struct admin *a = call->admin;
 	const struct node_leader *l = node_leader(a->node);
 	struct raft_status status = node_status(a->node);
@@ -36,7 +41,8 @@ void admin_show_node(struct call *call)
 	                     committed_index,
 	                     status.is_voting ? "t" : "f",
 	                     blocker,
-	                     user_revision};
+	                     user_revision,
+	                     a->is_full && l->is_self ? "t" : "f"};
 	struct admin_result r = {
 	        .sqlstate = "00000",
 	        .message = "",

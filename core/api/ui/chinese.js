@@ -264,6 +264,7 @@ const vips = [
 
 /* core/control/health, and a node's own view while there is no leader. */
 const health = [
+  ["the store's database is at or near its size limit: delete rows or drop tables", '内置存储的数据库已达到或接近容量上限：请删除数据或表'],
   ['writes to the store are waiting for session {*}: see `store sessions`', '内置存储的写入正在等待会话 {1}：请查看 `store sessions`'],
   ['{} runs an older release that does not report the health of its store, VIPs and replication: upgrade it', '{1} 的版本较旧，不上报内置存储、VIP 和复制的健康状况，请升级'],
   ['the clock of {} shows a date before 2026: set it', '{1} 的时钟早于 2026 年，请校准'],

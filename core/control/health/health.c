@@ -102,6 +102,9 @@ static void judge_store(const struct health_input *in, int working, struct healt
 	if (in->blocker != NULL && in->blocker[0] != '\0')
 		health_add(h, HEALTH_STORE_BLOCKED, HEALTH_NO_INDEX, NODE_NONE,
 		           "writes to the store are waiting for session %s: see `store sessions`", in->blocker);
+	if (in->is_store_full)
+		health_add(h, HEALTH_STORE_BLOCKED, HEALTH_NO_INDEX, NODE_NONE,
+		           "the store's database is at or near its size limit: delete rows or drop tables");
 	h->store_tolerance = spare > 0 ? spare : 0;
 	if (spare > 0 || node_set_count(in->members) == 1)
 		return;

@@ -115,6 +115,7 @@ struct health_input {
 	node_set voters;       /* those whose votes count for leases and in Raft */
 	const char *no_leader; /* borrowed: why no leader holds a quorum's lease; NULL: this node is that leader */
 	const char *blocker;   /* borrowed: the session that blocks the store's writers; NULL or "": none */
+	bool is_store_full;
 	struct health_node_input nodes[MAX_NODES];
 	bool is_copy[MAX_GROUPS]; /* the group is restored from the backups of another one */
 };

@@ -4,11 +4,13 @@
 #include "store/dq/names.h"
 #include "store/frontend/work/database.h"
 #include "store/frontend/work/work.h"
+#include "store/shim/size_limit.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #define ROWS_MIN        100
+#define FULL_MB         (SIZE_LIMIT_DATABASE_MB * 95 / 100)
 #define PAUSE_MS        10000
 #define PAUSE_FACTOR    50 /* a round is followed by a pause of so many times its duration */
 #define PAUSE_MAX_MS    60000
@@ -17,7 +19,10 @@
 /* Only a text that begins with its verb is tried on the event loop, where one step of these queries could take too long. */
 #define OFF_LOOP "/**/"
 
-#define TABLES OFF_LOOP "SELECT name FROM pragma_table_list WHERE schema = 'main' AND type = 'table' AND name <> 'mha_change'"
+/* Their names, and the megabytes that the whole database uses. */
+#define TABLES                                                                                                                 \
+	OFF_LOOP "SELECT name, (SELECT (page_count - freelist_count) / 256 FROM pragma_page_count, pragma_freelist_count)"     \
+	         " FROM pragma_table_list WHERE schema = 'main' AND type = 'table' AND name <> 'mha_change'"
 
 /* The number of rows, that number according to the statistics, and whether they lack an index. */
 #define SURVEY                                                                                                                 \
@@ -131,8 +136,10 @@ static void listed_cb(void *arg, const struct work_result *r)
 {
 	struct statistics *s = arg;
 
+	if (r->row_count > 0)
+		admin_set_full(s->who.ws->admin, r->values[1].u.i >= FULL_MB);
 	for (size_t i = 0; i < r->row_count; i++) {
-		const char *name = r->values[i].u.s.data;
+		const char *name = r->values[2 * i].u.s.data;
 
 		if (strcmp(name, "sqlite_stat1") == 0)
 			s->has_stat_table = true;

@@ -12,6 +12,10 @@ INT8 = 20
 NUMBERS = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n)"
 
 
+def is_full(c):
+    return c.cursor(row_factory=psycopg.rows.dict_row).execute("SHOW mha.node").fetchone()["is_full"] == "t"
+
+
 def test_as_many_parameters_as_allowed(trio):  # noqa: F811
     values = [b"%d" % i for i in range(PARAMS)]
     insert = "INSERT INTO many VALUES " + ",".join(f"(${i},${i + 1},${i + 2})" for i in range(1, PARAMS, 3))
@@ -148,10 +152,12 @@ def test_a_full_database_accepts_deletes_and_the_clusters_records():
         with pytest.raises(psycopg.errors.ProgramLimitExceeded, match="size limit of 512 MB"):
             for _ in range(1000):
                 c.execute("INSERT INTO filled VALUES (zeroblob(4000))")
+        wait_for(lambda: is_full(c), "the leader reports the full database", 120)
         c.execute("INSERT INTO t VALUES ('fits into a page')")
         assert cluster.nodes[0].psql("-c", "CREATE TABLE more AS SELECT zeroblob(100000)", db="mha").returncode == 0
         c.execute("DELETE FROM filled WHERE rowid <= 1000")
         fill(c, "filled", 1)
         c.execute("DROP TABLE filled")
+        wait_for(lambda: not is_full(c), "free pages count as space", 120)
         c.execute("VACUUM")
         assert int(one(c, "PRAGMA page_count")) < 20
