@@ -78,7 +78,8 @@ def test_clients_snapshots_and_joins_survive_the_migration():
         boot(lab, {"arb": 0})
         wait_migrated(lab)
         lab.shell("n1", "cert", "rotate", "arb")
-        wait_for("revocations", lambda: sum(c["name"] == "arb" and not c["revoked"] for c in as_root(lab, "cert", "show").get("certificates", [])) == 1)
+        wait_for("revocations",
+                 lambda: sum(c["name"] == "arb" and not c["revoked"] for c in as_root(lab, "cert", "show").get("certificates", [])) == 1)
         lab.crash("arb")
         lab.restore("arb")
         lab.start("arb")
