@@ -44,7 +44,8 @@ def own_disk(n):
     if os.geteuid() != 0:
         pytest.skip("needs root to mount a small disk")
     os.makedirs(n.data, exist_ok=True)
-    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=2g,mode=700,uid=%d" % pwd.getpwnam(n.instance["os_user"]).pw_uid, "small", n.data], check=True)
+    uid = pwd.getpwnam(n.instance["os_user"]).pw_uid
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=2g,mode=700,uid=%d" % uid, "small", n.data], check=True)
     try:
         yield lambda free: subprocess.run(["mount", "-o", "remount,size=%d" % (shutil.disk_usage(n.data).used + free * MB), n.data], check=True)
     finally:
