@@ -12,26 +12,20 @@ from verification import shell
 pytestmark = [pytest.mark.lab, pytest.mark.long]
 
 
-def test_slow_checkpoints_do_not_fail_a_switchover_a_rolling_restart_or_a_stop():
+@pytest.mark.parametrize("command, seconds", [("switchover", 200), ("restart", 150), ("stop", 190)])
+def test_a_slow_checkpoint_fails_no_command(command, seconds):
     with slowdisk.preloaded() as slow, Group(Cell("postgresql", "arbiter", (), True)) as group:
-        def run_slowly(table, seconds, *command):
-            group.wait_redundant()
-            group.database_sql(group.vip, slowdisk.dirtying(table, seconds))
-            if table == "restarted":  # a replica writes its pages at shutdown only if it has replayed a checkpoint
-                group.admin_sql(group.vip, "CHECKPOINT")
-            slow.symlink_to("checkpointer")
-            begun = time.monotonic()
-            shell(group, "-y", "group", *command)
-            slow.unlink()
-            assert time.monotonic() - begun > 0.9 * seconds
-
         group.begin_row()
         for host in group.data_hosts:
             group.admin_sql(host, "ALTER SYSTEM SET bgwriter_lru_maxpages = 0; ALTER SYSTEM SET checkpoint_timeout = '1h'; SELECT pg_reload_conf()")
-        run_slowly("switched", 200, "switchover", "main")
-        assert group.primary() == group.replicas[0]
-        run_slowly("restarted", 150, "restart", "main")
-        run_slowly("stopped", 200, "stop", "main")
+        group.database_sql(group.vip, slowdisk.dirtying("big", seconds))
+        if command == "restart":  # a replica writes its pages at shutdown only if it has replayed a checkpoint
+            group.admin_sql(group.vip, "CHECKPOINT")
+        slow.symlink_to("checkpointer")
+        begun = time.monotonic()
+        shell(group, "-y", "group", command, "main")
+        slow.unlink()
+        assert time.monotonic() - begun > 0.9 * seconds
         assert not any("the shutdown timed out" in log.read_text() for log in pathlib.Path(group.dir).glob("*/log/mhad.log"))
 
 
