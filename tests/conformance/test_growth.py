@@ -40,7 +40,8 @@ def test_the_log_is_rotated_whether_the_server_runs_or_not(user, node):
 def test_starts_and_checks_leave_no_noise_in_the_log(user, node):
     p = primary(node)
     n = replica_of(p, node, 2)
-    sessions = "SELECT array_agg(pid) FROM pg_stat_activity WHERE application_name = 'mha-dbd' AND client_port > 0 AND backend_start < now() - interval '5 s'"
+    sessions = """SELECT count(*) FROM pg_stat_activity
+                  WHERE application_name = 'mha-dbd' AND client_port > 0 AND backend_start < now() - interval '5 s'"""
     p.wait(lambda r: value(user, p, sessions))  # the replica does not log in again for each check
     for text in log_of(p).read_text(), log_of(n).read_text():
         assert "skipping missing" not in text and text.count("the database system is") <= 3, text

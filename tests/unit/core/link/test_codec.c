@@ -52,7 +52,7 @@ static void a_heartbeat_comes_back_as_it_was(void **state)
 	                     "a hook's words",
 	                     2,
 	                     programs,
-	                     {"ok", "", true, ""},
+	                     {.name = "ok", .is_voting = true},
 	                     8,
 	                     "a conflict",
 	                     1798000000,

@@ -20,6 +20,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -175,6 +176,7 @@ static void configuration_files_are_read_as_the_server_reads_them(void **state)
 
 static void other_settings_are_learnt_anew(void **state)
 {
+	struct stat st;
 	char path[DRIVER_PATH_SIZE];
 	char *lines[] = {(char[]){"work_mem=1MB"}};
 
@@ -183,12 +185,12 @@ static void other_settings_are_learnt_anew(void **state)
 	inst.settings = lines;
 	inst.settings_count = 1;
 	assert_int_equal(pg_settings_write(&ctx, NULL), ERR_OK);
-	assert_int_equal(file_write(driver_path(&ctx, PG_NEEDED, path), "", 0, NULL), ERR_OK);
+	assert_int_equal(file_write(driver_path(&ctx, PG_NEEDED, path), "#", 1, NULL), ERR_OK);
 	assert_int_equal(pg_settings_write(&ctx, NULL), ERR_OK);
-	assert_true(file_exists(path));
+	assert_true(stat(path, &st) == 0 && st.st_size == 1);
 	lines[0][9] = '2';
 	assert_int_equal(pg_settings_write(&ctx, NULL), ERR_OK);
-	assert_false(file_exists(driver_path(&ctx, PG_NEEDED, path)));
+	assert_true(stat(path, &st) == 0 && st.st_size == 0);
 	free(ctx.own);
 }
 
