@@ -86,8 +86,8 @@ static void judge_dates(const struct ctl *c, const struct health_input *in, stru
 			           "the clock of %s shows a date before 2026: set it", view_node_name(c, node));
 		else if (llabs(ahead_s) > CLOCKS_APART_S)
 			health_add(h, HEALTH_CLOCK_WRONG, HEALTH_NO_INDEX, node,
-			           "the clock of %s is %lld min apart from that of %s: correct the wrong one",
-			           view_node_name(c, node), (llabs(ahead_s) + 30) / 60, view_node_name(c, best));
+			           "the clock of %s is %u min apart from that of %s: correct the wrong one",
+			           view_node_name(c, node), (unsigned)((llabs(ahead_s) + 30) / 60), view_node_name(c, best));
 	}
 }
 
