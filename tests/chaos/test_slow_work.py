@@ -12,8 +12,9 @@ from verification import shell
 pytestmark = [pytest.mark.lab, pytest.mark.long]
 
 
-@pytest.mark.parametrize("command, seconds", [("switchover", 200), ("restart", 150), ("stop", 190)])
+@pytest.mark.parametrize("command, seconds", [("switchover", 200), ("restart", 150), ("stop", 100)])
 def test_a_slow_checkpoint_fails_no_command(command, seconds):
+    """A stop takes twice as long: the replica shuts down after the primary."""
     with slowdisk.preloaded() as slow, Group(Cell("postgresql", "arbiter", (), True)) as group:
         group.begin_row()
         for host in group.data_hosts:
