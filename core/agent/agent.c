@@ -307,6 +307,7 @@ static void take_event(struct agent *a, const struct agent_event *e, struct agen
 		in->is_dbd_up = e->type == AGENT_DBD_UP;
 		in->is_report_known = false;
 		in->verb = 0;
+		repair_end_silence(&in->repair);
 		in->lease_pushed_ms = 0;
 		in->dbd_heard_ms = a->now_ms;
 		break;

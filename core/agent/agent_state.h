@@ -3,24 +3,19 @@
 #define AGENT_AGENT_STATE_H
 
 #include "core/agent/agent.h"
+#include "core/agent/repair.h"
 
 #define SENT_RING        64   /* heartbeats whose sending time is remembered */
 #define INSTANCES_A_MS   4    /* whose news may wait together for a heartbeat */
 #define RETRY_MS         1000 /* after a verb failed */
 #define CONFIG_RETRY_MS  5000 /* after a start failed for the settings or the host */
 #define RETRY_DOUBLINGS  6    /* a clone costs its source a checkpoint and a lot of reading: tried again after up to a minute */
-#define NOT_RECEIVING_MS 8000 /* a replica that follows a living primary and receives nothing for so long is diverged */
-#define MAX_REWINDS      2    /* in vain, before a clone */
-#define RECEIVING_MS     1000 /* one whose upstream has no WAL for it connects again and again, and is refused each time */
 #define ORDER_FRESH_MS   3000 /* an older order says nothing about how the primary is now */
 #define STALL_MEMORY_MS  10000 /* after a disk stall, hosts need different times to work off their backlog */
-#define VIPD_PATIENCE_MS 400  /* an unanswered request */
-#define DBD_PATIENCE_MS  2000 /* silence of a guard that reports every 400 ms */
+#define VIPD_PATIENCE_MS 400   /* an unanswered request */
+#define DBD_PATIENCE_MS  2000  /* silence of a guard that reports every 400 ms */
 #define STORE_PATIENCE_MS                                                                                                      \
 	10000 /* without an order, which comes every second: the store has no quorum, this is no election any more */
-
-/* How a replica that cannot just follow is brought back; each step is tried when the one before did not do. */
-enum rejoin { REJOIN_FOLLOW, REJOIN_REWIND, REJOIN_REBUILD };
 
 /* The group's read-only VIPs on this node (reads.h). */
 struct reads {
@@ -41,9 +36,9 @@ struct instance {
 	int64_t dbd_heard_ms;
 	int64_t report_ms;
 	struct dbd_report report;
-	node_set sync_members; /* as the report names them */
+	node_set sync_members;    /* as the report names them */
 	int64_t stalled_until_ms; /* a disk stall is reported until then */
-	bool is_left;          /* its server has ended, and no verb was the reason */
+	bool is_left;             /* its server has ended, and no verb was the reason */
 
 	bool is_ordered;
 	struct order order;
@@ -68,15 +63,12 @@ struct instance {
 	uint64_t created_epoch; /* CREATE was answered for this epoch */
 	bool is_sync_settled;   /* the verb that set the server's sync members has ended well: sync_since is theirs */
 	enum rejoin rejoin;
-	bool is_reinit;                 /* the operator wants a fresh copy, whatever this one is like */
-	bool is_verb_stale;             /* the verb in progress is in the way of a newer order */
-	bool is_rejoining;              /* a rewind or a clone has begun, and the server has not streamed since */
-	unsigned clone_failures;        /* in a row */
-	unsigned rewinds;               /* that went well, and did not help so far */
-	bool is_cloned;                 /* the same for a clone */
-	uint64_t rejoined_epoch;        /* the primary's past up to this epoch was undone by a rewind or a clone */
-	int64_t receiving_since_ms;     /* 0: receives nothing */
-	int64_t not_receiving_since_ms; /* 0: receives, or need not */
+	bool is_reinit;          /* the operator wants a fresh copy, whatever this one is like */
+	bool is_verb_stale;      /* the verb in progress is in the way of a newer order */
+	bool is_rejoining;       /* a rewind or a clone has begun, and the server has not streamed since */
+	unsigned clone_failures; /* in a row */
+	uint64_t rejoined_epoch; /* the primary's past up to this epoch was undone by a rewind or a clone */
+	struct repair repair;
 
 	int64_t lease_pushed_ms; /* deadline the guard was told last */
 	int64_t vip_until_ms;    /* vipd may hold addresses or the port until then; 0: released and confirmed */

@@ -38,13 +38,6 @@ static const char *role_text(enum order_role r)
 	return texts[r];
 }
 
-/* What did not help with one primary may with the next. */
-static void forget_repairs(struct instance *in)
-{
-	in->rewinds = 0;
-	in->is_cloned = false;
-}
-
 /* It may have been begun by this process' predecessor. */
 static bool is_copying(const struct instance *in)
 {
@@ -75,8 +68,8 @@ void instance_take_order(struct agent *a, const struct order *o, struct agent_up
 
 	if (in == NULL || in->retirement != RETIRE_NO || !is_acceptable(a, in, o))
 		return;
-	if (in->is_ordered && o->primary != in->order.primary)
-		forget_repairs(in);
+	if (in->is_ordered && o->primary != in->order.primary) /* what did not help with one primary may with the next */
+		in->repair = (struct repair){0};
 	if (is_copying(in) && ends_copy(in, o))
 		in->is_verb_stale = true;
 	if (!in->is_ordered || o->step != in->order.step || o->role != in->order.role) {
@@ -85,7 +78,7 @@ void instance_take_order(struct agent *a, const struct order *o, struct agent_up
 		in->error[0] = '\0';
 		in->retry_ms = 0;
 		in->rejoin = REJOIN_FOLLOW;
-		in->not_receiving_since_ms = 0;
+		repair_end_silence(&in->repair);
 		in->is_reinit = false;
 		a->is_beat_due = true;
 		if (o->role == ORDER_REPLICA && !o->is_rejoin && in->is_dbd_up && in->report.is_receiving)
@@ -143,6 +136,7 @@ static void take_report(struct agent *a, struct instance *in, const struct dbd_r
 	if (in->report.process == DBD_PROC_ABSENT && r->process != DBD_PROC_ABSENT)
 		in->error[0] = '\0'; /* that there is none */
 	note_disk_stall(a, in, r);
+	repair_observe(&in->repair, r, a->now_ms);
 	in->report = *r;
 	in->is_report_known = true;
 	if (instance_is_running(in))
@@ -160,34 +154,15 @@ static void take_report(struct agent *a, struct instance *in, const struct dbd_r
 	}
 }
 
-/* It follows in vain. When neither rewinds nor a clone have helped, the fault lies elsewhere (a setting, the network), and
- * another copy of a large database would only do harm. */
-static enum rejoin repair_of(const struct instance *in)
-{
-	if (in->rewinds < MAX_REWINDS)
-		return REJOIN_REWIND;
-	return in->is_cloned ? REJOIN_FOLLOW : REJOIN_REBUILD;
-}
-
 static int64_t retry_after(const struct instance *in)
 {
 	unsigned doublings = in->clone_failures > 0 ? in->clone_failures - 1 : 0;
 
 	if (in->verb == DBD_FOLLOW)
-		doublings = in->rewinds;
+		doublings = in->repair.copies;
 	else if (in->verb != DBD_REBUILD)
 		return RETRY_MS;
 	return (int64_t)RETRY_MS << (doublings < RETRY_DOUBLINGS ? doublings : RETRY_DOUBLINGS);
-}
-
-/* The primary refused a statement of the rewind, for example for lack of a privilege. A replica that was never a primary may
- * not have diverged at all, so it tries to follow again before it is copied. */
-static enum rejoin after_failed_rewind(struct instance *in, int rc)
-{
-	if (rc != ERR_SQL || instance_needs_rewind(in) || in->rewinds >= MAX_REWINDS)
-		return REJOIN_REBUILD;
-	in->rewinds++;
-	return REJOIN_FOLLOW;
 }
 
 static void verb_failed(struct agent *a, struct instance *in, const struct dbd_msg *m)
@@ -205,14 +180,14 @@ static void verb_failed(struct agent *a, struct instance *in, const struct dbd_m
 	}
 	/* A rewind that cannot reach the primary says nothing of the data; where no clone can be made, what is there may do. */
 	if (in->verb == DBD_REWIND && m->rc != ERR_UNREACHABLE)
-		in->rejoin = after_failed_rewind(in, m->rc);
+		in->rejoin = REJOIN_REBUILD;
 	else if (in->verb == DBD_REBUILD)
 		in->rejoin = REJOIN_FOLLOW;
 	else if (in->verb == DBD_FOLLOW && in->is_ordered && in->order.is_rejoin)
-		in->rejoin = repair_of(in);
+		in->rejoin = repair_take_failed_follow(&in->repair, m->rc, instance_is_running(in));
 }
 
-static void verb_done(struct agent *a, struct instance *in)
+static void verb_done(struct instance *in)
 {
 	in->error[0] = '\0';
 	in->clone_failures = in->verb == DBD_REBUILD ? 0 : in->clone_failures;
@@ -226,12 +201,9 @@ static void verb_done(struct agent *a, struct instance *in)
 		in->rejoin = REJOIN_FOLLOW;
 		in->is_reinit = false;
 		in->rejoined_epoch = in->report.promoted_epoch;
-		in->rewinds += in->verb == DBD_REWIND;
-		in->is_cloned = in->is_cloned || in->verb == DBD_REBUILD;
 	} else if (in->verb == DBD_SYNC_SET || in->verb == DBD_PROMOTE)
 		in->is_sync_settled = true;
-	if (in->verb == DBD_FOLLOW || in->verb == DBD_REWIND || in->verb == DBD_REBUILD)
-		in->not_receiving_since_ms = a->now_ms;
+	repair_take_success(&in->repair, in->verb);
 }
 
 void instance_take_dbd(struct agent *a, struct instance *in, const struct dbd_msg *m, struct agent_update *u)
@@ -240,6 +212,12 @@ void instance_take_dbd(struct agent *a, struct instance *in, const struct dbd_ms
 	if (m->type != DBD_REPORT && m->type != DBD_REPLY)
 		return;
 	take_report(a, in, &m->report);
+	if (m->type == DBD_REPLY && m->seq == in->repair.diagnosis_seq && m->seq != 0) {
+		if (m->rc != ERR_OK)
+			agent_log(u, in, "%s: %s",
+			          m->rc == ERR_STRANDED ? "needs repair" : "could not be compared with the primary", m->text);
+		in->rejoin = repair_take_diagnosis(&in->repair, m->rc, a->now_ms);
+	}
 	if (m->type == DBD_REPORT || in->verb == 0 || m->seq != in->verb_seq)
 		return;
 	if (dbd_msg_is_busy(m)) { /* with a verb of somebody else's, or of this process' predecessor */
@@ -248,7 +226,7 @@ void instance_take_dbd(struct agent *a, struct instance *in, const struct dbd_ms
 		agent_log(u, in, "failed: %s", m->text);
 		verb_failed(a, in, m);
 	} else {
-		verb_done(a, in);
+		verb_done(in);
 	}
 	in->verb = 0;
 	a->is_beat_due = true;
@@ -301,6 +279,11 @@ static struct dbd_msg *send_verb(struct agent *a, struct instance *in, enum dbd_
 		str_copy(m->peer_host, sizeof m->peer_host, a->nodes[peer].host);
 		m->peer_port = in->setup.port;
 	}
+	if (type == DBD_DIAGNOSE) { /* no other verb waits for it */
+		in->repair.diagnosis_seq = m->seq;
+		return m;
+	}
+	repair_end_silence(&in->repair);
 	in->verb = type;
 	in->verb_seq = m->seq;
 	in->verb_step = o->step;
@@ -494,49 +477,6 @@ static void rejoin(struct agent *a, struct instance *in, enum rejoin way, struct
 		m->mode = DBD_REJOIN_KEEP;
 }
 
-/* The upstream answers but denies access. That says nothing about the data, and a rewind or a copy could not log in either. */
-static bool is_login_refused(const struct dbd_report *r)
-{
-	return r->replication == DBD_REPLICATION_LOGIN_REFUSED;
-}
-
-/* It follows the right node and yet receives nothing for long: histories have parted. */
-static bool is_cut_off(struct agent *a, struct instance *in)
-{
-	bool is_steady;
-
-	if (!in->report.is_receiving)
-		in->receiving_since_ms = 0;
-	else if (in->receiving_since_ms == 0)
-		in->receiving_since_ms = a->now_ms;
-	is_steady = in->report.is_receiving && a->now_ms - in->receiving_since_ms >= RECEIVING_MS;
-	if (is_steady)
-		forget_repairs(in);
-	if (!may_rejoin(a, in) || in->report.process != DBD_PROC_RUNNING || is_steady ||
-	    in->report.disk_age_ms > DISK_STALL_MS || is_login_refused(&in->report)) {
-		in->not_receiving_since_ms = 0;
-		return false;
-	}
-	if (in->not_receiving_since_ms == 0)
-		in->not_receiving_since_ms = a->now_ms;
-	return !in->report.is_receiving && a->now_ms - in->not_receiving_since_ms > NOT_RECEIVING_MS;
-}
-
-static bool is_lost(struct agent *a, struct instance *in, struct agent_update *u)
-{
-	bool is_cut = is_cut_off(a, in), is_starved = in->report.process == DBD_PROC_STARTING && in->report.is_starved != 0;
-
-	if (is_cut)
-		agent_log(u, in, "is set to replicate from %s but has received nothing for %d s", in->report.upstream,
-		          NOT_RECEIVING_MS / 1000);
-	else if (is_starved && may_rejoin(a, in))
-		agent_log(u, in, "cannot finish recovery: %s does not send the log that it needs", in->report.upstream);
-	else
-		return false;
-	in->not_receiving_since_ms = 0;
-	return true;
-}
-
 static bool has_other_system_id(const struct instance *in)
 {
 	return in->order.system_id[0] != '\0' && in->report.system_id[0] != '\0' &&
@@ -620,12 +560,15 @@ static void drive_replica(struct agent *a, struct instance *in, struct agent_upd
 	if (await_comparison(a, in, is_elsewhere, u))
 		return;
 	/* While it starts it cannot be told to follow another one, only be started anew. */
-	if (is_elsewhere && in->report.process == DBD_PROC_STARTING)
+	if (is_elsewhere && instance_is_running(in) &&
+	    (in->report.process == DBD_PROC_STARTING || repair_wants_restart(&in->repair)))
 		stop_server(a, in, DBD_STOP_FAST, u);
 	else if (is_elsewhere || in->report.process == DBD_PROC_STOPPED)
 		send_verb(a, in, DBD_FOLLOW, u);
-	else if (is_lost(a, in, u))
-		in->rejoin = repair_of(in);
+	else if (!may_rejoin(a, in) || in->report.disk_age_ms > DISK_STALL_MS)
+		repair_end_silence(&in->repair);
+	else if (repair_wants_diagnosis(&in->repair, &in->report, a->now_ms))
+		send_verb(a, in, DBD_DIAGNOSE, u);
 }
 
 static void drive_detach(struct agent *a, struct instance *in, struct agent_update *u)

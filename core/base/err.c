@@ -82,6 +82,7 @@ const char *err_name(enum err_code code)
 	        [ERR_SQL] = "sql",
 	        [ERR_AMBIGUOUS] = "ambiguous",
 	        [ERR_CONFIG] = "config",
+	        [ERR_STRANDED] = "stranded",
 	};
 
 	if ((unsigned)code >= sizeof names / sizeof names[0])

@@ -16,7 +16,8 @@ enum err_code {
 	ERR_EXISTS,
 	ERR_SQL,       /* the store or a database refused a statement */
 	ERR_AMBIGUOUS, /* a commit whose outcome is not known: read again */
-	ERR_CONFIG     /* from mha-dbd only: a server's settings or host keep it from starting, whatever its data */
+	ERR_CONFIG,    /* from mha-dbd only: a server's settings or host keep it from starting, whatever its data */
+	ERR_STRANDED   /* from mha-dbd only: replication cannot bring a replica's data up to date */
 };
 
 /* Exit code of every program: the configuration is wrong, so a restart would not help (EX_CONFIG of sysexits.h). */

@@ -65,14 +65,18 @@ enum dbd_msg_type {
 	/* a verb: could DBD_CREATE adopt the existing database? Its server keeps running. The epoch is ignored, because the
 	   group does not exist yet. */
 	DBD_CHECK_ADOPTION,
-	/* a verb for a stopped server: replace its data, which is kept, by the staged copy with the id `history`; prepare that as
-	   DBD_CREATE does, and run before_promote for the next epoch. Reports have on_trial from before the first change, and
-	   that history id after the last. Can be repeated after a crash. DBD_START then starts the copy fenced. DBD_PROMOTE with
-	   that history id ends the trial, and does not run the hook again. */
+	/* a verb for a stopped server: replace its data, which is kept, by the staged copy with the id `history`; prepare that
+	   as DBD_CREATE does, and run before_promote for the next epoch. Reports have on_trial from before the first change,
+	   and that history id after the last. Can be repeated after a crash. DBD_START then starts the copy fenced. DBD_PROMOTE
+	   with that history id ends the trial, and does not run the hook again. */
 	DBD_INSTALL,
-	/* a verb for a stopped server: discard the copy on trial, however far it was installed, and leave the instance as it was
-	   before. on_trial is cleared last. Can be repeated after a crash. */
-	DBD_REVERT
+	/* a verb for a stopped server: discard the copy on trial, however far it was installed, and leave the instance as it
+	   was before. on_trial is cleared last. Can be repeated after a crash. */
+	DBD_REVERT,
+	/* a verb for a running replica that does not stream: compare it with the primary peer_*. It changes nothing, and any
+	   other verb interrupts it. ERR_STRANDED has the evidence that it needs repair; other errors say nothing of its data.
+	 */
+	DBD_DIAGNOSE
 };
 
 /* The mode of DBD_PROMOTE. In every mode the server ends up on the ordered timeline (0: the next free one) or, where it has

@@ -41,6 +41,8 @@ const struct driver_verb *driver_verb_of(const struct driver *d, enum dbd_msg_ty
 		return &d->sync_set;
 	case DBD_CHECKPOINT:
 		return &d->checkpoint;
+	case DBD_DIAGNOSE:
+		return &d->diagnose;
 	case DBD_REWIND:
 		return &d->rewind;
 	case DBD_REBUILD:
@@ -76,6 +78,7 @@ const char *driver_verb_name(enum dbd_msg_type type)
 	        [DBD_CHECK_ADOPTION] = "check adoption",
 	        [DBD_INSTALL] = "install",
 	        [DBD_REVERT] = "revert",
+	        [DBD_DIAGNOSE] = "diagnose",
 	};
 
 	if ((size_t)type >= sizeof names / sizeof names[0] || names[type] == NULL)

@@ -187,6 +187,8 @@ struct driver {
 	 * everything, and the files will say is_clean. immediate_signal then ends the server of a switchover. Otherwise
 	 * fast_signal does, as after a failure or when run is NULL. */
 	struct driver_verb halt;
+	/* ERR_STRANDED if the running replica's history forks from that of peer_*, or the log that it needs is gone. */
+	struct driver_verb diagnose;
 	/* Undo on a stopped former primary what peer_* does not have. Left stopped, set to follow peer_*. May fail for good:
 	 * rebuild then. */
 	struct driver_verb rewind;

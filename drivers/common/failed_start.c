@@ -9,9 +9,11 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #define LOG_MAX_BYTES (256 << 10)
+#define FULL_BYTES    (16 << 20) /* a WAL segment, or InnoDB's temporary tablespace */
 
 /* A worker process starts one server at a time. */
 static struct {
@@ -88,6 +90,20 @@ static bool is_port_taken(uint16_t port)
 	return is_taken;
 }
 
+static bool is_disk_full(const struct driver_ctx *ctx)
+{
+	const char *dirs[] = {"", ctx->driver->log_dir};
+	char path[DRIVER_PATH_SIZE];
+	struct statvfs fs;
+
+	for (size_t i = 0; i < 2 && dirs[i] != NULL; i++) {
+		snprintf(path, sizeof path, "%s/%s", ctx->inst->data_dir, dirs[i]);
+		if (statvfs(path, &fs) == 0 && (uint64_t)fs.f_bavail * fs.f_frsize < FULL_BYTES)
+			return true;
+	}
+	return false;
+}
+
 int failed_start_describe(const struct driver_ctx *ctx, const struct buf *text, const char *log_path, struct err *e)
 {
 	const char *at = failed_start_cause(text->data);
@@ -99,7 +115,8 @@ int failed_start_describe(const struct driver_ctx *ctx, const struct buf *text, 
 	if (at == NULL)
 		at = line_before_last(text);
 	snprintf(line, sizeof line, "%.*s", (int)strcspn(at, "\n"), at);
-	return err_set(e, ERR_IO, "the server exited during startup: %.*s (%s)", error_text_length(line), line, log_path);
+	return err_set(e, is_disk_full(ctx) ? ERR_CONFIG : ERR_IO, "the server exited during startup: %.*s (%s)",
+	               error_text_length(line), line, log_path);
 }
 
 int failed_start_explain(const struct driver_ctx *ctx, struct err *e)

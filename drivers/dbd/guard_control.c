@@ -237,6 +237,13 @@ void control_verb_done(struct guard *g, int rc, const char *text)
 	uint32_t seq = g->verb.seq;
 	char reason[256];
 
+	if (g->verb.type == DBD_DIAGNOSE) { /* its result is an answer, not a failure */
+		memset(&g->verb, 0, sizeof g->verb);
+		if (rc == ERR_STRANDED)
+			control_note(g, rc, text);
+		reply(g, seq, rc, text);
+		return;
+	}
 	snprintf(reason, sizeof reason, "%s%s%.220s", rc != ERR_OK ? name : "", rc != ERR_OK ? ": " : "", text);
 	record_outcome(g, rc, text);
 	memset(&g->verb, 0, sizeof g->verb);
@@ -424,6 +431,8 @@ static void on_verb(struct guard *g, const struct dbd_msg *m)
 	int limit_ms = v->limit_ms;
 	struct err e = ERR_INIT;
 
+	if (g->verb.type == DBD_DIAGNOSE && m->type != DBD_DIAGNOSE) /* it may be waiting for a primary that has failed */
+		helper_kill(g, &g->worker, "interrupted by another command");
 	if (g->verb.type != 0) {
 		struct dbd_msg busy = {.type = DBD_REPLY, .seq = m->seq, .rc = ERR_REFUSED, .mode = DBD_REPLY_BUSY};
 

@@ -212,7 +212,7 @@ static int run_verb(struct worker *w, const struct work_msg *ask, struct work_ms
 
 	if (v == NULL)
 		return err_set(e, ERR_PROTOCOL, "unknown operation %u", order->type);
-	if (order->type == DBD_CHECK_ADOPTION)
+	if (order->type == DBD_CHECK_ADOPTION || order->type == DBD_DIAGNOSE)
 		return v->run(&w->ctx, order, e);
 	if (order->epoch > seen.seen)
 		seen.seen = order->epoch;

@@ -404,6 +404,21 @@ static int rewind_copy(struct driver_ctx *ctx, const struct dbd_msg *order, stru
 	return rc == ERR_OK ? copy_peer(ctx, order, e) : rc;
 }
 
+static int diagnose(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	struct fake_status own, peer;
+	char line[LINE_SIZE];
+	int rc = read_status(ctx, &own, e);
+
+	if (rc == ERR_OK)
+		rc = ask(order->peer_host, order->peer_port, "STATUS", line, e);
+	if (rc != ERR_OK || sscanf(line, "%15s %u %" SCNu64, peer.role, &peer.timeline, &peer.position) != 3)
+		return rc;
+	if (peer.timeline < own.timeline || peer.position < own.position)
+		return err_set(e, ERR_STRANDED, "this replica is ahead of node \"%s\"", order->peer_node);
+	return ERR_OK;
+}
+
 static void take_standbys(char *list, const char *sync_members, struct dbd_report *ret)
 {
 	char *save = NULL, *item;
@@ -513,6 +528,7 @@ const struct driver driver_fake = {
         .detach = {detach, 10000},
         .sync_set = {sync_set, 10000},
         .checkpoint = {checkpoint, 10000},
+        .diagnose = {diagnose, 10000},
         .rewind = {rewind_copy, 10000},
         .rebuild = {copy_peer, 10000},
 };

@@ -142,6 +142,7 @@ static int upkeep(struct driver_ctx *ctx, struct err *e)
 	.detach = {og_detach, 15000},                                        \
 	.sync_set = {og_sync_set, 30000},                                    \
 	.checkpoint = {og_checkpoint, 2 * MINUTES},                          \
+	.diagnose = {og_diagnose, DRIVER_STALL_MS},                          \
 	.rewind = {og_rewind, DRIVER_STALL_MS},                              \
 	.rebuild = {og_rebuild, DRIVER_STALL_MS},                            \
 	.config_try = {refuse_document, 1000},                               \

@@ -71,6 +71,7 @@ const struct driver driver_postgresql = {
         .sync_set = {pg_sync_set, 15000},
         .checkpoint = {pg_checkpoint, 2 * MINUTES},
         .compare_log = pg_log_compare,
+        .diagnose = {pg_diagnose, DRIVER_STALL_MS},
         .rewind = {pg_rewind, DRIVER_STALL_MS},
         .rebuild = {pg_rebuild, DRIVER_STALL_MS},
         .config_try = {pg_config_try, 30000},

@@ -8,7 +8,7 @@ import time
 from lab import wait_for
 from scenario import SIMULATED, scenario
 
-REPAIR_AFTER_S = 8  # NOT_RECEIVING_MS
+REPAIR_AFTER_S = 8  # SILENCE_MS
 
 
 def refuse_by_rule(group):

@@ -334,7 +334,7 @@ static void take_request(struct world *w, int node, int group, const struct dbd_
 		send(w, node, group, DBD_REPLY, m->seq, 0, "");
 		return;
 	}
-	if (gu->verb != 0 && m->type != DBD_STOP) {
+	if (gu->verb != 0 && gu->verb != DBD_DIAGNOSE && m->type != DBD_STOP) {
 		send(w, node, group, DBD_REPLY, m->seq, ERR_REFUSED, busy);
 		return;
 	}

@@ -320,6 +320,24 @@ static void on_copied(void *world, const struct sim_event *e)
 	done(w, e->a, e->b);
 }
 
+static void on_diagnosed(void *world, const struct sim_event *e)
+{
+	struct world *w = world;
+	const struct server *s = &w->hosts[e->a].servers[e->b];
+	int peer;
+
+	if (!is_current(w, e))
+		return;
+	peer = clone_route(w, e->a, find_peer(w, w->hosts[e->a].guards[e->b].order.peer_node));
+	if (peer == NODE_NONE || net_is_cut(w, e->a, peer) || net_is_cut(w, peer, e->a) ||
+	    !w->hosts[peer].servers[e->b].is_primary)
+		fail(w, e->a, e->b, "the primary does not answer");
+	else if (content_has(w, &w->hosts[peer].servers[e->b].has, s->has.tl, s->has.pos))
+		done(w, e->a, e->b);
+	else
+		guard_verb_done(w, e->a, e->b, ERR_STRANDED, "the histories fork");
+}
+
 static void on_stalled(void *world, const struct sim_event *e)
 {
 	if (is_current(world, e))
@@ -538,6 +556,9 @@ bool verb_begin(struct world *w, int node, int group, const struct dbd_msg *m)
 		break;
 	case DBD_SYNC_SET:
 		set_sync(w, node, group, m);
+		break;
+	case DBD_DIAGNOSE:
+		after(w, node, group, 5 * MS, 2 * SECOND, on_diagnosed);
 		break;
 	case DBD_CHECKPOINT:
 		after_exactly(w, node, group, work_length(w, 5 * MS, 2 * SECOND, 61 * SECOND), on_plain);

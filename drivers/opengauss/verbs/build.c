@@ -236,6 +236,24 @@ static int set_aside_data(struct driver_ctx *ctx, const struct dbd_msg *order, s
 	return file_write(pg_data_path(ctx, SWAP_INCOMPLETE, path), "", 0, e);
 }
 
+/* The server compares its last record with the primary's at each connection, and has one state for a fork and for missing WAL.
+ */
+int og_diagnose(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	static const char sql[] = "SELECT detail_information FROM pg_stat_get_stream_replications() WHERE detail_information"
+	                          " IN ('WAL segment removed', 'Timeline not matched')";
+	PGresult *r;
+	int rc = og_query(ctx, sql, OG_PEER_MS, &r, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	if (PQntuples(r) > 0)
+		rc = err_set(e, ERR_STRANDED, "this replica cannot continue with the WAL of node \"%s\": %s", order->peer_node,
+		             PQgetvalue(r, 0, 0));
+	PQclear(r);
+	return rc;
+}
+
 int og_rewind(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
 	enum log_relation relation = LOG_UNKNOWN;

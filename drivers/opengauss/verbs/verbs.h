@@ -9,6 +9,7 @@ driver_verb_fn og_rebuild;
 driver_verb_fn og_check_create;
 driver_verb_fn og_create;
 driver_verb_fn og_follow;
+driver_verb_fn og_diagnose;
 driver_verb_fn og_detach;
 driver_verb_fn og_promote;
 driver_verb_fn og_sync_set;

@@ -19,6 +19,8 @@ int pg_timelines_release(const struct driver_ctx *ctx, struct err *e) MUST_USE;
 uint32_t pg_timelines_newest(const struct driver_ctx *ctx);
 /* The same without placeholders; 1 if there is no history. */
 uint32_t pg_timelines_newest_begun(const struct driver_ctx *ctx);
+/* Whether pg_wal has the history of this timeline, and not only a placeholder. */
+bool pg_timelines_is_begun(const struct driver_ctx *ctx, uint32_t timeline);
 /* Remove the files of a timeline on which a stopped server has not accepted any write. */
 int pg_timelines_discard(const struct driver_ctx *ctx, uint32_t timeline, struct err *e) MUST_USE;
 /* Write mha.parent for the next start or reload. */

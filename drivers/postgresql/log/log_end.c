@@ -161,6 +161,35 @@ static int compare_tail(PGconn *conn, const struct pg_log *log, const struct pg_
 	return ERR_OK;
 }
 
+int pg_log_check_contained(struct driver_ctx *ctx, const struct dbd_msg *order, const struct pg_log *log, struct err *e)
+{
+	enum log_relation relation = LOG_DIVERGED;
+	struct pg_history peer;
+	struct pg_fork fork;
+	PGconn *conn;
+	int rc = pg_connect_peer(ctx, order, PG_PEER_LIMIT_MS, &conn, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	rc = read_peer_history(conn, log->control.system_id, &peer, e);
+	if (rc == ERR_OK && find_fork(log, &peer, &fork) && fork.position == log->scan.end) {
+		relation = LOG_UNKNOWN;
+		rc = compare_tail(conn, log, &peer, &relation, e);
+	}
+	PQfinish(conn);
+	if (rc != ERR_OK)
+		return pg_peer_failed(order, "timeline history of", e);
+	if (relation == LOG_DIVERGED)
+		return err_set(e, ERR_STRANDED, "this replica has WAL that node \"%s\" lacks, up to " PG_LSN " on timeline %u",
+		               order->peer_node, PG_LSN_PARTS(log->scan.end), log->scan.timeline);
+	/* Recovery keeps aiming at a timeline that it has heard of, even if none of its records has arrived. */
+	for (uint32_t t = pg_timelines_newest(ctx); t > log->scan.timeline; t--)
+		if (pg_history_find(&peer, t) < 0 && pg_timelines_is_begun(ctx, t))
+			return err_set(e, ERR_STRANDED, "this replica waits for timeline %u, which node \"%s\" has not taken",
+			               t, order->peer_node);
+	return ERR_OK;
+}
+
 int pg_log_compare(struct driver_ctx *ctx, const struct dbd_msg *order, enum log_relation *ret, struct err *e)
 {
 	struct err unreadable = ERR_INIT;
@@ -200,6 +229,34 @@ bool pg_log_is_on_peer(struct driver_ctx *ctx, const struct dbd_msg *order)
 	struct pg_log log;
 
 	return pg_log_read_if_on_peer(ctx, order, &log);
+}
+
+/* pg_rewind looks at histories only. A node that was away for days shares its peer's, finds nothing to undo, and then waits for
+ * ever for WAL that the peer has removed: only a clone brings it back. */
+int pg_log_check_kept(struct driver_ctx *ctx, const struct dbd_msg *order, uint64_t need, struct err *e)
+{
+	char sql[512];
+	PGconn *conn;
+	PGresult *r;
+	int rc = pg_connect_peer(ctx, order, PG_PEER_LIMIT_MS, &conn, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	/* Names of WAL files without their timeline grow with the position. */
+	snprintf(sql, sizeof sql,
+	         "SELECT min(substr(f, 9)) COLLATE \"C\" <= '%08X' || lpad(upper(to_hex(%u / "
+	         "pg_size_bytes(current_setting('wal_segment_size')))), 8, '0') FROM pg_ls_dir('pg_wal', true, false) f "
+	         "WHERE f ~ '^[0-9A-F]{24}$'",
+	         (unsigned)(need >> 32), (unsigned)need);
+	rc = pg_run(conn, sql, PG_PEER_LIMIT_MS, &r, e);
+	PQfinish(conn);
+	if (rc != ERR_OK)
+		return pg_peer_failed(order, "WAL of", e);
+	if (strcmp(PQgetvalue(r, 0, 0), "t") != 0)
+		rc = err_set(e, ERR_REFUSED, "node \"%s\" no longer has the required WAL from %X/%X", order->peer_node,
+		             (unsigned)(need >> 32), (unsigned)need);
+	PQclear(r);
+	return rc;
 }
 
 /* The segments from the fork to the end of the log, and the histories that a recovery needs to follow them. */

@@ -33,6 +33,13 @@ bool pg_log_is_on_peer(struct driver_ctx *ctx, const struct dbd_msg *order);
 /* The same; if true, *ret is the log. */
 bool pg_log_read_if_on_peer(struct driver_ctx *ctx, const struct dbd_msg *order, struct pg_log *ret);
 
+/* ERR_STRANDED if the log has a record that the order's peer, a primary, lacks. */
+int pg_log_check_contained(struct driver_ctx *ctx, const struct dbd_msg *order, const struct pg_log *log,
+                           struct err *e) MUST_USE;
+
+/* ERR_REFUSED if the order's peer has removed its WAL at the position `need`. */
+int pg_log_check_kept(struct driver_ctx *ctx, const struct dbd_msg *order, uint64_t need, struct err *e) MUST_USE;
+
 /* The driver's compare_log. */
 int pg_log_compare(struct driver_ctx *ctx, const struct dbd_msg *order, enum log_relation *ret, struct err *e) MUST_USE;
 

@@ -87,15 +87,19 @@ static bool is_taken_only(const char *path)
 	return is;
 }
 
-uint32_t pg_timelines_newest_begun(const struct driver_ctx *ctx)
+bool pg_timelines_is_begun(const struct driver_ctx *ctx, uint32_t timeline)
 {
 	char path[DRIVER_PATH_SIZE];
 
-	for (uint32_t t = pg_timelines_newest(ctx); t > 1; t--) {
-		path_of(ctx, t, path);
-		if (file_exists(path) && !is_taken_only(path))
+	path_of(ctx, timeline, path);
+	return file_exists(path) && !is_taken_only(path);
+}
+
+uint32_t pg_timelines_newest_begun(const struct driver_ctx *ctx)
+{
+	for (uint32_t t = pg_timelines_newest(ctx); t > 1; t--)
+		if (pg_timelines_is_begun(ctx, t))
 			return t;
-	}
 	return 1;
 }
 

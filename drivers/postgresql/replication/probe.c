@@ -29,9 +29,7 @@ static const char prepare_sql[] =
 	" (SELECT system_identifier FROM pg_control_system()),"
 	" r.status, r.sender_host, r.sender_port, (extract(epoch FROM r.last_msg_receipt_time) * 1000)::int8,"
 	" (extract(epoch FROM clock_timestamp() - r.last_msg_receipt_time) * 1000)::int8,"
-	" current_setting('primary_conninfo') = '' AND r.pid IS NULL AND (pg_last_wal_receive_lsn() IS NOT NULL OR EXISTS ("
-	"  SELECT FROM pg_stat_get_activity(NULL) WHERE backend_type = 'startup'"
-	"   AND wait_event IN ('RecoveryRetrieveRetryInterval', 'RecoveryWalStream'))),"
+	" current_setting('primary_conninfo') = '' AND r.pid IS NULL AND (pg_last_wal_receive_lsn() IS NOT NULL OR " PG_AWAITS_WAL_SQL "),"
 	" (greatest(pg_last_wal_receive_lsn() - pg_last_wal_replay_lsn(), 0) / 1024)::int8,"
 	" current_setting('synchronous_standby_names'),"
 	" (SELECT string_agg(format('%s %s %s %s', application_name,"
@@ -47,7 +45,8 @@ static const char prepare_sql[] =
 	" " PG_IS_SYNC_SQL " AND EXISTS (SELECT FROM pg_db_role_setting WHERE " PG_WEAK_OVERRIDE_SQL "),"
 	" CASE WHEN pg_is_in_recovery() THEN pg_is_wal_replay_paused() END, current_setting('recovery_min_apply_delay') <> '0',"
 	" CASE WHEN pg_last_wal_receive_lsn() > pg_last_wal_replay_lsn() AND r.pid IS NOT NULL"
-	"  THEN (SELECT max('recovery waits for ' || wait_event) FROM pg_stat_get_activity(NULL) WHERE backend_type = 'startup') END"
+	"  THEN (SELECT max('recovery waits for ' || wait_event) FROM pg_stat_get_activity(NULL) WHERE backend_type = 'startup') END,"
+	" CASE WHEN pg_is_in_recovery() AND r.pid IS NULL THEN NOT " PG_AWAITS_WAL_SQL " END"
 	" FROM (SELECT 1) one LEFT JOIN pg_stat_get_wal_receiver() r ON r.pid IS NOT NULL";
 /* clang-format on */
 
@@ -73,7 +72,8 @@ enum column {
 	C_HAS_OVERRIDE,
 	C_IS_PAUSED,
 	C_IS_DELAYED,
-	C_REPLAY_WAIT
+	C_REPLAY_WAIT,
+	C_IS_REPLAYING
 };
 
 static void parse_standbys(const char *text, struct dbd_report *ret)
@@ -134,6 +134,9 @@ static void take_replay(struct driver_ctx *ctx, PGresult *r, struct dbd_report *
 	if (PQgetvalue(r, 0, C_IS_PAUSED)[0] == 't')
 		str_copy(seen->resume_call, sizeof seen->resume_call, "pg_wal_replay_resume()");
 	pg_receiver_report(ctx, ret);
+	if (PQgetvalue(r, 0, C_IS_REPLAYING)[0] == 't' && !seen->is_login_refused)
+		snprintf(seen->receiver_error, sizeof seen->receiver_error,
+		         "it connects when it has replayed the WAL that it has%s", seen->is_delayed ? ", after its delay" : "");
 }
 
 /* What a replica has replayed is complete and flushed. A flush position may lie inside a record, and the newest timeline that a

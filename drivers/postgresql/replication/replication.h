@@ -72,6 +72,13 @@ int pg_upkeep(struct driver_ctx *ctx, struct err *e);
 /* starved.c: has the running server's recovery waited in vain for one and the same WAL file for long? To be asked every few
  * seconds at least. */
 bool pg_is_starved(struct driver_ctx *ctx);
+/* The start of the segment that a starting server waits for; 0: none. */
+uint64_t pg_awaited_position(struct driver_ctx *ctx, uint32_t segment_bytes);
+
+/* Recovery has replayed all the WAL that it has. */
+#define PG_AWAITS_WAL_SQL                                                                                                      \
+	"EXISTS (SELECT FROM pg_stat_get_activity(NULL) WHERE backend_type = 'startup'"                                        \
+	" AND wait_event IN ('RecoveryRetrieveRetryInterval', 'RecoveryWalStream'))"
 
 /* stopped.c: the probe of a stopped server. */
 /* pg_probe_control, and the end of the WAL. A long scan continues with the next call. */

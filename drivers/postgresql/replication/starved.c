@@ -4,6 +4,7 @@
 #include "drivers/host/procs.h"
 #include "drivers/postgresql/replication/replication.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #define STARVED_MS 10000 /* a restore_command may need some seconds for each file */
@@ -34,4 +35,13 @@ bool pg_is_starved(struct driver_ctx *ctx)
 	if (pg->awaited.pid != ctx->server_pid || now_ms - pg->awaited.looked_ms >= LOOK_MS)
 		look(ctx, now_ms);
 	return pg->awaited.file[0] != '\0' && now_ms - pg->awaited.since_ms >= STARVED_MS;
+}
+
+uint64_t pg_awaited_position(struct driver_ctx *ctx, uint32_t segment_bytes)
+{
+	uint64_t number;
+
+	look(ctx, clock_now_ms());
+	number = strtoull(pg_of(ctx)->awaited.file, NULL, 16);
+	return (number >> 32 << 32) + (number & UINT32_MAX) * segment_bytes;
 }

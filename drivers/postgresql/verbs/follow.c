@@ -60,9 +60,7 @@ int pg_follow(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 static int wait_final(struct driver_ctx *ctx, int limit_ms, struct err *e)
 {
 	static const char sql[] = "SELECT NOT EXISTS (SELECT FROM pg_stat_wal_receiver) AND (pg_last_wal_receive_lsn() IS NOT "
-	                          "NULL OR EXISTS (SELECT FROM "
-	                          "pg_stat_activity WHERE backend_type = 'startup' AND wait_event IN "
-	                          "('RecoveryRetrieveRetryInterval', 'RecoveryWalStream')))";
+	                          "NULL OR " PG_AWAITS_WAL_SQL ")";
 	int64_t until_ms = clock_now_ms() + limit_ms;
 	int quiet = 0, rc;
 	bool is_quiet;

@@ -102,34 +102,6 @@ static int find_need(struct driver_ctx *ctx, const struct buf *rehearsal, uint64
 	return rc;
 }
 
-/* pg_rewind looks at histories only. A node that was away for days shares its peer's, finds nothing to undo, and then waits for
- * ever for WAL that the peer has removed: only a clone brings it back. */
-static int check_wal(struct driver_ctx *ctx, const struct dbd_msg *order, uint64_t need, struct err *e)
-{
-	char sql[512];
-	PGconn *conn;
-	PGresult *r;
-	int rc = pg_connect_peer(ctx, order, PG_PEER_LIMIT_MS, &conn, e);
-
-	if (rc != ERR_OK)
-		return rc;
-	/* Names of WAL files without their timeline grow with the position. */
-	snprintf(sql, sizeof sql,
-	         "SELECT min(substr(f, 9)) COLLATE \"C\" <= '%08X' || lpad(upper(to_hex(%u / "
-	         "pg_size_bytes(current_setting('wal_segment_size')))), 8, '0') FROM pg_ls_dir('pg_wal', true, false) f "
-	         "WHERE f ~ '^[0-9A-F]{24}$'",
-	         (unsigned)(need >> 32), (unsigned)need);
-	rc = pg_run(conn, sql, PG_PEER_LIMIT_MS, &r, e);
-	PQfinish(conn);
-	if (rc != ERR_OK)
-		return pg_peer_failed(order, "WAL of", e);
-	if (strcmp(PQgetvalue(r, 0, 0), "t") != 0)
-		rc = err_set(e, ERR_REFUSED, "node \"%s\" no longer has the required WAL from %X/%X", order->peer_node,
-		             (unsigned)(need >> 32), (unsigned)need);
-	PQclear(r);
-	return rc;
-}
-
 /* A file that the peer cannot open would fail the rewind midway. */
 static int check_readable(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 {
@@ -188,7 +160,7 @@ static int rehearse(struct driver_ctx *ctx, const struct dbd_msg *order, bool is
 	if (rc == ERR_OK)
 		rc = find_need(ctx, &said, &need, e);
 	if (rc == ERR_OK)
-		rc = check_wal(ctx, order, need, e);
+		rc = pg_log_check_kept(ctx, order, need, e);
 	if (rc == ERR_OK && is_required)
 		rc = check_readable(ctx, order, e);
 	/* The files come first: if they have to wait for space, the WAL is not set aside again at each attempt. */
@@ -246,7 +218,7 @@ static int undo(struct driver_ctx *ctx, const struct dbd_msg *order, struct err 
 	int rc;
 
 	if (is_on_peer && can_follow(ctx, &log)) {
-		rc = check_wal(ctx, order, log.scan.end, e);
+		rc = pg_log_check_kept(ctx, order, log.scan.end, e);
 		if (rc == ERR_REFUSED)
 			return err_wrap(e, "cannot be rewound, reinitialize it");
 		return rc == ERR_OK ? pg_mark_standby(ctx->inst->data_dir, e) : rc;

@@ -6,6 +6,7 @@
 
 driver_verb_fn pg_create;
 driver_verb_fn pg_follow;
+driver_verb_fn pg_diagnose;
 driver_verb_fn pg_detach;
 driver_verb_fn pg_promote;
 driver_verb_fn pg_rebuild;

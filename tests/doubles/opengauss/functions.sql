@@ -65,7 +65,10 @@ CREATE FUNCTION pg_catalog.pg_stat_get_stream_replications(OUT local_role text, 
       WHEN pg_read_file('double.mode') LIKE 'pending%' THEN 'Pending' ELSE 'Standby' END,
     (SELECT count(*)::int FROM double_links()),
     CASE WHEN pg_is_in_recovery() AND r.pid IS NULL THEN 'Need repair' ELSE 'Normal' END,
-    CASE WHEN pg_is_in_recovery() AND r.pid IS NULL THEN 'Connecting...' ELSE 'Normal' END
+    CASE WHEN NOT pg_is_in_recovery() OR r.status = 'streaming' THEN 'Normal'
+      WHEN encode(pg_read_binary_file('/proc/self/fd/2', greatest((pg_stat_file('/proc/self/fd/2')).size - 1000, 0), 1000), 'escape')
+        ~ 'forked off|already been removed|ahead of the WAL flush|not in this server|is behind recovery timeline' THEN 'WAL segment removed'
+      ELSE 'Connecting...' END
   FROM (SELECT 1) one LEFT JOIN pg_stat_get_wal_receiver_pg15() r ON r.pid IS NOT NULL $$;
 
 CREATE FUNCTION pg_catalog.pg_stat_get_wal_senders(OUT pid bigint, OUT sender_pid integer, OUT local_role text, OUT peer_role text,

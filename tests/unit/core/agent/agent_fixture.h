@@ -13,7 +13,7 @@ struct bench {
 	struct dbd_report report;
 	uint16_t reply_mode;
 	/* what the last steps did */
-	int dbd_verbs[DBD_REPORT + 1];
+	int dbd_verbs[DBD_DIAGNOSE + 1];
 	struct dbd_msg last_dbd;
 	int64_t vip_deadline_ms;
 	bool is_vip_released, is_lease_released;

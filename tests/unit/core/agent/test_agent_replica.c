@@ -80,24 +80,84 @@ static void a_fresh_copy_that_is_asked_for_is_made_once(void **state)
 	assert_int_equal(b->dbd_verbs[DBD_FOLLOW], 1);
 }
 
-static void a_replica_that_connects_in_vain_is_lost(void **state)
+/* Rounds of 200 ms in which every diagnosis ends with rc, and every other verb succeeds, until a copy begins. */
+static void be_silent(struct bench *b, int rounds, int rc)
+{
+	uint8_t process = b->report.process;
+
+	snprintf(b->report.upstream, sizeof b->report.upstream, "n2");
+	for (int i = 0; i < rounds && b->dbd_verbs[DBD_REBUILD] == 0; i++) {
+		struct order o = bench_order(b, ORDER_REPLICA, 2, 9);
+		enum dbd_msg_type verb;
+
+		bench_report(b);
+		o.is_rejoin = true;
+		bench_give(b, &o);
+		while ((verb = b->last_dbd.type) != 0 && verb != DBD_REBUILD) {
+			b->last_dbd.type = 0;
+			b->report.process = verb == DBD_STOP || verb == DBD_REWIND ? DBD_PROC_STOPPED : process;
+			bench_reply(b, verb == DBD_DIAGNOSE ? rc : ERR_OK);
+		}
+		bench_tick(b, 200);
+	}
+}
+
+static struct bench *running_replica(void **state)
 {
 	struct bench *b = *state;
-	struct order o;
-	int i;
 
 	b->report.process = DBD_PROC_RUNNING;
 	b->report.role = DBD_ROLE_REPLICA;
-	snprintf(b->report.upstream, sizeof b->report.upstream, "n2");
-	for (i = 0; i < 60; i++) {
+	return b;
+}
+
+static void a_replica_that_connects_in_vain_is_lost(void **state)
+{
+	struct bench *b = running_replica(state);
+
+	for (int i = 0; i < 60; i++) {
 		b->report.is_receiving = i % 5 < 2;
-		bench_report(b);
-		o = bench_order(b, ORDER_REPLICA, 2, 9);
-		o.is_rejoin = true;
-		bench_give(b, &o);
-		bench_tick(b, 200);
+		be_silent(b, 1, ERR_STRANDED);
 	}
-	assert_true(b->dbd_verbs[DBD_STOP] + b->dbd_verbs[DBD_REWIND] > 0);
+	assert_int_equal(b->dbd_verbs[DBD_REWIND], 1);
+}
+
+static void silence_is_no_evidence(void **state)
+{
+	static const int answers[] = {ERR_OK, ERR_UNREACHABLE, ERR_SQL, ERR_TIMEOUT, ERR_REFUSED, ERR_IO};
+	struct bench *b = running_replica(state);
+
+	for (size_t i = 0; i < sizeof answers / sizeof answers[0]; i++)
+		be_silent(b, 3000, answers[i]);
+	assert_in_range(b->dbd_verbs[DBD_DIAGNOSE], 100, 120);
+	assert_int_equal(b->dbd_verbs[DBD_STOP], 0);
+	be_silent(b, 300, ERR_STRANDED);
+	assert_int_equal(b->dbd_verbs[DBD_REWIND], 1);
+	assert_int_equal(b->dbd_verbs[DBD_REBUILD], 1);
+}
+
+static void a_replica_that_replays_an_archive_is_left_alone(void **state)
+{
+	struct bench *b = running_replica(state);
+
+	for (int i = 0; i < 100; i++) {
+		b->report.position++;
+		be_silent(b, 30, ERR_STRANDED);
+	}
+	assert_int_equal(b->dbd_verbs[DBD_STOP], 0);
+}
+
+static void a_failover_does_not_wait_for_a_diagnosis(void **state)
+{
+	struct bench *b = running_replica(state);
+	struct order o;
+
+	be_silent(b, 38, ERR_OK);
+	bench_tick(b, 600);
+	assert_int_equal(b->last_dbd.type, DBD_DIAGNOSE);
+	o = bench_order(b, ORDER_DETACH, 2, 10);
+	bench_give(b, &o);
+	assert_int_equal(b->last_dbd.type, DBD_DETACH);
 }
 
 /* A stopped replica whose verbs all end like this, for so many rounds of 2 s. */
@@ -131,36 +191,13 @@ static void an_instance_that_is_busy_is_not_repaired(void **state)
 	assert_int_equal(b->dbd_verbs[DBD_REWIND] + b->dbd_verbs[DBD_REBUILD], 0);
 }
 
-/* The disk was full, say: when there is room again, what is there may start. */
-static void a_replica_whose_rewind_is_denied_follows_again_before_it_is_copied(void **state)
+static void a_start_that_times_out_says_nothing_of_the_data(void **state)
 {
 	struct bench *b = *state;
 
-	rejoin_for(b, 20, ERR_SQL, "permission denied");
-	assert_int_equal(b->dbd_verbs[DBD_REWIND], 2);
-	assert_true(b->dbd_verbs[DBD_FOLLOW] >= 3);
-	assert_true(b->dbd_verbs[DBD_REBUILD] >= 1);
-}
-
-static void a_replica_whose_login_is_refused_keeps_running(void **state)
-{
-	struct bench *b = *state;
-
-	b->report.process = DBD_PROC_RUNNING;
-	b->report.role = DBD_ROLE_REPLICA;
-	snprintf(b->report.upstream, sizeof b->report.upstream, "n2");
-	for (int i = 0; i < 200; i++) {
-		struct order o = bench_order(b, ORDER_REPLICA, 2, 9);
-
-		if (i <= 100)
-			assert_int_equal(b->dbd_verbs[DBD_STOP], 0);
-		b->report.replication = i < 100 ? DBD_REPLICATION_LOGIN_REFUSED : DBD_REPLICATION_RECEIVER_FAILED;
-		bench_report(b);
-		o.is_rejoin = true;
-		bench_give(b, &o);
-		bench_tick(b, 200);
-	}
-	assert_int_equal(b->dbd_verbs[DBD_STOP], 1);
+	rejoin_for(b, 20, ERR_TIMEOUT, "no progress");
+	assert_true(b->dbd_verbs[DBD_FOLLOW] > 10);
+	assert_int_equal(b->dbd_verbs[DBD_REWIND] + b->dbd_verbs[DBD_REBUILD], 0);
 }
 
 static void what_cannot_be_cloned_is_started_again(void **state)
@@ -194,25 +231,13 @@ static void a_server_that_starts_for_another_primary_is_started_anew(void **stat
 static void a_replica_that_starves_while_it_starts_is_cloned_in_the_end(void **state)
 {
 	struct bench *b = *state;
-	struct order o;
-	int i;
 
 	b->report.process = DBD_PROC_STARTING;
-	snprintf(b->report.upstream, sizeof b->report.upstream, "n2");
-	for (i = 0; i < 60 && b->dbd_verbs[DBD_REBUILD] == 0; i++) {
-		b->report.is_starved = i > 5;
-		bench_report(b);
-		o = bench_order(b, ORDER_REPLICA, 2, 9);
-		o.is_rejoin = true;
-		bench_give(b, &o);
-		assert_true(i > 5 || b->dbd_verbs[DBD_STOP] == 0);
-		while (b->last_dbd.type == DBD_STOP || b->last_dbd.type == DBD_REWIND || b->last_dbd.type == DBD_FOLLOW) {
-			b->report.process = b->last_dbd.type == DBD_FOLLOW ? DBD_PROC_STARTING : DBD_PROC_STOPPED;
-			bench_reply(b, ERR_OK);
-		}
-		bench_tick(b, 200);
-	}
-	assert_int_equal(b->dbd_verbs[DBD_REWIND], 2);
+	be_silent(b, 300, ERR_STRANDED);
+	assert_int_equal(b->dbd_verbs[DBD_STOP], 0);
+	b->report.is_starved = 1;
+	be_silent(b, 100, ERR_STRANDED);
+	assert_int_equal(b->dbd_verbs[DBD_REWIND], 1);
 	assert_int_equal(b->dbd_verbs[DBD_REBUILD], 1);
 }
 
@@ -283,15 +308,17 @@ static void a_replica_receives_from_the_one_it_is_told_and_is_repaired_by_the_pr
 	b->report.epoch = 1;
 	bench_report(b);
 	bench_give(b, &o);
-	assert_int_equal(b->last_dbd.type, DBD_FOLLOW);
-	assert_string_equal(b->last_dbd.peer_node, "n3");
-	bench_reply(b, ERR_SQL);
-	bench_tick(b, 500);
-	o = bench_order(b, ORDER_REPLICA, 2, 9);
-	o.follow = 1 << N3;
-	o.is_rejoin = true;
-	bench_give(b, &o);
-	bench_tick(b, 600);
+	for (int i = 0; i < 3; i++) {
+		assert_int_equal(b->last_dbd.type, DBD_FOLLOW);
+		assert_string_equal(b->last_dbd.peer_node, "n3");
+		bench_reply(b, ERR_SQL);
+		bench_tick(b, 500);
+		o = bench_order(b, ORDER_REPLICA, 2, 9);
+		o.follow = 1 << N3;
+		o.is_rejoin = true;
+		bench_give(b, &o);
+		bench_tick(b, 600);
+	}
 	assert_int_equal(b->last_dbd.type, DBD_REWIND);
 	assert_string_equal(b->last_dbd.peer_node, "n2");
 }
@@ -363,8 +390,10 @@ int main(void)
 	        AGENT_TEST(a_fresh_copy_that_is_asked_for_is_made_once),
 	        AGENT_TEST(a_replica_that_connects_in_vain_is_lost),
 	        AGENT_TEST(an_instance_that_is_busy_is_not_repaired),
-	        AGENT_TEST(a_replica_whose_rewind_is_denied_follows_again_before_it_is_copied),
-	        AGENT_TEST(a_replica_whose_login_is_refused_keeps_running),
+	        AGENT_TEST(silence_is_no_evidence),
+	        AGENT_TEST(a_replica_that_replays_an_archive_is_left_alone),
+	        AGENT_TEST(a_failover_does_not_wait_for_a_diagnosis),
+	        AGENT_TEST(a_start_that_times_out_says_nothing_of_the_data),
 	        AGENT_TEST(what_cannot_be_cloned_is_started_again),
 	        AGENT_TEST(a_server_that_starts_for_another_primary_is_started_anew),
 	        AGENT_TEST(a_replica_that_starves_while_it_starts_is_cloned_in_the_end),

@@ -1,0 +1,61 @@
+/* Evidence that a replica needs repair. The maintenance worker compares the histories at each attempt to connect. */
+#include "drivers/mysql/replication/replication.h"
+#include "drivers/mysql/server/connect.h"
+#include "drivers/mysql/server/fault.h"
+#include "drivers/mysql/server/server.h"
+#include "drivers/mysql/verbs/verbs.h"
+
+#include <stdlib.h>
+
+#define SOURCE_LACKS_LOG       1236  /* ER_MASTER_FATAL_ERROR_READING_BINLOG */
+#define MYSQL_SOURCE_LACKS_LOG 13114 /* the same, as MySQL's receiver reports it */
+
+/* An apply error that has its cause in the host or in another session, and so goes away with the same data. */
+static bool is_transient(long code)
+{
+	static const long codes[] = {
+	        3,    28,   1021, 1026, 1114,       /* no disk space */
+	        5,    1037, 1038, 1041, 1135, 1206, /* no memory */
+	        1205, 1213, 1223,                   /* locks */
+	        1053, 1317, 1927, 1969,             /* interrupted */
+	};
+
+	for (size_t i = 0; i < sizeof codes / sizeof codes[0]; i++)
+		if (codes[i] == code)
+			return true;
+	return false;
+}
+
+static int check_threads(const struct my_flavour *f, MYSQL_RES *r, MYSQL_ROW row, struct err *e)
+{
+	long receiver = strtol(my_field(r, row, "Last_IO_Errno"), NULL, 10);
+	long applier = strtol(my_field(r, row, "Last_SQL_Errno"), NULL, 10);
+	char text[MY_APPLIER_ERROR_SIZE];
+
+	if (receiver == SOURCE_LACKS_LOG || receiver == MYSQL_SOURCE_LACKS_LOG)
+		return err_set(e, ERR_STRANDED, "the upstream cannot send the binary log that this replica needs: %s",
+		               my_field(r, row, "Last_IO_Error"));
+	if (my_has_applier_error(f, r, row) && !is_transient(applier))
+		return err_set(e, ERR_STRANDED, "the primary's changes do not apply to this replica: %s",
+		               my_applier_error(r, row, NULL, text));
+	return ERR_OK;
+}
+
+int my_diagnose(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	static const enum my_fault faults[] = {MY_FAULT_RESET, MY_FAULT_DIVERGED, MY_FAULT_PURGED};
+	const struct my_flavour *f = my_of(ctx)->f;
+	char text[sizeof order->text];
+	MYSQL_RES *r = NULL;
+	MYSQL_ROW row;
+	int rc;
+
+	for (size_t i = 0; i < sizeof faults / sizeof faults[0]; i++)
+		if (fault_get(ctx, faults[i], text, sizeof text))
+			return err_set(e, ERR_STRANDED, "%s", text);
+	rc = my_query(ctx, f->receiver, MY_QUERY_MS, &r, e);
+	if (rc == ERR_OK && r != NULL && (row = mysql_fetch_row(r)) != NULL)
+		rc = check_threads(f, r, row, e);
+	mysql_free_result(r);
+	return rc;
+}
