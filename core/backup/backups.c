@@ -185,7 +185,8 @@ static void keep_schedule(int64_t now)
 		return;
 	if (backups.generation != this_node->generation) {
 		backups.is_asking = true;
-		records_query("SELECT coalesce(max(at), 0) FROM backup WHERE result = 'ok'", CALL_MS, last_came, NULL);
+		records_query("SELECT coalesce((SELECT at FROM backup WHERE result = 'ok' ORDER BY id DESC), 0)", CALL_MS,
+		              last_came, NULL);
 		return;
 	}
 	/* The wall clock may jump; the worst that comes of it is a backup too early. */

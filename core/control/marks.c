@@ -2,6 +2,7 @@
 
 #include "core/control/history_id.h"
 
+#include <stdlib.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -192,5 +193,6 @@ bool ctl_was_rolled_back(const struct ctl *c, size_t group, int node)
 {
 	const struct mark *m = &c->groups[group].marks[node];
 
-	return m->is_rolled_back || (m->rolled_back_ms != 0 && c->now_ms + c->wall_ahead_ms - m->rolled_back_ms < ALERT_MS);
+	return m->is_rolled_back ||
+	       (m->rolled_back_ms != 0 && llabs(c->now_ms + c->wall_ahead_ms - m->rolled_back_ms) < ALERT_MS);
 }

@@ -2,6 +2,7 @@
 
 #include "core/control/handover.h"
 
+#include <stdlib.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -80,5 +81,5 @@ bool ctl_has_skipped_timeline(const struct ctl *c, size_t group)
 {
 	int64_t at_ms = c->groups[group].rec.skipped_ms;
 
-	return at_ms != 0 && c->now_ms + c->wall_ahead_ms - at_ms < ALERT_MS;
+	return at_ms != 0 && llabs(c->now_ms + c->wall_ahead_ms - at_ms) < ALERT_MS;
 }

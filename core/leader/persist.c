@@ -1,6 +1,7 @@
 /* What a controller starts from, as the store has it. */
 #include "core/leader/persist.h"
 
+#include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
 #include "core/config/replication_auth.h"
@@ -160,14 +161,19 @@ static node_set read_failed_verify(const struct group_record *r)
 static void read_limit(const char *value, const json_t *times, int64_t since_ms, struct limit *l)
 {
 	unsigned count, seconds;
-	const json_t *at;
-	size_t i;
 
 	if (sscanf(value, "%u/%u", &count, &seconds) == 2 && count <= LIMIT_TIMES) {
 		l->count = (int)count;
 		l->window_ms = (int64_t)seconds * 1000;
 	}
-	json_array_foreach(times, i, at) if (json_integer_value(at) > since_ms) limit_note(l, json_integer_value(at));
+	if (since_ms - clock_wall_ms() > l->window_ms) /* the clock was set back */
+		since_ms = 0;
+	for (size_t i = json_array_size(times); i-- > 0;) { /* the oldest first */
+		int64_t at_ms = json_integer_value(json_array_get(times, i));
+
+		if (at_ms > since_ms)
+			limit_note(l, at_ms);
+	}
 }
 
 /* How many standbys commits wait for: a number, or "majority", so that most of the instances have each commit. New groups

@@ -202,6 +202,13 @@ static void read_cb(void *arg, const struct store_answer *got)
 	uv_queue_work(this_node->loop, &tracer.work, send_work, sent);
 }
 
+/* Operations are sent in the order in which they ended. Across a clock that was set back, their numbers decide. */
+#define SENT_ID "coalesce(" TRACES_SENT ", 0)"
+#define SENT_AT "coalesce((SELECT ended_at FROM operation WHERE id = " TRACES_SENT "), 0)"
+#define UNSENT_SQL                                                                                                             \
+	"ended_at > 0 AND ended_at < ? AND iif(id > " SENT_ID ", ended_at >= " SENT_AT " OR " SENT_AT " > ?, "                 \
+	"ended_at > " SENT_AT " AND started_at <= " SENT_AT ") ORDER BY ended_at, id LIMIT 20"
+
 void tracer_tick(void)
 {
 	int64_t now_ms = clock_now_ms();
@@ -211,10 +218,6 @@ void tracer_tick(void)
 	tracer.is_busy = true;
 	tracer.next_ms = now_ms + EVERY_MS;
 	/* A second later the audit knows which request began it. */
-	records_look(sql_bind(OPERATIONS_SQL("ended_at > 0 AND ended_at < ? AND (ended_at, id) > (coalesce((SELECT ended_at "
-	                                     "FROM operation "
-	                                     "WHERE id = " TRACES_SENT "), 0), coalesce(" TRACES_SENT
-	                                     ", 0)) ORDER BY ended_at, id LIMIT 20"),
-	                      "", "", clock_wall_ms() - 1000),
-	             QUERY_MS, read_cb, NULL);
+	records_look(sql_bind(OPERATIONS_SQL(UNSENT_SQL), "", "", clock_wall_ms() - 1000, clock_wall_ms()), QUERY_MS, read_cb,
+	             NULL);
 }

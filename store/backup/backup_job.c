@@ -9,6 +9,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,17 +21,24 @@
 #define NAMES_MAX 20000
 #define EXISTS    "%s already exists: choose another name, or move the file"
 
+static void default_name(const struct backup_job *j, char ret[PATH_MAX])
+{
+	time_t at = (time_t)(j->info.at_ms / 1000);
+	char when[24];
+	struct tm tm;
+
+	strftime(when, sizeof when, "%Y%m%dT%H%M%SZ", gmtime_r(&at, &tm));
+	snprintf(ret, PATH_MAX, "%s-%s" SUFFIX, j->config->cluster, when);
+}
+
 int backup_job_place(struct backup_job *j, const char *to, struct err *e)
 {
 	const char *dir = j->config->backup.dir;
-	char name[PATH_MAX], when[24];
-	time_t at = (time_t)(j->info.at_ms / 1000);
-	struct tm tm;
+	char name[PATH_MAX];
 	bool is_absolute = to != NULL && to[0] == '/';
 
-	strftime(when, sizeof when, "%Y%m%dT%H%M%SZ", gmtime_r(&at, &tm));
 	if (to == NULL || to[0] == '\0')
-		snprintf(name, sizeof name, "%s-%s" SUFFIX, j->config->cluster, when);
+		default_name(j, name);
 	else if (!str_copy(name, sizeof name, to))
 		return err_set(e, ERR_INVAL, "the name \"%.40s...\" is too long", to);
 	if (!is_absolute && strchr(name, '/') != NULL)
@@ -77,29 +85,29 @@ static int newest_first(const void *a, const void *b)
 	return strcmp(*(char *const *)b, *(char *const *)a);
 }
 
-/* Names hold the time of day, so their order is that of age. Files of other names are nobody's business. */
+/* Names hold the time. Those after the present are from before the clock was set back, and are counted apart: either they or
+ * the new ones have the wrong date. Files of other names are left alone. */
 static void remove_old(struct backup_job *j)
 {
 	const struct config_backup *b = &j->config->backup;
-	char prefix[48], path[PATH_MAX];
+	char pattern[96], present[PATH_MAX], path[PATH_MAX];
 	char **names = mem_alloc(NAMES_MAX * sizeof *names);
 	struct dirent *entry;
-	unsigned count = 0;
+	unsigned count = 0, later = 0, earlier = 0;
 	DIR *dir = opendir(b->dir);
 
-	snprintf(prefix, sizeof prefix, "%s-20", j->config->cluster);
-	while (dir != NULL && count < NAMES_MAX && (entry = readdir(dir)) != NULL) {
-		size_t len = strlen(entry->d_name);
-
-		if (strncmp(entry->d_name, prefix, strlen(prefix)) == 0 && len > sizeof SUFFIX &&
-		    strcmp(entry->d_name + len - sizeof SUFFIX + 1, SUFFIX) == 0)
+	snprintf(pattern, sizeof pattern, "%s-@(20*|19??????T??????Z)" SUFFIX, j->config->cluster);
+	default_name(j, present);
+	while (dir != NULL && count < NAMES_MAX && (entry = readdir(dir)) != NULL)
+		if (fnmatch(pattern, entry->d_name, FNM_EXTMATCH) == 0)
 			names[count++] = mem_strdup(entry->d_name);
-	}
 	if (dir != NULL)
 		closedir(dir);
 	qsort(names, count, sizeof *names, newest_first);
 	for (unsigned i = 0; i < count; i++) {
-		if (i >= b->keep && snprintf(path, sizeof path, "%s/%s", b->dir, names[i]) < (int)sizeof path &&
+		unsigned newer = strcmp(names[i], present) > 0 ? later++ : earlier++;
+
+		if (newer >= b->keep && snprintf(path, sizeof path, "%s/%s", b->dir, names[i]) < (int)sizeof path &&
 		    unlink(path) == 0)
 			j->removed++;
 		free(names[i]);

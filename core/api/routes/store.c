@@ -71,7 +71,8 @@ static void stats_cb(void *arg, const struct store_answer *got)
 	json_decref(o);
 	records_look("SELECT json_object('schema', (SELECT max(version) FROM schema_version), 'last_backup', (SELECT "
 	             "json_object('at_ms', at, 'node', node, 'path', path, 'bytes', bytes, 'result', result, 'reason', reason) "
-	             "FROM backup ORDER BY id DESC LIMIT 1), 'last_good_ms', (SELECT max(at) FROM backup WHERE result = 'ok'))",
+	             "FROM backup ORDER BY id DESC LIMIT 1), 'last_good_ms', (SELECT at FROM backup WHERE result = 'ok' ORDER "
+	             "BY id DESC))",
 	             READ_MS, read_cb, j);
 }
 

@@ -1,13 +1,18 @@
 #include "core/control/model/limits.h"
 
+#include <string.h>
 #include <inttypes.h>
 #include <stdio.h>
 
-/* In any order: the newest stay. */
+/* The newest stay. Those far ahead are from before the clock was set back, and would keep all new ones out. */
 void limit_note(struct limit *l, int64_t at_ms)
 {
 	int i;
 
+	while (l->at_ms[0] != 0 && l->at_ms[0] - at_ms > l->window_ms) {
+		memmove(l->at_ms, l->at_ms + 1, (LIMIT_TIMES - 1) * sizeof l->at_ms[0]);
+		l->at_ms[LIMIT_TIMES - 1] = 0;
+	}
 	for (i = 0; i < LIMIT_TIMES; i++) {
 		int64_t older = l->at_ms[i];
 

@@ -103,7 +103,7 @@ static void read_status(const struct driver_ctx *ctx, const char *name, struct s
 
 	snprintf(ret->ready, sizeof ret->ready, "%.430s/pg_wal/archive_status/%.47s.ready", ctx->inst->data_dir, name);
 	snprintf(ret->done, sizeof ret->done, "%.430s/pg_wal/archive_status/%.47s.done", ctx->inst->data_dir, name);
-	ret->age_s = stat(ret->done, &st) == 0 ? time(NULL) - st.st_mtim.tv_sec : -1;
+	ret->age_s = stat(ret->done, &st) == 0 ? llabs(time(NULL) - st.st_mtim.tv_sec) : -1;
 	ret->refusals = 0;
 	ret->is_ours = file_read_tail(ret->done, TEXT_MAX, &text, NULL) == ERR_OK && text.len > 0 &&
 	               sscanf(text.data, REFUSED, &ret->refusals) != 1;

@@ -10,6 +10,7 @@
 #include "drivers/postgresql/replication/replication.h"
 #include "drivers/postgresql/verbs/verbs.h"
 
+#include <stdlib.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -88,7 +89,7 @@ static bool was_just_used(const char *marker)
 {
 	struct stat st;
 
-	return stat(marker, &st) == 0 && time(NULL) - st.st_mtim.tv_sec < AGAIN_S;
+	return stat(marker, &st) == 0 && llabs(time(NULL) - st.st_mtim.tv_sec) < AGAIN_S;
 }
 
 static int clone_by_command(struct driver_ctx *ctx, const struct dbd_msg *order, const char *dir, struct err *e)
