@@ -273,6 +273,17 @@ def test_retention_names_and_the_operators_command(base):
         node.do("CALL mha_backup('../x')")
 
 
+def test_backups_with_later_dates_do_not_displace_a_new_one(base):
+    node = ready(base, "backup: {keep: 2, dir: %s}\n" % (base[0] / "b"))
+    first = pathlib.Path(backup(node)["path"])
+    for year in (1970, 2000, 2097, 2098, 2099):
+        first.with_name("%s-%d0101T000000Z%s" % (first.name.rpartition("-")[0], year, first.suffix)).hardlink_to(first)
+    first.unlink()
+    new = pathlib.Path(backup(node)["path"])
+    assert new.exists()
+    assert sorted(path.name.rpartition("-")[2][:4] for path in new.parent.iterdir() if path != new) == ["2000", "2098", "2099"]
+
+
 def test_the_output_of_the_backup_command_is_logged_with_control_characters_escaped(base):
     node = ready(base, "backup: {command: 'printf \"up\\033[2Jloaded\\n\" >&2'}\n")
     assert backup(node)["state"] == "ok"

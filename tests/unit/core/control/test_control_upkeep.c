@@ -287,6 +287,10 @@ static void a_time_in_the_future_limits_nothing(void **state)
 	assert_int_equal(limit_until(&l, 6000), 0);
 	limit_note(&l, 3000);
 	assert_int_equal(limit_until(&l, 3500), 4000);
+	for (int i = 0; i < LIMIT_TIMES; i++)
+		limit_note(&l, 90000 + i);
+	limit_note(&l, 7000);
+	assert_int_equal(limit_until(&l, 7500), 8000);
 }
 
 static void a_planned_switchover_begins_at_its_time(void **state)
