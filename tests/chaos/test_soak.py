@@ -2,6 +2,7 @@
 
 import pytest
 
+from aged import AgedLab, soak_aged
 from lab import Lab, why_not
 from seed import SEED
 from soak import soak, soak_commands
@@ -24,4 +25,13 @@ def test_commands_and_faults_need_no_operator(engine):
         pytest.skip(why_not(engine))
     with Lab(engine=engine, disks=True, more_groups=True) as lab:
         tally = soak_commands(lab, 200, SEED)
+        assert tally.violations == [], str(tally)
+
+
+@pytest.mark.parametrize("engine", ["postgresql", "mariadb"])
+def test_twelve_years_need_no_operator(engine):
+    if why_not(engine):
+        pytest.skip(why_not(engine))
+    with AgedLab(engine=engine, disks=True) as lab:
+        tally = soak_aged(lab, 24, SEED)
         assert tally.violations == [], str(tally)

@@ -2,6 +2,7 @@
  * the seconds that the file named in WALLCLOCK holds, 31 characters, to CLOCK_REALTIME. The other clocks stay what they are. */
 #include <dlfcn.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/time.h>
@@ -41,6 +42,20 @@ int gettimeofday(struct timeval *restrict tv, void *restrict zone)
 	clock_gettime(CLOCK_REALTIME, &ts);
 	*tv = (struct timeval){.tv_sec = ts.tv_sec, .tv_usec = ts.tv_nsec / 1000};
 	return 0;
+}
+
+/* The kernel waits by the real clock, so a deadline is shifted back. Otherwise MariaDB's threads would spin, or sleep for
+ * years. A condition variable does not say which clock it uses: it is the one nearer to the deadline. */
+int pthread_cond_timedwait(pthread_cond_t *restrict cond, pthread_mutex_t *restrict lock, const struct timespec *restrict until)
+{
+	struct timespec wall, uptime, real = *until;
+
+	clock_gettime(CLOCK_REALTIME, &wall);
+	clock_gettime(CLOCK_MONOTONIC, &uptime);
+	if (labs(until->tv_sec - uptime.tv_sec) < labs(until->tv_sec - wall.tv_sec))
+		return pthread_cond_clockwait(cond, lock, CLOCK_MONOTONIC, until);
+	real.tv_sec -= strtol(ahead, NULL, 10);
+	return pthread_cond_clockwait(cond, lock, CLOCK_REALTIME, &real);
 }
 
 time_t time(time_t *ret)
