@@ -141,8 +141,10 @@ static void take_report(struct agent *a, struct instance *in, const struct dbd_r
 	in->is_report_known = true;
 	if (instance_is_running(in))
 		in->is_left = false;
-	else if (was_running && in->verb == 0 && r->verb == 0)
+	else if (was_running && in->verb == 0 && (r->verb == 0 || r->verb == DBD_DIAGNOSE))
 		in->is_left = true;
+	if (was_running && in->is_left && in->rejoin == REJOIN_FOLLOW)
+		in->rejoin = repair_take_exit(&in->repair, r, a->now_ms);
 	in->report_ms = a->now_ms;
 	if (r->epoch > in->epoch)
 		in->epoch = r->epoch;
@@ -187,7 +189,7 @@ static void verb_failed(struct agent *a, struct instance *in, const struct dbd_m
 		in->rejoin = repair_take_failed_follow(&in->repair, m->rc, instance_is_running(in));
 }
 
-static void verb_done(struct instance *in)
+static void verb_done(struct agent *a, struct instance *in)
 {
 	in->error[0] = '\0';
 	in->clone_failures = in->verb == DBD_REBUILD ? 0 : in->clone_failures;
@@ -203,7 +205,7 @@ static void verb_done(struct instance *in)
 		in->rejoined_epoch = in->report.promoted_epoch;
 	} else if (in->verb == DBD_SYNC_SET || in->verb == DBD_PROMOTE)
 		in->is_sync_settled = true;
-	repair_take_success(&in->repair, in->verb);
+	repair_take_success(&in->repair, in->verb, a->now_ms);
 }
 
 void instance_take_dbd(struct agent *a, struct instance *in, const struct dbd_msg *m, struct agent_update *u)
@@ -226,7 +228,7 @@ void instance_take_dbd(struct agent *a, struct instance *in, const struct dbd_ms
 		agent_log(u, in, "failed: %s", m->text);
 		verb_failed(a, in, m);
 	} else {
-		verb_done(in);
+		verb_done(a, in);
 	}
 	in->verb = 0;
 	a->is_beat_due = true;

@@ -6,6 +6,8 @@
 #define SILENCE_DOUBLINGS 2
 #define STEADY_MS         1000 /* a replica whose upstream lacks its log also streams, for a moment at a time */
 #define FAILED_FOLLOWS    3U   /* one start may be killed, or run out of memory */
+#define EARLY_EXITS       5U
+#define EARLY_MS          60000
 #define COPY_DOUBLINGS    6
 
 /* If a copy has not helped, the fault may lie elsewhere, and copies of a large database do harm. */
@@ -18,6 +20,7 @@ static enum rejoin next_step(struct repair *r)
 {
 	repair_end_silence(r);
 	r->failed_follows = 0;
+	r->early_exits = 0;
 	return r->is_rewound ? REJOIN_REBUILD : REJOIN_REWIND;
 }
 
@@ -78,14 +81,28 @@ enum rejoin repair_take_failed_follow(struct repair *r, int rc, bool is_running)
 	return next_step(r);
 }
 
+/* A server may open for reads, and then fail on the same record of its log at every start. */
+enum rejoin repair_take_exit(struct repair *r, const struct dbd_report *report, int64_t now_ms)
+{
+	bool is_early = r->followed_ms != 0 && now_ms - r->followed_ms < EARLY_MS;
+
+	if (is_early && !report->is_clean && report->disk == DBD_DISK_FINE)
+		r->early_exits++;
+	else
+		r->early_exits = 0;
+	return r->early_exits < EARLY_EXITS * patience(r) ? REJOIN_FOLLOW : next_step(r);
+}
+
 bool repair_wants_restart(const struct repair *r)
 {
 	return r->failed_follows >= FAILED_FOLLOWS;
 }
 
-void repair_take_success(struct repair *r, enum dbd_msg_type verb)
+void repair_take_success(struct repair *r, enum dbd_msg_type verb, int64_t now_ms)
 {
 	r->failed_follows = 0;
+	if (verb == DBD_FOLLOW)
+		r->followed_ms = now_ms;
 	if (verb == DBD_REWIND)
 		r->is_rewound = true;
 	if (verb == DBD_REBUILD) {

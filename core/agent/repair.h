@@ -17,6 +17,8 @@ struct repair {
 	uint32_t diagnosis_seq;     /* the question whose answer still counts; 0: none */
 	unsigned diagnoses;         /* without evidence, in this silence */
 	unsigned failed_follows;    /* in a row */
+	unsigned early_exits;       /* in a row */
+	int64_t followed_ms;
 	unsigned copies;
 	bool is_rewound; /* since the last copy */
 };
@@ -33,11 +35,12 @@ bool repair_wants_diagnosis(struct repair *r, const struct dbd_report *report, i
 /* These return what to do next. */
 enum rejoin repair_take_diagnosis(struct repair *r, int rc, int64_t now_ms);
 enum rejoin repair_take_failed_follow(struct repair *r, int rc, bool is_running);
+enum rejoin repair_take_exit(struct repair *r, const struct dbd_report *report, int64_t now_ms);
 
 /* A running server that repeatedly fails to take a new upstream is restarted. */
 bool repair_wants_restart(const struct repair *r);
 
 /* A verb has succeeded. */
-void repair_take_success(struct repair *r, enum dbd_msg_type verb);
+void repair_take_success(struct repair *r, enum dbd_msg_type verb, int64_t now_ms);
 
 #endif

@@ -147,6 +147,23 @@ static void a_replica_that_replays_an_archive_is_left_alone(void **state)
 	assert_int_equal(b->dbd_verbs[DBD_STOP], 0);
 }
 
+static void a_replica_that_dies_soon_after_every_start_is_repaired(void **state)
+{
+	struct bench *b = running_replica(state);
+
+	for (int i = 0; i < 15; i++) {
+		be_silent(b, i <= 10 ? 400 : 20, ERR_OK);
+		assert_int_equal(b->dbd_verbs[DBD_REWIND], 0);
+		b->report.process = DBD_PROC_STOPPED;
+		bench_report(b);
+		b->report.process = DBD_PROC_RUNNING;
+	}
+	be_silent(b, 20, ERR_OK);
+	b->report.process = DBD_PROC_STOPPED;
+	bench_report(b);
+	assert_int_equal(b->dbd_verbs[DBD_REWIND], 1);
+}
+
 static void a_failover_does_not_wait_for_a_diagnosis(void **state)
 {
 	struct bench *b = running_replica(state);
@@ -391,6 +408,7 @@ int main(void)
 	        AGENT_TEST(a_replica_that_connects_in_vain_is_lost),
 	        AGENT_TEST(an_instance_that_is_busy_is_not_repaired),
 	        AGENT_TEST(silence_is_no_evidence),
+	        AGENT_TEST(a_replica_that_dies_soon_after_every_start_is_repaired),
 	        AGENT_TEST(a_replica_that_replays_an_archive_is_left_alone),
 	        AGENT_TEST(a_failover_does_not_wait_for_a_diagnosis),
 	        AGENT_TEST(a_start_that_times_out_says_nothing_of_the_data),
