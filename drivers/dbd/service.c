@@ -23,14 +23,14 @@ void service_judge(struct service *s, const struct observed_service *seen, struc
 	if (seen->read_only_setting[0] != '\0')
 		snprintf(r->failure, size, "the primary refuses writes: %s is on for the whole server",
 		         seen->read_only_setting);
-	else if (seen->write_error[0] != '\0')
-		snprintf(r->failure, size, "the primary refuses writes: %s", seen->write_error);
 	else if (stays_full)
 		snprintf(r->failure, size, "all %u client connections are in use: new clients are refused",
 		         seen->connection_limit);
 	else if (seen->closed_databases[0] != '\0')
 		snprintf(r->failure, size, "no database accepts new clients: see ALLOW_CONNECTIONS and CONNECTION LIMIT of %s",
 		         seen->closed_databases);
+	else if (seen->write_error[0] != '\0')
+		snprintf(r->failure, size, "the primary refuses writes: %s", seen->write_error);
 	else if (seen->login_error[0] != '\0')
 		snprintf(r->failure, size, "the primary refuses new sessions: %s", seen->login_error);
 	else if (seen->is_locked)
