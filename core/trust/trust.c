@@ -2,6 +2,7 @@
 #include "core/trust/trust.h"
 
 #include "core/base/clock.h"
+#include "core/control/health/health.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
 #include "core/config/catalog.h"
@@ -239,9 +240,12 @@ static void look_at_server(void)
 	}
 }
 
-/* After two thirds of the key's time. The clock may also have been set back by that much. */
+/* After two thirds of the key's time. The clock may also have been set back by that much, but a flat battery must
+ * not cost two rotations at every boot: snapshots would soon be too old to return. */
 static bool is_due(const struct pki_info *info, int64_t now_s)
 {
+	if (now_s < CLOCK_MIN_S && info->key_from_s >= CLOCK_MIN_S)
+		return false;
 	return info->serial[0] == '\0' || llabs(now_s - info->key_from_s) * 3 > (info->key_until_s - info->key_from_s) * 2;
 }
 

@@ -8,7 +8,6 @@
 
 #include <stdlib.h>
 
-#define CLOCK_MIN_S    1767225600 /* 2026-01-01: this software is younger */
 #define CLOCKS_APART_S 60
 
 /* Returns whether the node's store can take part in a quorum. */

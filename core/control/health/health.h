@@ -9,6 +9,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#define CLOCK_MIN_S 1767225600 /* 2026-01-01: an earlier date is wrong, because this software is younger */
+
 enum health_level {
 	HEALTH_OK,       /* clients are served, and no problem is known */
 	HEALTH_DEGRADED, /* clients are served, but something is broken, disabled or unknown */

@@ -383,6 +383,14 @@ def test_old_and_removed_keys_stay_out_and_leave_few_records(make, n1, clock, tm
         assert not any(opens(n1, key, n2.address, what) for key in (first, last) for what in ("api", "link"))
 
 
+def test_a_flat_battery_rotates_no_key(n1, clock):
+    before = {c["serial"] for c in n1.certs()}
+    for years in (-26, 0):
+        n1.with_clock(clock, years * 365)
+        wait_for("the clock's report", lambda years=years: n1.online() == ["n1"] and bool(reasons(n1, "clock_wrong")) == (years != 0))
+    assert {c["serial"] for c in n1.certs()} == before
+
+
 def test_an_administrator_is_warned_before_the_certificate_expires(n1, clock, tmp_path):
     n1.shell("cert", "issue", "ann", "--out", str(tmp_path / "old"))
     n1.with_clock(clock, 340)
