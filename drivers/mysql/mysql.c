@@ -4,6 +4,7 @@
 #include "drivers/mysql/check/check.h"
 #include "drivers/mysql/check/hazards.h"
 #include "drivers/mysql/replication/clients.h"
+#include "drivers/mysql/replication/diagnose.h"
 #include "drivers/mysql/replication/replication.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/server.h"

@@ -4,6 +4,7 @@
 #include "drivers/mysql/replication/completeness.h"
 #include "drivers/mysql/replication/errant.h"
 #include "drivers/mysql/replication/history.h"
+#include "drivers/mysql/replication/diagnose.h"
 #include "drivers/mysql/replication/replication.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/fault.h"
@@ -449,6 +450,8 @@ static int point(struct driver_ctx *ctx, const struct my_role *role, const char 
 	bool has_source;
 	int rc = find_user(ctx, role, true, was, e);
 
+	if (rc == ERR_OK && my_of(ctx)->is_keeper)
+		rc = diagnose_record(ctx, e);
 	/* Where logins are slow, a receiver that was restarted is still connecting at the next look. It must be left alone. */
 	if (rc == ERR_OK && strcmp(was, user) == 0 && presents_certificate(ctx) == my_of(ctx)->has_certificate)
 		return is_receiver_working(ctx) ? ERR_OK : receive_again(ctx, ack, e);
@@ -575,6 +578,8 @@ int my_attach(struct driver_ctx *ctx, int drain_ms, struct err *e)
 		return rc;
 	if (is[0] == '\0' && my_of(ctx)->was_attached && is_paused(ctx, &role))
 		return ERR_OK;
+	if (is[0] != '\0' && !my_of(ctx)->was_attached && (rc = fault_clear(ctx, MY_FAULT_STRANDED, e)) != ERR_OK)
+		return rc;
 	my_of(ctx)->was_attached = my_of(ctx)->is_keeper && is[0] != '\0';
 	if (is[0] != '\0')
 		my_of(ctx)->source_waits = 0;

@@ -16,6 +16,7 @@ static const struct {
         [MY_FAULT_LOG_FILTER] = {"log-filter", DBD_FAULT_NOT_DURABLE},
         [MY_FAULT_SETTING] = {"not-durable", DBD_FAULT_NOT_DURABLE},
         [MY_FAULT_DIVERGED] = {"diverged", DBD_FAULT_NONE},
+        [MY_FAULT_STRANDED] = {"stranded", DBD_FAULT_NONE},
 };
 
 static char *fault_path(const struct driver_ctx *ctx, enum my_fault fault, char *buf)

@@ -26,6 +26,8 @@ static int name_upstream(struct driver_ctx *ctx, const struct dbd_msg *order, st
 	if (rc == ERR_OK)
 		rc = my_role_write(ctx, &role, e);
 	close(fd);
+	if (rc == ERR_OK)
+		rc = fault_clear(ctx, MY_FAULT_STRANDED, e);
 	return rc == ERR_OK ? fault_clear(ctx, MY_FAULT_DIVERGED, e) : rc;
 }
 

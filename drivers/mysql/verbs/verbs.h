@@ -7,7 +7,6 @@
 driver_verb_fn my_check_create;
 driver_verb_fn my_create;
 driver_verb_fn my_follow;
-driver_verb_fn my_diagnose;
 driver_verb_fn my_detach;
 driver_verb_fn my_halt;
 driver_verb_fn my_promote;

@@ -1,22 +1,24 @@
-/* Evidence that a replica needs repair. The maintenance worker compares the histories at each attempt to connect. */
+#include "drivers/mysql/replication/diagnose.h"
+
 #include "drivers/mysql/replication/replication.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/fault.h"
 #include "drivers/mysql/server/server.h"
-#include "drivers/mysql/verbs/verbs.h"
 
 #include <stdlib.h>
 
+#define TEXT_SIZE              192
 #define SOURCE_LACKS_LOG       1236  /* ER_MASTER_FATAL_ERROR_READING_BINLOG */
 #define MYSQL_SOURCE_LACKS_LOG 13114 /* the same, as MySQL's receiver reports it */
 
-/* An apply error that has its cause in the host or in another session, and so goes away with the same data. */
+/* An apply error that has its cause in the host, the settings or another session, and so goes away with the same data. */
 static bool is_transient(long code)
 {
 	static const long codes[] = {
 	        3,    28,   1021, 1026, 1114,       /* no disk space */
 	        5,    1037, 1038, 1041, 1135, 1206, /* no memory */
 	        1205, 1213, 1223,                   /* locks */
+	        1153, 1197, 1286, 1290, 1705,       /* settings */
 	        1053, 1317, 1927, 1969,             /* interrupted */
 	};
 
@@ -41,21 +43,30 @@ static int check_threads(const struct my_flavour *f, MYSQL_RES *r, MYSQL_ROW row
 	return ERR_OK;
 }
 
-int my_diagnose(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+int diagnose_record(struct driver_ctx *ctx, struct err *e)
 {
-	static const enum my_fault faults[] = {MY_FAULT_RESET, MY_FAULT_DIVERGED, MY_FAULT_PURGED};
 	const struct my_flavour *f = my_of(ctx)->f;
-	char text[sizeof order->text];
+	struct err found = ERR_INIT;
 	MYSQL_RES *r = NULL;
 	MYSQL_ROW row;
-	int rc;
+	int rc = my_query(ctx, f->receiver, MY_QUERY_MS, &r, e);
 
+	if (rc == ERR_OK && r != NULL && (row = mysql_fetch_row(r)) != NULL && check_threads(f, r, row, &found) != ERR_OK) {
+		found.text[TEXT_SIZE - 1] = '\0';
+		rc = fault_set(ctx, MY_FAULT_STRANDED, found.text, e);
+	}
+	mysql_free_result(r);
+	return rc;
+}
+
+int my_diagnose(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	static const enum my_fault faults[] = {MY_FAULT_RESET, MY_FAULT_DIVERGED, MY_FAULT_PURGED, MY_FAULT_STRANDED};
+	char text[TEXT_SIZE];
+
+	(void)order;
 	for (size_t i = 0; i < sizeof faults / sizeof faults[0]; i++)
 		if (fault_get(ctx, faults[i], text, sizeof text))
 			return err_set(e, ERR_STRANDED, "%s", text);
-	rc = my_query(ctx, f->receiver, MY_QUERY_MS, &r, e);
-	if (rc == ERR_OK && r != NULL && (row = mysql_fetch_row(r)) != NULL)
-		rc = check_threads(f, r, row, e);
-	mysql_free_result(r);
-	return rc;
+	return ERR_OK;
 }

@@ -1,0 +1,12 @@
+/* Evidence that a replica needs repair. The maintenance worker collects it at each attempt to connect. */
+#ifndef DRIVERS_MYSQL_REPLICATION_DIAGNOSE_H
+#define DRIVERS_MYSQL_REPLICATION_DIAGNOSE_H
+
+#include "drivers/common/driver.h"
+
+/* Sets MY_FAULT_STRANDED if the receiver or applier has such an error. Call before restarting them, which clears it. */
+int diagnose_record(struct driver_ctx *ctx, struct err *e) MUST_USE;
+
+driver_verb_fn my_diagnose;
+
+#endif
