@@ -52,7 +52,7 @@ def test_a_replica_with_a_backlog_waits(group):
     log = Log(group, replica)
     group.hold_replay(replica)
     assert group.write(1)
-    group.admin_sql(group.first, "SELECT pg_terminate_backend(pid) FROM pg_stat_replication")
+    group.admin_sql(group.first, "SELECT pg_terminate_backend(pid::int) FROM pg_stat_replication")
     log.assert_left_alone()
     assert group.write(2)
     group.cleanup.close()
@@ -63,7 +63,10 @@ def test_a_replica_with_a_backlog_waits(group):
 def test_a_delayed_replica_keeps_its_rows_through_a_reboot(group):
     replica = group.replicas[0]
     assert group.write(1)
+    group.admin_sql(group.first, "CHECKPOINT")
+    assert group.write()
     group.wait_replayed()
+    group.admin_sql(replica, "CHECKPOINT")  # or it would restart from before the row
     group.shell(group.first, "-y", "group", "edit-config", "main", "--set", replica + ":delay=1h")
     wait_for("the delay", lambda: group.admin_sql(replica, "SHOW recovery_min_apply_delay") == "1h", every=0.3)
     group.database_sql(group.vip, "DELETE FROM t")
@@ -104,7 +107,7 @@ def test_a_replica_whose_log_is_gone_is_repaired(group):
     assert "needs repair" in str(log)
 
 
-@scenario(layouts=["three"], spoils=True, durability="async")
+@scenario(layouts=["three"], spoils=True)
 def test_a_replica_that_was_ahead_of_the_new_primary_is_repaired(group):
     ahead, behind = group.replicas
     block_replication(group, behind)

@@ -85,6 +85,12 @@ const struct group_record *ctl_find_group(const struct ctl *c, const char *name)
 	return ctl_group(c, 0);
 }
 
+int64_t verdict_clock_s(int node)
+{
+	(void)node;
+	return 0;
+}
+
 void verdict_judge(const struct ctl *c, const char *no_leader, struct health *ret)
 {
 	(void)c;
