@@ -9,6 +9,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 
 #define KEPT_BYTES       (UINT64_C(256) << 20) /* also on a disk that something else has filled */
@@ -34,9 +35,21 @@ static int purge(struct driver_ctx *ctx, const char *oldest, const char *next, s
 	return rc;
 }
 
+/* A busy server writes several files between two rounds. The paths follow each other in memory. */
+static const char *first_kept(const char *path, const char *last, uint64_t excess_bytes)
+{
+	struct stat st;
+
+	while (path < last && stat(path, &st) == 0 && (uint64_t)st.st_size < excess_bytes) {
+		excess_bytes -= (uint64_t)st.st_size;
+		path += strlen(path) + 1;
+	}
+	return path;
+}
+
 int purge_for_space(struct driver_ctx *ctx, struct err *e)
 {
-	const char *oldest, *next = NULL, *path;
+	const char *oldest, *next = NULL, *last = NULL, *path;
 	struct buf paths = {0};
 	uint64_t bytes = 0; /* that would remain */
 	char *save = NULL;
@@ -47,11 +60,16 @@ int purge_for_space(struct driver_ctx *ctx, struct err *e)
 	while (oldest != NULL && (path = strtok_r(NULL, "\n", &save)) != NULL) {
 		if (next == NULL)
 			next = path;
+		last = path;
 		if (stat(path, &st) == 0)
 			bytes += (uint64_t)st.st_size;
 	}
-	if (rc == ERR_OK && bytes > KEPT_BYTES && bytes > log_space_limit(ctx, next, bytes))
-		rc = purge(ctx, oldest, next, e);
+	if (rc == ERR_OK && bytes > KEPT_BYTES) {
+		uint64_t limit = MAX(KEPT_BYTES, log_space_limit(ctx, next, bytes));
+
+		if (bytes > limit)
+			rc = purge(ctx, oldest, first_kept(next, last, bytes - limit), e);
+	}
 	buf_done(&paths);
 	return rc;
 }
