@@ -150,7 +150,7 @@ static void take_report(struct agent *a, struct instance *in, const struct dbd_r
 		in->epoch = r->epoch;
 	if (r->verb == DBD_REWIND || r->verb == DBD_REBUILD)
 		in->is_rejoining = true;
-	if (r->is_receiving) {
+	if (r->is_receiving && in->verb != DBD_STOP) {
 		in->rejoin = REJOIN_FOLLOW;
 		in->is_rejoining = false;
 	}
