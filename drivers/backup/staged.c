@@ -1,5 +1,6 @@
 #include "drivers/backup/staged.h"
 
+#include "core/base/clock.h"
 #include "core/base/save.h"
 #include "drivers/common/progress.h"
 #include "drivers/common/set_aside.h"
@@ -14,8 +15,8 @@
 #include <sys/stat.h>
 #include <time.h>
 
-#define NUMBER_SIZE 24
-#define LIFETIME_S  3600 /* a restore installs its copy as soon as the group has stopped */
+#define MARK_SIZE  48   /* the number, and the uptime in seconds */
+#define LIFETIME_S 3600 /* a restore installs its copy as soon as the group has stopped */
 
 int staged_dir(const struct driver_ctx *ctx, char ret[PATH_MAX], struct err *e)
 {
@@ -24,7 +25,7 @@ int staged_dir(const struct driver_ctx *ctx, char ret[PATH_MAX], struct err *e)
 
 int staged_put(const struct driver_ctx *ctx, const char *dir, const char *mark, uint64_t number, struct err *e)
 {
-	char path[PATH_MAX], text[NUMBER_SIZE];
+	char path[PATH_MAX], text[MARK_SIZE];
 	int rc;
 
 	progress_assume(true); /* a flush shows in no counter */
@@ -38,7 +39,7 @@ int staged_put(const struct driver_ctx *ctx, const char *dir, const char *mark, 
 		rc = save_sync_parent(path, e);
 	if (rc != ERR_OK)
 		return rc;
-	snprintf(text, sizeof text, "%" PRIu64, number);
+	snprintf(text, sizeof text, "%" PRIu64 " %" PRId64, number, clock_now_ms() / 1000);
 	return file_write(driver_path(ctx, mark, path), text, strlen(text), e);
 }
 
@@ -49,7 +50,7 @@ static int read_mark(const struct driver_ctx *ctx, const char *mark, uint64_t *r
 	int rc;
 
 	buf_puts(&text, "");
-	rc = file_read_tail(driver_path(ctx, mark, path), NUMBER_SIZE, &text, e);
+	rc = file_read_tail(driver_path(ctx, mark, path), MARK_SIZE, &text, e);
 	*ret = strtoull(text.data, NULL, 10);
 	buf_done(&text);
 	return rc;
@@ -90,16 +91,35 @@ int staged_discard(const struct driver_ctx *ctx, struct err *e)
 	return file_remove_tree(dir, true, e);
 }
 
+/* Either clock will do: the date may jump, and the uptime begins again after a reboot. */
+static bool is_recent(const struct driver_ctx *ctx)
+{
+	char path[DRIVER_PATH_SIZE];
+	const char *uptime = NULL;
+	struct buf text = {0};
+	struct stat st;
+	bool is;
+
+	if (stat(driver_path(ctx, STAGED_AS_COPY, path), &st) != 0)
+		return false;
+	if (llabs(time(NULL) - st.st_mtime) < LIFETIME_S)
+		return true;
+	if (file_read_tail(path, MARK_SIZE, &text, NULL) == ERR_OK && text.len > 0)
+		uptime = strchr(text.data, ' ');
+	is = uptime != NULL && llabs(clock_now_ms() / 1000 - strtoll(uptime, NULL, 10)) < LIFETIME_S;
+	buf_done(&text);
+	return is;
+}
+
 int staged_expire(const struct driver_ctx *ctx, uint64_t epoch, struct err *e)
 {
 	char path[PATH_MAX];
 	uint64_t wanted;
-	struct stat st;
 	int rc = read_mark(ctx, STAGED_FOR_EPOCH, &wanted, e);
 
 	if (rc != ERR_NOTFOUND && (rc != ERR_OK || wanted >= epoch))
 		return rc;
-	if (stat(driver_path(ctx, STAGED_AS_COPY, path), &st) == 0 && llabs(time(NULL) - st.st_mtime) < LIFETIME_S)
+	if (is_recent(ctx))
 		return ERR_OK;
 	rc = unmark(ctx, path, e);
 	if (rc != ERR_OK)
