@@ -17,7 +17,10 @@
 static bool is_overdue(const struct repo_subject *s)
 {
 	int64_t every_ms = repo_duration_ms("interval"), at = s->state.ok_at[REPO_BACKUP];
+	const struct job_record *last = &s->state.last[REPO_BACKUP].record;
 
+	if (last->result == JOB_OK) /* the clock may have jumped since it began */
+		at = last->ended_at;
 	if (at == 0)
 		at = s->state.since;
 	if (s->stopped_ms != 0 && clock_now_ms() - s->stopped_ms < LATE_BASE_MS)
