@@ -200,17 +200,22 @@ static void wrong_node_at_an_address_is_refused(void **state)
 	assert_non_null(strstr(nodes[1].reason, "should be \"n3\", not \"n2\""));
 }
 
+/* Both are silent, so either may drop the other. */
 static void silent_peer_is_dropped_after_1500_ms(void **state)
 {
-	int64_t up_at;
+	int64_t up_at[2];
+	int first;
 
 	(void)state;
 	fixture_start_linked(&loop, nodes, 2);
-	up_at = nodes[0].up_at_ms;
+	for (int i = 0; i < 2; i++)
+		up_at[i] = nodes[i].up_at_ms;
 	assert_true(fixture_run(&loop, fixture_has_down, &nodes[0]));
-	assert_string_equal(nodes[0].reason, "nothing received for 1500 ms");
-	assert_true(nodes[0].down_at_ms - up_at >= 1450);
-	print_message("dropped %d ms after the last frame\n", (int)(nodes[0].down_at_ms - up_at));
+	assert_true(fixture_run(&loop, fixture_has_down, &nodes[1]));
+	first = strcmp(nodes[0].reason, "the peer closed the connection") == 0;
+	assert_string_equal(nodes[first].reason, "nothing received for 1500 ms");
+	assert_true(nodes[first].down_at_ms - up_at[first] >= 1450);
+	print_message("dropped %d ms after the last frame\n", (int)(nodes[first].down_at_ms - up_at[first]));
 	assert_true(fixture_run(&loop, fixture_has_two_ups, &nodes[0]));
 }
 
