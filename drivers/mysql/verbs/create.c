@@ -3,6 +3,7 @@
 #include "drivers/common/history_id.h"
 #include "drivers/host/file.h"
 #include "drivers/host/swap.h"
+#include "drivers/host/tree.h"
 #include "drivers/mysql/check/check.h"
 #include "drivers/mysql/check/hazards.h"
 #include "drivers/mysql/server/admin.h"
@@ -48,8 +49,10 @@ static int make_database(struct driver_ctx *ctx, struct err *e)
 	    (!file_exists(marker) && (rc = layout_require_unused(ctx, e)) != ERR_OK) ||
 	    (rc = swap_claim(dir, marker, e)) != ERR_OK || (rc = file_make_dirs(dir, 0700, e)) != ERR_OK ||
 	    (rc = file_make_dirs(fresh, 0700, e)) != ERR_OK || (rc = options_write_scratch(ctx, path, NULL, e)) != ERR_OK ||
-	    (rc = run_logged(ctx, &t, e)) != ERR_OK || (rc = layout_swap(ctx, fresh, e)) != ERR_OK ||
-	    (rc = swap_remove_old(dir, e)) != ERR_OK)
+	    (rc = run_logged(ctx, &t, e)) != ERR_OK)
+		return rc;
+	rc = tree_sync(&(struct tree){fresh, NULL}, e); /* MariaDB leaves some of its system tables unflushed */
+	if (rc != ERR_OK || (rc = layout_swap(ctx, fresh, e)) != ERR_OK || (rc = swap_remove_old(dir, e)) != ERR_OK)
 		return rc;
 	return file_remove(marker, e);
 }
