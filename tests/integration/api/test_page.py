@@ -78,7 +78,7 @@ def assert_clean(page, lab, host):
 
 def test_a_reader_sees_everything_and_may_change_nothing(lab, browser, tokens):
     page = open_page(browser, "reader", url_of(lab, "n2"), tokens["read"])
-    for tile in ("3 of 3 online, 2 needed", lab.vip, "held by n1", "n1 expires first", "% of the disk free"):
+    for tile in ("3 of 3 online, 2 needed", lab.vip, "held by n1", "no expiry", "% of the disk free"):
         page.wait(".tile", tile)
     assert sorted(t.split()[0] for t in page.texts(".box:not(.address)")) == ["n1", "n2", "n3"]
     assert len(page.texts(".lag")) == 2 and len(page.texts(".nodes tbody tr")) == 3

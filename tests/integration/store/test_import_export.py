@@ -44,7 +44,7 @@ def shell(node):  # noqa: F811
 
 def tables(node):  # noqa: F811
     with node.pg3() as c:
-        return [name for name, in c.execute("SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT IN ('sqlite_sequence', 'mha_change')")]
+        return [name for name, in c.execute("SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB 'sqlite_*' AND name <> 'mha_change'")]
 
 
 def content(db):
