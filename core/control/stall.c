@@ -63,6 +63,10 @@ static bool is_confirming(const struct group *g, const struct standby_report *s,
 {
 	const struct view_instance *v = &g->inst[s->node];
 
+	/* MySQL goes on listing a half-open connection, and may wait for the acknowledgement of a commit that has arrived. */
+	if (config_counts_transactions(g->rec.engine) && v->r.replication == REPLICATION_RECEIVER_FAILED &&
+	    now_ms - v->seen_ms <= RECENT_MS)
+		return false;
 	if (s->flushed >= g->inst[g->rec.primary].r.position ||
 	    (s->flushed != 0 && v->flushed != 0 && s->flushed != v->flushed))
 		return true;

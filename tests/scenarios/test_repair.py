@@ -2,7 +2,7 @@
 
 import pathlib
 
-from lab import MYSQL, gauss_home, wait_for
+from lab import MYSQL, wait_for
 from scenario import SIMULATED, scenario
 
 
@@ -46,13 +46,13 @@ def test_a_replica_that_cannot_reach_the_port_waits(group):
     assert group.postmaster(replica) == server
 
 
-@scenario(layouts=["arbiter"], empty={engine: "its receiver does not wait for replay" for engine in (*MYSQL, *filter(gauss_home, SIMULATED))})
+@scenario(layouts=["arbiter"], empty={(*MYSQL, *SIMULATED): "its receiver does not wait for replay"})
 def test_a_replica_with_a_backlog_waits(group):
     replica = group.replicas[0]
     log = Log(group, replica)
     group.hold_replay(replica)
     assert group.write(1)
-    group.admin_sql(group.first, "SELECT pg_terminate_backend(pid::int) FROM pg_stat_replication")
+    group.admin_sql(group.first, "SELECT pg_terminate_backend(pid) FROM pg_stat_replication")
     log.assert_left_alone()
     assert group.write(2)
     group.cleanup.close()
@@ -107,7 +107,7 @@ def test_a_replica_whose_log_is_gone_is_repaired(group):
     assert "needs repair" in str(log)
 
 
-@scenario(layouts=["three"], spoils=True)
+@scenario(layouts=["three"], spoils=True, durability="async")
 def test_a_replica_that_was_ahead_of_the_new_primary_is_repaired(group):
     ahead, behind = group.replicas
     block_replication(group, behind)
