@@ -44,7 +44,8 @@ def shell(node):  # noqa: F811
 
 def tables(node):  # noqa: F811
     with node.pg3() as c:
-        return [name for name, in c.execute("SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB 'sqlite_*' AND name <> 'mha_change'")]
+        rows = c.execute("SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB 'sqlite_*' AND name <> 'mha_change'")
+        return [name for name, in rows]
 
 
 def content(db):
