@@ -64,6 +64,13 @@ int pg_role_set_upstream(struct pg_role *role, const struct dbd_msg *order, stru
 	return ERR_OK;
 }
 
+void pg_role_get_upstream(const struct pg_role *role, struct dbd_msg *order)
+{
+	str_copy(order->peer_node, sizeof order->peer_node, role->upstream);
+	str_copy(order->peer_host, sizeof order->peer_host, role->host);
+	order->peer_port = role->port;
+}
+
 int pg_role_set_sync(struct pg_role *role, const struct dbd_msg *order, struct err *e)
 {
 	const char *at = order->sync_members;

@@ -55,6 +55,8 @@ int pg_knock(struct driver_ctx *ctx, struct err *e);
 /* role.c */
 int pg_role_read(const struct driver_ctx *ctx, struct pg_role *ret, struct err *e) MUST_USE;
 int pg_role_set_upstream(struct pg_role *role, const struct dbd_msg *order, struct err *e) MUST_USE;
+/* The reverse: make the role's upstream the order's peer. */
+void pg_role_get_upstream(const struct pg_role *role, struct dbd_msg *order);
 int pg_role_set_sync(struct pg_role *role, const struct dbd_msg *order, struct err *e) MUST_USE;
 /* The value of synchronous_standby_names, unquoted; "" for none. */
 void pg_role_sync_names(const struct pg_role *role, struct buf *out);

@@ -161,30 +161,43 @@ static int compare_tail(PGconn *conn, const struct pg_log *log, const struct pg_
 	return ERR_OK;
 }
 
-int pg_log_check_contained(struct driver_ctx *ctx, const struct dbd_msg *order, const struct pg_log *log, struct err *e)
-{
-	enum log_relation relation = LOG_DIVERGED;
+struct comparison {
 	struct pg_history peer;
+	bool is_within;         /* the log ends within the peer's history */
+	enum log_relation tail; /* of its last records; compared only then */
+};
+
+static int compare_with_peer(struct driver_ctx *ctx, const struct dbd_msg *order, const struct pg_log *log,
+                             struct comparison *ret, struct err *e)
+{
 	struct pg_fork fork;
 	PGconn *conn;
 	int rc = pg_connect_peer(ctx, order, PG_PEER_LIMIT_MS, &conn, e);
 
 	if (rc != ERR_OK)
 		return rc;
-	rc = read_peer_history(conn, log->control.system_id, &peer, e);
-	if (rc == ERR_OK && find_fork(log, &peer, &fork) && fork.position == log->scan.end) {
-		relation = LOG_UNKNOWN;
-		rc = compare_tail(conn, log, &peer, &relation, e);
-	}
+	rc = read_peer_history(conn, log->control.system_id, &ret->peer, e);
+	ret->is_within = rc == ERR_OK && find_fork(log, &ret->peer, &fork) && fork.position == log->scan.end;
+	ret->tail = LOG_UNKNOWN;
+	if (ret->is_within)
+		rc = compare_tail(conn, log, &ret->peer, &ret->tail, e);
 	PQfinish(conn);
+	return rc == ERR_OK ? rc : pg_peer_failed(order, "timeline history of", e);
+}
+
+int pg_log_check_contained(struct driver_ctx *ctx, const struct dbd_msg *order, const struct pg_log *log, struct err *e)
+{
+	struct comparison c = {0};
+	int rc = compare_with_peer(ctx, order, log, &c, e);
+
 	if (rc != ERR_OK)
-		return pg_peer_failed(order, "timeline history of", e);
-	if (relation == LOG_DIVERGED)
+		return rc;
+	if (!c.is_within || c.tail == LOG_DIVERGED)
 		return err_set(e, ERR_STRANDED, "this replica has WAL that node \"%s\" lacks, up to " PG_LSN " on timeline %u",
 		               order->peer_node, PG_LSN_PARTS(log->scan.end), log->scan.timeline);
 	/* Recovery keeps aiming at a timeline that it has heard of, even if none of its records has arrived. */
 	for (uint32_t t = pg_timelines_newest(ctx); t > log->scan.timeline; t--)
-		if (pg_history_find(&peer, t) < 0 && pg_timelines_is_begun(ctx, t))
+		if (pg_history_find(&c.peer, t) < 0 && pg_timelines_is_begun(ctx, t))
 			return err_set(e, ERR_STRANDED, "this replica waits for timeline %u, which node \"%s\" has not taken",
 			               t, order->peer_node);
 	return ERR_OK;
@@ -193,24 +206,20 @@ int pg_log_check_contained(struct driver_ctx *ctx, const struct dbd_msg *order, 
 int pg_log_compare(struct driver_ctx *ctx, const struct dbd_msg *order, enum log_relation *ret, struct err *e)
 {
 	struct err unreadable = ERR_INIT;
-	struct pg_history peer;
-	struct pg_fork fork;
+	struct comparison c = {0};
 	struct pg_log log;
-	PGconn *conn;
 	int rc = pg_check_system_id(ctx, order, e);
 
 	if (rc != ERR_OK || pg_log_read(ctx, &log, &unreadable) != ERR_OK || pg_log_is_short(&log))
 		return rc;
-	rc = pg_connect_peer(ctx, order, PG_PEER_LIMIT_MS, &conn, e);
+	rc = compare_with_peer(ctx, order, &log, &c, e);
 	if (rc != ERR_OK)
 		return rc;
-	rc = read_peer_history(conn, log.control.system_id, &peer, e);
-	if (rc == ERR_OK && find_fork(&log, &peer, &fork) && fork.position == log.scan.end)
-		rc = compare_tail(conn, &log, &peer, ret, e);
-	else if (rc == ERR_OK && peer.part[peer.count - 1].timeline <= log.scan.timeline)
+	if (c.is_within)
+		*ret = c.tail;
+	else if (c.peer.part[c.peer.count - 1].timeline <= log.scan.timeline)
 		*ret = LOG_DIVERGED;
-	PQfinish(conn);
-	return rc == ERR_OK ? rc : pg_peer_failed(order, "timeline history of", e);
+	return ERR_OK;
 }
 
 bool pg_log_read_if_on_peer(struct driver_ctx *ctx, const struct dbd_msg *order, struct pg_log *ret)

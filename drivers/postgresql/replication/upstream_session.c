@@ -2,6 +2,7 @@
 
 #include "core/base/clock.h"
 #include "drivers/pgbase/server/connect.h"
+#include "drivers/pgbase/server/server.h"
 
 #include <poll.h>
 #include <stdlib.h>
@@ -50,11 +51,10 @@ int pg_upstream_session(struct driver_ctx *ctx, const struct pg_role *role, PGco
 
 	pg_upstream_release(ctx, role);
 	if (pg->upstream == NULL) {
-		struct dbd_msg peer = {.peer_port = role->port};
+		struct dbd_msg peer = {0};
 		int rc;
 
-		str_copy(peer.peer_node, sizeof peer.peer_node, role->upstream);
-		str_copy(peer.peer_host, sizeof peer.peer_host, role->host);
+		pg_role_get_upstream(role, &peer);
 		rc = pg_connect_peer(ctx, &peer, LOGIN_LIMIT_MS, &pg->upstream, e);
 		if (rc != ERR_OK)
 			return rc;

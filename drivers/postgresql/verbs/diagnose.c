@@ -30,9 +30,7 @@ static int check_upstream(struct driver_ctx *ctx, const struct dbd_msg *order, u
 
 	if (rc != ERR_OK || role.upstream[0] == '\0')
 		return rc;
-	str_copy(upstream.peer_node, sizeof upstream.peer_node, role.upstream);
-	str_copy(upstream.peer_host, sizeof upstream.peer_host, role.host);
-	upstream.peer_port = role.port;
+	pg_role_get_upstream(&role, &upstream);
 	rc = pg_log_check_kept(ctx, &upstream, need, e);
 	if (rc == ERR_REFUSED)
 		rc = e->code = ERR_STRANDED;

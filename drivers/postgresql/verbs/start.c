@@ -225,9 +225,7 @@ int pg_restart(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *
 		return rc;
 	if (!is_standby)
 		return err_set(e, ERR_REFUSED, "the server is running as a primary: restart it with a switchover");
-	str_copy(again.peer_node, sizeof again.peer_node, role.upstream);
-	str_copy(again.peer_host, sizeof again.peer_host, role.host);
-	again.peer_port = role.port;
+	pg_role_get_upstream(&role, &again);
 	if ((rc = pg_stop_and_wait(ctx, RESTART_STOP_MS, e)) != ERR_OK)
 		return rc;
 	rc = pg_start_fenced(ctx, &again, role.upstream[0] != '\0', START_ANSWER_MS, e);
