@@ -51,7 +51,7 @@ SSL *tls_new_client(struct tls *t);
 int tls_peer(struct tls *t, SSL *ssl, const char *expected, struct pki_info *ret, struct err *e) MUST_USE;
 
 /* Has the node changed to a newer certificate? tls_peer still accepts the last few, because open connections outlast a
- * rotation. Whoever admits a new connection must ask. */
+ * rotation. Call this before admitting a new connection. */
 bool tls_is_replaced(struct tls *t, const struct pki_subject *peer);
 
 bool tls_is_revoked(struct tls *t, const char *serial);

@@ -527,7 +527,7 @@ static void stop_all(struct supervisor *s)
 	}
 }
 
-/* Any other destination was chosen by whoever started mhad, and is theirs to rotate. */
+/* Any other destination is rotated by the user or the service manager. */
 static void rotate_own_log(void)
 {
 	char target[sizeof SERVICE_LOG + 1] = "";

@@ -28,7 +28,7 @@
 #define CLAIM_LIMIT_MS 500
 #define PEER_LIMIT_MS  1000
 #define QUERY_LIMIT_MS 2000
-#define STRANGER_MS    1800000 /* for a slot that is no member's, as after the removal of a node */
+#define NON_MEMBER_MS  1800000 /* for a slot that is no member's, as after the removal of a node */
 #define ORPHAN_MS      60000 /* at a standby: the upstream no longer has it, and whoever claimed it here has had time to connect */
 
 #define DROP_UNUSED "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = '%s' AND NOT active"
@@ -321,8 +321,8 @@ static int drop_unused(struct driver_ctx *ctx, int64_t orphan_ms, struct err *e)
 		         kept_bytes = strtoull(PQgetvalue(r, i, 3), NULL, 10);
 		bool is_too_large = held_bytes > MAX(kept_bytes, log_space_limit(ctx, ctx->driver->log_dir, held_bytes));
 
-		if (unused_ms > STRANGER_MS && !is_members(ctx, slot))
-			limit_ms = STRANGER_MS;
+		if (unused_ms > NON_MEMBER_MS && !is_members(ctx, slot))
+			limit_ms = NON_MEMBER_MS;
 		if (PQgetvalue(r, i, 1)[0] == 't') {
 			seen->used_ms = clock_now_ms();
 			seen->was_active = true;
