@@ -44,10 +44,16 @@ static void fail(struct keep *k, int64_t now_ms, const struct err *why, bool is_
 	k->state = is_over ? KEEP_GIVEN_UP : KEEP_STARTING;
 }
 
+void keep_disconnected(struct keep *k)
+{
+	k->is_known = false;
+	k->verb = 0;
+}
+
 /* A server that runs does not need its mha-dbd for a while: the next one takes it over. */
 void keep_lost(struct keep *k, int64_t now_ms, const struct err *why, bool is_final)
 {
-	k->is_known = false;
+	keep_disconnected(k);
 	if (k->state == KEEP_SERVING && !is_final && may_try_again(k, now_ms))
 		return;
 	fail(k, now_ms, why, is_final);

@@ -38,6 +38,8 @@ struct keep {
 /* The next order, if one is due. */
 bool keep_step(struct keep *k, int64_t now_ms, struct dbd_msg *ret);
 void keep_take(struct keep *k, int64_t now_ms, const struct dbd_msg *m);
+/* The connection has ended, so the current order gets no reply. */
+void keep_disconnected(struct keep *k);
 /* mha-dbd has ended, or could not be started. is_final: a quick retry cannot help. */
 void keep_lost(struct keep *k, int64_t now_ms, const struct err *why, bool is_final);
 

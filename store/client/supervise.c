@@ -193,6 +193,7 @@ static void reap_dbd(struct supervisor *s)
 	lose_dbd(s, &why, WIFEXITED(status) && WEXITSTATUS(status) == CONFIG_BAD);
 }
 
+/* The mha-dbd of a killed program listens until its server has stopped. Ours leads its own session. */
 static void connect_dbd(struct supervisor *s)
 {
 	struct seq_peer peer;
@@ -200,12 +201,22 @@ static void connect_dbd(struct supervisor *s)
 
 	if (seq_connect(config_path_dbd(s->config, s->inst->group, path), &s->sock, &peer, NULL) != ERR_OK)
 		s->sock = -1;
+	else if (getsid(peer.pid) != s->dbd.pid)
+		close_fd(&s->sock);
+}
+
+static void disconnect_dbd(struct supervisor *s)
+{
+	close_fd(&s->sock);
+	pthread_mutex_lock(&s->mha->lock);
+	keep_disconnected(&s->keep);
+	pthread_mutex_unlock(&s->mha->lock);
 }
 
 static void send_order(struct supervisor *s, const struct dbd_msg *m)
 {
 	if (s->sock >= 0 && seq_send(s->sock, m, sizeof *m, NULL) != ERR_OK)
-		close_fd(&s->sock);
+		disconnect_dbd(s);
 }
 
 static void read_dbd(struct supervisor *s)
@@ -222,7 +233,7 @@ static void read_dbd(struct supervisor *s)
 		}
 	}
 	if (rc != ERR_OK && rc != ERR_TIMEOUT)
-		close_fd(&s->sock); /* it has ended, which its pidfd tells, or is connected again */
+		disconnect_dbd(s); /* it has ended, which its pidfd tells, or is connected again */
 }
 
 /* --- the thread --- */

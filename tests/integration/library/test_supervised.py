@@ -7,6 +7,7 @@ import pathlib
 import pwd
 import shutil
 import signal
+import socket
 import subprocess
 import tempfile
 import threading
@@ -138,6 +139,24 @@ def test_a_killed_program_leaves_no_server_behind_and_finds_its_data(appliance):
     appliance.process.wait()
     appliance.start().up()  # at once, while the old server may still be ending
     assert not is_running(last) and appliance.sql("SELECT n FROM t") == [(7,)]
+
+
+def test_the_mha_dbd_of_an_earlier_run_gets_no_orders(appliance):
+    run, dbd = appliance.folder / "run", appliance.folder / "mha-dbd"
+    dbd.write_text("#!/bin/sh\nuntil [ -e $0.end ]; do sleep 0.05; done\nexit 2\n")
+    run.mkdir()
+    with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as earlier:
+        earlier.bind(str(run / "dbd-main.sock"))
+        (run / "dbd-main.sock").chmod(0o666)
+        earlier.listen()
+        earlier.settimeout(60)
+        appliance.start()
+        try:
+            with earlier.accept()[0] as connection:
+                connection.settimeout(30)
+                assert connection.recv(1) == b""
+        finally:
+            dbd.with_suffix(".end").touch()
 
 
 def test_a_killed_mha_dbd_does_not_disturb_the_server(appliance):

@@ -207,6 +207,17 @@ static void a_lost_mha_dbd_does_not_disturb_the_server(void **state)
 	assert_int_equal(keep.state, KEEP_GIVEN_UP);
 }
 
+static void an_unanswered_order_is_repeated_on_the_next_connection(void **state)
+{
+	(void)state;
+	report();
+	assert_int_equal(next_order(), DBD_PROMOTE);
+	keep_disconnected(&keep);
+	assert_int_equal(next_order(), 0);
+	report();
+	serve();
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -219,6 +230,7 @@ int main(void)
 	        cmocka_unit_test_setup(a_hung_server_is_stopped_and_started, begin),
 	        cmocka_unit_test_setup(a_long_recovery_is_waited_for, begin),
 	        cmocka_unit_test_setup(a_lost_mha_dbd_does_not_disturb_the_server, begin),
+	        cmocka_unit_test_setup(an_unanswered_order_is_repeated_on_the_next_connection, begin),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
