@@ -118,6 +118,18 @@ static int list_binlog(const char *dir, struct buf *ret, struct err *e)
 	return rc == ERR_OK && ret->len == 0 ? err_set(e, ERR_NOTFOUND, "the binary log is missing") : rc;
 }
 
+/* Removes the last path from a list that is not empty, and returns it. */
+static const char *pop_path(struct buf *files)
+{
+	const char *line;
+
+	files->data[--files->len] = '\0';
+	line = strrchr(files->data, '\n');
+	line = line != NULL ? line + 1 : files->data;
+	files->len = (size_t)(line - files->data);
+	return line;
+}
+
 /* Each file begins with a list of everything before it, so the newest one that names any transaction is enough. */
 int binlog_read(const char *dir, struct binlog_state *state, struct err *e)
 {
@@ -127,13 +139,7 @@ int binlog_read(const char *dir, struct binlog_state *state, struct err *e)
 	int rc = list_binlog(dir, &files, e);
 
 	while (rc == ERR_OK && state->count == count && files.len > 0) {
-		const char *line;
-
-		files.data[--files.len] = '\0';
-		line = strrchr(files.data, '\n');
-		line = line != NULL ? line + 1 : files.data;
-		files.len = (size_t)(line - files.data);
-		rc = scan_file(line, state, e);
+		rc = scan_file(pop_path(&files), state, e);
 		state->key[0] = '\0';
 		if (files_read++ == 0)
 			is_closed = state->is_closed;
@@ -207,6 +213,30 @@ int binlog_mend(const char *dir, const char *name, struct err *e)
 
 	for (path = text_first_line(&files, &save); rc == ERR_OK && path != NULL; path = strtok_r(NULL, "\n", &save))
 		rc = mend_file(path, e);
+	buf_done(&files);
+	return rc;
+}
+
+/* The format description has no other flag in a binary log, and its checksum does not cover this one. */
+static int mark_in_use(const char *path, struct err *e)
+{
+	const unsigned char flags = FLAG_IN_USE;
+	int fd = open(path, O_WRONLY | O_CLOEXEC), rc = ERR_OK;
+
+	if (fd < 0 || pwrite(fd, &flags, 1, MAGIC_SIZE + 17) != 1)
+		rc = err_sys(e, errno, "cannot write to \"%s\"", path);
+	if (fd >= 0)
+		close(fd);
+	return rc;
+}
+
+int binlog_mark_in_use(const char *dir, struct err *e)
+{
+	struct buf files = {0};
+	int rc = list_binlog(dir, &files, e);
+
+	if (rc == ERR_OK)
+		rc = mark_in_use(pop_path(&files), e);
 	buf_done(&files);
 	return rc;
 }

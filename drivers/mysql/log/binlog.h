@@ -39,6 +39,9 @@ int binlog_flush(const char *dir, struct err *e) MUST_USE;
 /* Remove an event that a crash left incomplete at the end of a file: the applier stops there. No server may be running. */
 int binlog_mend(const char *dir, const char *name, struct err *e) MUST_USE;
 
+/* Mark the last binary log as not closed, so that the server runs crash recovery with it. No server may be running. */
+int binlog_mark_in_use(const char *dir, struct err *e) MUST_USE;
+
 /* The binary log files from the first transaction that `known` lacks on, one a line, and that transaction's offset in the first
  * of them; 0: there is none. Errors as for binlog_read. */
 int binlog_rest(const char *dir, const struct gtid_set *known, struct buf *ret_files, size_t *ret_offset,

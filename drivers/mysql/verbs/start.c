@@ -1,10 +1,12 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
+#include "drivers/common/failed_start.h"
 #include "drivers/host/file.h"
 #include "drivers/host/procs.h"
 #include "drivers/mysql/check/check.h"
 #include "drivers/mysql/check/hazards.h"
 #include "drivers/mysql/check/startable.h"
+#include "drivers/mysql/log/binlog.h"
 #include "drivers/mysql/replication/completeness.h"
 #include "drivers/mysql/replication/durability.h"
 #include "drivers/mysql/replication/events.h"
@@ -169,6 +171,30 @@ static int start_with_new_account(struct driver_ctx *ctx, const char *const *ext
 	return wait_answer(ctx, e);
 }
 
+static bool has_unresolved_commits(void)
+{
+	struct buf log = {0};
+	bool has;
+
+	failed_start_read(&log);
+	has = log.len > 0 && strstr(log.data, "--tc-heuristic-recover") != NULL;
+	buf_done(&log);
+	return has;
+}
+
+/* A stopping MariaDB closes its binary log before InnoDB flushes the last commits. After a power failure in between, it finds
+ * prepared transactions and exits, because it looks them up only in a log that was not closed. */
+static int start_with_recovery(struct driver_ctx *ctx, const char *const *extra, struct err *e)
+{
+	int rc = binlog_mark_in_use(ctx->inst->data_dir, e);
+
+	if (rc != ERR_OK)
+		return err_wrap(e, "cannot resolve the server's prepared transactions");
+	log_warn(ctx->obj, "the server's last shutdown was interrupted -> starting it with crash recovery");
+	rc = run_server(ctx, extra, e);
+	return rc == ERR_OK ? wait_answer(ctx, e) : rc;
+}
+
 /* A database that already belongs to a group is started with any version: refusing it would take the group down. */
 static int start_anew(struct driver_ctx *ctx, int mark, const char *const *extra, struct err *e)
 {
@@ -187,7 +213,10 @@ static int start_anew(struct driver_ctx *ctx, int mark, const char *const *extra
 		return err_sys(e, errno, "cannot truncate \"" MY_STARTING "\"");
 	if ((rc = run_server(ctx, extra, e)) != ERR_OK)
 		return rc;
-	if ((rc = wait_answer(ctx, e)) == ERR_REFUSED)
+	rc = wait_answer(ctx, e);
+	if (rc != ERR_OK && ctx->server_pid == 0 && has_unresolved_commits())
+		rc = start_with_recovery(ctx, extra, e);
+	if (rc == ERR_REFUSED)
 		rc = start_with_new_account(ctx, extra, e);
 	if (rc != ERR_OK)
 		return rc;
