@@ -11,6 +11,7 @@ import benchdoc
 import embeddedbench
 import idlebench
 import loadedbench
+import overheadbench
 import peersbench
 import pytest
 import resetbench
@@ -113,6 +114,12 @@ def test_a_large_database_must_switch_over_quickly_and_lose_nothing():
     assert loadedbench.missed("MySQL", types.SimpleNamespace(trials=[(1.5, 2, 20)], lost=3)) == [
         "MySQL: switchover outage 1.50 instead of 1 s", "MySQL: return of the old primary 20.0 instead of 8.6 s", "MySQL: 3 acknowledged rows lost"]
     assert loadedbench.missed("MySQL", None) == ["MySQL: no result"]
+
+
+def test_a_managed_pair_is_held_to_the_rate_of_a_handmade_one():
+    rates = {("MySQL", 16): {"by hand": [90, 110], "managed": [94], "with backups": [90]}}
+    assert overheadbench.report(rates, {"MySQL": ([0.1], [1.5], [0.3, 0.4, 2])}).missed == [
+        "MySQL, clients: 16, managed: 0.94 instead of 0.95", "MySQL: longest commit at a replica's return 1.50 instead of 1 s"]
 
 
 def test_every_bench_can_be_drawn():
