@@ -53,7 +53,7 @@ class Server:
         return [*self.tool, "-n", "-b", "simple-update", "-c", str(clients), "-T", str(seconds), *more]
 
     def rate(self, clients, seconds):
-        return float(re.search(r"(?:tps = |transactions: +\d+ +\()([\d.]+)", self.run(self.command(clients, seconds)))[1])
+        return float(re.search(r"(?:tps = |  transactions: +\d+ +\()([\d.]+)", self.run(self.command(clients, seconds)))[1])
 
     @contextlib.contextmanager
     def busy(self, rate):
