@@ -111,6 +111,8 @@ static bool is_astray(const struct group *g, int node)
 	const struct instance_report *r = &g->inst[node].r;
 	const struct fork_point *f = &g->rec.fork;
 
+	if (f->timeline == 0)
+		return false;
 	return r->timeline < f->timeline || (r->timeline == f->timeline && r->position > f->position);
 }
 

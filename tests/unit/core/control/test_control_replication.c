@@ -259,6 +259,20 @@ static void begin_on_second_timeline(struct bench *b, uint64_t has_n2, uint64_t 
 	bench_run(b, 1500);
 }
 
+/* The replicas of a new openGauss report the term 0. */
+static void nobody_has_diverged_while_no_fork_is_known(void **state)
+{
+	struct bench *b = *state;
+	struct group_record r = *bench_record(b);
+
+	r.fork = (struct fork_point){0, 0};
+	bench_begin_again(b, 0, &r);
+	b->reports[N1].timeline = b->reports[N2].timeline = b->reports[N3].timeline = 0;
+	begin_async(b, 5000, 0);
+	bench_run(b, 1500);
+	assert_int_equal(bench_record(b)->state, STATE_FENCING);
+}
+
 static void a_replica_on_a_timeline_that_was_left_takes_over_by_force_only(void **state)
 {
 	struct bench *b = *state;
@@ -415,6 +429,7 @@ int main(void)
 	        CTL_TEST(a_failover_that_fails_again_still_knows_the_lag),
 	        CTL_TEST(lag_is_counted_from_what_the_primary_had_written_not_from_its_last_checkpoint),
 	        CTL_TEST(a_replica_on_a_timeline_that_was_left_takes_over_by_force_only),
+	        CTL_TEST(nobody_has_diverged_while_no_fork_is_known),
 	        CTL_TEST(a_replica_that_lacks_a_whole_timeline_takes_over_by_force_only),
 	        CTL_TEST(a_replica_that_has_nothing_of_the_newest_timeline_yet_takes_over),
 	        CTL_TEST(where_the_new_primary_left_the_old_timeline_is_recorded_when_it_is_up),
