@@ -67,7 +67,7 @@ static bool count_changes(struct driver_ctx *ctx, long long *ret)
 		.sessions_every_ms = CLIENTS_EVERY_MS, .create = {my_create, 24 * HOURS}, .start = {my_start, 24 * HOURS},     \
 		.promote = {my_promote, 24 * HOURS}, .follow = {my_follow, 24 * HOURS}, .detach = {my_detach, 30000},          \
 		.sync_set = {my_sync_set, 60000}, .checkpoint = {my_checkpoint, 10 * MINUTES}, .compare_log = my_compare_log,  \
-		.halt = {my_halt, 2500}, .rewind = {my_rewind, DRIVER_STALL_MS}, .rebuild = {my_rebuild, DRIVER_STALL_MS},     \
+		.halt = {my_halt, 5500}, .rewind = {my_rewind, DRIVER_STALL_MS}, .rebuild = {my_rebuild, DRIVER_STALL_MS},     \
 		.examine = hazards_examine, .survey = my_survey, .check_adoption = {my_check_create, 30000},                   \
 		.configure = configure_apply, .config_try = {configure_try, 30000}, .restart = {my_restart, 24 * HOURS},       \
 		.unmanage = my_unmanage, .inspect = &my_inspect, .replayers = "*", .flushers = "*",                            \

@@ -1,21 +1,27 @@
-"""A power failure after MariaDB has closed its binary log, and before InnoDB has flushed the last commit."""
+"""Stopping MariaDB and MySQL while commits are under way."""
 
 import concurrent.futures
 import os
 import pathlib
 import signal
+import threading
 
-from dbd import STOPPED, SYNC_SET
+from dbd import FAST, STOP, STOPPED, SYNC_SET
 from test_contract import primary
 from test_mysql import run
 from test_mysql import user  # noqa: F401  (the fixture)
-from test_mysql_durability import mariadb_only
+from test_mysql_durability import mariadb_only, synchronous_pair
 
 IN_USE_OFFSET = 21
 
 
+def wait_for_blocked_commit(p):
+    p.wait(lambda _: run(p, "SHOW STATUS LIKE 'Rpl_semi_sync_%_wait_sessions'")[0][1] == "1")
+
+
 @mariadb_only
 def test_a_logged_commit_that_is_only_prepared_is_completed(user, node):  # noqa: F811
+    """As after a power failure between the closing of the binary log and InnoDB's last flush."""
     p = primary(node)
     user.write(p)
     p.do(SYNC_SET, sync_members="n2", sync_count=1)
@@ -23,7 +29,7 @@ def test_a_logged_commit_that_is_only_prepared_is_completed(user, node):  # noqa
     with concurrent.futures.ThreadPoolExecutor() as pool:
         pool.submit(run, p, "INSERT INTO app.t (i, node) VALUES (101, 'prepared')")
         try:
-            p.wait(lambda _: run(p, "SHOW STATUS LIKE 'Rpl_semi_sync_%_wait_sessions'")[0][1] == "1")
+            wait_for_blocked_commit(p)
         finally:
             os.kill(p.server_pid(), signal.SIGKILL)
     p.wait(lambda r: r.process == STOPPED)
@@ -32,3 +38,19 @@ def test_a_logged_commit_that_is_only_prepared_is_completed(user, node):  # noqa
         log.write(b"\0")
     p.promote(2)
     assert run(p, "SELECT node FROM app.t WHERE i = 101") == (("prepared",),)
+
+
+def test_a_switchover_waits_for_commits_that_the_replica_acknowledges_late(user, node):  # noqa: F811
+    p, n = synchronous_pair(user, node)
+    p.lease(50000)
+    resume = threading.Timer(1.6, os.kill, (n.server_pid(), signal.SIGCONT))
+    os.kill(n.server_pid(), signal.SIGSTOP)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        commit = pool.submit(run, p, "INSERT INTO app.t (i, node) VALUES (101, 'late')")
+        try:
+            wait_for_blocked_commit(p)
+        finally:
+            resume.start()
+        assert p.do(STOP, mode=FAST, grace_ms=5000, peer_node="n2").report.is_clean
+        commit.result()
+    assert "requesting a normal shutdown" not in p.log()

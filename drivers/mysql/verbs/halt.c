@@ -15,6 +15,7 @@
 #include <string.h>
 
 #define FENCE_LIMIT_MS    1000
+#define HANDOVER_LIMIT_MS 4000 /* replaces it in a switchover: a busy server has many commits for the replica to flush */
 #define PATIENCE_MS       200 /* for statements that are in the way */
 #define LOOK_MS           100
 #define FLUSH_LIMIT_MS    100
@@ -54,16 +55,16 @@ static int run_fence(struct driver_ctx *ctx, const char *sql, int64_t until_ms, 
 		if (look > 0 && is_only_rolling_back(ctx))
 			return ERR_OK;
 		if (look > 0 && clock_now_ms() >= until_ms)
-			return err_set(e, ERR_TIMEOUT, "commits did not end within %d ms", FENCE_LIMIT_MS);
+			return err_set(e, ERR_TIMEOUT, "commits did not end in time");
 	}
 	*ret_is_granted = mysql_read_query_result(conn) == 0;
 	return *ret_is_granted ? ERR_OK : err_set(e, ERR_SQL, "%s", mysql_error(conn));
 }
 
 /* MyISAM tables that are open when the server is killed are marked as crashed. MariaDB's fence flushes them. */
-static int fence(struct driver_ctx *ctx, struct err *e)
+static int fence(struct driver_ctx *ctx, int limit_ms, struct err *e)
 {
-	int64_t until_ms = clock_now_ms() + FENCE_LIMIT_MS;
+	int64_t until_ms = clock_now_ms() + limit_ms;
 	struct my *my = my_of(ctx);
 	bool is_granted = false;
 	int rc;
@@ -86,7 +87,7 @@ static int halt(struct driver_ctx *ctx, const struct dbd_msg *order, struct err 
 	struct gtid_set all = {0};
 	int64_t since_ms = clock_now_ms(), fenced_ms;
 	uint64_t position;
-	int rc = fence(ctx, e);
+	int rc = fence(ctx, order->peer_node[0] != '\0' ? HANDOVER_LIMIT_MS : FENCE_LIMIT_MS, e);
 
 	fenced_ms = clock_now_ms();
 	if (rc == ERR_OK)
