@@ -174,27 +174,39 @@ static int change(MYSQL *conn, const char *before, const struct buf *accounts, c
 	return rc;
 }
 
+static int create_identified(MYSQL *conn, const struct buf *accounts, const char *by, const char *require, struct err *e)
+{
+	char *copy = mem_strdup(accounts->data), *save = NULL;
+	struct buf list = {0};
+	int rc;
+
+	for (char *one = strtok_r(copy, ",", &save); one != NULL; one = strtok_r(NULL, ",", &save))
+		buf_printf(&list, "%s %s,", one, by);
+	rc = change(conn, "CREATE USER IF NOT EXISTS", &list, require, e);
+	free(copy);
+	buf_done(&list);
+	return rc;
+}
+
 /* A password policy rejects an account without a password, although this one is protected by a certificate or an address.
  * Policies do not apply to socket accounts, so it is created as one and then converted. */
 static int create_under_policy(MYSQL *conn, const struct my_flavour *f, const struct buf *accounts, const char *require,
                                struct err *e)
 {
-	struct buf create = {0}, convert = {0};
+	struct buf convert = {0};
 	char *copy = mem_strdup(accounts->data), *save = NULL;
 	int rc;
 
 	buf_printf(&convert, "%sCONCAT(QUOTE(user), '@', QUOTE(host)) IN (", f->drop_password);
 	for (char *one = strtok_r(copy, ",", &save); one != NULL; one = strtok_r(NULL, ",", &save)) {
-		buf_printf(&create, "%s %s,", one, f->by_socket);
 		my_add_literal(&convert, one);
 		buf_puts(&convert, ", ");
 	}
 	buf_puts(&convert, "'')");
-	if ((rc = change(conn, "CREATE USER IF NOT EXISTS", &create, require, e)) == ERR_OK &&
+	if ((rc = create_identified(conn, accounts, f->by_socket, require, e)) == ERR_OK &&
 	    (rc = my_run(conn, convert.data, MY_QUERY_MS * 2, NULL, e)) == ERR_OK)
 		rc = my_run(conn, "FLUSH LOCAL PRIVILEGES", MY_QUERY_MS * 2, NULL, e);
 	free(copy);
-	buf_done(&create);
 	buf_done(&convert);
 	return rc;
 }
@@ -211,7 +223,7 @@ static int create(struct driver_ctx *ctx, MYSQL *conn, const struct buf *account
 
 	buf_puts(&require, " ACCOUNT LOCK");
 	snprintf(grant, sizeof grant, "GRANT %s ON *.* TO", f->grants);
-	if (rc == ERR_OK && (rc = change(conn, "CREATE USER IF NOT EXISTS", accounts, require.data, e)) == ERR_SQL &&
+	if (rc == ERR_OK && (rc = create_identified(conn, accounts, f->by_plugin, require.data, e)) == ERR_SQL &&
 	    mysql_errno(conn) == ER_NOT_VALID_PASSWORD)
 		rc = create_under_policy(conn, f, accounts, require.data, e);
 	buf_done(&require);

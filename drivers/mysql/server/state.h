@@ -79,6 +79,7 @@ struct my_flavour {
 	const char *committed;     /* the part of `executed` that is on disk; NULL: see flushed.h */
 	const char *install[3];    /* program and options that make a database, after the option file */
 	const char *by_socket;     /* an account that an OS user has through the socket */
+	const char *by_plugin;     /* a replication account; the server's default may be a plugin that the next version lacks */
 	const char *grants, *table_grant;
 	/* From the grant tables, for an appended condition. `admins` counts those that can log in through the socket.
 	 * `accounts` has user, host, ssl_type, has a password, is locked, and is otherwise as accounts.c creates it. */
