@@ -1,6 +1,7 @@
 #include "drivers/mysql/backup/backup.h"
 
 #include "core/base/tool.h"
+#include "drivers/common/progress.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/backup/batch.h"
 #include "drivers/mysql/backup/settings.h"
@@ -17,6 +18,9 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
+
+#define CLONE_IS_BUSY "ERROR 3634 "
 
 static bool contains(const char *whole, const char *part)
 {
@@ -104,6 +108,19 @@ static int copy_mariadb(struct driver_ctx *ctx, struct backup_files *ret, struct
 	return rc == ERR_OK ? check_tablespaces(ctx, ret->dir, e) : rc;
 }
 
+/* A server runs one CLONE at a time. The replica that is being served notices if its copy stalls. */
+static int run_clone(const struct tool *client, struct err *e)
+{
+	int rc;
+
+	while ((rc = tool_run(client, NULL, e)) != ERR_OK && strstr(e->text, CLONE_IS_BUSY) != NULL) {
+		progress_assume(true);
+		sleep(2);
+		progress_assume(false);
+	}
+	return rc;
+}
+
 /* Through the client program, which stops the statement when the task is cancelled. */
 static int copy_mysql(struct driver_ctx *ctx, struct backup_files *ret, struct err *e)
 {
@@ -121,7 +138,7 @@ static int copy_mysql(struct driver_ctx *ctx, struct backup_files *ret, struct e
 	buf_puts(&sql, "SET sql_mode=''; CLONE LOCAL DATA DIRECTORY=");
 	my_add_literal(&sql, ret->dir);
 	t.input = sql.data;
-	rc = tool_run(&t, NULL, e);
+	rc = run_clone(&t, e);
 	buf_done(&sql);
 	if (rc != ERR_OK || (rc = batch_query_position(ctx, f->executed, &ret->to, e)) != ERR_OK)
 		return rc;

@@ -120,7 +120,7 @@ static int reset_session(struct scan *s, struct err *e)
 	if ((rc = my_open_own(s->ctx, SCAN_QUERY_MS, &own->watch, e)) != ERR_OK ||
 	    (rc = my_open_own(s->ctx, SCAN_QUERY_MS, &own->conn, e)) != ERR_OK)
 		return rc;
-	return run(s, own->conn, e, "SET SESSION lock_wait_timeout = 2, sql_log_bin = 0, %s = 0",
+	return run(s, own->conn, e, "SET SESSION lock_wait_timeout = 2, %s = 0",
 	           my_of(s->ctx)->f->is_mariadb ? "query_cache_type" : "information_schema_stats_expiry");
 }
 

@@ -20,9 +20,12 @@ static const char uncloned_table[] =
         "'BASE TABLE' AND engine NOT IN ('InnoDB', 'BLACKHOLE', 'FEDERATED', 'PERFORMANCE_SCHEMA') AND NOT (table_schema = "
         "'mysql' AND table_name IN ('general_log', 'slow_log')) LIMIT 1";
 
-/* A dump sets gtid_purged first and then loads its rows unlogged: a copy made meanwhile would claim them all. */
-static const char unlogged_session[] = "SELECT thread_id FROM performance_schema.variables_by_thread WHERE variable_name = "
-                                       "'sql_log_bin' AND variable_value = 'OFF' LIMIT 1";
+/* A dump sets gtid_purged first and then loads its rows unlogged: a copy made meanwhile would claim them all. Our own
+ * sessions change only accounts and event states, which each server sets for itself. */
+static const char unlogged_session[] = "SELECT thread_id FROM performance_schema.variables_by_thread WHERE "
+                                       "variable_name = 'sql_log_bin' AND variable_value = 'OFF' OR "
+                                       "variable_name = 'group_concat_max_len' AND variable_value <> '" MY_SESSION_MARK "' "
+                                       "GROUP BY thread_id HAVING COUNT(*) = 2 LIMIT 1";
 
 /* A donor that is managed by version 0.1 has not granted the privileges for this; completeness_check_copy covers its tables. */
 int completeness_check_donor(MYSQL *donor, struct err *e)

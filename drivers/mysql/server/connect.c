@@ -18,7 +18,7 @@
 #define SESSION                                                                                                                \
 	"SET NAMES utf8mb4, SESSION autocommit=1, completion_type='NO_CHAIN', sql_mode='', lc_messages='en_US', "              \
 	"time_zone='+00:00', sql_select_limit=18446744073709551615, sql_big_selects=1, sql_safe_updates=0, "                   \
-	"group_concat_max_len=65536, wait_timeout=31536000, lock_wait_timeout=31536000, "
+	"group_concat_max_len=" MY_SESSION_MARK ", wait_timeout=31536000, lock_wait_timeout=31536000, "
 
 /* Each server's headers lack the other's code. */
 #define ACCOUNT_LOCKED_MYSQL   3118

@@ -36,6 +36,9 @@
 	"--transaction-read-only=OFF", "--autocommit=ON", "--sql-mode=", "--max-join-size=18446744073709551615",               \
 	        "--loose-sql-safe-updates=OFF", "--loose-max-statement-time=0", "--completion-type=NO_CHAIN"
 
+/* The group_concat_max_len of our sessions. Other nodes recognize them by it: they can read only a session's variables. */
+#define MY_SESSION_MARK "65641"
+
 #define MY_POLL_MS       5
 #define MY_QUERY_MS      2000
 #define MY_STATEMENT_MS  10000 /* for those that wait for threads or the disk */
