@@ -37,6 +37,7 @@ try {
 	uint64_t id; /* 0: free */
 	int64_t until_ms;
 	char node[NAME_SIZE];
+	bool is_restart;
 	bool is_accepted;  /* by that node */
 	node_set replicas; /* asked too, and have not answered */
 	group_try_cb cb;
@@ -213,10 +214,12 @@ bool group_configs_restart(const char *group, int node, bool is_primary, group_t
 {
 	struct try *t = new_try(node, GROUP_RESTART_MS, cb, arg);
 
-	if (t != NULL)
-		outbox_send_object(node, json_pack("{s:s,s:I,s:s,s:b}", "t", "config-restart", "id", (json_int_t)t->id, "group",
-		                                   group, "stop", is_primary));
-	return t != NULL;
+	if (t == NULL)
+		return false;
+	t->is_restart = true;
+	outbox_send_object(node, json_pack("{s:s,s:I,s:s,s:b}", "t", "config-restart", "id", (json_int_t)t->id, "group", group,
+	                                   "stop", is_primary));
+	return true;
 }
 
 static struct document *find_document(const char *group)
@@ -360,10 +363,18 @@ static void end_late_tries(int64_t now)
 	struct err e = ERR_INIT;
 	unsigned i;
 
-	(void)err_set(&e, ERR_TIMEOUT, "the node validating the settings is not responding");
-	for (i = 0; i < TRIES_MAX; i++)
-		if (group_configs.tries[i].id != 0 && now > group_configs.tries[i].until_ms)
-			end_try(&group_configs.tries[i], group_configs.tries[i].is_accepted ? &accepted : &e);
+	for (i = 0; i < TRIES_MAX; i++) {
+		struct try *t = &group_configs.tries[i];
+
+		if (t->id == 0 || now <= t->until_ms)
+			continue;
+		if (t->is_restart)
+			(void)err_set(&e, ERR_TIMEOUT, "the restart made no progress for %d s: see the server's log",
+			              GROUP_RESTART_MS / 1000);
+		else
+			(void)err_set(&e, ERR_TIMEOUT, "the node validating the settings is not responding");
+		end_try(t, t->is_accepted ? &accepted : &e);
+	}
 }
 
 void group_configs_tick(void)
