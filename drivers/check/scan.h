@@ -30,6 +30,8 @@ struct scan {
 
 struct scan_sum {
 	char digest[96]; /* independent of the order of the rows */
+	/* Details of the table's definition, as this server version spells them. Compared only between equal versions. */
+	uint32_t details, version;
 	int64_t rows, bytes;
 };
 

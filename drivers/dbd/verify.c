@@ -153,6 +153,8 @@ static int run_request(struct verify *v, const json_t *request, json_t *answer, 
 		return err_set(e, ERR_PROTOCOL, "unknown request \"%.40s\"", op);
 	rc = s->steps->sum(s, &sum, e);
 	json_object_set_new(answer, "digest", json_string(sum.digest));
+	json_object_set_new(answer, "details", json_integer(sum.details));
+	json_object_set_new(answer, "version", json_integer(sum.version));
 	json_object_set_new(answer, "rows", json_integer(sum.rows));
 	json_object_set_new(answer, "bytes", json_integer(sum.bytes));
 	return rc;
@@ -351,6 +353,9 @@ static bool is_same(const struct copy *a, const struct copy *b)
 {
 	if (a->result.code != ERR_OK || b->result.code != ERR_OK)
 		return a->result.code == b->result.code;
+	if (object_number(a->answer, "version") == object_number(b->answer, "version") &&
+	    object_number(a->answer, "details") != object_number(b->answer, "details"))
+		return false;
 	return object_number(a->answer, "rows") == object_number(b->answer, "rows") &&
 	       strcmp(object_text(a->answer, "digest"), object_text(b->answer, "digest")) == 0;
 }

@@ -362,6 +362,51 @@ static int sum_definition(struct scan *s, unsigned long long *ret, struct err *e
 	return rc;
 }
 
+/* Independent of the order of the rows. */
+static uint32_t sum_result(MYSQL_RES *result)
+{
+	struct buf text = {0};
+	uint32_t total = 0;
+	MYSQL_ROW row;
+
+	while ((row = mysql_fetch_row(result)) != NULL) {
+		buf_clear(&text);
+		for (unsigned i = 0; i < mysql_num_fields(result); i++) {
+			if (row[i] != NULL)
+				my_add_literal(&text, row[i]);
+			buf_puts(&text, ",");
+		}
+		total += str_hash(text.data, text.len);
+	}
+	buf_done(&text);
+	return total;
+}
+
+/* Cascades are not logged: each replica runs its own. The digest must stay as earlier releases compute it. */
+static int sum_details(struct scan *s, struct scan_sum *ret, struct err *e)
+{
+	struct session *own = s->own;
+	int rc = run(s, own->conn, e,
+	             "SELECT ordinal_position, column_type, is_nullable, column_default, collation_name, extra "
+	             "FROM information_schema.columns WHERE %s",
+	             own->where.data);
+
+	if (rc != ERR_OK)
+		return rc;
+	ret->version = (uint32_t)mysql_get_server_version(own->conn);
+	ret->details = sum_result(own->result);
+	rc = run(s, own->conn, e,
+	         "SELECT column_name, ordinal_position, referenced_table_schema, k.referenced_table_name, "
+	         "referenced_column_name, REPLACE(CONCAT(update_rule, ',', delete_rule), 'NO ACTION', 'RESTRICT') FROM "
+	         "(SELECT * FROM information_schema.key_column_usage WHERE %s LIMIT 65536) k JOIN "
+	         "(SELECT * FROM information_schema.referential_constraints WHERE constraint%s LIMIT 65536) r "
+	         "USING (constraint_name)",
+	         own->where.data, own->where.data + strlen("table"));
+	if (rc == ERR_OK)
+		ret->details += sum_result(own->result);
+	return rc;
+}
+
 static int sum(struct scan *s, struct scan_sum *ret, struct err *e)
 {
 	struct buf values = {0}, lengths = {0}, range = {0};
@@ -373,6 +418,8 @@ static int sum(struct scan *s, struct scan_sum *ret, struct err *e)
 
 	if (rc == ERR_OK && s->from[0] == '\0')
 		rc = sum_definition(s, &definition, e);
+	if (rc == ERR_OK && s->from[0] == '\0')
+		rc = sum_details(s, ret, e);
 	if (rc == ERR_OK)
 		rc = run(s, own->conn, e,
 		         "SELECT " QUOTED_COLUMN ", data_type FROM information_schema.columns WHERE %s AND extra NOT LIKE "
