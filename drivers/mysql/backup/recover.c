@@ -7,6 +7,7 @@
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/options.h"
 #include "drivers/mysql/server/server.h"
+#include "drivers/mysql/verbs/series.h"
 #include "drivers/mysql/verbs/verbs.h"
 
 #include <poll.h>
@@ -274,10 +275,22 @@ static int contain_events(const struct scratch *s, json_t *lacking, struct err *
 	return rc;
 }
 
+/* Before the replay, because the logs may continue under the new version. After a failure the first start tries again. */
+static void upgrade(const struct scratch *s)
+{
+	struct err why = ERR_INIT;
+
+	if (series_needs_upgrade(s->r->data_dir, mysql_get_server_version(s->conn)) &&
+	    series_upgrade(s->ctx, s->r->data_dir, s->socket, &why) != ERR_OK)
+		str_copy(s->r->outcome->warning, sizeof s->r->outcome->warning, why.text);
+}
+
 static int recover(struct scratch *s, json_t *lacking, struct err *e)
 {
 	int rc = start(s, e);
 
+	if (rc == ERR_OK)
+		upgrade(s);
 	if (rc == ERR_OK)
 		rc = replay_logs(s->conn, my_of(s->ctx)->f, s->r, e);
 	if (rc == ERR_OK && s->r->must_check)
@@ -304,14 +317,30 @@ static int try_settings(struct scratch *s, struct err *e)
 	return ERR_OK;
 }
 
+/* The logs of MySQL 8.0 can create accounts with a plugin that 8.4 loads only on request. A copy must not inherit options that
+ * were removed. */
+static void adapt_settings(unsigned long version, json_t *scratch, json_t *lacking)
+{
+	if (version < 80400)
+		return;
+	json_object_del(lacking, "default_authentication_plugin");
+	if (version < 90000)
+		json_object_set_new(scratch, "mysql_native_password", json_string("ON"));
+	else
+		json_object_del(lacking, "mysql_native_password");
+}
+
 int my_recover(struct driver_ctx *ctx, const struct backup_recovery *r, struct err *e)
 {
 	struct scratch recovery = {.ctx = ctx, .r = r, .settings = json_object()};
 	struct scratch trial = {.ctx = ctx, .r = r, .settings = json_object(), .is_trial = true};
-	int rc = version_check(ctx, e);
+	unsigned long version;
+	int rc = version_read(ctx, &version, e);
 
 	if (rc == ERR_OK)
 		rc = recovery_settings_take(ctx, r, recovery.settings, trial.settings, e);
+	if (!my_of(ctx)->f->is_mariadb)
+		adapt_settings(version, recovery.settings, trial.settings);
 	if (rc == ERR_OK)
 		rc = recover(&recovery, trial.settings, e);
 	if (rc == ERR_OK && !r->is_drill)

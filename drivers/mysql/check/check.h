@@ -33,6 +33,8 @@ int my_trial(struct driver_ctx *ctx, MYSQL *server, json_t *settings, struct err
 /* version.c: the server versions that the driver supports. */
 /* Ask the program in bin_dir. ERR_REFUSED names its version and the supported ones. */
 int version_check(const struct driver_ctx *ctx, struct err *e) MUST_USE;
+/* The same. *ret is always set: 80402 for 8.4.2, or 0 if the program did not tell. */
+int version_read(const struct driver_ctx *ctx, unsigned long *ret, struct err *e) MUST_USE;
 /* ERR_REFUSED: this node's MySQL cannot clone a server of that version, which is 80402 for 8.4.2. */
 int version_check_donor(const struct driver_ctx *ctx, unsigned long donor, struct err *e) MUST_USE;
 

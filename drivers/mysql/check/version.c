@@ -51,6 +51,15 @@ static int read_version(const struct driver_ctx *ctx, unsigned long *v, struct e
 	return rc;
 }
 
+int version_read(const struct driver_ctx *ctx, unsigned long *ret, struct err *e)
+{
+	unsigned long v[3] = {0};
+	int rc = read_version(ctx, v, e);
+
+	*ret = v[0] * 10000 + v[1] * 100 + v[2];
+	return rc;
+}
+
 int version_check(const struct driver_ctx *ctx, struct err *e)
 {
 	unsigned long v[3];

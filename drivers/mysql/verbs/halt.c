@@ -7,6 +7,7 @@
 #include "drivers/mysql/replication/replication.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/server.h"
+#include "drivers/mysql/verbs/series.h"
 #include "drivers/mysql/verbs/verbs.h"
 
 #include <inttypes.h>
@@ -114,5 +115,7 @@ int my_halt(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
 	rc = halt(ctx, order, e);
 	my_of(ctx)->is_halting = false;
 	peer_close_idle(ctx, 0);
-	return rc;
+	if (rc != ERR_OK)
+		return rc;
+	return series_require_same(ctx, e);
 }

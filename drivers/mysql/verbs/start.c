@@ -17,6 +17,7 @@
 #include "drivers/mysql/server/options.h"
 #include "drivers/mysql/server/persisted.h"
 #include "drivers/mysql/server/server.h"
+#include "drivers/mysql/verbs/series.h"
 #include "drivers/mysql/verbs/verbs.h"
 
 #include <errno.h>
@@ -34,7 +35,7 @@
 #define ANSWER_LIMIT_MS  (23 * 60 * 60000) /* crash recovery */
 #define STOP_LIMIT_MS    60000
 #define CA_DIR           "/etc/ssl/certs"
-#define ARGS_MAX         11
+#define ARGS_MAX         16
 
 static int wait_answer(struct driver_ctx *ctx, struct err *e)
 {
@@ -195,22 +196,10 @@ static int start_with_recovery(struct driver_ctx *ctx, const char *const *extra,
 	return rc == ERR_OK ? wait_answer(ctx, e) : rc;
 }
 
-/* A database that already belongs to a group is started with any version: refusing it would take the group down. */
-static int start_anew(struct driver_ctx *ctx, int mark, const char *const *extra, struct err *e)
+static int launch(struct driver_ctx *ctx, const char *const *extra, struct err *e)
 {
-	char path[MY_PATH_SIZE];
-	struct err why = ERR_INIT;
 	int rc;
 
-	if (version_check(ctx, &why) == ERR_REFUSED)
-		driver_note(ctx, why.code, "%s", why.text);
-	if ((rc = my_set_fenced(ctx, e)) != ERR_OK || (rc = my_forget_final(ctx, e)) != ERR_OK ||
-	    (rc = file_remove(my_run_path(ctx, MY_PROMOTED, path), e)) != ERR_OK || (rc = layout_prepare(ctx, e)) != ERR_OK ||
-	    (rc = persisted_remove_managed(ctx, e)) != ERR_OK || (rc = my_mend_relay(ctx, e)) != ERR_OK ||
-	    (rc = identity_renew(ctx, e)) != ERR_OK)
-		return rc;
-	if (ftruncate(mark, 0) != 0)
-		return err_sys(e, errno, "cannot truncate \"" MY_STARTING "\"");
 	if ((rc = run_server(ctx, extra, e)) != ERR_OK)
 		return rc;
 	rc = wait_answer(ctx, e);
@@ -218,6 +207,50 @@ static int start_anew(struct driver_ctx *ctx, int mark, const char *const *extra
 		rc = start_with_recovery(ctx, extra, e);
 	if (rc == ERR_REFUSED)
 		rc = start_with_new_account(ctx, extra, e);
+	return rc;
+}
+
+/* In a run of its own, before the server applies anything. A server with old system tables still serves its data, so a failure
+ * does not keep it down, and the next start tries again. */
+static int upgrade(struct driver_ctx *ctx, struct err *e)
+{
+	static const char *const options[] = {"--skip-networking", "--enforce-storage-engine=", MY_PLAIN_SESSIONS, NULL};
+	struct err why = ERR_INIT;
+	char socket[108];
+	int rc = my_spoil_start(ctx, e);
+
+	if (rc == ERR_OK)
+		rc = launch(ctx, options, e);
+	if (rc != ERR_OK)
+		return rc;
+	memory_tables_open(ctx);
+	if (series_upgrade(ctx, ctx->inst->data_dir, my_socket_path(ctx, socket), &why) == ERR_OK)
+		driver_note(ctx, ERR_OK, "upgraded the system tables with mariadb-upgrade");
+	else
+		driver_note(ctx, why.code, "%s", why.text);
+	return my_stop_and_wait(ctx, e);
+}
+
+/* A database that already belongs to a group is started with any version: refusing it would take the group down. */
+static int start_anew(struct driver_ctx *ctx, int mark, const char *const *extra, struct err *e)
+{
+	char path[MY_PATH_SIZE];
+	struct err why = ERR_INIT;
+	unsigned long version;
+	int rc;
+
+	if (version_read(ctx, &version, &why) == ERR_REFUSED)
+		driver_note(ctx, why.code, "%s", why.text);
+	if ((rc = my_set_fenced(ctx, e)) != ERR_OK || (rc = my_forget_final(ctx, e)) != ERR_OK ||
+	    (rc = file_remove(my_run_path(ctx, MY_PROMOTED, path), e)) != ERR_OK || (rc = layout_prepare(ctx, e)) != ERR_OK ||
+	    (rc = persisted_remove_managed(ctx, e)) != ERR_OK || (rc = my_mend_relay(ctx, e)) != ERR_OK ||
+	    (rc = identity_renew(ctx, e)) != ERR_OK)
+		return rc;
+	if (series_needs_upgrade(ctx->inst->data_dir, version) && (rc = upgrade(ctx, e)) != ERR_OK)
+		return rc;
+	if (ftruncate(mark, 0) != 0)
+		return err_sys(e, errno, "cannot truncate \"" MY_STARTING "\"");
+	rc = launch(ctx, extra, e);
 	if (rc != ERR_OK)
 		return rc;
 	return my_complete_start(ctx, e);
@@ -282,7 +315,11 @@ int my_restart(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *
 		return rc;
 	if ((rc = my_stop_and_wait(ctx, e)) != ERR_OK || (rc = my_start_fenced(ctx, order, NULL, e)) != ERR_OK)
 		return rc;
-	return role.upstream[0] != '\0' ? my_attach(ctx, 0, e) : ERR_OK;
+	if (role.upstream[0] != '\0')
+		rc = my_attach(ctx, 0, e);
+	if (rc == ERR_OK && series_is_half_upgraded(ctx->inst->data_dir)) /* ends a rolling restart before the switchover */
+		return err_set(e, ERR_REFUSED, "the server is running, but mariadb-upgrade has failed: see `cluster events`");
+	return rc;
 }
 
 /* What it had received may take hours to apply, which a verb has. It ends in good order, so that nothing is recovered twice;
