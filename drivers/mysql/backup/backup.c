@@ -73,28 +73,15 @@ static int read_copy_position(struct driver_ctx *ctx, const char *dir, struct bu
 	return rc;
 }
 
-/* mariadb-backup takes a tablespace that was discarded and imported since the last checkpoint for dropped. */
-static int check_tablespaces(struct driver_ctx *ctx, const char *copy, struct err *e)
-{
-	static const char script[] =
-	        "cd \"$1\" && for f in */*.frm; do t=${f%.frm}.ibd; "
-	        "if [ -e \"$2/$t\" ] && [ ! -e \"$t\" ]; then echo \"$t is missing\" >&2; exit 1; fi; done";
-	const char *argv[] = {"/bin/sh", "-c", script, "mha-dbd", copy, ctx->inst->data_dir, NULL};
-	struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS, .name = "checking the copy"};
-	int rc = tool_run(&t, NULL, e);
-
-	if (rc != ERR_OK) /* for the next attempt; older servers lack the variable */
-		(void)!my_query(ctx, "SET GLOBAL innodb_log_checkpoint_now=ON", BACKUP_SQL_MS, NULL, NULL);
-	return rc;
-}
-
 /* The copy has the files of tables with DATA DIRECTORY. Their .isl files would lead to those of the running server. */
 static int copy_mariadb(struct driver_ctx *ctx, struct backup_files *ret, struct err *e)
 {
 	static const char script[] = "\"$1\" --defaults-file=\"$2\" --backup --user=\"$3\" --socket=\"$4\" --target-dir=\"$5\" "
-	                             "--databases-exclude=lost+found && rm -f \"$5\"/*/*.isl";
+	                             "--databases-exclude=lost+found && rm -f \"$5\"/*/*.isl && "
+	                             "cd \"$6\" && " TABLESPACES_LIST " >\"$5\"/" TABLESPACES_FILE;
 	char program[MY_PATH_SIZE], conf[DRIVER_PATH_SIZE], socket[108];
-	const char *argv[] = {"/bin/sh", "-c", script, "mha-dbd", program, conf, my_of(ctx)->user, socket, ret->dir, NULL};
+	const char *argv[] = {"/bin/sh",        "-c",   script,   "mha-dbd",           program, conf,
+	                      my_of(ctx)->user, socket, ret->dir, ctx->inst->data_dir, NULL};
 	struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS, .name = "mariadb-backup", .output_max = SIZE_MAX};
 	int rc;
 
@@ -105,7 +92,12 @@ static int copy_mariadb(struct driver_ctx *ctx, struct backup_files *ret, struct
 		return rc;
 	buf_puts(&ret->to, ret->from.data);
 	rc = my_prepare_copy(ctx, ret->dir, e);
-	return rc == ERR_OK ? check_tablespaces(ctx, ret->dir, e) : rc;
+	if (rc != ERR_OK)
+		return rc;
+	rc = completeness_check_tablespaces(ret->dir, e);
+	if (rc != ERR_OK) /* for the next attempt */
+		(void)!my_query(ctx, TABLESPACES_CHECKPOINT, BACKUP_SQL_MS, NULL, NULL);
+	return rc;
 }
 
 /* A server runs one CLONE at a time. The replica that is being served notices if its copy stalls. */

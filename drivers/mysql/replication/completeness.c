@@ -1,5 +1,6 @@
 #include "drivers/mysql/replication/completeness.h"
 
+#include "core/base/tool.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/replication/replication.h"
 #include "drivers/mysql/server/connect.h"
@@ -74,6 +75,19 @@ int completeness_check_copy(struct driver_ctx *ctx, struct err *e)
 	}
 	buf_done(&table);
 	return rc == ERR_OK ? file_remove(path, e) : rc;
+}
+
+/* A partition's file is TABLE#P#NAME.ibd. */
+int completeness_check_tablespaces(const char *dir, struct err *e)
+{
+	static const char script[] =
+	        "cd \"$1\" || exit; [ -e \"$2\" ] || exit 0; while read -r f; do t=${f%.ibd}; "
+	        "if [ -e \"${t%%#[Pp]#*}.frm\" ] && [ ! -e \"$f\" ]; then echo \"$f is missing\" >&2; exit 1; fi; "
+	        "done <\"$2\"; rm \"$2\"";
+	const char *argv[] = {"/bin/sh", "-c", script, "mha-dbd", dir, TABLESPACES_FILE, NULL};
+	struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS, .name = "checking the copy"};
+
+	return tool_run(&t, NULL, e);
 }
 
 /* The name of a filter that is set in this row of the replica's status, or NULL. */

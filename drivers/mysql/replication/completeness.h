@@ -13,6 +13,15 @@ int completeness_mark_copy(const char *dir, struct err *e) MUST_USE;
 /* At a start: record a fault if the server runs on a new copy in which tables were left empty. */
 int completeness_check_copy(struct driver_ctx *ctx, struct err *e) MUST_USE;
 
+/* mariadb-backup takes a tablespace that was discarded and imported since the last checkpoint for dropped. So the source runs
+ * TABLESPACES_LIST in its data directory afterwards, and adds the output to the copy. Older servers lack the variable. */
+#define TABLESPACES_FILE       "mha.tablespaces"
+#define TABLESPACES_LIST       "printf \"%s\\n\" */*.ibd"
+#define TABLESPACES_CHECKPOINT "SET GLOBAL innodb_log_checkpoint_now=ON"
+
+/* Fails if the prepared copy in dir has a table without its listed file. A source of an earlier release sends no list. */
+int completeness_check_tablespaces(const char *dir, struct err *e) MUST_USE;
+
 /* Record a fault if this replica's applier is set to skip changes. */
 int completeness_check_filters(struct driver_ctx *ctx, struct err *e) MUST_USE;
 

@@ -2,6 +2,7 @@
 #include "core/base/log.h"
 #include "core/os/resolve.h"
 #include "core/base/tool.h"
+#include "drivers/mysql/replication/completeness.h"
 #include "drivers/mysql/replication/replication.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/server.h"
@@ -16,16 +17,21 @@
 #define GIVE_UP        "setsockopt-int=6:18:300000" /* TCP_USER_TIMEOUT: the backup holds locks on the server */
 
 /* In a session of its own: it goes on when the keeper ends, and ends when nobody takes what it sends. */
-static int send_copy(struct driver_ctx *ctx, const char *host, unsigned port, bool is_verified, struct err *e)
+static int send_copy(struct driver_ctx *ctx, const char *host, unsigned port, const char *request, struct err *e)
 {
 	static const char script[] =
-	        "setsid /bin/bash -c 'set -o pipefail; \"$1\" --defaults-file=\"$2\" --backup --stream=mbstream --user=\"$3\" "
-	        "--socket=\"$7\" --databases-exclude=lost+found"
-	        " --target-dir=\"$4/clone-$6\" 2>\"$4/clone.log\" |"
+	        "setsid /bin/bash -c 'set -o pipefail; PATH=${1%/*}:$PATH; { "
+	        "[ -z \"${11}\" ] || mariadb --no-defaults -u \"$3\" -S \"$7\" -e \"${11}\" >&2; "
+	        "\"$1\" --defaults-file=\"$2\" --backup --stream=mbstream --user=\"$3\" --socket=\"$7\" "
+	        "--databases-exclude=lost+found --target-dir=\"$4/clone-$6\" && mkdir -p \"$4/clone-$6\" && cd \"$4/clone-$6\" "
+	        "&& "
+	        "(cd \"${10}\" && " TABLESPACES_LIST ") >" TABLESPACES_FILE " && mbstream -c " TABLESPACES_FILE "; "
+	        "} 2>\"$4/clone.log\" |"
 	        " socat -u STDIN \"$8:$5:$6,pf=ip4,retry=100,interval=0.1," GIVE_UP
 	        "$9\" 2>>\"$4/clone.log\"; rm -rf \"$4/clone-$6\"'"
 	        " \"$@\" </dev/null >/dev/null 2>&1 &";
 	char program[MY_PATH_SIZE], conf[DRIVER_PATH_SIZE], port_text[8], socket[108], options[2 * MY_PATH_SIZE] = "";
+	bool is_verified = strstr(request, "_verified") != NULL;
 	bool is_encrypted = is_verified || my_is_encrypted(ctx);
 	const char *argv[] = {"/bin/bash",
 	                      "-c",
@@ -41,6 +47,8 @@ static int send_copy(struct driver_ctx *ctx, const char *host, unsigned port, bo
 	                      my_socket_path(ctx, socket),
 	                      is_encrypted ? "OPENSSL" : "TCP",
 	                      options,
+	                      ctx->inst->data_dir,
+	                      strstr(request, "_checkpoint") != NULL ? TABLESPACES_CHECKPOINT : "",
 	                      NULL};
 	struct tool t = {.argv = argv, .limit_ms = START_LIMIT_MS};
 	int rc = my_find_program(ctx, "mariadb-backup", program, e);
@@ -88,8 +96,7 @@ int my_serve_clones(struct driver_ctx *ctx, struct err *e)
 		if (port == NULL || my_query(ctx, sql, MY_QUERY_MS, NULL, NULL) != ERR_OK)
 			continue; /* it has given up */
 		log_info(ctx->obj, "%s requested a copy of this server -> sending it", host);
-		rc = send_copy(ctx, host, (unsigned)strtoul(port + strlen(ASKED), NULL, 10), strstr(port, "_verified") != NULL,
-		               e);
+		rc = send_copy(ctx, host, (unsigned)strtoul(port + strlen(ASKED), NULL, 10), port, e);
 	}
 	mysql_free_result(r);
 	return rc;

@@ -38,7 +38,7 @@ static int find_port(const char *address, unsigned *ret, struct err *e)
 
 /* The peer's own address may be another one than it was asked at, so it is known by its certificate, or else the copy proves
  * itself by its content. The guard ends a copy that makes no progress. */
-static int receive(struct driver_ctx *ctx, MYSQL *peer, const char *dir, struct err *e)
+static int receive(struct driver_ctx *ctx, MYSQL *peer, const char *dir, const char *flag, struct err *e)
 {
 	static const char script[] =
 	        "umask 077; set -o pipefail; socat -u \"$5\":\"$1\",bind=\"$2\",reuseaddr,accept-timeout=20\"$6\" STDOUT |"
@@ -71,7 +71,7 @@ static int receive(struct driver_ctx *ctx, MYSQL *peer, const char *dir, struct 
 	if (rc != ERR_OK)
 		return rc;
 	snprintf(port_text, sizeof port_text, "%u", port);
-	snprintf(sql, sizeof sql, "SELECT SLEEP(20) AS mha_clone_%u%s", port, is_verified ? "_verified" : "");
+	snprintf(sql, sizeof sql, "SELECT SLEEP(20) AS mha_clone_%u%s%s", port, is_verified ? "_verified" : "", flag);
 	if (call_send(peer, sql) != ERR_OK)
 		return err_set(e, ERR_SQL, "%s", mysql_error(peer));
 	return tool_run(&t, NULL, e);
@@ -123,11 +123,37 @@ static int write_seed(const char *dir, struct gtid_set *all, struct err *e)
 	return rc;
 }
 
-static int copy_files(struct driver_ctx *ctx, MYSQL *peer, const char *dir, struct gtid_set *all, struct err *e)
+/* The peer ends the session that asks. */
+static int fetch(struct driver_ctx *ctx, const struct dbd_msg *order, const char *dir, const char *flag, struct err *e)
 {
-	int rc = file_make_dirs(dir, 0700, e);
+	MYSQL *peer = NULL;
+	int rc = file_remove_tree(dir, true, e);
 
-	if (rc != ERR_OK || (rc = receive(ctx, peer, dir, e)) != ERR_OK || (rc = my_prepare_copy(ctx, dir, e)) != ERR_OK)
+	if (rc == ERR_OK)
+		rc = file_make_dirs(dir, 0700, e);
+	if (rc == ERR_OK)
+		rc = my_connect_peer(ctx, order->peer_node, order->peer_host, order->peer_port, &peer, e);
+	if (rc == ERR_OK)
+		rc = receive(ctx, peer, dir, flag, e);
+	mysql_close(peer);
+	if (rc != ERR_OK)
+		return rc;
+	return my_prepare_copy(ctx, dir, e);
+}
+
+/* A forced checkpoint slows a busy primary, so only the second attempt asks for one. */
+static int copy_files(struct driver_ctx *ctx, const struct dbd_msg *order, const char *dir, struct gtid_set *all, struct err *e)
+{
+	struct err why = ERR_INIT;
+	int rc = fetch(ctx, order, dir, "", e);
+
+	if (rc == ERR_OK && completeness_check_tablespaces(dir, &why) != ERR_OK) {
+		driver_note(ctx, why.code, "%s -> copying again after a checkpoint", why.text);
+		rc = fetch(ctx, order, dir, "_checkpoint", e);
+		if (rc == ERR_OK)
+			rc = completeness_check_tablespaces(dir, e);
+	}
+	if (rc != ERR_OK)
 		return rc;
 	return (rc = write_seed(dir, all, e)) == ERR_OK ? tree_sync(&(struct tree){dir, NULL}, e) : rc;
 }
@@ -185,9 +211,9 @@ int my_clone(struct driver_ctx *ctx, const struct dbd_msg *order, const char *di
 		gtid_system(&all, order->system_id, system, sizeof system);
 		rc = check_system(order, system, e);
 	}
-	if (rc == ERR_OK)
-		rc = my_of(ctx)->f->is_mariadb ? copy_files(ctx, peer, dir, &all, e) : clone_checked(ctx, order, dir, e);
 	mysql_close(peer);
+	if (rc == ERR_OK)
+		rc = my_of(ctx)->f->is_mariadb ? copy_files(ctx, order, dir, &all, e) : clone_checked(ctx, order, dir, e);
 	if (rc == ERR_OK)
 		rc = my_id_write(dir, system, e);
 	gtid_done(&all);
