@@ -21,6 +21,7 @@
 #include <unistd.h>
 
 #define CLONE_IS_BUSY "ERROR 3634 "
+#define FILE_EXISTS   "ERROR 1086 "
 
 static bool contains(const char *whole, const char *part)
 {
@@ -110,6 +111,8 @@ static int run_clone(const struct tool *client, struct err *e)
 		sleep(2);
 		progress_assume(false);
 	}
+	if (rc != ERR_OK && strstr(e->text, FILE_EXISTS) != NULL) /* CLONE would copy such a file onto itself */
+		return err_wrap(e, "MySQL cannot back up a tablespace outside the data directory: move its tables inside");
 	return rc;
 }
 
