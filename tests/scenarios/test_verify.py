@@ -4,6 +4,7 @@ import os
 import pathlib
 import signal
 
+import backups
 from lab import MYSQL, wait_for
 from scenario import SIMULATED, scenario
 from verification import Writer, assert_verified, change_row, edit_page, fill, found, shell, state, unlogged, updates, verify, wait_rows, workers
@@ -117,7 +118,9 @@ def test_lost_index_entries_and_bad_pages_outside_btrees_are_named(group):
 @scenario(layouts=THREE, empty=PHYSICAL)
 def test_a_table_with_the_same_rows_and_another_definition_differs(group):
     changes = {"keyed": "ALTER TABLE keyed DROP KEY v", "typed": "ALTER TABLE typed MODIFY v int", "kept": "ALTER TABLE kept ENGINE MyISAM",
-               "watched": "CREATE TRIGGER own BEFORE INSERT ON watched FOR EACH ROW SET NEW.v = 1", "tuned": "CREATE INDEX own ON tuned (v, id)"}
+               "watched": "CREATE TRIGGER own BEFORE INSERT ON watched FOR EACH ROW SET NEW.v = 1", "tuned": "CREATE INDEX own ON tuned (v, id)",
+               "positive": "ALTER TABLE positive MODIFY id int unsigned", "preset": "ALTER TABLE preset ALTER v SET DEFAULT 1",
+               "linked": "ALTER TABLE linked ADD FOREIGN KEY (v) REFERENCES tuned (v) ON DELETE CASCADE"}
     bad = group.replicas[0]
     group.admin_sql(group.first, "CREATE TABLE importing (i int); ALTER TABLE importing DISCARD TABLESPACE")
     for name, change in changes.items():
@@ -125,7 +128,7 @@ def test_a_table_with_the_same_rows_and_another_definition_differs(group):
         wait_rows(group, name, 1)
         unlogged(group, bad, change)
     assert found(verify(group)) == {(bad, name, "different") for name in changes if name != "tuned"}
-    group.database_sql(group.vip, "DROP TABLE importing, " + ", ".join(changes))
+    group.database_sql(group.vip, "DROP TABLE importing, " + ", ".join(reversed(changes)))
     assert_verified(group)
 
 
@@ -239,3 +242,12 @@ def test_the_database_that_is_being_read_can_be_dropped(group):
     group.admin_sql(group.first, "DROP DATABASE aaa")
     wait_for("the result", lambda: "running" not in state(group), 180)
     assert state(group)["last"]["result"] == "ok", state(group)
+
+
+@scenario(layouts=THREE, empty=PHYSICAL, spoils=True)
+def test_a_base_backup_is_taken_during_a_verification(group):
+    fill(group, 9000, 1000)
+    begin_slowly(group)
+    backups.init(group)
+    assert backups.listing(group)["last"]["backup"]["result"] == "ok"
+    assert workers(group, group.first)

@@ -1,0 +1,65 @@
+"""MariaDB and MySQL: base backups and replicas' copies are complete, and do not refuse each other."""
+
+import concurrent.futures
+import shutil
+
+import pytest
+
+from backup_worker import final_answer
+from dbd import CREATE
+from lab import wait_for
+from test_install import OLD, add_replica, make_dir, promote
+from test_mysql_backup import backed_up, connect, mariadb_only, run
+
+pytestmark = pytest.mark.long
+
+mysql_only = pytest.mark.parametrize("user", ["mysql"], indirect=True)
+
+
+@mariadb_only
+def test_a_copy_has_an_imported_tablespace(user, node):
+    p = node(1)
+    p.do(CREATE)
+    promote(p, OLD)
+    run(p, "CREATE DATABASE app; USE app; CREATE TABLE a (i int); INSERT a VALUES (1); CREATE TABLE b LIKE a; ALTER TABLE b DISCARD TABLESPACE;"
+           "CREATE TABLE discarded LIKE a; ALTER TABLE discarded DISCARD TABLESPACE; CREATE TABLE `par-ted` (i int) PARTITION BY HASH (i)")
+    with connect(p) as conn, conn.cursor() as c:
+        c.execute("FLUSH TABLES app.a FOR EXPORT")
+        for suffix in ("ibd", "cfg"):
+            shutil.chown(shutil.copy("%s/app/a.%s" % (p.data, suffix), "%s/app/b.%s" % (p.data, suffix)), p.instance["os_user"])
+    run(p, "ALTER TABLE app.b IMPORT TABLESPACE")
+    user.write(p)
+    add_replica(user, node(2), p, OLD)
+    assert run(node(2), "SELECT i FROM app.b") == [1]
+
+
+@mysql_only
+def test_a_base_backup_waits_for_another_clone(node):
+    p = node(1)
+    repo = backed_up(p)
+    run(p, "SET GLOBAL clone_max_data_bandwidth = 1")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        other = pool.submit(run, p, "CLONE LOCAL DATA DIRECTORY '%s/copy'" % make_dir(p, "other"))
+        wait_for("the first clone", lambda: run(p, "SELECT state FROM performance_schema.clone_status") == ["In Progress"])
+        with repo.begin("base") as order:
+            refusals = "SELECT sum_error_raised FROM performance_schema.events_errors_summary_global_by_error WHERE error_number = 3634"
+            wait_for("the server to refuse the second", lambda: run(p, refusals)[0], 120, 0.3)
+            run(p, "SET GLOBAL clone_max_data_bandwidth = 0")
+            assert "error" not in final_answer(order)
+        other.result()
+
+
+@mysql_only
+def test_a_base_backup_names_what_it_cannot_copy(node):
+    p = node(1)
+    outside = make_dir(p, "outside")
+    repo = backed_up(p.start_with("innodb_directories=%s" % outside), "CREATE TABLESPACE inside")
+    with connect(p) as conn, conn.cursor() as c:
+        c.execute("SET sql_log_bin = 0")
+        assert "sql_log_bin=0" in repo.ask("base")["error"]
+    run(p, "CREATE TABLE app.far (i int) DATA DIRECTORY '%s'" % outside)
+    error = repo.ask("base")["error"]
+    assert "outside the data directory" in error and "far.ibd" in error
+    assert (outside / "app/far.ibd").exists()
+    run(p, "ALTER TABLE app.far TABLESPACE inside")
+    repo.run("base")

@@ -1,0 +1,164 @@
+"""Follows docs/runbooks/mysql-upgrade.md under load, and restores the old version's backup afterwards."""
+
+import contextlib
+import os
+import pathlib
+import signal
+import subprocess
+import tempfile
+import time
+
+import pytest
+
+import backups
+from lab import Lab, wait_for
+from test_mysql_rejoin import Writers, check_every_node, connect_root
+from test_mysql_versions import VERSIONS
+from test_runbooks import Operator
+from verification import assert_verified, shell
+
+pytestmark = [pytest.mark.lab, pytest.mark.long, pytest.mark.seconds(1500)]
+
+SERIES = {"mariadb": ("10.11", "11.8"), "mysql": ("8.0", "8.4")}
+RESTART_TIMEOUT_S = 130
+WAIT_S = 300
+OBJECTS = """CREATE TABLE parent{0} (id int unsigned PRIMARY KEY, v varchar(9) DEFAULT 'a', t timestamp DEFAULT CURRENT_TIMESTAMP);
+    CREATE TABLE child{0} (id int unsigned PRIMARY KEY, FOREIGN KEY (id) REFERENCES parent{0} (id) ON DELETE CASCADE);
+    INSERT parent{0} (id) VALUES ({0}); CREATE VIEW view{0} AS SELECT id FROM parent{0}; CREATE PROCEDURE read{0}() SELECT id FROM view{0};
+    CREATE EVENT event{0} ON SCHEDULE EVERY 1 DAY DO DO 0"""
+
+
+class OldLab(Lab):
+    """Its programs are behind a link, which `install` changes as a package manager would."""
+
+    def __init__(self, engine, link):
+        self.link = link
+        self.old, self.new = SERIES[engine]
+        link.symlink_to(VERSIONS["%s-%s" % (engine, self.old)] or "/")
+        super().__init__(nodes=2, arbiter=True, engine=engine, profile="relaxed", more_groups=True)
+
+    def install(self, root=None):
+        self.link.with_name("next").symlink_to(root or VERSIONS["%s-%s" % (self.engine, self.new)])
+        self.link.with_name("next").rename(self.link)
+
+    def root_sql(self, host, sql):
+        """The first column of the last statement's rows."""
+        with connect_root(self, host) as conn, conn.cursor() as cursor:
+            conn.autocommit(True)
+            for statement in sql.split(";"):
+                cursor.execute(statement)
+            return [row[0] for row in cursor.fetchall()]
+
+    def assert_upgraded(self, host):
+        assert self.root_sql(host, "SELECT @@version")[0].startswith(self.new)
+        if self.engine == "mariadb":
+            assert self.root_sql(host, "SHOW COLUMNS FROM mysql.db LIKE 'Show_create_routine_priv'")
+
+    def events_text(self):
+        return shell(self, "cluster", "events", "--limit", "500").stdout
+
+
+class Upgrader(Operator):
+    def type(self, host, command, where):
+        if command.endswith("restart main n2"):
+            self.lab.install()
+        self.lab.run("exec", host, "bash", "-ec", command, timeout=WAIT_S)
+        if command.endswith("restart main"):
+            self.lab.root_sql("n2", OBJECTS.format(3))
+            self.both_versions = backups.instant()
+        if "backup create" in command and self.lab.primary() == "n1":
+            self.lab.root_sql("n1", OBJECTS.format(2) + "; CREATE USER legacy IDENTIFIED BY 'secret'; DROP USER legacy")
+
+
+@pytest.fixture(name="old")
+def old_lab(request, monkeypatch):
+    engine = request.param
+    if not all(os.path.isdir(VERSIONS["%s-%s" % (engine, series)] + "/usr") for series in SERIES[engine]):
+        pytest.skip("the other versions are not installed: contrib/setup mysql-versions")
+    with tempfile.TemporaryDirectory(dir="/var/tmp") as folder:
+        os.chmod(folder, 0o755)
+        monkeypatch.setenv("MHA_" + engine.upper(), folder + "/installed")
+        with OldLab(engine, pathlib.Path(folder, "installed")) as lab:
+            lab.wait_redundant(WAIT_S)
+            yield lab
+            print(lab.events_text())
+
+
+def use_native_passwords(lab):
+    """Earlier releases created the replication accounts with the server's default plugin."""
+    native = "SELECT CONCAT(user, '@', QUOTE(host)) FROM mysql.user WHERE user REGEXP '^(replicator|mha_sync_)' AND plugin %s 'mysql_native_password'"
+    shell(lab, "group", "edit-config", "main", "--set", "default_authentication_plugin=mysql_native_password")
+    shell(lab, "-y", "group", "restart", "main")
+    lab.hand_over("n1")
+    lab.wait_redundant(WAIT_S)
+    accounts = lab.root_sql("n1", native % "<>")
+    lab.root_sql("n1", "ALTER USER " + ", ".join(account + " IDENTIFIED WITH mysql_native_password" for account in accounts))
+    wait_for("the accounts' conversion", lambda: not lab.root_sql("n1", native % "="))
+
+
+@pytest.mark.parametrize("old", SERIES, indirect=True)
+def test_a_group_is_upgraded_and_its_old_backup_restored(old):
+    if old.engine == "mysql":
+        use_native_passwords(old)
+    else:
+        old.root_sql("n1", "CREATE TABLE volatile (i int) ENGINE MEMORY")
+    old.root_sql("n1", OBJECTS.format(1) + "; CREATE TABLE rounds (id bigint PRIMARY KEY)")
+    backups.init(old, "log_interval=1h")
+    first_backup = backups.instant()
+    if old.engine == "mysql":
+        shell(old, "group", "edit-config", "main", "--unset", "default_authentication_plugin")
+    witnesses = [pathlib.Path(old.dir, host, "pg/data/witness") for host in old.data_hosts]
+    for witness in witnesses:
+        witness.touch()
+    operator = Upgrader(old)
+    with Writers(old) as writers:
+        operator.follow("mysql-upgrade.md")
+        writers.wait_writing()
+    check_every_node(old, writers.acknowledged)
+    assert all(witness.exists() for witness in witnesses), "a server was reinitialized"
+    for host in old.data_hosts:
+        old.assert_upgraded(host)
+    assert old.events_text().count("upgraded the system tables") == 2 * (old.engine == "mariadb")
+    assert_verified(old)
+
+    shell(old, "-y", "group", "restore", "main", "--time", operator.both_versions)
+    old.wait_redundant(WAIT_S)
+    for host in old.data_hosts:
+        old.assert_upgraded(host)
+        assert [old.root_sql(host, "CALL read%d()" % i) for i in (1, 2, 3)] == [[1], [2], [3]]
+    assert old.root_sql(old.primary(), "SELECT status FROM information_schema.events") == ["ENABLED"] * 3
+    shell(old, "-y", "group", "restore", "main", "--time", first_backup, "--as", "copy", "--port", "5440")
+    shell(old, "group", "edit-config", "copy", "--set", "max_connections=99")
+
+
+@pytest.mark.parametrize("old", ["mariadb"], indirect=True)
+def test_a_failed_upgrade_ends_the_rolling_restart_and_is_repeated(old):
+    broken = old.link.with_name("broken")
+    subprocess.run(["cp", "-as", VERSIONS["mariadb-11.8"], broken], check=True)
+    (broken / "usr/bin/mariadb-upgrade").unlink()
+    old.install(broken)
+    backups.refused(old, "mariadb-upgrade has failed", "group", "restart", "main")
+    assert old.group(old.wait_redundant(WAIT_S))["primary"] == "n1"
+    old.install()
+    shell(old, "-y", "group", "restart", "main", "n2")
+    old.assert_upgraded("n2")
+
+
+@pytest.mark.parametrize("old", ["mysql"], indirect=True)
+def test_a_restart_waits_for_a_slow_dictionary_upgrade(old):
+    log = pathlib.Path(old.dir, "n2/state/dbd/main/server.log")
+    old.install()
+    command = old.command("exec", "n1", "mha-shell", "-y", "group", "restart", "main", "n2")
+    with subprocess.Popen(command) as restart, contextlib.ExitStack() as stack:
+        wait_for("the upgrade to begin", lambda: b"Data dictionary upgrading" in log.read_bytes(), WAIT_S, 0.02)
+        (server,) = old.pids("n2", "mysqld")
+        stack.callback(old.signal, server, signal.SIGCONT)
+        until = time.monotonic() + RESTART_TIMEOUT_S + 10
+        while time.monotonic() < until:
+            old.signal(server, signal.SIGSTOP)
+            time.sleep(5)
+            old.signal(server, signal.SIGCONT)
+            time.sleep(0.03)
+        assert restart.poll() is None
+    assert restart.returncode == 0
+    old.assert_upgraded("n2")
