@@ -50,6 +50,9 @@ struct transaction_report {
 	char rebuild_error[192];    /* why the last of `rebuilds` failed; "": it succeeded */                                  \
 	char wraparound_text[192];  /* primary: which IDs are running out, and what holds them back; "" */                     \
 	uint8_t is_progressing;     /* a recovery, checkpoint, shutdown, rewind or copy has just advanced */                   \
+	uint8_t is_unflushed;       /* a replica that would lose some of what it has received in a power loss */               \
+	uint8_t is_flush_relaxed;   /* it is configured to stay so while it acknowledges commits */                            \
+	uint8_t may_lack_commits;   /* its host rebooted while it was unflushed, and it has not caught up since */             \
 	struct defects defects;     /* as last found; they outlast a stop */                                                   \
 	struct transaction_report transactions[MAX_TRANSACTIONS]; /* the oldest first */
 

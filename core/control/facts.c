@@ -309,10 +309,10 @@ static bool is_streaming(const struct ctl *c, const struct group *g, int node)
 	       !is_lost(c, g, node) && !stall_is_unconfirmed(c, g, node);
 }
 
-/* Standbys that stream and live. */
+/* Standbys that stream and live. A new member must have nearly caught up. */
 static node_set desired_sync(const struct ctl *c, const struct group *g)
 {
-	node_set s = 0;
+	node_set s = 0, members = g->rec.sync_set | g->sync_wanted.of;
 	int node;
 
 	if (!g->rec.is_sync) /* it was, and its set is being given up */
@@ -320,7 +320,7 @@ static node_set desired_sync(const struct ctl *c, const struct group *g)
 	for (node = 0; node < c->node_count; node++) {
 		if (node == g->rec.primary || !rank_may_sync(c, g, node) || upstream_choice(c, g, node) != g->rec.primary)
 			continue;
-		if (is_streaming(c, g, node))
+		if (is_streaming(c, g, node) && ((members & node_bit(node)) != 0 || !stall_is_catching_up(g, node)))
 			s |= node_bit(node);
 	}
 	return fitness_choose_sync(c, g, s);
@@ -344,9 +344,19 @@ static int count_caught_up(const struct ctl *c, const struct group *g)
 	const struct instance_report *p = &g->inst[g->rec.primary].r;
 	int i, count = 0;
 
-	for (i = 0; i < p->standby_count && p->sync_since > 0; i++)
-		count += p->standbys[i].is_streaming && flushed_of(c, g, &p->standbys[i]) >= p->sync_since &&
-		         (node_bit(p->standbys[i].node) & p->sync_members) != 0;
+	for (i = 0; i < p->standby_count && p->sync_since > 0; i++) {
+		const struct standby_report *s = &p->standbys[i];
+		const struct instance_report *r;
+
+		if (!s->is_streaming || (node_bit(s->node) & p->sync_members) == 0)
+			continue;
+		r = &g->inst[s->node].r;
+		/* A new member begins to flush a moment after commits begin to wait for it. */
+		if (!r->is_unflushed || r->is_flush_relaxed)
+			count += flushed_of(c, g, s) >= p->sync_since;
+		else if (!r->is_async)
+			return 0;
+	}
 	return count;
 }
 

@@ -8,6 +8,7 @@
 #include "core/control/reboot.h"
 #include "core/control/rules.h"
 #include "core/control/state.h"
+#include "core/control/stall.h"
 #include "core/control/timeline.h"
 #include "core/control/vip.h"
 
@@ -65,6 +66,18 @@ static node_set running_replicas(const struct ctl *c, const struct group *g, int
 		if (node != primary && node != g->rec.primary && rank_may_sync(c, g, node) && view_is_fresh(c, g, node) &&
 		    g->inst[node].r.process == PROC_RUNNING && g->inst[node].r.role == ROLE_REPLICA)
 			s |= node_bit(node);
+	return s;
+}
+
+/* The replicas that a primary without a synchronous set begins to wait for. */
+static node_set near_replicas(const struct ctl *c, const struct group *g)
+{
+	node_set s = running_replicas(c, g, g->rec.primary);
+
+	for (int node = 0; node < c->node_count; node++)
+		if (stall_is_catching_up(g, node) && g->inst[node].r.position < g->inst[g->rec.primary].r.position &&
+		    (g->sync_wanted.of & node_bit(node)) == 0)
+			s &= ~node_bit(node);
 	return s;
 }
 
@@ -253,7 +266,8 @@ static void apply_action(struct ctl *c, struct group *g, const struct rule *rule
 
 	switch (rule->action) {
 	case DO_CREATE:
-		create_on(c, g, g->rec.primary, g->inst[g->rec.primary].r.process == PROC_ABSENT ? SOURCE_EMPTY : SOURCE_EXISTING);
+		create_on(c, g, g->rec.primary,
+		          g->inst[g->rec.primary].r.process == PROC_ABSENT ? SOURCE_EMPTY : SOURCE_EXISTING);
 		break;
 	case DO_RESTART:
 		next->target = NODE_NONE;
@@ -412,8 +426,7 @@ static void plan_sync(const struct ctl *c, struct group *g, fact_set facts)
 		/* It comes up waiting for those who are there; with nobody there the policy decides. */
 		g->sync_seen_ms = 0;
 		g->sync_incarnation = 0;
-		g->sync_wanted =
-		        facts_sync_quorum(g, g->rec.sync_set != 0 ? g->rec.sync_set : running_replicas(c, g, g->rec.primary));
+		g->sync_wanted = facts_sync_quorum(g, g->rec.sync_set != 0 ? g->rec.sync_set : near_replicas(c, g));
 		if (g->sync_wanted.need < g->rec.sync_need)
 			g->sync_wanted.need = g->rec.sync_need;
 		return;

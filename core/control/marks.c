@@ -130,6 +130,7 @@ static void update_mark(const struct ctl *c, struct group *g, int node)
 {
 	const struct instance_report *r = &g->inst[node].r;
 	struct mark *m = &g->marks[node], before = *m;
+	struct log_position promised = r->durable;
 
 	/* This controller was deposed and does not know yet. The position may come from a later primary. */
 	if (r->generation > c->generation)
@@ -138,8 +139,12 @@ static void update_mark(const struct ctl *c, struct group *g, int node)
 		return;
 	lower_mark(c, g, node);
 	detect_rollback(c, g, node);
-	if (r->durable.position != 0 && !history_id_is_other(g, node) && log_position_reaches(r->durable, m->high)) {
-		m->high = r->durable;
+	/* A switchover relies on all that its target has received. If a power loss takes some, the target must not be promoted.
+	 */
+	if (r->is_unflushed && g->rec.state == STATE_STOPPING && node == g->rec.target)
+		promised = (struct log_position){r->timeline, r->position};
+	if (promised.position != 0 && !history_id_is_other(g, node) && log_position_reaches(promised, m->high)) {
+		m->high = promised;
 		m->incarnation = r->generation != 0 ? c->nodes[node].incarnation : 0;
 	}
 	g->has_new_marks = g->has_new_marks || !is_same_mark(m, &before);

@@ -36,6 +36,7 @@ static const char *reject_text(enum rank_reject r)
 	        [RANK_UNFIT] = "is unfit to take over",
 	        [RANK_FAULT] = "has an unusable copy",
 	        [RANK_HISTORY] = "has data of another history",
+	        [RANK_REBOOTED] = "rebooted with an unflushed relay log and may lack acknowledged commits",
 	        [RANK_ROLLED_BACK] = "lacks data that it had stored (disk rolled back, or still replaying)",
 	        [RANK_TIMELINE] = "is on a diverged timeline",
 	        [RANK_BEHIND] = "is too far behind",
@@ -75,6 +76,8 @@ static bool is_unusable(const struct instance_report *r)
 
 bool rank_is_reliable(const struct group *g, int node)
 {
+	if (g->inst[node].r.may_lack_commits)
+		return false;
 	return !is_unusable(&g->inst[node].r) && !history_id_is_other(g, node) && !marks_is_behind(g, node);
 }
 
@@ -206,8 +209,11 @@ static bool is_primary_preferred(const struct ctl *c, const struct group *g)
 /* Promise 2: only a member of the committed set can hold every acknowledged commit, unless the primary has not come up. */
 static enum rank_reject check_membership(const struct ctl *c, const struct group *g, int node)
 {
-	if ((g->rec.sync_set & node_bit(node)) != 0 || (g->rec.sync_set != 0 && handover_may_return(g, node)) ||
-	    rank_has_caught_up(c, g, node))
+	if (rank_has_caught_up(c, g, node))
+		return RANK_OK;
+	if (g->inst[node].r.may_lack_commits)
+		return RANK_REBOOTED;
+	if ((g->rec.sync_set & node_bit(node)) != 0 || (g->rec.sync_set != 0 && handover_may_return(g, node)))
 		return RANK_OK;
 	if ((g->rec.tags.nosync & node_bit(node)) != 0)
 		return RANK_NOSYNC;

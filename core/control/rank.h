@@ -21,11 +21,12 @@ enum rank_reject {
 	RANK_NO_SYNC_SET, /* a synchronous group whose committed set is empty: nobody is known to hold every acknowledged commit
 	                   */
 	RANK_DELAYED,
-	RANK_FAILED,      /* it did not come up as the primary a moment ago */
-	RANK_NO_VIP,      /* clients would not reach it; a failover takes it only if the primary cannot be kept */
-	RANK_UNFIT,       /* see fitness.h; the same applies */
-	RANK_FAULT,       /* its copy is incomplete or its position cannot be read */
-	RANK_HISTORY,     /* its history id is not the group's */
+	RANK_FAILED,  /* it did not come up as the primary a moment ago */
+	RANK_NO_VIP,  /* clients would not reach it; a failover takes it only if the primary cannot be kept */
+	RANK_UNFIT,   /* see fitness.h; the same applies */
+	RANK_FAULT,   /* its copy is incomplete or its position cannot be read */
+	RANK_HISTORY, /* its history id is not the group's */
+	RANK_REBOOTED,
 	RANK_ROLLED_BACK, /* it is behind its high-water mark */
 	RANK_TIMELINE,    /* an asynchronous group, and it has another history */
 	RANK_BEHIND       /* the same, and it lacks more than max_lag */

@@ -3,11 +3,14 @@
 #include "core/config/config.h"
 #include "core/control/rank.h"
 
+#include <string.h>
+
 /* Replicas whose disks stall again and again must not keep a dead primary in place for ever. */
 #define LIMIT_MS 300000
 
 #define CONFIRM_MS 4000 /* a replica that is behind confirms something sooner, even on a busy host */
 #define RECENT_MS  1500
+#define NEAR_MS    800 /* two heartbeats: a smaller lag cannot be measured */
 
 /* A report that was sent just before the stall shows nothing yet, so its own age counts too. */
 static bool is_stalled(const struct ctl *c, const struct view_instance *v)
@@ -75,12 +78,18 @@ static bool is_confirming(const struct group *g, const struct standby_report *s,
 	return s->flushed == 0;
 }
 
+/* Where the primary cannot tell what the replica has, the replica's own report does. */
 static void note_goal(struct view_instance *v, uint64_t flushed, uint64_t written, int64_t now_ms)
 {
-	bool is_level = flushed == 0 || flushed >= written;
+	uint64_t received = flushed != 0 ? flushed : v->r.position;
+	bool is_level = received >= written, has_goal = v->goal != 0 && v->goal <= written;
+	bool is_late = now_ms - v->goal_ms > NEAR_MS;
 
-	if (!is_level && flushed < v->goal && v->goal <= written)
+	if (has_goal && received < v->goal) {
+		v->is_far = v->is_far || is_late;
 		return;
+	}
+	v->is_far = !is_level && (!has_goal || is_late);
 	v->last_goal_took_ms = is_level || v->goal == 0 ? 0 : now_ms - v->goal_ms;
 	v->goal = written;
 	v->goal_ms = now_ms;
@@ -94,6 +103,14 @@ int64_t stall_receive_lag_ms(const struct ctl *c, const struct group *g, int nod
 	if (v->goal == 0 || c->now_ms - v->moved_ms > RECENT_MS)
 		return 0;
 	return pending_ms > v->last_goal_took_ms ? pending_ms : v->last_goal_took_ms;
+}
+
+/* MariaDB applies its relay log before it can reconnect to acknowledge commits. */
+bool stall_is_catching_up(const struct group *g, int node)
+{
+	const struct view_instance *v = &g->inst[node];
+
+	return v->is_far || (v->r.is_async && v->r.apply_delay_s > 0 && strcmp(g->rec.engine, "mariadb") == 0);
 }
 
 /* A primary that hangs sends nothing. Blaming its replicas would empty the synchronous set just before a failover needs it. */

@@ -20,4 +20,7 @@ bool stall_is_unconfirmed(const struct ctl *c, const struct group *g, int node);
 /* How long after the primary's writes the replica receives them; 0 if it is not receiving. */
 int64_t stall_receive_lag_ms(const struct ctl *c, const struct group *g, int node);
 
+/* A commit that began to wait for this replica would wait for its backlog. */
+bool stall_is_catching_up(const struct group *g, int node);
+
 #endif

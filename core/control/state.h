@@ -60,6 +60,7 @@ struct view_instance {
 	uint64_t goal;       /* the primary's position at goal_ms; renewed when `flushed` reaches it */
 	int64_t goal_ms;
 	int64_t last_goal_took_ms;
+	bool is_far;             /* when it last streamed, it was not known to be close behind the primary */
 	int64_t awaited_ms;      /* since when the primary has waited for its next confirmation; 0: it does not */
 	bool is_unconfirmed;     /* that has lasted too long (stall.h) */
 	int64_t progress_ms;     /* when long work of its server last advanced; 0: never */

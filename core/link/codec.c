@@ -149,6 +149,9 @@ static const struct field report_fields[] = {
         {FIELD("xid_age", xid_age, UINT)},
         {FIELD("wraparound", wraparound_text, TEXT)},
         {FIELD("progressing", is_progressing, BOOL)},
+        {FIELD("unflushed", is_unflushed, BOOL)},
+        {FIELD("flush_relaxed", is_flush_relaxed, BOOL)},
+        {FIELD("may_lack_commits", may_lack_commits, BOOL)},
         {0},
 };
 #undef RECORD

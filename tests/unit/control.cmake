@@ -4,6 +4,7 @@ mha_unit_test(test_control_command SOURCES unit/core/control/test_control_comman
 mha_unit_test(test_control_sync SOURCES unit/core/control/test_control_sync.c unit/core/control/control_fixture.c LIBS core_control_health)
 mha_unit_test(test_control_upkeep SOURCES unit/core/control/test_control_upkeep.c unit/core/control/control_fixture.c LIBS control)
 mha_unit_test(test_control_progress SOURCES unit/core/control/test_control_progress.c unit/core/control/control_fixture.c LIBS control)
+mha_unit_test(test_control_admission SOURCES unit/core/control/test_control_admission.c unit/core/control/control_fixture.c LIBS control)
 mha_unit_test(test_control_prepare SOURCES unit/core/control/test_control_prepare.c unit/core/control/control_fixture.c LIBS control)
 mha_unit_test(test_control_replication SOURCES unit/core/control/test_control_replication.c unit/core/control/control_fixture.c LIBS control)
 mha_unit_test(test_control_marks SOURCES unit/core/control/test_control_marks.c unit/core/control/control_fixture.c LIBS control)

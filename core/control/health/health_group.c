@@ -215,6 +215,19 @@ static void judge_authentication(const struct subject *s)
 	}
 }
 
+static void judge_flushing(const struct subject *s)
+{
+	for (int node = 0; node < s->c->node_count; node++) {
+		if ((s->g->rec.sync_set & node_bit(node)) == 0 || !s->g->inst[node].r.is_flush_relaxed)
+			continue;
+		health_add(s->h, HEALTH_FLUSH_RELAXED, s->index, NODE_NONE,
+		           "sync_relay_log is not 1: commits survive the loss of one host; if a replica reboots while the "
+		           "primary "
+		           "is lost, failover needs --force and can lose the last commits");
+		return;
+	}
+}
+
 /* Returns the number of host failures that the group tolerates. */
 static int judge_failover(const struct subject *s, fact_set facts)
 {
@@ -244,7 +257,7 @@ bool health_is_synchronous(const struct ctl *c, size_t group, int node)
 	const struct group *g = &c->groups[group];
 	const struct instance_report *r = &g->inst[node].r;
 
-	if ((g->rec.sync_set & node_bit(node)) == 0 || !rank_is_working(g, node))
+	if ((g->rec.sync_set & node_bit(node)) == 0 || !rank_is_working(g, node) || r->may_lack_commits)
 		return false;
 	return !order_is_primary_up(c, g) ||
 	       (r->upstream == g->rec.primary && health_is_acknowledging(&g->inst[g->rec.primary].r, node, r));
@@ -262,6 +275,7 @@ void health_judge_group(const struct ctl *c, int group, bool is_copy, struct hea
 	(void)health_judge_vip_successors(c, group, s.g->rec.instances & ~node_bit(s.g->rec.primary), h);
 	judge_instances(&s, has_primary);
 	judge_authentication(&s);
+	judge_flushing(&s);
 	if (s.g->rec.is_paused)
 		health_add(h, HEALTH_PAUSED, group, NODE_NONE,
 		           "the group is paused: automatic failover and restart are disabled");
