@@ -280,6 +280,13 @@ int init_plan(struct plan *p, struct first_group *g, struct err *e)
 	    (rc = plan_choose_name(p, NULL, e)) != ERR_OK || (rc = plan_network(p, g, &net, e)) != ERR_OK ||
 	    (g->engine != NULL && (rc = plan_database(p, g, net, e)) != ERR_OK))
 		return rc;
+	if (o->dry_run != NULL && g->engine != NULL && config_counts_transactions(g->engine) &&
+	    strcmp(g->durability, "sync") == 0)
+		dialog_say("synchronous replicas use sync_relay_log=1 unless you set it: two disk flushes per statement, which "
+		           "can "
+		           "cut the write rate to a fraction\nsync_relay_log=10000 avoids that, but the last commits can be "
+		           "lost if "
+		           "a replica loses power and the primary never returns");
 	if (g->vip[0] != '\0' && g->engine == NULL)
 		json_array_append_new(p->vips, json_pack("{s:s,s:s}", "address", g->vip, "owner", "leader"));
 	else if (g->vip[0] != '\0' && json_array_size(p->instances) > 0)

@@ -100,7 +100,7 @@ def unmanaged_server(n, options):
 def documented_parameters():
     with open(REPO + "/docs/mysql.md", encoding="utf-8") as f:
         tables = f.read().split("### Managed parameters")[1].split("### Files on other disks")[0]
-    return {name for row in re.findall(r"^\| (`.*?) \|", tables, re.M) for name in re.findall(r"`(\w+)`", row)}
+    return {name.replace("slave", "replica") for row in re.findall(r"^\| (`.*?) \|", tables, re.M) for name in re.findall(r"`(\w+)`", row)}
 
 
 def doctor(n):

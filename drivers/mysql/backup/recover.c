@@ -10,12 +10,16 @@
 #include "drivers/mysql/verbs/series.h"
 #include "drivers/mysql/verbs/verbs.h"
 
+#include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdlib.h>
+#include <sys/param.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #define START_POLL_MS 100
+#define POOL_MIN_MB   128
 #define LOG_TAIL      (1 << 20)
 
 /* These engines would repeat their changes on another server. */
@@ -67,14 +71,44 @@ static int write_settings(const struct scratch *s, const char *path, struct err 
 	return rc;
 }
 
+/* The number after `label` in the file; UINT64_MAX if there is none. */
+static uint64_t read_kernel_number(const char *path, const char *label)
+{
+	uint64_t number = UINT64_MAX;
+	FILE *f = fopen(path, "re");
+	char line[128];
+
+	if (f == NULL)
+		return number;
+	while (number == UINT64_MAX && fgets(line, sizeof line, f) != NULL)
+		if (strncmp(line, label, strlen(label)) == 0 && strpbrk(line, "0123456789") != NULL)
+			number = strtoull(line + strlen(label), NULL, 10);
+	fclose(f);
+	return number;
+}
+
+/* The group's server may be running on this host, and must keep its memory. */
+static uint64_t choose_pool_mb(const struct scratch *s)
+{
+	char value[OPTION_VALUE_SIZE];
+	uint64_t available_mb = read_kernel_number("/proc/meminfo", "MemAvailable:") >> 10;
+	uint64_t container_mb = read_kernel_number("/sys/fs/cgroup/memory.max", "") >> 20;
+	uint64_t configured_mb, spare_mb = MIN(available_mb / 4, container_mb / 16);
+
+	if (s->is_trial || !options_get_for_replica(s->ctx, "innodb_buffer_pool_size", value))
+		return POOL_MIN_MB;
+	configured_mb = (uint64_t)options_parse_size(value) >> 20;
+	return MAX(POOL_MIN_MB, MIN(configured_mb, spare_mb));
+}
+
 /* Every path is the scratch server's own. Without symbolic links
- * MariaDB ignores DATA DIRECTORY. The applier works in order, on the changes of any server id. MySQL keeps a prepared XA
+ * MariaDB ignores DATA DIRECTORY. The applier commits in order, for any server id. MySQL keeps a prepared XA
  * transaction only if it has logged it. */
 static int write_options(const struct scratch *s, const char *path, struct err *e)
 {
 	static const char fixed[] =
 	        "skip_networking=ON\nread_only=OFF\nloose_super_read_only=OFF\nevent_scheduler=OFF\n"
-	        "sync_binlog=0\ninnodb_flush_log_at_trx_commit=0\ninnodb_buffer_pool_size=128M\n"
+	        "sync_binlog=0\ninnodb_flush_log_at_trx_commit=0\n"
 	        "performance_schema=OFF\ngeneral_log=OFF\nslow_query_log=OFF\nmax_allowed_packet=1G\n"
 	        "loose_innodb_directories=\nloose_symbolic_links=0\nlog_bin_trust_function_creators=ON\n"
 	        "max_heap_table_size=64G\ninnodb_buffer_pool_load_at_startup=OFF\n"
@@ -87,9 +121,11 @@ static int write_options(const struct scratch *s, const char *path, struct err *
 	int rc;
 
 	if ((rc = write_settings(s, path, e)) == ERR_OK && (rc = file_read_tail(path, 1 << 20, &text, e)) == ERR_OK) {
-		buf_printf(&text, "%ssocket=%s\n", fixed, s->socket);
-		buf_puts(&text, my_of(s->ctx)->f->is_mariadb ? "log_slave_updates=OFF\nslave_parallel_threads=0\n"
-		                                             : "replica_parallel_workers=1\n");
+		buf_printf(&text, "%ssocket=%s\ninnodb_buffer_pool_size=%" PRIu64 "M\n", fixed, s->socket, choose_pool_mb(s));
+		buf_puts(&text, my_of(s->ctx)->f->is_mariadb
+		                        ? "log_slave_updates=OFF\nslave_parallel_threads=4\nslave_parallel_mode=optimistic\n"
+		                        : "replica_parallel_workers=4\nreplica_preserve_commit_order=ON\n"
+		                          "loose_replica_parallel_type=LOGICAL_CLOCK\n");
 		for (size_t i = 0; i < sizeof places / sizeof places[0]; i++)
 			buf_printf(&text, "%s=\"%s/%s\"\n", places[i][0], s->r->work_dir, places[i][1]);
 		rc = file_write(path, text.data, text.len, e);

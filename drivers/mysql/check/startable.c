@@ -35,18 +35,6 @@ static bool get_setting(const struct driver_ctx *ctx, const json_t *settings, co
 	return options_get(ctx, name, ret);
 }
 
-static double read_size(const char *value)
-{
-	static const char suffixes[] = "KMGTPE";
-	char *end;
-	double size = strtod(value, &end);
-	const char *suffix = strchr(suffixes, toupper((unsigned char)*end));
-
-	if (*end != '\0' && suffix != NULL)
-		size *= (double)(1ULL << (10 * (suffix - suffixes + 1)));
-	return size;
-}
-
 static char *resolve(const struct driver_ctx *ctx, const char *value, char *buf)
 {
 	if (value[0] == '/')
@@ -98,7 +86,7 @@ static int check_memory(const struct setting *s, struct err *e)
 	if (sysinfo(&host) != 0)
 		return ERR_OK;
 	bytes = (double)(host.totalram + host.totalswap) * host.mem_unit;
-	if (read_size(s->value) > bytes)
+	if (options_parse_size(s->value) > bytes)
 		return err_set(e, ERR_INVAL, "this host has only %.0f MiB of memory and swap", bytes / (1 << 20));
 	return ERR_OK;
 }
@@ -121,14 +109,14 @@ static int check_unchanged(const struct setting *s, struct err *e)
 {
 	char sql[OPTION_NAME_SIZE + 32];
 	struct buf current = {0};
-	double wanted = strcmp(s->value, "ON") == 0 ? 1 : read_size(s->value);
+	double wanted = strcmp(s->value, "ON") == 0 ? 1 : options_parse_size(s->value);
 	int rc;
 
 	if (s->server == NULL)
 		return ERR_OK;
 	snprintf(sql, sizeof sql, "SELECT @@global.%s", s->name);
 	rc = my_text(s->server, sql, MY_QUERY_MS, &current, e);
-	if (current.len > 0 && wanted != read_size(current.data))
+	if (current.len > 0 && wanted != options_parse_size(current.data))
 		rc = err_set(e, ERR_INVAL, "the database was created with %s, which cannot be changed", current.data);
 	buf_done(&current);
 	return rc;
@@ -174,7 +162,7 @@ static int check_data_file(const struct setting *s, struct err *e)
 		return err_set(e, ERR_INVAL, "it must begin with \"%s\"", first);
 	if (stat(resolve(s->ctx, "ibdata1", path), &st) != 0)
 		return ERR_OK;
-	missing = read_size(s->value + strlen(first)) - (double)st.st_size;
+	missing = options_parse_size(s->value + strlen(first)) - (double)st.st_size;
 	if (missing > 0 || (missing <= -(1 << 20) && !may_grow))
 		return err_set(e, ERR_INVAL, "ibdata1 has %lld MiB", (long long)st.st_size >> 20);
 	return ERR_OK;

@@ -21,7 +21,7 @@ struct log_place {
 	uint32_t server_id;
 };
 
-/* How far the replica has read this server's binary log. With sync_relay_log=1 that is on its disk. */
+/* How far the replica has read this server's binary log. That is as durable as what it acknowledges itself. */
 static int read_place(struct driver_ctx *ctx, const char *user, const struct call_address *replica, struct log_place *ret,
                       struct err *e)
 {

@@ -1,6 +1,7 @@
 #include "drivers/mysql/replication/durability.h"
 
 #include "drivers/mysql/log/binlog.h"
+#include "drivers/mysql/replication/relay_sync.h"
 #include "drivers/mysql/replication/replication.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/fault.h"
@@ -40,7 +41,7 @@ struct check {
 	struct driver_ctx *ctx;
 	const struct my_flavour *f;
 	struct my_role role;
-	bool is_primary, may_repair, is_wrong;
+	bool is_primary, is_unflushed, may_repair, is_wrong;
 	MYSQL_RES *status;
 };
 
@@ -64,6 +65,8 @@ static bool is_waiting(const struct check *c)
 static const char *name_of(const struct check *c, const struct rule *rule)
 {
 	if (rule->is_semisync && !is_waiting(c))
+		return NULL;
+	if (rule->mysql != NULL && strcmp(rule->mysql, RELAY_SYNC_OPTION) == 0 && (c->is_primary || c->is_unflushed))
 		return NULL;
 	return c->f->is_mariadb ? rule->mariadb : rule->mysql;
 }
@@ -173,6 +176,7 @@ static int check_all(struct check *c, struct err *e)
 {
 	int rc;
 
+	c->is_unflushed = relay_sync_is_unflushed(c->ctx);
 	if ((rc = my_role_read(c->ctx, &c->role, e)) != ERR_OK || (rc = my_is_primary(c->ctx, &c->is_primary, e)) != ERR_OK ||
 	    (rc = check_variables(c, e)) != ERR_OK ||
 	    (rc = my_query(c->ctx,

@@ -2,6 +2,7 @@
 #include "drivers/mysql/log/binlog.h"
 #include "drivers/mysql/replication/errant.h"
 #include "drivers/mysql/replication/history.h"
+#include "drivers/mysql/replication/relay_sync.h"
 #include "drivers/mysql/replication/replication.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/fault.h"
@@ -119,6 +120,8 @@ static void take_replica_history(struct driver_ctx *ctx, struct gtid_set *all, c
 		if (errant.count > 0)
 			errant_split(ctx, &applied, NULL);
 		ctx->replica.applied = gtid_position(&applied);
+		ret->durable_position = ctx->replica.applied;
+		ret->durable_timeline = gtid_timeline(&applied);
 	}
 	backlog = ret->position > ctx->replica.applied ? ret->position - ctx->replica.applied : 0;
 	ret->backlog = backlog > UINT32_MAX ? UINT32_MAX : (uint32_t)backlog;
@@ -130,8 +133,8 @@ static void take_replica_history(struct driver_ctx *ctx, struct gtid_set *all, c
 	gtid_done(&errant);
 }
 
-/* What a replica has received is in its relay log, which is flushed after each event. A primary lists commits that are still
- * being written. */
+/* What a replica has received is durable if its relay log is flushed. If not, only what it has applied is, which ret has on
+ * entry. A primary lists commits that are still being written, and so does MariaDB's applier. */
 static void take_durable(struct driver_ctx *ctx, struct dbd_report *ret)
 {
 	struct flushed_point durable = {ret->position, ret->timeline};
@@ -139,7 +142,9 @@ static void take_durable(struct driver_ctx *ctx, struct dbd_report *ret)
 	struct gtid_set committed = {0};
 	struct buf text = {0};
 
-	if (ret->role == DBD_ROLE_PRIMARY && my->f->committed == NULL) {
+	if (ret->is_unflushed)
+		durable = (struct flushed_point){ret->durable_position, ret->durable_timeline};
+	if ((ret->role == DBD_ROLE_PRIMARY || ret->is_unflushed) && my->f->committed == NULL) {
 		flushed_update(ctx, &my->flushed, durable, driver_probe_ms(ctx));
 		durable = my->flushed.known;
 	} else if (ret->role == DBD_ROLE_PRIMARY) {
@@ -202,8 +207,11 @@ static void probe_running(struct driver_ctx *ctx, const struct my_role *role, st
 		}
 		my_read_standbys(ctx, driver_probe_ms(ctx), ret);
 	}
+	relay_sync_report(ctx, ret);
 	if (ret->is_accepting && my->conn != NULL)
 		take_durable(ctx, ret);
+	else
+		ret->durable_position = 0;
 	mysql_free_result(r);
 	buf_done(&fenced);
 	buf_done(&waits);
@@ -280,6 +288,9 @@ static void probe_files(struct driver_ctx *ctx, struct dbd_report *ret)
 	ret->timeline = ret->durable_timeline = files->timeline;
 	ret->is_clean = files->is_clean;
 	ret->is_log_end = files->is_log_end;
+	relay_sync_report(ctx, ret);
+	if (ret->is_unflushed && !my->f->is_mariadb)
+		ret->durable_position = 0; /* a start after a reboot discards the relay log */
 	if (files->fault != DBD_FAULT_NONE)
 		driver_fault(ret, files->fault, "%s", files->fault_text);
 }

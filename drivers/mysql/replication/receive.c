@@ -5,6 +5,7 @@
 #include "drivers/mysql/replication/errant.h"
 #include "drivers/mysql/replication/history.h"
 #include "drivers/mysql/replication/diagnose.h"
+#include "drivers/mysql/replication/relay_sync.h"
 #include "drivers/mysql/replication/replication.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/fault.h"
@@ -478,6 +479,7 @@ static int change_source(struct driver_ctx *ctx, const struct my_role *seen, MYS
                          struct err *e)
 {
 	struct my_role role;
+	bool is_awaited = strcmp(user, ctx->inst->replication_user) != 0 && !answers(upstream, my_of(ctx)->f->semi_is_on, '0');
 	bool is_primary;
 	int fd, rc = my_lock(ctx, &fd, e);
 
@@ -487,7 +489,8 @@ static int change_source(struct driver_ctx *ctx, const struct my_role *seen, MYS
 	    !is_primary && strcmp(role.upstream, seen->upstream) == 0 && strcmp(role.host, seen->host) == 0 &&
 	    role.port == seen->port && (rc = history_require(ctx, e)) == ERR_OK &&
 	    (rc = verify_history(ctx, &role, upstream, e)) == ERR_OK && (rc = errant_accept(ctx, e)) == ERR_OK &&
-	    (rc = completeness_check_purged(ctx, upstream, e)) == ERR_OK)
+	    (rc = completeness_check_purged(ctx, upstream, e)) == ERR_OK &&
+	    (rc = relay_sync_attach(ctx, is_awaited, e)) == ERR_OK)
 		rc = point(ctx, &role, user, drain_ms, e);
 	close(fd);
 	return rc;

@@ -11,6 +11,7 @@
 
 #include <ctype.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <strings.h>
 #include <unistd.h>
 
@@ -32,7 +33,6 @@ static const struct managed {
         {"super_read_only", NULL, "ON", FENCED},
         {"skip_replica_start", "ON", "ON", "the leader controls the replication topology"},
         {"sync_binlog", "1", "1", DURABLE},
-        {"sync_relay_log", "1", "1", DURABLE},
         {"innodb_flush_log_at_trx_commit", "1", "1", DURABLE},
         {"relay_log_recovery", "OFF", "OFF", DURABLE},
         {"binlog_error_action", NULL, "ABORT_SERVER", DURABLE},
@@ -72,6 +72,9 @@ static const struct {
         {"max_binlog_size", "64M", "64M"},
         {"max_relay_log_size", "16M", "16M"},
         {"binlog_row_event_max_size", "256K", "256K"}, /* a replica syncs its relay log after each event */
+        {"replicate_annotate_row_events", "OFF", NULL},
+        {"slave_parallel_threads", "8", NULL},
+        {"slave_parallel_mode", "minimal", NULL}, /* the other modes reorder GTID domains (ADR 0069) */
         {"binlog_expire_logs_seconds", "604800", NULL},
         {"binlog_format", "ROW", NULL},
         {"max_user_connections", "2147483647", NULL}, /* like 0, but reserve.c can change it */
@@ -136,6 +139,18 @@ static void read_value(const char *rest, char *ret)
 	snprintf(ret, OPTION_VALUE_SIZE, "%.*s", (int)len, rest);
 }
 
+double options_parse_size(const char *value)
+{
+	static const char suffixes[] = "KMGTPE";
+	char *end;
+	double size = strtod(value, &end);
+	const char *suffix = strchr(suffixes, toupper((unsigned char)*end));
+
+	if (*end != '\0' && suffix != NULL)
+		size *= (double)(1ULL << (10 * (suffix - suffixes + 1)));
+	return size;
+}
+
 void options_split(const char *line, char *ret_name, char *ret_value)
 {
 	read_value(read_name(line, ret_name), ret_value);
@@ -157,7 +172,8 @@ bool options_get(const struct driver_ctx *ctx, const char *name, char *ret)
 	for (size_t i = 0; i < COUNT(defaults); i++) {
 		const char *value = is_mariadb(ctx) ? defaults[i].mariadb : defaults[i].mysql;
 
-		if (value != NULL && strcmp(defaults[i].name, wanted) == 0)
+		read_name(defaults[i].name, found);
+		if (value != NULL && strcmp(found, wanted) == 0)
 			return str_copy(ret, OPTION_VALUE_SIZE, value);
 	}
 	return false;
@@ -248,19 +264,26 @@ static int read_start_settings(const struct driver_ctx *ctx, json_t **ret, struc
 	return rc;
 }
 
+bool options_get_for_replica(const struct driver_ctx *ctx, const char *name, char *ret)
+{
+	json_t *settings = NULL;
+	bool is_set;
+
+	if (read_start_settings(ctx, &settings, NULL) == ERR_OK && json_object_get(settings, name) != NULL)
+		is_set = str_copy(ret, OPTION_VALUE_SIZE, json_string_value(json_object_get(settings, name)));
+	else
+		is_set = options_get(ctx, name, ret);
+	json_decref(settings);
+	return is_set;
+}
+
 /* MariaDB's events can write behind read_only. */
 bool options_defer_scheduler(const struct driver_ctx *ctx)
 {
-	static const char name[] = "event_scheduler";
-	char value[OPTION_VALUE_SIZE] = "";
-	json_t *settings = NULL;
+	char value[OPTION_VALUE_SIZE];
 
-	if (read_start_settings(ctx, &settings, NULL) == ERR_OK && json_object_get(settings, name) != NULL)
-		str_copy(value, sizeof value, json_string_value(json_object_get(settings, name)));
-	else
-		(void)options_get(ctx, name, value);
-	json_decref(settings);
-	return is_mariadb(ctx) && strcasecmp(normal_boolean(value), "ON") == 0;
+	return is_mariadb(ctx) && options_get_for_replica(ctx, "event_scheduler", value) &&
+	       strcasecmp(normal_boolean(value), "ON") == 0;
 }
 
 /* Once MySQL has read skip_name_resolve, a later OFF does not turn name resolution on again. */

@@ -17,6 +17,12 @@
  * are compared as the servers do, and "master" and "slave" count as "source" and "replica". */
 bool options_get(const struct driver_ctx *ctx, const char *name, char *ret);
 
+/* The same, but the group's document for a replica on this node comes first. */
+bool options_get_for_replica(const struct driver_ctx *ctx, const char *name, char *ret);
+
+/* A number with an optional suffix such as K or G. */
+double options_parse_size(const char *value);
+
 /* Split a line of `settings` into a normalized name (OPTION_NAME_SIZE) and a value (OPTION_VALUE_SIZE). */
 void options_split(const char *line, char *ret_name, char *ret_value);
 

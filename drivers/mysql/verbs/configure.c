@@ -3,6 +3,7 @@
 #include "drivers/common/document.h"
 #include "drivers/mysql/check/check.h"
 #include "drivers/mysql/check/startable.h"
+#include "drivers/mysql/replication/relay_sync.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/layout.h"
 #include "drivers/mysql/server/options.h"
@@ -68,8 +69,10 @@ static int change(struct driver_ctx *ctx, const char *name, json_t *wanted, json
 {
 	char fallback[OPTION_VALUE_SIZE];
 	const char *value = wanted != NULL ? json_string_value(wanted) : options_get(ctx, name, fallback) ? fallback : NULL;
-	int rc = set_global(ctx, name, value, NULL);
+	int rc = ERR_OK;
 
+	if (strcasecmp(name, RELAY_SYNC_OPTION) != 0) /* relay_sync_keep sets it */
+		rc = set_global(ctx, name, value, NULL);
 	if (rc == ERR_SQL)
 		buf_printf(pending, "%s%s", pending->len > 0 ? ", " : "", name);
 	else if (rc == ERR_OK && wanted != NULL)

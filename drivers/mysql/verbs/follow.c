@@ -1,4 +1,5 @@
 /* The verbs that set and clear a replica's upstream. */
+#include "drivers/mysql/replication/relay_sync.h"
 #include "drivers/mysql/replication/replication.h"
 #include "drivers/mysql/server/fault.h"
 #include "drivers/mysql/server/server.h"
@@ -66,6 +67,8 @@ int my_detach(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 	/* Returns when the receiver has ended; what it was in the middle of does not count as received. */
 	if (rc == ERR_OK)
 		rc = my_stop_receiver(ctx, order->grace_ms, e);
+	if (rc == ERR_OK)
+		rc = relay_sync_flush(ctx, e);
 	close(fd);
 	return rc;
 }

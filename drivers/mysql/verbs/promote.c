@@ -2,11 +2,13 @@
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "drivers/common/sessions.h"
+#include "drivers/common/text.h"
 #include "drivers/host/file.h"
 #include "drivers/mysql/replication/completeness.h"
 #include "drivers/mysql/replication/durability.h"
 #include "drivers/mysql/replication/errant.h"
 #include "drivers/mysql/replication/history.h"
+#include "drivers/mysql/replication/relay_sync.h"
 #include "drivers/mysql/replication/replication.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/fault.h"
@@ -20,6 +22,7 @@
 #define DRAIN_LIMIT_MS   50000
 #define DRAIN_STEP_MS    500
 #define DOORS_LIMIT_MS   2500
+#define RECONNECT_MS     8000 /* for a replica that streams: MariaDB applies its relay log first */
 #define APPLIER_LIMIT_MS 2000
 
 static int set_members(const struct driver_ctx *ctx, struct my_role *role, const struct dbd_msg *order, struct err *e)
@@ -39,17 +42,33 @@ static int set_members(const struct driver_ctx *ctx, struct my_role *role, const
 	return ERR_OK;
 }
 
+/* A member has received nothing while it reconnected. If it is slow to make up for that, commits wait for the rest. */
+static int let_member_catch_up(struct driver_ctx *ctx, const char *node, struct err *e)
+{
+	struct gtid_set all = {0};
+	int rc = my_own_history(ctx, &all, e);
+
+	if (rc == ERR_OK)
+		rc = my_wait_standbys(ctx, node, gtid_position(&all), DOORS_LIMIT_MS, e);
+	gtid_done(&all);
+	return rc == ERR_TIMEOUT ? ERR_OK : rc;
+}
+
 /* Members that receive already change doors before commits wait: what they have received through the other one they never
  * acknowledge. One that does not come is not waited for; commits will wait for it. */
 static int let_members_in(struct driver_ctx *ctx, const struct my_role *role, struct err *e)
 {
-	int64_t until_ms = clock_now_ms() + DOORS_LIMIT_MS;
-	long long there = 0, members = 1;
+	int64_t since_ms = clock_now_ms(), limit_ms;
+	long long there = 0, members = 1, streaming = 0;
+	struct dbd_report seen = {0};
 	const char *at;
 	int rc;
 
 	for (at = role->sync_members; (at = strchr(at, ',')) != NULL; at++)
 		members++;
+	my_read_standbys(ctx, MY_QUERY_MS, &seen);
+	for (unsigned i = 0; i < seen.standby_count; i++)
+		streaming += text_has_item(role->sync_members, ',', seen.standbys[i].name);
 	do {
 		usleep(2 * MY_POLL_MS * 1000);
 		rc = my_query_number(ctx,
@@ -57,7 +76,11 @@ static int let_members_in(struct driver_ctx *ctx, const struct my_role *role, st
 		                     "'Binlog Dump%' AND user LIKE "
 		                     "'mha\\_sync\\_%'",
 		                     &there, e);
-	} while (rc == ERR_OK && there < members && clock_now_ms() < until_ms);
+		limit_ms = there < streaming && there < role->sync_count ? RECONNECT_MS : DOORS_LIMIT_MS;
+	} while (rc == ERR_OK && there < members && clock_now_ms() - since_ms < limit_ms);
+	for (unsigned i = 0; rc == ERR_OK && i < seen.standby_count; i++)
+		if (text_has_item(role->sync_members, ',', seen.standbys[i].name))
+			rc = let_member_catch_up(ctx, seen.standbys[i].name, e);
 	return rc;
 }
 
@@ -165,6 +188,8 @@ static int take_over(struct driver_ctx *ctx, const struct my_role *role, const s
 	if ((rc = file_remove(path, e)) != ERR_OK || (rc = my_query(ctx, f->let_admin, MY_STATEMENT_MS, NULL, e)) != ERR_OK ||
 	    (rc = errant_adopt(ctx, e)) != ERR_OK || (rc = write_mark(ctx, order->epoch, e)) != ERR_OK ||
 	    (rc = fault_clear(ctx, MY_FAULT_RESET, e)) != ERR_OK)
+		return rc;
+	if ((rc = relay_sync_promote(ctx, e)) != ERR_OK)
 		return rc;
 	memory_tables_truncate(ctx);
 	if ((rc = wait_for_members(ctx, role, false, e)) != ERR_OK ||

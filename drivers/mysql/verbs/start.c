@@ -11,6 +11,7 @@
 #include "drivers/mysql/replication/durability.h"
 #include "drivers/mysql/replication/events.h"
 #include "drivers/mysql/replication/history.h"
+#include "drivers/mysql/replication/relay_sync.h"
 #include "drivers/mysql/replication/replication.h"
 #include "drivers/mysql/server/connect.h"
 #include "drivers/mysql/server/layout.h"
@@ -145,7 +146,9 @@ static int complete(struct driver_ctx *ctx, struct err *e)
 		return rc;
 	hazards_note(ctx);
 	memory_tables_open(ctx);
-	rc = my_recover_relay(ctx, e);
+	rc = relay_sync_start(ctx, e);
+	if (rc == ERR_OK)
+		rc = my_recover_relay(ctx, e);
 	return rc == ERR_OK ? my_finish_start(ctx, e) : rc;
 }
 

@@ -6,6 +6,7 @@
 #include "drivers/mysql/replication/errant.h"
 #include "drivers/mysql/replication/events.h"
 #include "drivers/mysql/replication/purge.h"
+#include "drivers/mysql/replication/relay_sync.h"
 #include "drivers/mysql/replication/replication.h"
 #include "drivers/mysql/server/admin.h"
 #include "drivers/mysql/server/connect.h"
@@ -114,6 +115,8 @@ static int keep_once(struct driver_ctx *ctx, int *ret_pause_ms, struct err *chec
 		err_wrap(checks, "cannot reserve connections");
 	if (durability_keep(ctx, &why) != ERR_OK)
 		err_set(checks, why.code, "cannot check the durability settings: %s", why.text);
+	if (relay_sync_keep(ctx, is_primary, &why) != ERR_OK)
+		err_set(checks, why.code, "cannot set " RELAY_SYNC_OPTION ": %s", why.text);
 	if ((is_primary ? events_resume(ctx, &why) : events_record(ctx, &why)) != ERR_OK)
 		err_set(checks, why.code, "cannot carry over the scheduled events: %s", why.text);
 	return is_primary ? keep_primary(ctx, e) : keep_replica(ctx, e);
