@@ -138,6 +138,18 @@ def blackout(lab, _primary, _leader):
     return lab.hosts
 
 
+def blackout_with_late_primary(lab, primary, _leader):
+    """For replicas that do not flush: the primary stays off until the leader has refused to replace it, or has replaced it."""
+    def is_decided():
+        group = lab.group()
+        return group.get("primary", primary) != primary or "unflushed relay log" in group.get("reason", "")
+    power_off(lab, lab.hosts)
+    power_on(lab, [host for host in lab.hosts if host != primary])
+    wait_for("a decision on the failover", is_decided, 180, every=0.5)
+    lab.start(primary)
+    return lab.hosts
+
+
 def fail_twice(back):
     """The primary fails, then its successor. The rest is no majority; one of the two comes back: the `first` that failed, or the `last`."""
     def strike(lab, primary, _leader):
@@ -156,6 +168,7 @@ def wide(name, what, strike):
 
 
 BLACKOUT = wide("blackout", "every host loses its power and boots", blackout)
+LATE_PRIMARY = wide("blackout/late-primary", "every host loses its power, and the primary boots last", blackout_with_late_primary)
 TWICE = [wide("twice/%s-back" % back, "the primary fails, then its successor; the %s that failed comes back" % back, fail_twice(back))
          for back in ("first", "last")]
 # Nothing on the host is left that could stop the old primary but the kernel's deadline; then it is connected again, and goes on.

@@ -9,8 +9,9 @@ import subprocess
 import sys
 import time
 
-from chaos import ACTIONS, ARBITER_LACKS, BLACKOUT, DISKS, HEADLESS, STEPS, TWICE, both, cloned, full_disk, one, restored
+from chaos import ACTIONS, ARBITER_LACKS, BLACKOUT, DISKS, HEADLESS, LATE_PRIMARY, STEPS, TWICE, both, cloned, full_disk, one, restored
 from faults import CONNECTIONS, trial
+from lab import wait_for
 from ledger import Ledger, describe
 from operators import NO_FAULT, Operators
 
@@ -35,7 +36,16 @@ def draw_one(rng, roles, hold_s):
             return one(role, action, hold_s, may_stop=action == "loss-20")
 
 
-def draw(rng, has_arbiter, kinds):
+def is_relaxed(lab):
+    return any(reason["code"] == "relay_log_relaxed" for reason in lab.group().get("health", {}).get("reasons", []))
+
+
+def relax_relay_log(lab, events):
+    lab.shell(lab.wait_primary(), "-y", "group", "edit-config", "main", "--set", "sync_relay_log=%d" % events)
+    wait_for("the status to show the relaxed setting", lambda: is_relaxed(lab))
+
+
+def draw(rng, has_arbiter, kinds, blackout=BLACKOUT):
     """The next fault. Those that strike one host often choose the primary."""
     roles = ["primary", "primary", "replica"] + (["arbiter"] if has_arbiter else ["other"])
     hold_s = round(rng.choice((0.2, 0.7, 1.5, 3.0)) * rng.uniform(0.5, 1.5), 2)
@@ -49,7 +59,7 @@ def draw(rng, has_arbiter, kinds):
     if kind == "restore":
         return restored(role, "state" if role == "arbiter" else rng.choice(DISKS), rng.random() < 0.4, may_reuse)
     if kind == "power":
-        return rng.choice([BLACKOUT, one(role, "power", hold_s)])
+        return rng.choice([blackout, one(role, "power", hold_s)])
     if kind == "full":
         return full_disk(role, 5 + 3 * hold_s, rng.random() < 0.4)  # preallocated log files last a few seconds
     if kind == "clone":
@@ -94,9 +104,10 @@ def soak(lab, count, seed, emit=None, kinds=tuple(KINDS)):
     Every host is compared with a fault's rows after that fault, and with all rows at the end: a later fault may lose earlier rows.
     """
     rng, tally, ledger = random.Random(seed), Tally(), Ledger(lab)
+    blackout = LATE_PRIMARY if is_relaxed(lab) else BLACKOUT
     say("seed %d" % seed)
     for number in range(1, count + 1):
-        fault, started = draw(rng, lab.arbiter, kinds), time.time()
+        fault, started = draw(rng, lab.arbiter, kinds, blackout), time.time()
         say("%s %d/%d %s" % (time.strftime("%H:%M:%S"), number, count, fault.name) + (", %.1f s" % fault.hold_s if fault.hold_s else ""))
         try:
             result = trial(lab, fault, CONNECTIONS, rng.random() < SWITCH_BACK, ledger, check_verdict=True)
