@@ -116,8 +116,7 @@ def test_a_replica_that_was_ahead_of_the_new_primary_is_repaired(group):
     wait_values(group, ahead, [1])
     group.freeze(ahead)
     group.crash(group.first)
-    wait_for("the failover", lambda: group.primary() == behind
-             or group.shell(behind, "-y", "group", "failover", "main", "--force", "--to", behind, check=False).returncode == 0, every=1)
+    wait_for("the failover", lambda: group.primary() == behind, every=1)
     group.wait_writable()
     assert group.write(2)
     group.cleanup.close()
