@@ -59,15 +59,26 @@ class OldLab(Lab):
 
 
 class Upgrader(Operator):
+    both_versions = None  # a time that is restored from the old version's base backup and the logs of both
+
     def type(self, host, command, where):
+        is_last_restart = command.endswith("restart main")
         if command.endswith("restart main n2"):
             self.lab.install()
-        self.lab.run("exec", host, "bash", "-ec", command, timeout=WAIT_S)
-        if command.endswith("restart main"):
+        with contextlib.ExitStack() as stack:
+            if is_last_restart:
+                assert_verified(self.lab)
+                writers = stack.enter_context(Writers(self.lab))
+                writers.wait_writing()
+            self.lab.run("exec", host, "bash", "-ec", command, timeout=WAIT_S)
+        if is_last_restart:
+            check_every_node(self.lab, writers.acknowledged)
             self.lab.root_sql("n2", OBJECTS.format(3))
             self.both_versions = backups.instant()
         if "backup create" in command and self.lab.primary() == "n1":
             self.lab.root_sql("n1", OBJECTS.format(2) + "; CREATE USER legacy IDENTIFIED BY 'secret'; DROP USER legacy")
+            if self.lab.engine == "mysql":
+                log_native_accounts(self.lab)
 
 
 @pytest.fixture(name="old")
@@ -85,12 +96,15 @@ def old_lab(request, monkeypatch):
 
 
 def use_native_passwords(lab):
-    """Earlier releases created the replication accounts with the server's default plugin."""
-    native = "SELECT CONCAT(user, '@', QUOTE(host)) FROM mysql.user WHERE user REGEXP '^(replicator|mha_sync_)' AND plugin %s 'mysql_native_password'"
     shell(lab, "group", "edit-config", "main", "--set", "default_authentication_plugin=mysql_native_password")
     shell(lab, "-y", "group", "restart", "main")
     lab.hand_over("n1")
     lab.wait_redundant(WAIT_S)
+
+
+def log_native_accounts(lab):
+    """Earlier releases created the replication accounts with the server's default plugin. Their conversion is not logged, so a restore has them."""
+    native = "SELECT CONCAT(user, '@', QUOTE(host)) FROM mysql.user WHERE user REGEXP '^(replicator|mha_sync_)' AND plugin %s 'mysql_native_password'"
     accounts = lab.root_sql("n1", native % "<>")
     lab.root_sql("n1", "ALTER USER " + ", ".join(account + " IDENTIFIED WITH mysql_native_password" for account in accounts))
     wait_for("the accounts' conversion", lambda: not lab.root_sql("n1", native % "="))
@@ -106,15 +120,12 @@ def test_a_group_is_upgraded_and_its_old_backup_restored(old):
     backups.init(old, "log_interval=1h")
     first_backup = backups.instant()
     if old.engine == "mysql":
-        shell(old, "group", "edit-config", "main", "--unset", "default_authentication_plugin")
+        shell(old, "group", "edit-config", "main", "--set", "default_authentication_plugin=")
     witnesses = [pathlib.Path(old.dir, host, "pg/data/witness") for host in old.data_hosts]
     for witness in witnesses:
         witness.touch()
     operator = Upgrader(old)
-    with Writers(old) as writers:
-        operator.follow("mysql-upgrade.md")
-        writers.wait_writing()
-    check_every_node(old, writers.acknowledged)
+    operator.follow("mysql-upgrade.md")
     assert all(witness.exists() for witness in witnesses), "a server was reinitialized"
     for host in old.data_hosts:
         old.assert_upgraded(host)
