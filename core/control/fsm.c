@@ -74,6 +74,8 @@ static node_set near_replicas(const struct ctl *c, const struct group *g)
 {
 	node_set s = running_replicas(c, g, g->rec.primary);
 
+	if (g->rec.state == STATE_STEADY) /* a new controller may not have the primary's report yet */
+		return s & g->sync_wanted.of;
 	for (int node = 0; node < c->node_count; node++)
 		if (stall_is_catching_up(g, node) && g->inst[node].r.position < g->inst[g->rec.primary].r.position &&
 		    (g->sync_wanted.of & node_bit(node)) == 0)
