@@ -138,7 +138,7 @@ def test_adoption_checks_first_and_changes_only_the_documented_settings(user, no
     n.promote(1)
     after = dict(run(n, "SHOW GLOBAL VARIABLES"))
     changed = {name.replace("master", "source").replace("slave", "replica") for name in before if before[name] != after[name]}
-    positions = {"gtid_executed", "gtid_binlog_pos", "gtid_binlog_state", "gtid_current_pos", "server_uid", "relay_log_basename"}
+    positions = {"gtid_executed", "gtid_binlog_pos", "gtid_binlog_state", "gtid_current_pos", "gtid_replica_pos", "server_uid", "relay_log_basename"}
     assert changed - positions - documented_parameters() == set()
     assert not changed & {"binlog_format", "max_binlog_size", "skip_name_resolve", "secure_file_priv", "log_bin_basename"}
     assert [row[0] for row in run(n, "SHOW BINARY LOGS")][:len(logs)] == logs

@@ -85,7 +85,8 @@ static int start_applier(const struct replay *p, struct err *e)
 
 	buf_printf(&line, "%s\n", backup_path(p->r->work_dir, RELAY_LOG, path));
 	buf_printf(&sql, "CHANGE %s_HOST='none.invalid', RELAY_LOG_POS=4, RELAY_LOG_FILE='" RELAY_LOG "'",
-	           p->f->is_mariadb ? "MASTER TO MASTER_USE_GTID=no, MASTER" : "REPLICATION SOURCE TO SOURCE");
+	           p->f->is_mariadb ? "MASTER TO MASTER_USE_GTID=no, MASTER_LOG_FILE='log.1', MASTER"
+	                            : "REPLICATION SOURCE TO SOURCE");
 	if ((rc = file_write(backup_path(p->r->work_dir, "relay.index", index), line.data, line.len, e)) == ERR_OK &&
 	    (rc = run(p, sql.data, e)) == ERR_OK)
 		rc = run(p, p->f->start_sql, e);

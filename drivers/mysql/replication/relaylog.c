@@ -131,13 +131,15 @@ static int list_files(const struct driver_ctx *ctx, struct buf *ret, struct err 
 	return my_flavour_of(ctx->inst->engine)->is_mariadb ? binlog_list(ctx->inst->data_dir, "relay", ret, e) : ERR_OK;
 }
 
-/* An applier that does not use GTIDs begins where it is told to and deletes nothing unapplied. */
+/* An applier that does not use GTIDs begins where it is told to and deletes nothing unapplied. A parallel worker crashes the
+ * server if the source's log has no name. */
 static int point_applier(struct driver_ctx *ctx, const char *more, const char *file, unsigned long long offset, struct err *e)
 {
 	char sql[256];
 
-	snprintf(sql, sizeof sql, "CHANGE MASTER TO %sMASTER_USE_GTID=no, RELAY_LOG_FILE='%.*s', RELAY_LOG_POS=%llu", more,
-	         (int)strcspn(file, "\n"), file, offset);
+	snprintf(sql, sizeof sql,
+	         "CHANGE MASTER TO %sMASTER_USE_GTID=no, MASTER_LOG_FILE='log.1', RELAY_LOG_FILE='%.*s', RELAY_LOG_POS=%llu",
+	         more, (int)strcspn(file, "\n"), file, offset);
 	return my_query(ctx, sql, MY_STATEMENT_MS, NULL, e);
 }
 
