@@ -4,21 +4,23 @@
 #include "core/base/save.h"
 #include "core/setup/system/dialog.h"
 #include "core/setup/system/host.h"
+#include "core/setup/system/manual_server.h"
+#include "core/setup/system/service.h"
 #include "core/setup/system/undo.h"
 
 #include <errno.h>
 #include <openssl/crypto.h>
-#include <poll.h>
 #include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #define ORIGINAL_SUFFIX ".before-mha"
+
+static const struct plan *begun; /* NULL: the node has not touched the database */
 
 static json_t *make_request(const struct plan *p, json_t *instance, json_t *variables)
 {
@@ -80,19 +82,23 @@ static void show(const json_t *survey, json_int_t port)
 		dialog_say("  %s", json_string_value(json_array_get(differences, i)));
 }
 
-/* The PostgreSQL driver stops such a server itself. */
-static int plan_stop(struct plan *p, const char *engine, pid_t pid, struct err *e)
+/* The PostgreSQL driver stops a running server itself, after its last checks. */
+static bool is_stopped_by_driver(const json_t *instance)
+{
+	return strcmp(object_text(instance, "engine"), "postgresql") == 0;
+}
+
+static int plan_stop(const struct plan *p, const json_t *instance, pid_t pid, struct err *e)
 {
 	int rc;
 
 	dialog_say("warning: no known service runs the server (process %d): make sure that nothing starts it again", (int)pid);
-	if (strcmp(engine, "postgresql") == 0)
-		return ERR_OK;
 	rc = err_set(e, ERR_REFUSED, "the server is running: give --stop-existing to have it restarted as the group's primary");
-	if (p->options->stop_existing == NULL && p->options->dry_run == NULL && !dialog_confirm(e, "restart it?"))
+	if (!is_stopped_by_driver(instance) && p->options->stop_existing == NULL && p->options->dry_run == NULL &&
+	    !dialog_confirm(e, "restart it?"))
 		return rc;
-	p->server_pidfd = (int)syscall(SYS_pidfd_open, pid, 0);
-	return p->server_pidfd >= 0 ? ERR_OK : err_sys(e, errno, "the server's process %d", (int)pid);
+	return manual_server_record(pid, object_text(instance, "os_user"), (uint16_t)object_number(p->survey, "port"),
+	                            (int)object_number(p->survey, "stop_signal"), e);
 }
 
 int adoption_plan(struct plan *p, json_t *instance, struct err *e)
@@ -127,7 +133,7 @@ int adoption_plan(struct plan *p, json_t *instance, struct err *e)
 	if (pid == 0 || (has_service && service.unit[0] == '\0'))
 		return ERR_OK;
 	if (!packaged_find_by_pid(pid, &service))
-		return plan_stop(p, object_text(instance, "engine"), pid, e);
+		return plan_stop(p, instance, pid, e);
 	plan_disable(p, &service);
 	return ERR_OK;
 }
@@ -172,6 +178,8 @@ int adoption_write_files(const struct plan *p, struct err *e)
 	struct stat st = {0};
 	int rc = ERR_OK;
 
+	if (p->survey != NULL)
+		undo_try(manual_server_restart);
 	if (json_object_size(files) == 0)
 		return ERR_OK;
 	if (pw == NULL || stat(dir, &st) != 0 || setegid(pw->pw_gid) != 0 || seteuid(pw->pw_uid) != 0)
@@ -187,17 +195,41 @@ int adoption_write_files(const struct plan *p, struct err *e)
 	return rc;
 }
 
-int adoption_stop_server(const struct plan *p, struct err *e)
+/* The database stays where it is, so it keeps whatever clients have written meanwhile. */
+static int revert(struct err *e)
 {
-	struct pollfd exited = {.fd = p->server_pidfd, .events = POLLIN};
+	char dbd[PATH_MAX];
 
-	if (p->server_pidfd < 0)
+	if (begun == NULL)
 		return ERR_OK;
-	dialog_say("stopping the existing server");
-	if (syscall(SYS_pidfd_send_signal, exited.fd, (int)object_number(p->survey, "stop_signal"), NULL, 0) != 0 &&
-	    errno != ESRCH)
-		return err_sys(e, errno, "could not stop the existing server");
-	if (poll(&exited, 1, p->options->timeout_ms < INT_MAX ? (int)p->options->timeout_ms : -1) != 1)
-		return err_set(e, ERR_TIMEOUT, "the existing server is still shutting down");
+	if (manual_server_stop(INT64_MAX, e) != ERR_OK)
+		return ERR_IO;
+	if (service_run_and_show((const char *const[]){host_program("mha-dbd", dbd), "--config", begun->options->config,
+	                                               "--group", object_text(json_array_get(begun->instances, 0), "group"),
+	                                               "--revert", NULL},
+	                         true) != ERR_OK)
+		return err_set(e, ERR_IO, "the database keeps some changes of the adoption");
 	return ERR_OK;
+}
+
+void adoption_prepare_undo(void)
+{
+	undo_try(revert);
+}
+
+int adoption_begin(const struct plan *p, struct err *e)
+{
+	if (p->survey == NULL)
+		return ERR_OK;
+	begun = p;
+	if (is_stopped_by_driver(json_array_get(p->instances, 0)))
+		return ERR_OK;
+	if (manual_server_stop(p->options->timeout_ms, e) != ERR_OK)
+		return e->code;
+	return dialog_check_interrupt(e);
+}
+
+void adoption_set_untouched(void)
+{
+	begun = NULL;
 }

@@ -11,10 +11,16 @@ int adoption_plan(struct plan *p, json_t *instance, struct err *e) MUST_USE;
 /* Whether the adopted server runs on this port. */
 bool adoption_frees_port(const struct plan *p, uint16_t port);
 
-/* Writes the survey's files to the data directory. Records how to undo that. */
+/* Writes the survey's files to the data directory. Records how to undo that, and then restart a server without a service. */
 int adoption_write_files(const struct plan *p, struct err *e) MUST_USE;
 
-/* Stops a server that no service runs, which cannot be undone. */
-int adoption_stop_server(const struct plan *p, struct err *e) MUST_USE;
+/* Before the node starts: records how to remove what it will have added to the database. */
+void adoption_prepare_undo(void);
+
+/* Before the cluster is created. Stops a server that no service runs. p must outlive the undo journal. */
+int adoption_begin(const struct plan *p, struct err *e) MUST_USE;
+
+/* The node has refused to create the cluster, so there is nothing to remove, and a server that still runs may go on. */
+void adoption_set_untouched(void);
 
 #endif

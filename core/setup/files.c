@@ -261,19 +261,20 @@ int files_install(const struct plan *p, struct err *e)
 		rc = required_provide(p->engines, e);
 	if (rc == ERR_OK)
 		rc = required_provide(p->instances, e);
-	if (rc == ERR_OK)
-		rc = adoption_write_files(p, e);
 	if (rc == ERR_OK && has_permits)
 		rc = write_permits(p, allow_path, e);
 	if (rc == ERR_OK)
 		rc = dialog_check_interrupt(e);
 	for (size_t i = 0; rc == ERR_OK && i < p->packaged_count; i++)
 		rc = packaged_disable(&p->packaged[i], e);
+	if (rc == ERR_OK) /* after the stop, so that the undo restores them before the start */
+		rc = adoption_write_files(p, e);
 	if (rc == ERR_OK)
 		rc = write_config(p, has_permits ? allow_path : NULL, e);
 	if (rc != ERR_OK)
 		return rc;
 	undo_new_entries(CONFIG_STATE_DIR);
 	undo_new_entries(CONFIG_RUN_DIR);
+	adoption_prepare_undo();
 	return service_check(p->options->config, e);
 }

@@ -1,5 +1,5 @@
 /* Every step can be repeated, so a second run continues where the first one was killed. A failure undoes the changes, until
- * there is a database that clients may have written to. */
+ * there is a new database that clients may have written to. An adoption is undone at any step. */
 #include "core/setup/init.h"
 
 #include "core/base/object.h"
@@ -98,12 +98,20 @@ static void keep(struct init *n)
 	n->is_kept = true;
 }
 
-/* A refusal that has created no cluster has not touched the database, so its own service can have it back. */
+/* A refusal that has created no cluster has not touched the database. */
 static bool is_untouched(const struct init *n, int rc)
 {
 	struct roster roster;
 
 	return rc == ERR_REFUSED && roster_load(n->config, &roster, NULL) == ERR_NOTFOUND;
+}
+
+/* Another node could promote its copy beside the old service. */
+static bool has_other_nodes(const struct init *n)
+{
+	struct roster roster;
+
+	return n->config != NULL && roster_load(n->config, &roster, NULL) == ERR_OK && roster.count > 1;
 }
 
 static int rebuild_cluster(struct init *n, const struct progress *progress, struct err *e)
@@ -125,8 +133,8 @@ static int create_cluster(struct init *n, const struct progress *progress, struc
 		dialog_say("creating cluster %s", n->config->cluster);
 	rc = progress_post(progress, "/v1/cluster/init", body, e);
 	json_decref(body);
-	if (n->group.is_adopted && !is_untouched(n, rc))
-		keep(n);
+	if (is_untouched(n, rc))
+		adoption_set_untouched();
 	if (rc != ERR_OK || (rc = progress_wait(progress, PROGRESS_LEADER, &status, e)) != ERR_OK)
 		return rc;
 	if (n->group.engine != NULL && n->config->instances_count == 0 &&
@@ -175,18 +183,19 @@ static int run(struct init *n, struct err *e)
 	if ((rc = service_start(n->config, o->config, n->is_fresh, e)) != ERR_OK ||
 	    (rc = progress_wait_for_node(&progress, e)) != ERR_OK || (rc = dialog_check_interrupt(e)) != ERR_OK)
 		return rc;
-	if (n->plan->server_pidfd >= 0 || !n->is_fresh)
+	if (!n->is_fresh)
 		keep(n);
 	if (o->from != NULL)
 		rc = rebuild_cluster(n, &progress, e);
-	else if ((rc = adoption_stop_server(n->plan, e)) == ERR_OK)
+	else if ((rc = adoption_begin(n->plan, e)) == ERR_OK)
 		rc = create_cluster(n, &progress, e);
 	if (rc != ERR_OK)
 		return rc;
 	progress.group = n->group.engine != NULL && n->is_fresh ? n->group.name : NULL;
 	if ((rc = progress_wait(&progress, PROGRESS_SERVERS, NULL, e)) != ERR_OK)
 		return rc;
-	keep(n);
+	if (!n->group.is_adopted)
+		keep(n);
 	return summary_wait_and_print(&progress, o->config, e);
 }
 
@@ -202,6 +211,8 @@ int init_main(int argc, char **argv)
 	rc = run(&n, &e);
 	if (rc != ERR_OK) {
 		dialog_say("mhad: %s", e.text);
+		if (n.group.is_adopted && has_other_nodes(&n))
+			keep(&n);
 		undo_all();
 	}
 	if (rc != ERR_OK && n.is_kept)

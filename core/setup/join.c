@@ -10,6 +10,7 @@
 #include "core/setup/admit.h"
 #include "core/setup/files.h"
 #include "core/setup/join_plan.h"
+#include "core/setup/local_api.h"
 #include "core/setup/summary.h"
 #include "core/setup/system/dialog.h"
 #include "core/setup/system/service.h"
@@ -31,6 +32,7 @@ struct join {
 	struct config *config;
 	bool is_fresh;  /* this run writes the configuration */
 	bool is_manual; /* the operator starts the node */
+	bool has_stopped_service;
 };
 
 /* A console wraps a token of several hundred characters, and users copy the command around it too. */
@@ -114,6 +116,8 @@ static int install_from_layout(struct join *j, struct err *e)
 	rc = join_plan(p, &j->token, layout, e);
 	if (rc == ERR_OK)
 		rc = files_install(p, e);
+	for (size_t i = 0; i < p->packaged_count; i++)
+		j->has_stopped_service |= p->packaged[i].is_running;
 	plan_free(p);
 	json_decref(layout);
 	return rc;
@@ -186,6 +190,34 @@ static int admit_only(struct join *j, struct err *e)
 	return ERR_OK;
 }
 
+/* If the new servers do not start, the node leaves again so that the stopped service can return. Once it has seen a leader the
+ * cluster may depend on it, and then it stays unless the leader agrees. */
+static int replace_service(struct join *j, const struct progress *progress, struct err *e)
+{
+	char path[NAME_BYTES + sizeof "/v1/nodes//remove"];
+	int rc = progress_wait(progress, PROGRESS_LEADER, NULL, e);
+	bool has_seen_leader = rc == ERR_OK;
+	json_t *body;
+
+	if (has_seen_leader)
+		rc = progress_wait(progress, PROGRESS_SERVERS, NULL, e);
+	if (rc == ERR_OK)
+		return ERR_OK;
+	snprintf(path, sizeof path, "/v1/nodes/%s/remove", j->config->node);
+	body = json_object();
+	if (local_api_call(j->config, path, body, NULL, NULL) == ERR_OK)
+		str_copy(j->reply.hint, sizeof j->reply.hint,
+		         "this host leaves the cluster; get a new token with `mha-shell node add`");
+	else if (!has_seen_leader)
+		snprintf(j->reply.hint, sizeof j->reply.hint,
+		         "on a member, run `mha-shell node remove %s`, and get a new token with `mha-shell node add`",
+		         j->config->node);
+	else
+		undo_commit();
+	json_decref(body);
+	return rc;
+}
+
 static int start_and_admit(struct join *j, struct err *e)
 {
 	const struct progress progress = {.config = j->config, .timeout_ms = j->options.timeout_ms};
@@ -202,12 +234,13 @@ static int start_and_admit(struct join *j, struct err *e)
 		if ((rc = admit_node(j->config, &j->token, &j->reply, e)) != ERR_OK)
 			return rc;
 	}
-	undo_commit();
-	rc = summary_wait_and_print(&progress, path, e);
 	snprintf(j->reply.hint, sizeof j->reply.hint,
 	         "this host is a member and keeps trying; see `mha-shell cluster status` and %s, then run this command again",
 	         service_log());
-	return rc;
+	if (j->has_stopped_service && (rc = replace_service(j, &progress, e)) != ERR_OK)
+		return rc;
+	undo_commit();
+	return summary_wait_and_print(&progress, path, e);
 }
 
 static int run(struct join *j, struct err *e)

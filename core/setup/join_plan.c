@@ -128,8 +128,10 @@ static int examine_data(struct plan *p, const char *dir, struct err *e)
 {
 	int rc;
 
-	if (host_is_empty(dir, NULL))
+	if (host_is_empty(dir, NULL)) {
+		json_object_set_new(p->new_dirs, dir, json_true());
 		return ERR_OK;
+	}
 	rc = err_set(e, ERR_REFUSED,
 	             "%s is not empty: move it away, or give --reuse-data if it is this host's earlier copy of the cluster's "
 	             "database",

@@ -21,7 +21,6 @@ struct plan *plan_new(const struct setup_options *o)
 
 	p->options = o;
 	p->role = "data";
-	p->server_pidfd = -1;
 	p->tls_mode = "managed";
 	p->ports = o->ports.peer != 0 ? o->ports : (struct config_ports){CONFIG_PEER_PORT, CONFIG_RAFT_PORT, CONFIG_SQL_PORT};
 	p->engines = json_array();
@@ -41,8 +40,6 @@ void plan_free(struct plan *p)
 	json_decref(p->permits);
 	json_decref(p->new_dirs);
 	json_decref(p->survey);
-	if (p->server_pidfd >= 0)
-		close(p->server_pidfd);
 	free(p);
 }
 

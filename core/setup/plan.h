@@ -25,8 +25,7 @@ struct plan {
 	json_t *new_dirs;                            /* data directories that hold nothing yet, as keys */
 	struct packaged packaged[PLAN_PACKAGED_MAX]; /* to be stopped and disabled */
 	size_t packaged_count;
-	json_t *survey;   /* of the adopted database, which is the first instance; NULL: none */
-	int server_pidfd; /* its server, if a signal must stop it; otherwise -1 */
+	json_t *survey; /* of the adopted database, which is the first instance; NULL: none */
 };
 
 /* Returned: plan_free. */

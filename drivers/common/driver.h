@@ -157,6 +157,11 @@ struct driver {
 	 * failure. Standard output is shown to the operator. NULL: not supported. */
 	int (*unmanage)(struct driver_ctx *ctx, struct err *e);
 
+	/* After an adoption that failed at any step, with the server stopped: remove what would make the database behave
+	 * differently under its old service. The caller removes the markers, and `mhad init` restores the files of the survey.
+	 * Required with `survey`. */
+	int (*revert)(struct driver_ctx *ctx, struct err *e);
+
 	/* Compare the stopped server's log with that of the primary peer_*. Equal positions prove nothing: a restored backup
 	 * uses them again. *ret is LOG_UNKNOWN on entry. NULL: the engine cannot tell. */
 	int (*compare_log)(struct driver_ctx *ctx, const struct dbd_msg *order, enum log_relation *ret, struct err *e);

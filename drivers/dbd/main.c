@@ -24,6 +24,7 @@ static const char usage[] = "usage: mha-dbd --config FILE --group NAME [--doctor
                             "  --group NAME    the group whose instance to run\n"
                             "  --doctor        only check the server and print a report\n"
                             "  --unmanage      internal: run by `mhad unmanage`\n"
+                            "  --revert        internal: undo a failed adoption for `mhad init`\n"
                             "  --worker TASK   internal: run as a worker on file descriptor 3\n"
                             "  --survey FILE   internal: examine a database for `mhad init`\n"
                             "  --store-task    internal: run a backup task of the store on file descriptor 3\n"
@@ -32,23 +33,18 @@ static const char usage[] = "usage: mha-dbd --config FILE --group NAME [--doctor
 
 struct options {
 	const char *config, *group, *worker, *survey;
-	bool is_unmanage, is_doctor, is_store_task, is_key_task;
+	bool is_unmanage, is_revert, is_doctor, is_store_task, is_key_task;
 };
 
 static int parse_options(int argc, char **argv, struct options *ret)
 {
 	static const struct option table[] = {
-	        {"config", required_argument, NULL, 'c'},
-	        {"group", required_argument, NULL, 'g'},
-	        {"worker", required_argument, NULL, 'w'},
-	        {"survey", required_argument, NULL, 's'},
-	        {"version", no_argument, NULL, 'V'},
-	        {"help", no_argument, NULL, 'h'},
-	        {"doctor", no_argument, NULL, 'd'},
-	        {"unmanage", no_argument, NULL, 'u'},
-	        {"store-task", no_argument, NULL, 't'},
-	        {"key-task", no_argument, NULL, 'k'},
-	        {NULL, 0, NULL, 0},
+	        {"config", required_argument, NULL, 'c'}, {"group", required_argument, NULL, 'g'},
+	        {"worker", required_argument, NULL, 'w'}, {"survey", required_argument, NULL, 's'},
+	        {"version", no_argument, NULL, 'V'},      {"help", no_argument, NULL, 'h'},
+	        {"doctor", no_argument, NULL, 'd'},       {"unmanage", no_argument, NULL, 'u'},
+	        {"revert", no_argument, NULL, 'r'},       {"store-task", no_argument, NULL, 't'},
+	        {"key-task", no_argument, NULL, 'k'},     {NULL, 0, NULL, 0},
 	};
 	int opt;
 
@@ -65,6 +61,8 @@ static int parse_options(int argc, char **argv, struct options *ret)
 			ret->is_doctor = true;
 		else if (opt == 'u')
 			ret->is_unmanage = true;
+		else if (opt == 'r')
+			ret->is_revert = true;
 		else if (opt == 't')
 			ret->is_store_task = true;
 		else if (opt == 'k')
@@ -74,7 +72,8 @@ static int parse_options(int argc, char **argv, struct options *ret)
 		else
 			return fputs(usage, opt == 'h' ? stdout : stderr) >= 0 && opt == 'h' ? 0 : 2;
 	}
-	if ((ret->survey == NULL && !ret->is_store_task && !ret->is_key_task && (ret->config == NULL || ret->group == NULL)) || optind != argc) {
+	if ((ret->survey == NULL && !ret->is_store_task && !ret->is_key_task && (ret->config == NULL || ret->group == NULL)) ||
+	    optind != argc) {
 		fputs(usage, stderr);
 		return 2;
 	}
@@ -126,8 +125,8 @@ int main(int argc, char **argv)
 	log_init("mha-dbd", cfg->node);
 	if (roster_apply(cfg, &e) != ERR_OK)
 		log_warn("config", "could not load the member list: %s", e.text);
-	if (o.is_unmanage) {
-		rc = unmanage_run(cfg, o.group);
+	if (o.is_unmanage || o.is_revert) {
+		rc = unmanage_run(cfg, o.group, o.is_revert);
 		config_free(cfg);
 		return rc;
 	}

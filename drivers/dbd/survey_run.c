@@ -8,6 +8,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <grp.h>
 #include <limits.h>
 #include <pwd.h>
@@ -15,6 +16,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+
+#define REWRITTEN      "@(postgresql.auto.conf|pg_hba.conf|postmaster.opts|auto.cnf|mysqld-auto.cnf|mha.@(id|history|incomplete))"
+#define FILE_MAX_BYTES (16 << 20)
 
 static bool read_proc(pid_t pid, const char *name, struct buf *out)
 {
@@ -68,6 +72,21 @@ static int become_owner(const char *user, struct err *e)
 	return ERR_OK;
 }
 
+/* The small files that a managed server of some engine rewrites or removes, and the markers of an earlier group. `mhad init`
+ * keeps the original of each file in the survey, and restores it after a failure. */
+static int add_rewritten_file(const char *path, const char *name, const void *arg, struct err *e)
+{
+	struct survey *s = *(struct survey *const *)arg;
+	struct buf content = {0};
+
+	(void)e;
+	if (fnmatch(REWRITTEN, name, FNM_EXTMATCH) == 0 && json_object_get(s->files, name) == NULL &&
+	    file_read_tail(path, FILE_MAX_BYTES, &content, NULL) == ERR_OK && content.len < FILE_MAX_BYTES)
+		survey_add_file(s, name, &content);
+	buf_done(&content);
+	return ERR_OK;
+}
+
 /* The driver's checks write their files to a temporary state directory. */
 static int ask_driver(struct driver_ctx *ctx, struct survey *s, struct err *e)
 {
@@ -85,6 +104,8 @@ static int ask_driver(struct driver_ctx *ctx, struct survey *s, struct err *e)
 		rc = ctx->driver->survey(ctx, s, e);
 		ctx->driver->close(ctx);
 	}
+	if (rc == ERR_OK)
+		rc = file_each_entry(ctx->inst->data_dir, add_rewritten_file, (const void *)&s, e);
 	(void)!file_remove_tree(ctx->state_dir, true, NULL);
 	return rc;
 }

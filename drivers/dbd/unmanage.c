@@ -2,14 +2,19 @@
 
 #include "core/config/bin_dir.h"
 #include "core/config/catalog_removed.h"
+#include "core/config/roster.h"
 #include "drivers/common/history_id.h"
+#include "drivers/common/standalone.h"
 #include "drivers/dbd/registry.h"
 #include "drivers/dbd/setup.h"
 #include "drivers/host/file.h"
 
 #include <errno.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
+
+#define SHOWN_BYTES 1500
 
 /* A second run must not overwrite settings that the operator has edited since the first. */
 static int convert_once(struct driver_ctx *ctx, long long id, struct err *e)
@@ -32,13 +37,47 @@ static int convert_once(struct driver_ctx *ctx, long long id, struct err *e)
 	return file_write(marker, "", 0, e);
 }
 
-static int run(struct config *cfg, const char *group, struct err *e)
+/* The logs are about to be removed with the state directory, and may be all that explains the failure. */
+static void show_log(const struct driver_ctx *ctx, const char *name)
+{
+	char path[DRIVER_PATH_SIZE];
+	struct buf text = {0};
+
+	if (file_read_tail(driver_path(ctx, name, path), SHOWN_BYTES, &text, NULL) == ERR_OK && text.len > 0)
+		printf("the end of %s:\n%s\n", path, text.data);
+	buf_done(&text);
+}
+
+static int revert(struct driver_ctx *ctx, struct err *e)
+{
+	char history[DRIVER_PATH_SIZE];
+	int rc;
+
+	show_log(ctx, "command.log");
+	show_log(ctx, "server.log");
+	if ((rc = driver_require_stopped(ctx, e)) != ERR_OK || (rc = driver_open(ctx, e)) != ERR_OK)
+		return rc;
+	rc = ctx->driver->revert(ctx, e);
+	ctx->driver->close(ctx);
+	snprintf(history, sizeof history, "%s/" HISTORY_ID_FILE, ctx->inst->data_dir);
+	if (file_remove(history, e) != ERR_OK || standalone_remove_markers(ctx, e) != ERR_OK)
+		return ERR_IO;
+	return rc;
+}
+
+static int run(struct config *cfg, const char *group, bool is_revert, struct err *e)
 {
 	struct driver_ctx ctx = {.cfg = cfg, .obj = group};
-	struct config_instance *inst;
-	long long id;
-	int rc = catalog_removed_take(cfg, group, &inst, &id, e);
+	struct config_instance *inst = cfg->instances;
+	struct roster roster;
+	long long id = 0;
+	int rc = ERR_OK;
 
+	if (!is_revert)
+		rc = catalog_removed_take(cfg, group, &inst, &id, e);
+	else if (cfg->instances_count != 1 || strcmp(inst->group, group) != 0 ||
+	         (roster_load(cfg, &roster, NULL) == ERR_OK && roster.count > 1))
+		rc = err_set(e, ERR_REFUSED, "group %s is not being adopted: use `mhad unmanage`", group);
 	if (rc != ERR_OK)
 		return rc;
 	ctx.inst = inst;
@@ -51,14 +90,16 @@ static int run(struct config *cfg, const char *group, struct err *e)
 	snprintf(ctx.socket_dir, sizeof ctx.socket_dir, "%s/%s", cfg->run_dir, group);
 	if (chdir(ctx.state_dir) != 0)
 		return err_sys(e, errno, "could not enter \"%s\"", ctx.state_dir);
+	if (is_revert)
+		return revert(&ctx, e);
 	return convert_once(&ctx, id, e);
 }
 
-int unmanage_run(struct config *cfg, const char *group)
+int unmanage_run(struct config *cfg, const char *group, bool is_revert)
 {
 	struct err e = ERR_INIT;
 
-	if (run(cfg, group, &e) == ERR_OK)
+	if (run(cfg, group, is_revert, &e) == ERR_OK)
 		return 0;
 	fprintf(stderr, "%s\n", e.text);
 	return 1;

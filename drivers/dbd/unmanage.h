@@ -4,7 +4,8 @@
 
 #include "core/config/config.h"
 
-/* cfg must be freshly loaded. Returns the exit status. */
-int unmanage_run(struct config *cfg, const char *group);
+/* cfg must be freshly loaded. is_revert: `mha-dbd --revert`, which undoes a failed adoption instead. Returns the exit status.
+ */
+int unmanage_run(struct config *cfg, const char *group, bool is_revert);
 
 #endif

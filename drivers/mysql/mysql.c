@@ -70,7 +70,7 @@ static bool count_changes(struct driver_ctx *ctx, long long *ret)
 		.halt = {my_halt, 5500}, .rewind = {my_rewind, DRIVER_STALL_MS}, .rebuild = {my_rebuild, DRIVER_STALL_MS},     \
 		.examine = hazards_examine, .survey = my_survey, .check_adoption = {my_check_create, 30000},                   \
 		.configure = configure_apply, .config_try = {configure_try, 30000}, .restart = {my_restart, 24 * HOURS},       \
-		.unmanage = my_unmanage, .inspect = &my_inspect, .replayers = "*", .flushers = "*",                            \
+		.unmanage = my_unmanage, .revert = my_revert, .inspect = &my_inspect, .replayers = "*", .flushers = "*",       \
 		.count_changes = count_changes, .diagnose = {my_diagnose, DRIVER_STALL_MS},                                    \
 	}
 

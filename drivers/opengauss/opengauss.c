@@ -120,6 +120,7 @@ static int upkeep(struct driver_ctx *ctx, struct err *e)
 	.configure = og_tls_configure,                                       \
 	.compare_log = og_wal_compare,                                       \
 	.repair = og_repair,                                                 \
+	.revert = og_revert,                                                 \
 	.unmanage = og_unmanage,                                             \
 	.scan = &pg_scan_steps,                                              \
 	.backup = &og_backup_steps,                                          \

@@ -62,6 +62,7 @@ const struct driver driver_postgresql = {
         .configure = pg_configure,
         .repair = pg_repair,
         .unmanage = pg_unmanage,
+        .revert = pg_revert,
         .check_adoption = {pg_check_adoption, 30000},
         .create = {pg_create, 24 * HOURS},
         .start = {pg_start, 1 * MINUTES},

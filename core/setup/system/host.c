@@ -12,9 +12,10 @@
 
 #define RUN_LIMIT_MS 300000 /* a database server may take long to stop */
 
+/* In a session of its own, so that Ctrl-C does not leave a service half stopped or half started. */
 int host_run(const char *const *argv, struct buf *out, struct err *e)
 {
-	const char *full[HOST_ARGS_MAX + 3] = {"/usr/bin/env"}, *path = getenv("PATH");
+	const char *full[HOST_ARGS_MAX + 4] = {"/usr/bin/env", NULL, "setsid"}, *path = getenv("PATH");
 	const struct tool t = {.argv = full, .limit_ms = RUN_LIMIT_MS, .name = argv[0]};
 	struct buf setting = {0};
 	int rc;
@@ -22,7 +23,7 @@ int host_run(const char *const *argv, struct buf *out, struct err *e)
 	buf_printf(&setting, "PATH=%s:/usr/sbin:/usr/bin:/sbin:/bin", path != NULL && path[0] != '\0' ? path : "/usr/bin");
 	full[1] = setting.data;
 	for (size_t i = 0; i < HOST_ARGS_MAX && argv[i] != NULL; i++)
-		full[i + 2] = argv[i];
+		full[i + 3] = argv[i];
 	rc = tool_run(&t, out, e);
 	buf_done(&setting);
 	return rc;

@@ -42,8 +42,7 @@ const char *service_log(void)
 	return service_is_background() ? SERVICE_LOG : "the log of mhad";
 }
 
-/* Runs a command, and shows its output if it fails or is_always_shown is set. */
-static int run_and_show(const char *const *argv, bool is_always_shown)
+int service_run_and_show(const char *const *argv, bool is_always_shown)
 {
 	struct buf out = {0};
 	int rc = host_run(argv, &out, NULL);
@@ -60,8 +59,8 @@ int service_check(const char *config_path, struct err *e)
 {
 	char mhad[PATH_MAX];
 
-	if (run_and_show((const char *const[]){host_program("mhad", mhad), "--config", config_path, "--check", NULL}, false) ==
-	    ERR_OK)
+	if (service_run_and_show((const char *const[]){host_program("mhad", mhad), "--config", config_path, "--check", NULL},
+	                         false) == ERR_OK)
 		return ERR_OK;
 	return err_set(e, ERR_INVAL, "this configuration cannot work; the reason is above");
 }
@@ -96,10 +95,11 @@ int service_check_running(struct err *e)
 	if (service_is_background() ? !has_exited(0) : is_locked())
 		return ERR_OK;
 	if (service.is_systemd)
-		(void)run_and_show((const char *const[]){"journalctl", "--unit=mhad", "--lines=10", "--output=cat", NULL},
-		                   true);
+		(void)service_run_and_show((const char *const[]){"journalctl", "--unit=mhad", "--lines=10", "--output=cat",
+		                                                 NULL},
+		                           true);
 	else if (service_is_background())
-		(void)run_and_show((const char *const[]){"tail", "-n", "10", SERVICE_LOG, NULL}, true);
+		(void)service_run_and_show((const char *const[]){"tail", "-n", "10", SERVICE_LOG, NULL}, true);
 	return err_set(e, ERR_IO, "mhad has stopped; see %s", service_log());
 }
 

@@ -7,6 +7,9 @@
 /* systemd runs, it has the unit, and the unit reads this file. */
 bool service_uses_systemd(const char *config_path);
 
+/* Runs a command, and shows its output if it fails or is_always_shown is set. */
+int service_run_and_show(const char *const *argv, bool is_always_shown);
+
 /* Runs `mhad --check`. */
 int service_check(const char *config_path, struct err *e) MUST_USE;
 

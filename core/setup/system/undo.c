@@ -17,6 +17,7 @@ struct entry {
 	struct entry *earlier;
 	int (*undo)(const struct entry *entry, struct err *e);
 	int (*fn)(struct err *e);
+	bool is_required;              /* by the earlier entries */
 	char *argv[HOST_ARGS_MAX + 1]; /* or a path */
 	struct buf before;             /* a file's content, or a directory's names as "/a/b/" */
 };
@@ -139,9 +140,15 @@ static int call(const struct entry *entry, struct err *e)
 	return entry->fn(e);
 }
 
-void undo_call(int (*fn)(struct err *e))
+void undo_try(int (*fn)(struct err *e))
 {
 	add(call, NULL)->fn = fn;
+}
+
+void undo_call(int (*fn)(struct err *e))
+{
+	undo_try(fn);
+	newest->is_required = true;
 }
 
 void undo_commit(void)
@@ -169,7 +176,7 @@ void undo_all(void)
 			continue;
 		dialog_say("mhad: while undoing the changes: %s", e.text);
 		is_complete = false;
-		if (entry->fn != NULL)
+		if (entry->is_required)
 			break;
 	}
 	dialog_say(is_complete ? "all changes to this host were undone" : "some changes to this host could not be undone");

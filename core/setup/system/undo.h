@@ -23,6 +23,9 @@ void undo_command(const char *const *argv);
 /* Call this function. If it fails, the earlier entries are not undone. */
 void undo_call(int (*fn)(struct err *e));
 
+/* Call this function, and go on if it fails. */
+void undo_try(int (*fn)(struct err *e));
+
 /* Forgets the journal: what was done stays. */
 void undo_commit(void);
 

@@ -204,21 +204,63 @@ static int rewrite_index(const struct driver_ctx *ctx, const char *from, const c
 	return rc == ERR_NOTFOUND ? ERR_OK : rc;
 }
 
-/* A database that is adopted keeps its binary logs: readers and point-in-time recovery need them. */
 static int prepare_index(const struct driver_ctx *ctx, struct err *e)
 {
-	char index[FULL_SIZE], value[OPTION_VALUE_SIZE];
+	char index[FULL_SIZE];
 	struct place p;
-	bool is_elsewhere = find_place(ctx, 0, &p);
 
-	if (file_exists(join(ctx->inst->data_dir, "binlog.index", index)))
-		return is_elsewhere ? rewrite_index(ctx, index, p.dir, e) : ERR_OK;
-	if (!my_has_database(ctx) || my_has_id(ctx->inst->data_dir))
+	if (!find_place(ctx, 0, &p))
 		return ERR_OK;
+	return rewrite_index(ctx, join(ctx->inst->data_dir, "binlog.index", index), p.dir, e);
+}
+
+/* False if the unmanaged server has no index other than ours. A server whose log_bin was changed has left an outdated one, so
+ * the newer of the two counts. */
+static bool find_indexes(const struct driver_ctx *ctx, char *ret_theirs, char *ret_ours, bool *ret_is_ours_current)
+{
+	char value[OPTION_VALUE_SIZE];
+	struct stat theirs, ours;
+
 	if (!options_get(ctx, "log_bin_index", value))
 		strncat(layout_binlog(ctx, value), ".index", sizeof value - strlen(value) - 1);
-	return rewrite_index(ctx, value[0] == '/' ? value : join(ctx->inst->data_dir, value, index), is_elsewhere ? p.dir : "",
-	                     e);
+	if (value[0] == '/')
+		str_copy(ret_theirs, FULL_SIZE, value);
+	else
+		join(ctx->inst->data_dir, value, ret_theirs);
+	*ret_is_ours_current = false;
+	if (stat(ret_theirs, &theirs) != 0)
+		return false;
+	if (stat(join(ctx->inst->data_dir, "binlog.index", ret_ours), &ours) != 0)
+		return true;
+	*ret_is_ours_current = ours.st_mtime >= theirs.st_mtime;
+	return ours.st_dev != theirs.st_dev || ours.st_ino != theirs.st_ino;
+}
+
+int layout_take_index(const struct driver_ctx *ctx, struct err *e)
+{
+	char theirs[FULL_SIZE], ours[FULL_SIZE];
+	bool is_ours_current;
+	struct place p;
+
+	if (!find_indexes(ctx, theirs, ours, &is_ours_current) || is_ours_current)
+		return ERR_OK;
+	return rewrite_index(ctx, theirs, find_place(ctx, 0, &p) ? p.dir : "", e);
+}
+
+int layout_return_index(const struct driver_ctx *ctx, struct err *e)
+{
+	char theirs[FULL_SIZE], ours[FULL_SIZE];
+	struct buf text = {0};
+	bool is_ours_current;
+	int rc;
+
+	if (!find_indexes(ctx, theirs, ours, &is_ours_current) || !is_ours_current)
+		return ERR_OK;
+	rc = file_read_tail(ours, INDEX_MAX, &text, e);
+	if (rc == ERR_OK)
+		rc = file_write(theirs, text.data, text.len, e);
+	buf_done(&text);
+	return rc == ERR_OK ? file_remove(ours, e) : rc;
 }
 
 int layout_prepare(const struct driver_ctx *ctx, struct err *e)

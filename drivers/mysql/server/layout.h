@@ -15,6 +15,12 @@ char *layout_binlog(const struct driver_ctx *ctx, char *buf);
 /* Before a server runs: create the directories, and make the binary log's index name its files where they are. */
 int layout_prepare(const struct driver_ctx *ctx, struct err *e) MUST_USE;
 
+/* A database that is adopted keeps its binary logs: readers and point-in-time recovery need them. */
+int layout_take_index(const struct driver_ctx *ctx, struct err *e) MUST_USE;
+
+/* After a failed adoption: make the original index list the files that were written since. */
+int layout_return_index(const struct driver_ctx *ctx, struct err *e) MUST_USE;
+
 /* ERR_REFUSED names a database file that already exists in one of the places. */
 int layout_require_unused(const struct driver_ctx *ctx, struct err *e) MUST_USE;
 

@@ -35,6 +35,7 @@ static const struct managed {
         {"sync_binlog", "1", "1", DURABLE},
         {"innodb_flush_log_at_trx_commit", "1", "1", DURABLE},
         {"relay_log_recovery", "OFF", "OFF", DURABLE},
+        {"relay_log_purge", "ON", "ON", "applied relay logs would fill the disk, and no failover needs them"},
         {"binlog_error_action", NULL, "ABORT_SERVER", DURABLE},
         {"init_rpl_role", "MASTER", NULL, DURABLE}, /* SLAVE makes recovery truncate the log */
         {"log_replica_updates", "ON", "ON", GTIDS},
@@ -360,8 +361,10 @@ static void add_managed(const struct driver_ctx *ctx, unsigned server_id, struct
 		if (value != NULL && value[0] != '\0')
 			buf_printf(b, "%s%s=%s\n", strncmp(name, "rpl_", 4) == 0 ? "loose_" : "", name, value);
 	}
+	/* The database may have the former semi-synchronous plugins installed, which exclude their successors. */
 	if (!is_mariadb(ctx))
-		buf_puts(b, "plugin_load_add=semisync_source.so;semisync_replica.so;mysql_clone.so;auth_socket.so\n");
+		buf_puts(b, "plugin_load_add=semisync_source.so;semisync_replica.so;mysql_clone.so;auth_socket.so\n"
+		            "loose_rpl_semi_sync_master=OFF\nloose_rpl_semi_sync_slave=OFF\n");
 	buf_printf(b, "bind_address=%s\ndatadir=%s\nsocket=%s\npid_file=%s/mysql.pid\nport=%u\nserver_id=%u\n",
 	           options_get(ctx, "bind_address", address) && is_wildcard(address) ? address : "*", ctx->inst->data_dir,
 	           my_socket_path(ctx, socket), ctx->socket_dir, ctx->inst->port, server_id);

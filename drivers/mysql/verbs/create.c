@@ -148,6 +148,8 @@ static int begin_adoption(struct driver_ctx *ctx, struct err *e)
 	char path[DRIVER_PATH_SIZE];
 	int rc = layout_prepare(ctx, e);
 
+	if (rc == ERR_OK)
+		rc = layout_take_index(ctx, e);
 	snprintf(ctx->note, sizeof ctx->note,
 	         "adopted the existing database; its options now come from `settings`, not from my.cnf, and "
 	         "'%.32s'@'localhost' "

@@ -1,13 +1,20 @@
+#include "core/base/spawn.h"
 #include "core/base/tool.h"
 #include "core/config/catalog_removed.h"
 #include "drivers/common/standalone.h"
 #include "drivers/host/file.h"
+#include "drivers/mysql/replication/events.h"
+#include "drivers/mysql/server/connect.h"
+#include "drivers/mysql/server/layout.h"
 #include "drivers/mysql/server/options.h"
 #include "drivers/mysql/server/server.h"
 #include "drivers/mysql/server/tls.h"
 #include "drivers/mysql/verbs/verbs.h"
 
+#include <signal.h>
 #include <stdio.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #define SERVER_LIMIT_MS (60 * 60000) /* crash recovery comes first */
 
@@ -40,7 +47,7 @@ static int write_options(const struct driver_ctx *ctx, struct err *e)
 
 /* An account with the name of replication_user and a password is the user's. That of the OS user stays, because it may be the
  * only administrator or the definer of views. */
-static int write_statements(struct driver_ctx *ctx, const char *path, struct err *e)
+static int write_statements(struct driver_ctx *ctx, const char *path, const char *last, struct err *e)
 {
 	const char *table = "user", *password = "authentication_string";
 	struct buf sql = {0};
@@ -56,8 +63,8 @@ static int write_statements(struct driver_ctx *ctx, const char *path, struct err
 	           "0') "
 	           "FROM mysql.%s WHERE LEFT(user, 9) = 'mha_sync_' OR COALESCE(%s, '') = '' AND user = '%s');\n"
 	           "PREPARE dropping FROM @statement;\nEXECUTE dropping;\n"
-	           "ALTER USER IF EXISTS '%s'@'localhost' WITH MAX_USER_CONNECTIONS 0;\nSHUTDOWN;\n",
-	           table, password, ctx->inst->replication_user, my_of(ctx)->user);
+	           "ALTER USER IF EXISTS '%s'@'localhost' WITH MAX_USER_CONNECTIONS 0;\n%s",
+	           table, password, ctx->inst->replication_user, my_of(ctx)->user, last);
 	rc = file_write(path, sql.data, sql.len, e);
 	buf_done(&sql);
 	return rc;
@@ -87,7 +94,7 @@ static int drop_accounts(struct driver_ctx *ctx, struct err *e)
 	snprintf(log, sizeof log, "--log-error=%s", driver_path(ctx, MY_LOG, path));
 	snprintf(init, sizeof init, "--init-file=%s", driver_path(ctx, "statements.sql", path));
 	if ((rc = my_find_program(ctx, my_of(ctx)->f->program, program, e)) != ERR_OK ||
-	    (rc = write_statements(ctx, path, e)) != ERR_OK)
+	    (rc = write_statements(ctx, path, "SHUTDOWN;\n", e)) != ERR_OK)
 		return rc;
 	if (tool_run(&t, NULL, e) != ERR_OK)
 		return err_wrap(e, "the server failed with its new options (see \"%s\")", driver_path(ctx, MY_LOG, path));
@@ -102,4 +109,60 @@ int my_unmanage(struct driver_ctx *ctx, struct err *e)
 	    (rc = drop_accounts(ctx, e)) != ERR_OK)
 		return rc;
 	return standalone_remove_markers(ctx, e);
+}
+
+/* Drops our accounts and enables the events, in a server that has the managed options but that no client can reach. It also
+ * recovers from a kill, for which the old service may lack the binary log. */
+static int revert_start(struct driver_ctx *ctx, struct err *e)
+{
+	char program[MY_PATH_SIZE], conf[MY_PATH_SIZE], init[MY_PATH_SIZE], log[MY_PATH_SIZE], path[DRIVER_PATH_SIZE];
+	const char *argv[] = {program,
+	                      conf,
+	                      init,
+	                      log,
+	                      "--skip-networking",
+	                      "--loose-mysqlx=OFF",
+	                      "--read-only=OFF",
+	                      "--loose-super-read-only=OFF",
+	                      "--event-scheduler=OFF",
+	                      "--loose-persisted-globals-load=OFF",
+	                      MY_PLAIN_SESSIONS,
+	                      NULL};
+	struct spawn_opts o = SPAWN_INIT;
+	struct spawned server;
+	int rc;
+
+	o.argv = argv;
+	o.parent_death_signal = SIGKILL;
+	snprintf(conf, sizeof conf, "--defaults-file=%s", driver_path(ctx, MY_CONF, path));
+	snprintf(log, sizeof log, "--log-error=%s", driver_path(ctx, MY_LOG, path));
+	snprintf(init, sizeof init, "--init-file=%s", driver_path(ctx, "statements.sql", path));
+	if ((rc = my_find_program(ctx, my_of(ctx)->f->program, program, e)) != ERR_OK ||
+	    (rc = write_statements(ctx, path, "", e)) != ERR_OK || (rc = spawn_start(&o, &server, e)) != ERR_OK)
+		return rc;
+	close(server.pidfd);
+	ctx->server_pid = server.pid;
+	while ((rc = my_connect(ctx, MY_QUERY_MS, e)) == ERR_UNREACHABLE || rc == ERR_TIMEOUT) {
+		if (waitpid(server.pid, NULL, WNOHANG) != 0)
+			return err_set(e, ERR_IO, "the server did not start: drop the accounts mha_*, and enable your events");
+		usleep(MY_POLL_MS * 1000);
+	}
+	if (rc == ERR_OK)
+		rc = events_resume(ctx, e);
+	if (my_stop_and_wait(ctx, e) != ERR_OK)
+		return ERR_TIMEOUT;
+	return rc;
+}
+
+/* A start writes MY_BASE before it changes accounts or events. */
+int my_revert(struct driver_ctx *ctx, struct err *e)
+{
+	char path[MY_PATH_SIZE];
+	int rc = ERR_OK;
+
+	if (file_exists(my_data_path(ctx, MY_BASE, path)))
+		rc = revert_start(ctx, e);
+	if (layout_return_index(ctx, e) != ERR_OK)
+		return ERR_IO;
+	return rc;
 }

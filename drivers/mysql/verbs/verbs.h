@@ -74,8 +74,9 @@ int my_kill_and_wait(struct driver_ctx *ctx, struct err *e) MUST_USE;
 /* For the keeper: finish a start that nobody goes on with, or end the server. */
 int my_mend_half_start(struct driver_ctx *ctx, struct err *e) MUST_USE;
 
-/* unmanage.c: `unmanage` of struct driver. */
+/* unmanage.c: `unmanage` and `revert` of struct driver. */
 int my_unmanage(struct driver_ctx *ctx, struct err *e) MUST_USE;
+int my_revert(struct driver_ctx *ctx, struct err *e) MUST_USE;
 
 /* upkeep.c */
 int my_knock(struct driver_ctx *ctx, struct err *e);

@@ -42,3 +42,10 @@ int og_unmanage(struct driver_ctx *ctx, struct err *e)
 		return rc;
 	return standalone_remove_markers(ctx, e);
 }
+
+int og_revert(struct driver_ctx *ctx, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+
+	return file_remove(pg_data_path(ctx, OG_LOCK, path), e);
+}

@@ -37,7 +37,8 @@ int og_start_direct(struct driver_ctx *ctx, const struct dbd_msg *order, int lim
 int og_receive(struct driver_ctx *ctx, const struct pg_role *role, struct err *e) MUST_USE;
 int og_require_standby(struct driver_ctx *ctx, const char *why, enum og_role *ret, struct err *e) MUST_USE;
 
-/* unmanage.c: `unmanage` of struct driver. */
+/* unmanage.c: `unmanage` and `revert` of struct driver. */
 int og_unmanage(struct driver_ctx *ctx, struct err *e) MUST_USE;
+int og_revert(struct driver_ctx *ctx, struct err *e) MUST_USE;
 
 #endif

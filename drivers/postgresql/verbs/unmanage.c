@@ -140,3 +140,14 @@ int pg_unmanage(struct driver_ctx *ctx, struct err *e)
 		return rc;
 	return standalone_remove_markers(ctx, e);
 }
+
+/* Somebody's standby is never adopted, so the mark is ours. */
+int pg_revert(struct driver_ctx *ctx, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+	int rc = file_remove(pg_data_path(ctx, "standby.signal", path), e);
+
+	if (rc != ERR_OK)
+		return rc;
+	return drop_objects(ctx, e);
+}

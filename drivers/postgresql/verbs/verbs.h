@@ -66,7 +66,8 @@ int pg_wait_checkpointer(struct driver_ctx *ctx, int limit_ms, struct err *e) MU
 /* The driver's repair, for PostgreSQL. */
 int pg_repair(struct driver_ctx *ctx, struct err *e);
 
-/* unmanage.c: `unmanage` of struct driver. */
+/* unmanage.c: `unmanage` and `revert` of struct driver. */
 int pg_unmanage(struct driver_ctx *ctx, struct err *e) MUST_USE;
+int pg_revert(struct driver_ctx *ctx, struct err *e) MUST_USE;
 
 #endif
