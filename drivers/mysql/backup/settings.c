@@ -31,7 +31,9 @@
 	"basedir|lc_messages_dir|character_sets_dir|secure_file_priv|thread_stack|open_files_limit|"                           \
 	"innodb_@(use_native_aio|flush_method|log_file_size|redo_log_capacity)"
 /* A replay does not depend on these, but a copy needs them to answer queries as its source does. */
-#define QUERIES    "sql_mode|default_time_zone|transaction_isolation|max_allowed_packet|" CHARACTERS
+#define QUERIES                                                                                                                \
+	"sql_mode|default_time_zone|transaction_isolation|max_allowed_packet|skip_name_resolve|autocommit|lc_time_names|log_"  \
+	"bin_trust_function_creators|" CHARACTERS
 #define CHARACTERS "character_set_server|collation_server"
 
 #define IS_ONE_OF(name, patterns) (fnmatch("@(" patterns ")", name, FNM_EXTMATCH) == 0)

@@ -31,6 +31,11 @@
 #define CREATED_FILES   "@(log_bin|log_bin_index|log_error|*_log_file|log_slow_query_file|*_file_path|*_socket|log_tc)"
 #define COPIED_BY_HAND  "@(ssl_@(ca|capath|cert|key)|file_key_management_filename|init_file)"
 #define MANAGED_PLUGINS "?(*=)@(semisync_*|mysql_clone.so|auth_socket.so)"
+/* Those that the help omits or spells differently. */
+#define UNLISTED_DEFAULTS                                                                                                      \
+	"@(default_time_zone=system|transaction_isolation=repeatable-read|sql_select_limit=18446744073709551615|"              \
+	"sql_@(safe_updates|auto_is_null)=off|@(foreign_key_checks|unique_checks|sql_@(big_selects|notes|quote_show_create))=" \
+	"on)"
 
 struct import {
 	struct driver_ctx *ctx;
@@ -128,6 +133,32 @@ static bool is_built_in(const struct import *m, const char *name)
 		return true; /* of a named key cache */
 	snprintf(word, sizeof word, " __%s", name);
 	return strstr(m->help.data, word) != NULL;
+}
+
+/* MySQL 8.0 reports a variable as changed once any session has set its own value. The help ends in a table of the defaults. */
+static bool is_unchanged(const struct import *m, const struct found_option *o)
+{
+	char text[OPTION_NAME_SIZE + OPTION_VALUE_SIZE];
+	const char *row;
+
+	if (!o->is_variable || my_of(m->ctx)->f->is_mariadb || options_get(m->ctx, o->name, text))
+		return false;
+	for (const struct found_option *earlier = m->found.list; earlier < o; earlier++)
+		if (strstr(earlier->name, o->name) != NULL) /* also as skip_NAME */
+			return false;
+	snprintf(text, sizeof text, "%s=%s", o->name, o->value);
+	if (matches(text, UNLISTED_DEFAULTS))
+		return true;
+	snprintf(text, sizeof text, "\n%s  ", o->name);
+	row = strstr(m->help.data, text);
+	if (row == NULL)
+		return false;
+	row += strlen(text);
+	row += strspn(row, " ");
+	snprintf(text, sizeof text, "%.*s", (int)strcspn(row, "\n"), row);
+	if (matches(text, "@(true|false)"))
+		return matches(text, OFF) == matches(o->value, OFF);
+	return strcmp(text, o->value) == 0;
 }
 
 /* The options of a plugin that is installed in the database are unknown to temporary servers, so they are loose. */
@@ -238,7 +269,7 @@ static int carry(const struct import *m, const struct found_option *o, struct er
 		return err_set(e, ERR_REFUSED, "a server with the option %s cannot be managed: remove the option", o->name);
 	if (matches(o->name, UNNEEDED) || (is_off && matches(o->name, "@(max_user_connections|log_bin)")))
 		return ERR_OK;
-	if (matches(o->name, "basedir") && matches(o->value, "/usr?(/)"))
+	if (is_unchanged(m, o) || (matches(o->name, "basedir") && matches(o->value, "/usr?(/)")))
 		return ERR_OK;
 	if (matches(o->name, "init_file") && is_last && !is_off)
 		survey_add(s, s->differences, "init_file also runs on the replicas, so it must not write to the binary log");

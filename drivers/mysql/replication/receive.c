@@ -8,6 +8,7 @@
 #include "drivers/mysql/replication/relay_sync.h"
 #include "drivers/mysql/replication/replication.h"
 #include "drivers/mysql/server/connect.h"
+#include "drivers/mysql/server/options.h"
 #include "drivers/mysql/server/fault.h"
 #include "drivers/mysql/server/server.h"
 #include "drivers/mysql/server/tls.h"
@@ -176,12 +177,31 @@ static int read_applier(struct driver_ctx *ctx, struct buf *ret_received, struct
 	return rc;
 }
 
+/* Whether the applier had stopped at OPTION_APPLIER_TABLE, and now goes on without it. The filter is not set in advance,
+ * because tools such as pt-online-schema-change refuse replicas that have one. */
+static bool pass_applier_table(struct driver_ctx *ctx)
+{
+	static const char failed[] = "SELECT COUNT(*) FROM performance_schema.replication_applier_status_by_worker WHERE "
+	                             "last_error_message LIKE '%slave_worker_info%'";
+	long long count = 0;
+
+	if (my_of(ctx)->f->is_mariadb || my_query_number(ctx, failed, &count, NULL) != ERR_OK || count == 0)
+		return false;
+	if (completeness_check_filters(ctx, NULL) != ERR_OK) /* the user's own is about to be replaced */
+		return false;
+	if (my_query(ctx, "CHANGE REPLICATION FILTER REPLICATE_IGNORE_TABLE = (" OPTION_APPLIER_TABLE ")", MY_STATEMENT_MS,
+	             NULL, NULL) != ERR_OK)
+		return false;
+	return start_applier(ctx, true, NULL) == ERR_OK;
+}
+
 /* An administrator's statement about our accounts fails here if the primary had restored them and this server has not yet. */
 static int check_applier(struct driver_ctx *ctx, struct buf *ret_received, struct err *e)
 {
 	int rc = read_applier(ctx, ret_received, e);
 
-	for (int i = 0; rc == ERR_SQL && i < ACCOUNT_RETRIES && my_restore_replica_accounts(ctx); i++)
+	for (int i = 0; rc == ERR_SQL && i < ACCOUNT_RETRIES && (pass_applier_table(ctx) || my_restore_replica_accounts(ctx));
+	     i++)
 		if ((rc = start_applier(ctx, true, e)) == ERR_OK)
 			rc = read_applier(ctx, ret_received, e);
 	return rc;
@@ -449,8 +469,10 @@ static int point(struct driver_ctx *ctx, const struct my_role *role, const char 
 	struct buf source = {0};
 	MYSQL_RES *r = NULL;
 	bool has_source;
-	int rc = find_user(ctx, role, true, was, e);
+	int rc;
 
+	(void)pass_applier_table(ctx);
+	rc = find_user(ctx, role, true, was, e);
 	if (rc == ERR_OK && my_of(ctx)->is_keeper)
 		rc = diagnose_record(ctx, e);
 	/* Where logins are slow, a receiver that was restarted is still connecting at the next look. It must be left alone. */

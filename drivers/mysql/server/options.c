@@ -83,7 +83,6 @@ static const struct {
         {"skip_name_resolve", "ON", "ON"},
         {"log_bin", "binlog", "binlog"},
         {"mysqlx", NULL, "OFF"},
-        {"replicate_ignore_table", NULL, OPTION_APPLIER_TABLE},
 };
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
@@ -292,7 +291,7 @@ static bool is_omitted(const struct driver_ctx *ctx, const char *name)
 {
 	char value[OPTION_VALUE_SIZE];
 
-	return strcmp(name, "skip_name_resolve") == 0 && options_get(ctx, name, value) &&
+	return strcmp(name, "skip_name_resolve") == 0 && options_get_for_replica(ctx, name, value) &&
 	       strcasecmp(normal_boolean(value), "OFF") == 0;
 }
 
@@ -339,6 +338,8 @@ static void add_quoted(const json_t *settings, const char *prefix, struct buf *b
 
 	json_object_foreach((json_t *)(uintptr_t)settings, name, value)
 	{
+		if (strcmp(name, "skip_name_resolve") == 0 && strcasecmp(normal_boolean(json_string_value(value)), "OFF") == 0)
+			continue; /* see is_omitted */
 		buf_printf(b, "%s%s=", prefix, name);
 		text_add_quoted(b, '"', '\\', json_string_value(value));
 		buf_puts(b, "\n");
@@ -457,6 +458,8 @@ int options_write_bare(struct driver_ctx *ctx, const char *path, const json_t *m
 	int rc;
 
 	add_defaults(ctx, ".", &b);
+	if (!is_mariadb(ctx))
+		buf_puts(&b, "replicate_ignore_table=" OPTION_APPLIER_TABLE "\n");
 	add_quoted(more, "", &b);
 	add_managed(ctx, 1, &b);
 	rc = file_update(path, b.data, NULL, e);
