@@ -41,6 +41,18 @@ static int32_t measure_age(struct driver_ctx *ctx, const char *received, const c
 	return my->heard_ms != 0 ? (int32_t)(now_ms - my->heard_ms) : -1;
 }
 
+/* With parallel workers, the status has only the state of the thread that feeds them. */
+static void take_worker_wait(struct driver_ctx *ctx)
+{
+	static const char sql[] = "SELECT state FROM information_schema.processlist WHERE user = 'system user' AND "
+	                          "state LIKE 'Waiting for % lock' LIMIT 1";
+	struct buf state = {0};
+
+	if (my_keep(ctx, my_text(my_of(ctx)->conn, sql, driver_probe_ms(ctx), &state, NULL)) == ERR_OK && state.len > 0)
+		str_copy(ctx->replica.applier_wait, sizeof ctx->replica.applier_wait, state.data);
+	buf_done(&state);
+}
+
 static void take_applier(struct driver_ctx *ctx, MYSQL_RES *r, MYSQL_ROW row)
 {
 	struct observed_replica *seen = &ctx->replica;
@@ -51,6 +63,9 @@ static void take_applier(struct driver_ctx *ctx, MYSQL_RES *r, MYSQL_ROW row)
 	seen->is_delayed = strtol(my_field(r, row, "SQL_Delay"), NULL, 10) != 0;
 	str_copy(seen->applier_wait, sizeof seen->applier_wait,
 	         my_field(r, row, my->f->is_mariadb ? "Slave_SQL_Running_State" : "Replica_SQL_Running_State"));
+	if (my->conn != NULL &&
+	    strtol(my_field(r, row, my->f->is_mariadb ? "Seconds_Behind_Master" : "Seconds_Behind_Source"), NULL, 10) > 1)
+		take_worker_wait(ctx);
 	if (!my_has_applier_error(my->f, r, row))
 		return;
 	if (my->f->applier_error != NULL && my->conn != NULL &&
