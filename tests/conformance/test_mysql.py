@@ -391,7 +391,7 @@ def test_what_cannot_be_applied_is_not_left_out(user, node):
         m = n.ask(PROMOTE, deadline_ns=now_ns() + 50000 * 1000000)
         assert m.rc != OK and b"cannot be applied" in m.text, m.text
         assert n.fresh().position == had
-        c.execute("DELETE FROM app.t WHERE node = 'in the way'")
+    run(n, "SET STATEMENT sql_log_bin=0 FOR DELETE FROM app.t WHERE node = 'in the way'")  # the promotion has ended the session
     n.promote(2)
     assert user.holds(n) == held
 

@@ -34,6 +34,8 @@ def synchronous_pair(client, node):
     p, n = pair(client, node)
     p.do(SYNC_SET, sync_members="n2", sync_count=1)
     p.wait(lambda r: r.standby("n2") is not None and r.standby("n2").is_sync, 60)
+    n.fresh()
+    n.wait(lambda r: not r.is_unflushed, 60)
     return p, n
 
 
@@ -96,7 +98,7 @@ def test_a_restored_primary_does_not_reuse_gtids(user, node):  # noqa: F811
 
 
 def test_durable_positions_survive_a_crash(user, node):  # noqa: F811
-    p, n = pair(user, node)
+    p, n = synchronous_pair(user, node)
     p.wait(lambda r: r.durable_position == r.position > 0 and r.durable_timeline == r.timeline == 1)
     had, held = crash_with_backlog(user, p, n)
     for server in (p, n):

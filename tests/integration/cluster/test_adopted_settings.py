@@ -170,6 +170,7 @@ END
 
     init = (*INIT, "--vip", VIP, "--engine", engine, "--bin-dir", server.rpartition("/")[0], "--data-dir", "/srv/db/data")
     assert_fails(n1, init, REFUSED, "--stop-existing")
+    assert_fails(n1, (*init, "--dry-run"), 0, "sync_relay_log=1 ", "sync_relay_log=10000")
     for option, cause in (("innodb_force_recovery = 1", "innodb_force_recovery"), ("default_storage_engine = nothing", "nothing"),
                           ("innodb_page_size = 8k", "16384"), ("innodb_temp_data_file_path = x", "InnoDB")):
         n1.run("sed", "-i", f"$a {option}", "/srv/more.cnf")
