@@ -22,6 +22,7 @@
 #define PLAN_ROW    "restart_plan"
 #define SETTLE_MS   1500    /* reports from before a restart are over by then */
 #define PATIENCE_MS 120000  /* for the group to be fully redundant again */
+#define CATCH_UP_MS 60000   /* for a backlog to shrink; then the switchover decides */
 #define ANSWER_MS   3600000 /* the commands' own limits come first */
 
 struct restart {
@@ -35,6 +36,10 @@ struct restart {
 	struct rolling_step command;
 	bool is_asking; /* also after the job has ended, so that the next one does not take the answer for its own */
 	struct err answer;
+
+	int64_t behind_ms; /* since when every replica has an apply delay; 0: one has none */
+	uint32_t least_backlog;
+	int64_t shrunk_ms; /* when least_backlog was seen */
 };
 
 static json_t *stored_rows;
@@ -79,6 +84,11 @@ static void add_event(struct restart *s, bool is_warning, const char *subject, c
 	buf_done(&event);
 }
 
+static bool is_catching_up(const struct restart *s)
+{
+	return s->behind_ms != 0 && clock_now_ms() - s->shrunk_ms < CATCH_UP_MS;
+}
+
 static enum step_outcome choose(void *owner, struct err *e)
 {
 	struct restart *s = owner;
@@ -90,6 +100,7 @@ static enum step_outcome choose(void *owner, struct err *e)
 	while (strcmp(ctl_group(leader_view(), index)->name, s->row.group) != 0)
 		index++;
 	look(index, &v);
+	v.is_catching_up = is_catching_up(s);
 	s->command = rolling_next(s->left, &v);
 	if (s->command.kind == ROLLING_PAUSED) {
 		(void)err_set(e, ERR_REFUSED, "the group is paused: resume it first");
@@ -156,6 +167,8 @@ static enum step_outcome restart_one(void *owner, struct err *e)
 		return STEP_WAITING;
 	/* The controller drops its requests when it reads its records again. A second restart does no harm. */
 	if (s->answer.code == ERR_OK || s->answer.code == ERR_NOQUORUM)
+		return STEP_REPEAT;
+	if (s->command.kind == ROLLING_SWITCHOVER && is_catching_up(s)) /* a delay takes time to show */
 		return STEP_REPEAT;
 	(void)err_set(e, ERR_REFUSED, "%s: %s", node_name(s->command.node), s->answer.text);
 	return STEP_FAILED;
@@ -255,8 +268,39 @@ void restarts_begin(const json_t *records)
 	stored_rows = json_incref(json_object_get(records, "rolling"));
 }
 
+/* A restarted replica has to apply what was written while it was away. */
+static void note_backlog(struct restart *s, size_t index)
+{
+	uint32_t least = UINT32_MAX;
+	int64_t now = clock_now_ms();
+
+	for (int node = 0; node < (int)this_node->config->nodes_count; node++) {
+		const struct instance_report *r = ctl_instance(leader_view(), index, node);
+
+		if (r == NULL || r->role != ROLE_REPLICA)
+			continue;
+		if (r->apply_delay_s == 0) {
+			s->behind_ms = 0;
+			return;
+		}
+		if (r->backlog < least)
+			least = r->backlog;
+	}
+	if (!restarts_is_whole(index))
+		return;
+	if (s->behind_ms == 0)
+		s->behind_ms = now;
+	/* The backlog first grows, while the replica receives what it has missed. */
+	if (now - s->behind_ms < CATCH_UP_MS || least < s->least_backlog) {
+		s->least_backlog = least;
+		s->shrunk_ms = now;
+		job_note_progress(&s->job, now);
+	}
+}
+
 static void note_progress(struct restart *s, size_t index)
 {
+	note_backlog(s, index);
 	for (int node = 0; node < (int)this_node->config->nodes_count; node++) {
 		if (!ctl_is_progressing(leader_view(), index, node))
 			continue;

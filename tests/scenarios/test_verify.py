@@ -244,7 +244,7 @@ def test_the_database_that_is_being_read_can_be_dropped(group):
     assert state(group)["last"]["result"] == "ok", state(group)
 
 
-@scenario(layouts=THREE, empty=PHYSICAL, spoils=True)
+@scenario(layouts=THREE, empty={("postgresql", *SIMULATED): "a base backup does not look at other sessions"}, spoils=True)
 def test_a_base_backup_is_taken_during_a_verification(group):
     fill(group, 9000, 1000)
     begin_slowly(group)

@@ -12,6 +12,7 @@ struct rolling_view {
 	int primary;     /* NODE_NONE: none */
 	bool is_healthy; /* steady, and nothing to complain about */
 	bool is_paused;
+	bool is_catching_up; /* every replica is still applying a backlog, so a switchover would be abandoned */
 	node_set instances;
 	node_set ready; /* run in their role; replicas receive */
 };

@@ -68,7 +68,9 @@ class Upgrader(Operator):
         with contextlib.ExitStack() as stack:
             if is_last_restart:
                 assert_verified(self.lab)
-                writers = stack.enter_context(Writers(self.lab))
+                writers = Writers(self.lab)
+                del writers.threads[1:]  # a replica must be able to catch up on a busy machine
+                stack.enter_context(writers)
                 writers.wait_writing()
             self.lab.run("exec", host, "bash", "-ec", command, timeout=WAIT_S)
         if is_last_restart:
@@ -173,3 +175,16 @@ def test_a_restart_waits_for_a_slow_dictionary_upgrade(old):
         assert restart.poll() is None
     assert restart.returncode == 0
     old.assert_upgraded("n2")
+
+
+def test_the_switchover_of_a_restart_waits_for_the_replicas_backlog():
+    with Lab(nodes=2, arbiter=True, engine="mariadb") as lab:
+        lab.database_sql(lab.vip, "CREATE TABLE t (i serial, v int)")
+        lab.wait_redundant(WAIT_S)
+        with connect_root(lab, "n1") as conn, conn.cursor() as cursor:
+            cursor.execute("SET autocommit = 1, binlog_format = 'STATEMENT'")
+            cursor.execute("INSERT t (v) VALUES (0)")
+            for _ in range(30):
+                cursor.execute("UPDATE t SET v = v + 1 + SLEEP(@@read_only)")
+        shell(lab, "-y", "group", "restart", "main", "n1")
+        assert lab.primary() == "n2"

@@ -34,6 +34,15 @@ static void the_primary_hands_over_when_the_replicas_are_done(void **state)
 	expect(0, ROLLING_DONE, NODE_NONE);
 }
 
+static void only_the_switchover_waits_for_a_backlog(void **state)
+{
+	(void)state;
+	v.is_catching_up = true;
+	expect(5, ROLLING_RESTART, 2);
+	expect(1, ROLLING_WAIT, NODE_NONE);
+	expect(0, ROLLING_DONE, NODE_NONE);
+}
+
 static void nothing_begins_while_another_instance_is_away(void **state)
 {
 	(void)state;
@@ -72,6 +81,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	        cmocka_unit_test_setup(the_primary_hands_over_when_the_replicas_are_done, three_nodes),
+	        cmocka_unit_test_setup(only_the_switchover_waits_for_a_backlog, three_nodes),
 	        cmocka_unit_test_setup(nothing_begins_while_another_instance_is_away, three_nodes),
 	        cmocka_unit_test_setup(a_lone_primary_is_restarted_in_place, three_nodes),
 	        cmocka_unit_test_setup(a_paused_group_is_left_alone, three_nodes),
