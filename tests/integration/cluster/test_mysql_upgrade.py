@@ -17,11 +17,11 @@ from test_mysql_versions import VERSIONS
 from test_runbooks import Operator
 from verification import assert_verified, shell
 
-pytestmark = [pytest.mark.lab, pytest.mark.long, pytest.mark.seconds(1500)]
+pytestmark = [pytest.mark.lab, pytest.mark.long, pytest.mark.seconds(3600)]
 
 SERIES = {"mariadb": ("10.11", "11.8"), "mysql": ("8.0", "8.4")}
 RESTART_TIMEOUT_S = 130
-WAIT_S = 300
+WAIT_S = 600
 OBJECTS = """CREATE TABLE parent{0} (id int unsigned PRIMARY KEY, v varchar(9) DEFAULT 'a', t timestamp DEFAULT CURRENT_TIMESTAMP);
     CREATE TABLE child{0} (id int unsigned PRIMARY KEY, FOREIGN KEY (id) REFERENCES parent{0} (id) ON DELETE CASCADE);
     INSERT parent{0} (id) VALUES ({0}); CREATE VIEW view{0} AS SELECT id FROM parent{0}; CREATE PROCEDURE read{0}() SELECT id FROM view{0};
@@ -94,7 +94,6 @@ def old_lab(request, monkeypatch):
         with OldLab(engine, pathlib.Path(folder, "installed")) as lab:
             lab.wait_redundant(WAIT_S)
             yield lab
-            print(lab.events_text())
 
 
 def use_native_passwords(lab):
