@@ -187,4 +187,4 @@ def test_a_host_whose_replica_does_not_start_leaves_the_cluster(boot):
     assert_undone(n2, done.returncode, done.stderr)
     assert "reached" in n2.run("ls", "/srv/db") and sql(n2, "SELECT 42") == "42"
     wait_for("the removal", lambda: "n2" not in n1.run("mha-shell", "node", "list"), 120, 0.5)
-    assert "synchronous replica n2" in n2.run("mhad", "join", TOKEN.search(n1.run("mha-shell", "node", "add"))[1], "--stop-existing")
+    assert "synchronous replica n2" in n2.run("mhad", "join", "-", "--stop-existing", text=n1.call("mha-shell", "node", "add").stdout)

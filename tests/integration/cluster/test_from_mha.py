@@ -65,8 +65,8 @@ def test_a_pair_moves_in(boot, engine):
     wait_for("the replica", lambda: admin(n1, "SHOW STATUS LIKE 'Rpl_semi_sync_master_clients'").endswith("1"), 60, 0.5)
     app("n1", "SET SESSION net_write_timeout = 5; INSERT INTO Orders VALUES (1)")
 
-    said = n1.run(*INIT, "--vip", VIP, "--engine", engine, "--bin-dir", os.path.dirname(SERVERS[engine]), "--data-dir", "/srv/db/data", "--stop-existing")
-    print(said)
+    said = n1.run(*INIT, "--vip", VIP, "--engine", engine, "--bin-dir", os.path.dirname(SERVERS[engine]),
+                  "--data-dir", "/srv/db/data", "--stop-existing")
     assert "relay_log_purge=0 is replaced" in differences(said)
     for nobodys in ("sql_", "autocommit", "net_write_timeout", "foreign_key_checks", "transaction_isolation", "default_time_zone"):
         assert nobodys not in said.partition("writing /")[0]
@@ -83,7 +83,8 @@ def test_a_pair_moves_in(boot, engine):
     n2.run("mha-shell", "-y", "group", "switchover", "main", "--to", "n2")
     app("n2", "INSERT INTO Orders (i) VALUES (3)")
     question = "SELECT sum(i), sum(a + b), @@relay_log_purge, @@global.wait_timeout FROM ORDERS"
-    wait_for("the former primary", lambda: succeeds(app, "n1", question) and app("n1", question) == ["6", "42", "1", "777"], 180, 0.5)
+    wait_for("the former primary", lambda: succeeds(app, "n1", question) and app("n1", question)[0] == "6", 120, 0.5)
+    assert app("n1", question) == ["6", "42", "1", "777"]
 
 
 @pytest.mark.parametrize("engine", SERVERS)
