@@ -6,10 +6,10 @@ import shutil
 import pytest
 
 from backup_worker import final_answer
-from dbd import CREATE
+from dbd import CREATE, FAST, STOP
 from lab import wait_for
 from test_install import OLD, add_replica, make_dir, promote
-from test_mysql_backup import backed_up, connect, mariadb_only, run
+from test_mysql_backup import backed_up, connect, insert, mariadb_only, restored, run
 
 pytestmark = pytest.mark.long
 
@@ -63,3 +63,16 @@ def test_a_base_backup_names_what_it_cannot_copy(node):
     assert (outside / "app/far.ibd").exists()
     run(p, "ALTER TABLE app.far TABLESPACE inside")
     repo.run("base")
+
+
+@mysql_only
+def test_logs_with_repeated_xids_are_replayed(node):
+    """An XID is the number of a statement since the server's start."""
+    p = node(1)
+    repo = backed_up(p)
+    for first in (0, 500):
+        p.do(STOP, mode=FAST)
+        promote(p, OLD)
+        insert(p, *range(first, first + 500))
+    repo.ship()
+    assert restored(repo, p) == list(range(1000))

@@ -18,6 +18,7 @@
 #define OVERDUE_MAX (1 << 20)
 #define SEQUENCE_AT (HEADER_SIZE + 34)
 #define RELAY_LOG   "relay.000001"
+#define RELAY_END   "relay.000002"
 
 /* A row, object, account or engine is missing, exists already or has another type: the logs do not fit the data, on any host.
  */
@@ -84,6 +85,8 @@ static int start_applier(const struct replay *p, struct err *e)
 	int rc;
 
 	buf_printf(&line, "%s\n", backup_path(p->r->work_dir, RELAY_LOG, path));
+	if (!p->f->is_mariadb)
+		buf_printf(&line, "%s\n", backup_path(p->r->work_dir, RELAY_END, path));
 	buf_printf(&sql, "CHANGE %s_HOST='none.invalid', RELAY_LOG_POS=4, RELAY_LOG_FILE='" RELAY_LOG "'",
 	           p->f->is_mariadb ? "MASTER TO MASTER_USE_GTID=no, MASTER_LOG_FILE='log.1', MASTER"
 	                            : "REPLICATION SOURCE TO SOURCE");
@@ -236,12 +239,16 @@ static int follow_statement(struct replay *p, const struct binlog_file *f, const
 	return rc;
 }
 
+/* MySQL 8.4 truncates its last relay log at the first repeated XID, and XIDs begin again whenever the source starts. So the
+ * last relay log has only a header. */
 static int write_header(struct replay *p, const struct binlog_file *f, struct err *e)
 {
 	struct buf header = {0};
 	char path[PATH_MAX];
+	bool is_new = p->relay == NULL;
+	int rc = ERR_OK;
 
-	if (p->relay == NULL) {
+	if (is_new) {
 		p->relay = fopen(backup_path(p->r->work_dir, RELAY_LOG, path), "we");
 		if (p->relay == NULL)
 			return err_sys(e, errno, "create \"%s\"", path);
@@ -249,8 +256,10 @@ static int write_header(struct replay *p, const struct binlog_file *f, struct er
 	}
 	binlog_add_relay_header(f, &header);
 	fwrite(header.data, 1, header.len, p->relay);
+	if (is_new && !p->f->is_mariadb)
+		rc = file_write(backup_path(p->r->work_dir, RELAY_END, path), header.data, header.len, e);
 	buf_done(&header);
-	return ERR_OK;
+	return rc;
 }
 
 /* MySQL numbers the transactions of each file, and what a replica has received can be from several. A tagged GTID has the
