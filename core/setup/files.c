@@ -111,8 +111,13 @@ static int make_data_dirs(const struct plan *p, struct err *e)
 
 	json_array_foreach(p->engines, i, entry)
 	{
-		if (make_dir_for(object_text(entry, "data_root"), object_text(entry, "os_user"), e) != ERR_OK)
+		const char *root = object_text(entry, "data_root");
+		bool is_new = access(root, F_OK) != 0;
+
+		if (make_dir_for(root, object_text(entry, "os_user"), e) != ERR_OK)
 			return ERR_IO;
+		if (is_new)
+			undo_new_entries(root); /* a replica that does not start is set aside there */
 	}
 	json_array_foreach(p->instances, i, entry)
 	{

@@ -82,9 +82,9 @@ def test_a_pair_moves_in(boot, engine):
 
     n2.run("mha-shell", "-y", "group", "switchover", "main", "--to", "n2")
     app("n2", "INSERT INTO Orders (i) VALUES (3)")
-    question = "SELECT sum(i), sum(a + b), @@relay_log_purge, @@global.wait_timeout FROM ORDERS"
-    wait_for("the former primary", lambda: succeeds(app, "n1", question) and app("n1", question)[0] == "6", 120, 0.5)
-    assert app("n1", question) == ["6", "42", "1", "777"]
+    question = "SELECT sum(i), sum(a + b) FROM ORDERS"
+    wait_for("the former primary", lambda: succeeds(app, "n1", question) and app("n1", question) == ["6", "42"], 120, 0.5)
+    assert app("n1", "SELECT @@relay_log_purge, @@global.wait_timeout") == ["1", "777"]
 
 
 @pytest.mark.parametrize("engine", SERVERS)
