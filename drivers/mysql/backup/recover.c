@@ -108,7 +108,7 @@ static int write_options(const struct scratch *s, const char *path, struct err *
 {
 	static const char fixed[] =
 	        "skip_networking=ON\nread_only=OFF\nloose_super_read_only=OFF\nevent_scheduler=OFF\n"
-	        "sync_binlog=0\ninnodb_flush_log_at_trx_commit=0\n"
+	        "sync_binlog=0\ninnodb_flush_log_at_trx_commit=0\ntransaction_read_only=OFF\n"
 	        "performance_schema=OFF\ngeneral_log=OFF\nslow_query_log=OFF\nmax_allowed_packet=1G\n"
 	        "loose_innodb_directories=\nloose_symbolic_links=0\nlog_bin_trust_function_creators=ON\n"
 	        "max_heap_table_size=64G\ninnodb_buffer_pool_load_at_startup=OFF\n"

@@ -308,9 +308,9 @@ static void add_defaults(const struct driver_ctx *ctx, const char *tmp, struct b
 	}
 	if (!is_mariadb(ctx) && !file_exists(MYSQL_FILES))
 		buf_puts(b, "secure_file_priv=NULL\n");
-	/* MariaDB's applier inherits the default access mode. */
+	/* MariaDB's applier inherits the default access mode, and its parallel workers do not run init_slave. */
 	if (is_mariadb(ctx) && (options_get(ctx, "transaction_read_only", mode) || options_get(ctx, "tx_read_only", mode)))
-		buf_puts(b, "init_slave=SET SESSION TRANSACTION READ WRITE\n");
+		buf_puts(b, "init_slave=SET SESSION TRANSACTION READ WRITE\nslave_parallel_threads=0\n");
 }
 
 /* The servers ignore the case of a variable's name in SQL, but not in an option file. */
