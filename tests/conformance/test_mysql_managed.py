@@ -40,7 +40,7 @@ def test_the_group_configuration_is_validated_and_applied(user, node):  # noqa: 
         m = try_document(n, line)
         assert m.rc == rc and text in m.text, (line, m.text)
     lines = ["all set max_connections = '80'", "all set back_log = '77'", "all set sort_buffer_size = '1M'", "replica set long_query_time = '1.5'",
-             "primary set long_query_time = '3'", r"""node:n1 set init_connect = 'DO ''a"#\\\\'''"""]
+             "all set relay_log_purge = '0'", "primary set long_query_time = '3'", r"""node:n1 set init_connect = 'DO ''a"#\\\\'''"""]
     m = try_document(n, *lines)
     assert m.rc == OK, m.text
     read = "SELECT @@global.max_connections, @@global.sort_buffer_size, @@global.long_query_time, @@global.init_connect"

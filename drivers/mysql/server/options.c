@@ -237,6 +237,7 @@ void options_take_scope(const char *document, const char *scope, json_t *setting
 		line[strcspn(line, " ")] = '\0';
 		json_object_set_new(settings, line, json_string(value.data));
 	}
+	json_object_del(settings, "relay_log_purge"); /* managed, but documents of earlier releases must stay valid */
 	buf_done(&lines);
 	buf_done(&value);
 }
