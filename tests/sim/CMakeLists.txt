@@ -84,9 +84,9 @@ endforeach()
 add_test(NAME sim_scripts COMMAND sim_cluster --script all --seed 1)
 set_tests_properties(sim_scripts PROPERTIES TIMEOUT 900 LABELS decisions)
 
-# sim_caught(NAME HOW SCRIPT INVARIANT): the simulator must notice when a safety measure is missing. HOW is a define that removes it from the
+# sim_caught(NAME HOW SCRIPT INVARIANT [SEED]): the simulator must notice when a safety measure is missing. HOW is a define that removes it from the
 # product, or "model" if `--broken NAME` removes it from the models. SCRIPT is one of scripts.c, or "random" if random faults show it
-# within a few dozen runs from any seed.
+# within a few dozen runs from any seed. SEED is for a defect that breaks several invariants: a run stops at the first.
 function(sim_caught name how script invariant)
   if(how STREQUAL model)
     set(command sim_cluster --broken ${name})
@@ -97,7 +97,11 @@ function(sim_caught name how script invariant)
   if(NOT script STREQUAL random)
     list(APPEND command --script ${script})
   endif()
-  add_test(NAME sim_broken_${name}_is_caught COMMAND ${command} --seed 100000 --hours 400 --jobs 1)
+  set(seed 100000)
+  if(ARGN)
+    set(seed ${ARGN})
+  endif()
+  add_test(NAME sim_broken_${name}_is_caught COMMAND ${command} --seed ${seed} --hours 400 --jobs 1)
   set_tests_properties(sim_broken_${name}_is_caught PROPERTIES TIMEOUT 900 PASS_REGULAR_EXPRESSION "INVARIANT > ${invariant}")
 endfunction()
 
@@ -123,7 +127,7 @@ sim_caught(boots_shared BOOTS_BREAK_SHARING random "two ")
 sim_caught(durable SYNC_BREAK_DURABLE random ${LOST})
 sim_caught(incomplete RANK_BREAK_FAULT copies_are_incomplete ".* from an incomplete copy")
 # Without the way back from a failed promotion the rules have dead ends; a replica that has not caught up is no way back.
-sim_caught(handover HANDOVER_BREAK_ALL random "dead end")
+sim_caught(handover HANDOVER_BREAK_ALL random "dead end" 200000)
 sim_caught(caught_up HANDOVER_BREAK_POSITION freshest_replica_refuses ${LOST})
 sim_caught(fitness FITNESS_BREAK_ALL random "the verdict counts on an unfit replica")
 sim_caught(short HANDOVER_BREAK_SHORT promotion_ends_short "timed out waiting for .*primary == N1")
@@ -155,6 +159,6 @@ sim_caught(starting model voter_restarts_during_a_failover "(two |.* can write b
 sim_caught(two model voters_join_during_a_partition "two ")
 sim_caught(settle model voters_join_during_a_partition "two ")
 # The first release's status: served while no operation is in progress, and as many failures tolerated as by the store.
-sim_caught(verdict model freshest_replica_reports_late "the verdict is still ok")
+sim_caught(verdict model durability_goes_off_and_on "the verdict is still ok")
 sim_caught(tolerance model random "only as many hosts have failed as the verdict tolerated")
 sim_caught(timeline model new_primary_dies_unseen ".* begins timeline .* a second time")
