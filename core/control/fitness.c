@@ -184,7 +184,7 @@ bool fitness_delays_switchover(const struct ctl *c, const struct group *g)
 	for (int node = 0; node < c->node_count; node++)
 		if ((g->rec.sync_set & node_bit(node)) != 0 && stall_receive_lag_ms(c, g, node) > BEHIND_MS)
 			return true;
-	return fitness_is_busy(g, target) && g->inst[target].r.replication != REPLICATION_APPLIER_PAUSED;
+	return g->inst[target].r.apply_delay_s > 0 && g->inst[target].r.replication != REPLICATION_APPLIER_PAUSED;
 }
 
 /* The primary was unfit when it was promoted, and still is. */
