@@ -76,6 +76,9 @@ static const struct {
         {"replicate_annotate_row_events", "OFF", NULL},
         {"slave_parallel_threads", "8", NULL},
         {"slave_parallel_mode", "minimal", NULL}, /* the other modes reorder GTID domains (ADR 0069) */
+        {"replica_parallel_workers", NULL, "16"},
+        {"replica_preserve_commit_order", NULL, "ON"},          /* the server's default from 8.0.27 */
+        {"loose_replica_parallel_type", NULL, "LOGICAL_CLOCK"}, /* the same */
         {"binlog_expire_logs_seconds", "604800", NULL},
         {"binlog_format", "ROW", NULL},
         {"max_user_connections", "2147483647", NULL}, /* like 0, but reserve.c can change it */
