@@ -13,10 +13,10 @@ REDO_LOG = {"mariadb": "innodb_log_file_size=268435456", "mysql": "innodb_redo_l
 COMMON = ("socket=s tmpdir=. innodb_buffer_pool_size=64M skip_name_resolve log_bin=binlog relay_log=relay binlog_format=ROW sync_binlog=1 "
           "innodb_flush_log_at_trx_commit=1")
 OPTIONS = {
-    "mariadb": "log_slave_updates slave_parallel_threads=4 rpl_semi_sync_slave_enabled rpl_semi_sync_master_wait_point=AFTER_SYNC "
+    "mariadb": "log_slave_updates slave_parallel_threads=8 rpl_semi_sync_slave_enabled rpl_semi_sync_master_wait_point=AFTER_SYNC "
                "rpl_semi_sync_master_timeout=4294967294",
     "mysql": "mysqlx=OFF secure_file_priv=NULL gtid_mode=ON enforce_gtid_consistency plugin_load_add=semisync_source.so;semisync_replica.so "
-             "rpl_semi_sync_replica_enabled rpl_semi_sync_source_timeout=4294967294",
+             "replica_parallel_workers=16 rpl_semi_sync_replica_enabled rpl_semi_sync_source_timeout=4294967294",
 }
 FOLLOW = {
     "mariadb": "CHANGE MASTER TO master_host='%s', master_user='app', master_use_gtid=slave_pos; START SLAVE",

@@ -91,13 +91,13 @@ class Managed(Server):
             self.configure(*REDO_LOG[group.engine].split("="))
         super().__init__(group.engine, group.command("exec", "client"), (group.vip, group.env["LAB_PASSWORD"], group.env["LAB_DATABASE"]))
 
-    def configure(self, name, value):
+    def configure(self, name, value, is_default=False):
         group = self.group
-        shell(group, "-y", "group", "edit-config", "main", "--set", "%s=%s" % (name, value))
+        shell(group, "-y", "group", "edit-config", "main", "--set", "%s=%s" % (name, "" if is_default else value))
         wait_for(name, lambda: all(group.admin_sql(host, "SELECT @@" + name, check=False) == value for host in group.data_hosts), every=0.5)
 
     def set_relay_sync(self, value):
-        self.configure("sync_relay_log", str(value))
+        self.configure("sync_relay_log", str(value), is_default=value == 1)
 
     def replica(self):
         primary = self.group.group(self.group.wait_redundant(RUN_S))["primary"]
@@ -122,7 +122,7 @@ class Managed(Server):
             time.sleep(args.busy_seconds)
             delay = outage_of(probe, lambda: (group.start(replica), group.wait_redundant(RUN_S)))
             for _ in range(args.switchovers):
-                self.catch_up()
+                wait_for("the replica to apply its backlog", lambda: self.catch_up() < LIMIT_S, RUN_S)
                 switchovers.append(outage_of(probe, lambda: shell(group, "-y", "group", "switchover", "main")))
             probe.stop()
             assert not probe.missing("postgresql", group.vip), "acknowledged rows were lost"
@@ -160,6 +160,7 @@ def measure(engine, args, rates, busy):
                 busy[title] = managed.when_busy(BUSY_SHARE * statistics.median(rates[title, CLIENTS[-1]][MANAGED]), args)
                 print("  %s, busy: %s" % (title, ", ".join(map(spread, busy[title]))), file=sys.stderr, flush=True)
             backups.init(group)
+            backups.wait_restorable(group)
             sample(WITH_BACKUPS, managed, args.rounds)
         sample(BY_HAND, handmade, args.rounds // 2)
 
@@ -175,7 +176,7 @@ def report(rates, busy):
             if kind in TARGETS:
                 rows[-1].append("%.2f" % ratio)
             if ratio < TARGETS.get(kind, 0):
-                missed.append("%s, clients: %d, %s: %.2f instead of %g" % (title, clients, kind, ratio, TARGETS[kind]))
+                missed.append("%s, clients: %d, %s: %.3f instead of %g" % (title, clients, kind, ratio, TARGETS[kind]))
     missed += ["%s: %s %.2f instead of %g s" % (title, name, statistics.median(values), LIMIT_S)
                for title, seen in busy.items() for name, values in zip(BUSY, seen) if statistics.median(values) >= LIMIT_S]
     seconds = [["seconds", *BUSY], *([title, *map(spread, seen)] for title, seen in busy.items())]
