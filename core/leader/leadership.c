@@ -37,14 +37,16 @@ static struct {
 	} replaced_at[MAX_NODES]; /* each node's last heartbeat when the controller began */
 	void (*begin)(const json_t *records);
 	void (*end)(void);
+	bool (*is_busy)(void);
 } leader;
 
 static void seek_generation(void);
 
-void leader_start(void (*begin)(const json_t *records), void (*end)(void))
+void leader_start(void (*begin)(const json_t *records), void (*end)(void), bool (*is_busy)(void))
 {
 	leader.begin = begin;
 	leader.end = end;
+	leader.is_busy = is_busy;
 }
 
 struct ctl *leader_view(void)
@@ -80,7 +82,8 @@ static void controller_effect(const struct action *a)
 		decisions_warn(a->group, a->text);
 		break;
 	case ACTION_TRANSFER:
-		leadership_transfer(a->node, a->text);
+		if (a->group[0] == '\0' || !leader.is_busy())
+			leadership_transfer(a->node, a->text);
 		break;
 	}
 }

@@ -6,8 +6,9 @@
 
 #include <jansson.h>
 
-/* begin: a controller starts from these records (persist.h). end: it decides no more. */
-void leader_start(void (*begin)(const json_t *records), void (*end)(void));
+/* begin: a controller starts from these records (persist.h). end: it decides no more.
+ * is_busy: a request would fail if leadership followed the primary now. */
+void leader_start(void (*begin)(const json_t *records), void (*end)(void), bool (*is_busy)(void));
 void leader_tick(void);
 void leader_step(const struct event *e);
 int64_t leader_deadline(int64_t now_ms);

@@ -71,7 +71,7 @@ static void end(void);
 
 static void start_leader(void)
 {
-	leader_start(begin, end);
+	leader_start(begin, end, audit_is_change_running);
 }
 
 static const struct part parts[] = {

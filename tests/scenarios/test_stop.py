@@ -216,3 +216,10 @@ def test_a_removed_node_counts_neither_for_the_data_nor_for_the_configuration(gr
     for change in (setting + "=8000", "%s:%s=" % (group.first, setting)):
         shell(group, "-y", "group", "edit-config", "main", "--set", change)
     refused(group, "has no instance", "group", "edit-config", "main", "--set", "n9:%s=1" % setting)
+
+
+@scenario(layouts=["arbiter"])
+def test_leadership_follows_the_primary_only_after_a_running_command(group):
+    shell(group, "-y", "group", "switchover", "main")
+    backups.init(group)
+    wait_for("the leader to follow the primary", lambda: group.status()["leader"] == group.replicas[0])

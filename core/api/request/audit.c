@@ -145,6 +145,15 @@ bool audit_has_begun(const struct http_request *r)
 	return find_entry(r) != NULL;
 }
 
+bool audit_is_change_running(void)
+{
+	const struct entry *e = audit.entries;
+
+	while (e != NULL && e->http == NULL)
+		e = e->next;
+	return e != NULL;
+}
+
 void audit_leave(const struct http_request *r)
 {
 	struct entry *e = find_entry(r);

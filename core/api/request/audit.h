@@ -9,6 +9,7 @@
  * soon as it does; when that cannot be, it is answered and nothing was done. */
 bool audit_begin(struct http_request *r) MUST_USE;
 bool audit_has_begun(const struct http_request *r);
+bool audit_is_change_running(void);
 
 /* Another node becomes responsible for r, and goes on with the same row. */
 void audit_leave(const struct http_request *r);
