@@ -70,31 +70,39 @@ static int write_statements(struct driver_ctx *ctx, const char *path, const char
 	return rc;
 }
 
+/* The arguments of a server that drops our accounts and that no client can reach. */
+struct private_server {
+	char program[MY_PATH_SIZE], conf[MY_PATH_SIZE], init[MY_PATH_SIZE], log[MY_PATH_SIZE];
+};
+
+#define PRIVATE_ARGUMENTS(s)                                                                                                   \
+	(s).program, (s).conf, (s).init, (s).log, "--skip-networking", "--loose-mysqlx=OFF", "--event-scheduler=OFF",          \
+	        "--loose-persisted-globals-load=OFF", MY_PLAIN_SESSIONS
+
+static int prepare_server(struct driver_ctx *ctx, const char *conf, const char *last, struct private_server *ret, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+	int rc = my_find_program(ctx, my_of(ctx)->f->program, ret->program, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	snprintf(ret->conf, sizeof ret->conf, "--defaults-file=%s", conf);
+	snprintf(ret->log, sizeof ret->log, "--log-error=%s", driver_path(ctx, MY_LOG, path));
+	snprintf(ret->init, sizeof ret->init, "--init-file=%s", driver_path(ctx, "statements.sql", path));
+	return write_statements(ctx, path, last, e);
+}
+
 /* This also proves that the server starts with the new options. The binary log stays on: a primary is killed at its stop, and
  * recovery commits the prepared transactions that it finds there. */
 static int drop_accounts(struct driver_ctx *ctx, struct err *e)
 {
-	char program[MY_PATH_SIZE], conf[MY_PATH_SIZE], init[MY_PATH_SIZE], log[MY_PATH_SIZE], path[DRIVER_PATH_SIZE];
-	const char *argv[] = {program,
-	                      conf,
-	                      init,
-	                      log,
-	                      "--skip-networking",
-	                      "--loose-mysqlx=OFF",
-	                      "--socket=mha.sock",
-	                      "--pid-file=mha.pid",
-	                      "--event-scheduler=OFF",
-	                      "--loose-persisted-globals-load=OFF",
-	                      MY_PLAIN_SESSIONS,
-	                      NULL};
+	struct private_server s;
+	const char *argv[] = {PRIVATE_ARGUMENTS(s), "--socket=mha.sock", "--pid-file=mha.pid", NULL};
 	const struct tool t = {.argv = argv, .limit_ms = SERVER_LIMIT_MS};
-	int rc;
+	char path[MY_PATH_SIZE];
+	int rc = prepare_server(ctx, my_data_path(ctx, STANDALONE_OPTIONS, path), "SHUTDOWN;\n", &s, e);
 
-	snprintf(conf, sizeof conf, "--defaults-file=%s/" STANDALONE_OPTIONS, ctx->inst->data_dir);
-	snprintf(log, sizeof log, "--log-error=%s", driver_path(ctx, MY_LOG, path));
-	snprintf(init, sizeof init, "--init-file=%s", driver_path(ctx, "statements.sql", path));
-	if ((rc = my_find_program(ctx, my_of(ctx)->f->program, program, e)) != ERR_OK ||
-	    (rc = write_statements(ctx, path, "SHUTDOWN;\n", e)) != ERR_OK)
+	if (rc != ERR_OK)
 		return rc;
 	if (tool_run(&t, NULL, e) != ERR_OK)
 		return err_wrap(e, "the server failed with its new options (see \"%s\")", driver_path(ctx, MY_LOG, path));
@@ -115,30 +123,18 @@ int my_unmanage(struct driver_ctx *ctx, struct err *e)
  * recovers from a kill, for which the old service may lack the binary log. */
 static int revert_start(struct driver_ctx *ctx, struct err *e)
 {
-	char program[MY_PATH_SIZE], conf[MY_PATH_SIZE], init[MY_PATH_SIZE], log[MY_PATH_SIZE], path[DRIVER_PATH_SIZE];
-	const char *argv[] = {program,
-	                      conf,
-	                      init,
-	                      log,
-	                      "--skip-networking",
-	                      "--loose-mysqlx=OFF",
-	                      "--read-only=OFF",
-	                      "--loose-super-read-only=OFF",
-	                      "--event-scheduler=OFF",
-	                      "--loose-persisted-globals-load=OFF",
-	                      MY_PLAIN_SESSIONS,
-	                      NULL};
+	struct private_server s;
+	const char *argv[] = {PRIVATE_ARGUMENTS(s), "--read-only=OFF", "--loose-super-read-only=OFF", NULL};
 	struct spawn_opts o = SPAWN_INIT;
 	struct spawned server;
-	int rc;
+	char path[DRIVER_PATH_SIZE];
+	int rc = prepare_server(ctx, driver_path(ctx, MY_CONF, path), "", &s, e);
 
 	o.argv = argv;
 	o.parent_death_signal = SIGKILL;
-	snprintf(conf, sizeof conf, "--defaults-file=%s", driver_path(ctx, MY_CONF, path));
-	snprintf(log, sizeof log, "--log-error=%s", driver_path(ctx, MY_LOG, path));
-	snprintf(init, sizeof init, "--init-file=%s", driver_path(ctx, "statements.sql", path));
-	if ((rc = my_find_program(ctx, my_of(ctx)->f->program, program, e)) != ERR_OK ||
-	    (rc = write_statements(ctx, path, "", e)) != ERR_OK || (rc = spawn_start(&o, &server, e)) != ERR_OK)
+	if (rc == ERR_OK)
+		rc = spawn_start(&o, &server, e);
+	if (rc != ERR_OK)
 		return rc;
 	close(server.pidfd);
 	ctx->server_pid = server.pid;
