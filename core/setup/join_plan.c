@@ -8,6 +8,7 @@
 #include "core/setup/system/dialog.h"
 #include "core/setup/system/host.h"
 
+#include <glob.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -139,6 +140,26 @@ static int examine_data(struct plan *p, const char *dir, struct err *e)
 	return p->options->reuse_data != NULL || dialog_confirm(e, "reuse it?") ? ERR_OK : rc;
 }
 
+/* A new replica replaces the logs that it finds outside its data directory, and the old service could not start again. */
+static int refuse_used_logs(const json_t *server, struct err *e)
+{
+	static const char logs[] = "{ib_logfile0,#innodb_redo,undo*001,aria_log_control,*.0[0-9][0-9][0-9][0-9][0-9]}";
+	const json_t *paths = json_object_get(server, "required_paths");
+	int rc = ERR_OK;
+
+	for (size_t i = 0; rc == ERR_OK && json_is_string(json_array_get(paths, i)); i++) {
+		char pattern[PATH_MAX];
+		glob_t found = {0};
+
+		snprintf(pattern, sizeof pattern, "%s%s", json_string_value(json_array_get(paths, i)), logs);
+		if (glob(pattern, GLOB_BRACE, NULL, &found) == 0)
+			rc = err_set(e, ERR_REFUSED, "%s would be replaced: stop the old server and move its logs away",
+			             found.gl_pathv[0]);
+		globfree(&found);
+	}
+	return rc;
+}
+
 /* A group that is listed under the leader's `instances` is listed here too, unless `engines` has an entry with the same
  * settings that is named after its engine, with which it was recorded. */
 static bool has_template(const json_t *layout, const json_t *listed)
@@ -182,6 +203,8 @@ static int add_group(struct plan *p, const json_t *layout, const json_t *group, 
 		plan_permit_port(p, (uint16_t)port);
 	for (json_int_t next = port; rc == ERR_OK && port > 0 && next < port + config_port_span(engine); next++)
 		rc = plan_claim_port(p, (uint16_t)next, NULL, e);
+	if (rc == ERR_OK && p->packaged_count > 0 && config_counts_transactions(engine) && host_is_empty(dir, NULL))
+		rc = refuse_used_logs(listed != NULL ? listed : server, e);
 	return rc;
 }
 
