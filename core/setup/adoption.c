@@ -21,6 +21,7 @@
 #define ORIGINAL_SUFFIX ".before-mha"
 
 static const struct plan *begun; /* NULL: the node has not touched the database */
+static json_t *restore_request;  /* NULL: the server has no run-time settings */
 
 static json_t *make_request(const struct plan *p, json_t *instance, json_t *variables)
 {
@@ -117,6 +118,10 @@ int adoption_plan(struct plan *p, json_t *instance, struct err *e)
 		packaged_add_environment(&service, variables);
 	request = make_request(p, instance, variables);
 	rc = run_survey(request, &p->survey, e);
+	if (json_array_size(json_object_get(p->survey, "statements")) > 0) {
+		json_object_set(request, "statements", json_object_get(p->survey, "statements"));
+		restore_request = json_incref(request);
+	}
 	json_decref(request);
 	json_decref(variables);
 	if (rc != ERR_OK)
@@ -136,6 +141,17 @@ int adoption_plan(struct plan *p, json_t *instance, struct err *e)
 		return plan_stop(p, instance, pid, e);
 	plan_disable(p, &service);
 	return ERR_OK;
+}
+
+int adoption_restore_settings(struct err *e)
+{
+	json_t *reply = NULL;
+	int rc = ERR_OK;
+
+	if (restore_request != NULL && run_survey(restore_request, &reply, e) != ERR_OK)
+		rc = err_wrap(e, "could not restore the values of SET GLOBAL");
+	json_decref(reply);
+	return rc;
 }
 
 bool adoption_frees_port(const struct plan *p, uint16_t port)

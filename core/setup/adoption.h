@@ -8,6 +8,9 @@
  * the server's port. p gets the survey and the service to disable. Changes nothing on the host. */
 int adoption_plan(struct plan *p, json_t *instance, struct err *e) MUST_USE;
 
+/* An undo step for when the old server runs again: repeats the settings that its restart has lost. */
+int adoption_restore_settings(struct err *e) MUST_USE;
+
 /* Whether the adopted server runs on this port. */
 bool adoption_frees_port(const struct plan *p, uint16_t port);
 

@@ -270,6 +270,8 @@ int files_install(const struct plan *p, struct err *e)
 		rc = write_permits(p, allow_path, e);
 	if (rc == ERR_OK)
 		rc = dialog_check_interrupt(e);
+	if (rc == ERR_OK && p->survey != NULL)
+		undo_try(adoption_restore_settings);
 	for (size_t i = 0; rc == ERR_OK && i < p->packaged_count; i++)
 		rc = packaged_disable(&p->packaged[i], e);
 	if (rc == ERR_OK) /* after the stop, so that the undo restores them before the start */

@@ -24,6 +24,7 @@ void survey_init(struct survey *s)
 {
 	*s = (struct survey){.settings = json_array(),
 	                     .hba = json_array(),
+	                     .statements = json_array(),
 	                     .environment = json_array(),
 	                     .required_paths = json_array(),
 	                     .differences = json_array(),
@@ -36,6 +37,7 @@ void survey_done(struct survey *s)
 	buf_done(&s->variables);
 	json_decref(s->settings);
 	json_decref(s->hba);
+	json_decref(s->statements);
 	json_decref(s->environment);
 	json_decref(s->required_paths);
 	json_decref(s->differences);

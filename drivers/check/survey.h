@@ -13,6 +13,11 @@ struct survey {
 	pid_t pid;
 	struct buf arguments, variables;
 
+	/* The statements that repeat the server's run-time settings. After a failed adoption they return as `to_restore`
+	 * (borrowed), and the driver only runs them. */
+	json_t *statements;
+	const json_t *to_restore;
+
 	unsigned port;                                         /* the server's; preset to the default */
 	json_t *settings, *hba, *environment, *required_paths; /* the lists of node.yaml */
 	json_t *differences;                                   /* sentences for the operator */

@@ -119,14 +119,16 @@ static int answer(struct config *cfg, const json_t *request, json_t **ret, struc
 	if (cfg->instances_count != 1 || (ctx.driver = driver_find(ctx.inst->engine)) == NULL || ctx.driver->survey == NULL)
 		return err_set(e, ERR_INVAL, "the request must have one instance of an engine that can be adopted");
 	survey_init(&s);
+	s.to_restore = json_object_get(request, "statements");
 	s.port = ctx.inst->port;
 	if (!json_is_true(json_object_get(request, "has_port")))
 		cfg->instances->port = 0;
 	if ((rc = read_process(&ctx, json_object_get(request, "variables"), &s, e)) == ERR_OK &&
 	    (rc = become_owner(ctx.inst->os_user, e)) == ERR_OK && (rc = ask_driver(&ctx, &s, e)) == ERR_OK)
-		*ret = json_pack("{s:i,s:i,s:i,s:O,s:O,s:O,s:O,s:O,s:O}", "pid", s.pid, "stop_signal", ctx.driver->fast_signal,
-		                 "port", s.port, "settings", s.settings, "hba", s.hba, "environment", s.environment,
-		                 "required_paths", s.required_paths, "differences", s.differences, "files", s.files);
+		*ret = json_pack("{s:i,s:i,s:i,s:O,s:O,s:O,s:O,s:O,s:O,s:O}", "pid", s.pid, "stop_signal",
+		                 ctx.driver->fast_signal, "port", s.port, "settings", s.settings, "hba", s.hba, "environment",
+		                 s.environment, "required_paths", s.required_paths, "differences", s.differences, "files",
+		                 s.files, "statements", s.statements);
 	survey_done(&s);
 	return rc;
 }

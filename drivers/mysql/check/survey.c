@@ -94,7 +94,7 @@ static int ask_server(struct import *m, struct err *e)
 
 	if (log_in(m, &conn, &why) == ERR_OK && my_text(conn, "SELECT @@datadir", LIMIT_MS, &dir, &why) == ERR_OK &&
 	    dir.len > 0 && survey_inside(m->ctx, dir.data) != NULL &&
-	    found_add_running(m->ctx, conn, &m->found, &why) == ERR_OK) {
+	    found_add_running(m->ctx, conn, s, &m->found, &why) == ERR_OK) {
 		rc = refuse_replica(m, conn, e);
 		hazards_survey(m->ctx, conn, s);
 		m->server = conn;
@@ -273,6 +273,9 @@ static int carry(const struct import *m, const struct found_option *o, struct er
 		return ERR_OK;
 	if (matches(o->name, "init_file") && is_last && !is_off)
 		survey_add(s, s->differences, "init_file also runs on the replicas, so it must not write to the binary log");
+	if (matches(o->name, "sync_relay_log") && is_last && !matches(o->value, "1"))
+		survey_add(s, s->differences, "sync_relay_log=%s is kept: a replica that loses power can lose the last commits",
+		           o->value);
 	if (matches(o->name, "@(ssl|tls_version)") && is_off) {
 		survey_add(s, s->differences, "%s is not carried over: replication uses TLS", o->name);
 	} else if (matches(o->name, DROPPED)) {
@@ -397,6 +400,20 @@ static int check_start(const struct import *m, struct err *e)
 	return ERR_OK;
 }
 
+/* MHA promotes with SET GLOBAL read_only=0, so a restart alone may leave its primary read-only. */
+static int restore_globals(const struct import *m, struct err *e)
+{
+	const json_t *statements = m->survey->to_restore;
+	int rc = ERR_OK;
+
+	if (m->server == NULL)
+		return err_set(e, ERR_UNREACHABLE, "could not log in to the server");
+	for (size_t i = 0; i < json_array_size(statements); i++)
+		if (my_run(m->server, json_string_value(json_array_get(statements, i)), LIMIT_MS, NULL, e) != ERR_OK)
+			rc = e->code;
+	return rc;
+}
+
 int my_survey(struct driver_ctx *ctx, struct survey *s, struct err *e)
 {
 	struct import m = {.ctx = ctx, .survey = s};
@@ -404,7 +421,9 @@ int my_survey(struct driver_ctx *ctx, struct survey *s, struct err *e)
 
 	if ((rc = import_options(&m, e)) == ERR_OK && (rc = survey_apply(s, ctx, e)) == ERR_OK)
 		rc = hazards_check_adoption(ctx, e);
-	if (rc == ERR_OK)
+	if (s->to_restore != NULL)
+		rc = restore_globals(&m, e);
+	else if (rc == ERR_OK)
 		rc = check_start(&m, e);
 	mysql_close(m.server);
 	found_done(&m.found);

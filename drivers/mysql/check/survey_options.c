@@ -231,7 +231,19 @@ static int add_character_set(MYSQL *conn, struct found_options *f, struct err *e
 	return rc;
 }
 
-int found_add_running(struct driver_ctx *ctx, MYSQL *conn, struct found_options *f, struct err *e)
+static void add_statement(struct survey *s, const char *name, const char *value)
+{
+	struct buf literal = {0};
+
+	if (fnmatch("?(-)+([0-9])?(.+([0-9]))", value, FNM_EXTMATCH) == 0)
+		buf_puts(&literal, value);
+	else
+		my_add_literal(&literal, value);
+	survey_add(s, s->statements, "SET GLOBAL %s=%s", name, literal.data);
+	buf_done(&literal);
+}
+
+int found_add_running(struct driver_ctx *ctx, MYSQL *conn, struct survey *s, struct found_options *f, struct err *e)
 {
 	static const char mariadb[] = "SELECT LOWER(variable_name), global_value, global_value_origin = 'SQL' FROM "
 	                              "information_schema.system_variables WHERE global_value_origin IN ('CONFIG', 'SQL') "
@@ -248,6 +260,8 @@ int found_add_running(struct driver_ctx *ctx, MYSQL *conn, struct found_options 
 
 		if (row[1] == NULL || fnmatch(NOT_SETTINGS, name, FNM_EXTMATCH) == 0)
 			continue;
+		if (row[2][0] == '1')
+			add_statement(s, row[0], row[1]);
 		if (row[2][0] == '1' && fnmatch("@(character_set|collation)_server", name, FNM_EXTMATCH) == 0)
 			rc = add_character_set(conn, f, e);
 		else if (known == NULL || (row[2][0] == '1' && strcmp(known, row[1]) != 0))

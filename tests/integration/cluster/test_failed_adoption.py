@@ -87,6 +87,7 @@ class Mariadb:
             TZ=CST-8 setsid {self.program} --defaults-file=/srv/my.cnf --max-connections 66 >/srv/log 2>&1 &""")
         wait_for("the server", lambda: self.host.call("mariadb", "-e", "CREATE DATABASE d").returncode == 0, 120, 0.5)
         self.sql("CREATE EVENT e ON SCHEDULE EVERY 1 DAY DO DO 1" + "; SET PERSIST sync_binlog = 7" * (self.engine == "mysql"))
+        self.sql(r"SET GLOBAL wait_timeout = 777, long_query_time = 0.5, init_connect = 'DO ''\\n'''")
 
     def sql(self, statement, *options):
         return self.host.run("mariadb", *options, "d", "-Ne", statement)
@@ -94,6 +95,7 @@ class Mariadb:
     def state(self):
         assert [row.split()[0] for row in self.sql("SHOW BINARY LOGS").splitlines()] == sh(self.host, f"cd {DATA}; ls own-bin.??????").split()
         return self.sql("SELECT user, host FROM mysql.user WHERE user <> 'mysql' ORDER BY 1, 2; SELECT status FROM information_schema.events; "
+                        "SELECT @@global.wait_timeout, @@long_query_time, @@init_connect; "
                         "SELECT @@max_connections, @@system_time_zone, @@sync_binlog, @@read_only; SHOW VARIABLES LIKE 'server_uuid'")
 
 

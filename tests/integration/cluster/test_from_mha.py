@@ -21,6 +21,7 @@ socket = /run/mysqld/mysqld.sock
 log_bin = mysql-bin
 relay_log = relay-bin
 relay_log_purge = 0
+sync_relay_log = 10000
 lower_case_table_names = 1
 loose_rpl_semi_sync_master_enabled = 1
 loose_rpl_semi_sync_master_timeout = 1000
@@ -68,6 +69,7 @@ def test_a_pair_moves_in(boot, engine):
     said = n1.run(*INIT, "--vip", VIP, "--engine", engine, "--bin-dir", os.path.dirname(SERVERS[engine]),
                   "--data-dir", "/srv/db/data", "--stop-existing")
     assert "relay_log_purge=0 is replaced" in differences(said)
+    assert "sync_relay_log=10000 is kept" in differences(said)
     for nobodys in ("sql_", "autocommit", "net_write_timeout", "foreign_key_checks", "transaction_isolation", "default_time_zone"):
         assert nobodys not in said.partition("writing /")[0]
     app(VIP, "INSERT INTO Orders VALUES (2)")
