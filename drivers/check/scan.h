@@ -43,7 +43,7 @@ struct scan_steps {
 	int (*list)(struct scan *s, json_t *tables, struct err *e);
 	/* End the previous snapshot, connect, and look up the table. The steps from `bound` to `check` need this one. */
 	int (*open)(struct scan *s, struct err *e);
-	/* Primary: set `to`, so that the range has about this many rows. It stays "" if the table cannot be divided. */
+	/* Set `to`, so that the range has about this many rows. It stays "" if the table cannot be divided. */
 	int (*bound)(struct scan *s, int64_t rows, struct err *e);
 	/* Primary: wait for the table's writers and keep new ones out, in a session of its own. Calls scan_begin_lock. */
 	int (*lock)(struct scan *s, struct err *e);

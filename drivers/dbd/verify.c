@@ -1,7 +1,10 @@
 /* Tables are compared in ranges that take a few hundredths of a second to read, each in snapshots of its own: the primary takes
  * one, and each replica takes one as soon as it has applied that position. Equal checksums settle the range. Unequal ones may
  * come from a write between the snapshots, so they count only if the table's writers were locked out meanwhile. Replay is never
- * paused, and all that is held belongs to a session. */
+ * paused, and all that is held belongs to a session.
+ *
+ * Small tables are first read in batches, with one request and one wait for replay. A batch can only pass a table: after any
+ * difference or error, the table is verified alone. */
 #include "drivers/dbd/verify.h"
 
 #include "core/base/clock.h"
@@ -30,6 +33,8 @@
 #define FINDINGS_MAX    20
 #define LIST_ATTEMPTS   10
 #define LIST_PAGE       20
+#define BATCH_TABLES    64
+#define SMALL_BYTES     (256 << 10)
 #define FOREVER         INT64_MAX
 
 /* One node's data. */
@@ -55,6 +60,7 @@ struct verify {
 	unsigned count;
 	json_int_t seq;
 	const char *name; /* of the table */
+	json_t *batch;    /* the tables of a "batch" request; else NULL */
 	struct buf position;
 	int64_t rate, paced_ms, reported_ms, sum_ms;
 	int64_t range_rows;
@@ -129,19 +135,82 @@ static int reach(struct scan *s, const char *position, struct err *e)
 	return rc;
 }
 
+static int add_sum(struct scan *s, json_t *answer, struct err *e)
+{
+	struct scan_sum sum = {0};
+	int rc = s->steps->sum(s, &sum, e);
+
+	json_object_set_new(answer, "digest", json_string(sum.digest));
+	json_object_set_new(answer, "details", json_integer(sum.details));
+	json_object_set_new(answer, "version", json_integer(sum.version));
+	json_object_set_new(answer, "rows", json_integer(sum.rows));
+	json_object_set_new(answer, "bytes", json_integer(sum.bytes));
+	return rc;
+}
+
+static bool is_catalog(const json_t *table)
+{
+	return json_is_true(json_object_get(table, "catalog"));
+}
+
+static void select_table(struct scan *s, const json_t *table)
+{
+	str_copy(s->database, sizeof s->database, object_text(table, "database"));
+	str_copy(s->table, sizeof s->table, object_text(table, "table"));
+	s->from[0] = s->to[0] = '\0';
+}
+
+/* The size in the list may be outdated, so a table with more than one range is left unread. */
+static int read_small_table(struct scan *s, const json_t *table, bool with_check, json_t *result, struct err *e)
+{
+	int rc;
+
+	select_table(s, table);
+	rc = s->steps->open(s, e);
+	if (rc == ERR_OK && !is_catalog(table))
+		rc = s->steps->bound(s, RANGE_ROWS, e);
+	if (rc != ERR_OK || s->to[0] != '\0')
+		return rc;
+	if (with_check)
+		rc = s->steps->check(s, e);
+	if (rc == ERR_OK && !is_catalog(table))
+		rc = s->steps->snapshot(s, e);
+	if (rc == ERR_OK && !is_catalog(table))
+		rc = add_sum(s, result, e);
+	json_object_set_new(result, "read", json_boolean(rc == ERR_OK));
+	return rc;
+}
+
+static int read_batch(struct verify *v, const json_t *request, json_t *answer, struct err *e)
+{
+	const json_t *batch = json_object_get(request, "batch");
+	bool with_check = json_is_true(json_object_get(request, "check"));
+	json_t *results = json_array();
+	int rc = ERR_OK;
+
+	json_object_set_new(answer, "results", results);
+	if (v->count == 0)
+		rc = reach(&v->scan, object_text(request, "position"), e);
+	for (size_t i = 0; i < json_array_size(batch) && (rc == ERR_OK || rc == ERR_NOTFOUND); i++) {
+		json_array_append_new(results, json_object());
+		rc = read_small_table(&v->scan, json_array_get(batch, i), with_check, json_array_get(results, i), e);
+	}
+	return rc;
+}
+
 static int run_request(struct verify *v, const json_t *request, json_t *answer, struct err *e)
 {
 	const char *op = object_text(request, "op");
 	struct scan *s = &v->scan;
-	struct scan_sum sum = {0};
 	int rc;
 
-	str_copy(s->database, sizeof s->database, object_text(request, "database"));
-	str_copy(s->table, sizeof s->table, object_text(request, "table"));
+	select_table(s, request);
 	str_copy(s->from, sizeof s->from, object_text(request, "lower"));
 	str_copy(s->to, sizeof s->to, object_text(request, "upper"));
 	if (strcmp(op, "list") == 0)
 		return list_tables(v, answer, e);
+	if (strcmp(op, "batch") == 0)
+		return read_batch(v, request, answer, e);
 	if (strcmp(op, "check") == 0)
 		return s->steps->check(s, e);
 	if (strcmp(op, "snapshot") == 0) {
@@ -151,13 +220,7 @@ static int run_request(struct verify *v, const json_t *request, json_t *answer, 
 	}
 	if (strcmp(op, "sum") != 0)
 		return err_set(e, ERR_PROTOCOL, "unknown request \"%.40s\"", op);
-	rc = s->steps->sum(s, &sum, e);
-	json_object_set_new(answer, "digest", json_string(sum.digest));
-	json_object_set_new(answer, "details", json_integer(sum.details));
-	json_object_set_new(answer, "version", json_integer(sum.version));
-	json_object_set_new(answer, "rows", json_integer(sum.rows));
-	json_object_set_new(answer, "bytes", json_integer(sum.bytes));
-	return rc;
+	return add_sum(s, answer, e);
 }
 
 static json_t *answer_request(struct verify *v, const json_t *request)
@@ -243,6 +306,8 @@ static bool ask(struct verify *v, const char *op, bool with_primary)
 	json_t *request = json_pack("{s:s,s:I,s:s,s:s,s:s,s:s,s:s?}", "op", op, "seq", ++v->seq, "database", s->database,
 	                            "table", s->table, "lower", s->from, "upper", s->to, "position", v->position.data);
 
+	if (v->batch != NULL)
+		json_object_update_new(request, json_pack("{s:O,s:b}", "batch", v->batch, "check", !v->copies->lacks_checks));
 	for (struct copy *c = v->copies + 1; c < v->copies + v->count; c++) {
 		c->is_awaited = !c->is_excluded && c->result.code == ERR_OK;
 		if (c->is_awaited)
@@ -349,15 +414,20 @@ static bool read_locked(struct verify *v)
 	return is_exact;
 }
 
+static bool is_same_sum(const json_t *a, const json_t *b)
+{
+	if (object_number(a, "version") == object_number(b, "version") &&
+	    object_number(a, "details") != object_number(b, "details"))
+		return false;
+	return object_number(a, "rows") == object_number(b, "rows") &&
+	       strcmp(object_text(a, "digest"), object_text(b, "digest")) == 0;
+}
+
 static bool is_same(const struct copy *a, const struct copy *b)
 {
 	if (a->result.code != ERR_OK || b->result.code != ERR_OK)
 		return a->result.code == b->result.code;
-	if (object_number(a->answer, "version") == object_number(b->answer, "version") &&
-	    object_number(a->answer, "details") != object_number(b->answer, "details"))
-		return false;
-	return object_number(a->answer, "rows") == object_number(b->answer, "rows") &&
-	       strcmp(object_text(a->answer, "digest"), object_text(b->answer, "digest")) == 0;
+	return is_same_sum(a->answer, b->answer);
 }
 
 /* How many more nodes agree with c, itself included, than disagree. ret_others gets the names of those that disagree. */
@@ -565,28 +635,96 @@ static void gather_tables(struct verify *v)
 	}
 }
 
-static void verify_table(struct verify *v, const json_t *table)
+static void begin_table(struct verify *v, const json_t *table)
 {
-	bool is_catalog = json_is_true(json_object_get(table, "catalog"));
-	struct scan *s = &v->scan;
-
 	v->name = object_text(table, "name");
-	str_copy(s->database, sizeof s->database, object_text(table, "database"));
-	str_copy(s->table, sizeof s->table, object_text(table, "table"));
+	select_table(&v->scan, table);
 	for (struct copy *c = v->copies; c < v->copies + v->count; c++) {
 		c->is_excluded = c->is_dropped;
 		c->is_named = false;
 		c->damage_count = 0;
 	}
+}
+
+static void verify_table(struct verify *v, const json_t *table)
+{
+	begin_table(v, table);
 	/* The checks come first, because a server may answer one by repairing the table, and lose rows. */
 	if (!v->copies->lacks_checks)
 		check_table(v);
 	for (struct copy *c = v->copies; c < v->copies + v->count; c++)
 		c->is_excluded = c->is_dropped || c->damage_count >= PROOFS;
-	if (!is_catalog)
+	if (!is_catalog(table))
 		compare_table(v, object_number(table, "bytes"));
 	if (!v->copies->lacks_checks)
 		throttle(v, object_number(table, "bytes"));
+}
+
+static bool has_passed(const struct verify *v, size_t index)
+{
+	const json_t *own = json_array_get(json_object_get(v->copies->answer, "results"), index);
+
+	for (const struct copy *c = v->copies; c < v->copies + v->count; c++) {
+		const json_t *result = json_array_get(json_object_get(c->answer, "results"), index);
+
+		if (!c->is_dropped && !(json_is_true(json_object_get(result, "read")) && is_same_sum(own, result)))
+			return false;
+	}
+	return true;
+}
+
+/* Removes the tables that pass. The workers of earlier releases refuse the request, so that none does. */
+static void verify_batch(struct verify *v, json_t *batch)
+{
+	struct copy *own = v->copies;
+	struct scan *s = &v->scan;
+
+	begin_table(v, json_array_get(batch, 0));
+	if (begin_attempt(v, 0) && !own->lacks_checks && s->steps->prepare_check != NULL)
+		own_step(v, s->steps->prepare_check(s, &own->result));
+	buf_clear(&v->position);
+	if (own->result.code != ERR_OK || !own_step(v, s->steps->position(s, &v->position, &own->result)))
+		return;
+	v->batch = batch;
+	ask(v, "batch", true);
+	v->batch = NULL;
+	for (size_t i = json_array_size(batch); i-- > 0;) {
+		const json_t *result = json_array_get(json_object_get(own->answer, "results"), i);
+		const json_t *table = json_array_get(batch, i);
+
+		if (!has_passed(v, i))
+			continue;
+		if (!is_catalog(table)) {
+			v->table_count++;
+			v->rows += object_number(result, "rows");
+			v->bytes += object_number(table, "bytes");
+		}
+		throttle(v, object_number(result, "bytes") + object_number(table, "bytes"));
+		json_array_remove(batch, i);
+	}
+}
+
+/* Takes the next table, or several small ones of one database. Returned: json_decref. */
+static json_t *take_tables(const struct verify *v, void **next)
+{
+	const char *database = object_text(json_object_iter_value(*next), "database");
+	json_t *tables = json_array();
+	int64_t bytes = 0;
+
+	while (*next != NULL && json_array_size(tables) < BATCH_TABLES) {
+		json_t *table = json_object_iter_value(*next);
+		bool is_small;
+
+		bytes += object_number(table, "bytes");
+		is_small = object_number(table, "bytes") <= SMALL_BYTES && (v->rate <= 0 || bytes <= v->rate / 2);
+		if (json_array_size(tables) > 0 && (!is_small || strcmp(object_text(table, "database"), database) != 0))
+			break;
+		json_array_append(tables, table);
+		*next = json_object_iter_next(v->tables, *next);
+		if (!is_small)
+			break;
+	}
+	return tables;
 }
 
 static void lead(struct verify *v, const json_t *order)
@@ -605,7 +743,14 @@ static void lead(struct verify *v, const json_t *order)
 	v->name = "";
 	gather_tables(v);
 	json_object_foreach(v->tables, key, table) v->total_bytes += object_number(table, "bytes");
-	json_object_foreach(v->tables, key, table) if (!task_has_ended()) verify_table(v, table);
+	for (void *next = json_object_iter(v->tables); next != NULL && !task_has_ended();) {
+		json_auto_t *tables = take_tables(v, &next);
+
+		if (json_array_size(tables) > 1)
+			verify_batch(v, tables);
+		for (size_t i = 0; i < json_array_size(tables) && !task_has_ended(); i++)
+			verify_table(v, json_array_get(tables, i));
+	}
 	v->scan.steps->close(&v->scan);
 	v->name = "";
 	report(v, true);
