@@ -7,6 +7,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #define LOOK_MS 200 /* while another node leads */
@@ -17,8 +18,9 @@ struct watch {
 	const struct config *config;
 	struct node *node;
 	const struct admin *admin;
-	uint64_t change;  /* leadership looked at last */
-	int64_t since_ms; /* when it began, or when it was last offered away */
+	uint64_t change;    /* leadership looked at last */
+	int64_t since_ms;   /* when it began, or when it was last offered away */
+	int64_t doubted_ms; /* the start of the last silence that got a second look */
 	bool is_handing_over;
 	bool is_stopped;
 };
@@ -70,6 +72,11 @@ static int64_t look(struct watch *w)
 		return LOOK_MS;
 	if (now - heard <= patience_ms(w))
 		return heard + patience_ms(w) + 1 - now;
+	/* This thread may be the one that has stalled, with the messages of the control process unread. */
+	if (w->doubted_ms != heard) {
+		w->doubted_ms = heard;
+		return MIN(now - heard - patience_ms(w) + 1, LOOK_MS);
+	}
 	log_warn("store", "the control process of this node is not responding -> transferring leadership");
 	w->is_handing_over = true;
 	stepdown_run(w->loop, w->node, w->config, handed_over_cb, w);
