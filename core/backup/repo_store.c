@@ -13,6 +13,7 @@
 #include "core/node/node.h"
 #include "core/records/records.h"
 
+#include <assert.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,25 +25,59 @@
 static struct {
 	int64_t revision, audit, roles; /* hashes of what was last seen */
 	int64_t check_ms, dumped_at;
-	bool has_changed, is_started;
+	bool has_changed, has_layout, is_started;
 	enum step_outcome outcome;
 	struct err error;
 } store;
 
-const char *repo_store_dir(void)
-{
-	static char dir[PATH_MAX / 2];
+/* The staging directory is changed on another thread, because a busy disk would stall the loop. */
+static struct files {
+	uv_work_t work;
+	char dir[PATH_MAX / 2];
+	char *layout; /* its only file afterwards; NULL: it is removed */
+	struct err error;
+	bool is_busy, is_removal_due;
+} files;
 
-	snprintf(dir, sizeof dir, "%s/" REPOSITORY_STAGING, this_node->config->state_dir);
-	return dir;
+static void replace_files(uv_work_t *work)
+{
+	char path[PATH_MAX];
+	int rc = file_remove_tree(files.dir, true, &files.error);
+
+	(void)work;
+	snprintf(path, sizeof path, "%s/" REPOSITORY_LAYOUT_FILE, files.dir);
+	if (rc == ERR_OK && files.layout != NULL)
+		rc = file_make_dirs(files.dir, 0700, &files.error);
+	if (rc == ERR_OK && files.layout != NULL)
+		rc = save_file(path, files.layout, strlen(files.layout), 0600, &files.error);
+	files.error.code = (enum err_code)rc;
+}
+
+static void replaced_cb(uv_work_t *work, int status)
+{
+	(void)work;
+	(void)status;
+	if (files.layout == NULL && files.error.code != ERR_OK)
+		log_warn("backup", "%s", files.error.text);
+	free(files.layout);
+	files.is_busy = false;
+	if (files.is_removal_due)
+		repo_store_remove_files();
+}
+
+static void start_replacing(char *layout)
+{
+	assert(!files.is_busy);
+	files = (struct files){.layout = layout, .is_busy = true};
+	snprintf(files.dir, sizeof files.dir, "%s/" REPOSITORY_STAGING, this_node->config->state_dir);
+	uv_queue_work(this_node->loop, &files.work, replace_files, replaced_cb);
 }
 
 void repo_store_remove_files(void)
 {
-	struct err e = ERR_INIT;
-
-	if (!save_is_absent(repo_store_dir()) && file_remove_tree(repo_store_dir(), true, &e) != ERR_OK)
-		log_warn("backup", "%s", e.text);
+	files.is_removal_due = true;
+	if (!files.is_busy)
+		start_replacing(NULL);
 }
 
 static void compare(void *arg, const struct store_answer *got)
@@ -75,13 +110,12 @@ bool repo_store_has_changed(void)
 	return store.has_changed;
 }
 
-/* What `mhad init --from` needs before it has a store. */
-static int write_layout(struct err *e)
+/* What `mhad init --from` needs before it has a store. Returned: free. */
+static char *format_layout(void)
 {
-	json_t *layout = join_layout(true), *groups = json_object_get(layout, "groups");
+	json_auto_t *layout = join_layout(true);
+	json_t *groups = json_object_get(layout, "groups");
 	const struct group_record *g;
-	char path[PATH_MAX], *text;
-	int rc;
 
 	json_object_update_new(layout, json_pack("{s:s,s:s,s:o}", "cluster", this_node->config->cluster, "profile",
 	                                         this_node->config->profile, "settings", repo_durations()));
@@ -95,12 +129,7 @@ static int write_layout(struct err *e)
 		if (object_number(entry, "port") != 0)
 			json_object_set(json_array_get(groups, i), "port", json_object_get(entry, "port"));
 	}
-	snprintf(path, sizeof path, "%s/" REPOSITORY_LAYOUT_FILE, repo_store_dir());
-	text = json_dumps(layout, JSON_INDENT(2));
-	rc = save_file(path, text, strlen(text), 0600, e);
-	free(text);
-	json_decref(layout);
-	return rc;
+	return json_dumps(layout, JSON_INDENT(2));
 }
 
 static void dumped(const char *error, int64_t begun_at, int64_t dump_ms)
@@ -116,27 +145,32 @@ enum step_outcome repo_store_dump(bool is_first, struct err *e)
 	char path[PATH_MAX];
 
 	if (is_first)
-		store.is_started = false;
+		store.has_layout = store.is_started = false;
 	if (store.is_started && store.outcome == STEP_RETRY)
 		*e = store.error;
 	if (store.is_started)
 		return store.outcome;
-	if (backups_is_busy())
+	if (backups_is_busy() || files.is_busy)
 		return STEP_WAITING;
-	repo_store_remove_files();
-	if (file_make_dirs(repo_store_dir(), 0700, e) != ERR_OK || write_layout(e) != ERR_OK)
+	if (!store.has_layout) {
+		store.has_layout = true;
+		start_replacing(format_layout());
+		return STEP_WAITING;
+	}
+	*e = files.error;
+	if (e->code != ERR_OK)
 		return STEP_FAILED;
 	store.is_started = true;
 	store.has_changed = false;
 	store.outcome = STEP_WAITING;
-	snprintf(path, sizeof path, "%s/" REPOSITORY_STORE_FILE, repo_store_dir());
+	snprintf(path, sizeof path, "%s/" REPOSITORY_STORE_FILE, files.dir);
 	backups_dump(path, dumped);
 	return STEP_WAITING;
 }
 
 void repo_store_add_dump(json_t *order)
 {
-	json_object_set_new(order, "dir", json_string(repo_store_dir()));
+	json_object_set_new(order, "dir", json_string(files.dir));
 	json_object_set_new(order, "at", json_integer(store.dumped_at));
 }
 

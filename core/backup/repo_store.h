@@ -4,8 +4,7 @@
 
 #include "core/backup/repo.h"
 
-/* Static. */
-const char *repo_store_dir(void);
+/* In the background. */
 void repo_store_remove_files(void);
 
 /* Call until it no longer returns STEP_WAITING; is_first begins again. */
