@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import contextlib
+import json
 import os
 import pathlib
 import re
@@ -31,9 +32,22 @@ def create_tables(group, count):
 
 
 class Run:
-    def __init__(self, group):
-        self.group, self.seconds, self.loads = group, {}, []
-        self.peaks_mb = dict.fromkeys(PROGRAMS, 0)
+    """Saves its figures after each stage, so that --resume can continue in the same lab."""
+
+    def __init__(self, gigabytes, args):
+        self.gigabytes, self.tables = gigabytes, round(gigabytes * TABLES_PER_GB)
+        self.path = pathlib.Path(args.dir, "mha-large-%g.json" % gigabytes)
+        self.saved = {"lab": None, "rows": 0, "stages": [], "seconds": {}, "loads": [], "peaks_mb": dict.fromkeys(PROGRAMS, 0)}
+        if args.resume and self.path.exists():
+            self.saved = json.loads(self.path.read_text())
+        self.seconds, self.loads, self.peaks_mb = self.saved["seconds"], self.saved["loads"], self.saved["peaks_mb"]
+        self.group = None
+
+    def stage(self, action):
+        if action.__name__ not in self.saved["stages"]:
+            action()
+            self.saved["stages"].append(action.__name__)
+            self.path.write_text(json.dumps(self.saved))
 
     def sample(self):
         self.loads.append(os.getloadavg()[0])
@@ -65,6 +79,20 @@ class Run:
             probe.stop()
             assert not probe.missing("postgresql", group.vip)
 
+    def prepare(self):
+        group = self.group
+        group.up()
+        group.begin_row()
+        self.saved.update(lab=group.dir, rows=fill(group, round(self.gigabytes * 1024)))
+        create_tables(group, self.tables)  # last, so that the switchover's checkpoint has to sync their files
+        wait_for("the replica to replay", lambda: group.admin_sql(group.replicas[0], "TABLE small_%d" % (self.tables - 1), check=False), RUN_S, 1)
+
+    def verify(self):
+        self.step("verify", assert_verified, self.group)
+
+    def back_up(self):
+        self.step("backup, with its check", backups.init, self.group)
+
     def restore(self):
         group = self.group
         assert group.write(1)
@@ -73,34 +101,39 @@ class Run:
         self.step("restore to a time", shell, group, "-y", "group", "restore", "main", "--time", target)
         self.step("redundant again after the restore", group.wait_redundant, RUN_S)
         assert group.values() == [1]
+        assert group.database_sql(group.vip, "SELECT count(*) FROM pg_tables WHERE tablename ^@ 'small_'") == str(self.tables)
+        assert group.database_sql(group.vip, "SELECT max(id) + 1 FROM ballast") == str(self.saved["rows"])
 
 
 def measure(gigabytes, args):
-    tables = round(gigabytes * TABLES_PER_GB)
-    with Group(Cell("postgresql", "arbiter", (("profile", args.profile),), True)) as group:
-        group.begin_row()
-        rows = fill(group, round(gigabytes * 1024))
-        create_tables(group, tables)  # last, so that the switchover's checkpoint has to sync their files
-        wait_for("the replica to replay", lambda: group.admin_sql(group.replicas[0], "TABLE small_%d" % (tables - 1), check=False), RUN_S, 1)
+    seen = Run(gigabytes, args)
+    if "restore" in seen.saved["stages"]:
+        return seen
+    group = seen.group = Group(Cell("postgresql", "arbiter", (("profile", args.profile), ("directory", seen.saved["lab"])), True))
+    try:
+        seen.stage(seen.prepare)
+        group.load_env()
         group.wait_redundant(RUN_S)
-        seen = Run(group)
-        with updates(group, rows, args.rate):
-            seen.change_primaries()
-            seen.step("verify", assert_verified, group)
-            seen.step("backup, with its check", backups.init, group)
-            seen.restore()
-        assert group.database_sql(group.vip, "SELECT count(*) FROM pg_tables WHERE tablename ^@ 'small_'") == str(tables)
-        assert group.database_sql(group.vip, "SELECT max(id) + 1 FROM ballast") == str(rows)
+        group.begin_row()
+        with updates(group, seen.saved["rows"], args.rate):
+            for action in (seen.change_primaries, seen.verify, seen.back_up, seen.restore):
+                seen.stage(action)
+    except BaseException:
+        print("bench: the lab is still running: continue with --resume, or run `%s`" % " ".join(group.command("down")), file=sys.stderr)
+        raise
+    group.down()
     return seen
 
 
 def run(args):
     sizes = sorted(float(size) for size in args.gigabytes.split(","))
     needed_gb = COPIES * sizes[-1] + SPARE_GB
-    if shutil.disk_usage(args.dir).free < needed_gb * 2**30:
+    if not args.resume and shutil.disk_usage(args.dir).free < needed_gb * 2**30:
         sys.exit("bench: %s needs %.0f GB of free space" % (args.dir, needed_gb))
     os.environ["MHA_LAB_ROOT"] = args.dir
     runs = [measure(size, args) for size in sizes]
+    for seen in runs:
+        seen.path.unlink()
     figures = {name + ", s": [seen.seconds[name] for seen in runs] for name in runs[0].seconds}
     figures.update({"largest %s process, MB" % name: [seen.peaks_mb[name] for seen in runs] for name in PROGRAMS})
     missed = ["%s: grows faster than the data" % name for name, values in figures.items() if values[-1] / sizes[-1] > NOISE * values[0] / sizes[0]]

@@ -40,12 +40,15 @@ def updates(lab, rows, rate):
     port, user, database = (lab.env[name] for name in ("LAB_DB_PORT", "LAB_USER", "LAB_DATABASE"))
     if lab.engine in MYSQL:
         client = ["mariadb", "--no-defaults", "--connect-timeout=2", "-h", lab.vip, "-P", port, "-u", user, database]
+        # Each session gets one second's statements; the timeout ends one whose server has vanished.
+        scripts = ["while :; do sleep 1 & shuf -r -n %d -i 0-%d | sed 's/.*/UPDATE ballast SET hits = hits + 1 WHERE id = &;/' |"
+                   " timeout 5 \"$@\" >/dev/null 2>&1; wait; done" % (max(1, rate // CLIENTS), rows - 1)] * CLIENTS
     else:
-        client = ["psql", "-Xq", "host=%s port=%s user=%s dbname=%s connect_timeout=2" % (lab.vip, port, user, database)]
-    # Each session gets one second's statements; the timeout ends one whose server has vanished.
-    script = ("while :; do sleep 1 & shuf -r -n %d -i 0-%d | sed 's/.*/UPDATE ballast SET hits = hits + 1 WHERE id = &;/' |"
-              " timeout 5 \"$@\" >/dev/null 2>&1; wait; done" % (max(1, rate // CLIENTS), rows - 1))
-    clients = [subprocess.Popen(lab.command("exec", "client", "sh", "-c", script, "load", *client), start_new_session=True) for _ in range(CLIENTS)]
+        client = ["pgbench", "-n", "-f-", "-Mprepared", "-c%d" % CLIENTS, "-R%d" % rate, "-T5",
+                  "host=%s port=%s user=%s dbname=%s connect_timeout=2" % (lab.vip, port, user, database)]
+        scripts = ["while :; do printf '%%s\\n' '\\set id random(0, %d)' 'UPDATE ballast SET hits = hits + 1 WHERE id = :id' |"
+                   " timeout --foreground 7 \"$@\" >/dev/null 2>&1 || sleep 0.5; done" % (rows - 1)]
+    clients = [subprocess.Popen(lab.command("exec", "client", "sh", "-c", script, "load", *client), start_new_session=True) for script in scripts]
     try:
         yield
     finally:

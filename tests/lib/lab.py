@@ -192,11 +192,11 @@ class Lab:
         Lab.running.discard(self)
         crashes = self.crashes.take()
         if keep_logs or Lab.keep_logs or crashes:
-            self.run("down", "--keep-logs", check=False)
+            self.run("down", "--keep-logs", check=False, timeout=900)
             if os.path.isdir(self.dir) and os.listdir(self.dir):
                 print("the logs of this lab are in %s" % self.dir, file=sys.stderr)
         else:
-            self.run("down", check=False)
+            self.run("down", check=False, timeout=900)
         if os.path.isdir(self.dir) and not os.listdir(self.dir):
             os.rmdir(self.dir)  # `up` had not come far enough to make it a lab
         assert_no_crash(crashes)
