@@ -1,6 +1,7 @@
 #include "core/backup/repo.h"
 
 #include "core/backup/repo_jobs.h"
+#include "core/backup/repo_worker.h"
 #include "core/backup/store_restore.h"
 #include "core/base/clock.h"
 #include "core/base/object.h"
@@ -282,6 +283,7 @@ static void done(void *state)
 
 	repo_run_end(&s->logs);
 	repo_run_end(&s->holds);
+	repo_worker_detach(s);
 	repo_run_end(&s->run);
 	if (s->name[0] == '\0')
 		store_restore_release();

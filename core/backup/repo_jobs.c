@@ -4,6 +4,7 @@
 #include "core/backup/repo_restore.h"
 #include "core/backup/repo_steps.h"
 #include "core/backup/repo_store.h"
+#include "core/backup/repo_worker.h"
 #include "core/backup/store_restore.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
@@ -34,6 +35,10 @@ static enum step_outcome check(void *owner, struct err *e)
 
 	if (repo_is_running(s, REPO_RESTORE) && s->name[0] != '\0')
 		outcome = restore_job_check(restore, &s->state.job, leader_view(), e);
+	/* A new controller may not have the node's report yet. */
+	if (outcome == STEP_RETRY && s->run.task != NULL && s->run.task->is_adopted &&
+	    clock_now_ms() - s->state.job.begun_ms < TASK_SILENCE_MS)
+		return STEP_WAITING;
 	if (outcome != STEP_DONE || g == NULL || restore->is_staged || restore->is_switched)
 		return outcome;
 	if (s->state.job.step == 0) {
@@ -66,6 +71,7 @@ static void release(struct repo_subject *s)
 		restore_job_release(&s->state.restore, &s->state.job, leader_view());
 		repo_subject(s->state.details.source)->salvage = 0;
 	}
+	s->state.worker.task = 0;
 	s->drill_error = (struct err)ERR_INIT;
 	json_decref(s->base);
 	s->base = NULL;
@@ -160,11 +166,12 @@ void repo_jobs_resume(struct repo_subject *s)
 	bool is_switching =
 	        repo_is_running(s, REPO_RESTORE) && (r->is_staged || r->is_switched || s->state.details.undo_backup[0] != '\0');
 
-	if (!is_switching) {
+	job_resume(&s->state.job, type_of(s), is_switching, job_rows_now());
+	if (!is_switching && !repo_worker_adopt(s)) {
 		r->copy = 0;
+		s->state.worker.task = 0;
 		s->state.job.record.error[0] = '\0';
 	}
-	job_resume(&s->state.job, type_of(s), is_switching, job_rows_now());
 }
 
 /* --- chores --- */

@@ -4,6 +4,7 @@
 #include "core/backup/repo_logs.h"
 #include "core/backup/repo_steps.h"
 #include "core/backup/repo_ticket.h"
+#include "core/backup/repo_worker.h"
 #include "core/base/clock.h"
 #include "core/base/object.h"
 #include "core/leader/leadership.h"
@@ -262,6 +263,7 @@ static enum step_outcome stage(void *owner, struct err *e)
 	json_t *target = NULL, *order;
 
 	if (s->run.task != NULL) {
+		repo_worker_store(s);
 		set_target(&s->copy_settings, json_object_get(s->run.task->report, "settings"));
 		target = json_object_get(s->run.task->report, "origin");
 		if (source == s && target != NULL) /* the worker has resolved "latest" to an earlier restore's target */

@@ -43,6 +43,18 @@ static const struct field restore_fields[] = {
         {0},
 };
 
+static const struct field worker_fields[] = {
+        {FIELD(repo_worker, "task", task, UINT)},
+        {FIELD(repo_worker, "node", node, NODE)},
+        {FIELD(repo_worker, "op", op, STRING)},
+        {FIELD(repo_worker, "phase", phase, STRING)},
+        {FIELD(repo_worker, "token", token, STRING)},
+        {FIELD(repo_worker, "started_at", started_at, UINT)},
+        {FIELD(repo_worker, "epoch", epoch, UINT)},
+        {FIELD(repo_worker, "staged_position", staged_position, UINT)},
+        {0},
+};
+
 static const struct field state_fields[] = {
         {FIELD(repo_state, "token", token, STRING)},
         {FIELD(repo_state, "undo_backup", undo_backup, TEXT)},
@@ -98,6 +110,7 @@ void repo_state_read(const json_t *row, struct repo_state *ret)
 {
 	read_fields(state_fields, row, ret);
 	read_fields(restore_fields, json_object_get(row, "restore"), &ret->restore);
+	read_fields(worker_fields, json_object_get(row, "worker"), &ret->worker);
 	read_job(json_object_get(row, "job"), &ret->job.record, &ret->details);
 	ret->restore.is_switched = ret->details.is_switched;
 	for (enum repo_kind kind = REPO_BACKUP; kind < REPO_KIND_COUNT; kind++) {
@@ -159,6 +172,10 @@ json_t *repo_state_json(const struct repo_state *s)
 	if (job_is_running(&s->job)) {
 		json_object_set_new(o, "job", repo_state_job_json(&s->job.record, &s->details));
 		fields_write(this_node->config, restore_fields, &s->restore, restore);
+	}
+	if (s->worker.task != 0) {
+		json_object_set_new(o, "worker", json_object());
+		fields_write(this_node->config, worker_fields, &s->worker, json_object_get(o, "worker"));
 	}
 	if (s->undo != REPO_NO_HISTORY)
 		json_object_set_new(o, "undo", json_integer(s->undo));

@@ -30,6 +30,17 @@ struct repo_result {
 	struct repo_details details;
 };
 
+/* The worker of the job's last long step, for the next controller to adopt. */
+struct repo_worker {
+	int64_t task; /* 0: none */
+	int node;
+	char op[16];    /* of its order */
+	char phase[16]; /* its step is the first with this phase */
+	char token[40]; /* of the settings */
+	int64_t started_at;
+	uint64_t epoch, staged_position; /* see struct repo_subject */
+};
+
 struct repo_state {
 	char token[40];            /* of the settings that the repository was initialized with */
 	int64_t id;                /* of the newest job */
@@ -38,6 +49,7 @@ struct repo_state {
 	struct job job;
 	struct repo_details details;
 	struct restore_job restore;
+	struct repo_worker worker;
 	struct repo_result last[REPO_KIND_COUNT];
 	int64_t ok_at[REPO_KIND_COUNT];
 

@@ -3,6 +3,7 @@
 #include "core/backup/repo_logs.h"
 #include "core/backup/repo_store.h"
 #include "core/backup/repo_ticket.h"
+#include "core/backup/repo_worker.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/base/object.h"
@@ -179,6 +180,8 @@ static enum step_outcome copy_base(void *owner, struct err *e)
 
 	if (s->run.task == NULL)
 		repo_steps_start(s, "base", node_bit(ctl_find_group(leader_view(), s->name)->primary));
+	if (repo_is_running(s, REPO_BACKUP))
+		repo_worker_store(s);
 	return repo_steps_follow(s, e);
 }
 
@@ -324,6 +327,8 @@ static enum step_outcome follow_drill(struct repo_subject *s, struct err *e)
 {
 	enum step_outcome outcome = repo_steps_follow(s, e);
 
+	if (outcome == STEP_WAITING)
+		repo_worker_store(s);
 	if (outcome == STEP_WAITING || outcome == STEP_RETRY)
 		return outcome;
 	if (outcome == STEP_FAILED)

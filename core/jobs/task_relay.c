@@ -29,6 +29,7 @@ struct relay {
 	struct child_sock *sock; /* NULL: the task has ended here */
 	struct buf received;     /* the beginning of a message from the worker */
 	struct buf unsent;       /* packets for which its socket had no space */
+	json_t *report;          /* the last one of a worker that can be adopted; else NULL */
 	struct relay *next;
 };
 
@@ -46,7 +47,7 @@ static void end_worker(struct relay *r)
 static void send_frame(struct relay *r, int node, const char *type, json_t *body)
 {
 	r->partners |= node_bit(node);
-	if (node != this_node->self && !link_is_up(this_node->hub, node_name(node)))
+	if (r->report == NULL && node != this_node->self && !link_is_up(this_node->hub, node_name(node)))
 		end_worker(r);
 	outbox_send_object(node, json_pack("{s:s,s:s,s:I,s:I,s:s,s:o*}", "t", type, "group", r->group, "lane", r->lane, "id",
 	                                   r->id, "state", r->sock != NULL ? "up" : "lost", "body", body));
@@ -67,7 +68,7 @@ static void on_down(void *arg, const char *reason)
 
 	(void)reason;
 	end_worker(r);
-	send_frame(r, r->controller, "worker", NULL);
+	send_frame(r, r->controller, "worker", json_incref(r->report));
 }
 
 static void on_message(void *arg, const void *msg)
@@ -82,6 +83,10 @@ static void on_message(void *arg, const void *msg)
 		end_worker(r);
 	} else if (!task_msg_join(&r->received, msg, &body)) {
 		return;
+	}
+	if (r->lane == LANE_BACKUP_JOB && r->group[0] != '\0') {
+		json_decref(r->report);
+		r->report = json_incref(body);
 	}
 	to = codec_node(this_node->config, object_text(body, "to"));
 	if (to != NODE_NONE)
@@ -113,6 +118,8 @@ static void start_worker(struct relay *r, int controller, json_int_t id)
 	char path[108];
 
 	end_worker(r);
+	json_decref(r->report);
+	r->report = NULL;
 	r->id = id;
 	r->partners = 0;
 	r->controller = controller;
@@ -184,8 +191,9 @@ void task_relay_frame(int node, const char *type, const json_t *frame)
 		return;
 	if (is_run) {
 		r->heard_ms = clock_now_ms();
+		r->controller = node;
 		if (r->sock == NULL || child_sock_is_up(r->sock))
-			send_frame(r, node, "worker", NULL);
+			send_frame(r, node, "worker", json_incref(r->report));
 	} else if (strcmp(type, "task-end") == 0) {
 		end_worker(r);
 	} else if (strcmp(type, "task-send") == 0 && r->sock != NULL) {
@@ -196,7 +204,7 @@ void task_relay_frame(int node, const char *type, const json_t *frame)
 void task_relay_link_down(int node)
 {
 	for (struct relay *r = relays; r != NULL; r = r->next)
-		if ((r->partners & node_bit(node)) != 0)
+		if (r->report == NULL && (r->partners & node_bit(node)) != 0)
 			end_worker(r);
 }
 

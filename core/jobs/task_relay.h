@@ -4,7 +4,10 @@
  *   task-run     controller: start a worker, or keep it; repeated, because the worker is ended without it
  *   task-end     controller: end the worker
  *   task-send    any node: "body" is for the worker
- *   worker       to the controller: the "state" is "up" or "lost"; "body" is from the worker */
+ *   worker       to the controller: the "state" is "up" or "lost"; "body" is from the worker
+ *
+ * A group's worker in LANE_BACKUP_JOB needs nothing after its order. Its last report is repeated for each task-run, even after
+ * its end, so it outlasts a broken link, and the next controller can adopt it. */
 #ifndef HOST_TASK_RELAY_H
 #define HOST_TASK_RELAY_H
 

@@ -39,6 +39,21 @@ struct task *tasks_start(const char *group, enum task_lane lane, node_set nodes)
 	return t;
 }
 
+struct task *tasks_adopt(const char *group, enum task_lane lane, int node, json_int_t id)
+{
+	struct task *t = tasks_start(group, lane, node_bit(node));
+
+	t->id = id;
+	t->started = t->nodes;
+	t->is_adopted = true;
+	return t;
+}
+
+void tasks_detach(struct task *t)
+{
+	t->nodes = 0;
+}
+
 void tasks_end(struct task *t)
 {
 	struct task **at = &tasks;
@@ -73,6 +88,8 @@ void tasks_frame(int node, const char *type, const json_t *frame)
 	t->heard_ms[node] = clock_now_ms();
 	t->started |= node_bit(node);
 	if (strcmp(object_text(frame, "state"), "up") != 0)
+		t->lost |= node_bit(node);
+	if (t->is_adopted && body == NULL) /* an earlier release goes on reporting to the previous controller */
 		t->lost |= node_bit(node);
 	if (json_is_object(body)) {
 		if (!json_equal(body, t->reports[node]))

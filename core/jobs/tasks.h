@@ -7,6 +7,7 @@
 #include "core/jobs/task_relay.h"
 
 #include <jansson.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 /* Its owner only reads it. */
@@ -14,6 +15,7 @@ struct task {
 	char group[NAME_SIZE];
 	enum task_lane lane;
 	json_int_t id;
+	bool is_adopted;
 	node_set nodes;
 	node_set started;           /* their workers have come up */
 	node_set lost;              /* their workers have ended, or they do not respond */
@@ -27,6 +29,9 @@ struct task {
 /* Returned: tasks_end, which ends the workers and accepts NULL. */
 struct task *tasks_start(const char *group, enum task_lane lane, node_set nodes);
 void tasks_end(struct task *t);
+/* Makes tasks_end leave the workers running. They end unless the next controller adopts them within TASK_SILENCE_MS. */
+void tasks_detach(struct task *t);
+struct task *tasks_adopt(const char *group, enum task_lane lane, int node, json_int_t id);
 
 /* body is taken. */
 void tasks_send(const struct task *t, int node, json_t *body);

@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <inttypes.h>
 #include <stdlib.h>
+#include <string.h>
 
 #define RESULT_SHOWN_MS 2000
 
@@ -88,6 +89,17 @@ void job_resume(struct job *j, const struct job_type *type, bool is_at_checkpoin
 	j->first_change = 0;
 	j->begun_ms = j->now_ms = t.now_ms;
 	enter_step(j, step);
+}
+
+bool job_skip_to(struct job *j, const char *phase)
+{
+	for (unsigned step = 0; j->type->steps[step].run != NULL; step++) {
+		if (strcmp(j->type->steps[step].phase, phase) == 0) {
+			enter_step(j, step);
+			return true;
+		}
+	}
+	return false;
 }
 
 void job_start(struct job *j, const struct job_type *type, int64_t id, bool is_scheduled, struct job_time t)

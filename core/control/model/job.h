@@ -95,6 +95,8 @@ struct job {
 void job_start(struct job *j, const struct job_type *type, int64_t id, bool is_scheduled, struct job_time t);
 /* Continues the job in j->record, which another controller has stored: from the first step, or from STEP_CHECKPOINT. */
 void job_resume(struct job *j, const struct job_type *type, bool is_at_checkpoint, struct job_time t);
+/* After job_resume: continues from the first step of this phase instead. False: there is none. */
+bool job_skip_to(struct job *j, const char *phase);
 /* Runs steps until one waits. Does nothing unless the job is running. */
 void job_tick(struct job *j, struct job_time t);
 /* Ends a running job between two ticks, as for a cancellation. */
