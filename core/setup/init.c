@@ -15,6 +15,7 @@
 #include "core/setup/system/dialog.h"
 #include "core/setup/system/service.h"
 #include "core/setup/system/undo.h"
+#include "core/setup/unattended.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -24,6 +25,7 @@ struct init {
 	struct setup_options options;
 	struct first_group group;
 	struct rebuild rebuild;
+	struct unattended unattended;
 	struct plan *plan;
 	struct config *config;
 	bool is_fresh; /* this run has written the configuration */
@@ -160,10 +162,21 @@ static int make_plan(struct init *n, struct err *e)
 	return rebuild_plan(&n->rebuild, n->plan, e);
 }
 
+/* The other hosts are admitted last: they copy the groups and VIPs, and an adoption cannot be undone once they have joined. */
+static int finish(struct init *n, const struct progress *progress, struct err *e)
+{
+	int rc = summary_wait_and_print(progress, n->options.config, e);
+
+	if (rc != ERR_OK || !progress->is_unattended)
+		return rc;
+	keep(n);
+	return unattended_invite(&n->unattended, progress, e);
+}
+
 static int run(struct init *n, struct err *e)
 {
 	const struct setup_options *o = &n->options;
-	struct progress progress = {.timeout_ms = o->timeout_ms};
+	struct progress progress = {.timeout_ms = o->timeout_ms, .is_unattended = o->secret_file != NULL};
 	int rc;
 
 	if ((rc = init_read_flags(o, &n->group, e)) != ERR_OK || (rc = kernel_check(e)) != ERR_OK ||
@@ -196,7 +209,7 @@ static int run(struct init *n, struct err *e)
 		return rc;
 	if (!n->group.is_adopted)
 		keep(n);
-	return summary_wait_and_print(&progress, o->config, e);
+	return finish(n, &progress, e);
 }
 
 int init_main(int argc, char **argv)
@@ -208,7 +221,10 @@ int init_main(int argc, char **argv)
 	if (rc >= 0)
 		return rc;
 	n.plan = plan_new(&n.options);
-	rc = run(&n, &e);
+	rc = unattended_read(&n.unattended, &n.options, &e);
+	if (rc == ERR_OK)
+		rc = run(&n, &e);
+	explicit_bzero(&n.unattended, sizeof n.unattended);
 	if (rc != ERR_OK) {
 		dialog_say("mhad: %s", e.text);
 		if (n.group.is_adopted && has_other_nodes(&n))

@@ -15,6 +15,7 @@
 #include "core/setup/system/dialog.h"
 #include "core/setup/system/service.h"
 #include "core/setup/system/undo.h"
+#include "core/setup/unattended.h"
 
 #include <pwd.h>
 #include <stdio.h>
@@ -123,11 +124,16 @@ static int install_from_layout(struct join *j, struct err *e)
 	return rc;
 }
 
+static bool has_named_token(const struct join *j)
+{
+	return j->options.secret_file == NULL && j->token.node[0] != '\0';
+}
+
 /* Version 0.1.0 needed a token with a name and --address. That form keeps working on a host that cannot be set up in full, and
  * starts no background process. */
 static int install(struct join *j, struct err *e)
 {
-	bool is_released_form = j->token.node[0] != '\0' && j->options.address != NULL;
+	bool is_released_form = has_named_token(j) && j->options.address != NULL;
 	int rc;
 
 	if (strcmp(j->token.mode, "files") == 0)
@@ -220,7 +226,9 @@ static int replace_service(struct join *j, const struct progress *progress, stru
 
 static int start_and_admit(struct join *j, struct err *e)
 {
-	const struct progress progress = {.config = j->config, .timeout_ms = j->options.timeout_ms};
+	const struct progress progress = {.config = j->config,
+	                                  .timeout_ms = j->options.timeout_ms,
+	                                  .is_unattended = j->options.secret_file != NULL};
 	const char *path = j->options.config;
 	int rc = j->is_fresh ? ERR_OK : service_check(path, e);
 
@@ -246,12 +254,16 @@ static int start_and_admit(struct join *j, struct err *e)
 static int run(struct join *j, struct err *e)
 {
 	const char *path = j->options.config;
-	int rc = read_token(j->options.token, &j->token, e);
+	int rc;
 
+	if (j->options.secret_file != NULL)
+		rc = unattended_token(&j->options, &j->token, e);
+	else
+		rc = read_token(j->options.token, &j->token, e);
 	if (rc != ERR_OK)
 		return rc;
 	j->is_fresh = access(path, F_OK) != 0;
-	j->is_manual = !j->is_fresh && j->token.node[0] != '\0' && !files_is_generated(path);
+	j->is_manual = !j->is_fresh && has_named_token(j) && !files_is_generated(path);
 	if (j->is_fresh)
 		rc = install(j, e);
 	else if (!j->is_manual)

@@ -25,6 +25,7 @@
 struct contact {
 	const struct token *token;
 	struct tls *tls; /* the operator's own certificates; NULL: managed or none */
+	bool is_unverified;
 	struct buf answer;
 	char fault[256]; /* why the server was not believed */
 };
@@ -121,7 +122,8 @@ static CURLcode set_context(CURL *curl, void *ctx, void *arg)
 	(void)curl;
 	if (k->tls != NULL)
 		return tls_setup_client(k->tls, ctx, NULL) == ERR_OK ? CURLE_OK : CURLE_SSL_CERTPROBLEM;
-	SSL_CTX_set_cert_verify_callback(ctx, verify_cb, k);
+	if (!k->is_unverified)
+		SSL_CTX_set_cert_verify_callback(ctx, verify_cb, k);
 	return CURLE_OK;
 }
 
@@ -135,7 +137,7 @@ static void set_options(CURL *curl, struct contact *k)
 	curl_easy_setopt(curl, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_3);
 	curl_easy_setopt(curl, CURLOPT_CAINFO, NULL);
 	curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
-	curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, 1L);
+	curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, k->is_unverified ? 0L : 1L);
 	curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, 0L);
 	curl_easy_setopt(curl, CURLOPT_SSL_CTX_FUNCTION, set_context);
 	curl_easy_setopt(curl, CURLOPT_SSL_CTX_DATA, k);
@@ -246,5 +248,22 @@ int join_post(const struct config *c, const struct token *t, const char *body, s
 	tls_free(k.tls);
 	buf_done(&k.answer);
 	curl_global_cleanup();
+	return rc;
+}
+
+int join_look_up(const struct token *t, json_t **ret, struct err *e)
+{
+	struct contact k = {.token = t, .is_unverified = true};
+	char body[2 * sizeof t->node], hint[JOIN_HINT_BYTES];
+	long status = 0;
+	int rc;
+
+	snprintf(body, sizeof body, "{\"lookup\":\"%s\"}", t->node);
+	rc = send_one(&k, t->addresses[0], body, &status, e);
+	if (rc == ERR_OK && status != 200)
+		rc = read_refusal(&k, status, hint, e);
+	if (rc == ERR_OK)
+		*ret = json_loadb(k.answer.data, k.answer.len, JSON_REJECT_DUPLICATES, NULL);
+	buf_done(&k.answer);
 	return rc;
 }

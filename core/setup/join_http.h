@@ -5,6 +5,8 @@
 #include "core/config/config.h"
 #include "core/crypto/token.h"
 
+#include <jansson.h>
+
 #define JOIN_HINT_BYTES 256
 
 struct join_reply {
@@ -17,5 +19,9 @@ struct join_reply {
  * secret. c is needed only for tls mode files. ERR_UNREACHABLE, ERR_REFUSED, or ERR_AMBIGUOUS: it was sent, and no answer came.
  */
 int join_post(const struct config *c, const struct token *t, const char *body, struct join_reply *ret, struct err *e) MUST_USE;
+
+/* Asks the token's first address, once, whether its node is expected. The server is NOT authenticated, and only the node's name
+ * is sent. *ret is returned: json_decref(). */
+int join_look_up(const struct token *t, json_t **ret, struct err *e) MUST_USE;
 
 #endif

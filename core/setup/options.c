@@ -39,8 +39,11 @@ static const struct row {
         {SETUP_INIT, "from", "REPOSITORY", AT(from), "rebuild a lost cluster from its backups"},
         {SETUP_INIT, "credentials", "FILE", AT(credentials), "the repository's credentials (default: from the environment)"},
         {SETUP_INIT, "backup", "NAME", AT(backup), "with --from: the backup of the store (default: the newest)"},
+        {SETUP_INIT, "hosts", "NAME,...", AT(hosts),
+         "the hosts that --secret-file admits, once each; NAME:arbiter for an arbiter"},
         {SETUP_JOIN, "role", "ROLE", AT(role), "data or arbiter (default: that of the token)"},
         {SETUP_JOIN, "reuse-data", NULL, AT(reuse_data), "accept data directories that this host already has"},
+        {BOTH, "secret-file", "FILE", AT(secret_file), "a secret that all hosts share, instead of join tokens"},
         {BOTH, "name", "NAME", AT(name), "this node's name (default: the host name)"},
         {BOTH, "address", "ADDRESS", AT(address), "this host's address or host name for traffic between nodes"},
         {BOTH, "interface", "NAME", AT(interface), "the interface for the VIP (default: the one in its subnet)"},
@@ -64,6 +67,7 @@ static int print_usage(enum setup_command command, FILE *to)
 	                "       mhad init --from REPOSITORY [OPTION...]\n"
 	                "Sets this host up as the first node of a new cluster.\n"
 	              : "usage: mhad join TOKEN | - [OPTION...]\n"
+	                "       mhad join FIRST_HOST --secret-file FILE [OPTION...]\n"
 	                "Sets this host up and adds it to a cluster. `mhad init` and `mha-shell node add` print a\n"
 	                "TOKEN; - reads it from standard input.\n",
 	      to);

@@ -13,11 +13,11 @@ enum setup_command { SETUP_INIT = 1, SETUP_JOIN = 2 };
 /* The strings are borrowed from argv; NULL: not given. A flag without a value is "" when given. */
 struct setup_options {
 	const char *config, *name, *address, *interface, *failure_domain, *ports_text, *timeout;
-	const char *bin_dir, *os_user, *data_root, *stop_existing;
+	const char *bin_dir, *os_user, *data_root, *stop_existing, *secret_file;
 	const char *vip, *engine, *cluster, *group, *port_text, *data_dir, *clients, *profile, *durability; /* init */
-	const char *dry_run, *from, *credentials, *backup;                                                  /* init */
+	const char *dry_run, *from, *credentials, *backup, *hosts;                                          /* init */
 	const char *role, *reuse_data;                                                                      /* join */
-	char **token;              /* its pieces, up to a NULL */
+	char **token;              /* its pieces, up to a NULL; with secret_file, the first host */
 	struct config_ports ports; /* 0: not given */
 	uint16_t port;
 	int64_t timeout_ms;

@@ -10,7 +10,8 @@
 struct progress {
 	const struct config *config;
 	int64_t timeout_ms;
-	const char *group; /* one that must exist; NULL: none */
+	const char *group;  /* one that must exist; NULL: none */
+	bool is_unattended; /* the summary creates no join token */
 };
 
 enum progress_goal {

@@ -167,7 +167,8 @@ int summary_wait_and_print(const struct progress *p, const char *config_path, st
 		           "--config %s`.\n"
 		           "To stop it: kill $(cat %s/mhad.lock)\n",
 		           config_path, p->config->run_dir);
-	add_next_host(&text, p->config, status);
+	if (!p->is_unattended)
+		add_next_host(&text, p->config, status);
 	buf_add_escaped(&escaped, text.data, "\n");
 	fputs(escaped.data, stdout);
 	buf_done(&text);

@@ -3,7 +3,7 @@
 
 #include "core/base/clock.h"
 #include "core/base/random.h"
-#include "core/crypto/token.h"
+#include "core/crypto/join_secret.h"
 #include "core/leader/leadership.h"
 #include "core/records/txn.h"
 #include "core/trust/trust.h"
@@ -14,6 +14,7 @@
 
 #define TTL_DEFAULT_S 3600
 #define TTL_MAX_S     (7 * 86400)
+#define NEVER_MS      INT64_C(253402300799000) /* the end of the year 9999 */
 #define RENAME_HINT                                                                                                            \
 	"to replace a lost host, remove it first (`mha-shell node remove NAME`); nodes cannot be renamed: remove the old "     \
 	"name and add the new one"
@@ -22,6 +23,8 @@ struct invite_job {
 	struct http_request *http;
 	struct token token;
 	int64_t expires_ms;
+	char hash[65];
+	bool is_derived; /* from a shared secret, by the caller */
 };
 
 static void free_job(struct invite_job *j)
@@ -42,7 +45,7 @@ static void invited(void *arg, const struct err *e, const char *result)
 	} else if (e->code != ERR_OK) {
 		api_error(j->http, e->code, e->text, NULL);
 	} else {
-		text = token_format(&j->token);
+		text = j->is_derived ? mem_strdup("") : token_format(&j->token);
 		api_json(j->http, 200,
 		         json_pack("{s:s,s:s,s:s,s:s}", "node", j->token.node, "role", j->token.role, "token", text,
 		                   "expires_at", clock_format_wall(j->expires_ms, when)));
@@ -78,8 +81,6 @@ static int fill_token(struct token *t, struct err *e)
 	str_copy(t->uuid, sizeof t->uuid, this_node->member.uuid);
 	str_copy(t->mode, sizeof t->mode, this_node->config->tls.mode);
 	list_addresses(t);
-	random_hex(8, t->id);
-	random_hex(32, t->secret);
 	if (!trust_is_managed())
 		return ERR_OK;
 	rc = pki_describe(trust_first_ca(), &ca, e);
@@ -91,11 +92,12 @@ static int fill_token(struct token *t, struct err *e)
 /* Earlier invitations of the same name end with this one. */
 static void record(struct invite_job *j)
 {
-	char hash[65], event[160], when[32];
+	char event[160], when[32];
 	struct buf sql = {0};
 
-	token_hash(j->token.secret, j->token.node[0] != '\0', hash);
 	txn_begin(&sql);
+	if (j->is_derived) /* the same token would admit a removed node again */
+		txn_require(&sql, "NOT EXISTS (SELECT 1 FROM roster WHERE name = ?)", j->token.node);
 	txn_require(&sql,
 	            "NOT EXISTS (SELECT 1 FROM roster WHERE name = ? AND removed_at = 0) AND NOT EXISTS (SELECT 1 FROM node "
 	            "WHERE name = ?)",
@@ -103,11 +105,31 @@ static void record(struct invite_job *j)
 	sql_add(&sql, "DELETE FROM secret_join WHERE (node = ? AND node != '') OR expires_at < ?;", j->token.node,
 	        clock_wall_ms());
 	sql_add(&sql, "INSERT INTO secret_join (id, node, role, secret_hash, expires_at) VALUES (?, ?, ?, ?, ?);", j->token.id,
-	        j->token.node, j->token.role, hash, j->expires_ms);
+	        j->token.node, j->token.role, j->hash, j->expires_ms);
 	snprintf(event, sizeof event, "created a join token for %s%s (%s), valid until %s",
 	         j->token.node[0] != '\0' ? "node " : "a new node", j->token.node, j->token.role,
 	         clock_format_wall(j->expires_ms, when));
 	txn_submit(&sql, event, NULL, invited, j);
+}
+
+/* A derived token does not expire, because the clock of a new host may be set at any moment. */
+static int choose_secret(struct invite_job *j, const json_t *body, struct err *e)
+{
+	const char *proof = object_text(body, "proof"), *hash = object_text(body, "hash");
+
+	j->is_derived = json_object_get(body, "proof") != NULL;
+	if (!j->is_derived) {
+		random_hex(8, j->token.id);
+		random_hex(32, j->token.secret);
+		token_hash(j->token.secret, j->token.node[0] != '\0', j->hash);
+		return ERR_OK;
+	}
+	if (j->token.node[0] == '\0' || strlen(proof) != JOIN_SECRET_ID_LEN || strlen(hash) != sizeof j->hash - 1)
+		return err_set(e, ERR_INVAL, "a derived join token needs a name, a proof of 32 digits and a hash of 64");
+	str_copy(j->token.id, sizeof j->token.id, proof);
+	str_copy(j->hash, sizeof j->hash, hash);
+	j->expires_ms = NEVER_MS;
+	return ERR_OK;
 }
 
 static int read_body(struct invite_job *j, const json_t *body, struct err *e)
@@ -127,7 +149,7 @@ static int read_body(struct invite_job *j, const json_t *body, struct err *e)
 	str_copy(j->token.node, sizeof j->token.node, name);
 	str_copy(j->token.role, sizeof j->token.role, role);
 	j->expires_ms = clock_wall_ms() + ttl_s * 1000;
-	return ERR_OK;
+	return choose_secret(j, body, e);
 }
 
 void api_invite(struct http_request *r, const json_t *body)

@@ -4,9 +4,10 @@
 #include "core/api/routes/handlers.h"
 
 #include "core/api/request/audit.h"
+#include "core/api/request/rows.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
-#include "core/crypto/token.h"
+#include "core/crypto/join_secret.h"
 #include "core/host/nodes.h"
 #include "core/jobs/join_layout.h"
 #include "core/records/txn.h"
@@ -316,11 +317,30 @@ static int read_body(struct join_job *j, const json_t *body, struct err *e)
 	return ERR_OK;
 }
 
+/* All of this is public: the node's certificate shows the same identity, and the proof admits no host (ADR 0072). */
+static void looked_up(void *arg, const struct store_answer *got)
+{
+	json_auto_t *row = NULL;
+	struct pki_info ca;
+
+	if (!api_has_answer(arg, got))
+		return;
+	if (!trust_is_managed() || pki_describe(trust_first_ca(), &ca, NULL) != ERR_OK) {
+		api_error(arg, ERR_REFUSED, "a shared secret requires tls mode managed", "use `mha-shell node add`");
+		return;
+	}
+	if (PQntuples(got->res) == 1)
+		row = records_value(got);
+	api_json(arg, 200,
+	         json_pack("{s:s,s:s,s:s,s:s,s:s}", "cluster", this_node->config->cluster, "uuid", this_node->member.uuid, "ca",
+	                   ca.fingerprint, "role", object_text(row, "role"), "proof", object_text(row, "id")));
+}
+
 void api_join(struct http_request *r)
 {
 	struct err e = ERR_INIT;
 	struct join_job *j;
-	json_t *body;
+	json_auto_t *body = NULL;
 
 	if (!audit_has_begun(r) && is_flooding(http_from(r), clock_now_ms())) {
 		api_json(r, 429, json_pack("{s:s,s:s}", "error", "refused", "message", "too many attempts: wait a second"));
@@ -329,6 +349,13 @@ void api_join(struct http_request *r)
 	body = api_body(r);
 	if (body == NULL)
 		return;
+	if (str_is_name(object_text(body, "lookup"))) {
+		records_query(sql_bind("SELECT json_object('id', id, 'role', role) FROM secret_join WHERE node = ? AND "
+		                       "length(id) = ? AND used_at = 0 AND expires_at > 0",
+		                       object_text(body, "lookup"), JOIN_SECRET_ID_LEN),
+		              READ_MS, looked_up, r);
+		return;
+	}
 	j = mem_alloc(sizeof *j);
 	j->http = r;
 	if (read_body(j, body, &e) != ERR_OK) {
@@ -340,5 +367,4 @@ void api_join(struct http_request *r)
 		                       j->id),
 		              READ_MS, invitation_read, j);
 	}
-	json_decref(body);
 }

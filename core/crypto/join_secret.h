@@ -1,0 +1,18 @@
+/* The secret that the hosts of an unattended set-up share, and the join tokens that are derived from it (ADR 0072). */
+#ifndef CRYPTO_JOIN_SECRET_H
+#define CRYPTO_JOIN_SECRET_H
+
+#include "core/crypto/token.h"
+
+#define JOIN_SECRET_BYTES  4096
+#define JOIN_SECRET_ID_LEN 32 /* the id of a random token is shorter */
+
+/* Reads a file or a pipe in ASCII, UTF-8 or UTF-16, without white space and comments. ERR_INVAL: it is unreadable or weak. The
+ * caller wipes ret, also after a failure. */
+int join_secret_read(const char *path, char ret[JOIN_SECRET_BYTES], struct err *e) MUST_USE;
+
+/* Computes t's id and secret from its cluster, uuid, ca, node and role. The id is public: it proves that a holder of the shared
+ * secret has chosen these five. */
+void join_secret_derive(const char *secret, struct token *t);
+
+#endif

@@ -1,0 +1,201 @@
+#include "core/setup/unattended.h"
+
+#include "core/base/clock.h"
+#include "core/base/object.h"
+#include "core/config/roster.h"
+#include "core/os/resolve.h"
+#include "core/setup/join_http.h"
+#include "core/setup/local_api.h"
+#include "core/setup/plan.h"
+#include "core/setup/system/dialog.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+static void derive(const char *secret, const json_t *identity, struct token *t)
+{
+	str_copy(t->cluster, sizeof t->cluster, object_text(identity, "cluster"));
+	str_copy(t->uuid, sizeof t->uuid, object_text(identity, "uuid"));
+	str_copy(t->ca, sizeof t->ca, object_text(identity, "ca"));
+	join_secret_derive(secret, t);
+}
+
+/* --- the first host --- */
+
+static int add_host(struct unattended *u, char *text, struct err *e)
+{
+	struct token *t = &u->hosts[u->count];
+	char *name = strsep(&text, ":");
+
+	name_fold_host(name);
+	name_fold(text);
+	if (u->count == CONFIG_NODES_MAX)
+		return err_set(e, ERR_INVAL, "--hosts: a cluster has at most %d nodes", CONFIG_NODES_MAX);
+	if (!str_is_name(name) || (text != NULL && !str_is_one_of(text, "data|arbiter")))
+		return err_set(e, ERR_INVAL, "--hosts: invalid entry \"%.80s\": give node names, such as n2,n3:arbiter", name);
+	str_copy(t->node, sizeof t->node, name);
+	str_copy(t->role, sizeof t->role, text != NULL ? text : "data");
+	u->count++;
+	return ERR_OK;
+}
+
+int unattended_read(struct unattended *u, const struct setup_options *o, struct err *e)
+{
+	char *list = mem_strdup(o->hosts != NULL ? o->hosts : ""), *rest = list, *host;
+	int rc = ERR_OK;
+
+	while (rc == ERR_OK && (host = strsep(&rest, ", \t\r\n")) != NULL)
+		if (host[0] != '\0')
+			rc = add_host(u, host, e);
+	free(list);
+	if (rc != ERR_OK || (o->secret_file == NULL && o->hosts == NULL))
+		return rc;
+	if (o->secret_file == NULL || u->count == 0)
+		return err_set(e, ERR_INVAL,
+		               "give both --secret-file and --hosts, which names the hosts that the secret admits");
+	return join_secret_read(o->secret_file, u->secret, e);
+}
+
+static bool was_admitted(const struct roster *r, const char *name)
+{
+	for (unsigned i = 0; i < r->count; i++)
+		if (strcmp(r->nodes[i].name, name) == 0)
+			return true;
+	return false;
+}
+
+static int invite(const struct progress *p, const struct token *t, struct err *e)
+{
+	json_auto_t *body = NULL;
+	char hash[sizeof t->secret];
+
+	token_hash(t->secret, true, hash);
+	body = json_pack("{s:s,s:s,s:s,s:s}", "name", t->node, "role", t->role, "proof", t->id, "hash", hash);
+	dialog_say("the secret admits node %s (%s)", t->node, t->role);
+	return progress_post(p, "/v1/nodes", body, e);
+}
+
+int unattended_invite(struct unattended *u, const struct progress *p, struct err *e)
+{
+	json_auto_t *body = json_pack("{s:s}", "lookup", p->config->node);
+	json_auto_t *identity = NULL;
+	struct roster roster;
+	int rc = roster_load(p->config, &roster, e);
+
+	if (rc == ERR_OK)
+		rc = local_api_call(p->config, "/v1/join", body, &identity, e);
+	for (struct token *t = u->hosts; rc == ERR_OK && t < u->hosts + u->count; t++) {
+		if (was_admitted(&roster, t->node))
+			continue;
+		derive(u->secret, identity, t);
+		rc = invite(p, t, e);
+	}
+	return rc;
+}
+
+/* --- a joining host --- */
+
+/* *ret is returned, also after a failure. The host's name may not resolve until it has booted. */
+static int look_up(const char *host, uint16_t port, struct token *t, json_t **ret, struct err *e)
+{
+	char address[INET6_ADDRSTRLEN];
+
+	if (resolve_address(host, address, e) != ERR_OK)
+		return e->code = resolve_is_host_name(host) ? ERR_UNREACHABLE : ERR_INVAL;
+	snprintf(t->addresses[0], sizeof t->addresses[0], strchr(address, ':') != NULL ? "[%s]:%u" : "%s:%u", address, port);
+	t->address_count = 1;
+	if (join_look_up(t, ret, e) != ERR_OK)
+		return e->code;
+	if (object_text(*ret, "proof")[0] != '\0')
+		return ERR_OK;
+	return err_set(e, ERR_REFUSED,
+	               "the cluster does not expect a node \"%s\": `mhad init` has not finished, its --hosts lacks this name, "
+	               "or the name was admitted before and needs a token from `mha-shell node add`",
+	               t->node);
+}
+
+/* Any host could have answered. Only the proof makes the CA trusted, and all later requests verify that CA. */
+static int authenticate(const char *secret, const json_t *identity, struct token *t, struct err *e)
+{
+	str_copy(t->role, sizeof t->role, object_text(identity, "role"));
+	derive(secret, identity, t);
+	if (strcmp(t->id, object_text(identity, "proof")) != 0)
+		return err_set(e, ERR_REFUSED,
+		               "%s is not trusted: it was not set up with the same secret; compare the files on both hosts",
+		               t->addresses[0]);
+	return ERR_OK;
+}
+
+static int wait_for_cluster(const struct setup_options *o, uint16_t port, const char *secret, struct token *t, struct err *e)
+{
+	int64_t deadline_ms = clock_now_ms() + o->timeout_ms;
+	struct err shown = ERR_INIT;
+
+	for (;;) {
+		json_auto_t *identity = NULL;
+		int rc = look_up(o->token[0], port, t, &identity, e);
+
+		if (rc == ERR_OK)
+			return authenticate(secret, identity, t, e);
+		if (rc == ERR_INVAL || clock_now_ms() >= deadline_ms)
+			return rc;
+		if (strcmp(shown.text, e->text) != 0)
+			dialog_say("waiting for %s: %s", o->token[0], e->text);
+		shown = *e;
+		sleep(1);
+	}
+}
+
+static int describe_member(const char *host, const struct config *c, const struct roster *r, struct token *t, struct err *e)
+{
+	char address[INET6_ADDRSTRLEN];
+
+	if (resolve_address(host, address, e) != ERR_OK)
+		return e->code;
+	str_copy(t->cluster, sizeof t->cluster, c->cluster);
+	str_copy(t->uuid, sizeof t->uuid, r->uuid);
+	str_copy(t->role, sizeof t->role, c->role);
+	for (unsigned i = 0; i < r->count; i++)
+		if (resolve_is_same(r->nodes[i].address, address))
+			return ERR_OK;
+	return err_set(e, ERR_REFUSED, "this host is already a member of cluster %s, which has no node at %s", c->cluster,
+	               address);
+}
+
+static int find_token(const struct setup_options *o, const char *secret, struct token *t, struct err *e)
+{
+	struct plan *p = plan_new(o);
+	struct config *c = NULL;
+	struct roster roster;
+	int rc;
+
+	if (access(o->config, F_OK) == 0)
+		rc = config_load_fresh(o->config, &c, e);
+	else if ((rc = plan_check_host(e)) == ERR_OK)
+		rc = plan_choose_name(p, NULL, e);
+	str_copy(t->node, sizeof t->node, c != NULL ? c->node : p->node);
+	str_copy(t->mode, sizeof t->mode, "managed");
+	if (c != NULL && roster_load(c, &roster, NULL) == ERR_OK)
+		rc = describe_member(o->token[0], c, &roster, t, e);
+	else if (rc == ERR_OK)
+		rc = wait_for_cluster(o, c != NULL ? c->ports.peer : p->ports.peer, secret, t, e);
+	config_free(c);
+	plan_free(p);
+	return rc;
+}
+
+int unattended_token(const struct setup_options *o, struct token *t, struct err *e)
+{
+	char secret[JOIN_SECRET_BYTES];
+	int rc;
+
+	if (o->token[1] != NULL || token_parse(o->token[0], t, NULL) == ERR_OK)
+		return err_set(e, ERR_INVAL, "with --secret-file, give the address or name of the first host, and no token");
+	rc = join_secret_read(o->secret_file, secret, e);
+	if (rc == ERR_OK)
+		rc = find_token(o, secret, t, e);
+	explicit_bzero(secret, sizeof secret);
+	return rc;
+}
