@@ -145,7 +145,7 @@ paths:
       requestBody:
         content:
           application/json:
-            schema: {type: object, properties: {name: {type: string}, role: {type: string}, ttl_s: {type: integer}}}
+            schema: {type: object, properties: {name: {type: string}, role: {type: string}, ttl_s: {type: integer}, proof: {type: string, description: "used by mhad init: the id of a token derived from a shared secret; the response's token is then empty"}, hash: {type: string, description: with proof; the hash of that token's secret}}}
       responses:
         "200":
           description: success
@@ -451,13 +451,13 @@ paths:
       requestBody:
         content:
           application/json:
-            schema: {type: object, required: [name, role], properties: {name: {type: string}, role: {type: string, enum: [read, operate, admin]}, ttl_s: {type: integer}}}
+            schema: {type: object, required: [name, role], properties: {name: {type: string}, role: {type: string, enum: [read, operate, admin]}, ttl_s: {type: integer}, if_not_exists: {type: boolean, description: answer 409 instead of revoking a token of this name}}}
       responses:
         "200":
           description: success
           content:
             application/json:
-              schema: {type: object, required: [version, name, role, token, expires_at], properties: {version: {type: integer}, name: {type: string}, role: {type: string}, token: {type: string}, expires_at: {type: string}}}
+              schema: {type: object, required: [version, name, role, token, expires_at], properties: {version: {type: integer}, name: {type: string}, role: {type: string}, token: {type: string}, expires_at: {type: string}, replaced: {type: boolean, description: an old token of this name was revoked}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/tokens/drop:
     post:
@@ -604,13 +604,13 @@ paths:
       requestBody:
         content:
           application/json:
-            schema: {type: object, required: [id, secret], properties: {id: {type: string}, secret: {type: string}, preview: {type: boolean, description: "only return the layout; the token stays unused. Otherwise address, role and the ports are required"}, node: {type: string, description: required if the token names no node}, request: {type: string}, address: {type: string}, role: {type: string}, failure_domain: {type: string}, peer_port: {type: integer}, raft_port: {type: integer}, sql_port: {type: integer}}}
+            schema: {type: object, properties: {lookup: {type: string, description: "a node name: only return cluster, uuid, ca (the fingerprint), role and proof. Otherwise id and secret are required"}, id: {type: string}, secret: {type: string}, preview: {type: boolean, description: "only return the layout; the token stays unused. Otherwise address, role and the ports are required"}, node: {type: string, description: required if the token names no node}, request: {type: string}, address: {type: string}, role: {type: string}, failure_domain: {type: string}, peer_port: {type: integer}, raft_port: {type: integer}, sql_port: {type: integer}}}
       responses:
         "200":
           description: success
           content:
             application/json:
-              schema: {type: object, required: [version], properties: {version: {type: integer}, layout: {type: object, description: "only with preview, instead of the other fields: the nodes, ports, groups and VIPs, and the leader's engines and instances"}, cert: {type: string}, ca: {type: string}, uuid: {type: string}, profile: {type: string}}}
+              schema: {type: object, required: [version], properties: {version: {type: integer}, layout: {type: object, description: "only with preview, instead of the other fields: the nodes, ports, groups and VIPs, and the leader's engines and instances"}, cert: {type: string}, ca: {type: string}, uuid: {type: string}, profile: {type: string}, cluster: {type: string}, role: {type: string}, proof: {type: string, description: empty unless a shared secret admits the node}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/nodes/{node}/maintenance:
     parameters: [{$ref: "#/components/parameters/node"}]

@@ -5,6 +5,7 @@
 #include "shell/commands/backup.h"
 #include "shell/commands/check.h"
 #include "shell/commands/commands.h"
+#include "shell/commands/existing.h"
 #include "shell/dump/store_export.h"
 #include "shell/dump/store_import.h"
 #include "shell/term/interrupt.h"
@@ -19,7 +20,8 @@
 #define CLEAR_SCREEN   "\033[H\033[J"
 
 static const struct command commands[] = {
-        {"cluster", "init", "", "create a new cluster on this node (run once)", 0, 0, OPT_RESTORE, cluster_init},
+        {"cluster", "init", "", "create a new cluster on this node (run once)", 0, 0, OPT_RESTORE | OPT_IF_NOT_EXISTS,
+         cluster_init},
         {"cluster", "status", "", "show the health, alerts, leader, nodes, VIPs and groups", 0, 0, OPT_WATCH, cluster_status},
         {"cluster", "check", "", "report the health as a monitoring plugin: exit status 0 ok, 1 degraded, 2 down, 3 unknown", 0,
          0, 0, cluster_check},
@@ -32,7 +34,8 @@ static const struct command commands[] = {
          cluster_stop},
         {"cluster", "start", "", "start the groups that `cluster stop` has stopped", 0, 0, 0, cluster_start},
         {"node", "list", "", "list nodes and when each was last seen", 0, 0, OPT_WATCH, node_list},
-        {"node", "add", "[NODE]", "create a join token for `mhad join` on a new host", 0, 1, OPT_ROLE | OPT_TTL, node_add},
+        {"node", "add", "[NODE]", "create a join token for `mhad join` on a new host", 0, 1,
+         OPT_ROLE | OPT_TTL | OPT_IF_NOT_EXISTS, node_add},
         {"node", "remove", "NODE", "remove a node permanently, even if it is offline", 1, 1, 0, node_remove},
         {"node", "keep", "NODE", "cancel a pending node removal", 1, 1, 0, node_keep},
         {"node", "move", "NODE ADDRESS", "change the address of a stopped node", 2, 2, 0, node_move},
@@ -43,7 +46,7 @@ static const struct command commands[] = {
         {"group", "list", "", "list groups and their operations in progress", 0, 0, OPT_WATCH, group_list},
         {"group", "create", "GROUP [NODE]",
          "create a group; NODE is its first primary, and an existing database there is adopted", 1, 2,
-         OPT_ENGINE | OPT_PORT | OPT_VIP | OPT_FORCE | OPT_NO_WAIT, group_create},
+         OPT_ENGINE | OPT_PORT | OPT_VIP | OPT_FORCE | OPT_NO_WAIT | OPT_IF_NOT_EXISTS, group_create},
         {"group", "remove", "GROUP", "stop a group's servers and remove it with its VIPs; the data is kept", 1, 1, OPT_NO_WAIT,
          group_remove},
         {"group", "stop", "GROUP", "stop a group's servers cleanly until `group start`", 1, 1, 0, group_stop},
@@ -77,7 +80,7 @@ static const struct command commands[] = {
          OPT_TIME | OPT_BACKUP | OPT_POSITION | OPT_LATEST | OPT_UNDO | OPT_AS | OPT_ENGINE | OPT_PORT | OPT_VIP | OPT_NO_WAIT,
          group_restore},
         {"backup", "init", "REPOSITORY", "back up all groups and the store to a directory, SFTP or S3", 1, 1,
-         OPT_CREDENTIALS | OPT_SET | OPT_FORCE | OPT_NO_WAIT, backup_init},
+         OPT_CREDENTIALS | OPT_SET | OPT_FORCE | OPT_NO_WAIT | OPT_IF_NOT_EXISTS, backup_init},
         {"backup", "list", "[GROUP]", "list the backups and the restorable ranges", 0, 1, OPT_WATCH, backup_list},
         {"backup", "create", "[GROUP]", "take a base backup now", 0, 1, OPT_NO_WAIT, backup_create},
         {"backup", "drill", "[GROUP]", "restore into a scratch server and check it", 0, 1, OPT_NO_WAIT, backup_drill},
@@ -102,29 +105,32 @@ static const struct command commands[] = {
          store_export},
         {"vip", "list", "", "list VIPs and the nodes that hold them", 0, 0, OPT_WATCH, vip_list},
         {"vip", "add", "ADDRESS GROUP|replica:GROUP|leader",
-         "add a VIP that follows a group's primary, one of its replicas or the leader", 2, 2, OPT_NO_WAIT, vip_add},
+         "add a VIP that follows a group's primary, one of its replicas or the leader", 2, 2, OPT_NO_WAIT | OPT_IF_NOT_EXISTS,
+         vip_add},
         {"vip", "remove", "ADDRESS", "remove a VIP and disconnect its clients", 1, 1, OPT_NO_WAIT, vip_remove},
         {"cert", "show", "", "list issued certificates", 0, 0, OPT_WATCH, cert_show},
         {"cert", "rotate", "[NODE]", "renew the certificate of one node or all nodes, without downtime", 0, 1, OPT_NO_WAIT,
          cert_rotate},
-        {"cert", "issue", "NAME", "issue an administrator certificate", 1, 1, OPT_OUT | OPT_DAYS, cert_issue},
+        {"cert", "issue", "NAME", "issue an administrator certificate", 1, 1, OPT_OUT | OPT_DAYS | OPT_IF_NOT_EXISTS,
+         cert_issue},
         {"cert", "revoke", "SERIAL", "revoke a certificate", 1, 1, 0, cert_revoke},
         {"alert", "list", "", "list firing and recently resolved alerts", 0, 0, OPT_WATCH, alert_list},
         {"alert", "ack", "ID", "acknowledge an alert", 1, 1, 0, alert_ack},
         {"alert", "rules", "", "list alert rules", 0, 0, 0, alert_rules},
         {"alert", "rule", "NAME [EXPRESSION]",
-         "set a rule, such as \"mha_replica_lag_bytes > 16MB for 2m critical\"; omit EXPRESSION to remove it", 1, 2, 0,
-         alert_rule},
+         "set a rule, such as \"mha_replica_lag_bytes > 16MB for 2m critical\"; omit EXPRESSION to remove it", 1, 2,
+         OPT_IF_NOT_EXISTS, alert_rule},
         {"alert", "sinks", "", "list alert destinations", 0, 0, 0, alert_sinks},
         {"alert", "sink", "NAME [URL|syslog|command]",
-         "send alerts to a webhook, syslog or the on_alert hook; omit the target to remove the sink", 1, 2, 0, alert_sink},
+         "send alerts to a webhook, syslog or the on_alert hook; omit the target to remove the sink", 1, 2, OPT_IF_NOT_EXISTS,
+         alert_sink},
         {"token", "list", "", "list API tokens", 0, 0, OPT_WATCH, token_list},
-        {"token", "add", "NAME", "create an API token; --role read (default), operate or admin", 1, 1, OPT_ROLE | OPT_TTL,
-         token_add},
+        {"token", "add", "NAME", "create an API token; --role read (default), operate or admin", 1, 1,
+         OPT_ROLE | OPT_TTL | OPT_IF_NOT_EXISTS, token_add},
         {"token", "drop", "NAME", "revoke an API token", 1, 1, 0, token_drop},
         {"user", "list", "", "list SQL users", 0, 0, OPT_WATCH, user_list},
-        {"user", "add", "NAME", "create an SQL user; prompts for the password or reads it from standard input", 1, 1, 0,
-         user_add},
+        {"user", "add", "NAME", "create an SQL user; prompts for the password or reads it from standard input", 1, 1,
+         OPT_IF_NOT_EXISTS, user_add},
         {"user", "passwd", "NAME", "change a user's password", 1, 1, 0, user_passwd},
         {"user", "grant", "NAME PRIVILEGE", "grant readonly, readwrite or admin on --database, or superuser", 2, 2, 0,
          user_grant},
@@ -368,7 +374,7 @@ static enum shell_exit run_once(struct shell *sh, const struct options *o, const
 	int rc;
 
 	sh->exit_code = SHELL_OK;
-	rc = c->run(sh, o, args, &e);
+	rc = (o->given & OPT_IF_NOT_EXISTS) != 0 ? existing_run(c->run, sh, o, args, &e) : c->run(sh, o, args, &e);
 	return rc != ERR_OK ? shell_report(sh, &e) : (enum shell_exit)sh->exit_code;
 }
 

@@ -85,11 +85,20 @@ static int make_body(const struct options *o, const char *node, json_t **ret, st
 	return ERR_OK;
 }
 
+int group_create_wait(struct shell *sh, const char *name, struct err *e)
+{
+	struct creation c = {.name = name};
+	struct poll p = {.path = "/v1/groups", .limit_ms = LIMIT_MS, .look = look, .arg = &c, .what = "the creation"};
+	int rc = poll_until_finished(sh, &p, e);
+
+	if (rc == ERR_IO)
+		shell_hint(sh, "fix the cause; the creation is retried automatically");
+	return rc;
+}
+
 int group_create(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
 	char path[128], name[65];
-	struct creation c = {.name = name};
-	struct poll p = {.path = "/v1/groups", .limit_ms = LIMIT_MS, .look = look, .arg = &c, .what = "the creation"};
 	json_t *body = NULL;
 	int rc = make_body(o, args[1], &body, e);
 
@@ -100,8 +109,5 @@ int group_create(struct shell *sh, const struct options *o, const char *const *a
 	rc = api_post(sh, path, body, NULL, e);
 	if (rc != ERR_OK || o->no_wait)
 		return rc;
-	rc = poll_until_finished(sh, &p, e);
-	if (rc == ERR_IO)
-		shell_hint(sh, "fix the cause; the creation is retried automatically");
-	return rc;
+	return group_create_wait(sh, name, e);
 }

@@ -64,8 +64,13 @@ int token_add(struct shell *sh, const struct options *o, const char *const *args
 {
 	json_t *body = json_pack("{s:s,s:s}", "name", args[0], "role", o->role != NULL ? o->role : "read");
 	json_auto_t *reply = NULL;
-	int rc = create_token(sh, "/v1/tokens/add", body, o->ttl, "3650d", &reply, e);
+	int rc;
 
+	if (o->if_not_exists)
+		json_object_set_new(body, "if_not_exists", json_true());
+	rc = create_token(sh, "/v1/tokens/add", body, o->ttl, "3650d", &reply, e);
+	if (rc == ERR_OK && api_bool(reply, "replaced"))
+		shell_say("warning: this revokes the old API token %s; --if-not-exists keeps an existing token", args[0]);
 	if (rc == ERR_OK)
 		shell_say("this API token is shown only once; enter it on the status page (https://NODE:7400/), send it as "
 		          "\"Authorization: Bearer ...\", or set $MHA_TOKEN for mha-shell");

@@ -72,6 +72,8 @@ static const struct option_row rows[] = {
          "for a node: data (default) or arbiter; for an API token: read (default), operate or admin", TEXT(role)},
         {OPT_TTL, 0, 1, "--ttl", "TIME", "token lifetime, such as 90s, 30m, 1h or 2d (default for a join token: 1h)",
          TEXT(ttl)},
+        {OPT_IF_NOT_EXISTS, 0, 0, "--if-not-exists", "", "succeed without a change if the same thing exists already",
+         FLAG(if_not_exists)},
         {OPT_OUT, 0, 1, "--out", "DIR", "output directory", TEXT(out_dir)},
         {OPT_DAYS, 0, 1, "--days", "N", "validity in days (default: the cluster policy)", CHECKED},
         {OPT_SET, 0, 1, "--set", "NAME=VALUE", "set a parameter, or remove it with NAME= (repeatable)", CHECKED},

@@ -55,6 +55,8 @@ enum option_bit {
 #define OPT_UNDO        (UINT64_C(1) << 36)
 #define OPT_AS          (UINT64_C(1) << 37)
 
+#define OPT_IF_NOT_EXISTS (UINT64_C(1) << 40)
+
 /* Taken by every command. */
 #define OPT_GLOBAL                                                                                                             \
 	(OPT_NODE | OPT_FORMAT | OPT_YES | OPT_DATABASE | OPT_USER | OPT_SQL_HOST | OPT_SQL_PORT | OPT_HELP | OPT_VERSION |    \
@@ -73,6 +75,7 @@ struct options {
 	const char *confirm; /* the name that a forced failover asks for */
 	const char *role, *ttl, *out_dir;
 	unsigned days; /* 0: not said */
+	bool if_not_exists;
 	const char *restore;
 	const char *credentials, *time, *backup, *position, *as;
 	const char *engine, *port, *vip;

@@ -20,6 +20,7 @@ struct token_job {
 	char name[NAME_SIZE], role[16];
 	char token[80]; /* "": it was dropped */
 	int64_t expires_ms;
+	bool is_new_only;
 };
 
 static json_t *when(int64_t ms)
@@ -52,19 +53,21 @@ static void changed(void *arg, const struct err *e, const char *result)
 	struct token_job *j = arg;
 	char text[128];
 
-	(void)result;
 	known_forget();
 	snprintf(text, sizeof text, "API token \"%s\" does not exist, or the leader has just changed", j->name);
 	if (j->token[0] == '\0' && e->code == ERR_REFUSED)
 		api_error(j->http, ERR_NOTFOUND, text, "see `mha-shell token list`");
+	else if (j->is_new_only && e->code == ERR_REFUSED)
+		api_errorf(j->http, ERR_EXISTS, NULL, "API token \"%s\" already exists, or the leader has just changed",
+		           j->name);
 	else if (e->code != ERR_OK)
 		api_error(j->http, e->code, e->text, "see `mha-shell token list`");
 	else if (j->token[0] == '\0')
 		api_json(j->http, 200, json_pack("{s:s}", "name", j->name));
 	else
 		api_json(j->http, 200,
-		         json_pack("{s:s,s:s,s:s,s:o}", "name", j->name, "role", j->role, "token", j->token, "expires_at",
-		                   when(j->expires_ms)));
+		         json_pack("{s:s,s:s,s:s,s:o,s:b}", "name", j->name, "role", j->role, "token", j->token, "expires_at",
+		                   when(j->expires_ms), "replaced", strcmp(result, "1") == 0));
 	explicit_bzero(j->token, sizeof j->token);
 	free(j);
 }
@@ -83,6 +86,7 @@ static int read_body(struct token_job *j, const json_t *body, struct err *e)
 		return err_set(e, ERR_INVAL, "ttl_s must be between 1 and %lld seconds", TTL_MAX_S);
 	str_copy(j->name, sizeof j->name, name);
 	str_copy(j->role, sizeof j->role, role);
+	j->is_new_only = json_is_true(json_object_get(body, "if_not_exists"));
 	j->expires_ms = ttl != NULL ? clock_wall_ms() + ttl_s * 1000 : 0;
 	return ERR_OK;
 }
@@ -91,7 +95,7 @@ static int read_body(struct token_job *j, const json_t *body, struct err *e)
 void api_tokens_add(struct http_request *r, const json_t *body)
 {
 	struct token_job *j = mem_alloc(sizeof *j);
-	char hash[65], event[200];
+	char hash[65], event[200], revocation[80];
 	struct err e = ERR_INIT;
 	struct buf sql = {0};
 
@@ -105,12 +109,21 @@ void api_tokens_add(struct http_request *r, const json_t *body)
 	random_hex(32, j->token + 4);
 	digest_hex(j->token, hash);
 	txn_begin(&sql);
+	if (j->is_new_only)
+		txn_require(&sql, "NOT EXISTS (SELECT 1 FROM secret_token WHERE name = ?)", j->name);
+	snprintf(revocation, sizeof revocation, "revoked the old API token %s", j->name);
+	sql_add(&sql,
+	        "INSERT INTO event (at, generation, severity, group_name, text) SELECT ?, ?, 'info', '', ? FROM secret_token "
+	        "WHERE name = ?;",
+	        clock_wall_ms(), this_node->generation, revocation, j->name);
 	sql_add(&sql,
 	        "INSERT OR REPLACE INTO secret_token (name, role, hash, created_at, expires_at, created_by) VALUES (?, ?, ?, "
 	        "?, ?, ?);",
 	        j->name, j->role, hash, clock_wall_ms(), j->expires_ms, http_name(r));
 	snprintf(event, sizeof event, "created API token %s with role %s, requested by %.40s", j->name, j->role, http_name(r));
-	txn_submit(&sql, event, NULL, changed, j);
+	txn_submit(&sql, event,
+	           sql_bind("SELECT count(*) FROM event WHERE id = (SELECT max(id) - 1 FROM event) AND text = ?", revocation),
+	           changed, j);
 }
 
 void api_tokens_drop(struct http_request *r, const json_t *body)
