@@ -1,0 +1,39 @@
+# Sets up a cluster on the hosts of the inventory group mha4rdb, which have the packages installed. See docs/automation.md.
+#
+#   ansible-playbook -i inventory -e mha_vip=10.77.0.100 -e mha_secret_file=$PWD/cluster.secret ansible.yaml
+- name: Set up an mha4rdb cluster
+  hosts: mha4rdb
+  become: true
+  gather_facts: false
+  any_errors_fatal: true
+  vars:
+    first: "{{ groups.mha4rdb[0] }}"
+    members: "{% for host in groups.mha4rdb %}{{ host }}:{{ hostvars[host].mha_role | default('data') }},{% endfor %}"
+    init: >-
+      init --vip {{ mha_vip }} --engine {{ mha_engine | default('postgresql') }} --hosts {{ members }}
+      {{ mha_init_options | default('') }}
+    join: "join {{ hostvars[first].mha_address | default(hostvars[first].ansible_host) | default(first) }}"
+  tasks:
+    # The secret arrives on standard input. no_log keeps it out of the logs, so the next task shows the errors.
+    - name: Create or join the cluster
+      ansible.builtin.command:
+        cmd: >-
+          mhad {{ init if inventory_hostname == first else join }} --name {{ inventory_hostname }}
+          {{ '--address ' + mha_address if mha_address is defined else '' }} --secret-file /dev/stdin --stop-existing
+        stdin: "{{ lookup('ansible.builtin.file', mha_secret_file) }}"
+      register: mhad
+      no_log: true
+      failed_when: false
+      changed_when: mhad.stderr is search('^(creating|joining|starting|the secret admits) ', multiline=true)
+
+    - name: Report a failure
+      ansible.builtin.fail:
+        msg: "{{ mhad.stderr or mhad.msg }}"
+      when: mhad is not skipped and mhad.rc != 0
+
+    - name: Add a VIP for reads from replicas
+      ansible.builtin.command: mha-shell --format json vip add {{ mha_read_vip }} replica:main --if-not-exists
+      when: mha_read_vip is defined
+      run_once: true
+      register: vip
+      changed_when: vip.rc == 0 and 'unchanged' not in vip.stdout | from_json

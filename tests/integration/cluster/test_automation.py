@@ -1,0 +1,185 @@
+"""docs/automation.md: set-up with a shared secret, --if-not-exists, and the Ansible playbook."""
+
+import contextlib
+import json
+import os
+import pathlib
+import re
+import shlex
+import subprocess
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from barehost import BareHost, Switch
+from guide import status
+from lab import REPO, incomplete, wait_for
+
+pytestmark = pytest.mark.lab
+USAGE, UNREACHABLE, REFUSED = 2, 3, 5
+PAGE = pathlib.Path(REPO, "docs/automation.md").read_text()
+SECRET = "7c1e90b4d2a85f36e0c947ab13d86f52a9e47b0c65d1f8239ab4e7061cd5f382"
+FILE = "/etc/cluster.secret"
+INIT = "mhad init --profile relaxed --vip none --engine none"
+JOIN = "mhad join 10.77.0.11 --secret-file " + FILE
+
+
+def save(host, content):
+    subprocess.run(host.command("install", "-m", "600", "/dev/stdin", FILE), input=content, check=True)
+
+
+@pytest.fixture(name="boot")
+def bare_hosts():
+    with contextlib.ExitStack() as stack:
+        switch = stack.enter_context(Switch())
+
+        def boot(number):
+            host = stack.enter_context(BareHost(f"n{number}"))
+            switch.plug(host, f"port{number}", f"10.77.0.{10 + number}")
+            save(host, SECRET.encode())
+            return host
+        yield boot
+
+
+def expect(host, command, code=0, reason=""):
+    done = host.call("sh", "-c", command, text="a password\n")
+    assert done.returncode == code and reason in done.stderr, f"{command}: {done.returncode}\n{done.stdout}{done.stderr}"
+    return done
+
+
+def changes(host):
+    """The requests that have succeeded."""
+    return host.run("mha-shell", "-d", "mha", "sql", "-c", "SELECT action FROM audit WHERE status = 200")
+
+
+def test_weak_secrets_and_wrong_options_are_refused(boot):
+    n1 = boot(1)
+    init = f"{INIT} --secret-file {FILE}"
+    for command, reason in [(init, "--hosts"), (INIT + " --hosts n2", "--secret-file"), (init + " --hosts 10.77.0.12", "node names"),
+                            (init + " --hosts n2:voter", "node names"), (JOIN + ".missing", "No such file"), (JOIN + " n2", "first host")]:
+        expect(n1, command, USAGE, reason)
+    for weak in ["", SECRET[:31], "a" * 64, "Password1" * 8, "0123456789abcdefghijklmnopqrstuvwxyz", "please-change-this-secret-before-you-ship",
+                 f"# {SECRET}\nchangeme\n"]:
+        save(n1, weak.encode())
+        expect(n1, init + " --hosts n2", USAGE, "too weak")
+        expect(n1, JOIN, USAGE, "too weak")
+    for content in bytes.fromhex(SECRET), SECRET.encode() * 64:
+        save(n1, content)
+        expect(n1, JOIN, USAGE, "ASCII text")
+    expect(n1, "test ! -e /etc/mha4rdb")
+
+
+@pytest.mark.long
+def test_the_secret_authenticates_both_sides_and_admits_each_name_once(boot):
+    n1, n2, n3 = boot(1), boot(2), boot(3)
+    init = f"{INIT} --secret-file {FILE} --hosts 'n1, N2.example.com, n4:arbiter, n5'"
+    expect(n2, JOIN + " --timeout 1s", UNREACHABLE, "waiting for 10.77.0.11")
+    assert "mha1." not in expect(n1, init).stdout
+    save(n2, SECRET[::-1].encode())
+    expect(n2, JOIN, REFUSED, "10.77.0.11:7400 is not trusted")
+    expect(n2, "test ! -e /etc/mha4rdb")
+    # The role is compared after the cluster has accepted the token.
+    for content in [f"{SECRET}\r\n".encode("utf-8-sig"), f"{SECRET}\r\n".encode("utf-16"), SECRET.encode("utf-16-be"),
+                    f"# clé\r\r {SECRET[:40]}\n{SECRET[40:]}\u00a0\t\n\n".encode()]:
+        save(n2, content)
+        expect(n2, JOIN + " --role arbiter", USAGE, "is for role data")
+    expect(n2, JOIN)
+    expect(n2, JOIN.replace(".11", ".13"), REFUSED, "already a member")
+    expect(n1, "mha-shell node add n5 --ttl 1s")
+    for name in "n1", "n2", "n3", "n5":
+        expect(n3, f"{JOIN} --name {name} --timeout 1s", REFUSED, f'does not expect a node "{name}"')
+    expect(n1, "mha-shell -y node remove n2")
+    expect(n1, init)
+    expect(n3, JOIN + " --name n2 --timeout 1s", REFUSED, "does not expect")
+    again = json.dumps({"name": "n2", "proof": "0" * 32, "hash": "0" * 64})
+    assert json.loads(n1.run("curl", "-s", "--unix-socket", "/run/mha4rdb/api.sock", "--json", again, "localhost/v1/nodes"))["error"] == "exists"
+    assert "n4 (arbiter)" in expect(n3, JOIN + " --name n4").stdout
+    for host in n1, n2, n3:
+        expect(host, f"grep -r {SECRET[:32]} /etc/mha4rdb /var/lib /var/log", 1)
+
+
+@pytest.mark.long
+def test_one_script_on_all_hosts(boot):
+    script = re.search(r"```sh\n(.*?)```", PAGE, re.S)[1].replace("mhad init", "mhad init --profile relaxed")
+    hosts = [boot(2), boot(3)]
+    with ThreadPoolExecutor() as pool:
+        early = [pool.submit(expect, host, f"bash -o pipefail -c {shlex.quote(f'({script}) 2>&1 | tee /run/said')}") for host in hosts]
+        wait_for("both to wait", lambda: all("waiting for" in host.run("cat", "/run/said", check=False) for host in hosts))
+        hosts.append(boot(1))
+        expect(hosts[2], script)
+        for join in early:
+            join.result()
+        wait_for("a healthy cluster", lambda: not incomplete(status(hosts[0])), 120)
+        assert len(status(hosts[0])["groups"][0]["instances"]) == 3
+        before = changes(hosts[0])
+        list(pool.map(expect, hosts, [script] * 3))
+        assert changes(hosts[0]) == before
+        for command in "token add page", "user add app", "vip add 10.77.0.101 main":
+            results = pool.map(expect, hosts, [f"mha-shell {command} --if-not-exists"] * 3)
+            assert sum("nothing was changed" in done.stderr for done in results) == 2, command
+
+
+@pytest.mark.long
+def test_commands_can_be_repeated(boot):
+    n1 = boot(1)
+    expect(n1, "mhad init --profile relaxed --vip 10.77.0.100 --engine postgresql && install -d -m 1777 /srv/backup")
+
+    def shell(command, code=0, reason=""):
+        return expect(n1, "RESTIC_PASSWORD=a-long-password mha-shell " + command, code, reason)
+
+    refusing = ["group create shop --engine postgresql --port 5440 --vip 10.77.0.102", "vip add 10.77.0.101 main", "user add App"]
+    replacing = ["token add page --role operate", "cert issue ann --out /srv/ann", "backup init /srv/backup/ --no-wait",
+                 "alert rule lag 'mha_replica_lag_bytes > 16MB for 2m critical'", "alert sink log syslog"]
+    assert "revokes" not in shell("token add brief --ttl 1s").stderr
+    for command in refusing + replacing:
+        assert "nothing was changed" not in shell(command + " --if-not-exists").stderr
+    refusing += ["cluster init", "node add N1"]
+    before = changes(n1)
+    for command in refusing + replacing:
+        assert shell(command + " --if-not-exists", 0, "nothing was changed").stdout == ""
+        assert json.loads(shell(command + " --if-not-exists -f json").stdout) == {"version": 1, "unchanged": True}
+    for command in refusing:
+        shell(command, REFUSED)
+    for command, reason in [
+        ("node add n1 --role arbiter", "role data"), ("group create shop --port 5441", "port 5440"),
+        ("group create shop --engine mariadb", "engine postgresql"), ("group create shop --vip 10.77.0.100", "without the VIP"),
+        ("group create new --engine postgresql --port 5442 --vip 10.77.0.100", "belongs to group:main"),
+        ("vip add 10.77.0.101 replica:main", "owner group:main"), ("token add page --role admin", "role operate"), ("token add brief", "expired"),
+        ("cert issue bob --out /srv/ann", "name ann"), ("backup init /srv/backup2", "go to /srv/backup"),
+        ("alert rule lag 'mha_replica_lag_bytes > 1'", "16MB"), ("alert sink log command", "another target"),
+    ]:
+        shell(command + " --if-not-exists", REFUSED, reason)
+    for command in "node add", "alert rule lag", "alert sink log", "user drop App":
+        shell(command + " --if-not-exists", USAGE)
+    assert changes(n1) == before
+    shell("token add page", 0, "revokes the old API token page")
+    assert "revokes" not in shell("token add other").stderr
+
+
+@pytest.mark.long
+def test_the_second_run_of_the_playbook_changes_nothing(boot, tmp_path):
+    hosts = [boot(1), boot(2), boot(3)]
+    (tmp_path / "inventory").write_text(re.search(r"```ini\n(.*?)```", PAGE, re.S)[1])
+    (tmp_path / "host_vars").mkdir()
+    for host in hosts:  # instead of SSH, the interpreter enters the host
+        python = tmp_path / host.name
+        python.write_text(f'#!/bin/sh\nexec {shlex.join(host.command("/usr/bin/python3"))} "$@"\n')
+        python.chmod(0o755)
+        (tmp_path / "host_vars" / host.name).write_text(f"ansible_python_interpreter: {python}\nansible_connection: local\n")
+    variables = {"mha_vip": "10.77.0.100", "mha_read_vip": "10.77.0.101", "mha_secret_file": f"{tmp_path}/secret",
+                 "mha_init_options": "--profile relaxed"}
+
+    def play(secret, code=0):
+        (tmp_path / "secret").write_text(secret)
+        done = subprocess.run(["ansible-playbook", "-vvv", "-i", "inventory", "-e", json.dumps(variables), f"{REPO}/contrib/examples/ansible.yaml"],
+                              cwd=tmp_path, env={**os.environ, "HOME": str(tmp_path), "LC_ALL": "C.UTF-8", "ANSIBLE_PIPELINING": "1"},
+                              input="", capture_output=True, text=True, check=False)
+        assert done.returncode == code and secret not in done.stdout + done.stderr, done.stdout + done.stderr
+        return done.stdout
+
+    assert "too weak" in play("changeme", 2)
+    assert re.findall(r" changed=(\d)", play(SECRET)) == ["2", "1", "1"]
+    assert sorted(node["role"] for node in status(hosts[0])["nodes"]) == ["arbiter", "voter", "voter"]
+    before = changes(hosts[0])
+    assert re.findall(r" changed=(\d)", play(SECRET)) == ["0", "0", "0"]
+    assert changes(hosts[0]) == before
