@@ -3,6 +3,7 @@
 #include "core/base/listen.h"
 #include "core/base/str.h"
 #include "core/os/resolve.h"
+#include "core/os/subnet.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -15,52 +16,14 @@
 
 #define ANSWER_MS 1000
 
-struct subnet {
-	int family;
-	unsigned char ip[sizeof(struct in6_addr)];
-	unsigned bits;
-};
-
-static unsigned max_bits(int family)
-{
-	return family == AF_INET ? 32 : 128;
-}
-
-static bool parse(const char *text, struct subnet *ret)
-{
-	const char *slash = strchr(text, '/');
-	char address[NETWORK_NET_BYTES];
-	uint64_t bits;
-
-	*ret = (struct subnet){.family = strchr(text, ':') != NULL ? AF_INET6 : AF_INET};
-	bits = max_bits(ret->family);
-	if (!str_copy(address, sizeof address, text))
-		return false;
-	address[strcspn(address, "/")] = '\0';
-	if (inet_pton(ret->family, address, ret->ip) != 1 ||
-	    (slash != NULL && str_to_u64(slash + 1, "", 0, bits, &bits, NULL) != ERR_OK))
-		return false;
-	ret->bits = (unsigned)bits;
-	return true;
-}
-
-static void set_host_bits(struct subnet *s, unsigned first, bool value)
-{
-	for (unsigned i = first; i < max_bits(s->family); i++) {
-		unsigned bit = 0x80U >> (i % 8);
-
-		s->ip[i / 8] = (unsigned char)(value ? s->ip[i / 8] | bit : s->ip[i / 8] & ~bit);
-	}
-}
-
 bool network_parse(const char *text, char ret[NETWORK_NET_BYTES])
 {
 	char address[INET6_ADDRSTRLEN];
 	struct subnet s;
 
-	if (!parse(text, &s))
+	if (!subnet_parse(text, &s))
 		return false;
-	set_host_bits(&s, s.bits, false);
+	subnet_set_host_bits(&s, s.bits, false);
 	snprintf(ret, NETWORK_NET_BYTES, "%s/%hhu", inet_ntop(s.family, s.ip, address, sizeof address), (unsigned char)s.bits);
 	return true;
 }
@@ -69,9 +32,9 @@ bool network_contains(const char *net, const char *address)
 {
 	struct subnet s, a;
 
-	if (!parse(net, &s) || !parse(address, &a) || s.family != a.family)
+	if (!subnet_parse(net, &s) || !subnet_parse(address, &a) || s.family != a.family)
 		return false;
-	set_host_bits(&a, s.bits, false);
+	subnet_set_host_bits(&a, s.bits, false);
 	return memcmp(s.ip, a.ip, sizeof s.ip) == 0;
 }
 
@@ -79,11 +42,11 @@ bool network_is_reserved(const char *net, const char *address)
 {
 	struct subnet s, a;
 
-	if (!parse(net, &s) || !parse(address, &a) || s.bits + 1 >= max_bits(s.family))
+	if (!subnet_parse(net, &s) || !subnet_parse(address, &a) || s.bits + 1 >= subnet_max_bits(s.family))
 		return false;
 	if (memcmp(s.ip, a.ip, sizeof s.ip) == 0)
 		return true;
-	set_host_bits(&s, s.bits, true);
+	subnet_set_host_bits(&s, s.bits, true);
 	return s.family == AF_INET && memcmp(s.ip, a.ip, sizeof s.ip) == 0;
 }
 
@@ -106,9 +69,9 @@ static bool read_link(const struct ifaddrs *a, struct network_link *ret)
 		return false;
 	inet_ntop(family, ip_of(a->ifa_addr, family), ret->address, sizeof ret->address);
 	mask = ip_of(a->ifa_netmask, family);
-	for (unsigned i = 0; i < max_bits(family) / 8; i++)
+	for (unsigned i = 0; i < subnet_max_bits(family) / 8; i++)
 		bits += (unsigned char)__builtin_popcount(mask[i]);
-	ret->is_single = bits == max_bits(family);
+	ret->is_single = bits == subnet_max_bits(family);
 	str_copy(ret->interface, sizeof ret->interface, a->ifa_name);
 	ret->interface[strcspn(ret->interface, ":")] = '\0'; /* "eth0:1" is only a label */
 	snprintf(text, sizeof text, "%s/%hhu", ret->address, bits);

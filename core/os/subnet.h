@@ -1,0 +1,21 @@
+/* An IPv4 or IPv6 address with a prefix length. */
+#ifndef OS_SUBNET_H
+#define OS_SUBNET_H
+
+#include <netinet/in.h>
+#include <stdbool.h>
+
+#define SUBNET_TEXT_BYTES (INET6_ADDRSTRLEN + 4)
+
+struct subnet {
+	int family;
+	unsigned char ip[sizeof(struct in6_addr)];
+	unsigned bits;
+};
+
+unsigned subnet_max_bits(int family);
+/* "ADDRESS/BITS" or "ADDRESS". The host bits are kept. */
+bool subnet_parse(const char *text, struct subnet *ret);
+void subnet_set_host_bits(struct subnet *s, unsigned first, bool value);
+
+#endif
