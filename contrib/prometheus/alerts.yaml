@@ -169,6 +169,13 @@ groups:
         annotations:
           summary: "a session blocks the writes to the store"
           runbook: docs/runbooks/alerts.md#mhastoreblocked-store-blocked
+      - alert: MhaAddressWrong
+        expr: max without (instance) (mha_health_reason{reason="address_wrong"} > 0)
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.node }} lacks its address, or was readdressed differently"
+          runbook: docs/runbooks/alerts.md#mhaaddresswrong-address-wrong
       - alert: MhaClockWrong
         expr: max without (instance) (mha_health_reason{reason="clock_wrong"} > 0)
         for: 30s

@@ -107,6 +107,8 @@ static int take_all(const json_t *o, struct roster *r, struct err *e)
 		return rc;
 	if (!json_is_integer(number) || json_integer_value(number) < 1)
 		return err_set(e, ERR_INVAL, "member list: \"number\" must be a positive integer");
+	if (!str_copy(r->readdressed, sizeof r->readdressed, object_text(o, "readdressed")))
+		return err_set(e, ERR_INVAL, "member list: \"readdressed\" is too long");
 	r->number = (uint64_t)json_integer_value(number);
 	return take_nodes(json_object_get(o, "nodes"), r, e);
 }
@@ -145,6 +147,8 @@ char *roster_format(const struct roster *r)
 		                                "peer_port", n->peer_port, "raft_port", n->raft_port, "sql_port", n->sql_port,
 		                                "removed", n->is_removed));
 	}
+	if (r->readdressed[0] != '\0')
+		json_object_set_new(o, "readdressed", json_string(r->readdressed));
 	text = json_dumps(o, JSON_COMPACT);
 	json_decref(o);
 	return text;

@@ -9,7 +9,8 @@
 
 #include <stdint.h>
 
-#define ROSTER_NODES_MAX 16
+#define ROSTER_NODES_MAX     16
+#define ROSTER_HISTORY_BYTES 8192
 
 struct roster_node {
 	char name[33];
@@ -26,6 +27,7 @@ struct roster {
 	char uuid[40];
 	unsigned count;
 	struct roster_node nodes[ROSTER_NODES_MAX];
+	char readdressed[ROSTER_HISTORY_BYTES]; /* the history of mappings (mapping.h) that led to these addresses */
 };
 
 /* The file's text. Every field is checked. ERR_INVAL names it. */
@@ -37,8 +39,8 @@ int roster_load(const struct config *c, struct roster *ret, struct err *e) MUST_
 int roster_save(const struct config *c, const struct roster *r, struct err *e) MUST_USE; /* atomic, synced */
 
 /* Merge into c->nodes: known names take over address, ports and role, new ones are appended, removed ones keep their place with
- * is_removed set. Places never change while a process runs. This node's own entry keeps the address of node.yaml. ERR_INVAL when
- * it would be more than ROSTER_NODES_MAX. */
+ * is_removed set. Places never change while a process runs. This node's own entry keeps the address of node.yaml. ERR_INVAL
+ * when it would be more than ROSTER_NODES_MAX. */
 int roster_merge(const struct roster *r, struct config *c, struct err *e) MUST_USE;
 
 /* roster_load + roster_merge; no roster is fine. For the start of each program. */

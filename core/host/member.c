@@ -29,9 +29,9 @@ struct agent *host_agent(void)
 
 void member_set_hello(void)
 {
-	json_t *o = json_pack("{s:s,s:s,s:s,s:s,s:I}", "cluster", this_node->config->cluster, "node", this_node->config->node,
-	                      "address", this_node->config->address, "uuid", this_node->member.uuid, "boot",
-	                      (json_int_t)this_node->boot);
+	json_t *o = json_pack("{s:s,s:s,s:s,s:s,s:I,s:s}", "cluster", this_node->config->cluster, "node",
+	                      this_node->config->node, "address", this_node->config->address, "uuid", this_node->member.uuid,
+	                      "boot", (json_int_t)this_node->boot, "readdressed", nodes_history());
 	char *json = json_dumps(o, JSON_COMPACT);
 
 	link_set_hello(this_node->hub, json);
@@ -123,8 +123,8 @@ bool member_load(struct err *e)
 		m.is_member = true;
 		node_set_member(&m);
 		log_info("node", "member of cluster %s (%s), profile %s", this_node->config->cluster, uuid, profile);
-		member_set_hello();
 		nodes_forget_others();
+		member_set_hello();
 		start_agent();
 		tell_agent_what_is_up();
 	}

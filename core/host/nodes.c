@@ -103,6 +103,11 @@ bool nodes_is_member(const char *name)
 	return taken.count == 0;
 }
 
+const char *nodes_history(void)
+{
+	return taken.readdressed;
+}
+
 void nodes_fill_agent(struct agent_node *nodes)
 {
 	unsigned i;
@@ -194,6 +199,7 @@ static void apply(const struct roster *r)
 {
 	struct agent_node nodes[MAX_NODES];
 	struct err e = ERR_INIT;
+	bool has_other_history = strcmp(taken.readdressed, r->readdressed) != 0;
 
 	log_changes(r);
 	if (roster_merge(r, this_node->config, &e) != ERR_OK) {
@@ -201,6 +207,8 @@ static void apply(const struct roster *r)
 		return;
 	}
 	taken = *r;
+	if (has_other_history && this_node->member.is_member)
+		member_set_hello();
 	save_roster();
 	nodes_fill_agent(nodes);
 	if (host_agent() != NULL)

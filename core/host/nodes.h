@@ -5,11 +5,14 @@
 #include "core/agent/agent.h"
 #include "core/base/str.h"
 #include "core/config/config.h"
+#include "core/config/mapping.h"
 
 #include <jansson.h>
 
+#define NODES_HISTORY_SQL "coalesce((SELECT value FROM policy WHERE name = '" MAPPING_ROW "'), '')"
 #define NODES_SQL                                                                                                              \
 	"'roster', (SELECT json_object('number', (SELECT number FROM roster_number), 'uuid', (SELECT uuid FROM cluster), "     \
+	"'readdressed', " NODES_HISTORY_SQL ", "                                                                               \
 	"'nodes', json_group_array(json_object('name', r.name, 'address', r.address, 'role', r.role, 'failure_domain', "       \
 	"r.failure_domain, 'raft_id', coalesce(n.raft_id, ''), 'peer_port', peer_port, 'raft_port', raft_port, 'sql_port', "   \
 	"sql_port, 'leaving', leaving_at, 'removed', json(iif(removed_at > 0, 'true', 'false'))))) "                           \
@@ -27,6 +30,7 @@ void nodes_look(void); /* `mhad join` may have left a roster for a node that run
 /* This node has become a member: a roster that it took while it was fresh may be another cluster's. */
 void nodes_forget_others(void);
 void nodes_read(const json_t *all); /* the controller's view of the store, with NODES_SQL in it */
+const char *nodes_history(void);    /* the mappings that this host has applied */
 bool nodes_is_member(const char *name);
 void nodes_link_up(const char *peer);
 void nodes_fill_agent(struct agent_node *nodes); /* MAX_NODES places */

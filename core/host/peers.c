@@ -19,11 +19,12 @@
 #define ALONE_MS   10000
 
 static struct {
-	node_set refused_by;           /* peers that refuse us, or that we refuse as members of another cluster */
-	int64_t refused_ms;            /* since when there is one */
-	node_set members_met;          /* peers whose hello named our cluster's uuid */
-	char strangers[MAX_NODES][48]; /* the other cluster's uuid that a peer's last hello named; "" none */
-	bool has_accepted_member;      /* a member of the cluster has linked with us */
+	node_set refused_by;             /* peers that refuse us, or that we refuse as members of another cluster */
+	int64_t refused_ms;              /* since when there is one */
+	node_set members_met;            /* peers whose hello named our cluster's uuid */
+	char strangers[MAX_NODES][48];   /* the other cluster's uuid that a peer's last hello named; "" none */
+	char mismatches[MAX_NODES][256]; /* how a peer was readdressed differently; "" none */
+	bool has_accepted_member;        /* a member of the cluster has linked with us */
 	bool is_alone_said;
 } peers;
 
@@ -69,6 +70,29 @@ static void note_uuid(int node, const char *uuid)
 	str_copy(peers.strangers[node], sizeof peers.strangers[node], is_stranger ? uuid : "");
 }
 
+const char *peers_mismatch(int node)
+{
+	return peers.mismatches[node];
+}
+
+/* This is no reason to exit: the peer may be a clone, or this host may be readdressed later. */
+static bool is_readdressed_alike(int node, const char *history, char *reason, size_t size)
+{
+	const char *own = nodes_history();
+
+	if (strcmp(history, own) == 0)
+		return true;
+	while (strncmp(history, own, strcspn(own, ";") + 1) == 0) {
+		history += strcspn(history, ";") + 1;
+		own += strcspn(own, ";") + 1;
+	}
+	snprintf(reason, size, "run the same `mhad readdress` on every host: %s has \"%.*s\", but %s has \"%.*s\"",
+	         node_name(node), (int)strcspn(history, ";"), history, this_node->config->node, (int)strcspn(own, ";"), own);
+	if (!link_is_up(this_node->hub, node_name(node)))
+		str_copy(peers.mismatches[node], sizeof peers.mismatches[node], reason);
+	return false;
+}
+
 bool peers_hello(void *arg, const char *peer, const char *json, char *reason, size_t size)
 {
 	json_t *o = json_loads(json, 0, NULL);
@@ -82,6 +106,12 @@ bool peers_hello(void *arg, const char *peer, const char *json, char *reason, si
 	reason[0] = '\0';
 	if (uuid != NULL && n != NULL)
 		note_uuid(node, uuid);
+	if (n != NULL && !n->is_removed && this_node->member.is_member &&
+	    strcmp(object_text(o, "uuid"), this_node->member.uuid) == 0 &&
+	    !is_readdressed_alike(node, object_text(o, "readdressed"), reason, size)) {
+		json_decref(o);
+		return false;
+	}
 	if (cluster == NULL || uuid == NULL || address == NULL || n == NULL)
 		snprintf(reason, size, "node \"%s\" did not identify itself", peer);
 	else if (n->is_removed)
@@ -114,6 +144,7 @@ void peers_up(void *arg, const char *peer)
 	if ((peers.members_met & node_bit(codec_node(this_node->config, peer))) != 0)
 		peers.has_accepted_member = true;
 	peers.refused_by &= ~node_bit(codec_node(this_node->config, peer));
+	peers.mismatches[codec_node(this_node->config, peer)][0] = '\0';
 	log_info("peer", "connected to %s", peer);
 	nodes_link_up(peer);
 	own_catalog_link_up(peer);

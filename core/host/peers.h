@@ -12,5 +12,7 @@ void peers_tick(void); /* exits the process if most peers refuse this node */
 /* That a peer is a member of another cluster, and the way out; "" when it is not. Returns buf. */
 const char *peers_stranger(int node, char *buf, size_t size);
 bool peers_is_stranger(int node);
+/* Why the peer is refused after `mhad readdress`; "" when it is not. */
+const char *peers_mismatch(int node);
 
 #endif

@@ -12,6 +12,7 @@
 #include "core/leader/decisions.h"
 #include "core/leader/fencing.h"
 #include "core/leader/persist.h"
+#include "core/leader/readdressed.h"
 #include "core/node/heartbeats.h"
 #include "core/node/outbox.h"
 #include "core/records/txn.h"
@@ -21,6 +22,7 @@
 #include <string.h>
 
 #define WIN_MS           3000
+#define READDRESS_MS     500
 #define WIN_RETRY_MS     50
 #define ARBITER_RETRY_MS 100
 
@@ -210,7 +212,10 @@ static void won(void *arg, const struct store_answer *got)
 	if (!this_node->is_leader)
 		return;
 	o = records_value(got);
-	become_controller(o, (uint64_t)object_number(o, "generation"));
+	if (readdressed_update(o))
+		leader.retry_ms = clock_now_ms() + READDRESS_MS;
+	else
+		become_controller(o, (uint64_t)object_number(o, "generation"));
 	json_decref(o);
 }
 

@@ -39,7 +39,7 @@ static void warn_about_address(const struct config *c, const char *recorded)
 		fprintf(stderr,
 		        "mhad: warning: node \"%s\" is registered at %s, not %s: it cannot rejoin until you restore address "
 		        "and "
-		        "ports, or run `mha-shell node move %s %s` on another node\n",
+		        "ports, or run `mha-shell node move %s %s` on another node, or `mhad readdress` on all\n",
 		        c->node, recorded, given, c->node, c->address);
 }
 

@@ -12,6 +12,7 @@
 #include "core/run/control_main.h"
 #include "core/setup/init.h"
 #include "core/setup/join.h"
+#include "core/setup/readdress.h"
 #include "core/setup/unmanage.h"
 #include "core/supervisor/launcher.h"
 #include "core/supervisor/privileges.h"
@@ -254,6 +255,8 @@ int main(int argc, char **argv)
 		return init_main(argc - 1, argv + 1);
 	if (argc > 1 && strcmp(argv[1], "join") == 0)
 		return join_main(argc - 1, argv + 1);
+	if (argc > 1 && strcmp(argv[1], "readdress") == 0)
+		return readdress_main(argc - 1, argv + 1);
 	if (argc > 1 && strcmp(argv[1], "unmanage") == 0)
 		return unmanage_main(argc - 1, argv + 1);
 	if (argc > 1 && (strcmp(argv[1], "recover") == 0 || strcmp(argv[1], "renew") == 0 || strcmp(argv[1], "repair") == 0))

@@ -4,6 +4,8 @@
 #include "core/base/clock.h"
 #include "core/control/health/health_finding.h"
 #include "core/host/member.h"
+#include "core/host/peers.h"
+#include "core/host/system/address.h"
 #include "core/jobs/membership.h"
 #include "core/link/message.h"
 #include "core/node/heartbeats.h"
@@ -35,6 +37,7 @@ static struct health_node_input node_input(int node, bool is_voter, int64_t now_
 	struct health_node_input in = {
 	        .store = HEALTH_STORE_IS_FAILING,
 	        .store_detail = store->detail,
+	        .address_problem = node == this_node->self ? address_problem() : peers_mismatch(node),
 	        .is_cloned = agent_is_duplicated(host_agent(), node, now_ms),
 	        .clock_s = verdict_clock_s(node),
 	        .expiring = extra_of(node)->expiring,

@@ -14,6 +14,7 @@
 #include "core/host/own_catalog.h"
 #include "core/node/heartbeats.h"
 #include "core/node/outbox.h"
+#include "core/os/resolve.h"
 #include "core/records/secrets.h"
 #include "core/trust/dates.h"
 
@@ -283,6 +284,8 @@ static bool needs_renewal(const struct held *h, int64_t now_s)
 	if (h->kind == PKI_NODE && h->info.subject.rotation < trust.marked)
 		return true; /* this host was restored from a snapshot */
 	if ((!pki_is_undated(&h->info) || !pki_is_undated(&trust.ca)) && can_get_undated())
+		return true;
+	if (h->info.subject.address[0] != '\0' && !resolve_is_same(h->info.subject.address, this_node->config->address))
 		return true;
 	return h->is_wanted || is_due(&h->info, now_s) || has_other_vips(&h->info);
 }

@@ -18,3 +18,6 @@ INSERT OR IGNORE INTO alert_rule (name, expression) VALUES
 
 INSERT OR IGNORE INTO alert_rule (name, expression) VALUES
   ('wraparound', 'mha_health_reason{reason="wraparound"} > 0 for 30s critical');
+
+INSERT OR IGNORE INTO alert_rule (name, expression) VALUES
+  ('address-wrong', 'mha_health_reason{reason="address_wrong"} > 0 for 30s critical');

@@ -1,6 +1,7 @@
 #include "store/backup/restore.h"
 
 #include "core/base/clock.h"
+#include "core/config/mapping.h"
 #include "core/base/log.h"
 #include "core/base/str.h"
 #include "store/backup/backup_file.h"
@@ -38,6 +39,7 @@ static const char *const settle[] = {
         "DELETE FROM secret_join",
         "DELETE FROM certificate",
         "DELETE FROM roster",
+        "DELETE FROM policy WHERE name = '" MAPPING_ROW "'",
         "DELETE FROM backup",
 };
 

@@ -328,6 +328,24 @@ uint64_t raft_hook_log_term(const struct raft_hook *h, uint64_t index)
 
 /* --- changing it --- */
 
+/* dqlite requires unique addresses, so a member that has this one gets the old one in exchange. */
+void raft_hook_move_member(struct raft_hook *h, unsigned i, const char *address)
+{
+	const struct raft_configuration *c = &h->raft->configuration;
+	char *old = c->servers[i].address, *copy;
+
+	for (unsigned k = 0; k < c->n; k++) {
+		if (strcmp(c->servers[k].address, address) != 0)
+			continue;
+		c->servers[i].address = c->servers[k].address;
+		c->servers[k].address = old;
+		return;
+	}
+	copy = raft_realloc(old, strlen(address) + 1);
+	if (copy != NULL)
+		c->servers[i].address = memcpy(copy, address, strlen(address) + 1);
+}
+
 void raft_hook_step_down(struct raft_hook *h)
 {
 	if (h->raft->state == RAFT_LEADER || h->raft->state == RAFT_CANDIDATE)

@@ -146,7 +146,7 @@ static int check_address(struct node_disk *d, const char *address, struct err *e
 	}
 	return err_set(e, ERR_REFUSED,
 	               "node \"%s\" is registered at %s, but node.yaml has %s: register the new address (mha-shell node move "
-	               "%s ADDRESS), or restore address and ports.raft",
+	               "%s ADDRESS, or mhad readdress OLD=NEW on every host), or restore address and ports.raft",
 	               id->name, id->address, address, id->name);
 }
 

@@ -26,7 +26,10 @@
 int recover_describe(const struct node_disk *d, struct recover_entry *ret, struct err *e)
 {
 	const struct identity *id = &d->identity;
-	struct node_dqlite_params p = {.id = id->id, .address = id->address, .dir = d->data_dir, .has_peers = node_disk_has_peers(d)};
+	struct node_dqlite_params p = {.id = id->id,
+	                               .address = id->address,
+	                               .dir = d->data_dir,
+	                               .has_peers = node_disk_has_peers(d)};
 	int rc;
 
 	if (id->state != IDENTITY_MEMBER)
@@ -167,6 +170,8 @@ static int save_roster(const struct config *c, const struct identity *id, int64_
 		n->raft_port = from->raft_port;
 		n->sql_port = from->sql_port;
 		n->is_removed = strcmp(n->name, id->name) != 0;
+		if (!n->is_removed)
+			snprintf(n->raft_id, sizeof n->raft_id, "%" PRIu64, id->id);
 	}
 	return roster_save(c, &r, e);
 }

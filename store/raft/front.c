@@ -8,6 +8,7 @@
 #include "store/raft/front_link.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -21,7 +22,12 @@
 
 void front_set_nodes(struct front *f, const struct config *c)
 {
+	struct roster roster;
+	bool has_roster = c->state_dir != NULL && roster_load(c, &roster, NULL) == ERR_OK;
+
 	pthread_mutex_lock(&f->lock);
+	if (has_roster)
+		f->roster = roster;
 	f->node_count = 0;
 	for (unsigned i = 0; i < c->nodes_count && i < CONFIG_NODES_MAX; i++) {
 		struct front_node *n = &f->nodes[f->node_count++];
@@ -54,6 +60,30 @@ bool front_find_node(struct front *f, const char *address, char *ret_name)
 	}
 	pthread_mutex_unlock(&f->lock);
 	return ret_name[0] != '\0' || !is_removed;
+}
+
+bool front_locate(struct front *f, uint64_t id, char *ret_address)
+{
+	const struct roster *r = &f->roster;
+
+	ret_address[0] = '\0';
+	pthread_mutex_lock(&f->lock);
+	for (unsigned i = 0; r->readdressed[0] != '\0' && i < r->count; i++)
+		if (!r->nodes[i].is_removed && strtoull(r->nodes[i].raft_id, NULL, 10) == id)
+			net_format(r->nodes[i].address, r->nodes[i].raft_port, ret_address);
+	pthread_mutex_unlock(&f->lock);
+	return ret_address[0] != '\0';
+}
+
+bool front_stamp(struct front *f, char ret[GREETING_BYTES + 1])
+{
+	size_t len;
+
+	pthread_mutex_lock(&f->lock);
+	len = strlen(f->roster.readdressed);
+	snprintf(ret, GREETING_BYTES + 1, "%c%07x", STAMP_MARK, str_hash(f->roster.readdressed, len) & 0xfffffff);
+	pthread_mutex_unlock(&f->lock);
+	return len > 0;
 }
 
 bool front_is_removed_host(struct front *f, const char *host)

@@ -4,7 +4,7 @@
  * passes.
  *
  * The first 8 bytes of a connection say what it carries: FRONT_SQL work of another node's SQL sessions,
- * anything else raft. */
+ * anything else raft. In a readdressed cluster, a stamp precedes them (ADR 0070). */
 #ifndef STORE_FRONT_H
 #define STORE_FRONT_H
 
@@ -51,6 +51,9 @@ void front_set_nodes(struct front *f, const struct config *c);
 /* From any thread. *ret_name (FRONT_NAME_CAP): who must answer at the address, "" when it is not listed. False: a removed
  * node's. */
 bool front_find_node(struct front *f, const char *address, char *ret_name);
+
+/* From any thread. Where a Raft member of a readdressed cluster is (NET_ADDRESS_CAP). False: where Raft's log says. */
+bool front_locate(struct front *f, uint64_t id, char *ret_address);
 
 /* dqlite's connect function; front is a struct front. From any thread; blocks for dial_ms at most. errno values. */
 int front_dial(void *front, const char *address, int *ret_fd);

@@ -102,13 +102,13 @@ int front_connect(struct front *f, const char *address, const char *preface, int
 int front_dial(void *front, const char *address, int *ret_fd)
 {
 	struct front *f = front;
-	char name[FRONT_NAME_CAP];
+	char name[FRONT_NAME_CAP], stamp[GREETING_BYTES + 1];
 	int fd = -1, rc;
 
 	if (!front_find_node(f, address, name))
 		return EHOSTUNREACH; /* removed from the cluster */
 	rc = connect_tcp(f, address, &fd);
-	if (rc == 0 && f->tls != NULL)
+	if (rc == 0 && (f->tls != NULL || front_stamp(f, stamp)))
 		rc = ask(f, address, "", fd, &fd);
 	if (rc != 0)
 		return rc;

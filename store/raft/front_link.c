@@ -138,8 +138,25 @@ static void watch_or_close(struct link *l, bool is_alive)
 		link_close(l);
 }
 
+static void prepend_stamp(struct link *l)
+{
+	char stamp[GREETING_BYTES + 1];
+	struct buf all = {0};
+
+	if (!front_stamp(l->front, stamp))
+		return;
+	buf_puts(&all, stamp);
+	if (l->out.len > 0)
+		buf_add(&all, l->out.held, l->out.len);
+	flow_forget(&l->out);
+	flow_hold(&l->out, all.data, all.len);
+	buf_done(&all);
+}
+
 static void open_link(struct link *l)
 {
+	if (l->is_dialled)
+		prepend_stamp(l);
 	link_enter(l, LINK_OPEN);
 	watch_or_close(l, flow_run(&l->in) && flow_run(&l->out));
 }
@@ -197,14 +214,22 @@ static void lead_inside(struct link *l)
 
 static void read_greeting(struct link *l)
 {
+	char stamp[GREETING_BYTES + 1];
+	bool needs_stamp = front_stamp(l->front, stamp);
 	ssize_t n = 1;
 
 	while (l->greeting_len < GREETING_BYTES && n > 0) {
 		n = side_read(&l->outside, l->greeting + l->greeting_len, GREETING_BYTES - l->greeting_len);
 		l->greeting_len += n > 0 ? (size_t)n : 0;
+		if (l->greeting_len == GREETING_BYTES && !l->is_stamped && memcmp(l->greeting, stamp, GREETING_BYTES) == 0) {
+			l->is_stamped = true;
+			l->greeting_len = 0;
+		}
 	}
 	if (n < 0)
 		link_close(l);
+	else if (l->greeting_len == GREETING_BYTES && (l->is_stamped != needs_stamp || l->greeting[0] == STAMP_MARK))
+		link_refuse(l, "refused: that host and this one have not run the same `mhad readdress`");
 	else if (l->greeting_len == GREETING_BYTES)
 		lead_inside(l);
 	else

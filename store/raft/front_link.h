@@ -12,6 +12,7 @@
 #ifndef STORE_FRONT_LINK_H
 #define STORE_FRONT_LINK_H
 
+#include "core/config/roster.h"
 #include "store/dq/net.h"
 #include "store/raft/front.h"
 #include "store/raft/front_refusal.h"
@@ -29,6 +30,7 @@
 #define STRANGERS_MAX  128
 #define STRANGER_MS    3000
 #define GREETING_BYTES 8
+#define STAMP_MARK     '~'
 #define FRONT_BUFFER   ((size_t)64 << 10)
 
 struct link;
@@ -71,6 +73,7 @@ struct link {
 	int64_t dialled_ms; /* by front_sleep.c */
 	char greeting[GREETING_BYTES];
 	size_t greeting_len;
+	bool is_stamped;
 	struct side outside, inside; /* TCP, this process */
 	struct flow in, out;         /* towards the inside, towards the outside */
 	struct raft_stream raft;     /* out.raft is this one, or NULL */
@@ -117,6 +120,7 @@ struct front {
 
 	pthread_mutex_t lock; /* of what follows */
 	struct front_node nodes[CONFIG_NODES_MAX];
+	struct roster roster;
 	unsigned node_count, nodes_number, nodes_checked;
 	struct dial_list dials;
 	bool is_stopping;
@@ -125,6 +129,9 @@ struct front {
 /* A link for an accepted or a connected descriptor, or one that has to be connected (fd -1). peer: its address. Takes fds. */
 void link_accepted(struct front *f, int fd, const struct sockaddr_storage *peer);
 void link_dialled(struct front *f, const struct dial *d);
+
+/* What a readdressed node sends before anything else: STAMP_MARK and a hash of its mappings. False: it has none. */
+bool front_stamp(struct front *f, char ret[GREETING_BYTES + 1]);
 
 /* Dial l->peer as the link's other end, without blocking. 0, or at once an errno value. */
 int link_connect(struct link *l);

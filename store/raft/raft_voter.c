@@ -246,8 +246,20 @@ static void record_commits(struct voter *v)
 		history_set_leader(h, v->view.term, v->self.run);
 }
 
+/* `mhad readdress` leaves the log alone, so any configuration that is taken from it may have old addresses. */
+static void locate_members(const struct voter *v)
+{
+	char address[NET_ADDRESS_CAP];
+	struct raft_member m;
+
+	for (unsigned i = 0; raft_hook_member(v->hook, i, &m); i++)
+		if (front_locate(v->p.front, m.id, address))
+			raft_hook_move_member(v->hook, i, address);
+}
+
 static void refresh(struct voter *v)
 {
+	locate_members(v);
 	v->now_ms = clock_now_ms();
 	v->view = raft_hook_view(v->hook);
 	if (v->view.term != v->self.term) {

@@ -81,6 +81,9 @@ struct raft_view raft_hook_view(const struct raft_hook *h);
 /* The i-th member of the current configuration. False: there are no more. */
 bool raft_hook_member(const struct raft_hook *h, unsigned i, struct raft_member *ret);
 
+/* Changes the address of the i-th member, in memory only. */
+void raft_hook_move_member(struct raft_hook *h, unsigned i, const char *address);
+
 /* The term of an entry of the local log; 0: compacted, or beyond its end. */
 uint64_t raft_hook_log_term(const struct raft_hook *h, uint64_t index);
 

@@ -535,7 +535,7 @@ export const alertTitles = new Map(Object.entries({
   'no-failover': '无法自动故障切换', 'group-stopped': '组长时间停止', 'group-paused': '自动管理长时间暂停', 'timeline-skipped': '时间线跳号', 'not-durable': '提交不能保证持久化',
   disk: '内置存储磁盘空间不足', 'data-disk': '数据盘已满或无响应', 'disk-rolled-back': '磁盘已回滚', 'vip-down': 'VIP 无法访问', 'vip-unavailable': '节点无法承载 VIP',
   'store-failed': '内置存储故障', 'store-at-risk': '内置存储缺少冗余', 'store-diverged': '内置存储已分叉', 'helper-failed': '辅助进程故障',
-  'clock-wrong': '时钟有误', 'certificate-expiring': '证书即将到期',
+  'address-wrong': '地址有误', 'clock-wrong': '时钟有误', 'certificate-expiring': '证书即将到期',
   'store-blocked': '内置存储写入被阻塞', 'backup-failing': '备份失败', 'replica-unfit': '备库不具备接管条件', 'primary-impaired': '主库存在故障',
   'wraparound': '事务 ID 即将耗尽',
   'read-vip-down': '只读 VIP 无法访问', 'operation-failed': '操作反复失败', 'health-unknown': '健康状态未知',

@@ -39,6 +39,8 @@ static bool judge_node(const struct ctl *c, const struct health_node_input *in, 
 	const struct view_node *n = &c->nodes[node];
 	char text[HEALTH_TEXT_SIZE];
 
+	if (in->address_problem != NULL && in->address_problem[0] != '\0')
+		health_add(h, HEALTH_ADDRESS_WRONG, HEALTH_NO_INDEX, node, "%s", in->address_problem);
 	if (in->is_cloned)
 		health_add(h, HEALTH_NODE_CLONED, HEALTH_NO_INDEX, node, "two hosts are running as %s: stop the clone",
 		           n->id.name);

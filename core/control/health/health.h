@@ -35,6 +35,7 @@ enum health_reach {
 	X(HEALTH_VIP_DOWN, "vip_down", HEALTH_DOWN, REACH_NONE, "vip-down")                                                    \
 	X(HEALTH_READ_VIP_DOWN, "read_vip_down", HEALTH_DOWN, REACH_NONE, "read-vip-down")                                     \
 	X(HEALTH_NODE_OFFLINE, "node_offline", HEALTH_DOWN, REACH_STORE | REACH_GROUPS, "node-offline")                        \
+	X(HEALTH_ADDRESS_WRONG, "address_wrong", HEALTH_DEGRADED, REACH_STORE | REACH_GROUPS, "address-wrong")                 \
 	X(HEALTH_NODE_CLONED, "node_cloned", HEALTH_DEGRADED, REACH_NONE, "node-cloned")                                       \
 	X(HEALTH_STORE_DIVERGED, "store_diverged", HEALTH_DEGRADED, REACH_STORE, "store-diverged")                             \
 	X(HEALTH_STORE_FAILED, "store_failed", HEALTH_DEGRADED, REACH_STORE, "store-failed")                                   \
@@ -105,7 +106,8 @@ enum health_store {
 
 struct health_node_input {
 	enum health_store store;
-	const char *store_detail; /* borrowed; NULL or "": none */
+	const char *store_detail;    /* borrowed; NULL or "": none */
+	const char *address_problem; /* same */
 	bool is_cloned;
 	int64_t clock_s;      /* what its wall clock shows now; 0: unknown */
 	const char *expiring; /* borrowed: a certificate that expires soon; NULL or "": none */

@@ -8,6 +8,7 @@
 #include "core/base/log.h"
 #include "core/node/node.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #define LOOK_MS  2000
@@ -26,8 +27,8 @@ static void look(const char *key, const char *address, int64_t now, int64_t *sai
 		log_info("node", "%s %s is now configured on this host", key, address);
 	else if (!is_here && (*said_ms == 0 || now - *said_ms >= AGAIN_MS))
 		log_warn("node",
-		         "%s %s is not configured on any interface of this host, so the node is unreachable at it; if it is "
-		         "wrong, correct node.yaml and restart mhad",
+		         "%s %s is not configured on any interface of this host, so the node is unreachable at it; if the "
+		         "host has moved, run `mhad readdress`; otherwise correct node.yaml and restart mhad",
 		         key, address);
 	else
 		return;
@@ -45,4 +46,15 @@ void address_tick(void)
 	look("address", config->address, now, &addresses.said_ms);
 	if (strcmp(config->sql.auth, "off") != 0 && !config_is_arbiter(config))
 		look("sql: listen:", config->sql.listen, now, &addresses.sql_said_ms);
+}
+
+const char *address_problem(void)
+{
+	static char text[256];
+
+	if (addresses.said_ms == 0)
+		return "";
+	snprintf(text, sizeof text, "the host of %s does not have the address %s: configure it, or run `mhad readdress`",
+	         this_node->config->node, this_node->config->address);
+	return text;
 }

@@ -3,5 +3,6 @@
 #define HOST_ADDRESS_H
 
 void address_tick(void);
+const char *address_problem(void); /* static; "" while this host has the node's address */
 
 #endif

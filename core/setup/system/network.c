@@ -114,7 +114,7 @@ bool network_source(const char *to, char ret[INET6_ADDRSTRLEN])
 	return is_found;
 }
 
-bool network_is_answering(const char *address, uint16_t port)
+int network_connect(const char *address, uint16_t port)
 {
 	struct sockaddr_storage at;
 	struct pollfd p = {.events = POLLOUT};
@@ -123,11 +123,18 @@ bool network_is_answering(const char *address, uint16_t port)
 
 	p.fd = listen_fill(address, port, &at) ? socket(at.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0) : -1;
 	if (p.fd < 0)
-		return false;
+		return EINVAL;
 	error = connect(p.fd, (struct sockaddr *)&at, sizeof at) == 0 ? 0 : errno;
 	if (error == EINPROGRESS && poll(&p, 1, ANSWER_MS) > 0)
 		(void)getsockopt(p.fd, SOL_SOCKET, SO_ERROR, &error, &len);
 	close(p.fd);
+	return error;
+}
+
+bool network_is_answering(const char *address, uint16_t port)
+{
+	int error = network_connect(address, port);
+
 	return error == 0 || error == ECONNREFUSED;
 }
 

@@ -1,5 +1,6 @@
 #include "core/setup/system/service.h"
 
+#include "core/base/file.h"
 #include "core/base/log.h"
 #include "core/base/spawn.h"
 #include "core/setup/system/dialog.h"
@@ -14,9 +15,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define STOP_LIMIT_MS 150000
+#define POLL_US       100000
 
 static struct {
 	const struct config *config;
@@ -167,4 +170,29 @@ int service_start(const struct config *c, const char *config_path, bool can_undo
 	if (!is_locked())
 		return service.is_systemd ? start_unit(can_undo, e) : start_background(config_path, can_undo, e);
 	return can_undo ? err_set(e, ERR_REFUSED, "another mhad is already using %s: stop it first", c->run_dir) : ERR_OK;
+}
+
+/* The supervisor limits the time of its own stop. */
+int service_stop(const struct config *c, const char *config_path, struct err *e)
+{
+	char path[PATH_MAX];
+	struct buf text = {0};
+	pid_t pid = 0;
+	struct stat st;
+
+	service.config = c;
+	dialog_say("stopping mhad");
+	if (service_uses_systemd(config_path) && HOST_RUN(e, "systemctl", "stop", "mhad") != ERR_OK)
+		return ERR_IO;
+	snprintf(path, sizeof path, "%s/mhad.lock", c->run_dir);
+	/* The node's user owns the directory, and must not choose whom root signals. */
+	if (lstat(path, &st) == 0 && st.st_uid == geteuid() &&
+	    file_read_tail(path, sizeof "2147483647", &text, NULL) == ERR_OK && text.len > 0)
+		pid = (pid_t)strtol(text.data, NULL, 10);
+	buf_done(&text);
+	if (is_locked() && (pid <= 1 || kill(pid, SIGTERM) != 0))
+		return err_set(e, ERR_REFUSED, "could not stop mhad: stop it, and repeat this command as root");
+	while (is_locked())
+		usleep(POLL_US);
+	return ERR_OK;
 }

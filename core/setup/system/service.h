@@ -16,6 +16,9 @@ int service_check(const char *config_path, struct err *e) MUST_USE;
 /* Does nothing if the node is running. If can_undo is set, records how to stop it again. c must outlive the undo journal. */
 int service_start(const struct config *c, const char *config_path, bool can_undo, struct err *e) MUST_USE;
 
+/* Stops the node if it is running, however it was started. */
+int service_stop(const struct config *c, const char *config_path, struct err *e) MUST_USE;
+
 /* After service_start. Fails if the node has stopped, after printing the end of its log. */
 int service_check_running(struct err *e) MUST_USE;
 

@@ -1,6 +1,8 @@
 /* The health verdict from heartbeats to the default alerts, with the real controller view and the schema's rules. */
 #include "core/agent/agent.h"
 #include "core/base/clock.h"
+#include "core/host/peers.h"
+#include "core/host/system/address.h"
 #include "core/jobs/membership.h"
 #include "core/leader/leadership.h"
 #include "core/link/message.h"
@@ -38,7 +40,7 @@ static struct {
 	struct vip_reports vips[NODES];
 	struct store_state stores[NODES];
 	node_set offline, without_dbd, released, cloned, maintenance, non_voters;
-	bool is_leaderless;
+	bool is_leaderless, is_moved;
 	int64_t now_ms;
 	json_t *store;      /* the answer to every SELECT */
 	struct buf written; /* all other statements */
@@ -101,6 +103,17 @@ void records_look(const char *sql, int limit_ms, store_cb cb, void *arg)
 const struct store_state *heartbeats_store(int node)
 {
 	return &t.stores[node];
+}
+
+const char *address_problem(void)
+{
+	return t.is_moved ? "the address is missing" : "";
+}
+
+const char *peers_mismatch(int node)
+{
+	(void)node;
+	return "";
 }
 
 bool membership_lacks_vote(int node)
@@ -399,6 +412,9 @@ static void cause(enum health_reason reason)
 	case HEALTH_STOPPED:
 		t.group.state = STATE_STOPPED;
 		t.group.goal.kind = GOAL_STOP;
+		break;
+	case HEALTH_ADDRESS_WRONG:
+		t.is_moved = true;
 		break;
 	case HEALTH_NODE_CLONED:
 		t.cloned = node_bit(N2);

@@ -1,0 +1,87 @@
+#include "core/leader/readdressed.h"
+
+#include "core/base/clock.h"
+#include "core/base/log.h"
+#include "core/base/object.h"
+#include "core/config/mapping.h"
+#include "core/host/nodes.h"
+#include "core/records/policy_rows.h"
+#include "core/records/txn.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define STORE_MS 10000
+
+static bool is_busy;
+static size_t applied_len; /* of the store's history */
+
+static void finished_cb(void *arg, const struct store_answer *got)
+{
+	(void)arg;
+	is_busy = false;
+	if (got->outcome != STORE_DONE)
+		log_warn("controller", "could not record the new addresses: %s -> retrying", got->message);
+}
+
+/* moved: all values as they will be. Addresses are unique and may be swapped, so the old ones are cleared first. */
+static void add_updates(struct buf *sql, const char *moved)
+{
+	buf_puts(sql, "DELETE FROM vip; UPDATE node SET raft_address = name; UPDATE roster_number SET number = number + 1;");
+	sql_add(sql, "INSERT INTO vip (address, owner) SELECT value ->> 0, value ->> 1 FROM json_each(?, '$.vips');", moved);
+	sql_add(sql, "UPDATE roster SET address = value FROM json_each(?, '$.roster') WHERE key = name;", moved);
+	sql_add(sql,
+	        "UPDATE node SET address = value ->> 0, raft_address = value ->> 1 FROM json_each(?, '$.nodes') WHERE key = "
+	        "name;",
+	        moved);
+	sql_add(sql,
+	        "INSERT INTO group_config (group_name, version, at, who, summary, document)"
+	        " SELECT key, version + 1, ?, 'readdress', 'new addresses', value ->> 1 FROM json_each(?, '$.documents')"
+	        " JOIN group_config ON group_name = key AND version = value ->> 0 WHERE json(document) <> value ->> 1;",
+	        clock_wall_ms(), moved);
+}
+
+/* Only nodes with this history reach this store, and none of them is a controller before the commit. So the values that were
+ * read are current as long as the store's history is unchanged. */
+static void read_cb(void *arg, const struct store_answer *got)
+{
+	const char *pending = nodes_history() + applied_len;
+	struct buf sql = {0}, event = {0};
+	char *moved;
+
+	if (!store_has_row(got)) {
+		finished_cb(arg, got);
+		return;
+	}
+	moved = mapping_apply(pending, PQgetvalue(got->res, 0, 0));
+	txn_require(&sql, "length(" NODES_HISTORY_SQL ") = ?", applied_len);
+	add_updates(&sql, moved);
+	policy_put(&sql, MAPPING_ROW, "%s", nodes_history());
+	if (strstr(pending, MAPPING_CLONE) != NULL) /* the repository belongs to the original */
+		buf_puts(&sql, "UPDATE policy SET value = json_set(value, '$.mode', 'stopped') WHERE name = 'backup';");
+	buf_printf(&event, "the cluster was readdressed: %.*s", (int)strlen(pending) - 1, pending);
+	txn_event(&sql, "info", "", event.data);
+	txn_commit(&sql, STORE_MS, finished_cb, NULL);
+	buf_done(&event);
+	free(moved);
+}
+
+bool readdressed_update(const json_t *records)
+{
+	const char *applied = object_text(json_object_get(records, "roster"), "readdressed");
+	size_t len = strlen(applied);
+
+	if (strncmp(nodes_history(), applied, len) != 0 || nodes_history()[len] == '\0')
+		return false;
+	if (is_busy)
+		return true;
+	is_busy = true;
+	applied_len = len;
+	records_query("SELECT json_object('vips', (SELECT json_group_array(json_array(address, owner)) FROM vip),"
+	              "'roster', (SELECT json_group_object(name, address) FROM roster),"
+	              "'nodes', (SELECT json_group_object(name, json_array(address, raft_address)) FROM node),"
+	              "'documents', (SELECT json_group_object(group_name, json_array(version, json(document))) FROM"
+	              " (SELECT group_name, max(version) AS version, document FROM group_config GROUP BY group_name)))",
+	              STORE_MS, read_cb, NULL);
+	return true;
+}

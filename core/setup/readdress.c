@@ -1,0 +1,400 @@
+/* Each file first gets a second name, FILE.before. Replacing the member list then commits the mapping. A file that still is
+ * its FILE.before has not been rewritten yet, so a second run maps nothing twice. */
+#include "core/setup/readdress.h"
+
+#include "core/base/file.h"
+#include "core/base/listen.h"
+#include "core/base/object.h"
+#include "core/base/save.h"
+#include "core/config/catalog.h"
+#include "core/config/mapping.h"
+#include "core/config/roster.h"
+#include "core/setup/files.h"
+#include "core/setup/progress.h"
+#include "core/setup/system/dialog.h"
+#include "core/setup/system/host.h"
+#include "core/setup/system/service.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <getopt.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#define WAIT_MS  300000
+#define TEXT_MAX (1 << 20)
+#define ACL      "system.posix_acl_access"
+
+static const char usage[] = "usage: mhad readdress [OPTION...] OLD=NEW...\n"
+                            "Gives the nodes and VIPs new addresses, and restarts mhad. OLD and NEW are addresses or subnets.\n"
+                            "Run the same command on every host, once the host has its new address.\n"
+                            "  --clone         this is a copy of a cluster that still exists: stop the copy's backups\n"
+                            "  --force         do not compare the mapping with the network\n"
+                            "  --undo          take back this host's last mapping, unless the cluster has applied it\n"
+                            "  --config FILE   the node's configuration (default: " CONFIG_DEFAULT_PATH ")\n";
+
+/* In the order in which they are rewritten. */
+enum { ROSTER, CATALOG, HOSTS, PERMITS, CONFIG, FILE_COUNT };
+
+struct file {
+	char path[PATH_MAX], before[PATH_MAX + sizeof ".before"];
+};
+
+struct job {
+	const char *config_path;
+	int is_clone, is_forced, is_undo; /* set by getopt_long */
+	struct buf mapping;
+	struct config *config;
+	struct roster roster;
+	struct file files[FILE_COUNT];
+};
+
+static int load(struct job *j, struct err *e)
+{
+	int rc = config_load(j->config_path, &j->config, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	snprintf(j->files[ROSTER].path, PATH_MAX, "%s/roster/nodes.json", j->config->state_dir);
+	snprintf(j->files[HOSTS].path, PATH_MAX, "%s/hosts", j->config->state_dir);
+	catalog_path(j->config, j->files[CATALOG].path, PATH_MAX);
+	if (realpath(j->config->vip_allow, j->files[PERMITS].path) == NULL)
+		j->files[PERMITS].path[0] = '\0';
+	if (realpath(j->config_path, j->files[CONFIG].path) == NULL)
+		return err_sys(e, errno, "%s", j->config_path);
+	for (struct file *f = j->files; f < j->files + FILE_COUNT; f++)
+		if (f->path[0] != '\0')
+			snprintf(f->before, sizeof f->before, "%.*s.before", PATH_MAX, f->path);
+	rc = roster_load(j->config, &j->roster, e);
+	if (rc == ERR_NOTFOUND)
+		return err_set(e, ERR_REFUSED, "this host belongs to no cluster yet: edit %s instead", j->config_path);
+	return rc;
+}
+
+static bool is_pending(const struct file *f)
+{
+	return host_is_same_file(f->path, f->before);
+}
+
+/* The number of the member list before the last mapping. 0: the files FILE.before belong to no committed mapping. */
+static uint64_t number_before(const struct job *j)
+{
+	json_t *before = json_load_file(j->files[ROSTER].before, 0, NULL);
+	uint64_t number = 0;
+
+	if (strcmp(object_text(before, "readdressed"), j->roster.readdressed) != 0)
+		number = (uint64_t)object_number(before, "number");
+	json_decref(before);
+	return number;
+}
+
+static bool is_interrupted(const struct job *j)
+{
+	return number_before(j) != 0 && is_pending(&j->files[CONFIG]);
+}
+
+/* --- checks --- */
+
+/* Whether a line of vip.allow that begins with `kind` covers the address, once the mapping is applied to that line. */
+static bool is_permitted(const struct job *j, const char *mapping, const char *kind, const char *address)
+{
+	char line[256], word[16], value[64], net[NETWORK_NET_BYTES];
+	FILE *f = fopen(j->files[PERMITS].path, "re");
+	bool is_found = false;
+
+	if (f == NULL)
+		return false;
+	while (!is_found && fgets(line, sizeof line, f) != NULL) {
+		char *mapped = mapping_apply(mapping, line);
+
+		if (sscanf(mapped, "%15s %63s", word, value) == 2 && strncmp(word, kind, strlen(kind)) == 0)
+			is_found = network_parse(value, net) && network_contains(net, address);
+		free(mapped);
+	}
+	fclose(f);
+	return is_found;
+}
+
+/* moves has the old addresses by the new ones. */
+static int add_move(const struct job *j, const char *kind, const char *old, json_t *moves, struct err *e)
+{
+	char *moved = mapping_apply(j->mapping.data, old);
+	const char *other = object_text(moves, moved);
+	int rc = ERR_OK;
+
+	if (other[0] != '\0' && strcmp(other, old) != 0)
+		rc = err_set(e, ERR_INVAL, "both %s and %s would have the address %s", other, old, moved);
+	else if (j->is_clone && strcmp(old, moved) == 0)
+		rc = err_set(e, ERR_INVAL, "the clone would share %s with its original: add %s=NEW", old, old);
+	else if (is_permitted(j, "", kind, old) && !is_permitted(j, j->mapping.data, kind, moved))
+		rc = err_set(e, ERR_INVAL, "%s would not permit the %s %s: map both the subnet and %s", j->config->vip_allow,
+		             kind, moved, old);
+	json_object_set_new(moves, moved, json_string(old));
+	free(moved);
+	return rc;
+}
+
+static int check_own_address(const struct job *j, const struct roster_node *own, const json_t *moves, struct err *e)
+{
+	char *moved = mapping_apply(j->mapping.data, own->address);
+	bool is_vacated = json_object_get(moves, own->address) == NULL && !listen_is_here(own->address);
+	int rc = ERR_OK;
+
+	if (!listen_is_here(moved))
+		rc = err_set(e, ERR_REFUSED,
+		             "node %s would be at %s, which this host does not have: configure it first, or add %s=NEW",
+		             own->name, moved, own->address);
+	else if (is_vacated && !j->is_clone && network_connect(own->address, own->peer_port) == 0)
+		rc = err_set(e, ERR_REFUSED,
+		             "a node is running at %s: give --clone if this host is a copy of it, otherwise --force",
+		             own->address);
+	free(moved);
+	return rc;
+}
+
+static int check_addresses(const struct job *j, struct err *e)
+{
+	json_t *vips = catalog_read_vips(j->config), *moves = json_object(), *old;
+	const struct roster_node *own = NULL;
+	bool has_change = false;
+	const char *moved;
+	int rc = ERR_OK;
+
+	for (const struct roster_node *n = j->roster.nodes; rc == ERR_OK && n < j->roster.nodes + j->roster.count; n++) {
+		if (strcmp(n->name, j->config->node) == 0)
+			own = n;
+		if (!n->is_removed)
+			rc = add_move(j, "peer", n->address, moves, e);
+	}
+	for (size_t i = 0; rc == ERR_OK && i < json_array_size(vips); i++)
+		rc = add_move(j, "vip", object_text(json_array_get(vips, i), "address"), moves, e);
+	if (rc == ERR_OK && own != NULL && !j->is_forced)
+		rc = check_own_address(j, own, moves, e);
+	json_object_foreach(moves, moved, old)
+	{
+		has_change |= strcmp(json_string_value(old), moved) != 0;
+		if (rc == ERR_OK)
+			dialog_say("%s -> %s", json_string_value(old), moved);
+	}
+	if (rc == ERR_OK && !has_change && !j->is_forced)
+		rc = err_set(e, ERR_REFUSED, "the mapping changes the address of no node and no VIP");
+	json_decref(vips);
+	json_decref(moves);
+	return rc;
+}
+
+static int check_mapping(const struct job *j, struct err *e)
+{
+	if (is_interrupted(j))
+		return err_set(e, ERR_REFUSED, "an earlier command was interrupted: mhad readdress %s repeat it first",
+		               mapping_last(j->roster.readdressed));
+	if (strlen(j->roster.readdressed) + j->mapping.len >= sizeof j->roster.readdressed)
+		return err_set(e, ERR_REFUSED, "the list of this cluster's mappings is full: use `mha-shell node move`");
+	if (j->is_clone && j->config->fence.command != NULL)
+		return err_set(e, ERR_REFUSED, "the clone could fence the original's hosts: remove `fence` from %s first",
+		               j->config_path);
+	return check_addresses(j, e);
+}
+
+/* --- files --- */
+
+/* Keeps the owner, the mode and the access control list. Other users own some directories, so no link is followed. */
+static int replace(const struct file *f, const char *text, struct err *e)
+{
+	char beside[sizeof f->before], acl[1024];
+	ssize_t acl_len = lgetxattr(f->path, ACL, acl, sizeof acl);
+	struct stat st;
+	int fd, errnum;
+
+	dialog_say("writing %s", f->path);
+	snprintf(beside, sizeof beside, "%s.new", f->path);
+	(void)unlink(beside);
+	if (lstat(f->path, &st) != 0 || !S_ISREG(st.st_mode))
+		return err_set(e, ERR_IO, "%s is not a regular file", f->path);
+	fd = open(beside, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	if (fd < 0)
+		return err_sys(e, errno, "could not create %s", beside);
+	if (fchown(fd, st.st_uid, st.st_gid) != 0 || fchmod(fd, st.st_mode & 0777) != 0 ||
+	    (acl_len > 0 && fsetxattr(fd, ACL, acl, (size_t)acl_len, 0) != 0))
+		errnum = errno;
+	else
+		errnum = save_write(fd, text, strlen(text));
+	close(fd);
+	if (errnum == 0 && rename(beside, f->path) != 0)
+		errnum = errno;
+	if (errnum != 0)
+		return err_sys(e, errnum, "could not write %s", f->path);
+	return save_sync_parent(f->path, e);
+}
+
+/* The node's user could make the catalog a link to a file that only root may read. */
+static int rewrite(const struct job *j, const struct file *f, struct err *e)
+{
+	char text[TEXT_MAX];
+	int rc, fd = open(f->path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+	char *mapped;
+	ssize_t len;
+
+	if (fd < 0)
+		return err_sys(e, errno, "could not open %s", f->path);
+	len = read(fd, text, sizeof text);
+	close(fd);
+	if (len < 0 || len == sizeof text)
+		return err_sys(e, len < 0 ? errno : EFBIG, "could not read %s", f->path);
+	text[len] = '\0';
+	mapped = mapping_apply(j->mapping.data, text);
+	rc = replace(f, mapped, e);
+	free(mapped);
+	return rc;
+}
+
+static int keep(const struct file *f, struct err *e)
+{
+	(void)unlink(f->before);
+	if (save_is_absent(f->path))
+		return ERR_OK;
+	if (link(f->path, f->before) != 0)
+		return err_sys(e, errno, "could not create %s", f->before);
+	return save_sync_parent(f->before, e);
+}
+
+/* The number of the member list stays: only the store counts it. */
+static int commit(struct job *j, struct err *e)
+{
+	struct roster *r = &j->roster;
+	int rc = roster_load(j->config, r, e); /* again, now that mhad has stopped */
+	size_t len = strlen(r->readdressed);
+	char *text;
+
+	for (int i = 0; rc == ERR_OK && i < FILE_COUNT; i++)
+		rc = keep(&j->files[i], e);
+	if (rc != ERR_OK)
+		return rc;
+	for (struct roster_node *n = r->nodes; n < r->nodes + r->count; n++) {
+		text = mapping_apply(j->mapping.data, n->address);
+		str_copy(n->address, sizeof n->address, text);
+		free(text);
+	}
+	str_copy(r->readdressed + len, sizeof r->readdressed - len, j->mapping.data);
+	text = roster_format(r);
+	rc = replace(&j->files[ROSTER], text, e);
+	free(text);
+	return rc;
+}
+
+static int apply(struct job *j, struct err *e)
+{
+	bool is_new = strcmp(mapping_last(j->roster.readdressed), j->mapping.data) != 0;
+	int rc = ERR_OK;
+
+	if (!is_new && !is_interrupted(j)) {
+		dialog_say("this host has that mapping already");
+		return ERR_OK;
+	}
+	if (is_new)
+		rc = check_mapping(j, e);
+	if (rc == ERR_OK)
+		rc = service_stop(j->config, j->config_path, e);
+	if (rc == ERR_OK && is_new)
+		rc = commit(j, e);
+	for (int i = ROSTER + 1; rc == ERR_OK && i < FILE_COUNT; i++)
+		if (is_pending(&j->files[i]))
+			rc = rewrite(j, &j->files[i], e);
+	return rc;
+}
+
+/* The commit in the store raises the number of the member list. */
+static int undo(const struct job *j, struct err *e)
+{
+	uint64_t number = number_before(j);
+	int rc;
+
+	if (number == 0)
+		return err_set(e, ERR_REFUSED, "this host has no mapping to take back");
+	if (number != j->roster.number)
+		return err_set(e, ERR_REFUSED,
+		               "the cluster has applied the mapping: run `mhad readdress NEW=OLD` on every host");
+	rc = service_stop(j->config, j->config_path, e);
+	for (int i = FILE_COUNT - 1; rc == ERR_OK && i >= 0; i--) {
+		const struct file *f = &j->files[i];
+
+		if (is_pending(f))
+			rc = file_remove(f->before, e);
+		else if (rename(f->before, f->path) == 0)
+			rc = save_sync_parent(f->path, e);
+		else if (errno != ENOENT)
+			rc = err_sys(e, errno, "could not restore %s", f->path);
+	}
+	return rc;
+}
+
+/* --- the command --- */
+
+/* It does not wait for the other hosts, which may come much later. */
+static int start(const struct job *j, struct err *e)
+{
+	const struct progress progress = {.config = j->config, .timeout_ms = WAIT_MS};
+	int rc = service_start(j->config, j->config_path, false, e);
+
+	if (rc == ERR_OK)
+		rc = progress_wait_for_node(&progress, e);
+	if (rc == ERR_OK && j->roster.count == 1)
+		rc = progress_wait(&progress, PROGRESS_LEADER, NULL, e);
+	if (rc == ERR_OK)
+		printf("Node %s is readdressed. The cluster serves once most of its hosts are: see `mha-shell cluster "
+		       "status`.\n",
+		       j->config->node);
+	return rc;
+}
+
+static int run(struct job *j, const char *pairs, struct err *e)
+{
+	int rc = files_lock(e);
+
+	if (rc == ERR_OK && !j->is_undo)
+		rc = mapping_parse(pairs, j->is_clone, &j->mapping, e);
+	if (rc == ERR_OK)
+		rc = load(j, e);
+	if (rc == ERR_OK)
+		rc = j->is_undo ? undo(j, e) : apply(j, e);
+	if (rc != ERR_OK)
+		return rc;
+	if (!j->is_undo)
+		return start(j, e);
+	printf("The mapping is taken back, and mhad is stopped. Run `mhad readdress` again, or start mhad.\n");
+	return ERR_OK;
+}
+
+int readdress_main(int argc, char **argv)
+{
+	static struct job j = {.config_path = CONFIG_DEFAULT_PATH};
+	static const struct option options[] = {
+	        {"config", required_argument, NULL, 'c'}, {"clone", no_argument, &j.is_clone, 1},
+	        {"force", no_argument, &j.is_forced, 1},  {"undo", no_argument, &j.is_undo, 1},
+	        {"help", no_argument, NULL, 'h'},         {NULL, 0, NULL, 0},
+	};
+	struct buf pairs = {0};
+	struct err e = ERR_INIT;
+	int option, rc;
+
+	while ((option = getopt_long(argc, argv, "c:h", options, NULL)) == 'c' || option == 0)
+		if (option == 'c')
+			j.config_path = optarg;
+	if (option != -1 || (optind == argc) != j.is_undo) {
+		fputs(usage, option == 'h' ? stdout : stderr);
+		return option == 'h' ? 0 : dialog_exit_code(ERR_INVAL);
+	}
+	for (int i = optind; i < argc; i++)
+		buf_printf(&pairs, "%s ", argv[i]);
+	rc = run(&j, pairs.data, &e);
+	if (rc != ERR_OK)
+		dialog_say("mhad: %s", e.text);
+	buf_done(&pairs);
+	buf_done(&j.mapping);
+	config_free(j.config);
+	return dialog_exit_code(rc);
+}

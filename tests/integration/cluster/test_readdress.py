@@ -1,0 +1,238 @@
+"""`mhad readdress` and docs/runbooks/change-subnet.md, on hosts that `mhad init` and `mhad join` have set up."""
+
+import contextlib
+import json
+import shutil
+
+import pytest
+
+from barehost import BareHost, Switch
+from guide import TOKEN, status
+from lab import wait_for
+from test_backup_runbooks import page
+from test_init_and_join import REFUSED, USAGE, stop
+
+pytestmark = pytest.mark.lab
+READDRESS = ("mhad", "readdress")
+MOVE = page("runbooks/change-subnet.md")[0].commands[0].split()
+CONFIG, ALLOW = "/etc/mha4rdb/node.yaml", "/etc/mha4rdb/vip.allow"
+
+
+@pytest.fixture(name="boot")
+def bare_hosts():
+    with contextlib.ExitStack() as stack:
+        switch = stack.enter_context(Switch())
+
+        def boot(name, address):
+            host = stack.enter_context(BareHost(name))
+            switch.plug(host, name, address)
+            return host
+        yield boot
+
+
+def create(boot, engine, *roles):
+    hosts = [boot(f"n{i + 1}", f"10.77.0.{11 + i}") for i in range(1 + len(roles))]
+    said = hosts[0].run("mhad", "init", "--profile", "relaxed", "--vip", "10.77.0.100", "--engine", engine)
+    for host, role in zip(hosts[1:], roles):
+        said = host.run("mhad", "join", TOKEN.search(said)[1], "--role", role)
+    return hosts
+
+
+def start(host):
+    host.run("sh", "-c", f"setsid -f mhad --config {CONFIG} >>/var/log/mhad.log 2>&1")
+
+
+def move(host, address):
+    """A power cut, and another address."""
+    host.run("ip", "address", "flush", "dev", "eth0")
+    own = [pid for pid in host.run("ps", "-eo", "pid=").split() if pid != "1"]  # the host has its own PID namespace
+    host.run("kill", "-9", *own, check=False)
+    host.run("ip", "address", "add", address + "/24", "dev", "eth0")
+
+
+def eventually(host, *words, has=""):
+    def is_there():
+        done = host.call(*words)
+        return has in done.stdout + done.stderr if has else done.returncode == 0
+    try:
+        wait_for(f"{words} {has}", is_there, 120, 0.5)
+    finally:
+        print(host.run("mha-shell", "cluster", "check", check=False))
+
+
+def store(statement):
+    return "mha-shell", "sql", "-c", statement
+
+
+def refused(host, code, reason, *words):
+    before, done = host.run("cat", CONFIG, ALLOW), host.call(*words)
+    assert done.returncode == code and reason in done.stderr, done.stderr
+    assert host.run("cat", CONFIG, ALLOW) == before
+
+
+def addresses(host):
+    now = status(host)
+    return [x["address"] for x in sorted(now["nodes"], key=lambda n: n["name"]) + now["vips"]]
+
+
+def test_a_single_node(boot):
+    n1, = create(boot, "none")
+    n1.run(*store("CREATE TABLE t (v text); INSERT INTO t VALUES ('kept')"))
+    refused(n1, REFUSED, "this host does not have", *MOVE)
+    refused(n1, REFUSED, "no node and no VIP", *READDRESS, "10.1.0.1=10.1.0.2")
+    refused(n1, REFUSED, "no mapping", *READDRESS, "--undo")
+    refused(n1, USAGE, "would have the address", *READDRESS, "10.77.0.100=10.77.0.11")
+    refused(n1, USAGE, "would not permit", *READDRESS, "10.77.0.11=10.88.0.11")
+    refused(n1, USAGE, "would not permit", *READDRESS, "10.77.0.0/24=10.88.0.0/28")
+    n1.run("sh", "-ec", "ip address del 10.77.0.11/24 dev eth0; ip address add 10.88.0.11/24 dev eth0")
+    eventually(n1, "mha-shell", "cluster", "check", has="does not have the address 10.77.0.11")
+
+    # Applied twice, this mapping would bring the old subnet back.
+    swap = (*MOVE, "10.88.0.0/24=10.77.0.0/24")
+    for path in ("/var/lib/mha4rdb/roster/nodes.json", ALLOW, CONFIG):
+        n1.run("mkdir", path + ".new")
+        assert "could not create" in n1.run(*swap, check=False)
+        n1.run("rmdir", path + ".new")
+    refused(n1, REFUSED, "was interrupted", *MOVE)
+    n1.run(*swap)
+    assert "already" in n1.run(*swap)
+    assert "10.77." not in n1.run("cat", CONFIG, ALLOW)
+    assert addresses(n1) == ["10.88.0.11", "10.88.0.100"]
+    eventually(n1, "mha-shell", "cluster", "check")
+    assert "kept" in n1.run(*store("SELECT v FROM t"))
+    refused(n1, REFUSED, "has applied", *READDRESS, "--undo")
+
+
+@pytest.mark.long
+def test_logs_of_different_lengths_and_a_late_host(boot):
+    n1, n2, n3 = create(boot, "none", "data", "data")
+    n1.run(*store("CREATE TABLE t (v int)"))
+    move(n3, "10.88.0.13")
+
+    def write(host, total):
+        """More commits than the log keeps."""
+        eventually(host, *store("SELECT count(*) FROM t"))
+        host.run("psql", "-Xq", "-vON_ERROR_STOP=1", "host=/run/mha4rdb port=5433 dbname=config", text="INSERT INTO t VALUES (1);\n" * 3000)
+        assert total in host.run(*store("SELECT count(*) FROM t"))
+    write(n1, "3000")
+    move(n1, "10.88.0.11")
+    move(n2, "10.88.0.12")
+    n3.run(*MOVE)
+    n2.run(*MOVE, "10.77.0.100=10.88.0.200")
+    for host in n2, n3:
+        eventually(host, "mha-shell", "cluster", "status", has='n2 has "10.77.0.100=10.88.0.200 10.77')
+        eventually(host, "grep", "have not run the same", "/var/log/mhad.log")
+    n2.run(*READDRESS, "--undo")
+    n2.run(*MOVE)
+    write(n3, "6000")
+
+    # n1 misses a second move too, in which the others exchange their addresses.
+    swap = (*READDRESS, "10.88.0.12=10.88.0.13", "10.88.0.13=10.88.0.12")
+    move(n2, "10.88.0.13")
+    move(n3, "10.88.0.12")
+    n2.run(*swap)
+    n3.run(*swap)
+    write(n2, "9000")
+    n1.run(*MOVE)
+    n1.run(*swap)
+    eventually(n1, "mha-shell", "cluster", "check")
+    assert addresses(n1) == ["10.88.0.11", "10.88.0.13", "10.88.0.12", "10.88.0.100"]
+    eventually(n2, "openssl", "x509", "-noout", "-text", "-in", "/var/lib/mha4rdb/tls/node.pem", has="IP Address:10.88.0.13,")
+
+    move(n3, "10.88.0.33")
+    eventually(n1, "mha-shell", "-y", "node", "move", "n3", "10.88.0.33")
+    n3.run("sed", "-i", "s/10.88.0.12/10.88.0.33/", CONFIG)
+    start(n3)
+    boot("n4", "10.88.0.12").run("mhad", "join", TOKEN.search(n1.run("mha-shell", "node", "add", "n4"))[1])
+    eventually(n1, "mha-shell", "cluster", "check")
+    stop(n2)
+    eventually(n1, *store("SELECT count(*) FROM t"), has="9000")
+
+
+def fail_over(hosts, client):
+    """The readdressed cluster replicates the table t, and survives the loss of its primary."""
+    eventually(hosts[0], "mha-shell", "cluster", "check")
+    assert addresses(hosts[0]) == ["10.88.0.11", "10.88.0.12", "10.88.0.13", "10.88.0.100"]
+    eventually(hosts[2], *client, "SELECT 1")
+    hosts[2].run(*client, "INSERT INTO t VALUES (711)")
+    primary = next(host for host in hosts if host.name == status(host)["groups"][0]["primary"])
+    move(primary, "10.99.0.1")
+    eventually(next(host for host in hosts if host is not primary), *client, "SELECT sum(v) FROM t", has="4711")
+
+
+def move_all(hosts):
+    for number, host in enumerate(hosts, 11):
+        move(host, f"10.88.0.{number}")
+        start(host)
+    for host in reversed(hosts):
+        eventually(host, "mha-shell", "cluster", "status", has="does not have the address")
+        host.run(*MOVE)
+
+
+@pytest.mark.long
+def test_postgresql_with_an_arbiter(boot):
+    hosts = n1, _, _ = create(boot, "postgresql", "data", "arbiter")
+    n1.run("runuser", "-u", "postgres", "--", "psql", "-h", "/run/mha4rdb/main", "-c",
+           "CREATE ROLE joe SUPERUSER LOGIN PASSWORD 'secret'; CREATE TABLE t AS SELECT 4000 v")
+    n1.run("mha-shell", "-y", "group", "edit-config", "main", "--file", "/dev/stdin", text="hba: [host all eve 10.77.0.7/32 reject]")
+    move_all(hosts)
+    eventually(n1, "grep", "-r", "--include=*.conf", "eve 10.88.0.7/32", "/var/lib")
+    fail_over(hosts, ("psql", "host=10.88.0.100 user=joe password=secret dbname=postgres connect_timeout=3 sslmode=verify-full "
+                      "sslrootcert=/var/lib/mha4rdb/tls/ca.pem", "-c"))
+
+
+@pytest.mark.long
+@pytest.mark.may_skip
+@pytest.mark.skipif(not shutil.which("mariabackup"), reason="MariaDB is not installed")
+def test_mariadb(boot):
+    hosts = n1, n2, _ = create(boot, "mariadb", "data", "data")
+    local = ("mariadb", "-S", "/run/mha4rdb/main/mysql.sock", "-e")
+    n1.run(*local, "CREATE DATABASE d; CREATE TABLE d.t (v int PRIMARY KEY); INSERT INTO d.t VALUES (4000); GRANT ALL ON d.* TO joe IDENTIFIED BY 'secret'")
+    move_all(hosts)
+    eventually(n1, "mha-shell", "cluster", "check")
+    for host in hosts:
+        known = host.run(*local, "SELECT host FROM mysql.user; SHOW ALL SLAVES STATUS")
+        assert "10.88.0.12" in known and "10.77." not in known
+    n1.run("mha-shell", "-y", "group", "reinit", "main", "n3" if status(n2)["groups"][0]["primary"] == "n2" else "n2")
+    fail_over(hosts, ("mariadb", "-h10.88.0.100", "-ujoe", "-psecret", "--connect-timeout=3", "d", "-e"))
+
+
+def copy(original, clone, folder):
+    stop(original)
+    original.run("tar", "-cSf", str(folder / "disk.tar"), "/etc/mha4rdb", "/var/lib/mha4rdb")
+    clone.run("tar", "-xf", str(folder / "disk.tar"))
+    start(original)
+    eventually(original, "mha-shell", "cluster", "check")
+
+
+@pytest.mark.long
+def test_a_clone_does_not_take_the_place_of_its_original(boot, tmp_path):
+    (n1, n2, n3), clone = create(boot, "none", "data", "data"), boot("clone", "10.77.0.21")
+    copy(n1, clone, tmp_path)
+    refused(clone, REFUSED, "--clone", *READDRESS, "10.77.0.11=10.77.0.21")
+    refused(clone, USAGE, "would share", *READDRESS, "--clone", "10.77.0.11=10.77.0.21")
+    before = status(n1)["generation"]
+    clone.run(*READDRESS, "--force", "10.77.0.11=10.77.0.21")
+    for host in n2, n3:
+        eventually(host, "grep", "have not run the same", "/var/log/mhad.log")
+        eventually(host, "grep", 'refused .*n1.*run the same', "/var/log/mhad.log")
+    assert (status(n1)["generation"], status(n1)["health"]["status"]) == (before, "ok")
+    stop(n1)
+    eventually(n2, *store("CREATE TABLE IF NOT EXISTS t (v int)"))
+    assert clone.call(*store("INSERT INTO t VALUES (1)")).returncode != 0
+    start(n1)
+    eventually(n1, "mha-shell", "cluster", "check")
+
+
+@pytest.mark.long
+def test_a_clone_leaves_the_repository_to_its_original(boot, tmp_path):
+    (n1,), clone = create(boot, "none"), boot("clone", "10.88.0.11")
+    for host in n1, clone:
+        host.run("mount", "--mkdir", "--bind", str(tmp_path), "/srv/backup")
+    tmp_path.chmod(0o1777)
+    n1.run("env", "RESTIC_PASSWORD=not-a-secret", "mha-shell", "backup", "init", "/srv/backup")
+    copy(n1, clone, tmp_path)
+    clone.run(*MOVE, "--clone")
+    assert json.loads(clone.run("mha-shell", "-f", "json", "backup", "list"))["mode"] == "stopped"
+    assert clone.call("mha-shell", "backup", "create").returncode != 0
+    n1.run("mha-shell", "backup", "create")
