@@ -19,7 +19,7 @@
 #define SCRAM_DEFAULT_SINCE 14 /* older servers store md5 passwords, and the method md5 accepts both kinds */
 
 /* A prefix length, as in 10.0.0.9/24, says nothing that the interface does not. */
-static int read_vip(const char *text, char ret[INET6_ADDRSTRLEN], struct err *e)
+int init_read_vip(const char *text, char ret[INET6_ADDRSTRLEN], struct err *e)
 {
 	char address[DIALOG_ANSWER_BYTES], net[NETWORK_NET_BYTES];
 
@@ -48,7 +48,7 @@ int init_read_flags(const struct setup_options *o, struct first_group *ret, stru
 		return err_set(e, ERR_INVAL, "--profile must be fast, default or relaxed");
 	if (plan_read_name("--group", o->group != NULL ? o->group : "main", ret->name, e) != ERR_OK)
 		return ERR_INVAL;
-	return o->vip != NULL ? read_vip(o->vip, ret->vip, e) : ERR_OK;
+	return o->vip != NULL && o->from == NULL ? init_read_vip(o->vip, ret->vip, e) : ERR_OK;
 }
 
 static int choose_vip(const struct plan *p, struct first_group *g, struct err *e)
@@ -60,7 +60,7 @@ static int choose_vip(const struct plan *p, struct first_group *g, struct err *e
 		rc = err_set(e, ERR_INVAL,
 		             "clients reach the primary at a virtual IP address: give an unused one with --vip, or --vip none");
 	while (rc != ERR_OK && dialog_ask(e, "VIP", text))
-		rc = read_vip(text, g->vip, e);
+		rc = init_read_vip(text, g->vip, e);
 	if (rc == ERR_OK && network_find(&p->network, g->vip) != NULL)
 		return err_set(e, ERR_INVAL, "--vip: %s is an address of this host: a VIP needs an unused address", g->vip);
 	return rc;
@@ -83,8 +83,7 @@ static int add_client_rules(json_t *hba, const char *nets, const char *method, s
 	return rc;
 }
 
-/* An adopted database admits the clients that it admitted before, and no others. */
-static int add_rules(const struct plan *p, json_t *server, json_t *adopted, const char *net, struct err *e)
+int init_add_rules(const struct plan *p, json_t *server, json_t *adopted, const char *net, struct err *e)
 {
 	const char *engine = object_text(server, "engine"), *method = "sha256";
 	json_t *hba;
@@ -237,7 +236,7 @@ static int plan_database(struct plan *p, struct first_group *g, const char *net,
 			return rc;
 		port = (uint16_t)object_number(instance, "port");
 	}
-	if ((rc = add_rules(p, server, g->is_adopted ? instance : NULL, net, e)) != ERR_OK ||
+	if ((rc = init_add_rules(p, server, g->is_adopted ? instance : NULL, net, e)) != ERR_OK ||
 	    (rc = claim_ports(p, g, port, e)) != ERR_OK)
 		return rc;
 	json_object_update(instance, server);

@@ -16,6 +16,13 @@ struct first_group {
 /* Fills in name, durability and, if --vip is given, vip. */
 int init_read_flags(const struct setup_options *o, struct first_group *ret, struct err *e) MUST_USE;
 
+/* The value of --vip; "" for none. */
+int init_read_vip(const char *text, char ret[INET6_ADDRSTRLEN], struct err *e) MUST_USE;
+
+/* Sets the server's hba to rules for net, which may be "", and for --clients. An adopted database keeps its rules instead of
+ * admitting net. */
+int init_add_rules(const struct plan *p, json_t *server, json_t *adopted, const char *net, struct err *e) MUST_USE;
+
 /* Completes both p and g. */
 int init_plan(struct plan *p, struct first_group *g, struct err *e) MUST_USE;
 

@@ -224,17 +224,21 @@ int join_plan_servers(struct plan *p, const json_t *layout, struct err *e)
 {
 	const json_t *engines = json_object_get(layout, "engines"), *groups = json_object_get(layout, "groups");
 	const json_t *vips = json_object_get(layout, "vips");
-	int rc = ERR_OK;
+	struct err first = ERR_INIT;
+	bool has_engines;
 
-	for (size_t i = 0; rc == ERR_OK && i < json_array_size(engines); i++)
-		rc = add_engine(p, json_array_get(engines, i), groups, e);
-	for (size_t i = 0; rc == ERR_OK && i < json_array_size(groups); i++)
-		rc = add_group(p, layout, json_array_get(groups, i), e);
-	for (size_t i = 0; rc == ERR_OK && i < json_array_size(vips); i++)
-		rc = add_vip(p, json_array_get(vips, i), e);
+	for (size_t i = 0; i < json_array_size(engines); i++)
+		dialog_collect(add_engine(p, json_array_get(engines, i), groups, e), e, &first);
+	has_engines = first.code == ERR_OK;
+	for (size_t i = 0; has_engines && i < json_array_size(groups); i++)
+		dialog_collect(add_group(p, layout, json_array_get(groups, i), e), e, &first);
+	for (size_t i = 0; i < json_array_size(vips); i++)
+		dialog_collect(add_vip(p, json_array_get(vips, i), e), e, &first);
 	if (json_object_size(p->permits) > 0)
 		plan_permit_peers(p, json_object_get(layout, "nodes"));
-	return rc == ERR_OK ? plan_claim_node_ports(p, e) : rc;
+	dialog_collect(plan_claim_node_ports(p, e), e, &first);
+	*e = first;
+	return first.code;
 }
 
 int join_plan(struct plan *p, const struct token *t, const json_t *layout, struct err *e)

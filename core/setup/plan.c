@@ -209,8 +209,8 @@ static int find_vip_link(const struct plan *p, const char *vip, const char *inte
 		return err_set(e, ERR_INVAL,
 		               "no interface of this host is in the subnet of the VIP %s: check the address, or name the "
 		               "interface with "
-		               "--interface",
-		               vip);
+		               "--interface%s",
+		               vip, p->options->from != NULL ? "; --vip replaces the VIP of the backup" : "");
 	return ERR_OK;
 }
 

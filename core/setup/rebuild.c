@@ -6,12 +6,15 @@
 #include "core/base/save.h"
 #include "core/base/spawn.h"
 #include "core/config/catalog.h"
+#include "core/config/mapping.h"
 #include "core/config/roster.h"
 #include "core/ipc/task_msg.h"
+#include "core/setup/init_plan.h"
 #include "core/setup/join_plan.h"
 #include "core/setup/local_api.h"
 #include "core/setup/system/dialog.h"
 #include "core/setup/system/host.h"
+#include "core/setup/system/required.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -79,6 +82,44 @@ static int ask_worker(const json_t *order, json_t **ret, struct err *e)
 	return ERR_OK;
 }
 
+static int map_vips(json_t *vips, const char *pairs, struct err *e)
+{
+	struct buf mapping = {0};
+
+	if (mapping_parse(pairs, false, &mapping, e) != ERR_OK)
+		return err_wrap(e, "--vip");
+	for (size_t i = 0; i < json_array_size(vips); i++) {
+		char *moved = mapping_apply(mapping.data, object_text(json_array_get(vips, i), "address"));
+
+		json_object_set_new(json_array_get(vips, i), "address", json_string(moved));
+		free(moved);
+	}
+	buf_done(&mapping);
+	return ERR_OK;
+}
+
+static int replace_vips(json_t *layout, const char *option, struct err *e)
+{
+	const char *group = object_text(json_array_get(json_object_get(layout, "groups"), 0), "name");
+	json_t *vips = json_object_get(layout, "vips");
+	char address[INET6_ADDRSTRLEN];
+
+	if (strchr(option, '=') != NULL)
+		return map_vips(vips, option, e);
+	if (init_read_vip(option, address, e) != ERR_OK)
+		return ERR_INVAL;
+	if (address[0] == '\0')
+		json_array_clear(vips);
+	else if (json_array_size(vips) > 1)
+		return err_set(e, ERR_INVAL,
+		               "the cluster had %zu VIPs: give --vip %s=NEW,... with a pair for each VIP or subnet",
+		               json_array_size(vips), object_text(json_array_get(vips, 0), "address"));
+	else if (json_array_size(vips) == 0)
+		json_array_append_new(vips, json_pack("{s:s+}", "owner", group[0] != '\0' ? "group:" : "leader", group));
+	json_object_set_new(json_array_get(vips, 0), "address", json_string(address));
+	return ERR_OK;
+}
+
 int rebuild_fetch(struct rebuild *r, struct setup_options *o, struct err *e)
 {
 	char dir[] = "/var/tmp/mha4rdb-rebuild-XXXXXX", path[PATH_MAX], at[32];
@@ -86,10 +127,9 @@ int rebuild_fetch(struct rebuild *r, struct setup_options *o, struct err *e)
 	int rc;
 
 	if (o->engine != NULL || o->cluster != NULL || o->group != NULL || o->port_text != NULL || o->data_dir != NULL ||
-	    o->clients != NULL || o->durability != NULL || (o->vip != NULL && strcasecmp(o->vip, "none") != 0))
+	    o->durability != NULL)
 		return err_set(e, ERR_INVAL,
-		               "--from takes the cluster's name, groups and VIPs from the backup: of those options, only --vip "
-		               "none is valid");
+		               "--from takes the cluster's name and groups from the backup: omit the options for them");
 	r->credentials = json_object();
 	if ((rc = repository_read_credentials(o->credentials, r->credentials, e)) != ERR_OK ||
 	    (rc = repository_check(o->from, r->credentials, r->address, e)) != ERR_OK)
@@ -113,8 +153,10 @@ int rebuild_fetch(struct rebuild *r, struct setup_options *o, struct err *e)
 	if (!str_is_name(object_text(r->layout, "cluster")))
 		return err_set(e, ERR_REFUSED, "the backup of the store has no valid " REPOSITORY_LAYOUT_FILE);
 	dialog_say("cluster %s, from the store's backup of %s", object_text(r->layout, "cluster"), at);
-	if (o->vip != NULL)
-		json_array_clear(json_object_get(r->layout, "vips"));
+	r->old_places = json_deep_copy(json_object_get(r->layout, "vips"));
+	json_array_extend(r->old_places, json_object_get(r->layout, "nodes"));
+	if (o->vip != NULL && (rc = replace_vips(r->layout, o->vip, e)) != ERR_OK)
+		return rc;
 	if (o->profile == NULL && access(o->config, F_OK) != 0)
 		o->profile = object_text(r->layout, "profile");
 	return ERR_OK;
@@ -128,6 +170,7 @@ void rebuild_done(struct rebuild *r)
 		dialog_say("warning: %s", e.text);
 	json_decref(r->credentials);
 	json_decref(r->layout);
+	json_decref(r->old_places);
 }
 
 /* --- the host --- */
@@ -136,41 +179,37 @@ static int check_vips(const struct rebuild *r, uint16_t peer_port, struct err *e
 {
 	const json_t *vips = json_object_get(r->layout, "vips");
 
-	for (size_t i = 0; i < json_array_size(vips); i++)
-		if (network_is_answering(object_text(json_array_get(vips, i), "address"), peer_port))
+	for (size_t i = 0; i < json_array_size(vips); i++) {
+		const char *address = object_text(json_array_get(vips, i), "address");
+
+		if (object_find(vips, "address", address) != json_array_get(vips, i))
+			return err_set(e, ERR_INVAL, "--vip: two VIPs would have the address %s", address);
+		if (network_is_answering(address, peer_port))
 			return err_set(e, ERR_REFUSED,
-			               "another host answers at the VIP %s: stop the old cluster, or give --vip none",
-			               object_text(json_array_get(vips, i), "address"));
+			               "another host answers at the VIP %s: stop the old cluster, or give --vip with another "
+			               "address or none",
+			               address);
+	}
 	return ERR_OK;
 }
 
-int rebuild_plan(const struct rebuild *r, struct plan *p, struct err *e)
+/* The OS user of a group, or of the store if group is NULL: from the configuration, or from the plan if c is NULL. */
+static const char *user_of(const struct config *c, const struct plan *p, const json_t *group)
 {
-	const json_t *vip = json_object_get(json_array_get(json_object_get(r->layout, "vips"), 0), "address");
-	int rc;
+	const json_t *server;
 
-	str_copy(p->cluster, sizeof p->cluster, object_text(r->layout, "cluster"));
-	join_plan_ports(p, r->layout);
-	if ((rc = plan_check_host(e)) != ERR_OK || (rc = plan_choose_name(p, NULL, e)) != ERR_OK ||
-	    (rc = plan_choose_address(p, NULL, json_string_value(vip), e)) != ERR_OK)
-		return rc;
-	dialog_say("node %s at %s", p->node, p->address);
-	return join_plan_servers(p, r->layout, e);
-}
-
-/* --- the cluster --- */
-
-/* body is taken. */
-static int post(const struct progress *p, const char *path, json_t *body, struct err *e)
-{
-	int rc = progress_post(p, path, body, e);
-
-	json_decref(body);
-	return rc;
+	if (group == NULL)
+		return c != NULL ? c->user : PLAN_USER;
+	if (c != NULL)
+		return catalog_source(c, group) != NULL ? catalog_source(c, group)->os_user : NULL;
+	server = object_find(p->instances, "group", object_text(group, "name"));
+	if (server == NULL)
+		server = object_find(p->engines, "name", object_text(group, "engine_name"));
+	return object_text(server, "os_user");
 }
 
 /* restic creates private files, and a new host may give its users other IDs. The old cluster may still need those files. */
-static int check_owners(const struct rebuild *r, const struct config *c, struct err *e)
+static int check_owners(const struct rebuild *r, const struct config *c, const struct plan *p, struct err *e)
 {
 	const json_t *groups = json_object_get(r->layout, "groups");
 	char path[PATH_MAX];
@@ -179,13 +218,10 @@ static int check_owners(const struct rebuild *r, const struct config *c, struct 
 
 	for (size_t i = 0; r->address[0] == '/' && i <= json_array_size(groups); i++) {
 		const json_t *group = json_array_get(groups, i);
-		const struct config_instance *inst = group != NULL ? catalog_source(c, group) : NULL;
-		const char *name = group == NULL ? c->user : NULL;
+		const char *name = user_of(c, p, group);
 		const struct passwd *user;
 		struct stat st;
 
-		if (inst != NULL)
-			name = inst->os_user;
 		snprintf(path, sizeof path, "%s/%s%.64s", r->address, group != NULL ? "group-" : "store",
 		         object_text(group, "name"));
 		if (name != NULL && (user = getpwnam(name)) != NULL && stat(path, &st) == 0 && st.st_uid != user->pw_uid &&
@@ -202,6 +238,97 @@ static int check_owners(const struct rebuild *r, const struct config *c, struct 
 	return rc;
 }
 
+/* Whether this is the rule that `mhad init` wrote for the old cluster's subnet, which `address` has left. */
+static bool is_outdated(const struct rebuild *r, const char *rule, const char *address)
+{
+	char net[NETWORK_NET_BYTES], method[16];
+
+	if (rule == NULL || sscanf(rule, "host all all %49s %15s", net, method) != 2 || strchr(net, '/') == NULL ||
+	    !str_is_one_of(method, "scram-sha-256|md5|sha256"))
+		return false;
+	for (size_t i = 0; i < json_array_size(r->old_places); i++)
+		if (network_contains(net, object_text(json_array_get(r->old_places, i), "address")))
+			return !network_contains(net, address);
+	return false;
+}
+
+static int update_rules(const struct rebuild *r, const struct plan *p, json_t *servers, const char *net, struct err *e)
+{
+	int rc = ERR_OK;
+
+	for (size_t i = 0; rc == ERR_OK && i < json_array_size(servers); i++) {
+		json_t *server = json_array_get(servers, i), *rules;
+		const char *first = json_string_value(json_array_get(json_object_get(server, "hba"), 0));
+
+		if (config_counts_transactions(object_text(server, "engine"))) {
+			if (p->options->clients != NULL)
+				dialog_say("warning: --clients does not apply to %s, whose accounts name their hosts",
+				           object_text(server, "engine"));
+			continue;
+		}
+		rules = json_array();
+		json_array_extend(rules, json_object_get(server, "hba"));
+		if (net != NULL && is_outdated(r, first, net)) {
+			dialog_say("the access rule \"%s\" now admits %s instead", first, net);
+			json_array_set_new(rules, 0,
+			                   json_sprintf("host all all %s%s", net, strpbrk(strchr(first, '/'), " \t")));
+		}
+		rc = init_add_rules(p, server, NULL, "", e);
+		json_array_extend(rules, json_object_get(server, "hba"));
+		json_object_set_new(server, "hba", rules);
+	}
+	return rc;
+}
+
+/* Clients come from the subnet of the VIP, or else from that of this host. */
+static const char *client_net(const struct plan *p, const char *vip)
+{
+	const struct network_link *own = network_find(&p->network, p->address);
+
+	for (size_t i = 0; vip != NULL && i < p->network.count; i++)
+		if (network_contains(p->network.links[i].net, vip))
+			return p->network.links[i].net;
+	return own != NULL ? own->net : NULL;
+}
+
+int rebuild_plan(const struct rebuild *r, struct plan *p, struct err *e)
+{
+	const char *vip = json_string_value(json_object_get(json_array_get(json_object_get(r->layout, "vips"), 0), "address")),
+	           *net;
+	struct err first = ERR_INIT;
+
+	str_copy(p->cluster, sizeof p->cluster, object_text(r->layout, "cluster"));
+	join_plan_ports(p, r->layout);
+	dialog_collect(plan_check_host(e), e, &first);
+	dialog_collect(plan_choose_name(p, NULL, e), e, &first);
+	dialog_collect(plan_choose_address(p, NULL, vip, e), e, &first);
+	if (first.code == ERR_OK)
+		dialog_say("node %s at %s", p->node, p->address);
+	dialog_collect(join_plan_servers(p, r->layout, e), e, &first);
+	dialog_collect(check_vips(r, p->ports.peer, e), e, &first);
+	dialog_collect(check_owners(r, NULL, p, e), e, &first);
+	net = client_net(p, vip);
+	dialog_collect(update_rules(r, p, p->engines, net, e), e, &first);
+	dialog_collect(update_rules(r, p, p->instances, net, e), e, &first);
+	if (first.code != ERR_OK) { /* otherwise the installation does it */
+		dialog_collect(required_provide(p->engines, e), e, &first);
+		dialog_collect(required_provide(p->instances, e), e, &first);
+	}
+	*e = first;
+	return first.code;
+}
+
+/* --- the cluster --- */
+
+/* body is taken. */
+static int post(const struct progress *p, const char *path, json_t *body, struct err *e)
+{
+	int rc = progress_post(p, path, body, e);
+
+	json_decref(body);
+	return rc;
+}
+
 int rebuild_store(const struct rebuild *r, const struct progress *p, struct err *e)
 {
 	const struct config *c = p->config;
@@ -215,7 +342,7 @@ int rebuild_store(const struct rebuild *r, const struct progress *p, struct err 
 	snprintf(copy, sizeof copy, STORE_COPY, c->state_dir);
 	if (is_member && save_is_absent(copy))
 		return err_set(e, ERR_REFUSED, "this host already belongs to a cluster: use `mha-shell group restore`");
-	if ((rc = check_owners(r, c, e)) != ERR_OK || (!is_member && (rc = check_vips(r, c->ports.peer, e)) != ERR_OK) ||
+	if ((rc = check_owners(r, c, NULL, e)) != ERR_OK || (!is_member && (rc = check_vips(r, c->ports.peer, e)) != ERR_OK) ||
 	    (rc = file_remove(copy, e)) != ERR_OK || (rc = file_copy(from, copy, e)) != ERR_OK)
 		return rc;
 	if (c->user != NULL && (user = getpwnam(c->user)) != NULL && lchown(copy, user->pw_uid, user->pw_gid) != 0)

@@ -8,7 +8,8 @@
 
 struct rebuild {
 	char address[REPOSITORY_ADDRESS_SIZE];
-	char dir[64]; /* temporary */
+	char dir[64];       /* temporary */
+	json_t *old_places; /* the old cluster's VIPs and nodes */
 	json_t *credentials;
 	json_t *layout; /* of the old cluster (core/backup/repo_store.c) */
 };

@@ -92,3 +92,11 @@ int dialog_exit_code(int rc)
 		return EXIT_ERROR;
 	}
 }
+
+void dialog_collect(int rc, const struct err *e, struct err *first)
+{
+	if (rc != ERR_OK && first->code == ERR_OK)
+		(void)err_set(first, (enum err_code)rc, "%s", e->text);
+	else if (rc != ERR_OK)
+		dialog_say("mhad: %s", e->text);
+}

@@ -23,6 +23,9 @@ bool dialog_confirm(const struct err *e, const char *question);
 void dialog_catch_interrupts(void);
 int dialog_check_interrupt(struct err *e) MUST_USE;
 
+/* For checks that go on after a failure. *first starts as ERR_INIT and keeps the first error; later ones are printed. */
+void dialog_collect(int rc, const struct err *e, struct err *first);
+
 /* 0 ok, 1 error, 2 usage, 3 unreachable, 5 refused. */
 int dialog_exit_code(int rc);
 

@@ -9,8 +9,8 @@ import pytest
 from barehost import BareHost, Switch
 from guide import TOKEN, status
 from lab import wait_for
-from test_backup_runbooks import page
-from test_init_and_join import REFUSED, USAGE, stop
+from test_backup_runbooks import fresh_hosts, page, set_up, sql
+from test_init_and_join import REFUSED, USAGE, assert_fails, stop
 
 pytestmark = pytest.mark.lab
 READDRESS = ("mhad", "readdress")
@@ -236,3 +236,23 @@ def test_a_clone_leaves_the_repository_to_its_original(boot, tmp_path):
     assert json.loads(clone.run("mha-shell", "-f", "json", "backup", "list"))["mode"] == "stopped"
     assert clone.call("mha-shell", "backup", "create").returncode != 0
     n1.run("mha-shell", "backup", "create")
+
+
+@pytest.mark.long
+def test_a_rebuild_in_another_subnet(tmp_path):
+    with fresh_hosts(tmp_path, "n1") as guide:
+        n1 = set_up(guide)
+        sql(n1, "CREATE ROLE joe SUPERUSER LOGIN PASSWORD 'secret'")
+        n1.run("mha-shell", "vip", "add", "10.77.0.101", "main")
+        n1.run("mha-shell", "backup", "create")
+        credentials = n1.run("cat", "/etc/backup.env")
+    with fresh_hosts(tmp_path, "n1") as guide:
+        n1, rebuild = guide.hosts["n1"], page("runbooks/rebuild.md")[0].commands[0].split()
+        move(n1, "10.88.0.11")
+        n1.run("tee", "/etc/backup.env", text=credentials)
+        assert_fails(n1, (*rebuild, "--bin-dir", "/srv"), USAGE, "postgres is not in", "VIP 10.77.0.100", "VIP 10.77.0.101", "--vip")
+        assert_fails(n1, (*rebuild, "--vip", "10.88.0.100"), USAGE, "had 2 VIPs")
+        n1.run(*rebuild, "--vip", MOVE[-1], "--clients", "10.5.0.0/16")
+        assert addresses(n1) == ["10.88.0.11", "10.88.0.100", "10.88.0.101"]
+        assert n1.run("psql", "-At", "host=10.88.0.101 user=joe password=secret dbname=postgres", "-c", "TABLE t") == "1"
+        assert sql(n1, "SELECT address FROM pg_hba_file_rules WHERE address LIKE '10.%.0'") == ["10.88.0.0", "10.5.0.0"]
