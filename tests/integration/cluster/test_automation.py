@@ -1,6 +1,7 @@
 """docs/automation.md: set-up with a shared secret, --if-not-exists, and the Ansible playbook."""
 
 import contextlib
+import hashlib
 import json
 import os
 import pathlib
@@ -47,6 +48,10 @@ def expect(host, command, code=0, reason=""):
     return done
 
 
+def post(host, path, **body):
+    return json.loads(host.run("curl", "-s", "--unix-socket", "/run/mha4rdb/api.sock", "--json", json.dumps(body), "localhost" + path))
+
+
 def changes(host):
     """The requests that have succeeded."""
     return host.run("mha-shell", "-d", "mha", "sql", "-c", "SELECT action FROM audit WHERE status = 200")
@@ -75,6 +80,9 @@ def test_the_secret_authenticates_both_sides_and_admits_each_name_once(boot):
     init = f"{INIT} --secret-file {FILE} --hosts 'n1, N2.example.com, n4:arbiter, n5'"
     expect(n2, JOIN + " --timeout 1s", UNREACHABLE, "waiting for 10.77.0.11")
     assert "mha1." not in expect(n1, init).stdout
+    found = post(n1, "/v1/join", lookup="n2")
+    salt = "mha4rdb join\n{cluster}\n{uuid}\n{ca}\nn2\ndata".format(**found)
+    assert found["proof"] == hashlib.pbkdf2_hmac("sha512", SECRET.encode(), salt.encode(), 210000, 16).hex(), "the proof covers the CA"
     save(n2, SECRET[::-1].encode())
     expect(n2, JOIN, REFUSED, "10.77.0.11:7400 is not trusted")
     expect(n2, "test ! -e /etc/mha4rdb")
@@ -91,8 +99,7 @@ def test_the_secret_authenticates_both_sides_and_admits_each_name_once(boot):
     expect(n1, "mha-shell -y node remove n2")
     expect(n1, init)
     expect(n3, JOIN + " --name n2 --timeout 1s", REFUSED, "does not expect")
-    again = json.dumps({"name": "n2", "proof": "0" * 32, "hash": "0" * 64})
-    assert json.loads(n1.run("curl", "-s", "--unix-socket", "/run/mha4rdb/api.sock", "--json", again, "localhost/v1/nodes"))["error"] == "exists"
+    assert post(n1, "/v1/nodes", name="n2", proof="0" * 32, hash="0" * 64).get("error") == "exists"
     assert "n4 (arbiter)" in expect(n3, JOIN + " --name n4").stdout
     for host in n1, n2, n3:
         expect(host, f"grep -r {SECRET[:32]} /etc/mha4rdb /var/lib /var/log", 1)
@@ -151,6 +158,7 @@ def test_commands_can_be_repeated(boot):
         shell(command + " --if-not-exists", REFUSED, reason)
     for command in "node add", "alert rule lag", "alert sink log", "user drop App":
         shell(command + " --if-not-exists", USAGE)
+    assert post(n1, "/v1/tokens/add", name="page", role="read", if_not_exists=True).get("error") == "exists"
     assert changes(n1) == before
     shell("token add page", 0, "revokes the old API token page")
     assert "revokes" not in shell("token add other").stderr
