@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import re
 import shutil
 
 import pytest
@@ -143,7 +144,7 @@ def test_logs_of_different_lengths_and_a_late_host(boot):
     eventually(n1, "mha-shell", "-y", "node", "move", "n3", "10.88.0.33")
     n3.run("sed", "-i", "s/10.88.0.12/10.88.0.33/", CONFIG)
     start(n3)
-    boot("n4", "10.88.0.12").run("mhad", "join", TOKEN.search(n1.run("mha-shell", "node", "add", "n4"))[1])
+    boot("n4", "10.88.0.12").run("mhad", "join", re.search(r"mha1\.\S+", n1.run("mha-shell", "node", "add", "n4"))[0])
     eventually(n1, "mha-shell", "cluster", "check")
     stop(n2)
     eventually(n1, *store("SELECT count(*) FROM t"), has="9000")
@@ -174,7 +175,7 @@ def test_postgresql_with_an_arbiter(boot):
     hosts = n1, _, _ = create(boot, "postgresql", "data", "arbiter")
     n1.run("runuser", "-u", "postgres", "--", "psql", "-h", "/run/mha4rdb/main", "-c",
            "CREATE ROLE joe SUPERUSER LOGIN PASSWORD 'secret'; CREATE TABLE t AS SELECT 4000 v")
-    n1.run("mha-shell", "-y", "group", "edit-config", "main", "--file", "/dev/stdin", text="hba: [host all eve 10.77.0.7/32 reject]")
+    n1.run("mha-shell", "-y", "group", "edit-config", "main", "--file", "/dev/stdin", text='{"hba": ["host all eve 10.77.0.7/32 reject"]}')
     move_all(hosts)
     eventually(n1, "grep", "-r", "--include=*.conf", "eve 10.88.0.7/32", "/var/lib")
     fail_over(hosts, ("psql", "host=10.88.0.100 user=joe password=secret dbname=postgres connect_timeout=3 sslmode=verify-full "
