@@ -5,7 +5,7 @@
 #include "core/jobs/group_config.h"
 #include "core/leader/leadership.h"
 #include "core/records/txn.h"
-#include "core/trust/group_secrets.h"
+#include "core/records/group_secrets.h"
 
 #include <fnmatch.h>
 #include <stdlib.h>

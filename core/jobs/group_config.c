@@ -10,7 +10,7 @@
 #include "core/node/node.h"
 #include "core/node/outbox.h"
 #include "core/records/txn.h"
-#include "core/trust/group_secrets.h"
+#include "core/records/group_secrets.h"
 
 #include <stdio.h>
 #include <stdlib.h>

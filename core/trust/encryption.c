@@ -8,7 +8,7 @@
 #include "core/records/policy_rows.h"
 #include "core/records/secrets.h"
 #include "core/records/txn.h"
-#include "core/trust/group_secrets.h"
+#include "core/records/group_secrets.h"
 #include "core/trust/key_sharing.h"
 
 #include <stdlib.h>

@@ -9,7 +9,7 @@
 #include "core/leader/leadership.h"
 #include "core/link/codec.h"
 #include "core/records/txn.h"
-#include "core/trust/group_secrets.h"
+#include "core/records/group_secrets.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

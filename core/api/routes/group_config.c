@@ -6,7 +6,7 @@
 #include "core/jobs/group_config.h"
 #include "core/jobs/group_doc.h"
 #include "core/records/records.h"
-#include "core/trust/group_secrets.h"
+#include "core/records/group_secrets.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* Encryption of secrets, from the key file to the stored form of a group's document. */
 #include "core/crypto/trust_files.h"
-#include "core/trust/group_secrets.h"
+#include "core/records/group_secrets.h"
 #include "core/node/node.h"
 #include "core/records/secrets.h"
 

@@ -1,4 +1,4 @@
-#include "core/trust/group_secrets.h"
+#include "core/records/group_secrets.h"
 
 #include "core/base/object.h"
 #include "core/config/secret.h"
