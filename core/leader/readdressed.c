@@ -5,7 +5,9 @@
 #include "core/base/object.h"
 #include "core/config/mapping.h"
 #include "core/host/nodes.h"
+#include "core/records/group_secrets.h"
 #include "core/records/policy_rows.h"
+#include "core/records/secrets.h"
 #include "core/records/txn.h"
 
 #include <stdlib.h>
@@ -34,11 +36,36 @@ static void add_updates(struct buf *sql, const char *moved)
 	        "UPDATE node SET address = value ->> 0, raft_address = value ->> 1 FROM json_each(?, '$.nodes') WHERE key = "
 	        "name;",
 	        moved);
-	sql_add(sql,
-	        "INSERT INTO group_config (group_name, version, at, who, summary, document)"
-	        " SELECT key, version + 1, ?, 'readdress', 'new addresses', value ->> 1 FROM json_each(?, '$.documents')"
-	        " JOIN group_config ON group_name = key AND version = value ->> 0 WHERE json(document) <> value ->> 1;",
-	        clock_wall_ms(), moved);
+}
+
+/* A lost key must not keep the cluster from having a controller. */
+static void add_document(struct buf *sql, const char *pending, const char *group, const char *stored)
+{
+	char *plain = NULL, *moved = NULL, *encrypted = NULL;
+	struct err e = ERR_INIT;
+	json_t *doc = NULL;
+	int rc = group_secrets_decrypt(group, stored, &doc, &e);
+
+	if (rc == ERR_OK) {
+		plain = json_dumps(doc, JSON_COMPACT);
+		moved = mapping_apply(pending, plain);
+		json_decref(doc);
+		doc = json_loads(moved, 0, NULL);
+		rc = group_secrets_encrypt(group, doc, &encrypted, &e);
+	}
+	if (rc != ERR_OK) {
+		(void)err_wrap(&e, "the group's configuration keeps its old addresses");
+		txn_event(sql, "critical", group, e.text);
+	} else if (strcmp(plain, moved) != 0) {
+		sql_add(sql,
+		        "INSERT INTO group_config (group_name, version, at, who, summary, document) SELECT group_name,"
+		        " max(version) + 1, ?, 'readdress', 'new addresses', ? FROM group_config WHERE group_name = ?;",
+		        clock_wall_ms(), encrypted, group);
+	}
+	json_decref(doc);
+	mem_free_secret(plain);
+	mem_free_secret(moved);
+	free(encrypted);
 }
 
 /* Only nodes with this history reach this store, and none of them is a controller before the commit. So the values that were
@@ -49,13 +76,15 @@ static void read_cb(void *arg, const struct store_answer *got)
 	struct buf sql = {0}, event = {0};
 	char *moved;
 
-	if (!store_has_row(got)) {
+	if (got->outcome != STORE_DONE) {
 		finished_cb(arg, got);
 		return;
 	}
 	moved = mapping_apply(pending, PQgetvalue(got->res, 0, 0));
 	txn_require(&sql, "length(" NODES_HISTORY_SQL ") = ?", applied_len);
 	add_updates(&sql, moved);
+	for (int row = 1; row < PQntuples(got->res); row++)
+		add_document(&sql, pending, PQgetvalue(got->res, row, 1), PQgetvalue(got->res, row, 0));
 	policy_put(&sql, MAPPING_ROW, "%s", nodes_history());
 	if (strstr(pending, MAPPING_CLONE) != NULL) /* the repository belongs to the original */
 		buf_puts(&sql, "UPDATE policy SET value = json_set(value, '$.mode', 'stopped') WHERE name = 'backup';");
@@ -77,11 +106,12 @@ bool readdressed_update(const json_t *records)
 		return true;
 	is_busy = true;
 	applied_len = len;
+	secrets_use_key(object_text(json_object_get(records, "policies"), SECRETS_KEY_POLICY));
+	/* One row of addresses, then each group's newest configuration. */
 	records_query("SELECT json_object('vips', (SELECT json_group_array(json_array(address, owner)) FROM vip),"
 	              "'roster', (SELECT json_group_object(name, address) FROM roster),"
-	              "'nodes', (SELECT json_group_object(name, json_array(address, raft_address)) FROM node),"
-	              "'documents', (SELECT json_group_object(group_name, json_array(version, json(document))) FROM"
-	              " (SELECT group_name, max(version) AS version, document FROM group_config GROUP BY group_name)))",
+	              "'nodes', (SELECT json_group_object(name, json_array(address, raft_address)) FROM node)), '', 0"
+	              " UNION ALL SELECT document, group_name, max(version) FROM group_config GROUP BY group_name ORDER BY 2",
 	              STORE_MS, read_cb, NULL);
 	return true;
 }

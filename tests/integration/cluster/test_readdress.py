@@ -178,6 +178,7 @@ def test_postgresql_with_an_arbiter(boot):
     n1.run("mha-shell", "-y", "group", "edit-config", "main", "--file", "/dev/stdin", text='{"hba": ["host all eve 10.77.0.7/32 reject"]}')
     move_all(hosts)
     eventually(n1, "grep", "-r", "--include=*.conf", "eve 10.88.0.7/32", "/var/lib")
+    assert n1.call("grep", "-r", "eve 10.88", "/var/lib/mha4rdb/store").returncode == 1, "access rules are stored encrypted"
     fail_over(hosts, ("psql", "host=10.88.0.100 user=joe password=secret dbname=postgres connect_timeout=3 sslmode=verify-full "
                       "sslrootcert=/var/lib/mha4rdb/tls/ca.pem", "-c"))
 
