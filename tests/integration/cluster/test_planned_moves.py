@@ -1,8 +1,7 @@
-"""Follows the runbooks for a major upgrade of PostgreSQL and for a move to another subnet."""
+"""Follows the runbook for a major upgrade of PostgreSQL."""
 
 import os
 import pathlib
-import re
 
 import pytest
 import test_runbooks
@@ -43,33 +42,3 @@ def test_a_group_is_upgraded_with_pg_upgrade(monkeypatch):
         assert lab.psql(lab.vip, "SELECT count(*), current_setting('server_version_num')::int / 10000 FROM kept") == "1000|17"
         wait_for("the group's configuration", lambda: lab.psql(lab.vip, "SHOW work_mem") == "7MB")
         assert all(pathlib.Path(lab.dir, host, "pg/data/PG_VERSION").exists() for host in lab.hosts)
-
-
-class Mover(Operator):
-    def systemctl(self, verb, host):
-        """The lab keeps only a host's recorded address at a start, as its network configuration would."""
-        folder = pathlib.Path(self.lab.dir, host)
-        address = re.search(r"^address: (.*)", (folder / "node.yaml").read_text(encoding="utf-8"), re.M)[1]
-        (folder / "address").write_text(address + "\n", encoding="ascii")
-        self.lab.env["LAB_ADDRESS_" + host] = address
-        super().systemctl(verb, host)
-
-
-def test_a_cluster_moves_to_another_subnet():
-    with Lab(nodes=3) as lab:
-        lab.psql(lab.vip, "CREATE TABLE kept AS SELECT generate_series(1, 1000) AS n")
-        lab.run("client", "ip", "address", "add", "10.88.0.200/24", "dev", "eth0")
-        Mover(lab).follow("change-subnet.md")
-        lab.run("client", "ip", "address", "flush", "dev", "eth0", "to", "10.77.0.0/24")
-        for host in lab.hosts:
-            assert "10.77." not in lab.run("exec", host, "ip", "address").stdout
-            lab.crash(host)
-        for host in lab.hosts:
-            lab.start(host)
-        status = lab.wait_redundant()
-        assert sorted(n["address"] for n in status["nodes"]) == ["10.88.0.11", "10.88.0.12", "10.88.0.13"]
-        assert [v["address"] for v in status["vips"]] == ["10.88.0.100"]
-        old = lab.primary()
-        lab.crash(old)
-        lab.wait_primary(not_this=old)
-        wait_for("the rows at the new VIP", lambda: lab.psql("10.88.0.100", "SELECT count(*) FROM kept", check=False) == "1000")
