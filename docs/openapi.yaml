@@ -1040,6 +1040,22 @@ paths:
       responses:
         "200": {description: success, content: {application/json: {schema: {$ref: "#/components/schemas/BackupJobs"}}}}
         default: {$ref: "#/components/responses/Error"}
+  /v1/groups/{group}/upgrade:
+    parameters: [{$ref: "#/components/parameters/group"}]
+    post:
+      summary: Start a major upgrade of PostgreSQL; `/v1/backup` shows the job, also if backups are not set up
+      x-role: admin
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                to: {type: integer, description: the new major version}
+                check: {type: boolean, description: the job only checks every node}
+      responses:
+        "200": {description: success, content: {application/json: {schema: {$ref: "#/components/schemas/BackupJobs"}}}}
+        default: {$ref: "#/components/responses/Error"}
   /v1/groups/{group}/verify:
     parameters: [{$ref: "#/components/parameters/group"}]
     post:
@@ -1226,7 +1242,9 @@ components:
     BackupJob:
       type: object
       properties:
-        kind: {type: string, enum: [backup, drill, restore, export]}
+        kind: {type: string, enum: [backup, drill, restore, export, upgrade]}
+        to: {type: integer, description: the new major version of an upgrade}
+        check: {type: boolean, description: the upgrade is only checked}
         result: {type: string, enum: [ok, failed, cancelled, skipped]}
         target: {$ref: "#/components/schemas/RestoreTarget"}
         id: {type: integer}

@@ -485,9 +485,13 @@ static bool has_other_system_id(const struct instance *in)
 	       strcmp(in->order.system_id, in->report.system_id) != 0;
 }
 
-/* The directory is this group's, but only a new copy makes it a replica. A restored MySQL has a new system identifier. */
+/* The directory is this group's, but only a new copy makes it a replica. A restored MySQL and an upgraded PostgreSQL have a new
+ * system identifier. */
 static bool is_superseded(const struct instance *in)
 {
+	/* The replicas of a group from an earlier release have no id. */
+	if (in->order.source == SOURCE_STAGED && in->order.replaced_history == 0 && in->report.history == 0)
+		return has_other_system_id(in) && in->report.upstream[0] != '\0';
 	if (!instance_has_other_history(in))
 		return false;
 	if (has_other_system_id(in))

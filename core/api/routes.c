@@ -85,6 +85,7 @@ static const struct route_rule rules[] = {
         {"POST", "/v1/backup/drill", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_json = api_backup_drill},
         {"POST", "/v1/backup/cancel", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_json = api_backup_cancel},
         {"POST", "/v1/groups/{group}/restore", HTTP_ADMIN, ROUTE_CONTROLLER, .with_body = api_group_restore},
+        {"POST", "/v1/groups/{group}/upgrade", HTTP_ADMIN, ROUTE_CONTROLLER, .with_body = api_group_upgrade},
 
         {"POST", "/v1/store/backup", HTTP_OPERATOR, ROUTE_CONTROLLER, .with_json = api_store_backup},
         {"POST", "/v1/store/restore", HTTP_ADMIN, ROUTE_CONTROLLER, .with_json = api_store_restore},

@@ -1,5 +1,6 @@
 #include "core/backup/repo_jobs.h"
 
+#include "core/backup/major_upgrade.h"
 #include "core/backup/repo_logs.h"
 #include "core/backup/repo_restore.h"
 #include "core/backup/repo_steps.h"
@@ -26,6 +27,11 @@ static bool has_flag(const json_t *o, const char *key)
 
 /* --- jobs --- */
 
+static bool replaces_data(const struct repo_subject *s)
+{
+	return s->state.details.kind == REPO_RESTORE || s->state.details.kind == REPO_UPGRADE;
+}
+
 static enum step_outcome check(void *owner, struct err *e)
 {
 	struct repo_subject *s = owner;
@@ -33,7 +39,7 @@ static enum step_outcome check(void *owner, struct err *e)
 	const struct restore_job *restore = &s->state.restore;
 	enum step_outcome outcome = STEP_DONE;
 
-	if (repo_is_running(s, REPO_RESTORE) && s->name[0] != '\0')
+	if (replaces_data(s) && s->name[0] != '\0')
 		outcome = restore_job_check(restore, &s->state.job, leader_view(), e);
 	/* A new controller may not have the node's report yet. */
 	if (outcome == STEP_RETRY && s->run.task != NULL && s->run.task->is_adopted &&
@@ -67,7 +73,7 @@ static void leave(void *owner, bool is_done)
 
 static void release(struct repo_subject *s)
 {
-	if (s->state.details.kind == REPO_RESTORE) {
+	if (replaces_data(s)) {
 		restore_job_release(&s->state.restore, &s->state.job, leader_view());
 		repo_subject(s->state.details.source)->salvage = 0;
 	}
@@ -95,7 +101,8 @@ static void record_event(struct repo_subject *s)
 
 	if (s->name[0] == '\0' && r->is_scheduled && kind == REPO_BACKUP && r->result == s->state.last[kind].record.result)
 		return;
-	buf_printf(&text, "%s of %s: %s", repo_kind_name(kind), repo_label(s->name), job_result_name(r->result));
+	buf_printf(&text, "%s%s of %s: %s", repo_kind_name(kind), s->state.details.is_check ? " check" : "",
+	           repo_label(s->name), job_result_name(r->result));
 	if (r->error[0] != '\0')
 		buf_printf(&text, ": %s", r->error);
 	job_rows_add_event(&s->row, r->error[0] != '\0', text.data);
@@ -146,25 +153,28 @@ static const struct job_type *type_of(const struct repo_subject *s)
 {
 	static const struct job_type store_backup = {repo_store_steps, check, leave, retry, ended};
 	static const struct job_type store_restore = {store_restore_steps, check, leave, retry, ended};
+	static const struct job_type upgrade_check = {major_upgrade_check_steps, check, leave, retry, ended};
 	static const struct job_type types[REPO_KIND_COUNT] = {
 	        [REPO_BACKUP] = {repo_backup_steps, check, leave, retry, ended},
 	        [REPO_DRILL] = {repo_drill_steps, check, leave, retry, ended},
 	        [REPO_RESTORE] = {repo_restore_steps, check, leave, retry, ended},
 	        [REPO_EXPORT] = {store_export_steps, check, leave, retry, ended},
+	        [REPO_UPGRADE] = {major_upgrade_steps, check, leave, retry, ended},
 	};
 
 	if (s->name[0] == '\0' && s->state.details.kind == REPO_BACKUP)
 		return &store_backup;
 	if (s->name[0] == '\0' && s->state.details.kind == REPO_RESTORE)
 		return &store_restore;
+	if (s->state.details.is_check)
+		return &upgrade_check;
 	return &types[s->state.details.kind];
 }
 
 void repo_jobs_resume(struct repo_subject *s)
 {
 	struct restore_job *r = &s->state.restore;
-	bool is_switching =
-	        repo_is_running(s, REPO_RESTORE) && (r->is_staged || r->is_switched || s->state.details.undo_backup[0] != '\0');
+	bool is_switching = replaces_data(s) && (r->is_staged || r->is_switched || s->state.details.undo_backup[0] != '\0');
 
 	job_resume(&s->state.job, type_of(s), is_switching, job_rows_now());
 	if (!is_switching && !repo_worker_adopt(s)) {
@@ -358,7 +368,7 @@ static void end_if_stopped(struct repo_subject *s)
 		repo_jobs_cancel(s);
 	if (job_rows_check_group(s->name, &e) == ERR_OK)
 		return;
-	if (job_is_running(j) && s->state.details.kind != REPO_RESTORE)
+	if (job_is_running(j) && !replaces_data(s))
 		job_end(j, j->record.is_scheduled ? JOB_SKIPPED : JOB_CANCELLED, e.text, job_rows_now());
 	if (job_is_running(&s->chore) && s->chore.type == &sweep_chore)
 		job_end(&s->chore, JOB_CANCELLED, "", job_rows_now());
@@ -380,7 +390,7 @@ void repo_jobs_tick(void)
 	struct err e = ERR_INIT;
 	struct repo_subject *s;
 
-	if (repo_settings() == NULL || repo_require(&e) != ERR_OK)
+	if (repo_settings() != NULL && repo_require(&e) != ERR_OK)
 		return;
 	for (size_t i = 0; leader_view() != NULL && (s = repo_subject_at(i)) != NULL; i++) {
 		take_new_settings(s);
@@ -393,7 +403,8 @@ void repo_jobs_tick(void)
 		s->state.job.stall_ms = s->chore.stall_ms = repo_duration_ms("stall_limit");
 		job_tick(&s->state.job, job_rows_now());
 		job_tick(&s->chore, job_rows_now());
-		repo_logs_tick(s);
+		if (repo_settings() != NULL)
+			repo_logs_tick(s);
 	}
 }
 
@@ -421,7 +432,7 @@ int repo_jobs_check(const struct repo_subject *s, enum repo_kind kind, struct er
 	if (repo_jobs_check_cancel(s, e) != ERR_OK)
 		return ERR_REFUSED;
 	return err_set(e, ERR_REFUSED, "%s %s of %s is in progress: wait, or run `mha-shell backup cancel%s%s`",
-	               s->state.details.kind == REPO_EXPORT ? "an" : "a", running, repo_label(s->name),
+	               s->state.details.kind >= REPO_EXPORT ? "an" : "a", running, repo_label(s->name),
 	               s->name[0] != '\0' ? " " : "", s->name);
 }
 
@@ -442,7 +453,7 @@ int64_t repo_jobs_add(struct repo_subject *s, const struct repo_details *details
 	json_incref(details->target);
 	state->restore = (struct restore_job){.wanted_node = node, .node = NODE_NONE};
 	str_copy(state->restore.group, sizeof state->restore.group, s->name);
-	if (state->since == 0)
+	if (state->since == 0 && details->kind != REPO_UPGRADE)
 		state->since = now.wall_ms;
 	job_start(&state->job, type_of(s), ++state->id, is_scheduled, now);
 	return state->id;
@@ -454,8 +465,8 @@ int repo_jobs_check_cancel(const struct repo_subject *s, struct err *e)
 		return err_set(e, ERR_REFUSED, "a restore of the store is committing: wait until it has ended");
 	if (restore_job_can_cancel(&s->state.restore, leader_view()))
 		return ERR_OK;
-	return err_set(e, ERR_REFUSED, "group %s has already switched to restored data: wait until that restore has ended",
-	               s->name);
+	return err_set(e, ERR_REFUSED, "group %s has already switched to the new data: wait until that %s has ended", s->name,
+	               repo_kind_name(s->state.details.kind));
 }
 
 void repo_jobs_cancel(struct repo_subject *s)

@@ -184,7 +184,7 @@ static enum step_outcome await_upgrade(void *owner, struct err *e)
 	return repo_require_upgrade(e) == ERR_OK ? STEP_DONE : STEP_WAITING;
 }
 
-static enum step_outcome choose_node(void *owner, struct err *e)
+enum step_outcome repo_restore_choose(void *owner, struct err *e)
 {
 	struct repo_state *state = &((struct repo_subject *)owner)->state;
 	enum step_outcome outcome = restore_job_choose(&state->restore, &state->job, leader_view(), e);
@@ -305,7 +305,7 @@ static enum step_outcome store_copy(void *owner, struct err *e)
 	return restore_job_store(&state->restore, &state->job);
 }
 
-static enum step_outcome switch_data(void *owner, struct err *e)
+enum step_outcome repo_restore_switch(void *owner, struct err *e)
 {
 	struct repo_state *state = &((struct repo_subject *)owner)->state;
 	enum step_outcome outcome = restore_job_switch(&state->restore, &state->job, leader_view(), e);
@@ -345,12 +345,12 @@ const struct job_step repo_restore_steps[] = {
         {repo_steps_list, "listing", 0, 0},
         {repo_steps_protect, "copying", 0, STEP_OPTIONAL},
         {repo_steps_confirm_protection, "shipping", REPO_WAIT_MS, STEP_OPTIONAL},
-        {choose_node, "preparing", REPO_WAIT_MS, 0},
+        {repo_restore_choose, "preparing", REPO_WAIT_MS, 0},
         {stage, "restoring", 0, 0},
         {repo_config_extend, "restoring", REPO_WAIT_MS, 0},
         {repo_steps_try_to_ship, "shipping", REPO_WAIT_MS, STEP_OPTIONAL},
         {store_copy, "switching", JOB_SAVE_MS, 0},
-        {switch_data, "switching", RESTORE_SWITCH_MS, STEP_CHECKPOINT},
+        {repo_restore_switch, "switching", RESTORE_SWITCH_MS, STEP_CHECKPOINT},
         {await_first_logs, "switching", REPO_WAIT_MS, STEP_OPTIONAL},
         {0},
 };

@@ -11,6 +11,9 @@ int repo_restore_check(const struct repo_subject *source, json_t *target, struct
 /* Appends the statement that stores the job of a new group. restore: {"source", "target"}. */
 void repo_restore_put_new(struct buf *sql, const char *group, const json_t *restore);
 
+/* Shared with upgrades. */
+step_fn repo_restore_choose, repo_restore_switch;
+
 extern const struct job_step repo_restore_steps[];
 
 #endif

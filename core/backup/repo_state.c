@@ -28,6 +28,8 @@ static const struct field details_fields[] = {
         {FIELD(repo_details, "reached_at", reached_at, UINT)},
         {FIELD(repo_details, "commit_at", commit_at, UINT)},
         {FIELD(repo_details, "restore_ms", restore_ms, UINT)},
+        {FIELD(repo_details, "to", major, UINT)},
+        {FIELD(repo_details, "check", is_check, BOOL)},
         {FIELD(repo_details, "no_space", has_no_space, BOOL)},
         {FIELD(repo_details, "switched", is_switched, BOOL)},
         {FIELD(repo_details, "earlier_error", earlier_error, TEXT)},
@@ -70,7 +72,7 @@ static const struct field state_fields[] = {
 
 const char *repo_kind_name(enum repo_kind kind)
 {
-	static const char *const names[REPO_KIND_COUNT] = {"backup", "drill", "restore", "export"};
+	static const char *const names[REPO_KIND_COUNT] = {"backup", "drill", "restore", "export", "upgrade"};
 
 	return names[kind];
 }

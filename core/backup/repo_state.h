@@ -7,7 +7,7 @@
 
 #include <jansson.h>
 
-enum repo_kind { REPO_BACKUP, REPO_DRILL, REPO_RESTORE, REPO_EXPORT, REPO_KIND_COUNT };
+enum repo_kind { REPO_BACKUP, REPO_DRILL, REPO_RESTORE, REPO_EXPORT, REPO_UPGRADE, REPO_KIND_COUNT };
 
 #define REPO_NO_HISTORY (-1) /* 0 is the history of a group from an earlier release */
 
@@ -19,6 +19,8 @@ struct repo_details {
 	char backup[64];        /* the name of the one that it has taken or used */
 	int64_t reached_at, commit_at, restore_ms;
 	int64_t attempts; /* restore of the store: under all controllers */
+	unsigned major;   /* upgrade: the new version */
+	bool is_check;    /* upgrade: it ends after the checks */
 	bool has_no_space;
 	bool is_switched;        /* restore: "undo" and "origin" describe it */
 	char earlier_error[512]; /* cancelled or skipped: the failure that still stands */

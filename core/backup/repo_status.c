@@ -85,9 +85,11 @@ json_t *repo_status_json(const char *name, bool has_list)
 	struct buf problem = {0};
 	json_t *o;
 
-	if (repo_settings() == NULL || leader_view() == NULL)
+	if (leader_view() == NULL)
 		return NULL;
 	s = repo_subject(name);
+	if (repo_settings() == NULL && (!has_list || s->state.id == 0)) /* an upgrade needs no repository */
+		return NULL;
 	o = json_pack("{s:s,s:b,s:[],s:o,s:o*}", "name", name, "listed", s->summary != NULL, "ranges", "last",
 	              repo_state_last_json(&s->state), "running", repo_jobs_progress(s));
 	/* Until the end of a restore is stored, the next controller would continue it. */

@@ -123,8 +123,7 @@ static char *format_layout(void)
 		const json_t *entry = object_find(json_object_get(own_catalog(), "groups"), "name", g->name);
 
 		json_object_update_new(json_array_get(groups, i),
-		                       json_pack("{s:s,s:s,s:s}", "engine_name", object_text(entry, "engine_name"),
-		                                 "durability", g->is_sync ? "sync" : "async", "on_failure",
+		                       json_pack("{s:s,s:s}", "durability", g->is_sync ? "sync" : "async", "on_failure",
 		                                 g->is_restart_first ? "restart" : "failover"));
 		if (object_number(entry, "port") != 0)
 			json_object_set(json_array_get(groups, i), "port", json_object_get(entry, "port"));

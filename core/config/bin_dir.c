@@ -49,14 +49,18 @@ static void list_installations(struct installations *all)
 	}
 }
 
+bool bin_dir_is_packaged(const char *dir)
+{
+	return fnmatch("/usr/lib/postgresql/*", dir, 0) == 0 || fnmatch("/usr/pgsql-*", dir, 0) == 0;
+}
+
 /* From the directory's name if that is a packager's, otherwise from the server. */
 unsigned bin_dir_major(const char *dir)
 {
 	char program[PATH_MAX];
 	const char *const argv[] = {program, "--version", NULL};
 	const struct tool t = {.argv = argv, .limit_ms = VERSION_TIMEOUT_MS};
-	bool is_packaged = fnmatch("/usr/lib/postgresql/*", dir, 0) == 0 || fnmatch("/usr/pgsql-*", dir, 0) == 0;
-	const char *digits = is_packaged ? strpbrk(dir, "0123456789") : NULL;
+	const char *digits = bin_dir_is_packaged(dir) ? strpbrk(dir, "0123456789") : NULL;
 	struct buf out = {0};
 	unsigned major;
 
@@ -80,6 +84,66 @@ static int read_line(const char *path, char *buf, size_t size)
 	buf[n > 0 ? n : 0] = '\0';
 	buf[strcspn(buf, "\n")] = '\0';
 	return error;
+}
+
+unsigned bin_dir_data_major(const char *data_dir)
+{
+	char path[PATH_MAX], version[16];
+
+	snprintf(path, sizeof path, "%s/PG_VERSION", data_dir);
+	(void)read_line(path, version, sizeof version);
+	return (unsigned)strtoul(version, NULL, 10);
+}
+
+static bool is_roots(const char *dir, const char *name)
+{
+	char path[PATH_MAX];
+	struct stat st;
+
+	snprintf(path, sizeof path, "%s/%s", dir, name);
+	return stat(path, &st) == 0 && st.st_uid == 0 && (st.st_mode & S_IWOTH) == 0 &&
+	       (st.st_gid == 0 || (st.st_mode & S_IWGRP) == 0);
+}
+
+/* The newest one in this range of versions. node.yaml does not name it, so root must have put it there. */
+static bool find_installed(unsigned min, unsigned max, char ret[PATH_MAX])
+{
+	struct installations all = {0};
+	unsigned best = 0;
+
+	list_installations(&all);
+	for (size_t i = 0; i < all.count; i++) {
+		unsigned major = 0;
+
+		if (is_roots(all.dirs[i], ".") && is_roots(all.dirs[i], "postgres"))
+			major = bin_dir_major(all.dirs[i]);
+		if (major > best && major >= min && major <= max && str_copy(ret, PATH_MAX, all.dirs[i]))
+			best = major;
+	}
+	globfree(&all.matches);
+	return best != 0;
+}
+
+static bool has_major(const struct config_instance *inst, unsigned major, char ret[PATH_MAX])
+{
+	return bin_dir_find_program(inst, "postgres", ret) && bin_dir_major(inst->bin_dir) == major &&
+	       str_copy(ret, PATH_MAX, inst->bin_dir);
+}
+
+int bin_dir_find(const struct config *c, const struct config_instance *inst, unsigned major, char ret[PATH_MAX], struct err *e)
+{
+	if (has_major(inst, major, ret))
+		return ERR_OK;
+	for (unsigned i = 0; i < c->engines_count && inst->os_user != NULL; i++) {
+		const struct config_instance *other = &c->engines[i];
+
+		if (other->os_user != NULL && strcmp(other->os_user, inst->os_user) == 0 && has_major(other, major, ret))
+			return ERR_OK;
+	}
+	if (find_installed(major, major, ret))
+		return ERR_OK;
+	return err_set(e, ERR_NOTFOUND, "PostgreSQL %u was not found: install its package, or add it to engines in node.yaml",
+	               major);
 }
 
 static const char *saved_path(const struct config *c, const struct config_instance *inst, char buf[PATH_MAX])
@@ -156,8 +220,12 @@ static int find_postgresql(const struct config *c, struct config_instance *inst,
 
 int bin_dir_resolve(const struct config *c, struct config_instance *inst, struct err *e)
 {
+	char dir[PATH_MAX];
 	int rc = ERR_OK;
 
+	if (bin_dir_is_packaged(inst->bin_dir) && !bin_dir_find_program(inst, "postgres", dir) &&
+	    find_installed(bin_dir_major(inst->bin_dir) + 1, UINT_MAX, dir))
+		set_bin_dir(inst, dir);
 	if (inst->bin_dir[0] != '\0')
 		return ERR_OK;
 	if (strcmp(inst->engine, "postgresql") == 0)
@@ -206,13 +274,9 @@ static const char *server_name(const char *engine)
 
 static int check_data_version(const struct config_instance *inst, struct err *e)
 {
-	char path[PATH_MAX], version[16];
-	unsigned needed, found;
+	unsigned needed = bin_dir_data_major(inst->data_dir);
+	unsigned found = needed != 0 ? bin_dir_major(inst->bin_dir) : 0;
 
-	snprintf(path, sizeof path, "%s/PG_VERSION", inst->data_dir);
-	(void)read_line(path, version, sizeof version);
-	needed = (unsigned)strtoul(version, NULL, 10);
-	found = needed != 0 ? bin_dir_major(inst->bin_dir) : 0;
 	if (found == 0 || found == needed)
 		return ERR_OK;
 	return err_set(e, ERR_NOTFOUND, "data directory \"%s\" needs PostgreSQL %u, but bin_dir \"%s\" has version %u",

@@ -1,4 +1,4 @@
-/* Finds the database server's programs for an instance whose node.yaml has no bin_dir. */
+/* Finds the database server's programs. */
 #ifndef BASE_BIN_DIR_H
 #define BASE_BIN_DIR_H
 
@@ -9,10 +9,22 @@
 
 /* Sets inst->bin_dir if it is empty. For PostgreSQL it is the only installation; with several, the one that matches the data
  * directory's PG_VERSION or, without that file, the one saved by bin_dir_remember. MariaDB and MySQL use /usr/bin.
+ * A packaged PostgreSQL that has been removed, as after an upgrade, is replaced by the newest later one.
  * ERR_NOTFOUND: no installation fits, or several do; the message lists them.
  * ERR_REFUSED: the choice depends on a PG_VERSION that this user may not read.
  * May run `postgres --version`, so it blocks. */
 int bin_dir_resolve(const struct config *c, struct config_instance *inst, struct err *e) MUST_USE;
+
+/* The programs of one major version of PostgreSQL: inst->bin_dir, or that of an entry of `engines` with the same OS user, or an
+ * installation in a usual place that root owns. ERR_NOTFOUND. May block. */
+int bin_dir_find(const struct config *c, const struct config_instance *inst, unsigned major, char ret[PATH_MAX],
+                 struct err *e) MUST_USE;
+
+/* The number in a data directory's PG_VERSION; 0: unknown. */
+unsigned bin_dir_data_major(const char *data_dir);
+
+/* Whether dir is a packager's, whose name has the version. */
+bool bin_dir_is_packaged(const char *dir);
 
 /* Checks that inst->bin_dir has the engine's server, and for PostgreSQL that it matches the version of existing data.
  * ERR_NOTFOUND names what is missing. May block. */

@@ -1,7 +1,9 @@
 #include "core/jobs/join_layout.h"
 
 #include "core/base/clock.h"
+#include "core/base/object.h"
 #include "core/host/leader_lease.h"
+#include "core/host/own_catalog.h"
 #include "core/leader/leadership.h"
 #include "core/node/node.h"
 
@@ -52,8 +54,12 @@ static void add_groups(json_t *layout)
 	for (int k = 0; k < leader_vips()->count; k++)
 		json_array_append_new(vips, json_pack("{s:s,s:s}", "address", leader_vips()->list[k], "owner", "leader"));
 	for (size_t i = 0; (g = ctl_group(leader_view(), i)) != NULL; i++) {
-		json_array_append_new(groups,
-		                      json_pack("{s:s,s:s,s:i}", "name", g->name, "engine", g->engine, "port", group_port(i)));
+		const json_t *entry = object_find(json_object_get(own_catalog(), "groups"), "name", g->name);
+		const struct instance_report *r = g->primary != NODE_NONE ? ctl_instance(leader_view(), i, g->primary) : NULL;
+
+		json_array_append_new(groups, json_pack("{s:s,s:s,s:i,s:s,s:i}", "name", g->name, "engine", g->engine, "port",
+		                                        group_port(i), "engine_name", object_text(entry, "engine_name"),
+		                                        "major", r != NULL ? r->major : 0));
 		for (int k = 0; k < g->vip_count; k++)
 			json_array_append_new(vips, json_pack("{s:s,s:s+}", "address", g->vips[k], "owner", "group:", g->name));
 		for (int k = 0; k < g->read_vips.count; k++)

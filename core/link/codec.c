@@ -152,6 +152,7 @@ static const struct field report_fields[] = {
         {FIELD("unflushed", is_unflushed, BOOL)},
         {FIELD("flush_relaxed", is_flush_relaxed, BOOL)},
         {FIELD("may_lack_commits", may_lack_commits, BOOL)},
+        {FIELD("major", major, UINT)},
         {0},
 };
 #undef RECORD

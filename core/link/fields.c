@@ -8,6 +8,7 @@
 #include <string.h>
 
 union integer {
+	uint8_t u8;
 	uint16_t u16;
 	uint32_t u32;
 	uint64_t u64;
@@ -17,8 +18,10 @@ static uint64_t load(const void *member, size_t size)
 {
 	union integer n;
 
-	assert(size == 2 || size == 4 || size == 8);
+	assert(size == 1 || size == 2 || size == 4 || size == 8);
 	memcpy(&n, member, size);
+	if (size == 1)
+		return n.u8;
 	if (size == 2)
 		return n.u16;
 	if (size == 4)
@@ -30,7 +33,9 @@ static void store(void *member, size_t size, uint64_t value)
 {
 	union integer n = {.u64 = value};
 
-	assert(size == 2 || size == 4 || size == 8);
+	assert(size == 1 || size == 2 || size == 4 || size == 8);
+	if (size == 1)
+		n.u8 = (uint8_t)value;
 	if (size == 2)
 		n.u16 = (uint16_t)value;
 	if (size == 4)

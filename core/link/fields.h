@@ -15,7 +15,7 @@
 
 enum field_type {
 	FIELD_BOOL,      /* bool or uint8_t */
-	FIELD_UINT,      /* an integer or enum of 16, 32 or 64 bits, from 0 to 2^63 - 1 */
+	FIELD_UINT,      /* an integer or enum of up to 64 bits, from 0 to 2^63 - 1 */
 	FIELD_AGE,       /* int or int64_t, -1 for never; the key is required */
 	FIELD_STRING,    /* rejected if it is too long */
 	FIELD_TEXT,      /* for people; truncated if it is too long, so that the frame's lease requests are not lost */

@@ -100,12 +100,16 @@ static int check_data_root(const struct config_instance *engine, struct err *e)
 
 static int check_server(const struct config *c, struct config_instance *inst, bool is_engine, struct err *e)
 {
+	char dir[PATH_MAX];
+	unsigned major = 0;
 	int rc;
 
 	if (strcmp(inst->engine, "fake") == 0)
 		return ERR_OK;
 	rc = is_engine ? bin_dir_resolve(c, inst, e) : ERR_OK;
-	if (rc == ERR_OK && inst->bin_dir[0] != '\0')
+	if (strcmp(inst->engine, "postgresql") == 0)
+		major = bin_dir_data_major(inst->data_dir);
+	if (rc == ERR_OK && inst->bin_dir[0] != '\0' && (major == 0 || bin_dir_find(c, inst, major, dir, NULL) != ERR_OK))
 		rc = bin_dir_check(inst, e);
 	if (rc == ERR_OK)
 		rc = check_os_user(c, inst, e);

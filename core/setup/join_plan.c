@@ -1,6 +1,7 @@
 #include "core/setup/join_plan.h"
 
 #include "core/base/object.h"
+#include "core/config/bin_dir.h"
 #include "core/config/config_conflicts.h"
 #include "core/config/config_spelling.h"
 #include "core/os/resolve.h"
@@ -83,6 +84,30 @@ static int read_engine(const json_t *o, const char **ret, struct err *e)
 	               object_text(o, "engine"));
 }
 
+/* After an upgrade, the model still names the old version. Any packager's directory makes server_find look for its version. */
+static int find_server(const struct plan *p, const char *engine, const json_t *model, const json_t *group, json_t **ret,
+                       struct err *e)
+{
+	json_auto_t *current = json_deep_copy(model);
+	const char *dir = object_text(model, "bin_dir");
+	int major = (int)object_number(group, "major");
+
+	if (major != 0 && strcmp(engine, "postgresql") == 0 && (bin_dir_is_packaged(dir) || access(dir, F_OK) != 0))
+		json_object_set_new(current, "bin_dir", json_sprintf("/usr/lib/postgresql/%d/bin", major));
+	return server_find(p->options, engine, current, ret, e);
+}
+
+/* A group that uses this entry of `engines`; NULL: none. Earlier releases name only the kind of engine. */
+static const json_t *find_user(const json_t *model, const json_t *groups)
+{
+	const json_t *group = object_find(groups, "engine_name", object_text(model, "name"));
+
+	if (group != NULL)
+		return group;
+	group = object_find(groups, "engine", object_text(model, "engine"));
+	return object_text(group, "engine_name")[0] == '\0' ? group : NULL;
+}
+
 /* model is an entry of the leader's `engines`. One that no group uses is optional. */
 static int add_engine(struct plan *p, const json_t *model, const json_t *groups, struct err *e)
 {
@@ -92,8 +117,8 @@ static int add_engine(struct plan *p, const json_t *model, const json_t *groups,
 	int rc = read_engine(model, &engine, e);
 
 	if (rc == ERR_OK)
-		rc = server_find(p->options, engine, model, &server, e);
-	if (rc == ERR_NOTFOUND && object_find(groups, "engine", object_text(model, "engine")) == NULL)
+		rc = find_server(p, engine, model, find_user(model, groups), &server, e);
+	if (rc == ERR_NOTFOUND && find_user(model, groups) == NULL)
 		return ERR_OK;
 	if (rc != ERR_OK)
 		return rc;
@@ -106,13 +131,13 @@ static int add_engine(struct plan *p, const json_t *model, const json_t *groups,
 	return ERR_OK;
 }
 
-static int add_instance(struct plan *p, const json_t *model, struct err *e)
+static int add_instance(struct plan *p, const json_t *model, const json_t *record, struct err *e)
 {
 	const char *group = object_text(model, "name"), *engine;
 	json_t *server, *instance;
 	int rc = read_engine(model, &engine, e);
 
-	if (rc != ERR_OK || (rc = server_find(p->options, engine, model, &server, e)) != ERR_OK)
+	if (rc != ERR_OK || (rc = find_server(p, engine, model, record, &server, e)) != ERR_OK)
 		return rc;
 	instance = json_pack("{s:s,s:s++,s:I}", "group", group, "data_dir",
 	                     p->options->data_root != NULL ? p->options->data_root : server_default_root(engine), "/", group,
@@ -188,7 +213,7 @@ static int add_group(struct plan *p, const json_t *layout, const json_t *group, 
 	if (server != NULL && (listed == NULL || has_template(layout, listed))) {
 		snprintf(dir, sizeof dir, "%s/%s", object_text(server, "data_root"), name);
 	} else if (listed != NULL) {
-		if ((rc = add_instance(p, listed, e)) != ERR_OK)
+		if ((rc = add_instance(p, listed, group, e)) != ERR_OK)
 			return rc;
 		str_copy(dir, sizeof dir, object_text(object_find(p->instances, "group", name), "data_dir"));
 		port = object_number(listed, "port");

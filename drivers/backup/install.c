@@ -195,11 +195,26 @@ static int mark_as_foreign(const struct driver_ctx *ctx, struct err *e)
 	return history_id_write(&staged, DBD_HISTORY_DIVERGED, e);
 }
 
+/* The places change, because the copy gets its tablespaces only now. */
+static int finish_upgrade(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	char dir[PATH_MAX];
+	int rc = staged_dir(ctx, dir, e);
+
+	if (rc == ERR_OK)
+		rc = ctx->driver->backup->finish_upgrade(ctx, dir, order->epoch, e);
+	if (rc == ERR_OK)
+		rc = record_places(ctx, e);
+	return rc;
+}
+
 static int replace(struct driver_ctx *ctx, struct trial *t, const struct dbd_msg *order, struct err *e)
 {
 	int rc = staged_require(ctx, STAGED_AS_COPY, t->copy, e);
 
 	assert(t->phase == PHASE_OLD || t->phase == PHASE_MIXED);
+	if (rc == ERR_OK && t->phase == PHASE_OLD && ctx->driver->backup->finish_upgrade != NULL)
+		rc = finish_upgrade(ctx, order, e);
 	if (rc == ERR_OK)
 		rc = mark_as_foreign(ctx, e);
 	if (rc == ERR_OK && t->phase == PHASE_OLD)

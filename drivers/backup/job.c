@@ -14,6 +14,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <inttypes.h>
 #include <pthread.h>
 #include <signal.h>
@@ -131,7 +132,7 @@ static int run_locked(struct job *j, const char *root, job_fn *fn, struct err *e
 
 	remove_dir(j->private_dir, false);
 	backup_path(strcmp(op, "drill") == 0 ? j->private_dir : root, "cache", cache);
-	if (strcmp(op, "hold") != 0 && strcmp(op, "discard") != 0 &&
+	if (fnmatch("@(hold|discard|upgrade|analyze)", op, FNM_EXTMATCH) != 0 &&
 	    (rc = restic_init(&j->restic, repo, j->ctx != NULL ? "/logs" : "", j->private_dir, cache, e)) == ERR_OK)
 		rc = restic_init(&j->bases, repo, j->ctx != NULL ? "/base" : "", j->private_dir, cache, e);
 	if (rc == ERR_OK)
@@ -223,7 +224,7 @@ int job_make_work_dir(struct job *j, struct err *e)
 {
 	int rc;
 
-	if ((rc = set_aside_work_dir(j->ctx, object_text(j->order, "op"), j->work_dir, PATH_MAX, e)) != ERR_OK ||
+	if ((rc = set_aside_work_dir(j->ctx, strrchr(j->private_dir, '/') + 1, j->work_dir, PATH_MAX, e)) != ERR_OK ||
 	    (rc = file_remove_tree(j->work_dir, true, e)) != ERR_OK)
 		return rc;
 	watched_dir = j->work_dir;

@@ -353,6 +353,38 @@ int restore_stage(struct job *j, struct err *e)
 	return staged_put(j->ctx, r.data_dir, STAGED_AS_COPY, id, e);
 }
 
+int restore_stage_upgrade(struct job *j, struct err *e)
+{
+	struct backup_upgrade u = {.major = (unsigned)object_number(j->order, "major"),
+	                           .epoch = (uint64_t)object_number(j->order, "epoch")};
+	int rc;
+
+	if (j->steps->prepare_upgrade == NULL)
+		return err_set(e, ERR_REFUSED, "%s cannot be upgraded in this way", j->ctx->inst->engine);
+	rc = wait_for_trial(j, e);
+	if (rc == ERR_OK)
+		rc = staged_discard(j->ctx, e);
+	if (rc == ERR_OK)
+		rc = job_make_work_dir(j, e);
+	backup_path(j->work_dir, "data", u.dir);
+	if (rc == ERR_OK)
+		rc = j->steps->prepare_upgrade(j->ctx, &u, e);
+	if (rc == ERR_OK)
+		rc = job_require_space(j, j->work_dir, u.bytes, e);
+	if (rc == ERR_OK)
+		rc = job_require_space(j, j->ctx->inst->data_dir, u.main_bytes, e);
+	if (rc == ERR_OK)
+		rc = check_install_space(j, &(struct tree){u.dir, NULL}, e);
+	if (u.warning[0] != '\0')
+		warn(j, u.warning);
+	if (rc != ERR_OK || strcmp(object_text(j->order, "node"), j->ctx->cfg->node) != 0)
+		return rc;
+	rc = tail_prepare(j, e);
+	if (rc != ERR_OK)
+		return rc;
+	return staged_put(j->ctx, u.dir, STAGED_AS_COPY, (uint64_t)object_number(j->order, "copy_id"), e);
+}
+
 /* No cluster is left to list them. */
 static int add_names(const struct job *j, struct err *e)
 {

@@ -6,6 +6,9 @@
 
 job_fn restore_stage, restore_discard, restore_drill, restore_store;
 
+/* Check an upgrade to the order's "major". The order's "node" also stages the new, empty database. */
+job_fn restore_stage_upgrade;
+
 /* Fetch the newest backup of the store, and check the order's "file" in it. */
 job_fn restore_drill_store;
 

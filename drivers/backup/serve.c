@@ -105,6 +105,11 @@ static int run_put(struct job *j, struct err *e)
 	return ERR_OK;
 }
 
+static int run_analyze(struct job *j, struct err *e)
+{
+	return j->steps->analyze != NULL ? j->steps->analyze(j->ctx, e) : ERR_OK;
+}
+
 static int dispatch(struct job *j, struct err *e)
 {
 	enum { STORE = 1, GROUP = 2 };
@@ -127,6 +132,8 @@ static int dispatch(struct job *j, struct err *e)
 	        {"drill", "drill", restore_drill, GROUP},
 	        {"restore", "restore", restore_stage, GROUP},
 	        {"discard", "restore", restore_discard, GROUP},
+	        {"upgrade", "restore", restore_stage_upgrade, GROUP},
+	        {"analyze", "analyze", run_analyze, GROUP},
 	        {"access", "access", access_check, STORE | GROUP},
 	        {"owners", "keys", keys_find_owners, STORE},
 	        {"rekey", "keys", keys_change, STORE},

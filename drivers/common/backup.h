@@ -52,6 +52,14 @@ struct backup_recovery {
 	struct backup_outcome *outcome;
 };
 
+struct backup_upgrade {
+	char dir[PATH_MAX]; /* does not exist yet */
+	unsigned major;
+	uint64_t epoch;             /* in which this instance is the primary */
+	uint64_t bytes, main_bytes; /* results: the size of a copy, and of its part in the data directory */
+	char warning[400];          /* result, for the user: what the upgrade does not keep */
+};
+
 struct backup_steps {
 	/* Whether everything up to `part` is in the past of `whole`. part may also be a position as a user types it. */
 	bool (*contains)(const char *whole, const char *part);
@@ -88,6 +96,14 @@ struct backup_steps {
 	int (*set_aside)(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e);
 	/* Replace the data by the recovered copy at <data_dir>/SWAP_NEW, ready for `create`. */
 	int (*install)(struct driver_ctx *ctx, const char *copy, struct err *e);
+
+	/* Major upgrades (ADR 0071); all NULL if there are none. Create an empty database of the new version, and check that
+	 * the running server's data and settings would work with it. */
+	int (*prepare_upgrade)(struct driver_ctx *ctx, struct backup_upgrade *u, struct err *e);
+	/* If the staged copy is such a database, fill it from the stopped server's data, which is only read. */
+	int (*finish_upgrade)(struct driver_ctx *ctx, const char *copy, uint64_t epoch, struct err *e);
+	/* Gather the planner's statistics on the running primary. */
+	int (*analyze)(struct driver_ctx *ctx, struct err *e);
 };
 
 /* dir/name, or "" if that is too long. Returns buf. */

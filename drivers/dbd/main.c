@@ -83,12 +83,13 @@ static int parse_options(int argc, char **argv, struct options *ret)
 /* The guard runs none of the server's programs, and cannot read the data directory until it has changed its user. */
 static int find_programs(const struct config *cfg, struct config_instance *inst, const struct options *o, struct err *e)
 {
+	bool is_set = inst->bin_dir[0] != '\0';
 	int rc;
 
-	if (inst->bin_dir[0] != '\0' || (o->worker == NULL && !o->is_doctor))
+	if (o->worker == NULL && !o->is_doctor)
 		return ERR_OK;
 	rc = bin_dir_resolve(cfg, inst, e);
-	if (rc != ERR_OK || o->is_doctor || strcmp(o->worker, "verb") != 0)
+	if (rc != ERR_OK || is_set || o->is_doctor || strcmp(o->worker, "verb") != 0)
 		return rc;
 	log_info("config", "group %s: bin_dir is not set, using %s", inst->group, inst->bin_dir);
 	if (bin_dir_remember(cfg, inst, e) != ERR_OK)

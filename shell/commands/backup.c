@@ -37,7 +37,10 @@ static void describe_job(const json_t *job, struct buf *ret)
 	char when[PAST_TIME_SIZE];
 
 	buf_puts(ret, api_string(job, "result"));
-	if (is_ok)
+	if (is_ok && api_int(job, "to", 0) != 0)
+		buf_printf(ret, " in %.1f s, %s PostgreSQL %d", (double)took_ms / 1000,
+		           api_bool(job, "check") ? "ready for" : "now on", (int)api_int(job, "to", 0));
+	else if (is_ok)
 		buf_printf(ret, " in %.1f s, backup %s", (double)took_ms / 1000, api_string(job, "backup"));
 	if (is_ok && api_int(job, "reached_at", 0) != 0)
 		buf_printf(ret, ", recovered to %s", past_time_format(api_int(job, "reached_at", 0), when));
@@ -195,10 +198,11 @@ static enum poll_state look(const json_t *reply, void *arg, struct err *e)
 		return POLL_FINISHED;
 	}
 	w->was_seen = subject != NULL;
-	/* A later backup or drill answers the same question, but a later restore does not. */
-	if (api_int(last, "id", 0) > api_int(w->job, "id", 0) && strcmp(w->kind, "restore") == 0) {
-		(void)err_set(e, ERR_AMBIGUOUS, "%s: another restore has followed it: see `mha-shell cluster events`",
-		              w->label);
+	/* A later backup or drill answers the same question, but a later restore or upgrade does not. */
+	if (api_int(last, "id", 0) > api_int(w->job, "id", 0) &&
+	    (strcmp(w->kind, "restore") == 0 || strcmp(w->kind, "upgrade") == 0)) {
+		(void)err_set(e, ERR_AMBIGUOUS, "%s: another %s has followed it: see `mha-shell cluster events`", w->label,
+		              w->kind);
 		return POLL_FINISHED;
 	}
 	if (api_int(last, "id", 0) >= api_int(w->job, "id", 0)) {
@@ -516,6 +520,40 @@ int group_restore(struct shell *sh, const struct options *o, const char *const *
 		rc = restore_in_place(sh, o, args, target, e);
 	buf_done(&text);
 	json_decref(target);
+	return rc;
+}
+
+/* The cluster would take this backup by itself. Waiting for it tells the user when the new version is protected. */
+static void back_up_upgraded(struct shell *sh, const char *group)
+{
+	json_auto_t *status = NULL, *reply = NULL;
+	struct err e = ERR_INIT;
+
+	if (api_get(sh, "/v1/backup", &status, &e) != ERR_OK || strcmp(api_string(status, "mode"), "on") != 0)
+		return;
+	if (post(sh, "/v1/backup/create", json_pack("{s:s}", "group", group), &reply, &e) != ERR_OK ||
+	    wait_for_job(sh, "backup", json_array_get(json_object_get(reply, "jobs"), 0), &e) != ERR_OK)
+		shell_say("warning: the new version has no backup yet: %s", e.text);
+}
+
+int group_upgrade(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
+{
+	static const char effect[] = "The group will be offline while its data is copied and converted.\n"
+	                             "Afterwards it cannot fail over until a replica has been reinitialized.\n";
+	uint64_t major;
+	int rc = ERR_OK;
+
+	if (!str_is_name(args[0]))
+		return err_set(e, ERR_INVAL, "invalid group name \"%.40s\"", args[0]);
+	if (o->to == NULL || str_to_u64(o->to, "--to", 1, UINT8_MAX, &major, e) != ERR_OK)
+		return err_set(e, ERR_INVAL, "give the new major version, such as --to 17");
+	if (!o->check)
+		rc = confirm(sh, o, effect, NULL, e);
+	if (rc == ERR_OK)
+		rc = run_jobs(sh, o, "upgrade", api_path("groups", args[0], "upgrade"),
+		              json_pack("{s:i,s:b}", "to", (int)major, "check", o->check), e);
+	if (rc == ERR_OK && !o->check)
+		back_up_upgraded(sh, args[0]);
 	return rc;
 }
 

@@ -13,6 +13,7 @@ SHELL_COMMAND(backup_drill);
 SHELL_COMMAND(backup_cancel);
 SHELL_COMMAND(backup_list);
 SHELL_COMMAND(group_restore);
+SHELL_COMMAND(group_upgrade);
 SHELL_COMMAND(store_restore);
 
 /* The lines of `cluster status` for a group's member "backup", which may be NULL. */

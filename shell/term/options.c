@@ -40,7 +40,9 @@ static const struct option_row rows[] = {
         {OPT_YES, 'y', 0, "--yes", "", "do not prompt before interrupting clients or risking data", FLAG(yes)},
         {OPT_WATCH, 0, 2, "--watch", "=SECONDS", "repeat the command (default: every 2 seconds)", CHECKED},
         {OPT_TO, 0, 1, "--to", "NODE",
-         "node to promote (default: the best candidate); for a backup: its name, or an absolute path on the leader", TEXT(to)},
+         "node to promote (default: the best candidate); for a backup: its name, or an absolute path on the leader; for an "
+         "upgrade: the version",
+         TEXT(to)},
         {OPT_RESTORE, 0, 1, "--restore", "FILE", "restore this backup (a file on the node) into the new cluster",
          TEXT(restore)},
         {OPT_FORCE, 0, 0, "--force", "",
@@ -58,6 +60,7 @@ static const struct option_row rows[] = {
         {OPT_POSITION, 0, 1, "--position", "POSITION", "restore to this LSN or GTID", TEXT(position)},
         {OPT_LATEST, 0, 0, "--latest", "", "restore the latest state", FLAG(latest)},
         {OPT_UNDO, 0, 0, "--undo", "", "return to the state before the last restore", FLAG(undo)},
+        {OPT_CHECK, 0, 0, "--check", "", "only check, and change nothing", FLAG(check)},
         {OPT_AS, 0, 1, "--as", "NAME", "restore into a new group of this name", TEXT(as)},
         {OPT_NO_WAIT, 0, 0, "--no-wait", "", "return once the request is accepted, without its outcome", FLAG(no_wait)},
         {OPT_ENGINE, 0, 1, "--engine", "NAME", "an entry of `engines` in node.yaml (default: the group's entry of `instances`)",

@@ -54,6 +54,7 @@ enum option_bit {
 #define OPT_LATEST      (UINT64_C(1) << 35)
 #define OPT_UNDO        (UINT64_C(1) << 36)
 #define OPT_AS          (UINT64_C(1) << 37)
+#define OPT_CHECK       (UINT64_C(1) << 39)
 
 #define OPT_IF_NOT_EXISTS (UINT64_C(1) << 40)
 
@@ -68,7 +69,7 @@ struct options {
 	const char *nodes;   /* comma-separated URLs */
 	const char *tls_dir; /* ca.pem, admin.pem, admin.key */
 	enum out_format format;
-	bool yes, force, follow, no_wait, latest, undo;
+	bool yes, force, follow, no_wait, latest, undo, check;
 	unsigned watch_seconds; /* 0: run once */
 	const char *to;
 	const char *at, *rate;

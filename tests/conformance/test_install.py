@@ -324,3 +324,25 @@ def test_a_frozen_job_shows_no_activity_and_a_killed_one_leaves_nothing(user, no
     mark.write_text("%s %d" % (number, int(uptime_s) - 3600))
     os.utime(mark, (0, 0))
     n.wait(lambda r: not set_aside(n))
+
+
+@postgresql_only
+@pytest.mark.may_skip
+def test_an_upgrade_needs_every_commit_and_only_reads_the_old_files(user, node):
+    n, new = node(1), "/opt/mha-postgresql/17/bin"
+    if not os.path.isdir(new) or not "/usr/lib/postgresql/13" < n.instance["bin_dir"] < "/usr/lib/postgresql/17":
+        pytest.skip("needs PostgreSQL 17 and an earlier package")
+    repo = spread(user, n)
+    n.do(STOP, mode=FAST)
+    n.instance["bin_dir"] = new
+    n.start_with("work_mem=5MB")
+    for mode, age, refusal in (FAST, 1, b"the primary has changed"), (IMMEDIATE, 0, b"did not shut down cleanly"), (FAST, 0, b""):
+        promote(n, OLD)
+        repo.run("upgrade", major=17, node=n.name, copy_id=COPY, epoch=n.epoch - age)
+        n.do(STOP, mode=mode)
+        before = files(n)
+        answer = n.ask(INSTALL, history=COPY)
+        assert answer.rc == (REFUSED if refusal else OK) and refusal in answer.text
+        assert (answer.report.major == 17) == (not refusal)
+        n.do(REVERT)
+        assert files(n) == before

@@ -274,13 +274,16 @@ def test_tablespaces_are_cloned_rewound_and_replaced(user, node):
         time.sleep(0.05)
 
 
-def test_a_clone_of_another_major_version_is_refused_naming_both(user, node):
+def test_a_clone_needs_the_programs_of_its_source(user, node):
     p = primary(node)
     programs, other = p.dir + "/run/main/bin", 13 if pg_major() != 13 else 14
     as_postgres("sh", "-c", "mkdir '%s' && printf '#!/bin/sh\necho \"postgres (PostgreSQL) %d.1\"\n' > '%s/postgres' && chmod 755 '%s/postgres'"
                 % (programs, other, programs, programs))
     m = node(2, bin_dir=programs).ask(REBUILD, epoch=1, **p.peer())
-    assert m.rc == REFUSED and b"runs PostgreSQL %d" % pg_major() in m.text and b"are version %d" % other in m.text
+    if p.instance["bin_dir"].startswith("/usr/lib/postgresql/"):  # a package is found without bin_dir
+        assert m.rc == 0, m.text
+    else:
+        assert m.rc == REFUSED and b"runs PostgreSQL %d" % pg_major() in m.text and b"are version %d" % other in m.text
 
 
 def test_an_interrupted_rewind_must_be_rebuilt(user, node):

@@ -1,7 +1,8 @@
-/* /v1/backup and POST /v1/groups/GROUP/restore. */
+/* /v1/backup and POST /v1/groups/GROUP/{restore,upgrade}. */
 #include "core/api/routes/handlers.h"
 
 #include "core/api/request/change.h"
+#include "core/backup/major_upgrade.h"
 #include "core/backup/repo_init.h"
 #include "core/backup/repo_jobs.h"
 #include "core/backup/repo_logs.h"
@@ -148,10 +149,13 @@ static bool is_chosen(const struct repo_subject *s, const json_t *body)
 	return strcmp(object_text(body, "group"), s->name) == 0;
 }
 
-static int check_choice(const json_t *body, struct err *e)
+static int check_choice(const json_t *body, bool is_cancel, struct err *e)
 {
 	if (json_object_get(body, "group") != NULL && ctl_find_group(leader_view(), object_text(body, "group")) == NULL)
 		return err_set(e, ERR_NOTFOUND, "group \"%.40s\" does not exist", object_text(body, "group"));
+	for (size_t i = 1; is_cancel && repo_subject_at(i) != NULL; i++)
+		if (repo_is_running(repo_subject_at(i), REPO_UPGRADE))
+			return ERR_OK;
 	return repo_require(e);
 }
 
@@ -159,7 +163,7 @@ static void begin_jobs(struct http_request *r, const json_t *body, enum repo_kin
 {
 	const struct repo_details details = {.kind = kind};
 	struct err e = ERR_INIT;
-	int rc = check_choice(body, &e);
+	int rc = check_choice(body, false, &e);
 	struct repo_subject *s;
 	json_t *jobs;
 
@@ -190,7 +194,7 @@ void api_backup_drill(struct http_request *r, const json_t *body)
 void api_backup_cancel(struct http_request *r, const json_t *body)
 {
 	struct err e = ERR_INIT;
-	int rc = check_choice(body, &e);
+	int rc = check_choice(body, true, &e);
 	json_t *jobs = json_array();
 	struct repo_subject *s;
 
@@ -243,6 +247,26 @@ void api_group_restore(struct http_request *r, const struct group_record *g, con
 		return;
 	}
 	record_jobs(r, json_pack("[o]", job_json(s, repo_jobs_add(s, &details, node, false))), "restore");
+}
+
+void api_group_upgrade(struct http_request *r, const struct group_record *g, const json_t *body)
+{
+	const json_t *check = json_object_get(body, "check");
+	json_int_t major = object_number(body, "to");
+	struct repo_details details = {.kind = REPO_UPGRADE,
+	                               .major = (unsigned)major,
+	                               .is_check = check != NULL && !json_is_false(check)};
+	struct repo_subject *s = repo_subject(g->name);
+	struct err e = ERR_INIT;
+
+	str_copy(details.source, sizeof details.source, g->name);
+	if (major < 1 || major > UINT8_MAX)
+		api_error(r, ERR_INVAL, "\"to\" must be a major version, such as 17", NULL);
+	else if (repo_jobs_check(s, REPO_UPGRADE, &e) != ERR_OK || major_upgrade_check(s, details.major, &e) != ERR_OK)
+		api_error(r, e.code, e.text, "nothing was changed");
+	else
+		record_jobs(r, json_pack("[o]", job_json(s, repo_jobs_add(s, &details, NODE_NONE, false))),
+		            details.is_check ? "upgrade check" : "upgrade");
 }
 
 static void begin_store_job(struct http_request *r, const json_t *body, enum repo_kind kind)

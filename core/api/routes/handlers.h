@@ -116,6 +116,7 @@ void api_backup_create(struct http_request *r, const json_t *body);
 void api_backup_drill(struct http_request *r, const json_t *body);
 void api_backup_cancel(struct http_request *r, const json_t *body);
 void api_group_restore(struct http_request *r, const struct group_record *g, const json_t *body);
+void api_group_upgrade(struct http_request *r, const struct group_record *g, const json_t *body);
 void api_store_restore(struct http_request *r, const json_t *body);
 void api_store_export(struct http_request *r, const json_t *body);
 void api_store_download(struct http_request *r);

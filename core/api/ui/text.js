@@ -76,7 +76,7 @@ const texts = {
   halting: ['shutting down', '正在关闭'], stopped: ['stopped', '已停止'], removing: ['removing', '正在移除'], restoring: ['restoring', '正在恢复'],
   stop: ['stop', '停止'], start: ['start', '启动'], restore: ['restore', '恢复'],
   backups: ['Backups', '备份'], noBackup: ['No backup yet', '尚无备份'], restorable: ['Restorable from {from} to {to}', '可恢复范围：{from} 至 {to}'],
-  'job:backup': ['Base backup', '基础备份'], 'job:drill': ['Drill', '恢复演练'], 'job:restore': ['Restore', '恢复'],
+  'job:backup': ['Base backup', '基础备份'], 'job:drill': ['Drill', '恢复演练'], 'job:restore': ['Restore', '恢复'], 'job:upgrade': ['Upgrade or its check', '升级或升级检查'],
   'job:ok': ['succeeded', '成功'], 'job:failed': ['failed', '失败'], 'job:cancelled': ['cancelled', '已取消'], 'job:skipped': ['skipped', '已跳过'],
   verifying: ['Verifying: {n}%', '正在校验：{n}%'],
   'verify:ok': ['Verified {age} ago', '{age}前校验通过'],

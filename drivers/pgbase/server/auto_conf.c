@@ -1,10 +1,10 @@
 #include "drivers/pgbase/server/auto_conf.h"
 
+#include "core/config/bin_dir.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/server/server.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define AUTO_CONF     "postgresql.auto.conf"
@@ -13,14 +13,9 @@
 /* The name contains the data's major version: another version may refuse to start with these settings. Returns buf. */
 static char *saved_path(const struct driver_ctx *ctx, char *buf)
 {
-	struct buf version = {0};
-	unsigned long major = 0;
 	char name[48];
 
-	if (file_read_tail(pg_data_path(ctx, "PG_VERSION", buf), 16, &version, NULL) == ERR_OK && version.len > 0)
-		major = strtoul(version.data, NULL, 10);
-	buf_done(&version);
-	snprintf(name, sizeof name, "auto.conf.%lu", major);
+	snprintf(name, sizeof name, "auto.conf.%u", bin_dir_data_major(ctx->inst->data_dir));
 	return driver_path(ctx, name, buf);
 }
 

@@ -1,4 +1,5 @@
 #include "core/base/tool.h"
+#include "core/config/bin_dir.h"
 #include "drivers/host/file.h"
 #include "drivers/pgbase/server/server.h"
 
@@ -13,9 +14,27 @@
 #define MAJOR_MIN            13
 #define MAJOR_MAX            18
 
+/* The last answer is kept, because finding it may run a program. A process serves one instance. */
+const char *pg_bin_dir(const struct driver_ctx *ctx, unsigned major)
+{
+	static _Thread_local char dir[PATH_MAX];
+	static _Thread_local unsigned known;
+
+	if (major == 0 || strcmp(ctx->inst->engine, "postgresql") != 0)
+		return ctx->inst->bin_dir;
+	if (major != known)
+		known = bin_dir_find(ctx->cfg, ctx->inst, major, dir, NULL) == ERR_OK ? major : 0;
+	return known != 0 ? dir : ctx->inst->bin_dir;
+}
+
 int pg_find_program(const struct driver_ctx *ctx, const char *name, char *buf, struct err *e)
 {
-	snprintf(buf, DRIVER_PATH_SIZE, "%s/%s", ctx->inst->bin_dir, name);
+	return pg_find_program_of(ctx, bin_dir_data_major(ctx->inst->data_dir), name, buf, e);
+}
+
+int pg_find_program_of(const struct driver_ctx *ctx, unsigned major, const char *name, char *buf, struct err *e)
+{
+	snprintf(buf, DRIVER_PATH_SIZE, "%.440s/%s", pg_bin_dir(ctx, major), name);
 	if (access(buf, X_OK) != 0)
 		return err_set(e, ERR_NOTFOUND,
 		               "program \"%s\" is missing (%s): set bin_dir of the instance of group \"%s\" in node.yaml to "
@@ -89,7 +108,7 @@ static int ask_control(struct driver_ctx *ctx, const char *data_dir, int limit_m
 	char program[DRIVER_PATH_SIZE];
 	const char *argv[] = {program, data_dir, NULL};
 	struct tool t = {.argv = argv, .limit_ms = limit_ms};
-	int rc = pg_find_program(ctx, "pg_controldata", program, e);
+	int rc = pg_find_program_of(ctx, bin_dir_data_major(data_dir), "pg_controldata", program, e);
 
 	return rc == ERR_OK ? tool_run(&t, out, e) : rc;
 }
@@ -128,7 +147,7 @@ int pg_check_system_id(struct driver_ctx *ctx, const struct dbd_msg *order, stru
 	return rc;
 }
 
-int pg_program_major(struct driver_ctx *ctx, unsigned *ret, struct err *e)
+int pg_program_major(struct driver_ctx *ctx, unsigned wanted, unsigned *ret, struct err *e)
 {
 	char program[DRIVER_PATH_SIZE];
 	const char *argv[] = {program, "--version", NULL};
@@ -137,7 +156,7 @@ int pg_program_major(struct driver_ctx *ctx, unsigned *ret, struct err *e)
 	unsigned major = 0;
 	int rc;
 
-	rc = pg_find_program(ctx, "postgres", program, e);
+	rc = pg_find_program_of(ctx, wanted, "postgres", program, e);
 	if (rc == ERR_OK)
 		rc = tool_run(&t, &out, e);
 	buf_puts(&out, "");
@@ -153,21 +172,14 @@ int pg_program_major(struct driver_ctx *ctx, unsigned *ret, struct err *e)
 
 int pg_check_version(struct driver_ctx *ctx, unsigned *ret_major, struct err *e)
 {
-	char path[DRIVER_PATH_SIZE];
-	unsigned major = 0, have;
-	struct buf file = {0};
-	int rc = pg_program_major(ctx, &major, e);
+	unsigned major = 0, have = bin_dir_data_major(ctx->inst->data_dir);
+	int rc = pg_program_major(ctx, have, &major, e);
 
-	snprintf(path, sizeof path, "%s/PG_VERSION", ctx->inst->data_dir);
-	if (rc == ERR_OK && file_read_tail(path, 16, &file, NULL) == ERR_OK && file.len > 0) {
-		have = (unsigned)strtoul(file.data, NULL, 10);
-		if (have != major)
-			rc = err_set(e, ERR_REFUSED,
-			             "data directory \"%s\" is for PostgreSQL %u, but the programs in \"%s\" are version %u: "
-			             "set bin_dir to version %u",
-			             ctx->inst->data_dir, have, ctx->inst->bin_dir, major, have);
-	}
-	buf_done(&file);
+	if (rc == ERR_OK && have != 0 && have != major)
+		rc = err_set(e, ERR_REFUSED,
+		             "data directory \"%s\" is for PostgreSQL %u, but the programs in \"%s\" are version %u: "
+		             "install version %u",
+		             ctx->inst->data_dir, have, ctx->inst->bin_dir, major, have);
 	if (rc == ERR_OK)
 		*ret_major = major;
 	return rc;
@@ -226,6 +238,7 @@ bool pg_probe_control(struct driver_ctx *ctx, struct dbd_report *ret)
 			driver_fault(ret, DBD_FAULT_NO_POSITION, "could not read pg_control: %s", e.text);
 		return false;
 	}
+	ret->major = (uint8_t)bin_dir_data_major(ctx->inst->data_dir);
 	ret->position = c->position;
 	ret->timeline = c->timeline;
 	ret->is_clean = c->is_clean && interrupted == NULL;

@@ -1,6 +1,7 @@
 #include "drivers/pgbase/server/layout.h"
 
 #include "core/base/save.h"
+#include "core/config/bin_dir.h"
 #include "drivers/host/file.h"
 #include "drivers/host/swap.h"
 #include "drivers/pgbase/server/auto_conf.h"
@@ -256,13 +257,18 @@ int pg_take_copy(const struct driver_ctx *ctx, const struct pg_layout *layout, c
 int pg_exchange(struct driver_ctx *ctx, const char *clone, struct err *e)
 {
 	char marker[DRIVER_PATH_SIZE], inner[DRIVER_PATH_SIZE], other[DRIVER_PATH_SIZE];
+	unsigned major = bin_dir_data_major(ctx->inst->data_dir);
 	struct pg_layout layout;
 	int rc;
 
 	driver_path(ctx, PG_REBUILDING, marker);
 	pg_data_path(ctx, SWAP_INCOMPLETE, inner);
-	if ((rc = file_write(marker, "", 0, e)) != ERR_OK || (rc = file_write(inner, "", 0, e)) != ERR_OK ||
-	    (rc = pg_spaces_exchange(clone, e)) != ERR_OK || (rc = pg_spaces_release(ctx, clone, e)) != ERR_OK)
+	if ((rc = file_write(marker, "", 0, e)) != ERR_OK || (rc = file_write(inner, "", 0, e)) != ERR_OK)
+		return rc;
+	/* The tablespaces of another version have other directories, which would not replace the old ones. */
+	if (major != 0 && major != bin_dir_data_major(clone))
+		rc = pg_spaces_release(ctx, clone, e);
+	if (rc != ERR_OK || (rc = pg_spaces_exchange(clone, e)) != ERR_OK || (rc = pg_spaces_release(ctx, clone, e)) != ERR_OK)
 		return rc;
 	pg_layout_read(ctx, &layout);
 	rc = pg_take_copy(ctx, &layout, clone, e);

@@ -15,10 +15,14 @@ int pg_read_control_within(struct driver_ctx *ctx, const char *data_dir, int lim
 int pg_parse_control(const char *text, struct pg_control *ret, struct err *e) MUST_USE;
 /* ERR_REFUSED naming both when the data directory's system identifier is not the order's; an order without one accepts any. */
 int pg_check_system_id(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e) MUST_USE;
+/* The directory of this version's programs, or else bin_dir. Valid until the next call. */
+const char *pg_bin_dir(const struct driver_ctx *ctx, unsigned major);
 /* ERR_NOTFOUND names a missing program and bin_dir. buf: DRIVER_PATH_SIZE, the path. */
+int pg_find_program_of(const struct driver_ctx *ctx, unsigned major, const char *name, char *buf, struct err *e) MUST_USE;
+/* The same for the version of the data directory. */
 int pg_find_program(const struct driver_ctx *ctx, const char *name, char *buf, struct err *e) MUST_USE;
-/* Of the programs in bin_dir; ERR_REFUSED names an unsupported version. */
-int pg_program_major(struct driver_ctx *ctx, unsigned *ret, struct err *e) MUST_USE;
+/* Of the programs in pg_bin_dir(wanted); ERR_REFUSED names an unsupported version. */
+int pg_program_major(struct driver_ctx *ctx, unsigned wanted, unsigned *ret, struct err *e) MUST_USE;
 /* The data directory's PG_VERSION and the programs' major version agree; *ret_major. */
 int pg_check_version(struct driver_ctx *ctx, unsigned *ret_major, struct err *e) MUST_USE;
 int pg_read_lsn(const char *text, uint64_t *ret, struct err *e) MUST_USE;

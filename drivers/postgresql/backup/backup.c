@@ -12,6 +12,7 @@
 #include "drivers/pgbase/server/server.h"
 #include "drivers/postgresql/backup/isolate.h"
 #include "drivers/postgresql/backup/pages.h"
+#include "drivers/postgresql/backup/upgrade.h"
 #include "drivers/postgresql/check/check.h"
 #include "drivers/postgresql/log/log.h"
 #include "drivers/postgresql/replication/replication.h"
@@ -310,7 +311,7 @@ static int check_settings(const struct driver_ctx *ctx, const struct driver_ctx 
 	if (rc == ERR_OK)
 		rc = pg_conf_write(&future, e);
 	if (rc == ERR_OK && pg_trial_copy(&future, PG_CONF, scratch->inst->data_dir, e) == ERR_CONFIG)
-		rc = err_wrap(e, "the restored server would not start with its settings");
+		rc = err_wrap(e, "the new server would not start with its settings");
 	(void)!file_remove_tree(future.state_dir, true, NULL); /* the next check removes what is left */
 	return rc;
 }
@@ -347,6 +348,21 @@ static int recover(struct driver_ctx *ctx, const struct backup_recovery *r, stru
 	return pg_backup_spaces_choose(ctx, dir, e);
 }
 
+static int prepare_upgrade(struct driver_ctx *ctx, struct backup_upgrade *u, struct err *e)
+{
+	struct config_instance inst = *ctx->inst;
+	struct driver_ctx scratch = *ctx;
+	int rc = pg_upgrade_create(ctx, u, e);
+
+	inst.data_dir = u->dir;
+	scratch.inst = &inst;
+	if (rc == ERR_OK)
+		rc = check_settings(ctx, &scratch, e);
+	if (rc == ERR_OK)
+		rc = pg_upgrade_check(ctx, u->dir, e);
+	return rc;
+}
+
 static int install(struct driver_ctx *ctx, const char *copy, struct err *e)
 {
 	int rc = pg_backup_conf_keep(ctx, copy, e);
@@ -370,4 +386,7 @@ const struct backup_steps pg_backup_steps = {
         .list_places = pg_backup_list_places,
         .set_aside = pg_backup_set_aside,
         .install = install,
+        .prepare_upgrade = prepare_upgrade,
+        .finish_upgrade = pg_upgrade_finish,
+        .analyze = pg_upgrade_analyze,
 };

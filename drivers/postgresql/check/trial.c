@@ -1,4 +1,5 @@
 #include "core/base/tool.h"
+#include "core/config/bin_dir.h"
 #include "drivers/common/failed_start.h"
 #include "drivers/host/file.h"
 #include "drivers/host/tree.h"
@@ -84,6 +85,13 @@ static int prepare(struct driver_ctx *ctx, const char *conf, const char *copy, s
 	return rc == ERR_OK ? write_settings(ctx, conf, copy, e) : rc;
 }
 
+static const char *find_cause(const struct buf *said)
+{
+	const char *unknown = said->len > 0 ? strstr(said->data, "LOG:  unrecognized configuration") : NULL;
+
+	return unknown != NULL ? unknown + strlen("LOG:  ") : failed_start_cause(said->data);
+}
+
 /* The startup process begins by creating pg_wal/archive_status. */
 static int run(struct driver_ctx *ctx, const char *conf_name, const char *verbosity, const char *more, struct err *e)
 {
@@ -93,15 +101,15 @@ static int run(struct driver_ctx *ctx, const char *conf_name, const char *verbos
 	struct tool t = {.argv = argv, .limit_ms = TRIAL_LIMIT_MS, .is_session = true};
 	struct buf said = {0};
 	const char *cause;
-	int rc = pg_find_program(ctx, "postgres", program, e);
+	int rc = pg_find_program_of(ctx, bin_dir_data_major(driver_path(ctx, TRIAL, dir)), "postgres", program, e);
 
-	snprintf(data, sizeof data, "--data_directory=%s", driver_path(ctx, TRIAL, dir));
+	snprintf(data, sizeof data, "--data_directory=%s", dir);
 	snprintf(conf, sizeof conf, "--config_file=%s", driver_path(ctx, conf_name, path));
 	if (rc == ERR_OK)
 		rc = tool_run(&t, &said, e);
 	if (file_exists(driver_path(ctx, TRIAL "/pg_wal/archive_status", path)))
 		rc = ERR_OK;
-	else if (rc == ERR_IO && (cause = failed_start_cause(said.data)) != NULL)
+	else if (rc == ERR_IO && (cause = find_cause(&said)) != NULL)
 		rc = err_set(e, ERR_CONFIG, "%.*s", (int)strcspn(cause, "\n"), cause);
 	else if (rc == ERR_IO)
 		rc = e->code = ERR_CONFIG;
@@ -114,12 +122,15 @@ static int run(struct driver_ctx *ctx, const char *conf_name, const char *verbos
 int pg_trial_copy(struct driver_ctx *ctx, const char *conf, const char *copy, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
+	const char *verbosity = "--log_min_messages=fatal";
 	struct pg_control control;
 	int rc;
 
+	if (bin_dir_data_major(copy) != bin_dir_data_major(ctx->inst->data_dir)) /* names the parameters that it lacks */
+		verbosity = "--log_min_messages=log";
 	if ((rc = pg_read_control(ctx, copy, &control, e)) == ERR_OK && (rc = prepare(ctx, conf, copy, e)) == ERR_OK &&
 	    (rc = run(ctx, conf, "--log_min_messages=panic", NULL, e)) == ERR_CONFIG &&
-	    (rc = run(ctx, conf, "--log_min_messages=fatal", "--logging_collector=off", e)) == ERR_OK &&
+	    (rc = run(ctx, conf, verbosity, "--logging_collector=off", e)) == ERR_OK &&
 	    (rc = prepare(ctx, conf, copy, e)) == ERR_OK)
 		rc = run(ctx, conf, "--log_min_messages=fatal", NULL, e);
 	(void)!file_remove_tree(driver_path(ctx, TRIAL, path), true, NULL); /* the next trial removes what is left */

@@ -231,6 +231,7 @@ void pg_probe(struct driver_ctx *ctx, struct dbd_report *ret)
 		ret->is_starved = pg_is_starved(ctx);
 		return;
 	}
+	ret->major = (uint8_t)(PQserverVersion(pg_of(ctx)->conn) / 10000);
 	if (PQntuples(r) == 1)
 		take_row(ctx, r, &role, ret);
 	PQclear(r);

@@ -32,7 +32,7 @@ static int run_basebackup(struct driver_ctx *ctx, const struct dbd_msg *peer, co
 	unsigned i;
 	int rc;
 
-	if ((rc = pg_find_program(ctx, "pg_basebackup", program, e)) != ERR_OK ||
+	if ((rc = pg_find_program_of(ctx, pg_of(ctx)->major, "pg_basebackup", program, e)) != ERR_OK ||
 	    (rc = pg_spaces_prepare(ctx, peer, &spaces, e)) != ERR_OK)
 		return rc;
 	for (i = 0; i < spaces.count; i++)

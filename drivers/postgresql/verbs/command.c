@@ -5,6 +5,7 @@
 #include "drivers/host/procs.h"
 #include "drivers/pgbase/server/certificate.h"
 #include "drivers/pgbase/server/connect.h"
+#include "drivers/pgbase/server/server.h"
 #include "drivers/postgresql/verbs/verbs.h"
 
 #include <errno.h>
@@ -72,7 +73,7 @@ int pg_run_command(struct driver_ctx *ctx, const struct config_command *c, const
 	char log[DRIVER_PATH_SIZE], port[8], peer_port[8];
 	const struct variable variables[] = {
 	        {"MHA_DATA_DIR", dir},
-	        {"MHA_BIN_DIR", ctx->inst->bin_dir},
+	        {"MHA_BIN_DIR", pg_bin_dir(ctx, pg_of(ctx)->major)},
 	        {"MHA_GROUP", ctx->inst->group},
 	        {"MHA_NODE", ctx->cfg->node},
 	        {"MHA_PORT", port},

@@ -38,7 +38,7 @@ static int rehearse(struct driver_ctx *ctx, const struct dbd_msg *order, struct 
 	const char *argv[] = {program, "-d", NULL, "-D-", "-Ft", "-Xnone", "-cfast", "-w", "--no-manifest", NULL};
 	const struct tool t = {.argv = argv, .limit_ms = DRIVER_COPY_MS, .is_stdout_dropped = true};
 	struct buf source = {0};
-	int rc = pg_find_program(ctx, "pg_basebackup", program, e);
+	int rc = pg_find_program_of(ctx, pg_of(ctx)->major, "pg_basebackup", program, e);
 
 	if (rc != ERR_OK)
 		return rc;

@@ -41,15 +41,13 @@ struct size {
 	uint64_t bytes, main_bytes;
 };
 
-/* The programs here have to be those that wrote the copy. The old directory may be of any version: it is replaced. */
+/* Chooses the programs of the peer's version. The old directory may be of any version: it is replaced. */
 static int check_peer(struct driver_ctx *ctx, const struct dbd_msg *order, struct size *ret, struct err *e)
 {
-	unsigned here, there;
+	unsigned here = pg_of(ctx)->major, there;
 	PGconn *conn;
 	int rc;
 
-	if ((rc = pg_program_major(ctx, &here, e)) != ERR_OK)
-		return rc;
 	pg_of(ctx)->major = 0; /* the peer may be too old for this version's session options */
 	rc = pg_connect_peer(ctx, order, PG_PEER_LIMIT_MS, &conn, e);
 	pg_of(ctx)->major = here;
@@ -59,10 +57,11 @@ static int check_peer(struct driver_ctx *ctx, const struct dbd_msg *order, struc
 	ret->bytes = read_size(conn, "SELECT sum(pg_database_size(oid)) FROM pg_database");
 	ret->main_bytes = read_size(conn, "SELECT pg_tablespace_size('pg_default')");
 	PQfinish(conn);
+	if ((rc = pg_program_major(ctx, there, &here, e)) != ERR_OK)
+		return rc;
 	if (here != there)
 		return err_set(e, ERR_REFUSED,
-		               "node \"%s\" runs PostgreSQL %u, but the programs in \"%s\" are version %u: install version %u "
-		               "here and set bin_dir",
+		               "node \"%s\" runs PostgreSQL %u, but the programs in \"%s\" are version %u: install version %u",
 		               order->peer_node, there, ctx->inst->bin_dir, here, there);
 	return ERR_OK;
 }

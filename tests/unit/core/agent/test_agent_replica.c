@@ -275,6 +275,24 @@ static void data_of_another_system_is_neither_followed_nor_replaced(void **state
 	assert_non_null(strstr(agent_heartbeat(b->agent)->reports[0].error, "111"));
 }
 
+static void a_replica_without_a_history_id_is_replaced_after_an_upgrade(void **state)
+{
+	struct bench *b = *state;
+	struct order o = bench_order(b, ORDER_REPLICA, 2, 9);
+
+	snprintf(b->report.system_id, sizeof b->report.system_id, "111");
+	snprintf(o.system_id, sizeof o.system_id, "222");
+	o.is_rejoin = true;
+	o.source = SOURCE_STAGED;
+	o.history = 70;
+	bench_report(b);
+	bench_give(b, &o);
+	assert_int_equal(b->dbd_verbs[DBD_REBUILD], 0);
+	snprintf(b->report.upstream, sizeof b->report.upstream, "n2");
+	bench_report(b);
+	assert_int_equal(b->dbd_verbs[DBD_REBUILD], 1);
+}
+
 static void a_primary_without_data_says_so_until_its_disk_is_there(void **state)
 {
 	struct bench *b = *state;
@@ -416,6 +434,7 @@ int main(void)
 	        AGENT_TEST(a_server_that_starts_for_another_primary_is_started_anew),
 	        AGENT_TEST(a_replica_that_starves_while_it_starts_is_cloned_in_the_end),
 	        AGENT_TEST(data_of_another_system_is_neither_followed_nor_replaced),
+	        AGENT_TEST(a_replica_without_a_history_id_is_replaced_after_an_upgrade),
 	        AGENT_TEST(a_primary_without_data_says_so_until_its_disk_is_there),
 	        AGENT_TEST(a_replica_of_a_paused_group_comes_back_with_its_host_and_stays_down_when_stopped_by_hand),
 	        AGENT_TEST(a_replica_receives_from_the_one_it_is_told_and_is_repaired_by_the_primary),

@@ -1,0 +1,116 @@
+#include "core/backup/major_upgrade.h"
+
+#include "core/backup/repo_logs.h"
+#include "core/backup/repo_restore.h"
+#include "core/backup/repo_steps.h"
+#include "core/base/object.h"
+#include "core/leader/leadership.h"
+#include "core/node/node.h"
+
+#include <string.h>
+
+#define SETTLE_MS 20000 /* for a failover, or the first reports to a new controller */
+
+int major_upgrade_check(const struct repo_subject *s, unsigned major, struct err *e)
+{
+	const struct group_record *g = ctl_find_group(leader_view(), s->name);
+	node_set offline = g->instances & ~repo_nodes(s->name);
+
+	if (strcmp(g->engine, "postgresql") != 0)
+		return err_set(e, ERR_REFUSED, "group %s runs %s, and only PostgreSQL is upgraded in this way", g->name,
+		               g->engine);
+	if (repo_require_upgrade(NULL) != ERR_OK)
+		return err_set(e, ERR_REFUSED, "upgrade mha4rdb on all nodes first: see `mha-shell store status`");
+	if (ctl_check_goal(leader_view(), g->name, GOAL_RESTORE, e) != ERR_OK)
+		return ERR_REFUSED;
+	if (offline != 0)
+		return err_set(e, ERR_REFUSED, "node %s is offline: start or remove it", node_name(__builtin_ctz(offline)));
+	if (!repo_logs_is_serving(s))
+		return err_set(e, ERR_REFUSED, "group %s has no running primary", g->name);
+	if (repo_primary(g->name)->major >= major)
+		return err_set(e, ERR_REFUSED, "group %s already runs PostgreSQL %u", g->name, repo_primary(g->name)->major);
+	return ERR_OK;
+}
+
+static enum step_outcome await_group(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+
+	s->state.restore.wanted_node = ctl_find_group(leader_view(), s->name)->primary;
+	return major_upgrade_check(s, s->state.details.major, e) == ERR_OK ? STEP_DONE : STEP_WAITING;
+}
+
+/* Except in a check, the primary's node also stages the new database. */
+static enum step_outcome check_nodes(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+	const struct group_record *g = ctl_find_group(leader_view(), s->name);
+	enum step_outcome outcome;
+
+	if (s->run.task == NULL) {
+		json_t *order = repo_steps_start(s, "upgrade", g->instances);
+
+		json_object_update_new(order, json_pack("{s:i,s:I,s:O*}", "major", (int)s->state.details.major, "copy_id",
+		                                        (json_int_t)s->state.restore.copy, "cursor",
+		                                        json_object_get(s->summary, "cursor")));
+		if (!s->state.details.is_check)
+			json_object_set_new(order, "node", json_string(node_name(g->primary)));
+	}
+	job_note_progress(&s->state.job, repo_run_progress_ms(&s->run));
+	outcome = repo_run_poll(&s->run, e);
+	if (outcome == STEP_DONE)
+		repo_steps_warn(s, object_text(s->run.task->reports[g->primary], "warning"));
+	return outcome;
+}
+
+static enum step_outcome ship(void *owner, struct err *e)
+{
+	return repo_is_on() ? repo_steps_try_to_ship(owner, e) : STEP_DONE;
+}
+
+static enum step_outcome store_copy(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+
+	(void)e;
+	s->state.staged_undo = (int64_t)ctl_find_group(leader_view(), s->name)->history;
+	json_decref(s->state.staged_target);
+	s->state.staged_target = NULL;
+	return restore_job_store(&s->state.restore, &s->state.job);
+}
+
+/* The upgrade has taken effect, so a failure is only a warning, and the job must not start again. */
+static enum step_outcome analyze(void *owner, struct err *e)
+{
+	struct repo_subject *s = owner;
+	enum step_outcome outcome;
+
+	if (s->run.task == NULL && !repo_logs_is_serving(s) && s->state.job.now_ms - s->state.job.step_ms < SETTLE_MS)
+		return STEP_WAITING;
+	if (s->run.task == NULL)
+		repo_steps_start(s, "analyze", node_bit(repo_writer(s->name)));
+	job_note_progress(&s->state.job, repo_run_progress_ms(&s->run));
+	outcome = repo_run_poll(&s->run, e);
+	if (outcome == STEP_WAITING || outcome == STEP_DONE)
+		return outcome;
+	(void)err_wrap(e, "run `vacuumdb --all --analyze-only`, because statistics are missing");
+	repo_steps_warn(s, e->text);
+	return STEP_DONE;
+}
+
+const struct job_step major_upgrade_check_steps[] = {
+        {await_group, "waiting", SETTLE_MS, 0},
+        {check_nodes, "checking", 0, 0},
+        {0},
+};
+
+const struct job_step major_upgrade_steps[] = {
+        {await_group, "waiting", SETTLE_MS, 0},
+        {ship, "shipping", REPO_WAIT_MS, STEP_OPTIONAL},
+        {repo_restore_choose, "checking", REPO_WAIT_MS, 0},
+        {check_nodes, "checking", 0, 0},
+        {store_copy, "upgrading", JOB_SAVE_MS, 0},
+        {repo_restore_switch, "upgrading", RESTORE_SWITCH_MS, STEP_CHECKPOINT},
+        {analyze, "analyzing", 0, STEP_OPTIONAL},
+        {0},
+};

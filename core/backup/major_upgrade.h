@@ -1,0 +1,12 @@
+/* A major upgrade is a restore whose copy is created from the stopped primary (ADR 0071). It needs no repository. */
+#ifndef BACKUP_MAJOR_UPGRADE_H
+#define BACKUP_MAJOR_UPGRADE_H
+
+#include "core/backup/repo.h"
+
+/* Refuses what the controller knows would fail. */
+int major_upgrade_check(const struct repo_subject *s, unsigned major, struct err *e) MUST_USE;
+
+extern const struct job_step major_upgrade_steps[], major_upgrade_check_steps[];
+
+#endif

@@ -1,0 +1,184 @@
+"""`group upgrade`: its runbook on hosts that `mhad init` has set up, and faults at each of its steps."""
+
+import concurrent.futures
+import contextlib
+import pathlib
+
+import pytest
+
+from backups import instant
+from lab import Lab, wait_for
+from serverdirs import PG_BIN
+from test_backup_runbooks import follow, fresh_hosts, page, set_up, sql
+
+NEW = pathlib.Path("/opt/mha-postgresql/17")
+OLD = pathlib.Path(PG_BIN).parent.name
+pytestmark = [pytest.mark.lab, pytest.mark.long, pytest.mark.may_skip,
+              pytest.mark.skipif(not NEW.is_dir() or OLD >= "17", reason="needs PostgreSQL 17 and an earlier one: contrib/setup --all")]
+VERSION = "SELECT current_setting('server_version_num')::int / 10000"
+UPGRADE = ["-y", "group", "upgrade", "main", "--to", "17"]
+
+
+def install_new(host):
+    host.run("sh", "-ec", f"mkdir -p /run/pg/{OLD} /run/pg/17; mount --bind {PG_BIN}/.. /run/pg/{OLD}; mount --bind {NEW} /run/pg/17;"
+                          "mount --rbind /run/pg /usr/lib/postgresql")
+
+
+def remove_old(host):
+    host.run("mount", "-t", "tmpfs", "none", "/usr/lib/postgresql/" + OLD)
+
+
+def refusal(host, *more):
+    done = host.call("mha-shell", *UPGRADE, *more)
+    assert done.returncode == 5, done
+    return " ".join(done.stderr.split())
+
+
+def wait_healthy(host):
+    wait_for("a healthy cluster", lambda: host.call("mha-shell", "cluster", "check").returncode == 0, 120, every=1)
+
+
+def test_the_runbook_and_older_backups(tmp_path):
+    with fresh_hosts(tmp_path, "n1", "n2", "n3") as guide:
+        n1, n2, n3 = guide.hosts.values()
+        set_up(guide)
+        guide.follow("Add the other hosts")
+        for host in n1, n2, n3:
+            host.run("install", "-d", "-o", "postgres", "/srv/far")
+        sql(n1, "CREATE TABLESPACE far LOCATION '/srv/far'")
+        sql(n1, "ALTER TABLE t SET TABLESPACE far")
+        sql(n1, "ALTER SYSTEM SET temp_buffers = '9MB'")
+        n1.run("mha-shell", "group", "edit-config", "main", "--set", "work_mem=7MB")
+        n1.run("mha-shell", "backup", "create", "main")
+        before = instant()
+        install_new(n1)
+        install_new(n2)
+        assert "node n3: PostgreSQL 17 was not found" in refusal(n1)
+        install_new(n3)
+        sql(n1, "INSERT INTO t VALUES (2)")
+        follow(guide, *page("runbooks/major-upgrade.md"))
+        for host in n1, n2, n3:
+            assert sql(host, VERSION + "; TABLE t; SHOW work_mem; SHOW temp_buffers") == ["17", "1", "2", "7MB", "9MB"]
+            assert host.run("ls", "-A", "/srv/far") == "PG_17_202406281"
+            host.run("mhad", "--config", "/etc/mha4rdb/node.yaml", "--check")
+        assert sql(n1, "SELECT attname FROM pg_stats WHERE tablename = 't'") == ["v"]
+        assert "already runs PostgreSQL 17" in refusal(n1)
+        sql(n1, "INSERT INTO t VALUES (3)")
+        after = instant()
+        for target, rows in (["--undo"], [OLD, "1", "2"]), (["--time", after], ["17", "1", "2", "3"]), (["--time", before], [OLD, "1"]):
+            n1.run("mha-shell", "-y", "group", "restore", "main", *target)
+            wait_healthy(n1)
+            assert sql(n3, VERSION + "; TABLE t") == rows
+
+
+def test_refusals_and_hosts_without_the_old_version(tmp_path):
+    with fresh_hosts(tmp_path, "n1", "n2", "n3") as guide:
+        n1, n2, n3 = guide.hosts.values()
+        guide.follow("Create the cluster")
+        for host in n1, n2, n3:
+            install_new(host)
+        started = sql(n1, "SELECT pg_postmaster_start_time()")
+        n1.run("sh", "-ec", f"install -o postgres {NEW}/bin/postgres /run/own; mount --bind /run/own /usr/lib/postgresql/17/bin/postgres")
+        assert "PostgreSQL 17 was not found" in refusal(n1)
+        n1.run("umount", "/usr/lib/postgresql/17/bin/postgres")
+        sql(n1, "ALTER SYSTEM SET old_snapshot_threshold = -1")
+        assert "old_snapshot_threshold" in refusal(n1, "--check")
+        sql(n1, "ALTER SYSTEM RESET ALL")
+        sql(n1, "CREATE TABLE odd (v regproc)")
+        assert "public.odd.v" in n1.run("cat", refusal(n1).split("see ")[1].split()[0])
+        sql(n1, "DROP TABLE odd; CREATE SUBSCRIPTION feed CONNECTION '' PUBLICATION p WITH (connect = false)")
+        assert "feed" in n1.run("mha-shell", *UPGRADE, "--check")
+        assert sql(n1, "SELECT pg_postmaster_start_time()") == started
+
+        sql(n1, "CREATE VIEW odd AS SELECT buffers_backend FROM pg_stat_bgwriter")  # pg_upgrade --check misses it
+        assert "keeps its old data: n1: " in refusal(n1)
+        assert sql(n1, "DROP VIEW odd; " + VERSION) == [OLD]
+        n1.run("mha-shell", *UPGRADE)
+        remove_old(n1)
+        remove_old(n2)
+        n1.run("mhad", "--config", "/etc/mha4rdb/node.yaml", "--check")
+        guide.follow("Add the other hosts")
+        wait_healthy(n1)
+        assert sql(n2, VERSION) == sql(n3, VERSION) == ["17"]
+
+
+# The command line at which each step is held.
+STEPS = {"check": "pg_upgrade*--check*", "convert": "pg_upgrade*--link*", "install": "postgres?--single*", "trial": "postgres*--fsync=on*",
+         "copy": "pg_basebackup*", "analyze": "vacuumdb*"}
+WRAPPER = """#!/bin/sh
+case "{name} $*" in {pattern}) touch {gate}/held; until [ -e {gate}/open ]; do sleep 0.1; done; esac
+exec {program} "$@"
+"""
+
+
+@contextlib.contextmanager
+def held_upgrade(lab, step):
+    """Yields while an upgrade of a group under load waits at the step. Its primary is not the leader."""
+    gate = pathlib.Path(lab.dir, "gate")
+    gate.mkdir()
+    gate.chmod(0o1777)
+    for program in (NEW / "bin").iterdir():
+        (gate / program.name).write_text(WRAPPER.format(name=program.name, pattern=STEPS[step], gate=gate, program=program))
+        (gate / program.name).chmod(0o755)
+    for host in lab.hosts:
+        lab.crash(host)
+    for host in lab.hosts:
+        with open(f"{lab.dir}/{host}/node.yaml", "a", encoding="utf-8") as config:
+            print(f"engines: [{{name: new, engine: postgresql, bin_dir: {gate}, data_root: {lab.dir}/{host}/pg/new, os_user: postgres}}]", file=config)
+        lab.start(host)
+    leader = lab.wait_redundant()["leader"]
+    if lab.primary() == leader:
+        lab.hand_over(next(h for h in lab.hosts if h != leader))
+        lab.wait_redundant()
+    roles = {"leader": leader, "primary": lab.primary()}
+    roles["other"], = set(lab.hosts) - set(roles.values())
+    with lab.probe("load", targets=("postgresql",), interval_ms=50) as probe, concurrent.futures.ThreadPoolExecutor() as pool:
+        probe.wait_writing()
+        command = pool.submit(lab.shell, roles["other"], *UPGRADE, check=False, timeout=200)
+        wait_for(step, lambda: (gate / "held").exists() or command.done(), 120)
+        assert (gate / "held").exists(), command.result()
+
+        def finish():
+            (gate / "open").touch()
+            return command.result()
+        yield roles, probe, finish
+        lab.wait_redundant()
+        probe.wait_writing()
+        probe.stop()
+        assert not probe.missing("postgresql", lab.vip)
+
+
+@pytest.mark.parametrize("victim", ["primary", "leader"])
+@pytest.mark.parametrize("step", STEPS)
+def test_a_host_is_lost(step, victim):
+    is_new = step in ("copy", "analyze") or (victim == "leader" and step != "check")
+    with Lab() as lab, held_upgrade(lab, step) as (roles, probe, finish):
+        if step == "analyze":
+            lab.wait_redundant()
+        lab.crash(roles[victim])
+        done = finish()
+        assert (done.returncode == 0) == is_new, done
+        if (step, victim) != ("copy", "primary"):  # which has the only copy of the new version's commits
+            probe.wait_writing()
+        lab.start(roles[victim])
+        lab.wait_redundant()
+        assert lab.psql(lab.vip, VERSION) == ("17" if is_new else OLD)
+
+
+def test_a_cancelled_upgrade_can_be_repeated():
+    with Lab() as lab, held_upgrade(lab, "convert") as (_, probe, finish):
+        lab.shell("n1", "backup", "cancel", "main")
+        probe.wait_writing()
+        assert "cancelled" in finish().stderr and lab.psql(lab.vip, VERSION) == OLD
+        lab.wait_redundant()
+        lab.shell("n1", *UPGRADE, timeout=200)
+        assert lab.psql(lab.vip, VERSION) == "17"
+
+
+def test_a_switchover_during_the_check_loses_nothing():
+    with Lab() as lab, held_upgrade(lab, "check") as (roles, probe, finish):
+        lab.hand_over(roles["other"])
+        lab.wait_redundant()
+        probe.wait_writing()
+        done = finish()
+        assert done.returncode == 0 and lab.psql(lab.vip, VERSION) == "17", done
