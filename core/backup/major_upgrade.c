@@ -46,6 +46,7 @@ static enum step_outcome check_nodes(void *owner, struct err *e)
 	struct repo_subject *s = owner;
 	const struct group_record *g = ctl_find_group(leader_view(), s->name);
 	enum step_outcome outcome;
+	const char *warning;
 
 	if (s->run.task == NULL) {
 		json_t *order = repo_steps_start(s, "upgrade", g->instances);
@@ -58,8 +59,9 @@ static enum step_outcome check_nodes(void *owner, struct err *e)
 	}
 	job_note_progress(&s->state.job, repo_run_progress_ms(&s->run));
 	outcome = repo_run_poll(&s->run, e);
-	if (outcome == STEP_DONE)
-		repo_steps_warn(s, object_text(s->run.task->reports[g->primary], "warning"));
+	warning = object_text(s->run.task->reports[g->primary], "warning");
+	if (outcome == STEP_DONE && warning[0] != '\0')
+		repo_steps_warn(s, warning);
 	return outcome;
 }
 

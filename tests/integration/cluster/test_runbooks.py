@@ -147,7 +147,7 @@ def nothing_is_missing(lab, probe):
 
 FOLLOWED = {"online": ["alerts.md", "full-disk.md", "no-primary.md", "maintenance.md", "snapshots.md", "stuck-replica.md", "replace-a-dead-node.md"],
             "store": ["backup.md", "upgrade.md", "lost-majority.md", "restore.md"]}
-# by test_set_aside.py, test_store_damage.py, test_planned_moves.py, test_readdress.py, test_leave.py, test_mysql_upgrade.py and tests/disk/test_corruption.py
+# by test_set_aside.py, test_store_damage.py, test_major_upgrade.py, test_readdress.py, test_leave.py, test_mysql_upgrade.py and tests/disk/test_corruption.py
 FOLLOWED_ELSEWHERE = ["set-aside.md", "damaged-store.md", "major-upgrade.md", "change-subnet.md", "leave.md", "undo-mistake.md", "rebuild.md",
                       "corrupt-store.md", "mysql-upgrade.md"]
 
