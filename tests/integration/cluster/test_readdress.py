@@ -189,7 +189,8 @@ def test_postgresql_with_an_arbiter(boot):
 def test_mariadb(boot):
     hosts = n1, n2, _ = create(boot, "mariadb", "data", "data")
     local = ("mariadb", "-S", "/run/mha4rdb/main/mysql.sock", "-e")
-    n1.run(*local, "CREATE DATABASE d; CREATE TABLE d.t (v int PRIMARY KEY); INSERT INTO d.t VALUES (4000); GRANT ALL ON d.* TO joe IDENTIFIED BY 'secret'")
+    n1.run(*local, "CREATE DATABASE d; CREATE TABLE d.t (v int PRIMARY KEY); INSERT INTO d.t VALUES (4000);"
+           "GRANT ALL ON d.* TO joe IDENTIFIED BY 'secret'")
     move_all(hosts)
     eventually(n1, "mha-shell", "cluster", "check")
     for host in hosts:
