@@ -197,7 +197,8 @@ int renew_main(int argc, char **argv)
 		rc = run(c, &e);
 		if (rc == 0)
 			printf("issued a temporary certificate for node %s: start mhad, and the cluster will replace it with a "
-			       "regular one\n",
+			       "regular one\n"
+			       "note: only this node's copy of the store was checked, which may lack a removal or revocation\n",
 			       c->node);
 		config_free(c);
 	}
