@@ -83,7 +83,9 @@ class Run:
         group = self.group
         group.up()
         group.begin_row()
-        self.saved.update(lab=group.dir, rows=fill(group, round(self.gigabytes * 1024)))
+        # With one row in each page, the files reach their size with a quarter of the WAL.
+        self.saved.update(lab=group.dir, rows=fill(group, round(self.gigabytes * 1024 / 4), "WITH (fillfactor = 25)"))
+        assert int(group.database_sql(group.vip, "SELECT pg_relation_size('ballast')")) >= int(self.gigabytes) * 2**30
         create_tables(group, self.tables)  # last, so that the switchover's checkpoint has to sync their files
         wait_for("the replica to replay", lambda: group.admin_sql(group.replicas[0], "TABLE small_%d" % (self.tables - 1), check=False), RUN_S, 1)
 

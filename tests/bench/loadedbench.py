@@ -21,13 +21,13 @@ RETURN_LIMIT_S = 1800
 MEASURES = ("switchover outage", "host death outage", "return of the old primary")
 
 
-def fill(lab, megabytes):
+def fill(lab, megabytes, table_options=""):
     """Returns the number of rows."""
     doublings = BATCH_ROWS.bit_length() - 1
     batches = max(1, (megabytes << 20) // (ROW_BYTES * BATCH_ROWS))
     lab.database_sql(lab.vip, "CREATE TABLE seed (i int PRIMARY KEY); INSERT INTO seed VALUES (0);"
                      + "".join("INSERT INTO seed SELECT i + %d FROM seed;" % (1 << n) for n in range(doublings))
-                     + "CREATE TABLE ballast (id int PRIMARY KEY, hits int, pad varchar(2000))")
+                     + "CREATE TABLE ballast (id int PRIMARY KEY, hits int, pad varchar(2000)) " + table_options)
     for batch in range(batches):
         lab.database_sql(lab.vip, "INSERT INTO ballast SELECT i + %d, 0, repeat('x', 1960) FROM seed" % (batch * BATCH_ROWS))
     wait_for("the replicas to catch up", lambda: not any(i["lag_bytes"] for i in lab.group(lab.wait_redundant())["instances"]), RETURN_LIMIT_S, 0.5)
