@@ -19,6 +19,7 @@
 #include <sys/param.h>
 
 #define RANGE_MS        40
+#define RANGE_MAX_MS    400
 #define RANGE_ROWS      4096 /* at the start of a table */
 #define RANGE_ROWS_MIN  64
 #define RANGE_ROWS_MAX  (1 << 20)
@@ -62,7 +63,7 @@ struct verify {
 	const char *name; /* of the table */
 	json_t *batch;    /* the tables of a "batch" request; else NULL */
 	struct buf position;
-	int64_t rate, paced_ms, reported_ms, sum_ms;
+	int64_t rate, paced_ms, reported_ms, snapshots_ms, sum_ms;
 	int64_t range_rows;
 	json_int_t table_count, rows, bytes, total_bytes, omitted;
 	json_t *findings, *failed;
@@ -394,7 +395,11 @@ static bool ask_for_snapshots(struct verify *v)
 
 static bool take_snapshots(struct verify *v)
 {
-	return own_step(v, v->scan.steps->snapshot(&v->scan, &v->copies->result)) && ask_for_snapshots(v);
+	int64_t since_ms = clock_now_ms();
+	bool is_taken = own_step(v, v->scan.steps->snapshot(&v->scan, &v->copies->result)) && ask_for_snapshots(v);
+
+	v->snapshots_ms = clock_now_ms() - since_ms;
+	return is_taken;
 }
 
 /* True: no write to the table lies between the nodes' snapshots. */
@@ -546,14 +551,19 @@ static bool compare_range(struct verify *v)
 	return true;
 }
 
-/* The time of a small range is mostly overhead, and no reason to keep it small. */
+/* The time of a small range is mostly overhead, and no reason to keep it small. Where replicas are slow to take their
+ * snapshots, ranges are longer, unless they may have to be read under the lock. */
 static void resize_range(struct verify *v, int64_t bytes)
 {
-	bool is_slow = v->sum_ms > 2 * (int64_t)RANGE_MS && v->range_rows > RANGE_ROWS;
+	int64_t goal_ms = RANGE_MS;
+	bool is_slow;
 
+	if (!v->scan.lacks_snapshots)
+		goal_ms = MIN(MAX(RANGE_MS, 8 * v->snapshots_ms), RANGE_MAX_MS);
+	is_slow = v->sum_ms > 2 * goal_ms && v->range_rows > RANGE_ROWS;
 	if (is_slow || (v->rate > 0 && bytes > v->rate / 2))
 		v->range_rows = MAX(v->range_rows / 2, RANGE_ROWS_MIN);
-	else if (v->sum_ms < RANGE_MS || v->range_rows < RANGE_ROWS)
+	else if (v->sum_ms < goal_ms || v->range_rows < RANGE_ROWS)
 		v->range_rows = MIN(v->range_rows * 2, RANGE_ROWS_MAX);
 }
 
