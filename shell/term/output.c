@@ -194,26 +194,13 @@ static size_t *measure(const struct table *t, enum table_style style)
 	return widths;
 }
 
-/* Where to break text that is longer than `columns`: after the last blank that fits, else within a word. */
-static size_t break_at(const char *text, size_t columns)
-{
-	size_t fits = text_prefix(text, columns), n;
-
-	if (text[fits] == '\0')
-		return fits;
-	for (n = fits; n > 0; n--)
-		if (text[n] == ' ')
-			return n;
-	return fits > 0 ? fits : 1;
-}
-
 /* Print text; what does not fit into width continues on lines that begin with `hang` blanks. 0: no limit. */
 static void print_wrapped(FILE *f, const char *text, size_t width, size_t hang)
 {
 	size_t n;
 
 	while (width > 0 && text_width(text) > width) {
-		n = break_at(text, width);
+		n = text_break_at(text, width);
 		fwrite(text, 1, n, f);
 		fputc('\n', f);
 		pad(f, hang);

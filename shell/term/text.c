@@ -190,3 +190,15 @@ const char *text_nearest(const char *word, const char *const *candidates)
 	}
 	return best;
 }
+
+size_t text_break_at(const char *text, size_t columns)
+{
+	size_t fits = text_prefix(text, columns), n;
+
+	if (text[fits] == '\0')
+		return fits;
+	for (n = fits; n > 0; n--)
+		if (text[n] == ' ')
+			return n;
+	return fits > 0 ? fits : 1;
+}
