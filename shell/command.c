@@ -298,7 +298,7 @@ static void add_line(struct buf *b, const struct command *c)
 
 	snprintf(left, sizeof left, "%s%s%s%s%s", c->noun, c->verb ? " " : "", c->verb ? c->verb : "", c->args[0] ? " " : "",
 	         c->args);
-	buf_printf(b, "  %-24s %s\n", left, c->help);
+	text_add_help(b, left, c->help);
 }
 
 /* The policies that the command sets, if any. */
@@ -319,16 +319,22 @@ static void add_policies(struct buf *b, const struct command *c)
 	}
 }
 
+static const char *section_of(const struct command *c)
+{
+	return c->verb != NULL ? c->noun : "other";
+}
+
 static void help_all(struct buf *b)
 {
 	size_t i;
 
-	buf_puts(b, "usage: mha-shell [options] NOUN VERB ...     run one command\n"
-	            "       mha-shell [options]                   interactive prompt for commands and SQL (end SQL with ';')\n"
-	            "\n"
-	            "commands:\n");
-	for (i = 0; i < COMMAND_COUNT; i++)
+	buf_puts(b, "usage: mha-shell [options] NOUN VERB ...  run one command\n"
+	            "       mha-shell [options]                interactive prompt for commands and SQL (end SQL with ';')\n");
+	for (i = 0; i < COMMAND_COUNT; i++) {
+		if (i == 0 || strcmp(section_of(&commands[i]), section_of(&commands[i - 1])) != 0)
+			buf_printf(b, "\n%s commands:\n", section_of(&commands[i]));
 		add_line(b, &commands[i]);
+	}
 	buf_puts(b, "\nglobal options:\n");
 	options_help(b, OPT_GLOBAL);
 	buf_puts(b, "\n"

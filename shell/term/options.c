@@ -145,7 +145,7 @@ bool options_takes_value(const char *word)
 void options_help(struct buf *b, uint64_t bits)
 {
 	const struct option_row *r;
-	char left[64];
+	char left[64], term[72];
 	size_t i;
 
 	for (i = 0; i < ROW_COUNT; i++) {
@@ -157,9 +157,10 @@ void options_help(struct buf *b, uint64_t bits)
 		else
 			snprintf(left, sizeof left, "%s%s%s", r->name, r->has_arg == required_argument ? " " : "", r->arg);
 		if (r->letter != 0)
-			buf_printf(b, "  -%c, %-18s %s\n", r->letter, left, r->help);
+			snprintf(term, sizeof term, "-%c, %s", r->letter, left);
 		else
-			buf_printf(b, "      %-18s %s\n", left, r->help);
+			snprintf(term, sizeof term, "    %s", left);
+		text_add_help(b, term, r->help);
 	}
 }
 

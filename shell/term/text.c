@@ -202,3 +202,20 @@ size_t text_break_at(const char *text, size_t columns)
 			return n;
 	return fits > 0 ? fits : 1;
 }
+
+void text_add_help(struct buf *b, const char *term, const char *text)
+{
+	enum { TERM_COLUMNS = 32, TEXT_COLUMNS = 64 };
+
+	if (strlen(term) > TERM_COLUMNS) {
+		buf_printf(b, "  %s\n", term);
+		term = "";
+	}
+	do {
+		size_t len = text_break_at(text, TEXT_COLUMNS);
+
+		buf_printf(b, "  %-*s  %.*s\n", TERM_COLUMNS, term, (int)len, text);
+		term = "";
+		text += len + strspn(text + len, " ");
+	} while (text[0] != '\0');
+}

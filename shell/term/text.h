@@ -16,6 +16,9 @@ size_t text_prefix(const char *s, size_t columns);
 /* Where to break text that is longer than `columns`: after the last blank that fits, else within a word. */
 size_t text_break_at(const char *text, size_t columns);
 
+/* Adds an entry of a help text: the term, and beside it the wrapped description. */
+void text_add_help(struct buf *b, const char *term, const char *text);
+
 /* Append s with control characters and invalid bytes written as escapes (\n, \x1b), so that data cannot steer a terminal. */
 void text_add_safe(struct buf *b, const char *s);
 

@@ -542,6 +542,12 @@ def test_what_still_runs_ends_with_6_and_its_number(node, form, expected):
 # --- words ---
 
 
+def test_the_help_has_sections_and_short_lines():
+    lines = run("--help").stdout.splitlines()
+    assert max(map(len, lines)) <= 100
+    assert lines[lines.index("backup commands:") + 1].startswith("  backup init")
+
+
 def test_help_and_version_need_no_node():
     assert "group switchover GROUP" in run("help").stdout
     assert "--force" in run("help", "group", "failover").stdout
