@@ -2,6 +2,7 @@
 
 import collections
 import contextlib
+import itertools
 import os
 import re
 import signal
@@ -22,7 +23,7 @@ from verification import RUN_S, shell
 
 SUPPORTED = ("postgresql", *MYSQL)
 CLIENTS, BUSY_SHARE = (1, 16), 0.8
-BY_HAND, MANAGED, WITH_BACKUPS = "by hand", "managed", "with backups"
+MANAGED, WITH_BACKUPS = "managed", "with backups"
 TARGETS = {MANAGED: 0.95, WITH_BACKUPS: 0.9}
 LIMIT_S = 1.0
 BUSY = ("replica's lag", "longest commit at a replica's return", "switchover outage")
@@ -129,53 +130,54 @@ class Managed(Server):
         return [lag], [delay], switchovers
 
 
-def variants(engine, server):
+def variants(engine, *servers):
     """Puts each choice of sync_relay_log into effect, and yields its title. 10000 is the servers' own default."""
     if engine not in MYSQL:
         yield ENGINES[engine]
         return
     for value in (10000, 1):
-        server.set_relay_sync(value)
+        for server in servers:
+            server.set_relay_sync(value)
         yield "%s, `sync_relay_log=%d`" % (ENGINES[engine], value)
 
 
 def measure(engine, args, rates, busy):
-    """Half of the handmade pair's runs precede the cluster and half follow it, so the cluster takes no CPU time from them."""
-    def sample(kind, server, count):
-        for title in variants(engine, server):
-            for clients in CLIENTS * count:
-                server.catch_up()
-                rates[title, clients][kind].append(server.rate(clients, args.seconds))
-                print("  %s, %d clients, %s: %.0f/s" % (title, clients, kind, rates[title, clients][kind][-1]), file=sys.stderr, flush=True)
-        server.catch_up()
+    """A machine's speed drifts by more than the difference that is measured, so the two pairs take turns."""
+    def sample(kind):
+        for title in variants(engine, handmade, managed):
+            for turn, clients in itertools.product(range(args.rounds), CLIENTS):
+                seen = {}
+                for server in (handmade, managed) if turn % 2 else (managed, handmade):
+                    seen[server] = server.rate(clients, args.seconds)
+                    server.catch_up()
+                rates[title, clients][kind].append((seen[handmade], seen[managed]))
+                print("  %s, %d clients, %s: %.0f/s, by hand %.0f/s" % (title, clients, kind, seen[managed], seen[handmade]), file=sys.stderr)
 
     with tempfile.TemporaryDirectory(dir=args.dir) as folder, Pair(folder, engine) as pair:
         os.chmod(folder, 0o755)
         handmade = Handmade(pair)
-        sample(BY_HAND, handmade, (args.rounds + 1) // 2)
         with Group(Cell(engine, "arbiter", (("profile", args.profile),), True)) as group:
             managed = Managed(group)
-            sample(MANAGED, managed, args.rounds)
+            managed.catch_up()
+            sample(MANAGED)
             for title in variants(engine, managed):
-                busy[title] = managed.when_busy(BUSY_SHARE * statistics.median(rates[title, CLIENTS[-1]][MANAGED]), args)
+                busy[title] = managed.when_busy(BUSY_SHARE * statistics.median(rate for _, rate in rates[title, CLIENTS[-1]][MANAGED]), args)
                 print("  %s, busy: %s" % (title, ", ".join(map(spread, busy[title]))), file=sys.stderr, flush=True)
             backups.init(group)
             backups.wait_restorable(group)
-            sample(WITH_BACKUPS, managed, args.rounds)
-        sample(BY_HAND, handmade, args.rounds // 2)
+            sample(WITH_BACKUPS)
 
 
 def report(rates, busy):
-    """rates: {(title, clients): {kind: transactions per second of each run}}. busy: {title: what when_busy returned}."""
-    rows, missed = [["transactions/s", "clients", BY_HAND, MANAGED, "ratio", WITH_BACKUPS, "ratio"]], []
+    """rates: {(title, clients): {kind: [(rate by hand, managed rate)]}}. busy: {title: what when_busy returned}."""
+    rows, missed = [["", "clients", "by hand, transactions/s", MANAGED + ", ratio", WITH_BACKUPS + ", ratio"]], []
     for (title, clients), runs in rates.items():
-        rows.append([title, clients])
-        for kind, values in runs.items():
-            ratio = statistics.median(values) / statistics.median(runs[BY_HAND])
-            rows[-1].append("%.0f (%.0f-%.0f)" % (statistics.median(values), min(values), max(values)))
-            if kind in TARGETS:
-                rows[-1].append("%.2f" % ratio)
-            if ratio < TARGETS.get(kind, 0):
+        rows.append([title, clients, "%.0f" % statistics.median(by_hand for by_hand, _ in runs[MANAGED])])
+        for kind, pairs in runs.items():
+            ratios = [managed / by_hand for by_hand, managed in pairs]
+            ratio = statistics.median(ratios)
+            rows[-1].append(spread(ratios))
+            if ratio < TARGETS[kind]:
                 missed.append("%s, clients: %d, %s: %.3f instead of %g" % (title, clients, kind, ratio, TARGETS[kind]))
     missed += ["%s: %s %.2f instead of %g s" % (title, name, statistics.median(values), LIMIT_S)
                for title, seen in busy.items() for name, values in zip(BUSY, seen) if statistics.median(values) >= LIMIT_S]

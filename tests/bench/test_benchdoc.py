@@ -117,9 +117,9 @@ def test_a_large_database_must_switch_over_quickly_and_lose_nothing():
 
 
 def test_a_managed_pair_is_held_to_the_rate_of_a_handmade_one():
-    rates = {("MySQL", 16): {"by hand": [90, 110], "managed": [94], "with backups": [90]}}
+    rates = {("MySQL", 16): {"managed": [(100, 94), (200, 188), (50, 100)], "with backups": [(100, 90)]}}
     assert overheadbench.report(rates, {"MySQL": ([0.1], [1.5], [0.3, 0.4, 2])}).missed == [
-        "MySQL, clients: 16, managed: 0.94 instead of 0.95", "MySQL: longest commit at a replica's return 1.50 instead of 1 s"]
+        "MySQL, clients: 16, managed: 0.940 instead of 0.95", "MySQL: longest commit at a replica's return 1.50 instead of 1 s"]
 
 
 def test_every_bench_can_be_drawn():
