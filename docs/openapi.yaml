@@ -1494,6 +1494,7 @@ components:
         state: {type: string}
         position: {type: string}
         lag_bytes: {type: integer, nullable: true}
+        server_version: {type: string, description: "of the running server; empty if unknown, and on openGauss and Vastbase"}
         apply_delay_seconds: {type: integer, description: "how long the oldest received change has waited to be applied"}
         fitness:
           type: object

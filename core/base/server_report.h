@@ -54,6 +54,7 @@ struct transaction_report {
 	uint8_t is_flush_relaxed;   /* it is configured to stay so while it acknowledges commits */                            \
 	uint8_t may_lack_commits;   /* its host rebooted while it was unflushed, and it has not caught up since */             \
 	uint8_t major;              /* PostgreSQL: the version of the data; 0: not known */                                    \
+	char version[16];           /* of the running server, such as 17.2; "" */                                              \
 	struct defects defects;     /* as last found; they outlast a stop */                                                   \
 	struct transaction_report transactions[MAX_TRANSACTIONS]; /* the oldest first */
 

@@ -153,6 +153,7 @@ static const struct field report_fields[] = {
         {FIELD("flush_relaxed", is_flush_relaxed, BOOL)},
         {FIELD("may_lack_commits", may_lack_commits, BOOL)},
         {FIELD("major", major, UINT)},
+        {FIELD("server_version", version, TEXT)},
         {0},
 };
 #undef RECORD

@@ -119,6 +119,8 @@ void states_instances(struct table *t, const json_t *group)
 	char text[32], lag[TEXT_LAG_SIZE], state[48];
 	int64_t lag_bytes;
 	bool has_tags, is_cascade = has_cascade(group), has_delay = has_apply_delay(group);
+	bool has_port = has_member(json_object_get(group, "instances"), "port");
+	bool has_version = has_member(json_object_get(group, "instances"), "server_version");
 	size_t i;
 
 	table_column(t, "instance", false, 0);
@@ -134,6 +136,10 @@ void states_instances(struct table *t, const json_t *group)
 	has_tags = has_member(json_object_get(group, "instances"), "tags");
 	if (has_tags)
 		table_column(t, "tags", false, 0);
+	if (has_port)
+		table_column(t, "port", true, 0);
+	if (has_version)
+		table_column(t, "version", false, 0);
 	json_array_foreach(json_object_get(group, "instances"), i, instance)
 	{
 		table_cell(t, api_text(instance, "node", text));
@@ -151,6 +157,10 @@ void states_instances(struct table *t, const json_t *group)
 			table_cell(t, api_text(instance, "upstream", text));
 		if (has_tags)
 			table_cell(t, api_text(instance, "tags", text));
+		if (has_port)
+			table_cell(t, api_text(instance, "port", text));
+		if (has_version)
+			table_cell(t, api_text(instance, "server_version", text));
 	}
 }
 

@@ -161,12 +161,16 @@ static void print_group(const struct out *o, const json_t *group)
 	char name[32], engine[32], state[32], primary[32], durability[32], reason[32];
 	const char *who = api_text(group, "primary", primary), *why = api_text(group, "reason", reason);
 	const char *is = api_text(group, "state", state), *sync = api_text(group, "durability", durability);
+	const char *health = verdict_status(group);
+	bool is_down = health != NULL && strcmp(health, "down") == 0 && is != NULL && strcmp(is, "steady") == 0;
 	struct table t;
 
+	if (is_down) /* "steady" means only that no operation is in progress */
+		is = health;
 	fprintf(o->stream, "\ngroup %s: %s, ", api_text(group, "name", name), api_text(group, "engine", engine));
 	states_print(o, is != NULL ? is : "state unknown");
 	if (who != NULL)
-		fprintf(o->stream, ", primary %s", who);
+		fprintf(o->stream, ", %s %s", is_down ? "last primary" : "primary", who);
 	else
 		fprintf(o->stream, ", no primary");
 	fprintf(o->stream, ", epoch %" PRId64 "%s%s%s\n", api_int(group, "epoch", 0), sync != NULL ? ", " : "",

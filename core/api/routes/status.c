@@ -300,6 +300,7 @@ static json_t *instance_json(const struct ctl *ctl, const struct health *h, cons
 	json_object_set_new(o, "fitness", fitness_json(ctl, index, node));
 	json_object_set_new(o, "apply_delay_seconds", json_integer(r->apply_delay_s));
 	json_object_set_new(o, "port", json_integer(r->port));
+	json_object_set_new(o, "server_version", api_text(r->version));
 	json_object_set_new(o, "upstream", json_string(r->role == ROLE_REPLICA ? node_name(r->upstream) : ""));
 	json_object_set_new(o, "tags", json_string(tags_text(g, node, tags, sizeof tags)));
 	if (lag < 0)

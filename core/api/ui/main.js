@@ -93,7 +93,9 @@ function verification({ last, running } = {}) {
 function groupCard(group, width) {
   const { status, me, operations } = data, health = healthOf(group);
   const activity = group.paused && group.state !== 'stopped' ? t('paused') : group.state !== 'steady' ? word(group.state) : null;
-  const facts = [engines[group.engine] || group.engine, t(group.durability === 'sync' ? 'durabilitySync' : 'durabilityAsync'), t('epoch', { n: group.epoch })];
+  const distinct = key => [...new Set(group.instances.map(i => i[key]).filter(Boolean))].join(', ');
+  const server = `${engines[group.engine] || group.engine} ${distinct('server_version')}`.trim(), port = distinct('port');
+  const facts = [server, ...port ? [t('port', { port })] : [], t(group.durability === 'sync' ? 'durabilitySync' : 'durabilityAsync'), t('epoch', { n: group.epoch })];
   if (group.health && health !== 'down') facts.push(tolerance(group));
   return el('section', { class: 'card group', 'data-key': `group ${group.name}` },
     el('header', {}, el('h2', {}, group.name), el('span', { class: `pill ${levelOf(health)}` }, word(health, 'health:')),

@@ -60,7 +60,7 @@ const texts = {
   certificates: ['Certificates', '证书'], certFirst: ['{name} expires first', '{name} 最先到期'], certLeft: ['{age} left', '还有 {age}'],
   certOff: ['not encrypted', '未加密'], certUndated: ['no expiry', '永不过期'],
   /* groups */
-  durabilitySync: ['synchronous', '同步'], durabilityAsync: ['asynchronous', '异步'], epoch: ['epoch {n}', 'epoch {n}'],
+  durabilitySync: ['synchronous', '同步'], durabilityAsync: ['asynchronous', '异步'], epoch: ['epoch {n}', 'epoch {n}'], port: ['port {port}', '端口 {port}'],
   primary: ['primary', '主库'], replica: ['replica', '备库'], down: ['down', '停止'],
   behind: ['{size} behind', '落后 {size}'], upToDate: ['up to date', '已同步至最新'], lagUnknown: ['lag unknown', '延迟未知'],
   transactions: ['{n} transactions', '{n} 个事务'], transactionsOne: ['1 transaction', '1 个事务'],

@@ -205,6 +205,9 @@ static void probe_running(struct driver_ctx *ctx, const struct my_role *role, st
 	    my_run(my->conn, my->f->receiver, driver_probe_ms(ctx), &r, NULL) == ERR_OK &&
 	    my_text(my->conn, my->f->semi_is_on, driver_probe_ms(ctx), &waits, NULL) == ERR_OK &&
 	    my_id_read(ctx->inst->data_dir, &id, NULL) == ERR_OK) {
+		unsigned version = (unsigned)mysql_get_server_version(my->conn);
+
+		snprintf(ret->version, sizeof ret->version, "%u.%u.%u", version / 10000, version / 100 % 100, version % 100);
 		ret->is_accepting = 1;
 		ret->role = my_counts_as_primary(ctx, fenced.data[0] == '1') ? DBD_ROLE_PRIMARY : DBD_ROLE_REPLICA;
 		str_copy(ret->system_id, sizeof ret->system_id, id.system);

@@ -183,6 +183,9 @@ static void take_durability(struct driver_ctx *ctx, PGresult *r, const struct pg
 
 static void take_row(struct driver_ctx *ctx, PGresult *r, const struct pg_role *role, struct dbd_report *ret)
 {
+	int version = PQserverVersion(pg_of(ctx)->conn);
+
+	snprintf(ret->version, sizeof ret->version, "%d.%d", version / 10000, version % 10000);
 	ret->is_accepting = 1;
 	ret->role = PQgetvalue(r, 0, C_RECOVERY)[0] == 't' ? DBD_ROLE_REPLICA : DBD_ROLE_PRIMARY;
 	ret->position = pg_parse_lsn(PQgetvalue(r, 0, C_POSITION));

@@ -125,6 +125,26 @@ def test_the_summary_is_the_verdict_of_the_api_and_no_conclusion_of_the_page(lab
         page.run("await page.unrouteAll({ behavior: 'wait' })")
 
 
+def test_the_group_shows_its_version_and_port(lab, page):
+    version = lab.database_sql(lab.vip, "SHOW server_version").split()[0]
+    page.wait(".group header", "PostgreSQL %s · port 5432" % version)
+    assert re.search(r" 5432 +%s\n" % version, lab.run("exec", "n1", "mha-shell", "cluster", "status").stdout)
+
+
+def test_the_text_of_many_tiles_stays_inside_them(lab, page):
+    status = lab.wait_redundant()
+    status["vips"] = [dict(status["vips"][0], address="192.168.200.20%d" % n) for n in range(3)]
+    try:
+        page.run("await page.route('**/v1/status', route => route.fulfill({ json: status }))", status=status)
+        page.wait(".tile", "192.168.200.202")
+        for width in 1024, 1366:
+            assert page.run("""await page.setViewportSize({ width, height: 768 });
+                return page.locator('.tile > *').evaluateAll(all => all.filter(e => e.scrollWidth > e.clientWidth + 8 ||
+                    e.scrollHeight > e.clientHeight + 8).map(e => e.innerText))""", width=width) == []
+    finally:
+        page.run("await page.unrouteAll({ behavior: 'wait' }); await page.setViewportSize(size)", size=DESKTOP)
+
+
 def test_lag_is_shown_in_the_unit_of_the_engine(page):
     assert page.run("""return page.evaluate(async () => {
         const { lagText } = await import('/ui/text.js');
