@@ -10,9 +10,9 @@ from test_runbooks import blocks_of
 TOKEN = re.compile(r"mhad join (mha1\.\S+)")
 
 
-def chapter(name):
-    text = pathlib.Path(REPO, "docs/getting-started.md").read_text(encoding="utf-8")
-    return blocks_of(re.search(rf"^## {name}\n(.*?)^## ", text, re.M | re.S)[1], "getting-started.md, " + name)
+def chapter(name, page="getting-started.md"):
+    text = pathlib.Path(REPO, "docs", page).read_text(encoding="utf-8")
+    return blocks_of(re.search(rf"^## {name}\n(.*?)(^## |\Z)", text, re.M | re.S)[1], f"{page}, {name}")
 
 
 def status(host):
@@ -20,17 +20,17 @@ def status(host):
 
 
 class Guide:
-    def __init__(self, hosts):
-        self.hosts, self.token = hosts, None
+    def __init__(self, hosts, page="getting-started.md"):
+        self.hosts, self.page, self.token = hosts, page, None
         self.typed = {name: [] for name in hosts}
 
-    def follow(self, name):
+    def follow(self, name, time=""):
         """Returns the output of the last command on each host."""
         said = {}
-        for block in chapter(name):
+        for block in chapter(name, self.page):
             for host in self.hosts if block.place == "every host" else block.place.split(" and "):
                 for command in block.commands if host in self.hosts else []:
-                    said[host] = self.type(host, command)
+                    said[host] = self.type(host, command.replace("TIME", time))
         return said
 
     def type(self, host, command):

@@ -9,12 +9,16 @@
 #include <time.h>
 #include <unistd.h>
 
+#ifndef WALLCLOCK_FILE
+#define WALLCLOCK_FILE getenv("WALLCLOCK")
+#endif
+
 static const char *ahead = "0";
 static int (*real_gettime)(clockid_t, struct timespec *);
 
 static __attribute__((constructor)) void open_file(void)
 {
-	const char *path = getenv("WALLCLOCK");
+	const char *path = WALLCLOCK_FILE;
 	int fd = path != NULL ? open(path, O_RDONLY | O_CLOEXEC) : -1;
 	void *p = fd >= 0 ? mmap(NULL, 32, PROT_READ, MAP_SHARED, fd, 0) : MAP_FAILED;
 
