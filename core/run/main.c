@@ -45,19 +45,22 @@ static const struct option long_options[] = {
         {"help", no_argument, NULL, 'h'},         {NULL, 0, NULL, 0},
 };
 
-static const char usage[] = "usage: mhad --config FILE [--check | --control [--no-vipd]] [--bin-dir DIR]\n"
-                            "       mhad recover [--config FILE] [--compare] [--with FILE]\n"
-                            "       mhad renew [--config FILE]\n"
-                            "       mhad repair [--config FILE | --directory DIR] [--apply]\n"
-                            "       mhad init --vip ADDRESS --engine NAME [OPTION...]   set up a cluster's first host\n"
-                            "       mhad join TOKEN | - [OPTION...]                     set up another host\n"
-                            "       mhad unmanage GROUP [--service] [--config FILE]     keep a removed group's server\n"
-                            "  --config FILE   the node's configuration (node.yaml)\n"
-                            "  --check         check the configuration and exit\n"
-                            "  --control       run as the control process (used by the supervisor)\n"
-                            "  --no-vipd       run without mha-vipd: no VIPs and no port fencing\n"
-                            "  --bin-dir DIR   directory of the other programs (default: that of mhad)\n"
-                            "  --version       print the version\n";
+static const char usage[] =
+        "usage: mhad --config FILE [--check] [--bin-dir DIR]    run the node\n"
+        "       mhad init --vip ADDRESS --engine NAME           set up a cluster's first host\n"
+        "       mhad join TOKEN | -                             set up another host\n"
+        "       mhad readdress OLD=NEW...                       give the nodes and VIPs new addresses\n"
+        "       mhad recover [--compare] [--with FILE]          revive a cluster that lost its majority\n"
+        "       mhad renew [--config FILE]                      renew this node's certificate offline\n"
+        "       mhad repair [--apply]                           rebuild a corrupt store from its rows\n"
+        "       mhad unmanage GROUP [--service]                 keep a removed group's server\n"
+        "`mhad COMMAND --help` lists a command's options.\n"
+        "\n"
+        "  --config FILE   the node's configuration (node.yaml)\n"
+        "  --check         check the configuration and exit\n"
+        "  --bin-dir DIR   directory of the other programs (default: that of mhad)\n"
+        "  --version       print the version\n"
+        "  --control and --no-vipd are for internal use\n";
 
 /* Returns -1 to go on, else the exit code. */
 static int parse(int argc, char **argv, struct options *o)
