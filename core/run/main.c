@@ -48,7 +48,7 @@ static const struct option long_options[] = {
 static const char usage[] =
         "usage: mhad --config FILE [--check] [--bin-dir DIR]    run the node\n"
         "       mhad init --vip ADDRESS --engine NAME           set up a cluster's first host\n"
-        "       mhad join TOKEN | -                             set up another host\n"
+        "       mhad join TOKEN | - | HOST --secret-file FILE   set up another host\n"
         "       mhad readdress OLD=NEW...                       give the nodes and VIPs new addresses\n"
         "       mhad recover [--compare] [--with FILE]          revive a cluster that lost its majority\n"
         "       mhad renew [--config FILE]                      renew this node's certificate offline\n"

@@ -38,7 +38,7 @@ class Guide:
         if command.startswith("mhad init"):
             command += " --profile relaxed"  # the test machine may be busy
         said = self.hosts[host].run("bash", "-euo", "pipefail", "-c", command.replace("TOKEN", str(self.token)), timeout=600)
-        self.token = next(iter(TOKEN.findall(said)), self.token)
+        self.token = next(iter(re.findall(r"mha1\.\S+", said)), self.token)
         return said
 
     def build_cluster(self):
