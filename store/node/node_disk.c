@@ -137,12 +137,17 @@ static bool is_moved(const struct node_disk *d, const char *address)
 static int check_address(struct node_disk *d, const char *address, struct err *e)
 {
 	struct identity *id = &d->identity;
+	const char *port = strrchr(id->address, ':');
 
 	if (strcmp(id->address, address) == 0)
 		return 0;
 	if (id->state == IDENTITY_FRESH || is_embedded(id) || is_moved(d, address)) {
 		str_copy(id->address, sizeof id->address, address);
 		return node_disk_save(d, e);
+	}
+	if (d->may_move && port != NULL && strcmp(strrchr(address, ':'), port) == 0) {
+		str_copy(id->address, sizeof id->address, address);
+		return 0;
 	}
 	return err_set(e, ERR_REFUSED,
 	               "node \"%s\" is registered at %s, but node.yaml has %s: register the new address (mha-shell node move "

@@ -17,6 +17,7 @@ struct node_disk {
 	char data_parent[PATH_MAX - 64]; /* where copies of data_dir go */
 	int lock_fd;
 	bool may_renew_identity; /* input: this is the repair of an embedded store */
+	bool may_move;           /* input: a recovery, which registers and saves the address of node.yaml */
 	bool is_identity_lost;   /* node.json is missing or damaged, and `identity` is a new one that is not saved yet */
 };
 

@@ -85,11 +85,11 @@ int recover_compare(const struct recover_entry *own, const struct recover_entry 
 
 /* Lost members can neither vote nor be taken for members again, and whatever they may have counted is below what counts here.
  */
-static int settle(struct dq_sync *s, const struct identity *id, struct err *e)
+static int settle(struct dq_sync *s, const struct identity *id, const char *host, struct err *e)
 {
 	static const struct {
 		size_t param_count;
-		const char *sql; /* ?1: this node, ?2: now, ?3: its Raft id */
+		const char *sql; /* ?1: this node, ?2: now, ?3: its Raft id, ?4: its address, ?5: with the Raft port */
 	} steps[] = {
 	        {0, "BEGIN IMMEDIATE"},
 	        {0, "UPDATE controller SET generation = generation + " NUMBER_STEP ", node = '', since = 0"},
@@ -102,24 +102,27 @@ static int settle(struct dq_sync *s, const struct identity *id, struct err *e)
 	        {2, "UPDATE roster SET removed_at = ?2 WHERE name <> ?1 AND removed_at = 0"},
 	        {2, "UPDATE certificate SET revoked_at = ?2 WHERE kind <> 'admin' AND name <> ?1 AND revoked_at = 0"},
 	        {1, "DELETE FROM node WHERE name <> ?1"},
-	        {3, "UPDATE node SET raft_id = ?3 WHERE name = ?1"},
+	        {5, "UPDATE node SET raft_id = ?3, address = ?4, raft_address = ?5 WHERE name = ?1"},
+	        {4, "UPDATE roster SET address = ?4 WHERE name = ?1"},
 	        {1, "DELETE FROM db_instance WHERE node <> ?1"},
 	        {2, "INSERT INTO event (at, generation, severity, text) SELECT ?2, generation, 'critical',"
 	            " 'recovered on ' || ?1 || ' as a single node after quorum loss' FROM controller"},
 	        {0, "COMMIT"},
 	};
-	struct dq_value params[3] = {dq_param_text(id->name), dq_param_integer(clock_wall_ms())};
+	struct dq_value params[5] = {dq_param_text(id->name), dq_param_integer(clock_wall_ms())};
 	char raft_id[24];
 	int rc = 0;
 
 	snprintf(raft_id, sizeof raft_id, "%" PRIu64, id->id);
 	params[2] = dq_param_text(raft_id);
+	params[3] = dq_param_text(host);
+	params[4] = dq_param_text(id->address);
 	for (size_t i = 0; rc == 0 && i < sizeof steps / sizeof *steps; i++)
 		rc = dq_sync_exec(s, steps[i].sql, params, steps[i].param_count, e);
 	return rc;
 }
 
-static int change_copy(const struct identity *id, const char *dir, int64_t *ret_roster, struct err *e)
+static int change_copy(const struct identity *id, const char *host, const char *dir, int64_t *ret_roster, struct err *e)
 {
 	struct offline_store s;
 	int rc = offline_start(id, dir, &s, e);
@@ -128,7 +131,7 @@ static int change_copy(const struct identity *id, const char *dir, int64_t *ret_
 		return rc;
 	rc = dq_sync_migrate(s.sync, migrations_mha, e);
 	if (rc == 0)
-		rc = settle(s.sync, id, e);
+		rc = settle(s.sync, id, host, e);
 	if (rc == 0)
 		rc = dq_sync_number(s.sync, "SELECT number FROM roster_number", ret_roster, e);
 	offline_stop(&s);
@@ -202,7 +205,7 @@ int recover_apply(struct node_disk *d, struct buf *repair_report, struct err *e)
 	if (rc == 0 && repair_report != NULL)
 		rc = rebuild_copy(d, copy, repair_report, e);
 	if (rc == 0)
-		rc = change_copy(&id, copy, &number, e);
+		rc = change_copy(&id, d->config->address, copy, &number, e);
 	if (rc == 0)
 		rc = save_roster(d->config, &id, number, e);
 	if (rc == 0)

@@ -123,7 +123,7 @@ static int ask(const struct request *r, const struct recover_entry *own, struct 
 
 static int run(struct request *r, struct config *c, struct err *e)
 {
-	struct node_disk d = {.lock_fd = -1};
+	struct node_disk d = {.lock_fd = -1, .may_move = true};
 	struct recover_entry own = {0};
 	struct buf report = {0};
 	int rc = open_lines(r, e);

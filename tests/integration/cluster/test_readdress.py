@@ -259,3 +259,15 @@ def test_a_rebuild_in_another_subnet(tmp_path):
         assert addresses(n1) == ["10.88.0.11", "10.88.0.100", "10.88.0.101"]
         assert n1.run("psql", "-At", "host=10.88.0.101 user=joe password=secret dbname=postgres", "-c", "TABLE t") == "1"
         assert sql(n1, "SELECT address FROM pg_hba_file_rules WHERE address LIKE '10.%.0'") == ["10.88.0.0", "10.5.0.0"]
+
+
+@pytest.mark.long
+def test_a_recovered_node_takes_the_address_in_its_file(boot):
+    n1, = create(boot, "none")
+    move(n1, "10.77.0.21")
+    n1.run("sed", "-i", "s/10.77.0.11/10.77.0.21/", CONFIG)
+    n1.run("mhad", "recover", "--yes-i-know-the-cluster", "mha4rdb")
+    start(n1)
+    eventually(n1, "mha-shell", "cluster", "check")
+    boot("n2", "10.77.0.12").run("mhad", "join", re.search(r"mha1\.\S+", n1.run("mha-shell", "node", "add"))[0])
+    assert addresses(n1) == ["10.77.0.21", "10.77.0.12", "10.77.0.100"]
