@@ -2,6 +2,7 @@
 
 import contextlib
 import pathlib
+import re
 import subprocess
 import tempfile
 
@@ -10,7 +11,7 @@ import pytest
 import debian_images
 from barehost import Switch
 from guide import Guide
-from lab import REPO
+from lab import REPO, wait_for
 from packaged_servers import PostgreSQL
 from systemdhost import SystemdHost
 from test_hosts import Client, Site
@@ -57,6 +58,7 @@ class Rack(Site):
         self.subnet, self.client.address = subnet, subnet + "100"
         self.on_all(SystemdHost.boot)
         self.on_all(SystemdHost.connect)
+        self.on_all(lambda host: wait_for("mhad to start", lambda: re.search(r"control process \d+ connected", host.journal("--boot")), every=1))
 
     def value(self, expression):
         return self.client.query("SELECT " + expression)[0][0]
