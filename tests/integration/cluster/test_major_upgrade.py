@@ -124,7 +124,7 @@ def held_upgrade(lab, step):
         lab.crash(host)
     for host in lab.hosts:
         with open(f"{lab.dir}/{host}/node.yaml", "a", encoding="utf-8") as config:
-            print(f"engines: [{{name: new, engine: postgresql, bin_dir: {gate}, data_root: {lab.dir}/{host}/pg/new, os_user: postgres}}]", file=config)
+            print(f"engines: [{{name: new, engine: postgresql, bin_dir: {gate}, data_root: {lab.dir}/{host}/pg/17, os_user: postgres}}]", file=config)
         lab.start(host)
     leader = lab.wait_redundant()["leader"]
     if lab.primary() == leader:
