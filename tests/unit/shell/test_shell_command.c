@@ -72,6 +72,23 @@ static void wrong_use_is_named(void **state)
 	assert_int_equal(find(OPT_YES | OPT_FORMAT, "cluster", "init", NULL, &e), ERR_OK);
 }
 
+/* Joins the lines in place, with one space between words. */
+static const char *unwrap(char *text)
+{
+	char *to = text;
+
+	for (const char *at = text; *at != '\0'; to++) {
+		size_t spaces = strspn(at, " \n");
+
+		*to = *at;
+		if (spaces > 0)
+			*to = ' ';
+		at += spaces > 0 ? spaces : 1;
+	}
+	*to = '\0';
+	return text;
+}
+
 static void every_command_stands_in_the_help(void **state)
 {
 	const struct command *c;
@@ -82,10 +99,10 @@ static void every_command_stands_in_the_help(void **state)
 	(void)state;
 	assert_int_equal(command_help(&b, NULL, NULL, &e), ERR_OK);
 	for (i = 0; (c = command_at(i)) != NULL; i++) {
-		assert_non_null(strstr(b.data, c->help));
+		assert_non_null(strstr(unwrap(b.data), c->help));
 		buf_clear(&one);
 		assert_int_equal(command_help(&one, c->noun, c->verb, &e), ERR_OK);
-		assert_non_null(strstr(one.data, c->help));
+		assert_non_null(strstr(unwrap(one.data), c->help));
 	}
 	assert_int_equal(command_help(&one, "nothing", NULL, &e), ERR_INVAL);
 	buf_done(&b);
