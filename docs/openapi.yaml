@@ -733,7 +733,7 @@ paths:
   /v1/groups/{group}/remove:
     parameters: [{$ref: "#/components/parameters/group"}]
     post:
-      summary: Remove a group and its VIPs; its servers are stopped and its data is kept
+      summary: Remove a group and its VIPs; its servers are stopped and its data is kept. catalog.applied in /v1/nodes shows which nodes have finished
       x-role: admin
       responses:
         "200":
@@ -1136,6 +1136,7 @@ paths:
         default: {$ref: "#/components/responses/Error"}
     post:
       summary: Change the group configuration
+      description: Give base and config, or set with NAME=VALUE items. check only validates. tried_on in the response names a node that validated the change.
       x-role: admin
       requestBody:
         content:

@@ -3,7 +3,7 @@
 #include "tests/sim/client_net.h"
 
 #define WATCH (250 * MS)
-/* How long the verdict may stay at each level while no client is served (docs/reliability.md). */
+/* How long the verdict may stay at each level while no client is served (tests/README.md). */
 #define OK_DELAY       (5 * SECOND)
 #define DEGRADED_DELAY (10 * SECOND)
 
