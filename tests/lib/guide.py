@@ -1,13 +1,39 @@
-"""Types docs/getting-started.md on hosts that have a method run(), such as a BareHost or a Machine."""
+"""Types pages of the manual on hosts that have a method run(), such as a BareHost or a Machine."""
 
 import json
 import pathlib
 import re
 
 from lab import REPO, incomplete
-from test_runbooks import blocks_of
 
 TOKEN = re.compile(r"mhad join (mha1\.\S+)")
+PLACE = re.compile(r"\b(?:[Oo]n (n\d(?: and n\d)*|the leader's node|the last primary|each node|every host)|[Ii]n (the sources)):$")
+
+
+class Block:
+    def __init__(self, line, place, commands):
+        self.line, self.place, self.commands = line, place, commands
+
+
+def blocks_of(text, name="runbook"):
+    """The ```sh blocks of a runbook, each with its place."""
+    found, before, commands = [], "", None
+    for number, line in enumerate(text.splitlines(), 1):
+        if commands is not None and line.strip() != "```":
+            commands.append(line.strip())
+        elif commands is not None:
+            found.append(Block(number, place, [c for c in commands if c and not c.startswith("#")]))
+            commands = None
+        elif line.strip() == "```sh":
+            place = PLACE.search(before)
+            assert place, "%s, line %d: the line before the block does not end with a place, such as \"On n1:\"" % (name, number)
+            place, commands = place[1] or place[2], []
+        elif line.strip().startswith("```"):
+            raise AssertionError("%s, line %d: only ```sh blocks are typed; indent other text" % (name, number))
+        elif line.strip():
+            before = line.strip()
+    assert commands is None, "%s: the last block has no end" % name
+    return found
 
 
 def chapter(name, page="getting-started.md"):
@@ -57,3 +83,22 @@ class Guide:
         assert "PostgreSQL" in self.follow("Connect")["n3"]
         self.follow("Test a switchover and a failover")
         assert status(self.hosts["n1"])["groups"][0]["primary"] == "n2"
+
+
+class LabOperator:
+    """Types a runbook that names no paths in a lab, which has every engine and version."""
+
+    def __init__(self, lab):
+        self.lab = lab
+
+    def follow(self, name):
+        for block in blocks_of(pathlib.Path(REPO, "docs/runbooks", name).read_text(encoding="utf-8"), name):
+            for host in self.hosts(block.place):
+                for command in block.commands:
+                    self.type(host, command)
+
+    def hosts(self, place):
+        return self.lab.hosts if place == "each node" else place.split(" and ")
+
+    def type(self, host, command):
+        self.lab.run("exec", host, "bash", "-ec", command, timeout=600)

@@ -9,9 +9,8 @@ import pytest
 
 from backups import WAIT_S, instant
 from barehost import BareHost, Switch
-from guide import Guide, status
+from guide import Guide, blocks_of, status
 from lab import REPO, wait_for
-from test_runbooks import blocks_of
 
 pytestmark = pytest.mark.lab
 

@@ -11,9 +11,9 @@ import signal
 
 import pytest
 
+from guide import LabOperator
 from lab import MYSQL, Lab, wait_for, why_not
 from serverdirs import PG_BIN
-from test_runbooks import Operator
 
 pytestmark = pytest.mark.lab
 REFUSED = 5
@@ -28,7 +28,7 @@ esac
 MY_CNF = "[mysqld]\nsocket=/run/mysqld/mysqld.sock\npid-file=/run/mysqld/mysqld.pid\nbind-address=127.0.0.1\n!includedir /etc/mysql/%s.conf.d/\n"
 
 
-class Leaver(Operator):
+class Leaver(LabOperator):
     """`host` is where the primary will be."""
 
     def __init__(self, lab, host):
@@ -59,13 +59,13 @@ class Leaver(Operator):
     def hosts(self, place):
         return [self.host] if place == "the last primary" else super().hosts(place)
 
-    def type(self, host, command, where):
+    def type(self, host, command):
         if command.startswith("mhad unmanage"):
             self.convert(command)
         elif command == "apt-get -y purge mha4rdb":
             self.purge(host)
         else:
-            super().type(host, command, where)
+            super().type(host, command)
 
     def convert(self, command):
         with open(self.root.parent / "node.yaml", "a", encoding="utf-8") as config:

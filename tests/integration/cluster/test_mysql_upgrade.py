@@ -11,10 +11,11 @@ import time
 import pytest
 
 import backups
+from guide import LabOperator
 from lab import Lab, wait_for
+from test_backup_runbooks import follow, fresh_hosts, page
 from test_mysql_rejoin import Writers, check_every_node, connect_root
 from test_mysql_versions import VERSIONS
-from test_runbooks import Operator
 from verification import assert_verified, shell
 
 pytestmark = [pytest.mark.lab, pytest.mark.long, pytest.mark.seconds(3600)]
@@ -58,10 +59,10 @@ class OldLab(Lab):
         return shell(self, "cluster", "events", "--limit", "500").stdout
 
 
-class Upgrader(Operator):
+class Upgrader(LabOperator):
     both_versions = None  # a time that is restored from the old version's base backup and the logs of both
 
-    def type(self, host, command, where):
+    def type(self, host, command):
         is_last_restart = command.endswith("restart main")
         if command.endswith("restart main n2"):
             self.lab.install()
@@ -72,7 +73,7 @@ class Upgrader(Operator):
                 del writers.threads[1:]  # a replica must be able to catch up on a busy machine
                 stack.enter_context(writers)
                 writers.wait_writing()
-            self.lab.run("exec", host, "bash", "-ec", command, timeout=WAIT_S)
+            super().type(host, command)
         if is_last_restart:
             check_every_node(self.lab, writers.acknowledged)
             self.lab.root_sql("n2", OBJECTS.format(3))
@@ -141,6 +142,27 @@ def test_a_group_is_upgraded_and_its_old_backup_restored(old):
     assert old.root_sql(old.primary(), "SELECT status FROM information_schema.events") == ["ENABLED"] * 3
     shell(old, "-y", "group", "restore", "main", "--time", first_backup, "--as", "copy", "--port", "5440")
     shell(old, "group", "edit-config", "copy", "--set", "max_connections=99")
+
+
+def test_the_runbook_on_hosts_of_mhad_init(tmp_path):
+    if not os.path.isdir(VERSIONS["mariadb-11.8"]):
+        pytest.skip("the other versions are not installed: contrib/setup mysql-versions")
+    client = ("mariadb", "--no-defaults", "-S", "/run/mha4rdb/main/mysql.sock", "-NBe")
+    prepare, *upgrade = page("runbooks/mysql-upgrade.md")
+    with fresh_hosts(tmp_path, "n1", "n2", "n3") as guide:
+        n1, n2, _ = guide.hosts.values()
+        for host in n1, n2:
+            host.run("mount", "--mkdir", "--bind", "/usr", "/srv/installed")
+        guide.type("n1", "mhad init --vip 10.77.0.100 --engine mariadb --bin-dir /srv/installed/sbin")
+        guide.type("n2", "mhad join TOKEN --bin-dir /srv/installed/sbin")
+        guide.type("n3", "mhad join TOKEN --role arbiter")
+        n1.run(*client, "CREATE DATABASE app; CREATE TABLE app.t AS SELECT 42 AS v")
+        follow(guide, *page("backup.md"), prepare)
+        for host in n2, n1:
+            host.run("mount", "--bind", VERSIONS["mariadb-11.8"] + "/usr", "/srv/installed")
+        follow(guide, *upgrade)
+        for host in n1, n2:
+            assert host.run(*client, "SELECT LEFT(@@version, 4), v FROM app.t").split() == ["11.8", "42"]
 
 
 @pytest.mark.parametrize("old", ["mariadb"], indirect=True)

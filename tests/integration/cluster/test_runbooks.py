@@ -1,160 +1,150 @@
-"""Every line of every runbook is typed, on the host that the runbook names, and the end it promises is looked for.
+"""Types the runbooks on hosts that `mhad init` and `mhad join` have set up, and checks what each promises.
 
-A block's place stands in the line before it: "On n1:", "On n1 and n2:", "On the leader's node:". What differs between a lab and a real host:
-  /etc/mha4rdb, /var/lib/mha4rdb, /run/mha4rdb, /var/backups   folders of the lab (PATHS)
-  systemctl start|stop|restart mhad          a host of the lab has no systemd: systemctl()
-  who copies files from host to host         all hosts have one working directory
-  who waits until a status is good           all_online() after a restart, and `status` commands are repeated while nobody answers
-Run as root: /usr/bin/python3 -m pytest tests/integration/cluster/test_runbooks.py
+The line before a block names its hosts, such as "On n1 and n2:". These hosts have no systemd and no packages, so Operator stands in for
+systemctl and apt-get. It also copies files between hosts, and waits where the text says so.
 """
 
+import contextlib
 import os
 import pathlib
 import re
-import signal
-import time
 
+import psycopg2
 import pytest
 import yaml
 
-from lab import REPO, Lab, wait_for
+from barehost import BareHost, Switch
+from guide import Guide, blocks_of, chapter, status
+from lab import REPO, incomplete, wait_for
+from ledger import Client
+from test_backup_runbooks import page, sql
+from test_init_and_join import REFUSED, VIP, stop
 
 pytestmark = pytest.mark.lab
 RUNBOOKS = pathlib.Path(REPO, "docs/runbooks")
-PATHS = {"/etc/mha4rdb": "{dir}/{host}", "/var/lib/mha4rdb": "{dir}/{host}/state", "/run/mha4rdb": "{dir}/{host}/run", "/var/backups": "{dir}/desk"}
 LOOKS = re.compile(r"mha-shell (cluster|store) (status|topology)|mha-shell node list|mha-shell cluster events")
-PLACE = re.compile(r"\b(?:[Oo]n (n\d(?: and n\d)*|the leader's node|the last primary|each node|every host)|[Ii]n (the sources)):$")
 NOT_READY = (3, 4)  # mha-shell's exit codes: nobody answers, no quorum
+WAIT_S = 240
+ONLINE = ["alerts.md", "full-disk.md", "no-primary.md", "snapshots.md", "stuck-replica.md"]
+OTHERS = ["replace-a-dead-node.md", "maintenance.md", "upgrade.md", "store-file.md", "leave.md", "lost-majority.md", "damaged-store.md"]
+# by test_set_aside.py, test_major_upgrade.py, test_readdress.py, test_backup_runbooks.py, test_corruption.py and test_mysql_upgrade.py
+FOLLOWED_ELSEWHERE = ["set-aside.md", "major-upgrade.md", "change-subnet.md", "undo-mistake.md", "rebuild.md", "corrupt-store.md", "mysql-upgrade.md"]
 
 
-class Block:
-    def __init__(self, line, place, commands):
-        self.line, self.place, self.commands = line, place, commands
+class Database:
+    """As the user of the getting started guide reaches it."""
+    error = psycopg2.Error
+
+    def __init__(self, name, port):
+        self.name, self.port = name, port
+
+    def connect(self, address):
+        connection = psycopg2.connect(host=address, port=self.port, dbname=self.name, user="joe", password="secret", connect_timeout=5,
+                                      tcp_user_timeout=10000, keepalives_idle=5, keepalives_interval=1)
+        connection.autocommit = True
+        return connection
 
 
-def blocks_of(text, name="runbook"):
-    """The ```sh blocks of a runbook, each with its place."""
-    found, before, commands = [], "", None
-    for number, line in enumerate(text.splitlines(), 1):
-        if commands is not None and line.strip() != "```":
-            commands.append(line.strip())
-        elif commands is not None:
-            found.append(Block(number, place, [c for c in commands if c and not c.startswith("#")]))
-            commands = None
-        elif line.strip() == "```sh":
-            place = PLACE.search(before)
-            assert place, "%s, line %d: the line before the block does not end with a place, such as \"On n1:\"" % (name, number)
-            place, commands = place[1] or place[2], []
-        elif line.strip().startswith("```"):
-            raise AssertionError("%s, line %d: only ```sh blocks are typed; indent other text" % (name, number))
-        elif line.strip():
-            before = line.strip()
-    assert commands is None, "%s: the last block has no end" % name
-    return found
+class Operator(Guide):
+    def __init__(self, stack, shared):
+        super().__init__({})
+        self.stack, self.shared, self.switch = stack, shared, stack.enter_context(Switch())
+        self.clients = []
 
+    def boot(self, name):
+        host = self.hosts[name] = self.stack.enter_context(BareHost(name))
+        self.typed[name] = []
+        self.switch.plug(host, "port" + host.init, "10.77.0.1" + name[1])
+        for path in "/srv/backup", "/var/backups", "/srv/desk":
+            source = self.shared / os.path.basename(path)
+            source.mkdir(exist_ok=True)
+            host.run("mount", "--mkdir", "--bind", str(source), path)
+        return host
 
-class Operator:
-    """Types commands in a lab."""
+    def lose(self, name):
+        host = self.hosts.pop(name)
+        host.run("ip", "link", "delete", "eth0")
+        host.process.kill()
 
-    def __init__(self, lab):
-        self.lab = lab
-        self.desk = pathlib.Path(lab.dir, "desk")
-        self.desk.mkdir(mode=0o755)
+    def create_cluster(self, size):
+        n1 = self.boot("n1")
+        self.follow("Create the cluster")
+        for number in range(2, size + 1):
+            self.add(f"n{number}")
+        self.follow("Connect")
+        sql(n1, "GRANT ALL ON SCHEMA public TO joe")
+        for database in Database("postgres", 5432), Database("config", 5433):
+            client = self.stack.enter_context(contextlib.closing(Client(self.switch, database)))
+            client.address = VIP
+            client.query("CREATE TABLE Ledger (id int PRIMARY KEY)")
+            client.start(VIP)
+            self.clients.append(client)
+        return n1
 
-    def follow(self, name):
-        blocks = blocks_of((RUNBOOKS / name).read_text(encoding="utf-8"), name)
-        assert blocks, "%s has nothing to type" % name
+    def add(self, name, options=""):
+        self.boot(name)
+        self.type("n1", "mha-shell node add")
+        self.type(name, "mhad join TOKEN " + options)
+
+    def runbook(self, name):
+        self.perform(*page("runbooks/" + name))
+
+    def perform(self, *blocks):
+        assert blocks
         for block in blocks:
-            for host in self.hosts(block.place):
+            for host in self.places(block.place):
                 for command in block.commands:
-                    self.type(host, command, "%s, block that ends in line %d, on %s" % (name, block.line, host))
+                    print(f"{host}# {command}")
+                    self.execute(self.hosts[host], command)
 
-    def hosts(self, place):
-        if place == "each node":
-            return self.lab.hosts
-        return [self.lab.status()["leader"]] if place == "the leader's node" else place.split(" and ")
+    def places(self, place):
+        if place in ("each node", "every host"):
+            return list(self.hosts)
+        if place == "the leader's node":
+            return [status(self.hosts["n1"])["leader"]]
+        return place.replace("the last primary", "n1").split(" and ")
 
-    def type(self, host, command, where):
-        words = command.split()
-        if words[0] == "systemctl":
-            assert words[2:] == ["mhad"], "%s: %s" % (where, command)
-            self.systemctl(words[1], host)
-            return
-        for path, here in PATHS.items():
-            command = command.replace(path, here.format(dir=self.lab.dir, host=host))
-        end = time.monotonic() + 40
-        while True:
-            done = self.lab.run("exec", host, "bash", "-euo", "pipefail", "-c", command, check=False, cwd=self.desk, timeout=150)
-            if done.returncode not in NOT_READY or not LOOKS.match(command) or time.monotonic() > end:
-                break
-            time.sleep(0.3)
-        assert done.returncode == 0, "%s: %s\nexit code %d\n%s%s" % (where, command, done.returncode, done.stdout, done.stderr)
+    def execute(self, host, command):
+        if re.fullmatch("systemctl (start|stop|restart) mhad", command):
+            self.systemctl(host, command.split()[1])
+        elif command.startswith("apt"):
+            assert command == "apt-get -y purge mha4rdb"
+            host.run("sh", "-ec", "pid=$(cat /run/mha4rdb/mhad.lock); kill $pid; tail --pid=$pid -f /dev/null; mha-vipd --unload")
+            host.run("rm", "-r", "/var/lib/mha4rdb", "/run/mha4rdb", "/etc/mha4rdb")
+        elif command == "mhad repair":
+            assert host.call(*command.split()).returncode == REFUSED
+        else:
+            if LOOKS.match(command):
+                wait_for("a leader", lambda: host.call(*command.split()).returncode not in NOT_READY, WAIT_S, 0.3)
+            self.type(host.name, "cd /srv/desk; " + command)
 
-    def systemctl(self, verb, host):
-        assert verb in ("start", "stop", "restart"), verb
-        mhad = self.lab.pids(host, "mhad")
-        if verb != "start" and mhad:
-            Lab.signal(mhad[0], signal.SIGTERM)
-        wait_for("mhad to be stopped on %s" % host, lambda: not self.lab.run("pids", host).stdout.split())
+    def systemctl(self, host, verb):
+        if verb != "start":
+            stop(host)
         if verb != "stop":
-            self.lab.start(host)
-            self.booted(host)
+            host.run("sh", "-c", "mhad --config /etc/mha4rdb/node.yaml >>/var/log/mhad.log 2>&1 &")
+            wait_for("mhad to start", lambda: "api.sock" in host.run("ss", "-xl"), WAIT_S, 0.2)
         if verb == "restart":
-            all_online(self.lab)
+            self.check()
 
-    def booted(self, host):
-        """systemd's start returns when mhad says that it is ready."""
-        socket = os.path.join(self.lab.dir, host, "run", "api.sock")
-        wait_for("%s to be ready" % host, lambda: os.path.exists(socket))
-
-
-def all_online(lab, hosts=None, seconds=90):
-    hosts = hosts or lab.hosts
-
-    def check():
-        status = lab.status()
-        nodes = {n["name"]: (n["role"], n["state"]) for n in status.get("nodes", [])}
-        return status.get("quorum") and nodes == {h: ("voter", "online") for h in hosts}
-    return wait_for("%s to be online and voters" % ", ".join(hosts), check, seconds, 0.2)
+    def check(self):
+        """Every host serves, and no acknowledged row is missing."""
+        n1 = self.hosts["n1"]
+        wait_for("a healthy cluster", lambda: n1.call("mha-shell", "cluster", "check").returncode == 0 and not incomplete(status(n1)), WAIT_S, 0.3)
+        assert {node["name"] for node in status(n1)["nodes"]} == set(self.hosts)
+        for client in self.clients:
+            client.check()
 
 
-def rows(lab):
-    return lab.store_sql("SELECT group_concat(a) FROM t", "n1").strip()
-
-
-def new_admin(lab):
-    """The test itself looks from outside, with a certificate of the cluster that is there now."""
-    def issue():
-        return lab.run("exec", "n1", "mha-shell", "cert", "issue", "admin", "--out", os.path.join(lab.dir, "admin"), check=False).returncode == 0
-    for file in pathlib.Path(lab.dir, "admin").glob("*"):
-        file.unlink()
-    wait_for("a certificate", issue)
-
-
-def writing(lab, targets):
-    return lab.probe("runbook-%d" % time.time(), targets=targets, arp=False)
-
-
-def nothing_is_missing(lab, probe):
-    probe.wait_writing()
-    probe.stop()  # before the rows are counted: what is acknowledged later would seem to be missing
-    for target in probe.targets:
-        missing = probe.missing(target, lab.vip)
-        assert not missing, "%d acknowledged rows of %s are missing" % (len(missing), target)
-
-
-# --- one test for each kind of lab; together they follow every runbook ---
-
-FOLLOWED = {"online": ["alerts.md", "full-disk.md", "no-primary.md", "maintenance.md", "snapshots.md", "stuck-replica.md", "replace-a-dead-node.md"],
-            "store": ["backup.md", "upgrade.md", "lost-majority.md", "restore.md"]}
-# by test_set_aside.py, test_store_damage.py, test_major_upgrade.py, test_readdress.py, test_leave.py, test_mysql_upgrade.py and tests/disk/test_corruption.py
-FOLLOWED_ELSEWHERE = ["set-aside.md", "damaged-store.md", "major-upgrade.md", "change-subnet.md", "leave.md", "undo-mistake.md", "rebuild.md",
-                      "corrupt-store.md", "mysql-upgrade.md"]
+@pytest.fixture(name="operator")
+def operator_without_hosts(tmp_path):
+    with contextlib.ExitStack() as stack:
+        yield Operator(stack, tmp_path)
 
 
 def test_no_runbook_is_left_out():
     there = sorted(p.name for p in RUNBOOKS.glob("*.md") if p.name != "README.md")
-    assert there == sorted(sum(FOLLOWED.values(), FOLLOWED_ELSEWHERE))
+    assert there == sorted(ONLINE + OTHERS + FOLLOWED_ELSEWHERE)
 
 
 def anchor(heading):
@@ -174,68 +164,98 @@ def test_every_alert_has_a_place_that_is_found_by_its_name():
         assert says.startswith("**"), "%s: first what it means" % place
 
 
-def test_a_command_that_fails_is_seen(tmp_path, monkeypatch):
-    (tmp_path / "bad.md").write_text("Look. On n1:\n\n```sh\ntrue\nfalse\n```\n")
-    (tmp_path / "nowhere.md").write_text("Look:\n\n```sh\ntrue\n```\n")
-    monkeypatch.setattr("test_runbooks.RUNBOOKS", tmp_path)
-    with Lab(nodes=1, engine="none") as lab:
-        operator = Operator(lab)
-        with pytest.raises(AssertionError, match=r"bad.md.* on n1: false\s+exit code 1"):
-            operator.follow("bad.md")
-        with pytest.raises(AssertionError, match="does not end with a place"):
-            operator.follow("nowhere.md")
+def test_a_command_that_fails_is_seen(operator):
+    operator.boot("n1")
+    with pytest.raises(AssertionError, match="false.*exit code 1"):
+        operator.perform(*blocks_of("Look. On n1:\n\n```sh\ntrue\nfalse\n```\n"))
+    with pytest.raises(AssertionError, match="does not end with a place"):
+        blocks_of("Look:\n\n```sh\ntrue\n```\n")
 
 
-def test_while_applications_write():
-    with Lab(nodes=3, engine="postgresql") as lab:
-        operator = Operator(lab)
-        with writing(lab, ("store", "postgresql")) as probe:
-            probe.wait_writing()
-            for name in FOLLOWED["online"][:-1]:
-                operator.follow(name)
-                lab.wait_redundant()
-            lab.crash("n3")
-            lab.wipe("n3")  # its machine is gone; this is the new one
-            operator.follow("replace-a-dead-node.md")
-            lab.wait_redundant()
-            nothing_is_missing(lab, probe)
+def test_while_applications_write(operator):
+    operator.create_cluster(3)
+    for name in ONLINE:
+        operator.runbook(name)
+    operator.check()
+    operator.runbook("maintenance.md")
+    operator.check()
+    operator.lose("n3")
+    operator.boot("n3")
+    operator.runbook("replace-a-dead-node.md")
+    operator.check()
 
 
 @pytest.mark.long
-def test_upgrade_loss_of_the_majority_and_of_everything():
-    with Lab(nodes=5, engine="none") as lab:
-        operator = Operator(lab)
-        lab.store_sql("CREATE TABLE t (a INTEGER PRIMARY KEY)", "n1")
-        lab.store_sql("INSERT INTO t VALUES (1)", "n1")
-        operator.follow("backup.md")
-        with writing(lab, ("store",)) as probe:
-            probe.wait_writing()
-            operator.follow("upgrade.md")
-            nothing_is_missing(lab, probe)
-
-        lab.crash("n5")
-        lab.crash("n2")  # it misses row 2, which the three others have: n1 is the survivor to choose
-        wait_for("row 2", lambda: insert(lab, 2))
-        lab.crash("n3")
-        lab.crash("n4")
-        lab.wipe("n3")  # a new machine takes its place
-        operator.follow("lost-majority.md")
-        all_online(lab, ("n1", "n2", "n3"))
-        assert rows(lab) == "1,2"
-
-        for host in ("n1", "n2", "n3"):
-            lab.crash(host)
-            lab.wipe(host)
-        operator.follow("restore.md")
-        new_admin(lab)
-        all_online(lab, ("n1", "n2", "n3"))
-        assert rows(lab) == "1"
-        assert insert(lab, 3) and rows(lab) == "1,3"
+def test_replacing_the_arbiter_and_upgrading(operator):
+    n1 = operator.create_cluster(2)
+    operator.add("n4", "--role arbiter")
+    operator.perform(*page("backup.md"))
+    operator.add("n3")
+    n1.run("mha-shell", "-y", "node", "remove", "n4")
+    operator.lose("n4")
+    operator.check()
+    operator.runbook("upgrade.md")
+    operator.check()
 
 
-def insert(lab, value):
-    try:
-        lab.store_sql("INSERT OR IGNORE INTO t VALUES (%d)" % value, "n1")
-        return True
-    except RuntimeError:  # no leader for a moment
-        return False
+@pytest.mark.long
+def test_restoring_the_store_from_a_file_and_leaving(operator):
+    n1 = operator.create_cluster(3)
+    group, store = operator.clients
+    save, *restore = page("runbooks/store-file.md")
+    saved = list(store.acknowledged)
+    operator.perform(save)
+    store.query("CREATE TABLE later (id int)")
+    operator.perform(*restore)
+    store.acknowledged[:] = saved
+    operator.check()
+    assert store.query("SELECT name FROM sqlite_schema WHERE name = 'later'") == []
+
+    operator.runbook("leave.md")
+    group.address = "10.77.0.11"
+    group.check()
+    assert not n1.run("nft", "list", "tables")
+
+
+@pytest.mark.long
+def test_loss_of_the_majority(operator):
+    n1 = operator.create_cluster(5)
+    operator.check()
+    operator.hosts["n2"].run("ip", "link", "set", "eth0", "down")
+    n1.run("mha-shell", "sql", "-c", "CREATE TABLE missed_by_n2 (id int)")
+    for name in "n3", "n4", "n5":
+        operator.lose(name)
+    compare, *recover = page("runbooks/lost-majority.md")
+    operator.perform(compare)
+    operator.hosts["n2"].run("ip", "link", "set", "eth0", "up")
+    operator.perform(*recover)
+    operator.boot("n3")
+    operator.perform(*chapter("2. Add the new host", "runbooks/replace-a-dead-node.md"))
+    operator.check()
+    n1.run("mha-shell", "sql", "-c", "SELECT * FROM missed_by_n2")
+
+
+@pytest.mark.long
+def test_repair_factory_reset_and_rebuild(operator):
+    n1 = operator.boot("n1")
+    operator.follow("Create the cluster")
+    sql(n1, "CREATE TABLE t AS SELECT 1")
+    n1.run("mha-shell", "sql", "-c", "CREATE TABLE kept (v text)")
+    n1.run("mha-shell", "sql", "-c", "INSERT INTO kept VALUES ('damaged-row')")
+    stopping, *repairing = page("runbooks/damaged-store.md")[0].commands
+    operator.execute(n1, stopping)
+    for file in pathlib.Path(f"/proc/{n1.init}/root/var/lib/mha4rdb/store/raft").iterdir():
+        file.write_bytes(file.read_bytes().replace(b"damaged-row", b"DAMAGED-ROW"))
+    for command in repairing:
+        operator.execute(n1, command)
+    operator.check()
+
+    operator.perform(*page("backup.md"))
+    credentials = n1.run("cat", "/etc/backup.env")
+    operator.perform(*chapter("Factory reset", "appliance.md"))
+    assert not n1.run("find", "/etc/mha4rdb", "/var/lib", "-type", "f")
+    n1.run("tee", "/etc/backup.env", text=credentials)
+    n1.start_packaged_postgresql()
+    operator.type("n1", page("runbooks/rebuild.md")[0].commands[0])
+    assert sql(n1, "TABLE t") == ["1"]
+    assert n1.run("mha-shell", "-f", "csv", "sql", "-c", "SELECT count(*) AS n FROM kept").split() == ["n", "0"]
