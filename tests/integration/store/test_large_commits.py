@@ -122,3 +122,19 @@ def test_an_embedded_store_keeps_nothing_of_a_refused_commit(tmp_path):
                 store.execute("UPDATE vm SET version = ?", version)
         assert refusal.value.sqlstate == "53100"
         assert [tuple(row) for row in store.execute("SELECT version, count(*) FROM vm GROUP BY 1")] == [(version - 1, 1300)]
+
+
+def test_an_idle_connection_reads_a_log_that_has_grown_by_several_index_regions():
+    with store_cluster(1) as cluster:
+        node, = cluster.form()
+        with contextlib.closing(node.tcp()) as idle, contextlib.closing(node.tcp()) as reader, contextlib.closing(node.tcp()) as writer:
+            for c in idle, reader, writer:
+                c.autocommit = True
+            reader.cursor().execute("BEGIN READ ONLY; SELECT count(*) FROM t")  # prevents checkpoints
+            idle.cursor().execute("SELECT count(*) FROM t")
+            for _ in range(3):
+                writer.cursor().execute("WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 4200) "
+                                        "INSERT INTO t SELECT hex(zeroblob(1900)) FROM n")
+            cursor = idle.cursor()
+            cursor.execute("SELECT count(*) FROM t")
+            assert cursor.fetchall() == [(12601,)]
