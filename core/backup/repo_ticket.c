@@ -11,7 +11,8 @@
 #include <string.h>
 
 #define COMMIT_MS  5000
-#define ISSUED_MAX 16 /* a deposed worker may still complete an upload */
+#define KEPT_MAX   16  /* after a stored batch: a deposed worker may still complete an upload */
+#define ISSUED_MAX 512 /* until the next one, any of them may be in the newest manifest */
 
 struct pending_ticket {
 	struct repo_subject *subject;
@@ -109,6 +110,8 @@ void repo_ticket_spend(struct repo_subject *s, const json_t *answer)
 	if (s->ticket_state == TICKET_READY && !json_equal(newest(s), json_object_get(answer, "ticket")) &&
 	    clock_now_ms() >= s->quiet_ms)
 		json_array_remove(issued, json_array_size(issued) - 1);
+	while (json_array_size(issued) > KEPT_MAX)
+		json_array_remove(issued, 0);
 	json_object_set(s->tickets, "stored", json_object_get(answer, "ticket"));
 	s->ticket_state = TICKET_NONE;
 }
