@@ -58,6 +58,7 @@ def test_old_events_and_operations_go_and_their_counts_stay(folder):
     try:
         wait_for("a cluster of one", lambda: host.shell("cluster", "init").returncode == 0)
         wait_for("a controller", lambda: (status(host) or {}).get("quorum"))
+        wait_for("its event, which must precede ours", lambda: store(host, "SELECT 1 FROM event WHERE kind = 'leader'"))
         for sql in FILL:
             store(host, sql)
         before = wait_for("the counts", lambda: counts(host))
