@@ -1,6 +1,6 @@
 #include "core/os/boot_id.h"
 
-#include "core/base/uuid.h"
+#include "core/os/uuid.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -5,7 +5,7 @@
 #include "core/base/save.h"
 #include "core/base/str.h"
 #include "core/crypto/tls.h"
-#include "core/base/uuid.h"
+#include "core/os/uuid.h"
 #include "store/dq/dq.h"
 #include "store/node/node.h"
 #include "store/node/node_damage.h"

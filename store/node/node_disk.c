@@ -2,7 +2,7 @@
 #include "core/base/file.h"
 #include "core/base/save.h"
 #include "core/base/str.h"
-#include "core/base/uuid.h"
+#include "core/os/uuid.h"
 #include "store/dq/net.h"
 #include "store/node/node_disk.h"
 #include "store/node/node_dqlite.h"

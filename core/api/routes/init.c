@@ -12,7 +12,7 @@
 #include "core/base/clock.h"
 #include "core/base/listen.h"
 #include "core/base/log.h"
-#include "core/base/uuid.h"
+#include "core/os/uuid.h"
 #include "core/config/config_conflicts.h"
 #include "core/crypto/tls.h"
 #include "core/crypto/tls_creds.h"

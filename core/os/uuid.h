@@ -1,5 +1,5 @@
-#ifndef BASE_UUID_H
-#define BASE_UUID_H
+#ifndef OS_UUID_H
+#define OS_UUID_H
 
 #define UUID_TEXT_SIZE 37
 

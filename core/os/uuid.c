@@ -1,4 +1,4 @@
-#include "core/base/uuid.h"
+#include "core/os/uuid.h"
 
 #include "core/base/random.h"
 
