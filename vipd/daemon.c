@@ -462,17 +462,6 @@ static void signal_cb(struct loop_io *io)
 
 /* --- start and end --- */
 
-static void open_fence(const char *table)
-{
-	struct err e = ERR_INIT;
-
-	if (nft_open(&d.nft, &d.allow, table, &e) != ERR_OK)
-		log_error(OBJ,
-		          "firewall fencing is unavailable: %s. A frozen host keeps a VIP for up to %d s after its last "
-		          "renewal, and database ports stay open",
-		          e.text, NETLINK_ADDRESS_LIFETIME_S + 1);
-}
-
 /* An earlier mha-vipd may have been killed while it held something. The fence has closed it already. */
 static int remove_leftovers(struct err *e)
 {
@@ -531,13 +520,13 @@ static int open_network(struct err *e)
 	d.net.events = &net_events;
 	d.net_io = (struct loop_io){.fd = netlink_fd(&d.net), .cb = net_cb};
 	rc = loop_add_io(&d.loop, &d.net_io, e);
-	if (rc != ERR_OK || !nft_is_active(&d.nft))
+	if (rc != ERR_OK)
 		return rc;
 	d.nft_io = (struct loop_io){.fd = nft_fd(&d.nft), .cb = nft_cb};
 	return loop_add_io(&d.loop, &d.nft_io, e);
 }
 
-int daemon_start(const struct daemon_options *o, struct err *e)
+int daemon_start(const struct daemon_options *o, bool *ret_is_unfit, struct err *e)
 {
 	int rc = sandbox_check_capabilities(e);
 
@@ -557,8 +546,10 @@ int daemon_start(const struct daemon_options *o, struct err *e)
 	d.watch = (struct watch){.leases = &d.leases, .net = &d.net, .protocol = &d.protocol};
 	d.claims = (struct claims){.allow = &d.allow, .nft = &d.nft, .conflict = &d.conflict, .watch = &d.watch};
 	peers_start(&d.allow, o->peers, o->peer_count);
-	open_fence(o->table);
-	rc = open_network(e);
+	rc = nft_open(&d.nft, &d.allow, o->table, e);
+	*ret_is_unfit = rc == ERR_REFUSED;
+	if (rc == ERR_OK)
+		rc = open_network(e);
 	if (rc == ERR_OK)
 		rc = open_signals(e);
 	if (rc == ERR_OK)
@@ -568,8 +559,8 @@ int daemon_start(const struct daemon_options *o, struct err *e)
 	if (rc != ERR_OK)
 		return rc;
 	log_info(OBJ, "sandbox: %s", sandbox_describe());
-	log_info(OBJ, "ready: %u VIPs, %u ports, %u peers; the fence is %s", d.allow.vip_count, d.allow.port_count,
-	         d.allow.peer_count + d.allow.named_count, nft_is_active(&d.nft) ? "active" : "missing");
+	log_info(OBJ, "ready: %u VIPs, %u ports, %u peers; the fence is active", d.allow.vip_count, d.allow.port_count,
+	         d.allow.peer_count + d.allow.named_count);
 	return ERR_OK;
 }
 

@@ -10,15 +10,16 @@
 struct daemon_options {
 	const char *socket_path;
 	const struct allow *allow; /* with the claims that were last known here */
-	const char *table; /* name of the firewall's tables */
+	const char *table;         /* name of the firewall's tables */
 	/* The cluster's other hosts as they were last known here; those inside a peer-net of the file are peers from the start.
 	 */
 	const struct vip_addr *peers;
 	unsigned peer_count;
 };
 
-/* Load the fence, close and clean everything, listen, enter the sandbox. Everything in *o is borrowed. */
-int daemon_start(const struct daemon_options *o, struct err *e) MUST_USE;
+/* Load the fence, close and clean everything, listen, enter the sandbox. Everything in *o is borrowed.
+ * *ret_is_unfit is set if this host cannot fence, so that a restart would not help. */
+int daemon_start(const struct daemon_options *o, bool *ret_is_unfit, struct err *e) MUST_USE;
 
 /* Until SIGTERM or SIGINT (then everything that is held is released; the fence stays), or until the fence is lost (ERR_IO). */
 int daemon_run(struct err *e) MUST_USE;

@@ -5,6 +5,7 @@
 #include "vipd/daemon.h"
 #include "vipd/nft.h"
 #include "vipd/protocol.h"
+#include "vipd/sandbox.h"
 
 #include <getopt.h>
 #include <stdio.h>
@@ -26,14 +27,14 @@ static const struct option options[] = {
 };
 
 static const char usage[] = "usage: mha-vipd --config node.yaml [--allow FILE] [--table NAME] [--wait | --check]\n"
-                            "       mha-vipd --unload [--table NAME]\n"
+                            "       mha-vipd --unload [--table NAME] | --check\n"
                             "Manages VIPs and database ports under leases whose expiry the kernel enforces.\n"
                             "  --config FILE  this host's node.yaml (run_dir, node, vip_allow)\n"
                             "  --allow FILE   list of permitted VIPs and ports; overrides vip_allow in node.yaml\n"
                             "  --table NAME   name of the nftables tables (default: mha); must differ between nodes that share "
                             "a network namespace\n"
                             "  --wait         change nothing until this host is a member of a cluster\n"
-                            "  --check        check that the two files are consistent, and exit\n"
+                            "  --check        check that this host can fence and the two files agree, and exit\n"
                             "  --unload       remove the nftables tables, which unblocks all ports, and exit\n";
 
 struct arguments {
@@ -63,7 +64,7 @@ static int parse_arguments(int argc, char **argv, struct arguments *a)
 		else
 			return -1;
 	}
-	return optind == argc && (a->config != NULL || a->is_unload || a->is_help) ? 0 : -1;
+	return optind == argc && (a->config != NULL || a->is_unload || a->is_check || a->is_help) ? 0 : -1;
 }
 
 /* The name becomes part of a script for nft. */
@@ -192,7 +193,7 @@ static void take_roster(struct config *c)
 		log_warn("vipd", "the cluster's nodes are not known yet: %s", e.text);
 }
 
-static int serve(const struct arguments *a, struct config *c, struct allow *allow, struct err *e)
+static int serve(const struct arguments *a, struct config *c, struct allow *allow, bool *ret_is_unfit, struct err *e)
 {
 	struct daemon_options o = {.allow = allow, .table = a->table};
 	struct vip_addr peers[CONFIG_NODES_MAX];
@@ -209,7 +210,7 @@ static int serve(const struct arguments *a, struct config *c, struct allow *allo
 	o.peers = peers;
 	o.peer_count = list_peers(c, peers);
 	o.socket_path = config_path_vipd(c, path);
-	rc = daemon_start(&o, e);
+	rc = daemon_start(&o, ret_is_unfit, e);
 	if (rc != ERR_OK)
 		return rc;
 	rc = daemon_run(e);
@@ -234,15 +235,22 @@ int main(int argc, char **argv)
 	rc = check_table(a.table, &e);
 	if (rc == ERR_OK && a.is_unload)
 		rc = nft_unload(a.table, &e);
-	if (rc == ERR_OK && !a.is_unload)
+	if (rc == ERR_OK && !a.is_unload && a.config != NULL)
 		rc = config_load(a.config, &c, &e);
-	if (rc == ERR_OK && !a.is_unload) {
+	if (rc == ERR_OK && c != NULL) {
 		log_init(PROG, c->node);
 		rc = load_allow(&a, c, &allow, &e);
 		is_configuration = rc != ERR_OK;
 	}
 	if (rc == ERR_OK && !a.is_unload && !a.is_check)
-		rc = serve(&a, c, &allow, &e);
+		rc = serve(&a, c, &allow, &is_configuration, &e);
+	/* Without the capabilities a node runs no mha-vipd, and its files can still be checked. */
+	if (rc == ERR_OK && a.is_check && sandbox_check_capabilities(&e) == ERR_OK) {
+		rc = nft_probe(&e);
+		is_configuration = rc == ERR_REFUSED;
+	} else if (rc == ERR_OK && a.is_check && c == NULL) {
+		fprintf(stderr, PROG ": not checked: %s\n", e.text);
+	}
 	if (rc != ERR_OK && a.is_check)
 		fprintf(stderr, PROG ": %s\n", e.text);
 	else if (rc != ERR_OK)

@@ -15,6 +15,7 @@
 #include <linux/netfilter/nfnetlink.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #define READ_SIZE 16384
 #define MAX_READS 64
@@ -22,6 +23,12 @@
 #define BATCH_SIZE ((2 * ALLOW_MAX_VIPS + ALLOW_MAX_PORTS) * 3 * 128 + 4096)
 #define NO_TIMEOUT INT64_C(0)
 #define CLOSE_NOW  INT64_C(0)
+/* The longest kernel tick. Older kernels round a timeout down to ticks, and an element with 0 ticks never expires. */
+#define MIN_TIMEOUT_MS 10
+#define ATTEMPTS       3
+#define PROBE_LONG_MS  86400000
+#define PROBE_POLL_US  2000
+#define PROBE_POLLS    1500
 
 /* --- transactions over nfnetlink --- */
 
@@ -59,10 +66,11 @@ struct element {
 	uint16_t key_len;
 };
 
-static struct nlmsghdr *put_change(struct batch *b, bool is_add, uint8_t family, const char *table, const char *set)
+static struct nlmsghdr *put_change(struct batch *b, enum nf_tables_msg_types verb, uint8_t family, const char *table,
+                                   const char *set)
 {
-	uint16_t type = (uint16_t)(NFNL_SUBSYS_NFTABLES << 8 | (is_add ? NFT_MSG_NEWSETELEM : NFT_MSG_DELSETELEM));
-	struct nlmsghdr *h = put_message(b, type, is_add ? NLM_F_CREATE : 0, family);
+	uint16_t type = (uint16_t)(NFNL_SUBSYS_NFTABLES << 8 | verb);
+	struct nlmsghdr *h = put_message(b, type, verb == NFT_MSG_NEWSETELEM ? NLM_F_CREATE : 0, family);
 
 	b->last = h;
 	mnl_attr_put_strz(h, NFTA_SET_ELEM_LIST_TABLE, table);
@@ -70,10 +78,10 @@ static struct nlmsghdr *put_change(struct batch *b, bool is_add, uint8_t family,
 	return h;
 }
 
-static void put_element(struct batch *b, bool is_add, const struct element *el, int64_t timeout_ms)
+static void put_element(struct batch *b, enum nf_tables_msg_types verb, const struct element *el, int64_t timeout_ms)
 {
 	struct nlmsghdr *h =
-	        put_change(b, is_add, el->family, el->table, el->key_len == sizeof(struct in6_addr) ? "lease6" : "lease");
+	        put_change(b, verb, el->family, el->table, el->key_len == sizeof(struct in6_addr) ? "lease6" : "lease");
 	struct nlattr *list, *item, *key;
 
 	list = mnl_attr_nest_start(h, NFTA_SET_ELEM_LIST_ELEMENTS);
@@ -92,10 +100,10 @@ static void put_element(struct batch *b, bool is_add, const struct element *el, 
  * transaction does both, and no packet sees what is in between. */
 static void put_lease(struct batch *b, const struct element *el, int64_t timeout_ms)
 {
-	put_element(b, true, el, NO_TIMEOUT);
-	put_element(b, false, el, NO_TIMEOUT);
+	put_element(b, NFT_MSG_NEWSETELEM, el, NO_TIMEOUT);
+	put_element(b, NFT_MSG_DELSETELEM, el, NO_TIMEOUT);
 	if (timeout_ms != NO_TIMEOUT)
-		put_element(b, true, el, timeout_ms);
+		put_element(b, NFT_MSG_NEWSETELEM, el, timeout_ms);
 }
 
 static void put_vip(struct batch *b, const struct nft *n, struct vip_addr addr, int64_t timeout_ms)
@@ -132,14 +140,6 @@ static void put_set(struct batch *b, const struct nft *n, const struct vip_set *
 			put_port(b, n, n->allow->ports[i], timeout_ms);
 }
 
-/* Adds and deletes, in one transaction, what nobody uses: proves that every set is there and that we may change it. */
-static void put_test(struct batch *b, const struct nft *n)
-{
-	put_vip(b, n, vip_addr_from(AF_INET, &in6addr_any), NO_TIMEOUT);
-	put_vip(b, n, vip_addr_from(AF_INET6, &in6addr_any), NO_TIMEOUT);
-	put_port(b, n, 0, NO_TIMEOUT);
-}
-
 /* A removal without elements empties the set. Both are one transaction, so no packet sees the set half filled. */
 static void put_members(struct batch *b, const struct element *kind, const char *set, const void *keys, unsigned count)
 {
@@ -147,10 +147,10 @@ static void put_members(struct batch *b, const struct element *kind, const char 
 	struct nlmsghdr *h;
 	unsigned i;
 
-	end_message(b, put_change(b, false, kind->family, kind->table, set));
+	end_message(b, put_change(b, NFT_MSG_DELSETELEM, kind->family, kind->table, set));
 	if (count == 0)
 		return;
-	h = put_change(b, true, kind->family, kind->table, set);
+	h = put_change(b, NFT_MSG_NEWSETELEM, kind->family, kind->table, set);
 	list = mnl_attr_nest_start(h, NFTA_SET_ELEM_LIST_ELEMENTS);
 	for (i = 0; i < count; i++) {
 		item = mnl_attr_nest_start(h, NFTA_LIST_ELEM);
@@ -235,31 +235,51 @@ static int send_batch(struct nft *n, struct batch *b)
 	return read_answers(n, b->last->nlmsg_seq);
 }
 
-static int send_test(struct nft *n)
+/* Leases what nobody uses: proves that every set is there and that we may change it. */
+static int send_test(struct nft *n, int64_t timeout_ms)
 {
 	struct batch *b = begin_batch(n);
 
-	put_test(b, n);
+	put_vip(b, n, vip_addr_from(AF_INET, &in6addr_any), timeout_ms);
+	put_vip(b, n, vip_addr_from(AF_INET6, &in6addr_any), timeout_ms);
+	put_port(b, n, 0, timeout_ms);
 	return send_batch(n, b);
+}
+
+/* Looks up a lease of send_test, with the comparison that packets get. 0, ENOENT or another errno value. */
+static int find_test(struct nft *n)
+{
+	struct batch *b = begin_batch(n);
+
+	put_element(b, NFT_MSG_GETSETELEM, &(struct element){.family = NFPROTO_INET, .table = n->name, .key_len = 4},
+	            NO_TIMEOUT);
+	b->last->nlmsg_flags |= NLM_F_ACK;
+	n->seq = b->seq;
+	if (mnl_socket_sendto(n->request, b->last, b->last->nlmsg_len) < 0) /* alone: a query is no transaction */
+		return errno;
+	return read_answers(n, b->last->nlmsg_seq);
 }
 
 static int commit(struct nft *n, const struct vip_set *what, int64_t deadline_ns, struct err *e)
 {
 	int64_t timeout_ms = NO_TIMEOUT;
 	struct batch *b;
-	int error;
+	int error = ENOENT;
 
 	if (what->vips == 0 && what->ports == 0)
 		return ERR_OK;
-	if (deadline_ns != CLOSE_NOW) {
-		/* Rounded down, and by the kernel down again to its ticks: early, never late. */
-		timeout_ms = (deadline_ns - clock_now_ns()) / CLOCK_NS_PER_MS;
-		if (timeout_ms <= 0)
-			return err_set(e, ERR_TIMEOUT, "the lease has expired");
+	/* On older kernels an element can expire between the add and the delete of one transaction. */
+	for (int i = 0; error == ENOENT && i < ATTEMPTS; i++) {
+		if (deadline_ns != CLOSE_NOW) {
+			/* Rounded down, and by the kernel down again to its ticks: early, never late. */
+			timeout_ms = (deadline_ns - clock_now_ns()) / CLOCK_NS_PER_MS;
+			if (timeout_ms < MIN_TIMEOUT_MS)
+				return err_set(e, ERR_TIMEOUT, "the lease has expired");
+		}
+		b = begin_batch(n);
+		put_set(b, n, what, timeout_ms);
+		error = send_batch(n, b);
 	}
-	b = begin_batch(n);
-	put_set(b, n, what, timeout_ms);
-	error = send_batch(n, b);
 	if (error == ENOENT)
 		n->is_lost = true;
 	if (error != 0)
@@ -364,31 +384,83 @@ static bool load_refusals(const char *name)
 	return rc == ERR_OK;
 }
 
-int nft_open(struct nft *n, const struct allow *allow, const char *name, struct err *e)
+/* A renewed lease must exist, and must expire after a renewal with a short timeout. The wait counts polls, not time, so that a
+ * stall of this host does not use it up. */
+static int probe_leases(struct nft *n, struct err *e)
+{
+	int error = send_test(n, PROBE_LONG_MS);
+
+	if (error == 0)
+		error = send_test(n, PROBE_LONG_MS);
+	if (error == 0)
+		error = find_test(n);
+	if (error == 0)
+		error = send_test(n, MIN_TIMEOUT_MS);
+	for (int i = 0; error == 0 && i < PROBE_POLLS; i++) {
+		usleep(PROBE_POLL_US);
+		error = find_test(n);
+		if (error == ENOENT)
+			return ERR_OK;
+	}
+	if (error == 0)
+		return err_set(e, ERR_REFUSED, "a lease in nftables does not expire");
+	return err_set(e, error == ENOMEM || error == ENOBUFS ? ERR_IO : ERR_REFUSED,
+	               "a lease in nftables cannot be renewed: %s", strerror(error));
+}
+
+static int load_once(struct nft *n, struct err *e)
 {
 	struct buf script = {0};
-	int rc, error;
+	int rc;
 
-	memset(n, 0, sizeof *n);
-	n->allow = allow;
-	if (!str_copy(n->name, sizeof n->name, name))
-		return err_set(e, ERR_INVAL, "table name \"%s\" is too long", name);
-	ruleset_load(allow, name, &script);
+	ruleset_load(n->allow, n->name, &script);
 	rc = nft_program_run(&script, e);
 	buf_done(&script);
 	if (rc == ERR_OK)
 		rc = nlsock_open(NETLINK_NETFILTER, 0, &n->request, e);
 	if (rc == ERR_OK)
 		rc = nlsock_open(NETLINK_NETFILTER, 1U << (NFNLGRP_NFTABLES - 1), &n->watch, e);
-	if (rc == ERR_OK) {
-		error = send_test(n);
-		if (error != 0)
-			rc = err_sys(e, error, "could not test firewall table %s", n->name);
-	}
+	if (rc == ERR_OK)
+		rc = probe_leases(n, e);
+	if (rc != ERR_OK)
+		nft_close(n);
+	return rc;
+}
+
+/* One failure proves nothing: the host's firewall service may have flushed the rules just then. */
+static int load(struct nft *n, struct err *e)
+{
+	int rc = ERR_REFUSED;
+
+	for (int i = 0; rc == ERR_REFUSED && i < ATTEMPTS; i++)
+		rc = load_once(n, e);
+	return rc == ERR_REFUSED ? err_wrap(e, "this host cannot fence") : rc;
+}
+
+int nft_open(struct nft *n, const struct allow *allow, const char *name, struct err *e)
+{
+	int rc;
+
+	*n = (struct nft){.allow = allow};
+	if (!str_copy(n->name, sizeof n->name, name))
+		return err_set(e, ERR_INVAL, "table name \"%s\" is too long", name);
+	rc = load(n, e);
 	if (rc == ERR_OK)
 		n->has_refusals = load_refusals(name);
-	else
-		nft_close(n);
+	return rc;
+}
+
+int nft_probe(struct err *e)
+{
+	static const struct allow nothing;
+	struct nft n = {.allow = &nothing};
+	struct err ignored = ERR_INIT;
+	int rc;
+
+	snprintf(n.name, sizeof n.name, "mha_probe%d", (int)getpid());
+	rc = load(&n, e);
+	nft_close(&n);
+	(void)!nft_unload(n.name, &ignored); /* these tables block nothing */
 	return rc;
 }
 
@@ -490,7 +562,7 @@ void nft_read(struct nft *n)
 		if (len == 0 || errno != ENOBUFS)
 			return;
 		/* Notifications were lost: ask. */
-		if (send_test(n) != 0)
+		if (send_test(n, NO_TIMEOUT) != 0)
 			n->is_lost = true;
 	}
 }

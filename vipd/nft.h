@@ -19,17 +19,20 @@ struct nft {
 	bool is_lost;         /* somebody removed the rules: nothing here is fenced any more */
 };
 
-/* Load the rules (replacing older ones; everything is closed afterwards) and prove that leases can be set. allow is borrowed.
- * On failure *n is a fence that is not active; the error says what is missing. */
+/* Load the rules (replacing older ones; everything is closed afterwards) and prove that leases can be renewed and expire.
+ * allow is borrowed. ERR_REFUSED: this host cannot fence, and the error says why. Other errors may pass. */
 int nft_open(struct nft *n, const struct allow *allow, const char *name, struct err *e) MUST_USE;
 void nft_close(struct nft *n);
 bool nft_is_active(const struct nft *n);
+
+/* The same proof in temporary tables, which does not disturb a running node. */
+int nft_probe(struct err *e) MUST_USE;
 
 /* Remove the rules: what they closed is open afterwards. */
 int nft_unload(const char *name, struct err *e) MUST_USE;
 
 /* Renew `what` until the deadline in one transaction: never a gap, never later than the deadline (as of the timeout's
- * computation: check the clock again afterwards). ERR_TIMEOUT: it has passed. */
+ * computation: check the clock again afterwards). ERR_TIMEOUT: less than 10 ms are left. */
 int nft_open_lease(struct nft *n, const struct vip_set *what, int64_t deadline_ns, struct err *e) MUST_USE;
 int nft_close_lease(struct nft *n, const struct vip_set *what, struct err *e) MUST_USE;
 

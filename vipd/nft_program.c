@@ -5,6 +5,7 @@
 #include <limits.h>
 #include <string.h>
 #include <sys/capability.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #define NFT_RUN_MS 10000
@@ -43,15 +44,16 @@ int nft_program_run(const struct buf *script, struct err *e)
 	const char *const argv[] = {program, "-f", "/proc/self/fd/0", NULL};
 	struct tool t = {.argv = argv, .input = "", .limit_ms = NFT_RUN_MS, .ambient_caps = UINT64_C(1) << CAP_NET_ADMIN};
 	struct buf output = {0};
-	int rc;
+	int rc, status = -1;
 
 	if (program == NULL)
-		return err_set(e, ERR_NOTFOUND, "the program nft is not installed (Debian package nftables)");
+		return err_set(e, ERR_REFUSED, "the program nft is not installed (Debian package nftables)");
 	if (script->len > 0)
 		t.input = script->data;
+	t.ret_status = &status;
 	rc = tool_run(&t, &output, e);
-	if (rc == ERR_IO && output.len > 0) /* the lines after the first quote the script */
-		rc = err_set(e, ERR_IO, "%s failed: %.*s", program, (int)strcspn(output.data, "\n"), output.data);
+	if (rc == ERR_IO && WIFEXITED(status) && output.len > 0) /* the lines after the first quote the script */
+		rc = err_set(e, ERR_REFUSED, "%s failed: %.*s", program, (int)strcspn(output.data, "\n"), output.data);
 	buf_done(&output);
 	return rc;
 }

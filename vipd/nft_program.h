@@ -5,8 +5,8 @@
 #include "core/base/err.h"
 #include "core/base/str.h"
 
-/* Runs a script, which is one transaction, and waits for its end. ERR_NOTFOUND: the program is not installed; ERR_IO: what it
- * complains of. */
+/* Runs a script, which is one transaction, and waits for its end. ERR_REFUSED: the program is not installed, or
+ * rejects the script. */
 int nft_program_run(const struct buf *script, struct err *e) MUST_USE;
 
 #endif

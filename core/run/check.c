@@ -17,6 +17,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/capability.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -61,6 +62,8 @@ static int ask_vipd(const struct config *c, const char *bin_dir, const char *con
 	snprintf(path, sizeof path, "%s/mha-vipd", bin_dir);
 	o.argv = argv;
 	o.user = geteuid() == 0 ? c->user : NULL;
+	if (supervise_has_vipd_caps())
+		o.ambient_caps = UINT64_C(1) << CAP_NET_ADMIN | UINT64_C(1) << CAP_NET_RAW;
 	o.parent_death_signal = SIGKILL;
 	rc = spawn_start(&o, &proc, e);
 	if (rc != ERR_OK)

@@ -259,6 +259,8 @@ int files_install(const struct plan *p, struct err *e)
 	char allow_path[PATH_MAX];
 	int rc;
 
+	if (has_permits && service_check_fence(e) != ERR_OK)
+		return ERR_REFUSED;
 	umask(022);
 	dialog_catch_interrupts();
 	rc = make_data_dirs(p, e);

@@ -186,6 +186,8 @@ static int run(struct init *n, struct err *e)
 	if ((rc = make_plan(n, e)) != ERR_OK)
 		return rc;
 	if (o->dry_run != NULL) {
+		if (n->is_fresh && json_object_size(n->plan->permits) > 0 && service_check_fence(e) != ERR_OK)
+			return ERR_REFUSED;
 		dialog_say("%snothing was changed", n->is_fresh ? "" : "this host is already set up; ");
 		return ERR_OK;
 	}

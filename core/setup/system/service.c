@@ -58,6 +58,15 @@ int service_run_and_show(const char *const *argv, bool is_always_shown)
 	return rc;
 }
 
+int service_check_fence(struct err *e)
+{
+	char vipd[PATH_MAX];
+
+	if (service_run_and_show((const char *const[]){host_program("mha-vipd", vipd), "--check", NULL}, false) == ERR_OK)
+		return ERR_OK;
+	return err_set(e, ERR_REFUSED, "the test of the firewall failed; the reason is above");
+}
+
 int service_check(const char *config_path, struct err *e)
 {
 	char mhad[PATH_MAX];

@@ -13,6 +13,9 @@ int service_run_and_show(const char *const *argv, bool is_always_shown);
 /* Runs `mhad --check`. */
 int service_check(const char *config_path, struct err *e) MUST_USE;
 
+/* Whether this host can fence a VIP or a port. Needs no configuration. */
+int service_check_fence(struct err *e) MUST_USE;
+
 /* Does nothing if the node is running. If can_undo is set, records how to stop it again. c must outlive the undo journal. */
 int service_start(const struct config *c, const char *config_path, bool can_undo, struct err *e) MUST_USE;
 

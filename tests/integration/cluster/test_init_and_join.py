@@ -17,6 +17,7 @@ USAGE, REFUSED = 2, 5
 VIP = "10.77.0.100"
 INIT = ("mhad", "init", "--profile", "relaxed")
 POSTGRESQL = (*INIT, "--vip", VIP, "--engine", "postgresql")
+WITHOUT_NFT = ("unshare", "--mount", "sh", "-c", 'mount --bind /dev/null /usr/sbin/nft && exec "$@"', "sh")
 TRACES = """
 find /etc/mha4rdb /etc/systemd/system /run/mha4rdb /srv /var/lib -path '/var/lib/postgresql/[0-9]*' -prune -o -printf '%p %u\\n' 2>/dev/null | sort
 cat /etc/postgresql/*/*/start.conf 2>/dev/null
@@ -81,6 +82,8 @@ def test_what_cannot_work_is_refused_with_the_flag_to_give(boot):
         (("runuser", "-u", "postgres", "--", *POSTGRESQL), REFUSED, "only root"),
     ]:
         assert_fails(n1, words, code, reason)
+    for words in POSTGRESQL, (*POSTGRESQL, "--dry-run"):
+        assert_fails(n1, (*WITHOUT_NFT, *words), REFUSED, "this host cannot fence: the program nft is not installed")
 
 
 @pytest.mark.long
@@ -121,6 +124,8 @@ def test_questions_host_names_an_arbiter_and_second_runs(boot):
 
     files = n1.run("sh", "-c", "cat /etc/mha4rdb/* /run/mha4rdb/mhad.lock")
     token = TOKEN.search(n1.run(*init))[1]
+    assert_fails(n1, (*WITHOUT_NFT, "mhad", "--config", "/etc/mha4rdb/node.yaml", "--check"), 78, "this host cannot fence")
+    assert_fails(n2, (*WITHOUT_NFT, "mhad", "join", token, "--name", "db2"), REFUSED, "this host cannot fence")
     assert n1.run("sh", "-c", "cat /etc/mha4rdb/* /run/mha4rdb/mhad.lock") == files
     assert_fails(n1, (*init, "--vip", "10.77.0.101"), REFUSED, "mha-shell vip add")
     for option in (("--ports", "7500,7501,5533"), ("--profile", "fast"), ("--failure-domain", "other")):

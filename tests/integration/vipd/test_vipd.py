@@ -20,6 +20,7 @@ import time
 
 import pytest
 
+import oldcalls
 from stopwatch import Stopwatch
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
@@ -933,15 +934,46 @@ def test_wrong_configuration_ends_with_one_clear_message(net):
     expect_exit(net.a, "writable by group or others", "--config", config)
 
 
-def test_without_nftables_the_address_lifetime_remains(net):
-    """nft is hidden by an empty file over it: exec fails, as on a host without the package."""
-    script = "mount --bind /dev/null /usr/sbin/nft && exec \"$@\""
-    net.a.start_vipd(prefix=("unshare", "--mount", "sh", "-c", script, "sh"))
-    assert "the fence is missing" in net.a.log() and net.a.log().count("firewall fencing is unavailable") == 1, net.a.log()
-    net.a.echo()
+def with_defect(host, defect):
+    """The beginning of a command line."""
+    if defect == "no-nft":
+        return "unshare", "--mount", "sh", "-c", 'mount --bind /dev/null /usr/sbin/nft && exec "$@"', "sh"
+    run("cc", "-shared", "-fPIC", "-o", f"{host.dir}/badkernel.so", str(pathlib.Path(__file__).with_name("badkernel.c")))
+    return "env", f"LD_PRELOAD={host.dir}/badkernel.so", f"DEFECT={defect}", "ASAN_OPTIONS=verify_asan_link_order=0"
+
+
+@pytest.mark.parametrize("defect, reason", [("no-nft", "nft is not installed"), ("no-renewal", "cannot be renewed"),
+                                            pytest.param("no-expiry", "does not expire", marks=pytest.mark.long)])
+def test_a_host_that_cannot_fence_is_refused(net, defect, reason):
+    prefix = with_defect(net.a, defect)
+    for words in ["--check"], ["--config", net.a.dir / "node.yaml"]:
+        assert net.a.nft("list", "tables") == ""
+        child = net.a.spawn(*prefix, VIPD, *words, stderr=subprocess.PIPE, text=True)
+        said = child.communicate(timeout=120)[1]
+        assert child.returncode == 78 and re.search("this host cannot fence: .*" + reason, said), said
+
+
+def test_a_check_does_not_disturb_a_lease(net):
+    net.a.start_vipd(prefix=oldcalls.COMMAND)
+    control, tables = net.a.control(), net.a.nft("list", "tables")
+    assert control.lease(ms=20000)["rc"] == 0
+    net.a.exec(str(VIPD), "--check", "--config", str(net.a.dir / "node.yaml"))
+    assert net.a.nft("list", "tables") == tables and VIP in net.a.nft("list", "set", "inet", "mha", "lease")
+    assert control.call(STATUS)["flags"] == HELD | FENCE
+
+
+def test_one_failed_transaction_ends_neither_a_start_nor_a_lease(net):
+    failures = net.a.dir / "failures"
+    failures.write_text("x")
+    net.a.start_vipd(prefix=("sh", "-c", 'exec "$@" <"$0"', failures, *with_defect(net.a, "race")))
+    failures.write_text("xx")
+    m = net.a.control().lease(ms=20000)
+    assert m["rc"] == 0 and m["flags"] == HELD | FENCE, m
+    assert "pos:\t2\n" in pathlib.Path(f"/proc/{net.a.vipd.pid}/fdinfo/0").read_text()
+
+
+def test_a_lease_shorter_than_a_kernel_tick_is_refused(net):
+    """An older kernel would round its timeout to 0, which means forever."""
+    net.a.start_vipd()
     control = net.a.control()
-    m = control.lease(ms=3000)
-    assert m["rc"] == 0 and m["flags"] & HELD and not m["flags"] & FENCE, m
-    assert net.answers()
-    net.a.vipd.kill()
-    wait_for(lambda: not net.a.has_vip(), "the address goes by itself")
+    assert {control.lease(ms=9.9, addrs=())["rc"] for _ in range(20)} == {ERR_TIMEOUT}
