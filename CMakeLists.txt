@@ -36,7 +36,7 @@ endmacro()
 
 mha_require(SQLITE SQLite sqlite3 3.38)
 mha_require(LIBSSL OpenSSL libssl 3.0)
-mha_require(CURL libcurl libcurl 7.85) # CURLOPT_PROTOCOLS_STR
+pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl)
 pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv>=1.34)
 pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET jansson)
 pkg_check_modules(CYAML REQUIRED IMPORTED_TARGET libcyaml)

@@ -15,7 +15,7 @@ Source1:        dqlite_1.18.7.orig.tar.gz
 
 BuildRequires:  cmake >= 3.21, ninja-build, gcc, patch, systemd-rpm-macros
 BuildRequires:  pkgconfig(sqlite3) >= 3.38, pkgconfig(libuv), pkgconfig(liblz4), pkgconfig(libzstd), pkgconfig(libpcre2-8), pkgconfig(openssl) >= 3.0
-BuildRequires:  pkgconfig(libwebsockets), pkgconfig(libcurl) >= 7.85, pkgconfig(jansson), pkgconfig(libcyaml), pkgconfig(libcap)
+BuildRequires:  pkgconfig(libwebsockets), pkgconfig(libcurl), pkgconfig(jansson), pkgconfig(libcyaml), pkgconfig(libcap)
 BuildRequires:  pkgconfig(libpq), pkgconfig(libmariadb), pkgconfig(libmnl), pkgconfig(libseccomp), pkgconfig(libedit), uthash-devel
 Requires:       nftables
 Requires:       tzdata

@@ -22,7 +22,11 @@ CURLcode transfer_run(CURL *curl, const struct transfer *t, long *ret_status)
 		headers.next = &extra;
 	buf_clear(t->response);
 	curl_easy_setopt(curl, CURLOPT_URL, t->url);
+#if CURL_AT_LEAST_VERSION(7, 85, 0)
 	curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
+#else
+	curl_easy_setopt(curl, CURLOPT_PROTOCOLS, (long)(CURLPROTO_HTTP | CURLPROTO_HTTPS));
+#endif
 	curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
 	curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, t->timeout_ms);
 	curl_easy_setopt(curl, CURLOPT_HTTPHEADER, &headers);
