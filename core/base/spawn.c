@@ -1,5 +1,7 @@
 #include "core/base/spawn.h"
 
+#include "core/base/process.h"
+
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -97,7 +99,7 @@ static int become_user(const struct identity *id, uint64_t ambient_caps)
 	return 0;
 }
 
-/* For Linux 5.10, which lacks CLOSE_RANGE_CLOEXEC, and for sandboxes that deny close_range. It runs between fork and exec, so
+/* For Linux before 5.11 (CLOSE_RANGE_CLOEXEC), and for sandboxes that deny close_range. It runs between fork and exec, so
  * it avoids opendir, which allocates. */
 static int mark_each_cloexec(void)
 {
@@ -216,7 +218,7 @@ int spawn_start(const struct spawn_opts *o, struct spawned *ret, struct err *e)
 		return err_sys(e, child_errno, "could not start \"%s\"", o->argv[0]);
 	}
 	ret->pid = pid;
-	ret->pidfd = (int)syscall(SYS_pidfd_open, pid, 0);
+	ret->pidfd = process_watch(pid);
 	return ERR_OK;
 }
 

@@ -3,6 +3,7 @@
  * the two has not answered, the grants stay where they are: they end by themselves. */
 #include "core/host/release.h"
 
+#include "core/base/process.h"
 #include "core/host/leader_lease.h"
 #include "core/ipc/vip_msg.h"
 #include "core/node/node.h"
@@ -12,7 +13,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #define STATEMENT_MS 3000
@@ -118,7 +118,7 @@ static void watch_process(void)
 {
 	struct store_process *p = &store_process;
 	pid_t pid = records_server();
-	int fd = pid > 0 ? (int)syscall(SYS_pidfd_open, pid, 0) : -1;
+	int fd = process_watch(pid);
 
 	forget_process(p);
 	if (fd < 0)

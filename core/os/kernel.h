@@ -1,10 +1,10 @@
-/* The oldest supported Linux kernel. */
+/* Probes of the kernel features that supervision needs. mha-vipd probes the firewall. */
 #ifndef BASE_KERNEL_H
 #define BASE_KERNEL_H
 
 #include "core/base/err.h"
 
-/* ERR_REFUSED if the running kernel is too old; the message names both versions. */
+/* ERR_REFUSED if one is missing; the message names it. */
 int kernel_check(struct err *e) MUST_USE;
 
 #endif

@@ -121,7 +121,8 @@ int unit_confine(struct err *e)
 	if (!is_in_unit())
 		return ERR_OK;
 	if (unit_is_in_host_mounts()) {
-		if (setns(unit_mounts_fd, CLONE_NEWNS) != 0)
+		/* setns fails while another thread shares our directories, as one of process_watch may for a moment. */
+		if (unshare(CLONE_FS) != 0 || setns(unit_mounts_fd, CLONE_NEWNS) != 0)
 			return err_sys(e, errno, "could not return to the unit's mount namespace");
 		close(unit_mounts_fd);
 		unit_mounts_fd = -1;

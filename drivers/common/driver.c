@@ -176,7 +176,7 @@ int driver_require_stopped(const struct driver_ctx *ctx, struct err *e)
 	                          ctx->inst->data_dir);
 }
 
-/* By its pidfd, as the guard sees it too: a later order must not find the guard believing that the server runs. */
+/* By its handle, as the guard sees it too: a later order must not find the guard believing that the server runs. */
 int driver_stop_server(struct driver_ctx *ctx, int signal, int limit_ms, struct err *e)
 {
 	if (ctx->server_pid == 0)

@@ -246,9 +246,7 @@ static void dispatch(struct guard *g, unsigned kind)
 	case GUARD_TICK:
 		drain_timer(g->tick_fd);
 		break;
-	case GUARD_SERVER:
-		reap_children(g); /* for how it ended */
-		server_on_pidfd(g);
+	case GUARD_SERVER: /* see run_loop */
 		break;
 	case GUARD_PROBER:
 		helper_on_readable(g, &g->prober);
@@ -293,6 +291,11 @@ static void run_loop(struct guard *g)
 		arm_tick(g);
 		n = epoll_wait(g->epoll_fd, events, MAX_EVENTS, -1);
 		server_check_lease(g);
+		/* Without pidfds, a worker that has seen the server end may be heard before GUARD_SERVER. */
+		if (g->server.pid != 0 && process_has_ended(&g->server.process, 0)) {
+			reap_children(g); /* for how it ended */
+			server_on_pidfd(g);
+		}
 		for (i = 0; i < n; i++)
 			dispatch(g, events[i].data.u32);
 	}

@@ -4,6 +4,7 @@
 #ifndef DRIVERS_GUARD_H
 #define DRIVERS_GUARD_H
 
+#include "core/base/process.h"
 #include "core/base/spawn.h"
 #include "drivers/common/driver.h"
 #include "drivers/common/epoch.h"
@@ -32,7 +33,8 @@ struct helper {
 
 struct server {
 	pid_t pid; /* 0: stopped, then phase says STOPPED */
-	int pidfd;
+	struct process process;
+	int pidfd;               /* only wakes the loop */
 	uint8_t phase;           /* enum dbd_process */
 	int64_t since_ns;        /* when it was started or found */
 	bool is_fenced;          /* a fence is under way */

@@ -11,7 +11,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #define MS                      CLOCK_NS_PER_MS
@@ -39,7 +38,7 @@ void helper_init(struct helper *h, const char *task)
 {
 	memset(h, 0, sizeof *h);
 	h->task = task;
-	h->sock = h->proc.pidfd = -1;
+	h->sock = -1;
 }
 
 bool helper_is_up(const struct helper *h)
@@ -101,8 +100,10 @@ void helper_start(struct guard *g, struct helper *h)
 	}
 	rc = spawn_helper(g, h, fds[1], &e);
 	close(fds[1]);
-	if (rc == ERR_OK)
+	if (rc == ERR_OK) {
+		close(h->proc.pidfd);
 		rc = guard_watch(g, fds[0], kind_of(g, h), &e);
+	}
 	if (rc != ERR_OK) {
 		log_error(g->obj, "could not start worker \"%s\": %s", h->task, e.text);
 		report_failure(g, h, e.text);
@@ -120,11 +121,9 @@ void helper_kill(struct guard *g, struct helper *h, const char *why)
 		return;
 	h->failures++;
 	log_warn(g->obj, "killing and replacing worker \"%s\" (process %d): %s", h->task, (int)h->proc.pid, why);
-	syscall(SYS_pidfd_send_signal, h->proc.pidfd, SIGKILL, NULL, 0);
-	kill(-h->proc.pid, SIGKILL); /* its session: a tool it was running */
-	close(h->proc.pidfd);
+	kill(-h->proc.pid, SIGKILL); /* it leads its session, which includes a tool it was running */
 	close(h->sock);
-	h->proc.pidfd = h->sock = -1;
+	h->sock = -1;
 	h->seq = 0;
 	delay_restart(h);
 	if (h == &g->worker) {

@@ -13,7 +13,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
 
@@ -26,8 +25,7 @@
 
 static void signal_server(const struct guard *g, int sig)
 {
-	if (g->server.pidfd >= 0)
-		syscall(SYS_pidfd_send_signal, g->server.pidfd, sig, NULL, 0);
+	process_signal(&g->server.process, sig);
 }
 
 bool server_is_primary(const struct guard *g)
@@ -113,7 +111,6 @@ void server_adopt(struct guard *g, bool is_first)
 	struct lease *l = g->lease.map;
 	struct err e = ERR_INIT;
 	pid_t pid = l->server_pid;
-	int pidfd;
 
 	if (!procs_is_server(pid, g->real_dir, g->driver->program))
 		pid = find_server(g);
@@ -131,15 +128,14 @@ void server_adopt(struct guard *g, bool is_first)
 		         (int)pid);
 		return;
 	}
-	pidfd = (int)syscall(SYS_pidfd_open, pid, 0);
-	if (pidfd < 0)
+	if (!process_open(&g->server.process, pid))
 		return;
 	if (pid != l->server_pid) {
 		l->may_write = driver_is_fenced(g->driver, g->inst) ? 0 : 1;
 		l->expires_ns = 0;
 		l->sync_since = 0;
 	}
-	if (attach(g, pid, pidfd, &e) != ERR_OK) {
+	if (attach(g, pid, process_watch(pid), &e) != ERR_OK) {
 		log_error(g->obj, "could not monitor the running server (process %d): %s -> stopping it", (int)pid, e.text);
 		signal_server(g, SIGKILL);
 		return;
@@ -217,8 +213,10 @@ static void spawn_server(struct guard *g)
 		rc = spawn_unprotected(g, &o, &proc, &e);
 	if (log_fd >= 0)
 		close(log_fd);
-	if (rc == ERR_OK)
+	if (rc == ERR_OK) {
+		process_open(&g->server.process, proc.pid);
 		rc = attach(g, proc.pid, proc.pidfd, &e);
+	}
 	answer_run(g, g->run.seq, rc, e.text);
 	g->run.type = 0;
 	if (rc == ERR_OK)
@@ -326,6 +324,7 @@ void server_on_pidfd(struct guard *g)
 
 	if (s->pid == 0)
 		return;
+	process_close(&s->process);
 	close(s->pidfd);
 	s->pidfd = -1;
 	s->leftovers_at_ns = has_leftovers(g) ? clock_now_ns() + LEFTOVERS_EVERY_MS * MS : GUARD_NEVER;

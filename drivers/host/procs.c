@@ -1,5 +1,6 @@
 #include "drivers/host/procs.h"
 
+#include "core/base/process.h"
 #include "core/base/str.h"
 
 #include <ctype.h>
@@ -7,13 +8,11 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #define DELETED                                                                                                                \
@@ -172,16 +171,15 @@ pid_t procs_find_main(const char *real_dir, const char *program)
 	return found;
 }
 
-/* Through a pidfd that is checked after it was opened: the number may have passed to a stranger meanwhile. */
+/* Through a handle that is checked after it was opened: the number may have passed to a stranger meanwhile. */
 static bool signal_one(pid_t pid, const char *real_dir, const char *program, int sig)
 {
-	int fd = (int)syscall(SYS_pidfd_open, pid, 0);
-	bool is_ours = fd >= 0 && matches(pid, real_dir, program);
+	struct process p;
+	bool is_ours = process_open(&p, pid) && matches(pid, real_dir, program);
 
 	if (is_ours && sig != 0)
-		syscall(SYS_pidfd_send_signal, fd, sig, NULL, 0);
-	if (fd >= 0)
-		close(fd);
+		process_signal(&p, sig);
+	process_close(&p);
 	return is_ours;
 }
 
@@ -240,12 +238,11 @@ pid_t procs_find_locker(const char *real_dir, const char *program)
 bool procs_kill_locker(const char *real_dir, const char *program)
 {
 	pid_t pid = procs_find_locker(real_dir, program);
-	int fd = pid > 0 ? (int)syscall(SYS_pidfd_open, pid, 0) : -1;
-	bool is_killed = fd >= 0 && procs_find_locker(real_dir, program) == pid &&
-	                 syscall(SYS_pidfd_send_signal, fd, SIGKILL, NULL, 0) == 0;
+	struct process p;
+	bool is_killed =
+	        process_open(&p, pid) && procs_find_locker(real_dir, program) == pid && process_signal(&p, SIGKILL) == 0;
 
-	if (fd >= 0)
-		close(fd);
+	process_close(&p);
 	return is_killed;
 }
 
@@ -318,14 +315,10 @@ void procs_reset_oom_score(pid_t pid)
 
 bool procs_is_alive(pid_t pid, int wait_ms)
 {
-	int fd = pid > 0 ? (int)syscall(SYS_pidfd_open, pid, 0) : -1;
-	struct pollfd p = {fd, POLLIN, 0};
-	bool is_running;
+	struct process p;
+	bool is_running = process_open(&p, pid) && !process_has_ended(&p, wait_ms);
 
-	if (fd < 0)
-		return false;
-	is_running = poll(&p, 1, wait_ms) <= 0;
-	close(fd);
+	process_close(&p);
 	return is_running;
 }
 

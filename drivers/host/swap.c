@@ -6,7 +6,9 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <mntent.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -29,11 +31,31 @@ static bool stays(const char *name)
 	return swap_is_kept(name);
 }
 
+/* For Linux before 5.8. Device numbers miss bind mounts, and a process that is not dumpable cannot read its fdinfo there. */
+static bool is_in_mount_table(const char *path)
+{
+	char real[PATH_MAX], line[3 * PATH_MAX];
+	struct mntent entry;
+	bool is_found = false;
+	FILE *table = realpath(path, real) != NULL ? setmntent("/proc/self/mounts", "re") : NULL;
+
+	if (table == NULL)
+		return false;
+	while (!is_found && getmntent_r(table, &entry, line, sizeof line) != NULL)
+		is_found = strcmp(entry.mnt_dir, real) == 0;
+	endmntent(table);
+	return is_found;
+}
+
 bool swap_is_mount_point(const char *path)
 {
 	struct statx st;
 
-	return statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, 0, &st) == 0 && (st.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
+	if (statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, STATX_TYPE, &st) != 0 || S_ISLNK(st.stx_mode))
+		return false;
+	if ((st.stx_attributes_mask & STATX_ATTR_MOUNT_ROOT) == 0)
+		return is_in_mount_table(path);
+	return (st.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
 }
 
 static bool is_dir(const char *path, bool follow)

@@ -6,3 +6,4 @@ foreach(path backup/test_backup_manifest common/test_dbd_epoch common/test_dbd_m
   get_filename_component(name ${path} NAME)
   mha_unit_test(${name} SOURCES unit/drivers/${path}.c LIBS dbd)
 endforeach()
+mha_unit_test(test_dbd_mounts SOURCES unit/drivers/host/test_dbd_mounts.c LIBS drivers_host seccomp)

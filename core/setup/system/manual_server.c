@@ -1,6 +1,7 @@
 #include "core/setup/system/manual_server.h"
 
 #include "core/base/clock.h"
+#include "core/base/process.h"
 #include "core/base/spawn.h"
 #include "core/base/str.h"
 #include "core/setup/system/dialog.h"
@@ -10,12 +11,10 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -25,7 +24,8 @@
 static struct {
 	struct spawn_opts start; /* argv NULL: there is no server */
 	char program[PATH_MAX];
-	int pidfd, stop_signal;
+	struct process process;
+	int stop_signal;
 	uint16_t port;
 } server;
 
@@ -57,8 +57,7 @@ int manual_server_record(pid_t pid, const char *user, uint16_t port, int stop_si
 	char path[PATH_MAX];
 	struct stat st;
 
-	server.pidfd = (int)syscall(SYS_pidfd_open, pid, 0);
-	if (server.pidfd < 0)
+	if (!process_open(&server.process, pid))
 		return err_sys(e, errno, "the server's process %d", (int)pid);
 	server.port = port;
 	server.stop_signal = stop_signal;
@@ -70,7 +69,7 @@ int manual_server_record(pid_t pid, const char *user, uint16_t port, int stop_si
 	if (o->argv[0][0] != '/' && readlink(path, server.program, sizeof server.program - 1) > 0)
 		o->program = server.program;
 	o->stdin_fd = open("/dev/null", O_RDWR | O_CLOEXEC);
-	o->stderr_fd = (int)syscall(SYS_pidfd_getfd, server.pidfd, STDERR_FILENO, 0);
+	o->stderr_fd = process_copy_fd(&server.process, STDERR_FILENO);
 	if (o->stderr_fd >= 0 && (fstat(o->stderr_fd, &st) != 0 || !S_ISREG(st.st_mode))) {
 		close(o->stderr_fd);
 		o->stderr_fd = -1;
@@ -83,7 +82,7 @@ int manual_server_record(pid_t pid, const char *user, uint16_t port, int stop_si
 
 static bool has_exited(void)
 {
-	return poll(&(struct pollfd){.fd = server.pidfd, .events = POLLIN}, 1, POLL_MS) == 1;
+	return process_has_ended(&server.process, POLL_MS);
 }
 
 int manual_server_stop(int64_t timeout_ms, struct err *e)
@@ -93,7 +92,7 @@ int manual_server_stop(int64_t timeout_ms, struct err *e)
 	if (server.start.argv == NULL || has_exited())
 		return ERR_OK;
 	dialog_say("stopping the existing server");
-	if (syscall(SYS_pidfd_send_signal, server.pidfd, server.stop_signal, NULL, 0) != 0 && errno != ESRCH)
+	if (process_signal(&server.process, server.stop_signal) != 0 && errno != ESRCH)
 		return err_sys(e, errno, "could not stop the existing server");
 	while (!has_exited())
 		if (clock_now_ms() - since_ms > timeout_ms)

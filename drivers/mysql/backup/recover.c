@@ -92,7 +92,9 @@ static uint64_t choose_pool_mb(const struct scratch *s)
 {
 	char value[OPTION_VALUE_SIZE];
 	uint64_t available_mb = read_kernel_number("/proc/meminfo", "MemAvailable:") >> 10;
-	uint64_t container_mb = read_kernel_number("/sys/fs/cgroup/memory.max", "") >> 20;
+	uint64_t cgroup1_bytes = read_kernel_number("/sys/fs/cgroup/memory/memory.limit_in_bytes", "");
+	uint64_t cgroup2_bytes = read_kernel_number("/sys/fs/cgroup/memory.max", "");
+	uint64_t container_mb = MIN(cgroup1_bytes, cgroup2_bytes) >> 20;
 	uint64_t configured_mb, spare_mb = MIN(available_mb / 4, container_mb / 16);
 
 	if (s->is_trial || !options_get_for_replica(s->ctx, "innodb_buffer_pool_size", value))

@@ -1,6 +1,7 @@
 /* Told to stop receiving, MariaDB calls its upstream once more to say goodbye, and waits for seconds when that host is gone.
- * The call is cut short here: a failover waits for it. This needs what a debugger needs; where that is forbidden, it takes
+ * The call is cut short here: a failover waits for it. This needs Linux 5.6 and what a debugger needs; otherwise it takes
  * those seconds. */
+#include "core/base/process.h"
 #include "drivers/host/sockets.h"
 #include "drivers/mysql/replication/replication.h"
 
@@ -9,7 +10,6 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #define CONNECTING 2 /* TCP_SYN_SENT, as /proc writes it */
@@ -17,8 +17,8 @@
 
 static void shut(pid_t server, int fd, unsigned long inode)
 {
-	int pidfd = (int)syscall(SYS_pidfd_open, server, 0);
-	int own = pidfd >= 0 ? (int)syscall(SYS_pidfd_getfd, pidfd, fd, 0) : -1;
+	struct process p;
+	int own = process_open(&p, server) ? process_copy_fd(&p, fd) : -1;
 	struct stat st;
 
 	if (own >= 0) {
@@ -26,8 +26,7 @@ static void shut(pid_t server, int fd, unsigned long inode)
 			shutdown(own, SHUT_RDWR);
 		close(own);
 	}
-	if (pidfd >= 0)
-		close(pidfd);
+	process_close(&p);
 }
 
 /* Nothing happens if the socket is another process's. */

@@ -90,11 +90,8 @@ static char *join(const char *dir, const char *name, char *buf)
 static bool is_mounted(const struct driver_ctx *ctx, const struct place *p)
 {
 	char path[FULL_SIZE];
-	struct statx st;
 
-	return p->top[0] != '\0' &&
-	       statx(AT_FDCWD, join(ctx->inst->data_dir, p->top, path), AT_SYMLINK_NOFOLLOW, 0, &st) == 0 &&
-	       (st.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
+	return p->top[0] != '\0' && swap_is_mount_point(join(ctx->inst->data_dir, p->top, path));
 }
 
 /* False if files of this kind are directly in the data directory. */

@@ -34,13 +34,7 @@ static bool is_wal_mounted(const struct driver_ctx *ctx)
 
 	if (stat(ctx->inst->data_dir, &data) != 0 || lstat(og_layout_wal(ctx, path), &wal) != 0)
 		return false;
-#ifdef STATX_ATTR_MOUNT_ROOT /* finds a bind mount of the same file system too */
-	struct statx x;
-
-	if (statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, 0, &x) == 0 && (x.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0)
-		return true;
-#endif
-	return S_ISDIR(wal.st_mode) && wal.st_dev != data.st_dev;
+	return swap_is_mount_point(path) || (S_ISDIR(wal.st_mode) && wal.st_dev != data.st_dev);
 }
 
 int og_layout_remove_lost_found(const struct driver_ctx *ctx, struct err *e)

@@ -6,6 +6,7 @@ import subprocess
 
 import pytest
 
+import oldcalls
 from serverdirs import PG_BIN, pg_major
 from storenode import BIN
 from test_supervised import USER, appliance, pytestmark  # noqa: F401
@@ -126,10 +127,15 @@ def test_opengauss_needs_bin_dir(host):
     assert done.returncode == EX_CONFIG and "opengauss has no default location; set bin_dir" in done.stdout
 
 
-def test_an_old_kernel_is_refused(host):
+def test_the_version_number_of_the_kernel_does_not_matter(host):
+    done = host.run("setarch", "--uname-2.6", *oldcalls.COMMAND, BIN / "mhad", "--config", host.folder / "missing.yaml")
+    assert "missing.yaml" in done.stdout and "Linux" not in done.stdout, done.stdout
+
+
+def test_a_kernel_that_lacks_a_feature_is_refused(host):
     for command in host.mhad, [BIN / "mha-dbd", "--config", host.config, "--group", "main"], host.library:
-        done = host.run("setarch", "--uname-2.6", *command)
-        assert done.returncode != 0 and "Linux 5.10 or later is required; this host runs 2.6." in done.stdout, done.stdout
+        done = host.run(*oldcalls.COMMAND, "--without", "timerfd_create", *command)
+        assert done.returncode != 0 and "this host does not provide timers on CLOCK_BOOTTIME" in done.stdout, done.stdout
 
 
 def test_an_old_sqlite_is_refused(host):
