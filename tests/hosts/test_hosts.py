@@ -13,7 +13,7 @@ import debian_images
 from barehost import Switch
 from guide import TOKEN
 from lab import incomplete, wait_for
-from ledger import Client
+from ledgerclient import Client
 from packaged_servers import SERVERS, MariaDB
 from systemdhost import SystemdHost
 

@@ -16,7 +16,7 @@ import yaml
 from barehost import BareHost, Switch
 from guide import Guide, blocks_of, chapter, status
 from lab import REPO, incomplete, wait_for
-from ledger import Client
+from ledgerclient import Client
 from test_backup_runbooks import page, sql
 from test_init_and_join import REFUSED, VIP, stop
 
