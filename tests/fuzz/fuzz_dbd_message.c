@@ -168,6 +168,7 @@ static void close_fd(int fd)
 
 static void done(void)
 {
+	process_close(&g.server.process);
 	close_fd(g.control_fd);
 	close_fd(g.worker.sock);
 	close_fd(g.prober.sock);
