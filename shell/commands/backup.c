@@ -277,7 +277,7 @@ static int post(struct shell *sh, const char *path, json_t *body, json_t **ret, 
 	return rc;
 }
 
-static int run_jobs(struct shell *sh, const struct options *o, const char *kind, const char *path, json_t *body, struct err *e)
+int backup_run_jobs(struct shell *sh, const struct options *o, const char *kind, const char *path, json_t *body, struct err *e)
 {
 	json_t *reply = NULL;
 	int rc = post(sh, path, body, &reply, e);
@@ -290,12 +290,12 @@ static int run_jobs(struct shell *sh, const struct options *o, const char *kind,
 
 int backup_create(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
-	return run_jobs(sh, o, "backup", "/v1/backup/create", json_pack("{s:s*}", "group", args[0]), e);
+	return backup_run_jobs(sh, o, "backup", "/v1/backup/create", json_pack("{s:s*}", "group", args[0]), e);
 }
 
 int backup_drill(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
-	return run_jobs(sh, o, "drill", "/v1/backup/drill", json_pack("{s:s*}", "group", args[0]), e);
+	return backup_run_jobs(sh, o, "drill", "/v1/backup/drill", json_pack("{s:s*}", "group", args[0]), e);
 }
 
 int backup_cancel(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
@@ -456,7 +456,7 @@ static int restore_in_place(struct shell *sh, const struct options *o, const cha
 		rc = confirm(sh, o, effect, NULL, e);
 	if (rc != ERR_OK)
 		return rc;
-	return run_jobs(sh, o, "restore", path, json_pack("{s:O,s:s*}", "target", target, "node", args[1]), e);
+	return backup_run_jobs(sh, o, "restore", path, json_pack("{s:O,s:s*}", "target", target, "node", args[1]), e);
 }
 
 /* If the group exists, the cluster refuses the name. */
@@ -523,38 +523,17 @@ int group_restore(struct shell *sh, const struct options *o, const char *const *
 	return rc;
 }
 
-/* The cluster would take this backup by itself. Waiting for it tells the user when the new version is protected. */
-static void back_up_upgraded(struct shell *sh, const char *group)
+int backup_create_if_on(struct shell *sh, const char *group, struct err *e)
 {
 	json_auto_t *status = NULL, *reply = NULL;
-	struct err e = ERR_INIT;
+	int rc = api_get(sh, "/v1/backup", &status, e);
 
-	if (api_get(sh, "/v1/backup", &status, &e) != ERR_OK || strcmp(api_string(status, "mode"), "on") != 0)
-		return;
-	if (post(sh, "/v1/backup/create", json_pack("{s:s}", "group", group), &reply, &e) != ERR_OK ||
-	    wait_for_job(sh, "backup", json_array_get(json_object_get(reply, "jobs"), 0), &e) != ERR_OK)
-		shell_say("warning: the new version has no backup yet: %s", e.text);
-}
-
-int group_upgrade(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
-{
-	static const char effect[] = "The group will be offline while its data is copied and converted.\n"
-	                             "Afterwards it cannot fail over until a replica has been reinitialized.\n";
-	uint64_t major;
-	int rc = ERR_OK;
-
-	if (!str_is_name(args[0]))
-		return err_set(e, ERR_INVAL, "invalid group name \"%.40s\"", args[0]);
-	if (o->to == NULL || str_to_u64(o->to, "--to", 1, UINT8_MAX, &major, e) != ERR_OK)
-		return err_set(e, ERR_INVAL, "give the new major version, such as --to 17");
-	if (!o->check)
-		rc = confirm(sh, o, effect, NULL, e);
-	if (rc == ERR_OK)
-		rc = run_jobs(sh, o, "upgrade", api_path("groups", args[0], "upgrade"),
-		              json_pack("{s:i,s:b}", "to", (int)major, "check", o->check), e);
-	if (rc == ERR_OK && !o->check)
-		back_up_upgraded(sh, args[0]);
-	return rc;
+	if (rc != ERR_OK || strcmp(api_string(status, "mode"), "on") != 0)
+		return rc;
+	rc = post(sh, "/v1/backup/create", json_pack("{s:s}", "group", group), &reply, e);
+	if (rc != ERR_OK)
+		return rc;
+	return wait_for_job(sh, "backup", json_array_get(json_object_get(reply, "jobs"), 0), e);
 }
 
 int store_restore(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
@@ -578,5 +557,5 @@ int store_restore(struct shell *sh, const struct options *o, const char *const *
 		rc = confirm(sh, o, effect, NULL, e);
 	if (rc != ERR_OK)
 		return rc;
-	return run_jobs(sh, o, "restore", path, json_pack("{s:O}", "target", target), e);
+	return backup_run_jobs(sh, o, "restore", path, json_pack("{s:O}", "target", target), e);
 }

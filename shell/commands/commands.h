@@ -48,6 +48,7 @@ SHELL_COMMAND(group_operations);
 int operation_show(struct shell *sh, const char *group, const char *id, struct err *e) MUST_USE;
 SHELL_COMMAND(group_rollback);
 SHELL_COMMAND(group_restart);
+SHELL_COMMAND(group_upgrade);
 SHELL_COMMAND(group_verify);
 SHELL_COMMAND(vip_list);
 SHELL_COMMAND(vip_add);
