@@ -432,7 +432,7 @@ int repo_jobs_check(const struct repo_subject *s, enum repo_kind kind, struct er
 	if (repo_jobs_check_cancel(s, e) != ERR_OK)
 		return ERR_REFUSED;
 	return err_set(e, ERR_REFUSED, "%s %s of %s is in progress: wait, or run `mha-shell backup cancel%s%s`",
-	               s->state.details.kind >= REPO_EXPORT ? "an" : "a", running, repo_label(s->name),
+	               strchr("aeiou", running[0]) != NULL ? "an" : "a", running, repo_label(s->name),
 	               s->name[0] != '\0' ? " " : "", s->name);
 }
 
