@@ -118,7 +118,7 @@ static bool has_other_nodes(const struct init *n)
 
 static int rebuild_cluster(struct init *n, const struct progress *progress, struct err *e)
 {
-	int rc = rebuild_store(&n->rebuild, progress, e);
+	int rc = rebuild_store(&n->rebuild, progress, n->is_fresh, e);
 
 	if (rc != ERR_OK)
 		return rc;

@@ -329,7 +329,7 @@ static int post(const struct progress *p, const char *path, json_t *body, struct
 	return rc;
 }
 
-int rebuild_store(const struct rebuild *r, const struct progress *p, struct err *e)
+int rebuild_store(const struct rebuild *r, const struct progress *p, bool is_planned, struct err *e)
 {
 	const struct config *c = p->config;
 	char from[PATH_MAX], copy[PATH_MAX];
@@ -342,8 +342,11 @@ int rebuild_store(const struct rebuild *r, const struct progress *p, struct err 
 	snprintf(copy, sizeof copy, STORE_COPY, c->state_dir);
 	if (is_member && save_is_absent(copy))
 		return err_set(e, ERR_REFUSED, "this host already belongs to a cluster: use `mha-shell group restore`");
-	if ((rc = check_owners(r, c, NULL, e)) != ERR_OK || (!is_member && (rc = check_vips(r, c->ports.peer, e)) != ERR_OK) ||
-	    (rc = file_remove(copy, e)) != ERR_OK || (rc = file_copy(from, copy, e)) != ERR_OK)
+	if (!is_planned && (rc = check_owners(r, c, NULL, e)) != ERR_OK)
+		return rc;
+	if (!is_planned && !is_member && (rc = check_vips(r, c->ports.peer, e)) != ERR_OK)
+		return rc;
+	if ((rc = file_remove(copy, e)) != ERR_OK || (rc = file_copy(from, copy, e)) != ERR_OK)
 		return rc;
 	if (c->user != NULL && (user = getpwnam(c->user)) != NULL && lchown(copy, user->pw_uid, user->pw_gid) != 0)
 		return err_sys(e, errno, "could not change the owner of %s", copy);
