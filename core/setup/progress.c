@@ -165,10 +165,21 @@ static int check_sync(const json_t *group, struct err *why)
 	return err_set(why, ERR_TIMEOUT, "group %s: waiting for a replica to become synchronous", object_text(group, "name"));
 }
 
+/* A read-only VIP may need a replica that has yet to join. */
+static const json_t *find_awaited_vip(const json_t *vips)
+{
+	for (size_t i = 0; i < json_array_size(vips); i++) {
+		const json_t *vip = json_array_get(vips, i);
+
+		if (has_text(vip, "holder", "") && strncmp(object_text(vip, "owner"), "replica:", strlen("replica:")) != 0)
+			return vip;
+	}
+	return NULL;
+}
+
 static int check_settled(const json_t *status, struct err *why)
 {
-	const json_t *nodes = json_object_get(status, "nodes"),
-	             *vip = object_find(json_object_get(status, "vips"), "holder", "");
+	const json_t *nodes = json_object_get(status, "nodes"), *vip = find_awaited_vip(json_object_get(status, "vips"));
 	const json_t *groups = json_object_get(status, "groups");
 	size_t count = json_array_size(nodes) < VOTERS_MAX ? json_array_size(nodes) : VOTERS_MAX,
 	       wanted = (count - 1) / 2 * 2 + 1;

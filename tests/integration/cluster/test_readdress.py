@@ -247,6 +247,7 @@ def test_a_rebuild_in_another_subnet(tmp_path):
         n1 = set_up(guide)
         sql(n1, "CREATE ROLE joe SUPERUSER LOGIN PASSWORD 'secret'")
         n1.run("mha-shell", "vip", "add", "10.77.0.101", "main")
+        n1.run("mha-shell", "vip", "add", "10.77.0.102", "replica:main", "--no-wait")
         n1.run("mha-shell", "backup", "create")
         credentials = n1.run("cat", "/etc/backup.env")
     with fresh_hosts(tmp_path, "n1") as guide:
@@ -254,9 +255,9 @@ def test_a_rebuild_in_another_subnet(tmp_path):
         move(n1, "10.88.0.11")
         n1.run("tee", "/etc/backup.env", text=credentials)
         assert_fails(n1, (*rebuild, "--bin-dir", "/srv"), USAGE, "postgres is not in", "VIP 10.77.0.100", "VIP 10.77.0.101", "--vip")
-        assert_fails(n1, (*rebuild, "--vip", "10.88.0.100"), USAGE, "had 2 VIPs")
+        assert_fails(n1, (*rebuild, "--vip", "10.88.0.100"), USAGE, "had 3 VIPs")
         n1.run(*rebuild, "--vip", MOVE[-1], "--clients", "10.5.0.0/16")
-        assert addresses(n1) == ["10.88.0.11", "10.88.0.100", "10.88.0.101"]
+        assert addresses(n1) == ["10.88.0.11", "10.88.0.100", "10.88.0.101", "10.88.0.102"]
         assert n1.run("psql", "-At", "host=10.88.0.101 user=joe password=secret dbname=postgres", "-c", "TABLE t") == "1"
         assert sql(n1, "SELECT address FROM pg_hba_file_rules WHERE address LIKE '10.%.0'") == ["10.88.0.0", "10.5.0.0"]
 
