@@ -218,6 +218,20 @@ static int find_postgresql(const struct config *c, struct config_instance *inst,
 	return rc;
 }
 
+bool bin_dir_has_successor(const char *dir)
+{
+	struct installations all = {0};
+	bool is_found = false;
+
+	if (!bin_dir_is_packaged(dir))
+		return false;
+	list_installations(&all);
+	for (size_t i = 0; i < all.count; i++)
+		is_found |= bin_dir_is_packaged(all.dirs[i]) && bin_dir_major(all.dirs[i]) > bin_dir_major(dir);
+	globfree(&all.matches);
+	return is_found;
+}
+
 int bin_dir_resolve(const struct config *c, struct config_instance *inst, struct err *e)
 {
 	char dir[PATH_MAX];

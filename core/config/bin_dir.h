@@ -15,6 +15,9 @@
  * May run `postgres --version`, so it blocks. */
 int bin_dir_resolve(const struct config *c, struct config_instance *inst, struct err *e) MUST_USE;
 
+/* Whether bin_dir_resolve has a later package to put in the place of dir. Runs no program. */
+bool bin_dir_has_successor(const char *dir);
+
 /* The programs of one major version of PostgreSQL: inst->bin_dir, or that of an entry of `engines` with the same OS user, or an
  * installation in a usual place that root owns. ERR_NOTFOUND. May block. */
 int bin_dir_find(const struct config *c, const struct config_instance *inst, unsigned major, char ret[PATH_MAX],

@@ -3,6 +3,7 @@
 #include "core/base/listen.h"
 #include "core/base/object.h"
 #include "core/base/str.h"
+#include "core/config/bin_dir.h"
 #include "core/config/catalog.h"
 #include "core/host/helpers.h"
 #include "core/host/own_catalog.h"
@@ -75,7 +76,7 @@ static int check_instance(const json_t *group, const struct config_instance *sou
 	if (port != 0 && port != catalog_port(c, group))
 		return err_set(e, ERR_REFUSED, "node.yaml lists the instance with port %u, not %d", source->port, (int)port);
 	if (catalog_check_room(c, group, e) != ERR_OK || check_user(source, object_text(group, "name"), e) != ERR_OK ||
-	    check_directory("bin_dir", source->bin_dir, e) != ERR_OK)
+	    (!bin_dir_has_successor(source->bin_dir) && check_directory("bin_dir", source->bin_dir, e) != ERR_OK))
 		return ERR_REFUSED;
 	/* A removed group has no mha-dbd that could check a running server, and its next one would stop that server at once. */
 	if (known != NULL && !catalog_is_template(c, source) && listen_is_in_use("0.0.0.0", source->port))
