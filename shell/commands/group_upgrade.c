@@ -6,6 +6,7 @@
 int group_upgrade(struct shell *sh, const struct options *o, const char *const *args, struct err *e)
 {
 	static const char effect[] = "The group will be offline while its data is copied and converted.\n"
+	                             "Unlogged tables will be emptied.\n"
 	                             "Afterwards it cannot fail over until a replica has been reinitialized.\n";
 	struct err why = ERR_INIT;
 	uint64_t major;

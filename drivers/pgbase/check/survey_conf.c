@@ -125,11 +125,21 @@ static bool names_data_dir(const struct driver_ctx *ctx, const char *file)
 	return is_named;
 }
 
+void survey_conf_find_debian(const struct driver_ctx *ctx, char ret[PATH_MAX])
+{
+	glob_t debian;
+
+	if (glob("/etc/postgresql/*/*/" MAIN_CONF, 0, NULL, &debian) == 0)
+		for (size_t i = 0; i < debian.gl_pathc; i++)
+			if (names_data_dir(ctx, debian.gl_pathv[i]))
+				str_copy(ret, PATH_MAX, debian.gl_pathv[i]);
+	globfree(&debian);
+}
+
 /* A copy of a data directory has the command line of the original, whose file is used only if there is no other. */
 static void find_main_file(const struct driver_ctx *ctx, const struct survey *s, const char *option, char *dir, char *ret)
 {
 	char own[DRIVER_PATH_SIZE];
-	glob_t debian;
 
 	if (dir[0] != '/')
 		str_copy(dir, PATH_MAX, ctx->inst->data_dir);
@@ -143,11 +153,7 @@ static void find_main_file(const struct driver_ctx *ctx, const struct survey *s,
 	str_copy(dir, PATH_MAX, ctx->inst->data_dir);
 	if (file_exists(pg_data_path(ctx, MAIN_CONF, own)))
 		str_copy(ret, PATH_MAX, own);
-	if (glob("/etc/postgresql/*/*/" MAIN_CONF, 0, NULL, &debian) == 0)
-		for (size_t i = 0; i < debian.gl_pathc; i++)
-			if (names_data_dir(ctx, debian.gl_pathv[i]))
-				str_copy(ret, PATH_MAX, debian.gl_pathv[i]);
-	globfree(&debian);
+	survey_conf_find_debian(ctx, ret);
 }
 
 struct copy {

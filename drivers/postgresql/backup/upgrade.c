@@ -7,6 +7,7 @@
 #include "drivers/host/file.h"
 #include "drivers/host/tree.h"
 #include "drivers/pgbase/backup/backup_spaces.h"
+#include "drivers/pgbase/check/survey_conf.h"
 #include "drivers/pgbase/server/connect.h"
 #include "drivers/pgbase/server/server.h"
 
@@ -15,6 +16,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #define WORK      "mha.upgrade" /* in the new data directory, until that has all the data */
@@ -36,6 +38,10 @@ static const char source_sql[] =
         "string_agg(slot_name, ', ') FROM (SELECT slot_name FROM pg_replication_slots WHERE slot_type = 'logical' UNION "
         "SELECT subname FROM pg_subscription) s WHERE current_setting('server_version_num')::int < 170000) "
         "FROM pg_database WHERE datname = 'template0'";
+
+/* Overrides what users have set for their databases. */
+static const char session_options[] =
+        "PGOPTIONS=-c role=none -c statement_timeout=0 -c lock_timeout=1min -c synchronous_commit=local";
 
 struct upgrade {
 	struct driver_ctx *ctx;
@@ -84,6 +90,53 @@ static int run_initdb(struct driver_ctx *ctx, const struct backup_upgrade *u, co
 	return tool_run(&(struct tool){.argv = argv, .limit_ms = DRIVER_COPY_MS}, NULL, e);
 }
 
+/* Debian counts an adopted data directory as a cluster of the old version, whatever it contains. */
+static int check_old_package(const struct driver_ctx *ctx, struct err *e)
+{
+	char conf[PATH_MAX] = "";
+
+	survey_conf_find_debian(ctx, conf);
+	if (conf[0] == '\0')
+		return ERR_OK;
+	return err_set(e, ERR_REFUSED, "purging the old package would delete the upgraded database: first run `mv %s %s.old`",
+	               conf, conf);
+}
+
+static int check_tablespaces(struct driver_ctx *ctx, struct err *e)
+{
+	static const char sql[] =
+	        "SELECT pg_tablespace_location(oid), pg_tablespace_size(oid) FROM pg_tablespace WHERE spcname !~ '^pg_'";
+	PGresult *spaces = NULL;
+	int rc = pg_spaces_check(ctx, e);
+
+	if (rc == ERR_OK)
+		rc = pg_query(ctx, sql, DRIVER_STALL_MS, &spaces, e);
+	for (int i = 0; rc == ERR_OK && i < PQntuples(spaces); i++) {
+		const char *location = PQgetvalue(spaces, i, 0);
+		uint64_t bytes = strtoull(PQgetvalue(spaces, i, 1), NULL, 10);
+		struct statvfs fs;
+
+		if (statvfs(location, &fs) == 0 && (uint64_t)fs.f_bavail * fs.f_frsize < bytes)
+			rc = err_set(e, ERR_REFUSED, "not enough space in the tablespace \"%s\": %" PRIu64 " MB needed",
+			             location, bytes >> 20);
+	}
+	PQclear(spaces);
+	return rc;
+}
+
+/* The start on trial is that of a standby, which resets every relation that has an init fork. */
+static void describe_losses(const struct driver_ctx *ctx, const char *slots, struct backup_upgrade *u)
+{
+	char pattern[PATH_MAX];
+	glob_t forks = {0};
+
+	str_copy(u->warning, sizeof u->warning, slots);
+	if (glob(pg_data_path(ctx, "{base,pg_tblspc/*/PG_*}/*/*_init", pattern), GLOB_BRACE, NULL, &forks) == 0)
+		snprintf(u->warning, sizeof u->warning, "the upgrade empties unlogged tables%s%s", slots[0] != '\0' ? "; " : "",
+		         slots);
+	globfree(&forks);
+}
+
 int pg_upgrade_create(struct driver_ctx *ctx, struct backup_upgrade *u, struct err *e)
 {
 	char path[PATH_MAX];
@@ -93,12 +146,16 @@ int pg_upgrade_create(struct driver_ctx *ctx, struct backup_upgrade *u, struct e
 	if (rc == ERR_OK) /* refuses an unsupported one */
 		rc = pg_program_major(ctx, u->major, &u->major, e);
 	if (rc == ERR_OK)
+		rc = check_old_package(ctx, e);
+	if (rc == ERR_OK)
+		rc = check_tablespaces(ctx, e);
+	if (rc == ERR_OK)
 		rc = pg_query(ctx, source_sql, DRIVER_STALL_MS, &source, e);
 	if (rc != ERR_OK)
 		return rc;
 	u->bytes = strtoull(PQgetvalue(source, 0, C_BYTES), NULL, 10);
 	u->main_bytes = strtoull(PQgetvalue(source, 0, C_MAIN_BYTES), NULL, 10);
-	str_copy(u->warning, sizeof u->warning, PQgetvalue(source, 0, C_WARNING));
+	describe_losses(ctx, PQgetvalue(source, 0, C_WARNING), u);
 	rc = run_initdb(ctx, u, source, e);
 	if (rc == ERR_OK) /* the installation replaces it by the user's */
 		rc = file_update(backup_path(u->dir, "postgresql.conf", path), PQgetvalue(source, 0, C_SETTINGS), NULL, e);
@@ -156,6 +213,7 @@ static int run_pg_upgrade(const struct upgrade *u, const char *old, const char *
 	const char *argv[] = {"/usr/bin/env",
 	                      "-C",
 	                      backup_path(u->copy, WORK, work),
+	                      session_options,
 	                      program,
 	                      "-b",
 	                      old_bin,
@@ -319,10 +377,9 @@ int pg_upgrade_finish(struct driver_ctx *ctx, const char *copy, uint64_t epoch, 
 
 int pg_upgrade_analyze(struct driver_ctx *ctx, struct err *e)
 {
-	static const char options[] = "PGOPTIONS=-c statement_timeout=0 -c lock_timeout=1min -c synchronous_commit=local";
 	char program[DRIVER_PATH_SIZE], port[8];
-	const char *argv[] = {"/usr/bin/env",        options, program, "-h", ctx->socket_dir, "-p", port, "--all",
-	                      "--analyze-in-stages", NULL};
+	const char *argv[] = {"/usr/bin/env", session_options,       program, "-h", ctx->socket_dir, "-p", port,
+	                      "--all",        "--analyze-in-stages", NULL};
 	int rc = pg_find_program(ctx, "vacuumdb", program, e);
 
 	snprintf(port, sizeof port, "%u", ctx->inst->port);

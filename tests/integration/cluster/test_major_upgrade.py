@@ -102,6 +102,35 @@ def test_refusals_and_hosts_without_the_old_version(tmp_path):
         assert sql(n2, VERSION) == sql(n3, VERSION) == ["17"]
 
 
+def test_an_adopted_database_outlives_the_old_package(tmp_path):
+    with fresh_hosts(tmp_path, "n1") as guide:
+        n1, data = guide.hosts["n1"], f"/var/lib/postgresql/{OLD}/main"
+        n1.start_packaged_postgresql()
+        n1.run("mhad", "init", "--profile", "relaxed", "--vip", "none", "--engine", "postgresql", "--data-dir", data)
+        install_new(n1)
+        n1.run("sh", "-ec", refusal(n1, "--check").split("`")[1])
+
+        n1.run("install", "-d", "-o", "postgres", data + "/near")
+        sql(n1, f"CREATE TABLESPACE near LOCATION '{data}/near'")
+        assert "move it out of the data directory" in refusal(n1, "--check")
+        sql(n1, "DROP TABLESPACE near")
+        n1.run("mount", "--mkdir", "-t", "tmpfs", "-o", "size=6m,uid=postgres", "none", "/srv/far")
+        sql(n1, "CREATE TABLESPACE far LOCATION '/srv/far'")
+        sql(n1, "CREATE TABLE t TABLESPACE far AS SELECT repeat('x', 1000) v FROM generate_series(1, 4000)")
+        assert "not enough space in the tablespace" in refusal(n1, "--check")
+        n1.run("mount", "-o", "remount,size=20m", "/srv/far")
+
+        sql(n1, "CREATE DATABASE app")
+        sql(n1, "CREATE ROLE joe; ALTER DATABASE app SET role = joe; ALTER DATABASE app SET statement_timeout = 1; CREATE UNLOGGED TABLE u ()")
+        assert "empties unlogged tables" in " ".join(n1.run("mha-shell", *UPGRADE).split())
+
+        n1.run("pg_dropcluster", OLD, "main", check=False)  # as `apt purge` does
+        remove_old(n1)
+        assert sql(n1, VERSION + "; SELECT count(*) FROM t") == ["17", "4000"]
+        n1.run("mha-shell", "group", "create", "second", "--engine", "postgresql", "--port", "5440")
+        assert sql(n1, VERSION, "second", 5440) == ["17"]
+
+
 # The command line at which each step is held.
 STEPS = {"check": "pg_upgrade*--check*", "convert": "pg_upgrade*--link*", "install": "postgres?--single*", "trial": "postgres*--fsync=on*",
          "copy": "pg_basebackup*", "analyze": "vacuumdb*"}
