@@ -45,9 +45,9 @@ def start(host):
 
 def move(host, address):
     """A power cut, and another address."""
-    host.run("ip", "address", "flush", "dev", "eth0")
     own = [pid for pid in host.run("ps", "-eo", "pid=").split() if pid != "1"]  # the host has its own PID namespace
     host.run("kill", "-9", *own, check=False)
+    host.run("ip", "address", "flush", "dev", "eth0")
     host.run("ip", "address", "add", address + "/24", "dev", "eth0")
 
 
