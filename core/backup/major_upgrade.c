@@ -32,12 +32,28 @@ int major_upgrade_check(const struct repo_subject *s, unsigned major, struct err
 	return ERR_OK;
 }
 
+/* Each node's check asks its own server. */
+static int check_servers(const struct repo_subject *s, struct err *e)
+{
+	const struct group_record *g = ctl_find_group(leader_view(), s->name);
+
+	for (int node = 0; node < MAX_NODES; node++) {
+		const struct instance_report *r = repo_instance(s->name, node);
+
+		if ((g->instances & node_bit(node)) != 0 && (r == NULL || r->process != PROC_RUNNING))
+			return err_set(e, ERR_REFUSED, "the server on %s is not running", node_name(node));
+	}
+	return ERR_OK;
+}
+
 static enum step_outcome await_group(void *owner, struct err *e)
 {
 	struct repo_subject *s = owner;
 
 	s->state.restore.wanted_node = ctl_find_group(leader_view(), s->name)->primary;
-	return major_upgrade_check(s, s->state.details.major, e) == ERR_OK ? STEP_DONE : STEP_WAITING;
+	if (major_upgrade_check(s, s->state.details.major, e) != ERR_OK || check_servers(s, e) != ERR_OK)
+		return STEP_WAITING;
+	return STEP_DONE;
 }
 
 /* Except in a check, the primary's node also stages the new database. */

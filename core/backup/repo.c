@@ -135,14 +135,21 @@ int repo_writer(const char *group)
 	return __builtin_ctz(nodes);
 }
 
-const struct instance_report *repo_primary(const char *group)
+const struct instance_report *repo_instance(const char *group, int node)
 {
 	const struct group_record *g;
 
 	for (size_t i = 0; (g = ctl_group(leader_view(), i)) != NULL; i++)
-		if (strcmp(g->name, group) == 0 && (repo_nodes(group) & node_bit(g->primary)) != 0)
-			return ctl_instance(leader_view(), i, g->primary);
+		if (strcmp(g->name, group) == 0 && (repo_nodes(group) & node_bit(node)) != 0)
+			return ctl_instance(leader_view(), i, node);
 	return NULL;
+}
+
+const struct instance_report *repo_primary(const char *group)
+{
+	const struct group_record *g = ctl_find_group(leader_view(), group);
+
+	return g != NULL ? repo_instance(group, g->primary) : NULL;
 }
 
 /* --- settings --- */

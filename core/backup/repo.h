@@ -40,6 +40,7 @@ node_set repo_nodes(const char *group);
 int repo_writer(const char *group);
 /* NULL: its node is offline or has not reported. */
 const struct instance_report *repo_primary(const char *group);
+const struct instance_report *repo_instance(const char *group, int node);
 
 /* --- settings --- */
 
