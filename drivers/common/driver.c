@@ -9,6 +9,8 @@
 #include "drivers/host/file.h"
 #include "drivers/host/procs.h"
 
+#include <errno.h>
+#include <fnmatch.h>
 #include <limits.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -102,9 +104,45 @@ bool driver_is_fenced(const struct driver *d, const struct config_instance *inst
 	return file_exists(path);
 }
 
+const char *driver_variable(const struct driver_ctx *ctx, const char *name)
+{
+	size_t len = strlen(name);
+
+	for (unsigned i = ctx->inst->environment_count; i-- > 0;)
+		if (strncmp(ctx->inst->environment[i], name, len) == 0 && ctx->inst->environment[i][len] == '=')
+			return ctx->inst->environment[i] + len + 1;
+	return NULL;
+}
+
+/* The loader replaces $ORIGIN by the directory of each program. So one hook can run both the server's client and the host's.
+ * The system's own bin directories may hold links to programs elsewhere, for which that would be wrong. */
+int driver_set_libraries(const struct driver_ctx *ctx, const char *list, bool has_others, struct err *e)
+{
+	char home[PATH_MAX], real[PATH_MAX], *copy = mem_strdup(list), *rest = copy;
+	struct buf value = {0};
+	size_t len = 0;
+	int rc = ERR_OK;
+
+	if (ctx->inst->bin_dir != NULL && realpath(ctx->inst->bin_dir, home) != NULL &&
+	    fnmatch("?(/usr|/usr/local)/?(s)bin", home, FNM_EXTMATCH) != 0)
+		len = (size_t)(strrchr(home, '/') + 1 - home);
+	for (const char *dir; (dir = strsep(&rest, ":")) != NULL;)
+		if (len > 0 && realpath(dir, real) != NULL && strncmp(real, home, len) == 0)
+			buf_printf(&value, ":$ORIGIN/../%s", real + len);
+		else if (has_others || dir == copy)
+			buf_printf(&value, ":%s", dir);
+	if (setenv("LD_LIBRARY_PATH", value.data + 1, 1) != 0)
+		rc = err_sys(e, errno, "environment");
+	buf_done(&value);
+	free(copy);
+	return rc;
+}
+
 /* libpq's variables would redirect the driver's own connections. */
 int driver_open(struct driver_ctx *ctx, struct err *e)
 {
+	const char *libraries = driver_variable(ctx, "LD_LIBRARY_PATH");
+
 	for (unsigned i = 0; i < ctx->inst->environment_count; i++) {
 		char *name = mem_strdup(ctx->inst->environment[i]), *value = name;
 		bool is_set = strncmp(strsep(&value, "="), "PG", 2) == 0 || setenv(name, value, 1) == 0;
@@ -113,6 +151,8 @@ int driver_open(struct driver_ctx *ctx, struct err *e)
 		if (!is_set)
 			return err_set(e, ERR_NOMEM, "out of memory for the environment");
 	}
+	if (libraries != NULL && driver_set_libraries(ctx, libraries, true, e) != ERR_OK)
+		return (int)e->code;
 	return ctx->driver->open(ctx, e);
 }
 

@@ -26,6 +26,7 @@
 #define DRIVER_OVERLOAD_MS 14000
 
 struct backup_steps;
+struct buf;
 struct doctor;
 struct driver;
 struct driver_inspect;
@@ -146,6 +147,9 @@ struct driver {
 	 * guard keeps reporting DBD_FAULT_NOT_DURABLE until this has succeeded, and moves sync_since when that fault ends. */
 	int (*repair)(struct driver_ctx *ctx, struct err *e);
 
+	/* Call own_logs_add for the server's logs, as its settings name them; it may be stopped. NULL: it has none. */
+	void (*list_own_logs)(const struct driver_ctx *ctx, struct buf *list);
+
 	/* For `group verify` (scan.h). NULL: not supported. */
 	const struct scan_steps *scan;
 
@@ -210,6 +214,14 @@ struct driver {
 
 /* Give this process, and so the server's tools, the instance's environment; then open the driver. */
 int driver_open(struct driver_ctx *ctx, struct err *e) MUST_USE;
+
+/* Set this process's LD_LIBRARY_PATH so that the directories of `list` inside the server's installation apply only to the
+ * programs in bin_dir, and not to the host's programs that hooks and restic run. Without has_others, the other
+ * directories are dropped, except for the first of the list. */
+int driver_set_libraries(const struct driver_ctx *ctx, const char *list, bool has_others, struct err *e) MUST_USE;
+
+/* The value of a variable in the instance's `environment`, borrowed; NULL if it has none. */
+const char *driver_variable(const struct driver_ctx *ctx, const char *name);
 
 /* Whether the fence_file exists. The guard may call this too. */
 bool driver_is_fenced(const struct driver *d, const struct config_instance *inst);

@@ -211,6 +211,17 @@ int set_aside_settle(const struct driver_ctx *ctx, const struct dbd_msg *order, 
 	return set_aside_commit(ctx, &s, "the old data directory", e);
 }
 
+int set_aside_publish(const struct driver_ctx *ctx, uint64_t epoch, const char *purpose, const char *what, struct err *e)
+{
+	struct set_aside s;
+	int rc = set_aside_work_dir(ctx, purpose, s.dir, sizeof s.dir, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	name_entry(ctx, &(struct dbd_msg){.epoch = epoch}, purpose, &s);
+	return set_aside_commit(ctx, &s, what, e);
+}
+
 void set_aside_abort(const struct set_aside *s)
 {
 	(void)!file_remove_tree(s->dir, true, NULL); /* set_aside_begin tries again and reports a failure */
@@ -281,15 +292,15 @@ int set_aside_data_dir(const struct driver_ctx *ctx, const struct dbd_msg *order
 	return rc;
 }
 
-static int add_file(const struct driver_ctx *ctx, const struct set_aside *s, const char *dir, const char *relative,
-                    bool may_link, struct err *e)
+static int add_file(const struct driver_ctx *ctx, const char *target, const char *dir, const char *relative, bool may_link,
+                    struct err *e)
 {
 	char from[PATH_MAX], to[PATH_MAX], *slash;
 	struct stat st;
 	int rc;
 
 	snprintf(from, sizeof from, "%s/%s", dir, relative);
-	snprintf(to, sizeof to, "%s/%s", s->dir, relative);
+	snprintf(to, sizeof to, "%s/%s", target, relative);
 	slash = strrchr(to, '/');
 	*slash = '\0';
 	rc = file_make_dirs(to, 0700, e);
@@ -298,8 +309,21 @@ static int add_file(const struct driver_ctx *ctx, const struct set_aside *s, con
 		return rc;
 	if (stat(from, &st) != 0)
 		return err_sys(e, errno, "stat \"%s\"", from);
-	rc = check_space(ctx, s->dir, (uint64_t)st.st_size, e);
+	rc = check_space(ctx, target, (uint64_t)st.st_size, e);
 	return rc == ERR_OK ? file_copy(from, to, e) : rc;
+}
+
+int set_aside_link(const struct driver_ctx *ctx, const char *from, const char *to, const char *relative, struct err *e)
+{
+	char path[PATH_MAX];
+	int rc = add_file(ctx, to, from, relative, true, e);
+
+	snprintf(path, sizeof path, "%s/%s", to, relative);
+	if (rc == ERR_OK)
+		rc = file_sync(path, e);
+	if (rc == ERR_OK)
+		rc = save_sync_parent(path, e);
+	return rc;
 }
 
 static int add_files(const struct driver_ctx *ctx, const struct set_aside *s, const char *dir, const struct buf *list,
@@ -308,7 +332,7 @@ static int add_files(const struct driver_ctx *ctx, const struct set_aside *s, co
 	int rc = ERR_OK;
 
 	for (size_t at = 0; rc == ERR_OK && at < list->len; at += strlen(list->data + at) + 1)
-		rc = add_file(ctx, s, dir, list->data + at, may_link, e);
+		rc = add_file(ctx, s->dir, dir, list->data + at, may_link, e);
 	return rc;
 }
 

@@ -62,6 +62,14 @@ int set_aside_files(const struct driver_ctx *ctx, const struct dbd_msg *order, c
 /* The path of a hidden directory beside the entries, which the caller creates and removes. purpose: one word. */
 int set_aside_work_dir(const struct driver_ctx *ctx, const char *purpose, char *buf, size_t size, struct err *e) MUST_USE;
 
+/* Turn such a directory into an entry. */
+int set_aside_publish(const struct driver_ctx *ctx, uint64_t epoch, const char *purpose, const char *what,
+                      struct err *e) MUST_USE;
+
+/* Durably link or copy a file below `from` to the same place below `to`. Fails like set_aside_begin. */
+int set_aside_link(const struct driver_ctx *ctx, const char *from, const char *to, const char *relative,
+                   struct err *e) MUST_USE;
+
 /* Check before a long copy that set_aside_data_dir will have the space it needs. Fails like set_aside_begin. */
 int set_aside_check_space(const struct driver_ctx *ctx, const char *const *follow, struct err *e) MUST_USE;
 

@@ -11,6 +11,7 @@
 #include "drivers/common/driver.h"
 #include "drivers/common/epoch.h"
 #include "drivers/common/history_id.h"
+#include "drivers/common/own_logs.h"
 #include "drivers/common/progress.h"
 #include "drivers/common/sessions.h"
 #include "drivers/common/set_aside.h"
@@ -36,6 +37,7 @@
 #include <unistd.h>
 
 #define WRITE_EVERY_MS     10000
+#define LOGS_EVERY_MS      60000
 #define RUN_LIMIT_MS       10000
 #define DETACH_PATIENCE_MS 2000
 #define DETACH_LIMIT_MS    6000
@@ -47,7 +49,7 @@ struct worker {
 	struct service service;
 	struct inspection inspection;
 	struct err unwritable; /* what the last trial write found */
-	int64_t write_due_ms;
+	int64_t write_due_ms, logs_due_ms;
 	enum work_watch watch;
 	struct disk_work watched;
 	long long changes;
@@ -111,16 +113,35 @@ static int check_promotion(struct worker *w, const struct work_msg *ask, struct 
 	return hook_run(&w->ctx, &call, e);
 }
 
-/* A rewind or rebuild. */
-static int run_copy(struct worker *w, const struct driver_verb *v, const struct dbd_msg *order, struct err *e)
+/* Around a verb that replaces the files of the data directory. */
+static int begin_replacing(struct worker *w, struct err *e)
 {
-	char path[DRIVER_PATH_SIZE];
 	int rc = progress_start(e);
 
 	if (rc != ERR_OK)
 		return rc;
-	rc = v->run(&w->ctx, order, e);
+	rc = own_logs_hold(&w->ctx, e);
+	if (rc != ERR_OK)
+		progress_stop();
+	return rc;
+}
+
+static void end_replacing(struct worker *w, const struct dbd_msg *order)
+{
+	(void)!own_logs_return(&w->ctx, order, NULL); /* the next verb tries again, and reports a failure */
 	progress_stop();
+}
+
+/* A rewind or rebuild. */
+static int run_copy(struct worker *w, const struct driver_verb *v, const struct dbd_msg *order, struct err *e)
+{
+	char path[DRIVER_PATH_SIZE];
+	int rc = begin_replacing(w, e);
+
+	if (rc != ERR_OK)
+		return rc;
+	rc = v->run(&w->ctx, order, e);
+	end_replacing(w, order);
 	if (rc == ERR_OK)
 		rc = history_id_write(&w->ctx, order->history, e);
 	if (rc == ERR_OK && order->type == DBD_REBUILD)
@@ -151,7 +172,7 @@ static int install(struct worker *w, const struct dbd_msg *order, struct err *e)
 
 static int run_trial(struct worker *w, const struct dbd_msg *order, struct err *e)
 {
-	int rc = progress_start(e);
+	int rc = begin_replacing(w, e);
 
 	if (rc != ERR_OK)
 		return rc;
@@ -159,7 +180,7 @@ static int run_trial(struct worker *w, const struct dbd_msg *order, struct err *
 		rc = install(w, order, e);
 	else
 		rc = install_revert(&w->ctx, order, e);
-	progress_stop();
+	end_replacing(w, order);
 	return rc;
 }
 
@@ -219,6 +240,8 @@ static int run_verb(struct worker *w, const struct work_msg *ask, struct work_ms
 	rc = epoch_raise(w->epoch_path, seen, e);
 	if (rc == ERR_OK) /* if it was deleted, no server starts, and the replica would be reinitialized in vain */
 		rc = file_make_dirs(w->ctx.socket_dir, 0700, e);
+	if (rc == ERR_OK)
+		rc = own_logs_return(&w->ctx, order, e);
 	if (rc == ERR_OK && (order->type == DBD_INSTALL || order->type == DBD_REVERT))
 		return run_trial(w, order, e);
 	if (rc == ERR_OK)
@@ -373,6 +396,10 @@ static int maintain(struct worker *w, struct work_msg *ret, struct err *e)
 		ret->rc = set_aside_expire(&w->ctx, &why);
 	if (ret->rc == ERR_OK)
 		ret->rc = backup_sweep(&w->ctx, ret->seen_epoch, &why);
+	if (ret->rc == ERR_OK && clock_now_ms() >= w->logs_due_ms) {
+		w->logs_due_ms = clock_now_ms() + LOGS_EVERY_MS;
+		ret->rc = own_logs_limit(&w->ctx, &why);
+	}
 	if (ret->order.report.disk == DBD_DISK_FULL)
 		set_aside_describe_usage(&w->ctx, ret->order.report.fault_text, sizeof ret->order.report.fault_text);
 	observe_clients(w, &ret->order.report);

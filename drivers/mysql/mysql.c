@@ -7,6 +7,7 @@
 #include "drivers/mysql/replication/diagnose.h"
 #include "drivers/mysql/replication/replication.h"
 #include "drivers/mysql/server/connect.h"
+#include "drivers/mysql/server/layout.h"
 #include "drivers/mysql/server/server.h"
 #include "drivers/mysql/verbs/verbs.h"
 
@@ -63,14 +64,15 @@ static bool count_changes(struct driver_ctx *ctx, long long *ret)
 		.name = (engine_name), .fast_signal = SIGTERM, .immediate_signal = SIGKILL, .program = (program_name),         \
 		.fence_file = MY_FENCED, .open = open_driver, .close = close_driver, .probe = my_probe, .peers = my_peers,     \
 		.scan = &my_scan_steps, .backup = &my_backup_steps, .knock = my_knock, .upkeep = my_upkeep,                    \
-		.observe_service = clients_observe, .list_sessions = clients_list, .end_sessions = clients_end,                \
-		.sessions_every_ms = CLIENTS_EVERY_MS, .create = {my_create, 24 * HOURS}, .start = {my_start, 24 * HOURS},     \
-		.promote = {my_promote, 24 * HOURS}, .follow = {my_follow, 24 * HOURS}, .detach = {my_detach, 30000},          \
-		.sync_set = {my_sync_set, 60000}, .checkpoint = {my_checkpoint, 10 * MINUTES}, .compare_log = my_compare_log,  \
-		.halt = {my_halt, 5500}, .rewind = {my_rewind, DRIVER_STALL_MS}, .rebuild = {my_rebuild, DRIVER_STALL_MS},     \
-		.examine = hazards_examine, .survey = my_survey, .check_adoption = {my_check_create, 30000},                   \
-		.configure = configure_apply, .config_try = {configure_try, 30000}, .restart = {my_restart, 24 * HOURS},       \
-		.unmanage = my_unmanage, .revert = my_revert, .inspect = &my_inspect, .replayers = "*", .flushers = "*",       \
+		.list_own_logs = layout_list_own_logs, .observe_service = clients_observe, .list_sessions = clients_list,      \
+		.end_sessions = clients_end, .sessions_every_ms = CLIENTS_EVERY_MS, .create = {my_create, 24 * HOURS},         \
+		.start = {my_start, 24 * HOURS}, .promote = {my_promote, 24 * HOURS}, .follow = {my_follow, 24 * HOURS},       \
+		.detach = {my_detach, 30000}, .sync_set = {my_sync_set, 60000}, .checkpoint = {my_checkpoint, 10 * MINUTES},   \
+		.compare_log = my_compare_log, .halt = {my_halt, 5500}, .rewind = {my_rewind, DRIVER_STALL_MS},                \
+		.rebuild = {my_rebuild, DRIVER_STALL_MS}, .examine = hazards_examine, .survey = my_survey,                     \
+		.check_adoption = {my_check_create, 30000}, .configure = configure_apply,                                      \
+		.config_try = {configure_try, 30000}, .restart = {my_restart, 24 * HOURS}, .unmanage = my_unmanage,            \
+		.revert = my_revert, .inspect = &my_inspect, .replayers = "*", .flushers = "*",                                \
 		.count_changes = count_changes, .diagnose = {my_diagnose, DRIVER_STALL_MS},                                    \
 	}
 

@@ -31,9 +31,9 @@ static int set_environment(struct driver_ctx *ctx, struct err *e)
 	og_environment(ctx, home, libraries);
 	if (setenv("LC_ALL", "C", 1) != 0 || setenv("PGHOST", ctx->socket_dir, 1) != 0 || unsetenv("PGOPTIONS") != 0 ||
 	    unsetenv("PGSERVICE") != 0 || unsetenv("PGPORT") != 0 || setenv("PGDATA", ctx->inst->data_dir, 1) != 0 ||
-	    setenv("GAUSSHOME", strchr(home, '=') + 1, 1) != 0 || setenv("LD_LIBRARY_PATH", strchr(libraries, '=') + 1, 1) != 0)
+	    setenv("GAUSSHOME", strchr(home, '=') + 1, 1) != 0)
 		return err_sys(e, errno, "environment");
-	return ERR_OK;
+	return driver_set_libraries(ctx, strchr(libraries, '=') + 1, false, e);
 }
 
 static const struct pg_scan_dialect scan_dialect = {
@@ -101,6 +101,7 @@ static int upkeep(struct driver_ctx *ctx, struct err *e)
 	int rc = pg_certificate_take(ctx, e), slots_rc = og_slots_upkeep(ctx, e);
 
 	resume_to_reconnect(ctx);
+	og_settings_end_delay(ctx);
 	return slots_rc != ERR_OK ? slots_rc : rc;
 }
 
@@ -125,6 +126,7 @@ static int upkeep(struct driver_ctx *ctx, struct err *e)
 	.scan = &pg_scan_steps,                                              \
 	.backup = &og_backup_steps,                                          \
 	.written_dirs = "{pg_xlog,base,pg_tblspc/*/PG_*}",                   \
+	.list_own_logs = pg_list_own_logs,                                   \
 	.knock = og_knock,                                                   \
 	.upkeep = upkeep,                                                    \
 	.observe_service = observe_service,                                  \

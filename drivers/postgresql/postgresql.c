@@ -48,6 +48,7 @@ const struct driver driver_postgresql = {
         .peers = pg_peers,
         .scan = &pg_scan_steps,
         .backup = &pg_backup_steps,
+        .list_own_logs = pg_list_own_logs,
         .written_dirs = "{pg_wal,base,pg_tblspc/*/PG_*}",
         .knock = pg_knock,
         .observe_service = pg_observe_service,

@@ -286,3 +286,14 @@ def test_a_paused_replica_reconnects_without_a_build(user, node):
     r.wait_note("resumed WAL replay")
     user.write(p)
     wait_holds(user, r, 2)
+
+
+def test_a_delay_of_replay_is_undone(user, node):
+    p = primary(node)
+    assert p.fresh().version == b"5.0.0"
+    node(2, settings=["shared_buffers=16MB", "recovery_min_apply_delay=3600000"])
+    user.write(p)
+    n = replica_of(p, node, 2)
+    user.write(p)
+    n.wait_note("reset recovery_min_apply_delay")
+    wait_holds(user, n, user.holds(p))

@@ -1,6 +1,7 @@
 #include "drivers/mysql/server/layout.h"
 
 #include "core/base/tool.h"
+#include "drivers/common/own_logs.h"
 #include "drivers/common/set_aside.h"
 #include "drivers/common/text.h"
 #include "drivers/host/file.h"
@@ -14,6 +15,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <fnmatch.h>
+#include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -351,6 +353,35 @@ void layout_list_places(const struct driver_ctx *ctx, struct buf *places)
 			continue;
 		for (size_t k = 0; k < PATTERNS && p.patterns[k] != NULL; k++)
 			snapshot_add(places, p.dir, p.patterns[k]);
+	}
+}
+
+static void add_log(const struct driver_ctx *ctx, struct buf *list, enum own_log_kind kind, char *path)
+{
+	char pattern[OPTION_VALUE_SIZE + 64];
+	const char *slash = strrchr(path, '/');
+
+	/* The longer numbers of binary logs must not match. */
+	snprintf(pattern, sizeof pattern, "%s?(.err|.log)?(.old|.[0-9]?([0-9])?([0-9]))", slash != NULL ? slash + 1 : path);
+	own_logs_add(ctx, list, kind, dirname(path), pattern);
+}
+
+/* Not all of *.log: tc.log and ddl_recovery.log, for example, belong to the database. */
+void layout_list_own_logs(const struct driver_ctx *ctx, struct buf *list)
+{
+	static const char *const options[] =
+	        {"server_audit_file_path", "audit_log_file",      "log_error",   "general_log_file",
+	         "slow_query_log_file",    "log_slow_query_file", "log_basename"};
+	char value[OPTION_VALUE_SIZE] = "";
+
+	own_logs_add(ctx, list, OWN_LOG_AUDIT, ".", "?(server_)audit*.log*");
+	for (size_t i = 0; i < sizeof options / sizeof options[0]; i++)
+		if (options_get_for_replica(ctx, options[i], value))
+			add_log(ctx, list, strstr(options[i], "audit") != NULL ? OWN_LOG_AUDIT : OWN_LOG_SINGLE, value);
+	own_logs_add(ctx, list, OWN_LOG_SINGLE, ".", "*@(.err|-slow.log)?(.old)");
+	if (gethostname(value, sizeof value) == 0) {
+		value[strcspn(value, ".")] = '\0';
+		add_log(ctx, list, OWN_LOG_SINGLE, value);
 	}
 }
 

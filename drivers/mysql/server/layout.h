@@ -39,4 +39,6 @@ int layout_swap(const struct driver_ctx *ctx, const char *copy, struct err *e) M
 /* set_aside_before_rewind, with the files outside the data directory. */
 int layout_keep(const struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e) MUST_USE;
 
+void layout_list_own_logs(const struct driver_ctx *ctx, struct buf *list);
+
 #endif

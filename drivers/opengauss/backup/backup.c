@@ -50,7 +50,7 @@ static int admit(struct driver_ctx *ctx, struct err *e)
 	return read_source(ctx, &s, e);
 }
 
-/* For the replication connections of this process and its children. */
+/* For the replication connections of this process and its children. Unset PGOPTIONS before restic runs. */
 static int pass_secret(struct driver_ctx *ctx, struct err *e)
 {
 	static const char sql[] =
@@ -84,8 +84,11 @@ static int replace_slot(struct driver_ctx *ctx, const char *old, uint64_t lsn, s
 	PGconn *conn;
 	int rc;
 
-	if ((rc = drop_slots_except(ctx, old, e)) != ERR_OK || (rc = pass_secret(ctx, e)) != ERR_OK ||
-	    (rc = og_connect_sender(ctx, &conn, e)) != ERR_OK)
+	if ((rc = drop_slots_except(ctx, old, e)) != ERR_OK || (rc = pass_secret(ctx, e)) != ERR_OK)
+		return rc;
+	rc = og_connect_sender(ctx, &conn, e);
+	unsetenv("PGOPTIONS");
+	if (rc != ERR_OK)
 		return rc;
 	snprintf(sql, sizeof sql, "CREATE_REPLICATION_SLOT %s PHYSICAL " PG_LSN, name, PG_LSN_PARTS(lsn));
 	rc = pg_run(conn, sql, BACKUP_SQL_MS, NULL, e);
@@ -222,6 +225,7 @@ static int run_basebackup(struct driver_ctx *ctx, const char *locations, const c
 	if (rc == ERR_OK && (rc = pg_find_program(ctx, og_flavour(ctx)->basebackup, program, e)) == ERR_OK &&
 	    (rc = pass_secret(ctx, e)) == ERR_OK)
 		rc = tool_run(&t, NULL, e);
+	unsetenv("PGOPTIONS");
 	buf_done(&options);
 	return rc;
 }

@@ -14,8 +14,10 @@ int og_recover_install(struct driver_ctx *ctx, const char *copy, struct err *e);
 
 /* scratch.c: a server that only recovers a base copy. Single-user mode cannot: it fails at records that request a
  * checkpoint. */
-/* Replay all WAL in r->data_dir, and stop. Overwrites its postgresql.conf, of which `source` is the content. */
-int og_scratch_run(struct driver_ctx *ctx, const struct og_conf *source, const struct backup_recovery *r,
-                   struct err *e) MUST_USE;
+/* The settings of the copy in this directory (conf_file.h), with this node's licence, which may be newer or tied to the host.
+ */
+void og_scratch_settings(const struct driver_ctx *ctx, const char *copy, struct buf *ret);
+/* Replay all WAL in r->data_dir, and stop. Overwrites its postgresql.conf with a few of those settings. */
+int og_scratch_run(struct driver_ctx *ctx, const struct buf *source, const struct backup_recovery *r, struct err *e) MUST_USE;
 
 #endif

@@ -34,7 +34,7 @@ static int cut_wal(const struct pg_wal *w, uint64_t end, struct err *e)
 	return file_each_entry(pg_wal_dir(w, dir), remove_later, last, e);
 }
 
-static int recover_to_target(struct driver_ctx *scratch, const struct og_conf *source, const struct backup_recovery *r,
+static int recover_to_target(struct driver_ctx *scratch, const struct buf *source, const struct backup_recovery *r,
                              struct err *e)
 {
 	char path[DRIVER_PATH_SIZE];
@@ -87,6 +87,7 @@ int og_recover(struct driver_ctx *ctx, const struct backup_recovery *r, struct e
 	struct config_instance inst = *ctx->inst;
 	struct driver_ctx scratch = *ctx;
 	char dir[DRIVER_PATH_SIZE - 64], path[PATH_MAX];
+	struct buf settings = {0};
 	struct og_conf source;
 	int rc;
 
@@ -94,13 +95,15 @@ int og_recover(struct driver_ctx *ctx, const struct backup_recovery *r, struct e
 		return err_set(e, ERR_INVAL, "the path of set_aside_dir is too long");
 	inst.data_dir = dir;
 	scratch.inst = &inst;
+	og_scratch_settings(ctx, dir, &settings);
 	if ((rc = og_conf_read(&scratch, &source, e)) == ERR_OK &&
-	    (rc = recover_to_target(&scratch, &source, r, e)) == ERR_OK) {
+	    (rc = recover_to_target(&scratch, &settings, r, e)) == ERR_OK) {
 		if (r->is_copy)
 			isolate(&source, r->outcome);
 		rc = og_survey_write_shared(&scratch, source.text.data, e);
 	}
 	og_conf_done(&source);
+	buf_done(&settings);
 	if (rc != ERR_OK)
 		pg_backup_classify(r, e);
 	if (rc == ERR_OK && pg_data_has(ctx, "postgresql.conf")) /* which the copy will get */

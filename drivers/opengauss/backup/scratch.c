@@ -4,7 +4,9 @@
 #include "drivers/opengauss/backup/backup.h"
 #include "drivers/opengauss/server/server.h"
 #include "drivers/opengauss/server/session.h"
+#include "drivers/pgbase/server/conf_file.h"
 
+#include <fnmatch.h>
 #include <poll.h>
 #include <signal.h>
 #include <sys/wait.h>
@@ -14,27 +16,41 @@
 #define SETTLE_MS 1000
 #define STOP_MS   30000
 #define ATTEMPTS  3
+#define LICENCE   "*licen[cs]e*" /* such as Vastbase's license_path */
+
+void og_scratch_settings(const struct driver_ctx *ctx, const char *copy, struct buf *ret)
+{
+	char path[PATH_MAX];
+	struct buf own = {0};
+
+	pg_conf_add_file(ret, backup_path(copy, "postgresql.conf", path));
+	pg_conf_add_user(&own, ctx);
+	for (const char *name = NULL; (name = pg_conf_next(&own, name)) != NULL;)
+		if (fnmatch(LICENCE, name, FNM_EXTMATCH) == 0)
+			pg_conf_add(ret, name, pg_conf_get(&own, name));
+	buf_done(&own);
+}
 
 /* The source's other settings may name its files, ports and archive, or need all of the host's memory. Jobs and subscriptions
  * must not run. An empty listen_addresses is refused, but a blank one is not. */
-static int write_conf(const struct driver_ctx *ctx, const struct og_conf *source, const char *data_dir, struct err *e)
+static int write_conf(const struct driver_ctx *ctx, const struct buf *source, const char *data_dir, struct err *e)
 {
 	static const char fixed[] =
 	        "listen_addresses = ' '\nshared_buffers = 64MB\ncstore_buffers = 16MB\nfsync = off\n"
 	        "enable_double_write = off\nenable_incremental_checkpoint = off\nwal_file_init_num = 0\nhot_standby = off\n"
 	        "logging_collector = off\nlog_min_messages = fatal\naudit_enabled = off\nautovacuum = off\n"
 	        "job_queue_processes = 0\nmax_logical_replication_workers = 0\nsynchronous_standby_names = ''\n";
-	static const char *const kept[] = {"pgxc_node_name", "max_prepared_transactions", "wal_level",
-	                                   "enable_ustore",  "max_replication_slots",     "max_locks_per_transaction"};
-	char path[PATH_MAX], value[OG_VALUE_SIZE];
+	static const char kept[] = "@(pgxc_node_name|max_prepared_transactions|wal_level|enable_ustore|max_replication_slots|"
+	                           "max_locks_per_transaction|" LICENCE ")";
+	char path[PATH_MAX];
 	struct og_conf c = {0};
 	int rc;
 
 	buf_printf(&c.text, "%sport = %u\n", fixed, ctx->inst->port);
 	og_conf_set_text(&c, "unix_socket_directory", ctx->socket_dir);
-	for (size_t i = 0; i < sizeof kept / sizeof kept[0]; i++)
-		if (og_conf_get(source, kept[i], value))
-			og_conf_set_text(&c, kept[i], value);
+	for (const char *name = NULL; (name = pg_conf_next(source, name)) != NULL;)
+		if (fnmatch(kept, name, FNM_EXTMATCH) == 0)
+			og_conf_set_text(&c, name, pg_conf_get(source, name));
 	rc = file_write(backup_path(data_dir, "postgresql.conf", path), c.text.data, c.text.len, e);
 	og_conf_done(&c);
 	return rc;
@@ -71,14 +87,15 @@ static bool stop(const struct driver_ctx *ctx, const struct spawned *server)
 
 static int run(struct driver_ctx *ctx, const struct backup_recovery *r, struct err *e)
 {
-	char program[DRIVER_PATH_SIZE], log[PATH_MAX];
-	const char *argv[] = {"/usr/bin/env", "-u", "PGHOST", "-u", "GAUSSLOG", program, "-D", r->data_dir, NULL};
+	char program[DRIVER_PATH_SIZE], log[PATH_MAX], home[DRIVER_PATH_SIZE], libraries[DRIVER_PATH_SIZE];
+	const char *argv[] = {"/usr/bin/env", "-u", "PGHOST", "-u", "GAUSSLOG", libraries, program, "-D", r->data_dir, NULL};
 	struct spawned server;
 	bool is_recovered = false;
 	int rc = og_find_server(ctx, program, e), status = 0;
 
 	if (rc != ERR_OK)
 		return rc;
+	og_environment(ctx, home, libraries);
 	rc = procs_start_scratch(argv, backup_path(r->work_dir, PG_LOG, log), &server, e);
 	if (rc != ERR_OK)
 		return rc;
@@ -93,7 +110,7 @@ static int run(struct driver_ctx *ctx, const struct backup_recovery *r, struct e
 	return rc;
 }
 
-int og_scratch_run(struct driver_ctx *ctx, const struct og_conf *source, const struct backup_recovery *r, struct err *e)
+int og_scratch_run(struct driver_ctx *ctx, const struct buf *source, const struct backup_recovery *r, struct err *e)
 {
 	struct driver_ctx own = *ctx;
 	char socket_dir[PATH_MAX];

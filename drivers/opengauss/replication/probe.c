@@ -12,13 +12,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#define SETTLE_MS   300
+#define SETTLE_MS      300
 #define WAL_PAGE_BYTES 8192
 
 /* clang-format off */
 const char og_probe_sql[] =
 	"SELECT r.local_role, CASE WHEN pg_is_in_recovery() THEN pg_last_xlog_receive_location() ELSE pg_current_xlog_location() END,"
-	" l.lsn, l.term, w.peer_role, w.channel, current_setting('synchronous_standby_names')"
+	" l.lsn, l.term, w.peer_role, w.channel, current_setting('synchronous_standby_names'), version()"
 	" FROM pg_stat_get_stream_replications() r CROSS JOIN pg_last_xlog_replay_location() l"
 	" LEFT JOIN pg_stat_get_wal_receiver() w ON w.channel IS NOT NULL";
 const char og_lock_sql[] =
@@ -42,7 +42,7 @@ const char og_standbys_sql[] =
 	" WHERE application_name LIKE 'WalSender to Standby[%'";
 /* clang-format on */
 
-enum column { C_ROLE, C_POSITION, C_REPLAYED, C_TERM, C_PEER_ROLE, C_CHANNEL, C_SYNC };
+enum column { C_ROLE, C_POSITION, C_REPLAYED, C_TERM, C_PEER_ROLE, C_CHANNEL, C_SYNC, C_VERSION };
 
 void og_standby_name(const char *application_name, char *ret, size_t cap)
 {
@@ -183,6 +183,19 @@ static void take_replay(struct driver_ctx *ctx, uint64_t replayed, struct dbd_re
 	PQclear(r);
 }
 
+/* "(openGauss 6.0.2 build ...", or "PostgreSQL 9.2.4 (Vastbase G100 V2.2 (Build ...". */
+static void take_version(const char *text, struct dbd_report *ret)
+{
+	for (const char *at = strchrnul(text, '('); *at != '\0'; at++) {
+		size_t digits = strspn(at, "0123456789");
+
+		if (digits > 0 && at[digits] == '.') {
+			snprintf(ret->version, sizeof ret->version, "%.*s", (int)strspn(at, "0123456789."), at);
+			return;
+		}
+	}
+}
+
 /* The term takes the place of a timeline: it rises with each promotion and reaches standbys with the WAL. */
 static void take_row(struct driver_ctx *ctx, PGresult *r, const struct pg_role *role, struct dbd_report *ret)
 {
@@ -190,6 +203,7 @@ static void take_row(struct driver_ctx *ctx, PGresult *r, const struct pg_role *
 	uint64_t position = pg_parse_lsn(PQgetvalue(r, 0, C_POSITION)), replayed = pg_parse_lsn(PQgetvalue(r, 0, C_REPLAYED));
 
 	ret->is_accepting = 1;
+	take_version(PQgetvalue(r, 0, C_VERSION), ret);
 	ret->role = is == OG_STANDBY || is == OG_PENDING ? DBD_ROLE_REPLICA : DBD_ROLE_PRIMARY;
 	ret->timeline = (uint32_t)strtoul(PQgetvalue(r, 0, C_TERM), NULL, 10);
 	ret->position = ret->role == DBD_ROLE_REPLICA && replayed > position ? replayed : position;
@@ -290,8 +304,7 @@ int og_repair(struct driver_ctx *ctx, struct err *e)
 		return rc;
 	is_sync = seen.role == DBD_ROLE_PRIMARY && role.sync_members[0] != '\0';
 	if ((rc = pg_durability_reset(ctx, is_sync, e)) != ERR_OK ||
-	    (rc = og_settings_write_durability(ctx, is_sync ? &role : NULL, e)) != ERR_OK ||
-	    (rc = og_reload(ctx, e)) != ERR_OK)
+	    (rc = og_settings_write_durability(ctx, is_sync ? &role : NULL, e)) != ERR_OK || (rc = og_reload(ctx, e)) != ERR_OK)
 		return rc;
 	usleep(SETTLE_MS * 1000);
 	ctx->needs_repair = false;

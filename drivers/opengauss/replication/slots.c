@@ -71,7 +71,7 @@ static int set_limit(struct driver_ctx *ctx, struct og_conf *c, const void *valu
 	return ERR_OK;
 }
 
-/* Once the WAL gets near it, our default follows the free space. A lone server always keeps that much, so it gets no more. */
+/* Once the WAL gets near it, our default follows the free space. A lone server needs no more. */
 static int adjust_limit(struct driver_ctx *ctx, struct err *e)
 {
 	char path[DRIVER_PATH_SIZE], value[32];

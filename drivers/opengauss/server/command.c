@@ -15,11 +15,14 @@
 
 void og_environment(const struct driver_ctx *ctx, char home[DRIVER_PATH_SIZE], char libraries[DRIVER_PATH_SIZE])
 {
-	const char *bin = ctx->inst->bin_dir, *end = strrchr(bin, '/');
+	const char *bin = ctx->inst->bin_dir, *end = strrchr(bin, '/'), *more = driver_variable(ctx, "LD_LIBRARY_PATH");
 	int len = end != NULL && strcmp(end, "/bin") == 0 ? (int)(end - bin) : (int)strlen(bin);
 
 	snprintf(home, DRIVER_PATH_SIZE, "GAUSSHOME=%.*s", len, bin);
 	snprintf(libraries, DRIVER_PATH_SIZE, "LD_LIBRARY_PATH=%.*s/lib", len, bin);
+	len = (int)strlen(libraries);
+	if (more != NULL && more[0] != '\0' && (size_t)len + 1 + strlen(more) < DRIVER_PATH_SIZE)
+		snprintf(libraries + len, (size_t)(DRIVER_PATH_SIZE - len), ":%s", more);
 }
 
 int og_ctl(struct driver_ctx *ctx, const char *const *args, int limit_ms, struct buf *out, struct err *e)

@@ -60,8 +60,9 @@ void og_replconninfo_set(const struct driver_ctx *ctx, struct og_conf *c, const 
 	for (unsigned i = 0; is_primary && i < ctx->peers.count; i++)
 		if (strcmp(ctx->peers.address[i], ctx->cfg->address) != 0)
 			add_server(ctx, &wanted, ctx->peers.address[i], ctx->inst->port, "");
+	/* A primary keeps WAL for each entry that is not connected, unless it is that of a cascaded replica. */
 	if (wanted.count == 0)
-		add_server(ctx, &wanted, ctx->cfg->address, ctx->inst->port, "");
+		add_server(ctx, &wanted, ctx->cfg->address, ctx->inst->port, is_primary ? " iscascade=true" : "");
 	for (unsigned i = 0; i < OG_PEERS_MAX; i++)
 		if (og_conf_get(c, name_of(i, name), old) && has(&wanted, old))
 			add_text(&result, old);

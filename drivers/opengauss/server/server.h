@@ -35,6 +35,9 @@ int og_role_write(struct driver_ctx *ctx, const struct pg_role *role, struct err
 int og_settings_write(struct driver_ctx *ctx, const struct pg_role *role, bool is_primary, struct err *e) MUST_USE;
 /* Only what a build needs. Works in the directory that an interrupted one has left. */
 int og_settings_write_for_build(struct driver_ctx *ctx, const struct pg_role *role, struct err *e) MUST_USE;
+/* Undo a running replica's recovery_min_apply_delay. A delayed server keeps restarting its receiver and then reports no
+ * received position, so it cannot be detached, and every failover would wait for it. */
+void og_settings_end_delay(struct driver_ctx *ctx);
 /* Only what commits depend on. role: NULL unless it is a synchronous primary. */
 int og_settings_write_durability(struct driver_ctx *ctx, const struct pg_role *role, struct err *e) MUST_USE;
 /* What og_settings_write would change now: a line "name: old -> new" for each setting. */

@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #define RELOAD_MS   5000
+#define DELAY       "recovery_min_apply_delay"
 #define TOLD_MS     100
 #define WAL_SENDERS "16" /* two for the build of each possible standby; the sample configuration has 4 */
 
@@ -199,6 +200,30 @@ int og_reload_sync(struct driver_ctx *ctx, const struct pg_role *role, struct er
 int og_settings_write_durability(struct driver_ctx *ctx, const struct pg_role *role, struct err *e)
 {
 	return og_conf_update(ctx, edit_durability, role, NULL, e);
+}
+
+static int edit_delay(struct driver_ctx *ctx, struct og_conf *c, const void *arg, struct err *e)
+{
+	(void)ctx;
+	(void)arg;
+	(void)e;
+	og_conf_set(c, DELAY, "0");
+	return ERR_OK;
+}
+
+void og_settings_end_delay(struct driver_ctx *ctx)
+{
+	static const char sql[] = "SELECT 1 FROM pg_settings WHERE name = '" DELAY "' AND setting <> '0'";
+	struct err why = ERR_INIT;
+	bool is_changed = false;
+	char value[8];
+
+	if (!pg_data_has(ctx, OG_FENCED) || og_query_text(ctx, sql, value, sizeof value, &why) != ERR_OK || value[0] != '1')
+		return;
+	if (og_conf_update(ctx, edit_delay, NULL, &is_changed, &why) != ERR_OK || og_reload(ctx, &why) != ERR_OK)
+		driver_note(ctx, ERR_REFUSED, "could not reset " DELAY ": %s", why.text);
+	else if (is_changed)
+		driver_note(ctx, ERR_REFUSED, "reset " DELAY " to 0, because a delayed replica would block failovers");
 }
 
 int og_peers(struct driver_ctx *ctx, struct err *e)

@@ -126,6 +126,7 @@ int og_detach(struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e
 	role.upstream[0] = role.host[0] = '\0';
 	if ((rc = og_role_write(ctx, &role, e)) != ERR_OK || (rc = og_replconninfo_reload(ctx, e)) != ERR_OK)
 		return rc;
+	og_settings_end_delay(ctx);
 	return prohibit_connections(ctx, order->grace_ms, e);
 }
 

@@ -43,15 +43,6 @@ int pg_certificate_take(const struct driver_ctx *ctx, struct err *e)
 	return rc == ERR_NOTFOUND ? ERR_OK : rc;
 }
 
-static void load_user_conf(const struct driver_ctx *ctx, struct buf *conf)
-{
-	char path[DRIVER_PATH_SIZE];
-
-	pg_conf_add_user(conf, ctx);
-	pg_conf_add_file(conf, driver_path(ctx, PG_GROUP_CONF, path));
-	pg_conf_add_auto(conf, ctx);
-}
-
 /* Whether the setting, or else `standard`, names a readable file. buf: PATH_MAX, its path. */
 static bool find_file(const struct driver_ctx *ctx, const char *value, const char *standard, char *buf)
 {
@@ -102,7 +93,7 @@ static int add_tls_settings(const struct driver_ctx *ctx, struct buf *b, struct 
 	bool has_users;
 
 	if (node_mode(ctx) <= AUTH_OFF)
-		load_user_conf(ctx, &conf);
+		pg_conf_add_all(&conf, ctx);
 	buf_puts(b, "ssl = on\n");
 	if (!has_own_certificate(ctx, &conf)) {
 		add_file_setting(ctx, "ssl_cert_file", PG_CERT, b);
@@ -174,7 +165,7 @@ int pg_tls_check(const struct driver_ctx *ctx, struct err *e)
 		             "ALTER SYSTEM has set %s, so replicas cannot authenticate: reset it, or move it to "
 		             "postgresql.conf",
 		             pg_conf_is(&conf, "ssl", "off") ? "ssl = off" : "ssl_ca_file");
-	load_user_conf(ctx, &conf);
+	pg_conf_add_all(&conf, ctx);
 	for (size_t i = 0; rc == ERR_OK && i < sizeof lists / sizeof lists[0]; i++)
 		if (pg_conf_get(&conf, lists[i]) != NULL && !pg_conf_is(&conf, lists[i], ""))
 			rc = err_set(e, ERR_REFUSED,

@@ -172,6 +172,15 @@ void pg_conf_add_auto(struct buf *conf, const struct driver_ctx *ctx)
 	pg_conf_add_file(conf, pg_data_path(ctx, "postgresql.auto.conf", path));
 }
 
+void pg_conf_add_all(struct buf *conf, const struct driver_ctx *ctx)
+{
+	char path[DRIVER_PATH_SIZE];
+
+	pg_conf_add_user(conf, ctx);
+	pg_conf_add_file(conf, driver_path(ctx, PG_GROUP_CONF, path));
+	pg_conf_add_auto(conf, ctx);
+}
+
 const char *pg_conf_get(const struct buf *conf, const char *name)
 {
 	const char *found = NULL;

@@ -41,6 +41,9 @@ void pg_conf_add_user(struct buf *conf, const struct driver_ctx *ctx);
 /* Append those of ALTER SYSTEM. */
 void pg_conf_add_auto(struct buf *conf, const struct driver_ctx *ctx);
 
+/* Append both, and between them those of the group. */
+void pg_conf_add_all(struct buf *conf, const struct driver_ctx *ctx);
+
 /* name: in lower case. The unquoted value, borrowed from conf; NULL if it is not set. */
 const char *pg_conf_get(const struct buf *conf, const char *name);
 

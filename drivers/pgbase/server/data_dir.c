@@ -1,9 +1,11 @@
 /* The files and markers that say what state a data directory is in. */
 #include "core/base/save.h"
+#include "drivers/common/own_logs.h"
 #include "drivers/common/set_aside.h"
 #include "drivers/host/file.h"
 #include "drivers/host/procs.h"
 #include "drivers/host/swap.h"
+#include "drivers/pgbase/server/conf_file.h"
 #include "drivers/pgbase/server/server.h"
 
 #include <errno.h>
@@ -106,6 +108,23 @@ char *pg_server_log_path(const struct driver_ctx *ctx, char *buf)
 	    theirs.st_mtime >= ours.st_mtime)
 		str_copy(buf, DRIVER_PATH_SIZE, collected);
 	return buf;
+}
+
+/* The default directories count too: they keep their files after a setting has changed. */
+void pg_list_own_logs(const struct driver_ctx *ctx, struct buf *list)
+{
+	static const char logs[] = "@(*.log|*.log.*|*.csv|*.json|postgresql-*)", audit[] = "@(*_adt*|index_table*)";
+	struct buf conf = {0};
+
+	pg_conf_add_all(&conf, ctx);
+	own_logs_add(ctx, list, OWN_LOG_AUDIT, "pg_audit", audit);
+	if (pg_conf_get(&conf, "audit_directory") != NULL)
+		own_logs_add(ctx, list, OWN_LOG_AUDIT, pg_conf_get(&conf, "audit_directory"), audit);
+	own_logs_add(ctx, list, OWN_LOG_SERIES, "log", logs);
+	own_logs_add(ctx, list, OWN_LOG_SERIES, "pg_log", logs);
+	if (pg_conf_get(&conf, "log_directory") != NULL)
+		own_logs_add(ctx, list, OWN_LOG_SERIES, pg_conf_get(&conf, "log_directory"), logs);
+	buf_done(&conf);
 }
 
 /* A server that mha-dbd has never started has its socket elsewhere: its own file says where. */

@@ -46,6 +46,7 @@ char *pg_data_path(const struct driver_ctx *ctx, const char *name, char *buf);
 bool pg_data_has(const struct driver_ctx *ctx, const char *name);
 /* Remove the postmaster.pid of a server that has exited. */
 int pg_remove_stale_pid_file(const struct driver_ctx *ctx, struct err *e) MUST_USE;
+void pg_list_own_logs(const struct driver_ctx *ctx, struct buf *list);
 /* server.log, or the file of the user's logging collector if that is newer. buf: DRIVER_PATH_SIZE. Returns buf. */
 char *pg_server_log_path(const struct driver_ctx *ctx, char *buf);
 /* Before an interrupted creation is cleared away. The directory may hold a real database by now, restored by an operator or

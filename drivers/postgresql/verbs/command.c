@@ -92,6 +92,9 @@ int pg_run_command(struct driver_ctx *ctx, const struct config_command *c, const
 	progress_assume(true); /* it may wait for an archive, or do its work on another host */
 	rc = tool_run(&t, NULL, e);
 	progress_assume(false);
+	for (size_t i = 0; i < sizeof variables / sizeof variables[0]; i++)
+		unsetenv(variables[i].name);
+	unsetenv("MHA_PEER_CONNINFO");
 	unsetenv("PGSSLCERT");
 	unsetenv("PGSSLKEY");
 	procs_kill_group();

@@ -1,4 +1,6 @@
 /* What openGauss' programs and views say, and how it is understood. The live answer of `gs_ctl query` is a real server's. */
+#include "drivers/host/file.h"
+#include "drivers/opengauss/backup/backup.h"
 #include "drivers/opengauss/check/check.h"
 #include "drivers/opengauss/replication/replication.h"
 #include "drivers/opengauss/server/conf_file.h"
@@ -12,6 +14,7 @@
 #include <stddef.h>
 
 #include <cmocka.h>
+#include <stdlib.h>
 #include <string.h>
 
 static const char live[] = " HA state:           \n"
@@ -173,7 +176,41 @@ static void replconninfo_entries_keep_their_numbers(void **state)
 	og_replconninfo_set(&ctx, &c, &role, false);
 	expect_entry(&c, "replconninfo1", "remotehost=10.0.0.1 ");
 	expect_entry(&c, "replconninfo2", "");
+	ctx.peers.count = 1;
+	og_replconninfo_set(&ctx, &c, &role, true);
+	expect_entry(&c, "replconninfo1", " iscascade=true");
 	og_conf_done(&c);
+}
+
+static void a_scratch_server_gets_the_licence_of_its_node(void **state)
+{
+	char dir[] = "/tmp/mha-og-XXXXXX", path[PATH_MAX], none[] = "/nonexistent";
+	char own[] = "license_path='/new'", *lines[] = {own}, value[OG_VALUE_SIZE];
+	static const char source[] = "license_path = '/old'\nlicense_mode = 2\narchive_mode = on\n";
+	struct config_instance inst = {.engine = "vastbase",
+	                               .bin_dir = none,
+	                               .data_dir = none,
+	                               .settings = lines,
+	                               .settings_count = 1};
+	struct driver_ctx ctx = {.inst = &inst};
+	struct err e = ERR_INIT;
+	struct buf settings = {0};
+	struct og_conf c;
+
+	(void)state;
+	str_copy(ctx.socket_dir, sizeof ctx.socket_dir, mkdtemp(dir));
+	assert_int_equal(file_write(backup_path(dir, "postgresql.conf", path), source, strlen(source), &e), ERR_OK);
+	og_scratch_settings(&ctx, dir, &settings);
+	inst.data_dir = dir;
+	assert_int_equal(og_scratch_run(&ctx, &settings, &(struct backup_recovery){.name = "drill", .data_dir = dir}, &e),
+	                 ERR_NOTFOUND);
+	assert_int_equal(og_conf_read(&ctx, &c, &e), ERR_OK);
+	assert_false(og_conf_get(&c, "archive_mode", value));
+	expect_entry(&c, "license_path", "/new");
+	expect_entry(&c, "license_mode", "2");
+	assert_int_equal(file_remove_tree(dir, true, &e), ERR_OK);
+	og_conf_done(&c);
+	buf_done(&settings);
 }
 
 static void rules_that_the_server_never_honours_are_refused(void **state)
@@ -211,6 +248,7 @@ int main(void)
 	        cmocka_unit_test(rules_that_the_server_never_honours_are_refused),
 	        cmocka_unit_test(a_forced_setting_beats_includes_and_a_default_does_not),
 	        cmocka_unit_test(replconninfo_entries_keep_their_numbers),
+	        cmocka_unit_test(a_scratch_server_gets_the_licence_of_its_node),
 	        cmocka_unit_test(another_manager_is_known_by_its_program),
 	};
 

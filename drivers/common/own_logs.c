@@ -1,0 +1,226 @@
+#include "drivers/common/own_logs.h"
+
+#include "drivers/common/set_aside.h"
+#include "drivers/host/file.h"
+#include "drivers/host/tree.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <fnmatch.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+/* In state_dir while all files are held. It has the list, because a copy may bring other settings. */
+#define HELD_FILE "restore.logs"
+#define HELD_DIR  "logs"
+
+struct log {
+	char path[2 * DRIVER_PATH_SIZE];
+	enum own_log_kind kind;
+	struct stat st;
+};
+
+struct logs {
+	const char *root;
+	struct log *files; /* free it */
+	size_t count;
+};
+
+/* An entry is the kind, then "./DIR/PATTERN" and a NUL. */
+void own_logs_add(const struct driver_ctx *ctx, struct buf *list, enum own_log_kind kind, const char *dir, const char *pattern)
+{
+	char path[PATH_MAX], real[PATH_MAX], data[PATH_MAX];
+	size_t len;
+
+	assert(strchr(pattern, '/') == NULL);
+	snprintf(path, sizeof path, "%s/%s", dir[0] == '/' ? "" : ctx->inst->data_dir, dir);
+	if (realpath(path, real) == NULL || realpath(ctx->inst->data_dir, data) == NULL)
+		return;
+	len = strlen(data);
+	if (strncmp(real, data, len) == 0 && (real[len] == '/' || real[len] == '\0'))
+		buf_printf(list, "%c.%s/%s%c", kind, real + len, pattern, '\0');
+}
+
+/* A file belongs to the first entry that matches it. */
+static const char *find_entry(const struct buf *list, const char *relative)
+{
+	for (size_t at = 0; at < list->len; at += strlen(list->data + at) + 1)
+		if (fnmatch(list->data + at + 1, relative, FNM_EXTMATCH | FNM_PATHNAME) == 0)
+			return list->data + at;
+	return NULL;
+}
+
+static struct logs find_logs(const char *root, const struct buf *list)
+{
+	struct buf found = {0};
+
+	for (size_t at = 0; at < list->len; at += strlen(list->data + at) + 1) {
+		const char *entry = list->data + at;
+		struct log log = {.kind = (enum own_log_kind)entry[0]};
+		const struct dirent *d;
+		char *name;
+		DIR *dir;
+
+		snprintf(log.path, sizeof log.path - NAME_MAX, "%s/%s", root, entry + 1);
+		name = strrchr(log.path, '/') + 1;
+		*name = '\0';
+		dir = file_open_dir(log.path);
+		if (dir == NULL)
+			continue;
+		while ((d = file_next_entry(dir)) != NULL) {
+			str_copy(name, NAME_MAX + 1, d->d_name);
+			if (find_entry(list, log.path + strlen(root) + 1) == entry && lstat(log.path, &log.st) == 0 &&
+			    S_ISREG(log.st.st_mode))
+				buf_add(&found, &log, sizeof log);
+		}
+		closedir(dir);
+	}
+	return (struct logs){root, (void *)found.data, found.len / sizeof(struct log)};
+}
+
+static int link_logs(const struct driver_ctx *ctx, const struct logs *logs, const char *to, struct err *e)
+{
+	int rc = ERR_OK;
+
+	for (size_t i = 0; rc == ERR_OK && i < logs->count; i++)
+		rc = set_aside_link(ctx, logs->root, to, logs->files[i].path + strlen(logs->root) + 1, e);
+	return rc;
+}
+
+static int remove_logs(const struct logs *logs, struct err *e)
+{
+	for (size_t i = 0; i < logs->count; i++)
+		if (unlink(logs->files[i].path) != 0)
+			return err_sys(e, errno, "remove \"%s\"", logs->files[i].path);
+	return ERR_OK;
+}
+
+static int move_out(const struct driver_ctx *ctx, const struct buf *list, const struct logs *own, struct err *e)
+{
+	char held[DRIVER_PATH_SIZE], marker[DRIVER_PATH_SIZE];
+	int rc = driver_require_stopped(ctx, e);
+
+	if (rc == ERR_OK)
+		rc = set_aside_work_dir(ctx, HELD_DIR, held, sizeof held, e);
+	if (rc == ERR_OK)
+		rc = file_remove_tree(held, true, e);
+	if (rc == ERR_OK)
+		rc = link_logs(ctx, own, held, e);
+	if (rc == ERR_OK)
+		rc = tree_sync(&(struct tree){held, NULL}, e);
+	if (rc == ERR_OK)
+		rc = file_write(driver_path(ctx, HELD_FILE, marker), list->data, list->len, e);
+	if (rc == ERR_OK) /* a rewind would write through the hard links */
+		rc = remove_logs(own, e);
+	return rc;
+}
+
+int own_logs_hold(const struct driver_ctx *ctx, struct err *e)
+{
+	struct buf list = {0};
+	struct logs own;
+	int rc = ERR_OK;
+
+	if (ctx->server_pid != 0 || ctx->driver->list_own_logs == NULL)
+		return ERR_OK;
+	ctx->driver->list_own_logs(ctx, &list);
+	own = find_logs(ctx->inst->data_dir, &list);
+	if (own.count > 0)
+		rc = move_out(ctx, &list, &own, e);
+	free(own.files);
+	buf_done(&list);
+	return rc;
+}
+
+static bool move_back(const struct driver_ctx *ctx, const char *held, const char *marker)
+{
+	struct buf list = {0};
+	int rc = file_read_tail(marker, INT32_MAX, &list, NULL);
+	struct logs own = find_logs(held, &list), copied = find_logs(ctx->inst->data_dir, &list);
+
+	if (rc == ERR_OK)
+		rc = remove_logs(&copied, NULL);
+	if (rc == ERR_OK)
+		rc = link_logs(ctx, &own, ctx->inst->data_dir, NULL);
+	free(own.files);
+	free(copied.files);
+	buf_done(&list);
+	return rc == ERR_OK && own.count > 0;
+}
+
+int own_logs_return(const struct driver_ctx *ctx, const struct dbd_msg *order, struct err *e)
+{
+	char held[DRIVER_PATH_SIZE], marker[DRIVER_PATH_SIZE];
+	int rc;
+
+	if (!file_exists(driver_path(ctx, HELD_FILE, marker)))
+		return ERR_OK;
+	rc = set_aside_work_dir(ctx, HELD_DIR, held, sizeof held, e);
+	/* A directory with nothing but logs would be refused as a stranger's. */
+	if (rc == ERR_OK && file_exists(held) && (file_is_empty_dir(ctx->inst->data_dir) || !move_back(ctx, held, marker)))
+		rc = set_aside_publish(ctx, order->epoch, HELD_DIR, "the server's logs", e);
+	if (rc == ERR_OK)
+		rc = file_remove(marker, e);
+	if (rc == ERR_OK)
+		rc = file_remove_tree(held, true, e);
+	return rc;
+}
+
+static int compare_age(const void *a, const void *b)
+{
+	time_t x = ((const struct log *)a)->st.st_mtime, y = ((const struct log *)b)->st.st_mtime;
+
+	return (x > y) - (x < y);
+}
+
+/* Returns the bytes freed. A file that may be open is shortened in place. */
+static off_t shrink(const struct log *log, time_t newest)
+{
+	struct stat st;
+
+	if ((log->kind == OWN_LOG_SERIES && log->st.st_mtime < newest) || fnmatch("*.old", log->path, 0) == 0)
+		(void)unlink(log->path);
+	else
+		file_rotate_log(log->path);
+	if (stat(log->path, &st) != 0)
+		return log->st.st_size;
+	return log->st.st_size - st.st_size;
+}
+
+int own_logs_limit(const struct driver_ctx *ctx, struct err *e)
+{
+	struct buf list = {0};
+	struct statvfs fs;
+	struct stat data;
+	struct logs own;
+	off_t excess, freed = 0;
+	size_t count = 0;
+
+	if (ctx->driver->list_own_logs == NULL)
+		return ERR_OK;
+	if (statvfs(ctx->inst->data_dir, &fs) != 0 || stat(ctx->inst->data_dir, &data) != 0)
+		return err_sys(e, errno, "stat \"%s\"", ctx->inst->data_dir);
+	excess = -(off_t)(fs.f_blocks * fs.f_frsize / 10);
+	ctx->driver->list_own_logs(ctx, &list);
+	own = find_logs(ctx->inst->data_dir, &list);
+	for (size_t i = 0; fs.f_blocks > 0 && i < own.count; i++)
+		if (own.files[i].kind != OWN_LOG_AUDIT && own.files[i].st.st_dev == data.st_dev) {
+			excess += own.files[i].st.st_size;
+			own.files[count++] = own.files[i];
+		}
+	if (count > 0)
+		qsort(own.files, count, sizeof *own.files, compare_age);
+	for (size_t i = 0; i < count && freed < excess; i++)
+		freed += shrink(&own.files[i], own.files[count - 1].st.st_mtime);
+	if (freed > 0)
+		driver_note(ctx, ERR_REFUSED, "removed %lld MB of old server logs, which took over a tenth of the data disk",
+		            (long long)(freed >> 20));
+	free(own.files);
+	buf_done(&list);
+	return ERR_OK;
+}
