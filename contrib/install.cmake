@@ -1,6 +1,7 @@
 # What `cmake --install` puts where; packages are made of this. The programs stand in one folder: mhad looks for the others beside itself.
 include(GNUInstallDirs)
 install(TARGETS mhad mha-stored mha-dbd mha-vipd mha-shell mha-pgbouncer RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
+install(PROGRAMS contrib/mha-qualify DESTINATION ${CMAKE_INSTALL_BINDIR})
 
 foreach(section 1 5 8)
   file(GLOB PAGES CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/docs/man/*.${section})

@@ -96,6 +96,7 @@ fi
 %config(noreplace) %{_sysconfdir}/needrestart/conf.d/mha4rdb.conf
 %{_bindir}/mhad
 %{_bindir}/mha-dbd
+%{_bindir}/mha-qualify
 %{_bindir}/mha-shell
 %{_bindir}/mha-stored
 %{_bindir}/mha-vipd
@@ -106,6 +107,7 @@ fi
 %{_mandir}/man5/*.5*
 %{_mandir}/man8/mhad.8*
 %{_mandir}/man8/mha-dbd.8*
+%{_mandir}/man8/mha-qualify.8*
 %{_mandir}/man8/mha-stored.8*
 %{_mandir}/man8/mha-vipd.8*
 %{_datadir}/bash-completion/completions/mha-shell

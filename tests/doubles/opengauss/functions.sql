@@ -13,7 +13,8 @@ ALTER VIEW pg_catalog.pg_settings RENAME TO pg_settings_pg15;
 CREATE VIEW pg_catalog.pg_settings AS
   SELECT name, setting, unit, context, source, boot_val, reset_val, sourcefile FROM pg_settings_pg15 WHERE name <> 'max_connections'
   UNION ALL SELECT name, current_setting('double.' || name, true), NULL, 'sighup', NULL, NULL, NULL, NULL
-    FROM unnest(ARRAY['max_connections', 'most_available_sync', 'enable_stream_replication']) name
+    FROM unnest(ARRAY['max_connections', 'most_available_sync', 'enable_stream_replication']
+      || string_to_array(current_setting('double.also_listed', true), ',')) name
   UNION ALL SELECT 'max_size_for_xlog_prune', (pg_size_bytes(current_setting('double.max_size_for_xlog_prune')) / 1024)::text, 'kB', 'sighup',
     NULL, NULL, NULL, NULL;
 

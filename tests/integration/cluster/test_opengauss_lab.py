@@ -1,13 +1,16 @@
 """Whole clusters of openGauss or Vastbase, simulated or real: the promises of failover are the same as with PostgreSQL."""
 
+import os
 import pathlib
 import re
+import subprocess
+import tempfile
 
 import pytest
 
 from faults import BY_NAME, trial
 from guide import TOKEN
-from lab import GAUSS, Lab, gauss_home, wait_for
+from lab import GAUSS, REPO, Lab, gauss_home, wait_for
 from test_init_and_join import INIT, VIP, bare_hosts  # noqa: F401
 
 pytestmark = [pytest.mark.lab, pytest.mark.long]
@@ -86,3 +89,21 @@ def test_an_existing_opengauss_group_is_encrypted_step_by_step():
         (replica,) = set(lab.data_hosts) - {lab.primary()}
         wait_for("the replica to require TLS", lambda: "sslmode=require" in pathlib.Path(lab.dir, replica, "pg/data/postgresql.conf").read_text())
         assert trial(lab, BY_NAME["switchover"]).violations == []
+
+
+@pytest.mark.seconds(900)
+@pytest.mark.parametrize("loses_rows", [False, True])
+def test_mha_qualify_judges_an_installation_and_removes_its_data(loses_rows):
+    programs = os.environ.get("MHA_BIN", f"{REPO}/build/release/bin")
+    with tempfile.TemporaryDirectory(dir=os.environ.get("MHA_LAB_ROOT")) as home:
+        os.chmod(home, 0o755)
+        subprocess.run([f"{REPO}/tests/doubles/opengauss/install", home, "vastbase"], check=True)
+        client = pathlib.Path(home, "bin/vsql")
+        client.write_text('#!/bin/bash\nexec psql "${@/+ 1000/+ %d}"\n' % (1000 - loses_rows), encoding="ascii")
+        client.chmod(0o755)
+        for_doctor = "double.also_listed='sync_config_strategy,unix_socket_directory,replconninfo1,replconninfo8'"
+        done = subprocess.run([f"{REPO}/contrib/mha-qualify", "--os-user", "nobody", "--dir", home, "--set", for_doctor, "--env", "TZ=UTC", home],
+                              env={"PATH": programs + ":/usr/bin"}, capture_output=True, text=True, check=False)
+        assert done.returncode == int(loses_rows), done.stdout + done.stderr
+        assert re.search(r"expected 1000 rows.*\nFAILED: " if loses_rows else r"\nPASSED without backups.*Vastbase G100", done.stdout, re.S), done.stdout
+        assert list(pathlib.Path(home).glob("*/work")) == []

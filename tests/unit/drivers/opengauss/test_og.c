@@ -194,6 +194,7 @@ static void a_scratch_server_gets_the_licence_of_its_node(void **state)
 	                               .settings_count = 1};
 	struct driver_ctx ctx = {.inst = &inst};
 	struct err e = ERR_INIT;
+	struct backup_recovery r = {.name = "drill"};
 	struct buf settings = {0};
 	struct og_conf c;
 
@@ -202,8 +203,8 @@ static void a_scratch_server_gets_the_licence_of_its_node(void **state)
 	assert_int_equal(file_write(backup_path(dir, "postgresql.conf", path), source, strlen(source), &e), ERR_OK);
 	og_scratch_settings(&ctx, dir, &settings);
 	inst.data_dir = dir;
-	assert_int_equal(og_scratch_run(&ctx, &settings, &(struct backup_recovery){.name = "drill", .data_dir = dir}, &e),
-	                 ERR_NOTFOUND);
+	str_copy(r.data_dir, sizeof r.data_dir, dir);
+	assert_int_equal(og_scratch_run(&ctx, &settings, &r, &e), ERR_NOTFOUND);
 	assert_int_equal(og_conf_read(&ctx, &c, &e), ERR_OK);
 	assert_false(og_conf_get(&c, "archive_mode", value));
 	expect_entry(&c, "license_path", "/new");
