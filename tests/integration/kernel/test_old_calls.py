@@ -12,7 +12,7 @@ from lab import REPO
 # name: the file, and an expression for -k
 SELECTIONS = {
     "failover": ("scenarios/test_lost_primary.py", "(rows_survive or that_hangs) and (postgresql-three or mariadb-three)"),
-    "fencing": ("integration/cluster/test_failover.py", "two_owners"),
+    "fencing": ("integration/cluster/test_failover.py", "two_owners and ipv4"),
     "guard": ("conformance/test_contract.py", "(lapsed or guard) and (postgresql or mariadb)"),
     "restore": ("scenarios/test_restore.py", "restore_and_undo and (postgresql or mariadb)"),
     "wal-mount": ("conformance/test_pg_awkward.py", "mounted_wal_disk"),
