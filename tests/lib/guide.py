@@ -17,7 +17,7 @@ class Block:
 
 def blocks_of(text, name="runbook"):
     """The ```sh blocks of a runbook, each with its place."""
-    found, before, commands = [], "", None
+    found, before, place, commands = [], "", None, None
     for number, line in enumerate(text.splitlines(), 1):
         if commands is not None and line.strip() != "```":
             commands.append(line.strip())
