@@ -6,7 +6,7 @@ import shutil
 
 import pytest
 
-import oldkernel
+import qemuguest
 from lab import REPO
 from storenode import BIN
 
@@ -16,7 +16,7 @@ pytestmark = [pytest.mark.long, pytest.mark.seconds(3600),
 
 
 def test_a_node_serves_under_linux_5_10():
-    console = oldkernel.run(f"""
+    console = qemuguest.run(f"""
         echo "running on Linux $(uname -r)"
         cp '{BIN.resolve()}'/{{mhad,mha-stored,mha-dbd,mha-vipd,mha-shell}} /usr/bin/
         rm -rf /var/lib/mha4rdb /var/lib/postgresql/mha
