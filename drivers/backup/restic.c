@@ -37,7 +37,8 @@ struct retries {
 
 static int find_program(struct restic *r, struct err *e)
 {
-	static const char *const dirs[] = {"/usr/local/bin", "/usr/bin"};
+	/* The self-contained archive's comes first, because the host's may be too old. */
+	static const char *const dirs[] = {"/opt/mha4rdb/bin", "/usr/local/bin", "/usr/bin"};
 
 	for (size_t i = 0; i < sizeof dirs / sizeof dirs[0]; i++)
 		if (access(backup_path(dirs[i], "restic", r->program), X_OK) == 0)

@@ -7,6 +7,7 @@ import fcntl
 import hashlib
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import tempfile
@@ -35,7 +36,11 @@ mkdir /build /ccache
 BUILD = """
 export CMAKE_C_COMPILER_LAUNCHER=ccache CCACHE_DIR=/ccache MHA_CACHE=/build DEB_BUILD_OPTIONS=noautodbgsym DEB_CFLAGS_STRIP=-g
 cd /build/src
-dpkg-buildpackage -b -uc -us
+"""
+CROSS_INSTALL = """
+apt-get -qq -y install --no-install-recommends ccache
+apt-get clean
+mkdir /build /ccache
 """
 BUILD_MOUNTS = """
 mount --bind "$3" "$1/build"
@@ -69,6 +74,22 @@ def image(release):
     return cached(f"{release}-{digest(INSTALL.encode())}", create)
 
 
+def cross_steps():
+    """The manual's commands that prepare a system for cross-building."""
+    return re.search(r"## arm64.*?```sh\n(.*?)contrib/package", pathlib.Path(REPO, "docs/requirements.md").read_text(), re.S)[1]
+
+
+def cross_image():
+    script, control = cross_steps() + CROSS_INSTALL, pathlib.Path(REPO, "debian/control").read_text()
+
+    def create(root):
+        with minbase.Minbase("bookworm") as system:
+            shutil.copytree(REPO + "/debian", system.root / "debian")
+            system.run(script)
+            subprocess.run(["mv", "-T", system.root, root], check=True)
+    return cached("cross-" + digest((script + control.split("\n\n")[0]).encode()), create)
+
+
 def sources(commit):
     """A tar archive of the commit or, for None, of the working tree without its tests."""
     command = f"git archive {commit}"
@@ -78,9 +99,9 @@ def sources(commit):
     return subprocess.run(["bash", "-o", "pipefail", "-c", command], cwd=REPO, check=True, stdout=subprocess.PIPE).stdout
 
 
-def packages(release, commit=None):
-    """The directory with the packages of a commit, by default of the working tree."""
-    root, archive = image(release), sources(commit)
+def build(root, command, commit=None):
+    """The directory with the packages that the command leaves in /build."""
+    archive = sources(commit)
 
     def create(out):
         with tempfile.TemporaryDirectory(dir=CACHE) as work:
@@ -90,9 +111,19 @@ def packages(release, commit=None):
             enter = minbase.ENTER.replace("exec chroot", BUILD_MOUNTS + "exec chroot")
             with open(out / "build.log", "wb") as log:
                 done = subprocess.run(["unshare", "--mount", "--net", "--pid", "--kill-child", "bash", "-euc", enter, "enter",
-                                       root, BUILD, work, cached("ccache", lambda _: None)],
+                                       root, BUILD + command, work, cached("ccache", lambda _: None)],
                                       env=minbase.ENVIRONMENT, stdout=log, stderr=log, check=False)
             assert done.returncode == 0, (out / "build.log").read_text(errors="replace")[-6000:]
-            for package in pathlib.Path(work).glob("*.deb"):
+            for package in [*pathlib.Path(work).glob("*.deb"), *pathlib.Path(work).glob("mha4rdb-*.tar.gz")]:
                 shutil.move(package, out)
     return cached(f"{root.name}-packages-{commit or digest(archive)}", create)
+
+
+def packages(release, commit=None):
+    """The directory with the packages of a commit, by default of the working tree."""
+    return build(image(release), "dpkg-buildpackage -b -uc -us", commit)
+
+
+def arm64_archive():
+    """The self-contained archive of the working tree."""
+    return next(build(cross_image(), "contrib/package --bundle --arch arm64 /build").glob("*.tar.gz"))

@@ -1,4 +1,4 @@
-"""The self-contained archive on a minimal Debian 11, whose C library, OpenSSL and SQLite are too old for the programs."""
+"""The self-contained archive on a minimal Debian 11, whose C library, OpenSSL and SQLite are too old for the programs, and which has no restic."""
 
 import subprocess
 
@@ -32,7 +32,7 @@ def test_a_node_runs_from_the_archive(tmp_path):
         with Switch() as switch, machine.Machine(tmp_path, system.root) as host, BareHost("client") as client:
             switch.plug(host, "n1", "10.77.0.11")
             switch.plug(client, "client", "10.77.0.200")
-            assert host.run("sh", "-c", "command -v nft; ldconfig -p | grep -E 'libssl.so.3|libuv|libwebsockets'", check=False) == ""
+            assert host.run("sh", "-c", "command -v nft; command -v restic; ldconfig -p | grep -E 'libssl.so.3|libuv|libwebsockets'", check=False) == ""
             host.run("systemctl", "start", "postgresql@13-main")
             host.run("sh", "-ec", "cd /tmp; tar -xzf /packages/mha4rdb-*.tar.gz; mha4rdb-*/install")
 
@@ -48,7 +48,15 @@ def test_a_node_runs_from_the_archive(tmp_path):
             mapped = host.run("sh", "-c", "for pid in $(pgrep ^mha); do grep -o '/.*[.]so.*' /proc/$pid/maps; done").splitlines()
             assert mapped and not {path for path in mapped if not path.startswith("/opt/mha4rdb/lib/") and "libnss_" not in path}
 
-            host.run("sh", "-ec", "/tmp/mha4rdb-*/install; systemctl restart mhad", timeout=300)
+            host.run("install", "-d", "-m", "1777", "/srv/backup")
+            host.run("env", "RESTIC_PASSWORD=a long password", "mha-shell", "backup", "init", "/srv/backup", timeout=600)
+            assert "BSD-2-clause" in host.run("cat", "/opt/mha4rdb/share/licenses/restic")
+
+            # Neither a restic that is too old nor an upgrade that awaits its restart stops the backups.
+            host.run("sh", "-ec", "ln -s /bin/false /usr/bin/restic; ln -s /bin/false /usr/local/bin/restic; /tmp/mha4rdb-*/install")
+            host.run("mha-shell", "backup", "create", timeout=600)
+            host.run("mha-shell", "backup", "drill", timeout=600)
+            host.run("systemctl", "restart", "mhad", timeout=300)
             assert host.run("stat", "-c", "%U", "/run/mha4rdb/main") == "postgres"
             for port, database in (5432, "postgres"), (5433, "config"):
                 wait_for("the row after an upgrade", lambda p=port, d=database: query(client, p, d, "SELECT n FROM t") == "42", 180, 1)

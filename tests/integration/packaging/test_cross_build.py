@@ -1,12 +1,12 @@
 """The packages cross-build for arm64 by the manual's steps, in a minimal Debian 12. It tests the commit that is checked out."""
 
-import pathlib
 import re
 import subprocess
 
 import pytest
 
 import machine
+from debian_images import cross_steps
 from lab import REPO
 from minbase import Minbase
 from test_bare_debian import CLONE
@@ -16,7 +16,7 @@ pytestmark = [pytest.mark.long, pytest.mark.seconds(3600), pytest.mark.skipif(ma
 
 
 def test_arm64_packages_are_built_and_their_programs_start():
-    steps = re.search(r"## arm64.*?```sh\n(.*?)```", pathlib.Path(REPO, "docs/requirements.md").read_text(), re.S)[1]
+    steps = cross_steps() + "contrib/package --arch arm64"
     with Minbase("bookworm") as builder:
         subprocess.run(["git", "clone", "-q", "--bare", "--depth=1", "file://" + REPO, builder.root / "mha4rdb.git"], check=True)
         builder.run(CLONE + "cd /root/mha4rdb\n" + steps)

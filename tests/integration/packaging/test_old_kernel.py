@@ -1,4 +1,4 @@
-"""A node under the oldest supported kernel."""
+"""A node under the oldest kernel on Debian's mirrors."""
 
 import os
 import platform
@@ -16,7 +16,7 @@ pytestmark = [pytest.mark.long, pytest.mark.seconds(3600),
 
 
 def test_a_node_serves_under_linux_5_10():
-    console = qemuguest.run(f"""
+    console = qemuguest.run(qemuguest.OLDEST, f"""
         echo "running on Linux $(uname -r)"
         cp '{BIN.resolve()}'/{{mhad,mha-stored,mha-dbd,mha-vipd,mha-shell}} /usr/bin/
         rm -rf /var/lib/mha4rdb /var/lib/postgresql/mha
