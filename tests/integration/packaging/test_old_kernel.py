@@ -1,8 +1,9 @@
-"""A node under the oldest kernel on Debian's mirrors."""
+"""A node from the self-contained archive, under the oldest kernel on Debian's mirrors."""
 
 import os
 import platform
 import shutil
+import subprocess
 
 import pytest
 
@@ -15,10 +16,14 @@ pytestmark = [pytest.mark.long, pytest.mark.seconds(3600),
                                  reason="needs root, an x86-64 host and qemu-system-x86")]
 
 
-def test_a_node_serves_under_linux_5_10():
+def test_a_node_serves_under_linux_5_10(tmp_path):
+    subprocess.run([REPO + "/contrib/package", "--bundle", "--programs", BIN, tmp_path], check=True)
+    subprocess.run("tar -xzf *.tar.gz", shell=True, cwd=tmp_path, check=True)
     console = qemuguest.run(qemuguest.OLDEST, f"""
         echo "running on Linux $(uname -r)"
-        cp '{BIN.resolve()}'/{{mhad,mha-stored,mha-dbd,mha-vipd,mha-shell}} /usr/bin/
+        rm -f /usr/bin/mhad
+        '{tmp_path}'/mha4rdb-*/install
+        /opt/mha4rdb/bin/restic version
         rm -rf /var/lib/mha4rdb /var/lib/postgresql/mha
         '{REPO}/tests/lib/serve-one-node' '{REPO}/contrib/examples'
     """)
