@@ -109,3 +109,17 @@ def test_a_new_node_serves_postgresql_and_the_store(root):
     shutil.copy(REPO + "/tests/lib/serve-one-node", root)
     console = boot(root, "install -d -o postgres /var/lib/postgresql; /serve-one-node /opt/mha4rdb/share/examples")
     assert "PostgreSQL 13 returns 42" in console and "the store returns 42" in console
+
+
+def test_the_programs_load_with_pages_of_64_kib(root, tmp_path):
+    """No node can run this way: qemu's user mode has neither the asynchronous I/O of Raft nor nftables."""
+    def run(prefix, *command):
+        return subprocess.check_output(["qemu-aarch64", "-p", "65536", "-L", prefix, *command], cwd=tmp_path, text=True)
+
+    installed = tmp_path / "opt/mha4rdb"
+    installed.parent.mkdir()
+    installed.symlink_to(next(root.glob("mha4rdb-*")))
+    assert run(root, root / "usr/bin/getconf", "PAGESIZE") == "65536\n"
+    for program in "mhad", "mha-stored", "mha-dbd", "mha-vipd", "mha-shell", "mha-pgbouncer":
+        assert run(tmp_path, installed / "bin" / program, "--version").startswith(program)
+    assert "linux/arm64" in run(tmp_path, installed / "bin/restic", "version")
