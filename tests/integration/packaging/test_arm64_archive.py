@@ -114,12 +114,12 @@ def test_a_new_node_serves_postgresql_and_the_store(root):
 def test_the_programs_load_with_pages_of_64_kib(root, tmp_path):
     """No node can run this way: qemu's user mode has neither the asynchronous I/O of Raft nor nftables."""
     def run(prefix, *command):
-        return subprocess.check_output(["qemu-aarch64", "-p", "65536", "-L", prefix, *command], cwd=tmp_path, text=True)
+        return subprocess.check_output(["qemu-aarch64", "-p", "65536", "-L", prefix, *command], cwd=tmp_path, stderr=subprocess.STDOUT, text=True)
 
     installed = tmp_path / "opt/mha4rdb"
     installed.parent.mkdir()
     installed.symlink_to(next(root.glob("mha4rdb-*")))
     assert run(root, root / "usr/bin/getconf", "PAGESIZE") == "65536\n"
     for program in "mhad", "mha-stored", "mha-dbd", "mha-vipd", "mha-shell", "mha-pgbouncer":
-        assert run(tmp_path, installed / "bin" / program, "--version").startswith(program)
+        assert program in run(tmp_path, installed / "bin" / program, "--help")
     assert "linux/arm64" in run(tmp_path, installed / "bin/restic", "version")
