@@ -32,7 +32,7 @@ def test_a_node_runs_from_the_archive(tmp_path):
         with Switch() as switch, machine.Machine(tmp_path, system.root) as host, BareHost("client") as client:
             switch.plug(host, "n1", "10.77.0.11")
             switch.plug(client, "client", "10.77.0.200")
-            assert host.run("sh", "-c", "command -v nft; command -v restic; ldconfig -p | grep -E 'libssl.so.3|libuv|libwebsockets'", check=False) == ""
+            assert host.run("bash", "-c", "command -v nft restic; ldconfig -p | grep -E 'libssl.so.3|libuv|libwebsockets'", check=False) == ""
             host.run("systemctl", "start", "postgresql@13-main")
             host.run("sh", "-ec", "cd /tmp; tar -xzf /packages/mha4rdb-*.tar.gz; mha4rdb-*/install")
 
