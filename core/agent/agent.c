@@ -330,6 +330,10 @@ static void take_event(struct agent *a, const struct agent_event *e, struct agen
 	case AGENT_STOP:
 		leave_end(a, false);
 		break;
+	case AGENT_BACKUP_DUE:
+	case AGENT_BACKED_UP:
+		a->leave.is_backup_due = e->type == AGENT_BACKUP_DUE;
+		break;
 	case AGENT_LEAVE:
 		leave_begin(a);
 		break;

@@ -67,7 +67,9 @@ enum agent_event_type {
 	                     more. The grants are not released here: only the run layer knows when the store serves no more
 	                     reads under them. */
 	AGENT_LEAVE,      /* the node shall stop: primaries are handed over, then it stops by itself; the second time at once */
-	AGENT_STOP        /* orderly stop of this node: stop servers, release leases; agent_is_stopped() tells when */
+	AGENT_BACKUP_DUE, /* before AGENT_LEAVE: if nobody takes over, the stop waits for AGENT_BACKED_UP, within a limit */
+	AGENT_BACKED_UP,
+	AGENT_STOP /* orderly stop of this node: stop servers, release leases; agent_is_stopped() tells when */
 };
 
 struct agent_event {
@@ -177,6 +179,7 @@ bool agent_lease_is_valid(const struct agent *a, const char *resource, int64_t n
 /* Time left of a lease that this node wants: 0 it has lapsed, or was never granted; -1 it is not wanted. */
 int64_t agent_lease_left(const struct agent *a, const char *resource, int64_t now_ms);
 bool agent_is_stopping(const struct agent *a); /* nothing is left to hand over */
+bool agent_awaits_backup(const struct agent *a);
 bool agent_is_stopped(const struct agent *a);
 
 #endif

@@ -130,6 +130,7 @@ struct agent {
 		bool is_begun;                /* told to stop: its primaries are handed over (leave.c) */
 		bool has_stopped;             /* a server, for a switchover */
 		int64_t since_ms, handing_ms; /* when a switchover was last seen under way */
+		bool is_backup_due, awaits_backup;
 		int64_t heard_ms[MAX_NODES];
 		node_set others;   /* that are leaving too */
 		int64_t needed_ms; /* when one of them last asked for a group's lease */

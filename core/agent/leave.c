@@ -7,6 +7,7 @@
 
 #define BEGIN_MS  1500  /* the controller begins within this time if anybody can take over */
 #define LIMIT_MS  30000 /* a checkpoint and the good-byes of subscribers may take long */
+#define BACKUP_MS 25000 /* for the last backups, within LIMIT_MS */
 #define NEEDED_MS 30000 /* for so long others that stop too find this node's vote */
 
 enum duty {
@@ -76,6 +77,7 @@ void leave_end(struct agent *a, bool is_patient)
 void leave_work(struct agent *a)
 {
 	enum duty most = DUTY_NONE, duty;
+	bool is_last;
 	int i;
 
 	if (!a->leave.is_begun || a->is_stopping)
@@ -89,8 +91,19 @@ void leave_work(struct agent *a)
 	}
 	if (most == DUTY_HANDING_OVER)
 		a->leave.handing_ms = a->now_ms;
+	/* has_stopped: the switchover was abandoned, and would have to start the server again */
+	is_last = !has_heirs(a) ||
+	          (most == DUTY_PRIMARY && (a->leave.has_stopped || a->now_ms - a->leave.handing_ms >= BEGIN_MS));
+	a->leave.awaits_backup = is_last && a->leave.is_backup_due && a->now_ms - a->leave.since_ms < BACKUP_MS;
+	if (a->leave.awaits_backup)
+		return;
 	if (most == DUTY_NONE || a->now_ms - a->leave.since_ms >= LIMIT_MS)
 		leave_end(a, false);
-	else if (most == DUTY_PRIMARY && (!has_heirs(a) || a->leave.has_stopped || a->now_ms - a->leave.handing_ms >= BEGIN_MS))
-		leave_end(a, true); /* has_stopped: the switchover was abandoned, and would have to start the server again */
+	else if (most == DUTY_PRIMARY && is_last)
+		leave_end(a, true);
+}
+
+bool agent_awaits_backup(const struct agent *a)
+{
+	return a->leave.awaits_backup && !a->is_stopping;
 }

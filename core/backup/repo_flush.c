@@ -3,6 +3,7 @@
 #include "core/backup/repo_jobs.h"
 #include "core/backup/repo_logs.h"
 #include "core/base/clock.h"
+#include "core/base/log.h"
 #include "core/leader/leadership.h"
 #include "core/node/node.h"
 
@@ -82,4 +83,18 @@ enum flush_outcome repo_flush(const char *name, int64_t asked_ms, struct err *e)
 	if (repo_jobs_leftovers(s) != 0 && await_progress(asked_ms, s->chore.progress_ms, NULL) == FLUSH_PENDING)
 		return FLUSH_PENDING;
 	return outcome;
+}
+
+bool repo_flush_all(int64_t asked_ms)
+{
+	const struct group_record *g;
+	struct err e = ERR_INIT;
+	bool is_pending = repo_flush("", asked_ms, &e) == FLUSH_PENDING;
+
+	for (size_t i = 0; (g = ctl_group(leader_view(), i)) != NULL; i++)
+		if (repo_primary(g->name) != NULL && repo_flush(g->name, asked_ms, &e) == FLUSH_PENDING)
+			is_pending = true;
+	if (!is_pending && e.code != ERR_OK)
+		log_warn("backup", "the last changes before this shutdown were not backed up: %s", e.text);
+	return !is_pending;
 }

@@ -4,6 +4,8 @@
 #include "core/api/api.h"
 #include "core/api/request/forward.h"
 #include "core/api/store_ask.h"
+#include "core/backup/repo.h"
+#include "core/backup/repo_flush.h"
 #include "core/base/clock.h"
 #include "core/base/log.h"
 #include "core/crypto/trust_files.h"
@@ -35,6 +37,7 @@
 #define CALM_MS         400 /* else */
 #define ALONG_MS        200 /* after so long it is done along with whatever has woken the process */
 #define RELEASE_MS      2000
+#define CONTROLLER_MS   3000 /* for the next controller after a change of the catalog */
 #define STOP_LIMIT_MS   8000 /* besides what a clean stop of the servers may take */
 
 static struct {
@@ -44,6 +47,7 @@ static struct {
 	pid_t parent;      /* when that ends, this process has no time left */
 	int64_t worked_ms; /* when housekeeping was done last */
 	int64_t stop_ms;
+	int64_t flush_ms; /* when the last backups were first requested */
 } run;
 
 /* --- what arrives --- */
@@ -98,11 +102,23 @@ static bool is_stop_over(int64_t now)
 	       since_ms > config_stop_ms(this_node->config) + STOP_LIMIT_MS;
 }
 
+/* The last node that serves may never start again, for example when its hardware is replaced. */
+static void back_up_before_stop(int64_t now)
+{
+	if (host_agent() == NULL || !agent_awaits_backup(host_agent()))
+		return;
+	if (run.flush_ms == 0)
+		run.flush_ms = now;
+	if (node_is_controller() ? repo_flush_all(run.flush_ms) : !this_node->is_leader || now - run.flush_ms > CONTROLLER_MS)
+		effects_agent(&(struct agent_event){.type = AGENT_BACKED_UP, .now_ms = clock_now_ms()});
+}
+
 static void timer_fired(uv_timer_t *t)
 {
 	(void)t;
 	run.worked_ms = clock_now_ms();
 	parts_tick();
+	back_up_before_stop(run.worked_ms);
 	if (is_stop_over(run.worked_ms))
 		uv_stop(this_node->loop);
 	node_wake();
@@ -162,6 +178,8 @@ static void stop_asked(uv_signal_t *s, int signum)
 		return;
 	}
 	log_info("node", "shutdown requested");
+	if (node_is_controller() ? repo_is_on() : this_node->is_leader)
+		effects_agent(&(struct agent_event){.type = AGENT_BACKUP_DUE, .now_ms = e.now_ms});
 	effects_agent(&e);
 	node_wake();
 }

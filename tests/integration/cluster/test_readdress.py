@@ -247,8 +247,11 @@ def test_a_rebuild_in_another_subnet(tmp_path):
         n1 = set_up(guide)
         sql(n1, "CREATE ROLE joe SUPERUSER LOGIN PASSWORD 'secret'")
         n1.run("mha-shell", "vip", "add", "10.77.0.101", "main")
-        n1.run("mha-shell", "vip", "add", "10.77.0.102", "replica:main", "--no-wait")
+        n1.run("mha-shell", "backup", "set", "log_interval=5m")
         n1.run("mha-shell", "backup", "create")
+        n1.run("mha-shell", "vip", "add", "10.77.0.102", "replica:main", "--no-wait")
+        sql(n1, "DELETE FROM t; INSERT INTO t VALUES (2)")
+        stop(n1)  # which backs up both changes
         credentials = n1.run("cat", "/etc/backup.env")
     with fresh_hosts(tmp_path, "n1") as guide:
         n1, rebuild = guide.hosts["n1"], page("runbooks/rebuild.md")[0].commands[0].split()
@@ -258,7 +261,7 @@ def test_a_rebuild_in_another_subnet(tmp_path):
         assert_fails(n1, (*rebuild, "--vip", "10.88.0.100"), USAGE, "had 3 VIPs")
         n1.run(*rebuild, "--vip", MOVE[-1], "--clients", "10.5.0.0/16")
         assert addresses(n1) == ["10.88.0.11", "10.88.0.100", "10.88.0.101", "10.88.0.102"]
-        assert n1.run("psql", "-At", "host=10.88.0.101 user=joe password=secret dbname=postgres", "-c", "TABLE t") == "1"
+        assert n1.run("psql", "-At", "host=10.88.0.101 user=joe password=secret dbname=postgres", "-c", "TABLE t") == "2"
         assert sql(n1, "SELECT address FROM pg_hba_file_rules WHERE address LIKE '10.%.0'") == ["10.88.0.0", "10.5.0.0"]
 
 

@@ -153,11 +153,27 @@ static void a_vote_stays_while_another_node_stops_its_primary(void **state)
 	assert_true(agent_is_stopped(b->agent));
 }
 
+static void the_last_primary_waits_for_its_backup_within_a_limit(void **state)
+{
+	struct bench *b = *state;
+
+	begin(b);
+	bench_step(b, &(struct agent_event){.type = AGENT_BACKUP_DUE});
+	tell(b);
+	run(b, 1000);
+	assert_false(agent_awaits_backup(b->agent)); /* another node may still take over */
+	run(b, 20000);
+	assert_true(agent_awaits_backup(b->agent));
+	run(b, 5000);
+	assert_true(agent_is_stopping(b->agent));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	        AGENT_TEST(the_primary_serves_until_it_is_handed_over),
 	        AGENT_TEST(without_a_successor_the_server_stops_cleanly),
+	        AGENT_TEST(the_last_primary_waits_for_its_backup_within_a_limit),
 	        AGENT_TEST(told_twice_it_stops_at_once),
 	        AGENT_TEST(without_a_majority_behind_it_nothing_is_handed_over),
 	        AGENT_TEST(a_switchover_that_is_abandoned_starts_no_server_again),
